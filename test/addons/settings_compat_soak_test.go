@@ -68,9 +68,12 @@ func (s *stage) useSettingsSecret() {
 	tokens, err := os.ReadFile(file)
 	s.must(err)
 
+	targets := filepath.Join(s.TempDir(), "targets.yaml")
+	s.must(os.WriteFile(targets, []byte("targets: []\n"), 0o600))
+
 	s.kill("api")
 	s.must(os.WriteFile(file, fmt.Appendf(tokens, "  - {name: crawler, sha256: \"%x\", scopes: [read]}\n", sha256.Sum256([]byte(crawlerToken))), 0o600))
-	s.arguments["api"] = slices.Concat(flags, []string{"--settings-secret=fairlead-settings", "--generated-tokens-secret=fairlead-tokens"})
+	s.arguments["api"] = slices.Concat(flags, []string{"--targets", targets, "--settings-secret=fairlead-settings", "--generated-tokens-secret=fairlead-tokens"})
 	s.launch("api")
 	s.awaitAPIAnswers()
 }
