@@ -26,18 +26,11 @@ import (
 	"example.com/fairlead/internal/testutil/eventually"
 )
 
-// ownAddressesEnv is set in the process that withOwnAddresses starts.
-const ownAddressesEnv = "FAIRLEAD_TEST_OWN_ADDRESSES"
-
 // TestSoakCompatUpgradeOfFilesAndOwnAddresses is the upgrade test for the data that release b3c5607e began to store:
 // the files that its commands write, their last valid versions, backups that hold them, and own addresses that share
 // a process.
 func TestSoakCompatUpgradeOfFilesAndOwnAddresses(t *testing.T) {
-	// Only the inner process changes its environment, which a parallel test may not do.
-	if os.Getenv(ownAddressesEnv) == "" {
-		t.Parallel()
-	}
-
+	t.Parallel()
 	compat.Since(compat.V060).Run(t, func(t *testing.T, release compat.Release) {
 		withOwnAddresses(t, func() { upgradeFilesFrom(t, release) })
 	})
@@ -46,9 +39,12 @@ func TestSoakCompatUpgradeOfFilesAndOwnAddresses(t *testing.T) {
 // withOwnAddresses runs test in a process with a network namespace that has the addresses 203.0.113.1 to 4, because
 // an own address cannot be on loopback. The user namespace makes that possible without root.
 func withOwnAddresses(t *testing.T, test func()) {
-	const script = `ip link set lo up; for i in 1 2 3 4; do ip address add 203.0.113.$i/32 dev lo; done; exec "$@"`
+	const (
+		inside = "FAIRLEAD_TEST_OWN_ADDRESSES"
+		script = `ip link set lo up; for i in 1 2 3 4; do ip address add 203.0.113.$i/32 dev lo; done; exec "$@"`
+	)
 
-	if os.Getenv(ownAddressesEnv) != "" {
+	if os.Getenv(inside) != "" {
 		test()
 		return
 	}
@@ -61,7 +57,7 @@ func withOwnAddresses(t *testing.T, test func()) {
 	only := "^" + strings.ReplaceAll(t.Name(), "/", "$/^") + "$"
 	cmd := exec.Command("unshare", "--net", "--map-root-user", "sh", "-ec", script, "sh", self, "-test.run", only, "-test.v")
 	cmd.Dir = "test/e2e"
-	cmd.Env = append(os.Environ(), ownAddressesEnv+"=1", "FAIRLEAD_BINARY="+program)
+	cmd.Env = append(os.Environ(), inside+"=1", "FAIRLEAD_BINARY="+program)
 
 	if out, err := cmd.CombinedOutput(); err != nil || !strings.Contains(string(out), "--- PASS: "+t.Name()) {
 		t.Fatalf("in the network namespace: %v\n%s", err, out)

@@ -24,6 +24,7 @@ import (
 // TestSoakCompatUpgradeDuringReplacement upgrades while one replacement drains, and another has created a server
 // without getting the cloud's response.
 func TestSoakCompatUpgradeDuringReplacement(t *testing.T) {
+	t.Parallel()
 	compat.Since(compat.V070).ByDefault(compat.Newest).Run(t, upgradeDuringReplacement)
 }
 
@@ -96,6 +97,7 @@ func upgradeDuringReplacement(t *testing.T, release compat.Release) {
 		t.Errorf("the next instance's workflow = %q, want a replace operation", got)
 	}
 
+	// This waits about three minutes, until the create without a response can no longer land.
 	s.kubectl("delete", "proxypools", "--all", "--cascade=foreground", "--timeout=4m")
 
 	if left := cloud.Resources(); len(left) > 0 {

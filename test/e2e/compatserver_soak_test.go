@@ -8,8 +8,6 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
-	"slices"
-	"strings"
 	"testing"
 	"time"
 
@@ -18,17 +16,19 @@ import (
 	"example.com/fairlead/api/client"
 	"example.com/fairlead/deploy/local/echo"
 	"example.com/fairlead/deploy/local/localtest"
-	"example.com/fairlead/deploy/local/ports/porttest"
 	"example.com/fairlead/internal/testutil/compat"
 	"example.com/fairlead/internal/testutil/eventually"
 )
 
 // TestSoakCompatUpgradeOfServerBansAndPrices is the upgrade test for the data that release d1edd719 began to store.
 func TestSoakCompatUpgradeOfServerBansAndPrices(t *testing.T) {
+	t.Parallel()
 	compat.Since(compat.V050).Run(t, upgradeServerFrom)
 }
 
 func upgradeServerFrom(t *testing.T, release compat.Release) {
+	t.Parallel()
+
 	const banned = `{"target":"banned.test"}`
 	s := newServer(t)
 	s.program = localtest.Program(t, release.Program())
@@ -81,18 +81,13 @@ func upgradeServerFrom(t *testing.T, release compat.Release) {
 
 // newServer returns a stack that runs `fairlead server` with a process provider. It probes a site on loopback.
 func newServer(t *testing.T) *stack {
-	// The server announces itself in this directory, and the user's own commands must not find it.
-	t.Setenv("XDG_CONFIG_HOME", t.TempDir())
 	site := httptest.NewServer(echo.Handler())
 	t.Cleanup(site.Close)
 	s, dir := newStack(t), t.TempDir()
-	s.echo = site.URL
+	s.asServer(site.URL)
 	write(t, dir, map[string]string{"providers.yaml": fmt.Sprintf("providers: [{name: process, type: process, process: {stateDir: %q}}]\n", proxiesDir(s.dir))})
-	s.flags[0] = "server"
-	s.flags = slices.DeleteFunc(s.flags, func(flag string) bool {
-		return strings.HasPrefix(flag, "--echo-port=") || strings.HasPrefix(flag, "--temporal-ui-port=")
-	})
-	s.flags = append(s.flags, "--default-probe-url", site.URL, "--gateway-address", porttest.Address(t), "--providers", filepath.Join(dir, "providers.yaml"))
+	s.flags = append(s.flags, "--providers", filepath.Join(dir, "providers.yaml"))
+
 	return s
 }
 

@@ -20,10 +20,13 @@ import (
 // TestSoakCompatUpgradeOfSitesLinksAndWakeSize is the upgrade test for the data that release c43d644b began to store:
 // site entries that inherit, a list's download link, and the size to which a pool wakes.
 func TestSoakCompatUpgradeOfSitesLinksAndWakeSize(t *testing.T) {
+	t.Parallel()
 	compat.Since(compat.V070).Run(t, upgradeSettingsFrom)
 }
 
 func upgradeSettingsFrom(t *testing.T, release compat.Release) {
+	t.Parallel()
+
 	var added atomic.Int32
 
 	address := startProxy(t).Host

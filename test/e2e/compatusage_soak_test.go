@@ -122,6 +122,8 @@ func (s *stack) runOwnBinary(args ...string) {
 	s.t.Helper()
 	cmd := exec.Command(s.program, args...) // #nosec G204 -- the program under test
 	cmd.Env = append(os.Environ(), "KUBECONFIG="+s.kubeconfig, "FAIRLEAD_API_URL="+s.http, "FAIRLEAD_TOKEN_FILE="+filepath.Join(s.dir, "operator.token"))
+	cmd.Env = append(cmd.Env, s.env...)
+
 	if out, err := cmd.CombinedOutput(); err != nil {
 		s.t.Fatalf("fairlead %s: %v\n%s", strings.Join(args, " "), err, out)
 	}
