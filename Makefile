@@ -1,5 +1,5 @@
 .DEFAULT_GOAL := help
-.PHONY: help build install dist image publish publish-image publish-chart publish-archives dev tools lint vulncheck generate quick test verify gate test-unit test-ec2 test-gcp test-hetzner soak compat bench chaos chaos-ec2 chaos-gcp chaos-hetzner chaos-lease chaos-addon record clean
+.PHONY: help build install dist image publish publish-image publish-chart publish-archives dev tools lint vulncheck generate test verify gate test-unit test-ec2 test-gcp test-hetzner soak compat bench chaos chaos-ec2 chaos-gcp chaos-hetzner chaos-lease chaos-addon record clean
 
 BIN ?= $(CURDIR)/.bin
 VERSION := $(shell git describe --tags --always --dirty 2>/dev/null || echo dev)
@@ -75,13 +75,10 @@ override PKG := $(value PKG)
 override RUN := $(value RUN)
 export PKG RUN
 
-quick: ## lint and test the packages that the working tree has changed; BASE=main includes your commits; RUN selects tests
-	@BASE='$(BASE)' deploy/tools/quick.sh
-
 test_stages = test
-verify_stages = verify lint race devserver node
-test: gate ## run the package tests and the tutorial; needs no root; PKG and RUN select; FROM_SOURCE=1 compiles the newest servers
-verify: gate ## also run the browser, differential, real-proxy and node tests, lint and the race detector; requires root; STAGES selects
+verify_stages = verify race node lint
+test: gate ## run the package tests and the tutorial, unless their results are cached; needs no root; PKG and RUN select; FROM_SOURCE=1 compiles the newest servers
+verify: gate ## run those without cached results, the end-to-end and differential tests, lint and the race detector; requires root; STAGES selects
 test verify:
 	@:
 
@@ -106,8 +103,8 @@ test-hetzner: ## run the provider tests in LOCATION of the real Hetzner project 
 	go test -tags hetzner -count=1 -timeout 4h -v -run TestRealProject ./activities/provider/internal/hetzner -args -location=$(LOCATION) $(ARGS)
 
 soak compat: export FROM_SOURCE = 1
-soak: ## run the slow, random and timed tests on the newest servers; STAGES, PKG and RUN select
-	@deploy/tools/test.sh $(or $(STAGES),compat soak devserver soak-devserver node soak-node race-all fuzz chaos chaos-ec2 chaos-gcp chaos-hetzner chaos-lease chaos-addon)
+soak: ## run the slow, random and timed tests on the newest servers; LONG=1 uses the full sizes; STAGES, PKG and RUN select
+	@deploy/tools/test.sh $(or $(STAGES),compat soak timed soak-node timed-node devserver harnesses soak-race fuzz chaos chaos-ec2 chaos-gcp chaos-hetzner chaos-lease chaos-addon)
 
 compat: ## check the Go API and an upgrade against each release
 	@deploy/tools/test.sh compat

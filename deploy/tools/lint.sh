@@ -1,15 +1,14 @@
 #!/bin/bash
-# lint.sh: runs the static checks of the main module. lint.sh DIR runs golangci-lint on the module in DIR instead.
+# lint.sh: runs the static checks of the repository. lint.sh DIR runs only golangci-lint, on the module in DIR.
 # lint.sh --style [--fix] [DIR...] runs only the checks of new and changed lines, in the given directories or everywhere.
-# lint.sh --quick [DIR...] runs golangci-lint and the style checks on the given packages, and checks links and scripts.
 set -euo pipefail
 . "$(dirname "$0")/common.sh"
 # The analysers spend much of their time in the garbage collector at its default setting.
 export GOGC=${GOGC:-300} GOMEMLIMIT=${GOMEMLIMIT:-8GiB}
 lint_dir=${cache%/*}/lint
 export GOLANGCI_LINT_CACHE=$lint_dir/cache
-# The style checks apply to the lines that have changed since this commit, release 0.6.0.
-style_base=b3c5607e
+# The style checks apply to the lines that have changed since this commit, release 0.8.0.
+style_base=a8378ae4
 
 # The prebuilt golangci-lint cannot read the packages of a Go release newer than its own.
 if conda_client > /dev/null && [[ $(go env GOVERSION) == go1.26* ]]; then
@@ -26,7 +25,7 @@ check() {
   echo "lint: $1 ($((SECONDS - started)) s)"
 }
 
-# in_module DIR [PACKAGE...]: golangci-lint checks one module at a time.
+# in_module DIR: golangci-lint checks one module at a time.
 # Its cache stores findings with absolute paths, and the paths of another checkout match no exclusion rule
 # (golangci/golangci-lint#6656). Every checkout is therefore linted through the same symbolic link, one at a time.
 in_module() (
@@ -35,8 +34,7 @@ in_module() (
   flock 8
   ln -sfn "$root" "$lint_dir/checkout"
   cd "$lint_dir/checkout/$1"
-  shift
-  "$bin/golangci-lint" run --allow-parallel-runners --config "$root/.golangci.yaml" "${@:-./...}"
+  "$bin/golangci-lint" run --allow-parallel-runners --config "$root/.golangci.yaml" ./...
 )
 
 # style [--fix] [DIR...]: --fix inserts the missing blank lines.
@@ -64,7 +62,9 @@ style() (
   [ -z "$packages" ] || "$bin/golangci-lint" run --allow-parallel-runners --config .golangci-style.yaml "${flags[@]}" $packages || code=1
 
   {
-    git diff --no-color --no-ext-diff --src-prefix=a/ --dst-prefix=b/ -U0 "$style_base" -- $files
+    # A moved file is recognized only if the diff includes its old path, which counts as deleted.
+    git diff --no-color --no-ext-diff --src-prefix=a/ --dst-prefix=b/ -U0 --find-renames "$style_base" -- $files \
+      $(git diff --name-only --no-renames --diff-filter=D "$style_base" -- '*.go')
     for file in $(git ls-files --others -- $files); do git diff --no-color --no-index -U0 /dev/null "$file" || true; done
   } | awk -f "$here/assignments.awk" && exit $code
 )
@@ -129,13 +129,6 @@ finish() {
 if [ "${1:-}" = --style ]; then
   style "${@:2}"
   exit
-elif [ "${1:-}" = --quick ]; then
-  shift
-  [ $# = 0 ] || check 'the packages' in_module . "$@"
-  [ $# = 0 ] || check 'the style of new and changed lines' style "$@"
-  check 'links to and within the manual' go -C "$root" run ./internal/tools/linklint
-  check 'shell scripts' scripts
-  finish
 elif [ $# -gt 0 ]; then
   in_module "$1"
   exit
@@ -144,6 +137,7 @@ fi
 "$here/build.sh" workflowcheck
 "$here/setup.sh" lint
 check 'the module' in_module .
+check 'the module temporal/devserver' in_module temporal/devserver
 check 'the style of new and changed lines' style
 check 'no additions to the frozen API' go -C "$root" run ./internal/tools/apilint
 check 'links to and within the manual' go -C "$root" run ./internal/tools/linklint

@@ -15,7 +15,10 @@ installed() {
 required() {
   local source packages provides users user stages=" $* "
   # These stages include the requirements of others.
-  stages=${stages/ race-all / race-all race }
+  stages=${stages/ timed / soak }
+  stages=${stages/ timed-node / soak-node }
+  stages=${stages/ harnesses / verify }
+  stages=${stages/ soak-race / race }
   stages=${stages/ race / race verify }
   stages=${stages/ soak / soak verify }
   stages=${stages/ verify / verify test }

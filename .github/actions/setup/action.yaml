@@ -12,10 +12,8 @@ runs:
         init-shell: none
     - uses: actions/cache@v5
       with:
-        # fairlead/tools/links is left out: its test binaries are stale after the next commit.
         path: |
           ~/.cache/fairlead/lint
-          ~/.cache/fairlead/tools/*
-          !~/.cache/fairlead/tools/links
+          ~/.cache/fairlead/tools
           ~/.cache/go-build
         key: ${{ inputs.cache }}-${{ hashFiles('**/go.sum', 'deploy/tools/packages.txt') }}

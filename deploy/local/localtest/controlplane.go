@@ -2,17 +2,16 @@ package localtest
 
 import (
 	"context"
-	"os"
 	"testing"
 
 	"k8s.io/client-go/rest"
 
 	"example.com/fairlead/api/kube"
-	"example.com/fairlead/deploy/local/internal/testcluster"
+	"example.com/fairlead/internal/testutil/testcluster"
 )
 
 // ControlPlane returns administrator credentials for an API server with Fairlead's CRDs. The tests of a package
-// share it, and in `make test` so do the sharing_packages of deploy/tools/test.sh. The cluster has no node and no
+// share it, and in `make test` so do all packages that call testcluster.Share. The cluster has no node and no
 // controllers, so namespace deletion never completes.
 func ControlPlane(t testing.TB) *rest.Config {
 	t.Helper()
@@ -21,7 +20,7 @@ func ControlPlane(t testing.TB) *rest.Config {
 }
 
 func (e *environment) startControlPlane(bin string) (*rest.Config, error) {
-	if kubeconfig := os.Getenv(testcluster.KubeconfigEnv); kubeconfig != "" {
+	if kubeconfig := testcluster.Shared(); kubeconfig != "" {
 		return kube.Load(kubeconfig)
 	}
 	group, dir, err := e.newGroup("control-plane")

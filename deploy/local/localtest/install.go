@@ -7,6 +7,9 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"testing"
+
+	"example.com/fairlead/internal/testutil/testinput"
 )
 
 // installer installs programs when `go test` runs without make.
@@ -33,7 +36,7 @@ func newInstaller() installer {
 }
 
 // install installs a tool, or the "servers", and returns the directory. Several processes may call it at once.
-func (i installer) install(name string) (string, error) {
+func (i installer) install(t testing.TB, name string) (string, error) {
 	if i.root == "" {
 		return "", fmt.Errorf("no go.mod above the working directory: set %s to the directory of the programs", binEnv)
 	}
@@ -47,6 +50,9 @@ func (i installer) install(name string) (string, error) {
 
 		return filepath.Join(i.root, ".bin"), nil
 	}
+
+	// The script's folder pins the versions that it installs.
+	testinput.Declare(t, filepath.Dir(script))
 
 	var stderr bytes.Buffer
 

@@ -82,7 +82,7 @@ func Dir(t testing.TB) string {
 		return dir
 	}
 
-	return shared.bin.get(t, func() (string, error) { return shared.installer.install("servers") })
+	return shared.bin.get(t, func() (string, error) { return shared.installer.install(t, "servers") })
 }
 
 func skipIfShort(t testing.TB) {

@@ -6,6 +6,8 @@ import (
 	"os/exec"
 	"path/filepath"
 	"testing"
+
+	"example.com/fairlead/internal/testutil/testinput"
 )
 
 // Program returns the path of an executable in Dir or on PATH. It fails the test if there is none.
@@ -15,7 +17,7 @@ func Program(t testing.TB, name string) string {
 
 	installed := filepath.Join(Dir(t), name)
 	if os.Getenv(binEnv) == "" && !exists(installed) {
-		if _, err := shared.installer.install(name); err != nil {
+		if _, err := shared.installer.install(t, name); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -30,18 +32,22 @@ func Program(t testing.TB, name string) string {
 }
 
 // Fairlead returns the path of the fairlead binary: $FAIRLEAD_BINARY, which `make test` sets,
-// or one that is built once for the package.
+// or one that is built once for the package. The binary becomes an input of the cached test result.
 func Fairlead(t testing.TB) string {
 	t.Helper()
 	skipIfShort(t)
 
 	if path := os.Getenv("FAIRLEAD_BINARY"); path != "" {
-		return path
+		return testinput.Declare(t, path)
 	}
+
 	return shared.fairlead.get(t, func() (string, error) {
 		if shared.dir == "" {
 			return "", errNoMain
 		}
+
+		testinput.DeclareSources(t, "example.com/fairlead")
+
 		path := filepath.Join(shared.dir, "fairlead")
 		build := exec.Command("go", "build", "-ldflags=-s -w", "-o", path, "example.com/fairlead") // #nosec G204 -- a temporary path
 		if out, err := build.CombinedOutput(); err != nil {

@@ -7,7 +7,9 @@ package testinput
 import (
 	"io/fs"
 	"os"
+	"os/exec"
 	"path/filepath"
+	"strings"
 	"testing"
 )
 
@@ -28,4 +30,23 @@ func Declare(t testing.TB, path string) string {
 	}
 
 	return path
+}
+
+// sourcesFormat lists the files of a package in the main module. go.mod stands for all other modules.
+const sourcesFormat = `{{if and .Module .Module.Main}}{{println .Module.GoMod}}{{println .Dir}}` +
+	`{{range .EmbedFiles}}{{$.Dir}}/{{println .}}{{end}}{{end}}`
+
+// DeclareSources declares the sources of a program that the test builds.
+func DeclareSources(t testing.TB, importPath string) {
+	t.Helper()
+
+	paths, err := exec.Command("go", "list", "-deps", "-f", sourcesFormat, importPath).Output() // #nosec G204 -- a test's constant
+	if err != nil {
+		t.Fatalf("list the sources of %s: %v", importPath, err)
+	}
+
+	// The attempt to open a path records it: a file by itself, and a directory with its entries.
+	for path := range strings.Lines(string(paths)) {
+		_, _ = os.ReadDir(strings.TrimSuffix(path, "\n"))
+	}
 }

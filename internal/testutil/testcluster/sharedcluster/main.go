@@ -15,7 +15,7 @@ import (
 
 	"example.com/fairlead/deploy/local/child"
 	"example.com/fairlead/deploy/local/controlplane"
-	"example.com/fairlead/deploy/local/internal/testcluster"
+	"example.com/fairlead/internal/testutil/testcluster"
 )
 
 func main() {

@@ -3,6 +3,7 @@ package testcluster
 
 import (
 	"context"
+	"os"
 
 	"example.com/fairlead/deploy"
 	"example.com/fairlead/deploy/local/child"
@@ -13,6 +14,19 @@ import (
 // KubeconfigEnv names the kubeconfig of an API server that several packages share. If it is not set, each package
 // starts its own.
 const KubeconfigEnv = "FAIRLEAD_TEST_KUBECONFIG"
+
+// sharedKubeconfig is set by Share.
+var sharedKubeconfig string
+
+// Share lets the package's tests use the API server that make starts for the whole run, at the same time as other
+// packages. The tests must write only to their own namespaces and API groups, and must not depend on what else is in
+// the cluster.
+//
+// Call it from TestMain. The variable differs in each run, so a test that read it would never have a cached result.
+func Share() { sharedKubeconfig = os.Getenv(KubeconfigEnv) }
+
+// Shared returns the kubeconfig of the shared API server, or "" if the package must start its own.
+func Shared() string { return sharedKubeconfig }
 
 // Start runs a control plane with Fairlead's CRDs on free ports. Its state is in dir, and its programs in bin.
 func Start(ctx context.Context, group *child.Group, dir, bin string) (*controlplane.ControlPlane, error) {
