@@ -1,5 +1,5 @@
 .DEFAULT_GOAL := help
-.PHONY: help build install dist image publish publish-image publish-chart publish-archives dev tools lint vulncheck generate test verify gate test-unit test-ec2 test-gcp test-hetzner soak compat bench chaos chaos-ec2 chaos-gcp chaos-hetzner chaos-lease chaos-addon record clean
+.PHONY: help build install dist image publish publish-image publish-chart publish-archives dev tools lint vulncheck generate test verify gate test-unit test-ec2 test-gcp test-hetzner soak compat bench chaos-harness chaos chaos-ec2 chaos-gcp chaos-hetzner chaos-lease chaos-addon record clean
 
 BIN ?= $(CURDIR)/.bin
 VERSION := $(shell git describe --tags --always --dirty 2>/dev/null || echo dev)
@@ -104,7 +104,7 @@ test-hetzner: ## run the provider tests in LOCATION of the real Hetzner project 
 
 soak compat: export FROM_SOURCE = 1
 soak: ## run the slow, random and timed tests on the newest servers; LONG=1 uses the full sizes; STAGES, PKG and RUN select
-	@deploy/tools/test.sh $(or $(STAGES),compat soak timed soak-node timed-node devserver harnesses soak-race fuzz chaos chaos-ec2 chaos-gcp chaos-hetzner chaos-lease chaos-addon)
+	@deploy/tools/test.sh $(or $(STAGES),compat soak timed soak-node timed-node devserver harnesses soak-race fuzz chaos chaos-lease)
 
 compat: ## check the Go API and an upgrade against each release
 	@deploy/tools/test.sh compat
@@ -125,24 +125,25 @@ bench: ## run the benchmarks; BENCH=regexp selects, COUNT=5 repeats, SIZES='-par
 # The seed of the chaos runs; 0 picks a random one.
 SEED ?= 0
 
-chaos: N ?= 100
-chaos: ## run N=100 Proxy lifecycles with injected faults; SEED repeats a run
+run_chaos = "$(BIN)/chaos" -bin-dir "$(BIN)" -lifecycles $(N) -seed $(SEED) $(ARGS)
+chaos-harness:
 	@deploy/tools/build.sh etcd kube-apiserver temporal-devserver
 	@go build -o "$(BIN)/chaos" ./bench/chaos
-	@"$(BIN)/chaos" -bin-dir "$(BIN)" -lifecycles $(N) -seed $(SEED) $(ARGS)
 
-chaos-ec2: N ?= 200
-chaos-ec2: ## run N=200 Proxy lifecycles on moto, an EC2 emulator
+chaos: N ?= 100
+chaos: chaos-harness ## run N=100 Proxy lifecycles with injected faults; SEED repeats a run
+	@$(run_chaos)
+
+chaos-ec2 chaos-gcp chaos-hetzner: N ?= 200
+chaos-ec2: chaos-harness ## run N=200 Proxy lifecycles on moto, an EC2 emulator
 	@deploy/tools/setup.sh chaos-ec2
-	@$(MAKE) --no-print-directory chaos N=$(N) ARGS=-cloud=ec2
+	@$(run_chaos) -cloud=ec2
 
-chaos-gcp: N ?= 200
-chaos-gcp: ## run N=200 Proxy lifecycles on the Compute Engine emulator
-	@$(MAKE) --no-print-directory chaos N=$(N) ARGS=-cloud=gcp
+chaos-gcp: chaos-harness ## run N=200 Proxy lifecycles on the Compute Engine emulator
+	@$(run_chaos) -cloud=gcp
 
-chaos-hetzner: N ?= 200
-chaos-hetzner: ## run N=200 Proxy lifecycles on the fake of Hetzner Cloud
-	@$(MAKE) --no-print-directory chaos N=$(N) ARGS=-cloud=hetzner
+chaos-hetzner: chaos-harness ## run N=200 Proxy lifecycles on the fake of Hetzner Cloud
+	@$(run_chaos) -cloud=hetzner
 
 chaos-lease: N ?= 50
 chaos-lease: M ?= 20
@@ -155,7 +156,7 @@ chaos-addon: N ?= 0
 chaos-addon: build ## kill the worker before and after each write of an Addon's lifecycle; N limits the kills
 	@deploy/tools/build.sh etcd kube-apiserver temporal-devserver
 	@go build -o "$(BIN)/chaos-addon" ./bench/addons
-	@"$(BIN)/chaos-addon" -bin-dir "$(BIN)" -lives $(N) -seed $(SEED)
+	@"$(BIN)/chaos-addon" -bin-dir "$(BIN)" -lives $(N) -seed $(SEED) $(ADDON_ARGS)
 
 record: ## record workflow histories for the replay tests
 	@deploy/tools/build.sh temporal-devserver

@@ -26,10 +26,10 @@ stage_setup() {
   local tools=(gotestsum)
   [ "${setup_for[*]}" = test ] || tools+=(helm)
   [ -n "$prebuilt" ] || tools+=(etcd kube-{apiserver,controller-manager,scheduler,proxy} kubectl kubelet temporal-devserver)
-  "$here/setup.sh" "${setup_for[@]}" ${prebuilt:+prebuilt} >&2 | run_make build VERSION=dev && "$here/build.sh" "${tools[@]}" || return
+  "$here/setup.sh" "${setup_for[@]}" ${prebuilt:+prebuilt} >&2 | run_make build && "$here/build.sh" "${tools[@]}" || return
 
   # go build touches a binary that is up to date, which would invalidate the results of the tests that run it.
-  # So would a version that names the commit.
+  # So would a version that names the commit, which is why run_make sets it.
   install -D --compare "$bin/fairlead" "$FAIRLEAD_BINARY"
 }
 
@@ -57,7 +57,7 @@ stage_node() { prepare_node && tags=verify,node test_named '^TestNode' '' -p 2 -
 stage_compat() {
   local code=0
   "$here/compat.sh" || code=1
-  TEST_NAMESPACES=48 tags=verify,soak test_named '^TestSoakCompat' '' -p 2 && return $code
+  TEST_NAMESPACES=48 tags=verify,soak test_named '^TestSoakCompat' '' -p 2 -parallel "$(pick 4 2)" && return $code
 }
 
 stage_soak() {
@@ -68,7 +68,7 @@ stage_soak() {
 stage_soak-node() { prepare_node && tags=verify,soak,node test_named '^TestSoakNode' 'Timed$' -p 1; }
 
 # These tests assert on wall-clock time, so each has the machine to itself.
-stage_timed() { tags=verify,soak test_named '^TestSoak.*Timed$' '' -p 1; }
+stage_timed() { tags=verify,soak test_named '^TestSoak.*Timed$' '' -p 1 -parallel 4; }
 stage_timed-node() { prepare_node && tags=verify,soak,node test_named '^TestSoakNode.*Timed$' '' -p 1; }
 
 stage_harnesses() {
@@ -104,13 +104,15 @@ stage_fuzz() {
 # Go's fuzzer sometimes reports the end of -fuzztime as a failure, with this message and no input.
 fuzz_time_ended() { grep -qx '    context deadline exceeded' "$reports/fuzz.log" && ! grep -qiE 'failing input|failure while' "$reports/fuzz.log"; }
 
-stage_chaos() { run_make chaos; }
-stage_chaos-ec2() { run_make chaos-ec2; }
-stage_chaos-gcp() { run_make chaos-gcp; }
-stage_chaos-hetzner() { run_make chaos-hetzner; }
-stage_chaos-addon() { run_make chaos-addon; }
+# The small runs mostly wait, so they share the machine. docs/development/chaos.md explains their sizes and seed.
+stage_chaos() {
+  local sizes=(-j 5 --output-sync N=4 SEED=24 ADDON_ARGS='-interruptions 8 -slots 6')
+  [ -z "$FAIRLEAD_LONG" ] || sizes=()
+  run_make --keep-going "${sizes[@]}" chaos-ec2 chaos chaos-gcp chaos-hetzner chaos-addon
+}
+
 stage_chaos-lease() {
-  require_root && run_make chaos-lease | tee "$reports/$stage.log" || return
+  require_root && run_make chaos-lease $(pick 'N=3 M=1' '') | tee "$reports/$stage.log" || return
   if grep -q 'linearizability undecided' "$reports/$stage.log"; then result=UNDECIDED; fi
 }
 
@@ -123,7 +125,7 @@ require_root() { [ "$EUID" = 0 ] || { echo "the stage $stage requires root" >&2;
 
 prepare_node() { require_root && deploy/images/build.sh; }
 
-run_make() { make --no-print-directory -s BIN="$bin" "$@"; }
+run_make() { make --no-print-directory -s BIN="$bin" VERSION=dev "$@"; }
 
 # test_files: prints the test files of the packages that PKG selects, under the build tags in $tags.
 # go test starts packages in order, so the slow ones in test/ and worker/ come first.
