@@ -27,6 +27,7 @@ func (s *stack) configure(input, command string, succeeds bool, part string) str
 	var stderr strings.Builder
 	cmd := exec.Command(s.program, strings.Fields(command)...) // #nosec G204 -- the program under test
 	cmd.Env = append(os.Environ(), "FAIRLEAD_API_URL="+s.http, "FAIRLEAD_TOKEN_FILE="+filepath.Join(s.dir, "operator.token"))
+	cmd.Env = append(cmd.Env, s.env...)
 	cmd.Stdin = strings.NewReader(input)
 	cmd.Stderr = &stderr
 	out, err := cmd.Output()

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"example.com/fairlead/deploy/local/localtest"
+	"example.com/fairlead/internal/testutil/testinput"
 )
 
 // program is the fairlead binary under test, which is built with buildFlags.
@@ -47,4 +48,16 @@ func TestMain(m *testing.M) {
 	code := localtest.Main(m)
 	_ = os.RemoveAll(dir)
 	os.Exit(code)
+}
+
+// declareProgram makes the binary an input of the cached test result. The go command sees nothing that TestMain does,
+// including its change of directory, so a test must open repository files by their absolute paths.
+func declareProgram(t *testing.T) {
+	t.Helper()
+
+	if program == os.Getenv("FAIRLEAD_BINARY") {
+		testinput.Declare(t, program)
+	} else {
+		testinput.DeclareSources(t, "example.com/fairlead")
+	}
 }

@@ -16,6 +16,7 @@ var afterTour func(s *stack, readmeStarted time.Time)
 func TestTour(t *testing.T) {
 	t.Parallel()
 	s := newStack(t)
+	declareProgram(t)
 	s.flags = append(s.flags, "--addon-sweep-interval=2s")
 	s.start()
 
