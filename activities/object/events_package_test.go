@@ -1,8 +1,7 @@
-package events_test
+package object_test
 
 import (
 	"context"
-	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -17,16 +16,14 @@ import (
 	"example.com/fairlead/deploy/local/localtest"
 )
 
-func TestMain(m *testing.M) { os.Exit(localtest.Main(m)) }
-
-// storedEvent holds the user-visible fields of an Event.
-type storedEvent struct {
+// recordedEvent holds the user-visible fields of an Event.
+type recordedEvent struct {
 	Kind, Name, UID, Type, Reason, Message string
 	Count                                  int32
 }
 
-// flushEvents closes r and returns the Events in ns.
-func flushEvents(t *testing.T, r *events.Recorder, c client.Client, ns string) []storedEvent {
+// flushRecorder closes r and returns the Events in ns.
+func flushRecorder(t *testing.T, r *events.Recorder, c client.Client, ns string) []recordedEvent {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
@@ -38,15 +35,15 @@ func flushEvents(t *testing.T, r *events.Recorder, c client.Client, ns string) [
 	if err := c.List(t.Context(), &list, client.InNamespace(ns)); err != nil {
 		t.Fatal(err)
 	}
-	out := make([]storedEvent, len(list.Items))
+	out := make([]recordedEvent, len(list.Items))
 	for i, e := range list.Items { // sorted by name, which ends in a timestamp
-		out[i] = storedEvent{e.InvolvedObject.Kind, e.InvolvedObject.Name, string(e.InvolvedObject.UID), e.Type, e.Reason, e.Message, e.Count}
+		out[i] = recordedEvent{e.InvolvedObject.Kind, e.InvolvedObject.Name, string(e.InvolvedObject.UID), e.Type, e.Reason, e.Message, e.Count}
 	}
 	return out
 }
 
-// object creates an object to record Events on.
-func object(t *testing.T, c client.Client) *corev1.ConfigMap {
+// involvedObject creates an object to record Events on.
+func involvedObject(t *testing.T, c client.Client) *corev1.ConfigMap {
 	t.Helper()
 	o := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: localtest.Namespace(t, c, "events"), Name: "demo"}}
 	if err := c.Create(t.Context(), o); err != nil {
@@ -57,16 +54,16 @@ func object(t *testing.T, c client.Client) *corev1.ConfigMap {
 
 func TestEventsAreAggregatedAndTruncated(t *testing.T) {
 	c := localtest.Client(t, localtest.ControlPlane(t))
-	o := object(t, c)
+	o := involvedObject(t, c)
 	r := events.NewRecorder(c, localtest.Quiet())
 	r.Tell(o, events.Normal("Created", "it is up"), events.Warning("Failed", strings.Repeat("ä", 2000)))
 	r.Tell(o, events.Normal("Created", "it is up"))
 	r.Tell(o)
-	want := []storedEvent{
+	want := []recordedEvent{
 		{"ConfigMap", "demo", string(o.UID), "Normal", "Created", "it is up", 2},
 		{"ConfigMap", "demo", string(o.UID), "Warning", "Failed", strings.Repeat("ä", 512), 1},
 	}
-	if diff := cmp.Diff(want, flushEvents(t, r, c, o.Namespace)); diff != "" {
+	if diff := cmp.Diff(want, flushRecorder(t, r, c, o.Namespace)); diff != "" {
 		t.Errorf("events (-want +got):\n%s", diff)
 	}
 }
@@ -75,15 +72,15 @@ func TestEventsOfAnOperationNameItAndAggregate(t *testing.T) {
 	const suffix = " (workflow addon/web/sync/7-a)"
 
 	c := localtest.Client(t, localtest.ControlPlane(t))
-	o := object(t, c)
+	o := involvedObject(t, c)
 	r := events.NewRecorder(c, localtest.Quiet())
 
 	for range 2 {
 		r.TellAbout("addon/web/sync/7-a", o, events.Warning("Failed", strings.Repeat("%", 2000)))
 	}
 
-	want := []storedEvent{{"ConfigMap", "demo", string(o.UID), "Warning", "Failed", strings.Repeat("%", 1024-len(suffix)) + suffix, 2}}
-	if diff := cmp.Diff(want, flushEvents(t, r, c, o.Namespace)); diff != "" {
+	want := []recordedEvent{{"ConfigMap", "demo", string(o.UID), "Warning", "Failed", strings.Repeat("%", 1024-len(suffix)) + suffix, 2}}
+	if diff := cmp.Diff(want, flushRecorder(t, r, c, o.Namespace)); diff != "" {
 		t.Errorf("events (-want +got):\n%s", diff)
 	}
 }
@@ -91,14 +88,14 @@ func TestEventsOfAnOperationNameItAndAggregate(t *testing.T) {
 // Events are rate-limited per reason, so flapping must not suppress other reasons.
 func TestFlappingDoesNotSuppressTheDeletedEvent(t *testing.T) {
 	c := localtest.Client(t, localtest.ControlPlane(t))
-	o := object(t, c)
+	o := involvedObject(t, c)
 	r := events.NewRecorder(c, localtest.Quiet())
 	for range 60 {
 		r.Tell(o, events.Normal("Healthy", "probes get through"), events.Warning("Unhealthy", "probes fail"))
 	}
 	r.Tell(o, events.Normal("Deleted", "nothing is left of it"))
-	stored := flushEvents(t, r, c, o.Namespace)
-	if !slices.ContainsFunc(stored, func(h storedEvent) bool { return h.Reason == "Deleted" }) {
+	stored := flushRecorder(t, r, c, o.Namespace)
+	if !slices.ContainsFunc(stored, func(h recordedEvent) bool { return h.Reason == "Deleted" }) {
 		t.Errorf("the deletion was not recorded: %+v", stored)
 	}
 }
@@ -128,7 +125,7 @@ func TestHungEventWriteDoesNotBlockCallers(t *testing.T) {
 	c := localtest.Client(t, localtest.ControlPlane(t))
 	hanging := hangingClient{Client: c, called: make(chan struct{}), end: t.Context().Done()}
 	r := events.NewRecorder(hanging, localtest.Quiet())
-	r.Tell(object(t, c), events.Warning("Failed", "no such image"))
+	r.Tell(involvedObject(t, c), events.Warning("Failed", "no such image"))
 	<-hanging.called
 	canceled, cancel := context.WithCancel(t.Context())
 	cancel()
