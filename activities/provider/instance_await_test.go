@@ -1,4 +1,4 @@
-package instance
+package provider_test
 
 import (
 	"context"
@@ -10,6 +10,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"go.temporal.io/sdk/testsuite"
 
+	"example.com/fairlead/activities/instance"
 	"example.com/fairlead/activities/outcome"
 	"example.com/fairlead/activities/provider"
 	"example.com/fairlead/temporal/wire"
@@ -91,7 +92,7 @@ func TestVanish(t *testing.T) {
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			p := &scriptedProvider{answers: tt.answers}
-			a := &Activities{Provider: p}
+			a := &instance.Activities{Provider: p}
 			var e wire.Entry
 			if tt.until > 0 {
 				e.AttemptUntil = time.Now().Add(tt.until)
@@ -109,7 +110,7 @@ func TestSettle(t *testing.T) {
 		provider.Provisioning: false, provider.Unknown: false, provider.Running: true, provider.Stopped: true, provider.Halted: true,
 	} {
 		t.Run(string(state), func(t *testing.T) {
-			a := &Activities{Provider: &scriptedProvider{answers: []getResult{{state: state}}}}
+			a := &instance.Activities{Provider: &scriptedProvider{answers: []getResult{{state: state}}}}
 			seen, err := call(t, a.Settle, wire.Entry{})
 			if settled && (err != nil || seen.State != string(state)) || !settled && !isNotYet(err) {
 				t.Errorf("state %q, error %v; want settled %v", seen.State, err, settled)
@@ -119,7 +120,7 @@ func TestSettle(t *testing.T) {
 }
 
 func TestPermanentGetAndDeleteErrorsAreRetried(t *testing.T) {
-	a := &Activities{Provider: &scriptedProvider{answers: []getResult{{err: fmt.Errorf("forbidden: %w", provider.ErrPermanent)}}}}
+	a := &instance.Activities{Provider: &scriptedProvider{answers: []getResult{{err: fmt.Errorf("forbidden: %w", provider.ErrPermanent)}}}}
 	for name, fn := range map[string]func(context.Context, wire.InstanceInput) (wire.Instance, error){"get": a.Get, "vanish": a.Vanish, "delete": a.Delete} {
 		t.Run(name, func(t *testing.T) {
 			if _, err := call(t, fn, wire.Entry{}); !errors.Is(provider.Class(err), provider.ErrTransient) {
@@ -132,7 +133,7 @@ func TestPermanentGetAndDeleteErrorsAreRetried(t *testing.T) {
 // Permission to write one Proxy's status must not allow deleting another Proxy's instance.
 func TestEntryOfAnotherProxyCausesNoProviderCall(t *testing.T) {
 	p := &scriptedProvider{answers: []getResult{{state: provider.Running}}}
-	a := &Activities{Provider: p}
+	a := &instance.Activities{Provider: p}
 	others := wire.InstanceInput{Proxy: wire.ProxyRef{UID: "u2"}, Entry: wire.Entry{Name: provider.InstanceName("u1")}}
 	for name, want := range map[string]struct {
 		call  func(context.Context, wire.InstanceInput) (wire.Instance, error)
@@ -166,10 +167,10 @@ func TestPollsReportPersistentFailures(t *testing.T) {
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			for what, fn := range map[string]func(*Activities, context.Context, wire.InstanceInput) (wire.Instance, error){
-				"settle": (*Activities).Settle, "vanish": (*Activities).Vanish,
+			for what, fn := range map[string]func(*instance.Activities, context.Context, wire.InstanceInput) (wire.Instance, error){
+				"settle": (*instance.Activities).Settle, "vanish": (*instance.Activities).Vanish,
 			} {
-				a := &Activities{Provider: &scriptedProvider{answers: []getResult{tt.answer}}}
+				a := &instance.Activities{Provider: &scriptedProvider{answers: []getResult{tt.answer}}}
 				poll := func(ctx context.Context, in wire.InstanceInput) (wire.Instance, error) { return fn(a, ctx, in) }
 				_, err := callAfter(t, poll, wire.InstanceInput{Quiet: tt.quiet, Patience: time.Minute}, tt.failing)
 				var failing *outcome.Failing
@@ -183,7 +184,7 @@ func TestPollsReportPersistentFailures(t *testing.T) {
 
 func TestWaitReturnsCurrentStateAfterItsTimeout(t *testing.T) {
 	p := &scriptedProvider{answers: []getResult{{state: provider.Provisioning}}}
-	a := &Activities{Provider: p}
+	a := &instance.Activities{Provider: p}
 	p.message = "ImagePullBackOff: no such image"
 	for name, tt := range map[string]struct {
 		reported string
@@ -217,7 +218,7 @@ func (l *asyncProvider) CreatePending(context.Context, provider.ID) (bool, error
 func TestVanishWaitsForPendingInsert(t *testing.T) {
 	for _, p := range []*asyncProvider{{pending: true}, {err: provider.ErrTransient}, {}} {
 		p.answers = []getResult{{err: provider.ErrNotFound}}
-		seen, err := call(t, (&Activities{Provider: p}).Vanish, wire.Entry{})
+		seen, err := call(t, (&instance.Activities{Provider: p}).Vanish, wire.Entry{})
 		if gone, want := seen.State == wire.StateGone, !p.pending && p.err == nil; gone != want {
 			t.Errorf("pending %t, error %v: got %+v, %v", p.pending, p.err, seen, err)
 		}
@@ -232,7 +233,7 @@ func TestVanishWaitsForAHiddenInstanceOnlyAfterALostCreate(t *testing.T) {
 	for attemptUntil, want := range map[time.Time]bool{{}: true, time.Now().Add(-time.Minute): false, time.Now().Add(-2 * time.Hour): true} {
 		p := &lateProvider{}
 		p.answers = []getResult{{err: provider.ErrNotFound}}
-		seen, err := call(t, (&Activities{Provider: p}).Vanish, wire.Entry{AttemptUntil: attemptUntil})
+		seen, err := call(t, (&instance.Activities{Provider: p}).Vanish, wire.Entry{AttemptUntil: attemptUntil})
 		if gone := seen.State == wire.StateGone; gone != want {
 			t.Errorf("attempt until %s: gone = %t, %v, want %t", attemptUntil, gone, err, want)
 		}
