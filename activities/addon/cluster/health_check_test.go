@@ -1,4 +1,4 @@
-package health_test
+package cluster_test
 
 import (
 	"context"
@@ -22,7 +22,7 @@ import (
 
 func TestSummary(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t)
+	w := newHealthWorld(t)
 	config, service, data, deploy := w.createYAML(settings), w.createYAML(balancer), w.createYAML(claim), w.createYAML(web+oneOfTwo)
 	gone := config
 	gone.Name = "gone"
@@ -65,7 +65,7 @@ status: {observedGeneration: 1, replicas: 2, updatedReplicas: 2, unavailableRepl
 
 func TestMessageExplainsWaitingPods(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t)
+	w := newHealthWorld(t)
 	w.createYAML("apiVersion: v1\nkind: ServiceAccount\nmetadata: {name: default}\n")
 	pod := func(name, app, status string) {
 		w.createYAML("apiVersion: v1\nkind: Pod\nmetadata: {name: " + name + ", labels: {app: " + app + "}}\nspec: {containers: [{name: main, image: example/none}]}\nstatus: " + status)
@@ -94,7 +94,7 @@ func TestMessageExplainsOnlyRecentCrashOfReadyPod(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			w := newWorld(t)
+			w := newHealthWorld(t)
 			w.createYAML("apiVersion: v1\nkind: ServiceAccount\nmetadata: {name: default}\n")
 			w.createYAML(`apiVersion: v1
 kind: Pod
@@ -115,7 +115,7 @@ status: {phase: Running, containerStatuses: [{name: main, image: i, imageID: i, 
 
 func TestRecreatedObjectIsMissing(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t)
+	w := newHealthWorld(t)
 	applied := w.createYAML(settings)
 	w.remove(applied, "v1")
 	again := w.createYAML(settings)
@@ -135,7 +135,7 @@ func TestRecreatedObjectIsMissing(t *testing.T) {
 
 func TestBriefBoundsTheMessage(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t)
+	w := newHealthWorld(t)
 	deploy := w.createYAML(web + `
 status: {observedGeneration: 1, conditions: [{type: ReplicaFailure, status: "True", reason: FailedCreate, message: "first\n\u001b[31mthird ` + strings.Repeat("ä", 5000) + `"}]}
 `)
@@ -184,7 +184,7 @@ func (w *responseRecorder) Write(p []byte) (int, error) {
 
 func TestTheContentOfSecretsIsNotRead(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t)
+	w := newHealthWorld(t)
 	secret := w.createYAML("apiVersion: v1\nkind: Secret\nmetadata: {name: key, finalizers: [example.com/hold]}\nstringData: {password: hunter2}\n")
 	seen := &responseRecorder{}
 	recorded := w.client(func(c *rest.Config) {
@@ -209,7 +209,7 @@ func TestTheContentOfSecretsIsNotRead(t *testing.T) {
 
 func TestAPIServerOutageIsAnError(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t)
+	w := newHealthWorld(t)
 	config := w.createYAML(settings)
 
 	unreachable := w.client(func(c *rest.Config) {

@@ -1,4 +1,4 @@
-package health_test
+package cluster_test
 
 import (
 	"fmt"
@@ -41,7 +41,7 @@ func TestRoutesAndKnownCustomResources(t *testing.T) {
 
 func TestAClaimIsHealthyUntilAPodWaitsForIt(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t)
+	w := newHealthWorld(t)
 	w.create(object(t, "apiVersion: storage.k8s.io/v1\nkind: StorageClass\nprovisioner: example.com/disk\nvolumeBindingMode: WaitForFirstConsumer\nmetadata: {name: "+w.namespace+"}"))
 
 	for metadata, want := range map[string]addons.HealthStatus{

@@ -1,6 +1,6 @@
 //go:build soak
 
-package health_test
+package cluster_test
 
 import (
 	"fmt"
@@ -47,7 +47,7 @@ func (f *requestCounter) RoundTrip(req *http.Request) (*http.Response, error) {
 
 // Not parallel, because it measures the process's memory.
 func TestSoakCheckBoundsRequestsAndMemory(t *testing.T) {
-	w := newWorld(t)
+	w := newHealthWorld(t)
 	objects := w.makeMany()
 	f := &requestCounter{}
 	c := w.client(func(c *rest.Config) {
@@ -81,7 +81,7 @@ func TestSoakCheckBoundsRequestsAndMemory(t *testing.T) {
 	}
 }
 
-func (w *world) makeMany() []health.Owned {
+func (w *healthWorld) makeMany() []health.Owned {
 	w.t.Helper()
 	objects := make([]health.Owned, objectCount)
 	large := strings.Repeat("x", largeBytes)

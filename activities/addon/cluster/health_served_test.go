@@ -1,4 +1,4 @@
-package health_test
+package cluster_test
 
 import (
 	"context"
@@ -22,7 +22,7 @@ import (
 
 func TestObjectOfADeletedCRDIsUnknown(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t)
+	w := newHealthWorld(t)
 	definition := w.createYAML(`
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
@@ -103,7 +103,7 @@ spec:
 
 func TestObjectOfAnUnavailableAPIServiceIsUnknown(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t)
+	w := newHealthWorld(t)
 	service := object(t, `
 apiVersion: apiregistration.k8s.io/v1
 kind: APIService
@@ -139,7 +139,7 @@ spec: {group: away.example.com, version: v1, groupPriorityMinimum: 100, versionP
 
 func TestMissingPermissionIsNamed(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t)
+	w := newHealthWorld(t)
 	secret := w.createYAML("apiVersion: v1\nkind: Secret\nmetadata: {name: key}\n")
 	deploy := w.createYAML(web)
 	namespace := &unstructured.Unstructured{}

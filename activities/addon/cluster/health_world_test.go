@@ -1,8 +1,7 @@
-package health_test
+package cluster_test
 
 import (
 	"context"
-	"os"
 	"testing"
 
 	"k8s.io/apimachinery/pkg/api/meta"
@@ -17,11 +16,9 @@ import (
 	"example.com/fairlead/deploy/local/localtest"
 )
 
-func TestMain(m *testing.M) { os.Exit(localtest.Main(m)) }
-
-// world is the test fixture: a namespace on a real API server. No controllers run, so tests write the statuses
+// healthWorld is the test fixture: a namespace on a real API server. No controllers run, so tests write the statuses
 // themselves.
-type world struct {
+type healthWorld struct {
 	client.Client
 
 	t         *testing.T
@@ -29,16 +26,16 @@ type world struct {
 	namespace string
 }
 
-func newWorld(t *testing.T) *world {
+func newHealthWorld(t *testing.T) *healthWorld {
 	t.Helper()
 	config := localtest.ControlPlane(t)
 	config.QPS = -1
 	c := localtest.Client(t, config)
-	return &world{Client: c, t: t, config: config, namespace: localtest.Namespace(t, c, "health")}
+	return &healthWorld{Client: c, t: t, config: config, namespace: localtest.Namespace(t, c, "health")}
 }
 
 // mapper returns a new RESTMapper, with current discovery data.
-func (w *world) mapper() meta.RESTMapper {
+func (w *healthWorld) mapper() meta.RESTMapper {
 	w.t.Helper()
 	h, err := rest.HTTPClientFor(w.config)
 	w.must(err)
@@ -48,7 +45,7 @@ func (w *world) mapper() meta.RESTMapper {
 }
 
 // createYAML creates the object in text, including its status.
-func (w *world) createYAML(text string) health.Owned {
+func (w *healthWorld) createYAML(text string) health.Owned {
 	w.t.Helper()
 	o := object(w.t, text)
 	if o.GetNamespace() == "" {
@@ -57,7 +54,7 @@ func (w *world) createYAML(text string) health.Owned {
 	return w.create(o)
 }
 
-func (w *world) create(o *unstructured.Unstructured) health.Owned {
+func (w *healthWorld) create(o *unstructured.Unstructured) health.Owned {
 	w.t.Helper()
 	status, ok := o.Object["status"]
 	delete(o.Object, "status")
@@ -69,7 +66,7 @@ func (w *world) create(o *unstructured.Unstructured) health.Owned {
 	return health.Owned{ID: manifest.Object{Unstructured: o}.ID(), UID: o.GetUID()}
 }
 
-func (w *world) remove(o health.Owned, apiVersion string) {
+func (w *healthWorld) remove(o health.Owned, apiVersion string) {
 	w.t.Helper()
 	live := &unstructured.Unstructured{}
 	live.SetAPIVersion(apiVersion)
@@ -79,19 +76,19 @@ func (w *world) remove(o health.Owned, apiVersion string) {
 	w.must(w.Delete(w.t.Context(), live))
 }
 
-func (w *world) check(objects ...health.Owned) addons.Health {
+func (w *healthWorld) check(objects ...health.Owned) addons.Health {
 	w.t.Helper()
 	return w.checkAs(w.Client, w.mapper(), objects...)
 }
 
-func (w *world) checkAs(reader client.Reader, mapper meta.RESTMapper, objects ...health.Owned) addons.Health {
+func (w *healthWorld) checkAs(reader client.Reader, mapper meta.RESTMapper, objects ...health.Owned) addons.Health {
 	w.t.Helper()
 	h, err := health.Check(w.t.Context(), reader, mapper, objects)
 	w.must(err)
 	return h
 }
 
-func (w *world) must(err error) {
+func (w *healthWorld) must(err error) {
 	w.t.Helper()
 	if err != nil {
 		w.t.Fatal(err)
@@ -99,7 +96,7 @@ func (w *world) must(err error) {
 }
 
 // client returns a client for the same API server with a modified config.
-func (w *world) client(change func(*rest.Config)) client.Client {
+func (w *healthWorld) client(change func(*rest.Config)) client.Client {
 	w.t.Helper()
 	config := rest.CopyConfig(w.config)
 	change(config)

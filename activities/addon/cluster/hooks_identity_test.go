@@ -1,4 +1,4 @@
-package hooks_test
+package cluster_test
 
 import (
 	"context"
@@ -30,7 +30,7 @@ func (r identityRecorder) Watch(ctx context.Context, list client.ObjectList, opt
 
 func TestHookIsWatchedAsTheAddon(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t)
+	w := newHookWorld(t)
 	h, seen := w.job("migrate"), make(chan *account.Account, 1)
 	w.Client = identityRecorder{w.Client, seen}
 	ref := &addons.ServiceAccountRef{Namespace: w.namespace, Name: "default"}

@@ -1,4 +1,4 @@
-package hooks_test
+package cluster_test
 
 import (
 	"context"
@@ -48,7 +48,7 @@ func TestOutage(t *testing.T) {
 	unreachable := errors.New("connection refused")
 	forbidden := apierrors.NewForbidden(schema.GroupResource{Group: "batch", Resource: "jobs"}, "migrate", errors.New("no such right"))
 	t.Run("a hook that completes during a watch outage succeeds", func(t *testing.T) {
-		w := newWorld(t)
+		w := newHookWorld(t)
 		h := w.job("migrate")
 		w.Client = &noListClient{w.Client, unreachable}
 		r := w.run(h, "1", 10*time.Second)
@@ -58,7 +58,7 @@ func TestOutage(t *testing.T) {
 		w.must(err)
 	})
 	t.Run("a read error is not a hook failure", func(t *testing.T) {
-		w := newWorld(t)
+		w := newHookWorld(t)
 		h := w.job("migrate")
 		w.must(w.Client.Create(t.Context(), h.DeepCopy()))
 		w.Client = &noReadClient{noListClient{w.Client, unreachable}}
@@ -69,7 +69,7 @@ func TestOutage(t *testing.T) {
 		}
 	})
 	t.Run("a missing permission is reported at once", func(t *testing.T) {
-		w := newWorld(t)
+		w := newHookWorld(t)
 		h := w.job("migrate")
 		w.Client = &noListClient{w.Client, forbidden}
 		_, err := w.run(h, "1", time.Minute).result()
@@ -83,7 +83,7 @@ func TestOutage(t *testing.T) {
 func TestHookEdgeCases(t *testing.T) {
 	t.Parallel()
 	t.Run("a Job whose TTL is null has none", func(t *testing.T) {
-		w := newWorld(t)
+		w := newHookWorld(t)
 		h := w.job("migrate", func(h *manifest.Hook) {
 			spec, _ := h.Object.Object["spec"].(map[string]any)
 			spec["ttlSecondsAfterFinished"] = nil
@@ -94,7 +94,7 @@ func TestHookEdgeCases(t *testing.T) {
 		w.must(err)
 	})
 	t.Run("one that is suspended says so", func(t *testing.T) {
-		w := newWorld(t)
+		w := newHookWorld(t)
 		h := w.job("migrate", func(h *manifest.Hook) {
 			spec, _ := h.Object.Object["spec"].(map[string]any)
 			spec["suspend"] = true
@@ -102,7 +102,7 @@ func TestHookEdgeCases(t *testing.T) {
 		w.wantFailure(w.run(h, "1", 10*time.Second), "timed out after 10s", "suspended")
 	})
 	t.Run("a resumed run recreates a deleted hook", func(t *testing.T) {
-		w := newWorld(t)
+		w := newHookWorld(t)
 		h := w.hook("{apiVersion: v1, kind: ConfigMap, metadata: {name: settings, finalizers: [example.com/wait]}}")
 		_, err := w.run(h, "1", time.Minute).result()
 		w.must(err)
@@ -118,7 +118,7 @@ func TestHookEdgeCases(t *testing.T) {
 		w.must(w.Client.Patch(t.Context(), w.live(h), client.RawPatch("application/merge-patch+json", []byte(`{"metadata":{"finalizers":null}}`))))
 	})
 	t.Run("a run must have a name", func(t *testing.T) {
-		w := newWorld(t)
+		w := newHookWorld(t)
 		h := w.job("migrate")
 		for _, name := range []string{"", "\xff", strings.Repeat("x", 600)} {
 			if _, err := w.run(h, name, time.Minute).result(); err == nil || w.live(h) != nil {

@@ -1,4 +1,4 @@
-package hooks_test
+package cluster_test
 
 import (
 	"context"
@@ -17,7 +17,7 @@ import (
 
 func TestResume(t *testing.T) {
 	t.Run("a resumed run waits for its existing Job", func(t *testing.T) {
-		w := newWorld(t)
+		w := newHookWorld(t)
 		h := w.job("migrate")
 		dead, kill := context.WithCancel(t.Context())
 		first := make(chan error, 1)
@@ -39,7 +39,7 @@ func TestResume(t *testing.T) {
 		}
 	})
 	t.Run("the next run creates a new Job", func(t *testing.T) {
-		w := newWorld(t)
+		w := newHookWorld(t)
 		h := w.job("migrate")
 		r := w.start(h, "1")
 		w.status(h, completed)
@@ -55,7 +55,7 @@ func TestResume(t *testing.T) {
 		w.must(err)
 	})
 	t.Run("two hooks of one name at one event both run", func(t *testing.T) {
-		w := newWorld(t)
+		w := newHookWorld(t)
 		first, second := w.job("migrate"), w.job("migrate", policies(manifest.BeforeHookCreation, manifest.HookSucceeded))
 		r := w.start(first, "1/pre-install/0")
 		w.status(first, completed)
@@ -71,7 +71,7 @@ func TestResume(t *testing.T) {
 		}
 	})
 	t.Run("an existing object is retained without before-hook-creation", func(t *testing.T) {
-		w := newWorld(t)
+		w := newHookWorld(t)
 		h := w.job("migrate", policies(manifest.HookSucceeded))
 		w.must(w.Client.Create(t.Context(), h.DeepCopy()))
 		w.wantFailure(w.run(h, "1", time.Minute), "it exists already", "before-hook-creation")
@@ -80,7 +80,7 @@ func TestResume(t *testing.T) {
 		}
 	})
 	t.Run("another add-on's object is retained", func(t *testing.T) {
-		w := newWorld(t)
+		w := newHookWorld(t)
 		h := w.job("migrate")
 		theirs := h.DeepCopy()
 		theirs.SetLabels(map[string]string{addons.LabelAddon: "bakery"})
@@ -97,7 +97,7 @@ func TestTTL(t *testing.T) {
 		n, _, _ := unstructured.NestedInt64(o.Object, "spec", "ttlSecondsAfterFinished")
 		return n
 	}
-	w := newWorld(t)
+	w := newHookWorld(t)
 	h := w.job("migrate", ttl(0))
 	r := w.start(h, "1")
 	if got := seconds(w.live(h)); got < 3600 {
@@ -128,7 +128,7 @@ func ran(run string, all ...manifest.Hook) []hooks.Ran {
 
 func TestDeletePolicies(t *testing.T) {
 	// runHooks runs one hook for each list of policies. The hooks are named a, b and so on.
-	runHooks := func(w *world, all ...[]manifest.DeletePolicy) []manifest.Hook {
+	runHooks := func(w *hookWorld, all ...[]manifest.DeletePolicy) []manifest.Hook {
 		var ran []manifest.Hook
 		for i, p := range all {
 			h := w.hook("{apiVersion: v1, kind: ConfigMap, metadata: {name: "+string(rune('a'+i))+"}}", policies(p...))
@@ -138,7 +138,7 @@ func TestDeletePolicies(t *testing.T) {
 		}
 		return ran
 	}
-	remaining := func(w *world, ran []manifest.Hook) string {
+	remaining := func(w *hookWorld, ran []manifest.Hook) string {
 		var left string
 		for _, h := range ran {
 			if w.live(h) != nil {
@@ -153,13 +153,13 @@ func TestDeletePolicies(t *testing.T) {
 	before := []manifest.DeletePolicy{manifest.BeforeHookCreation}
 
 	t.Run("nothing is deleted before all hooks have run", func(t *testing.T) {
-		w := newWorld(t)
+		w := newHookWorld(t)
 		if left := remaining(w, runHooks(w, succeeded, always)); left != "ab" {
 			t.Errorf("remaining: %q", left)
 		}
 	})
 	t.Run("success deletes the hooks with hook-succeeded", func(t *testing.T) {
-		w := newWorld(t)
+		w := newHookWorld(t)
 		all := runHooks(w, succeeded, failed, always, before)
 		for range 2 {
 			w.must(w.Succeeded(t.Context(), ran("1", all...)))
@@ -169,7 +169,7 @@ func TestDeletePolicies(t *testing.T) {
 		}
 	})
 	t.Run("a failure applies hook-failed to the hook and hook-succeeded to earlier ones", func(t *testing.T) {
-		w := newWorld(t)
+		w := newHookWorld(t)
 		all := runHooks(w, succeeded, failed, before, always)
 		w.must(w.Failed(t.Context(), ran("1", all...)[3], ran("1", all[:3]...)))
 		if left := remaining(w, all); left != "bc" {
@@ -182,7 +182,7 @@ func TestDeletePolicies(t *testing.T) {
 		}
 	})
 	t.Run("another run's object is retained", func(t *testing.T) {
-		w := newWorld(t)
+		w := newHookWorld(t)
 		all := runHooks(w, succeeded)
 		w.must(w.Succeeded(t.Context(), ran("another", all...)))
 		if left := remaining(w, all); left != "a" {
@@ -190,7 +190,7 @@ func TestDeletePolicies(t *testing.T) {
 		}
 	})
 	t.Run("a CRD is never deleted", func(t *testing.T) {
-		w := newWorld(t)
+		w := newHookWorld(t)
 		h := w.hook(`
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
@@ -212,7 +212,7 @@ spec:
 }
 
 func TestTimeoutCountsFromWhenTheRunBegan(t *testing.T) {
-	w := newWorld(t)
+	w := newHookWorld(t)
 	h := w.job("migrate")
 	_, err := w.Run(t.Context(), hooks.Ran{Hook: h, Run: "1", Began: time.Now().Add(-time.Hour)}, 10*time.Minute, func(string) {})
 	var failed *hooks.FailedError

@@ -1,4 +1,4 @@
-package hooks_test
+package cluster_test
 
 import (
 	"context"
@@ -21,7 +21,7 @@ import (
 func labelled(h *manifest.Hook) { h.SetLabels(map[string]string{addons.LabelAddon: "shop"}) }
 
 // timeOut runs h with a timeout that has passed, and returns the Jobs of the namespace.
-func (w *world) timeOut(h manifest.Hook, run string, before ...hooks.Ran) []batchv1.Job {
+func (w *hookWorld) timeOut(h manifest.Hook, run string, before ...hooks.Ran) []batchv1.Job {
 	w.t.Helper()
 	ran := hooks.Ran{Hook: h, Run: run, Began: time.Now().Add(-time.Hour)}
 	r := &running{done: make(chan struct{})}
@@ -41,7 +41,7 @@ func TestRetryAfterATimeout(t *testing.T) {
 	}
 	for name, change := range map[string]func(*manifest.Hook){"name": labelled, "generateName": generated} {
 		t.Run("waits for the Job with a "+name, func(t *testing.T) {
-			w := newWorld(t)
+			w := newHookWorld(t)
 			h := w.job("migrate", labelled, change, policies(manifest.HookSucceeded, manifest.HookFailed))
 			first := w.timeOut(h, "a/pre-upgrade/0/0")[0]
 			if jobs := w.timeOut(h, "a/pre-upgrade/0/1"); len(jobs) != 1 || jobs[0].UID != first.UID {
@@ -58,7 +58,7 @@ func TestRetryAfterATimeout(t *testing.T) {
 		})
 	}
 	t.Run("replaces a failed Job, and the Job of another sync", func(t *testing.T) {
-		w := newWorld(t)
+		w := newHookWorld(t)
 		h := w.job("migrate", labelled)
 		first := w.timeOut(h, "a/pre-upgrade/0/0")[0]
 		w.status(h, failed)
@@ -71,7 +71,7 @@ func TestRetryAfterATimeout(t *testing.T) {
 
 // migration runs a ServiceAccount hook and a Job that outlasts its timeout, in sync "a". It returns both hooks, and the
 // UID of the account.
-func (w *world) migration(all ...manifest.DeletePolicy) (account, job manifest.Hook, uid types.UID) {
+func (w *hookWorld) migration(all ...manifest.DeletePolicy) (account, job manifest.Hook, uid types.UID) {
 	w.t.Helper()
 	account = w.hook("{apiVersion: v1, kind: ServiceAccount, metadata: {name: migrate}}", labelled, policies(all...))
 	job = w.job("migrate", labelled, policies(all...))
@@ -85,7 +85,7 @@ func (w *world) migration(all ...manifest.DeletePolicy) (account, job manifest.H
 }
 
 // support runs a hook that is not a Job, and returns the UID of its object.
-func (w *world) support(h manifest.Hook, run string) types.UID {
+func (w *hookWorld) support(h manifest.Hook, run string) types.UID {
 	w.t.Helper()
 	_, err := w.run(h, run, time.Hour).result()
 	w.must(err)
@@ -93,7 +93,7 @@ func (w *world) support(h manifest.Hook, run string) types.UID {
 }
 
 // addPod creates a pod of a Job.
-func (w *world) addPod(job manifest.Hook, name, status string) {
+func (w *hookWorld) addPod(job manifest.Hook, name, status string) {
 	w.t.Helper()
 	pod := w.pod(name)
 	pod.SetLabels(map[string]string{"batch.kubernetes.io/controller-uid": string(w.live(job).GetUID())})
@@ -106,7 +106,7 @@ func TestRetryRetainsTheAccountOfARunningJob(t *testing.T) {
 		{manifest.BeforeHookCreation, manifest.HookSucceeded}, {manifest.HookSucceeded, manifest.HookFailed},
 	} {
 		t.Run(fmt.Sprint("until it succeeds, with ", all), func(t *testing.T) {
-			w := newWorld(t)
+			w := newHookWorld(t)
 			account, job, first := w.migration(all...)
 			if uid := w.support(account, "a/pre-upgrade/0/1"); uid != first {
 				t.Fatalf("UID of the account = %s, want the first, %s", uid, first)
@@ -118,7 +118,7 @@ func TestRetryRetainsTheAccountOfARunningJob(t *testing.T) {
 			}
 		})
 		t.Run(fmt.Sprint("until it fails, with ", all), func(t *testing.T) {
-			w := newWorld(t)
+			w := newHookWorld(t)
 			account, job, first := w.migration(all...)
 			w.status(job, failed)
 			failedJob := w.live(job).GetUID()
@@ -133,7 +133,7 @@ func TestNewSyncWaitsForARunningJob(t *testing.T) {
 	const crashed = `{phase: Failed, containerStatuses: [{name: main, image: i, imageID: i, ready: false, restartCount: 0, state: {terminated: {exitCode: 3}}}]}`
 	for _, replaced := range []string{"the account", "the Job", "the account of a renamed Job"} {
 		t.Run("before it replaces "+replaced, func(t *testing.T) {
-			w := newWorld(t)
+			w := newHookWorld(t)
 			h, job, _ := w.migration(manifest.HookSucceeded, manifest.HookFailed)
 			switch replaced {
 			case "the Job":
@@ -160,7 +160,7 @@ func TestNewSyncWaitsForARunningJob(t *testing.T) {
 		})
 	}
 	t.Run("but not for one whose pod cannot start", func(t *testing.T) {
-		w := newWorld(t)
+		w := newHookWorld(t)
 		account, job, first := w.migration(manifest.BeforeHookCreation)
 		w.addPod(job, "pending", `{phase: Pending, conditions: [{type: PodScheduled, status: "False", reason: Unschedulable}]}`)
 		if w.support(account, "b/pre-upgrade/0/0") == first {
@@ -170,7 +170,7 @@ func TestNewSyncWaitsForARunningJob(t *testing.T) {
 }
 
 func TestTimeoutSaysWhyAJobHasNoPod(t *testing.T) {
-	w := newWorld(t)
+	w := newHookWorld(t)
 	h := w.job("migrate", labelled)
 	job := w.timeOut(h, "a/pre-upgrade/0/0")[0]
 	w.must(w.Client.Create(t.Context(), &corev1.Event{

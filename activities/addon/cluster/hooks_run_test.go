@@ -1,4 +1,4 @@
-package hooks_test
+package cluster_test
 
 import (
 	"context"
@@ -44,7 +44,7 @@ func TestAt(t *testing.T) {
 func TestRun(t *testing.T) {
 	t.Parallel()
 	t.Run("a Job is awaited and its progress reported", func(t *testing.T) {
-		w := newWorld(t)
+		w := newHookWorld(t)
 		h := w.job("migrate")
 		r := w.start(h, "1")
 		w.status(h, `{active: 1, startTime: `+now+`}`)
@@ -58,14 +58,14 @@ func TestRun(t *testing.T) {
 		w.must(err)
 	})
 	t.Run("a Job that fails says why", func(t *testing.T) {
-		w := newWorld(t)
+		w := newHookWorld(t)
 		h := w.job("migrate")
 		r := w.start(h, "1")
 		w.status(h, failed)
 		w.wantFailure(r, "Job.batch "+w.namespace+"/migrate", "BackoffLimitExceeded: Job has reached the specified backoff limit")
 	})
 	t.Run("a failed Job names the failed container", func(t *testing.T) {
-		w := newWorld(t)
+		w := newHookWorld(t)
 		h := w.job("migrate")
 		r := w.start(h, "1")
 		pod := w.pod("migrate-x")
@@ -76,7 +76,7 @@ func TestRun(t *testing.T) {
 		w.wantFailure(r, "BackoffLimitExceeded", "container main exited with code 3")
 	})
 	t.Run("a Pod is waited for", func(t *testing.T) {
-		w := newWorld(t)
+		w := newHookWorld(t)
 		h := w.pod("check")
 		r := w.start(h, "1")
 		w.status(h, `{phase: Running}`)
@@ -85,14 +85,14 @@ func TestRun(t *testing.T) {
 		w.must(err)
 	})
 	t.Run("a failed Pod names the failed container", func(t *testing.T) {
-		w := newWorld(t)
+		w := newHookWorld(t)
 		h := w.pod("check")
 		r := w.start(h, "1")
 		w.status(h, `{phase: Failed, containerStatuses: [{name: main, image: i, imageID: i, ready: false, restartCount: 0, state: {terminated: {exitCode: 3}}}]}`)
 		w.wantFailure(r, "Pod "+w.namespace+"/check", "container main exited with code 3")
 	})
 	t.Run("other kinds succeed once created", func(t *testing.T) {
-		w := newWorld(t)
+		w := newHookWorld(t)
 		h := w.hook("{apiVersion: v1, kind: ConfigMap, metadata: {name: settings}, data: {a: b}}")
 		_, err := w.run(h, "1", time.Minute).result()
 		w.must(err)
@@ -102,7 +102,7 @@ func TestRun(t *testing.T) {
 	})
 	t.Run("a timeout reports why the pod is waiting", func(t *testing.T) {
 		t.Parallel()
-		w := newWorld(t)
+		w := newHookWorld(t)
 		h := w.pod("check")
 		r := w.run(h, "1", 10*time.Second)
 		eventually.Until(t, "the pod is there", func() bool { return w.live(h) != nil })
@@ -111,7 +111,7 @@ func TestRun(t *testing.T) {
 	})
 	t.Run("a stuck pod is reported before the timeout", func(t *testing.T) {
 		t.Parallel()
-		w := newWorld(t)
+		w := newHookWorld(t)
 		reported := make(chan string, 9)
 		w.Stuck = func(why string) { reported <- why }
 		h := w.pod("check")
@@ -127,14 +127,14 @@ func TestRun(t *testing.T) {
 		w.must(err)
 	})
 	t.Run("one that is deleted meanwhile fails", func(t *testing.T) {
-		w := newWorld(t)
+		w := newHookWorld(t)
 		h := w.job("migrate")
 		r := w.start(h, "1")
 		w.must(w.Client.Delete(t.Context(), w.live(h), client.PropagationPolicy(metav1.DeletePropagationBackground)))
 		w.wantFailure(r, "was deleted before it finished")
 	})
 	t.Run("one that the API server refuses fails, and shows no secret", func(t *testing.T) {
-		w := newWorld(t)
+		w := newHookWorld(t)
 		h := w.hook("{apiVersion: v1, kind: Service, metadata: {name: wrong}, spec: {type: c4nary, ports: [{port: 80}]}}")
 		r := w.run(h, "1", time.Minute)
 		w.wantFailure(r, "was refused", "***")
@@ -143,7 +143,7 @@ func TestRun(t *testing.T) {
 		}
 	})
 	t.Run("one without a name gets one", func(t *testing.T) {
-		w := newWorld(t)
+		w := newHookWorld(t)
 		h := w.hook("{apiVersion: v1, kind: ConfigMap, metadata: {generateName: once-xxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxx-}}")
 		for range 2 { // a repeated run creates one object
 			_, err := w.run(h, "1", time.Minute).result()
@@ -165,7 +165,7 @@ func TestRun(t *testing.T) {
 
 func TestOutput(t *testing.T) {
 	t.Run("is returned if the log policy requests it", func(t *testing.T) {
-		w := newWorld(t)
+		w := newHookWorld(t)
 		h := w.pod("check", logged(manifest.LogSucceeded))
 		r := w.start(h, "1")
 		w.status(h, `{phase: Succeeded}`)
@@ -176,7 +176,7 @@ func TestOutput(t *testing.T) {
 		}
 	})
 	t.Run("of a failure is in its error", func(t *testing.T) {
-		w := newWorld(t)
+		w := newHookWorld(t)
 		h := w.pod("check", logged(manifest.LogFailed))
 		r := w.start(h, "1")
 		w.status(h, `{phase: Failed}`)
@@ -187,7 +187,7 @@ func TestOutput(t *testing.T) {
 		}
 	})
 	t.Run("is no larger than a history takes, and shows no secret", func(t *testing.T) {
-		w := newWorld(t)
+		w := newHookWorld(t)
 		w.Logs = func(_ context.Context, _, _, _ string, last int64) (string, error) {
 			return strings.Repeat("c4nary\n", int(last)/7), nil
 		}
@@ -209,7 +209,7 @@ func TestOutput(t *testing.T) {
 		secret := strings.Repeat("c4nary", 900)
 		const maxOutputBytes = 10_000
 		for _, more := range []int{0, 1000, 70_000} {
-			w := newWorld(t)
+			w := newHookWorld(t)
 			w.Mask = func(s string) string { return strings.ReplaceAll(s, secret, "***") }
 			printed := strings.Repeat(secret, 12) + strings.Repeat("x", more)
 			w.Logs = func(_ context.Context, _, _, _ string, last int64) (string, error) {
@@ -226,7 +226,7 @@ func TestOutput(t *testing.T) {
 		}
 	})
 	t.Run("is empty unless the log policy requests it", func(t *testing.T) {
-		w := newWorld(t)
+		w := newHookWorld(t)
 		h := w.pod("check", logged(manifest.LogFailed))
 		r := w.start(h, "1")
 		w.status(h, `{phase: Succeeded}`)
@@ -236,7 +236,7 @@ func TestOutput(t *testing.T) {
 	})
 }
 
-func (w *world) pod(name string, change ...func(*manifest.Hook)) manifest.Hook {
+func (w *hookWorld) pod(name string, change ...func(*manifest.Hook)) manifest.Hook {
 	return w.hook(`
 apiVersion: v1
 kind: Pod
@@ -249,7 +249,7 @@ spec:
 }
 
 // wantFailure asserts that the run ends with a FailedError that contains the given substrings.
-func (w *world) wantFailure(r *running, words ...string) {
+func (w *hookWorld) wantFailure(r *running, words ...string) {
 	w.t.Helper()
 	_, err := r.result()
 	var f *hooks.FailedError

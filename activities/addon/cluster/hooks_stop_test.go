@@ -1,4 +1,4 @@
-package hooks_test
+package cluster_test
 
 import (
 	"testing"
@@ -13,7 +13,7 @@ import (
 )
 
 func TestStop(t *testing.T) {
-	w := newWorld(t)
+	w := newHookWorld(t)
 	of := func(addon string) func(*manifest.Hook) {
 		return func(h *manifest.Hook) { h.SetLabels(map[string]string{addons.LabelAddon: addon}) }
 	}
@@ -57,7 +57,7 @@ spec: {restartPolicy: Never, containers: [{name: main, image: example/none}]}
 }
 
 func TestStopFindsHooksWithGenerateName(t *testing.T) {
-	w := newWorld(t)
+	w := newHookWorld(t)
 	named := w.job("migrate", func(h *manifest.Hook) {
 		h.SetLabels(map[string]string{addons.LabelAddon: w.Addon})
 		h.SetName("")

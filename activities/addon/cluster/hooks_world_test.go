@@ -1,8 +1,7 @@
-package hooks_test
+package cluster_test
 
 import (
 	"context"
-	"os"
 	"strings"
 	"sync"
 	"testing"
@@ -21,11 +20,9 @@ import (
 	"example.com/fairlead/internal/testutil/eventually"
 )
 
-func TestMain(m *testing.M) { os.Exit(localtest.Main(m)) }
-
-// world is the test fixture: a namespace in which hooks run. There is no node, so tests set the statuses of
+// hookWorld is the test fixture: a namespace in which hooks run. There is no node, so tests set the statuses of
 // Jobs and Pods themselves.
-type world struct {
+type hookWorld struct {
 	*hooks.Runner
 
 	t         *testing.T
@@ -34,7 +31,7 @@ type world struct {
 	progress  []string
 }
 
-func newWorld(t *testing.T) *world {
+func newHookWorld(t *testing.T) *hookWorld {
 	t.Helper()
 	c := localtest.Client(t, localtest.ControlPlane(t))
 	logs := func(_ context.Context, _, pod, container string, _ int64) (string, error) {
@@ -46,7 +43,7 @@ func newWorld(t *testing.T) *world {
 	if err := c.Create(t.Context(), account); err != nil {
 		t.Fatal(err)
 	}
-	return &world{
+	return &hookWorld{
 		Runner: &hooks.Runner{Client: c, Logs: logs, Mask: masked, Addon: "shop"},
 		t:      t, namespace: namespace,
 	}
@@ -55,7 +52,7 @@ func newWorld(t *testing.T) *world {
 func masked(text string) string { return strings.ReplaceAll(text, "c4nary", "***") }
 
 // job returns a Job hook with the given changes.
-func (w *world) job(name string, change ...func(*manifest.Hook)) manifest.Hook {
+func (w *hookWorld) job(name string, change ...func(*manifest.Hook)) manifest.Hook {
 	return w.hook(`
 apiVersion: batch/v1
 kind: Job
@@ -68,7 +65,7 @@ spec:
 `, change...)
 }
 
-func (w *world) hook(text string, change ...func(*manifest.Hook)) manifest.Hook {
+func (w *hookWorld) hook(text string, change ...func(*manifest.Hook)) manifest.Hook {
 	w.t.Helper()
 	o := &unstructured.Unstructured{}
 	w.must(yaml.Unmarshal([]byte(text), &o.Object))
@@ -97,7 +94,7 @@ func logged(all ...manifest.LogPolicy) func(*manifest.Hook) {
 	return func(h *manifest.Hook) { h.LogPolicies = all }
 }
 
-func (w *world) must(err error) {
+func (w *hookWorld) must(err error) {
 	w.t.Helper()
 	if err != nil {
 		w.t.Fatal(err)
@@ -112,7 +109,7 @@ type running struct {
 }
 
 // start runs h and returns once its object exists.
-func (w *world) start(h manifest.Hook, run string) *running {
+func (w *hookWorld) start(h manifest.Hook, run string) *running {
 	w.t.Helper()
 	r := w.run(h, run, time.Minute)
 	eventually.Until(w.t, "the object of the hook is there", func() bool {
@@ -122,7 +119,7 @@ func (w *world) start(h manifest.Hook, run string) *running {
 	return r
 }
 
-func (w *world) run(h manifest.Hook, run string, timeout time.Duration) *running {
+func (w *hookWorld) run(h manifest.Hook, run string, timeout time.Duration) *running {
 	r := &running{done: make(chan struct{})}
 	go func() {
 		defer close(r.done)
@@ -141,7 +138,7 @@ func (r *running) result() (string, error) {
 }
 
 // live returns the live object of h, or nil.
-func (w *world) live(h manifest.Hook) *unstructured.Unstructured {
+func (w *hookWorld) live(h manifest.Hook) *unstructured.Unstructured {
 	w.t.Helper()
 	o := &unstructured.Unstructured{}
 	o.SetGroupVersionKind(h.GroupVersionKind())
@@ -156,7 +153,7 @@ func (w *world) live(h manifest.Hook) *unstructured.Unstructured {
 }
 
 // status sets the status of h's object, as a controller would.
-func (w *world) status(h manifest.Hook, status string) {
+func (w *hookWorld) status(h manifest.Hook, status string) {
 	w.t.Helper()
 	var s map[string]any
 	w.must(yaml.Unmarshal([]byte(status), &s))

@@ -1,7 +1,6 @@
-package watch_test
+package cluster_test
 
 import (
-	"os"
 	"strings"
 	"sync"
 	"testing"
@@ -15,8 +14,6 @@ import (
 	"example.com/fairlead/internal/addons/watch"
 	"example.com/fairlead/internal/testutil/eventually"
 )
-
-func TestMain(m *testing.M) { os.Exit(localtest.Main(m)) }
 
 func TestListIsSharedUntilAnAddonChanges(t *testing.T) {
 	config := localtest.ControlPlane(t)

@@ -1,4 +1,4 @@
-package workload
+package cluster_test
 
 import (
 	"strings"
@@ -12,6 +12,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"example.com/fairlead/activities/addon/manifest"
+	"example.com/fairlead/internal/addons/promotion/workload"
 )
 
 const (
@@ -42,20 +43,20 @@ func podAtNoon(t *testing.T, revision, status string) corev1.Pod {
 }
 
 func TestEachCauseHasItsGracePeriod(t *testing.T) {
-	for status, want := range map[string][4]State{
-		"phase: Pending": {Starting, Starting, Starting, Failing},
-		"phase: Failed":  {Gone, Gone, Gone, Gone},
-		restarted:        {Serving, Failing, Serving, Serving},
-		noImage:          {Starting, Failing, Failing, Failing},
-		`conditions: [{type: PodScheduled, status: "False"}]`:                                      {Starting, Starting, Failing, Failing},
-		`conditions: [{type: Ready, status: "False", lastTransitionTime: "2026-01-05T12:00:08Z"}]`: {Starting, Lost, Lost, Failing},
-		"containerStatuses: [{restartCount: 1, state: {terminated: {exitCode: 1}}}]":               {Starting, Starting, Starting, Failing},
-		"initContainerStatuses: [{restartCount: 2, state: {terminated: {exitCode: 1}}}]":           {Starting, Failing, Failing, Failing},
+	for status, want := range map[string][4]workload.State{
+		"phase: Pending": {workload.Starting, workload.Starting, workload.Starting, workload.Failing},
+		"phase: Failed":  {workload.Gone, workload.Gone, workload.Gone, workload.Gone},
+		restarted:        {workload.Serving, workload.Failing, workload.Serving, workload.Serving},
+		noImage:          {workload.Starting, workload.Failing, workload.Failing, workload.Failing},
+		`conditions: [{type: PodScheduled, status: "False"}]`:                                      {workload.Starting, workload.Starting, workload.Failing, workload.Failing},
+		`conditions: [{type: Ready, status: "False", lastTransitionTime: "2026-01-05T12:00:08Z"}]`: {workload.Starting, workload.Lost, workload.Lost, workload.Failing},
+		"containerStatuses: [{restartCount: 1, state: {terminated: {exitCode: 1}}}]":               {workload.Starting, workload.Starting, workload.Starting, workload.Failing},
+		"initContainerStatuses: [{restartCount: 2, state: {terminated: {exitCode: 1}}}]":           {workload.Starting, workload.Failing, workload.Failing, workload.Failing},
 	} {
-		var got [4]State
+		var got [4]workload.State
 
 		for i, age := range []time.Duration{10 * time.Second, time.Minute, 4 * time.Minute, 6 * time.Minute} {
-			got[i] = StateOf(new(podAtNoon(t, "", status)), noon.Add(age))
+			got[i] = workload.StateOf(new(podAtNoon(t, "", status)), noon.Add(age))
 		}
 
 		if got != want {
@@ -78,7 +79,7 @@ func TestOnlyCurrentPodsAreProgressAndOnlyStaleOnesBlock(t *testing.T) {
 		"a stale pod starts":     {[]corev1.Pod{podAtNoon(t, "old", "")}, false, false},
 		"a stale pod fails":      {[]corev1.Pod{podAtNoon(t, "old", noImage)}, false, true},
 	} {
-		got := Count(&live, c.pods, noon.Add(time.Minute))
+		got := workload.Count(&live, c.pods, noon.Add(time.Minute))
 		if got.Progress.Equal(noon) != c.advances || strings.Contains(got.Blocked, "kubectl -n ci delete pod ci-0") != c.blocked {
 			t.Errorf("%s: census = %+v, want advances=%t blocked=%t", name, got, c.advances, c.blocked)
 		}
@@ -101,7 +102,7 @@ func TestInputsAreWhatAPodReadsOnlyAtItsStart(t *testing.T) {
 
 	got := map[string]any{}
 
-	for in, values := range Inputs(objects) {
+	for in, values := range workload.Inputs(objects) {
 		if in.Input != in.Workload {
 			got[in.Input] = values[0]
 		}
@@ -118,7 +119,7 @@ func TestPodsThatNeverServeDoNotMoveTheDeadlineForever(t *testing.T) {
 	pods := []corev1.Pod{podAtNoon(t, "new", `conditions: [{type: Ready, status: "True"}]`), podAtNoon(t, "new", "")}
 	pods[1].CreationTimestamp.Time = later
 
-	if got, want := Count(&unstructured.Unstructured{}, pods, later).Deadline(time.Minute), noon.Add(2*time.Minute); !got.Equal(want) {
+	if got, want := workload.Count(&unstructured.Unstructured{}, pods, later).Deadline(time.Minute), noon.Add(2*time.Minute); !got.Equal(want) {
 		t.Errorf("deadline = %s, want %s", got, want)
 	}
 }
@@ -126,8 +127,8 @@ func TestPodsThatNeverServeDoNotMoveTheDeadlineForever(t *testing.T) {
 func TestScaleUpMayWaitForANodeAsLongAsForAnyStart(t *testing.T) {
 	pods := []corev1.Pod{podAtNoon(t, "", isReady), podAtNoon(t, "", `conditions: [{type: PodScheduled, status: "False"}]`)}
 
-	for age, want := range map[time.Duration]State{4 * time.Minute: Starting, 6 * time.Minute: Failing} {
-		if got := Count(&unstructured.Unstructured{}, pods, noon.Add(age)); len(got.All[want]) != 1 {
+	for age, want := range map[time.Duration]workload.State{4 * time.Minute: workload.Starting, 6 * time.Minute: workload.Failing} {
+		if got := workload.Count(&unstructured.Unstructured{}, pods, noon.Add(age)); len(got.All[want]) != 1 {
 			t.Errorf("pods after %s = %v, want one in state %d", age, got.All, want)
 		}
 	}
@@ -137,7 +138,7 @@ func TestPodBelowThePartitionBlocksNothing(t *testing.T) {
 	live := decode[unstructured.Unstructured](t,
 		"{apiVersion: apps/v1, kind: StatefulSet, spec: {updateStrategy: {rollingUpdate: {partition: 1}}}, status: {updateRevision: new}}")
 
-	if got := Count(&live, []corev1.Pod{podAtNoon(t, "old", noImage)}, noon.Add(time.Minute)).Blocked; got != "" {
+	if got := workload.Count(&live, []corev1.Pod{podAtNoon(t, "old", noImage)}, noon.Add(time.Minute)).Blocked; got != "" {
 		t.Errorf("blocked = %q, want none", got)
 	}
 }
