@@ -1,4 +1,4 @@
-package poolimport_test
+package proxies_test
 
 import (
 	"testing"

@@ -1,4 +1,4 @@
-package probeusage_test
+package proxies_test
 
 import (
 	"context"

@@ -1,6 +1,6 @@
 //go:build verify
 
-package providerfile_test
+package proxies_test
 
 import (
 	"testing"

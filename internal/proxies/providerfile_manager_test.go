@@ -1,4 +1,4 @@
-package providerfile_test
+package proxies_test
 
 import (
 	"errors"

@@ -1,4 +1,4 @@
-package squid
+package proxies_test
 
 import (
 	"bytes"
@@ -10,12 +10,13 @@ import (
 
 	"example.com/fairlead/activities/provider"
 	"example.com/fairlead/api/crawl/secrets"
+	"example.com/fairlead/internal/proxies/squid"
 )
 
 func TestUserDataIsTheSameOnEveryAttempt(t *testing.T) {
 	password := strings.Repeat("pä", 24) // 72 bytes, the limit
 	render := func(name string) []byte {
-		data, err := UserData(provider.Request{ID: provider.ID{Name: name}, Credentials: &secrets.Credentials{Username: "crawler", Password: password}}, Access{}, true)
+		data, err := squid.UserData(provider.Request{ID: provider.ID{Name: name}, Credentials: &secrets.Credentials{Username: "crawler", Password: password}}, squid.Access{}, true)
 		if err != nil {
 			t.Fatal(err)
 		}

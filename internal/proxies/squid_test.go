@@ -1,4 +1,4 @@
-package squid_test
+package proxies_test
 
 import (
 	"errors"

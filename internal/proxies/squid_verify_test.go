@@ -1,6 +1,6 @@
 //go:build verify
 
-package squid_test
+package proxies_test
 
 import (
 	"errors"
