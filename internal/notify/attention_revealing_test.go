@@ -1,4 +1,4 @@
-package attention
+package notify_test
 
 import (
 	"testing"

@@ -1,4 +1,4 @@
-package attention
+package notify_test
 
 import (
 	"fmt"
@@ -15,6 +15,7 @@ import (
 	api "example.com/fairlead/api/client"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/api/kube"
+	"example.com/fairlead/internal/pkg/attention"
 	"example.com/fairlead/internal/pkg/expiry"
 )
 
@@ -33,11 +34,11 @@ func list(t *testing.T, objects ...client.Object) []api.Attention {
 		t.Fatal(err)
 	}
 	cluster := fake.NewClientBuilder().WithScheme(scheme).WithObjects(objects...).Build()
-	seen, err := Objects{Live: cluster, Addons: cluster, Proxies: cluster, GitBase: "https://github.com"}.Observe(t.Context(), now)
+	seen, err := attention.Objects{Live: cluster, Addons: cluster, Proxies: cluster, GitBase: "https://github.com"}.Observe(t.Context(), now)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return List(seen)
+	return attention.List(seen)
 }
 
 func wantLines(t *testing.T, items []api.Attention, want ...string) {
@@ -111,10 +112,10 @@ func TestARollbackNamesTheCommitThatItUndid(t *testing.T) {
 }
 
 func TestTheInstallationIsDatedFromItsFirstObservation(t *testing.T) {
-	var onsets Onsets
-	var seen Observation
+	var onsets attention.Onsets
+	var seen attention.Observation
 	for _, at := range []time.Time{ago(3).Time, now} {
-		seen = NewObservation()
+		seen = attention.NewObservation()
 		seen.AddComponents([]api.Component{{Name: "temporal", State: api.ComponentDown, Message: "refused"}, {Name: "prober", State: api.ComponentNotConfigured}})
 		seen.AddCertificates([]expiry.Certificate{{Name: "old", What: "it", Effect: "TLS fails", NotAfter: ago(60).Time}, {Name: "old", NotAfter: now.Add(90 * 24 * time.Hour)}, {Name: "new", NotAfter: now.Add(31 * 24 * time.Hour)}}, at)
 		onsets.Date(seen, at)
@@ -126,7 +127,7 @@ func TestTheInstallationIsDatedFromItsFirstObservation(t *testing.T) {
 		delivery("pager", api.SyncSucceeded, 1), delivery("slack", api.SyncFailed, 2), delivery("slack", api.SyncFailed, 4),
 		delivery("pager", api.SyncFailed, 5), delivery("slack", api.SyncSucceeded, 6), delivery("slack", api.SyncFailed, 7),
 	}, now)
-	wantLines(t, List(seen),
+	wantLines(t, attention.List(seen),
 		"Failure certificate-expiring Certificate old for 1h0m0s: it expired on 2027-01-15 07:00 UTC, so TLS fails",
 		"Failure component-down Component temporal for 3m0s: refused",
 		"Warning notification-failing Receiver slack for 4m0s: 410",
