@@ -1,4 +1,4 @@
-package health_test
+package app_test
 
 import (
 	"context"
