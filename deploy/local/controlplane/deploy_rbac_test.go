@@ -1,9 +1,8 @@
-package deploy_test
+package controlplane_test
 
 import (
 	"crypto/rand"
 	"fmt"
-	"os"
 	"testing"
 
 	authenticationv1 "k8s.io/api/authentication/v1"
@@ -23,8 +22,6 @@ import (
 	"example.com/fairlead/deploy/local/localtest"
 	"example.com/fairlead/internal/testutil/eventually"
 )
-
-func TestMain(m *testing.M) { os.Exit(localtest.Main(m)) }
 
 const system = "fairlead-system"
 
