@@ -1,9 +1,7 @@
-package gitsync
+package workflows_test
 
 import (
 	"context"
-	"flag"
-	"os"
 	"testing"
 	"time"
 
@@ -17,26 +15,23 @@ import (
 	"example.com/fairlead/deploy/local/localtest"
 	"example.com/fairlead/temporal/historytest"
 	"example.com/fairlead/temporal/wire"
+	"example.com/fairlead/workflows/gitsync"
 )
 
-var record = flag.Bool("record", false, "record new histories for the replay test, on a real Temporal server")
-
-func TestMain(m *testing.M) { os.Exit(localtest.Main(m)) }
-
-var recordings = historytest.Recordings{Dir: "../testdata/gitsync", Register: func(w worker.WorkflowRegistry) {
-	w.RegisterWorkflowWithOptions(Workflow, workflow.RegisterOptions{Name: wire.WorkflowGitSync})
+var gitSyncRecordings = historytest.Recordings{Dir: "testdata/gitsync", Register: func(w worker.WorkflowRegistry) {
+	w.RegisterWorkflowWithOptions(gitsync.Workflow, workflow.RegisterOptions{Name: wire.WorkflowGitSync})
 }}
 
-func TestReplay(t *testing.T) { recordings.ReplayAll(t) }
+func TestReplayGitSync(t *testing.T) { gitSyncRecordings.ReplayAll(t) }
 
-// TestRecord runs the sync of a commit and a failed fetch on a real server, checks the summaries in the
+// TestRecordGitSync runs the sync of a commit and a failed fetch on a real server, checks the summaries in the
 // histories, and replays them. With -record, it also saves the histories.
-func TestRecord(t *testing.T) {
+func TestRecordGitSync(t *testing.T) {
 	c := localtest.TemporalClient(t, func(o *client.Options) { o.Identity = "recorder" })
 	p := &historytest.Player{T: t, Client: c, Name: "commit"}
 	fetches, polls := make(chan wire.GitSyncReport), make(chan error)
 	w := worker.New(c, p.Name, worker.Options{DeadlockDetectionTimeout: time.Minute})
-	recordings.Register(w)
+	gitSyncRecordings.Register(w)
 	w.RegisterActivityWithOptions(func(context.Context, wire.GitSyncRef) (wire.GitSyncReport, error) {
 		r := <-fetches
 		if r.Reason == "FetchFailed" {
@@ -74,5 +69,5 @@ func TestRecord(t *testing.T) {
 	}, p.Summaries()); diff != "" {
 		t.Errorf("summaries (-want +got):\n%s", diff)
 	}
-	p.Keep(recordings, Version, *record)
+	p.Keep(gitSyncRecordings, gitsync.Version, *record)
 }

@@ -1,9 +1,7 @@
-package pool
+package workflows_test
 
 import (
 	"context"
-	"flag"
-	"os"
 	"testing"
 	"time"
 
@@ -18,27 +16,24 @@ import (
 	"example.com/fairlead/deploy/local/localtest"
 	"example.com/fairlead/temporal/historytest"
 	"example.com/fairlead/temporal/wire"
+	"example.com/fairlead/workflows/pool"
 )
 
-var record = flag.Bool("record", false, "record new histories for the replay test, on a real Temporal server")
-
-func TestMain(m *testing.M) { os.Exit(localtest.Main(m)) }
-
-var recordings = historytest.Recordings{Dir: "../testdata/pool", Register: func(w worker.WorkflowRegistry) {
-	w.RegisterWorkflowWithOptions(Workflow, workflow.RegisterOptions{Name: wire.WorkflowPool})
+var poolRecordings = historytest.Recordings{Dir: "testdata/pool", Register: func(w worker.WorkflowRegistry) {
+	w.RegisterWorkflowWithOptions(pool.Workflow, workflow.RegisterOptions{Name: wire.WorkflowPool})
 }}
 
-func TestReplay(t *testing.T) { recordings.ReplayAll(t) }
+func TestReplayPool(t *testing.T) { poolRecordings.ReplayAll(t) }
 
-// TestRecord runs a rollout that fails, stalls and drains on a real server, checks the summaries in the
+// TestRecordPool runs a rollout that fails, stalls and drains on a real server, checks the summaries in the
 // history, and replays it. With -record, it also saves the histories.
-func TestRecord(t *testing.T) {
+func TestRecordPool(t *testing.T) {
 	c := localtest.TemporalClient(t, func(o *client.Options) { o.Identity = "recorder" })
 	p := &historytest.Player{T: t, Client: c, Name: "rollout"}
 	plans, failures := make(chan wire.PoolPlan), make(chan string, 100)
 	w := worker.New(c, p.Name, worker.Options{DeadlockDetectionTimeout: time.Minute})
-	recordings.Register(w)
-	registerActivities(w, p, plans, failures)
+	poolRecordings.Register(w)
+	registerPoolActivities(w, p, plans, failures)
 	if err := w.Start(); err != nil {
 		t.Fatal(err)
 	}
@@ -47,7 +42,7 @@ func TestRecord(t *testing.T) {
 		return wire.PoolPlan{InProgress: true, Steps: []wire.PoolStep{{Activity: activity, Cause: cause, Count: 1, Names: names}}}
 	}
 
-	p.Start(wire.WorkflowPool, Input{Pool: wire.PoolRef{Namespace: "default", Name: "demo", UID: "uid"}})
+	p.Start(wire.WorkflowPool, pool.Input{Pool: wire.PoolRef{Namespace: "default", Name: "demo", UID: "uid"}})
 	plans <- step(wire.ActivityCreateMembers, "over quota")
 	plans <- step(wire.ActivityCreateMembers, "over quota")
 	plans <- step(wire.ActivityCreateMembers, "create")
@@ -74,12 +69,12 @@ func TestRecord(t *testing.T) {
 	if got := []string{<-failures, <-failures, <-failures, <-failures}; !cmp.Equal(got, []string{"", "exceeded quota", "exceeded quota", ""}) {
 		t.Errorf("failures passed to the plans: %q", got)
 	}
-	p.Keep(recordings, Version, *record)
+	p.Keep(poolRecordings, pool.Version, *record)
 }
 
-// registerActivities registers fake activities. The planning activity returns the next value from plans, except
+// registerPoolActivities registers fake activities. The planning activity returns the next value from plans, except
 // that it interrupts each poll with a signal. It sends the failure in each request to failures.
-func registerActivities(w worker.Worker, p *historytest.Player, plans <-chan wire.PoolPlan, failures chan<- string) {
+func registerPoolActivities(w worker.Worker, p *historytest.Player, plans <-chan wire.PoolPlan, failures chan<- string) {
 	w.RegisterActivityWithOptions(func(_ context.Context, req wire.PoolPlanRequest) (wire.PoolPlan, error) {
 		if req.Known != "" {
 			p.Signal(wire.SignalChanged, nil)
@@ -106,7 +101,7 @@ func TestPlanHasAHeartbeatTimeout(t *testing.T) {
 		return wire.PoolPlan{Gone: true}, nil
 	}, activity.RegisterOptions{Name: wire.ActivityPlanPool})
 	env.SetWorkerOptions(worker.Options{DeadlockDetectionTimeout: time.Minute})
-	env.ExecuteWorkflow(Workflow, Input{})
+	env.ExecuteWorkflow(pool.Workflow, pool.Input{})
 	if err := env.GetWorkflowError(); err != nil || timeout != 10*time.Second {
 		t.Errorf("heartbeat timeout %s (%v), want 10s", timeout, err)
 	}
