@@ -53,8 +53,8 @@ func (p podState) pod(name string) *corev1.Pod {
 	}
 }
 
-// workload returns a manifest of generation 2. Decoding drops the fields that its kind lacks.
-func workload(kind string, observed, want, created, ready int, conditions string) string {
+// ownedWorkload returns a manifest of generation 2. Decoding drops the fields that its kind lacks.
+func ownedWorkload(kind string, observed, want, created, ready int, conditions string) string {
 	return fmt.Sprintf(`
 apiVersion: apps/v1
 kind: %s
@@ -73,7 +73,7 @@ func TestRolledOutWorkloadIsJudgedByWhetherItServes(t *testing.T) {
 		late  = `{type: Progressing, status: "False", reason: ProgressDeadlineExceeded, message: timed out}`
 	)
 
-	web := func(want, ready int) string { return workload("Deployment", 2, want, want, ready, "") }
+	web := func(want, ready int) string { return ownedWorkload("Deployment", 2, want, want, ready, "") }
 	for name, c := range map[string]struct {
 		live string
 		pods []podState
@@ -81,23 +81,23 @@ func TestRolledOutWorkloadIsJudgedByWhetherItServes(t *testing.T) {
 	}{
 		"one more replica":              {web(11, 10), nil, healthy},
 		"five times the replicas":       {web(5, 1), append(startingPod.times(4), runningPod), progressing("1 of 5 replicas are ready while pods start")},
-		"more replicas, not observed":   {workload("Deployment", 1, 5, 1, 1, ""), runningPod.times(1), healthy},
-		"fewer replicas":                {workload("Deployment", 2, 2, 10, 10, ""), nil, healthy},
-		"scaling to zero":               {workload("Deployment", 2, 0, 1, 0, ""), nil, healthy},
-		"a StatefulSet grows in order":  {workload("StatefulSet", 2, 5, 2, 1, ""), []podState{runningPod, startingPod}, progressing("1 of 5 replicas are ready while pods start")},
-		"new nodes":                     {workload("DaemonSet", 2, 3, 3, 2, ""), append(runningPod.times(2), startingPod), healthy},
+		"more replicas, not observed":   {ownedWorkload("Deployment", 1, 5, 1, 1, ""), runningPod.times(1), healthy},
+		"fewer replicas":                {ownedWorkload("Deployment", 2, 2, 10, 10, ""), nil, healthy},
+		"scaling to zero":               {ownedWorkload("Deployment", 2, 0, 1, 0, ""), nil, healthy},
+		"a StatefulSet grows in order":  {ownedWorkload("StatefulSet", 2, 5, 2, 1, ""), []podState{runningPod, startingPod}, progressing("1 of 5 replicas are ready while pods start")},
+		"new nodes":                     {ownedWorkload("DaemonSet", 2, 3, 3, 2, ""), append(runningPod.times(2), startingPod), healthy},
 		"one of two pods restarts":      {web(2, 1), []podState{runningPod, restartingPod}, healthy},
 		"one of three pods crash-loops": {web(3, 2), append(runningPod.times(2), loopingPod), progressing("2 of 3 replicas are available; failing pods: web-2; container web waits: CrashLoopBackOff")},
 		"a new pod never starts":        {web(11, 10), append(runningPod.times(10), stuckPod), progressing("10 of 11 replicas are available; failing pods: web-10")},
-		"a quota stops the scaling":     {workload("Deployment", 2, 11, 10, 10, quota), nil, progressing("10 of 11 replicas are created: exceeded quota")},
+		"a quota stops the scaling":     {ownedWorkload("Deployment", 2, 11, 10, 10, quota), nil, progressing("10 of 11 replicas are created: exceeded quota")},
 		"a third of the pods is lost":   {web(9, 6), append(runningPod.times(6), restartingPod.times(3)...), progressing("6 of 9 replicas are available; failing pods: web-6, web-7, web-8")},
 		"most pods are lost":            {web(10, 4), nil, degraded("4 of 10 replicas are ready")},
 		"most are lost, and one starts": {web(5, 1), append(restartingPod.times(3), runningPod, startingPod), degraded("1 of 5 replicas are ready; failing pods: web-0, web-1, web-2")},
 		"the new pods crash":            {web(5, 1), append(newCrashingPod.times(4), runningPod), degraded("1 of 5 replicas are ready; failing pods: web-0, web-1, web-2, …")},
 		"the only pod is replaced":      {web(1, 0), startingPod.times(1), progressing("0 of 1 replicas are ready while pods start")},
-		"it was recreated":              {workload("Deployment", 0, 2, 0, 0, ""), nil, degraded("0 of 2 replicas are ready")},
-		"a DaemonSet is down":           {workload("DaemonSet", 2, 3, 3, 0, ""), nil, degraded("0 of 3 pods are ready")},
-		"a restart misses its deadline": {workload("Deployment", 2, 4, 5, 4, late), nil, degraded("Progress deadline exceeded: timed out")},
+		"it was recreated":              {ownedWorkload("Deployment", 0, 2, 0, 0, ""), nil, degraded("0 of 2 replicas are ready")},
+		"a DaemonSet is down":           {ownedWorkload("DaemonSet", 2, 3, 3, 0, ""), nil, degraded("0 of 3 pods are ready")},
+		"a restart misses its deadline": {ownedWorkload("Deployment", 2, 4, 5, 4, late), nil, degraded("Progress deadline exceeded: timed out")},
 	} {
 		t.Run(name, func(t *testing.T) {
 			live := object(t, c.live)
@@ -140,7 +140,7 @@ func TestAnEvictionLoopIsAnOutageAndADrainIsNot(t *testing.T) {
 		evicted.Status.Phase = corev1.PodFailed
 		evicted.Status.Reason = "Evicted"
 
-		live := object(t, workload("Deployment", 2, 4, 4, c.ready, ""))
+		live := object(t, ownedWorkload("Deployment", 2, 4, 4, c.ready, ""))
 		cluster := fake.NewClientBuilder().WithObjects(live, evicted, startingPod.pod("new")).Build()
 		ctx := account.With(t.Context(), &addons.Addon{Status: addons.AddonStatus{
 			Sets: &addons.Sets{}, Releases: []addons.ReleaseRecord{{Outcome: addons.OutcomeSucceeded, Healthy: true}},
