@@ -6,8 +6,6 @@ import (
 	"sync/atomic"
 	"testing"
 
-	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -80,30 +78,6 @@ func TestAnObjectMovesToAnotherAddon(t *testing.T) {
 			t.Errorf("it plans %+v", after.Status.Plan)
 		}
 	})
-	t.Run("in one commit, and the old owner reconciles first", func(t *testing.T) {
-		m := newHandover(t)
-		m.source.push("c2", m.edits())
-		m.wake(m.from)
-		m.await(m.from, "it is synced to the commit", func(o *addons.Addon) bool { return synced(o) && o.Status.Revision == "c2" })
-		m.checkOwner(m.from, "red")
-		m.wake(m.to)
-		m.awaitTakeover()
-	})
-	t.Run("the new owner depends on the old owner", func(t *testing.T) {
-		m := newHandover(t)
-		to := m.create(configMapManifest("moved", "blue"), func(o *addons.Addon) {
-			o.Spec.Namespace, o.Spec.AllowAdoptChanges = m.from.Name, true
-			o.Spec.DependsOn = []addons.Dependency{{Name: m.from.Name}, {Name: "not-there-yet"}}
-		})
-		m.await(to, "it is Pending", func(o *addons.Addon) bool { return o.Status.Phase == addons.PhasePending })
-		m.source.set(m.from.Name, configMapManifest("own", "red"))
-		m.wake(m.from)
-		m.await(m.from, "it is synced without the object", func(o *addons.Addon) bool { return synced(o) && o.Status.Plan.Unchanged == 1 })
-		m.checkOwner(m.from, "red")
-		m.patch(to, `{"spec":{"dependsOn":[{"name":"`+m.from.Name+`"}]}}`)
-		m.await(to, "it has taken the object over", synced)
-		m.checkOwner(to, "blue")
-	})
 }
 
 // staleCache lists the Addons in snapshot while that is set.
@@ -119,20 +93,4 @@ func (b *staleCache) List(ctx context.Context, list client.ObjectList, options .
 		return nil
 	}
 	return b.Reader.List(ctx, list, options...)
-}
-
-// TestLabelAloneDoesNotTransferOwnership uses an object that a user created and labelled. The add-on in the label
-// never owned it, so taking it over is an adoption.
-func TestLabelAloneDoesNotTransferOwnership(t *testing.T) {
-	t.Parallel()
-	m := newHandover(t)
-	o := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: m.from.Name, Name: "precious", Labels: map[string]string{addons.LabelAddon: m.from.Name}}}
-	o.Data = map[string]string{"color": "red"}
-	m.must(m.live.Create(t.Context(), o))
-	m.source.set(m.to.Name, configMapManifest("other", "red")+configMapManifest("precious", "blue"))
-	m.wake(m.to)
-	now := m.await(m.to, "the adoption is blocked", blocked)
-	if live := m.configMap(m.from, "precious"); live.Data["color"] != "red" || !strings.Contains(now.Status.Message, "allowAdoptChanges") {
-		t.Errorf("%q; the object has %v", now.Status.Message, live.Data)
-	}
 }

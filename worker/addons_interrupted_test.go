@@ -16,13 +16,19 @@ var pauses = map[string][2]string{
 	"paused":  {`{"metadata":{"annotations":{"rendimiento.ai/paused":"true"}}}`, `{"metadata":{"annotations":{"rendimiento.ai/paused":null}}}`},
 }
 
+// The ConfigMap is already applied, so a recreated Addon must not run the install hook again.
 func TestDeletionDuringSync(t *testing.T) {
 	t.Parallel()
+	deleteDuringSync(t, map[string]string{"post-install": "blue"}, false)
+}
+
+// deleteDuringSync deletes and recreates an Addon during each hook event. colors has the ConfigMap's value at that event.
+func deleteDuringSync(t *testing.T, colors map[string]string, uninstalls ...bool) {
 	w := newAddonWorld(t)
 	w.run()
 	var group sync.WaitGroup
-	for _, withObjects := range []bool{false, true} {
-		for event, applied := range map[string]string{"pre-install": "", "post-install": "blue"} {
+	for _, withObjects := range uninstalls {
+		for event, applied := range colors {
 			o := w.create(job("first", event) + configMapManifest("shop", "blue"))
 			group.Go(func() {
 				run := w.awaitJob(o, "first").Annotations[addons.AnnotationHookRun]

@@ -22,11 +22,6 @@ var foreignPatches = map[bool]string{
 	false: `{"metadata":{"annotations":{"kubectl.kubernetes.io/last-applied-configuration":"{}"},"labels":{"app.kubernetes.io/managed-by":"Helm"}}}`,
 }
 
-func TestWriteRacingAnApprovalStopsSyncOnlyOnConflict(t *testing.T) {
-	t.Parallel()
-	raceApprovals(t, 1, len(writeTimes)*len(foreignPatches))
-}
-
 // raceApprovals races approvals against another client's writes. It runs the given number of rounds on each of
 // several add-ons, concurrently.
 func raceApprovals(t *testing.T, racers, rounds int) {

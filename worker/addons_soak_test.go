@@ -8,12 +8,14 @@ import (
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/testutil/eventually"
+	"example.com/fairlead/internal/testutil/testsize"
 	"example.com/fairlead/temporal/wire"
 )
 
 // TestSoakHangingHookIsCancelledPromptly checks the heartbeat interval, because an activity learns
 // of its cancellation from a heartbeat response.
 func TestSoakHangingHookIsCancelledPromptly(t *testing.T) {
+	t.Parallel()
 	w := newAddonWorld(t)
 	w.run()
 	o := w.create(job("first", "pre-install"))
@@ -36,6 +38,18 @@ func TestSoakHangingHookIsCancelledPromptly(t *testing.T) {
 	w.await(o, "it is suspended", func(o *addons.Addon) bool { return o.Status.Phase == addons.PhaseSuspended })
 }
 
-func TestSoakRacesWithApprovals(t *testing.T) { raceApprovals(t, 10, 20) }
+func TestSoakRacesWithApprovals(t *testing.T) {
+	t.Parallel()
+	raceApprovals(t, testsize.Pick(2, 10), testsize.Pick(len(writeTimes)*len(foreignPatches), 20))
+}
 
-func TestSoakSignalFloodChangesNothing(t *testing.T) { sendBadMessages(t, 20, 50) }
+func TestSoakSignalFloodChangesNothing(t *testing.T) {
+	sendBadMessages(t, testsize.Pick(4, 20), testsize.Pick(25, 50))
+}
+
+func TestSoakEveryStatusEditIsRepaired(t *testing.T) { editStatuses(t) }
+
+func TestSoakDeletionDuringEveryHook(t *testing.T) {
+	t.Parallel()
+	deleteDuringSync(t, map[string]string{"pre-install": "", "post-install": "blue"}, false, true)
+}

@@ -151,3 +151,31 @@ func (m *handover) awaitRelease() {
 	m.await(m.from, "it is synced to the commit", func(o *addons.Addon) bool { return synced(o) && o.Status.Revision == "c2" })
 	m.checkOwner(m.from, "red")
 }
+
+func TestSoakAnObjectMovesWhenTheOldOwnerSyncsFirst(t *testing.T) {
+	t.Parallel()
+	t.Run("in one commit, and the old owner reconciles first", func(t *testing.T) {
+		m := newHandover(t)
+		m.source.push("c2", m.edits())
+		m.wake(m.from)
+		m.await(m.from, "it is synced to the commit", func(o *addons.Addon) bool { return synced(o) && o.Status.Revision == "c2" })
+		m.checkOwner(m.from, "red")
+		m.wake(m.to)
+		m.awaitTakeover()
+	})
+	t.Run("the new owner depends on the old owner", func(t *testing.T) {
+		m := newHandover(t)
+		to := m.create(configMapManifest("moved", "blue"), func(o *addons.Addon) {
+			o.Spec.Namespace, o.Spec.AllowAdoptChanges = m.from.Name, true
+			o.Spec.DependsOn = []addons.Dependency{{Name: m.from.Name}, {Name: "not-there-yet"}}
+		})
+		m.await(to, "it is Pending", func(o *addons.Addon) bool { return o.Status.Phase == addons.PhasePending })
+		m.source.set(m.from.Name, configMapManifest("own", "red"))
+		m.wake(m.from)
+		m.await(m.from, "it is synced without the object", func(o *addons.Addon) bool { return synced(o) && o.Status.Plan.Unchanged == 1 })
+		m.checkOwner(m.from, "red")
+		m.patch(to, `{"spec":{"dependsOn":[{"name":"`+m.from.Name+`"}]}}`)
+		m.await(to, "it has taken the object over", synced)
+		m.checkOwner(to, "blue")
+	})
+}

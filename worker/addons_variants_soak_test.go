@@ -10,7 +10,6 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
-	admissionv1 "k8s.io/api/admission/v1"
 	corev1 "k8s.io/api/core/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -18,6 +17,8 @@ import (
 	"example.com/fairlead/api/addons/approve"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
+
+const notePatch = `{"metadata":{"annotations":{"rendimiento.ai/note":"looked at"}}}`
 
 func TestSoakNamespaceDeletedDuringSync(t *testing.T) {
 	t.Parallel()
@@ -71,45 +72,6 @@ func TestSoakAddonRecoversFromCRDDeletion(t *testing.T) {
 	for _, each := range []*addons.Addon{user, o} {
 		w.uninstall(each)
 		w.awaitDeleted(each)
-	}
-}
-
-func TestSoakAWebhookRefusesDeletions(t *testing.T) {
-	t.Parallel()
-	w := newAddonWorld(t)
-	w.run()
-	o := w.createSuspended(configMapManifest("shop", "red") + login)
-	refuses := func(r *admissionv1.AdmissionRequest) admissionResult {
-		if r.Operation == admissionv1.Delete {
-			return denyAndEcho(r)
-		}
-		return admissionResult{}
-	}
-	h := w.newWebhook(o.Name, refuses)
-	w.resume(o)
-	w.await(o, "synced", synced)
-	secret := &corev1.Secret{}
-	key := client.ObjectKey{Namespace: o.Name, Name: "login"}
-	w.source.set(o.Name, configMapManifest("shop", "green"))
-	w.wake(o)
-	pruning := w.await(o, "not pruned", failing(""))
-	w.checkNoPassword(pruning)
-	want := "Secret " + o.Name + "/login: delete the object: " + echoed
-	if last := pruning.Status.History[len(pruning.Status.History)-1]; last.Outcome != addons.OutcomeFailed || last.Message != want || pruning.Status.Message != want {
-		t.Errorf("message %q, last history entry %+v; want %q", pruning.Status.Message, last, want)
-	}
-	if w.must(w.live.Get(t.Context(), key, secret)); w.configMap(o, "shop").Data["color"] != "green" {
-		t.Error("the admitted ConfigMap was not updated")
-	}
-	w.uninstall(o)
-	leaving := w.await(o, "not uninstalled", func(o *addons.Addon) bool { return strings.HasPrefix(o.Status.Message, "uninstalling: "+want) })
-	w.checkNoPassword(leaving)
-	w.must(w.live.Get(t.Context(), key, secret))
-	h.setPolicy(admitAll)
-	w.patch(o, `{"spec":{"description":"try again"}}`)
-	w.awaitDeleted(o)
-	if err := w.live.Get(t.Context(), key, secret); client.IgnoreNotFound(err) != nil || err == nil {
-		t.Errorf("the Secret is still there: %v", err)
 	}
 }
 
@@ -288,4 +250,53 @@ func TestSoakSuspendedSyncResumesWhereItStopped(t *testing.T) {
 		}
 	}
 	group.Wait()
+}
+
+// createSuspended creates a suspended add-on with pruning enabled.
+func (w *addonWorld) createSuspended(text string) *addons.Addon {
+	w.t.Helper()
+	return w.create(text, func(o *addons.Addon) { o.Spec.Suspend, o.Spec.Prune = true, true })
+}
+
+// resume resumes a suspended add-on. It first waits for the Suspended phase, so that exactly one reconcile
+// follows.
+func (w *addonWorld) resume(o *addons.Addon) {
+	w.t.Helper()
+	w.await(o, "it is suspended", func(o *addons.Addon) bool { return o.Status.Phase == addons.PhaseSuspended })
+	w.patch(o, `{"spec":{"suspend":false}}`)
+}
+
+// editAndAwait edits the spec, which retries a failed add-on immediately, and waits until the new generation
+// satisfies ok.
+func (w *addonWorld) editAndAwait(o *addons.Addon, what string, ok func(*addons.Addon) bool) *addons.Addon {
+	w.t.Helper()
+	w.patch(o, `{"spec":{"description":"edited to be `+what+`"}}`)
+	return w.await(o, what, func(now *addons.Addon) bool { return now.Status.ObservedGeneration >= o.Generation && ok(now) })
+}
+
+// failed reports whether an attempt has failed and a retry is scheduled.
+func failed(o *addons.Addon) bool {
+	return o.Status.Phase == addons.PhaseError && o.Status.NextTry != nil
+}
+
+// deleteSets deletes the Secrets that store an add-on's sets of one kind, and returns them.
+func (w *addonWorld) deleteSets(o *addons.Addon, kind setstore.Kind) []corev1.Secret {
+	w.t.Helper()
+	var stored corev1.SecretList
+	w.must(w.live.List(w.t.Context(), &stored, client.InNamespace(w.system),
+		client.MatchingLabels{"sets.rendimiento.ai/addon": o.Name, "sets.rendimiento.ai/kind": string(kind)}))
+	if len(stored.Items) == 0 {
+		w.t.Errorf("%s has no %s", o.Name, kind)
+	}
+	for i := range stored.Items {
+		w.must(w.live.Delete(w.t.Context(), &stored.Items[i]))
+	}
+	return stored.Items
+}
+
+// failing returns a predicate for phase Error with a message that contains text.
+func failing(text string) func(*addons.Addon) bool {
+	return func(o *addons.Addon) bool {
+		return o.Status.Phase == addons.PhaseError && strings.Contains(o.Status.Message, text)
+	}
 }

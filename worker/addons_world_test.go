@@ -16,6 +16,7 @@ import (
 	enumspb "go.temporal.io/api/enums/v1"
 	temporalclient "go.temporal.io/sdk/client"
 	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/rest"
 	"k8s.io/utils/clock"
@@ -288,4 +289,23 @@ func (s *fakeSources) Render(_ context.Context, o *addons.Addon, known ...kept.R
 // configMapManifest returns the manifest of a ConfigMap with one key, color.
 func configMapManifest(name, color string) string {
 	return "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: " + name + ", namespace: NS}\ndata: {color: " + color + "}\n---\n"
+}
+
+const uninstall = `{"metadata":{"annotations":{"rendimiento.ai/uninstall":"true"}}}`
+
+// uninstall deletes an add-on and its objects. It signals only after the deletion, because an
+// earlier reconcile could repair the damage that the test has set up.
+func (w *addonWorld) uninstall(o *addons.Addon) {
+	w.t.Helper()
+	w.must(w.live.Patch(w.t.Context(), o, merge(uninstall)))
+	w.must(w.live.Delete(w.t.Context(), o))
+	w.wake(o)
+}
+
+// awaitDeleted waits until the Addon no longer exists.
+func (w *addonWorld) awaitDeleted(o *addons.Addon) {
+	w.t.Helper()
+	eventually.Until(w.t, o.Name+" is deleted", func() bool {
+		return apierrors.IsNotFound(w.live.Get(w.t.Context(), client.ObjectKeyFromObject(o), &addons.Addon{}))
+	})
 }

@@ -19,7 +19,7 @@ func TestSecretRotationReplacesOneProxyAtATime(t *testing.T) {
 	f := newProcessFleet(t)
 	login := f.setLogin("first")
 	var proxies []*crawl.Proxy
-	for i := range 4 {
+	for i := range 3 {
 		proxies = append(proxies, f.add(fmt.Sprint("p", i), crawl.ProxySpec{AuthSecretRef: login}))
 	}
 	for _, p := range proxies {

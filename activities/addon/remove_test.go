@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -200,5 +201,30 @@ func (w *world) abandonHook(p wire.AddonPreview, text, event string, number int,
 	giveUp()
 	if err := <-ended; !errors.Is(err, context.Canceled) {
 		w.t.Errorf("the hook ended with %v", err)
+	}
+}
+
+func TestLostInventoryBlocksTheRemovalUntilItIsRestored(t *testing.T) {
+	w := newWorld(t, addons.AddonSpec{}, configMap("a", "blue"))
+	_, done := w.syncOnce()
+	backup := &corev1.Secret{}
+	w.must(w.admin.Get(t.Context(), client.ObjectKey{Namespace: w.ns, Name: "addon-set-" + done.Inventory + "-0"}, backup))
+	w.must(w.admin.Delete(t.Context(), backup))
+	w.uninstall()
+
+	_, err := w.RemoveObjects(t.Context(), wire.AddonRemoveInput{Addon: w.ref, Inventory: done.Inventory})
+	if !errors.Is(err, outcome.ErrPermanent) || w.color("a") == "" {
+		t.Fatalf("error = %v, want a permanent one and the ConfigMap retained", err)
+	}
+
+	if message := err.Error(); !strings.Contains(message, "restore its Secret") || strings.Contains(message, "sync the add-on again") {
+		t.Errorf("message = %q, want the advice to restore the Secret", message)
+	}
+
+	backup.ResourceVersion = ""
+	w.must(w.admin.Create(t.Context(), backup))
+
+	if got := w.remove(); got != (wire.AddonRemoved{Deleted: 1}) || w.color("a") != "" {
+		t.Errorf("after the restore: removed %+v, want the ConfigMap deleted", got)
 	}
 }

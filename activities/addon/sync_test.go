@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"example.com/fairlead/activities/addon/setstore"
@@ -246,6 +248,21 @@ func TestLostSets(t *testing.T) {
 	}
 }
 
+func TestInventoryUnderALostKeyBlocksThePreview(t *testing.T) {
+	w := newWorld(t, addons.AddonSpec{Prune: true}, configMap("a", "blue"))
+	w.syncOnce()
+	w.must(w.admin.Delete(t.Context(), &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: w.ns, Name: setstore.KeySecret}}))
+	restarted, err := setstore.Open(t.Context(), w.Store.Options)
+	w.must(err)
+	*w.Store.Store = *restarted
+	w.source.manifests = []string{configMap("b", "blue")}
+
+	want := "or the key in Secret " + setstore.KeySecret + " changed"
+	if got := w.failedSync(); !strings.Contains(got, want) || strings.Contains(got, "delete secret") {
+		t.Errorf("failure = %q, want %q and no advice to delete", got, want)
+	}
+}
+
 func TestEmptyRenderPrunesNothing(t *testing.T) {
 	w := newWorld(t, addons.AddonSpec{Prune: true}, configMap("a", "blue"))
 	w.syncOnce()
@@ -291,4 +308,102 @@ func TestAWronglyTypedFieldIsNotRetried(t *testing.T) {
 	if _, err := w.Preview(t.Context(), wire.AddonPreviewInput{Addon: w.ref, Generation: 1}); !errors.Is(err, outcome.ErrPermanent) {
 		t.Errorf("got %v, want a permanent error", err)
 	}
+}
+
+// The other client writes after the activity has checked the plan again, just before the activity's own write.
+func TestRacingWriteStopsTheApplyOnlyOnConflict(t *testing.T) {
+	w := newWorld(t, addons.AddonSpec{}, configMap("a", "blue"))
+	w.syncOnce()
+	w.source.manifests = []string{configMap("a", "red")}
+
+	for _, tt := range []struct {
+		patch, color string
+		stops        bool
+	}{
+		{`{"data":{"color":"theirs"}}`, "theirs", true},
+		{`{"metadata":{"annotations":{"kubectl.kubernetes.io/last-applied-configuration":"{}"},"labels":{"app.kubernetes.io/managed-by":"Helm"}}}`, "red", false},
+	} {
+		p := w.preview()
+		w.beginSync(p)
+		w.beforeWrite.Store(new(func() { w.patch(configMap("a", ""), tt.patch) }))
+
+		done := w.apply(p, wire.PartAll)
+		if strings.Contains(done.Moved, "ConfigMap "+w.ns+"/a") != tt.stops || done.Failed != "" || w.color("a") != tt.color {
+			t.Errorf("after %s: applied %+v, color %s; want stopped %t, color %s", tt.patch, done, w.color("a"), tt.stops, tt.color)
+		}
+	}
+}
+
+// A reset workflow or an edited status can name the plan of a sync whose approval is already used.
+func TestOnlyTheSyncInProgressRunsItsSteps(t *testing.T) {
+	hook := job("first", "pre-install")
+	w := newWorld(t, addons.AddonSpec{}, configMap("a", "blue"), hook)
+	p, _ := w.syncOnce()
+	w.must(w.admin.Delete(t.Context(), w.live(configMap("a", "")))) // restores the state that the plan was computed for
+
+	in := wire.AddonApplyInput{Addon: w.ref, Plan: p.Plan, Part: wire.PartAll}
+	if _, err := w.Apply(t.Context(), in); !errors.Is(err, outcome.ErrSuperseded) {
+		t.Errorf("apply without a sync: %v, want ErrSuperseded", err)
+	}
+
+	_, err := w.RunHook(t.Context(), wire.AddonHookInput{Addon: w.ref, Render: p.Render, Event: "pre-install", Run: "1/pre-install/0/0", Timeout: time.Second})
+	if !errors.Is(err, outcome.ErrSuperseded) || w.live(hook) != nil {
+		t.Errorf("hook without a sync: %v, want ErrSuperseded and no Job", err)
+	}
+
+	w.beginSync(w.preview())
+
+	if _, err := w.Apply(t.Context(), in); !errors.Is(err, outcome.ErrLost) || w.color("a") != "" {
+		t.Errorf("apply during the sync of another plan: %v, want ErrLost and no ConfigMap", err)
+	}
+}
+
+// A user created and labelled the object. The add-on in the label never owned it, so taking it over is an adoption.
+func TestLabelAloneDoesNotTransferOwnership(t *testing.T) {
+	w := newWorld(t, addons.AddonSpec{}, configMap("own", "red"))
+	w.syncOnce()
+	w.status(func(s *addons.AddonStatus) {
+		s.Phase = addons.PhaseSynced
+		s.ObservedGeneration = 1
+	})
+	w.create(configMap("precious", "red"))
+	w.patch(configMap("precious", ""), `{"metadata":{"labels":{"`+addons.LabelAddon+`":"`+w.ref.Name+`"}}}`)
+
+	taker := newWorld(t, addons.AddonSpec{Namespace: w.ns}, strings.ReplaceAll(configMap("precious", "blue"), "NS", w.ns))
+	taker.Look.Neighbours = w.Look.Neighbours
+
+	if p := taker.preview(); !strings.Contains(p.Adopts, "allowAdoptChanges") || p.Blocked != "" {
+		t.Errorf("preview = %+v, want an adoption", p)
+	}
+}
+
+func TestPermanentRejectionNamesTheObject(t *testing.T) {
+	w := newWorld(t, addons.AddonSpec{})
+	large := strings.Repeat("0123456789abcdef", 100_000) // more than etcd stores in one object
+
+	for _, tt := range []struct{ text, want string }{
+		{configMap("No_Name", "red"), `ConfigMap NS/No_Name: dry run: ConfigMap "No_Name" is invalid: metadata.name: Invalid value`},
+		{
+			strings.ReplaceAll(configMap("shop", "red"), "NS", "nowhere"),
+			`ConfigMap nowhere/shop: namespaces "nowhere" not found: set createNamespace, or create the namespace`,
+		},
+		{
+			w.gadget("Nothing", "shop"),
+			"Nothing.NS.test NS/shop: the cluster does not serve its kind, and the add-on has no CustomResourceDefinition for it",
+		},
+		{configMap("shop", large), `ConfigMap NS/shop: dry run: ConfigMap "shop" is invalid: []: Too long`},
+		{
+			w.definition("Gadget") + "\n---\n" + w.gadget("Gadget", "one") + "\ntext: " + large,
+			"Gadget.NS.test NS/one: apply the object: etcdserver: request is too large",
+		},
+	} {
+		w.source.manifests = []string{tt.text}
+
+		if got, want := w.failedSync(), strings.ReplaceAll(tt.want, "NS", w.ns); !strings.Contains(got, want) {
+			t.Errorf("failure = %q, want %q", got, want)
+		}
+	}
+
+	w.source.manifests = []string{configMap("shop", "red")}
+	w.syncOnce()
 }

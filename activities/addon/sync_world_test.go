@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/rest"
@@ -27,6 +28,7 @@ import (
 	"example.com/fairlead/activities/addon/neighbour"
 	"example.com/fairlead/activities/addon/setstore"
 	"example.com/fairlead/activities/addon/source"
+	"example.com/fairlead/activities/outcome"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/deploy/local/localtest"
 	"example.com/fairlead/temporal/wire"
@@ -47,6 +49,8 @@ type world struct {
 	source *fakeSource
 	// writes counts write requests, excluding dry runs.
 	writes *atomic.Int64
+	// beforeWrite is called once, before the next write request.
+	beforeWrite atomic.Pointer[func()]
 }
 
 func newWorld(t *testing.T, spec addons.AddonSpec, rendered ...string) *world {
@@ -56,7 +60,7 @@ func newWorld(t *testing.T, spec addons.AddonSpec, rendered ...string) *world {
 	config.QPS, config.WarningHandler = -1, rest.NoWarnings{}
 	w.admin = localtest.Client(t, config)
 	w.ns = localtest.Namespace(t, w.admin, "sync")
-	config.Wrap(func(next http.RoundTripper) http.RoundTripper { return &writeCounter{next, w.writes} })
+	config.Wrap(func(next http.RoundTripper) http.RoundTripper { return &writeCounter{next, w} })
 	component := localtest.Client(t, config)
 	sets, err := setstore.Open(t.Context(), setstore.Options{Client: component, Namespace: w.ns, Clock: clock.RealClock{}, Random: rand.Reader})
 	w.must(err)
@@ -98,12 +102,16 @@ func (w *world) release() {
 type writeCounter struct {
 	http.RoundTripper
 
-	writes *atomic.Int64
+	w *world
 }
 
 func (c *writeCounter) RoundTrip(r *http.Request) (*http.Response, error) {
 	if r.Method != http.MethodGet && r.URL.Query().Get("dryRun") == "" {
-		c.writes.Add(1)
+		c.w.writes.Add(1)
+
+		if before := c.w.beforeWrite.Swap(nil); before != nil {
+			(*before)()
+		}
 	}
 	return c.RoundTripper.RoundTrip(r)
 }
@@ -242,6 +250,32 @@ func (w *world) syncOnce() (wire.AddonPreview, wire.AddonApplied) {
 	done := w.apply(p, wire.PartAll)
 	w.endSync(p, done)
 	return p, done
+}
+
+// failedSync runs a sync without hooks that must not be retried, and returns the message of its failure.
+func (w *world) failedSync() string {
+	w.t.Helper()
+
+	p, err := w.Preview(w.t.Context(), wire.AddonPreviewInput{Addon: w.ref, Generation: w.object().Generation})
+	if errors.Is(err, outcome.ErrPermanent) {
+		return err.Error()
+	}
+
+	w.must(err)
+	w.beginSync(p)
+
+	return w.apply(p, wire.PartAll).Failed
+}
+
+// color returns the value of a ConfigMap, or "" if the ConfigMap does not exist.
+func (w *world) color(name string) string {
+	w.t.Helper()
+
+	var live corev1.ConfigMap
+
+	w.must(client.IgnoreNotFound(w.admin.Get(w.t.Context(), client.ObjectKey{Namespace: w.ns, Name: name}, &live)))
+
+	return live.Data["color"]
 }
 
 // assertNoSecret fails the test if v contains the canary.

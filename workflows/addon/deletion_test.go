@@ -54,6 +54,33 @@ func TestUninstall(t *testing.T) {
 			t.Errorf("released %v, removed %v", o.released, o.removed)
 		}
 	})
+	t.Run("reports a removal that fails, and retries it after an edit", func(t *testing.T) {
+		o, state := synced()
+		o.claim.Uninstall = true
+		o.fail = failing(wire.ActivityAddonRemove, wire.FailurePermanent)
+		state = o.runOnce(t, state, wake)
+		o.expectPhase(t, wire.AddonError)
+
+		if message := o.claim.Stored.Message; o.released || !strings.HasPrefix(message, "why") {
+			t.Errorf("released %v, message %q; want the finalizer retained and the cause", o.released, message)
+		}
+
+		o.fail = nil
+		o.removalFails = "a webhook refuses"
+		o.claim.Inputs = "in3"
+		state = o.runOnce(t, state, wake)
+
+		if got, want := o.claim.Stored.Message, "uninstalling: a webhook refuses"; o.released || !strings.HasPrefix(got, want) {
+			t.Errorf("released %v, message %q; want the finalizer retained and %q", o.released, got, want)
+		}
+
+		o.removalFails = ""
+		o.claim.Inputs = "in4"
+
+		if o.runOnce(t, state, wake) != nil || !o.released || !o.removed {
+			t.Errorf("released %v, removed %v; want both", o.released, o.removed)
+		}
+	})
 	t.Run("retries a post-delete hook alone", func(t *testing.T) {
 		o, state := synced()
 		o.claim.Uninstall, o.claim.Hooks = true, hooks

@@ -37,6 +37,8 @@ type fake struct {
 	holds wire.AddonHolds
 	// testFails is the failure of the chart's tests, if any.
 	testFails string
+	// removalFails is the failure of an uninstall's deletions, if any.
+	removalFails string
 
 	calls []string
 	// statuses are the published phases and messages.
@@ -229,6 +231,11 @@ func (o *fake) register(env registry) {
 		}
 		o.mu.Lock()
 		defer o.mu.Unlock()
+
+		if o.removalFails != "" {
+			return wire.AddonRemoved{Failed: o.removalFails}, nil
+		}
+
 		o.removed, o.live = true, ""
 		return wire.AddonRemoved{Deleted: 3, Kept: "Namespace demo"}, nil
 	})

@@ -66,6 +66,30 @@ func TestSourceChangeRetriesImmediately(t *testing.T) {
 	if got := o.history[len(o.history)-1].At.Sub(o.history[0].At); got >= firstRetry {
 		t.Errorf("it was tried again after %s", got)
 	}
+
+	if got := o.claim.Stored.NextTry; !got.IsZero() {
+		t.Errorf("NextTry = %s after a successful sync, want zero", got)
+	}
+}
+
+func TestBriefOutageDoesNotFailTheSync(t *testing.T) {
+	o := newFake()
+	failures := 2
+	o.fail = func(name string) error {
+		if name != applied+wire.PartAll || failures == 0 {
+			return nil
+		}
+
+		failures--
+
+		return retryableFailure(wire.FailureTransient)
+	}
+	o.runOnce(t, nil, nil)
+	o.expectPhase(t, wire.AddonSynced)
+
+	if len(o.history) != 1 || o.history[0].Outcome != wire.OutcomeSucceeded {
+		t.Errorf("history = %+v, want one successful sync", o.history)
+	}
 }
 
 func TestTimeoutIsReportedOnceWithStableMessage(t *testing.T) {

@@ -187,3 +187,24 @@ func TestPutReusesChunksOfAnInterruptedPut(t *testing.T) {
 		t.Error("the chunks that were there are written again")
 	}
 }
+
+func TestLostKeyIsReportedUntilItIsRestored(t *testing.T) {
+	f := newStore(t)
+	d := f.put(web, setstore.Inventory, []byte("a"))
+
+	var backup corev1.Secret
+	if err := f.client.Get(t.Context(), client.ObjectKey{Namespace: f.store.Namespace, Name: setstore.KeySecret}, &backup); err != nil {
+		t.Fatal(err)
+	}
+
+	if err := f.client.Delete(t.Context(), &backup); err != nil {
+		t.Fatal(err)
+	}
+
+	f.store = f.open(f.client, f.store.Namespace) // generates another key
+	f.wantDamaged(d, "or the key in Secret "+setstore.KeySecret+" changed")
+
+	// The store switches to the restored key without a restart.
+	f.replace(backup, func(*corev1.Secret) {})
+	f.wantSet(d, []byte("a"))
+}

@@ -1,3 +1,5 @@
+//go:build soak
+
 package worker_test
 
 import (
@@ -47,7 +49,7 @@ func (w *addonWorld) colors(o *addons.Addon) map[string]string {
 	return out
 }
 
-func TestAddonRecoversFromNamespaceDeletion(t *testing.T) {
+func TestSoakAddonRecoversFromNamespaceDeletion(t *testing.T) {
 	t.Parallel()
 	w := newAddonWorld(t)
 	w.run()

@@ -1,3 +1,5 @@
+//go:build soak
+
 package worker_test
 
 import (
@@ -13,9 +15,9 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// TestResetDoesNotRepeatFinishedSync resets a sync whose approval has been used to just before each hook and apply
+// TestSoakResetDoesNotRepeatFinishedSync resets a sync whose approval has been used to just before each hook and apply
 // activity. It also resets the Addon's workflow to just before the start of that sync.
-func TestResetDoesNotRepeatFinishedSync(t *testing.T) {
+func TestSoakResetDoesNotRepeatFinishedSync(t *testing.T) {
 	t.Parallel()
 	w, created := newAddonWorld(t), &jobCounter{byNamespace: map[string]int{}}
 	w.before = created.before

@@ -1,3 +1,5 @@
+//go:build soak
+
 package worker_test
 
 import (
@@ -13,8 +15,8 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
-// TestClockJumpDoesNotAffectSync moves the worker's clock by days between planning and applying.
-func TestClockJumpDoesNotAffectSync(t *testing.T) {
+// TestSoakClockJumpDoesNotAffectSync moves the worker's clock by days between planning and applying.
+func TestSoakClockJumpDoesNotAffectSync(t *testing.T) {
 	t.Parallel()
 	w := newAddonWorld(t)
 	var step atomic.Int64

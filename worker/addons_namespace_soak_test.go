@@ -1,3 +1,5 @@
+//go:build soak
+
 package worker_test
 
 import (
@@ -11,9 +13,9 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
-// TestAddonsShareANamespace has two add-ons with createNamespace, and one that renders the
+// TestSoakAddonsShareANamespace has two add-ons with createNamespace, and one that renders the
 // same Namespace with an annotation of its own.
-func TestAddonsShareANamespace(t *testing.T) {
+func TestSoakAddonsShareANamespace(t *testing.T) {
 	t.Parallel()
 	w := newAddonWorld(t)
 	var all []*addons.Addon
