@@ -38,16 +38,20 @@ const (
 	MaxBytes = 64 << 20
 )
 
+// sizes holds the limits chunkBytes, keepBytes and MaxBytes. Only tests use other values.
+type sizes struct{ chunk, keep, plain int }
+
 // storedSet is a set in its stored form: compressed and, if it is sensitive, encrypted. It is split into chunks
 // of one Secret each.
 type storedSet struct {
-	addon  string
-	kind   Kind
-	digest Digest
-	packed []byte
+	addon      string
+	kind       Kind
+	digest     Digest
+	packed     []byte
+	chunkBytes int
 }
 
-func (s *storedSet) chunks() int { return (len(s.packed) + chunkBytes - 1) / chunkBytes }
+func (s *storedSet) chunks() int { return (len(s.packed) + s.chunkBytes - 1) / s.chunkBytes }
 
 // chunk builds the Secret for chunk i.
 func (s *storedSet) chunk(namespace string, i int, now time.Time) *corev1.Secret {
@@ -66,15 +70,15 @@ func (s *storedSet) chunk(namespace string, i int, now time.Time) *corev1.Secret
 		},
 		Type:      secretType,
 		Immutable: &immutable,
-		Data:      map[string][]byte{dataField: s.packed[i*chunkBytes : min((i+1)*chunkBytes, len(s.packed))]},
+		Data:      map[string][]byte{dataField: s.packed[i*s.chunkBytes : min((i+1)*s.chunkBytes, len(s.packed))]},
 	}
 }
 
 func chunkName(d Digest, i int) string { return fmt.Sprintf("addon-set-%s-%d", d, i) }
 
 func (s *Store) compress(data []byte) ([]byte, error) {
-	if len(data) > MaxBytes {
-		return nil, fmt.Errorf("%w: %d MiB uncompressed, but the limit is %d MiB", ErrTooLarge, len(data)>>20, MaxBytes>>20)
+	if len(data) > s.sizes.plain {
+		return nil, fmt.Errorf("%w: %d MiB uncompressed, but the limit is %d MiB", ErrTooLarge, len(data)>>20, s.sizes.plain>>20)
 	}
 	var out bytes.Buffer
 	w, ok := s.gzipWriters.Get().(*gzip.Writer)
@@ -96,17 +100,18 @@ func (s *Store) compress(data []byte) ([]byte, error) {
 }
 
 // decompress gunzips data. It fails above MaxBytes, because a small Secret can expand to any size.
-func decompress(data []byte) ([]byte, error) {
+func (s *Store) decompress(data []byte) ([]byte, error) {
 	r, err := gzip.NewReader(bytes.NewReader(data))
 	if err != nil {
 		return nil, fmt.Errorf("gunzip: %w", err)
 	}
-	plain, err := io.ReadAll(io.LimitReader(r, MaxBytes+1))
+	plain, err := io.ReadAll(io.LimitReader(r, int64(s.sizes.plain)+1))
 	if err != nil {
 		return nil, fmt.Errorf("gunzip: %w", err)
 	}
-	if len(plain) > MaxBytes {
-		return nil, fmt.Errorf("it expands to more than %d MiB", MaxBytes>>20)
+
+	if len(plain) > s.sizes.plain {
+		return nil, fmt.Errorf("it expands to more than %d MiB", s.sizes.plain>>20)
 	}
 	return plain, nil
 }

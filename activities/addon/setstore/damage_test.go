@@ -29,23 +29,10 @@ func (f *fixture) replace(s corev1.Secret, edit func(s *corev1.Secret)) {
 	}
 }
 
-func gzipBomb(t *testing.T) []byte {
-	t.Helper()
-	var out bytes.Buffer
-	w := gzip.NewWriter(&out)
-	for zeros, n := make([]byte, 1<<20), 0; n <= setstore.MaxBytes; n += len(zeros) {
-		if _, err := w.Write(zeros); err != nil {
-			t.Fatal(err)
-		}
-	}
-	if err := w.Close(); err != nil {
-		t.Fatal(err)
-	}
-	return out.Bytes()
-}
-
 func TestDamageIsReportedAndRepairedByPut(t *testing.T) {
-	large, small := random(t, 2<<20), []byte("kind: ConfigMap\n")
+	large := random(t, 2*mib)
+	small := []byte("kind: ConfigMap\n")
+	bomb := packed(t, strings.Repeat("0", 64*mib+1))
 	flip := func(s *corev1.Secret) { s.Data["set.gz"][len(s.Data["set.gz"])/2] ^= 1 }
 	for name, test := range map[string]struct {
 		data []byte
@@ -65,7 +52,7 @@ func TestDamageIsReportedAndRepairedByPut(t *testing.T) {
 		"it is given to another":     {data: small, edit: label("addon", "db"), wantMessage: "-0 was altered"},
 		"it is called another kind":  {data: small, edit: label("kind", "plan"), wantMessage: "-0 was altered"},
 		"another set is in it":       {data: small, edit: func(s *corev1.Secret) { s.Data["set.gz"] = packed(t, "kind: Secret\n") }, wantMessage: "-0 was altered"},
-		"it expands to any size":     {data: small, edit: func(s *corev1.Secret) { s.Data["set.gz"] = gzipBomb(t) }, wantMessage: "it expands to more than 64 MiB"},
+		"it expands to any size":     {data: small, edit: func(s *corev1.Secret) { s.Data["set.gz"] = bomb }, wantMessage: "it expands to more than 1 MiB"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := newStore(t)
@@ -113,7 +100,7 @@ func (f *fixture) wantDamaged(d setstore.Digest, wantMessage string) {
 
 func TestAMissingChunkIsNamed(t *testing.T) {
 	f := newStore(t)
-	data := random(t, 2<<20)
+	data := random(t, 2*mib)
 	d := f.put(web, setstore.Render, data)
 	middle := f.chunks()[1]
 	if err := f.client.Delete(t.Context(), &middle); err != nil {
@@ -136,7 +123,7 @@ func TestUnknownDigestIsNotFound(t *testing.T) {
 
 func TestChunksOfAnInterruptedPutAreEvicted(t *testing.T) {
 	errKilled := errors.New("killed")
-	data := random(t, 2<<20)
+	data := random(t, 2*mib)
 	for written := range 3 {
 		f := newStore(t)
 		left := written
@@ -171,7 +158,7 @@ func TestChunksOfAnInterruptedPutAreEvicted(t *testing.T) {
 
 func TestPutReusesChunksOfAnInterruptedPut(t *testing.T) {
 	f := newStore(t)
-	data := random(t, 2<<20)
+	data := random(t, 2*mib)
 	d := f.put(web, setstore.Render, data)
 	first := f.chunks()[0]
 	if err := f.client.Delete(t.Context(), &first); err != nil {

@@ -41,7 +41,7 @@ func (s *Store) Evict(ctx context.Context, addon string, keep []Digest) error {
 		return fmt.Errorf("evict sets of add-on %s: %w", addon, err)
 	}
 	var failed []error
-	for _, old := range evictable(sets, keep, s.Clock.Now()) {
+	for _, old := range s.evictable(sets, keep, s.Clock.Now()) {
 		failed = append(failed, s.evict(ctx, old))
 	}
 	if err := errors.Join(failed...); err != nil {
@@ -127,7 +127,7 @@ func chunkIndex(chunk metav1.ObjectMeta) int {
 
 // evictable returns the sets to delete. The sets in keep and those within gracePeriod are always retained, and
 // count against the limits first. The newest of the others are retained as far as the limits allow.
-func evictable(sets []*listedSet, keep []Digest, now time.Time) []*listedSet {
+func (s *Store) evictable(sets []*listedSet, keep []Digest, now time.Time) []*listedSet {
 	slices.SortFunc(sets, func(a, b *listedSet) int {
 		return cmp.Or(b.used.Compare(a.used), cmp.Compare(a.digest, b.digest))
 	})
@@ -144,7 +144,8 @@ func evictable(sets []*listedSet, keep []Digest, now time.Time) []*listedSet {
 		}
 	}
 	for i, each := range candidates {
-		if count, bytes = count+1, bytes+each.bytes; count > keepSets || bytes > keepBytes {
+		bytes += each.bytes
+		if count+i >= keepSets || bytes > s.sizes.keep {
 			return append(evicted, candidates[i:]...)
 		}
 	}

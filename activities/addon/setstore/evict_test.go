@@ -48,7 +48,7 @@ func (f *fixture) remaining(sets []setstore.Digest) (there []int) {
 }
 
 func TestEvictRetainsNewestAndProtectedSets(t *testing.T) {
-	const chunk = 900<<10 - 1000
+	const chunk = 900*kib - 100
 	for name, test := range map[string]struct {
 		sets, bytes int
 		keep        []int
@@ -59,7 +59,7 @@ func TestEvictRetainsNewestAndProtectedSets(t *testing.T) {
 		"the oldest is kept":         {sets: 12, bytes: 100, keep: []int{0}, want: []int{0, 3, 4, 5, 6, 7, 8, 9, 10, 11}},
 		"more than 4 MiB":            {sets: 6, bytes: chunk, want: []int{2, 3, 4, 5}},
 		"more than 4 MiB is kept":    {sets: 6, bytes: chunk, keep: []int{0, 1, 2, 3, 4}, want: []int{0, 1, 2, 3, 4}},
-		"one that is more than that": {sets: 2, bytes: 5 << 20, keep: []int{0}, want: []int{0}},
+		"one that is more than that": {sets: 2, bytes: 5 * mib, keep: []int{0}, want: []int{0}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := newStore(t)
@@ -102,7 +102,7 @@ func TestEvictRetainsRecentlyStoredSets(t *testing.T) {
 
 // A set may be stored again while another process is evicting it.
 func TestSetStoredDuringItsEvictionSurvives(t *testing.T) {
-	data := random(t, 2<<20)
+	data := random(t, 2*mib)
 	for nth := range 3 {
 		t.Run(fmt.Sprint("before deletion ", nth), func(t *testing.T) {
 			f := newStore(t)
@@ -133,7 +133,7 @@ func TestSetStoredDuringItsEvictionSurvives(t *testing.T) {
 func TestDropDeletesAllSetsOfAnAddon(t *testing.T) {
 	f := newStore(t)
 	others := f.put("db", setstore.Render, []byte("of another add-on"))
-	d := f.put(web, setstore.Render, random(t, 2<<20))
+	d := f.put(web, setstore.Render, random(t, 2*mib))
 	f.put(web, setstore.Inventory, []byte("a"))
 	for range 2 { // Drop is idempotent
 		if err := f.store.Drop(t.Context(), web); err != nil {

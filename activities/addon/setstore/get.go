@@ -29,7 +29,8 @@ func (s *Store) Get(ctx context.Context, addon string, kind Kind, d Digest) ([]b
 		if err != nil {
 			return nil, err
 		}
-		return decompress(packed)
+
+		return s.decompress(packed)
 	}
 	return s.get(ctx, addon, kind, d)
 }
@@ -48,7 +49,7 @@ func (s *Store) get(ctx context.Context, addon string, kind Kind, d Digest) ([]b
 	if n > 1 {
 		where = fmt.Sprintf("one of the Secrets %s/%s to %d", s.Namespace, first.Name, n-1)
 	}
-	plain, err := decompress(packed)
+	plain, err := s.decompress(packed)
 	if err != nil {
 		return nil, s.damaged(d, fmt.Sprintf("%s was altered: %v", where, err))
 	}

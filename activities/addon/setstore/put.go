@@ -28,7 +28,7 @@ func (s *Store) Put(ctx context.Context, addon string, kind Kind, data []byte) (
 	if err == nil {
 		packed, err = s.seal(data, packed)
 	}
-	whole := &storedSet{addon: addon, kind: kind, digest: s.Digest(addon, kind, data), packed: packed}
+	whole := &storedSet{addon: addon, kind: kind, digest: s.Digest(addon, kind, data), packed: packed, chunkBytes: s.sizes.chunk}
 	if err == nil {
 		err = s.put(ctx, whole)
 	}
@@ -43,7 +43,7 @@ func (s *Store) Put(ctx context.Context, addon string, kind Kind, data []byte) (
 
 func (s *Store) put(ctx context.Context, whole *storedSet) error {
 	if whole.chunks() > maxChunks {
-		return fmt.Errorf("%w: %d KiB compressed, but the limit is %d KiB", ErrTooLarge, (len(whole.packed)+1023)>>10, maxChunks*chunkBytes>>10)
+		return fmt.Errorf("%w: %d KiB compressed, but the limit is %d KiB", ErrTooLarge, (len(whole.packed)+1023)>>10, maxChunks*s.sizes.chunk>>10)
 	}
 	// Fast path: most sets are small and not stored yet, so a single Create is enough.
 	if whole.chunks() == 1 {

@@ -65,6 +65,7 @@ type Options struct {
 type Store struct {
 	Options
 
+	sizes sizes
 	// keys holds the secret keys for digests and hashes. They are replaced when the store finds that its key Secret
 	// was restored from a backup.
 	keys *atomic.Pointer[keys]
@@ -88,8 +89,15 @@ func Open(ctx context.Context, o Options) (*Store, error) {
 	if err != nil {
 		return nil, fmt.Errorf("open the store of add-on sets: %w", err)
 	}
-	s := &Store{Options: o, keys: &atomic.Pointer[keys]{}, keyVersion: &atomic.Pointer[string]{}, recent: cache.NewExpiring(), gzipWriters: &sync.Pool{}}
-	s.lastWrite = &atomic.Pointer[string]{}
+	s := &Store{
+		Options:     o,
+		sizes:       sizes{chunk: chunkBytes, keep: keepBytes, plain: MaxBytes},
+		keys:        &atomic.Pointer[keys]{},
+		keyVersion:  &atomic.Pointer[string]{},
+		recent:      cache.NewExpiring(),
+		gzipWriters: &sync.Pool{},
+		lastWrite:   &atomic.Pointer[string]{},
+	}
 	s.keys.Store(derived)
 	return s, nil
 }

@@ -30,6 +30,13 @@ func TestMain(m *testing.M) { os.Exit(localtest.Main(m)) }
 
 const web = "web"
 
+// The fixture's store has its limits divided by scale. kib and mib are the units at that scale.
+const (
+	scale = 64
+	kib   = 1 << 10 / scale
+	mib   = 1 << 20 / scale
+)
+
 // fixture is a store in a namespace of its own.
 type fixture struct {
 	*testing.T
@@ -60,6 +67,9 @@ func (f *fixture) open(c client.Client, namespace string) *setstore.Store {
 	if err != nil {
 		f.Fatal(err)
 	}
+
+	s.Shrink(scale)
+
 	return s
 }
 
@@ -120,9 +130,9 @@ func TestASetIsReadAsItWasStored(t *testing.T) {
 	}{
 		"nothing":         {data: nil, chunks: 1},
 		"a text":          {data: []byte("kind: ConfigMap\n"), chunks: 1},
-		"20 MiB of YAML":  {data: bytes.Repeat([]byte("kind: ConfigMap\n"), 20<<16), chunks: 1},
-		"5 MiB at random": {data: random(t, 5<<20), chunks: 6},
-		"nearly a chunk":  {data: random(t, 900<<10-1000), chunks: 1},
+		"20 MiB of YAML":  {data: bytes.Repeat([]byte("kind: ConfigMap\n"), 20*mib/16), chunks: 1},
+		"5 MiB at random": {data: random(t, 5*mib), chunks: 6},
+		"nearly a chunk":  {data: random(t, 900*kib-100), chunks: 1},
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := newStore(t)
@@ -133,7 +143,7 @@ func TestASetIsReadAsItWasStored(t *testing.T) {
 				t.Errorf("it is in %d Secrets, want %d", len(chunks), test.chunks)
 			}
 			for _, chunk := range chunks {
-				if n := len(chunk.Data["set.gz"]); n > 900<<10 || chunk.Immutable == nil || !*chunk.Immutable {
+				if n := len(chunk.Data["set.gz"]); n > 900*kib || chunk.Immutable == nil || !*chunk.Immutable {
 					t.Errorf("Secret %s has %d bytes; immutable: %v", chunk.Name, n, chunk.Immutable)
 				}
 			}
@@ -144,10 +154,23 @@ func TestASetIsReadAsItWasStored(t *testing.T) {
 	}
 }
 
+func TestAChunkOfTheRealSizeFitsInASecret(t *testing.T) {
+	f := newStore(t)
+
+	unscaled, err := setstore.Open(t.Context(), f.store.Options)
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	f.store = unscaled
+	data := random(t, 1<<20)
+	f.wantSet(f.put(web, setstore.Render, data), data)
+}
+
 // sensitiveAtLimit returns a sensitive set that fits in 32 chunks when compressed, but not when it is also encrypted.
 func sensitiveAtLimit(t *testing.T) []byte {
 	t.Helper()
-	const limit = 32 * 900 << 10
+	const limit = 32 * 900 * kib
 	data := append([]byte(`"sensitive":[`), random(t, limit)...)
 	var packed bytes.Buffer
 	w := gzip.NewWriter(&packed)
@@ -162,7 +185,7 @@ func sensitiveAtLimit(t *testing.T) []byte {
 func TestOversizedSetIsRejected(t *testing.T) {
 	f := newStore(t)
 	for name, data := range map[string][]byte{
-		"plain": make([]byte, setstore.MaxBytes+1), "gzipped": random(t, 30<<20), "encrypted": sensitiveAtLimit(t),
+		"plain": make([]byte, setstore.MaxBytes/scale+1), "gzipped": random(t, 30*mib), "encrypted": sensitiveAtLimit(t),
 	} {
 		if _, err := f.store.Put(t.Context(), web, setstore.Render, data); !errors.Is(err, setstore.ErrTooLarge) || !strings.Contains(err.Error(), "add-on web") {
 			t.Errorf("too large %s gave %v", name, err)
@@ -175,7 +198,7 @@ func TestOversizedSetIsRejected(t *testing.T) {
 
 func TestTheSameSetIsStoredOnce(t *testing.T) {
 	f := newStore(t)
-	data := random(t, 2<<20)
+	data := random(t, 2*mib)
 	first := f.put(web, setstore.Render, data)
 	names := func() (names []string) {
 		for _, s := range f.chunks() {
@@ -235,7 +258,7 @@ func TestProcessesThatStartTogetherHaveOneKey(t *testing.T) {
 
 func TestConcurrentPuts(t *testing.T) {
 	f := newStore(t)
-	data := random(t, 2<<20)
+	data := random(t, 2*mib)
 	var all sync.WaitGroup
 	for i := range 6 {
 		all.Go(func() {
