@@ -3,8 +3,10 @@ package addon
 import (
 	"flag"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -68,17 +70,36 @@ func TestRecordingsHaveEveryPhase(t *testing.T) {
 	}
 }
 
-// TestRecord runs each scenario on a real server and replays the history. With -record, it also saves the
-// histories.
+// soakScenarios repeat the test that is named beside them, which needs no server. TestReplay has their histories.
+var soakScenarios = []string{
+	"hooks",                   // TestHooksRunInOrderAroundApply
+	"hook-failed-and-mended",  // TestAFailedHookIsRetriedAlone
+	"gates",                   // TestGates
+	"source-gone-and-back",    // TestFailuresAreRetriedWithBackoff
+	"failed-and-source-moved", // TestSourceChangeRetriesImmediately
+	"unhealthy-and-healthy",   // TestHealthSignalPublishesWithoutAPreview
+	"uninstalled",             // TestUninstall
+}
+
+// With -record, TestRecord runs every scenario and saves the histories.
 func TestRecord(t *testing.T) {
+	playScenarios(t, func(name string) bool { return *record || !slices.Contains(soakScenarios, name) })
+}
+
+// playScenarios runs the chosen scenarios on a real server, and replays their histories.
+func playScenarios(t *testing.T, chosen func(name string) bool) {
 	c := localtest.TemporalClient(t, func(o *client.Options) { o.Identity = "recorder" })
 
-	for _, some := range []map[string]func(*player){scenarios, recoveryScenarios, operationScenarios} {
-		for name, play := range some {
+	for _, some := range []map[string]func(*player){operationScenarios, recoveryScenarios, scenarios} {
+		for _, name := range slices.Sorted(maps.Keys(some)) {
+			if !chosen(name) {
+				continue
+			}
+
 			t.Run(name, func(t *testing.T) {
 				t.Parallel()
 				p := newPlayer(t, c, name)
-				play(p)
+				some[name](p)
 
 				want, ok := wantOperations[name]
 				if !ok {

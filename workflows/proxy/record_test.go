@@ -3,7 +3,9 @@ package proxy
 import (
 	"flag"
 	"fmt"
+	"maps"
 	"os"
+	"slices"
 	"testing"
 	"time"
 
@@ -23,17 +25,41 @@ var record = flag.Bool("record", false, "record new histories for the replay tes
 
 func TestMain(m *testing.M) { os.Exit(localtest.Main(m)) }
 
-// TestRecord runs each scenario on a real server and replays the history. With -record, it also saves the
-// histories.
+// soakScenarios repeat the test that is named beside them, which needs no server. TestReplay has their histories.
+var soakScenarios = []string{
+	"created-and-deleted",                                                                    // TestWorkflowLifecycle
+	"stopped-and-recreated", "quota-cut-by-deletion", "superseded", "slow-to-come-and-to-go", // TestWorkflowOnFailures
+	"drained-by-the-timeout", "an-edit-taken-back", // TestDraining
+	"paused", "moved", "provider-gone-and-back", // TestNext
+	"creation-budget",                   // TestCreationBudget
+	"adopted",                           // TestAdoption
+	"a-status-refused",                  // TestDeletionProceedsWhenStatusIsRejected
+	"banned",                            // TestABannedAddressIsReplaced
+	"banned-and-External",               // TestBans
+	"banned-and-given-the-same-address", // TestTheSameAddressIsReplacedThreeTimes
+	"banned-as-the-api-is-away",         // TestBanCountWithUnresponsiveAPI
+	"hints-for-nothing",                 // TestIrrelevantLeaseSignalRunsNoActivity
+}
+
+// With -record, TestRecord runs every scenario and saves the histories.
 func TestRecord(t *testing.T) {
+	playScenarios(t, func(name string) bool { return *record || !slices.Contains(soakScenarios, name) })
+}
+
+// playScenarios runs the chosen scenarios on a real server, and replays their histories.
+func playScenarios(t *testing.T, chosen func(name string) bool) {
 	c := localtest.TemporalClient(t, func(o *client.Options) { o.Identity = "recorder" })
 
-	for _, some := range []map[string]func(*player){scenarios, failureScenarios, banScenarios, rolloutScenarios, startupScenarios, recoveryScenarios, operationScenarios} {
-		for name, play := range some {
+	for _, some := range []map[string]func(*player){operationScenarios, recoveryScenarios, startupScenarios, rolloutScenarios, banScenarios, failureScenarios, scenarios} {
+		for _, name := range slices.Sorted(maps.Keys(some)) {
+			if !chosen(name) {
+				continue
+			}
+
 			t.Run(name, func(t *testing.T) {
 				t.Parallel()
 				p := newPlayer(t, c, name)
-				play(p)
+				some[name](p)
 
 				if want, ok := wantOperations[name]; ok {
 					operationtest.Expect(t, c, name, want)

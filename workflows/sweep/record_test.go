@@ -4,7 +4,9 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"maps"
 	"os"
+	"slices"
 	"testing"
 	"time"
 
@@ -33,7 +35,8 @@ func TestReplay(t *testing.T) { recordings.ReplayAll(t) }
 // TestRecord runs consecutive sweeps from a Schedule on a real server and replays the histories. With -record,
 // it also saves them.
 func TestRecord(t *testing.T) {
-	for name, tt := range map[string]struct {
+
+	cases := map[string]struct {
 		workflow string
 		backend  backend
 		runs     int
@@ -49,7 +52,9 @@ func TestRecord(t *testing.T) {
 		"unreachable": {workflow: wire.WorkflowSweep, runs: 1, backend: backend{fail: errors.New("no route to host")}},
 		"objects":     {workflow: wire.WorkflowObjectSweep, runs: 1, backend: backend{objects: wire.ObjectSweepResult{Objects: 7, Started: 1, Pruned: []string{"gone"}}}},
 		"addons":      {workflow: wire.WorkflowAddonSweep, runs: 1, backend: backend{addons: wire.AddonSweepResult{Addons: 9, Started: 1, Woken: 2, Problem: "one cannot be looked at"}}},
-	} {
+	}
+	for _, name := range slices.Sorted(maps.Keys(cases)) {
+		tt := cases[name]
 		t.Run(name, func(t *testing.T) {
 			c := localtest.TemporalClient(t, func(o *client.Options) { o.Identity = "recorder" })
 			for _, queue := range []string{wire.QueueMain, wire.QueueAddons, wire.ProviderQueue("kvm")} {
