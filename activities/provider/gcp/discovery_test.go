@@ -39,6 +39,11 @@ type schema struct {
 }
 
 var loadDiscovery = sync.OnceValues(func() (*discovery, error) {
+	// go.mod selects the document's version. The result cache sees this call, but not what the go command reads.
+	if _, err := os.Stat("../../../go.mod"); err != nil {
+		return nil, err
+	}
+
 	dir, err := exec.Command("go", "list", "-m", "-f", "{{.Dir}}", "google.golang.org/api").Output()
 	if err != nil {
 		return nil, err
