@@ -2,6 +2,8 @@ package worker_test
 
 import (
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -83,7 +85,8 @@ func TestSyncHistoryRecordsTemporalRequester(t *testing.T) {
 	w := newAddonWorld(t)
 	w.run()
 	user := localtest.TemporalClient(t, func(o *temporalclient.Options) { o.Namespace, o.Identity = w.namespace, "carol@desk" })
-	for name, request := range map[string]func(id string, plan wire.SyncInput) error{
+
+	cases := map[string]func(id string, plan wire.SyncInput) error{
 		"by signal": func(id string, plan wire.SyncInput) error {
 			return user.SignalWorkflow(t.Context(), id, "", wire.SignalSync, plan)
 		},
@@ -93,7 +96,9 @@ func TestSyncHistoryRecordsTemporalRequester(t *testing.T) {
 			})
 			return err
 		},
-	} {
+	}
+	for _, name := range slices.Sorted(maps.Keys(cases)) {
+		request := cases[name]
 		t.Run(name, func(t *testing.T) {
 			o := w.create(configMapManifest("shop", "blue"), func(o *addons.Addon) { o.Spec.ManualSync = true })
 			plan := w.await(o, "a plan is pending", awaitingApproval).Status.Plan.Hash

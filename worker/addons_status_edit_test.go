@@ -1,6 +1,7 @@
 package worker_test
 
 import (
+	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -57,7 +58,8 @@ func editStatuses(t *testing.T, only ...string) {
 			check(o)
 		})
 	}
-	for what, edit := range map[string]func(*addons.AddonStatus){
+
+	cases := map[string]func(*addons.AddonStatus){
 		"another phase":                 func(s *addons.AddonStatus) { s.Phase = addons.PhaseUninstalling },
 		"another plan":                  func(s *addons.AddonStatus) { s.Plan.Hash = "edited" },
 		"an invalid render digest":      func(s *addons.AddonStatus) { s.Sets.Render = "edited" },
@@ -77,7 +79,9 @@ func editStatuses(t *testing.T, only ...string) {
 		"a half-finished uninstall": func(s *addons.AddonStatus) {
 			s.Sync = &addons.SyncProgress{ID: "x", Lifecycle: "delete", Applied: true}
 		},
-	} {
+	}
+	for _, what := range slices.Sorted(maps.Keys(cases)) {
+		edit := cases[what]
 		start(what, func(o *addons.Addon) {
 			before := w.await(o, "it is Synced", synced)
 			shop := w.configMap(o, "shop")

@@ -18,7 +18,7 @@ import (
 
 // After a burst, the server's last backlog hint for the sticky queue can be stale. The worker
 // must still poll the normal queue, where the first task of every run arrives.
-func TestNormalQueueIsPolledDespiteAStaleBacklogHint(t *testing.T) {
+func TestQueuesArePolledDespiteAStaleBacklogHint(t *testing.T) {
 	t.Parallel()
 	w := newAddonWorld(t)
 	var normalPolls atomic.Int32
@@ -44,14 +44,8 @@ func TestNormalQueueIsPolledDespiteAStaleBacklogHint(t *testing.T) {
 	}
 	// The wait must end before a long poll expires, which would reset the hint.
 	eventually.Within(t, "the normal queue is polled", 45*time.Second, func() bool { return normalPolls.Load() > 0 })
-}
 
-func TestQueueOfWaitsIsPolledOnlyForActivities(t *testing.T) {
-	t.Parallel()
-
-	w := newAddonWorld(t)
-	w.run()
-	w.await(w.create(configMapManifest("shop", "blue")), "it is Synced", synced)
+	t.Log("the queue of waits is polled only for activities")
 
 	pollers := func(kind enumspb.TaskQueueType) int {
 		queue, err := w.temporal.DescribeTaskQueue(t.Context(), wire.WaitsOf(wire.QueueAddons), kind)

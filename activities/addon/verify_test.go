@@ -3,6 +3,8 @@ package addon_test
 import (
 	"context"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -41,7 +43,7 @@ func TestUpgradeGetsMoreTimeOnlyIfEveryRolloutAdvances(t *testing.T) {
 		}
 	}
 
-	for name, c := range map[string]struct {
+	cases := map[string]struct {
 		web          corev1.Pod
 		deadline     time.Time
 		shown        *wire.AddonHealth
@@ -54,7 +56,9 @@ func TestUpgradeGetsMoreTimeOnlyIfEveryRolloutAdvances(t *testing.T) {
 		"an outage is new":           {pod(-20, "False"), minute(3), &wire.AddonHealth{}, "Degraded", minute(3).Unix()},
 		"an outage is shown":         {pod(-20, "False"), minute(3), &wire.AddonHealth{Pods: "Failing"}, "Degraded", 0},
 		"the workflow is from 0.7.0": {pod(-20, "False"), minute(3), nil, "Degraded", 0},
-	} {
+	}
+	for _, name := range slices.Sorted(maps.Keys(cases)) {
+		c := cases[name]
 		// Each reading of the clock takes a minute, so the second poll is at minute 3.
 		var readings time.Duration
 

@@ -1,7 +1,9 @@
 package server_test
 
 import (
+	"maps"
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -101,11 +103,14 @@ func TestProbeResultOverridesAStaleStatus(t *testing.T) {
 		p.Status.Conditions = append(p.Status.Conditions, metav1.Condition{Type: crawl.ConditionProvisioned, Status: metav1.ConditionTrue})
 	}
 	w := newWorld(t, proxy("died"), proxy("recovered", unhealthy, provisioned), proxy("replaced"))
-	for name, r := range map[string]probestate.Result{
+
+	cases := map[string]probestate.Result{
 		"died":      {Reason: "Dead", Message: "connection refused"},
 		"recovered": {Healthy: true, Reason: "Healthy"},
 		"replaced":  {Reason: "Dead", Incarnation: 7},
-	} {
+	}
+	for _, name := range slices.Sorted(maps.Keys(cases)) {
+		r := cases[name]
 		r.Host, r.Port = "127.64.0.1", 3128
 		if err := probestate.SetOverride(t.Context(), w.cluster, w.stored(name), &r); err != nil {
 			t.Fatal(err)

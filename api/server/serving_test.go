@@ -6,10 +6,12 @@ import (
 	"errors"
 	"io"
 	"log/slog"
+	"maps"
 	"net"
 	"net/http"
 	"net/http/httptest"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -230,8 +232,11 @@ func TestLongPollOutlastsServerTimeouts(t *testing.T) {
 	s.Config.ReadTimeout, s.Config.WriteTimeout = timeout, timeout
 	s.Start()
 	defer s.Close()
-	for name, replica := range map[string]*httptest.Server{"the leader": leader, "another replica": s} {
+
+	replicas := map[string]*httptest.Server{"the leader": leader, "another replica": s}
+	for _, name := range slices.Sorted(maps.Keys(replicas)) {
 		t.Run(name, func(t *testing.T) {
+			replica := replicas[name]
 			id := w.lease(`{}`)
 			replies := make(chan reply, 1)
 			begun := time.Now()

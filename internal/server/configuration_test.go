@@ -4,8 +4,10 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -67,11 +69,14 @@ func TestInvalidTargetsFileLiftsNoLimitAtAStart(t *testing.T) {
 	c := newConfigured(t)
 	c.write("targets.yaml", limits)
 	c.check(c.start())
-	for name, damage := range map[string]func(){
+
+	cases := map[string]func(){
 		"typo":    func() { c.write("targets.yaml", "targets: [{target: shop.example, perMinut: 3}]") },
 		"empty":   func() { c.write("targets.yaml", "") },
 		"deleted": func() { c.check(os.Remove(c.path("targets.yaml"))) },
-	} {
+	}
+	for _, name := range slices.Sorted(maps.Keys(cases)) {
+		damage := cases[name]
 		damage()
 		c.check(c.start())
 		if got, problem := c.read("last-valid/targets.yaml"), c.lastValid.Check()["targets file"]; got != limits || problem == nil {
