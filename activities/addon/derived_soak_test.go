@@ -5,10 +5,12 @@ package addon_test
 import (
 	"strconv"
 	"testing"
+
+	"example.com/fairlead/internal/testutil/testsize"
 )
 
 func TestSoakNothingDerivedFromASecretIsShown(t *testing.T) {
-	for seed := range uint64(10) {
+	for seed := range testsize.Pick[uint64](1, 10) {
 		t.Run(strconv.FormatUint(seed, 10), func(t *testing.T) { checkDerivedValues(t, 100+seed, 60) })
 	}
 }

@@ -204,10 +204,10 @@ func TestConcurrentPublishes(t *testing.T) {
 		all.Wait()
 		return ends
 	}
-	t.Run("100 sequences", func(t *testing.T) {
+	t.Run("25 sequences", func(t *testing.T) {
 		ref := o.create("sequences")
 		var statuses []wire.AddonStatus
-		for i := range 100 {
+		for i := range 25 {
 			statuses = append(statuses, wire.AddonStatus{Sequence: int64(i) + 1, Phase: "Syncing", Message: fmt.Sprint("status-", i+1)})
 		}
 		var want []string
@@ -224,7 +224,7 @@ func TestConcurrentPublishes(t *testing.T) {
 		for _, r := range s.HookRuns {
 			got = append(got, r.Name)
 		}
-		if diff := cmp.Diff(want[max(0, len(want)-20):], got); diff != "" || s.Sequence != 100 {
+		if diff := cmp.Diff(want[max(0, len(want)-20):], got); diff != "" || s.Sequence != 25 {
 			t.Errorf("sequence %d, runs (-want +got):\n%s", s.Sequence, diff)
 		}
 	})

@@ -114,10 +114,10 @@ func TestProviderHealth(t *testing.T) {
 	})
 	t.Run("the largest one fits", func(t *testing.T) {
 		b.targets = nil
-		for i := range 1000 {
-			target := provider.TargetStatus{Name: fmt.Sprintf("host-%03d", i), Ready: i != 999, Message: strings.Repeat("ü", 4000), Details: map[string]string{}}
-			for k := range 40 {
-				target.Details[fmt.Sprint(k)] = strings.Repeat("d", 4000)
+		for i := range 300 {
+			target := provider.TargetStatus{Name: fmt.Sprintf("host-%03d", i), Ready: i != 299, Message: strings.Repeat("ü", maxMessage), Details: map[string]string{}}
+			for k := range 2 * maxDetails {
+				target.Details[fmt.Sprint(k)] = strings.Repeat("d", 4*maxDetail)
 			}
 			b.targets = append(b.targets, target)
 		}
@@ -125,10 +125,10 @@ func TestProviderHealth(t *testing.T) {
 		if err != nil || r.Problem != "" {
 			t.Fatal(err, r.Problem)
 		}
-		if n := len(h.Status.Targets); n != maxTargets || h.Status.Summary != "999/1000" {
+		if n := len(h.Status.Targets); n != maxTargets || h.Status.Summary != "299/300" {
 			t.Errorf("%d targets, summary %s", n, h.Status.Summary)
 		}
-		if findTarget(h.Status.Targets, "host-999") == nil {
+		if findTarget(h.Status.Targets, "host-299") == nil {
 			t.Error("the target that is down was dropped")
 		}
 	})

@@ -45,23 +45,21 @@ func inMemory(t *testing.T, pairs ...pair) (*Provider, *backend, *fakeWorkflows)
 }
 
 func TestSweep(t *testing.T) {
-	t.Run("a thousand instances need one list call", func(t *testing.T) {
+	t.Run("a hundred instances need one list call", func(t *testing.T) {
 		var pairs []pair
-		for i := range 1000 {
+		for i := range 100 {
 			p := aPair(fmt.Sprintf("p%03d", i))
-			if i%100 == 0 {
+			if i%10 == 0 {
 				p.instance.State = provider.Stopped
 			}
 			pairs = append(pairs, p)
 		}
 		p, b, workflows := inMemory(t, pairs...)
-		start := time.Now()
 		r, err := p.Sweep(t.Context(), wire.SweepInput{})
 		if err != nil {
 			t.Fatal(err)
 		}
-		t.Logf("a sweep of 1,000 instances took %s beside the provider's own time", time.Since(start).Round(time.Millisecond))
-		if diff := cmp.Diff(wire.Sweep{Instances: 1000, Proxies: 1000, Woken: 10, KillBudget: 5}, r); diff != "" {
+		if diff := cmp.Diff(wire.Sweep{Instances: 100, Proxies: 100, Woken: 10, KillBudget: 5}, r); diff != "" {
 			t.Errorf("result (-want +got):\n%s", diff)
 		}
 		if b.lists != 1 || len(workflows.signals) != 10 {

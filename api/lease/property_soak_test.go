@@ -2,6 +2,10 @@
 
 package lease_test
 
-import "testing"
+import (
+	"testing"
 
-func TestSoakRandomLives(t *testing.T) { simulateSeeds(t, 0, 64) }
+	"example.com/fairlead/internal/testutil/testsize"
+)
+
+func TestSoakRandomLives(t *testing.T) { simulateSeeds(t, 0, testsize.Pick[uint64](24, 64)) }

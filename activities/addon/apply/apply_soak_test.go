@@ -2,6 +2,10 @@
 
 package apply_test
 
-import "testing"
+import (
+	"testing"
 
-func TestSoakRaces(t *testing.T) { checkRaces(t, 100) }
+	"example.com/fairlead/internal/testutil/testsize"
+)
+
+func TestSoakRaces(t *testing.T) { checkRaces(t, testsize.Pick(24, 100)) }

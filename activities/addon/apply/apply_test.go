@@ -142,7 +142,7 @@ func newWorldObject(w *world, text string) *unstructured.Unstructured {
 	return o
 }
 
-func TestRaces(t *testing.T) { checkRaces(t, 12) }
+func TestRaces(t *testing.T) { checkRaces(t, 3) }
 
 // checkRaces modifies the given number of objects between planning and applying.
 func checkRaces(t *testing.T, races int) {

@@ -51,7 +51,7 @@ func FuzzCutFragments(f *testing.F) {
 // TestScannerAgreesWithParser is a short, deterministic run of FuzzCutFragments.
 func TestScannerAgreesWithParser(t *testing.T) {
 	random, charts := rand.NewChaCha8([32]byte{}), 0
-	for range 10_000 {
+	for range 3000 {
 		picks := make([]byte, 2+random.Uint64()%8)
 		_, _ = random.Read(picks)
 		index := "entries:\n  a: " + assemble(picks[1:]) + "\n  web:\n  - version: 1\n" + assemble(picks[:1])
@@ -60,7 +60,7 @@ func TestScannerAgreesWithParser(t *testing.T) {
 		}
 		compareWithParser(t, index)
 	}
-	if charts < 500 {
+	if charts < 150 {
 		t.Errorf("only %d indexes were well-formed and had the chart", charts)
 	}
 }

@@ -21,7 +21,7 @@ type entry struct {
 func pack(t testing.TB, entries ...entry) []byte {
 	t.Helper()
 	var b bytes.Buffer
-	zipped := gzip.NewWriter(&b)
+	zipped, _ := gzip.NewWriterLevel(&b, gzip.BestSpeed) // fails only for an invalid level
 	files := tar.NewWriter(zipped)
 	for _, e := range entries {
 		if err := files.WriteHeader(&tar.Header{Name: e.name, Mode: 0o600, Size: int64(len(e.data))}); err != nil {

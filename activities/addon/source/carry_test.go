@@ -30,7 +30,7 @@ stringData:
 	}{
 		"independent":            {`v: "user:{{ $r }}@{{ randNumeric 4 }}/{{ uuidv4 }}"`, false},
 		"time":                   {`v: "at {{ now }}"`, false},
-		"certificate":            {`v: {{ (genSelfSignedCert "x" nil (list "fixed") 1).Cert | quote }}`, false},
+		"certificate":            {`v: {{ (genSelfSignedCertWithKey "x" nil (list "fixed") 1 (genPrivateKey "ecdsa")).Cert | quote }}`, false},
 		"new and independent":    {"v: {{ $r }}\n  {{ if eq $host \"new\" }}w: {{ randAlpha 9 }}{{ end }}", false},
 		"in one string":          {`v: "{{ $r }}{{ $host }}"`, true},
 		"between random values":  {`v: "{{ $r }} {{ $host }} {{ randAlpha 5 }}"`, true},

@@ -2,6 +2,8 @@ package kubernetes_test
 
 import (
 	"context"
+	"maps"
+	"slices"
 	"strings"
 	"testing"
 
@@ -24,7 +26,8 @@ func TestStateFollowsThePod(t *testing.T) {
 	}
 	notReady := readyStatus()
 	notReady.Conditions[0].Status = corev1.ConditionFalse
-	for name, test := range map[string]struct {
+
+	cases := map[string]struct {
 		status  corev1.PodStatus
 		state   provider.State
 		message string
@@ -37,7 +40,9 @@ func TestStateFollowsThePod(t *testing.T) {
 		}}}, provider.Provisioning, "Unschedulable: 0/1 nodes are available"},
 		"evicted":   {corev1.PodStatus{Phase: corev1.PodFailed, Reason: "Evicted", Message: "low on memory"}, provider.Stopped, "the pod is in phase Failed (Evicted): low on memory"},
 		"succeeded": {corev1.PodStatus{Phase: corev1.PodSucceeded}, provider.Stopped, "the pod is in phase Succeeded"},
-	} {
+	}
+	for _, name := range slices.Sorted(maps.Keys(cases)) {
+		test := cases[name]
 		t.Run(name, func(t *testing.T) {
 			b.setStatus(t, req.ID, test.status)
 			inst := b.get(req.ID)
@@ -79,9 +84,20 @@ func TestTerminatingPodHasStateUnknown(t *testing.T) {
 	}
 }
 
+// smallPages lowers the limit of a paged list to two items.
+type smallPages struct{ client.Client }
+
+func (c smallPages) List(ctx context.Context, list client.ObjectList, options ...client.ListOption) error {
+	merged := (&client.ListOptions{}).ApplyOptions(options)
+	merged.Limit = min(merged.Limit, 2)
+
+	return c.Client.List(ctx, list, merged)
+}
+
 func TestListReadsAllPages(t *testing.T) {
 	b := newBackend(t)
-	const pods = 501 // one more than a page
+	b.client = smallPages{b.client}
+	const pods = 5 // three pages
 	template := b.request("template")
 	b.create(template)
 	pod := b.pod(template.ID)

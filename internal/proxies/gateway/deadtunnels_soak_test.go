@@ -13,12 +13,13 @@ import (
 	"k8s.io/utils/clock"
 
 	"example.com/fairlead/deploy/local/localtest"
+	"example.com/fairlead/internal/testutil/testsize"
 )
 
 const pageSpider = `import scrapy
 class Pages(scrapy.Spider):
     name = "pages"
-    start_urls = ["https://example.com/%d" % i for i in range(1, 1001)]
+    start_urls = ["https://example.com/%d" % i for i in range(1, PAGES + 1)]
     custom_settings = {"RETRY_ENABLED": False, "DOWNLOAD_TIMEOUT": 15, "TELNETCONSOLE_ENABLED": False}
     def parse(self, response):
         print(response.text, end="")
@@ -26,9 +27,10 @@ class Pages(scrapy.Spider):
 
 // The site closes every connection, so each page needs a new tunnel.
 func TestSoakClientsWithoutRetriesGetEveryPagePastABrokenProxy(t *testing.T) {
+	count := testsize.Pick(100, 1000)
 	clients := map[string][]string{
-		"curl":   {"curl", "-k", "--no-progress-meter", "--max-time", "15", "--parallel", "--parallel-immediate", "--parallel-max", "8", "https://example.com/[1-1000]"},
-		"scrapy": {"scrapy", "runspider", "--loglevel=ERROR", writeFile(t, "pages.py", pageSpider)},
+		"curl":   {"curl", "-k", "--no-progress-meter", "--max-time", "15", "--parallel", "--parallel-immediate", "--parallel-max", "8", fmt.Sprintf("https://example.com/[1-%d]", count)},
+		"scrapy": {"scrapy", "runspider", "--loglevel=ERROR", writeFile(t, "pages.py", fmt.Sprintln("PAGES =", count)+pageSpider)},
 	}
 	for _, fault := range []string{"closes after CONNECT", "hangs after CONNECT"} {
 		for _, options := range []string{"any", "intercept"} {
@@ -49,8 +51,8 @@ func TestSoakClientsWithoutRetriesGetEveryPagePastABrokenProxy(t *testing.T) {
 						pages[page] = true
 					}
 					t.Logf("%d pages in %.1f s; the broken proxy got %d tunnels", len(pages), time.Since(started).Seconds(), tried.Load())
-					if len(pages) != 1000 || tried.Load() == 0 {
-						t.Error("want 1000 pages, and a tunnel through the broken proxy")
+					if len(pages) != count || tried.Load() == 0 {
+						t.Errorf("want %d pages, and a tunnel through the broken proxy", count)
 					}
 				})
 			}

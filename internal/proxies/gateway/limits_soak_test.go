@@ -14,7 +14,7 @@ import (
 )
 
 // Three crawlers with 32, 4 and 1 connections share a limit through two gateways.
-func TestSoakCrawlersShareASitesRate(t *testing.T) {
+func TestSoakCrawlersShareASitesRateTimed(t *testing.T) {
 	const perMinute, duration = 120, time.Minute
 	w := newTestEnvWith(t, "targets: [{target: shop.example, perMinute: 120}]", func(o *Options) {
 		o.Clock, o.Wait = clock.RealClock{}, 10*time.Second
@@ -65,7 +65,9 @@ func TestSoakCrawlersShareASitesRate(t *testing.T) {
 }
 
 // Two crawlers with 8 and 1 connections at each of two gateways share a limit while the API is unavailable.
-func TestSoakCrawlersShareASitesRateDuringAnOutage(t *testing.T) {
+func TestSoakCrawlersShareASitesRateDuringAnOutageTimed(t *testing.T) {
+	t.Parallel()
+
 	for _, tt := range []struct {
 		perMinute int
 		outage    time.Duration

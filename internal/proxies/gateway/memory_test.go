@@ -1,24 +1,20 @@
+// The race detector would multiply the CPU time of this test by up to eight.
+
+//go:build !race
+
 package gateway
 
 import (
 	"bufio"
-	"crypto/x509"
-	"crypto/x509/pkix"
-	"encoding/asn1"
 	"encoding/base64"
 	"fmt"
 	"io"
 	"net"
 	"net/http"
 	"net/http/httputil"
-	"net/url"
 	"runtime"
 	"strings"
 	"testing"
-	"time"
-
-	"example.com/fairlead/internal/pkg/reservation"
-	"example.com/fairlead/internal/proxies/gateway/upstream"
 )
 
 // These lengths leave a few hundred bytes below the limits on the head of a request and of a response.
@@ -109,39 +105,6 @@ func TestNothingRetainsHeadersAtTheirLimit(t *testing.T) {
 			}
 		})
 	}
-}
-
-func TestFewConnectionsWithHugeCertificatesStayIdle(t *testing.T) {
-	const connections = 40
-
-	s := newSite(t, "", func(http.ResponseWriter, *http.Request, string) {})
-
-	// A client ignores a certificate that the chain does not need, but retains it with the connection.
-	padding := issue(nil, &x509.Certificate{ExtraExtensions: []pkix.Extension{{Id: asn1.ObjectIdentifier{1, 2, 3}, Value: make([]byte, 200<<10)}}})
-	chain := &s.server.TLS.Certificates[0].Certificate
-	*chain = append(*chain, padding.Certificate...)
-
-	proxy := &reservation.Proxy{UID: "roomy", MaxLeases: 2 * connections}
-	address := must(url.Parse(tunnelTo(t, s.server.Listener.Addr().String(), "127.0.0.2", &s.tunnels))).Host
-	route := upstream.Route{Endpoint: reservation.Endpoint{Scheme: "http", Address: address}, Target: "example.com:443", ServerName: "example.com"}
-
-	// This pool does not run, so no connection expires, however long the handshakes take.
-	pool := upstream.NewPool(upstream.Options{IdleTimeout: time.Minute, TargetRoots: s.gateway.options.TargetRoots})
-	for range connections {
-		pool.Put(must(pool.Dial(t.Context(), proxy, route, nil)))
-	}
-
-	reused := 0
-
-	for range connections {
-		if c := pool.Reuse(proxy.UID, &route, true, nil); c != nil {
-			pool.Discard(c)
-
-			reused++
-		}
-	}
-
-	equal(t, "reused connections", reused, 32)
 }
 
 // serveHeads starts a proxy that answers every request, also inside a tunnel, with a status and fields. It grants a

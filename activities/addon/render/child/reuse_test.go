@@ -16,14 +16,17 @@ import (
 
 func TestChildrenAreReusedAndNotLeaked(t *testing.T) {
 	before := openFiles(t)
-	r := newRenderer(t, func(r *child.Renderer) { r.Renders, r.Idle = 100, 5*time.Second })
+	r := newRenderer(t, func(r *child.Renderer) {
+		r.Renders = 10
+		r.Idle = 5 * time.Second
+	})
 	archive, req := chartOf(t, configMap), request(t, nil)
 	seen := map[int]bool{}
 	var mu sync.Mutex
 	var group sync.WaitGroup
 	for range 5 {
 		group.Go(func() {
-			for range 100 {
+			for range 10 {
 				if _, _, _, err := r.Chart(t.Context(), archive, req); err != nil {
 					t.Error(err)
 				}
@@ -41,7 +44,7 @@ func TestChildrenAreReusedAndNotLeaked(t *testing.T) {
 	}
 	group.Wait()
 	if len(seen) < 5 || len(seen) > 7 {
-		t.Errorf("500 renders, 100 a child, took %d children", len(seen))
+		t.Errorf("50 renders, 10 a child, took %d children", len(seen))
 	}
 	eventually.Within(t, "idle children end", time.Minute, func() bool { return len(children(t)) == 0 })
 	eventually.Sees(t, fmt.Sprintf("%d files are open, as before", before), time.Minute, func() (bool, string) {

@@ -13,6 +13,7 @@ import (
 	"example.com/fairlead/activities/provider"
 	"example.com/fairlead/activities/provider/providertest"
 	fake "example.com/fairlead/internal/fakes/ec2"
+	"example.com/fairlead/internal/testutil/testsize"
 )
 
 func TestSoakContract(t *testing.T) {
@@ -50,14 +51,15 @@ func (a account) kill(t *testing.T, p provider.Provider, call providertest.Call,
 	return err == nil
 }
 
-// TestSoakLargePoolIsNotThrottled creates and deletes 200 instances at once, with the default settings.
+// TestSoakLargePoolIsNotThrottled creates and deletes many instances at once, with the default settings.
 func TestSoakLargePoolIsNotThrottled(t *testing.T) {
+	instances := testsize.Pick(30, 200)
 	a := newAccount(t, fake.Options{Boot: 5 * time.Second, Shutdown: 5 * time.Second, Throttle: true})
 	b := build(t, providertest.Cluster, a.Settings())
 	for _, call := range []providertest.Call{providertest.Create, providertest.Delete} {
 		begin := time.Now()
 		var calls sync.WaitGroup
-		for i := range 200 {
+		for i := range instances {
 			calls.Go(func() {
 				req := a.request(fmt.Sprint(i))
 				err := provider.ErrBusy
@@ -80,7 +82,7 @@ func TestSoakLargePoolIsNotThrottled(t *testing.T) {
 		calls.Wait()
 		t.Logf("%s: %s, %d resources, requests so far: %v", call, time.Since(begin).Round(time.Second), len(a.Resources()), a.Counts())
 	}
-	if counts := a.Counts(); counts["throttled"] > 0 || counts["RunInstances"] != 200 || len(a.Resources()) > 0 {
-		t.Errorf("requests = %v and resources = %q, want 200 launches, none throttled and nothing left", counts, a.Resources())
+	if counts := a.Counts(); counts["throttled"] > 0 || counts["RunInstances"] != instances || len(a.Resources()) > 0 {
+		t.Errorf("requests = %v and resources = %q, want %d launches, none throttled and nothing left", counts, a.Resources(), instances)
 	}
 }

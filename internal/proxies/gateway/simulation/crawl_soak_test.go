@@ -4,6 +4,7 @@ package simulation_test
 
 import (
 	"flag"
+	"maps"
 	"testing"
 )
 
@@ -27,6 +28,13 @@ var (
 	firstSeed = flag.Uint64("seed", recordedSeed, "the first seed")
 	crawls    = flag.Uint64("crawls", recordedCrawls, "the number of crawls")
 )
+
+// These four crawls cost more CPU time than the rest of the sample together.
+func TestSoakSampleWithCostlyCrawls(t *testing.T) {
+	ratios := map[uint64]float64{5: 1.82, 7: 1.07, 27: 1.15, 119: 1.57}
+	maps.Copy(ratios, recordedRatios)
+	checkSample(t, ratios)
+}
 
 // TestSoakGeneratedCrawls fails if the recorded score gets worse. With other seeds, it only logs their score.
 func TestSoakGeneratedCrawls(t *testing.T) {

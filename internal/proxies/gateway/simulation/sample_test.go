@@ -14,18 +14,21 @@ const maxSlowdown = 1.4
 // recordedRatios holds each seed of the gate's sample, with its usual time over the best. The sample has only crawls that
 // the gateway finishes reliably; TestSoakGeneratedCrawls includes the other kinds. Lower a ratio when it improves.
 var recordedRatios = map[uint64]float64{
-	5: 1.82, 13: 1.02, 23: 1.04, 25: 1.04, 27: 1.15, 30: 1.02, 47: 1.40, 53: 1.03,
-	54: 1.06, 97: 1.13, 103: 1.17, 109: 1.04, 110: 1.26, 111: 1.63, 118: 1.22, 119: 1.57,
+	13: 1.02, 23: 1.04, 25: 1.04, 30: 1.02, 47: 1.40, 53: 1.03,
+	54: 1.06, 97: 1.13, 103: 1.17, 109: 1.04, 110: 1.26, 111: 1.63, 118: 1.22,
 
 	// These crawls are long.
-	3: 1.02, 7: 1.07, 18: 1.09, 24: 1.07,
+	3: 1.02, 18: 1.09, 24: 1.07,
 }
 
-func TestGeneratedCrawls(t *testing.T) {
-	results := runSeeds(t, slices.Sorted(maps.Keys(recordedRatios)), run)
+func TestGeneratedCrawls(t *testing.T) { checkSample(t, recordedRatios) }
+
+// checkSample crawls each seed, and compares its time with the recorded ratio.
+func checkSample(t *testing.T, ratios map[uint64]float64) {
+	results := runSeeds(t, slices.Sorted(maps.Keys(ratios)), run)
 
 	for _, r := range results {
-		if limit := maxSlowdown * recordedRatios[r.seed]; r.ratio > limit {
+		if limit := maxSlowdown * ratios[r.seed]; r.ratio > limit {
 			t.Errorf("want a ratio of at most %.2f: %s", limit, r)
 		}
 	}
@@ -37,7 +40,7 @@ func TestGeneratedCrawls(t *testing.T) {
 		t.Errorf("want no lost page, no ban, a median of at most %v, and under 5 %% refused in each long crawl: %s", maxMedian, s)
 	}
 
-	if s.crawls == len(recordedRatios) && s.long == 0 {
+	if s.crawls == len(ratios) && s.long == 0 {
 		t.Error("the sample has no long crawl, so the share of refused requests is not checked")
 	}
 }

@@ -2,6 +2,13 @@
 
 package slots_test
 
-import "testing"
+import (
+	"testing"
 
-func TestSoakSiteLimitsHoldThroughFaults(t *testing.T) { simulate(t, 100, 150) }
+	"example.com/fairlead/internal/testutil/testsize"
+)
+
+func TestSoakSiteLimitsHoldThroughFaults(t *testing.T) {
+	simulate(t, 2, 7)
+	simulate(t, 100, testsize.Pick[uint64](3, 150))
+}

@@ -36,13 +36,8 @@ var (
 	anyProxy = slots.NewSelection(selector.Terms{})
 )
 
-// The gate runs only this seed under the race detector. It has two gateways.
-func TestSiteLimitsHoldThroughFaults(t *testing.T) { simulate(t, 1, 1) }
-
-func TestSiteLimitsHoldWithMoreSeeds(t *testing.T) {
-	simulate(t, 0, 1)
-	simulate(t, 2, 7)
-}
+// These seeds have one and two gateways. The soak adds seeds with three, which cost several times as much.
+func TestSiteLimitsHoldThroughFaults(t *testing.T) { simulate(t, 0, 2) }
 
 // simulate crawls the limited sites through one to three gateways and the lease API, once for each seed. Each kind of
 // fault occurs once in a run, in a random order.

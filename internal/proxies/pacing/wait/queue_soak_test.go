@@ -14,7 +14,7 @@ import (
 	"example.com/fairlead/internal/proxies/pacing/classify"
 )
 
-func TestSoakWaitingRequestsDelayNoOtherSite(t *testing.T) {
+func TestSoakWaitingRequestsDelayNoOtherSiteTimed(t *testing.T) {
 	const waiting = 4000
 
 	p := NewPacer(false)
