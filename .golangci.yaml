@@ -323,8 +323,8 @@ linters:
       - linters: [forbidigo] # commands and the local stack print to standard output
         path: ^([^/]+\.go|deploy/local/.*|temporal/devserver/main\.go)$
         text: standard output
-      - linters: [depguard] # the local stack's internal packages are not production code
-        path: ^deploy/local/internal/
+      - linters: [depguard] # test helpers are not production code
+        path: ^internal/testutil/
         text: production-code
       - linters: [depguard] # these only parse a field of a definition
         path: ^api/addons/definition/

@@ -160,7 +160,7 @@ chaos-addon: build ## kill the worker before and after each write of an Addon's 
 
 record: ## record workflow histories for the replay tests
 	@deploy/tools/build.sh temporal-devserver
-	go test -count=1 -run '^TestRecord$$' $$(grep -l 'flag.Bool("record"' workflows/*/*_test.go | xargs dirname | sed 's|^|./|') -record
+	go test -count=1 -run '^TestRecord(GitSync|Pool)?$$' $$(grep -rl --include='*_test.go' 'flag.Bool("record"' workflows | xargs dirname | sed 's|^|./|') -record
 
 clean: ## delete .bin and dist; .fairlead and the tool cache are retained
 	rm -rf "$(BIN)" dist

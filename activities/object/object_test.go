@@ -13,10 +13,14 @@ import (
 	"example.com/fairlead/api/crawl/ref"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/deploy/local/localtest"
+	"example.com/fairlead/internal/testutil/testcluster"
 	"example.com/fairlead/temporal/wire"
 )
 
-func TestMain(m *testing.M) { os.Exit(localtest.Main(m)) }
+func TestMain(m *testing.M) {
+	testcluster.Share()
+	os.Exit(localtest.Main(m))
+}
 
 // onePlace is a provider that implements only Places.
 type onePlace struct{ provider.Provider }

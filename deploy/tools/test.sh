@@ -14,7 +14,7 @@ if [ -z "${FROM_SOURCE:-}" ] && conda_client > /dev/null; then prebuilt=1 bin=$b
 export BIN=$bin FAIRLEAD_BIN=$bin FAIRLEAD_BINARY=$bin/tested/fairlead FAIRLEAD_LONG=${LONG:-}
 cores=$(nproc)
 
-# The gate runs these concurrent packages under the race detector. Whatever their tests import is compiled a second
+# The gate also runs these concurrent packages under the race detector. Whatever their tests import is compiled a second
 # time, so those that import Helm or a cloud's SDK are left to make soak.
 raced_in_gate='^(internal/proxies/(gateway|gateway/slots|connect.*|pacing/wait)|api/(client|lease|lease/.*)|activities/(fetch|probe|provider/process/forward)|deploy/local/child)$'
 raced_in_soak='^(activities/addon|api/server|starter|worker)$'
@@ -41,9 +41,8 @@ stage_test() {
 }
 
 stage_verify() {
-  local tags=verify elsewhere=$harnesses
-  if selected race; then elsewhere+="|$raced_in_gate"; fi
-  list_packages . "$elsewhere" | test_packages
+  local tags=verify
+  list_packages . "$harnesses" | test_packages
 }
 
 stage_race() {

@@ -19,9 +19,13 @@ import (
 	"example.com/fairlead/activities/addon/plan"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/deploy/local/localtest"
+	"example.com/fairlead/internal/testutil/testcluster"
 )
 
-func TestMain(m *testing.M) { os.Exit(localtest.Main(m)) }
+func TestMain(m *testing.M) {
+	testcluster.Share()
+	os.Exit(localtest.Main(m))
+}
 
 // world is the test fixture: a namespace on a real API server, with an Applier and an add-on's plan.Request.
 type world struct {

@@ -24,9 +24,13 @@ import (
 
 	"example.com/fairlead/activities/addon/setstore"
 	"example.com/fairlead/deploy/local/localtest"
+	"example.com/fairlead/internal/testutil/testcluster"
 )
 
-func TestMain(m *testing.M) { os.Exit(localtest.Main(m)) }
+func TestMain(m *testing.M) {
+	testcluster.Share()
+	os.Exit(localtest.Main(m))
+}
 
 const web = "web"
 

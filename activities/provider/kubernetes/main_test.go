@@ -5,6 +5,10 @@ import (
 	"testing"
 
 	"example.com/fairlead/deploy/local/localtest"
+	"example.com/fairlead/internal/testutil/testcluster"
 )
 
-func TestMain(m *testing.M) { os.Exit(localtest.Main(m)) }
+func TestMain(m *testing.M) {
+	testcluster.Share()
+	os.Exit(localtest.Main(m))
+}

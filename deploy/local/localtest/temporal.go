@@ -24,9 +24,9 @@ import (
 func namespaceCount() int {
 	count := 16
 	switch filepath.Base(os.Args[0]) {
-	case "e2e.test", "starter.test":
+	case "e2e.test", "starter.test", "worker.test":
 		count = 32
-	case "worker.test", "bench.test":
+	case "bench.test":
 		count = 96
 	}
 	if n, err := strconv.Atoi(os.Getenv("TEST_NAMESPACES")); err == nil {
