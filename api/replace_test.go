@@ -40,6 +40,7 @@ func newClientWithProxy(t *testing.T) (client.Client, *crawl.Proxy) {
 	}
 	p := &crawl.Proxy{ObjectMeta: metav1.ObjectMeta{Namespace: "crawlers", Name: "demo", UID: "u1"}}
 	c := fake.NewClientBuilder().WithScheme(scheme).WithObjects(p).Build()
+
 	return c, readProxy(t, c)
 }
 
@@ -69,13 +70,16 @@ func TestWriteConflictsWithAConcurrentRequest(t *testing.T) {
 	if err := replace.Write(t.Context(), c, p, "first"); err != nil {
 		t.Fatal(err)
 	}
+
 	if got := readProxy(t, c); got.Annotations[crawl.AnnotationReplace] != "first" || got.ResourceVersion != p.ResourceVersion {
 		t.Errorf("stored %v at version %s, returned version %s", got.Annotations, got.ResourceVersion, p.ResourceVersion)
 	}
+
 	racing := &racingProxyClient{Client: c, beforePatch: annotate(crawl.AnnotationReplace, "by hand")}
 	if err := replace.Write(t.Context(), racing, p, "second"); !apierrors.IsConflict(err) {
 		t.Errorf("after a concurrent request: %v", err)
 	}
+
 	if got := readProxy(t, c).Annotations[crawl.AnnotationReplace]; got != "by hand" {
 		t.Errorf("the concurrent request was overwritten with %q", got)
 	}
@@ -89,6 +93,7 @@ func TestAskRetriesAfterAConflict(t *testing.T) {
 	if err != nil || p.Annotations[crawl.AnnotationReplace] != "first" {
 		t.Fatalf("asked: %v, %v", p, err)
 	}
+
 	if got := readProxy(t, c).Annotations; got["example.com/other"] != "kept" || got[crawl.AnnotationReplace] != "first" {
 		t.Errorf("stored: %v", got)
 	}

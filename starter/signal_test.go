@@ -28,12 +28,12 @@ func TestSignalRestartsATerminatedWorkflow(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	latest, err := signaller.Temporal.DescribeWorkflowExecution(t.Context(), id, "")
+	latest, err := signaller.Temporal.DescribeWorkflow(t.Context(), id, "")
 	if err != nil {
 		t.Fatal(err)
 	}
 
-	if got := latest.GetWorkflowExecutionInfo().GetStatus(); got != enumspb.WORKFLOW_EXECUTION_STATUS_RUNNING {
+	if got := latest.RawResponse.GetWorkflowExecutionInfo().GetStatus(); got != enumspb.WORKFLOW_EXECUTION_STATUS_RUNNING {
 		t.Errorf("status = %s, want Running", got)
 	}
 }

@@ -166,7 +166,8 @@ func TestSoakAnObjectMovesWhenTheOldOwnerSyncsFirst(t *testing.T) {
 	t.Run("the new owner depends on the old owner", func(t *testing.T) {
 		m := newHandover(t)
 		to := m.create(configMapManifest("moved", "blue"), func(o *addons.Addon) {
-			o.Spec.Namespace, o.Spec.AllowAdoptChanges = m.from.Name, true
+			o.Spec.Namespace = m.from.Name
+			o.Spec.AllowAdoptChanges = true
 			o.Spec.DependsOn = []addons.Dependency{{Name: m.from.Name}, {Name: "not-there-yet"}}
 		})
 		m.await(to, "it is Pending", func(o *addons.Addon) bool { return o.Status.Phase == addons.PhasePending })

@@ -285,12 +285,15 @@ func (w *addonWorld) deleteSets(o *addons.Addon, kind setstore.Kind) []corev1.Se
 	var stored corev1.SecretList
 	w.must(w.live.List(w.t.Context(), &stored, client.InNamespace(w.system),
 		client.MatchingLabels{"sets.rendimiento.ai/addon": o.Name, "sets.rendimiento.ai/kind": string(kind)}))
+
 	if len(stored.Items) == 0 {
 		w.t.Errorf("%s has no %s", o.Name, kind)
 	}
+
 	for i := range stored.Items {
 		w.must(w.live.Delete(w.t.Context(), &stored.Items[i]))
 	}
+
 	return stored.Items
 }
 

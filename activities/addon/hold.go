@@ -111,6 +111,7 @@ func (a *Activities) recordImposed(ctx context.Context, o *addons.Addon) error {
 		return err
 	}
 	marked := o.DeepCopy()
+
 	return a.patch(ctx, marked, "record the holds of", func() { rollout.RecordImposedHolds(marked, sync) })
 }
 

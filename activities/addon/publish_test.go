@@ -224,6 +224,7 @@ func TestConcurrentPublishes(t *testing.T) {
 		for _, r := range s.HookRuns {
 			got = append(got, r.Name)
 		}
+
 		if diff := cmp.Diff(want[max(0, len(want)-20):], got); diff != "" || s.Sequence != 25 {
 			t.Errorf("sequence %d, runs (-want +got):\n%s", s.Sequence, diff)
 		}

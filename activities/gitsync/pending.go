@@ -24,6 +24,7 @@ func (p *plan) postponeMove(r removal) (bool, error) {
 		if u.Name != r.addon.Name || r.uninstalls() {
 			continue
 		}
+
 		if g := p.otherReader(u.Path); g != nil && rollout.BypassesHolds(g, r.addon) {
 			p.retained = append(p.retained, addons.InvalidFile{File: u.Path, Addon: u.Name, Message: bypassError(u.Path, r.addon, g).Error()})
 			return true, nil

@@ -35,6 +35,7 @@ func flushRecorder(t *testing.T, r *events.Recorder, c client.Client, ns string)
 	if err := c.List(t.Context(), &list, client.InNamespace(ns)); err != nil {
 		t.Fatal(err)
 	}
+
 	out := make([]recordedEvent, len(list.Items))
 	for i, e := range list.Items { // sorted by name, which ends in a timestamp
 		out[i] = recordedEvent{e.InvolvedObject.Kind, e.InvolvedObject.Name, string(e.InvolvedObject.UID), e.Type, e.Reason, e.Message, e.Count}
@@ -59,6 +60,7 @@ func TestEventsAreAggregatedAndTruncated(t *testing.T) {
 	r.Tell(o, events.Normal("Created", "it is up"), events.Warning("Failed", strings.Repeat("ä", 2000)))
 	r.Tell(o, events.Normal("Created", "it is up"))
 	r.Tell(o)
+
 	want := []recordedEvent{
 		{"ConfigMap", "demo", string(o.UID), "Normal", "Created", "it is up", 2},
 		{"ConfigMap", "demo", string(o.UID), "Warning", "Failed", strings.Repeat("ä", 512), 1},
@@ -94,6 +96,7 @@ func TestFlappingDoesNotSuppressTheDeletedEvent(t *testing.T) {
 		r.Tell(o, events.Normal("Healthy", "probes get through"), events.Warning("Unhealthy", "probes fail"))
 	}
 	r.Tell(o, events.Normal("Deleted", "nothing is left of it"))
+
 	stored := flushRecorder(t, r, c, o.Namespace)
 	if !slices.ContainsFunc(stored, func(h recordedEvent) bool { return h.Reason == "Deleted" }) {
 		t.Errorf("the deletion was not recorded: %+v", stored)

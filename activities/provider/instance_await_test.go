@@ -218,6 +218,7 @@ func (l *asyncProvider) CreatePending(context.Context, provider.ID) (bool, error
 func TestVanishWaitsForPendingInsert(t *testing.T) {
 	for _, p := range []*asyncProvider{{pending: true}, {err: provider.ErrTransient}, {}} {
 		p.answers = []getResult{{err: provider.ErrNotFound}}
+
 		seen, err := call(t, (&instance.Activities{Provider: p}).Vanish, wire.Entry{})
 		if gone, want := seen.State == wire.StateGone, !p.pending && p.err == nil; gone != want {
 			t.Errorf("pending %t, error %v: got %+v, %v", p.pending, p.err, seen, err)
@@ -233,6 +234,7 @@ func TestVanishWaitsForAHiddenInstanceOnlyAfterALostCreate(t *testing.T) {
 	for attemptUntil, want := range map[time.Time]bool{{}: true, time.Now().Add(-time.Minute): false, time.Now().Add(-2 * time.Hour): true} {
 		p := &lateProvider{}
 		p.answers = []getResult{{err: provider.ErrNotFound}}
+
 		seen, err := call(t, (&instance.Activities{Provider: p}).Vanish, wire.Entry{AttemptUntil: attemptUntil})
 		if gone := seen.State == wire.StateGone; gone != want {
 			t.Errorf("attempt until %s: gone = %t, %v, want %t", attemptUntil, gone, err, want)

@@ -53,6 +53,7 @@ func planned(t *testing.T) (*instance.Activities, *crawl.InstanceRecord, wire.In
 	}
 	e := wire.Entry{Name: provider.InstanceName("u1"), Hash: hash, AttemptUntil: time.Now().Add(time.Hour)}
 	p.Status = crawl.ProxyStatus{Sequence: 1, Instances: []crawl.InstanceRecord{{Name: e.Name, Hash: hash, AttemptUntil: &metav1.Time{Time: e.AttemptUntil}}}}
+
 	return &instance.Activities{Client: storedProxy{proxy: p}, Provider: uploader{}}, p.Status.Current(), wire.InstanceInput{Proxy: wire.ProxyRef{UID: "u1"}, Entry: e}
 }
 

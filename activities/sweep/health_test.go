@@ -125,9 +125,11 @@ func TestProviderHealth(t *testing.T) {
 		if err != nil || r.Problem != "" {
 			t.Fatal(err, r.Problem)
 		}
+
 		if n := len(h.Status.Targets); n != maxTargets || h.Status.Summary != "299/300" {
 			t.Errorf("%d targets, summary %s", n, h.Status.Summary)
 		}
+
 		if findTarget(h.Status.Targets, "host-299") == nil {
 			t.Error("the target that is down was dropped")
 		}

@@ -59,6 +59,7 @@ func TestSweep(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		if diff := cmp.Diff(wire.Sweep{Instances: 100, Proxies: 100, Woken: 10, KillBudget: 5}, r); diff != "" {
 			t.Errorf("result (-want +got):\n%s", diff)
 		}

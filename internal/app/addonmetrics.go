@@ -22,6 +22,7 @@ func newAddonMetrics(registry prometheus.Registerer) (*addonMetrics, error) {
 	gauge := func(name, help string, labels ...string) *prometheus.GaugeVec {
 		return prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: name, Help: help}, labels)
 	}
+
 	m := &addonMetrics{
 		phase:    gauge("fairlead_addon_phase", "1 for the current phase of each add-on.", "addon", "phase"),
 		ready:    gauge("fairlead_addon_ready", "Whether the add-on's Ready condition is true.", "addon"),

@@ -182,6 +182,7 @@ func (r *runner) serveAPI(api *server.API) anyReplica {
 		if err != nil {
 			return err
 		}
+
 		handler, err := r.withConsole(traceHandler(api))
 		if err != nil {
 			return err

@@ -33,6 +33,7 @@ func (r *runner) apiTLS() (*tls.Config, error) {
 	if s.certFile == "" || s.keyFile == "" {
 		return nil, errors.New("--tls-cert-file and --tls-key-file must be set together")
 	}
+
 	config, err := reloadingTLS(s.certFile, s.keyFile, r.log, clock.RealClock{})
 	if err != nil {
 		return nil, fmt.Errorf("load the certificate (--tls-cert-file, --tls-key-file): %w", err)

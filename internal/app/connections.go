@@ -69,9 +69,11 @@ func (c *connections) open(ctx context.Context, s *settings, connect dialler) (f
 	if err != nil {
 		return nil, fmt.Errorf("load the Temporal client configuration (TEMPORAL_* variables): %w", err)
 	}
+
 	if err := instrumentTemporal(options.Base, metrics.Registry); err != nil {
 		return nil, err
 	}
+
 	stopTracing, err := startTracing(ctx, "fairlead")
 	if err != nil {
 		return nil, err
@@ -81,7 +83,11 @@ func (c *connections) open(ctx context.Context, s *settings, connect dialler) (f
 		stopTracing()
 		return nil, err
 	}
-	s.rest, s.temporal, s.temporalOptions = traceKubernetes(s.rest), temporal, options
+
+	s.rest = traceKubernetes(s.rest)
+	s.temporal = temporal
+	s.temporalOptions = options
+
 	return func() {
 		temporal.Close()
 		stopTracing()

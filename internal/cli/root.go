@@ -53,6 +53,7 @@ over HTTP. It also installs cluster add-ons from Helm charts and git repositorie
 			if err := l.UnmarshalText([]byte(cmp.Or(level, "info"))); err != nil {
 				return fmt.Errorf("--log-level %q: must be debug, info, warn or error", level)
 			}
+
 			handler, err := app.NewLogHandler(os.Stderr, format, l)
 			if err != nil {
 				return fmt.Errorf("--log-format: %w", err)

@@ -34,10 +34,12 @@ func list(t *testing.T, objects ...client.Object) []api.Attention {
 		t.Fatal(err)
 	}
 	cluster := fake.NewClientBuilder().WithScheme(scheme).WithObjects(objects...).Build()
+
 	seen, err := attention.Objects{Live: cluster, Addons: cluster, Proxies: cluster, GitBase: "https://github.com"}.Observe(t.Context(), now)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	return attention.List(seen)
 }
 
@@ -113,6 +115,7 @@ func TestARollbackNamesTheCommitThatItUndid(t *testing.T) {
 
 func TestTheInstallationIsDatedFromItsFirstObservation(t *testing.T) {
 	var onsets attention.Onsets
+
 	var seen attention.Observation
 	for _, at := range []time.Time{ago(3).Time, now} {
 		seen = attention.NewObservation()

@@ -85,6 +85,7 @@ func (o *StackOptions) Prepare(out io.Writer) (upkeep.Finder, error) {
 		}
 	}
 	o.StateDir, o.BinDir = Absolute(o.StateDir), Absolute(o.BinDir)
+
 	return upkeep.Finder{
 		StateDir: o.StateDir, BinDir: o.BinDir, BinDirOnly: given,
 		Kubernetes: o.Kubeconfig == "", Node: o.Node, Temporal: o.TemporalAddress == "", Out: out,

@@ -126,6 +126,7 @@ func TestSoakPromotionOnRealClusters(t *testing.T) {
 		}
 		running.Wait() // more at once would slow the clusters by a soak
 	}
+
 	for _, seed := range testsize.Pick([]uint64{5}, seedsFrom(0, 2*uint64(len(layouts)))) {
 		start(fmt.Sprint("sequence-", seed), "d0", seed, func(s *stagedRun) {
 			s.play(testsize.Pick(3, sequenceSteps))

@@ -26,6 +26,7 @@ func (c *addonGroup) name(i int) string { return fmt.Sprintf("%s-%d", c.namespac
 
 func (c *addonGroup) must(err error) {
 	c.t.Helper()
+
 	if err != nil {
 		c.t.Fatal(err)
 	}
@@ -34,6 +35,7 @@ func (c *addonGroup) must(err error) {
 // commitPage commits a new page value for every add-on.
 func (c *addonGroup) commitPage(page string) {
 	c.t.Helper()
+
 	for i := range c.size {
 		folder := filepath.Join(c.dir, c.name(i))
 		c.must(os.MkdirAll(folder, 0o750))
@@ -56,11 +58,13 @@ func (c *addonGroup) list() []addons.Addon {
 	c.t.Helper()
 	var all addons.AddonList
 	c.must(c.live.List(c.t.Context(), &all))
+
 	var out []addons.Addon
 	for _, a := range all.Items {
 		if a.Spec.Namespace == c.namespace {
 			out = append(out, a)
 		}
 	}
+
 	return out
 }

@@ -28,6 +28,7 @@ func TestSoakNodeDevRunsPods(t *testing.T) {
 	rollBackCrashingUpgrade(t, s, b)
 
 	s.stop()
+
 	if out, err := exec.Command("ip", "route", "show", fmt.Sprintf("10.244.%d.0/24", subnet)).CombinedOutput(); err != nil || len(out) > 0 {
 		t.Errorf("a route to pods is left: %s%v", out, err)
 	}

@@ -62,6 +62,7 @@ func (s *stack) checkPoolURL() {
 			info := run.RawResponse.GetWorkflowExecutionInfo()
 			state += fmt.Sprintln(id, info.GetExecution().GetRunId(), info.GetHistoryLength())
 		}
+
 		return state
 	}
 	eventually.Within(s.t, "idle pools add no events across three downloads", poolTimeout, func() bool {
@@ -79,18 +80,22 @@ func (s *stack) checkPoolURL() {
 // workflows start later.
 func (s *stack) checkPoolBulkImport() {
 	address := s.members("demo", "{.status.ip}:{.status.port}")[0]
+
 	list := "password:dead:127.0.0.1:1\n"
 	for i := range 33 {
 		list += fmt.Sprintf("password:user-%d:%s\n", i, address)
 	}
+
 	file := filepath.Join(s.t.TempDir(), "list.txt")
 	if err := os.WriteFile(file, []byte(list), 0o600); err != nil {
 		s.t.Fatal(err)
 	}
+
 	out := s.fairlead("pool", "import", "bulk", file, "--format=password:user:host:port", "--rotating", "--kubeconfig", s.kubeconfig, "--timeout=3m")
 	if !strings.Contains(out, "33 of 34 proxies are Ready") {
 		s.t.Errorf("want all but the dead entry Ready:\n%s", out)
 	}
+
 	lease, leased := s.acquire(`{"selector": {"pool": "bulk"}, "waitSeconds": 30}`)
 	if leased.Host != address {
 		s.t.Errorf("leased %s, want %s", leased, address)

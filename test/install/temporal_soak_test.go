@@ -22,6 +22,7 @@ func TestSoakRecoversWhenTemporalLosesItsDatabase(t *testing.T) {
 	in.awaitReady(in.createProxy("new"))
 	awaitWorkflow(t, address, "KubeName = 'idle' AND ExecutionStatus = 'Running'")
 	awaitWorkflow(t, address, "TemporalScheduledById = 'sweep/"+in.namespace+"'")
+
 	if diff := cmp.Diff(instance, in.awaitReady(idle).Status.Current()); diff != "" {
 		t.Errorf("the idle Proxy's instance changed:\n%s", diff)
 	}

@@ -60,6 +60,7 @@ func TestScannerAgreesWithParser(t *testing.T) {
 		}
 		compareWithParser(t, index)
 	}
+
 	if charts < 150 {
 		t.Errorf("only %d indexes were well-formed and had the chart", charts)
 	}

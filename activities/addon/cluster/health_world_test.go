@@ -31,6 +31,7 @@ func newHealthWorld(t *testing.T) *healthWorld {
 	config := localtest.ControlPlane(t)
 	config.QPS = -1
 	c := localtest.Client(t, config)
+
 	return &healthWorld{Client: c, t: t, config: config, namespace: localtest.Namespace(t, c, "health")}
 }
 

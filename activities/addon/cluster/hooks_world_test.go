@@ -43,6 +43,7 @@ func newHookWorld(t *testing.T) *hookWorld {
 	if err := c.Create(t.Context(), account); err != nil {
 		t.Fatal(err)
 	}
+
 	return &hookWorld{
 		Runner: &hooks.Runner{Client: c, Logs: logs, Mask: masked, Addon: "shop"},
 		t:      t, namespace: namespace,

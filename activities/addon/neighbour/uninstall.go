@@ -59,6 +59,7 @@ func mayFollow(g uninstallGraph, name string) string {
 	if len(names) == 0 {
 		return ""
 	}
+
 	return fmt.Sprintf("waits up to %s in case these are uninstalled too: %s", sameRemoval, listNames(names))
 }
 

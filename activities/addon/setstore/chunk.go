@@ -105,6 +105,7 @@ func (s *Store) decompress(data []byte) ([]byte, error) {
 	if err != nil {
 		return nil, fmt.Errorf("gunzip: %w", err)
 	}
+
 	plain, err := io.ReadAll(io.LimitReader(r, int64(s.sizes.plain)+1))
 	if err != nil {
 		return nil, fmt.Errorf("gunzip: %w", err)

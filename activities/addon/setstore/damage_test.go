@@ -123,6 +123,7 @@ func TestUnknownDigestIsNotFound(t *testing.T) {
 
 func TestChunksOfAnInterruptedPutAreEvicted(t *testing.T) {
 	errKilled := errors.New("killed")
+
 	data := random(t, 2*mib)
 	for written := range 3 {
 		f := newStore(t)

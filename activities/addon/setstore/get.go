@@ -49,6 +49,7 @@ func (s *Store) get(ctx context.Context, addon string, kind Kind, d Digest) ([]b
 	if n > 1 {
 		where = fmt.Sprintf("one of the Secrets %s/%s to %d", s.Namespace, first.Name, n-1)
 	}
+
 	plain, err := s.decompress(packed)
 	if err != nil {
 		return nil, s.damaged(d, fmt.Sprintf("%s was altered: %v", where, err))

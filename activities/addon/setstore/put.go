@@ -28,6 +28,7 @@ func (s *Store) Put(ctx context.Context, addon string, kind Kind, data []byte) (
 	if err == nil {
 		packed, err = s.seal(data, packed)
 	}
+
 	whole := &storedSet{addon: addon, kind: kind, digest: s.Digest(addon, kind, data), packed: packed, chunkBytes: s.sizes.chunk}
 	if err == nil {
 		err = s.put(ctx, whole)

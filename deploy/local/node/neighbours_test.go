@@ -40,10 +40,12 @@ func TestSoakNodeCloseDoesNotAffectOtherNodes(t *testing.T) {
 
 func TestSoakNodeReportsASubnetConflict(t *testing.T) {
 	running := localtest.Node(t)
+
 	var subnet int
 	if _, err := fmt.Sscanf(running.Node.Address(), "10.200.%d.2", &subnet); err != nil {
 		t.Fatal(err)
 	}
+
 	_, err := node.Open(t.Context(), node.Options{
 		Dir: t.TempDir(), BinDir: localtest.Dir(t), Subnet: subnet, SubnetFlag: "--node-subnet",
 	})

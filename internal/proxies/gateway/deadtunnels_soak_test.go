@@ -51,6 +51,7 @@ func TestSoakClientsWithoutRetriesGetEveryPagePastABrokenProxy(t *testing.T) {
 						pages[page] = true
 					}
 					t.Logf("%d pages in %.1f s; the broken proxy got %d tunnels", len(pages), time.Since(started).Seconds(), tried.Load())
+
 					if len(pages) != count || tried.Load() == 0 {
 						t.Errorf("want %d pages, and a tunnel through the broken proxy", count)
 					}

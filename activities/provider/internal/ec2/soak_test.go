@@ -82,6 +82,7 @@ func TestSoakLargePoolIsNotThrottled(t *testing.T) {
 		calls.Wait()
 		t.Logf("%s: %s, %d resources, requests so far: %v", call, time.Since(begin).Round(time.Second), len(a.Resources()), a.Counts())
 	}
+
 	if counts := a.Counts(); counts["throttled"] > 0 || counts["RunInstances"] != instances || len(a.Resources()) > 0 {
 		t.Errorf("requests = %v and resources = %q, want %d launches, none throttled and nothing left", counts, a.Resources(), instances)
 	}

@@ -21,6 +21,7 @@ func RecordDroppedDependencies(next, current *addons.Addon) {
 	}
 	names = slices.DeleteFunc(names, func(name string) bool { return slices.Contains(next.Spec.DependsOn, addons.Dependency{Name: name}) })
 	delete(next.Annotations, AnnotationDroppedDependencies)
+
 	if len(names) > 0 && current.Status.Adopted {
 		metav1.SetMetaDataAnnotation(&next.ObjectMeta, AnnotationDroppedDependencies, strings.Join(names, ",")+"@"+current.Status.AppliedHash)
 	}
@@ -35,5 +36,6 @@ func DroppedDependencies(a *addons.Addon) []string {
 	if !found || replaced && a.Annotations[addons.AnnotationNewerWaits] == "" {
 		return nil
 	}
+
 	return strings.Split(names, ",")
 }

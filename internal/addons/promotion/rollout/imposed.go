@@ -16,6 +16,7 @@ const AnnotationImposedHolds = "rendimiento.ai/gitsync-holds"
 // RecordImposedHolds sets the annotation to the holds of g, or removes it if g has none.
 func RecordImposedHolds(a *addons.Addon, g *addons.GitSync) {
 	delete(a.Annotations, AnnotationImposedHolds)
+
 	if holds := holdsOf(g); len(holds) > 0 {
 		metav1.SetMetaDataAnnotation(&a.ObjectMeta, AnnotationImposedHolds, strings.Join(holds, ","))
 	}
@@ -37,6 +38,7 @@ func ImposedHolds(a *addons.Addon) []string {
 		hold.Reason == addons.HoldWindow && len(a.Spec.Windows) == 0 && a.Labels[addons.LabelGitSync] != "":
 		return []string{string(hold.Reason)}
 	}
+
 	return nil
 }
 
@@ -50,8 +52,10 @@ func holdsOf(g *addons.GitSync) (holds []string) {
 	if len(g.Followed()) > 0 {
 		holds = append(holds, string(addons.HoldFollow))
 	}
+
 	if len(g.Windows()) > 0 {
 		holds = append(holds, string(addons.HoldWindow))
 	}
+
 	return holds
 }
