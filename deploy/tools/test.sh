@@ -171,8 +171,8 @@ go_test() {
   packages=$(sed -n 's|^.|./&|p')
   [ -n "$packages" ] || return 0
 
-  # The command of -exec is part of the cache key, so a new server or git invalidates every result.
-  [ -z "${cached:-}" ] || caching=(-exec "env FAIRLEAD_PROGRAMS=$(programs_digest)")
+  # This pattern matches no test, but it is part of the cache key, so a new server or git invalidates every result.
+  [ -z "${cached:-}" ] || caching=(-skip "^programs-$(programs_digest)")
 
   GOGC=${GOGC:-300} ${wrapper:+"$wrapper"} "$bin/gotestsum" --format standard-quiet --jsonfile "$reports/$stage.json" -- \
     "${caching[@]}" -vet=off -timeout "$(pick 50m 4h)" -tags "${tags:-}" "$@" ${RUN:+-run "$RUN"} $packages
