@@ -35,6 +35,9 @@ var (
 	comparedTimeout = testsize.Pick(timeout, time.Hour)
 )
 
+// maxFailureSeconds is how soon each failure must show in Fairlead's status.
+const maxFailureSeconds = 5
+
 // The figures of the comparison.
 const (
 	firstSync  = "first sync (s)"
@@ -48,13 +51,13 @@ const (
 	healthyMemory = "idle memory, healthy"
 )
 
-// TestSoakArgoCDComparison logs the figures of both tools, and fails only if a change does not arrive or a component
-// exits. The default size only checks the harness; a long run measures 100 charts in both setups.
+// TestSoakArgoCDComparisonTimed logs the figures of both tools, and fails only if a change does not arrive, a failure shows late
+// or a component exits. The default size only checks the harness; a long run measures 100 charts in both setups.
 //
 // APPS sets the number of charts, RUNS the number of runs whose median counts, and SETUP selects one setup.
 // HEALTHY_ONLY=1 measures only the healthy apps, which halves the time. Every installation has a cluster of its own.
 // They take turns at the changes, and are then idle at the same time.
-func TestSoakArgoCDComparison(t *testing.T) {
+func TestSoakArgoCDComparisonTimed(t *testing.T) {
 	if !isolated(t) {
 		return
 	}
@@ -140,6 +143,10 @@ func (c *contender) checkFailuresShow() {
 	}
 
 	c.Logf("%s: failures showed after %.2f s", c.title, seconds)
+
+	if slowest := slices.Max(seconds); slowest > maxFailureSeconds {
+		c.Errorf("%s: a failure showed after %.2f s, want at most %d", c.title, slowest, maxFailureSeconds)
+	}
 }
 
 // healthOf returns the health of an Addon or an Application.

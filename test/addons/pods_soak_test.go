@@ -28,7 +28,7 @@ const podStart = 12 * time.Second
 
 var nodeNames = []string{"a", "b", "c"}
 
-func TestSoakPodsMoveQuietlyAndFailLoudly(t *testing.T) {
+func TestSoakPodsMoveQuietlyAndFailLoudlyTimed(t *testing.T) {
 	parallelUnlessLong(t)
 
 	s := newStage(t, localtest.Fairlead(t), "24h")

@@ -23,8 +23,8 @@ import (
 
 const caseSoak = 10 * time.Second
 
-// TestSoakPromotionCases runs, on two real clusters, the ways in which 0.6.0 misjudged a change.
-func TestSoakPromotionCases(t *testing.T) {
+// TestSoakPromotionCasesTimed runs, on two real clusters, the ways in which 0.6.0 misjudged a change.
+func TestSoakPromotionCasesTimed(t *testing.T) {
 	parallelUnlessLong(t)
 
 	type scenario struct {

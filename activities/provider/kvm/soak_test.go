@@ -35,7 +35,7 @@ func midUpload(ctx context.Context, f func()) context.Context {
 	})
 }
 
-func TestSoakNodeUploadSurvivesFaults(t *testing.T) {
+func TestSoakNodeUploadSurvivesFaultsTimed(t *testing.T) {
 	l := newLab(t)
 	l.image = blankImage(t, 128<<20)
 	p, req := l.provider(), l.request("a")
@@ -141,7 +141,7 @@ func TestSoakNodeCreateSurvivesKilledLibvirtd(t *testing.T) {
 	}
 }
 
-func TestSoakNodeHungHostDelaysNoOther(t *testing.T) {
+func TestSoakNodeHungHostDelaysNoOtherTimed(t *testing.T) {
 	hung, healthy := newLab(t), newLab(t)
 	healthy.Settings.Name = "healthy"
 	p := hung.provider(func(s *labSettings) { s.Hosts = append(s.Hosts, healthy.Settings) })
