@@ -17,11 +17,12 @@ import (
 func TestSoakStagedSequences(t *testing.T) {
 	parallelUnlessLong(t)
 
-	batches := testsize.Pick(1, 4)
+	// In two rounds, batch 1 draws every kind of action, and a kill in each cluster.
+	batches := testsize.Pick([]uint64{1}, seedsFrom(0, 4))
 	perBatch := testsize.Pick(5, 25)
 	rounds := testsize.Pick(2, 7)
 
-	for batch := range uint64(batches) {
+	for _, batch := range batches {
 		t.Run(fmt.Sprint(batch), func(t *testing.T) {
 			s := &stagedSequences{pipeline: newPipeline(t, 6*time.Second, 2*time.Second, "5s"), tags: map[string][]string{}}
 			s.random = rand.New(rand.NewPCG(37, batch)) // #nosec G404 -- a reproducible test

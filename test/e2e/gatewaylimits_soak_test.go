@@ -74,8 +74,9 @@ func TestSoakCrawlAdaptsToASitesRateLimit(t *testing.T) {
 				pages := len(slices.Compact(slices.Sorted(slices.Values(project.crawl(t, urls)))))
 				t.Logf("%d pages and %d refusals in %.0f s", pages, site.refusals, time.Since(start).Seconds())
 
-				if pages < total-5 || site.refusals > 100 {
-					t.Errorf("want at least %d pages and at most 100 refusals", total-5)
+				// Without a refusal, the crawl never reached the limit.
+				if want := total - total/200; pages < want || site.refusals == 0 || site.refusals > 100 {
+					t.Errorf("want at least %d pages, and 1 to 100 refusals", want)
 				}
 			})
 		})
