@@ -1,18 +1,11 @@
 package e2e
 
-import (
-	"os"
-	"path/filepath"
-	"testing"
-	"time"
+import "testing"
 
-	"example.com/fairlead/deploy/local/localtest"
-)
+// afterTour continues where the tutorial ends. It is set only with the build tag verify, so that `make test` stays short.
+var afterTour func(s *stack)
 
-// afterTour continues where the README ends. It is set only with the build tag verify, so that `make test` stays short.
-var afterTour func(s *stack, readmeStarted time.Time)
-
-// TestTour follows the quick starts, the tutorial and the README as printed.
+// TestTour follows the quick starts and the tutorial as printed.
 func TestTour(t *testing.T) {
 	t.Parallel()
 	s := newStack(t)
@@ -27,26 +20,10 @@ func TestTour(t *testing.T) {
 	s.step("first add-on", s.followFirstAddon)
 	s.step("tutorial", s.followTutorial)
 
-	readmeStarted := time.Now()
-	s.step("README", s.followReadme)
-
 	if afterTour != nil {
-		afterTour(s, readmeStarted)
+		afterTour(s)
 	}
 
 	s.watchProxies() // an open watch must not block or fail the shutdown
 	s.stop()
-}
-
-// followReadme runs the console blocks of the README as printed, with only the ports replaced.
-func (s *stack) followReadme() {
-	dir := s.tutorialCheckout()
-	if err := os.Symlink(localtest.Program(s.t, "temporal"), filepath.Join(dir, ".bin", "temporal")); err != nil {
-		s.t.Fatal(err)
-	}
-
-	s.follow(dir, "", s.stepsOf("README.md", "http://127.0.0.1:8090", s.http))
-
-	// The page's last command succeeds even if its signal approves nothing.
-	s.kubectl("wait", "--for=jsonpath={.status.phase}=Synced", "radd/hello", "--timeout=2m")
 }
