@@ -86,10 +86,12 @@ stage_soak-race() {
 # Only the package under test is instrumented, because go test -fuzz would rebuild all of its dependencies.
 # A failing input is written to the package's testdata/fuzz. By default, minimizing one new input may take the whole run.
 stage_fuzz() {
-  local dir target built= code=0
-  while read -r dir target; do
+  local targets dir target built= code=0
+  targets=$(tags=verify list_tests '^Fuzz' '') || return
+
+  while read -r dir target && [ -n "$dir" ]; do
     if [ "$dir" != "$built" ]; then
-      go test -vet=off -tags verify -c -gcflags=-d=libfuzzer -o "$bin/fuzz.test" "./$dir" || return
+      go test -vet=off -tags verify -c -gcflags=-d=libfuzzer -o "$bin/fuzz.test" "./$dir" || { code=1; continue; }
       built=$dir
     fi
 
@@ -97,7 +99,7 @@ stage_fuzz() {
     (cd "$dir" && "$bin/fuzz.test" -test.run '^$' -test.fuzz "^$target\$" -test.parallel 1 -test.fuzzminimizetime 100x \
       -test.fuzzcachedir "$bin/fuzz-cache/$dir" -test.fuzztime "${FUZZTIME:-$(pick 3s 20s)}" < /dev/null) | tee "$reports/fuzz.log" ||
       fuzz_time_ended || code=1
-  done < <(tags=verify list_tests '^Fuzz' '')
+  done <<< "$targets"
   return $code
 }
 # Go's fuzzer sometimes reports the end of -fuzztime as a failure, with this message and no input.
