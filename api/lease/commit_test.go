@@ -50,7 +50,7 @@ func TestOperationsWaitForTheCommit(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			w := newFixture(t, candidate("a"))
 			held := w.acquire()
-			unblock := w.journal.block()
+			unblock := w.journal.block(t)
 			inFlight := w.start(target("under way"))
 			eventually.Until(t, "a commit is pending", func() bool { n, _ := w.Totals(); return n == 2 })
 			result := make(chan error, 1)
@@ -65,7 +65,7 @@ func TestOperationsWaitForTheCommit(t *testing.T) {
 		t.Run(name+" fails when the commit fails", func(t *testing.T) {
 			w := newFixture(t, candidate("a"))
 			held := w.acquire()
-			unblock := w.journal.block()
+			unblock := w.journal.block(t)
 			inFlight := w.start(target("under way"))
 			eventually.Until(t, "a commit is pending", func() bool { n, _ := w.Totals(); return n == 2 })
 			result := make(chan error, 1)
@@ -190,7 +190,7 @@ func TestTakeoverStopsTheEngine(t *testing.T) {
 
 func TestClose(t *testing.T) {
 	w := newFixture(t, candidate("a"))
-	unblock := w.journal.block()
+	unblock := w.journal.block(t)
 	inFlight := w.start()
 	eventually.Until(t, "a commit is pending", func() bool { n, _ := w.Totals(); return n == 1 })
 	closed := make(chan error, 1)

@@ -103,7 +103,7 @@ func TestKeyOfACanceledRequest(t *testing.T) {
 	k := keyed("k", "body")
 	t.Run("is free again", func(t *testing.T) {
 		w := newFixture(t, candidate("a", maxLeases(1)))
-		unblock := w.journal.block()
+		unblock := w.journal.block(t)
 		canceled := w.start(k)
 		eventually.Until(t, "it is granted", func() bool { n, _ := w.Totals(); return n == 1 })
 		canceled.cancel()
@@ -113,7 +113,7 @@ func TestKeyOfACanceledRequest(t *testing.T) {
 	})
 	t.Run("keeps its grant if a retry has received it", func(t *testing.T) {
 		w := newFixture(t, candidate("a", maxLeases(1)))
-		unblock := w.journal.block()
+		unblock := w.journal.block(t)
 		canceled := w.start(k)
 		eventually.Until(t, "it is granted", func() bool { n, _ := w.Totals(); return n == 1 })
 		again := w.start(k)
@@ -127,7 +127,7 @@ func TestKeyOfACanceledRequest(t *testing.T) {
 	t.Run("leaves the grant intact if the retry is canceled", func(t *testing.T) {
 		w := newFixture(t, candidate("a"))
 		l := w.acquire(k)
-		unblock := w.journal.block()
+		unblock := w.journal.block(t)
 		other := w.start()
 		eventually.Until(t, "a commit is pending", func() bool { n, _ := w.Totals(); return n == 2 })
 		canceled := w.start(k)

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"maps"
 	"sync"
+	"testing"
 
 	"example.com/fairlead/api/lease"
 )
@@ -117,12 +118,17 @@ func (m *memoryJournal) takeOver() map[memoryKey]lease.Change {
 }
 
 // block blocks every Commit until release is called.
-func (m *memoryJournal) block() (release func()) {
+func (m *memoryJournal) block(t *testing.T) (release func()) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	gate := make(chan struct{})
 	m.gate = gate
-	return sync.OnceFunc(func() { close(gate) })
+
+	// Closing the engine waits for its commit, so a test that fails before the release would hang.
+	release = sync.OnceFunc(func() { close(gate) })
+	t.Cleanup(release)
+
+	return release
 }
 
 // recordsOf returns the stored records of a kind.

@@ -84,7 +84,7 @@ func TestUndo(t *testing.T) {
 	t.Run("also applies to the grant of a canceled request", func(t *testing.T) {
 		w := newFixture(t, candidate("a"), candidate("b", latency(50)))
 		w.SetBudgets([]lease.Budget{{Target: "shop", PerProxyPerMinute: 0.5}})
-		unblock := w.journal.block()
+		unblock := w.journal.block(t)
 		canceled := w.start(session("s"), target("shop"))
 		eventually.Until(t, "it is granted", func() bool { n, _ := w.Totals(); return n == 1 })
 		canceled.cancel()

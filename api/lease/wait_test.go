@@ -92,7 +92,7 @@ func TestWait(t *testing.T) {
 	t.Run("a request canceled during its grant takes no slot", func(t *testing.T) {
 		w, l := newFull(t)
 		canceled, remaining := w.wait(byClient("gone")), w.wait(byClient("there"))
-		unblock := w.journal.block()
+		unblock := w.journal.block(t)
 		released := make(chan error, 1)
 		go func() { released <- w.Release(t.Context(), l.ID, anyClient) }()
 		eventually.Until(t, "the slot is handed over", func() bool { _, n := w.Totals(); return n == 1 })
