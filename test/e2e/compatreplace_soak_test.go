@@ -4,15 +4,22 @@ package e2e
 
 import (
 	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
 	"fmt"
+	"io/fs"
 	"maps"
 	"net/http"
 	"net/http/httptest"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
+
+	temporalclient "go.temporal.io/sdk/client"
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/deploy/local/localtest"
@@ -125,9 +132,31 @@ func (s *stack) awaitOperationCompleted(id string) {
 	ctx, cancel := context.WithTimeout(s.t.Context(), time.Minute)
 	defer cancel()
 
-	if err := s.temporal().GetWorkflow(ctx, id, "").Get(ctx, nil); err != nil {
+	if err := s.serverTemporal().GetWorkflow(ctx, id, "").Get(ctx, nil); err != nil {
 		s.t.Errorf("operation %s: %v, want it to complete", id, err)
 	}
+}
+
+// serverTemporal returns a client for the Temporal of `fairlead server`. The compiled server accepts only its own
+// certificate, and the Temporal CLI has none.
+func (s *stack) serverTemporal() temporalclient.Client {
+	s.t.Helper()
+
+	file := filepath.Join(s.dir, "temporal", "tls.pem")
+
+	pair, err := tls.LoadX509KeyPair(file, file)
+	if errors.Is(err, fs.ErrNotExist) {
+		return s.temporal()
+	}
+
+	if err != nil {
+		s.t.Fatal(err)
+	}
+
+	config := &tls.Config{ServerName: "localhost", RootCAs: x509.NewCertPool(), Certificates: []tls.Certificate{pair}}
+	config.RootCAs.AddCert(pair.Leaf)
+
+	return localtest.DialTemporal(s.t, s.temporalAddress, s.temporalNamespace, func(o *temporalclient.Options) { o.ConnectionOptions.TLS = config })
 }
 
 // createCounter counts the servers that a fake of Hetzner Cloud creates.
