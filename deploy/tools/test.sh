@@ -59,9 +59,10 @@ stage_compat() {
   TEST_NAMESPACES=48 tags=verify,soak test_named '^TestSoakCompat' '' -p 2 -parallel "$(pick 4 2)" && return $code
 }
 
+# Many of these tests start two or three clusters, so each package runs only one test per core.
 stage_soak() {
   "$here/build.sh" temporal-server &&
-    TEST_NAMESPACES=96 tags=verify,soak test_named '^TestSoak' '^TestSoakCompat|Timed$' -p "$(pick 2 1)" -parallel "$(pick 4 2)"
+    TEST_NAMESPACES=96 tags=verify,soak test_named '^TestSoak' '^TestSoakCompat|Timed$' -p "$(pick 2 1)"
 }
 
 stage_soak-node() { prepare_node && tags=verify,soak,node test_named '^TestSoakNode' 'Timed$' -p "$(pick 2 1)"; }
