@@ -33,7 +33,7 @@ func basicLogin(user, token string) (parsedLogin, error) {
 // FuzzBasicLogin checks that errors are constants, which cannot quote a token, and that a login
 // does not depend on the order of its options or on whether the client decoded the proxy URL.
 func FuzzBasicLogin(f *testing.F) {
-	for _, user := range []string{"any", "", "region=eu,country=de|fr,kind!=mobile", "session=cart-1, intercept", "pool=a,pool=b", "pool=a", "a=100%", "secret", "session=a,session=b"} {
+	for _, user := range []string{"any", "", "region=eu,country=de|fr,kind!=mobile", "session=cart-1, intercept", "pool=a,pool=b", "pool=a", "pool=>", "a=100%", "secret", "session=a,session=b"} {
 		f.Add(user, []byte("\xfb\xff\xfe\x01"))
 	}
 	f.Fuzz(func(t *testing.T, user string, secret []byte) {
@@ -44,9 +44,11 @@ func FuzzBasicLogin(f *testing.F) {
 		token := base64.StdEncoding.EncodeToString(secret)
 		want, err := basicLogin(user, token)
 		if err != nil {
-			if !errors.Is(err, errOptions) || err.Error() != errOptions.Error() {
-				t.Errorf("%q: got %v, want %v", user, err, errOptions)
+			isExactly := func(constant error) bool { return errors.Is(err, constant) && err.Error() == constant.Error() }
+			if !isExactly(errOptions) && !isExactly(errPoolOrder) {
+				t.Errorf("%q: got %v, want %v or %v", user, err, errOptions, errPoolOrder)
 			}
+
 			return
 		}
 		if want.Token != token {
