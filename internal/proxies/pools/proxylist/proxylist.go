@@ -113,11 +113,17 @@ func ParseFormat(data []byte, defaultScheme, layout string) (*List, error) {
 	if p.format, err = parseFormat(layout, p.scheme); err != nil {
 		return nil, err
 	}
-	if !jsonStart.MatchString(text) {
-		p.parseLines(text)
-	} else if err := p.parseJSON(text); err != nil {
+
+	if jsonStart.MatchString(text) {
+		err = p.parseJSON(text)
+	} else {
+		err = p.parseLines(text)
+	}
+
+	if err != nil {
 		return nil, err
 	}
+
 	p.addBareWords()
 	return p.finish()
 }
@@ -153,6 +159,8 @@ type parser struct {
 	padding string
 	// bareWords are the entries that are deferred until the rest of the list is known.
 	bareWords []bareWord
+	// sawAddress is set once a line had an address, even if its scheme or login was invalid.
+	sawAddress bool
 }
 
 type identity struct {
@@ -160,8 +168,12 @@ type identity struct {
 	port                             int32
 }
 
-func (p *parser) parseLines(text string) {
+func (p *parser) parseLines(text string) error {
 	text = strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(text)
+	if err := p.checkSample(text); err != nil {
+		return err
+	}
+
 	p.padding = findPadding(text)
 	for line := range strings.Lines(text) {
 		p.position++
@@ -170,9 +182,11 @@ func (p *parser) parseLines(text string) {
 			p.parse(line)
 		}
 		if p.full() {
-			return
+			break
 		}
 	}
+
+	return nil
 }
 
 func (p *parser) parse(line string) {
@@ -236,6 +250,8 @@ func isBlankOrComment(line string) bool {
 }
 
 func (p *parser) add(e item, err error) {
+	p.sawAddress = p.sawAddress || err == nil
+
 	if err == nil && e.isBareWord() && len(p.bareWords) < maxEntries {
 		p.bareWords = append(p.bareWords, bareWord{e, p.position})
 		return
