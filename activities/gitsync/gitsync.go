@@ -114,7 +114,12 @@ func (a *Activities) publish(ctx context.Context, read *addons.GitSync, status a
 	if equality.Semantic.DeepEqual(status, read.Status) {
 		return nil
 	}
+
+	// A new generation also changes observedInputs. Setting it after the comparison avoids a write at each poll if
+	// the installed CRD lacks the field.
+	status.ObservedGeneration = read.Generation
 	status.Sequence++
+
 	return retry.RetryOnConflict(retry.DefaultRetry, func() error {
 		g, err := a.get(ctx, wire.GitSyncRef{Name: read.Name, UID: string(read.UID)})
 		if g == nil {

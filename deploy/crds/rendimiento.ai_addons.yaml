@@ -1136,8 +1136,11 @@ spec:
             - source
             type: object
           status:
-            description: status is the observed state. Only the add-on's workflow
-              writes it.
+            default:
+              observedGeneration: 0
+            description: |-
+              status is the observed state. Only the add-on's workflow writes it.
+              The default makes Flux and Helm wait for the first reconcile.
             properties:
               adopted:
                 description: adopted is true after the first completed sync, whether
@@ -1165,6 +1168,7 @@ spec:
                         lastTransitionTime is the last time the condition transitioned from one status to another.
                         This should be when the underlying condition changed.  If that is not known, then using the time when the API field changed is acceptable.
                       format: date-time
+                      pattern: ^[0-9-]{10}T[0-9:]{8}([.,][0-9]+)?(Z|[+-]([01][0-9]|2[0-4]):([0-5][0-9]|60))$
                       type: string
                     message:
                       description: |-
@@ -1229,6 +1233,8 @@ spec:
                       format is 1 in a status.rendered that has no digest of a Secret's data from a render with secret inputs. The worker
                       removes those from a history without it. It is 2 once the last record also has a digest for each whole text and list.
                     format: int32
+                    maximum: 2147483647
+                    minimum: -2147483648
                     type: integer
                   observedGeneration:
                     description: observedGeneration is the metadata.generation that
@@ -1248,6 +1254,7 @@ spec:
                         at:
                           description: at is when the add-on was given this content.
                           format: date-time
+                          pattern: ^[0-9-]{10}T[0-9:]{8}([.,][0-9]+)?(Z|[+-]([01][0-9]|2[0-4]):([0-5][0-9]|60))$
                           type: string
                         attempted:
                           description: attempted is true once a sync of this content
@@ -1355,6 +1362,7 @@ spec:
                     at:
                       description: at is the completion time.
                       format: date-time
+                      pattern: ^[0-9-]{10}T[0-9:]{8}([.,][0-9]+)?(Z|[+-]([01][0-9]|2[0-4]):([0-5][0-9]|60))$
                       type: string
                     author:
                       description: author is the author of the commit, as git records
@@ -1451,11 +1459,13 @@ spec:
                   since:
                     description: since is when the plan began to wait for this reason.
                     format: date-time
+                    pattern: ^[0-9-]{10}T[0-9:]{8}([.,][0-9]+)?(Z|[+-]([01][0-9]|2[0-4]):([0-5][0-9]|60))$
                     type: string
                   until:
                     description: until is when the hold is expected to end, if that
                       is known.
                     format: date-time
+                    pattern: ^[0-9-]{10}T[0-9:]{8}([.,][0-9]+)?(Z|[+-]([01][0-9]|2[0-4]):([0-5][0-9]|60))$
                     type: string
                 required:
                 - reason
@@ -1474,6 +1484,7 @@ spec:
                     finished:
                       description: finished is the completion time.
                       format: date-time
+                      pattern: ^[0-9-]{10}T[0-9:]{8}([.,][0-9]+)?(Z|[+-]([01][0-9]|2[0-4]):([0-5][0-9]|60))$
                       type: string
                     kind:
                       description: kind is the kind of the hook's object, such as
@@ -1537,6 +1548,7 @@ spec:
               lastSynced:
                 description: lastSynced is the time of the last completed sync.
                 format: date-time
+                pattern: ^[0-9-]{10}T[0-9:]{8}([.,][0-9]+)?(Z|[+-]([01][0-9]|2[0-4]):([0-5][0-9]|60))$
                 type: string
               message:
                 description: message explains the phase and any action required.
@@ -1555,6 +1567,7 @@ spec:
               nextTry:
                 description: nextTry is the time of the next retry after a failure.
                 format: date-time
+                pattern: ^[0-9-]{10}T[0-9:]{8}([.,][0-9]+)?(Z|[+-]([01][0-9]|2[0-4]):([0-5][0-9]|60))$
                 type: string
               objects:
                 description: objects lists up to 500 of the applied objects.
@@ -1593,6 +1606,8 @@ spec:
               objectsTotal:
                 description: objectsTotal is the number of applied objects.
                 format: int32
+                maximum: 2147483647
+                minimum: -2147483648
                 type: integer
               observedGeneration:
                 description: observedGeneration is the metadata.generation that this
@@ -1629,6 +1644,8 @@ spec:
                   create:
                     description: create is the number of objects to create.
                     format: int32
+                    maximum: 2147483647
+                    minimum: -2147483648
                     type: integer
                   hash:
                     description: |-
@@ -1694,10 +1711,14 @@ spec:
                   prune:
                     description: prune is the number of objects to delete.
                     format: int32
+                    maximum: 2147483647
+                    minimum: -2147483648
                     type: integer
                   replace:
                     description: replace is the number of objects to delete and recreate.
                     format: int32
+                    maximum: 2147483647
+                    minimum: -2147483648
                     type: integer
                   risk:
                     description: risk explains why the plan needs approval even without
@@ -1707,15 +1728,21 @@ spec:
                   unchanged:
                     description: unchanged is the number of objects that already match.
                     format: int32
+                    maximum: 2147483647
+                    minimum: -2147483648
                     type: integer
                   unverified:
                     description: unverified is the number of changes that could not
                       be checked with a dry run.
                     format: int32
+                    maximum: 2147483647
+                    minimum: -2147483648
                     type: integer
                   update:
                     description: update is the number of objects to update.
                     format: int32
+                    maximum: 2147483647
+                    minimum: -2147483648
                     type: integer
                 type: object
               preview:
@@ -1724,6 +1751,8 @@ spec:
                   create:
                     description: create is the number of objects to create.
                     format: int32
+                    maximum: 2147483647
+                    minimum: -2147483648
                     type: integer
                   items:
                     description: items lists up to 100 of the objects that would change.
@@ -1779,14 +1808,20 @@ spec:
                   prune:
                     description: prune is the number of objects to delete.
                     format: int32
+                    maximum: 2147483647
+                    minimum: -2147483648
                     type: integer
                   unchanged:
                     description: unchanged is the number of objects that already match.
                     format: int32
+                    maximum: 2147483647
+                    minimum: -2147483648
                     type: integer
                   update:
                     description: update is the number of objects to update or replace.
                     format: int32
+                    maximum: 2147483647
+                    minimum: -2147483648
                     type: integer
                 type: object
               recreated:
@@ -1800,6 +1835,7 @@ spec:
                     at:
                       description: at is when the new UID was recorded.
                       format: date-time
+                      pattern: ^[0-9-]{10}T[0-9:]{8}([.,][0-9]+)?(Z|[+-]([01][0-9]|2[0-4]):([0-5][0-9]|60))$
                       type: string
                     holdsData:
                       description: |-
@@ -1822,6 +1858,8 @@ spec:
                 description: releaseRevision is the Helm revision (.Release.Revision)
                   of the last completed sync.
                 format: int32
+                maximum: 2147483647
+                minimum: -2147483648
                 type: integer
               releases:
                 description: |-
@@ -1833,6 +1871,7 @@ spec:
                     at:
                       description: at is the completion time.
                       format: date-time
+                      pattern: ^[0-9-]{10}T[0-9:]{8}([.,][0-9]+)?(Z|[+-]([01][0-9]|2[0-4]):([0-5][0-9]|60))$
                       type: string
                     description:
                       description: description is what created the revision, such
@@ -1852,11 +1891,14 @@ spec:
                         healthySince is the time since which every check has found the revision's objects healthy. Only the running
                         revision has it.
                       format: date-time
+                      pattern: ^[0-9-]{10}T[0-9:]{8}([.,][0-9]+)?(Z|[+-]([01][0-9]|2[0-4]):([0-5][0-9]|60))$
                       type: string
                     number:
                       description: number identifies the revision. As in Helm, failed
                         upgrades and rollbacks get a number too.
                       format: int32
+                      maximum: 2147483647
+                      minimum: -2147483648
                       type: integer
                     outcome:
                       description: outcome is the result of the sync.
@@ -1933,6 +1975,8 @@ spec:
                       format is 1 in a status.rendered that has no digest of a Secret's data from a render with secret inputs. The worker
                       removes those from a history without it. It is 2 once the last record also has a digest for each whole text and list.
                     format: int32
+                    maximum: 2147483647
+                    minimum: -2147483648
                     type: integer
                   observedGeneration:
                     description: observedGeneration is the metadata.generation that
@@ -1952,6 +1996,7 @@ spec:
                         at:
                           description: at is when the add-on was given this content.
                           format: date-time
+                          pattern: ^[0-9-]{10}T[0-9:]{8}([.,][0-9]+)?(Z|[+-]([01][0-9]|2[0-4]):([0-5][0-9]|60))$
                           type: string
                         attempted:
                           description: attempted is true once a sync of this content
@@ -2055,6 +2100,8 @@ spec:
                     description: revision is the number of the restored revision in
                       status.releases.
                     format: int32
+                    maximum: 2147483647
+                    minimum: -2147483648
                     type: integer
                   sourceHash:
                     description: |-
@@ -2116,6 +2163,7 @@ spec:
                   until:
                     description: until is when the wait ends, if that is known.
                     format: date-time
+                    pattern: ^[0-9-]{10}T[0-9:]{8}([.,][0-9]+)?(Z|[+-]([01][0-9]|2[0-4]):([0-5][0-9]|60))$
                     type: string
                   waitingFor:
                     description: waitingFor is Approval, Dependencies, Health, Resume,
@@ -2133,6 +2181,8 @@ spec:
                   attempt:
                     description: attempt is the number of hook failures in this sync.
                     format: int32
+                    maximum: 2147483647
+                    minimum: -2147483648
                     type: integer
                   hash:
                     description: hash identifies the content being synced.
@@ -2142,6 +2192,7 @@ spec:
                     description: healthyBy is the deadline for an applied upgrade
                       to become healthy. After it, the upgrade is rolled back.
                     format: date-time
+                    pattern: ^[0-9-]{10}T[0-9:]{8}([.,][0-9]+)?(Z|[+-]([01][0-9]|2[0-4]):([0-5][0-9]|60))$
                     type: string
                   id:
                     description: id identifies the sync and its hook runs.
@@ -2160,16 +2211,22 @@ spec:
                     description: post is the number of post hooks, such as post-install,
                       that have succeeded.
                     format: int32
+                    maximum: 2147483647
+                    minimum: -2147483648
                     type: integer
                   pre:
                     description: pre is the number of pre hooks, such as pre-install,
                       that have succeeded.
                     format: int32
+                    maximum: 2147483647
+                    minimum: -2147483648
                     type: integer
                   rollbackTo:
                     description: rollbackTo is the number of the revision in status.releases
                       that a rollback restores.
                     format: int32
+                    maximum: 2147483647
+                    minimum: -2147483648
                     type: integer
                   tidied:
                     description: |-
@@ -2227,6 +2284,7 @@ spec:
                     from:
                       description: from is when the add-on was given the change.
                       format: date-time
+                      pattern: ^[0-9-]{10}T[0-9:]{8}([.,][0-9]+)?(Z|[+-]([01][0-9]|2[0-4]):([0-5][0-9]|60))$
                       type: string
                     input:
                       description: input is a ConfigMap or Secret in the same form.
@@ -2241,6 +2299,7 @@ spec:
                       description: until is when a pod with the input was first seen
                         serving, or the input was removed.
                       format: date-time
+                      pattern: ^[0-9-]{10}T[0-9:]{8}([.,][0-9]+)?(Z|[+-]([01][0-9]|2[0-4]):([0-5][0-9]|60))$
                       type: string
                     workload:
                       description: workload is a kind and a name, such as Deployment/web.

@@ -292,7 +292,11 @@ spec:
             - message: commitStatus requires credentialsSecretRef
               rule: '!has(self.commitStatus) || has(self.credentialsSecretRef)'
           status:
-            description: status is the result of the latest sync.
+            default:
+              observedGeneration: 0
+            description: |-
+              status is the result of the latest sync.
+              The default makes Flux and Helm wait for the first reconcile.
             properties:
               applied:
                 description: applied lists the Addons created or updated for this
@@ -318,6 +322,7 @@ spec:
                         lastTransitionTime is the last time the condition transitioned from one status to another.
                         This should be when the underlying condition changed.  If that is not known, then using the time when the API field changed is acceptable.
                       format: date-time
+                      pattern: ^[0-9-]{10}T[0-9:]{8}([.,][0-9]+)?(Z|[+-]([01][0-9]|2[0-4]):([0-5][0-9]|60))$
                       type: string
                     message:
                       description: |-
@@ -401,6 +406,7 @@ spec:
                     since:
                       description: since is when the wait began.
                       format: date-time
+                      pattern: ^[0-9-]{10}T[0-9:]{8}([.,][0-9]+)?(Z|[+-]([01][0-9]|2[0-4]):([0-5][0-9]|60))$
                       type: string
                     with:
                       description: with lists the first 100 add-ons that changed in
@@ -441,6 +447,11 @@ spec:
                   type: object
                 type: array
                 x-kubernetes-list-type: atomic
+              observedGeneration:
+                description: observedGeneration is the metadata.generation that this
+                  status reflects.
+                format: int64
+                type: integer
               observedInputs:
                 description: |-
                   observedInputs identifies the metadata.generation and the value of the rendimiento.ai/refresh annotation that
@@ -490,6 +501,7 @@ spec:
               syncedAt:
                 description: syncedAt is the time at which status.commit was synced.
                 format: date-time
+                pattern: ^[0-9-]{10}T[0-9:]{8}([.,][0-9]+)?(Z|[+-]([01][0-9]|2[0-4]):([0-5][0-9]|60))$
                 type: string
               uninstalled:
                 description: uninstalled lists the last 100 add-ons that a commit
@@ -504,6 +516,7 @@ spec:
                       description: finishedAt is when the Addon was first seen to
                         be gone.
                       format: date-time
+                      pattern: ^[0-9-]{10}T[0-9:]{8}([.,][0-9]+)?(Z|[+-]([01][0-9]|2[0-4]):([0-5][0-9]|60))$
                       type: string
                     reverted:
                       description: reverted is true if the definition has since been

@@ -16,6 +16,8 @@ generate() (
   cp deploy/schema/addon-definition.json api/addons/definition/schema.json
   # docgen links the whole program, which is faster without debug information.
   go run -ldflags '-s -w' ./internal/tools/docgen docs/reference deploy/crds/*.yaml
+  # This comes last, because the range of each Go type would only clutter the reference.
+  go run ./internal/tools/crdbounds deploy/crds/*.yaml
 )
 
 "$here/build.sh" controller-gen

@@ -32,6 +32,8 @@ type Addon struct {
 	// +required
 	Spec AddonSpec `json:"spec"`
 	// status is the observed state. Only the add-on's workflow writes it.
+	// The default makes Flux and Helm wait for the first reconcile.
+	// +kubebuilder:default={observedGeneration: 0}
 	// +optional
 	Status AddonStatus `json:"status,omitempty"`
 }

@@ -24,6 +24,8 @@ type GitSync struct {
 	// +required
 	Spec GitSyncSpec `json:"spec"`
 	// status is the result of the latest sync.
+	// The default makes Flux and Helm wait for the first reconcile.
+	// +kubebuilder:default={observedGeneration: 0}
 	// +optional
 	Status GitSyncStatus `json:"status,omitempty"`
 }
@@ -142,6 +144,9 @@ type CommitStatus struct {
 
 // GitSyncStatus is the result of the latest sync. Only the GitSync's workflow writes it.
 type GitSyncStatus struct {
+	// observedGeneration is the metadata.generation that this status reflects.
+	// +optional
+	ObservedGeneration int64 `json:"observedGeneration,omitempty"`
 	// observedInputs identifies the metadata.generation and the value of the rendimiento.ai/refresh annotation that
 	// this status reflects.
 	// +optional

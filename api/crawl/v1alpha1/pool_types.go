@@ -28,6 +28,8 @@ type ProxyPool struct {
 	// +required
 	Spec ProxyPoolSpec `json:"spec"`
 	// status is the observed state of the pool.
+	// The default makes Flux and Helm wait for the first reconcile.
+	// +kubebuilder:default={observedGeneration: 0}
 	// +optional
 	Status ProxyPoolStatus `json:"status,omitzero"`
 }

@@ -27,6 +27,8 @@ type Proxy struct {
 	// +required
 	Spec ProxySpec `json:"spec"`
 	// status is the observed state of the proxy.
+	// The default makes Flux and Helm wait for the first reconcile.
+	// +kubebuilder:default={observedGeneration: 0}
 	// +optional
 	Status ProxyStatus `json:"status,omitempty"`
 }

@@ -195,11 +195,16 @@ func lacksStatus(live, o *object) bool {
 	if live.GetAnnotations()[annotationUnfinished] != "" {
 		return true
 	}
+
+	// The CRDs' default status has only this field.
+	written, _, _ := unstructured.NestedMap(live.Object, "status")
+	delete(written, "observedGeneration")
+
 	// A worker may already have written a Proxy's status, without the saved instances. Overwrite that status, unless
 	// the worker has looked up the instance at its provider. The lookup leaves one of two marks:
 	//   - If the instance exists, status.instanceUID is set.
 	//   - If the instance is gone, the origin annotation holds the Proxy's own UID, so origin.IsCopy is false.
-	return live.Object["status"] == nil || hasInstances(o) && !hasInstances(live) && origin.IsCopy(live) && stringAt(live, "status", "instanceUID") == ""
+	return len(written) == 0 || hasInstances(o) && !hasInstances(live) && origin.IsCopy(live) && stringAt(live, "status", "instanceUID") == ""
 }
 
 // restoreWorkflows names the creating workflow in the instances that a worker has already adopted, and reports whether
