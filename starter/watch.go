@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"example.com/fairlead/internal/pkg/unreadable"
 	"go.opentelemetry.io/otel"
 	"go.opentelemetry.io/otel/attribute"
 	"go.opentelemetry.io/otel/trace"
@@ -92,6 +93,11 @@ func (w *watch[O]) Reconcile(ctx context.Context, k key) (reconcile.Result, erro
 		w.forget(k)
 		return reconcile.Result{}, nil
 	}
+
+	if unreadable.Is(o) && o.GetDeletionTimestamp().IsZero() {
+		return reconcile.Result{}, w.signalOnce(ctx, k, unreadable.Problem(o))
+	}
+
 	inputs, err := w.inputs(ctx, w.reader, o)
 	if err != nil {
 		return reconcile.Result{}, err
@@ -108,6 +114,25 @@ func (w *watch[O]) Reconcile(ctx context.Context, k key) (reconcile.Result, erro
 	}
 	w.remember(k, inputs)
 	return reconcile.Result{RequeueAfter: w.resend}, nil
+}
+
+// signalOnce wakes the workflow of an unreadable object, which reports the problem and then polls. No status will
+// reflect the signal, and repeating it would fill the history.
+func (w *watch[O]) signalOnce(ctx context.Context, k key, problem string) error {
+	w.mu.Lock()
+	last := w.sent[k]
+	w.mu.Unlock()
+
+	if last.inputs == problem {
+		return nil
+	}
+
+	err := w.signal(ctx, k)
+	if err == nil {
+		w.remember(k, problem)
+	}
+
+	return err
 }
 
 // signal wakes the workflow of k in a new trace.

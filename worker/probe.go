@@ -20,6 +20,7 @@ import (
 	"example.com/fairlead/activities/provider"
 	"example.com/fairlead/api/crawl/secrets"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
+	"example.com/fairlead/internal/pkg/unreadable"
 	"example.com/fairlead/internal/proxies/probes/probestate"
 	"example.com/fairlead/internal/proxies/probes/probeusage"
 	"example.com/fairlead/internal/proxies/providertype"
@@ -114,7 +115,7 @@ type probedProxy struct {
 	target *probe.Target
 }
 
-// targets lists the proxies that have an address and are not being deleted. It also passes the list to
+// targets lists the readable proxies that have an address and are not being deleted. It also passes the list to
 // syncOverrides.
 func (p *prober) targets(ctx context.Context) ([]probe.Target, error) {
 	var list crawl.ProxyList
@@ -128,8 +129,9 @@ func (p *prober) targets(ctx context.Context) ([]probe.Target, error) {
 	targets, listed := make([]probe.Target, 0, len(list.Items)), make([]probedProxy, 0, len(list.Items))
 	for i := range list.Items {
 		proxy := &list.Items[i]
+
 		t, ok := p.target(ctx, logins, proxy)
-		if !ok {
+		if !ok || unreadable.Is(proxy) {
 			continue
 		}
 		targets = append(targets, t)

@@ -22,7 +22,9 @@ import (
 	"example.com/fairlead/activities/addon/look"
 	"example.com/fairlead/activities/addon/source"
 	"example.com/fairlead/activities/events"
+	"example.com/fairlead/activities/outcome"
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/pkg/unreadable"
 	"example.com/fairlead/temporal/wire"
 )
 
@@ -60,8 +62,13 @@ type Activities struct {
 	Now    func() time.Time
 }
 
+// errUnreadable makes the workflow call Claim again, which waits for the Addon to be corrected.
+var errUnreadable = fmt.Errorf("%w: the Addon is unreadable", outcome.ErrSuperseded)
+
 // get reads the Addon that ref names. found is false if the Addon does not exist, or if it was recreated with
 // another UID. In the second case, o is the recreated Addon.
+//
+// For an unreadable Addon, it returns o and errUnreadable, unless o is being deleted and leaves its objects as they are.
 func (a *Activities) get(ctx context.Context, ref wire.AddonRef) (o *addons.Addon, found bool, err error) {
 	o = &addons.Addon{}
 	err = a.Client.Get(ctx, types.NamespacedName{Name: ref.Name}, o)
@@ -70,6 +77,8 @@ func (a *Activities) get(ctx context.Context, ref wire.AddonRef) (o *addons.Addo
 		return nil, false, nil
 	case err != nil:
 		return nil, false, fmt.Errorf("read Addon %s: %w", ref, err)
+	case string(o.UID) == ref.UID && unreadable.Is(o) && (o.DeletionTimestamp.IsZero() || o.Uninstalls() || o.Ejects()):
+		return o, true, errUnreadable
 	}
 	return o, string(o.UID) == ref.UID, nil
 }

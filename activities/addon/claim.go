@@ -10,10 +10,12 @@ import (
 	"example.com/fairlead/activities/addon/hooks"
 	"example.com/fairlead/activities/addon/look"
 	"example.com/fairlead/activities/addon/setstore"
+	"example.com/fairlead/activities/internal/readable"
 	"example.com/fairlead/api/addons/approve"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/account"
 	"example.com/fairlead/internal/pkg/text"
+	"example.com/fairlead/internal/pkg/unreadable"
 	"example.com/fairlead/temporal/wire"
 )
 
@@ -23,6 +25,10 @@ import (
 func (a *Activities) Claim(ctx context.Context, ref wire.AddonRef) (wire.AddonClaim, error) {
 	var claim wire.AddonClaim
 	o, found, err := a.get(ctx, ref)
+	if errors.Is(err, errUnreadable) {
+		return wire.AddonClaim{}, readable.Require(a.Events, o)
+	}
+
 	if err != nil {
 		return wire.AddonClaim{}, err
 	}
@@ -30,6 +36,12 @@ func (a *Activities) Claim(ctx context.Context, ref wire.AddonRef) (wire.AddonCl
 		claim.Gone = true
 		return claim, nil
 	}
+
+	// get has checked that only the finalizer is left to remove.
+	if unreadable.Is(o) {
+		return wire.AddonClaim{Deleting: true, Generation: o.Generation, Inputs: o.Inputs(nil), Operation: o.Status.Operation, Stored: fromStatus(&o.Status)}, nil
+	}
+
 	ctx = account.With(ctx, o)
 	claim.Deleting = !o.DeletionTimestamp.IsZero()
 	if !claim.Deleting {

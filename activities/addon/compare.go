@@ -4,13 +4,14 @@ import (
 	"example.com/fairlead/activities/addon/look"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/promotion/follow"
+	"example.com/fairlead/internal/pkg/unreadable"
 	"example.com/fairlead/temporal/wire"
 )
 
 // sweepable reports whether the periodic sweep should check the add-on. The sweep skips add-ons that are
 // suspended, being deleted, being reconciled or waiting for their first sync.
 func sweepable(a *addons.Addon) bool {
-	if !a.DeletionTimestamp.IsZero() || a.Suspended() {
+	if !a.DeletionTimestamp.IsZero() || a.Suspended() || unreadable.Is(a) {
 		return false
 	}
 	switch a.Status.Phase {

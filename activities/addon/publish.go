@@ -16,6 +16,7 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/api/kube"
 	"example.com/fairlead/internal/addons/promotion/rollout"
+	"example.com/fairlead/internal/pkg/unreadable"
 	"example.com/fairlead/temporal/wire"
 )
 
@@ -132,6 +133,8 @@ func operationOf(ctx context.Context, end *wire.AddonSyncEnd) string {
 // that status must not be written.
 func checkSequence(o *addons.Addon, in wire.AddonPublishInput) (done bool, err error) {
 	switch sequence := in.Status.Sequence; {
+	case unreadable.Is(o):
+		return false, errUnreadable
 	case o.Status.Sequence > sequence:
 		return false, fmt.Errorf("%w: Addon %s has status sequence %d, newer than %d", outcome.ErrSuperseded, in.Addon, o.Status.Sequence, sequence)
 	case o.Status.Sequence == sequence && !matchesStored(&o.Status, in.Status):

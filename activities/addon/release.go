@@ -16,6 +16,7 @@ import (
 	"example.com/fairlead/api/kube"
 	"example.com/fairlead/internal/addons/account"
 	"example.com/fairlead/internal/pkg/temporalui"
+	"example.com/fairlead/internal/pkg/unreadable"
 	"example.com/fairlead/temporal/wire"
 )
 
@@ -36,7 +37,7 @@ func (a *Activities) Release(ctx context.Context, in wire.AddonReleaseInput) err
 	}
 	if in.Uninstalled || o.Uninstalls() || o.Ejects() {
 		err = a.dropHistory(ctx, o)
-	} else {
+	} else if !unreadable.Is(o) { // otherwise the history remains as the last Publish saved it
 		err = a.keepHistory(ctx, o)
 	}
 	if err != nil {

@@ -15,6 +15,7 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/promotion/gate"
 	"example.com/fairlead/internal/addons/watch"
+	"example.com/fairlead/internal/pkg/unreadable"
 )
 
 const (
@@ -90,7 +91,7 @@ func (a *Activities) checkSchedules(ctx context.Context, all []addons.Addon) (du
 	g, syncs := a.gate(), map[string]*addons.GitSync{}
 	for i := range all {
 		o := &all[i]
-		if o.Status.Hold == nil || o.Status.Hold.Reason == addons.HoldFollow || o.Released() {
+		if o.Status.Hold == nil || o.Status.Hold.Reason == addons.HoldFollow || o.Released() || unreadable.Is(o) {
 			continue
 		}
 		hold, err := freeze()

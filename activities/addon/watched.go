@@ -14,17 +14,18 @@ import (
 	"example.com/fairlead/activities/addon/kept"
 	"example.com/fairlead/activities/addon/manifest"
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/pkg/unreadable"
 	"example.com/fairlead/temporal/wire"
 )
 
 // This file saves requests whose answer the worker's watches already have. A watch can lag, so each use says what
 // makes a stale answer harmless.
 
-// cached returns the Addon from the worker's cache, or nil.
+// cached returns the Addon from the worker's cache, or nil if it is missing or unreadable.
 func (a *Activities) cached(ctx context.Context, ref wire.AddonRef) *addons.Addon {
 	o := &addons.Addon{}
 	err := a.Look.Neighbours.Cache.Get(ctx, client.ObjectKey{Name: ref.Name}, o)
-	if err != nil || string(o.UID) != ref.UID {
+	if err != nil || string(o.UID) != ref.UID || unreadable.Is(o) {
 		return nil
 	}
 	return o

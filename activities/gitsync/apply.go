@@ -84,8 +84,10 @@ func (a *Activities) writeAll(ctx context.Context, p *plan, writes []write, fail
 // objects are retained. It is called when the Addon's definition file has been restored.
 func (a *Activities) stopUninstall(ctx context.Context, addon *addons.Addon) error {
 	return a.withLatest(ctx, addon, func(live *addons.Addon) error {
+		patch := client.MergeFromWithOptions(live.DeepCopy(), client.MergeFromWithOptimisticLock{})
 		delete(live.Annotations, addons.AnnotationUninstall)
-		return a.client.Update(ctx, live, kube.FieldOwner)
+
+		return a.client.Patch(ctx, live, patch, kube.FieldOwner)
 	})
 }
 
@@ -108,12 +110,14 @@ func (a *Activities) write(ctx context.Context, p *plan, w write) error {
 // resourceVersion, so the annotation cannot change in between.
 func (a *Activities) remove(ctx context.Context, r removal) error {
 	return a.withLatest(ctx, r.addon, func(live *addons.Addon) error {
+		patch := client.MergeFromWithOptions(live.DeepCopy(), client.MergeFromWithOptimisticLock{})
 		delete(live.Annotations, addons.AnnotationUninstall)
 		if r.uninstalls() {
 			metav1.SetMetaDataAnnotation(&live.ObjectMeta, addons.AnnotationUninstall, "true")
 		}
 		metav1.SetMetaDataAnnotation(&live.ObjectMeta, remove.AnnotationBy, truncateLine(r.author))
-		if err := a.client.Update(ctx, live, kube.FieldOwner); err != nil {
+
+		if err := a.client.Patch(ctx, live, patch, kube.FieldOwner); err != nil {
 			return err
 		}
 		return a.client.Delete(ctx, live, client.Preconditions{UID: &live.UID, ResourceVersion: &live.ResourceVersion})

@@ -41,8 +41,10 @@ func (a *Activities) confine(ctx context.Context, g *addons.GitSync) error {
 			continue
 		}
 		err := a.withLatest(ctx, addon, func(live *addons.Addon) error {
+			patch := client.MergeFromWithOptions(live.DeepCopy(), client.MergeFromWithOptimisticLock{})
 			live.Spec.ServiceAccountRef = imposed.DeepCopy()
-			return a.client.Update(ctx, live, kube.FieldOwner, client.FieldValidation(metav1.FieldValidationStrict))
+
+			return a.client.Patch(ctx, live, patch, kube.FieldOwner, client.FieldValidation(metav1.FieldValidationStrict))
 		})
 		if client.IgnoreNotFound(err) != nil {
 			failed = append(failed, fmt.Errorf("set serviceAccountRef on Addon %s: %w", addon.Name, err))

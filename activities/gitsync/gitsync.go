@@ -18,6 +18,7 @@ import (
 	pipeline "example.com/fairlead/activities/addon/source"
 	"example.com/fairlead/activities/events"
 	"example.com/fairlead/activities/internal/heartbeat"
+	"example.com/fairlead/activities/internal/readable"
 	"example.com/fairlead/activities/outcome"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/gitops/checkout"
@@ -107,6 +108,11 @@ func (a *Activities) get(ctx context.Context, ref wire.GitSyncRef) (*addons.GitS
 	if err := a.client.Get(ctx, client.ObjectKey{Name: ref.Name}, &g); err != nil || string(g.UID) != ref.UID || g.Released() {
 		return nil, client.IgnoreNotFound(err)
 	}
+
+	if err := readable.Require(a.Events, &g); err != nil {
+		return nil, err
+	}
+
 	return &g, nil
 }
 

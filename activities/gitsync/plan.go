@@ -18,6 +18,7 @@ import (
 	"example.com/fairlead/internal/addons/promotion/follow"
 	"example.com/fairlead/internal/addons/promotion/rollout"
 	"example.com/fairlead/internal/gitops/checkout"
+	"example.com/fairlead/internal/pkg/unreadable"
 )
 
 // plan holds the changes that make the cluster match a commit. After apply, it also holds their outcome.
@@ -198,6 +199,8 @@ func (p *plan) admit(f *checkout.File, current *addons.Addon) error {
 			return fmt.Errorf("%s: Addon %s is managed by GitSync %s", f.Path, f.Name, owner)
 		case owner != p.sync.Name && rollout.BypassesHolds(p.sync, current):
 			return bypassError(f.Path, current, p.sync)
+		case unreadable.Is(current) && current.DeletionTimestamp.IsZero():
+			return fmt.Errorf("%s: Addon %s: %w", f.Path, f.Name, unreadable.Err(current))
 		}
 	}
 	if first := p.tip.Find(f.Name, from); first != f {

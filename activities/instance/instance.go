@@ -24,6 +24,7 @@ import (
 	"example.com/fairlead/activities/provider"
 	"example.com/fairlead/api/crawl/secrets"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
+	"example.com/fairlead/internal/pkg/unreadable"
 	"example.com/fairlead/temporal/wire"
 )
 
@@ -119,6 +120,8 @@ func (a *Activities) request(ctx context.Context, in wire.InstanceInput) (provid
 		return provider.Request{}, fmt.Errorf("%w: Proxy %s was deleted", outcome.ErrSuperseded, in.Proxy)
 	case err != nil:
 		return provider.Request{}, fmt.Errorf("read Proxy %s: %w", in.Proxy, err)
+	case unreadable.Is(&p):
+		return provider.Request{}, fmt.Errorf("%w: Proxy %s is unreadable", outcome.ErrSuperseded, in.Proxy)
 	case p.Status.Sequence > 0 && !recorded(&p.Status, in.Entry):
 		return provider.Request{}, fmt.Errorf("%w: the status of Proxy %s no longer allows this attempt", outcome.ErrSuperseded, in.Proxy)
 	}

@@ -16,6 +16,7 @@ import (
 	"example.com/fairlead/activities/events"
 	"example.com/fairlead/activities/internal/bounded"
 	"example.com/fairlead/activities/internal/optional"
+	"example.com/fairlead/activities/internal/readable"
 	"example.com/fairlead/activities/outcome"
 	"example.com/fairlead/activities/provider"
 	"example.com/fairlead/api/crawl/replace"
@@ -24,6 +25,7 @@ import (
 	"example.com/fairlead/api/kube"
 	"example.com/fairlead/internal/pkg/extension"
 	"example.com/fairlead/internal/pkg/origin"
+	"example.com/fairlead/internal/pkg/unreadable"
 	"example.com/fairlead/temporal/wire"
 )
 
@@ -44,6 +46,12 @@ func (a *Activities) Claim(ctx context.Context, ref wire.ProxyRef) (wire.Claim, 
 		return claim, err
 	}
 	claim.Deleting = !p.DeletionTimestamp.IsZero()
+
+	// A deletion needs only the recorded instances.
+	if unreadable.Is(p) && !claim.Deleting {
+		return wire.Claim{}, readable.Require(a.Events, p)
+	}
+
 	storedUID := p.Status.InstanceUID
 	restored := a.restore(ctx, p, id)
 	if spared, err := a.spareInstance(ctx, p, restored); spared || err != nil {

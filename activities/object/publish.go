@@ -20,6 +20,7 @@ import (
 	"example.com/fairlead/activities/provider"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/api/kube"
+	"example.com/fairlead/internal/pkg/unreadable"
 	"example.com/fairlead/temporal/wire"
 )
 
@@ -35,6 +36,8 @@ func (a *Activities) Publish(ctx context.Context, in wire.PublishInput) error {
 	}
 	status := toStatus(in.Status)
 	switch {
+	case unreadable.Is(p) && p.DeletionTimestamp.IsZero():
+		return fmt.Errorf("%w: Proxy %s is unreadable", outcome.ErrSuperseded, in.Proxy)
 	case p.Status.Sequence > status.Sequence:
 		return fmt.Errorf("%w: Proxy %s has status sequence %d, which is newer than %d", outcome.ErrSuperseded, in.Proxy, p.Status.Sequence, status.Sequence)
 	case p.Status.Sequence == status.Sequence && !equality.Semantic.DeepEqual(toStatus(fromStatus(&p.Status)), status):

@@ -14,6 +14,7 @@ import (
 	"k8s.io/client-go/util/retry"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"example.com/fairlead/activities/internal/readable"
 	"example.com/fairlead/activities/outcome"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/api/kube"
@@ -69,6 +70,10 @@ func (a *Activities) ownerIsStale(ctx context.Context, p *crawl.Proxy) (bool, er
 // recreate replaces p, whose deletion cannot be undone, with a copy that has no owner reference. The pool
 // adopts the copy, now or when the pool is restored.
 func (a *Activities) recreate(ctx context.Context, p *crawl.Proxy, r restoration) error {
+	if err := readable.Require(a.Events, p); err != nil {
+		return err
+	}
+
 	next := &crawl.Proxy{Spec: p.Spec, ObjectMeta: metav1.ObjectMeta{
 		Namespace: p.Namespace, Name: p.Name, Labels: p.Labels, Annotations: p.Annotations,
 		Finalizers: slices.DeleteFunc(slices.Clone(p.Finalizers), func(f string) bool {

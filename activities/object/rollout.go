@@ -23,6 +23,7 @@ import (
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/api/kube"
 	"example.com/fairlead/internal/pkg/extension"
+	"example.com/fairlead/internal/pkg/unreadable"
 	"example.com/fairlead/temporal/wire"
 )
 
@@ -164,7 +165,9 @@ func newRollout(provider string, health *crawl.ProviderHealth, proxies []crawl.P
 	r := rollout{turns: map[types.UID]int64{}}
 	for i := range proxies {
 		p := &proxies[i]
-		if !p.DeletionTimestamp.IsZero() {
+
+		// An unreadable Proxy cannot use a turn, and must not hold up the others.
+		if !p.DeletionTimestamp.IsZero() || unreadable.Is(p) {
 			continue
 		}
 		if sequence, ok := granted[p.UID]; ok && !turnEnded(p, sequence) {

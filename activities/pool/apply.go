@@ -19,6 +19,7 @@ import (
 	"example.com/fairlead/activities/events"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/internal/pkg/text"
+	"example.com/fairlead/internal/pkg/unreadable"
 	"example.com/fairlead/temporal/wire"
 )
 
@@ -131,7 +132,7 @@ func (a *Activities) upsert(ctx context.Context, want, stored client.Object, edi
 // backup. The restored pool has a new UID, so the garbage collector deletes the members that refer to the old one.
 // Their owner references must stay stale: that is how their workflows know to retain the instances.
 func (a *Activities) update(ctx context.Context, want, stored client.Object, edit func()) error {
-	if err := a.Client.Get(ctx, client.ObjectKeyFromObject(want), stored); err != nil || deleting(stored) {
+	if err := a.Client.Get(ctx, client.ObjectKeyFromObject(want), stored); err != nil || deleting(stored) || unreadable.Is(stored) {
 		return err
 	}
 	if stored.GetLabels()[crawl.LabelPool] != want.GetLabels()[crawl.LabelPool] {

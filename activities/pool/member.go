@@ -12,6 +12,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
+	"example.com/fairlead/internal/pkg/unreadable"
 	"example.com/fairlead/internal/proxies/pools/poolmembers"
 	"example.com/fairlead/internal/proxies/pools/proxylist"
 	"example.com/fairlead/internal/proxies/providertype"
@@ -127,10 +128,12 @@ func deleting(o metav1.Object) bool { return !o.GetDeletionTimestamp().IsZero() 
 
 func leaving(p *crawl.Proxy) bool { return p.Retired() || deleting(p) }
 
-func ready(p *crawl.Proxy) bool { return !leaving(p) && p.Status.IsTrue(crawl.ConditionReady) }
+func ready(p *crawl.Proxy) bool {
+	return !leaving(p) && !unreadable.Is(p) && p.Status.IsTrue(crawl.ConditionReady)
+}
 
 func failing(p *crawl.Proxy) bool {
-	return !leaving(p) && (p.Stalled() || inconclusive(p) ||
+	return !leaving(p) && (p.Stalled() || inconclusive(p) || unreadable.Is(p) ||
 		slices.Contains([]crawl.Phase{crawl.PhaseUnhealthy, crawl.PhaseFailed, crawl.PhaseWaiting}, p.Status.Phase))
 }
 

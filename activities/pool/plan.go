@@ -10,6 +10,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/intstr"
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
+	"example.com/fairlead/internal/pkg/unreadable"
 	"example.com/fairlead/internal/proxies/probes/probestate"
 	"example.com/fairlead/temporal/wire"
 )
@@ -73,7 +74,9 @@ func (s *snapshot) planDeletion(p *plan) {
 // template.
 func (s *snapshot) planReplicas(p *plan) {
 	want := managedMember(s.pool)
-	var outdated []*crawl.Proxy
+
+	// An unknown member is unreadable. It fills one of the replicas, but never displaces a readable member.
+	var outdated, unknown []*crawl.Proxy
 	// Outdated members count against maxSurge until their instances are gone.
 	outdatedLeaving := 0
 	for _, m := range s.byRemovalOrder() {
@@ -85,6 +88,8 @@ func (s *snapshot) planReplicas(p *plan) {
 			if !upToDate {
 				outdatedLeaving++
 			}
+		case unreadable.Is(m):
+			unknown = append(unknown, m)
 		case upToDate:
 			p.current = append(p.current, m)
 		default:
@@ -94,7 +99,7 @@ func (s *snapshot) planReplicas(p *plan) {
 	}
 	p.desired, p.outdated = int(s.pool.Size()), len(outdated)
 	surge, unavailable := rolloutLimits(s.pool.Spec, p.desired)
-	missing := p.desired - len(p.current) - max(0, len(outdated)+outdatedLeaving-surge)
+	missing := p.desired - len(p.current) - len(unknown) - max(0, len(outdated)+outdatedLeaving-surge)
 	if s.expectsMembers() {
 		missing = 0
 	}
@@ -103,13 +108,14 @@ func (s *snapshot) planReplicas(p *plan) {
 	}
 	excess := max(0, len(p.current)-p.desired)
 	p.retire = slices.Concat(p.current[:excess], replaceable(outdated, p.current[excess:], p.desired, unavailable))
+	p.current = append(p.current, unknown...)
 }
 
 // planUpdate plans an in-place update of m in two cases:
 //   - The template has changed in a way that needs no new instance (`edited` is true). m gets the new spec.
 //   - The pool does not own m, because m was orphaned or restored from a backup. The pool adopts m.
 func (s *snapshot) planUpdate(p *plan, m, want *crawl.Proxy, edited bool) {
-	if leaving(m) || !edited && s.owns(m) {
+	if leaving(m) || unreadable.Is(m) || !edited && s.owns(m) {
 		return
 	}
 	updated := m.DeepCopy()
@@ -190,7 +196,7 @@ func (s *snapshot) planList(p *plan) {
 		switch {
 		case !isListed || deleting(m):
 			s.planRemoval(p, m)
-		case s.matches(m, want):
+		case unreadable.Is(m), s.matches(m, want):
 			p.current = append(p.current, m)
 		default:
 			stale[m.Name] = want
@@ -231,7 +237,7 @@ func (s *snapshot) planRemoval(p *plan, m *crawl.Proxy) {
 	// considers it leasable. A member that is still leasable could be leased again just before its deletion.
 	use, known := s.usage[m.Name]
 	switch {
-	case deleting(m):
+	case deleting(m), unreadable.Is(m):
 	case err != nil:
 		p.retire = append(p.retire, m)
 	case known && use == usage{}, s.now.Sub(since) >= m.DrainTimeout():

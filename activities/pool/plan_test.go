@@ -47,6 +47,8 @@ func managed(replicas, surge, unavailable int32, members string) *snapshot {
 				m.Annotations = map[string]string{crawl.AnnotationRetiredAt: s.now.Format(time.RFC3339)}
 			case "overdue":
 				m.Annotations = map[string]string{crawl.AnnotationRetiredAt: s.now.Add(-time.Hour).Format(time.RFC3339)}
+			case "unreadable":
+				m.SetSelfLink("unreadable:spec.port")
 			case "busy":
 				use.leases = 1
 			case "leasable":
@@ -72,6 +74,10 @@ func TestPlanReplicas(t *testing.T) {
 	}{
 		"steady":                     {managed(2, 1, 0, "new new"), "Ready"},
 		"member restarts":            {managed(2, 1, 0, "new pending"), "Progressing"},
+		"unreadable is not replaced": {managed(2, 1, 1, "new old-unreadable"), "ProxiesFailing"},
+		"unreadable is not edited":   {managed(1, 1, 1, "edited-unreadable"), "ProxiesFailing"},
+		"unreadable displaces none":  {managed(1, 1, 1, "new unreadable"), "ProxiesFailing"},
+		"unreadable is not deleted":  {managed(0, 1, 1, "overdue-unreadable"), "Ready"},
 		"scale up":                   {managed(3, 1, 0, "new"), "Scaling, create 2"},
 		"scale down":                 {managed(1, 1, 0, "busy idle pending unhealthy"), "ProxiesFailing, retire unhealthy, retire pending, retire idle"},
 		"scale to zero":              {managed(0, 0, 0, "new old"), "RollingUpdate, retire new, retire old"},

@@ -16,9 +16,11 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/controller/controllerutil"
 
 	"example.com/fairlead/activities/events"
+	"example.com/fairlead/activities/internal/readable"
 	"example.com/fairlead/activities/outcome"
 	apiclient "example.com/fairlead/api/client"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
+	"example.com/fairlead/internal/pkg/unreadable"
 	"example.com/fairlead/internal/proxies/probes/probestate"
 	"example.com/fairlead/temporal/wire"
 )
@@ -127,6 +129,8 @@ func (a *Activities) claim(ctx context.Context, ref wire.PoolRef) (*crawl.ProxyP
 		return nil, nil
 	case err != nil:
 		return nil, fmt.Errorf("read ProxyPool %s: %w", ref, err)
+	case unreadable.Is(pool) && !deleting(pool): // a deletion needs only the owner references
+		return nil, readable.Require(a.Events, pool)
 	}
 	if err := a.patch(ctx, pool, ensureFinalizer); err != nil {
 		return nil, err

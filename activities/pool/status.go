@@ -13,6 +13,7 @@ import (
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/internal/pkg/origin"
 	"example.com/fairlead/internal/pkg/text"
+	"example.com/fairlead/internal/pkg/unreadable"
 	"example.com/fairlead/internal/proxies/pools/billing"
 	"example.com/fairlead/internal/proxies/pools/proxylist"
 )
@@ -61,7 +62,8 @@ var inProgress = []string{reasonScaling, reasonProgressing, reasonRollingUpdate,
 func (a *Activities) publish(ctx context.Context, s *snapshot, p *plan, applyErr error) error {
 	before := s.pool.Status
 	s.pool.Status = s.status(p, applyErr)
-	if equality.Semantic.DeepEqual(before, s.pool.Status) {
+
+	if equality.Semantic.DeepEqual(before, s.pool.Status) || unreadable.Is(s.pool) {
 		return nil
 	}
 	if err := a.Client.Status().Update(ctx, s.pool); err != nil {
@@ -213,6 +215,10 @@ func firstFailing(members []*crawl.Proxy) (first *crawl.Proxy) {
 }
 
 func describeFailure(m *crawl.Proxy) string {
+	if unreadable.Is(m) {
+		return m.Name + " is unreadable: " + unreadable.Problem(m)
+	}
+
 	description := fmt.Sprintf("%s is %s", m.Name, m.Status.Phase)
 	if c := m.Status.Condition(crawl.ConditionReady); c != nil {
 		description += ": " + c.Message

@@ -14,6 +14,7 @@ import (
 	"example.com/fairlead/activities/provider"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/api/kube"
+	"example.com/fairlead/internal/pkg/unreadable"
 )
 
 // Checks configures provider health checks. With the zero value, every sweep runs a check.
@@ -68,6 +69,8 @@ func (p *Provider) clearHealth(ctx context.Context) error {
 		return p.Live.Delete(ctx, &h, client.Preconditions{ResourceVersion: &h.ResourceVersion})
 	}
 	h.Status = crawl.ProviderHealthStatus{}
+	unreadable.Rebuilt(&h)
+
 	return p.Live.Status().Update(ctx, &h, kube.FieldOwner)
 }
 

@@ -15,6 +15,7 @@ import (
 	"example.com/fairlead/activities/provider"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/api/kube"
+	"example.com/fairlead/internal/pkg/unreadable"
 	"example.com/fairlead/temporal/conn"
 )
 
@@ -64,6 +65,13 @@ func (p *Provider) publish(ctx context.Context, targets []provider.TargetStatus,
 		if err != nil {
 			return fmt.Errorf("get or create ProviderHealth %s: %w", p.Name, err)
 		}
+
+		// Each check rebuilds the status, which loses only the transition times.
+		if unreadable.Is(h) {
+			h.Status = crawl.ProviderHealthStatus{}
+			unreadable.Rebuilt(h)
+		}
+
 		previous := h.Status
 		h.Status = healthStatus(previous, p.Type, targets, at)
 		p.logTransitions(previous, h.Status)

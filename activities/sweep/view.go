@@ -10,6 +10,7 @@ import (
 
 	"example.com/fairlead/activities/provider"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
+	"example.com/fairlead/internal/pkg/unreadable"
 	"example.com/fairlead/internal/proxies/pools/billing"
 )
 
@@ -27,11 +28,11 @@ type view struct {
 	isConfigured func(p *crawl.Proxy, place string) bool
 }
 
-// managed returns the Proxies that should have an instance on this provider.
+// managed returns the readable Proxies that should have an instance on this provider.
 func (v view) managed() []*crawl.Proxy {
 	var own []*crawl.Proxy
 	for i := range v.proxies {
-		if p := &v.proxies[i]; p.Spec.Mode == crawl.ModeManaged && p.Spec.Provider == v.provider {
+		if p := &v.proxies[i]; p.Spec.Mode == crawl.ModeManaged && p.Spec.Provider == v.provider && !unreadable.Is(p) {
 			own = append(own, p)
 		}
 	}

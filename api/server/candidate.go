@@ -5,6 +5,7 @@ import (
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/api/lease"
+	"example.com/fairlead/internal/pkg/unreadable"
 	"example.com/fairlead/internal/proxies/probes/probestate"
 	"example.com/fairlead/temporal/wire"
 )
@@ -51,7 +52,10 @@ func passesProbes(p *crawl.Proxy) bool {
 	return p.Status.IsTrue(crawl.ConditionHealthy)
 }
 
-func draining(p *crawl.Proxy) bool { return p.Status.Phase == crawl.PhaseDraining || p.Retired() }
+// draining reports whether p retains its leases but gets no new ones.
+func draining(p *crawl.Proxy) bool {
+	return p.Status.Phase == crawl.PhaseDraining || p.Retired() || unreadable.Is(p)
+}
 
 // leasable reports whether p accepts new leases.
 func leasable(p *crawl.Proxy) bool {

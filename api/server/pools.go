@@ -17,6 +17,7 @@ import (
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/api/server/internal/poolapi"
 	"example.com/fairlead/internal/pkg/team"
+	"example.com/fairlead/internal/pkg/unreadable"
 	"example.com/fairlead/internal/proxies/probes/probestate"
 	"example.com/fairlead/internal/proxies/selector"
 )
@@ -142,7 +143,7 @@ func (p *pools) takeAutoscaled() (autoscaled []knownPool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for _, pool := range p.byUID {
-		if pool.object.Spec.Autoscale != nil {
+		if pool.object.Spec.Autoscale != nil && !unreadable.Is(pool.object) {
 			autoscaled, pool.requested = append(autoscaled, *pool), nil
 		}
 	}

@@ -23,6 +23,7 @@ import (
 	apiclient "example.com/fairlead/api/client"
 	"example.com/fairlead/api/kube"
 	"example.com/fairlead/internal/pkg/settingstore"
+	"example.com/fairlead/internal/pkg/unreadable"
 	"example.com/fairlead/internal/proxies/gateway"
 	"example.com/fairlead/temporal/conn"
 )
@@ -133,6 +134,10 @@ func run(ctx context.Context, s settings, add ...adder) error {
 	if r.metrics, err = processMetrics(); err != nil {
 		return err
 	}
+
+	// This is for the live client and the cache. The add-on engine uses r.rest, and sees objects as they are stored.
+	s.rest = unreadable.Config(s.rest)
+
 	if r.live, err = client.New(s.rest, client.Options{Scheme: scheme}); err != nil {
 		return fmt.Errorf("create the Kubernetes client: %w", err)
 	}

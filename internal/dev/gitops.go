@@ -16,6 +16,7 @@ import (
 	"example.com/fairlead/api/kube"
 	"example.com/fairlead/deploy/local"
 	"example.com/fairlead/deploy/local/samples"
+	"example.com/fairlead/internal/pkg/unreadable"
 	"example.com/fairlead/internal/server"
 )
 
@@ -45,7 +46,7 @@ func (o *devOptions) ensureGitSync(ctx context.Context, stack *local.Stack) erro
 	if err != nil {
 		return err
 	}
-	c, err := client.New(stack.RESTConfig, client.Options{Scheme: scheme})
+	c, err := client.New(unreadable.Config(stack.RESTConfig), client.Options{Scheme: scheme})
 	if err != nil {
 		return err
 	}

@@ -11,6 +11,7 @@ import (
 	"example.com/fairlead/activities/addon/setstore"
 	"example.com/fairlead/activities/addon/source"
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/pkg/unreadable"
 )
 
 // Drift is the result of comparing selected objects of the applied render with the cluster.
@@ -37,7 +38,7 @@ type Drift struct {
 func Settled(a *addons.Addon) bool {
 	s := &a.Status
 	idle := s.Sync == nil || s.Phase != addons.PhaseSyncing && s.Sync.Lifecycle == None && s.Sync.Hash == s.AppliedHash
-	return s.Adopted && idle && s.Sets != nil && s.Sets.Render != "" && !a.Suspended() && a.DeletionTimestamp.IsZero()
+	return s.Adopted && idle && s.Sets != nil && s.Sets.Render != "" && !a.Suspended() && a.DeletionTimestamp.IsZero() && !unreadable.Is(a)
 }
 
 // Drift compares the selected objects of the add-on's applied render with the cluster. It uses the stored render,

@@ -18,11 +18,13 @@ import (
 
 	"example.com/fairlead/activities/addon/manifest"
 	"example.com/fairlead/activities/addon/plan"
+	"example.com/fairlead/activities/addon/source"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/account"
 	"example.com/fairlead/internal/addons/giturl"
 	"example.com/fairlead/internal/addons/promotion/derived"
 	"example.com/fairlead/internal/pkg/text"
+	"example.com/fairlead/internal/pkg/unreadable"
 )
 
 const (
@@ -95,7 +97,7 @@ func (v *view) Holds(ctx context.Context, addon string, id manifest.ID, uid type
 		return plan.Held, err
 	case planned.shares[id], applied.shares[id]:
 		return plan.HandedOver, nil
-	case !ok, planned.owns[id], applied.owns[id] && (!pending || !releasesObjects(other)):
+	case !ok, unreadable.Is(other), planned.owns[id], applied.owns[id] && (!pending || !releasesObjects(other)):
 		return plan.Held, nil
 	}
 	inventory, _, err := v.d.inventory(ctx, other)
@@ -293,7 +295,14 @@ func (v *view) desired(ctx context.Context, b *addons.Addon, within time.Duratio
 	}
 	bounded, cancel := context.WithTimeout(ctx, within)
 	defer cancel()
-	r, renderErr := v.d.Sources.Render(derived.SkipMarks(account.With(bounded, b)), b.DeepCopy()) // b may belong to the cache
+
+	var r source.Rendered
+
+	renderErr := unreadable.Err(b)
+	if renderErr == nil {
+		r, renderErr = v.d.Sources.Render(derived.SkipMarks(account.With(bounded, b)), b.DeepCopy()) // b may belong to the cache
+	}
+
 	switch {
 	case ctx.Err() != nil:
 		return desiredObjects{}, ctx.Err()

@@ -13,6 +13,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/pkg/unreadable"
 )
 
 // verifyAddons reports the add-ons that lost objects, and returns their number. Without names, it checks every
@@ -23,6 +24,12 @@ func (l *live) verifyAddons(ctx context.Context, b *strings.Builder, names map[s
 		return 0, err
 	}
 	for _, o := range all {
+		if field := unreadable.Field(o.Unstructured); field != "" && !names[o.GetName()] {
+			_, _ = fmt.Fprintf(b, "%-8s Addon %s: %s is unreadable\n", "skipped", o.GetName(), field)
+
+			continue
+		}
+
 		var a addons.Addon
 		if err := runtime.DefaultUnstructuredConverter.FromUnstructured(o.Object, &a); err != nil {
 			return 0, fmt.Errorf("read Addon %s: %w", o.GetName(), err)

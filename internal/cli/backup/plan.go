@@ -17,6 +17,7 @@ import (
 	"example.com/fairlead/internal/addons/promotion/rollout"
 	"example.com/fairlead/internal/pkg/origin"
 	"example.com/fairlead/internal/pkg/settingstore"
+	"example.com/fairlead/internal/pkg/unreadable"
 )
 
 const (
@@ -82,9 +83,23 @@ func newPlan(ctx context.Context, c client.Reader, f *file) (*plan, error) {
 		return nil, err
 	}
 	p.compare()
+	p.skipUnreadable()
 	p.checkGit()
 	p.checkSecrets(ctx, c)
 	return p, nil
+}
+
+// skipUnreadable leaves out the objects that only an earlier schema admitted. The API server would refuse them, which
+// would stop the restore of all others.
+func (p *plan) skipUnreadable() {
+	p.create = slices.DeleteFunc(p.create, func(o *object) bool {
+		field := unreadable.Field(o)
+		if field != "" {
+			p.warn("%s is not restored, because its %s is malformed or out of range; create it again with a valid value", idOf(o), field)
+		}
+
+		return field != ""
+	})
 }
 
 func (p *plan) addOwn(objects []*object) {

@@ -20,6 +20,7 @@ import (
 	"example.com/fairlead/api/addons/definition"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/giturl"
+	"example.com/fairlead/internal/pkg/unreadable"
 )
 
 // UninstallTrailer is the commit message trailer that asks for an add-on's objects to be deleted
@@ -93,6 +94,10 @@ func Read(files fs.FS, folder string, recursive bool) (*Checkout, error) {
 
 // OpenRepository returns the repository of a GitSync, without fetching from it.
 func (s *Source) OpenRepository(ctx context.Context, g *addons.GitSync) (*git.Repo, error) {
+	if err := unreadable.Err(g); err != nil {
+		return nil, fmt.Errorf("read GitSync %s: %w", g.Name, err)
+	}
+
 	access, err := s.access(ctx, g.Spec.CredentialsSecretRef)
 	if err != nil {
 		return nil, fmt.Errorf("credentialsSecretRef %s/%s: %w", s.Namespace, g.Spec.CredentialsSecretRef.Name, err)

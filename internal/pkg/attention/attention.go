@@ -43,6 +43,9 @@ const (
 	// ProxyFailing means that a Proxy outside a pool is failing, or has been starting for 17 minutes. It is resolved
 	// when the Proxy is Ready.
 	ProxyFailing = "proxy-failing"
+	// ObjectUnreadable means that a stored object has a value that is malformed or out of range:
+	// docs/troubleshooting.md#unreadable-objects. It is resolved when the value is corrected.
+	ObjectUnreadable = "object-unreadable"
 	// ProviderDown means that a target of a provider fails its check. It is resolved when all targets pass.
 	ProviderDown = "provider-down"
 	// SiteFailing means that a site has served nothing for 2 minutes although it was tried. It is resolved when the
@@ -92,6 +95,7 @@ var Titles = map[string][2]string{
 	CommitStatusFailing: {"Commit statuses failing", "Commit statuses recovered"},
 	PoolStalled:         {"Pool stalled", "Pool recovered"},
 	ProxyFailing:        {"Proxy failing", "Proxy recovered"},
+	ObjectUnreadable:    {"Object unreadable", "Object readable again"},
 	ProviderDown:        {"Provider down", "Provider recovered"},
 	SiteFailing:         {"Site serves nothing", "Site no longer failing"},
 	ComponentDown:       {"Component down", "Component recovered"},

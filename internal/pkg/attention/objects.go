@@ -13,6 +13,7 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/internal/addons/promotion/credit"
+	"example.com/fairlead/internal/pkg/unreadable"
 )
 
 // Objects selects the Kubernetes objects to observe.
@@ -86,7 +87,27 @@ func (o Objects) observeProxies(ctx context.Context, seen Observation, now time.
 	}))
 }
 
-// visit calls each for the objects of a kind, which it must not modify. A kind without a CRD has no objects.
+// readable is shared by all subjects, because a pool can have 20,000 members. It is full, so an append copies it.
+var readable = []Finding{{Type: ObjectUnreadable, Message: "all fields are valid"}}
+
+// judge reports whether o is readable, and calls each if it is. The other findings of an unreadable object are unknown.
+func judge[O client.Object](seen Observation, s Subject, o O, each func(Subject, O)) {
+	switch {
+	case unreadable.Is(o):
+		problem := unreadable.Problem(o)
+		seen.Add(s, Finding{Type: ObjectUnreadable, Active: true, Message: problem, Episode: problem, Remedy: unreadable.Remedy(o)})
+
+		return
+	case seen.Findings[s] == nil:
+		seen.Findings[s] = readable
+	default:
+		seen.Add(s, readable...)
+	}
+
+	each(s, o)
+}
+
+// visit calls each for the readable objects of a kind, which it must not modify. A kind without a CRD has no objects.
 func visit[O client.Object](ctx context.Context, seen Observation, from client.Reader, kind string, list client.ObjectList, namespaces []string, each func(Subject, O)) error {
 	if len(namespaces) == 0 {
 		namespaces = []string{""}
@@ -99,7 +120,7 @@ func visit[O client.Object](ctx context.Context, seen Observation, from client.R
 		if err == nil {
 			err = meta.EachListItemWithAlloc(list, func(item runtime.Object) error {
 				if o, ok := item.(O); ok {
-					each(Subject{kind, o.GetNamespace(), o.GetName()}, o)
+					judge(seen, Subject{kind, o.GetNamespace(), o.GetName()}, o, each)
 				}
 				return nil
 			})

@@ -19,6 +19,7 @@ import (
 	"example.com/fairlead/api/kube"
 	"example.com/fairlead/api/server/internal/trafficapi"
 	"example.com/fairlead/internal/pkg/text"
+	"example.com/fairlead/internal/pkg/unreadable"
 	"example.com/fairlead/internal/proxies/traffic"
 	"example.com/fairlead/temporal/wire"
 )
@@ -56,7 +57,7 @@ func observe(fleet trafficapi.Pools, store *traffic.Store) (pools []*pool) {
 		pools = append(pools, p)
 	}
 	for _, m := range fleet.All() {
-		if limit, _ := m.BanLimit(); limit == 0 || m.Spec.Mode == crawl.ModeExternal || m.Paused() {
+		if limit, _ := m.BanLimit(); limit == 0 || m.Spec.Mode == crawl.ModeExternal || m.Paused() || unreadable.Is(m) {
 			continue
 		}
 		switch p := byKey[fleet.PoolKey(m.Namespace+"/"+m.Name)]; {

@@ -18,6 +18,7 @@ import (
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/api/server/internal/httpapi"
 	"example.com/fairlead/internal/pkg/timeline"
+	"example.com/fairlead/internal/pkg/unreadable"
 	"example.com/fairlead/internal/proxies/pools/poolimport"
 )
 
@@ -74,6 +75,11 @@ func (s Routes) setPool(r *http.Request) (view apiclient.Pool, err error) {
 		if !before.DeletionTimestamp.IsZero() {
 			return refuse("the pool is being deleted")
 		}
+
+		if err := unreadable.Err(before); err != nil {
+			return refuse("%s", err)
+		}
+
 		pool := before.DeepCopy()
 		if err := s.apply(r.Context(), pool, body); err != nil {
 			return err

@@ -27,6 +27,7 @@ import (
 	"example.com/fairlead/api/server/internal/httpapi"
 	"example.com/fairlead/internal/pkg/team"
 	"example.com/fairlead/internal/pkg/timeline"
+	"example.com/fairlead/internal/pkg/unreadable"
 	"example.com/fairlead/internal/pkg/userinput"
 	"example.com/fairlead/internal/proxies/pools/poolimport"
 )
@@ -185,6 +186,12 @@ func poolViewOf(p *crawl.ProxyPool) apiclient.Pool {
 	}
 	if c := meta.FindStatusCondition(p.Status.Conditions, crawl.ConditionReady); c != nil {
 		v.Reason, v.Message = c.Reason, c.Message
+	}
+
+	// The status of an unreadable pool is no longer updated.
+	if err := unreadable.Err(p); err != nil {
+		v.Reason = unreadable.Reason
+		v.Message = err.Error()
 	}
 
 	if c := meta.FindStatusCondition(p.Status.Conditions, crawl.ConditionExitsRotate); c != nil {

@@ -19,6 +19,7 @@ import (
 	"example.com/fairlead/internal/addons/promotion/rollout"
 	"example.com/fairlead/internal/addons/promotion/window"
 	"example.com/fairlead/internal/pkg/text"
+	"example.com/fairlead/internal/pkg/unreadable"
 )
 
 // Gate evaluates holds.
@@ -83,6 +84,11 @@ func (g Gate) Window(a *addons.Addon, sync *addons.GitSync) Hold {
 		return Hold{Reason: addons.HoldWindow, Message: fmt.Sprintf("GitSync %s, whose windows apply, is gone: restore it, or proceed with `kubectl label radd %s %s-`",
 			a.Labels[addons.LabelGitSync], a.Name, addons.LabelGitSync)}
 	}
+
+	if sync != nil && unreadable.Is(sync) {
+		return Hold{Reason: addons.HoldWindow, Message: "GitSync " + sync.Name + " is unreadable: " + unreadable.Problem(sync)}
+	}
+
 	own, err := window.Parse(a.Spec.Windows)
 	if err != nil {
 		return Hold{Reason: addons.HoldWindow, Message: "invalid spec." + err.Error()}

@@ -11,6 +11,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/pkg/unreadable"
 )
 
 // Report is what a cluster tells the clusters that follow it. It is the response of GET /v1/rollouts.
@@ -189,7 +190,7 @@ func NewReport(syncs []addons.GitSync, all []addons.Addon, now time.Time) Report
 	for i := range syncs {
 		g := &syncs[i]
 		byName[g.Name] = g
-		entry := GitSync{Name: g.Name, Repo: g.Spec.Repo, Branch: g.Status.Branch, Commit: g.Status.Commit, Failing: g.Status.Incomplete()}
+		entry := GitSync{Name: g.Name, Repo: g.Spec.Repo, Branch: g.Status.Branch, Commit: g.Status.Commit, Failing: g.Status.Incomplete() || unreadable.Is(g)}
 		entry.IntervalSeconds = int64(g.PollInterval() / time.Second)
 		entry.Uninstalled = g.Status.Uninstalled
 
@@ -265,7 +266,7 @@ func runsOf(a *addons.Addon, g *addons.GitSync) (runs []Run) {
 func passing(a *addons.Addon, running *addons.ReleaseRecord) bool {
 	_, rollingBack := a.RollbackRequest()
 	tested := running.Tests == addons.TestsPassed || running.Tests == "" && !a.Spec.Test
-	return running.HealthySince != nil && running.Outcome == addons.OutcomeSucceeded && tested && !rollingBack
+	return running.HealthySince != nil && running.Outcome == addons.OutcomeSucceeded && tested && !rollingBack && !unreadable.Is(a)
 }
 
 // healthySince rounds up the time that the API server has rounded down, so that a soak is never cut short.

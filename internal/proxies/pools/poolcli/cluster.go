@@ -13,6 +13,7 @@ import (
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/api/kube"
 	"example.com/fairlead/internal/pkg/localserver"
+	"example.com/fairlead/internal/pkg/unreadable"
 )
 
 // chartAPI selects the objects of the chart's API.
@@ -48,7 +49,7 @@ func openCluster(kubeconfig, timeout string) (*cluster, error) {
 	// Disable client-side rate limiting. When --timeout is about to expire, the limiter returns an error of its
 	// own, which importer.wait would not recognize as a timeout.
 	config.QPS = -1
-	c, err := client.New(config, client.Options{Scheme: scheme})
+	c, err := client.New(unreadable.Config(config), client.Options{Scheme: scheme})
 
 	return &cluster{Client: c, host: config.Host, namespace: namespace}, err
 }

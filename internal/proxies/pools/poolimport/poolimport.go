@@ -22,6 +22,7 @@ import (
 
 	"example.com/fairlead/api/crawl/secrets"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
+	"example.com/fairlead/internal/pkg/unreadable"
 	"example.com/fairlead/internal/proxies/placeholder"
 	"example.com/fairlead/internal/proxies/pools/proxylist"
 )
@@ -229,6 +230,8 @@ func (i *Import) writePool(ctx context.Context, c client.Client) (*crawl.ProxyPo
 			pool.Spec.Template.Spec.MaxLeases = DefaultMaxLeases
 		} else if !pool.DeletionTimestamp.IsZero() {
 			return errDeleting
+		} else if err := unreadable.Err(pool); err != nil {
+			return RefusedError(err.Error())
 		} else if pool.ListSecretName() == "" {
 			return errNoListSecret
 		}
