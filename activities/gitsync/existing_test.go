@@ -64,6 +64,15 @@ func TestUpdateIsPlannedFromTheCache(t *testing.T) {
 	equal(t, &worker.cached, before)
 }
 
+func TestUnreadableAddonHoldsUpNoOther(t *testing.T) {
+	w := newFixture(t, files{"addons/a.yaml": chart("a"), "addons/b.yaml": chart("b")})
+	w.sync("Synced")
+	worker := w.cachedWorker()
+	worker.cached.Items[0].SetSelfLink("unreadable:spec.hookTimeout")
+	w.Push("Change", files{"addons/a.yaml": described("a"), "addons/b.yaml": described("b")})
+	equal(t, w.changesBy(worker), "update b")
+}
+
 func TestRevertIsAppliedBeforeTheCacheShowsTheChange(t *testing.T) {
 	w := newFixture(t, files{"addons/a.yaml": chart("a")})
 	w.sync("Synced")

@@ -9,6 +9,7 @@ import (
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/api/lease"
 	"example.com/fairlead/api/server/internal/httpapi"
+	"example.com/fairlead/internal/pkg/unreadable"
 	"example.com/fairlead/internal/proxies/probes/probestate"
 )
 
@@ -79,6 +80,14 @@ func viewOf(p *crawl.Proxy, active int) proxyView {
 	if v.Phase == crawl.PhaseReady && p.Retired() {
 		v.Phase, v.Reason, v.Message = crawl.PhaseDraining, string(crawl.PhaseDraining), "its pool will delete it when its leases have ended"
 	}
+
+	// The status of an unreadable Proxy is no longer updated.
+	if unreadable.Is(p) {
+		v.Phase = crawl.PhaseFailed
+		v.Reason = unreadable.Reason
+		v.Message = unreadable.Problem(p)
+	}
+
 	return v
 }
 

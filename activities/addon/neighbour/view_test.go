@@ -195,6 +195,16 @@ func TestTakesWhenAnAddonCannotBeRendered(t *testing.T) {
 	}
 }
 
+func TestPruneWaitsForAnUnreadableAddonOfTheSameBranch(t *testing.T) {
+	web := addonOf("web", "main")
+	web.SetSelfLink("unreadable:spec.hookTimeout")
+
+	got, err := others(t, &fixedSource{}, web).Takes(t.Context(), settingsID)
+	if !got.Doubt || err != nil {
+		t.Errorf("%+v, %v; want a doubt", got, err)
+	}
+}
+
 // hangingSource blocks on every render except those of the add-on web.
 type hangingSource struct{ web fixedSource }
 

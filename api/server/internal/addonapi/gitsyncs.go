@@ -21,6 +21,7 @@ import (
 	"example.com/fairlead/internal/addons/giturl"
 	"example.com/fairlead/internal/gitops"
 	"example.com/fairlead/internal/pkg/attention"
+	"example.com/fairlead/internal/pkg/unreadable"
 )
 
 type gitSyncView struct {
@@ -128,6 +129,9 @@ func gitSyncState(g *addons.GitSync, stalled bool) api.Component {
 		c.Message = fmt.Sprintf("last synced %s@%.7s", g.Status.Branch, g.Status.Commit)
 	}
 	switch ready := meta.FindStatusCondition(g.Status.Conditions, addons.ConditionReady); {
+	case unreadable.Is(g):
+		c.State = api.ComponentDown
+		c.Message += "; " + unreadable.Problem(g)
 	case stalled:
 		c.Message += "; newer commits are not deployed while changes are stalled"
 	case ready == nil:

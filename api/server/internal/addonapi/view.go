@@ -13,6 +13,7 @@ import (
 	"example.com/fairlead/internal/addons/promotion/credit"
 	"example.com/fairlead/internal/outdated"
 	"example.com/fairlead/internal/pkg/temporalui"
+	"example.com/fairlead/internal/pkg/unreadable"
 )
 
 // addonView is an add-on in a list.
@@ -189,6 +190,13 @@ func viewOfAddon(a *addons.Addon) addonView {
 		Deleting: !a.DeletionTimestamp.IsZero(), Uninstalling: !a.DeletionTimestamp.IsZero() && a.Uninstalls(),
 	}
 	v.Message = strings.ReplaceAll(v.Message, v.Revision, credit.Origin(a, v.Revision))
+
+	// The status of an unreadable Addon is no longer updated.
+	if err := unreadable.Err(a); err != nil {
+		v.Phase = addons.PhaseError
+		v.Message = err.Error()
+	}
+
 	// The summary is derived again, because a status that an earlier version wrote has none.
 	s := a.Status.Summarize()
 	v.Running, v.Pending, v.WaitingFor, v.WaitingUntil = s.Running, s.Pending, s.WaitingFor, s.Until
