@@ -1,10 +1,12 @@
 package bench
 
 import (
+	"fmt"
 	"testing"
 	"time"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/testutil/gittest"
 )
 
 const (
@@ -83,4 +85,55 @@ func firstSyncs(b *testing.B, n int) (*addonFleet, time.Duration) {
 	b.ReportMetric(float64(stats.workflowTasks)/all, "workflow-tasks/sync")
 	b.ReportMetric(float64(stats.largest), "largest-event-bytes")
 	return f, took
+}
+
+// BenchmarkKustomizations100 is BenchmarkAddonSync100 with 100 overlays of one base, in one git repository.
+func BenchmarkKustomizations100(b *testing.B) {
+	files := map[string]string{}
+	resources := "resources:\n"
+
+	for name, text := range smallBase {
+		files["base/"+name] = text
+		resources += "- " + name + "\n"
+	}
+
+	files["base/kustomization.yaml"] = resources
+	n := min(helmReleases, *addonSize)
+
+	for i := range n + 1 {
+		files[numbered("overlay", i)+"/kustomization.yaml"] = fmt.Sprintf("resources: [../base]\nnamePrefix: o%d-\nimages: [{name: web, newTag: v2}]\n", i)
+	}
+
+	server, _ := gittest.New(b, files).ServeCounting()
+
+	for b.Loop() {
+		f := newWorld(b).newAddonFleet(nil)
+
+		all := f.smallAddons(f.namespace, n+1, 1)
+		for i, a := range all {
+			a.Spec.Source = addons.AddonSource{Git: &addons.GitSource{Repo: server.URL, Revision: "main", Path: numbered("overlay", i)}}
+		}
+
+		f.sync(all[0]) // warm up the worker
+		f.memory.reset()
+		b.ReportMetric(f.sync(all[1:]...).Seconds(), "seconds")
+		b.ReportMetric(f.memory.MiB(), "MiB")
+		b.ReportMetric(0, "ns/op") // would include the set-up
+	}
+}
+
+// smallBase has the kinds of smallChart.
+var smallBase = map[string]string{
+	"config.yaml":  "{apiVersion: v1, kind: ConfigMap, metadata: {name: web}, data: {color: blue}}",
+	"account.yaml": "{apiVersion: v1, kind: ServiceAccount, metadata: {name: web}}",
+	"service.yaml": "{apiVersion: v1, kind: Service, metadata: {name: web}, spec: {clusterIP: None, selector: {app: web}, ports: [{port: 80}]}}",
+	"deployment.yaml": `apiVersion: apps/v1
+kind: Deployment
+metadata: {name: web}
+spec:
+  selector: {matchLabels: {app: web}}
+  template:
+    metadata: {labels: {app: web}}
+    spec: {serviceAccountName: web, containers: [{name: web, image: web, envFrom: [{configMapRef: {name: web}}]}]}
+`,
 }

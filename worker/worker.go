@@ -152,7 +152,7 @@ func workerOptions(o Options, name string) sdkworker.Options {
 	return sdkworker.Options{
 		WorkerStopTimeout: stopTimeout,
 		OnFatalError:      func(err error) { o.onFatal(name, err) },
-		Interceptors:      []interceptor.WorkerInterceptor{conn.Failures(classify)},
+		Interceptors:      []interceptor.WorkerInterceptor{conn.Failures(classify), &stopRenders{}},
 		// The default of 1 s fails workflow tasks when the process is short of CPU.
 		DeadlockDetectionTimeout: 5 * time.Second,
 		// During and after a burst, the SDK's default pollers can all move to the sticky queue, which only has

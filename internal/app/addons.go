@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/rand"
 	"fmt"
-	"os"
 	"path/filepath"
 	"time"
 
@@ -31,6 +30,7 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/account"
 	"example.com/fairlead/internal/addons/giturl"
+	"example.com/fairlead/internal/addons/isolate"
 	"example.com/fairlead/internal/addons/watch"
 	"example.com/fairlead/starter"
 	"example.com/fairlead/worker"
@@ -71,6 +71,7 @@ func (s *addonSettings) addFlags(f *pflag.FlagSet) {
 	s.addGitFlag(f)
 	s.addRemoteHostsFlag(f)
 	s.sops.addFlags(f)
+	isolate.AddFlags(f)
 }
 
 func (s *addonSettings) addRemoteHostsFlag(f *pflag.FlagSet) {
@@ -172,27 +173,14 @@ const setCacheTTL = 30 * time.Second
 // sweepConcurrency is the number of add-ons that a sweep checks in parallel.
 const sweepConcurrency = 8
 
-// runningProgram returns the path of this binary. It prefers /proc, which still works after the file was
-// replaced on disk.
-func runningProgram() (string, error) {
-	const self = "/proc/self/exe"
-	if _, err := os.Stat(self); err == nil {
-		return self, nil
-	}
-	return os.Executable()
-}
-
 // addonSources sets up fetching and rendering. The render child processes stop with the manager.
 func (r *runner) addonSources(c *cluster.Cluster, store kept.Store) (*source.Sources, error) {
 	dir, err := r.openCache()
 	if err != nil {
 		return nil, err
 	}
-	self, err := runningProgram()
-	if err != nil {
-		return nil, fmt.Errorf("locate the fairlead binary: %w", err)
-	}
-	renderer := &child.Renderer{Command: []string{self, RenderChildName}}
+
+	renderer := &child.Renderer{Command: []string{isolate.Program(), RenderChildName}}
 	if err := r.mgr.Add(anyReplica(func(ctx context.Context) error {
 		<-ctx.Done()
 		renderer.Close()

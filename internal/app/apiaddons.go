@@ -14,7 +14,6 @@ import (
 	"example.com/fairlead/activities/addon"
 	"example.com/fairlead/activities/addon/kept"
 	"example.com/fairlead/activities/addon/plan"
-	"example.com/fairlead/activities/addon/render/child"
 	"example.com/fairlead/activities/addon/setstore"
 	"example.com/fairlead/activities/addon/source"
 	addons "example.com/fairlead/api/addons/v1alpha1"
@@ -51,16 +50,12 @@ func (r *runner) servedAddons(record func(api.Activity)) *server.Addons {
 	}
 }
 
-// proposalRenderer renders the diffs of pull requests. Templates run in a child, so that no chart can stop the API.
+// proposalRenderer renders the diffs of pull requests.
 func (r *runner) proposalRenderer() source.Offline {
-	self, _ := runningProgram() // without it, a description reports that the render failed
 	reader := r.temporaryGitReader()
 	reader.BaseURL = r.addons.gitBaseURL
 
-	// Each child exits after its render, so none has to be closed.
-	renderer := &child.Renderer{Command: []string{self, RenderChildName}, Renders: 1}
-
-	return source.Offline{Renderer: renderer, Charts: r.temporaryCharts(), Git: reader, RemoteHosts: r.addons.remoteHosts}
+	return source.Offline{Charts: r.temporaryCharts(), Git: reader, RemoteHosts: r.addons.remoteHosts}
 }
 
 // cacheAddons warms the Addon cache before the first request. A missing CRD is not an error, because it may be

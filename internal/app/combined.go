@@ -14,6 +14,7 @@ import (
 	"k8s.io/client-go/rest"
 
 	apiclient "example.com/fairlead/api/client"
+	"example.com/fairlead/internal/addons/isolate"
 )
 
 // Combined runs every component in one process, for `fairlead dev` and `fairlead server`.
@@ -77,6 +78,7 @@ func NewCombined(f *pflag.FlagSet) *Combined {
 	s.addons.addGitFlag(f)
 	s.addons.addRemoteHostsFlag(f)
 	s.addons.sops.addFlags(f)
+	isolate.AddFlags(f)
 	s.notify.addFlags(f)
 	s.api.addLeasePolicyFlags(f)
 	return c

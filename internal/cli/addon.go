@@ -13,6 +13,7 @@ import (
 	"example.com/fairlead/api/addoncli"
 	"example.com/fairlead/internal/addons/helmvalues"
 	"example.com/fairlead/internal/addons/importer"
+	"example.com/fairlead/internal/addons/isolate"
 	"example.com/fairlead/internal/app"
 )
 
@@ -35,7 +36,10 @@ func addonCommand() *cobra.Command {
 		Short: "Inspect, sync and manage add-ons",
 		Long:  `Manage cluster add-ons, which are installed from a Helm chart or a git folder.`,
 	}
-	cmd.AddCommand(renderCommand(), checkCommand(), importer.Command())
+
+	importing := importer.Command()
+	isolate.AddFlags(importing.PersistentFlags())
+	cmd.AddCommand(renderCommand(), checkCommand(), importing)
 	cmd.AddCommand(addoncli.Commands()...)
 	return cmd
 }
@@ -115,7 +119,7 @@ func (r *renderOptions) check(f *pflag.FlagSet) error {
 		}
 		return nil
 	}
-	for _, name := range []string{flagRepo, flagCacheDir} {
+	for _, name := range []string{flagRepo, flagCacheDir, "render-timeout", "render-memory-mib", "build-timeout", "build-memory-mib"} {
 		if f.Changed(name) {
 			return fmt.Errorf("--%s requires -f", name)
 		}

@@ -19,6 +19,7 @@ import (
 	"example.com/fairlead/api/addons/definition"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/giturl"
+	"example.com/fairlead/internal/addons/isolate"
 	"example.com/fairlead/internal/pkg/keyservice"
 )
 
@@ -37,6 +38,7 @@ func (s *sourceFlags) addFlags(f *pflag.FlagSet) {
 	f.StringVar(&s.keyService, "sops-key-service", "", "`address` of a sops keyservice for decryption.keyService: unix:///path or tcp://127.0.0.1:port")
 	f.StringVar(&s.gitBaseURL, "git-base-url", giturl.DefaultBase, "base `URL` for git repositories written as owner/name, as on the worker")
 	f.BoolVar(&s.showSecrets, "show-secrets", false, "print decrypted values instead of masking them")
+	isolate.AddFlags(f)
 }
 
 // offline returns a renderer, and a function that removes its temporary files.

@@ -15,6 +15,7 @@ import (
 
 	"example.com/fairlead/api/addoncli"
 	"example.com/fairlead/api/leasecli"
+	"example.com/fairlead/internal/addons/isolate"
 	"example.com/fairlead/internal/app"
 	"example.com/fairlead/internal/cli/backup"
 	"example.com/fairlead/internal/cli/configure"
@@ -61,7 +62,8 @@ over HTTP. It also installs cluster add-ons from Helm charts and git repositorie
 			slog.SetDefault(slog.New(handler))
 			klog.SetSlogLogger(slog.Default())
 			ctrllog.SetLogger(logr.FromSlogHandler(handler))
-			return nil
+
+			return isolate.Enable(cmd.Flags())
 		},
 	}
 	root.PersistentFlags().StringVar(&level, "log-level", "", "minimum log `level`: debug, info, warn or error (default info; warn for dev and server)")
@@ -92,6 +94,7 @@ over HTTP. It also installs cluster add-ons from Helm charts and git repositorie
 		backup.Command(),
 		backup.RestoreCommand(),
 		renderChildCommand(),
+		buildChildCommand(),
 		versionCommand(version),
 	)
 	groupCommands(root)

@@ -21,6 +21,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"example.com/fairlead/activities/addon/internal/standin"
+	"example.com/fairlead/activities/addon/internal/trial"
 )
 
 // maxChartDepth bounds nested folders and local dependencies, which may form a cycle.
@@ -135,6 +136,11 @@ func (t *tree) chart(dir string, depth int) (ChartFiles, error) {
 	if err := w.visit(".", depth); err != nil {
 		return nil, err
 	}
+
+	if err := trial.Dependencies(t.ctx, w.found); err != nil {
+		return nil, err
+	}
+
 	missing, err := w.found.Missing()
 	for _, d := range missing {
 		if relative, local := strings.CutPrefix(d.Repository, "file://"); local {

@@ -13,7 +13,8 @@ import (
 	"example.com/fairlead/activities/addon/manifest"
 )
 
-// kustomizeLock serializes kustomize runs, because kustomize's OpenAPI schema is global.
+// kustomizeLock serializes kustomize runs, because kustomize's OpenAPI schema is global. Fairlead runs each build
+// in a child process, so only other programs wait for it.
 var kustomizeLock = make(chan struct{}, 1)
 
 // kustomize renders dir as `kustomize build` does. The parameter file names the kustomization in dir; if it is "",

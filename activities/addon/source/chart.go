@@ -12,6 +12,7 @@ import (
 
 	"example.com/fairlead/activities/addon/charts"
 	"example.com/fairlead/activities/addon/folder"
+	"example.com/fairlead/activities/addon/internal/trial"
 	"example.com/fairlead/activities/addon/kept"
 	"example.com/fairlead/activities/addon/manifest"
 	"example.com/fairlead/activities/addon/render"
@@ -46,7 +47,13 @@ func FetchChart(ctx context.Context, fetcher *charts.Fetcher, in *addons.HelmSou
 	if err = errors.Join(err, archive.Close()); err != nil {
 		return Package{}, fmt.Errorf("read the archive of version %s from the cache: %w", found.Version, err)
 	}
-	if in.Digest != "" {
+
+	// Both options load the chart in this process.
+	if in.Digest != "" || in.VersionMetadata != "" {
+		err = trial.Chart(ctx, in.Chart, data)
+	}
+
+	if err == nil && in.Digest != "" {
 		err = checkVersion(data, found.Version)
 	}
 	return Package{
@@ -75,6 +82,10 @@ func PackChart(ctx context.Context, fetcher *charts.Fetcher, repository fs.FS, d
 }
 
 func pack(ctx context.Context, fetcher *charts.Fetcher, logins chartLogins, files folder.ChartFiles) (Package, error) {
+	if err := trial.Dependencies(ctx, files); err != nil {
+		return Package{}, err
+	}
+
 	missing, err := files.Missing()
 	if err != nil {
 		return Package{}, err

@@ -28,9 +28,19 @@ import (
 	"example.com/fairlead/activities/git"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/deploy/local/localtest"
+	"example.com/fairlead/internal/addons/isolate"
 )
 
-func TestMain(m *testing.M) { os.Exit(localtest.Main(m)) }
+// TestMain runs the jobs in child processes, as the fairlead binary does.
+func TestMain(m *testing.M) {
+	if len(os.Args) > 1 && os.Args[1] == isolate.ChildName {
+		isolate.Serve()
+		return
+	}
+
+	enableLimits()
+	os.Exit(localtest.Main(m))
+}
 
 // canary is a secret value that must not appear in errors.
 const canary = "c4nary-in-a-coal-mine"

@@ -12,6 +12,7 @@ import (
 	"sigs.k8s.io/kustomize/api/types"
 
 	"example.com/fairlead/activities/addon/folder"
+	"example.com/fairlead/activities/addon/internal/trial"
 	"example.com/fairlead/activities/addon/manifest"
 	"example.com/fairlead/activities/addon/render"
 	addons "example.com/fairlead/api/addons/v1alpha1"
@@ -47,7 +48,8 @@ func (inf *inflater) Template(ctx context.Context, files folder.ChartFiles, valu
 	if err != nil {
 		return nil, err
 	}
-	req, err := inf.request(values, options)
+
+	req, err := inf.request(ctx, values, options)
 	if err != nil {
 		return nil, err
 	}
@@ -74,7 +76,7 @@ func (inf *inflater) Template(ctx context.Context, files folder.ChartFiles, valu
 	return set.Objects, err
 }
 
-func (inf *inflater) request(values [][]byte, options types.HelmChart) (render.Request, error) {
+func (inf *inflater) request(ctx context.Context, values [][]byte, options types.HelmChart) (render.Request, error) {
 	if strings.Contains(options.NameTemplate, "{{") {
 		return render.Request{}, errors.New("a nameTemplate that contains {{ }} is not supported: set releaseName")
 	}
@@ -88,6 +90,10 @@ func (inf *inflater) request(values [][]byte, options types.HelmChart) (render.R
 		req.KubeVersion = "v" + strings.TrimPrefix(options.KubeVersion, "v")
 	}
 	for i, text := range values {
+		if err := trial.YAML(ctx, fmt.Sprint("values file ", i+1), text); err != nil {
+			return req, err
+		}
+
 		file, err := render.HelmValues(text)
 		if err != nil { // the error is dropped because it may quote a secret
 			return req, fmt.Errorf("values file %d is not a valid YAML map", i+1)

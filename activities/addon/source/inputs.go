@@ -15,6 +15,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"example.com/fairlead/activities/addon/internal/sops"
+	"example.com/fairlead/activities/addon/internal/trial"
 	"example.com/fairlead/activities/addon/manifest"
 	"example.com/fairlead/activities/addon/render"
 	"example.com/fairlead/activities/fetch"
@@ -81,8 +82,9 @@ func (t valuesText) secrets() [][]byte {
 // content: an invalid variable name, age key or login.
 type missingError struct{ what, remedy string }
 
-// refusedError reports an object that the add-on's ServiceAccount may not read. Like a missing object, it fails a
-// render but not drift correction or an uninstall. Unlike a missing object, it is never optional.
+// refusedError reports an object that the add-on's ServiceAccount may not read, or that exceeds a limit.
+// Like a missing object, it fails a render but not drift correction or an uninstall.
+// Unlike a missing object, it is never optional.
 type refusedError struct{ error }
 
 func (e refusedError) Unwrap() error { return e.error }
@@ -162,6 +164,13 @@ func (in *inputs) readValues(ctx context.Context, index int, from addons.ValuesS
 		return err
 	}
 	t.from, t.text, t.missing = fmt.Sprintf("%s, key %s", what, t.ref.Key), content, err
+
+	if err := trial.YAML(ctx, t.from, content); errors.Is(err, fetch.ErrPermanent) {
+		return refusedError{err}
+	} else if err != nil {
+		return err
+	}
+
 	if in.texts = append(in.texts, t); t.kind == kindSecret {
 		in.secrets = append(in.secrets, t.secrets()...)
 	}
@@ -199,7 +208,7 @@ func (in *inputs) define(name, value string, secret bool) error {
 	if !variableName.MatchString(name) {
 		return &missingError{fmt.Sprintf("%q is not a variable name", name), "use letters, digits and underscores"}
 	}
-	in.variables[name] = variable{value, secret, hadLineBreaks}
+	in.variables[name] = variable{[]byte(value), secret, hadLineBreaks}
 	return nil
 }
 

@@ -30,7 +30,7 @@ var ErrNoNetwork = errors.New("downloads are disabled")
 
 // Offline renders add-ons without a cluster, with the worker's pipeline.
 type Offline struct {
-	// Renderer runs the templates of charts. If it is nil, they run in this process.
+	// Renderer runs the templates of charts. If it is nil, they run in this process, except in the fairlead binary.
 	Renderer Renderer
 	// Charts downloads charts, and Git fetches the remote bases of kustomizations. Either may be nil.
 	Charts *charts.Fetcher
@@ -92,7 +92,7 @@ func (o *Offline) Render(ctx context.Context, a *addons.Addon, repository fs.FS)
 	in := &inputs{capabilities: o.Capabilities}
 	p := &pipeline{
 		pipelineOutput: pipelineOutput{spec: a.Spec}, in: in, repository: repository, fetcher: o.Charts,
-		remote: remote{hosts: o.RemoteHosts, git: o.Git}, helm: &inflater{renderer: cmp.Or[Renderer](o.Renderer, inProcess{}), hash: unkeyedHash},
+		remote: remote{hosts: o.RemoteHosts, git: o.Git}, helm: &inflater{renderer: cmp.Or[Renderer](o.Renderer, jobRenderer{}), hash: unkeyedHash},
 	}
 	in.skip = func(field, kind, name string) {
 		p.warn("%s: %s %s is skipped: rendering without a cluster", field, kind, name)
@@ -148,16 +148,16 @@ func (o *Offline) complete(ctx context.Context, a *addons.Addon, in *inputs, p *
 		}
 	case p.chart != nil:
 		result, err := template(ctx, p.chart.Archive, in.renderRequest(&a.Spec, a.Release(), p.values))
-		if err != nil {
-			return out, err
-		}
-		if out.Set, err = result.Set(); err != nil && (!o.Lenient || !p.printsVerbatim(in)) {
+		out.Set = manifest.Set(result.Set)
+
+		tolerated := result.Text != nil && o.Lenient && p.printsVerbatim(in)
+		if err != nil && !tolerated {
 			return out, err
 		} else if err != nil {
 			p.warn("%v", err)
 		}
 		if len(p.folder.Objects) == 0 {
-			out.verbatim = result.Text
+			out.verbatim = result.text
 		}
 	case p.folder.Text != nil:
 		out.verbatim = func(bool) string { return string(p.folder.Text) }
@@ -273,22 +273,11 @@ func builtInScope(k schema.GroupVersionKind) (namespaced, known bool) {
 // values. An offline render is not stored, so it needs no key.
 func unkeyedHash(data []byte) string { return fmt.Sprintf("%x", sha256.Sum256(data)) }
 
-// inProcess is a Renderer that runs a chart's templates in this process. It returns only the rendered objects. Its
+// jobRenderer is a Renderer that calls templateJob. It returns only the rendered objects. Its
 // other results, the record of Helm `lookup` calls and the digest of the inputs, are always empty.
-type inProcess struct{}
+type jobRenderer struct{}
 
-func (inProcess) Chart(ctx context.Context, archive []byte, req render.Request) (set manifest.Set, _ []render.Answer, _ render.Digest, err error) {
+func (jobRenderer) Chart(ctx context.Context, archive []byte, req render.Request) (manifest.Set, []render.Answer, render.Digest, error) {
 	result, err := template(ctx, archive, req)
-	if err == nil {
-		set, err = result.Set()
-	}
-	return set, nil, render.Digest{}, err
-}
-
-func template(ctx context.Context, archive []byte, req render.Request) (*render.Result, error) {
-	chart, err := render.Archive(archive)
-	if err != nil {
-		return nil, err
-	}
-	return render.Chart(ctx, chart, req)
+	return manifest.Set(result.Set), nil, render.Digest{}, err
 }

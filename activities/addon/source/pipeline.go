@@ -8,11 +8,13 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
 	"sigs.k8s.io/yaml"
 
 	"example.com/fairlead/activities/addon/charts"
 	"example.com/fairlead/activities/addon/folder"
+	"example.com/fairlead/activities/addon/internal/trial"
 	"example.com/fairlead/activities/addon/manifest"
 	"example.com/fairlead/activities/addon/render"
 	"example.com/fairlead/activities/fetch"
@@ -29,6 +31,8 @@ type pipeline struct {
 	in *inputs
 	// repository is nil without source.git.
 	repository fs.FS
+	// commit is that of repository, if it is known.
+	commit string
 	// fetcher is nil if charts may not be downloaded.
 	fetcher *charts.Fetcher
 	remote  folder.Remote
@@ -42,6 +46,8 @@ type pipeline struct {
 	decrypted map[string][]byte
 	// unsubstituted holds the folder's objects as they were before substitution, if there was any.
 	unsubstituted []manifest.Object
+	// useSecretInParent is set only in substituteJob.
+	useSecretInParent func(value []byte) ([]byte, error)
 }
 
 // pipelineOutput is the result of running a pipeline.
@@ -83,7 +89,7 @@ func (p *pipeline) run(ctx context.Context, name string) error {
 		return err
 	}
 	p.warnOfOverrides(name, chartDir, dir)
-	if err := p.substitute(); err != nil {
+	if err := p.substitute(ctx); err != nil {
 		return err
 	}
 	if err := p.mergeValues(ctx); err != nil {
@@ -141,6 +147,11 @@ func (p *pipeline) packChart(ctx context.Context, dir string) (Package, error) {
 		if files["values.yaml"], _, err = p.decrypt(path.Join(dir, "values.yaml"), values); err != nil {
 			return Package{}, err
 		}
+
+		if err := trial.YAML(ctx, path.Join(dir, "values.yaml"), files["values.yaml"]); err != nil {
+			return Package{}, err
+		}
+
 		_, _ = p.parseValues(path.Join(dir, "values.yaml"), files["values.yaml"]) // for its warning; the render reports an error
 	}
 	return pack(ctx, p.fetcher, p.in.logins, files)
@@ -181,13 +192,12 @@ func (p *pipeline) build(ctx context.Context, dir string) (err error) {
 		}
 		return nil
 	}
-	options := folder.Options{
-		Directory: p.spec.Directory, Kustomize: p.spec.Kustomize, ValuesFiles: p.spec.ValuesFiles, Secrets: p.in.secrets, Decrypt: p.decrypt, Remote: p.remote,
-	}
+
 	if p.helm != nil {
-		options.Helm, p.helm.pipeline = p.helm, p
+		p.helm.pipeline = p
 	}
-	p.folder, err = folder.Build(ctx, p.repository, dir, options)
+
+	p.folder, err = p.buildFolder(ctx, dir)
 	p.warnings = append(p.warnings, p.folder.Warnings...)
 	return err
 }
@@ -256,11 +266,18 @@ func (p *pipelineOutput) combine(set manifest.Set) manifest.Set {
 // patch applies spec.patches and spec.images, as the last stage. Patches may select objects by namespace, so the
 // caller must first resolve the objects' namespaces with manifest.Place.
 func (p *pipelineOutput) patch(ctx context.Context, set manifest.Set) (_ manifest.Set, warnings []string, err error) {
-	if set, warnings, err = folder.Patch(ctx, set, p.spec.Patches); err != nil {
-		return set, nil, err
+	if len(p.spec.Patches)+len(p.spec.Images) == 0 {
+		return set, nil, nil
 	}
-	set, err = folder.Images(ctx, set, p.spec.Images)
-	return set, warnings, err
+
+	// A variable can insert such bytes, and the transfer to the child would replace them.
+	if i := slices.IndexFunc(p.spec.Patches, func(patch addons.Patch) bool { return !utf8.ValidString(patch.Patch) }); i >= 0 {
+		return set, nil, fetch.Permanent("spec.patches[%d] is not UTF-8 text", i)
+	}
+
+	out, err := patchJob.Call(ctx, patchInput{jsonSet(set), p.spec.Patches, p.spec.Images}, nil)
+
+	return manifest.Set(out.Set), out.Warnings, err
 }
 
 // withStoredFields returns set with its Sensitive and Inflated fields filled in.

@@ -1,6 +1,7 @@
 package source
 
 import (
+	"context"
 	"fmt"
 	"regexp"
 	"strings"
@@ -44,9 +45,10 @@ func (t valuesText) value() (_ string, quoted bool) {
 }
 
 // setParameter substitutes variables in the parameter with index i, and sets it.
-func (p *pipeline) setParameter(i int) error {
+func (p *pipeline) setParameter(ctx context.Context, i int) error {
 	v, place := p.spec.Parameters[i], fmt.Sprintf("spec.parameters[%d]", i)
-	value, err := p.expand(v.Value)
+
+	value, err := p.substituteText(ctx, "", v.Value)
 	if err != nil {
 		return fmt.Errorf("substitute variables in %s: %w", place, err)
 	}

@@ -21,6 +21,7 @@ import (
 	"example.com/fairlead/activities/git"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/account"
+	"example.com/fairlead/internal/addons/isolate"
 	"example.com/fairlead/internal/pkg/keyservice"
 	"example.com/fairlead/internal/pkg/text"
 )
@@ -119,6 +120,11 @@ func (r *Rendered) MaskReplaced(known []kept.Render) {
 //
 // Errors have secrets redacted, and wrap fetch.ErrPermanent if the source must be changed.
 func (s *Sources) Render(ctx context.Context, a *addons.Addon, known ...kept.Render) (Rendered, error) {
+	// The status, unlike this process, still knows after a restart that the last render may have exceeded a limit.
+	if a.Status.Phase == addons.PhaseError && a.Status.ObservedGeneration == a.Generation {
+		ctx = isolate.Failing(ctx)
+	}
+
 	ctx = account.With(ctx, a)
 	in, err := s.read(ctx, a)
 	if err == nil {
@@ -180,7 +186,7 @@ func (s *Sources) runPipeline(ctx context.Context, a *addons.Addon, in *inputs, 
 		}
 	}
 	p := &pipeline{
-		pipelineOutput: pipelineOutput{spec: a.Spec, chart: chart}, in: in, repository: c.files, fetcher: s.Charts,
+		pipelineOutput: pipelineOutput{spec: a.Spec, chart: chart}, in: in, repository: c.files, commit: c.commit, fetcher: s.Charts,
 		remote: remote{hosts: s.RemoteHosts, git: s.Git, ownRepo: c.url, access: in.access},
 		helm:   &inflater{renderer: s.Renderer, hash: s.Hash, known: map[string]string{}},
 	}

@@ -1,6 +1,8 @@
 package source
 
 import (
+	"bytes"
+	"context"
 	"errors"
 	"fmt"
 	"maps"
@@ -34,23 +36,28 @@ var (
 
 // variable is a value for substitution.
 type variable struct {
-	value  string
-	secret bool
-	// hadLineBreaks is set if line breaks were removed from the value.
-	hadLineBreaks bool
+	Value  []byte
+	Secret bool
+	// HadLineBreaks is set if line breaks were removed from the value.
+	HadLineBreaks bool
 }
 
 // substitute replaces variables in the folder's objects, and in the spec's values, patches and images.
-func (p *pipeline) substitute() (err error) {
+func (p *pipeline) substitute(ctx context.Context) (err error) {
 	if len(p.in.variables) == 0 {
 		return nil
 	}
 	p.unsubstituted = slices.Clone(p.folder.Objects)
-	for i, o := range p.folder.Objects {
-		if p.folder.Objects[i], err = p.expandObject(o); err != nil {
-			return fetch.Permanent("substitute variables in %s: %w", o.ID(), err)
+
+	if len(p.folder.Objects) > 0 {
+		out, err := p.substituteIn(ctx, substitution{Set: jsonSet{Objects: p.folder.Objects}})
+		if err != nil {
+			return err
 		}
+
+		p.folder.Objects = out.Set.Objects
 	}
+
 	p.spec, p.folder.Text = *p.spec.DeepCopy(), nil
 	if p.in.unquoted {
 		p.spec.Values = withoutQuotes(p.spec.Values)
@@ -60,17 +67,20 @@ func (p *pipeline) substitute() (err error) {
 		fields[fmt.Sprintf("spec.patches[%d]", i)] = &p.spec.Patches[i].Patch
 	}
 	for _, name := range slices.Sorted(maps.Keys(fields)) {
-		if *fields[name], err = p.expandYAML(name, *fields[name], true); err != nil {
+		*fields[name], err = p.substituteText(ctx, name, *fields[name])
+		if err != nil {
 			return fetch.Permanent("substitute variables in %s: %w", name, err)
 		}
 	}
-	return p.substituteImages()
+
+	return p.substituteImages(ctx)
 }
 
-func (p *pipeline) substituteImages() (err error) {
+func (p *pipeline) substituteImages(ctx context.Context) (err error) {
 	for i := range p.spec.Images {
 		for _, field := range []*string{&p.spec.Images[i].NewName, &p.spec.Images[i].NewTag} {
-			if *field, err = p.expand(*field); err != nil {
+			*field, err = p.substituteText(ctx, "", *field)
+			if err != nil {
 				return fetch.Permanent("substitute variables in spec.images[%d]: %w", i, err)
 			}
 		}
@@ -105,21 +115,25 @@ func (p *pipeline) evaluate(text string, strict bool) (out string, err error) {
 	}()
 	out, err = envsubst.Eval(text, func(name string) (string, bool) {
 		v, defined := p.in.variables[name]
-		if p.substituted += len(v.value); p.substituted > maxSubstituted {
+
+		p.substituted += len(v.Value)
+		if p.substituted > maxSubstituted {
 			return "", true
 		}
-		if v.hadLineBreaks {
+
+		if v.HadLineBreaks {
 			p.warn("variable %s loses its line breaks, as in Flux: remove them, or use valuesFrom with literal: true", name)
 		}
-		if !utf8.ValidString(v.value) || strings.Contains(v.value, nextLine) {
+
+		if !utf8.Valid(v.Value) || bytes.Contains(v.Value, []byte(nextLine)) {
 			p.warn("variable %s is not UTF-8 text or has U+0085, and may not arrive unchanged: store it in base64", name)
 		}
-		if v.secret {
-			p.sensitive = append(p.sensitive, []byte(v.value))
-			p.hasSecrets = true
-			v.value = p.alter.Text(v.value)
+
+		if v.Secret {
+			v.Value, _ = p.useSecret(v.Value) // it never fails
 		}
-		return v.value, defined || !strict
+
+		return string(v.Value), defined || !strict
 	})
 	if p.substituted > maxSubstituted {
 		return "", fmt.Errorf("variables add more than %d MiB", maxSubstituted>>20)

@@ -15,6 +15,7 @@ import (
 	"example.com/fairlead/activities/addon/mask"
 	"example.com/fairlead/activities/fetch"
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/addons/isolate"
 	"example.com/fairlead/internal/addons/promotion/derived"
 )
 
@@ -62,6 +63,11 @@ func (t tracer) mark(ctx context.Context, set manifest.Set) (manifest.Set, error
 
 // hide masks the parts of a render's error that depend on a secret.
 func (t tracer) hide(ctx context.Context, err error) error {
+	// Such an error quotes no input, and each further render would run up to the limit again.
+	if isolate.Exceeded(err) {
+		return err
+	}
+
 	var status apierrors.APIStatus
 	if !t.real.hasSecrets || !derived.Quotes(err.Error()) || errors.Is(err, fetch.ErrTemporary) || errors.As(err, &status) {
 		return err
@@ -142,8 +148,8 @@ func (t tracer) publicWords() *derived.Words {
 		}
 	}
 	for _, v := range t.in.variables {
-		if !v.secret {
-			words.Add(v.value)
+		if !v.Secret {
+			words.Add(string(v.Value))
 		}
 	}
 	if t.real.chart != nil {

@@ -15,6 +15,7 @@ import (
 
 	"example.com/fairlead/activities/addon/folder"
 	"example.com/fairlead/activities/addon/internal/standin"
+	"example.com/fairlead/activities/addon/internal/trial"
 	"example.com/fairlead/activities/addon/manifest"
 	"example.com/fairlead/activities/addon/render"
 	"example.com/fairlead/activities/fetch"
@@ -40,13 +41,20 @@ func (p *pipeline) mergeValues(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	referenced, err := p.valuesFrom()
+
+	for _, t := range append([]valuesText{{from: "spec.values", text: []byte(spec.Values)}}, files...) {
+		if err := trial.YAML(ctx, t.from, t.text); err != nil {
+			return err
+		}
+	}
+
+	referenced, err := p.valuesFrom(ctx)
 	if err != nil {
 		return err
 	}
 	err = p.mergeTexts(slices.Concat(files, referenced))
 	for i := 0; err == nil && i < len(spec.Parameters); i++ {
-		err = p.setParameter(i)
+		err = p.setParameter(ctx, i)
 	}
 	if err != nil {
 		return fetch.Permanent("%w", err)
@@ -92,7 +100,8 @@ func (p *pipeline) valuesFile(ctx context.Context, name string) ([]byte, error) 
 	if err = cmp.Or(err, standin.CheckFile(name, data)); err != nil || !substitutes {
 		return data, err
 	}
-	text, err := p.expandYAML(name, string(data), true)
+
+	text, err := p.substituteText(ctx, name, string(data))
 	if err != nil {
 		return nil, fetch.Permanent("substitute variables in %s: %w", name, err)
 	}
@@ -113,7 +122,7 @@ func chartFile(archive []byte, name string) ([]byte, error) {
 
 // valuesFrom resolves the entries of spec.valuesFrom. A Secret or ConfigMap in the add-on's folder takes
 // precedence over the cluster's copy, which is not updated until the sync.
-func (p *pipeline) valuesFrom() (texts []valuesText, _ error) {
+func (p *pipeline) valuesFrom(ctx context.Context) (texts []valuesText, _ error) {
 	for _, t := range p.in.texts {
 		if o, own := p.ownObject(t); own {
 			var found bool
@@ -121,6 +130,11 @@ func (p *pipeline) valuesFrom() (texts []valuesText, _ error) {
 			if t.missing = nil; !found {
 				t.missing = &missingError{fmt.Sprintf("%s in the folder has no key %s", o.ID(), t.ref.Key), createOrSkip}
 			}
+
+			if err := trial.YAML(ctx, t.from, t.text); err != nil {
+				return nil, err
+			}
+
 			if isSecret(o) {
 				p.addSecrets(t.secrets()...)
 			}

@@ -18,6 +18,10 @@ addons:
   enabled: true
   # Hosts from which kustomizations may fetch bases and files, such as github.com or "*.example.com".
   allowRemoteHosts: []
+  # Limits for the templates of one chart; see docs/addons/reference.md#render-limits.
+  render: {} # default: {timeout: 1m, memoryMiB: 512}
+  # Limits for one add-on's kustomization, patches or substitution.
+  build: {} # default: {timeout: 5m, memoryMiB: 1024}
 
 sops:
   # Runs `sops keyservice` beside the worker, for add-ons with decryption.keyService; see

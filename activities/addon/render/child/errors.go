@@ -4,18 +4,19 @@ import (
 	"errors"
 
 	"example.com/fairlead/activities/addon/render"
+	"example.com/fairlead/internal/addons/isolate"
 )
 
 // Reasons why a child process exits before it completes a render.
 var (
 	// ErrRecursion means that the chart overflowed the stack.
-	ErrRecursion = errors.New("the renderer crashed: a template includes or calls itself without end")
+	ErrRecursion = isolate.ErrRecursion
 	// ErrMemory means that the render exceeded Renderer.MaxMemory.
-	ErrMemory = errors.New("rendering exceeded the memory limit; check for recursive or unbounded templates")
+	ErrMemory = isolate.ErrMemory
 	// ErrTime means that the render exceeded Renderer.Timeout.
-	ErrTime = errors.New("rendering takes too long; check for a loop in a template")
+	ErrTime = isolate.ErrTime
 	// ErrEnded means that the child exited for another reason, which need not be the chart's fault.
-	ErrEnded = errors.New("the renderer exited unexpectedly")
+	ErrEnded = isolate.ErrEnded
 )
 
 // errorClasses are the sentinel errors that errors.Is still recognizes after the child has sent an error to the

@@ -6,11 +6,12 @@ import (
 
 	"example.com/fairlead/activities/addon/manifest"
 	"example.com/fairlead/activities/addon/render"
+	"example.com/fairlead/internal/addons/isolate"
 )
 
 // exchange holds the parent's state for one render in a child process.
 type exchange struct {
-	process *process
+	process *isolate.Process
 	req     render.Request
 	// answers records the lookup results that were sent to the child.
 	answers map[render.Question]render.Answer
@@ -21,7 +22,7 @@ type exchange struct {
 // render sends the request, and serves the child's lookups until it replies.
 func (e *exchange) render(ctx context.Context, archive []byte) error {
 	e.answers = map[render.Question]render.Answer{}
-	err := send(e.process.stdin, message{Body: archive, Request: &request{
+	err := send(e.process, message{Body: archive, Request: &request{
 		Release: e.req.Release, Namespace: e.req.Namespace, Values: e.req.Values, OwnAPIs: e.req.OwnAPIs, Secrets: e.req.Secrets,
 		KubeVersion: e.req.KubeVersion, APIVersions: e.req.APIVersions, Lookup: e.req.Lookup != nil, AllHooks: e.req.AllHooks,
 		Revision: e.req.Revision, Upgrade: e.req.Upgrade, SkipSchemaValidation: e.req.SkipSchemaValidation, HelmVersion: e.req.HelmVersion,
@@ -34,12 +35,12 @@ func (e *exchange) render(ctx context.Context, archive []byte) error {
 }
 
 func (e *exchange) step(ctx context.Context) error {
-	m, err := receive(e.process.out)
+	m, err := receive(e.process)
 	switch {
 	case err != nil:
 		return err
 	case m.Question != nil && e.req.Lookup != nil:
-		return send(e.process.stdin, message{Answer: e.answer(ctx, *m.Question)})
+		return send(e.process, message{Answer: e.answer(ctx, *m.Question)})
 	case m.Reply != nil:
 		e.reply, e.set = m.Reply, m.Body
 		return nil
@@ -49,6 +50,9 @@ func (e *exchange) step(ctx context.Context) error {
 
 // answer performs a lookup for a template. A lookup error makes the template fail.
 func (e *exchange) answer(ctx context.Context, q render.Question) *answer {
+	e.process.Waiting.Store(true)
+	defer e.process.Waiting.Store(false)
+
 	object, err := e.req.Lookup(ctx, q)
 	if err != nil {
 		return &answer{Error: err.Error()}

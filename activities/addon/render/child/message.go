@@ -9,6 +9,7 @@ import (
 	"io"
 
 	"example.com/fairlead/activities/addon/render"
+	"example.com/fairlead/internal/addons/isolate"
 )
 
 // maxPart bounds the header and the body of a message, so that a faulty child cannot exhaust its parent's
@@ -35,15 +36,15 @@ type message struct {
 
 // request is a render.Request without the functions, which stay in the parent.
 type request struct {
-	Release     string   `json:"release"`
-	Namespace   string   `json:"namespace"`
-	Values      typedMap `json:"values"`
-	KubeVersion string   `json:"kubeVersion"`
-	APIVersions []string `json:"apiVersions"`
-	HelmVersion string   `json:"helmVersion,omitempty"`
-	Helm3Values bool     `json:"helm3Values,omitempty"`
-	OwnAPIs     bool     `json:"ownAPIs"`
-	Secrets     [][]byte `json:"secrets"`
+	Release     string         `json:"release"`
+	Namespace   string         `json:"namespace"`
+	Values      isolate.Values `json:"values"`
+	KubeVersion string         `json:"kubeVersion"`
+	APIVersions []string       `json:"apiVersions"`
+	HelmVersion string         `json:"helmVersion,omitempty"`
+	Helm3Values bool           `json:"helm3Values,omitempty"`
+	OwnAPIs     bool           `json:"ownAPIs"`
+	Secrets     [][]byte       `json:"secrets"`
 	// Lookup is true if the parent serves lookups.
 	Lookup bool `json:"lookup"`
 
@@ -54,8 +55,8 @@ type request struct {
 }
 
 type answer struct {
-	Object typedMap `json:"object"`
-	Error  string   `json:"error,omitempty"`
+	Object isolate.Values `json:"object"`
+	Error  string         `json:"error,omitempty"`
 }
 
 type reply struct {

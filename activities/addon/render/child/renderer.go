@@ -11,15 +11,7 @@ import (
 
 	"example.com/fairlead/activities/addon/manifest"
 	"example.com/fairlead/activities/addon/render"
-)
-
-const (
-	defaultTimeout   = time.Minute
-	defaultMaxMemory = 512 << 20
-	defaultIdle      = 30 * time.Second
-	defaultRenders   = 200
-	// maxParallel is the number of concurrent renders. Each uses one core.
-	maxParallel = 2
+	"example.com/fairlead/internal/addons/isolate"
 )
 
 // Renderer renders charts in child processes, which it starts on demand and reuses. Requests are sent through
@@ -27,7 +19,7 @@ const (
 type Renderer struct {
 	// Command is the program and arguments of a child. The program must call Serve.
 	Command []string
-	// Timeout limits one render; default 1 minute.
+	// Timeout limits one render; default 1 minute. It is extended for a render that gets little CPU time.
 	Timeout time.Duration
 	// MaxMemory is the memory in bytes above which a child is killed; default 512 MiB. It is enforced only on
 	// Linux.
@@ -37,10 +29,8 @@ type Renderer struct {
 	// Renders is the number of renders after which a child is replaced; default 200.
 	Renders int
 
-	once  sync.Once
-	slots chan struct{}
-	mu    sync.Mutex
-	idle  []*process // most recently used last
+	once sync.Once
+	pool *isolate.Pool
 }
 
 // Chart renders a packaged chart in a child, which runs render.Chart and then render.Result.Set. Digests are
@@ -52,125 +42,39 @@ func (r *Renderer) Chart(
 	if digest, err = req.DigestOf(render.ArchiveDigest(archive)); err != nil {
 		return manifest.Set{}, nil, render.Digest{}, err
 	}
-	set, answers, err = r.render(ctx, archive, req)
+	set, answers, err = r.render(ctx, fmt.Sprint(digest), archive, req)
 	if err != nil {
 		return manifest.Set{}, nil, render.Digest{}, err
 	}
 	return set, answers, digest, nil
 }
 
-func (r *Renderer) render(ctx context.Context, archive []byte, req render.Request) (manifest.Set, []render.Answer, error) {
-	r.once.Do(func() { r.slots = make(chan struct{}, maxParallel) })
-	select {
-	case r.slots <- struct{}{}:
-	case <-ctx.Done():
-		return manifest.Set{}, nil, fmt.Errorf("render the chart for release %s: wait for a renderer: %w", req.Release, context.Cause(ctx))
-	}
-	defer func() { <-r.slots }()
-	p, err := r.acquire()
-	if err != nil {
-		return manifest.Set{}, nil, err
-	}
-	e := exchange{process: p, req: req}
-	err = r.supervise(ctx, p, func(ctx context.Context) error { return e.render(ctx, archive) })
+// Close stops the idle children. They also exit when this process does.
+func (r *Renderer) Close() { r.children().Close() }
+
+func (r *Renderer) render(ctx context.Context, id string, archive []byte, req render.Request) (manifest.Set, []render.Answer, error) {
+	var e exchange
+
+	err := r.children().Run(ctx, id, func(ctx context.Context, p *isolate.Process) error {
+		e = exchange{process: p, req: req}
+		return e.render(ctx, archive)
+	})
 	if err != nil {
 		return manifest.Set{}, nil, fmt.Errorf("render the chart for release %s: %w", req.Release, err)
 	}
-	r.release(p)
+
 	return e.result()
 }
 
-// supervise calls the function do, which performs a render in p. It stops p if the render fails or exceeds the
-// time or memory limit.
-func (r *Renderer) supervise(ctx context.Context, p *process, do func(context.Context) error) error {
-	ctx, abort := context.WithCancelCause(ctx)
-	defer abort(nil)
-	ctx, cancel := context.WithTimeoutCause(ctx, cmp.Or(r.Timeout, defaultTimeout), ErrTime)
-	defer cancel()
-	var watched sync.WaitGroup
-	watched.Go(func() { p.watch(ctx, r.maxMemory(), func() { abort(ErrMemory) }) })
-	cancelKill := context.AfterFunc(ctx, p.kill)
-	err := do(ctx)
-	if cancelKill() && err == nil {
-		cancel()
-		watched.Wait()
-		return nil
-	}
-	exited := p.awaitExit()
-	cause := context.Cause(ctx)
-	cancel()
-	watched.Wait()
-	p.stop()
-	switch {
-	case cause != nil:
-		return cause
-	case exited:
-		return p.exitError()
-	}
-	return err
+func (r *Renderer) children() *isolate.Pool {
+	r.once.Do(func() { r.pool = &isolate.Pool{Command: r.Command, Limits: r.limits, Idle: r.Idle, Renders: r.Renders} })
+	return r.pool
 }
 
-// acquire returns an idle child, or starts one.
-func (r *Renderer) acquire() (*process, error) {
-	if p := r.popIdle(); p != nil {
-		return p, nil
-	}
-	return start(r.Command, r.maxMemory())
-}
+func (r *Renderer) limits() isolate.Limits {
+	l := isolate.EnabledChartLimits()
+	l.Timeout = cmp.Or(r.Timeout, l.Timeout)
+	l.Memory = cmp.Or(r.MaxMemory, l.Memory)
 
-// popIdle returns an idle child that is still running, or nil.
-func (r *Renderer) popIdle() *process {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	for len(r.idle) > 0 {
-		last := len(r.idle) - 1
-		p := r.idle[last]
-		r.idle = r.idle[:last]
-		p.expiry.Stop()
-		if p.running() {
-			return p
-		}
-		p.stop()
-	}
-	return nil
+	return l
 }
-
-// release makes p available for further renders, or stops it if it has reached its render limit or half of its
-// memory limit.
-func (r *Renderer) release(p *process) {
-	p.renders++
-	if p.renders >= cmp.Or(r.Renders, defaultRenders) || p.peak() > r.maxMemory()/2 {
-		p.stop()
-		return
-	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.idle = append(r.idle, p)
-	p.expiry = time.AfterFunc(cmp.Or(r.Idle, defaultIdle), func() { r.expire(p) })
-}
-
-// expire stops p, unless it has been acquired in the meantime.
-func (r *Renderer) expire(p *process) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	for i, idle := range r.idle {
-		if idle == p {
-			r.idle = append(r.idle[:i], r.idle[i+1:]...)
-			p.stop()
-			return
-		}
-	}
-}
-
-// Close stops the idle children. They also exit when this process does.
-func (r *Renderer) Close() {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	for _, p := range r.idle {
-		p.expiry.Stop()
-		p.stop()
-	}
-	r.idle = nil
-}
-
-func (r *Renderer) maxMemory() int64 { return cmp.Or(r.MaxMemory, defaultMaxMemory) }

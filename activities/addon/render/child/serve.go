@@ -10,17 +10,14 @@ import (
 
 	"example.com/fairlead/activities/addon/manifest"
 	"example.com/fairlead/activities/addon/render"
+	"example.com/fairlead/internal/addons/isolate"
 )
-
-// maxStack is the stack limit in bytes. It is far above what Helm's 1,000 levels of includes need, and low
-// enough that infinite recursion reaches it before the memory limit.
-const maxStack = 32 << 20
 
 // Serve handles the requests that the parent process's Renderer sends. It returns when its input is closed, even
 // during a render. Run it only in a dedicated process, because it changes global state: it limits the stack size
 // and disables the standard logger, to which Helm writes chart values.
 func Serve(in io.Reader, out io.Writer) error {
-	debug.SetMaxStack(maxStack)
+	debug.SetMaxStack(isolate.MaxStack)
 	log.SetOutput(io.Discard)
 	buffered := bufio.NewReader(in)
 	s := &server{out: out, answers: make(chan *answer, 1)}

@@ -29,6 +29,17 @@ env: {{- include "fairlead.temporalEnv" . | nindent 2 }}
 volumes: {{- include "fairlead.controllerVolumes" . | nindent 2 }}
 {{- end }}
 
+{{- define "fairlead.renderLimitArgs" }}
+  {{- range $name, $limits := pick .Values.addons "render" "build" }}
+  {{- with $limits.timeout }}
+  - --{{ $name }}-timeout={{ . }}
+  {{- end }}
+  {{- with $limits.memoryMiB }}
+  - --{{ $name }}-memory-mib={{ int64 . }}
+  {{- end }}
+  {{- end }}
+{{- end }}
+
 {{- define "fairlead.worker" -}}
 args:
   {{- include "fairlead.scopeArgs" . | nindent 2 }}
@@ -36,6 +47,7 @@ args:
   - --system-namespace={{ .Release.Namespace }}
   - --api-url={{ include "fairlead.apiURL" . }}
   - --api-token-file=/mnt/tokens/read
+  {{- include "fairlead.renderLimitArgs" . }}
   {{- with .Values.addons.allowRemoteHosts }}
   - {{ print "--allow-remote-hosts=" (join "," .) | quote }}
   {{- end }}
@@ -84,6 +96,7 @@ args:
   - --import-namespace={{ first (.Values.namespaces | default (list .Release.Namespace)) }}
   {{- if .Values.addons.enabled }}
   - --worker-url=http://{{ include "fairlead.name" . }}-worker.{{ .Release.Namespace }}.svc:9102
+  {{- include "fairlead.renderLimitArgs" . }}
   {{- end }}
   {{- if and .Values.gateway.enabled (gt (int .Values.gateway.replicas) 0) }}
   - --check-gateway={{ include "fairlead.name" . }}-gateway.{{ .Release.Namespace }}.svc:8091

@@ -1,37 +1,55 @@
-package child
+package isolate
 
 import (
 	"bufio"
 	"bytes"
+	"context"
+	"encoding/gob"
 	"fmt"
+	"io"
 	"os"
 	"os/exec"
 	"runtime"
+	"sync/atomic"
 	"syscall"
 	"time"
+
+	"example.com/fairlead/activities/fetch"
 )
 
 // exitTimeout is how long to wait for a child to exit after one of its pipes has closed.
 const exitTimeout = 2 * time.Second
 
-// process is a running child.
-type process struct {
+// Process is a running child. Its Read and Write methods use the standard output and input of the child.
+type Process struct {
+	io.Reader
+	io.Writer
+
+	// Waiting is set by a task while the child waits for it.
+	Waiting atomic.Bool
+
 	cmd    *exec.Cmd
 	stdin  *os.File
 	stdout *os.File
-	out    *bufio.Reader
 	stderr prefixBuffer
 	// done is closed when the process has exited.
 	done chan struct{}
 
+	// encoder and decoder carry the frames of jobs.
+	encoder *gob.Encoder
+	decoder *gob.Decoder
+	// abort stops the current attempt.
+	abort context.CancelCauseFunc
+
+	lowered bool // its CPU priority
 	renders int
 	expiry  *time.Timer // stops the process if it stays idle for too long
 }
 
 // start starts a child process. Its GOMEMLIMIT is three quarters of maxMemory, so that it collects garbage
 // before it would be killed.
-func start(command []string, maxMemory int64) (*process, error) {
-	p := &process{cmd: exec.Command(command[0], command[1:]...), done: make(chan struct{})} // #nosec G204 -- the command is Renderer.Command
+func start(command []string, maxMemory int64) (*Process, error) {
+	p := &Process{cmd: exec.Command(command[0], command[1:]...), done: make(chan struct{})} // #nosec G204 -- the command is Pool.Command
 	in, stdin, err := os.Pipe()
 	if err != nil {
 		return nil, fmt.Errorf("start a renderer: %w", err)
@@ -41,7 +59,13 @@ func start(command []string, maxMemory int64) (*process, error) {
 		_, _ = in.Close(), stdin.Close()
 		return nil, fmt.Errorf("start a renderer: %w", err)
 	}
-	p.stdin, p.stdout, p.out = stdin, stdout, bufio.NewReader(stdout)
+
+	p.stdin = stdin
+	p.stdout = stdout
+	p.Reader = bufio.NewReader(stdout)
+	p.Writer = stdin
+	p.encoder = gob.NewEncoder(stdin)
+	p.decoder = gob.NewDecoder(p.Reader)
 	p.cmd.Stdin, p.cmd.Stdout, p.cmd.Stderr = in, out, &p.stderr
 	// Replace the environment, because a chart must not see this process's variables. GOTRACEBACK=none makes a
 	// crash print only its cause.
@@ -62,7 +86,7 @@ func start(command []string, maxMemory int64) (*process, error) {
 // run starts the child and waits for it, locked to one OS thread. The thread must outlive the child. On Linux, the
 // child's attributes set Pdeathsig, which kills the child as soon as the thread that started it exits, even if this
 // process keeps running.
-func (p *process) run(started chan<- error) {
+func (p *Process) run(started chan<- error) {
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
 	err := p.cmd.Start()
@@ -76,11 +100,11 @@ func (p *process) run(started chan<- error) {
 
 // running reports whether the process still exists. It asks the kernel, because done is closed only some time
 // after the process has been reaped.
-func (p *process) running() bool { return p.cmd.Process.Signal(syscall.Signal(0)) == nil }
+func (p *Process) running() bool { return p.cmd.Process.Signal(syscall.Signal(0)) == nil }
 
 // awaitExit reports whether the process exits within exitTimeout. The wait is needed because a child's pipes
 // close before it has exited.
-func (p *process) awaitExit() bool {
+func (p *Process) awaitExit() bool {
 	select {
 	case <-p.done:
 		return true
@@ -90,19 +114,19 @@ func (p *process) awaitExit() bool {
 }
 
 // kill sends SIGKILL without waiting. A child starts no processes, so its group needs no signal.
-func (p *process) kill() { _ = p.cmd.Process.Kill() }
+func (p *Process) kill() { _ = p.cmd.Process.Kill() }
 
 // stop kills the process, waits for it to exit, and closes its pipes.
-func (p *process) stop() {
+func (p *Process) stop() {
 	p.kill()
 	<-p.done
 	_, _ = p.stdin.Close(), p.stdout.Close()
 }
 
 // exitError returns the reason why the process exited on its own.
-func (p *process) exitError() error {
+func (p *Process) exitError() error {
 	if p.stderr.has("stack exceeds") {
-		return ErrRecursion
+		return fetch.Permanent("%w", ErrRecursion)
 	}
 	return fmt.Errorf("%w (%s)", ErrEnded, p.cmd.ProcessState)
 }

@@ -1,4 +1,4 @@
-package child
+package isolate
 
 import (
 	"bytes"
@@ -8,17 +8,17 @@ import (
 	"strings"
 )
 
-// typedMap holds chart values or a looked-up object, and preserves the types of its numbers through JSON.
+// Values holds chart values or a looked-up object, and preserves the types of its numbers through JSON.
 // Templates distinguish the float 1 from the integer 1.
-type typedMap map[string]any
+type Values map[string]any
 
 // MarshalJSON writes every float with an exponent, so that UnmarshalJSON can tell it from an integer.
-func (e typedMap) MarshalJSON() ([]byte, error) {
+func (e Values) MarshalJSON() ([]byte, error) {
 	return json.Marshal(markFloats(map[string]any(e)))
 }
 
 // UnmarshalJSON decodes numbers with an exponent or a decimal point as floats, and the others as integers.
-func (e *typedMap) UnmarshalJSON(data []byte) error {
+func (e *Values) UnmarshalJSON(data []byte) error {
 	decoder := json.NewDecoder(bytes.NewReader(data))
 	decoder.UseNumber()
 	var v any

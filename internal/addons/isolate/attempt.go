@@ -1,0 +1,147 @@
+package isolate
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"syscall"
+	"time"
+)
+
+const (
+	// pollInterval is the time between checks of a child. It is short because a child can allocate 100 MiB even in
+	// that time.
+	pollInterval = 25 * time.Millisecond
+	// After this much work, a task moves to a long slot if one is free. That costs the task nothing.
+	moveAfter = 250 * time.Millisecond
+	// After this much work, a task gets a lower priority. Without a long slot it is stopped, and waits for one.
+	yieldAfter = time.Second
+	// niceness gives a child a fifth of the CPU share of other processes. A higher value would starve a large render.
+	niceness = 7
+)
+
+// These errors stop an attempt, but not its task.
+var (
+	errEvicted = errors.New("the task needs a long slot")
+	errParked  = errors.New("the task waits for its parent")
+)
+
+// attempt is one run of a task in a child.
+type attempt struct {
+	pool *Pool
+	// slot is the semaphore that the attempt occupies.
+	slot, long chan struct{}
+}
+
+func (a *attempt) run(ctx context.Context, task Task) error {
+	select {
+	case a.slot <- struct{}{}:
+	case <-ctx.Done():
+		return fmt.Errorf("wait for a renderer: %w", context.Cause(ctx))
+	}
+
+	free := sync.OnceFunc(func() { <-a.slot })
+	defer free()
+
+	p, err := a.pool.acquire()
+	if err != nil {
+		return err
+	}
+
+	if err := a.supervise(ctx, p, task, free); err != nil {
+		p.stop()
+		return err
+	}
+
+	a.pool.release(p)
+
+	return nil
+}
+
+// supervise calls task, and kills p if ctx is canceled or p exceeds a limit.
+func (a *attempt) supervise(ctx context.Context, p *Process, task Task, free func()) error {
+	var watched sync.WaitGroup
+	defer watched.Wait()
+
+	ctx, p.abort = context.WithCancelCause(ctx)
+	defer p.abort(nil)
+
+	watched.Go(func() {
+		p.abort(a.watch(ctx, p))
+
+		// A task that waits for a download returns only when that ends.
+		if cause := context.Cause(ctx); errors.Is(cause, errParked) || errors.Is(cause, errEvicted) {
+			free()
+		}
+	})
+
+	cancelKill := context.AfterFunc(ctx, p.kill)
+
+	err := task(ctx, p)
+	if cancelKill() && err == nil {
+		return nil
+	}
+
+	switch exited := p.awaitExit(); {
+	case ctx.Err() != nil:
+		return context.Cause(ctx)
+	case exited:
+		return p.exitError()
+	}
+
+	return err
+}
+
+// watch polls p until ctx is done, or returns the reason to stop p. An address space limit (RLIMIT_AS) cannot replace
+// the polling, because the Go runtime reserves much more address space than it uses.
+func (a *attempt) watch(ctx context.Context, p *Process) error {
+	limits := a.pool.Limits()
+	used := usage{began: time.Now(), cpu: p.cpuTime()}
+
+	for ticks := time.Tick(pollInterval); ; {
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-ticks:
+			used.sample(p)
+		}
+
+		switch {
+		case p.peak() > limits.Memory:
+			return limits.memoryError()
+		case used.exceeds(limits.Timeout, time.Now()):
+			return limits.timeError()
+		case used.work < moveAfter:
+			continue
+		}
+
+		if poll, ok := ctx.Value(progressKey{}).(func()); ok {
+			poll()
+		}
+
+		switch moved := a.moveToLong(); {
+		case used.work < yieldAfter:
+		case !moved:
+			return errEvicted
+		case !p.lowered:
+			p.lowered = true
+			// On Linux, only the process group covers all threads. After an error the limits still apply.
+			_ = syscall.Setpriority(syscall.PRIO_PGRP, p.cmd.Process.Pid, niceness)
+		}
+	}
+}
+
+// moveToLong exchanges a quick slot for a free long one, and reports whether the attempt then has a long one.
+func (a *attempt) moveToLong() bool {
+	if a.slot != a.long {
+		select {
+		case a.long <- struct{}{}:
+			<-a.slot
+			a.slot = a.long
+		default:
+		}
+	}
+
+	return a.slot == a.long
+}

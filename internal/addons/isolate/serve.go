@@ -1,0 +1,65 @@
+package isolate
+
+import (
+	"context"
+	"encoding/gob"
+	"io"
+	"log"
+	"os"
+	"runtime/debug"
+)
+
+// MaxStack is a child's stack limit in bytes. It is far above what Helm's 1,000 levels of includes need, and low
+// enough that infinite recursion reaches it before the memory limit.
+const MaxStack = 32 << 20
+
+// jobs holds the child's side of each job, by name. It is filled while packages are initialized.
+var jobs = map[string]func(request frame, ask func(frame) frame) frame{}
+
+// Register makes a job known to Serve. Call it in the declaration of a package-level variable.
+func Register[In, Out, Q, A any](j Job[In, Out, Q, A]) Job[In, Out, Q, A] {
+	jobs[j.Name] = func(request frame, parent func(frame) frame) frame {
+		ask := func(q Q) (A, error) { return decode[A](j.Classes, parent(encode(nil, q, nil))) }
+
+		return handler(j.Classes, func(in In) (Out, error) { return j.Run(context.Background(), in, ask) })(request)
+	}
+
+	return j
+}
+
+// Serve runs the jobs that the parent sends to standard input. It returns when that is closed, even during a job.
+// It changes global state, so the process must do nothing else.
+func Serve() {
+	decoder := gob.NewDecoder(os.Stdin)
+	encoder := gob.NewEncoder(os.Stdout)
+	answers := make(chan frame, 1)
+
+	// Helm and kustomize print warnings, which must not get between the frames.
+	os.Stdout, _ = os.OpenFile(os.DevNull, os.O_WRONLY, 0) // a nil file discards them too
+	log.SetOutput(io.Discard)
+	debug.SetMaxStack(MaxStack)
+
+	// A write fails only if the parent has exited, and then so does the next read.
+	ask := func(question frame) frame {
+		_ = encoder.Encode(question)
+		return <-answers
+	}
+
+	for {
+		var f frame
+
+		switch {
+		case decoder.Decode(&f) != nil:
+			return
+		case f.Job == "":
+			answers <- f
+		default:
+			go func() {
+				// kustomize asks about the same paths many times.
+				reply := jobs[f.Job](f, memoize(ask))
+				reply.Done = true
+				_ = encoder.Encode(reply)
+			}()
+		}
+	}
+}
