@@ -2,6 +2,7 @@ package app
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"os"
 	"path/filepath"
@@ -10,9 +11,11 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/api/kube"
 	"example.com/fairlead/internal/pkg/attention"
 	"example.com/fairlead/internal/pkg/expiry"
 )
@@ -66,8 +69,26 @@ func (r *runner) findings() func(context.Context) attention.Observation {
 		if err := errors.Join(objectsErr, timelineErr); err != nil {
 			seen.AddUnknown(err)
 		}
+
+		r.addDamagedTakeover(ctx, seen)
 		r.addNextAttempts(ctx, seen)
+
 		return seen
+	}
+}
+
+// addDamagedTakeover reports a record of a restore that cannot be read. Only the backup has the cluster ID to rebuild it.
+func (r *runner) addDamagedTakeover(ctx context.Context, seen attention.Observation) {
+	var system corev1.Namespace
+
+	_ = r.live.Get(ctx, client.ObjectKey{Name: metav1.NamespaceSystem}, &system) // the other findings report an outage
+
+	if record, ok := system.Annotations[kube.AnnotationTakeover]; ok && json.Unmarshal([]byte(record), &kube.Takeover{}) != nil {
+		seen.Add(attention.Subject{Kind: attention.KindComponent, Name: "cluster-id"}, attention.Finding{
+			Type: attention.ComponentDown, Title: "Record damaged", Active: true, Silent: true, Retry: "checked every few seconds",
+			Message: "the annotation " + kube.AnnotationTakeover + " of namespace kube-system is invalid, so the restored cluster ID is not in effect",
+			Remedy:  "run `fairlead restore` again, or remove the annotation and pass the restored ID to the workers as --cluster-id",
+		})
 	}
 }
 

@@ -64,6 +64,7 @@ func (d *Direct) Check(ctx context.Context) error {
 	}
 	m.Live, m.State, m.Receivers, m.ConsoleURL, m.Now = d.Live, d.State, receivers, consoleURL, d.Sender.Now
 	m.Cluster = d.Sender.Cluster
+	m.Log = d.Sender.Log
 	m.Start = func(_ context.Context, delivery wire.Delivery) error {
 		m.state.Outbox = append(m.state.Outbox, undelivered{Delivery: delivery})
 		return nil

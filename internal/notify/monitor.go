@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"log/slog"
 	"slices"
 	"strings"
@@ -229,8 +230,14 @@ func (m *Monitor) load(ctx context.Context) error {
 	}
 	var s state
 	if err := json.Unmarshal([]byte(cmp.Or(stored.Data[stateKey], "{}")), &s); err != nil {
-		return fmt.Errorf("invalid content; delete the ConfigMap: %w", err)
+		m.Log.Warn("replacing a damaged ConfigMap; active alerts will be sent again", "configMap", m.State.String(), "error", err)
+
+		s = state{}
 	}
+
+	// A ConfigMap that has lost its content retains its UID. Counting from zero again would repeat earlier IDs, and
+	// those notifications would be dropped as duplicates.
+	s.Sequence = cmp.Or(s.Sequence, int(crc32.ChecksumIEEE([]byte(stored.ResourceVersion))))
 	m.state, m.stored, m.last = &s, stored, map[attention.Subject]string{}
 	for _, a := range s.Alerts {
 		m.last[a.Subject] = a.ID

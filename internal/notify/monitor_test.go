@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"testing"
 	"time"
 
@@ -252,4 +253,22 @@ func TestAnOutageBeforeARollbackNotifiesOnce(t *testing.T) {
 
 	a.Status.Health = &addons.Health{Status: addons.HealthHealthy}
 	w.wantNotifications(a, "Add-on no longer unhealthy"+page)
+}
+
+func TestADamagedRecordIsRebuiltWithNewIDs(t *testing.T) {
+	const alert = "Sync failed https://console/addons/web"
+
+	w := newWorld(t, &addons.Addon{ObjectMeta: named, Status: addons.AddonStatus{Phase: addons.PhaseError}})
+	w.wantNotifications(nil, alert)
+
+	for _, content := range []string{`{"sequence":3,"ale`, `{"sequence":1,"alerts":7}`, "null", ""} {
+		record := w.monitor.stored.DeepCopy()
+		record.Data[stateKey] = content
+
+		w.restart()
+		w.monitor.Log = slog.New(slog.DiscardHandler)
+		w.wantNotifications(record, alert)
+		w.restart()
+		w.wantNotifications(nil)
+	}
 }

@@ -131,6 +131,17 @@ func (s *Store) head(ctx context.Context) (*corev1.ConfigMap, []byte, error) {
 	if i := slices.IndexFunc(stored, func(m metav1.PartialObjectMetadata) bool { return m.Name == next.Name }); i >= 0 {
 		next.ResourceVersion = stored[i].ResourceVersion
 	}
+
+	// A segment that has lost its label is not listed, and its name would block every later write.
+	var unlisted corev1.ConfigMap
+	if s.Client.Get(ctx, client.ObjectKeyFromObject(next), &unlisted) == nil && unlisted.Labels[labelStore] != s.Name {
+		next.ResourceVersion = unlisted.ResourceVersion
+
+		if lines, err := unpack(&unlisted); err == nil {
+			return next, lines, nil
+		}
+	}
+
 	return next, nil, nil
 }
 

@@ -290,3 +290,18 @@ func TestEntriesNameOnlyTheirOwnOperation(t *testing.T) {
 	w.OnDelete(p)
 	w.want("q=delete/3-u", `removal eu/b by "Kubernetes API": deleted`)
 }
+
+func TestASegmentThatLostItsLabelIsAdopted(t *testing.T) {
+	s := newTestEnv(t).Store
+	segment := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: "system", Name: "activity-0"}}
+	unlabel := client.RawPatch("application/merge-patch+json", []byte(`{"metadata":{"labels":null}}`))
+	entry := api.Activity{Time: now}
+
+	if err := errors.Join(s.Append(t.Context(), entry), s.Client.Patch(t.Context(), segment, unlabel), s.Append(t.Context(), entry)); err != nil {
+		t.Fatal(err)
+	}
+
+	if stored, err := s.Entries(t.Context()); err != nil || len(stored) != 2 {
+		t.Errorf("%d entries, error %v; want 2", len(stored), err)
+	}
+}
