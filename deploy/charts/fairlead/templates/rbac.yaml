@@ -19,6 +19,23 @@ subjects:
   - {kind: ServiceAccount, name: {{ $account }}, namespace: {{ quote .root.Release.Namespace }}}
 {{- end }}
 
+{{- /*
+The namespaces that the running release watches, and that have been deleted since. Kubernetes would refuse their Roles, and so fail
+the upgrade. A newly listed namespace is not skipped, because it may be a typo, or be created by a parent chart.
+*/}}
+{{- define "fairlead.deletedNamespaces" }}
+{{- if and .Release.IsUpgrade .Values.namespaces }}
+{{- $starter := lookup "apps/v1" "Deployment" .Release.Namespace (print (include "fairlead.name" .) "-starter") }}
+{{- $watched := dig "spec" dict $starter | toJson | regexFind "--namespace=[a-z0-9,-]+" | trimPrefix "--namespace=" | splitList "," }}
+{{- range .Values.namespaces }}
+{{- if has . $watched }}
+{{- if ne (lookup "v1" "Namespace" "" . | dig "status" "phase" "") "Active" }} {{ . }}{{ end }}
+{{- end }}
+{{- end }}
+{{- end }}
+{{- end }}
+
+{{- $deleted := include "fairlead.deletedNamespaces" . | splitList " " | compact }}
 {{- $everywhere := list "" }}
 {{- $release := list .Release.Namespace }}
 {{- $namespaces := dict "cluster" $everywhere "release" $release "proxies" (.Values.namespaces | default $everywhere) "imports" (.Values.namespaces | default $release) }}
@@ -72,7 +89,9 @@ subjects:
 {{- range $component, $scopes := .Files.Get "files/rbac.yaml" | fromYaml }}
 {{- range $scope, $rules := $scopes }}
 {{- range index $namespaces $scope }}
+{{- if not (has . $deleted) }}
 {{- include "fairlead.grant" (dict "root" $ "component" $component "scope" $scope "rules" $rules "namespace" .) }}
+{{- end }}
 {{- end }}
 {{- end }}
 {{- end }}
