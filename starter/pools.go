@@ -76,7 +76,7 @@ func (w *poolWatch) dependents() handler.TypedEventHandler[client.Object, key] {
 	type queue = workqueue.TypedRateLimitingInterface[key]
 	enqueue := func(ctx context.Context, o client.Object, q queue) {
 		var list crawl.ProxyPoolList
-		// Listing from the cache fails only while the manager stops.
+		// Listing from the cache fails only while the manager stops, or for a lost namespace, whose pools are being retried.
 		_ = w.reader.List(ctx, &list, client.InNamespace(o.GetNamespace()), client.UnsafeDisableDeepCopy)
 		for i := range list.Items {
 			switch p := &list.Items[i]; {

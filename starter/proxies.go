@@ -98,8 +98,8 @@ func proxyInputs(ctx context.Context, cache client.Reader, p *crawl.Proxy) (stri
 func secretsOf(mgr manager.Manager, k kind[*crawl.Proxy]) source.TypedSource[key] {
 	referrers := func(ctx context.Context, s *metav1.PartialObjectMetadata) (keys []key) {
 		var list crawl.ProxyList
-		// A list from the cache fails only while the manager stops.
-		_ = mgr.GetClient().List(ctx, &list, client.InNamespace(s.Namespace), client.MatchingFields{secretIndex: s.Name}, client.UnsafeDisableDeepCopy)
+		// A list from the cache fails only while the manager stops. The client would also fail for a lost namespace.
+		_ = mgr.GetCache().List(ctx, &list, client.InNamespace(s.Namespace), client.MatchingFields{secretIndex: s.Name}, client.UnsafeDisableDeepCopy)
 		for i := range list.Items {
 			if p := &list.Items[i]; k.selects(p) {
 				keys = append(keys, keyOf(p))

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -82,6 +83,11 @@ func (p *Provider) inUse(ctx context.Context, inst provider.Instance) (reason st
 	if err := client.IgnoreNotFound(p.Live.Get(ctx, ownerKey(inst), &restored)); err != nil || inherits(&restored, inst) {
 		return "its Proxy was restored", err
 	}
+
+	if string(restored.UID) == inst.Owner.UID {
+		return "its Proxy exists", nil
+	}
+
 	owner := wire.ProxyRef{Namespace: inst.Owner.Namespace, Name: inst.Owner.Name, UID: inst.Owner.UID}
 	running, err := p.Workflows.Running(ctx, owner)
 	if running && err == nil {
@@ -121,7 +127,12 @@ func (p *Provider) proxyExists(ctx context.Context, uid string) (bool, error) {
 		namespaces = []string{metav1.NamespaceAll}
 	}
 	for _, ns := range namespaces {
-		if found, err := p.proxyExistsIn(ctx, ns, uid); found || err != nil {
+		found, err := p.proxyExistsIn(ctx, ns, uid)
+		if ns != metav1.NamespaceAll && apierrors.IsForbidden(err) {
+			continue // inUse reads the instance's own namespace, and fails if that is forbidden
+		}
+
+		if found || err != nil {
 			return found, err
 		}
 	}

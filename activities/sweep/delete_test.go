@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
@@ -122,6 +123,8 @@ func TestDeleteOrphan(t *testing.T) {
 		"retained in report mode":              {suspect: m.create("reported", "u-reported", old), change: func(p *Provider, _ *fakeWorkflows, _ *wire.Suspect) { p.Orphans.Mode = Report }, reason: "--orphans is report"},
 		"deleted in a watched namespace":       {suspect: m.create("ours", "u-ours", old), change: func(p *Provider, _ *fakeWorkflows, _ *wire.Suspect) { p.Orphans.Namespaces = []string{ns, "crawlers"} }},
 		"retained in an unwatched namespace":   {suspect: m.create("theirs", "u-theirs", old), change: func(p *Provider, _ *fakeWorkflows, _ *wire.Suspect) { p.Orphans.Namespaces = []string{ns} }, reason: `its Proxy's namespace "crawlers" is not watched (--namespace)`},
+		"deleted beside a forbidden namespace": {suspect: m.create("beside", "u-beside", old), change: forbid("team-b")},
+		"retained in a forbidden namespace":    {suspect: m.create("unknown", "u-unknown", old), change: forbid("crawlers"), fails: "forbidden"},
 		"deleted under --cluster-id": {
 			suspect: m.create("restored", "u-restored", old, func(o *process.Options) { o.ClusterID = "former" }),
 			change: func(p *Provider, _ *fakeWorkflows, _ *wire.Suspect) {
@@ -202,5 +205,30 @@ func TestEveryPageOfObjectsIsRead(t *testing.T) {
 	}
 	if found, err := p.proxyExists(t.Context(), "nobody"); err != nil || found {
 		t.Errorf("an unknown UID is found: %v, error %v", found, err)
+	}
+}
+
+// forbid denies reads in one of two watched namespaces.
+func forbid(namespace string) func(*Provider, *fakeWorkflows, *wire.Suspect) {
+	denial := apierrors.NewForbidden(crawl.GroupVersion.WithResource("proxies").GroupResource(), "", errors.New("no Role"))
+
+	return func(p *Provider, _ *fakeWorkflows, _ *wire.Suspect) {
+		p.Orphans.Namespaces = []string{"team-b", "crawlers"}
+		p.Live = interceptor.NewClient(p.Live.(client.WithWatch), interceptor.Funcs{
+			Get: func(ctx context.Context, c client.WithWatch, key client.ObjectKey, o client.Object, options ...client.GetOption) error {
+				if key.Namespace == namespace {
+					return denial
+				}
+
+				return c.Get(ctx, key, o, options...)
+			},
+			List: func(ctx context.Context, c client.WithWatch, list client.ObjectList, options ...client.ListOption) error {
+				if new(client.ListOptions).ApplyOptions(options).Namespace == namespace {
+					return denial
+				}
+
+				return c.List(ctx, list, options...)
+			},
+		})
 	}
 }

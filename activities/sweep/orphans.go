@@ -77,7 +77,7 @@ func (o Orphans) oldEnough(inst provider.Instance, now time.Time) bool {
 }
 
 // unowned returns the instances whose Proxy no longer exists and has not been restored from a backup. It skips
-// instances that belong to an unwatched namespace or are younger than o.MinAge.
+// instances that belong to an unwatched or lost namespace, or are younger than o.MinAge.
 func (v view) unowned(o Orphans) []wire.Suspect {
 	alive := make(map[string]bool, len(v.proxies))
 	byName := make(map[client.ObjectKey]*crawl.Proxy, len(v.proxies))
@@ -90,6 +90,11 @@ func (v view) unowned(o Orphans) []wire.Suspect {
 		if inst.Owner.UID == "" || alive[inst.Owner.UID] || inherits(byName[ownerKey(inst)], inst) || !o.inScope(inst.Owner.Namespace) || !o.oldEnough(inst, v.now) {
 			continue
 		}
+
+		if slices.Contains(v.lost, inst.Owner.Namespace) {
+			continue
+		}
+
 		all = append(all, wire.Suspect{Place: inst.Place, Name: inst.Name, Incarnation: inst.Incarnation, UID: inst.Owner.UID})
 	}
 	slices.SortFunc(all, func(a, b wire.Suspect) int {

@@ -65,3 +65,12 @@ func TestModeIsAFlag(t *testing.T) {
 		t.Errorf("mode %q, error %v", m, err)
 	}
 }
+
+func TestALostNamespaceHasNoSuspects(t *testing.T) {
+	v := viewOf(aPair("a", noProxy))
+	v.lost = []string{"crawlers"}
+
+	if got := v.unowned(DefaultOrphans()); got != nil {
+		t.Errorf("suspects = %v, want none", got)
+	}
+}

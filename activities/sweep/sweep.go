@@ -120,6 +120,12 @@ func (p *Provider) gather(ctx context.Context) (v view, healthErr, err error) {
 	if v.proxies, err = listProxies(ctx, p.Cache); err != nil {
 		return v, healthErr, errors.Join(err, healthErr)
 	}
+
+	// The list of all namespaces omits those that the cache cannot read.
+	v.lost = slices.DeleteFunc(slices.Clone(p.Orphans.Namespaces), func(namespace string) bool {
+		return p.Cache.List(ctx, &crawl.ProxyList{}, client.InNamespace(namespace), client.UnsafeDisableDeepCopy) == nil
+	})
+
 	return v, healthErr, nil
 }
 

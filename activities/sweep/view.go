@@ -22,6 +22,8 @@ type view struct {
 	proxies  []crawl.Proxy
 	now      time.Time
 	billing  billing.Period
+	// lost has the watched namespaces whose Proxies are unknown.
+	lost []string
 	// isConfigured reports whether the provider's current settings allow p to run in the given place, such as a
 	// zone or host. The listing does not cover places that were removed from the settings, so an instance there
 	// may exist without being listed.

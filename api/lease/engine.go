@@ -33,6 +33,9 @@ type Options struct {
 	NewID func() string
 	// Jitter returns a value between -1 and 1 that randomizes ban durations.
 	Jitter func() float64
+	// LostNamespaces, if set, returns the namespaces whose proxies the caller cannot list. Their journaled leases and
+	// cooldowns are retained, although Sync omits the proxies. It is called with the engine locked.
+	LostNamespaces func() []string
 }
 
 func (o Options) withDefaults() Options {

@@ -1,6 +1,11 @@
 package lease
 
-import "time"
+import (
+	"slices"
+	"time"
+
+	"example.com/fairlead/internal/pkg/team"
+)
 
 // staleViewGrace is how long a new engine keeps a proxy that it loaded from the journal, if Engine.Sync omits the
 // proxy or supplies an older version. Sync gets its proxies from a cache, which may be stale on a replica that has
@@ -41,6 +46,13 @@ func (e *Engine) beginGrace(u *unconfirmed, now instant) {
 // fire ends the grace period. By then the cache that feeds Sync and Put should have caught up, so it is trusted
 // over the journal. fire applies the stored Candidate, or removes the proxy if none was received.
 func (u *unconfirmed) fire(e *Engine, now instant) {
+	// The cache cannot catch up with a namespace that it cannot read.
+	if e.LostNamespaces != nil && slices.Contains(e.LostNamespaces(), team.NamespaceOf(u.proxy.Key)) {
+		e.beginGrace(u, now)
+
+		return
+	}
+
 	if u.view == nil {
 		e.removeProxy(u.proxy, now)
 		return

@@ -117,3 +117,28 @@ func TestNoAddress(t *testing.T) {
 		})
 	}
 }
+
+func TestALostNamespaceRetainsItsJournal(t *testing.T) {
+	lost := []string{"crawl"}
+	w := newFixtureWith(t, lease.Options{LostNamespaces: func() []string { return lost }}, candidate("a"))
+	l := w.acquire(target("shop"))
+	w.reportBan(l)
+	w.list()
+	w.crash(0)
+	w.sync()
+
+	for range 3 {
+		_, err := w.renew(l, time.Minute)
+		w.must(err)
+		w.advance(30 * time.Second)
+	}
+
+	w.refused()
+	w.assertEqual("cooldowns", 1, len(w.facts("a").Cooldowns))
+
+	_, err := w.renew(l, time.Minute)
+	w.must(err)
+	w.WithLock(func() { lost = nil })
+	w.advance(30 * time.Second)
+	w.assertEqual("leases once the proxy is known to be gone", 0, len(w.list()))
+}

@@ -37,7 +37,8 @@ func (a *API) Autoscale(ctx context.Context, c client.SubResourceClientConstruct
 	limitedChecks := map[types.UID]int{}
 
 	wait.UntilWithContext(ctx, func(ctx context.Context) {
-		before, autoscaled := history, s.fleet.pools.takeAutoscaled()
+		before := history
+		autoscaled := s.fleet.pools.takeAutoscaled(s.fleet.lostNamespaces())
 		history = map[types.UID]sizeHistory{}
 		limitedBefore := limitedChecks
 		limitedChecks = map[types.UID]int{}

@@ -57,6 +57,9 @@ type fleet struct {
 	awaiting map[types.UID]*crawl.Proxy
 	// formerPools holds the pools of deleted proxies by namespace/name, because their last traffic is reported later.
 	formerPools recent.Map[string, string]
+	// lost has the namespaces that the cache cannot read, and lastKnown their Proxies before they were withdrawn.
+	lost      []string
+	lastKnown map[types.UID]*crawl.Proxy
 
 	pools pools
 }
@@ -65,7 +68,7 @@ func newFleet(d candidateSink) *fleet {
 	return &fleet{
 		desk: d, describe: candidateOf, byUID: map[string]*crawl.Proxy{}, byName: map[client.ObjectKey]*crawl.Proxy{},
 		verdicts: map[client.ObjectKey]probestate.Verdicts{}, awaiting: map[types.UID]*crawl.Proxy{},
-		formerPools: recent.Map[string, string]{Limit: maxFormerPools},
+		formerPools: recent.Map[string, string]{Limit: maxFormerPools}, lastKnown: map[types.UID]*crawl.Proxy{},
 	}
 }
 
@@ -122,7 +125,7 @@ func (f *fleet) put(obj any) {
 
 // store passes p to the desk and to readers. The caller holds f.mu.
 func (f *fleet) store(p *crawl.Proxy) {
-	p = f.withVerdict(p)
+	p = f.withdrawnIfLost(f.withVerdict(p))
 	if p.DeletionTimestamp.IsZero() {
 		f.desk.Put(f.describe(p))
 	} else { // the Proxy is being deleted; removing it from the desk ends its leases
@@ -143,6 +146,8 @@ func (f *fleet) removeLocked(p *crawl.Proxy) {
 	f.desk.Remove(string(p.UID))
 	delete(f.byUID, string(p.UID))
 	delete(f.awaiting, p.UID)
+	delete(f.lastKnown, p.UID)
+
 	if key := client.ObjectKeyFromObject(p); f.byName[key] != nil && f.byName[key].UID == p.UID {
 		delete(f.byName, key)
 		f.formerPools.Set(key.String(), poolKeyOf(p))

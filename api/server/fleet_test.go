@@ -64,3 +64,23 @@ func TestCandidateVersionIsTheStatusSequence(t *testing.T) {
 		t.Errorf("version %d, want the sequence of the status, 7", got)
 	}
 }
+
+func TestAProxyOfALostNamespaceIsWithdrawnButNotRemoved(t *testing.T) {
+	desk := &lastCandidate{}
+	f := newFleet(desk)
+	f.put(&crawl.Proxy{
+		ObjectMeta: metav1.ObjectMeta{Namespace: "crawl", Name: "demo", UID: "uid-demo"},
+		Status:     crawl.ProxyStatus{IP: "10.0.0.1", Conditions: []metav1.Condition{{Type: crawl.ConditionReady, Status: metav1.ConditionTrue}}},
+	})
+
+	want := desk.Candidate
+
+	for _, lost := range [][]string{{"crawl"}, {"crawl", "other"}, nil} {
+		f.setLost(lost)
+
+		want.Healthy = lost == nil
+		if diff := cmp.Diff(want, desk.Candidate); diff != "" {
+			t.Errorf("with %q lost (-want +got):\n%s", lost, diff)
+		}
+	}
+}

@@ -87,6 +87,8 @@ func (s *server) healthRoutes(r chi.Router) {
 // add-ons, whose status is then out of date. The change is still accepted, because it will run after the outage.
 func (s *server) warnIfStalled(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		s.warnIfIncomplete(w, r)
+
 		// Every lease request passes here, so the cheap checks come first.
 		if s.Installation.Components != nil && !strings.HasPrefix(r.URL.Path, leasesPath) && !isGatewayCall(r) && waitsForWorkflow(r) {
 			if stalled := health.Stalled(s.Installation.Components(r.Context())); stalled != "" {

@@ -139,11 +139,13 @@ func (p *pools) set(pool *crawl.ProxyPool, exists bool) {
 }
 
 // takeAutoscaled returns a snapshot of the pools that have spec.autoscale, and clears their requested targets.
-func (p *pools) takeAutoscaled() (autoscaled []knownPool) {
+// It omits the pools of lost namespaces.
+func (p *pools) takeAutoscaled(lost []string) (autoscaled []knownPool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for _, pool := range p.byUID {
-		if pool.object.Spec.Autoscale != nil && !unreadable.Is(pool.object) {
+		known := !unreadable.Is(pool.object) && !slices.Contains(lost, pool.object.Namespace)
+		if known && pool.object.Spec.Autoscale != nil {
 			autoscaled, pool.requested = append(autoscaled, *pool), nil
 		}
 	}

@@ -85,13 +85,9 @@ func (r *runner) addTimeline() error {
 // subscribeRecorder returns a runnable that subscribes the recorder to a kind's informer, retrying until the
 // kind can be listed. It logs no errors, because the kind's controller reports them.
 func (r *runner) subscribeRecorder(recorder *timeline.Recorder, kind client.Object, list client.ObjectList) manager.RunnableFunc {
-	options := &client.ListOptions{Limit: 1}
-	if len(r.manager.namespaces) > 0 {
-		options.Namespace = r.manager.namespaces[0] // ignored for a cluster-scoped kind
-	}
 	return func(ctx context.Context) error {
 		_ = wait.PollUntilContextCancel(ctx, crdPollInterval, true, func(ctx context.Context) (bool, error) { // fails only at shutdown
-			err := r.live.List(ctx, list, options)
+			err := r.checkListable(ctx, list)
 			if err == nil {
 				var informer cache.Informer
 				if informer, err = r.mgr.GetCache().GetInformer(ctx, kind, cache.BlockUntilSynced(false)); err == nil {

@@ -121,7 +121,7 @@ func (r *runner) addAPI(context.Context) error {
 		})
 	}
 	if r.manager.managesProxies() {
-		serving = append(serving, r.servePools(api))
+		serving = append(serving, r.servePools(api), r.followLostNamespaces(api))
 	}
 	if targets != nil {
 		// The first engine must start with the budgets. Without them, it would delete their journaled usage.
@@ -159,7 +159,7 @@ func (r *runner) newAPI(o server.Options) (api *server.API, d *desk.Desk, err er
 	}
 	o.Desk = desk.New(desk.Options{
 		Place:  store,
-		Engine: lease.Options{Ban: r.api.cooldown, SessionIdle: r.api.sessionIdle},
+		Engine: lease.Options{Ban: r.api.cooldown, SessionIdle: r.api.sessionIdle, LostNamespaces: r.watches.Lost},
 		Notify: func(ctx context.Context, n lease.Notice) error { return api.Notify(ctx, n) },
 		Log:    r.log,
 	})
@@ -227,5 +227,18 @@ func (r *runner) watchProxies(api *server.API, d *desk.Desk) anyReplica {
 			r.api.onReady()
 		}
 		return nil
+	}
+}
+
+func (r *runner) followLostNamespaces(api *server.API) anyReplica {
+	return func(ctx context.Context) error {
+		for {
+			select {
+			case <-ctx.Done():
+				return nil
+			case <-r.watches.Changed():
+				api.SetLostNamespaces(r.watches.Lost())
+			}
+		}
 	}
 }

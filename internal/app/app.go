@@ -24,6 +24,7 @@ import (
 	"example.com/fairlead/api/kube"
 	"example.com/fairlead/internal/pkg/settingstore"
 	"example.com/fairlead/internal/pkg/unreadable"
+	"example.com/fairlead/internal/pkg/watches"
 	"example.com/fairlead/internal/proxies/gateway"
 	"example.com/fairlead/temporal/conn"
 )
@@ -107,6 +108,8 @@ func (s *settings) addLeaseFlags(f *pflag.FlagSet) {
 type runner struct {
 	settings
 	mgr manager.Manager
+	// watches tracks the cache of mgr.
+	watches *watches.Tracker
 	// live is a client that bypasses the cache.
 	live      client.Client
 	clusterID string
@@ -142,6 +145,8 @@ func run(ctx context.Context, s settings, add ...adder) error {
 		return fmt.Errorf("create the Kubernetes client: %w", err)
 	}
 
+	r.watches = watches.New(r.live, watches.Interval, r.log)
+
 	if err := r.openStore(); err != nil {
 		return err
 	}
@@ -149,7 +154,9 @@ func run(ctx context.Context, s settings, add ...adder) error {
 	if r.clusterID, err = r.connect(ctx); err != nil {
 		return err
 	}
-	if r.mgr, err = newManager(ctx, s, scheme, r.live); err != nil {
+
+	r.mgr, err = newManager(ctx, s, scheme, r.live, r.watches)
+	if err != nil {
 		return err
 	}
 

@@ -44,6 +44,8 @@ func (r *runner) heartbeatLeases(component string) (keys []client.ObjectKey) {
 func (r *runner) heartbeat(component string) func(context.Context) error {
 	h := &health.Heartbeat{Client: r.live, Leases: r.heartbeatLeases(component), Identity: r.temporalOptions.Identity, Now: time.Now, Log: r.log}
 	h.Seldom = r.alone
+	h.Watches = r.watches
+
 	if component != health.Prober && !r.alone { // alone, the API checks the same connection
 		h.Temporal = r.checkTemporal
 	}
@@ -75,6 +77,8 @@ func (r *runner) checkTemporal(ctx context.Context) error {
 // components returns the function that reports the state of the installation.
 func (r *runner) components() func(context.Context) []apiclient.Component {
 	c := &health.Checker{Client: r.live, Temporal: r.checkTemporal, GatewayAddress: *r.checkedGateway, Now: time.Now, Started: time.Now(), Leases: map[string][]client.ObjectKey{}}
+	c.Watches = r.watches
+
 	for _, component := range []string{health.Workers, health.Starter, health.Prober} {
 		c.Leases[component] = r.heartbeatLeases(component)
 	}

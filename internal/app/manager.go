@@ -33,6 +33,7 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/deploy/local/ports"
+	"example.com/fairlead/internal/pkg/watches"
 	"example.com/fairlead/starter"
 )
 
@@ -174,7 +175,7 @@ func (s *managerSettings) addElectionNamespaceFlag(f *pflag.FlagSet) {
 
 // newManager creates the manager. To save memory, its cache drops managedFields and holds only the Secrets that
 // have the cloud-init label.
-func newManager(ctx context.Context, s settings, scheme *runtime.Scheme, live client.Reader) (manager.Manager, error) {
+func newManager(ctx context.Context, s settings, scheme *runtime.Scheme, live client.Reader, tracker *watches.Tracker) (manager.Manager, error) {
 	byObject := starter.CacheByObject()
 	byObject[&corev1.Secret{}] = cache.ByObject{Label: labels.SelectorFromSet(labels.Set{crawl.LabelCloudInit: "true"})}
 	grace := 30 * time.Second
@@ -196,11 +197,17 @@ func newManager(ctx context.Context, s settings, scheme *runtime.Scheme, live cl
 			return nil, err
 		}
 	}
+
+	if err := tracker.Install(s.rest, &o); err != nil {
+		return nil, fmt.Errorf("set up the object cache: %w", err)
+	}
+
 	mgr, err := ctrl.NewManager(s.rest, o)
 	if err != nil {
 		return nil, fmt.Errorf("set up the manager: %w", err)
 	}
-	return mgr, addHealth(mgr, s.manager.kinds())
+
+	return mgr, errors.Join(mgr.Add(anyReplica(tracker.Run)), addHealth(mgr, s.manager.kinds()))
 }
 
 // podNamespaceFile is mounted with the service account token.

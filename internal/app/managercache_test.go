@@ -11,6 +11,7 @@ import (
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/api/kube"
 	"example.com/fairlead/deploy/local/localtest"
+	"example.com/fairlead/internal/pkg/watches"
 	"example.com/fairlead/internal/testutil/eventually"
 )
 
@@ -21,7 +22,8 @@ func TestCacheDropsManagedFields(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	mgr, err := newManager(t.Context(), settings{rest: config}, scheme, live)
+
+	mgr, err := newManager(t.Context(), settings{rest: config}, scheme, live, watches.New(live, watches.Interval, localtest.Quiet()))
 	if err != nil {
 		t.Fatal(err)
 	}

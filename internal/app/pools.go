@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/spf13/pflag"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/utils/clock"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -103,13 +104,9 @@ func (r *runner) servePools(api *server.API) anyReplica {
 // ProxyPools fails while their CRD or RBAC rules are missing, and that failure would stop the manager with all its
 // other controllers.
 func (r *runner) withPools(run anyReplica) anyReplica {
-	options := &client.ListOptions{Limit: 1}
-	if len(r.manager.namespaces) > 0 {
-		options.Namespace = r.manager.namespaces[0]
-	}
 	return func(ctx context.Context) error {
 		for first := true; ; first = false {
-			err := r.live.List(ctx, &crawl.ProxyPoolList{}, options)
+			err := r.checkListable(ctx, &crawl.ProxyPoolList{})
 			if err == nil {
 				return run(ctx)
 			}
@@ -123,4 +120,20 @@ func (r *runner) withPools(run anyReplica) anyReplica {
 			}
 		}
 	}
+}
+
+// checkListable returns an error unless a kind can be listed in at least one watched namespace.
+func (r *runner) checkListable(ctx context.Context, list client.ObjectList) (err error) {
+	if len(r.manager.namespaces) == 0 {
+		return r.live.List(ctx, list, client.Limit(1))
+	}
+
+	for _, namespace := range r.manager.namespaces {
+		err = r.live.List(ctx, list, client.Limit(1), client.InNamespace(namespace)) // a cluster-scoped kind ignores the namespace
+		if !apierrors.IsForbidden(err) {
+			break
+		}
+	}
+
+	return err
 }

@@ -15,6 +15,7 @@ import (
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/internal/pkg/attention"
 	"example.com/fairlead/internal/pkg/team"
+	"example.com/fairlead/internal/proxies/pools/poollist"
 	"example.com/fairlead/temporal/wire"
 )
 
@@ -55,21 +56,9 @@ func poolList(r *request) error {
 
 // pools returns the pools that the user may see.
 func (r *request) pools() ([]pool, error) {
-	namespaces := r.console.Namespaces
-	if len(namespaces) == 0 {
-		namespaces = []string{metav1.NamespaceAll}
-	}
-	var visible []*crawl.ProxyPool
-	for _, namespace := range namespaces {
-		var list crawl.ProxyPoolList
-		if err := r.console.Cluster.List(r.Context(), &list, client.InNamespace(namespace)); err != nil && !meta.IsNoMatchError(err) {
-			return nil, err
-		}
-		for _, p := range list.Items {
-			if r.user.Reads(p.Namespace) {
-				visible = append(visible, &p)
-			}
-		}
+	visible, err := poollist.Visible(r.Context(), r.console.Cluster, r.console.Namespaces, r.user.Reads)
+	if err != nil {
+		return nil, err
 	}
 
 	var pools []pool

@@ -141,11 +141,13 @@ type Observation struct {
 	Findings map[Subject][]Finding
 	// Listed has the kinds that were listed completely. Only for those does a missing key prove a deletion.
 	Listed map[string]bool
+	// skipped has the exceptions to Listed: each is a kind and a namespace, without a name.
+	skipped map[Subject]bool
 }
 
 // NewObservation returns an empty observation.
 func NewObservation() Observation {
-	return Observation{Findings: map[Subject][]Finding{}, Listed: map[string]bool{}}
+	return Observation{Findings: map[Subject][]Finding{}, Listed: map[string]bool{}, skipped: map[Subject]bool{}}
 }
 
 // Add adds findings of a subject.
@@ -156,7 +158,8 @@ func (o Observation) Add(s Subject, findings ...Finding) {
 // Deleted reports whether s no longer exists.
 func (o Observation) Deleted(s Subject) bool {
 	_, exists := o.Findings[s]
-	return !exists && o.Listed[s.Kind]
+
+	return !exists && o.Listed[s.Kind] && !o.skipped[Subject{Kind: s.Kind, Namespace: s.Namespace}]
 }
 
 // List returns the active findings: failures first, and then the oldest first.

@@ -10,6 +10,7 @@ import (
 
 	api "example.com/fairlead/api/client"
 	"example.com/fairlead/internal/pkg/expiry"
+	"example.com/fairlead/internal/pkg/health"
 )
 
 // componentGrace keeps a restart or a failover from notifying.
@@ -34,7 +35,21 @@ func (o Observation) AddComponents(components []api.Component) {
 		if c.State == api.ComponentUnknown {
 			f.Title, f.Silent = "Component state unknown", true
 		}
+
+		if c.Name == health.Namespaces {
+			f.Title = "Namespace unavailable"
+			f.Remedy = health.NamespacesRemedy
+			f.Episode = c.Message // a further namespace notifies again
+		}
+
 		o.Add(Subject{Kind: KindComponent, Name: c.Name}, f)
+	}
+
+	// These are listed only while they are down, so their absence resolves them.
+	for _, name := range []string{health.Namespaces, health.APIWatches} {
+		if s := (Subject{Kind: KindComponent, Name: name}); o.Findings[s] == nil {
+			o.Add(s, Finding{Type: ComponentDown})
+		}
 	}
 }
 

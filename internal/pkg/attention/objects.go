@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/apimachinery/pkg/runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -112,11 +113,23 @@ func visit[O client.Object](ctx context.Context, seen Observation, from client.R
 	if len(namespaces) == 0 {
 		namespaces = []string{""}
 	}
+
+	forbidden := 0
+
 	for _, namespace := range namespaces {
 		err := from.List(ctx, list, client.InNamespace(namespace), client.UnsafeDisableDeepCopy)
 		if meta.IsNoMatchError(err) {
 			return nil
 		}
+
+		// The component `namespaces` reports a forbidden namespace, so that is an error only if no other remains.
+		if apierrors.IsForbidden(err) && forbidden < len(namespaces)-1 {
+			forbidden++
+			seen.skipped[Subject{Kind: kind, Namespace: namespace}] = true
+
+			continue
+		}
+
 		if err == nil {
 			err = meta.EachListItemWithAlloc(list, func(item runtime.Object) error {
 				if o, ok := item.(O); ok {

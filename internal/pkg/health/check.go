@@ -31,6 +31,10 @@ const (
 	ProvidersFile  = "providers-file"
 	CatalogFile    = "catalog-file"
 	StoredSettings = "stored-settings"
+
+	// These are listed only while they are down.
+	Namespaces = "namespaces"
+	APIWatches = "api-watches"
 )
 
 // Starting is the message of a component whose first heartbeat is not yet due. Its state is unknown.
@@ -56,6 +60,9 @@ var effects = map[string]string{
 	ProvidersFile:  "the previous providers stay in effect, and a worker that restarts will fail",
 	CatalogFile:    "the catalog of add-ons is unavailable",
 	StoredSettings: "commands cannot change tokens, sites or receivers",
+
+	Namespaces: "these watched namespaces are gone or forbidden, so their proxies and pools are not served",
+	APIWatches: "the API leases and shows objects as it last saw them",
 }
 
 // Checker checks all components but the lease store and the files, which the API knows itself.
@@ -66,6 +73,8 @@ type Checker struct {
 	// installed.
 	Leases   map[string][]client.ObjectKey
 	Temporal func(context.Context) error
+	// Watches, if set, are those of the API.
+	Watches Watches
 	// GatewayAddress is the host:port of the gateways, or "".
 	GatewayAddress string
 	Now            func() time.Time
@@ -129,7 +138,7 @@ func (c *Checker) check(ctx context.Context) []api.Component {
 		components = append(components, c.stateOf(name, leases[i], errs[i], temporal.State == api.ComponentUp))
 	}
 
-	return append(append(components, gateways), providersFile(leases[0])...)
+	return slices.Concat(components, []api.Component{gateways}, providersFile(leases[0]), c.watchProblems(slices.Concat(leases...)))
 }
 
 // providersFile returns the state of the providers file, if the workers' heartbeat has it.
@@ -180,12 +189,19 @@ func (c *Checker) stateOf(name string, leases []coordination.Lease, err error, t
 		case !fresh(l, c.Now()):
 			last := ptr.Deref(l.Spec.RenewTime, metav1.MicroTime{Time: l.CreationTimestamp.Time})
 			return Down(name, "no heartbeat since "+last.UTC().Format(time.RFC3339)+", from "+holderOf(l))
+		case l.Annotations[annotationWatch] != "":
+			return Down(name, holderOf(l)+" no longer receives changes: "+l.Annotations[annotationWatch])
 		case problem != "" && temporalUp:
 			return Down(name, holderOf(l)+" cannot reach Temporal: "+problem)
 		case problem != "": // one outage gets one alarm
 			return api.Component{Name: name, State: api.ComponentUp, Message: "waiting for Temporal"}
 		}
 	}
+
+	if lost := leases[0].Annotations[annotationLost]; lost != "" {
+		return api.Component{Name: name, State: api.ComponentUp, Message: "except in these namespaces: " + lost}
+	}
+
 	return api.Component{Name: name, State: api.ComponentUp}
 }
 

@@ -6,6 +6,7 @@ import (
 	"context"
 	"log/slog"
 	"maps"
+	"strings"
 	"time"
 
 	coordination "k8s.io/api/coordination/v1"
@@ -27,6 +28,10 @@ const (
 	annotationProblem = "fairlead.rendimiento.ai/problem"
 	// annotationProviders holds the error of a worker's providers file, or "" if that is valid.
 	annotationProviders = "fairlead.rendimiento.ai/providers-error"
+	// annotationWatch holds the error of a watch that has stopped delivering.
+	annotationWatch = "fairlead.rendimiento.ai/watch-error"
+	// annotationLost holds the lost namespaces, separated by spaces.
+	annotationLost = "fairlead.rendimiento.ai/lost-namespaces"
 )
 
 // Heartbeat reports that a process runs. All replicas of a component renew the same Leases.
@@ -41,6 +46,8 @@ type Heartbeat struct {
 	Temporal func(context.Context) error
 	// Providers, if set, returns why the providers file is not in effect.
 	Providers func() error
+	// Watches, if set, are those of the process.
+	Watches Watches
 	// Seldom is for a process that also runs the only API, which cannot outlive it. It saves writes to etcd.
 	Seldom bool
 	Now    func() time.Time
@@ -79,6 +86,13 @@ func (h *Heartbeat) Beat(ctx context.Context) error {
 		}
 	}
 
+	if h.Watches != nil {
+		annotations[annotationLost] = strings.Join(h.Watches.Lost(), " ")
+		if err := h.Watches.Stopped(); err != nil {
+			annotations[annotationWatch] = describe(err)
+		}
+	}
+
 	if h.Temporal != nil {
 		if err := within(ctx, h.Temporal); err != nil {
 			annotations[annotationProblem] = describe(err)
@@ -100,7 +114,7 @@ func (h *Heartbeat) renew(ctx context.Context, key client.ObjectKey, annotations
 		return err
 	}
 	// One working replica is enough, so a replica with a problem does not overwrite its heartbeat.
-	if annotations[annotationProblem] != "" && holderOf(l) != h.Identity && l.Annotations[annotationProblem] == "" && fresh(l, h.Now()) {
+	if hasProblem(annotations) && holderOf(l) != h.Identity && !hasProblem(l.Annotations) && fresh(l, h.Now()) {
 		return nil
 	}
 	l.Annotations = maps.Clone(annotations)
@@ -112,6 +126,10 @@ func (h *Heartbeat) renew(ctx context.Context, key client.ObjectKey, annotations
 		return h.Client.Create(ctx, l)
 	}
 	return h.Client.Update(ctx, l)
+}
+
+func hasProblem(annotations map[string]string) bool {
+	return annotations[annotationProblem] != "" || annotations[annotationWatch] != ""
 }
 
 // lostRace reports whether another replica renewed the Lease at the same moment.

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -23,7 +24,12 @@ func (m *Manager) List(ctx context.Context) (all []api.Provider, err error) {
 		return nil, nil
 	}
 	var checks crawl.ProviderHealthList
+
 	use, err := m.use(ctx)
+	if apierrors.IsForbidden(err) && len(m.Namespaces) > 0 {
+		err = nil // count the other namespaces
+	}
+
 	if err := cmp.Or(err, m.Live.List(ctx, &checks)); err != nil {
 		return nil, fmt.Errorf("list the providers: %w", err)
 	}
@@ -61,8 +67,9 @@ type providerUse struct {
 	pools   map[string][]string
 }
 
-func (m *Manager) use(ctx context.Context) (providerUse, error) {
-	use := providerUse{instances: map[string]int{}, created: map[string]bool{}, pools: map[string][]string{}}
+// use returns what it could count, even with an error.
+func (m *Manager) use(ctx context.Context) (use providerUse, failed error) {
+	use = providerUse{instances: map[string]int{}, created: map[string]bool{}, pools: map[string][]string{}}
 	namespaces := m.Namespaces
 	if len(namespaces) == 0 {
 		namespaces = []string{metav1.NamespaceAll}
@@ -71,7 +78,10 @@ func (m *Manager) use(ctx context.Context) (providerUse, error) {
 		var proxies crawl.ProxyList
 		var pools crawl.ProxyPoolList
 		if err := cmp.Or(m.Live.List(ctx, &proxies, client.InNamespace(namespace)), m.Live.List(ctx, &pools, client.InNamespace(namespace))); err != nil {
-			return use, fmt.Errorf("list the proxies and pools: %w", err)
+			failed = fmt.Errorf("list the proxies and pools: %w", err)
+			if !apierrors.IsForbidden(err) {
+				break
+			}
 		}
 		for _, p := range proxies.Items {
 			for _, instance := range p.Status.Instances {
@@ -88,7 +98,8 @@ func (m *Manager) use(ctx context.Context) (providerUse, error) {
 			use.pools[name] = append(use.pools[name], p.Namespace+"/"+p.Name)
 		}
 	}
-	return use, nil
+
+	return use, failed
 }
 
 // checkUnused refuses the removal of a provider with instances, which nothing could delete afterwards.

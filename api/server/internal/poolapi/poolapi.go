@@ -30,6 +30,7 @@ import (
 	"example.com/fairlead/internal/pkg/unreadable"
 	"example.com/fairlead/internal/pkg/userinput"
 	"example.com/fairlead/internal/proxies/pools/poolimport"
+	"example.com/fairlead/internal/proxies/pools/poollist"
 )
 
 const (
@@ -148,22 +149,12 @@ func poolError(err error) error {
 
 func (s Routes) listPools(r *http.Request) (poolList, error) {
 	result := poolList{Pools: []apiclient.Pool{}, ImportNamespace: s.ImportNamespace}
-	namespaces := s.Namespaces
-	if len(namespaces) == 0 {
-		namespaces = []string{metav1.NamespaceAll}
+
+	visible, err := poollist.Visible(r.Context(), s.Client, s.Namespaces, httpapi.CallerOf(r).Namespaces(team.ScopeRead).Has)
+	if err != nil {
+		return result, err
 	}
-	var visible []*crawl.ProxyPool
-	for _, namespace := range namespaces {
-		var list crawl.ProxyPoolList
-		if err := s.Client.List(r.Context(), &list, client.InNamespace(namespace)); err != nil && !meta.IsNoMatchError(err) {
-			return result, err
-		}
-		for i := range list.Items {
-			if httpapi.CallerOf(r).Namespaces(team.ScopeRead).Has(list.Items[i].Namespace) {
-				visible = append(visible, &list.Items[i])
-			}
-		}
-	}
+
 	for _, p := range visible {
 		view := poolViewOf(p)
 		view.Warning = team.SharedPoolName(p.Namespace, p.Name, visible)
