@@ -80,6 +80,11 @@ func start(command []string, maxMemory int64) (*Process, error) {
 		_, _ = stdin.Close(), stdout.Close()
 		return nil, fmt.Errorf("start a renderer: %w", err)
 	}
+
+	// A machine can run out of memory before a child reaches its limit. The kernel should then kill the child, and not
+	// the process that serves everyone. The file exists only on Linux.
+	_ = os.WriteFile(fmt.Sprintf("/proc/%d/oom_score_adj", p.cmd.Process.Pid), []byte("1000"), 0)
+
 	return p, nil
 }
 
