@@ -7,7 +7,6 @@ import (
 	"sync"
 	"time"
 
-	"example.com/fairlead/internal/pkg/unreadable"
 	"go.opentelemetry.io/otel"
 	"go.opentelemetry.io/otel/attribute"
 	"go.opentelemetry.io/otel/trace"
@@ -15,6 +14,8 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
+
+	"example.com/fairlead/internal/pkg/unreadable"
 )
 
 func realNow() time.Time { return time.Now() }

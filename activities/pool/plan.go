@@ -99,6 +99,7 @@ func (s *snapshot) planReplicas(p *plan) {
 	}
 	p.desired, p.outdated = int(s.pool.Size()), len(outdated)
 	surge, unavailable := rolloutLimits(s.pool.Spec, p.desired)
+
 	missing := p.desired - len(p.current) - len(unknown) - max(0, len(outdated)+outdatedLeaving-surge)
 	if s.expectsMembers() {
 		missing = 0

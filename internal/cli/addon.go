@@ -119,6 +119,7 @@ func (r *renderOptions) check(f *pflag.FlagSet) error {
 		}
 		return nil
 	}
+
 	for _, name := range []string{flagRepo, flagCacheDir, "render-timeout", "render-memory-mib", "build-timeout", "build-memory-mib"} {
 		if f.Changed(name) {
 			return fmt.Errorf("--%s requires -f", name)

@@ -46,6 +46,7 @@ func (o *devOptions) ensureGitSync(ctx context.Context, stack *local.Stack) erro
 	if err != nil {
 		return err
 	}
+
 	c, err := client.New(unreadable.Config(stack.RESTConfig), client.Options{Scheme: scheme})
 	if err != nil {
 		return err

@@ -89,6 +89,7 @@ func (p *pipeline) run(ctx context.Context, name string) error {
 		return err
 	}
 	p.warnOfOverrides(name, chartDir, dir)
+
 	if err := p.substitute(ctx); err != nil {
 		return err
 	}

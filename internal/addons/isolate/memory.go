@@ -16,13 +16,16 @@ func (p *Process) peak() int64 {
 	if err != nil {
 		return 0
 	}
+
 	found := peakMemoryPattern.FindSubmatch(text)
 	if found == nil {
 		return 0
 	}
+
 	kilobytes, err := strconv.ParseInt(string(found[1]), 10, 64)
 	if err != nil {
 		return 0
 	}
+
 	return kilobytes << 10
 }

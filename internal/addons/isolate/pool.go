@@ -100,16 +100,19 @@ func (r *Pool) acquire() (*Process, error) {
 func (r *Pool) popIdle() *Process {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+
 	for len(r.idle) > 0 {
 		last := len(r.idle) - 1
 		p := r.idle[last]
 		r.idle = r.idle[:last]
 		p.expiry.Stop()
+
 		if p.running() {
 			return p
 		}
 		p.stop()
 	}
+
 	return nil
 }
 
@@ -131,6 +134,7 @@ func (r *Pool) release(p *Process) {
 func (r *Pool) expire(p *Process) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+
 	for i, idle := range r.idle {
 		if idle == p {
 			r.idle = append(r.idle[:i], r.idle[i+1:]...)
@@ -144,6 +148,7 @@ func (r *Pool) expire(p *Process) {
 func (r *Pool) Close() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+
 	for _, p := range r.idle {
 		p.expiry.Stop()
 		p.stop()

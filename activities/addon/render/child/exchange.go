@@ -22,6 +22,7 @@ type exchange struct {
 // render sends the request, and serves the child's lookups until it replies.
 func (e *exchange) render(ctx context.Context, archive []byte) error {
 	e.answers = map[render.Question]render.Answer{}
+
 	err := send(e.process, message{Body: archive, Request: &request{
 		Release: e.req.Release, Namespace: e.req.Namespace, Values: e.req.Values, OwnAPIs: e.req.OwnAPIs, Secrets: e.req.Secrets,
 		KubeVersion: e.req.KubeVersion, APIVersions: e.req.APIVersions, Lookup: e.req.Lookup != nil, AllHooks: e.req.AllHooks,

@@ -42,6 +42,7 @@ func (r *Renderer) Chart(
 	if digest, err = req.DigestOf(render.ArchiveDigest(archive)); err != nil {
 		return manifest.Set{}, nil, render.Digest{}, err
 	}
+
 	set, answers, err = r.render(ctx, fmt.Sprint(digest), archive, req)
 	if err != nil {
 		return manifest.Set{}, nil, render.Digest{}, err
