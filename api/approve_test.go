@@ -173,11 +173,26 @@ func TestAsk(t *testing.T) {
 			t.Error("a pending retry was requested again")
 		}
 	})
-	t.Run("a failure without a plan reports the cause and how to retry", func(t *testing.T) {
+	t.Run("a failure without a plan is retried, and nothing is approved", func(t *testing.T) {
 		a := createAddon(t, c, "unseen", "")
 		setFailed(t, c, a, "the chart has no version 9")
-		_, err := ask(t, a, signed("alice"))
-		if !errors.Is(err, approve.ErrNothing) || !strings.Contains(err.Error(), "no version 9") || !strings.Contains(err.Error(), "kubectl annotate addon unseen --overwrite rendimiento.ai/refresh=") {
+
+		for _, plan := range []string{"", "none"} {
+			before := a
+			a = must(t, a, approve.Request{Plan: plan})
+
+			if a.Inputs(nil) == before.Inputs(nil) || a.Generation != before.Generation {
+				t.Errorf("plan %q: annotations = %v, spec = %+v, want new inputs and the same spec", plan, a.Annotations, a.Spec)
+			}
+		}
+
+		_, err := ask(t, a, approve.Request{Plan: planA})
+		if !errors.Is(err, approve.ErrNothing) || !strings.Contains(err.Error(), "no version 9; to retry now") {
+			t.Errorf("error: %v", err)
+		}
+	})
+	t.Run("a retry that arrives after the new plan is refused", func(t *testing.T) {
+		if _, err := ask(t, createAddon(t, c, "recovered", planA), approve.Request{Plan: "none"}); !errors.Is(err, approve.ErrOther) {
 			t.Errorf("error: %v", err)
 		}
 	})

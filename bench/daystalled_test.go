@@ -2,7 +2,6 @@ package bench
 
 import (
 	"context"
-	"errors"
 	"flag"
 	"fmt"
 	"math"
@@ -21,7 +20,6 @@ import (
 	historypb "go.temporal.io/api/history/v1"
 	"go.temporal.io/sdk/activity"
 	"go.temporal.io/sdk/interceptor"
-	"go.temporal.io/sdk/temporal"
 	"golang.org/x/sync/errgroup"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -248,6 +246,8 @@ type turnWait struct {
 	now    time.Duration
 	delays chan time.Duration
 	retry  chan bool
+	// skipped is the simulated time of the current wait, in nanoseconds.
+	skipped atomic.Int64
 }
 
 // of returns the same turnWait for the workflow of a Proxy and for its children.
@@ -284,18 +284,34 @@ func (a *skippingActivity) ExecuteActivity(ctx context.Context, in *interceptor.
 	if info.WorkflowType.Name == wire.WorkflowProxy || wire.IsOperation(info.WorkflowType.Name) {
 		a.clock.attempts.Add(1)
 	}
+
+	turn, _ := append(in.Args, nil)[0].(wire.TurnInput)
+	if !turn.Wait {
+		return a.ActivityInboundInterceptor.ExecuteActivity(ctx, in)
+	}
+
+	// The delay grows with the age of the wait, which must include the time that was skipped.
+	wait := a.clock.of(info.WorkflowExecution.ID)
+	turn.WaitingSince = turn.WaitingSince.Add(-time.Duration(wait.skipped.Load()))
+	in.Args[0] = turn
 	result, err := a.ActivityInboundInterceptor.ExecuteActivity(ctx, in)
-	denied, ok := errors.AsType[*temporal.ApplicationError](err)
-	if !ok || info.ActivityType.Name != wire.ActivityTurn || !strings.Contains(denied.Message(), "waiting for") {
+
+	denied, ok := result.(wire.StillWaiting)
+	if !ok || !strings.Contains(denied.For, "waiting for") {
 		return result, err
 	}
-	wait, delay := a.clock.of(info.WorkflowExecution.ID), 12*time.Hour
+
 	select {
-	case wait.delays <- denied.NextRetryDelay():
+	case wait.delays <- denied.After:
 		if <-wait.retry {
-			delay = time.Millisecond
+			wait.skipped.Add(int64(denied.After))
+
+			return wire.StillWaiting{For: denied.For, After: time.Millisecond}, nil
 		}
 	case <-ctx.Done():
 	}
-	return nil, temporal.NewApplicationErrorWithOptions(denied.Message(), denied.Type(), temporal.ApplicationErrorOptions{NextRetryDelay: delay})
+
+	wait.skipped.Store(0) // a signal ends this wait
+
+	return wire.StillWaiting{For: denied.For, After: 12 * time.Hour}, nil
 }

@@ -7,9 +7,7 @@ import (
 	"slices"
 	"testing"
 
-	commonpb "go.temporal.io/api/common/v1"
 	enumspb "go.temporal.io/api/enums/v1"
-	"go.temporal.io/api/workflowservice/v1"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/temporal/wire"
@@ -78,13 +76,4 @@ func (w *addonWorld) resetPoints(id, run string) (points []resetPoint) {
 	}
 
 	return points
-}
-
-// reset resets a workflow to a workflow task of the given run.
-func (w *addonWorld) reset(id, run string, task int64) error {
-	_, err := w.temporal.ResetWorkflowExecution(w.t.Context(), &workflowservice.ResetWorkflowExecutionRequest{
-		Namespace: w.namespace, WorkflowExecution: &commonpb.WorkflowExecution{WorkflowId: id, RunId: run},
-		Reason: "by hand", WorkflowTaskFinishEventId: task, RequestId: fmt.Sprint(id, run, task),
-	})
-	return err
 }

@@ -14,6 +14,7 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/deploy/local/localtest"
 	"example.com/fairlead/internal/testutil/eventually"
+	"example.com/fairlead/internal/testutil/operationtest"
 	"example.com/fairlead/temporal/wire"
 )
 
@@ -109,5 +110,27 @@ func TestSyncHistoryRecordsTemporalRequester(t *testing.T) {
 				t.Errorf("the history is %+v", history)
 			}
 		})
+	}
+}
+
+func TestChangeThatTheDryRunRefusesIsAFailedOperation(t *testing.T) {
+	t.Parallel()
+	w := newAddonWorld(t)
+	w.run()
+	o := w.create(configMapManifest("shop", "blue"))
+	id := wire.AddonID(addonRef(o))
+	w.await(o, "it is synced", synced)
+	w.awaitIdle(o)
+
+	w.source.set(o.Name, configMapManifest("shop", "blue, not/a/key: x"))
+	w.wake(o)
+	operationtest.Expect(t, w.temporal, id, "sync Completed, sync Failed")
+	w.awaitIdle(o)
+
+	w.source.set(o.Name, configMapManifest("shop", "red"))
+	w.must(w.temporal.SignalWorkflow(t.Context(), id, "", wire.SignalSync, nil))
+
+	if after := w.await(o, "it is synced again", synced); after.Annotations[addons.AnnotationRefresh] == "" {
+		t.Error("the signal did not request the retry")
 	}
 }

@@ -23,9 +23,9 @@ import (
 // registerProxyOperations registers the operations of Proxies, and a claim that says so. A program that registers only
 // proxy.Workflow and the plain claim gets no child workflows, which it could not run.
 func registerProxyOperations(w sdkworker.Worker, o Options, objects *object.Activities) {
-	for _, name := range wire.ProxyOperations() {
-		w.RegisterWorkflowWithOptions(proxy.Operation, workflow.RegisterOptions{Name: name})
-	}
+	w.RegisterWorkflowWithOptions(proxy.CreateProxy, workflow.RegisterOptions{Name: wire.WorkflowProxyCreate})
+	w.RegisterWorkflowWithOptions(proxy.ReplaceProxy, workflow.RegisterOptions{Name: wire.WorkflowProxyReplace})
+	w.RegisterWorkflowWithOptions(proxy.DeleteProxy, workflow.RegisterOptions{Name: wire.WorkflowProxyDelete})
 
 	register(w, wire.ActivityWake, (&starter.Signaller{Temporal: o.Temporal}).Changed)
 	register(w, wire.ActivityClaim, func(ctx context.Context, ref wire.ProxyRef) (wire.Claim, error) {
@@ -38,9 +38,9 @@ func registerProxyOperations(w sdkworker.Worker, o Options, objects *object.Acti
 
 // registerAddonOperations is registerProxyOperations for Addons.
 func registerAddonOperations(w sdkworker.Worker, o Options, acts *addon.Activities) {
-	for _, name := range wire.AddonOperations() {
-		w.RegisterWorkflowWithOptions(addonworkflows.Operation, workflow.RegisterOptions{Name: name})
-	}
+	w.RegisterWorkflowWithOptions(addonworkflows.SyncAddon, workflow.RegisterOptions{Name: wire.WorkflowAddonSync})
+	w.RegisterWorkflowWithOptions(addonworkflows.RollBackAddon, workflow.RegisterOptions{Name: wire.WorkflowAddonRollback})
+	w.RegisterWorkflowWithOptions(addonworkflows.UninstallAddon, workflow.RegisterOptions{Name: wire.WorkflowAddonUninstall})
 
 	register(w, wire.ActivityWake, (&starter.Signaller{Temporal: o.Temporal}).AddonChanged)
 	register(w, wire.ActivityAddonClaim, func(ctx context.Context, ref wire.AddonRef) (wire.AddonClaim, error) {

@@ -7,8 +7,10 @@ import (
 	"fmt"
 	"slices"
 
+	commonpb "go.temporal.io/api/common/v1"
 	enumspb "go.temporal.io/api/enums/v1"
 	"go.temporal.io/sdk/activity"
+	"go.temporal.io/sdk/converter"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 
@@ -28,12 +30,14 @@ const (
 	eventUnknownKeys = "SyncUnknownKeys"
 )
 
-// AskForSync approves the pending plan. The approval is stored on the Addon, so it outlives the workflow that
-// received the request. A signal has no reply, so a refusal and unknown keys are reported in Events.
+var errRepeated = errors.New("it was sent before the workflow was reset; review the plan, and send it again")
+
+// AskForSync approves the pending plan, or retries a failed add-on. The request is stored on the Addon, so it outlives
+// the workflow. A signal has no reply, so a refusal and unknown keys are reported in Events.
 func (a *Activities) AskForSync(ctx context.Context, in wire.SyncInput) error {
 	o := &addons.Addon{ObjectMeta: metav1.ObjectMeta{Name: in.Addon.Name, UID: types.UID(in.Addon.UID)}}
 	if in.Unknown != "" {
-		a.Events.Tell(o, events.Warning(eventUnknownKeys, "a sync request has unknown keys: "+in.Unknown+"; the keys are plan and who"))
+		a.Events.Tell(o, events.Warning(eventUnknownKeys, "a sync request has unknown keys: "+in.Unknown+"; the keys are plan, who, approve and dryRun"))
 	}
 
 	err := a.approvePlan(ctx, in)
@@ -49,12 +53,13 @@ func (a *Activities) approvePlan(ctx context.Context, in wire.SyncInput) error {
 		return permanent{fmt.Errorf("request a sync of add-on %s: %s", in.Addon, in.Refusal)}
 	}
 
-	who := in.Who
-	if who == "" {
-		who = cmp.Or(requester(ctx), defaultRequester)
+	sender, err := senderOf(ctx, in)
+	if err != nil {
+		return fmt.Errorf("request a sync of add-on %s: %w", in.Addon, err)
 	}
-	r := approve.Request{Plan: in.Plan, Who: who}
-	_, err := approve.Ask(ctx, a.Client, in.Addon.Name, in.Addon.UID, r)
+
+	_, err = approve.Ask(ctx, a.Client, in.Addon.Name, in.Addon.UID, approve.Request{Plan: in.Plan, Who: cmp.Or(in.Who, sender, defaultRequester)})
+
 	switch {
 	case errors.Is(err, approve.ErrGone), errors.Is(err, approve.ErrDeleting):
 		return fmt.Errorf("%w: %w", outcome.ErrSuperseded, err)
@@ -64,30 +69,65 @@ func (a *Activities) approvePlan(ctx context.Context, in wire.SyncInput) error {
 	return err
 }
 
-// requester returns the identity of the Temporal client that requested a sync from this activity's workflow. It
-// returns "" if the history of the current run cannot be read, has no such request, or has requests from
-// several clients.
-func requester(ctx context.Context) string {
+// senderOf returns the identity of the Temporal client that sent a request to this activity's workflow. It returns "" if
+// the current run has no such request, or has it from several clients.
+//
+// A reset delivers old signals and updates again, when another plan may be waiting. So after a reset, senderOf returns
+// errRepeated unless the request was sent since.
+func senderOf(ctx context.Context, in wire.SyncInput) (string, error) {
 	if !activity.IsActivity(ctx) {
-		return ""
+		return "", nil
 	}
+
+	var (
+		senders          []string
+		reset, repeating bool
+	)
+
 	run := activity.GetInfo(ctx).WorkflowExecution
+
 	history := activity.GetClient(ctx).GetWorkflowHistory(ctx, run.ID, run.RunID, false, enumspb.HISTORY_EVENT_FILTER_TYPE_ALL_EVENT)
-	var who []string
 	for history.HasNext() {
 		event, err := history.Next()
 		if err != nil {
-			return ""
+			return "", fmt.Errorf("read the workflow's history: %w", err)
 		}
-		if s := event.GetWorkflowExecutionSignaledEventAttributes(); s.GetSignalName() == wire.SignalSync {
-			who = append(who, s.GetIdentity())
-		}
-		if u := event.GetWorkflowExecutionUpdateAcceptedEventAttributes(); u != nil { // the only Temporal Update that the workflow accepts is a sync request
-			who = append(who, u.GetAcceptedRequest().GetMeta().GetIdentity())
+
+		signal := event.GetWorkflowExecutionSignaledEventAttributes()
+		// The event of a repeated update has no request. That is in an earlier event, which only a reset writes.
+		update := event.GetWorkflowExecutionUpdateAcceptedEventAttributes().GetAcceptedRequest()
+
+		switch {
+		case event.GetWorkflowTaskFailedEventAttributes().GetCause() == enumspb.WORKFLOW_TASK_FAILED_CAUSE_RESET_WORKFLOW:
+			senders = nil
+			reset = true
+			repeating = true
+		case repeating: // the repeated events precede the next workflow task
+			repeating = event.GetEventType() != enumspb.EVENT_TYPE_WORKFLOW_TASK_SCHEDULED
+		case signal.GetSignalName() == wire.SignalSync && isRequestFor(signal.GetInput(), in):
+			senders = append(senders, signal.GetIdentity())
+		case update != nil && isRequestFor(update.GetInput().GetArgs(), in):
+			senders = append(senders, update.GetMeta().GetIdentity())
 		}
 	}
-	if who = slices.Compact(who); len(who) != 1 {
-		return ""
+
+	switch {
+	case reset && len(senders) == 0:
+		return "", permanent{errRepeated}
+	case len(slices.Compact(senders)) == 1:
+		return senders[0], nil
 	}
-	return who[0]
+
+	return "", nil
+}
+
+// isRequestFor reports whether the workflow could have derived `in` from the arguments of a signal or an update.
+func isRequestFor(args *commonpb.Payloads, in wire.SyncInput) bool {
+	var sent wire.SyncInput
+
+	if all := args.GetPayloads(); len(all) > 0 {
+		sent = wire.ParseSync(converter.NewRawValue(all[0]))
+	}
+
+	return sent.Refusal == "" && sent.Who == in.Who && cmp.Or(sent.Plan, in.Plan) == in.Plan
 }

@@ -28,7 +28,14 @@ var commitID = regexp.MustCompile(`^[0-9a-f]{40}$`)
 // that caused it, if any, with its author and subject.
 func (a *Activities) attributeSync(ctx context.Context, o *addons.Addon, old, now *addons.AddonStatus) {
 	e := &now.History[len(now.History)-1]
-	if e.Purpose = purposeOf(old, now, e); e.Purpose != "" {
+	e.Purpose = purposeOf(old, now, e)
+
+	// A requested rollback can fail before it has a plan.
+	if _, requested := o.RollbackRequest(); requested && now.NextTry != nil && e.PlanHash == "" {
+		e.Purpose = cmp.Or(e.Purpose, addons.PurposeRollback)
+	}
+
+	if e.Purpose != "" {
 		return
 	}
 	e.Commit = credit.Causing(o, old.History, e.Revision)
@@ -78,7 +85,7 @@ func sourceChange(ctx context.Context, sources optional.CommitDescriber, o *addo
 func previousRevision(history []addons.HistoryEntry, orFailed bool) (revision string) {
 	for _, e := range history {
 		if orFailed || e.Outcome == addons.OutcomeSucceeded {
-			revision = e.Revision
+			revision = cmp.Or(e.Revision, revision)
 		}
 	}
 

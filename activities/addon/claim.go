@@ -2,6 +2,7 @@ package addon
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -24,7 +25,7 @@ import (
 // deleted gets no finalizer.
 func (a *Activities) Claim(ctx context.Context, ref wire.AddonRef) (wire.AddonClaim, error) {
 	var claim wire.AddonClaim
-	o, found, err := a.get(ctx, ref)
+	o, found, err := a.getToClaim(ctx, ref)
 	if errors.Is(err, errUnreadable) {
 		return wire.AddonClaim{}, readable.Require(a.Events, o)
 	}
@@ -76,6 +77,7 @@ func (a *Activities) Claim(ctx context.Context, ref wire.AddonRef) (wire.AddonCl
 	claim.Approve = o.Spec.Approve
 	claim.SyncRequest = o.Spec.SyncRequest
 	claim.Approver.Name, claim.Approver.Verified = approve.Approver(o, a.Store.Hash)
+	claim.Spec = a.specHash(o.Spec)
 	claim.Test = o.Spec.Test
 	claim.HookTimeout = o.Spec.HookLimit()
 	claim.Operation = o.Status.Operation
@@ -93,6 +95,20 @@ func (a *Activities) Claim(ctx context.Context, ref wire.AddonRef) (wire.AddonCl
 		claim.Problem = fmt.Sprintf("%s: choose another name, or have an administrator delete Secret %s/addon-history-%s", account.ErrForeignHistory, a.System, o.Name)
 	}
 	return claim, nil
+}
+
+// specHash returns wire.AddonClaim.Spec. The hash is keyed, because values may hold secrets.
+func (a *Activities) specHash(spec addons.AddonSpec) string {
+	spec.Approve = ""
+	spec.SyncRequest = 0
+	spec.Suspend = false
+	spec.ManualSync = false
+	spec.Title = ""
+	spec.Category = ""
+	spec.Description = ""
+	data, _ := json.Marshal(spec) // a spec was decoded from JSON, so encoding cannot fail
+
+	return a.Store.Hash(data)
 }
 
 // claimDeletion fills in the fields of claim that a deletion needs, such as dependents and delete hooks.

@@ -19,6 +19,17 @@ import (
 
 func TestClaim(t *testing.T) {
 	o := newAddonFixture(t)
+	t.Run("identifies the spec without its requests", func(t *testing.T) {
+		ref := o.create("edited")
+		first := o.claim(ref).Spec
+		o.edit(ref, func(a *addons.Addon) { a.Spec.SyncRequest = 1 })
+		requested := o.claim(ref).Spec
+		o.edit(ref, func(a *addons.Addon) { a.Spec.Values = "a: b" })
+
+		if edited := o.claim(ref).Spec; requested != first || edited == first {
+			t.Errorf("spec = %s, then %s after a request and %s after an edit", first, requested, edited)
+		}
+	})
 	t.Run("returns the spec and adds the finalizer", func(t *testing.T) {
 		ref := o.create("whole")
 		o.edit(ref, func(a *addons.Addon) {
@@ -30,7 +41,7 @@ func TestClaim(t *testing.T) {
 			Generation: 2, Suspended: true, ManualSync: true, AllowAdoptChanges: true, Approve: strings.Repeat("a", 52),
 			SyncRequest: 3, Approver: wire.Approver{Name: "owner"}, HookTimeout: 30 * time.Second, ResourceVersion: o.read(ref).ResourceVersion,
 		}
-		if diff := cmp.Diff(want, c, cmpopts.IgnoreFields(wire.AddonClaim{}, "Inputs")); diff != "" {
+		if diff := cmp.Diff(want, c, cmpopts.IgnoreFields(wire.AddonClaim{}, "Inputs", "Spec")); diff != "" {
 			t.Errorf("claim (-want +got):\n%s", diff)
 		}
 		a := o.read(ref)

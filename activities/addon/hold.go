@@ -9,6 +9,7 @@ import (
 
 	"example.com/fairlead/activities/addon/look"
 	"example.com/fairlead/activities/addon/source"
+	"example.com/fairlead/activities/internal/heartbeat"
 	"example.com/fairlead/activities/outcome"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/promotion/credit"
@@ -25,13 +26,31 @@ const (
 	minHoldPoll, maxHoldPoll = time.Second, 30 * time.Second
 	freezePoll               = 5 * time.Second
 	slowHoldPoll             = 5 * time.Minute
+	// holdCheckTimeout limits one check, because the activity may run for weeks.
+	holdCheckTimeout = 10 * time.Minute
 	// maxHoldBytes bounds the message of a hold.
 	maxHoldBytes = 700
 )
 
-// AwaitHold checks an add-on's holds once, and returns them if they differ from the given ones. Otherwise it
-// returns an *outcome.NotYet, so that polling adds no events to the workflow's history.
-func (a *Activities) AwaitHold(ctx context.Context, was wire.AddonHolds) (wire.AddonHolds, error) {
+// AwaitHold polls an add-on's holds, as heartbeat.Wait describes, and returns them once they differ from the given ones.
+func (a *Activities) AwaitHold(ctx context.Context, was wire.AddonHolds) (now wire.AddonHolds, err error) {
+	since := was.WaitingSince
+	was.WaitingSince = time.Time{}
+
+	err = heartbeat.Wait(ctx, since, func() error {
+		now, err = a.compareHolds(ctx, was, cmp.Or(since, scheduledTime(ctx), time.Now()))
+
+		return err
+	})
+
+	return now, err
+}
+
+// compareHolds returns the current holds, with an *outcome.NotYet if they are unchanged.
+func (a *Activities) compareHolds(ctx context.Context, was wire.AddonHolds, since time.Time) (wire.AddonHolds, error) {
+	ctx, cancel := context.WithTimeout(ctx, holdCheckTimeout)
+	defer cancel()
+
 	_, stop := startHeartbeat(ctx)
 	defer stop()
 	o, found, err := a.get(ctx, was.Addon)
@@ -42,15 +61,15 @@ func (a *Activities) AwaitHold(ctx context.Context, was wire.AddonHolds) (wire.A
 	if err != nil || now != was {
 		return now, err
 	}
-	// Temporal Cloud bills each attempt. WatchWaits signals any change of a freeze or a window, so only followed
+	// Temporal Cloud bills each check. WatchWaits signals any change of a freeze or a window, so only followed
 	// clusters are polled, and less often as the wait goes on.
 	switch {
 	case now.Follow.Reason != "":
-		poll = max(poll, min(time.Since(cmp.Or(scheduledTime(ctx), time.Now()))/20, slowHoldPoll))
+		poll = max(poll, min(time.Since(since)/20, slowHoldPoll))
 	case now.Schedule.Until != 0:
 		poll = time.Unix(now.Schedule.Until, 0).Sub(a.Now())
 	default:
-		poll = time.Hour
+		poll = 24 * time.Hour
 	}
 	for _, hold := range []wire.AddonHold{now.Follow, now.Schedule} {
 		if left := time.Unix(hold.Until, 0).Sub(a.Now()); left > 0 {

@@ -12,6 +12,7 @@ import (
 	"example.com/fairlead/activities/outcome"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/pkg/text"
+	"example.com/fairlead/internal/pkg/unplanned"
 	"example.com/fairlead/temporal/wire"
 )
 
@@ -38,7 +39,7 @@ func (a *Activities) Preview(ctx context.Context, in wire.AddonPreviewInput) (wi
 		err = a.continueRelease(ctx, o, observed.Plan)
 	}
 	if err != nil {
-		return wire.AddonPreview{}, permanentIfRefusal(o, classify(err))
+		return wire.AddonPreview{}, unplanned.Retain(err, permanentIfRefusal(o, classify(err)))
 	}
 	out := previewOf(observed)
 	if observed.ToDo() {

@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"fmt"
 
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/tools/cache"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -29,6 +30,18 @@ func (a *Activities) cached(ctx context.Context, ref wire.AddonRef) *addons.Addo
 		return nil
 	}
 	return o
+}
+
+// getToClaim is get, but adds the finalizer to a new Addon from the cache. That patch has an optimistic lock, and
+// returns the current Addon.
+func (a *Activities) getToClaim(ctx context.Context, ref wire.AddonRef) (o *addons.Addon, found bool, err error) {
+	if o := a.cached(ctx, ref); o != nil && len(o.Finalizers) == 0 {
+		if err := a.addFinalizer(ctx, o); !apierrors.IsConflict(err) && !apierrors.IsNotFound(err) {
+			return o, true, err
+		}
+	}
+
+	return a.get(ctx, ref)
 }
 
 // version returns the resourceVersion of one of the "secrets" or "configmaps" in the system namespace, or "" if there

@@ -75,7 +75,7 @@ func New(o Options) *Activities {
 // API does not know the proxy. Until then, and while the API is unavailable, it returns an *outcome.NotYet, which
 // requests a retry. The caller limits the total wait.
 func (a *Activities) AwaitDrained(ctx context.Context, in wire.DrainInput) error {
-	return heartbeat.Poll(ctx, func(ctx context.Context) error { return a.checkDrained(ctx, in) })
+	return heartbeat.Poll(ctx, in.WaitingSince, func(ctx context.Context) error { return a.checkDrained(ctx, in) })
 }
 
 func (a *Activities) checkDrained(ctx context.Context, in wire.DrainInput) error {

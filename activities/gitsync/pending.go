@@ -44,7 +44,8 @@ func rolledBackByPerson(a *addons.Addon) bool {
 	}
 	// A new commit clears status.rollback, although it may have to wait.
 	for _, e := range slices.Backward(a.Status.History) {
-		if e.Purpose != addons.PurposeHeal {
+		unplanned := e.Outcome == addons.OutcomeFailed && e.PlanHash == ""
+		if e.Purpose != addons.PurposeHeal && !unplanned {
 			return e.Purpose == addons.PurposeRollback && e.Who != ""
 		}
 	}

@@ -36,7 +36,7 @@ func (a *Activities) Settle(ctx context.Context, in wire.InstanceInput) (wire.In
 		if err != nil || seen.State != wire.StateProvisioning && seen.State != wire.StateUnknown {
 			return seen, err
 		}
-		if in.Patience > 0 && seen.Message != in.Told && waited(ctx) > in.Patience {
+		if in.Patience > 0 && seen.Message != in.Told && waited(ctx, in) > in.Patience {
 			return seen, nil // Let the workflow publish the new message.
 		}
 
@@ -44,7 +44,7 @@ func (a *Activities) Settle(ctx context.Context, in wire.InstanceInput) (wire.In
 		if !in.Until.IsZero() && activity.GetInfo(ctx).StartedTime.Add(time.Since(began)).After(in.Until) {
 			return seen, nil
 		}
-		return seen, &outcome.NotYet{After: pollDelay(ctx), What: in.Entry.Name + " is " + seen.State}
+		return seen, &outcome.NotYet{After: pollDelay(ctx, in), What: in.Entry.Name + " is " + seen.State}
 	})
 }
 
@@ -82,7 +82,7 @@ func (a *Activities) confirmGone(ctx context.Context, in wire.InstanceInput) (wi
 			return wire.Instance{}, retryable(fmt.Errorf("confirm the deletion of instance %s: %w", in.Entry.Name, err))
 		}
 		if remaining := time.Until(in.Entry.AttemptUntil); remaining > 0 {
-			return unknown(ctx, ""), &outcome.NotYet{After: min(remaining, pollDelay(ctx)), What: "an attempt to create " + in.Entry.Name + " may still be running"}
+			return unknown(ctx, ""), &outcome.NotYet{After: min(remaining, pollDelay(ctx, in)), What: "an attempt to create " + in.Entry.Name + " may still be running"}
 		}
 		select {
 		case <-ctx.Done():
@@ -107,24 +107,24 @@ func (a *Activities) createPending(ctx context.Context, in wire.InstanceInput) (
 
 func awaitDeletion(ctx context.Context, in wire.InstanceInput, inst provider.Instance) (wire.Instance, error) {
 	what := cmp.Or(inst.Message, "it is "+string(inst.State))
-	if waited(ctx) > in.Patience {
+	if waited(ctx, in) > in.Patience {
 		return unknown(ctx, what), nil
 	}
-	return unknown(ctx, what), &outcome.NotYet{After: pollDelay(ctx), What: in.Entry.Name + " still exists: " + what}
+	return unknown(ctx, what), &outcome.NotYet{After: pollDelay(ctx, in), What: in.Entry.Name + " still exists: " + what}
 }
 
 func unknown(ctx context.Context, message string) wire.Instance {
 	return wire.Instance{State: wire.StateUnknown, Message: message, Attempt: attempt(ctx)}
 }
 
-// waited returns the time since the activity was scheduled, across all its attempts.
-func waited(ctx context.Context) time.Duration {
-	return time.Since(activity.GetInfo(ctx).ScheduledTime)
+// waited returns the time since the wait began, across all its activities and attempts.
+func waited(ctx context.Context, in wire.InstanceInput) time.Duration {
+	return time.Since(cmp.Or(in.WaitingSince, activity.GetInfo(ctx).ScheduledTime))
 }
 
 // await polls with check for one attempt of the activity.
 func await(ctx context.Context, in wire.InstanceInput, check func(context.Context) (wire.Instance, error)) (seen wire.Instance, err error) {
-	err = heartbeat.Poll(ctx, func(limited context.Context) error {
+	err = heartbeat.Poll(ctx, in.WaitingSince, func(limited context.Context) error {
 		seen, err = checkOnce(ctx, in, func() (wire.Instance, error) { return check(limited) })
 
 		return err
@@ -175,9 +175,9 @@ func failingSince(ctx context.Context) time.Time {
 }
 
 // pollDelay doubles with each check, from 250 milliseconds to 15 seconds.
-func pollDelay(ctx context.Context) time.Duration {
+func pollDelay(ctx context.Context, in wire.InstanceInput) time.Duration {
 	const first, longest = 250 * time.Millisecond, 15 * time.Second
 	shift := min(attempt(ctx)-1, 8)
 
-	return min(max(first<<shift, waited(ctx)), longest)
+	return min(max(first<<shift, waited(ctx, in)), longest)
 }

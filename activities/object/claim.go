@@ -86,6 +86,8 @@ func (a *Activities) Claim(ctx context.Context, ref wire.ProxyRef) (wire.Claim, 
 	a.adopt(ctx, p, &claim)
 	if claim.Deleting {
 		claim.Unserved = a.unknownProviders(claim.Stored.Ledger)
+		claim.DeletedBecause = a.whyPoolDeleted(ctx, p)
+
 		return claim, nil
 	}
 	claim.Problem = restored.problem

@@ -41,6 +41,20 @@ func TestClaim(t *testing.T) {
 			t.Errorf("places (-want +got):\n%s", diff)
 		}
 	})
+	t.Run("a pool's member says why it is deleted", func(t *testing.T) {
+		p := managed(ns, "surplus")
+		p.Annotations = map[string]string{crawl.AnnotationRetiredAt: "earlier", wire.AnnotationRetiredBecause: "scaled down"}
+		ref := create(t, a, p)
+		claim(t, ref)
+
+		if err := a.Client.Delete(t.Context(), p); err != nil {
+			t.Fatal(err)
+		}
+
+		if got := claim(t, ref).DeletedBecause; got != "scaled down" {
+			t.Errorf("reason = %q, want the annotation's", got)
+		}
+	})
 	t.Run("--cluster-id overrides the cluster ID", func(t *testing.T) {
 		ref := create(t, a, managed(ns, "restored"))
 		own := claim(t, ref).ClusterID

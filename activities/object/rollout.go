@@ -17,6 +17,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/wait"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"example.com/fairlead/activities/internal/heartbeat"
 	"example.com/fairlead/activities/internal/providerhealth"
 	"example.com/fairlead/activities/outcome"
 	"example.com/fairlead/api/crawl/ref"
@@ -41,15 +42,20 @@ const (
 
 // AwaitTurn requests a turn: the permission to start a voluntary replacement, which counts against the provider's
 // maxUnavailable. It reports whether the turn was granted, and is idempotent. If no turn is free and in.Wait is
-// set, it returns an *outcome.NotYet, which makes Temporal run the activity again later.
+// set, it returns an error that has it run again later; see heartbeat.Wait.
 //
 // A turn is never released explicitly. It ends when the Proxy is Ready again, or is paused, deleted or made
 // External. Failing replacements therefore use up maxUnavailable and stop the rollout.
-func (a *Activities) AwaitTurn(ctx context.Context, in wire.TurnInput) (bool, error) {
-	granted, err := a.takeTurn(ctx, in)
-	if apierrors.IsConflict(err) || apierrors.IsAlreadyExists(err) {
-		return false, &outcome.NotYet{After: wait.Jitter(100*time.Millisecond, 10), What: "another Proxy requested a turn at the same time"}
-	}
+func (a *Activities) AwaitTurn(ctx context.Context, in wire.TurnInput) (granted bool, err error) {
+	err = heartbeat.Wait(ctx, in.WaitingSince, func() error {
+		granted, err = a.takeTurn(ctx, in)
+		if apierrors.IsConflict(err) || apierrors.IsAlreadyExists(err) {
+			return &outcome.NotYet{After: wait.Jitter(100*time.Millisecond, 10), What: "another Proxy requested a turn at the same time"}
+		}
+
+		return err
+	})
+
 	return granted, err
 }
 
@@ -67,7 +73,7 @@ func (a *Activities) takeTurn(ctx context.Context, in wire.TurnInput) (bool, err
 		if !in.Wait {
 			return false, nil
 		}
-		return false, &outcome.NotYet{After: pollInterval(ctx), What: "waiting for " + strings.Join(r.holders[:min(len(r.holders), 10)], ", ")}
+		return false, &outcome.NotYet{After: pollInterval(ctx, in.WaitingSince), What: "waiting for " + strings.Join(r.holders[:min(len(r.holders), 10)], ", ")}
 	}
 	r.turns[uid] = max(r.turns[uid], in.Sequence)
 	value, _ := json.Marshal(r.turns) // Cannot fail for this type.
@@ -200,6 +206,11 @@ func awaitsTurn(p *crawl.Proxy) bool {
 // pollInterval returns the delay before the next attempt of AwaitTurn. It grows from a second to about an hour and
 // a half, because Temporal Cloud bills every attempt. A long interval does not slow the rollout, since a waiting
 // Proxy is signaled when a turn is free. The first attempts come quickly, in case the cache was stale.
-func pollInterval(ctx context.Context) time.Duration {
+func pollInterval(ctx context.Context, since time.Time) time.Duration {
+	// A check that follows a timer costs twice as much as a retry, so these grow faster, until the wait restarts after a day.
+	if !since.IsZero() {
+		return wait.Jitter(max(time.Second, 15*time.Since(since)), 0.5)
+	}
+
 	return wait.Jitter(time.Second<<(2*min(activity.GetInfo(ctx).Attempt-1, 6)), 0.5)
 }

@@ -50,7 +50,7 @@ func (a *Activities) changes(p *plan, step string) []change {
 		return batch(p.update, p.batch, write)
 	case wire.ActivityDrainMembers:
 		return batch(p.retire, p.batch, func(m *crawl.Proxy) change {
-			return change{m, func(ctx context.Context) error { return a.retire(ctx, m) }}
+			return change{m, func(ctx context.Context) error { return a.retire(ctx, m, p.whyRetired(m)) }}
 		})
 	case wire.ActivityDeleteMembers:
 		return batch(p.remove, p.batch, func(m *crawl.Proxy) change { return remove(m) })
@@ -148,9 +148,23 @@ func (a *Activities) update(ctx context.Context, want, stored client.Object, edi
 	return a.Client.Patch(ctx, stored, client.MergeFrom(before))
 }
 
-func (a *Activities) retire(ctx context.Context, m *crawl.Proxy) error {
+// whyRetired returns why a Managed member is among p.retire.
+func (p *plan) whyRetired(m *crawl.Proxy) string {
+	if slices.Contains(p.current, m) {
+		return fmt.Sprintf("its pool was scaled down to %d", p.desired)
+	}
+
+	return "its pool's template changed"
+}
+
+func (a *Activities) retire(ctx context.Context, m *crawl.Proxy, why string) error {
 	retired := m.DeepCopy()
 	metav1.SetMetaDataAnnotation(&retired.ObjectMeta, crawl.AnnotationRetiredAt, a.Clock.Now().UTC().Format(time.RFC3339))
+
+	if m.Spec.Mode != crawl.ModeExternal {
+		retired.Annotations[wire.AnnotationRetiredBecause] = why
+	}
+
 	if err := a.Client.Patch(ctx, retired, client.MergeFrom(m)); client.IgnoreNotFound(err) != nil {
 		return fmt.Errorf("drain Proxy %s: %w", m.Name, err)
 	}

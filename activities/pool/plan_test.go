@@ -216,3 +216,12 @@ func TestLongListIsPlannedInTenBatchesOfBulkMembers(t *testing.T) {
 		}
 	}
 }
+
+func TestRetiredMemberSaysWhy(t *testing.T) {
+	p := managed(0, 0, 0, "new old").plan()
+
+	got := p.whyRetired(p.retire[0]) + "; " + p.whyRetired(p.retire[1])
+	if want := "its pool was scaled down to 0; its pool's template changed"; got != want {
+		t.Errorf("reasons = %q, want %q", got, want)
+	}
+}

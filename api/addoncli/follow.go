@@ -25,6 +25,7 @@ const (
 	waitingForDependencies = "Dependencies"
 	waitingForFollow       = "Follow"
 	waitingForFreeze       = "Freeze"
+	waitingForRetry        = "Retry"
 	waitingForWindow       = "Window"
 )
 
@@ -40,6 +41,8 @@ type syncWatcher struct {
 	// uid is the Addon's UID, and last is its latest sync. Both were read before the approval.
 	uid  string
 	last client.AddonSync
+	// retried is NextTry of the failure that the request retries, if it approves no plan. That changes no generation.
+	retried *time.Time
 	// lastPrinted is the last progress line.
 	lastPrinted string
 }
@@ -88,7 +91,9 @@ func (w *syncWatcher) follow(ctx context.Context, limit time.Duration) error {
 
 // isStale reports whether the status predates the approval.
 func (w *syncWatcher) isStale(a client.AddonDetails) bool {
-	return a.ObservedGeneration < w.approved.Generation ||
+	sameFailure := w.retried != nil && a.NextTry != nil && a.NextTry.Equal(*w.retried)
+
+	return a.ObservedGeneration < w.approved.Generation || sameFailure ||
 		awaitsApproval(a) && a.Plan.Hash == w.approved.Plan && latestSync(a.History) == w.last
 }
 
@@ -129,6 +134,8 @@ func (w *syncWatcher) outcome(history []client.AddonSync) client.AddonSync {
 // stopped reports whether the add-on has stopped for a reason that a short wait does not end.
 func (w *syncWatcher) stopped(a client.AddonDetails) (bool, error) {
 	switch {
+	case awaitsApproval(a) && w.retried != nil:
+		return true, fmt.Errorf("add-on %s has recovered, and is %s: review the plan with fairlead addon diff %s", w.name, describePhase(a.Addon), w.name)
 	case awaitsApproval(a) && a.Plan.Hash != w.approved.Plan:
 		return true, fmt.Errorf("add-on %s is %s: a different plan is pending, %s: review it with fairlead addon diff %s", w.name, describePhase(a.Addon), a.Plan.Hash, w.name)
 	case a.WaitingFor == waitingForWindow, a.WaitingFor == waitingForFreeze:

@@ -37,11 +37,12 @@ func (c commands) sync() *cobra.Command {
 	s := syncOptions{commands: c}
 	cmd := &cobra.Command{
 		Use:   "sync NAME",
-		Short: "Approve an add-on's pending plan",
+		Short: "Approve an add-on's pending plan, or retry a failed add-on",
 		Long: `Approves one plan, and only that plan is applied. --plan takes its hash, or at least the first
 8 characters, and defaults to the pending plan. If the cluster has changed since the plan was
 computed, the sync stops and a new plan needs approval.
-If the chart's tests have failed and no plan is pending, they run again.
+If the add-on or its tests have failed and no plan is pending, they are retried at once.
+That approves nothing, so with manualSync the retry stops at the new plan.
 If a followed cluster has rejected a part of the plan, the command warns, and asks on a terminal.
 The command fails if the approved plan still waits for a dependency.
 With --wait, the command prints progress and succeeds only if the add-on becomes Synced and
@@ -92,6 +93,10 @@ func (s *syncOptions) run(ctx context.Context, api *client.Client, cmd *cobra.Co
 		return s.checkReleased(ctx, api, before.Addon, cmd.PrintErrln)
 	}
 	f := syncWatcher{api: api, name: name, approved: approved, poll: s.poll, print: cmd.PrintErrln, uid: before.UID, last: latestSync(before.History)}
+	if plan == client.NoPlan {
+		f.retried = before.NextTry
+	}
+
 	return f.follow(ctx, s.timeout)
 }
 
@@ -139,6 +144,10 @@ func (s *syncOptions) checkReleased(ctx context.Context, api *client.Client, bef
 func describeApproval(before client.Addon, approved client.Approval) string {
 	switch approved.Plan {
 	case "":
+		if before.WaitingFor == waitingForRetry {
+			return "requested a retry of add-on " + before.Name
+		}
+
 		return "requested another run of the tests of add-on " + before.Name
 	case before.Plan.Hash:
 		return fmt.Sprintf("approved plan %s of add-on %s (%s)", approved.Plan, before.Name, summarizePlan(before.Plan))
@@ -146,10 +155,12 @@ func describeApproval(before client.Addon, approved client.Approval) string {
 	return fmt.Sprintf("approved plan %s of add-on %s", approved.Plan, before.Name)
 }
 
-// resolvePlan returns the full hash of the plan to approve, or "" if none is named or pending.
+// resolvePlan returns the full hash of the plan to approve, client.NoPlan for a retry, or "" if none is named or pending.
 func (s *syncOptions) resolvePlan(a client.Addon) (string, error) {
 	prefix, pending := strings.TrimSuffix(s.plan, "…"), a.Plan.Hash // `addon history` ends a truncated hash with "…"
 	switch {
+	case s.plan == "" && pending == "" && a.WaitingFor == waitingForRetry:
+		return client.NoPlan, nil
 	case s.plan == "":
 		// Send the hash explicitly. Without a hash, the API approves whichever plan is pending, so a retried
 		// request could approve a newer plan.

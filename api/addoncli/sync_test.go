@@ -240,3 +240,19 @@ func TestUninstall(t *testing.T) {
 		s.mustFail("addons/demo.yaml@1234", "uninstall", "demo", "--yes")
 	})
 }
+
+func TestSyncRetriesAFailureWithoutAPlan(t *testing.T) {
+	s := newShell(t, addon("demo", becomes(addons.PhaseError, "503", withoutPlan, retryScheduled)))
+	s.statusEdits = []func(*addons.Addon){
+		becomes(addons.PhaseError, "503"),
+		becomes(addons.PhaseSynced, "all is well", func(a *addons.Addon) { a.Status.NextTry = nil }),
+	}
+
+	if got := s.mustRun("sync", "demo", "--wait"); got != "requested a retry of add-on demo\n" {
+		t.Errorf("stdout is %q", got)
+	}
+
+	if diff := cmp.Diff([]string{`POST /v1/addons/demo/sync {"plan":"none"}`}, s.mutations); diff != "" {
+		t.Errorf("requests (-want +got):\n%s", diff)
+	}
+}

@@ -276,8 +276,12 @@ func (c *Client) PlanText(ctx context.Context, name string) ([]byte, error) {
 	return r.body, nil
 }
 
+// NoPlan, as the plan of Sync, approves nothing. The call only retries a failed add-on that has no plan, or its tests.
+const NoPlan = "none"
+
 // Sync approves the plan with the given hash, or the pending plan if the hash is empty. A call that names the
-// hash is safe to repeat. If the plan's sync has failed, approving it again retries the sync immediately.
+// hash is safe to repeat. If the plan's sync has failed, approving it again retries the sync immediately. An add-on that
+// has failed without a plan is retried too, and the result then names no plan.
 func (c *Client) Sync(ctx context.Context, name, plan string) (a Approval, err error) {
 	body := struct {
 		Plan string `json:"plan,omitempty"`

@@ -758,11 +758,11 @@ paths:
       - $ref: "#/components/parameters/AddonName"
     post:
       operationId: syncAddon
-      summary: Approve the pending plan. Only that plan is applied. Idempotent. Requires scope operator.
+      summary: Approve the pending plan, or retry a failed add-on that has none. Only that plan is applied. Idempotent. Requires scope operator.
       requestBody:
         content: {application/json: {schema: {$ref: "#/components/schemas/SyncRequest"}}}
       responses:
-        "202": {description: The approval is recorded in spec.approve., content: {application/json: {schema: {$ref: "#/components/schemas/AddonApproval"}}}}
+        "202": {description: The approval is recorded in spec.approve. For a retry the plan is empty., content: {application/json: {schema: {$ref: "#/components/schemas/AddonApproval"}}}}
         "404": {$ref: "#/components/responses/UnknownAddon"}
         "409": {description: "`other_plan`: a different plan is pending. `no_plan`: no plan is pending. `suspended`, `being_deleted`: the add-on cannot be synced in that state.", content: {application/json: {schema: {$ref: "#/components/schemas/Problem"}}}}
         "503": {$ref: "#/components/responses/NoAddons"}
@@ -2226,7 +2226,7 @@ components:
       type: object
       additionalProperties: false
       properties:
-        plan: {type: string, pattern: "^([0-9a-v]{52})?$", description: Full hash of the plan to approve. Defaults to the pending plan.}
+        plan: {type: string, pattern: "^([0-9a-v]{52}|none)?$", description: "Full hash of the plan to approve, or `none` to only retry. Defaults to the pending plan."}
     AddonApproval:
       type: object
       required: [plan, generation, workflowID]

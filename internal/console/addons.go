@@ -155,7 +155,13 @@ func approvePlan(r *request) error {
 	if plan == "" { // without a plan hash, the API would approve whichever plan is pending
 		return &httpError{status: http.StatusBadRequest, Message: "The form does not name a plan."}
 	}
-	return r.act(http.MethodPost, "/sync", map[string]string{"plan": plan}, "approved")
+
+	notice := "approved"
+	if plan == client.NoPlan {
+		notice = "sync"
+	}
+
+	return r.act(http.MethodPost, "/sync", map[string]string{"plan": plan}, notice)
 }
 
 func refreshAddon(r *request) error { return r.act(http.MethodPost, "/refresh", nil, "refreshed") }

@@ -30,3 +30,14 @@ func TestAFailureIsDatedFromItsStartAndListedWhileItIsRetried(t *testing.T) {
 		"Failure sync-failed Addon failed for 20m0s: refused",
 		"Failure sync-failed Addon leaving for 10m0s: waits for a finalizer")
 }
+
+func TestACanceledSyncIsNoFailure(t *testing.T) {
+	addon := func(name string, nextTry metav1.Time) *addons.Addon {
+		return &addons.Addon{ObjectMeta: metav1.ObjectMeta{Name: name}, Status: addons.AddonStatus{
+			Phase: addons.PhaseError, Message: "why", NextTry: &nextTry, Conditions: notReady("Error", "why", 5),
+			History: []addons.HistoryEntry{{Outcome: addons.OutcomeStopped, At: ago(5)}},
+		}}
+	}
+
+	wantLines(t, list(t, addon("canceled", ago(4)), addon("failed-later", ago(2))), "Failure sync-failed Addon failed-later for 5m0s: why")
+}

@@ -13,6 +13,7 @@ import (
 	"go.temporal.io/sdk/interceptor"
 	"go.temporal.io/sdk/temporal"
 
+	"example.com/fairlead/internal/pkg/unplanned"
 	"example.com/fairlead/temporal/wire"
 )
 
@@ -58,6 +59,10 @@ func (a *activityFailures) ExecuteActivity(ctx context.Context, in *interceptor.
 		return result, err
 	}
 
+	if waiting, ok := errors.AsType[*wire.StillWaiting](err); ok {
+		return wire.StillWaiting{For: Scrub(waiting.For), After: waiting.After}, nil
+	}
+
 	var step *temporal.ApplicationError
 	if errors.As(err, &step) && step.Type() == wire.FailureStep {
 		return nil, err // its detail is the activity's result
@@ -67,10 +72,16 @@ func (a *activityFailures) ExecuteActivity(ctx context.Context, in *interceptor.
 	if info.WorkflowType != nil && managesProxy(info.WorkflowType.Name) && !c.NonRetryable {
 		c.After = backOff(c.After, time.Since(info.ScheduledTime))
 	}
+
+	detail := wire.FailureDetail{Attempt: info.Attempt, Run: info.WorkflowExecution.RunID}
+	if failed, ok := errors.AsType[*unplanned.Error](err); ok {
+		detail.Change = wire.AddonChange{Hash: failed.Hash, Revision: failed.Revision}
+	}
+
 	o := temporal.ApplicationErrorOptions{
 		NonRetryable:   c.NonRetryable,
 		NextRetryDelay: c.After,
-		Details:        []any{wire.FailureDetail{Attempt: info.Attempt, Run: info.WorkflowExecution.RunID}},
+		Details:        []any{detail},
 	}
 	if c.Benign {
 		o.Category = temporal.ApplicationErrorCategoryBenign

@@ -76,6 +76,8 @@ type AddonClaim struct {
 	Generation int64  `json:"generation,omitempty"`
 	Inputs     string `json:"inputs,omitempty"`
 	Deleting   bool   `json:"deleting,omitempty"`
+	// Spec identifies the settings that a plan depends on. Unlike Inputs, it ignores approvals and requests.
+	Spec string `json:"spec,omitempty"`
 	// Uninstall is true if the deletion also removes the add-on's objects.
 	Uninstall bool `json:"uninstall,omitempty"`
 	// Eject is true if the deletion leaves the add-on's objects to Helm, which then manages them as a release.

@@ -1,5 +1,7 @@
 package wire
 
+import "time"
+
 // ActivityAddonHold polls until an add-on's holds change. Its input is an AddonHolds, and so is its result.
 const ActivityAddonHold = "AwaitHold"
 
@@ -33,4 +35,7 @@ type AddonHolds struct {
 	Schedule AddonHold `json:"schedule,omitzero"`
 	// Note says what the followed clusters could not vouch for, if they do not hold the plan.
 	Note string `json:"note,omitempty"`
+
+	// WaitingSince, in the input of ActivityAddonHold, allows the result StillWaiting.
+	WaitingSince time.Time `json:"waitingSince,omitzero"`
 }

@@ -275,7 +275,7 @@ type AddonReleaseInput struct {
 // payload of SignalSync and UpdateSync, where the Addon field is left empty.
 type SyncInput struct {
 	Addon AddonRef `json:"addon,omitzero"`
-	// Plan is the hash to approve. Empty means the plan in the status.
+	// Plan is the hash to approve. Empty means the plan in the status. See also NoPlan.
 	Plan string `json:"plan,omitempty"`
 	// Who names the requester in the sync history.
 	Who string `json:"who,omitempty"`

@@ -43,4 +43,12 @@ type FailureDetail struct {
 	Attempt int32 `json:"attempt"`
 	// Run is the ID of the workflow run that scheduled the attempt.
 	Run string `json:"run,omitempty"`
+	// Change is set if a preview has fetched new content, and cannot render or plan it.
+	Change AddonChange `json:"change,omitzero"`
+}
+
+// AddonChange identifies content of an add-on's source that is not applied.
+type AddonChange struct {
+	Hash     string `json:"hash,omitempty"`
+	Revision string `json:"revision,omitempty"`
 }

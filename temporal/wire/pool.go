@@ -10,6 +10,9 @@ const (
 	ActivityReconcilePool = "ReconcilePool"
 )
 
+// AnnotationRetiredBecause says why a pool has begun to drain a Managed member. It becomes Claim.DeletedBecause.
+const AnnotationRetiredBecause = "crawl.example.com/retired-because"
+
 // PoolRef identifies a ProxyPool.
 type PoolRef struct {
 	Namespace string `json:"namespace"`

@@ -80,6 +80,8 @@ type Claim struct {
 	// of releases up to 0.7.0, the object's workflow runs every step itself. Operation is status.operation.
 	Operations bool   `json:"operations,omitempty"`
 	Operation  string `json:"operation,omitempty"`
+	// DeletedBecause says why its pool has deleted the Proxy, if it has.
+	DeletedBecause string `json:"deletedBecause,omitempty"`
 
 	Stored ProxyStatus `json:"stored"`
 }
@@ -258,6 +260,8 @@ type InstanceInput struct {
 	Retain bool `json:"retain,omitempty"`
 	// Settled means that the outcome of every earlier ActivityCreate is known.
 	Settled bool `json:"settled,omitempty"`
+	// WaitingSince allows the result StillWaiting.
+	WaitingSince time.Time `json:"waitingSince,omitzero"`
 }
 
 // Instance states, as providers report them.

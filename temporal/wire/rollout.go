@@ -1,5 +1,7 @@
 package wire
 
+import "time"
+
 // TurnInput is the input of ActivityTurn, which reports whether the Proxy has a turn: permission to start a
 // voluntary replacement within the provider's maxUnavailable.
 type TurnInput struct {
@@ -11,6 +13,8 @@ type TurnInput struct {
 	Sequence int64 `json:"sequence"`
 	// Wait makes the activity retry until the turn is granted, instead of returning false.
 	Wait bool `json:"wait,omitempty"`
+	// WaitingSince allows the result StillWaiting.
+	WaitingSince time.Time `json:"waitingSince,omitzero"`
 }
 
 // A reason of the Provisioned condition.

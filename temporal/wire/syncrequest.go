@@ -1,6 +1,7 @@
 package wire
 
 import (
+	"cmp"
 	"encoding/json"
 	"maps"
 	"regexp"
@@ -13,11 +14,17 @@ import (
 // planHashLength is the length of a plan's hash, which is SHA-256 in base32hex.
 const planHashLength = 52
 
+// NoPlan, as the plan of a sync request, approves nothing. The request only retries a failed add-on, or its tests.
+const NoPlan = "none"
+
 var (
 	// wordPattern matches the words of JSON text. It also matches escapes, so that none becomes part of a word.
 	wordPattern = regexp.MustCompile(`\\u....|\\.|[0-9a-z]+`)
 	// planKeyPattern matches the unknown keys that are meant to name a plan.
 	planKeyPattern = regexp.MustCompile(`(?i)^(plan[-_ ]?(hash|id)|hash)$`)
+	// These match the keys with which a request can object to the sync.
+	approveKeyPattern = regexp.MustCompile(`(?i)^approved?$`)
+	dryRunKeyPattern  = regexp.MustCompile(`(?i)^dry[-_ ]?run$`)
 	// shortHashPattern matches a hash as `fairlead addon history` prints it.
 	shortHashPattern = regexp.MustCompile(`^[0-9a-v]{12}$`)
 )
@@ -34,22 +41,17 @@ func ParseSync(payload SyncPayload) SyncInput {
 	words := wordPattern.FindAllString(strings.ToLower(string(data)), -1)
 	hashes := slices.DeleteFunc(words, func(word string) bool { return len(word) != planHashLength })
 
-	var (
-		fields  map[string]json.RawMessage
-		unknown []string
-	)
+	var unknown []string
 
-	_ = json.Unmarshal(data, &fields) // other payloads have no keys
-
-	//workflowcheck:ignore the keys are sorted
-	keys := slices.Sorted(maps.Keys(fields))
-
+	keys, fields := fieldsOf(payload)
 	for _, key := range keys {
 		if slices.Contains([]string{"plan", "who", "addon"}, strings.ToLower(key)) {
 			continue
 		}
 
-		unknown = append(unknown, key)
+		if !approveKeyPattern.MatchString(key) && !dryRunKeyPattern.MatchString(key) {
+			unknown = append(unknown, key)
+		}
 
 		// A truncated hash must match no plan, instead of any plan.
 		var value string
@@ -70,7 +72,34 @@ func ParseSync(payload SyncPayload) SyncInput {
 		req.Refusal = `its input is not of the form {"plan": "HASH", "who": "NAME"}`
 	}
 
+	req.Refusal = cmp.Or(req.Refusal, SyncObjection(payload, req.Plan))
+
 	return req
+}
+
+// SyncObjection returns why a well-formed request is not an approval, or "". plan is the plan that ParseSync has found
+// in it. An unclear value counts as an objection, because a sync cannot be taken back.
+func SyncObjection(payload SyncPayload, plan string) string {
+	keys, fields := fieldsOf(payload)
+
+	for _, key := range keys {
+		value := strings.ToLower(strings.Trim(string(fields[key]), `" `))
+		empty := value == "" || value == "null"
+		yes := slices.Contains([]string{"true", "yes", "y", "1"}, value) || (!empty && value == plan)
+		no := slices.Contains([]string{"false", "no", "n", "0", "none"}, value) || empty
+		namesPlan := strings.EqualFold(key, "plan") || planKeyPattern.MatchString(key)
+
+		switch {
+		case approveKeyPattern.MatchString(key) && !yes:
+			return key + " is not true, so nothing is applied"
+		case dryRunKeyPattern.MatchString(key) && !no:
+			return "a dry run applies nothing; `fairlead addon diff` shows the plan"
+		case namesPlan && empty && plan == "":
+			return key + " is empty; pass the plan's hash, or omit the key to approve the plan that is waiting"
+		}
+	}
+
+	return ""
 }
 
 // DecodeSync reads only the keys "plan" and "who" of a sync request. ok is false if the payload has another type.
@@ -80,6 +109,14 @@ func DecodeSync(payload SyncPayload) (req SyncInput, ok bool) {
 	err := converter.GetDefaultDataConverter().FromPayload(payload.Payload(), &known)
 
 	return SyncInput{Plan: known.Plan, Who: known.Who}, err == nil
+}
+
+// fieldsOf returns the sorted keys of a JSON object, and their values.
+func fieldsOf(payload SyncPayload) (keys []string, fields map[string]json.RawMessage) {
+	_ = json.Unmarshal(payload.Payload().GetData(), &fields) // other payloads have no keys
+
+	//workflowcheck:ignore the keys are sorted
+	return slices.Sorted(maps.Keys(fields)), fields
 }
 
 // isShortHash tells a shortened hash from a word, which has no digit, and from a commit ID, which has no letter after f.

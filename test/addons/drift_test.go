@@ -54,8 +54,8 @@ func healsDrift(e env) {
 	// reconcile that a late signal started.
 	e.edit(`{"spec":{"source":{"helm":{"version":"2.0.0"}}}}`, addons.PhaseError)
 	e.editConfigMap()
-	s := e.awaitHeals(2)
-	e.contains(s.History[2].Message, "healed: update ConfigMap s-drift/a (.data.a changed by rival)")
+	s := e.await("the failed change and another heal", func(s addons.AddonStatus) bool { return len(s.History) == 4 })
+	e.contains(s.History[3].Message, "healed: update ConfigMap s-drift/a (.data.a changed by rival)")
 	if s.Phase != addons.PhaseError {
 		e.Errorf("healing hid the source's failure: phase %s", s.Phase)
 	}

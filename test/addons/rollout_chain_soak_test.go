@@ -38,7 +38,7 @@ func TestSoakHoldStaysInOneRun(t *testing.T) {
 	held := p.production.awaitHold("shop", "is soaking in staging")
 	temporal, id := p.production.temporal(), wire.AddonID(wire.AddonRef{Name: held.Name, UID: string(held.UID)})
 	run, before := p.production.awaitPolls(temporal, id, 3)
-	sameRun, after := p.production.awaitPolls(temporal, id, 10)
+	sameRun, after := p.production.awaitPolls(temporal, id, 4)
 	if sameRun != run || after != before {
 		t.Errorf("polling took run %s with %d events to run %s with %d", run, before, sameRun, after)
 	}
@@ -116,19 +116,22 @@ func (s *stage) temporal() temporalclient.Client {
 	return localtest.DialTemporal(s, flag("--temporal-address"), flag("--temporal-namespace"))
 }
 
-// awaitPolls waits until a workflow has checked its hold n times, and returns its run and the length of its history.
-func (s *stage) awaitPolls(temporal temporalclient.Client, id string, n int32) (run string, events int64) {
+// awaitPolls waits until a workflow has sent n heartbeats from the first attempt of its hold, and returns its run and the length of its history.
+func (s *stage) awaitPolls(temporal temporalclient.Client, id string, n int) (run string, events int64) {
+	heartbeats := map[time.Time]bool{}
+
 	eventually.Within(s, "the hold is polled", timeout, func() bool {
 		described, err := temporal.DescribeWorkflow(s.Context(), id, "")
 		s.must(err)
 		info := described.RawResponse.GetWorkflowExecutionInfo()
 		run, events = info.GetExecution().GetRunId(), info.GetHistoryLength()
 		for _, pending := range described.RawResponse.GetPendingActivities() {
-			if pending.GetActivityType().GetName() == wire.ActivityAddonHold && pending.GetAttempt() >= n {
-				return true
+			if pending.GetActivityType().GetName() == wire.ActivityAddonHold && pending.GetAttempt() == 1 {
+				heartbeats[pending.GetLastHeartbeatTime().AsTime()] = true
 			}
 		}
-		return false
+
+		return len(heartbeats) >= n
 	})
 	return run, events
 }

@@ -2,6 +2,7 @@ package addon
 
 import (
 	"testing"
+	"time"
 
 	"go.temporal.io/sdk/testsuite"
 
@@ -91,5 +92,44 @@ func TestLostApprovedPlanIsRecomputed(t *testing.T) {
 	o.expectPhase(t, wire.AddonSynced)
 	if last := o.history[len(o.history)-1]; last.Approver.Name != "ann" {
 		t.Errorf("last history entry = %+v", last)
+	}
+}
+
+func TestRetryOfAManualSyncStopsAtThePlan(t *testing.T) {
+	for _, version := range []int{8, Version} {
+		o := newFake()
+		o.claim.ManualSync = true
+		o.fail = unplannable("")
+		state := o.runOnce(t, nil, nil)
+		o.fail = nil
+
+		env := environment()
+		o.register(env)
+		env.RegisterDelayedCallback(func() { env.SignalWorkflow(wire.SignalSync, nil) }, time.Second)
+		env.ExecuteWorkflow(Workflow, Input{Addon: ref, Version: version, State: state})
+		o.expectPhase(t, wire.AddonOutOfSync)
+
+		if o.claim.Approve != wire.NoPlan {
+			t.Errorf("version %d: the request names plan %q, want %q", version, o.claim.Approve, wire.NoPlan)
+		}
+	}
+}
+
+func TestUpdateThatObjectsIsRejected(t *testing.T) {
+	o := newFake()
+	o.claim.ManualSync = true
+
+	var rejection error
+
+	o.runOnce(t, o.runOnce(t, nil, nil), func(env *testsuite.TestWorkflowEnvironment) {
+		wake(env)
+		env.RegisterDelayedCallback(func() {
+			env.UpdateWorkflow(wire.UpdateSync, "1", &testsuite.TestUpdateCallback{OnReject: func(err error) { rejection = err }}, map[string]bool{"dryRun": true})
+		}, time.Millisecond)
+	})
+	o.expectPhase(t, wire.AddonOutOfSync)
+
+	if rejection == nil {
+		t.Error("the update was accepted")
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"go.temporal.io/sdk/workflow"
 
 	"example.com/fairlead/temporal/wire"
+	"example.com/fairlead/workflows/internal/loop"
 )
 
 // rejectedDelay is the wait after the API server permanently rejects a status.
@@ -29,13 +30,27 @@ func (r *run) preview(ctx workflow.Context, claim wire.AddonClaim) error {
 		summary = fmt.Sprintf("plan the rollback to revision %d", sync.RollbackTo)
 	}
 	if err := r.runLong(ctx, claim, withPreviewOptions(ctx, summary), wire.ActivityAddonPreview, in, &p); err != nil {
-		return r.handleFailure(ctx, err, claim)
+		return r.previewFailed(ctx, err, claim)
 	}
+
+	if p.Rollback.Revision == 0 { // a rollback does not read the source
+		r.state.Known = change{Spec: claim.Spec}
+	}
+
+	if f := r.state.Failure; f != nil {
+		f.Change = nil
+	}
+
 	r.state.Work.Preview, r.state.Retired = &p, p.Retired
 	return nil
 }
 
 func (r *run) publish(ctx workflow.Context, s Step) error {
+	if s.unplanned {
+		r.state.Known = *r.state.Failure.Change
+		r.setOperationFailure(s.Ended.Message)
+	}
+
 	if r.state.Work.Ended == nil {
 		r.state.Work.Ended = s.Ended
 	}
@@ -64,7 +79,7 @@ func (r *run) publish(ctx workflow.Context, s Step) error {
 
 // publishFailed handles a failed status write. After a permanent rejection, it waits before the next attempt.
 func (r *run) publishFailed(ctx workflow.Context, err error) error {
-	if ctx.Err() != nil || failureType(err) != wire.FailurePermanent {
+	if ctx.Err() != nil || loop.FailureType(err) != wire.FailurePermanent {
 		return r.reclaim(ctx, err)
 	}
 	workflow.GetLogger(ctx).Error("the API server rejected the status", "error", err)
@@ -109,7 +124,7 @@ func (r *run) apply(ctx workflow.Context, s Step, claim wire.AddonClaim) error {
 	if err := r.runLong(ctx, claim, withLongOptions(ctx, asRollback(r.state.Work.Preview, applySummaries[s.Part]), applyWindow), wire.ActivityAddonApply, in, &applied); err != nil {
 		// FailureLost means that the stored plan is missing. The next preview computes and stores it again. If
 		// that plan is different, it needs a new approval.
-		if failureType(err) == wire.FailureLost {
+		if loop.FailureType(err) == wire.FailureLost {
 			r.state.LostPlan = s.Plan
 			r.state.Sync.PlanHash, r.state.Sync.Approver = "", wire.Approver{}
 		}

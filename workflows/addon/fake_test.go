@@ -182,13 +182,16 @@ func (o *fake) register(env registry) {
 	add(wire.ActivityAddonHeal, func(_ context.Context, in wire.AddonDrift) (wire.AddonHealed, error) {
 		return wire.AddonHealed{Summary: in.Objects[0], Inventory: "healed", Health: wire.AddonHealth{Status: wire.Healthy}}, o.do(wire.ActivityAddonHeal)
 	})
-	add(wire.ActivityAddonHold, func(_ context.Context, was wire.AddonHolds) (wire.AddonHolds, error) {
+	add(wire.ActivityAddonHold, func(_ context.Context, was wire.AddonHolds) (any, error) {
 		err := o.do(wire.ActivityAddonHold)
 		o.mu.Lock()
 		defer o.mu.Unlock()
+
+		was.WaitingSince = time.Time{}
 		if o.holds == was {
-			err = retryableFailure(wire.FailureNotYet)
+			return wire.StillWaiting{For: "the hold", After: 200 * time.Millisecond}, err
 		}
+
 		return o.holds, err
 	})
 	add(wire.ActivityAddonHook, o.runHook)

@@ -1,9 +1,18 @@
 package addon
 
 import (
+	"time"
+
 	"go.temporal.io/sdk/workflow"
 
 	"example.com/fairlead/temporal/wire"
+	"example.com/fairlead/workflows/internal/poll"
+)
+
+// In the first attempt of a hold's poll, checks are up to 45 s apart, and each sends one heartbeat.
+const (
+	holdAttempt   = 15 * time.Minute
+	holdHeartbeat = 75 * time.Second
 )
 
 // waitsForSchedule reports whether a freeze or a closed window stops the next step. A window that closes lets a
@@ -37,14 +46,22 @@ func (r *run) awaitHolds(ctx workflow.Context, selector workflow.Selector) {
 	if r.state.Holds == nil {
 		return
 	}
+
+	in := *r.state.Holds
+	if r.state.Version >= 9 {
+		in.WaitingSince = workflow.Now(ctx)
+	}
+
 	options := withHoldOptions(ctx, "wait: "+truncateSummary(r.state.Stored.Hold.Message))
-	selector.AddFuture(workflow.ExecuteActivity(options, wire.ActivityAddonHold, *r.state.Holds), func(workflow.Future) { r.dirty = true })
+	selector.AddFuture(poll.Execute[wire.AddonHolds](options, wire.ActivityAddonHold, in, in.WaitingSince), func(workflow.Future) { r.dirty = true })
 }
 
 // withHoldOptions configures the poll of the holds, which has no deadline.
 func withHoldOptions(ctx workflow.Context, summary string) workflow.Context {
-	ctx = withWaitOptions(ctx, summary, previewWindow)
+	ctx = withWaitOptions(ctx, summary, holdAttempt)
 	options := workflow.GetActivityOptions(ctx)
 	options.ScheduleToCloseTimeout, options.WaitForCancellation = 0, false
+	options.HeartbeatTimeout = holdHeartbeat
+
 	return workflow.WithActivityOptions(ctx, options)
 }

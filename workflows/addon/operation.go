@@ -6,6 +6,7 @@ import (
 	"go.temporal.io/sdk/workflow"
 
 	"example.com/fairlead/temporal/wire"
+	"example.com/fairlead/workflows/internal/loop"
 	"example.com/fairlead/workflows/internal/operation"
 )
 
@@ -20,15 +21,30 @@ type handover struct {
 	HealthChanged bool            `json:"healthChanged,omitempty"`
 }
 
-// Operation is the workflow of one sync, rollback or uninstall. Workflow starts it as a child if the claim has
-// Operations set. Register it under each name in wire.AddonOperations.
+// ending returns how an operation ends before the next step, or the zero value if it runs that step. It is pure.
+type ending func(op *operation.Record, s *State, c wire.AddonClaim, next Step) operation.Outcome
+
+// Operation is SyncAddon, RollBackAddon or UninstallAddon, whichever its input names.
+// A program may register it under each of these names instead.
 func Operation(ctx workflow.Context, in operation.Handover[handover]) (operation.Handover[handover], error) {
+	return operate(ctx, in, map[string]ending{
+		wire.WorkflowAddonSync:      outcomeOfSync,
+		wire.WorkflowAddonRollback:  outcomeOfRollback,
+		wire.WorkflowAddonUninstall: outcomeOfUninstall,
+	}[in.Type])
+}
+
+// operate runs the loop of Workflow until the operation ends. Workflow starts operations if the claim has Operations set.
+func operate(ctx workflow.Context, in operation.Handover[handover], outcomeOf ending) (operation.Handover[handover], error) {
 	r := newRun(ctx, in.Run.Input)
 	r.op = &in.Record
+	r.outcomeOf = outcomeOf
 	r.takeOver(in.Run)
 
+	r.announce(ctx)
+
 	done, err := r.runSteps(ctx)
-	for !done && err == nil && !r.historyFull(ctx) {
+	for !done && err == nil && !loop.HistoryFull(ctx) {
 		r.dirty = r.dirty || r.reclaimLater
 		done, err = r.awaitAndReconcile(ctx)
 	}
@@ -44,17 +60,30 @@ func Operation(ctx workflow.Context, in operation.Handover[handover]) (operation
 	return operation.Close(ctx, r.addon, in, r.outcome)
 }
 
+// announce makes status.operation name an operation that starts with no new status, such as a run of the tests.
+func (r *run) announce(ctx workflow.Context) {
+	if r.state.Version < 9 || r.dirty || Next(r.state, r.claimed, workflow.Now(ctx)).Kind == Publish {
+		return
+	}
+
+	step := Step{Status: r.state.Stored}
+	step.Status.Sequence++
+	step.Status.Sync = cloneSync(r.state.Sync)
+	_ = r.publish(ctx, step) // its only error is a cancellation, which the next step returns too
+}
+
 // runOperation runs the given step, and those that follow it, in a child workflow.
 func (r *run) runOperation(ctx workflow.Context, first Step) error {
 	op := newOperation(&r.state, r.addon, r.claimed, first)
 	r.state.Operations = max(r.state.Operations, wire.OperationNumber(r.claimed.Operation)) + 1
 	id := wire.OperationID(wire.AddonID(r.addon), op.Type, r.state.Operations)
-	workflow.SetCurrentDetails(ctx, append(op.Facts, "running: "+id).Markdown())
 
 	child := &operation.Child[handover, signal]{
 		ID:     id,
+		Legacy: r.state.Version < 9,
 		Listen: func(s workflow.Selector) { r.inbox.add(s, r) },
 		Show:   func(p operation.Progress) { _ = upsert(ctx, p) }, // the attributes are valid
+		Brief:  isBrief(&r.state, r.claimed),
 		AfterEvent: func() {
 			if len(r.syncRequests) > 0 && r.writeSyncRequests(ctx) == nil {
 				r.onSignal(signal{})
@@ -78,7 +107,11 @@ func (r *run) runOperation(ctx workflow.Context, first Step) error {
 		r.takeOver(out.Run)
 		r.state.recordOperation(id, out.Record)
 	case child.Interrupted != "":
-		r.interrupted = &wire.AddonSyncEnd{Operation: id, Message: child.Interrupted}
+		r.interrupted = &wire.AddonSyncEnd{Operation: id, Outcome: wire.OutcomeStopped, Message: child.Interrupted}
+
+		if child.Failed {
+			r.interrupted.Outcome = wire.OutcomeFailed
+		}
 	}
 
 	for _, s := range child.Signals {
@@ -94,8 +127,8 @@ func (r *run) operationEnds(ctx workflow.Context, next Step) bool {
 		return false
 	}
 
-	r.outcome = outcomeOf(r.op, &r.state, r.claimed, next)
-	if r.outcome.Status == "" && next.Kind != Publish {
+	r.outcome = r.outcomeOf(r.op, &r.state, r.claimed, next)
+	if r.outcome.Status == "" && reportsBefore(&r.state, next) {
 		r.op.Report(ctx, progressOf(r.state.Stored))
 	}
 
@@ -122,18 +155,18 @@ func (s *State) recordOperation(id string, op operation.Record) {
 	}
 }
 
-// recordInterruption reports an operation that a user canceled or terminated, once a claim has shown how far it got.
+// recordInterruption reports an operation that ended without a result, once a claim has shown how far it got.
 // The desired state is unchanged, so the work resumes after the first retry delay. That leaves time to suspend the add-on.
 func (r *run) recordInterruption(ctx workflow.Context) {
 	interrupted := r.interrupted
 	r.interrupted = nil
 
 	unfinished := r.state.Sync != nil || r.state.Stored.Tests.Result == wire.TestsPending
-	if interrupted == nil || !unfinished {
+	if interrupted == nil || (!unfinished && interrupted.Outcome == wire.OutcomeStopped) {
 		return
 	}
 
-	end := r.state.historyEntry(wire.OutcomeStopped, interrupted.Message, workflow.Now(ctx))
+	end := r.state.historyEntry(interrupted.Outcome, interrupted.Message, workflow.Now(ctx))
 	end.Revision = r.state.Stored.Revision
 	end.Operation = interrupted.Operation
 	r.state.Work.Ended = &end

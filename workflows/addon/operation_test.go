@@ -39,6 +39,7 @@ var wantOperations = map[string]string{
 	"parent-terminated":                  "sync Canceled, sync Completed",
 	"parent-canceled":                    "sync Canceled, sync Completed",
 	"suspended-during-a-hook":            "sync Canceled",
+	"change-without-a-plan":              "sync Completed, sync Failed, sync Completed",
 	"worker-without-operations":          "",
 }
 
@@ -63,6 +64,22 @@ var operationScenarios = map[string]func(p *player){
 	"retries-end-with-a-new-revision": func(p *player) {
 		p.failApplies(2)
 		p.moveSource(func(o *fake) { o.content = "v2" })
+	},
+	"change-without-a-plan": func(p *player) {
+		p.start()
+		p.awaitPhase(wire.AddonSynced)
+		p.Idle()
+		p.change(func(o *fake) { o.fail = unplannable("v2") })
+		p.awaitPhase(wire.AddonError)
+		p.until("the status names the operation", func(o *fake) bool { return o.claim.Operation == p.operationID(wire.WorkflowAddonSync, 2) })
+		p.Idle()
+
+		p.mu.Lock()
+		p.fail = nil
+		p.content = "v2"
+		p.mu.Unlock()
+		p.Signal(wire.SignalSync, nil)
+		p.awaitPhase(wire.AddonSynced)
 	},
 	"tests-wait-for-health": func(p *player) {
 		p.claim.Test = true
@@ -159,7 +176,7 @@ func TestSyncThatIsOvertakenBeforeItsTestsIsCanceled(t *testing.T) {
 	op := operation.Record{Type: wire.WorkflowAddonSync, Subject: "v1"}
 	s := State{Stored: wire.AddonStatus{AppliedHash: "v1", Tests: wire.AddonTests{Result: wire.TestsPending}}, Work: Work{Preview: &wire.AddonPreview{Hash: "v2"}}}
 
-	got := outcomeOf(&op, &s, wire.AddonClaim{}, Step{Kind: Apply})
+	got := outcomeOfSync(&op, &s, wire.AddonClaim{}, Step{Kind: Apply})
 	if want := (operation.Outcome{Status: operation.Canceled, Message: "superseded by a newer change"}); got != want {
 		t.Errorf("outcome = %v, want %v", got, want)
 	}
@@ -171,7 +188,7 @@ func TestOperationPublishesNoPlanThatWaits(t *testing.T) {
 	s := State{Sync: &wire.AddonSync{Hash: "v2"}, Work: Work{Preview: &wire.AddonPreview{Hash: "v2"}}}
 
 	for _, phase := range []string{wire.AddonOutOfSync, wire.AddonPending, wire.AddonBlocked} {
-		got := outcomeOf(&op, &s, wire.AddonClaim{}, Step{Kind: Publish, Status: wire.AddonStatus{Phase: phase, Message: "waits"}})
+		got := outcomeOfSync(&op, &s, wire.AddonClaim{}, Step{Kind: Publish, Status: wire.AddonStatus{Phase: phase, Message: "waits"}})
 		if want := (operation.Outcome{Status: operation.Canceled, Message: "waits"}); got != want {
 			t.Errorf("%s: outcome = %v, want %v", phase, got, want)
 		}
@@ -260,5 +277,26 @@ func (p *player) must(err error) {
 
 	if err != nil {
 		p.T.Fatal(err)
+	}
+}
+
+func TestStatusNamesARunOfTheTests(t *testing.T) {
+	o := newFake()
+	state := o.runOnce(t, nil, nil)
+
+	var during string
+
+	o.claim.Test = true
+	o.fail = func(name string) error {
+		if name == wire.ActivityAddonTest {
+			during = o.claim.Operation
+		}
+
+		return nil
+	}
+	o.runOnce(t, state, wake)
+
+	if wire.OperationNumber(during) != 2 {
+		t.Errorf("status.operation = %q during the tests, want the second operation", during)
 	}
 }

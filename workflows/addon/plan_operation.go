@@ -2,13 +2,17 @@ package addon
 
 import (
 	"cmp"
-	"fmt"
+	"slices"
 
 	"example.com/fairlead/temporal/wire"
 	"example.com/fairlead/workflows/internal/operation"
 )
 
-// These pure functions divide the steps of Next between the Addon's workflow and its operations.
+// These pure functions divide the steps of Next between the Addon's workflow and its operations. What is specific to one
+// operation is in sync.go, rollback.go and uninstall.go.
+
+// briefWrites is the number of objects that take about a second to apply.
+const briefWrites = 50
 
 // needsOperation reports whether a step is the work of a sync, a rollback or an uninstall.
 func needsOperation(step Step) bool {
@@ -16,7 +20,9 @@ func needsOperation(step Step) bool {
 	case Apply, Hook, Tidy, Verify, Test, Remove:
 		return true
 	case Publish:
-		return !step.Replan && (step.Status.Phase == wire.AddonSyncing || step.Status.Phase == wire.AddonUninstalling)
+		works := step.Status.Phase == wire.AddonSyncing || step.Status.Phase == wire.AddonUninstalling
+
+		return step.unplanned || (works && !step.Replan)
 	}
 
 	return false
@@ -27,42 +33,26 @@ func subjectOf(s *State, c wire.AddonClaim) string {
 	switch p := s.Work.Preview; {
 	case c.Deleting:
 		return wire.LifecycleDelete
+	case p == nil && s.hasUnlistedFailure():
+		return cmp.Or(s.Failure.Change.Content, s.Failure.Change.Spec)
 	case p == nil:
 		return ""
 	case p.Rollback.Revision > 0:
-		return fmt.Sprint("revision ", p.Rollback.Revision)
+		return subjectOfRollback(p.Rollback.Revision)
 	default:
 		return p.Hash
 	}
 }
 
-// outcomeOf returns how an operation ends before the next step, or the zero value if it runs that step.
-func outcomeOf(op *operation.Record, s *State, c wire.AddonClaim, next Step) operation.Outcome {
-	reason := endOf(op, s, c, next)
-	synced := s.Stored.AppliedHash == op.Subject && s.Stored.Tests.Result != wire.TestsPending
-	applied := s.Sync == nil && (op.Type == wire.WorkflowAddonRollback || synced)
-
-	switch {
-	case reason == "":
-		return operation.Outcome{}
-	case op.Type == wire.WorkflowAddonUninstall && next.Kind == Release && c.Uninstall:
-		return operation.Outcome{Status: operation.Completed, Message: "uninstalled; retained: " + cmp.Or(s.Work.Kept, "nothing")}
-	case applied && op.Failure == "":
-		return operation.Outcome{Status: operation.Completed, Message: s.Stored.Message}
-	}
-
-	return op.Unfinished(reason)
-}
-
-// endOf returns why the next step is not part of the operation, or "" if it is.
-func endOf(op *operation.Record, s *State, c wire.AddonClaim, next Step) string {
-	isSync := op.Type == wire.WorkflowAddonSync
-	awaitsTests := isSync && s.Sync == nil && s.Stored.Tests.Result == wire.TestsPending
-
+// endOf returns why the next step is not part of the operation, or "" if it is. inProgress says whether the state still
+// has work of the operation's type.
+func endOf(op *operation.Record, s *State, c wire.AddonClaim, next Step, inProgress bool) string {
 	switch {
 	case op.Displaced:
 		return "another workflow has taken over"
-	case s.Sync == nil && !awaitsTests, isSync && s.Sync != nil && s.Sync.RollbackTo > 0:
+	case next.unplanned && subjectOf(s, c) == op.Subject:
+		return ""
+	case !inProgress:
 		return "the sync is no longer in progress"
 	case next.Kind == End, next.Kind == Release, next.Kind == Eject:
 		return "the Addon was deleted, and its objects are retained"
@@ -70,7 +60,9 @@ func endOf(op *operation.Record, s *State, c wire.AddonClaim, next Step) string 
 		return "superseded by a newer change"
 	case publishesStop(next):
 		return next.Status.Message
-	case next.Kind != Park, op.Retry && !next.Until.IsZero(), awaitsTests && op.Failure == "":
+	case next.Kind != Park, op.Retry && !next.Until.IsZero():
+		return ""
+	case s.Sync == nil && op.Failure == "": // the tests wait until the release is healthy
 		return ""
 	}
 
@@ -90,29 +82,24 @@ func publishesStop(step Step) bool {
 // newOperation describes the operation that starts with the given step.
 func newOperation(s *State, addon wire.AddonRef, c wire.AddonClaim, first Step) operation.Record {
 	op := operation.Record{Subject: subjectOf(s, c), Facts: operation.Facts{"Add-on: " + addon.Name}, Reported: progressOf(s.Stored)}
-	if first.Kind == Publish {
+	if first.Kind == Publish && !isBrief(s, c) {
 		op.Reported = progressOf(first.Status)
 	}
 
-	switch p := s.Work.Preview; {
+	switch {
 	case c.Deleting:
-		op.Type = wire.WorkflowAddonUninstall
-		op.Summary = "Uninstall " + addon.Name
-		op.Facts.Add("trigger", "the Addon was deleted with the annotation rendimiento.ai/uninstall")
-		op.Facts.Add("revision", s.Stored.Revision)
+		describeUninstall(&op, s, addon)
+	case first.unplanned:
+		describeUnplanned(&op, s, addon, c)
 	case first.Kind == Test:
-		op.Type = wire.WorkflowAddonSync
-		op.Summary = fmt.Sprintf("Test %s at %s", addon, p.Revision)
-		op.Facts.Add("trigger", "the release's tests are due")
+		describeTests(&op, s, addon)
+	case s.Work.Preview.Rollback.Revision > 0:
+		describeRollback(&op, s, addon, c)
 	default:
-		describeSync(&op, s, addon)
-
-		if isResumed(s) {
-			op.Facts.Add("follows", c.Operation)
-		}
+		describeSync(&op, s, addon, c)
 	}
 
-	if s.Failure != nil && s.FailedSubject == op.Subject {
+	if s.Failure != nil && s.FailedSubject == op.Subject && !first.unplanned {
 		op.Retry = true
 		op.Failure = s.Failure.Message
 		op.Summary += " (retries)"
@@ -122,17 +109,9 @@ func newOperation(s *State, addon wire.AddonRef, c wire.AddonClaim, first Step) 
 	return op
 }
 
-// describeSync describes the sync or rollback of the previewed plan.
-func describeSync(op *operation.Record, s *State, addon wire.AddonRef) {
+// describePlan adds the previewed plan and its approver to the description of a sync or a rollback.
+func describePlan(op *operation.Record, s *State, c wire.AddonClaim, trigger string) {
 	p := s.Work.Preview
-	op.Type = wire.WorkflowAddonSync
-	op.Summary = fmt.Sprintf("Sync %s to %s", addon, p.Revision)
-
-	if p.Rollback.Revision > 0 {
-		op.Type = wire.WorkflowAddonRollback
-		op.Summary = fmt.Sprintf("Roll back %s to revision %d (%s)", addon, p.Rollback.Revision, p.Revision)
-	}
-
 	approver := "no approval was required"
 
 	if a := s.Sync.Approver; a.Name != "" {
@@ -144,42 +123,38 @@ func describeSync(op *operation.Record, s *State, addon wire.AddonRef) {
 		}
 	}
 
-	op.Facts.Add("trigger", triggerOf(s))
+	op.Facts.Add("trigger", trigger)
 	op.Facts.Add("approver", approver)
 	op.Facts.Add("from", p.Previous)
 	op.Facts.Add("to", p.Revision)
 	op.Facts.Add("objects", describeCounts(p.Counts))
 	op.Facts.Add("changes", p.Summary)
 	op.Facts.Add("plan", p.PlanHash)
+
+	if isResumed(s) {
+		op.Facts.Add("follows", c.Operation)
+	}
 }
 
-// triggerOf says what made the previewed plan necessary.
-func triggerOf(s *State) string {
-	switch p := s.Work.Preview; {
-	case p.Rollback.Automatic:
-		return "the upgrade failed: " + p.Rollback.Reason
-	case p.Rollback.Revision > 0:
-		return "a rollback was requested"
-	case p.Lifecycle == wire.LifecyclePrune:
-		return "the rollout has finished, so its old objects are pruned"
-	case isResumed(s):
-		return "an unfinished sync resumes"
-	case p.Hash == s.Stored.AppliedHash:
-		return "the cluster differs from the source"
-	case p.Cause != "":
-		return p.Cause
-	case !s.Stored.Adopted:
-		return "the Addon was created"
-	case p.Previous != p.Revision:
-		return "the source has another revision"
+// isBrief reports whether the operation that is due has nothing to wait for. The search attributes of the Addon's
+// workflow then show only its result.
+func isBrief(s *State, c wire.AddonClaim) bool {
+	p := s.Work.Preview
+	if s.Version < 9 || p == nil {
+		return false
 	}
 
-	return "the spec or the values changed"
+	waits := len(p.Hooks) > 0 || p.Counts.Prune+p.Counts.Replace > 0 || remediates(c, p.Lifecycle)
+
+	return !waits && p.Writes <= briefWrites
 }
 
-// isResumed reports whether an earlier operation has begun the previewed sync.
-func isResumed(s *State) bool {
-	begun := s.Stored.Sync
+// reportsBefore reports whether an operation sends its progress to the Addon's workflow before a step. Each report costs
+// that workflow a task, so only a step that waits is worth one.
+func reportsBefore(s *State, next Step) bool {
+	if s.Version < 9 {
+		return next.Kind != Publish
+	}
 
-	return begun != nil && begun.Hash == s.Work.Preview.Hash && begun.Lifecycle == s.Work.Preview.Lifecycle
+	return slices.Contains([]StepKind{Hook, Verify, Test, Remove, Park}, next.Kind)
 }

@@ -176,7 +176,7 @@ func TestAFailedHookIsRetriedAlone(t *testing.T) {
 		o.apply = nil
 		o.claim.Stored.Phase = wire.AddonSyncing // as if terminated during the sync
 		o.runOnce(t, nil, nil)
-		o.expectCalls(t, claimed, previewed, applied+wire.PartEarly, applied+wire.PartRest, published,
+		o.expectCalls(t, claimed, previewed, published, applied+wire.PartEarly, applied+wire.PartRest, published,
 			hooked+"post-install/0", published, hooked+"post-install/1", published, tidied, published)
 		o.expectPhase(t, wire.AddonSynced)
 	})

@@ -1,6 +1,7 @@
 package addon
 
 import (
+	"cmp"
 	"time"
 
 	"example.com/fairlead/temporal/wire"
@@ -26,7 +27,10 @@ import (
 //	   A signal reports a change of health, instead of a polling activity.
 //	8: syncs, rollbacks and uninstalls are child workflows. The claim's field Operations
 //	   triggers them, also in a run of version 7. A refused sync request is reported.
-const Version = 8
+//	9: a change that has no plan is a failed operation; a sync request retries a failed add-on;
+//	   a hold needs no retries; a brief sync and a short first run write fewer search attributes.
+//	   A run of version 7 or 8 moves to it when it wakes.
+const Version = 9
 
 // oldestVersion is the oldest plan version that still replays.
 const oldestVersion = 2
@@ -70,6 +74,8 @@ type State struct {
 	// Operations is the number of the last operation. FailedSubject is its subject if it failed (see subjectOf).
 	Operations    int    `json:"operations,omitempty"`
 	FailedSubject string `json:"failedSubject,omitempty"`
+	// Known is the last change that got a plan, or a history entry for its failure.
+	Known change `json:"known,omitzero"`
 }
 
 // Work holds the results of one reconcile. Each time the workflow reads the Addon again, State.merge clears every
@@ -122,6 +128,9 @@ type Failure struct {
 	Until time.Time `json:"until"`
 	// Inputs fingerprints the desired state that failed. A change triggers an immediate retry.
 	Inputs string `json:"inputs,omitempty"`
+	// Change is set if a preview failed. Revision is the source's, if the preview got that far.
+	Change   *change `json:"change,omitempty"`
+	Revision string  `json:"revision,omitempty"`
 }
 
 // The retry delay doubles from firstRetry up to maxRetry.
@@ -162,6 +171,12 @@ func (s *State) merge(c wire.AddonClaim) {
 			s.Sync = cloneSync(c.Stored.Sync)
 		}
 	}
+
+	// After an upgrade or a termination, only the status shows that the spec is not new.
+	if s.Stored.Revision != "" && s.Stored.ObservedGeneration == c.Generation {
+		s.Known.Spec = cmp.Or(s.Known.Spec, c.Spec)
+	}
+
 	if s.Failure != nil && s.Failure.Inputs != c.Inputs {
 		s.Failure = nil // the inputs changed, so retry now
 	}

@@ -60,6 +60,8 @@ type Step struct {
 	// Replan is set on the Publish step that starts an automatic rollback, or that ends a failed requested one.
 	// After publishing, the workflow clears State.Work and State.Failure, so that it previews again.
 	Replan bool
+	// unplanned is set on the Publish step that records a change which cannot be fetched, rendered or planned.
+	unplanned bool
 	// Sync is the sync to begin.
 	Sync *wire.AddonSync
 	// Plan is the digest of the plan to apply. Part selects which of the plan's objects to apply: wire.PartEarly

@@ -46,28 +46,54 @@ func (r *run) queueSyncRequest(req wire.SyncInput) {
 
 	switch {
 	case refusal == "":
-		r.syncRequests = append(r.syncRequests, req)
+		r.syncRequests = append(r.syncRequests, r.pinned(req))
 	case r.parsesSyncs() && len(r.syncRequests) <= maxPendingRequests:
 		// A worker of 0.7.0 ignores Refusal, and would take an empty Plan for the pending one.
-		r.syncRequests = append(r.syncRequests, wire.SyncInput{Plan: "none", Unknown: req.Unknown, Refusal: refusal})
+		r.syncRequests = append(r.syncRequests, wire.SyncInput{Plan: wire.NoPlan, Unknown: req.Unknown, Refusal: refusal})
 	}
 }
 
-// refusalOf returns why a request approves nothing, or "". A request needs a plan to approve, or failed tests to run
-// again. The activity decides that if this run does not know the current status.
+// refusalOf returns why a request approves nothing, or "". A request needs a plan to approve, or a failure to
+// retry. The activity decides that if this run does not know the current status.
 func (r *run) refusalOf(req wire.SyncInput) string {
-	knowsStatus := !r.neverClaimed && r.child == nil
-
 	switch {
 	case req.Refusal != "":
 		return req.Refusal
 	case tooLong(req):
 		return tooLongMessage
-	case req.Plan == "" && knowsStatus && r.state.Stored.Tests.Result != wire.TestsFailed:
+	case req.Plan == "" && r.knowsStatus() && !r.hasFailureToRetry():
 		return "no plan is waiting for approval: the add-on is " + cmp.Or(r.state.Stored.Phase, wire.AddonPending)
 	}
 
 	return ""
+}
+
+func (r *run) knowsStatus() bool { return !r.neverClaimed && r.child == nil }
+
+func (r *run) hasFailureToRetry() bool {
+	return r.state.Stored.Tests.Result == wire.TestsFailed || (!r.state.Stored.NextTry.IsZero() && r.reaches9())
+}
+
+// pinned keeps a retry from approving a plan that is published before the request is written.
+func (r *run) pinned(req wire.SyncInput) wire.SyncInput {
+	if req.Plan == "" && r.knowsStatus() {
+		req.Plan = wire.NoPlan
+	}
+
+	return req
+}
+
+// requestsToCarry returns the unwritten requests for the next run. The activity finds those that a reset has repeated in
+// the history of its own run, so a run that was reset must refuse them here.
+func (r *run) requestsToCarry(ctx workflow.Context) []wire.SyncInput {
+	info := workflow.GetInfo(ctx)
+
+	wasReset := info.OriginalRunID != "" && info.OriginalRunID != info.WorkflowExecution.RunID
+	if wasReset && len(r.syncRequests) > 0 {
+		return []wire.SyncInput{{Plan: wire.NoPlan, Refusal: "the workflow was reset; send the request again"}}
+	}
+
+	return r.syncRequests
 }
 
 func tooLong(req wire.SyncInput) bool {
@@ -116,6 +142,11 @@ func (r *run) handleSync(ctx workflow.Context) error {
 			req = wire.ParseSync(payload)
 		}
 
+		// The validator rejects an objection, so this is the replay of an update that 0.8.0 has accepted.
+		if req.Refusal == wire.SyncObjection(payload, req.Plan) {
+			req.Refusal = ""
+		}
+
 		req.Addon = r.addon
 		req.Plan = r.requestedPlan(req)
 
@@ -123,10 +154,15 @@ func (r *run) handleSync(ctx workflow.Context) error {
 			return temporal.NewNonRetryableApplicationError(refusal, wire.FailurePermanent, nil)
 		}
 
-		return workflow.ExecuteActivity(withSyncRequestOptions(ctx), wire.ActivityAddonAsk, req).Get(ctx, nil)
+		return workflow.ExecuteActivity(withSyncRequestOptions(ctx), wire.ActivityAddonAsk, r.pinned(req)).Get(ctx, nil)
 	}
 	validate := func(payload wire.SyncPayload) error {
-		if tooLong(wire.ParseSync(payload)) {
+		req := wire.ParseSync(payload)
+		if objection := wire.SyncObjection(payload, req.Plan); objection != "" {
+			return temporal.NewApplicationError(objection, wire.FailurePermanent)
+		}
+
+		if tooLong(req) {
 			return temporal.NewApplicationError(tooLongMessage, wire.FailurePermanent)
 		}
 		return nil
@@ -134,6 +170,6 @@ func (r *run) handleSync(ctx workflow.Context) error {
 
 	return workflow.SetUpdateHandlerWithOptions(ctx, wire.UpdateSync, handle, workflow.UpdateHandlerOptions{
 		Validator:   validate,
-		Description: `Approves a plan. Takes {"plan": "<hash>", "who": "<your name>"}; the hash defaults to the plan in the status`,
+		Description: `Approves a plan, or retries a failed add-on. Takes {"plan": "<hash>", "who": "<your name>"}; the hash defaults to the plan in the status`,
 	})
 }

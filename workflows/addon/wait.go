@@ -8,6 +8,7 @@ import (
 	"go.temporal.io/sdk/workflow"
 
 	"example.com/fairlead/temporal/wire"
+	"example.com/fairlead/workflows/internal/loop"
 )
 
 // settleTimeout is how long a run before version 7 polls applied objects until they are healthy. After that, the
@@ -43,7 +44,7 @@ func (r *run) sleep(ctx workflow.Context) error {
 	}
 	r.awaitHolds(wait, selector)
 	r.inbox.add(selector, r)
-	for !r.hasWork() && r.health == nil && !r.historyFull(ctx) {
+	for !r.hasWork() && r.health == nil && !loop.HistoryFull(ctx) {
 		selector.Select(ctx)
 		if ctx.Err() != nil {
 			return ctx.Err()

@@ -12,11 +12,15 @@ import (
 	"go.temporal.io/sdk/workflow"
 
 	"example.com/fairlead/temporal/wire"
+	"example.com/fairlead/workflows/internal/loop"
 	"example.com/fairlead/workflows/internal/operation"
 )
 
 // reclaimDelay is how long reclaim waits before the Addon is read again.
 const reclaimDelay = 10 * time.Second
+
+// shortRun is a little more than the number of events in a first run with one sync.
+const shortRun = 25
 
 // Workflow manages one Addon until its finalizer is removed. Each run waits for a signal, reconciles, and
 // continues as new.
@@ -45,8 +49,9 @@ func Workflow(ctx workflow.Context, in Input) error {
 		if err := ctx.Err(); err != nil { // continuing as new would drop the cancellation
 			return err
 		}
-		if r.finished(ctx) {
-			next := Input{Addon: in.Addon, Version: Version, State: &r.state, Dirty: r.dirty, Asks: r.syncRequests, Drifted: r.drifted}
+
+		if r.finished(ctx) && !isShortFirstRun(ctx, in) {
+			next := Input{Addon: in.Addon, Version: Version, State: &r.state, Dirty: r.dirty, Asks: r.requestsToCarry(ctx), Drifted: r.drifted}
 			return workflow.NewContinueAsNewError(ctx, Workflow, next)
 		}
 	}
@@ -84,20 +89,22 @@ type run struct {
 	claimed wire.AddonClaim
 	// parsesSyncs reports whether sync requests are read as in plan version 8.
 	parsesSyncs func() bool
+	// reaches9 reports whether the run may act as in plan version 9.
+	reaches9 func() bool
 
 	// child is set in the object's workflow while an operation holds the state.
 	child *operation.Child[handover, signal]
-	// op is set if this run is an operation, and outcome once that has ended.
-	op      *operation.Record
-	outcome operation.Outcome
-	// interrupted names an operation that a user canceled or terminated, until the next claim.
+	// op and outcomeOf are set if this run is an operation, and outcome once that has ended.
+	op        *operation.Record
+	outcomeOf ending
+	outcome   operation.Outcome
+	// interrupted names an operation that ended without a result, until the next claim.
 	interrupted *wire.AddonSyncEnd
 }
 
 func newRun(ctx workflow.Context, in Input) *run {
-	if in.Version > Version { // The workflow task fails, and is retried until a newer worker takes it.
-		panic(fmt.Sprintf("this worker supports plan versions up to %d, but the run uses version %d; upgrade the worker", Version, in.Version))
-	}
+	loop.RequireVersion(in.Version, Version)
+
 	r := &run{addon: in.Addon, inbox: newInbox(ctx), dirty: in.State == nil || in.Dirty, neverClaimed: in.State == nil, syncRequests: in.Asks}
 	if in.State != nil {
 		r.state = *in.State
@@ -109,6 +116,9 @@ func newRun(ctx workflow.Context, in Input) *run {
 	r.parsesSyncs = func() bool {
 		return r.state.Version >= 8 || workflow.GetVersion(ctx, "sync-requests", workflow.DefaultVersion, 1) == 1
 	}
+	r.reaches9 = func() bool {
+		return r.state.Version >= 9 || workflow.GetVersion(ctx, "plan-9", workflow.DefaultVersion, 1) == 1
+	}
 
 	return r
 }
@@ -117,6 +127,11 @@ func newRun(ctx workflow.Context, in Input) *run {
 func (r *run) awaitAndReconcile(ctx workflow.Context) (done bool, err error) {
 	if err := r.sleep(ctx); err != nil {
 		return false, err
+	}
+
+	// The run may have been idle since before the upgrade.
+	if r.op == nil && r.state.Version >= 7 && r.reaches9() {
+		r.state.Version = max(r.state.Version, 9)
 	}
 
 	if err := r.publishHealth(ctx); err != nil {
@@ -131,7 +146,7 @@ func (r *run) reconcile(ctx workflow.Context) (done bool, err error) {
 	if err := r.heal(ctx); err != nil {
 		return false, err
 	}
-	for r.dirty && !r.historyFull(ctx) {
+	for r.dirty && !loop.HistoryFull(ctx) {
 		r.inbox.drain(r)
 		r.dirty, r.reclaimLater = false, false
 		if err := r.writeSyncRequests(ctx); err != nil {
@@ -161,19 +176,22 @@ func (r *run) reconcile(ctx workflow.Context) (done bool, err error) {
 // finished reports whether the run should continue as new. A held plan stays in its run, so that the Temporal UI
 // shows the wait together with the sync that ends it.
 func (r *run) finished(ctx workflow.Context) bool {
-	return !r.dirty && !r.healthChanged && r.state.Holds == nil || r.historyFull(ctx)
+	return !r.dirty && !r.healthChanged && r.state.Holds == nil || loop.HistoryFull(ctx)
 }
 
-// historyFull reports whether Temporal suggests continuing as new.
-func (r *run) historyFull(ctx workflow.Context) bool {
-	return workflow.GetInfo(ctx).GetContinueAsNewSuggested()
+// isShortFirstRun reports whether a run should also serve the next signal, which is usually the new add-on's health.
+// Continuing as new costs a workflow task and two writes to Temporal's visibility store.
+func isShortFirstRun(ctx workflow.Context, in Input) bool {
+	events := workflow.GetInfo(ctx).GetCurrentHistoryLength() // zero if it is not known
+
+	return in.Version >= 9 && in.State == nil && events > 0 && events < shortRun && !loop.HistoryFull(ctx)
 }
 
 // runSteps runs steps until Next returns Park (there is nothing to do for now) or another claim is needed. It
 // reports whether the workflow is done.
 func (r *run) runSteps(ctx workflow.Context) (done bool, err error) {
 	for !r.dirty {
-		if r.historyFull(ctx) {
+		if loop.HistoryFull(ctx) {
 			r.dirty = true // the next run resumes the reconcile
 			break
 		}
@@ -311,19 +329,10 @@ func (r *run) reclaim(ctx workflow.Context, err error) error {
 		return err
 	}
 	r.dirty = true
-	if kind := failureType(err); (kind == wire.FailureSuperseded || kind == wire.FailureLost) && !r.superseded {
+	if kind := loop.FailureType(err); (kind == wire.FailureSuperseded || kind == wire.FailureLost) && !r.superseded {
 		r.superseded = true // The first such failure is probably a race, so retry at once. Later ones wait.
 		return nil
 	}
 	workflow.GetLogger(ctx).Warn("activity failed; reading the object again", "error", err)
 	return workflow.Sleep(ctx, reclaimDelay)
-}
-
-// failureType is the type of the application failure in err, or the empty string.
-func failureType(err error) string {
-	var app *temporal.ApplicationError
-	if errors.As(err, &app) {
-		return app.Type()
-	}
-	return ""
 }

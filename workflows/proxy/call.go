@@ -9,6 +9,8 @@ import (
 	"go.temporal.io/sdk/workflow"
 
 	"example.com/fairlead/temporal/wire"
+	"example.com/fairlead/workflows/internal/loop"
+	"example.com/fairlead/workflows/internal/poll"
 )
 
 const (
@@ -62,11 +64,16 @@ func (r *run) call(ctx workflow.Context, s Step, claim wire.Claim) error {
 			in.Patience = 0
 		}
 	}
+
+	if s.Kind == Settle || s.Kind == Vanish {
+		in.WaitingSince = r.waitingSince(ctx)
+	}
+
 	// A signal may interrupt the steps that can take long: Prepare, Settle, Vanish and a Quiet retry. A Create or
 	// Delete that is not a Quiet retry runs to its end, because it would take effect even if it were cancelled.
 	if s.Kind == Prepare || s.Kind == Settle || s.Kind == Vanish || s.Quiet && s.Kind != Disown {
 		wait, cancel := workflow.WithCancel(ctx)
-		future := workflow.ExecuteActivity(withCallOptions(wait, s), stepActivities[s.Kind], in)
+		future := poll.Execute[wire.Instance](withCallOptions(wait, s), stepActivities[s.Kind], in, in.WaitingSince)
 		r.awaitOrCancel(wait, future, cancel)
 		err := future.Get(wait, &seen)
 		if temporal.IsCanceledError(err) {
@@ -107,7 +114,7 @@ func (r *run) awaitOrCancel(ctx workflow.Context, future workflow.Future, cancel
 
 // interrupted handles the cancellation of a provider call.
 func (r *run) interrupted(ctx workflow.Context, s Step) error {
-	if !r.dirty { // no signal interrupted the call, so the workflow itself is being cancelled
+	if !r.dirty { // no signal interrupted the call, so the workflow is being cancelled, or a wait has reached its limit
 		return ctx.Err()
 	}
 	if s.Kind == Create {
@@ -155,9 +162,9 @@ func (r *run) handleFailure(ctx workflow.Context, s Step, err error) error {
 		return ctx.Err()
 	}
 	if s.Kind == Create {
-		r.createEnded(ctx, s.Entry, failedAttempt(err))
+		r.createEnded(ctx, s.Entry, loop.FailureDetail(err))
 	}
-	if failureType(err) == wire.FailureSuperseded {
+	if loop.FailureType(err) == wire.FailureSuperseded {
 		return r.reclaim(ctx, err)
 	}
 	if s.Kind == Disown { // Disown is best effort.
@@ -215,16 +222,6 @@ func (r *run) boundLostAttempt(ctx workflow.Context, e wire.Entry) {
 		rec.loseAttempt(workflow.Now(ctx))
 		rec.AttemptUntil = rec.LostUntil
 	}
-}
-
-// failedAttempt returns the attempt that caused err, or the zero value if that is unknown.
-func failedAttempt(err error) wire.FailureDetail {
-	var app *temporal.ApplicationError
-	var detail wire.FailureDetail
-	if errors.As(err, &app) && app.HasDetails() && app.Details(&detail) == nil {
-		return detail
-	}
-	return wire.FailureDetail{}
 }
 
 func (s *State) classifyFailure(step Step, err error) Trouble {

@@ -5,19 +5,12 @@
 // publish is to write the Proxy's status. The ledger is status.instances, the list of instances that exist or
 // may exist. A place is a provider's zone or host.
 //
-// Start at Next in plan.go. It takes the workflow's state and a claim, and returns one of the steps in step.go. A new
-// Managed proxy takes these:
+// The lifecycle has three operations: CreateProxy in create.go, ReplaceProxy in replace.go and DeleteProxy in delete.go.
+// Each file lists the operation's steps, and decides when it starts and how it ends. Between operations, the workflow
+// waits for a signal (signals.go). The prober's first result makes the Proxy Ready.
 //
-//   - Enter, Publish: Chooses a zone or host, and records the instance in the ledger, status.instances, before it can
-//     exist. See placement.go, ledger.go, status.go.
-//   - Prepare, Create, Settle: Calls the provider, and waits until the instance runs. See plan_managed.go, call.go.
-//   - Park: Waits for a signal. The prober's first result makes the Proxy Ready. See signals.go.
-//
-// A replacement (replace.go, rollout.go) takes AwaitTurn, Drain, Delete and Vanish, and then starts again at Enter. A
-// deletion ends with Release, once the ledger is empty.
-//
-// The steps of a creation, a replacement or a deletion run in a child workflow, with the same loop. plan_operation.go
-// decides where such an operation starts and ends, and operation.go passes the state to it and back.
+// An operation is a child workflow that runs the same loop; operation.go passes the state to it and back. In both, Next
+// in plan.go takes the state and a claim, and returns one of the steps in step.go.
 //
 // Reading the Proxy and writing its status are local activities, which skip the task queue. If one fails or takes over
 // 4 s, the regular activity takes over.
@@ -35,7 +28,7 @@
 //
 // # Replacement turns
 //
-// The pending activity AwaitReplacementTurn names the Proxies that hold the provider's turns. An edit or request for
+// The timer after AwaitReplacementTurn names the Proxies that hold the provider's turns. An edit or request for
 // an unhealthy instance needs no turn, and neither does a change to mode External. At most 2,000 turns are granted at
 // once, and they survive restarts. A replace annotation over 256 bytes appears as a hash in status.observedReplace.
 package proxy

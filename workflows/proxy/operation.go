@@ -21,7 +21,7 @@ type operations struct {
 	Count int `json:"count,omitempty"`
 	// Unfinished is the last one, if it did not complete and may still be resumed.
 	Unfinished *operation.Record `json:"unfinished,omitempty"`
-	// Interrupted says that a user canceled or terminated the last one. The next starts at ResumeAt.
+	// Interrupted says why the last one ended without a result. The next starts at ResumeAt.
 	Interrupted string    `json:"interrupted,omitempty"`
 	ResumeAt    time.Time `json:"resumeAt,omitzero"`
 }
@@ -35,17 +35,32 @@ type handover struct {
 	Superseded bool       `json:"superseded,omitempty"`
 }
 
-// Operation is the workflow of one creation, replacement or deletion. Workflow starts it as a child if the claim has
-// Operations set. Register it under each name in wire.ProxyOperations.
+// ending returns how an operation ends before the next step, or the zero value if it runs that step. It is pure.
+type ending func(op *operation.Record, s *State, c wire.Claim, next Step) operation.Outcome
+
+// Operation is CreateProxy, ReplaceProxy or DeleteProxy, whichever its input names.
+// A program may register it under each of these names instead.
 func Operation(ctx workflow.Context, in operation.Handover[handover]) (operation.Handover[handover], error) {
+	return operate(ctx, in, map[string]ending{
+		wire.WorkflowProxyCreate:  outcomeOfCreation,
+		wire.WorkflowProxyReplace: outcomeOfReplacement,
+		wire.WorkflowProxyDelete:  outcomeOfDeletion,
+	}[in.Type])
+}
+
+// operate runs the loop of Workflow until the operation ends. Workflow starts operations if the claim has Operations set.
+func operate(ctx workflow.Context, in operation.Handover[handover], outcomeOf ending) (operation.Handover[handover], error) {
 	r := newRun(ctx, in.Run.Input)
 	r.op = &in.Record
+	r.outcomeOf = outcomeOf
 	r.takeOver(in.Run)
 
 	// The parent's claim counts as this run's own. A reset changes the run ID, but not the original one.
 	if r.claimed.Run != "" {
 		r.claimedBy = cmp.Or(workflow.GetInfo(ctx).OriginalRunID, r.claimed.Run)
 	}
+
+	r.announce(ctx)
 
 	done, err := r.runSteps(ctx)
 	if !done && err == nil {
@@ -62,15 +77,26 @@ func Operation(ctx workflow.Context, in operation.Handover[handover]) (operation
 	return operation.Close(ctx, r.proxy, in, r.outcome)
 }
 
+// announce makes status.operation name an operation that starts with no new status, such as a retry.
+func (r *run) announce(ctx workflow.Context) {
+	if r.state.Version < 9 || r.dirty || r.state.Refused != nil || isBookkeeping(Next(r.state, r.claimed, workflow.Now(ctx))) {
+		return
+	}
+
+	step := Step{Status: r.state.Stored}
+	step.Status.Sequence++
+	_ = r.publish(ctx, step) // its only error is a cancellation, which the next step returns too
+}
+
 // runOperation runs the next steps in a child workflow.
 func (r *run) runOperation(ctx workflow.Context, op operation.Record) error {
 	number := max(r.state.Operations.Count, wire.OperationNumber(r.claimed.Operation)) + 1
 	r.state.Operations = operations{Count: number}
 	id := wire.OperationID(wire.ProxyID(r.proxy), op.Type, number)
-	workflow.SetCurrentDetails(ctx, append(op.Facts, "running: "+id).Markdown())
 
 	child := &operation.Child[handover, signal]{
 		ID:         id,
+		Legacy:     r.state.Version < 9,
 		Attributes: []temporal.SearchAttributeUpdate{wire.KeyProvider.ValueSet(op.Reported.Provider), wire.KeyReason.ValueSet(operationReasons[op.Type])},
 		Listen:     func(s workflow.Selector) { r.inbox.add(s, r) },
 		Show:       func(p operation.Progress) { _ = upsert(ctx, p) }, // the attributes are valid
@@ -113,7 +139,7 @@ func (r *run) operationEnds(ctx workflow.Context, next Step) bool {
 		r.op.Failure = failureOf(&r.state, next)
 	}
 
-	r.outcome = outcomeOf(r.op, &r.state, r.claimed, next)
+	r.outcome = r.outcomeOf(r.op, &r.state, r.claimed, next)
 	if r.outcome.Status == "" && !isBookkeeping(next) {
 		r.op.Report(ctx, progressOf(r.state.Stored))
 	}

@@ -27,6 +27,7 @@ var operationScenarios = map[string]func(p *player){
 		p.startDrain()
 		p.change(failActivities(map[string]error{wire.ActivityCreate: failure(wire.FailureQuota, false)}))
 		p.until("some retries", func(o *fake) bool { return len(o.inputs[wire.ActivityCreate]) > 4 })
+		p.until("the status names the retries", func(o *fake) bool { return o.claim.Operation == p.operationID(wire.WorkflowProxyReplace, 3) })
 		p.change(failActivities(nil))
 		p.makeReady()
 		p.change(func(o *fake) { o.claim.Deleting = true })

@@ -102,41 +102,6 @@ func nextInWrongCluster(s State, want wire.Claim, now time.Time) Step {
 	return v.step
 }
 
-func decideDeleting(s State, want wire.Claim, now time.Time) decision {
-	if want.SkipCleanup {
-		return decideAbandon(s, want)
-	}
-	if len(s.Ledger) == 0 {
-		return decision{wire.PhaseDeleting, wire.ReasonDeleting, message{}, Step{Kind: Release}}
-	}
-	r := &s.Ledger[0]
-	v := decision{wire.PhaseDeleting, wire.ReasonDeleting, s.withDeletionWait(r, s.message(msgDeleting, r.Name), now), removalStep(s, r)}
-	switch {
-	case s.Trouble != nil:
-		v.reason, v.msg = reasonOf(s.Trouble), s.Trouble.message()
-	case v.step.Kind == Delete && s.providerMissing(r, want):
-		// Report the missing provider only until Delete succeeds. The call can still succeed on another worker,
-		// whose providers file may have this provider.
-		v.reason = wire.ReasonUnavailable
-		v.msg = s.message(msgProviderMissing, r.Name, r.Provider)
-		v.step.Quiet = true
-	}
-	return v
-}
-
-// decideAbandon removes the finalizer without deleting the instances. It first tries to remove their ownership
-// metadata, so that a sweep does not delete them as orphans.
-func decideAbandon(s State, want wire.Claim) decision {
-	v := decision{wire.PhaseDeleting, wire.ReasonDeleting, s.message(msgAbandoning), Step{Kind: Release}}
-	for i := range s.Ledger {
-		if r := &s.Ledger[i]; !r.Disowned && !s.providerMissing(r, want) {
-			v.step = Step{Kind: Disown, Entry: r.Entry}
-			break
-		}
-	}
-	return v
-}
-
 // decidePaused takes no action, but still reports the proxy's health.
 func decidePaused(s State, want wire.Claim) decision {
 	v := decision{wire.PhasePending, wire.ReasonPaused, s.message(msgPaused), Step{Kind: Park}}

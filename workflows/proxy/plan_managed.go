@@ -75,45 +75,6 @@ func decideCurrent(s State, want wire.Claim, cur *Record, now time.Time) decisio
 	return s.withDeadline(decideSeen(s, want, cur, now), want, cur, now)
 }
 
-// withDeletionWait appends to msg what a slow deletion is waiting for.
-func (s *State) withDeletionWait(r *Record, msg message, now time.Time) message {
-	switch {
-	case r.Deleting && s.attemptUntil(r).After(now):
-		return msg.join("; ", s.message(msgCreateInFlight, timeOfDay(s.attemptUntil(r))))
-	case r.Waits > 0 && r.Sent:
-		return msg.join("; ", s.message(msgStillExists, r.Seen.Message))
-	}
-	return msg
-}
-
-// attemptUntil returns the time until which a Create attempt for r may be running. Such an attempt could recreate
-// the instance, so the deletion of r is not confirmed before then. If the next Create has not been sent yet
-// (r.Fresh), only earlier attempts count, and their deadline is LostUntil.
-func (s *State) attemptUntil(r *Record) time.Time {
-	if r.Fresh {
-		return r.LostUntil
-	}
-	return r.AttemptUntil
-}
-
-func decideCreate(s State, want wire.Claim, cur *Record, now time.Time) decision {
-	v := decision{wire.PhaseProvisioning, wire.ReasonProvisioning, s.message(msgCreating, cur.Name, location(cur.Entry)), step(s, Create, cur)}
-	v.step.Movable = s.movable(want, cur)
-	if prepared := cur.Prepared && cur.PreparedWith == want.ProviderConfig; want.Prepare && !prepared && !s.planAtMost4() {
-		v.step.Kind = Prepare
-	}
-	if last := s.rejectionAt(cur.Place); !last.RetryAt.IsZero() { // Keep showing the error during a retry.
-		v = last.explain(v)
-	}
-	if s.serving(cur) { // the Create adopts or restarts an instance that is in service
-		v.phase = healthPhase(s.healthOf(cur.Incarnation))
-	}
-	if cur.AttemptUntil.Sub(now) < window(v.step.Quiet) {
-		return decision{step: Step{Kind: Enter, Entry: withAttemptDeadline(cur.Entry, v.step.Quiet, now)}}
-	}
-	return v
-}
-
 func decideSeen(s State, want wire.Claim, cur *Record, now time.Time) decision {
 	switch cur.Seen.State {
 	case wire.StateRunning:
@@ -140,28 +101,6 @@ func decideSeen(s State, want wire.Claim, cur *Record, now time.Time) decision {
 		}
 		return v
 	}
-}
-
-// removalStep returns the next step to remove an instance. The first step is Delete. Once the provider has
-// accepted the deletion, the step is Vanish, which waits until the instance is gone. If no instance was ever
-// created for the record (r.Unused), the only step is Forget, which drops the record.
-func removalStep(s State, r *Record) Step {
-	if r.Unused {
-		return step(s, Forget, r)
-	}
-	if r.Fresh {
-		// The Vanish step does not confirm a deletion before AttemptUntil, because a Create may be running until
-		// then. r.Fresh means that AttemptUntil was set for a Create that has not been sent, so there is no need
-		// to wait that long. Wait only until LostUntil, the deadline of earlier Create calls whose result never
-		// arrived.
-		unsent := *r
-		unsent.AttemptUntil = r.LostUntil
-		r = &unsent
-	}
-	if r.Deleting {
-		return step(s, Vanish, r)
-	}
-	return step(s, Delete, r)
 }
 
 // decideRefresh returns a Get step, which reads the instance's state from the provider. An instance that is

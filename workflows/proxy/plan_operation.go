@@ -10,7 +10,8 @@ import (
 	"example.com/fairlead/workflows/internal/operation"
 )
 
-// These pure functions divide the steps of Next between the Proxy's workflow and its operations.
+// These pure functions divide the steps of Next between the Proxy's workflow and its operations. What is specific to one
+// operation is in create.go, replace.go and delete.go.
 
 // operationReasons has the search attribute Reason of each type of operation.
 var operationReasons = map[string]string{
@@ -86,28 +87,22 @@ func (s *State) withResumeDelay(v decision, now time.Time) decision {
 
 // newOperation describes the operation that carries out a decision.
 func newOperation(s *State, proxy wire.ProxyRef, want wire.Claim, v decision) operation.Record {
-	op := operation.Record{Type: wire.WorkflowProxyCreate, Summary: "Create", Facts: operation.Facts{"Proxy: " + proxy.String()}}
-	reason := v.msg.text
+	var (
+		op     operation.Record
+		reason string
+	)
 
 	switch instance := s.find(v.step.Entry); {
-	case want.Deleting:
-		reason = "the Proxy was deleted"
-
-		fallthrough
-	case want.External:
-		op.Type = wire.WorkflowProxyDelete
-		op.Summary = "Delete"
-	case !instance.Fresh && v.step.Kind != Settle:
-		op.Type = wire.WorkflowProxyReplace
-		op.Summary = "Replace"
-		op.Subject = fmt.Sprint(instance.Incarnation)
-	case instance.Seen.State == wire.StateHalted:
-		reason = "the instance is halted, and is started again"
+	case startsDeletion(want):
+		op, reason = describeDeletion(want, v)
+	case startsReplacement(instance, v.step):
+		op, reason = describeReplacement(instance, v)
 	default:
-		reason = "the Proxy has no running instance"
+		op, reason = describeCreation(instance)
 	}
 
 	op.Summary += fmt.Sprintf(" %s on %s: %s", proxy, v.step.Entry.Provider, reason)
+	op.Facts.Add("Proxy", proxy.String())
 	op.Facts.Add("reason", reason)
 	op.Facts.Add("provider", location(v.step.Entry))
 	op.Facts.Add("old address", addressOf(s.Stored))
@@ -115,8 +110,8 @@ func newOperation(s *State, proxy wire.ProxyRef, want wire.Claim, v decision) op
 	return op
 }
 
-// outcomeOf returns how an operation ends before the next step, or the zero value if it runs that step.
-func outcomeOf(op *operation.Record, s *State, want wire.Claim, next Step) operation.Outcome {
+// outcomeOf is the ending that all operations share. result is empty until the operation has reached its goal.
+func outcomeOf(op *operation.Record, s *State, want wire.Claim, next Step, result string) operation.Outcome {
 	deletes := op.Type == wire.WorkflowProxyDelete
 
 	switch {
@@ -124,14 +119,10 @@ func outcomeOf(op *operation.Record, s *State, want wire.Claim, next Step) opera
 		return op.Unfinished("another workflow has taken over")
 	case want.Gone, want.Deleting && !deletes:
 		return op.Unfinished("the Proxy was deleted")
-	case !want.Deleting && want.External != deletes:
+	case startsDeletion(want) != deletes:
 		return op.Unfinished("the Proxy's mode changed")
-	case deletes && len(s.Ledger) == 0:
-		return operation.Outcome{Status: operation.Completed, Message: "all instances were deleted"}
-	case next.Kind == Release:
-		return operation.Outcome{Status: operation.Completed, Message: "the instances were abandoned, as the annotation " + wire.AnnotationSkipCleanup + " requests"}
-	case !deletes && s.runsSuccessorOf(op.Subject):
-		return operation.Outcome{Status: operation.Completed, Message: "running at the new address " + addressOf(s.Stored)}
+	case result != "":
+		return operation.Done(result)
 	case s.continues(op, next):
 		return operation.Outcome{}
 	}
@@ -148,18 +139,6 @@ func (s *State) continues(op *operation.Record, next Step) bool {
 	works := s.needsOperation(next) || next.Kind == Get || s.waitsToCreate(next)
 
 	return works && (op.Retry || op.Failure == "")
-}
-
-// runsSuccessorOf reports whether the status has the address of a running instance other than the given incarnation,
-// and no other instance is left.
-func (s *State) runsSuccessorOf(incarnation string) bool {
-	if len(s.Ledger) != 1 || s.Stored.Host == "" {
-		return false
-	}
-
-	instance := &s.Ledger[0]
-
-	return s.serving(instance) && !instance.Fresh && fmt.Sprint(instance.Incarnation) != incarnation
 }
 
 // failureOf returns the published failure that the next step retries or waits for, or "". A full zone is not a failure

@@ -1,12 +1,16 @@
 package proxy
 
 import (
+	"fmt"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 
+	"go.temporal.io/sdk/workflow"
+
 	"example.com/fairlead/temporal/wire"
+	"example.com/fairlead/workflows/internal/operation"
 )
 
 // These constants define the creation budget. If more than maxRecreations instances are lost unexpectedly within
@@ -16,6 +20,34 @@ const (
 	maxRecreations   = 5
 	recreationWindow = time.Hour
 )
+
+// ReplaceProxy is the workflow that replaces an instance. It starts when the instance is lost, or when replacementCause
+// finds a cause and Workflow has got a turn (rollout.go). The steps are:
+//
+//  1. Drain waits until the instance has no leases.
+//  2. Delete calls the provider, and Vanish waits until the instance is gone.
+//  3. Enter chooses a zone or host, and the steps of CreateProxy follow.
+func ReplaceProxy(ctx workflow.Context, in operation.Handover[handover]) (operation.Handover[handover], error) {
+	return operate(ctx, in, outcomeOfReplacement)
+}
+
+// startsReplacement reports whether a step works on an instance that has already been created and started.
+func startsReplacement(instance *Record, first Step) bool {
+	return !instance.Fresh && first.Kind != Settle
+}
+
+func describeReplacement(old *Record, v decision) (op operation.Record, reason string) {
+	return operation.Record{Type: wire.WorkflowProxyReplace, Summary: "Replace", Subject: fmt.Sprint(old.Incarnation)}, v.msg.text
+}
+
+// outcomeOfReplacement ends a replacement like a creation, once the old instance is gone.
+func outcomeOfReplacement(op *operation.Record, s *State, want wire.Claim, next Step) operation.Outcome {
+	if len(s.Ledger) > 0 && fmt.Sprint(s.Ledger[0].Incarnation) == op.Subject {
+		return outcomeOf(op, s, want, next, "")
+	}
+
+	return outcomeOfCreation(op, s, want, next)
+}
 
 // cause is why an instance is replaced.
 type cause struct {

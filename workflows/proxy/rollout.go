@@ -7,6 +7,7 @@ import (
 	"go.temporal.io/sdk/workflow"
 
 	"example.com/fairlead/temporal/wire"
+	"example.com/fairlead/workflows/internal/poll"
 )
 
 // turn is the result of the last AwaitTurn step: whether the provider's maxUnavailable allows this Proxy to
@@ -46,8 +47,12 @@ func decideTurn(s State, r *Record, why cause) decision {
 
 func (r *run) awaitTurn(ctx workflow.Context, s Step) error {
 	in := wire.TurnInput{Proxy: r.proxy, Provider: s.Entry.Provider, Sequence: r.state.Stored.Sequence, Wait: s.Quiet}
+	if in.Wait {
+		in.WaitingSince = r.waitingSince(ctx)
+	}
+
 	wait, cancel := workflow.WithCancel(ctx)
-	future := workflow.ExecuteActivity(withObjectOptions(wait, "wait for maxUnavailable of provider "+in.Provider), wire.ActivityTurn, in)
+	future := poll.Execute[bool](withObjectOptions(wait, "wait for maxUnavailable of provider "+in.Provider), wire.ActivityTurn, in, in.WaitingSince)
 	r.awaitOrCancel(wait, future, cancel)
 	var granted bool
 	err := future.Get(wait, &granted)

@@ -14,7 +14,9 @@ import (
 //
 // Version 8 runs creations, replacements and deletions as child workflows. The claim's field Operations triggers them,
 // also in a run of version 7.
-const Version = 8
+//
+// In version 9, a wait needs no retries (see package poll), and an operation always starts by publishing a status.
+const Version = 9
 
 // Input is the argument of Workflow, for the first run and for each continue-as-new.
 type Input struct {

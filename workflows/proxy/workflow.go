@@ -1,13 +1,11 @@
 package proxy
 
 import (
-	"errors"
-	"fmt"
-
 	"go.temporal.io/sdk/temporal"
 	"go.temporal.io/sdk/workflow"
 
 	"example.com/fairlead/temporal/wire"
+	"example.com/fairlead/workflows/internal/loop"
 	"example.com/fairlead/workflows/internal/operation"
 )
 
@@ -42,7 +40,7 @@ func Workflow(ctx workflow.Context, in Input) error {
 		if err := ctx.Err(); err != nil { // continuing as new would drop the cancellation
 			return err
 		}
-		if !r.dirty || r.historyFull(ctx) {
+		if !r.dirty || loop.HistoryFull(ctx) {
 			return workflow.NewContinueAsNewError(ctx, Workflow, Input{Proxy: in.Proxy, Version: Version, State: &r.state, Dirty: r.dirty})
 		}
 	}
@@ -72,15 +70,15 @@ type run struct {
 
 	// child is set in the object's workflow while an operation holds the state.
 	child *operation.Child[handover, signal]
-	// op is set if this run is an operation, and outcome once that has ended.
-	op      *operation.Record
-	outcome operation.Outcome
+	// op and outcomeOf are set if this run is an operation, and outcome once that has ended.
+	op        *operation.Record
+	outcomeOf ending
+	outcome   operation.Outcome
 }
 
 func newRun(ctx workflow.Context, in Input) *run {
-	if in.Version > Version { // The workflow task fails, and is retried until a newer worker takes it.
-		panic(fmt.Sprintf("this worker supports plan versions up to %d, but the run uses version %d; upgrade the worker", Version, in.Version))
-	}
+	loop.RequireVersion(in.Version, Version)
+
 	r := &run{proxy: in.Proxy, inbox: newInbox(ctx), dirty: in.State == nil || in.Dirty}
 	if in.State != nil {
 		r.state = *in.State
@@ -92,7 +90,7 @@ func newRun(ctx workflow.Context, in Input) *run {
 
 // sleep waits until a signal requires a reconcile (r.dirty), or until other signals have filled the history.
 func (r *run) sleep(ctx workflow.Context) error {
-	for !r.dirty && !r.historyFull(ctx) {
+	for !r.dirty && !loop.HistoryFull(ctx) {
 		r.inbox.wait(ctx, r)
 		if ctx.Err() != nil {
 			return ctx.Err()
@@ -103,7 +101,7 @@ func (r *run) sleep(ctx workflow.Context) error {
 
 // reconcile claims the Proxy and runs steps until none is left. It reports whether the workflow is done.
 func (r *run) reconcile(ctx workflow.Context) (done bool, err error) {
-	for r.dirty && !r.historyFull(ctx) {
+	for r.dirty && !loop.HistoryFull(ctx) {
 		r.inbox.drain(r)
 		r.dirty = false
 		claim, err := r.claim(ctx)
@@ -125,16 +123,11 @@ func (r *run) reconcile(ctx workflow.Context) (done bool, err error) {
 	return false, nil
 }
 
-// historyFull reports whether Temporal suggests continuing as new.
-func (r *run) historyFull(ctx workflow.Context) bool {
-	return workflow.GetInfo(ctx).GetContinueAsNewSuggested()
-}
-
 // runSteps runs steps until Next returns Park or a signal requires a new claim. It reports whether the workflow
 // is done.
 func (r *run) runSteps(ctx workflow.Context) (done bool, err error) {
 	for !r.dirty {
-		if r.historyFull(ctx) {
+		if loop.HistoryFull(ctx) {
 			r.dirty = true // the next run resumes the reconcile
 			break
 		}
@@ -221,7 +214,7 @@ func (r *run) publish(ctx workflow.Context, s Step) error {
 	switch {
 	case temporal.IsCanceledError(err):
 		return ctx.Err()
-	case failureType(err) == wire.FailurePermanent:
+	case loop.FailureType(err) == wire.FailurePermanent:
 		return r.statusRejected(ctx, s.Status, err)
 	case err != nil:
 		return r.reclaim(ctx, err)
@@ -268,19 +261,10 @@ func (r *run) reclaim(ctx workflow.Context, err error) error {
 		return err
 	}
 	r.dirty = true
-	if failureType(err) == wire.FailureSuperseded && !r.superseded {
+	if loop.FailureType(err) == wire.FailureSuperseded && !r.superseded {
 		r.superseded = true // The first conflict is probably a race, so retry at once. A repeated one backs off.
 		return nil
 	}
 	workflow.GetLogger(ctx).Warn("activity failed; reading the object again", "error", err)
 	return workflow.Sleep(ctx, retryDelay)
-}
-
-// failureType is the type of the application failure in err, or the empty string.
-func failureType(err error) string {
-	var app *temporal.ApplicationError
-	if errors.As(err, &app) {
-		return app.Type()
-	}
-	return ""
 }

@@ -15,6 +15,7 @@ import (
 	"example.com/fairlead/activities/addon/source"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/account"
+	"example.com/fairlead/internal/pkg/unplanned"
 )
 
 // Sources renders add-ons.
@@ -105,14 +106,23 @@ func (l *Looker) Look(ctx context.Context, a *addons.Addon) (*Look, error) {
 	}
 	out.Commit = p.rendered.Commit
 	if len(p.rendered.Set.Objects) == 0 && len(before.inventory) > 0 {
-		return nil, plan.ErrEmpty
+		return nil, p.failed(plan.ErrEmpty)
 	}
 	for _, step := range []func(context.Context) error{p.inherit, p.plan, p.reconsider, p.awaitRollout, p.summarize} {
 		if err := step(ctx); err != nil {
-			return nil, err
+			return nil, p.failed(err)
 		}
 	}
 	return out, nil
+}
+
+// failed attributes an error of the planning to the rendered content, unless that is applied already.
+func (p *planning) failed(err error) error {
+	if p.rendered.Content == p.addon.Status.AppliedHash {
+		return err
+	}
+
+	return &unplanned.Error{Hash: p.rendered.Content, Revision: p.rendered.Revision, Err: err}
 }
 
 // Inputs renders an add-on as Look does, but reads none of its objects. It returns a text that changes with the render

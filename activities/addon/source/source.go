@@ -24,6 +24,7 @@ import (
 	"example.com/fairlead/internal/addons/isolate"
 	"example.com/fairlead/internal/pkg/keyservice"
 	"example.com/fairlead/internal/pkg/text"
+	"example.com/fairlead/internal/pkg/unplanned"
 )
 
 const (
@@ -135,7 +136,7 @@ func (s *Sources) Render(ctx context.Context, a *addons.Addon, known ...kept.Ren
 			return r, nil
 		}
 	}
-	return Rendered{}, redactError(fmt.Errorf("%s: %w", describeSource(a), err), in.secrets)
+	return Rendered{}, unplanned.Retain(err, redactError(fmt.Errorf("%s: %w", describeSource(a), err), in.secrets))
 }
 
 // Secrets returns the values to mask from the Secrets that the Addon refers to, without rendering. A missing or
@@ -163,6 +164,8 @@ func (s *Sources) render(ctx context.Context, a *addons.Addon, in *inputs, known
 	} else if p != nil {
 		err = s.tracer(a, in, p, p.last).hide(ctx, err)
 	}
+
+	err = s.blameContent(ctx, p, c, err)
 	if err != nil && c.commit != "" {
 		return r, fmt.Errorf("commit %s: %w", c.commit, err)
 	}

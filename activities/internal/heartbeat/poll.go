@@ -1,6 +1,7 @@
 package heartbeat
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"sync/atomic"
@@ -9,6 +10,7 @@ import (
 	"go.temporal.io/sdk/activity"
 
 	"example.com/fairlead/activities/outcome"
+	"example.com/fairlead/temporal/wire"
 )
 
 const (
@@ -16,33 +18,57 @@ const (
 	// maxWaiting limits the attempts that wait in this process. Each occupies one of its task queue's 1,000 slots,
 	// which the other activities need too.
 	maxWaiting = 500
+	// After slowAfter, Poll checks less often, down to every slowest. Temporal Cloud bills each heartbeat.
+	slowAfter = 15 * time.Minute
+	slowest   = 5 * time.Minute
 )
 
 var waiting atomic.Int32
 
-// Poll calls check until its error is not an *outcome.NotYet, and returns that error. The Temporal UI draws a retried
-// activity red, so a healthy wait must not poll through retries.
+// Poll is Wait with a timeout for each check, and with longer delays as the wait goes on.
+func Poll(ctx context.Context, since time.Time, check func(context.Context) error) error {
+	return Wait(ctx, since, func() error {
+		limited, cancel := context.WithTimeout(ctx, checkTimeout)
+		defer cancel()
+
+		err := check(limited)
+		if notYet, ok := errors.AsType[*outcome.NotYet](err); ok && !since.IsZero() && time.Since(since) > slowAfter {
+			notYet.After = min(time.Since(since)/4, slowest)
+		}
+
+		return err
+	})
+}
+
+// Wait calls check until its error is not an *outcome.NotYet, and returns that error. The Temporal UI draws a retried
+// activity red, so a healthy wait must not poll through retries. since is WaitingSince of the activity's input.
 //
-// Only the first attempt of an activity with a heartbeat timeout waits. Shortly before its deadline, or if the worker
-// is full or stops, Poll returns the NotYet. Temporal's retries then continue the poll, which is cheaper for a long wait.
-func Poll(ctx context.Context, check func(context.Context) error) error {
-	if !activity.IsActivity(ctx) || activity.GetInfo(ctx).HeartbeatTimeout == 0 {
-		return check(ctx)
+// Only a first attempt waits, and only while its timeouts allow and its worker runs. Wait then returns a
+// *wire.StillWaiting. If since is zero or the worker is full, it returns the NotYet, and Temporal's retries poll.
+func Wait(ctx context.Context, since time.Time, check func() error) error {
+	if !activity.IsActivity(ctx) {
+		return check()
 	}
 
 	info := activity.GetInfo(ctx)
-	waits := waiting.Add(1) <= maxWaiting && info.Attempt == 1
+	full := waiting.Add(1) > maxWaiting
 
 	defer waiting.Add(-1)
 
 	for {
-		limited, cancel := context.WithTimeout(ctx, checkTimeout)
-		err := check(limited)
+		err := check()
 
-		cancel()
+		notYet, ok := errors.AsType[*outcome.NotYet](err)
+		if !ok {
+			return err
+		}
 
-		var notYet *outcome.NotYet
-		if !waits || !errors.As(err, &notYet) || time.Until(info.Deadline) < notYet.After+checkTimeout {
+		fits := notYet.After+checkTimeout <= min(info.HeartbeatTimeout, time.Until(info.Deadline))
+		if !since.IsZero() && (!full || !fits) {
+			err = &wire.StillWaiting{For: cmp.Or(notYet.What, "the next check"), After: notYet.After}
+		}
+
+		if full || !fits || info.Attempt > 1 {
 			return err
 		}
 
@@ -50,11 +76,15 @@ func Poll(ctx context.Context, check func(context.Context) error) error {
 
 		select {
 		case <-time.After(notYet.After):
-			activity.RecordHeartbeat(ctx, notYet.What)
 		case <-activity.GetWorkerStopChannel(ctx):
 			return err
 		case <-ctx.Done():
 			return ctx.Err()
+		}
+
+		// With a short heartbeat timeout, a slow check needs a heartbeat of its own.
+		if notYet.After+2*checkTimeout > info.HeartbeatTimeout {
+			activity.RecordHeartbeat(ctx, notYet.What)
 		}
 	}
 }

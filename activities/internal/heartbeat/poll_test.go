@@ -2,6 +2,7 @@ package heartbeat
 
 import (
 	"context"
+	"errors"
 	"testing"
 	"time"
 
@@ -11,6 +12,7 @@ import (
 	"go.temporal.io/sdk/workflow"
 
 	"example.com/fairlead/activities/outcome"
+	"example.com/fairlead/temporal/wire"
 )
 
 func TestHealthyWaitNeedsNoRetry(t *testing.T) {
@@ -37,7 +39,7 @@ func TestHealthyWaitNeedsNoRetry(t *testing.T) {
 
 		env := new(testsuite.WorkflowTestSuite).NewTestWorkflowEnvironment()
 		env.SetTestTimeout(time.Minute).SetWorkerOptions(worker.Options{DeadlockDetectionTimeout: time.Minute})
-		env.RegisterActivityWithOptions(func(ctx context.Context) error { return Poll(ctx, check) }, activity.RegisterOptions{Name: "wait"})
+		env.RegisterActivityWithOptions(func(ctx context.Context) error { return Poll(ctx, time.Time{}, check) }, activity.RegisterOptions{Name: "wait"})
 		env.ExecuteWorkflow(func(ctx workflow.Context) error {
 			return workflow.ExecuteActivity(workflow.WithActivityOptions(ctx, tt.options), "wait").Get(ctx, nil)
 		})
@@ -45,5 +47,25 @@ func TestHealthyWaitNeedsNoRetry(t *testing.T) {
 		if err := env.GetWorkflowError(); err != nil || attempts != tt.attempts {
 			t.Errorf("%s: %d attempts (%v), want %d", name, attempts, err, tt.attempts)
 		}
+	}
+}
+
+func TestLongWaitReturnsToItsWorkflow(t *testing.T) {
+	var got error
+
+	env := new(testsuite.WorkflowTestSuite).NewTestActivityEnvironment()
+	env.RegisterActivityWithOptions(func(ctx context.Context) error {
+		got = Poll(ctx, time.Now().Add(-time.Hour), func(context.Context) error { return &outcome.NotYet{After: time.Second, What: "a lease"} })
+
+		return nil
+	}, activity.RegisterOptions{Name: "wait"})
+
+	if _, err := env.ExecuteActivity("wait"); err != nil {
+		t.Fatal(err)
+	}
+
+	want := wire.StillWaiting{For: "a lease", After: slowest}
+	if waiting, ok := errors.AsType[*wire.StillWaiting](got); !ok || *waiting != want {
+		t.Errorf("error = %#v, want %+v", got, want)
 	}
 }

@@ -4,6 +4,7 @@ package approve
 import (
 	"cmp"
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"strings"
@@ -14,6 +15,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	api "example.com/fairlead/api/client"
 	"example.com/fairlead/api/kube"
 )
 
@@ -39,7 +41,7 @@ type Client interface {
 
 // Request identifies the plan to approve and the approver.
 type Request struct {
-	// Plan is the hash of the plan. Empty means the plan in the status.
+	// Plan is the hash of the plan. Empty means the plan in the status, and "none" that the request may only retry.
 	Plan string
 	// Who is the approver's name, which is recorded in the history.
 	Who string
@@ -49,8 +51,8 @@ type Request struct {
 }
 
 // Ask records the approval on the Addon, unless it is already recorded, and returns the Addon. Approving a
-// failed plan again triggers an immediate retry. If the release's tests have failed, a request without a plan runs
-// them again. If uid is set, an Addon with a different UID yields ErrGone.
+// failed plan again triggers an immediate retry. If the add-on or its tests have failed and no plan is pending, a request
+// without a plan retries them. If uid is set, an Addon with a different UID yields ErrGone.
 func Ask(ctx context.Context, c Client, name, uid string, r Request) (*addons.Addon, error) {
 	var a addons.Addon
 	err := retry.RetryOnConflict(retry.DefaultBackoff, func() error {
@@ -59,8 +61,16 @@ func Ask(ctx context.Context, c Client, name, uid string, r Request) (*addons.Ad
 			return err
 		}
 		plan, err := planToApprove(&a, uid, r.Plan)
+		retries := errors.Is(err, ErrNothing) && (r.Plan == "" || r.Plan == api.NoPlan)
+
 		switch {
-		case errors.Is(err, ErrNothing) && r.Plan == "" && a.Status.FailedTests():
+		case retries && awaitsRetry(&a):
+			// Unlike spec.syncRequest, this cannot approve the plan that the retry finds.
+			before := a.DeepCopy()
+			metav1.SetMetaDataAnnotation(&a.ObjectMeta, addons.AnnotationRefresh, rand.Text())
+
+			return c.Patch(ctx, &a, client.MergeFrom(before), kube.FieldOwner)
+		case retries && a.Status.FailedTests():
 			before := a.DeepCopy()
 			a.Spec.SyncRequest = max(a.Spec.SyncRequest, a.Status.AppliedSyncRequest+1)
 			return c.Patch(ctx, &a, client.MergeFromWithOptions(before, client.MergeFromWithOptimisticLock{}), kube.FieldOwner)
@@ -109,7 +119,7 @@ func Remedy(a *addons.Addon) string {
 	case halted(a):
 		return "; approving the plan does not unblock it"
 	case awaitsRetry(a):
-		return fmt.Sprintf("; to retry now, run `kubectl annotate addon %s --overwrite %s=\"$(date +%%s)\"`", a.Name, addons.AnnotationRefresh)
+		return "; to retry now, name no plan: `fairlead addon sync " + a.Name + "`"
 	}
 	return ""
 }

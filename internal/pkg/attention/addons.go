@@ -14,6 +14,7 @@ import (
 	"example.com/fairlead/internal/addons/account"
 	"example.com/fairlead/internal/addons/promotion/credit"
 	"example.com/fairlead/internal/addons/promotion/rollout"
+	"example.com/fairlead/internal/pkg/interrupted"
 	"example.com/fairlead/internal/pkg/temporalui"
 	"example.com/fairlead/internal/pkg/text"
 	"example.com/fairlead/temporal/wire"
@@ -45,7 +46,7 @@ func addonFindings(a *addons.Addon, repos credit.Repos, now time.Time) []Finding
 func syncFindings(a *addons.Addon, repos credit.Repos) []Finding {
 	s := &a.Status
 	switch {
-	case rollout.AwaitsUninstall(a, repos.Syncs[a.Labels[addons.LabelGitSync]]):
+	case rollout.AwaitsUninstall(a, repos.Syncs[a.Labels[addons.LabelGitSync]]), interrupted.Sync(s):
 		return nil
 	case s.Phase == addons.PhaseError, s.Phase == addons.PhaseBlocked:
 		return []Finding{failedFinding(a, repos)}
@@ -115,8 +116,8 @@ func failedFinding(a *addons.Addon, repos credit.Repos) Finding {
 	return f
 }
 
-// failedOperation returns the operation of a failing add-on, or "" if it failed outside one, as when its source cannot
-// be rendered.
+// failedOperation returns the operation of a failing add-on, or "" if it failed outside one, as when its source is
+// unavailable.
 func failedOperation(s *addons.AddonStatus) string {
 	syncFailed := slices.ContainsFunc(s.History, func(e addons.HistoryEntry) bool {
 		return e.Workflow == s.Operation && e.Outcome == addons.OutcomeFailed

@@ -35,6 +35,9 @@ func (op *Record) Unfinished(reason string) Outcome {
 	return Outcome{Canceled, reason}
 }
 
+// Done returns the outcome of an operation that has reached its goal.
+func Done(message string) Outcome { return Outcome{Completed, message} }
+
 // Forwarded returns the channel of the signals that the parent forwards. Read it with Receive.
 func Forwarded(ctx workflow.Context) workflow.ReceiveChannel {
 	return workflow.GetSignalChannel(ctx, signalForwarded)

@@ -1,6 +1,7 @@
 package operation
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"strings"
@@ -11,15 +12,27 @@ import (
 	"go.temporal.io/sdk/workflow"
 
 	"example.com/fairlead/temporal/wire"
+	"example.com/fairlead/workflows/internal/loop"
 )
 
 // resultTimeout is how long a parent waits for the result of a child that no longer accepts signals. A parent that
 // was reset in Temporal may never get that result.
 const resultTimeout = 30 * time.Second
 
+// A parent cannot continue as new without canceling its child, so it waits until it nears one of Temporal's limits for a
+// run: 10,000 signals, 51,200 events and 50 MiB. The child's history grows a little faster.
+const (
+	maxSignals      = 9_500
+	maxEvents       = 35_000
+	maxHistoryBytes = 35 << 20
+)
+
 // Child is the parent's side of one operation.
 type Child[Run, Signal any] struct {
 	ID string
+	// Legacy is set in a run before plan version 9, which takes every failure of the child for a duplicate ID or a
+	// termination, and cancels the child as soon as Temporal suggests continuing as new.
+	Legacy bool
 	// Attributes are search attributes for the child, besides the object's name.
 	Attributes []temporal.SearchAttributeUpdate
 	// Listen adds the parent's signal handlers to a selector. They append to Signals.
@@ -28,11 +41,15 @@ type Child[Run, Signal any] struct {
 	AfterEvent func()
 	// Show displays the child's progress on the parent.
 	Show func(Progress)
+	// Brief omits the call of Show at the start, which costs a write to Temporal's visibility store.
+	Brief bool
 
 	// Signals are to be forwarded. After Execute, it holds those that the returned state does not reflect.
 	Signals []Signal
-	// Interrupted is set by Execute if a user canceled or terminated the child. It is a message for the status.
+	// Interrupted is set by Execute if the child ended without a result. It is a message for the status. Failed is
+	// set too, unless a user canceled or terminated the child.
 	Interrupted string
+	Failed      bool
 }
 
 // Execute runs the operation, and returns what it handed back. It returns nil if the state was lost or ctx is canceled.
@@ -41,12 +58,15 @@ func (c *Child[Run, Signal]) Execute(ctx workflow.Context, in Handover[Run]) *Ha
 	defer cancel()
 
 	in.ID = c.ID
+	workflow.SetCurrentDetails(ctx, append(in.Facts, "running: "+c.ID).Markdown())
 	future := workflow.ExecuteChildWorkflow(workflow.WithChildOptions(running, c.options(ctx, in.Record)), in.Type, in)
-	c.Show(in.Reported)
+
+	if !c.Brief {
+		c.Show(in.Reported)
+	}
 
 	if err := future.GetChildWorkflowExecution().Get(ctx, nil); err != nil {
-		// An earlier run of the parent has used the ID, so the state is outdated.
-		cancelByID(ctx, c.ID)
+		c.notStarted(ctx, err)
 
 		return nil
 	}
@@ -75,6 +95,22 @@ func Overtaken(ctx workflow.Context, op *Record, writer, uid string) {
 	case strings.HasSuffix(writer, fmt.Sprintf("-%.8s", uid)): // a restored status names another object's operation
 		cancelByID(ctx, writer)
 	}
+}
+
+// notStarted handles the failure to start the child.
+func (c *Child[Run, Signal]) notStarted(ctx workflow.Context, err error) {
+	// If an earlier run of the parent has used the ID, the state is outdated.
+	_, duplicate := errors.AsType[*temporal.ChildWorkflowExecutionAlreadyStartedError](err)
+	if duplicate || c.Legacy || ctx.Err() != nil {
+		cancelByID(ctx, c.ID)
+	} else {
+		c.fail("could not be started", err)
+	}
+}
+
+func (c *Child[Run, Signal]) fail(how string, err error) {
+	c.Failed = true
+	c.Interrupted = fmt.Sprintf("workflow %s %s: %s", c.ID, how, wire.Summary(cmp.Or(errors.Unwrap(err), err).Error()))
 }
 
 func cancelByID(ctx workflow.Context, id string) {
@@ -118,10 +154,15 @@ func (c *Child[Run, Signal]) relay(ctx workflow.Context, child workflow.ChildWor
 		})
 	c.Listen(selector)
 
-	for sent := 0; !child.IsReady() && ctx.Err() == nil && !workflow.GetInfo(ctx).GetContinueAsNewSuggested(); {
+	// This is an upper bound of the run's signals.
+	signals := workflow.GetInfo(ctx).GetCurrentHistoryLength()
+
+	for sent := 0; !child.IsReady() && ctx.Err() == nil && !c.mustContinueAsNew(ctx, signals); {
 		// Handle everything that has arrived first, so that a burst is forwarded as one signal.
 		if sent == len(c.Signals) || selector.HasPending() {
 			selector.Select(ctx)
+
+			signals++
 
 			if c.AfterEvent != nil {
 				c.AfterEvent()
@@ -146,6 +187,13 @@ func (c *Child[Run, Signal]) relay(ctx workflow.Context, child workflow.ChildWor
 	}
 }
 
+func (c *Child[Run, Signal]) mustContinueAsNew(ctx workflow.Context, signals int) bool {
+	info := workflow.GetInfo(ctx)
+	nearsLimit := signals > maxSignals || info.GetCurrentHistoryLength() > maxEvents || info.GetCurrentHistorySize() > maxHistoryBytes
+
+	return loop.HistoryFull(ctx) && (c.Legacy || nearsLimit)
+}
+
 // result returns what a closed child handed back, or nil.
 func (c *Child[Run, Signal]) result(ctx workflow.Context, child workflow.Future) *Handover[Run] {
 	var (
@@ -165,11 +213,14 @@ func (c *Child[Run, Signal]) result(ctx workflow.Context, child workflow.Future)
 		how = "canceled"
 	}
 
-	if err != nil {
+	switch {
+	case err == nil:
+		return &out
+	case canceled != nil, temporal.IsTerminatedError(err), c.Legacy:
 		c.Interrupted = fmt.Sprintf("workflow %s was %s in Temporal", c.ID, how)
-
-		return nil
+	default:
+		c.fail("failed", err)
 	}
 
-	return &out
+	return nil
 }

@@ -21,12 +21,12 @@ var planHashPattern = regexp.MustCompile(`^[0-9a-v]{52}$`)
 
 type syncRequest struct {
 	// Plan is the hash of the plan (the pending changes) to approve. If it is empty, the plan in the Addon's
-	// status is approved.
+	// status is approved. See also api.NoPlan.
 	Plan string `json:"plan"`
 }
 
 func (b syncRequest) validate() error {
-	if b.Plan != "" && !planHashPattern.MatchString(b.Plan) {
+	if b.Plan != "" && b.Plan != api.NoPlan && !planHashPattern.MatchString(b.Plan) {
 		return httpapi.BadRequest("invalid_body", "plan is not a valid plan hash; GET /v1/addons/{name} returns the pending one")
 	}
 	return nil
@@ -43,8 +43,8 @@ func (h approvals) syncAddon(w http.ResponseWriter, r *http.Request) error {
 	addon, requested, err := h.approvePlan(r)
 	switch {
 	case err == nil:
-		if addon.Status.FailedTests() && requested == "" {
-			addon.Spec.Approve = "" // the request runs the tests again, and approves no plan
+		if cmp.Or(addon.Status.Plan, &addons.Plan{}).Hash == "" && requested != addon.Spec.Approve {
+			addon.Spec.Approve = "" // the request retries the add-on or its tests, and approves no plan
 		}
 		h.log.InfoContext(r.Context(), "a plan was approved", slog.String("addon", addon.Name), slog.String("plan", addon.Spec.Approve),
 			slog.String("client", httpapi.CallerOf(r).Name), slog.String("requestID", httpapi.RequestID(r.Context())))

@@ -6,8 +6,82 @@ import (
 	"strings"
 	"time"
 
+	"go.temporal.io/sdk/workflow"
+
 	"example.com/fairlead/temporal/wire"
+	"example.com/fairlead/workflows/internal/operation"
 )
+
+// SyncAddon is the workflow that applies one plan. It starts when Workflow has previewed a plan with work to do, and
+// nothing in stop.go holds it back. The steps are:
+//
+//  1. Publish records the plan and its inventory, before any object is written.
+//  2. If there are hooks, Apply writes the CRDs and the namespace, and the pre hooks run.
+//  3. Apply writes the objects, and prunes.
+//  4. The post hooks run.
+//  5. Verify waits until an upgrade is healthy, if it can be rolled back automatically.
+//  6. Publish records the result.
+//  7. Test runs the chart's tests, once the release is healthy (tests.go).
+//
+// It also starts for tests alone, and to fail for a change that has no plan (unplanned.go).
+func SyncAddon(ctx workflow.Context, in operation.Handover[handover]) (operation.Handover[handover], error) {
+	return operate(ctx, in, outcomeOfSync)
+}
+
+func describeSync(op *operation.Record, s *State, addon wire.AddonRef, c wire.AddonClaim) {
+	op.Type = wire.WorkflowAddonSync
+	op.Summary = fmt.Sprintf("Sync %s to %s", addon, s.Work.Preview.Revision)
+	describePlan(op, s, c, triggerOf(s))
+}
+
+func describeTests(op *operation.Record, s *State, addon wire.AddonRef) {
+	op.Type = wire.WorkflowAddonSync
+	op.Summary = fmt.Sprintf("Test %s at %s", addon, s.Work.Preview.Revision)
+	op.Facts.Add("trigger", "the release's tests are due")
+}
+
+// triggerOf says what made the previewed plan necessary.
+func triggerOf(s *State) string {
+	switch p := s.Work.Preview; {
+	case p.Lifecycle == wire.LifecyclePrune:
+		return "the rollout has finished, so its old objects are pruned"
+	case isResumed(s):
+		return "an unfinished sync resumes"
+	case p.Hash == s.Stored.AppliedHash:
+		return "the cluster differs from the source"
+	case p.Cause != "":
+		return p.Cause
+	case !s.Stored.Adopted:
+		return "the Addon was created"
+	case p.Previous != p.Revision:
+		return "the source has another revision"
+	}
+
+	return "the spec or the values changed"
+}
+
+// isResumed reports whether an earlier operation has begun the previewed sync.
+func isResumed(s *State) bool {
+	begun := s.Stored.Sync
+
+	return begun != nil && begun.Hash == s.Work.Preview.Hash && begun.Lifecycle == s.Work.Preview.Lifecycle
+}
+
+// outcomeOfSync completes a sync once its content is applied and tested. An automatic rollback ends it as failed.
+func outcomeOfSync(op *operation.Record, s *State, c wire.AddonClaim, next Step) operation.Outcome {
+	awaitsTests := s.Sync == nil && s.Stored.Tests.Result == wire.TestsPending
+	applies := s.Sync != nil && s.Sync.RollbackTo == 0
+	synced := s.Sync == nil && !awaitsTests && s.Stored.AppliedHash == op.Subject
+
+	switch reason := endOf(op, s, c, next, applies || awaitsTests); {
+	case reason == "":
+		return operation.Outcome{}
+	case synced && op.Failure == "":
+		return operation.Done(s.Stored.Message)
+	default:
+		return op.Unfinished(reason)
+	}
+}
 
 // nextOfSync returns the next step for a plan that is ready to be applied. The caller has already checked that the
 // plan is not blocked and is not waiting for a dependency or an approval.

@@ -4,8 +4,50 @@ import (
 	"fmt"
 	"time"
 
+	"go.temporal.io/sdk/workflow"
+
 	"example.com/fairlead/temporal/wire"
+	"example.com/fairlead/workflows/internal/operation"
 )
+
+// RollBackAddon is the workflow that restores an earlier release. It starts when a user has approved the plan of a
+// requested rollback, or when a failed upgrade has called startRollback. The steps are those of nextOfSync, for the
+// stored render:
+//
+//  1. Publish records the plan.
+//  2. The pre-rollback hooks run.
+//  3. Apply restores what it can, and names the rest.
+//  4. The post-rollback hooks run.
+//  5. Publish records the result. The source is then held until it changes, or someone syncs.
+func RollBackAddon(ctx workflow.Context, in operation.Handover[handover]) (operation.Handover[handover], error) {
+	return operate(ctx, in, outcomeOfRollback)
+}
+
+func describeRollback(op *operation.Record, s *State, addon wire.AddonRef, c wire.AddonClaim) {
+	p := s.Work.Preview
+	op.Type = wire.WorkflowAddonRollback
+	op.Summary = fmt.Sprintf("Roll back %s to revision %d (%s)", addon, p.Rollback.Revision, p.Revision)
+
+	if p.Rollback.Automatic {
+		describePlan(op, s, c, "the upgrade failed: "+p.Rollback.Reason)
+	} else {
+		describePlan(op, s, c, "a rollback was requested")
+	}
+}
+
+func subjectOfRollback(revision int32) string { return fmt.Sprint("revision ", revision) }
+
+// outcomeOfRollback completes a rollback once its result is published. See also endRequestedRollback.
+func outcomeOfRollback(op *operation.Record, s *State, c wire.AddonClaim, next Step) operation.Outcome {
+	switch reason := endOf(op, s, c, next, s.Sync != nil); {
+	case reason == "":
+		return operation.Outcome{}
+	case s.Sync == nil && op.Failure == "":
+		return operation.Done(s.Stored.Message)
+	default:
+		return op.Unfinished(reason)
+	}
+}
 
 // remediates reports whether a sync is rolled back automatically if it fails. That is the case if automatic
 // rollback is enabled (RollbackAfter), there is a healthy revision to return to, and the sync is an upgrade.
@@ -13,10 +55,12 @@ func remediates(c wire.AddonClaim, lifecycle string) bool {
 	return c.RollbackAfter > 0 && c.LastHealthy > 0 && lifecycle == wire.LifecycleUpgrade
 }
 
-// nextOfFailure returns the step that follows a failure: start an automatic rollback, end a requested one, or wait
-// for the next retry.
+// nextOfFailure returns the step that follows a failure: list a change that has no plan, start an automatic rollback, end
+// a requested one, or wait for the next retry.
 func nextOfFailure(s State, c wire.AddonClaim, retry *stop, now time.Time) Step {
 	switch p := s.Work.Preview; {
+	case p == nil && s.hasUnlistedFailure() && s.Work.Ended == nil:
+		return nextOfUnplanned(s, c, retry, now)
 	case p == nil || s.stage() < stageRunning:
 	case s.Version >= 6 && s.Work.Inconclusive: // the retry finds out how the release is doing
 	case remediates(c, s.Sync.Lifecycle):

@@ -1,10 +1,46 @@
 package addon
 
 import (
+	"cmp"
 	"time"
 
+	"go.temporal.io/sdk/workflow"
+
 	"example.com/fairlead/temporal/wire"
+	"example.com/fairlead/workflows/internal/operation"
 )
+
+// UninstallAddon is the workflow that deletes an add-on's objects. It starts when the Addon was deleted with the
+// annotation rendimiento.ai/uninstall, and nothing in stopsOfDeletion holds it back. The steps are:
+//
+//  1. Publish sets the phase Uninstalling.
+//  2. The pre-delete hooks run.
+//  3. Remove deletes the objects.
+//  4. The post-delete hooks run.
+//
+// Afterwards, Workflow removes the finalizer.
+func UninstallAddon(ctx workflow.Context, in operation.Handover[handover]) (operation.Handover[handover], error) {
+	return operate(ctx, in, outcomeOfUninstall)
+}
+
+func describeUninstall(op *operation.Record, s *State, addon wire.AddonRef) {
+	op.Type = wire.WorkflowAddonUninstall
+	op.Summary = "Uninstall " + addon.Name
+	op.Facts.Add("trigger", "the Addon was deleted with the annotation rendimiento.ai/uninstall")
+	op.Facts.Add("revision", s.Stored.Revision)
+}
+
+// outcomeOfUninstall completes an uninstall once only the finalizer is left. Removing the annotation ends it early.
+func outcomeOfUninstall(op *operation.Record, s *State, c wire.AddonClaim, next Step) operation.Outcome {
+	switch reason := endOf(op, s, c, next, s.Sync != nil); {
+	case reason == "":
+		return operation.Outcome{}
+	case next.Kind == Release && c.Uninstall:
+		return operation.Done("uninstalled; retained: " + cmp.Or(s.Work.Kept, "nothing"))
+	default:
+		return op.Unfinished(reason)
+	}
+}
 
 // nextOfDeletion returns the next step for an Addon that is being deleted. A requested uninstall or eject (a
 // hand-over to Helm) runs first. The last step is Release, which removes the finalizer.

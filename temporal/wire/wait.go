@@ -1,0 +1,17 @@
+package wire
+
+import "time"
+
+// StillWaiting is the result of a waiting activity that ends before its wait does. The workflow then runs the activity
+// again, because the Temporal UI would draw a retry red. A workflow allows this result by setting WaitingSince, the
+// start of the whole wait, in the activity's input.
+//
+// The activity returns it as an error, which the interceptor conn.Failures turns into the result.
+type StillWaiting struct {
+	// For describes the wait, and is never empty.
+	For string `json:"stillWaiting"`
+	// After is the delay before the next check.
+	After time.Duration `json:"after"`
+}
+
+func (w *StillWaiting) Error() string { return w.For }

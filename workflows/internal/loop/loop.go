@@ -1,0 +1,43 @@
+// Package loop has what the reconcile loops of Addons and Proxies share, apart from their operations.
+package loop
+
+import (
+	"errors"
+	"fmt"
+
+	"go.temporal.io/sdk/temporal"
+	"go.temporal.io/sdk/workflow"
+
+	"example.com/fairlead/temporal/wire"
+)
+
+// RequireVersion fails the workflow task if the run's plan version is too new. Temporal retries the task until a newer
+// worker takes it.
+func RequireVersion(used, supported int) {
+	if used > supported {
+		panic(fmt.Sprintf("this worker supports plan versions up to %d, but the run uses version %d; upgrade the worker", supported, used))
+	}
+}
+
+// HistoryFull reports whether Temporal suggests continuing as new.
+func HistoryFull(ctx workflow.Context) bool {
+	return workflow.GetInfo(ctx).GetContinueAsNewSuggested()
+}
+
+// FailureType is the type of the application failure in err, or the empty string.
+func FailureType(err error) string {
+	if app, ok := errors.AsType[*temporal.ApplicationError](err); ok {
+		return app.Type()
+	}
+
+	return ""
+}
+
+// FailureDetail returns the detail of the application failure in err, or the zero value.
+func FailureDetail(err error) (detail wire.FailureDetail) {
+	if app, ok := errors.AsType[*temporal.ApplicationError](err); ok {
+		_ = app.Details(&detail) // it may have none
+	}
+
+	return detail
+}

@@ -1,0 +1,127 @@
+package proxy
+
+import (
+	"cmp"
+	"time"
+
+	"go.temporal.io/sdk/workflow"
+
+	"example.com/fairlead/temporal/wire"
+	"example.com/fairlead/workflows/internal/operation"
+)
+
+// DeleteProxy is the workflow that removes all instances of a Proxy. The steps for each instance are:
+//
+//  1. Drain waits until it has no leases, unless the Proxy is being deleted.
+//  2. Delete calls the provider.
+//  3. Vanish waits until the instance is gone, and no Create can still land.
+//
+// With the annotation skip-cleanup, the only step is Disown. Afterwards, Workflow removes the finalizer.
+func DeleteProxy(ctx workflow.Context, in operation.Handover[handover]) (operation.Handover[handover], error) {
+	return operate(ctx, in, outcomeOfDeletion)
+}
+
+// startsDeletion reports whether the Proxy must have no instance.
+func startsDeletion(want wire.Claim) bool { return want.Deleting || want.External }
+
+func describeDeletion(want wire.Claim, v decision) (op operation.Record, reason string) {
+	op = operation.Record{Type: wire.WorkflowProxyDelete, Summary: "Delete"}
+
+	if want.Deleting {
+		return op, cmp.Or(want.DeletedBecause, "the Proxy was deleted")
+	}
+
+	return op, v.msg.text
+}
+
+// outcomeOfDeletion completes a deletion once every instance is gone or abandoned.
+func outcomeOfDeletion(op *operation.Record, s *State, want wire.Claim, next Step) operation.Outcome {
+	var result string
+
+	switch {
+	case len(s.Ledger) == 0:
+		result = "all instances were deleted"
+	case next.Kind == Release:
+		result = "the instances were abandoned, as the annotation " + wire.AnnotationSkipCleanup + " requests"
+	}
+
+	return outcomeOf(op, s, want, next, result)
+}
+
+func decideDeleting(s State, want wire.Claim, now time.Time) decision {
+	if want.SkipCleanup {
+		return decideAbandon(s, want)
+	}
+	if len(s.Ledger) == 0 {
+		return decision{wire.PhaseDeleting, wire.ReasonDeleting, message{}, Step{Kind: Release}}
+	}
+	r := &s.Ledger[0]
+	v := decision{wire.PhaseDeleting, wire.ReasonDeleting, s.withDeletionWait(r, s.message(msgDeleting, r.Name), now), removalStep(s, r)}
+	switch {
+	case s.Trouble != nil:
+		v.reason, v.msg = reasonOf(s.Trouble), s.Trouble.message()
+	case v.step.Kind == Delete && s.providerMissing(r, want):
+		// Report the missing provider only until Delete succeeds. The call can still succeed on another worker,
+		// whose providers file may have this provider.
+		v.reason = wire.ReasonUnavailable
+		v.msg = s.message(msgProviderMissing, r.Name, r.Provider)
+		v.step.Quiet = true
+	}
+	return v
+}
+
+// decideAbandon removes the finalizer without deleting the instances. It first tries to remove their ownership
+// metadata, so that a sweep does not delete them as orphans.
+func decideAbandon(s State, want wire.Claim) decision {
+	v := decision{wire.PhaseDeleting, wire.ReasonDeleting, s.message(msgAbandoning), Step{Kind: Release}}
+	for i := range s.Ledger {
+		if r := &s.Ledger[i]; !r.Disowned && !s.providerMissing(r, want) {
+			v.step = Step{Kind: Disown, Entry: r.Entry}
+			break
+		}
+	}
+	return v
+}
+
+// removalStep returns the next step to remove an instance. The first step is Delete. Once the provider has
+// accepted the deletion, the step is Vanish, which waits until the instance is gone. If no instance was ever
+// created for the record (r.Unused), the only step is Forget, which drops the record.
+func removalStep(s State, r *Record) Step {
+	if r.Unused {
+		return step(s, Forget, r)
+	}
+	if r.Fresh {
+		// The Vanish step does not confirm a deletion before AttemptUntil, because a Create may be running until
+		// then. r.Fresh means that AttemptUntil was set for a Create that has not been sent, so there is no need
+		// to wait that long. Wait only until LostUntil, the deadline of earlier Create calls whose result never
+		// arrived.
+		unsent := *r
+		unsent.AttemptUntil = r.LostUntil
+		r = &unsent
+	}
+	if r.Deleting {
+		return step(s, Vanish, r)
+	}
+	return step(s, Delete, r)
+}
+
+// withDeletionWait appends to msg what a slow deletion is waiting for.
+func (s *State) withDeletionWait(r *Record, msg message, now time.Time) message {
+	switch {
+	case r.Deleting && s.attemptUntil(r).After(now):
+		return msg.join("; ", s.message(msgCreateInFlight, timeOfDay(s.attemptUntil(r))))
+	case r.Waits > 0 && r.Sent:
+		return msg.join("; ", s.message(msgStillExists, r.Seen.Message))
+	}
+	return msg
+}
+
+// attemptUntil returns the time until which a Create attempt for r may be running. Such an attempt could recreate
+// the instance, so the deletion of r is not confirmed before then. If the next Create has not been sent yet
+// (r.Fresh), only earlier attempts count, and their deadline is LostUntil.
+func (s *State) attemptUntil(r *Record) time.Time {
+	if r.Fresh {
+		return r.LostUntil
+	}
+	return r.AttemptUntil
+}
