@@ -17,17 +17,30 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// podsByApp lists one pod for each value of the label app. Unlike the API server, it lets a test choose their age.
+// podsByApp lists one ReplicaSet and one pod for the Deployment that the label app names. Unlike the API server, it lets
+// a test choose the age of the pods.
 type podsByApp struct {
 	client.WithWatch
 	pods map[string]corev1.Pod
 }
 
-func (c podsByApp) List(_ context.Context, list client.ObjectList, opts ...client.ListOption) error {
-	app, _ := new(client.ListOptions).ApplyOptions(opts).LabelSelector.RequiresExactMatch("app")
-	list.(*corev1.PodList).Items = []corev1.Pod{c.pods[app]}
+func (c podsByApp) List(ctx context.Context, list client.ObjectList, opts ...client.ListOption) error {
+	scope := new(client.ListOptions).ApplyOptions(opts)
+	app, _ := scope.LabelSelector.RequiresExactMatch("app")
 
-	return nil
+	if pods, ok := list.(*corev1.PodList); ok {
+		pods.Items = []corev1.Pod{c.pods[app]}
+		pods.Items[0].OwnerReferences = []metav1.OwnerReference{{UID: "set", Controller: new(true)}}
+
+		return nil
+	}
+
+	deployment := &metav1.PartialObjectMetadata{TypeMeta: metav1.TypeMeta{APIVersion: "apps/v1", Kind: "Deployment"}}
+	err := c.Get(ctx, client.ObjectKey{Namespace: scope.Namespace, Name: app}, deployment)
+	set := metav1.ObjectMeta{UID: "set", OwnerReferences: []metav1.OwnerReference{{UID: deployment.UID, Controller: new(true)}}}
+	list.(*metav1.PartialObjectMetadataList).Items = []metav1.PartialObjectMetadata{{ObjectMeta: set}}
+
+	return err
 }
 
 func TestUpgradeGetsMoreTimeOnlyIfEveryRolloutAdvances(t *testing.T) {

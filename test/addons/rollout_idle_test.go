@@ -38,7 +38,11 @@ func (c *simulated) runPods(set manifest.Set, policy podPolicy) {
 	}
 
 	c.applied = set
+	replicaSet := metav1.ObjectMeta{Name: "app-a", UID: "app-a", OwnerReferences: []metav1.OwnerReference{{UID: "app", Controller: new(true)}}}
+	c.must(c.Client.Update(c.Context(), &metav1.PartialObjectMetadata{ObjectMeta: replicaSet}))
+
 	pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Name: "app", CreationTimestamp: now}}
+	pod.OwnerReferences = []metav1.OwnerReference{{UID: replicaSet.UID, Controller: new(true)}}
 	pod.Status.Conditions = []corev1.PodCondition{{Type: corev1.PodReady, Status: corev1.ConditionTrue}}
 	status := map[string]any{"replicas": int64(1), "readyReplicas": int64(1), "updatedReplicas": int64(1)}
 
@@ -54,6 +58,7 @@ func (c *simulated) runPods(set manifest.Set, policy podPolicy) {
 	}
 
 	live := &unstructured.Unstructured{Object: maps.Clone(objectOfKind(set, "Deployment"))}
+	live.Object["metadata"] = map[string]any{"name": live.GetName(), "uid": "app"}
 	live.Object["spec"] = map[string]any{"selector": map[string]any{"matchLabels": map[string]any{"app": "app"}}}
 	live.Object["status"] = status
 	c.must(c.Client.Update(c.Context(), live))

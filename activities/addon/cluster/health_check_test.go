@@ -67,17 +67,16 @@ func TestMessageExplainsWaitingPods(t *testing.T) {
 	t.Parallel()
 	w := newHealthWorld(t)
 	w.createYAML("apiVersion: v1\nkind: ServiceAccount\nmetadata: {name: default}\n")
-	pod := func(name, app, status string) {
-		w.createYAML("apiVersion: v1\nkind: Pod\nmetadata: {name: " + name + ", labels: {app: " + app + "}}\nspec: {containers: [{name: main, image: example/none}]}\nstatus: " + status)
-	}
-	pod("other", "other", `{phase: Pending, conditions: [{type: PodScheduled, status: "False", reason: Unschedulable, message: too large}]}`)
-	pod("web-1", "web", `{phase: Running, containerStatuses: [{name: main, image: i, imageID: i, ready: true, restartCount: 0, state: {running: {}}}]}`)
-	pod("web-2", "web", `{phase: Pending, containerStatuses: [{name: main, image: i, imageID: "", ready: false, restartCount: 0, state: {waiting: {reason: ErrImagePull, message: "example/none: not found"}}}]}`)
+	deploy := w.createYAML(web + oneOfTwo)
+	set := w.createReplicaSet(deploy, "a", 1)
+	w.createPod("other", w.createWorkload("DaemonSet", "other"), "a", `phase: Pending, conditions: [{type: PodScheduled, status: "False", reason: Unschedulable, message: too large}]`)
+	w.createPod("web-1", set, "a", `phase: Running, containerStatuses: [{name: main, image: i, imageID: i, ready: true, restartCount: 0, state: {running: {}}}]`)
+	w.createPod("web-2", set, "a", `phase: Pending, containerStatuses: [{name: main, image: i, imageID: "", ready: false, restartCount: 0, state: {waiting: {reason: ErrImagePull, message: "example/none: not found"}}}]`)
 	want := addons.Health{
 		Status:  addons.HealthProgressing,
 		Message: "Deployment " + w.namespace + "/web: 1 of 2 replicas are available; container main waits: ErrImagePull: example/none: not found",
 	}
-	if diff := cmp.Diff(want, w.check(w.createYAML(web+oneOfTwo))); diff != "" {
+	if diff := cmp.Diff(want, w.check(deploy)); diff != "" {
 		t.Errorf("health (-want +got):\n%s", diff)
 	}
 }
@@ -96,17 +95,14 @@ func TestMessageExplainsOnlyRecentCrashOfReadyPod(t *testing.T) {
 			t.Parallel()
 			w := newHealthWorld(t)
 			w.createYAML("apiVersion: v1\nkind: ServiceAccount\nmetadata: {name: default}\n")
-			w.createYAML(`apiVersion: v1
-kind: Pod
-metadata: {name: web-1, labels: {app: web}}
-spec: {containers: [{name: main, image: example/none}]}
-status: {phase: Running, containerStatuses: [{name: main, image: i, imageID: i, ready: true, restartCount: 1,
-  lastState: {terminated: {exitCode: 3}}, state: {running: {startedAt: "` + tt.restarted.UTC().Format(time.RFC3339) + `"}}}]}`)
+			deploy := w.createYAML(web + oneOfTwo)
+			w.createPod("web-1", w.createReplicaSet(deploy, "a", 1), "a", `phase: Running, containerStatuses: [{name: main, image: i, imageID: i, ready: true, restartCount: 1,
+  lastState: {terminated: {exitCode: 3}}, state: {running: {startedAt: "`+tt.restarted.UTC().Format(time.RFC3339)+`"}}}]`)
 			want := addons.Health{
 				Status:  addons.HealthProgressing,
 				Message: "Deployment " + w.namespace + "/web: 1 of 2 replicas are available" + tt.cause,
 			}
-			if diff := cmp.Diff(want, w.check(w.createYAML(web+oneOfTwo))); diff != "" {
+			if diff := cmp.Diff(want, w.check(deploy)); diff != "" {
 				t.Errorf("health (-want +got):\n%s", diff)
 			}
 		})

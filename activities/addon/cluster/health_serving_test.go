@@ -10,6 +10,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/meta/testrestmapper"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/client-go/kubernetes/scheme"
 	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 
@@ -37,7 +38,7 @@ var (
 
 func (p podState) times(n int) []podState { return slices.Repeat([]podState{p}, n) }
 
-func (p podState) pod(name string) *corev1.Pod {
+func (p podState) pod(name string, owner *unstructured.Unstructured) *corev1.Pod {
 	var state corev1.ContainerState
 
 	if p.restarts > 2 {
@@ -45,7 +46,10 @@ func (p podState) pod(name string) *corev1.Pod {
 	}
 
 	return &corev1.Pod{
-		ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: name, Labels: map[string]string{"app": "web"}, CreationTimestamp: metav1.NewTime(time.Now().Add(-p.age))},
+		ObjectMeta: metav1.ObjectMeta{
+			Namespace: "shop", Name: name, Labels: map[string]string{"app": "web"}, CreationTimestamp: metav1.NewTime(time.Now().Add(-p.age)),
+			OwnerReferences: []metav1.OwnerReference{*metav1.NewControllerRef(owner, owner.GroupVersionKind())},
+		},
 		Status: corev1.PodStatus{
 			Conditions:        []corev1.PodCondition{{Type: corev1.PodReady, Status: p.ready, LastTransitionTime: metav1.NewTime(time.Now().Add(-p.since))}},
 			ContainerStatuses: []corev1.ContainerStatus{{Name: "web", RestartCount: p.restarts, State: state}},
@@ -53,12 +57,24 @@ func (p podState) pod(name string) *corev1.Pod {
 	}
 }
 
+// clusterWith returns a cluster with a workload, and the object that controls its pods.
+func clusterWith(t *testing.T, live *unstructured.Unstructured) (*fake.ClientBuilder, *unstructured.Unstructured) {
+	if live.GetKind() != "Deployment" {
+		return fake.NewClientBuilder().WithObjects(live), live
+	}
+
+	set := object(t, `{apiVersion: apps/v1, kind: ReplicaSet,
+  metadata: {name: web-a, namespace: shop, uid: web-a, labels: {app: web}, ownerReferences: [{uid: web, controller: true}]}}`)
+
+	return fake.NewClientBuilder().WithObjects(live, set), set
+}
+
 // ownedWorkload returns a manifest of generation 2. Decoding drops the fields that its kind lacks.
 func ownedWorkload(kind string, observed, want, created, ready int, conditions string) string {
 	return fmt.Sprintf(`
 apiVersion: apps/v1
 kind: %s
-metadata: {name: web, namespace: shop, generation: 2}
+metadata: {name: web, namespace: shop, uid: web, generation: 2}
 spec: {replicas: %[3]d, selector: {matchLabels: {app: web}}}
 status: {observedGeneration: %[2]d, replicas: %[4]d, updatedReplicas: %[4]d, readyReplicas: %[5]d, availableReplicas: %[5]d, conditions: [%[6]s],
   desiredNumberScheduled: %[3]d, currentNumberScheduled: %[4]d, updatedNumberScheduled: %[4]d, numberReady: %[5]d, numberAvailable: %[5]d}
@@ -101,10 +117,10 @@ func TestRolledOutWorkloadIsJudgedByWhetherItServes(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			live := object(t, c.live)
-			cluster := fake.NewClientBuilder().WithObjects(live)
+			cluster, owner := clusterWith(t, live)
 
 			for i, p := range c.pods {
-				cluster.WithObjects(p.pod(fmt.Sprint("web-", i)))
+				cluster.WithObjects(p.pod(fmt.Sprint("web-", i), owner))
 			}
 
 			ctx := account.With(t.Context(), &addons.Addon{Status: addons.AddonStatus{
@@ -136,12 +152,14 @@ func TestAnEvictionLoopIsAnOutageAndADrainIsNot(t *testing.T) {
 		"a drain, long after an eviction": {0, time.Hour, time.Second, addons.HealthProgressing},
 		"the evicted pods are deleted":    {0, time.Hour, 6 * time.Minute, addons.HealthDegraded},
 	} {
-		evicted := podState{corev1.ConditionFalse, time.Hour, c.evictedAgo, 0}.pod("evicted")
+		live := object(t, ownedWorkload("Deployment", 2, 4, 4, c.ready, ""))
+		builder, owner := clusterWith(t, live)
+
+		evicted := podState{corev1.ConditionFalse, time.Hour, c.evictedAgo, 0}.pod("evicted", owner)
 		evicted.Status.Phase = corev1.PodFailed
 		evicted.Status.Reason = "Evicted"
 
-		live := object(t, ownedWorkload("Deployment", 2, 4, 4, c.ready, ""))
-		cluster := fake.NewClientBuilder().WithObjects(live, evicted, startingPod.pod("new")).Build()
+		cluster := builder.WithObjects(evicted, startingPod.pod("new", owner)).Build()
 		ctx := account.With(t.Context(), &addons.Addon{Status: addons.AddonStatus{
 			Sets: &addons.Sets{}, Releases: []addons.ReleaseRecord{{Outcome: addons.OutcomeSucceeded, Healthy: true}},
 			Conditions: []metav1.Condition{{Type: addons.ConditionUnhealthy, LastTransitionTime: metav1.NewTime(time.Now().Add(-c.unhealthyFor))}},

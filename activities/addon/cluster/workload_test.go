@@ -66,7 +66,7 @@ func TestEachCauseHasItsGracePeriod(t *testing.T) {
 }
 
 func TestOnlyCurrentPodsAreProgressAndOnlyStaleOnesBlock(t *testing.T) {
-	live := decode[unstructured.Unstructured](t, "{apiVersion: apps/v1, kind: StatefulSet, status: {updateRevision: new}}")
+	live := decode[unstructured.Unstructured](t, "{apiVersion: apps/v1, kind: StatefulSet}")
 
 	for name, c := range map[string]struct {
 		pods              []corev1.Pod
@@ -79,7 +79,7 @@ func TestOnlyCurrentPodsAreProgressAndOnlyStaleOnesBlock(t *testing.T) {
 		"a stale pod starts":     {[]corev1.Pod{podAtNoon(t, "old", "")}, false, false},
 		"a stale pod fails":      {[]corev1.Pod{podAtNoon(t, "old", noImage)}, false, true},
 	} {
-		got := workload.Count(&live, c.pods, noon.Add(time.Minute))
+		got := workload.Count(&live, workload.Pods{Items: c.pods, Revision: "new"}, noon.Add(time.Minute))
 		if got.Progress.Equal(noon) != c.advances || strings.Contains(got.Blocked, "kubectl -n ci delete pod ci-0") != c.blocked {
 			t.Errorf("%s: census = %+v, want advances=%t blocked=%t", name, got, c.advances, c.blocked)
 		}
@@ -119,7 +119,7 @@ func TestPodsThatNeverServeDoNotMoveTheDeadlineForever(t *testing.T) {
 	pods := []corev1.Pod{podAtNoon(t, "new", `conditions: [{type: Ready, status: "True"}]`), podAtNoon(t, "new", "")}
 	pods[1].CreationTimestamp.Time = later
 
-	if got, want := workload.Count(&unstructured.Unstructured{}, pods, later).Deadline(time.Minute), noon.Add(2*time.Minute); !got.Equal(want) {
+	if got, want := workload.Count(&unstructured.Unstructured{}, workload.Pods{Items: pods, Revision: "new"}, later).Deadline(time.Minute), noon.Add(2*time.Minute); !got.Equal(want) {
 		t.Errorf("deadline = %s, want %s", got, want)
 	}
 }
@@ -128,7 +128,7 @@ func TestScaleUpMayWaitForANodeAsLongAsForAnyStart(t *testing.T) {
 	pods := []corev1.Pod{podAtNoon(t, "", isReady), podAtNoon(t, "", `conditions: [{type: PodScheduled, status: "False"}]`)}
 
 	for age, want := range map[time.Duration]workload.State{4 * time.Minute: workload.Starting, 6 * time.Minute: workload.Failing} {
-		if got := workload.Count(&unstructured.Unstructured{}, pods, noon.Add(age)); len(got.All[want]) != 1 {
+		if got := workload.Count(&unstructured.Unstructured{}, workload.Pods{Items: pods}, noon.Add(age)); len(got.All[want]) != 1 {
 			t.Errorf("pods after %s = %v, want one in state %d", age, got.All, want)
 		}
 	}
@@ -136,9 +136,9 @@ func TestScaleUpMayWaitForANodeAsLongAsForAnyStart(t *testing.T) {
 
 func TestPodBelowThePartitionBlocksNothing(t *testing.T) {
 	live := decode[unstructured.Unstructured](t,
-		"{apiVersion: apps/v1, kind: StatefulSet, spec: {updateStrategy: {rollingUpdate: {partition: 1}}}, status: {updateRevision: new}}")
+		"{apiVersion: apps/v1, kind: StatefulSet, spec: {updateStrategy: {rollingUpdate: {partition: 1}}}}")
 
-	if got := workload.Count(&live, []corev1.Pod{podAtNoon(t, "old", noImage)}, noon.Add(time.Minute)).Blocked; got != "" {
+	if got := workload.Count(&live, workload.Pods{Items: []corev1.Pod{podAtNoon(t, "old", noImage)}, Revision: "new"}, noon.Add(time.Minute)).Blocked; got != "" {
 		t.Errorf("blocked = %q, want none", got)
 	}
 }

@@ -23,9 +23,13 @@ func podProblem(ctx context.Context, reader client.Reader, f finding) string {
 		return *f.podProblem
 	}
 
-	all, _ := workload.Pods(ctx, reader, f.id.Namespace, f.selector)
+	if f.selector == nil {
+		return ""
+	}
 
-	return problemOf(all)
+	_, all, _ := workload.Read(ctx, reader, f.id.Kind, f.id.Namespace, f.id.Name)
+
+	return problemOf(all.Items)
 }
 
 func problemOf(all []corev1.Pod) string {

@@ -78,9 +78,9 @@ func byRules(ctx context.Context, reader client.Reader, id manifest.ID, live *un
 		f.Verdict = byStatus(normalizeStatus(live))
 	case f.Status != addons.HealthProgressing, live.GetDeletionTimestamp() != nil:
 	case isWorkload && created.Get(ctx, id) == nil: // a new workload has no pods yet
-		all, err := workload.Pods(ctx, reader, id.Namespace, f.selector)
+		all, err := workload.PodsOf(ctx, reader, live)
 		f.Verdict, f.pods = judgePods(ctx, live, f.Verdict, workload.Count(live, all, time.Now()))
-		f.podProblem = new(problemOf(all))
+		f.podProblem = new(problemOf(all.Items))
 
 		return f, err
 	case id.GroupKind.String() == "PersistentVolumeClaim" && !account.IsInherited(ctx) && awaitsConsumer(ctx, reader, live):

@@ -70,7 +70,8 @@ func Inputs(objects []manifest.Object) map[addons.WorkloadInput][]any {
 	return inputs
 }
 
-// HasRun reports whether a pod that has the present value of an input serves. It returns false if a read fails.
+// HasRun reports whether one of the workload's own pods serves with the present value of an input. It returns false if a
+// read fails.
 func HasRun(ctx context.Context, reader client.Reader, in addons.WorkloadInput, now time.Time) bool {
 	live, pods, err := Read(ctx, reader, path.Dir(in.Workload), in.Namespace, path.Base(in.Workload))
 	if err != nil {
@@ -95,14 +96,19 @@ func HasRun(ctx context.Context, reader client.Reader, in addons.WorkloadInput, 
 		succeeded, _ := time.Parse(time.RFC3339, status.GetStringField(live.Object, ".status.lastSuccessfulTime", ""))
 
 		return scheduled.After(changed) && !succeeded.Before(scheduled)
-	case in.Input == in.Workload, len(pods) == 0:
+	case in.Input == in.Workload, len(pods.Items) == 0:
 		// A DaemonSet has the second field of each pair, and the other kinds the first.
 		stale := count("replicas") + count("currentNumberScheduled") - count("updatedReplicas") - count("updatedNumberScheduled")
 		return int64(count("observedGeneration")) == live.GetGeneration() && count("readyReplicas")+count("numberReady") > stale
 	}
 
-	return slices.ContainsFunc(pods, func(p corev1.Pod) bool {
-		return StateOf(&p, now) == Serving && !p.CreationTimestamp.Time.Before(changed)
+	return slices.ContainsFunc(pods.Items, func(p corev1.Pod) bool {
+		// A pod of an earlier revision can be new, and yet not use the input.
+		reads := revisionOf(&p) == pods.Revision
+
+		readAtStart(&p.Spec, func(name string, _ ...string) { reads = reads || name == in.Input })
+
+		return reads && stateOfReplica(&p, false, now) == Serving && !p.CreationTimestamp.Time.Before(changed)
 	})
 }
 

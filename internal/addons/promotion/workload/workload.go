@@ -1,28 +1,18 @@
-// Package workload classifies the pods of a workload by cause and revision. Health, automatic rollback and promotion
-// all use its result. docs/addons/reference.md describes the rules for users.
+// Package workload finds the pods that a workload owns, and classifies them by cause and revision. Health, automatic
+// rollback and promotion all use its result. docs/addons/reference.md describes the rules for users.
 package workload
 
 import (
-	"cmp"
-	"context"
 	"fmt"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 
-	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
-	"k8s.io/apimachinery/pkg/runtime"
 	"sigs.k8s.io/cli-utils/pkg/kstatus/status"
-	"sigs.k8s.io/controller-runtime/pkg/client"
 )
-
-// maxPods bounds how many pods of a workload are inspected.
-const maxPods = 100
 
 // Census is the state of a workload's pods.
 type Census struct {
@@ -38,24 +28,16 @@ type Census struct {
 }
 
 // Count takes the census of a Deployment, ReplicaSet, StatefulSet or DaemonSet. It is a pure function.
-func Count(live *unstructured.Unstructured, pods []corev1.Pod, now time.Time) Census {
+func Count(live *unstructured.Unstructured, pods Pods, now time.Time) Census {
 	c := Census{All: map[State][]string{}, Current: map[State][]string{}}
-	if len(pods) == 0 {
-		return c
-	}
+	serves := slices.ContainsFunc(pods.Items, func(p corev1.Pod) bool { return stateOfReplica(&p, false, now) == Serving })
 
-	// Only a StatefulSet reports its revision. The other controllers have created their newest pod from theirs.
-	newest := slices.MaxFunc(pods, func(a, b corev1.Pod) int { return a.CreationTimestamp.Compare(b.CreationTimestamp.Time) })
-	revision := status.GetStringField(live.Object, ".status.updateRevision", revisionOf(&newest))
-
-	serves := slices.ContainsFunc(pods, func(p corev1.Pod) bool { return stateOfReplica(&p, false, now) == Serving })
-
-	for _, p := range pods {
+	for _, p := range pods.Items {
 		state := stateOfReplica(&p, serves, now)
 		c.All[state] = append(c.All[state], p.Name)
 
 		switch {
-		case revisionOf(&p) == revision:
+		case revisionOf(&p) == pods.Revision:
 			c.Current[state] = append(c.Current[state], p.Name)
 
 			if state <= Starting && p.CreationTimestamp.After(c.Progress) {
@@ -94,60 +76,6 @@ func (c Census) Deadline(timeout time.Duration) time.Time {
 	progress := slices.MinFunc([]time.Time{c.Progress, c.served.Add(timeout)}, time.Time.Compare)
 
 	return progress.Add(timeout).Truncate(time.Second)
-}
-
-// Selector returns the pod selector of a workload, or nil. live may be nil.
-func Selector(live *unstructured.Unstructured) map[string]any {
-	if live == nil || !slices.Contains([]string{"apps", "batch"}, live.GroupVersionKind().Group) {
-		return nil
-	}
-
-	selector, _, _ := unstructured.NestedMap(live.Object, "spec", "selector")
-
-	return selector
-}
-
-// Pods returns up to maxPods pods of a workload. It returns none if the selector is empty or invalid, or if a confined
-// add-on may not list pods.
-func Pods(ctx context.Context, reader client.Reader, namespace string, podSelector map[string]any) ([]corev1.Pod, error) {
-	var of metav1.LabelSelector
-
-	convertErr := runtime.DefaultUnstructuredConverter.FromUnstructured(podSelector, &of)
-	selector, err := metav1.LabelSelectorAsSelector(&of)
-
-	usable := convertErr == nil && err == nil && !selector.Empty()
-	if !usable {
-		return nil, nil
-	}
-
-	var list corev1.PodList
-
-	err = reader.List(ctx, &list, client.InNamespace(namespace), client.MatchingLabelsSelector{Selector: selector}, client.Limit(maxPods))
-	if err != nil && !apierrors.IsForbidden(err) {
-		return nil, fmt.Errorf("list pods in %s: %w", namespace, err)
-	}
-
-	return list.Items, nil
-}
-
-// Read returns a workload and its pods. kind is CronJob, or a kind of the group apps.
-func Read(ctx context.Context, reader client.Reader, kind, namespace, name string) (*unstructured.Unstructured, []corev1.Pod, error) {
-	live := &unstructured.Unstructured{Object: map[string]any{"apiVersion": "apps/v1", "kind": kind}}
-	if kind == "CronJob" {
-		live.SetAPIVersion("batch/v1")
-	}
-
-	if err := reader.Get(ctx, client.ObjectKey{Namespace: namespace, Name: name}, live); err != nil {
-		return nil, nil, fmt.Errorf("get %s %s/%s: %w", kind, namespace, name, err)
-	}
-
-	pods, err := Pods(ctx, reader, namespace, Selector(live))
-
-	return live, pods, err
-}
-
-func revisionOf(p *corev1.Pod) string {
-	return cmp.Or(p.Labels[appsv1.ControllerRevisionHashLabelKey], p.Labels[appsv1.DefaultDeploymentUniqueLabelKey])
 }
 
 // stateOfReplica is StateOf for a pod of a workload. othersServe is true if the workload has a serving pod.
