@@ -15,6 +15,7 @@ import (
 	"example.com/fairlead/activities/addon/apply"
 	"example.com/fairlead/activities/addon/health"
 	"example.com/fairlead/activities/addon/internal/created"
+	"example.com/fairlead/activities/addon/internal/inferred"
 	"example.com/fairlead/activities/addon/kept"
 	"example.com/fairlead/activities/addon/look"
 	"example.com/fairlead/activities/addon/manifest"
@@ -217,7 +218,9 @@ func (a *Activities) finishApply(ctx context.Context, p *loadedPlan, done []appl
 		}
 		uids[o.ID()] = uid
 	}
-	inventory := look.After(&p.Plan.Plan, uids)
+	inventory := inferred.RetainChanges(look.After(&p.Plan.Plan, uids), p.request.Previous)
+	inferred.RecordChanges(inventory, p.changes(), a.Now())
+
 	d, err := a.Store.PutInventory(ctx, p.addon.Name, inventory)
 	if err != nil {
 		return err
@@ -229,6 +232,19 @@ func (a *Activities) finishApply(ctx context.Context, p *loadedPlan, done []appl
 	a.Drift.rememberHealth(healthKeyOf(p.addon, inventory, string(state.Status), createdVersion(ctx)))
 	out.Inventory, out.Health, out.Retired = string(d), healthOf(state), look.HasRetired(inventory)
 	return nil
+}
+
+// changes returns the objects that the sync changes. In an install that is all of them, even if a failed attempt has
+// already written some.
+func (p *loadedPlan) changes() map[manifest.ID]bool {
+	changes := map[manifest.ID]bool{}
+
+	for _, item := range p.Items {
+		written := item.Action != plan.Unchanged && item.Action != plan.Keep
+		changes[item.ID] = written || p.addon.Status.Sync.Lifecycle == wire.LifecycleInstall
+	}
+
+	return changes
 }
 
 // needingHealthCheck returns the inventory without the objects that are known to be healthy: those that the

@@ -3,6 +3,7 @@ package addon
 import (
 	"context"
 	"log/slog"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -11,9 +12,11 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/wait"
 
+	"example.com/fairlead/activities/addon/internal/inferred"
 	"example.com/fairlead/activities/addon/kept"
 	"example.com/fairlead/activities/addon/look"
 	"example.com/fairlead/activities/addon/manifest"
+	"example.com/fairlead/activities/addon/plan"
 	"example.com/fairlead/activities/addon/setstore"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/account"
@@ -181,7 +184,10 @@ func (a *Activities) checkHealth(ctx context.Context, o *addons.Addon, p *health
 	age := time.Since(p.started)
 	if due {
 		delay := min(age/2, max(time.Since(p.changed)/2, messageDelay))
-		if p.checked == (healthKey{}) { // no watch reports a change
+
+		// No watch reports that inferred progress has stopped counting, or a change to an object that is not watched.
+		mayExpire := slices.ContainsFunc(p.inventory, func(o plan.Owned) bool { return inferred.IsRecent(o.Changed) })
+		if mayExpire || p.checked == (healthKey{}) {
 			delay = min(delay, time.Minute)
 		}
 		p.due = time.Now().Add(delay)

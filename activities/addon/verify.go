@@ -32,7 +32,7 @@ const (
 
 // VerifyUpgrade waits until the objects are healthy, and returns their health. If they include workloads, they
 // must stay healthy for stableFor, even if that extends past in.Deadline. The upgrade fails only once the deadline
-// has passed, and something other than an advancing rollout is not healthy.
+// has passed, and something other than an advancing rollout is known not to be healthy.
 //
 // If in.Shown is set, it returns early with PendingUntil when pods start to fail, or the deadline moves.
 func (a *Activities) VerifyUpgrade(ctx context.Context, in wire.AddonVerifyInput) (wire.AddonHealth, error) {
@@ -57,8 +57,8 @@ func (a *Activities) VerifyUpgrade(ctx context.Context, in wire.AddonVerifyInput
 		return wire.AddonHealth{}, err
 	}
 
-	v := &verification{Activities: a, in: in, inventory: inventory, secrets: secrets, timeout: o.Spec.RollbackAfter(), report: report, unhealthyAt: a.Now()}
-	err = wait.PollUntilContextCancel(health.ForUpgrade(ctx, changed), verifyEvery, true, v.poll)
+	v := &verification{Activities: a, in: in, inventory: inventory, changed: changed, secrets: secrets, timeout: o.Spec.RollbackAfter(), report: report, unhealthyAt: a.Now()}
+	err = wait.PollUntilContextCancel(health.ForCompletion(ctx, changed), verifyEvery, true, v.poll)
 	out := healthOf(v.state)
 
 	switch {
@@ -103,6 +103,7 @@ type verification struct {
 
 	in        wire.AddonVerifyInput
 	inventory kept.Inventory
+	changed   map[manifest.ID]bool
 	secrets   mask.Mask
 	timeout   time.Duration
 	report    func(string)
@@ -137,8 +138,9 @@ func (v *verification) poll(ctx context.Context) (done bool, err error) {
 	return v.pending, nil
 }
 
-// pollAfterDeadline fails the upgrade, unless each unhealthy object is a rollout that advances, or is blocked by a pod
-// that failed before the upgrade. The latter is an error, so that the sync is retried and not rolled back.
+// pollAfterDeadline fails the upgrade, unless each unhealthy object is a rollout that advances, is blocked by a pod
+// that failed before the upgrade, or is no evidence of a failure. The last two are errors, so that the sync is retried
+// and not rolled back.
 func (v *verification) pollAfterDeadline(ctx context.Context) (done bool, err error) {
 	var (
 		deadlines []time.Time
@@ -162,20 +164,32 @@ func (v *verification) pollAfterDeadline(ctx context.Context) (done bool, err er
 		}
 	}
 
-	switch state, err := v.Look.Health(ctx, others, v.secrets); {
+	switch state, err := v.Look.Health(health.ForUpgrade(ctx, v.changed), others, v.secrets); {
 	case err != nil:
 		return false, err
 	case state.Status != addons.HealthHealthy && state.Status != "", v.state.Status == "": // "" is that of leftovers only
 		v.state = state
 		return true, nil
-	case len(deadlines) == 0: // unless one is blocked, the last rollout has just finished
+	case len(deadlines) == 0 && blocked != nil:
 		return false, safeError(v.secrets, blocked)
+	case len(deadlines) == 0:
+		return false, v.unfinished(ctx, others)
 	}
 
 	v.in.Deadline = slices.MinFunc(deadlines, time.Time.Compare)
 	v.pending = v.in.Shown != nil
 
 	return v.pending, nil
+}
+
+// unfinished returns an error that names the object which the upgrade waits for, or nil if the last one has just finished.
+func (v *verification) unfinished(ctx context.Context, objects kept.Inventory) error {
+	state, err := v.Look.Health(ctx, objects, v.secrets)
+	if err != nil || state.Status == addons.HealthHealthy {
+		return err
+	}
+
+	return permanent{fmt.Errorf("not healthy within %s, but not rolled back, because the upgrade may still succeed: %s", v.timeout, state.Message)}
 }
 
 // unfinishedRollout returns the pods of a workload that is rolling out, and none for any other object.

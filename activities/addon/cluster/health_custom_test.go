@@ -30,7 +30,7 @@ func TestRoutesAndKnownCustomResources(t *testing.T) {
 	parents := func(all ...string) string { return route + "status: {parents: [" + strings.Join(all, ", ") + "]}" }
 
 	judge(t, []judgeCase{
-		{"no controller", route, healthy},
+		{"no controller", route, progressing("status.parents is empty: no Gateway has taken the route")},
 		{"one parent refuses", parents(accepted, refused(2)), degraded("parent edge: NoMatchingParent")},
 		{"a former parent refused", parents(accepted, refused(1)), healthy},
 		{"the fix is not observed", parents(refused(1)), progressing("no parent has accepted the latest generation")},

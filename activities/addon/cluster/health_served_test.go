@@ -60,7 +60,7 @@ spec:
 	for a, want := range map[*addons.Addon][]health.Verdict{
 		{}: {
 			{Status: addons.HealthProgressing, Message: "no crew"},
-			{Status: addons.HealthHealthy, Message: "assumed healthy: it has no Ready or Available condition, and healthChecks has no entry for its kind"},
+			{Status: addons.HealthHealthy, Message: "assumed healthy: its status reports neither success nor failure, and healthChecks has no entry for its kind"},
 			{Status: addons.HealthHealthy},
 		},
 		checked: {

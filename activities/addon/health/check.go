@@ -33,6 +33,9 @@ type Owned struct {
 	// Ends is set for an object that the cluster deletes when it completes, such as a Job with a TTL. Such an
 	// object counts as healthy if it no longer exists.
 	Ends bool
+	// Changed is the Unix time at which a sync last changed a custom resource, or 0. Inferred progress counts only soon
+	// afterwards.
+	Changed int64
 }
 
 // Check returns the health of the least healthy object. The message comes from the object's controller, so it

@@ -5,56 +5,66 @@ import (
 	"strings"
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
-	"sigs.k8s.io/cli-utils/pkg/kstatus/status"
 
-	"example.com/fairlead/activities/addon/manifest"
+	"example.com/fairlead/activities/addon/internal/inferred"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/pkg/text"
 )
 
-// stateFields has the field in which a custom resource reports its state, and the word that means a failure. Warnings,
-// such as HEALTH_WARN or a degraded volume, are normal while a node is drained.
-var stateFields = map[string]struct{ path, failure string }{
-	"CephCluster.ceph.rook.io":     {".status.ceph.health", "HEALTH_ERR"},
-	"CephBlockPool.ceph.rook.io":   {".status.phase", "Failure"},
-	"CephFilesystem.ceph.rook.io":  {".status.phase", "Failure"},
-	"CephObjectStore.ceph.rook.io": {".status.phase", "Failure"},
-	"Cluster.postgresql.cnpg.io":   {".status.phase", "unrecoverable"},
-	"Volume.longhorn.io":           {".status.robustness", "faulted"},
-}
+// unattached is the message for a route without parents.
+const unattached = "status.parents is empty: no Gateway has taken the route"
 
-type upgradeKey struct{}
+// judgeOwned is like Judge, but also considers when the object was changed, and the upgrade in ctx. assumed is true if
+// nothing in the object's status shows it to be ready.
+func judgeOwned(ctx context.Context, o Owned, live *unstructured.Unstructured) (v Verdict, assumed bool) {
+	v, assumed = infer(live, inferred.IsRecent(o.Changed))
 
-// ForUpgrade returns a context in which Check omits the failures that are no reason to roll an upgrade back: that of a
-// route whose spec is not among changed, and the states of storage and databases. These often have an outside cause,
-// and the last healthy release may have had them too, because 0.7.0 did not check them.
-func ForUpgrade(ctx context.Context, changed map[manifest.ID]bool) context.Context {
-	return context.WithValue(ctx, upgradeKey{}, changed)
-}
-
-func isExcused(ctx context.Context, id manifest.ID, live *unstructured.Unstructured) bool {
-	changed, forUpgrade := ctx.Value(upgradeKey{}).(map[manifest.ID]bool)
-	_, hasState := stateFields[id.GroupKind.String()]
-	_, routed := route(live)
-
-	return forUpgrade && (hasState || routed && !changed[id])
-}
-
-// custom judges the custom resources that report a failure outside their Ready condition.
-func custom(live *unstructured.Unstructured) (Verdict, bool) {
-	rule, known := stateFields[live.GroupVersionKind().GroupKind().String()]
-	if state := field(live, rule.path); known && strings.Contains(state, rule.failure) {
-		return Verdict{addons.HealthDegraded, rule.path[1:] + " is " + state}, true
+	// 0.8.0 took such a route for healthy, and recorded no changes. Upgrading Fairlead must not block its add-on.
+	if v.Message == unattached && o.Changed == 0 {
+		return Verdict{Status: addons.HealthHealthy}, true
 	}
 
-	return route(live)
+	return inUpgrade(ctx, o.ID, live, v), assumed
 }
 
-// route judges a route of the Gateway API by its parents' conditions. It returns false if no parent has reported.
+// infer adds the conventions of operators to the stated verdict. Their progress counts only if withProgress is true.
+func infer(live *unstructured.Unstructured, withProgress bool) (v Verdict, assumed bool) {
+	v = stated(live)
+	if !isCustom(live) || isRoute(live) || live.GetDeletionTimestamp() != nil {
+		return v, false
+	}
+
+	// A failure counts even if observedGeneration is old, because many operators write that only on success.
+	if reported := stated(asObserved(live)); reported.Status == addons.HealthDegraded {
+		return reported, false
+	}
+
+	reading := inferred.Read(live)
+
+	switch {
+	case reading.Fails():
+		v = Verdict{addons.HealthDegraded, reading.Message}
+	case reading.Progresses() && withProgress && v.Status == addons.HealthHealthy:
+		v = Verdict{addons.HealthProgressing, reading.Message}
+	}
+
+	return v, reading.Signal != inferred.Fine
+}
+
+// isCustom reports whether live is a custom resource.
+func isCustom(live *unstructured.Unstructured) bool {
+	return inferred.IsCustom(live.GroupVersionKind().Group)
+}
+
+func isRoute(live *unstructured.Unstructured) bool {
+	return live.GroupVersionKind().Group == "gateway.networking.k8s.io" && strings.HasSuffix(live.GetKind(), "Route")
+}
+
+// route judges a route of the Gateway API by its parents' conditions. It returns false for any other object.
 func route(live *unstructured.Unstructured) (Verdict, bool) {
 	parents, _, _ := unstructured.NestedSlice(live.Object, "status", "parents")
-	if live.GroupVersionKind().Group != "gateway.networking.k8s.io" || len(parents) == 0 {
-		return Verdict{}, false
+	if !isRoute(live) || len(parents) == 0 {
+		return Verdict{addons.HealthProgressing, unattached}, isRoute(live)
 	}
 
 	v := Verdict{addons.HealthProgressing, "no parent has accepted the latest generation"}
@@ -74,18 +84,4 @@ func route(live *unstructured.Unstructured) (Verdict, bool) {
 	}
 
 	return v, true
-}
-
-// isOpaque reports whether live is a custom resource whose status has nothing that shows it to be ready.
-func isOpaque(live *unstructured.Unstructured) bool {
-	if !isExtensionGroup(live.GroupVersionKind().Group) || status.GetLegacyConditionsFn(live) != nil {
-		return false
-	}
-
-	_, ready := conditionOf(live, "Ready")
-	_, available := conditionOf(live, "Available")
-	_, routed := route(live)
-	state := field(live, stateFields[live.GroupVersionKind().GroupKind().String()].path)
-
-	return !ready && !available && !routed && state == ""
 }

@@ -24,7 +24,7 @@ func Each(ctx context.Context, reader client.Reader, mapper meta.RESTMapper, obj
 		if f.Status != addons.HealthHealthy {
 			f.Message = strings.TrimSuffix(f.Message+"; "+podProblem(ctx, reader, f), "; ")
 		} else if f.assumed {
-			f.Message = "assumed healthy: it has no Ready or Available condition, and healthChecks has no entry for its kind"
+			f.Message = "assumed healthy: its status reports neither success nor failure, and healthChecks has no entry for its kind"
 		}
 
 		verdicts[i] = f.Verdict

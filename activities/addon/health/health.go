@@ -18,9 +18,16 @@ type Verdict struct {
 	Message string
 }
 
-// Judge assesses the health of live from its status. It uses the rules of kstatus, except where byKind and
-// byConditions override them.
+// Judge assesses the health of live from its status, as if live had just been changed.
 func Judge(live *unstructured.Unstructured) Verdict {
+	v, _ := infer(live, true)
+
+	return v
+}
+
+// stated judges live by the fields whose meaning is specified. It uses the rules of kstatus, except where byKind and
+// byConditions override them.
+func stated(live *unstructured.Unstructured) Verdict {
 	if live.GetDeletionTimestamp() != nil {
 		return deleting(live)
 	}

@@ -32,7 +32,7 @@ func byKind(live *unstructured.Unstructured) (Verdict, bool) {
 	case "APIService.apiregistration.k8s.io":
 		return apiService(live), true
 	default:
-		return custom(live)
+		return route(live)
 	}
 }
 

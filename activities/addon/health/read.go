@@ -62,20 +62,20 @@ func checkObject(ctx context.Context, reader client.Reader, k kindMapping, o Own
 		f.Verdict = byCheck(ctx, k.check, live)
 		f.selector = workload.Selector(live)
 	default:
-		return byRules(ctx, reader, o.ID, live)
+		return byRules(ctx, reader, o, live)
 	}
 
 	return f, err
 }
 
 // byRules judges an object by its status, and reads what it waits for if that is not enough.
-func byRules(ctx context.Context, reader client.Reader, id manifest.ID, live *unstructured.Unstructured) (finding, error) {
-	f := finding{Verdict: Judge(live), id: id, selector: workload.Selector(live), assumed: isOpaque(live)}
+func byRules(ctx context.Context, reader client.Reader, o Owned, live *unstructured.Unstructured) (finding, error) {
+	id := o.ID
+	f := finding{id: id, selector: workload.Selector(live)}
+	f.Verdict, f.assumed = judgeOwned(ctx, o, live)
 	_, isWorkload := capacityOf(live)
 
 	switch {
-	case isExcused(ctx, id, live):
-		f.Verdict = byStatus(normalizeStatus(live))
 	case f.Status != addons.HealthProgressing, live.GetDeletionTimestamp() != nil:
 	case isWorkload && created.Get(ctx, id) == nil: // a new workload has no pods yet
 		all, err := workload.PodsOf(ctx, reader, live)
@@ -103,7 +103,7 @@ func awaitsConsumer(ctx context.Context, reader client.Reader, claim *unstructur
 // byCheck judges an object by the add-on's own check. An expression gives no cause, so byCheck adds that of a Ready
 // condition.
 func byCheck(ctx context.Context, check *healthcheck.Check, live *unstructured.Unstructured) (v Verdict) {
-	v.Status, v.Message = check.Evaluate(ctx, live)
+	v = evaluate(ctx, check, live)
 	if c, ok := conditionOf(live, "Ready"); ok && c.status != "True" && v.Status != addons.HealthHealthy {
 		v.Message += "; " + c.describe()
 	}

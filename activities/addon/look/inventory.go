@@ -9,6 +9,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"example.com/fairlead/activities/addon/health"
+	"example.com/fairlead/activities/addon/internal/inferred"
 	"example.com/fairlead/activities/addon/kept"
 	"example.com/fairlead/activities/addon/manifest"
 	"example.com/fairlead/activities/addon/mask"
@@ -23,7 +24,7 @@ func (l *Looker) setInventory(ctx context.Context, a *addons.Addon, out *Look, p
 	if applyPending(a, out) {
 		out.Inventory = pendingInventory(previous, out.Plan)
 	} else {
-		out.Inventory = exactInventory(out.Plan)
+		out.Inventory = inferred.RetainChanges(exactInventory(out.Plan), previous)
 		applied = out.Inventory
 	}
 	var err error
@@ -73,7 +74,7 @@ func (l *Looker) Progress(ctx context.Context, inventory kept.Inventory) (addons
 func inService(inventory kept.Inventory) (objects []health.Owned) {
 	for _, o := range inventory {
 		if !o.New && !o.Retired && !o.Leftover {
-			objects = append(objects, health.Owned{ID: o.ID, UID: o.UID, Ends: o.Content != ""})
+			objects = append(objects, health.Owned{ID: o.ID, UID: o.UID, Ends: o.Content != "", Changed: o.Changed})
 		}
 	}
 	return objects
@@ -94,7 +95,7 @@ func pendingInventory(previous kept.Inventory, p *plan.Plan) kept.Inventory {
 		case !item.Adopts && item.Blocked == "":
 			// Content is the hash of a Job's applied manifest. Retain the previous value, because the planned
 			// manifest has not been applied yet.
-			all[item.ID] = plan.Owned{ID: item.ID, UID: item.UID, Content: o.Content, New: item.UID == "" && (o.New || !ok)}
+			all[item.ID] = plan.Owned{ID: item.ID, UID: item.UID, Content: o.Content, Changed: o.Changed, New: item.UID == "" && (o.New || !ok)}
 		case !ok:
 			all[item.ID] = plan.Owned{ID: item.ID, New: true}
 		}

@@ -153,6 +153,9 @@ type Owned struct {
 	Retired bool `json:"retired,omitempty"`
 	// Leftover marks an object that is no longer rendered, and is retained for any other reason.
 	Leftover bool `json:"leftover,omitempty"`
+	// Changed is the Unix time at which a sync last changed a custom resource. It is 0 for a built-in kind, and for a
+	// change by 0.8.0 or earlier.
+	Changed int64 `json:"changed,omitempty"`
 }
 
 // Request is the input for a plan.

@@ -188,7 +188,7 @@ func (i *Inspector) release(ctx context.Context, a *addons.Addon) (*release, err
 		// o.New is true if the object is planned but not yet recorded as created. Skip such an object unless a sync
 		// is running. A running sync may have just created it.
 		if !o.New || a.Status.Sync != nil {
-			r.members = append(r.members, member{Owned: health.Owned{ID: o.ID, UID: o.UID, Ends: o.Content != ""}, leftover: o.Leftover || o.Retired})
+			r.members = append(r.members, member{Owned: health.Owned{ID: o.ID, UID: o.UID, Ends: o.Content != "", Changed: o.Changed}, leftover: o.Leftover || o.Retired})
 		}
 	}
 	if r.rendered, err = i.recentRenders(ctx, store, a); err != nil {

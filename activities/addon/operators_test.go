@@ -1,0 +1,111 @@
+package addon_test
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"example.com/fairlead/activities/outcome"
+	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/temporal/wire"
+)
+
+// ferryDefinition has no status subresource, so a patch of the status also raises the generation.
+const ferryDefinition = `
+apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata: {name: ferries.NS.example.com}
+spec:
+  group: NS.example.com
+  names: {plural: ferries, kind: Ferry}
+  scope: Namespaced
+  versions:
+  - {name: v1, served: true, storage: true, schema: {openAPIV3Schema: {type: object, x-kubernetes-preserve-unknown-fields: true}}}
+`
+
+func ferry(name string, version int) string {
+	return fmt.Sprintf("apiVersion: NS.example.com/v1\nkind: Ferry\nmetadata: {name: %s, namespace: NS}\nspec: {version: %d}", name, version)
+}
+
+func TestARollbackNeedsEvidence(t *testing.T) {
+	w := newWorld(t, addons.AddonSpec{}, ferryDefinition, ferry("changed", 1), ferry("same", 1))
+	w.syncOnce()
+	w.status(func(s *addons.AddonStatus) {
+		s.Releases = []addons.ReleaseRecord{{Number: 1, Outcome: addons.OutcomeSucceeded, Healthy: true, Hash: s.AppliedHash, Render: s.Sets.Render}}
+	})
+	w.source.manifests[1] = ferry("changed", 2)
+	_, applied := w.syncOnce()
+
+	checks := []addons.HealthCheck{{APIVersion: w.ns + ".example.com/v1", Failed: "has(status.sunk)", Current: "true"}}
+
+	for _, c := range []struct {
+		name, status string
+		checks       []addons.HealthCheck
+		want         string
+	}{
+		{"changed", `"phase":"Ready"`, nil, "passes as Healthy"},
+		{"changed", `"observedGeneration":1`, nil, "unfinished"},
+		{"changed", `"conditions":[{"type":"Ready","status":"True","observedGeneration":1}]`, nil, "unfinished"},
+		{"changed", `"phase":"Upgrading"`, nil, "unfinished"},
+		{"changed", `"phase":"Failed"`, nil, "unfinished"},
+		{"same", `"phase":"Failed"`, nil, "passes as Degraded"},
+		{"same", `"phase":"Failed","conditions":[{"type":"Ready","status":"False"}]`, nil, "fails as Progressing"},
+		{"changed", `"observedGeneration":1,"conditions":[{"type":"Ready","status":"False"}]`, nil, "fails as Progressing"},
+		{"changed", `"observedGeneration":1,"conditions":[{"type":"Stalled","status":"True"}]`, nil, "fails as Degraded"},
+		{"changed", `"phase":"Failed"`, checks, "passes as Healthy"},
+		{"changed", `"observedGeneration":1`, checks, "unfinished"},
+		{"changed", `"observedGeneration":1,"sunk":true`, checks, "fails as Degraded"},
+	} {
+		for _, name := range []string{"changed", "same"} {
+			w.patch(ferry(name, 0), `{"status":{"observedGeneration":null,"conditions":null,"phase":""}}`)
+		}
+
+		w.patch(ferry(c.name, 0), `{"status":{`+c.status+`}}`)
+		w.spec(func(s *addons.AddonSpec) { s.HealthChecks = c.checks })
+
+		result, err := w.VerifyUpgrade(t.Context(), wire.AddonVerifyInput{Addon: w.ref, Inventory: applied.Inventory, Shown: &wire.AddonHealth{}})
+		got := "fails as " + result.Status
+
+		switch {
+		case errors.Is(err, outcome.ErrPermanent) && strings.Contains(err.Error(), "/"+c.name):
+			got = "unfinished"
+		case err != nil:
+			t.Fatal(err)
+		case result.Passed:
+			got = "passes as " + result.Status
+		}
+
+		if got != c.want {
+			t.Errorf("%s with %s and %d checks: %s, want %s", c.name, c.status, len(c.checks), got, c.want)
+		}
+	}
+}
+
+func TestInferredProgressCountsOnlyAfterARecentChangeToThatObject(t *testing.T) {
+	w := newWorld(t, addons.AddonSpec{}, ferryDefinition, ferry("pending", 1), ferry("other", 1))
+	w.Now = func() time.Time { return time.Now().Add(-time.Hour) }
+	w.syncOnce()
+	w.patch(ferry("pending", 0), `{"status":{"phase":"Pending"}}`)
+	w.Now = time.Now
+
+	pending := wire.AddonHealth{Status: "Progressing", Message: "Ferry " + w.ns + "/pending: status.phase is Pending"}
+
+	for _, step := range []struct {
+		pending, other int
+		want           wire.AddonHealth
+	}{
+		{1, 2, wire.AddonHealth{Status: "Healthy", Message: "health is assumed for Ferry"}},
+		{2, 2, pending},
+		{2, 3, pending},
+	} {
+		w.source.manifests = []string{ferryDefinition, ferry("pending", step.pending), ferry("other", step.other)}
+		_, applied := w.syncOnce()
+
+		next := w.preview()
+		if applied.Health != step.want || next.Health != step.want || next.Inventory != "" { // a preview returns only a new inventory
+			t.Errorf("%+v: health = %+v with inventory %s, and then %+v with %s", step, applied.Health, applied.Inventory, next.Health, next.Inventory)
+		}
+	}
+}
