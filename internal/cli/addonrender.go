@@ -67,7 +67,7 @@ func (s *sourceFlags) offline(cacheDir string, caps render.Capabilities) (_ *sou
 	}
 	return &source.Offline{
 		Charts: &charts.Fetcher{Dir: cacheDir}, Git: &git.Reader{Dir: temporary, BaseURL: s.gitBaseURL}, RemoteHosts: s.remoteHosts,
-		Capabilities: caps, AgeKeys: keys, KeyService: keyService, ShowSecrets: s.showSecrets,
+		Capabilities: caps, AgeKeys: keys, KeyService: keyService, ShowSecrets: s.showSecrets, ShowWarnings: true,
 	}, func() { _ = os.RemoveAll(temporary) }, nil
 }
 

@@ -21,6 +21,7 @@ import (
 	"example.com/fairlead/activities/addon/render"
 	"example.com/fairlead/activities/git"
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/addons/isolate"
 	"example.com/fairlead/internal/addons/promotion/derived"
 	"example.com/fairlead/internal/pkg/keyservice"
 )
@@ -51,6 +52,9 @@ type Offline struct {
 	KeyService *keyservice.Client
 	// ShowSecrets leaves decrypted values, and values from the Secrets in Objects, unmasked.
 	ShowSecrets bool
+	// ShowWarnings repeats what Helm and kustomize write to the standard logger and to os.Stderr in the child processes
+	// of the fairlead binary. In other programs, they write there themselves.
+	ShowWarnings bool
 	// Lenient turns the error for an invalid object in a chart's output into a warning. It has no effect if the
 	// output must be patched, extended or masked, because that requires parsed objects.
 	Lenient bool
@@ -122,8 +126,15 @@ func (o *Offline) render(ctx context.Context, a *addons.Addon, p *pipeline) (out
 		out, err := o.complete(ctx, a, p.in, altered)
 		return out.Set, err
 	}}
-	if err = p.run(ctx, a.Name); err == nil {
-		out, err = o.complete(ctx, a, p.in, &p.pipelineOutput)
+
+	// The tracer's renders stay quiet, because their warnings would quote altered secrets.
+	realCtx := ctx
+	if o.ShowWarnings {
+		realCtx = isolate.ShowWarnings(ctx, func(text string) string { return mask.New(p.in.secrets).Text(text) })
+	}
+
+	if err = p.run(realCtx, a.Name); err == nil {
+		out, err = o.complete(realCtx, a, p.in, &p.pipelineOutput)
 	}
 	switch {
 	case o.ShowSecrets || !p.hasSecrets:

@@ -26,6 +26,9 @@ type frame struct {
 	Error string
 	// Classes are the texts of the sentinel errors that Error wraps.
 	Classes []string
+	// WantWarnings is set in a request whose reply should have Warnings.
+	WantWarnings bool
+	Warnings     warnings
 }
 
 // remoteError is an error of the other process.

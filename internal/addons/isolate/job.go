@@ -48,14 +48,20 @@ func (j Job[In, Out, Q, A]) Call(ctx context.Context, in In, ask Ask[Q, A]) (out
 		return out, fmt.Errorf("%s: %w", j.Name, err)
 	}
 
+	redact, wantWarnings := ctx.Value(redactKey{}).(func(string) string)
+
 	// A repeated attempt gets the earlier answers, so that it makes progress and repeats no side effect.
-	c := call{request: frame{Job: j.Name, Body: body}, answer: memoize(handler(j.Classes, ask))}
+	c := call{request: frame{Job: j.Name, Body: body, WantWarnings: wantWarnings}, answer: memoize(handler(j.Classes, ask))}
 
 	switch err := pool.Run(ctx, fmt.Sprint(j.Name, sha256.Sum256(body)), c.exchange); {
 	case errors.Is(err, ErrEnded):
 		return out, fetch.Temporary("%s: %w", j.Name, err)
 	case err != nil:
 		return out, fmt.Errorf("%s: %w", j.Name, err)
+	}
+
+	if wantWarnings {
+		c.reply.Warnings.show(redact)
 	}
 
 	return decode[Out](j.Classes, c.reply)

@@ -54,12 +54,20 @@ func Serve() {
 		case f.Job == "":
 			answers <- f
 		default:
-			go func() {
-				// kustomize asks about the same paths many times.
-				reply := jobs[f.Job](f, memoize(ask))
-				reply.Done = true
-				_ = encoder.Encode(reply)
-			}()
+			go func() { _ = encoder.Encode(runJob(f, ask)) }()
 		}
 	}
+}
+
+func runJob(request frame, ask func(frame) frame) (reply frame) {
+	if request.WantWarnings {
+		stop := captureWarnings()
+		defer func() { reply.Warnings = stop() }()
+	}
+
+	// kustomize asks about the same paths many times.
+	reply = jobs[request.Job](request, memoize(ask))
+	reply.Done = true
+
+	return reply
 }
