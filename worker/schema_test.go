@@ -59,9 +59,11 @@ var validSpecs = []struct {
 
 // This test is not parallel, because the workers of other tests would list its objects.
 func TestEveryAdmittedObjectIsDecodedAndPlanned(t *testing.T) {
+	shared := newAddonWorld(t)
+
 	for _, kind := range validSpecs {
 		t.Run(kind.file, func(t *testing.T) {
-			w := newSchemaWorld(t, kind.file)
+			w := newSchemaWorld(t, shared, kind.file)
 			random := rand.New(rand.NewPCG(*schemaSeed, 0)) // #nosec G404 -- a seeded test
 
 			// Most extremes are refused, so they are first tried one at a time.
@@ -95,7 +97,7 @@ func TestEveryAdmittedObjectIsDecodedAndPlanned(t *testing.T) {
 
 func TestSchemasAdmitTheLimitsOfTheGoTypes(t *testing.T) {
 	pools := validSpecs[1]
-	w := newSchemaWorld(t, pools.file)
+	w := newSchemaWorld(t, newAddonWorld(t), pools.file)
 
 	for _, patch := range []string{
 		`{"spec":{"maxSurge":2147483647,"maxUnavailable":"100%","template":{"spec":{"kvm":{"memoryMiB":2147483647}}}}}`,
@@ -110,12 +112,14 @@ func TestSchemasAdmitTheLimitsOfTheGoTypes(t *testing.T) {
 
 // Flux and Helm 4 wait for kstatus, which takes an object without a status for ready.
 func TestKstatusWaitsForTheFirstStatus(t *testing.T) {
+	shared := newAddonWorld(t)
+
 	for _, kind := range validSpecs {
 		if kind.specs[0] == "null" {
 			continue // only Fairlead creates a ProviderHealth
 		}
 
-		w := newSchemaWorld(t, kind.file)
+		w := newSchemaWorld(t, shared, kind.file)
 		o := w.build(kind.specs[0])
 		w.must(w.live.Create(t.Context(), o))
 		w.must(w.live.Delete(t.Context(), o.DeepCopy()))
@@ -137,10 +141,11 @@ type schemaWorld struct {
 	drawn int
 }
 
-func newSchemaWorld(t *testing.T, file string) *schemaWorld {
+func newSchemaWorld(t *testing.T, shared *addonWorld, file string) *schemaWorld {
 	t.Helper()
 
-	w := &schemaWorld{addonWorld: newAddonWorld(t)}
+	w := &schemaWorld{addonWorld: new(*shared)}
+	w.t = t
 	text, err := deploy.Files.ReadFile("crds/" + file + ".yaml")
 	w.must(errors.Join(err, yaml.Unmarshal(text, &w.crd)))
 

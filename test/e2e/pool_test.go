@@ -41,7 +41,6 @@ func TestProxies(t *testing.T) {
 	s.step("drain", func() { replaceLeasedProxy(s.t, s, 2*time.Minute) })
 	s.kubectl("delete", "proxies", "--all", "--timeout=3m")
 	s.step("pools", func() { checkPools(s.t, s) })
-	s.step("unreadable objects", s.checkUnreadableObjects)
 	s.step("real crawls", func() { checkRealCrawls(s.t, s, w, crawlSize{proxies: 5, pages: 50, pagesPerAddress: 15}) })
 }
 

@@ -7,6 +7,7 @@ import (
 	"os/exec"
 	"slices"
 	"strings"
+	"testing"
 	"time"
 
 	"example.com/fairlead/deploy/local/localtest"
@@ -26,8 +27,12 @@ var damages = []damage{
 	{"gitsyncs.rendimiento.ai", "damaged", "status.syncedAt", `{"status":{"syncedAt":"today"}}`},
 }
 
-// checkUnreadableObjects damages working objects, and then corrects or deletes them.
-func (s *stack) checkUnreadableObjects() {
+// TestUnreadableObjects damages working objects, and then corrects or deletes them.
+func TestUnreadableObjects(t *testing.T) {
+	t.Parallel()
+
+	s := newStackOnSharedTemporal(t)
+	s.start()
 	s.createObjectsToDamage()
 	instances := s.processes()
 	s.storeDamages()
