@@ -165,7 +165,7 @@ func (s *Sources) render(ctx context.Context, a *addons.Addon, in *inputs, known
 		err = s.tracer(a, in, p, p.last).hide(ctx, err)
 	}
 
-	err = s.blameContent(ctx, p, c, err)
+	err = s.blameContent(ctx, p, c, r.Definition, err)
 	if err != nil && c.commit != "" {
 		return r, fmt.Errorf("commit %s: %w", c.commit, err)
 	}
