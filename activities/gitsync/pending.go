@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/addons/promotion/credit"
 	"example.com/fairlead/internal/addons/promotion/rollout"
 )
 
@@ -44,8 +45,7 @@ func rolledBackByPerson(a *addons.Addon) bool {
 	}
 	// A new commit clears status.rollback, although it may have to wait.
 	for _, e := range slices.Backward(a.Status.History) {
-		unplanned := e.Outcome == addons.OutcomeFailed && e.PlanHash == ""
-		if e.Purpose != addons.PurposeHeal && !unplanned {
+		if e.Purpose != addons.PurposeHeal && !credit.Unplanned(e) {
 			return e.Purpose == addons.PurposeRollback && e.Who != ""
 		}
 	}

@@ -101,7 +101,7 @@ func TestARollbackNamesTheCommitThatItUndid(t *testing.T) {
 		Phase: addons.PhaseOutOfSync, Rollback: &addons.RollbackStatus{Revision: 1, Automatic: true, Reason: "not healthy"},
 		History: []addons.HistoryEntry{
 			{Outcome: addons.OutcomeSucceeded, Commit: strings.Repeat("a", 40)},
-			{Outcome: addons.OutcomeFailed, Commit: bad, Author: "Ana", Subject: "Raise the image"},
+			{Outcome: addons.OutcomeFailed, PlanHash: "p", Commit: bad, Author: "Ana", Subject: "Raise the image"},
 			{Outcome: addons.OutcomeSucceeded, Purpose: addons.PurposeRollback, At: ago(30)},
 			{Outcome: addons.OutcomeSucceeded, Purpose: addons.PurposeHeal, At: ago(1)},
 		},

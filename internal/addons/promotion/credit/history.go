@@ -123,12 +123,17 @@ func (r Repos) Pending(a *addons.Addon) *api.CommitRef {
 func (r Repos) Undone(a *addons.Addon) *api.CommitRef {
 	rolledBack := false
 	for i, e := range slices.Backward(a.Status.History) {
-		if rolledBack && e.Purpose == "" {
+		if rolledBack && e.Purpose == "" && !Unplanned(e) {
 			return r.ofSync(a, i)
 		}
 		rolledBack = rolledBack || e.Purpose == addons.PurposeRollback
 	}
 	return nil
+}
+
+// Unplanned reports whether a change failed before it had a plan. It applied nothing, so no rollback undoes it.
+func Unplanned(e addons.HistoryEntry) bool {
+	return e.Outcome == addons.OutcomeFailed && e.PlanHash == ""
 }
 
 func (r Repos) ofSync(a *addons.Addon, i int) *api.CommitRef {

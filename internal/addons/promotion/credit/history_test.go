@@ -18,3 +18,16 @@ func TestAPinnedRevisionThatWasNeverAppliedIsNotTheCause(t *testing.T) {
 		t.Errorf("commit = %s, want the definition's %s", got, edit)
 	}
 }
+
+func TestARollbackDoesNotUndoACommitWithoutAPlan(t *testing.T) {
+	a := &addons.Addon{}
+	a.Status.History = []addons.HistoryEntry{
+		{Commit: "applied", PlanHash: "p", Outcome: addons.OutcomeSucceeded},
+		{Commit: "typo", Outcome: addons.OutcomeFailed},
+		{Purpose: addons.PurposeRollback, Outcome: addons.OutcomeSucceeded},
+	}
+
+	if got := (Repos{}).Undone(a); got == nil || got.ID != "applied" {
+		t.Errorf("undone commit = %+v, want applied", got)
+	}
+}

@@ -185,6 +185,10 @@ func outcomeOf(s *addons.AddonStatus, commit string, now time.Time) (state strin
 		case e.Purpose == addons.PurposeRollback && e.Outcome == addons.OutcomeSucceeded && latest:
 			state = rolledBack
 		case e.Purpose != "":
+		case credit.Unplanned(e):
+			if e.Commit == commit {
+				state = failed
+			}
 		case e.Commit != commit:
 			latest = false
 		default:

@@ -78,3 +78,17 @@ func TestACommitIsGreenOnlyOnceItsReleaseIsHealthy(t *testing.T) {
 	w.becomeHealthy("c5", addons.PhaseOutOfSync)
 	w.wantPosts(time.Minute, "c4 success: Applied")
 }
+
+func TestACommitWithoutAPlanIsNotRolledBack(t *testing.T) {
+	s := &addons.AddonStatus{History: []addons.HistoryEntry{
+		{Commit: "applied", PlanHash: "p", Outcome: addons.OutcomeSucceeded},
+		{Commit: "typo", Outcome: addons.OutcomeFailed},
+		{Purpose: addons.PurposeRollback, Outcome: addons.OutcomeSucceeded},
+	}}
+
+	for commit, want := range map[string]string{"applied": rolledBack, "typo": failed} {
+		if got := outcomeOf(s, commit, time.Now()); got != want {
+			t.Errorf("state of commit %s = %q, want %q", commit, got, want)
+		}
+	}
+}
