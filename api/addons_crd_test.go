@@ -100,6 +100,10 @@ func TestObjectsRoundTripThroughTheAPIServer(t *testing.T) {
 // defaulted returns the content of o with the CRD's defaults applied.
 func defaulted(o *unstructured.Unstructured) map[string]any {
 	want := o.DeepCopy().Object
+	if want["status"] == nil {
+		want["status"] = map[string]any{"observedGeneration": int64(0)}
+	}
+
 	spec := want["spec"].(map[string]any)
 	if _, has := spec["replacePolicy"]; !has {
 		spec["replacePolicy"] = "Never"
