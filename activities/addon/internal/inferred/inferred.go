@@ -108,7 +108,10 @@ func (r *reader) readObject(path string, object map[string]any, depth int) {
 		}
 	}
 
-	if depth == maxDepth {
+	// A component's own summary outweighs its details too. Gatekeeper reports an error for an optional engine beneath
+	// each Rego constraint that it enforces.
+	works := object["ready"] == true || object["healthy"] == true || object["enforced"] == true
+	if depth == maxDepth || depth > 0 && works {
 		return
 	}
 
@@ -133,6 +136,11 @@ func (r *reader) readsField(name string, depth int) bool {
 }
 
 func (r *reader) readsCondition(c map[string]any, depth int) bool {
+	// A record of the past, such as LastBackupSucceeded, does not say why a resource is unready now.
+	if strings.HasPrefix(words(stringAt(c, "type")), "last ") {
+		return false
+	}
+
 	// A resource stays ready with its previous spec if the new one cannot be applied.
 	if depth == 0 {
 		return !r.ready || slices.Contains([]string{"Ready", "Synced", "Reconciled"}, stringAt(c, "type"))
