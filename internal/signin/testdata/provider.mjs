@@ -1,7 +1,7 @@
 // Serves npm's oidc-provider on loopback, prints its issuer, and exits when standard input closes.
 // Usage: node provider.mjs DIRECTORY-OF-OIDC-PROVIDER REDIRECT-URL
 // There is no login form: the login_hint of the authorization request selects the account.
-import { generateKeyPairSync } from 'node:crypto';
+import { createPrivateKey, generateKeyPairSync } from 'node:crypto';
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import { pathToFileURL } from 'node:url';
@@ -35,6 +35,10 @@ const replaced = {
 // Like Keycloak, the token endpoint gives these accounts a signed access token with their roles. The value is its client.
 const rolesIssuedTo = { 'in-access-token': 'fairlead', 'foreign-access-token': 'other' };
 
+// The key is copied through PEM. A generated key shares a lock with its generator, so Node 20 can deadlock if that is
+// collected during the export.
+const { privateKey } = generateKeyPairSync('rsa', { modulusLength: 2048, privateKeyEncoding: { type: 'pkcs8', format: 'pem' } });
+
 const server = createServer().listen(0, '127.0.0.1');
 await once(server, 'listening');
 const issuer = `http://127.0.0.1:${server.address().port}`;
@@ -46,7 +50,7 @@ const provider = new Provider(issuer, {
   ],
   scopes: ['openid', 'profile', 'email', 'groups'],
   claims: { openid: ['sub'], email: ['email', 'email_verified'], profile: ['name', 'preferred_username', 'realm_access'], groups: ['groups'] },
-  jwks: { keys: [generateKeyPairSync('rsa', { modulusLength: 2048 }).privateKey.export({ format: 'jwk' })] },
+  jwks: { keys: [createPrivateKey(privateKey).export({ format: 'jwk' })] },
   cookies: { keys: ['test'] },
   pkce: { required: () => true },
   ttl: { IdToken: 300, AccessToken: 300, Interaction: 300, Session: 300, Grant: 300 },
