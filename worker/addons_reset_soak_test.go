@@ -17,7 +17,8 @@ import (
 // activity. It also resets the Addon's workflow to just before the start of that sync.
 func TestSoakResetDoesNotRepeatFinishedSync(t *testing.T) {
 	t.Parallel()
-	w, created := newAddonWorld(t), &jobCounter{byNamespace: map[string]int{}}
+	w := newAddonWorld(t)
+	created := &jobCounter{byNamespace: map[string]int{}}
 	w.before = created.before
 	w.run()
 	o := w.create(job("first", "pre-install")+configMapManifest("shop", "blue"), func(o *addons.Addon) { o.Spec.ManualSync = true })

@@ -276,7 +276,7 @@ func (c *Client) PlanText(ctx context.Context, name string) ([]byte, error) {
 	return r.body, nil
 }
 
-// NoPlan, as the plan of Sync, approves nothing. The call only retries a failed add-on that has no plan, or its tests.
+// NoPlan is a plan for Sync that approves nothing. The call only retries a failed add-on that has no plan, or its tests.
 const NoPlan = "none"
 
 // Sync approves the plan with the given hash, or the pending plan if the hash is empty. A call that names the

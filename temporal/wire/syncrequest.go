@@ -14,7 +14,7 @@ import (
 // planHashLength is the length of a plan's hash, which is SHA-256 in base32hex.
 const planHashLength = 52
 
-// NoPlan, as the plan of a sync request, approves nothing. The request only retries a failed add-on, or its tests.
+// NoPlan is the plan of a sync request that approves nothing. The request only retries a failed add-on, or its tests.
 const NoPlan = "none"
 
 var (

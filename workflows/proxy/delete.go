@@ -59,7 +59,8 @@ func decideDeleting(s State, want wire.Claim, now time.Time) decision {
 	v := decision{wire.PhaseDeleting, wire.ReasonDeleting, s.withDeletionWait(r, s.message(msgDeleting, r.Name), now), removalStep(s, r)}
 	switch {
 	case s.Trouble != nil:
-		v.reason, v.msg = reasonOf(s.Trouble), s.Trouble.message()
+		v.reason = reasonOf(s.Trouble)
+		v.msg = s.Trouble.message()
 	case v.step.Kind == Delete && s.providerMissing(r, want):
 		// Report the missing provider only until Delete succeeds. The call can still succeed on another worker,
 		// whose providers file may have this provider.
