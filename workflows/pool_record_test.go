@@ -50,7 +50,8 @@ func TestRecordPool(t *testing.T) {
 	p.Idle()
 	p.Signal(wire.SignalChanged, nil)
 	plans <- step(wire.ActivityDrainMembers, "drain", "demo-old")
-	plans <- wire.PoolPlan{InProgress: true, Poll: true, Reason: "Ready", Message: "1 of 1"}
+	plans <- wire.PoolPlan{InProgress: true, Poll: true, PollAfter: time.Second, Reason: "Ready", Message: "1 of 1"}
+	plans <- wire.PoolPlan{InProgress: true, Poll: true, PollAfter: time.Hour, Reason: "Ready", Message: "1 of 1"}
 	plans <- step(wire.ActivityDeleteMembers, "delete", "demo-old")
 	plans <- wire.PoolPlan{Reason: "Ready"}
 	p.Idle()
@@ -61,7 +62,7 @@ func TestRecordPool(t *testing.T) {
 	const plan = "plan default/demo"
 	want := []string{
 		plan, "over quota: 1", plan, "over quota: 1", "retry: exceeded quota", plan, "create: 1", plan, "RolloutStalled: demo-new is Failed",
-		plan, "drain: demo-old", plan, "poll while Ready: 1 of 1", plan, "delete: demo-old", plan,
+		plan, "drain: demo-old", plan, "poll while Ready: 1 of 1", plan, "poll while Ready: 1 of 1", plan, "delete: demo-old", plan,
 	}
 	if diff := cmp.Diff(want, p.Summaries()[0]); diff != "" {
 		t.Errorf("summaries of the first run (-want +got):\n%s", diff)
@@ -73,12 +74,18 @@ func TestRecordPool(t *testing.T) {
 }
 
 // registerPoolActivities registers fake activities. The planning activity returns the next value from plans, except
-// that it interrupts each poll with a signal. It sends the failure in each request to failures.
+// that it interrupts a long poll with a signal. It sends the failure in each request to failures.
 func registerPoolActivities(w worker.Worker, p *historytest.Player, plans <-chan wire.PoolPlan, failures chan<- string) {
-	w.RegisterActivityWithOptions(func(_ context.Context, req wire.PoolPlanRequest) (wire.PoolPlan, error) {
+	w.RegisterActivityWithOptions(func(ctx context.Context, req wire.PoolPlanRequest) (wire.PoolPlan, error) {
+		if req.PollAfter == time.Second { // as if the worker stopped
+			return wire.PoolPlan{}, nil
+		}
+
 		if req.Known != "" {
 			p.Signal(wire.SignalChanged, nil)
-			return wire.PoolPlan{}, temporal.NewApplicationErrorWithOptions("not yet", wire.FailureNotYet, temporal.ApplicationErrorOptions{NextRetryDelay: time.Hour})
+			<-activity.GetWorkerStopChannel(ctx) // the workflow must not wait for the poll
+
+			return wire.PoolPlan{}, nil
 		}
 		failures <- req.Failure
 		return <-plans, nil

@@ -8,8 +8,7 @@
 //     existing.go, plan.go.
 //   - Apply: Writes the Addons, dependencies first, and deletes those whose definition is gone. A mass removal waits
 //     for approval, and an uninstall for the followed clusters. See apply.go, order.go, remove.go, uninstall.go.
-//   - AwaitChange: Fails until it finds a change, so that Temporal's retries poll git without adding history. A signal
-//     ends the wait. See gitsync.go.
+//   - AwaitChange: Polls git until it finds a change, without adding history. A signal ends the wait. See gitsync.go.
 //
 // # Pins
 //

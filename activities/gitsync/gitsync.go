@@ -1,7 +1,6 @@
 package gitsync
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"time"
@@ -32,6 +31,7 @@ const (
 	// name is still being deleted.
 	deletionInterval = 5 * time.Second
 	heartbeatEvery   = 10 * time.Second
+	checkTimeout     = 15 * time.Minute
 	cachedDigests    = 10_000
 )
 
@@ -81,25 +81,46 @@ func (a *Activities) Sync(ctx context.Context, ref wire.GitSyncRef) (wire.GitSyn
 	return result, a.publish(ctx, g, status)
 }
 
-// AwaitChange polls git until a sync would change an Addon or the GitSync's status. Temporal's activity retries
-// drive the polling: an attempt that finds no change fails with outcome.NotYet, which schedules the next attempt.
+// AwaitChange polls git, starting after the delay, until a sync would change an Addon or the GitSync's status. It may
+// return earlier; see heartbeat.Idle.
 //
-// The first attempt does not poll. It only schedules the second attempt after the given delay. If the delay is
-// zero, it uses the GitSync's poll interval, capped at retryInterval.
+// A zero delay means that the sync failed. Temporal's retries then poll, so that they show the failure and the time of
+// the next attempt. The first attempt only schedules the second.
 func (a *Activities) AwaitChange(ctx context.Context, ref wire.GitSyncRef, delay time.Duration) error {
-	defer heartbeat.Start(ctx, heartbeatEvery)()
-	g, err := a.get(ctx, ref)
-	if g == nil {
+	if delay > 0 {
+		return heartbeat.Idle(ctx, delay, func() (time.Duration, error) { return a.check(ctx, ref, true) })
+	}
+
+	delay, err := a.check(ctx, ref, activity.GetInfo(ctx).Attempt > 1)
+	if delay == 0 {
 		return err
 	}
-	if activity.GetInfo(ctx).Attempt > 1 {
-		p := a.plan(ctx, g)
-		if p.hasWork() || !equality.Semantic.DeepEqual(p.status(time.Now()), g.Status) {
-			return nil
-		}
-		delay = p.pollAfter()
+
+	return &outcome.NotYet{After: delay, What: "no change in git"}
+}
+
+// check returns the delay before the next check, or zero if a sync is due. It reads git only if fetch is set.
+func (a *Activities) check(ctx context.Context, ref wire.GitSyncRef, fetch bool) (time.Duration, error) {
+	defer heartbeat.Start(ctx, heartbeatEvery)()
+
+	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
+	defer cancel()
+
+	g, err := a.get(ctx, ref)
+	if g == nil {
+		return 0, err
 	}
-	return &outcome.NotYet{After: cmp.Or(delay, min(g.PollInterval(), retryInterval)), What: "no change in git"}
+
+	if !fetch {
+		return min(g.PollInterval(), retryInterval), nil
+	}
+
+	p := a.plan(ctx, g)
+	if p.hasWork() || !equality.Semantic.DeepEqual(p.status(time.Now()), g.Status) {
+		return 0, nil
+	}
+
+	return p.pollAfter(), nil
 }
 
 // get returns the GitSync, or nil if it no longer exists, has another UID, or is being deleted (g.Released).

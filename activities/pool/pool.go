@@ -60,6 +60,8 @@ type Activities struct {
 	// sources caches the result of this worker's last read of each pool's proxy list. It maps the pool's UID to a
 	// value of type source.
 	sources sync.Map
+	// checking maps a pool's namespace and name to the *sync.Mutex that serializes its checks.
+	checking sync.Map
 }
 
 // snapshot is the observed state of a pool, from which its changes are planned.

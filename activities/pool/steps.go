@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"sync"
 	"time"
 
 	"go.temporal.io/sdk/activity"
@@ -43,10 +44,45 @@ func (stepError) Is(target error) bool { return target == outcome.ErrPermanent }
 func Steps() []string { return slices.Clone(stepOrder) }
 
 // Plan writes the pool's status and returns its next steps. Some changes, such as the end of a drain, send no
-// signal and have to be polled for. While it polls, Plan returns an *outcome.NotYet if the plan has no steps and
-// its state equals req.Known, the last state that the workflow saw. Temporal then runs Plan again later.
-func (a *Activities) Plan(ctx context.Context, req wire.PoolPlanRequest) (wire.PoolPlan, error) {
+// signal and have to be polled for. Plan polls while the plan has no steps and its state equals req.Known, the last
+// state that the workflow saw. Without req.PollAfter, it does so by returning an *outcome.NotYet.
+func (a *Activities) Plan(ctx context.Context, req wire.PoolPlanRequest) (plan wire.PoolPlan, err error) {
+	if req.PollAfter == 0 {
+		plan, err = a.check(ctx, req)
+
+		// End the retries of an older workflow's idle run. Its next run polls without them.
+		if plan.Poll && !plan.InProgress && activity.IsActivity(ctx) && activity.GetInfo(ctx).Attempt > 1 {
+			return plan, nil
+		}
+
+		return plan, err
+	}
+
+	err = heartbeat.Idle(ctx, req.PollAfter, func() (time.Duration, error) {
+		found, err := a.check(ctx, req)
+		if err != nil && found.Poll { // unchanged
+			return found.PollAfter, nil
+		}
+
+		plan = found
+
+		return 0, err
+	})
+
+	return plan, err
+}
+
+// check plans once. If the poll must go on, it returns the plan with an *outcome.NotYet. With any other error, the
+// plan's Poll is false.
+func (a *Activities) check(ctx context.Context, req wire.PoolPlanRequest) (wire.PoolPlan, error) {
 	defer heartbeat.Start(ctx, heartbeatEvery)()
+
+	// An abandoned poll may still be downloading the list. Wait for that download instead of starting another.
+	lock, _ := a.checking.LoadOrStore(req.Pool.String(), new(sync.Mutex))
+
+	lock.(*sync.Mutex).Lock()
+	defer lock.(*sync.Mutex).Unlock()
+
 	// Ignore cancellation. A signal cancels this activity while it polls, and frequent signals must not prevent
 	// a download from finishing.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), planTimeout)
@@ -55,6 +91,12 @@ func (a *Activities) Plan(ctx context.Context, req wire.PoolPlanRequest) (wire.P
 	if s == nil {
 		return wire.PoolPlan{Gone: err == nil}, err
 	}
+
+	// Nobody reads an abandoned poll's plan. If it marked a change as observed, the starter would not signal that change.
+	if req.PollAfter > 0 {
+		s.inputs = s.pool.Status.ObservedInputs
+	}
+
 	p := s.plan()
 	steps := a.describe(s, p)
 	var failure error
@@ -105,7 +147,7 @@ func (a *Activities) Step(ctx context.Context, req wire.PoolStepRequest) (wire.P
 func (a *Activities) Reconcile(ctx context.Context, ref wire.PoolRef) (wire.PoolResult, error) {
 	plan, err := a.Plan(ctx, wire.PoolPlanRequest{Pool: ref})
 	if err == nil && len(plan.Steps) == 0 && plan.Poll {
-		_, err = a.Plan(ctx, wire.PoolPlanRequest{Pool: ref, Known: plan.State()})
+		_, err = a.check(ctx, wire.PoolPlanRequest{Pool: ref, Known: plan.State()})
 		return wire.PoolResult{}, cmp.Or[error](err, &outcome.NotYet{After: time.Second, What: "the pool has changed"})
 	}
 	counts := map[string]int{}
@@ -170,8 +212,13 @@ func (s *snapshot) report(steps []wire.PoolStep, known string) (wire.PoolPlan, e
 	if c := meta.FindStatusCondition(s.pool.Status.Conditions, crawl.ConditionListLoaded); c != nil && c.Status == metav1.ConditionFalse {
 		plan.ListProblem = c.Message
 	}
+
+	if poll != nil {
+		plan.PollAfter = poll.After
+	}
+
 	if len(steps) == 0 && poll != nil && plan.State() == known {
-		return wire.PoolPlan{}, poll
+		return plan, poll
 	}
 	return plan, nil
 }

@@ -1,5 +1,7 @@
 package wire
 
+import "time"
+
 const (
 	// QueuePools is the task queue of pools. It is separate so that a pool's tasks do not queue behind those of
 	// its members.
@@ -39,8 +41,7 @@ type PoolResult struct {
 // Activities of the pool workflow. A workflow run that an older Fairlead version started calls
 // ActivityReconcilePool instead of these.
 const (
-	// ActivityPlanPool takes a PoolPlanRequest and returns a PoolPlan. Drains and URLs are polled as its retries, so
-	// a rising attempt count in the Temporal UI is normal.
+	// ActivityPlanPool takes a PoolPlanRequest and returns a PoolPlan. It also polls drains and URLs.
 	ActivityPlanPool = "PlanPool"
 
 	// The remaining activities each run one PoolStep. They take a PoolStepRequest and return a PoolStepResult.
@@ -55,8 +56,11 @@ const (
 type PoolPlanRequest struct {
 	Pool PoolRef `json:"pool"`
 	// Known is the PoolPlan.State of the last plan. If Known is set and the pool needs polling (see PoolPlan.Poll),
-	// the activity is retried until a step is due or the state differs from Known.
+	// the activity polls until a step is due or the state differs from Known.
 	Known string `json:"known,omitempty"`
+	// PollAfter, if set with Known, is the delay before the first check. The activity then polls within one attempt
+	// instead of through retries, and returns an empty plan if it ends before it finds a change.
+	PollAfter time.Duration `json:"pollAfter,omitempty"`
 	// Failure is the error from the previous plan's steps, which the activity writes to the status.
 	Failure string `json:"failure,omitempty"`
 }
@@ -78,6 +82,8 @@ type PoolPlan struct {
 	InProgress bool `json:"inProgress,omitempty"`
 	// Poll means that the next step may become due without a signal.
 	Poll bool `json:"poll,omitempty"`
+	// PollAfter is the delay before the next check, if Poll is set.
+	PollAfter time.Duration `json:"pollAfter,omitempty"`
 }
 
 // State summarizes the pool's condition. ActivityPlanPool stops polling when this summary changes, even if there

@@ -83,8 +83,8 @@ func editFromTheCommandLine(t *testing.T, s *stack, repo *gittest.Repo) {
 	prints("committed the removal", "uninstall", "umami", "--keep-objects", "--yes")
 }
 
-// pollsAddNoHistory waits until an idle GitSync workflow has polled git several times, and checks that the
-// polls added no history events.
+// pollsAddNoHistory waits until an idle GitSync workflow has polled git within its first attempt, and checks that
+// this added no history events.
 func pollsAddNoHistory(t *testing.T, s *stack) {
 	var g addons.GitSync
 	if err := s.client().Get(t.Context(), client.ObjectKey{Name: "local"}, &g); err != nil {
@@ -99,7 +99,15 @@ func pollsAddNoHistory(t *testing.T, s *stack) {
 		}
 		idle = run.RawResponse.WorkflowExecutionInfo
 		pending := run.RawResponse.PendingActivities
-		return len(pending) == 1 && pending[0].ActivityType.Name == wire.ActivityGitAwait && pending[0].Attempt > 2 && run.RawResponse.PendingWorkflowTask == nil
+
+		if len(pending) != 1 || pending[0].ActivityType.Name != wire.ActivityGitAwait || run.RawResponse.PendingWorkflowTask != nil {
+			return false
+		}
+
+		// Each check starts with a heartbeat, so a second one means that a check has ended.
+		polled := pending[0].LastHeartbeatTime.AsTime().Sub(pending[0].LastStartedTime.AsTime())
+
+		return pending[0].Attempt == 1 && polled >= 2*g.PollInterval()
 	})
 	// A signal may extend or end the run at any time, so read the history only up to that moment.
 	events := temporal.GetWorkflowHistory(t.Context(), id, idle.Execution.RunId, false, enumspb.HISTORY_EVENT_FILTER_TYPE_ALL_EVENT)

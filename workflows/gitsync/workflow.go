@@ -11,6 +11,7 @@ import (
 	"go.temporal.io/sdk/workflow"
 
 	"example.com/fairlead/temporal/wire"
+	"example.com/fairlead/workflows/internal/poll"
 )
 
 // Version is the version of the workflow logic that new runs follow. A run records it in its history when it
@@ -35,11 +36,10 @@ func Workflow(ctx workflow.Context, ref wire.GitSyncRef) error {
 	if changed.Len() == 0 {
 		state := report.Reason + ": " + report.Message
 		workflow.SetCurrentDetails(ctx, state)
-		// The activity fails until it finds a change, so Temporal's retries do the polling of git. Retries add no
-		// history events. The activity only reads, so it is safe to abandon when a signal arrives first.
-		poll := workflow.ExecuteActivity(withSummary(ctx, "poll while "+state), wire.ActivityGitAwait, ref, report.PollAfter)
+		// Polls add no history events. The activity only reads, so it is safe to abandon when a signal arrives first.
+		polling := poll.WithIdleOptions(withSummary(ctx, "poll while "+state), report.PollAfter)
 		workflow.NewSelector(ctx).
-			AddFuture(poll, func(workflow.Future) {}).
+			AddFuture(workflow.ExecuteActivity(polling, wire.ActivityGitAwait, ref, report.PollAfter), func(workflow.Future) {}).
 			AddReceive(changed, func(c workflow.ReceiveChannel, _ bool) { c.ReceiveAsync(nil) }).
 			Select(ctx)
 	}

@@ -13,11 +13,15 @@ import (
 	"go.temporal.io/sdk/workflow"
 
 	"example.com/fairlead/temporal/wire"
+	"example.com/fairlead/workflows/internal/poll"
 )
 
 // Version is the version of the workflow logic that new runs follow. A run records it in its history when it
 // starts to reconcile.
-const Version = 1
+const Version = 2
+
+// versionIdlePolls is the first version that polls within one attempt, which a signal abandons.
+const versionIdlePolls = 2
 
 const (
 	heartbeatTimeout = 10 * time.Second
@@ -39,6 +43,8 @@ type Input struct {
 	// set and no signal is pending, the new run starts by polling, for example for a changed proxy list. It polls
 	// until the state differs from Known or there are steps to run.
 	Known string `json:"known,omitempty"`
+	// PollAfter is the delay before that poll's first check.
+	PollAfter time.Duration `json:"pollAfter,omitempty"`
 }
 
 // Workflow reconciles a pool until no work remains, and then continues as new. It ends when the pool is
@@ -51,10 +57,13 @@ func Workflow(ctx workflow.Context, in Input) error {
 	if drain(changed) {
 		in.Known = ""
 	}
-	if workflow.GetVersion(ctx, "plan", workflow.DefaultVersion, Version) == workflow.DefaultVersion {
+
+	version := workflow.GetVersion(ctx, "plan", workflow.DefaultVersion, Version)
+	if version == workflow.DefaultVersion {
 		return runV0(ctx, in, changed)
 	}
-	r := &run{changed: changed, request: wire.PoolPlanRequest{Pool: in.Pool, Known: in.Known}}
+
+	r := &run{version: version, changed: changed, request: wire.PoolPlanRequest{Pool: in.Pool, Known: in.Known, PollAfter: in.PollAfter}}
 	plan, settled := r.reconcile(ctx)
 	// Do not block between this call of `drain` and the return. A signal that arrived while the workflow was
 	// blocked would stay unread, and unread signals are lost when the run ends.
@@ -65,11 +74,13 @@ func Workflow(ctx workflow.Context, in Input) error {
 	next := Input{Pool: in.Pool}
 	if settled && !signaled {
 		next.Idle, next.Known = !plan.Poll, plan.State()
+		next.PollAfter = plan.PollAfter
 	}
 	return workflow.NewContinueAsNewError(ctx, wire.WorkflowPool, next)
 }
 
 type run struct {
+	version workflow.Version
 	changed workflow.ReceiveChannel
 	request wire.PoolPlanRequest
 	// state is the reason and message of the last plan, for display in the Temporal UI.
@@ -86,6 +97,11 @@ func (r *run) reconcile(ctx workflow.Context) (wire.PoolPlan, bool) {
 		if err != nil { // a signal has interrupted the poll, or the workflow was cancelled
 			continue
 		}
+
+		if r.request.PollAfter > 0 && plan.Reason == "" && !plan.Gone { // the poll ended without a plan
+			continue
+		}
+
 		r.state = plan.Reason + ": " + plan.Message
 		workflow.SetCurrentDetails(ctx, r.state+"\n\n"+plan.ListProblem)
 		switch {
@@ -95,6 +111,7 @@ func (r *run) reconcile(ctx workflow.Context) (wire.PoolPlan, bool) {
 			return plan, true
 		case plan.Poll:
 			r.request.Known = plan.State()
+			r.request.PollAfter = plan.PollAfter
 		default:
 			r.wait(ctx, recheckAfter, r.state)
 		}
@@ -103,18 +120,22 @@ func (r *run) reconcile(ctx workflow.Context) (wire.PoolPlan, bool) {
 }
 
 // plan runs the planning activity. If r.request.Known is set, the activity may poll, for example until a member's
-// leases have ended or the proxy list has changed. It polls by returning a retryable error until there is
-// something new; Temporal's retries add no history events. A signal cancels the poll, but lets a running attempt
-// finish.
+// leases have ended or the proxy list has changed. Polls add no history events. A signal cancels the poll.
 func (r *run) plan(ctx workflow.Context) (plan wire.PoolPlan, err error) {
 	if drain(r.changed) {
 		r.request.Known = ""
 	}
+
+	if r.request.Known == "" || r.version < versionIdlePolls {
+		r.request.PollAfter = 0
+	}
+
 	summary := "plan " + r.request.Pool.String()
 	if r.request.Known != "" {
 		summary = "poll while " + cmp.Or(r.state, r.request.Known)
 	}
-	activity, cancel := workflow.WithCancel(withOptions(ctx, summary, planTimeout))
+
+	activity, cancel := workflow.WithCancel(poll.WithIdleOptions(withOptions(ctx, summary, planTimeout), r.request.PollAfter))
 	future := workflow.ExecuteActivity(activity, wire.ActivityPlanPool, r.request)
 	if err := workflow.Await(ctx, func() bool { return future.IsReady() || r.request.Known != "" && r.changed.Len() > 0 }); err != nil {
 		return plan, err

@@ -63,7 +63,7 @@ func Wait(ctx context.Context, since time.Time, check func() error) error {
 			return err
 		}
 
-		fits := notYet.After+checkTimeout <= min(info.HeartbeatTimeout, time.Until(info.Deadline))
+		fits := canWait(info, notYet.After)
 		if !since.IsZero() && (!full || !fits) {
 			err = &wire.StillWaiting{For: cmp.Or(notYet.What, "the next check"), After: notYet.After}
 		}
@@ -87,4 +87,9 @@ func Wait(ctx context.Context, since time.Time, check func() error) error {
 			activity.RecordHeartbeat(ctx, notYet.What)
 		}
 	}
+}
+
+// canWait reports whether the attempt's timeouts allow for the delay and a check.
+func canWait(info activity.Info, delay time.Duration) bool {
+	return delay+checkTimeout <= min(info.HeartbeatTimeout, time.Until(info.Deadline))
 }
