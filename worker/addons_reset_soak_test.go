@@ -46,6 +46,7 @@ func TestSoakResetDoesNotRepeatFinishedSync(t *testing.T) {
 		_ = w.temporal.GetWorkflow(t.Context(), sync, "").Get(t.Context(), nil) // the sync must end, with any outcome
 		w.patchAndReconcile(o, fmt.Sprintf(`{"metadata":{"annotations":{"rendimiento.ai/note":"reset to %d"}}}`, at))
 		w.await(o, "a plan is pending after the reset", awaitingApproval)
+
 		if got := created.count(o.Name); got != 1 || w.configMap(o, "shop").Name != "" {
 			t.Errorf("after a reset to %d: %d Jobs were created, want 1; the ConfigMap has %v", at, got, w.configMap(o, "shop").Data)
 		}
@@ -67,6 +68,7 @@ func (w *addonWorld) resetPoints(id, run string) (points []resetPoint) {
 	for history.HasNext() {
 		event, err := history.Next()
 		w.must(err)
+
 		if s := event.GetActivityTaskScheduledEventAttributes(); s != nil && slices.Contains(types, s.ActivityType.Name) {
 			points = append(points, resetPoint{id, run, s.WorkflowTaskCompletedEventId})
 		}

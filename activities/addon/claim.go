@@ -25,6 +25,7 @@ import (
 // deleted gets no finalizer.
 func (a *Activities) Claim(ctx context.Context, ref wire.AddonRef) (wire.AddonClaim, error) {
 	var claim wire.AddonClaim
+
 	o, found, err := a.getToClaim(ctx, ref)
 	if errors.Is(err, errUnreadable) {
 		return wire.AddonClaim{}, readable.Require(a.Events, o)

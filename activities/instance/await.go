@@ -36,6 +36,7 @@ func (a *Activities) Settle(ctx context.Context, in wire.InstanceInput) (wire.In
 		if err != nil || seen.State != wire.StateProvisioning && seen.State != wire.StateUnknown {
 			return seen, err
 		}
+
 		if in.Patience > 0 && seen.Message != in.Told && waited(ctx, in) > in.Patience {
 			return seen, nil // Let the workflow publish the new message.
 		}
@@ -44,6 +45,7 @@ func (a *Activities) Settle(ctx context.Context, in wire.InstanceInput) (wire.In
 		if !in.Until.IsZero() && activity.GetInfo(ctx).StartedTime.Add(time.Since(began)).After(in.Until) {
 			return seen, nil
 		}
+
 		return seen, &outcome.NotYet{After: pollDelay(ctx, in), What: in.Entry.Name + " is " + seen.State}
 	})
 }
@@ -110,6 +112,7 @@ func awaitDeletion(ctx context.Context, in wire.InstanceInput, inst provider.Ins
 	if waited(ctx, in) > in.Patience {
 		return unknown(ctx, what), nil
 	}
+
 	return unknown(ctx, what), &outcome.NotYet{After: pollDelay(ctx, in), What: in.Entry.Name + " still exists: " + what}
 }
 

@@ -38,6 +38,7 @@ func TestSoakHoldStaysInOneRun(t *testing.T) {
 	held := p.production.awaitHold("shop", "is soaking in staging")
 	temporal, id := p.production.temporal(), wire.AddonID(wire.AddonRef{Name: held.Name, UID: string(held.UID)})
 	run, before := p.production.awaitPolls(temporal, id, 3)
+
 	sameRun, after := p.production.awaitPolls(temporal, id, 4)
 	if sameRun != run || after != before {
 		t.Errorf("polling took run %s with %d events to run %s with %d", run, before, sameRun, after)

@@ -44,6 +44,7 @@ func (r *run) sleep(ctx workflow.Context) error {
 	}
 	r.awaitHolds(wait, selector)
 	r.inbox.add(selector, r)
+
 	for !r.hasWork() && r.health == nil && !loop.HistoryFull(ctx) {
 		selector.Select(ctx)
 		if ctx.Err() != nil {

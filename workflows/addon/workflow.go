@@ -146,6 +146,7 @@ func (r *run) reconcile(ctx workflow.Context) (done bool, err error) {
 	if err := r.heal(ctx); err != nil {
 		return false, err
 	}
+
 	for r.dirty && !loop.HistoryFull(ctx) {
 		r.inbox.drain(r)
 		r.dirty, r.reclaimLater = false, false

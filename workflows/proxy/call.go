@@ -164,6 +164,7 @@ func (r *run) handleFailure(ctx workflow.Context, s Step, err error) error {
 	if s.Kind == Create {
 		r.createEnded(ctx, s.Entry, loop.FailureDetail(err))
 	}
+
 	if loop.FailureType(err) == wire.FailureSuperseded {
 		return r.reclaim(ctx, err)
 	}

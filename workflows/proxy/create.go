@@ -43,18 +43,23 @@ func outcomeOfCreation(op *operation.Record, s *State, want wire.Claim, next Ste
 
 func decideCreate(s State, want wire.Claim, cur *Record, now time.Time) decision {
 	v := decision{wire.PhaseProvisioning, wire.ReasonProvisioning, s.message(msgCreating, cur.Name, location(cur.Entry)), step(s, Create, cur)}
+
 	v.step.Movable = s.movable(want, cur)
 	if prepared := cur.Prepared && cur.PreparedWith == want.ProviderConfig; want.Prepare && !prepared && !s.planAtMost4() {
 		v.step.Kind = Prepare
 	}
+
 	if last := s.rejectionAt(cur.Place); !last.RetryAt.IsZero() { // Keep showing the error during a retry.
 		v = last.explain(v)
 	}
+
 	if s.serving(cur) { // the Create adopts or restarts an instance that is in service
 		v.phase = healthPhase(s.healthOf(cur.Incarnation))
 	}
+
 	if cur.AttemptUntil.Sub(now) < window(v.step.Quiet) {
 		return decision{step: Step{Kind: Enter, Entry: withAttemptDeadline(cur.Entry, v.step.Quiet, now)}}
 	}
+
 	return v
 }

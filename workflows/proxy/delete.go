@@ -52,10 +52,12 @@ func decideDeleting(s State, want wire.Claim, now time.Time) decision {
 	if want.SkipCleanup {
 		return decideAbandon(s, want)
 	}
+
 	if len(s.Ledger) == 0 {
 		return decision{wire.PhaseDeleting, wire.ReasonDeleting, message{}, Step{Kind: Release}}
 	}
 	r := &s.Ledger[0]
+
 	v := decision{wire.PhaseDeleting, wire.ReasonDeleting, s.withDeletionWait(r, s.message(msgDeleting, r.Name), now), removalStep(s, r)}
 	switch {
 	case s.Trouble != nil:
@@ -68,6 +70,7 @@ func decideDeleting(s State, want wire.Claim, now time.Time) decision {
 		v.msg = s.message(msgProviderMissing, r.Name, r.Provider)
 		v.step.Quiet = true
 	}
+
 	return v
 }
 
@@ -81,6 +84,7 @@ func decideAbandon(s State, want wire.Claim) decision {
 			break
 		}
 	}
+
 	return v
 }
 
@@ -91,6 +95,7 @@ func removalStep(s State, r *Record) Step {
 	if r.Unused {
 		return step(s, Forget, r)
 	}
+
 	if r.Fresh {
 		// The Vanish step does not confirm a deletion before AttemptUntil, because a Create may be running until
 		// then. r.Fresh means that AttemptUntil was set for a Create that has not been sent, so there is no need
@@ -100,9 +105,11 @@ func removalStep(s State, r *Record) Step {
 		unsent.AttemptUntil = r.LostUntil
 		r = &unsent
 	}
+
 	if r.Deleting {
 		return step(s, Vanish, r)
 	}
+
 	return step(s, Delete, r)
 }
 
@@ -114,6 +121,7 @@ func (s *State) withDeletionWait(r *Record, msg message, now time.Time) message 
 	case r.Waits > 0 && r.Sent:
 		return msg.join("; ", s.message(msgStillExists, r.Seen.Message))
 	}
+
 	return msg
 }
 

@@ -40,6 +40,7 @@ func Workflow(ctx workflow.Context, in Input) error {
 		if err := ctx.Err(); err != nil { // continuing as new would drop the cancellation
 			return err
 		}
+
 		if !r.dirty || loop.HistoryFull(ctx) {
 			return workflow.NewContinueAsNewError(ctx, Workflow, Input{Proxy: in.Proxy, Version: Version, State: &r.state, Dirty: r.dirty})
 		}

@@ -136,6 +136,7 @@ func (s *Sources) Render(ctx context.Context, a *addons.Addon, known ...kept.Ren
 			return r, nil
 		}
 	}
+
 	return Rendered{}, unplanned.Retain(err, redactError(fmt.Errorf("%s: %w", describeSource(a), err), in.secrets))
 }
 

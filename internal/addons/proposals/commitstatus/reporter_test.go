@@ -211,6 +211,7 @@ func succeeded(commit string) addons.HistoryEntry {
 
 func TestACommitGetsOnePostForEachChangeOfItsState(t *testing.T) {
 	w := newWorld(t, github)
+
 	failure := addons.HistoryEntry{Commit: "c2", PlanHash: "p", Outcome: addons.OutcomeFailed}
 	for _, step := range []struct {
 		commit string
