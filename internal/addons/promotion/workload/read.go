@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"sync"
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -20,6 +21,7 @@ const maxPods = 100
 type Pods struct {
 	Items []corev1.Pod
 	// Revision is the workload's newest revision, which need not have a pod yet. See revisionOf for its form.
+	// It is empty if no pod matches the selector.
 	Revision string
 }
 
@@ -55,14 +57,24 @@ func PodsOf(ctx context.Context, reader client.Reader, live *unstructured.Unstru
 	// The selector only narrows the search, because other workloads' pods may match it too.
 	scope := &client.ListOptions{Namespace: live.GetNamespace(), LabelSelector: selector}
 
-	owner, err := readOwner(ctx, reader, live, scope)
-	if err != nil {
-		return Pods{}, fmt.Errorf("list the revisions of %s %s/%s: %w", live.GetKind(), live.GetNamespace(), live.GetName(), err)
-	}
+	// The records cost a request, so they are read only if a pod matches.
+	var (
+		owner    owner
+		ownerErr error
+		once     sync.Once
+	)
 
-	pods, err := listOwned(ctx, reader, scope, owner)
+	pods, err := listOwned(ctx, reader, scope, func(p *corev1.Pod) bool {
+		once.Do(func() { owner, ownerErr = readOwner(ctx, reader, live, scope) })
+
+		return owner.owns(p)
+	})
 	if err != nil && !apierrors.IsForbidden(err) {
 		return Pods{}, fmt.Errorf("list pods in %s: %w", live.GetNamespace(), err)
+	}
+
+	if ownerErr != nil {
+		return Pods{}, fmt.Errorf("list the revisions of %s %s/%s: %w", live.GetKind(), live.GetNamespace(), live.GetName(), ownerErr)
 	}
 
 	// If no record can be read, the newest pod is the best evidence.
@@ -86,12 +98,12 @@ func Selector(live *unstructured.Unstructured) map[string]any {
 }
 
 // listOwned reads further pages if other workloads' pods fill the first.
-func listOwned(ctx context.Context, reader client.Reader, scope client.ListOption, o owner) (pods []corev1.Pod, err error) {
+func listOwned(ctx context.Context, reader client.Reader, scope client.ListOption, owns func(*corev1.Pod) bool) (pods []corev1.Pod, err error) {
 	for next := ""; ; {
 		var page corev1.PodList
 
 		err = reader.List(ctx, &page, scope, client.Limit(maxPods), client.Continue(next))
-		pods = append(pods, slices.DeleteFunc(page.Items, func(p corev1.Pod) bool { return !o.owns(&p) })...)
+		pods = append(pods, slices.DeleteFunc(page.Items, func(p corev1.Pod) bool { return !owns(&p) })...)
 		next = page.Continue
 
 		if err != nil || next == "" || len(pods) >= maxPods {
