@@ -27,7 +27,6 @@ import (
 )
 
 const (
-	crawlObject = `{apiVersion: crawl.example.com/v1alpha1, kind: %s, metadata: {namespace: %s, name: %s}, spec: {%s}}`
 	folderAddon = `{apiVersion: rendimiento.ai/v1alpha1, kind: Addon, metadata: {name: %s}, spec: {namespace: good, source: {git: {repo: %q, path: %s}}, %s}}`
 
 	// timedRuns is the number of runs of which a task's time is the median.

@@ -15,6 +15,8 @@ import (
 	"example.com/fairlead/internal/testutil/gittest"
 )
 
+const crawlObject = `{apiVersion: crawl.example.com/v1alpha1, kind: %s, metadata: {namespace: %s, name: %s}, spec: {%s}}`
+
 // damage is an edit that makes a working object unreadable, and that the CRD refuses.
 type damage struct{ crd, name, field, patch string }
 
@@ -40,13 +42,11 @@ func TestUnreadableObjects(t *testing.T) {
 }
 
 func (s *stack) createObjectsToDamage() {
-	const crawlObject = `{apiVersion: crawl.example.com/v1alpha1, kind: %s, metadata: {namespace: default, name: %s}, spec: {%s}}`
-
 	for _, name := range []string{"fixed", "deleted", "bad-status"} {
-		s.createObject(crawlObject, "Proxy", name, "provider: process, attributes: {damaged: 'yes'}")
+		s.createObject(crawlObject, "Proxy", "default", name, "provider: process, attributes: {damaged: 'yes'}")
 	}
 
-	s.createObject(crawlObject, "ProxyPool", "damaged", "replicas: 1, template: {spec: {provider: process}}")
+	s.createObject(crawlObject, "ProxyPool", "default", "damaged", "replicas: 1, template: {spec: {provider: process}}")
 
 	repo := gittest.New(s.t, map[string]string{"app/a.yaml": "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: damaged}\n"}).Serve().URL
 	s.createObject(`{apiVersion: rendimiento.ai/v1alpha1, kind: GitSync, metadata: {name: damaged}, spec: {repo: %q}}`, repo)
