@@ -92,7 +92,7 @@ func (a *Activities) check(ctx context.Context, req wire.PoolPlanRequest) (wire.
 		return wire.PoolPlan{Gone: err == nil}, err
 	}
 
-	// Nobody reads an abandoned poll's plan. If it marked a change as observed, the starter would not signal that change.
+	// The workflow ignores an abandoned poll. If that poll marked a change as observed, the starter would not signal that change.
 	if req.PollAfter > 0 {
 		s.inputs = s.pool.Status.ObservedInputs
 	}
