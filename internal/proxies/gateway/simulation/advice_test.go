@@ -55,6 +55,8 @@ func checkAdvice(t *testing.T, seeds []uint64) {
 
 func advise(t *testing.T, seed uint64) advised {
 	s := generateCompared(seed)
+	s.drawQuirk()
+
 	a := advised{scenario: s}
 
 	synctest.Test(t, func(t *testing.T) {

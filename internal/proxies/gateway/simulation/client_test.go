@@ -20,6 +20,8 @@ const (
 	loginPage = -1
 	// maxSleeps lets a client that doubles its sleep outlast a block of two minutes.
 	maxSleeps = 7
+	// A client skips a page for which it is asked to wait more than longestSleep seconds.
+	longestSleep = 300
 )
 
 // crawler requests each page, and reacts to failures as its scenario says.
@@ -123,6 +125,10 @@ func (c *client) react(r reply, attempt int, login int64) bool {
 		}
 
 		asked, _ := strconv.Atoi(r.header.Get("Retry-After")) // 0 without the header
+		if asked > longestSleep {
+			return false
+		}
+
 		time.Sleep(time.Duration(max(asked, 1<<attempt)) * time.Second)
 
 		return true
@@ -152,8 +158,8 @@ func (c *client) get(page int, credential string) reply {
 	sent := time.Now()
 	_ = c.conn.SetDeadline(sent.Add(c.site.timeout)) // if the gateway has closed the connection, the read fails
 	login := base64.StdEncoding.EncodeToString([]byte("any:" + tokenOf(c.token)))
-	_, _ = fmt.Fprintf(c.conn, "GET http://%s%s HTTP/1.1\r\nHost: %[1]s\r\nProxy-Authorization: Basic %[3]s\r\nFrom: %d %d\r\n%s\r\n",
-		host, c.site.pathOf(page), login, page, c.requests.Add(1), credential)
+	_, _ = fmt.Fprintf(c.conn, "%s HTTP/1.1\r\nHost: %s\r\nProxy-Authorization: Basic %s\r\nFrom: %d %d\r\n%s\r\n",
+		c.site.requestLine(page), host, login, page, c.requests.Add(1), credential)
 
 	response, err := http.ReadResponse(bufio.NewReaderSize(c.conn, 512), nil)
 	if err != nil {

@@ -16,7 +16,16 @@ type comparison struct{ gateway, plain result }
 
 func compare(t *testing.T, seed uint64) comparison {
 	s := generateCompared(seed)
+	s.drawQuirk()
 
+	return compareScenario(t, s)
+}
+
+func compareWithoutQuirk(t *testing.T, seed uint64) comparison {
+	return compareScenario(t, generateCompared(seed))
+}
+
+func compareScenario(t *testing.T, s *scenario) comparison {
 	// A client that sleeps needs much longer than the best time.
 	limit := abandonAt*s.best().duration + time.Hour
 
@@ -73,6 +82,8 @@ type tally struct {
 	losing, losingAny int
 	// timed counts the crawls in which the plain proxy loses nothing.
 	timed, slow int
+	// slowWithQuirk is the part of slow whose site has a quirk.
+	slowWithQuirk int
 	// These count the lost pages of all crawls.
 	lost, lostPlain int
 }
@@ -86,6 +97,7 @@ func tallyOf(all []comparison) (s tally) {
 		s.losingAny += count(c.gateway.lost > c.plain.lost)
 		s.timed += count(c.plain.lost == 0)
 		s.slow += count(c.isSlow())
+		s.slowWithQuirk += count(c.isSlow() && c.gateway.quirk != "")
 		s.lost += c.gateway.lost
 		s.lostPlain += c.plain.lost
 	}
@@ -95,6 +107,6 @@ func tallyOf(all []comparison) (s tally) {
 
 func (s tally) String() string {
 	return fmt.Sprintf("of %d crawls, %d repeated an effect, %d banned a working address, and %d got fewer pages than the plain proxy "+
-		"(%d with the first timeout); %d of %d were slow; %d pages lost against %d",
-		s.crawls, s.repeating, s.banning, s.losing, s.losingAny, s.slow, s.timed, s.lost, s.lostPlain)
+		"(%d with the first timeout); %d of %d were slow, %d of them with a quirk; %d pages lost against %d",
+		s.crawls, s.repeating, s.banning, s.losing, s.losingAny, s.slow, s.timed, s.slowWithQuirk, s.lost, s.lostPlain)
 }

@@ -47,7 +47,7 @@ func checkSample(t *testing.T, ratios map[uint64]float64) {
 
 // These crawls have a client with a short timeout or a reaction, and a site with state.
 func TestGatewayIsNoWorseThanAPlainProxy(t *testing.T) {
-	for _, c := range runSeeds(t, []uint64{1001, 1005, 1017, 1018, 1022, 1024, 1026}, compare) {
+	for _, c := range runSeeds(t, []uint64{1001, 1005, 1017, 1018, 1022, 1024, 1026}, compareWithoutQuirk) {
 		if c.losesMore() || c.isSlow() || c.gateway.repeated > 0 || c.gateway.falseBans > 0 {
 			t.Errorf("want as many pages in about the same time, no repeated effect and no false ban: %s", c)
 		}

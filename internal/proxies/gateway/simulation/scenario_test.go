@@ -28,6 +28,7 @@ const (
 // scenario describes one crawl.
 type scenario struct {
 	behavior
+	quirks
 
 	seed uint64
 
@@ -237,6 +238,10 @@ const (
 )
 
 func (s *scenario) latencyOf(page int) time.Duration {
+	if s.isExport(page) {
+		return exportTakes
+	}
+
 	return time.Duration((0.5 + s.chance(forLatency, page, 0)) * float64(s.latency))
 }
 
@@ -279,6 +284,7 @@ func (s *scenario) String() string {
 	}
 
 	add(true, fmt.Sprint("status ", s.status))
+	add(s.quirk != "", string(s.quirk))
 	add(s.retryAfter, "Retry-After")
 	add(s.rateHeaders, "RateLimit")
 	add(s.strict, "strict")

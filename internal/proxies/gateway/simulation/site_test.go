@@ -37,6 +37,8 @@ type site struct {
 	accounts            map[string]*account
 	served              map[int]bool
 	repeated, falseBans int
+	// usedLinks holds the pages of oneTimeLinks that have been served.
+	usedLinks map[int]bool
 }
 
 type account struct {
@@ -62,6 +64,7 @@ func newSite(s *scenario) *site {
 	return &site{
 		scenario: s, started: time.Now(), limiters: newLimiters(s.limit, len(s.exits)),
 		attempts: map[int]int{}, refusals: make([]int, len(s.exits)), accounts: map[string]*account{}, served: map[int]bool{},
+		usedLinks: map[int]bool{},
 	}
 }
 
@@ -101,6 +104,7 @@ func (s *site) answer(proxy int, q request, attempt int, now time.Duration) (a a
 	s.requests++
 
 	cause := "served"
+	quirky, isQuirky := s.quirkAnswer(proxy, page)
 
 	switch {
 	case s.outage.contains(now):
@@ -109,6 +113,9 @@ func (s *site) answer(proxy int, q request, attempt int, now time.Duration) (a a
 	case s.exits[proxy].banned || s.hasBanned(proxy):
 		cause = "banned"
 		a = refusal(http.StatusForbidden)
+	case isQuirky:
+		cause = string(s.quirk)
+		a = quirky
 	case l.earliest(now) > now:
 		cause = "limit"
 		s.refusals[proxy]++
@@ -171,6 +178,7 @@ func (s *site) carryOut(q request, a *answer) {
 	hasEffect := q.credential != "" || q.page == loginPage || s.isCursor(q.page)
 	s.repeated += count(hasEffect && s.served[q.id])
 	s.served[q.id] = true
+	s.usedLinks[q.page] = s.isExport(q.page)
 	s.accounts[q.credential].pages++
 
 	if q.page == loginPage {
@@ -185,7 +193,7 @@ func (s *site) judgeBan(proxy int) {
 
 	now := time.Since(s.started)
 	limited := s.limit.perAddress && s.limiters[proxy].earliest(now) > now
-	s.falseBans += count(!s.exits[proxy].banned && !s.hasBanned(proxy) && !limited)
+	s.falseBans += count(!s.exits[proxy].banned && !s.hasBanned(proxy) && !s.isUnserved(proxy) && !limited)
 	s.tracef("the gateway bans proxy %d", proxy)
 }
 
