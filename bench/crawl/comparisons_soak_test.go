@@ -75,6 +75,24 @@ var refusalComparisons = []comparison{
 		clients: reacting(400, "/pages/{}", "/media/{}.jpg", "/media/{}.jpg", "/media/{}.jpg"), concurrency: 8,
 		refusals: map[string]int{"status 403": 300}, maxRequests: 500,
 	},
+	// One page in a hundred always answers 429.
+	{
+		name: "stubborn", origin: refusesPages(func(page int) bool { return page%100 == 37 }, ""),
+		clients: []client{{"scrapy", 800, []string{"./scrapy", "runspider", "testdata/spider.py"}}}, concurrency: 8,
+		refusals: map[string]int{"status 429": 8},
+	},
+	// The first 166 pages belong to an account that is spent after 150.
+	{
+		name: "accounts", origin: refusesPages(func(page int) bool { return page > 150 && page <= 166 }, "600"),
+		clients: []client{curl(400, "--max-time", "30")}, concurrency: 8,
+		refusals: map[string]int{"status 429": 16},
+	},
+	// An API without a key in a header serves 40 calls, and then no more.
+	{
+		name: "quota", origin: refusesPages(func(page int) bool { return page > 40 }, ""),
+		clients: []client{curl(80, "--data", "call=1")}, concurrency: 8,
+		refusals: map[string]int{"status 429": 40},
+	},
 	// Playwright waits for a page's images, for up to 30 s.
 	{
 		name: "browser", origin: failingImageHost, connectFlags: []string{"--intercept"}, shortTimeout: "30s",
@@ -112,4 +130,8 @@ func reacting(pages int, args ...string) []client {
 
 func curlWithKey(pages int, key string) client {
 	return client{"curl", pages, []string{"sh", "testdata/curl.sh", "--max-time", "10", "--header", "Authorization: Bearer " + key}}
+}
+
+func curl(pages int, args ...string) client {
+	return client{"curl", pages, append([]string{"sh", "testdata/curl.sh", "--http1.1"}, args...)}
 }

@@ -137,6 +137,21 @@ func refusesUnder(prefix string, status int) origin {
 	}
 }
 
+// refusesPages answers 429 for some of the pages /1, /2 and so on, whatever the address. retryAfter may be empty.
+func refusesPages(refused func(page int) bool, retryAfter string) origin {
+	return func(*testing.T) http.Handler {
+		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			page, _ := strconv.Atoi(strings.TrimPrefix(r.URL.Path, "/"))
+
+			if refused(page) && retryAfter != "" {
+				w.Header().Set("Retry-After", retryAfter)
+			}
+
+			writePage(w, refuseIf(refused(page), http.StatusTooManyRequests))
+		})
+	}
+}
+
 func writePage(w http.ResponseWriter, status int) {
 	w.WriteHeader(status)
 	_, _ = io.WriteString(w, strings.Repeat("x", originPageSize))

@@ -35,6 +35,8 @@ func (x *exchange) reportAddress(ctx context.Context, r *response, o classify.Ou
 	case concern == classify.Ban, r.Trial && concern != classify.Page && r.result == traffic.Banned:
 		general = r.Trial || x.control || x.tiedToAddress()
 	case o.Wait >= minReportedWait && concern == classify.Limit:
+		// A wait that the client cannot sit out may concern only some pages. With every address closed, no trial could show that.
+		general = general && (x.rules.PauseSite || o.Wait <= x.maxWait())
 		c.until = time.Now().Add(o.Wait)
 	default:
 		return

@@ -31,6 +31,7 @@
 // These packages in internal/proxies/pacing decide:
 //
 //   - hold: how long a refusal may be withheld from the client, and what the client's timeout is. See hold/decide.go.
+//     It also lets untried requests test a wait that their client cannot sit out. See hold/trial.go.
 //   - classify: whether a refusal concerns its page, its address or the site, and the request's next step. See
 //     classify/inquiry.go.
 //   - pace: when a lane of requests may send, and the limit that its pauses have measured. See pace/controller.go.

@@ -53,6 +53,8 @@ type failover struct {
 	// sections and held describe the request to the pacer and to package hold. They are zero for a tunnel.
 	sections wait.Sections
 	held     hold.ClientRequest
+	// testsWait is true if the first attempt is sent during a wait that the site has asked for.
+	testsWait bool
 	// site is nil until lockSite.
 	site *siteRecord
 	// drops counts the attempts whose connection closed after the request.

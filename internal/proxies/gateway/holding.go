@@ -42,6 +42,14 @@ type siteRecord struct {
 	mu sync.Mutex
 	// controls has one for each of the directories that were served last, oldest first.
 	controls []*control
+	// succeeded is the sender of the latest request whose response was not an error.
+	succeeded sender
+}
+
+// sender tells apart the requests of one token that a site may treat differently.
+type sender struct {
+	run, session string
+	key          uint32
 }
 
 // clientKey tells apart the programs that share a token.
@@ -94,6 +102,21 @@ func (x *exchange) recordServed(r *response) {
 	s := x.lockSite()
 	defer s.mu.Unlock()
 
+	from := sender{x.crawl.idOrEmpty(), x.login.session, x.held.Key}
+	isError := r.head.Status >= http.StatusBadRequest
+
+	if !isError {
+		s.succeeded = from
+	}
+
+	// One client's wrong key or URLs must not take proxies away from the others.
+	r.outcome.ClientError = isError && r.head.Status < http.StatusInternalServerError && from != s.succeeded
+
+	// An error or a cached page may come from in front of the site's limiter.
+	if x.testsWait && x.held.Refusals == 0 && !isError && !isCached(&r.head) {
+		x.pacing.endPauses(x.target.host, s.DisproveWait())
+	}
+
 	now := r.started.Add(r.latency)
 	s.Served(&x.held, r.head.Get("Set-Cookie") != "", r.latency, now)
 
@@ -115,7 +138,7 @@ func (f *failover) recordRefusal(r *response, o classify.Outcome) (d hold.Decisi
 	})
 	d = s.Decide(&f.held, now)
 	e.Block = d.Reason == hold.Block
-	e.Excused = r.turn.banned || r.turn.outcast || d.Reason == hold.Reacting
+	e.Excused = r.turn.banned || r.turn.outcast || d.Reason == hold.Personal && d.For > hold.Prompt
 
 	// The refusal of an address that has never been served says nothing about the page.
 	e.Final = d.IsOver(&f.held, now) && !r.turn.outcast
@@ -148,7 +171,8 @@ func (f *failover) decide() hold.Decision {
 	return s.Decide(&f.held, time.Now())
 }
 
-// holdLeft returns how much longer a refusal may be withheld, or an untried request may wait for a pause to end.
+// holdLeft returns how much longer a refusal may be withheld, or an untried request may wait before it may be due to test
+// a pause.
 func (f *failover) holdLeft() time.Duration {
 	maxWait := f.maxWait()
 
@@ -158,7 +182,7 @@ func (f *failover) holdLeft() time.Duration {
 	if f.held.Refusals == 0 {
 		s.Arrived(&f.held, f.arrived)
 
-		return s.FirstAttemptBy(maxWait) - time.Since(f.arrived)
+		return min(s.FirstAttemptBy(maxWait)-time.Since(f.arrived), s.UntilTrial(&f.held, maxWait, time.Now()))
 	}
 
 	return s.Decide(&f.held, time.Now()).For - time.Since(f.held.FirstSent)
@@ -166,13 +190,14 @@ func (f *failover) holdLeft() time.Duration {
 
 // needsOwnAnswer reports whether an untried request should be sent out of turn. tooLate means that it would otherwise get
 // the gateway's error, which a plain proxy would not send.
-func (f *failover) needsOwnAnswer(due time.Duration, tooLate bool) bool {
+func (f *failover) needsOwnAnswer(due, maxWait time.Duration, tooLate bool) bool {
 	s := f.lockSite()
 	defer s.mu.Unlock()
 
 	spentKey := f.held.Key != 0 && due > f.options.TurnWait
+	f.testsWait = due > maxWait && s.TakeTrial(&f.held, maxWait, time.Now())
 
-	return s.AwaitsRenewal(&f.held) || tooLate && (spentKey || s.IsUntested(&f.held, time.Now()))
+	return f.testsWait || s.AwaitsRenewal(&f.held) || tooLate && (spentKey || s.IsUntested(&f.held, time.Now()))
 }
 
 // siteWorks reports whether the site has served the token any page.

@@ -89,12 +89,14 @@ func TestRetryAfterIsHonoured(t *testing.T) {
 		status   int
 		requests int32
 		paused   bool
+		// By default, no address cools down unless another is served, so that a trial can test the wait.
+		cooldowns int
 	}{
 		// The first address also gets a control.
-		"429 from several addresses": {"retryAfter: proxy", http.StatusTooManyRequests, 4, true},
-		"503 from several addresses": {"retryAfter: proxy", http.StatusServiceUnavailable, 4, true},
-		"for the whole site":         {"retryAfter: site", http.StatusTooManyRequests, 1, true},
-		"without slowdowns":          {"slowDown: false", http.StatusTooManyRequests, 4, false},
+		"429 from several addresses": {"retryAfter: proxy", http.StatusTooManyRequests, 4, true, 0},
+		"503 from several addresses": {"retryAfter: proxy", http.StatusServiceUnavailable, 4, true, 0},
+		"for the whole site":         {"retryAfter: site", http.StatusTooManyRequests, 1, true, 1},
+		"without slowdowns":          {"slowDown: false", http.StatusTooManyRequests, 4, false, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
 			var requests atomic.Int32
@@ -114,7 +116,7 @@ func TestRetryAfterIsHonoured(t *testing.T) {
 			limited.Store(true)
 			equal(t, "status", fetchPages(s.client("http", "intercept"), "", 1), []string{fmt.Sprint(tt.status)})
 			equal(t, "requests", requests.Load(), tt.requests)
-			equal(t, "cooldowns", len(s.cooldowns("a", "b", "c")), min(int(tt.requests), 3))
+			equal(t, "cooldowns", len(s.cooldowns("a", "b", "c")), tt.cooldowns)
 
 			// The gateway publishes every second, so an earlier finding may date from between the attempts.
 			eventually.Until(t, "the finding has every refusal", func() bool {

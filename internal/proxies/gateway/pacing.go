@@ -26,9 +26,13 @@ type pacing struct {
 	own    *wait.Pacer
 	broker *slots.Broker
 
-	mu sync.Mutex
-	// shared holds, for the hosts that the API paces, when they last showed a limit.
-	shared recent.Map[string, time.Time]
+	mu     sync.Mutex
+	shared recent.Map[string, sharedHost]
+}
+
+type sharedHost struct {
+	// limitedAt is when a host that the API paces last showed a limit. It stays zero until notBefore.
+	limitedAt, notBefore time.Time
 }
 
 // grantedTurn is a turn from either pacer. The zero value is none.
@@ -51,9 +55,9 @@ func (p *pacing) limitedAt(host string) time.Time {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 
-	at, _ := p.shared.Get(host)
+	h, _ := p.shared.Get(host)
 
-	return at
+	return h.limitedAt
 }
 
 // noteLimit records whether a response through the API's pacer has shown a limit.
@@ -61,13 +65,24 @@ func (p *pacing) noteLimit(host string, limited bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 
-	switch limitedAt, _ := p.shared.Get(host); {
+	switch h, _ := p.shared.Get(host); {
+	case time.Now().Before(h.notBefore):
 	case limited:
-		p.shared.Set(host, time.Now())
-	case !limitedAt.IsZero() && time.Since(limitedAt) > calmFor:
-		p.shared.Set(host, time.Time{})
+		p.shared.Set(host, sharedHost{limitedAt: time.Now()})
+	case !h.limitedAt.IsZero() && time.Since(h.limitedAt) > calmFor:
+		p.shared.Set(host, sharedHost{})
 		p.own.ForgetHost(host)
 	}
+}
+
+// endPauses ends a host's pauses, which have proved mistaken. Those of the API's pacer last until the given time, so the
+// gateway paces the host by itself until then.
+func (p *pacing) endPauses(host string, until time.Time) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+
+	p.shared.Set(host, sharedHost{notBefore: until})
+	p.own.ForgetHost(host)
 }
 
 // troubled reports whether a request must get its turn before its slot. An opaque tunnel cannot show that a limit is over,
@@ -162,6 +177,11 @@ func (p *pacing) share(ctx context.Context, token string, r *wait.Request, attem
 	}
 
 	p.noteLimit(r.Host, true)
+
+	if !p.isShared(r.Host) {
+		return
+	}
+
 	r.Control = true
 
 	if t, _ := p.await(ctx, token, r); t.id != "" {

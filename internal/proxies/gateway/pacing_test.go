@@ -352,7 +352,7 @@ func TestRefusedRequestWaitsForTwoMinutesOrUntilItsClientLeaves(t *testing.T) {
 
 		s.addProxies(10, func(w http.ResponseWriter, _ *http.Request, _ string) {
 			if refusing.Load() {
-				w.WriteHeader(http.StatusTooManyRequests)
+				w.WriteHeader(http.StatusServiceUnavailable)
 			}
 		}, "a")
 		s.expect(anyProxy, shop, "a")
@@ -370,7 +370,7 @@ func TestRefusedRequestWaitsForTwoMinutesOrUntilItsClientLeaves(t *testing.T) {
 
 		started := time.Now()
 
-		equal(t, "response", s.get(anyProxy, "patient"), "429")
+		equal(t, "response", s.get(anyProxy, "patient"), "503")
 		expectBetween(t, "wait", time.Since(started), slots.MaxTurnWait*2/3, slots.MaxTurnWait+time.Second)
 	})
 }

@@ -66,7 +66,7 @@ func (x *exchange) judgeRefusal(ctx context.Context, r *response, o classify.Out
 	d, evidence := x.recordRefusal(r, o)
 	noRetry := evidence.Final || x.lastTry || !x.mayRepeatRefused(o)
 
-	if d.Reason != hold.Closed && d.Reason != hold.ProbablyClosed {
+	if d.Reason != hold.Closed {
 		return x.observe(ctx, r, classify.Attempt{Outcome: o, NoControl: c == nil, NoRetry: noRetry, Evidence: evidence})
 	}
 
@@ -74,7 +74,7 @@ func (x *exchange) judgeRefusal(ctx context.Context, r *response, o classify.Out
 	r.turn = grantedTurn{}
 	r.result = traffic.HTTPError
 
-	if d.Reason == hold.Closed || noRetry {
+	if d.Attempts == 1 || noRetry {
 		return classify.Verdict{Concern: classify.Page}
 	}
 

@@ -49,7 +49,8 @@ func TestLongWaitForSeveralPagesPausesTheSite(t *testing.T) {
 			s.get(anyProxy, fmt.Sprint(page))
 		}
 
-		expectBetween(t, "requests", len(s.takeVisits()), 3, 5)
+		// The first page tries up to three addresses. Each other page is sent once, as a trial.
+		expectBetween(t, "requests", len(s.takeVisits()), 5, 7)
 		time.Sleep(2 * publishEvery)
 		equal(t, "the site is shown as paused", s.isPaused(), true)
 	})

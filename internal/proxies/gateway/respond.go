@@ -59,7 +59,8 @@ func (x *exchange) concludeResponse(r *response, err error) {
 	case err == nil && r.result != traffic.Banned && r.result != traffic.RateLimited:
 		r.outcome.Answered = true
 
-		r.outcome.ServerError = r.head.Status >= http.StatusInternalServerError
+		// A forbidden page is the pacer's to judge.
+		r.outcome.Error = r.head.Status >= http.StatusBadRequest && r.head.Status != http.StatusForbidden
 		if r.result == traffic.OK && x.stream == nil {
 			r.outcome.Took = x.options.Clock.Since(r.began)
 		}

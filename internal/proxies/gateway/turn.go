@@ -184,7 +184,7 @@ func (f *failover) giveUp(due, waited time.Duration) error {
 	tooLate := hopeless || waited >= maxWait || f.held.Refusal.Wait > 0 && waited+due > maxWait
 
 	switch {
-	case untried && !f.opaque && !f.rules.PauseSite && f.needsOwnAnswer(due, tooLate):
+	case untried && !f.opaque && !f.rules.PauseSite && f.needsOwnAnswer(due, maxWait, tooLate):
 		return errOutOfTurn
 	case tooLate:
 		f.retryAfter = due

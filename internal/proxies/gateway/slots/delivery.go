@@ -40,8 +40,9 @@ type typicalKey struct{ host, namespace string }
 type typical struct {
 	duration time.Duration
 	samples  int
-	// lastServed is the time of the latest response that was no server error.
+	// lastServed is the time of the latest response that was not an error. errorShare is a moving average of the share of errors.
 	lastServed time.Time
+	errorShare float64
 }
 
 func (f *fleet) typicalOf(host string, p *proxy) *typical {

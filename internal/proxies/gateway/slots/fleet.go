@@ -51,9 +51,10 @@ type avoidKey struct {
 type avoidance struct {
 	until    time.Time
 	failures int
-	// errors counts the responses in a row with a 5xx status, of which the first came at firstError.
-	errors     int
-	firstError time.Time
+	// errors counts the responses in a row with an error status, of which the first came at firstError. doublings counts
+	// how often the proxy has been avoided for them.
+	errors, doublings int
+	firstError        time.Time
 }
 
 type proxy struct {

@@ -1,6 +1,7 @@
 package slots
 
 import (
+	"math"
 	"slices"
 	"time"
 )
@@ -14,6 +15,12 @@ const (
 	// sessionFailures is how many requests in a row a session's proxy must fail before another is tried. One dropped
 	// connection must not sign a crawler out.
 	sessionFailures = 2
+	// A proxy's row of errors is its own once chance would produce it less often than maxChance. The host's share of errors
+	// is averaged over about errorWindow responses.
+	maxChance   = 0.001
+	errorWindow = 32
+	// The time for which a proxy is avoided doubles up to maxDoublings times, because each trial costs a page.
+	maxDoublings = 3
 )
 
 // Result is how a request ended. The zero value says nothing about the proxy, as when the client has hung up.
@@ -25,8 +32,9 @@ type Result struct {
 	Took     time.Duration
 	// Failed means that the response did not arrive, or broke off, and that no other proxy could be tried.
 	Failed bool
-	// ServerError means that the response had a 5xx status.
-	ServerError bool
+	// Error means that the response had an error status. ClientError means that the request may explain it, because the
+	// site has not just served a like one.
+	Error, ClientError bool
 }
 
 // Blame records that host has responded on the slot s, after the same request failed on the suspects. Their proxies
@@ -77,11 +85,11 @@ func (f *fleet) conclude(p *proxy, r Result, now time.Time) {
 	f.succeed(p, r.Host, now)
 
 	host := f.typicalOf(r.Host, p)
-	if r.ServerError || p.failing {
-		f.countError(p, r, host.lastServed, now)
+	if !r.ClientError {
+		f.countError(p, r, host, now)
 	}
 
-	if !r.ServerError {
+	if !r.Error {
 		host.lastServed = now
 	}
 
@@ -94,18 +102,29 @@ func (f *fleet) conclude(p *proxy, r Result, now time.Time) {
 	}
 }
 
-// countError avoids a proxy that keeps getting server errors while the site serves others. Such errors may be the proxy's
-// own, and it would attract requests, because it is never busy for long.
-func (f *fleet) countError(p *proxy, r Result, lastServed, now time.Time) {
+// countError avoids a proxy that keeps getting error statuses while the site serves others. Such errors may be due to its
+// address, and it would attract requests, because it is never busy for long.
+func (f *fleet) countError(p *proxy, r Result, host *typical, now time.Time) {
 	key := avoidKey{p, r.Host}
-	a, _ := f.avoided.Get(key)
+
+	var a avoidance
+	if p.failing {
+		a, _ = f.avoided.Get(key)
+	}
+
+	// A crawl may have many missing pages. Only the response after a success says how many, whatever the proxy.
+	if a.errors == 0 {
+		host.errorShare -= host.errorShare / errorWindow
+	}
 
 	switch {
-	case p.Rotating, !r.ServerError && a.errors == 0:
+	case p.Rotating, !r.Error && a.errors == 0:
 		return
-	case !r.ServerError:
+	case !r.Error:
 		a.errors = 0
+		a.doublings = 0
 	case a.errors == 0:
+		host.errorShare += 1.0 / errorWindow
 		a.errors = 1
 		a.firstError = now
 	default:
@@ -115,8 +134,12 @@ func (f *fleet) countError(p *proxy, r Result, lastServed, now time.Time) {
 	p.failing = true
 	f.avoided.Set(key, a)
 
-	if a.errors >= maxStrikes && lastServed.After(a.firstError) {
-		f.avoid(p, r.Host, now.Add(suspectFor))
+	unlikely := a.errors >= maxStrikes && math.Pow(host.errorShare, float64(a.errors)) < maxChance
+	if unlikely && host.lastServed.After(a.firstError) && !now.Before(a.until) {
+		until := now.Add(suspectFor << a.doublings)
+		a.doublings = min(a.doublings+1, maxDoublings)
+		f.avoided.Set(key, a)
+		f.avoid(p, r.Host, until)
 	}
 }
 

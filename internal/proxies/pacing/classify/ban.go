@@ -41,7 +41,7 @@ func (t Ticket) judgeAddress(v *Verdict, o Outcome, now time.Time) {
 func (s *Site) hasBanned(a *Address, k kind, now time.Time) bool {
 	pausedFor := a.PausedFor(now)
 	since := now.Add(-pausedFor)
-	alone := !s.all.Paused() && s.all.lastServed.After(since)
+	alone := !s.all.Paused() && s.succeeded.After(since)
 
 	// A limiter that refuses in the same way may have met the address several times.
 	probes := banProbes
@@ -55,7 +55,7 @@ func (s *Site) hasBanned(a *Address, k kind, now time.Time) bool {
 	lasting := pausedFor >= banAfter && (tested || uninterrupted && s.restarted.Before(since.Add(IdleAfter)))
 
 	// A site that has since stopped serving anyone, as after an expired cookie, says nothing about this address.
-	stillAlone := alone && now.Sub(s.all.lastServed) < max(pausedFor, banAfter)/2
+	stillAlone := alone && now.Sub(s.succeeded) < max(pausedFor, banAfter)/2
 
 	switch {
 	case lasting && k == banPage:

@@ -31,53 +31,46 @@ type Finding struct {
 	Pages    int `json:"pages,omitempty"`
 }
 
-// datedFinding is a Finding with the times at which it was last true.
-type datedFinding struct {
-	Finding
-
+// findings holds the two parts of a Finding, with the times at which they were last true.
+type findings struct {
+	limit, counts  Finding
 	bound, refused time.Time
 }
 
 // Finding returns the site's current finding. ok is false if there is nothing to say.
 func (s *Site) Finding(now time.Time) (f Finding, ok bool) {
-	f = s.finding.Finding
-	bound := now.Sub(s.finding.bound) < currentFor
-	next := s.whole.Next(&s.all.Lane, now).Sub(now)
+	limit := s.found.limit
+	f = s.found.counts
 
-	switch {
+	switch next := s.whole.Next(&s.all.Lane, now).Sub(now); {
 	case s.all.Paused() && next > -currentFor:
 		return Finding{Scope: ScopeSite, Paused: true, Next: max(next, 0), Refusals: f.Refusals, Status: f.Status}, true
-	case !bound:
-		f = Finding{Refusals: f.Refusals, Status: f.Status, Pages: f.Pages}
+	case now.Sub(s.found.bound) < currentFor:
+		return Finding{
+			Scope: limit.Scope, PerMinute: limit.PerMinute, Concurrent: limit.Concurrent, Refusals: f.Refusals, Status: f.Status, Pages: f.Pages,
+		}, true
 	}
 
-	return f, bound || now.Sub(s.finding.refused) < currentFor
+	return f, now.Sub(s.found.refused) < currentFor
 }
 
 // recordBinding records the limit that a turn was held to, if any.
-func (s *Site) recordBinding(t Ticket) {
-	record := func(scope string, c *pace.Controller, turn pace.LaneTurn) {
-		if perMinute, concurrent := c.Binding(turn); perMinute > 0 || concurrent > 0 {
-			s.finding.Scope = scope
-			s.finding.PerMinute = perMinute
-			s.finding.Concurrent = concurrent
-			s.finding.bound = turn.Sent
-		}
+func (s *Site) recordBinding(scope string, c *pace.Controller, turn pace.LaneTurn) {
+	if perMinute, concurrent := c.Binding(turn); perMinute > 0 || concurrent > 0 {
+		s.found.limit = Finding{Scope: scope, PerMinute: perMinute, Concurrent: concurrent}
+		s.found.bound = turn.Sent
 	}
-
-	record(ScopeAddress, &s.each, t.own)
-	record(ScopeSite, &s.whole, t.whole)
 }
 
 func (s *Site) recordRefusal(o Outcome, now time.Time) {
-	s.finding.Refusals++
-	s.finding.Status = o.Status
-	s.finding.refused = now
+	s.found.counts.Refusals++
+	s.found.counts.Status = o.Status
+	s.found.refused = now
 }
 
 // recordForbidden counts a refusal that was delivered. It is the page's own only if the site serves others.
 func (s *Site) recordForbidden() {
 	if s.works() {
-		s.finding.Pages++
+		s.found.counts.Pages++
 	}
 }

@@ -18,7 +18,8 @@ const (
 	ownWaitFrom = 3
 	// A wait beyond maxUntestedWait applies to an address only if a control gets it too, or if such waits have passed before.
 	maxUntestedWait = 4 * time.Second
-	// A 429 without a wait says that it is temporary. It is taken for the page's own only once it has outlasted windowFor.
+	// A 429 without a wait says that it is temporary. Where such refusals have only ever passed, one is taken for the page's
+	// own once it has outlasted windowFor. Elsewhere, IdleAfter is enough.
 	windowFor = 65 * time.Second
 	// Without a control, a request is refused at least blindAttempts times. It also waits for a response to any other
 	// request for up to blindFor, as it does at a site that other gateways may find working.
@@ -40,8 +41,7 @@ type Attempt struct {
 	// Elapsed is the time since the request's first attempt.
 	Elapsed time.Duration `json:"elapsed,omitempty"`
 	// Inquiry is that of the request's latest Verdict.
-	Inquiry Inquiry `json:"inquiry,omitzero"`
-	// Evidence is unknown to an API of release 0.7.0.
+	Inquiry  Inquiry  `json:"inquiry,omitzero"`
 	Evidence Evidence `json:"evidence,omitzero"`
 }
 
@@ -196,6 +196,10 @@ func (t Ticket) observeRefusal(attempt *Attempt, now time.Time) Verdict {
 	}
 
 	weight, limit := s.history[o.kind()].weigh(attempt, now)
+	if s.isLoneRepeat(attempt, now) {
+		weight = 0
+	}
+
 	s.refused(t, attempt, weight, limit, now)
 
 	v := t.nextStep(attempt, limit, now)
@@ -225,6 +229,14 @@ func (h history) weigh(attempt *Attempt, now time.Time) (weight float64, limit b
 	}
 
 	return 0, false
+}
+
+// isLoneRepeat reports whether a page is refused again at a site that has shown no such limit. That must pause no lane,
+// because the other requests in progress will show whether more than the page is refused.
+func (s *Site) isLoneRepeat(attempt *Attempt, now time.Time) bool {
+	suspect := attempt.Evidence.Block || s.all.Paused() || recently(s.history[attempt.kind()].passed, now)
+
+	return attempt.Inquiry.Refusals > 1 && !suspect && s.all.Pending() > 0
 }
 
 // weighEvidence applies what the client's other requests say about a refusal on an address.
@@ -332,7 +344,9 @@ func (s *Site) contradict(attempt *Attempt, now time.Time) Verdict {
 		needed = 1
 	}
 
-	temporary := q.Refusal.Explicit() && q.Refusal.Wait == 0 && attempt.Elapsed < windowFor && needed > 1
+	onlyPassed := recently(h.passed, now) && !recently(h.stuck, now)
+	early := attempt.Elapsed < IdleAfter && needed > 1 || attempt.Elapsed < windowFor && onlyPassed
+	temporary := q.Refusal.Explicit() && q.Refusal.Wait == 0 && early
 	if q.Contradictions >= needed && !temporary {
 		h.stuck = now
 
@@ -356,31 +370,28 @@ func (s *Site) contradict(attempt *Attempt, now time.Time) Verdict {
 func (s *Site) withoutControl(attempt *Attempt, now time.Time) Verdict {
 	k := attempt.kind()
 	h := &s.history[k]
-
-	// A refusal that pauses no lane must not be repeated in a tight loop.
-	retry := Verdict{Action: Retry}
-	if !s.all.Paused() && attempt.Inquiry.Refusals >= blindAttempts {
-		retry.After = pace.Backoff(attempt.Elapsed) / 2
-	}
+	mayPass := s.works() && (k == explicit || recently(h.passed, now))
 
 	// Only a banned address is worth further attempts once those at a site that serves nothing have taken so long.
 	overdue := k.isTemporary() && !s.works() && attempt.Elapsed >= IdleAfter/2
-	needsAttempts := attempt.Inquiry.Refusals < blindAttempts && !overdue
+	tested := attempt.Inquiry.Refusals >= blindAttempts
 
 	switch {
 	case attempt.Evidence.Block, attempt.Evidence.Excused:
-		return retry
 	case recently(h.stuck, now) && !recently(h.passed, now):
 		return Verdict{Concern: Page}
-	case s.works() && (k == explicit || recently(h.passed, now)), needsAttempts:
-		return retry
-	case attempt.Elapsed < s.leastBlindWait(attempt, now):
-		return retry
+	case !mayPass && (tested || overdue) && attempt.Elapsed >= s.leastBlindWait(attempt, now):
+		h.stuck = now
+
+		return s.giveUp(attempt, now)
 	}
 
-	h.stuck = now
+	// A refusal that pauses no lane must not be repeated in a tight loop.
+	if tested && !s.all.Paused() {
+		return Verdict{Action: Retry, After: pace.Backoff(attempt.Elapsed) / 2}
+	}
 
-	return s.giveUp(attempt, now)
+	return Verdict{Action: Retry}
 }
 
 // leastBlindWait returns for how long a request without a control is repeated, if nothing explains its refusal.
@@ -402,7 +413,8 @@ func (s *Site) leastBlindWait(attempt *Attempt, now time.Time) time.Duration {
 // giveUp delivers a refusal whose cause is unknown. It ends the pauses, so that later requests get the site's answer at
 // once, as they would without the gateway.
 func (s *Site) giveUp(attempt *Attempt, now time.Time) Verdict {
-	if !attempt.Explicit() {
+	// A 429 that concerns a key, or every request, says nothing about the next one's page.
+	if !attempt.Explicit() || attempt.Evidence.Overtaken {
 		s.history[attempt.kind()].stuck = now
 	}
 

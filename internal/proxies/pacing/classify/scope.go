@@ -1,6 +1,7 @@
 package classify
 
 import (
+	"net/http"
 	"slices"
 	"time"
 
@@ -92,6 +93,10 @@ func (s *Site) served(t Ticket, o Outcome, retried bool, now time.Time) {
 	_, credit := s.tolerance()
 	a.countServed(t.own.Sent, credit)
 	s.all.countServed(t.own.Sent, credit)
+
+	if o.Status < http.StatusBadRequest {
+		s.succeeded = s.all.lastServed
+	}
 
 	// An earlier request's response may arrive later, with an older count.
 	if t.own.Sent.Equal(a.lastServed) {

@@ -55,6 +55,8 @@ type Site struct {
 	used, restarted time.Time
 	// The lane `all` was last paused from wakeFrom to wakeUntil.
 	wakeFrom, wakeUntil time.Time
+	// succeeded is the latest lastServed of a response that was not an error. An address may get one error for every page.
+	succeeded time.Time
 	// nextProbe spaces the probes of addresses that stay paused while the site is not.
 	nextProbe time.Time
 	// working counts the addresses that have been served, and strangers the refusals of others since the latest response.
@@ -66,7 +68,7 @@ type Site struct {
 
 	history [kinds]history
 	chance  chance
-	finding datedFinding
+	found   findings
 }
 
 // Address is what a Site has shown to one proxy. The zero value is ready for use.
@@ -119,7 +121,8 @@ func (s *Site) Take(a *Address, now time.Time) Ticket {
 	s.use(a, now)
 
 	t := Ticket{site: s, address: a, own: s.each.Take(&a.Lane, now), whole: s.whole.Take(&s.all.Lane, now)}
-	s.recordBinding(t)
+	s.recordBinding(ScopeAddress, &s.each, t.own)
+	s.recordBinding(ScopeSite, &s.whole, t.whole)
 
 	return t
 }

@@ -4,21 +4,21 @@ import (
 	"math"
 	"net/http"
 	"time"
-
-	"example.com/fairlead/internal/proxies/pacing/classify"
 )
 
 const (
 	// Prompt bounds the attempts of a request that has no reason to wait.
 	Prompt = 2500 * time.Millisecond
-	// Unbounded leaves the decision to the pacer and to the client's timeout.
+	// Unbounded leaves the decision to the pacer, the budget and the client's timeout.
 	Unbounded time.Duration = math.MaxInt64
 	// reactWithin is how long other requests wait to see what the client does about the first refusal that it gets.
 	reactWithin = time.Second
-	// longestBlock is a little more than the window of common limiters.
-	longestBlock = 70 * time.Second
-	// longestOutage replaces it if there is reason to expect an end. Each refusal that is delivered sooner costs a page.
-	longestOutage = 10 * time.Minute
+	// The budget is how long a streak of refusals may last. It starts at a little more than the window of common limiters,
+	// and grows by budgetFactor times the longest wait that has cured such a refusal.
+	firstBudget  = 68 * time.Second
+	budgetFactor = 8
+	// fullBudget is the most. Each refusal that is delivered before a block ends costs a page.
+	fullBudget = 10 * time.Minute
 	// Refusals of blockFrom pages in a row suggest a block. In doubt, each further page doubles the hold.
 	blockFrom = 3
 	// A closed directory's pages are tried on a second address until closedFrom of them were forbidden.
@@ -32,70 +32,124 @@ const (
 // Reason explains a Decision.
 type Reason string
 
-// The reasons to deliver a refusal.
+// The reasons.
 const (
-	// Closed means that the site serves nothing in the page's directory, and ProbablyClosed that few pages have shown
-	// that. Such refusals say nothing about an address or a limit.
-	Closed         Reason = "the directory is closed"
-	ProbablyClosed Reason = "the directory seems closed"
-	Renews         Reason = "the client cures such refusals"
-	Lasting        Reason = "waiting has not helped"
-	Unpaid         Reason = "the key may have no credit"
-	Unseen         Reason = "the client may be able to cure it"
-	Unexplained    Reason = "nothing suggests that it passes"
+	// Closed refusals say nothing about an address or a limit.
+	Closed      Reason = "the page or its directory is closed"
+	Personal    Reason = "the client may be able to cure it"
+	Spent       Reason = "the budget is spent"
+	Unexplained Reason = "nothing suggests that it passes"
+	Block       Reason = "several pages in a row are refused"
+	Funded      Reason = "it may pass within the budget"
 )
 
-// The reasons to hold a request.
-const (
-	Announced Reason = "the site has asked for a wait"
-	Temporary Reason = "the status says that it passes"
-	Testable  Reason = "the pacer tells a limit from a forbidden page"
-	Address   Reason = "the address is refused anyway"
-	Reacting  Reason = "the client has just got such a refusal"
-	Passed    Reason = "a like refusal has passed"
-	Block     Reason = "several pages in a row are refused"
-)
-
-// Decision says for how long after its first attempt a request may be held. If that is 0, a second address is
-// still tried, except for Closed and Unpaid.
+// Decision says how long a request may be held.
 type Decision struct {
-	For    time.Duration
-	Reason Reason
+	// For is the time since the first attempt, and Attempts their number. The refusal is delivered once both are reached.
+	For      time.Duration
+	Attempts int
+	Reason   Reason
+}
+
+// IsOver reports whether r has had all the attempts and the time that d allows.
+func (d Decision) IsOver(r *ClientRequest, now time.Time) bool {
+	return now.Sub(r.FirstSent) >= d.For && r.Refusals >= d.Attempts
 }
 
 // Decide returns the current decision for a request that has been refused.
 func (s *Memory) Decide(r *ClientRequest, now time.Time) Decision {
-	o := r.Refusal
-	forbidden := s.forbidden.Peek(closure{r.Directory, o.Status})
-	closed := s.isClosed(r, o.Outcome)
-	personal := s.isPersonal(r)
+	d := s.decide(r, now)
 
-	switch {
-	case closed && forbidden >= closedFrom:
-		return Decision{0, Closed}
-	case closed:
-		return Decision{0, ProbablyClosed}
-	case o.Banned:
-		return Decision{Unbounded, Address}
-	case personal && s.renews == o.Status:
-		return Decision{0, Renews}
-	case o.Wait > 0:
-		return Decision{Unbounded, Announced}
-	case personal:
-		return s.decidePersonal(r, now)
-	case r.Comparable, !s.Works(): // only the pacer knows whether other tokens and gateways are served
-		return Decision{Unbounded, Testable}
-	case r.Redirected: // every visitor gets such a page
-		return Decision{Prompt, Unexplained}
+	// Each attempt through a rotating proxy has another address, which has helped before.
+	if r.Refusal.Rotating && s.curedStatus == r.Refusal.Status && d.Attempts > 1 {
+		d.Attempts *= 2
 	}
 
-	return s.decideByStatus(r, now)
+	return d
 }
 
-// isClosed reports whether the refusal o seems due to r's directory.
-func (s *Memory) isClosed(r *ClientRequest, o classify.Outcome) bool {
+func (s *Memory) decide(r *ClientRequest, now time.Time) Decision {
+	o := r.Refusal
+	k := s.longestStreak(r)
+	closed := s.isClosed(r, o)
+	personal := s.isPersonal(r)
+
+	// Until waiting has paid, the client sees one personal refusal before any request is held for it. A write to an endpoint
+	// that has served nothing is not held at all, because its key may have no credit.
+	unproven := personal && s.passedStatus != o.Status
+	unpaid := unproven && !r.Reads && !s.ServesDirectory(r)
+
+	switch {
+	case closed && s.forbidden.Peek(closure{r.Directory, o.Status}) >= closedFrom:
+		return Decision{0, 1, Closed}
+	case closed:
+		return Decision{0, 2, Closed}
+	case o.Banned:
+		return Decision{Unbounded, leastAttempts, Funded}
+	case personal && s.renews == o.Status, unpaid && k.delivered.IsZero() && o.Wait == 0:
+		return Decision{0, 2, Personal}
+	case o.Wait > 0:
+		return Decision{Unbounded, leastAttempts, Funded}
+	case unpaid && k.ignored:
+		return Decision{0, 1, Spent}
+	case s.isSpent(r, now):
+		return Decision{0, 2, Spent}
+	case unproven && !k.ignored:
+		return Decision{max(k.delivered.Add(reactWithin).Sub(r.FirstSent), Prompt), leastAttempts, Personal}
+	case !personal && (r.Comparable || !s.Works()): // the pacer tells a limit from a forbidden page
+		return Decision{Unbounded, leastAttempts, Funded}
+	}
+
+	return s.decideWithoutControl(r)
+}
+
+// decideWithoutControl compares a refusal with the client's other requests.
+func (s *Memory) decideWithoutControl(r *ClientRequest) Decision {
+	block := s.isBlocked(r)
+
+	least := Prompt
+	if s.passedStatus == r.Refusal.Status {
+		least = max(2*s.passed, Prompt)
+	}
+
+	switch {
+	case r.Redirected: // every visitor gets such a page
+		return Decision{Prompt, leastAttempts, Unexplained}
+	case block && s.mayBeForbidden(r) && !r.Refusal.Explicit():
+		return Decision{max(least, Prompt<<min(s.longestStreak(r).pages-blockFrom, 6)), leastAttempts, Block}
+	case block:
+		return Decision{Unbounded, leastAttempts, Block}
+	case s.isTemporary(r):
+		return Decision{Unbounded, leastAttempts, Funded}
+	}
+
+	return Decision{least, leastAttempts, Unexplained}
+}
+
+// isSpent reports whether refusals like r's have gone on for longer than the site's budget. All requests share that, so a
+// site that refuses for ever costs a crawl one wait, and not one for each page.
+func (s *Memory) isSpent(r *ClientRequest, now time.Time) bool {
+	o := r.Refusal
+	budget := fullBudget
+
+	// A spent quota or a row of forbidden pages never passes, so a refusal that may be one must earn its budget.
+	mayBePermanent := o.Explicit() || r.Key != 0 && s.isPersonal(r) || !r.Comparable && s.mayBeForbidden(r)
+
+	switch {
+	case !mayBePermanent:
+	case s.passedStatus == o.Status:
+		budget = min(firstBudget+budgetFactor*s.passed, fullBudget)
+	default:
+		budget = firstBudget
+	}
+
+	return s.longestStreak(r).outlasts(budget, now) || s.all.outlasts(budget, now)
+}
+
+// isClosed reports whether the refusal o seems due to r's directory, or asks for a wait that concerns only its page.
+func (s *Memory) isClosed(r *ClientRequest, o Refusal) bool {
 	if !s.Works() || s.ServesDirectory(r) || o.Explicit() {
-		return false
+		return s.asked.concernsPage(o)
 	}
 
 	// With many clients, this shows long before any one page has proved forbidden.
@@ -104,73 +158,31 @@ func (s *Memory) isClosed(r *ClientRequest, o classify.Outcome) bool {
 	return alternates || s.forbidden.Peek(closure{r.Directory, o.Status}) > 0
 }
 
-// isPersonal reports whether the client may be able to cure r's refusal with another key, login or cookie.
+// isPersonal reports whether the client may be able to cure r's refusal with another key, login or cookie. A ban rule
+// says that the refusal concerns the address.
 func (s *Memory) isPersonal(r *ClientRequest) bool {
-	switch o := r.Refusal; {
-	case o.Rule: // the user has said that this concerns the address
-		return false
-	case o.SetsCookie && !s.setsCookies:
-		return true
-	case o.Status == http.StatusForbidden:
-		return r.Key != 0 || r.Cookie != 0
-	default:
-		return r.Key != 0 && o.Status == http.StatusTooManyRequests
-	}
-}
-
-// decidePersonal lets the client see one refusal before any request is held for it.
-func (s *Memory) decidePersonal(r *ClientRequest, now time.Time) Decision {
-	k := s.longestStreak(r)
-	unpaid := !r.Reads && !s.ServesDirectory(r)
-
-	switch {
-	case s.passedStatus == r.Refusal.Status:
-	case k.outlasts(s.longestWait(r, r.Key != 0), now): // most cookies are not a login
-		return Decision{0, Lasting}
-	case k.delivered.IsZero() && unpaid:
-		return Decision{0, Unseen}
-	case k.delivered.IsZero():
-		return Decision{Prompt, Unseen}
-	case !k.ignored:
-		return Decision{max(k.delivered.Add(reactWithin).Sub(r.FirstSent), Prompt), Reacting}
-	case unpaid:
-		return Decision{0, Unpaid}
-	}
-
-	return s.decideByStatus(r, now)
-}
-
-// decideByStatus decides for a refusal that no control can explain.
-func (s *Memory) decideByStatus(r *ClientRequest, now time.Time) Decision {
 	o := r.Refusal
-	k := s.longestStreak(r)
-	block := s.isBlocked(r)
-	forbids := s.forbids == o.Status || r.overtaken >= forbiddenFrom && s.passedStatus != o.Status
-	temporary := (o.Rule || o.Status != http.StatusForbidden) && !forbids
-	// A row of forbidden pages is likely in a new directory, and at a site that has others.
-	mayBeForbidden := !temporary && (forbids || !s.ServesDirectory(r))
+	challenges := o.SetsCookie && !s.setsCookies
+	refusesLogin := o.Status == http.StatusForbidden && (r.Key != 0 || r.Cookie != 0)
+	refusesKey := o.Status == http.StatusTooManyRequests && r.Key != 0
 
-	least := Decision{Prompt, Unexplained}
-	if s.passedStatus == o.Status {
-		least = Decision{max(2*s.passed, Prompt), Passed}
-	}
+	return !o.Rule && (challenges || refusesLogin || refusesKey)
+}
 
-	switch {
-	case o.Rule && temporary && block:
-		return Decision{Unbounded, Block}
-	case o.Explicit(), o.Rule && temporary:
-		return Decision{Unbounded, Temporary}
-	case k.outlasts(s.longestWait(r, mayBeForbidden), now):
-		return Decision{Prompt, Lasting}
-	case block && mayBeForbidden:
-		return Decision{max(least.For, Prompt<<min(k.pages-blockFrom, 6)), Block}
-	case block:
-		return Decision{Unbounded, Block}
-	case temporary:
-		return Decision{Unbounded, Temporary}
-	}
+// isForbidden reports whether r's page is refused again and again while others are served, or another page has been so
+// with the same status.
+func (s *Memory) isForbidden(r *ClientRequest) bool {
+	return s.forbids == r.Refusal.Status || r.overtaken >= forbiddenFrom && s.passedStatus != r.Refusal.Status
+}
 
-	return least
+// isTemporary reports whether the status says that r's refusal passes, and nothing contradicts that.
+func (s *Memory) isTemporary(r *ClientRequest) bool {
+	return (r.Refusal.Rule || r.Refusal.Status != http.StatusForbidden) && !s.isForbidden(r)
+}
+
+// mayBeForbidden reports whether a row of forbidden pages is likely: in a new directory, and at a site that has others.
+func (s *Memory) mayBeForbidden(r *ClientRequest) bool {
+	return s.isForbidden(r) || !s.isTemporary(r) && !s.ServesDirectory(r)
 }
 
 // isBlocked reports whether several pages in a row are refused, in a directory or at a site that has been served.
@@ -197,15 +209,6 @@ func (s *Memory) longestStreak(r *ClientRequest) *streak {
 	return streaks[0]
 }
 
-// longestWait returns for how long refusals like r's may go on until waiting counts as futile.
-func (s *Memory) longestWait(r *ClientRequest, mayBePermanent bool) time.Duration {
-	if mayBePermanent && s.passedStatus != r.Refusal.Status {
-		return longestBlock
-	}
-
-	return longestOutage
-}
-
 func (k *streak) outlasts(d time.Duration, now time.Time) bool {
 	return k.pages > 0 && now.Sub(k.first) > d
 }
@@ -230,24 +233,6 @@ func (s *Memory) FirstAttemptBy(maxWait time.Duration) time.Duration {
 	}
 
 	return Unbounded
-}
-
-// IsOver reports whether r has had all the attempts and the time that d allows.
-func (d Decision) IsOver(r *ClientRequest, now time.Time) bool {
-	attempts := leastAttempts
-
-	switch {
-	case d.Reason == Unpaid:
-		return true
-	case d.For == 0:
-		attempts = 2
-	}
-
-	if r.exitsDiffer {
-		attempts *= 2
-	}
-
-	return now.Sub(r.FirstSent) >= d.For && r.Refusals >= attempts
 }
 
 // RefusedFor returns for how long the site has refused every request with r's key.

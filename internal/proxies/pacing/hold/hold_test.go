@@ -25,26 +25,26 @@ func TestDecide(t *testing.T) {
 		earlier int
 		want    Decision
 	}{
-		"with a control":               {ClientRequest{Comparable: true}, forbidden, 0, Decision{Unbounded, Testable}},
-		"a banned address":             {ClientRequest{Key: 1}, Refusal{Outcome: forbidden.Outcome, Banned: true}, 0, Decision{Unbounded, Address}},
-		"a lone page":                  {ClientRequest{}, forbidden, 0, Decision{Prompt, Unexplained}},
-		"five pages":                   {ClientRequest{}, forbidden, 4, Decision{Unbounded, Block}},
-		"five in a new directory":      {ClientRequest{Directory: 1}, forbidden, 4, Decision{4 * Prompt, Block}},
-		"a block without end":          {ClientRequest{}, forbidden, 610, Decision{Prompt, Lasting}},
-		"a long block":                 {ClientRequest{}, forbidden, 80, Decision{Unbounded, Block}},
-		"the same, in a new directory": {ClientRequest{Directory: 1}, forbidden, 80, Decision{Prompt, Lasting}},
-		"a challenge":                  {ClientRequest{Comparable: true}, challenge, 0, Decision{Prompt, Unseen}},
-		"a login":                      {ClientRequest{Cookie: 1}, forbidden, 0, Decision{Prompt, Unseen}},
-		"a visitor's cookie":           {ClientRequest{Cookie: 1}, tooMany, 0, Decision{Unbounded, Temporary}},
-		"a cookie that stays in use":   {ClientRequest{Cookie: 1}, forbidden, 80, Decision{Unbounded, Block}},
-		"a key":                        {ClientRequest{Key: 1, Reads: true}, tooMany, 0, Decision{Prompt, Unseen}},
-		"a key that stays in use":      {ClientRequest{Key: 1, Reads: true}, tooMany, 1, Decision{Unbounded, Temporary}},
-		"a key that stays refused":     {ClientRequest{Key: 1, Reads: true}, tooMany, 80, Decision{0, Lasting}},
-		"a second POST":                {ClientRequest{Key: 1, Directory: 1}, tooMany, 1, Decision{0, Unpaid}},
-		"a POST that was served":       {ClientRequest{Key: 1}, tooMany, 1, Decision{Unbounded, Temporary}},
-		"Retry-After":                  {ClientRequest{Key: 1}, announced, 0, Decision{Unbounded, Announced}},
-		"a second image":               {ClientRequest{Directory: 1, Comparable: true}, forbidden, 1, Decision{0, ProbablyClosed}},
-		"a sixth image":                {ClientRequest{Directory: 1, Comparable: true}, forbidden, 5, Decision{0, Closed}},
+		"with a control":               {ClientRequest{Comparable: true}, forbidden, 0, Decision{Unbounded, 4, Funded}},
+		"a banned address":             {ClientRequest{Key: 1}, Refusal{Outcome: forbidden.Outcome, Banned: true}, 0, Decision{Unbounded, 4, Funded}},
+		"a lone page":                  {ClientRequest{}, forbidden, 0, Decision{Prompt, 4, Unexplained}},
+		"five pages":                   {ClientRequest{}, forbidden, 4, Decision{Unbounded, 4, Block}},
+		"five in a new directory":      {ClientRequest{Directory: 1}, forbidden, 4, Decision{4 * Prompt, 4, Block}},
+		"a block without end":          {ClientRequest{}, forbidden, 610, Decision{0, 2, Spent}},
+		"a long block":                 {ClientRequest{}, forbidden, 80, Decision{Unbounded, 4, Block}},
+		"the same, in a new directory": {ClientRequest{Directory: 1}, forbidden, 80, Decision{0, 2, Spent}},
+		"a challenge":                  {ClientRequest{Comparable: true}, challenge, 0, Decision{Prompt, 4, Personal}},
+		"a login":                      {ClientRequest{Cookie: 1}, forbidden, 0, Decision{Prompt, 4, Personal}},
+		"a visitor's cookie":           {ClientRequest{Cookie: 1}, tooMany, 0, Decision{Unbounded, 4, Funded}},
+		"a cookie that stays in use":   {ClientRequest{Cookie: 1}, forbidden, 80, Decision{Unbounded, 4, Block}},
+		"a key":                        {ClientRequest{Key: 1, Reads: true}, tooMany, 0, Decision{Prompt, 4, Personal}},
+		"a key that stays in use":      {ClientRequest{Key: 1, Reads: true}, tooMany, 1, Decision{Unbounded, 4, Funded}},
+		"a key that stays refused":     {ClientRequest{Key: 1, Reads: true}, tooMany, 80, Decision{0, 2, Spent}},
+		"a second POST":                {ClientRequest{Key: 1, Directory: 1}, tooMany, 1, Decision{0, 1, Spent}},
+		"a POST that was served":       {ClientRequest{Key: 1}, tooMany, 1, Decision{Unbounded, 4, Funded}},
+		"Retry-After":                  {ClientRequest{Key: 1}, announced, 0, Decision{Unbounded, 4, Funded}},
+		"a second image":               {ClientRequest{Directory: 1, Comparable: true}, forbidden, 1, Decision{0, 2, Closed}},
+		"a sixth image":                {ClientRequest{Directory: 1, Comparable: true}, forbidden, 5, Decision{0, 1, Closed}},
 	} {
 		var (
 			s   Memory
@@ -99,7 +99,7 @@ func TestTimeoutIsLearnedOnlyFromAClientThatReturns(t *testing.T) {
 func TestStatusOfAForbiddenPageIsNotTakenForAnOutage(t *testing.T) {
 	var s Memory
 
-	for _, want := range []Decision{{Unbounded, Temporary}, {Prompt, Unexplained}} {
+	for _, want := range []Decision{{Unbounded, 4, Funded}, {Prompt, 4, Unexplained}} {
 		r := ClientRequest{Cookie: 1, Page: 1, FirstSent: start}
 
 		s.Served(&ClientRequest{}, false, 0, start)
@@ -127,7 +127,62 @@ func TestResponseOnItsWayDoesNotHideABlock(t *testing.T) {
 	s.Served(&ClientRequest{}, false, 2*time.Second, start.Add(time.Second))
 	refuseAll(start.Add(2 * time.Second))
 
-	if got, want := s.Decide(pages[0], start.Add(2*time.Second)), (Decision{Unbounded, Block}); got != want {
+	if got, want := s.Decide(pages[0], start.Add(2*time.Second)), (Decision{Unbounded, 4, Block}); got != want {
 		t.Errorf("decision = %v, want %v", got, want)
+	}
+}
+
+func TestBudgetGrowsWhenAHeldRequestIsServed(t *testing.T) {
+	for cured, budget := range map[time.Duration]time.Duration{
+		0:                firstBudget,
+		5 * time.Second:  firstBudget + 40*time.Second,
+		90 * time.Second: fullBudget,
+	} {
+		var s Memory
+
+		refuse := func(r *ClientRequest, at time.Time) {
+			s.Refused(r, Refusal{Outcome: classify.Outcome{Status: http.StatusTooManyRequests}, At: at})
+		}
+
+		held := ClientRequest{Page: 1, FirstSent: start}
+		now := start.Add(cured)
+
+		refuse(&held, start)
+		s.Served(&held, false, 0, now)
+
+		next := ClientRequest{Page: 2, FirstSent: now}
+		refuse(&next, now)
+
+		got := [2]Reason{s.Decide(&next, now.Add(budget)).Reason, s.Decide(&next, now.Add(budget+time.Second)).Reason}
+		if want := [2]Reason{Funded, Spent}; got != want {
+			t.Errorf("after a wait of %s has paid, reasons at and after %s = %q, want %q", cured, budget, got, want)
+		}
+	}
+}
+
+func TestDisprovedWaitConcernsItsPageOnlyUntilItEnds(t *testing.T) {
+	for name, tt := range map[string]struct {
+		after, wait time.Duration
+		want        Reason
+	}{
+		"a like wait":     {time.Minute, 9 * time.Minute, Closed},
+		"a short wait":    {time.Minute, time.Second, Funded},
+		"the next period": {11 * time.Minute, 10 * time.Minute, Funded},
+	} {
+		var s Memory
+
+		refuse := func(wait time.Duration, at time.Time) Reason {
+			r := ClientRequest{FirstSent: at}
+			s.Refused(&r, Refusal{Outcome: classify.Outcome{Status: http.StatusTooManyRequests, Wait: wait}, At: at})
+
+			return s.Decide(&r, at).Reason
+		}
+
+		refuse(10*time.Minute, start)
+		s.DisproveWait()
+
+		if got := refuse(tt.wait, start.Add(tt.after)); got != tt.want {
+			t.Errorf("%s: reason = %q, want %q", name, got, tt.want)
+		}
 	}
 }

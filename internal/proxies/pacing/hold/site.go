@@ -1,8 +1,8 @@
 // Package hold decides how long the gateway may withhold a refusal from its client. It has no I/O, no lock and no clock.
 //
 // A refusal is the site's answer, and some can be resolved only by the client: it signs in again, or changes its key. A
-// request is therefore held only with a reason to expect that waiting cures it (Memory.Decide), and only while its client
-// is still there (Client).
+// request is therefore held only if waiting may cure it, and while the site's budget for waiting lasts (Memory.Decide). It
+// is also held only while its client is still there (Client). trial.go lets requests test a wait that is too long for that.
 package hold
 
 import (
@@ -39,8 +39,6 @@ type ClientRequest struct {
 
 	// overtaken counts how often a like request was served between two of those.
 	overtaken int
-	// exitsDiffer is true if the latest came through a rotating proxy, and another exit has cured such a refusal before.
-	exitsDiffer bool
 }
 
 // Refusal is a response that refuses a request.
@@ -66,6 +64,8 @@ type Memory struct {
 
 	// streaks stays empty until the first refusal.
 	streaks recent.Map[streakKey, *streak]
+	// all is the streak of every key, so that a client that keeps changing its key has one budget.
+	all streak
 	// forbidden counts the pages that were found to be refused for their own sake.
 	forbidden recent.Map[closure, int]
 	// forbids is the status of the latest.
@@ -83,6 +83,8 @@ type Memory struct {
 	doubted bool
 	// unexplained is true if nothing has shown that the latest refusal is due to a limit.
 	unexplained bool
+
+	asked askedWait
 }
 
 // streakKey identifies a subject: the requests with one key, either in one directory or in all.
@@ -124,6 +126,8 @@ func (s *Memory) Served(r *ClientRequest, setsCookie bool, took time.Duration, n
 		s.countForbidden()
 	}
 
+	// A wait that another address was spared has not concerned the page after all.
+	s.asked.disproved = s.asked.disproved && !s.asked.isLike(r.Refusal)
 	s.doubted = false
 	s.curedStatus = cmp.Or(r.Refusal.Status, s.curedStatus)
 
@@ -154,15 +158,18 @@ func (s *Memory) Refused(r *ClientRequest, refusal Refusal) (overtaken bool) {
 	}
 
 	// A closed directory's pages are no sign of a block.
-	if !s.isClosed(r, refusal.Outcome) {
+	if !s.isClosed(r, refusal) {
 		s.unexplained = !r.Comparable && !refusal.Explicit() && s.passedStatus != refusal.Status
 
 		if streaks[0].pages == 0 {
 			streaks[1].bypasses++
 		}
 
-		streaks[0].add(r, refusal.At)
-		streaks[1].add(r, refusal.At)
+		for _, k := range streaks {
+			k.add(r, refusal.At)
+		}
+
+		s.asked.record(r, refusal)
 	}
 
 	// The client's reaction has not helped.
@@ -172,7 +179,6 @@ func (s *Memory) Refused(r *ClientRequest, refusal Refusal) (overtaken bool) {
 
 	r.Refusals++
 	r.Refusal = refusal
-	r.exitsDiffer = refusal.Rotating && s.curedStatus == refusal.Status
 
 	return overtaken
 }
@@ -229,8 +235,10 @@ func (s *Memory) repeatsDelivered(r *ClientRequest) bool {
 	return s.delivered != nil && s.delivered.Page == r.Page && r.FirstSent.Sub(s.delivered.Refusal.At) < renewWithin
 }
 
-// streaksOf returns the streaks of r's key on the whole site, and in r's top directory.
-func (s *Memory) streaksOf(r *ClientRequest) (streaks [2]*streak) {
+// streaksOf returns the streaks of r's key on the whole site and in r's top directory, and that of all keys.
+func (s *Memory) streaksOf(r *ClientRequest) [3]*streak {
+	streaks := [3]*streak{2: &s.all}
+
 	for i, of := range []streakKey{{key: r.Key}, {r.Key, r.Directory}} {
 		streaks[i], _ = s.streaks.Get(of)
 		if streaks[i] == nil {

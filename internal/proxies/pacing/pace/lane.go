@@ -36,17 +36,22 @@ type Lane struct {
 	announced time.Time
 	remaining int
 
-	// The current run began at `since`. It is measurable if a pause ended then, because the lane had no allowance left.
-	since      time.Time
-	measurable bool
-	// served counts the run's responses, and crowded those whose request was beyond the ceiling of the concurrency.
-	served, crowded int
+	currentRun
 
 	// recent counts the responses up to recentAt, with a weight that decays by the minute.
 	recent   float64
 	recentAt time.Time
 
 	pause *pause
+}
+
+// currentRun is a lane's run so far.
+type currentRun struct {
+	// The run is measurable if a pause ended at `since`, because the lane then had no allowance left.
+	since      time.Time
+	measurable bool
+	// served counts the responses, and crowded those whose request was beyond the ceiling of the concurrency.
+	served, crowded int
 }
 
 // pause is the back-off of a lane. It lasts from a refusal until a later request is served.
@@ -75,10 +80,7 @@ type LaneTurn struct {
 func (l *Lane) Restart(width int, now time.Time) {
 	l.width = width
 	l.taken = now
-	l.since = now
-	l.measurable = false
-	l.served = 0
-	l.crowded = 0
+	l.currentRun = currentRun{since: now}
 }
 
 // lately returns about how many requests were served in the last minute.

@@ -1,0 +1,96 @@
+package hold
+
+import "time"
+
+// A site may ask for a wait that concerns only some of its pages, such as those of one account, although nothing tells
+// their requests apart. A client that cannot wait so long would lose the other pages too. So its untried requests go
+// through one at a time, as trials, and one that is served disproves the wait.
+
+const (
+	// The gap between two trials starts at firstGap, and doubles after every trialsPerGap, up to longestGap. A short row of
+	// refused pages is thus soon passed, and a wait that concerns every page is seldom disturbed.
+	firstGap     = 10 * time.Millisecond
+	longestGap   = 10 * time.Second
+	trialsPerGap = 4
+	// trialPoll is how often a request checks whether another's trial has ended.
+	trialPoll = 50 * time.Millisecond
+	// Some sites ban an address for its refusals, so a wait of up to shortWait has only fewTrials.
+	shortWait = 2 * time.Minute
+	fewTrials = 8
+)
+
+// askedWait is the latest long wait that a site has asked for.
+type askedWait struct {
+	subject streakKey
+	length  time.Duration
+	until   time.Time
+	// disproved is true once a trial has been served.
+	disproved bool
+	// trials counts the others, and nextTrial is the earliest time of another.
+	trials    int
+	nextTrial time.Time
+}
+
+// TakeTrial reports whether an untried request may be sent now, although the site has asked for a wait beyond maxWait.
+func (s *Memory) TakeTrial(r *ClientRequest, maxWait time.Duration, now time.Time) bool {
+	w := &s.asked
+
+	granted := w.mayTest(r, maxWait) && !now.Before(w.nextTrial)
+	if granted {
+		w.trials++
+		w.nextTrial = now.Add(max(w.gap(), Prompt)) // the trial's refusal brings this forward
+	}
+
+	return granted
+}
+
+// UntilTrial returns when an untried request should next call TakeTrial.
+func (s *Memory) UntilTrial(r *ClientRequest, maxWait time.Duration, now time.Time) time.Duration {
+	w := &s.asked
+
+	// If no request has taken a trial that was due, the pacer has turns for them.
+	if !w.mayTest(r, maxWait) || now.Sub(w.nextTrial) > time.Second {
+		return Unbounded
+	}
+
+	return max(min(w.nextTrial.Sub(now), w.gap()), trialPoll)
+}
+
+// DisproveWait records that a trial was served. It returns the end of the wait, up to which like waits are taken to
+// concern only their pages.
+func (s *Memory) DisproveWait() time.Time {
+	s.asked.disproved = true
+	s.asked.trials = 0
+
+	return s.asked.until
+}
+
+// record applies a refusal of r. A much shorter wait does not replace one that still lasts.
+func (w *askedWait) record(r *ClientRequest, o Refusal) {
+	if o.At.Sub(w.until) > forgetAfter {
+		w.trials = 0
+	}
+
+	if w.isLike(o) || o.Wait > 0 && o.At.After(w.until) {
+		*w = askedWait{
+			subject: streakKey{r.Key, r.Directory}, length: o.Wait, until: o.At.Add(o.Wait),
+			trials: w.trials, nextTrial: o.At.Add(w.gap()),
+		}
+	}
+}
+
+// concernsPage reports whether o asks for a wait like one that has been disproved.
+func (w *askedWait) concernsPage(o Refusal) bool {
+	return w.disproved && w.isLike(o) && o.At.Before(w.until)
+}
+
+// isLike allows for a site that counts its wait down.
+func (w *askedWait) isLike(o Refusal) bool { return o.Wait > w.length/2 }
+
+func (w *askedWait) mayTest(r *ClientRequest, maxWait time.Duration) bool {
+	return w.subject == streakKey{r.Key, r.Directory} && w.length > maxWait && (w.length > shortWait || w.trials < fewTrials)
+}
+
+func (w *askedWait) gap() time.Duration {
+	return min(firstGap<<min(w.trials/trialsPerGap, 16), longestGap)
+}
