@@ -176,6 +176,7 @@ func (x *exchange) endControl(ctx context.Context, r *response, o classify.Outco
 		x.recordServed(r)
 	}
 
+	o.Wait = x.credibleWait(o)
 	x.verdict = x.observe(ctx, r, classify.Attempt{Outcome: o})
 	x.final = r
 	r.body.Peek(maxSetAside, setAsideWait) // lets the connection be reused

@@ -17,9 +17,9 @@ func TestExitThatKeepsGettingAnErrorIsAvoided(t *testing.T) {
 				s.addProxies(10, servesAll, "b", "c")
 				s.crawl(2 * time.Minute)
 
-				// Three errors show the cause, and the exit is tried again after 30 s and after another 60.
+				// Three errors show the cause. They do so again after 30 s, and after another 60.
 				lost := slices.DeleteFunc(s.takeVisits(), func(v visit) bool { return v.proxy != "a" })
-				equal(t, "lost pages", len(lost), 5)
+				equal(t, "lost pages", len(lost), 9)
 			})
 		})
 	}
@@ -73,5 +73,32 @@ func TestOneClientsWrongKeyMakesNoExitAvoided(t *testing.T) {
 
 		slices.Sort(served)
 		equal(t, "proxies", served, []string{"a", "a", "b", "b", "c", "c"})
+	})
+}
+
+func TestRowsOfMissingPagesMakeNoExitAvoided(t *testing.T) {
+	inVirtualTime(t, "", func(t *testing.T, s *virtualSite) {
+		s.addProxies(10, func(w http.ResponseWriter, r *http.Request, _ string) {
+			if strings.HasPrefix(r.URL.Path, "/missing") {
+				w.WriteHeader(http.StatusNotFound)
+			}
+		}, "a", "b", "c", "d", "e")
+
+		// Each row of 24 missing pages has one that exists.
+		for page := range 600 {
+			directory := "items/"
+			if page%60 >= 35 && page%60 != 47 {
+				directory = "missing/"
+			}
+
+			s.get(anyProxy, fmt.Sprint(directory, page))
+		}
+
+		requests := map[string]int{}
+		for _, v := range s.takeVisits() {
+			requests[v.proxy]++
+		}
+
+		equal(t, "requests", requests, map[string]int{"a": 120, "b": 120, "c": 120, "d": 120, "e": 120})
 	})
 }

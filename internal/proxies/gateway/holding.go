@@ -112,8 +112,8 @@ func (x *exchange) recordServed(r *response) {
 	// One client's wrong key or URLs must not take proxies away from the others.
 	r.outcome.ClientError = isError && r.head.Status < http.StatusInternalServerError && from != s.succeeded
 
-	// An error or a cached page may come from in front of the site's limiter.
-	if x.testsWait && x.held.Refusals == 0 && !isError && !isCached(&r.head) {
+	// An error, a redirect or a cached page may come from in front of the site's limiter.
+	if x.testsWait && x.held.Refusals == 0 && r.head.Status < http.StatusMultipleChoices && !isCached(&r.head) {
 		x.pacing.endPauses(x.target.host, s.DisproveWait())
 	}
 
@@ -123,6 +123,14 @@ func (x *exchange) recordServed(r *response) {
 	if !x.control {
 		x.recordControl(r, now)
 	}
+}
+
+// credibleWait is hold.Memory.CredibleWait.
+func (f *failover) credibleWait(o classify.Outcome) time.Duration {
+	s := f.lockSite()
+	defer s.mu.Unlock()
+
+	return s.CredibleWait(hold.Refusal{Outcome: o, At: time.Now()})
 }
 
 // recordRefusal returns the decision on a refusal, and what that tells the pacer.

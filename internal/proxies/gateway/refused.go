@@ -21,6 +21,7 @@ const maxAccountWait = 4 * time.Second
 
 // handleRefusal has the pacer judge a refusal, and carries out the verdict.
 func (x *exchange) handleRefusal(ctx context.Context, r *response, o classify.Outcome) {
+	o.Wait = x.credibleWait(o)
 	c := x.usableControl()
 	v := x.judgeRefusal(ctx, r, o, c)
 
@@ -78,7 +79,7 @@ func (x *exchange) judgeRefusal(ctx context.Context, r *response, o classify.Out
 		return classify.Verdict{Concern: classify.Page}
 	}
 
-	return classify.Verdict{Action: classify.Retry}
+	return classify.Verdict{Action: classify.Retry, After: d.For}
 }
 
 // handleClose treats a connection that closed without a response, or that a proxy could not open, as a refusal. It reports

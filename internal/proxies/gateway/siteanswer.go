@@ -31,9 +31,9 @@ func (f *failover) recordSiteAnswer(o classify.Outcome, isLimit bool) {
 
 	f.holding.answers.Limit = maxSites
 
-	// A forbidden page must not replace the status of the limit.
+	// A forbidden page must not replace the status of a current limit.
 	answer, _ := f.holding.answers.Get(f.target.host)
-	if answer.isLimit && !isLimit {
+	if answer.isLimit && !isLimit && time.Since(answer.until) < slots.MaxTurnWait {
 		return
 	}
 

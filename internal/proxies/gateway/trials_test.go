@@ -7,6 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"golang.org/x/time/rate"
+
 	"example.com/fairlead/internal/proxies/gateway/slots"
 )
 
@@ -98,23 +100,63 @@ func TestWaitForOneAccountCostsTheOtherNoPage(t *testing.T) {
 	}
 }
 
-func TestCachedPageDoesNotDisproveAWait(t *testing.T) {
+func TestPageThatBypassesALimitCostsFewRefusals(t *testing.T) {
+	for name, tt := range map[string]struct {
+		status int
+		age    string
+		want   int
+	}{
+		"a redirect":        {http.StatusMovedPermanently, "0", 12},
+		"a cached page":     {http.StatusOK, "40", 12},
+		"an unlimited page": {http.StatusOK, "0", 45},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inVirtualTime(t, "", func(t *testing.T, s *virtualSite) {
+				limited := asksToWait(http.StatusTooManyRequests, "100")
+
+				s.addProxies(10, func(w http.ResponseWriter, r *http.Request, proxy string) {
+					if r.URL.Path != "/items/4" {
+						limited(w, r, proxy)
+
+						return
+					}
+
+					w.Header().Set("Age", tt.age)
+					w.WriteHeader(tt.status)
+				}, "a")
+
+				for page, until := 0, time.Now().Add(80*time.Second); time.Now().Before(until); page++ {
+					s.get(tenSeconds, fmt.Sprint("items/", page))
+				}
+
+				expectBetween(t, "requests", len(s.takeVisits()), 5, tt.want)
+			})
+		})
+	}
+}
+
+func TestLimitThatOverstatesItsWaitIsLearned(t *testing.T) {
 	inVirtualTime(t, "", func(t *testing.T, s *virtualSite) {
-		limited := asksToWait(http.StatusTooManyRequests, "600")
+		const pages = 300
 
-		s.addProxies(10, func(w http.ResponseWriter, r *http.Request, proxy string) {
-			if r.URL.Path == "/items/7" {
-				w.Header().Set("Age", "40")
-			} else {
-				limited(w, r, proxy)
+		bucket := rate.NewLimiter(4, 5)
+
+		s.addProxies(10, func(w http.ResponseWriter, _ *http.Request, _ string) {
+			if !bucket.Allow() {
+				w.Header().Set("Retry-After", "300")
+				w.WriteHeader(http.StatusTooManyRequests)
 			}
-		}, "a")
+		}, "a", "b", "c")
 
-		for page := range 8 {
-			s.get(tenSeconds, fmt.Sprint("items/", page))
+		var lost int
+
+		for page := range pages {
+			if got := s.get(tenSeconds, fmt.Sprint("items/", page)); len(got) > 1 {
+				lost++
+			}
 		}
 
-		time.Sleep(2 * publishEvery)
-		equal(t, "findings", len(s.site("shop.example").Findings), 1)
+		expectBetween(t, "lost pages", lost, 0, 10)
+		expectBetween(t, "requests", len(s.takeVisits()), pages, pages*4/3)
 	})
 }

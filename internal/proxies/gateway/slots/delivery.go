@@ -43,6 +43,8 @@ type typical struct {
 	// lastServed is the time of the latest response that was not an error. errorShare is a moving average of the share of errors.
 	lastServed time.Time
 	errorShare float64
+	// latest is the proxy of the latest response.
+	latest *proxy
 }
 
 func (f *fleet) typicalOf(host string, p *proxy) *typical {

@@ -51,10 +51,10 @@ type avoidKey struct {
 type avoidance struct {
 	until    time.Time
 	failures int
-	// errors counts the responses in a row with an error status, of which the first came at firstError. doublings counts
-	// how often the proxy has been avoided for them.
+	// errors counts the error statuses in a row between which the site served others. The latest came at lastError.
+	// doublings counts how often the proxy has been avoided for them.
 	errors, doublings int
-	firstError        time.Time
+	lastError         time.Time
 }
 
 type proxy struct {

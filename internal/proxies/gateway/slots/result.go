@@ -112,34 +112,43 @@ func (f *fleet) countError(p *proxy, r Result, host *typical, now time.Time) {
 		a, _ = f.avoided.Get(key)
 	}
 
-	// A crawl may have many missing pages. Only the response after a success says how many, whatever the proxy.
-	if a.errors == 0 {
-		host.errorShare -= host.errorShare / errorWindow
+	// An error says something about its proxy only if the site has served another request since the previous one.
+	singlesOut := r.Error && (a.lastError.IsZero() || host.lastServed.After(a.lastError))
+
+	// A crawl may have many missing pages, also in rows. The errors of a proxy under suspicion do not show how many.
+	if a.errors == 0 || !singlesOut && host.latest != p {
+		host.countShare(r.Error)
 	}
 
+	host.latest = p
+
 	switch {
-	case p.Rotating, !r.Error && a.errors == 0:
+	case p.Rotating, !r.Error && a.lastError.IsZero():
 		return
 	case !r.Error:
-		a.errors = 0
-		a.doublings = 0
-	case a.errors == 0:
-		host.errorShare += 1.0 / errorWindow
-		a.errors = 1
-		a.firstError = now
-	default:
+		a = avoidance{until: a.until}
+	case singlesOut:
 		a.errors++
+		a.lastError = now
+	default:
+		a.lastError = now
+	}
+
+	unlikely := a.errors >= maxStrikes && math.Pow(host.errorShare, float64(a.errors)) < maxChance
+	if unlikely && !now.Before(a.until) {
+		a = avoidance{until: now.Add(suspectFor << a.doublings), doublings: min(a.doublings+1, maxDoublings), lastError: now}
+		f.avoid(p, r.Host, a.until)
 	}
 
 	p.failing = true
 	f.avoided.Set(key, a)
+}
 
-	unlikely := a.errors >= maxStrikes && math.Pow(host.errorShare, float64(a.errors)) < maxChance
-	if unlikely && host.lastServed.After(a.firstError) && !now.Before(a.until) {
-		until := now.Add(suspectFor << a.doublings)
-		a.doublings = min(a.doublings+1, maxDoublings)
-		f.avoided.Set(key, a)
-		f.avoid(p, r.Host, until)
+func (t *typical) countShare(isError bool) {
+	t.errorShare -= t.errorShare / errorWindow
+
+	if isError {
+		t.errorShare += 1.0 / errorWindow
 	}
 }
 

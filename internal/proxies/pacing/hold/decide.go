@@ -13,6 +13,8 @@ const (
 	Unbounded time.Duration = math.MaxInt64
 	// reactWithin is how long other requests wait to see what the client does about the first refusal that it gets.
 	reactWithin = time.Second
+	// recheckAfter is when a page that seems to wait for its own sake is tried again.
+	recheckAfter = time.Second
 	// The budget is how long a streak of refusals may last. It starts at a little more than the window of common limiters,
 	// and grows by budgetFactor times the longest wait that has cured such a refusal.
 	firstBudget  = 68 * time.Second
@@ -71,7 +73,6 @@ func (s *Memory) Decide(r *ClientRequest, now time.Time) Decision {
 func (s *Memory) decide(r *ClientRequest, now time.Time) Decision {
 	o := r.Refusal
 	k := s.longestStreak(r)
-	closed := s.isClosed(r, o)
 	personal := s.isPersonal(r)
 
 	// Until waiting has paid, the client sees one personal refusal before any request is held for it. A write to an endpoint
@@ -80,10 +81,8 @@ func (s *Memory) decide(r *ClientRequest, now time.Time) Decision {
 	unpaid := unproven && !r.Reads && !s.ServesDirectory(r)
 
 	switch {
-	case closed && s.forbidden.Peek(closure{r.Directory, o.Status}) >= closedFrom:
-		return Decision{0, 1, Closed}
-	case closed:
-		return Decision{0, 2, Closed}
+	case s.isClosed(r, o):
+		return s.decideClosed(r)
 	case o.Banned:
 		return Decision{Unbounded, leastAttempts, Funded}
 	case personal && s.renews == o.Status, unpaid && k.delivered.IsZero() && o.Wait == 0:
@@ -101,6 +100,21 @@ func (s *Memory) decide(r *ClientRequest, now time.Time) Decision {
 	}
 
 	return s.decideWithoutControl(r)
+}
+
+// decideClosed lets further attempts show a mistake: the refusal may concern an address, or its wait may be overstated.
+func (s *Memory) decideClosed(r *ClientRequest) Decision {
+	confirmed := s.forbidden.Peek(closure{r.Directory, r.Refusal.Status}) >= closedFrom
+	waits := r.Refusal.Wait > 0
+
+	switch {
+	case waits && !confirmed:
+		return Decision{recheckAfter, 2, Closed}
+	case !waits && confirmed:
+		return Decision{0, 1, Closed}
+	}
+
+	return Decision{0, 2, Closed}
 }
 
 // decideWithoutControl compares a refusal with the client's other requests.

@@ -186,3 +186,28 @@ func TestDisprovedWaitConcernsItsPageOnlyUntilItEnds(t *testing.T) {
 		}
 	}
 }
+
+func TestBudgetGrowsWhenABlockEndsAfterItWasSpent(t *testing.T) {
+	const block = 85 * time.Second
+
+	var s Memory
+
+	for round, want := range []Reason{Spent, Block} {
+		var got Reason
+
+		first := start.Add(time.Duration(round) * 2 * block)
+		s.Served(&ClientRequest{}, false, 0, first)
+
+		for page := range uint32(block / time.Second) {
+			now := first.Add(time.Duration(page) * time.Second)
+			r := ClientRequest{Page: page, FirstSent: now}
+
+			s.Refused(&r, Refusal{Outcome: classify.Outcome{Status: http.StatusTooManyRequests}, At: now})
+			got = s.Decide(&r, now).Reason
+		}
+
+		if got != want {
+			t.Errorf("reason at the end of block %d = %q, want %q", round+1, got, want)
+		}
+	}
+}

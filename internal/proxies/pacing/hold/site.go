@@ -7,6 +7,7 @@ package hold
 
 import (
 	"cmp"
+	"net/http"
 	"time"
 
 	"example.com/fairlead/internal/proxies/pacing/classify"
@@ -104,6 +105,8 @@ type streak struct {
 	ignored bool
 	// pages counts the refused requests, and bypasses those before which the site had served another subject again.
 	pages, bypasses int
+	// status is that of the latest refusal.
+	status int
 	// page and cookie are those of the latest refusal, which outlasts the streak.
 	page, cookie uint32
 }
@@ -126,8 +129,7 @@ func (s *Memory) Served(r *ClientRequest, setsCookie bool, took time.Duration, n
 		s.countForbidden()
 	}
 
-	// A wait that another address was spared has not concerned the page after all.
-	s.asked.disproved = s.asked.disproved && !s.asked.isLike(r.Refusal)
+	s.asked.served(r, s.repeatsDelivered(r) && s.asked.isLike(s.delivered.Refusal))
 	s.doubted = false
 	s.curedStatus = cmp.Or(r.Refusal.Status, s.curedStatus)
 
@@ -135,7 +137,11 @@ func (s *Memory) Served(r *ClientRequest, setsCookie bool, took time.Duration, n
 	streaks := s.streaksOf(r)
 	waited := now.Sub(pace.Later(r.FirstSent, streaks[1].first)) - took
 
-	if r.Refusals > 0 && streaks[1].pages > 0 && waited > max(s.passed, time.Second) {
+	switch k := streaks[1]; {
+	case k.status == http.StatusTooManyRequests && k.outlasts(firstBudget, k.latest): // a larger budget would have paid
+		s.passed = max(s.passed, k.latest.Sub(k.first))
+		s.passedStatus = k.status
+	case r.Refusals > 0 && k.pages > 0 && waited > max(s.passed, time.Second):
 		s.unexplained = false
 		s.passed = waited
 		s.passedStatus = r.Refusal.Status
@@ -157,6 +163,10 @@ func (s *Memory) Refused(r *ClientRequest, refusal Refusal) (overtaken bool) {
 		r.overtaken++
 	}
 
+	if r.Refusals == 0 && refusal.Wait > 0 {
+		s.asked.row++
+	}
+
 	// A closed directory's pages are no sign of a block.
 	if !s.isClosed(r, refusal) {
 		s.unexplained = !r.Comparable && !refusal.Explicit() && s.passedStatus != refusal.Status
@@ -166,7 +176,7 @@ func (s *Memory) Refused(r *ClientRequest, refusal Refusal) (overtaken bool) {
 		}
 
 		for _, k := range streaks {
-			k.add(r, refusal.At)
+			k.add(r, refusal.Status, refusal.At)
 		}
 
 		s.asked.record(r, refusal)
@@ -251,7 +261,7 @@ func (s *Memory) streaksOf(r *ClientRequest) [3]*streak {
 }
 
 // add records a refusal of r, which does not include it yet.
-func (k *streak) add(r *ClientRequest, at time.Time) {
+func (k *streak) add(r *ClientRequest, status int, at time.Time) {
 	if k.pages == 0 || at.Sub(k.latest) > forgetAfter {
 		*k = streak{served: k.served, first: at}
 	}
@@ -264,6 +274,7 @@ func (k *streak) add(r *ClientRequest, at time.Time) {
 	}
 
 	k.latest = at
+	k.status = status
 	k.page = r.Page
 	k.cookie = r.Cookie
 }

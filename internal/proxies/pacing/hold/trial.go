@@ -17,6 +17,18 @@ const (
 	// Some sites ban an address for its refusals, so a wait of up to shortWait has only fewTrials.
 	shortWait = 2 * time.Minute
 	fewTrials = 8
+	// A site may also serve a few pages despite its limit. So the wait is believed again after longestRow refusals in a row.
+	longestRow = 16
+)
+
+// verdict is what requests have shown about a wait.
+type verdict int
+
+const (
+	believed verdict = iota
+	// pagesOnly means that the site has served a trial, and overstated that it has then served a page that was to wait.
+	pagesOnly
+	overstated
 )
 
 // askedWait is the latest long wait that a site has asked for.
@@ -24,9 +36,10 @@ type askedWait struct {
 	subject streakKey
 	length  time.Duration
 	until   time.Time
-	// disproved is true once a trial has been served.
-	disproved bool
-	// trials counts the others, and nextTrial is the earliest time of another.
+	verdict verdict
+	// row counts the pages that were asked to wait since one was served.
+	row int
+	// trials counts those that were granted, and nextTrial is the earliest time of another.
 	trials    int
 	nextTrial time.Time
 }
@@ -59,15 +72,38 @@ func (s *Memory) UntilTrial(r *ClientRequest, maxWait time.Duration, now time.Ti
 // DisproveWait records that a trial was served. It returns the end of the wait, up to which like waits are taken to
 // concern only their pages.
 func (s *Memory) DisproveWait() time.Time {
-	s.asked.disproved = true
-	s.asked.trials = 0
+	s.asked.verdict = pagesOnly
 
 	return s.asked.until
 }
 
+// CredibleWait returns the wait that o asks for, or 0 if the site overstates such waits. The pacer then finds the real limit.
+func (s *Memory) CredibleWait(o Refusal) time.Duration {
+	if s.asked.verdict == overstated && s.asked.covers(o) {
+		return 0
+	}
+
+	return o.Wait
+}
+
+// served applies a response to r. repeated is true if the client has repeated a page that was just refused.
+func (w *askedWait) served(r *ClientRequest, repeated bool) {
+	w.row = 0
+
+	if w.verdict == pagesOnly && (repeated || w.isLike(r.Refusal)) {
+		w.verdict = overstated
+	}
+}
+
 // record applies a refusal of r. A much shorter wait does not replace one that still lasts.
 func (w *askedWait) record(r *ClientRequest, o Refusal) {
-	if o.At.Sub(w.until) > forgetAfter {
+	// A short wait has no further trials once one has misled.
+	misled := w.verdict == pagesOnly && w.length <= shortWait && w.covers(o)
+
+	switch {
+	case misled:
+		w.trials = fewTrials
+	case w.verdict != believed, o.At.Sub(w.until) > forgetAfter:
 		w.trials = 0
 	}
 
@@ -79,10 +115,12 @@ func (w *askedWait) record(r *ClientRequest, o Refusal) {
 	}
 }
 
-// concernsPage reports whether o asks for a wait like one that has been disproved.
+// concernsPage reports whether o asks for a wait like one that a trial has disproved.
 func (w *askedWait) concernsPage(o Refusal) bool {
-	return w.disproved && w.isLike(o) && o.At.Before(w.until)
+	return w.verdict == pagesOnly && w.covers(o) && w.row <= longestRow
 }
+
+func (w *askedWait) covers(o Refusal) bool { return w.isLike(o) && o.At.Before(w.until) }
 
 // isLike allows for a site that counts its wait down.
 func (w *askedWait) isLike(o Refusal) bool { return o.Wait > w.length/2 }
