@@ -347,6 +347,7 @@ func (s *Site) contradict(attempt *Attempt, now time.Time) Verdict {
 	onlyPassed := recently(h.passed, now) && !recently(h.stuck, now)
 	early := attempt.Elapsed < IdleAfter && needed > 1 || attempt.Elapsed < windowFor && onlyPassed
 	temporary := q.Refusal.Explicit() && q.Refusal.Wait == 0 && early
+
 	if q.Contradictions >= needed && !temporary {
 		h.stuck = now
 
