@@ -17,9 +17,9 @@ func TestExitThatKeepsGettingAnErrorIsAvoided(t *testing.T) {
 				s.addProxies(10, servesAll, "b", "c")
 				s.crawl(2 * time.Minute)
 
-				// Three errors show the cause. They do so again after 30 s, and after another 60.
+				// Three errors show the cause. The exit is tried again after 30 s, and after another 60.
 				lost := slices.DeleteFunc(s.takeVisits(), func(v visit) bool { return v.proxy != "a" })
-				equal(t, "lost pages", len(lost), 9)
+				equal(t, "lost pages", len(lost), 5)
 			})
 		})
 	}

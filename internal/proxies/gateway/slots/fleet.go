@@ -55,6 +55,8 @@ type avoidance struct {
 	// doublings counts how often the proxy has been avoided for them.
 	errors, doublings int
 	lastError         time.Time
+	// cleared is true if the site has served the proxy after an error.
+	cleared bool
 }
 
 type proxy struct {

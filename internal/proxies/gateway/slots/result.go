@@ -115,8 +115,10 @@ func (f *fleet) countError(p *proxy, r Result, host *typical, now time.Time) {
 	// An error says something about its proxy only if the site has served another request since the previous one.
 	singlesOut := r.Error && (a.lastError.IsZero() || host.lastServed.After(a.lastError))
 
-	// A crawl may have many missing pages, also in rows. The errors of a proxy under suspicion do not show how many.
-	if a.errors == 0 || !singlesOut && host.latest != p {
+	// A crawl may have many missing pages. The errors of a proxy under suspicion show how many only if they form a row
+	// with those of others, and the site is known to serve that proxy.
+	inRow := a.cleared && !singlesOut && host.latest != p
+	if a.errors == 0 && a.doublings == 0 || inRow {
 		host.countShare(r.Error)
 	}
 
@@ -126,7 +128,7 @@ func (f *fleet) countError(p *proxy, r Result, host *typical, now time.Time) {
 	case p.Rotating, !r.Error && a.lastError.IsZero():
 		return
 	case !r.Error:
-		a = avoidance{until: a.until}
+		a = avoidance{until: a.until, cleared: true}
 	case singlesOut:
 		a.errors++
 		a.lastError = now
@@ -135,8 +137,12 @@ func (f *fleet) countError(p *proxy, r Result, host *typical, now time.Time) {
 	}
 
 	unlikely := a.errors >= maxStrikes && math.Pow(host.errorShare, float64(a.errors)) < maxChance
-	if unlikely && !now.Before(a.until) {
-		a = avoidance{until: now.Add(suspectFor << a.doublings), doublings: min(a.doublings+1, maxDoublings), lastError: now}
+	neverServed := !a.cleared && a.doublings > 0 && singlesOut
+
+	if (unlikely || neverServed) && !now.Before(a.until) {
+		a.errors = 0
+		a.until = now.Add(suspectFor << a.doublings)
+		a.doublings = min(a.doublings+1, maxDoublings)
 		f.avoid(p, r.Host, a.until)
 	}
 
