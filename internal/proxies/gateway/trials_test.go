@@ -47,7 +47,7 @@ func TestUntriedRequestsTestAWaitOneAtATime(t *testing.T) {
 }
 
 func TestWaitForEveryPageIsSeldomDisturbed(t *testing.T) {
-	for seconds, want := range map[string]int{"100": 8, "600": 50} {
+	for seconds, want := range map[string]int{"100": 4, "600": 50} {
 		t.Run(seconds, func(t *testing.T) {
 			inVirtualTime(t, "", func(t *testing.T, s *virtualSite) {
 				s.addProxies(10, asksToWait(http.StatusTooManyRequests, seconds), "a", "b", "c")

@@ -11,6 +11,8 @@ const (
 	// within stormFor, the next may well be one of them.
 	rememberFor = 10 * time.Minute
 	stormFor    = 5 * time.Second
+	// Two pages that are refused within crowdWithin may be the start of a limit.
+	crowdWithin = time.Second
 	// While refusals are known to be a limit, every controlEvery-th attempt of a request is followed by a control, because
 	// its page may be refused as well.
 	controlEvery = 5
@@ -120,6 +122,8 @@ type history struct {
 	met time.Time
 	// released is when the pauses for such refusals were last ended without a response.
 	released time.Time
+	// fresh is when a page last got its first such refusal, and crowded when two pages last did so within crowdWithin.
+	fresh, crowded time.Time
 }
 
 // suggestsLimit reports whether o is probably due to a limit.
@@ -129,6 +133,14 @@ func (h history) suggestsLimit(o Outcome, now time.Time) bool {
 	}
 
 	return o.Explicit() || recently(h.passed, now)
+}
+
+func (h *history) countPage(now time.Time) {
+	if now.Sub(h.fresh) < crowdWithin {
+		h.crowded = now
+	}
+
+	h.fresh = now
 }
 
 func recently(t, now time.Time) bool { return now.Sub(t) < rememberFor }
@@ -195,6 +207,10 @@ func (t Ticket) observeRefusal(attempt *Attempt, now time.Time) Verdict {
 		return Verdict{Action: Control}
 	}
 
+	if q.Refusals == 1 {
+		s.history[o.kind()].countPage(now)
+	}
+
 	weight, limit := s.history[o.kind()].weigh(attempt, now)
 	if s.isLoneRepeat(attempt, now) {
 		weight = 0
@@ -231,10 +247,11 @@ func (h history) weigh(attempt *Attempt, now time.Time) (weight float64, limit b
 	return 0, false
 }
 
-// isLoneRepeat reports whether a page is refused again at a site that has shown no such limit. That must pause no lane,
+// isLoneRepeat reports whether a single page is refused again, at a site that has shown no such limit. That must pause no lane,
 // because the other requests in progress will show whether more than the page is refused.
 func (s *Site) isLoneRepeat(attempt *Attempt, now time.Time) bool {
-	suspect := attempt.Evidence.Block || s.all.Paused() || recently(s.history[attempt.kind()].passed, now)
+	h := s.history[attempt.kind()]
+	suspect := attempt.Evidence.Block || s.all.Paused() || recently(h.passed, now) || now.Sub(h.crowded) < stormFor
 
 	return attempt.Inquiry.Refusals > 1 && !suspect && s.all.Pending() > 0
 }

@@ -16,7 +16,7 @@ const (
 	trialPoll = 50 * time.Millisecond
 	// Some sites ban an address for its refusals, so a wait of up to shortWait has only fewTrials.
 	shortWait = 2 * time.Minute
-	fewTrials = 8
+	fewTrials = 4
 	// A site may also serve a few pages despite its limit. So the wait is believed again after longestRow refusals in a row.
 	longestRow = 16
 )
