@@ -40,6 +40,10 @@ func TestLoginSelectsProxies(t *testing.T) {
 	w.expect(anyProxy, "/", "400 invalid_request")
 	w.expect(anyProxy, "ftp://shop.example/", "400 invalid_request")
 	w.expect("name=A|C:crawler-token", shop, "a", "c", "a")
+
+	// A proxy whose earlier requests have not ended yet would lose its turn to an idle one.
+	eventually.Until(t, "the requests have ended", func() bool { return w.gauge("fairlead_gateway_connections") == 0 })
+
 	w.expect("name=a,name=c:crawler-token", shop, "a", "c", "a")
 	w.expect("name!=a|b:crawler-token", shop, "c", "c")
 	w.expect("pool%3Dtest%2Cname%3Db:crawler-token", shop, "b", "b")
