@@ -3,6 +3,7 @@ package slots
 import (
 	"context"
 	"errors"
+	"net/http"
 	"slices"
 	"time"
 
@@ -130,12 +131,18 @@ func (b *Broker) PublishFindings(ctx context.Context, findings []wait.HostFindin
 // hasPacer reports whether the API is available, and recent enough to have a pacer. It requires b.mu.
 func (b *Broker) hasPacer() bool { return !b.link.down && b.clock.Now().After(b.noPacerUntil) }
 
-func callPacer[Out any, In wait.Request | wait.Observation | wait.Findings](ctx context.Context, b *Broker, token, path string, in In) (Out, error) {
+func callPacer[Out any, In interface{ Legacy() In }](ctx context.Context, b *Broker, token, path string, in In) (Out, error) {
 	// A canceled call could leave a turn open at the API.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), wait.Longest+probeTimeout)
 	defer cancel()
 
 	out, err := post[Out](ctx, b.api, token, path, in)
+
+	// An API of release 0.7.0 refuses the fields that it does not know.
+	if refusal, ok := errors.AsType[*Refusal](err); ok && refusal.Status == http.StatusBadRequest {
+		out, err = post[Out](ctx, b.api, token, path, in.Legacy())
+	}
+
 	if err == nil {
 		return out, nil
 	}

@@ -36,7 +36,8 @@ type Request struct {
 	Timeout time.Duration `json:"timeout,omitempty"`
 }
 
-// Sections holds the hashes of some parts of a host, such as a directory. 0 is none.
+// Sections holds the hashes of some parts of a host, such as a directory. 0 is none. An API of release 0.7.0
+// ignores the last.
 type Sections [5]uint32
 
 // The indexes of Sections. The path has three levels.
@@ -110,6 +111,32 @@ type HostFinding struct {
 // Findings is the message with which a gateway publishes them.
 type Findings struct {
 	Findings []HostFinding `json:"findings"`
+}
+
+// Legacy returns the message without the fields that an API of release 0.7.0 refuses.
+func (r Request) Legacy() Request {
+	r.Run = ""
+
+	return r
+}
+
+// Legacy is like Request.Legacy.
+func (o Observation) Legacy() Observation {
+	o.Evidence = classify.Evidence{}
+
+	return o
+}
+
+// Legacy is like Request.Legacy.
+func (m Findings) Legacy() (legacy Findings) {
+	for _, f := range m.Findings {
+		if f.Lanes == 0 {
+			f.Subject = Subject{}
+			legacy.Findings = append(legacy.Findings, f)
+		}
+	}
+
+	return legacy
 }
 
 func (r Request) policy() classify.Policy {
