@@ -82,8 +82,8 @@ type tally struct {
 	losing, losingAny int
 	// timed counts the crawls in which the plain proxy loses nothing.
 	timed, slow int
-	// These are the parts of losing and slow whose sites have a quirk.
-	losingWithQuirk, slowWithQuirk int
+	// slowWithQuirk is the part of slow whose site has a quirk.
+	slowWithQuirk int
 	// These count the lost pages of all crawls.
 	lost, lostPlain int
 }
@@ -97,7 +97,6 @@ func tallyOf(all []comparison) (s tally) {
 		s.losingAny += count(c.gateway.lost > c.plain.lost)
 		s.timed += count(c.plain.lost == 0)
 		s.slow += count(c.isSlow())
-		s.losingWithQuirk += count(c.losesMore() && c.gateway.quirk != "")
 		s.slowWithQuirk += count(c.isSlow() && c.gateway.quirk != "")
 		s.lost += c.gateway.lost
 		s.lostPlain += c.plain.lost

@@ -21,10 +21,11 @@ const (
 	maxOverRefused = 2   // recorded: 1
 	maxBanning     = 4   // recorded: 2
 	maxLosing      = 2   // recorded: 1
-	maxSlow        = 2   // recorded: 0
+	maxSlow        = 3   // recorded: 2
 
-	maxLosingWithQuirk = 4 // recorded: 3
-	maxSlowWithQuirk   = 7 // recorded: 6
+	// These apply to the same seeds when half of the sites have a quirk.
+	maxLosingWithQuirks = 4 // recorded: 3 and 4
+	maxSlowWithQuirks   = 6 // recorded: 6
 )
 
 var (
@@ -60,17 +61,21 @@ func TestSoakGeneratedCrawls(t *testing.T) {
 // TestSoakComparison compares the gateway with a plain proxy. No seed may repeat an effect, and the recorded ones must get
 // no worse.
 func TestSoakComparison(t *testing.T) {
-	s := tallyOf(runSeeds(t, chosenSeeds(), compare))
+	checkComparison(t, compare, maxLosingWithQuirks, maxSlowWithQuirks)
+}
+
+func TestSoakWithoutQuirks(t *testing.T) { checkComparison(t, compareWithoutQuirk, maxLosing, maxSlow) }
+
+func checkComparison(t *testing.T, crawl func(*testing.T, uint64) comparison, losing, slow int) {
+	s := tallyOf(runSeeds(t, chosenSeeds(), crawl))
 	t.Log(s)
 
 	wantAtMost(t, "crawls that repeated an effect", s.repeating, 0)
 
 	if *firstSeed == recordedSeed && s.crawls == recordedCrawls {
 		wantAtMost(t, "crawls that banned a working address", s.banning, 0)
-		wantAtMost(t, "crawls without a quirk that got fewer pages", s.losing-s.losingWithQuirk, maxLosing)
-		wantAtMost(t, "crawls with a quirk that got fewer pages", s.losingWithQuirk, maxLosingWithQuirk)
-		wantAtMost(t, "slow crawls without a quirk", s.slow-s.slowWithQuirk, maxSlow)
-		wantAtMost(t, "slow crawls with a quirk", s.slowWithQuirk, maxSlowWithQuirk)
+		wantAtMost(t, "crawls with fewer pages than the plain proxy", s.losing, losing)
+		wantAtMost(t, "slow crawls", s.slow, slow)
 	}
 }
 
