@@ -218,8 +218,7 @@ func (a *Activities) finishApply(ctx context.Context, p *loadedPlan, done []appl
 		}
 		uids[o.ID()] = uid
 	}
-	inventory := inferred.RetainChanges(look.After(&p.Plan.Plan, uids), p.request.Previous)
-	inferred.RecordChanges(inventory, p.changes(), a.Now())
+	inventory := inferred.RecordChanges(look.After(&p.Plan.Plan, uids), p.request.Previous, &p.Plan.Plan, a.Now())
 
 	d, err := a.Store.PutInventory(ctx, p.addon.Name, inventory)
 	if err != nil {
@@ -232,19 +231,6 @@ func (a *Activities) finishApply(ctx context.Context, p *loadedPlan, done []appl
 	a.Drift.rememberHealth(healthKeyOf(p.addon, inventory, string(state.Status), createdVersion(ctx)))
 	out.Inventory, out.Health, out.Retired = string(d), healthOf(state), look.HasRetired(inventory)
 	return nil
-}
-
-// changes returns the objects that the sync changes. In an install that is all of them, even if a failed attempt has
-// already written some.
-func (p *loadedPlan) changes() map[manifest.ID]bool {
-	changes := map[manifest.ID]bool{}
-
-	for _, item := range p.Items {
-		written := item.Action != plan.Unchanged && item.Action != plan.Keep
-		changes[item.ID] = written || p.addon.Status.Sync.Lifecycle == wire.LifecycleInstall
-	}
-
-	return changes
 }
 
 // needingHealthCheck returns the inventory without the objects that are known to be healthy: those that the

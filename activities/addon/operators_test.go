@@ -109,3 +109,33 @@ func TestInferredProgressCountsOnlyAfterARecentChangeToThatObject(t *testing.T) 
 		}
 	}
 }
+
+// The workflow plans again, and discards the result of an apply, if the Addon changes before that result is published.
+func TestAResumedSyncKnowsWhatItChanged(t *testing.T) {
+	w := newWorld(t, addons.AddonSpec{}, ferryDefinition, ferry("changed", 1))
+	w.Now = func() time.Time { return time.Now().Add(-time.Hour) }
+	w.syncOnce()
+	w.Now = time.Now
+	w.status(func(s *addons.AddonStatus) {
+		s.Releases = []addons.ReleaseRecord{{Number: 1, Outcome: addons.OutcomeSucceeded, Healthy: true, Hash: s.AppliedHash, Render: s.Sets.Render}}
+	})
+
+	w.source.manifests[1] = ferry("changed", 2)
+	interrupted := w.preview()
+	w.beginSync(interrupted)
+	w.apply(interrupted, wire.PartAll)
+
+	resumed := w.preview()
+	if resumed.Writes != 0 {
+		t.Fatalf("the resumed sync has %d writes, want none", resumed.Writes)
+	}
+
+	for _, phase := range []string{"Upgrading", "Failed"} {
+		w.patch(ferry("changed", 0), `{"status":{"phase":"`+phase+`"}}`)
+
+		result, err := w.VerifyUpgrade(t.Context(), wire.AddonVerifyInput{Addon: w.ref, Render: resumed.Render, Inventory: resumed.Inventory, Shown: &wire.AddonHealth{}})
+		if !errors.Is(err, outcome.ErrPermanent) || !strings.Contains(err.Error(), "status.phase is "+phase) {
+			t.Errorf("in the phase %s, the check returned %+v and %v, want an unfinished upgrade", phase, result, err)
+		}
+	}
+}

@@ -271,7 +271,7 @@ func (s *State) finished(status wire.AddonStatus, now time.Time) Step {
 	p := s.Work.Preview
 	status.LastSynced = wholeSeconds(now)
 	status.Sequence = s.Stored.Sequence + 1
-	end := s.historyEntry(wire.OutcomeSucceeded, s.withHoldNote(asRollback(p, cmp.Or(p.Summary, withoutWrites(p.Hooks)))), now)
+	end := s.historyEntry(wire.OutcomeSucceeded, s.withHoldNote(asRollback(p, cmp.Or(p.Summary, s.withoutWrites()))), now)
 	end.Passed = s.Work.Verified != nil && s.Work.Verified.Passed
 
 	if s.Stored.AppliedHash == p.Hash && p.Writes > 0 && s.Sync != nil && s.Sync.Approver == (wire.Approver{}) && s.Sync.Lifecycle == "" {
@@ -280,11 +280,17 @@ func (s *State) finished(status wire.AddonStatus, now time.Time) Step {
 	return Step{Kind: Publish, Status: status, Render: p.Render, Ended: &end, Done: true}
 }
 
-// withoutWrites describes a sync that changed no object. Its hooks may still have done work, such as a migration.
-func withoutWrites(hooks []wire.AddonHook) string {
-	if len(hooks) == 0 {
+// withoutWrites describes a sync whose last plan changed no object. Its hooks may still have done work, such as a migration.
+func (s *State) withoutWrites() string {
+	hooks := s.Work.Preview.Hooks
+
+	switch {
+	case len(hooks) == 0 && s.stage() != stageNone && s.Sync.Applied:
+		return "an earlier attempt applied the changes"
+	case len(hooks) == 0:
 		return "no changes"
 	}
+
 	var ran []string
 	for _, h := range hooks {
 		ran = append(ran, h.Event+" "+h.Kind+" "+h.Name)

@@ -24,7 +24,7 @@ func (l *Looker) setInventory(ctx context.Context, a *addons.Addon, out *Look, p
 	if applyPending(a, out) {
 		out.Inventory = pendingInventory(previous, out.Plan)
 	} else {
-		out.Inventory = inferred.RetainChanges(exactInventory(out.Plan), previous)
+		out.Inventory = inferred.RecordChanges(exactInventory(out.Plan), previous, out.Plan, l.Now())
 		applied = out.Inventory
 	}
 	var err error
@@ -90,14 +90,18 @@ func pendingInventory(previous kept.Inventory, p *plan.Plan) kept.Inventory {
 	}
 	for _, item := range p.Items {
 		o, ok := all[item.ID]
+		changing := o.Changing || inferred.IsChange(item)
+
 		switch {
 		case item.Action == plan.Prune || item.Action == plan.Keep:
 		case !item.Adopts && item.Blocked == "":
 			// Content is the hash of a Job's applied manifest. Retain the previous value, because the planned
 			// manifest has not been applied yet.
-			all[item.ID] = plan.Owned{ID: item.ID, UID: item.UID, Content: o.Content, Changed: o.Changed, New: item.UID == "" && (o.New || !ok)}
+			all[item.ID] = plan.Owned{
+				ID: item.ID, UID: item.UID, Content: o.Content, Changed: o.Changed, Changing: changing, New: item.UID == "" && (o.New || !ok),
+			}
 		case !ok:
-			all[item.ID] = plan.Owned{ID: item.ID, New: true}
+			all[item.ID] = plan.Owned{ID: item.ID, Changing: changing, New: true}
 		}
 	}
 	return sorted(all)

@@ -14,21 +14,28 @@ const progressFor = 10 * time.Minute
 // IsRecent reports whether progress still counts after a change at the given Unix time.
 func IsRecent(changed int64) bool { return time.Since(time.Unix(changed, 0)) < progressFor }
 
-// RecordChanges sets Changed for the custom resources among changed. It skips the built-in kinds, so that most syncs store
-// no new inventory.
-func RecordChanges(inventory []plan.Owned, changed map[manifest.ID]bool, now time.Time) {
-	for i, o := range inventory {
-		if changed[o.ID] && IsCustom(o.ID.Group) {
-			inventory[i].Changed = now.Unix()
-		}
-	}
+// IsChange reports whether applying item changes a custom resource. The built-in kinds do not count, so that most syncs
+// store no new inventory.
+func IsChange(item plan.Item) bool {
+	return item.Action != plan.Unchanged && item.Action != plan.Keep && IsCustom(item.ID.Group)
 }
 
-// RetainChanges copies Changed from the previous inventory to next, and returns next.
-func RetainChanges(next, previous []plan.Owned) []plan.Owned {
+// RecordChanges sets Changed in next, the inventory after p has been applied, and returns next. An object has changed
+// now if p or an interrupted sync wrote it, and otherwise retains its time from the previous inventory.
+func RecordChanges(next, previous []plan.Owned, p *plan.Plan, now time.Time) []plan.Owned {
 	changed := map[manifest.ID]int64{}
+
 	for _, o := range previous {
 		changed[o.ID] = o.Changed
+		if o.Changing {
+			changed[o.ID] = now.Unix()
+		}
+	}
+
+	for _, item := range p.Items {
+		if IsChange(item) {
+			changed[item.ID] = now.Unix()
+		}
 	}
 
 	for i, o := range next {
