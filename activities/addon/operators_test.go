@@ -130,10 +130,12 @@ func TestAResumedSyncKnowsWhatItChanged(t *testing.T) {
 		t.Fatalf("the resumed sync has %d writes, want none", resumed.Writes)
 	}
 
+	w.status(func(s *addons.AddonStatus) { *s.Sets = addons.Sets{Render: resumed.Render, Inventory: resumed.Inventory} })
+
 	for _, phase := range []string{"Upgrading", "Failed"} {
 		w.patch(ferry("changed", 0), `{"status":{"phase":"`+phase+`"}}`)
 
-		result, err := w.VerifyUpgrade(t.Context(), wire.AddonVerifyInput{Addon: w.ref, Render: resumed.Render, Inventory: resumed.Inventory, Shown: &wire.AddonHealth{}})
+		result, err := w.VerifyUpgrade(t.Context(), wire.AddonVerifyInput{Addon: w.ref, Inventory: resumed.Inventory, Shown: &wire.AddonHealth{}})
 		if !errors.Is(err, outcome.ErrPermanent) || !strings.Contains(err.Error(), "status.phase is "+phase) {
 			t.Errorf("in the phase %s, the check returned %+v and %v, want an unfinished upgrade", phase, result, err)
 		}

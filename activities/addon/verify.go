@@ -52,7 +52,7 @@ func (a *Activities) VerifyUpgrade(ctx context.Context, in wire.AddonVerifyInput
 		return wire.AddonHealth{}, err
 	}
 
-	changed, err := a.changedSpecs(ctx, o, cmp.Or(in.Render, cmp.Or(o.Status.Sets, &addons.Sets{}).Render))
+	changed, err := a.changedSpecs(ctx, o)
 	if err != nil {
 		return wire.AddonHealth{}, err
 	}
@@ -78,10 +78,10 @@ func (a *Activities) VerifyUpgrade(ctx context.Context, in wire.AddonVerifyInput
 	return out, err
 }
 
-// changedSpecs returns the objects whose spec a rollback from render would change. It returns none if a render is lost.
-func (a *Activities) changedSpecs(ctx context.Context, o *addons.Addon, render string) (map[manifest.ID]bool, error) {
+// changedSpecs returns the objects whose spec a rollback would change. It returns none if a render is lost.
+func (a *Activities) changedSpecs(ctx context.Context, o *addons.Addon) (map[manifest.ID]bool, error) {
 	target, _ := o.Status.FindRelease(o.Status.LastHealthy())
-	applied, err := a.objectsOf(ctx, o, render)
+	applied, err := a.objectsOf(ctx, o, cmp.Or(o.Status.Sets, &addons.Sets{}).Render)
 	before, beforeErr := a.objectsOf(ctx, o, target.Render)
 
 	specs := map[manifest.ID]any{}

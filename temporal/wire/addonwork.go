@@ -228,9 +228,6 @@ type AddonVerifyInput struct {
 	Deadline  time.Time `json:"deadline"`
 	// Shown, if set, is the health in the Addon's status. The activity may then return early, with PendingUntil.
 	Shown *AddonHealth `json:"shown,omitempty"`
-	// Render is the digest of the upgrade's render. It defaults to that in the status, which can still be the previous
-	// one if the sync was interrupted.
-	Render string `json:"render,omitempty"`
 }
 
 // AddonTestInput is the input of ActivityAddonTest, which runs the test hooks of the applied release.

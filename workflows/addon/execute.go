@@ -146,7 +146,7 @@ func (r *run) apply(ctx workflow.Context, s Step, claim wire.AddonClaim) error {
 }
 
 func (r *run) verify(ctx workflow.Context, s Step, claim wire.AddonClaim) error {
-	in := wire.AddonVerifyInput{Addon: r.addon, Render: r.state.Work.Preview.Render, Inventory: r.state.inventory(), Deadline: s.Until}
+	in := wire.AddonVerifyInput{Addon: r.addon, Inventory: r.state.inventory(), Deadline: s.Until}
 
 	// A worker of 0.7.0 would take an early result for a failure. It can run neither an operation nor version 8.
 	if r.op != nil || r.state.Version >= 8 {

@@ -114,6 +114,9 @@ func (o *fake) preview() wire.AddonPreview {
 		p.Counts.Replace = o.replace
 	default:
 		p.Counts.Unchanged = 4
+		if st.Sets.Inventory == "before-"+o.content {
+			p.Inventory = "exact-" + o.content
+		}
 	}
 	if p.Writes > 0 || len(p.Hooks) > 0 || p.Blocked != "" {
 		p.PlanHash = fmt.Sprintf("plan-%s-over-%s-%d", o.content, o.live, o.drifted)

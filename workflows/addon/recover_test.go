@@ -6,7 +6,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	enumspb "go.temporal.io/api/enums/v1"
 	"go.temporal.io/sdk/activity"
@@ -115,40 +114,5 @@ func TestOnlyAPlanThatAwaitsApprovalIsPublishedThroughTheTaskQueue(t *testing.T)
 		if !slices.Equal(queued, want) {
 			t.Errorf("manualSync %v: regular activities = %v, want %v", manual, queued, want)
 		}
-	}
-}
-
-func TestAnUpgradeThatIsPlannedAgainAfterItsApplyIsVerifiedAndRecorded(t *testing.T) {
-	o := newFake()
-	state := o.runOnce(t, nil, nil)
-	o.content = "v2"
-	o.claim.Inputs = "in2"
-	o.claim.RollbackAfter = time.Minute
-	o.claim.LastHealthy = 1
-
-	// The first status write after the apply loses a race, so the workflow reads the Addon again.
-	o.apply = func(wire.AddonApplyInput) *wire.AddonApplied {
-		o.fail = func(string) error {
-			o.fail = nil
-
-			return failure(wire.FailureSuperseded)
-		}
-
-		return nil
-	}
-
-	var verified string
-
-	o.verify = func(in wire.AddonVerifyInput) wire.AddonHealth {
-		verified = in.Render
-
-		return wire.AddonHealth{Status: wire.Healthy, Passed: true}
-	}
-
-	o.runOnce(t, state, wake)
-	o.expectPhase(t, wire.AddonSynced)
-
-	if got := o.history[len(o.history)-1].Message; verified != "render-v2" || got != "an earlier attempt applied the changes" {
-		t.Errorf("verified %q and recorded %q, want the new render and a sync that changed something", verified, got)
 	}
 }

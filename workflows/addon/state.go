@@ -28,7 +28,8 @@ import (
 //	8: syncs, rollbacks and uninstalls are child workflows. The claim's field Operations
 //	   triggers them, also in a run of version 7. A refused sync request is reported.
 //	9: a change that has no plan is a failed operation; a sync request retries a failed add-on;
-//	   a hold needs no retries; a brief sync and a short first run write fewer search attributes.
+//	   a hold needs no retries; a brief sync and a short first run write fewer search attributes;
+//	   a sync that resumes after its writes publishes and verifies them.
 //	   A run of version 7 or 8 moves to it when it wakes.
 const Version = 9
 

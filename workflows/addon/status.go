@@ -20,8 +20,8 @@ func (s *State) status(c wire.AddonClaim, phase, message string) wire.AddonStatu
 	status.Hold, status.WaitingFor = wire.AddonHold{}, ""
 	status.ObservedGeneration, status.ObservedInputs = c.Generation, c.Inputs
 	status.Sync = cloneSync(s.Sync)
-	if a := s.Work.Applied; a != nil && a.Inventory != "" { // record what was applied, even if a later step fails
-		status.Sets.Inventory, status.Sets.Render = a.Inventory, s.Work.Preview.Render
+	if inventory := s.appliedInventory(); inventory != "" { // record what was applied, even if a later step fails
+		status.Sets.Inventory, status.Sets.Render = inventory, s.Work.Preview.Render
 	}
 	return status
 }

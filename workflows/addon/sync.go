@@ -179,7 +179,9 @@ func (s *State) begin(c wire.AddonClaim) *wire.AddonSync {
 	if s.Sync != nil && s.Sync.Hash == p.Hash && s.Sync.Lifecycle == p.Lifecycle && s.Sync.RollbackTo == next.RollbackTo {
 		next = *s.Sync
 	}
-	next.Applied = next.Applied && p.Writes == 0
+
+	// A sync without a plan has made its writes, even if the result of its apply was lost.
+	next.Applied = p.Writes == 0 && (next.Applied || s.Version >= 9 && p.Plan == "")
 	next.PlanHash, next.Approver = s.planHash(), wire.Approver{}
 	if s.approvedByUser(c) {
 		next.Approver = c.Approver
@@ -260,10 +262,27 @@ func (s *State) appliedStatus(c wire.AddonClaim) wire.AddonStatus {
 
 // inventory returns the digest of the most recent inventory.
 func (s *State) inventory() string {
-	if a := s.Work.Applied; a != nil {
-		return a.Inventory
+	return cmp.Or(s.appliedInventory(), s.Stored.Sets.Inventory)
+}
+
+// appliedInventory returns the digest of the inventory after this sync's writes, or "" if they are not complete.
+func (s *State) appliedInventory() string {
+	switch {
+	case s.Work.Applied != nil:
+		return s.Work.Applied.Inventory
+	case s.resumesAfterWrites():
+		return cmp.Or(s.Work.Preview.Inventory, s.Stored.Sets.Inventory)
 	}
-	return s.Stored.Sets.Inventory
+
+	return ""
+}
+
+// resumesAfterWrites reports whether an earlier reconcile made the writes of this sync. It may have ended before it
+// published them, so the preview takes the place of their result.
+func (s *State) resumesAfterWrites() bool {
+	p := s.Work.Preview
+
+	return s.Version >= 9 && p != nil && s.Work.Applied == nil && matchesPreview(s.Sync, p) && s.Sync.Applied && p.Writes == 0 && p.Blocked == ""
 }
 
 // finished returns the step that publishes `status` with a history entry for the successful sync.
@@ -285,7 +304,7 @@ func (s *State) withoutWrites() string {
 	hooks := s.Work.Preview.Hooks
 
 	switch {
-	case len(hooks) == 0 && s.stage() != stageNone && s.Sync.Applied:
+	case len(hooks) == 0 && s.resumesAfterWrites():
 		return "an earlier attempt applied the changes"
 	case len(hooks) == 0:
 		return "no changes"

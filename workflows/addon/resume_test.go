@@ -1,0 +1,84 @@
+package addon
+
+import (
+	"testing"
+	"time"
+
+	"example.com/fairlead/temporal/wire"
+)
+
+// beforeUpgrade returns an installed add-on with automatic rollback, whose source has changed.
+func beforeUpgrade(t *testing.T) (*fake, *State) {
+	t.Helper()
+
+	o := newFake()
+	state := o.runOnce(t, nil, nil)
+	o.content = "v2"
+	o.claim.Inputs = "in2"
+	o.claim.RollbackAfter = time.Minute
+	o.claim.LastHealthy = 1
+
+	return o, state
+}
+
+// supersedeAfterWrites makes the workflow read the Addon again once the upgrade is written. If the apply loses its
+// result, it fails itself. Otherwise the status write that follows it does.
+func (o *fake) supersedeAfterWrites(losesResult bool) {
+	o.fail = func(name string) error {
+		o.mu.Lock()
+		defer o.mu.Unlock()
+
+		if losesResult && name == applied+wire.PartAll {
+			o.live = o.content
+		}
+
+		if o.live != o.content {
+			return nil
+		}
+
+		o.fail = nil
+
+		return failure(wire.FailureSuperseded)
+	}
+}
+
+func TestAnUpgradeThatResumesAfterItsWritesIsVerified(t *testing.T) {
+	for name, c := range map[string]struct{ approved, losesResult bool }{
+		"automatic":                {},
+		"approved":                 {approved: true},
+		"automatic without result": {losesResult: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			o, state := beforeUpgrade(t)
+			if c.approved {
+				o.claim.ManualSync = true
+				state = o.runOnce(t, state, wake)
+				o.approve(o.claim.Stored.PlanHash, "ann")
+			}
+
+			var (
+				checked string
+				stored  wire.AddonSets
+			)
+
+			o.supersedeAfterWrites(c.losesResult)
+			o.verify = func(in wire.AddonVerifyInput) wire.AddonHealth {
+				checked = in.Inventory
+				stored = o.claim.Stored.Sets
+
+				return wire.AddonHealth{Status: wire.Healthy, Passed: true}
+			}
+
+			o.runOnce(t, state, wake)
+			o.expectPhase(t, wire.AddonSynced)
+
+			if checked != "exact-v2" || stored.Inventory != checked || stored.Render != "render-v2" {
+				t.Errorf("checked the inventory %q while the status had %+v, want the upgrade's inventory and render", checked, stored)
+			}
+
+			if got := o.history[len(o.history)-1].Message; got != "an earlier attempt applied the changes" {
+				t.Errorf("the history says %q, want a sync that changed something", got)
+			}
+		})
+	}
+}
