@@ -218,7 +218,7 @@ func (a *Activities) finishApply(ctx context.Context, p *loadedPlan, done []appl
 		}
 		uids[o.ID()] = uid
 	}
-	inventory := inferred.RecordChanges(look.After(&p.Plan.Plan, uids), p.request.Previous, &p.Plan.Plan, a.Now())
+	inventory := inferred.RecordChanges(look.After(&p.Plan.Plan, uids), p.request.Previous, &p.Plan.Plan, p.addon.Status.Sync.Hash, a.Now())
 
 	d, err := a.Store.PutInventory(ctx, p.addon.Name, inventory)
 	if err != nil {

@@ -141,3 +141,18 @@ func TestAResumedSyncKnowsWhatItChanged(t *testing.T) {
 		}
 	}
 }
+
+func TestASyncThatIsRevertedBeforeItsWritesHasChangedNothing(t *testing.T) {
+	w := newWorld(t, addons.AddonSpec{}, ferryDefinition, ferry("pending", 1))
+	w.Now = func() time.Time { return time.Now().Add(-time.Hour) }
+	w.syncOnce()
+	w.patch(ferry("pending", 0), `{"status":{"phase":"Pending"}}`)
+
+	w.source.manifests[1] = ferry("pending", 2)
+	w.beginSync(w.preview())
+
+	w.source.manifests[1] = ferry("pending", 1)
+	if health := w.preview().Health; health.Status != wire.Healthy {
+		t.Errorf("health = %+v, want Healthy, because the resource has been pending for an hour", health)
+	}
+}

@@ -4,6 +4,8 @@ import (
 	"testing"
 	"time"
 
+	"go.temporal.io/sdk/testsuite"
+
 	"example.com/fairlead/temporal/wire"
 )
 
@@ -80,5 +82,25 @@ func TestAnUpgradeThatResumesAfterItsWritesIsVerified(t *testing.T) {
 				t.Errorf("the history says %q, want a sync that changed something", got)
 			}
 		})
+	}
+}
+
+func TestASignalAtTheEndOfAnApplyKeepsItsResult(t *testing.T) {
+	o, state := beforeUpgrade(t)
+	o.inline = true
+
+	o.runOnce(t, state, func(env *testsuite.TestWorkflowEnvironment) {
+		wake(env)
+
+		o.apply = func(wire.AddonApplyInput) *wire.AddonApplied {
+			env.SignalWorkflowSkippingWorkflowTask(wire.SignalChanged, nil)
+
+			return nil
+		}
+	})
+	o.expectPhase(t, wire.AddonSynced)
+
+	if len(o.history) != 2 || o.history[1].Message != "1 objects" {
+		t.Errorf("history = %+v, want the summary of the upgrade's plan", o.history)
 	}
 }

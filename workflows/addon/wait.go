@@ -135,9 +135,13 @@ func (r *run) runLong(ctx workflow.Context, claim wire.AddonClaim, options workf
 				return err
 			}
 		}
-		if future.IsReady() || !r.dirty {
+
+		// Another claim would discard the result of an apply, so it must be needed, even if the apply has just ended.
+		keepsResult := name == wire.ActivityAddonApply && r.state.Version >= 9
+		if !r.dirty || future.IsReady() && !keepsResult {
 			continue
 		}
+
 		r.dirty, r.reclaimLater = false, true
 		if r.claimOutdated(ctx, claim) {
 			r.dirty = true

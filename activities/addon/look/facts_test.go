@@ -136,7 +136,7 @@ func TestInventories(t *testing.T) {
 		{ID: id("ConfigMap", "lost"), UID: "0"}, {ID: id("ConfigMap", "new"), New: true}, {ID: id("ConfigMap", "ours"), UID: "1"}, {ID: id("ConfigMap", "pruned"), UID: "4"},
 		{ID: id("ConfigMap", "stays"), UID: "5"}, {ID: id("Job", "once"), UID: "7", Content: "old"},
 	}
-	if diff := cmp.Diff(want, pendingInventory(previous, p)); diff != "" {
+	if diff := cmp.Diff(want, pendingInventory(previous, p, "v2")); diff != "" {
 		t.Errorf("inventory before the sync (-want +got):\n%s", diff)
 	}
 	want = kept.Inventory{

@@ -22,9 +22,9 @@ import (
 func (l *Looker) setInventory(ctx context.Context, a *addons.Addon, out *Look, previous kept.Inventory, secrets mask.Mask) error {
 	applied := previous
 	if applyPending(a, out) {
-		out.Inventory = pendingInventory(previous, out.Plan)
+		out.Inventory = pendingInventory(previous, out.Plan, out.Render.Content)
 	} else {
-		out.Inventory = inferred.RecordChanges(exactInventory(out.Plan), previous, out.Plan, l.Now())
+		out.Inventory = inferred.RecordChanges(exactInventory(out.Plan), previous, out.Plan, out.Render.Content, l.Now())
 		applied = out.Inventory
 	}
 	var err error
@@ -83,14 +83,16 @@ func inService(inventory kept.Inventory) (objects []health.Owned) {
 // pendingInventory returns the inventory to store before p is applied: previous plus the objects that p may
 // write. An object that is yet to be adopted gets no UID, because the next plan would otherwise treat it as
 // already owned.
-func pendingInventory(previous kept.Inventory, p *plan.Plan) kept.Inventory {
+func pendingInventory(previous kept.Inventory, p *plan.Plan, content string) kept.Inventory {
 	all := map[manifest.ID]plan.Owned{}
 	for _, o := range previous {
 		all[o.ID] = o
 	}
 	for _, item := range p.Items {
 		o, ok := all[item.ID]
-		changing := o.Changing || inferred.IsChange(item)
+		if inferred.IsChange(item) {
+			o.Changing = content
+		}
 
 		switch {
 		case item.Action == plan.Prune || item.Action == plan.Keep:
@@ -98,10 +100,10 @@ func pendingInventory(previous kept.Inventory, p *plan.Plan) kept.Inventory {
 			// Content is the hash of a Job's applied manifest. Retain the previous value, because the planned
 			// manifest has not been applied yet.
 			all[item.ID] = plan.Owned{
-				ID: item.ID, UID: item.UID, Content: o.Content, Changed: o.Changed, Changing: changing, New: item.UID == "" && (o.New || !ok),
+				ID: item.ID, UID: item.UID, Content: o.Content, Changed: o.Changed, Changing: o.Changing, New: item.UID == "" && (o.New || !ok),
 			}
 		case !ok:
-			all[item.ID] = plan.Owned{ID: item.ID, Changing: changing, New: true}
+			all[item.ID] = plan.Owned{ID: item.ID, Changing: o.Changing, New: true}
 		}
 	}
 	return sorted(all)

@@ -156,9 +156,9 @@ type Owned struct {
 	// Changed is the Unix time at which a sync last changed a custom resource. It is 0 for a built-in kind, and for a
 	// change by 0.8.0 or earlier.
 	Changed int64 `json:"changed,omitempty"`
-	// Changing marks a custom resource that an unfinished sync may have written. The next plan cannot tell, because the
-	// object then matches its manifest.
-	Changing bool `json:"changing,omitempty"`
+	// Changing is the content hash of an unfinished sync that may have written a custom resource. The next plan cannot
+	// tell, because the object then matches its manifest.
+	Changing string `json:"changing,omitempty"`
 }
 
 // Request is the input for a plan.

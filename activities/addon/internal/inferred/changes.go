@@ -20,14 +20,14 @@ func IsChange(item plan.Item) bool {
 	return item.Action != plan.Unchanged && item.Action != plan.Keep && IsCustom(item.ID.Group)
 }
 
-// RecordChanges sets Changed in next, the inventory after p has been applied, and returns next. An object has changed
-// now if p or an interrupted sync wrote it, and otherwise retains its time from the previous inventory.
-func RecordChanges(next, previous []plan.Owned, p *plan.Plan, now time.Time) []plan.Owned {
+// RecordChanges sets Changed in next, the inventory after p has applied content, and returns next. An object has changed
+// now if p or an earlier plan for that content wrote it, and otherwise retains its time from the previous inventory.
+func RecordChanges(next, previous []plan.Owned, p *plan.Plan, content string, now time.Time) []plan.Owned {
 	changed := map[manifest.ID]int64{}
 
 	for _, o := range previous {
 		changed[o.ID] = o.Changed
-		if o.Changing {
+		if o.Changing != "" && o.Changing == content {
 			changed[o.ID] = now.Unix()
 		}
 	}
