@@ -130,7 +130,9 @@ func TestAResumedSyncKnowsWhatItChanged(t *testing.T) {
 		t.Fatalf("the resumed sync has %d writes, want none", resumed.Writes)
 	}
 
-	w.status(func(s *addons.AddonStatus) { *s.Sets = addons.Sets{Render: resumed.Render, Inventory: resumed.Inventory} })
+	w.status(func(s *addons.AddonStatus) {
+		*s.Sets = addons.Sets{Render: resumed.Render, Inventory: resumed.Inventory}
+	})
 
 	for _, phase := range []string{"Upgrading", "Failed"} {
 		w.patch(ferry("changed", 0), `{"status":{"phase":"`+phase+`"}}`)

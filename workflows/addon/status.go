@@ -21,7 +21,8 @@ func (s *State) status(c wire.AddonClaim, phase, message string) wire.AddonStatu
 	status.ObservedGeneration, status.ObservedInputs = c.Generation, c.Inputs
 	status.Sync = cloneSync(s.Sync)
 	if inventory := s.appliedInventory(); inventory != "" { // record what was applied, even if a later step fails
-		status.Sets.Inventory, status.Sets.Render = inventory, s.Work.Preview.Render
+		status.Sets.Inventory = inventory
+		status.Sets.Render = s.Work.Preview.Render
 	}
 	return status
 }
