@@ -194,8 +194,8 @@ func TestLimitThatLooksPersonalCostsOnlyItsFirstPages(t *testing.T) {
 		status, clients    int
 		maxLost            int32
 	}{
-		"one directory":    {http.MethodGet, "items/%[1]d", visitor, http.StatusForbidden, 16, 3},
-		"many directories": {http.MethodGet, "item%[1]d/", visitor, http.StatusForbidden, 16, 3},
+		"one directory":    {http.MethodGet, "items/%[1]d", visitor, http.StatusForbidden, 16, 1},
+		"many directories": {http.MethodGet, "item%[1]d/", visitor, http.StatusForbidden, 16, 1},
 		"a new directory":  {http.MethodGet, "part%[2]d/%[1]d", visitor, http.StatusForbidden, 1, 6},
 		"queries":          {http.MethodGet, "search?page=%[1]d", "\r\n", http.StatusForbidden, 1, 2},
 		"POSTs with a key": {http.MethodPost, "graphql?id=%[1]d", "X-Api-Key: k\r\n" + withBody, http.StatusTooManyRequests, 1, 1},
@@ -216,6 +216,9 @@ func TestLimitThatLooksPersonalCostsOnlyItsFirstPages(t *testing.T) {
 				}, tenProxies...)
 
 				for range tt.clients {
+					// The scheduler would order clients that start at the same instant, and so decide which addresses reach their
+					// limit first.
+					time.Sleep(roundTrip / 17)
 					clients.Go(func() {
 						for n := next.Add(1); n <= 150; n = next.Add(1) {
 							if got, _ := s.do(anyProxy, tt.method, shop+fmt.Sprintf(tt.path, n, (n-1)/60), tt.rest); len(got) > 1 {
