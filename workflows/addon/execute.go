@@ -97,7 +97,7 @@ func (r *run) complete(ctx workflow.Context) {
 		r.reclaimLater = true
 	case w.Preview.Rollback.Revision > 0: // after a rollback, compute the plan that would sync the source again
 		r.reclaimLater = true
-	case r.deferredPruneDue() && w.Preview.Writes > 0, r.state.testsDue():
+	case r.deferredPruneDue() && (w.Preview.Writes > 0 || r.state.Version >= 9), r.state.testsDue():
 		r.reclaimLater = true
 	}
 	r.state.Work = Work{Done: true}

@@ -33,6 +33,8 @@ type fake struct {
 	// blocked, adopts, mass and replace are returned in the preview.
 	blocked, adopts, mass string
 	replace               int32
+	// retired means that the preview has postponed prunes.
+	retired bool
 	// holds is what holds back a plan.
 	holds wire.AddonHolds
 	// testFails is the failure of the chart's tests, if any.
@@ -87,7 +89,7 @@ func (o *fake) do(name string) error {
 func (o *fake) preview() wire.AddonPreview {
 	p := wire.AddonPreview{
 		Revision: "demo-" + o.content, Hash: o.content, Render: "render-" + o.content,
-		Blocked: o.blocked, Adopts: o.adopts, Mass: o.mass, Health: o.health,
+		Blocked: o.blocked, Adopts: o.adopts, Mass: o.mass, Health: o.health, Retired: o.retired,
 	}
 	st := o.claim.Stored
 	if st.Sync != nil && st.Rollback.Automatic {

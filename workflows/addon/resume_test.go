@@ -1,6 +1,8 @@
 package addon
 
 import (
+	"maps"
+	"slices"
 	"testing"
 	"time"
 
@@ -102,5 +104,53 @@ func TestASignalAtTheEndOfAnApplyKeepsItsResult(t *testing.T) {
 
 	if len(o.history) != 2 || o.history[1].Message != "1 objects" {
 		t.Errorf("history = %+v, want the summary of the upgrade's plan", o.history)
+	}
+}
+
+// Only the apply's inventory says which prunes are postponed. With the earlier one, a new plan would delete those objects.
+func TestTheStatusHasTheAppliedInventoryWhileAnUpgradeFinishes(t *testing.T) {
+	o, state := beforeUpgrade(t)
+	o.hooks = jobs
+
+	stored := map[string]string{}
+
+	o.hook = func(in wire.AddonHookInput) wire.AddonHookResult {
+		stored[in.Event] = o.claim.Stored.Sets.Inventory
+
+		return wire.AddonHookResult{}
+	}
+	o.verify = func(wire.AddonVerifyInput) wire.AddonHealth {
+		stored["check"] = o.claim.Stored.Sets.Inventory
+
+		return wire.AddonHealth{Status: wire.Healthy, Passed: true}
+	}
+
+	o.runOnce(t, state, wake)
+	o.expectPhase(t, wire.AddonSynced)
+
+	want := map[string]string{"pre-upgrade": "before-v2", "post-upgrade": "exact-v2", "check": "exact-v2"}
+	if !maps.Equal(stored, want) {
+		t.Errorf("inventories = %v, want %v", stored, want)
+	}
+}
+
+func TestAResumedUpgradeGoesOnToItsPostponedPrunes(t *testing.T) {
+	o, state := beforeUpgrade(t)
+	o.retired = true
+	o.supersedeAfterWrites(true)
+
+	checked := 0
+
+	o.verify = func(wire.AddonVerifyInput) wire.AddonHealth {
+		checked = len(o.calls)
+
+		return wire.AddonHealth{Status: wire.Healthy, Passed: true}
+	}
+
+	o.runOnce(t, state, wake)
+	o.expectPhase(t, wire.AddonSynced)
+
+	if later := o.calls[checked:]; checked == 0 || !slices.Contains(later, wire.ActivityAddonPreview) {
+		t.Errorf("calls after the health check = %q, want a preview that plans the prunes", later)
 	}
 }

@@ -43,7 +43,7 @@ func (s *State) stage() stage {
 		return stageApproved
 	case sync.PlanHash != s.planHash():
 		return stageOutdated
-	case published && covers(s.Stored.Sets, p):
+	case published && (s.publishesApplied() || covers(s.Stored.Sets, p)):
 		return stageRunning
 	}
 	return stageUnpublished

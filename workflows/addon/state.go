@@ -29,7 +29,7 @@ import (
 //	   triggers them, also in a run of version 7. A refused sync request is reported.
 //	9: a change that has no plan is a failed operation; a sync request retries a failed add-on;
 //	   a hold needs no retries; a brief sync and a short first run write fewer search attributes;
-//	   a sync that resumes after its writes publishes and verifies them.
+//	   a sync that resumes after its writes publishes and verifies them; the status retains an apply's inventory.
 //	   A run of version 7 or 8 moves to it when it wakes.
 const Version = 9
 

@@ -51,12 +51,16 @@ func (s *State) planned(c wire.AddonClaim, phase, message string) wire.AddonStat
 	if s.Version >= 4 {
 		status.Risk = clip(risks(p))
 	}
-	if phase == wire.AddonSyncing {
+	if phase == wire.AddonSyncing && !s.publishesApplied() {
 		status.Sets.Inventory = cmp.Or(p.Inventory, status.Sets.Inventory)
 		status.Sets.Render = cmp.Or(status.Sets.Render, p.Render) // an uninstall reads its hooks from this render
 	}
 	return status
 }
+
+// publishesApplied reports whether the apply's inventory has replaced the preview's in the status. Only the apply's says
+// which prunes are postponed.
+func (s *State) publishesApplied() bool { return s.Version >= 9 && s.Work.Applied != nil }
 
 // risks joins the reasons why the plan is dangerous.
 func risks(p *wire.AddonPreview) string { return strings.Trim(p.Mass+"; "+p.Risk, "; ") }

@@ -84,6 +84,11 @@ func (p *planning) reconsider(ctx context.Context) error {
 // still use (see Retire). It postpones pruning them until the add-on is healthy and the plan has no other changes.
 // At that point it leaves the deletions in the plan and sets the lifecycle to Prune.
 func (p *planning) awaitRollout(ctx context.Context) error {
+	// The result of an apply may not have reached the inventory, so a resumed sync postpones the same prunes again.
+	if s := p.addon.Status.Sync; s != nil && s.Hash == p.out.Render.Content && s.Lifecycle != Prune {
+		Retire(p.out.Plan, p.before.applied.Set)
+	}
+
 	ids := retired(p.before.inventory)
 	if p.out.Lifecycle == None && prunesOnly(p.out.Plan, ids) {
 		health, err := p.Health(ctx, p.before.inventory, Mask(p.rendered.Set, p.rendered.Secrets))
