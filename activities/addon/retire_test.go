@@ -43,3 +43,19 @@ func TestAResumedSyncKnowsWhichPrunesItPostponed(t *testing.T) {
 		t.Errorf("the next sync has the lifecycle %q and plans %q, want it to prune the old ConfigMap", last.Lifecycle, last.Summary)
 	}
 }
+
+// A postponed prune needs no further approval, so it must have been part of the sync's own plan.
+func TestAResumedSyncPostponesNoPruneThatItsPlanLacked(t *testing.T) {
+	w := newWorld(t, addons.AddonSpec{}, configMap("old", "red"), cronJobWithSettings("old"))
+	w.syncOnce()
+
+	w.source.manifests = []string{configMap("new", "blue"), cronJobWithSettings("new")}
+	interrupted := w.preview()
+	w.beginSync(interrupted)
+	w.apply(interrupted, wire.PartAll)
+	w.spec(func(s *addons.AddonSpec) { s.Prune = true })
+
+	if resumed := w.preview(); resumed.Counts.Prune != 1 || resumed.Retired {
+		t.Errorf("the resumed sync has %+v, and retired = %t, want a plan that shows the prune", resumed.Counts, resumed.Retired)
+	}
+}

@@ -67,12 +67,17 @@ func (s *State) pending(c wire.AddonClaim) bool {
 	case p.Writes > 0, s.Work.Event != "", p.Rollback.Revision > 0:
 		return true
 	case s.stage() == stageNone:
-		return len(p.Hooks) > 0 || s.rejectedWithoutWrites()
+		return len(p.Hooks) > 0 || s.rejectedWithoutWrites() || s.awaitsVerification(c)
 	case remediates(c, s.Sync.Lifecycle):
 		return true
 	}
 	pre, post := splitHooks(p.Hooks)
 	return s.Sync.Pre < len(pre) || s.Sync.Post < len(post) || len(p.Hooks) > 0 && s.Sync.Tidied != p.Hooks[len(p.Hooks)-1].Event
+}
+
+// awaitsVerification reports whether an earlier plan has begun this upgrade, which must then pass its health check.
+func (s *State) awaitsVerification(c wire.AddonClaim) bool {
+	return s.Version >= 9 && isResumed(s) && remediates(c, s.Work.Preview.Lifecycle)
 }
 
 func needsApproval(c wire.AddonClaim, p *wire.AddonPreview) bool {

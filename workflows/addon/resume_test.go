@@ -154,3 +154,51 @@ func TestAResumedUpgradeGoesOnToItsPostponedPrunes(t *testing.T) {
 		t.Errorf("calls after the health check = %q, want a preview that plans the prunes", later)
 	}
 }
+
+func TestAnUpgradeWithNoWritesLeftFinishes(t *testing.T) {
+	const resumed = "an earlier attempt applied the changes"
+
+	for name, c := range map[string]struct {
+		interrupt  func(o *fake)
+		wantChecks int
+	}{
+		"manualSync is turned on": {func(o *fake) {
+			o.supersedeAfterWrites(false)
+			o.apply = func(wire.AddonApplyInput) *wire.AddonApplied {
+				o.claim.ManualSync = true
+
+				return nil
+			}
+		}, 1},
+		"an object to prune has changed": {func(o *fake) {
+			o.apply = func(wire.AddonApplyInput) *wire.AddonApplied {
+				o.live = o.content
+
+				return &wire.AddonApplied{Moved: "Service demo/old has another owner"}
+			}
+		}, 1},
+		"without automatic rollback": {func(o *fake) {
+			o.claim.RollbackAfter = 0
+			o.supersedeAfterWrites(true)
+		}, 0},
+	} {
+		t.Run(name, func(t *testing.T) {
+			o, state := beforeUpgrade(t)
+			checks := 0
+
+			c.interrupt(o)
+			o.verify = func(wire.AddonVerifyInput) wire.AddonHealth {
+				checks++
+
+				return wire.AddonHealth{Status: wire.Healthy, Passed: true}
+			}
+
+			o.runOnce(t, state, wake)
+			o.expectPhase(t, wire.AddonSynced)
+
+			if last := o.history[len(o.history)-1]; checks != c.wantChecks || last.Outcome != wire.OutcomeSucceeded || last.Message != resumed {
+				t.Errorf("%d health checks and the history %+v, want %d and a last entry %q", checks, o.history, c.wantChecks, resumed)
+			}
+		})
+	}
+}

@@ -138,7 +138,8 @@ func (s *State) stopsOfChanges(c wire.AddonClaim, p *wire.AddonPreview) (stops [
 		}
 		stops = append(stops, follow)
 	}
-	if needsApproval(c, p) {
+	// If only the health check is left, there is no plan that a user could approve.
+	if needsApproval(c, p) && (p.PlanHash != "" || s.Version < 9) {
 		stops = append(stops, stop{reason: reasonApproval, message: s.approvalMessage(p)})
 	}
 	if waitsForSchedule(p.Holds, begun && s.Stored.Phase == wire.AddonSyncing) {

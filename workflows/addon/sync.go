@@ -304,7 +304,7 @@ func (s *State) withoutWrites() string {
 	hooks := s.Work.Preview.Hooks
 
 	switch {
-	case len(hooks) == 0 && s.resumesAfterWrites():
+	case len(hooks) == 0 && s.Version >= 9 && isResumed(s):
 		return "an earlier attempt applied the changes"
 	case len(hooks) == 0:
 		return "no changes"

@@ -84,9 +84,10 @@ func (p *planning) reconsider(ctx context.Context) error {
 // still use (see Retire). It postpones pruning them until the add-on is healthy and the plan has no other changes.
 // At that point it leaves the deletions in the plan and sets the lifecycle to Prune.
 func (p *planning) awaitRollout(ctx context.Context) error {
-	// The result of an apply may not have reached the inventory, so a resumed sync postpones the same prunes again.
-	if s := p.addon.Status.Sync; s != nil && s.Hash == p.out.Render.Content && s.Lifecycle != Prune {
-		Retire(p.out.Plan, p.before.applied.Set)
+	// The result of an apply may not have reached the inventory, so a resumed sync postpones the same prunes again. A plan
+	// that skips an object retains them, because it would fail without any write.
+	if p.resumesStoredPlan() && p.out.Plan.Err() == nil {
+		retireAgain(p.out.Plan, &p.before.plan.Plan, p.before.applied.Set)
 	}
 
 	ids := retired(p.before.inventory)
@@ -99,6 +100,14 @@ func (p *planning) awaitRollout(ctx context.Context) error {
 	}
 	postpone(p.out.Plan, ids)
 	return nil
+}
+
+// resumesStoredPlan reports whether a sync of the rendered content has begun to apply the stored plan. The sync that
+// performs postponed prunes does not count.
+func (p *planning) resumesStoredPlan() bool {
+	s := p.addon.Status.Sync
+
+	return s != nil && s.Hash == p.out.Render.Content && s.PlanHash == p.before.plan.Hash && s.Lifecycle != Prune
 }
 
 // summarize completes the result from the plan: the reasons to block it or require approval, the warnings, the

@@ -13,7 +13,27 @@ const retiredNote = "old pods may still use it; it is pruned once the add-on is 
 
 // Retire postpones the prune of the ConfigMaps and Secrets that the previous render's workloads refer to, because
 // old pods cannot restart without them. References from a workload that is itself being pruned do not count.
-func Retire(p *plan.Plan, previous manifest.Set) {
+func Retire(p *plan.Plan, previous manifest.Set) { postpone(p, inUse(p, previous)) }
+
+// HasRetired reports whether some prunes wait for a rollout.
+func HasRetired(inventory kept.Inventory) bool {
+	return slices.ContainsFunc(inventory, func(o plan.Owned) bool { return o.Retired })
+}
+
+// retireAgain postpones the prunes of p that applying the plan begun has postponed. Any other prune has not been approved.
+func retireAgain(p, begun *plan.Plan, previous manifest.Set) {
+	used := inUse(begun, previous)
+	ids := map[manifest.ID]bool{}
+
+	for _, item := range begun.Items {
+		ids[item.ID] = item.Note == retiredNote || item.Action == plan.Prune && used[item.ID]
+	}
+
+	postpone(p, ids)
+}
+
+// inUse returns the ConfigMaps and Secrets that the previous render's workloads refer to, unless p prunes those workloads.
+func inUse(p *plan.Plan, previous manifest.Set) map[manifest.ID]bool {
 	remains := map[manifest.ID]bool{}
 	for _, item := range p.Items {
 		remains[item.ID] = item.Action != plan.Prune
@@ -28,12 +48,7 @@ func Retire(p *plan.Plan, previous manifest.Set) {
 			})
 		}
 	}
-	postpone(p, used)
-}
-
-// HasRetired reports whether some prunes wait for a rollout.
-func HasRetired(inventory kept.Inventory) bool {
-	return slices.ContainsFunc(inventory, func(o plan.Owned) bool { return o.Retired })
+	return used
 }
 
 // references calls found for each ConfigMap and Secret that the pod specs below node refer to.
