@@ -51,6 +51,7 @@ func (s *State) planned(c wire.AddonClaim, phase, message string) wire.AddonStat
 	if s.Version >= 4 {
 		status.Risk = clip(risks(p))
 	}
+
 	if phase == wire.AddonSyncing && !s.publishesApplied() {
 		status.Sets.Inventory = cmp.Or(p.Inventory, status.Sets.Inventory)
 		status.Sets.Render = cmp.Or(status.Sets.Render, p.Render) // an uninstall reads its hooks from this render

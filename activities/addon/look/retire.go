@@ -48,6 +48,7 @@ func inUse(p *plan.Plan, previous manifest.Set) map[manifest.ID]bool {
 			})
 		}
 	}
+
 	return used
 }
 
