@@ -162,6 +162,11 @@ func placeOf(listener net.Addr) string {
 
 // sleep reports whether d elapsed before ctx was canceled.
 func sleep(ctx context.Context, d time.Duration) bool {
+	// In a synctest bubble, timers that have already expired can crash the race detector of Go 1.26.
+	if d <= 0 {
+		return ctx.Err() == nil
+	}
+
 	select {
 	case <-ctx.Done():
 		return false

@@ -38,6 +38,11 @@ func (b *Broker) sendHeartbeats() {
 }
 
 func (b *Broker) awaitHeartbeat(pause time.Duration) bool {
+	// This needs no timer; see sleep.
+	if pause <= 0 {
+		return b.ctx.Err() == nil
+	}
+
 	select {
 	case <-b.ctx.Done():
 		return false
