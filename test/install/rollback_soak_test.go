@@ -11,18 +11,21 @@ import (
 	"example.com/fairlead/internal/testutil/compat"
 )
 
-// releasedChart returns the directory of the newest release's chart.
-func releasedChart(t *testing.T) string {
+// beforeHooks is the last release whose chart always has the generated Secrets in its manifest.
+const beforeHooks = compat.V080
+
+// releasedChart returns the directory of a release's chart.
+func releasedChart(t *testing.T, release compat.Release) string {
 	source := t.TempDir()
 	archive := filepath.Join(source, "deploy.tar")
-	run(t, "git", "-C", "../..", "archive", "--output", archive, string(compat.Newest), "deploy")
+	run(t, "git", "-C", "../..", "archive", "--output", archive, string(release), "deploy")
 	run(t, "tar", "-C", source, "-xf", archive)
 
 	return filepath.Join(source, "deploy/charts/fairlead")
 }
 
 func TestSoakGeneratedSecretsOfAReleaseSurviveUpgradesAndRollbacks(t *testing.T) {
-	released := releasedChart(t)
+	released := releasedChart(t, beforeHooks)
 	p := newPodless(t)
 	p.deploy(released)
 
@@ -53,7 +56,7 @@ func TestSoakGeneratedSecretsOfAReleaseSurviveUpgradesAndRollbacks(t *testing.T)
 // The test has only one Helm, so a copy of the chart takes it for another version.
 func TestSoakSecretsStayInTheManifestIfHelmCouldNotRollBackWithoutThem(t *testing.T) {
 	p := newPodless(t)
-	p.deploy(releasedChart(t))
+	p.deploy(releasedChart(t, beforeHooks))
 
 	defer p.run("helm", "uninstall", "fairlead")
 

@@ -22,7 +22,7 @@ func TestSoakNodeUpgradeFromRelease(t *testing.T) {
 	r := newRelease(t)
 	loadFairleadImage(t, localtest.Program(t, compat.Newest.Program()), released)
 
-	run(t, "helm", r.helmArgs("install", releasedChart(t), "--set=image.tag="+released)...)
+	run(t, "helm", r.helmArgs("install", releasedChart(t, compat.Newest), "--set=image.tag="+released)...)
 	r.createPool("first")
 	token := r.token("crawler")
 	r.crawlThroughPool(token)

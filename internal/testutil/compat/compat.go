@@ -23,11 +23,12 @@ const (
 	V060 Release = "b3c5607e"
 	V070 Release = "c43d644b"
 	V080 Release = "a8378ae4"
+	V090 Release = "446db06d"
 
-	Newest = V080
+	Newest = V090
 )
 
-var all = []Release{V010, V020, V030, V040, V050, V060, V070, V080}
+var all = []Release{V010, V020, V030, V040, V050, V060, V070, V080, V090}
 
 // Program returns the name of the release's binary.
 func (r Release) Program() string { return "fairlead-" + string(r) }
