@@ -25,7 +25,9 @@ const contents = `jsonpath={range .items[*]}{.metadata.name} {.metadata.uid} {.d
 // current binary takes them over unchanged. `make compat` builds the releases and runs this test.
 func TestSoakCompatUpgrade(t *testing.T) {
 	t.Parallel()
-	compat.Since(compat.V010).ByDefault(compat.V010, compat.Newest).Run(t, upgradeFrom)
+
+	// 0.8.0 stored its proposals in a format of its own.
+	compat.Since(compat.V010).ByDefault(compat.V010, compat.V080, compat.Newest).Run(t, upgradeFrom)
 }
 
 func upgradeFrom(t *testing.T, release compat.Release) {

@@ -21,7 +21,7 @@ import (
 // introduced.
 func TestSoakCompatUpgradeOfPoolsVMsAndGitSync(t *testing.T) {
 	t.Parallel()
-	compat.Since(compat.V020).Run(t, upgradeFleetFrom)
+	compat.Since(compat.V020).ByDefault(compat.V020, compat.Newest).Run(t, upgradeFleetFrom)
 }
 
 func upgradeFleetFrom(t *testing.T, release compat.Release) {

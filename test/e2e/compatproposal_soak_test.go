@@ -13,7 +13,7 @@ import (
 )
 
 // beginProposal leaves an edit in an open pull request in Gitea. finish checks that the upgraded API finds the pull
-// request, and adds the next edit to it. Releases before 0.8.0 opened none.
+// request, and adds the next edit to it. Releases before 0.8.0 opened none, and 0.9.0 began to store the author.
 func (s *stack) beginProposal(release compat.Release) (finish func()) {
 	const name = "proposed"
 
@@ -39,14 +39,27 @@ func (s *stack) beginProposal(release compat.Release) (finish func()) {
 	s.configure("", "addon edit "+name+" -f "+p.definitionFile(name, "draft"), false, "/pulls/")
 	opened := p.onlyPullRequest()
 
-	return func() {
-		eventually.Until(s.t, "the API links "+opened.URL, func() bool {
-			var proposal client.Proposal
+	var before client.Proposal
 
+	eventually.Until(s.t, "the release links "+opened.URL, func() bool {
+		s.call(http.MethodGet, "/v1/addons/"+name+"/proposal", "", &before)
+
+		return before.URL == opened.URL
+	})
+
+	return func() {
+		var proposal client.Proposal
+
+		eventually.Until(s.t, "the API links "+opened.URL, func() bool {
 			s.call(http.MethodGet, "/v1/addons/"+name+"/proposal", "", &proposal)
 
 			return proposal.URL == opened.URL
 		})
+
+		retainsAuthor := proposal.Author != "" && proposal.Author == before.Author
+		if release.AtLeast(compat.V090) && !retainsAuthor {
+			s.t.Errorf("proposal = %+v, want the author of %+v", proposal, before)
+		}
 
 		if code, draft := s.request(http.MethodGet, "/v1/addons/"+name+"/draft", ""); !strings.Contains(string(draft), "word: draft") {
 			s.t.Errorf("draft = %d %s, want the text that the release proposed", code, draft)
