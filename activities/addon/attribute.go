@@ -8,6 +8,8 @@ import (
 	"regexp"
 	"time"
 
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
 	"example.com/fairlead/activities/addon/internal/optional"
 	"example.com/fairlead/activities/addon/source"
 	"example.com/fairlead/activities/git"
@@ -35,9 +37,18 @@ func (a *Activities) attributeSync(ctx context.Context, o *addons.Addon, old, no
 		e.Purpose = cmp.Or(e.Purpose, addons.PurposeRollback)
 	}
 
-	if e.Purpose != "" {
+	// The entry of the release's own sync has the commit of failed tests.
+	failsTests := old.Tests != nil && old.Tests.Result == addons.TestsPending && now.Tests != nil && now.Tests.Result == addons.TestsFailed
+	if e.Purpose != "" || failsTests {
 		return
 	}
+
+	// A newer commit may have changed the definition since the sync began.
+	if sync := old.Sync; sync != nil && sync.DefinedBy != "" && sync.PlanHash == e.PlanHash {
+		o = o.DeepCopy()
+		metav1.SetMetaDataAnnotation(&o.ObjectMeta, credit.Annotation, sync.DefinedBy)
+	}
+
 	e.Commit = credit.Causing(o, old.History, e.Revision)
 	switch changed := credit.Of(o); e.Commit {
 	case "":
@@ -56,6 +67,17 @@ func (a *Activities) attributeSync(ctx context.Context, o *addons.Addon, old, no
 		}
 	}
 	now.Fit()
+}
+
+// pinDefinition records which commit had defined the Addon when the unfinished sync began.
+func pinDefinition(o *addons.Addon, old, now *addons.AddonStatus) {
+	switch commit := credit.Of(o); {
+	case now.Sync == nil:
+	case old.Sync != nil && old.Sync.ID == now.Sync.ID:
+		now.Sync.DefinedBy = old.Sync.DefinedBy
+	case commit.ID != "":
+		now.Sync.DefinedBy = commit.String()
+	}
 }
 
 // sourceChange returns the last commit that changed the add-on's files, if several commits have arrived since the
@@ -107,7 +129,9 @@ func describeCause(o *addons.Addon, revision string) string {
 }
 
 func purposeOf(old, now *addons.AddonStatus, e *addons.HistoryEntry) addons.SyncPurpose {
-	switch sync := cmp.Or(old.Sync, &addons.SyncProgress{}); {
+	switch sync := endedSync(old, now, e.Outcome); {
+	case sync.Lifecycle == wire.LifecyclePrune && now.Rollback != nil: // no commit has caused it
+		return addons.PurposeHeal
 	case sync.Lifecycle == wire.LifecycleDelete:
 		return addons.PurposeUninstall
 	case sync.RollbackTo > 0:
@@ -116,4 +140,14 @@ func purposeOf(old, now *addons.AddonStatus, e *addons.HistoryEntry) addons.Sync
 		return addons.PurposeHeal
 	}
 	return ""
+}
+
+// endedSync returns the sync that a history entry with this outcome describes, or the zero value. A success that leaves
+// the sync unfinished is a drift correction beside it.
+func endedSync(old, now *addons.AddonStatus, outcome addons.Outcome) *addons.SyncProgress {
+	if old.Sync == nil || (outcome == addons.OutcomeSucceeded && now.Sync != nil) {
+		return &addons.SyncProgress{}
+	}
+
+	return old.Sync
 }

@@ -15,6 +15,7 @@ import (
 	"example.com/fairlead/api/addons/approve"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/account"
+	"example.com/fairlead/internal/addons/healthcheck"
 	"example.com/fairlead/internal/pkg/text"
 	"example.com/fairlead/internal/pkg/unreadable"
 	"example.com/fairlead/temporal/wire"
@@ -83,6 +84,11 @@ func (a *Activities) Claim(ctx context.Context, ref wire.AddonRef) (wire.AddonCl
 	claim.HookTimeout = o.Spec.HookLimit()
 	claim.Operation = o.Status.Operation
 	claim.Stored = fromStatus(&o.Status)
+
+	if err := a.claimUnfinished(ctx, o, &claim); err != nil {
+		return wire.AddonClaim{}, err
+	}
+
 	if claim.Deleting {
 		err = a.claimDeletion(ctx, o, &claim)
 		return claim, err
@@ -96,6 +102,31 @@ func (a *Activities) Claim(ctx context.Context, ref wire.AddonRef) (wire.AddonCl
 		claim.Problem = fmt.Sprintf("%s: choose another name, or have an administrator delete Secret %s/addon-history-%s", account.ErrForeignHistory, a.System, o.Name)
 	}
 	return claim, nil
+}
+
+// claimUnfinished fills in the fields of claim that the rest of a sync needs: its hook, health check, prunes and tests.
+func (a *Activities) claimUnfinished(ctx context.Context, o *addons.Addon, claim *wire.AddonClaim) (err error) {
+	if claim.Deleting && !claim.Uninstall {
+		return nil
+	}
+
+	claim.Prune = o.Spec.Prune
+	claim.Testable = a.testable(ctx, o)
+
+	if claim.RollbackAfter > 0 && healthcheck.Validate(o.Spec.HealthChecks) == nil {
+		claim.HealthChecks = a.specHash(addons.AddonSpec{HealthChecks: o.Spec.HealthChecks})
+	}
+
+	if o.Status.Rollback != nil {
+		inventory, _ := a.Store.Inventory(ctx, o.Name, setstore.Digest(claim.Stored.Sets.Inventory)) // the preview reports an error
+		claim.Retired = look.HasRetired(inventory)
+	}
+
+	if o.Status.Sync != nil {
+		claim.Hook, err = a.hookState(ctx, o)
+	}
+
+	return err
 }
 
 // specHash returns wire.AddonClaim.Spec. The hash is keyed, because values may hold secrets.

@@ -32,9 +32,21 @@ func (a *Activities) composeStatus(ctx context.Context, old *addons.AddonStatus,
 	for _, r := range s.Releases {
 		l.needed = append(l.needed, setstore.Digest(r.Render))
 	}
+	l.needed = append(l.needed, a.pinnedSets(ctx, in.Addon.Name, &s)...)
 	s.Fit()
 	s.Summary = new(s.Summarize())
 	return s, l, nil
+}
+
+// pinnedSets returns the sets that the unfinished sync needs, if status.sets has another plan.
+func (a *Activities) pinnedSets(ctx context.Context, name string, s *addons.AddonStatus) []setstore.Digest {
+	if s.Sync == nil || s.Sets == nil || s.Sync.Plan == s.Sets.Plan {
+		return nil
+	}
+
+	pinned, _ := a.Store.Plan(ctx, name, setstore.Digest(s.Sync.Plan)) // a lost plan is computed again
+
+	return []setstore.Digest{setstore.Digest(s.Sync.Plan), setstore.Digest(s.Sync.Render), pinned.Previous}
 }
 
 // setReady sets the Ready condition, which is true if the add-on is Synced and Healthy, and no tests are pending.

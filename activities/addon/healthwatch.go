@@ -158,7 +158,7 @@ func awaitsHealth(o *addons.Addon) bool {
 		return false
 	}
 
-	return s.Phase == addons.PhaseError && s.NextTry != nil || look.Settled(o)
+	return s.Phase == addons.PhaseError && s.NextTry != nil || s.Sync != nil || look.Settled(o)
 }
 
 func healthPeriodOf(o *addons.Addon) healthPeriod {

@@ -188,13 +188,21 @@ func trackHealthySince(s *addons.AddonStatus, now time.Time) {
 }
 
 // finishedRelease returns the release record of the sync that ends with this status update. The record's Number is
-// provisional: appendRelease may raise it. ok is false if no sync ends, if the sync was stopped, or if it only
+// provisional: appendRelease may raise it. ok is false if no sync ends, if a rollback was stopped, or if the sync only
 // corrected drift.
 func finishedRelease(old, now *addons.AddonStatus, in wire.AddonPublishInput) (r addons.ReleaseRecord, ok bool) {
-	if in.Ended == nil || in.Render == "" {
+	if in.Ended == nil {
 		return r, false
 	}
+
 	r = addons.ReleaseRecord{Revision: in.Ended.Revision, Outcome: addons.Outcome(in.Ended.Outcome), At: toTime(in.Ended.At), Render: in.Render}
+
+	// The status that records a failure or a stop may describe a newer change.
+	pinned := old.Sync != nil && old.Sync.Render != "" && old.Sync.PlanHash == in.Ended.PlanHash
+	if pinned {
+		r.Render = old.Sync.Render
+	}
+
 	switch r.Outcome {
 	case addons.OutcomeSucceeded:
 		r.Number, r.Hash, r.Description = now.ReleaseRevision, now.AppliedHash, describeSync(old, now.AppliedHash)
@@ -202,8 +210,14 @@ func finishedRelease(old, now *addons.AddonStatus, in wire.AddonPublishInput) (r
 		if old.Sync != nil && old.Sync.Hash != "" {
 			r.Hash, r.Description = old.Sync.Hash, describeSync(old, old.Sync.Hash)
 		}
+	case addons.OutcomeStopped:
+		if pinned && old.Sync.RollbackTo == 0 {
+			r.Hash = old.Sync.Hash
+			r.Description = describeSync(old, r.Hash)
+		}
 	}
-	return r, r.Description != ""
+
+	return r, r.Description != "" && r.Render != ""
 }
 
 // describeSync returns the release description, such as "install" or "rollback to 2", for a sync of the content
@@ -227,16 +241,20 @@ func describeSync(old *addons.AddonStatus, hash string) string {
 }
 
 // appendRelease assigns a revision number to a new record and appends it to the history. A retry does not add a
-// record: if the last record is a failed attempt at the same sync, the new record replaces it.
+// record: if the last record is an unfinished attempt at the same sync, the new record replaces it. A stop does not hide
+// a failure.
 func appendRelease(all []addons.ReleaseRecord, next addons.ReleaseRecord) []addons.ReleaseRecord {
 	if len(all) == 0 {
 		next.Number = max(next.Number, 1)
 		return append(all, next)
 	}
 	last := &all[len(all)-1]
-	if last.Outcome == addons.OutcomeFailed && last.Hash == next.Hash && last.Description == next.Description {
+	if last.Outcome != addons.OutcomeSucceeded && last.Hash == next.Hash && last.Description == next.Description {
 		next.Number = max(next.Number, last.Number)
-		*last = next
+		if next.Outcome != addons.OutcomeStopped || last.Outcome == addons.OutcomeStopped {
+			*last = next
+		}
+
 		return all
 	}
 	next.Number = max(next.Number, last.Number+1)
@@ -247,7 +265,7 @@ func appendRelease(all []addons.ReleaseRecord, next addons.ReleaseRecord) []addo
 // the workflow has given it up.
 func (a *Activities) endRollbackRequest(ctx context.Context, o *addons.Addon, in wire.AddonPublishInput) error {
 	number, requested := o.RollbackRequest()
-	finished := in.Ended != nil && in.Render != "" && in.Status.Sync == nil
+	finished := in.Ended != nil && in.Ended.Outcome != wire.OutcomeStopped && in.Render != "" && in.Status.Sync == nil
 	if !requested || !finished || in.Status.Rollback.Revision != number {
 		return nil
 	}

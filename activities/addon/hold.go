@@ -57,6 +57,11 @@ func (a *Activities) compareHolds(ctx context.Context, was wire.AddonHolds, sinc
 	if err != nil || !found {
 		return wire.AddonHolds{}, err
 	}
+
+	if was.Hook.Reason != "" {
+		return a.compareHook(ctx, o, was.Hook)
+	}
+
 	now, poll, err := a.checkHolds(ctx, o, was)
 	if err != nil || now != was {
 		return now, err

@@ -101,10 +101,18 @@ func (a *Activities) TidyHooks(ctx context.Context, in wire.AddonTidyInput) erro
 	_, stop := startHeartbeat(ctx)
 	defer stop()
 	o, found, err := a.get(ctx, in.Addon)
-	if err != nil || !found || len(in.Runs) == 0 {
+	if err != nil || !found {
 		return err
 	}
 	ctx = account.With(ctx, o)
+
+	switch {
+	case in.Stalled:
+		return a.deleteStalledHook(ctx, o)
+	case len(in.Runs) == 0:
+		return nil
+	}
+
 	e, err := a.loadHookEvent(ctx, o, in.Render, in.Event)
 	if err != nil {
 		return err

@@ -34,10 +34,7 @@ func (a *Activities) Preview(ctx context.Context, in wire.AddonPreviewInput) (wi
 	if o.Generation != in.Generation {
 		return wire.AddonPreview{}, fmt.Errorf("%w: Addon %s has generation %d, not %d", outcome.ErrSuperseded, in.Addon, o.Generation, in.Generation)
 	}
-	observed, err := a.Look.Look(ctx, o)
-	if err == nil {
-		err = a.continueRelease(ctx, o, observed.Plan)
-	}
+	observed, err := a.observe(ctx, o, in.Pinned)
 	if err != nil {
 		return wire.AddonPreview{}, unplanned.Retain(err, permanentIfRefusal(o, classify(err)))
 	}
@@ -47,12 +44,15 @@ func (a *Activities) Preview(ctx context.Context, in wire.AddonPreviewInput) (wi
 		out.Cause = describeCause(o, out.Revision)
 	}
 
-	if observed.ToDo() && observed.Lifecycle != look.None && observed.Rollback.Revision == 0 {
+	// A pinned render has passed these gates, whereas the dependencies' newest commit concerns a newer change.
+	appliesSource := observed.ToDo() && observed.Rollback.Revision == 0 && !in.Pinned
+	if appliesSource && observed.Lifecycle != look.None {
 		if out.Waits, err = a.signalLaggingDependencies(ctx, o); err != nil {
 			return wire.AddonPreview{}, classify(err)
 		}
 	}
-	if observed.ToDo() && observed.Rollback.Revision == 0 && isNewContent(o, observed) {
+
+	if appliesSource && isNewContent(o, observed) {
 		if err := a.awaitDependencyChanges(ctx, o, &out); err != nil {
 			return wire.AddonPreview{}, err
 		}
@@ -61,7 +61,7 @@ func (a *Activities) Preview(ctx context.Context, in wire.AddonPreviewInput) (wi
 		out.EjectRefusal = a.ejectRefusal(ctx, o)
 	}
 	// A hold reads the stored render, so store it first.
-	if err := a.storeSets(ctx, o.Name, observed, &out); err != nil {
+	if err := a.storeSets(ctx, o, observed, &out); err != nil {
 		return wire.AddonPreview{}, classify(err)
 	}
 	if mayBeHeld(o, observed) {
@@ -69,6 +69,26 @@ func (a *Activities) Preview(ctx context.Context, in wire.AddonPreviewInput) (wi
 	}
 
 	return withRejectionFirst(out), err
+}
+
+// observe plans the source, or else the pinned render.
+func (a *Activities) observe(ctx context.Context, o *addons.Addon, pinned bool) (*look.Look, error) {
+	if pinned {
+		observed, err := a.Look.Pinned(ctx, o)
+
+		return observed, classifyLost(err)
+	}
+
+	observed, err := a.Look.Look(ctx, o)
+	if err != nil {
+		return nil, err
+	}
+
+	if observed.RenderDigest == "" && observed.Rollback.Revision == 0 && isNewContent(o, observed) {
+		observed.Render.Tests = a.renderTests(ctx, o, observed.Render)
+	}
+
+	return observed, a.continueRelease(ctx, o, observed.Plan)
 }
 
 // withRejectionFirst drops the wait for a dependency's change from a plan that a followed cluster has rejected. The status
@@ -153,7 +173,8 @@ func wireHook(event manifest.Event, h manifest.Hook) wire.AddonHook {
 
 // storeSets stores the render, inventory and plan that are not stored yet, and records their digests in out. A
 // plan is stored only if it has work to do.
-func (a *Activities) storeSets(ctx context.Context, name string, observed *look.Look, out *wire.AddonPreview) error {
+func (a *Activities) storeSets(ctx context.Context, o *addons.Addon, observed *look.Look, out *wire.AddonPreview) error {
+	name := o.Name
 	if observed.RenderDigest == "" {
 		d, err := a.Store.PutRender(ctx, name, observed.Render)
 		if err != nil {
@@ -181,7 +202,9 @@ func (a *Activities) storeSets(ctx context.Context, name string, observed *look.
 	if out.Plan != "" {
 		return nil
 	}
-	d, err := a.Store.PutPlan(ctx, name, kept.Plan{Plan: *observed.Plan, Render: observed.RenderDigest, Previous: observed.Previous, Made: observed.Made})
+	d, err := a.Store.PutPlan(ctx, name, kept.Plan{
+		Plan: *observed.Plan, Render: observed.RenderDigest, Previous: observed.Previous, Made: observed.Made, HealthChecks: a.validHealthChecks(ctx, o),
+	})
 	out.Plan = string(d)
 	return err
 }

@@ -65,6 +65,7 @@ func (a *Activities) publish(ctx context.Context, o *addons.Addon, in wire.Addon
 	}
 
 	nameWorkflows(ctx, old, &status, in.Ended)
+	pinDefinition(o, old, &status)
 	status.Fit()
 	if in.Ended != nil {
 		a.attributeSync(ctx, o, old, &status)

@@ -77,7 +77,7 @@ func syncEndEvents(old, now *addons.AddonStatus, end *wire.AddonSyncEnd) []event
 }
 
 func successEvents(old, now *addons.AddonStatus, end *wire.AddonSyncEnd) []events.Event {
-	sync := cmp.Or(old.Sync, &addons.SyncProgress{})
+	sync := endedSync(old, now, addons.OutcomeSucceeded)
 	switch {
 	case sync.RollbackTo > 0 && now.Rollback != nil:
 		return []events.Event{events.Normal(eventRolledBack, text.Joined(end.Revision, end.Message))}

@@ -14,6 +14,7 @@ import (
 
 	"example.com/fairlead/activities/addon/hooks"
 	"example.com/fairlead/activities/addon/internal/optional"
+	"example.com/fairlead/activities/addon/kept"
 	"example.com/fairlead/activities/addon/manifest"
 	"example.com/fairlead/activities/addon/setstore"
 	"example.com/fairlead/activities/outcome"
@@ -41,7 +42,9 @@ func (a *Activities) RunTests(ctx context.Context, in wire.AddonTestInput) (wire
 	if err != nil {
 		return wire.AddonTested{}, err
 	}
-	if t := o.Status.Tests; o.Generation != in.Generation || t == nil || t.Result != addons.TestsPending || t.Run != in.Run {
+
+	edited := in.Generation != 0 && o.Generation != in.Generation
+	if t := o.Status.Tests; edited || t == nil || t.Result != addons.TestsPending || t.Run != in.Run {
 		return wire.AddonTested{}, fmt.Errorf("%w: test run %d of Addon %s is not due", outcome.ErrSuperseded, in.Run, in.Addon)
 	}
 	ctx = account.With(ctx, o)
@@ -128,12 +131,55 @@ func (a *Activities) loadTests(ctx context.Context, o *addons.Addon) (*hookEvent
 	if !ok {
 		return nil, permanent{fmt.Errorf("%T cannot render tests", a.Look.Sources)}
 	}
+
+	// A new render sees the cluster as the release has left it, so the stored tests are only the fallback.
 	tests, err := sources.Tests(ctx, o, applied)
+	if err != nil && applied.Tests != nil {
+		var stored manifest.Set
+
+		stored, err = manifest.Decode(applied.Tests)
+		tests = stored.Hooks
+	}
+
 	if err != nil {
 		return nil, err
 	}
 	applied.Set.Hooks = slices.Concat(applied.Set.Hooks, tests) // so that the tests' own Secrets are masked too
 	return a.newHookEvent(ctx, o, applied.Set, eventTest, tests)
+}
+
+// renderTests returns kept.Render.Tests for a new render. An error is reported when the tests are due.
+func (a *Activities) renderTests(ctx context.Context, o *addons.Addon, render kept.Render) []byte {
+	sources, ok := a.Look.Sources.(optional.Tester)
+	if !ok || !o.Spec.Test || render.Release.Revision == 0 { // a folder's render has its tests already
+		return nil
+	}
+
+	tests, err := sources.Tests(ctx, o, render)
+	if err != nil {
+		return nil
+	}
+
+	encoded, _ := manifest.Encode(manifest.Set{Hooks: tests}) // the hooks were decoded from JSON
+
+	return encoded
+}
+
+// testable returns wire.AddonClaim.Testable.
+func (a *Activities) testable(ctx context.Context, o *addons.Addon) string {
+	current := o.Status.CurrentRelease()
+	if _, rollsBack := o.RollbackRequest(); rollsBack || !o.Spec.Test || current == nil || current.Tests != addons.TestsPending {
+		return ""
+	}
+
+	applied, err := a.Store.Render(ctx, o.Name, setstore.Digest(current.Render))
+	needsSource := applied.Tests == nil && applied.Release.Revision > 0
+
+	if err != nil || needsSource || (testsMayRollBack(o) && a.refuseIfFrozen(ctx, o) != nil) {
+		return ""
+	}
+
+	return current.Revision
 }
 
 func testRun(h manifest.Hook, result wire.AddonHookResult, now time.Time) wire.AddonHookRun {

@@ -19,6 +19,7 @@ import (
 	"example.com/fairlead/activities/addon/setstore"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/account"
+	"example.com/fairlead/internal/addons/healthcheck"
 	"example.com/fairlead/internal/addons/promotion/workload"
 	"example.com/fairlead/temporal/wire"
 )
@@ -42,6 +43,7 @@ func (a *Activities) VerifyUpgrade(ctx context.Context, in wire.AddonVerifyInput
 	if err != nil {
 		return wire.AddonHealth{}, err
 	}
+	o.Spec.HealthChecks = a.validHealthChecks(ctx, o)
 	ctx = account.With(ctx, o)
 	inventory, err := a.Look.Inventory(ctx, o.Name, setstore.Digest(in.Inventory))
 	if err != nil {
@@ -76,6 +78,18 @@ func (a *Activities) VerifyUpgrade(ctx context.Context, in wire.AddonVerifyInput
 	}
 
 	return out, err
+}
+
+// validHealthChecks returns spec.healthChecks, or those of the pinned plan if an edit has made them invalid. A typo must
+// not roll back a healthy upgrade.
+func (a *Activities) validHealthChecks(ctx context.Context, o *addons.Addon) []addons.HealthCheck {
+	if o.Status.Sync == nil || healthcheck.Validate(o.Spec.HealthChecks) == nil {
+		return o.Spec.HealthChecks
+	}
+
+	pinned, _ := a.Store.Plan(ctx, o.Name, setstore.Digest(o.Status.Sync.Plan)) // without it, the built-in rules apply
+
+	return pinned.HealthChecks
 }
 
 // changedSpecs returns the objects whose spec a rollback would change. It returns none if a render is lost.

@@ -29,7 +29,7 @@ const (
 	waitingForWindow       = "Window"
 )
 
-const testsPending = "Pending"
+const phaseSyncing, testsPending = "Syncing", "Pending"
 
 // syncWatcher polls an add-on until the approved sync finishes.
 type syncWatcher struct {
@@ -109,6 +109,7 @@ func (w *syncWatcher) ended(a client.AddonDetails) (bool, error) {
 	}
 	switch last := w.outcome(a.History); {
 	case last == client.AddonSync{}:
+	case last.Outcome == client.SyncStopped && a.WaitingFor == waitingForFreeze: // the sync resumes afterwards
 	case last.Outcome != client.SyncSucceeded:
 		return true, fmt.Errorf("the sync of add-on %s %s: %s", w.name, describeOutcome(last.Outcome), sanitize(last.Message))
 	case a.Rollback != nil && !a.Rollback.Automatic: // the rollback succeeded; do not wait for Synced, because the add-on stays OutOfSync
@@ -134,6 +135,7 @@ func (w *syncWatcher) outcome(history []client.AddonSync) client.AddonSync {
 // stopped reports whether the add-on has stopped for a reason that a short wait does not end.
 func (w *syncWatcher) stopped(a client.AddonDetails) (bool, error) {
 	switch {
+	case a.Phase == phaseSyncing: // any wait is that of a newer change
 	case awaitsApproval(a) && w.retried != nil:
 		return true, fmt.Errorf("add-on %s has recovered, and is %s: review the plan with fairlead addon diff %s", w.name, describePhase(a.Addon), w.name)
 	case awaitsApproval(a) && a.Plan.Hash != w.approved.Plan:

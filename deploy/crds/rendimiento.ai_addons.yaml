@@ -2166,8 +2166,8 @@ spec:
                     pattern: ^[0-9-]{10}T[0-9:]{8}([.,][0-9]+)?(Z|[+-]([01][0-9]|2[0-4]):([0-5][0-9]|60))$
                     type: string
                   waitingFor:
-                    description: waitingFor is Approval, Dependencies, Health, Resume,
-                      Retry, or the reason of status.hold.
+                    description: waitingFor is Approval, Dependencies, Health, Hook,
+                      Resume, Retry, or the reason of status.hold.
                     maxLength: 16
                     type: string
                 type: object
@@ -2183,6 +2183,31 @@ spec:
                     format: int32
                     maximum: 2147483647
                     minimum: -2147483648
+                    type: integer
+                  changes:
+                    description: changes summarizes the whole plan, including the
+                      part that is already applied.
+                    maxLength: 1024
+                    type: string
+                  commit:
+                    description: commit is the commit of source.git that was read
+                      for that render.
+                    maxLength: 64
+                    type: string
+                  definedBy:
+                    description: definedBy has the ID, author and subject of the commit
+                      that had last changed the Addon when the sync began.
+                    maxLength: 512
+                    type: string
+                  failure:
+                    description: failure is the start of the error of the last attempt,
+                      until the next one begins.
+                    maxLength: 512
+                    type: string
+                  generation:
+                    description: generation is the metadata.generation that the sync
+                      applies.
+                    format: int64
                     type: integer
                   hash:
                     description: hash identifies the content being synced.
@@ -2203,6 +2228,16 @@ spec:
                       rollback or delete. Any other value runs no hooks.'
                     maxLength: 16
                     type: string
+                  next:
+                    description: next is the source revision of a newer change that
+                      waits behind this sync.
+                    maxLength: 512
+                    type: string
+                  plan:
+                    description: plan is the digest of the plan that the sync applies,
+                      even if status.plan shows a newer one.
+                    maxLength: 64
+                    type: string
                   planHash:
                     description: planHash identifies the plan that was approved.
                     maxLength: 80
@@ -2221,6 +2256,15 @@ spec:
                     maximum: 2147483647
                     minimum: -2147483648
                     type: integer
+                  render:
+                    description: render is the digest of the rendered manifests that
+                      the sync applies.
+                    maxLength: 64
+                    type: string
+                  revision:
+                    description: revision is the source revision of that render.
+                    maxLength: 512
+                    type: string
                   rollbackTo:
                     description: rollbackTo is the number of the revision in status.releases
                       that a rollback restores.
@@ -2242,6 +2286,10 @@ spec:
                     description: who is the approver. Empty for an automatic sync.
                     maxLength: 253
                     type: string
+                  writing:
+                    description: writing is true once the pre hooks have finished,
+                      and objects may have been written.
+                    type: boolean
                 required:
                 - id
                 type: object

@@ -98,6 +98,15 @@ type AddonClaim struct {
 	Approver    Approver `json:"approver,omitzero"`
 	// HookTimeout limits the duration of each hook.
 	HookTimeout time.Duration `json:"hookTimeout,omitempty"`
+	// Hook is the state of the next hook of an unfinished sync. Its Reason is one of the Hook constants.
+	Hook AddonHold `json:"hook,omitzero"`
+	// Prune is spec.prune. Retired is true if the add-on is rolled back, and has postponed prunes.
+	Prune   bool `json:"prune,omitempty"`
+	Retired bool `json:"retired,omitempty"`
+	// HealthChecks identifies spec.healthChecks. It is empty if they are invalid.
+	HealthChecks string `json:"healthChecks,omitempty"`
+	// Testable is the revision of the applied release, if its pending tests may run now, and need no source.
+	Testable string `json:"testable,omitempty"`
 	// Test is true if the chart's tests run once a release is healthy.
 	Test bool `json:"test,omitempty"`
 	// RollbackRequest is the Helm release revision that a user asked to roll back to, or zero.
@@ -251,7 +260,7 @@ type AddonSync struct {
 	ID string `json:"id"`
 	// Lifecycle is one of the Lifecycle constants, and selects the hooks to run. If it is empty, no hooks run.
 	Lifecycle string `json:"lifecycle,omitempty"`
-	// Hash identifies the rendered content. If the content changes, a new sync starts.
+	// Hash identifies the rendered content.
 	Hash string `json:"hash,omitempty"`
 	// PlanHash identifies the plan that the sync may apply. It is empty until a plan has passed the approval
 	// checks.
@@ -271,6 +280,22 @@ type AddonSync struct {
 	// HealthyBy is the Unix time by which an upgrade must be healthy; otherwise it is rolled back. HealthyBy is
 	// zero until the upgrade is applied.
 	HealthyBy int64 `json:"healthyBy,omitempty"`
+
+	// Plan and Render are the digests of what the sync applies, whichever plan the status shows. Revision, Commit and
+	// Generation say what they were rendered from, and Changes is the summary of the whole plan. Plan versions before 10
+	// set none of the fields from here on.
+	Plan       string `json:"plan,omitempty"`
+	Render     string `json:"render,omitempty"`
+	Revision   string `json:"revision,omitempty"`
+	Commit     string `json:"commit,omitempty"`
+	Generation int64  `json:"generation,omitempty"`
+	Changes    string `json:"changes,omitempty"`
+	// Writing is true once the pre hooks have finished, and objects may have been written.
+	Writing bool `json:"writing,omitempty"`
+	// Failure is the start of the error of the last attempt, until the next one begins.
+	Failure string `json:"failure,omitempty"`
+	// Next is the revision of a newer change that waits behind this sync.
+	Next string `json:"next,omitempty"`
 }
 
 // Lifecycles of a sync. The lifecycle determines which Helm hooks run.

@@ -8,6 +8,18 @@ const ActivityAddonHold = "AwaitHold"
 // HoldFreeze is the reason of the hold that also interrupts a running sync. It matches the API type.
 const HoldFreeze = "Freeze"
 
+// States of the next hook of an unfinished sync.
+const (
+	// HookNone means that the hook has not been created, has failed, or has exceeded its timeout.
+	HookNone = "None"
+	// HookWorking means that no other operation may start a hook or write.
+	HookWorking = "Working"
+	// HookStalled means that the hook's pods cannot start, or keep failing.
+	HookStalled = "Stalled"
+	// HookFinished means that the hook has succeeded, but the status does not record that yet.
+	HookFinished = "Finished"
+)
+
 // AddonHold is one reason why a plan or an uninstall waits. The zero value means none.
 type AddonHold struct {
 	Reason  string `json:"reason,omitempty"`
@@ -36,6 +48,8 @@ type AddonHolds struct {
 	// Note says what the followed clusters could not vouch for, if they do not hold the plan.
 	Note string `json:"note,omitempty"`
 
+	// Hook, in the input of ActivityAddonHold, is an AddonClaim.Hook. The activity then polls only that.
+	Hook AddonHold `json:"hook,omitzero"`
 	// WaitingSince, in the input of ActivityAddonHold, allows the result StillWaiting.
 	WaitingSince time.Time `json:"waitingSince,omitzero"`
 }

@@ -12,6 +12,9 @@ type AddonPreviewInput struct {
 	ResourceVersion string `json:"resourceVersion,omitempty"`
 	// Suspended requests the plan of a suspended add-on, for display. The result has only Plan and PlanHash.
 	Suspended bool `json:"suspended,omitempty"`
+	// Pinned requests the plan of a stored render instead of the source's: that of the unfinished sync, or else the
+	// applied one. If that render is missing, the preview fails with FailureLost.
+	Pinned bool `json:"pinned,omitempty"`
 }
 
 // AddonPreview describes the rendered source and the plan to sync it.
@@ -208,6 +211,9 @@ type AddonTidyInput struct {
 	// Runs holds the run IDs of the event's hooks that ran, in order. If Failed is true, the last one failed.
 	Runs   []string `json:"runs"`
 	Failed bool     `json:"failed,omitempty"`
+	// Stalled deletes the hook of the unfinished sync instead. If that hook works again, the activity fails with
+	// FailureSuperseded.
+	Stalled bool `json:"stalled,omitempty"`
 }
 
 // AddonSettleInput is the input of ActivityAddonSettle, which returns when the objects' health differs from
@@ -233,7 +239,7 @@ type AddonVerifyInput struct {
 // AddonTestInput is the input of ActivityAddonTest, which runs the test hooks of the applied release.
 type AddonTestInput struct {
 	Addon AddonRef `json:"addon"`
-	// Generation is as in AddonPreviewInput. Run is AddonTests.Run.
+	// Generation, if set, is as in AddonPreviewInput. Run is AddonTests.Run.
 	Generation int64 `json:"generation"`
 	Run        int64 `json:"run"`
 }

@@ -103,10 +103,13 @@ func TestRetryOfAManualSyncStopsAtThePlan(t *testing.T) {
 		state := o.runOnce(t, nil, nil)
 		o.fail = nil
 
-		env := environment()
-		o.register(env)
-		env.RegisterDelayedCallback(func() { env.SignalWorkflow(wire.SignalSync, nil) }, time.Second)
-		env.ExecuteWorkflow(Workflow, Input{Addon: ref, Version: version, State: state})
+		next := o.runInput(t, Input{Addon: ref, Version: version, State: state}, func(env *testsuite.TestWorkflowEnvironment) {
+			env.RegisterDelayedCallback(func() { env.SignalWorkflow(wire.SignalSync, nil) }, time.Second)
+		})
+		if next.Dirty { // an old run only writes the request
+			o.runInput(t, next, nil)
+		}
+
 		o.expectPhase(t, wire.AddonOutOfSync)
 
 		if o.claim.Approve != wire.NoPlan {

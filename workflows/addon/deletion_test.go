@@ -29,6 +29,20 @@ func TestUninstall(t *testing.T) {
 		}
 		o.expectCalls(t, claimed, wire.ActivityAddonRelease)
 	})
+	t.Run("an eject precedes the release", func(t *testing.T) {
+		o, state := synced()
+		o.claim.Eject = true
+		o.runOnce(t, state, wake)
+		o.expectCalls(t, claimed, wire.ActivityAddonEject, wire.ActivityAddonRelease)
+	})
+	t.Run("cleans up after a hook of an earlier attempt", func(t *testing.T) {
+		o, _ := synced()
+		o.claim.Uninstall = true
+		o.claim.Hooks = hooks[:1]
+		o.claim.Stored.Sync = &wire.AddonSync{ID: "d", Lifecycle: wire.LifecycleDelete, Pre: 1}
+		o.runOnce(t, nil, nil)
+		o.expectCalls(t, claimed, published, tidied, published, wire.ActivityAddonRemove, wire.ActivityAddonRelease)
+	})
 	t.Run("runs hooks around the removal", func(t *testing.T) {
 		o, state := synced()
 		o.claim.Uninstall, o.claim.Hooks = true, hooks

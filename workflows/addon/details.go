@@ -20,15 +20,15 @@ func (r *run) index(ctx workflow.Context, status wire.AddonStatus) error {
 }
 
 func progressOf(status wire.AddonStatus) operation.Progress {
-	return operation.Progress{Phase: status.Phase, Healthy: status.Health.Status == wire.Healthy}
+	return operation.Progress{Phase: status.Phase, Healthy: status.Health.Status == wire.Healthy, Plan: status.PlanHash}
 }
 
 func upsert(ctx workflow.Context, p operation.Progress) error {
 	return workflow.UpsertTypedSearchAttributes(ctx, wire.KeyAddonPhase.ValueSet(p.Phase), wire.KeyHealthy.ValueSet(p.Healthy))
 }
 
-// setDetails updates the workflow's current details in the Temporal UI.
-func (r *run) setDetails(ctx workflow.Context, next Step) {
+// setDetails updates the workflow's current details in the Temporal UI. next says what the workflow does now.
+func (r *run) setDetails(ctx workflow.Context, next string) {
 	st := r.state.Stored
 	facts := operation.Facts{"Add-on: " + r.addon.String()}
 	facts.Add("phase", st.Phase)
@@ -45,14 +45,17 @@ func (r *run) setDetails(ctx workflow.Context, next Step) {
 		facts.Add("last error", f.Message)
 	}
 
-	facts.Add("next", r.describeStep(next))
+	facts.Add("next", next)
 	workflow.SetCurrentDetails(ctx, facts.Markdown()+r.approvalCommand(ctx))
 }
 
 // approvalCommand returns the command that approves the waiting plan, in Markdown, or "" if no plan waits.
 func (r *run) approvalCommand(ctx workflow.Context) string {
 	st := r.state.Stored
-	if st.PlanHash == "" || (st.Phase != wire.AddonOutOfSync && st.Hold.Reason != "Follow") {
+	offered := st.Phase == wire.AddonSyncing && st.Sync != nil && st.Sync.PlanHash != "" && st.Sync.PlanHash != st.PlanHash
+	waits := offered || st.Phase == wire.AddonOutOfSync || st.Hold.Reason == "Follow"
+
+	if st.PlanHash == "" || !waits {
 		return ""
 	}
 
@@ -66,26 +69,15 @@ func describeCounts(c wire.AddonCounts) string {
 	return fmt.Sprintf("%d to create, %d to update, %d to replace, %d to prune, %d unchanged", c.Create, c.Update, c.Replace, c.Prune, c.Unchanged)
 }
 
-func (r *run) describeStep(s Step) string {
-	switch s.Kind {
-	case Park:
-		if f := r.state.Failure; f != nil {
-			return "retry at " + f.Until.UTC().Format("15:04:05") + " UTC, or at the next change"
-		}
-		if hold := r.state.Stored.Hold; hold.Reason != "" {
-			return "wait: " + hold.Message
-		}
-		return "wait for a change"
-	case Publish:
-		return "publish " + headline(s.Status)
-	case Apply:
-		return asRollback(r.state.Work.Preview, applySummaries[s.Part])
-	case Verify:
-		return "wait until the upgrade is healthy, or roll back at " + s.Until.Format("15:04:05") + " UTC"
-	case Hook:
-		return "the " + s.Hook.Event + " hook " + s.Hook.Kind + " " + s.Hook.Name
+func (s *State) describeWait() string {
+	switch {
+	case s.Failure != nil:
+		return "retry at " + s.Failure.Until.UTC().Format("15:04:05") + " UTC, or at the next change"
+	case s.Stored.Hold.Reason != "":
+		return "wait: " + s.Stored.Hold.Message
 	}
-	return strings.ToLower(string(s.Kind))
+
+	return "wait for a change"
 }
 
 // maxHeadline bounds a status's headline, in runes. The Temporal UI's timeline draws it beside the activity's name and

@@ -1,11 +1,13 @@
+// Package addon implements the workflows of one Addon. Workflow decides, and an operation acts.
+//
+// Workflow claims (reads) the Addon, previews its source, and applies the gates of stop.go; see decide.go. It then
+// publishes (writes the status with) what the add-on waits for, or starts one operation as a child workflow: SyncAddon,
+// RollBackAddon or UninstallAddon. Only the workflow that holds the State publishes. An idle add-on adds no history events.
+//
+// An operation pins its plan in status.sync (pin.go), and runs its steps in order. Each step calls an activity of
+// activities/addon, and is skipped if the status records it as finished. A newer change is only a candidate
+// (candidate.go), which takes over at a safe point (watch.go). However the steps end, the operation leaves through exit.go.
+//
+// To add a reason why a plan waits, declare it in stop.go, and add a row to stopCases and to the table in
+// docs/addons/reference.md#why-a-plan-waits.
 package addon
-
-// The lifecycle has three operations: SyncAddon in sync.go, RollBackAddon in rollback.go and UninstallAddon in
-// uninstall.go. Each file chooses the operation's steps, and says when it starts and how it ends. An operation is a child
-// workflow that runs the same loop as Workflow; operation.go passes the state to it and back.
-//
-// That loop calls Next in plan.go. Next first calls stopOf in stop.go, the only function that decides whether a plan must wait.
-// That returns the reason, which has a phase, a name for status.summary.waitingFor and what overrides it. To add a
-// reason, declare it there, and add a row to stopCases and to the table in docs/addons/reference.md#why-a-plan-waits.
-//
-// execute.go runs each step, by calling an activity of activities/addon.

@@ -3,6 +3,7 @@ package addon
 import (
 	"context"
 	"fmt"
+	"strings"
 	"sync"
 	"time"
 
@@ -17,6 +18,9 @@ var (
 	ref = wire.AddonRef{Name: "demo", UID: "u1"}
 	now = time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 )
+
+// typo is content that cannot be rendered.
+const typo = "typo"
 
 // fake implements the workflow's activities for one Addon, its source and a cluster.
 type fake struct {
@@ -43,6 +47,8 @@ type fake struct {
 	removalFails string
 
 	calls []string
+	// deployed lists the content that syncs have applied.
+	deployed []string
 	// statuses are the published phases and messages.
 	statuses []string
 	history  []wire.AddonSyncEnd
@@ -61,6 +67,8 @@ type fake struct {
 	slow func(ctx context.Context, name string)
 	// verify, if set, decides each result of the check of an upgrade.
 	verify func(in wire.AddonVerifyInput) wire.AddonHealth
+	// adjust, if set, changes each preview.
+	adjust func(p *wire.AddonPreview)
 	// lost is a plan that is missing from the set store.
 	lost string
 	// apply, if set, overrides the result of an apply by returning non-nil.
@@ -69,7 +77,7 @@ type fake struct {
 
 func newFake() *fake {
 	return &fake{
-		claim:   wire.AddonClaim{Generation: 1, Inputs: "in1", HookTimeout: time.Minute},
+		claim:   wire.AddonClaim{Generation: 1, Inputs: "in1", HookTimeout: time.Minute, Hook: wire.AddonHold{Reason: wire.HookNone}},
 		content: "v1", health: wire.AddonHealth{Status: wire.Healthy},
 	}
 }
@@ -86,22 +94,31 @@ func (o *fake) do(name string) error {
 }
 
 // preview builds the preview, with readable strings as hashes.
-func (o *fake) preview() wire.AddonPreview {
+func (o *fake) preview(pinned bool) wire.AddonPreview {
+	st := o.claim.Stored
+	content := o.content
+
+	if pinned && st.Sync != nil {
+		content = st.Sync.Hash
+	} else if pinned {
+		content = st.AppliedHash
+	}
+
 	p := wire.AddonPreview{
-		Revision: "demo-" + o.content, Hash: o.content, Render: "render-" + o.content,
+		Revision: "demo-" + content, Hash: content, Render: "render-" + content,
 		Blocked: o.blocked, Adopts: o.adopts, Mass: o.mass, Health: o.health, Retired: o.retired,
 	}
-	st := o.claim.Stored
-	if st.Sync != nil && st.Rollback.Automatic {
+
+	if st.Sync != nil && st.Sync.RollbackTo > 0 && st.Rollback.Automatic {
 		return o.previewRollback(st.Rollback)
 	}
 	if n := o.claim.RollbackRequest; n > 0 {
-		p = o.previewRollback(wire.AddonRollback{Revision: n, SourceHash: o.content})
+		p = o.previewRollback(wire.AddonRollback{Revision: n, SourceHash: content})
 		p.Hooks = []wire.AddonHook{{Event: "post-rollback", Kind: "Job", Name: "seed", Works: true}}
 		return p
 	}
-	p.Held = st.Rollback.SourceHash == o.content
-	p.Lifecycle = o.lifecycle()
+	p.Held = st.Rollback.SourceHash == content
+	p.Lifecycle = o.lifecycle(content)
 	if p.Lifecycle != "" {
 		for _, h := range o.hooks {
 			h.Event += p.Lifecycle
@@ -111,33 +128,33 @@ func (o *fake) preview() wire.AddonPreview {
 	switch {
 	case o.live == "":
 		p.Writes, p.Counts.Create = 4, 4
-	case o.live != o.content || o.drifted > 0:
+	case o.live != content || o.drifted > 0:
 		p.Writes, p.Counts.Update, p.Counts.Unchanged = 1+o.drifted, int32(1+o.drifted)-o.replace, 3
 		p.Counts.Replace = o.replace
 	default:
 		p.Counts.Unchanged = 4
-		if st.Sets.Inventory == "before-"+o.content {
-			p.Inventory = "exact-" + o.content
+		if st.Sets.Inventory == "before-"+content {
+			p.Inventory = "exact-" + content
 		}
 	}
 	if p.Writes > 0 || len(p.Hooks) > 0 || p.Blocked != "" {
-		p.PlanHash = fmt.Sprintf("plan-%s-over-%s-%d", o.content, o.live, o.drifted)
+		p.PlanHash = fmt.Sprintf("plan-%s-over-%s-%d", content, o.live, o.drifted)
 		if p.Plan = "stored-" + p.PlanHash; p.Plan == o.lost {
 			p.Plan += "-again"
 		}
 		p.Summary = fmt.Sprintf("%d objects", p.Writes)
-		p.Inventory, p.Holds = "before-"+o.content, o.holds
+		p.Inventory, p.Holds = "before-"+content, o.holds
 	}
 	return p
 }
 
-func (o *fake) lifecycle() string {
+func (o *fake) lifecycle(content string) string {
 	switch st := o.claim.Stored; {
-	case st.Sync != nil && st.Sync.Hash == o.content:
+	case st.Sync != nil && st.Sync.Hash == content:
 		return st.Sync.Lifecycle
 	case !st.Adopted:
 		return wire.LifecycleInstall
-	case st.AppliedHash != o.content:
+	case st.AppliedHash != content:
 		return wire.LifecycleUpgrade
 	}
 	return ""
@@ -180,7 +197,17 @@ func (o *fake) register(env registry) {
 		if in.Generation != o.claim.Generation {
 			return wire.AddonPreview{}, failure(wire.FailureSuperseded)
 		}
-		return o.preview(), nil
+
+		p := o.preview(in.Pinned)
+		if p.Hash == typo {
+			return p, failure(wire.FailurePermanent)
+		}
+
+		if o.adjust != nil {
+			o.adjust(&p)
+		}
+
+		return p, nil
 	})
 	add(wire.ActivityAddonPublish, o.publish)
 	add(wire.ActivityAddonApply, o.applied)
@@ -193,14 +220,22 @@ func (o *fake) register(env registry) {
 		defer o.mu.Unlock()
 
 		was.WaitingSince = time.Time{}
-		if o.holds == was {
+		if o.holds == was || (was.Hook.Reason != "" && was.Hook == o.claim.Hook) {
 			return wire.StillWaiting{For: "the hold", After: 200 * time.Millisecond}, err
 		}
 
 		return o.holds, err
 	})
 	add(wire.ActivityAddonHook, o.runHook)
-	add(wire.ActivityAddonTidy, func(ctx context.Context, _ wire.AddonTidyInput) error {
+	add(wire.ActivityAddonTidy, func(ctx context.Context, in wire.AddonTidyInput) error {
+		if in.Stalled {
+			o.mu.Lock()
+			o.claim.Hook.Reason = wire.HookNone
+			o.mu.Unlock()
+
+			return o.do(deletedStalled)
+		}
+
 		if o.slow != nil {
 			o.slow(ctx, wire.ActivityAddonTidy)
 		}
@@ -208,8 +243,12 @@ func (o *fake) register(env registry) {
 		return o.do(wire.ActivityAddonTidy)
 	})
 	add(wire.ActivityAddonEject, func(context.Context, wire.AddonRef) error { return o.do(wire.ActivityAddonEject) })
-	add(wire.ActivityAddonVerify, func(_ context.Context, in wire.AddonVerifyInput) (wire.AddonHealth, error) {
+	add(wire.ActivityAddonVerify, func(ctx context.Context, in wire.AddonVerifyInput) (wire.AddonHealth, error) {
 		err := o.do(wire.ActivityAddonVerify)
+		if o.slow != nil {
+			o.slow(ctx, wire.ActivityAddonVerify)
+		}
+
 		o.mu.Lock()
 		defer o.mu.Unlock()
 
@@ -325,8 +364,12 @@ func (o *fake) applied(_ context.Context, in wire.AddonApplyInput) (wire.AddonAp
 		o.live, o.health = "v1", wire.AddonHealth{Status: wire.Healthy}
 		return wire.AddonApplied{Inventory: "exact-v1", Written: 1, Health: o.health}, nil
 	}
-	o.live, o.drifted = o.content, 0
-	return wire.AddonApplied{Inventory: "exact-" + o.content, Written: 4, Health: o.health}, nil
+
+	o.live = strings.Split(in.Plan, "-")[2]
+	o.drifted = 0
+	o.deployed = append(o.deployed, o.live)
+
+	return wire.AddonApplied{Inventory: "exact-" + o.live, Written: 4, Health: o.health}, nil
 }
 
 func (o *fake) runHook(ctx context.Context, in wire.AddonHookInput) (wire.AddonHookResult, error) {

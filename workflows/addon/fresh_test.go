@@ -26,20 +26,22 @@ func TestHealthCheckWithoutAResultStartsNoRollback(t *testing.T) {
 }
 
 func TestTestsGetANewRunAfterAFreeze(t *testing.T) {
-	health, c := wire.AddonHealth{Status: wire.Healthy}, wire.AddonClaim{Test: true}
-	s := State{
-		Version: Version,
-		Stored:  wire.AddonStatus{Sequence: 7, Adopted: true, AppliedHash: "v2", Health: health, Tests: wire.AddonTests{Result: wire.TestsPending, Run: 7}},
-		Work:    Work{Preview: &wire.AddonPreview{Hash: "v2", Health: health, Holds: wire.AddonHolds{Schedule: wire.AddonHold{Reason: wire.HoldFreeze}}}},
+	w := installedWorld().withoutChanges()
+	w.Test = true
+	w.plan.Health.Status = wire.Healthy
+	w.plan.Holds.Schedule.Reason = wire.HoldFreeze
+	w.State.Stored = wire.AddonStatus{Sequence: 7, Adopted: true, AppliedHash: "v1", Health: w.plan.Health, Tests: wire.AddonTests{Result: wire.TestsPending, Run: 7}}
+
+	w.State.Stored = w.published()
+	if _, runs := w.testsDuring(w.AddonClaim, w.job()); runs || w.State.Stored.WaitingFor != wire.HoldFreeze {
+		t.Fatalf("the tests run: %t, waitingFor = %q; want a wait for the freeze", runs, w.State.Stored.WaitingFor)
 	}
-	s.Stored = Next(s, c, now).Status
-	if got := Next(s, c, now).Kind; got != Park || s.Stored.WaitingFor != wire.HoldFreeze {
-		t.Fatalf("step = %s, waitingFor = %q, want Park and Freeze", got, s.Stored.WaitingFor)
-	}
-	s.Work.Preview.Holds = wire.AddonHolds{}
-	s.Stored = Next(s, c, now).Status
-	if got := Next(s, c, now).Kind; got != Test || s.Stored.Tests.Run != 8 {
-		t.Errorf("step = %s, run = %d, want Test and 8", got, s.Stored.Tests.Run)
+
+	w.plan.Holds = wire.AddonHolds{}
+
+	w.State.Stored = w.published()
+	if _, runs := w.testsDuring(w.AddonClaim, w.job()); !runs || w.State.Stored.Tests.Run != 8 {
+		t.Errorf("the tests run: %t, run = %d; want run 8", runs, w.State.Stored.Tests.Run)
 	}
 }
 

@@ -14,19 +14,15 @@ func (r *run) hasWork() bool { return r.dirty || len(r.drifted) > 0 || r.healthC
 // receiveChange receives one SignalChanged.
 func (r *run) receiveChange(c workflow.ReceiveChannel) {
 	var drift wire.AddonDrift
-	if r.state.Version >= 3 {
-		c.ReceiveAsync(&drift)
-	} else {
-		c.ReceiveAsync(nil)
-	}
 
+	c.ReceiveAsync(&drift)
 	r.onSignal(signal{Drift: drift})
 }
 
 // onChanged handles a SignalChanged. If the signal names drifted objects, it adds them to r.drifted, so
 // that only those objects are restored. Otherwise it sets r.dirty, which schedules a full reconcile.
 func (r *run) onChanged(drift wire.AddonDrift) {
-	if drift.Health && r.state.Version >= 7 {
+	if drift.Health {
 		r.healthChanged = true
 		return
 	}
@@ -52,23 +48,33 @@ func (r *run) heal(ctx workflow.Context) error {
 	if healed.Summary == "" && healed.Render == "" {
 		return ctx.Err()
 	}
-	step := Step{Status: r.state.Stored}
-	status := &step.Status
-	status.Sequence++
+
+	status := r.state.Stored
 	status.Sets.Render = cmp.Or(healed.Render, status.Sets.Render)
+
+	// The retry of an applied sync must not revert the values that the render has followed.
+	status.Sync = cloneSync(r.state.Sync)
+	if status.Sync != nil && status.Sync.Render == r.state.Stored.Sets.Render {
+		status.Sync.Render = status.Sets.Render
+	}
+
 	if healed.Summary != "" {
 		now := wholeSeconds(workflow.Now(ctx))
-		r.state.Settled = now.Add(settleTimeout)
-		status.Sets.Inventory, status.Health = healed.Inventory, healthOf(healed.Health)
+		status.Sets.Inventory = healed.Inventory
+		status.Health = healthOf(healed.Health)
+
 		// LastSynced is part of a plan's hash. A heal must not void the approval of a plan that is waiting.
-		if r.state.Version < 5 || status.PlanHash == "" {
+		if status.PlanHash == "" {
 			status.LastSynced = now
 		}
-		step.Ended = &wire.AddonSyncEnd{
+
+		r.state.Ended = cmp.Or(r.state.Ended, &wire.AddonSyncEnd{
 			Revision: healed.Revision, PlanHash: healed.PlanHash, At: now, Outcome: wire.OutcomeSucceeded, Message: clip("healed: " + healed.Summary),
-		}
+		})
 	}
-	err = r.publish(ctx, step)
+
+	err = r.publish(ctx, status, "")
 	r.dirty = r.dirty || r.state.testsDue()
+
 	return err
 }

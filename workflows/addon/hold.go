@@ -1,6 +1,7 @@
 package addon
 
 import (
+	"cmp"
 	"time"
 
 	"go.temporal.io/sdk/workflow"
@@ -22,8 +23,7 @@ func waitsForSchedule(holds wire.AddonHolds, running bool) bool {
 }
 
 // withHoldNote prefixes the text of a finished sync with what the followed clusters did not vouch for.
-func (s *State) withHoldNote(text string) string {
-	holds := s.Work.Preview.Holds
+func (s *State) withHoldNote(holds wire.AddonHolds, text string) string {
 	switch {
 	case holds.Follow.Reason != "" && s.Sync != nil && s.Sync.Approver.Name != "":
 		return s.Sync.Approver.Name + " overrode the hold (" + holds.Follow.Message + "); " + text
@@ -33,27 +33,13 @@ func (s *State) withHoldNote(text string) string {
 	return text
 }
 
-// unfinishedText is withHoldNote for a sync or an uninstall that failed or was stopped.
-func (s *State) unfinishedText(text string) string {
-	if s.Version < 6 || s.Work.Preview == nil {
-		return text
-	}
-	return s.withHoldNote(text)
-}
+// pollHolds returns a future that is ready once the holds have changed.
+func (r *run) pollHolds(ctx workflow.Context, holds wire.AddonHolds) workflow.Future {
+	holds.Addon = r.addon
+	holds.WaitingSince = workflow.Now(ctx)
+	what := cmp.Or(r.state.Stored.Hold.Message, holds.Hook.Message, holds.Follow.Message, holds.Schedule.Message, "the hook has not started")
 
-// awaitHolds makes selector schedule a reconcile when the add-on's holds change.
-func (r *run) awaitHolds(ctx workflow.Context, selector workflow.Selector) {
-	if r.state.Holds == nil {
-		return
-	}
-
-	in := *r.state.Holds
-	if r.state.Version >= 9 {
-		in.WaitingSince = workflow.Now(ctx)
-	}
-
-	options := withHoldOptions(ctx, "wait: "+truncateSummary(r.state.Stored.Hold.Message))
-	selector.AddFuture(poll.Execute[wire.AddonHolds](options, wire.ActivityAddonHold, in, in.WaitingSince), func(workflow.Future) { r.dirty = true })
+	return poll.Execute[wire.AddonHolds](withHoldOptions(ctx, "wait: "+truncateSummary(what)), wire.ActivityAddonHold, holds, holds.WaitingSince)
 }
 
 // withHoldOptions configures the poll of the holds, which has no deadline.

@@ -1,88 +1,147 @@
 package addon
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
+	"strings"
 
 	"go.temporal.io/sdk/workflow"
 
 	"example.com/fairlead/temporal/wire"
 )
 
-// renderOfHooks returns the digest under which the add-on's rendered manifests are stored. The hook activities use
-// it to load the hooks of the current sync or uninstall.
-func (r *run) renderOfHooks() string {
-	if p := r.state.Work.Preview; p != nil {
-		return p.Render
-	}
-	return r.state.Stored.Sets.Render
-}
-
-func (r *run) hook(ctx workflow.Context, s Step, claim wire.AddonClaim) error {
-	w := &r.state.Work
-	if w.Event != s.Hook.Event {
-		w.Event, w.Runs, w.Tidied = s.Hook.Event, nil, false
-	}
-	if s.Run == "" { // the hook has already succeeded
-		w.Runs = append(w.Runs, r.state.hookRunID(s.Hook.Event, s.Number))
+// runPreHooks runs the hooks that precede the writes. A sync first applies the CRDs and the namespace, which hooks need.
+func (o *execution) runPreHooks(ctx workflow.Context) error {
+	if o.state.Sync.Applied || len(o.hooks) == 0 {
 		return nil
 	}
-	in := wire.AddonHookInput{
-		Addon: r.addon, Render: r.renderOfHooks(), Event: s.Hook.Event, Number: s.Number, Run: s.Run, Timeout: claim.HookTimeout,
-	}
-	var result wire.AddonHookResult
-	summary := fmt.Sprintf("%s hook: %s %s", s.Hook.Event, s.Hook.Kind, s.Hook.Name)
-	if err := r.runLong(ctx, claim, withWaitOptions(ctx, summary, claim.HookTimeout+hookSlack), wire.ActivityAddonHook, in, &result); err != nil {
-		return r.handleFailure(ctx, err, claim)
-	}
-	w.Runs = append(w.Runs, s.Run)
-	ran := wire.AddonHookRun{Event: s.Hook.Event, Kind: s.Hook.Kind, Name: s.Hook.Name, Message: clip(result.Output), At: wholeSeconds(workflow.Now(ctx))}
-	if result.Failed != "" {
-		ran.Failed, ran.Message = true, clip(joined(result.Failed, result.Output))
-		r.countFailedHook(true)
 
-		w.HookFailed = result.Failed
-		if claim.Deleting {
-			w.HookFailed += "; " + cancelUninstallHint(r.addon)
-		}
-	} else {
-		r.state.countHook(s.Hook.Event, s.Number)
-	}
-	w.Ran = append(w.Ran, ran)
-	return nil
-}
-
-func (r *run) tidy(ctx workflow.Context, s Step, claim wire.AddonClaim) error {
-	w := &r.state.Work
-	in := wire.AddonTidyInput{Addon: r.addon, Render: r.renderOfHooks(), Event: s.Hook.Event, Runs: w.Runs, Failed: w.HookFailed != ""}
-	if w.Event != s.Hook.Event { // the hooks ran in an earlier reconcile
-		in.Runs = nil
-		for i := range s.Number {
-			in.Runs = append(in.Runs, r.state.hookRunID(s.Hook.Event, i))
+	if o.Kind == jobApply {
+		if _, err := o.applyPart(ctx, wire.PartEarly); err != nil {
+			return err
 		}
 	}
-	if err := r.runLong(ctx, claim, withWaitOptions(ctx, "clean up after the "+s.Hook.Event+" hooks", applyWindow), wire.ActivityAddonTidy, in, nil); err != nil {
-		return r.handleFailure(ctx, err, claim)
-	}
-	if in.Failed {
-		w.Tidied = true
-	} else {
-		r.state.Sync.Tidied = s.Hook.Event
-	}
-	return nil
+
+	pre, _ := splitHooks(o.hooks)
+
+	return o.runHooks(ctx, pre, o.state.Sync.Pre)
 }
 
-func joined(failed, output string) string {
-	if output == "" {
-		return failed
-	}
-	return failed + ": " + output
+func (o *execution) runPostHooks(ctx workflow.Context) error {
+	_, post := splitHooks(o.hooks)
+
+	return o.runHooks(ctx, post, o.state.Sync.Post)
 }
 
-// countFailedHook makes the hook's next run a new attempt. An operation does so before the cleanup, which publishes the
-// failure while its Job still exists; a termination in between would otherwise leave no trace of it. The histories
-// without operations have it afterwards.
-func (r *run) countFailedHook(beforeCleanup bool) {
-	if inOperation := r.op != nil; inOperation == beforeCleanup {
-		r.state.Sync.Attempt++
+// runHooks runs the hooks of one event, such as pre-install, and then applies their delete policies. done is the number
+// of hooks that have succeeded in earlier attempts.
+func (o *execution) runHooks(ctx workflow.Context, hooks []wire.AddonHook, done int) error {
+	s := &o.state
+	if len(hooks) == 0 || (done >= len(hooks) && s.Sync.Tidied == hooks[0].Event) {
+		return nil
 	}
+
+	// An uninstall pins no render of its own.
+	ran := wire.AddonTidyInput{Addon: o.addon, Render: cmp.Or(s.Sync.Render, s.Stored.Sets.Render), Event: hooks[0].Event}
+
+	for i, hook := range hooks {
+		ran.Runs = append(ran.Runs, fmt.Sprintf("%s/%s/%d/%d", s.Sync.ID, hook.Event, i, s.Sync.Attempt))
+
+		// A Job or Pod that has succeeded is not repeated. Any other hook, such as a ServiceAccount, is applied again
+		// for the remaining ones, because the cleanup after a failure may have deleted it.
+		if done >= len(hooks) || (i < done && hook.Works) {
+			continue
+		}
+
+		// An earlier attempt may have started the first remaining hook, whose result must be recorded.
+		if i > done {
+			if err := o.yieldBeforeWrites(ctx); err != nil {
+				return err
+			}
+		}
+
+		failure, err := o.runHook(ctx, hook, wire.AddonHookInput{Addon: o.addon, Render: ran.Render, Event: hook.Event, Number: i, Run: ran.Runs[i]})
+		if err != nil {
+			return err
+		}
+
+		if failure != "" {
+			ran.Failed = true
+			if err := o.tidy(ctx, ran); err != nil {
+				return err
+			}
+
+			return &stepError{message: clauses(failure, o.cancelUninstallHint()), hook: true}
+		}
+	}
+
+	return o.tidy(ctx, ran)
 }
+
+// runHook runs one hook, and notes its result for the next status. It returns the hook's failure, or "".
+func (o *execution) runHook(ctx workflow.Context, hook wire.AddonHook, in wire.AddonHookInput) (failure string, err error) {
+	s := &o.state
+	st := step{
+		summary:  fmt.Sprintf("%s hook: %s %s", hook.Event, hook.Kind, hook.Name),
+		restarts: func(was, now wire.AddonClaim) bool { return was.HookTimeout != now.HookTimeout },
+		safety:   safeIfStalled,
+	}
+	st.start = func(ctx workflow.Context) workflow.Future {
+		in.Timeout = o.claimed.HookTimeout
+
+		return workflow.ExecuteActivity(withWaitOptions(ctx, st.summary, in.Timeout+hookSlack), wire.ActivityAddonHook, in)
+	}
+
+	result, err := execute[wire.AddonHookResult](ctx, o, st)
+	if err != nil {
+		return "", err
+	}
+
+	ran := wire.AddonHookRun{Event: hook.Event, Kind: hook.Kind, Name: hook.Name, Message: clip(result.Output), At: wholeSeconds(workflow.Now(ctx))}
+
+	switch {
+	case result.Failed != "":
+		ran.Failed = true
+		ran.Message = clip(joined(result.Failed, result.Output))
+		s.Sync.Attempt++
+	case isPreEvent(hook.Event):
+		s.Sync.Pre = max(s.Sync.Pre, in.Number+1)
+	default:
+		s.Sync.Post = max(s.Sync.Post, in.Number+1)
+	}
+
+	s.Ran = append(s.Ran, ran)
+
+	return result.Failed, nil
+}
+
+func (o *execution) tidy(ctx workflow.Context, in wire.AddonTidyInput) error {
+	summary := "clean up after the " + in.Event + " hooks"
+
+	_, err := execute[struct{}](ctx, o, step{summary: summary, start: func(ctx workflow.Context) workflow.Future {
+		return workflow.ExecuteActivity(withWaitOptions(ctx, summary, applyWindow), wire.ActivityAddonTidy, in)
+	}})
+	if err == nil && !in.Failed {
+		o.state.Sync.Tidied = in.Event
+	}
+
+	return err
+}
+
+// hooksFinished reports whether a sync has run all of its hooks, and has cleaned up after them.
+func hooksFinished(sync *wire.AddonSync, hooks []wire.AddonHook) bool {
+	return len(hooks) == 0 || (sync.Pre+sync.Post >= len(hooks) && sync.Tidied == hooks[len(hooks)-1].Event)
+}
+
+// splitHooks separates the hooks that run before the objects are applied from those that run after.
+func splitHooks(hooks []wire.AddonHook) (pre, post []wire.AddonHook) {
+	if i := slices.IndexFunc(hooks, func(h wire.AddonHook) bool { return !isPreEvent(h.Event) }); i >= 0 {
+		return hooks[:i], hooks[i:]
+	}
+
+	return hooks, nil
+}
+
+// isPreEvent reports whether the hooks of event run before the objects are applied or deleted.
+func isPreEvent(event string) bool { return strings.HasPrefix(event, "pre-") }

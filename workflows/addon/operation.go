@@ -1,17 +1,18 @@
 package addon
 
 import (
-	"cmp"
-
 	"go.temporal.io/sdk/workflow"
 
 	"example.com/fairlead/temporal/wire"
-	"example.com/fairlead/workflows/internal/loop"
 	"example.com/fairlead/workflows/internal/operation"
 )
 
+// This file is the parent's side of an operation.
+
 // handover is the part of a run that passes to an operation and back. The type run describes the fields.
 type handover struct {
+	// Job is set in the operation's input.
+	Job job `json:"job,omitzero"`
 	// Input is what would also pass to the next run.
 	Input
 	Claim         wire.AddonClaim `json:"claim"`
@@ -19,71 +20,53 @@ type handover struct {
 	Replanned     bool            `json:"replanned,omitempty"`
 	Superseded    bool            `json:"superseded,omitempty"`
 	HealthChanged bool            `json:"healthChanged,omitempty"`
+	Retained      string          `json:"retained,omitempty"`
 }
 
-// ending returns how an operation ends before the next step, or the zero value if it runs that step. It is pure.
-type ending func(op *operation.Record, s *State, c wire.AddonClaim, next Step) operation.Outcome
+// runOperation runs a job as an operation, and takes the state back when that ends.
+func (r *run) runOperation(ctx workflow.Context, j job) error {
+	s := &r.state
+	op := newOperation(s, r.addon, r.claimed, j)
 
-// Operation is SyncAddon, RollBackAddon or UninstallAddon, whichever its input names.
-// A program may register it under each of these names instead.
-func Operation(ctx workflow.Context, in operation.Handover[handover]) (operation.Handover[handover], error) {
-	return operate(ctx, in, map[string]ending{
-		wire.WorkflowAddonSync:      outcomeOfSync,
-		wire.WorkflowAddonRollback:  outcomeOfRollback,
-		wire.WorkflowAddonUninstall: outcomeOfUninstall,
-	}[in.Type])
-}
-
-// operate runs the loop of Workflow until the operation ends. Workflow starts operations if the claim has Operations set.
-func operate(ctx workflow.Context, in operation.Handover[handover], outcomeOf ending) (operation.Handover[handover], error) {
-	r := newRun(ctx, in.Run.Input)
-	r.op = &in.Record
-	r.outcomeOf = outcomeOf
-	r.takeOver(in.Run)
-
-	r.announce(ctx)
-
-	done, err := r.runSteps(ctx)
-	for !done && err == nil && !loop.HistoryFull(ctx) {
-		r.dirty = r.dirty || r.reclaimLater
-		done, err = r.awaitAndReconcile(ctx)
+	switch j.Kind {
+	case jobApply, jobUninstall:
+		if err := r.supersede(ctx, j.Plan, "the next operation: "+op.Summary); err != nil {
+			return err
+		}
+	case jobUnplanned:
+		r.recordStop(ctx, s.Failure.Message)
 	}
 
-	if err != nil && ctx.Err() == nil {
-		return in, err
+	// Only this workflow can find out who sent a request.
+	if err := r.writeSyncRequests(ctx); err != nil {
+		return err
 	}
 
-	r.inbox.drain(r)
-	r.dirty = r.dirty || !done // a continued run starts with a claim
-	in.Run = r.handOver()
+	s.Operations = max(s.Operations, wire.OperationNumber(r.claimed.Operation)) + 1
+	in := operation.Handover[handover]{Record: op, Run: r.handOver()}
+	in.Run.Job = j
 
-	return operation.Close(ctx, r.addon, in, r.outcome)
-}
-
-// announce makes status.operation name an operation that starts with no new status, such as a run of the tests.
-func (r *run) announce(ctx workflow.Context) {
-	if r.state.Version < 9 || r.dirty || Next(r.state, r.claimed, workflow.Now(ctx)).Kind == Publish {
-		return
+	if r.claimed.Operations {
+		return r.runChild(ctx, in)
 	}
 
-	step := Step{Status: r.state.Stored}
-	step.Status.Sequence++
-	step.Status.Sync = cloneSync(r.state.Sync)
-	_ = r.publish(ctx, step) // its only error is a cancellation, which the next step returns too
+	// A program may have registered only Workflow, so the operation runs inside it.
+	out, err := Operation(ctx, in)
+	r.takeOver(out.Run)
+
+	return err
 }
 
-// runOperation runs the given step, and those that follow it, in a child workflow.
-func (r *run) runOperation(ctx workflow.Context, first Step) error {
-	op := newOperation(&r.state, r.addon, r.claimed, first)
-	r.state.Operations = max(r.state.Operations, wire.OperationNumber(r.claimed.Operation)) + 1
-	id := wire.OperationID(wire.AddonID(r.addon), op.Type, r.state.Operations)
-
+func (r *run) runChild(ctx workflow.Context, in operation.Handover[handover]) error {
 	child := &operation.Child[handover, signal]{
-		ID:     id,
-		Legacy: r.state.Version < 9,
+		ID:     wire.OperationID(wire.AddonID(r.addon), in.Type, r.state.Operations),
 		Listen: func(s workflow.Selector) { r.inbox.add(s, r) },
-		Show:   func(p operation.Progress) { _ = upsert(ctx, p) }, // the attributes are valid
-		Brief:  isBrief(&r.state, r.claimed),
+		Brief:  isBrief(r.claimed, in.Run.Job),
+		Show: func(p operation.Progress) {
+			r.inbox.drainSyncs(r) // these may have arrived before the plan was shown
+			r.reportedPlan = p.Plan
+			_ = upsert(ctx, p) // the attributes are valid
+		},
 		AfterEvent: func() {
 			if len(r.syncRequests) > 0 && r.writeSyncRequests(ctx) == nil {
 				r.onSignal(signal{})
@@ -92,26 +75,30 @@ func (r *run) runOperation(ctx workflow.Context, first Step) error {
 	}
 
 	r.child = child
-	out := child.Execute(ctx, operation.Handover[handover]{Record: op, Run: r.handOver()})
+	r.reportedPlan = in.Reported.Plan
+	out := child.Execute(ctx, in)
 
-	// An update without a hash must be written before the next plan is published (see requestedPlan).
-	if err := workflow.Await(ctx, func() bool { return workflow.AllHandlersFinished(ctx) }); err != nil || ctx.Err() != nil {
+	if ctx.Err() != nil {
 		return ctx.Err()
 	}
 
+	r.inbox.drainSyncs(r)
 	r.child = nil
 	r.dirty = true
 
 	switch {
 	case out != nil:
+		out.Run.Asks = r.syncRequests
 		r.takeOver(out.Run)
-		r.state.recordOperation(id, out.Record)
-	case child.Interrupted != "":
-		r.interrupted = &wire.AddonSyncEnd{Operation: id, Outcome: wire.OutcomeStopped, Message: child.Interrupted}
+		r.state.FailedSubject = ""
 
-		if child.Failed {
-			r.interrupted.Outcome = wire.OutcomeFailed
+		if out.Failure != "" {
+			r.state.FailedSubject = out.Subject
 		}
+	case child.Failed:
+		r.interrupted = &wire.AddonSyncEnd{Operation: child.ID, Outcome: wire.OutcomeFailed, Message: child.Interrupted}
+	case child.Interrupted != "":
+		r.interrupted = &wire.AddonSyncEnd{Operation: child.ID, Outcome: wire.OutcomeStopped, Message: child.Interrupted}
 	}
 
 	for _, s := range child.Signals {
@@ -121,76 +108,17 @@ func (r *run) runOperation(ctx workflow.Context, first Step) error {
 	return r.index(ctx, r.state.Stored)
 }
 
-// operationEnds reports whether this run is an operation that ends before the given step.
-func (r *run) operationEnds(ctx workflow.Context, next Step) bool {
-	if r.op == nil {
-		return false
-	}
-
-	r.outcome = r.outcomeOf(r.op, &r.state, r.claimed, next)
-	if r.outcome.Status == "" && reportsBefore(&r.state, next) {
-		r.op.Report(ctx, progressOf(r.state.Stored))
-	}
-
-	return r.outcome.Status != ""
-}
-
-// setOperationFailure records the result of an attempt of the current operation, if any. "" is a success.
-func (r *run) setOperationFailure(message string) {
-	if r.op != nil {
-		r.op.Failure = clip(message)
-		r.op.Retry = r.op.Retry && message != ""
-	}
-}
-
-// recordOperation notes how an operation has ended.
-func (s *State) recordOperation(id string, op operation.Record) {
-	s.FailedSubject = ""
-	if op.Failure != "" {
-		s.FailedSubject = op.Subject
-	}
-
-	if end := s.Work.Ended; end != nil { // the parent publishes this entry
-		end.Operation = cmp.Or(end.Operation, id)
-	}
-}
-
-// recordInterruption reports an operation that ended without a result, once a claim has shown how far it got.
-// The desired state is unchanged, so the work resumes after the first retry delay. That leaves time to suspend the add-on.
-func (r *run) recordInterruption(ctx workflow.Context) {
-	interrupted := r.interrupted
-	r.interrupted = nil
-
-	unfinished := r.state.Sync != nil || r.state.Stored.Tests.Result == wire.TestsPending
-	if interrupted == nil || (!unfinished && interrupted.Outcome == wire.OutcomeStopped) {
-		return
-	}
-
-	end := r.state.historyEntry(interrupted.Outcome, interrupted.Message, workflow.Now(ctx))
-	end.Revision = r.state.Stored.Revision
-	end.Operation = interrupted.Operation
-	r.state.Work.Ended = &end
-
-	remedy := "to stop it: kubectl annotate addon " + r.addon.Name + " rendimiento.ai/paused=true"
-	if r.claimed.Deleting {
-		remedy = cancelUninstallHint(r.addon)
-	}
-
-	r.state.Failure = nil
-	r.state.FailedSubject = ""
-	r.state.fail(interrupted.Message+"; the work resumes in a minute; "+remedy, r.claimed.Inputs, workflow.Now(ctx))
-}
-
 func (r *run) handOver() handover {
 	return handover{
-		Input: Input{Addon: r.addon, Version: r.state.Version, State: &r.state, Dirty: r.dirty, Asks: r.syncRequests, Drifted: r.drifted},
+		Input: Input{Addon: r.addon, Version: Version, State: &r.state, Dirty: r.dirty, Asks: r.syncRequests, Drifted: r.drifted},
 		Claim: r.claimed, ReclaimLater: r.reclaimLater, Replanned: r.replanned, Superseded: r.superseded, HealthChanged: r.healthChanged,
+		Retained: r.retained,
 	}
 }
 
 func (r *run) takeOver(h handover) {
 	r.state = *h.State
-	r.dirty = h.Dirty
+	r.dirty = h.Dirty || len(h.Asks) > 0
 	r.syncRequests = h.Asks
 	r.drifted = h.Drifted
 	r.claimed = h.Claim
@@ -198,4 +126,5 @@ func (r *run) takeOver(h handover) {
 	r.replanned = h.Replanned
 	r.superseded = h.Superseded
 	r.healthChanged = h.HealthChanged
+	r.retained = h.Retained
 }

@@ -4,9 +4,7 @@ import (
 	"context"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
-	"time"
 
 	"github.com/google/go-cmp/cmp"
 	"go.temporal.io/sdk/activity"
@@ -14,33 +12,35 @@ import (
 	"example.com/fairlead/internal/testutil/eventually"
 	"example.com/fairlead/internal/testutil/operationtest"
 	"example.com/fairlead/temporal/wire"
-	"example.com/fairlead/workflows/internal/operation"
 )
 
 // wantOperations has the operations of the scenarios. Any other scenario has one completed sync.
 var wantOperations = map[string]string{
-	"synced-healed-released":             "sync Completed, sync Completed",
-	"hooks":                              "sync Completed, sync Completed",
-	"hook-failed-and-mended":             "sync Failed, sync Completed",
-	"deletion-during-a-hook":             "sync Canceled",
-	"reviewed-by-hash-update-and-signal": "sync Completed, sync Completed",
-	"uninstall-waits-for-a-dependent":    "sync Completed, uninstall Completed",
-	"failed-and-source-moved":            "sync Failed, sync Completed",
-	"unhealthy-upgrade-rolled-back":      "sync Completed, sync Failed, rollback Completed, sync Completed",
-	"tested-failed-and-rolled-back":      "sync Failed, sync Completed, sync Failed, rollback Completed",
-	"requested-rollback-failed":          "sync Completed, rollback Failed",
-	"uninstalled":                        "sync Completed, uninstall Completed",
-	"uninstall-stopped-and-called-off":   "sync Completed, uninstall Failed",
-	"retries-share-an-operation":         "sync Failed, sync Completed",
-	"retries-end-with-a-new-revision":    "sync Failed, sync Failed, sync Failed",
-	"terminated-after-a-failed-hook":     "sync Terminated",
-	"operation-canceled":                 "sync Canceled, sync Completed",
-	"operation-terminated":               "sync Terminated, sync Completed",
-	"parent-terminated":                  "sync Canceled, sync Completed",
-	"parent-canceled":                    "sync Canceled, sync Completed",
-	"suspended-during-a-hook":            "sync Canceled",
-	"change-without-a-plan":              "sync Completed, sync Failed, sync Completed",
-	"worker-without-operations":          "",
+	"synced-healed-released":              "sync Completed, sync Completed",
+	"hooks":                               "sync Completed, sync Completed",
+	"hook-failed-and-mended":              "sync Failed, sync Completed",
+	"deletion-during-a-hook":              "sync Canceled",
+	"reviewed-by-hash-update-and-signal":  "sync Completed, sync Completed",
+	"uninstall-waits-for-a-dependent":     "sync Completed, uninstall Completed",
+	"failed-and-source-moved":             "sync Failed, sync Completed",
+	"unhealthy-upgrade-rolled-back":       "sync Completed, sync Failed, rollback Completed, sync Completed",
+	"tested-failed-and-rolled-back":       "sync Failed, sync Completed, sync Failed, rollback Completed",
+	"requested-rollback-failed":           "sync Completed, rollback Failed",
+	"uninstalled":                         "sync Completed, uninstall Completed",
+	"uninstall-stopped-and-called-off":    "sync Completed, uninstall Failed",
+	"retries-share-an-operation":          "sync Failed, sync Completed",
+	"retries-end-with-a-new-revision":     "sync Failed, sync Failed, sync Failed",
+	"terminated-after-a-failed-hook":      "sync Terminated",
+	"operation-canceled":                  "sync Canceled, sync Completed",
+	"operation-terminated":                "sync Terminated, sync Completed",
+	"parent-terminated":                   "sync Canceled, sync Completed",
+	"parent-canceled":                     "sync Canceled, sync Completed",
+	"suspended-during-a-hook":             "sync Canceled",
+	"change-without-a-plan":               "sync Completed, sync Failed, sync Completed",
+	"fix-approved-during-the-health-wait": "sync Completed, sync Canceled, sync Completed",
+	"fix-replaces-a-stalled-hook":         "sync Canceled, sync Completed",
+	"overtaken-before-its-tests":          "sync Canceled, sync Completed",
+	"worker-without-operations":           "",
 }
 
 var operationScenarios = map[string]func(p *player){
@@ -139,12 +139,10 @@ var operationScenarios = map[string]func(p *player){
 }
 
 func TestOperationSaysWhatWhyAndWho(t *testing.T) {
-	s := State{
-		Stored: wire.AddonStatus{Adopted: true},
-		Sync:   &wire.AddonSync{Approver: wire.Approver{Name: "![x](y)|\nz"}},
-		Work: Work{Preview: &wire.AddonPreview{
-			Hash: "v2", Previous: "demo-1", Revision: "demo-2", PlanHash: "abc", Counts: wire.AddonCounts{Update: 2}, Cause: "commit 1234 by ann: Upgrade",
-		}},
+	s := State{Stored: wire.AddonStatus{Adopted: true}}
+	c := wire.AddonClaim{Approve: "abc", Approver: wire.Approver{Name: "![x](y)|\nz"}}
+	p := &wire.AddonPreview{
+		Hash: "v2", Previous: "demo-1", Revision: "demo-2", PlanHash: "abc", Counts: wire.AddonCounts{Update: 2}, Cause: "commit 1234 by ann: Upgrade",
 	}
 	want := `- **Add-on:** demo
 - **trigger:** commit 1234 by ann: Upgrade
@@ -155,42 +153,19 @@ func TestOperationSaysWhatWhyAndWho(t *testing.T) {
 - **plan:** abc
 `
 
-	if diff := cmp.Diff(want, newOperation(&s, ref, wire.AddonClaim{}, Step{Kind: Apply}).Facts.Markdown()); diff != "" {
+	if diff := cmp.Diff(want, newOperation(&s, ref, c, job{Kind: jobApply, Plan: p}).Facts.Markdown()); diff != "" {
 		t.Errorf("details (-want +got):\n%s", diff)
 	}
 }
 
 func TestResumedSyncNamesItsPredecessor(t *testing.T) {
 	begun := &wire.AddonSync{Hash: "v2"}
-	s := State{Stored: wire.AddonStatus{Adopted: true, Sync: begun}, Sync: begun, Work: Work{Preview: &wire.AddonPreview{Hash: "v2", Revision: "demo-2"}}}
-	facts := newOperation(&s, ref, wire.AddonClaim{Operation: "addon/demo/sync/1"}, Step{Kind: Verify}).Facts
+	s := State{Stored: wire.AddonStatus{Adopted: true, Sync: begun}, Sync: begun}
+	facts := newOperation(&s, ref, wire.AddonClaim{Operation: "addon/demo/sync/1"}, job{Kind: jobApply, Plan: &wire.AddonPreview{Hash: "v2"}}).Facts
 
 	for _, want := range []string{"trigger: an unfinished sync resumes", "follows: addon/demo/sync/1"} {
 		if !slices.Contains(facts, want) {
 			t.Errorf("facts = %q, want %q among them", facts, want)
-		}
-	}
-}
-
-func TestSyncThatIsOvertakenBeforeItsTestsIsCanceled(t *testing.T) {
-	op := operation.Record{Type: wire.WorkflowAddonSync, Subject: "v1"}
-	s := State{Stored: wire.AddonStatus{AppliedHash: "v1", Tests: wire.AddonTests{Result: wire.TestsPending}}, Work: Work{Preview: &wire.AddonPreview{Hash: "v2"}}}
-
-	got := outcomeOfSync(&op, &s, wire.AddonClaim{}, Step{Kind: Apply})
-	if want := (operation.Outcome{Status: operation.Canceled, Message: "superseded by a newer change"}); got != want {
-		t.Errorf("outcome = %v, want %v", got, want)
-	}
-}
-
-// A sync request without a hash relies on this: see requestedPlan.
-func TestOperationPublishesNoPlanThatWaits(t *testing.T) {
-	op := operation.Record{Type: wire.WorkflowAddonSync, Subject: "v2"}
-	s := State{Sync: &wire.AddonSync{Hash: "v2"}, Work: Work{Preview: &wire.AddonPreview{Hash: "v2"}}}
-
-	for _, phase := range []string{wire.AddonOutOfSync, wire.AddonPending, wire.AddonBlocked} {
-		got := outcomeOfSync(&op, &s, wire.AddonClaim{}, Step{Kind: Publish, Status: wire.AddonStatus{Phase: phase, Message: "waits"}})
-		if want := (operation.Outcome{Status: operation.Canceled, Message: "waits"}); got != want {
-			t.Errorf("%s: outcome = %v, want %v", phase, got, want)
 		}
 	}
 }
@@ -224,23 +199,8 @@ func (p *player) moveSource(how func(o *fake)) {
 
 // startSlowHook starts a sync whose second Job runs until it is canceled, and returns the sync's ID once it does.
 func (p *player) startSlowHook() string {
-	var once sync.Once
-
-	running := make(chan struct{})
+	running := p.blockOnce(hooked + "pre-install/2")
 	p.hooks = jobs
-	p.slow = func(ctx context.Context, name string) {
-		if name != hooked+"pre-install/2" {
-			return
-		}
-
-		once.Do(func() {
-			close(running)
-
-			for ticks := time.Tick(50 * time.Millisecond); ctx.Err() == nil; <-ticks {
-				activity.RecordHeartbeat(ctx)
-			}
-		})
-	}
 	p.start()
 	<-running
 

@@ -22,8 +22,6 @@ const (
 	hookSlack = 10 * time.Minute
 	// heartbeatTimeout is how long an activity may go without a heartbeat before its worker is considered dead.
 	heartbeatTimeout = 30 * time.Second
-	// lowestPriority is the last of Temporal's five default task priorities.
-	lowestPriority = 5
 )
 
 // applySummaries describes each part of a plan for the Temporal UI.
@@ -102,18 +100,5 @@ func withHealthOptions(ctx workflow.Context) workflow.Context {
 		ScheduleToCloseTimeout: time.Minute,
 		RetryPolicy:            &temporal.RetryPolicy{MaximumAttempts: 2},
 		Summary:                "check the health",
-	})
-}
-
-// withSettleOptions configures the health poll. It has the lowest priority, so that syncs run first when the
-// task queue has a backlog.
-func withSettleOptions(ctx workflow.Context, remaining time.Duration) workflow.Context {
-	return workflow.WithActivityOptions(ctx, workflow.ActivityOptions{
-		StartToCloseTimeout:    time.Minute,
-		ScheduleToCloseTimeout: max(remaining, time.Second),
-		RetryPolicy:            &temporal.RetryPolicy{InitialInterval: time.Second, BackoffCoefficient: 2, MaximumInterval: time.Minute},
-		Summary:                "wait for a health change",
-		Priority:               temporal.Priority{PriorityKey: lowestPriority},
-		DisableEagerExecution:  true, // eager execution would bypass the queue
 	})
 }

@@ -35,9 +35,9 @@ var recordings = historytest.Recordings{Dir: "../testdata/addon", Register: func
 func registerOperations(w interface {
 	RegisterWorkflowWithOptions(fn any, options workflow.RegisterOptions)
 }) {
-	for _, name := range wire.AddonOperations() {
-		w.RegisterWorkflowWithOptions(Operation, workflow.RegisterOptions{Name: name})
-	}
+	w.RegisterWorkflowWithOptions(SyncAddon, workflow.RegisterOptions{Name: wire.WorkflowAddonSync})
+	w.RegisterWorkflowWithOptions(RollBackAddon, workflow.RegisterOptions{Name: wire.WorkflowAddonRollback})
+	w.RegisterWorkflowWithOptions(UninstallAddon, workflow.RegisterOptions{Name: wire.WorkflowAddonUninstall})
 }
 
 func TestReplay(t *testing.T) { recordings.ReplayAll(t) }
@@ -90,7 +90,7 @@ func TestRecord(t *testing.T) {
 func playScenarios(t *testing.T, chosen func(name string) bool) {
 	c := localtest.TemporalClient(t, func(o *client.Options) { o.Identity = "recorder" })
 
-	for _, some := range []map[string]func(*player){operationScenarios, recoveryScenarios, scenarios} {
+	for _, some := range []map[string]func(*player){operationScenarios, candidateScenarios, recoveryScenarios, scenarios} {
 		for _, name := range slices.Sorted(maps.Keys(some)) {
 			if !chosen(name) {
 				continue

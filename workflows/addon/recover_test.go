@@ -94,10 +94,11 @@ func TestSyncThatALostTaskPublishedIsRecordedOnce(t *testing.T) {
 		o.history = []wire.AddonSyncEnd{{Outcome: wire.OutcomeSucceeded}}
 		return nil
 	}
-	state := o.runOnce(t, nil, nil)
+	o.runOnce(t, nil, nil)
 	o.expectPhase(t, wire.AddonSynced)
-	if len(o.history) != 1 || state.Settled.IsZero() {
-		t.Errorf("history = %+v, health polled until %s; want one sync and a poll", o.history, state.Settled)
+
+	if len(o.history) != 1 {
+		t.Errorf("history = %+v, want one sync", o.history)
 	}
 }
 

@@ -80,8 +80,8 @@ func TestAnUpgradeThatResumesAfterItsWritesIsVerified(t *testing.T) {
 				t.Errorf("checked the inventory %q while the status had %+v, want the upgrade's inventory and render", checked, stored)
 			}
 
-			if got := o.history[len(o.history)-1].Message; got != "an earlier attempt applied the changes" {
-				t.Errorf("the history says %q, want a sync that changed something", got)
+			if got := o.history[len(o.history)-1].Message; got != "1 objects" {
+				t.Errorf("the history says %q, want the summary of the whole plan", got)
 			}
 		})
 	}
@@ -156,7 +156,7 @@ func TestAResumedUpgradeGoesOnToItsPostponedPrunes(t *testing.T) {
 }
 
 func TestAnUpgradeWithNoWritesLeftFinishes(t *testing.T) {
-	const resumed = "an earlier attempt applied the changes"
+	const resumed = "1 objects"
 
 	for name, c := range map[string]struct {
 		interrupt  func(o *fake)

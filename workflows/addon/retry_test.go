@@ -208,7 +208,7 @@ func TestProgressMessage(t *testing.T) {
 		{1, true, "1 object", "hook 2 of 2, post-install Job seed"},
 	} {
 		s := State{Version: Version, Sync: &wire.AddonSync{Pre: c.done, Applied: c.applied}}
-		if got := s.progressMessage(hooks, c.rest); got != c.want {
+		if got := s.progressMessage(s.Sync, nil, hooks, c.rest); got != c.want {
 			t.Errorf("%+v: got %q", c, got)
 		}
 	}

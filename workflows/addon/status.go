@@ -3,6 +3,7 @@ package addon
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -13,107 +14,155 @@ import (
 // the status it reads back equals the one it sent.
 const maxMessage = 1000
 
+// The methods in this file build the next status from the stored one. They are pure.
+
 // status returns the stored status with a new phase and message.
 func (s *State) status(c wire.AddonClaim, phase, message string) wire.AddonStatus {
 	status := s.Stored
-	status.Phase, status.Message, status.NextTry = phase, clip(message), time.Time{}
-	status.Hold, status.WaitingFor = wire.AddonHold{}, ""
-	status.ObservedGeneration, status.ObservedInputs = c.Generation, c.Inputs
+	status.Phase = phase
+	status.Message = clip(message)
+	status.NextTry = time.Time{}
+	status.Hold = wire.AddonHold{}
+	status.WaitingFor = ""
+	status.ObservedGeneration = c.Generation
+	status.ObservedInputs = c.Inputs
 	status.Sync = cloneSync(s.Sync)
-	if inventory := s.appliedInventory(); inventory != "" { // record what was applied, even if a later step fails
-		status.Sets.Inventory = inventory
-		status.Sets.Render = s.Work.Preview.Render
-	}
+
 	return status
 }
 
-// planned returns the status with the results of the preview. While an approved plan is being executed, the
-// status keeps showing that plan instead of the previewed one.
-func (s *State) planned(c wire.AddonClaim, phase, message string) wire.AddonStatus {
-	p := s.Work.Preview
-	status := s.status(c, phase, message)
-	status.Revision, status.Version, status.Digest = p.Revision, p.Version, p.Digest
+// planned returns the status with the results of a preview.
+func (s *State) planned(c wire.AddonClaim, p *wire.AddonPreview, phase, message string) wire.AddonStatus {
+	status := withPlan(s.status(c, phase, message), p)
 	status.Health = healthOf(p.Health)
 	status.EjectRefusal = clip(p.EjectRefusal)
-	if p.Held || phase == wire.AddonSyncing {
+
+	if p.Held {
 		status.Definition = cmp.Or(p.Definition, status.Definition)
 	}
-	switch {
-	case p.Rollback.Revision > 0 && phase == wire.AddonSyncing:
-		status.Rollback = p.Rollback
-	case p.Rollback.Revision == 0 && (!p.Held || phase == wire.AddonSyncing):
+
+	// A new definition ends a rollback that has finished.
+	if p.Rollback.Revision == 0 && !p.Held && !s.rollsBackAutomatically() {
 		status.Rollback = wire.AddonRollback{}
 	}
-	if s.stage() == stageApproved {
-		return status
-	}
-	status.PlanHash, status.Counts, status.Sets.Plan = p.PlanHash, p.Counts, p.Plan
-	if s.Version >= 4 {
-		status.Risk = clip(risks(p))
-	}
 
-	if phase == wire.AddonSyncing && !s.publishesApplied() {
-		status.Sets.Inventory = cmp.Or(p.Inventory, status.Sets.Inventory)
-		status.Sets.Render = cmp.Or(status.Sets.Render, p.Render) // an uninstall reads its hooks from this render
-	}
 	return status
 }
 
-// publishesApplied reports whether the apply's inventory has replaced the preview's in the status. Only the apply's says
-// which prunes are postponed.
-func (s *State) publishesApplied() bool { return s.Version >= 9 && s.Work.Applied != nil }
+// withPlan shows the previewed plan in status.
+func withPlan(status wire.AddonStatus, p *wire.AddonPreview) wire.AddonStatus {
+	status.Revision = p.Revision
+	status.Version = p.Version
+	status.Digest = p.Digest
+	status.PlanHash = p.PlanHash
+	status.Counts = p.Counts
+	status.Sets.Plan = p.Plan
+	status.Risk = clip(risks(p))
+
+	return status
+}
+
+// withoutSync returns status without its sync and its plan.
+func withoutSync(status wire.AddonStatus) wire.AddonStatus {
+	status.Sync = nil
+	status.PlanHash = ""
+	status.Counts = wire.AddonCounts{}
+	status.Sets.Plan = ""
+	status.Risk = ""
+
+	return status
+}
+
+// stopped returns the status of a stop. p is the plan that waits, or nil.
+func (s *State) stopped(c wire.AddonClaim, p *wire.AddonPreview, st *stop, now time.Time) wire.AddonStatus {
+	status := s.status(c, st.phase, st.message)
+	if p != nil {
+		status = s.planned(c, p, st.phase, st.message)
+		status.AppliedSyncRequest = s.handledRequest(c, p)
+	}
+
+	status.WaitingFor = cmp.Or(st.hold.Reason, st.waitingFor)
+
+	switch {
+	case st.reason == reasonRetry:
+		status.NextTry = wholeSeconds(s.Failure.Until)
+	case st.reason == reasonSuspended: // nothing checks the objects
+		status.Health = wire.AddonHealth{}
+	case st.reason == reasonTestSchedule && s.Stored.Hold.Reason == "": // a result from during the freeze must not count
+		status.Tests.Run = s.Stored.Sequence + 1
+	}
+
+	if st.hold.Reason != "" {
+		status.Hold = st.hold
+		status.Hold.Message = clip(st.hold.Message)
+		status.Hold.Since = now.Unix()
+
+		if s.Stored.Hold.Reason == st.hold.Reason {
+			status.Hold.Since = s.Stored.Hold.Since
+		}
+	}
+
+	return status
+}
+
+// handledRequest returns appliedSyncRequest for a status in which p waits. A pending request for an earlier plan counts
+// as handled, so that it cannot approve p once the status shows p.
+func (s *State) handledRequest(c wire.AddonClaim, p *wire.AddonPreview) int64 {
+	if s.approvedByUser(c, p) {
+		return s.Stored.AppliedSyncRequest
+	}
+
+	return max(s.Stored.AppliedSyncRequest, c.SyncRequest)
+}
+
+// synced returns the status of a cluster that matches the previewed render.
+func (s *State) synced(c wire.AddonClaim, p *wire.AddonPreview, health wire.AddonHealth, inventory string) wire.AddonStatus {
+	objects := p.Counts.Unchanged + p.Counts.Create + p.Counts.Update + p.Counts.Replace
+
+	message := fmt.Sprintf("%d objects match %s", objects, p.Revision)
+	if objects == 1 {
+		message = "1 object matches " + p.Revision
+	}
+
+	status := withoutSync(s.planned(c, p, wire.AddonSynced, clauses(message, p.Warning)))
+	status.Warning = clip(p.Warning)
+	status.Counts.Unchanged = objects
+	status.Health = healthOf(health)
+	status.Rollback = wire.AddonRollback{}
+	status.AppliedSyncRequest = max(status.AppliedSyncRequest, c.SyncRequest)
+
+	// This is the record of what runs.
+	status.Adopted = true
+	status.AppliedHash = p.Hash
+	status.ReleaseRevision = p.ReleaseRevision
+	status.Commit = p.Commit
+	status.Definition = cmp.Or(p.Definition, status.Definition)
+	status.Sets.Render = p.Render
+	status.Sets.Inventory = cmp.Or(inventory, status.Sets.Inventory)
+
+	return withTests(status, s.testsOnceSynced(c, p))
+}
+
+// historyEntry returns an entry of status.history for a sync.
+func historyEntry(sync *wire.AddonSync, outcome, message string, now time.Time) *wire.AddonSyncEnd {
+	return &wire.AddonSyncEnd{
+		Revision: sync.Revision, PlanHash: sync.PlanHash, Approver: sync.Approver, At: wholeSeconds(now), Outcome: outcome, Message: clip(message),
+	}
+}
 
 // risks joins the reasons why the plan is dangerous.
-func risks(p *wire.AddonPreview) string { return strings.Trim(p.Mass+"; "+p.Risk, "; ") }
+func risks(p *wire.AddonPreview) string { return clauses(p.Mass, p.Risk) }
 
-// synced returns the status of a cluster that matches the source.
-func (s *State) synced(c wire.AddonClaim, health wire.AddonHealth, inventory string) wire.AddonStatus {
-	p := s.Work.Preview
-	objects := p.Counts.Unchanged + p.Counts.Create + p.Counts.Update + p.Counts.Replace
-	status := s.status(c, wire.AddonSynced, strings.TrimSuffix(s.syncedMessage(objects)+"; "+p.Warning, "; "))
-	if s.Version >= 3 {
-		status.Warning = clip(p.Warning)
-	}
-	status.ReleaseRevision = p.ReleaseRevision
-	status.Revision, status.Version, status.Digest = p.Revision, p.Version, p.Digest
-	status.Commit = p.Commit
-	status.Health = healthOf(health)
-	status.PlanHash, status.Sets.Plan, status.Sync = "", "", nil
-	status.Rollback, status.Risk = wire.AddonRollback{}, ""
-	status.Counts = wire.AddonCounts{Unchanged: objects}
-	status.Sets.Render = p.Render
-	if inventory != "" {
-		status.Sets.Inventory = inventory
-	}
-	status.Adopted, status.AppliedHash = true, p.Hash
-	status.AppliedSyncRequest = max(status.AppliedSyncRequest, c.SyncRequest)
-	status.Definition, status.EjectRefusal = cmp.Or(p.Definition, status.Definition), clip(p.EjectRefusal)
-	return withTests(status, s.testsOnceSynced(c))
+// clauses joins the texts that are not empty with semicolons.
+func clauses(texts ...string) string {
+	return strings.Join(slices.DeleteFunc(texts, func(text string) bool { return text == "" }), "; ")
 }
 
-// syncedMessage returns the message of the Synced phase. Workflow runs that follow the old version 2 of the logic
-// (see Version) keep their original text, because a different text would cause an extra status write and break
-// replay.
-func (s *State) syncedMessage(objects int32) string {
-	switch {
-	case s.Version < 3:
-		return "as its source says"
-	case objects == 1:
-		return "1 object matches " + s.Work.Preview.Revision
+func joined(failed, output string) string {
+	if output == "" {
+		return failed
 	}
-	return fmt.Sprintf("%d objects match %s", objects, s.Work.Preview.Revision)
-}
-
-// suspended returns the status of a suspended add-on. It has no health, because nothing checks the objects.
-func (s *State) suspended(c wire.AddonClaim, phase, message string) wire.AddonStatus {
-	if s.Version < 3 {
-		message = "suspended: nothing but a deletion is acted on"
-	}
-	status := s.status(c, phase, message)
-	if s.Version >= 5 {
-		status.Health = wire.AddonHealth{}
-	}
-	return status
+	return failed + ": " + output
 }
 
 func healthOf(h wire.AddonHealth) wire.AddonHealth {

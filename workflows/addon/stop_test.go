@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"example.com/fairlead/temporal/wire"
 )
 
 // stopCases holds a cause for each row of the manual's table, in order of precedence.
@@ -16,14 +18,15 @@ var stopCases = []struct {
 	{func(w *world) { w.Suspended = true }, "Suspended", "Resume", ""},
 	{func(w *world) { w.Problem = "a cycle" }, "Error", "", ""},
 	{func(w *world) { w.Failure = &Failure{Until: now.Add(time.Minute)} }, "Error", "Retry", ""},
-	{func(w *world) { w.Work.Preview.Blocked = "an immutable field" }, "Blocked", "", ""},
-	{func(w *world) { w.Work.Preview.Adopts = "a change" }, "Blocked", "", "allowAdoptChanges"},
+	{func(w *world) { w.plan.Blocked = "an immutable field" }, "Blocked", "", ""},
+	{func(w *world) { w.plan.Adopts = "a change" }, "Blocked", "", "allowAdoptChanges"},
 	{func(w *world) { w.Waits = "for the database" }, "Pending", "Dependencies", ""},
-	{func(w *world) { w.Work.Preview.WaitsForChange = "for the database's upgrade" }, "Pending", "Dependencies", "approval"},
-	{func(w *world) { w.Work.Preview.Holds.Follow.Reason = "Follow" }, "Pending", "Follow", "approval"},
+	{func(w *world) { w.plan.WaitsForChange = "for the database's upgrade" }, "Pending", "Dependencies", "approval"},
+	{func(w *world) { w.plan.Holds.Follow.Reason = "Follow" }, "Pending", "Follow", "approval"},
 	{func(w *world) { w.ManualSync = true }, "OutOfSync", "Approval", "approval"},
-	{func(w *world) { w.Work.Preview.Holds.Schedule.Reason = "Freeze" }, "Pending", "Freeze", ""},
-	{func(w *world) { w.Work.Preview.Holds.Schedule.Reason = "Window" }, "Pending", "Window", ""},
+	{func(w *world) { w.plan.Holds.Schedule.Reason = "Freeze" }, "Pending", "Freeze", ""},
+	{func(w *world) { w.plan.Holds.Schedule.Reason = "Window" }, "Pending", "Window", ""},
+	{func(w *world) { w.Hook.Reason = wire.HookWorking }, "Pending", "Hook", ""},
 }
 
 func installedWorld() *world {
@@ -35,7 +38,7 @@ func TestFirstReasonThatAppliesIsPublished(t *testing.T) {
 	for i := len(stopCases) - 1; i >= 0; i-- {
 		c := stopCases[i]
 		c.cause(w)
-		if got := Next(w.State, w.AddonClaim, now).Status; got.Phase != c.phase || got.WaitingFor != c.waitingFor {
+		if got := w.published(); got.Phase != c.phase || got.WaitingFor != c.waitingFor {
 			t.Errorf("phase = %s, waitingFor = %q, want %s and %q", got.Phase, got.WaitingFor, c.phase, c.waitingFor)
 		}
 	}
@@ -44,11 +47,11 @@ func TestFirstReasonThatAppliesIsPublished(t *testing.T) {
 func TestOnlyItsOwnOverrideLiftsAStop(t *testing.T) {
 	for _, c := range stopCases {
 		for override, use := range map[string]func(*world){
-			"approval":          func(w *world) { w.Approve = w.Work.Preview.PlanHash },
+			"approval":          func(w *world) { w.Approve = w.plan.PlanHash },
 			"allowAdoptChanges": func(w *world) { w.AllowAdoptChanges = true },
 		} {
 			w := installedWorld().with(c.cause).with(use)
-			if lifted := Next(w.State, w.AddonClaim, now).Kind == Begin; lifted != (override == c.override) {
+			if lifted := w.job().Kind == jobApply; lifted != (override == c.override) {
 				t.Errorf("%s %s: lifted by %s = %t", c.phase, c.waitingFor, override, lifted)
 			}
 		}
@@ -58,10 +61,11 @@ func TestOnlyItsOwnOverrideLiftsAStop(t *testing.T) {
 func TestStatusWithoutARecordedReasonIsNotPublishedAgain(t *testing.T) {
 	for _, c := range stopCases {
 		w := installedWorld().with(c.cause)
-		w.State.Stored = Next(w.State, w.AddonClaim, now).Status
+		w.State.Stored = w.published()
 		w.State.Stored.WaitingFor = ""
-		if got := Next(w.State, w.AddonClaim, now).Kind; got != Park {
-			t.Errorf("%s %s: step = %s, want Park", c.phase, c.waitingFor, got)
+
+		if got := w.published(); !equal(got, w.State.Stored) {
+			t.Errorf("status = %+v, want %+v", got, w.State.Stored)
 		}
 	}
 }

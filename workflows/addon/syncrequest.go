@@ -22,12 +22,7 @@ func (r *run) receiveSyncRequest(c workflow.ReceiveChannel) {
 	var payload wire.SyncPayload
 
 	c.ReceiveAsync(&payload)
-
-	if r.parsesSyncs() {
-		r.queueSyncRequest(wire.ParseSync(payload))
-	} else if req, ok := wire.DecodeSync(payload); ok {
-		r.queueSyncRequest(req)
-	}
+	r.queueSyncRequest(wire.ParseSync(payload))
 }
 
 // queueSyncRequest queues a sync request. A request without a plan hash gets the hash that the status shows at
@@ -47,7 +42,7 @@ func (r *run) queueSyncRequest(req wire.SyncInput) {
 	switch {
 	case refusal == "":
 		r.syncRequests = append(r.syncRequests, r.pinned(req))
-	case r.parsesSyncs() && len(r.syncRequests) <= maxPendingRequests:
+	case len(r.syncRequests) <= maxPendingRequests:
 		// A worker of 0.7.0 ignores Refusal, and would take an empty Plan for the pending one.
 		r.syncRequests = append(r.syncRequests, wire.SyncInput{Plan: wire.NoPlan, Unknown: req.Unknown, Refusal: refusal})
 	}
@@ -71,12 +66,12 @@ func (r *run) refusalOf(req wire.SyncInput) string {
 func (r *run) knowsStatus() bool { return !r.neverClaimed && r.child == nil }
 
 func (r *run) hasFailureToRetry() bool {
-	return r.state.Stored.Tests.Result == wire.TestsFailed || (!r.state.Stored.NextTry.IsZero() && r.reaches9())
+	return r.state.Stored.Tests.Result == wire.TestsFailed || !r.state.Stored.NextTry.IsZero()
 }
 
 // pinned keeps a retry from approving a plan that is published before the request is written.
 func (r *run) pinned(req wire.SyncInput) wire.SyncInput {
-	if req.Plan == "" && r.knowsStatus() {
+	if req.Plan == "" && !r.neverClaimed {
 		req.Plan = wire.NoPlan
 	}
 
@@ -103,11 +98,11 @@ func tooLong(req wire.SyncInput) bool {
 // requestedPlan returns the request's plan hash, or else the one in the status. It is empty if there is no
 // plan, or no status has been read yet.
 //
-// While an operation runs, the activity reads the hash from the Addon. That is safe, because an operation publishes no
-// plan that waits for approval, and this run writes the request before it publishes anything.
+// An operation reports a plan after it has published it. A request that arrives in between names the previous plan,
+// and is refused.
 func (r *run) requestedPlan(req wire.SyncInput) string {
 	if r.child != nil {
-		return req.Plan
+		return cmp.Or(req.Plan, r.reportedPlan)
 	}
 
 	return cmp.Or(req.Plan, r.state.Stored.PlanHash)
@@ -137,16 +132,7 @@ func (r *run) writeSyncRequests(ctx workflow.Context) error {
 // reply. The handler writes the request to the Addon, and that change triggers the reconcile.
 func (r *run) handleSync(ctx workflow.Context) error {
 	handle := func(ctx workflow.Context, payload wire.SyncPayload) error {
-		req, _ := wire.DecodeSync(payload)
-		if r.parsesSyncs() {
-			req = wire.ParseSync(payload)
-		}
-
-		// The validator rejects an objection, so this is the replay of an update that 0.8.0 has accepted.
-		if req.Refusal == wire.SyncObjection(payload, req.Plan) {
-			req.Refusal = ""
-		}
-
+		req := wire.ParseSync(payload)
 		req.Addon = r.addon
 		req.Plan = r.requestedPlan(req)
 

@@ -1,6 +1,7 @@
 package addon
 
 import (
+	"errors"
 	"fmt"
 	"time"
 
@@ -9,18 +10,18 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// A release's tests run after its sync has completed, so that drift is corrected while the release becomes
-// healthy. The status records that they are pending, and a later reconcile that finds nothing to change runs them.
+// A release's tests run after its sync is recorded, so that drift is corrected while the release becomes healthy. The
+// status records that they are pending, and they run at the first decision that finds nothing to apply.
 
 // testWindow limits a run of the tests. Each hook also has its own timeout.
 const testWindow = 24 * time.Hour
 
 // testsOnceSynced returns the state of the tests for the status that reports the previewed content as applied.
-func (s *State) testsOnceSynced(c wire.AddonClaim) wire.AddonTests {
-	p, tests := s.Work.Preview, s.Stored.Tests
+func (s *State) testsOnceSynced(c wire.AddonClaim, p *wire.AddonPreview) wire.AddonTests {
+	tests := s.Stored.Tests
 	released := s.Stored.AppliedHash != p.Hash || s.Sync != nil && (p.Lifecycle == wire.LifecycleInstall || p.Lifecycle == wire.LifecycleUpgrade)
 	switch {
-	case !c.Test, p.Rollback.Revision > 0:
+	case !c.Test:
 		return wire.AddonTests{}
 	case released:
 		return wire.AddonTests{Result: wire.TestsPending, Run: s.Stored.Sequence + 1, RollsBack: p.Lifecycle == wire.LifecycleUpgrade}
@@ -48,56 +49,99 @@ func (s *State) testsDue() bool {
 	return s.Stored.Tests.Result == wire.TestsPending && s.Stored.Health.Status == wire.Healthy
 }
 
-// postponedTests returns the status of tests that wait for the end of a freeze. They get a new run, so that a result
-// from during the freeze does not count.
-func (s *State) postponedTests(c wire.AddonClaim, phase, message string) wire.AddonStatus {
-	status := s.planned(c, phase, message)
-	if s.Stored.Hold.Reason == "" {
-		status.Tests.Run = s.Stored.Sequence + 1
-	}
-	return status
-}
-
-// nextOfTests returns the step that follows once the status shows that the cluster matches the source.
-func nextOfTests(s State, c wire.AddonClaim, now time.Time) Step {
+// testsDuring returns the job that runs the tests, if they can run during the given wait. A newer change that waits or
+// cannot be planned does not hold them up, because they decide whether the running release is rolled back.
+func (s *State) testsDuring(c wire.AddonClaim, wait job) (_ job, ok bool) {
 	switch {
-	case !s.testsDue():
-		return Step{Kind: Park}
-	case s.Work.Tested == nil:
-		return Step{Kind: Test}
+	case s.Sync != nil, !s.testsDue():
+		return job{}, false
+	case wait.stop == nil:
+		return job{Kind: jobTest, Plan: wait.Plan}, true
 	}
-	tests, failure := s.Stored.Tests, s.Work.Tested.Failed
-	tests.Result = wire.TestsPassed
-	if failure != "" {
-		tests.Result, tests.Message = wire.TestsFailed, clip(failure)
-	}
-	s.Stored.Tests = tests
-	status := s.synced(c, s.Work.Preview.Health, s.Work.Preview.Inventory)
-	status.Sequence++
-	step := Step{Kind: Publish, Status: status, Render: s.Work.Preview.Render}
-	if failure != "" {
-		failure = clip("the tests failed: " + failure)
-		if tests.RollsBack && remediates(c, wire.LifecycleUpgrade) {
-			step = s.startRollback(c, s.Work.Preview.Hash, failure, fmt.Sprint("test-", tests.Run))
-		}
-		step.Ended = new(s.historyEntry(wire.OutcomeFailed, failure, now))
-	}
-	step.Ran = &s.Work.Tested.Ran
-	return step
+
+	newerWaits := wait.Plan != nil && wait.Plan.Hash != s.Stored.AppliedHash
+	unplanned := wait.retries && s.Failure.Change != nil
+
+	return job{Kind: jobTest}, c.Testable != "" && (newerWaits || unplanned)
 }
 
-func (r *run) test(ctx workflow.Context, claim wire.AddonClaim) error {
-	in := wire.AddonTestInput{Addon: r.addon, Generation: claim.Generation, Run: r.state.Stored.Tests.Run}
-	var tested wire.AddonTested
-	if err := r.runLong(ctx, claim, withTestOptions(ctx), wire.ActivityAddonTest, in, &tested); err != nil {
-		return r.handleFailure(ctx, err, claim)
+func testedRevision(c wire.AddonClaim, j job) string {
+	if j.Plan != nil {
+		return j.Plan.Revision
 	}
-	r.state.Work.Tested = &tested
-	r.setOperationFailure("")
+
+	return c.Testable
+}
+
+// test waits until the tests of the recorded release are due, if it has any. The operation's next job is then runTests.
+func (o *execution) test(ctx workflow.Context) error {
+	if o.state.Stored.Tests.Result != wire.TestsPending || o.op == nil {
+		return nil
+	}
+
+	return o.awaitJob(ctx)
+}
+
+func (o *execution) runTests(ctx workflow.Context) error {
+	s := &o.state
+
+	// This write makes status.operation name an operation that only runs the tests.
+	if o.op != nil && o.claimed.Operation != o.op.ID {
+		if err := o.write(ctx, s.Stored, "", s.Ended); err != nil {
+			return err
+		}
+	}
+
+	// A change that waits already may take over while the tests run.
+	o.unplanned = o.Plan == nil
+
+	tested, err := executeOnce[wire.AddonTested](ctx, o, step{
+		summary: "run the chart's tests",
+		start: func(ctx workflow.Context) workflow.Future {
+			return workflow.ExecuteActivity(withTestOptions(ctx), wire.ActivityAddonTest, wire.AddonTestInput{Addon: o.addon, Run: s.Stored.Tests.Run})
+		},
+		restarts: func(was, now wire.AddonClaim) bool { return !now.Test || now.HookTimeout != was.HookTimeout },
+		safety:   alwaysSafe,
+	})
+
+	switch {
+	case errors.Is(err, errRestart):
+		return errOutdated
+	case err != nil:
+		return err
+	}
+
+	return o.recordTests(ctx, tested)
+}
+
+// recordTests publishes the result of the tests, and starts the rollback of an upgrade that has failed them.
+func (o *execution) recordTests(ctx workflow.Context, tested wire.AddonTested) error {
+	s := &o.state
+	tests := s.Stored.Tests
+	tests.Result = wire.TestsPassed
+	s.Ran = append(s.Ran, tested.Ran...)
+	o.setFailure("")
 
 	if tested.Failed != "" {
-		r.setOperationFailure("the tests failed: " + tested.Failed)
+		tests.Result = wire.TestsFailed
+		tests.Message = clip(tested.Failed)
+		o.setFailure("the tests failed: " + tested.Failed)
+		s.Ended = historyEntry(&wire.AddonSync{Revision: testedRevision(o.decided, o.job)}, wire.OutcomeFailed, o.summary.Failure, workflow.Now(ctx))
+
+		if tests.RollsBack && o.choosesRollback(ctx, wire.LifecycleUpgrade) {
+			return o.startRollback(ctx, tests, s.Stored.AppliedHash, fmt.Sprint("test-", tests.Run))
+		}
 	}
 
-	return nil
+	after := *s
+	after.Stored.Tests = tests
+
+	// In any other phase, the status describes a newer change.
+	if o.Plan == nil || s.Stored.Phase != wire.AddonSynced {
+		return o.publish(ctx, after.Stored, "")
+	}
+
+	s.Failure = nil
+
+	return o.publish(ctx, after.synced(o.decided, o.Plan, o.Plan.Health, o.Plan.Inventory), o.Plan.Render)
 }

@@ -2,7 +2,7 @@ package addon
 
 import (
 	"cmp"
-	"time"
+	"errors"
 
 	"go.temporal.io/sdk/workflow"
 
@@ -11,81 +11,135 @@ import (
 )
 
 // UninstallAddon is the workflow that deletes an add-on's objects. It starts when the Addon was deleted with the
-// annotation rendimiento.ai/uninstall, and nothing in stopsOfDeletion holds it back. The steps are:
-//
-//  1. Publish sets the phase Uninstalling.
-//  2. The pre-delete hooks run.
-//  3. Remove deletes the objects.
-//  4. The post-delete hooks run.
-//
-// Afterwards, Workflow removes the finalizer.
+// annotation rendimiento.ai/uninstall, and has passed the gates of stop.go. Afterwards, Workflow removes the finalizer.
 func UninstallAddon(ctx workflow.Context, in operation.Handover[handover]) (operation.Handover[handover], error) {
-	return operate(ctx, in, outcomeOfUninstall)
-}
-
-func describeUninstall(op *operation.Record, s *State, addon wire.AddonRef) {
-	op.Type = wire.WorkflowAddonUninstall
-	op.Summary = "Uninstall " + addon.Name
-	op.Facts.Add("trigger", "the Addon was deleted with the annotation rendimiento.ai/uninstall")
-	op.Facts.Add("revision", s.Stored.Revision)
-}
-
-// outcomeOfUninstall completes an uninstall once only the finalizer is left. Removing the annotation ends it early.
-func outcomeOfUninstall(op *operation.Record, s *State, c wire.AddonClaim, next Step) operation.Outcome {
-	switch reason := endOf(op, s, c, next, s.Sync != nil); {
-	case reason == "":
-		return operation.Outcome{}
-	case next.Kind == Release && c.Uninstall:
-		return operation.Done("uninstalled; retained: " + cmp.Or(s.Work.Kept, "nothing"))
-	default:
-		return op.Unfinished(reason)
-	}
-}
-
-// nextOfDeletion returns the next step for an Addon that is being deleted. A requested uninstall or eject (a
-// hand-over to Helm) runs first. The last step is Release, which removes the finalizer.
-func nextOfDeletion(s State, c wire.AddonClaim, stop *stop, now time.Time) Step {
-	switch {
-	case !c.Uninstall && c.Waits == "" && (!c.Eject || s.Work.Ejected):
-		return Step{Kind: Release}
-	case stop != nil:
-		return nextOfStop(s, c, stop, now)
-	case c.Eject:
-		return Step{Kind: Eject}
-	}
-	return nextOfUninstall(s, c)
-}
-
-func nextOfUninstall(s State, c wire.AddonClaim) Step {
-	removing := "deleting the add-on's objects"
-	if c.Dependents != "" {
-		removing += ", which are needed by " + c.Dependents
-	}
-	if s.Sync == nil || s.Sync.Lifecycle != wire.LifecycleDelete {
-		return Step{Kind: Begin, Sync: &wire.AddonSync{Lifecycle: wire.LifecycleDelete}}
-	}
-	if st := s.Stored.Sync; st == nil || st.ID != s.Sync.ID || s.Stored.Phase != wire.AddonUninstalling {
-		status := s.status(c, wire.AddonUninstalling, s.progressMessage(c.Hooks, removing))
-		return publishOr(s, status, Step{Kind: Park})
-	}
-	return s.afterProgress(s.nextToRemove(c), c, wire.AddonUninstalling, c.Hooks, removing)
-}
-
-// nextToRemove returns the next step of a running uninstall. The order is: pre-delete hooks, deletion of the
-// objects, post-delete hooks, removal of the finalizer.
-func (s *State) nextToRemove(c wire.AddonClaim) Step {
-	if s.Work.HookFailed != "" {
-		return s.afterFailedHook()
-	}
-	pre, post := splitHooks(c.Hooks)
-	if !s.Sync.Applied {
-		if step, ok := s.nextHook(pre, s.Sync.Pre); ok {
-			return step
+	return operate(ctx, in, func(uninstall *execution) error {
+		if err := uninstall.beginUninstall(ctx); err != nil {
+			return err
 		}
-		return Step{Kind: Remove}
+
+		if err := uninstall.runPreHooks(ctx); err != nil {
+			return err
+		}
+
+		if err := uninstall.deleteObjects(ctx); err != nil {
+			return err
+		}
+
+		return uninstall.runPostHooks(ctx)
+	})
+}
+
+// beginUninstall publishes the phase Uninstalling.
+func (o *execution) beginUninstall(ctx workflow.Context) error {
+	s := &o.state
+	earlier := cmp.Or(s.Sync, &wire.AddonSync{})
+
+	sync := cloneSync(earlier)
+	if sync.Lifecycle != wire.LifecycleDelete {
+		sync = &wire.AddonSync{ID: o.newSyncID(ctx), Lifecycle: wire.LifecycleDelete}
 	}
-	if step, ok := s.nextHook(post, s.Sync.Post); ok {
-		return step
+
+	sync.Failure = ""
+	status, _ := o.progress(sync, o.describeProgress(sync))
+
+	// The removal finds the unfinished hooks of an earlier sync through its plan.
+	status.Sets.Plan = cmp.Or(earlier.Plan, status.Sets.Plan)
+
+	return o.write(ctx, status, "", s.Ended)
+}
+
+func (o *execution) deleteObjects(ctx workflow.Context) error {
+	const summary = "delete the add-on's objects"
+
+	s := &o.state
+
+	// Without an inventory, nothing was ever applied.
+	if in := (wire.AddonRemoveInput{Addon: o.addon, Inventory: s.Stored.Sets.Inventory}); in.Inventory != "" && !s.Sync.Applied {
+		removed, err := execute[wire.AddonRemoved](ctx, o, step{summary: summary, start: func(ctx workflow.Context) workflow.Future {
+			return workflow.ExecuteActivity(withWaitOptions(ctx, summary, applyWindow), wire.ActivityAddonRemove, in)
+		}})
+		if err != nil {
+			return err
+		}
+
+		if removed.Failed != "" {
+			return &stepError{message: clauses("uninstalling: "+removed.Failed, o.cancelUninstallHint())}
+		}
+
+		o.retained = removed.Kept
 	}
-	return Step{Kind: Release}
+
+	s.Sync.Applied = true
+
+	return nil
+}
+
+// uninstalled reports whether only the finalizer is left of an uninstall.
+func (s *State) uninstalled(c wire.AddonClaim) bool {
+	deleted := c.Deleting && c.Uninstall && s.Sync != nil && s.Sync.Lifecycle == wire.LifecycleDelete && s.Sync.Applied
+	_, post := splitHooks(c.Hooks)
+
+	return deleted && (len(post) == 0 || s.Sync.Tidied == post[0].Event)
+}
+
+// jobOfDeletion returns the job for an Addon that is deleted. st is its stop, or nil.
+func (s *State) jobOfDeletion(c wire.AddonClaim, st *stop) job {
+	switch {
+	case c.Gone, !c.Uninstall && !c.Eject && c.Waits == "":
+		return job{Kind: jobRelease}
+	case st != nil:
+		return job{stop: st, retries: st.reason == reasonRetry}
+	case c.Eject, s.uninstalled(c):
+		return job{Kind: jobRelease}
+	}
+
+	return job{Kind: jobUninstall}
+}
+
+// release hands the add-on over to Helm if that was requested, and removes the finalizer. It reports whether the
+// workflow is done.
+func (r *run) release(ctx workflow.Context) (done bool, err error) {
+	s := &r.state
+	c := r.claimed
+
+	if c.Gone {
+		return true, nil
+	}
+
+	if !c.Uninstall {
+		r.recordStop(ctx, "the Addon was deleted, and its objects are retained")
+	}
+
+	if c.Eject {
+		_, err = untilEdited[struct{}](ctx, r, "write Helm's release record", wire.ActivityAddonEject, r.addon)
+	}
+
+	if cause, failed := errors.AsType[*stepError](err); failed {
+		s.fail(cause.message, c.Inputs, workflow.Now(ctx))
+
+		return false, r.publishWait(ctx, job{stop: s.retryStop(c)})
+	} else if err != nil {
+		return false, err
+	}
+
+	// The history outlives the Addon. But an unreadable Addon takes no status, and must still be released.
+	if s.Ended != nil {
+		_ = r.publish(ctx, s.status(c, wire.AddonPending, s.Ended.Message), "")
+	}
+
+	// The starter signals when the finalizer is gone. That signal would fail the workflow task of a local activity.
+	in := wire.AddonReleaseInput{Addon: r.addon, Uninstalled: c.Uninstall, Kept: r.retained}
+	err = workflow.ExecuteActivity(withObjectOptions(ctx, "remove the finalizer of "+r.addon.String()), wire.ActivityAddonRelease, in).Get(ctx, nil)
+
+	return err == nil, err
+}
+
+// cancelUninstallHint says how to cancel an uninstall. It is "" unless the Addon is being deleted.
+func (r *run) cancelUninstallHint() string {
+	if !r.claimed.Deleting {
+		return ""
+	}
+
+	return "to retain its objects instead: kubectl annotate addon " + r.addon.Name + " rendimiento.ai/uninstall-"
 }

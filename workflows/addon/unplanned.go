@@ -8,7 +8,6 @@ import (
 	"go.temporal.io/sdk/workflow"
 
 	"example.com/fairlead/temporal/wire"
-	"example.com/fairlead/workflows/internal/loop"
 	"example.com/fairlead/workflows/internal/operation"
 )
 
@@ -24,16 +23,9 @@ type change struct {
 	Content string `json:"content,omitempty"`
 }
 
-// previewFailed is handleFailure for a preview. It notes in the failure what could not be planned.
-func (r *run) previewFailed(ctx workflow.Context, cause error, c wire.AddonClaim) error {
-	s := &r.state
-	previous := s.Failure
-
-	if err := r.handleFailure(ctx, cause, c); err != nil || s.Failure == previous || s.Version < 9 {
-		return err
-	}
-
-	found := loop.FailureDetail(cause).Change
+// previewFailed schedules the retry of a preview, and notes in the failure what could not be planned.
+func (s *State) previewFailed(c wire.AddonClaim, cause *stepError, now time.Time) {
+	found := cause.change
 
 	if revision := s.rollbackTarget(c); revision > 0 {
 		found.Hash = subjectOfRollback(revision)
@@ -42,14 +34,13 @@ func (r *run) previewFailed(ctx workflow.Context, cause error, c wire.AddonClaim
 	}
 
 	// The retry of a failed operation may fail earlier, in its preview.
-	if previous != nil && found.Hash == s.FailedSubject {
+	if s.Failure != nil && found.Hash == s.FailedSubject {
 		found.Hash = ""
 	}
 
+	s.fail(cause.message, c.Inputs, now)
 	s.Failure.Change = &change{Spec: c.Spec, Content: found.Hash}
 	s.Failure.Revision = found.Revision
-
-	return nil
 }
 
 // rollbackTarget returns the revision that a preview plans to restore, or zero.
@@ -72,18 +63,19 @@ func (s *State) hasUnlistedFailure() bool {
 	return failed.Spec != s.Known.Spec || cmp.Or(failed.Content, s.Known.Content) != s.Known.Content
 }
 
-// nextOfUnplanned returns the step that publishes the failure with a history entry.
-func nextOfUnplanned(s State, c wire.AddonClaim, retry *stop, now time.Time) Step {
-	s.Work.Ended = &wire.AddonSyncEnd{At: wholeSeconds(now), Outcome: wire.OutcomeFailed, Revision: s.Failure.Revision, Message: s.Failure.Message}
-	step := nextOfStop(s, c, retry, now)
-	step.Ended = s.Work.Ended
-	step.unplanned = true
+// reportUnplanned publishes the failure of the preview with a history entry.
+func (o *execution) reportUnplanned(ctx workflow.Context) error {
+	s := &o.state
+	now := workflow.Now(ctx)
+	s.Known = *s.Failure.Change
+	o.reclaimLater = o.reclaimLater || s.testsDue()
 
-	return step
+	end := historyEntry(&wire.AddonSync{Revision: s.Failure.Revision}, wire.OutcomeFailed, s.Failure.Message, now)
+
+	return o.publishEnd(ctx, s.stopped(o.claimed, nil, s.retryStop(o.claimed), now), "", end)
 }
 
 func describeUnplanned(op *operation.Record, s *State, addon wire.AddonRef, c wire.AddonClaim) {
-	op.Type = wire.WorkflowAddonSync
 	op.Summary = fmt.Sprintf("Sync %s to %s", addon, cmp.Or(s.Failure.Revision, "its source"))
 
 	if revision := s.rollbackTarget(c); revision > 0 {

@@ -32,16 +32,23 @@ func environment() *testsuite.TestWorkflowEnvironment {
 // runOnce executes one workflow run and returns the state for the next, or nil if the workflow completed.
 func (o *fake) runOnce(t *testing.T, state *State, signals func(*testsuite.TestWorkflowEnvironment)) *State {
 	t.Helper()
+
+	return o.runInput(t, Input{Addon: ref, Version: Version, State: state}, signals).State
+}
+
+// runInput executes one workflow run and returns the input of the next, or the zero value if the workflow completed.
+func (o *fake) runInput(t *testing.T, in Input, signals func(*testsuite.TestWorkflowEnvironment)) Input {
+	t.Helper()
 	env := environment()
 	o.register(env)
 	o.calls, o.statuses = nil, nil
 	if signals != nil {
 		signals(env)
 	}
-	env.ExecuteWorkflow(Workflow, Input{Addon: ref, Version: Version, State: state})
+	env.ExecuteWorkflow(Workflow, in)
 	err := env.GetWorkflowError()
 	if err == nil {
-		return nil
+		return Input{}
 	}
 	var again *workflow.ContinueAsNewError
 	if !errors.As(err, &again) {
@@ -51,7 +58,8 @@ func (o *fake) runOnce(t *testing.T, state *State, signals func(*testsuite.TestW
 	if err := converter.GetDefaultDataConverter().FromPayloads(again.Input, &next); err != nil {
 		t.Fatal(err)
 	}
-	return next.State
+
+	return next
 }
 
 func wake(env *testsuite.TestWorkflowEnvironment) {
@@ -83,6 +91,8 @@ const (
 	applied   = wire.ActivityAddonApply + "/"
 	hooked    = wire.ActivityAddonHook + "/"
 	tidied    = wire.ActivityAddonTidy
+
+	deletedStalled = tidied + "/stalled"
 )
 
 func TestSyncWithoutHooksRunsFiveActivities(t *testing.T) {

@@ -43,10 +43,16 @@ func (r *Runner) takeOver(ctx context.Context, h Ran, timeout time.Duration, pro
 // lastAttempt returns the latest attempt at h, in the same sync, whose Job or Pod still exists, and that object.
 // If there is none, it returns h and nil.
 func (r *Runner) lastAttempt(ctx context.Context, h Ran) (Ran, *unstructured.Unstructured, error) {
-	step, attempt := splitRun(h.Run)
-	if attempt <= 0 || !Works(h.Hook) {
+	if _, attempt := splitRun(h.Run); attempt <= 0 || !Works(h.Hook) {
 		return h, nil, nil
 	}
+
+	return r.latestAttempt(ctx, h)
+}
+
+// latestAttempt is lastAttempt, but also finds a first attempt.
+func (r *Runner) latestAttempt(ctx context.Context, h Ran) (Ran, *unstructured.Unstructured, error) {
+	step, _ := splitRun(h.Run)
 	all, err := r.objectsOf(ctx, h.Hook)
 	var live *unstructured.Unstructured
 	latest := -1

@@ -1,6 +1,7 @@
 package kept
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -32,6 +33,14 @@ func (s Store) PutStatus(ctx context.Context, a *addons.Addon, from *addons.Addo
 	if sync := from.Sync; sync != nil && sync.Lifecycle != "delete" {
 		sync.PlanHash, sync.Who, sync.Verified = "", "", false
 		status.Sync = sync
+
+		// The next Addon has its own source, so the sync is not pinned. Its plan still names the render.
+		if status.Sets != nil {
+			status.Sets.Plan = cmp.Or(sync.Plan, status.Sets.Plan)
+		}
+
+		sync.Plan = ""
+		sync.Render = ""
 	} else if status.Sets != nil {
 		status.Sets.Plan = ""
 	}

@@ -14,6 +14,7 @@ import (
 	"example.com/fairlead/activities/addon/plan"
 	"example.com/fairlead/activities/addon/render"
 	"example.com/fairlead/activities/addon/setstore"
+	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
 // Render is the output of rendering an add-on's source once.
@@ -50,6 +51,9 @@ type Render struct {
 	Rules int
 	// Corrects names the fields that would be different under the rules of the render that this one replaces.
 	Corrects string
+	// Tests is the encoded set of the test hooks, for when the source has changed before they run. It is nil unless
+	// spec.test was set.
+	Tests []byte
 }
 
 // Release is the Helm release that a chart was rendered as.
@@ -89,6 +93,8 @@ type Plan struct {
 	Previous setstore.Digest `json:"previous,omitempty"`
 	// Made is when the plan was computed.
 	Made time.Time `json:"made,omitzero"`
+	// HealthChecks judge the upgrade if an edit makes those of the spec invalid.
+	HealthChecks []addons.HealthCheck `json:"healthChecks,omitempty"`
 }
 
 // Inventory lists the add-on's objects in the cluster. An object is added to the list before it is first applied,
@@ -116,6 +122,7 @@ type storedRender struct {
 	Uncertain string          `json:"uncertain,omitempty"`
 	Rules     int             `json:"rules,omitempty"`
 	Corrects  string          `json:"corrects,omitempty"`
+	Tests     json.RawMessage `json:"tests,omitempty"`
 }
 
 // PutRender stores a render and returns its digest.
@@ -141,7 +148,7 @@ func (r Render) stored() (storedRender, error) {
 	return storedRender{
 		Revision: r.Revision, Version: r.Version, Digest: r.Digest, Content: r.Content, Input: r.Input, Answers: r.Answers, Set: set,
 		Release: r.Release, Own: r.Own, Warnings: r.Warnings, Unpatched: r.Unpatched, Followed: r.Followed, Uncertain: r.Uncertain,
-		Rules: r.Rules, Corrects: r.Corrects,
+		Rules: r.Rules, Corrects: r.Corrects, Tests: r.Tests,
 	}, err
 }
 
@@ -158,7 +165,7 @@ func (s Store) Render(ctx context.Context, addon string, d setstore.Digest) (Ren
 	return Render{
 		Revision: stored.Revision, Version: stored.Version, Digest: stored.Digest, Content: stored.Content,
 		Input: stored.Input, Answers: stored.Answers, Set: set, Release: stored.Release, Own: stored.Own, Warnings: stored.Warnings,
-		Unpatched: stored.Unpatched, Followed: stored.Followed, Uncertain: stored.Uncertain, Rules: stored.Rules, Corrects: stored.Corrects,
+		Unpatched: stored.Unpatched, Followed: stored.Followed, Uncertain: stored.Uncertain, Rules: stored.Rules, Corrects: stored.Corrects, Tests: stored.Tests,
 	}, nil
 }
 

@@ -63,10 +63,10 @@ func remediating(s *addons.AddonStatus) bool {
 	return s.Rollback != nil && s.Rollback.Automatic && s.Sync != nil && s.Sync.RollbackTo == s.Rollback.Revision
 }
 
-// sourceChanged reports whether the source has a new revision, which supersedes an automatic rollback that is
-// stuck. It returns false while the rollback is still syncing, and if the source cannot be rendered.
+// sourceChanged reports whether the source has a new revision, which may supersede an automatic rollback.
+// It returns false while the rollback is syncing without a pin to resume from, and if the source cannot be rendered.
 func (l *Looker) sourceChanged(ctx context.Context, a *addons.Addon, before *stored) bool {
-	if a.Status.Phase == addons.PhaseSyncing {
+	if a.Status.Phase == addons.PhaseSyncing && a.Status.Sync.Render == "" {
 		return false
 	}
 	ctx, cancel := context.WithTimeout(ctx, sourceTimeout)
@@ -118,6 +118,11 @@ func withHelmState(a *addons.Addon) *addons.Addon {
 	s := &view.Status
 	if n := len(s.Releases); n > 0 && s.ReleaseRevision > 0 {
 		s.ReleaseRevision = max(s.ReleaseRevision, s.Releases[n-1].Number)
+
+		// A running upgrade gets its record only when it ends, but its successor is rendered before that.
+		if interrupted(s) && s.Sync.Render != "" && s.Sync.RollbackTo == 0 && s.Sync.Hash != s.Releases[n-1].Hash {
+			s.ReleaseRevision++
+		}
 	}
 	if interrupted(s) && s.Sync.Hash != "" {
 		s.AppliedHash = s.Sync.Hash

@@ -33,12 +33,20 @@ type Drift struct {
 }
 
 // Settled reports whether the add-on is idle and has a stored render to compare the cluster with. Idle means that
-// its last sync completed, no sync is in progress, and the add-on is neither suspended nor being deleted. A
-// failed drift correction does not count as in progress, because it was applying the same render.
+// its last sync completed, no sync is in progress, and the add-on is neither suspended nor being deleted. A sync
+// that is not running does not count as in progress if the stored render says what runs.
 func Settled(a *addons.Addon) bool {
 	s := &a.Status
-	idle := s.Sync == nil || s.Phase != addons.PhaseSyncing && s.Sync.Lifecycle == None && s.Sync.Hash == s.AppliedHash
+	idle := s.Sync == nil || (s.Phase != addons.PhaseSyncing && leftStoredRender(s))
 	return s.Adopted && idle && s.Sets != nil && s.Sets.Render != "" && !a.Suspended() && a.DeletionTimestamp.IsZero() && !unreadable.Is(a)
+}
+
+// leftStoredRender reports whether the unfinished sync has made all of its writes, or only corrects drift. Before the
+// writes, a pre hook may have changed objects on purpose, such as by scaling a workload down for a migration.
+func leftStoredRender(s *addons.AddonStatus) bool {
+	corrects := s.Sync.Lifecycle == None && s.Sync.Hash == s.AppliedHash
+
+	return corrects || (s.Sync.Applied && s.Sets != nil && s.Sync.Render == s.Sets.Render)
 }
 
 // Drift compares the selected objects of the add-on's applied render with the cluster. It uses the stored render,

@@ -94,6 +94,13 @@ func (l *Look) ToDo() bool {
 // Look renders an add-on and plans its sync. During a rollback, it uses the stored render of the target revision
 // instead of rendering the source.
 func (l *Looker) Look(ctx context.Context, a *addons.Addon) (*Look, error) {
+	return l.look(ctx, a, l.desired)
+}
+
+// chooser returns the render that the cluster should match.
+type chooser func(ctx context.Context, a *addons.Addon, before *stored, out *Look) (source.Rendered, error)
+
+func (l *Looker) look(ctx context.Context, a *addons.Addon, choose chooser) (*Look, error) {
 	ctx = account.With(ctx, a)
 	before, err := l.stored(ctx, a)
 	if err != nil {
@@ -101,7 +108,9 @@ func (l *Looker) Look(ctx context.Context, a *addons.Addon) (*Look, error) {
 	}
 	out := &Look{Previous: before.inventoryDigest, Made: l.Now()}
 	p := &planning{Looker: l, addon: a, before: before, out: out}
-	if p.rendered, err = l.desired(ctx, a, before, out); err != nil {
+
+	p.rendered, err = choose(ctx, a, before, out)
+	if err != nil {
 		return nil, err
 	}
 	out.Commit = p.rendered.Commit

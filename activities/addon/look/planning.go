@@ -183,8 +183,11 @@ func (p *planning) planAs(ctx context.Context, lifecycle string) (err error) {
 // earlier request that failed, from also approving this rollback.
 func rollbackSalt(s *addons.AddonStatus, to addons.RollbackStatus) string {
 	salt := fmt.Sprintf(" rollback to %d", to.Revision)
-	if n := len(s.Releases); n > 0 && !to.Automatic && s.Releases[n-1].Outcome == addons.OutcomeFailed {
-		salt += fmt.Sprintf(" after a failure at %d", cmp.Or(s.Releases[n-1].At, &metav1.Time{}).Unix())
+
+	// The sync that the request has stopped is recorded together with the plan, and must not change its hash.
+	releases := slices.DeleteFunc(slices.Clone(s.Releases), func(r addons.ReleaseRecord) bool { return r.Outcome == addons.OutcomeStopped })
+	if n := len(releases); n > 0 && !to.Automatic && releases[n-1].Outcome == addons.OutcomeFailed {
+		salt += fmt.Sprintf(" after a failure at %d", cmp.Or(releases[n-1].At, &metav1.Time{}).Unix())
 	}
 	return salt
 }

@@ -24,7 +24,7 @@ type stored struct {
 	plan       kept.Plan
 	planDigest setstore.Digest
 
-	// renders are the planned render and the applied one, in that order; digests has their digests. A render is
+	// renders are the planned, the pinned and the applied render, in that order; digests has their digests. A render is
 	// left out if it is lost. The applied one may also be left out after an interrupted sync (see dropSuperseded).
 	renders []kept.Render
 	digests []setstore.Digest
@@ -47,6 +47,12 @@ func (l *Looker) stored(ctx context.Context, a *addons.Addon) (*stored, error) {
 		return nil, err
 	}
 	wanted := []setstore.Digest{setstore.Digest(sets.Render)}
+
+	// The source may return to the content of the unfinished sync, which must then keep its random values.
+	if sync := a.Status.Sync; sync != nil && sync.RollbackTo == 0 {
+		wanted = slices.Insert(wanted, 0, setstore.Digest(sync.Render))
+	}
+
 	if sets.Plan != "" {
 		s.plan, err = l.Store.Plan(ctx, a.Name, setstore.Digest(sets.Plan))
 		if err := ignoreLost(err); err != nil {
@@ -54,7 +60,7 @@ func (l *Looker) stored(ctx context.Context, a *addons.Addon) (*stored, error) {
 		}
 		if err == nil {
 			s.planDigest = setstore.Digest(sets.Plan)
-			wanted = []setstore.Digest{s.plan.Render, wanted[0]}
+			wanted = slices.Insert(wanted, 0, s.plan.Render)
 		}
 	}
 	err = s.read(ctx, l.Store, a.Name, wanted)
@@ -68,7 +74,7 @@ func (l *Looker) stored(ctx context.Context, a *addons.Addon) (*stored, error) {
 // read loads the wanted renders, skipping duplicates and lost ones.
 func (s *stored) read(ctx context.Context, store kept.Store, addon string, wanted []setstore.Digest) error {
 	for i, d := range wanted {
-		if d == "" || i > 0 && d == wanted[0] {
+		if d == "" || slices.Contains(wanted[i+1:], d) {
 			continue
 		}
 		r, err := store.Render(ctx, addon, d)

@@ -42,7 +42,10 @@ func (s *Sources) Follow(ctx context.Context, a *addons.Addon, k kept.Render, ch
 		return k, false, err
 	}
 	var out kept.Render
-	applied := a.Status.AppliedHash == k.Content
+
+	// A sync may have made its writes, and then failed.
+	sync := a.Status.Sync
+	applied := a.Status.AppliedHash == k.Content || (sync != nil && sync.Applied && sync.Hash == k.Content)
 	r, err := s.renderingOf(ctx, a, k)
 	if err == nil {
 		out, err = r.follow(ctx, k, drift, applied)

@@ -76,8 +76,8 @@ func (s *AddonStatus) Fit() {
 		s.Recreated[i].Object = truncate(s.Recreated[i].Object, reasonBytes)
 	}
 	s.Recreated = first(s.Recreated, maxRecreated, recreatedBytes)
-	// The digests take their space from the diffs, and status.unrun from the plan. The API also serves those in full.
-	s.fitPlan(previewBytes-s.Content.fit(contentBytes)-s.Rendered.fit(renderedBytes), planBytes-s.fitUnrun())
+	// The digests take their space from the diffs, and status.unrun and status.sync from the plan. The API also serves those in full.
+	s.fitPlan(previewBytes-s.Content.fit(contentBytes)-s.Rendered.fit(renderedBytes), planBytes-s.fitUnrun()-s.Sync.fit())
 	s.fitHooks()
 	s.fitReleases()
 	s.fitRollout()
@@ -89,6 +89,20 @@ func (s *AddonStatus) Fit() {
 		e.RunID = truncate(e.RunID, nameBytes)
 	}
 	s.History = last(s.History, maxHistory, historyBytes)
+}
+
+// fit truncates the texts of p, which may be nil, and returns its JSON size.
+func (p *SyncProgress) fit() int {
+	if p == nil {
+		return 0
+	}
+
+	p.Changes = truncate(p.Changes, messageBytes)
+	for _, text := range []*string{&p.Revision, &p.DefinedBy, &p.Failure, &p.Next} {
+		*text = truncate(*text, reasonBytes)
+	}
+
+	return size(p)
 }
 
 // fitUnrun merges the periods that do not fit into one for AnyInput, starting with those that ended first. Dropping

@@ -170,7 +170,8 @@ type Outcome string
 const (
 	OutcomeSucceeded Outcome = "Succeeded"
 	OutcomeFailed    Outcome = "Failed"
-	// OutcomeStopped means that the sync stopped because objects changed after the plan was computed.
+	// OutcomeStopped means that the sync was superseded or interrupted, or that objects changed after the plan was
+	// computed.
 	OutcomeStopped Outcome = "Stopped"
 )
 

@@ -232,6 +232,45 @@ type SyncProgress struct {
 	// healthyBy is the deadline for an applied upgrade to become healthy. After it, the upgrade is rolled back.
 	// +optional
 	HealthyBy *metav1.Time `json:"healthyBy,omitempty"`
+
+	// plan is the digest of the plan that the sync applies, even if status.plan shows a newer one.
+	// +kubebuilder:validation:MaxLength=64
+	// +optional
+	Plan string `json:"plan,omitempty"`
+	// render is the digest of the rendered manifests that the sync applies.
+	// +kubebuilder:validation:MaxLength=64
+	// +optional
+	Render string `json:"render,omitempty"`
+	// revision is the source revision of that render.
+	// +kubebuilder:validation:MaxLength=512
+	// +optional
+	Revision string `json:"revision,omitempty"`
+	// commit is the commit of source.git that was read for that render.
+	// +kubebuilder:validation:MaxLength=64
+	// +optional
+	Commit string `json:"commit,omitempty"`
+	// definedBy has the ID, author and subject of the commit that had last changed the Addon when the sync began.
+	// +kubebuilder:validation:MaxLength=512
+	// +optional
+	DefinedBy string `json:"definedBy,omitempty"`
+	// generation is the metadata.generation that the sync applies.
+	// +optional
+	Generation int64 `json:"generation,omitempty"`
+	// changes summarizes the whole plan, including the part that is already applied.
+	// +kubebuilder:validation:MaxLength=1024
+	// +optional
+	Changes string `json:"changes,omitempty"`
+	// writing is true once the pre hooks have finished, and objects may have been written.
+	// +optional
+	Writing bool `json:"writing,omitempty"`
+	// failure is the start of the error of the last attempt, until the next one begins.
+	// +kubebuilder:validation:MaxLength=512
+	// +optional
+	Failure string `json:"failure,omitempty"`
+	// next is the source revision of a newer change that waits behind this sync.
+	// +kubebuilder:validation:MaxLength=512
+	// +optional
+	Next string `json:"next,omitempty"`
 }
 
 // Resolved identifies the exact version of a source.

@@ -12,6 +12,7 @@ const (
 	WaitingForApproval     = "Approval"
 	WaitingForDependencies = "Dependencies"
 	WaitingForHealth       = "Health"
+	WaitingForHook         = "Hook"
 	WaitingForResume       = "Resume"
 	WaitingForRetry        = "Retry"
 )
@@ -27,7 +28,7 @@ type Summary struct {
 	// +kubebuilder:validation:MaxLength=512
 	// +optional
 	Pending string `json:"pending,omitempty"`
-	// waitingFor is Approval, Dependencies, Health, Resume, Retry, or the reason of status.hold.
+	// waitingFor is Approval, Dependencies, Health, Hook, Resume, Retry, or the reason of status.hold.
 	// +kubebuilder:validation:MaxLength=16
 	// +optional
 	WaitingFor string `json:"waitingFor,omitempty"`
@@ -43,6 +44,11 @@ func (s *AddonStatus) Summarize() Summary {
 	if s.Plan != nil && s.Plan.Hash != "" && !applied {
 		out.Pending = s.Revision
 	}
+
+	if s.Sync != nil && s.Sync.Next != "" {
+		out.Pending = s.Sync.Next
+	}
+
 	out.WaitingFor, out.Until = s.waitingFor(out.Pending != "")
 	return out
 }
@@ -56,6 +62,11 @@ func (s *AddonStatus) runningRevision() string {
 	if s.Sets == nil || !s.Adopted && !applied {
 		return ""
 	}
+
+	if applied && s.Sync.Revision != "" {
+		return s.Sync.Revision
+	}
+
 	// Match by render, not by outcome: an upgrade whose post hook failed is running, and one whose pre hook failed is not.
 	for _, r := range slices.Backward(s.ReleaseHistory()) {
 		if r.Render == s.Sets.Render {
@@ -71,6 +82,8 @@ func (s *AddonStatus) waitingFor(pending bool) (what string, until *metav1.Time)
 		return string(s.Hold.Reason), s.Hold.Until
 	case s.NextTry != nil:
 		return WaitingForRetry, s.NextTry
+	case s.offersPlan() && s.Summary != nil && s.Summary.WaitingFor != "" && s.Summary.WaitingFor != WaitingForHealth:
+		return s.Summary.WaitingFor, nil
 	case s.Phase == PhaseSyncing && s.Sync != nil && s.Sync.HealthyBy != nil:
 		return WaitingForHealth, s.Sync.HealthyBy
 	}
@@ -84,6 +97,11 @@ func (s *AddonStatus) waitingFor(pending bool) (what string, until *metav1.Time)
 		return "", nil
 	}
 	return what, nil
+}
+
+// offersPlan reports whether status.plan is that of a newer change, beside an unfinished sync.
+func (s *AddonStatus) offersPlan() bool {
+	return s.Sync != nil && s.Sync.Next != "" && s.Plan != nil && s.Plan.Hash != s.Sync.PlanHash
 }
 
 // unrecordedReasons is for the statuses of releases up to 0.4.0, whose workflows recorded no reason. Each of these

@@ -42,6 +42,11 @@ func (i *Inspector) recentRenders(ctx context.Context, store kept.Store, a *addo
 	for _, r := range a.Status.Releases[max(0, len(a.Status.Releases)-recentReleases):] {
 		digests = append(digests, r.Render)
 	}
+
+	if a.Status.Sync != nil {
+		digests = append(digests, a.Status.Sync.Render)
+	}
+
 	if a.Status.Sync != nil && a.Status.Sets != nil && a.Status.Sets.Plan != "" { // during a sync, some or all of the plan's render may already be applied
 		plan, err := store.Plan(ctx, a.Name, setstore.Digest(a.Status.Sets.Plan))
 		if err != nil && !setstore.IsLost(err) {

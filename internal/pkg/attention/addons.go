@@ -57,6 +57,7 @@ func syncFindings(a *addons.Addon, repos credit.Repos) []Finding {
 	case s.Phase == addons.PhaseSynced:
 		message := text.Joined("synced", credit.Origin(a, s.Revision))
 		return []Finding{{Type: SyncFailed, Message: message}, {Type: ApprovalNeeded, Message: message}, {Type: RolledBack, Message: message}}
+	case s.Phase == addons.PhaseSyncing && s.Rollback == nil && s.Summarize().WaitingFor == addons.WaitingForApproval: // a newer change
 	case s.Phase != addons.PhaseOutOfSync && !needsApproval(s.Hold):
 		return nil
 	}
@@ -142,6 +143,7 @@ func rollbackFinding(a *addons.Addon, repos credit.Repos) Finding {
 	for _, e := range a.Status.History {
 		if e.Purpose == addons.PurposeRollback {
 			f.Since = e.At.Time
+			f.Operation = cmp.Or(temporalui.OperationIf(e.Workflow, "rollback"), f.Operation) // a prune may have followed it
 		}
 	}
 	return f

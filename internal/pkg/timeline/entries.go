@@ -156,7 +156,7 @@ func planApproval(old, a *addons.Addon, now time.Time) []api.Activity {
 
 func lastApproval(a *addons.Addon, now time.Time) api.Activity {
 	if s := a.Status.Sync; s != nil && s.Who != "" {
-		return api.Activity{Time: now, Who: s.Who, Unverified: !s.Verified, PlanHash: s.PlanHash, Revision: a.Status.Revision, Workflow: a.Status.Operation}
+		return api.Activity{Time: now, Who: s.Who, Unverified: !s.Verified, PlanHash: s.PlanHash, Revision: cmp.Or(s.Revision, a.Status.Revision), Workflow: a.Status.Operation}
 	}
 	for _, h := range slices.Backward(a.Status.History) {
 		if h.Who != "" {

@@ -1,6 +1,6 @@
 // Package operation runs part of an object's reconcile, such as a sync, as a child workflow.
 //
-// The parent hands its state to the child, which runs the same loop on it until the operation ends, and then hands it
+// The parent hands its state to the child, which works on it until the operation ends, and then hands it
 // back. Only the workflow that holds the state writes the object's status. Meanwhile, the parent forwards the signals
 // that it receives.
 //
@@ -62,6 +62,8 @@ type Progress struct {
 	Reason   string `json:"reason,omitempty"`
 	Provider string `json:"provider,omitempty"`
 	Healthy  bool   `json:"healthy,omitempty"`
+	// Plan is the hash in an Addon's status, which a sync request without a hash approves. It is not an attribute.
+	Plan string `json:"plan,omitempty"`
 }
 
 // Facts are lines of the form "name: value".

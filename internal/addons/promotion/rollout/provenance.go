@@ -57,6 +57,7 @@ func RecordOutcome(a *addons.Addon, next *addons.AddonStatus, h *addons.ContentH
 // recordPhase updates the record of the content that the status describes.
 func recordPhase(a *addons.Addon, s *addons.AddonStatus, r *addons.ContentRecord) {
 	switch {
+	case s.Sync != nil && s.Sync.Next != "" && s.Sync.Generation != s.ObservedGeneration: // the phase is that of an older sync
 	case s.Phase == addons.PhaseSynced:
 		r.Attempted, r.Hash = true, s.AppliedHash
 	case s.Phase == addons.PhaseSyncing && s.Sync != nil && s.Sync.RollbackTo == 0 && s.Sync.Hash != s.AppliedHash:

@@ -1,4 +1,4 @@
-package addon
+package legacy
 
 import (
 	"go.temporal.io/sdk/workflow"

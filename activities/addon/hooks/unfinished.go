@@ -1,0 +1,67 @@
+package hooks
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+
+	"example.com/fairlead/activities/addon/manifest"
+)
+
+// creationGrace is how long a pod may create its containers before its hook counts as stalled. A slow image pull and a
+// volume that cannot be mounted have the same status.
+const creationGrace = time.Minute
+
+// Observed is the state of a hook's Job or Pod. At most one of its booleans is true.
+type Observed struct {
+	ID manifest.ID
+	// Deadline is the end of the hook's timeout. After it, the hook is neither working nor stalled.
+	Deadline                    time.Time
+	Working, Stalled, Succeeded bool
+}
+
+// Observe returns the state of the latest attempt at h, without creating it.
+func (r *Runner) Observe(ctx context.Context, h Ran, timeout time.Duration) (Observed, error) {
+	_, live, err := r.latestAttempt(ctx, h)
+	if err != nil || live == nil {
+		return Observed{}, err
+	}
+
+	out := Observed{ID: manifest.IDOf(live), Deadline: live.GetCreationTimestamp().Add(timeout)}
+
+	switch {
+	case hasFailed(live):
+	case !unfinished(live):
+		out.Succeeded = true
+	case time.Now().Before(out.Deadline):
+		out.Stalled = r.isStalled(ctx, live)
+		out.Working = !out.Stalled
+	}
+
+	return out, nil
+}
+
+// isStalled reports whether there is evidence that the pods of an unfinished hook cannot start, or keep failing.
+func (r *Runner) isStalled(ctx context.Context, live *unstructured.Unstructured) bool {
+	switch all, err := r.pods(ctx, live); {
+	case err != nil:
+		return false
+	case len(all) == 0:
+		return r.creationFailure(ctx, live) != ""
+	default:
+		return !slices.ContainsFunc(all, func(pod corev1.Pod) bool {
+			return isWorking(pod) || isCreating(pod) || pod.Status.Phase == corev1.PodSucceeded
+		})
+	}
+}
+
+func isCreating(pod corev1.Pod) bool {
+	creating := slices.ContainsFunc(pod.Status.ContainerStatuses, func(c corev1.ContainerStatus) bool {
+		return c.State.Waiting != nil && c.State.Waiting.Reason == "ContainerCreating"
+	})
+
+	return creating && time.Since(pod.CreationTimestamp.Time) < creationGrace
+}

@@ -1,0 +1,129 @@
+package addon
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+
+	"example.com/fairlead/activities/addon/hooks"
+	"example.com/fairlead/activities/addon/manifest"
+	"example.com/fairlead/activities/addon/setstore"
+	"example.com/fairlead/activities/outcome"
+	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/addons/account"
+	"example.com/fairlead/temporal/wire"
+)
+
+// A sync runs one hook at a time, and records each result before it starts the next. So only the first hook without a
+// result can be working. This file finds that hook, whatever its name.
+
+// hookPoll is the interval at which a change checks the hook that it waits for.
+const hookPoll = 2 * time.Second
+
+// hookState returns wire.AddonClaim.Hook.
+func (a *Activities) hookState(ctx context.Context, o *addons.Addon) (wire.AddonHold, error) {
+	none := wire.AddonHold{Reason: wire.HookNone}
+
+	h, err := a.nextHook(ctx, o)
+	if err != nil || h == nil {
+		return none, err
+	}
+
+	switch seen, err := a.observer(o).Observe(account.With(ctx, o), *h, o.Spec.HookLimit()); {
+	case apierrors.IsForbidden(err): // the next step reports the missing permission
+		return none, nil
+	case seen.Working:
+		message := fmt.Sprintf("hook %s may work until %s; to stop it: kubectl -n %s delete %s %s",
+			seen.ID, seen.Deadline.UTC().Format(time.RFC3339), seen.ID.Namespace, strings.ToLower(seen.ID.Kind), seen.ID.Name)
+
+		return wire.AddonHold{Reason: wire.HookWorking, Message: message}, nil
+	case seen.Stalled:
+		return wire.AddonHold{Reason: wire.HookStalled}, nil
+	case seen.Succeeded:
+		return wire.AddonHold{Reason: wire.HookFinished}, nil
+	default:
+		return none, err
+	}
+}
+
+// compareHook is compareHolds for the hook of an unfinished sync.
+func (a *Activities) compareHook(ctx context.Context, o *addons.Addon, was wire.AddonHold) (wire.AddonHolds, error) {
+	now, err := a.hookState(ctx, o)
+	if err == nil && now == was {
+		err = &outcome.NotYet{After: hookPoll, What: cmp.Or(now.Message, "a hook")}
+	}
+
+	return wire.AddonHolds{Hook: now}, err
+}
+
+// deleteStalledHook deletes the hook of a sync that is being superseded, unless the hook has started to work.
+func (a *Activities) deleteStalledHook(ctx context.Context, o *addons.Addon) error {
+	state, err := a.hookState(ctx, o)
+	if err != nil {
+		return err
+	}
+
+	if state.Reason != wire.HookStalled {
+		return fmt.Errorf("%w: the hook of Addon %s is no longer stalled", outcome.ErrSuperseded, o.Name)
+	}
+
+	h, err := a.nextHook(ctx, o)
+	if err != nil || h == nil {
+		return err
+	}
+
+	// The fix must not wait for a permission that its own hooks may not need.
+	if err := a.observer(o).Stop(ctx, h.Hook, func(string) bool { return false }); !apierrors.IsForbidden(err) {
+		return err
+	}
+
+	return nil
+}
+
+// observer returns a runner for calls that report nothing from the hook, and so need no mask.
+func (a *Activities) observer(o *addons.Addon) *hooks.Runner {
+	return &hooks.Runner{Client: a.Look.Cluster.Client, Addon: o.Name}
+}
+
+// nextHook returns the first hook of the unfinished sync that has not succeeded, if that is a Job or a Pod.
+func (a *Activities) nextHook(ctx context.Context, o *addons.Addon) (*hooks.Ran, error) {
+	sync := o.Status.Sync
+	if sync == nil || sync.Lifecycle == wire.LifecycleDelete {
+		return nil, nil
+	}
+
+	// Releases up to 0.9.0 and recreated Addons have no pin.
+	digest := setstore.Digest(sync.Render)
+	if digest == "" {
+		p, err := a.Store.Plan(ctx, o.Name, setstore.Digest(fromStatus(&o.Status).Sets.Plan))
+		if err != nil && !setstore.IsLost(err) {
+			return nil, err
+		}
+
+		digest = p.Render
+	}
+
+	render, err := a.Store.Render(ctx, o.Name, digest)
+	if err != nil && !setstore.IsLost(err) {
+		return nil, err
+	}
+
+	event := "pre-" + sync.Lifecycle
+	number := int(sync.Pre)
+
+	if sync.Applied {
+		event = "post-" + sync.Lifecycle
+		number = int(sync.Post)
+	}
+
+	all := hooks.At(render.Set, manifest.Event(event))
+	if number < 0 || number >= len(all) || !hooks.Works(all[number]) {
+		return nil, nil
+	}
+
+	return &hooks.Ran{Hook: all[number], Run: fmt.Sprintf("%s/%s/%d/%d", sync.ID, event, number, sync.Attempt)}, nil
+}

@@ -1,0 +1,89 @@
+package addon
+
+import (
+	"cmp"
+	"errors"
+
+	"example.com/fairlead/temporal/wire"
+)
+
+// candidate is a change that has arrived while a sync is unfinished. It takes over only at a safe point, and only if it
+// passes every gate there. docs/addons/reference.md#changes-during-a-sync has the rules.
+type candidate struct {
+	// Revision is the source's. Note says what the change waits for.
+	Revision string `json:"revision"`
+	Note     string `json:"note"`
+	// Offer is the plan that people can review and approve. It is set only at a safe point, because the remaining
+	// steps of the sync would outdate any other.
+	Offer *wire.AddonPreview `json:"offer,omitempty"`
+	// WaitingFor is the name of the gate that stops the offered plan.
+	WaitingFor string `json:"waitingFor,omitempty"`
+
+	stop      *stop
+	takesOver bool
+}
+
+// candidateOf judges the result of a preview of the source. It is pure.
+func (s *State) candidateOf(c wire.AddonClaim, p *wire.AddonPreview, err error, safe bool) *candidate {
+	if err != nil {
+		next := &candidate{Revision: cmp.Or(s.Sync, &wire.AddonSync{}).Revision, Note: "the source has not been planned yet"}
+		if cause, ok := errors.AsType[*stepError](err); ok && !cause.inconclusive {
+			next.Revision = cmp.Or(cause.change.Revision, next.Revision)
+			next.Note = "the source cannot be planned: " + cause.message
+		}
+
+		return next
+	}
+
+	next := &candidate{Revision: p.Revision, stop: cmp.Or(s.stopOfSpec(c), s.stopOfPlan(c, p))}
+
+	switch {
+	case !safe:
+		next.Note = joined(p.Revision+" waits for this sync", c.Hook.Message)
+	case next.stop != nil:
+		next.Note = p.Revision + " is next: " + next.stop.message
+		next.Offer = p
+		next.WaitingFor = cmp.Or(next.stop.hold.Reason, next.stop.waitingFor)
+	default:
+		next.Note = p.Revision + " is next"
+		next.takesOver = true
+	}
+
+	return next
+}
+
+// atSafePoint reports whether a candidate may replace an unfinished sync that is not running.
+func (s *State) atSafePoint(c wire.AddonClaim) bool {
+	switch sync := s.Sync; {
+	case sync.Failure != "", sync.HealthyBy != 0, c.Hook.Reason == wire.HookStalled:
+		return true
+	case sync.Applied, c.Hook.Reason == wire.HookWorking, c.Hook.Reason == wire.HookFinished:
+		return false
+	default:
+		// A person may have interrupted the writes in order to revert them. But another install would generate new
+		// passwords, and pods may have started with the first ones.
+		return !sync.Writing || sync.Lifecycle != wire.LifecycleInstall
+	}
+}
+
+// beside adds a candidate, which may be nil, to the status of an unfinished sync. It also returns the digest of the
+// render that is offered, or "".
+func (s *State) beside(c wire.AddonClaim, status wire.AddonStatus, next *candidate) (_ wire.AddonStatus, offered string) {
+	if next == nil || status.Sync == nil {
+		return status, ""
+	}
+
+	status.Sync.Next = next.Revision
+	status.Message = clip(clauses(status.Message, next.Note))
+
+	if next.Offer == nil {
+		return status, ""
+	}
+
+	status.WaitingFor = cmp.Or(status.WaitingFor, next.WaitingFor)
+	status.ObservedGeneration = c.Generation
+	status.ObservedInputs = c.Inputs
+	status.AppliedSyncRequest = s.handledRequest(c, next.Offer)
+
+	return withPlan(status, next.Offer), next.Offer.Render
+}

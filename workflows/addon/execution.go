@@ -1,0 +1,189 @@
+package addon
+
+import (
+	"errors"
+	"fmt"
+
+	"go.temporal.io/sdk/workflow"
+
+	"example.com/fairlead/temporal/wire"
+	"example.com/fairlead/workflows/internal/loop"
+	"example.com/fairlead/workflows/internal/operation"
+)
+
+// errNextJob means that the operation has taken another job for the same subject, and runs its steps again.
+var errNextJob = errors.New("the operation has another job")
+
+// execution is the inside of an operation.
+type execution struct {
+	*run
+	job
+
+	// summary describes the operation, also if it is not a child workflow.
+	summary *operation.Record
+	// decided is the claim that the job was decided on, whereas run.claimed has the latest settings.
+	decided wire.AddonClaim
+	// generation and inputs identify the newest spec that is known to have the operation's content.
+	generation int64
+	inputs     string
+	hooks      []wire.AddonHook
+	// unplanned is true if the source may have changed since its last preview.
+	unplanned bool
+	// replans counts the plans of this attempt that changed objects have outdated.
+	replans int
+}
+
+// Operation is SyncAddon, RollBackAddon or UninstallAddon, whichever its input names.
+// A program may register it under each of these names instead.
+func Operation(ctx workflow.Context, in operation.Handover[handover]) (operation.Handover[handover], error) {
+	switch in.Type {
+	case wire.WorkflowAddonRollback:
+		return RollBackAddon(ctx, in)
+	case wire.WorkflowAddonUninstall:
+		return UninstallAddon(ctx, in)
+	}
+
+	return SyncAddon(ctx, in)
+}
+
+// operate runs the steps of an operation, and hands the state back to the Addon's workflow.
+func operate(ctx workflow.Context, in operation.Handover[handover], steps func(*execution) error) (operation.Handover[handover], error) {
+	if isLegacy(in.Run.Input) {
+		return legacyOperation(ctx, in)
+	}
+
+	o := &execution{run: newRun(ctx, in.Run.Input), summary: &in.Record}
+	if in.ID != "" {
+		o.op = o.summary
+	}
+
+	o.takeOver(in.Run)
+	o.take(in.Run.Job)
+
+	err := errNextJob
+	for errors.Is(err, errNextJob) {
+		err = o.exit(ctx, o.attempt(ctx, steps))
+	}
+
+	outcome := o.outcome(err)
+
+	o.inbox.drain(o.run)
+	o.dirty = o.dirty || err != nil
+	in.Run = o.handOver()
+
+	if o.op == nil {
+		return in, ctx.Err()
+	}
+
+	return operation.Close(ctx, o.addon, in, outcome)
+}
+
+// take starts work on a job that was decided on the last claim.
+func (o *execution) take(j job) {
+	o.job = j
+	o.decided = o.claimed
+	o.generation = o.claimed.Generation
+	o.inputs = o.claimed.Inputs
+	o.hooks = o.claimed.Hooks
+	o.unplanned = false
+
+	if j.Plan != nil {
+		o.hooks = j.Plan.Hooks
+	}
+
+	if j.Next != nil {
+		o.generation = o.state.Sync.Generation
+		o.reclaimLater = true
+	}
+}
+
+func (o *execution) attempt(ctx workflow.Context, steps func(*execution) error) error {
+	switch o.Kind {
+	case jobUnplanned:
+		return o.reportUnplanned(ctx)
+	case jobTest:
+		return o.runTests(ctx)
+	}
+
+	return steps(o)
+}
+
+// awaitJob holds the operation open until it can continue, as for a retry or the tests. Meanwhile it does the work of the
+// Addon's workflow, such as correcting drift. It returns errNextJob, a stoppedError, or the error of a cancellation.
+func (o *execution) awaitJob(ctx workflow.Context) error {
+	for {
+		err := o.pollJob(ctx)
+		if _, stopped := errors.AsType[stoppedError](err); stopped || errors.Is(err, errNextJob) {
+			return err
+		}
+
+		if err := o.reclaim(ctx, err); err != nil {
+			return err
+		}
+	}
+}
+
+// pollJob handles one signal for awaitJob. It returns nil if the wait continues.
+func (o *execution) pollJob(ctx workflow.Context) error {
+	s := &o.state
+
+	if err := o.requireHistory(ctx); err != nil {
+		return err
+	}
+
+	if err := o.idle(ctx); err != nil || !o.dirty {
+		return err
+	}
+
+	switch err := o.claim(ctx); {
+	case err != nil:
+		return err
+	case o.summary.Displaced:
+		return stoppedError("another workflow has taken over")
+	case o.summary.Retry && s.Failure == nil:
+		return stoppedError("superseded by a newer change")
+	}
+
+	j, err := o.nextJob(ctx)
+	awaitsTests := s.Sync == nil && s.Stored.Tests.Result == wire.TestsPending && s.Stored.AppliedHash == o.summary.Subject
+
+	switch {
+	case err != nil:
+		return err
+	case j.Kind == jobWait && o.op != nil && j.retries && o.summary.Retry:
+		return nil
+	case j.Kind == jobWait && o.op != nil && awaitsTests && !o.claimed.Suspended && o.summary.Failure == "":
+		return nil
+	case j.Kind == jobWait:
+		return stoppedError(s.Stored.Message)
+	case j.Kind == jobUnplanned, s.subjectOf(j) != o.summary.Subject:
+		return o.supersededBy(j)
+	}
+
+	o.take(j)
+
+	return errNextJob
+}
+
+// requireHistory ends an operation whose history is full. The Addon's workflow resumes the work in a new one.
+func (o *execution) requireHistory(ctx workflow.Context) error {
+	if loop.HistoryFull(ctx) {
+		return stoppedError("the history is full, so the work resumes in a new operation")
+	}
+
+	return nil
+}
+
+// supersededBy returns the reason that names the operation's successor.
+func (o *execution) supersededBy(j job) stoppedError {
+	switch j.Kind {
+	case jobRelease:
+		return "the Addon was deleted"
+	case jobWait:
+		return stoppedError("superseded by " + j.Plan.Revision + ", which has nothing to apply")
+	}
+
+	next := newOperation(&o.state, o.addon, o.claimed, j)
+
+	return stoppedError(fmt.Sprintf("superseded by %s (%s)", wire.OperationID(wire.AddonID(o.addon), next.Type, o.state.Operations+1), next.Summary))
+}

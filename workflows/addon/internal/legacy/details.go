@@ -1,0 +1,114 @@
+package legacy
+
+import (
+	"fmt"
+	"strings"
+
+	"go.temporal.io/sdk/workflow"
+
+	"example.com/fairlead/temporal/wire"
+	"example.com/fairlead/workflows/internal/operation"
+)
+
+// index updates the search attributes of the object's workflow from status. An operation reports them before it waits.
+func (r *run) index(ctx workflow.Context, status wire.AddonStatus) error {
+	if r.op != nil {
+		return nil
+	}
+
+	return upsert(ctx, progressOf(status))
+}
+
+func progressOf(status wire.AddonStatus) operation.Progress {
+	return operation.Progress{Phase: status.Phase, Healthy: status.Health.Status == wire.Healthy}
+}
+
+func upsert(ctx workflow.Context, p operation.Progress) error {
+	return workflow.UpsertTypedSearchAttributes(ctx, wire.KeyAddonPhase.ValueSet(p.Phase), wire.KeyHealthy.ValueSet(p.Healthy))
+}
+
+// setDetails updates the workflow's current details in the Temporal UI.
+func (r *run) setDetails(ctx workflow.Context, next Step) {
+	st := r.state.Stored
+	facts := operation.Facts{"Add-on: " + r.addon.String()}
+	facts.Add("phase", st.Phase)
+	facts.Add("revision", st.Revision)
+	facts.Add("message", st.Message)
+
+	if st.PlanHash != "" {
+		facts.Add("plan", describeCounts(st.Counts)+" ("+st.PlanHash+")")
+	}
+
+	facts.Add("health", strings.TrimSuffix(st.Health.Status+": "+st.Health.Message, ": "))
+
+	if f := r.state.Failure; f != nil {
+		facts.Add("last error", f.Message)
+	}
+
+	facts.Add("next", r.describeStep(next))
+	workflow.SetCurrentDetails(ctx, facts.Markdown()+r.approvalCommand(ctx))
+}
+
+// approvalCommand returns the command that approves the waiting plan, in Markdown, or "" if no plan waits.
+func (r *run) approvalCommand(ctx workflow.Context) string {
+	st := r.state.Stored
+	if st.PlanHash == "" || (st.Phase != wire.AddonOutOfSync && st.Hold.Reason != "Follow") {
+		return ""
+	}
+
+	const format = "\nReview the plan with `fairlead addon diff %s`. To approve it:\n\n" +
+		"```\ntemporal workflow signal -n %s -w %s --name %s -i '{\"plan\": \"%s\"}'\n```\n"
+
+	return fmt.Sprintf(format, r.addon, workflow.GetInfo(ctx).Namespace, wire.AddonID(r.addon), wire.SignalSync, st.PlanHash)
+}
+
+func describeCounts(c wire.AddonCounts) string {
+	return fmt.Sprintf("%d to create, %d to update, %d to replace, %d to prune, %d unchanged", c.Create, c.Update, c.Replace, c.Prune, c.Unchanged)
+}
+
+func (r *run) describeStep(s Step) string {
+	switch s.Kind {
+	case Park:
+		if f := r.state.Failure; f != nil {
+			return "retry at " + f.Until.UTC().Format("15:04:05") + " UTC, or at the next change"
+		}
+		if hold := r.state.Stored.Hold; hold.Reason != "" {
+			return "wait: " + hold.Message
+		}
+		return "wait for a change"
+	case Publish:
+		return "publish " + headline(s.Status)
+	case Apply:
+		return asRollback(r.state.Work.Preview, applySummaries[s.Part])
+	case Verify:
+		return "wait until the upgrade is healthy, or roll back at " + s.Until.Format("15:04:05") + " UTC"
+	case Hook:
+		return "the " + s.Hook.Event + " hook " + s.Hook.Kind + " " + s.Hook.Name
+	}
+	return strings.ToLower(string(s.Kind))
+}
+
+// maxHeadline bounds a status's headline, in runes. The Temporal UI's timeline draws it beside the activity's name and
+// bar, and does not wrap it.
+const maxHeadline = 60
+
+// headline summarizes a status by the first clause of its message.
+func headline(st wire.AddonStatus) string {
+	clause, _, _ := strings.Cut(st.Message, "; ")
+	clause, _, _ = strings.Cut(clause, " (")
+	line := strings.TrimSuffix("status "+st.Phase+": "+clause, ": ")
+	if runes := []rune(line); len(runes) > maxHeadline {
+		return string(runes[:maxHeadline-1]) + "…"
+	}
+	return line
+}
+
+// maxSummaryMessage bounds a message that is quoted in a status or in the summary of an activity, in runes.
+const maxSummaryMessage = 120
+
+func truncateSummary(message string) string {
+	if runes := []rune(message); len(runes) > maxSummaryMessage {
+		return string(runes[:maxSummaryMessage]) + "…"
+	}
+	return message
+}

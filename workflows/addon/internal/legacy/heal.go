@@ -1,0 +1,74 @@
+package legacy
+
+import (
+	"cmp"
+
+	"go.temporal.io/sdk/workflow"
+
+	"example.com/fairlead/temporal/wire"
+)
+
+// hasWork reports whether a signal is waiting to be acted on.
+func (r *run) hasWork() bool { return r.dirty || len(r.drifted) > 0 || r.healthChanged }
+
+// receiveChange receives one SignalChanged.
+func (r *run) receiveChange(c workflow.ReceiveChannel) {
+	var drift wire.AddonDrift
+	if r.state.Version >= 3 {
+		c.ReceiveAsync(&drift)
+	} else {
+		c.ReceiveAsync(nil)
+	}
+
+	r.onSignal(signal{Drift: drift})
+}
+
+// onChanged handles a SignalChanged. If the signal names drifted objects, it adds them to r.drifted, so
+// that only those objects are restored. Otherwise it sets r.dirty, which schedules a full reconcile.
+func (r *run) onChanged(drift wire.AddonDrift) {
+	if drift.Health && r.state.Version >= 7 {
+		r.healthChanged = true
+		return
+	}
+	r.dirty = r.dirty || len(drift.Objects) == 0
+	if r.drifted = append(r.drifted, drift.Objects...); len(r.drifted) > wire.MaxDrifted {
+		r.drifted = []string{wire.AllObjects}
+	}
+}
+
+// heal restores the drifted objects from the stored render and records that in the sync history. It does not
+// change the phase. For example, if the add-on's source is unavailable, its objects are still restored, but its
+// phase remains Error.
+func (r *run) heal(ctx workflow.Context) error {
+	if len(r.drifted) == 0 || r.neverClaimed {
+		return nil
+	}
+	in := wire.AddonDrift{Addon: r.addon, Objects: r.drifted}
+	r.drifted = nil
+	options := workflow.WithTaskQueue(withPreviewOptions(ctx, "restore drifted objects"), wire.WaitsOf(workflow.GetInfo(ctx).TaskQueueName))
+	var healed wire.AddonHealed
+	err := workflow.ExecuteActivity(options, wire.ActivityAddonHeal, in).Get(ctx, &healed)
+	r.dirty = r.dirty || err != nil || healed.Reconcile // after an error, a full reconcile reports the cause in the status
+	if healed.Summary == "" && healed.Render == "" {
+		return ctx.Err()
+	}
+	step := Step{Status: r.state.Stored}
+	status := &step.Status
+	status.Sequence++
+	status.Sets.Render = cmp.Or(healed.Render, status.Sets.Render)
+	if healed.Summary != "" {
+		now := wholeSeconds(workflow.Now(ctx))
+		r.state.Settled = now.Add(settleTimeout)
+		status.Sets.Inventory, status.Health = healed.Inventory, healthOf(healed.Health)
+		// LastSynced is part of a plan's hash. A heal must not void the approval of a plan that is waiting.
+		if r.state.Version < 5 || status.PlanHash == "" {
+			status.LastSynced = now
+		}
+		step.Ended = &wire.AddonSyncEnd{
+			Revision: healed.Revision, PlanHash: healed.PlanHash, At: now, Outcome: wire.OutcomeSucceeded, Message: clip("healed: " + healed.Summary),
+		}
+	}
+	err = r.publish(ctx, step)
+	r.dirty = r.dirty || r.state.testsDue()
+	return err
+}

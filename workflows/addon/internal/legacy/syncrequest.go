@@ -1,0 +1,175 @@
+package legacy
+
+import (
+	"cmp"
+
+	"go.temporal.io/sdk/temporal"
+	"go.temporal.io/sdk/workflow"
+
+	"example.com/fairlead/temporal/wire"
+)
+
+// maxRequestField limits the plan hash and the requester's name in a sync request, in bytes.
+const maxRequestField = 253
+
+const tooLongMessage = "plan and who must be at most 253 bytes each"
+
+// maxPendingRequests limits the sync requests that wait to be written to the Addon.
+const maxPendingRequests = 10
+
+// receiveSyncRequest receives one SignalSync.
+func (r *run) receiveSyncRequest(c workflow.ReceiveChannel) {
+	var payload wire.SyncPayload
+
+	c.ReceiveAsync(&payload)
+
+	if r.parsesSyncs() {
+		r.queueSyncRequest(wire.ParseSync(payload))
+	} else if req, ok := wire.DecodeSync(payload); ok {
+		r.queueSyncRequest(req)
+	}
+}
+
+// queueSyncRequest queues a sync request. A request without a plan hash gets the hash that the status shows at
+// this moment. Filling it in later would be unsafe: by the time the request is written to the Addon, the status
+// may show a plan that the requester has not seen.
+//
+// A refused request is queued too, for its Event. One Event stands for all that exceed maxPendingRequests.
+func (r *run) queueSyncRequest(req wire.SyncInput) {
+	r.dirty = true
+	req.Plan = r.requestedPlan(req)
+
+	refusal := r.refusalOf(req)
+	if len(r.syncRequests) >= maxPendingRequests {
+		refusal = "too many requests arrived at once; send it again"
+	}
+
+	switch {
+	case refusal == "":
+		r.syncRequests = append(r.syncRequests, r.pinned(req))
+	case r.parsesSyncs() && len(r.syncRequests) <= maxPendingRequests:
+		// A worker of 0.7.0 ignores Refusal, and would take an empty Plan for the pending one.
+		r.syncRequests = append(r.syncRequests, wire.SyncInput{Plan: wire.NoPlan, Unknown: req.Unknown, Refusal: refusal})
+	}
+}
+
+// refusalOf returns why a request approves nothing, or "". A request needs a plan to approve, or a failure to
+// retry. The activity decides that if this run does not know the current status.
+func (r *run) refusalOf(req wire.SyncInput) string {
+	switch {
+	case req.Refusal != "":
+		return req.Refusal
+	case tooLong(req):
+		return tooLongMessage
+	case req.Plan == "" && r.knowsStatus() && !r.hasFailureToRetry():
+		return "no plan is waiting for approval: the add-on is " + cmp.Or(r.state.Stored.Phase, wire.AddonPending)
+	}
+
+	return ""
+}
+
+func (r *run) knowsStatus() bool { return !r.neverClaimed && r.child == nil }
+
+func (r *run) hasFailureToRetry() bool {
+	return r.state.Stored.Tests.Result == wire.TestsFailed || (!r.state.Stored.NextTry.IsZero() && r.reaches9())
+}
+
+// pinned keeps a retry from approving a plan that is published before the request is written.
+func (r *run) pinned(req wire.SyncInput) wire.SyncInput {
+	if req.Plan == "" && r.knowsStatus() {
+		req.Plan = wire.NoPlan
+	}
+
+	return req
+}
+
+// requestsToCarry returns the unwritten requests for the next run. The activity finds those that a reset has repeated in
+// the history of its own run, so a run that was reset must refuse them here.
+func (r *run) requestsToCarry(ctx workflow.Context) []wire.SyncInput {
+	info := workflow.GetInfo(ctx)
+
+	wasReset := info.OriginalRunID != "" && info.OriginalRunID != info.WorkflowExecution.RunID
+	if wasReset && len(r.syncRequests) > 0 {
+		return []wire.SyncInput{{Plan: wire.NoPlan, Refusal: "the workflow was reset; send the request again"}}
+	}
+
+	return r.syncRequests
+}
+
+func tooLong(req wire.SyncInput) bool {
+	return len(req.Plan) > maxRequestField || len(req.Who) > maxRequestField
+}
+
+// requestedPlan returns the request's plan hash, or else the one in the status. It is empty if there is no
+// plan, or no status has been read yet.
+//
+// While an operation runs, the activity reads the hash from the Addon. That is safe, because an operation publishes no
+// plan that waits for approval, and this run writes the request before it publishes anything.
+func (r *run) requestedPlan(req wire.SyncInput) string {
+	if r.child != nil {
+		return req.Plan
+	}
+
+	return cmp.Or(req.Plan, r.state.Stored.PlanHash)
+}
+
+// writeSyncRequests writes the queued requests to the Addon, where they survive this workflow. A signal has
+// no reply, so the activity reports a refusal in an Event.
+func (r *run) writeSyncRequests(ctx workflow.Context) error {
+	for _, req := range r.syncRequests {
+		req.Addon = r.addon
+
+		err := workflow.ExecuteActivity(withSyncRequestOptions(ctx), wire.ActivityAddonAsk, req).Get(ctx, nil)
+		if ctx.Err() != nil {
+			return ctx.Err()
+		}
+
+		if err != nil {
+			workflow.GetLogger(ctx).Warn("cannot record the sync request", "plan", req.Plan, "error", err)
+		}
+	}
+	r.syncRequests = nil
+
+	return nil
+}
+
+// handleSync registers the handler of the Temporal Update wire.UpdateSync, which is a sync request that gets a
+// reply. The handler writes the request to the Addon, and that change triggers the reconcile.
+func (r *run) handleSync(ctx workflow.Context) error {
+	handle := func(ctx workflow.Context, payload wire.SyncPayload) error {
+		req, _ := wire.DecodeSync(payload)
+		if r.parsesSyncs() {
+			req = wire.ParseSync(payload)
+		}
+
+		// The validator rejects an objection, so this is the replay of an update that 0.8.0 has accepted.
+		if req.Refusal == wire.SyncObjection(payload, req.Plan) {
+			req.Refusal = ""
+		}
+
+		req.Addon = r.addon
+		req.Plan = r.requestedPlan(req)
+
+		if refusal := r.refusalOf(req); refusal != "" {
+			return temporal.NewNonRetryableApplicationError(refusal, wire.FailurePermanent, nil)
+		}
+
+		return workflow.ExecuteActivity(withSyncRequestOptions(ctx), wire.ActivityAddonAsk, r.pinned(req)).Get(ctx, nil)
+	}
+	validate := func(payload wire.SyncPayload) error {
+		req := wire.ParseSync(payload)
+		if objection := wire.SyncObjection(payload, req.Plan); objection != "" {
+			return temporal.NewApplicationError(objection, wire.FailurePermanent)
+		}
+
+		if tooLong(req) {
+			return temporal.NewApplicationError(tooLongMessage, wire.FailurePermanent)
+		}
+		return nil
+	}
+
+	return workflow.SetUpdateHandlerWithOptions(ctx, wire.UpdateSync, handle, workflow.UpdateHandlerOptions{
+		Validator:   validate,
+		Description: `Approves a plan, or retries a failed add-on. Takes {"plan": "<hash>", "who": "<your name>"}; the hash defaults to the plan in the status`,
+	})
+}

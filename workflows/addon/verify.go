@@ -1,0 +1,81 @@
+package addon
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"time"
+
+	"go.temporal.io/sdk/workflow"
+
+	"example.com/fairlead/temporal/wire"
+)
+
+// verify waits until an upgrade is healthy, if it can be rolled back automatically. It returns the latest health.
+func (o *execution) verify(ctx workflow.Context, health wire.AddonHealth) (wire.AddonHealth, error) {
+	s := &o.state
+
+	for remediates(o.claimed, s.Sync.Lifecycle) {
+		// The status has the deadline, so that a restart of the workflow does not extend the wait.
+		s.Sync.HealthyBy = o.healthyBy(ctx)
+		if err := o.publishProgress(ctx, health); err != nil {
+			return health, err
+		}
+
+		latest, err := o.checkHealth(ctx)
+
+		switch failed, ok := errors.AsType[*stepError](err); {
+		case errors.Is(err, errRestart):
+		case ok:
+			failed.inconclusive = true
+
+			return health, failed
+		case err != nil:
+			return health, err
+		case latest.PendingUntil != 0: // an outage or a later deadline is published before the wait continues
+			s.Sync.HealthyBy = max(s.Sync.HealthyBy, latest.PendingUntil)
+			health = latest
+		case latest.Status == wire.Healthy, latest.Passed:
+			return latest, nil
+		default:
+			return latest, &stepError{message: fmt.Sprintf("not healthy within %s: %s", o.claimed.RollbackAfter, joined(latest.Status, latest.Message))}
+		}
+	}
+
+	return health, nil
+}
+
+// healthyBy returns the deadline of the health wait, which starts now unless it has already.
+func (o *execution) healthyBy(ctx workflow.Context) int64 {
+	return cmp.Or(o.state.Sync.HealthyBy, workflow.Now(ctx).Add(o.claimed.RollbackAfter).Unix())
+}
+
+// checkHealth runs one check. It returns errRestart if a person has changed its settings.
+func (o *execution) checkHealth(ctx workflow.Context) (wire.AddonHealth, error) {
+	s := &o.state
+	timeout := o.claimed.RollbackAfter
+	deadline := time.Unix(s.Sync.HealthyBy, 0).UTC()
+	in := wire.AddonVerifyInput{Addon: o.addon, Inventory: s.Stored.Sets.Inventory, Deadline: deadline, Shown: new(s.Stored.Health)}
+	summary := fmt.Sprintf("wait until the upgrade is healthy, or roll back at %s UTC", deadline.Format(time.TimeOnly))
+
+	health, err := executeOnce[wire.AddonHealth](ctx, o, step{
+		summary: summary,
+		start: func(ctx workflow.Context) workflow.Future {
+			window := max(deadline.Sub(workflow.Now(ctx)), 0) + applyWindow
+
+			return workflow.ExecuteActivity(withWaitOptions(ctx, summary, window), wire.ActivityAddonVerify, in)
+		},
+		restarts: func(was, now wire.AddonClaim) bool {
+			newChecks := now.HealthChecks != "" && now.HealthChecks != was.HealthChecks
+
+			return newChecks || now.RollbackAfter != was.RollbackAfter
+		},
+		safety: alwaysSafe,
+	})
+
+	if edited := o.claimed.RollbackAfter; edited > 0 {
+		s.Sync.HealthyBy += int64((edited - timeout) / time.Second)
+	}
+
+	return health, err
+}
