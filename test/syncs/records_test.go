@@ -1,0 +1,119 @@
+//go:build verify
+
+package syncs_test
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	enumspb "go.temporal.io/api/enums/v1"
+	"go.temporal.io/api/workflowservice/v1"
+
+	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/temporal/wire"
+)
+
+// The status drops its oldest entries beyond these numbers.
+const (
+	maxHistory  = 10
+	maxHookRuns = 20
+)
+
+// row is an operation in Temporal's list of workflows.
+type row struct {
+	id     string
+	status enumspb.WorkflowExecutionStatus
+}
+
+func (r *run) judgeRecords(found findings) {
+	status := r.addon.Status
+
+	jobs := slices.DeleteFunc(slices.Clone(status.HookRuns), func(h addons.HookRun) bool { return h.Kind != "Job" })
+	if len(jobs) < len(r.finished) && len(status.HookRuns) < maxHookRuns {
+		found.add("record-hook-missing", "%v finished, but status.hookRuns has %d Jobs", r.finished, len(jobs))
+	}
+
+	// With valuesFrom, all versions have one revision.
+	if r.valuesFrom {
+		return
+	}
+
+	for _, version := range r.deployed {
+		entries := r.historyOf(version)
+		if len(entries) == 0 && len(status.History) < maxHistory {
+			found.add("record-missing", "v%d was deployed, but has no history entry", version)
+		}
+
+		for _, e := range entries {
+			deniesWrites := strings.HasPrefix(e.Message, "only hooks ran") || strings.HasPrefix(e.Message, "no changes")
+			if version > 1 && deniesWrites {
+				found.add("record-wrong", "v%d changed the Deployment, but its history entry says %q", version, e.Message)
+			}
+		}
+	}
+}
+
+func (r *run) historyOf(version int) []addons.HistoryEntry {
+	return slices.DeleteFunc(slices.Clone(r.addon.Status.History), func(e addons.HistoryEntry) bool { return e.Revision != revision(version) })
+}
+
+// checkRows polls, because Temporal's list cannot be watched.
+func (r *run) checkRows() {
+	for !r.rowsAreFinal(r.rows()) {
+		if r.stalled() {
+			r.report("record-rows", "an operation still runs, or the last one did not complete")
+			return
+		}
+
+		r.pause(time.Second)
+	}
+}
+
+func (r *run) rowsAreFinal(rows []row) bool {
+	if len(rows) == 0 || slices.ContainsFunc(rows, func(o row) bool { return o.status == enumspb.WORKFLOW_EXECUTION_STATUS_RUNNING }) {
+		return false
+	}
+
+	// An interruption can hit an operation that has already recorded its success, and so needs no successor.
+	last := rows[len(rows)-1]
+	succeeded := slices.ContainsFunc(r.addon.Status.History, func(e addons.HistoryEntry) bool {
+		return e.Workflow == last.id && e.Outcome == addons.OutcomeSucceeded
+	})
+
+	return last.status == enumspb.WORKFLOW_EXECUTION_STATUS_COMPLETED || last.id == r.interrupted && succeeded
+}
+
+// rows returns the operations in order, or none if Temporal does not answer in time.
+func (r *run) rows() (rows []row) {
+	query := fmt.Sprintf("ParentWorkflowId = %q AND ExecutionStatus != 'ContinuedAsNew'", workflowID(r.addon))
+
+	r.unlocked(func() {
+		list, _ := r.temporal.ListWorkflow(r.ctx, &workflowservice.ListWorkflowExecutionsRequest{Query: query})
+		for _, e := range list.GetExecutions() {
+			rows = append(rows, row{e.GetExecution().GetWorkflowId(), e.GetStatus()})
+		}
+	})
+	slices.SortFunc(rows, func(a, b row) int { return wire.OperationNumber(a.id) - wire.OperationNumber(b.id) })
+
+	return rows
+}
+
+func (r *run) logRecords() {
+	for _, e := range r.addon.Status.History {
+		r.logf("history: %s %s %s by %q: %.200s", e.Revision, e.Purpose, e.Outcome, e.Who, e.Message)
+	}
+
+	for _, e := range r.addon.Status.Releases {
+		r.logf("release: %d %s %s %s healthy=%t", e.Number, e.Revision, e.Outcome, e.Description, e.Healthy)
+	}
+
+	for _, e := range r.addon.Status.HookRuns {
+		r.logf("hook run: %s %s %s", e.Kind, e.Name, e.Status)
+	}
+
+	for _, o := range r.rows() {
+		r.logf("row: %s %s", o.id, o.status)
+	}
+}

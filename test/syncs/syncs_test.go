@@ -1,0 +1,114 @@
+//go:build verify
+
+package syncs_test
+
+import (
+	"os"
+	"slices"
+	"sync"
+	"testing"
+
+	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/deploy/local/localtest"
+	"example.com/fairlead/internal/testutil/operationtest"
+)
+
+func TestMain(m *testing.M) { os.Exit(localtest.Main(m)) }
+
+// Each case but the last two is named after the mistake that it provokes.
+var cases = []scenario{
+	{name: "edit-repeats-install", install: true, secretHook: true, events: []event{{postInstall, edit}}},
+	{name: "fix-in-valuesfrom-waits", valuesFrom: true, rollback: true, crashes: true, farDeadline: true, noHooks: true, events: []event{{crashLoop, edit}}},
+	{name: "hooks-overlap-pre", versionedHooks: true, events: []event{{preUpgrade, edit}}},
+	{name: "hooks-overlap-post", events: []event{{postUpgrade, edit}}},
+	{name: "neighbour-prunes-config-in-use", crashes: true, noHooks: true, script: upgradeBesideTypo},
+	{name: "neighbour-stops-approved-upgrade", manual: true, rollback: true, crashes: true, events: []event{{preUpgrade, breakNeighbour}}, script: upgradeBesideNeighbour},
+	{name: "superseded-upgrade-has-no-record", manual: true, events: []event{{postUpgrade, edit}}},
+	{name: "waiting-edit-cancels-rollback-manual", manual: true, rollback: true, crashes: true, noHooks: true, noPrune: true, events: []event{{healthWait, edit}}},
+	{name: "waiting-edit-cancels-rollback-typo", rollback: true, crashes: true, noHooks: true, noPrune: true, events: []event{{healthWait, typo}}},
+	{name: "waiting-edit-strands-upgrade-manual", manual: true, noPrune: true, events: []event{{lastWrite, edit}}},
+	{name: "waiting-edit-strands-upgrade-typo", noPrune: true, events: []event{{lastWrite, typo}}},
+	{name: "fix-replaces-crash-loop", rollback: true, crashes: true, farDeadline: true, noHooks: true, noPrune: true, events: []event{{crashLoop, edit}}, script: timeFix},
+	{name: "fix-replaces-failed-hook", hookFails: true, events: []event{{retryWait, edit}}},
+}
+
+func TestDisturbedSyncs(t *testing.T) {
+	s := startStack(t)
+
+	// A kill delays every running activity until its heartbeat times out, so the others start after it.
+	killing := draw(24)
+	if !killing.has(killWorker) {
+		t.Fatalf("%s has the events %v, want a kill", killing.name, killing.events)
+	}
+
+	var runs sync.WaitGroup
+
+	ended := make(chan struct{})
+	runs.Go(func() {
+		defer close(ended)
+		s.play(t, killing)
+	})
+
+	select {
+	case <-s.worker.restarted:
+	case <-ended:
+	}
+
+	for _, sc := range slices.Concat(cases, []scenario{draw(1), draw(23), draw(29), draw(35), draw(37)}) {
+		runs.Go(func() { s.play(t, sc) })
+	}
+
+	runs.Wait()
+}
+
+func timeFix(r *run) {
+	r.upgrade()
+	r.t.Logf("the fix replaced the crashing Deployment after %.1f s", r.deployedAt.Sub(r.definedAt).Seconds())
+
+	if entries := r.historyOf(2); len(entries) != 1 || entries[0].Outcome != addons.OutcomeStopped {
+		r.report("record-superseded", "the history of v2 is %+v, want one Stopped entry", entries)
+	}
+
+	parent := workflowID(r.addon)
+	r.unlocked(func() { operationtest.Expect(r.t, r.temporal, parent, "sync Completed, sync Canceled, sync Completed") })
+}
+
+func upgradeBesideNeighbour(r *run) {
+	r.installNeighbour()
+	r.define(2)
+
+	// The typo lasts until the rollback, and may postpone its prunes.
+	r.noPrune = true
+	r.converge()
+	r.noPrune = false
+
+	r.fixNeighbour()
+}
+
+func upgradeBesideTypo(r *run) {
+	r.installNeighbour()
+	r.neighbour.locked(r.neighbour.defineTypo)
+	r.upgrade()
+	r.fixNeighbour()
+}
+
+func (r *run) installNeighbour() {
+	r.neighbour = r.newRun(r.t, scenario{name: r.name + "-other", team: r.name, noHooks: true, noPrune: true})
+	r.unlocked(func() {
+		r.neighbour.locked(r.neighbour.create)
+		r.neighbour.locked(r.neighbour.converge)
+	})
+}
+
+// fixNeighbour makes the postponed prunes due. A refresh stands in for the next sweep.
+func (r *run) fixNeighbour() {
+	r.logf("USER fixes the neighbour")
+	r.unlocked(func() { r.neighbour.locked(r.neighbour.converge) })
+
+	inputs := r.refresh().Inputs(nil)
+	if !r.await(func() bool { return r.addon.Status.ObservedInputs == inputs }) {
+		r.report("stuck", "the refresh was not observed")
+	}
+
+	r.converge()
+}
