@@ -55,6 +55,7 @@ func (r *run) observeAddon(a *addons.Addon) {
 
 	if describe(a) != describe(before) {
 		r.logf("  %s", describe(a))
+		r.anyActive.Store(new(time.Now()))
 	}
 
 	if waitsForHealth(a) {

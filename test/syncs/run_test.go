@@ -105,6 +105,7 @@ func (s *stack) newRun(t *testing.T, sc scenario) *run {
 	}
 	r.ctx, r.stop = context.WithCancel(context.Background())
 	r.logf("%+v", sc)
+	s.anyActive.Store(new(time.Now()))
 	s.runs.Store(sc.name, r)
 	t.Cleanup(r.finish)
 
@@ -197,7 +198,13 @@ func (r *run) await(condition func() bool) bool {
 }
 
 func (r *run) stalled() bool {
-	return time.Since(r.active) > r.stallTimeout || r.endless() || r.ctx.Err() != nil
+	// While other runs advance, this one may only be queued behind them.
+	limit := r.stallTimeout
+	if time.Since(*r.anyActive.Load()) < limit/4 {
+		limit *= 4
+	}
+
+	return time.Since(r.active) > limit || r.endless() || r.ctx.Err() != nil
 }
 
 // endless reports whether the timeline is so long that the add-on must be in a loop.

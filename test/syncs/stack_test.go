@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -49,6 +50,8 @@ type stack struct {
 	logs string
 	// stallTimeout is how long a run may stay in a wrong state while none of its objects changes.
 	stallTimeout time.Duration
+	// anyActive is when the last run started, or the last status changed.
+	anyActive atomic.Pointer[time.Time]
 	// runs maps the name of an add-on, which is also its namespace, to its *run.
 	runs sync.Map
 }
