@@ -2,6 +2,7 @@ package addon
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -16,6 +17,7 @@ import (
 	"example.com/fairlead/activities/addon/health"
 	"example.com/fairlead/activities/addon/internal/created"
 	"example.com/fairlead/activities/addon/internal/inferred"
+	"example.com/fairlead/activities/addon/internal/prunes"
 	"example.com/fairlead/activities/addon/kept"
 	"example.com/fairlead/activities/addon/look"
 	"example.com/fairlead/activities/addon/manifest"
@@ -53,7 +55,8 @@ func (a *Activities) Apply(ctx context.Context, in wire.AddonApplyInput) (wire.A
 		done, err = a.execute(ctx, applier, p, objects, in.Part)
 	}
 	out.Written, out.Unrestored = countWritten(done), p.Skipped()
-	out.Replan = out.Refused != "" || slices.ContainsFunc(done, func(d apply.Done) bool { return d.Warns })
+	out.Replan = out.Refused != "" || slices.ContainsFunc(done, func(d apply.Done) bool { return d.Warns }) ||
+		slices.ContainsFunc(p.Items, func(item plan.Item) bool { return item.Undecided }) // the preview may lack this warning
 	switch {
 	case err != nil:
 		f := failureOf(err, p.secrets, attempt(ctx))
@@ -78,17 +81,35 @@ func (a *Activities) execute(ctx context.Context, applier *apply.Applier, p *loa
 	return done, err
 }
 
-// prune deletes the objects that the plan prunes, except ConfigMaps and Secrets that old pods may still use (see
-// look.Retire). Those are deleted after the rollout, by a separate sync with the lifecycle LifecyclePrune.
+// prune deletes the objects that the plan prunes, except those that old pods or another add-on may need. Those are
+// deleted later, by a separate sync with the lifecycle LifecyclePrune.
 func (a *Activities) prune(ctx context.Context, applier *apply.Applier, p *loadedPlan) error {
-	if sets := p.addon.Status.Sets; p.Counts.Prune > 0 && sets != nil && p.addon.Status.Sync.Lifecycle != wire.LifecyclePrune {
+	// Turning spec.prune off withdraws the approval, so the recheck retains the objects without retiring them.
+	approved := prunes.Select(&p.Plan.Plan, func(item plan.Item) bool { return item.Action == plan.Prune && p.request.Prune })
+
+	if sets := p.addon.Status.Sets; len(approved) > 0 && sets != nil && p.addon.Status.Sync.Lifecycle != wire.LifecyclePrune {
 		previous, err := a.Store.Render(ctx, p.addon.Name, setstore.Digest(sets.Render))
 		if err != nil && !setstore.IsLost(err) {
 			return err
 		}
 		look.Retire(&p.Plan.Plan, previous.Set)
 	}
-	return applier.Prune(ctx, p.request, &p.Plan.Plan)
+
+	// Each further round has fewer prunes.
+	for {
+		if err := prunes.PostponeNeeded(ctx, a.pods(), &p.Plan.Plan, approved); err != nil {
+			return err
+		}
+
+		err := applier.Prune(ctx, p.request, &p.Plan.Plan)
+		if moved, ok := errors.AsType[*apply.MovedError](err); !ok || !prunes.RetainRechecked(&p.Plan.Plan, moved.Items) {
+			return err
+		}
+	}
+}
+
+func (a *Activities) pods() prunes.Pods {
+	return prunes.Pods{Client: a.Look.Cluster.Dynamic, Metadata: a.Look.Metadata}
 }
 
 // loadedPlan is a stored plan together with the inputs needed to apply it.

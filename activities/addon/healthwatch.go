@@ -54,6 +54,8 @@ type healthPoll struct {
 	// objects and retryDelay replace checked while the add-on is healthy. See checkHealthy.
 	objects    map[manifest.ID]objectCheck
 	retryDelay time.Duration
+
+	retired retiredPoll
 }
 
 // watchedAndOld reports whether a check that is due can find only a new message.
@@ -120,6 +122,10 @@ func (a *Activities) watchHealth(ctx context.Context) {
 // pods, which are not watched, so its full check is due whenever the period has grown by half.
 func (a *Activities) dueHealthCheck(o *addons.Addon, p *healthPoll, messages *rate.Limiter) func(context.Context) error {
 	if isHealthy(&o.Status) {
+		if look.HasRetired(p.inventory) && time.Since(p.retired.checked) >= checkRetiredEvery {
+			return func(ctx context.Context) error { return a.checkRetired(ctx, o, p.inventory, &p.retired) }
+		}
+
 		if !a.healthyCheckDue(p) {
 			return nil
 		}

@@ -73,7 +73,7 @@ func (a *Applier) prune(ctx context.Context, rechecks *plan.Rechecks, item plan.
 			return err
 		case fresh.Action == plan.Unchanged: // already deleted
 			return nil
-		case fresh.Hash != item.Hash:
+		case fresh.Hash != item.Hash, fresh.Undecided:
 			return &changedError{item, fresh}
 		}
 		resource, err := a.resource(fresh.ID, fresh.Version)

@@ -10,6 +10,7 @@ import (
 
 	"example.com/fairlead/activities/addon/health"
 	"example.com/fairlead/activities/addon/internal/inferred"
+	"example.com/fairlead/activities/addon/internal/prunes"
 	"example.com/fairlead/activities/addon/kept"
 	"example.com/fairlead/activities/addon/manifest"
 	"example.com/fairlead/activities/addon/mask"
@@ -139,8 +140,10 @@ func After(p *plan.Plan, written map[manifest.ID]types.UID) kept.Inventory {
 // owned returns the inventory entry for a completed item.
 func owned(item plan.Item, uid types.UID) plan.Owned {
 	leftover := item.Action == plan.Keep
-	retired := leftover && item.Note == retiredNote
-	return plan.Owned{ID: item.ID, UID: uid, Content: item.Content, Retired: retired, Leftover: leftover && !retired}
+	retired := leftover && prunes.IsRetired(item)
+	onlyAwaitsPods := retired && !item.Undecided && prunes.IsConfig(item.ID)
+
+	return plan.Owned{ID: item.ID, UID: uid, Content: item.Content, Retired: retired, Leftover: leftover && !onlyAwaitsPods}
 }
 
 // sorted returns the entries ordered by ID, so that equal inventories have equal digests.

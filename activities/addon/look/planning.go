@@ -80,23 +80,22 @@ func (p *planning) reconsider(ctx context.Context) error {
 	return p.planAs(ctx, Install)
 }
 
-// awaitRollout handles retired objects: ConfigMaps and Secrets that are no longer rendered, but that old pods may
-// still use (see Retire). It postpones pruning them until the add-on is healthy and the plan has no other changes.
-// At that point it leaves the deletions in the plan and sets the lifecycle to Prune.
+// awaitRollout handles retired objects, whose prune an earlier sync postponed (see package prunes). If the plan has no
+// other changes, it leaves the deletions that are due in the plan, and sets the lifecycle to Prune.
 func (p *planning) awaitRollout(ctx context.Context) error {
+	showUndecided(p.out.Plan)
+
 	// The result of an apply may not have reached the inventory, so a resumed sync postpones the same prunes again. A plan
 	// that skips an object retains them, because it would fail without any write.
 	if p.resumesStoredPlan() && p.out.Plan.Err() == nil {
-		retireAgain(p.out.Plan, &p.before.plan.Plan, p.before.applied.Set)
+		if err := p.retireAgain(ctx); err != nil {
+			return err
+		}
 	}
 
 	ids := retired(p.before.inventory)
 	if p.out.Lifecycle == None && prunesOnly(p.out.Plan, ids) {
-		health, err := p.Health(ctx, p.before.inventory, Mask(p.rendered.Set, p.rendered.Secrets))
-		if err != nil || health.Status == addons.HealthHealthy {
-			p.out.Lifecycle = Prune
-			return err
-		}
+		return p.pruneDue(ctx)
 	}
 	postpone(p.out.Plan, ids)
 	return nil

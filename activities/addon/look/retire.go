@@ -1,95 +1,76 @@
 package look
 
 import (
+	"context"
 	"slices"
 
+	"example.com/fairlead/activities/addon/internal/prunes"
 	"example.com/fairlead/activities/addon/kept"
 	"example.com/fairlead/activities/addon/manifest"
 	"example.com/fairlead/activities/addon/plan"
+	addons "example.com/fairlead/api/addons/v1alpha1"
 )
-
-// retiredNote is the plan's note on a retired object: one whose prune is postponed until a rollout finishes.
-const retiredNote = "old pods may still use it; it is pruned once the add-on is healthy"
 
 // Retire postpones the prune of the ConfigMaps and Secrets that the previous render's workloads refer to, because
 // old pods cannot restart without them. References from a workload that is itself being pruned do not count.
-func Retire(p *plan.Plan, previous manifest.Set) { postpone(p, inUse(p, previous)) }
+func Retire(p *plan.Plan, previous manifest.Set) { postpone(p, prunes.Referenced(p, previous)) }
 
-// HasRetired reports whether some prunes wait for a rollout.
+// HasRetired reports whether some prunes are postponed.
 func HasRetired(inventory kept.Inventory) bool {
 	return slices.ContainsFunc(inventory, func(o plan.Owned) bool { return o.Retired })
 }
 
-// retireAgain postpones the prunes of p that applying the plan begun has postponed. Any other prune has not been approved.
-func retireAgain(p, begun *plan.Plan, previous manifest.Set) {
-	used := inUse(begun, previous)
-	ids := map[manifest.ID]bool{}
-
-	for _, item := range begun.Items {
-		ids[item.ID] = item.Note == retiredNote || item.Action == plan.Prune && used[item.ID]
-	}
-
-	postpone(p, ids)
-}
-
-// inUse returns the ConfigMaps and Secrets that the previous render's workloads refer to, unless p prunes those workloads.
-func inUse(p *plan.Plan, previous manifest.Set) map[manifest.ID]bool {
-	remains := map[manifest.ID]bool{}
-	for _, item := range p.Items {
-		remains[item.ID] = item.Action != plan.Prune
-	}
-	used := map[manifest.ID]bool{}
-	for _, o := range previous.Objects {
-		if remains[o.ID()] {
-			references(o.Object["spec"], func(kind, name string) {
-				id := manifest.ID{Namespace: o.GetNamespace(), Name: name}
-				id.Kind = kind
-				used[id] = true
-			})
-		}
-	}
-
-	return used
-}
-
-// references calls found for each ConfigMap and Secret that the pod specs below node refer to.
-func references(node any, found func(kind, name string)) {
-	switch node := node.(type) {
-	case []any:
-		for _, element := range node {
-			references(element, found)
-		}
-	case map[string]any:
-		for key, value := range node {
-			switch key {
-			case "configMap", "configMapRef", "configMapKeyRef":
-				referencedNames(value, func(name string) { found("ConfigMap", name) })
-			case "secret", "secretRef", "secretKeyRef", "imagePullSecrets", "nodePublishSecretRef":
-				referencedNames(value, func(name string) { found("Secret", name) })
-			default:
-				references(value, found)
-			}
+// showUndecided lists the objects that wait for another add-on as prunes, so that the gates and the approver see every
+// deletion that the plan's hash covers. Applying the plan postpones them.
+func showUndecided(p *plan.Plan) {
+	for i, item := range p.Items {
+		if item.Undecided {
+			p.Items[i].Action = plan.Prune
+			p.Counts.Prune++
+			p.Counts.Keep--
 		}
 	}
 }
 
-// referencedNames calls found with the name in a reference, or in each of a list of references.
-func referencedNames(node any, found func(string)) {
-	list, ok := node.([]any)
-	if !ok {
-		list = []any{node}
-	}
-	for _, element := range list {
-		reference, _ := element.(map[string]any)
-		for _, key := range []string{"name", "secretName"} {
-			if name, ok := reference[key].(string); ok {
-				found(name)
-			}
-		}
-	}
+// retireAgain postpones the prunes that applying the stored plan postpones. A prune that it lacks has not been approved.
+func (p *planning) retireAgain(ctx context.Context) error {
+	begun := &p.before.plan.Plan
+	used := prunes.Referenced(begun, p.before.applied.Set)
+
+	postpone(p.out.Plan, prunes.Select(begun, func(item plan.Item) bool {
+		waits := used[item.ID] || item.Undecided
+
+		return prunes.IsRetired(item) || item.Action == plan.Prune && waits
+	}))
+
+	return prunes.PostponeNeeded(ctx, p.pods(), p.out.Plan, prunes.Planned(begun))
 }
 
-// retired returns the objects of inventory whose prune waits for a rollout.
+// pruneDue reduces a plan that only prunes retired objects to those that are due, and sets its lifecycle if any are.
+func (p *planning) pruneDue(ctx context.Context) error {
+	health, err := p.Health(ctx, p.before.inventory, Mask(p.rendered.Set, p.rendered.Secrets))
+	if err != nil {
+		return err
+	}
+
+	// Other kinds do not wait for health, which may depend on their deletion, as when an old workload occupies a volume.
+	if health.Status != addons.HealthHealthy {
+		prunes.Postpone(p.out.Plan, func(item plan.Item) bool { return prunes.IsConfig(item.ID) })
+	}
+
+	err = prunes.PostponeNeeded(ctx, p.pods(), p.out.Plan, prunes.Planned(p.out.Plan))
+	if p.out.Plan.Counts.Prune > 0 {
+		p.out.Lifecycle = Prune
+	}
+
+	return err
+}
+
+func (l *Looker) pods() prunes.Pods {
+	return prunes.Pods{Client: l.Cluster.Dynamic, Metadata: l.Metadata}
+}
+
+// retired returns the objects of inventory whose prune is postponed.
 func retired(inventory kept.Inventory) map[manifest.ID]bool {
 	ids := map[manifest.ID]bool{}
 	for _, o := range inventory {
@@ -107,13 +88,11 @@ func prunesOnly(p *plan.Plan, ids map[manifest.ID]bool) bool {
 	})
 }
 
-// postpone changes the action of the given objects from Prune to Keep.
+// postpone retires the given objects, except those that block a write and that no pod can use.
 func postpone(p *plan.Plan, ids map[manifest.ID]bool) {
-	for i := range p.Items {
-		if item := &p.Items[i]; item.Action == plan.Prune && ids[item.ID] {
-			item.Action, item.Note, item.Diff = plan.Keep, retiredNote, ""
-			p.Counts.Prune--
-			p.Counts.Keep++
-		}
-	}
+	prunes.Postpone(p, func(item plan.Item) bool {
+		blocked := func(other plan.Item) bool { return slices.Contains(other.After, item.ID) }
+
+		return ids[item.ID] && (prunes.IsConfig(item.ID) || !slices.ContainsFunc(p.Items, blocked))
+	})
 }

@@ -189,7 +189,7 @@ func (d *Directory) summarizePlan(ctx context.Context, addon string, digest sets
 		case item.Shared:
 			summary.shares[item.ID] = true
 		case item.Action == plan.Prune:
-			summary.prunes[item.ID] = true
+			summary.prunes[item.ID] = !item.Undecided
 		case item.Action != plan.Keep:
 			summary.owns[item.ID] = true
 		}
@@ -209,7 +209,8 @@ func (d *Directory) summarizeInventory(ctx context.Context, addon string, digest
 	i, err := d.Store.Inventory(ctx, addon, digest)
 	summary := setSummary{uids: map[manifest.ID]types.UID{}, retired: map[manifest.ID]bool{}}
 	for _, o := range i {
-		summary.uids[o.ID], summary.retired[o.ID] = o.UID, o.Retired
+		summary.uids[o.ID] = o.UID
+		summary.retired[o.ID] = o.Retired && !o.Leftover
 	}
 	return summary, err
 }

@@ -85,7 +85,8 @@ func retainCounterparts(leftovers, rendered []Item) []Item {
 		}
 		for i, l := range leftovers {
 			l.ID.Group = skipped.ID.Group
-			if l.Action == Prune && l.ID == skipped.ID {
+			if (l.Action == Prune || l.Undecided) && l.ID == skipped.ID {
+				leftovers[i].Undecided = false
 				leftovers[i].Action, leftovers[i].Diff, leftovers[i].Note = Keep, "", skipped.ID.String()+" cannot take its place"
 			}
 		}

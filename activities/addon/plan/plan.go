@@ -61,8 +61,11 @@ type Item struct {
 	Blocked string `json:"blocked,omitempty"`
 	// Note is the reason why the object is retained.
 	Note string `json:"note,omitempty"`
-	// Undecided is set if the object is retained until it is known whether another add-on renders it.
+	// Undecided is set if the object is retained until it is known whether another add-on renders it. The item has
+	// the Hash and Diff of a prune, so that an approval outlasts the doubt.
 	Undecided bool `json:"undecided,omitempty"`
+	// Retired is set if the object is retained because its approved prune is postponed.
+	Retired bool `json:"retired,omitempty"`
 	// Foreign is set if the object is retained because the add-on no longer owns it.
 	Foreign bool `json:"foreign,omitempty"`
 	// Shared is set if the add-on only needs the object to exist, as with a chart's CRD that another add-on owns.
@@ -148,10 +151,9 @@ type Owned struct {
 	Content string `json:"content,omitempty"`
 	// New is set until the object is first written.
 	New bool `json:"new,omitempty"`
-	// Retired marks an object whose approved prune is postponed until a rollout finishes, because old pods may
-	// still use it.
+	// Retired marks an object whose approved prune is postponed, because old pods or another add-on may need it.
 	Retired bool `json:"retired,omitempty"`
-	// Leftover marks an object that is no longer rendered, and is retained for any other reason.
+	// Leftover marks an object that is no longer rendered, and is retained for a reason other than old pods.
 	Leftover bool `json:"leftover,omitempty"`
 	// Changed is the Unix time at which a sync last changed a custom resource. It is 0 for a built-in kind, and for a
 	// change by 0.8.0 or earlier.

@@ -103,10 +103,15 @@ func (s *session) leftoverItem(l *leftover) Item {
 	} else if item.Note = s.retainReason(l); item.Note != "" {
 		item.Action, item.Undecided = Keep, l.taken.Doubt
 	}
-	if item.Action == Prune {
+
+	hashed := item
+	if item.Action == Prune || item.Undecided {
+		hashed.Action = Prune
 		item.Diff = s.diff(l.ID, normalize(l.live.Object, nil), nil)
 	}
-	item.Hash = s.itemHash(item, nil, nil)
+
+	item.Hash = s.itemHash(hashed, nil, nil)
+
 	return item
 }
 

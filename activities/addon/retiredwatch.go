@@ -1,0 +1,72 @@
+package addon
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	"k8s.io/apimachinery/pkg/util/sets"
+
+	"example.com/fairlead/activities/addon/internal/prunes"
+	"example.com/fairlead/activities/addon/kept"
+	"example.com/fairlead/activities/addon/manifest"
+	addons "example.com/fairlead/api/addons/v1alpha1"
+)
+
+// checkRetiredEvery exceeds checkHealthEvery, because the two checks take turns.
+const checkRetiredEvery = 2 * checkHealthEvery
+
+// retiredPoll follows the pods that postpone the prunes of a healthy add-on.
+type retiredPoll struct {
+	checked time.Time
+	// users is nil until a check has succeeded.
+	users map[manifest.ID]prunes.User
+	// unused is how many retired objects had no user.
+	unused int
+}
+
+// checkRetired signals the workflow once when a retired object has lost its last user. Pods are not watched, and one user
+// is enough to retain an object, so it polls that pod, and lists the others only after it has changed.
+func (a *Activities) checkRetired(ctx context.Context, o *addons.Addon, inventory kept.Inventory, p *retiredPoll) error {
+	defer func() { p.checked = time.Now() }()
+
+	changed := func(user prunes.User) bool {
+		live, err := a.Look.Metadata(ctx, user.Pod)
+
+		return err != nil || live.ResourceVersion != user.ResourceVersion
+	}
+
+	distinct := sets.New(slices.Collect(maps.Values(p.users))...)
+	if p.users != nil && !slices.ContainsFunc(distinct.UnsortedList(), changed) {
+		return nil
+	}
+
+	retired := map[manifest.ID]bool{}
+	owners := map[manifest.ID]bool{}
+
+	for _, owned := range inventory {
+		owners[owned.ID] = true
+
+		if owned.Retired {
+			retired[owned.ID] = true
+		}
+	}
+
+	users, err := a.pods().Users(ctx, retired, owners)
+	if err != nil {
+		return err
+	}
+
+	unused := len(retired) - len(users)
+	if unused > p.unused {
+		if err := a.Workflows.AddonChanged(ctx, addonRef(o)); err != nil {
+			return err
+		}
+	}
+
+	p.users = users
+	p.unused = unused
+
+	return nil
+}
