@@ -1,6 +1,6 @@
 package addon
 
-// Start at Next in workflows/addon/plan.go, which chooses each step of a sync. Each step calls one of these
+// Start at SyncAddon in workflows/addon/sync.go, which lists the steps of a sync. Each step calls one of these
 // activities, and the paths are under this directory.
 //
 //   - Claim: Adds the finalizer, and reads the Addon. See claim.go.

@@ -43,6 +43,8 @@ func (a *Activities) hookState(ctx context.Context, o *addons.Addon) (wire.Addon
 		return wire.AddonHold{Reason: wire.HookWorking, Message: message}, nil
 	case seen.Stalled:
 		return wire.AddonHold{Reason: wire.HookStalled}, nil
+	case seen.TimedOut:
+		return wire.AddonHold{Reason: wire.HookTimedOut}, nil
 	case seen.Succeeded:
 		return wire.AddonHold{Reason: wire.HookFinished}, nil
 	default:

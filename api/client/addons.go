@@ -26,7 +26,7 @@ type Addon struct {
 	Pending string `json:"pending"`
 	// Origins is read by Origin. It is a pointer, so that Addon stays comparable.
 	Origins *map[string]CommitRef `json:"origins,omitempty"`
-	// WaitingFor is Approval, Dependencies, Dependents, Health, Resume, Retry, Uninstall, or the reason of a hold. WaitingUntil is when that
+	// WaitingFor is Approval, Dependencies, Dependents, Health, Hook, Resume, Retry, Uninstall, or the reason of a hold. WaitingUntil is when that
 	// wait ends, if that is known.
 	WaitingFor   string     `json:"waitingFor"`
 	WaitingUntil *time.Time `json:"waitingUntil,omitempty"`

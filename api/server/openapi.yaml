@@ -1973,7 +1973,7 @@ components:
         running: {type: string, description: The revision that was last applied; empty before the first install.}
         pending: {type: string, description: The revision of the pending plan.}
         origins: {type: object, additionalProperties: {$ref: "#/components/schemas/CommitRef"}, description: "For each revision that is a commit, the commit that changed the add-on."}
-        waitingFor: {type: string, description: "Approval, Dependencies, Dependents, Health, Resume, Retry, Uninstall, or the reason of a hold."}
+        waitingFor: {type: string, description: "Approval, Dependencies, Dependents, Health, Hook, Resume, Retry, Uninstall, or the reason of a hold."}
         waitingUntil: {type: string, format: date-time, description: "When the wait ends, if that is known."}
         newerVersion: {type: string, description: "The latest version of the chart, if it is newer than the running one. Checked hourly."}
         health: {enum: ["", Healthy, Progressing, Degraded, Missing, Unknown], description: Health of the applied objects; empty before the first sync.}

@@ -10,12 +10,14 @@ const HoldFreeze = "Freeze"
 
 // States of the next hook of an unfinished sync.
 const (
-	// HookNone means that the hook has not been created, has failed, or has exceeded its timeout.
+	// HookNone means that the hook has not been created, or has failed.
 	HookNone = "None"
 	// HookWorking means that no other operation may start a hook or write.
 	HookWorking = "Working"
 	// HookStalled means that the hook's pods cannot start, or keep failing.
 	HookStalled = "Stalled"
+	// HookTimedOut means that the hook keeps running, but holds up nothing.
+	HookTimedOut = "TimedOut"
 	// HookFinished means that the hook has succeeded, but the status does not record that yet.
 	HookFinished = "Finished"
 )

@@ -55,7 +55,7 @@ func (s *State) candidateOf(c wire.AddonClaim, p *wire.AddonPreview, err error, 
 // atSafePoint reports whether a candidate may replace an unfinished sync that is not running.
 func (s *State) atSafePoint(c wire.AddonClaim) bool {
 	switch sync := s.Sync; {
-	case sync.Failure != "", sync.HealthyBy != 0, c.Hook.Reason == wire.HookStalled:
+	case sync.Failure != "", sync.HealthyBy != 0, hookGivesWay(c):
 		return true
 	case sync.Applied, c.Hook.Reason == wire.HookWorking, c.Hook.Reason == wire.HookFinished:
 		return false
@@ -64,6 +64,10 @@ func (s *State) atSafePoint(c wire.AddonClaim) bool {
 		// passwords, and pods may have started with the first ones.
 		return !sync.Writing || sync.Lifecycle != wire.LifecycleInstall
 	}
+}
+
+func hookGivesWay(c wire.AddonClaim) bool {
+	return c.Hook.Reason == wire.HookStalled || c.Hook.Reason == wire.HookTimedOut
 }
 
 // beside adds a candidate, which may be nil, to the status of an unfinished sync. It also returns the digest of the

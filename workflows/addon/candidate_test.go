@@ -222,6 +222,18 @@ func TestFixTakesOverFromABlockedWrite(t *testing.T) {
 	}
 }
 
+func TestFixDoesNotWaitForAHookThatHasTimedOut(t *testing.T) {
+	o, state := beforeUpgrade(t)
+	o.hooks = jobs[3:4]
+	o.claim.Hook.Reason = wire.HookTimedOut
+	o.runOnce(t, state, slowly(o, wire.ActivityAddonHook, o.runHook, edit))
+	o.expectHistory(t, "v2 Stopped, v3 Succeeded")
+
+	if len(o.hookRuns) != 1 || slices.Contains(o.calls, deletedStalled) {
+		t.Errorf("hook results = %+v, activities = %q; want the old hook left running", o.hookRuns, o.calls)
+	}
+}
+
 func TestNewSettingsRestartTheRunningStep(t *testing.T) {
 	t.Run("prune", func(t *testing.T) {
 		o, state := beforeUpgrade(t)

@@ -64,7 +64,7 @@ func (r *run) nextJob(ctx workflow.Context) (job, error) {
 	return j, err
 }
 
-// decide previews the source, and applies the gates.
+// decide applies the gates that need no preview, and then those of the source.
 func (r *run) decide(ctx workflow.Context) (job, error) {
 	s := &r.state
 	c := r.claimed
@@ -79,6 +79,13 @@ func (r *run) decide(ctx workflow.Context) (job, error) {
 		return s.jobOfFailure(c), nil
 	}
 
+	return r.decideSource(ctx)
+}
+
+// decideSource previews the source, and applies the gates of its plan.
+func (r *run) decideSource(ctx workflow.Context) (job, error) {
+	s := &r.state
+	c := r.claimed
 	p, err := r.previewSource(ctx)
 
 	unplanned, failed := errors.AsType[*stepError](err)
@@ -98,7 +105,9 @@ func (r *run) decide(ctx workflow.Context) (job, error) {
 
 	if failed {
 		s.previewFailed(c, unplanned, workflow.Now(ctx))
+	}
 
+	if failed || (s.syncs(p) && s.failing(workflow.Now(ctx))) {
 		return s.jobOfFailure(c), nil
 	}
 

@@ -19,16 +19,16 @@ type execution struct {
 	*run
 	job
 
-	// summary describes the operation, also if it is not a child workflow.
-	summary *operation.Record
+	// info describes the operation, also if it is not a child workflow.
+	info *operation.Record
 	// decided is the claim that the job was decided on, whereas run.claimed has the latest settings.
 	decided wire.AddonClaim
 	// generation and inputs identify the newest spec that is known to have the operation's content.
 	generation int64
 	inputs     string
 	hooks      []wire.AddonHook
-	// unplanned is true if the source may have changed since its last preview.
-	unplanned bool
+	// previewDue is true if the source may have changed since its last preview.
+	previewDue bool
 	// replans counts the plans of this attempt that changed objects have outdated.
 	replans int
 }
@@ -52,9 +52,9 @@ func operate(ctx workflow.Context, in operation.Handover[handover], steps func(*
 		return legacyOperation(ctx, in)
 	}
 
-	o := &execution{run: newRun(ctx, in.Run.Input), summary: &in.Record}
+	o := &execution{run: newRun(ctx, in.Run.Input), info: &in.Record}
 	if in.ID != "" {
-		o.op = o.summary
+		o.op = o.info
 	}
 
 	o.takeOver(in.Run)
@@ -85,7 +85,7 @@ func (o *execution) take(j job) {
 	o.generation = o.claimed.Generation
 	o.inputs = o.claimed.Inputs
 	o.hooks = o.claimed.Hooks
-	o.unplanned = false
+	o.previewDue = o.reclaimLater && j.Kind != jobUninstall // a signal arrived during the preview
 
 	if j.Plan != nil {
 		o.hooks = j.Plan.Hooks
@@ -138,25 +138,25 @@ func (o *execution) pollJob(ctx workflow.Context) error {
 	switch err := o.claim(ctx); {
 	case err != nil:
 		return err
-	case o.summary.Displaced:
+	case o.info.Displaced:
 		return stoppedError("another workflow has taken over")
-	case o.summary.Retry && s.Failure == nil:
+	case o.info.Retry && s.Failure == nil:
 		return stoppedError("superseded by a newer change")
 	}
 
 	j, err := o.nextJob(ctx)
-	awaitsTests := s.Sync == nil && s.Stored.Tests.Result == wire.TestsPending && s.Stored.AppliedHash == o.summary.Subject
+	awaitsTests := s.Sync == nil && s.Stored.Tests.Result == wire.TestsPending && s.Stored.AppliedHash == o.info.Subject
 
 	switch {
 	case err != nil:
 		return err
-	case j.Kind == jobWait && o.op != nil && j.retries && o.summary.Retry:
+	case j.Kind == jobWait && o.op != nil && j.retries && o.info.Retry:
 		return nil
-	case j.Kind == jobWait && o.op != nil && awaitsTests && !o.claimed.Suspended && o.summary.Failure == "":
+	case j.Kind == jobWait && o.op != nil && awaitsTests && !o.claimed.Suspended && o.info.Failure == "":
 		return nil
 	case j.Kind == jobWait:
 		return stoppedError(s.Stored.Message)
-	case j.Kind == jobUnplanned, s.subjectOf(j) != o.summary.Subject:
+	case j.Kind == jobUnplanned, s.subjectOf(j) != o.info.Subject:
 		return o.supersededBy(j)
 	}
 

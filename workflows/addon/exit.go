@@ -21,7 +21,7 @@ func (o *execution) exit(ctx workflow.Context, err error) error {
 	}
 
 	switch _, stopped := errors.AsType[stoppedError](err); {
-	case err == nil && failed && o.summary.Retry && o.op != nil: // all retries share this operation
+	case err == nil && failed && o.info.Retry && o.op != nil: // all retries share this operation
 	case err == nil, errors.Is(err, errNextJob):
 		return err
 	case ctx.Err() != nil:
@@ -43,7 +43,7 @@ func (o *execution) outcome(err error) operation.Outcome {
 	reason, stopped := errors.AsType[stoppedError](err)
 
 	// A workflow task that was lost may have published the result already.
-	applied := o.summary.Subject == s.Stored.AppliedHash || o.summary.Subject == subjectOfRollback(s.Stored.Rollback.Revision)
+	applied := o.info.Subject == s.Stored.AppliedHash || o.info.Subject == subjectOfRollback(s.Stored.Rollback.Revision)
 	finished := applied && s.Sync == nil && s.Stored.Tests.Result != wire.TestsPending
 
 	switch {
@@ -51,8 +51,8 @@ func (o *execution) outcome(err error) operation.Outcome {
 		return operation.Outcome{}
 	case s.uninstalled(o.claimed):
 		return operation.Done("uninstalled; retained: " + cmp.Or(o.retained, "nothing"))
-	case o.summary.Failure != "", stopped && !finished:
-		return o.summary.Unfinished(string(reason))
+	case o.info.Failure != "", stopped && !finished:
+		return o.info.Unfinished(string(reason))
 	}
 
 	return operation.Done(s.Stored.Message)
@@ -128,8 +128,8 @@ func (o *execution) recordFailure(ctx workflow.Context, cause *stepError) error 
 
 // setFailure notes the result of an attempt. "" is a success.
 func (o *execution) setFailure(message string) {
-	o.summary.Failure = clip(message)
-	o.summary.Retry = o.summary.Retry && message != ""
+	o.info.Failure = clip(message)
+	o.info.Retry = o.info.Retry && message != ""
 }
 
 // entry returns the operation's entry for status.history.
@@ -139,7 +139,7 @@ func (o *execution) entry(ctx workflow.Context, outcome, message string) *wire.A
 	}
 
 	end := historyEntry(o.state.Sync, outcome, message, workflow.Now(ctx))
-	end.Operation = o.summary.ID
+	end.Operation = o.info.ID
 
 	return end
 }
@@ -194,7 +194,7 @@ func (r *run) recordInterruption(ctx workflow.Context) {
 	r.interrupted = nil
 
 	unfinished := s.Sync != nil || s.Stored.Tests.Result == wire.TestsPending
-	if interrupted == nil || (!unfinished && interrupted.Outcome == wire.OutcomeStopped && r.claimed.Operation == interrupted.Operation) {
+	if interrupted == nil || (!unfinished && interrupted.Outcome == wire.OutcomeStopped) {
 		return
 	}
 

@@ -74,7 +74,7 @@ func remediates(c wire.AddonClaim, lifecycle string) bool {
 func (o *execution) choosesRollback(ctx workflow.Context, lifecycle string) bool {
 	o.inbox.drain(o.run)
 
-	if signalled := o.dirty || o.unplanned || o.Next != nil; !signalled && !remediates(o.claimed, lifecycle) {
+	if signalled := o.dirty || o.previewDue || o.Next != nil; !signalled && !remediates(o.claimed, lifecycle) {
 		return false
 	}
 
@@ -85,7 +85,7 @@ func (o *execution) choosesRollback(ctx workflow.Context, lifecycle string) bool
 // plans the rollback. rejected is the hash of the content to undo.
 func (o *execution) startRollback(ctx workflow.Context, tests wire.AddonTests, rejected, syncID string) error {
 	s := &o.state
-	rollback := wire.AddonRollback{Revision: o.claimed.LastHealthy, SourceHash: rejected, Automatic: true, Reason: o.summary.Failure}
+	rollback := wire.AddonRollback{Revision: o.claimed.LastHealthy, SourceHash: rejected, Automatic: true, Reason: o.info.Failure}
 
 	status := s.status(o.observed(), wire.AddonSyncing, fmt.Sprintf("rolling back to revision %d: %s", rollback.Revision, rollback.Reason))
 	status.Tests = tests
@@ -93,7 +93,7 @@ func (o *execution) startRollback(ctx workflow.Context, tests wire.AddonTests, r
 	status.Sync = &wire.AddonSync{ID: syncID + "r", Lifecycle: wire.LifecycleRollback, RollbackTo: rollback.Revision, Generation: o.generation}
 
 	s.Failure = nil
-	o.summary.Retry = false
+	o.info.Retry = false
 	o.reclaimLater = true
 
 	return o.publish(ctx, status, o.render())

@@ -93,7 +93,7 @@ func (o *execution) runTests(ctx workflow.Context) error {
 	}
 
 	// A change that waits already may take over while the tests run.
-	o.unplanned = o.Plan == nil
+	o.previewDue = o.previewDue || o.Plan == nil
 
 	tested, err := executeOnce[wire.AddonTested](ctx, o, step{
 		summary: "run the chart's tests",
@@ -126,7 +126,7 @@ func (o *execution) recordTests(ctx workflow.Context, tested wire.AddonTested) e
 		tests.Result = wire.TestsFailed
 		tests.Message = clip(tested.Failed)
 		o.setFailure("the tests failed: " + tested.Failed)
-		s.Ended = historyEntry(&wire.AddonSync{Revision: testedRevision(o.decided, o.job)}, wire.OutcomeFailed, o.summary.Failure, workflow.Now(ctx))
+		s.Ended = historyEntry(&wire.AddonSync{Revision: testedRevision(o.decided, o.job)}, wire.OutcomeFailed, o.info.Failure, workflow.Now(ctx))
 
 		if tests.RollsBack && o.choosesRollback(ctx, wire.LifecycleUpgrade) {
 			return o.startRollback(ctx, tests, s.Stored.AppliedHash, fmt.Sprint("test-", tests.Run))

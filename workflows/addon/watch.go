@@ -25,7 +25,7 @@ type safety int
 const (
 	neverSafe safety = iota
 	alwaysSafe
-	// safeIfStalled is for a hook, which may be unable to start.
+	// safeIfStalled is for a hook, which may be unable to start, or have timed out in an earlier attempt.
 	safeIfStalled
 	// safeOnceBlocked is for writes, which count as blocked from step.blockedAt.
 	safeOnceBlocked
@@ -44,7 +44,7 @@ type step struct {
 func (st step) isSafe(c wire.AddonClaim, now time.Time) bool {
 	switch st.safety {
 	case safeIfStalled:
-		return c.Hook.Reason == wire.HookStalled
+		return hookGivesWay(c)
 	case safeOnceBlocked:
 		return !now.Before(st.blockedAt)
 	}
@@ -145,7 +145,7 @@ func (o *execution) checkSignals(ctx workflow.Context, st step, was wire.AddonCl
 func (o *execution) refresh(ctx workflow.Context) {
 	_ = o.writeSyncRequests(ctx) // its only error is a cancellation, which the next activity returns too
 	o.claimed = o.peek(ctx)
-	o.unplanned = o.Kind != jobUninstall
+	o.previewDue = o.Kind != jobUninstall
 }
 
 // awaitEvent waits for the activity or a signal. Meanwhile it previews a source that may have changed, or waits until a
@@ -159,7 +159,7 @@ func (o *execution) awaitEvent(ctx workflow.Context, activity workflow.Future, s
 
 	switch next := o.Next; {
 	case activity.IsReady():
-	case o.unplanned:
+	case o.previewDue:
 		event = o.previewCandidate(beside, previewWindow)
 	case next == nil:
 	case safe && next.stop != nil && next.stop.holds != nil:
@@ -179,7 +179,7 @@ func (o *execution) awaitEvent(ctx workflow.Context, activity workflow.Future, s
 	switch {
 	case activity.IsReady():
 		return nil
-	case !o.unplanned:
+	case !o.previewDue:
 		// A poll ends at once if the history is full, so another operation must take over the wait.
 		o.dirty = true
 
@@ -199,11 +199,11 @@ func (o *execution) yieldBeforeWrites(ctx workflow.Context) error {
 		return nil
 	}
 
-	if err := o.checkSignals(ctx, step{}, o.claimed); err != nil || (!o.unplanned && o.Next == nil) {
+	if err := o.checkSignals(ctx, step{}, o.claimed); err != nil || (!o.previewDue && o.Next == nil) {
 		return err
 	}
 
-	// The claim describes the first hook that the status does not record as finished.
+	// The status must show that the last hook has finished, or the Addon's workflow would resume the sync.
 	if err := o.checkpoint(ctx); err != nil {
 		return err
 	}
@@ -226,6 +226,9 @@ func (o *execution) considerCandidate(ctx workflow.Context) error {
 		return err
 	}
 
+	// A hook's timeout starts a moment before its Job does, so one that has just timed out can still count as working.
+	o.claimed.Hook = wire.AddonHold{}
+
 	return o.judge(ctx, o.previewCandidate(ctx, candidateTimeout), true)
 }
 
@@ -239,11 +242,11 @@ func (o *execution) previewCandidate(ctx workflow.Context, limit time.Duration) 
 func (o *execution) judge(ctx workflow.Context, preview workflow.Future, safe bool) error {
 	s := &o.state
 	p, err := resultOf[*wire.AddonPreview](ctx, preview)
-	o.unplanned = false
+	o.previewDue = false
 	o.Next = nil
 
 	// An edit that renders the same content, such as a new title, is served by this operation.
-	if err == nil && subjectOfPlan(p) == o.summary.Subject {
+	if err == nil && subjectOfPlan(p) == o.info.Subject {
 		o.generation = o.claimed.Generation
 		o.inputs = o.claimed.Inputs
 

@@ -18,9 +18,9 @@ const creationGrace = time.Minute
 // Observed is the state of a hook's Job or Pod. At most one of its booleans is true.
 type Observed struct {
 	ID manifest.ID
-	// Deadline is the end of the hook's timeout. After it, the hook is neither working nor stalled.
-	Deadline                    time.Time
-	Working, Stalled, Succeeded bool
+	// Deadline is the end of the hook's timeout.
+	Deadline                              time.Time
+	Working, Stalled, TimedOut, Succeeded bool
 }
 
 // Observe returns the state of the latest attempt at h, without creating it.
@@ -39,6 +39,8 @@ func (r *Runner) Observe(ctx context.Context, h Ran, timeout time.Duration) (Obs
 	case time.Now().Before(out.Deadline):
 		out.Stalled = r.isStalled(ctx, live)
 		out.Working = !out.Stalled
+	default:
+		out.TimedOut = true
 	}
 
 	return out, nil

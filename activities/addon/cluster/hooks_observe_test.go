@@ -1,0 +1,52 @@
+package cluster_test
+
+import (
+	"testing"
+	"time"
+
+	"example.com/fairlead/activities/addon/hooks"
+	"example.com/fairlead/activities/addon/manifest"
+)
+
+func TestObserveSaysWhetherAHookHoldsUpOtherWork(t *testing.T) {
+	waits := func(reason string) string {
+		return `{phase: Pending, containerStatuses: [{name: main, image: i, imageID: i, ready: false, restartCount: 0, state: {waiting: {reason: ` + reason + `}}}]}`
+	}
+
+	for name, test := range map[string]struct {
+		pod, job string
+		timeout  time.Duration
+		want     hooks.Observed
+	}{
+		"no pod yet":            {"", "", time.Hour, hooks.Observed{Working: true}},
+		"an image pull":         {waits("ContainerCreating"), "", time.Hour, hooks.Observed{Working: true}},
+		"a running pod":         {"{phase: Running}", "", time.Hour, hooks.Observed{Working: true}},
+		"a pod that just ended": {"{phase: Succeeded}", "", time.Hour, hooks.Observed{Working: true}},
+		"a missing image":       {waits("ImagePullBackOff"), "", time.Hour, hooks.Observed{Stalled: true}},
+		"only failed pods":      {"{phase: Failed}", "", time.Hour, hooks.Observed{Stalled: true}},
+		"past its timeout":      {"{phase: Running}", "", 0, hooks.Observed{TimedOut: true}},
+		"a complete Job":        {"", completed, 0, hooks.Observed{Succeeded: true}},
+		"a failed Job":          {"", failed, time.Hour, hooks.Observed{}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newHookWorld(t)
+			_, job, _ := w.migration(manifest.BeforeHookCreation)
+
+			if test.pod != "" {
+				w.addPod(job, "pod", test.pod)
+			}
+
+			if test.job != "" {
+				w.status(job, test.job)
+			}
+
+			got, err := w.Observe(t.Context(), hooks.Ran{Hook: job, Run: "a/pre-upgrade/1/0"}, test.timeout)
+			test.want.ID = job.ID()
+			test.want.Deadline = got.Deadline
+
+			if err != nil || got != test.want {
+				t.Errorf("got %+v (%v), want %+v", got, err, test.want)
+			}
+		})
+	}
+}
