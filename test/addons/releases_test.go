@@ -41,6 +41,7 @@ func TestReleases(t *testing.T) {
 		"range":          gatesRangeDowngrade,
 		"renamed-in-git": renamesInGit,
 		"tests":          runsChartTests,
+		"pinned-tests":   testsUpgradeBesideInvalidEdit,
 		"values-from":    followsValuesFrom,
 	}, o.play)
 }
