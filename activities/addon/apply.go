@@ -55,6 +55,7 @@ func (a *Activities) Apply(ctx context.Context, in wire.AddonApplyInput) (wire.A
 		done, err = a.execute(ctx, applier, p, objects, in.Part)
 	}
 	out.Written, out.Unrestored = countWritten(done), p.Skipped()
+
 	out.Replan = out.Refused != "" || slices.ContainsFunc(done, func(d apply.Done) bool { return d.Warns }) ||
 		slices.ContainsFunc(p.Items, func(item plan.Item) bool { return item.Undecided }) // the preview may lack this warning
 	switch {

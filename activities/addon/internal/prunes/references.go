@@ -48,6 +48,7 @@ func referencedNames(node any, found func(string)) {
 	if !ok {
 		list = []any{node}
 	}
+
 	for _, element := range list {
 		reference, _ := element.(map[string]any)
 		for _, key := range []string{"name", "secretName"} {
