@@ -105,9 +105,9 @@ func upgradeBeforeApproval(s *interruptedSync) {
 	s.wantEqual("the approved plan", entry.PlanHash, plan)
 }
 
-// upgradeDuringHold uses a window that opens by itself, so that no edit wakes the workflow.
+// upgradeDuringHold uses a window that opens by itself in 90 to 150 s, so that no edit wakes the workflow.
 func upgradeDuringHold(s *interruptedSync) {
-	opens := time.Now().UTC().Add(2 * time.Minute).Truncate(time.Minute)
+	opens := time.Now().UTC().Add(150 * time.Second).Truncate(time.Minute)
 	s.patchAddon(fmt.Sprintf(`{"spec":{"values":"v: b","windows":[{"cron":"%d %d * * *","duration":"1h","timeZone":"UTC"}]}}`, opens.Minute(), opens.Hour()))
 	s.upgradeWhen("the plan is held", func(st addons.AddonStatus) bool { return st.Hold != nil && st.Hold.Reason == addons.HoldWindow })
 
@@ -120,6 +120,7 @@ func upgradeDuringHook(s *interruptedSync, hook string) {
 	s.syncUntilHook(hook)
 	wantCompleted := s.trackOperation(s.temporal, s.release, wire.WorkflowAddonSync)
 	s.upgradeWhen("the hook runs", inPhase(addons.PhaseSyncing))
+	s.awaitResumedActivity()
 
 	s.stalledHook.Store("")
 	s.wantFinished(upgradeHooks)
@@ -142,6 +143,7 @@ func upgradeDuringHealthWait(s *interruptedSync) {
 	s.syncUntilHealthWait("30m")
 	wantCompleted := s.trackOperation(s.temporal, s.release, wire.WorkflowAddonSync)
 	s.upgradeWhen("the sync waits for health", waitsForHealth)
+	s.awaitResumedActivity()
 
 	s.setPods("web", 1, 1)
 	s.wantFinished(upgradeHooks)

@@ -14,6 +14,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	enumspb "go.temporal.io/api/enums/v1"
 	temporalclient "go.temporal.io/sdk/client"
 	"go.temporal.io/sdk/converter"
 	admissionv1 "k8s.io/api/admission/v1"
@@ -60,7 +61,23 @@ func (s *interruptedSync) upgradeWhen(what string, reached func(addons.AddonStat
 		s.Fatalf("the release stopped at %s: %s; want that %s", st.Phase, st.Message, what)
 	}
 
+	// A repeated hook would reuse its finished Job unnoticed. Delete those, as ttlSecondsAfterFinished does.
+	s.must(s.client.DeleteAllOf(s.Context(), &batchv1.Job{}, client.InNamespace(s.name),
+		client.MatchingFields{"status.successful": "1"}, client.PropagationPolicy(metav1.DeletePropagationBackground)))
+
 	s.awaitStart()
+}
+
+// awaitResumedActivity waits until the new worker runs the activity that the release left unfinished.
+func (s *interruptedSync) awaitResumedActivity() {
+	eventually.Within(s, "the activity resumes", timeout, func() bool {
+		described, err := s.temporal.DescribeWorkflow(s.Context(), s.current().Status.Operation, "")
+		s.must(err)
+
+		pending := described.RawResponse.GetPendingActivities()
+
+		return len(pending) > 0 && pending[0].GetAttempt() > 1 && pending[0].GetState() == enumspb.PENDING_ACTIVITY_STATE_STARTED
+	})
 }
 
 func (s *interruptedSync) syncUntilHook(name string) {
