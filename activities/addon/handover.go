@@ -98,7 +98,10 @@ func (a *Activities) resumePrunes(ctx context.Context) {
 	err := a.Look.Neighbours.Cache.List(ctx, &all, client.UnsafeDisableDeepCopy)
 	for i := range all.Items {
 		o := &all.Items[i]
-		if mayHavePostponedPrunes(o) {
+
+		// A waiting plan may list a prune that is now a move. The status of a rolled-back add-on shows no prunes at all.
+		plansPrunes := planWaits(o) && o.Status.Plan != nil && o.Status.Plan.Prune > 0
+		if mayHavePostponedPrunes(o) || plansPrunes || (o.Spec.Prune && o.RolledBack()) {
 			err = errors.Join(err, a.Workflows.AddonChanged(ctx, addonRef(o)))
 		}
 	}
