@@ -8,6 +8,7 @@ import (
 	"example.com/fairlead/activities/addon/kept"
 	"example.com/fairlead/activities/addon/manifest"
 	"example.com/fairlead/activities/addon/plan"
+	"example.com/fairlead/activities/addon/setstore"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
@@ -53,9 +54,8 @@ func (p *planning) pruneDue(ctx context.Context) error {
 		return err
 	}
 
-	// Other kinds do not wait for health, which may depend on their deletion, as when an old workload occupies a volume.
 	if health.Status != addons.HealthHealthy {
-		prunes.Postpone(p.out.Plan, func(item plan.Item) bool { return prunes.IsConfig(item.ID) })
+		postpone(p.out.Plan, p.neededUntilHealthy(ctx))
 	}
 
 	err = prunes.PostponeNeeded(ctx, p.pods(), p.out.Plan, prunes.Planned(p.out.Plan))
@@ -64,6 +64,23 @@ func (p *planning) pruneDue(ctx context.Context) error {
 	}
 
 	return err
+}
+
+// neededUntilHealthy returns the retired objects that a recreated old pod may need. An object that has only waited for
+// another add-on is among them if the last healthy release refers to it, or if that is not known. Other kinds than
+// ConfigMaps and Secrets never are, because health may depend on their deletion, as when a workload occupies a volume.
+func (p *planning) neededUntilHealthy(ctx context.Context) map[manifest.ID]bool {
+	release, _ := p.addon.Status.FindRelease(p.addon.Status.LastHealthy())
+	healthy, err := p.Store.Render(ctx, p.addon.Name, setstore.Digest(release.Render))
+	needed := prunes.Referenced(p.out.Plan, healthy.Set)
+
+	for _, o := range p.before.inventory {
+		if prunes.IsConfig(o.ID) && (!o.Leftover || err != nil) {
+			needed[o.ID] = true
+		}
+	}
+
+	return needed
 }
 
 func (l *Looker) pods() prunes.Pods {
