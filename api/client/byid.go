@@ -106,7 +106,7 @@ func (c *Client) ReportSession(ctx context.Context, session string, report Repor
 	return nil
 }
 
-// ClearCooldowns clears every proxy's cooldown for target, and returns the number of cooldowns cleared. It
+// ClearCooldowns clears every proxy's cooldown for target, and returns the number of cooldowns and pauses ended. It
 // requires the operator scope.
 func (c *Client) ClearCooldowns(ctx context.Context, target string) (int, error) {
 	var result struct {

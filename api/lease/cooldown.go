@@ -92,8 +92,8 @@ func (e *Engine) Clear(_ context.Context, uid string, target *string) error {
 	return err
 }
 
-// ClearTarget ends the cooldowns of all proxies and remembered addresses for a target, and returns how many it
-// ended. It also ends the target's slowdowns, and makes the gateways forget what they have learned about it.
+// ClearTarget ends the cooldowns of all proxies and remembered addresses for a target, and its slowdowns. It makes the
+// gateways forget what they have learned about the target, and returns how many cooldowns and pauses it ended.
 func (e *Engine) ClearTarget(_ context.Context, target string) (cleared int, err error) {
 	now, err := e.begin()
 	if err != nil {
@@ -114,6 +114,10 @@ func (e *Engine) ClearTarget(_ context.Context, target string) (cleared int, err
 		}
 	}
 	for _, s := range slices.Clone(e.slowdowns[target]) {
+		if s.isPause() {
+			cleared++
+		}
+
 		e.endSlowdown(s, now)
 	}
 	e.feed.record(feedEntry{host: target, cleared: true})

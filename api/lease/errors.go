@@ -109,14 +109,25 @@ type BudgetError struct {
 	MaxBatch int
 	// Limit is "perMinute", "maxConcurrent" or "slowDown". It is empty for the limit per proxy, and for MaxBatch.
 	Limit string
+	// Pool is set if the limit "slowDown" applies only to that pool. Paused is true if the target has asked for a wait, and
+	// false if the limit is a learned rate.
+	Pool   string
+	Paused bool
 }
 
 func (e *BudgetError) Error() string {
+	proxies := "several addresses"
+	if e.Pool != "" {
+		proxies = "pool " + e.Pool
+	}
+
 	switch {
 	case e.MaxBatch > 0:
 		return fmt.Sprintf("the batch exceeds the budget of target %s: request at most %d at once", e.Target, e.MaxBatch)
+	case e.Paused:
+		return fmt.Sprintf("target %s asked %s to wait, so leases are paused for %s", e.Target, proxies, e.RetryAfter.Round(time.Second))
 	case e.Limit == limitSlowdown:
-		return fmt.Sprintf("target %s refused several addresses, so requests to it are slowed down", e.Target)
+		return fmt.Sprintf("target %s refused %s, so requests to it are slowed down to the rate that the gateway has learned", e.Target, proxies)
 	case e.Limit != "":
 		return fmt.Sprintf("target %s is at its %s limit", e.Target, e.Limit)
 	}

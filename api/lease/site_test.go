@@ -174,13 +174,21 @@ func TestDirectLeasesFollowAGatewaysFinding(t *testing.T) {
 	t.Run("a pause lasts beyond the gateway's next attempt", func(t *testing.T) {
 		w := newWithLimits(t)
 		w.follow("crawl", reservation.Refusing, 0, 20*time.Second)
-		w.assertLimited("shop", "slowDown", 21*time.Second)
+
+		want := lease.BudgetError{Target: "shop", Limit: "slowDown", RetryAfter: 21 * time.Second, Paused: true}
+		w.assertEqual("refusal", want, *refusal[*lease.BudgetError](w, target("shop")))
 		w.acquire(target("shop"), order)
 
 		waiter := w.wait(target("shop"))
 		w.follow("crawl", reservation.Recovering, 60, 0)
 		w.advance(time.Second)
 		waiter.granted()
+	})
+	t.Run("another pool still sees its demand", func(t *testing.T) {
+		w := newWithLimits(t)
+		w.follow("crawl", reservation.Refusing, 0, time.Minute)
+		w.wait(target("shop"), func(r *lease.Request) { r.Selector = map[string]string{"pool": "empty"} })
+		w.assertEqual("waiting", 1, w.UsageBy("pool")["empty"].Waiting)
 	})
 	t.Run("other namespaces are not slowed", func(t *testing.T) {
 		w := newWithLimits(t)

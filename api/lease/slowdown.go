@@ -24,6 +24,8 @@ const (
 	// recentBan is how old a ban may be for a slowdown to explain it.
 	recentBan    = 10 * time.Second
 	maxSlowdowns = 4096
+	// maxSlowedPools bounds the slowdowns of one host.
+	maxSlowedPools = 256
 	// followFor is how long a found pace lasts without being repeated.
 	followFor = 5 * time.Second
 )
@@ -36,8 +38,9 @@ const (
 // release 0.6.0 sends observations instead, and relies on the slowdown to find the pace.
 type slowdown struct {
 	host, namespace string
-	// found is true if a gateway has found the pace.
+	// found is true if a gateway has found the pace. The slowdown then covers only the proxies of pool.
 	found bool
+	pool  string
 	pace  reservation.Pace
 	// since is when the current pace began, and pausedUntil the end of the target's Retry-After.
 	since, pausedUntil instant
@@ -58,14 +61,20 @@ type slowdownEnd struct {
 	slowdown *slowdown
 }
 
-// Slowdowns returns the current slowdowns of a host, by the namespace of the proxies.
+// Slowdowns returns the current slowdowns of a host, by the namespace of the proxies. Of a namespace's pools, it
+// returns the one whose next turn is last.
 func (e *Engine) Slowdowns(host string) map[string]reservation.Slowdown {
 	e.mu.Lock()
 	defer e.unlock()
 	now, all := e.fireDueAlarms(), map[string]reservation.Slowdown{}
 	for _, s := range e.slowdowns[host] {
+		next := e.wallTime(max(now, s.turn.next))
+		if next.Before(all[s.namespace].Next) {
+			continue
+		}
+
 		all[s.namespace] = reservation.Slowdown{
-			Pace: s.pace, PerMinute: float64(time.Minute) / float64(s.interval(now)), Next: e.wallTime(max(now, s.turn.next)),
+			Pace: s.pace, PerMinute: float64(time.Minute) / float64(s.interval(now)), Next: next,
 		}
 	}
 	return all
@@ -73,16 +82,17 @@ func (e *Engine) Slowdowns(host string) map[string]reservation.Slowdown {
 
 // follow makes the direct leases of a host take the pace that a gateway has found, for as long as it repeats that.
 func (e *Engine) follow(found reservation.FoundPace, now instant) {
-	i := slices.IndexFunc(e.slowdowns[found.Host], func(s *slowdown) bool { return s.namespace == found.Namespace })
+	i := slices.IndexFunc(e.slowdowns[found.Host], func(s *slowdown) bool { return s.namespace == found.Namespace && s.coversPool(found.Pool) })
 
 	var s *slowdown
 
 	switch {
 	case i >= 0:
 		s = e.slowdowns[found.Host][i]
-	case len(e.slowdowns) < maxSlowdowns:
+	case len(e.slowdowns) < maxSlowdowns && len(e.slowdowns[found.Host]) < maxSlowedPools:
 		s = e.newSlowdown(found.Host, found.Namespace)
 		s.found = true
+		s.pool = found.Pool
 		e.assignSites(now)
 	}
 
@@ -148,6 +158,7 @@ func (e *Engine) slowDown(p *proxy, o reservation.Observation, now instant) {
 
 	if s.found {
 		s.found = false
+		s.pool = ""
 		s.grants = o.Served
 		s.countedFrom = now - o.ServedWithin()
 	}
@@ -175,14 +186,16 @@ func (e *Engine) liftCooldowns(s *slowdown, o reservation.Observation, now insta
 	}
 }
 
-// slowdownOf returns the slowdown that covers requests to host through p, or nil.
-func (e *Engine) slowdownOf(host string, p *proxy) *slowdown {
+// slowdownOf returns the slowdown that covers requests to host through p, or nil. That of a whole namespace takes
+// precedence.
+func (e *Engine) slowdownOf(host string, p *proxy) (covering *slowdown) {
 	for _, s := range e.slowdowns[host] {
-		if s.covers(p) {
-			return s
+		if precedes := covering == nil || !s.found; precedes && s.covers(p) {
+			covering = s
 		}
 	}
-	return nil
+
+	return covering
 }
 
 // slowdownFor is like slowdownOf, but returns nil for a gateway's request if the gateways pace themselves.
@@ -194,7 +207,13 @@ func (e *Engine) slowdownFor(host string, p *proxy, fromGateway bool) *slowdown 
 	return nil
 }
 
-func (s *slowdown) covers(p *proxy) bool { return team.NamespaceOf(p.Key) == s.namespace }
+func (s *slowdown) covers(p *proxy) bool {
+	return team.NamespaceOf(p.Key) == s.namespace && s.coversPool(p.Attributes["pool"])
+}
+
+func (s *slowdown) coversPool(name string) bool { return !s.found || s.pool == name }
+
+func (s *slowdown) isPause() bool { return s.pace == reservation.Refusing }
 
 func (s *slowdown) setPace(e *Engine, pace reservation.Pace, now instant) {
 	s.pace, s.since = pace, now

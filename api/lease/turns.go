@@ -6,6 +6,8 @@ import (
 	"math"
 	"slices"
 	"time"
+
+	"example.com/fairlead/internal/proxies/selector"
 )
 
 // fire grants leases to the queued requests until a limit is reached, or none of them finds a proxy.
@@ -93,7 +95,13 @@ func (e *Engine) serveQueued(w *waiter, now instant) {
 func (w *waiter) paused() bool { return w.site != nil && !w.site.open(w, len(w.reserved)) }
 
 // throttled reports whether the pace of w's target holds w back, rather than a limit of one proxy. w.site must be set.
-func (w *waiter) throttled() bool { return w.paused() || w.site.engine.slowdowns[w.req.Target] != nil }
+func (w *waiter) throttled() bool {
+	value, namesPool := w.req.Selector["pool"]
+	_, pool := selector.Split("pool", value)
+	applies := func(s *slowdown) bool { return !namesPool || s.coversPool(pool) }
+
+	return w.paused() || slices.ContainsFunc(w.site.engine.slowdowns[w.req.Target], applies)
+}
 
 // limited reports whether the limits of w's target forbid a grant on p now.
 func (w *waiter) limited(p *proxy) bool {
@@ -125,8 +133,11 @@ func (e *Engine) limitError(w *waiter, now instant) *BudgetError {
 	case n < w.minCount:
 		err.MaxBatch = n
 		return err
-	case slowed > 0:
-		err.Limit, err.RetryAfter = limitSlowdown, max(slowed, delays[n-1])
+	case slowed.delay(now) > 0:
+		err.Limit = limitSlowdown
+		err.RetryAfter = max(slowed.delay(now), delays[n-1])
+		err.Pool = slowed.pool
+		err.Paused = slowed.found && slowed.isPause()
 	case delays[n-1] > 0:
 		err.RetryAfter = delays[n-1]
 	case s.turn.next > now || s.available("", nil).perMinute == 0:
@@ -141,16 +152,19 @@ func (e *Engine) limitError(w *waiter, now instant) *BudgetError {
 }
 
 // proxyDelays returns, in order, how long the limit per proxy delays each of the next grants that w could get. It
-// also returns the shortest time for which a slowdown closes a proxy, and whether any proxy is usable for the target.
-func (e *Engine) proxyDelays(w *waiter, now instant) (delays []time.Duration, slowed time.Duration, usable bool) {
-	slowed = -never
+// also returns the slowdown, if any, of the proxy that opens first, and whether any proxy is usable for the target.
+func (e *Engine) proxyDelays(w *waiter, now instant) (delays []time.Duration, slowed *slowdown, usable bool) {
 	for p := range e.fleet.matching(w.req.Selector) {
 		if !w.usable(p) || w.bound != nil && w.bound != p {
 			continue
 		}
+
+		if own := e.slowdownFor(w.req.Target, p, w.req.Reservation); !usable || own.delay(now) < slowed.delay(now) {
+			slowed = own
+		}
+
 		usable = true
 
-		slowed = min(slowed, e.slowdownFor(w.req.Target, p, w.req.Reservation).delay(now))
 		if len(delays) == 0 || !math.IsInf(w.site.limits.perProxy, 1) {
 			delays = w.site.appendDelays(delays, p, w.minCount, now)
 		}

@@ -15,7 +15,8 @@ func (c *connection) clearCommand() *cobra.Command {
 		Use:   "clear-cooldowns TARGET",
 		Short: "End the bans and rate limits of all proxies for a target",
 		Long: `Ends the bans and rate limits of all proxies for a target. The gateways also forget what they have
-learned about its limits, and crawl it at full speed until it refuses again.`,
+learned about its limits, and crawl it at full speed until it refuses again. The count includes
+each pause of a pool.`,
 		Example: `  fairlead lease clear-cooldowns shop.example`,
 		Args:    cli.Needs(1, "missing target: fairlead lease clear-cooldowns TARGET"),
 		RunE: c.runE(func(ctx context.Context, api *client.Client, cmd *cobra.Command, args []string) error {

@@ -120,8 +120,9 @@ func (s *server) clearTarget(w http.ResponseWriter, r *http.Request, e *lease.En
 		s.fail(w, r, err)
 		return
 	}
-	s.pace.Forget(*target)
-	s.recordCooldown(r, fmt.Sprintf("cleared the cooldowns for %q (proxies: %d)", *target, result.Cleared))
+
+	result.Cleared += s.pace.Forget(*target)
+	s.recordCooldown(r, fmt.Sprintf("cleared the cooldowns for %q (cooldowns and pauses: %d)", *target, result.Cleared))
 	awaitGateways(r, e)
 	httpapi.Respond(w, http.StatusOK, result)
 }

@@ -110,7 +110,7 @@ func TestOperatorsCooldownChangesAreRecorded(t *testing.T) {
 	want := []string{
 		`cooldown Proxy demo: started a cooldown of 60 s for "*"`,
 		`cooldown Proxy demo: cleared all cooldowns`,
-		`cooldown Cluster proxies: cleared the cooldowns for "shop.example" (proxies: 0)`,
+		`cooldown Cluster proxies: cleared the cooldowns for "shop.example" (cooldowns and pauses: 0)`,
 	}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("-want +got:\n%s", diff)

@@ -66,12 +66,18 @@ func (s *server) tryPools(ctx context.Context, e *lease.Engine, req lease.Reques
 		g, err := s.acquireWithCredentials(ctx, e, req)
 		none, _ := errors.AsType[*lease.NoMatchError](err)
 		limit, _ := errors.AsType[*lease.BudgetError](err)
+
+		// As in the gateway, a pool at its learned rate is merely busy, and a paused one is left at once.
+		atRate := limit != nil && limit.Pool != "" && !limit.Paused
+		atCapacity := none != nil && none.AtCapacity > 0
+		busy := atRate || atCapacity
+
 		switch {
 		case !noProxyNow(err):
 			return g, nil, err
-		case limit != nil && limit.Limit != "": // the next pool is subject to the same limit
+		case limit != nil && limit.Limit != "" && limit.Pool == "": // the next pool is subject to the same limit
 			return g, pool, err
-		case none != nil && none.AtCapacity > 0 && i >= pools.skipBusy && waited < pools.skipAllAfter:
+		case busy && i >= pools.skipBusy && waited < pools.skipAllAfter:
 			return g, pool, err
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	api "example.com/fairlead/api/client"
+	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/internal/pkg/reservation"
 	"example.com/fairlead/internal/proxies/pacing/classify"
 	"example.com/fairlead/internal/proxies/pacing/wait"
@@ -137,7 +138,7 @@ func TestAFindingEndsWhenItIsClearedOrNotRepeated(t *testing.T) {
 		"cleared":      func(w *world) { w.do(http.MethodDelete, "/v1/cooldowns?target=shop.example", "") },
 		"not repeated": func(w *world) { w.advance(11 * time.Second) },
 	} {
-		w := newWorld(t, proxy("a"))
+		w := newWorld(t, memberOf("vendor"))
 		w.publish(findingIn("crawl", `"scope":"site","paused":true`))
 
 		if r := w.acquire(`{"target":"shop.example"}`); r.code == http.StatusCreated {
@@ -151,4 +152,29 @@ func TestAFindingEndsWhenItIsClearedOrNotRepeated(t *testing.T) {
 			t.Errorf("%s: notes = %q, want none", name, notes)
 		}
 	}
+}
+
+func TestLeasesFollowTheLearnedRateOfTheirPool(t *testing.T) {
+	const vendor = `{"target":"shop.example","selector":{"pool":"vendor"}}`
+
+	for _, pause := range []string{"", `,"paused":true,"inferred":true`} {
+		w := newWorld(t, memberOf("vendor"), memberOf("other"))
+		w.publish(findingIn("crawl", `"scope":"site","perMinute":30`+pause))
+		w.lease(vendor)
+
+		if r := w.acquire(vendor); r.code != http.StatusTooManyRequests || !strings.Contains(r.text, "pool vendor, so requests to it are slowed down") {
+			t.Errorf("second lease: %d %s, want a 429 with the pool and the cause", r.code, r.text)
+		}
+
+		w.lease(`{"target":"shop.example","pools":["vendor","other"]}`)
+		w.advance(2 * time.Second)
+		w.lease(vendor)
+	}
+}
+
+func memberOf(pool string) *crawl.Proxy {
+	p := proxy(pool + "-1")
+	p.Spec.Attributes = map[string]string{"pool": pool}
+
+	return p
 }

@@ -27,6 +27,8 @@ type TargetPace struct {
 type FoundPace struct {
 	TargetPace
 
+	// Pool is the attribute "pool" of the proxies that the pace applies to.
+	Pool string
 	Next time.Duration
 }
 

@@ -168,24 +168,24 @@ func (s *Routes) Publish(w http.ResponseWriter, r *http.Request, e *lease.Engine
 	return nil
 }
 
-// store records findings, and makes direct leases follow those that concern a whole site.
+// store records findings, and makes the direct leases of their pools follow announced pauses and learned rates.
 func (s *Routes) store(r *http.Request, e *lease.Engine, findings []wait.HostFinding) {
 	var sync reservation.Sync
 
 	for _, f := range findings {
-		// A lease may be for another key or path.
-		narrow := f.Key != "" || f.Spares
+		limitsRate := coversSite(f) && f.PerMinute > 0
+		followed := limitsRate || pausesLeases(f)
 
-		if !s.record(f) || narrow || f.Scope != classify.ScopeSite || !f.Paused && f.PerMinute == 0 {
+		if !s.record(f) || !followed {
 			continue
 		}
 
 		pace := reservation.TargetPace{Host: f.Host, Namespace: f.Namespace, Pace: reservation.Recovering, PerMinute: f.PerMinute}
-		if f.Paused {
+		if pausesLeases(f) {
 			pace.Pace = reservation.Refusing
 		}
 
-		sync.Found = append(sync.Found, reservation.FoundPace{TargetPace: pace, Next: f.Next})
+		sync.Found = append(sync.Found, reservation.FoundPace{TargetPace: pace, Pool: f.Name, Next: f.Next})
 	}
 
 	if len(sync.Found) > 0 {
@@ -193,6 +193,14 @@ func (s *Routes) store(r *http.Request, e *lease.Engine, findings []wait.HostFin
 		_, _ = e.SyncReservations(r.Context(), httpapi.CallerOf(r).Client, sync)
 	}
 }
+
+// coversSite is false for a finding about one key or path, because a lease may be for another.
+func coversSite(f wait.HostFinding) bool {
+	return f.Scope == classify.ScopeSite && f.Key == "" && !f.Spares
+}
+
+// pausesLeases is false for an inferred pause, because the site may refuse only the gateway's crawler.
+func pausesLeases(f wait.HostFinding) bool { return coversSite(f) && f.Paused && !f.Inferred }
 
 // record stores f, unless it merely repeats what has just been stored.
 func (s *Routes) record(f wait.HostFinding) (stored bool) {
@@ -211,7 +219,7 @@ func (s *Routes) record(f wait.HostFinding) (stored bool) {
 	switch {
 	case i < 0:
 		s.findings.Set(f.Host, append(all[max(len(all)-maxPools, 0):], finding{f, now}))
-	case now.Sub(all[i].at) < followEvery && all[i].Paused == f.Paused:
+	case now.Sub(all[i].at) < followEvery && all[i].Paused == f.Paused && all[i].Inferred == f.Inferred:
 		return false
 	default:
 		all[i] = finding{f, now}
@@ -227,7 +235,7 @@ func (s *Routes) Findings(host string, namespaces team.Namespaces) (visible []ap
 
 	all, _ := s.findings.Get(host)
 	for _, f := range all {
-		if !namespaces.Has(f.Namespace) || s.clock.Since(f.at) > currentFor+f.Next {
+		if !namespaces.Has(f.Namespace) || !s.isCurrent(f) {
 			continue
 		}
 
@@ -245,6 +253,8 @@ func (s *Routes) Findings(host string, namespaces team.Namespaces) (visible []ap
 	return visible
 }
 
+func (s *Routes) isCurrent(f finding) bool { return s.clock.Since(f.at) <= currentFor+f.Next }
+
 // LimitsAddresses reports whether requests through a pool wait for a limit that a site sets on each address.
 func (s *Routes) LimitsAddresses(namespace, pool string) bool {
 	s.mu.Lock()
@@ -255,14 +265,23 @@ func (s *Routes) LimitsAddresses(namespace, pool string) bool {
 	return s.clock.Since(at) < currentFor
 }
 
-// Forget drops what has been learned about a host.
-func (s *Routes) Forget(host string) {
+// Forget drops what has been learned about a host. It returns the number of pauses that only gateways followed; the lease
+// engine counts the others.
+func (s *Routes) Forget(host string) (pauses int) {
 	s.pacer.ForgetHost(host)
 
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
+	for _, f := range s.findings.Peek(host) {
+		if f.Paused && s.isCurrent(f) && !pausesLeases(f.HostFinding) {
+			pauses++
+		}
+	}
+
 	s.findings.Set(host, nil)
+
+	return pauses
 }
 
 func check(r *http.Request, host string, pool wait.Pool) error {

@@ -15,6 +15,9 @@ import (
 // maxCandidates bounds the proxies that one wait for a turn compares.
 const maxCandidates = 128
 
+// legacyFormats counts the older formats of a pacer's messages: those of releases 0.9.0 and 0.7.0.
+const legacyFormats = 2
+
 // On returns r restricted to the proxy with this UID. Get then fails with ErrNoOther if that proxy cannot serve
 // the host. r must not have a session.
 func (r Request) On(uid string) Request {
@@ -138,9 +141,12 @@ func callPacer[Out any, In interface{ Legacy() In }](ctx context.Context, b *Bro
 
 	out, err := post[Out](ctx, b.api, token, path, in)
 
-	// An API of release 0.7.0 refuses the fields that it does not know.
-	if refusal, ok := errors.AsType[*Refusal](err); ok && refusal.Status == http.StatusBadRequest {
-		out, err = post[Out](ctx, b.api, token, path, in.Legacy())
+	// An older API refuses the fields that it does not know.
+	for range legacyFormats {
+		if refusal, ok := errors.AsType[*Refusal](err); ok && refusal.Status == http.StatusBadRequest {
+			in = in.Legacy()
+			out, err = post[Out](ctx, b.api, token, path, in)
+		}
 	}
 
 	if err == nil {

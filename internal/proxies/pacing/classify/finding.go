@@ -17,12 +17,14 @@ const (
 
 // Finding says what limits the crawl of a site now, and on what evidence.
 type Finding struct {
-	// Scope is empty if nothing does. Otherwise the site is Paused, or has one of the two limits.
+	// Scope is empty if nothing does. Otherwise the site is Paused, has one of the two limits, or both.
 	Scope      string  `json:"scope,omitempty"`
 	Paused     bool    `json:"paused,omitempty"`
 	PerMinute  float64 `json:"perMinute,omitempty"`
 	Concurrent int     `json:"concurrent,omitempty"`
-	// Next is the time until the next probe of a paused site.
+	// Inferred is true for a pause that the site has not asked for. Release 0.9.0 does not have this field.
+	Inferred bool `json:"inferred,omitempty"`
+	// Next is the time until the next probe of a paused site, or until the pause becomes Inferred.
 	Next time.Duration `json:"next,omitempty"`
 	// Refusals counts the refused attempts, of which the latest had Status. Pages counts the refusals that were delivered
 	// because they concern their page.
@@ -44,7 +46,7 @@ func (s *Site) Finding(now time.Time) (f Finding, ok bool) {
 
 	switch next := s.whole.Next(&s.all.Lane, now).Sub(now); {
 	case s.all.Paused() && next > -currentFor:
-		return Finding{Scope: ScopeSite, Paused: true, Next: max(next, 0), Refusals: f.Refusals, Status: f.Status}, true
+		return s.pauseFinding(max(next, 0), now), true
 	case now.Sub(s.found.bound) < currentFor:
 		return Finding{
 			Scope: limit.Scope, PerMinute: limit.PerMinute, Concurrent: limit.Concurrent, Refusals: f.Refusals, Status: f.Status, Pages: f.Pages,
@@ -52,6 +54,21 @@ func (s *Site) Finding(now time.Time) (f Finding, ok bool) {
 	}
 
 	return f, now.Sub(s.found.refused) < currentFor
+}
+
+func (s *Site) pauseFinding(next time.Duration, now time.Time) Finding {
+	asked := pace.Later(s.askedUntil, s.all.Announced()).Sub(now)
+	f := Finding{Scope: ScopeSite, Paused: true, Inferred: asked <= 0, Next: next, Refusals: s.found.counts.Refusals, Status: s.found.counts.Status}
+
+	// Direct leases follow the site's wait, and then the learned rate, but not the back-off.
+	switch {
+	case !f.Inferred:
+		f.Next = min(next, asked)
+	case s.found.limit.Scope == ScopeSite && s.whole.Active():
+		f.PerMinute = s.found.limit.PerMinute
+	}
+
+	return f
 }
 
 // recordBinding records the limit that a turn was held to, if any.

@@ -79,6 +79,7 @@ func (s *Site) served(t Ticket, o Outcome, retried bool, now time.Time) {
 	if s.all.IsProbe(t.whole) {
 		s.wakeFrom = now.Add(-s.all.PausedFor(now) - IdleAfter)
 		s.wakeUntil = t.whole.Sent
+		s.askedUntil = time.Time{}
 	}
 
 	if a.IsProbe(t.own) {
@@ -219,6 +220,7 @@ func (s *Site) refused(t Ticket, attempt *Attempt, weight float64, proven bool, 
 		// If only the address went beyond its limit, that explains the refusal.
 		s.pause(&s.all, o, proven, s.each.Exceeds(t.own) && !s.whole.Exceeds(t.whole))
 		s.whole.Refused(&s.all.Lane, t.whole, s.spread(), now)
+		s.askedUntil = pace.Later(s.askedUntil, now.Add(o.Wait))
 	}
 }
 

@@ -57,6 +57,8 @@ type Site struct {
 	wakeFrom, wakeUntil time.Time
 	// succeeded is the latest lastServed of a response that was not an error. An address may get one error for every page.
 	succeeded time.Time
+	// askedUntil is the end of the longest wait among the refusals that have paused the lane `all`.
+	askedUntil time.Time
 	// nextProbe spaces the probes of addresses that stay paused while the site is not.
 	nextProbe time.Time
 	// working counts the addresses that have been served, and strangers the refusals of others since the latest response.

@@ -1,6 +1,7 @@
 package wait
 
 import (
+	"slices"
 	"time"
 
 	"example.com/fairlead/internal/proxies/pacing/classify"
@@ -127,10 +128,16 @@ func (o Observation) Legacy() Observation {
 	return o
 }
 
-// Legacy is like Request.Legacy.
+// Legacy returns the message for an API of release 0.9.0. If m already suits that, it is like Request.Legacy.
 func (m Findings) Legacy() (legacy Findings) {
+	hasInferred := slices.ContainsFunc(m.Findings, func(f HostFinding) bool { return f.Inferred })
+
 	for _, f := range m.Findings {
-		if f.Lanes == 0 {
+		switch {
+		case hasInferred:
+			f.Inferred = false
+			legacy.Findings = append(legacy.Findings, f)
+		case f.Lanes == 0:
 			f.Subject = Subject{}
 			legacy.Findings = append(legacy.Findings, f)
 		}

@@ -1,0 +1,126 @@
+package gateway
+
+import (
+	"bytes"
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httputil"
+	"net/url"
+	"strings"
+	"testing"
+	"time"
+
+	"example.com/fairlead/api/client"
+	crawl "example.com/fairlead/api/crawl/v1alpha1"
+	"example.com/fairlead/internal/proxies/gateway/slots"
+)
+
+// leasedPool returns the pool of a direct lease for the shop, or else the error.
+func (s *virtualSite) leasedPool(r client.Request) string {
+	r.Target = "shop.example"
+
+	l, err := s.api.Acquire(s.t.Context(), r)
+	if err != nil {
+		return err.Error()
+	}
+
+	check(l.Close(s.t.Context()))
+
+	return l.Proxy().Attributes["pool"]
+}
+
+func (s *virtualSite) clearShop() int {
+	return must(s.api.WithToken("operator-token").ClearCooldowns(s.t.Context(), "shop.example"))
+}
+
+func TestAnnouncedPauseStopsOnlyTheLeasesOfItsPool(t *testing.T) {
+	inVirtualTime(t, "", func(t *testing.T, s *virtualSite) {
+		s.addProxies(10, refusesAccount("600"), "a", "b", "c")
+		s.add("v", "http://127.0.0.1:1", 10, func(p *crawl.Proxy) { p.Spec.Attributes["pool"] = "vendor" })
+
+		own := client.Request{Selector: map[string]string{"pool": "test"}}
+		session := client.Request{Pools: []string{"test", "vendor"}, Session: "s"}
+		equal(t, "the session's pool", s.leasedPool(session), "test")
+
+		for page, account := range []string{"paid", "paid", "paid", "spent", "spent"} {
+			s.get("pool=test,"+tenSeconds, fmt.Sprint(page, "?account=", account))
+		}
+
+		time.Sleep(2 * publishEvery)
+
+		for _, r := range []client.Request{own, session} {
+			if got := s.leasedPool(r); !strings.Contains(got, "target shop.example asked pool test to wait") {
+				t.Errorf("lease for %+v = %q, want a refusal with the pool and the cause", r, got)
+			}
+		}
+
+		started := time.Now()
+
+		equal(t, "the other pool", s.leasedPool(client.Request{Selector: map[string]string{"pool": "vendor"}}), "vendor")
+		equal(t, "any pool", s.leasedPool(client.Request{}), "vendor")
+		equal(t, "fallback", s.leasedPool(client.Request{Pools: session.Pools, Wait: time.Minute}), "vendor")
+		expectBetween(t, "time", time.Since(started), 0, time.Second)
+
+		equal(t, "cleared", s.clearShop(), 1)
+		equal(t, "the first pool afterwards", s.leasedPool(own), "test")
+	})
+}
+
+func TestInferredPauseStopsNoLease(t *testing.T) {
+	inVirtualTime(t, "", func(t *testing.T, s *virtualSite) {
+		s.addProxies(10, refusesAfter(3, http.StatusTooManyRequests, time.Hour), "a", "b", "c")
+		s.expect(tenSeconds, shop, "a", "b", "c", "429")
+		equal(t, "the site is paused", s.isPaused(), true)
+
+		for range 3 {
+			equal(t, "lease", s.leasedPool(client.Request{}), "test")
+		}
+
+		equal(t, "cleared", s.clearShop(), 1)
+	})
+}
+
+func TestInferredPauseReachesAnOlderAPI(t *testing.T) {
+	for release, tt := range map[string]struct {
+		unknown []string
+		path    string
+	}{
+		"0.9.0": {[]string{`"inferred"`}, "/items"},
+		"0.7.0": {[]string{`"inferred"`, `"path"`}, ""},
+	} {
+		t.Run(release, func(t *testing.T) {
+			inVirtualTime(t, "", func(t *testing.T, s *virtualSite) {
+				s.addProxies(10, refusesAfter(3, http.StatusTooManyRequests, time.Hour), "a", "b", "c")
+
+				g := s.replica(func(o *Options) {
+					o.APIURL = s.apiWithout(tt.unknown)
+					o.TurnWait = slots.MaxTurnWait
+				})
+				g.expect(tenSeconds, shop+"items/1", "a", "b", "c", "429")
+
+				if findings := s.site("shop.example").Findings; !s.isPaused() || findings[0].Path != tt.path {
+					t.Errorf("findings = %+v, want a pause with the path %q", findings, tt.path)
+				}
+			})
+		})
+	}
+}
+
+// apiWithout returns the URL of an API that does not know the given fields.
+func (s *virtualSite) apiWithout(fields []string) string {
+	api := httputil.NewSingleHostReverseProxy(must(url.Parse(s.gateway.options.APIURL)))
+	api.Transport = s.network.transport(s.t)
+	api.ErrorHandler = func(http.ResponseWriter, *http.Request, error) {}
+
+	return s.serve(func(w http.ResponseWriter, r *http.Request) {
+		body, _ := io.ReadAll(r.Body) // the API refuses a truncated body
+		for _, field := range fields {
+			body = bytes.ReplaceAll(body, []byte(field), []byte(`"unknown"`))
+		}
+
+		r.Body = io.NopCloser(bytes.NewReader(body))
+		r.ContentLength = int64(len(body))
+		api.ServeHTTP(w, r)
+	})
+}
