@@ -12,11 +12,12 @@ import (
 )
 
 var (
-	gatewayRound   = flag.Duration("gateway-round", time.Second, "length of one round of BenchmarkGateway")
-	gatewayRounds  = flag.Int("gateway-rounds", 6, "how many rounds BenchmarkGateway measures per front")
-	gatewayTunnels = flag.Int("tunnels", 5000, "how many tunnels BenchmarkGateway holds open")
-	gatewayHosts   = flag.Int("gateway-hosts", 100_000, "how many hosts BenchmarkGateway visits to measure memory and statistics")
-	gatewayProfile = flag.String("gateway-profile", "", "directory for a CPU profile of the gateway in each part of BenchmarkGateway")
+	gatewayRound    = flag.Duration("gateway-round", time.Second, "length of one round of BenchmarkGateway")
+	gatewayRounds   = flag.Int("gateway-rounds", 6, "how many rounds BenchmarkGateway measures per front")
+	gatewayTunnels  = flag.Int("tunnels", 5000, "how many tunnels BenchmarkGateway holds open")
+	gatewayHosts    = flag.Int("gateway-hosts", 100_000, "how many hosts BenchmarkGateway visits to measure memory and statistics")
+	gatewayBaseline = flag.String("gateway-baseline", "", "another fairlead binary, whose gateway BenchmarkGateway/modes also measures")
+	gatewayProfile  = flag.String("gateway-profile", "", "directory for a CPU profile of the gateway in each part of BenchmarkGateway")
 )
 
 // frontClients is the number of concurrent clients.
@@ -49,6 +50,7 @@ func BenchmarkGateway(b *testing.B) {
 		b.Run(fmt.Sprint("limit/hosts=", hosts), func(b *testing.B) { rig.in(b).measureLimit(b, hosts) })
 	}
 
+	b.Run("modes", func(b *testing.B) { rig.in(b).measureModes(b) })
 	b.Run("dev", func(b *testing.B) { rig.in(b).measureDev(b) })
 	b.Run("throughput", func(b *testing.B) {
 		open := func(f front) (*frontConn, error) { return f.tunnel(benchHost(0), bulkPort) }
@@ -62,6 +64,26 @@ func BenchmarkGateway(b *testing.B) {
 	b.Run("statistics", func(b *testing.B) { rig.measureStatistics(b) })
 	b.Run("memory/tunnels", func(b *testing.B) { rig.in(b).holdTunnels(b) })
 	b.Run("memory/hosts", func(b *testing.B) { rig.in(b).visitHosts(b) })
+}
+
+// measureModes compares the default mode with plain mode, HAProxy and the gateway of -gateway-baseline.
+func (r gatewayRig) measureModes(b *testing.B) {
+	plain := r.startGateway()
+	plain.name = "plain"
+	plain.login = basicLogin("plain")
+	fronts := []front{r.startGateway(), plain, r.startHAProxy()}
+
+	if *gatewayBaseline != "" {
+		fronts = append(fronts, r.startGatewayOf("baseline", []string{*gatewayBaseline}))
+	}
+
+	for _, hosts := range []int{1, 5000} {
+		var turn atomic.Int64
+
+		get := func(_ front, c *frontConn) error { return c.get(benchHost(int(turn.Add(1)) % hosts)) }
+
+		b.Run(fmt.Sprint("hosts=", hosts), func(b *testing.B) { r.in(b).compare(b, load{"req", frontClients, front.dial, get}, fronts...) })
+	}
 }
 
 // measureDev compares HAProxy with the gateway of `fairlead dev`, which shares its process with the other components.

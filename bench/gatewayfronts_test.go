@@ -70,9 +70,15 @@ func (r gatewayRig) startGateway(flags ...string) front {
 		name := strings.NewReplacer("BenchmarkGateway/", "", "/", "-", "=", "-").Replace(r.tb.Name())
 		command = selfCommand(r.tb, roleGateway, filepath.Join(*gatewayProfile, name+".pprof"))
 	}
+
+	return r.startGatewayOf("gateway", command, flags...)
+}
+
+func (r gatewayRig) startGatewayOf(name string, command []string, flags ...string) front {
 	address := r.reserveAddress()
 	command = append(command, "gateway", "--gateway-address", address, "--api-url", r.api, "--gateway-idle-timeout=1h")
-	return r.startFront("gateway", address, append(command, flags...)...)
+
+	return r.startFront(name, address, append(command, flags...)...)
 }
 
 // startDev runs a whole stack of its own, with the upstreams as its pool.

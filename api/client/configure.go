@@ -100,6 +100,7 @@ type SiteSettings struct {
 	RequestsPerTunnel  *int     `json:"requestsPerTunnel,omitempty"`
 	SlowDown           *bool    `json:"slowDown,omitempty"`
 	Replay             *bool    `json:"replay,omitempty"`
+	Plain              *bool    `json:"plain,omitempty"`
 	RetryAfter         string   `json:"retryAfter,omitempty"`
 	Pool               string   `json:"pool,omitempty"`
 	Block              *bool    `json:"block,omitempty"`

@@ -17,6 +17,7 @@ type SiteEntry struct {
 	RequestsPerTunnel  int           `json:"requestsPerTunnel,omitempty"`
 	SlowDown           *bool         `json:"slowDown,omitempty"`
 	Replay             *bool         `json:"replay,omitempty"`
+	Plain              *bool         `json:"plain,omitempty"`
 	RetryAfter         string        `json:"retryAfter,omitempty"`
 	Intercept          *bool         `json:"intercept,omitempty"`
 	RequireIntercept   *bool         `json:"requireIntercept,omitempty"`
@@ -59,6 +60,7 @@ func (e *SiteEntry) notes(limited bool) (notes []string) {
 		setting("a new tunnel after %d requests", e.RequestsPerTunnel),
 		switched(e.SlowDown, "slowed down after refusals", "never slowed down"),
 		switched(e.Replay, "public pages may be replayed", "never replayed"),
+		switched(e.Plain, "plain mode", "default mode"),
 		setting("a Retry-After pauses the %s", e.RetryAfter),
 		switched(e.Intercept, "interception allowed", "never intercepted"),
 		switched(e.RequireIntercept, "opaque tunnels refused", "opaque tunnels allowed"),

@@ -128,7 +128,7 @@ paths:
       parameters:
         - {name: target, in: query, required: true, description: "A host, `*`, or empty for leases without a target.", allowEmptyValue: true, schema: {type: string}}
       responses:
-        "200": {description: The number of cooldowns that were cleared., content: {application/json: {schema: {type: object, properties: {cleared: {type: integer}}}}}}
+        "200": {description: The number of cooldowns and pauses that were cleared., content: {application/json: {schema: {type: object, properties: {cleared: {type: integer}}}}}}
         default: {$ref: "#/components/responses/Problem"}
   /v1/bans:
     get:
@@ -1196,6 +1196,7 @@ components:
         requestsPerTunnel: {type: integer}
         slowDown: {type: boolean}
         replay: {type: boolean}
+        plain: {type: boolean}
         retryAfter: {type: string}
         pool: {type: string}
         block: {type: boolean}
@@ -1797,6 +1798,7 @@ components:
                 requestsPerTunnel: {type: integer}
                 slowDown: {type: boolean}
                 replay: {type: boolean}
+                plain: {type: boolean}
                 retryAfter: {enum: [proxy, site]}
                 intercept: {type: boolean}
                 requireIntercept: {type: boolean}
@@ -1848,7 +1850,7 @@ components:
                   key: {type: string, description: "The first digits of the SHA-256 of the credential header's value, if all refusals were for one."}
             slowdowns:
               type: array
-              description: The pace for the proxies of each namespace of which the site refused several.
+              description: The pace for the proxies of each namespace of which the site refused several. If its pools differ, that of the pool whose next turn is last.
               items:
                 type: object
                 required: [namespace, refusing, perMinute, next]

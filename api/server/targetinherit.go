@@ -96,6 +96,7 @@ func (e targetEntry) over(parent targetEntry) targetEntry {
 	e.PerProxyPerMinute = cmp.Or(e.PerProxyPerMinute, parent.PerProxyPerMinute)
 	e.PerMinute = cmp.Or(e.PerMinute, parent.PerMinute)
 	e.MaxConcurrent = cmp.Or(e.MaxConcurrent, parent.MaxConcurrent)
+	e.Plain = cmp.Or(e.Plain, parent.Plain)
 	e.Replay = cmp.Or(e.Replay, parent.Replay)
 	e.SlowDown = cmp.Or(e.SlowDown, parent.SlowDown)
 	e.RetryAfter = cmp.Or(e.RetryAfter, parent.RetryAfter)

@@ -57,6 +57,9 @@ type targetEntry struct {
 	PerMinute *float64 `yaml:"perMinute"`
 	// MaxConcurrent limits the requests, tunnels and leases that are open at one time.
 	MaxConcurrent *float64 `yaml:"maxConcurrent"`
+	// Plain passes each response on at once, for every client. The gateway holds and repeats no refused request, and learns
+	// no limit, so `slowDown`, `replay` and `retryAfter` have no effect. See docs/proxies/gateway.md#plain-mode.
+	Plain *bool `yaml:"plain"`
 	// SlowDown is true by default. If it is false, the gateway pauses refused addresses, but learns no limit and never
 	// pauses the pool.
 	SlowDown *bool `yaml:"slowDown"`
@@ -98,7 +101,7 @@ func (e *targetEntry) UnmarshalYAML(n *yaml.Node) error {
 	type plain targetEntry
 	e.line = n.Line
 	err := onlyFields(n, "an entry of targets", "target", "perProxyPerMinute", "perMinute", "maxConcurrent",
-		"slowDown", "replay", "retryAfter", "bans", "intercept", "requireIntercept", "insecureSkipVerify", "includeSubdomains",
+		"plain", "slowDown", "replay", "retryAfter", "bans", "intercept", "requireIntercept", "insecureSkipVerify", "includeSubdomains",
 		"pool", "block", "requestsPerTunnel", "inherit")
 	if err != nil {
 		return err
@@ -380,6 +383,7 @@ func (e targetEntry) budget(target string) lease.Budget {
 func (e targetEntry) rules() reservation.Rules {
 	return reservation.Rules{
 		SkipVerify: ptr.Deref(e.SkipVerify, false), Tunnel: !ptr.Deref(e.Intercept, true), Concurrent: e.MaxConcurrent != nil,
+		Plain:      ptr.Deref(e.Plain, false),
 		NoReplay:   !ptr.Deref(e.Replay, true),
 		NoSlowDown: !ptr.Deref(e.SlowDown, true), PauseSite: e.RetryAfter == "site", RequireIntercept: ptr.Deref(e.RequireIntercept, false),
 		Pool: e.Pool, Block: ptr.Deref(e.Block, false), RequestsPerTunnel: int(min(ptr.Deref(e.RequestsPerTunnel, 0), math.MaxInt32)),

@@ -13,6 +13,7 @@ import (
 func (e targetEntry) describe(target string) *apiclient.SiteEntry {
 	entry := &apiclient.SiteEntry{
 		Target: target, IncludeSubdomains: e.IncludeSubdomains, Block: e.Block, Pool: e.Pool, RequestsPerTunnel: e.rules().RequestsPerTunnel,
+		Plain:    e.Plain,
 		Replay:   e.Replay,
 		SlowDown: e.SlowDown, RetryAfter: e.RetryAfter, Intercept: e.Intercept, RequireIntercept: e.RequireIntercept, InsecureSkipVerify: e.SkipVerify,
 	}

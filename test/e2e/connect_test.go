@@ -3,6 +3,7 @@
 package e2e
 
 import (
+	"fmt"
 	"io"
 	"net/http"
 	"os"
@@ -10,6 +11,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 
 	"example.com/fairlead/deploy/local/echo"
 )
@@ -23,6 +25,12 @@ func (s *stack) checkConnect() {
 		body, _ := io.ReadAll(r.Body)
 		_, _ = io.WriteString(w, string(body)+r.Header.Get("Proxy-Authorization"))
 	}))[0]
+
+	var refusals atomic.Int32
+
+	refuses := s.serveSites(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		http.Error(w, fmt.Sprint(refusals.Add(1)), http.StatusTooManyRequests)
+	}))[0]
 	temporary := s.t.TempDir()
 	for _, tt := range []struct {
 		name, script, want string
@@ -30,6 +38,7 @@ func (s *stack) checkConnect() {
 	}{
 		{"one connection rotates", `connect -- curl -fsS -w '%{num_connects}\n' $HTTP $HTTP $HTTP | sort`, "0 0 1 " + strings.Join(exits, " "), 0},
 		{"a session stays", `connect --pool demo --session a --opaque -- curl -fsSk $HTTP $HTTPS $HTTP | uniq | wc -l`, "1", 0},
+		{"plain mode repeats nothing", `connect --plain -- curl -sS $REFUSES $REFUSES`, "1 2", 0},
 		{"the user name adds options", `connect -- sh -c 'curl -fsS -x "http://session=b:${http_proxy#*any:}" $HTTP $HTTP' | uniq | wc -l`, "1", 0},
 		// The gateway does not trust the site, and says so inside the intercepted tunnel.
 		{"the bundle has the gateway's CA", `connect -- curl -sS -o /dev/null -w '%header{fairlead-error}' $HTTPS 2> /dev/null`, "bad_certificate", 0},
@@ -57,6 +66,7 @@ func (s *stack) checkConnect() {
 		cmd.Dir = temporary
 		cmd.Env = []string{
 			"PATH=" + os.Getenv("PATH"), "TMPDIR=" + temporary, "FAIRLEAD=" + program, "HTTP=" + sites[0], "HTTPS=" + sites[1], "UPLOAD=" + upload,
+			"REFUSES=" + refuses,
 			"FAIRLEAD_API_URL=" + s.http, "FAIRLEAD_TOKEN_FILE=" + filepath.Join(s.dir, "operator.token"), "GATEWAY=http://" + s.gatewayURL("any").Host,
 		}
 		out, _ := cmd.CombinedOutput()

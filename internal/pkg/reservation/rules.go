@@ -24,6 +24,8 @@ type Rules struct {
 	// NoSlowDown disables slowdowns. PauseSite starts one at the first Retry-After.
 	NoSlowDown bool `json:"noSlowDown,omitempty"`
 	PauseSite  bool `json:"pauseSite,omitempty"`
+	// Plain selects plain mode for every request.
+	Plain bool `json:"plain,omitempty"`
 	// NoReplay forbids controls.
 	NoReplay bool `json:"noReplay,omitempty"`
 	// Pool, if set, replaces the pool option of a client's user name, and has the same syntax.

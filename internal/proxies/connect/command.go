@@ -44,7 +44,7 @@ type options struct {
 	pool, session, name                string
 	opaque, noPassword, allowPlaintext bool
 	intercept, noCapture, proxyPrivate bool
-	requirePassword, daemons           bool
+	requirePassword, daemons, plain    bool
 	sites                              []string
 	clientTimeout                      time.Duration
 	port                               uint16
@@ -77,6 +77,7 @@ it is stopped. See docs/proxies/crawlers.md.`,
 	f.StringVar(&o.session, "session", "", "keep one address, under this `name`")
 	f.Func("site", "send only this `host` and its subdomains through the gateway, and reach all others directly; repeatable", o.addSite)
 	f.DurationVar(&o.clientTimeout, "client-timeout", 0, "`time` after which the crawler gives up on a request, so that the gateway does not hold one that long")
+	f.BoolVar(&o.plain, "plain", false, "pass each response on at once: do not hold or repeat refused requests, and learn no limit")
 	f.BoolVar(&o.opaque, "opaque", false, "do not intercept HTTPS: sites see the client's own TLS, and each tunnel stays on one address")
 	f.BoolVar(&o.intercept, "intercept", false, "also intercept HTTPS for programs that do not read the CA bundle, such as a browser that has the CA")
 	f.BoolVar(&o.noCapture, "no-capture", false, "only set the variables, for a command that runs sudo; programs that ignore them connect directly")
@@ -161,6 +162,10 @@ func (o *options) user() string {
 	}
 	if o.session != "" {
 		user += ",session=" + o.session
+	}
+
+	if o.plain {
+		user += ",plain"
 	}
 
 	if o.clientTimeout > 0 {

@@ -131,6 +131,11 @@ func (r *relay) summary(ctx context.Context) (line string, problems []string) {
 			"If that is its timeout, pass --client-timeout %[2]s, so that the gateway responds before it", count(t.Requests, "request", "requests"), t.After))
 	}
 
+	if h := s.Holds; h.Refused > 0 && h.Served == 0 {
+		problems = append(problems, fmt.Sprintf("the gateway held %s for up to %s, and waiting did not help. "+
+			"To get each refusal at once, pass --plain", count(h.Refused, "refused request", "refused requests"), h.Longest.Round(time.Second)))
+	}
+
 	return line + describeWait(s.Waits), problems
 }
 

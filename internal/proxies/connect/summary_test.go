@@ -84,3 +84,21 @@ func TestTheSummaryNamesTheClientTimeoutUnlessTheCrawlerWasInterrupted(t *testin
 		}
 	}
 }
+
+func TestTheSummarySuggestsPlainModeIfNoWaitHelped(t *testing.T) {
+	for holds, want := range map[string]string{
+		`{"refused": 8, "longest": 115000000000}`: "the gateway held 8 refused requests for up to 1m55s, and waiting did not help. " +
+			"To get each refusal at once, pass --plain",
+		`{"refused": 8, "served": 1}`: "",
+		`{}`:                          "",
+	} {
+		r := newTestRelay(t, func(w http.ResponseWriter, _ *http.Request) {
+			w.Header().Set("Content-Type", "application/json")
+			_, _ = io.WriteString(w, `{"holds": `+holds+`}`)
+		})
+
+		if _, problems := r.summary(t.Context()); strings.Join(problems, "") != want {
+			t.Errorf("%s: problems = %q, want %q", holds, problems, want)
+		}
+	}
+}

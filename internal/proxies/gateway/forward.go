@@ -247,7 +247,7 @@ func (x *exchange) silence() time.Duration {
 
 // suspectHung steers later requests away from the proxy of an overdue request that no other proxy could be given.
 func (x *exchange) suspectHung() {
-	if !x.movable() && x.silence() > x.overdueAfter() {
+	if !x.mayDuplicate() && x.silence() > x.overdueAfter() {
 		x.pending[0].outcome.Failed = true
 	}
 }

@@ -39,9 +39,12 @@ func (x *exchange) mustHedge(waited time.Duration) bool {
 	case x.opaque || x.pending[latest].dialed != nil:
 		return waited > x.options.HedgeAfter
 	default:
-		return x.movable() && !x.rules.NoReplay && waited > x.overdueAfter()<<latest
+		return x.mayDuplicate() && !x.rules.NoReplay && waited > x.overdueAfter()<<latest
 	}
 }
+
+// mayDuplicate reports whether a second proxy may get the request while the first has not responded.
+func (x *exchange) mayDuplicate() bool { return x.opaque || x.movable() && !x.inPlainMode() }
 
 // mayHedgeEarly reports whether a tunnel's first attempt is connecting, and any other proxy would do as well.
 func (x *exchange) mayHedgeEarly() bool {

@@ -161,6 +161,10 @@ func (f *failover) recordRefusal(r *response, o classify.Outcome) (d hold.Decisi
 func (x *exchange) recordEnd(ctx context.Context, canceled bool) {
 	switch waited := x.waited + x.waitedInVain; {
 	case canceled && waited > pollSingle && ctx.Err() == nil:
+		// The site comes first, because the client's timeout makes its other requests eligible as trials.
+		x.lockSite().HungUp(time.Now())
+		x.site.mu.Unlock()
+
 		x.lockClient().HungUp(x.seen.Sub(x.arrived), x.crawl != nil, time.Now())
 		x.holding.mu.Unlock()
 		x.holding.hungUp.Store(true)
@@ -168,6 +172,7 @@ func (x *exchange) recordEnd(ctx context.Context, canceled bool) {
 	case !canceled && x.held.Refusals > 0:
 		x.lockSite().Delivered(x.held, x.verdict.Concern == classify.Page, time.Now())
 		x.site.mu.Unlock()
+		x.countHold(func(h *RunHolds) { h.Refused++ })
 	}
 }
 
@@ -190,7 +195,7 @@ func (f *failover) holdLeft() time.Duration {
 	if f.held.Refusals == 0 {
 		s.Arrived(&f.held, f.arrived)
 
-		return min(s.FirstAttemptBy(maxWait)-time.Since(f.arrived), s.UntilTrial(&f.held, maxWait, time.Now()))
+		return min(s.FirstAttemptBy(maxWait)-time.Since(f.arrived), s.UntilTrial(&f.held, maxWait, f.arrived, time.Now()))
 	}
 
 	return s.Decide(&f.held, time.Now()).For - time.Since(f.held.FirstSent)
@@ -203,7 +208,7 @@ func (f *failover) needsOwnAnswer(due, maxWait time.Duration, tooLate bool) bool
 	defer s.mu.Unlock()
 
 	spentKey := f.held.Key != 0 && due > f.options.TurnWait
-	f.testsWait = due > maxWait && s.TakeTrial(&f.held, maxWait, time.Now())
+	f.testsWait = due > maxWait && s.TakeTrial(&f.held, maxWait, f.arrived, time.Now())
 
 	return f.testsWait || s.AwaitsRenewal(&f.held) || tooLate && (spentKey || s.IsUntested(&f.held, time.Now()))
 }

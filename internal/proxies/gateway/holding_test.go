@@ -2,6 +2,7 @@ package gateway
 
 import (
 	"fmt"
+	"hash/crc32"
 	"net/http"
 	"slices"
 	"strings"
@@ -126,6 +127,23 @@ func TestBlockIsWaitedOutWithoutAControl(t *testing.T) {
 	}
 }
 
+func TestEachRequestIsSentOnceWhenTheBudgetIsSpent(t *testing.T) {
+	inVirtualTime(t, "", func(t *testing.T, s *virtualSite) {
+		s.addProxies(10, refusesAfter(3, http.StatusTooManyRequests, time.Hour), "a", "b", "c")
+		s.crawl(2 * time.Minute)
+		s.takeVisits()
+
+		started := time.Now()
+
+		for page := range 20 {
+			equal(t, "response", s.get(anyProxy, fmt.Sprint(page)), "429")
+		}
+
+		equal(t, "requests", len(s.takeVisits()), 20)
+		expectBetween(t, "time", time.Since(started), 0, 25*roundTrip)
+	})
+}
+
 func TestClientIsAnsweredBeforeItsTimeout(t *testing.T) {
 	const timeout = 10 * time.Second
 
@@ -185,7 +203,8 @@ func TestAnotherProgramsTimeoutCostsNoPage(t *testing.T) {
 	})
 }
 
-// Such a refusal may be an expired login or a forbidden page, so the client gets the first ones.
+// Such a refusal may be an expired login or a forbidden page, so the client gets the first ones. Uneven limits look
+// most like forbidden pages; that row has its recorded loss.
 func TestLimitThatLooksPersonalCostsOnlyItsFirstPages(t *testing.T) {
 	const visitor = "Cookie: visitor=1\r\n\r\n"
 
@@ -193,12 +212,15 @@ func TestLimitThatLooksPersonalCostsOnlyItsFirstPages(t *testing.T) {
 		method, path, rest string
 		status, clients    int
 		maxLost            int32
+		// spread is how many more pages the last address gets than the first.
+		spread int32
 	}{
-		"one directory":    {http.MethodGet, "items/%[1]d", visitor, http.StatusForbidden, 16, 1},
-		"many directories": {http.MethodGet, "item%[1]d/", visitor, http.StatusForbidden, 16, 1},
-		"a new directory":  {http.MethodGet, "part%[2]d/%[1]d", visitor, http.StatusForbidden, 1, 6},
-		"queries":          {http.MethodGet, "search?page=%[1]d", "\r\n", http.StatusForbidden, 1, 2},
-		"POSTs with a key": {http.MethodPost, "graphql?id=%[1]d", "X-Api-Key: k\r\n" + withBody, http.StatusTooManyRequests, 1, 1},
+		"one directory":    {http.MethodGet, "items/%[1]d", visitor, http.StatusForbidden, 16, 1, 0},
+		"many directories": {http.MethodGet, "item%[1]d/", visitor, http.StatusForbidden, 16, 1, 0},
+		"uneven limits":    {http.MethodGet, "items/%[1]d", visitor, http.StatusForbidden, 16, 11, 2},
+		"a new directory":  {http.MethodGet, "part%[2]d/%[1]d", visitor, http.StatusForbidden, 1, 6, 0},
+		"queries":          {http.MethodGet, "search?page=%[1]d", "\r\n", http.StatusForbidden, 1, 2, 0},
+		"POSTs with a key": {http.MethodPost, "graphql?id=%[1]d", "X-Api-Key: k\r\n" + withBody, http.StatusTooManyRequests, 1, 1, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
 			inVirtualTime(t, "", func(t *testing.T, s *virtualSite) {
@@ -208,9 +230,14 @@ func TestLimitThatLooksPersonalCostsOnlyItsFirstPages(t *testing.T) {
 					next, lost atomic.Int32
 				)
 
-				// Each address gets 6 pages in 20 s.
-				s.addProxies(10, func(w http.ResponseWriter, _ *http.Request, proxy string) {
-					if used, _ := windows.LoadOrStore(fmt.Sprint(proxy, time.Now().Unix()/20), new(atomic.Int32)); used.(*atomic.Int32).Add(1) > 6 {
+				// The first address gets 6 pages in 20 s.
+				s.addProxies(10, func(w http.ResponseWriter, r *http.Request, proxy string) {
+					// Requests that leave a pause together must not reach their limits at the same instant.
+					time.Sleep(time.Duration(crc32.ChecksumIEEE([]byte(r.RequestURI)) % 100_000))
+
+					limit := 6 + tt.spread*int32(proxy[0]-'a')/9
+
+					if used, _ := windows.LoadOrStore(fmt.Sprint(proxy, time.Now().Unix()/20), new(atomic.Int32)); used.(*atomic.Int32).Add(1) > limit {
 						w.WriteHeader(tt.status)
 					}
 				}, tenProxies...)

@@ -55,6 +55,8 @@ func (x *exchange) judge(ctx context.Context, r *response) {
 	case !fromTarget:
 		x.needsAttempt = x.failRequest(ctx, r, fmt.Errorf("HTTP %d", status)) && x.movable()
 		x.storeFallback(ctx, r)
+	case x.inPlainMode():
+		x.deliverPlain(ctx, r)
 	case x.control:
 		x.endControl(ctx, r, o)
 	case knownBanPage: // every visitor gets it
@@ -90,6 +92,8 @@ func (x *exchange) accept(ctx context.Context, r *response) {
 	x.final = r
 	x.recordSuccess(ctx, r.attempt)
 	x.recordServed(r)
+	x.countHold(func(h *RunHolds) { h.Served++ })
+
 	if r.Trial && r.head.Status < http.StatusBadRequest {
 		x.report(ctx, r.Slot, client.Report{Result: client.OK})
 	}

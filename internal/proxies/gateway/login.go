@@ -37,6 +37,7 @@ type login struct {
 
 	token, session string
 	intercept      bool
+	plain          bool
 	selection      *slots.Selection
 	// timeout is the client's own, or 0 if it has not stated one.
 	timeout time.Duration
@@ -85,7 +86,7 @@ func (p *peer) loginOf(user, token string) (*login, error) {
 	return parseLogin(user, token)
 }
 
-// parseLogin parses the comma-separated options in a user name. Options other than session, intercept and timeout select
+// parseLogin parses the comma-separated options in a user name. Options other than session, intercept, plain and timeout select
 // proxies by attribute.
 func parseLogin(user, token string) (*login, error) {
 	l := &login{token: strings.TrimSpace(token)}
@@ -128,6 +129,8 @@ func (l *login) addOption(terms *selector.Terms, option string) bool {
 	case option == "" || option == "any":
 	case option == "intercept", option == "intercept=true":
 		l.intercept = true
+	case option == "plain":
+		l.plain = true
 	case isTimeout && timeout > 0:
 		l.timeout = timeout
 	case name == "" || value == "" || strings.ContainsFunc(option, unicode.IsControl):

@@ -146,8 +146,9 @@ func (x *exchange) blameRedirects(ctx context.Context) {
 		origins = entry.from
 		entry.from = nil
 	}
-	// A page that redirects to itself with another query is not a ban page as such.
-	if !slices.ContainsFunc(origins, func(o origin) bool { return o.page == banPage }) {
+	// A page that redirects to itself with another query is not a ban page as such. In plain mode, no second proxy has
+	// confirmed the page.
+	if !x.inPlainMode() && !slices.ContainsFunc(origins, func(o origin) bool { return o.page == banPage }) {
 		all.banPages.Set(banPage, now)
 	}
 	all.mu.Unlock()

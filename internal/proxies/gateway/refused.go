@@ -89,6 +89,8 @@ func (x *exchange) handleClose(ctx context.Context, r *response) bool {
 	x.drops++
 
 	switch {
+	case x.inPlainMode():
+		return false
 	case x.control:
 		x.verdict = x.observe(ctx, r, classify.Attempt{Outcome: o})
 		x.finish(ctx, r)

@@ -80,6 +80,7 @@ func (l *login) inPool(pool string) (*login, error) {
 		routed.selection = slots.NewSelection(terms)
 	}
 	routed.intercept = l.intercept
+	routed.plain = l.plain
 	routed.timeout = l.timeout
 	routed.session = reservation.SessionInPool(l.session, pool)
 	return routed, nil

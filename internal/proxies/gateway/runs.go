@@ -31,6 +31,8 @@ const (
 	maxRunAddresses = 10_000
 	// maxRunHosts bounds RunSummary.Hosts.
 	maxRunHosts = 64
+	// minCountedHold exceeds the time in which the gateway tries other addresses.
+	minCountedHold = 4 * time.Second
 )
 
 // RunSummary is what one gateway has done for a run.
@@ -49,6 +51,14 @@ type RunSummary struct {
 	Hosts map[string]RunHost `json:"hosts,omitempty"`
 	// Timeouts omits the requests of a client that has stated its timeout.
 	Timeouts RunTimeouts `json:"timeouts,omitzero"`
+	Holds    RunHolds    `json:"holds,omitzero"`
+}
+
+// RunHolds counts the requests that were held after a refusal, by the response that their client then got.
+type RunHolds struct {
+	Served  int           `json:"served"`
+	Refused int           `json:"refused"`
+	Longest time.Duration `json:"longest"`
 }
 
 // RunHost is a run's traffic to one host. Served and Failed are true if any request or tunnel has ended that way.
@@ -238,5 +248,18 @@ func (f *failover) countWait(cause WaitCause, d time.Duration) {
 		}
 
 		s.Waits[cause] = w
+	})
+}
+
+// countHold counts a request that has ended, if it was held after a refusal.
+func (f *failover) countHold(count func(*RunHolds)) {
+	held := f.waited + f.waitedInVain
+	if f.held.Refusals == 0 || held < minCountedHold {
+		return
+	}
+
+	f.crawl.update(func(s *RunSummary) {
+		count(&s.Holds)
+		s.Holds.Longest = max(s.Holds.Longest, held)
 	})
 }

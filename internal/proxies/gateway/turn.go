@@ -21,6 +21,12 @@ var errOutOfTurn = errors.New("the request does not wait for its turn")
 
 // acquire gets a turn and a slot for r. The caller must end both.
 func (f *failover) acquire(ctx context.Context, r slots.Request) (attempt, error) {
+	if f.inPlainMode() {
+		use, err := f.slotFor(ctx, r, grantedTurn{})
+
+		return attempt{Use: use}, err
+	}
+
 	started := time.Now()
 	waitedBefore := r.Waited
 	mustQueue := f.pacing.troubled(r.Host, f.opaque) || f.control || f.refusedBy != ""

@@ -19,6 +19,8 @@ const (
 	retries reaction = "retries"
 	// sleeps repeats a request after a 429 or 503, but not after a timeout.
 	sleeps reaction = "sleeps"
+	// obeys is like sleeps, but also repeats a request after a timeout, as urllib3 does.
+	obeys reaction = "obeys"
 	// renews takes a cookie, signs in again or changes its key after a refusal.
 	renews reaction = "renews"
 )

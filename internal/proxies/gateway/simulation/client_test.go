@@ -28,6 +28,8 @@ const (
 type crawler struct {
 	site *site
 	dial func(client int) net.Conn
+	// observe, if set, gets each reply when it arrives.
+	observe func(id int, r reply)
 
 	limit, paused        time.Duration
 	next, lost, requests atomic.Int64
@@ -119,7 +121,11 @@ func (c *client) react(r reply, attempt int, login int64) bool {
 	switch c.site.reaction {
 	case retries:
 		return attempt < 2
-	case sleeps:
+	case sleeps, obeys:
+		if r.status == 0 {
+			return c.site.reaction == obeys && attempt < maxSleeps
+		}
+
 		if attempt == maxSleeps || r.status != http.StatusTooManyRequests && r.status != http.StatusServiceUnavailable {
 			return false
 		}
@@ -151,15 +157,26 @@ func (c *client) renew(r reply, login int64) bool {
 }
 
 func (c *client) get(page int, credential string) reply {
+	id := int(c.requests.Add(1))
+	r := c.send(id, page, credential)
+
+	if c.observe != nil {
+		c.observe(id, r)
+	}
+
+	return r
+}
+
+func (c *client) send(id, page int, credential string) reply {
 	if c.conn == nil {
 		c.conn = c.dial(c.number)
 	}
 
 	sent := time.Now()
 	_ = c.conn.SetDeadline(sent.Add(c.site.timeout)) // if the gateway has closed the connection, the read fails
-	login := base64.StdEncoding.EncodeToString([]byte("any:" + tokenOf(c.token)))
+	login := base64.StdEncoding.EncodeToString([]byte(cmp.Or(c.site.options, "any") + ":" + tokenOf(c.token)))
 	_, _ = fmt.Fprintf(c.conn, "%s HTTP/1.1\r\nHost: %s\r\nProxy-Authorization: Basic %s\r\nFrom: %d %d\r\n%s\r\n",
-		c.site.requestLine(page), host, login, page, c.requests.Add(1), credential)
+		c.site.requestLine(page), host, login, page, id, credential)
 
 	response, err := http.ReadResponse(bufio.NewReaderSize(c.conn, 512), nil)
 	if err != nil {

@@ -66,6 +66,8 @@ func TestSoakComparison(t *testing.T) {
 
 func TestSoakWithoutQuirks(t *testing.T) { checkComparison(t, compareWithoutQuirk, maxLosing, maxSlow) }
 
+func TestSoakPlainMode(t *testing.T) { runSeeds(t, chosenSeeds(), checkPlainMode) }
+
 func checkComparison(t *testing.T, crawl func(*testing.T, uint64) comparison, losing, slow int) {
 	s := tallyOf(runSeeds(t, chosenSeeds(), crawl))
 	t.Log(s)

@@ -2,6 +2,7 @@ package simulation_test
 
 import (
 	"fmt"
+	"math"
 	"math/rand/v2"
 	"net/http"
 	"time"
@@ -22,11 +23,18 @@ const (
 	oneTimeLinks quirk = "one-time links"
 	// unservedExits answers every request through some proxies with an error status that is not a refusal.
 	unservedExits quirk = "unserved exits"
+	// restartedWait asks every request to wait, from a fifth of the pages on. An early request restarts the wait.
+	restartedWait quirk = "restarted wait"
+	// fixedWait does not restart its wait, but always asks for the whole of it. bareBlock sends no Retry-After. Neither is drawn.
+	fixedWait quirk = "fixed wait"
+	bareBlock quirk = "bare block"
 )
 
 const (
 	exportTakes = 4 * time.Second
 	accountWait = 10 * time.Minute
+	// waitGrace is the time at each end of a wait in which a request does not restart it.
+	waitGrace = 2 * time.Second
 )
 
 // quirks holds a scenario's quirk, if any, and the dimensions of each.
@@ -35,6 +43,10 @@ type quirks struct {
 	// accountInQuery is false if the path names the account. interleaved is false if the first account's pages come first.
 	accountInQuery, interleaved bool
 	unservedStatus              int
+	// spentPages, if set, is the length of the row of pages that spentAccount refuses.
+	spentPages int
+	// wait is the length of restartedWait, fixedWait and bareBlock.
+	wait time.Duration
 }
 
 // drawQuirk gives half of the scenarios a quirk. It has its own dice, so the other dimensions of a seed do not depend on it.
@@ -44,12 +56,20 @@ func (s *scenario) drawQuirk() {
 		return
 	}
 
-	s.setQuirk(quirks{
+	q := quirks{
 		quirk:          oneOf(d, stubbornPages, spentAccount, deadAPI, oneTimeLinks, unservedExits),
 		accountInQuery: d.oneIn(2),
 		interleaved:    d.oneIn(2),
 		unservedStatus: oneOf(d, http.StatusUnauthorized, http.StatusNotFound, http.StatusUnavailableForLegalReasons, http.StatusInternalServerError),
-	})
+	}
+
+	// This is drawn last, so that the other seeds retain their quirks.
+	if d.oneIn(6) {
+		q = quirks{quirk: restartedWait, wait: time.Minute}
+		s.reaction = oneOf(d, s.reaction, obeys)
+	}
+
+	s.setQuirk(q)
 }
 
 // setQuirk marks the pages that the site refuses to everyone, which no crawl can lose.
@@ -84,7 +104,12 @@ func (s *scenario) isUnserved(proxy int) bool {
 }
 
 func (s *scenario) accountOf(page int) string {
-	if s.interleaved && page%2 == 0 || !s.interleaved && page < s.pages*5/12 {
+	end := s.pages * 5 / 12
+	if s.spentPages > 0 {
+		end = s.pages*3/8 + s.spentPages
+	}
+
+	if s.interleaved && page%2 == 0 || !s.interleaved && page < end {
 		return "first"
 	}
 
@@ -115,6 +140,8 @@ func (s *scenario) requestLine(page int) string {
 // quirkAnswer returns the answer that a quirk gives before any limiter, if there is one.
 func (s *site) quirkAnswer(proxy, page int) (_ answer, ok bool) {
 	switch {
+	case s.wait > 0:
+		return s.waitAnswer(page, time.Since(s.started))
 	case s.isUnserved(proxy):
 		return refusal(s.unservedStatus), true
 	case s.isStubborn(page):
@@ -126,4 +153,27 @@ func (s *site) quirkAnswer(proxy, page int) (_ answer, ok bool) {
 	}
 
 	return answer{}, false
+}
+
+// waitAnswer is quirkAnswer for a site that refuses every request for a time.
+func (s *site) waitAnswer(page int, now time.Duration) (_ answer, ok bool) {
+	if s.waiting.until == 0 && page >= s.pages/5 {
+		s.waiting = period{now, now + s.wait}
+	}
+
+	if early := (period{s.waiting.from + waitGrace, s.waiting.until - waitGrace}); s.quirk == restartedWait && early.contains(now) {
+		s.waiting.until = now + s.wait
+	}
+
+	asked := s.waiting.until - now
+	if s.quirk == fixedWait {
+		asked = s.wait
+	}
+
+	a := refusal(http.StatusTooManyRequests)
+	if s.quirk != bareBlock {
+		a.headers = fmt.Sprintf("Retry-After: %.0f\r\n", math.Ceil(asked.Seconds()))
+	}
+
+	return a, s.waiting.contains(now)
 }

@@ -55,6 +55,8 @@ type scenario struct {
 
 	exits    []exit
 	gateways int
+	// options is the client's user name at the gateway.
+	options string
 }
 
 type period struct{ from, until time.Duration }

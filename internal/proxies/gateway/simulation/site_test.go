@@ -39,6 +39,16 @@ type site struct {
 	repeated, falseBans int
 	// usedLinks holds the pages of oneTimeLinks that have been served.
 	usedLinks map[int]bool
+	// waiting is the period of quirks.wait.
+	waiting period
+	// answered holds the responses to each request's ID.
+	answered map[int][]sentAnswer
+}
+
+// sentAnswer is a status, with the time at which it reaches the gateway.
+type sentAnswer struct {
+	status int
+	at     time.Time
 }
 
 type account struct {
@@ -64,7 +74,7 @@ func newSite(s *scenario) *site {
 	return &site{
 		scenario: s, started: time.Now(), limiters: newLimiters(s.limit, len(s.exits)),
 		attempts: map[int]int{}, refusals: make([]int, len(s.exits)), accounts: map[string]*account{}, served: map[int]bool{},
-		usedLinks: map[int]bool{},
+		usedLinks: map[int]bool{}, answered: map[int][]sentAnswer{},
 	}
 }
 
@@ -144,6 +154,7 @@ func (s *site) answer(proxy int, q request, attempt int, now time.Duration) (a a
 		s.carryOut(q, &a)
 	}
 
+	s.answered[q.id] = append(s.answered[q.id], sentAnswer{a.status, time.Now().Add(a.took + s.exits[proxy].delay)})
 	s.tracef("proxy %d page %d %s %s", proxy, page, cause, q.credential)
 
 	return a

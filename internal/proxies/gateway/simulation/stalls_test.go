@@ -15,13 +15,14 @@ func TestQuirkCostsNoPageAndLittleTime(t *testing.T) {
 		// wait is how much longer than 1.5 times the plain proxy's time the crawl may take.
 		wait time.Duration
 	}{
-		"stubborn pages":         {quirks{quirk: stubbornPages}, 800, clientTimeout, 0},
-		"an account in the path": {quirks{quirk: spentAccount}, 400, 30 * time.Second, 0},
-		"an account in a query":  {quirks{quirk: spentAccount, accountInQuery: true}, 400, 30 * time.Second, 0},
-		"interleaved accounts":   {quirks{quirk: spentAccount, interleaved: true}, 400, 30 * time.Second, 0},
-		"the same in a query":    {quirks{quirk: spentAccount, interleaved: true, accountInQuery: true}, 400, 30 * time.Second, 0},
-		"a dead API":             {quirks{quirk: deadAPI}, 80, clientTimeout, 70 * time.Second},
-		"one-time links":         {quirks{quirk: oneTimeLinks}, 200, 30 * time.Second, 0},
+		"stubborn pages":           {quirks{quirk: stubbornPages}, 800, clientTimeout, 0},
+		"an account in the path":   {quirks{quirk: spentAccount}, 400, 30 * time.Second, 0},
+		"an account in a query":    {quirks{quirk: spentAccount, accountInQuery: true}, 400, 30 * time.Second, 0},
+		"interleaved accounts":     {quirks{quirk: spentAccount, interleaved: true}, 400, 30 * time.Second, 0},
+		"the same in a query":      {quirks{quirk: spentAccount, interleaved: true, accountInQuery: true}, 400, 30 * time.Second, 0},
+		"a dead API":               {quirks{quirk: deadAPI}, 80, clientTimeout, 117 * time.Second},
+		"a row of 40 refused URLs": {quirks{quirk: spentAccount, spentPages: 40}, 400, 30 * time.Second, 30 * time.Second},
+		"one-time links":           {quirks{quirk: oneTimeLinks}, 200, 30 * time.Second, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -15,9 +15,9 @@ const (
 	reactWithin = time.Second
 	// recheckAfter is when a page that seems to wait for its own sake is tried again.
 	recheckAfter = time.Second
-	// The budget is how long a streak of refusals may last. It starts at a little more than the window of common limiters,
+	// The budget is how long a streak of refusals may last. It starts at a little less than the longest wait of a request,
 	// and grows by budgetFactor times the longest wait that has cured such a refusal.
-	firstBudget  = 68 * time.Second
+	firstBudget  = 115 * time.Second
 	budgetFactor = 8
 	// fullBudget is the most. Each refusal that is delivered before a block ends costs a page.
 	fullBudget = 10 * time.Minute
@@ -89,10 +89,8 @@ func (s *Memory) decide(r *ClientRequest, now time.Time) Decision {
 		return Decision{0, 2, Personal}
 	case o.Wait > 0:
 		return Decision{Unbounded, leastAttempts, Funded}
-	case unpaid && k.ignored:
+	case unpaid && k.ignored, s.isSpent(r, now):
 		return Decision{0, 1, Spent}
-	case s.isSpent(r, now):
-		return Decision{0, 2, Spent}
 	case unproven && !k.ignored:
 		return Decision{max(k.delivered.Add(reactWithin).Sub(r.FirstSent), Prompt), leastAttempts, Personal}
 	case !personal && (r.Comparable || !s.Works()): // the pacer tells a limit from a forbidden page

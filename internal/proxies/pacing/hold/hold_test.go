@@ -30,16 +30,16 @@ func TestDecide(t *testing.T) {
 		"a lone page":                  {ClientRequest{}, forbidden, 0, Decision{Prompt, 4, Unexplained}},
 		"five pages":                   {ClientRequest{}, forbidden, 4, Decision{Unbounded, 4, Block}},
 		"five in a new directory":      {ClientRequest{Directory: 1}, forbidden, 4, Decision{4 * Prompt, 4, Block}},
-		"a block without end":          {ClientRequest{}, forbidden, 610, Decision{0, 2, Spent}},
-		"a long block":                 {ClientRequest{}, forbidden, 80, Decision{Unbounded, 4, Block}},
-		"the same, in a new directory": {ClientRequest{Directory: 1}, forbidden, 80, Decision{0, 2, Spent}},
+		"a block without end":          {ClientRequest{}, forbidden, 610, Decision{0, 1, Spent}},
+		"a long block":                 {ClientRequest{}, forbidden, 130, Decision{Unbounded, 4, Block}},
+		"the same, in a new directory": {ClientRequest{Directory: 1}, forbidden, 130, Decision{0, 1, Spent}},
 		"a challenge":                  {ClientRequest{Comparable: true}, challenge, 0, Decision{Prompt, 4, Personal}},
 		"a login":                      {ClientRequest{Cookie: 1}, forbidden, 0, Decision{Prompt, 4, Personal}},
 		"a visitor's cookie":           {ClientRequest{Cookie: 1}, tooMany, 0, Decision{Unbounded, 4, Funded}},
-		"a cookie that stays in use":   {ClientRequest{Cookie: 1}, forbidden, 80, Decision{Unbounded, 4, Block}},
+		"a cookie that stays in use":   {ClientRequest{Cookie: 1}, forbidden, 130, Decision{Unbounded, 4, Block}},
 		"a key":                        {ClientRequest{Key: 1, Reads: true}, tooMany, 0, Decision{Prompt, 4, Personal}},
 		"a key that stays in use":      {ClientRequest{Key: 1, Reads: true}, tooMany, 1, Decision{Unbounded, 4, Funded}},
-		"a key that stays refused":     {ClientRequest{Key: 1, Reads: true}, tooMany, 80, Decision{0, 2, Spent}},
+		"a key that stays refused":     {ClientRequest{Key: 1, Reads: true}, tooMany, 130, Decision{0, 1, Spent}},
 		"a second POST":                {ClientRequest{Key: 1, Directory: 1}, tooMany, 1, Decision{0, 1, Spent}},
 		"a POST that was served":       {ClientRequest{Key: 1}, tooMany, 1, Decision{Unbounded, 4, Funded}},
 		"Retry-After":                  {ClientRequest{Key: 1}, announced, 0, Decision{Unbounded, 4, Funded}},
@@ -188,7 +188,7 @@ func TestDisprovedWaitConcernsItsPageOnlyUntilItEnds(t *testing.T) {
 }
 
 func TestBudgetGrowsWhenABlockEndsAfterItWasSpent(t *testing.T) {
-	const block = 85 * time.Second
+	const block = 130 * time.Second
 
 	var s Memory
 
@@ -208,6 +208,21 @@ func TestBudgetGrowsWhenABlockEndsAfterItWasSpent(t *testing.T) {
 
 		if got != want {
 			t.Errorf("reason at the end of block %d = %q, want %q", round+1, got, want)
+		}
+	}
+}
+
+func TestRequestAroundAHangUpIsNoTrial(t *testing.T) {
+	for after, want := range map[time.Duration]bool{-time.Second: false, returnWithin - time.Second: false, returnWithin: true} {
+		var s Memory
+
+		hungUp := start.Add(10 * time.Second)
+
+		s.Refused(&ClientRequest{}, Refusal{Outcome: classify.Outcome{Status: http.StatusTooManyRequests, Wait: time.Minute}, At: start})
+		s.HungUp(hungUp)
+
+		if got := s.TakeTrial(&ClientRequest{}, 9*time.Second, hungUp.Add(after), hungUp.Add(2*returnWithin)); got != want {
+			t.Errorf("trial for a request that arrived %s after the hang-up = %t, want %t", after, got, want)
 		}
 	}
 }

@@ -86,6 +86,8 @@ type Memory struct {
 	unexplained bool
 
 	asked askedWait
+	// hungUp is when a client last abandoned a request that was held.
+	hungUp time.Time
 }
 
 // streakKey identifies a subject: the requests with one key, either in one directory or in all.

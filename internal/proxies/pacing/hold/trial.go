@@ -44,11 +44,14 @@ type askedWait struct {
 	nextTrial time.Time
 }
 
+// HungUp records that a client has abandoned a request that was held.
+func (s *Memory) HungUp(now time.Time) { s.hungUp = now }
+
 // TakeTrial reports whether an untried request may be sent now, although the site has asked for a wait beyond maxWait.
-func (s *Memory) TakeTrial(r *ClientRequest, maxWait time.Duration, now time.Time) bool {
+func (s *Memory) TakeTrial(r *ClientRequest, maxWait time.Duration, arrived, now time.Time) bool {
 	w := &s.asked
 
-	granted := w.mayTest(r, maxWait) && !now.Before(w.nextTrial)
+	granted := w.mayTest(r, maxWait) && !s.missedWait(arrived) && !now.Before(w.nextTrial)
 	if granted {
 		w.trials++
 		w.nextTrial = now.Add(max(w.gap(), Prompt)) // the trial's refusal brings this forward
@@ -58,11 +61,11 @@ func (s *Memory) TakeTrial(r *ClientRequest, maxWait time.Duration, now time.Tim
 }
 
 // UntilTrial returns when an untried request should next call TakeTrial.
-func (s *Memory) UntilTrial(r *ClientRequest, maxWait time.Duration, now time.Time) time.Duration {
+func (s *Memory) UntilTrial(r *ClientRequest, maxWait time.Duration, arrived, now time.Time) time.Duration {
 	w := &s.asked
 
 	// If no request has taken a trial that was due, the pacer has turns for them.
-	if !w.mayTest(r, maxWait) || now.Sub(w.nextTrial) > time.Second {
+	if !w.mayTest(r, maxWait) || s.missedWait(arrived) || now.Sub(w.nextTrial) > time.Second {
 		return Unbounded
 	}
 
@@ -85,6 +88,10 @@ func (s *Memory) CredibleWait(o Refusal) time.Duration {
 
 	return o.Wait
 }
+
+// missedWait reports whether a request may come from a client that timed out instead of seeing the wait. That client might
+// have obeyed it, and some sites restart their wait at an early request.
+func (s *Memory) missedWait(arrived time.Time) bool { return arrived.Sub(s.hungUp) < returnWithin }
 
 // served applies a response to r. repeated is true if the client has repeated a page that was just refused.
 func (w *askedWait) served(r *ClientRequest, repeated bool) {
