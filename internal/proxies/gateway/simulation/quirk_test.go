@@ -25,8 +25,7 @@ const (
 	unservedExits quirk = "unserved exits"
 	// restartedWait asks every request to wait, from a fifth of the pages on. An early request restarts the wait.
 	restartedWait quirk = "restarted wait"
-	// fixedWait does not restart its wait, but always asks for the whole of it. bareBlock sends no Retry-After. Neither is drawn.
-	fixedWait quirk = "fixed wait"
+	// bareBlock sends no Retry-After, and does not restart. No seed draws it.
 	bareBlock quirk = "bare block"
 )
 
@@ -45,7 +44,7 @@ type quirks struct {
 	unservedStatus              int
 	// spentPages, if set, is the length of the row of pages that spentAccount refuses.
 	spentPages int
-	// wait is the length of restartedWait, fixedWait and bareBlock.
+	// wait is the length of restartedWait and bareBlock.
 	wait time.Duration
 }
 
@@ -165,14 +164,9 @@ func (s *site) waitAnswer(page int, now time.Duration) (_ answer, ok bool) {
 		s.waiting.until = now + s.wait
 	}
 
-	asked := s.waiting.until - now
-	if s.quirk == fixedWait {
-		asked = s.wait
-	}
-
 	a := refusal(http.StatusTooManyRequests)
 	if s.quirk != bareBlock {
-		a.headers = fmt.Sprintf("Retry-After: %.0f\r\n", math.Ceil(asked.Seconds()))
+		a.headers = fmt.Sprintf("Retry-After: %.0f\r\n", math.Ceil((s.waiting.until - now).Seconds()))
 	}
 
 	return a, s.waiting.contains(now)

@@ -5,6 +5,9 @@ import "time"
 // A site may ask for a wait that concerns only some of its pages, such as those of one account, although nothing tells
 // their requests apart. A client that cannot wait so long would lose the other pages too. So its untried requests go
 // through one at a time, as trials, and one that is served disproves the wait.
+//
+// A refused trial does not extend the pacer's pause. A site may ask for the same wait however much of it is left, and the
+// longer pause would then cost pages.
 
 const (
 	// The gap between two trials starts at firstGap, and doubles after every trialsPerGap, up to longestGap. A short row of
