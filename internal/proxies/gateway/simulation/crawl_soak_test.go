@@ -24,8 +24,8 @@ const (
 	maxSlow        = 3   // recorded: 2
 
 	// These apply to the same seeds when half of the sites have a quirk.
-	maxLosingWithQuirks = 4 // recorded: 3 and 4
-	maxSlowWithQuirks   = 6 // recorded: 6
+	maxLosingWithQuirks = 4 // recorded: 2
+	maxSlowWithQuirks   = 6 // recorded: 4
 )
 
 var (
