@@ -38,7 +38,7 @@ func (s *stack) checkConnect() {
 	}{
 		{"one connection rotates", `connect -- curl -fsS -w '%{num_connects}\n' $HTTP $HTTP $HTTP | sort`, "0 0 1 " + strings.Join(exits, " "), 0},
 		{"a session stays", `connect --pool demo --session a --opaque -- curl -fsSk $HTTP $HTTPS $HTTP | uniq | wc -l`, "1", 0},
-		{"plain mode repeats nothing", `connect --plain -- curl -sS $REFUSES $REFUSES`, "1 2", 0},
+		{"plain mode repeats nothing", `connect --plain -- curl -sS $REFUSES $REFUSES 2> /dev/null`, "1 2", 0},
 		{"the user name adds options", `connect -- sh -c 'curl -fsS -x "http://session=b:${http_proxy#*any:}" $HTTP $HTTP' | uniq | wc -l`, "1", 0},
 		// The gateway does not trust the site, and says so inside the intercepted tunnel.
 		{"the bundle has the gateway's CA", `connect -- curl -sS -o /dev/null -w '%header{fairlead-error}' $HTTPS 2> /dev/null`, "bad_certificate", 0},
