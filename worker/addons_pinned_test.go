@@ -52,3 +52,20 @@ func TestDriftIsCorrectedWhileARetryWaits(t *testing.T) {
 		t.Errorf("color = %q, history = %+v, releases = %+v; want red after a correction that is not a release", color, s.History, s.Releases)
 	}
 }
+
+func TestSkipHooksEndsTheWaitForAHook(t *testing.T) {
+	t.Parallel()
+
+	w := newAddonWorld(t)
+	w.run()
+	o := w.create(configMapManifest("shop", "blue") + job("seed", "post-install"))
+	w.awaitJob(o, "seed")
+
+	w.source.set(o.Name, configMapManifest("shop", "red")+job("seed", "post-install"))
+	w.patch(o, `{"spec":{"skipHooks":true}}`)
+	w.await(o, "the sync without hooks", synced)
+
+	if color := w.configMap(o, "shop").Data["color"]; color != "red" || !w.hasJob(o, "seed") {
+		t.Errorf("color = %q, want red beside the hook that keeps running", color)
+	}
+}

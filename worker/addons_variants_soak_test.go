@@ -243,7 +243,9 @@ func TestSoakSuspendedSyncResumesWhereItStopped(t *testing.T) {
 				}
 				w.patch(o, json[1])
 				after := w.await(o, "it is Synced after "+how+" in "+event, synced)
-				if got := w.configMap(o, "shop").Data["color"]; got != "blue" || created.count(o.Name) != 1 || len(after.Status.History) != 1 {
+
+				stoppedOnce := len(after.Status.History) == 2 && after.Status.History[0].Outcome == addons.OutcomeStopped
+				if got := w.configMap(o, "shop").Data["color"]; got != "blue" || created.count(o.Name) != 1 || !stoppedOnce {
 					t.Errorf("%s in %s: the object is %q, %d Jobs were created, the history is %+v", how, event, got, created.count(o.Name), after.Status.History)
 				}
 			})

@@ -36,6 +36,8 @@ func (a *Activities) hookState(ctx context.Context, o *addons.Addon) (wire.Addon
 	switch seen, err := a.observer(o).Observe(account.With(ctx, o), *h, o.Spec.HookLimit()); {
 	case apierrors.IsForbidden(err): // the next step reports the missing permission
 		return none, nil
+	case seen.TimedOut, seen.Working && o.Spec.SkipHooks: // setting skipHooks is how a person gets past a hook
+		return wire.AddonHold{Reason: wire.HookTimedOut}, nil
 	case seen.Working:
 		message := fmt.Sprintf("hook %s may work until %s; to stop it: kubectl -n %s delete %s %s",
 			seen.ID, seen.Deadline.UTC().Format(time.RFC3339), seen.ID.Namespace, strings.ToLower(seen.ID.Kind), seen.ID.Name)
@@ -43,8 +45,6 @@ func (a *Activities) hookState(ctx context.Context, o *addons.Addon) (wire.Addon
 		return wire.AddonHold{Reason: wire.HookWorking, Message: message}, nil
 	case seen.Stalled:
 		return wire.AddonHold{Reason: wire.HookStalled}, nil
-	case seen.TimedOut:
-		return wire.AddonHold{Reason: wire.HookTimedOut}, nil
 	case seen.Succeeded:
 		return wire.AddonHold{Reason: wire.HookFinished}, nil
 	default:

@@ -21,6 +21,8 @@ type candidate struct {
 
 	stop      *stop
 	takesOver bool
+	// reverts is true if the change restores the content of the last finished sync.
+	reverts bool
 }
 
 // candidateOf judges the result of a preview of the source. It is pure.
@@ -35,7 +37,7 @@ func (s *State) candidateOf(c wire.AddonClaim, p *wire.AddonPreview, err error, 
 		return next
 	}
 
-	next := &candidate{Revision: p.Revision, stop: cmp.Or(s.stopOfSpec(c), s.stopOfPlan(c, p))}
+	next := &candidate{Revision: p.Revision, stop: cmp.Or(s.stopOfSpec(c), s.stopOfPlan(c, p)), reverts: p.Hash == s.Stored.AppliedHash}
 
 	switch {
 	case !safe:
@@ -63,6 +65,29 @@ func (s *State) atSafePoint(c wire.AddonClaim) bool {
 		// A person may have interrupted the writes in order to revert them. But another install would generate new
 		// passwords, and pods may have started with the first ones.
 		return !sync.Writing || sync.Lifecycle != wire.LifecycleInstall
+	}
+}
+
+// isWithdrawnBy reports whether a person has stopped the sync before its first write, and has then reverted the source.
+// The cluster still runs that content, so the revert does not have to pass its gates to end the sync.
+func (s *State) isWithdrawnBy(next *candidate) bool {
+	stopped := s.Stored.Phase != wire.AddonSyncing && s.Sync.Failure == ""
+	gated := next.stop != nil && next.stop.reason != reasonHook
+
+	return stopped && gated && next.reverts && !s.Sync.Writing && s.Sync.RollbackTo == 0
+}
+
+// retriesBeside reports whether a failed sync is retried although a candidate waits.
+func (s *State) retriesBeside(next *candidate) bool {
+	switch sync := s.Sync; {
+	case sync.RollbackTo > 0:
+		return true
+	case sync.Applied && sync.Attempt > 0 && sync.HealthyBy == 0:
+		// A post hook has failed. A fix that a person is about to approve or correct would wait for its next run.
+		return next.stop != nil && next.stop.phase == wire.AddonPending
+	default:
+		// Before the first write, a retry would only deploy what the source no longer has.
+		return sync.Writing
 	}
 }
 

@@ -112,6 +112,7 @@ func TestEditDuringAnUpgrade(t *testing.T) {
 		"skips no tests with a typo":           {failsTests, writes, editWithTypo, "v2 Succeeded, v2 Failed, v1 Succeeded", wire.AddonError},
 		"cancels no rollback for failed tests": {failsTests, tested, editThatWaits, "v2 Succeeded, v2 Failed, v1 Succeeded", wire.AddonOutOfSync},
 		"turns the tests off":                  {failsTests, writes, func(o *fake) { o.claim.Test = false }, "v2 Succeeded", wire.AddonSynced},
+		"requires an approval for it":          {sound, migration, func(o *fake) { o.claim.ManualSync = true }, "v2 Stopped", wire.AddonOutOfSync},
 		"suspends it":                          {sound, migration, func(o *fake) { o.claim.Suspended = true }, "v2 Stopped", wire.AddonSuspended},
 		"requests a rollback":                  {sound, postHook, func(o *fake) { o.claim.RollbackRequest = 1 }, "v2 Stopped", wire.AddonOutOfSync},
 	} {
@@ -163,6 +164,57 @@ func TestSuspendedSyncResumesItsPinnedRender(t *testing.T) {
 
 		if !slices.Equal(o.deployed, want) || len(o.history) != len(want)+1 {
 			t.Errorf("suspended during %s: deployed %v with the history %+v, want %v and one stop", during, o.deployed, o.history, want)
+		}
+	}
+}
+
+func TestRevertEndsASuspendedSyncThatHasNotWritten(t *testing.T) {
+	o, state := beforeUpgrade(t)
+	o.hooks = jobs
+	o.claim.ManualSync = true
+	o.approve("plan-v2-over-v1-0", "ann")
+	state = o.runOnce(t, state, o.editDuring(migration, func(o *fake) { o.claim.Suspended = true }))
+
+	// After an interrupted upgrade, the plan of a revert has the hooks of another one.
+	o.claim.Suspended = false
+	o.adjust = func(p *wire.AddonPreview) {
+		if p.Hash == "v1" {
+			p.Hooks = jobs
+			p.PlanHash = "revert"
+		}
+	}
+
+	for _, content := range []string{"v1", "v3"} {
+		o.edited(func(o *fake) { o.content = content })
+		state = o.runOnce(t, state, wake)
+		o.expectPhase(t, wire.AddonOutOfSync)
+		o.expectHistory(t, "v2 Stopped")
+	}
+}
+
+func TestFailedHookIsNotRepeatedWhileItsFixNeedsAPerson(t *testing.T) {
+	for name, fix := range map[string]func(*fake){"approval": editThatWaits, "typo": editWithTypo} {
+		runs := 0
+
+		o, state := beforeUpgrade(t)
+		o.hooks = jobs[3:4]
+		o.inline = true
+		o.claim.RollbackAfter = 0
+		o.approve("plan-v2-over-v1-0", "ann")
+		o.hook = func(wire.AddonHookInput) wire.AddonHookResult {
+			runs++
+
+			return wire.AddonHookResult{Failed: "exit 1"}
+		}
+		state = o.runOnce(t, state, wake)
+
+		o.edited(fix)
+		o.runOnce(t, o.runOnce(t, state, wake), func(env *testsuite.TestWorkflowEnvironment) {
+			env.RegisterDelayedCallback(func() { env.SignalWorkflow(wire.SignalChanged, nil) }, time.Hour)
+		})
+
+		if runs != 1 {
+			t.Errorf("%s: the hook ran %d times, want once; statuses: %q", name, runs, o.statuses)
 		}
 	}
 }

@@ -118,13 +118,16 @@ func (r *run) decideSource(ctx workflow.Context) (job, error) {
 func (r *run) decideUnfinished(ctx workflow.Context, next *candidate) (*job, error) {
 	s := &r.state
 	c := r.claimed
+
+	if s.isWithdrawnBy(next) {
+		s.Sync.Failure = "the source was reverted before the first write"
+	}
+
 	failed := s.Sync.Failure != ""
 	isNewOffer := next.Offer != nil && next.Offer.PlanHash != s.Stored.PlanHash
 
 	switch {
-	case next.takesOver:
-		return nil, nil
-	case failed && !s.Sync.Writing && s.Sync.RollbackTo == 0: // a retry would deploy what the source no longer has
+	case next.takesOver, failed && !s.retriesBeside(next):
 		return nil, nil
 	case s.failing(workflow.Now(ctx)):
 		return s.awaitRetry(c, next), nil

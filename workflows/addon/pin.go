@@ -147,6 +147,9 @@ func (o *execution) pin(ctx workflow.Context) error {
 	return o.write(ctx, status, render, s.Ended)
 }
 
+// newSyncID uses the end of the run ID, because some Temporal servers begin it with the time.
 func (o *execution) newSyncID(ctx workflow.Context) string {
-	return fmt.Sprintf("%.8s-%d", workflow.GetInfo(ctx).WorkflowExecution.RunID, o.state.Stored.Sequence+1)
+	run := workflow.GetInfo(ctx).WorkflowExecution.RunID
+
+	return fmt.Sprintf("%s-%d", run[max(len(run)-8, 0):], o.state.Stored.Sequence+1)
 }

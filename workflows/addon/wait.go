@@ -15,7 +15,8 @@ func (r *run) idle(ctx workflow.Context) error {
 		r.sleep(ctx)
 	}
 
-	if ctx.Err() != nil {
+	// After a refused status, the next one would be refused too, until a claim has updated the state.
+	if ctx.Err() != nil || (r.superseded && r.dirty) {
 		return ctx.Err()
 	}
 

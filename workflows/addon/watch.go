@@ -199,7 +199,7 @@ func (o *execution) yieldBeforeWrites(ctx workflow.Context) error {
 		return nil
 	}
 
-	if err := o.checkSignals(ctx, step{}, o.claimed); err != nil || (!o.previewDue && o.Next == nil) {
+	if err := o.checkSignals(ctx, step{}, o.claimed); err != nil || (!o.previewDue && o.Next == nil && !o.lacksApproval()) {
 		return err
 	}
 
@@ -208,14 +208,21 @@ func (o *execution) yieldBeforeWrites(ctx workflow.Context) error {
 		return err
 	}
 
-	err := o.considerCandidate(ctx)
-
-	// The writes would outdate the plan before anyone could approve it.
-	if next := o.Next; err == nil && next != nil && next.Offer != nil {
-		o.Next = o.state.candidateOf(o.claimed, next.Offer, nil, false)
+	switch err := o.considerCandidate(ctx); {
+	case err != nil:
+		return err
+	case o.Next == nil && o.lacksApproval():
+		return errOutdated
+	case o.Next != nil && o.Next.Offer != nil: // the writes would outdate the plan before anyone could approve it
+		o.Next = o.state.candidateOf(o.claimed, o.Next.Offer, nil, false)
 	}
 
-	return err
+	return nil
+}
+
+// lacksApproval reports whether a person has set manualSync since a sync without an approver began.
+func (o *execution) lacksApproval() bool {
+	return o.state.Sync.Approver == (wire.Approver{}) && needsApproval(o.claimed, o.Plan) && !needsApproval(o.decided, o.Plan)
 }
 
 // considerCandidate reads and plans the source at a safe point between two steps. It returns a stoppedError if a person

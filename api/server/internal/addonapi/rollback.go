@@ -95,7 +95,9 @@ func (h rollbacks) withdrawRollback(ctx context.Context, addon *addons.Addon) er
 	defer cancel()
 	before := addon.DeepCopy()
 	_, requested := addon.RollbackRequest()
-	if s := &addon.Status; requested && s.Phase == addons.PhaseOutOfSync && s.Plan != nil && s.Plan.Hash == addon.Spec.Approve {
+
+	waits := addon.Status.Phase == addons.PhaseOutOfSync || addon.Status.Phase == addons.PhasePending
+	if s := &addon.Status; requested && waits && s.Plan != nil && s.Plan.Hash == addon.Spec.Approve {
 		addon.Spec.Approve = ""
 	}
 	delete(addon.Annotations, addons.AnnotationRollbackTo)
