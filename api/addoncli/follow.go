@@ -1,6 +1,7 @@
 package addoncli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -45,6 +46,8 @@ type syncWatcher struct {
 	retried *time.Time
 	// lastPrinted is the last progress line.
 	lastPrinted string
+	// afterTimeout says what happens to the sync when the command stops waiting, unless it just continues.
+	afterTimeout string
 }
 
 func latestSync(history []client.AddonSync) client.AddonSync {
@@ -62,7 +65,9 @@ func latestRelease(a client.AddonDetails) client.AddonRelease {
 }
 
 func (w *syncWatcher) follow(ctx context.Context, limit time.Duration) error {
-	ctx, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("the sync did not finish within %s and is still running; see fairlead addon history %s", limit, w.name))
+	late := fmt.Errorf("the sync did not finish within %s and %s; see fairlead addon history %s", limit, cmp.Or(w.afterTimeout, "is still running"), w.name)
+
+	ctx, cancel := context.WithTimeoutCause(ctx, limit, late)
 	defer cancel()
 	tick := time.NewTicker(w.poll)
 	defer tick.Stop()

@@ -132,6 +132,8 @@ func (r *rollbackOptions) rollBack(ctx context.Context, api *client.Client, cmd 
 		return err
 	}
 	f := syncWatcher{api: api, name: name, approved: approved, poll: r.poll, print: cmd.PrintErrln, uid: before.UID, last: latestSync(before.History)}
+	f.afterTimeout = "is withdrawn unless it has begun"
+
 	return f.follow(ctx, r.timeout)
 }
 

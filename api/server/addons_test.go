@@ -162,6 +162,23 @@ func TestRollbackAndEjectAreRefusedWithTheCause(t *testing.T) {
 	}
 }
 
+func TestWithdrawingAWaitingRollbackWithdrawsItsApproval(t *testing.T) {
+	for _, phase := range []addons.Phase{addons.PhaseOutOfSync, addons.PhasePending} {
+		w, _ := withAddons(t, addon("demo", pendingPlan, func(a *addons.Addon) {
+			a.Status.Phase = phase
+			a.Status.ObservedInputs = a.Inputs(nil)
+			a.Spec.Approve = a.Status.Plan.Hash
+			metav1.SetMetaDataAnnotation(&a.ObjectMeta, addons.AnnotationRollbackTo, "1")
+		}))
+		w.do(http.MethodDelete, "/v1/addons/demo/rollback", "")
+
+		var got addons.Addon
+		if err := w.cluster.Get(t.Context(), client.ObjectKey{Name: "demo"}, &got); err != nil || got.Spec.Approve != "" {
+			t.Errorf("%s: spec.approve = %q (%v), want none", phase, got.Spec.Approve, err)
+		}
+	}
+}
+
 func TestGetAddonReturnsEveryField(t *testing.T) {
 	w, _ := withAddons(t, addon("demo", fullStatus, func(a *addons.Addon) {
 		a.Annotations[addons.AnnotationRollbackTo] = "1"
