@@ -145,14 +145,11 @@ func (o *execution) pollJob(ctx workflow.Context) error {
 	}
 
 	j, err := o.nextJob(ctx)
-	awaitsTests := s.Sync == nil && s.Stored.Tests.Result == wire.TestsPending && s.Stored.AppliedHash == o.info.Subject
 
 	switch {
 	case err != nil:
 		return err
-	case j.Kind == jobWait && o.op != nil && j.retries && o.info.Retry:
-		return nil
-	case j.Kind == jobWait && o.op != nil && awaitsTests && !o.claimed.Suspended && o.info.Failure == "":
+	case j.Kind == jobWait && o.op != nil && o.outlasts(j):
 		return nil
 	case j.Kind == jobWait:
 		return stoppedError(s.Stored.Message)
@@ -163,6 +160,14 @@ func (o *execution) pollJob(ctx workflow.Context) error {
 	o.take(j)
 
 	return errNextJob
+}
+
+// outlasts reports whether the operation stays open during a wait, because its retry or its tests follow.
+func (o *execution) outlasts(wait job) bool {
+	s := &o.state
+	awaitsTests := s.Sync == nil && s.Stored.Tests.Result == wire.TestsPending && s.Stored.AppliedHash == o.info.Subject
+
+	return (wait.retries && o.info.Retry) || (awaitsTests && !o.claimed.Suspended && o.info.Failure == "")
 }
 
 // requireHistory ends an operation whose history is full. The Addon's workflow resumes the work in a new one.
