@@ -113,6 +113,8 @@ type BudgetError struct {
 	// false if the limit is a learned rate.
 	Pool   string
 	Paused bool
+	// Asked is the rest of the target's wait, if it is known. RetryAfter is shorter while a gateway still tests that wait.
+	Asked time.Duration
 }
 
 func (e *BudgetError) Error() string {

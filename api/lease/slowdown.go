@@ -38,10 +38,12 @@ const (
 // release 0.6.0 sends observations instead, and relies on the slowdown to find the pace.
 type slowdown struct {
 	host, namespace string
-	// found is true if a gateway has found the pace. The slowdown then covers only the proxies of pool.
-	found bool
-	pool  string
-	pace  reservation.Pace
+	// found is true if a gateway has found the pace. The slowdown then covers only the proxies of pool, unless allPools is set.
+	found, allPools bool
+	pool            string
+	pace            reservation.Pace
+	// asked is reservation.FoundPace.Asked.
+	asked time.Duration
 	// since is when the current pace began, and pausedUntil the end of the target's Retry-After.
 	since, pausedUntil instant
 	backoff            time.Duration
@@ -82,7 +84,7 @@ func (e *Engine) Slowdowns(host string) map[string]reservation.Slowdown {
 
 // follow makes the direct leases of a host take the pace that a gateway has found, for as long as it repeats that.
 func (e *Engine) follow(found reservation.FoundPace, now instant) {
-	i := slices.IndexFunc(e.slowdowns[found.Host], func(s *slowdown) bool { return s.namespace == found.Namespace && s.coversPool(found.Pool) })
+	i := slices.IndexFunc(e.slowdowns[found.Host], func(s *slowdown) bool { return s.namespace == found.Namespace && (!s.found || s.pool == found.Pool) })
 
 	var s *slowdown
 
@@ -100,6 +102,8 @@ func (e *Engine) follow(found reservation.FoundPace, now instant) {
 		return
 	}
 
+	s.asked = found.Asked
+	s.allPools = found.AllPools
 	s.backoff = maxBackoff
 	s.perMinute = found.PerMinute
 	s.setPace(e, found.Pace, now)
@@ -190,7 +194,7 @@ func (e *Engine) liftCooldowns(s *slowdown, o reservation.Observation, now insta
 // precedence.
 func (e *Engine) slowdownOf(host string, p *proxy) (covering *slowdown) {
 	for _, s := range e.slowdowns[host] {
-		if precedes := covering == nil || !s.found; precedes && s.covers(p) {
+		if precedes := covering == nil || !s.found || (s.allPools && covering.found); precedes && s.covers(p) {
 			covering = s
 		}
 	}
@@ -211,7 +215,7 @@ func (s *slowdown) covers(p *proxy) bool {
 	return team.NamespaceOf(p.Key) == s.namespace && s.coversPool(p.Attributes["pool"])
 }
 
-func (s *slowdown) coversPool(name string) bool { return !s.found || s.pool == name }
+func (s *slowdown) coversPool(name string) bool { return !s.found || s.allPools || s.pool == name }
 
 func (s *slowdown) isPause() bool { return s.pace == reservation.Refusing }
 

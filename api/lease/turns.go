@@ -137,6 +137,7 @@ func (e *Engine) limitError(w *waiter, now instant) *BudgetError {
 		err.Limit = limitSlowdown
 		err.RetryAfter = max(slowed.delay(now), delays[n-1])
 		err.Pool = slowed.pool
+		err.Asked = slowed.asked
 		err.Paused = slowed.found && slowed.isPause()
 	case delays[n-1] > 0:
 		err.RetryAfter = delays[n-1]

@@ -67,8 +67,8 @@ func (s *server) tryPools(ctx context.Context, e *lease.Engine, req lease.Reques
 		none, _ := errors.AsType[*lease.NoMatchError](err)
 		limit, _ := errors.AsType[*lease.BudgetError](err)
 
-		// As in the gateway, a pool at its learned rate is merely busy, and a paused one is left at once.
-		atRate := limit != nil && limit.Pool != "" && !limit.Paused
+		// A pool at its learned rate, or in a short pause, is merely busy. The next pool may cost more.
+		atRate := limit != nil && limit.Pool != "" && (!limit.Paused || waited+max(limit.RetryAfter, limit.Asked) <= pools.skipAllAfter)
 		atCapacity := none != nil && none.AtCapacity > 0
 		busy := atRate || atCapacity
 

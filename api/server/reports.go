@@ -8,7 +8,6 @@ import (
 	"example.com/fairlead/api/lease"
 	"example.com/fairlead/api/server/internal/httpapi"
 	"example.com/fairlead/internal/pkg/reservation"
-	"example.com/fairlead/internal/proxies/hostname"
 	"example.com/fairlead/internal/proxies/traffic"
 )
 
@@ -24,8 +23,18 @@ func (s *server) report(w http.ResponseWriter, r *http.Request, e *lease.Engine)
 	id, target := reservation.SplitHandle(httpapi.PathParam(r, "id"))
 	report, err := readReport(r, target)
 	leased, _, lookupErr := e.Lookup(r.Context(), id, httpapi.CallerOf(r).CanModify)
+
+	// While the site refuses a whole pool, a direct lease's refusal says nothing about its address. A ban of each proxy in
+	// turn would outlast the block.
+	applied := report
+	direct := target == "" && r.Header.Get(traffic.HeaderCounted) == ""
+
+	if direct && report.Result == lease.ResultBanned && s.pace.InfersPause(cmp.Or(report.Target, leased.Target), leased.Proxy) {
+		applied.Result = lease.ResultRateLimited
+	}
+
 	if err == nil {
-		err = e.Report(r.Context(), id, httpapi.CallerOf(r).CanModify, report)
+		err = e.Report(r.Context(), id, httpapi.CallerOf(r).CanModify, applied)
 	}
 	if err != nil {
 		s.fail(w, r, err)
@@ -62,8 +71,7 @@ func (s *server) reportSession(w http.ResponseWriter, r *http.Request, e *lease.
 // routedSession returns the name under which gateways have bound a session for a target. It differs from the client's
 // name if the targets file sends the target through another pool.
 func (s *server) routedSession(e *lease.Engine, client, name, target string) string {
-	_, all := s.Targets.gatewayRules()
-	if rules, _ := hostname.Match(all, target); rules.Pool != "" {
+	if rules := s.Targets.rulesOf(target); rules.Pool != "" {
 		routed := reservation.SessionInPool(name, rules.Pool)
 		if proxy, _ := e.SessionProxy(client, routed, target); proxy != "" {
 			return routed

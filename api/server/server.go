@@ -130,7 +130,7 @@ func New(o Options) (*API, error) {
 	s.attachSettings()
 	s.addons = s.addonRoutes()
 	s.usage = &trafficapi.Usage{Fleet: s.fleet, TokenLimits: o.Tokens.byteLimits, Record: s.record, Clock: o.Clock, Log: o.Log}
-	s.pace = paceapi.New(o.Clock)
+	s.pace = paceapi.New(o.Clock, o.Targets.rulesOf)
 	s.traffic = &trafficapi.Traffic{Findings: s.pace.Findings, Fleet: s.fleet, Usage: s.usage, SiteLimits: o.Targets.limitsOf, SiteEntry: o.Targets.entryOf, Access: o.Tokens.accessOf, Clock: o.Clock}
 	s.traffic.ProbeFailing = s.probeFailing
 	if err := s.registerMetrics(); err != nil {

@@ -234,6 +234,14 @@ func (t *Targets) gatewayRules() (map[string][]reservation.BanRule, map[string]r
 	return policies.bans, policies.rules
 }
 
+// rulesOf returns the settings of a host. t may be nil.
+func (t *Targets) rulesOf(host string) reservation.Rules {
+	_, all := t.gatewayRules()
+	rules, _ := hostname.Match(all, host)
+
+	return rules
+}
+
 // spendParents returns the patterns that are limited, but have no budget of their own. t may be nil.
 func (t *Targets) spendParents() []string {
 	if t == nil {

@@ -27,9 +27,13 @@ type TargetPace struct {
 type FoundPace struct {
 	TargetPace
 
-	// Pool is the attribute "pool" of the proxies that the pace applies to.
-	Pool string
-	Next time.Duration
+	// Pool is the attribute "pool" of the proxies that the pace applies to. AllPools extends it to the others, because
+	// the site's settings say that its waits concern all addresses.
+	Pool     string
+	AllPools bool
+	// Asked is the rest of the wait that the site has asked for, if it is known.
+	Asked time.Duration
+	Next  time.Duration
 }
 
 // Slowdown is a pace with its current rate, and the earliest time of the next request.

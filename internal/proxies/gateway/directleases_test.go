@@ -81,6 +81,52 @@ func TestInferredPauseStopsNoLease(t *testing.T) {
 	})
 }
 
+func TestBansDuringAnInferredPauseDoNotOutlastIt(t *testing.T) {
+	inVirtualTime(t, "", func(t *testing.T, s *virtualSite) {
+		s.addProxies(10, refusesAfter(3, http.StatusTooManyRequests, time.Hour), "a", "b", "c")
+		s.expect(tenSeconds, shop, "a", "b", "c", "429")
+		equal(t, "the site is paused", s.isPaused(), true)
+
+		for range 3 {
+			l := must(s.api.Acquire(t.Context(), client.Request{Target: "shop.example"}))
+			check(l.Report(t.Context(), client.Report{Result: client.Banned}))
+			check(l.Close(t.Context()))
+		}
+
+		time.Sleep(time.Minute)
+		equal(t, "lease", s.leasedPool(client.Request{}), "test")
+	})
+}
+
+func TestLeaseSitsOutAnAnnouncedPauseOnItsFirstPool(t *testing.T) {
+	for name, tt := range map[string]struct {
+		targets string
+		pools   []string
+		least   time.Duration
+	}{
+		"the pause is short for the lease": {"", []string{"test", "vendor"}, time.Millisecond},
+		"the wait concerns all addresses":  {"targets: [{target: shop.example, retryAfter: site}]", []string{"vendor"}, time.Second},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inVirtualTime(t, tt.targets, func(t *testing.T, s *virtualSite) {
+				s.addProxies(10, refusesAccount("25"), "a", "b", "c")
+				s.add("v", "http://127.0.0.1:1", 10, func(p *crawl.Proxy) { p.Spec.Attributes["pool"] = "vendor" })
+
+				for page, account := range []string{"paid", "paid", "paid", "spent", "spent"} {
+					s.get("pool=test,"+tenSeconds, fmt.Sprint(page, "?account=", account))
+				}
+
+				time.Sleep(2 * publishEvery)
+
+				started := time.Now()
+
+				equal(t, "pool", s.leasedPool(client.Request{Pools: tt.pools, Wait: time.Minute}), tt.pools[0])
+				expectBetween(t, "time", time.Since(started), tt.least, 30*time.Second)
+			})
+		})
+	}
+}
+
 func TestInferredPauseReachesAnOlderAPI(t *testing.T) {
 	for release, tt := range map[string]struct {
 		unknown []string

@@ -39,6 +39,7 @@ const (
 type Routes struct {
 	clock clock.PassiveClock
 	pacer *wait.Pacer
+	rules func(host string) reservation.Rules
 
 	mu       sync.Mutex
 	turns    map[string]openTurn
@@ -59,10 +60,10 @@ type finding struct {
 	at time.Time
 }
 
-// New returns the routes.
-func New(c clock.PassiveClock) *Routes {
+// New returns the routes. rules returns a host's settings.
+func New(c clock.PassiveClock, rules func(host string) reservation.Rules) *Routes {
 	return &Routes{
-		clock: c, pacer: wait.NewPacer(true), turns: map[string]openTurn{},
+		clock: c, rules: rules, pacer: wait.NewPacer(true), turns: map[string]openTurn{},
 		findings: recent.Map[string, []finding]{Limit: maxHosts}, limitedAt: recent.Map[string, time.Time]{Limit: maxHosts},
 	}
 }
@@ -185,7 +186,8 @@ func (s *Routes) store(r *http.Request, e *lease.Engine, findings []wait.HostFin
 			pace.Pace = reservation.Refusing
 		}
 
-		sync.Found = append(sync.Found, reservation.FoundPace{TargetPace: pace, Pool: f.Name, Next: f.Next})
+		allPools := pausesLeases(f) && s.rules(f.Host).PauseSite
+		sync.Found = append(sync.Found, reservation.FoundPace{TargetPace: pace, Pool: f.Name, AllPools: allPools, Next: f.Next, Asked: min(f.Asked, maxWait)})
 	}
 
 	if len(sync.Found) > 0 {
@@ -254,6 +256,18 @@ func (s *Routes) Findings(host string, namespaces team.Namespaces) (visible []ap
 }
 
 func (s *Routes) isCurrent(f finding) bool { return s.clock.Since(f.at) <= currentFor+f.Next }
+
+// InfersPause reports whether a gateway has paused the pool of p for a host, although direct leases continue.
+func (s *Routes) InfersPause(host string, p lease.Candidate) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	return slices.ContainsFunc(s.findings.Peek(host), func(f finding) bool {
+		ofPool := f.Namespace == team.NamespaceOf(p.Key) && f.Name == p.Attributes["pool"]
+
+		return ofPool && f.Inferred && coversSite(f.HostFinding) && s.isCurrent(f)
+	})
+}
 
 // LimitsAddresses reports whether requests through a pool wait for a limit that a site sets on each address.
 func (s *Routes) LimitsAddresses(namespace, pool string) bool {

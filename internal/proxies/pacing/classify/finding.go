@@ -22,8 +22,10 @@ type Finding struct {
 	Paused     bool    `json:"paused,omitempty"`
 	PerMinute  float64 `json:"perMinute,omitempty"`
 	Concurrent int     `json:"concurrent,omitempty"`
-	// Inferred is true for a pause that the site has not asked for. Release 0.9.0 does not have this field.
-	Inferred bool `json:"inferred,omitempty"`
+	// Inferred is true for a pause that the site has not asked for. Otherwise Asked is the rest of the site's wait.
+	// Release 0.9.0 does not have these fields.
+	Inferred bool          `json:"inferred,omitempty"`
+	Asked    time.Duration `json:"asked,omitempty"`
 	// Next is the time until the next probe of a paused site, or until the pause becomes Inferred.
 	Next time.Duration `json:"next,omitempty"`
 	// Refusals counts the refused attempts, of which the latest had Status. Pages counts the refusals that were delivered
@@ -63,6 +65,7 @@ func (s *Site) pauseFinding(next time.Duration, now time.Time) Finding {
 	// Direct leases follow the site's wait, and then the learned rate, but not the back-off.
 	switch {
 	case !f.Inferred:
+		f.Asked = asked
 		f.Next = min(next, asked)
 	case s.found.limit.Scope == ScopeSite && s.whole.Active():
 		f.PerMinute = s.found.limit.PerMinute

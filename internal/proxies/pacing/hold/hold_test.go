@@ -226,3 +226,16 @@ func TestRequestAroundAHangUpIsNoTrial(t *testing.T) {
 		}
 	}
 }
+
+func TestHangUpStopsNoTrialOfALongWait(t *testing.T) {
+	var s Memory
+
+	hungUp := start.Add(10 * time.Second)
+
+	s.Refused(&ClientRequest{}, Refusal{Outcome: classify.Outcome{Status: http.StatusTooManyRequests, Wait: 10 * time.Minute}, At: start})
+	s.HungUp(hungUp)
+
+	if !s.TakeTrial(&ClientRequest{}, 2*time.Minute, hungUp, hungUp) {
+		t.Error("the next request is no trial, so a crawler whose timeout is unknown would lose every page")
+	}
+}

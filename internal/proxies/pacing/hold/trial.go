@@ -94,7 +94,12 @@ func (s *Memory) CredibleWait(o Refusal) time.Duration {
 
 // missedWait reports whether a request may come from a client that timed out instead of seeing the wait. That client might
 // have obeyed it, and some sites restart their wait at an early request.
-func (s *Memory) missedWait(arrived time.Time) bool { return arrived.Sub(s.hungUp) < returnWithin }
+//
+// No request sits out a long wait, so the client has seen that one. Its requests time out while they wait for their trials,
+// and without trials they would keep timing out.
+func (s *Memory) missedWait(arrived time.Time) bool {
+	return s.asked.length <= shortWait && arrived.Sub(s.hungUp) < returnWithin
+}
 
 // served applies a response to r. repeated is true if the client has repeated a page that was just refused.
 func (w *askedWait) served(r *ClientRequest, repeated bool) {

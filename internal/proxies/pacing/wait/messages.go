@@ -130,12 +130,13 @@ func (o Observation) Legacy() Observation {
 
 // Legacy returns the message for an API of release 0.9.0. If m already suits that, it is like Request.Legacy.
 func (m Findings) Legacy() (legacy Findings) {
-	hasInferred := slices.ContainsFunc(m.Findings, func(f HostFinding) bool { return f.Inferred })
+	hasCause := slices.ContainsFunc(m.Findings, func(f HostFinding) bool { return f.Inferred || f.Asked > 0 })
 
 	for _, f := range m.Findings {
 		switch {
-		case hasInferred:
+		case hasCause:
 			f.Inferred = false
+			f.Asked = 0
 			legacy.Findings = append(legacy.Findings, f)
 		case f.Lanes == 0:
 			f.Subject = Subject{}
