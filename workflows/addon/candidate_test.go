@@ -349,11 +349,17 @@ var candidateScenarios = map[string]func(p *player){
 		p.change(editThatWaits)
 		p.until("the offer", func(o *fake) bool { return o.claim.Stored.WaitingFor == "Approval" && o.claim.Stored.Sync.Hash == "v2" })
 
-		// A request is refused until the operation has reported the plan.
-		p.until("the approval", func(o *fake) bool {
-			p.Signal(wire.SignalSync, wire.SyncInput{Who: "ann"})
+		// A request is refused until the operation has reported the plan, so each refused one is repeated.
+		sent := 0
 
-			return strings.HasPrefix(o.claim.Approve, "plan-v3")
+		p.until("the approval", func(o *fake) bool {
+			approved := strings.HasPrefix(o.claim.Approve, "plan-v3")
+			if !approved && strings.Count(strings.Join(o.calls, " "), wire.ActivityAddonAsk) == sent {
+				p.Signal(wire.SignalSync, wire.SyncInput{Who: "ann"})
+				sent++
+			}
+
+			return approved
 		})
 		p.awaitPhase(wire.AddonSynced)
 		p.expectSuccessor(2)
