@@ -265,6 +265,7 @@ func appendRelease(all []addons.ReleaseRecord, next addons.ReleaseRecord) []addo
 // the workflow has given it up.
 func (a *Activities) endRollbackRequest(ctx context.Context, o *addons.Addon, in wire.AddonPublishInput) error {
 	number, requested := o.RollbackRequest()
+
 	finished := in.Ended != nil && in.Ended.Outcome != wire.OutcomeStopped && in.Render != "" && in.Status.Sync == nil
 	if !requested || !finished || in.Status.Rollback.Revision != number {
 		return nil

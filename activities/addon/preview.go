@@ -34,6 +34,7 @@ func (a *Activities) Preview(ctx context.Context, in wire.AddonPreviewInput) (wi
 	if o.Generation != in.Generation {
 		return wire.AddonPreview{}, fmt.Errorf("%w: Addon %s has generation %d, not %d", outcome.ErrSuperseded, in.Addon, o.Generation, in.Generation)
 	}
+
 	observed, err := a.observe(ctx, o, in.Pinned)
 	if err != nil {
 		return wire.AddonPreview{}, unplanned.Retain(err, permanentIfRefusal(o, classify(err)))

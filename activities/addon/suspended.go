@@ -46,5 +46,6 @@ func (a *Activities) evictUnused(ctx context.Context, o *addons.Addon) error {
 	for _, r := range o.Status.Releases {
 		needed = append(needed, setstore.Digest(r.Render))
 	}
+
 	return a.Store.Evict(ctx, o.Name, append(needed, a.pinnedSets(ctx, o.Name, &o.Status)...))
 }

@@ -180,11 +180,13 @@ func TestClipBoundsStatusText(t *testing.T) {
 	for i := range long {
 		long[i] = 0xff
 	}
+
 	for _, text := range []string{string(long), "a\x00b\nc", "ä" + string(make([]rune, 3000))} {
 		got := clip(text)
 		if clip(got) != got && len(got) <= maxMessage {
 			t.Errorf("clip is not idempotent: %q became %q", got, clip(got))
 		}
+
 		if len(got) > maxMessage+len(" … (cut)") {
 			t.Errorf("a text of %d bytes has %d", len(text), len(got))
 		}

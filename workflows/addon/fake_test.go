@@ -118,6 +118,7 @@ func (o *fake) preview(pinned bool) wire.AddonPreview {
 		return p
 	}
 	p.Held = st.Rollback.SourceHash == content
+
 	p.Lifecycle = o.lifecycle(content)
 	if p.Lifecycle != "" {
 		for _, h := range o.hooks {
@@ -143,7 +144,8 @@ func (o *fake) preview(pinned bool) wire.AddonPreview {
 			p.Plan += "-again"
 		}
 		p.Summary = fmt.Sprintf("%d objects", p.Writes)
-		p.Inventory, p.Holds = "before-"+content, o.holds
+		p.Inventory = "before-"+content
+		p.Holds = o.holds
 	}
 	return p
 }

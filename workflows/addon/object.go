@@ -143,6 +143,7 @@ func (r *run) executePublish(ctx workflow.Context, in wire.AddonPublishInput) wo
 	if s.PlanHash != "" && s.PlanHash != r.state.Stored.PlanHash && !runs {
 		return workflow.ExecuteActivity(ctx, wire.ActivityAddonPublish, in)
 	}
+
 	return executeShort(ctx, r, wire.ActivityAddonPublish, in)
 }
 

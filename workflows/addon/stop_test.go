@@ -38,6 +38,7 @@ func TestFirstReasonThatAppliesIsPublished(t *testing.T) {
 	for i := len(stopCases) - 1; i >= 0; i-- {
 		c := stopCases[i]
 		c.cause(w)
+
 		if got := w.published(); got.Phase != c.phase || got.WaitingFor != c.waitingFor {
 			t.Errorf("phase = %s, waitingFor = %q, want %s and %q", got.Phase, got.WaitingFor, c.phase, c.waitingFor)
 		}
