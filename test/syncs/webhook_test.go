@@ -18,6 +18,7 @@ import (
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/testutil/eventually"
+	"example.com/fairlead/temporal/wire"
 )
 
 // serveWebhook lets the runs delay and refuse the first and last writes of a sync. Dry runs always pass.
@@ -113,4 +114,9 @@ func (r *run) endRefusal(version int) {
 
 	r.logf("writes are admitted again")
 	r.refusing = 0
+
+	// A rollback skips a refused object, and leaves it to the drift check of the next sweep. This signal stands in for that.
+	if r.addon.Status.Rollback != nil && r.await(func() bool { return r.addon.Status.Sync == nil || r.uninstalled }) && !r.uninstalled {
+		r.check(r.temporal.SignalWorkflow(r.ctx, workflowID(r.addon), "", wire.SignalChanged, wire.AddonDrift{Objects: []string{wire.AllObjects}}))
+	}
 }

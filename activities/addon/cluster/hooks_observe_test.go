@@ -1,8 +1,14 @@
 package cluster_test
 
 import (
+	"context"
+	"errors"
 	"testing"
 	"time"
+
+	"k8s.io/apimachinery/pkg/watch"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
 
 	"example.com/fairlead/activities/addon/hooks"
 	"example.com/fairlead/activities/addon/manifest"
@@ -48,5 +54,33 @@ func TestObserveSaysWhetherAHookHoldsUpOtherWork(t *testing.T) {
 				t.Errorf("got %+v (%v), want %+v", got, err, test.want)
 			}
 		})
+	}
+}
+
+func TestHookIsNotTakenForDeletedWhileTheServersCacheLags(t *testing.T) {
+	w := newHookWorld(t)
+	_, job, _ := w.migration(manifest.BeforeHookCreation)
+
+	runner := hooks.Runner{Addon: w.Addon, Mask: w.Mask, Logs: w.Logs, Client: interceptor.NewClient(w.Client, interceptor.Funcs{
+		List: func(ctx context.Context, c client.WithWatch, list client.ObjectList, options ...client.ListOption) error {
+			raw := new(client.ListOptions).ApplyOptions(options).Raw
+			if raw != nil && raw.ResourceVersion == "0" {
+				return nil
+			}
+
+			if raw != nil {
+				w.status(job, completed)
+			}
+
+			return c.List(ctx, list, options...)
+		},
+		// Without a watch, the informer depends on its list.
+		Watch: func(context.Context, client.WithWatch, client.ObjectList, ...client.ListOption) (watch.Interface, error) {
+			return nil, errors.ErrUnsupported
+		},
+	})}
+
+	if _, err := runner.Run(t.Context(), hooks.Ran{Hook: job, Run: "a/pre-upgrade/1/0"}, time.Minute, func(string) {}); err != nil {
+		t.Errorf("Run = %v, want success", err)
 	}
 }

@@ -196,7 +196,10 @@ func (r *Runner) watch(ctx context.Context, o *unstructured.Unstructured, stop c
 	values := context.WithoutCancel(ctx)
 	return &toolscache.ListWatch{
 		ListWithContextFunc: func(informer context.Context, raw metav1.ListOptions) (runtime.Object, error) {
+			// An informer lists from the API server's cache, which may still lack a new hook. That would look like a deletion.
+			raw.ResourceVersion = ""
 			l := list()
+
 			return l, check(r.Client.List(withValues{informer, values}, l, append(only, &client.ListOptions{Raw: &raw})...))
 		},
 		WatchFuncWithContext: func(informer context.Context, raw metav1.ListOptions) (watch.Interface, error) {
