@@ -263,7 +263,7 @@ func (w *schemaWorld) decodeAndPlan(ctx context.Context, o *unstructured.Unstruc
 	switch typed := typed.(type) {
 	case *crawl.Proxy:
 		claim, err := (&object.Activities{Client: dryRun, Providers: anyProvider{}}).Claim(ctx, ref.Of(typed))
-		proxyflow.Next(proxyflow.State{Version: proxyflow.Version, Stored: claim.Stored}, claim, time.Now()) //nolint:staticcheck // old runs still decide with it
+		proxyflow.Next(proxyflow.State{Version: proxyflow.Version, Stored: claim.Stored}, claim, time.Now())
 
 		return err
 	case *crawl.ProxyPool:
@@ -274,7 +274,7 @@ func (w *schemaWorld) decodeAndPlan(ctx context.Context, o *unstructured.Unstruc
 	case *addons.Addon:
 		w.options.Activities.Client = dryRun
 		claim, err := w.options.Activities.Claim(ctx, addonRef(typed))
-		addonflow.Next(addonflow.State{Version: addonflow.Version, Stored: claim.Stored}, claim, time.Now())
+		addonflow.Next(addonflow.State{Version: addonflow.Version, Stored: claim.Stored}, claim, time.Now()) //nolint:staticcheck // old runs still decide with it
 
 		return err
 	case *addons.GitSync:

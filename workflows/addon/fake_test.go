@@ -144,7 +144,7 @@ func (o *fake) preview(pinned bool) wire.AddonPreview {
 			p.Plan += "-again"
 		}
 		p.Summary = fmt.Sprintf("%d objects", p.Writes)
-		p.Inventory = "before-"+content
+		p.Inventory = "before-" + content
 		p.Holds = o.holds
 	}
 	return p
