@@ -62,6 +62,8 @@ func (a *Activities) Apply(ctx context.Context, in wire.AddonApplyInput) (wire.A
 	case err != nil:
 		f := failureOf(err, p.secrets, attempt(ctx))
 		out.Moved, out.Failed = f.moved, f.failed
+		out.Missing = missingOf(err)
+
 		return out, f.retry
 	case in.Part == wire.PartEarly:
 		return out, nil
@@ -250,7 +252,7 @@ func (a *Activities) finishApply(ctx context.Context, p *loadedPlan, done []appl
 	if err != nil {
 		return err
 	}
-	a.Drift.rememberHealth(healthKeyOf(p.addon, inventory, string(state.Status), createdVersion(ctx)))
+	a.Drift.rememberHealth(healthKeyOf(p.addon, inventory, healthOf(state), createdVersion(ctx)))
 	out.Inventory, out.Health, out.Retired = string(d), healthOf(state), look.HasRetired(inventory)
 	return nil
 }

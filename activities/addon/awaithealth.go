@@ -43,7 +43,7 @@ func (a *Activities) AwaitHealth(ctx context.Context, in wire.AddonSettleInput) 
 	}
 	since := a.Now().Sub(cmp.Or(o.Status.LastSynced, &o.CreationTimestamp).Time)
 	unchanged := &outcome.NotYet{After: min(max(since, time.Second), time.Minute), What: o.Name + " is still " + in.Told.Status}
-	if since < messageDelay && a.hasHealthStatus(ctx, o, inventory, in.Told.Status) {
+	if since < messageDelay && a.hasHealthStatus(ctx, o, inventory, in.Told) {
 		return wire.AddonHealth{}, unchanged
 	}
 	// Ignore the message on the activity's first attempt. The Addon's status was just written, and a new message
@@ -71,18 +71,19 @@ func (a *Activities) justSynced(o *addons.Addon) bool {
 	return o.Status.LastSynced != nil && a.Now().Sub(o.Status.LastSynced.Time) < messageDelay
 }
 
-// hasHealthStatus reports whether the objects still have the given health status. It uses Look.Progress, a cheaper
+// hasHealthStatus reports whether the objects still have the given health status. It uses Look.Poll, a cheaper
 // health check that reads fewer objects. It returns false on an error, so that the caller runs the full check and
 // reports the error.
 //
 // It reads nothing if the watches show no change since the last check. A later poll sees what they have missed.
-func (a *Activities) hasHealthStatus(ctx context.Context, o *addons.Addon, inventory kept.Inventory, status string) bool {
-	key := healthKeyOf(o, inventory, status, a.Drift.version)
+func (a *Activities) hasHealthStatus(ctx context.Context, o *addons.Addon, inventory kept.Inventory, published wire.AddonHealth) bool {
+	key := healthKeyOf(o, inventory, published, a.Drift.version)
 	if a.Drift.remembersHealth(key) {
 		return true
 	}
-	now, err := a.Look.Progress(ctx, inventory)
-	if err != nil || string(now) != status {
+
+	now, err := a.Look.Poll(ctx, inventory)
+	if err != nil || string(now.Status) != published.Status || now.Advisory != published.Advisory {
 		return false
 	}
 	a.Drift.rememberHealth(key)
@@ -101,7 +102,7 @@ func (a *Activities) healthChange(
 		// An old CRD drops the field, so its absence alone is not a change.
 		causeChanged := published.Pods != "" && now.Pods != published.Pods
 
-		return now.Status != published.Status || causeChanged || withMessage && now.Message != published.Message
+		return now.Status != published.Status || now.Advisory != published.Advisory || causeChanged || withMessage && now.Message != published.Message
 	}
 	raw, err := a.Look.RawHealth(ctx, inventory)
 	if err != nil {

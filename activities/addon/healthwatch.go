@@ -36,6 +36,7 @@ const (
 type healthPeriod struct {
 	uid       types.UID
 	status    addons.HealthStatus
+	advisory  bool
 	inventory string
 	synced    int64
 }
@@ -168,7 +169,7 @@ func awaitsHealth(o *addons.Addon) bool {
 }
 
 func healthPeriodOf(o *addons.Addon) healthPeriod {
-	period := healthPeriod{uid: o.UID, status: o.Status.Health.Status, inventory: o.Status.Sets.Inventory}
+	period := healthPeriod{uid: o.UID, status: o.Status.Health.Status, advisory: o.Status.Health.Advisory, inventory: o.Status.Sets.Inventory}
 	if o.Status.LastSynced != nil {
 		period.synced = o.Status.LastSynced.Unix()
 	}
@@ -176,7 +177,7 @@ func healthPeriodOf(o *addons.Addon) healthPeriod {
 }
 
 func (a *Activities) watchedHealthKey(o *addons.Addon, inventory kept.Inventory) healthKey {
-	return healthKeyOf(o, inventory, string(o.Status.Health.Status), a.Drift.version)
+	return healthKeyOf(o, inventory, healthOf(*o.Status.Health), a.Drift.version)
 }
 
 // checkHealth signals the workflow if the add-on's health differs from its status. If the check was due, and not caused
@@ -202,7 +203,7 @@ func (a *Activities) checkHealth(ctx context.Context, o *addons.Addon, p *health
 	withMessage := due && age >= messageDelay
 
 	// The cheap check does not show whether starting pods are still the only cause.
-	if !withMessage && o.Status.Health.Pods != addons.PodsStarting && a.hasHealthStatus(ctx, o, p.inventory, published.Status) {
+	if !withMessage && o.Status.Health.Pods != addons.PodsStarting && a.hasHealthStatus(ctx, o, p.inventory, published) {
 		return nil
 	}
 	_, changed, err := a.healthChange(ctx, o, p.inventory, published, withMessage)

@@ -37,7 +37,7 @@ func (a *Activities) Preview(ctx context.Context, in wire.AddonPreviewInput) (wi
 
 	observed, err := a.observe(ctx, o, in.Pinned)
 	if err != nil {
-		return wire.AddonPreview{}, unplanned.Retain(err, permanentIfRefusal(o, classify(err)))
+		return wire.AddonPreview{}, unplanned.WithMissing(unplanned.Retain(err, permanentIfRefusal(o, classify(err))), missingOf(err))
 	}
 	out := previewOf(observed)
 	if observed.ToDo() {
@@ -161,7 +161,7 @@ func countsOf(c plan.Counts) wire.AddonCounts {
 }
 
 func healthOf(h addons.Health) wire.AddonHealth {
-	return wire.AddonHealth{Status: string(h.Status), Message: h.Message, Pods: string(h.Pods)}
+	return wire.AddonHealth{Status: string(h.Status), Message: h.Message, Pods: string(h.Pods), Advisory: h.Advisory}
 }
 
 func wireHook(event manifest.Event, h manifest.Hook) wire.AddonHook {

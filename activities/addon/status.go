@@ -2,6 +2,8 @@ package addon
 
 import (
 	"math"
+	"slices"
+	"strings"
 	"time"
 
 	"k8s.io/apimachinery/pkg/api/equality"
@@ -23,6 +25,7 @@ func toStatus(w wire.AddonStatus) addons.AddonStatus {
 		ObservedInputs:     w.ObservedInputs,
 		Sequence:           w.Sequence,
 		NextTry:            toTime(w.NextTry),
+		Missing:            slices.Collect(strings.FieldsSeq(w.Missing)),
 		Hold:               toHold(w.Hold),
 		Revision:           w.Revision,
 		Plan:               toPlan(w),
@@ -50,8 +53,9 @@ func toStatus(w wire.AddonStatus) addons.AddonStatus {
 		s.Rollback = new(addons.RollbackStatus(w.Rollback))
 	}
 	if w.Health.Status != "" {
-		s.Health = &addons.Health{Status: addons.HealthStatus(w.Health.Status), Message: w.Health.Message, Pods: addons.PodsCause(w.Health.Pods)}
+		s.Health = &addons.Health{Status: addons.HealthStatus(w.Health.Status), Message: w.Health.Message, Pods: addons.PodsCause(w.Health.Pods), Advisory: w.Health.Advisory}
 	}
+
 	return s
 }
 
@@ -90,6 +94,7 @@ func fromStatus(s *addons.AddonStatus) wire.AddonStatus {
 		Phase:              string(s.Phase),
 		Message:            s.Message,
 		Warning:            s.Warning,
+		Missing:            strings.Join(s.Missing, " "),
 		ReleaseRevision:    s.ReleaseRevision,
 		ObservedGeneration: s.ObservedGeneration,
 		ObservedInputs:     s.ObservedInputs,
@@ -162,8 +167,11 @@ func matchesStored(stored *addons.AddonStatus, w wire.AddonStatus) bool {
 	is.LastSynced = was.LastSynced // a workflow task that runs again has a later clock
 	is.Summary = was.Summary       // Summarize has completed the stored one
 
+	// An old CRD drops these fields.
+	is.Missing = was.Missing
 	if was.Health != nil && is.Health != nil {
-		is.Health.Pods = was.Health.Pods // an old CRD drops the field
+		is.Health.Pods = was.Health.Pods
+		is.Health.Advisory = was.Health.Advisory
 	}
 
 	return equality.Semantic.DeepEqual(was, is)

@@ -35,7 +35,7 @@ const (
 // must stay healthy for stableFor, even if that extends past in.Deadline. The upgrade fails only once the deadline
 // has passed, and something other than an advancing rollout is known not to be healthy.
 //
-// If in.Shown is set, it returns early with PendingUntil when pods start to fail, or the deadline moves.
+// If in.Shown is set, it returns early with PendingUntil when pods start to fail, the deadline moves, or Advisory changes.
 func (a *Activities) VerifyUpgrade(ctx context.Context, in wire.AddonVerifyInput) (wire.AddonHealth, error) {
 	report, stop := startHeartbeat(ctx)
 	defer stop()
@@ -59,7 +59,7 @@ func (a *Activities) VerifyUpgrade(ctx context.Context, in wire.AddonVerifyInput
 		return wire.AddonHealth{}, err
 	}
 
-	v := &verification{Activities: a, in: in, inventory: inventory, changed: changed, secrets: secrets, timeout: o.Spec.RollbackAfter(), report: report, unhealthyAt: a.Now()}
+	v := &verification{Activities: a, in: in, inventory: inventory, changed: changed, secrets: secrets, timeout: o.Spec.RollbackAfter(), report: report, unhealthyAt: a.Now(), heldAt: a.Now()}
 	err = wait.PollUntilContextCancel(health.ForCompletion(ctx, changed), verifyEvery, true, v.poll)
 	out := healthOf(v.state)
 
@@ -124,6 +124,8 @@ type verification struct {
 
 	state       addons.Health
 	unhealthyAt time.Time
+	// heldAt is the last time at which the state was neither healthy nor advisory.
+	heldAt time.Time
 	// pending is true if state is not a verdict, and the workflow should publish it.
 	pending bool
 }
@@ -141,15 +143,35 @@ func (v *verification) poll(ctx context.Context) (done bool, err error) {
 	}
 
 	v.unhealthyAt = v.Now()
+	advisoryChanged := v.settleAdvisory()
+
 	if !v.unhealthyAt.Before(v.in.Deadline) {
 		return v.pollAfterDeadline(ctx)
 	}
 
 	// A recovery is not reported, so a flapping pod adds no history. Shown is what the workflow sent, and not what
 	// the API server stored, so this also ends if an old CRD drops the field.
-	v.pending = v.in.Shown != nil && v.state.Pods == addons.PodsFailing && v.in.Shown.Pods != string(addons.PodsFailing)
+	podsStartFailing := v.in.Shown != nil && v.state.Pods == addons.PodsFailing && v.in.Shown.Pods != string(addons.PodsFailing)
+	v.pending = podsStartFailing || advisoryChanged
 
 	return v.pending, nil
+}
+
+// settleAdvisory reports whether the dependents must be released, or held again. As for a pass, workloads must first
+// stay healthy for stableFor.
+func (v *verification) settleAdvisory() (changed bool) {
+	if !v.in.ShowsAdvisory {
+		return false
+	}
+
+	if !v.state.Advisory {
+		v.heldAt = v.Now()
+	}
+
+	stable := v.in.Shown.Advisory || !hasWorkloads(v.inventory) || v.Now().Sub(v.heldAt) >= stableFor
+	v.state.Advisory = v.state.Advisory && stable
+
+	return v.state.Advisory != v.in.Shown.Advisory
 }
 
 // pollAfterDeadline fails the upgrade, unless each unhealthy object is a rollout that advances, is blocked by a pod

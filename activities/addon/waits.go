@@ -31,38 +31,61 @@ type dueSignal struct {
 	// details describes a wait that the status's fields do not identify, such as who froze the add-ons. The add-on gets
 	// one signal for each value. If it is empty, the fields are outdated, and the signal repeats until they change.
 	details string
+	// retry also ends the backoff of a failure.
+	retry bool
 }
 
-// WatchWaits signals the add-ons whose wait for a freeze, a window, other uninstalls or health has changed, until ctx
-// ends. A wait therefore costs no Temporal actions. It compares statuses with the facts, so an outage loses no signal.
+// waitCheck finds the add-ons that are due for a signal.
+type waitCheck func(context.Context, []addons.Addon) ([]dueSignal, error)
+
+// WatchWaits signals the add-ons whose wait for a freeze, a window, other uninstalls, a kind, a Namespace or health has
+// changed, until ctx ends. A wait therefore costs no Temporal actions. It compares statuses with the facts, so an outage
+// loses no signal.
 func (a *Activities) WatchWaits(ctx context.Context) {
 	signalled := cache.NewExpiring()
-	repeat := func(every time.Duration, check func(context.Context, []addons.Addon) ([]dueSignal, error)) {
+	repeat := func(every time.Duration, checks ...waitCheck) {
 		wait.UntilWithContext(ctx, func(ctx context.Context) {
 			var all addons.AddonList
+
 			listErr := a.Look.Neighbours.Cache.List(ctx, &all, watch.Shared)
-			found, err := check(ctx, all.Items)
-			for _, due := range found {
-				cause := cmp.Or(due.details, due.addon.ResourceVersion)
-				if last, _ := signalled.Get(due.addon.UID); last != cause {
-					if err = a.Workflows.AddonChanged(ctx, addonRef(due.addon)); err != nil {
-						break
-					}
-				} else if due.details == "" {
-					continue // the entry expires, so that the signal repeats
+
+			for _, check := range checks {
+				found, err := check(ctx, all.Items)
+				if err := errors.Join(listErr, err, a.signalDue(ctx, found, signalled)); err != nil {
+					a.Log.DebugContext(ctx, "failed to check the waiting add-ons; retrying", slog.Any("error", err))
 				}
-				signalled.Set(due.addon.UID, cause, resignalAfter)
-			}
-			if err := errors.Join(listErr, err); err != nil {
-				a.Log.DebugContext(ctx, "failed to check the waiting add-ons; retrying", slog.Any("error", err))
 			}
 		}, every)
 	}
+
 	var running sync.WaitGroup
 	running.Go(func() { repeat(checkDeletionsEvery, a.checkDeletions) })
-	running.Go(func() { repeat(checkSchedulesEvery, a.checkSchedules) })
+	running.Go(func() { repeat(checkSchedulesEvery, a.checkSchedules, a.checkMissing) })
 	running.Go(func() { a.watchHealth(ctx) })
 	running.Wait()
+}
+
+// signalDue sends the signals that `signalled` does not have yet, and records them there.
+func (a *Activities) signalDue(ctx context.Context, found []dueSignal, signalled *cache.Expiring) error {
+	for _, due := range found {
+		signal := a.Workflows.AddonChanged
+		if due.retry {
+			signal = a.Workflows.AddonMoved
+		}
+
+		cause := cmp.Or(due.details, due.addon.ResourceVersion)
+		if last, _ := signalled.Get(due.addon.UID); last != cause {
+			if err := signal(ctx, addonRef(due.addon)); err != nil {
+				return err
+			}
+		} else if due.details == "" {
+			continue // the entry expires, so that the signal repeats
+		}
+
+		signalled.Set(due.addon.UID, cause, resignalAfter)
+	}
+
+	return nil
 }
 
 // checkDeletions returns the add-ons whose status shows a wait for other uninstalls.

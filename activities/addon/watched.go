@@ -12,6 +12,7 @@ import (
 
 	"example.com/fairlead/activities/addon/health"
 	"example.com/fairlead/activities/addon/internal/created"
+	"example.com/fairlead/activities/addon/internal/inferred"
 	"example.com/fairlead/activities/addon/kept"
 	"example.com/fairlead/activities/addon/manifest"
 	addons "example.com/fairlead/api/addons/v1alpha1"
@@ -64,8 +65,8 @@ func (w *ValuesWatcher) version(resource, name string) (version string, known bo
 type healthKey [sha256.Size]byte
 
 // healthKeyOf covers the objects that look.Looker.Progress reads. It returns the zero value if a version is unknown.
-func healthKeyOf(o *addons.Addon, inventory kept.Inventory, status string, version func(manifest.ID) string) healthKey {
-	text := fmt.Appendln(nil, o.UID, o.Generation, status)
+func healthKeyOf(o *addons.Addon, inventory kept.Inventory, state wire.AddonHealth, version func(manifest.ID) string) healthKey {
+	text := fmt.Appendln(nil, o.UID, o.Generation, state.Status, state.Advisory)
 	for _, owned := range inventory {
 		if health.Static(owned.ID.GroupKind) && len(o.Spec.HealthChecks) == 0 {
 			continue
@@ -74,7 +75,9 @@ func healthKeyOf(o *addons.Addon, inventory kept.Inventory, status string, versi
 		if v == "" {
 			return healthKey{}
 		}
-		text = fmt.Appendln(text, owned.ID, v)
+
+		// No watch reports that a change has stopped being fresh, so the key does.
+		text = fmt.Appendln(text, owned.ID, v, inferred.IsFresh(owned.Changed))
 	}
 	return sha256.Sum256(text)
 }

@@ -1329,6 +1329,11 @@ spec:
               health:
                 description: health is the aggregate health of the applied objects.
                 properties:
+                  advisory:
+                    description: |-
+                      advisory is true if the status does not hold the add-on's dependents, because it rests only on routes and inferred
+                      failures of objects that no sync has changed in the last 30 seconds.
+                    type: boolean
                   message:
                     description: message names the objects that are not healthy. If
                       all are, it names the kinds whose health is only assumed.
@@ -1554,6 +1559,16 @@ spec:
                 description: message explains the phase and any action required.
                 maxLength: 4096
                 type: string
+              missing:
+                description: |-
+                  missing lists kinds and Namespaces whose absence is the only cause of the failure, such as
+                  Certificate.v1.cert-manager.io or namespace/shop. The add-on is retried when one of them appears.
+                items:
+                  maxLength: 128
+                  type: string
+                maxItems: 8
+                type: array
+                x-kubernetes-list-type: atomic
               missingSets:
                 description: |-
                   missingSets names the entries of status.sets whose Secrets are missing or damaged. If the plan is missing,

@@ -29,6 +29,13 @@ func notReady(reason, message string, minutes time.Duration) []metav1.Condition 
 
 func list(t *testing.T, objects ...client.Object) []api.Attention {
 	t.Helper()
+
+	return attention.List(observe(t, objects...))
+}
+
+func observe(t *testing.T, objects ...client.Object) attention.Observation {
+	t.Helper()
+
 	scheme, err := kube.Scheme()
 	if err != nil {
 		t.Fatal(err)
@@ -40,7 +47,7 @@ func list(t *testing.T, objects ...client.Object) []api.Attention {
 		t.Fatal(err)
 	}
 
-	return attention.List(seen)
+	return seen
 }
 
 func wantLines(t *testing.T, items []api.Attention, want ...string) {

@@ -75,7 +75,7 @@ func (a *activityFailures) ExecuteActivity(ctx context.Context, in *interceptor.
 
 	detail := wire.FailureDetail{Attempt: info.Attempt, Run: info.WorkflowExecution.RunID}
 	if failed, ok := errors.AsType[*unplanned.Error](err); ok {
-		detail.Change = wire.AddonChange{Hash: failed.Hash, Revision: failed.Revision}
+		detail.Change = wire.AddonChange{Hash: failed.Hash, Revision: failed.Revision, Missing: failed.Missing}
 	}
 
 	o := temporal.ApplicationErrorOptions{

@@ -148,6 +148,8 @@ type AddonStatus struct {
 	Warning string `json:"warning,omitempty"`
 	// NextTry is the time of the next retry, in whole seconds, or zero if none is scheduled.
 	NextTry time.Time `json:"nextTry,omitzero"`
+	// Missing has the entries of status.missing, separated by spaces.
+	Missing string `json:"missing,omitempty"`
 	// WaitingFor names what stops the plan or an uninstall, for the Addon's status.summary.
 	WaitingFor string `json:"waitingFor,omitempty"`
 	// Hold is set while the plan or an uninstall is held.
@@ -247,6 +249,8 @@ type AddonHealth struct {
 	Message string `json:"message,omitempty"`
 	// Pods is status.health.pods. The workflow only passes it on.
 	Pods string `json:"pods,omitempty"`
+	// Advisory is status.health.advisory.
+	Advisory bool `json:"advisory,omitempty"`
 	// PendingUntil is set if ActivityAddonVerify has no verdict yet. It is the deadline in Unix seconds, which moves
 	// while the rollout advances.
 	PendingUntil int64 `json:"pendingUntil,omitempty"`

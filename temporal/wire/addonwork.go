@@ -161,6 +161,8 @@ type AddonApplied struct {
 	Moved string `json:"moved,omitempty"`
 	// Failed describes the changes that failed, if any.
 	Failed string `json:"failed,omitempty"`
+	// Missing is the AddonStatus.Missing of that failure.
+	Missing string `json:"missing,omitempty"`
 	// Refused describes the writes that the cluster refused during a return to an earlier release. They do not fail
 	// the sync. Unrestored names their objects, together with those that the plan had skipped.
 	Refused    string `json:"refused,omitempty"`
@@ -234,6 +236,8 @@ type AddonVerifyInput struct {
 	Deadline  time.Time `json:"deadline"`
 	// Shown, if set, is the health in the Addon's status. The activity may then return early, with PendingUntil.
 	Shown *AddonHealth `json:"shown,omitempty"`
+	// ShowsAdvisory lets the activity also return early when Advisory changes. Plan versions before 10 drop that field.
+	ShowsAdvisory bool `json:"showsAdvisory,omitempty"`
 }
 
 // AddonTestInput is the input of ActivityAddonTest, which runs the test hooks of the applied release.

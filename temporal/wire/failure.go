@@ -51,4 +51,6 @@ type FailureDetail struct {
 type AddonChange struct {
 	Hash     string `json:"hash,omitempty"`
 	Revision string `json:"revision,omitempty"`
+	// Missing is the AddonStatus.Missing of the failure.
+	Missing string `json:"missing,omitempty"`
 }

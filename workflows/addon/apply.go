@@ -57,6 +57,9 @@ func (o *execution) apply(ctx workflow.Context) (wire.AddonApplied, error) {
 		sync.HealthyBy = o.healthyBy(ctx)
 	}
 
+	// New pods have not proved stable yet, so only a later check may release the dependents.
+	applied.Health.Advisory = false
+
 	// Record what runs now, whatever happens to the later steps.
 	status, render := o.progress(sync, o.describeProgress(sync))
 	status.Sets.Render = o.Plan.Render
@@ -96,7 +99,7 @@ func (o *execution) applyPart(ctx workflow.Context, part string) (wire.AddonAppl
 	case applied.Moved != "":
 		err = o.replan(ctx, joined(applied.Moved, applied.Failed))
 	case applied.Failed != "":
-		err = &stepError{message: applied.Failed}
+		err = &stepError{message: applied.Failed, inconclusive: applied.Missing != "", change: wire.AddonChange{Missing: applied.Missing}}
 	}
 
 	return applied, err

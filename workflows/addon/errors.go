@@ -24,7 +24,7 @@ type stepError struct {
 	inconclusive bool
 	// hook means that a hook ran and failed.
 	hook bool
-	// change is the content that a preview could not plan.
+	// change is the content that a preview could not plan, or only what an apply has found missing.
 	change wire.AddonChange
 }
 

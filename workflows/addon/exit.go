@@ -109,6 +109,8 @@ func (o *execution) recordFailure(ctx workflow.Context, cause *stepError) error 
 
 	// The history lists only the first of several identical failures.
 	repeated := s.fail(cause.message, o.decided.Inputs, workflow.Now(ctx))
+	s.Failure.Missing = cause.change.Missing
+
 	if s.Sync != nil {
 		s.Sync.Failure = truncateSummary(s.Failure.Message)
 

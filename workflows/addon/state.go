@@ -62,6 +62,8 @@ type Failure struct {
 	// Change is set if a preview failed. Revision is the source's, if the preview got that far.
 	Change   *change `json:"change,omitempty"`
 	Revision string  `json:"revision,omitempty"`
+	// Missing names the kinds and Namespaces whose arrival triggers an immediate retry.
+	Missing string `json:"missing,omitempty"`
 }
 
 // The retry delay doubles from firstRetry up to maxRetry.

@@ -22,6 +22,7 @@ func (s *State) status(c wire.AddonClaim, phase, message string) wire.AddonStatu
 	status.Phase = phase
 	status.Message = clip(message)
 	status.NextTry = time.Time{}
+	status.Missing = ""
 	status.Hold = wire.AddonHold{}
 	status.WaitingFor = ""
 	status.ObservedGeneration = c.Generation
@@ -86,6 +87,7 @@ func (s *State) stopped(c wire.AddonClaim, p *wire.AddonPreview, st *stop, now t
 	switch {
 	case st.reason == reasonRetry:
 		status.NextTry = wholeSeconds(s.Failure.Until)
+		status.Missing = s.Failure.Missing
 	case st.reason == reasonSuspended: // nothing checks the objects
 		status.Health = wire.AddonHealth{}
 	case st.reason == reasonTestSchedule && s.Stored.Hold.Reason == "": // a result from during the freeze must not count
@@ -166,7 +168,7 @@ func joined(failed, output string) string {
 }
 
 func healthOf(h wire.AddonHealth) wire.AddonHealth {
-	return wire.AddonHealth{Status: h.Status, Message: clip(h.Message), Pods: h.Pods}
+	return wire.AddonHealth{Status: h.Status, Message: clip(h.Message), Pods: h.Pods, Advisory: h.Advisory}
 }
 
 // clip replaces control characters with spaces and truncates text to maxMessage bytes, followed by a marker.

@@ -41,6 +41,7 @@ func (s *State) previewFailed(c wire.AddonClaim, cause *stepError, now time.Time
 	s.fail(cause.message, c.Inputs, now)
 	s.Failure.Change = &change{Spec: c.Spec, Content: found.Hash}
 	s.Failure.Revision = found.Revision
+	s.Failure.Missing = found.Missing
 }
 
 // rollbackTarget returns the revision that a preview plans to restore, or zero.

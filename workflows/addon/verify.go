@@ -55,7 +55,7 @@ func (o *execution) checkHealth(ctx workflow.Context) (wire.AddonHealth, error) 
 	s := &o.state
 	timeout := o.claimed.RollbackAfter
 	deadline := time.Unix(s.Sync.HealthyBy, 0).UTC()
-	in := wire.AddonVerifyInput{Addon: o.addon, Inventory: s.Stored.Sets.Inventory, Deadline: deadline, Shown: new(s.Stored.Health)}
+	in := wire.AddonVerifyInput{Addon: o.addon, Inventory: s.Stored.Sets.Inventory, Deadline: deadline, Shown: new(s.Stored.Health), ShowsAdvisory: true}
 	summary := fmt.Sprintf("wait until the upgrade is healthy, or roll back at %s UTC", deadline.Format(time.TimeOnly))
 
 	health, err := executeOnce[wire.AddonHealth](ctx, o, step{

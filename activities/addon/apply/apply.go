@@ -70,10 +70,19 @@ func (a *Applier) Apply(ctx context.Context, r plan.Request, planned *plan.Plan,
 	rechecks := a.Rechecks(r)
 	var all []Done
 	var failed plan.Errors
-	for _, stage := range manifest.Stages(part) {
+
+	// A chart's crds folder may have been an earlier part.
+	applied := slices.DeleteFunc(slices.Clone(r.Set.Objects), func(o manifest.Object) bool { return !o.CRD })
+
+	for _, stage := range stagesOf(part, items) {
 		if len(failed) > 0 {
 			stage = slices.DeleteFunc(slices.Clone(stage), func(o manifest.Object) bool { return deletes(items[o.ID()]) })
 		}
+
+		if err := a.awaitKinds(ctx, stage, applied, items); err != nil {
+			return all, withEarlier(failed, err)
+		}
+
 		done, err := a.applyStage(ctx, rechecks, items, stage)
 		all = append(all, done...)
 		var refused plan.Errors
@@ -81,13 +90,17 @@ func (a *Applier) Apply(ctx context.Context, r plan.Request, planned *plan.Plan,
 			failed = append(failed, refused...)
 			err = nil
 		}
-		if err == nil {
-			err = a.waitForCRDs(ctx, completed(stage, done))
-		}
 		if err != nil {
 			return all, withEarlier(failed, err)
 		}
+
+		stage = completed(stage, done)
+		applied = append(applied, stage...)
+		a.allowCRDsToStart(ctx, stage)
 	}
+
+	a.awaitHookKinds(ctx, r.Set.Hooks, applied)
+
 	return all, withEarlier(failed, nil)
 }
 
@@ -153,6 +166,11 @@ func (a *Applier) applyItem(ctx context.Context, rechecks *plan.Rechecks, item p
 	if isDone(item) {
 		return Done{ID: item.ID, UID: item.UID, Warns: item.Failed != ""}, nil
 	}
+
+	if item.Deferred && a.isMisplaced(item) {
+		return Done{}, &changedError{item, item}
+	}
+
 	if body := rechecks.Creation(item); body != nil {
 		// Fast path: create a new object without replanning it. If someone has created the object since the plan
 		// was computed, the write fails. After any failure, checkAndWrite replans the object and finds the cause.

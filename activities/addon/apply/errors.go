@@ -29,6 +29,8 @@ func (e *MovedError) Error() string {
 
 func difference(was, now plan.Item) string {
 	switch {
+	case now.Deferred:
+		return "the kind of " + now.ID.String() + " is now served, and its scope changes the object's namespace"
 	case was.UID != now.UID && was.UID != "" && now.UID != "":
 		return now.ID.String() + " was deleted and recreated"
 	case was.Action != now.Action:

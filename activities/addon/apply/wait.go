@@ -29,11 +29,11 @@ const (
 	minDeletionWait = time.Second
 )
 
-// waitForCRDs waits until the CRDs in `stage`, a group of objects that were just applied together, are
-// established. It then waits until their kinds appear in API discovery, which happens slightly later.
-func (a *Applier) waitForCRDs(ctx context.Context, stage []manifest.Object) error {
+// waitForCRDs waits until the CRDs among the applied objects are established. It then waits until their kinds appear
+// in API discovery, which happens slightly later.
+func (a *Applier) waitForCRDs(ctx context.Context, applied []manifest.Object) error {
 	var kinds []schema.GroupVersionKind
-	for _, o := range stage {
+	for _, o := range applied {
 		if !manifest.IsDefinition(o.GroupVersionKind().GroupKind()) {
 			continue
 		}
@@ -44,11 +44,17 @@ func (a *Applier) waitForCRDs(ctx context.Context, stage []manifest.Object) erro
 		}
 		kinds = append(kinds, servedKinds(live)...)
 	}
+
+	return a.waitServed(ctx, kinds, servedTimeout)
+}
+
+// waitServed waits until the kinds appear in API discovery.
+func (a *Applier) waitServed(ctx context.Context, kinds []schema.GroupVersionKind, timeout time.Duration) error {
 	if len(kinds) == 0 {
 		return nil
 	}
 	var missing error
-	err := wait.PollUntilContextTimeout(ctx, pollInterval, servedTimeout, true, func(context.Context) (bool, error) {
+	err := wait.PollUntilContextTimeout(ctx, pollInterval, timeout, true, func(context.Context) (bool, error) {
 		meta.MaybeResetRESTMapper(a.Mapper)
 		for _, k := range kinds {
 			switch _, missing = a.Mapper.RESTMapping(k.GroupKind(), k.Version); {
@@ -61,7 +67,7 @@ func (a *Applier) waitForCRDs(ctx context.Context, stage []manifest.Object) erro
 		return true, nil
 	})
 	if wait.Interrupted(err) && ctx.Err() == nil {
-		return fmt.Errorf("a new kind is still missing from API discovery after %s: %w", servedTimeout, missing)
+		return fmt.Errorf("a new kind is still missing from API discovery after %s: %w", timeout, missing)
 	}
 	return err
 }

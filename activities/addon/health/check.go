@@ -60,18 +60,25 @@ func Check(ctx context.Context, reader client.Reader, mapper meta.RESTMapper, ob
 	}), nil
 }
 
-// Progress is a cheaper version of Check, meant for polling. It does not look for a cause in the pods. It also skips
-// the kinds for which Static is true, such as ConfigMaps, so it does not notice if such an object is missing.
+// Progress returns the status that Poll finds.
 func Progress(ctx context.Context, reader client.Reader, mapper meta.RESTMapper, objects []Owned) (addons.HealthStatus, error) {
+	h, err := Poll(ctx, reader, mapper, objects)
+
+	return h.Status, err
+}
+
+// Poll is a cheaper version of Check, meant for polling. It does not look for a cause in the pods. It also skips
+// the kinds for which Static is true, such as ConfigMaps, so it does not notice if such an object is missing.
+func Poll(ctx context.Context, reader client.Reader, mapper meta.RESTMapper, objects []Owned) (addons.Health, error) {
 	checks := account.HealthChecks(ctx)
 	static := func(o Owned) bool { return Static(o.GroupKind) && !healthcheck.Applies(checks, o.GroupKind) }
 
 	all, err := checkAll(ctx, reader, mapper, slices.DeleteFunc(slices.Clone(objects), static))
 	if err != nil {
-		return "", err
+		return addons.Health{}, err
 	}
 
-	return summarize(all, func(finding) string { return "" }).Status, nil
+	return summarize(all, func(finding) string { return "" }), nil
 }
 
 // Static reports whether objects of a kind are healthy as long as they exist.
@@ -87,6 +94,8 @@ type finding struct {
 	pods addons.PodsCause
 	// assumed is true if nothing in the object's status shows it to be ready.
 	assumed bool
+	// advisory is true if the verdict no longer holds dependents.
+	advisory bool
 	// selector selects the object's pods. It is nil unless the object is a workload.
 	selector map[string]any
 	// podProblem is nil unless the verdict has already listed those pods.
@@ -95,7 +104,7 @@ type finding struct {
 
 // checkAll returns a finding for each object, in order.
 func checkAll(ctx context.Context, reader client.Reader, mapper meta.RESTMapper, objects []Owned) ([]finding, error) {
-	kinds := mapKinds(ctx, mapper, objects)
+	kinds := mapKinds(ctx, reader, mapper, objects)
 	all := make([]finding, len(objects))
 	g, groupCtx := errgroup.WithContext(ctx)
 	g.SetLimit(parallelReads)
@@ -123,6 +132,15 @@ func checkAll(ctx context.Context, reader client.Reader, mapper meta.RESTMapper,
 	}
 
 	return all, err
+}
+
+// rank orders findings by severity. Of equal ones, that which holds dependents ranks higher.
+func (f finding) rank() int {
+	if f.advisory {
+		return 2*severity(f.Status) - 1
+	}
+
+	return 2 * severity(f.Status)
 }
 
 func severity(s addons.HealthStatus) int {
@@ -162,8 +180,9 @@ func summarize(all []finding, causeOf func(finding) string) addons.Health {
 		return addons.Health{Status: addons.HealthHealthy, Message: "health is assumed for " + strings.Join(sets.List(assumed), ", ")}
 	}
 
-	worst := slices.MaxFunc(unhealthy, func(a, b finding) int { return severity(a.Status) - severity(b.Status) })
+	worst := slices.MaxFunc(unhealthy, func(a, b finding) int { return a.rank() - b.rank() })
 	h := addons.Health{Status: worst.Status, Message: fmt.Sprintf("%s %s: %s", worst.id.Kind, qualifiedName(worst.id), oneLine(worst.Message))}
+	h.Advisory = !slices.ContainsFunc(unhealthy, func(f finding) bool { return !f.advisory })
 
 	if cause := causeOf(worst); cause != "" {
 		h.Message += "; " + oneLine(cause)

@@ -51,6 +51,15 @@ func infer(live *unstructured.Unstructured, withProgress bool) (v Verdict, assum
 	return v, reading.Signal != inferred.Fine
 }
 
+// isGuess reports whether v is a verdict on a route, or a failure that no field with a specified meaning supports.
+func isGuess(live *unstructured.Unstructured, v Verdict) bool {
+	if isRoute(live) {
+		return live.GetDeletionTimestamp() == nil
+	}
+
+	return v.Status == addons.HealthDegraded && stated(live).Status == addons.HealthHealthy
+}
+
 // isCustom reports whether live is a custom resource.
 func isCustom(live *unstructured.Unstructured) bool {
 	return inferred.IsCustom(live.GroupVersionKind().Group)

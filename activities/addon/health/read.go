@@ -2,6 +2,7 @@ package health
 
 import (
 	"context"
+	"sync"
 	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -14,6 +15,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"example.com/fairlead/activities/addon/internal/created"
+	"example.com/fairlead/activities/addon/internal/inferred"
 	"example.com/fairlead/activities/addon/manifest"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/account"
@@ -27,16 +29,21 @@ type kindMapping struct {
 	err     error
 	// check is the add-on's own health check for the kind, or nil.
 	check *healthcheck.Check
+	// hasConditions reads the kind's CRD at its first call.
+	hasConditions func() bool
 }
 
 // mapKinds resolves each kind only once, because a mapper may repeat API discovery every time it is asked for a
 // kind that is not served.
-func mapKinds(ctx context.Context, mapper meta.RESTMapper, objects []Owned) map[schema.GroupKind]kindMapping {
+func mapKinds(ctx context.Context, reader client.Reader, mapper meta.RESTMapper, objects []Owned) map[schema.GroupKind]kindMapping {
 	kinds := map[schema.GroupKind]kindMapping{}
 	for _, o := range objects {
 		if _, ok := kinds[o.GroupKind]; !ok {
 			mapping, err := mapper.RESTMapping(o.GroupKind)
-			kinds[o.GroupKind] = kindMapping{mapping, err, healthcheck.For(account.HealthChecks(ctx), o.GroupKind)}
+			kinds[o.GroupKind] = kindMapping{
+				mapping: mapping, err: err, check: healthcheck.For(account.HealthChecks(ctx), o.GroupKind),
+				hasConditions: sync.OnceValue(func() bool { return declaresConditions(ctx, reader, mapping) }),
+			}
 		}
 	}
 	return kinds
@@ -62,20 +69,24 @@ func checkObject(ctx context.Context, reader client.Reader, k kindMapping, o Own
 		f.Verdict = byCheck(ctx, k.check, live)
 		f.selector = workload.Selector(live)
 	default:
-		return byRules(ctx, reader, o, live)
+		return byRules(ctx, reader, k, o, live)
 	}
 
 	return f, err
 }
 
 // byRules judges an object by its status, and reads what it waits for if that is not enough.
-func byRules(ctx context.Context, reader client.Reader, o Owned, live *unstructured.Unstructured) (finding, error) {
+func byRules(ctx context.Context, reader client.Reader, k kindMapping, o Owned, live *unstructured.Unstructured) (finding, error) {
 	id := o.ID
 	f := finding{id: id, selector: workload.Selector(live)}
 	f.Verdict, f.assumed = judgeOwned(ctx, o, live)
+	f.advisory = isGuess(live, f.Verdict) && !inferred.IsFresh(o.Changed)
 	_, isWorkload := capacityOf(live)
+	silent := f.Status == addons.HealthHealthy && f.assumed
 
 	switch {
+	case silent && !needsEvidence(ctx) && isUnanswered(o, live) && k.hasConditions():
+		f.Verdict = Verdict{addons.HealthProgressing, "its controller has not written a status yet"}
 	case f.Status != addons.HealthProgressing, live.GetDeletionTimestamp() != nil:
 	case isWorkload && created.Get(ctx, id) == nil: // a new workload has no pods yet
 		all, err := workload.PodsOf(ctx, reader, live)

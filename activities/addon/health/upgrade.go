@@ -53,15 +53,21 @@ func inUpgrade(ctx context.Context, id manifest.ID, live *unstructured.Unstructu
 
 // evaluate runs the add-on's own check. An old observedGeneration hides no failure, and is no evidence for a rollback.
 func evaluate(ctx context.Context, check *healthcheck.Check, live *unstructured.Unstructured) (v Verdict) {
-	u, _ := ctx.Value(upgradeKey{}).(upgrade)
 	observed := asObserved(live)
 
 	v.Status, v.Message = check.Evaluate(ctx, observed)
-	if observed.GetGeneration() != live.GetGeneration() && v.Status != addons.HealthDegraded && !u.needsEvidence {
+	if observed.GetGeneration() != live.GetGeneration() && v.Status != addons.HealthDegraded && !needsEvidence(ctx) {
 		v.Status, v.Message = check.Evaluate(ctx, live)
 	}
 
 	return v
+}
+
+// needsEvidence reports whether the check in ctx decides on a rollback.
+func needsEvidence(ctx context.Context) bool {
+	u, _ := ctx.Value(upgradeKey{}).(upgrade)
+
+	return u.needsEvidence
 }
 
 // asObserved returns live with the generation that its status describes.

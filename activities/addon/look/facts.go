@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"example.com/fairlead/activities/addon/kept"
+	"example.com/fairlead/activities/addon/manifest"
 	"example.com/fairlead/activities/addon/mask"
 	"example.com/fairlead/activities/addon/plan"
 	"example.com/fairlead/activities/addon/source"
@@ -37,16 +38,13 @@ type Facts struct {
 }
 
 func factsOf(p *plan.Plan, previous kept.Inventory, rendered source.Rendered, secrets mask.Mask) Facts {
-	var writes, blocked, adopts, prunes []string
+	var writes, blocked, prunes []string
 	for _, item := range p.Items {
 		if word := writeVerb(item); word != "" {
 			writes = append(writes, word+" "+item.ID.String()+regenerates(item))
 		}
 		if item.Blocked != "" {
 			blocked = append(blocked, fmt.Sprintf("%s: %s", item.ID, secrets.Leaf(item.Blocked)))
-		}
-		if item.Adopts && (item.Action == plan.Update || item.Action == plan.Replace) {
-			adopts = append(adopts, item.ID.String())
 		}
 		if item.Action == plan.Prune {
 			prunes = append(prunes, item.ID.String())
@@ -58,13 +56,39 @@ func factsOf(p *plan.Plan, previous kept.Inventory, rendered source.Rendered, se
 			len(prunes), prunes[0], secrets.Leaf(rendered.Partial)))
 	}
 	f.Blocked = joinLimited(blocked, "; ", maxReason)
-	if len(adopts) > 0 {
-		const remedy = ": set allowAdoptChanges, or change the values until nothing differs; fields that no value can set, such as a random password, go into ignoreDifferences"
-		f.Adopts = "adoption would change " + joinLimited(adopts, ", ", maxSummary) + remedy
-	}
+	f.Adopts = adoptionChanges(p)
 	f.Mass = massDeletion(len(prunes), previous)
 	f.Warning = warnings(p, rendered, secrets)
 	return f
+}
+
+// adoptionChanges names the existing objects that an adoption would change, with the remedy, or returns "".
+func adoptionChanges(p *plan.Plan) string {
+	var changed []string
+
+	bundledCRD, otherCRD := false, false
+
+	for _, item := range p.Items {
+		if item.Adopts && (item.Action == plan.Update || item.Action == plan.Replace) {
+			changed = append(changed, item.ID.String())
+			bundledCRD = bundledCRD || item.Bundled
+			otherCRD = otherCRD || manifest.IsDefinition(item.ID.GroupKind)
+		}
+	}
+
+	remedy := "set allowAdoptChanges, or change the values until nothing differs; fields that no value can set, such as a random password, go into ignoreDifferences"
+
+	// The installed CRD may be the newer one, which allowAdoptChanges would downgrade.
+	switch {
+	case len(changed) == 0:
+		return ""
+	case bundledCRD:
+		remedy = "set crds: Create, which leaves installed CRDs as they are, as Helm does"
+	case otherCRD:
+		remedy = "make the source match the installed CRDs, or leave them out; only if the diff shows that the source's CRDs are not older, " + remedy
+	}
+
+	return "adoption would change " + joinLimited(changed, ", ", maxSummary) + ": " + remedy
 }
 
 // summary lists the writes of a plan, or counts them if they only adopt unchanged objects. It also names the

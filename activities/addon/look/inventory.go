@@ -70,6 +70,11 @@ func (l *Looker) Progress(ctx context.Context, inventory kept.Inventory) (addons
 	return health.Progress(ctx, l.Cluster.Client, l.Cluster.Mapper, inService(inventory))
 }
 
+// Poll is Progress with the other fields of the health. Its message may contain secrets.
+func (l *Looker) Poll(ctx context.Context, inventory kept.Inventory) (addons.Health, error) {
+	return health.Poll(ctx, l.Cluster.Client, l.Cluster.Mapper, inService(inventory))
+}
+
 // inService returns the objects whose health counts. It leaves out objects that have not been written yet (New),
 // and those that are no longer rendered (Leftover and Retired).
 func inService(inventory kept.Inventory) (objects []health.Owned) {

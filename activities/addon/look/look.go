@@ -113,6 +113,9 @@ func (l *Looker) look(ctx context.Context, a *addons.Addon, choose chooser) (*Lo
 	if err != nil {
 		return nil, err
 	}
+
+	p.placeDeferred()
+
 	out.Commit = p.rendered.Commit
 	if len(p.rendered.Set.Objects) == 0 && len(before.inventory) > 0 {
 		return nil, p.failed(plan.ErrEmpty)

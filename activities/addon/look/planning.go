@@ -8,6 +8,8 @@ import (
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"example.com/fairlead/activities/addon/internal/annotations"
+	"example.com/fairlead/activities/addon/manifest"
 	"example.com/fairlead/activities/addon/source"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/healthcheck"
@@ -23,6 +25,20 @@ type planning struct {
 	rendered source.Rendered
 	helm     helmRelease
 	out      *Look
+}
+
+// placeDeferred resolves the namespaces of objects that were rendered and stored before their kind was served.
+func (p *planning) placeDeferred() {
+	set := p.rendered.Set
+	if !slices.ContainsFunc(set.Objects, func(o manifest.Object) bool { return annotations.SkipsDryRun(o) }) {
+		return
+	}
+
+	placed := manifest.Place(set, manifest.Placement{Namespace: p.addon.Spec.Namespace, Scope: p.Cluster.Scope()}).Set
+	if !slices.EqualFunc(set.Objects, placed.Objects, func(a, b manifest.Object) bool { return a.ID() == b.ID() }) {
+		p.rendered.Set = placed
+		p.rendered.Known = -1
+	}
 }
 
 // inherit prepares the adoption of a release that Helm itself installed. The release may have objects that the

@@ -67,7 +67,10 @@ func (d *Directory) behind(ctx context.Context, a, b *addons.Addon) (bool, error
 		return false, fmt.Errorf("dependency %s: %w", b.Name, err)
 	}
 	undone := b.RolledBack() && (rendered.Content == b.Status.Rollback.SourceHash || rendered.Definition == b.Status.DefinitionHash)
-	return err != nil || rendered.Content != b.Status.AppliedHash && !undone, nil
+	awaitsHealth := b.Status.Sync != nil && b.Status.Sync.Hash == rendered.Content // b is ready, so that sync has made its writes
+	current := rendered.Content == b.Status.AppliedHash || undone || awaitsHealth
+
+	return err != nil || !current, nil
 }
 
 // waitedForUndone reports whether the change of a was already waiting when b was rolled back, and so may need the

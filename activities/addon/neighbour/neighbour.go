@@ -57,6 +57,8 @@ type setSummary struct {
 	// shares holds the objects that the add-on needs to exist but does not need to own, such as a chart's CRD. Any
 	// add-on may own them.
 	shares map[manifest.ID]bool
+	// bundles holds the CRDs from a chart's crds folder.
+	bundles map[manifest.ID]bool
 	// uids are the UIDs in an inventory.
 	uids map[manifest.ID]types.UID
 	// prunes holds the objects that a plan deletes.
@@ -183,8 +185,13 @@ type summaryReader func(ctx context.Context, addon string, digest setstore.Diges
 
 func (d *Directory) summarizePlan(ctx context.Context, addon string, digest setstore.Digest) (setSummary, error) {
 	p, err := d.Store.Plan(ctx, addon, digest)
-	summary := setSummary{owns: map[manifest.ID]bool{}, shares: map[manifest.ID]bool{}, prunes: map[manifest.ID]bool{}, owners: map[string]bool{}}
+	summary := setSummary{owns: map[manifest.ID]bool{}, shares: map[manifest.ID]bool{}, bundles: map[manifest.ID]bool{}, prunes: map[manifest.ID]bool{}, owners: map[string]bool{}}
+
 	for _, item := range p.Items {
+		if item.Bundled {
+			summary.bundles[item.ID] = true
+		}
+
 		switch {
 		case item.Shared:
 			summary.shares[item.ID] = true
@@ -216,8 +223,13 @@ func (d *Directory) summarizeInventory(ctx context.Context, addon string, digest
 }
 
 func summarizeSet(set manifest.Set) setSummary {
-	summary := setSummary{owns: map[manifest.ID]bool{}, shares: map[manifest.ID]bool{}}
+	summary := setSummary{owns: map[manifest.ID]bool{}, shares: map[manifest.ID]bool{}, bundles: map[manifest.ID]bool{}}
+
 	for _, o := range set.Objects {
+		if o.CRD && manifest.IsDefinition(o.ID().GroupKind) {
+			summary.bundles[o.ID()] = true
+		}
+
 		if o.Shared {
 			summary.shares[o.ID()] = true
 		} else {

@@ -97,6 +97,8 @@ func (v *view) Holds(ctx context.Context, addon string, id manifest.ID, uid type
 		return plan.Held, err
 	case planned.shares[id], applied.shares[id]:
 		return plan.HandedOver, nil
+	case planned.bundles[id], applied.bundles[id]:
+		return plan.Bundled, nil
 	case !ok, unreadable.Is(other), planned.owns[id], applied.owns[id] && (!pending || !releasesObjects(other)):
 		return plan.Held, nil
 	}

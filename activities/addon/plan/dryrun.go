@@ -10,6 +10,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
+	"example.com/fairlead/activities/addon/internal/missing"
 	"example.com/fairlead/activities/addon/manifest"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
@@ -68,17 +69,17 @@ func (s *session) interpret(ctx context.Context, t *target, result *unstructured
 	case reason != "":
 		return forecast{planned: s.predict(t), unverified: reason}, nil
 	}
-	return forecast{}, explainRejection(err)
+	return forecast{}, t.explainRejection(err)
 }
 
 // explainRejection adds context to the error of a failed dry run. For a kind that is no longer served, the API
 // server returns a plain 404 page instead of a Status.
-func explainRejection(err error) error {
+func (t *target) explainRejection(err error) error {
 	if apierrors.IsNotFound(err) && apierrors.HasStatusCause(err, metav1.CauseTypeUnexpectedServerResponse) {
 		return fmt.Errorf("the cluster does not serve its kind any more: %w", err)
 	}
 	if apierrors.IsNotFound(err) && isAboutResource(err, "namespaces") {
-		return fmt.Errorf("%w: set createNamespace, or create the namespace", err)
+		return &missingError{entry: missing.Namespace(t.id.Namespace), err: fmt.Errorf("%w: set createNamespace, or create the namespace", err)}
 	}
 	return fmt.Errorf("dry run: %w", err)
 }

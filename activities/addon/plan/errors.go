@@ -23,6 +23,8 @@ var ErrStale = errors.New("its CRD exists, but is not in API discovery yet; retr
 type ObjectError struct {
 	ID  manifest.ID
 	Err error
+	// Missing is the entry for status.missing if the cause is an absent kind or Namespace.
+	Missing string
 }
 
 func (e *ObjectError) Error() string { return e.ID.String() + ": " + e.Err.Error() }
@@ -66,7 +68,7 @@ func collectErrors(ctx context.Context, ids []manifest.ID, errs []error, m maske
 			if m.Text(id.String()) != id.String() {
 				id.Name = m.Text(id.Name) // a template may put a secret in a name
 			}
-			out = append(out, &ObjectError{ID: id, Err: m.Error(err, shortError)})
+			out = append(out, &ObjectError{ID: id, Err: m.Error(err, shortError), Missing: m.missingOf(err)})
 		}
 	}
 	if len(out) == 0 {

@@ -18,7 +18,7 @@ func (p *Plan) Err() error {
 	var all Errors
 	for _, item := range p.Items {
 		if item.Failed != "" {
-			all = append(all, &ObjectError{ID: item.ID, Err: errors.New(item.Failed)})
+			all = append(all, &ObjectError{ID: item.ID, Err: errors.New(item.Failed), Missing: item.Missing})
 		}
 	}
 	if len(all) == 0 {
@@ -58,6 +58,7 @@ func (s *session) itemOrFailure(ctx context.Context, t *target, caveat string) (
 	item = Item{ID: t.id, Version: t.GroupVersionKind().Version, Action: Unchanged, Shared: t.Shared}
 	item.UID, item.Content = s.previous[t.id].UID, s.previous[t.id].Content
 	item.Failed = s.mask.Error(err, shortError).Error()
+	item.Missing = s.mask.missingOf(err)
 	item.Warning = "skipped: " + item.Failed
 	item.Hash = s.itemHash(item, nil, nil)
 	return item, nil

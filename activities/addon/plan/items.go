@@ -65,7 +65,7 @@ func (s *session) item(ctx context.Context, t *target, caveat string) (Item, err
 		ID: t.id, Version: t.GroupVersionKind().Version, Added: added,
 		Immutable: f.immutable, Unverified: f.unverified, Shared: t.Shared, Manager: t.manager, Content: s.jobContent(t),
 		Warning: s.warning(t, added), Rewrites: t.rewrite != nil || len(t.duplicates()) > 0,
-		After: f.after, Drops: encodeFields(t.drops),
+		After: f.after, Drops: encodeFields(t.drops), Bundled: t.CRD && manifest.IsDefinition(t.id.GroupKind), Deferred: t.deferred,
 	}
 	switch {
 	case t.live == nil && item.Content != "" && item.Content == s.previous[t.id].Content:

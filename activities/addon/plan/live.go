@@ -38,6 +38,8 @@ type target struct {
 	// unservedReason is set if the cluster does not serve the kind yet. It names the rendered CRD or APIService
 	// that will add the kind.
 	unservedReason string
+	// deferred is Item.Deferred.
+	deferred bool
 	// migrates is set if the plan takes over the fields of tools that managed the object earlier, such as Helm or
 	// kubectl. The function Former recognizes those tools.
 	migrates bool
@@ -107,6 +109,8 @@ func (p Planner) loadSession(ctx context.Context, r Request) (*session, error) {
 	}
 	s.updateMask()
 	s.index.markAbsent(s.targets)
+	s.index.preHooks = preHooks(r.Set.Hooks)
+
 	if err := s.checkDefinitions(ctx); err != nil {
 		return nil, err
 	}
@@ -179,10 +183,18 @@ func (s *session) loadTarget(ctx context.Context, i int) error {
 	}
 	t.unread = s.probablyNew(t)
 	err := s.locate(ctx, t)
-	if s.skipsUnreadable(t, err) {
-		t.mappingErr, err = err, nil
+
+	switch {
+	case s.skipsUnreadable(t, err):
+		t.mappingErr = err
+	case meta.IsNoMatchError(err) && annotations.SkipsDryRun(t):
+		t.deferred = true
+		t.unservedReason = "its kind is not served yet, so it is created after the other objects"
+	default:
+		return err
 	}
-	return err
+
+	return nil
 }
 
 // probablyNew reports whether reading t can be skipped, to save a request. That is the case in the first
@@ -198,10 +210,15 @@ func (s *session) locate(ctx context.Context, t *target) error {
 	mapping, err := s.Mapper.RESTMapping(t.id.GroupKind, t.GroupVersionKind().Version)
 	if err != nil {
 		t.unservedReason = s.index.provides(t.GroupVersionKind())
-		if meta.IsNoMatchError(err) && t.unservedReason != "" {
-			return nil
+
+		switch {
+		case !meta.IsNoMatchError(err):
+			return explainUnserved(err)
+		case t.unservedReason == "":
+			return t.unserved(err)
 		}
-		return explainUnserved(err)
+
+		return nil
 	}
 	if t.resource, err = s.resource(mapping, t.id); err != nil || t.unread {
 		return err

@@ -41,6 +41,8 @@ const (
 	// Left means that only the label remains: the add-on no longer exists, or it neither renders the object nor
 	// has it in its inventory.
 	Left
+	// Bundled means that the add-on owns a CRD only through a chart's crds folder. A folder or a template may take it over.
+	Bundled
 )
 
 const addonOwnerPrefix = "the add-on "

@@ -52,16 +52,33 @@ func (s *session) checkOwnership(ctx context.Context, item *Item, t *target) err
 		// other add-on still tracks the object but lets this one take it, that is a handover and not an adoption.
 		item.Adopts = item.Adopts && hold == Left
 		if hold == Held {
-			item.Blocked = fmt.Sprintf("it belongs to the add-on %s: remove it from one of the two", label)
+			item.Blocked = fmt.Sprintf("it belongs to the add-on %s: %s", label, conflictRemedy(t))
 		}
 	case tool != "":
 		item.Owner = tool
 		if item.Adopts && !s.Adopt {
-			item.Blocked = fmt.Sprintf("it belongs to %s: set adopt to take it over", tool)
+			item.Blocked = fmt.Sprintf("it belongs to %s: %s", tool, adoptionRemedy(t))
 		}
 	}
 	item.Blocked = cmp.Or(item.Blocked, s.blockReason(item, t))
 	return nil
+}
+
+// conflictRemedy and adoptionRemedy give no advice that could replace a CRD with an older one.
+func conflictRemedy(t *target) string {
+	if manifest.IsDefinition(t.id.GroupKind) {
+		return "remove it from one of the two, and retain the newer version"
+	}
+
+	return "remove it from one of the two"
+}
+
+func adoptionRemedy(t *target) string {
+	if t.CRD {
+		return "set crds: Create to leave it as it is"
+	}
+
+	return "set adopt to take it over"
 }
 
 // shareCRD marks a CRD from a chart's crds folder as Shared if another add-on owns it. The CRD is then left
@@ -76,7 +93,7 @@ func (s *session) shareCRD(ctx context.Context, t *target) error {
 		return nil
 	}
 	hold, err := s.hold(ctx, owner, t)
-	t.Shared = hold == Held || s.owned[t.live.GetUID()]
+	t.Shared = hold == Held || hold == Bundled || s.owned[t.live.GetUID()]
 	return err
 }
 

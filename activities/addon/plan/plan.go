@@ -71,6 +71,10 @@ type Item struct {
 	// Shared is set if the add-on only needs the object to exist, as with a chart's CRD that another add-on owns.
 	// A sync creates the object if it is missing, and otherwise leaves it unchanged, whoever owns it.
 	Shared bool `json:"shared,omitempty"`
+	// Bundled is set for a CRD from a chart's crds folder.
+	Bundled bool `json:"bundled,omitempty"`
+	// Deferred is set if the object's kind is not served, and the object is created last, once it is.
+	Deferred bool `json:"deferred,omitempty"`
 	// Manager is set for a Shared Namespace whose manifest is applied all the same, under this field manager.
 	Manager string `json:"manager,omitempty"`
 	// Adopts is set if the object exists and this plan makes the add-on its owner. It is not set for a handover
@@ -102,6 +106,8 @@ type Item struct {
 	// Failed is the error that caused the object to be skipped. The Action of a skipped object is Unchanged. An
 	// object is skipped if the cluster will not take a manifest that an earlier sync applied. See Plan.Err.
 	Failed string `json:"failed,omitempty"`
+	// Missing is the ObjectError.Missing of that error. It is not stored.
+	Missing string `json:"-"`
 	// After lists objects to prune before this one is written, because they conflict with it.
 	After []manifest.ID `json:"after,omitempty"`
 	// Drops lists fields that another field manager owns, and that are no longer rendered or fall under

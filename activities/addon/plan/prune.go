@@ -58,9 +58,15 @@ func (s *session) readLeftover(ctx context.Context, l *leftover) error {
 	}
 	l.version = mapping.GroupVersionKind.Version
 	resource, err := s.resource(mapping, l.ID)
-	if err != nil {
+
+	switch {
+	case err == nil:
+	case l.UID == "":
+		return nil // it was listed before its kind's scope was known, and cannot exist under this ID
+	default:
 		return err
 	}
+
 	l.live, err = resource.Get(ctx, l.ID.Name, metav1.GetOptions{})
 	switch {
 	case apierrors.IsNotFound(err):

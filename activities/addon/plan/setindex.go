@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"maps"
 	"slices"
 	"strings"
 	"unicode"
@@ -19,6 +20,8 @@ type setIndex struct {
 	kinds map[string]manifest.ID
 	// absent are the objects that the plan creates.
 	absent map[manifest.ID]bool
+	// preHooks are the hooks that are created before those objects.
+	preHooks []manifest.ID
 	// scaled are the objects whose replicas an autoscaler in the set controls.
 	scaled map[manifest.ID]bool
 }
@@ -54,6 +57,16 @@ func (idx setIndex) markAbsent(targets []*target) {
 			idx.absent[t.id] = true
 		}
 	}
+}
+
+func preHooks(hooks []manifest.Hook) (ids []manifest.ID) {
+	for _, h := range hooks {
+		if slices.ContainsFunc(h.Events, func(e manifest.Event) bool { return strings.HasPrefix(string(e), "pre-") }) {
+			ids = append(ids, h.ID())
+		}
+	}
+
+	return ids
 }
 
 // provides returns a message naming the CRD or APIService in the set that adds kind k, or "".
@@ -94,7 +107,8 @@ func (idx setIndex) missingReference(text string, about manifest.ID) (manifest.I
 	mentioned := words(text)
 	kinds := strings.ToLower(text)
 	var found []manifest.ID
-	for id := range idx.absent {
+
+	for _, id := range slices.AppendSeq(slices.Clone(idx.preHooks), maps.Keys(idx.absent)) {
 		near := id.Namespace == "" || id.Namespace == about.Namespace
 		if id != about && near && mentioned[id.Name] && strings.Contains(kinds, strings.ToLower(id.Kind)) {
 			found = append(found, id)

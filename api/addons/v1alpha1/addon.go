@@ -52,10 +52,18 @@ func (a *Addon) ReadyForDependents() bool {
 	if !a.DeletionTimestamp.IsZero() || s.ObservedGeneration != a.Generation {
 		return false
 	}
+
+	advisory := s.Health != nil && s.Health.Advisory
 	if a.RolledBack() || a.ChangeWaits() {
-		return s.Health != nil && s.Health.Status == HealthHealthy
+		return advisory || (s.Health != nil && s.Health.Status == HealthHealthy)
 	}
-	return s.Phase == PhaseSynced && s.Ready()
+
+	// Pending tests and an upgrade's health wait last as long as an advisory status does, so they hold nothing either.
+	if s.Sync != nil && s.Sync.HealthyBy != nil && s.Sync.Next == "" {
+		return advisory
+	}
+
+	return s.Phase == PhaseSynced && (advisory || s.Ready())
 }
 
 // RolledBack reports whether a rollback has finished, and the add-on stays at the restored release.

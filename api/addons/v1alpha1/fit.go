@@ -27,6 +27,7 @@ const (
 	maxConditions   = 8
 	maxRecreated    = 20
 	maxUnrun        = 64
+	maxMissing      = 8
 )
 
 // Maximum sizes of the strings and lists in a status, in bytes of JSON. The CRD schema cannot enforce these: its
@@ -51,6 +52,7 @@ const (
 
 	recreatedBytes = 2 << 10
 	unrunBytes     = 8 << 10
+	missingBytes   = 2 << 10
 	anyInputBytes  = 128
 )
 
@@ -76,8 +78,10 @@ func (s *AddonStatus) Fit() {
 		s.Recreated[i].Object = truncate(s.Recreated[i].Object, reasonBytes)
 	}
 	s.Recreated = first(s.Recreated, maxRecreated, recreatedBytes)
-	// The digests take their space from the diffs, and status.unrun and status.sync from the plan. The API also serves those in full.
-	s.fitPlan(previewBytes-s.Content.fit(contentBytes)-s.Rendered.fit(renderedBytes), planBytes-s.fitUnrun()-s.Sync.fit())
+	s.Missing = first(s.Missing, maxMissing, missingBytes)
+
+	// The digests take their space from the diffs, and status.unrun, sync and missing from the plan. The API also serves those in full.
+	s.fitPlan(previewBytes-s.Content.fit(contentBytes)-s.Rendered.fit(renderedBytes), planBytes-s.fitUnrun()-s.Sync.fit()-size(s.Missing))
 	s.fitHooks()
 	s.fitReleases()
 	s.fitRollout()

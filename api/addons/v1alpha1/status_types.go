@@ -54,6 +54,13 @@ type AddonStatus struct {
 	// nextTry is the time of the next retry after a failure.
 	// +optional
 	NextTry *metav1.Time `json:"nextTry,omitempty"`
+	// missing lists kinds and Namespaces whose absence is the only cause of the failure, such as
+	// Certificate.v1.cert-manager.io or namespace/shop. The add-on is retried when one of them appears.
+	// +kubebuilder:validation:MaxItems=8
+	// +kubebuilder:validation:items:MaxLength=128
+	// +listType=atomic
+	// +optional
+	Missing []string `json:"missing,omitempty"`
 
 	// hold is set while the plan or an uninstall waits for a followed cluster, a window or the end of a freeze.
 	// +optional
@@ -316,6 +323,10 @@ type Health struct {
 	// Failing if pods make a workload Degraded.
 	// +optional
 	Pods PodsCause `json:"pods,omitempty"`
+	// advisory is true if the status does not hold the add-on's dependents, because it rests only on routes and inferred
+	// failures of objects that no sync has changed in the last 30 seconds.
+	// +optional
+	Advisory bool `json:"advisory,omitempty"`
 }
 
 // PodsCause says how pods account for a health status.

@@ -207,6 +207,11 @@ func (in *AddonStatus) DeepCopyInto(out *AddonStatus) {
 		in, out := &in.NextTry, &out.NextTry
 		*out = (*in).DeepCopy()
 	}
+	if in.Missing != nil {
+		in, out := &in.Missing, &out.Missing
+		*out = make([]string, len(*in))
+		copy(*out, *in)
+	}
 	if in.Hold != nil {
 		in, out := &in.Hold, &out.Hold
 		*out = new(Hold)

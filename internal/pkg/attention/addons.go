@@ -38,16 +38,22 @@ const (
 	slowAfter = 15 * time.Minute
 )
 
-func addonFindings(a *addons.Addon, repos credit.Repos, now time.Time) []Finding {
-	findings := append(syncFindings(a, repos), healthFindings(a, now)...)
+func addonFindings(a *addons.Addon, repos credit.Repos, missingGrace time.Duration, now time.Time) []Finding {
+	findings := append(syncFindings(a, repos, missingGrace), healthFindings(a, now)...)
 	return append(findings, holdFinding(a, now), recreatedFinding(a))
 }
 
-func syncFindings(a *addons.Addon, repos credit.Repos) []Finding {
+func syncFindings(a *addons.Addon, repos credit.Repos, missingGrace time.Duration) []Finding {
 	s := &a.Status
 	switch {
 	case rollout.AwaitsUninstall(a, repos.Syncs[a.Labels[addons.LabelGitSync]]), interrupted.Sync(s):
 		return nil
+	case awaitsPrerequisite(s):
+		f := failedFinding(a, repos)
+		f.Grace = missingGrace
+		f.Remedy = "provide " + strings.Join(s.Missing, ", ") + ", or correct the source; the sync then continues by itself"
+
+		return []Finding{f}
 	case s.Phase == addons.PhaseError, s.Phase == addons.PhaseBlocked:
 		return []Finding{failedFinding(a, repos)}
 	case retriesUninstall(s):

@@ -17,7 +17,8 @@ const (
 	// with the cause `Untested` or `Stalled`: docs/addons/follow.md#what-goes-ahead. It is sent again for each new plan,
 	// and links to the diff. It is resolved when the add-on is synced or rolled back, or no removal is pending.
 	ApprovalNeeded = "approval-needed"
-	// SyncFailed means that an add-on has entered `Error` or `Blocked`. It is resolved at `Synced` or `OutOfSync`.
+	// SyncFailed means that an add-on has entered `Error` or `Blocked`. A missing kind or Namespace must last 2 minutes, or
+	// up to 15 while other add-ons are being installed. It is resolved at `Synced` or `OutOfSync`.
 	SyncFailed = "sync-failed"
 	// RolledBack means that a rollback has finished. It is resolved at `Synced`.
 	RolledBack = "rolled-back"
@@ -67,6 +68,7 @@ const (
 	NotificationFailing = "notification-failing"
 	RequestsRefused     = "requests-refused"
 	AddressRevealed     = "address-revealed"
+	DependentsWaiting   = "dependents-waiting"
 )
 
 // Kinds of subject.

@@ -49,9 +49,18 @@ func (o Objects) observeAddons(ctx context.Context, seen Observation, now time.T
 		repos.Syncs[g.Name] = g
 		seen.Add(s, gitSyncFindings(g)...)
 	})
-	return errors.Join(syncErr, visit(ctx, seen, o.Addons, KindAddon, &addons.AddonList{}, nil, func(s Subject, a *addons.Addon) {
-		seen.Add(s, addonFindings(a, repos, now)...)
-	}))
+
+	all := addonsByName{}
+	addonErr := visit(ctx, seen, o.Addons, KindAddon, &addons.AddonList{}, nil, func(_ Subject, a *addons.Addon) { all[a.Name] = a })
+	missingGrace := all.missingGrace(now)
+
+	for name, a := range all {
+		seen.Add(Subject{Kind: KindAddon, Name: name}, addonFindings(a, repos, missingGrace, now)...)
+	}
+
+	all.observeWaits(seen, now)
+
+	return errors.Join(syncErr, addonErr)
 }
 
 func (o Objects) observeProxies(ctx context.Context, seen Observation, now time.Time) error {

@@ -1,14 +1,19 @@
 // Package unplanned tells a change of an add-on that cannot be rendered or planned from an outage of its source.
 package unplanned
 
-import "errors"
+import (
+	"cmp"
+	"errors"
+)
 
 // Error is a failure of content that was fetched, and is not applied. It reaches the workflow as
 // wire.FailureDetail.Change.
 type Error struct {
 	// Hash identifies the content. Revision is the source's, if it is known.
 	Hash, Revision string
-	Err            error
+	// Missing names the kinds and Namespaces that the content waits for.
+	Missing string
+	Err     error
 }
 
 func (e *Error) Error() string { return e.Err.Error() }
@@ -21,4 +26,17 @@ func Retain(original, masked error) error {
 	}
 
 	return masked
+}
+
+// WithMissing returns err as an *Error with the given Missing, unless that is empty.
+func WithMissing(err error, missing string) error {
+	if missing == "" {
+		return err
+	}
+
+	e, _ := errors.AsType[*Error](err)
+	e = cmp.Or(e, &Error{Err: err})
+	e.Missing = missing
+
+	return e
 }

@@ -20,6 +20,7 @@ const (
 	argoOptions = argo + "sync-options"
 	argoWave    = argo + "sync-wave"
 	argoPolicy  = argo + "hook-delete-policy"
+	skipDryRun  = "SkipDryRunOnMissingResource=true"
 
 	flux          = "kustomize.toolkit.fluxcd.io/"
 	fluxPrune     = flux + "prune"
@@ -38,7 +39,7 @@ var gitOpsKey = regexp.MustCompile(`^((argocd\.argoproj\.io|(kustomize\.toolkit\
 var supported = map[string][]string{
 	argoHook:                 {"PreSync", "Sync", "PostSync", "PreDelete", "PostDelete", "Skip"},
 	argoPolicy:               {"BeforeHookCreation", "HookSucceeded", "HookFailed"},
-	argoOptions:              {"Prune=false", "Delete=false", "ServerSideApply=true"},
+	argoOptions:              {"Prune=false", "Delete=false", "ServerSideApply=true", skipDryRun},
 	argo + "tracking-id":     nil,
 	argo + "installation-id": nil,
 	argo + "instance":        nil,
@@ -78,6 +79,12 @@ func CanRetain(key string) bool {
 func Paused(o metav1.Object) bool {
 	return has(o, fluxReconcile, "disabled") || has(o, fluxSSA, "Ignore")
 }
+
+// SkipDryRun is the annotation that SkipsDryRun reads, with its value.
+const SkipDryRun = argoOptions + ": " + skipDryRun
+
+// SkipsDryRun reports whether o may be planned although its kind is not served.
+func SkipsDryRun(o metav1.Object) bool { return has(o, argoOptions, skipDryRun) }
 
 // Split separates the manifests of a folder into regular objects, hooks, and skipped objects, which must be
 // neither applied nor pruned. Each hook is also listed in Skipped, so that its live object is not pruned.

@@ -11,6 +11,13 @@ import (
 // ends before an add-on that is Progressing notifies.
 const progressFor = 10 * time.Minute
 
+// freshFor is how long after a change a guess about an object may hold the add-on's dependents. One of them may provide
+// what the object lacks, such as a route's Gateway or a Gateway's certificate.
+const freshFor = 30 * time.Second
+
+// IsFresh reports whether a guess still holds dependents after a change at the given Unix time.
+func IsFresh(changed int64) bool { return time.Since(time.Unix(changed, 0)) < freshFor }
+
 // IsRecent reports whether progress still counts after a change at the given Unix time.
 func IsRecent(changed int64) bool { return time.Since(time.Unix(changed, 0)) < progressFor }
 

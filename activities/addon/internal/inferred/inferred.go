@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
@@ -78,11 +79,20 @@ func Read(live *unstructured.Unstructured) Reading {
 	r.serves = r.ready || isTrue(status, "Available") || saysService.MatchString(summary)
 	r.readObject("status", status, 0)
 
+	// A summary often says only that some component has failed.
+	if r.Fails() && r.cause != "" && r.cause != r.Message {
+		r.Message += "; " + r.cause
+	}
+
 	return r.Reading
 }
 
 type reader struct {
 	Reading
+
+	// cause is the message of the failed component with the longest explanation, which has causeLength bytes.
+	cause       string
+	causeLength int
 
 	generation int64
 	// The operator's own summary outweighs its details. If the resource serves, its components are ignored, because a
@@ -98,13 +108,13 @@ func (r *reader) readObject(path string, object map[string]any, depth int) {
 
 	for _, name := range names {
 		if r.readsField(name, depth) {
-			r.note(ofField(object, name), path+"."+name, object[name], object)
+			r.note(ofField(object, name), path+"."+name, object[name], object, depth)
 		}
 	}
 
 	for _, c := range objectsIn(object["conditions"]) {
 		if r.readsCondition(c, depth) {
-			r.note(ofCondition(c), fmt.Sprintf("%s.conditions[%v]", path, c["type"]), c["status"], c)
+			r.note(ofCondition(c), fmt.Sprintf("%s.conditions[%v]", path, c["type"]), c["status"], c, depth)
 		}
 	}
 
@@ -120,7 +130,7 @@ func (r *reader) readObject(path string, object map[string]any, depth int) {
 			r.readObject(path+"."+name, component, depth+1)
 		} else if !r.serves {
 			for i, member := range objectsIn(object[name]) {
-				r.readObject(fmt.Sprintf("%s.%s[%d]", path, name, i), member, depth+1)
+				r.readObject(fmt.Sprintf("%s.%s[%s]", path, name, cmp.Or(stringAt(member, "name"), strconv.Itoa(i))), member, depth+1)
 			}
 		}
 	}
@@ -153,10 +163,22 @@ func (r *reader) readsCondition(c map[string]any, depth int) bool {
 }
 
 // note records a signal if it is the greatest so far, with the explanation that its parent object gives.
-func (r *reader) note(signal Signal, path string, value any, parent map[string]any) {
+func (r *reader) note(signal Signal, path string, value any, parent map[string]any, depth int) {
+	reading := Reading{Signal: signal}
+	if signal <= r.Signal && !reading.Fails() {
+		return
+	}
+
+	why := text.Joined(stringAt(parent, "reason"), stringAt(parent, "message"))
+	reading.Message = text.Joined(fmt.Sprintf("%s is %v", path, value), why)
+
 	if signal > r.Signal {
-		why := text.Joined(stringAt(parent, "reason"), stringAt(parent, "message"))
-		r.Reading = Reading{signal, text.Joined(fmt.Sprintf("%s is %v", path, value), why)}
+		r.Reading = reading
+	}
+
+	if depth > 0 && reading.Fails() && len(why) > r.causeLength {
+		r.cause = reading.Message
+		r.causeLength = len(why)
 	}
 }
 

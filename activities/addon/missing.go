@@ -1,0 +1,62 @@
+package addon
+
+import (
+	"context"
+	"errors"
+
+	"example.com/fairlead/activities/addon/internal/missing"
+	"example.com/fairlead/activities/addon/manifest"
+	"example.com/fairlead/activities/addon/plan"
+	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/addons/account"
+)
+
+// This file retries an add-on as soon as a kind or a Namespace that it lacks appears.
+
+// missingOf returns the kinds and Namespaces whose absence is the only cause of err, or "".
+func missingOf(err error) string {
+	failed, _ := errors.AsType[plan.Errors](err)
+
+	entries := make([]string, len(failed))
+	for i, one := range failed {
+		entries[i] = one.Missing
+	}
+
+	return missing.Join(entries)
+}
+
+// checkMissing returns the add-ons for which an entry of status.missing now exists. One is enough, because its objects
+// may be what generates the others.
+func (a *Activities) checkMissing(ctx context.Context, all []addons.Addon) (due []dueSignal, err error) {
+	exists := map[string]bool{}
+
+	for i := range all {
+		for _, entry := range all[i].Status.Missing {
+			if _, checked := exists[entry]; !checked {
+				exists[entry] = a.exists(ctx, entry)
+			}
+
+			if exists[entry] && sweepable(&all[i]) {
+				due = append(due, dueSignal{addon: &all[i], retry: true})
+			}
+		}
+	}
+
+	return due, ctx.Err()
+}
+
+// exists returns false after an error, which leaves the add-on to the next check or its backoff.
+func (a *Activities) exists(ctx context.Context, entry string) bool {
+	kind, namespace := missing.Parse(entry)
+	if kind != nil {
+		_, err := a.Look.Cluster.Mapper.RESTMapping(kind.GroupKind(), kind.Version)
+
+		return err == nil
+	}
+
+	id := manifest.ID{Name: namespace}
+	id.Kind = "Namespace"
+	live, _ := a.Look.Metadata(account.Unconfined(ctx), id)
+
+	return live.UID != ""
+}
