@@ -39,7 +39,7 @@ func (p *plan) creditWrites(ctx context.Context) {
 			continue
 		}
 
-		id, summary, err := p.tip.Repo.Arrival(ctx, w.commit, w.fingerprint(ctx))
+		id, summary, err := p.tip.Repo.Arrival(ctx, w.commit, p.fingerprint(ctx, w))
 		if err == nil && id != w.commit {
 			w.changedBy = creditOf(id, summary)
 		}
@@ -99,7 +99,10 @@ func (p *plan) noteSuperseded(ctx context.Context) {
 
 // unreadChanges returns the commits that changed an add-on after the last sync and before the credited one, newest first.
 func (p *plan) unreadChanges(ctx context.Context, w *write) (commits []string) {
-	repo, synced, fingerprint := p.tip.Repo, p.sync.Status.Commit, w.fingerprint(ctx)
+	repo := p.tip.Repo
+	synced := p.sync.Status.Commit
+	fingerprint := p.fingerprint(ctx, w)
+
 	at, _, _ := strings.Cut(w.changedBy, "\n")
 	if at == "" {
 		at = p.tip.Commit
@@ -123,11 +126,14 @@ func (p *plan) unreadChanges(ctx context.Context, w *write) (commits []string) {
 }
 
 // fingerprint returns the function that identifies what a commit holds for w's add-on.
-func (w *write) fingerprint(ctx context.Context) func(fs.FS) string {
+func (p *plan) fingerprint(ctx context.Context, w *write) func(fs.FS) string {
+	// A new add-on that follows another branch or a tag never ran this branch's version of its source.
+	startsElsewhere := w.current == nil && strings.HasPrefix(w.pin, followPrefix) && p.revisions[w.spec.Source.Git.Revision] != p.tip.Commit
+
 	return func(files fs.FS) string {
 		fingerprint := credit.Fingerprint(fs.ReadFile(files, w.file))
-		// An update may also come from a source in the same repository.
-		if w.current != nil && w.pin != "" {
+		// A change may also come from a source in the same repository.
+		if w.pin != "" && !startsElsewhere {
 			fingerprint += credit.Fingerprint(contentOf(ctx, &w.spec, files))
 		}
 		return fingerprint

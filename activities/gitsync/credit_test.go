@@ -71,3 +71,27 @@ func TestAMissingFolderIsBlamedOnTheCommitThatRemovedIt(t *testing.T) {
 	equal(t, credit.Of(w.addon("web")).ID, restored)
 	equal(t, w.addon("web").Spec.Source.Git.Revision, restored)
 }
+
+func TestANewAddonIsCreditedToTheCommitThatItRuns(t *testing.T) {
+	w := newFixture(t, files{
+		"addons/web.yaml":    "{name: web, namespace: web, git: {path: web}}",
+		"addons/branch.yaml": "{name: branch, namespace: web, git: {path: web, revision: main}}",
+		"addons/stable.yaml": "{name: stable, namespace: web, git: {path: web, revision: stable}}",
+		"web/cm.yaml":        configMap("a"),
+	})
+	defined := w.Git("rev-parse", "HEAD")
+	w.Git("push", "origin", "HEAD:refs/heads/stable")
+	edited := w.Push("Edit the folder", files{"web/cm.yaml": configMap("b")})
+	w.Push("Add a README", files{"README.md": "text"})
+
+	w.sync("Synced")
+	equal(t, credit.Of(w.addon("web")).ID, edited)
+	equal(t, credit.Of(w.addon("branch")).ID, edited)
+	equal(t, credit.Of(w.addon("stable")).ID, defined)
+
+	// The credit that an earlier release recorded lasts until the add-on changes.
+	w.patch(w.addon("web"), `{"metadata":{"annotations":{"`+credit.Annotation+`":"`+defined+`\ntest\nfirst"}}}`)
+	w.Push("Edit the README", files{"README.md": "more"})
+	w.sync("Synced")
+	equal(t, credit.Of(w.addon("web")).ID, defined)
+}
