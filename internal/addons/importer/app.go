@@ -107,6 +107,12 @@ type app struct {
 	unbuilt  error
 	// variables are those that a Kustomization substitutes; nil if it substitutes nothing.
 	variables *variables
+	// restored names the fields of a HelmRelease's spec whose variables the add-on retains.
+	restored []string
+	// secrets are the variables that a live HelmRelease gets from Secrets.
+	secrets map[string]string
+	// sources are the other objects whose settings the add-ons have, such as an OCIRepository.
+	sources []object
 	// filesRead holds the files that were opened to render the app.
 	filesRead map[location]bool
 
@@ -201,6 +207,7 @@ func (a *app) decode(o object, spec any, dropped ...string) {
 	prefix := ""
 	if o.Unstructured != a.object.Unstructured {
 		prefix = o.ref().String() + ": "
+		a.sources = append(a.sources, o)
 	}
 	var unknown []error
 	text, err := json.Marshal(o.Object["spec"])

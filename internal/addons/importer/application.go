@@ -22,7 +22,7 @@ var jqStep = regexp.MustCompile(`^(?:\.?\["([^"\\]*)"\]|\."([^"\\]*)"|\.?\[([0-9
 
 // harmlessSyncOptions affect how Argo CD applies objects, but not the result.
 var harmlessSyncOptions = []string{
-	"ServerSideApply", "ApplyOutOfSyncOnly", "PruneLast", "PrunePropagationPolicy", "SkipDryRunOnMissingResource", "Validate",
+	"ServerSideApply", "ApplyOutOfSyncOnly", "PruneLast", "PrunePropagationPolicy", "Validate",
 	"RespectIgnoreDifferences", "FailOnSharedResource", "ClientSideApplyMigration", "DisableClientSideApplyMigration",
 }
 
@@ -178,6 +178,10 @@ func applySyncOption(a *app, spec *addons.AddonSpec, option string) {
 		spec.ReplacePolicy = addons.ReplaceOnApproval
 	case option == "Delete=false" || option == "Delete=confirm":
 		a.note("the sync option %s is not carried over: an uninstall deletes its objects", option)
+	case option == "SkipDryRunOnMissingResource=true":
+		// A patch that annotated every object would block the adoption, and overwrite the objects' own options.
+		a.note("the sync option %s is not carried over: if an operator creates a CRD for this app, "+
+			"put the option in the annotation argocd.argoproj.io/sync-options of each object of that kind", option)
 	case value != "false" && !slices.Contains(harmlessSyncOptions, name):
 		a.note("the sync option %s is not carried over", option)
 	}

@@ -100,29 +100,41 @@ func (d *addon) unhashValuesFrom(a *app) (generated bool) {
 //
 // An import from files reads the references from the original manifest.
 //
-// An import from a cluster has only the substituted manifest. It replaces just the values that come from Secrets
-// with references, because those values must not be written to git.
+// An import from a cluster reads them from a checkout. Failing that, it replaces just the values that come from
+// Secrets with references, because those values must not be written to git.
 func (im *importer) restoreVariables(a *app, d *addon) {
 	v, raw := a.parent.variables, a.raw
 	if v == nil || !v.appliesTo(raw) && d.Spec.Substitute == nil {
 		return
 	}
+
 	if im.live != nil || !v.appliesTo(raw) {
-		var secrets map[string]string
 		if v.appliesTo(raw) {
-			secrets = v.secrets(a)
+			a.secrets = v.secrets(a)
 		}
 		raw = object{Unstructured: raw.DeepCopy()}
-		r := newReversal(secrets, func(name string) string { return "${" + name + "}" }, "$", "$$")
-		for _, field := range []string{"values", "postRenderers", "commonMetadata"} {
+		r := newReversal(a.secrets, func(name string) string { return "${" + name + "}" }, "$", "$$")
+
+		for _, field := range substitutedFields {
 			r.rewriteField(raw, "spec", field)
 		}
 	}
+
+	// Flux reads the variables itself, so the release's ServiceAccount may have no access to them.
+	canRead := d.Spec.ServiceAccountRef == nil || d.Spec.Substitute != nil
+
+	if im.live == nil {
+		a.restored = substitutedFields
+	} else if v.appliesTo(raw) && canRead {
+		a.restored = v.restoreWritten(a.object, raw)
+	}
+
 	var spec helmReleaseSpec
 	(&app{}).decode(raw, &spec) // discard any problems: before substitution, a field such as a boolean may hold "${NAME}"
 	images := d.Spec.Images
 	d.setValues(spec)
-	im.resolveImageNames(a, d, images)
+	a.resolveImageNames(d, images)
+
 	if text, _ := json.Marshal([]any{d.values, d.Spec.Patches, d.Spec.Images}); bytes.ContainsRune(text, '$') {
 		d.Spec.Substitute = v.spec
 	}
@@ -130,17 +142,19 @@ func (im *importer) restoreVariables(a *app, d *addon) {
 
 // resolveImageNames copies the name and digest of each image from `substituted` to d. These two fields cannot hold
 // a ${VARIABLE} reference, because an add-on substitutes variables only in newName and newTag.
-func (im *importer) resolveImageNames(a *app, d *addon, substituted []addons.Image) {
+func (a *app) resolveImageNames(d *addon, substituted []addons.Image) {
 	if len(d.Spec.Images) != len(substituted) { // the list could not be decoded before substitution
 		d.Spec.Images = substituted
 		return
 	}
 	for i := range d.Spec.Images {
 		image := &d.Spec.Images[i]
-		if im.live != nil && variable.MatchString(image.Name+" "+image.Digest) {
+		if slices.ContainsFunc(variablesIn(image.Name+image.Digest), func(name string) bool { return a.secrets[name] != "" }) {
 			a.refuse("the name or digest of an image in postRenderers has a value from a Secret")
 			return
 		}
+
+		a.noteFixed(a.object, "spec.postRenderers", image.Name+image.Digest, nil)
 		image.Name, image.Digest = substituted[i].Name, substituted[i].Digest
 	}
 }
@@ -175,13 +189,8 @@ func (a *app) omitGitOpsObjects() {
 		a.folderAddon = a.addons[0]
 	}
 	a.addons = slices.DeleteFunc(a.addons, func(d *addon) bool {
-		for _, target := range gitOpsTargets(d, a.kind) {
-			if d.chart && !d.hasFolder() {
-				d.Spec.Patches = append(d.Spec.Patches, addons.Patch{Target: &target, Patch: deletePatch})
-			} else {
-				d.Spec.Omit = append(d.Spec.Omit, target)
-			}
-		}
+		d.omit(gitOpsTargets(d, a.kind), d.chart)
+
 		if k := d.Spec.Kustomize; k != nil {
 			k.Patches = slices.DeleteFunc(slices.Clone(k.Patches), patchesGitOpsObjects)
 		}
@@ -193,6 +202,17 @@ func (a *app) omitGitOpsObjects() {
 		a.skipped = "it deploys nothing"
 	default:
 		a.skipped = "it only deploys other apps and their sources"
+	}
+}
+
+// omit removes objects from the add-on's folder, or from its chart if it has no folder.
+func (d *addon) omit(targets []addons.PatchTarget, isChart bool) {
+	for _, target := range targets {
+		if isChart && !d.hasFolder() {
+			d.Spec.Patches = append(d.Spec.Patches, addons.Patch{Target: &target, Patch: deletePatch})
+		} else {
+			d.Spec.Omit = append(d.Spec.Omit, target)
+		}
 	}
 }
 

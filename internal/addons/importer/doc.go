@@ -10,7 +10,7 @@
 //   - Discover: Builds the tree of apps from files, the cluster or its saved objects. See discover.go, scan.go,
 //     live.go, saved.go.
 //   - Convert: Turns each app into add-ons. A setting without an equivalent must call note, or refuse to exclude the
-//     app. See application.go, kustomization.go, helmrelease.go, release.go.
+//     app. See application.go, kustomization.go, helmrelease.go, release.go, oldtool.go, constants.go.
 //   - Link: Names the add-ons, and sets their dependsOn. See link.go.
 //   - Write: Writes the definitions, the report and the hand-over script. See write.go, report.go, handover.go.
 //
@@ -32,8 +32,7 @@
 //
 //   - an Application: info, revisionHistoryLimit, retry, allowEmpty, tool versions, passCredentials, skipTests.
 //   - its syncOptions: ServerSideApply, ApplyOutOfSyncOnly, PruneLast, PrunePropagationPolicy,
-//     SkipDryRunOnMissingResource, Validate, RespectIgnoreDifferences, FailOnSharedResource, client-side apply
-//     migration.
+//     Validate, RespectIgnoreDifferences, FailOnSharedResource, client-side apply migration.
 //   - a Kustomization: intervals, timeout; wait and the list healthChecks, because an add-on checks all its objects.
 //   - a HelmRelease: intervals, waits, history, install retries, cleanupOnFail, force, replace, serverSideApply,
 //     disableOpenAPIValidation, disableTakeOwnership.

@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"encoding/json"
 	"fmt"
+	"path"
 	"strings"
 	"time"
 
@@ -108,6 +109,14 @@ func (im *importer) convertHelmRelease(a *app) {
 		a.note("Helm's records are in another namespace, so adoption cannot reuse their random values")
 	}
 	im.fluxChart(a, d, spec)
+
+	if im.skipsRelease(a, cmp.Or(d.Spec.Source.Helm, &addons.HelmSource{Chart: path.Base(spec.Chart.Spec.Chart)}).Chart) {
+		a.addons = nil
+		a.problems = nil // they would keep the hand-over from removing the parents
+
+		return
+	}
+
 	for _, from := range spec.ValuesFrom {
 		source := addons.ValuesSource{TargetPath: from.TargetPath, Literal: from.Literal && from.TargetPath != ""}
 		values := &addons.ValuesRef{Name: from.Name, Namespace: a.namespace, Key: from.ValuesKey, Optional: from.Optional}

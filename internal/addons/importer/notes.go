@@ -15,7 +15,7 @@ const (
 // noteFluxOperator warns of objects that continue to need Flux after the hand-over.
 func (im *importer) noteFluxOperator(a *app) {
 	for _, o := range a.contents {
-		if o.group() != groupFluxOperator {
+		if o.group() != groupFluxOperator || o.GetKind() == kindFluxInstance {
 			continue
 		}
 		a.note("it deploys Flux Operator objects, which still need Flux; a ResourceSet's dependsOn must not name an app that the hand-over deletes")

@@ -84,6 +84,8 @@ func (im *importer) convertRelease(a *app, record *release.Release) {
 	case record.Chart == nil || record.Chart.Metadata == nil:
 		a.refuse("its record has no chart")
 		return
+	case im.skipsRelease(a, record.Chart.Metadata.Name):
+		return
 	case status != release.StatusDeployed:
 		a.refuse("revision %d is %s; repair it with helm", record.Version, status)
 	}

@@ -72,12 +72,15 @@ func (im *importer) discover(ctx context.Context, stdin io.Reader) (apps []*app,
 		a.checkVariables(a.variables, a.rendered...)
 		im.noteFluxOperator(a)
 		a.omitGitOpsObjects()
+		im.omitOldTool(a)
 		a.carryHookTimeout()
 		a.combineSources()
 		im.applyProject(a)
 		if a.kind == kindHelmRelease && !a.undeployed {
 			im.convertHelmRelease(a)
 		}
+
+		im.noteConstants(a)
 		im.checkReady(ctx, a)
 	}
 	if im.live == nil {

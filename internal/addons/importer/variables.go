@@ -35,6 +35,8 @@ type variables struct {
 	// resolving is true while resolve runs. A Kustomization may deploy the ConfigMap or Secret that holds its own
 	// variables. Without this flag, substituting variables in that object would call resolve again, forever.
 	resolving bool
+	// revealsSecrets has resolve return the values of Secrets too. The result must not reach a definition.
+	revealsSecrets bool
 }
 
 // substituted returns o after substituting the variables of the app that deploys it. Objects from the cluster are
@@ -111,7 +113,8 @@ func (v *variables) resolve() (known map[string]string, missing []ref) {
 			continue
 		}
 		for name, value := range dataOf(v.im.substituted(o)) {
-			if known[name] = strings.ReplaceAll(value, "\n", ""); source.kind == kindSecret {
+			known[name] = strings.ReplaceAll(value, "\n", "")
+			if source.kind == kindSecret && !v.revealsSecrets {
 				known[name] = unresolved + name
 			}
 		}
