@@ -1,0 +1,4 @@
+apiVersion: certs.example/v1
+kind: Certificate
+metadata: {name: site, namespace: edge}
+spec: {secretName: site}
