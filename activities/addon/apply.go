@@ -62,7 +62,7 @@ func (a *Activities) Apply(ctx context.Context, in wire.AddonApplyInput) (wire.A
 	case err != nil:
 		f := failureOf(err, p.secrets, attempt(ctx))
 		out.Moved, out.Failed = f.moved, f.failed
-		out.Missing = missingOf(err)
+		out.Missing = missingOf(p.addon, err)
 
 		return out, f.retry
 	case in.Part == wire.PartEarly:

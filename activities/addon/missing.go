@@ -5,17 +5,21 @@ import (
 	"errors"
 
 	"example.com/fairlead/activities/addon/internal/missing"
-	"example.com/fairlead/activities/addon/manifest"
 	"example.com/fairlead/activities/addon/plan"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/account"
 )
 
-// This file retries an add-on as soon as a kind or a Namespace that it lacks appears.
+// This file retries an add-on as soon as a kind, a Namespace or an input that it lacks appears.
 
-// missingOf returns the kinds and Namespaces whose absence is the only cause of err, or "".
-func missingOf(err error) string {
-	failed, _ := errors.AsType[plan.Errors](err)
+// missingOf returns the kinds and objects whose absence is the only cause of err, or "".
+func missingOf(o *addons.Addon, err error) string {
+	failed, planned := errors.AsType[plan.Errors](err)
+
+	// In a new cluster, another add-on may provide a ConfigMap or Secret. Later, someone has probably deleted it.
+	if !planned && !o.Status.Adopted {
+		return missing.Join([]string{missing.Of(err)})
+	}
 
 	entries := make([]string, len(failed))
 	for i, one := range failed {
@@ -47,16 +51,14 @@ func (a *Activities) checkMissing(ctx context.Context, all []addons.Addon) (due 
 
 // exists returns false after an error, which leaves the add-on to the next check or its backoff.
 func (a *Activities) exists(ctx context.Context, entry string) bool {
-	kind, namespace := missing.Parse(entry)
+	kind, object := missing.Parse(entry)
 	if kind != nil {
 		_, err := a.Look.Cluster.Mapper.RESTMapping(kind.GroupKind(), kind.Version)
 
 		return err == nil
 	}
 
-	id := manifest.ID{Name: namespace}
-	id.Kind = "Namespace"
-	live, _ := a.Look.Metadata(account.Unconfined(ctx), id)
+	live, _ := a.Look.Metadata(account.Unconfined(ctx), object)
 
 	return live.UID != ""
 }

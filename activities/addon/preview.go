@@ -37,7 +37,7 @@ func (a *Activities) Preview(ctx context.Context, in wire.AddonPreviewInput) (wi
 
 	observed, err := a.observe(ctx, o, in.Pinned)
 	if err != nil {
-		return wire.AddonPreview{}, unplanned.WithMissing(unplanned.Retain(err, permanentIfRefusal(o, classify(err))), missingOf(err))
+		return wire.AddonPreview{}, unplanned.WithMissing(unplanned.Retain(err, permanentIfRefusal(o, classify(err))), missingOf(o, err))
 	}
 	out := previewOf(observed)
 	if observed.ToDo() {

@@ -59,7 +59,8 @@ func (a *Activities) VerifyUpgrade(ctx context.Context, in wire.AddonVerifyInput
 		return wire.AddonHealth{}, err
 	}
 
-	v := &verification{Activities: a, in: in, inventory: inventory, changed: changed, secrets: secrets, timeout: o.Spec.RollbackAfter(), report: report, unhealthyAt: a.Now(), heldAt: a.Now()}
+	v := &verification{Activities: a, in: in, inventory: inventory, changed: changed, secrets: secrets, timeout: o.Spec.RollbackAfter(), report: report, unhealthyAt: a.Now()}
+	v.heldAt = v.unhealthyAt
 	err = wait.PollUntilContextCancel(health.ForCompletion(ctx, changed), verifyEvery, true, v.poll)
 	out := healthOf(v.state)
 
@@ -165,10 +166,10 @@ func (v *verification) settleAdvisory() (changed bool) {
 	}
 
 	if !v.state.Advisory {
-		v.heldAt = v.Now()
+		v.heldAt = v.unhealthyAt
 	}
 
-	stable := v.in.Shown.Advisory || !hasWorkloads(v.inventory) || v.Now().Sub(v.heldAt) >= stableFor
+	stable := v.in.Shown.Advisory || !hasWorkloads(v.inventory) || v.unhealthyAt.Sub(v.heldAt) >= stableFor
 	v.state.Advisory = v.state.Advisory && stable
 
 	return v.state.Advisory != v.in.Shown.Advisory

@@ -77,8 +77,12 @@ func retriesWhenPrerequisitesAppear(e env) {
 	namespace := e.name + "-target"
 	spec := e.filesSpec(map[string]string{"a.yaml": e.widget("name: a", "a")})
 	spec.Namespace = namespace
+	spec.Substitute = &addons.Substitute{From: []addons.VariablesSource{{ConfigMapRef: &addons.DataRef{Namespace: e.name, Name: "settings"}}}}
 
 	e.create(spec)
+	e.awaitMissing("configmap/" + e.name + "/settings")
+
+	e.kubectl("create", "configmap", "settings")
 	e.contains(e.awaitMissing("Widget.v1."+e.name+".test").Message, "SkipDryRunOnMissingResource=true")
 
 	e.applyCRD(e.widgetCRD(anySchema))

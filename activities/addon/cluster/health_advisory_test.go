@@ -8,6 +8,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 
@@ -75,7 +76,7 @@ spec: {versions: [{name: v1, schema: {openAPIV3Schema: {properties: {status: {pr
 
 	live.SetCreationTimestamp(metav1.Now())
 	owned := []health.Owned{{ID: manifest.IDOf(live), Changed: time.Now().Unix()}}
-	reader := fake.NewClientBuilder().WithObjects(live, crd).Build()
+	reader := fake.NewClientBuilder().WithScheme(runtime.NewScheme()).WithObjects(live, crd).Build()
 
 	mapper := meta.NewDefaultRESTMapper([]schema.GroupVersion{live.GroupVersionKind().GroupVersion()})
 	mapper.Add(live.GroupVersionKind(), meta.RESTScopeNamespace)

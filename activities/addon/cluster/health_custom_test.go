@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"k8s.io/apimachinery/pkg/api/meta"
+	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 
@@ -86,7 +87,10 @@ func TestRulesThatAnEarlierReleaseLackedStartNothing(t *testing.T) {
 		ctx := account.With(t.Context(), &addons.Addon{Status: addons.AddonStatus{Adopted: true, Operation: c.operation}})
 		ctx = health.ForUpgrade(ctx, map[manifest.ID]bool{id: c.changed})
 
-		got, err := health.Check(ctx, fake.NewClientBuilder().WithObjects(live, object(t, class)).Build(), mapper, []health.Owned{{ID: id}})
+		// A fake client adds its kinds to its scheme. In the default one, they would count as built in for other tests.
+		reader := fake.NewClientBuilder().WithScheme(runtime.NewScheme()).WithObjects(live, object(t, class)).Build()
+
+		got, err := health.Check(ctx, reader, mapper, []health.Owned{{ID: id}})
 		if err != nil || got.Status != c.want {
 			t.Errorf("%s: health = %+v, %v; want %s", name, got, err, c.want)
 		}

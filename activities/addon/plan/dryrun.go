@@ -79,7 +79,7 @@ func (t *target) explainRejection(err error) error {
 		return fmt.Errorf("the cluster does not serve its kind any more: %w", err)
 	}
 	if apierrors.IsNotFound(err) && isAboutResource(err, "namespaces") {
-		return &missingError{entry: missing.Namespace(t.id.Namespace), err: fmt.Errorf("%w: set createNamespace, or create the namespace", err)}
+		return &missing.Error{Entry: missing.Object(namespaceKind.Kind, "", t.id.Namespace), Err: fmt.Errorf("%w: set createNamespace, or create the namespace", err)}
 	}
 	return fmt.Errorf("dry run: %w", err)
 }

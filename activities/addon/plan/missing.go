@@ -1,26 +1,16 @@
 package plan
 
 import (
-	"errors"
 	"fmt"
 
 	"example.com/fairlead/activities/addon/internal/annotations"
 	"example.com/fairlead/activities/addon/internal/missing"
 )
 
-// missingError is a failure that ends when a kind or a Namespace appears. entry names that as status.missing does.
-type missingError struct {
-	entry string
-	err   error
-}
-
-func (e *missingError) Error() string { return e.err.Error() }
-func (e *missingError) Unwrap() error { return e.err }
-
-// missingOf returns the entry of a missingError, or "". It omits an entry that contains a secret.
+// missingOf returns the entry of a *missing.Error, or "". It omits an entry that contains a secret.
 func (m masker) missingOf(err error) string {
-	if e, ok := errors.AsType[*missingError](err); ok && m.Text(e.entry) == e.entry {
-		return e.entry
+	if entry := missing.Of(err); m.Text(entry) == entry {
+		return entry
 	}
 
 	return ""
@@ -33,5 +23,5 @@ func (t *target) unserved(err error) error {
 		remedy = "it is applied when its kind is served"
 	}
 
-	return &missingError{entry: missing.Kind(t.GroupVersionKind()), err: fmt.Errorf("%w; %s", explainUnserved(err), remedy)}
+	return &missing.Error{Entry: missing.Kind(t.GroupVersionKind()), Err: fmt.Errorf("%w; %s", explainUnserved(err), remedy)}
 }

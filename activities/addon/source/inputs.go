@@ -15,6 +15,7 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"example.com/fairlead/activities/addon/internal/missing"
 	"example.com/fairlead/activities/addon/internal/sops"
 	"example.com/fairlead/activities/addon/internal/trial"
 	"example.com/fairlead/activities/addon/manifest"
@@ -107,8 +108,7 @@ func (e *missingError) Error() string { return e.what + ": " + e.remedy }
 func isMissing(err error) bool { return isAbsent(err) || isRefused(err) }
 
 func isAbsent(err error) bool {
-	var missing *missingError
-	return errors.As(err, &missing)
+	return errors.As(err, new(*missingError))
 }
 
 // dataReader returns a description of a Secret or ConfigMap for messages, and its entries. If the object does
@@ -261,7 +261,7 @@ func (s *Sources) readData(ctx context.Context, kind string, ref addons.DataRef,
 	}
 	switch {
 	case apierrors.IsNotFound(err) || err == nil && object.Object == nil:
-		return what, nil, &missingError{what + " does not exist", remedy}
+		return what, nil, &missing.Error{Entry: missing.Object(kind, key.Namespace, key.Name), Err: &missingError{what + " does not exist", remedy}}
 	case confined && apierrors.IsForbidden(err):
 		return what, nil, refusedError{fmt.Errorf("read %s: %w", what, err)}
 	case err != nil:

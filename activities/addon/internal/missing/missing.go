@@ -1,34 +1,62 @@
-// Package missing formats and parses the entries of an Addon's status.missing, which use kubectl's notation.
+// Package missing formats and parses the entries of an Addon's status.missing.
 package missing
 
 import (
+	"errors"
+	"path"
 	"slices"
 	"strings"
 
 	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/client-go/tools/cache"
+
+	"example.com/fairlead/activities/addon/manifest"
 )
 
-const (
-	namespacePrefix = "namespace/"
-	// maxEntries and maxLength must match the CRD schema.
-	maxEntries, maxLength = 8, 128
-)
+// maxEntries and maxLength must match the CRD schema.
+const maxEntries, maxLength = 8, 128
+
+var objectKinds = map[string]string{"namespace": "Namespace", "configmap": "ConfigMap", "secret": "Secret"}
+
+// Error is a failure that ends when the kind or object in Entry appears.
+type Error struct {
+	Entry string
+	Err   error
+}
+
+func (e *Error) Error() string { return e.Err.Error() }
+func (e *Error) Unwrap() error { return e.Err }
+
+// Of returns the entry of an *Error, or "".
+func Of(err error) string {
+	if e, ok := errors.AsType[*Error](err); ok {
+		return e.Entry
+	}
+
+	return ""
+}
 
 // Kind returns the entry for a kind, such as Certificate.v1.cert-manager.io.
 func Kind(k schema.GroupVersionKind) string { return k.Kind + "." + k.Version + "." + k.Group }
 
-// Namespace returns the entry for a Namespace.
-func Namespace(name string) string { return namespacePrefix + name }
+// Object returns the entry for a Namespace, ConfigMap or Secret, such as namespace/shop or secret/shop/login.
+func Object(kind, namespace, name string) string {
+	return path.Join(strings.ToLower(kind), namespace, name)
+}
 
-// Parse returns the kind of an entry, or else its Namespace.
-func Parse(entry string) (kind *schema.GroupVersionKind, namespace string) {
-	if name, ok := strings.CutPrefix(entry, namespacePrefix); ok {
-		return nil, name
+// Parse returns the kind that an entry names, or else its object.
+func Parse(entry string) (kind *schema.GroupVersionKind, object manifest.ID) {
+	prefix, key, isObject := strings.Cut(entry, "/")
+	if !isObject {
+		kind, _ = schema.ParseKindArg(entry)
+
+		return kind, object
 	}
 
-	kind, _ = schema.ParseKindArg(entry)
+	object.Kind = objectKinds[prefix]
+	object.Namespace, object.Name, _ = cache.SplitMetaNamespaceKey(key) // a malformed key names no object
 
-	return kind, ""
+	return nil, object
 }
 
 // Join separates the first distinct entries with spaces. It returns "" if an entry is empty or malformed, because
