@@ -2,10 +2,12 @@ package look
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
 	"example.com/fairlead/activities/addon/cluster"
+	"example.com/fairlead/activities/addon/internal/missing"
 	"example.com/fairlead/activities/addon/kept"
 	"example.com/fairlead/activities/addon/manifest"
 	"example.com/fairlead/activities/addon/mask"
@@ -94,7 +96,14 @@ func (l *Look) ToDo() bool {
 // Look renders an add-on and plans its sync. During a rollback, it uses the stored render of the target revision
 // instead of rendering the source.
 func (l *Looker) Look(ctx context.Context, a *addons.Addon) (*Look, error) {
-	return l.look(ctx, a, l.desired)
+	out, err := l.look(ctx, a, l.desired)
+
+	// A kind may have appeared between the render and the plan.
+	if errors.Is(err, missing.ErrNoNamespace) || errors.Is(err, missing.ErrExtraNamespace) {
+		return l.look(ctx, a, l.desired)
+	}
+
+	return out, err
 }
 
 // chooser returns the render that the cluster should match.

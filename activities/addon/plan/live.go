@@ -16,6 +16,7 @@ import (
 	"sigs.k8s.io/structured-merge-diff/v6/fieldpath"
 
 	"example.com/fairlead/activities/addon/internal/annotations"
+	"example.com/fairlead/activities/addon/internal/missing"
 	"example.com/fairlead/activities/addon/manifest"
 	"example.com/fairlead/activities/addon/mask"
 )
@@ -127,7 +128,7 @@ func (s *session) checkDefinitions(ctx context.Context) error {
 		t := s.targets[i]
 		definition, ok := s.index.definition(t.id.GroupKind)
 		if t.unservedReason != "" && ok && serves(s.index.byID[definition].live, t.GroupVersionKind().Version) {
-			return ErrStale
+			return &missing.Error{Entry: missing.Kind(t.GroupVersionKind()), Err: ErrStale}
 		}
 		return nil
 	})
@@ -248,11 +249,11 @@ func (p Planner) resource(mapping *meta.RESTMapping, id manifest.ID) (dynamic.Re
 	all := p.Client.Resource(mapping.Resource)
 	switch {
 	case mapping.Scope.Name() == meta.RESTScopeNameRoot && id.Namespace != "":
-		return nil, fmt.Errorf("it is cluster-scoped and has the namespace %s: remove the namespace", id.Namespace)
+		return nil, fmt.Errorf("%w %s: remove the namespace", missing.ErrExtraNamespace, id.Namespace)
 	case mapping.Scope.Name() == meta.RESTScopeNameRoot:
 		return all, nil
 	case id.Namespace == "":
-		return nil, errors.New("it has no namespace")
+		return nil, missing.ErrNoNamespace
 	}
 	return all.Namespace(id.Namespace), nil
 }

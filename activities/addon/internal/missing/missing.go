@@ -18,6 +18,12 @@ const maxEntries, maxLength = 8, 128
 
 var objectKinds = map[string]string{"namespace": "Namespace", "configmap": "ConfigMap", "secret": "Secret"}
 
+// An object can get these errors if its kind was still missing when it was rendered, because its scope was then unknown.
+var (
+	ErrNoNamespace    = errors.New("it has no namespace")
+	ErrExtraNamespace = errors.New("it is cluster-scoped and has the namespace")
+)
+
 // Error is a failure that ends when the kind or object in Entry appears.
 type Error struct {
 	Entry string
