@@ -24,6 +24,11 @@ func (v *variables) restoreWritten(live, raw object) (restored []string) {
 		return nil
 	}
 
+	// Flux has replaced an undefined variable with nothing, but a strict definition would fail for it.
+	if known, _ := v.resolve(); v.spec.Strict && v.undefined(written, known) != "" {
+		return nil
+	}
+
 	substituted := (&variables{im: v.im, owner: v.owner, spec: v.spec, revealsSecrets: true}).apply(written)
 	spec, _ := raw.Object["spec"].(map[string]any)
 

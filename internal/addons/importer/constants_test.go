@@ -18,7 +18,7 @@ func TestAVariableIsRetainedOrNamed(t *testing.T) {
 	)
 
 	root := kustomizationText("root", "root", "postBuild: {substituteFrom: [{kind: ConfigMap, name: settings}, {kind: Secret, name: s}]}")
-	asFluxApplies := strings.NewReplacer("$$", "$", "${DOMAIN}", "old.example", "'${COUNT}'", "3", "${VERSION}", "2.0.0", "${KEY}", "canary", "${TIER:=free}", "free",
+	asFluxApplies := strings.NewReplacer("$$", "$", "${UNDEFINED}", "", "${DOMAIN}", "old.example", "'${COUNT}'", "3", "${VERSION}", "2.0.0", "${KEY}", "canary", "${TIER:=free}", "free",
 		"metadata: {", "metadata: {labels: {kustomize.toolkit.fluxcd.io/name: root, kustomize.toolkit.fluxcd.io/namespace: flux-system}, ")
 	running := func(written string) string {
 		return gitRemote + archived("root/a.yaml", written) + archived("saved.yaml", kubectlList(fluxSource, settings, secret, root, asFluxApplies.Replace(written)))
@@ -43,6 +43,10 @@ func TestAVariableIsRetainedOrNamed(t *testing.T) {
 		"a checkout that differs from the cluster": {
 			archive: running(values) + archived("root/a.yaml", strings.Replace(values, "web.$", "next.$", 1)), args: withCheckout,
 			has: []string{"host: web.old.example", "key: ${KEY}", "${COUNT}, ${DOMAIN}, ${TIER}, from spec.values"}, lacks: []string{"canary", "next."},
+		},
+		"an undefined variable": {
+			archive: running(releaseText("values: {host: 'web${UNDEFINED}.${DOMAIN}'}")), args: withCheckout,
+			has: []string{"host: web.old.example", "${UNDEFINED}, ${DOMAIN}, from spec.values"},
 		},
 		"no checkout": {
 			archive: running(values), args: "-f saved.yaml", has: []string{"if HelmRelease web/web has ${COUNT}, ${DOMAIN} in git"}, lacks: []string{"canary"},

@@ -15,9 +15,9 @@ const (
 
 	uninstallGuide = "docs/addons/migration.md#uninstall-the-old-tool"
 
-	// These kinds exclude the Namespace, and for Flux the ConfigMaps and Secrets, because definitions read those.
+	// These kinds exclude the Namespace, ConfigMaps and Secrets, because definitions read those.
 	fluxKinds = "Deployment|Service|ServiceAccount|NetworkPolicy|ResourceQuota|(Cluster)?Role(Binding)?"
-	argoKinds = fluxKinds + "|StatefulSet|Job|ConfigMap|Secret|PodDisruptionBudget|HorizontalPodAutoscaler"
+	argoKinds = fluxKinds + "|StatefulSet|Job|PodDisruptionBudget|HorizontalPodAutoscaler"
 	kindCRD   = "CustomResourceDefinition"
 )
 
@@ -46,7 +46,14 @@ var toolComponents = []struct {
 	{what: "Flux's image automation", target: addons.PatchTarget{Group: "image.toolkit.fluxcd.io"}},
 	{what: argoItself, target: addons.PatchTarget{
 		Kind: argoKinds,
-		Name: "(.*-)?argo-?cd-(application(set)?-controller|(commit-|dex-|repo-)?server|metrics|notifications|redis)(-.*)?|argocd-(.*-)?cm|argocd-secret",
+		Name: "(.*-)?argo-?cd-(application(set)?-controller|(commit-|dex-|repo-)?server|metrics|notifications-controller|redis(-.*)?)" +
+			"(-metrics|-network-policy|-hpa)?",
+	}},
+	// Only exact names count, because users name their tokens and dashboards after Argo CD's components.
+	{what: argoItself, target: addons.PatchTarget{
+		Kind: "ConfigMap|Secret",
+		Name: "argocd-((cmd-params|cmp|gpg-keys|notifications|rbac|ssh-known-hosts|styles|tls-certs)-)?cm|argocd-(notifications-)?secret|" +
+			"(.*-)?argo-?cd-redis-.*configmap",
 	}},
 	{what: argoItself, target: addons.PatchTarget{Kind: kindCRD, Name: `(applications|applicationsets|appprojects)\.argoproj\.io`}},
 	{what: argoItself, target: addons.PatchTarget{Group: groupArgo, Kind: "ArgoCD"}},

@@ -50,6 +50,9 @@ func TestOnlyTheUsersObjectsRemainBesideTheOldTool(t *testing.T) {
 {apiVersion: apps/v1, kind: Deployment, metadata: {name: flux-operator}}
 {apiVersion: apps/v1, kind: Deployment, metadata: {name: notification-controller}}
 {apiVersion: v1, kind: ConfigMap, metadata: {name: argocd-rbac-cm}}
+{apiVersion: v1, kind: ConfigMap, metadata: {name: grafana-argocd-metrics}}
+{apiVersion: v1, kind: Secret, metadata: {name: argocd-server-token}}
+{apiVersion: apps/v1, kind: Deployment, metadata: {name: argocd-server-backup}}
 {apiVersion: v1, kind: Secret, metadata: {name: repository, labels: {app.kubernetes.io/part-of: argocd}}}
 {apiVersion: apiextensions.k8s.io/v1, kind: CustomResourceDefinition, metadata: {name: appprojects.argoproj.io}}
 {apiVersion: apiextensions.k8s.io/v1, kind: CustomResourceDefinition, metadata: {name: rollouts.argoproj.io}}
@@ -65,8 +68,8 @@ func TestOnlyTheUsersObjectsRemainBesideTheOldTool(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			r := checkOut(t, gitRemote+files+archived("app.yaml", applicationText("self", "path: self")))
 			r.imports("-f", ".")
-			r.wantObjects("out/self.yaml", "CustomResourceDefinition/rollouts.argoproj.io", "Deployment/argo-server",
-				"Deployment/notification-controller", "Namespace/argocd", "Secret/repository")
+			r.wantObjects("out/self.yaml", "ConfigMap/grafana-argocd-metrics", "CustomResourceDefinition/rollouts.argoproj.io", "Deployment/argo-server",
+				"Deployment/argocd-server-backup", "Deployment/notification-controller", "Namespace/argocd", "Secret/argocd-server-token", "Secret/repository")
 		})
 	}
 }
