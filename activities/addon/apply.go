@@ -43,6 +43,12 @@ func (a *Activities) Apply(ctx context.Context, in wire.AddonApplyInput) (wire.A
 	ctx = created.Collect(account.With(ctx, p.addon))
 	objects, before := p.part(in.Part)
 	applier := &apply.Applier{Planner: a.Look.Planner(), Progress: report, Installs: p.addon.Status.Sync.Lifecycle == wire.LifecycleInstall}
+
+	// A failure rolls such an upgrade back, so a generated kind gets as much time as the upgrade's health does.
+	if p.addon.Status.Sync.Lifecycle == wire.LifecycleUpgrade {
+		applier.ServedWithin = p.addon.Spec.RollbackAfter()
+	}
+
 	out := wire.AddonApplied{Defined: p.changesCRDs(objects)}
 	done, err := a.execute(ctx, applier, p, objects, in.Part)
 	// On the way back to an earlier release, an object that fails must not keep the others at the bad one.

@@ -41,10 +41,11 @@ func TestAMissingPrerequisiteNotifiesOnlyIfItLasts(t *testing.T) {
 		"another failure":          {other: addons.PhaseSyncing},
 		"in a cluster at rest":     {missing: []string{"namespace/shop"}, other: addons.PhaseSynced, want: 2 * time.Minute},
 		"while another installs":   {missing: []string{"namespace/shop"}, other: addons.PhaseSyncing, want: 15 * time.Minute},
+		"during an outage":         {missing: []string{"namespace/shop"}, health: &addons.Health{Status: addons.HealthDegraded}, other: addons.PhaseSyncing},
 		"deleted with its objects": {missing: []string{"namespace/shop"}, health: &addons.Health{Status: addons.HealthMissing}, other: addons.PhaseSyncing},
 	} {
 		findings := observe(t,
-			&addons.Addon{ObjectMeta: metav1.ObjectMeta{Name: "shop"}, Status: addons.AddonStatus{Phase: addons.PhaseError, Missing: c.missing, Health: c.health}},
+			&addons.Addon{ObjectMeta: metav1.ObjectMeta{Name: "shop"}, Status: addons.AddonStatus{Phase: addons.PhaseError, Adopted: true, Missing: c.missing, Health: c.health}},
 			&addons.Addon{ObjectMeta: metav1.ObjectMeta{Name: "other", CreationTimestamp: ago(5)}, Status: addons.AddonStatus{Phase: c.other}},
 		).Findings[attention.Subject{Kind: attention.KindAddon, Name: "shop"}]
 

@@ -17,6 +17,7 @@ import (
 const (
 	plainChart     = "{apiVersion: v2, name: plain, version: 1.0.0}"
 	plainConfigMap = "{apiVersion: v1, kind: ConfigMap, metadata: {name: plain}}"
+	skipsDryRun    = "name: a, annotations: {argocd.argoproj.io/sync-options: SkipDryRunOnMissingResource=true}"
 	anySchema      = "{type: object, x-kubernetes-preserve-unknown-fields: true}"
 )
 
@@ -28,6 +29,7 @@ func TestPrerequisites(t *testing.T) {
 		"bundled-crd":       takesOverBundledCRD,
 		"generated-chart":   func(e env) { followsGeneratedKind(e, map[string]string{"Chart.yaml": plainChart}, "templates/a.yaml") },
 		"generated-folder":  func(e env) { followsGeneratedKind(e, map[string]string{}, "a.yaml") },
+		"generated-never":   rollsBackWithoutGeneratedKind,
 		"guess-in-install":  releasesDependentsOfInstall,
 		"guess-in-upgrade":  releasesDependentsOfUpgrade,
 		"hook-namespace":    installsIntoHookNamespace,
@@ -97,9 +99,7 @@ func retriesWhenPrerequisitesAppear(e env) {
 
 // followsGeneratedKind uses an object without a namespace, whose scope is unknown until its kind is served.
 func followsGeneratedKind(e env, files map[string]string, name string) {
-	const metadata = "name: a, annotations: {argocd.argoproj.io/sync-options: SkipDryRunOnMissingResource=true}"
-
-	files[name] = plainConfigMap + "\n---\n" + e.widget(metadata, "a")
+	files[name] = plainConfigMap + "\n---\n" + e.widget(skipsDryRun, "a")
 	e.create(e.filesSpec(files))
 
 	if s := e.awaitMissing("Widget.v1." + e.name + ".test"); s.Plan.Create != 2 || s.Plan.Unverified != 1 {
@@ -114,6 +114,16 @@ func followsGeneratedKind(e env, files map[string]string, name string) {
 	if s := e.refresh(addons.PhaseSynced); s.ObjectsTotal != 2 || s.Warning != "" {
 		e.Errorf("%d objects with the warning %q, want 2 and none", s.ObjectsTotal, s.Warning)
 	}
+}
+
+func rollsBackWithoutGeneratedKind(e env) {
+	optional := "{{ if .Values.widget }}" + e.widget(skipsDryRun, "a") + "{{ end }}"
+	spec := e.filesSpec(map[string]string{"Chart.yaml": plainChart, "templates/a.yaml": plainConfigMap, "templates/b.yaml": optional})
+	spec.Remediation = &addons.Remediation{Rollback: true, Timeout: "10s"}
+	e.install(spec)
+
+	e.must(e.client.Patch(e.Context(), e.addon(), mergePatch(`{"spec":{"values":"widget: true"}}`)))
+	e.contains(e.awaitPhase(addons.PhaseOutOfSync).Message, "rolled back to revision 1", "does not serve its kind")
 }
 
 func takesOverBundledCRD(e env) {

@@ -99,7 +99,7 @@ func (o *execution) applyPart(ctx workflow.Context, part string) (wire.AddonAppl
 	case applied.Moved != "":
 		err = o.replan(ctx, joined(applied.Moved, applied.Failed))
 	case applied.Failed != "":
-		err = &stepError{message: applied.Failed, inconclusive: applied.Missing != "", change: wire.AddonChange{Missing: applied.Missing}}
+		err = &stepError{message: applied.Failed, change: wire.AddonChange{Missing: applied.Missing}}
 	}
 
 	return applied, err

@@ -40,6 +40,8 @@ type Applier struct {
 	Progress func(string)
 	// GoneWithin is the timeout for a deletion to complete. Zero means 2 minutes.
 	GoneWithin time.Duration
+	// ServedWithin extends the wait for the kinds of deferred objects.
+	ServedWithin time.Duration
 	// Installs is set during an install, in which Helm continues after a failed creation too.
 	Installs bool
 }

@@ -21,6 +21,8 @@ const (
 	// generatedGrace is how long a sync waits for a kind that a controller generates. After that, the attempt fails, and
 	// the sync is retried when the kind is served.
 	generatedGrace = 10 * time.Second
+	// maxGeneratedGrace ends the wait well before the apply itself times out.
+	maxGeneratedGrace = 30 * time.Minute
 )
 
 // stagesOf is manifest.Stages with a last stage for the objects whose kind another object may generate.
@@ -57,7 +59,7 @@ func (a *Applier) awaitKinds(ctx context.Context, objects, applied []manifest.Ob
 		}
 	}
 
-	_ = a.waitServed(ctx, generated, generatedGrace) // each write reports its own missing kind
+	_ = a.waitServed(ctx, generated, min(max(a.ServedWithin, generatedGrace), maxGeneratedGrace)) // each write reports its own missing kind
 
 	if len(unserved) == 0 {
 		return nil

@@ -21,7 +21,8 @@ import (
 
 const (
 	// pollInterval is the interval between checks while waiting.
-	pollInterval = 250 * time.Millisecond
+	pollInterval     = 250 * time.Millisecond
+	slowPollInterval = 3 * time.Second
 	// servedTimeout is how long the API server may take to serve a new kind.
 	servedTimeout = time.Minute
 	// minDeletionWait is the minimum wait for one deletion. Objects that are deleted together share one deadline.
@@ -53,8 +54,16 @@ func (a *Applier) waitServed(ctx context.Context, kinds []schema.GroupVersionKin
 	if len(kinds) == 0 {
 		return nil
 	}
+
 	var missing error
-	err := wait.PollUntilContextTimeout(ctx, pollInterval, timeout, true, func(context.Context) (bool, error) {
+
+	// Each check repeats API discovery, so a long wait checks less often.
+	interval := pollInterval
+	if timeout > servedTimeout {
+		interval = slowPollInterval
+	}
+
+	err := wait.PollUntilContextTimeout(ctx, interval, timeout, true, func(context.Context) (bool, error) {
 		meta.MaybeResetRESTMapper(a.Mapper)
 		for _, k := range kinds {
 			switch _, missing = a.Mapper.RESTMapping(k.GroupKind(), k.Version); {

@@ -1,6 +1,7 @@
 package cluster_test
 
 import (
+	"context"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -33,15 +34,19 @@ func TestHowLongAVerdictHoldsDependents(t *testing.T) {
 	}}
 
 	for name, c := range map[string]struct {
-		live   string
-		checks []addons.HealthCheck
-		want   time.Duration
+		live    string
+		checks  []addons.HealthCheck
+		upgrade bool
+		want    time.Duration
 	}{
 		"a route without a Gateway":        {live: route, want: 30 * time.Second},
 		"a refused route":                  {live: route + "status: {parents: [{conditions: [{type: Accepted, status: 'False'}]}]}", want: 30 * time.Second},
 		"a route with a health check":      {live: route + "status: {parents: []}", checks: strict, want: always},
 		"a route that passes that check":   {live: route + "status: {parents: [{conditions: [{type: Accepted, status: 'True'}]}]}", checks: strict},
 		"an inferred failure":              {live: database + "status: {phase: Failed}", want: 30 * time.Second},
+		"a failure that is not observed":   {live: database + "status: {phase: Failed, observedGeneration: 1}", want: 30 * time.Second},
+		"an upgrade's untaken route":       {live: route, upgrade: true, want: 30 * time.Second},
+		"a refusal that will roll back":    {live: route + "status: {parents: [{conditions: [{type: Accepted, status: 'False'}]}]}", upgrade: true, want: always},
 		"inferred progress":                {live: database + "status: {phase: Creating}", want: 10 * time.Minute},
 		"a failure with a Ready condition": {live: database + "status: {phase: Failed, conditions: [{type: Ready, status: 'False'}]}", want: always},
 		"a Stalled condition":              {live: database + "status: {conditions: [{type: Stalled, status: 'True'}]}", want: always},
@@ -50,7 +55,14 @@ func TestHowLongAVerdictHoldsDependents(t *testing.T) {
 		"a kind without conditions":        {live: "apiVersion: example.com/v1\nkind: Rule\n"},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			holds := holdsDependents(t, object(t, c.live+"\nmetadata: {name: shop, namespace: shop}"), c.checks)
+			live := object(t, c.live+"\nmetadata: {name: shop, namespace: shop, generation: 2}")
+
+			ctx := account.With(t.Context(), &addons.Addon{Spec: addons.AddonSpec{HealthChecks: c.checks}})
+			if c.upgrade {
+				ctx = health.ForCompletion(ctx, map[manifest.ID]bool{manifest.IDOf(live): true})
+			}
+
+			holds := holdsDependents(ctx, t, live)
 			start := time.Now()
 
 			for holds() && time.Since(start) < always {
@@ -65,7 +77,7 @@ func TestHowLongAVerdictHoldsDependents(t *testing.T) {
 }
 
 // holdsDependents returns a check of an object that a sync has created just now.
-func holdsDependents(t *testing.T, live *unstructured.Unstructured, checks []addons.HealthCheck) func() bool {
+func holdsDependents(ctx context.Context, t *testing.T, live *unstructured.Unstructured) func() bool {
 	t.Helper()
 
 	crd := object(t, `
@@ -82,7 +94,7 @@ spec: {versions: [{name: v1, schema: {openAPIV3Schema: {properties: {status: {pr
 	mapper.Add(live.GroupVersionKind(), meta.RESTScopeNamespace)
 
 	return func() bool {
-		got, err := health.Check(account.With(t.Context(), &addons.Addon{Spec: addons.AddonSpec{HealthChecks: checks}}), reader, mapper, owned)
+		got, err := health.Check(ctx, reader, mapper, owned)
 		if err != nil {
 			t.Fatal(err)
 		}

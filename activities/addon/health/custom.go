@@ -52,12 +52,16 @@ func infer(live *unstructured.Unstructured, withProgress bool) (v Verdict, assum
 }
 
 // isGuess reports whether v is a verdict on a route, or a failure that no field with a specified meaning supports.
-func isGuess(live *unstructured.Unstructured, v Verdict) bool {
-	if isRoute(live) {
-		return live.GetDeletionTimestamp() == nil
+func isGuess(ctx context.Context, live *unstructured.Unstructured, v Verdict) bool {
+	failed := v.Status == addons.HealthDegraded
+	if !isRoute(live) {
+		return failed && stated(asObserved(live)).Status == addons.HealthHealthy
 	}
 
-	return v.Status == addons.HealthDegraded && stated(live).Status == addons.HealthHealthy
+	// A refusal that counts against an upgrade rolls it back, and dependents must not get ahead of that.
+	rollsBack := failed && ctx.Value(upgradeKey{}) != nil
+
+	return !rollsBack && live.GetDeletionTimestamp() == nil
 }
 
 // isCustom reports whether live is a custom resource.

@@ -80,7 +80,7 @@ func byRules(ctx context.Context, reader client.Reader, k kindMapping, o Owned, 
 	id := o.ID
 	f := finding{id: id, selector: workload.Selector(live)}
 	f.Verdict, f.assumed = judgeOwned(ctx, o, live)
-	f.advisory = isGuess(live, f.Verdict) && !inferred.IsFresh(o.Changed)
+	f.advisory = isGuess(ctx, live, f.Verdict) && !inferred.IsFresh(o.Changed)
 	_, isWorkload := capacityOf(live)
 	silent := f.Status == addons.HealthHealthy && f.assumed
 

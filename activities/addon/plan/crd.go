@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	apiextensions "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -14,8 +15,12 @@ import (
 	"k8s.io/utils/ptr"
 
 	"example.com/fairlead/activities/addon/manifest"
+	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/pkg/text"
 )
+
+// bootstrapPeriod is how long a new cluster may take to install its add-ons.
+const bootstrapPeriod = time.Hour
 
 // crdApprovalReason returns a message if a change to a CRD needs approval, because it drops fields or versions
 // while custom resources exist. The API server discards dropped fields at each object's next write. For other
@@ -38,13 +43,31 @@ func (s *session) crdApprovalReason(ctx context.Context, t *target, planned map[
 	if len(dropped) == 0 || len(served) == 0 {
 		return "", nil
 	}
+
+	what := text.Head(strings.Join(dropped, ", "), maxReason, "…")
+
 	// If the list fails, as with a broken conversion webhook, assume that custom resources exist.
 	resource := schema.GroupVersionResource{Group: before.Spec.Group, Version: served[0].Name, Resource: before.Spec.Names.Plural}
 	if list, err := s.Client.Resource(resource).List(ctx, metav1.ListOptions{Limit: 1}); err == nil && len(list.Items) == 0 {
+		return s.takeoverApprovalReason(ctx, t, what)
+	}
+
+	return fmt.Sprintf("the change drops %s while %s objects exist, which can lose their data", what, before.Spec.Names.Kind), ctx.Err()
+}
+
+// takeoverApprovalReason protects a CRD without objects that another add-on's chart has shipped for some time. In a new
+// cluster, the chart has only won a race, and the other order would give the same CRD without an approval.
+func (s *session) takeoverApprovalReason(ctx context.Context, t *target, dropped string) (string, error) {
+	owner := t.live.GetLabels()[addons.LabelAddon]
+	if owner == "" || owner == s.Addon || time.Since(t.live.GetCreationTimestamp().Time) < bootstrapPeriod {
 		return "", nil
 	}
-	what := text.Head(strings.Join(dropped, ", "), maxReason, "…")
-	return fmt.Sprintf("the change drops %s while %s objects exist, which can lose their data", what, before.Spec.Names.Kind), ctx.Err()
+
+	if hold, err := s.hold(ctx, owner, t); hold != Bundled {
+		return "", err
+	}
+
+	return fmt.Sprintf("the change drops %s, which the chart of the add-on %s has installed", dropped, owner), nil
 }
 
 // droppedByStorageChange lists the stored fields that a new storage version lacks. Without a conversion

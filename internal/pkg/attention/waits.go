@@ -49,7 +49,7 @@ func (all addonsByName) observeWaits(seen Observation, now time.Time) {
 		seen.Add(Subject{Kind: KindAddon, Name: cmp.Or(all[root], first).Name}, Finding{
 			Type: DependentsWaiting, Title: "Add-ons waiting", Active: true, Warning: true, Silent: true,
 			Message: fmt.Sprintf("%s behind %s (%s); %s", count, root, text.Head(strings.Join(waiting, ", "), maxNames, "…"), cause),
-			Since:   notReadySince(first.Status.Conditions), Remedy: remedy,
+			Since:   notReadySince(first.Status.Conditions), Retry: "when " + root + " is ready", Remedy: remedy,
 		})
 	}
 }
@@ -114,5 +114,8 @@ func (all addonsByName) missingGrace(now time.Time) time.Duration {
 func awaitsPrerequisite(s *addons.AddonStatus) bool {
 	lostObjects := s.Health != nil && (s.Health.Status == addons.HealthMissing || s.Health.Status == addons.HealthUnknown)
 
-	return len(s.Missing) > 0 && !lostObjects
+	// An add-on in Error has no finding for its health.
+	down := s.Adopted && s.Health != nil && s.Health.Status == addons.HealthDegraded
+
+	return len(s.Missing) > 0 && !lostObjects && !down
 }
