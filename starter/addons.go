@@ -3,6 +3,7 @@ package starter
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -51,6 +52,8 @@ func addonKind(s *Signaller) kind[*addons.Addon] {
 		observed:  func(a *addons.Addon) string { return a.Status.ObservedInputs },
 		changed:   func(ctx context.Context, k key) error { return s.AddonChanged(ctx, k.addon()) },
 		gone:      func(ctx context.Context, k key) error { return s.AddonGone(ctx, k.addon()) },
+
+		lacksFinalizer: func(a *addons.Addon) bool { return !slices.Contains(a.Finalizers, addons.Finalizer) },
 	}
 }
 

@@ -16,7 +16,7 @@ import (
 func (w *world) createAddon(name string, change ...func(*addons.Addon)) *addons.Addon {
 	w.t.Helper()
 	a := &addons.Addon{
-		ObjectMeta: metav1.ObjectMeta{Name: name},
+		ObjectMeta: metav1.ObjectMeta{Name: name, Finalizers: []string{addons.Finalizer}},
 		Spec:       addons.AddonSpec{Namespace: w.namespace, Source: addons.AddonSource{Git: &addons.GitSource{Repo: "a/b", Path: "web"}}},
 	}
 	for _, c := range change {
@@ -127,8 +127,15 @@ func TestStarterSignalsAddons(t *testing.T) {
 		if err := w.client.Delete(t.Context(), base); err != nil {
 			t.Fatal(err)
 		}
-		w.awaitSignals("the dependency is gone", user, 4)
-		w.awaitSignals("the deleted add-on is signalled", base, 2)
+		w.awaitSignals("the dependency is being deleted", user, 4)
+		w.awaitSignals("the deletion is signalled", base, 2)
+
+		if err := w.client.Patch(t.Context(), base, client.RawPatch("application/merge-patch+json", []byte(`{"metadata":{"finalizers":null}}`))); err != nil {
+			t.Fatal(err)
+		}
+
+		w.awaitSignals("the dependency is gone", user, 5)
+		w.awaitSignals("the deleted add-on is signalled", base, 3)
 	})
 	t.Run("a deletion held only by foreign finalizers signals a running workflow but starts none", func(t *testing.T) {
 		held := w.createAddon("starter-held", func(a *addons.Addon) { a.Finalizers = []string{"example.com/hold"} })

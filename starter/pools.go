@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"go.temporal.io/sdk/temporal"
@@ -107,6 +108,8 @@ func poolKind(s *Signaller) kind[*crawl.ProxyPool] {
 		gone: func(ctx context.Context, k key) error {
 			return s.signalIfRunning(ctx, poolWorkflow(k), wire.SignalChanged)
 		},
+
+		lacksFinalizer: func(p *crawl.ProxyPool) bool { return !slices.Contains(p.Finalizers, crawl.PoolFinalizer) },
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -71,6 +72,10 @@ func proxyKind(s *Signaller) kind[*crawl.Proxy] {
 		observed:  func(p *crawl.Proxy) string { return p.Status.ObservedInputs },
 		changed:   func(ctx context.Context, k key) error { return s.Changed(ctx, k.proxy()) },
 		gone:      func(ctx context.Context, k key) error { return s.Gone(ctx, k.proxy()) },
+
+		lacksFinalizer: func(p *crawl.Proxy) bool {
+			return p.Spec.Mode == crawl.ModeManaged && !slices.Contains(p.Finalizers, crawl.Finalizer)
+		},
 	}
 }
 

@@ -47,6 +47,8 @@ type kind[O object] struct {
 	// workflow last wrote to the status.
 	inputs   func(ctx context.Context, cache client.Reader, o O) (string, error)
 	observed func(O) string
+	// lacksFinalizer, if set, reports whether the workflow's next claim would add a finalizer.
+	lacksFinalizer func(O) bool
 	// resend is how long to wait for the status to reflect a signal before sending it again.
 	resend time.Duration
 	// The changed callback signals the workflow, and starts it if needed. The gone callback is used once the
@@ -103,6 +105,12 @@ func (w *watch[O]) Reconcile(ctx context.Context, k key) (reconcile.Result, erro
 	if err != nil {
 		return reconcile.Result{}, err
 	}
+
+	// The fingerprint omits finalizers. The resource version keeps an earlier signal from delaying this one.
+	if w.lostFinalizer(o) {
+		inputs += "/" + o.GetResourceVersion()
+	}
+
 	if inputs == w.observed(o) {
 		w.forget(k)
 		return reconcile.Result{}, nil
@@ -115,6 +123,11 @@ func (w *watch[O]) Reconcile(ctx context.Context, k key) (reconcile.Result, erro
 	}
 	w.remember(k, inputs)
 	return reconcile.Result{RequeueAfter: w.resend}, nil
+}
+
+// lostFinalizer reports whether the finalizer of a reconciled object was removed, as `kubectl replace` does.
+func (w *watch[O]) lostFinalizer(o O) bool {
+	return w.lacksFinalizer != nil && w.lacksFinalizer(o) && w.observed(o) != "" && o.GetDeletionTimestamp().IsZero()
 }
 
 // signalOnce wakes the workflow of an unreadable object, which reports the problem and then polls. No status will
