@@ -50,6 +50,8 @@ type Reader struct {
 	flights  fetch.Flights[string, *tree]
 	listings fetch.Flights[string, listing]
 	waits    ratelimit.Waits
+	// apiWaits are separate, so that a limit of a host's API delays no fetch.
+	apiWaits ratelimit.Waits
 
 	mu             sync.Mutex
 	cachedListings map[string]listing

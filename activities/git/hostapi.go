@@ -25,7 +25,7 @@ var movedStatuses = []int{http.StatusMovedPermanently, http.StatusTemporaryRedir
 
 // PostJSON posts to the API of the repository's host with the repository's credentials, and returns the status and the
 // start of the body. A password is sent as a token unless basic is true. If the host limits the rate of requests, the
-// result is an error and the time that the host gives, if any.
+// result is an error and the time that the host gives, if any. Until then, the Reader sends no API request for that account.
 func (r *Repo) PostJSON(ctx context.Context, to *url.URL, body []byte, basic bool) (status int, reply []byte, retryAt time.Time, err error) {
 	return r.CallAPI(ctx, http.MethodPost, to, body, basic)
 }
@@ -49,8 +49,10 @@ func (r *Repo) CallAPI(ctx context.Context, method string, to *url.URL, body []b
 		return 0, nil, retryAt, err
 	}
 
-	// The waits are not shared, so that a limit of the API delays no fetch.
-	resp, err := sendToAPI(ctx, ratelimit.Transport{Next: next, Waits: &ratelimit.Waits{}, Now: r.reader.Now}, method, to, body, c)
+	// A GitHub App is identified by its key, because its limit outlasts a token.
+	login := r.location.access.basic.Header() + r.location.access.app.key
+
+	resp, err := sendToAPI(ctx, ratelimit.Transport{Next: next, Waits: &r.reader.apiWaits, Login: login, Now: r.reader.Now}, method, to, body, c)
 	if limit, ok := errors.AsType[*ratelimit.Error](err); ok {
 		retryAt = limit.Until
 	}

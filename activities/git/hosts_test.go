@@ -146,3 +146,29 @@ func TestAPICallsFollowRedirectsOnlyOnTheirOrigin(t *testing.T) {
 		}
 	}
 }
+
+func TestAnAccountMakesNoAPICallUntilItsLimitEnds(t *testing.T) {
+	now := time.Unix(1_800_000_000, 0)
+	requests := 0
+	reader := &git.Reader{Dir: t.TempDir(), Now: func() time.Time { return now }, HTTP: inProcess(func(w http.ResponseWriter, _ *http.Request) {
+		requests++
+
+		w.Header().Set("Retry-After", "1800")
+		w.WriteHeader(http.StatusForbidden)
+	})}
+
+	for i, step := range []struct {
+		token string
+		after time.Duration
+		want  int
+	}{{"first", 0, 1}, {"first", 29 * time.Minute, 1}, {"second", 0, 2}, {"first", time.Minute, 3}} {
+		now = now.Add(step.after)
+		access, _ := git.AccessFromSecret(map[string][]byte{"token": []byte(step.token)})
+		repo, _ := reader.Open(t.Context(), "https://git.example/o/r", access)
+
+		_, _, retryAt, err := repo.GetJSON(t.Context(), &url.URL{Scheme: "https", Host: "git.example", Path: "/api"})
+		if requests != step.want || err == nil || !retryAt.After(now) {
+			t.Errorf("call %d: %d requests, retry at %s, error %v; want %d requests and a limit", i, requests, retryAt, err, step.want)
+		}
+	}
+}

@@ -69,6 +69,7 @@ type pullReply struct {
 	WebURL       string `json:"web_url"`
 	Description  string `json:"description"`
 	SquashCommit string `json:"squash_commit_sha"`
+	HeadCommit   string `json:"sha"`
 }
 
 // Create opens a pull request. It waits until the host sees the branch, or until ctx is done.
@@ -183,7 +184,9 @@ func (r pullReply) pullRequest() PullRequest {
 		Open: r.State == "open" || r.State == "opened",
 	}
 	if r.Merged || r.State == "merged" {
-		pr.Merged = strings.Fields(r.MergeCommit + " " + r.SquashCommit)
+		// GitLab's fast-forward merge creates no commit unless it squashes.
+		created := strings.TrimSpace(r.MergeCommit + " " + r.SquashCommit)
+		pr.Merged = strings.Fields(cmp.Or(created, r.HeadCommit))
 	}
 
 	return pr

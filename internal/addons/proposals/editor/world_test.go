@@ -61,6 +61,11 @@ var forges = map[string]forge{
 		`"state":"opened"`, `"state":"merged","merge_commit_sha":null,"squash_commit_sha":%q`, "scope api",
 		[]string{"POST /merge_requests [description source_branch target_branch title]", "GET /merge_requests/1 []", "PUT /merge_requests/1 [description]"},
 	},
+	"gitlab with fast-forward merges": {
+		"/api/v4/projects/o%2Fr", `{"id":99,"iid":%d,"web_url":"https://host.example/%[1]d","description":%s,%s}`,
+		`"state":"opened","sha":"head"`, `"state":"merged","merge_commit_sha":null,"squash_commit_sha":null,"sha":%q`, "scope api",
+		[]string{"POST /merge_requests [description source_branch target_branch title]", "GET /merge_requests/1 []", "PUT /merge_requests/1 [description]"},
+	},
 }
 
 // pull is a pull request on the forge. state holds fields of its reply.
