@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -94,11 +95,18 @@ func newPlan(ctx context.Context, c client.Reader, f *file) (*plan, error) {
 func (p *plan) skipUnreadable() {
 	p.create = slices.DeleteFunc(p.create, func(o *object) bool {
 		field := unreadable.Field(o)
-		if field != "" {
-			p.warn("%s is not restored, because its %s is malformed or out of range; create it again with a valid value", idOf(o), field)
+		if field == "" {
+			return false
 		}
 
-		return field != ""
+		p.warn("%s is not restored, because its %s is malformed or out of range; create it again with a valid value", idOf(o), field)
+
+		for _, instance := range instancesOf(o) {
+			p.warn("instance %v of %s (provider %v, place %v) becomes an orphan; a sweep deletes it later, unless --orphans is report or off",
+				instance["name"], idOf(o), instance["provider"], cmp.Or(instance["place"], "none"))
+		}
+
+		return true
 	})
 }
 

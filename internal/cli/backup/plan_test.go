@@ -46,13 +46,18 @@ func TestEveryReferenceInTheCRDsHasAKnownName(t *testing.T) {
 
 func TestUnreadableObjectIsSkippedAndNamed(t *testing.T) {
 	p := &plan{create: parse(t,
-		`{apiVersion: crawl.example.com/v1alpha1, kind: Proxy, metadata: {namespace: ns, name: typo}, spec: {kvm: {memoryMiB: 4294967296}}}`,
+		`{apiVersion: crawl.example.com/v1alpha1, kind: Proxy, metadata: {namespace: ns, name: typo}, spec: {kvm: {memoryMiB: 4294967296}},
+  status: {instances: [{provider: lab, place: host-1, name: proxy-abc}]}}`,
 		`{apiVersion: crawl.example.com/v1alpha1, kind: Proxy, metadata: {namespace: ns, name: good}, spec: {kvm: {memoryMiB: 4096}}}`,
 	)}
 	p.skipUnreadable()
 
 	if len(p.create) != 1 || !strings.Contains(fmt.Sprint(p.warnings), "Proxy ns/typo is not restored, because its spec.kvm.memoryMiB") {
 		t.Errorf("create = %v, warnings = %q; want one Proxy, and a warning about the other", p.create, p.warnings)
+	}
+
+	if want := "instance proxy-abc of Proxy ns/typo (provider lab, place host-1) becomes an orphan"; !strings.Contains(fmt.Sprint(p.warnings), want) {
+		t.Errorf("warnings = %q, want %q", p.warnings, want)
 	}
 }
 
