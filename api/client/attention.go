@@ -22,7 +22,7 @@ type Attention struct {
 	Type     string `json:"type"`
 	Severity string `json:"severity"`
 	Title    string `json:"title"`
-	// Kind is Addon, GitSync, ProxyPool, Proxy, Provider, Site, Component, Certificate, Token or Receiver.
+	// Kind is Addon, GitSync, ProxyPool, Proxy, Provider, Site, Component, Certificate, Token, Receiver or Workflow.
 	Kind      string    `json:"kind"`
 	Namespace string    `json:"namespace,omitempty"`
 	Name      string    `json:"name"`

@@ -1263,7 +1263,7 @@ components:
         type: {type: string, description: "The type of the notification, such as sync-failed."}
         severity: {enum: [Failure, Warning]}
         title: {type: string}
-        kind: {enum: [Addon, GitSync, ProxyPool, Proxy, Provider, Site, Component, Certificate, Token, Receiver]}
+        kind: {enum: [Addon, GitSync, ProxyPool, Proxy, Provider, Site, Component, Certificate, Token, Receiver, Workflow]}
         namespace: {type: string}
         name: {type: string}
         message: {type: string}

@@ -23,6 +23,7 @@ import (
 	apiclient "example.com/fairlead/api/client"
 	"example.com/fairlead/api/kube"
 	"example.com/fairlead/internal/pkg/settingstore"
+	"example.com/fairlead/internal/pkg/stalled"
 	"example.com/fairlead/internal/pkg/unreadable"
 	"example.com/fairlead/internal/pkg/watches"
 	"example.com/fairlead/internal/proxies/gateway"
@@ -35,6 +36,10 @@ type settings struct {
 	temporal        temporalclient.Client
 	temporalOptions conn.Options
 	log             *slog.Logger
+
+	// suspects is filled by the Temporal client, and temporalFlags select its namespace in the Temporal CLI.
+	suspects      *stalled.Suspects
+	temporalFlags string
 
 	// stateDir is set if all components run in this process. The API can then change their configuration.
 	stateDir string
@@ -77,7 +82,7 @@ type settings struct {
 }
 
 func defaultSettings() settings {
-	return settings{api: defaultAPISettings(), sweeps: defaultSweepSettings(), addons: defaultAddonSettings(), checkedGateway: new(string), gatewayOptions: &gateway.Options{}}
+	return settings{api: defaultAPISettings(), sweeps: defaultSweepSettings(), addons: defaultAddonSettings(), checkedGateway: new(string), gatewayOptions: &gateway.Options{}, suspects: &stalled.Suspects{}}
 }
 
 func (s *settings) addProvidersFile(f *pflag.FlagSet) {

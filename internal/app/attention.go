@@ -49,7 +49,7 @@ func shared[T any](maxAge time.Duration, read func(context.Context) T) func(cont
 }
 
 func (r *runner) observedObjects() attention.Objects {
-	o := attention.Objects{Live: r.live, Namespaces: r.manager.namespaces, GitBase: r.addons.gitBaseURL}
+	o := attention.Objects{Live: r.live, Namespaces: r.manager.namespaces, GitBase: r.addons.gitBaseURL, Stalled: r.stalledRecord(), TemporalFlags: r.temporalFlags}
 	if r.manager.managesAddons() {
 		o.Addons = r.mgr.GetClient()
 	}

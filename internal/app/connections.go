@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/pflag"
 	temporalclient "go.temporal.io/sdk/client"
 	"go.temporal.io/sdk/contrib/envconfig"
+	"google.golang.org/grpc"
 	"k8s.io/client-go/rest"
 	"sigs.k8s.io/controller-runtime/pkg/metrics"
 
@@ -74,6 +75,9 @@ func (c *connections) open(ctx context.Context, s *settings, connect dialler) (f
 		return nil, err
 	}
 
+	connection := &options.Base.ConnectionOptions
+	connection.DialOptions = append(connection.DialOptions, grpc.WithChainUnaryInterceptor(s.suspects.Intercept))
+
 	stopTracing, err := startTracing(ctx, "fairlead")
 	if err != nil {
 		return nil, err
@@ -87,6 +91,7 @@ func (c *connections) open(ctx context.Context, s *settings, connect dialler) (f
 	s.rest = traceKubernetes(s.rest)
 	s.temporal = temporal
 	s.temporalOptions = options
+	s.temporalFlags = c.cliFlags(s)
 
 	return func() {
 		temporal.Close()

@@ -2,6 +2,7 @@ package app
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	sdkworker "go.temporal.io/sdk/worker"
@@ -45,7 +46,8 @@ func (r *runner) addWorker(ctx context.Context) error {
 	if err := r.mgr.Add(anyReplica(func(ctx context.Context) error { return r.runWorker(ctx, work) })); err != nil {
 		return fmt.Errorf("add the worker: %w", err)
 	}
-	return r.mgr.Add(anyReplica(r.heartbeat(health.Workers)))
+
+	return errors.Join(r.mgr.Add(anyReplica(r.heartbeat(health.Workers))), r.mgr.Add(anyReplica(r.stallDetector().Run)))
 }
 
 // runWorker waits until Temporal is available and then polls for tasks. The wait does not delay health probes,

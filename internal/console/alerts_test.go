@@ -63,6 +63,15 @@ func TestOverviewShowsTheListOfTheAPI(t *testing.T) {
 	}
 }
 
+func TestAStalledWorkflowIsShownOnThePageOfItsObject(t *testing.T) {
+	body := stubbedSite(t, nil, map[string]string{"/v1/attention": `{"items": [
+		{"type": "workflow-stalled", "page": "/git", "message": "its own panic"},
+		{"type": "workflow-stalled", "page": "/addons/web", "message": "another panic"}]}`}).do("read", "GET /git").Body.String()
+	if !strings.Contains(body, "its own panic") || strings.Contains(body, "another panic") {
+		t.Errorf("want only the GitSync's workflow in:\n%s", body)
+	}
+}
+
 // observing returns an installation whose list of what needs attention comes from cluster.
 func observing(cluster client.Client) *server.Installation {
 	return &server.Installation{Findings: func(ctx context.Context) attention.Observation {

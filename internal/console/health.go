@@ -5,8 +5,10 @@ import (
 	"html/template"
 	"net/http"
 	"regexp"
+	"slices"
 
 	"example.com/fairlead/api/client"
+	"example.com/fairlead/internal/pkg/attention"
 	"example.com/fairlead/internal/pkg/health"
 )
 
@@ -70,6 +72,13 @@ func (r *request) attention() []client.Attention {
 	_ = r.get("/v1/attention", &list)
 
 	return list.Items
+}
+
+// stalledWorkflows returns the stalled workflows of the objects on the requested page, whose status cannot show them.
+func (r *request) stalledWorkflows() []client.Attention {
+	return slices.DeleteFunc(r.attention(), func(item client.Attention) bool {
+		return item.Type != attention.WorkflowStalled || item.Page != r.URL.Path
+	})
 }
 
 // withCode renders the parts of a text that are in backticks as code.

@@ -32,6 +32,8 @@ type page struct {
 	Form   url.Values
 	Data   any
 	Freeze freezeBanner
+	// StalledWorkflows costs a request, so only the pages of objects call it.
+	StalledWorkflows func() []client.Attention
 	// Local and NoProxies are those of Options.
 	Local, NoProxies bool
 
@@ -112,7 +114,7 @@ func (r *request) show(name, title string, data any, problem error) error {
 	p := page{
 		Title: title, Section: r.section, URL: r.URL.RequestURI(), User: r.user,
 		Notice: notices[done], Error: httpErr.Message, Form: r.Form, Data: data, Freeze: r.freezeBanner(),
-		Local: r.console.Local, NoProxies: r.console.NoProxies,
+		Local: r.console.Local, NoProxies: r.console.NoProxies, StalledWorkflows: r.stalledWorkflows,
 	}
 	if form, ok := data.(interface{ hasInput(string) bool }); ok && form.hasInput(httpErr.Field) {
 		p.Wrong = httpErr.Field

@@ -150,6 +150,8 @@ func (m *Monitor) changes(seen attention.Observation) (changes []change) {
 		episodes[a.alertKey] = a.Episode
 		if seen.Deleted(a.Subject) {
 			changes = append(changes, change{a.Subject, attention.Finding{Type: a.Type, Message: goneMessage(a.alertKey)}})
+		} else if a.Type == attention.WorkflowStalled && seen.Resumed(a.Subject) {
+			changes = append(changes, change{a.Subject, attention.Finding{Type: a.Type, Message: "the workflow has continued or closed"}})
 		}
 	}
 	for s, findings := range seen.Findings {

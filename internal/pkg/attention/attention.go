@@ -46,6 +46,9 @@ const (
 	// ObjectUnreadable means that a stored object has a value that is malformed or out of range:
 	// docs/troubleshooting.md#unreadable-objects. It is resolved when the value is corrected.
 	ObjectUnreadable = "object-unreadable"
+	// WorkflowStalled means that the workflow of an object or of its operation keeps failing its task, so the object's
+	// status is out of date: docs/troubleshooting.md#stalled-workflows. It is resolved when the workflow continues or closes.
+	WorkflowStalled = "workflow-stalled"
 	// ProviderDown means that a target of a provider fails its check. It is resolved when all targets pass.
 	ProviderDown = "provider-down"
 	// SiteFailing means that a site has served nothing for 2 minutes although it was tried. It is resolved when the
@@ -81,6 +84,7 @@ const (
 	KindCertificate = "Certificate"
 	KindToken       = "Token"
 	KindReceiver    = "Receiver"
+	KindWorkflow    = "Workflow"
 )
 
 // Titles holds two titles for each type: the first while it is active, the second once it is resolved.
@@ -96,6 +100,7 @@ var Titles = map[string][2]string{
 	PoolStalled:         {"Pool stalled", "Pool recovered"},
 	ProxyFailing:        {"Proxy failing", "Proxy recovered"},
 	ObjectUnreadable:    {"Object unreadable", "Object readable again"},
+	WorkflowStalled:     {"Workflow stalled", "Workflow no longer stalled"},
 	ProviderDown:        {"Provider down", "Provider recovered"},
 	SiteFailing:         {"Site serves nothing", "Site no longer failing"},
 	ComponentDown:       {"Component down", "Component recovered"},

@@ -28,6 +28,9 @@ type Objects struct {
 	Namespaces []string
 	// GitBase is the URL that a repository written as owner/name is relative to.
 	GitBase string
+	// Stalled, if set, names the record of stalled workflows. TemporalFlags end the command that terminates one.
+	Stalled       client.ObjectKey
+	TemporalFlags string
 }
 
 // Observe judges the objects. If a kind cannot be listed, it returns an error and the findings of the other kinds.
@@ -40,7 +43,8 @@ func (o Objects) Observe(ctx context.Context, now time.Time) (Observation, error
 	if o.Proxies != nil {
 		err = errors.Join(err, o.observeProxies(ctx, seen, now))
 	}
-	return seen, err
+
+	return seen, errors.Join(err, o.observeStalled(ctx, seen))
 }
 
 func (o Objects) observeAddons(ctx context.Context, seen Observation, now time.Time) error {
