@@ -22,13 +22,13 @@ import (
 	"example.com/fairlead/activities/addon/kept"
 	"example.com/fairlead/activities/addon/look"
 	"example.com/fairlead/activities/addon/neighbour"
-	"example.com/fairlead/activities/addon/render/child"
 	"example.com/fairlead/activities/addon/setstore"
 	"example.com/fairlead/activities/addon/source"
 	"example.com/fairlead/activities/events"
 	"example.com/fairlead/activities/git"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/account"
+	"example.com/fairlead/internal/addons/chartjob"
 	"example.com/fairlead/internal/addons/giturl"
 	"example.com/fairlead/internal/addons/isolate"
 	"example.com/fairlead/internal/addons/watch"
@@ -59,8 +59,6 @@ func defaultAddonSettings() addonSettings {
 const (
 	// FlagCacheDir names the flag that sets the cache directory for charts and git repositories.
 	FlagCacheDir = "cache-dir"
-	// RenderChildName is the hidden command that the worker runs to render charts.
-	RenderChildName = "render-child"
 
 	flagSystem = "system-namespace"
 )
@@ -68,23 +66,21 @@ const (
 func (s *addonSettings) addFlags(f *pflag.FlagSet) {
 	s.addSystemFlag(f)
 	f.StringVar(&s.cacheDir, FlagCacheDir, "", "cache `directory` for charts and git repositories; each process needs its own (default: fairlead in the user's cache directory)")
-	s.addGitFlag(f)
-	s.addRemoteHostsFlag(f)
+	s.addRenderFlags(f)
 	s.sops.addFlags(f)
-	isolate.AddFlags(f)
 }
 
-func (s *addonSettings) addRemoteHostsFlag(f *pflag.FlagSet) {
+// addRenderFlags registers the settings that the worker needs for syncs, and the API for pull requests.
+func (s *addonSettings) addRenderFlags(f *pflag.FlagSet) {
+	isolate.AddFlags(f)
+	isolate.AddBudgetFlag(f)
+	f.StringVar(&s.gitBaseURL, "git-base-url", s.gitBaseURL, "base `URL` for git repositories written as owner/name; empty disables the short form")
 	f.StringSliceVar(&s.remoteHosts, "allow-remote-hosts", nil, "`hosts` from which kustomizations may fetch bases and files, such as github.com or *.example.com")
 }
 
 // addSystemFlag registers --system-namespace, which must have the same value on all components.
 func (s *addonSettings) addSystemFlag(f *pflag.FlagSet) {
 	f.StringVar(&s.system, flagSystem, s.system, "`namespace` for stored renders, the activity timeline, the Secrets and ConfigMaps that Addons reference, and the add-on service account")
-}
-
-func (s *addonSettings) addGitFlag(f *pflag.FlagSet) {
-	f.StringVar(&s.gitBaseURL, "git-base-url", s.gitBaseURL, "base `URL` for git repositories written as owner/name; empty disables the short form")
 }
 
 // identity returns the user name of the service account that is impersonated to manage add-ons.
@@ -180,15 +176,10 @@ func (r *runner) addonSources(c *cluster.Cluster, store kept.Store) (*source.Sou
 		return nil, err
 	}
 
-	renderer, err := r.chartRenderer()
-	if err != nil {
-		return nil, err
-	}
-
 	return &source.Sources{
 		Charts:    &charts.Fetcher{Dir: filepath.Join(dir, "charts")},
 		Git:       &git.Reader{Dir: filepath.Join(dir, "git")},
-		Renderer:  renderer,
+		Renderer:  chartjob.Renderer{},
 		Cluster:   c,
 		Client:    r.live,
 		Namespace: r.addons.system,
@@ -221,18 +212,4 @@ func checkIdentity(ctx context.Context, impersonating client.Client, identity st
 		return fmt.Errorf("start the add-on controller: impersonate %s: %w", identity, err)
 	}
 	return nil
-}
-
-// chartRenderer returns a renderer whose child processes stop with the manager.
-func (r *runner) chartRenderer() (*child.Renderer, error) {
-	renderer := &child.Renderer{Command: []string{isolate.Program(), RenderChildName}}
-	if err := r.mgr.Add(anyReplica(func(ctx context.Context) error {
-		<-ctx.Done()
-		renderer.Close()
-		return nil
-	})); err != nil {
-		return nil, fmt.Errorf("add the chart renderer: %w", err)
-	}
-
-	return renderer, nil
 }

@@ -14,7 +14,6 @@ import (
 	"k8s.io/client-go/rest"
 
 	apiclient "example.com/fairlead/api/client"
-	"example.com/fairlead/internal/addons/isolate"
 )
 
 // Combined runs every component in one process, for `fairlead dev` and `fairlead server`.
@@ -75,10 +74,8 @@ func NewCombined(f *pflag.FlagSet) *Combined {
 	addClusterFlag(f, &s.cluster)
 	s.manager.addScopeFlags(f)
 	s.manager.addOnlyFlag(f)
-	s.addons.addGitFlag(f)
-	s.addons.addRemoteHostsFlag(f)
+	s.addons.addRenderFlags(f)
 	s.addons.sops.addFlags(f)
-	isolate.AddFlags(f)
 	s.notify.addFlags(f)
 	s.api.addLeasePolicyFlags(f)
 	return c

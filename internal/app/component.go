@@ -5,8 +5,6 @@ import (
 	"errors"
 
 	"github.com/spf13/pflag"
-
-	"example.com/fairlead/internal/addons/isolate"
 )
 
 // Component is one process of an installation, such as the worker.
@@ -64,9 +62,8 @@ func API(f *pflag.FlagSet) *Component {
 	s.manager.addScopeFlags(f)
 	s.manager.addOnlyFlag(f)
 	s.addons.addSystemFlag(f)
-	s.addons.addGitFlag(f)
+	s.addons.addRenderFlags(f)
 	s.addons.addWorkerFlag(f)
-	isolate.AddFlags(f)
 	s.console.AddFlags(f)
 	f.StringVar(s.checkedGateway, "check-gateway", "", "`host:port` of the gateways, which the API connects to in order to report their health (default: not checked)")
 	f.StringVar(&s.separateGateway.URL, "gateway-url", "", "`URL` of the gateways, for fairlead connect and the console")

@@ -7,6 +7,7 @@ import (
 	"example.com/fairlead/activities/addon/cluster"
 	"example.com/fairlead/activities/addon/source"
 	"example.com/fairlead/api/lease/desk"
+	"example.com/fairlead/internal/addons/chartjob"
 	"example.com/fairlead/internal/addons/proposals/editor"
 )
 
@@ -28,12 +29,10 @@ func (r *runner) previewSources() (*source.Sources, error) {
 		return nil, err
 	}
 
-	renderer, err := r.chartRenderer()
-
 	return &source.Sources{
-		Charts: r.temporaryCharts(), Git: r.temporaryGitReader(), Renderer: renderer, Cluster: c, Client: r.live,
+		Charts: r.temporaryCharts(), Git: r.temporaryGitReader(), Renderer: chartjob.Renderer{}, Cluster: c, Client: r.live,
 		Namespace: r.addons.system, GitBase: r.addons.gitBaseURL, RemoteHosts: r.addons.remoteHosts,
-	}, err
+	}, nil
 }
 
 func (r *runner) definitionEditor(previews *source.Sources) *editor.Editor {

@@ -94,7 +94,6 @@ over HTTP. It also installs cluster add-ons from Helm charts and git repositorie
 		backup.Command(),
 		backup.RestoreCommand(),
 		renderChildCommand(),
-		buildChildCommand(),
 		versionCommand(version),
 	)
 	groupCommands(root)

@@ -9,13 +9,15 @@ import (
 	"example.com/fairlead/activities/addon/folder"
 	"example.com/fairlead/activities/addon/manifest"
 	"example.com/fairlead/activities/git"
+	"example.com/fairlead/internal/addons/chartjob"
 	"example.com/fairlead/internal/addons/isolate"
 )
 
 // buildJob runs folder.Build. Files, keys, credentials and the network stay in the parent, which the child queries.
 var buildJob = isolate.Register(isolate.Job[buildInput, buildOutput, buildQuestion, buildAnswer]{
 	Name: "build the folder", Run: runBuild,
-	Classes: append([]error{fs.ErrNotExist, git.ErrSubmodule, folder.ErrEmpty, ErrNoNetwork}, templateJob.Classes...),
+	Classes: append([]error{fs.ErrNotExist, git.ErrSubmodule, folder.ErrEmpty, ErrNoNetwork}, chartjob.Classes...),
+	Cheap:   func(q buildQuestion) bool { return q.Op == opReadFile },
 })
 
 type buildInput struct {

@@ -34,7 +34,7 @@ import (
 // TestMain runs the jobs in child processes, as the fairlead binary does.
 func TestMain(m *testing.M) {
 	if len(os.Args) > 1 && os.Args[1] == isolate.ChildName {
-		isolate.Serve()
+		_ = isolate.Serve(os.Stdin, os.Stdout)
 		return
 	}
 

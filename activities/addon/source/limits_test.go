@@ -24,6 +24,7 @@ import (
 func enableLimits(args ...string) {
 	f := pflag.NewFlagSet("", pflag.PanicOnError)
 	isolate.AddFlags(f)
+	isolate.AddBudgetFlag(f)
 
 	if err := errors.Join(f.Parse(args), isolate.Enable(f)); err != nil {
 		panic(err)
@@ -105,4 +106,31 @@ func TestSlowHostOccupiesNoRenderer(t *testing.T) {
 	if got := requests.Load(); got != builds {
 		t.Errorf("the host got %d requests, want %d", got, builds)
 	}
+}
+
+// Each build and its chart exceed the budget, and the build cannot end before the chart has.
+func TestLargeRendersCompleteUnderAnyBudget(t *testing.T) {
+	t.Cleanup(func() { enableLimits() })
+	enableLimits("--memory-budget=1Mi")
+
+	const hoard = `{{ $d := dict }}{{ range until 100 }}{{ $_ := set $d (toString .) (repeat 1000000 "x") }}{{ end }}`
+
+	files := filesOf(map[string]string{
+		"chart/Chart.yaml": chartYAML, "chart/templates/a.yaml": hoard + configMapText("a", "{a: b}"),
+		"app/kustomization.yaml": "resources: [b.yaml]\nhelmGlobals: {chartHome: ..}\nhelmCharts: [{name: chart}]",
+		"app/b.yaml":             configMapText("b", "{a: b}") + "\n" + strings.Repeat("#", 6<<20),
+	})
+
+	var group sync.WaitGroup
+
+	for range 2 {
+		group.Go(func() {
+			out, err := new(source.Offline).Render(t.Context(), parseAddon(t, "git: {path: app}"), files)
+			if err != nil || len(out.Set.Objects) != 2 {
+				t.Errorf("got %d objects and error %v, want 2 objects", len(out.Set.Objects), err)
+			}
+		})
+	}
+
+	group.Wait()
 }

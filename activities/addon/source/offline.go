@@ -22,6 +22,7 @@ import (
 	"example.com/fairlead/activities/addon/render"
 	"example.com/fairlead/activities/git"
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/addons/chartjob"
 	"example.com/fairlead/internal/addons/isolate"
 	"example.com/fairlead/internal/addons/promotion/derived"
 	"example.com/fairlead/internal/pkg/keyservice"
@@ -154,17 +155,9 @@ func (o *Offline) render(ctx context.Context, a *addons.Addon, p *pipeline) (out
 // complete runs the stages that follow the pipeline: the chart's templates, and the spec's options.
 func (o *Offline) complete(ctx context.Context, a *addons.Addon, in *inputs, p *pipelineOutput) (out Output, err error) {
 	switch {
-	case p.chart != nil && o.Renderer != nil:
-		req := in.renderRequest(&a.Spec, a.Release(), p.values)
-		req.Hash = unkeyedHash
-
-		out.Set, _, _, err = o.Renderer.Chart(ctx, p.chart.Archive, req)
-		if err != nil {
-			return out, err
-		}
 	case p.chart != nil:
-		result, err := template(ctx, p.chart.Archive, in.renderRequest(&a.Spec, a.Release(), p.values))
-		out.Set = manifest.Set(result.Set)
+		result, err := o.template(ctx, p.chart.Archive, in.renderRequest(&a.Spec, a.Release(), p.values))
+		out.Set = result.Set
 		in.missingAPIs = append(in.missingAPIs, result.MissingAPIs...)
 
 		tolerated := result.Text != nil && o.Lenient && p.printsVerbatim(in)
@@ -173,14 +166,27 @@ func (o *Offline) complete(ctx context.Context, a *addons.Addon, in *inputs, p *
 		} else if err != nil {
 			p.warn("%v", err)
 		}
-		if len(p.folder.Objects) == 0 {
-			out.verbatim = result.text
+
+		if result.Text != nil && len(p.folder.Objects) == 0 {
+			out.verbatim = result.Printed
 		}
 	case p.folder.Text != nil:
 		out.verbatim = func(bool) string { return string(p.folder.Text) }
 	}
 	err = out.finish(ctx, p)
 	return out, err
+}
+
+// template runs a chart's templates. A program's own Renderer provides only the objects.
+func (o *Offline) template(ctx context.Context, archive []byte, req render.Request) (chartjob.Result, error) {
+	if o.Renderer == nil {
+		return chartjob.Renderer{WithText: true}.Render(ctx, archive, req)
+	}
+
+	req.Hash = unkeyedHash
+	set, _, _, err := o.Renderer.Chart(ctx, archive, req)
+
+	return chartjob.Result{Set: set}, err
 }
 
 // printsVerbatim reports whether the chart's output can be printed exactly as Helm rendered it. That is the case
@@ -290,13 +296,13 @@ func builtInScope(k schema.GroupVersionKind) (namespaced, known bool) {
 // values. An offline render is not stored, so it needs no key.
 func unkeyedHash(data []byte) string { return fmt.Sprintf("%x", sha256.Sum256(data)) }
 
-// jobRenderer is a Renderer that calls templateJob. It returns only the rendered objects. Its
+// jobRenderer is a Renderer that records the missing APIs. It returns only the rendered objects. Its
 // other results, the record of Helm `lookup` calls and the digest of the inputs, are always empty.
 type jobRenderer struct{ in *inputs }
 
 func (r jobRenderer) Chart(ctx context.Context, archive []byte, req render.Request) (manifest.Set, []render.Answer, render.Digest, error) {
-	result, err := template(ctx, archive, req)
+	result, err := chartjob.Renderer{}.Render(ctx, archive, req)
 	r.in.missingAPIs = append(r.in.missingAPIs, result.MissingAPIs...)
 
-	return manifest.Set(result.Set), nil, render.Digest{}, err
+	return result.Set, nil, render.Digest{}, err
 }

@@ -10,9 +10,11 @@ import (
 )
 
 const (
-	// pollInterval is the time between checks of a child. It is short because a child can allocate 100 MiB even in
+	// pollInterval is the time between checks of a child. It is short because a child can allocate 40 MiB even in
 	// that time.
-	pollInterval = 25 * time.Millisecond
+	pollInterval = 10 * time.Millisecond
+	// waitInterval is the time between checks of a task that waits for memory.
+	waitInterval = 100 * time.Millisecond
 	// After this much work, a task moves to a long slot if one is free. That costs the task nothing.
 	moveAfter = 250 * time.Millisecond
 	// After this much work, a task gets a lower priority. Without a long slot it is stopped, and waits for one.
@@ -24,6 +26,7 @@ const (
 // These errors stop an attempt, but not its task.
 var (
 	errEvicted = errors.New("the task needs a long slot")
+	errCrowded = errors.New("the task waits for memory")
 	errParked  = errors.New("the task waits for its parent")
 )
 
@@ -32,22 +35,42 @@ type attempt struct {
 	pool *Pool
 	// slot is the semaphore that the attempt occupies.
 	slot, long chan struct{}
+	claim      *claim
+	// exceeded is the error with which the same task last exceeded a limit, or nil.
+	exceeded error
 }
 
 func (a *attempt) run(ctx context.Context, task Task) error {
+	shared.enter(a.claim)
+	defer shared.leave(a.claim)
+
+	// Memory comes first, so that a task that waits for it occupies no slot.
+	memory, err := a.awaitMemory(ctx)
+	if err != nil {
+		return err
+	}
+
 	select {
 	case a.slot <- struct{}{}:
 	case <-ctx.Done():
 		return fmt.Errorf("wait for a renderer: %w", context.Cause(ctx))
 	}
 
-	free := sync.OnceFunc(func() { <-a.slot })
+	free := sync.OnceFunc(func() {
+		shared.leave(a.claim)
+		<-a.slot
+	})
 	defer free()
 
 	p, err := a.pool.acquire()
 	if err != nil {
 		return err
 	}
+
+	shared.locked(func() { a.claim.process = p })
+
+	// The child should collect its garbage before it would be killed.
+	p.heapLimit = memory / 4 * 3
 
 	if err := a.supervise(ctx, p, task, free); err != nil {
 		p.stop()
@@ -57,6 +80,28 @@ func (a *attempt) run(ctx context.Context, task Task) error {
 	a.pool.release(p)
 
 	return nil
+}
+
+// awaitMemory waits until the task fits the budget, and returns the number of bytes at which it would fail.
+func (a *attempt) awaitMemory(ctx context.Context) (int64, error) {
+	for {
+		switch decision, _, available := shared.judge(a.claim); {
+		case decision != mustWait && available.hard:
+			return min(a.pool.Limits().Memory, max(available.forChildren()-smallReserve, maxSmall)), nil
+		case decision != mustWait:
+			return a.pool.Limits().Memory, nil
+		case a.exceeded != nil:
+			return 0, a.exceeded
+		}
+
+		reportProgress(ctx)
+
+		select {
+		case <-time.After(waitInterval):
+		case <-ctx.Done():
+			return 0, fmt.Errorf("wait for other renders to free memory: %w", context.Cause(ctx))
+		}
+	}
 }
 
 // supervise calls task, and kills p if ctx is canceled or p exceeds a limit.
@@ -71,7 +116,7 @@ func (a *attempt) supervise(ctx context.Context, p *Process, task Task, free fun
 		p.abort(a.watch(ctx, p))
 
 		// A task that waits for a download returns only when that ends.
-		if cause := context.Cause(ctx); errors.Is(cause, errParked) || errors.Is(cause, errEvicted) {
+		if cause := context.Cause(ctx); errors.Is(cause, errParked) || errors.Is(cause, errEvicted) || errors.Is(cause, errCrowded) {
 			free()
 		}
 	})
@@ -107,6 +152,10 @@ func (a *attempt) watch(ctx context.Context, p *Process) error {
 			used.sample(p)
 		}
 
+		if err := a.checkBudget(p); err != nil {
+			return err
+		}
+
 		switch {
 		case p.peak() > limits.Memory:
 			return limits.memoryError()
@@ -116,9 +165,7 @@ func (a *attempt) watch(ctx context.Context, p *Process) error {
 			continue
 		}
 
-		if poll, ok := ctx.Value(progressKey{}).(func()); ok {
-			poll()
-		}
+		reportProgress(ctx)
 
 		switch moved := a.moveToLong(); {
 		case used.work < yieldAfter:
@@ -130,6 +177,27 @@ func (a *attempt) watch(ctx context.Context, p *Process) error {
 			_ = syscall.Setpriority(syscall.PRIO_PGRP, p.cmd.Process.Pid, niceness)
 		}
 	}
+}
+
+// checkBudget returns the reason to stop p if the task no longer fits the budget.
+func (a *attempt) checkBudget(p *Process) error {
+	decision, task, available := shared.judge(a.claim)
+	if decision == fits {
+		return nil
+	}
+
+	// The memory of a reused child may be the garbage of earlier tasks, so it says nothing about this one.
+	if p.renders > 0 {
+		return errCrowded
+	}
+
+	shared.locked(func() { a.claim.expected = task.estimate() })
+
+	if decision == tooLarge {
+		return a.pool.Limits().containerError(available)
+	}
+
+	return errCrowded
 }
 
 // moveToLong exchanges a quick slot for a free long one, and reports whether the attempt then has a long one.

@@ -13,7 +13,13 @@ func Failing(ctx context.Context) context.Context {
 	return context.WithValue(ctx, failingKey{}, true)
 }
 
-// WhileLong has poll called many times a second while a long task runs with the returned context.
+// WhileLong has poll called many times a second while a task with the returned context runs long or waits for memory.
 func WhileLong(ctx context.Context, poll func()) context.Context {
 	return context.WithValue(ctx, progressKey{}, poll)
+}
+
+func reportProgress(ctx context.Context) {
+	if poll, ok := ctx.Value(progressKey{}).(func()); ok {
+		poll()
+	}
 }

@@ -26,6 +26,10 @@ type frame struct {
 	Error string
 	// Classes are the texts of the sentinel errors that Error wraps.
 	Classes []string
+	// HeapLimit is the GOMEMLIMIT for a request.
+	HeapLimit int64
+	// Cheap is the result of Job.Cheap for a question.
+	Cheap bool
 	// WantWarnings is set in a request whose reply should have Warnings.
 	WantWarnings bool
 	Warnings     warnings
@@ -81,16 +85,15 @@ func handler[In, Out any](classes []error, fn func(In) (Out, error)) func(frame)
 	}
 }
 
-// memoize returns a function that calls fn once for each distinct body.
-func memoize(fn func(frame) frame) func(frame) frame {
-	known := map[[sha256.Size]byte]frame{}
+// memo holds answers by the hash of their question.
+type memo map[[sha256.Size]byte]frame
 
-	return func(f frame) frame {
-		key := sha256.Sum256(f.Body)
-		if _, ok := known[key]; !ok {
-			known[key] = fn(f)
-		}
-
-		return known[key]
+// answer calls ask once for each distinct question.
+func (m memo) answer(question frame, ask func(frame) frame) frame {
+	key := sha256.Sum256(question.Body)
+	if _, ok := m[key]; !ok {
+		m[key] = ask(question)
 	}
+
+	return m[key]
 }

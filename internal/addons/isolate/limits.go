@@ -2,6 +2,7 @@ package isolate
 
 import (
 	"errors"
+	"fmt"
 	"time"
 
 	"example.com/fairlead/activities/fetch"
@@ -15,6 +16,9 @@ var (
 	// ErrEnded need not be the fault of the task.
 	ErrEnded = errors.New("the renderer exited unexpectedly")
 )
+
+// errContainer is the ErrMemory of a task that does not fit its container even alone.
+var errContainer = fmt.Errorf("%w of the container", ErrMemory)
 
 // Limits bound the tasks of one kind.
 type Limits struct {
@@ -59,4 +63,10 @@ func (l Limits) timeError() error {
 
 func (l Limits) memoryError() error {
 	return fetch.Permanent("%w of %d MiB; %s, or raise --%s-memory-mib (the chart's addons.%[4]s.memoryMiB)", ErrMemory, l.Memory>>20, l.advice, l.setting)
+}
+
+// containerError quotes no measurement, because an add-on's retries must get the same message.
+func (l Limits) containerError(c capacity) error {
+	return fetch.Permanent("%w, %d MiB, which it shares with Fairlead itself; %s, or raise that limit (resources.limits.memory of the chart's worker or api)",
+		errContainer, c.total>>20, l.advice)
 }

@@ -1,13 +1,16 @@
 // Package isolate runs work whose cost a repository controls in child processes, with limits on time and memory, so
 // that a runaway render fails only its own add-on.
 //
-// pool.go and attempt.go schedule tasks and enforce the limits. job.go and serve.go call a Go function in a child.
+// pool.go and attempt.go schedule tasks and enforce the limits. All pools share the memory that budget.go measures and
+// share.go divides. job.go and serve.go call a Go function in a child.
 package isolate
 
 import (
 	"cmp"
 	"context"
 	"errors"
+	"runtime/debug"
+	"slices"
 	"sync"
 	"time"
 
@@ -21,6 +24,8 @@ const (
 	quickSlots = 2
 	// maxExceeded is the number of limit errors that a Pool caches.
 	maxExceeded = 1000
+	// failingHandicap ranks the task of an add-on in error behind the others that need memory.
+	failingHandicap = time.Hour
 )
 
 // Pool runs tasks in child processes, which it starts on demand and reuses. It is safe for concurrent use.
@@ -43,7 +48,7 @@ type Pool struct {
 	idle []*Process // most recently used last
 }
 
-// slots are semaphores that bound the running children, and so their total memory. A task starts in a quick slot, and
+// slots are semaphores that bound the running children, and so their use of the CPU. A task starts in a quick slot, and
 // moves to a long one if it does not finish soon. Quick tasks therefore never wait for a long one to end.
 type slots struct{ quick, long chan struct{} }
 
@@ -60,19 +65,31 @@ func (r *Pool) Run(ctx context.Context, id string, task Task) error {
 	})
 
 	from := r.healthy
+	memory := &claim{rank: time.Now()}
+	collected := false
+
 	if ctx.Value(failingKey{}) != nil {
 		from = r.failing
+		memory.rank = memory.rank.Add(failingHandicap)
 	}
 
 	for slot := from.quick; ; {
-		// A known runaway does not wait for a long slot, because its caller occupies one of the worker's activity slots.
+		// A known runaway waits neither for a long slot nor for memory, because its caller occupies one of the worker's
+		// activity slots.
 		cached, _ := r.exceeded.Get(id)
-		if last, ok := cached.(error); ok && len(from.long) == cap(from.long) {
+
+		last, _ := cached.(error)
+		if last != nil && len(from.long) == cap(from.long) {
 			return last
 		}
 
-		switch err := (&attempt{pool: r, slot: slot, long: from.long}).run(ctx, task); {
-		case errors.Is(err, errParked):
+		switch err := (&attempt{pool: r, slot: slot, long: from.long, claim: memory, exceeded: last}).run(ctx, task); {
+		case errors.Is(err, errParked), errors.Is(err, errCrowded):
+		case errors.Is(err, errContainer) && !collected:
+			// The garbage of this process must not fail a task.
+			debug.FreeOSMemory()
+
+			collected = true
 		case errors.Is(err, errEvicted):
 			slot = from.long
 		case Exceeded(err):
@@ -93,7 +110,7 @@ func (r *Pool) acquire() (*Process, error) {
 	if p := r.popIdle(); p != nil {
 		return p, nil
 	}
-	return start(r.Command, r.Limits().Memory)
+	return start(r.Command, r.expire)
 }
 
 // popIdle returns an idle child that is still running, or nil.
@@ -120,27 +137,24 @@ func (r *Pool) popIdle() *Process {
 // memory limit. A lowered priority cannot be raised again without privileges.
 func (r *Pool) release(p *Process) {
 	p.renders++
-	if p.lowered || p.renders >= cmp.Or(r.Renders, defaultRenders) || p.peak() > r.Limits().Memory/2 {
+	if p.lowered || p.renders >= cmp.Or(r.Renders, defaultRenders) || p.peak() > r.Limits().Memory/2 || shared.isTooLargeToIdle(p) {
 		p.stop()
 		return
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.idle = append(r.idle, p)
-	p.expiry = time.AfterFunc(cmp.Or(r.Idle, defaultIdle), func() { r.expire(p) })
+	p.expiry.Reset(cmp.Or(r.Idle, defaultIdle))
 }
 
-// expire stops p, unless it has been acquired in the meantime.
+// expire stops p if it is idle.
 func (r *Pool) expire(p *Process) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 
-	for i, idle := range r.idle {
-		if idle == p {
-			r.idle = append(r.idle[:i], r.idle[i+1:]...)
-			p.stop()
-			return
-		}
+	if i := slices.Index(r.idle, p); i >= 0 {
+		r.idle = slices.Delete(r.idle, i, i+1)
+		p.stop()
 	}
 }
 
@@ -150,7 +164,6 @@ func (r *Pool) Close() {
 	defer r.mu.Unlock()
 
 	for _, p := range r.idle {
-		p.expiry.Stop()
 		p.stop()
 	}
 	r.idle = nil

@@ -1,12 +1,10 @@
 package isolate
 
 import (
-	"bufio"
 	"bytes"
 	"context"
 	"encoding/gob"
 	"fmt"
-	"io"
 	"os"
 	"os/exec"
 	"runtime"
@@ -20,11 +18,8 @@ import (
 // exitTimeout is how long to wait for a child to exit after one of its pipes has closed.
 const exitTimeout = 2 * time.Second
 
-// Process is a running child. Its Read and Write methods use the standard output and input of the child.
+// Process is a running child.
 type Process struct {
-	io.Reader
-	io.Writer
-
 	// Waiting is set by a task while the child waits for it.
 	Waiting atomic.Bool
 
@@ -40,15 +35,16 @@ type Process struct {
 	decoder *gob.Decoder
 	// abort stops the current attempt.
 	abort context.CancelCauseFunc
+	// heapLimit is the GOMEMLIMIT of the current attempt.
+	heapLimit int64
 
 	lowered bool // its CPU priority
 	renders int
-	expiry  *time.Timer // stops the process if it stays idle for too long
+	expiry  *time.Timer // stops the process if it is idle by then
 }
 
-// start starts a child process. Its GOMEMLIMIT is three quarters of maxMemory, so that it collects garbage
-// before it would be killed.
-func start(command []string, maxMemory int64) (*Process, error) {
+// start starts a child process. Its expiry timer calls expire.
+func start(command []string, expire func(*Process)) (*Process, error) {
 	p := &Process{cmd: exec.Command(command[0], command[1:]...), done: make(chan struct{})} // #nosec G204 -- the command is Pool.Command
 	in, stdin, err := os.Pipe()
 	if err != nil {
@@ -62,14 +58,13 @@ func start(command []string, maxMemory int64) (*Process, error) {
 
 	p.stdin = stdin
 	p.stdout = stdout
-	p.Reader = bufio.NewReader(stdout)
-	p.Writer = stdin
+	p.expiry = time.AfterFunc(defaultIdle, func() { expire(p) })
 	p.encoder = gob.NewEncoder(stdin)
-	p.decoder = gob.NewDecoder(p.Reader)
+	p.decoder = gob.NewDecoder(stdout)
 	p.cmd.Stdin, p.cmd.Stdout, p.cmd.Stderr = in, out, &p.stderr
 	// Replace the environment, because a chart must not see this process's variables. GOTRACEBACK=none makes a
 	// crash print only its cause.
-	p.cmd.Env = []string{"GOTRACEBACK=none", fmt.Sprintf("GOMEMLIMIT=%d", maxMemory/4*3)}
+	p.cmd.Env = []string{"GOTRACEBACK=none"}
 	// The attributes give the child its own process group, which shields it from Ctrl-C in the terminal.
 	p.cmd.SysProcAttr = attributes()
 	started := make(chan error)
@@ -82,7 +77,8 @@ func start(command []string, maxMemory int64) (*Process, error) {
 	}
 
 	// A machine can run out of memory before a child reaches its limit. The kernel should then kill the child, and not
-	// the process that serves everyone. The file exists only on Linux.
+	// the process that serves everyone. This does not help at the limit of a pod's container on cgroup v2, where
+	// the kernel kills every process. The file exists only on Linux.
 	_ = os.WriteFile(fmt.Sprintf("/proc/%d/oom_score_adj", p.cmd.Process.Pid), []byte("1000"), 0)
 
 	return p, nil
@@ -99,7 +95,10 @@ func (p *Process) run(started chan<- error) {
 	if err != nil {
 		return
 	}
+
+	shared.locked(func() { shared.children[p] = 0 })
 	_ = p.cmd.Wait() // ProcessState holds the exit status
+	shared.locked(func() { delete(shared.children, p) })
 	close(p.done)
 }
 
@@ -125,6 +124,7 @@ func (p *Process) kill() { _ = p.cmd.Process.Kill() }
 func (p *Process) stop() {
 	p.kill()
 	<-p.done
+	p.expiry.Stop()
 	_, _ = p.stdin.Close(), p.stdout.Close()
 }
 

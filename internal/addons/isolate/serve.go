@@ -3,15 +3,17 @@ package isolate
 import (
 	"context"
 	"encoding/gob"
+	"errors"
+	"fmt"
 	"io"
 	"log"
 	"os"
 	"runtime/debug"
 )
 
-// MaxStack is a child's stack limit in bytes. It is far above what Helm's 1,000 levels of includes need, and low
+// maxStack is a child's stack limit in bytes. It is far above what Helm's 1,000 levels of includes need, and low
 // enough that infinite recursion reaches it before the memory limit.
-const MaxStack = 32 << 20
+const maxStack = 32 << 20
 
 // jobs holds the child's side of each job, by name. It is filled while packages are initialized.
 var jobs = map[string]func(request frame, ask func(frame) frame) frame{}
@@ -19,7 +21,19 @@ var jobs = map[string]func(request frame, ask func(frame) frame) frame{}
 // Register makes a job known to Serve. Call it in the declaration of a package-level variable.
 func Register[In, Out, Q, A any](j Job[In, Out, Q, A]) Job[In, Out, Q, A] {
 	jobs[j.Name] = func(request frame, parent func(frame) frame) frame {
-		ask := func(q Q) (A, error) { return decode[A](j.Classes, parent(encode(nil, q, nil))) }
+		known := memo{}
+
+		ask := func(q Q) (A, error) {
+			question := encode(nil, q, nil)
+			question.Cheap = j.Cheap != nil && j.Cheap(q)
+
+			if j.Chart {
+				return decode[A](j.Classes, parent(question))
+			}
+
+			// kustomize asks about the same paths many times.
+			return decode[A](j.Classes, known.answer(question, parent))
+		}
 
 		return handler(j.Classes, func(in In) (Out, error) { return j.Run(context.Background(), in, ask) })(request)
 	}
@@ -27,17 +41,20 @@ func Register[In, Out, Q, A any](j Job[In, Out, Q, A]) Job[In, Out, Q, A] {
 	return j
 }
 
-// Serve runs the jobs that the parent sends to standard input. It returns when that is closed, even during a job.
+// Serve runs the jobs that the parent sends to in. It returns when that is closed, even during a job.
 // It changes global state, so the process must do nothing else.
-func Serve() {
-	decoder := gob.NewDecoder(os.Stdin)
-	encoder := gob.NewEncoder(os.Stdout)
+func Serve(in io.Reader, out io.Writer) error {
+	decoder := gob.NewDecoder(in)
+	encoder := gob.NewEncoder(out)
 	answers := make(chan frame, 1)
 
 	// Helm and kustomize print warnings, which must not get between the frames.
-	os.Stdout, _ = os.OpenFile(os.DevNull, os.O_WRONLY, 0) // a nil file discards them too
+	if out == os.Stdout {
+		os.Stdout, _ = os.OpenFile(os.DevNull, os.O_WRONLY, 0) // a nil file discards them too
+	}
+
 	log.SetOutput(io.Discard)
-	debug.SetMaxStack(MaxStack)
+	debug.SetMaxStack(maxStack)
 
 	// A write fails only if the parent has exited, and then so does the next read.
 	ask := func(question frame) frame {
@@ -48,9 +65,11 @@ func Serve() {
 	for {
 		var f frame
 
-		switch {
-		case decoder.Decode(&f) != nil:
-			return
+		switch err := decoder.Decode(&f); {
+		case errors.Is(err, io.EOF):
+			return nil
+		case err != nil:
+			return fmt.Errorf("read from the parent process: %w", err)
 		case f.Job == "":
 			answers <- f
 		default:
@@ -65,8 +84,9 @@ func runJob(request frame, ask func(frame) frame) (reply frame) {
 		defer func() { reply.Warnings = stop() }()
 	}
 
-	// kustomize asks about the same paths many times.
-	reply = jobs[request.Job](request, memoize(ask))
+	debug.SetMemoryLimit(request.HeapLimit)
+
+	reply = jobs[request.Job](request, ask)
 	reply.Done = true
 
 	return reply

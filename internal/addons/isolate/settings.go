@@ -7,14 +7,17 @@ import (
 	"time"
 
 	"github.com/spf13/pflag"
+	"k8s.io/apimachinery/pkg/api/resource"
 )
 
 // ChildName is the hidden command that calls Serve.
 const ChildName = "build-child"
 
-// jobIdle is how long an unused child for jobs keeps running. It is short, because each sweep builds every folder,
+const flagBudget = "memory-budget"
+
+// buildIdle is how long an unused child for builds keeps running. It is short, because each sweep builds every folder,
 // and an idle worker should not pay for the children in between.
-const jobIdle = 5 * time.Second
+const buildIdle = 5 * time.Second
 
 // pools run the jobs of this process. Charts have their own, because a kustomization waits for its helmCharts.
 type pools struct{ charts, builds *Pool }
@@ -29,6 +32,12 @@ func AddFlags(f *pflag.FlagSet) {
 		f.Duration(l.setting+"-timeout", l.Timeout, "time limit for "+l.subject)
 		f.Int64(l.setting+"-memory-mib", l.Memory>>20, "memory limit in `MiB` for "+l.subject+"; enforced on Linux")
 	}
+}
+
+// AddBudgetFlag registers a further flag for a server. Other commands are bound only by their container's limit.
+func AddBudgetFlag(f *pflag.FlagSet) {
+	f.Var(&resource.QuantityValue{Quantity: resource.MustParse("512Mi")}, flagBudget,
+		"memory `quantity` of this process and its renders above which large renders wait for each other, or 0 for none; a container's memory limit replaces it; enforced on Linux")
 }
 
 // Enable runs all later jobs in children of this program, if f has the flags of AddFlags.
@@ -49,9 +58,24 @@ func Enable(f *pflag.FlagSet) error {
 			return fmt.Errorf("--%s-timeout and --%[1]s-memory-mib must be positive", l.setting)
 		}
 
-		all = append(all, &Pool{Command: []string{Program(), ChildName}, Limits: func() Limits { return l }, Idle: jobIdle})
+		all = append(all, &Pool{Command: []string{program(), ChildName}, Limits: func() Limits { return l }})
 	}
 
+	var setting resource.Quantity
+	if flag := f.Lookup(flagBudget); flag != nil {
+		setting = resource.MustParse(flag.Value.String()) // the flag has parsed it
+	}
+
+	if setting.Sign() < 0 {
+		return fmt.Errorf("--%s must not be negative", flagBudget)
+	}
+
+	shared.locked(func() {
+		shared.setting = setting.Value()
+		shared.container = findCgroup("/")
+	})
+
+	all[1].Idle = buildIdle
 	enabled.Store(&pools{charts: all[0], builds: all[1]})
 
 	return nil
@@ -66,8 +90,8 @@ func EnabledChartLimits() Limits {
 	return ChartLimits()
 }
 
-// Program returns the path of this binary. It prefers /proc, which still works after the file was replaced on disk.
-func Program() string {
+// program returns the path of this binary. It prefers /proc, which still works after the file was replaced on disk.
+func program() string {
 	const self = "/proc/self/exe"
 	if _, err := os.Stat(self); err == nil {
 		return self

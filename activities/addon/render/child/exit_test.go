@@ -3,6 +3,8 @@ package child_test
 import (
 	"bytes"
 	"context"
+	"encoding/gob"
+	"encoding/json"
 	"errors"
 	"io"
 	"os"
@@ -94,39 +96,39 @@ func TestCancellationStopsTheChild(t *testing.T) {
 func TestServeReturnsOnEOFDuringRender(t *testing.T) {
 	in, feed := io.Pipe()
 	served := make(chan error, 1)
-	asks := make(chan []byte, 1)
-	go func() { served <- child.Serve(in, tap(asks)) }()
+	questions, out := io.Pipe()
+
+	go func() { served <- child.Serve(in, out) }()
+
 	// The lookup is never answered, so the render never completes.
-	request := []byte(`{"request":{"release":"a","namespace":"b","kubeVersion":"v1.37.0","lookup":true}}`)
-	archive := chartOf(t, `{{ lookup "v1" "Node" "" "a" }}`)
-	for _, part := range [][]byte{lengths(len(request), len(archive)), request, archive} {
-		if _, err := feed.Write(part); err != nil {
-			t.Fatal(err)
-		}
+	body, err := json.Marshal(map[string]any{
+		"Release": "a", "Namespace": "b", "KubeVersion": "v1.37.0", "Lookup": true, "Archive": chartOf(t, `{{ lookup "v1" "Node" "" "a" }}`),
+	})
+	if err != nil {
+		t.Fatal(err)
 	}
-	if got := <-asks; !bytes.Contains(got, []byte(`"Node"`)) {
-		t.Fatalf("got %q, want a lookup", got)
+
+	type frame struct {
+		Job       string
+		Body      []byte
+		HeapLimit int64
 	}
+
+	if err := gob.NewEncoder(feed).Encode(frame{Job: "render the chart", Body: body, HeapLimit: 1 << 40}); err != nil {
+		t.Fatal(err)
+	}
+
+	var got frame
+	if err := gob.NewDecoder(questions).Decode(&got); err != nil || !bytes.Contains(got.Body, []byte(`"Node"`)) {
+		t.Fatalf("got %q and error %v, want a lookup", got.Body, err)
+	}
+
 	if err := feed.Close(); err != nil {
 		t.Fatal(err)
 	}
 	if err := <-served; err != nil {
 		t.Errorf("Serve: %v", err)
 	}
-}
-
-// tap is a writer that sends a copy of each message written to it to a channel.
-type tap chan []byte
-
-func (t tap) Write(b []byte) (int, error) {
-	if bytes.HasPrefix(b, []byte("{")) || len(b) > 8 {
-		t <- bytes.Clone(b)
-	}
-	return len(b), nil
-}
-
-func lengths(head, body int) []byte {
-	return []byte{byte(head >> 24), byte(head >> 16), byte(head >> 8), byte(head), byte(body >> 24), byte(body >> 16), byte(body >> 8), byte(body)}
 }
 
 func TestInvalidChildCommandIsAnError(t *testing.T) {

@@ -5,14 +5,32 @@ package child
 import (
 	"cmp"
 	"context"
-	"fmt"
+	"io"
 	"sync"
 	"time"
 
 	"example.com/fairlead/activities/addon/manifest"
 	"example.com/fairlead/activities/addon/render"
+	"example.com/fairlead/internal/addons/chartjob"
 	"example.com/fairlead/internal/addons/isolate"
 )
+
+// Reasons why a child process exits before it completes a render.
+var (
+	// ErrRecursion means that the chart overflowed the stack.
+	ErrRecursion = isolate.ErrRecursion
+	// ErrMemory means that the render exceeded Renderer.MaxMemory.
+	ErrMemory = isolate.ErrMemory
+	// ErrTime means that the render exceeded Renderer.Timeout.
+	ErrTime = isolate.ErrTime
+	// ErrEnded means that the child exited for another reason, which need not be the chart's fault.
+	ErrEnded = isolate.ErrEnded
+)
+
+// Serve handles the requests that the parent process's Renderer sends. It returns when its input is closed, even
+// during a render. Run it only in a dedicated process, because it changes global state: it limits the stack and the
+// heap, and disables the standard logger, to which Helm writes chart values.
+func Serve(in io.Reader, out io.Writer) error { return isolate.Serve(in, out) }
 
 // Renderer renders charts in child processes, which it starts on demand and reuses. Requests are sent through
 // standard input, because they may contain secrets.
@@ -39,33 +57,11 @@ type Renderer struct {
 func (r *Renderer) Chart(
 	ctx context.Context, archive []byte, req render.Request,
 ) (set manifest.Set, answers []render.Answer, digest render.Digest, err error) {
-	if digest, err = req.DigestOf(render.ArchiveDigest(archive)); err != nil {
-		return manifest.Set{}, nil, render.Digest{}, err
-	}
-
-	set, answers, err = r.render(ctx, fmt.Sprint(digest), archive, req)
-	if err != nil {
-		return manifest.Set{}, nil, render.Digest{}, err
-	}
-	return set, answers, digest, nil
+	return chartjob.Renderer{Pool: r.children()}.Chart(ctx, archive, req)
 }
 
 // Close stops the idle children. They also exit when this process does.
 func (r *Renderer) Close() { r.children().Close() }
-
-func (r *Renderer) render(ctx context.Context, id string, archive []byte, req render.Request) (manifest.Set, []render.Answer, error) {
-	var e exchange
-
-	err := r.children().Run(ctx, id, func(ctx context.Context, p *isolate.Process) error {
-		e = exchange{process: p, req: req}
-		return e.render(ctx, archive)
-	})
-	if err != nil {
-		return manifest.Set{}, nil, fmt.Errorf("render the chart for release %s: %w", req.Release, err)
-	}
-
-	return e.result()
-}
 
 func (r *Renderer) children() *isolate.Pool {
 	r.once.Do(func() { r.pool = &isolate.Pool{Command: r.Command, Limits: r.limits, Idle: r.Idle, Renders: r.Renders} })

@@ -1,0 +1,100 @@
+package isolate
+
+import "slices"
+
+const (
+	// maxSmall is the memory above which a task is large. A child that has done nothing yet has about 17 MiB.
+	maxSmall = 64 << 20
+	// smallReserve is what a large task must leave of a container's limit, so that a small one can run beside it.
+	smallReserve = 32 << 20
+	// largeGrowth is how much more a large task is expected to need than it had when it was stopped.
+	largeGrowth = 128 << 20
+	// maxHeadroom is left unused, for the program's code and for what children allocate between two polls.
+	maxHeadroom = 64 << 20
+)
+
+// capacity decides which tasks may use memory. All sizes are in bytes.
+type capacity struct {
+	total int64
+	// hard means that total is a container's limit, at which the kernel kills all of its processes.
+	hard bool
+	// base is the memory in use outside the children.
+	base int64
+}
+
+// demand is the memory of a task.
+type demand struct {
+	// used is 0 while the task has no child, and expected is 0 until it has been stopped for memory.
+	used, expected int64
+}
+
+type verdict int
+
+const (
+	fits verdict = iota
+	// mustWait means that the task does not fit beside those that take precedence.
+	mustWait
+	// tooLarge means that the task does not fit even alone.
+	tooLarge
+)
+
+// forChildren returns the memory that all children together may use.
+func (c capacity) forChildren() int64 {
+	// Without a limit, a parent that is large by itself must not leave its children nothing.
+	if !c.hard {
+		c.base = min(c.base, c.total/2)
+	}
+
+	return c.total - min(c.total/4, maxHeadroom) - c.base
+}
+
+// judge decides about queue[i]. The first large task of the queue takes precedence, so that one always completes. The
+// small tasks follow, and then the other large ones.
+func (c capacity) judge(queue []demand, i int) verdict {
+	first := max(slices.IndexFunc(queue, demand.isLarge), 0)
+	task := queue[i]
+	free := c.forChildren()
+
+	switch {
+	case i == first && c.hard && task.withReserve() > free:
+		return tooLarge
+	case i == first, !c.hard && !task.isLarge():
+		return fits
+	}
+
+	for j, other := range queue {
+		switch {
+		case j <= i && other.isLarge() == task.isLarge():
+			// Tasks that wait count too, or later ones could overtake them for ever.
+			free -= other.size()
+		case j == first, task.isLarge() && !other.isLarge():
+			free -= other.used
+		}
+	}
+
+	if free < 0 {
+		return mustWait
+	}
+
+	return fits
+}
+
+func (d demand) size() int64   { return max(d.used, d.expected) }
+func (d demand) isLarge() bool { return d.size() > maxSmall }
+
+func (d demand) withReserve() int64 {
+	if d.used > maxSmall {
+		return d.used + smallReserve
+	}
+
+	return d.used
+}
+
+// estimate returns what a task that is stopped now should wait for. A small task remains small.
+func (d demand) estimate() int64 {
+	if d.used > maxSmall {
+		return max(d.expected, d.used+largeGrowth)
+	}
+
+	return max(d.expected, smallReserve, min(d.used*3/2, maxSmall))
+}
