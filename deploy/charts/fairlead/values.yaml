@@ -54,7 +54,8 @@ log:
   level: info
   format: json
 
-# Environment variables for every component, such as OTEL_EXPORTER_OTLP_ENDPOINT.
+# Environment variables for every component, such as OTEL_EXPORTER_OTLP_ENDPOINT. A component's
+# own env replaces an entry of the same name.
 env: []
 # Fields merged into every pod spec, such as nodeSelector, tolerations or priorityClassName.
 podSpec: {}
@@ -134,13 +135,15 @@ starter:
 worker:
   replicas: 1
   resources:
+    # Renders share the memory limit, or else the request; see docs/addons/reference.md#render-limits.
     requests: {cpu: 200m, memory: 512Mi}
   service: {} # fields merged into the spec of the Service through which the API reads add-on objects
 
 api:
   replicas: 1
   resources:
-    requests: {cpu: 100m, memory: 128Mi}
+    # The API renders pull requests, within its memory as the worker does.
+    requests: {cpu: 100m, memory: 384Mi}
   service: {} # fields merged into the Service spec
   targets: [] # per-target limits and ban rules; see docs/proxies/site-limits.md
   catalog: "" # contents of a file of extra catalog entries (--set-file)

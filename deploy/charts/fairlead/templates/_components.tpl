@@ -29,8 +29,15 @@ env: {{- include "fairlead.temporalEnv" . | nindent 2 }}
 volumes: {{- include "fairlead.controllerVolumes" . | nindent 2 }}
 {{- end }}
 
-{{- define "fairlead.renderLimitArgs" }}
-  {{- range $name, $limits := pick .Values.addons "render" "build" }}
+{{/* The worker renders for syncs, and the API for pull requests. Takes (list addons component) of the values. */}}
+{{- define "fairlead.renderArgs" }}
+  {{- with (((last .).resources).requests).memory }}
+  - --memory-budget={{ . }}
+  {{- end }}
+  {{- with (first .).allowRemoteHosts }}
+  - {{ print "--allow-remote-hosts=" (join "," .) | quote }}
+  {{- end }}
+  {{- range $name, $limits := pick (first .) "render" "build" }}
   {{- with $limits.timeout }}
   - --{{ $name }}-timeout={{ . }}
   {{- end }}
@@ -47,10 +54,7 @@ args:
   - --system-namespace={{ .Release.Namespace }}
   - --api-url={{ include "fairlead.apiURL" . }}
   - --api-token-file=/mnt/tokens/read
-  {{- include "fairlead.renderLimitArgs" . }}
-  {{- with .Values.addons.allowRemoteHosts }}
-  - {{ print "--allow-remote-hosts=" (join "," .) | quote }}
-  {{- end }}
+  {{- include "fairlead.renderArgs" (list .Values.addons .Values.worker) }}
   {{- with include "fairlead.keyService" . | fromYaml }}
   - --sops-key-service=unix:///mnt/sops/keyservice.sock
   {{- with .allowedNamespaces }}
@@ -96,7 +100,7 @@ args:
   - --import-namespace={{ first (.Values.namespaces | default (list .Release.Namespace)) }}
   {{- if .Values.addons.enabled }}
   - --worker-url=http://{{ include "fairlead.name" . }}-worker.{{ .Release.Namespace }}.svc:9102
-  {{- include "fairlead.renderLimitArgs" . }}
+  {{- include "fairlead.renderArgs" (list .Values.addons .Values.api) }}
   {{- end }}
   {{- if and .Values.gateway.enabled (gt (int .Values.gateway.replicas) 0) }}
   - --check-gateway={{ include "fairlead.name" . }}-gateway.{{ .Release.Namespace }}.svc:8091

@@ -72,3 +72,25 @@ allowPrivilegeEscalation: false
 readOnlyRootFilesystem: true
 capabilities: {drop: [ALL]}
 {{- end }}
+
+{{/*
+A list of env entries with only the last one of each name, because server-side apply refuses duplicates. $(NAME) expands
+only after its definition, so an entry takes the place of the one that it replaces, unless it has references itself.
+*/}}
+{{- define "fairlead.uniqueEnv" -}}
+{{- $names := list }}
+{{- $entries := dict }}
+{{- range $entry := deepCopy . }}
+{{- if contains "$(" (toString .value) }}
+{{- $names = without $names .name }}
+{{- with dig .name "value" "" $entries }}
+{{- $_ := set $entry "value" (replace (printf "$(%s)" $entry.name) (toString .) $entry.value) }}
+{{- end }}
+{{- end }}
+{{- $names = append $names .name }}
+{{- $_ := set $entries .name $entry }}
+{{- end }}
+{{- $env := list }}
+{{- range uniq $names }}{{ $env = append $env (get $entries .) }}{{ end }}
+{{- toYaml $env }}
+{{- end }}

@@ -9,6 +9,8 @@
 {{- end }}
 {{- $userEnv := concat $.Values.env ($values.env | default list) }}
 {{- range $userEnv }}{{ $_ := unset $c.env .name }}{{ end }}
+{{- $env := list (fromYaml "{name: POD_IP, valueFrom: {fieldRef: {fieldPath: status.podIP}}}") }}
+{{- range $variable, $source := $c.env }}{{ $env = append $env (set $source "name" $variable) }}{{ end }}
 {{- $probe := "port: health" }}
 {{- if eq $name "api" }}{{ $probe = print "port: http, scheme: " (include "fairlead.apiScheme" $ | upper) }}{{ end }}
 {{- $sops := ternary (include "fairlead.keyService" $) "" (eq $name "worker") | fromYaml }}
@@ -66,14 +68,7 @@ spec:
             - --shutdown-delay=3s
             {{- end }}
             {{- concat $c.args ($values.extraArgs | default list) | toYaml | nindent 12 }}
-          env:
-            - name: POD_IP
-              valueFrom: {fieldRef: {fieldPath: status.podIP}}
-            {{- range $variable, $source := $c.env }}
-            - name: {{ $variable }}
-              {{- toYaml $source | nindent 14 }}
-            {{- end }}
-            {{- with $userEnv }}{{ toYaml . | nindent 12 }}{{ end }}
+          env: {{- include "fairlead.uniqueEnv" (concat $env $userEnv) | nindent 12 }}
           ports:
             {{- range $port, $number := $c.ports }}
             - {name: {{ $port }}, containerPort: {{ $number }}}
