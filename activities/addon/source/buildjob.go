@@ -7,6 +7,7 @@ import (
 	"sigs.k8s.io/kustomize/api/types"
 
 	"example.com/fairlead/activities/addon/folder"
+	"example.com/fairlead/activities/addon/internal/sops"
 	"example.com/fairlead/activities/addon/manifest"
 	"example.com/fairlead/activities/git"
 	"example.com/fairlead/internal/addons/chartjob"
@@ -47,6 +48,8 @@ const (
 	opReadDir
 	opReadFile
 	opDecrypt
+	// opRecord reports a file that is not encrypted.
+	opRecord
 	opDownload
 	opClone
 	opPull
@@ -89,6 +92,8 @@ func (p *pipeline) buildFolder(ctx context.Context, dir string) (folder.Result, 
 		switch q.Op {
 		case opDecrypt:
 			a.Data, a.Secrets, err = p.decrypt(q.Name, q.Data)
+		case opRecord:
+			p.public = append(p.public, q.Data)
 		case opDownload:
 			a.Data, err = p.remote.File(ctx, q.Name, q.Limit)
 		case opClone:
@@ -109,7 +114,18 @@ func (p *pipeline) buildFolder(ctx context.Context, dir string) (folder.Result, 
 }
 
 func runBuild(ctx context.Context, in buildInput, ask isolate.Ask[buildQuestion, buildAnswer]) (buildOutput, error) {
-	in.Options.Decrypt = buildParent(ask).decrypt
+	var unencrypted [][]byte
+
+	in.Options.Decrypt = func(name string, data []byte) (plain []byte, secrets [][]byte, err error) {
+		if !sops.IsEncrypted(data) {
+			unencrypted = append(unencrypted, data)
+			return data, nil, nil
+		}
+
+		a, err := ask(buildQuestion{Op: opDecrypt, Name: name, Data: data})
+
+		return a.Data, a.Secrets, err
+	}
 
 	if in.Remote {
 		in.Options.Remote = buildParent(ask)
@@ -120,6 +136,11 @@ func runBuild(ctx context.Context, in buildInput, ask isolate.Ask[buildQuestion,
 	}
 
 	result, err := folder.Build(ctx, parentFS{ask: buildParent(ask)}, in.Dir, in.Options)
+
+	// These come last, so that the parent holds no files for a build that was stopped and waits for memory.
+	for _, data := range unencrypted {
+		_, _ = ask(buildQuestion{Op: opRecord, Data: data}) // it has no error
+	}
 
 	return buildOutput{result, jsonSet{Objects: result.Objects}}, err
 }
@@ -145,9 +166,4 @@ func (ask buildParent) Pull(_ context.Context, repo, name, version string) (fold
 func (ask buildParent) Template(_ context.Context, files folder.ChartFiles, values [][]byte, options types.HelmChart) ([]manifest.Object, error) {
 	a, err := ask(buildQuestion{Op: opTemplate, Files: files, Values: values, Chart: options})
 	return a.Set.Objects, err
-}
-
-func (ask buildParent) decrypt(name string, data []byte) (plain []byte, secrets [][]byte, err error) {
-	a, err := ask(buildQuestion{Op: opDecrypt, Name: name, Data: data})
-	return a.Data, a.Secrets, err
 }

@@ -126,6 +126,10 @@ func (p *Process) stop() {
 	<-p.done
 	p.expiry.Stop()
 	_, _ = p.stdin.Close(), p.stdout.Close()
+
+	// Their buffers have the size of the largest frame, and the runtime releases a stopped timer only later.
+	p.encoder = nil
+	p.decoder = nil
 }
 
 // exitError returns the reason why the process exited on its own.
