@@ -76,11 +76,12 @@ capabilities: {drop: [ALL]}
 {{/*
 A list of env entries with only the last one of each name, because server-side apply refuses duplicates. $(NAME) expands
 only after its definition, so an entry takes the place of the one that it replaces, unless it has references itself.
+Takes (list env liveContainers).
 */}}
 {{- define "fairlead.uniqueEnv" -}}
 {{- $names := list }}
 {{- $entries := dict }}
-{{- range $entry := deepCopy . }}
+{{- range $entry := deepCopy (first .) }}
 {{- if contains "$(" (toString .value) }}
 {{- $names = without $names .name }}
 {{- with dig .name "value" "" $entries }}
@@ -92,5 +93,11 @@ only after its definition, so an entry takes the place of the one that it replac
 {{- end }}
 {{- $env := list }}
 {{- range uniq $names }}{{ $env = append $env (get $entries .) }}{{ end }}
+{{- /* Live duplicates are retained, because a client-side patch that removes one of them deletes both. */}}
+{{- range last . }}
+{{- $live := list }}
+{{- range .env }}{{ $live = append $live .name }}{{ end }}
+{{- if ne (len $live) (len (uniq $live)) }}{{ $env = first $ }}{{ end }}
+{{- end }}
 {{- toYaml $env }}
 {{- end }}

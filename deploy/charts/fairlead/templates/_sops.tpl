@@ -16,7 +16,9 @@ image: {{ required "sops.keyService.enabled requires sops.keyService.image" $ser
 restartPolicy: Always # starts before the worker and stops after it
 {{- /* sops does not replace the socket that a killed process left behind. */}}
 command: [sh, -c, "rm -f /mnt/sops/keyservice.sock && exec sops keyservice --network unix --address /mnt/sops/keyservice.sock"]
-env: {{- include "fairlead.uniqueEnv" (prepend ($service.env | default list) (dict "name" "HOME" "value" "/tmp")) | nindent 2 }}
+env:
+  - {name: HOME, value: /tmp}
+  {{- with $service.env }}{{ toYaml . | nindent 2 }}{{ end }}
 resources: {{ toJson ($service.resources | default dict) }}
 securityContext: {{- include "fairlead.containerSecurity" (first .) | nindent 2 }}
 volumeMounts:

@@ -11,6 +11,7 @@
 {{- range $userEnv }}{{ $_ := unset $c.env .name }}{{ end }}
 {{- $env := list (fromYaml "{name: POD_IP, valueFrom: {fieldRef: {fieldPath: status.podIP}}}") }}
 {{- range $variable, $source := $c.env }}{{ $env = append $env (set $source "name" $variable) }}{{ end }}
+{{- $livePod := lookup "apps/v1" "Deployment" $.Release.Namespace (print (include "fairlead.name" $) "-" $name) | dig "spec" "template" "spec" dict }}
 {{- $probe := "port: health" }}
 {{- if eq $name "api" }}{{ $probe = print "port: http, scheme: " (include "fairlead.apiScheme" $ | upper) }}{{ end }}
 {{- $sops := ternary (include "fairlead.keyService" $) "" (eq $name "worker") | fromYaml }}
@@ -49,6 +50,7 @@ spec:
       {{- $pod := include "fairlead.podSpec" (list $ $values.podSpec) | fromYaml }}
       {{- if $sops }}
       {{- $sidecar := include "fairlead.keyServiceContainer" (list $ $sops) | fromYaml }}
+      {{- $_ := set $sidecar "env" (include "fairlead.uniqueEnv" (list $sidecar.env $livePod.initContainers) | fromYamlArray) }}
       {{- $_ := set $pod "initContainers" (append ($pod.initContainers | default list) $sidecar) }}
       {{- end }}
       {{- toYaml $pod | nindent 6 }}
@@ -68,7 +70,7 @@ spec:
             - --shutdown-delay=3s
             {{- end }}
             {{- concat $c.args ($values.extraArgs | default list) | toYaml | nindent 12 }}
-          env: {{- include "fairlead.uniqueEnv" (concat $env $userEnv) | nindent 12 }}
+          env: {{- include "fairlead.uniqueEnv" (list (concat $env $userEnv) $livePod.containers) | nindent 12 }}
           ports:
             {{- range $port, $number := $c.ports }}
             - {name: {{ $port }}, containerPort: {{ $number }}}
