@@ -45,7 +45,7 @@ func (a *attempt) run(ctx context.Context, task Task) error {
 	defer shared.leave(a.claim)
 
 	// Memory comes first, so that a task that waits for it occupies no slot.
-	memory, err := a.awaitMemory(ctx)
+	available, err := a.awaitMemory(ctx)
 	if err != nil {
 		return err
 	}
@@ -70,10 +70,21 @@ func (a *attempt) run(ctx context.Context, task Task) error {
 	shared.locked(func() { a.claim.process = p })
 
 	// The child should collect its garbage before it would be killed.
-	p.heapLimit = memory / 4 * 3
+	p.heapLimit = a.pool.Limits().Memory / 4 * 3
+	p.ceiling = 0
+
+	if available.hard {
+		p.heapLimit = min(p.heapLimit, max(available.forChildren()-smallReserve, maxSmall)/4*3)
+		p.ceiling = available.total - available.headroom()/2
+	}
 
 	if err := a.supervise(ctx, p, task, free); err != nil {
 		p.stop()
+
+		if errors.Is(err, ErrEnded) && p.cmd.ProcessState.ExitCode() == exitFull {
+			return a.pool.Limits().containerError(available)
+		}
+
 		return err
 	}
 
@@ -82,16 +93,14 @@ func (a *attempt) run(ctx context.Context, task Task) error {
 	return nil
 }
 
-// awaitMemory waits until the task fits the budget, and returns the number of bytes at which it would fail.
-func (a *attempt) awaitMemory(ctx context.Context) (int64, error) {
+// awaitMemory waits until the task fits the budget.
+func (a *attempt) awaitMemory(ctx context.Context) (capacity, error) {
 	for {
 		switch decision, _, available := shared.judge(a.claim); {
-		case decision != mustWait && available.hard:
-			return min(a.pool.Limits().Memory, max(available.forChildren()-smallReserve, maxSmall)), nil
 		case decision != mustWait:
-			return a.pool.Limits().Memory, nil
+			return available, nil
 		case a.exceeded != nil:
-			return 0, a.exceeded
+			return available, a.exceeded
 		}
 
 		reportProgress(ctx)
@@ -99,7 +108,7 @@ func (a *attempt) awaitMemory(ctx context.Context) (int64, error) {
 		select {
 		case <-time.After(waitInterval):
 		case <-ctx.Done():
-			return 0, fmt.Errorf("wait for other renders to free memory: %w", context.Cause(ctx))
+			return capacity{}, fmt.Errorf("wait for other renders to free memory: %w", context.Cause(ctx))
 		}
 	}
 }

@@ -26,8 +26,8 @@ type frame struct {
 	Error string
 	// Classes are the texts of the sentinel errors that Error wraps.
 	Classes []string
-	// HeapLimit is the GOMEMLIMIT for a request.
-	HeapLimit int64
+	// HeapLimit is the GOMEMLIMIT for a request, and Ceiling the argument of guardContainer.
+	HeapLimit, Ceiling int64
 	// Cheap is the result of Job.Cheap for a question.
 	Cheap bool
 	// WantWarnings is set in a request whose reply should have Warnings.

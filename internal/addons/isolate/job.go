@@ -101,6 +101,7 @@ type call struct {
 func (c *call) exchange(p *Process, ask func(frame) frame) error {
 	began := time.Now()
 	c.request.HeapLimit = p.heapLimit
+	c.request.Ceiling = p.ceiling
 
 	for next := c.request; ; {
 		if err := p.encoder.Encode(next); err != nil {

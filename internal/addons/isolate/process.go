@@ -35,8 +35,8 @@ type Process struct {
 	decoder *gob.Decoder
 	// abort stops the current attempt.
 	abort context.CancelCauseFunc
-	// heapLimit is the GOMEMLIMIT of the current attempt.
-	heapLimit int64
+	// heapLimit and ceiling are sent with the request of the current attempt.
+	heapLimit, ceiling int64
 
 	lowered bool // its CPU priority
 	renders int

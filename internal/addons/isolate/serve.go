@@ -84,6 +84,11 @@ func runJob(request frame, ask func(frame) frame) (reply frame) {
 		defer func() { reply.Warnings = stop() }()
 	}
 
+	guarded, stopGuard := context.WithCancel(context.Background())
+	defer stopGuard()
+
+	go guardContainer(guarded, request.Ceiling)
+
 	debug.SetMemoryLimit(request.HeapLimit)
 
 	reply = jobs[request.Job](request, ask)

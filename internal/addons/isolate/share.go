@@ -9,8 +9,9 @@ const (
 	smallReserve = 32 << 20
 	// largeGrowth is how much more a large task is expected to need than it had when it was stopped.
 	largeGrowth = 128 << 20
-	// maxHeadroom is left unused, for the program's code and for what children allocate between two polls.
-	maxHeadroom = 64 << 20
+	// maxHeadroom is what remains unused of a container's limit: about 80 MiB for the program's code, and the rest for
+	// what children allocate between two polls.
+	maxHeadroom = 128 << 20
 )
 
 // capacity decides which tasks may use memory. All sizes are in bytes.
@@ -42,11 +43,13 @@ const (
 func (c capacity) forChildren() int64 {
 	// Without a limit, a parent that is large by itself must not leave its children nothing.
 	if !c.hard {
-		c.base = min(c.base, c.total/2)
+		return c.total/8*7 - min(c.base, c.total/2)
 	}
 
-	return c.total - min(c.total/4, maxHeadroom) - c.base
+	return c.total - c.headroom() - c.base
 }
+
+func (c capacity) headroom() int64 { return min(c.total/4, maxHeadroom) }
 
 // judge decides about queue[i]. The first large task of the queue takes precedence, so that one always completes. The
 // small tasks follow, and then the other large ones.

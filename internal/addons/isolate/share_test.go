@@ -11,7 +11,9 @@ func TestTasksShareTheMemory(t *testing.T) {
 	running := func(mib int64) demand { return demand{used: mib << 20} }
 	stoppedAt := func(mib int64) demand { return demand{expected: running(mib).estimate()} }
 	setting := func(parentMiB int64) capacity { return capacity{total: 512 << 20, base: parentMiB << 20} }
-	limit := func(parentMiB int64) capacity { return capacity{total: 512 << 20, base: parentMiB << 20, hard: true} }
+	limit := func(parentMiB int64) capacity {
+		return capacity{total: 448<<20 + maxHeadroom, base: parentMiB << 20, hard: true}
+	}
 
 	for _, c := range []struct {
 		name     string
