@@ -55,7 +55,7 @@ func (b *budget) leave(c *claim) {
 	})
 }
 
-// judge decides about a claim that has entered. It stops the idle children if their memory is needed.
+// judge decides about a claim that has entered. It stops idle children if their memory is needed.
 func (b *budget) judge(c *claim) (verdict, demand, capacity) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -70,10 +70,15 @@ func (b *budget) judge(c *claim) (verdict, demand, capacity) {
 		demands[i] = demand{used: b.children[queued.process], expected: queued.expected}
 	}
 
-	// Under a mere setting, small tasks alone are not worth a new child for each of them.
-	enforced := b.capacity.hard || slices.ContainsFunc(demands, demand.isLarge)
-	if enforced && b.usedByChildren() > b.capacity.forChildren() {
-		for p := range b.children {
+	full := b.usedByChildren() > b.capacity.forChildren()
+
+	for p, used := range b.children {
+		switch {
+		case slices.ContainsFunc(b.queue, func(queued *claim) bool { return queued.process == p }):
+		case !b.capacity.hard && used <= maxSmall:
+			// A runaway can exceed a setting for minutes, and each small task would then have to start a new child.
+			demands = append(demands, demand{used: used})
+		case full:
 			p.expiry.Reset(0)
 		}
 	}
