@@ -62,7 +62,7 @@ func TestComponentsVariableReplacesTheSharedOne(t *testing.T) {
 	t.Parallel()
 
 	pod := podTemplates(t, "--values", tempFile(t, `
-env: [{name: A, value: shared}, {name: B, value: $(A)}, {name: C, value: shared}, {name: POD_IP, value: 127.0.0.1}]
+env: [{name: A, value: shared}, {name: B, value: $(A)}, {name: C, value: shared}, {name: D, value: shared}, {name: POD_IP, value: 127.0.0.1}]
 worker:
   env: [{name: A, value: own}, {name: D, value: own}, {name: C, value: "$(C),$(D)"}]
 sops:
@@ -73,12 +73,27 @@ sops:
 		return strings.HasPrefix(v.Name, "TEMPORAL_") || strings.HasPrefix(v.Name, "OTEL_")
 	})
 
-	// Kubernetes expands only references to earlier entries.
+	// Kubernetes expands references to earlier entries, so those of A and C are still needed.
 	want := []corev1.EnvVar{
-		{Name: "POD_IP", Value: "127.0.0.1"}, {Name: "A", Value: "own"}, {Name: "B", Value: "$(A)"}, {Name: "D", Value: "own"},
-		{Name: "C", Value: "shared,$(D)"}, {Name: "HOME", Value: "/home"},
+		{Name: "A", Value: "shared"}, {Name: "B", Value: "$(A)"}, {Name: "C", Value: "shared"}, {Name: "POD_IP", Value: "127.0.0.1"},
+		{Name: "A", Value: "own"}, {Name: "D", Value: "own"}, {Name: "C", Value: "$(C),$(D)"}, {Name: "HOME", Value: "/home"},
 	}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("env (-want +got):\n%s", diff)
+	}
+}
+
+func TestAPIRequestsMemoryForARenderWithinItsLimit(t *testing.T) {
+	t.Parallel()
+
+	for setting, want := range map[string]string{
+		"addons.enabled=true":               "384Mi",
+		"addons.enabled=false":              "128Mi",
+		"api.resources.limits.memory=256Mi": "128Mi",
+		"api.resources.requests.memory=1Gi": "1Gi",
+	} {
+		if got := podTemplates(t, "--set", setting)["api"].Spec.Containers[0].Resources.Requests.Memory().String(); got != want {
+			t.Errorf("with %s, the request = %s, want %s", setting, got, want)
+		}
 	}
 }

@@ -142,8 +142,9 @@ worker:
 api:
   replicas: 1
   resources:
-    # The API renders pull requests, within its memory as the worker does.
-    requests: {cpu: 100m, memory: 384Mi}
+    # The API renders pull requests, so its memory request defaults to 384Mi. Without add-ons, or if you set a
+    # memory limit, the default is 128Mi.
+    requests: {cpu: 100m}
   service: {} # fields merged into the Service spec
   targets: [] # per-target limits and ban rules; see docs/proxies/site-limits.md
   catalog: "" # contents of a file of extra catalog entries (--set-file)

@@ -74,25 +74,21 @@ capabilities: {drop: [ALL]}
 {{- end }}
 
 {{/*
-A list of env entries with only the last one of each name, because server-side apply refuses duplicates. $(NAME) expands
-only after its definition, so an entry takes the place of the one that it replaces, unless it has references itself.
-Takes (list env liveContainers).
+A list of env entries without those that a later one replaces, because server-side apply refuses duplicates. An entry is
+retained if $(NAME) refers to it, up to and including its replacement. Takes (list env liveContainers).
 */}}
 {{- define "fairlead.uniqueEnv" -}}
-{{- $names := list }}
-{{- $entries := dict }}
-{{- range $entry := deepCopy (first .) }}
-{{- if contains "$(" (toString .value) }}
-{{- $names = without $names .name }}
-{{- with dig .name "value" "" $entries }}
-{{- $_ := set $entry "value" (replace (printf "$(%s)" $entry.name) (toString .) $entry.value) }}
-{{- end }}
-{{- end }}
-{{- $names = append $names .name }}
-{{- $_ := set $entries .name $entry }}
-{{- end }}
 {{- $env := list }}
-{{- range uniq $names }}{{ $env = append $env (get $entries .) }}{{ end }}
+{{- $unused := dict }}
+{{- range $entry := reverse (first .) }}
+{{- if not (hasKey $unused .name) }}
+{{- $env = prepend $env . }}
+{{- $_ := set $unused .name true }}
+{{- range keys $unused }}
+{{- if contains (printf "$(%s)" .) (toString $entry.value) }}{{ $_ := unset $unused . }}{{ end }}
+{{- end }}
+{{- end }}
+{{- end }}
 {{- /* Live duplicates are retained, because a client-side patch that removes one of them deletes both. */}}
 {{- range last . }}
 {{- $live := list }}

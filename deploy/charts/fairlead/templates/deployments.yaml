@@ -1,3 +1,8 @@
+{{- /* A default in values.yaml could exceed the user's limit, which the API server refuses. */}}
+{{- with (.Values.api.resources).requests }}
+{{- $renders := and $.Values.addons.enabled (not ($.Values.api.resources.limits).memory) }}
+{{- if not (hasKey . "memory") }}{{ $_ := set . "memory" (ternary "384Mi" "128Mi" $renders) }}{{ end }}
+{{- end }}
 {{- range $name := include "fairlead.components" . | splitList " " }}
 {{- $id := list $ $name }}
 {{- $values := get $.Values $name }}
