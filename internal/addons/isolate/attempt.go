@@ -67,14 +67,17 @@ func (a *attempt) run(ctx context.Context, task Task) error {
 		return err
 	}
 
-	shared.locked(func() { a.claim.process = p })
+	shared.locked(func() {
+		a.claim.process = p
+		a.claim.started = time.Now()
+	})
 
 	// The child should collect its garbage before it would be killed.
 	p.heapLimit = a.pool.Limits().Memory / 4 * 3
 	p.ceiling = 0
 
 	if available.hard {
-		p.heapLimit = min(p.heapLimit, max(available.forChildren()-smallReserve, maxSmall)/4*3)
+		p.heapLimit = min(p.heapLimit, max(available.forChildren(), maxSmall)/4*3)
 		p.ceiling = available.total - available.headroom()/2
 	}
 
@@ -82,7 +85,7 @@ func (a *attempt) run(ctx context.Context, task Task) error {
 		p.stop()
 
 		if errors.Is(err, ErrEnded) && p.cmd.ProcessState.ExitCode() == exitFull {
-			return a.pool.Limits().containerError(available)
+			return a.blameFullContainer(available)
 		}
 
 		return err
@@ -91,6 +94,17 @@ func (a *attempt) run(ctx context.Context, task Task) error {
 	a.pool.release(p)
 
 	return nil
+}
+
+// blameFullContainer fails a task only if it ran without other large ones, because all of them exit together.
+func (a *attempt) blameFullContainer(available capacity) error {
+	if a.claim.expected >= available.total {
+		return a.pool.Limits().containerError(available)
+	}
+
+	shared.locked(func() { a.claim.expected = available.total })
+
+	return errCrowded
 }
 
 // awaitMemory waits until the task fits the budget.

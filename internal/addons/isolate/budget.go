@@ -30,6 +30,8 @@ type budget struct {
 type claim struct {
 	rank    time.Time
 	process *Process
+	// started is when the task got that process.
+	started time.Time
 	// expected is demand.expected.
 	expected int64
 }
@@ -68,6 +70,9 @@ func (b *budget) judge(c *claim) (verdict, demand, capacity) {
 	demands := make([]demand, len(b.queue))
 	for i, queued := range b.queue {
 		demands[i] = demand{used: b.children[queued.process], expected: queued.expected}
+		if queued.process != nil {
+			demands[i].running = time.Since(queued.started)
+		}
 	}
 
 	full := b.usedByChildren() > b.capacity.forChildren()

@@ -67,6 +67,6 @@ func (l Limits) memoryError() error {
 
 // containerError quotes no measurement, because an add-on's retries must get the same message.
 func (l Limits) containerError(c capacity) error {
-	return fetch.Permanent("%w, %d MiB, which it shares with Fairlead itself; %s, or raise that limit (resources.limits.memory of the chart's worker or api)",
+	return fetch.Permanent("%w, %d MiB, which it shares with Fairlead itself; %s, or raise that limit (with the chart, resources.limits.memory of the worker or api)",
 		errContainer, c.total>>20, l.advice)
 }

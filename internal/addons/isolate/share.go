@@ -1,17 +1,22 @@
 package isolate
 
-import "slices"
+import (
+	"slices"
+	"time"
+)
 
 const (
 	// maxSmall is the memory above which a task is large. A child that has done nothing yet has about 17 MiB.
 	maxSmall = 64 << 20
-	// smallReserve is what a large task must leave of a container's limit, so that a small one can run beside it.
+	// smallReserve is the least memory for which a small task waits.
 	smallReserve = 32 << 20
 	// largeGrowth is how much more a large task is expected to need than it had when it was stopped.
 	largeGrowth = 128 << 20
 	// maxHeadroom is what remains unused of a container's limit: about 80 MiB for the program's code, and the rest for
 	// what children allocate between two polls.
 	maxHeadroom = 128 << 20
+	// maxPrecedence is about twice the time of the largest sound folder.
+	maxPrecedence = 30 * time.Second
 )
 
 // capacity decides which tasks may use memory. All sizes are in bytes.
@@ -27,6 +32,8 @@ type capacity struct {
 type demand struct {
 	// used is 0 while the task has no child, and expected is 0 until it has been stopped for memory.
 	used, expected int64
+	// running is the age of the task's current attempt.
+	running time.Duration
 }
 
 type verdict int
@@ -54,15 +61,25 @@ func (c capacity) headroom() int64 { return min(c.total/4, maxHeadroom) }
 // judge decides about queue[i]. The first large task of the queue takes precedence, so that one always completes. The
 // small tasks follow, and then the other large ones.
 func (c capacity) judge(queue []demand, i int) verdict {
+	// Exceeding a setting kills nothing, so a likely runaway does not hold the other large tasks until its time limit.
+	if !c.hard {
+		queue = withoutOverdue(queue)
+	}
+
 	first := max(slices.IndexFunc(queue, demand.isLarge), 0)
 	task := queue[i]
 	free := c.forChildren()
 
 	switch {
-	case i == first && c.hard && task.withReserve() > free:
+	case i == first && c.hard && task.used > free:
 		return tooLarge
 	case i == first, !c.hard && !task.isLarge():
 		return fits
+	}
+
+	// Small tasks grow little between two polls. With part of the headroom, one can run beside the largest task.
+	if !task.isLarge() {
+		free += c.headroom() / 4
 	}
 
 	for j, other := range queue {
@@ -82,16 +99,20 @@ func (c capacity) judge(queue []demand, i int) verdict {
 	return fits
 }
 
-func (d demand) size() int64   { return max(d.used, d.expected) }
-func (d demand) isLarge() bool { return d.size() > maxSmall }
-
-func (d demand) withReserve() int64 {
-	if d.used > maxSmall {
-		return d.used + smallReserve
+// withoutOverdue returns a copy of queue in which the tasks that have run for maxPrecedence demand nothing.
+func withoutOverdue(queue []demand) []demand {
+	queue = slices.Clone(queue)
+	for i, task := range queue {
+		if task.running >= maxPrecedence {
+			queue[i] = demand{}
+		}
 	}
 
-	return d.used
+	return queue
 }
+
+func (d demand) size() int64   { return max(d.used, d.expected) }
+func (d demand) isLarge() bool { return d.size() > maxSmall }
 
 // estimate returns what a task that is stopped now should wait for. A small task remains small.
 func (d demand) estimate() int64 {

@@ -10,6 +10,7 @@ import (
 func TestTasksShareTheMemory(t *testing.T) {
 	running := func(mib int64) demand { return demand{used: mib << 20} }
 	stoppedAt := func(mib int64) demand { return demand{expected: running(mib).estimate()} }
+	runaway := demand{used: 350 << 20, running: maxPrecedence}
 	setting := func(parentMiB int64) capacity { return capacity{total: 512 << 20, base: parentMiB << 20} }
 	limit := func(parentMiB int64) capacity {
 		return capacity{total: 448<<20 + maxHeadroom, base: parentMiB << 20, hard: true}
@@ -27,10 +28,13 @@ func TestTasksShareTheMemory(t *testing.T) {
 		{"only a small task overtakes", limit(80), []demand{running(200), stoppedAt(100), running(70), running(30)}, []verdict{fits, mustWait, mustWait, fits}},
 		{"a slow task of modest size blocks nothing", limit(80), []demand{running(70), stoppedAt(150)}, []verdict{fits, fits}},
 		{"an estimate fails nothing", limit(80), []demand{stoppedAt(330), running(30)}, []verdict{fits, fits}},
-		{"one small task fits beside the largest", limit(80), []demand{running(336), stoppedAt(20), running(20)}, []verdict{fits, fits, mustWait}},
-		{"a task cannot exceed a limit", limit(80), []demand{running(337)}, []verdict{tooLarge}},
+		{"one small task fits beside the largest", limit(80), []demand{running(368), stoppedAt(20), running(20)}, []verdict{fits, fits, mustWait}},
+		{"a task cannot exceed a limit", limit(80), []demand{running(369)}, []verdict{tooLarge}},
 		{"the parent can fill a limit", limit(440), []demand{running(20)}, []verdict{tooLarge}},
 		{"one task may exceed a setting", setting(80), []demand{running(900), running(70), running(60)}, []verdict{fits, mustWait, fits}},
+		{"a runaway loses its precedence", setting(80), []demand{runaway, stoppedAt(150), stoppedAt(150)}, []verdict{fits, fits, mustWait}},
+		{"but not under a limit", limit(80), []demand{runaway, stoppedAt(150)}, []verdict{fits, mustWait}},
+		{"a modest limit fits an ordinary build", capacity{total: 256 << 20, base: 30 << 20, hard: true}, []demand{running(155)}, []verdict{fits}},
 		{"a large parent delays no small task", setting(3000), slices.Repeat([]demand{running(60)}, 6), slices.Repeat([]verdict{fits}, 6)},
 		{"a large parent leaves a share", setting(3000), []demand{running(90), running(90), running(90)}, []verdict{fits, fits, mustWait}},
 		{"nothing waits without measurements", setting(0), []demand{{}, {}}, []verdict{fits, fits}},
