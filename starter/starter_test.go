@@ -80,6 +80,7 @@ func (w *world) run() (stop func()) {
 
 func (w *world) create(name string, change ...func(*crawl.Proxy)) *crawl.Proxy {
 	w.t.Helper()
+
 	p := &crawl.Proxy{ObjectMeta: metav1.ObjectMeta{Namespace: w.namespace, Name: name, Finalizers: []string{crawl.Finalizer}}, Spec: crawl.ProxySpec{Provider: "process"}}
 	for _, c := range change {
 		c(p)

@@ -64,9 +64,10 @@ func factsOf(p *plan.Plan, previous kept.Inventory, rendered source.Rendered, se
 
 // adoptionChanges names the existing objects that an adoption would change, with the remedy, or returns "".
 func adoptionChanges(p *plan.Plan) string {
-	var changed []string
-
-	bundledCRD, otherCRD := false, false
+	var (
+		changed              []string
+		bundledCRD, otherCRD bool
+	)
 
 	for _, item := range p.Items {
 		if item.Adopts && (item.Action == plan.Update || item.Action == plan.Replace) {

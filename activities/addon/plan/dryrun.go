@@ -69,6 +69,7 @@ func (s *session) interpret(ctx context.Context, t *target, result *unstructured
 	case reason != "":
 		return forecast{planned: s.predict(t), unverified: reason}, nil
 	}
+
 	return forecast{}, t.explainRejection(err)
 }
 
