@@ -35,3 +35,56 @@ func TestCommandsWaitForTheReconcile(t *testing.T) {
 		}
 	})
 }
+
+func TestSyncApprovesTheChangeThatWaitsBehindASync(t *testing.T) {
+	running := becomes(addons.PhaseSyncing, "hook 1 of 1; v3 waits for this sync", func(a *addons.Addon) {
+		hash := strings.Repeat("2", len(planHash))
+		a.Status.Revision = "v2"
+		a.Status.Plan = &addons.Plan{Hash: hash, Update: 1}
+		a.Status.Sync = &addons.SyncProgress{ID: "1", PlanHash: hash, Next: "v3"}
+	})
+	finished := becomes(addons.PhaseSynced, "3 objects match v2", withoutPlan, func(a *addons.Addon) { a.Status.Sync = nil })
+	pending := func(revision string) func(*addons.Addon) {
+		return func(a *addons.Addon) {
+			withPendingPlan(a)
+			a.Status.Revision = revision
+		}
+	}
+	offered := becomes(addons.PhaseSyncing, "v3 is next", pending("v3"), func(a *addons.Addon) { a.Status.Phase = addons.PhaseSyncing })
+
+	behindSync := func(t *testing.T, then ...func(*addons.Addon)) *shell {
+		t.Helper()
+
+		s := newShell(t, addon("demo", running, unobserved))
+		s.statusEdits = then
+		s.editAtOnce = true
+
+		return s
+	}
+
+	for name, statuses := range map[string][]func(*addons.Addon){
+		"after the sync":  {unobserved, unobserved, becomes(addons.PhaseSynced, "", finished, unobserved), unobserved, pending("v3")},
+		"from a commit":   {running, running, finished, pending("v3")},
+		"at a safe point": {unobserved, unobserved, offered},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := behindSync(t, statuses...)
+			if got := s.mustRun("sync", "demo"); got != approvedOutput {
+				t.Errorf("stdout is %q, want %q", got, approvedOutput)
+			}
+		})
+	}
+
+	t.Run("but not a later change", func(t *testing.T) {
+		s := behindSync(t, running, finished, pending("v4"))
+		s.mustFail("add-on demo changed during the wait", "sync", "demo")
+
+		if len(s.mutations) > 0 {
+			t.Errorf("requests = %v, want none", s.mutations)
+		}
+	})
+
+	t.Run("within the timeout", func(t *testing.T) {
+		behindSync(t).mustFail("nothing was approved, because the running sync of add-on demo did not finish within 50ms", "sync", "demo", "--wait", "--timeout", "50ms")
+	})
+}

@@ -41,6 +41,7 @@ func (c commands) sync() *cobra.Command {
 		Long: `Approves one plan, and only that plan is applied. --plan takes its hash, or at least the first
 8 characters, and defaults to the pending plan. If the cluster has changed since the plan was
 computed, the sync stops and a new plan needs approval.
+If a newer change waits for a running sync, the command waits for that change's plan.
 If the add-on or its tests have failed and no plan is pending, they are retried at once.
 That approves nothing, so with manualSync the retry stops at the new plan.
 If a followed cluster has rejected a part of the plan, the command warns, and asks on a terminal.
@@ -65,10 +66,16 @@ func (s *syncOptions) run(ctx context.Context, api *client.Client, cmd *cobra.Co
 		return fmt.Errorf("--%s requires --%s", flagTimeout, flagWait)
 	}
 	name := args[0]
+
 	before, err := s.awaitReconciled(ctx, api, name, cmd.PrintErrln)
+	if err == nil && s.plan == "" && waitsBehindSync(before) {
+		before, err = s.awaitNextPlan(ctx, api, before, cmd.PrintErrln)
+	}
+
 	if err != nil {
 		return err
 	}
+
 	plan, err := s.resolvePlan(before.Addon)
 	if err != nil {
 		return err

@@ -96,6 +96,8 @@ type AddonDetails struct {
 	Objects      []Object   `json:"objects"`
 	ObjectsTotal int        `json:"objectsTotal"`
 	LastSynced   *time.Time `json:"lastSynced"`
+	// Sync is the unfinished sync, or nil.
+	Sync *AddonProgress `json:"sync,omitempty"`
 	// History has the last syncs, the newest last.
 	History []AddonSync `json:"history"`
 	// Operation is the workflow ID of the current or last sync, rollback or uninstall. OperationURL is its page in
@@ -121,6 +123,14 @@ type AddonDetails struct {
 	RollbackRequest int `json:"rollbackRequest"`
 	// Dependents names the add-ons that list this one in dependsOn.
 	Dependents []string `json:"dependents"`
+}
+
+// AddonProgress describes an unfinished sync.
+type AddonProgress struct {
+	// PlanHash identifies the plan that the sync applies.
+	PlanHash string `json:"planHash,omitempty"`
+	// Next is the source revision of a newer change that waits behind the sync.
+	Next string `json:"next,omitempty"`
 }
 
 // Object names an object of a cluster.
