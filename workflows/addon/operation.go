@@ -110,7 +110,7 @@ func (r *run) runChild(ctx workflow.Context, in operation.Handover[handover]) er
 
 func (r *run) handOver() handover {
 	return handover{
-		Input: Input{Addon: r.addon, Version: Version, State: &r.state, Dirty: r.dirty, Asks: r.syncRequests, Drifted: r.drifted},
+		Input: Input{Addon: r.addon, Version: r.version, State: &r.state, Dirty: r.dirty, Asks: r.syncRequests, Drifted: r.drifted},
 		Claim: r.claimed, ReclaimLater: r.reclaimLater, Replanned: r.replanned, Superseded: r.superseded, HealthChanged: r.healthChanged,
 		Retained: r.retained,
 	}

@@ -10,7 +10,7 @@ import (
 )
 
 // Version is the plan version of new runs: the version of the workflow logic that they follow and replay with.
-// A run keeps its version until it continues as new. The package internal/legacy runs the versions up to 9.
+// An idle run moves up to it when it wakes. The package internal/legacy runs the versions up to 9.
 const Version = 10
 
 func isLegacy(in Input) bool { return in.Version <= legacy.Version }

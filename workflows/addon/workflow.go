@@ -45,6 +45,7 @@ func Workflow(ctx workflow.Context, in Input) error {
 			return ctx.Err()
 		case r.finished(ctx) && !isShortFirstRun(ctx, in):
 			next := r.handOver().Input
+			next.Version = Version
 			next.Asks = r.requestsToCarry(ctx)
 
 			return workflow.NewContinueAsNewError(ctx, Workflow, next)
@@ -57,6 +58,8 @@ type run struct {
 	addon wire.AddonRef
 	state State
 	inbox inbox
+	// version is the plan version of this run and its operations.
+	version int
 	// dirty means that a signal has arrived since the Addon was claimed (read). reclaimLater means that the add-on
 	// must be reconciled again once the current work has finished.
 	dirty, reclaimLater bool
@@ -97,7 +100,7 @@ func newRun(ctx workflow.Context, in Input) *run {
 	loop.RequireVersion(in.Version, Version)
 
 	r := &run{
-		addon: in.Addon, inbox: newInbox(ctx), syncRequests: in.Asks, drifted: in.Drifted,
+		addon: in.Addon, version: in.Version, inbox: newInbox(ctx), syncRequests: in.Asks, drifted: in.Drifted,
 		dirty: in.State == nil || in.Dirty, neverClaimed: in.State == nil,
 	}
 	if in.State != nil {
@@ -112,6 +115,8 @@ func (r *run) reconcile(ctx workflow.Context) (done bool, err error) {
 	if err := r.idle(ctx); err != nil || !r.dirty || loop.HistoryFull(ctx) {
 		return false, err
 	}
+
+	r.version = loop.Upgrade(ctx, r.version, Version)
 
 	if err := r.claim(ctx); err != nil {
 		return false, err

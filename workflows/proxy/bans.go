@@ -114,7 +114,7 @@ func (s *State) parseBan(value string) (b ban, found bool) {
 // banSummary describes the counted bans.
 func (s *State) banSummary(want wire.Claim) string {
 	count, window := strconv.Itoa(s.Suspicion.Counted), want.Bans.Window.String()
-	if s.planAtMost4() || s.Suspicion.Targets == "" {
+	if !s.has(keysMessages) || s.Suspicion.Targets == "" {
 		return s.message(msgBanReports, count, window).text
 	}
 	return s.message(msgBanTargets, count, window, s.Suspicion.Targets).text

@@ -180,7 +180,7 @@ func (r *run) handleFailure(ctx workflow.Context, s Step, err error) error {
 // step, reports it and decides whether to retry.
 func (r *run) recordFailure(ctx workflow.Context, s Step, t Trouble) error {
 	t.Config = r.claimed.ProviderConfig
-	if (s.Kind == Prepare || s.Kind == Create) && !r.state.planAtMost4() && r.state.recordRejection(s, &t, workflow.Now(ctx)) {
+	if (s.Kind == Prepare || s.Kind == Create) && r.state.has(triesOtherPlaces) && r.state.recordRejection(s, &t, workflow.Now(ctx)) {
 		// After a failed Prepare, Next may assume that no Create was sent, and drop the instance's record without
 		// calling the provider. That could leak an instance if the workflow was reset (rewound to an earlier
 		// event) in Temporal, because the original run may have sent a Create. Setting r.dirty makes the workflow
@@ -237,7 +237,7 @@ func (s *State) classifyFailure(step Step, err error) Trouble {
 	case errors.As(err, &app):
 		class, msg.text = app.Type(), app.Message()
 	}
-	if s.planAtMost4() {
+	if !s.has(keysMessages) {
 		msg.key = ""
 	}
 	return Trouble{Type: class, Message: msg.text, Key: msg.key}

@@ -45,7 +45,7 @@ func decideCreate(s State, want wire.Claim, cur *Record, now time.Time) decision
 	v := decision{wire.PhaseProvisioning, wire.ReasonProvisioning, s.message(msgCreating, cur.Name, location(cur.Entry)), step(s, Create, cur)}
 
 	v.step.Movable = s.movable(want, cur)
-	if prepared := cur.Prepared && cur.PreparedWith == want.ProviderConfig; want.Prepare && !prepared && !s.planAtMost4() {
+	if prepared := cur.Prepared && cur.PreparedWith == want.ProviderConfig; want.Prepare && !prepared && s.has(preparesPlaces) {
 		v.step.Kind = Prepare
 	}
 

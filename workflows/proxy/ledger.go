@@ -138,7 +138,8 @@ func (s *State) drop(e wire.Entry, now time.Time) {
 func (s *State) recordVanish(r *Record, seen wire.Instance, now time.Time) {
 	switch {
 	case seen.State == wire.StateGone:
-		entry, retained := r.Entry, seen.Retains && !r.Purged && !s.planAtMost4()
+		entry := r.Entry
+		retained := seen.Retains && !r.Purged && s.has(retainsAddresses)
 		s.drop(entry, now)
 		if retained {
 			entry.AttemptUntil = time.Time{}
@@ -167,7 +168,7 @@ func (s *State) enter(e wire.Entry, want wire.Claim) {
 		return r.Vacant && r.Provider == e.Provider && r.Place == e.Place && r.Name == e.Name
 	})
 	inherits := len(s.Ledger) < before
-	s.Ledger = append(s.Ledger, Record{Entry: e, Fresh: true, Tracked: true, Unused: want.Prepare && !inherits && !s.planAtMost4()})
+	s.Ledger = append(s.Ledger, Record{Entry: e, Fresh: true, Tracked: true, Unused: want.Prepare && !inherits && s.has(preparesPlaces)})
 	s.DeadSince = time.Time{}
 	s.Health, s.Drain, s.Suspicion, s.ReplaceSeen = nil, nil, nil, want.Replace
 }

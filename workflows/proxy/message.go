@@ -11,7 +11,7 @@ import (
 // workflow detects a status change by comparing keys, so rewording a text does not break replay.
 //
 // The workflow compares texts only if the message has no key (see verbatim), or if the run uses the workflow logic
-// of Fairlead 0.1.0 (see oldestVersion).
+// of Fairlead 0.1.0 (see keysMessages).
 type message struct{ key, text string }
 
 // messageID identifies a message. Changing an ID or its list of arguments changes the message's key, and so
@@ -100,7 +100,7 @@ var wording = map[messageID]string{
 // the key of the returned message, as decideEndpoint does.
 func (s *State) message(id messageID, args ...string) message {
 	format := wording[id]
-	if s.planAtMost4() {
+	if !s.has(keysMessages) {
 		format = wordingV4[id]
 	}
 	values := make([]any, len(args))

@@ -79,7 +79,7 @@ func operate(ctx workflow.Context, in operation.Handover[handover], outcomeOf en
 
 // announce makes status.operation name an operation that starts with no new status, such as a retry.
 func (r *run) announce(ctx workflow.Context) {
-	if r.state.Version < 9 || r.dirty || r.state.Refused != nil || isBookkeeping(Next(r.state, r.claimed, workflow.Now(ctx))) {
+	if !r.state.has(announcesOperations) || r.dirty || r.state.Refused != nil || isBookkeeping(Next(r.state, r.claimed, workflow.Now(ctx))) {
 		return
 	}
 
@@ -96,7 +96,7 @@ func (r *run) runOperation(ctx workflow.Context, op operation.Record) error {
 
 	child := &operation.Child[handover, signal]{
 		ID:         id,
-		Legacy:     r.state.Version < 9,
+		Legacy:     !r.state.has(reportsOperationFailures),
 		Attributes: []temporal.SearchAttributeUpdate{wire.KeyProvider.ValueSet(op.Reported.Provider), wire.KeyReason.ValueSet(operationReasons[op.Type])},
 		Listen:     func(s workflow.Selector) { r.inbox.add(s, r) },
 		Show:       func(p operation.Progress) { _ = upsert(ctx, p) }, // the attributes are valid

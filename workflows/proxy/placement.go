@@ -79,9 +79,9 @@ func (s *State) bestPlace(want wire.Claim) string {
 
 // movable reports whether the instance `cur` may be created in another place. It must have a pending Create
 // (cur.Fresh) and must not exist yet. If the provider has reported the instance, it exists, and the pending Create
-// is only a restart. Versions 4 and older of the workflow logic (planAtMost4) never move an instance.
+// is only a restart.
 func (s *State) movable(want wire.Claim, cur *Record) bool {
-	return !s.planAtMost4() && len(want.Places) > 1 && cur.Fresh && cur.Seen.State == ""
+	return s.has(triesOtherPlaces) && len(want.Places) > 1 && cur.Fresh && cur.Seen.State == ""
 }
 
 // decideRejected handles an instance whose creation failed in its current place. The instance may move if that

@@ -120,7 +120,7 @@ func decidePaused(s State, want wire.Claim) decision {
 func decideExternal(s State, want wire.Claim, now time.Time) decision {
 	if r := s.otherRecord(nil); r != nil {
 		v := retire(s, want, r, now, cause{msg: s.message(msgExternal, r.Name)})
-		if s.planAtLeast6() {
+		if s.has(reportsExternalCleanupErrors) {
 			return withProviderError(s, v)
 		}
 		return v

@@ -25,8 +25,8 @@ func decideManaged(s State, want wire.Claim, now time.Time) decision {
 	}
 	v := decideCurrent(s, want, cur, now)
 	// The replacement must not inherit a banned IP address.
-	inheritsBan := s.planAtLeast6() && v.reason == wire.ReasonBanned && !want.HoldsAddress
-	v.step.Retain = v.step.Kind == Delete && !s.planAtMost4() && !inheritsBan
+	inheritsBan := s.has(releasesBannedAddresses) && v.reason == wire.ReasonBanned && !want.HoldsAddress
+	v.step.Retain = v.step.Kind == Delete && s.has(retainsAddresses) && !inheritsBan
 	return withProviderError(s, v)
 }
 
@@ -54,7 +54,7 @@ func decideProblem(s State, cur *Record, p *wire.Problem) decision {
 func decideCurrent(s State, want wire.Claim, cur *Record, now time.Time) decision {
 	why, due := s.replacementCause(want, cur, now)
 	switch {
-	case cur.Deleting && s.planAtMost4():
+	case cur.Deleting && !s.has(keysMessages):
 		return retire(s, want, cur, now, s.publishedCauseV4())
 	case cur.Deleting:
 		return retire(s, want, cur, now, why)

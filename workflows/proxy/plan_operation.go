@@ -24,7 +24,7 @@ const retriesSuffix = " (retries)"
 
 // dueOperation returns the operation that starts with the next step, if any.
 func dueOperation(s *State, proxy wire.ProxyRef, want wire.Claim, next Step, now time.Time) (operation.Record, bool) {
-	if !want.Operations || !s.planAtLeast7() || want.Gone || want.ClusterID != s.ClusterID {
+	if !want.Operations || !s.has(runsOperations) || want.Gone || want.ClusterID != s.ClusterID {
 		return operation.Record{}, false
 	}
 

@@ -8,16 +8,12 @@ import (
 	"example.com/fairlead/workflows/internal/operation"
 )
 
-// planAtLeast7 reports whether the run follows plan version 7 or later. Such a run claims and publishes with local
-// activities.
-func (s *State) planAtLeast7() bool { return s.Version >= 7 }
-
 // executeShort starts a claim or a publish.
 //
 // An overtaken run uses regular activities. Its workflow task may have timed out, and the newer status may be from
 // the task that replaced it. Temporal does not schedule the activities of such a task, so it overwrites nothing.
 func executeShort[In any](ctx workflow.Context, r *run, name string, in In) workflow.Future {
-	if !r.state.planAtLeast7() || r.overtaken {
+	if !r.state.has(usesLocalActivities) || r.overtaken {
 		return workflow.ExecuteActivity(ctx, name, in)
 	}
 	return local.Execute(ctx, name, in)
@@ -29,7 +25,7 @@ func (r *run) merge(ctx workflow.Context, claim wire.Claim) error {
 	r.claimed = claim
 	known := r.state.Stored.Sequence
 	r.state.merge(claim, workflow.Now(ctx))
-	if !r.state.planAtLeast7() || r.state.Stored.Sequence == known {
+	if !r.state.has(usesLocalActivities) || r.state.Stored.Sequence == known {
 		return nil
 	}
 	r.overtaken = true
@@ -41,7 +37,7 @@ func (r *run) merge(ctx workflow.Context, claim wire.Claim) error {
 // noteLostChanges handles the changes to the Proxy since the last known status, if a lost workflow task has already
 // published a status for them. Once that status is adopted, the Proxy looks unchanged.
 func (s *State) noteLostChanges(c wire.Claim) {
-	if s.planAtLeast7() && s.Stored.Sequence > 0 && c.Stored.Sequence > s.Stored.Sequence {
+	if s.has(usesLocalActivities) && s.Stored.Sequence > 0 && c.Stored.Sequence > s.Stored.Sequence {
 		// A change of the provider's settings is still visible afterwards. Handling it here would let takeOver
 		// restore the failure, and attribute it to the new settings.
 		if c.Inputs != s.Stored.ObservedInputs {

@@ -85,7 +85,7 @@ func (s *State) requestedCause(want wire.Claim) cause {
 		return cause{msg: s.message(msgBanned, b.address, b.summary), banned: true}
 	case strings.HasPrefix(want.Replace, wire.MaxAgePrefix):
 		return cause{msg: s.message(msgMaxAge)}
-	case want.ReplaceBy != "" && !s.planAtMost4():
+	case want.ReplaceBy != "" && s.has(keysMessages):
 		msg = s.message(msgRequestedBy, want.ReplaceBy)
 	}
 	if _, reason, found := strings.Cut(want.Replace, " "); found {

@@ -25,7 +25,7 @@ type turn struct {
 // unresponsive. It waits too, because a network fault can make the whole fleet unresponsive at once.
 func (s *State) needsTurn(want wire.Claim, r *Record, why cause) bool {
 	started := s.Stored.Phase == wire.PhaseDraining || s.Stored.Phase == wire.PhaseReplacing || s.Turn == turn{s.Stored.Sequence, true}
-	if s.planAtMost4() || !want.Rolling || started || !s.serving(r) {
+	if !s.has(rollsReplacements) || !want.Rolling || started || !s.serving(r) {
 		return false
 	}
 	h := s.healthOf(r.Incarnation)
@@ -90,7 +90,7 @@ func (s *State) unresponsive(want wire.Claim, cur *Record, now time.Time) bool {
 
 // unhealthyDeadline returns when replacement.unhealthyAfter expires, or zero.
 func (s *State) unhealthyDeadline(want wire.Claim) time.Time {
-	if s.planAtMost4() || want.UnhealthyAfter <= 0 || s.DeadSince.IsZero() {
+	if !s.has(replacesUnhealthy) || want.UnhealthyAfter <= 0 || s.DeadSince.IsZero() {
 		return time.Time{}
 	}
 	return s.DeadSince.Add(want.UnhealthyAfter)

@@ -21,7 +21,7 @@ const (
 //
 // It returns false in the Replacing phase, so that a replacement that has started can finish.
 func (s *State) replacementFutile(want wire.Claim) bool {
-	return s.planAtLeast6() && s.Stored.Phase != wire.PhaseReplacing && (s.Unproven >= maxUnproven || s.Unproven > 0 && want.PoolUnproven)
+	return s.has(stopsFutileReplacements) && s.Stored.Phase != wire.PhaseReplacing && (s.Unproven >= maxUnproven || s.Unproven > 0 && want.PoolUnproven)
 }
 
 // withDeadline adds a deadline to v.step if the instance is unresponsive or has no address. At the deadline, the
@@ -44,9 +44,10 @@ func (s *State) withDeadline(v decision, want wire.Claim, cur *Record, now time.
 	case s.replacementFutile(want) && !deadline.After(now):
 		v.reason, v.msg = wire.ReasonNeverHealthy, s.message(msgNeverHealthy)
 	case v.step.Kind == Park:
-		v.step = Step{Kind: Rest, Until: deadline, Deadline: s.planAtLeast6()}
+		v.step = Step{Kind: Rest, Until: deadline, Deadline: s.has(claimsAtDeadlines)}
 	default:
-		v.step.Until, v.step.Deadline = deadline, s.planAtLeast6()
+		v.step.Until = deadline
+		v.step.Deadline = s.has(claimsAtDeadlines)
 	}
 	return v
 }
@@ -59,7 +60,7 @@ func (s *State) recordCreate(r *Record, seen wire.Instance, now time.Time) {
 	}
 	// Count only a new instance, which has never been observed or probed. This excludes an instance that was
 	// restarted or adopted.
-	if s.planAtLeast6() && r.Seen.State == "" && s.Health == nil {
+	if s.has(stopsFutileReplacements) && r.Seen.State == "" && s.Health == nil {
 		s.Unproven++
 	}
 	r.observe(seen)
@@ -68,7 +69,7 @@ func (s *State) recordCreate(r *Record, seen wire.Instance, now time.Time) {
 
 // unprovenCount returns the value of status.unprovenInstances.
 func (s *State) unprovenCount(want wire.Claim) int32 {
-	if !s.planAtLeast6() || want.External {
+	if !s.has(stopsFutileReplacements) || want.External {
 		return 0
 	}
 	return s.Unproven
@@ -84,7 +85,7 @@ func (r *Record) trackBoot(now time.Time) {
 
 // addressDeadline returns when r must have an address, or zero if it is not waiting for one.
 func (s *State) addressDeadline(want wire.Claim, r *Record) time.Time {
-	if !s.planAtLeast6() || r.BootingSince.IsZero() || r.Seen.State != wire.StateProvisioning || s.Stored.Host != "" {
+	if !s.has(boundsAddressWait) || r.BootingSince.IsZero() || r.Seen.State != wire.StateProvisioning || s.Stored.Host != "" {
 		return time.Time{}
 	}
 	return r.BootingSince.Add(addressTimeout(want))

@@ -7,17 +7,6 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// Version is the version of the workflow logic that new runs follow, which this package calls the plan version. A
-// run replays with the version that it started with. So any change to the steps, or to when a status is published,
-// must be conditional on State.Version. Rewording a status message needs no such condition, because the workflow
-// compares messages by key instead of by text (see the type `message`).
-//
-// Version 8 runs creations, replacements and deletions as child workflows. The claim's field Operations triggers them,
-// also in a run of version 7.
-//
-// In version 9, a wait needs no retries (see package poll), and an operation always starts by publishing a status.
-const Version = 9
-
 // Input is the argument of Workflow, for the first run and for each continue-as-new.
 type Input struct {
 	Proxy wire.ProxyRef `json:"proxy"`

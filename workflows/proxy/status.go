@@ -22,9 +22,14 @@ func buildStatus(s State, want wire.Claim, v decision, now time.Time) wire.Proxy
 		Recreations:        s.Recreations,
 		Unproven:           s.unprovenCount(want),
 	}
-	if !s.planAtMost4() {
-		status.MessageHash, status.InstanceUID = v.msg.key, want.InstanceUID
+	if s.has(keysMessages) {
+		status.MessageHash = v.msg.key
 	}
+
+	if s.has(recordsInstanceUID) {
+		status.InstanceUID = want.InstanceUID
+	}
+
 	var health *wire.Health
 	serving := false
 	cur := s.statusRecord(want)

@@ -1,37 +1,10 @@
 package proxy
 
 import (
-	"strconv"
 	"strings"
-
-	"go.temporal.io/sdk/workflow"
 
 	"example.com/fairlead/temporal/wire"
 )
-
-// oldestVersion is the plan version (the version of the workflow logic; see Version) of Fairlead 0.1.0. A workflow
-// run whose input has a lower version uses oldestVersion instead.
-const oldestVersion = 4
-
-func (s *State) planAtMost4() bool { return s.Version <= oldestVersion }
-
-// planAtLeast6 reports whether the run follows plan version 6 or later. Such a run stops replacing a Proxy's
-// instance if successive instances have never passed a probe. When it replaces a banned instance, it also releases
-// the static address instead of retaining it for the new instance.
-func (s *State) planAtLeast6() bool { return s.Version >= 6 }
-
-// upgrade moves a run to the current plan version when the run wakes from idle. A run may have been idle since
-// before a Fairlead upgrade, and its first reconcile would otherwise ignore the limits that newer versions added.
-// When a history is replayed, GetVersion stops the loop at the version that the run originally reached.
-func (r *run) upgrade(ctx workflow.Context) {
-	for r.upgradable && r.state.Version < Version {
-		if workflow.GetVersion(ctx, "plan-"+strconv.Itoa(r.state.Version+1), workflow.DefaultVersion, 1) != 1 {
-			break
-		}
-		r.state.Version++
-	}
-	r.upgradable = false
-}
 
 // wordingV4 holds the messages of plan version 4. Do not edit them: that version compares message text to decide
 // whether to write the status, so different text could break the replay of its histories.

@@ -12,7 +12,7 @@ import (
 
 // waitingSince returns WaitingSince for the input of a wait that starts now. Earlier plan versions poll through retries.
 func (r *run) waitingSince(ctx workflow.Context) time.Time {
-	if r.state.Version < 9 {
+	if !r.state.has(waitsWithoutRetries) {
 		return time.Time{}
 	}
 

@@ -19,6 +19,17 @@ func RequireVersion(used, supported int) {
 	}
 }
 
+// Upgrade returns the plan version with which a run continues when it wakes. The run may have been idle since before a
+// Fairlead upgrade, and its first reconcile would otherwise ignore the limits that newer versions added.
+// In a replay, Upgrade returns the version that the run originally reached.
+func Upgrade(ctx workflow.Context, version, latest int) int {
+	for version < latest && workflow.GetVersion(ctx, fmt.Sprint("plan-", version+1), workflow.DefaultVersion, 1) == 1 {
+		version++
+	}
+
+	return version
+}
+
 // HistoryFull reports whether Temporal suggests continuing as new.
 func HistoryFull(ctx workflow.Context) bool {
 	return workflow.GetInfo(ctx).GetContinueAsNewSuggested()
