@@ -64,6 +64,7 @@ func (a *Activities) publish(ctx context.Context, o *addons.Addon, in wire.Addon
 		return err
 	}
 
+	status.Interrupted = isInterrupted(old, &status, in.Ended)
 	nameWorkflows(ctx, old, &status, in.Ended)
 	pinDefinition(o, old, &status)
 	status.Fit()
@@ -102,6 +103,15 @@ func (a *Activities) publish(ctx context.Context, o *addons.Addon, in wire.Addon
 		a.Log.WarnContext(ctx, "failed to evict old sets of an add-on", slog.String("addon", in.Addon.Name), slog.Any("error", err))
 	}
 	return nil
+}
+
+// isInterrupted reports whether the pending retry was scheduled when an operation stopped without a failure.
+func isInterrupted(old, now *addons.AddonStatus, end *wire.AddonSyncEnd) bool {
+	if now.NextTry.Equal(old.NextTry) {
+		return old.Interrupted
+	}
+
+	return now.NextTry != nil && end != nil && end.Outcome == wire.OutcomeStopped
 }
 
 // nameWorkflows records the current operation in the status, and the workflow of the sync that has just ended, if any.

@@ -47,6 +47,34 @@ func TestRecordedReasonIsStoredAndClaimed(t *testing.T) {
 	}
 }
 
+func TestInterruptionIsRecordedUntilItsRetry(t *testing.T) {
+	o := newAddonFixture(t)
+	ref := o.create("canceled")
+	at := time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
+	stopped := &wire.AddonSyncEnd{At: at, Outcome: wire.OutcomeStopped}
+
+	for i, step := range []struct {
+		name    string
+		nextTry time.Time
+		ended   *wire.AddonSyncEnd
+		want    bool
+	}{
+		{"a cancellation", at.Add(time.Minute), stopped, true},
+		{"another status during the wait", at.Add(time.Minute), nil, true},
+		{"a preview that fails later", at.Add(3 * time.Minute), nil, false},
+		{"a stop without a retry", time.Time{}, stopped, false},
+		{"a preview that fails in the same second", at.Add(time.Minute), nil, false},
+		{"a failed sync", at.Add(2 * time.Minute), &wire.AddonSyncEnd{At: at, Outcome: wire.OutcomeFailed}, false},
+	} {
+		status := wire.AddonStatus{Sequence: int64(i + 1), Phase: "Error", NextTry: step.nextTry}
+		o.publish(wire.AddonPublishInput{Addon: ref, Status: status, Ended: step.ended})
+
+		if got := o.read(ref).Status.Interrupted; got != step.want {
+			t.Errorf("after %s, interrupted = %t, want %t", step.name, got, step.want)
+		}
+	}
+}
+
 func TestPublish(t *testing.T) {
 	o := newAddonFixture(t)
 	ref := o.create("published")

@@ -8,7 +8,6 @@ import (
 	"example.com/fairlead/activities/addon/plan"
 	"example.com/fairlead/activities/events"
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/pkg/interrupted"
 	"example.com/fairlead/internal/pkg/text"
 	"example.com/fairlead/temporal/wire"
 )
@@ -44,7 +43,7 @@ func statusEvents(old, now *addons.AddonStatus, in wire.AddonPublishInput) []eve
 	}
 	out = append(out, syncEndEvents(old, now, in.Ended)...)
 
-	if !isRetry(old, now, in.Ended) && !interrupted.Sync(now) {
+	if !isRetry(old, now, in.Ended) && !now.Interrupted {
 		out = append(out, phaseEvents(old, now, in.Ended)...)
 	}
 	// Detect a new warning by its text, because a warning has no ID. Comparing source revisions would not work: a

@@ -68,6 +68,8 @@ type Activity struct {
 	Pool string `json:"pool,omitempty"`
 	// Receiver names the receiver of a notification.
 	Receiver string `json:"receiver,omitempty"`
+	// RetryAt is set if a failed notification is retried. It is the earliest time of the next attempt.
+	RetryAt time.Time `json:"retryAt,omitzero"`
 	// Who is the approver, the requester or the commit's author. It is empty if the action has none of these.
 	Who string `json:"who,omitempty"`
 	// Unverified marks an approval that was not made through the API, so the name in Who is not authenticated.

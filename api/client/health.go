@@ -28,6 +28,8 @@ type Component struct {
 	State string `json:"state"`
 	// Message gives the evidence. For a component that is down, it also says what does not work.
 	Message string `json:"message,omitempty"`
+	// Starting is true if the state is unknown only because the first heartbeat is not yet due.
+	Starting bool `json:"starting,omitempty"`
 }
 
 // NeedsAttention reports whether the component is down or its state is unknown.

@@ -1288,6 +1288,7 @@ components:
       properties:
         name: {type: string}
         state: {enum: [Up, Down, Unknown, NotConfigured]}
+        starting: {type: boolean, description: The state is unknown only because the first heartbeat is not yet due.}
         message: {type: string}
     Rollout:
       type: object
@@ -2110,6 +2111,7 @@ components:
         count: {type: integer, description: The number of summarized proxies.}
         pool: {type: string}
         receiver: {type: string, description: The receiver of a notification.}
+        retryAt: {type: string, format: date-time, description: "The earliest time of the next attempt, if a failed notification is retried."}
         who: {type: string, description: "The approver, requester or commit author; absent for an automatic action."}
         unverified: {type: boolean, description: The approval was not made through the API.}
         message: {type: string}

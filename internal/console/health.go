@@ -9,7 +9,6 @@ import (
 
 	"example.com/fairlead/api/client"
 	"example.com/fairlead/internal/pkg/attention"
-	"example.com/fairlead/internal/pkg/health"
 )
 
 const stateStarting = "Starting"
@@ -37,7 +36,7 @@ func (r *request) installation() (i installation) {
 	var list struct{ Items []client.Attention }
 	i.Err = cmp.Or(r.get("/v1/health", &report), r.get("/v1/attention", &list))
 	for _, c := range report.Components {
-		if c.Message == health.Starting {
+		if c.Starting {
 			c.State = stateStarting
 		}
 		if c.NeedsAttention() {

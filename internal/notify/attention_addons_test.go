@@ -32,12 +32,12 @@ func TestAFailureIsDatedFromItsStartAndListedWhileItIsRetried(t *testing.T) {
 }
 
 func TestACanceledSyncIsNoFailure(t *testing.T) {
-	addon := func(name string, nextTry metav1.Time) *addons.Addon {
+	addon := func(name string, interrupted bool) *addons.Addon {
 		return &addons.Addon{ObjectMeta: metav1.ObjectMeta{Name: name}, Status: addons.AddonStatus{
-			Phase: addons.PhaseError, Message: "why", NextTry: &nextTry, Conditions: notReady("Error", "why", 5),
+			Phase: addons.PhaseError, Message: "why", NextTry: new(ago(4)), Interrupted: interrupted, Conditions: notReady("Error", "why", 5),
 			History: []addons.HistoryEntry{{Outcome: addons.OutcomeStopped, At: ago(5)}},
 		}}
 	}
 
-	wantLines(t, list(t, addon("canceled", ago(4)), addon("failed-later", ago(2))), "Failure sync-failed Addon failed-later for 5m0s: why")
+	wantLines(t, list(t, addon("canceled", true), addon("failed-later", false)), "Failure sync-failed Addon failed-later for 5m0s: why")
 }

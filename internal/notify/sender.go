@@ -1,6 +1,7 @@
 package notify
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -237,6 +238,7 @@ func (s *Sender) record(ctx context.Context, receiver string, failure error, not
 			e.Outcome, e.Message = api.SyncFailed, fmt.Sprintf("%q was not delivered to %s: %.500s", title(n), receiver, cause)
 			if !errors.Is(failure, outcome.ErrPermanent) && n.Type != testType {
 				e.Message += attention.RetryNote(next)
+				e.RetryAt = cmp.Or(next, e.Time).Truncate(time.Second)
 			}
 		}
 		entries = append(entries, e)

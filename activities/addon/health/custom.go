@@ -11,16 +11,13 @@ import (
 	"example.com/fairlead/internal/pkg/text"
 )
 
-// unattached is the message for a route without parents.
-const unattached = "status.parents is empty: no Gateway has taken the route"
-
 // judgeOwned is like Judge, but also considers when the object was changed, and the upgrade in ctx. assumed is true if
 // nothing in the object's status shows it to be ready.
 func judgeOwned(ctx context.Context, o Owned, live *unstructured.Unstructured) (v Verdict, assumed bool) {
 	v, assumed = infer(live, inferred.IsRecent(o.Changed))
 
 	// 0.8.0 took such a route for healthy, and recorded no changes. Upgrading Fairlead must not block its add-on.
-	if v.Message == unattached && o.Changed == 0 {
+	if o.Changed == 0 && isUnattached(live) {
 		return Verdict{Status: addons.HealthHealthy}, true
 	}
 
@@ -73,11 +70,23 @@ func isRoute(live *unstructured.Unstructured) bool {
 	return live.GroupVersionKind().Group == "gateway.networking.k8s.io" && strings.HasSuffix(live.GetKind(), "Route")
 }
 
+// isUnattached reports whether live is a route that only lacks a parent.
+func isUnattached(live *unstructured.Unstructured) bool {
+	if !isRoute(live) || live.GetDeletionTimestamp() != nil {
+		return false
+	}
+
+	parents, _, _ := unstructured.NestedSlice(live.Object, "status", "parents")
+	_, outdated := unobserved(normalizeStatus(live))
+
+	return len(parents) == 0 && !outdated
+}
+
 // route judges a route of the Gateway API by its parents' conditions. It returns false for any other object.
 func route(live *unstructured.Unstructured) (Verdict, bool) {
 	parents, _, _ := unstructured.NestedSlice(live.Object, "status", "parents")
 	if !isRoute(live) || len(parents) == 0 {
-		return Verdict{addons.HealthProgressing, unattached}, isRoute(live)
+		return Verdict{addons.HealthProgressing, "status.parents is empty: no Gateway has taken the route"}, isRoute(live)
 	}
 
 	v := Verdict{addons.HealthProgressing, "no parent has accepted the latest generation"}

@@ -54,6 +54,10 @@ type AddonStatus struct {
 	// nextTry is the time of the next retry after a failure.
 	// +optional
 	NextTry *metav1.Time `json:"nextTry,omitempty"`
+	// interrupted is true if nothing has failed, and the add-on only waits until nextTry to resume an operation that
+	// was canceled or terminated in Temporal.
+	// +optional
+	Interrupted bool `json:"interrupted,omitempty"`
 	// missing lists kinds and Namespaces whose absence is the only cause of the failure, such as
 	// Certificate.v1.cert-manager.io or namespace/shop. The add-on is retried when one of them appears.
 	// +kubebuilder:validation:MaxItems=8

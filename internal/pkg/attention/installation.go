@@ -118,7 +118,7 @@ func (o Observation) AddDeliveries(timeline []*api.Activity, now time.Time) {
 	}
 }
 
-// RetryNote ends the timeline message of a delivery that will be retried; AddDeliveries reads it back. Next is the end
+// RetryNote ends the timeline message of a delivery that will be retried. Next is the end
 // of the receiver's Retry-After, or zero.
 func RetryNote(next time.Time) string {
 	if next.IsZero() {
@@ -132,16 +132,30 @@ func failedDelivery(e *api.Activity, now time.Time) Finding {
 		Type: NotificationFailing, Title: "Notifications failing", Active: true, Warning: true, Silent: true, Message: e.Message, Since: e.Time,
 		Retry: "with the next notification", Remedy: "correct the receiver or its Secret, then run `fairlead notify test`",
 	}
-	_, start, retried := strings.Cut(e.Message, retrying)
+
+	next, retried := retryOf(e)
 	if !retried || now.Sub(e.Time) >= 24*time.Hour {
 		return f
 	}
 	// Only the first failure is in the timeline, so the times of later attempts are not known.
 	f.Retry = "automatic, for up to a day"
-	if next, err := time.Parse(retryStart, start); err == nil && next.After(now) {
+	if next.After(e.Time) && next.After(now) {
 		f.NextAttempt, f.Remedy = next, "wait: the receiver sent Retry-After, and Fairlead retries by itself"
 	}
 	return f
+}
+
+// retryOf reports whether a failed delivery is retried, and from when.
+func retryOf(e *api.Activity) (next time.Time, retried bool) {
+	if !e.RetryAt.IsZero() {
+		return e.RetryAt, true
+	}
+
+	// An entry that 0.9.0 or an earlier release stored has only its RetryNote.
+	_, start, retried := strings.Cut(e.Message, retrying)
+	next, _ = time.Parse(retryStart, start)
+
+	return next, retried
 }
 
 // AddRefusals finds the latest 503 that a gateway sent in the last five minutes.

@@ -37,9 +37,6 @@ const (
 	APIWatches = "api-watches"
 )
 
-// Starting is the message of a component whose first heartbeat is not yet due. Its state is unknown.
-const Starting = "waiting for its first heartbeat"
-
 const (
 	checkTimeout = 3 * time.Second
 	cacheAge     = 2 * time.Second
@@ -111,7 +108,7 @@ func Stalled(components []api.Component) (reason string) {
 		switch {
 		case needed && c.State == api.ComponentDown:
 			return "Changes are stalled: " + down + ". They are saved, and will be carried out after the outage."
-		case needed && c.State == api.ComponentUnknown && c.Message != Starting:
+		case needed && c.State == api.ComponentUnknown && !c.Starting:
 			reason = "Changes may be stalled: the state of the " + c.Name + " is unknown."
 		}
 	}
@@ -175,7 +172,7 @@ func (c *Checker) stateOf(name string, leases []coordination.Lease, err error, t
 	}
 	switch {
 	case apierrors.IsNotFound(err) && c.Now().Sub(c.Started) < beatExpiry:
-		return unknown(Starting)
+		return api.Component{Name: name, State: api.ComponentUnknown, Starting: true, Message: "waiting for its first heartbeat"}
 	case apierrors.IsNotFound(err):
 		return unknown("no heartbeat yet: it has not started, is older than the API, or has another --system-namespace, --namespace or --only")
 	case err != nil:
