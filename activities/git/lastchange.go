@@ -15,6 +15,8 @@ import (
 // LastChange returns the newest commit, starting at tip, whose fingerprint differs from that of all its parents.
 // Like git log, it passes a merge and follows the branch that the content came from. It fails if the change is more
 // than about 200 generations old.
+//
+// Deprecated: use Arrival, which finds the commit that deployed a change.
 func (r *Repo) LastChange(ctx context.Context, tip string, fingerprint func(fs.FS) string) (string, Summary, error) {
 	return r.findChange(ctx, tip, math.MaxInt, fingerprint)
 }

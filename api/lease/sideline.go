@@ -18,6 +18,8 @@ type sideline struct {
 
 // ProxyOf returns the proxy of a lease, as it was at the time of the grant. Like Lookup, it also finds a lease
 // that recently expired or lost its proxy, but not one that was released.
+//
+// Deprecated: use Lookup, whose Lease has the proxy.
 func (e *Engine) ProxyOf(_ context.Context, id string, mayAccess Holder) (Candidate, error) {
 	e.mu.Lock()
 	defer e.mu.Unlock()

@@ -35,6 +35,8 @@ type execution struct {
 
 // Operation is SyncAddon, RollBackAddon or UninstallAddon, whichever its input names.
 // A program may register it under each of these names instead.
+//
+// Deprecated: register SyncAddon, RollBackAddon and UninstallAddon.
 func Operation(ctx workflow.Context, in operation.Handover[handover]) (operation.Handover[handover], error) {
 	switch in.Type {
 	case wire.WorkflowAddonRollback:

@@ -40,6 +40,8 @@ type ending func(op *operation.Record, s *State, c wire.Claim, next Step) operat
 
 // Operation is CreateProxy, ReplaceProxy or DeleteProxy, whichever its input names.
 // A program may register it under each of these names instead.
+//
+// Deprecated: register CreateProxy, ReplaceProxy and DeleteProxy.
 func Operation(ctx workflow.Context, in operation.Handover[handover]) (operation.Handover[handover], error) {
 	return operate(ctx, in, map[string]ending{
 		wire.WorkflowProxyCreate:  outcomeOfCreation,

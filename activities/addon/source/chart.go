@@ -73,6 +73,8 @@ func checkVersion(archive []byte, want string) error {
 
 // PackChart packages the chart in a folder. Like `helm dependency build` it downloads missing
 // dependencies, but without credentials.
+//
+// Deprecated: Sources.Render packages a chart itself, with the credentials of its dependencies.
 func PackChart(ctx context.Context, fetcher *charts.Fetcher, repository fs.FS, dir string) (Package, error) {
 	files, err := folder.Chart(ctx, repository, dir)
 	if err != nil {

@@ -24,6 +24,8 @@ import (
 const createdNamespace = "spec.createNamespace"
 
 // WithCRDs returns set with policy applied to all of its CRDs, including those from templates.
+//
+// Deprecated: Sources.Render applies spec.crds, and like Helm only to the CRDs in crds folders.
 func WithCRDs(set manifest.Set, policy addons.CRDPolicy) manifest.Set {
 	return withCRDs(set, policy, func(o manifest.Object) bool { return manifest.IsDefinition(o.ID().GroupKind) })
 }
