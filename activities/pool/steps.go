@@ -87,7 +87,12 @@ func (a *Activities) check(ctx context.Context, req wire.PoolPlanRequest) (wire.
 	// a download from finishing.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), planTimeout)
 	defer cancel()
+
 	s, err := a.gather(ctx, req.Pool, a.load)
+	if s == nil && err == nil {
+		a.checking.Delete(req.Pool.String())
+	}
+
 	if s == nil {
 		return wire.PoolPlan{Gone: err == nil}, err
 	}
@@ -108,6 +113,8 @@ func (a *Activities) check(ctx context.Context, req wire.PoolPlanRequest) (wire.
 	}
 	if len(steps) == 0 && deleting(s.pool) && s.count(func(m *crawl.Proxy) bool { return s.owns(m) }) == 0 {
 		a.sources.Delete(req.Pool.UID)
+		a.checking.Delete(req.Pool.String())
+
 		return wire.PoolPlan{Gone: true}, a.patch(ctx, s.pool, removeFinalizer)
 	}
 	return s.report(steps, req.Known)

@@ -13,8 +13,10 @@ import (
 
 	"example.com/fairlead/api/addons/approve"
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	api "example.com/fairlead/api/client"
 	"example.com/fairlead/api/server"
 	"example.com/fairlead/deploy/local/localtest"
+	"example.com/fairlead/temporal/wire"
 )
 
 // liveWorld is a world backed by a real Kubernetes API server, for tests that depend on its validation and
@@ -188,5 +190,12 @@ func TestDeleteAddon(t *testing.T) {
 	}
 	if a := l.read(t, "ours"); !a.DeletionTimestamp.IsZero() || a.Uninstalls() {
 		t.Errorf("an add-on defined in git: %+v", a.ObjectMeta)
+	}
+}
+
+// The client imports only the standard library, so it has its own copy.
+func TestClientAndWorkflowAgreeOnNoPlan(t *testing.T) {
+	if api.NoPlan != wire.NoPlan {
+		t.Errorf("client.NoPlan = %q, want %q", api.NoPlan, wire.NoPlan)
 	}
 }

@@ -1,13 +1,13 @@
 package server
 
 import (
-	"container/list"
 	"net/netip"
 	"sync"
 	"time"
 
 	"golang.org/x/time/rate"
 	"k8s.io/utils/clock"
+	"k8s.io/utils/lru"
 )
 
 const (
@@ -23,40 +23,32 @@ const (
 type authFailures struct {
 	clock clock.PassiveClock
 
-	mu     sync.Mutex
-	byAddr map[netip.Addr]*list.Element
-	// recent orders the addresses by their last failure, newest first.
-	recent *list.List
-}
-
-type addrLimiter struct {
-	addr  netip.Addr
-	limit *rate.Limiter
+	mu sync.Mutex
+	// limiters maps each netip.Addr that has failed recently to its *rate.Limiter.
+	limiters *lru.Cache
 }
 
 func newAuthFailures(c clock.PassiveClock) *authFailures {
-	return &authFailures{clock: c, byAddr: map[netip.Addr]*list.Element{}, recent: list.New()}
+	return &authFailures{clock: c, limiters: lru.New(maxAddresses)}
 }
 
 // record counts a failure. It returns how long remote must wait, or 0 if remote is within the limit.
 func (f *authFailures) record(remote string) time.Duration {
 	f.mu.Lock()
 	defer f.mu.Unlock()
+
 	addr := sourceOf(remote)
-	at, ok := f.byAddr[addr]
-	if ok {
-		f.recent.MoveToFront(at)
-	} else {
-		at = f.recent.PushFront(addrLimiter{addr, rate.NewLimiter(rate.Every(time.Minute/failuresPerMinute), failuresPerMinute)})
-		f.byAddr[addr] = at
+	cached, _ := f.limiters.Get(addr)
+
+	limiter, ok := cached.(*rate.Limiter)
+	if !ok {
+		limiter = rate.NewLimiter(rate.Every(time.Minute/failuresPerMinute), failuresPerMinute)
+		f.limiters.Add(addr, limiter)
 	}
-	if f.recent.Len() > maxAddresses {
-		oldest, _ := f.recent.Remove(f.recent.Back()).(addrLimiter)
-		delete(f.byAddr, oldest.addr)
-	}
+
 	now := f.clock.Now()
-	entry, _ := at.Value.(addrLimiter)
-	r := entry.limit.ReserveN(now, 1)
+	r := limiter.ReserveN(now, 1)
+
 	wait := r.DelayFrom(now)
 	if wait > 0 {
 		r.CancelAt(now)

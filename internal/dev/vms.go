@@ -13,6 +13,7 @@ import (
 
 	"example.com/fairlead/internal/dev/gce"
 	"example.com/fairlead/internal/dev/kvmhost"
+	"example.com/fairlead/internal/pkg/atomicfile"
 	"example.com/fairlead/internal/server"
 )
 
@@ -92,8 +93,6 @@ func setGeneratedProviders(file string, entries []string) error {
 	if text == string(before) {
 		return nil
 	}
-	if err := os.WriteFile(file+".new", []byte(text), 0o600); err != nil { // #nosec G703 -- in the state directory
-		return err
-	}
-	return os.Rename(file+".new", file)
+
+	return atomicfile.Write(file, []byte(text), 0o600)
 }

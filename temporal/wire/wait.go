@@ -2,6 +2,9 @@ package wire
 
 import "time"
 
+// SlowWaitAfter is the age of a wait from which its activity checks less often.
+const SlowWaitAfter = 15 * time.Minute
+
 // StillWaiting is the result of a waiting activity that ends before its wait does. The workflow then runs the activity
 // again, because the Temporal UI would draw a retry red. A workflow allows this result by setting WaitingSince, the
 // start of the whole wait, in the activity's input.

@@ -19,7 +19,7 @@ const (
 	// which the other activities need too.
 	maxWaiting = 500
 	// After slowAfter, Poll checks less often, down to every slowest. Temporal Cloud bills each heartbeat.
-	slowAfter = 15 * time.Minute
+	slowAfter = wire.SlowWaitAfter
 	slowest   = 5 * time.Minute
 )
 

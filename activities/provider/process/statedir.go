@@ -11,6 +11,7 @@ import (
 
 	"example.com/fairlead/activities/provider"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
+	"example.com/fairlead/internal/pkg/atomicfile"
 )
 
 // identityFile holds the identity of a state directory: a random ID that is written when the directory is created.
@@ -99,13 +100,7 @@ func (p *Provider) identityCopyPath() string { return p.stateDir + identityCopyS
 
 // saveIdentityCopy is best effort, because the parent of the state directory may not be writable.
 func (p *Provider) saveIdentityCopy(id string) {
-	tmp := p.identityCopyPath() + "-" + rand.Text()
-	if err := writeSynced(tmp, id+"\n"); err != nil {
-		return
-	}
-	if err := os.Rename(tmp, p.identityCopyPath()); err != nil {
-		_ = os.Remove(tmp) // A leftover temporary file is harmless.
-	}
+	_ = atomicfile.Write(p.identityCopyPath(), []byte(id+"\n"), 0o600)
 }
 
 // createStateDir creates the state directory and its identity.

@@ -18,8 +18,8 @@ import (
 
 const (
 	// After slowAfter, checks may be 5 minutes apart. The heartbeat timeout must allow for that, at the price of
-	// noticing a dead worker later.
-	slowAfter     = 14 * time.Minute
+	// noticing a dead worker later. It is raised before the activity slows down.
+	slowAfter     = wire.SlowWaitAfter - time.Minute
 	slowHeartbeat = 6 * time.Minute
 	slowAttempt   = 30 * 24 * time.Hour
 )
