@@ -229,6 +229,7 @@ func (x *exchange) await(ctx context.Context) error {
 			x.suspectHung()
 			return errIdle
 		case x.mustHedge(waited):
+			x.hedgedEarly = x.hedgedEarly || x.isEarlyHedge(waited)
 			x.markTried(x.pending[len(x.pending)-1].attempt, client.MovedUnhealthy)
 			x.needsAttempt = true
 			return nil

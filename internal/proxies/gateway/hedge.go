@@ -32,15 +32,20 @@ func (x *exchange) mustHedge(waited time.Duration) bool {
 	switch latest := len(x.pending) - 1; {
 	case x.attempts >= maxAttempts, x.keptBack:
 		return false
-	case x.mayHedgeEarly() && waited < x.options.HedgeAfter:
+	case x.isEarlyHedge(waited):
 		typical := x.slots.TypicalDuration(x.pending[0].Slot, x.target.host)
-		x.hedgedEarly = typical > 0 && !x.pacing.troubled(x.target.host, true) && waited > slowConnect*typical
-		return x.hedgedEarly
+
+		return typical > 0 && !x.pacing.troubled(x.target.host, true) && waited > slowConnect*typical
 	case x.opaque || x.pending[latest].dialed != nil:
 		return waited > x.options.HedgeAfter
 	default:
 		return x.mayDuplicate() && !x.rules.NoReplay && waited > x.overdueAfter()<<latest
 	}
+}
+
+// isEarlyHedge reports whether a hedge after this wait would be a tunnel's one early hedge.
+func (x *exchange) isEarlyHedge(waited time.Duration) bool {
+	return x.mayHedgeEarly() && waited < x.options.HedgeAfter
 }
 
 // mayDuplicate reports whether a second proxy may get the request while the first has not responded.

@@ -28,7 +28,7 @@ const (
 )
 
 // propose commits a change to the branch of t, or to a new branch if t is nil. Its success is a *gitops.ProposedError,
-// except in a dry run. verb is what the change would do to base.
+// except in a dry run, so that no caller can mistake a proposal for a deployed change. verb is what the change would do to base.
 func (e *Editor) propose(ctx context.Context, base, t *target, r gitops.Request, change func(*target) (edit, error), verb string) (gitops.Definition, error) {
 	result := &gitops.ProposedError{Joined: t != nil}
 	prefix := cmp.Or(base.sync.Spec.BranchPrefix, defaultBranchPrefix)
@@ -95,12 +95,13 @@ func (e *Editor) publish(ctx context.Context, base *target, p *gitops.StoredProp
 	rendering, cancel := context.WithTimeout(ctx, renderTimeout)
 	defer cancel()
 
-	merged, err := e.merge(rendering, base, p)
+	// A branch without a pull request needs the merge too, which updates p. A failed merge is part of the report.
+	merged, mergeErr := e.merge(rendering, base, p)
 	if p.Provider == "" {
 		return nil
 	}
 
-	report := e.describe(rendering, base, p, merged, err)
+	report := e.describe(rendering, base, p, merged, mergeErr)
 	if p.Number != 0 {
 		return e.redescribe(ctx, base, p, report)
 	}

@@ -19,7 +19,7 @@ func (t Ticket) judgeAddress(v *Verdict, o Outcome, now time.Time) {
 	k := o.kind()
 
 	if a.Known() {
-		s.history[k].met = now
+		s.history[k].lastOfServedAddress = now
 	}
 
 	if !a.Paused() || v.Concern == Page {
@@ -45,7 +45,7 @@ func (s *Site) hasBanned(a *Address, k kind, now time.Time) bool {
 
 	// A limiter that refuses in the same way may have met the address several times.
 	probes := banProbes
-	if h := s.history[k]; recently(h.passed, now) || h.met.After(since) {
+	if h := s.history[k]; recently(h.lastTemporary, now) || h.lastOfServedAddress.After(since) {
 		probes *= 3
 	}
 
@@ -62,7 +62,7 @@ func (s *Site) hasBanned(a *Address, k kind, now time.Time) bool {
 		return true
 	case a.Known():
 		return lasting && stillAlone
-	case now.Sub(s.history[k].met) < stormFor: // addresses that work get the same refusal
+	case now.Sub(s.history[k].lastOfServedAddress) < stormFor: // addresses that work get the same refusal
 		return false
 	}
 

@@ -42,8 +42,8 @@ func (c *crawl) send(address int, attempt Attempt) Verdict {
 
 func TestWeightOfARefusal(t *testing.T) {
 	var (
-		stuck = history{stuck: start}
-		mixed = history{stuck: start, passed: start}
+		stuck = history{lastOfPage: start}
+		mixed = history{lastOfPage: start, lastTemporary: start}
 		inRow = Attempt{Outcome: denied, NoControl: true, Evidence: Evidence{Block: true}}
 	)
 
@@ -56,7 +56,7 @@ func TestWeightOfARefusal(t *testing.T) {
 		"a first 403":                   {history{}, Attempt{Outcome: denied}, 1, false},
 		"a first 429":                   {history{}, Attempt{Outcome: tooMany}, 1, true},
 		"an announced wait":             {history{}, Attempt{Outcome: waitAMinute}, certain, true},
-		"a kind that has passed":        {history{passed: start}, Attempt{Outcome: denied}, 1, true},
+		"a kind that has passed":        {history{lastTemporary: start}, Attempt{Outcome: denied}, 1, true},
 		"a kind that concerned pages":   {stuck, Attempt{Outcome: denied}, 0, false},
 		"the same, but the control too": {stuck, Attempt{Outcome: denied, Inquiry: Inquiry{Cleared: true}}, 1, true},
 		"a kind that has meant both":    {mixed, Attempt{Outcome: denied, Inquiry: Inquiry{Refusals: 1}}, doubtful, false},

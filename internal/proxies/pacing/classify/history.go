@@ -13,31 +13,31 @@ const (
 
 // history is what a kind of refusal has turned out to mean at a site.
 type history struct {
-	// passed is when such a refusal last proved not to concern its page, and stuck when one last did.
-	passed, stuck time.Time
-	// met is when an address that has been served last got such a refusal.
-	met time.Time
-	// released is when the pauses for such refusals were last ended without a response.
-	released time.Time
-	// fresh is when a page last got its first such refusal, and crowded when two pages last did so within crowdWithin.
-	fresh, crowded time.Time
+	// lastTemporary is when such a refusal last proved not to concern its page, and lastOfPage when one last did.
+	lastTemporary, lastOfPage time.Time
+	// lastOfServedAddress is when an address that has been served last got such a refusal.
+	lastOfServedAddress time.Time
+	// lastUnpaused is when the pauses for such refusals were last ended without a response.
+	lastUnpaused time.Time
+	// lastNewPage is when a page last got its first such refusal, and lastBurst when two last did so within crowdWithin.
+	lastNewPage, lastBurst time.Time
 }
 
 // suggestsLimit reports whether o is probably due to a limit.
 func (h history) suggestsLimit(o Outcome, now time.Time) bool {
-	if recently(h.stuck, now) {
-		return o.Wait > 0 && h.passed.After(h.stuck)
+	if recently(h.lastOfPage, now) {
+		return o.Wait > 0 && h.lastTemporary.After(h.lastOfPage)
 	}
 
-	return o.Explicit() || recently(h.passed, now)
+	return o.Explicit() || recently(h.lastTemporary, now)
 }
 
 func (h *history) countPage(now time.Time) {
-	if now.Sub(h.fresh) < crowdWithin {
-		h.crowded = now
+	if now.Sub(h.lastNewPage) < crowdWithin {
+		h.lastBurst = now
 	}
 
-	h.fresh = now
+	h.lastNewPage = now
 }
 
 func recently(t, now time.Time) bool { return now.Sub(t) < rememberFor }
@@ -47,16 +47,16 @@ func recently(t, now time.Time) bool { return now.Sub(t) < rememberFor }
 func (h history) weigh(attempt *Attempt, now time.Time) (weight float64, limit bool) {
 	q := &attempt.Inquiry
 	row := attempt.Evidence.Block && attempt.NoControl
-	limit = q.Cleared || h.suggestsLimit(attempt.Outcome, now) || row && (attempt.Explicit() || recently(h.passed, now))
+	limit = q.Cleared || h.suggestsLimit(attempt.Outcome, now) || row && (attempt.Explicit() || recently(h.lastTemporary, now))
 
 	switch {
 	case q.Contradictions > 0:
 		return 0, false
 	case limit && attempt.Wait > 0:
 		return certain, true
-	case limit, row, !recently(h.stuck, now):
+	case limit, row, !recently(h.lastOfPage, now):
 		return 1, limit
-	case recently(h.passed, now) && q.Refusals == 1:
+	case recently(h.lastTemporary, now) && q.Refusals == 1:
 		return doubtful, false
 	}
 

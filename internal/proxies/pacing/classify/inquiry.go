@@ -128,7 +128,7 @@ func (t Ticket) Observe(attempt Attempt, now time.Time) Verdict {
 		v = t.observeRefusal(&attempt, now)
 	default:
 		if q.Surprising {
-			s.history[q.Refusal.kind()].passed = now
+			s.history[q.Refusal.kind()].lastTemporary = now
 		}
 
 		s.served(t, attempt.Outcome, q.Refusal.Refused(), now)
@@ -194,7 +194,7 @@ func (t Ticket) observeRefusal(attempt *Attempt, now time.Time) Verdict {
 // because the other requests in progress will show whether more than the page is refused.
 func (s *Site) isLoneRepeat(attempt *Attempt, now time.Time) bool {
 	h := s.history[attempt.kind()]
-	suspect := attempt.Evidence.Block || s.all.Paused() || recently(h.passed, now) || now.Sub(h.crowded) < stormFor
+	suspect := attempt.Evidence.Block || s.all.Paused() || recently(h.lastTemporary, now) || now.Sub(h.lastBurst) < stormFor
 
 	return attempt.Inquiry.Refusals > 1 && !suspect && s.all.Pending() > 0
 }
@@ -212,7 +212,7 @@ func (attempt *Attempt) weighEvidence(a *Address) {
 // mustTestWait reports whether a refusal asks for a long wait that may concern only its page.
 func (t Ticket) mustTestWait(attempt *Attempt, now time.Time) bool {
 	h := t.site.history[attempt.kind()]
-	known := h.passed.After(h.stuck) && recently(h.passed, now) || attempt.Inquiry.Cleared || t.site.Refuses(t.address) || t.site.PauseSite
+	known := h.lastTemporary.After(h.lastOfPage) && recently(h.lastTemporary, now) || attempt.Inquiry.Cleared || t.site.Refuses(t.address) || t.site.PauseSite
 
 	return attempt.Wait > maxUntestedWait && !known && !attempt.NoControl && !attempt.NoRetry
 }
@@ -270,7 +270,7 @@ func (t Ticket) observeControl(attempt *Attempt, now time.Time) Verdict {
 	// An address that has never been served says nothing about the page.
 	known := a.Known() || s.Rotating
 	if known {
-		s.history[o.kind()].passed = now
+		s.history[o.kind()].lastTemporary = now
 	}
 
 	s.refused(t, attempt, 2, known, now)
@@ -296,20 +296,20 @@ func (s *Site) contradict(attempt *Attempt, now time.Time) Verdict {
 	needed := 2
 
 	switch {
-	case now.Sub(h.passed) < stormFor:
+	case now.Sub(h.lastTemporary) < stormFor:
 		needed = 5
-	case recently(h.passed, now):
+	case recently(h.lastTemporary, now):
 		needed = 3
-	case recently(h.stuck, now) && q.Refusal.Status != StatusClosed: // a proxy may have dropped the connection
+	case recently(h.lastOfPage, now) && q.Refusal.Status != StatusClosed: // a proxy may have dropped the connection
 		needed = 1
 	}
 
-	onlyPassed := recently(h.passed, now) && !recently(h.stuck, now)
+	onlyPassed := recently(h.lastTemporary, now) && !recently(h.lastOfPage, now)
 	early := attempt.Elapsed < IdleAfter && needed > 1 || attempt.Elapsed < windowFor && onlyPassed
 	temporary := q.Refusal.Explicit() && q.Refusal.Wait == 0 && early
 
 	if q.Contradictions >= needed && !temporary {
-		h.stuck = now
+		h.lastOfPage = now
 
 		return Verdict{Concern: Page}
 	}
@@ -320,7 +320,7 @@ func (s *Site) contradict(attempt *Attempt, now time.Time) Verdict {
 	switch {
 	case q.Contradictions >= needed:
 		after = pace.Backoff(attempt.Elapsed)
-	case !recently(h.stuck, now):
+	case !recently(h.lastOfPage, now):
 		after = max(after, pace.Backoff(attempt.Elapsed)/4)
 	}
 
@@ -331,7 +331,7 @@ func (s *Site) contradict(attempt *Attempt, now time.Time) Verdict {
 func (s *Site) withoutControl(attempt *Attempt, now time.Time) Verdict {
 	k := attempt.kind()
 	h := &s.history[k]
-	mayPass := s.works() && (k == explicit || recently(h.passed, now))
+	mayPass := s.works() && (k == explicit || recently(h.lastTemporary, now))
 
 	// Only a banned address is worth further attempts once those at a site that serves nothing have taken so long.
 	overdue := k.isTemporary() && !s.works() && attempt.Elapsed >= IdleAfter/2
@@ -339,10 +339,10 @@ func (s *Site) withoutControl(attempt *Attempt, now time.Time) Verdict {
 
 	switch {
 	case attempt.Evidence.Block, attempt.Evidence.Excused:
-	case recently(h.stuck, now) && !recently(h.passed, now):
+	case recently(h.lastOfPage, now) && !recently(h.lastTemporary, now):
 		return Verdict{Concern: Page}
 	case !mayPass && (tested || overdue) && attempt.Elapsed >= s.leastBlindWait(attempt, now):
-		h.stuck = now
+		h.lastOfPage = now
 
 		return s.giveUp(attempt, now)
 	}
@@ -376,10 +376,10 @@ func (s *Site) leastBlindWait(attempt *Attempt, now time.Time) time.Duration {
 func (s *Site) giveUp(attempt *Attempt, now time.Time) Verdict {
 	// A 429 that concerns a key, or every request, says nothing about the next one's page.
 	if !attempt.Explicit() || attempt.Evidence.Overtaken {
-		s.history[attempt.kind()].stuck = now
+		s.history[attempt.kind()].lastOfPage = now
 	}
 
-	s.history[attempt.kind()].released = now
+	s.history[attempt.kind()].lastUnpaused = now
 	s.all.proven = false
 	s.wakeFrom = time.Time{}
 	s.wakeUntil = now

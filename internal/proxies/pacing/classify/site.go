@@ -175,7 +175,7 @@ func (s *Site) use(a *Address, now time.Time) {
 
 	s.used = now
 
-	if a.Paused() && a.Known() && !a.refused.After(s.history[a.kind].released) {
+	if a.Paused() && a.Known() && !a.refused.After(s.history[a.kind].lastUnpaused) {
 		a.Release()
 	}
 

@@ -84,17 +84,17 @@ func (s *Memory) decide(r *ClientRequest, now time.Time) Decision {
 	case s.isClosed(r, o):
 		return s.decideClosed(r)
 	case o.Banned:
-		return Decision{Unbounded, leastAttempts, Funded}
+		return Decision{For: Unbounded, Attempts: leastAttempts, Reason: Funded}
 	case personal && s.renews == o.Status, unpaid && k.delivered.IsZero() && o.Wait == 0:
-		return Decision{0, 2, Personal}
+		return Decision{Attempts: 2, Reason: Personal}
 	case o.Wait > 0:
-		return Decision{Unbounded, leastAttempts, Funded}
+		return Decision{For: Unbounded, Attempts: leastAttempts, Reason: Funded}
 	case unpaid && k.ignored, s.isSpent(r, now):
-		return Decision{0, 1, Spent}
+		return Decision{Attempts: 1, Reason: Spent}
 	case unproven && !k.ignored:
-		return Decision{max(k.delivered.Add(reactWithin).Sub(r.FirstSent), Prompt), leastAttempts, Personal}
+		return Decision{For: max(k.delivered.Add(reactWithin).Sub(r.FirstSent), Prompt), Attempts: leastAttempts, Reason: Personal}
 	case !personal && (r.Comparable || !s.Works()): // the pacer tells a limit from a forbidden page
-		return Decision{Unbounded, leastAttempts, Funded}
+		return Decision{For: Unbounded, Attempts: leastAttempts, Reason: Funded}
 	}
 
 	return s.decideWithoutControl(r)
@@ -107,12 +107,12 @@ func (s *Memory) decideClosed(r *ClientRequest) Decision {
 
 	switch {
 	case waits && !confirmed:
-		return Decision{recheckAfter, 2, Closed}
+		return Decision{For: recheckAfter, Attempts: 2, Reason: Closed}
 	case !waits && confirmed:
-		return Decision{0, 1, Closed}
+		return Decision{Attempts: 1, Reason: Closed}
 	}
 
-	return Decision{0, 2, Closed}
+	return Decision{Attempts: 2, Reason: Closed}
 }
 
 // decideWithoutControl compares a refusal with the client's other requests.
@@ -126,16 +126,16 @@ func (s *Memory) decideWithoutControl(r *ClientRequest) Decision {
 
 	switch {
 	case r.Redirected: // every visitor gets such a page
-		return Decision{Prompt, leastAttempts, Unexplained}
+		return Decision{For: Prompt, Attempts: leastAttempts, Reason: Unexplained}
 	case block && s.mayBeForbidden(r) && !r.Refusal.Explicit():
-		return Decision{max(least, Prompt<<min(s.longestStreak(r).pages-blockFrom, 6)), leastAttempts, Block}
+		return Decision{For: max(least, Prompt<<min(s.longestStreak(r).pages-blockFrom, 6)), Attempts: leastAttempts, Reason: Block}
 	case block:
-		return Decision{Unbounded, leastAttempts, Block}
+		return Decision{For: Unbounded, Attempts: leastAttempts, Reason: Block}
 	case s.isTemporary(r):
-		return Decision{Unbounded, leastAttempts, Funded}
+		return Decision{For: Unbounded, Attempts: leastAttempts, Reason: Funded}
 	}
 
-	return Decision{least, leastAttempts, Unexplained}
+	return Decision{For: least, Attempts: leastAttempts, Reason: Unexplained}
 }
 
 // isSpent reports whether refusals like r's have gone on for longer than the site's budget. All requests share that, so a
@@ -165,7 +165,7 @@ func (s *Memory) isClosed(r *ClientRequest, o Refusal) bool {
 	}
 
 	// With many clients, this shows long before any one page has proved forbidden.
-	alternates := o.Status == http.StatusForbidden && s.passedStatus != o.Status && s.streaksOf(r)[1].bypasses >= closedFrom
+	alternates := o.Status == http.StatusForbidden && s.passedStatus != o.Status && s.streaksOf(r)[inDirectory].bypasses >= closedFrom
 
 	return alternates || s.forbidden.Peek(closure{r.Directory, o.Status}) > 0
 }
@@ -200,7 +200,7 @@ func (s *Memory) mayBeForbidden(r *ClientRequest) bool {
 // isBlocked reports whether several pages in a row are refused, in a directory or at a site that has been served.
 func (s *Memory) isBlocked(r *ClientRequest) bool {
 	directory := s.longestStreak(r).pages >= blockFrom && s.ServesDirectory(r)
-	site := s.streaksOf(r)[0].pages >= blockFrom && s.Works() && !s.isBypassed(r)
+	site := s.streaksOf(r)[onSite].pages >= blockFrom && s.Works() && !s.isBypassed(r)
 
 	return directory || site
 }
@@ -209,16 +209,16 @@ func (s *Memory) isBlocked(r *ClientRequest) bool {
 func (s *Memory) isBypassed(r *ClientRequest) bool {
 	streaks := s.streaksOf(r)
 
-	return !s.ServesDirectory(r) && streaks[1].pages > 1 && streaks[0].served.After(streaks[1].first)
+	return !s.ServesDirectory(r) && streaks[inDirectory].pages > 1 && streaks[onSite].served.After(streaks[inDirectory].first)
 }
 
 func (s *Memory) longestStreak(r *ClientRequest) *streak {
 	streaks := s.streaksOf(r)
-	if streaks[1].pages > streaks[0].pages {
-		return streaks[1]
+	if streaks[inDirectory].pages > streaks[onSite].pages {
+		return streaks[inDirectory]
 	}
 
-	return streaks[0]
+	return streaks[onSite]
 }
 
 func (k *streak) outlasts(d time.Duration, now time.Time) bool {
@@ -227,7 +227,7 @@ func (k *streak) outlasts(d time.Duration, now time.Time) bool {
 
 // AwaitsRenewal reports whether the client changes its key at a refusal, and r has a key that is being refused.
 func (s *Memory) AwaitsRenewal(r *ClientRequest) bool {
-	return s.renews != 0 && r.Key != 0 && !s.streaksOf(r)[0].delivered.IsZero()
+	return s.renews != 0 && r.Key != 0 && !s.streaksOf(r)[onSite].delivered.IsZero()
 }
 
 // IsUntested reports whether the site has not recently refused a request with r's credentials in r's directory.

@@ -137,9 +137,9 @@ func (s *Memory) Served(r *ClientRequest, setsCookie bool, took time.Duration, n
 
 	// A refusal that another address has cured at once says nothing about waiting.
 	streaks := s.streaksOf(r)
-	waited := now.Sub(pace.Later(r.FirstSent, streaks[1].first)) - took
+	waited := now.Sub(pace.Later(r.FirstSent, streaks[inDirectory].first)) - took
 
-	switch k := streaks[1]; {
+	switch k := streaks[inDirectory]; {
 	case k.status == http.StatusTooManyRequests && k.outlasts(firstBudget, k.latest): // a larger budget would have paid
 		s.passed = max(s.passed, k.latest.Sub(k.first))
 		s.passedStatus = k.status
@@ -160,7 +160,7 @@ func (s *Memory) Refused(r *ClientRequest, refusal Refusal) (overtaken bool) {
 	s.forbidden.Limit = maxStreaks
 	streaks := s.streaksOf(r)
 
-	overtaken = r.Refusals > 0 && streaks[1].served.After(r.Refusal.At)
+	overtaken = r.Refusals > 0 && streaks[inDirectory].served.After(r.Refusal.At)
 	if overtaken {
 		r.overtaken++
 	}
@@ -173,8 +173,8 @@ func (s *Memory) Refused(r *ClientRequest, refusal Refusal) (overtaken bool) {
 	if !s.isClosed(r, refusal) {
 		s.unexplained = !r.Comparable && !refusal.Explicit() && s.passedStatus != refusal.Status
 
-		if streaks[0].pages == 0 {
-			streaks[1].bypasses++
+		if streaks[onSite].pages == 0 {
+			streaks[inDirectory].bypasses++
 		}
 
 		for _, k := range streaks {
@@ -247,11 +247,18 @@ func (s *Memory) repeatsDelivered(r *ClientRequest) bool {
 	return s.delivered != nil && s.delivered.Page == r.Page && r.FirstSent.Sub(s.delivered.Refusal.At) < renewWithin
 }
 
+// These index the result of streaksOf.
+const (
+	onSite = iota
+	inDirectory
+	ofAllKeys
+)
+
 // streaksOf returns the streaks of r's key on the whole site and in r's top directory, and that of all keys.
 func (s *Memory) streaksOf(r *ClientRequest) [3]*streak {
-	streaks := [3]*streak{2: &s.all}
+	streaks := [3]*streak{ofAllKeys: &s.all}
 
-	for i, of := range []streakKey{{key: r.Key}, {r.Key, r.Directory}} {
+	for i, of := range []streakKey{onSite: {key: r.Key}, inDirectory: {r.Key, r.Directory}} {
 		streaks[i], _ = s.streaks.Get(of)
 		if streaks[i] == nil {
 			streaks[i] = &streak{}
