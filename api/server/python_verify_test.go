@@ -1,0 +1,126 @@
+//go:build verify
+
+package server_test
+
+import (
+	"encoding/base64"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"net/netip"
+	"os"
+	"os/exec"
+	"path"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	crawl "example.com/fairlead/api/crawl/v1alpha1"
+	"example.com/fairlead/deploy/local/localtest"
+)
+
+func TestPythonCrawlerOfTheManualSurvivesABan(t *testing.T) {
+	const password = "p@ss/word:%" // #nosec G101 -- test data
+
+	var requests atomic.Int32
+
+	// The site bans the proxy that sends the second request.
+	upstream := func(p *crawl.Proxy) {
+		var banned atomic.Bool
+
+		s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			switch {
+			case r.Header.Get("Proxy-Authorization") != "Basic "+base64.StdEncoding.EncodeToString([]byte("robot:"+password)):
+				w.WriteHeader(http.StatusProxyAuthRequired)
+			case requests.Add(1) == 2 || banned.Load():
+				banned.Store(true)
+				w.WriteHeader(http.StatusForbidden)
+			default:
+				_, _ = io.WriteString(w, "page")
+			}
+		}))
+		t.Cleanup(s.Close)
+
+		address := netip.MustParseAddrPort(s.Listener.Addr().String())
+		p.Status.IP = address.Addr().String()
+		p.Status.Port = int32(address.Port())
+	}
+
+	secret := authSecret()
+	secret.Data["password"] = []byte(password)
+	w := newWorld(t, secret, proxy("a", withCredentials, upstream), proxy("b", withCredentials, upstream))
+
+	calls := make(chan string, 100)
+	api := httptest.NewServer(http.HandlerFunc(func(out http.ResponseWriter, r *http.Request) {
+		if r.Method == http.MethodDelete {
+			calls <- "release"
+		} else {
+			calls <- path.Base(r.URL.Path)
+		}
+
+		w.handler.ServeHTTP(out, r)
+	}))
+	t.Cleanup(api.Close)
+
+	printed := runPythonCrawler(t, api.URL, "http://shop.test/1", "http://shop.test/2")
+	if want := "http://shop.test/1 200 page\nhttp://shop.test/2 200 page\n"; printed != want {
+		t.Errorf("the crawler printed %q, want %q", printed, want)
+	}
+
+	close(calls)
+
+	var got []string
+	for call := range calls {
+		got = append(got, call)
+	}
+
+	if diff := cmp.Diff(strings.Fields("leases report renew report release leases report renew release"), got); diff != "" {
+		t.Errorf("API calls (-want +got):\n%s", diff)
+	}
+
+	var cooling struct{ Items []struct{ Name string } }
+
+	w.do(http.MethodGet, "/v1/proxies?cooldown=true", "").into(t, &cooling)
+
+	if len(cooling.Items) != 1 || w.active() != 0 {
+		t.Errorf("%d proxies cool down and %d leases remain, want 1 and 0", len(cooling.Items), w.active())
+	}
+}
+
+// runPythonCrawler runs the Python block of leases.md, and returns its output.
+func runPythonCrawler(t *testing.T, apiURL string, pages ...string) string {
+	t.Helper()
+
+	manual, err := os.ReadFile("../../docs/proxies/leases.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	_, code, _ := strings.Cut(string(manual), "```python\n")
+	code, _, _ = strings.Cut(code, "```")
+
+	// Scrapy's environment has Requests.
+	scrapy, err := filepath.EvalSymlinks(localtest.Program(t, "scrapy"))
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	tokenFile := filepath.Join(t.TempDir(), "token")
+	if err := os.WriteFile(tokenFile, []byte("unused\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+
+	python := filepath.Join(filepath.Dir(scrapy), "python")
+	cmd := exec.CommandContext(t.Context(), python, append([]string{"-c", code}, pages...)...) // #nosec G204 G702 -- the manual's example
+	cmd.Env = []string{"FAIRLEAD_API_URL=" + apiURL, "FAIRLEAD_TOKEN_FILE=" + tokenFile}
+
+	out, err := cmd.CombinedOutput()
+	if err != nil {
+		t.Fatalf("run the crawler: %v\n%s", err, out)
+	}
+
+	return string(out)
+}
