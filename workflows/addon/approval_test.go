@@ -1,6 +1,7 @@
 package addon
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -132,7 +133,7 @@ func TestUpdateThatObjectsIsRejected(t *testing.T) {
 	})
 	o.expectPhase(t, wire.AddonOutOfSync)
 
-	if rejection == nil {
-		t.Error("the update was accepted")
+	if want := "a dry run applies nothing"; rejection == nil || !strings.Contains(rejection.Error(), want) {
+		t.Errorf("rejection = %v, want %q", rejection, want)
 	}
 }

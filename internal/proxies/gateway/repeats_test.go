@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -83,21 +84,28 @@ func TestPageIsPassedToTheNextPoolOnce(t *testing.T) {
 	inVirtualTime(t, "", func(t *testing.T, s *virtualSite) {
 		const login = "pool=own>vendor:crawler-token"
 
-		attempts := 0
+		var first, second atomic.Int32
+
 		own := s.serve(func(w http.ResponseWriter, r *http.Request) {
-			attempts++
+			if strings.HasSuffix(r.URL.Path, "/refused") {
+				first.Add(1)
+			}
 
 			time.Sleep(roundTrip)
 			refusesPage(http.StatusForbidden, "0", "")(w, r, "")
 		})
-		broken := s.serve(func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) })
+		broken := s.serve(func(http.ResponseWriter, *http.Request) {
+			second.Add(1)
+			panic(http.ErrAbortHandler)
+		})
 
 		s.add("a", own, 10, func(p *crawl.Proxy) { p.Spec.Attributes["pool"] = "own" })
 		s.add("b", broken, 10, func(p *crawl.Proxy) { p.Spec.Attributes["pool"] = "vendor" })
 		s.get(login, "")
 
 		equal(t, "the page", s.get(login, "refused"), "403")
-		expectBetween(t, "attempts in the first pool", attempts, 3, 12)
+		equal(t, "attempts in the first pool", first.Load(), 4)
+		equal(t, "attempts in the second pool", second.Load(), 1)
 	})
 }
 
