@@ -63,7 +63,7 @@ func IsToken(a, b manifest.Set, p Path) bool {
 
 // SameButTime reports whether the values at p in a and b are equal apart from timestamps. Callers need it because
 // the function Random, which finds volatile values by comparing two renders, misses a timestamp if both renders
-// print the same time.
+// print the same time. A date without seconds does not count as a timestamp.
 func SameButTime(a, b manifest.Set, p Path) bool {
 	return timestamp.ReplaceAllString(p.textIn(objectsByKey(a)), "") == timestamp.ReplaceAllString(p.textIn(objectsByKey(b)), "")
 }

@@ -8,6 +8,9 @@
 //   - A large integer in the values prints as 1000000, where Helm converts it to a float and prints 1e+06. If the
 //     chart relies on getting a float, it gets one, as in Helm. See Values.
 //
+// Two more differences show once the objects are applied. A hook Job without labels does not inherit its pod's, because
+// it gets the add-on's label. Duplicate list entries retain the chart's order, which helm upgrade can change.
+//
 // Start at Chart in render.go, and at Request in request.go. lookup.go records the chart's calls of lookup. random.go
 // and carry.go support rendering a revision again without changing its random values.
 package render
