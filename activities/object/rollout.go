@@ -203,9 +203,10 @@ func awaitsTurn(p *crawl.Proxy) bool {
 	return provisioned(&p.Status).Reason == wire.ReasonReplacementPending
 }
 
-// pollInterval returns the delay before the next attempt of AwaitTurn. It grows from a second to about an hour and
-// a half, because Temporal Cloud bills every attempt. A long interval does not slow the rollout, since a waiting
-// Proxy is signaled when a turn is free. The first attempts come quickly, in case the cache was stale.
+// pollInterval returns the delay before the next attempt of AwaitTurn. It grows from a second, because Temporal Cloud
+// bills every attempt. If since is set, a day has about five checks; otherwise the delay stops at about an hour and a half.
+// A long interval does not slow the rollout, since a waiting Proxy is signaled when a turn is free. The first attempts
+// come quickly, in case the cache was stale.
 func pollInterval(ctx context.Context, since time.Time) time.Duration {
 	// A check that follows a timer costs twice as much as a retry, so these grow faster, until the wait restarts after a day.
 	if !since.IsZero() {

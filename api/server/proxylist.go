@@ -59,6 +59,7 @@ func (s *server) listProxies(w http.ResponseWriter, r *http.Request, e *lease.En
 	proxies := inNamespaces(httpapi.CallerOf(r).Visible(), s.fleet.sorted())
 	var counts map[string]int
 	var cooldowns map[string][]lease.Cooldown
+	// The read fails without the counts, because a missing count would let a replacement skip its drain.
 	if err == nil {
 		counts, err = e.Counts(r.Context())
 	}

@@ -76,7 +76,7 @@ func (p *pacing) noteLimit(host string, limited bool) {
 }
 
 // endPauses ends a host's pauses, which have proved mistaken. Those of the API's pacer last until the given time, so the
-// gateway paces the host by itself until then.
+// gateway paces the host by itself until then. Direct leases stay paused.
 func (p *pacing) endPauses(host string, until time.Time) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
