@@ -26,7 +26,9 @@ const defaultRequester = "temporal"
 
 // Reasons of the Events about a sync signal or update.
 const (
+	// eventSyncRefused means that a sync signal or update approved nothing. The message gives the cause.
 	eventSyncRefused = "SyncRefused"
+	// eventUnknownKeys means that a sync signal or update has keys that Fairlead does not know.
 	eventUnknownKeys = "SyncUnknownKeys"
 )
 

@@ -14,23 +14,40 @@ import (
 
 // Event reasons. An Event that reports the add-on's phase uses the phase's name as its reason instead.
 const (
-	eventSynced      = "Synced"
-	eventHealed      = "Healed"
-	eventStopped     = "SyncStopped"
-	eventHookFailed  = "HookFailed"
-	eventHookWaits   = "HookWaits"
-	eventHealthy     = "Healthy"
-	eventUnhealthy   = "Unhealthy"
+	// eventSynced means that a sync has succeeded, or that the cluster already matches the source.
+	eventSynced = "Synced"
+	// eventHealed means that drift was corrected.
+	eventHealed = "Healed"
+	// eventStopped means that a sync was superseded or interrupted, or that its plan became outdated.
+	eventStopped = "SyncStopped"
+	// eventHookFailed means that a hook or a test has failed.
+	eventHookFailed = "HookFailed"
+	// eventHookWaits means that a hook cannot make progress. The message gives the cause.
+	eventHookWaits = "HookWaits"
+	// eventHealthy means that the add-on has become healthy.
+	eventHealthy = "Healthy"
+	// eventUnhealthy means that the add-on is not healthy. The message names the object.
+	eventUnhealthy = "Unhealthy"
+	// eventUninstalled means that the add-on's objects were deleted, except those that the message names.
 	eventUninstalled = "Uninstalled"
-	eventReleased    = "Released"
-	eventResumed     = "Resumed"
-	eventEjected     = "Ejected"
+	// eventReleased means that the Addon was deleted, and its objects are retained.
+	eventReleased = "Released"
+	// eventResumed means that a recreated Addon continues the release history of its predecessor.
+	eventResumed = "Resumed"
+	// eventEjected means that Helm manages the release now.
+	eventEjected = "Ejected"
+	// eventRollingBack means that an upgrade has failed, and its rollback has started.
 	eventRollingBack = "RollingBack"
-	eventRolledBack  = "RolledBack"
-	eventWarning     = "SyncWarning"
+	// eventRolledBack means that an earlier release runs again.
+	eventRolledBack = "RolledBack"
+	// eventWarning means that status.warning has a new text.
+	eventWarning = "SyncWarning"
+	// eventRegenerated means that an upgrade replaces a random value in a Secret.
 	eventRegenerated = "SecretRegenerated"
-	eventConflict    = "FieldConflict"
-	eventRecreated   = "ObjectRecreated"
+	// eventConflict means that another controller keeps changing a field that the add-on sets.
+	eventConflict = "FieldConflict"
+	// eventRecreated means that a deleted object was created again, and may have lost its data.
+	eventRecreated = "ObjectRecreated"
 )
 
 // statusEvents returns the Events for a change from the old status to the new one. It is a pure function.

@@ -1550,6 +1550,11 @@ spec:
                 maxItems: 64
                 type: array
                 x-kubernetes-list-type: atomic
+              interrupted:
+                description: |-
+                  interrupted is true if nothing has failed, and the add-on only waits until nextTry to resume an operation that
+                  was canceled or terminated in Temporal.
+                type: boolean
               lastSynced:
                 description: lastSynced is the time of the last completed sync.
                 format: date-time

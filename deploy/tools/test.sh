@@ -106,7 +106,8 @@ stage_fuzz() {
 # Go's fuzzer sometimes reports the end of -fuzztime as a failure, with this message and no input.
 fuzz_time_ended() { grep -qx '    context deadline exceeded' "$reports/fuzz.log" && ! grep -qiE 'failing input|failure while' "$reports/fuzz.log"; }
 
-# The small runs mostly wait, so they share the machine. docs/development/chaos.md explains their sizes and seed.
+# The small runs mostly wait, so they share the machine. The seed is fixed because a quota error adds 5 minutes, and
+# seed 24 draws none in four lifecycles. EC2 still waits 5 minutes for an instance to be listed after a lost create.
 stage_chaos() {
   local sizes=(-j 5 --output-sync N=4 SEED=24 ADDON_ARGS='-interruptions 8 -slots 6')
   [ -z "$FAIRLEAD_LONG" ] || sizes=()

@@ -44,7 +44,8 @@ func ChartLimits() Limits {
 }
 
 // BuildLimits returns the default limits for all other work. The time of a kustomization grows with the square of its
-// objects, and its memory with its bytes. docs/addons/reference.md has the measurements.
+// objects, and its memory with its bytes. On 2 cores, 2,000 ConfigMaps take about 6 s and 145 MiB, and 16 MB of CRDs,
+// which is the limit of a folder, about 16 s and 850 MiB.
 func BuildLimits() Limits {
 	return Limits{
 		Timeout: 5 * time.Minute, Memory: 1 << 30, long: 3, setting: "build",

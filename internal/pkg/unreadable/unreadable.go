@@ -12,8 +12,10 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// Reason is that of the Event about an unreadable object.
-const Reason = "Unreadable"
+const (
+	// Reason means that Fairlead cannot decode the stored object.
+	Reason = "Unreadable"
+)
 
 // mark starts the metadata.selfLink of an unreadable object, and the field's path follows. Kubernetes no longer stores
 // a selfLink, so unlike an annotation, the mark can be neither forged nor written back.

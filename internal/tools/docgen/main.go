@@ -37,9 +37,11 @@ func run(args []string) error {
 		"cli":           func() (string, error) { return cliPage(cli.NewCommand("dev")), nil },
 		"configuration": func() (string, error) { return sourcePage("Configuration files", "Field", configurationSections) },
 		"reasons":       func() (string, error) { return sourcePage("Reasons and remedies", "Reason", reasonSections) },
-		"events":        func() (string, error) { return sourcePage("Notifications and timeline actions", "Name", eventSections) },
-		"routes":        func() (string, error) { return routesPage(module) },
-		"metrics":       func() (string, error) { return metricsPage(module) },
+		"events": func() (string, error) {
+			return sourcePage("Notifications, timeline actions and Events", "Name", eventSections)
+		},
+		"routes":  func() (string, error) { return routesPage(module) },
+		"metrics": func() (string, error) { return metricsPage(module) },
 	}
 
 	for name, generate := range pages {
