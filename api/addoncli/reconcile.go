@@ -21,7 +21,7 @@ func (c commands) awaitReconciled(ctx context.Context, api *client.Client, name 
 	defer tick.Stop()
 	for {
 		a, err := api.Addon(ctx, name)
-		if err != nil || a.Deleting || a.ObservedGeneration >= a.Generation || waitsBehindSync(a) {
+		if err != nil || a.Deleting || a.ObservedGeneration >= a.Generation || namesNextChange(a) {
 			return a, err
 		}
 
@@ -68,8 +68,11 @@ func (s *syncOptions) awaitNextPlan(ctx context.Context, api *client.Client, bef
 	a, err = s.awaitReconciled(ctx, api, before.Name, warn)
 
 	// The wait can be long, and the caller has not asked for a change that arrived during it.
-	isOtherChange := a.Generation != before.Generation || a.Revision != before.Sync.Next
-	if err == nil && isOtherChange && awaitsApproval(a) {
+	// An edit that was not reconciled may be newer than the revision that the status named.
+	isOtherEdit := a.Generation != before.Generation
+	isOtherRevision := before.ObservedGeneration >= before.Generation && a.Revision != before.Sync.Next
+
+	if err == nil && (isOtherEdit || isOtherRevision) && awaitsApproval(a) {
 		err = fmt.Errorf("nothing was approved, because add-on %s changed during the wait: review its plan with fairlead addon diff %[1]s", a.Name)
 	}
 
@@ -78,9 +81,14 @@ func (s *syncOptions) awaitNextPlan(ctx context.Context, api *client.Client, bef
 
 // waitsBehindSync reports whether a newer change waits for a running sync, whose plan the status therefore still shows.
 func waitsBehindSync(a client.AddonDetails) bool {
-	if a.Phase != phaseSyncing || a.Sync == nil || a.Sync.Next == "" {
+	if a.Phase != phaseSyncing || a.Sync == nil {
 		return false
 	}
 
-	return a.Plan.Hash == "" || a.Plan.Hash == a.Sync.PlanHash
+	// The status names a change only once it is rendered, which can be slow.
+	changed := a.Sync.Next != "" || a.ObservedGeneration < a.Generation
+
+	return changed && (a.Plan.Hash == "" || a.Plan.Hash == a.Sync.PlanHash)
 }
+
+func namesNextChange(a client.AddonDetails) bool { return waitsBehindSync(a) && a.Sync.Next != "" }

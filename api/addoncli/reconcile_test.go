@@ -63,9 +63,10 @@ func TestSyncApprovesTheChangeThatWaitsBehindASync(t *testing.T) {
 	}
 
 	for name, statuses := range map[string][]func(*addons.Addon){
-		"after the sync":  {unobserved, unobserved, becomes(addons.PhaseSynced, "", finished, unobserved), unobserved, pending("v3")},
-		"from a commit":   {running, running, finished, pending("v3")},
-		"at a safe point": {unobserved, unobserved, offered},
+		"after the sync":      {unobserved, unobserved, becomes(addons.PhaseSynced, "", finished, unobserved), unobserved, pending("v3")},
+		"from a commit":       {running, running, finished, pending("v3")},
+		"after a second edit": {unobserved, unobserved, pending("v4")},
+		"at a safe point":     {unobserved, unobserved, offered},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := behindSync(t, statuses...)
@@ -82,6 +83,12 @@ func TestSyncApprovesTheChangeThatWaitsBehindASync(t *testing.T) {
 		if len(s.mutations) > 0 {
 			t.Errorf("requests = %v, want none", s.mutations)
 		}
+	})
+
+	t.Run("and never the running plan while the edit is rendered", func(t *testing.T) {
+		s := newShell(t, addon("demo", running, unobserved, func(a *addons.Addon) { a.Status.Sync.Next = "" }))
+		s.reconcileWait = time.Millisecond
+		s.mustFail("nothing was approved", "sync", "demo", "--wait", "--timeout", "50ms")
 	})
 
 	t.Run("within the timeout", func(t *testing.T) {
