@@ -14,11 +14,11 @@ import (
 
 // Event reasons. An Event that reports the add-on's phase uses the phase's name as its reason instead.
 const (
-	// eventSynced means that a sync has succeeded, or that the cluster already matches the source.
+	// eventSynced means that a sync has succeeded, or the cluster already matches the source.
 	eventSynced = "Synced"
 	// eventHealed means that drift was corrected.
 	eventHealed = "Healed"
-	// eventStopped means that a sync was superseded or interrupted, or that its plan became outdated.
+	// eventStopped means that a sync was superseded or interrupted, or its plan became outdated.
 	eventStopped = "SyncStopped"
 	// eventHookFailed means that a hook or a test has failed.
 	eventHookFailed = "HookFailed"
@@ -40,7 +40,7 @@ const (
 	eventRollingBack = "RollingBack"
 	// eventRolledBack means that an earlier release runs again.
 	eventRolledBack = "RolledBack"
-	// eventWarning means that status.warning has a new text.
+	// eventWarning means that the add-on has a new warning.
 	eventWarning = "SyncWarning"
 	// eventRegenerated means that an upgrade replaces a random value in a Secret.
 	eventRegenerated = "SecretRegenerated"

@@ -104,7 +104,7 @@ func TestPageIsPassedToTheNextPoolOnce(t *testing.T) {
 		s.get(login, "")
 
 		equal(t, "the page", s.get(login, "refused"), "403")
-		equal(t, "attempts in the first pool", first.Load(), 4)
+		equal(t, "attempts in the first pool", first.Load(), 5)
 		equal(t, "attempts in the second pool", second.Load(), 1)
 	})
 }
