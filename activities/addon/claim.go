@@ -123,7 +123,7 @@ func (a *Activities) claimUnfinished(ctx context.Context, o *addons.Addon, claim
 	}
 
 	if o.Status.Sync != nil {
-		claim.Hook, err = a.hookState(ctx, o)
+		claim.Hook, claim.Stalled, err = a.hookState(ctx, o)
 	}
 
 	return err

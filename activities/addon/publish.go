@@ -55,6 +55,10 @@ func (a *Activities) publishTo(ctx context.Context, o *addons.Addon, in wire.Add
 }
 
 func (a *Activities) publish(ctx context.Context, o *addons.Addon, in wire.AddonPublishInput) error {
+	if len(in.Ran) == 0 {
+		in.Ran = a.unrecordedRuns(ctx, o, in)
+	}
+
 	old := o.Status.DeepCopy() // the update overwrites o with the response
 	status, sets, err := a.composeStatus(ctx, old, in)
 	if err != nil {

@@ -24,37 +24,39 @@ import (
 // hookPoll is the interval at which a change checks the hook that it waits for.
 const hookPoll = 2 * time.Second
 
-// hookState returns wire.AddonClaim.Hook.
-func (a *Activities) hookState(ctx context.Context, o *addons.Addon) (wire.AddonHold, error) {
+// hookState returns Hook and Stalled of wire.AddonClaim.
+func (a *Activities) hookState(ctx context.Context, o *addons.Addon) (_ wire.AddonHold, stalled wire.AddonHook, _ error) {
 	none := wire.AddonHold{Reason: wire.HookNone}
 
 	h, err := a.nextHook(ctx, o)
 	if err != nil || h == nil {
-		return none, err
+		return none, stalled, err
 	}
 
 	switch seen, err := a.observer(o).Observe(account.With(ctx, o), *h, o.Spec.HookLimit()); {
 	case apierrors.IsForbidden(err): // the next step reports the missing permission
-		return none, nil
+		return none, stalled, nil
 	case seen.TimedOut, seen.Working && o.Spec.SkipHooks: // setting skipHooks is how a person gets past a hook
-		return wire.AddonHold{Reason: wire.HookTimedOut}, nil
+		return wire.AddonHold{Reason: wire.HookTimedOut}, stalled, nil
 	case seen.Working:
 		message := fmt.Sprintf("hook %s may work until %s; to stop it: kubectl -n %s delete %s %s",
 			seen.ID, seen.Deadline.UTC().Format(time.RFC3339), seen.ID.Namespace, strings.ToLower(seen.ID.Kind), seen.ID.Name)
 
-		return wire.AddonHold{Reason: wire.HookWorking, Message: message}, nil
+		return wire.AddonHold{Reason: wire.HookWorking, Message: message}, stalled, nil
 	case seen.Stalled:
-		return wire.AddonHold{Reason: wire.HookStalled}, nil
+		event, _ := nextStep(o.Status.Sync)
+
+		return wire.AddonHold{Reason: wire.HookStalled}, wireHook(event, h.Hook), nil
 	case seen.Succeeded:
-		return wire.AddonHold{Reason: wire.HookFinished}, nil
+		return wire.AddonHold{Reason: wire.HookFinished}, stalled, nil
 	default:
-		return none, err
+		return none, stalled, err
 	}
 }
 
 // compareHook is compareHolds for the hook of an unfinished sync.
 func (a *Activities) compareHook(ctx context.Context, o *addons.Addon, was wire.AddonHold) (wire.AddonHolds, error) {
-	now, err := a.hookState(ctx, o)
+	now, _, err := a.hookState(ctx, o)
 	if err == nil && now == was {
 		err = &outcome.NotYet{After: hookPoll, What: cmp.Or(now.Message, "a hook")}
 	}
@@ -64,7 +66,7 @@ func (a *Activities) compareHook(ctx context.Context, o *addons.Addon, was wire.
 
 // deleteStalledHook deletes the hook of a sync that is being superseded, unless the hook has started to work.
 func (a *Activities) deleteStalledHook(ctx context.Context, o *addons.Addon) error {
-	state, err := a.hookState(ctx, o)
+	state, _, err := a.hookState(ctx, o)
 	if err != nil {
 		return err
 	}
@@ -84,6 +86,35 @@ func (a *Activities) deleteStalledHook(ctx context.Context, o *addons.Addon) err
 	}
 
 	return nil
+}
+
+// unrecordedRuns returns the result of a hook that finished while no operation waited for it, if the new status drops
+// that hook's sync. It is best effort, because a record must not hold up the next sync.
+func (a *Activities) unrecordedRuns(ctx context.Context, o *addons.Addon, in wire.AddonPublishInput) []wire.AddonHookRun {
+	sync := o.Status.Sync
+	dropped := sync != nil && (in.Status.Sync == nil || in.Status.Sync.ID != sync.ID)
+	succeeded := in.Ended != nil && in.Ended.Outcome == wire.OutcomeSucceeded
+
+	if !dropped || succeeded {
+		return nil
+	}
+
+	h, _ := a.nextHook(ctx, o)
+	if h == nil {
+		return nil
+	}
+
+	seen, _ := a.observer(o).Observe(account.With(ctx, o), *h, o.Spec.HookLimit())
+	if !seen.Succeeded && !seen.Failed {
+		return nil
+	}
+
+	event, _ := nextStep(sync)
+	hook := wireHook(event, h.Hook)
+
+	return []wire.AddonHookRun{{
+		Event: hook.Event, Kind: hook.Kind, Name: hook.Name, Failed: seen.Failed, Message: "finished after its sync had stopped", At: a.Now(),
+	}}
 }
 
 // observer returns a runner for calls that report nothing from the hook, and so need no mask.
@@ -114,18 +145,21 @@ func (a *Activities) nextHook(ctx context.Context, o *addons.Addon) (*hooks.Ran,
 		return nil, err
 	}
 
-	event := "pre-" + sync.Lifecycle
-	number := int(sync.Pre)
+	event, number := nextStep(sync)
 
-	if sync.Applied {
-		event = "post-" + sync.Lifecycle
-		number = int(sync.Post)
-	}
-
-	all := hooks.At(render.Set, manifest.Event(event))
+	all := hooks.At(render.Set, event)
 	if number < 0 || number >= len(all) || !hooks.Works(all[number]) {
 		return nil, nil
 	}
 
 	return &hooks.Ran{Hook: all[number], Run: fmt.Sprintf("%s/%s/%d/%d", sync.ID, event, number, sync.Attempt)}, nil
+}
+
+// nextStep returns the event and the index of the first hook of a sync that has not succeeded.
+func nextStep(sync *addons.SyncProgress) (manifest.Event, int) {
+	if sync.Applied {
+		return manifest.Event("post-" + sync.Lifecycle), int(sync.Post)
+	}
+
+	return manifest.Event("pre-" + sync.Lifecycle), int(sync.Pre)
 }

@@ -100,6 +100,8 @@ type AddonClaim struct {
 	HookTimeout time.Duration `json:"hookTimeout,omitempty"`
 	// Hook is the state of the next hook of an unfinished sync. Its Reason is one of the Hook constants.
 	Hook AddonHold `json:"hook,omitzero"`
+	// Stalled names that hook if its state is HookStalled.
+	Stalled AddonHook `json:"stalled,omitzero"`
 	// Prune is spec.prune. Retired is true if the add-on is rolled back, and has postponed prunes.
 	Prune   bool `json:"prune,omitempty"`
 	Retired bool `json:"retired,omitempty"`

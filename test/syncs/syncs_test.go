@@ -23,6 +23,8 @@ var cases = []scenario{
 	{name: "hooks-overlap-post", events: []event{{postUpgrade, edit}}},
 	{name: "neighbour-prunes-config-in-use", crashes: true, noHooks: true, script: upgradeBesideTypo},
 	{name: "neighbour-stops-approved-upgrade", manual: true, rollback: true, crashes: true, events: []event{{preUpgrade, breakNeighbour}}, script: upgradeBesideNeighbour},
+	{name: "stopped-hook-has-no-record", manual: true, events: []event{{preUpgrade, revert}, {preUpgrade, terminateSync}}},
+	{name: "stopped-hook-fails-unrecorded", manual: true, hookFails: true, events: []event{{preUpgrade, revert}, {preUpgrade, terminateSync}}},
 	{name: "superseded-upgrade-has-no-record", manual: true, events: []event{{postUpgrade, edit}}},
 	{name: "waiting-edit-cancels-rollback-manual", manual: true, rollback: true, crashes: true, noHooks: true, noPrune: true, events: []event{{healthWait, edit}}},
 	{name: "waiting-edit-cancels-rollback-typo", rollback: true, crashes: true, noHooks: true, noPrune: true, events: []event{{healthWait, typo}}},

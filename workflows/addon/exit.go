@@ -180,6 +180,12 @@ func (r *run) supersede(ctx workflow.Context, p *wire.AddonPreview, successor st
 		if err := workflow.ExecuteActivity(options, wire.ActivityAddonTidy, wire.AddonTidyInput{Addon: r.addon, Stalled: true}).Get(ctx, nil); err != nil {
 			return err
 		}
+
+		hook := r.claimed.Stalled
+		s.Ran = append(s.Ran, wire.AddonHookRun{
+			Event: hook.Event, Kind: hook.Kind, Name: hook.Name, At: wholeSeconds(workflow.Now(ctx)),
+			Failed: true, Message: "its pods could not start or had failed, and a newer change replaced its sync",
+		})
 	}
 
 	s.Failure = nil

@@ -32,7 +32,7 @@ func TestObserveSaysWhetherAHookHoldsUpOtherWork(t *testing.T) {
 		"only failed pods":      {"{phase: Failed}", "", time.Hour, hooks.Observed{Stalled: true}},
 		"past its timeout":      {"{phase: Running}", "", 0, hooks.Observed{TimedOut: true}},
 		"a complete Job":        {"", completed, 0, hooks.Observed{Succeeded: true}},
-		"a failed Job":          {"", failed, time.Hour, hooks.Observed{}},
+		"a failed Job":          {"", failed, time.Hour, hooks.Observed{Failed: true}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := newHookWorld(t)
@@ -52,6 +52,10 @@ func TestObserveSaysWhetherAHookHoldsUpOtherWork(t *testing.T) {
 
 			if err != nil || got != test.want {
 				t.Errorf("got %+v (%v), want %+v", got, err, test.want)
+			}
+
+			if retry, err := w.Observe(t.Context(), hooks.Ran{Hook: job, Run: "a/pre-upgrade/1/1"}, test.timeout); err != nil || retry.Failed {
+				t.Errorf("the next attempt is %+v (%v), want it not to have failed", retry, err)
 			}
 		})
 	}

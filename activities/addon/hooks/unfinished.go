@@ -21,11 +21,13 @@ type Observed struct {
 	// Deadline is the end of the hook's timeout.
 	Deadline                              time.Time
 	Working, Stalled, TimedOut, Succeeded bool
+	// Failed is set only for the attempt that was asked about, because an earlier one has had its result.
+	Failed bool
 }
 
 // Observe returns the state of the latest attempt at h, without creating it.
 func (r *Runner) Observe(ctx context.Context, h Ran, timeout time.Duration) (Observed, error) {
-	_, live, err := r.latestAttempt(ctx, h)
+	latest, live, err := r.latestAttempt(ctx, h)
 	if err != nil || live == nil {
 		return Observed{}, err
 	}
@@ -34,6 +36,7 @@ func (r *Runner) Observe(ctx context.Context, h Ran, timeout time.Duration) (Obs
 
 	switch {
 	case hasFailed(live):
+		out.Failed = latest.Run == h.Run
 	case !unfinished(live):
 		out.Succeeded = true
 	case time.Now().Before(out.Deadline):
