@@ -81,12 +81,12 @@ func TestPythonCrawlerOfTheManualSurvivesABan(t *testing.T) {
 		t.Errorf("API calls (-want +got):\n%s", diff)
 	}
 
-	var cooling struct{ Items []struct{ Name string } }
+	var cooling struct{ Proxies []struct{ Name string } }
 
 	w.do(http.MethodGet, "/v1/proxies?cooldown=true", "").into(t, &cooling)
 
-	if len(cooling.Items) != 1 || w.active() != 0 {
-		t.Errorf("%d proxies cool down and %d leases remain, want 1 and 0", len(cooling.Items), w.active())
+	if len(cooling.Proxies) != 1 || w.active() != 0 {
+		t.Errorf("%d proxies cool down and %d leases remain, want 1 and 0", len(cooling.Proxies), w.active())
 	}
 }
 

@@ -237,8 +237,10 @@ func (s *State) classifyFailure(step Step, err error) Trouble {
 	case errors.As(err, &app):
 		class, msg.text = app.Type(), app.Message()
 	}
+
 	if !s.has(keysMessages) {
 		msg.key = ""
 	}
+
 	return Trouble{Type: class, Message: msg.text, Key: msg.key}
 }

@@ -25,9 +25,11 @@ func (r *run) merge(ctx workflow.Context, claim wire.Claim) error {
 	r.claimed = claim
 	known := r.state.Stored.Sequence
 	r.state.merge(claim, workflow.Now(ctx))
+
 	if !r.state.has(usesLocalActivities) || r.state.Stored.Sequence == known {
 		return nil
 	}
+
 	r.overtaken = true
 	operation.Overtaken(ctx, r.op, claim.Operation, r.proxy.UID)
 
