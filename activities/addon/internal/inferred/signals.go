@@ -11,7 +11,8 @@ func ofField(object map[string]any, name string) Signal {
 	state := stringAt(object, name)
 	hasContent := state != "" || len(objectsIn(value)) > 0
 
-	// A warning or a code says too little, but operators give a reason only for a problem. 0 and 1 usually mean pending and done.
+	// A warning or a code says too little, but operators give a reason only for a problem. Gloo Edge numbers its states:
+	// 0 is pending, 1 accepted, 2 rejected and 3 a warning.
 	code, _ := value.(int64)
 	explained := name == "state" && stringAt(object, "reason") != "" && (state == "Warning" || code > 1)
 
