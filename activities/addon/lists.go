@@ -38,6 +38,16 @@ func (l *statusLists) fill(ctx context.Context, s *addons.AddonStatus, in wire.A
 	if err := l.fillHooks(ctx, s, setstore.Digest(in.Render)); err != nil {
 		return err
 	}
+
+	// A status that names no render, such as a change of health, shows the same plan as before.
+	switch {
+	case planHashOf(s) == "":
+	case planHashOf(s) == planHashOf(l.old):
+		s.Plan.ContentHash = cmp.Or(l.lastRender.Content, l.old.Plan.ContentHash)
+	default:
+		s.Plan.ContentHash = l.lastRender.Content
+	}
+
 	digests := in.Status.Sets
 	if digests == fromStatus(l.old).Sets && len(l.old.MissingSets) == 0 {
 		l.reuseOld(s)

@@ -42,7 +42,7 @@ func TestStatusListsThePlan(t *testing.T) {
 	o.publish(in)
 	want := addons.AddonStatus{
 		Plan: &addons.Plan{
-			Hash: "plan", Create: 1, Update: 1, Replace: 1, Prune: 1, Unchanged: 1, Unverified: 1,
+			Hash: "plan", ContentHash: "content", Create: 1, Update: 1, Replace: 1, Prune: 1, Unchanged: 1, Unverified: 1,
 			Items: []addons.PlanItem{
 				{ObjectRef: deployment("new"), Action: "create", Unverified: "its namespace is new"}, {ObjectRef: deployment("old"), Action: "update"},
 				{ObjectRef: deployment("fixed"), Action: "replace"}, {ObjectRef: deployment("gone"), Action: "prune"},

@@ -185,6 +185,21 @@ func TestPublishKeepsThePlanOfASyncRequest(t *testing.T) {
 	o.publish(status(3, asked.Generation, "other")) // this status was computed after the sync request
 }
 
+func TestPlanNamesItsContentForAsLongAsItIsShown(t *testing.T) {
+	o := newAddonFixture(t)
+	ref := o.create("content")
+	render := o.putRender(ref, "", nil)
+
+	for i, c := range []struct{ plan, render, want string }{{"first", render, "content"}, {"first", "", "content"}, {"second", "", ""}} {
+		status := wire.AddonStatus{Sequence: int64(i + 1), Phase: wire.AddonOutOfSync, PlanHash: c.plan}
+		o.publish(wire.AddonPublishInput{Addon: ref, Status: status, Render: c.render})
+
+		if got := o.read(ref).Status.Plan.ContentHash; got != c.want {
+			t.Errorf("status %d has the content hash %q, want %q", i+1, got, c.want)
+		}
+	}
+}
+
 // An add-on that becomes blocked by another add-on is signalled to reconcile again, because the other one may
 // have released the object since the plan was computed.
 func TestAddonNewlyBlockedByAnotherIsSignalled(t *testing.T) {

@@ -83,7 +83,8 @@ func toProgress(w *wire.AddonSync) *addons.SyncProgress {
 		Who: w.Approver.Name, Verified: w.Approver.Verified,
 		Pre: toInt32(w.Pre), Applied: w.Applied, Post: toInt32(w.Post), Tidied: w.Tidied, Attempt: toInt32(w.Attempt),
 		Plan: w.Plan, Render: w.Render, Revision: w.Revision, Commit: w.Commit, Generation: w.Generation,
-		Changes: w.Changes, Writing: w.Writing, Failure: w.Failure, Next: w.Next,
+		Changes: w.Changes, Writing: w.Writing, Failure: w.Failure,
+		Next: w.Next, NextGeneration: w.NextGeneration, NextHash: w.NextHash,
 	}
 }
 
@@ -155,7 +156,8 @@ func fromProgress(s *addons.SyncProgress) *wire.AddonSync {
 		Approver: wire.Approver{Name: s.Who, Verified: s.Verified},
 		Pre:      int(s.Pre), Applied: s.Applied, Post: int(s.Post), Tidied: s.Tidied, Attempt: int(s.Attempt),
 		Plan: s.Plan, Render: s.Render, Revision: s.Revision, Commit: s.Commit, Generation: s.Generation,
-		Changes: s.Changes, Writing: s.Writing, Failure: s.Failure, Next: s.Next,
+		Changes: s.Changes, Writing: s.Writing, Failure: s.Failure,
+		Next: s.Next, NextGeneration: s.NextGeneration, NextHash: s.NextHash,
 	}
 }
 

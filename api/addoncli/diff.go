@@ -29,6 +29,7 @@ that would run, and the command that approves it. Secret values are masked.
 
 The comparison is a reconcile, so an add-on without manualSync also applies the changes it finds.
 For a suspended add-on, it shows what resuming would change, and applies nothing.
+If a newer change waits for a running sync, the command waits for that change's plan.
 If there is no plan and the comparison cannot be made, the command fails.
 
 With --from or --to, it compares two revisions that fairlead addon releases lists, and shows who
@@ -52,9 +53,14 @@ approved them. That changes nothing, and needs only the read scope.`,
 // diffPending prints the pending plan.
 func (c commands) diffPending(ctx context.Context, api *client.Client, cmd *cobra.Command, name string, asJSON bool) error {
 	before, err := c.awaitReconciled(ctx, api, name, cmd.PrintErrln)
+	if err == nil && namesNextChange(before) {
+		before, _, err = c.awaitNextPlan(ctx, api, before, defaultSyncTimeout, cmd.PrintErrln)
+	}
+
 	if err != nil {
 		return err
 	}
+
 	refreshErr := refresh(ctx, api, before)
 	err = c.printPlan(ctx, api, cmd, name, asJSON)
 	// Warn if the refresh failed and a plan was printed anyway. Also warn, with or without a plan, if the token

@@ -41,13 +41,16 @@ func TestSyncApprovesTheChangeThatWaitsBehindASync(t *testing.T) {
 		hash := strings.Repeat("2", len(planHash))
 		a.Status.Revision = "v2"
 		a.Status.Plan = &addons.Plan{Hash: hash, Update: 1}
-		a.Status.Sync = &addons.SyncProgress{ID: "1", PlanHash: hash, Next: "v3"}
+		a.Status.Sync = &addons.SyncProgress{ID: "1", PlanHash: hash, Next: "v3", NextGeneration: a.Generation, NextHash: "v3"}
 	})
 	finished := becomes(addons.PhaseSynced, "3 objects match v2", withoutPlan, func(a *addons.Addon) { a.Status.Sync = nil })
-	pending := func(revision string) func(*addons.Addon) {
+
+	// The revision is always v3, as after a change of values.
+	pending := func(content string) func(*addons.Addon) {
 		return func(a *addons.Addon) {
 			withPendingPlan(a)
-			a.Status.Revision = revision
+			a.Status.Revision = "v3"
+			a.Status.Plan.ContentHash = content
 		}
 	}
 	offered := becomes(addons.PhaseSyncing, "v3 is next", pending("v3"), func(a *addons.Addon) { a.Status.Phase = addons.PhaseSyncing })
@@ -56,6 +59,7 @@ func TestSyncApprovesTheChangeThatWaitsBehindASync(t *testing.T) {
 		t.Helper()
 
 		s := newShell(t, addon("demo", running, unobserved))
+		s.plan = somePlan()
 		s.statusEdits = then
 		s.editAtOnce = true
 
@@ -63,10 +67,9 @@ func TestSyncApprovesTheChangeThatWaitsBehindASync(t *testing.T) {
 	}
 
 	for name, statuses := range map[string][]func(*addons.Addon){
-		"after the sync":      {unobserved, unobserved, becomes(addons.PhaseSynced, "", finished, unobserved), unobserved, pending("v3")},
-		"from a commit":       {running, running, finished, pending("v3")},
-		"after a second edit": {unobserved, unobserved, pending("v4")},
-		"at a safe point":     {unobserved, unobserved, offered},
+		"after the sync":  {unobserved, unobserved, becomes(addons.PhaseSynced, "", finished, unobserved), unobserved, pending("v3")},
+		"from a commit":   {running, running, finished, pending("v3")},
+		"at a safe point": {unobserved, unobserved, offered},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := behindSync(t, statuses...)
@@ -76,22 +79,56 @@ func TestSyncApprovesTheChangeThatWaitsBehindASync(t *testing.T) {
 		})
 	}
 
-	t.Run("but not a later change", func(t *testing.T) {
-		s := behindSync(t, running, finished, pending("v4"))
-		s.mustFail("add-on demo changed during the wait", "sync", "demo")
+	t.Run("after a second edit", func(t *testing.T) {
+		s := newShell(t, addon("demo", running, unobserved, func(a *addons.Addon) { a.Status.Sync.NextGeneration-- }))
+		s.statusEdits = []func(*addons.Addon){unobserved, unobserved, pending("v4")}
+		s.editAtOnce = true
 
-		if len(s.mutations) > 0 {
-			t.Errorf("requests = %v, want none", s.mutations)
+		if got := s.mustRun("sync", "demo"); got != approvedOutput {
+			t.Errorf("stdout is %q, want %q", got, approvedOutput)
+		}
+	})
+
+	renderedAgain := func(a *addons.Addon) { a.Status.Sync.NextHash = "v4" }
+
+	for name, statuses := range map[string][]func(*addons.Addon){
+		"a later commit":               {running, running, finished, pending("v4")},
+		"a commit after the edit":      {unobserved, unobserved, pending("v4")},
+		"a change that the wait shows": {unobserved, unobserved, renderedAgain, renderedAgain, pending("v4")},
+	} {
+		t.Run("but not "+name, func(t *testing.T) {
+			s := behindSync(t, statuses...)
+			s.mustFail("add-on demo changed during the wait", "sync", "demo")
+
+			if len(s.mutations) > 0 {
+				t.Errorf("requests = %v, want none", s.mutations)
+			}
+		})
+	}
+
+	t.Run("unless it cannot be planned", func(t *testing.T) {
+		s := newShell(t, addon("demo", running, becomes(addons.PhaseSyncing, "no such folder", unobserved), func(a *addons.Addon) { a.Status.Sync.NextHash = "" }))
+		s.reconcileWait = time.Millisecond
+		s.mustFail("nothing was approved, because add-on demo is Syncing: no such folder", "sync", "demo")
+		s.mustFail("add-on demo is Syncing: no such folder", "diff", "demo")
+	})
+
+	t.Run("whose plan the diff shows", func(t *testing.T) {
+		s := behindSync(t, unobserved, unobserved, unobserved, unobserved, pending("v3"))
+		if got := s.mustRun("diff", "demo"); !strings.HasSuffix(got, "approve it with: fairlead addon sync demo --plan "+planHash+"\n") {
+			t.Errorf("stdout is %q, want the plan of the newer change", got)
 		}
 	})
 
 	t.Run("and never the running plan while the edit is rendered", func(t *testing.T) {
-		s := newShell(t, addon("demo", running, unobserved, func(a *addons.Addon) { a.Status.Sync.Next = "" }))
+		s := newShell(t, addon("demo", running, unobserved, func(a *addons.Addon) {
+			a.Status.Sync = &addons.SyncProgress{ID: "1", PlanHash: a.Status.Plan.Hash}
+		}))
 		s.reconcileWait = time.Millisecond
 		s.mustFail("nothing was approved", "sync", "demo", "--wait", "--timeout", "50ms")
 	})
 
 	t.Run("within the timeout", func(t *testing.T) {
-		behindSync(t).mustFail("nothing was approved, because the running sync of add-on demo did not finish within 50ms", "sync", "demo", "--wait", "--timeout", "50ms")
+		behindSync(t).mustFail("nothing was approved, because the running sync of add-on demo did not finish within 50ms", "sync", "demo", "--timeout", "50ms")
 	})
 }

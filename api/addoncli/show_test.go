@@ -148,7 +148,6 @@ func TestInvalidArgumentsAreRejected(t *testing.T) {
 		`"x"; usage: addon history NAME`:                 {"history", "demo", "x"},
 		"add-on none not found; see fairlead addon list": {"sync", "none"},
 		"unknown_addon":                                  {"diff", "../demo"},
-		"--timeout requires --wait":                      {"sync", "demo", "--timeout", "1m"},
 		"needs the first 8 characters of a hash":         {"sync", "demo", "--plan", "short"},
 		"cannot prompt for confirmation; pass --yes":     {"uninstall", "demo"},
 		"nothing listens at " + closed:                   {"list", "--api-url", closed},

@@ -57,19 +57,16 @@ passes any tests, or if the approved plan must wait for a window or the end of a
 	f.StringVar(&s.plan, flagPlan, "", "`hash` of the plan to approve (default: the pending plan)")
 	f.BoolVar(&s.wait, flagWait, false, "wait for the sync to finish")
 	f.BoolVarP(&s.yes, flagYes, "y", false, "skip the confirmation prompt for a change that a followed cluster has rejected")
-	f.DurationVar(&s.timeout, flagTimeout, 30*time.Minute, "maximum `duration` of --wait")
+	f.DurationVar(&s.timeout, flagTimeout, defaultSyncTimeout, "maximum `duration` of --wait, and of waiting for a running sync")
 	return c.withAPI(cmd, s.run)
 }
 
 func (s *syncOptions) run(ctx context.Context, api *client.Client, cmd *cobra.Command, args []string) error {
-	if cmd.Flags().Changed(flagTimeout) && !s.wait {
-		return fmt.Errorf("--%s requires --%s", flagTimeout, flagWait)
-	}
 	name := args[0]
 
 	before, err := s.awaitReconciled(ctx, api, name, cmd.PrintErrln)
 	if err == nil && s.plan == "" && waitsBehindSync(before) {
-		before, err = s.awaitNextPlan(ctx, api, before, cmd.PrintErrln)
+		before, err = s.awaitOwnChange(ctx, api, before, cmd.PrintErrln)
 	}
 
 	if err != nil {
@@ -105,6 +102,28 @@ func (s *syncOptions) run(ctx context.Context, api *client.Client, cmd *cobra.Co
 	}
 
 	return f.follow(ctx, s.timeout)
+}
+
+// awaitOwnChange is awaitNextPlan, but fails if the plan is for a later change. The wait can be long, and the caller has
+// not asked to approve what arrived during it. The wait counts towards the timeout.
+func (s *syncOptions) awaitOwnChange(ctx context.Context, api *client.Client, before client.AddonDetails, warn func(...any)) (client.AddonDetails, error) {
+	began := time.Now()
+
+	a, content, err := s.awaitNextPlan(ctx, api, before, s.timeout, warn)
+	if err != nil {
+		return a, fmt.Errorf("nothing was approved, because %w", err)
+	}
+
+	s.timeout -= time.Since(began).Truncate(time.Second)
+
+	isOtherEdit := a.Generation != before.Generation
+	isOtherContent := content != "" && a.Plan.ContentHash != content
+
+	if (isOtherEdit || isOtherContent) && offersPlan(a) {
+		return a, fmt.Errorf("nothing was approved, because add-on %s changed during the wait: review its plan with fairlead addon diff %[1]s", a.Name)
+	}
+
+	return a, nil
 }
 
 // confirmRejected warns if the plan includes what a followed cluster has rejected. Only a terminal is asked, so that

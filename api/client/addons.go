@@ -68,6 +68,9 @@ type AddonCounts struct {
 	Prune      int    `json:"prune"`
 	Unchanged  int    `json:"unchanged"`
 	Unverified int    `json:"unverified"`
+
+	// ContentHash identifies the content that the plan applies, whatever the state of the cluster.
+	ContentHash string `json:"contentHash,omitempty"`
 }
 
 // AddonDetails is the full view of one add-on.
@@ -131,6 +134,10 @@ type AddonProgress struct {
 	PlanHash string `json:"planHash,omitempty"`
 	// Next is the source revision of a newer change that waits behind the sync.
 	Next string `json:"next,omitempty"`
+	// NextGeneration is the generation for which that change was rendered, or 0. NextHash identifies its content, and is
+	// empty if the change cannot be planned.
+	NextGeneration int64  `json:"nextGeneration,omitempty"`
+	NextHash       string `json:"nextHash,omitempty"`
 }
 
 // Object names an object of a cluster.

@@ -104,6 +104,20 @@ func TestGetPlanAsText(t *testing.T) {
 	}
 }
 
+func TestTextPlanOfARunningSyncSaysThatANewerChangeWaits(t *testing.T) {
+	w, s := withAddons(t, addon("demo", func(a *addons.Addon) {
+		pendingPlan(a)
+		a.Status.Phase = addons.PhaseSyncing
+		a.Status.Sync = &addons.SyncProgress{ID: "1", PlanHash: planHash, Next: "v3"}
+	}))
+	s.plan = fullPlan()
+
+	want := "\nthis plan is being applied; the newer change gets its own plan once this sync ends or reaches a safe point\n"
+	if text := w.do(http.MethodGet, "/v1/addons/demo/plan?format=text", "").text; !strings.HasSuffix(text, want) {
+		t.Errorf("want at the end: %s\n%s", want, text)
+	}
+}
+
 // TestTextPlanEndsWithTheNextStep checks the next step on the last line of a text plan.
 func TestTextPlanEndsWithTheNextStep(t *testing.T) {
 	for phase, want := range map[addons.Phase]string{

@@ -2023,6 +2023,7 @@ components:
       required: [hash, create, update, replace, prune, unchanged, unverified]
       properties:
         hash: {type: string, description: Identifies the plan when approving it.}
+        contentHash: {type: string, description: "Identifies the content that the plan applies, whatever the state of the cluster."}
         create: {type: integer}
         update: {type: integer}
         replace: {type: integer}

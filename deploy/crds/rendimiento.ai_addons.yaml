@@ -1661,6 +1661,11 @@ spec:
                 description: plan summarizes the changes that the next sync would
                   make.
                 properties:
+                  contentHash:
+                    description: contentHash identifies the content that the plan
+                      applies, whatever the state of the cluster.
+                    maxLength: 128
+                    type: string
                   create:
                     description: create is the number of objects to create.
                     format: int32
@@ -2252,6 +2257,16 @@ spec:
                     description: next is the source revision of a newer change that
                       waits behind this sync.
                     maxLength: 512
+                    type: string
+                  nextGeneration:
+                    description: nextGeneration is the metadata.generation for which
+                      that change was rendered. It is zero until then.
+                    format: int64
+                    type: integer
+                  nextHash:
+                    description: nextHash identifies the content of that change. It
+                      is empty if the change cannot be planned.
+                    maxLength: 128
                     type: string
                   plan:
                     description: plan is the digest of the plan that the sync applies,

@@ -300,8 +300,11 @@ type AddonSync struct {
 	Writing bool `json:"writing,omitempty"`
 	// Failure is the start of the error of the last attempt, until the next one begins.
 	Failure string `json:"failure,omitempty"`
-	// Next is the revision of a newer change that waits behind this sync.
-	Next string `json:"next,omitempty"`
+	// Next is the revision of a newer change that waits behind this sync. NextGeneration is set once that change has
+	// been rendered, and NextHash identifies its content if it can be planned.
+	Next           string `json:"next,omitempty"`
+	NextGeneration int64  `json:"nextGeneration,omitempty"`
+	NextHash       string `json:"nextHash,omitempty"`
 }
 
 // Lifecycles of a sync. The lifecycle determines which Helm hooks run.

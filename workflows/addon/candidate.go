@@ -13,6 +13,9 @@ type candidate struct {
 	// Revision is the source's. Note says what the change waits for.
 	Revision string `json:"revision"`
 	Note     string `json:"note"`
+	// Generation and Hash are NextGeneration and NextHash of wire.AddonSync.
+	Generation int64  `json:"generation,omitempty"`
+	Hash       string `json:"hash,omitempty"`
 	// Offer is the plan that people can review and approve. It is set only at a safe point, because the remaining
 	// steps of the sync would outdate any other.
 	Offer *wire.AddonPreview `json:"offer,omitempty"`
@@ -32,12 +35,16 @@ func (s *State) candidateOf(c wire.AddonClaim, p *wire.AddonPreview, err error, 
 		if cause, ok := errors.AsType[*stepError](err); ok && !cause.inconclusive {
 			next.Revision = cmp.Or(cause.change.Revision, next.Revision)
 			next.Note = "the source cannot be planned: " + cause.message
+			next.Generation = c.Generation
 		}
 
 		return next
 	}
 
-	next := &candidate{Revision: p.Revision, stop: cmp.Or(s.stopOfSpec(c), s.stopOfPlan(c, p)), reverts: p.Hash == s.Stored.AppliedHash}
+	next := &candidate{
+		Revision: p.Revision, Generation: c.Generation, Hash: p.Hash,
+		stop: cmp.Or(s.stopOfSpec(c), s.stopOfPlan(c, p)), reverts: p.Hash == s.Stored.AppliedHash,
+	}
 
 	switch {
 	case !safe:
@@ -102,7 +109,7 @@ func (s *State) beside(c wire.AddonClaim, status wire.AddonStatus, next *candida
 		return status, ""
 	}
 
-	status.Sync.Next = next.Revision
+	next.showIn(status.Sync)
 	status.Message = clip(clauses(status.Message, next.Note))
 
 	if next.Offer == nil {
@@ -115,4 +122,11 @@ func (s *State) beside(c wire.AddonClaim, status wire.AddonStatus, next *candida
 	status.AppliedSyncRequest = s.handledRequest(c, next.Offer)
 
 	return withPlan(status, next.Offer), next.Offer.Render
+}
+
+// showIn names the candidate in sync. The zero value removes an earlier one.
+func (next *candidate) showIn(sync *wire.AddonSync) {
+	sync.Next = next.Revision
+	sync.NextGeneration = next.Generation
+	sync.NextHash = next.Hash
 }

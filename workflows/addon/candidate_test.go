@@ -151,6 +151,28 @@ func TestFinishedSyncDoesNotReportTheGenerationOfACandidate(t *testing.T) {
 	}
 }
 
+func TestStatusIdentifiesTheCandidate(t *testing.T) {
+	claim := wire.AddonClaim{Generation: 3}
+
+	for name, test := range map[string]struct {
+		preview *wire.AddonPreview
+		err     error
+		want    wire.AddonSync
+	}{
+		"planned":          {preview: &wire.AddonPreview{Revision: "r3", Hash: "v3"}, want: wire.AddonSync{Next: "r3", NextGeneration: 3, NextHash: "v3"}},
+		"with a typo":      {err: &stepError{change: wire.AddonChange{Revision: "r3"}}, want: wire.AddonSync{Next: "r3", NextGeneration: 3}},
+		"not rendered yet": {err: &stepError{inconclusive: true}},
+	} {
+		var s State
+
+		earlier := wire.AddonStatus{Sync: &wire.AddonSync{Next: "r2", NextGeneration: 2, NextHash: "v2"}}
+
+		if got, _ := s.beside(claim, earlier, s.candidateOf(claim, test.preview, test.err, false)); *got.Sync != test.want {
+			t.Errorf("%s: status.sync = %+v, want %+v", name, *got.Sync, test.want)
+		}
+	}
+}
+
 func TestSuspendedSyncResumesItsPinnedRender(t *testing.T) {
 	for during, want := range map[string][]string{migration: {"v1", "v3"}, postHook: {"v1", "v2", "v3"}} {
 		o, state := beforeUpgrade(t)

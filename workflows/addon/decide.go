@@ -94,7 +94,7 @@ func (r *run) decideSource(ctx workflow.Context) (job, error) {
 	}
 
 	if s.Sync != nil {
-		s.Sync.Next = ""
+		new(candidate).showIn(s.Sync)
 	}
 
 	if s.ownsPlan() && c.RollbackRequest == 0 && !s.syncs(p) {
@@ -145,7 +145,7 @@ func (r *run) decideUnfinished(ctx workflow.Context, next *candidate) (*job, err
 	case unplanned:
 		// A failure is a safe point, so decide again.
 		s.Sync.Failure = truncateSummary(clip(err.Error()))
-		s.Sync.Next = next.Revision
+		next.showIn(s.Sync)
 		s.fail(err.Error(), c.Inputs, workflow.Now(ctx))
 
 		return nil, errOutdated

@@ -24,6 +24,10 @@ type Plan struct {
 	// +kubebuilder:validation:MaxLength=80
 	// +optional
 	Hash string `json:"hash,omitempty"`
+	// contentHash identifies the content that the plan applies, whatever the state of the cluster.
+	// +kubebuilder:validation:MaxLength=128
+	// +optional
+	ContentHash string `json:"contentHash,omitempty"`
 	// create is the number of objects to create.
 	// +optional
 	Create int32 `json:"create"`

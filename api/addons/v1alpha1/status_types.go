@@ -282,6 +282,13 @@ type SyncProgress struct {
 	// +kubebuilder:validation:MaxLength=512
 	// +optional
 	Next string `json:"next,omitempty"`
+	// nextGeneration is the metadata.generation for which that change was rendered. It is zero until then.
+	// +optional
+	NextGeneration int64 `json:"nextGeneration,omitempty"`
+	// nextHash identifies the content of that change. It is empty if the change cannot be planned.
+	// +kubebuilder:validation:MaxLength=128
+	// +optional
+	NextHash string `json:"nextHash,omitempty"`
 }
 
 // Resolved identifies the exact version of a source.

@@ -29,9 +29,13 @@ func writePlanText(out *bufio.Writer, p *api.Plan, a *addons.Addon) error {
 // nextStep tells the user what to do about the plan, given the reason that stops it.
 func nextStep(a *addons.Addon, plan string) string {
 	approve := fmt.Sprintf("fairlead addon sync %s --plan %s", a.Name, plan)
+	sync := a.Status.Sync
+
 	switch waitingFor := a.Status.Summarize().WaitingFor; {
 	case a.Suspended():
 		return "nothing is applied until the add-on is resumed, which plans it again"
+	case a.Status.Phase == addons.PhaseSyncing && sync != nil && sync.Next != "" && sync.PlanHash == plan:
+		return "this plan is being applied; the newer change gets its own plan once this sync ends or reaches a safe point"
 	case waitingFor == addons.WaitingForRetry:
 		return "the sync failed; retry it now with: fairlead addon sync " + a.Name
 	case waitingFor == addons.WaitingForApproval:

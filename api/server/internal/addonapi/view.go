@@ -57,6 +57,8 @@ type addonPlan struct {
 	Prune      int32  `json:"prune"`
 	Unchanged  int32  `json:"unchanged"`
 	Unverified int32  `json:"unverified"`
+
+	ContentHash string `json:"contentHash,omitempty"`
 }
 
 type addonList struct {
@@ -210,7 +212,7 @@ func viewOfAddon(a *addons.Addon) addonView {
 		v.Health, v.HealthMessage = h.Status, h.Message
 	}
 	if p := a.Status.Plan; p != nil {
-		v.Plan = addonPlan{p.Hash, p.Create, p.Update, p.Replace, p.Prune, p.Unchanged, p.Unverified}
+		v.Plan = addonPlan{p.Hash, p.Create, p.Update, p.Replace, p.Prune, p.Unchanged, p.Unverified, p.ContentHash}
 	}
 	return v
 }
