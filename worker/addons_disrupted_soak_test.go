@@ -3,15 +3,17 @@
 package worker_test
 
 import (
+	"context"
 	"fmt"
 	"sync"
 	"testing"
+	"time"
 
 	enumspb "go.temporal.io/api/enums/v1"
+	"go.temporal.io/sdk/temporal"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/testutil/eventually"
 	"example.com/fairlead/temporal/wire"
 )
 
@@ -21,12 +23,24 @@ var disruptions = map[string]func(w *addonWorld, id string) error{
 		return w.temporal.TerminateWorkflow(w.t.Context(), id, "", "by hand")
 	},
 	"cancelled": func(w *addonWorld, id string) error {
-		err := w.temporal.CancelWorkflow(w.t.Context(), id, "")
-		eventually.Until(w.t, "the workflow has ended", func() bool {
-			now, err := w.temporal.DescribeWorkflow(w.t.Context(), id, "")
-			return err == nil && now.RawResponse.WorkflowExecutionInfo.Status == enumspb.WORKFLOW_EXECUTION_STATUS_CANCELED
-		})
-		return err
+		ctx, cancel := context.WithTimeout(w.t.Context(), time.Minute)
+		defer cancel()
+
+		// A canceled operation starts the next run at once, so the latest run may never be seen as canceled.
+		now, err := w.temporal.DescribeWorkflow(ctx, id, "")
+		if err != nil {
+			return err
+		}
+
+		if err := w.temporal.CancelWorkflow(ctx, id, ""); err != nil {
+			return err
+		}
+
+		if err := w.temporal.GetWorkflow(ctx, id, now.WorkflowExecution.RunID).Get(ctx, nil); !temporal.IsCanceledError(err) {
+			return fmt.Errorf("the workflow did not end as canceled: %w", err)
+		}
+
+		return nil
 	},
 	"reset": func(w *addonWorld, id string) error {
 		now, err := w.temporal.DescribeWorkflow(w.t.Context(), id, "")
