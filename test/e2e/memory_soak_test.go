@@ -138,7 +138,8 @@ func (c memoryCgroup) start(t *testing.T, path string, args ...string) {
 	const script = `echo $$ >"$CGROUP/cgroup.procs" && cp "$0" "$COPY" && sync "$COPY" && exec "$COPY" "$@"`
 
 	cmd := exec.CommandContext(t.Context(), "sh", append([]string{"-c", script, path}, args...)...)
-	cmd.Env = append(os.Environ(), "CGROUP="+c.dir, "COPY="+filepath.Join(t.TempDir(), "program"))
+	// A high GOGC lets the program's garbage take much of the container, as it does on a busy machine.
+	cmd.Env = append(os.Environ(), "GOGC=300", "CGROUP="+c.dir, "COPY="+filepath.Join(t.TempDir(), "program"))
 	cmd.Stderr = t.Output()
 
 	if err := cmd.Start(); err != nil {

@@ -205,6 +205,14 @@ func (a *attempt) watch(ctx context.Context, p *Process) error {
 // checkBudget returns the reason to stop p if the task no longer fits the budget.
 func (a *attempt) checkBudget(p *Process) error {
 	decision, task, available := shared.judge(a.claim)
+
+	// The garbage of this process must not fail a task. The child is paused, because nothing polls it meanwhile.
+	if decision == tooLarge {
+		p.pauseFor(shared.collectGarbage)
+
+		decision, task, available = shared.judge(a.claim)
+	}
+
 	if decision == fits {
 		return nil
 	}

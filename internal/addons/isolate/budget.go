@@ -3,6 +3,7 @@ package isolate
 import (
 	"cmp"
 	"os"
+	"runtime/debug"
 	"slices"
 	"sync"
 	"time"
@@ -99,6 +100,12 @@ func (b *budget) isTooLargeToIdle(p *Process) bool {
 	defer b.mu.Unlock()
 
 	return b.children[p] > max(maxSmall, b.capacity.total/4)
+}
+
+// collectGarbage returns the unused memory of this process to the kernel, and measures again.
+func (b *budget) collectGarbage() {
+	debug.FreeOSMemory()
+	b.locked(b.measure)
 }
 
 func (b *budget) measure() {

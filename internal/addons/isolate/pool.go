@@ -9,7 +9,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"runtime/debug"
 	"slices"
 	"sync"
 	"time"
@@ -86,8 +85,8 @@ func (r *Pool) Run(ctx context.Context, id string, task Task) error {
 		switch err := (&attempt{pool: r, slot: slot, long: from.long, claim: memory, exceeded: last}).run(ctx, task); {
 		case errors.Is(err, errParked), errors.Is(err, errCrowded):
 		case errors.Is(err, errContainer) && !collected:
-			// The garbage of this process must not fail a task.
-			debug.FreeOSMemory()
+			// This process may have grown since the child got its heap limit. A new child collects its garbage sooner.
+			shared.collectGarbage()
 
 			collected = true
 		case errors.Is(err, errEvicted):

@@ -117,6 +117,15 @@ func (p *Process) awaitExit() bool {
 	}
 }
 
+// pauseFor stops the process while work runs. A signal fails only if the process has exited.
+func (p *Process) pauseFor(work func()) {
+	_ = p.cmd.Process.Signal(syscall.SIGSTOP)
+
+	work()
+
+	_ = p.cmd.Process.Signal(syscall.SIGCONT)
+}
+
 // kill sends SIGKILL without waiting. A child starts no processes, so its group needs no signal.
 func (p *Process) kill() { _ = p.cmd.Process.Kill() }
 
