@@ -13,7 +13,7 @@ type crawlCase struct {
 	// best is the shortest time in which the site and the fleet allow the crawl.
 	best time.Duration
 	// overBest bounds the crawl's time, as a multiple of the best time. A case that misses the goal sets it a little
-	// above its time in docs/benchmarks.md. Lower it when the case improves.
+	// above its usual time. Lower it when the case improves.
 	overBest float64
 
 	// latency is the mean time that the site takes to serve a page. It refuses at once.

@@ -33,7 +33,8 @@ var caseTimeout = flag.Duration("crawl.timeout", 3*time.Minute, "time after whic
 // defaultTrials are the crawls that run unless the run is long.
 var defaultTrials = []string{"members/curl", "post/curl", "residential/curl", "vendorcap/scrapy"}
 
-// TestSoakCasesTimed runs CASE/CLIENT under `fairlead connect`, and prints a table of the results. The crawls mostly wait,
+// TestSoakCasesTimed runs CASE/CLIENT under `fairlead connect`, and prints a table of the results. It fails if a page is
+// lost, except by curl in an outage, or if a crawl exceeds its bound on time. The crawls mostly wait,
 // so -parallel may exceed the number of cores. $FAIRLEAD_BINARY selects the binary, and -v adds `fairlead sites HOST`.
 func TestSoakCasesTimed(t *testing.T) {
 	in := startServer(t)

@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// These crawls have a recorded score. docs/benchmarks.md compares that of a larger set with the goals.
+// These crawls have a recorded score. docs/benchmarks.md has that of a larger set.
 const (
 	recordedSeed   = 1000
 	recordedCrawls = 50
@@ -66,6 +66,8 @@ func TestSoakComparison(t *testing.T) {
 
 func TestSoakWithoutQuirks(t *testing.T) { checkComparison(t, compareWithoutQuirk, maxLosing, maxSlow) }
 
+// TestSoakPlainMode requires that the site gets each request at most once, and that the client gets the site's status at
+// once. Only a ban's cooldown or a proxy's failure may keep a request from the site.
 func TestSoakPlainMode(t *testing.T) { runSeeds(t, chosenSeeds(), checkPlainMode) }
 
 func checkComparison(t *testing.T, crawl func(*testing.T, uint64) comparison, losing, slow int) {
