@@ -110,12 +110,17 @@ func (a *Activities) publish(ctx context.Context, o *addons.Addon, in wire.Addon
 }
 
 // isInterrupted reports whether the pending retry was scheduled when an operation stopped without a failure.
-func isInterrupted(old, now *addons.AddonStatus, end *wire.AddonSyncEnd) bool {
+// It returns nil if there is no retry, or if 0.9.0 scheduled it.
+func isInterrupted(old, now *addons.AddonStatus, end *wire.AddonSyncEnd) *bool {
+	if now.NextTry == nil {
+		return nil
+	}
+
 	if now.NextTry.Equal(old.NextTry) {
 		return old.Interrupted
 	}
 
-	return now.NextTry != nil && end != nil && end.Outcome == wire.OutcomeStopped
+	return new(end != nil && end.Outcome == wire.OutcomeStopped)
 }
 
 // nameWorkflows records the current operation in the status, and the workflow of the sync that has just ended, if any.

@@ -57,20 +57,20 @@ func TestInterruptionIsRecordedUntilItsRetry(t *testing.T) {
 		name    string
 		nextTry time.Time
 		ended   *wire.AddonSyncEnd
-		want    bool
+		want    *bool
 	}{
-		{"a cancellation", at.Add(time.Minute), stopped, true},
-		{"another status during the wait", at.Add(time.Minute), nil, true},
-		{"a preview that fails later", at.Add(3 * time.Minute), nil, false},
-		{"a stop without a retry", time.Time{}, stopped, false},
-		{"a preview that fails in the same second", at.Add(time.Minute), nil, false},
-		{"a failed sync", at.Add(2 * time.Minute), &wire.AddonSyncEnd{At: at, Outcome: wire.OutcomeFailed}, false},
+		{"a cancellation", at.Add(time.Minute), stopped, new(true)},
+		{"another status during the wait", at.Add(time.Minute), nil, new(true)},
+		{"a preview that fails later", at.Add(3 * time.Minute), nil, new(false)},
+		{"a stop without a retry", time.Time{}, stopped, nil},
+		{"a preview that fails in the same second", at.Add(time.Minute), nil, new(false)},
+		{"a failed sync", at.Add(2 * time.Minute), &wire.AddonSyncEnd{At: at, Outcome: wire.OutcomeFailed}, new(false)},
 	} {
 		status := wire.AddonStatus{Sequence: int64(i + 1), Phase: "Error", NextTry: step.nextTry}
 		o.publish(wire.AddonPublishInput{Addon: ref, Status: status, Ended: step.ended})
 
-		if got := o.read(ref).Status.Interrupted; got != step.want {
-			t.Errorf("after %s, interrupted = %t, want %t", step.name, got, step.want)
+		if got := o.read(ref).Status.Interrupted; !cmp.Equal(got, step.want) {
+			t.Errorf("after %s, interrupted differs (-want +got):\n%s", step.name, cmp.Diff(step.want, got))
 		}
 	}
 }

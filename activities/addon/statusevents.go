@@ -8,6 +8,7 @@ import (
 	"example.com/fairlead/activities/addon/plan"
 	"example.com/fairlead/activities/events"
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/pkg/interrupted"
 	"example.com/fairlead/internal/pkg/text"
 	"example.com/fairlead/temporal/wire"
 )
@@ -60,7 +61,7 @@ func statusEvents(old, now *addons.AddonStatus, in wire.AddonPublishInput) []eve
 	}
 	out = append(out, syncEndEvents(old, now, in.Ended)...)
 
-	if !isRetry(old, now, in.Ended) && !now.Interrupted {
+	if !isRetry(old, now, in.Ended) && !interrupted.Sync(now) {
 		out = append(out, phaseEvents(old, now, in.Ended)...)
 	}
 	// Detect a new warning by its text, because a warning has no ID. Comparing source revisions would not work: a

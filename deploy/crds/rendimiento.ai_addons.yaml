@@ -1553,7 +1553,7 @@ spec:
               interrupted:
                 description: |-
                   interrupted is true if nothing has failed, and the add-on only waits until nextTry to resume an operation that
-                  was canceled or terminated in Temporal.
+                  was canceled or terminated in Temporal. It is absent without nextTry.
                 type: boolean
               lastSynced:
                 description: lastSynced is the time of the last completed sync.

@@ -32,12 +32,17 @@ func TestAFailureIsDatedFromItsStartAndListedWhileItIsRetried(t *testing.T) {
 }
 
 func TestACanceledSyncIsNoFailure(t *testing.T) {
-	addon := func(name string, interrupted bool) *addons.Addon {
+	addon := func(name string, interrupted *bool, nextTry metav1.Time) *addons.Addon {
 		return &addons.Addon{ObjectMeta: metav1.ObjectMeta{Name: name}, Status: addons.AddonStatus{
-			Phase: addons.PhaseError, Message: "why", NextTry: new(ago(4)), Interrupted: interrupted, Conditions: notReady("Error", "why", 5),
+			Phase: addons.PhaseError, Message: "why", NextTry: &nextTry, Interrupted: interrupted, Conditions: notReady("Error", "why", 5),
 			History: []addons.HistoryEntry{{Outcome: addons.OutcomeStopped, At: ago(5)}},
 		}}
 	}
 
-	wantLines(t, list(t, addon("canceled", true), addon("failed-later", false)), "Failure sync-failed Addon failed-later for 5m0s: why")
+	const failure = "Failure sync-failed Addon failed for 5m0s: why"
+
+	wantLines(t, list(t, addon("canceled", new(true), ago(2)), addon("failed", new(false), ago(4))), failure)
+
+	// A status of 0.9.0 has only the times.
+	wantLines(t, list(t, addon("canceled", nil, ago(4)), addon("failed", nil, ago(2))), failure)
 }

@@ -55,9 +55,9 @@ type AddonStatus struct {
 	// +optional
 	NextTry *metav1.Time `json:"nextTry,omitempty"`
 	// interrupted is true if nothing has failed, and the add-on only waits until nextTry to resume an operation that
-	// was canceled or terminated in Temporal.
+	// was canceled or terminated in Temporal. It is absent without nextTry.
 	// +optional
-	Interrupted bool `json:"interrupted,omitempty"`
+	Interrupted *bool `json:"interrupted,omitempty"`
 	// missing lists kinds and Namespaces whose absence is the only cause of the failure, such as
 	// Certificate.v1.cert-manager.io or namespace/shop. The add-on is retried when one of them appears.
 	// +kubebuilder:validation:MaxItems=8

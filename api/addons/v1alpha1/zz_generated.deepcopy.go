@@ -207,6 +207,11 @@ func (in *AddonStatus) DeepCopyInto(out *AddonStatus) {
 		in, out := &in.NextTry, &out.NextTry
 		*out = (*in).DeepCopy()
 	}
+	if in.Interrupted != nil {
+		in, out := &in.Interrupted, &out.Interrupted
+		*out = new(bool)
+		**out = **in
+	}
 	if in.Missing != nil {
 		in, out := &in.Missing, &out.Missing
 		*out = make([]string, len(*in))

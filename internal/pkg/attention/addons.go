@@ -14,6 +14,7 @@ import (
 	"example.com/fairlead/internal/addons/account"
 	"example.com/fairlead/internal/addons/promotion/credit"
 	"example.com/fairlead/internal/addons/promotion/rollout"
+	"example.com/fairlead/internal/pkg/interrupted"
 	"example.com/fairlead/internal/pkg/temporalui"
 	"example.com/fairlead/internal/pkg/text"
 	"example.com/fairlead/temporal/wire"
@@ -45,7 +46,7 @@ func addonFindings(a *addons.Addon, repos credit.Repos, missingGrace time.Durati
 func syncFindings(a *addons.Addon, repos credit.Repos, missingGrace time.Duration) []Finding {
 	s := &a.Status
 	switch {
-	case rollout.AwaitsUninstall(a, repos.Syncs[a.Labels[addons.LabelGitSync]]), s.Interrupted:
+	case rollout.AwaitsUninstall(a, repos.Syncs[a.Labels[addons.LabelGitSync]]), interrupted.Sync(s):
 		return nil
 	case awaitsPrerequisite(s):
 		f := failedFinding(a, repos)

@@ -14,6 +14,7 @@ import (
 	api "example.com/fairlead/api/client"
 	"example.com/fairlead/api/crawl/replace"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
+	"example.com/fairlead/internal/pkg/interrupted"
 	"example.com/fairlead/internal/pkg/temporalui"
 	"example.com/fairlead/internal/pkg/text"
 	"example.com/fairlead/temporal/wire"
@@ -121,7 +122,7 @@ func evictedSyncs(old, a *addons.Addon) []api.Activity {
 // to its status.history. That happens, for example, when its source cannot be rendered.
 func failureWithoutSync(old, a *addons.Addon, now time.Time) []api.Activity {
 	was, is := old.Status.Phase, a.Status.Phase
-	if is == was || is != addons.PhaseError && is != addons.PhaseBlocked || a.DeletionTimestamp != nil || a.Status.Interrupted {
+	if is == was || is != addons.PhaseError && is != addons.PhaseBlocked || a.DeletionTimestamp != nil || interrupted.Sync(&a.Status) {
 		return nil
 	}
 	last := lastSync(a)
