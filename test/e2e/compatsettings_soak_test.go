@@ -46,6 +46,10 @@ func upgradeSettingsFrom(t *testing.T, release compat.Release) {
 	s.runOwnBinary("pool", "import", "linked", vendor.URL+"/c4nary", "--refresh=1h")
 	s.configure("", "pool create burst --provider process --min 0 --max 3 --wake-to 2", true, "")
 
+	// The autoscaler's first check writes spec.replicas, which would otherwise count as a change by the upgrade.
+	s.kubectl("wait", "proxypool/burst", "--for=jsonpath={.spec.replicas}=0", "--timeout=1m")
+	s.awaitPool("linked", "Ready ready=1 updated=1 draining=0")
+
 	state := func() map[string]string {
 		all := s.readFiles("targets.yaml")
 		all["pools"] = s.kubectl("get", "proxypools", "-o", "jsonpath={.items[*].spec}")
