@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -21,6 +22,7 @@ var errReconcileTimeout = errors.New("the reconcile timed out; check that the wo
 func (c commands) diff() *cobra.Command {
 	o := cli.Text
 	var from, to int
+	var timeout time.Duration
 	cmd := &cobra.Command{
 		Use:   "diff NAME",
 		Short: "Show what the next sync would change, or what differs between two releases",
@@ -42,19 +44,21 @@ approved them. That changes nothing, and needs only the read scope.`,
 	}
 	cmd.Flags().IntVar(&from, "from", 0, "compare stored releases, starting at this `revision` (default: the one before --to)")
 	cmd.Flags().IntVar(&to, "to", 0, "compare stored releases, ending at this `revision` (default: the newest)")
+	cmd.Flags().DurationVar(&timeout, flagTimeout, defaultSyncTimeout, "maximum `duration` of waiting for a running sync")
+
 	return c.withOutput(cmd, &o, func(ctx context.Context, api *client.Client, cmd *cobra.Command, args []string) error {
 		if cmd.Flags().Changed("from") || cmd.Flags().Changed("to") {
 			return c.compare(ctx, api, cmd, args[0], from, to, o == cli.JSON)
 		}
-		return c.diffPending(ctx, api, cmd, args[0], o == cli.JSON)
+		return c.diffPending(ctx, api, cmd, args[0], timeout, o == cli.JSON)
 	})
 }
 
-// diffPending prints the pending plan.
-func (c commands) diffPending(ctx context.Context, api *client.Client, cmd *cobra.Command, name string, asJSON bool) error {
+// diffPending prints the pending plan. timeout limits the wait for a running sync.
+func (c commands) diffPending(ctx context.Context, api *client.Client, cmd *cobra.Command, name string, timeout time.Duration, asJSON bool) error {
 	before, err := c.awaitReconciled(ctx, api, name, cmd.PrintErrln)
 	if err == nil && namesNextChange(before) {
-		before, _, err = c.awaitNextPlan(ctx, api, before, defaultSyncTimeout, cmd.PrintErrln)
+		before, _, err = c.awaitNextPlan(ctx, api, before, timeout, cmd.PrintErrln)
 	}
 
 	if err != nil {

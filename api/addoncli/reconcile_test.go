@@ -130,5 +130,6 @@ func TestSyncApprovesTheChangeThatWaitsBehindASync(t *testing.T) {
 
 	t.Run("within the timeout", func(t *testing.T) {
 		behindSync(t).mustFail("nothing was approved, because the running sync of add-on demo did not finish within 50ms", "sync", "demo", "--timeout", "50ms")
+		behindSync(t).mustFail("the running sync of add-on demo did not finish within 50ms", "diff", "demo", "--timeout", "50ms")
 	})
 }
