@@ -20,6 +20,10 @@ import (
 
 const desktopWidth, desktopHeight = 1360, 830
 
+// headlessShell is Chromium without its own user interface, which the full browser renders even when it is headless.
+// Debian's script in /usr/bin does not exec the program, so killing the script would leave the browser running.
+const headlessShell = "/usr/lib/chromium/chromium-headless-shell"
+
 // brokenWords lists the words and IPv4 addresses in the tables of a proxy page that span two lines.
 const brokenWords = `[...document.querySelectorAll(".egress td, .egress td *")].flatMap(e => [...e.childNodes]).filter(n => n.nodeType === Node.TEXT_NODE)
 	.flatMap(n => [...n.data.matchAll(/\d+(\.\d+){3}|[A-Za-z]{2,}/g)].filter(word => {
@@ -38,7 +42,7 @@ type browser struct {
 func newBrowser(t *testing.T) *browser {
 	t.Helper()
 	ctx, stop := chromedp.NewExecAllocator(context.WithoutCancel(t.Context()), append(chromedp.DefaultExecAllocatorOptions[:],
-		chromedp.ExecPath(localtest.Program(t, "chromium")), chromedp.DisableGPU, chromedp.StartTimeout(2*time.Minute),
+		chromedp.ExecPath(localtest.Program(t, headlessShell)), chromedp.DisableGPU, chromedp.StartTimeout(2*time.Minute),
 		chromedp.Flag("no-sandbox", os.Geteuid() == 0), chromedp.Flag("no-proxy-server", true), chromedp.Flag("disable-quic", true),
 		chromedp.Flag("disable-background-networking", true), chromedp.Flag("disable-component-update", true),
 		chromedp.Flag("host-resolver-rules", "MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"),
