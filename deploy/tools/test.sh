@@ -18,6 +18,9 @@ cores=$(nproc)
 # time, so those that import Helm or a cloud's SDK are left to make soak.
 raced_in_gate='^(internal/proxies/(gateway|gateway/slots|connect.*|pacing/wait)|api/(client|lease|lease/.*)|activities/(fetch|probe|provider/process/forward)|deploy/local/child)$'
 raced_in_soak='^(activities/addon|api/server|starter|worker)$'
+# go test starts packages in order, and each takes CPU time while its servers are idle. In the stages test and verify,
+# only the two longest therefore come first, and light packages fill their pauses.
+longest='./test/e2e ./test/addons'
 # These test only the harnesses of the benchmarks and chaos runs.
 harnesses='^bench'
 
@@ -35,19 +38,19 @@ stage_setup() {
 
 # Only this stage uses Go's result cache. The cache ignores files outside the module, so the binary must be inside.
 stage_test() {
-  local cached=
+  local cached= first=$longest
   [[ $bin != "$root"/* ]] || cached=1
   list_packages . "$harnesses" | test_packages
 }
 
 stage_verify() {
-  local tags=verify
+  local tags=verify first=$longest
   list_packages . "$harnesses" | test_packages
 }
 
 stage_race() {
-  local tags=verify
-  list_packages "$raced_in_gate" | CGO_ENABLED=1 go_test -race -p $((cores + 1)) -parallel 4
+  local tags=verify first='./internal/proxies/gateway ./api/lease/postgres'
+  list_packages "$raced_in_gate" | CGO_ENABLED=1 go_test -race -p $((cores + 2)) -parallel 4
 }
 
 stage_lint() { "$here/lint.sh" 2>&1 | tee "$reports/lint.log"; }
@@ -131,9 +134,9 @@ prepare_node() { require_root && deploy/images/build.sh; }
 run_make() { make --no-print-directory -s BIN="$bin" VERSION=dev "$@"; }
 
 # test_files: prints the test files of the packages that PKG selects, under the build tags in $tags.
-# go test starts packages in order, so the slow ones in test/ and worker/ come first.
+# go test starts packages in order, so the slow ones come first: those in $first, or in test/ and worker/.
 test_files() {
-  go list -e -tags "${tags:-}" -f '{{.ImportPath}} {{join .TestGoFiles " "}} {{join .XTestGoFiles " "}}' ./test/... ./worker/... ./... |
+  go list -e -tags "${tags:-}" -f '{{.ImportPath}} {{join .TestGoFiles " "}} {{join .XTestGoFiles " "}}' ${first:-./test/... ./worker/...} ./... |
     awk '{ sub("^example.com/fairlead/", "", $1) } $1 ~ ENVIRON["PKG"] { for (i = 2; i <= NF; i++) print $1 "/" $i }'
 }
 
@@ -157,8 +160,16 @@ test_named() {
 # Most tests wait for servers, so more packages run at once than there are cores. Each server, compiler and linker would
 # waste CPU time waking a thread per core, so they inherit a lower GOMAXPROCS. The tests themselves use all cores.
 test_packages() {
+  batch_scheduling
   go build -ldflags=-s -o "$bin/sharedcluster" ./internal/testutil/testcluster/sharedcluster &&
     wrapper=$bin/sharedcluster GOMAXPROCS=$(((cores + 1) / 2)) go_test -p "${JOBS:-$((cores + 2))}" -cpu "$cores" -parallel "$cores"
+}
+
+# batch_scheduling: lets the timers of this subshell and its children expire up to 1 ms late, and keeps a process that
+# wakes from preempting another. That avoids two thirds of the context switches. Only Linux has these settings.
+batch_scheduling() {
+  local pid=$BASHPID
+  { echo 1000000 > "/proc/$pid/timerslack_ns"; chrt --batch --pid 0 "$pid"; } 2> /dev/null
 }
 
 # programs_digest: identifies the installed programs that tests without a build tag run.
@@ -170,7 +181,7 @@ programs_digest() {
 # go_test FLAG...: tests the packages on standard input, with the build tags in $tags. The lint stage runs vet.
 # The timeout only ends a package that hangs.
 go_test() {
-  local packages caching=(-count=1)
+  local packages caching=(-count=1) linking=()
   touch "$reports/selected"
   packages=$(sed -n 's|^.|./&|p')
   [ -n "$packages" ] || return 0
@@ -178,8 +189,12 @@ go_test() {
   # This pattern matches no test, but it is part of the cache key, so a new server or git invalidates every result.
   [ -z "${cached:-}" ] || caching=(-skip "^programs-$(programs_digest)")
 
-  GOGC=${GOGC:-300} ${wrapper:+"$wrapper"} "$bin/gotestsum" --format standard-quiet --jsonfile "$reports/$stage.json" -- \
-    "${caching[@]}" -vet=off -timeout "$(pick 50m 4h)" -tags "${tags:-}" "$@" ${RUN:+-run "$RUN"} $packages
+  # These stages run over a hundred packages without cached results, and linking one takes about 3 CPU-seconds.
+  [[ $stage != verify && $stage != race ]] || linking=(-toolexec "'$here/linkcache.sh'")
+
+  LINK_CACHE=${cache%/*}/test-binaries/$stage GOGC=${GOGC:-300} \
+    ${wrapper:+"$wrapper"} "$bin/gotestsum" --format standard-quiet --jsonfile "$reports/$stage.json" -- \
+    "${caching[@]}" "${linking[@]}" -vet=off -timeout "$(pick 50m 4h)" -tags "${tags:-}" "$@" ${RUN:+-run "$RUN"} $packages
 }
 
 # run_stages STAGE...: runs one stage at a time, because lint, the race detector and virtual machines would starve the
