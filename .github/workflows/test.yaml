@@ -44,6 +44,8 @@ jobs:
       GIT_CONFIG_COUNT: 1
       GIT_CONFIG_KEY_0: safe.directory
       GIT_CONFIG_VALUE_0: "*"
+      # The runner does not save the test binaries for the next job.
+      LINK_CACHE: "off"
     timeout-minutes: 120
     steps:
       - uses: actions/checkout@v5

@@ -44,7 +44,7 @@ approved them. That changes nothing, and needs only the read scope.`,
 	}
 	cmd.Flags().IntVar(&from, "from", 0, "compare stored releases, starting at this `revision` (default: the one before --to)")
 	cmd.Flags().IntVar(&to, "to", 0, "compare stored releases, ending at this `revision` (default: the newest)")
-	cmd.Flags().DurationVar(&timeout, flagTimeout, defaultSyncTimeout, "maximum `duration` of waiting for a running sync")
+	cmd.Flags().DurationVar(&timeout, flagTimeout, defaultSyncTimeout, "maximum `duration` to wait for a running sync")
 
 	return c.withOutput(cmd, &o, func(ctx context.Context, api *client.Client, cmd *cobra.Command, args []string) error {
 		if cmd.Flags().Changed("from") || cmd.Flags().Changed("to") {

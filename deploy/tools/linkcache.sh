@@ -1,8 +1,10 @@
 #!/bin/bash
-# linkcache.sh TOOL ARG...: a wrapper for `go test -toolexec` that reuses test binaries, which Go links again in every run.
-# The directory $LINK_CACHE holds the last binary of each package. Its name is derived from the build ID, which Go computes
-# from all inputs of the linker.
+# linkcache.sh DIR TOOL ARG...: a wrapper for `go test -toolexec` that reuses test binaries, which Go links again in every run.
+# DIR holds the last binary of each package. The file is named after its build ID, which Go computes from the packages,
+# the flags and the toolchain.
 set -uo pipefail
+cache=$1
+shift
 
 previous= output= build_id=
 for arg; do
@@ -12,12 +14,13 @@ for arg; do
 done
 [[ $1 == */link && -n $output && -n $build_id ]] || exec "$@"
 
-dir=$LINK_CACHE/${TOOLEXEC_IMPORTPATH//\//_}
+dir=$cache/${TOOLEXEC_IMPORTPATH//\//_}
 entry=$dir/${build_id//\//.}
 
-# Go may rewrite the build ID in its output, so this must be a copy and not a hard link.
-cp "$entry" "$output" 2> /dev/null && exit
+# Go may rewrite the build ID in its output, so this must be a copy and not a hard link. A crash can leave an empty file.
+[ -s "$entry" ] && cp "$entry" "$output" 2> /dev/null && exit
 "$@" || exit
 
 # The rename keeps another run from reading a partial file. A failure here costs only the next run's time.
-rm -rf "$dir" && mkdir -p "$dir" && cp "$output" "$dir/.$$" && mv "$dir/.$$" "$entry" || rm -f "$dir/.$$"
+{ rm -rf "$dir" && mkdir -p "$dir" && cp "$output" "$dir/.$$" && mv "$dir/.$$" "$entry" || rm -f "$dir/.$$"; } 2> /dev/null
+exit 0

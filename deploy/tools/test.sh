@@ -189,11 +189,12 @@ go_test() {
   # This pattern matches no test, but it is part of the cache key, so a new server or git invalidates every result.
   [ -z "${cached:-}" ] || caching=(-skip "^programs-$(programs_digest)")
 
-  # These stages run over a hundred packages without cached results, and linking one takes about 3 CPU-seconds.
-  [[ $stage != verify && $stage != race ]] || linking=(-toolexec "'$here/linkcache.sh'")
+  # The gate runs over a hundred packages without cached results, and linking one takes about 3 CPU-seconds.
+  if [[ $stage =~ ^(verify|race|node)$ && ${LINK_CACHE:-} != off ]]; then
+    linking=(-toolexec "'$here/linkcache.sh' '${cache%/*}/test-binaries/$stage'")
+  fi
 
-  LINK_CACHE=${cache%/*}/test-binaries/$stage GOGC=${GOGC:-300} \
-    ${wrapper:+"$wrapper"} "$bin/gotestsum" --format standard-quiet --jsonfile "$reports/$stage.json" -- \
+  GOGC=${GOGC:-300} ${wrapper:+"$wrapper"} "$bin/gotestsum" --format standard-quiet --jsonfile "$reports/$stage.json" -- \
     "${caching[@]}" "${linking[@]}" -vet=off -timeout "$(pick 50m 4h)" -tags "${tags:-}" "$@" ${RUN:+-run "$RUN"} $packages
 }
 

@@ -42,7 +42,7 @@ type browser struct {
 func newBrowser(t *testing.T) *browser {
 	t.Helper()
 	ctx, stop := chromedp.NewExecAllocator(context.WithoutCancel(t.Context()), append(chromedp.DefaultExecAllocatorOptions[:],
-		chromedp.ExecPath(localtest.Program(t, headlessShell)), chromedp.DisableGPU, chromedp.StartTimeout(2*time.Minute),
+		chromedp.ExecPath(lightestChromium(t)), chromedp.DisableGPU, chromedp.StartTimeout(2*time.Minute),
 		chromedp.Flag("no-sandbox", os.Geteuid() == 0), chromedp.Flag("no-proxy-server", true), chromedp.Flag("disable-quic", true),
 		chromedp.Flag("disable-background-networking", true), chromedp.Flag("disable-component-update", true),
 		chromedp.Flag("host-resolver-rules", "MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"),
@@ -54,6 +54,17 @@ func newBrowser(t *testing.T) *browser {
 		t.Fatalf("start Chromium: %v", err)
 	}
 	return &browser{t, ctx}
+}
+
+// lightestChromium returns the path of the headless shell, or of the full browser on a system without Debian's package.
+func lightestChromium(t *testing.T) string {
+	t.Helper()
+
+	if _, err := os.Stat(headlessShell); err == nil {
+		return headlessShell
+	}
+
+	return localtest.Program(t, "chromium")
 }
 
 func browse[T any](b *browser, action chromedp.Action[T]) T {
