@@ -93,6 +93,8 @@ type AddonHook struct {
 	// Works is true if the hook is a Job or a Pod, the kinds that run to completion. Such a hook is not repeated
 	// once it has succeeded.
 	Works bool `json:"works,omitempty"`
+	// Done is true if the sync skips the hook, because it succeeded in the unfinished install that this sync fixes.
+	Done bool `json:"done,omitempty"`
 }
 
 // AddonPublishInput is the input of ActivityAddonPublish.
