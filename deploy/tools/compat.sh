@@ -4,7 +4,7 @@
 set -euo pipefail
 . "$(dirname "$0")/common.sh"
 cd "$root"
-releases=${RELEASES:-34f633d 775fbc1 8e9e853 9be99fe7 d1edd719 b3c5607e c43d644b a8378ae4 446db06d}
+releases=${RELEASES:-34f633d 775fbc1 8e9e853 9be99fe7 d1edd719 b3c5607e c43d644b a8378ae4 446db06d 766f3c65}
 module=example.com/fairlead
 # The first two releases pin Helm v3.22.0, which is not approved and must never be downloaded.
 helm=helm.sh/helm/v3@v3.22.1

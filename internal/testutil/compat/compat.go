@@ -13,22 +13,23 @@ import (
 // Release is a released commit.
 type Release string
 
-// The releases. V010 is 0.1.0.
+// The releases. V010 is 0.1.0, and V0100 is 0.10.0.
 const (
-	V010 Release = "34f633d"
-	V020 Release = "775fbc1"
-	V030 Release = "8e9e853"
-	V040 Release = "9be99fe7"
-	V050 Release = "d1edd719"
-	V060 Release = "b3c5607e"
-	V070 Release = "c43d644b"
-	V080 Release = "a8378ae4"
-	V090 Release = "446db06d"
+	V010  Release = "34f633d"
+	V020  Release = "775fbc1"
+	V030  Release = "8e9e853"
+	V040  Release = "9be99fe7"
+	V050  Release = "d1edd719"
+	V060  Release = "b3c5607e"
+	V070  Release = "c43d644b"
+	V080  Release = "a8378ae4"
+	V090  Release = "446db06d"
+	V0100 Release = "766f3c65"
 
-	Newest = V090
+	Newest = V0100
 )
 
-var all = []Release{V010, V020, V030, V040, V050, V060, V070, V080, V090}
+var all = []Release{V010, V020, V030, V040, V050, V060, V070, V080, V090, V0100}
 
 // Program returns the name of the release's binary.
 func (r Release) Program() string { return "fairlead-" + string(r) }
