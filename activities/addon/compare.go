@@ -1,33 +1,69 @@
 package addon
 
 import (
+	"cmp"
+	"errors"
+
 	"example.com/fairlead/activities/addon/look"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/promotion/follow"
+	"example.com/fairlead/internal/pkg/unplanned"
 	"example.com/fairlead/internal/pkg/unreadable"
 	"example.com/fairlead/temporal/wire"
 )
 
 // sweepable reports whether the periodic sweep should check the add-on. The sweep skips add-ons that are
-// suspended, being deleted, being reconciled or waiting for their first sync.
+// suspended, being deleted or waiting for their first sync.
 func sweepable(a *addons.Addon) bool {
 	if !a.DeletionTimestamp.IsZero() || a.Suspended() || unreadable.Is(a) {
 		return false
 	}
 	switch a.Status.Phase {
-	case addons.PhaseSyncing, addons.PhaseUninstalling: // in progress
+	case addons.PhaseSyncing:
+		return showsSync(a)
+	case addons.PhaseUninstalling:
 		return false
 	case addons.PhasePending, "": // before the first sync, the workflow is signalled anyway when a dependency changes
-		return planWaits(a)
+		return planWaits(a) || showsSync(a)
 	}
 	return true
 }
 
+// showsSync reports whether the status describes an unfinished sync, whose plan need not be that of the source. Only
+// sourceMoved can compare such a status with the source.
+func showsSync(a *addons.Addon) bool {
+	s := &a.Status
+	if s.Sync == nil || s.Sync.Render == "" {
+		return false
+	}
+
+	return s.Phase == addons.PhaseSyncing || (s.Phase == addons.PhasePending && (s.Sync.Next != "" || !s.Adopted))
+}
+
+// sourceMoved reports whether the source has content that the workflow of an unfinished sync has not seen. observed and
+// checkErr are the result of the add-on's check. An outage of the source is not a change.
+func sourceMoved(sync *addons.SyncProgress, observed *look.Look, checkErr error) bool {
+	broken, isBroken := errors.AsType[*unplanned.Error](checkErr)
+	seenBroken := sync.Next != "" && sync.NextHash == ""
+
+	switch {
+	case checkErr == nil:
+		return seenBroken || observed.Render.Content != cmp.Or(sync.NextHash, sync.Hash)
+	case !isBroken:
+		return false
+	case seenBroken:
+		return broken.Revision != "" && broken.Revision != sync.Next
+	}
+
+	// The objects of a running sync are changing, so its own content may fail to plan.
+	return broken.Hash != cmp.Or(sync.NextHash, sync.Hash)
+}
+
 // mayRecover reports whether to retry a failed add-on before its backoff ends. It is called when the add-on's
 // source renders without error. It returns true if the failure came before any sync started, or if the rendered
-// content differs from the content of the failed sync.
+// content is new to the failed sync.
 func mayRecover(a *addons.Addon, observed *look.Look) bool {
-	return a.Status.Sync == nil || a.Status.Sync.Hash != observed.Render.Content
+	return a.Status.Sync == nil || sourceMoved(a.Status.Sync, observed, nil)
 }
 
 // differs reports whether the observed state differs from the add-on's status.

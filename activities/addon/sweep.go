@@ -149,6 +149,14 @@ func (s *Sweep) visit(ctx context.Context, a *addons.Addon, listed bool, fingerp
 // signalFor decides what to do with the result of an add-on's check. It returns the function that signals the
 // add-on's workflow, or nil if no signal is needed. It also returns the error to include in the sweep's result.
 func (s *Sweep) signalFor(a *addons.Addon, observed *look.Look, checkErr error) (signal func(context.Context, wire.AddonRef) error, problem error) {
+	if showsSync(a) {
+		if sourceMoved(a.Status.Sync, observed, checkErr) {
+			return s.Workflows.AddonChanged, nil
+		}
+
+		return nil, nil
+	}
+
 	if a.Status.Phase != addons.PhaseError || a.Status.FailedTests() {
 		if checkErr == nil && !differs(a, observed) {
 			return nil, nil
