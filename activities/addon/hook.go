@@ -1,6 +1,7 @@
 package addon
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -28,6 +29,9 @@ import (
 // maxHookText bounds a hook's failure message and its output, in bytes each.
 const maxHookText = 1 << 10
 
+// maxStuckText bounds the cause for which a hook does not run, in bytes. The status message also lists the plan's changes.
+const maxStuckText = 300
+
 // deleteEvents are the hook events of an uninstall.
 var deleteEvents = []manifest.Event{manifest.PreDelete, manifest.PostDelete}
 
@@ -41,7 +45,9 @@ func (a *Activities) RunHook(ctx context.Context, in wire.AddonHookInput) (wire.
 		read = a.getUninstalling
 	}
 	o, err := read(ctx, in.Addon)
-	if err == nil {
+
+	// A freeze does not stop a hook that has started.
+	if err == nil && !in.Continues {
 		err = a.refuseIfWaiting(ctx, o)
 	}
 	if err != nil {
@@ -62,9 +68,32 @@ func (a *Activities) RunHook(ctx context.Context, in wire.AddonHookInput) (wire.
 	if err != nil {
 		return wire.AddonHookResult{}, err
 	}
-	h.Began = scheduledTime(ctx)
-	return a.runHook(ctx, o, e, h, in.Timeout, report)
+
+	h.Began = cmp.Or(in.Began, scheduledTime(ctx))
+
+	ctx, stopWaiting := context.WithCancelCause(ctx)
+	defer stopWaiting(nil)
+
+	// The workflow publishes a new cause, and then calls this activity again.
+	e.runner.Polled = func(cause string) {
+		cause = text.Head(cause, maxStuckText, "…")
+		if in.Shown != nil && cause != *in.Shown {
+			stopWaiting(stuckError(cause))
+		}
+	}
+
+	result, err := a.runHook(ctx, o, e, h, in.Timeout, report)
+	if cause, changed := errors.AsType[stuckError](context.Cause(ctx)); changed && err != nil {
+		return wire.AddonHookResult{Stuck: new(string(cause))}, nil
+	}
+
+	return result, err
 }
+
+// stuckError ends the wait for a hook. It is why the hook's pods do not run, or "" if they run again.
+type stuckError string
+
+func (e stuckError) Error() string { return string(e) }
 
 // runHook runs h. A hook that fails is reported in the result, and an error means that the call should be retried.
 func (a *Activities) runHook(ctx context.Context, o *addons.Addon, e *hookEvent, h hooks.Ran, timeout time.Duration, report func(string)) (wire.AddonHookResult, error) {

@@ -151,7 +151,7 @@ func TestDeletedObjectIsMissing(t *testing.T) {
 	}
 }
 
-func TestHookThatCannotRunHasAnEvent(t *testing.T) {
+func TestHookThatCannotRunReportsTheCause(t *testing.T) {
 	pod := `
 apiVersion: v1
 kind: Pod
@@ -163,9 +163,16 @@ spec: {restartPolicy: Never, containers: [{name: main, image: example/none}]}
 	w.Events = events.NewRecorder(w.admin, localtest.Quiet())
 	p := w.preview()
 	w.beginSync(p)
+
+	var result wire.AddonHookResult
+
+	in := wire.AddonHookInput{Addon: w.ref, Render: p.Render, Event: "pre-install", Run: "1", Timeout: 2 * time.Minute, Shown: new("")}
 	ended := make(chan error, 1)
+
 	go func() {
-		_, err := w.RunHook(t.Context(), wire.AddonHookInput{Addon: w.ref, Render: p.Render, Event: "pre-install", Run: "1", Timeout: 2 * time.Minute})
+		var err error
+
+		result, err = w.RunHook(t.Context(), in)
 		ended <- err
 	}()
 	w.finish(pod, "1", `{phase: Pending, conditions: [{type: PodScheduled, status: "False", reason: Unschedulable, message: no nodes available}]}`)
@@ -174,8 +181,22 @@ spec: {restartPolicy: Never, containers: [{name: main, image: example/none}]}
 		w.must(w.admin.List(t.Context(), &all, client.MatchingFields{"involvedObject.name": w.ref.Name, "reason": "HookWaits"}))
 		return len(all.Items) == 1 && strings.HasSuffix(all.Items[0].Message, "; a pod is not scheduled: Unschedulable: no nodes available")
 	})
-	w.finish(pod, "1", `{phase: Succeeded}`)
 	w.must(<-ended)
+
+	if diff := cmp.Diff(wire.AddonHookResult{Stuck: new("a pod is not scheduled: Unschedulable: no nodes available")}, result); diff != "" {
+		t.Errorf("result (-want +got):\n%s", diff)
+	}
+
+	t.Log("the next call waits for the same pod, and counts the timeout from the first")
+
+	in.Began = time.Now().Add(-in.Timeout)
+	result, err := w.RunHook(t.Context(), in)
+	w.must(err)
+
+	if !strings.Contains(result.Failed, "timed out after 2m0s") {
+		t.Errorf("result = %+v, want a timeout", result)
+	}
+
 	w.Events.Close(t.Context())
 }
 

@@ -85,6 +85,7 @@ func toProgress(w *wire.AddonSync) *addons.SyncProgress {
 		Plan: w.Plan, Render: w.Render, Revision: w.Revision, Commit: w.Commit, Generation: w.Generation,
 		Changes: w.Changes, Writing: w.Writing, Failure: w.Failure,
 		Next: w.Next, NextGeneration: w.NextGeneration, NextHash: w.NextHash,
+		HealthTimeoutSeconds: w.HealthTimeout, Unchecked: w.Unchecked, StopCause: w.StopCause, Retained: w.Retained,
 	}
 }
 
@@ -158,6 +159,7 @@ func fromProgress(s *addons.SyncProgress) *wire.AddonSync {
 		Plan: s.Plan, Render: s.Render, Revision: s.Revision, Commit: s.Commit, Generation: s.Generation,
 		Changes: s.Changes, Writing: s.Writing, Failure: s.Failure,
 		Next: s.Next, NextGeneration: s.NextGeneration, NextHash: s.NextHash,
+		HealthTimeout: s.HealthTimeoutSeconds, Unchecked: s.Unchecked, StopCause: s.StopCause, Retained: s.Retained,
 	}
 }
 

@@ -2238,6 +2238,11 @@ spec:
                     description: hash identifies the content being synced.
                     maxLength: 128
                     type: string
+                  healthTimeoutSeconds:
+                    description: healthTimeoutSeconds is the remediation.timeout from
+                      which healthyBy was computed.
+                    format: int64
+                    type: integer
                   healthyBy:
                     description: healthyBy is the deadline for an applied upgrade
                       to become healthy. After it, the upgrade is rolled back.
@@ -2296,6 +2301,11 @@ spec:
                       the sync applies.
                     maxLength: 64
                     type: string
+                  retained:
+                    description: retained names the objects that an uninstall did
+                      not delete.
+                    maxLength: 1024
+                    type: string
                   revision:
                     description: revision is the source revision of that render.
                     maxLength: 512
@@ -2307,12 +2317,21 @@ spec:
                     maximum: 2147483647
                     minimum: -2147483648
                     type: integer
+                  stopCause:
+                    description: stopCause is WriteBlocked or Reverted if the sync
+                      was stopped for that reason, until the next attempt begins.
+                    maxLength: 32
+                    type: string
                   tidied:
                     description: |-
                       tidied is the last hook event, such as pre-install, for which the hooks' objects were cleaned up according
                       to their delete policies.
                     maxLength: 63
                     type: string
+                  unchecked:
+                    description: unchecked is true if the sync has replaced an upgrade
+                      that had written, and had not passed its health check.
+                    type: boolean
                   verified:
                     description: verified is true if the approver authenticated with
                       an API token.

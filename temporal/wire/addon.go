@@ -305,7 +305,25 @@ type AddonSync struct {
 	Next           string `json:"next,omitempty"`
 	NextGeneration int64  `json:"nextGeneration,omitempty"`
 	NextHash       string `json:"nextHash,omitempty"`
+
+	// HealthTimeout is the remediation.timeout from which HealthyBy was computed, in seconds. Plan versions before 11 set
+	// none of the fields from here on.
+	HealthTimeout int64 `json:"healthTimeout,omitempty"`
+	// Unchecked is true if the sync has replaced an upgrade that had written, and had not passed its health check.
+	Unchecked bool `json:"unchecked,omitempty"`
+	// StopCause is one of the Stop constants, until the next attempt begins.
+	StopCause string `json:"stopCause,omitempty"`
+	// Retained names the objects that an uninstall did not delete.
+	Retained string `json:"retained,omitempty"`
 }
+
+// Causes for which a sync that has not failed was stopped in favor of a newer change.
+const (
+	// StopWriteBlocked means that its writes took far longer than usual.
+	StopWriteBlocked = "WriteBlocked"
+	// StopReverted means that the source was reverted before its first write.
+	StopReverted = "Reverted"
+)
 
 // Lifecycles of a sync. The lifecycle determines which Helm hooks run.
 const (

@@ -196,6 +196,12 @@ type AddonHookInput struct {
 	// Run is the unique ID of this run of the hook.
 	Run     string        `json:"run"`
 	Timeout time.Duration `json:"timeout"`
+	// Began is the time from which Timeout counts. If it is zero, that is when the activity was scheduled.
+	Began time.Time `json:"began,omitzero"`
+	// Shown, if set, is the AddonHookResult.Stuck that the Addon's status shows. The activity returns early when that
+	// changes, and Continues is true in the call that follows.
+	Shown     *string `json:"shown,omitempty"`
+	Continues bool    `json:"continues,omitempty"`
 }
 
 // AddonHookResult is the result of ActivityAddonHook.
@@ -204,6 +210,8 @@ type AddonHookResult struct {
 	Failed string `json:"failed,omitempty"`
 	// Output is the tail of the hook's log, if the hook's helm.sh/hook-output-log-policy annotation requests it.
 	Output string `json:"output,omitempty"`
+	// Stuck is set if the hook has no result yet. It says why the hook's pods do not run, and is empty once they do.
+	Stuck *string `json:"stuck,omitempty"`
 }
 
 // AddonTidyInput is the input of ActivityAddonTidy, which deletes the hook objects of an event according to

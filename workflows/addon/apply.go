@@ -50,11 +50,11 @@ func (o *execution) apply(ctx workflow.Context) (wire.AddonApplied, error) {
 	sync.Applied = true
 
 	if _, post := splitHooks(o.hooks); len(post) == 0 {
-		if !remediates(o.claimed, sync.Lifecycle) {
+		if !remediates(o.claimed, sync) {
 			return applied, nil // the next status is the last one
 		}
 
-		sync.HealthyBy = o.healthyBy(ctx)
+		s.setDeadline(sync, o.claimed, workflow.Now(ctx))
 	}
 
 	// New pods have not proved stable yet, so only a later check may release the dependents.
@@ -76,12 +76,11 @@ func (o *execution) applyPart(ctx workflow.Context, part string) (wire.AddonAppl
 	summary := asRollback(p, applySummaries[part])
 
 	applied, err := execute[wire.AddonApplied](ctx, o, step{
+		kind:    writing,
 		summary: summary,
 		start: func(ctx workflow.Context) workflow.Future {
 			return workflow.ExecuteActivity(withLongOptions(ctx, summary, applyWindow), wire.ActivityAddonApply, in)
 		},
-		restarts:  func(was, now wire.AddonClaim) bool { return was.Prune && !now.Prune },
-		safety:    safeOnceBlocked,
 		blockedAt: workflow.Now(ctx).Add(blockedAfter + time.Duration(p.Writes)*blockedPerWrite),
 	})
 

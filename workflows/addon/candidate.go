@@ -8,7 +8,7 @@ import (
 )
 
 // candidate is a change that has arrived while a sync is unfinished. It takes over only at a safe point, and only if it
-// passes every gate there. docs/addons/reference.md#changes-during-a-sync has the rules.
+// passes every gate there. See decideSync.
 type candidate struct {
 	// Revision is the source's. Note says what the change waits for.
 	Revision string `json:"revision"`
@@ -22,14 +22,19 @@ type candidate struct {
 	// WaitingFor is the name of the gate that stops the offered plan.
 	WaitingFor string `json:"waitingFor,omitempty"`
 
-	stop      *stop
-	takesOver bool
+	// stop is the gate that stops the change. It is also nil if the change cannot be planned.
+	stop        *stop
+	passesGates bool
+	// isNewOffer is true if the status has not shown Offer yet.
+	isNewOffer bool
 	// reverts is true if the change restores the content of the last finished sync.
 	reverts bool
 }
 
-// candidateOf judges the result of a preview of the source. It is pure.
-func (s *State) candidateOf(c wire.AddonClaim, p *wire.AddonPreview, err error, safe bool) *candidate {
+// candidateOf describes the result of a preview of the source. It is pure.
+func (s *State) candidateOf(f situation, p *wire.AddonPreview, err error) *candidate {
+	c := f.claim
+
 	if err != nil {
 		next := &candidate{Revision: cmp.Or(s.Sync, &wire.AddonSync{}).Revision, Note: "the source has not been planned yet"}
 		if cause, ok := errors.AsType[*stepError](err); ok && !cause.inconclusive {
@@ -46,60 +51,33 @@ func (s *State) candidateOf(c wire.AddonClaim, p *wire.AddonPreview, err error, 
 		stop: cmp.Or(s.stopOfSpec(c), s.stopOfPlan(c, p)), reverts: p.Hash == s.Stored.AppliedHash,
 	}
 
+	// A hook's timeout starts a moment before its Job does, so the claim can show a hook as working after its result.
+	if f.step == betweenSteps && next.stop != nil && next.stop.reason == reasonHook {
+		next.stop = nil
+	}
+
+	next.passesGates = next.stop == nil
+
 	switch {
-	case !safe:
-		next.Note = joined(p.Revision+" waits for this sync", c.Hook.Message)
-	case next.stop != nil:
+	case !f.isSafePoint():
+		next.awaitSync(c.Hook.Message)
+	case next.passesGates:
+		next.Note = p.Revision + " is next"
+	default:
 		next.Note = p.Revision + " is next: " + next.stop.message
 		next.Offer = p
 		next.WaitingFor = cmp.Or(next.stop.hold.Reason, next.stop.waitingFor)
-	default:
-		next.Note = p.Revision + " is next"
-		next.takesOver = true
+		next.isNewOffer = p.PlanHash != s.Stored.PlanHash
 	}
 
 	return next
 }
 
-// atSafePoint reports whether a candidate may replace an unfinished sync that is not running.
-func (s *State) atSafePoint(c wire.AddonClaim) bool {
-	switch sync := s.Sync; {
-	case sync.Failure != "", sync.HealthyBy != 0, hookGivesWay(c):
-		return true
-	case sync.Applied, c.Hook.Reason == wire.HookWorking, c.Hook.Reason == wire.HookFinished:
-		return false
-	default:
-		// A person may have interrupted the writes in order to revert them. But another install would generate new
-		// passwords, and pods may have started with the first ones.
-		return !sync.Writing || sync.Lifecycle != wire.LifecycleInstall
-	}
-}
-
-// isWithdrawnBy reports whether a person has stopped the sync before its first write, and has then reverted the source.
-// The cluster still runs that content, so the revert does not have to pass its gates to end the sync.
-func (s *State) isWithdrawnBy(next *candidate) bool {
-	stopped := s.Stored.Phase != wire.AddonSyncing && s.Sync.Failure == ""
-	gated := next.stop != nil && next.stop.reason != reasonHook
-
-	return stopped && gated && next.reverts && !s.Sync.Writing && s.Sync.RollbackTo == 0
-}
-
-// retriesBeside reports whether a failed sync is retried although a candidate waits.
-func (s *State) retriesBeside(next *candidate) bool {
-	switch sync := s.Sync; {
-	case sync.RollbackTo > 0:
-		return true
-	case sync.Applied && sync.Attempt > 0 && sync.HealthyBy == 0:
-		// A post hook has failed. A fix that a person is about to approve or correct would wait for its next run.
-		return next.stop != nil && next.stop.phase == wire.AddonPending
-	default:
-		// Before the first write, a retry would only deploy what the source no longer has.
-		return sync.Writing
-	}
-}
-
-func hookGivesWay(c wire.AddonClaim) bool {
-	return c.Hook.Reason == wire.HookStalled || c.Hook.Reason == wire.HookTimedOut
+// awaitSync makes the candidate wait for the next safe point, without an offer. detail may be empty.
+func (next *candidate) awaitSync(detail string) {
+	next.Note = joined(next.Revision+" waits for this sync", detail)
+	next.Offer = nil
+	next.WaitingFor = ""
 }
 
 // beside adds a candidate, which may be nil, to the status of an unfinished sync. It also returns the digest of the

@@ -3,6 +3,7 @@ package addon
 import (
 	"cmp"
 	"errors"
+	"time"
 
 	"go.temporal.io/sdk/workflow"
 
@@ -98,7 +99,7 @@ func (r *run) decideSource(ctx workflow.Context) (job, error) {
 	}
 
 	if s.ownsPlan() && c.RollbackRequest == 0 && !s.syncs(p) {
-		if j, err := r.decideUnfinished(ctx, s.candidateOf(c, p, err, s.atSafePoint(c))); j != nil || err != nil {
+		if j, err := r.jobOfUnfinished(ctx, p, err); j != nil || err != nil {
 			return *cmp.Or(j, &job{}), err
 		}
 	}
@@ -114,54 +115,80 @@ func (r *run) decideSource(ctx workflow.Context) (job, error) {
 	return r.decidePrune(ctx, s.jobOf(c, p))
 }
 
-// decideUnfinished chooses between an unfinished sync and a candidate. It returns nil if the sync gives way.
-func (r *run) decideUnfinished(ctx workflow.Context, next *candidate) (*job, error) {
+// jobOfUnfinished returns the job of a sync that is not running, and whose source has changed. p and previewErr are the
+// result of the source's preview. The job is nil if the sync gives way.
+func (r *run) jobOfUnfinished(ctx workflow.Context, p *wire.AddonPreview, previewErr error) (*job, error) {
 	s := &r.state
 	c := r.claimed
 
-	if s.isWithdrawnBy(next) {
-		s.Sync.Failure = "the source was reverted before the first write"
-	}
+	f := s.situationAtRest(c, workflow.Now(ctx))
+	f.next = s.candidateOf(f, p, previewErr)
 
-	failed := s.Sync.Failure != ""
-	isNewOffer := next.Offer != nil && next.Offer.PlanHash != s.Stored.PlanHash
+	switch v := decideSync(f, workflow.Now(ctx)); v.action {
+	case actWithdraw:
+		s.noteStop(wire.StopReverted, v.reason)
 
-	switch {
-	case next.takesOver, failed && !s.retriesBeside(next):
 		return nil, nil
-	case s.failing(workflow.Now(ctx)):
-		return s.awaitRetry(c, next), nil
-	case failed && isNewOffer: // this may be the fix, which must not wait for another attempt
+	case actGiveWay:
+		return nil, nil
+	case actPostponeRetry:
 		s.fail(s.Sync.Failure, c.Inputs, workflow.Now(ctx))
 
-		return s.awaitRetry(c, next), nil
+		return s.awaitRetry(c, f.next), nil
+	case actAwaitRetry:
+		return s.awaitRetry(c, f.next), nil
 	}
 
-	pinned, err := r.previewPinned(ctx)
+	return r.jobOfRest(ctx, f)
+}
 
-	switch _, unplanned := errors.AsType[*stepError](err); {
-	case loop.FailureType(err) == wire.FailureLost, unplanned && next.stop == nil:
+// jobOfRest plans the rest of a sync that continues beside a candidate, and decides again with the result.
+func (r *run) jobOfRest(ctx workflow.Context, f situation) (*job, error) {
+	s := &r.state
+	j := job{}
+
+	pinned, err := r.previewPinned(ctx)
+	if err == nil {
+		j = s.jobOf(f.claim, pinned)
+	}
+
+	_, f.pin.unplanned = errors.AsType[*stepError](err)
+	f.pin.lost = loop.FailureType(err) == wire.FailureLost
+	f.pin.gate = j.stop
+
+	switch {
+	case decideSync(f, workflow.Now(ctx)).action == actGiveWay:
 		return nil, nil
-	case unplanned:
-		// A failure is a safe point, so decide again.
+	case f.pin.unplanned:
+		// This attempt has failed, which is a safe point, so decide again.
 		s.Sync.Failure = truncateSummary(clip(err.Error()))
-		next.showIn(s.Sync)
-		s.fail(err.Error(), c.Inputs, workflow.Now(ctx))
+		f.next.showIn(s.Sync)
+		s.fail(err.Error(), f.claim.Inputs, workflow.Now(ctx))
 
 		return nil, errOutdated
 	case err != nil:
 		return nil, err
 	}
 
-	// If the rest of the sync needs a person, that person should decide about the newest change.
-	j := s.jobOf(c, pinned)
-	if j.stop != nil && j.stop.phase != wire.AddonPending {
-		return nil, nil
-	}
-
-	j.Next = next
+	j.Next = f.next
 
 	return &j, nil
+}
+
+// situationAtRest gathers the facts about a sync that is not running, apart from its candidate.
+func (s *State) situationAtRest(c wire.AddonClaim, now time.Time) situation {
+	sync := s.Sync
+
+	return situation{
+		stage: stageOf(sync, c.Hook, step{kind: notRunning}, now),
+		claim: c, firstClaim: c,
+		failure: syncFailure{failed: sync.Failure != "", ofHook: sync.Attempt > 0, retryAt: cmp.Or(s.Failure, &Failure{}).Until},
+		pin: pinFacts{
+			rollback:     sync.RollbackTo > 0,
+			withdrawable: s.Stored.Phase != wire.AddonSyncing && sync.RollbackTo == 0 && !sync.Unchecked,
+			withdrawn:    sync.StopCause == wire.StopReverted,
+		},
+	}
 }
 
 // decidePrune returns the postponed prunes of a rolled-back add-on if they are due, and otherwise j. The plan of the

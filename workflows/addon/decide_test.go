@@ -159,7 +159,7 @@ func TestOnlyAnUpgradeFromAHealthyReleaseIsRolledBack(t *testing.T) {
 	for _, lifecycle := range []string{wire.LifecycleInstall, wire.LifecycleUpgrade, wire.LifecycleRollback} {
 		for healthy := range int32(2) {
 			want := healthy > 0 && lifecycle == wire.LifecycleUpgrade
-			if got := remediates(wire.AddonClaim{RollbackAfter: time.Minute, LastHealthy: healthy}, lifecycle); got != want {
+			if got := remediates(wire.AddonClaim{RollbackAfter: time.Minute, LastHealthy: healthy}, &wire.AddonSync{Lifecycle: lifecycle}); got != want {
 				t.Errorf("%s with the healthy revision %d: rolled back = %t", lifecycle, healthy, got)
 			}
 		}

@@ -52,6 +52,20 @@ func TestUninstall(t *testing.T) {
 		o.expectCalls(t, claimed, published, hooked+"pre-delete/0", published, tidied, published,
 			wire.ActivityAddonRemove, published, hooked+"post-delete/0", published, tidied, wire.ActivityAddonRelease)
 	})
+	t.Run("names the retained objects after a retry", func(t *testing.T) {
+		o, state := synced()
+		o.claim.Uninstall = true
+		o.claim.Hooks = hooks[1:]
+		o.hook = func(wire.AddonHookInput) wire.AddonHookResult { return wire.AddonHookResult{Failed: "exit 1"} }
+		o.runOnce(t, state, wake)
+
+		o.hook = nil
+		o.runOnce(t, nil, nil)
+
+		if o.kept != "Namespace demo" {
+			t.Errorf("retained = %q, want Namespace demo", o.kept)
+		}
+	})
 	t.Run("stops at a pre-delete hook that fails, and can be cancelled", func(t *testing.T) {
 		o, state := synced()
 		o.claim.Uninstall, o.claim.Hooks = true, hooks

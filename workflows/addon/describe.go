@@ -35,7 +35,7 @@ func newOperation(s *State, addon wire.AddonRef, c wire.AddonClaim, j job) opera
 		describePlan(&op, s, addon, c, j.Plan)
 		op.Reported.Plan = j.Plan.PlanHash
 
-		if !isBrief(c, j) {
+		if !s.isBrief(c, j) {
 			op.Reported.Phase = wire.AddonSyncing
 			op.Reported.Healthy = j.Plan.Health.Status == wire.Healthy
 		}
@@ -138,13 +138,13 @@ func (s *State) triggerOf(p *wire.AddonPreview) string {
 
 // isBrief reports whether a job has nothing to wait for. The search attributes of the Addon's workflow then show only
 // its result.
-func isBrief(c wire.AddonClaim, j job) bool {
+func (s *State) isBrief(c wire.AddonClaim, j job) bool {
 	p := j.Plan
 	if p == nil {
 		return j.Kind != jobUninstall
 	}
 
-	waits := len(p.Hooks) > 0 || p.Counts.Prune+p.Counts.Replace > 0 || remediates(c, p.Lifecycle)
+	waits := len(p.Hooks) > 0 || p.Counts.Prune+p.Counts.Replace > 0 || s.remediatesPlan(c, p)
 
 	return !waits && p.Writes <= briefWrites
 }

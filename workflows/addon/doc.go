@@ -6,7 +6,8 @@
 //
 // An operation pins its plan in status.sync (pin.go), and runs its steps in order. Each step calls an activity of
 // activities/addon, and is skipped if the status records it as finished. A newer change is only a candidate
-// (candidate.go), which takes over at a safe point (watch.go). However the steps end, the operation leaves through exit.go.
+// (candidate.go). Whether an unfinished sync continues, gives way, is retried or is rolled back is one pure decision
+// (unfinished.go), made from its stage (stage.go). However the steps end, the operation leaves through exit.go.
 //
 // To add a reason why a plan waits, declare it in stop.go, and add a row to stopCases and to the table in
 // docs/addons/reference.md#why-a-plan-waits.

@@ -29,6 +29,10 @@ type execution struct {
 	hooks      []wire.AddonHook
 	// previewDue is true if the source may have changed since its last preview.
 	previewDue bool
+	// gaveWay is true if the last preview found a candidate that takes over.
+	gaveWay bool
+	// hookInput is that of the running hook, or nil.
+	hookInput *wire.AddonHookInput
 	// replans counts the plans of this attempt that changed objects have outdated.
 	replans int
 }
@@ -83,6 +87,7 @@ func operate(ctx workflow.Context, in operation.Handover[handover], steps func(*
 // take starts work on a job that was decided on the last claim.
 func (o *execution) take(j job) {
 	o.job = j
+	o.gaveWay = false
 	o.decided = o.claimed
 	o.generation = o.claimed.Generation
 	o.inputs = o.claimed.Inputs

@@ -50,7 +50,7 @@ func (o *execution) outcome(err error) operation.Outcome {
 	case err != nil && !stopped:
 		return operation.Outcome{}
 	case s.uninstalled(o.claimed):
-		return operation.Done("uninstalled; retained: " + cmp.Or(o.retained, "nothing"))
+		return operation.Done("uninstalled; retained: " + cmp.Or(o.retainedObjects(), "nothing"))
 	case o.info.Failure != "", stopped && !finished:
 		return o.info.Unfinished(string(reason))
 	}
@@ -102,7 +102,7 @@ func (o *execution) appliedStatus(ctx workflow.Context, applied wire.AddonApplie
 // recordFailure publishes a failed attempt together with what follows it: an automatic rollback, or else a retry.
 func (o *execution) recordFailure(ctx workflow.Context, cause *stepError) error {
 	s := &o.state
-	rollsBack := o.Kind == jobApply && o.choosesRollback(ctx, s.Sync.Lifecycle) && !cause.inconclusive
+	rollsBack := o.Kind == jobApply && o.choosesRollback(ctx, s.Sync, cause)
 
 	o.setFailure(cause.message)
 	o.replans = 0

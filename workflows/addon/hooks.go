@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"go.temporal.io/sdk/workflow"
 
@@ -54,6 +55,12 @@ func (o *execution) runHooks(ctx workflow.Context, hooks []wire.AddonHook, done 
 			continue
 		}
 
+		if hook.Done {
+			s.Sync.Pre = max(s.Sync.Pre, i+1)
+
+			continue
+		}
+
 		// An earlier attempt may have started the first remaining hook, whose result must be recorded.
 		if i > done {
 			if err := o.yieldBeforeWrites(ctx); err != nil {
@@ -82,18 +89,8 @@ func (o *execution) runHooks(ctx workflow.Context, hooks []wire.AddonHook, done 
 // runHook runs one hook, and notes its result for the next status. It returns the hook's failure, or "".
 func (o *execution) runHook(ctx workflow.Context, hook wire.AddonHook, in wire.AddonHookInput) (failure string, err error) {
 	s := &o.state
-	st := step{
-		summary:  fmt.Sprintf("%s hook: %s %s", hook.Event, hook.Kind, hook.Name),
-		restarts: func(was, now wire.AddonClaim) bool { return was.HookTimeout != now.HookTimeout },
-		safety:   safeIfStalled,
-	}
-	st.start = func(ctx workflow.Context) workflow.Future {
-		in.Timeout = o.claimed.HookTimeout
 
-		return workflow.ExecuteActivity(withWaitOptions(ctx, st.summary, in.Timeout+hookSlack), wire.ActivityAddonHook, in)
-	}
-
-	result, err := execute[wire.AddonHookResult](ctx, o, st)
+	result, err := o.awaitHook(ctx, fmt.Sprintf("%s hook: %s %s", hook.Event, hook.Kind, hook.Name), in)
 	if err != nil {
 		return "", err
 	}
@@ -116,10 +113,58 @@ func (o *execution) runHook(ctx workflow.Context, hook wire.AddonHook, in wire.A
 	return result.Failed, nil
 }
 
+// awaitHook starts a hook and waits for its result. Meanwhile the status says why its pods do not run.
+func (o *execution) awaitHook(ctx workflow.Context, summary string, in wire.AddonHookInput) (wire.AddonHookResult, error) {
+	s := &o.state
+	st := step{kind: runningHook, summary: summary, start: func(ctx workflow.Context) workflow.Future {
+		in.Timeout = o.claimed.HookTimeout
+
+		if s.has(retainsHookStart) && in.Began.IsZero() {
+			in.Began = workflow.Now(ctx)
+		}
+
+		return workflow.ExecuteActivity(withWaitOptions(ctx, summary, in.Timeout+hookSlack), wire.ActivityAddonHook, in)
+	}}
+
+	if s.has(showsStuckHooks) {
+		in.Shown = new("")
+	}
+
+	o.hookInput = &in
+	defer func() { o.hookInput = nil }()
+
+	for {
+		result, err := execute[wire.AddonHookResult](ctx, o, st)
+		if err != nil || result.Stuck == nil {
+			return result, err
+		}
+
+		in.Shown = result.Stuck
+		in.Continues = true
+
+		// A candidate may be able to take over now.
+		o.dirty = o.dirty || o.Next != nil
+
+		if err := cmp.Or(o.publishProgress(ctx, s.Stored.Health), o.requireHistory(ctx)); err != nil {
+			return result, err
+		}
+	}
+}
+
+// describeStuckHook says why the pods of the running hook do not run, and when it fails. It is "" for any other hook.
+func (o *execution) describeStuckHook() string {
+	in := o.hookInput
+	if in == nil || in.Shown == nil || *in.Shown == "" {
+		return ""
+	}
+
+	return fmt.Sprintf(" is not running (%s), and times out at %s", *in.Shown, in.Began.Add(o.claimed.HookTimeout).UTC().Format(time.RFC3339))
+}
+
 func (o *execution) tidy(ctx workflow.Context, in wire.AddonTidyInput) error {
 	summary := "clean up after the " + in.Event + " hooks"
 
-	_, err := execute[struct{}](ctx, o, step{summary: summary, start: func(ctx workflow.Context) workflow.Future {
+	_, err := execute[struct{}](ctx, o, step{kind: removing, summary: summary, start: func(ctx workflow.Context) workflow.Future {
 		return workflow.ExecuteActivity(withWaitOptions(ctx, summary, applyWindow), wire.ActivityAddonTidy, in)
 	}})
 	if err == nil && !in.Failed {

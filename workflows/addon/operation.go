@@ -61,7 +61,7 @@ func (r *run) runChild(ctx workflow.Context, in operation.Handover[handover]) er
 	child := &operation.Child[handover, signal]{
 		ID:     wire.OperationID(wire.AddonID(r.addon), in.Type, r.state.Operations),
 		Listen: func(s workflow.Selector) { r.inbox.add(s, r) },
-		Brief:  isBrief(r.claimed, in.Run.Job),
+		Brief:  r.state.isBrief(r.claimed, in.Run.Job),
 		Show: func(p operation.Progress) {
 			r.inbox.drainSyncs(r) // these may have arrived before the plan was shown
 			r.reportedPlan = p.Plan
@@ -110,7 +110,7 @@ func (r *run) runChild(ctx workflow.Context, in operation.Handover[handover]) er
 
 func (r *run) handOver() handover {
 	return handover{
-		Input: Input{Addon: r.addon, Version: r.version, State: &r.state, Dirty: r.dirty, Asks: r.syncRequests, Drifted: r.drifted},
+		Input: Input{Addon: r.addon, Version: r.state.Version, State: &r.state, Dirty: r.dirty, Asks: r.syncRequests, Drifted: r.drifted},
 		Claim: r.claimed, ReclaimLater: r.reclaimLater, Replanned: r.replanned, Superseded: r.superseded, HealthChanged: r.healthChanged,
 		Retained: r.retained,
 	}
@@ -118,6 +118,7 @@ func (r *run) handOver() handover {
 
 func (r *run) takeOver(h handover) {
 	r.state = *h.State
+	r.state.Version = h.Version
 	r.dirty = h.Dirty || len(h.Asks) > 0
 	r.syncRequests = h.Asks
 	r.drifted = h.Drifted

@@ -66,9 +66,14 @@ func (s *State) onlyMaintains() bool {
 
 // pinOf returns the pin for a plan that has passed the gates. It retains the progress of the sync that p resumes.
 func (s *State) pinOf(c wire.AddonClaim, p *wire.AddonPreview) *wire.AddonSync {
-	pin := wire.AddonSync{Lifecycle: p.Lifecycle, Hash: p.Hash, RollbackTo: p.Rollback.Revision}
-	if s.resumes(p) {
+	pin := wire.AddonSync{Lifecycle: p.Lifecycle, Hash: p.Hash, RollbackTo: p.Rollback.Revision, Unchecked: s.owesCheck(c)}
+
+	switch {
+	case s.resumes(p):
 		pin = *s.Sync
+	case s.onlyInheritsCheck(c, p): // nothing changes in the cluster, so the release gets no more time
+		pin.HealthyBy = s.Sync.HealthyBy
+		pin.HealthTimeout = s.Sync.HealthTimeout
 	}
 
 	// Only a sync without an approval also writes what has drifted since its apply.
@@ -90,8 +95,18 @@ func (s *State) pinOf(c wire.AddonClaim, p *wire.AddonPreview) *wire.AddonSync {
 	pin.Commit = p.Commit
 	pin.Changes = s.changesOf(p)
 	pin.Failure = ""
+	pin.StopCause = ""
 
 	return &pin
+}
+
+// noteStop records why the unfinished sync was stopped in favor of a candidate. cause is a wire.Stop constant.
+func (s *State) noteStop(cause, reason string) {
+	if s.has(storesStopCause) {
+		s.Sync.StopCause = cause
+	} else {
+		s.Sync.Failure = reason
+	}
 }
 
 // changesOf describes what a sync of p changes. The plan of a resumed sync has only the remainder.

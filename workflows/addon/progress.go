@@ -73,21 +73,23 @@ func (o *execution) describeProgress(sync *wire.AddonSync) string {
 
 	switch {
 	case o.Kind == jobUninstall && c.Dependents != "":
-		return o.state.progressMessage(sync, nil, o.hooks, "deleting the add-on's objects, which are needed by "+c.Dependents)
+		return o.progressMessage(sync, "deleting the add-on's objects, which are needed by "+c.Dependents)
 	case o.Kind == jobUninstall:
-		return o.state.progressMessage(sync, nil, o.hooks, "deleting the add-on's objects")
+		return o.progressMessage(sync, "deleting the add-on's objects")
 	case sync.HealthyBy != 0:
 		deadline := time.Unix(sync.HealthyBy, 0).UTC().Format(time.RFC3339)
 
 		return fmt.Sprintf("waiting for %s to become healthy; rolling back to revision %d at %s otherwise", sync.Revision, c.LastHealthy, deadline)
 	}
 
-	return o.state.progressMessage(sync, o.Plan, o.hooks, o.Plan.Summary)
+	return o.progressMessage(sync, o.Plan.Summary)
 }
 
 // progressMessage describes what remains of a sync or an uninstall: the next hook, if any, and the changes to the
-// objects. p is nil for an uninstall.
-func (s *State) progressMessage(sync *wire.AddonSync, p *wire.AddonPreview, hooks []wire.AddonHook, changes string) string {
+// objects.
+func (o *execution) progressMessage(sync *wire.AddonSync, changes string) string {
+	s := &o.state
+	hooks := o.hooks
 	text := changes
 	done := sync.Pre + sync.Post
 
@@ -97,7 +99,7 @@ func (s *State) progressMessage(sync *wire.AddonSync, p *wire.AddonPreview, hook
 
 	if done < len(hooks) {
 		next := hooks[done]
-		hook := fmt.Sprintf("hook %d of %d, %s %s %s", done+1, len(hooks), next.Event, next.Kind, next.Name)
+		hook := fmt.Sprintf("hook %d of %d, %s %s %s", done+1, len(hooks), next.Event, next.Kind, next.Name) + o.describeStuckHook()
 
 		switch {
 		case changes == "", sync.Applied && !isPreEvent(next.Event):
@@ -113,5 +115,5 @@ func (s *State) progressMessage(sync *wire.AddonSync, p *wire.AddonPreview, hook
 		text = fmt.Sprintf("try %d: %s", s.Failure.Count+1, text)
 	}
 
-	return asRollback(p, text)
+	return asRollback(o.Plan, text)
 }

@@ -207,8 +207,8 @@ func TestProgressMessage(t *testing.T) {
 		{1, false, "", "hook 2 of 2, post-install Job seed"},
 		{1, true, "1 object", "hook 2 of 2, post-install Job seed"},
 	} {
-		s := State{Version: Version, Sync: &wire.AddonSync{Pre: c.done, Applied: c.applied}}
-		if got := s.progressMessage(s.Sync, nil, hooks, c.rest); got != c.want {
+		o := execution{run: &run{}, hooks: hooks}
+		if got := o.progressMessage(&wire.AddonSync{Pre: c.done, Applied: c.applied}, c.rest); got != c.want {
 			t.Errorf("%+v: got %q", c, got)
 		}
 	}

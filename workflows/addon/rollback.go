@@ -63,22 +63,26 @@ func (o *execution) endRequest(ctx workflow.Context, applied wire.AddonApplied, 
 	return o.publishEnd(ctx, withoutSync(status), o.render(), o.entry(ctx, wire.OutcomeFailed, err.Error()))
 }
 
-// remediates reports whether a sync is rolled back automatically if it fails. That is the case if automatic
-// rollback is enabled (RollbackAfter), there is a healthy revision to return to, and the sync is an upgrade.
-func remediates(c wire.AddonClaim, lifecycle string) bool {
-	return c.RollbackAfter > 0 && c.LastHealthy > 0 && lifecycle == wire.LifecycleUpgrade
-}
-
-// choosesRollback reports whether a failure starts an automatic rollback. A failure is a safe point, so a candidate
-// that passes its gates goes first. A person may also have just turned the rollback off.
-func (o *execution) choosesRollback(ctx workflow.Context, lifecycle string) bool {
+// choosesRollback reports whether the failure of sync starts an automatic rollback. A failure is a safe point, so a
+// candidate that passes its gates goes first. A person may also have just edited the remediation.
+func (o *execution) choosesRollback(ctx workflow.Context, sync *wire.AddonSync, cause *stepError) bool {
 	o.inbox.drain(o.run)
 
-	if signalled := o.dirty || o.previewDue || o.Next != nil; !signalled && !remediates(o.claimed, lifecycle) {
+	if signalled := o.dirty || o.previewDue || o.Next != nil; !signalled && !remediates(o.claimed, sync) {
 		return false
 	}
 
-	return o.considerCandidate(ctx) == nil && remediates(o.claimed, lifecycle)
+	if o.readAddon(ctx) != nil {
+		return false
+	}
+
+	p, err := resultOf[*wire.AddonPreview](ctx, o.previewCandidate(ctx, candidateTimeout))
+
+	f := o.situation(ctx, step{kind: betweenSteps}, o.claimed)
+	f.failure.failed = true
+	f.failure.rollsBack = remediates(o.claimed, sync) && !cause.inconclusive && !hasLongerTimeout(sync, o.claimed)
+
+	return o.judge(ctx, f, p, err).action == actRollBack
 }
 
 // startRollback publishes the decision for an automatic rollback, which ends the operation. The Addon's workflow then
@@ -91,6 +95,7 @@ func (o *execution) startRollback(ctx workflow.Context, tests wire.AddonTests, r
 	status.Tests = tests
 	status.Rollback = rollback
 	status.Sync = &wire.AddonSync{ID: syncID + "r", Lifecycle: wire.LifecycleRollback, RollbackTo: rollback.Revision, Generation: o.generation}
+	status.Sync.Unchecked = s.owesCheck(o.claimed)
 
 	s.Failure = nil
 	o.info.Retry = false

@@ -43,8 +43,10 @@ type State struct {
 	// Known is the last change that got a plan, or a history entry for its failure.
 	Known change `json:"known,omitzero"`
 
+	// Version is the plan version of the run that holds the state, and of its operations.
+	Version int `json:"version"`
+
 	// Only Next and the runs before plan version 10 use the remaining fields.
-	Version  int       `json:"version"`
 	LostPlan string    `json:"lostPlan,omitempty"`
 	Work     Work      `json:"work,omitzero"`
 	Settled  time.Time `json:"settled,omitzero"`
@@ -107,6 +109,8 @@ func (s *State) merge(c wire.AddonClaim) {
 			s.Sync = cloneSync(c.Stored.Sync)
 		}
 	}
+
+	s.followTimeout(s.Sync, c)
 
 	// After an upgrade or a termination, only the status shows that the spec is not new.
 	if s.Stored.Revision != "" && s.Stored.ObservedGeneration == c.Generation {

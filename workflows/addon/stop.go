@@ -108,8 +108,9 @@ func (s *State) stopOfPlan(c wire.AddonClaim, p *wire.AddonPreview) (st *stop) {
 // stopOfChanges applies the gates of a plan that has work to do.
 func (s *State) stopOfChanges(c wire.AddonClaim, p *wire.AddonPreview) *stop {
 	approved := s.resumesApproved(p) || s.approvedByUser(c, p)
-	begun := s.syncs(p) && s.Sync.PlanHash != ""
-	verifies := begun && s.Sync.HealthyBy != 0 && p.Writes == 0
+	inherits := s.onlyInheritsCheck(c, p)
+	begun := inherits || (s.syncs(p) && s.Sync.PlanHash != "")
+	verifies := inherits || (begun && s.Sync.HealthyBy != 0 && p.Writes == 0)
 
 	rest := "finish the sync"
 	if verifies {
@@ -181,10 +182,10 @@ func (s *State) pending(c wire.AddonClaim, p *wire.AddonPreview) bool {
 		return true
 	case !s.resumes(p):
 		// A rolled-back revision may differ only in a failing test. It would be tested and rolled back forever.
-		return len(p.Hooks) > 0 || p.Held
+		return len(p.Hooks) > 0 || p.Held || s.owesCheck(c)
 	}
 
-	return remediates(c, p.Lifecycle) || !hooksFinished(s.Sync, p.Hooks)
+	return s.remediatesPlan(c, p) || !hooksFinished(s.Sync, p.Hooks)
 }
 
 func needsApproval(c wire.AddonClaim, p *wire.AddonPreview) bool {

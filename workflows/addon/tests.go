@@ -96,12 +96,11 @@ func (o *execution) runTests(ctx workflow.Context) error {
 	o.previewDue = o.previewDue || o.Plan == nil
 
 	tested, err := executeOnce[wire.AddonTested](ctx, o, step{
+		kind:    runningTests,
 		summary: "run the chart's tests",
 		start: func(ctx workflow.Context) workflow.Future {
 			return workflow.ExecuteActivity(withTestOptions(ctx), wire.ActivityAddonTest, wire.AddonTestInput{Addon: o.addon, Run: s.Stored.Tests.Run})
 		},
-		restarts: func(was, now wire.AddonClaim) bool { return !now.Test || now.HookTimeout != was.HookTimeout },
-		safety:   alwaysSafe,
 	})
 
 	switch {
@@ -112,6 +111,50 @@ func (o *execution) runTests(ctx workflow.Context) error {
 	}
 
 	return o.recordTests(ctx, tested)
+}
+
+// showSource publishes a preview of the source while the tests run. They run in any phase, so the status can say what
+// it would without them.
+func (o *execution) showSource(ctx workflow.Context, p *wire.AddonPreview, previewErr error) error {
+	s := &o.state
+	c := o.claimed
+	offered := o.Next != nil && o.Next.Offer != nil
+	cause, unplanned := errors.AsType[*stepError](previewErr)
+
+	if p != nil && s.has(followsSourceDuringTests) {
+		s.Failure = nil
+	}
+
+	switch {
+	case offered:
+		return o.publishWait(ctx, job{Plan: o.Next.Offer, stop: o.Next.stop})
+	case !s.has(followsSourceDuringTests):
+	case unplanned && !cause.inconclusive:
+		s.previewFailed(c, cause, workflow.Now(ctx))
+
+		return o.publishWait(ctx, job{stop: s.retryStop(c)})
+	case o.Next == nil:
+		return o.showTestedSource(ctx, p)
+	}
+
+	return nil
+}
+
+// showTestedSource publishes that the source has the content that is being tested.
+func (o *execution) showTestedSource(ctx workflow.Context, p *wire.AddonPreview) error {
+	s := &o.state
+	c := o.claimed
+
+	// With manualSync, drift is a plan.
+	if j := s.jobOf(c, p); j.stop != nil && s.pending(c, p) {
+		return o.publishWait(ctx, j)
+	}
+
+	o.Plan = p
+	o.decided = c
+	s.Holds = nil
+
+	return o.publish(ctx, s.synced(c, p, p.Health, p.Inventory), p.Render)
 }
 
 // recordTests publishes the result of the tests, and starts the rollback of an upgrade that has failed them.
@@ -128,7 +171,7 @@ func (o *execution) recordTests(ctx workflow.Context, tested wire.AddonTested) e
 		o.setFailure("the tests failed: " + tested.Failed)
 		s.Ended = historyEntry(&wire.AddonSync{Revision: testedRevision(o.decided, o.job)}, wire.OutcomeFailed, o.info.Failure, workflow.Now(ctx))
 
-		if tests.RollsBack && o.choosesRollback(ctx, wire.LifecycleUpgrade) {
+		if tests.RollsBack && o.choosesRollback(ctx, &wire.AddonSync{Lifecycle: wire.LifecycleUpgrade}, &stepError{}) {
 			return o.startRollback(ctx, tests, s.Stored.AppliedHash, fmt.Sprint("test-", tests.Run))
 		}
 	}

@@ -56,7 +56,7 @@ func (o *execution) deleteObjects(ctx workflow.Context) error {
 
 	// Without an inventory, nothing was ever applied.
 	if in := (wire.AddonRemoveInput{Addon: o.addon, Inventory: s.Stored.Sets.Inventory}); in.Inventory != "" && !s.Sync.Applied {
-		removed, err := execute[wire.AddonRemoved](ctx, o, step{summary: summary, start: func(ctx workflow.Context) workflow.Future {
+		removed, err := execute[wire.AddonRemoved](ctx, o, step{kind: removing, summary: summary, start: func(ctx workflow.Context) workflow.Future {
 			return workflow.ExecuteActivity(withWaitOptions(ctx, summary, applyWindow), wire.ActivityAddonRemove, in)
 		}})
 		if err != nil {
@@ -68,6 +68,11 @@ func (o *execution) deleteObjects(ctx workflow.Context) error {
 		}
 
 		o.retained = removed.Kept
+
+		// A post-delete hook may fail, and its retry runs in another workflow.
+		if s.has(storesRetained) {
+			s.Sync.Retained = clip(removed.Kept)
+		}
 	}
 
 	s.Sync.Applied = true
@@ -129,10 +134,15 @@ func (r *run) release(ctx workflow.Context) (done bool, err error) {
 	}
 
 	// The starter signals when the finalizer is gone. That signal would fail the workflow task of a local activity.
-	in := wire.AddonReleaseInput{Addon: r.addon, Uninstalled: c.Uninstall, Kept: r.retained}
+	in := wire.AddonReleaseInput{Addon: r.addon, Uninstalled: c.Uninstall, Kept: r.retainedObjects()}
 	err = workflow.ExecuteActivity(withObjectOptions(ctx, "remove the finalizer of "+r.addon.String()), wire.ActivityAddonRelease, in).Get(ctx, nil)
 
 	return err == nil, err
+}
+
+// retainedObjects names the objects that an uninstall did not delete.
+func (r *run) retainedObjects() string {
+	return cmp.Or(r.retained, cmp.Or(r.state.Sync, &wire.AddonSync{}).Retained)
 }
 
 // cancelUninstallHint says how to cancel an uninstall. It is "" unless the Addon is being deleted.

@@ -1,7 +1,6 @@
 package addon
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"time"
@@ -15,9 +14,10 @@ import (
 func (o *execution) verify(ctx workflow.Context, health wire.AddonHealth) (wire.AddonHealth, error) {
 	s := &o.state
 
-	for remediates(o.claimed, s.Sync.Lifecycle) {
+	for remediates(o.claimed, s.Sync) {
 		// The status has the deadline, so that a restart of the workflow does not extend the wait.
-		s.Sync.HealthyBy = o.healthyBy(ctx)
+		s.setDeadline(s.Sync, o.claimed, workflow.Now(ctx))
+
 		if err := o.publishProgress(ctx, health); err != nil {
 			return health, err
 		}
@@ -45,11 +45,6 @@ func (o *execution) verify(ctx workflow.Context, health wire.AddonHealth) (wire.
 	return health, nil
 }
 
-// healthyBy returns the deadline of the health wait, which starts now unless it has already.
-func (o *execution) healthyBy(ctx workflow.Context) int64 {
-	return cmp.Or(o.state.Sync.HealthyBy, workflow.Now(ctx).Add(o.claimed.RollbackAfter).Unix())
-}
-
 // checkHealth runs one check. It returns errRestart if a person has changed its settings.
 func (o *execution) checkHealth(ctx workflow.Context) (wire.AddonHealth, error) {
 	s := &o.state
@@ -59,22 +54,17 @@ func (o *execution) checkHealth(ctx workflow.Context) (wire.AddonHealth, error) 
 	summary := fmt.Sprintf("wait until the upgrade is healthy, or roll back at %s UTC", deadline.Format(time.TimeOnly))
 
 	health, err := executeOnce[wire.AddonHealth](ctx, o, step{
+		kind:    checkingHealth,
 		summary: summary,
 		start: func(ctx workflow.Context) workflow.Future {
 			window := max(deadline.Sub(workflow.Now(ctx)), 0) + applyWindow
 
 			return workflow.ExecuteActivity(withWaitOptions(ctx, summary, window), wire.ActivityAddonVerify, in)
 		},
-		restarts: func(was, now wire.AddonClaim) bool {
-			newChecks := now.HealthChecks != "" && now.HealthChecks != was.HealthChecks
-
-			return newChecks || now.RollbackAfter != was.RollbackAfter
-		},
-		safety: alwaysSafe,
 	})
 
-	if edited := o.claimed.RollbackAfter; edited > 0 {
-		s.Sync.HealthyBy += int64((edited - timeout) / time.Second)
+	if edited := o.claimed.RollbackAfter; edited > 0 && !s.has(storesHealthTimeout) {
+		s.Sync.HealthyBy += seconds(edited - timeout)
 	}
 
 	return health, err

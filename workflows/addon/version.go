@@ -2,6 +2,7 @@ package addon
 
 import (
 	"encoding/json"
+	"fmt"
 
 	"go.temporal.io/sdk/workflow"
 
@@ -11,7 +12,47 @@ import (
 
 // Version is the plan version of new runs: the version of the workflow logic that they follow and replay with.
 // An idle run moves up to it when it wakes. The package internal/legacy runs the versions up to 9.
-const Version = 10
+//
+// Any change to the steps, or to a status, needs a new behavior below.
+const Version = 11
+
+// behavior is a change to the workflow logic. Its value is the first plan version that has it.
+type behavior int
+
+const (
+	// passesOnHealthCheck makes a change inherit the health check of the upgrade that it supersedes.
+	passesOnHealthCheck behavior = 11
+	// storesHealthTimeout moves the deadline of a health wait for any edit of its timeout, and not only during a check.
+	storesHealthTimeout behavior = 11
+	// retainsHookStart moves the deadline of a running hook for an edit of its timeout, instead of starting it again.
+	retainsHookStart behavior = 11
+	// showsStuckHooks publishes why the pods of a hook do not run.
+	showsStuckHooks behavior = 11
+	// followsSourceDuringTests also publishes a revert, or an edit that cannot be planned, while the tests run.
+	followsSourceDuringTests behavior = 11
+	// storesStopCause records a blocked write or a revert as a sync's StopCause, instead of its Failure.
+	storesStopCause behavior = 11
+	// storesRetained records in the status which objects an uninstall has retained.
+	storesRetained behavior = 11
+)
+
+// has reports whether the run's plan version includes b.
+func (s *State) has(b behavior) bool { return s.Version >= int(b) }
+
+// upgrade moves a run to the current plan version before a reconcile.
+func (r *run) upgrade(ctx workflow.Context) {
+	// GetVersion repeats its first answer for a change ID. With a single ID, a run that has reconciled under an earlier
+	// release, such as one with a held plan, would never upgrade.
+	for r.state.Version < Version {
+		r.upgradePoints++
+
+		if workflow.GetVersion(ctx, fmt.Sprintf("plan-%d-%d", r.state.Version+1, r.upgradePoints), workflow.DefaultVersion, 1) != 1 {
+			return
+		}
+
+		r.state.Version++
+	}
+}
 
 func isLegacy(in Input) bool { return in.Version <= legacy.Version }
 

@@ -8,20 +8,21 @@ import (
 	"go.temporal.io/sdk/workflow"
 
 	"example.com/fairlead/temporal/wire"
+	"example.com/fairlead/workflows/addon/internal/legacy"
 )
 
 func TestOldRunContinuesAsNewWhenItWakes(t *testing.T) {
-	for version := 2; version < Version; version++ {
+	for version := 2; version <= legacy.Version; version++ {
 		o := newFake()
 		state := o.runOnce(t, nil, nil)
 		o.content = "v2"
 
 		next := o.runInput(t, Input{Addon: ref, Version: version, State: state}, wake)
 		o.expectCalls(t)
-		o.runInput(t, next, nil)
+		next = o.runInput(t, next, nil)
 
-		if next.Version != Version || o.live != "v2" {
-			t.Errorf("version %d continued as %d, and %s is live; want %d and v2", version, next.Version, o.live, Version)
+		if next.State.Version != Version || o.live != "v2" {
+			t.Errorf("version %d continued as %d, and %s is live; want %d and v2", version, next.State.Version, o.live, Version)
 		}
 	}
 }
@@ -38,12 +39,25 @@ func TestOldRunThatHasBeenAwakeAlsoContinuesAsNew(t *testing.T) {
 
 		env.RegisterDelayedCallback(func() { env.SignalWorkflow(wire.SignalSync, wire.SyncInput{Who: "ann"}) }, time.Second)
 	})
-	if o.claim.Approver.Name != "ann" || o.live != "" || next.Version != Version {
+	if o.claim.Approver.Name != "ann" || o.live != "" || next.Version != legacy.Version+1 {
 		t.Fatalf("approver %q, live %q, next version %d; want only the request written", o.claim.Approver.Name, o.live, next.Version)
 	}
 
 	o.runInput(t, next, nil)
 	o.expectPhase(t, wire.AddonSynced)
+}
+
+func TestRunWithAHeldPlanUpgradesAtItsNextReconcile(t *testing.T) {
+	o := newFake()
+	o.holds = wire.AddonHolds{Addon: ref, Follow: wire.AddonHold{Reason: "Follow"}}
+
+	next := o.runInput(t, Input{Addon: ref, Version: 10}, func(env *testsuite.TestWorkflowEnvironment) {
+		env.OnGetVersion("plan-11-1", workflow.DefaultVersion, 1).Return(workflow.DefaultVersion)
+		env.RegisterDelayedCallback(func() { env.SignalWorkflow(wire.SignalSync, wire.SyncInput{Who: "ann"}) }, time.Second)
+	})
+	if o.live != "v1" || next.State.Version != Version {
+		t.Errorf("%q was synced with version %d, want v1 and %d", o.live, next.State.Version, Version)
+	}
 }
 
 func TestDeprecatedNextStillChoosesAStep(t *testing.T) {

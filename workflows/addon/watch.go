@@ -19,38 +19,17 @@ const candidateTimeout = 15 * time.Second
 // errRestart means that a step was canceled, because a person has changed a setting that it uses.
 var errRestart = errors.New("the step's settings have changed")
 
-// safety says when a step is a safe point, at which a candidate may take over.
-type safety int
-
-const (
-	neverSafe safety = iota
-	alwaysSafe
-	// safeIfStalled is for a hook, which may be unable to start, or have timed out in an earlier attempt.
-	safeIfStalled
-	// safeOnceBlocked is for writes, which count as blocked from step.blockedAt.
-	safeOnceBlocked
-)
-
 // step is a long activity of an operation.
 type step struct {
+	kind    stepKind
 	summary string
 	start   func(workflow.Context) workflow.Future
-	// restarts, if set, reports whether the activity must start again for new settings.
-	restarts  func(was, now wire.AddonClaim) bool
-	safety    safety
+	// blockedAt is the time from which writes count as blocked.
 	blockedAt time.Time
 }
 
-func (st step) isSafe(c wire.AddonClaim, now time.Time) bool {
-	switch st.safety {
-	case safeIfStalled:
-		return hookGivesWay(c)
-	case safeOnceBlocked:
-		return !now.Before(st.blockedAt)
-	}
-
-	return st.safety == alwaysSafe
-}
+// isCheck reports whether the step only observes the release.
+func (st step) isCheck() bool { return st.kind == checkingHealth || st.kind == runningTests }
 
 // execute runs a step, and starts it again whenever its settings change.
 func execute[Out any](ctx workflow.Context, o *execution, st step) (Out, error) {
@@ -82,12 +61,12 @@ func executeOnce[Out any](ctx workflow.Context, o *execution, st step) (out Out,
 	// A hook or an apply may have finished before the cancellation reached it. Its result must be recorded, so the
 	// next step handles the interruption. The verdict of a check is simply outdated.
 	out, err = resultOf[Out](ctx, activity)
-	if interrupted == nil || (err == nil && st.safety != alwaysSafe) {
+	if interrupted == nil || (err == nil && !st.isCheck()) {
 		return out, err
 	}
 
-	if st.safety == safeOnceBlocked && o.Next != nil && o.Next.takesOver {
-		o.state.Sync.Failure = "a write is blocked"
+	if st.kind == writing && o.gaveWay {
+		o.state.noteStop(wire.StopWriteBlocked, "a write is blocked")
 	}
 
 	return out, interrupted
@@ -96,7 +75,7 @@ func executeOnce[Out any](ctx workflow.Context, o *execution, st step) (out Out,
 // watch returns nil when the activity ends, or else the reason to cancel it.
 func (o *execution) watch(ctx workflow.Context, activity workflow.Future, st step, was wire.AddonClaim) error {
 	// A candidate that has waited for a safe point is planned again there.
-	o.dirty = o.dirty || (o.Next != nil && st.safety == alwaysSafe)
+	o.dirty = o.dirty || (o.Next != nil && st.isCheck())
 
 	for !activity.IsReady() && ctx.Err() == nil {
 		if err := o.checkSignals(ctx, st, was); err != nil {
@@ -105,7 +84,7 @@ func (o *execution) watch(ctx workflow.Context, activity workflow.Future, st ste
 
 		o.setDetails(ctx, st.summary)
 
-		if st.safety != safeOnceBlocked || o.Next != nil { // most writes are brief
+		if st.kind != writing || o.Next != nil { // most writes are brief
 			o.report(ctx)
 		}
 
@@ -125,11 +104,10 @@ func (o *execution) checkSignals(ctx workflow.Context, st step, was wire.AddonCl
 		o.refresh(ctx)
 	}
 
-	if reason := intervention(o.decided, o.claimed); reason != "" {
-		return stoppedError(reason)
-	}
-
-	if st.restarts != nil && st.restarts(was, o.claimed) {
+	switch v := decideSync(o.situation(ctx, st, was), workflow.Now(ctx)); v.action {
+	case actStop:
+		return stoppedError(v.reason)
+	case actRestartStep:
 		return errRestart
 	}
 
@@ -139,6 +117,14 @@ func (o *execution) checkSignals(ctx workflow.Context, st step, was wire.AddonCl
 	}
 
 	return nil
+}
+
+// situation gathers the facts about the running sync, apart from its candidate. The step st began with the claim `was`.
+func (o *execution) situation(ctx workflow.Context, st step, was wire.AddonClaim) situation {
+	return situation{
+		stage: stageOf(o.state.Sync, o.claimed.Hook, st, workflow.Now(ctx)), step: st.kind,
+		claim: o.claimed, firstClaim: o.decided, stepClaim: was,
+	}
 }
 
 // refresh reads the Addon, so that its current settings reach the operation.
@@ -154,7 +140,8 @@ func (o *execution) awaitEvent(ctx workflow.Context, activity workflow.Future, s
 	beside, cancel := workflow.WithCancel(ctx)
 	defer cancel()
 
-	safe := st.isSafe(o.claimed, workflow.Now(ctx))
+	f := o.situation(ctx, st, o.claimed)
+	safe := f.isSafePoint()
 	event := activity
 
 	switch next := o.Next; {
@@ -164,9 +151,9 @@ func (o *execution) awaitEvent(ctx workflow.Context, activity workflow.Future, s
 	case next == nil:
 	case safe && next.stop != nil && next.stop.holds != nil:
 		event = o.pollHolds(beside, *next.stop.holds)
-	case st.safety == safeIfStalled:
+	case st.kind == runningHook:
 		event = o.pollHolds(beside, wire.AddonHolds{Hook: cmp.Or(o.claimed.Hook, wire.AddonHold{Reason: wire.HookNone})})
-	case st.safety == safeOnceBlocked && !safe:
+	case st.kind == writing && !safe:
 		event = workflow.NewTimerWithOptions(beside, st.blockedAt.Sub(workflow.Now(ctx)), workflow.TimerOptions{Summary: "wait before a write counts as blocked"})
 	}
 
@@ -186,11 +173,16 @@ func (o *execution) awaitEvent(ctx workflow.Context, activity workflow.Future, s
 		return o.requireHistory(ctx)
 	}
 
-	if err := o.judge(ctx, event, safe); err != nil {
-		return err
+	p, err := resultOf[*wire.AddonPreview](ctx, event)
+
+	switch {
+	case o.judge(ctx, f, p, err).action == actGiveWay:
+		return o.supersededBy(o.state.jobOf(o.claimed, p))
+	case o.state.Sync == nil:
+		return o.showSource(ctx, p, err)
 	}
 
-	return o.showCandidate(ctx)
+	return o.publishProgress(ctx, o.state.Stored.Health)
 }
 
 // yieldBeforeWrites lets a candidate take over from a sync that has not begun to write.
@@ -199,7 +191,7 @@ func (o *execution) yieldBeforeWrites(ctx workflow.Context) error {
 		return nil
 	}
 
-	if err := o.checkSignals(ctx, step{}, o.claimed); err != nil || (!o.previewDue && o.Next == nil && !o.lacksApproval()) {
+	if err := o.checkSignals(ctx, step{kind: betweenSteps}, o.claimed); err != nil || (!o.previewDue && o.Next == nil && !o.lacksApproval()) {
 		return err
 	}
 
@@ -208,13 +200,25 @@ func (o *execution) yieldBeforeWrites(ctx workflow.Context) error {
 		return err
 	}
 
-	switch err := o.considerCandidate(ctx); {
-	case err != nil:
+	if err := o.readAddon(ctx); err != nil {
 		return err
-	case o.Next == nil && o.lacksApproval():
+	}
+
+	p, err := resultOf[*wire.AddonPreview](ctx, o.previewCandidate(ctx, candidateTimeout))
+
+	f := o.situation(ctx, step{kind: betweenSteps}, o.claimed)
+	f.pin.lacksApproval = o.lacksApproval()
+
+	switch o.judge(ctx, f, p, err).action {
+	case actGiveWay:
+		return o.supersededBy(o.state.jobOf(o.claimed, p))
+	case actReplan:
 		return errOutdated
-	case o.Next != nil && o.Next.Offer != nil: // the writes would outdate the plan before anyone could approve it
-		o.Next = o.state.candidateOf(o.claimed, o.Next.Offer, nil, false)
+	}
+
+	// The writes would outdate the plan before anyone could approve it.
+	if o.Next != nil && o.Next.Offer != nil {
+		o.Next.awaitSync("")
 	}
 
 	return nil
@@ -225,18 +229,11 @@ func (o *execution) lacksApproval() bool {
 	return o.state.Sync.Approver == (wire.Approver{}) && needsApproval(o.claimed, o.Plan) && !needsApproval(o.decided, o.Plan)
 }
 
-// considerCandidate reads and plans the source at a safe point between two steps. It returns a stoppedError if a person
-// has intervened, or a candidate takes over.
-func (o *execution) considerCandidate(ctx workflow.Context) error {
+// readAddon reads the Addon between two steps. It returns a stoppedError if a person has intervened.
+func (o *execution) readAddon(ctx workflow.Context) error {
 	o.dirty = true
-	if err := o.checkSignals(ctx, step{}, o.claimed); err != nil {
-		return err
-	}
 
-	// A hook's timeout starts a moment before its Job does, so one that has just timed out can still count as working.
-	o.claimed.Hook = wire.AddonHold{}
-
-	return o.judge(ctx, o.previewCandidate(ctx, candidateTimeout), true)
+	return o.checkSignals(ctx, step{kind: betweenSteps}, o.claimed)
 }
 
 func (o *execution) previewCandidate(ctx workflow.Context, limit time.Duration) workflow.Future {
@@ -245,36 +242,20 @@ func (o *execution) previewCandidate(ctx workflow.Context, limit time.Duration) 
 	return workflow.ExecuteActivity(ctx, wire.ActivityAddonPreview, wire.AddonPreviewInput{Addon: o.addon, Generation: o.claimed.Generation})
 }
 
-// judge sets o.Next from a preview of the source. It returns a stoppedError if the candidate takes over.
-func (o *execution) judge(ctx workflow.Context, preview workflow.Future, safe bool) error {
-	s := &o.state
-	p, err := resultOf[*wire.AddonPreview](ctx, preview)
-	o.previewDue = false
-	o.Next = nil
-
+// judge sets o.Next from the result of a preview of the source, and decides with that candidate.
+func (o *execution) judge(ctx workflow.Context, f situation, p *wire.AddonPreview, err error) verdict {
 	// An edit that renders the same content, such as a new title, is served by this operation.
 	if err == nil && subjectOfPlan(p) == o.info.Subject {
 		o.generation = o.claimed.Generation
 		o.inputs = o.claimed.Inputs
-
-		return nil
+	} else {
+		f.next = o.state.candidateOf(f, p, err)
 	}
 
-	o.Next = s.candidateOf(o.claimed, p, err, safe)
-	if !o.Next.takesOver {
-		return nil
-	}
+	v := decideSync(f, workflow.Now(ctx))
+	o.previewDue = false
+	o.Next = f.next
+	o.gaveWay = v.action == actGiveWay
 
-	return o.supersededBy(s.jobOf(o.claimed, p))
-}
-
-func (o *execution) showCandidate(ctx workflow.Context) error {
-	switch next := o.Next; {
-	case o.state.Sync != nil:
-		return o.publishProgress(ctx, o.state.Stored.Health)
-	case next != nil && next.Offer != nil: // only the tests are left, and they run in any phase
-		return o.publishWait(ctx, job{Plan: next.Offer, stop: next.stop})
-	}
-
-	return nil
+	return v
 }

@@ -58,8 +58,8 @@ type run struct {
 	addon wire.AddonRef
 	state State
 	inbox inbox
-	// version is the plan version of this run and its operations.
-	version int
+	// upgradePoints counts the calls of upgrade that found an old plan version.
+	upgradePoints int
 	// dirty means that a signal has arrived since the Addon was claimed (read). reclaimLater means that the add-on
 	// must be reconciled again once the current work has finished.
 	dirty, reclaimLater bool
@@ -83,7 +83,7 @@ type run struct {
 	healthChanged bool
 	// claimed is the last claim.
 	claimed wire.AddonClaim
-	// retained names the objects that an uninstall did not delete.
+	// retained names the objects that an uninstall did not delete, for plan versions without storesRetained.
 	retained string
 
 	// child is set in the Addon's workflow while an operation holds the state. reportedPlan is the plan that the
@@ -100,12 +100,14 @@ func newRun(ctx workflow.Context, in Input) *run {
 	loop.RequireVersion(in.Version, Version)
 
 	r := &run{
-		addon: in.Addon, version: in.Version, inbox: newInbox(ctx), syncRequests: in.Asks, drifted: in.Drifted,
+		addon: in.Addon, inbox: newInbox(ctx), syncRequests: in.Asks, drifted: in.Drifted,
 		dirty: in.State == nil || in.Dirty, neverClaimed: in.State == nil,
 	}
 	if in.State != nil {
 		r.state = *in.State
 	}
+
+	r.state.Version = in.Version
 
 	return r
 }
@@ -116,7 +118,7 @@ func (r *run) reconcile(ctx workflow.Context) (done bool, err error) {
 		return false, err
 	}
 
-	r.version = loop.Upgrade(ctx, r.version, Version)
+	r.upgrade(ctx)
 
 	if err := r.claim(ctx); err != nil {
 		return false, err

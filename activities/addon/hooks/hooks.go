@@ -21,6 +21,8 @@ type Runner struct {
 	Mask func(string) string
 	// Stuck, if set, receives the reason why a hook's pods are not running.
 	Stuck func(why string)
+	// Polled, if set, is called at each check of a hook's pods. cause is why they are not running, or "".
+	Polled func(cause string)
 	// Addon is the name of the owning add-on.
 	Addon string
 	// Event holds all hooks of the event. The objects of the others are not deleted while one of them is running.

@@ -3,6 +3,7 @@ package hooks
 import (
 	"context"
 	"regexp"
+	"strings"
 	"sync"
 	"time"
 
@@ -50,10 +51,16 @@ func (r *Runner) watchPods(ctx context.Context, o *unstructured.Unstructured) (s
 func (r *Runner) reportStuck(ctx context.Context, o *unstructured.Unstructured) {
 	reported := map[string]bool{"": true}
 	_ = wait.PollUntilContextCancel(ctx, pollInterval, false, func(ctx context.Context) (bool, error) {
-		if why := r.stuck(ctx, o); !reported[why] {
+		why := r.stuck(ctx, o)
+		if !reported[why] {
 			reported[why] = true
 			r.Stuck(r.Mask("hook " + manifest.IDOf(o).String() + " has not finished yet" + why))
 		}
+
+		if r.Polled != nil && ctx.Err() == nil {
+			r.Polled(r.Mask(strings.TrimPrefix(why, "; ")))
+		}
+
 		return false, nil
 	})
 }

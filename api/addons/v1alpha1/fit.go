@@ -102,6 +102,8 @@ func (p *SyncProgress) fit() int {
 	}
 
 	p.Changes = truncate(p.Changes, messageBytes)
+	p.Retained = truncate(p.Retained, messageBytes)
+
 	for _, text := range []*string{&p.Revision, &p.DefinedBy, &p.Failure, &p.Next} {
 		*text = truncate(*text, reasonBytes)
 	}

@@ -289,6 +289,21 @@ type SyncProgress struct {
 	// +kubebuilder:validation:MaxLength=128
 	// +optional
 	NextHash string `json:"nextHash,omitempty"`
+
+	// healthTimeoutSeconds is the remediation.timeout from which healthyBy was computed.
+	// +optional
+	HealthTimeoutSeconds int64 `json:"healthTimeoutSeconds,omitempty"`
+	// unchecked is true if the sync has replaced an upgrade that had written, and had not passed its health check.
+	// +optional
+	Unchecked bool `json:"unchecked,omitempty"`
+	// stopCause is WriteBlocked or Reverted if the sync was stopped for that reason, until the next attempt begins.
+	// +kubebuilder:validation:MaxLength=32
+	// +optional
+	StopCause string `json:"stopCause,omitempty"`
+	// retained names the objects that an uninstall did not delete.
+	// +kubebuilder:validation:MaxLength=1024
+	// +optional
+	Retained string `json:"retained,omitempty"`
 }
 
 // Resolved identifies the exact version of a source.

@@ -1,0 +1,51 @@
+package addon
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"go.temporal.io/sdk/testsuite"
+
+	"example.com/fairlead/temporal/wire"
+)
+
+func TestStatusFollowsTheSourceDuringTheTests(t *testing.T) {
+	const anything = "mock.Anything"
+
+	o, state := beforeUpgrade(t)
+	o.inline = true
+	o.claim.Test = true
+	o.claim.Testable = "demo-v2"
+
+	var phases []string
+
+	o.runOnce(t, state, func(env *testsuite.TestWorkflowEnvironment) {
+		wake(env)
+		env.OnActivity(tested, anything, anything).After(time.Hour).Return(wire.AddonTested{}, nil).Once()
+
+		revert := func(o *fake) { o.content = "v2" }
+		for i, how := range []func(*fake){editThatWaits, revert, editWithTypo, revert} {
+			edited := time.Duration(i+1) * 10 * time.Second
+
+			env.RegisterDelayedCallback(func() {
+				o.edited(how)
+				env.SignalWorkflow(wire.SignalChanged, nil)
+			}, edited)
+			env.RegisterDelayedCallback(func() {
+				st := o.claim.Stored
+				phases = append(phases, strings.TrimSpace(st.Phase+" "+st.Tests.Result+" "+st.PlanHash))
+			}, edited+5*time.Second)
+		}
+	})
+
+	want := []string{"OutOfSync Pending plan-v3-over-v2-0", "Synced Pending", "Error Pending", "Synced Pending"}
+	if !slices.Equal(phases, want) {
+		t.Errorf("statuses = %q, want %q", phases, want)
+	}
+
+	if st := o.claim.Stored; st.Phase != wire.AddonSynced || st.Tests.Result != wire.TestsPassed || st.ObservedGeneration != o.claim.Generation {
+		t.Errorf("status = %+v, want the last generation Synced and tested", st)
+	}
+}
