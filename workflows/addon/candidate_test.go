@@ -386,6 +386,34 @@ var candidateScenarios = map[string]func(p *player){
 		p.awaitPhase(wire.AddonSynced)
 		p.expectSuccessor(2)
 	},
+	"idle-edit-during-the-health-wait": func(p *player) {
+		running := p.blockOnce(verified)
+		p.claim.RollbackAfter = time.Hour
+		p.claim.LastHealthy = 1
+		p.start()
+		p.awaitPhase(wire.AddonSynced)
+		p.change(func(o *fake) {
+			o.content = "v2"
+			crashes(o)
+		})
+		<-running
+
+		p.change(editWithoutWrites)
+		p.awaitPhase(wire.AddonOutOfSync)
+		p.expectSuccessor(2)
+	},
+	"hook-cannot-start-at-first": func(p *player) {
+		p.hooks = jobs[1:2]
+		p.hook = func(in wire.AddonHookInput) wire.AddonHookResult {
+			if in.Continues {
+				return wire.AddonHookResult{}
+			}
+
+			return wire.AddonHookResult{Stuck: new("no image")}
+		}
+		p.start()
+		p.awaitPhase(wire.AddonSynced)
+	},
 	"fix-replaces-a-stalled-hook": func(p *player) {
 		p.startSlowHook()
 		p.change(func(o *fake) {

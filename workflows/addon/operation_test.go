@@ -38,6 +38,7 @@ var wantOperations = map[string]string{
 	"suspended-during-a-hook":             "sync Canceled",
 	"change-without-a-plan":               "sync Completed, sync Failed, sync Completed",
 	"fix-approved-during-the-health-wait": "sync Completed, sync Canceled, sync Completed",
+	"idle-edit-during-the-health-wait":    "sync Completed, sync Canceled, sync Failed, rollback Completed",
 	"fix-replaces-a-stalled-hook":         "sync Canceled, sync Completed",
 	"overtaken-before-its-tests":          "sync Canceled, sync Completed",
 	"worker-without-operations":           "",
