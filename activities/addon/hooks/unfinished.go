@@ -57,16 +57,38 @@ func (r *Runner) isStalled(ctx context.Context, live *unstructured.Unstructured)
 	case len(all) == 0:
 		return r.creationFailure(ctx, live) != ""
 	default:
-		return !slices.ContainsFunc(all, func(pod corev1.Pod) bool {
-			return isWorking(pod) || isCreating(pod) || pod.Status.Phase == corev1.PodSucceeded
-		})
+		return !slices.ContainsFunc(all, mayFinish)
 	}
 }
 
-func isCreating(pod corev1.Pod) bool {
-	creating := slices.ContainsFunc(pod.Status.ContainerStatuses, func(c corev1.ContainerStatus) bool {
-		return c.State.Waiting != nil && c.State.Waiting.Reason == "ContainerCreating"
-	})
+// mayFinish reports whether a pod works, has succeeded, or is within its creationGrace.
+func mayFinish(pod corev1.Pod) bool {
+	if since, creating := creatingSince(pod); creating {
+		return time.Since(since) < creationGrace
+	}
 
-	return creating && time.Since(pod.CreationTimestamp.Time) < creationGrace
+	return isWorking(pod) || pod.Status.Phase == corev1.PodSucceeded
+}
+
+// creatingSince reports whether a pod is creating its next container, and since when. Each init container gets a
+// grace of its own, because the one before it may have worked for long.
+func creatingSince(pod corev1.Pod) (since time.Time, creating bool) {
+	since = pod.CreationTimestamp.Time
+
+	for _, c := range pod.Status.InitContainerStatuses {
+		ended := c.State.Terminated
+		if ended == nil || ended.ExitCode != 0 {
+			return since, isCreating(c) || waitsWith(c, "PodInitializing")
+		}
+
+		since = slices.MaxFunc([]time.Time{since, ended.FinishedAt.Time}, time.Time.Compare)
+	}
+
+	return since, slices.ContainsFunc(pod.Status.ContainerStatuses, isCreating)
+}
+
+func isCreating(c corev1.ContainerStatus) bool { return waitsWith(c, "ContainerCreating") }
+
+func waitsWith(c corev1.ContainerStatus, reason string) bool {
+	return c.State.Waiting != nil && c.State.Waiting.Reason == reason
 }

@@ -29,12 +29,16 @@ func first(all []corev1.Pod, explain func(*corev1.Pod) string) string {
 }
 
 func waitingReason(pod *corev1.Pod) string {
-	for _, c := range containers(pod) {
+	for i, c := range containers(pod) {
 		if message := crashed(c); message != "" && !c.Ready {
 			return message
 		}
+
+		// For the first init container, the kubelet reports PodInitializing in place of ContainerCreating.
+		followsInit := i > 0 || len(pod.Status.InitContainerStatuses) == 0
+
 		switch w := c.State.Waiting; {
-		case w == nil, w.Reason == "PodInitializing": // skip: not waiting, or waiting only for an init container
+		case w == nil, w.Reason == "PodInitializing" && followsInit: // skip: not waiting, or waiting only for an init container
 		case c.LastTerminationState.Terminated != nil: // omit w.Message, which only gives the back-off delay
 			return fmt.Sprintf("container %s waits: %s", c.Name, w.Reason)
 		default:

@@ -50,6 +50,13 @@ func TestWaitingAndFailureMessages(t *testing.T) {
 			statuses: []string{`{initContainerStatuses: [{name: first, state: {terminated: {exitCode: 1}}}], containerStatuses: [{name: main, state: {waiting: {reason: PodInitializing}}}]}`},
 			waiting:  "container first exited with code 1", failures: "container first exited with code 1",
 		},
+		"an init container that is not created": {
+			statuses: []string{`{initContainerStatuses: [{name: first, state: {waiting: {reason: PodInitializing}}}], containerStatuses: [{name: main, state: {waiting: {reason: PodInitializing}}}]}`},
+			waiting:  "container first waits: PodInitializing",
+		},
+		"one between two init containers": {
+			statuses: []string{`{initContainerStatuses: [{name: first, state: {terminated: {exitCode: 0}}}, {name: second, state: {waiting: {reason: PodInitializing}}}]}`},
+		},
 		"one that was evicted": {statuses: []string{`{phase: Failed, reason: Evicted, message: the node was low on memory}`}, failures: "the node was low on memory"},
 	} {
 		t.Run(name, func(t *testing.T) {
