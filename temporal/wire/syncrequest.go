@@ -1,12 +1,15 @@
 package wire
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/json"
 	"maps"
 	"regexp"
 	"slices"
 	"strings"
+	"unicode"
+	"unicode/utf8"
 
 	"go.temporal.io/sdk/converter"
 )
@@ -14,19 +17,20 @@ import (
 // planHashLength is the length of a plan's hash, which is SHA-256 in base32hex.
 const planHashLength = 52
 
+// shortHashLength is the length of a hash as `fairlead addon history` prints it.
+const shortHashLength = 12
+
 // NoPlan is the plan of a sync request that approves nothing. The request only retries a failed add-on, or its tests.
 const NoPlan = "none"
 
 var (
-	// wordPattern matches the words of JSON text. It also matches escapes, so that none becomes part of a word.
-	wordPattern = regexp.MustCompile(`\\u....|\\.|[0-9a-z]+`)
+	// knownKeyPattern matches every key that has a meaning.
+	knownKeyPattern = regexp.MustCompile(`(?i)^(who|addon|plan([-_ ]?(hash|id))?|hash|approved?|dry[-_ ]?run)$`)
 	// planKeyPattern matches the unknown keys that are meant to name a plan.
 	planKeyPattern = regexp.MustCompile(`(?i)^(plan[-_ ]?(hash|id)|hash)$`)
 	// These match the keys with which a request can object to the sync.
 	approveKeyPattern = regexp.MustCompile(`(?i)^approved?$`)
 	dryRunKeyPattern  = regexp.MustCompile(`(?i)^dry[-_ ]?run$`)
-	// shortHashPattern matches a hash as `fairlead addon history` prints it.
-	shortHashPattern = regexp.MustCompile(`^[0-9a-v]{12}$`)
 )
 
 // SyncPayload is the payload of SignalSync or UpdateSync as it was sent. People type it, so it may be anything.
@@ -34,33 +38,33 @@ type SyncPayload = converter.RawValue
 
 // ParseSync reads a sync request. If it has no key "plan", a plan's hash anywhere else names the plan, because
 // ignoring a mistaken key would approve a plan that the sender has not read.
+//
+// A workflow calls it without yielding, for payloads of up to 2 MiB, so its time must stay linear and small.
 func ParseSync(payload SyncPayload) SyncInput {
-	data := payload.Payload().GetData()
-
 	req, ok := DecodeSync(payload)
-	words := wordPattern.FindAllString(strings.ToLower(string(data)), -1)
-	hashes := slices.DeleteFunc(words, func(word string) bool { return len(word) != planHashLength })
+	hashes := hashesIn(payload.Payload().GetData())
 
-	var unknown []string
+	fields := fieldsOf(payload)
+	unknown := make([]string, 0, len(fields))
 
-	keys, fields := fieldsOf(payload)
-	for _, key := range keys {
-		if slices.Contains([]string{"plan", "who", "addon"}, strings.ToLower(key)) {
+	//workflowcheck:ignore no result depends on the order of the keys or hashes
+	for key, raw := range fields {
+		isKnown := isKnownKey(key)
+		if isKnown && slices.Contains([]string{"plan", "who", "addon"}, strings.ToLower(key)) {
 			continue
 		}
 
-		if !approveKeyPattern.MatchString(key) && !dryRunKeyPattern.MatchString(key) {
+		if !isKnown || planKeyPattern.MatchString(key) {
 			unknown = append(unknown, key)
 		}
 
 		// A truncated hash must match no plan, instead of any plan.
-		var value string
-		if json.Unmarshal(fields[key], &value) == nil && value != "" && (planKeyPattern.MatchString(key) || isShortHash(value)) {
+		if value := stringOf(raw); value != "" && (isShortHash(value) || (isKnown && planKeyPattern.MatchString(key))) {
 			hashes = append(hashes, strings.ToLower(strings.TrimSpace(value)))
 		}
 	}
 
-	req.Unknown = Summary(NameList(unknown, len(unknown)))
+	req.Unknown = Summary(NameList(firstNames(unknown), len(unknown)))
 
 	switch hashes = slices.Compact(hashes); {
 	case req.Plan != "":
@@ -72,7 +76,7 @@ func ParseSync(payload SyncPayload) SyncInput {
 		req.Refusal = `its input is not of the form {"plan": "HASH", "who": "NAME"}`
 	}
 
-	req.Refusal = cmp.Or(req.Refusal, SyncObjection(payload, req.Plan))
+	req.Refusal = cmp.Or(req.Refusal, objectionOf(fields, req.Plan))
 
 	return req
 }
@@ -80,7 +84,13 @@ func ParseSync(payload SyncPayload) SyncInput {
 // SyncObjection returns why a well-formed request is not an approval, or "". plan is the plan that ParseSync has found
 // in it. An unclear value counts as an objection, because a sync cannot be taken back.
 func SyncObjection(payload SyncPayload, plan string) string {
-	keys, fields := fieldsOf(payload)
+	return objectionOf(fieldsOf(payload), plan)
+}
+
+func objectionOf(fields map[string]json.RawMessage, plan string) string {
+	//workflowcheck:ignore the keys are sorted
+	keys := slices.DeleteFunc(slices.Collect(maps.Keys(fields)), func(key string) bool { return !isKnownKey(key) })
+	slices.Sort(keys)
 
 	for _, key := range keys {
 		value := strings.ToLower(strings.Trim(string(fields[key]), `" `))
@@ -111,15 +121,118 @@ func DecodeSync(payload SyncPayload) (req SyncInput, ok bool) {
 	return SyncInput{Plan: known.Plan, Who: known.Who}, err == nil
 }
 
-// fieldsOf returns the sorted keys of a JSON object, and their values.
-func fieldsOf(payload SyncPayload) (keys []string, fields map[string]json.RawMessage) {
-	_ = json.Unmarshal(payload.Payload().GetData(), &fields) // other payloads have no keys
+// hashesIn returns the words of JSON text that are as long as a plan's hash, in lower case. An escape is not part of a word.
+func hashesIn(data []byte) (hashes []string) {
+	text := strings.Map(toLowerASCII, string(data)) + "\n"
+	start := 0
 
-	//workflowcheck:ignore the keys are sorted
-	return slices.Sorted(maps.Keys(fields)), fields
+	for i := 0; i < len(text); i++ {
+		c := text[i]
+		if ('0' <= c && c <= '9') || ('a' <= c && c <= 'z') {
+			continue
+		}
+
+		if i-start == planHashLength {
+			hashes = append(hashes, text[start:i])
+		}
+
+		// No escape includes a newline, and the text ends with one.
+		switch {
+		case c != '\\':
+		case text[i+1] == 'u' && !strings.Contains(text[i:min(i+len(`\u0000`), len(text))], "\n"):
+			i += len("u0000")
+		default:
+			i++
+		}
+
+		start = i + 1
+	}
+
+	return hashes
+}
+
+// toLowerASCII is unicode.ToLower, but returns "?" for a result outside ASCII, so that each character takes one byte.
+func toLowerASCII(r rune) rune {
+	const dottedI, kelvin = '\u0130', '\u212a' // they become i and k
+
+	if r < utf8.RuneSelf || r == dottedI || r == kelvin {
+		return unicode.ToLower(r)
+	}
+
+	return '?'
+}
+
+// isKnownKey checks the first letter before the pattern, because a request can have 250,000 keys.
+func isKnownKey(key string) bool {
+	return key != "" && strings.Contains("adhpwADHPW", key[:1]) && knownKeyPattern.MatchString(key)
+}
+
+// fieldsOf returns the members of a JSON object, as json.Unmarshal does, but several times as fast. Other payloads have none.
+func fieldsOf(payload SyncPayload) map[string]json.RawMessage {
+	data := payload.Payload().GetData()
+
+	body, isObject := bytes.CutPrefix(bytes.TrimSpace(data), []byte("{"))
+	if !isObject || !json.Valid(data) {
+		return nil
+	}
+
+	members := map[string]json.RawMessage{}
+
+	var depth, start, colon int
+
+	for i := 0; i < len(body); i++ {
+		switch c := body[i]; {
+		case c == '"':
+			for i++; body[i] != '"'; i++ {
+				if body[i] == '\\' {
+					i++
+				}
+			}
+		case c == '{', c == '[':
+			depth++
+		case depth > 0 && (c == '}' || c == ']'):
+			depth--
+		case depth > 0:
+		case c == ':':
+			colon = i
+		case colon > 0 && (c == ',' || c == '}'): // an empty object has no colon
+			members[stringOf(bytes.TrimSpace(body[start:colon]))] = bytes.TrimSpace(body[colon+1 : i])
+			start = i + 1
+		}
+	}
+
+	return members
+}
+
+// stringOf returns the string that a valid JSON value holds, or "".
+func stringOf(value json.RawMessage) (text string) {
+	if value[0] != '"' {
+		return ""
+	}
+
+	if !bytes.Contains(value, []byte(`\`)) && utf8.Valid(value) {
+		return string(value[1 : len(value)-1])
+	}
+
+	_ = json.Unmarshal(value, &text) // cannot fail: it is a valid string
+
+	return text
+}
+
+// firstNames returns the start of the sorted names, as far as NameList shows it. It is faster than sorting them all.
+func firstNames(names []string) (first []string) {
+	for _, name := range names {
+		if i, _ := slices.BinarySearch(first, name); i < maxNames {
+			first = slices.Insert(first[:min(len(first), maxNames-1)], i, name)
+		}
+	}
+
+	return first
 }
 
 // isShortHash tells a shortened hash from a word, which has no digit, and from a commit ID, which has no letter after f.
 func isShortHash(value string) bool {
-	return shortHashPattern.MatchString(value) && strings.ContainsAny(value, "0123456789") && strings.Trim(value, "0123456789abcdef") != ""
+	isBase32 := len(value) == shortHashLength && strings.Trim(value, "0123456789abcdefghijklmnopqrstuv") == ""
+
+	return isBase32 && strings.ContainsAny(value, "0123456789") && strings.Trim(value, "0123456789abcdef") != ""
 }
