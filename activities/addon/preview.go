@@ -145,7 +145,9 @@ func previewOf(observed *look.Look) wire.AddonPreview {
 		Lifecycle:  observed.Lifecycle, Health: healthOf(observed.Health), ReleaseRevision: toInt32(observed.Render.Release.Revision),
 	}
 	for _, s := range observed.Hooks {
-		out.Hooks = append(out.Hooks, wireHook(s.Event, s.Hook))
+		hook := wireHook(s.Event, s.Hook)
+		hook.Done = s.Done
+		out.Hooks = append(out.Hooks, hook)
 	}
 	if observed.ToDo() {
 		out.PlanHash = observed.Plan.Hash

@@ -54,6 +54,9 @@ type Render struct {
 	// Tests is the encoded set of the test hooks, for when the source has changed before they run. It is nil unless
 	// spec.test was set.
 	Tests []byte
+	// SucceededHooks is set if the render fixes an unfinished install that has begun to write. It has the pre-install hooks
+	// that succeeded before the fix, and maps the hash of each manifest to the object's ID.
+	SucceededHooks map[string]string
 }
 
 // Release is the Helm release that a chart was rendered as.
@@ -123,6 +126,8 @@ type storedRender struct {
 	Rules     int             `json:"rules,omitempty"`
 	Corrects  string          `json:"corrects,omitempty"`
 	Tests     json.RawMessage `json:"tests,omitempty"`
+
+	SucceededHooks map[string]string `json:"succeededHooks,omitempty"`
 }
 
 // PutRender stores a render and returns its digest.
@@ -148,7 +153,7 @@ func (r Render) stored() (storedRender, error) {
 	return storedRender{
 		Revision: r.Revision, Version: r.Version, Digest: r.Digest, Content: r.Content, Input: r.Input, Answers: r.Answers, Set: set,
 		Release: r.Release, Own: r.Own, Warnings: r.Warnings, Unpatched: r.Unpatched, Followed: r.Followed, Uncertain: r.Uncertain,
-		Rules: r.Rules, Corrects: r.Corrects, Tests: r.Tests,
+		Rules: r.Rules, Corrects: r.Corrects, Tests: r.Tests, SucceededHooks: r.SucceededHooks,
 	}, err
 }
 
@@ -166,6 +171,7 @@ func (s Store) Render(ctx context.Context, addon string, d setstore.Digest) (Ren
 		Revision: stored.Revision, Version: stored.Version, Digest: stored.Digest, Content: stored.Content,
 		Input: stored.Input, Answers: stored.Answers, Set: set, Release: stored.Release, Own: stored.Own, Warnings: stored.Warnings,
 		Unpatched: stored.Unpatched, Followed: stored.Followed, Uncertain: stored.Uncertain, Rules: stored.Rules, Corrects: stored.Corrects, Tests: stored.Tests,
+		SucceededHooks: stored.SucceededHooks,
 	}, nil
 }
 

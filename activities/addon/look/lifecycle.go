@@ -34,6 +34,8 @@ type Step struct {
 	manifest.Hook
 
 	Event manifest.Event
+	// Done is true if the sync skips the step, because it succeeded in the unfinished install that the sync fixes.
+	Done bool
 }
 
 // lifecycle returns the lifecycle for a sync of the given content hash. If the status records an unfinished sync

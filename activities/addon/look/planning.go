@@ -167,6 +167,13 @@ func (p *planning) planAs(ctx context.Context, lifecycle string) (err error) {
 	if out.Hooks, err = steps(a, p.rendered.Set, lifecycle); err != nil {
 		return err
 	}
+
+	if lifecycle == Install {
+		if err := p.skipSucceededHooks(ctx); err != nil {
+			return err
+		}
+	}
+
 	r := p.Request(a, p.rendered.Render, p.before.inventory, p.rendered.Secrets)
 
 	// Publishing the plan of a new source clears status.rollback, which must not change the hash that the user then approves.
@@ -183,6 +190,9 @@ func (p *planning) planAs(ctx context.Context, lifecycle string) (err error) {
 	for _, h := range r.Set.Hooks {
 		r.Set.Skipped = append(r.Set.Skipped, h.ID())
 	}
+
+	r.Set.Hooks = slices.DeleteFunc(r.Set.Hooks, out.skips)
+
 	switch lifecycle {
 	case Rollback:
 		r.Rollback = true

@@ -57,6 +57,8 @@ func (r *rendering) firstRender(ctx context.Context, known []kept.Render, record
 // Helm release, installing and upgrading.
 func (r *rendering) nextRelease(ctx context.Context, known []kept.Render, record helmRecord) (kept.Render, error) {
 	status := &r.addon.Status
+	pinned, fixes := r.installToFix(known)
+
 	switch {
 	case record.sameInputs: // adoption reproduces Helm's last revision, including its random values
 		base := kept.Render{Release: r.release(record.revision, record.revision > 1), Set: record.set}
@@ -69,6 +71,8 @@ func (r *rendering) nextRelease(ctx context.Context, known []kept.Render, record
 		next := r.release(record.revision+1, true)
 		next.Adopts = record.revision
 		return r.upgrade(ctx, next)
+	case fixes:
+		return r.fixInstall(ctx, pinned)
 	case !status.Adopted || slices.ContainsFunc(known, r.appliedUnderOtherName):
 		return r.install(ctx)
 	case status.AppliedHash == r.contentHash():

@@ -1,0 +1,73 @@
+package look
+
+import (
+	"context"
+	"maps"
+	"slices"
+
+	"example.com/fairlead/activities/addon/hooks"
+	"example.com/fairlead/activities/addon/internal/install"
+	"example.com/fairlead/activities/addon/manifest"
+)
+
+// skipSucceededHooks sets Step.Done in an install that fixes an unfinished one.
+func (p *planning) skipSucceededHooks(ctx context.Context) error {
+	p.recordSucceededHooks()
+
+	laterRuns := false
+
+	for i, step := range slices.Backward(p.out.Hooks) {
+		if step.Event != manifest.PreInstall {
+			continue
+		}
+
+		done := p.rendered.SucceededHooks[install.Key(step.Hook, p.Store.Hash)] != ""
+
+		// Any other hook than a Job or Pod is applied again if its object is needed and gone. So is a leftover, for the
+		// cleanup to delete it.
+		if done && !hooks.Works(step.Hook) && step.GetName() != "" {
+			live, err := p.Metadata(ctx, step.ID())
+			if err != nil {
+				return err
+			}
+
+			done = live.UID != ""
+			if isDeletedAfterSuccess(step.Hook) {
+				done = live.UID == "" && !laterRuns
+			}
+		}
+
+		p.out.Hooks[i].Done = done
+		laterRuns = laterRuns || !done
+	}
+
+	return nil
+}
+
+// recordSucceededHooks sets the SucceededHooks of a render that is about to be installed. A stored value counts only
+// while its own sync is unfinished, so a later install of that render runs every hook.
+func (p *planning) recordSucceededHooks() {
+	sync := p.addon.Status.Sync
+	pinned, unfinished := install.Unfinished(sync, p.before.renders)
+
+	succeeded := pinned.SucceededHooks
+	if unfinished && pinned.Content != p.rendered.Content {
+		succeeded = install.Succeeded(sync, pinned, p.Store.Hash)
+	}
+
+	if !maps.Equal(succeeded, p.rendered.SucceededHooks) {
+		p.rendered.SucceededHooks = succeeded
+		p.rendered.Known = -1
+		p.out.Render = p.rendered.Render
+	}
+}
+
+// isDeletedAfterSuccess reports whether the cleanup deletes a hook's object. It never deletes a CRD.
+func isDeletedAfterSuccess(h manifest.Hook) bool {
+	return slices.Contains(h.DeletePolicies, manifest.HookSucceeded) && !manifest.IsDefinition(h.ID().GroupKind)
+}
+
+// skips reports whether the sync runs h for none of its events.
+func (l *Look) skips(h manifest.Hook) bool {
+	return !slices.ContainsFunc(l.Hooks, func(s Step) bool { return !s.Done && s.Unstructured == h.Unstructured })
+}
