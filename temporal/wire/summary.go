@@ -8,9 +8,6 @@ import (
 // maxSummary is the length, in bytes, that the Temporal UI shows of a summary.
 const maxSummary = 200
 
-// maxNames is how many names NameList shows.
-const maxNames = 5
-
 // Summary collapses whitespace and truncates text, so that it fits on one line of the Temporal UI.
 func Summary(text string) string {
 	if text = strings.Join(strings.Fields(text), " "); len(text) <= maxSummary {
@@ -22,7 +19,7 @@ func Summary(text string) string {
 // NameList joins at most five names, as in "a, b, c, d, e and 7 more". total is the full number of names, which
 // may exceed len(names).
 func NameList(names []string, total int) string {
-	names = names[:min(len(names), maxNames)]
+	names = names[:min(len(names), 5)]
 	if more := total - len(names); more > 0 {
 		return fmt.Sprintf("%s and %d more", strings.Join(names, ", "), more)
 	}

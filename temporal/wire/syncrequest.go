@@ -1,7 +1,6 @@
 package wire
 
 import (
-	"bytes"
 	"cmp"
 	"encoding/json"
 	"maps"
@@ -64,7 +63,8 @@ func ParseSync(payload SyncPayload) SyncInput {
 		}
 	}
 
-	req.Unknown = Summary(NameList(firstNames(unknown), len(unknown)))
+	slices.Sort(unknown)
+	req.Unknown = Summary(NameList(unknown, len(unknown)))
 
 	switch hashes = slices.Compact(hashes); {
 	case req.Plan != "":
@@ -167,67 +167,21 @@ func isKnownKey(key string) bool {
 	return key != "" && strings.Contains("adhpwADHPW", key[:1]) && knownKeyPattern.MatchString(key)
 }
 
-// fieldsOf returns the members of a JSON object, as json.Unmarshal does, but several times as fast. Other payloads have none.
-func fieldsOf(payload SyncPayload) map[string]json.RawMessage {
-	data := payload.Payload().GetData()
+// fieldsOf returns the members of a JSON object.
+func fieldsOf(payload SyncPayload) (fields map[string]json.RawMessage) {
+	_ = json.Unmarshal(payload.Payload().GetData(), &fields) // other payloads have none
 
-	body, isObject := bytes.CutPrefix(bytes.TrimSpace(data), []byte("{"))
-	if !isObject || !json.Valid(data) {
-		return nil
-	}
-
-	members := map[string]json.RawMessage{}
-
-	var depth, start, colon int
-
-	for i := 0; i < len(body); i++ {
-		switch c := body[i]; {
-		case c == '"':
-			for i++; body[i] != '"'; i++ {
-				if body[i] == '\\' {
-					i++
-				}
-			}
-		case c == '{', c == '[':
-			depth++
-		case depth > 0 && (c == '}' || c == ']'):
-			depth--
-		case depth > 0:
-		case c == ':':
-			colon = i
-		case colon > 0 && (c == ',' || c == '}'): // an empty object has no colon
-			members[stringOf(bytes.TrimSpace(body[start:colon]))] = bytes.TrimSpace(body[colon+1 : i])
-			start = i + 1
-		}
-	}
-
-	return members
+	return fields
 }
 
-// stringOf returns the string that a valid JSON value holds, or "".
+// stringOf returns the string that a JSON value holds, or "".
 func stringOf(value json.RawMessage) (text string) {
-	if value[0] != '"' {
-		return ""
+	// A key can name a plan only with a string, and decoding any other value would only build an error.
+	if len(value) > len(`""`) && value[0] == '"' {
+		_ = json.Unmarshal(value, &text) // cannot fail: the whole payload is valid
 	}
-
-	if !bytes.Contains(value, []byte(`\`)) && utf8.Valid(value) {
-		return string(value[1 : len(value)-1])
-	}
-
-	_ = json.Unmarshal(value, &text) // cannot fail: it is a valid string
 
 	return text
-}
-
-// firstNames returns the start of the sorted names, as far as NameList shows it. It is faster than sorting them all.
-func firstNames(names []string) (first []string) {
-	for _, name := range names {
-		if i, _ := slices.BinarySearch(first, name); i < maxNames {
-			first = slices.Insert(first[:min(len(first), maxNames-1)], i, name)
-		}
-	}
-
-	return first
 }
 
 // isShortHash tells a shortened hash from a word, which has no digit, and from a commit ID, which has no letter after f.

@@ -22,6 +22,14 @@ func (r *run) receiveSyncRequest(c workflow.ReceiveChannel) {
 	var payload wire.SyncPayload
 
 	c.ReceiveAsync(&payload)
+
+	// The queue already has the refusal of a burst. Parsing the rest of it could exceed the workflow task's deadline.
+	if len(r.syncRequests) > maxPendingRequests {
+		r.dirty = true
+
+		return
+	}
+
 	r.queueSyncRequest(wire.ParseSync(payload))
 }
 
@@ -39,10 +47,9 @@ func (r *run) queueSyncRequest(req wire.SyncInput) {
 		refusal = "too many requests arrived at once; send it again"
 	}
 
-	switch {
-	case refusal == "":
+	if refusal == "" {
 		r.syncRequests = append(r.syncRequests, r.pinned(req))
-	case len(r.syncRequests) <= maxPendingRequests:
+	} else {
 		// A worker of 0.7.0 ignores Refusal, and would take an empty Plan for the pending one.
 		r.syncRequests = append(r.syncRequests, wire.SyncInput{Plan: wire.NoPlan, Unknown: req.Unknown, Refusal: refusal})
 	}
