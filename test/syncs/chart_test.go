@@ -6,7 +6,7 @@ import (
 	"archive/tar"
 	"bytes"
 	"compress/gzip"
-	_ "embed"
+	"embed"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
@@ -23,6 +23,9 @@ const lastVersion = 4
 //go:embed testdata/app.yaml
 var template []byte
 
+//go:embed testdata/crd.yaml
+var crds embed.FS
+
 // serveCharts returns the URL of a repository that has every version of the chart.
 func serveCharts(t *testing.T) string {
 	index := &fstest.MapFile{Data: []byte("apiVersion: v1\nentries:\n  app:\n")}
@@ -31,7 +34,7 @@ func serveCharts(t *testing.T) string {
 	for version := 1; version <= lastVersion; version++ {
 		var packed bytes.Buffer
 
-		metadata := fmt.Sprintf("apiVersion: v2, name: app, version: %d.0.0", version)
+		metadata := chartMetadata(version)
 		zipped := gzip.NewWriter(&packed)
 		archive := tar.NewWriter(zipped)
 		must(t, archive.AddFS(fstest.MapFS{"app/Chart.yaml": {Data: []byte("{" + metadata + "}")}, "app/templates/app.yaml": {Data: template}}))
@@ -49,10 +52,14 @@ func serveCharts(t *testing.T) string {
 	return server.URL
 }
 
-// revision is a version as the status names it.
+func chartMetadata(version int) string {
+	return fmt.Sprintf("apiVersion: v2, name: app, version: %d.0.0", version)
+}
+
+// revision is a version from the chart repository, as the status names it.
 func revision(version int) string { return fmt.Sprintf("app-%d.0.0", version) }
 
-// objectsOf lists the objects of a version, apart from its Secret and hooks.
+// objectsOf lists the objects of a version, apart from its Secret, Database and hooks.
 func objectsOf(version int) []string {
 	return []string{fmt.Sprint("config-", version), fmt.Sprint("option-", version%2), "web", "route"}
 }

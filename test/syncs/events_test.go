@@ -41,18 +41,21 @@ func (r *run) reach(at stage, version int) bool {
 	return len(events) > 0
 }
 
-// awaitReaction prolongs a stage, so that Fairlead reacts to the events within it. After an edit or an uninstall,
-// it first waits up to the limit for the status to show that change.
-func (r *run) awaitReaction(limit time.Duration) {
-	planned := func() bool {
-		if r.uninstalled {
-			return r.addon.Status.Phase == addons.PhaseUninstalling
-		}
-
-		return summaryOf(r.addon).Pending == revision(r.defined) || r.addon.Status.Revision == revision(r.defined)
+// awaitReaction prolongs the stage of a hook, so that Fairlead reacts to the events within it.
+func (r *run) awaitReaction() {
+	// An uninstall with a pre-delete hook waits for this one.
+	if r.uninstalled {
+		r.awaitBriefReaction(3 * reactionTime)
+		return
 	}
 
-	if r.hasTypo || r.waitUpTo(limit, planned) {
+	r.awaitSourceShown()
+	r.pause(reactionTime)
+}
+
+// awaitBriefReaction is awaitReaction for a stage that must end even if the status does not show the change in time.
+func (r *run) awaitBriefReaction(limit time.Duration) {
+	if r.waitUpTo(limit, r.showsSource) {
 		r.pause(reactionTime)
 	}
 }
@@ -65,6 +68,21 @@ func (r *run) act(do action, version int) {
 		r.define(1)
 	case typo:
 		r.defineTypo()
+	case idleEdit:
+		r.editIdly()
+	case withdraw:
+		r.withdrawEdit()
+	case skipHooks:
+		r.skipsHooks = true
+		r.sourceGeneration = r.patch(fields{"spec": fields{"skipHooks": true}}).Generation
+	case raiseTimeout:
+		r.inBackground(r.raiseHealthTimeout)
+	case lowerTimeout:
+		r.inBackground(r.lowerHealthTimeout)
+	case raiseHookTimeout:
+		r.raiseHookTimeout()
+	case lowerHookTimeout:
+		r.lowerHookTimeout()
 	case annotate:
 		r.annotate("example.com/ticket", time.Now().String())
 	case retitle:
@@ -96,19 +114,34 @@ func (r *run) act(do action, version int) {
 // suspend resumes before or after the end of the stage, depending on slowPods.
 func (r *run) suspend() {
 	r.patch(fields{"spec": fields{"suspend": true}})
-	r.acting++
 
-	r.spawn(func() {
-		if !r.await(func() bool { return r.addon.Status.Phase == addons.PhaseSuspended || r.uninstalled || r.resumed() }) {
-			r.report("not-suspended", "%s", describe(r.addon))
-		}
+	r.inBackground(func() {
+		r.awaitSuspended()
 
 		if r.slowPods {
 			r.pause(reactionTime)
 		}
 
-		r.logf("USER resumes")
-		r.patch(fields{"spec": fields{"suspend": false}})
+		r.resume()
+	})
+}
+
+func (r *run) awaitSuspended() {
+	if !r.await(func() bool { return r.addon.Status.Phase == addons.PhaseSuspended || r.uninstalled || r.resumed() }) {
+		r.report("not-suspended", "%s", describe(r.addon))
+	}
+}
+
+func (r *run) resume() {
+	r.logf("USER resumes")
+	r.patch(fields{"spec": fields{"suspend": false}})
+}
+
+// inBackground lets the user act without prolonging the stage. The run does not end before f returns.
+func (r *run) inBackground(f func()) {
+	r.acting++
+	r.spawn(func() {
+		f()
 		r.acting--
 	})
 }

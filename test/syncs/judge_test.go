@@ -20,6 +20,10 @@ func (f findings) add(kind, format string, args ...any) { f[kind] = fmt.Sprintf(
 func (r *run) judge() findings {
 	found := findings{}
 
+	if !r.showsSource() {
+		found.add("status-stale", "the status does not follow the source: %s", describe(r.addon))
+	}
+
 	switch {
 	case r.uninstalled:
 		if len(r.objects) > 0 {
@@ -51,7 +55,7 @@ func (r *run) judgeRunning(found findings) {
 	}
 
 	shown := summaryOf(r.addon).Running
-	applied := slices.ContainsFunc(r.deployed, func(v int) bool { return revision(v) == shown })
+	applied := slices.Contains(r.deployed, r.versions[shown])
 
 	if shown != "" && !applied {
 		found.add("record-running", "status.summary.running is %s, but only %v were deployed", shown, r.deployed)
@@ -62,7 +66,7 @@ func (r *run) judgeRunning(found findings) {
 		return
 	}
 
-	hasPostHook := !r.noHooks && (version > 1 || r.install)
+	hasPostHook := r.runsHooks() && (version > 1 || r.install)
 	if hasPostHook && !r.ranHook(version, postInstall, postUpgrade) {
 		found.add("half-applied", "v%d is deployed, but its post hook never ran", version)
 	}

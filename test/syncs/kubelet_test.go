@@ -8,6 +8,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 )
@@ -48,6 +49,11 @@ func (r *run) observePod(pod *corev1.Pod, deleted bool) {
 		return
 	}
 
+	if stage(pod.Labels["hook"]) == chartTest {
+		r.spawn(func() { r.runTest(pod) })
+		return
+	}
+
 	h := hookPod{hook{stage(pod.Labels["hook"]), versionOf(pod)}, pod}
 	r.logf("hook %s starts", h)
 	r.checkHookStart(h.hook)
@@ -85,6 +91,11 @@ func (r *run) runApplication(pod *corev1.Pod) {
 		r.pause(slowPodStart)
 	}
 
+	// The health wait lasts until the status has followed the source.
+	if r.slowPods && version == 2 && !r.slowOperator() {
+		r.waitUpTo(longTimeout, func() bool { return !r.prolongsHealthWait() })
+	}
+
 	if r.setPodStatus(pod, corev1.PodRunning, corev1.ContainerState{Running: &corev1.ContainerStateRunning{}}) {
 		r.logf("pod v%d is ready", version)
 		r.served[version] = true
@@ -99,7 +110,7 @@ func (r *run) runHook(h hookPod) {
 	}
 
 	if r.reach(h.stage, h.version) {
-		r.awaitReaction(3 * reactionTime)
+		r.awaitReaction()
 	} else {
 		r.pause(hookDuration)
 	}
@@ -119,6 +130,38 @@ func (r *run) runHook(h hookPod) {
 		r.logf("hook %s succeeds", h)
 		r.setPodStatus(h.pod, corev1.PodSucceeded, corev1.ContainerState{Terminated: &corev1.ContainerStateTerminated{}})
 	}
+}
+
+// runTest is simpler than runHook, because other work need not wait for a test.
+func (r *run) runTest(pod *corev1.Pod) {
+	version := versionOf(pod)
+	r.logf("the test of v%d starts", version)
+	r.setPodStatus(pod, corev1.PodRunning, corev1.ContainerState{Running: &corev1.ContainerStateRunning{}})
+
+	if version > 1 && r.reach(chartTest, version) {
+		r.awaitReaction()
+	}
+
+	r.logf("the test of v%d ends", version)
+	r.setPodStatus(pod, corev1.PodSucceeded, corev1.ContainerState{Terminated: &corev1.ContainerStateTerminated{}})
+}
+
+// runOperator reports that a Database is ready at its current generation.
+func (r *run) runOperator(database *unstructured.Unstructured) {
+	r.waitUpTo(longTimeout, func() bool { return !r.awaitsOperator(versionOf(database)) })
+
+	// A slow reconcile must not overwrite that of a later generation.
+	if database.GetGeneration() <= r.reconciled {
+		return
+	}
+
+	r.reconciled = database.GetGeneration()
+	r.logf("the operator has observed v%d", versionOf(database))
+	r.setStatus(database.DeepCopy(), fields{"observedGeneration": r.reconciled, "conditions": []fields{{"type": "Ready", "status": "True"}}})
+}
+
+func (r *run) awaitsOperator(version int) bool {
+	return r.slowOperator() && version == 2 && !r.operatorDone
 }
 
 func (r *run) setPodStatus(pod *corev1.Pod, phase corev1.PodPhase, state corev1.ContainerState) bool {

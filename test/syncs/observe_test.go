@@ -13,6 +13,7 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	networkingv1 "k8s.io/api/networking/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
@@ -37,6 +38,8 @@ func (r *run) observe(o client.Object, deleted bool) {
 		if deleted && strings.HasPrefix(o.Name, "config") && !r.uninstalled {
 			r.checkUnused(o)
 		}
+	case *unstructured.Unstructured:
+		r.spawn(func() { r.runOperator(o) })
 	case *networkingv1.Ingress:
 		r.observeWrite(o, deleted)
 
@@ -62,12 +65,14 @@ func (r *run) observeAddon(a *addons.Addon) {
 		r.healthyBy = status.Sync.HealthyBy.Time
 	}
 
+	r.observeHealthCheck(before.Status, status)
+
 	synced := status.Phase == addons.PhaseSynced && status.ObservedGeneration == a.Generation
-	if synced && status.Revision != "app-"+a.Spec.Source.Helm.Version {
+	if synced && !r.tracksBranch && status.Revision != "app-"+a.Spec.Source.Helm.Version {
 		r.report("synced-too-early", "the generation of %s is Synced at %s", a.Spec.Source.Helm.Version, status.Revision)
 	}
 
-	mayFail := r.crashes || r.hookFails || len(r.refused) > 0
+	mayFail := r.missesDeadline() || r.hookFails || len(r.refused) > 0
 	if status.Rollback != nil && !mayFail {
 		r.report("needless-rollback", "%s", status.Rollback.Reason)
 	}
@@ -85,17 +90,29 @@ func (r *run) reachWaits() {
 		healthWait: waitsForHealth(r.addon),
 		crashLoop:  waitsForHealth(r.addon) && r.crashed,
 		retryWait:  r.addon.Status.NextTry != nil,
+		undecided:  r.addon.Status.NextTry != nil && strings.Contains(r.addon.Status.Message, "may still succeed"),
 	}
 
 	for _, e := range r.due {
 		if reached[e.at] {
-			r.acting++
-			r.spawn(func() {
-				r.reach(e.at, r.defined)
-				r.acting--
-			})
+			r.inBackground(func() { r.reachWait(e.at) })
 		}
 	}
+}
+
+func (r *run) reachWait(at stage) {
+	r.inHealthWait++
+	defer func() { r.inHealthWait-- }()
+
+	if r.reach(at, r.defined) && at == healthWait && !r.uninstalled {
+		r.awaitSourceShown()
+	}
+}
+
+// prolongsHealthWait reports whether the health wait of version 2 has events that are due, or not yet in the status.
+func (r *run) prolongsHealthWait() bool {
+	due := slices.ContainsFunc(r.due, func(e event) bool { return e.at == healthWait })
+	return r.inHealthWait > 0 || (due && r.defined == 2)
 }
 
 func (r *run) observePassword(password string) {
@@ -144,12 +161,12 @@ func (r *run) observeDeployment(d *appsv1.Deployment) {
 		return
 	}
 
-	if !r.noHooks && len(r.deployed) > 0 && !r.ranHook(version, preInstall, preUpgrade, preRollback) {
+	if r.runsHooks() && len(r.deployed) > 0 && !r.ranHook(version, preInstall, preUpgrade, preRollback) {
 		r.report("pre-hook-skipped", "v%d was deployed before a pre hook of it had finished", version)
 	}
 
 	for h := range r.working {
-		if r.writtenBefore(h.pod, d) {
+		if r.writtenBefore(h.pod, d) && !r.skipsHooks {
 			r.report("write-during-hook", "v%d was deployed while %s worked", version, h)
 		}
 	}
@@ -165,7 +182,11 @@ func (r *run) checkHookStart(h hook) {
 		r.report("hook-overlap", "%s started while %s worked", h, other)
 	}
 
-	if r.mayNotRepeat[h] && !r.refused[h.version] {
+	switch {
+	case !r.mayNotRepeat[h], r.refused[h.version]:
+	case r.spareRuns[h] > 0:
+		r.spareRuns[h]--
+	default:
 		r.report("hook-twice", "%s ran again", h)
 	}
 

@@ -31,7 +31,9 @@ func (r *run) judgeRecords(found findings) {
 	status := r.addon.Status
 
 	jobs := slices.DeleteFunc(slices.Clone(status.HookRuns), func(h addons.HookRun) bool { return h.Kind != "Job" })
-	if len(jobs) < len(r.finished) && len(status.HookRuns) < maxHookRuns {
+
+	// A hook that skipHooks has left behind belongs to no sync.
+	if len(jobs) < len(r.finished) && len(status.HookRuns) < maxHookRuns && !r.skipsHooks {
 		found.add("record-hook-missing", "%v finished, but status.hookRuns has %d Jobs", r.finished, len(jobs))
 	}
 
@@ -46,17 +48,25 @@ func (r *run) judgeRecords(found findings) {
 			found.add("record-missing", "v%d was deployed, but has no history entry", version)
 		}
 
-		for _, e := range entries {
-			deniesWrites := strings.HasPrefix(e.Message, "only hooks ran") || strings.HasPrefix(e.Message, "no changes")
-			if version > 1 && deniesWrites {
-				found.add("record-wrong", "v%d changed the Deployment, but its history entry says %q", version, e.Message)
-			}
+		denials := slices.DeleteFunc(slices.Clone(entries), func(e addons.HistoryEntry) bool { return !deniesWrites(e) })
+		if version == 1 || len(denials) == 0 {
+			continue
+		}
+
+		// These edits start a further sync of the version, which rightly writes nothing.
+		syncsAgain := r.idleEdits > 0 || r.skipsHooks
+		if !syncsAgain || len(denials) == len(entries) {
+			found.add("record-wrong", "v%d changed the Deployment, but its history entry says %q", version, denials[0].Message)
 		}
 	}
 }
 
+func deniesWrites(e addons.HistoryEntry) bool {
+	return strings.HasPrefix(e.Message, "only hooks ran") || strings.HasPrefix(e.Message, "no changes")
+}
+
 func (r *run) historyOf(version int) []addons.HistoryEntry {
-	return slices.DeleteFunc(slices.Clone(r.addon.Status.History), func(e addons.HistoryEntry) bool { return e.Revision != revision(version) })
+	return slices.DeleteFunc(slices.Clone(r.addon.Status.History), func(e addons.HistoryEntry) bool { return r.versions[e.Revision] != version })
 }
 
 // checkRows polls, because Temporal's list cannot be watched.

@@ -18,6 +18,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/testutil/gittest"
 )
 
 // run is one scenario in progress. Its methods require mu, and release it only while they wait.
@@ -38,19 +39,26 @@ type run struct {
 	findings findings
 
 	// What the user has done.
-	due          []event
-	acting       int // the number of stages whose events are happening
-	defined      int
-	definedAt    time.Time
-	newest       int
-	hasTypo      bool
-	generation   int64
-	approved     map[int]bool
-	approvedPlan string
-	uninstalled  bool
-	interrupted  string // the ID of the last operation that was canceled or terminated
-	retries      int    // how many more retry delays the user will skip
-	neighbour    *run
+	due              []event
+	acting           int // the number of stages whose events are happening
+	defined          int
+	definedAt        time.Time
+	newest           int
+	hasTypo          bool
+	idleEdits        int
+	skipsHooks       bool
+	repository       *gittest.Repo
+	latest           string         // the revision of the last edit
+	versions         map[string]int // by revision
+	sourceGeneration int64          // of the last edit that changes the render
+	promisedTimeout  time.Duration  // how long a health wait must last at least
+	generation       int64
+	approved         map[int]bool
+	approvedPlan     string
+	uninstalled      bool
+	interrupted      string // the ID of the last operation that was canceled or terminated
+	retries          int    // how many more retry delays the user will skip
+	neighbour        *run
 
 	// What the webhook and the kubelet have done.
 	refusing     int
@@ -60,7 +68,12 @@ type run struct {
 	crashed      bool
 	working      map[hookPod]bool
 	mayNotRepeat map[hook]bool
+	spareRuns    map[hook]int // how often a hook may repeat nevertheless
 	finished     []hook
+	writtenAt    map[int]time.Time // when the last write of each version was first admitted
+	operatorDone bool
+	reconciled   int64 // the generation of the Database
+	inHealthWait int   // the number of events in the health wait that the status has yet to show
 
 	// What the watches have shown.
 	addon      *addons.Addon
@@ -71,6 +84,8 @@ type run struct {
 	rolledOut  map[int]time.Time
 	healthyBy  time.Time
 	password   string
+	owesCheck  bool // an upgrade has written, and no success or rollback is recorded yet
+	lastWait   *addons.SyncProgress
 }
 
 // play runs a scenario as a subtest. Several goroutines may call it at once.
@@ -102,7 +117,13 @@ func (s *stack) newRun(t *testing.T, sc scenario) *run {
 		due: slices.Clone(sc.events), approved: map[int]bool{}, refused: map[int]bool{},
 		pods: map[types.UID]bool{}, served: map[int]bool{}, working: map[hookPod]bool{}, mayNotRepeat: map[hook]bool{},
 		addon: &addons.Addon{}, objects: map[string]int{}, rolledOut: map[int]time.Time{},
+		versions: map[string]int{}, spareRuns: map[hook]int{}, writtenAt: map[int]time.Time{}, promisedTimeout: sc.healthTimeout(),
 	}
+
+	if sc.tracksBranch {
+		r.repository = gittest.New(t, nil)
+	}
+
 	r.ctx, r.stop = context.WithCancel(context.Background())
 	r.logf("%+v", sc)
 	s.anyActive.Store(new(time.Now()))

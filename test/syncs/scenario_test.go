@@ -22,6 +22,8 @@ const (
 	healthWait  stage = "health"
 	crashLoop   stage = "crash-loop" // the health wait, once the new pod has crashed
 	retryWait   stage = "error"
+	undecided   stage = "undecided" // the timeout has passed without evidence for a rollback
+	chartTest   stage = "test"
 	preRollback stage = "pre-rollback"
 	preDelete   stage = "pre-delete"
 )
@@ -43,6 +45,14 @@ const (
 	killWorker      action = "kill-worker"
 	refuseWrites    action = "refuse-writes"
 	breakNeighbour  action = "break-neighbour"
+
+	idleEdit         action = "idle-edit" // changes no object and no hook
+	withdraw         action = "withdraw"  // an edit, and its revert
+	skipHooks        action = "skip-hooks"
+	raiseTimeout     action = "raise-timeout"
+	lowerTimeout     action = "lower-timeout"
+	raiseHookTimeout action = "raise-hook-timeout"
+	lowerHookTimeout action = "lower-hook-timeout"
 )
 
 // event is an action that happens when a sync first reaches a stage.
@@ -60,22 +70,25 @@ type scenario struct {
 	team       string
 	unconfined bool
 
-	manual     bool
-	rollback   bool
-	noPrune    bool
-	valuesFrom bool
+	manual       bool
+	rollback     bool
+	noPrune      bool
+	valuesFrom   bool
+	test         bool
+	tracksBranch bool // the chart and its values are in git, and each edit is a push
 
 	noHooks        bool
 	versionedHooks bool // the names of the Jobs contain the version
 	deleteHooks    bool // a Job is deleted when it succeeds
 	secretHook     bool // a pre-install hook generates the password, which the chart otherwise looks up
 
-	install       bool // the events meet the install, and only an edit upgrades
-	crashes       bool // the pods of version 2 crash
-	hookFails     bool // the pre-upgrade hook of version 2 fails
-	slowPods      bool
-	farDeadline   bool // even a crashing upgrade has an hour to become healthy
-	approvesEarly bool // the user approves a plan that is offered during the health wait
+	install        bool // the events meet the install, and only an edit upgrades
+	crashes        bool // the pods of version 2 crash
+	hookFails      bool // the pre-upgrade hook of version 2 fails
+	slowPods       bool
+	farDeadline    bool // even a crashing upgrade has an hour to become healthy
+	approvesEarly  bool // the user approves a plan that is offered during the health wait
+	editsSuspended bool // the user suspends the add-on to edit a timeout
 
 	// script replaces the plain upgrade.
 	script func(*run)
@@ -93,11 +106,23 @@ func draw(seed int) scenario {
 		manual: chance(35), rollback: chance(60), noPrune: chance(20),
 		versionedHooks: chance(25), deleteHooks: chance(50), secretHook: chance(25),
 		install: chance(12), slowPods: chance(50), approvesEarly: chance(30),
+		tracksBranch: chance(25), editsSuspended: chance(40),
 	}
-	s.crashes = chance(35) && !s.install
+	s.crashes = chance(40) && !s.install
+	s.noHooks = chance(30) && !s.install
+	s.test = chance(30) && !s.install && !s.crashes
+
+	if timeouts := s.timeoutEdits(); len(timeouts) > 0 && chance(30) {
+		s.events = append(s.events, timeouts[random.IntN(len(timeouts))])
+	}
+
+	// A hook that has timed out gives way, so another event could rightly overlap or kill it.
+	if s.has(raiseHookTimeout) || s.has(lowerHookTimeout) {
+		return s
+	}
 
 	stages := s.stages()
-	for range 1 + random.IntN(2) {
+	for range 1 + random.IntN(2) - len(s.events) {
 		at := stages[random.IntN(len(stages))]
 		actions := s.actions(at)
 		s.events = append(s.events, event{at, actions[random.IntN(len(actions))]})
@@ -106,18 +131,46 @@ func draw(seed int) scenario {
 	return s
 }
 
+// timeoutEdits lists the edits of a timeout that decide how the sync ends.
+func (s scenario) timeoutEdits() (edits []event) {
+	switch {
+	case s.install:
+		return nil
+	case s.rollback && s.crashes:
+		return []event{{healthWait, raiseTimeout}, {healthWait, raiseTimeout}, {healthWait, lowerTimeout}, {lastWrite, raiseTimeout}, {lastWrite, lowerTimeout}}
+	case s.rollback:
+		edits = []event{{undecided, raiseTimeout}, {undecided, raiseTimeout}}
+	case !s.noHooks:
+		edits = []event{{preUpgrade, lowerHookTimeout}, {postUpgrade, lowerHookTimeout}}
+	}
+
+	if !s.noHooks {
+		edits = append(edits, event{preUpgrade, raiseHookTimeout}, event{postUpgrade, raiseHookTimeout})
+	}
+
+	return edits
+}
+
 // stages lists the stages that the undisturbed sync reaches. A repeated entry is drawn more often.
 func (s scenario) stages() []stage {
 	if s.install {
 		return []stage{preInstall, postInstall}
 	}
 
-	stages := []stage{preUpgrade, firstWrite, lastWrite, postUpgrade}
+	stages := []stage{firstWrite, lastWrite}
+	if !s.noHooks {
+		stages = append(stages, preUpgrade, postUpgrade)
+	}
+
+	if s.test {
+		stages = append(stages, chartTest, chartTest)
+	}
+
 	if s.rollback {
 		stages = append(stages, healthWait, healthWait)
 	}
 
-	if s.rollback && s.crashes {
+	if s.rollback && s.crashes && !s.noHooks {
 		stages = append(stages, preRollback)
 	}
 
@@ -125,9 +178,20 @@ func (s scenario) stages() []stage {
 }
 
 func (s scenario) actions(at stage) []action {
-	actions := []action{edit, edit, edit, typo, annotate, retitle, suspend, signalSync, cancelSync, terminateSync, terminateParent, uninstall, killWorker}
+	switch {
+	case at == chartTest && s.manual:
+		return []action{edit, typo, idleEdit, withdraw, withdraw}
+	case at == chartTest:
+		return []action{edit, typo, idleEdit, revert}
+	}
+
+	actions := []action{edit, edit, edit, idleEdit, idleEdit, idleEdit, typo, annotate, retitle, suspend, signalSync, cancelSync, terminateSync, terminateParent, uninstall, killWorker}
 	if !s.install {
 		actions = append(actions, revert)
+	}
+
+	if !s.noHooks {
+		actions = append(actions, skipHooks, skipHooks)
 	}
 
 	writesFollow := at != postInstall && at != postUpgrade && at != healthWait
@@ -147,6 +211,10 @@ func (s scenario) hooks() (hooks []stage) {
 		hooks = append(hooks, preUpgrade, postUpgrade, preRollback, preDelete)
 	}
 
+	if s.test {
+		hooks = append(hooks, chartTest)
+	}
+
 	if s.install {
 		hooks = append(hooks, preInstall, postInstall)
 	}
@@ -156,11 +224,22 @@ func (s scenario) hooks() (hooks []stage) {
 
 // healthTimeout is short only if the scenario waits for it to pass.
 func (s scenario) healthTimeout() time.Duration {
-	if s.crashes && !s.farDeadline {
-		return 12 * time.Second
+	// The end of the wait reads the source too, and would hide a sweep that misses the fix.
+	onlyPushesFix := s.tracksBranch && !s.manual && slices.Equal(s.events, []event{{healthWait, edit}})
+
+	startsLong := s.farDeadline || s.has(lowerTimeout) || onlyPushesFix
+	if s.missesDeadline() && !startsLong {
+		return shortHealthTimeout
 	}
 
-	return time.Hour
+	return longTimeout
+}
+
+func (s scenario) missesDeadline() bool { return s.crashes || s.slowOperator() }
+
+// slowOperator reports whether the chart has a Database, whose operator ignores version 2 beyond the deadline.
+func (s scenario) slowOperator() bool {
+	return slices.ContainsFunc(s.events, func(e event) bool { return e.at == undecided })
 }
 
 func (s scenario) crashing(version int) bool { return s.crashes && version == 2 }

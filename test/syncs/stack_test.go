@@ -21,6 +21,7 @@ import (
 	networkingv1 "k8s.io/api/networking/v1"
 	rbacv1 "k8s.io/api/rbac/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/client-go/rest"
 	toolscache "k8s.io/client-go/tools/cache"
@@ -34,7 +35,9 @@ import (
 	"example.com/fairlead/deploy/local/localtest"
 	"example.com/fairlead/deploy/local/ports"
 	"example.com/fairlead/deploy/local/temporal"
+	"example.com/fairlead/internal/testutil/eventually"
 	"example.com/fairlead/internal/testutil/testcluster"
+	"example.com/fairlead/temporal/wire"
 )
 
 // watched is the label of the Addons and of the chart's objects.
@@ -73,6 +76,7 @@ func startStack(t *testing.T) *stack {
 	plane, err := testcluster.Start(t.Context(), group, dir, localtest.Dir(t))
 	must(t, err)
 	must(t, controlplane.Apply(t.Context(), plane.Config, deploy.Files, "rbac/*.yaml"))
+	must(t, controlplane.Apply(t.Context(), plane.Config, crds, "testdata/crd.yaml"))
 	must(t, plane.StartControllers("deployment-controller", "replicaset-controller", "job-controller", "garbage-collector-controller"))
 
 	free, err := ports.Reserve(1)
@@ -87,7 +91,7 @@ func startStack(t *testing.T) *stack {
 		return child.Spec{Name: args[0], Command: slices.Concat([]string{localtest.Fairlead(t)}, args, flags), Grace: time.Second, KeepsNothing: true}
 	}
 
-	// A sweep would hide a workflow that misses a change.
+	// A sweep would hide a workflow that misses a change, so only a push triggers one.
 	_, err = group.Start(component("starter", "--addon-sweep-interval=24h"))
 	must(t, err)
 
@@ -106,6 +110,11 @@ func startStack(t *testing.T) *stack {
 	s.watch(t, config)
 	s.serveWebhook(t)
 
+	eventually.Until(t, "the starter creates the sweep's Schedule", func() bool {
+		_, err := s.temporal.ScheduleClient().GetHandle(t.Context(), wire.SweepAddonsID).Describe(t.Context())
+		return err == nil
+	})
+
 	return s
 }
 
@@ -114,7 +123,9 @@ func (s *stack) watch(t *testing.T, config *rest.Config) {
 	informers, err := cache.New(config, cache.Options{Scheme: s.kube.Scheme(), DefaultLabelSelector: watched.AsSelector()})
 	must(t, err)
 
-	for _, kind := range []client.Object{&addons.Addon{}, &corev1.Pod{}, &corev1.ConfigMap{}, &corev1.Secret{}, &appsv1.Deployment{}, &networkingv1.Ingress{}} {
+	database := &unstructured.Unstructured{Object: fields{"apiVersion": "example.com/v1", "kind": "Database"}}
+
+	for _, kind := range []client.Object{&addons.Addon{}, &corev1.Pod{}, &corev1.ConfigMap{}, &corev1.Secret{}, &appsv1.Deployment{}, &networkingv1.Ingress{}, database} {
 		informer, err := informers.GetInformer(t.Context(), kind)
 		must(t, err)
 		_, err = informer.AddEventHandler(toolscache.ResourceEventHandlerFuncs{

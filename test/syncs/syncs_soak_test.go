@@ -17,8 +17,8 @@ func TestSoakDisturbedSyncs(t *testing.T) {
 	count := setting(t, "SYNC_RUNS", testsize.Pick(30, 200))
 	t.Logf("SYNC_SEED=%d SYNC_RUNS=%d", first, count)
 
-	// A kill delays every running activity until its heartbeat times out. Those delays overlap if the kills come first.
-	var killing, others []scenario
+	// The sweeps that find pushes would hide a missed change of any other add-on, so those seeds run afterwards.
+	var edited, pushed []scenario
 
 	for i := range count {
 		sc := draw(first + i)
@@ -28,6 +28,23 @@ func TestSoakDisturbedSyncs(t *testing.T) {
 			sc.events = nil
 		}
 
+		if sc.tracksBranch {
+			pushed = append(pushed, sc)
+		} else {
+			edited = append(edited, sc)
+		}
+	}
+
+	s := startStack(t)
+	s.playAll(t, edited)
+	s.playAll(t, pushed)
+}
+
+func (s *stack) playAll(t *testing.T, scenarios []scenario) {
+	// A kill delays every running activity until its heartbeat times out. Those delays overlap if the kills come first.
+	var killing, others []scenario
+
+	for _, sc := range scenarios {
 		if sc.has(killWorker) {
 			killing = append(killing, sc)
 		} else {
@@ -38,7 +55,6 @@ func TestSoakDisturbedSyncs(t *testing.T) {
 	var runs errgroup.Group
 
 	runs.SetLimit(setting(t, "SYNC_PARALLEL", 30))
-	s := startStack(t)
 
 	for _, sc := range slices.Concat(killing, others) {
 		runs.Go(func() error {

@@ -21,6 +21,7 @@ var cases = []scenario{
 	{name: "fix-in-valuesfrom-waits", valuesFrom: true, rollback: true, crashes: true, farDeadline: true, noHooks: true, events: []event{{crashLoop, edit}}},
 	{name: "hooks-overlap-pre", versionedHooks: true, events: []event{{preUpgrade, edit}}},
 	{name: "hooks-overlap-post", events: []event{{postUpgrade, edit}}},
+	{name: "idle-edit-cancels-rollback", manual: true, rollback: true, crashes: true, noHooks: true, noPrune: true, events: []event{{healthWait, idleEdit}}},
 	{name: "neighbour-prunes-config-in-use", crashes: true, noHooks: true, script: upgradeBesideTypo},
 	{name: "neighbour-stops-approved-upgrade", manual: true, rollback: true, crashes: true, events: []event{{preUpgrade, breakNeighbour}}, script: upgradeBesideNeighbour},
 	{name: "stopped-hook-has-no-record", manual: true, events: []event{{preUpgrade, revert}, {preUpgrade, terminateSync}}},
@@ -34,14 +35,26 @@ var cases = []scenario{
 	{name: "fix-replaces-failed-hook", hookFails: true, events: []event{{retryWait, edit}}},
 }
 
+// samples add the actions that the cases lack. They are not seeds, whose meaning changes whenever draw does.
+var samples = []scenario{
+	{name: "cancel-and-typo", rollback: true, crashes: true, versionedHooks: true, events: []event{{preUpgrade, cancelSync}, {firstWrite, typo}}},
+	{
+		name: "edit-approved-early", manual: true, approvesEarly: true, rollback: true, slowPods: true,
+		versionedHooks: true, deleteHooks: true, secretHook: true, events: []event{{preUpgrade, edit}},
+	},
+	{
+		name: "uninstall-during-install", install: true, manual: true, rollback: true, slowPods: true,
+		deleteHooks: true, secretHook: true, events: []event{{postInstall, uninstall}},
+	},
+	{name: "suspend-during-writes", manual: true, slowPods: true, deleteHooks: true, secretHook: true, events: []event{{firstWrite, suspend}}},
+	{name: "refuse-and-terminate-install", install: true, events: []event{{preInstall, refuseWrites}, {postInstall, terminateSync}}},
+}
+
 func TestDisturbedSyncs(t *testing.T) {
 	s := startStack(t)
 
 	// A kill delays every running activity until its heartbeat times out, so the others start after it.
-	killing := draw(24)
-	if !killing.has(killWorker) {
-		t.Fatalf("%s has the events %v, want a kill", killing.name, killing.events)
-	}
+	killing := scenario{name: "kill-during-writes", manual: true, slowPods: true, deleteHooks: true, events: []event{{lastWrite, killWorker}}}
 
 	var runs sync.WaitGroup
 
@@ -56,7 +69,7 @@ func TestDisturbedSyncs(t *testing.T) {
 	case <-ended:
 	}
 
-	for _, sc := range slices.Concat(cases, []scenario{draw(1), draw(23), draw(29), draw(35), draw(37)}) {
+	for _, sc := range slices.Concat(cases, samples) {
 		runs.Go(func() { s.play(t, sc) })
 	}
 

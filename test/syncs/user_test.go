@@ -5,7 +5,6 @@ package syncs_test
 import (
 	"cmp"
 	"encoding/json"
-	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -37,7 +36,7 @@ func (r *run) create() {
 	a := r.reference()
 	a.Labels = map[string]string{"watched": "true"}
 	a.Spec = addons.AddonSpec{
-		Namespace: r.name, Source: r.source(), Prune: !r.noPrune, ManualSync: r.manual,
+		Namespace: r.name, Source: r.source(), Prune: !r.noPrune, ManualSync: r.manual, Test: r.test, HookTimeout: int32(longTimeout.Seconds()),
 		Remediation: &addons.Remediation{Rollback: r.rollback, Timeout: r.healthTimeout().String()},
 	}
 
@@ -45,10 +44,16 @@ func (r *run) create() {
 		a.Spec.ServiceAccountRef = &addons.ServiceAccountRef{Namespace: team, Name: "default"}
 	}
 
-	if r.valuesFrom {
+	r.latest = revision(1)
+	r.versions[r.latest] = 1
+
+	switch {
+	case r.tracksBranch:
+		r.push()
+	case r.valuesFrom:
 		a.Spec.ValuesFrom = []addons.ValuesSource{{ConfigMapRef: &addons.ValuesRef{Namespace: r.name, Name: r.name}}}
 		r.check(r.kube.Create(r.ctx, r.valuesConfigMap()))
-	} else {
+	default:
 		a.Spec.Values = r.values()
 	}
 
@@ -56,6 +61,10 @@ func (r *run) create() {
 }
 
 func (r *run) upgrade() {
+	if r.has(raiseHookTimeout) {
+		r.patch(fields{"spec": hookTimeout(shortHookTimeout)})
+	}
+
 	r.define(r.newest + 1)
 	r.converge()
 }
@@ -97,6 +106,8 @@ func (r *run) idle() bool {
 		return r.gone
 	case status.ObservedGeneration < r.generation, len(r.working) > 0:
 		return false
+	case status.Tests != nil && status.Tests.Result == addons.TestsPending:
+		return false
 	case status.Phase == addons.PhaseError:
 		return r.hasTypo
 	}
@@ -119,14 +130,14 @@ func (r *run) mustApprove() bool {
 	// A good version is rightly rolled back if a write was refused, or if a slow machine made it miss the deadline.
 	rolledOut, ok := r.rolledOut[r.defined]
 	inTime := ok && rolledOut.Before(r.healthyBy.Add(-time.Second))
-	late := r.crashes && slices.Contains(r.deployed, r.defined) && !inTime
+	late := r.missesDeadline() && slices.Contains(r.deployed, r.defined) && !inTime
 
 	return r.manual || r.refused[r.defined] || late
 }
 
 func (r *run) mayApproveEarly() bool {
 	summary := summaryOf(r.addon)
-	offered := r.offersPlan() && summary.Pending == revision(r.defined) && !r.hasTypo
+	offered := r.offersPlan() && summary.Pending == r.latest && !r.hasTypo
 
 	return r.manual && r.approvesEarly && offered && waitsForHealth(r.addon) && !r.approved[r.defined]
 }
@@ -164,25 +175,9 @@ func (r *run) defineTypo() {
 	r.writeDefinition(r.newest + 1)
 }
 
-func (r *run) writeDefinition(version int) {
-	r.defined = version
-	r.definedAt = time.Now()
-	r.newest = max(r.newest, version)
-
-	if r.valuesFrom {
-		r.check(r.kube.Update(r.ctx, r.valuesConfigMap()))
-	} else {
-		r.patch(fields{"spec": fields{"source": r.source(), "values": r.values()}})
-	}
-}
-
-func (r *run) source() addons.AddonSource {
-	return addons.AddonSource{Helm: &addons.HelmSource{Repo: r.chartsURL, Chart: "app", Version: fmt.Sprint(r.defined, ".0.0")}}
-}
-
 func (r *run) values() string {
 	return string(r.encode(fields{
-		"version": r.defined, "typo": r.hasTypo, "hooks": r.hooks(),
+		"version": r.defined, "typo": r.hasTypo, "hooks": r.hooks(), "database": r.slowOperator(), "vresion": r.idleEdits,
 		"versionedHooks": r.versionedHooks, "deleteHooks": r.deleteHooks, "secretHook": r.secretHook,
 	}))
 }

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	admissionv1 "k8s.io/api/admission/v1"
 	registrationv1 "k8s.io/api/admissionregistration/v1"
@@ -85,9 +86,16 @@ func (r *run) admit(o *metav1.PartialObjectMetadata) bool {
 		at = lastWrite
 	}
 
+	// A sync that is resumed during the delay may admit a later write first.
+	arrived := time.Now()
+
 	version := versionOf(o)
 	if version > 1 && r.reach(at, version) {
-		r.awaitReaction(reactionTime)
+		r.awaitBriefReaction(reactionTime)
+	}
+
+	if at == lastWrite && r.writtenAt[version].IsZero() {
+		r.writtenAt[version] = arrived
 	}
 
 	if version != r.refusing {

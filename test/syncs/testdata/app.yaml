@@ -48,6 +48,15 @@ spec:
           envFrom:
             - configMapRef: {name: "config-{{ .Values.version }}"}
             - secretRef: {name: login}
+{{- if .Values.database }}
+---
+apiVersion: example.com/v1
+kind: Database
+metadata:
+  name: orders
+  labels: {{ include "labels" . }}
+spec: {version: {{ .Values.version }}}
+{{- end }}
 ---
 # An Ingress is written last.
 apiVersion: networking.k8s.io/v1
