@@ -78,9 +78,8 @@ func (r *run) checkIdleSuccessor(now addons.AddonStatus) {
 
 	last := r.lastWait
 	inherits := last != nil && last.ID != sync.ID && r.versions[last.Revision] == version
-	timeoutEdited := r.has(raiseTimeout) || r.has(lowerTimeout)
 
-	if inherits && !timeoutEdited && !sync.HealthyBy.Equal(last.HealthyBy) {
+	if inherits && !r.timeoutEdited && !sync.HealthyBy.Equal(last.HealthyBy) {
 		r.report("deadline-restarted", "a change without writes or hooks moved the deadline from %s to %s", last.HealthyBy, sync.HealthyBy)
 	}
 }

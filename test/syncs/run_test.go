@@ -46,6 +46,7 @@ type run struct {
 	newest           int
 	hasTypo          bool
 	idleEdits        int
+	timeoutEdited    bool
 	skipsHooks       bool
 	repository       *gittest.Repo
 	latest           string         // the revision of the last edit

@@ -14,9 +14,6 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// typoMessage is the error of the chart's template.
-const typoMessage = "the values have a typo"
-
 // push commits the chart and its values to the branch that the Addon tracks.
 func (r *run) push() {
 	r.latest = r.repository.Push("Edit the app", map[string]string{
@@ -68,10 +65,13 @@ func (r *run) awaitSourceShown() {
 func (r *run) showsSource() bool {
 	status := r.addon.Status
 
+	// The message can also quote the typo of a neighbour.
+	showsTypo := strings.Contains(status.Message, "the values of "+r.name+" have a typo")
+
 	switch {
 	case r.uninstalled:
 		return r.gone || status.Phase == addons.PhaseUninstalling
-	case r.hasTypo != strings.Contains(status.Message, typoMessage):
+	case r.hasTypo != showsTypo:
 		return false
 	case r.hasTypo:
 		return true

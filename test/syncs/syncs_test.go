@@ -21,7 +21,7 @@ var cases = []scenario{
 	{name: "fix-in-valuesfrom-waits", valuesFrom: true, rollback: true, crashes: true, farDeadline: true, noHooks: true, events: []event{{crashLoop, edit}}},
 	{name: "hooks-overlap-pre", versionedHooks: true, events: []event{{preUpgrade, edit}}},
 	{name: "hooks-overlap-post", events: []event{{postUpgrade, edit}}},
-	{name: "idle-edit-cancels-rollback", manual: true, rollback: true, crashes: true, noHooks: true, noPrune: true, events: []event{{healthWait, idleEdit}}},
+	{name: "idle-edit-cancels-rollback", manual: true, rollback: true, crashes: true, farDeadline: true, noHooks: true, noPrune: true, events: []event{{healthWait, idleEdit}}, script: expireAfterEvents},
 	{name: "neighbour-prunes-config-in-use", crashes: true, noHooks: true, script: upgradeBesideTypo},
 	{name: "neighbour-stops-approved-upgrade", manual: true, rollback: true, crashes: true, events: []event{{preUpgrade, breakNeighbour}}, script: upgradeBesideNeighbour},
 	{name: "stopped-hook-has-no-record", manual: true, events: []event{{preUpgrade, revert}, {preUpgrade, terminateSync}}},
@@ -86,6 +86,19 @@ func timeFix(r *run) {
 
 	parent := workflowID(r.addon)
 	r.unlocked(func() { operationtest.Expect(r.t, r.temporal, parent, "sync Completed, sync Canceled, sync Completed") })
+}
+
+// expireAfterEvents shortens the timeout only once the status shows the edit, which therefore cannot come too late.
+func expireAfterEvents(r *run) {
+	r.define(2)
+
+	if r.await(r.mustApprove) {
+		r.approve()
+	}
+
+	r.await(func() bool { return len(r.due) == 0 && r.acting == 0 })
+	r.lowerHealthTimeout()
+	r.converge()
 }
 
 func upgradeBesideNeighbour(r *run) {

@@ -28,6 +28,7 @@ func (r *run) editTimeout(spec fields, pause time.Duration) addons.AddonStatus {
 	}
 
 	r.logf("USER sets %v", spec)
+	r.timeoutEdited = true
 	status := r.patch(fields{"spec": spec}).Status
 
 	if r.editsSuspended {

@@ -1,5 +1,5 @@
 {{- define "labels" }}{watched: "true", version: "{{ .Values.version }}"}{{ end }}
-{{- if .Values.typo }}{{ fail "the values have a typo" }}{{ end }}
+{{- if .Values.typo }}{{ fail (printf "the values of %s have a typo" .Release.Name) }}{{ end }}
 {{- $password := randAlphaNum 16 | b64enc }}
 apiVersion: v1
 kind: Secret
