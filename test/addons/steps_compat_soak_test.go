@@ -4,6 +4,7 @@ package addons_test
 
 import (
 	"fmt"
+	"maps"
 	"sync"
 	"testing"
 	"time"
@@ -26,7 +27,7 @@ const (
 // TestSoakCompatUpgradeAtEachStepOfASync upgrades Fairlead once, while each add-on is at another step of a sync from the
 // value a to b. Each sync must finish without repeating a hook, and the next must run in the current plan version.
 func TestSoakCompatUpgradeAtEachStepOfASync(t *testing.T) {
-	compat.Since(compat.V090).Run(t, checkStepsFrom)
+	compat.Since(compat.V090).ByDefault(compat.V090, compat.V0100).Run(t, checkStepsFrom)
 }
 
 func checkStepsFrom(t *testing.T, release compat.Release) {
@@ -42,6 +43,10 @@ func checkStepsFrom(t *testing.T, release compat.Release) {
 		"failed-hook":   upgradeAfterFailedHook,
 		"refused-write": upgradeAfterRefusedWrite,
 		"suspended":     upgradeWhileSuspended,
+	}
+
+	if release.AtLeast(compat.V0100) {
+		maps.Copy(scenarios, pinScenarios)
 	}
 
 	address, namespace := localtest.Temporal(t)

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -18,10 +19,10 @@ import (
 )
 
 // TestSoakCompatUpgradeOfSitesLinksAndWakeSize is the upgrade test for the data that release c43d644b began to store:
-// site entries that inherit, a list's download link, and the size to which a pool wakes.
+// site entries that inherit, a list's download link, and the size to which a pool wakes. 0.10.0 added plain sites.
 func TestSoakCompatUpgradeOfSitesLinksAndWakeSize(t *testing.T) {
 	t.Parallel()
-	compat.Since(compat.V070).Run(t, upgradeSettingsFrom)
+	compat.Since(compat.V070).ByDefault(compat.V070, compat.V0100).Run(t, upgradeSettingsFrom)
 }
 
 func upgradeSettingsFrom(t *testing.T, release compat.Release) {
@@ -45,6 +46,10 @@ func upgradeSettingsFrom(t *testing.T, release compat.Release) {
 	s.configure("", "sites set * --per-minute 123", true, "")
 	s.runOwnBinary("pool", "import", "linked", vendor.URL+"/c4nary", "--refresh=1h")
 	s.configure("", "pool create burst --provider process --min 0 --max 3 --wake-to 2", true, "")
+
+	if release.AtLeast(compat.V0100) {
+		s.configure("", "sites set 127.0.0.1 --plain", true, "")
+	}
 
 	// The autoscaler's first check writes spec.replicas, which would otherwise count as a change by the upgrade.
 	s.kubectl("wait", "proxypool/burst", "--for=jsonpath={.spec.replicas}=0", "--timeout=1m")
@@ -95,4 +100,23 @@ func upgradeSettingsFrom(t *testing.T, release compat.Release) {
 
 	s.crawl("pool=burst", "curl", "-fsS", s.echo)
 	s.awaitPool("burst", "Ready ready=2 updated=2 draining=0")
+
+	if release.AtLeast(compat.V0100) {
+		s.checkPlainSite()
+	}
+}
+
+// checkPlainSite checks that the gateway passes on a refusal from 127.0.0.1 without repeating the request.
+func (s *stack) checkPlainSite() {
+	var requests atomic.Int32
+
+	site := servePlainOn(s.t, "127.0.0.1", http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		requests.Add(1)
+		w.WriteHeader(http.StatusTooManyRequests)
+	}))
+
+	code := s.crawl("pool=burst", "curl", "-sS", "-w", "%{http_code}", site)
+	if !slices.Equal(code, []string{"429"}) || requests.Load() != 1 {
+		s.t.Errorf("the crawler got %q after %d requests to the plain site, want 429 after 1", code, requests.Load())
+	}
 }
