@@ -55,7 +55,7 @@ func (r *run) awaitReaction() {
 
 // awaitBriefReaction is awaitReaction for a stage that must end even if the status does not show the change in time.
 func (r *run) awaitBriefReaction(limit time.Duration) {
-	if r.waitUpTo(limit, r.showsSource) {
+	if r.waitUpTo(limit, r.hasShownSource) {
 		r.pause(reactionTime)
 	}
 }
@@ -74,6 +74,7 @@ func (r *run) act(do action, version int) {
 		r.withdrawEdit()
 	case skipHooks:
 		r.skipsHooks = true
+		r.sourceShown = false
 		r.sourceGeneration = r.patch(fields{"spec": fields{"skipHooks": true}}).Generation
 	case raiseTimeout:
 		r.inBackground(r.raiseHealthTimeout)
@@ -91,6 +92,7 @@ func (r *run) act(do action, version int) {
 		r.suspend()
 	case uninstall:
 		r.uninstalled = true
+		r.sourceShown = false
 		r.annotate(addons.AnnotationUninstall, "true")
 		r.check(r.kube.Delete(r.ctx, r.reference()))
 	case killWorker:

@@ -65,6 +65,7 @@ func (r *run) observeAddon(a *addons.Addon) {
 		r.healthyBy = status.Sync.HealthyBy.Time
 	}
 
+	r.sourceShown = r.hasShownSource()
 	r.observeHealthCheck(before.Status, status)
 
 	synced := status.Phase == addons.PhaseSynced && status.ObservedGeneration == a.Generation

@@ -49,10 +49,11 @@ type run struct {
 	timeoutEdited    bool
 	skipsHooks       bool
 	repository       *gittest.Repo
-	latest           string         // the revision of the last edit
-	versions         map[string]int // by revision
-	sourceGeneration int64          // of the last edit that changes the render
-	promisedTimeout  time.Duration  // how long a health wait must last at least
+	latest           string            // the revision of the last edit
+	versions         map[string]int    // by revision
+	commits          map[string]string // the values of each commit
+	sourceGeneration int64             // of the last edit that changes the render
+	promisedTimeout  time.Duration     // how long a health wait must last at least
 	generation       int64
 	approved         map[int]bool
 	approvedPlan     string
@@ -77,16 +78,17 @@ type run struct {
 	inHealthWait int   // the number of events in the health wait that the status has yet to show
 
 	// What the watches have shown.
-	addon      *addons.Addon
-	gone       bool
-	objects    map[string]int // the version of each live object
-	deployed   []int
-	deployedAt time.Time
-	rolledOut  map[int]time.Time
-	healthyBy  time.Time
-	password   string
-	owesCheck  bool // an upgrade has written, and no success or rollback is recorded yet
-	lastWait   *addons.SyncProgress
+	addon       *addons.Addon
+	gone        bool
+	objects     map[string]int // the version of each live object
+	deployed    []int
+	deployedAt  time.Time
+	rolledOut   map[int]time.Time
+	healthyBy   time.Time
+	password    string
+	sourceShown bool // since the last edit
+	owesCheck   bool // an upgrade has written, and no success or rollback is recorded yet
+	lastWait    *addons.SyncProgress
 }
 
 // play runs a scenario as a subtest. Several goroutines may call it at once.
@@ -118,7 +120,8 @@ func (s *stack) newRun(t *testing.T, sc scenario) *run {
 		due: slices.Clone(sc.events), approved: map[int]bool{}, refused: map[int]bool{},
 		pods: map[types.UID]bool{}, served: map[int]bool{}, working: map[hookPod]bool{}, mayNotRepeat: map[hook]bool{},
 		addon: &addons.Addon{}, objects: map[string]int{}, rolledOut: map[int]time.Time{},
-		versions: map[string]int{}, spareRuns: map[hook]int{}, writtenAt: map[int]time.Time{}, promisedTimeout: sc.healthTimeout(),
+		versions: map[string]int{}, commits: map[string]string{}, spareRuns: map[hook]int{},
+		writtenAt: map[int]time.Time{}, promisedTimeout: sc.healthTimeout(),
 	}
 
 	if sc.tracksBranch {

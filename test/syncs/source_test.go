@@ -22,6 +22,7 @@ func (r *run) push() {
 		"app/templates/app.yaml": string(template),
 	})
 	r.versions[r.latest] = r.defined
+	r.commits[r.latest] = r.values()
 	r.logf("USER pushes %.12s", r.latest)
 }
 
@@ -56,10 +57,13 @@ func (r *run) allowHooksAgain() {
 
 // awaitSourceShown is for a stage that lasts until the caller returns, so that the status cannot catch up afterwards.
 func (r *run) awaitSourceShown() {
-	if !r.await(r.showsSource) {
+	if !r.await(r.hasShownSource) {
 		r.report("status-stale", "the status does not follow the source within the stage: %s", describe(r.addon))
 	}
 }
+
+// hasShownSource is like showsSource, but remains true during a rollback, whose status names the restored revision.
+func (r *run) hasShownSource() bool { return r.sourceShown || r.showsSource() }
 
 // showsSource reports whether the status is about the user's last change, and no longer about one that it replaced.
 func (r *run) showsSource() bool {
@@ -85,12 +89,22 @@ func (r *run) showsSource() bool {
 		generation = max(generation, sync.NextGeneration)
 	}
 
-	return shown == r.latest && generation >= r.sourceGeneration
+	return r.isLatest(shown) && generation >= r.sourceGeneration
+}
+
+// isLatest reports whether a revision has the last edit. After a revert, an earlier commit has it too.
+func (r *run) isLatest(shown string) bool {
+	if r.tracksBranch {
+		return r.commits[shown] == r.commits[r.latest]
+	}
+
+	return shown == r.latest
 }
 
 func (r *run) writeDefinition(version int) {
 	r.defined = version
 	r.definedAt = time.Now()
+	r.sourceShown = false
 	r.newest = max(r.newest, version)
 
 	switch {

@@ -137,7 +137,7 @@ func (r *run) mustApprove() bool {
 
 func (r *run) mayApproveEarly() bool {
 	summary := summaryOf(r.addon)
-	offered := r.offersPlan() && summary.Pending == r.latest && !r.hasTypo
+	offered := r.offersPlan() && r.isLatest(summary.Pending) && !r.hasTypo
 
 	return r.manual && r.approvesEarly && offered && waitsForHealth(r.addon) && !r.approved[r.defined]
 }
