@@ -176,12 +176,24 @@ func (l *Looker) Planner() plan.Planner {
 // Request builds the plan.Request for an add-on. Planning and applying must both use it, so that the reviewed
 // plan is the one that is applied.
 func (l *Looker) Request(a *addons.Addon, render kept.Render, previous kept.Inventory, secrets [][]byte) plan.Request {
-	return plan.Request{
+	r := plan.Request{
 		Addon: a.Name, Set: render.Set, Previous: previous, Secrets: secrets, Others: l.Neighbours.Of(a), Wants: l.Neighbours.Wants,
 		Adopt: a.Spec.Adopt, ProtectFrom: a.Spec.ProtectFrom, Prune: a.Spec.Prune, Ignore: a.Spec.IgnoreDifferences,
 		ReplaceAllowed: a.Spec.ReplacePolicy == addons.ReplaceOnApproval, After: lastSync(a, a.Status.Rollback != nil), RemoveKubectlFields: a.Spec.RemoveKubectlFields,
 		Chart: render.Release.Revision > 0, Applied: a.Status.Adopted && a.Status.AppliedHash == render.Content,
+		ReplaceOffered: a.Spec.ReplacePolicy == addons.ReplaceOnApproval,
 	}
+
+	if waiting := a.Status.Plan; waiting != nil {
+		r.Published = append(r.Published, waiting.Hash)
+	}
+
+	if sync := a.Status.Sync; sync != nil {
+		r.Published = append(r.Published, sync.PlanHash)
+		r.Resumed = sync.Hash == render.Content
+	}
+
+	return r
 }
 
 // lastSync returns a string that distinguishes the last sync from earlier ones. The string is part of the plan's

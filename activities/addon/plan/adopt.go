@@ -46,11 +46,15 @@ func (s *session) migrate(ctx context.Context, t *target, result *unstructured.U
 	t.migrates = true
 	theirs := fieldsOf(result, Former)
 	kept := fieldsOf(result, func(e metav1.ManagedFieldsEntry) bool { return !Former(e) })
-	without := result.DeepCopy()
+
+	// The update would otherwise make the add-on the owner of what a webhook added to the dry run.
+	own := s.ownResult(t, result)
+	without := own.DeepCopy()
+
 	for _, path := range exclusiveFields(theirs, kept) {
 		removeAt(without.Object, path)
 	}
-	if reflect.DeepEqual(without, result) {
+	if reflect.DeepEqual(without, own) {
 		return result, nil
 	}
 	without.SetManagedFields(slices.DeleteFunc(without.GetManagedFields(), Former))
@@ -99,7 +103,7 @@ func removeAt(node any, path fieldpath.Path) any {
 func isElement(element any, e fieldpath.PathElement) bool {
 	switch {
 	case e.Value != nil:
-		return reflect.DeepEqual(element, (*e.Value).Unstructured())
+		return sameValue(element, (*e.Value).Unstructured())
 	case e.Key == nil:
 		return false
 	}

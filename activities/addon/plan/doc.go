@@ -2,7 +2,7 @@
 // this package, "the set" is the render that is being planned, Request.Set.
 //
 // Start at plan.go, which has the types of a plan. For each object, the planner checks who owns it (owner.go),
-// simulates the write (dryrun.go), and compares the result with the live object (compare.go). prune.go finds the
-// objects that left the render, and hash.go computes the hash that an approval binds. recheck.go compares an object
-// again just before its write.
+// simulates the write (dryrun.go), and compares the result with the live object (compare.go), in the add-on's
+// own fields (ownership.go). prune.go finds the objects that left the render, and hash.go computes the hash that an
+// approval binds. recheck.go compares an object again just before its write.
 package plan

@@ -26,6 +26,8 @@ type forecast struct {
 	planned    map[string]any
 	unverified string
 	immutable  []string
+	// confirmed is set if planned is the result of a dry run on the live object.
+	confirmed bool
 	// after lists the conflicting objects that must be pruned before this object can be applied.
 	after []manifest.ID
 }
@@ -45,6 +47,7 @@ func (s *session) simulate(ctx context.Context, t *target, caveat string) (forec
 	// The planner normally drops the fields of a chart's object that the API server rejects as unknown. Strict mode
 	// prevents that when the CRD is about to change, because the new CRD may declare those fields.
 	t.strict = caveat != ""
+	t.fixed = nil
 	result, err := s.dryRun(ctx, t)
 	if ctx.Err() != nil {
 		return forecast{}, ctx.Err()
@@ -52,6 +55,11 @@ func (s *session) simulate(ctx context.Context, t *target, caveat string) (forec
 	if blockers := s.blockers(t, err); len(blockers) > 0 {
 		return s.planAfterBlockers(ctx, t, blockers, err)
 	}
+
+	if fields := immutableFields(err); len(fields) > 0 && s.mayRetainImmutable(t) {
+		return s.planAroundImmutable(ctx, t, fields, caveat)
+	}
+
 	return s.interpret(ctx, t, result, err, caveat)
 }
 
@@ -63,7 +71,7 @@ func (s *session) interpret(ctx context.Context, t *target, result *unstructured
 		// server assigns, such as IP addresses, differ at each dry run.
 		return forecast{planned: t.Object.Object, unverified: caveat}, nil
 	case err == nil:
-		return forecast{planned: result.Object, unverified: caveat}, nil
+		return forecast{planned: result.Object, unverified: caveat, confirmed: true}, nil
 	case t.live != nil && len(fields) > 0:
 		return s.planReplacement(ctx, t, fields, caveat)
 	case reason != "":
@@ -171,6 +179,13 @@ func (s *session) body(t *target) *unstructured.Unstructured {
 	out.SetUID(t.live.GetUID())
 	out.SetResourceVersion(t.live.GetResourceVersion())
 	live := t.live.DeepCopy()
+
+	s.retainAKSTerms(t, out)
+
+	for _, path := range t.fixed {
+		setAt(out.Object, path, valueAt(live.Object, path))
+	}
+
 	for _, p := range s.ignored(t) {
 		value, has := p.get(live.Object)
 		_, wanted := p.get(out.Object)

@@ -1,8 +1,11 @@
 package plan
 
 import (
+	"cmp"
 	"encoding/json"
+	"slices"
 
+	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/types"
 
 	"example.com/fairlead/activities/addon/manifest"
@@ -28,6 +31,43 @@ func (p Planner) itemHash(i Item, desired map[string]any, changes []change) stri
 		f.Action, f.Changes = "", nil
 	}
 	return p.sum(f)
+}
+
+// formerHash returns the hash that release 0.10.0 gives an existing object. That release counts every difference from
+// the dry run, removes the terms of AKS from a rendered selector, and does not expand * in a pointer.
+func (s *session) formerHash(item Item, t *target, f forecast) string {
+	planned := runtime.DeepCopyJSON(f.planned)
+
+	for _, selector := range s.aksSelectors(t) {
+		if rendered := valueAt(t.Object.Object, selector.path); rendered != nil && len(selector.retained) > 0 {
+			setAt(planned, selector.path, rendered)
+		}
+	}
+
+	ignored := s.resolved(t, s.ignoreRulePointers(t))
+	hidden := slices.Concat(ignored, s.toolLabels(t))
+	changes := compare(normalize(t.live.Object, hidden), normalize(planned, hidden))
+	item.Action = actionOn(f, changes)
+
+	return s.itemHash(item, normalize(t.Object.Object, ignored), changes)
+}
+
+// keepPublishedHash gives the plan the hashes of release 0.10.0 if it was published with those, so that an approval
+// outlasts the upgrade of Fairlead.
+func (s *session) keepPublishedHash(out *Plan) {
+	former := *out
+	former.Items = slices.Clone(out.Items)
+
+	for i, item := range out.Items {
+		if t := s.index.byID[item.ID]; t != nil && item.Failed == "" {
+			former.Items[i].Hash = cmp.Or(t.formerHash, item.Hash)
+		}
+	}
+
+	former.Hash = s.planHash(&former)
+	if slices.Contains(s.Published, former.Hash) {
+		*out = former
+	}
 }
 
 func (p Planner) hookHash(h manifest.Hook) string {

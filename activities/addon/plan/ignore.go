@@ -1,13 +1,13 @@
 package plan
 
 import (
+	"cmp"
 	"fmt"
 	"reflect"
 	"slices"
 	"strconv"
 	"strings"
 
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/structured-merge-diff/v6/fieldpath"
 
 	"example.com/fairlead/activities/addon/manifest"
@@ -40,8 +40,18 @@ func ruleMatches(i addons.IgnoredDifference, id manifest.ID) bool {
 
 // ignored returns JSON pointers to the fields of t that a sync must leave at their live values.
 func (s *session) ignored(t *target) []pointer {
+	var rules []pointer
+	for _, p := range s.ignoreRulePointers(t) {
+		rules = append(rules, s.expandWildcards(t, p, 0)...)
+	}
+
+	return s.resolved(t, rules)
+}
+
+// resolved returns the pointers of rules and the delegated fields, with their list indexes resolved.
+func (s *session) resolved(t *target, rules []pointer) []pointer {
 	var out []pointer
-	for _, p := range append(s.ignoreRulePointers(t), s.delegatedFields(t)...) {
+	for _, p := range append(rules, s.delegatedFields(t)...) {
 		if p, ok := s.resolveIndexes(t, p, t.Object.Object); ok {
 			out = append(out, p)
 		}
@@ -58,6 +68,37 @@ func (s *session) ignoreRulePointers(t *target) []pointer {
 			}
 		}
 	}
+	return out
+}
+
+// expandWildcards replaces each * in p[from:] that stands in a list with the index of every item. In a map, * is a key.
+func (s *session) expandWildcards(t *target, p pointer, from int) (out []pointer) {
+	i := from + slices.Index(p[from:], "*")
+	if i < from {
+		return []pointer{p}
+	}
+
+	// Resolving an index shows where the list is, and whether its items have keys.
+	first, _ := s.resolveIndexes(t, slices.Concat(p[:i], pointer{"0"}), t.Object.Object)
+	isKeyed := !isIndex(first[i])
+	rendered, _ := first[:i].get(t.Object.Object)
+	live, _ := first[:i].get(cmp.Or(t.live, t.Unstructured).Object)
+
+	switch {
+	case shape(rendered) != shapeList && shape(live) != shapeList:
+		return s.expandWildcards(t, p, i+1)
+	case !isKeyed && i == len(p)-1:
+		// Items without keys cannot be retained one by one, because their indexes shift.
+		return []pointer{p[:i]}
+	case !isKeyed:
+		// An item that the live list lacks has no value to retain.
+		rendered = nil
+	}
+
+	for index := range max(size(rendered), size(live)) {
+		out = append(out, s.expandWildcards(t, slices.Concat(p[:i], pointer{strconv.Itoa(index)}, p[i+1:]), i+1)...)
+	}
+
 	return out
 }
 
@@ -78,7 +119,7 @@ func (s *session) resolveIndexes(t *target, p pointer, rendered map[string]any) 
 		return p, true
 	}
 	p = slices.Clone(p)
-	fields := fieldsOf(t.live, func(metav1.ManagedFieldsEntry) bool { return true })
+	fields := allFields(t.live)
 	for i := range p {
 		keys := keysIn(fields)
 		if len(keys) == 0 || !isIndex(p[i]) {

@@ -53,7 +53,7 @@ func (s *session) item(ctx context.Context, t *target, caveat string) (Item, err
 		if err != nil {
 			return Item{}, err
 		}
-		t.drops = drops
+		t.drops = s.withAKSDrops(t, drops)
 	}
 	f, err := s.simulate(ctx, t, caveat)
 	if err != nil {
@@ -63,7 +63,7 @@ func (s *session) item(ctx context.Context, t *target, caveat string) (Item, err
 	added := s.addedByHand(t, f.planned)
 	item := Item{
 		ID: t.id, Version: t.GroupVersionKind().Version, Added: added,
-		Immutable: f.immutable, Unverified: f.unverified, Shared: t.Shared, Manager: t.manager, Content: s.jobContent(t),
+		Immutable: slices.Concat(f.immutable, s.fixedNames(t)), Unverified: f.unverified, Shared: t.Shared, Manager: t.manager, Content: s.jobContent(t),
 		Warning: s.warning(t, added), Rewrites: t.rewrite != nil || len(t.duplicates()) > 0,
 		After: f.after, Drops: encodeFields(t.drops), Bundled: t.CRD && manifest.IsDefinition(t.id.GroupKind), Deferred: t.deferred,
 	}
@@ -77,11 +77,23 @@ func (s *session) item(ctx context.Context, t *target, caveat string) (Item, err
 	item.UID, item.ResourceVersion = t.live.GetUID(), t.live.GetResourceVersion()
 	live, planned := normalize(t.live.Object, ignored), normalize(f.planned, ignored)
 	changes := compare(live, planned)
+	result := &unstructured.Unstructured{Object: f.planned}
+
+	// A difference in a field that is not the add-on's is no reason to write. An adoption writes in any case.
+	own := planned
+	if len(changes) > 0 && f.confirmed && !s.adopts(t) {
+		own = normalize(s.ownResult(t, result).Object, ignored)
+		changes = compare(live, own)
+	}
+
 	item.Action = actionOn(f, changes)
 	if item.Action != Unchanged {
 		item.Diff = s.diff(t.id, live, planned)
 		if s.Applied {
-			item.Drift = s.mask.Leaf(cmp.Or(changedBy(t.live, &unstructured.Unstructured{Object: f.planned}), firstChange(changes)))
+			item.Drift = s.mask.Leaf(cmp.Or(changedBy(t.live, result), firstChange(changes)))
+			field, manager := contestedField(t, live, own, cmp.Or(ownFields(t, result), allFields(result)))
+			item.DriftPointer = s.mask.Leaf(field)
+			item.DriftManager = s.mask.Leaf(manager)
 		} else {
 			item.Regenerated = regenerated(t, changes)
 		}
@@ -92,10 +104,15 @@ func (s *session) item(ctx context.Context, t *target, caveat string) (Item, err
 	if err := s.checkOwnership(ctx, &item, t); err != nil {
 		return Item{}, err
 	}
-	if err := s.checkCoOwners(ctx, &item, t, &unstructured.Unstructured{Object: f.planned}); err != nil {
+	if err := s.checkCoOwners(ctx, &item, t, result); err != nil {
 		return Item{}, err
 	}
 	item.Hash = s.itemHash(item, s.desired(t), changes)
+
+	if len(s.Published) > 0 {
+		t.formerHash = s.formerHash(item, t, f)
+	}
+
 	return item, nil
 }
 

@@ -66,6 +66,7 @@ func flawsIn(message string) []flaw {
 //   - The tolerated flaws.
 //   - The claims that a larger template does not grow.
 //   - Fields that were added with kubectl.
+//   - Immutable fields that differ from an unchanged source.
 //   - Each JSON pointer in spec.ignoreDifferences that selects a different list entry than it did in the last
 //     applied manifest.
 func (s *session) warning(t *target, added string) string {
@@ -73,6 +74,11 @@ func (s *session) warning(t *target, added string) string {
 	if added != "" {
 		all = append(all, added)
 	}
+
+	if len(t.fixed) > 0 {
+		all = append(all, s.fixedWarning(t))
+	}
+
 	if t.Warning != "" {
 		all = append(all, t.Warning)
 	}

@@ -72,3 +72,12 @@ func valueAt(node any, path fieldpath.Path) any {
 	}
 	return node
 }
+
+// setAt stores value in the field at path, if its parent exists. A nil value removes the field.
+func setAt(object map[string]any, path fieldpath.Path, value any) {
+	last := len(path) - 1
+	if parent, ok := valueAt(object, path[:last]).(map[string]any); ok && path[last].FieldName != nil {
+		delete(parent, *path[last].FieldName)
+		overlay(parent, map[string]any{*path[last].FieldName: value})
+	}
+}

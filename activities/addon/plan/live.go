@@ -60,6 +60,12 @@ type target struct {
 	mappingErr error
 	// manager is Item.Manager.
 	manager string
+	// fixed are the immutable fields that are applied with their live values. See session.planAroundImmutable.
+	fixed []fieldpath.Path
+	// reviewed is the item of the plan, during a recheck.
+	reviewed *Item
+	// formerHash is the item's hash as release 0.10.0 computes it. It is set only if Request.Published is.
+	formerHash string
 }
 
 // session holds the state that all objects of one planning run share.

@@ -50,7 +50,8 @@ type Item struct {
 	Hash string `json:"hash"`
 	// Diff is a unified diff with secret values masked. It is truncated to MaxDiff bytes.
 	Diff string `json:"diff,omitempty"`
-	// Immutable names the fields that only a replacement can change.
+	// Immutable names the fields that only a replacement can change. Unless the Action is Replace, they keep their
+	// live values.
 	Immutable []string `json:"immutable,omitempty"`
 	// Unverified is the reason why no dry run confirmed the item.
 	Unverified string `json:"unverified,omitempty"`
@@ -99,6 +100,10 @@ type Item struct {
 	Regenerated []string `json:"regenerated,omitempty"`
 	// Drift names a field that differs from the applied render and, if known, who changed it.
 	Drift string `json:"drift,omitempty"`
+	// DriftPointer is the JSON pointer of a drifted field, as ignoreDifferences accepts it. DriftManager is the other
+	// field manager of that field, if it has one. Both are set only if Drift is.
+	DriftPointer string `json:"driftPointer,omitempty"`
+	DriftManager string `json:"driftManager,omitempty"`
 	// Rewrites is set if the object is created or updated whole, without server-side apply.
 	Rewrites bool `json:"rewrites,omitempty"`
 	// Approval is the reason why the action must wait for approval, if there is one.
@@ -180,6 +185,8 @@ type Request struct {
 	// Applied is true if the last completed sync applied the same content as Set. Any difference from the cluster
 	// is then drift.
 	Applied bool
+	// Resumed is true if an unfinished sync has begun to apply the same content as Set.
+	Resumed bool
 	// Before is the render of the last completed sync, if any. Only Planner.Plan needs it.
 	Before manifest.Set
 	// Previous is the inventory of the last sync.
@@ -198,6 +205,8 @@ type Request struct {
 	Prune bool
 	// ReplaceAllowed allows deleting and recreating an object.
 	ReplaceAllowed bool
+	// ReplaceOffered is true if replacePolicy offers replacements for approval, even if this plan may make none.
+	ReplaceOffered bool
 	// Ignore names fields whose live values are preserved. Their rendered values apply only to new objects.
 	Ignore []addons.IgnoredDifference
 	// RemoveKubectlFields removes the fields that were added with kubectl, instead of warning of them.
@@ -212,6 +221,9 @@ type Request struct {
 	// After identifies the last sync. It is part of the plan hash, so every sync invalidates earlier approvals.
 	// Otherwise an old approval would match again if the same changes were planned a second time.
 	After string
+	// Published holds the hashes of the waiting plan and of the unfinished sync's plan. If release 0.10.0 would give
+	// this plan one of them, the plan keeps it.
+	Published []string
 	// Secrets are values to mask in addition to those of the Secrets in Set.
 	Secrets [][]byte
 }
@@ -251,6 +263,8 @@ func (s *session) planOf(items []Item) *Plan {
 	out := &Plan{Items: items, Hooks: s.hooks()}
 	out.Counts = count(items)
 	out.Hash = s.planHash(out)
+	s.keepPublishedHash(out)
+
 	return out
 }
 

@@ -10,6 +10,8 @@ import (
 // such as [name="web"].
 type pointer []string
 
+var pointerEscapes = strings.NewReplacer("~", "~0", "/", "~1")
+
 func parsePointer(text string) pointer {
 	parts := strings.Split(strings.TrimPrefix(text, "/"), "/")
 	for i, part := range parts {

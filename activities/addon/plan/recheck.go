@@ -87,6 +87,8 @@ func (r *Rechecks) Hidden(id manifest.ID, err error) error {
 
 func (s *session) replan(ctx context.Context, t *target, planned Item) (Item, *unstructured.Unstructured, error) {
 	s.targets, t.drops = []*target{t}, decodeFields(planned.Drops)
+	s.Published = []string{planned.Hash}
+	t.reviewed = &planned
 	fail := func(err error) (Item, *unstructured.Unstructured, error) {
 		return Item{}, nil, collectErrors(ctx, []manifest.ID{t.id}, []error{err}, s.mask)
 	}
@@ -113,6 +115,11 @@ func (s *session) replan(ctx context.Context, t *target, planned Item) (Item, *u
 		guess.Unverified = planned.Unverified
 		fresh.Hash = s.itemHash(guess, s.desired(t), nil)
 	}
+
+	if t.formerHash != "" && t.formerHash == planned.Hash {
+		fresh.Hash = planned.Hash
+	}
+
 	return fresh, s.payload(t, fresh), nil
 }
 

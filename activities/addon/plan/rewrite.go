@@ -31,13 +31,18 @@ import (
 // create or update of that object.
 func (s *session) amend(ctx context.Context, t *target, result *unstructured.Unstructured) (*unstructured.Unstructured, error) {
 	strays, duplicates := s.strays(t, true), t.duplicates()
-	if dropped := t.drop(result); !dropped && len(strays)+len(duplicates) == 0 {
+	if !t.hasDrops(result) && len(strays)+len(duplicates) == 0 {
 		return result, nil
 	}
 	if t.live == nil {
 		t.rewrite = s.body(t)
 		return t.resource.Create(ctx, t.rewrite, metav1.CreateOptions{FieldManager: addons.FieldManager, DryRun: []string{metav1.DryRunAll}})
 	}
+
+	// The update would otherwise make the add-on the owner of what a webhook added to the dry run.
+	result = s.ownResult(t, result)
+	t.drop(result)
+
 	for _, entry := range strays {
 		entry.remove(result.Object)
 	}
@@ -47,16 +52,18 @@ func (s *session) amend(ctx context.Context, t *target, result *unstructured.Uns
 	return t.dryUpdate(ctx, result)
 }
 
-// drop removes t.drops from object and reports whether it had any.
-func (t *target) drop(object *unstructured.Unstructured) (found bool) {
+func (t *target) hasDrops(object *unstructured.Unstructured) bool {
+	return t.drops != nil && slices.ContainsFunc(pathsOf(t.drops), func(path fieldpath.Path) bool { return valueAt(object.Object, path) != nil })
+}
+
+// drop removes t.drops from object.
+func (t *target) drop(object *unstructured.Unstructured) {
 	if t.drops == nil {
-		return false
+		return
 	}
 	for path := range t.drops.All() {
-		found = found || valueAt(object.Object, path) != nil
 		removeAt(object.Object, path)
 	}
-	return found
 }
 
 // mergeLikeHelm retries a rejected dry-run apply as a strategic merge, which is what Helm uses. A merge clears

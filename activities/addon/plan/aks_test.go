@@ -1,0 +1,131 @@
+package plan_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+
+	"example.com/fairlead/activities/addon/plan"
+	addons "example.com/fairlead/api/addons/v1alpha1"
+)
+
+// selecting returns a configuration of two webhooks, whose selectors have a term for each key.
+func selecting(kind string, keys ...string) string {
+	text := "apiVersion: admissionregistration.k8s.io/v1\nkind: " + kind + "WebhookConfiguration\nmetadata: {name: NS}\nwebhooks:\n"
+
+	for _, name := range []string{"a", "b"} {
+		text += "- name: " + name + ".example.com\n  admissionReviewVersions: [v1]\n  sideEffects: None\n  clientConfig: {service: {name: none, namespace: NS}}\n"
+		if len(keys) > 0 {
+			text += "  namespaceSelector: " + selectorFor(keys) + "\n"
+		}
+	}
+
+	return text
+}
+
+func selectorFor(keys []string) string {
+	var terms []string
+	for _, key := range keys {
+		terms = append(terms, fmt.Sprintf(`{"key":%q,"operator":"DoesNotExist"}`, key))
+	}
+
+	return `{"matchExpressions":[` + strings.Join(terms, ",") + `]}`
+}
+
+func (c *cluster) setSelectors(manager, text string, keys ...string) {
+	c.t.Helper()
+
+	for i := range 2 {
+		c.edit(manager, text, fmt.Sprintf(`[{"op":"add","path":"/webhooks/%d/namespaceSelector","value":%s}]`, i, selectorFor(keys)))
+	}
+}
+
+func (c *cluster) wantSelectors(text string, keys ...string) {
+	c.t.Helper()
+	c.wantSettled(text)
+
+	hooks, _, _ := unstructured.NestedSlice(c.live(c.object(text).Unstructured).Object, "webhooks")
+	want := fmt.Sprint(c.object(selectorFor(keys)).Object)
+
+	for _, hook := range hooks {
+		if fields, _ := hook.(map[string]any); fmt.Sprint(fields["namespaceSelector"]) != want {
+			c.t.Errorf("selector = %v, want %s", fields["namespaceSelector"], want)
+		}
+	}
+}
+
+const (
+	enforcer     = "admissionsenforcer"
+	controlPlane = "control-plane"
+	managedBy    = "kubernetes.azure.com/managedby"
+)
+
+func TestTheTermsOfAKSAreRetained(t *testing.T) {
+	for _, kind := range []string{"Validating", "Mutating"} {
+		t.Run(kind, func(t *testing.T) {
+			c := newCluster(t)
+			first := selecting(kind, "one")
+			c.apply(c.rendered(first))
+			c.setSelectors(enforcer, first, managedBy, "one", controlPlane)
+			c.wantSettled(first)
+
+			c.setSelectors(enforcer, first, "one", controlPlane, "stray", managedBy)
+			c.sync(c.upgrade(first, first))
+			c.wantSelectors(first, "one", controlPlane, managedBy)
+
+			second := selecting(kind, "two")
+			c.sync(c.upgrade(first, second))
+			c.wantSelectors(second, "two", controlPlane, managedBy)
+
+			none := selecting(kind)
+			c.setSelectors(enforcer, second, controlPlane, managedBy, "two")
+			c.sync(c.upgrade(second, none))
+			c.wantSelectors(none, controlPlane, managedBy)
+		})
+	}
+}
+
+func TestTermsLikeThoseOfAKSAreRemovedElsewhere(t *testing.T) {
+	c := newCluster(t)
+	first := selecting("Validating", "one", controlPlane)
+	second := selecting("Validating", "one")
+
+	c.apply(c.rendered(first))
+	c.sync(c.upgrade(first, second))
+	c.wantSelectors(second, "one")
+
+	c.setSelectors("editor", second, "one", controlPlane)
+	c.sync(c.upgrade(second, second))
+	c.wantSelectors(second, "one")
+}
+
+func TestAWildcardStandsForEveryItemOfAList(t *testing.T) {
+	c := newCluster(t)
+	c.apply(c.rendered(withEnv))
+
+	tests := []struct {
+		pointer, edit string
+		want          plan.Action
+	}{
+		{"*/image", `{"op":"replace","path":"@0/image","value":"x"},{"op":"replace","path":"@1/image","value":"x"}`, plan.Unchanged},
+		{"*/image", `{"op":"replace","path":"@1/env/0/value","value":"x"}`, plan.Update},
+		{"*/env/*/value", `{"op":"add","path":"@0","value":{"name":"sidecar","image":"x"}},{"op":"replace","path":"@2/env/1/value","value":"x"}`, plan.Unchanged},
+		{"1/env/*", `{"op":"remove","path":"@1/env/0"},{"op":"replace","path":"@1/env/0/value","value":"x"}`, plan.Unchanged},
+		{"*/args/*", `{"op":"replace","path":"@1/args","value":["a","b","c"]}`, plan.Unchanged},
+		{"1/*", `{"op":"replace","path":"@1/image","value":"x"}`, plan.Update},
+	}
+	for _, test := range tests {
+		c.delete(c.object(withEnv).Unstructured)
+		c.apply(c.rendered(withEnv))
+		c.edit("editor", withEnv, "["+strings.ReplaceAll(test.edit, "@", containers)+"]")
+
+		r := c.upgrade(withEnv, withEnv)
+		r.Ignore = []addons.IgnoredDifference{{Group: "*", Kind: "*", JSONPointers: []string{containers + test.pointer}}}
+
+		if i := c.onlyItem(r); i.Action != test.want {
+			t.Errorf("%s after %s: item = %+v, want %s", test.pointer, test.edit, i, test.want)
+		}
+	}
+}
