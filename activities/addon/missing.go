@@ -51,6 +51,8 @@ func (a *Activities) checkMissing(ctx context.Context, all []addons.Addon) (due 
 
 // exists returns false after an error, which leaves the add-on to the next check or its backoff.
 func (a *Activities) exists(ctx context.Context, entry string) bool {
+	entry, terminating := missing.CutTerminating(entry)
+
 	kind, object := missing.Parse(entry)
 	if kind != nil {
 		_, err := a.Look.Cluster.Mapper.RESTMapping(kind.GroupKind(), kind.Version)
@@ -58,7 +60,12 @@ func (a *Activities) exists(ctx context.Context, entry string) bool {
 		return err == nil
 	}
 
-	live, _ := a.Look.Metadata(account.Unconfined(ctx), object)
+	live, err := a.Look.Metadata(account.Unconfined(ctx), object)
+
+	// Once the old Namespace is gone, the add-on can create another, or report that it is missing.
+	if terminating {
+		return err == nil && live.DeletionTimestamp == nil
+	}
 
 	return live.UID != ""
 }

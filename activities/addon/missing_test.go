@@ -4,16 +4,23 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
+	"sync"
 	"testing"
 
+	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
+	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 
 	"example.com/fairlead/activities/addon/kept"
 	"example.com/fairlead/activities/addon/look"
 	"example.com/fairlead/activities/addon/source"
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/deploy/local/localtest"
 	"example.com/fairlead/internal/pkg/unplanned"
+	"example.com/fairlead/internal/testutil/eventually"
 	"example.com/fairlead/temporal/wire"
 )
 
@@ -39,6 +46,48 @@ spec:
 	want := fmt.Sprintf("Late.v1.%s.test", w.ns)
 	if failure, ok := errors.AsType[*unplanned.Error](err); !ok || failure.Missing != want {
 		t.Errorf("error = %#v, want %s to be missing", err, want)
+	}
+}
+
+func TestAnAddonIsRetriedOnceItsNamespaceHasTerminated(t *testing.T) {
+	w := newWorld(t, addons.AddonSpec{}, "{apiVersion: v1, kind: ConfigMap, metadata: {name: a, namespace: NS-old}}")
+	old := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: w.ns + "-old", Finalizers: []string{"example.com/hold"}}}
+	w.must(w.admin.Create(t.Context(), old))
+	w.must(w.admin.Delete(t.Context(), old))
+
+	entry := "terminating-namespace/" + old.Name
+
+	eventually.Until(t, "the preview reports "+entry, func() bool {
+		_, err := w.Preview(t.Context(), wire.AddonPreviewInput{Addon: w.ref, Generation: w.object().Generation})
+		failure, ok := errors.AsType[*unplanned.Error](err)
+
+		return ok && failure.Missing == entry
+	})
+
+	// Both are checked in one pass, in the order of their names.
+	lacking := func(name, entry string) *addons.Addon {
+		return syncedAddon(name, func(a *addons.Addon) { a.Status.Missing = []string{entry} })
+	}
+	workflows := &fakeWorkflows{}
+	w.Workflows = workflows
+	w.Log = localtest.Quiet()
+	w.Look.Neighbours.Cache = fake.NewClientBuilder().WithScheme(w.admin.Scheme()).WithObjects(lacking("a", entry), lacking("b", entry+"-gone")).Build()
+
+	var watching sync.WaitGroup
+
+	ctx, cancel := context.WithCancel(t.Context())
+	watching.Go(func() { w.WatchWaits(ctx) })
+	eventually.Until(t, "an add-on is retried", func() bool {
+		workflows.mu.Lock()
+		defer workflows.mu.Unlock()
+
+		return len(workflows.moved) > 0
+	})
+	cancel()
+	watching.Wait()
+
+	if !slices.Equal(workflows.moved, []string{"b"}) {
+		t.Errorf("retried add-ons = %q, want only b, whose Namespace is gone", workflows.moved)
 	}
 }
 

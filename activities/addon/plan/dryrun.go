@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 
+	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
@@ -78,15 +79,22 @@ func (s *session) interpret(ctx context.Context, t *target, result *unstructured
 		return forecast{planned: s.predict(t), unverified: reason}, nil
 	}
 
-	return forecast{}, t.explainRejection(err)
+	return forecast{}, s.explainRejection(t, err)
 }
 
 // explainRejection adds context to the error of a failed dry run. For a kind that is no longer served, the API
 // server returns a plain 404 page instead of a Status.
-func (t *target) explainRejection(err error) error {
+func (s *session) explainRejection(t *target, err error) error {
 	if apierrors.IsNotFound(err) && apierrors.HasStatusCause(err, metav1.CauseTypeUnexpectedServerResponse) {
-		return fmt.Errorf("the cluster does not serve its kind any more: %w", err)
+		s.rediscover()
+
+		return cmp.Or(s.unservedVersion(t, err), fmt.Errorf("the cluster does not serve its kind any more: %w", err))
 	}
+
+	if apierrors.HasStatusCause(err, corev1.NamespaceTerminatingCause) {
+		return &missing.Error{Entry: missing.Terminating(t.id.Namespace), Err: fmt.Errorf("dry run: %w", err)}
+	}
+
 	if apierrors.IsNotFound(err) && isAboutResource(err, "namespaces") {
 		return &missing.Error{Entry: missing.Object(namespaceKind.Kind, "", t.id.Namespace), Err: fmt.Errorf("%w: set createNamespace, or create the namespace", err)}
 	}

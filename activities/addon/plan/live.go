@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 
 	"golang.org/x/sync/errgroup"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -82,6 +83,8 @@ type session struct {
 	owned     map[types.UID]bool
 	retained  map[manifest.ID]string // set by an uninstall, from all its leftovers
 	mask      masker
+	// rediscover invalidates the cached API discovery, once.
+	rediscover func()
 }
 
 // newSession indexes the request. It does not read the cluster.
@@ -97,6 +100,7 @@ func (p Planner) newSession(r Request) *session {
 	for _, o := range r.Set.Objects {
 		s.targets = append(s.targets, &target{Object: o, id: o.ID()})
 	}
+	s.rediscover = sync.OnceFunc(func() { meta.MaybeResetRESTMapper(p.Mapper) })
 	s.index = newSetIndex(s.targets)
 	s.updateMask()
 	return s
@@ -222,7 +226,7 @@ func (s *session) locate(ctx context.Context, t *target) error {
 		case !meta.IsNoMatchError(err):
 			return explainUnserved(err)
 		case t.unservedReason == "":
-			return t.unserved(err)
+			return s.unserved(t, err)
 		}
 
 		return nil

@@ -65,7 +65,7 @@ func (s *session) planAfterBlockers(ctx context.Context, t *target, blockers []*
 	if refusal != nil && t.id.GroupKind == serviceKind {
 		_, refusal = s.dryRun(ctx, &probe)
 		if refusal != nil && !strings.Contains(refusal.Error(), quotaExceeded) {
-			return forecast{}, t.explainRejection(refusal)
+			return forecast{}, s.explainRejection(t, refusal)
 		}
 	}
 	if err := s.checkQuota(ctx, t, refusal, deleted); err != nil {

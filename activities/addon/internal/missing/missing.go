@@ -24,7 +24,7 @@ var (
 	ErrExtraNamespace = errors.New("it is cluster-scoped and has the namespace")
 )
 
-// Error is a failure that ends when the kind or object in Entry appears.
+// Error is a failure that ends when the kind or object in Entry appears, or when its Namespace has terminated.
 type Error struct {
 	Entry string
 	Err   error
@@ -49,6 +49,17 @@ func Kind(k schema.GroupVersionKind) string { return k.Kind + "." + k.Version + 
 func Object(kind, namespace, name string) string {
 	return path.Join(strings.ToLower(kind), namespace, name)
 }
+
+// terminatingPrefix marks the entry of a Namespace whose deletion must end.
+const terminatingPrefix = "terminating-"
+
+// Terminating returns the entry for a Namespace that is being deleted, such as terminating-namespace/shop.
+func Terminating(namespace string) string {
+	return terminatingPrefix + Object("Namespace", "", namespace)
+}
+
+// CutTerminating returns the entry of the Namespace itself, and whether entry came from Terminating.
+func CutTerminating(entry string) (string, bool) { return strings.CutPrefix(entry, terminatingPrefix) }
 
 // Parse returns the kind that an entry names, or else its object.
 func Parse(entry string) (kind *schema.GroupVersionKind, object manifest.ID) {
