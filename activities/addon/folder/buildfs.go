@@ -10,6 +10,7 @@ import (
 	"sigs.k8s.io/kustomize/kyaml/openapi"
 
 	"example.com/fairlead/activities/addon/internal/standin"
+	"example.com/fairlead/activities/git"
 )
 
 // mount is the directory in which kustomize sees the repository, and remoteMount is the one for remote content.
@@ -92,7 +93,7 @@ func (b *buildFS) CleanedAbs(name string) (filesys.ConfirmedDir, string, error) 
 }
 
 func (b *buildFS) refuseFatal(err error) error {
-	if errors.Is(err, errOutside) || errors.As(err, &fatalError{}) {
+	if errors.Is(err, errOutside) || errors.Is(err, git.ErrSubmodule) || errors.As(err, &fatalError{}) {
 		return b.refuse(err)
 	}
 	return err

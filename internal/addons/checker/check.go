@@ -137,7 +137,7 @@ func (c *Check) workingCopy() (*tree, error) {
 	}
 	var files fs.FS
 	if c.Repo != "" {
-		files = os.DirFS(c.Repo)
+		files = readWorkTree(c.Repo)
 	}
 	return c.newTree(definitions, files), nil
 }

@@ -202,3 +202,24 @@ func TestCheckWarnsAboutAPIsThatAChartWasNotGiven(t *testing.T) {
 		t.Errorf("a chart that got its APIs has a warning:\n%s", got)
 	}
 }
+
+func TestASubmoduleIsRefusedInTheWorkingCopyAsInACommit(t *testing.T) {
+	repo := gittest.New(t, map[string]string{
+		"addons/base.yaml":                   definition("base", ""),
+		"addons/committed.yaml":              "{name: committed, namespace: shop, git: {path: base, revision: HEAD}}",
+		"addons/deep.yaml":                   "{name: deep, namespace: shop, git: {path: vendor/lib/deep}}",
+		"addons/ok.yaml":                     definition("vendor", ""),
+		"base/kustomization.yaml":            "resources: [../vendor/lib]",
+		"vendor/a.yaml":                      configMap("a", "{}"),
+		"vendor/lib/kustomization.yaml":      "resources: [deep]",
+		"vendor/lib/deep/kustomization.yaml": "configMapGenerator: [{name: b}]",
+	})
+	repo.Git("rm", "-r", "--cached", "vendor/lib")
+	repo.Git("update-index", "--add", "--cacheinfo", "160000,"+repo.Git("rev-parse", "HEAD")+",vendor/lib")
+	repo.Git("commit", "--message=submodule")
+
+	got := check(t, repo, "")
+	if strings.Count(got, "lib is a git submodule") != 3 || !strings.Contains(got, "3 of 4 definitions failed") {
+		t.Errorf("output = %s\nwant 3 of 4 definitions refused because of the submodule", got)
+	}
+}

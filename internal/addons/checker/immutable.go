@@ -163,7 +163,7 @@ func (a *addon) ignoredPointers(o manifest.Object) (pointers []string) {
 
 // differs reports whether the API server would certainly store different values at a JSON pointer.
 func differs(pointer string, was, now any, ignored []string) bool {
-	if slices.ContainsFunc(ignored, func(p string) bool { return strings.HasPrefix(pointer+"/", p+"/") }) {
+	if slices.ContainsFunc(ignored, func(p string) bool { return covers(p, pointer) }) {
 		return false
 	}
 
@@ -179,6 +179,18 @@ func differs(pointer string, was, now any, ignored []string) bool {
 	}
 
 	return len(keys) == 0 && !mayBeEqual(pointer, was, now)
+}
+
+// covers reports whether an ignoreDifferences rule's pointer names a field or a parent of it. * matches any index.
+func covers(rule, pointer string) bool {
+	want := strings.Split(rule, "/")
+	have := strings.Split(pointer, "/")
+
+	return len(want) <= len(have) && slices.EqualFunc(want, have[:len(want)], func(want, have string) bool {
+		_, err := strconv.Atoi(have)
+
+		return want == have || want == "*" && err == nil
+	})
 }
 
 // children returns the entries of a map or a list, by key or index.

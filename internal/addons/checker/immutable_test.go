@@ -126,6 +126,7 @@ func TestEditsThatNeedNoUpdateGetNoWarning(t *testing.T) {
 	}
 	const ignore = `ignoreDifferences:
 - {group: batch, kind: Job, namespace: shop, name: ignored, jsonPointers: [/spec/template/spec/containers/0/image]}
+- {group: batch, kind: Job, name: wildcard, jsonPointers: ["/spec/template/spec/containers/*/image"]}
 - {group: apps, kind: Deployment, jsonPointers: [/spec/selector/matchLabels/a~1b]}
 - {kind: Service, jsonPointers: [/spec]}`
 	checkEdits(t, "web", ignore, map[string]edit{
@@ -136,6 +137,7 @@ func TestEditsThatNeedNoUpdateGetNoWarning(t *testing.T) {
 		"expired":       {jobWith("ttlSecondsAfterFinished: 0"), "image: a", "image: b", ""},
 		"custom-kind":   {strings.Replace(job, "batch/", "batch.example/", 1), "image: a", "image: b", ""},
 		"ignored":       {job, "image: a", "image: b", ""},
+		"wildcard":      {job, "image: a", "image: b", ""},
 		"not-ignored":   {job, "image: a", "image: b", "spec.template"},
 		"ignored-label": {deployment, "matchLabels: {a/b: c}", "matchLabels: {a/b: d}", ""},
 		"ignored-spec":  {service, "", "clusterIP: None", ""},
