@@ -24,6 +24,7 @@ import (
 	"example.com/fairlead/activities/addon/mask"
 	"example.com/fairlead/activities/addon/plan"
 	"example.com/fairlead/activities/addon/setstore"
+	"example.com/fairlead/activities/addon/source"
 	"example.com/fairlead/activities/outcome"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/account"
@@ -47,6 +48,11 @@ func (a *Activities) Apply(ctx context.Context, in wire.AddonApplyInput) (wire.A
 	// A failure rolls such an upgrade back, so a generated kind gets as much time as the upgrade's health does.
 	if p.addon.Status.Sync.Lifecycle == wire.LifecycleUpgrade {
 		applier.ServedWithin = p.addon.Spec.RollbackAfter()
+	}
+
+	// An object that the chart looks up may hold a rotated password by now, which only a new plan preserves.
+	if in.OverwritesDrift {
+		applier.OverwritesDrift = func(id manifest.ID) bool { return !source.LookedUp(p.render, id) }
 	}
 
 	out := wire.AddonApplied{Defined: p.changesCRDs(objects)}
@@ -126,7 +132,7 @@ type loadedPlan struct {
 	kept.Plan
 
 	addon   *addons.Addon
-	set     manifest.Set
+	render  kept.Render
 	request plan.Request
 	secrets mask.Mask
 }
@@ -158,8 +164,8 @@ func (a *Activities) loadPlan(ctx context.Context, in wire.AddonApplyInput) (*lo
 	if err != nil {
 		return nil, err
 	}
-	p.set = render.Set
-	p.secrets = look.Mask(p.set, secrets)
+	p.render = render
+	p.secrets = look.Mask(render.Set, secrets)
 	p.request = a.Look.Request(o, render, previous, secrets)
 	p.request.ReplaceAllowed = p.request.ReplaceAllowed && in.Approved
 	return p, nil
@@ -193,10 +199,10 @@ func classifyLost(err error) error {
 // already been applied.
 func (p *loadedPlan) part(which string) (objects, before []manifest.Object) {
 	if which == wire.PartAll {
-		return p.set.Objects, nil
+		return p.render.Set.Objects, nil
 	}
 	var early, rest []manifest.Object
-	for _, o := range p.set.Objects {
+	for _, o := range p.render.Set.Objects {
 		ownNamespace := o.GroupVersionKind().GroupKind() == (schema.GroupKind{Kind: "Namespace"}) && o.GetName() == p.addon.Spec.Namespace
 		if o.CRD || ownNamespace {
 			early = append(early, o)

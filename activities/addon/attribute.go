@@ -25,12 +25,11 @@ const describeTimeout = 2 * time.Second
 
 var commitID = regexp.MustCompile(`^[0-9a-f]{40}$`)
 
-// attributeSync records the cause of the sync that has just ended, in the last entry of now.History. For an
-// uninstall, a rollback or a drift correction, it sets the entry's Purpose. For any other sync, it sets the commit
-// that caused it, if any, with its author and subject.
+// attributeSync records the cause of the sync that has just ended, in the last entry of now.History. An uninstall,
+// a rollback or a drift correction has only its Purpose. For any other sync, it sets the commit that caused it, if any,
+// with its author and subject.
 func (a *Activities) attributeSync(ctx context.Context, o *addons.Addon, old, now *addons.AddonStatus) {
 	e := &now.History[len(now.History)-1]
-	e.Purpose = purposeOf(old, now, e)
 
 	// A requested rollback can fail before it has a plan.
 	if _, requested := o.RollbackRequest(); requested && now.NextTry != nil && e.PlanHash == "" {

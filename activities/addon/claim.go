@@ -69,6 +69,10 @@ func (a *Activities) Claim(ctx context.Context, ref wire.AddonRef) (wire.AddonCl
 		return wire.AddonClaim{}, err
 	}
 
+	if err := a.endContests(ctx, o); err != nil {
+		return wire.AddonClaim{}, err
+	}
+
 	claim.Generation, claim.ResourceVersion = o.Generation, o.ResourceVersion
 	claim.RollbackRequest, _ = o.RollbackRequest()
 	claim.RollbackAfter, claim.LastHealthy = o.Spec.RollbackAfter(), o.Status.LastHealthy()

@@ -6,6 +6,7 @@ import (
 
 	"example.com/fairlead/activities/addon/look"
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/addons/contested"
 	"example.com/fairlead/internal/addons/promotion/follow"
 	"example.com/fairlead/internal/pkg/unplanned"
 	"example.com/fairlead/internal/pkg/unreadable"
@@ -77,7 +78,7 @@ func differs(a *addons.Addon, observed *look.Look) bool {
 	}
 	now.Fit() // truncate like the stored status
 	return summarizeStatus(&a.Status) != summarizeStatus(&now) || contentChanged(&a.Status, preview) || blockedChanged(a.Status.Phase, observed) ||
-		warningChanged(&a.Status, preview.Warning) || lacksRendered(a) || follow.NeedsScrub(a.Status.Rendered)
+		warningChanged(&a.Status, preview.Warning) || lacksRendered(a) || follow.NeedsScrub(a.Status.Rendered) || contested.Ended(a, observed.Made)
 }
 
 // statusSummary holds the status fields that can change without a sync.
@@ -113,7 +114,7 @@ func contentChanged(s *addons.AddonStatus, preview wire.AddonPreview) bool {
 // warningChanged reports whether a warning appeared on a Synced add-on, or disappeared from it. It ignores
 // changes of the warning's text.
 func warningChanged(s *addons.AddonStatus, warning string) bool {
-	return s.Phase == addons.PhaseSynced && (s.Warning != "") != (warning != "")
+	return s.Phase == addons.PhaseSynced && (contested.OtherWarnings(s) != "") != (warning != "")
 }
 
 // blockedChanged reports whether the plan became blocked or unblocked. Comparing plan hashes would miss this: a

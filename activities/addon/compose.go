@@ -20,6 +20,13 @@ func (a *Activities) composeStatus(ctx context.Context, old *addons.AddonStatus,
 	s := toStatus(in.Status)
 	s.HookRuns = appendRuns(old.HookRuns, in.Ran)
 	s.History = appendHistory(old.History, in.Ended)
+
+	// Fit needs the purpose, to tell a heal from a sync.
+	if in.Ended != nil {
+		entry := &s.History[len(s.History)-1]
+		entry.Purpose = purposeOf(old, &s, entry)
+	}
+
 	s.Releases = releases(old, &s, in)
 	trackHealthySince(&s, a.Now())
 	s.Conditions = slices.Clone(old.Conditions)
@@ -36,6 +43,23 @@ func (a *Activities) composeStatus(ctx context.Context, old *addons.AddonStatus,
 	s.Fit()
 	s.Summary = new(s.Summarize())
 	return s, l, nil
+}
+
+// oldMaxHistory limits status.history in the CRDs up to 0.10.0, which an upgrade with Helm leaves in place.
+const oldMaxHistory = 10
+
+// historyForOldCRD drops the oldest heals until the history has oldMaxHistory entries.
+func historyForOldCRD(history []addons.HistoryEntry) []addons.HistoryEntry {
+	excess := len(history) - oldMaxHistory
+
+	return slices.DeleteFunc(history, func(e addons.HistoryEntry) bool {
+		drop := excess > 0 && e.Purpose == addons.PurposeHeal
+		if drop {
+			excess--
+		}
+
+		return drop
+	})
 }
 
 // pinnedSets returns the sets that the unfinished sync needs, if status.sets has another plan.

@@ -92,6 +92,7 @@ func (a *Activities) heal(ctx context.Context, o *addons.Addon, d *look.Drift, i
 	}
 	health, err := a.Look.Health(ctx, d.Inventory, d.Secrets)
 	out.Summary, out.Revision, out.PlanHash = summary, d.Revision, d.Plan.Hash
+	out.Corrected = new(driftedFields(restored))
 	out.Inventory, out.Health = string(inventory), healthOf(health)
 	return out, err
 }

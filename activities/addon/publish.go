@@ -15,6 +15,7 @@ import (
 	"example.com/fairlead/activities/outcome"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/api/kube"
+	"example.com/fairlead/internal/addons/contested"
 	"example.com/fairlead/internal/addons/promotion/rollout"
 	"example.com/fairlead/internal/pkg/unreadable"
 	"example.com/fairlead/temporal/wire"
@@ -71,7 +72,9 @@ func (a *Activities) publish(ctx context.Context, o *addons.Addon, in wire.Addon
 	status.Interrupted = isInterrupted(old, &status, in.Ended)
 	nameWorkflows(ctx, old, &status, in.Ended)
 	pinDefinition(o, old, &status)
+	status.Corrections = contested.Count(o, a.correctedFields(ctx, o, &status, in.Ended), a.Now())
 	status.Fit()
+	contested.AddWarning(&status)
 	if in.Ended != nil {
 		a.attributeSync(ctx, o, old, &status)
 	}
@@ -177,6 +180,11 @@ func racesWithApproval(o *addons.Addon, s wire.AddonStatus) bool {
 
 func (a *Activities) write(ctx context.Context, o *addons.Addon, ref wire.AddonRef) error {
 	err := a.Client.Status().Update(ctx, o, kube.FieldOwner)
+	if apierrors.IsInvalid(err) && len(o.Status.History) > oldMaxHistory {
+		o.Status.History = historyForOldCRD(o.Status.History)
+		err = a.Client.Status().Update(ctx, o, kube.FieldOwner)
+	}
+
 	switch {
 	case apierrors.IsNotFound(err):
 		return fmt.Errorf("%w: Addon %s is gone", outcome.ErrSuperseded, ref)

@@ -10,6 +10,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/addons/contested"
 	"example.com/fairlead/temporal/wire"
 )
 
@@ -95,7 +96,7 @@ func fromStatus(s *addons.AddonStatus) wire.AddonStatus {
 		Sequence:           s.Sequence,
 		Phase:              string(s.Phase),
 		Message:            s.Message,
-		Warning:            s.Warning,
+		Warning:            contested.OtherWarnings(s),
 		Missing:            strings.Join(s.Missing, " "),
 		ReleaseRevision:    s.ReleaseRevision,
 		ObservedGeneration: s.ObservedGeneration,

@@ -11,6 +11,7 @@ import (
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/account"
+	"example.com/fairlead/internal/addons/contested"
 	"example.com/fairlead/internal/addons/watch"
 )
 
@@ -43,7 +44,7 @@ func (s *Sweep) newFingerprinter(ctx context.Context) fingerprinter {
 		if err != nil { // the comparison reports it
 			return fingerprint{}
 		}
-		text := fmt.Appendln(nil, a.ResourceVersion, inputs)
+		text := fmt.Appendln(nil, a.ResourceVersion, inputs, contested.Ended(a, s.Unchanged.Now()))
 		for _, id := range objects {
 			v := version(id)
 			if v == "" {

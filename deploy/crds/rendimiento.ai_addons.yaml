@@ -1314,6 +1314,66 @@ spec:
                     maxLength: 64
                     type: string
                 type: object
+              corrections:
+                description: corrections counts the recent drift corrections of up
+                  to 20 fields. From the third, status.warning names the field.
+                items:
+                  description: Correction counts how often the drift of one field
+                    was corrected.
+                  properties:
+                    at:
+                      description: at is the time of the last correction.
+                      format: date-time
+                      pattern: ^[0-9-]{10}T[0-9:]{8}([.,][0-9]+)?(Z|[+-]([01][0-9]|2[0-4]):([0-5][0-9]|60))$
+                      type: string
+                    count:
+                      description: count is the number of corrections. It starts again
+                        after 10 minutes without one.
+                      format: int32
+                      maximum: 2147483647
+                      minimum: -2147483648
+                      type: integer
+                    group:
+                      description: group is the API group; empty for the core group.
+                      maxLength: 253
+                      type: string
+                    kind:
+                      description: kind is the kind of the object.
+                      maxLength: 63
+                      type: string
+                    manager:
+                      description: manager is the field manager that last changed
+                        the field, if it is known.
+                      maxLength: 128
+                      type: string
+                    name:
+                      description: name is the name of the object.
+                      maxLength: 253
+                      type: string
+                    namespace:
+                      description: namespace is the namespace of the object. It is
+                        empty for a cluster-scoped object.
+                      maxLength: 63
+                      type: string
+                    pointer:
+                      description: pointer is the JSON pointer of the field. It is
+                        empty if the object was deleted or lost its ownership labels.
+                      maxLength: 1024
+                      type: string
+                    version:
+                      description: version is the API version.
+                      maxLength: 63
+                      type: string
+                  required:
+                  - at
+                  - count
+                  - kind
+                  - name
+                  - version
+                  type: object
+                maxItems: 20
+                type: array
+                x-kubernetes-list-type: atomic
               definitionHash:
                 description: |-
                   definitionHash identifies the spec and the files in git at the last sync of the source. It does not cover
@@ -1360,7 +1420,8 @@ spec:
                 - status
                 type: object
               history:
-                description: history lists the last 10 syncs, oldest first.
+                description: history lists the last 10 syncs and the last 10 drift
+                  corrections, oldest first.
                 items:
                   description: HistoryEntry records one sync.
                   properties:
@@ -1434,7 +1495,7 @@ spec:
                   - at
                   - outcome
                   type: object
-                maxItems: 10
+                maxItems: 20
                 type: array
                 x-kubernetes-list-type: atomic
               hold:

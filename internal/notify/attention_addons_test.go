@@ -46,3 +46,22 @@ func TestACanceledSyncIsNoFailure(t *testing.T) {
 	// A status of 0.9.0 has only the times.
 	wantLines(t, list(t, addon("canceled", nil, ago(4)), addon("failed", nil, ago(2))), failure)
 }
+
+func TestAHealPostponesNoAlert(t *testing.T) {
+	wantLines(t, list(t, &addons.Addon{ObjectMeta: metav1.ObjectMeta{Name: "slow"}, Status: addons.AddonStatus{
+		Phase: addons.PhaseSynced, Adopted: true, Health: &addons.Health{Status: addons.HealthProgressing}, Conditions: notReady("Progressing", "", 20),
+		LastSynced: new(ago(1)), Releases: []addons.ReleaseRecord{{Outcome: addons.OutcomeSucceeded, At: new(ago(20))}},
+	}}), "Warning addon-unhealthy Addon slow for 20m0s: Progressing")
+}
+
+func TestAContestedFieldIsListed(t *testing.T) {
+	correction := func(name string, count int32, at metav1.Time) addons.Correction {
+		return addons.Correction{ObjectRef: addons.ObjectRef{Group: "apps", Kind: "Deployment", Namespace: "shop", Name: name}, Pointer: "/spec/paused", Count: count, At: at}
+	}
+
+	a := &addons.Addon{ObjectMeta: metav1.ObjectMeta{Name: "shop"}}
+	a.Status.Corrections = []addons.Correction{correction("rare", 2, ago(1)), correction("web", 3, ago(5)), correction("past", 9, ago(11))}
+
+	wantLines(t, list(t, a), `Warning field-contested Addon shop: Deployment.apps shop/web: another writer keeps changing /spec/paused; `+
+		`stop it, or add to ignoreDifferences: {group: "apps", kind: Deployment, namespace: "shop", name: "web", jsonPointers: ["/spec/paused"]}`)
+}

@@ -132,6 +132,24 @@ type AddonSyncEnd struct {
 	Operation string `json:"operation,omitempty"`
 	// Passed is AddonHealth.Passed of the sync's upgrade.
 	Passed bool `json:"passed,omitempty"`
+	// Corrected is AddonHealed.Corrected, if the entry is that of a heal.
+	Corrected *[]AddonField `json:"corrected,omitempty"`
+}
+
+// AddonField is a field that has drifted. Pointer and Manager are those of an entry in status.corrections.
+type AddonField struct {
+	Object  AddonObject `json:"object"`
+	Pointer string      `json:"pointer,omitempty"`
+	Manager string      `json:"manager,omitempty"`
+}
+
+// AddonObject identifies an object of an add-on.
+type AddonObject struct {
+	Group     string `json:"group,omitempty"`
+	Version   string `json:"version"`
+	Kind      string `json:"kind"`
+	Namespace string `json:"namespace,omitempty"`
+	Name      string `json:"name"`
 }
 
 // Parts of a plan.
@@ -155,6 +173,9 @@ type AddonApplyInput struct {
 	// Approved allows the apply to delete and recreate objects. It is true if a user approved the plan, or if the
 	// plan is an automatic rollback.
 	Approved bool `json:"approved,omitempty"`
+	// OverwritesDrift lets the apply write an object that has drifted since the plan. It is true if no user has
+	// approved the plan.
+	OverwritesDrift bool `json:"overwritesDrift,omitempty"`
 }
 
 // AddonApplied is the result of ActivityAddonApply.
@@ -342,6 +363,8 @@ type AddonHealed struct {
 	PlanHash  string      `json:"planHash,omitempty"`
 	Inventory string      `json:"inventory,omitempty"`
 	Health    AddonHealth `json:"health,omitzero"`
+	// Corrected has the drifted field of up to MaxDrifted restored objects. As a pointer, it leaves the type comparable.
+	Corrected *[]AddonField `json:"corrected,omitempty"`
 	// Render is set if the stored render was updated, for example to follow a rotated password.
 	Render string `json:"render,omitempty"`
 	// Reconcile is set if a full reconcile must follow, for example because some drift could not be corrected

@@ -73,6 +73,7 @@ func (o *execution) applyPart(ctx workflow.Context, part string) (wire.AddonAppl
 	s := &o.state
 	p := o.Plan
 	in := wire.AddonApplyInput{Addon: o.addon, Plan: p.Plan, Part: part, Approved: s.Sync.Approver != (wire.Approver{}) || p.Rollback.Automatic}
+	in.OverwritesDrift = s.Sync.Approver == (wire.Approver{})
 	summary := asRollback(p, applySummaries[part])
 
 	applied, err := execute[wire.AddonApplied](ctx, o, step{

@@ -69,6 +69,8 @@ type fake struct {
 	verify func(in wire.AddonVerifyInput) wire.AddonHealth
 	// adjust, if set, changes each preview.
 	adjust func(p *wire.AddonPreview)
+	// heal, if set, changes the result of each heal.
+	heal func(h *wire.AddonHealed)
 	// lost is a plan that is missing from the set store.
 	lost string
 	// apply, if set, overrides the result of an apply by returning non-nil.
@@ -214,7 +216,12 @@ func (o *fake) register(env registry) {
 	add(wire.ActivityAddonPublish, o.publish)
 	add(wire.ActivityAddonApply, o.applied)
 	add(wire.ActivityAddonHeal, func(_ context.Context, in wire.AddonDrift) (wire.AddonHealed, error) {
-		return wire.AddonHealed{Summary: in.Objects[0], Inventory: "healed", Health: wire.AddonHealth{Status: wire.Healthy}}, o.do(wire.ActivityAddonHeal)
+		healed := wire.AddonHealed{Summary: in.Objects[0], Inventory: "healed", Health: wire.AddonHealth{Status: wire.Healthy}}
+		if o.heal != nil {
+			o.heal(&healed)
+		}
+
+		return healed, o.do(wire.ActivityAddonHeal)
 	})
 	add(wire.ActivityAddonHold, func(_ context.Context, was wire.AddonHolds) (any, error) {
 		err := o.do(wire.ActivityAddonHold)

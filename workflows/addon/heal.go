@@ -63,13 +63,15 @@ func (r *run) heal(ctx workflow.Context) error {
 		status.Sets.Inventory = healed.Inventory
 		status.Health = healthOf(healed.Health)
 
-		// LastSynced is part of a plan's hash. A heal must not void the approval of a plan that is waiting.
-		if status.PlanHash == "" {
+		// LastSynced is part of a plan's hash. A heal must not void the approval of a plan that is waiting, or is
+		// being computed.
+		if status.PlanHash == "" && !r.state.has(keepsPlanAfterHeal) {
 			status.LastSynced = now
 		}
 
 		r.state.Ended = cmp.Or(r.state.Ended, &wire.AddonSyncEnd{
 			Revision: healed.Revision, PlanHash: healed.PlanHash, At: now, Outcome: wire.OutcomeSucceeded, Message: clip("healed: " + healed.Summary),
+			Corrected: healed.Corrected,
 		})
 	}
 

@@ -44,6 +44,9 @@ type Applier struct {
 	ServedWithin time.Duration
 	// Installs is set during an install, in which Helm continues after a failed creation too.
 	Installs bool
+	// OverwritesDrift, if set, selects the objects that are created or updated even if they have drifted since the plan.
+	// It must be nil for a plan that a person has approved. It is called concurrently.
+	OverwritesDrift func(manifest.ID) bool
 }
 
 // Done is the result of applying one object.
@@ -186,7 +189,7 @@ func (a *Applier) applyItem(ctx context.Context, rechecks *plan.Rechecks, item p
 
 // checkAndWrite plans the object again, and writes it if the outcome is still the reviewed one.
 func (a *Applier) checkAndWrite(ctx context.Context, rechecks *plan.Rechecks, item plan.Item) (Done, error) {
-	for range maxAttempts {
+	for attempt := range maxAttempts {
 		fresh, body, err := rechecks.Item(ctx, item)
 		switch {
 		case err != nil:
@@ -195,9 +198,15 @@ func (a *Applier) checkAndWrite(ctx context.Context, rechecks *plan.Rechecks, it
 			return Done{ID: item.ID, UID: fresh.UID}, nil
 		case fresh.Blocked != "":
 			return Done{}, errors.New(fresh.Blocked)
-		case !matchesPlan(item, fresh):
+		case !matchesPlan(item, fresh) && !a.overwritesDrift(item, fresh):
 			return Done{}, &changedError{item, fresh}
 		}
+
+		// Another writer may change the object during every dry run. The UID remains as a precondition.
+		if attempt == maxAttempts-1 && a.overwritesDrift(item, fresh) && fresh.Action == plan.Update && !fresh.Rewrites {
+			body.SetResourceVersion("")
+		}
+
 		uid, err := a.write(ctx, rechecks.Request, fresh, body)
 		switch {
 		case err == nil:
@@ -223,6 +232,16 @@ func isDone(item plan.Item) bool {
 func matchesPlan(planned, fresh plan.Item) bool {
 	return fresh.Hash == planned.Hash || fresh.Action == plan.Unchanged ||
 		planned.Action == plan.Replace && fresh.Action == plan.Create
+}
+
+// overwritesDrift reports whether an object may be written whatever its live values are. It must not have changed in a
+// way that needs a decision, such as an adoption or a replacement.
+func (a *Applier) overwritesDrift(planned, fresh plan.Item) bool {
+	plain := func(item plan.Item) bool {
+		return (item.Action == plan.Create || item.Action == plan.Update) && item.Approval == "" && !item.Adopts
+	}
+
+	return a.OverwritesDrift != nil && a.OverwritesDrift(planned.ID) && plain(planned) && plain(fresh) && !plan.IsAddon(fresh.Owner)
 }
 
 // write sends body to the API server and returns the object's UID. The parameter fresh is the object's most

@@ -23,7 +23,8 @@ const (
 	maxHooks        = 64
 	maxHookEvents   = 16
 	maxHookRuns     = 20
-	maxHistory      = 10
+	maxHistory      = 10 // for syncs, and again for heals
+	maxCorrections  = 20
 	maxConditions   = 8
 	maxRecreated    = 20
 	maxUnrun        = 64
@@ -50,10 +51,11 @@ const (
 	hookRunsBytes = 14 << 10
 	historyBytes  = 16 << 10
 
-	recreatedBytes = 2 << 10
-	unrunBytes     = 8 << 10
-	missingBytes   = 2 << 10
-	anyInputBytes  = 128
+	correctionsBytes = 5 << 10
+	recreatedBytes   = 2 << 10
+	unrunBytes       = 8 << 10
+	missingBytes     = 2 << 10
+	anyInputBytes    = 128
 )
 
 // Cut is the suffix of a truncated string.
@@ -73,7 +75,10 @@ func (s *AddonStatus) Fit() {
 		s.Conditions[i].Message = truncate(s.Conditions[i].Message, messageBytes)
 	}
 	s.Conditions = s.Conditions[:min(len(s.Conditions), maxConditions)]
-	s.Objects = first(s.Objects, maxObjects, objectsBytes)
+
+	// Heals and corrections take their space from the objects, which the inventory has in full.
+	s.Objects = first(s.Objects, maxObjects, objectsBytes-s.fitHistory()-s.fitCorrections())
+
 	for i := range s.Recreated {
 		s.Recreated[i].Object = truncate(s.Recreated[i].Object, reasonBytes)
 	}
@@ -85,14 +90,50 @@ func (s *AddonStatus) Fit() {
 	s.fitHooks()
 	s.fitReleases()
 	s.fitRollout()
+}
+
+// fitHistory bounds syncs and heals separately, so that a heal displaces no sync. It returns the JSON size that the list
+// needs beyond historyBytes.
+func (s *AddonStatus) fitHistory() int {
+	byHeal := map[bool][]HistoryEntry{}
+
 	for i := range s.History {
 		e := &s.History[i]
 		e.Revision, e.Who, e.Message = truncate(e.Revision, reasonBytes), truncate(e.Who, whoBytes), truncate(e.Message, messageBytes)
 		e.Commit, e.Author, e.Subject = truncate(e.Commit, nameBytes), truncate(e.Author, nameBytes), truncate(e.Subject, 2*nameBytes)
 		e.Workflow = truncate(e.Workflow, workflowBytes)
 		e.RunID = truncate(e.RunID, nameBytes)
+
+		heal := e.Purpose == PurposeHeal
+		byHeal[heal] = append(byHeal[heal], *e)
 	}
-	s.History = last(s.History, maxHistory, historyBytes)
+
+	excess := map[bool]int{}
+	for heal, entries := range byHeal {
+		excess[heal] = len(entries) - len(last(entries, maxHistory, historyBytes))
+	}
+
+	s.History = slices.DeleteFunc(slices.Clone(s.History), func(e HistoryEntry) bool {
+		heal := e.Purpose == PurposeHeal
+		excess[heal]--
+
+		return excess[heal] >= 0
+	})
+
+	return max(size(s.History)-historyBytes, 0)
+}
+
+// fitCorrections returns the JSON size of the list.
+func (s *AddonStatus) fitCorrections() int {
+	for i := range s.Corrections {
+		c := &s.Corrections[i]
+		c.Pointer = truncate(c.Pointer, messageBytes)
+		c.Manager = truncate(c.Manager, 2*nameBytes)
+	}
+
+	s.Corrections = first(s.Corrections, maxCorrections, correctionsBytes)
+
+	return size(s.Corrections)
 }
 
 // fit truncates the texts of p, which may be nil, and returns its JSON size.

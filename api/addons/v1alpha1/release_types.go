@@ -1,8 +1,10 @@
 package v1alpha1
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
+	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
@@ -154,6 +156,12 @@ func (s *AddonStatus) CurrentRelease() *ReleaseRecord {
 		}
 	}
 	return nil
+}
+
+// ReleasedAt returns when the current release was applied, or the zero time. Unlike LastSynced, no drift correction
+// moves it, so a timeout may start from it.
+func (s *AddonStatus) ReleasedAt() time.Time {
+	return cmp.Or(cmp.Or(s.CurrentRelease(), &ReleaseRecord{}).At, s.LastSynced, &metav1.Time{}).Time
 }
 
 // FailedTests reports whether failed tests are the cause of the phase Error. A sync request then runs them again.

@@ -108,6 +108,11 @@ type AddonStatus struct {
 	// +listType=atomic
 	// +optional
 	Recreated []RecreatedObject `json:"recreated,omitempty"`
+	// corrections counts the recent drift corrections of up to 20 fields. From the third, status.warning names the field.
+	// +kubebuilder:validation:MaxItems=20
+	// +listType=atomic
+	// +optional
+	Corrections []Correction `json:"corrections,omitempty"`
 	// sets holds the digests of the data that is stored in Secrets: the plan, the rendered manifests and the
 	// inventory of objects.
 	// +optional
@@ -146,8 +151,8 @@ type AddonStatus struct {
 	// sync is the progress of an unfinished sync or uninstall.
 	// +optional
 	Sync *SyncProgress `json:"sync,omitempty"`
-	// history lists the last 10 syncs, oldest first.
-	// +kubebuilder:validation:MaxItems=10
+	// history lists the last 10 syncs and the last 10 drift corrections, oldest first.
+	// +kubebuilder:validation:MaxItems=20
 	// +listType=atomic
 	// +optional
 	History []HistoryEntry `json:"history,omitempty"`
@@ -419,6 +424,26 @@ type ObjectRef struct {
 	// +kubebuilder:validation:MaxLength=253
 	// +required
 	Name string `json:"name"`
+}
+
+// Correction counts how often the drift of one field was corrected.
+type Correction struct {
+	ObjectRef `json:",inline"`
+
+	// pointer is the JSON pointer of the field. It is empty if the object was deleted or lost its ownership labels.
+	// +kubebuilder:validation:MaxLength=1024
+	// +optional
+	Pointer string `json:"pointer,omitempty"`
+	// manager is the field manager that last changed the field, if it is known.
+	// +kubebuilder:validation:MaxLength=128
+	// +optional
+	Manager string `json:"manager,omitempty"`
+	// count is the number of corrections. It starts again after 10 minutes without one.
+	// +required
+	Count int32 `json:"count"`
+	// at is the time of the last correction.
+	// +required
+	At metav1.Time `json:"at"`
 }
 
 // Sets holds the digests of the data stored in Secrets for an add-on.

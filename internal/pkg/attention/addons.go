@@ -12,6 +12,7 @@ import (
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/account"
+	"example.com/fairlead/internal/addons/contested"
 	"example.com/fairlead/internal/addons/promotion/credit"
 	"example.com/fairlead/internal/addons/promotion/rollout"
 	"example.com/fairlead/internal/pkg/interrupted"
@@ -40,7 +41,7 @@ const (
 
 func addonFindings(a *addons.Addon, repos credit.Repos, missingGrace time.Duration, now time.Time) []Finding {
 	findings := append(syncFindings(a, repos, missingGrace), healthFindings(a, now)...)
-	return append(findings, holdFinding(a, now), recreatedFinding(a))
+	return append(findings, holdFinding(a, now), recreatedFinding(a), contestedFinding(a, now))
 }
 
 func syncFindings(a *addons.Addon, repos credit.Repos, missingGrace time.Duration) []Finding {
@@ -103,6 +104,10 @@ func failingSince(s *addons.AddonStatus) time.Time {
 	unready := notReadySince(s.Conditions)
 	since := unready
 	for _, e := range slices.Backward(s.History) {
+		if e.Purpose == addons.PurposeHeal {
+			continue
+		}
+
 		if e.Outcome != addons.OutcomeFailed || e.At.Time.Before(unready) {
 			break
 		}
@@ -191,7 +196,7 @@ func healthFindings(a *addons.Addon, now time.Time) []Finding {
 		}
 	case recovering && now.Sub(f.Since) <= slowAfter:
 		return nil // replacing a failing pod does not resolve its alert yet
-	case health.Status == addons.HealthProgressing && now.Sub(timeOf(s.LastSynced)) > slowAfter && now.Sub(f.Since) > slowAfter:
+	case health.Status == addons.HealthProgressing && now.Sub(s.ReleasedAt()) > slowAfter && now.Sub(f.Since) > slowAfter:
 		f.Active, f.Warning, f.Grace = true, true, healingGrace
 	}
 	return []Finding{f}
@@ -253,6 +258,13 @@ func recreatedFinding(a *addons.Addon) Finding {
 	// The newest object with data is listed first. The warning ends with its remedy.
 	newest := a.Status.Recreated[0]
 	return Finding{Type: DataRecreated, Active: true, Warning: true, Episode: fmt.Sprint(newest.Object, newest.At.Unix()), Message: warning, Since: newest.At.Time}
+}
+
+// contestedFinding lists the fields that another writer keeps changing. The message has the remedy for each.
+func contestedFinding(a *addons.Addon, now time.Time) Finding {
+	warning := contested.Warning(contested.Current(a, now))
+
+	return Finding{Type: FieldContested, Title: "Conflict with another writer", Active: warning != "", Warning: true, Silent: true, Message: warning}
 }
 
 // GitSyncFails reports whether a GitSync's Ready condition is a failure, and not a wait for an approval or a deletion.

@@ -72,6 +72,7 @@ const (
 	RequestsRefused     = "requests-refused"
 	AddressRevealed     = "address-revealed"
 	DependentsWaiting   = "dependents-waiting"
+	FieldContested      = "field-contested"
 )
 
 // Kinds of subject.

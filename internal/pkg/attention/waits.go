@@ -98,7 +98,7 @@ func (all addonsByName) missingGrace(now time.Time) time.Duration {
 		s := &a.Status
 		starting := s.Phase == addons.PhaseSyncing || (s.Health != nil && s.Health.Status == addons.HealthProgressing)
 		justReady := s.Ready() && now.Sub(meta.FindStatusCondition(s.Conditions, addons.ConditionReady).LastTransitionTime.Time) < briefWait
-		justSynced := now.Sub(timeOf(s.LastSynced)) < 2*briefWait
+		justSynced := now.Sub(s.ReleasedAt()) < 2*briefWait
 		isNew := now.Sub(a.CreationTimestamp.Time) < slowAfter
 
 		if isNew && len(s.Missing) == 0 && (starting || justSynced || justReady) {

@@ -14,6 +14,7 @@ import (
 	api "example.com/fairlead/api/client"
 	"example.com/fairlead/api/crawl/replace"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
+	"example.com/fairlead/internal/addons/contested"
 	"example.com/fairlead/internal/pkg/interrupted"
 	"example.com/fairlead/internal/pkg/temporalui"
 	"example.com/fairlead/internal/pkg/text"
@@ -113,9 +114,15 @@ func addonRemoval(a *addons.Addon, at time.Time) api.Activity {
 	return e
 }
 
+// evictedSyncs returns the entries that have left status.history. It omits heals while a field is contested, because
+// they would displace the rest of the timeline. The warning has an entry instead.
 func evictedSyncs(old, a *addons.Addon) []api.Activity {
 	current := Syncs(a)
-	return slices.DeleteFunc(Syncs(old), func(e api.Activity) bool { return slices.Contains(current, e) })
+	isContested := contested.Warning(a.Status.Corrections) != ""
+
+	return slices.DeleteFunc(Syncs(old), func(e api.Activity) bool {
+		return slices.Contains(current, e) || (isContested && e.Action == api.ActionHeal)
+	})
 }
 
 // failureWithoutSync returns a timeline entry for an Addon that enters Error or Blocked without adding a failure

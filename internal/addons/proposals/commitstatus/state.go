@@ -224,7 +224,7 @@ func stateOfRunning(s *addons.AddonStatus, now time.Time) string {
 		return waiting + " for the tests"
 	case health == addons.HealthHealthy:
 		return applied
-	case health == addons.HealthDegraded, health == addons.HealthMissing, s.LastSynced != nil && now.Sub(s.LastSynced.Time) > rolloutTimeout:
+	case health == addons.HealthDegraded, health == addons.HealthMissing, s.LastSynced != nil && now.Sub(s.ReleasedAt()) > rolloutTimeout:
 		return unhealthy
 	}
 	return rollingOut
