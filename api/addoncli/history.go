@@ -21,7 +21,7 @@ func (c commands) history() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "history NAME",
 		Short: "List an add-on's recent syncs",
-		Long: `Lists the last 10 syncs, newest first. An approver is marked "unverified" unless the approval
+		Long: `Lists the last 10 syncs and 10 heals, newest first. An approver is marked "unverified" unless the approval
 was made with an API token, because anyone who can edit the Addon can write a name.
 WORKFLOW names the sync in Temporal, with a link if the API knows the UI's address.`,
 		Example: `  fairlead addon history longhorn

@@ -2062,7 +2062,7 @@ components:
             hookRuns: {type: array, items: {type: object}, description: "The last 20 hook results, oldest first."}
             lastSynced: {type: string, format: date-time}
             sync: {type: object, description: Progress of the current sync or uninstall.}
-            history: {type: array, items: {$ref: "#/components/schemas/AddonSync"}, description: "The last 10 syncs, oldest first."}
+            history: {type: array, items: {$ref: "#/components/schemas/AddonSync"}, description: "The last 10 syncs and the last 10 drift corrections, oldest first."}
             operation: {type: string, description: "The workflow ID of the current or last sync, rollback or uninstall."}
             operationURL: {type: string, description: "Its page in the Temporal UI, if the UI's address is known."}
             conditions: {type: array, items: {type: object}}

@@ -75,7 +75,7 @@ func comparedReleases(r *http.Request, all []addons.ReleaseRecord) (from, to int
 	return from, to, nil
 }
 
-// entriesOf returns an add-on's timeline. The status has only its last ten syncs, which drift corrections can fill.
+// entriesOf returns an add-on's timeline. The status has only its last ten syncs.
 func (h inspection) entriesOf(ctx context.Context, addon *addons.Addon) []api.Activity {
 	entries := timeline.Syncs(addon)
 	for i, h := range addon.Status.History {
