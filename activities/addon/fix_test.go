@@ -2,9 +2,12 @@ package addon_test
 
 import (
 	"crypto/sha256"
+	"encoding/base64"
 	"fmt"
+	"maps"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -26,6 +29,7 @@ import (
 // loginTemplate shares a random password between a hook and an ordinary object.
 const loginTemplate = `
 {{- $password := .Values.password | default (randAlphaNum 20) }}
+{{- $_ := set .Release "password" $password }}
 apiVersion: v1
 kind: Secret
 metadata:
@@ -39,6 +43,22 @@ kind: Secret
 metadata: {name: copy}
 stringData: {password: {{ $password | quote }} }
 `
+
+// clientTemplate shares the password with another template, and hashTemplate shares nothing.
+const (
+	clientTemplate = `
+apiVersion: v1
+kind: Secret
+metadata: {name: client}
+stringData: {url: "db://app:{{ .Release.password }}@db"}
+`
+	hashTemplate = `
+apiVersion: v1
+kind: Secret
+metadata: {name: hash}
+stringData: {hash: {{ bcrypt (.Values.seed | default "a") | quote }} }
+`
+)
 
 const jobsTemplate = `
 apiVersion: v1
@@ -83,6 +103,29 @@ func TestFixOfAnInstallRunsOnlyTheHooksThatItChanges(t *testing.T) {
 			fix := w.fix(values, want.hooks)
 			if changed := w.password(fix) != w.password(first); changed != want.newPassword {
 				t.Errorf("the password has changed = %t, want %t", changed, want.newPassword)
+			}
+		})
+	}
+}
+
+func TestFixOfAnInstallPreservesAValueInEachTemplateThatSharesIt(t *testing.T) {
+	t.Parallel()
+
+	for values, hooks := range map[string]string{"seed: b": "seed", "{seed: b, host: dc}": everyHook} {
+		t.Run(values, func(t *testing.T) {
+			t.Parallel()
+
+			// Helm renders the templates in reverse alphabetical order.
+			w := newChartWorldWith(t, map[string]string{"templates/client.yaml": clientTemplate, "templates/hash.yaml": hashTemplate})
+			first := w.writeInstall(w.preview())
+			fix := w.fix(values, hooks)
+
+			if got, want := w.secretValue(fix, "client", "url"), "db://app:"+w.secretValue(fix, "copy", "password")+"@db"; got != want {
+				t.Errorf("url = %q, want %q", got, want)
+			}
+
+			if hash := w.secretValue(fix, "hash", "hash"); hash == w.secretValue(first, "hash", "hash") {
+				t.Errorf("hash = %q, want one of the new value", hash)
 			}
 		})
 	}
@@ -181,9 +224,18 @@ func TestFixOfARenamedReleaseIsStillAnInstall(t *testing.T) {
 func newChartWorld(t *testing.T) *world {
 	t.Helper()
 
-	packed := rendertest.Pack(t, "shop", map[string]string{
+	return newChartWorldWith(t, nil)
+}
+
+func newChartWorldWith(t *testing.T, templates map[string]string) *world {
+	t.Helper()
+
+	chart := map[string]string{
 		"Chart.yaml": "apiVersion: v2\nname: shop\nversion: 1.0.0\n", "templates/login.yaml": loginTemplate, "templates/jobs.yaml": jobsTemplate,
-	})
+	}
+	maps.Copy(chart, templates)
+
+	packed := rendertest.Pack(t, "shop", chart)
 	files := map[string][]byte{
 		"/shop.tgz":   packed,
 		"/index.yaml": fmt.Appendf(nil, "apiVersion: v1\nentries:\n  shop:\n  - {name: shop, version: 1.0.0, digest: %x, urls: [shop.tgz]}\n", sha256.Sum256(packed)),
@@ -267,19 +319,31 @@ func (w *world) wantHooks(p wire.AddonPreview, want string) {
 func (w *world) password(p wire.AddonPreview) string {
 	w.t.Helper()
 
-	r, err := w.Store.Render(w.t.Context(), w.ref.Name, setstore.Digest(p.Render))
-	w.must(err)
-
-	of := func(o manifest.Object) string {
-		password, _, _ := unstructured.NestedString(o.Object, "data", "password")
-
-		return password
-	}
-
-	hook := of(r.Set.Hooks[0].Object)
-	if other := of(r.Set.Objects[0]); hook == "" || hook != other {
+	hook := w.secretValue(p, "login", "password")
+	if other := w.secretValue(p, "copy", "password"); hook == "" || hook != other {
 		w.t.Errorf("the hook has password %q, and the Secret %q", hook, other)
 	}
 
 	return hook
+}
+
+// secretValue returns a value of a Secret in the render of p. The Secret may be a hook.
+func (w *world) secretValue(p wire.AddonPreview, name, key string) string {
+	w.t.Helper()
+
+	r, err := w.Store.Render(w.t.Context(), w.ref.Name, setstore.Digest(p.Render))
+	w.must(err)
+
+	objects := r.Set.Objects
+	for _, h := range r.Set.Hooks {
+		objects = append(objects, h.Object)
+	}
+
+	secret := objects[slices.IndexFunc(objects, func(o manifest.Object) bool { return o.GetName() == name })]
+	encoded, _, _ := unstructured.NestedString(secret.Object, "data", key)
+
+	value, err := base64.StdEncoding.DecodeString(encoded)
+	w.must(err)
+
+	return string(value)
 }

@@ -118,13 +118,17 @@ func (s *State) changesOf(p *wire.AddonPreview) string {
 		return clip(p.Summary)
 	case s.resumes(p) && (s.Sync.Applied || len(p.Hooks) == 0):
 		return "an earlier attempt applied the changes"
-	case len(p.Hooks) == 0:
-		return "no changes"
 	}
 
 	var hooks []string
 	for _, h := range p.Hooks {
-		hooks = append(hooks, h.Event+" "+h.Kind+" "+h.Name)
+		if !h.Done {
+			hooks = append(hooks, h.Event+" "+h.Kind+" "+h.Name)
+		}
+	}
+
+	if len(hooks) == 0 {
+		return "no changes"
 	}
 
 	return clip("only hooks ran: " + strings.Join(hooks, ", "))

@@ -9,6 +9,9 @@ import (
 	"example.com/fairlead/activities/addon/manifest"
 )
 
+// minSharedWord is the length from which two random values do not have a word in common by chance.
+const minSharedWord = 6
+
 // Uncertain returns the paths that are unsafe to pass to the function Keep after a chart's inputs have changed.
 // Keep preserves random values, such as generated passwords, by copying them from the stored render into a new
 // one.
@@ -46,6 +49,27 @@ func Uncertain(stored manifest.Set, samples []manifest.Set, paths []Path) []Path
 	})
 }
 
+// Sharing returns those of paths whose value repeats a random part of a value in `from`, as a URL repeats a password.
+// `samples` must hold at least two renders of the same inputs.
+func Sharing(samples []manifest.Set, paths, from []Path) []Path {
+	first := objectsByKey(samples[0])
+	second := objectsByKey(samples[1])
+
+	var random []string
+
+	for _, p := range from {
+		other := p.textIn(second)
+		words := word.FindAllString(p.textIn(first), -1)
+		random = append(random, slices.DeleteFunc(words, func(w string) bool { return len(w) < minSharedWord || strings.Contains(other, w) })...)
+	}
+
+	return slices.DeleteFunc(slices.Clone(paths), func(p Path) bool {
+		text := p.textIn(first)
+
+		return !slices.ContainsFunc(random, func(w string) bool { return strings.Contains(text, w) })
+	})
+}
+
 // IsDigest reports whether the value at p in `set` contains a hash. Callers use it to find the values that
 // Uncertain cannot judge. A hash of a random value differs in every render, so comparing renders does not show
 // whether the hash's other inputs changed.
@@ -71,7 +95,7 @@ func SameButTime(a, b manifest.Set, p Path) bool {
 func mayDerive(text string, from []string) bool {
 	opaque := hashPattern.MatchString(text) || pemBlock.MatchString(text)
 	return slices.ContainsFunc(from, func(value string) bool {
-		return opaque || slices.ContainsFunc(word.FindAllString(maskVolatile(value), -1), func(w string) bool { return len(w) > 5 && strings.Contains(text, w) })
+		return opaque || slices.ContainsFunc(word.FindAllString(maskVolatile(value), -1), func(w string) bool { return len(w) >= minSharedWord && strings.Contains(text, w) })
 	})
 }
 

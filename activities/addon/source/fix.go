@@ -27,6 +27,7 @@ func (r *rendering) installToFix(known []kept.Render) (_ kept.Render, ok bool) {
 
 // fixInstall renders a change to the unfinished install pinned. It preserves the random values of the templates that
 // have a pre-install hook, so that a password remains, and a hook that the fix does not change is equal to the earlier one.
+// It also preserves those of a template that shares such a value.
 //
 // It does so even before the install has written, because a fix that waits for approval is not rendered again.
 func (r *rendering) fixInstall(ctx context.Context, pinned kept.Render) (kept.Render, error) {
@@ -59,26 +60,37 @@ func changesPreInstallHook(next, pinned kept.Render) bool {
 	})
 }
 
-// preservable reduces stored, the chart's output for pinned, to the objects whose random values a fix preserves. Those
-// include the other objects of a hook's template, which can share its values, as a webhook shares a CA.
+// preservable removes from stored, the chart's output for pinned, the objects with a random name that a fix does not preserve.
 func (r *rendering) preservable(stored, fresh manifest.Set, pinned kept.Render) manifest.Set {
-	pre := hooks.At(fresh, manifest.PreInstall)
-	unrelated := func(o manifest.Object) bool {
-		return !slices.ContainsFunc(pre, func(h manifest.Hook) bool { return h.Source == o.Source })
+	named := idsOf(fresh)
+	withHook := preInstallTemplates(fresh)
+
+	for _, o := range stored.Objects {
+		named[o.ID()] = named[o.ID()] || withHook[o.Source]
 	}
 
 	// A Job with a random name keeps it only after a success. A failed Job may still exist, with no policy to replace it.
 	succeeded := install.Succeeded(r.addon.Status.Sync, pinned, r.Hash)
-	named := idsOf(fresh)
 
 	for _, h := range pinned.Set.Hooks {
-		named[h.ID()] = named[h.ID()] || !hooks.Works(h) || succeeded[install.Key(h, r.Hash)] != ""
+		reusable := !hooks.Works(h) || succeeded[install.Key(h, r.Hash)] != ""
+		named[h.ID()] = named[h.ID()] || (withHook[h.Source] && reusable)
 	}
 
 	return manifest.Set{
-		Objects: slices.DeleteFunc(stored.Objects, unrelated),
-		Hooks:   slices.DeleteFunc(stored.Hooks, func(h manifest.Hook) bool { return unrelated(h.Object) || !named[h.ID()] }),
+		Objects: slices.DeleteFunc(stored.Objects, func(o manifest.Object) bool { return !named[o.ID()] }),
+		Hooks:   slices.DeleteFunc(stored.Hooks, func(h manifest.Hook) bool { return !named[h.ID()] }),
 	}
+}
+
+// preInstallTemplates returns the templates that have a pre-install hook.
+func preInstallTemplates(set manifest.Set) map[string]bool {
+	templates := map[string]bool{}
+	for _, h := range hooks.At(set, manifest.PreInstall) {
+		templates[h.Source] = true
+	}
+
+	return templates
 }
 
 // carryByTemplate returns the new output with the random values of c.stored. The values of one template may depend on
@@ -92,16 +104,32 @@ func (c *carrier) carryByTemplate(ctx context.Context) (manifest.Set, error) {
 	fresh := c.samples[0]
 	random := slices.DeleteFunc(differences(fresh, c.samples[1]), func(p render.Path) bool { return !p.Hook && isAnnotation(p) })
 
-	changed, err := c.uncertainPaths(ctx, random)
-
 	template := map[manifest.ID]string{}
 	for _, o := range objectsAndHooks(fresh) {
 		template[o.ID()] = o.Source
 	}
 
-	random = slices.DeleteFunc(random, func(p render.Path) bool {
-		return slices.ContainsFunc(changed, func(q render.Path) bool { return template[q.Object] == template[p.Object] })
-	})
+	// Any other template gets new values, as in an upgrade, because a certificate or a hash does not show its inputs.
+	preserved := preInstallTemplates(fresh)
+	isNew := func(p render.Path) bool { return !preserved[template[p.Object]] }
+	ofHooks := slices.DeleteFunc(slices.Clone(random), isNew)
+	sharing := render.Sharing(c.samples, withoutPaths(random, ofHooks), ofHooks)
 
-	return render.Keep(c.stored, fresh, random), err
+	for _, p := range sharing {
+		preserved[template[p.Object]] = true
+	}
+
+	random = slices.DeleteFunc(random, isNew)
+	changed, err := c.uncertainPaths(ctx, random)
+
+	// A shared value must be new in all of its templates, or in none.
+	if len(changed) > 0 && len(sharing) > 0 {
+		return fresh, err
+	}
+
+	for _, p := range changed {
+		preserved[template[p.Object]] = false
+	}
+
+	return render.Keep(c.stored, fresh, slices.DeleteFunc(random, isNew)), err
 }
