@@ -65,7 +65,8 @@ func (r *run) heal(ctx workflow.Context) error {
 
 		// LastSynced is part of a plan's hash. A heal must not void the approval of a plan that is waiting, or is
 		// being computed.
-		if status.PlanHash == "" && !r.state.has(keepsPlanAfterHeal) {
+		hasPlan := status.PlanHash != "" || (r.previewing && r.state.has(keepsPlanAfterHeal))
+		if !hasPlan {
 			status.LastSynced = now
 		}
 

@@ -122,3 +122,21 @@ func TestApprovedPlanDoesNotOverwriteDrift(t *testing.T) {
 		t.Errorf("overwritesDrift of the applies = %v, want [false]", got)
 	}
 }
+
+// The health of the restored objects is polled from that time on.
+func TestHealOfAnIdleAddonMovesLastSynced(t *testing.T) {
+	o := newFake()
+	state := o.runOnce(t, nil, nil)
+
+	synced := now.Add(-time.Hour)
+	state.Stored.LastSynced = synced
+	o.claim.Stored.LastSynced = synced
+
+	o.runOnce(t, state, func(env *testsuite.TestWorkflowEnvironment) {
+		env.RegisterDelayedCallback(func() { env.SignalWorkflow(wire.SignalChanged, wire.AddonDrift{Objects: []string{"ConfigMap a"}}) }, time.Second)
+	})
+
+	if got := o.claim.Stored.LastSynced; !got.After(synced) {
+		t.Errorf("lastSynced = %s, want the time of the heal", got)
+	}
+}

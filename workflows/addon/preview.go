@@ -77,6 +77,9 @@ func untilEdited[Out, In any](ctx workflow.Context, r *run, summary, name string
 	sets := r.state.Stored.Sets
 	outdated := false
 
+	r.previewing = true
+	defer func() { r.previewing = false }()
+
 	for !activity.IsReady() && ctx.Err() == nil {
 		switch {
 		case len(r.drifted) > 0 && !r.defersHeals:

@@ -158,7 +158,7 @@ func (s *AddonStatus) CurrentRelease() *ReleaseRecord {
 	return nil
 }
 
-// ReleasedAt returns when the current release was applied, or the zero time. Unlike LastSynced, no drift correction
+// ReleasedAt returns when the current release was applied, or the zero time. Unlike with LastSynced, no drift correction
 // moves it, so a timeout may start from it.
 func (s *AddonStatus) ReleasedAt() time.Time {
 	return cmp.Or(cmp.Or(s.CurrentRelease(), &ReleaseRecord{}).At, s.LastSynced, &metav1.Time{}).Time
