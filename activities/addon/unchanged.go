@@ -44,6 +44,7 @@ func (s *Sweep) newFingerprinter(ctx context.Context) fingerprinter {
 		if err != nil { // the comparison reports it
 			return fingerprint{}
 		}
+
 		text := fmt.Appendln(nil, a.ResourceVersion, inputs, contested.Ended(a, s.Unchanged.Now()))
 		for _, id := range objects {
 			v := version(id)

@@ -264,7 +264,8 @@ spec:
                       type: string
                     jsonPointers:
                       description: jsonPointers are the JSON pointers of the fields
-                        to ignore, such as /spec/replicas.
+                        to ignore, such as /spec/replicas. In a list, * stands for
+                        every item.
                       items:
                         maxLength: 1024
                         pattern: ^(/([^/~]|~[01])*)+$

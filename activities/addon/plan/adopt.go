@@ -54,6 +54,7 @@ func (s *session) migrate(ctx context.Context, t *target, result *unstructured.U
 	for _, path := range exclusiveFields(theirs, kept) {
 		removeAt(without.Object, path)
 	}
+
 	if reflect.DeepEqual(without, own) {
 		return result, nil
 	}

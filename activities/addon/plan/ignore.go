@@ -119,6 +119,7 @@ func (s *session) resolveIndexes(t *target, p pointer, rendered map[string]any) 
 		return p, true
 	}
 	p = slices.Clone(p)
+
 	fields := allFields(t.live)
 	for i := range p {
 		keys := keysIn(fields)

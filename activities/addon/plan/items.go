@@ -104,6 +104,7 @@ func (s *session) item(ctx context.Context, t *target, caveat string) (Item, err
 	if err := s.checkOwnership(ctx, &item, t); err != nil {
 		return Item{}, err
 	}
+
 	if err := s.checkCoOwners(ctx, &item, t, result); err != nil {
 		return Item{}, err
 	}
