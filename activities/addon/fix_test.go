@@ -111,7 +111,7 @@ func TestFixOfAnInstallRunsOnlyTheHooksThatItChanges(t *testing.T) {
 func TestFixOfAnInstallPreservesAValueInEachTemplateThatSharesIt(t *testing.T) {
 	t.Parallel()
 
-	for values, hooks := range map[string]string{"seed: b": "seed", "{seed: b, host: dc}": everyHook} {
+	for values, hooks := range map[string]string{"seed: b": "seed", "{seed: b, host: dc}": "login seed"} {
 		t.Run(values, func(t *testing.T) {
 			t.Parallel()
 
