@@ -6,6 +6,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/pkg/attention"
 )
 
 func TestAFailureIsDatedFromItsStartAndListedWhileItIsRetried(t *testing.T) {
@@ -62,6 +63,10 @@ func TestAContestedFieldIsListed(t *testing.T) {
 	a := &addons.Addon{ObjectMeta: metav1.ObjectMeta{Name: "shop"}}
 	a.Status.Corrections = []addons.Correction{correction("rare", 2, ago(1)), correction("web", 3, ago(5)), correction("past", 9, ago(11))}
 
-	wantLines(t, list(t, a), `Warning field-contested Addon shop: Deployment.apps shop/web: another writer keeps changing /spec/paused; `+
+	// The API dates a finding from when it first saw it.
+	seen := observe(t, a)
+	new(attention.Onsets).Date(seen, ago(3).Time)
+
+	wantLines(t, attention.List(seen), `Warning field-contested Addon shop for 3m0s: Deployment.apps shop/web: another writer keeps changing /spec/paused; `+
 		`stop it, or add to ignoreDifferences: {group: "apps", kind: Deployment, namespace: "shop", name: "web", jsonPointers: ["/spec/paused"]}`)
 }

@@ -103,13 +103,24 @@ func TestAFirstSyncAndAnImportMakeNoRequest(t *testing.T) {
 	}
 }
 
-func TestSyncsOutliveTheStatusAndTheAddon(t *testing.T) {
+func TestSyncsOutliveTheStatus(t *testing.T) {
+	w, a := newTestEnv(t), web()
+	w.update(a, synced(30*time.Hour, addons.HistoryEntry{Author: "Ana", Message: "installed"}))
+
+	for n := range 10 {
+		w.update(a, synced(time.Duration(20-n)*time.Hour, addons.HistoryEntry{Message: fmt.Sprint(n)}))
+	}
+
+	w.want("", `sync /web by "Ana": installed`)
+}
+
+func TestSyncsAndHealsOutliveTheAddon(t *testing.T) {
 	w, a := newTestEnv(t), web()
 	w.update(a, synced(30*time.Hour, addons.HistoryEntry{Author: "Ana", Subject: "Add web", Message: "installed"}))
 	for n := range 10 {
 		w.update(a, synced(time.Duration(20-n)*time.Hour, addons.HistoryEntry{Purpose: addons.PurposeHeal, Message: fmt.Sprint(n)}))
 	}
-	w.want("", `sync /web by "Ana": installed`)
+	w.want("") // heals displace no sync
 
 	a.Annotations = map[string]string{remove.AnnotationBy: "bo", addons.AnnotationUninstall: "true"}
 	before := a.DeepCopy()
