@@ -68,7 +68,7 @@ metadata: {name: account, annotations: {helm.sh/hook: pre-install, helm.sh/hook-
 apiVersion: batch/v1
 kind: Job
 metadata: {name: migrate-{{ randAlpha 8 | lower }}, annotations: {helm.sh/hook: pre-install}}
-spec: {template: {spec: {restartPolicy: Never, containers: [{name: main, image: {{ .Values.migrate | default "a" }} }]}}}
+spec: {template: {spec: {restartPolicy: Never, containers: [{name: main, image: {{ .Values.migrate | default "a" }}, envFrom: [{secretRef: {name: login}}] }]}}}
 ---
 apiVersion: batch/v1
 kind: Job
@@ -91,8 +91,8 @@ func TestFixOfAnInstallRunsOnlyTheHooksThatItChanges(t *testing.T) {
 		"seed: b":                        {hooks: "seed"},
 		"migrate: b":                     {hooks: "account migrate seed"},
 		"team: b":                        {hooks: "login seed"},
-		"password: chosenByTheUser12345": {hooks: "login seed", newPassword: true},
-		"host: dc":                       {hooks: "login seed", newPassword: true},
+		"password: chosenByTheUser12345": {hooks: everyHook, newPassword: true},
+		"host: dc":                       {hooks: everyHook, newPassword: true},
 	} {
 		t.Run(values, func(t *testing.T) {
 			t.Parallel()
@@ -111,7 +111,7 @@ func TestFixOfAnInstallRunsOnlyTheHooksThatItChanges(t *testing.T) {
 func TestFixOfAnInstallPreservesAValueInEachTemplateThatSharesIt(t *testing.T) {
 	t.Parallel()
 
-	for values, hooks := range map[string]string{"seed: b": "seed", "{seed: b, host: dc}": "login seed"} {
+	for values, hooks := range map[string]string{"seed: b": "seed", "{seed: b, host: dc}": everyHook} {
 		t.Run(values, func(t *testing.T) {
 			t.Parallel()
 
@@ -129,6 +129,30 @@ func TestFixOfAnInstallPreservesAValueInEachTemplateThatSharesIt(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestFixOfAnInstallPreservesAPasswordWithoutAHook(t *testing.T) {
+	t.Parallel()
+
+	w := newChartWorldWith(t, map[string]string{
+		"templates/other.yaml": "apiVersion: v1\nkind: Secret\nmetadata: {name: other}\nstringData: {password: {{ randAlphaNum 20 | quote }} }",
+	})
+	first := w.writeInstall(w.preview())
+
+	if got, want := w.secretValue(w.fix("seed: b", "seed"), "other", "password"), w.secretValue(first, "other", "password"); got != want {
+		t.Errorf("password = %q, want the install's, %q", got, want)
+	}
+}
+
+func TestFixOfAnInstallInAnEmptiedNamespaceRunsEveryHook(t *testing.T) {
+	t.Parallel()
+
+	w := newChartWorld(t)
+	w.writeInstall(w.preview())
+	w.must(w.admin.DeleteAllOf(t.Context(), &corev1.Secret{}, client.InNamespace(w.ns), client.MatchingFields{"metadata.name": "copy"}))
+
+	w.pin(w.fix("seed: b", everyHook))
+	w.fix("seed: b", everyHook)
 }
 
 func TestSkippedHooksSurviveAChainOfFixes(t *testing.T) {

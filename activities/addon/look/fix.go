@@ -21,7 +21,7 @@ func (p *planning) skipSucceededHooks(ctx context.Context) error {
 			continue
 		}
 
-		done := p.rendered.SucceededHooks[install.Key(step.Hook, p.Store.Hash)] != ""
+		done := p.rendered.SucceededHooks[install.Key(p.rendered.Set, step.Hook, p.Store.Hash)] != ""
 
 		// Any other hook than a Job or Pod is applied again if its object is needed and gone. So is a leftover, for the
 		// cleanup to delete it.
@@ -55,11 +55,29 @@ func (p *planning) recordSucceededHooks() {
 		succeeded = install.Succeeded(sync, pinned, p.Store.Hash)
 	}
 
+	if p.hooksLost {
+		succeeded = nil
+	}
+
 	if !maps.Equal(succeeded, p.rendered.SucceededHooks) {
 		p.rendered.SucceededHooks = succeeded
 		p.rendered.Known = -1
 		p.out.Render = p.rendered.Render
 	}
+}
+
+// runHooksAgainIfEmptied plans the fix of an install with every hook if the namespace has been emptied or deleted since.
+// What the hooks created there is then gone too.
+func (p *planning) runHooksAgainIfEmptied(ctx context.Context) error {
+	namespace := manifest.ID{Name: p.addon.Spec.Namespace}
+	namespace.Kind = "Namespace"
+
+	p.hooksLost = len(p.rendered.SucceededHooks) > 0 && emptied(namespace, p.out.Plan, p.before.inventory)
+	if !p.hooksLost {
+		return nil
+	}
+
+	return p.planAs(ctx, Install)
 }
 
 // isDeletedAfterSuccess reports whether the cleanup deletes a hook's object. It never deletes a CRD.

@@ -25,6 +25,8 @@ type planning struct {
 	rendered source.Rendered
 	helm     helmRelease
 	out      *Look
+	// hooksLost is true if the hooks that an unfinished install has run must run again.
+	hooksLost bool
 }
 
 // placeDeferred resolves the namespaces of objects that were rendered and stored before their kind was served.
@@ -87,7 +89,9 @@ func (p *planning) reconsider(ctx context.Context) error {
 		return nil
 	case adoptsNothing(a, out):
 		return p.planAs(ctx, Install)
-	case out.Lifecycle == Install, out.Lifecycle == Rollback:
+	case out.Lifecycle == Install:
+		return p.runHooksAgainIfEmptied(ctx)
+	case out.Lifecycle == Rollback:
 		return nil
 	}
 	if lost, err := p.NamespaceLost(ctx, a, out.Plan, p.before.inventory); !lost || err != nil {

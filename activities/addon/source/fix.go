@@ -3,7 +3,6 @@ package source
 import (
 	"context"
 	"errors"
-	"reflect"
 	"slices"
 
 	"example.com/fairlead/activities/addon/hooks"
@@ -25,14 +24,13 @@ func (r *rendering) installToFix(known []kept.Render) (_ kept.Render, ok bool) {
 	return pinned, ok && !restores && pinned.Release == r.release(1, false)
 }
 
-// fixInstall renders a change to the unfinished install pinned. It preserves the random values of the templates that
-// have a pre-install hook, so that a password remains, and a hook that the fix does not change is equal to the earlier one.
-// It also preserves those of a template that shares such a value.
+// fixInstall renders a change to the unfinished install pinned. It preserves the random values, so that a password
+// remains, and a hook that the fix does not change is equal to the earlier one.
 //
 // It does so even before the install has written, because a fix that waits for approval is not rendered again.
 func (r *rendering) fixInstall(ctx context.Context, pinned kept.Render) (kept.Render, error) {
 	out, fresh, err := r.execute(ctx, pinned.Release, r.newView(kept.Render{}))
-	if err != nil || !changesPreInstallHook(out, pinned) {
+	if err != nil {
 		return out, err
 	}
 
@@ -53,44 +51,22 @@ func (r *rendering) fixInstall(ctx context.Context, pinned kept.Render) (kept.Re
 	return out, err
 }
 
-// changesPreInstallHook reports whether next has a pre-install hook that pinned does not have.
-func changesPreInstallHook(next, pinned kept.Render) bool {
-	return slices.ContainsFunc(hooks.At(next.Set, manifest.PreInstall), func(h manifest.Hook) bool {
-		return !slices.ContainsFunc(pinned.Set.Hooks, func(old manifest.Hook) bool { return reflect.DeepEqual(old.Object.Object, h.Object.Object) })
-	})
-}
-
-// preservable removes from stored, the chart's output for pinned, the objects with a random name that a fix does not preserve.
+// preservable removes from stored, the chart's output for pinned, the Jobs and Pods that must get a new random name. Only
+// a hook that has succeeded keeps its name. Any other may still exist, and cannot be changed.
 func (r *rendering) preservable(stored, fresh manifest.Set, pinned kept.Render) manifest.Set {
-	named := idsOf(fresh)
-	withHook := preInstallTemplates(fresh)
-
-	for _, o := range stored.Objects {
-		named[o.ID()] = named[o.ID()] || withHook[o.Source]
-	}
-
-	// A Job with a random name keeps it only after a success. A failed Job may still exist, with no policy to replace it.
 	succeeded := install.Succeeded(r.addon.Status.Sync, pinned, r.Hash)
+	named := idsOf(fresh)
 
 	for _, h := range pinned.Set.Hooks {
-		reusable := !hooks.Works(h) || succeeded[install.Key(h, r.Hash)] != ""
-		named[h.ID()] = named[h.ID()] || (withHook[h.Source] && reusable)
+		named[h.ID()] = named[h.ID()] || succeeded[install.Key(pinned.Set, h, r.Hash)] != ""
 	}
+
+	needsNewName := func(h manifest.Hook) bool { return hooks.Works(h) && !named[h.ID()] }
 
 	return manifest.Set{
-		Objects: slices.DeleteFunc(stored.Objects, func(o manifest.Object) bool { return !named[o.ID()] }),
-		Hooks:   slices.DeleteFunc(stored.Hooks, func(h manifest.Hook) bool { return !named[h.ID()] }),
+		Objects: slices.DeleteFunc(stored.Objects, func(o manifest.Object) bool { return needsNewName(manifest.Hook{Object: o}) }),
+		Hooks:   slices.DeleteFunc(stored.Hooks, needsNewName),
 	}
-}
-
-// preInstallTemplates returns the templates that have a pre-install hook.
-func preInstallTemplates(set manifest.Set) map[string]bool {
-	templates := map[string]bool{}
-	for _, h := range hooks.At(set, manifest.PreInstall) {
-		templates[h.Source] = true
-	}
-
-	return templates
 }
 
 // carryByTemplate returns the new output with the random values of c.stored. The values of one template may depend on
@@ -104,32 +80,26 @@ func (c *carrier) carryByTemplate(ctx context.Context) (manifest.Set, error) {
 	fresh := c.samples[0]
 	random := slices.DeleteFunc(differences(fresh, c.samples[1]), func(p render.Path) bool { return !p.Hook && isAnnotation(p) })
 
+	changed, err := c.uncertainPaths(ctx, random)
+
+	// A salted hash looks purely random, although the fix may have changed its password.
+	for _, p := range random {
+		if render.IsDigest(fresh, p) && !render.IsToken(c.stored, fresh, p) && !isAnnotation(p) {
+			changed = append(changed, p)
+		}
+	}
+
 	template := map[manifest.ID]string{}
 	for _, o := range objectsAndHooks(fresh) {
 		template[o.ID()] = o.Source
 	}
 
-	// Any other template gets new values, as in an upgrade, because a certificate or a hash does not show its inputs.
-	preserved := preInstallTemplates(fresh)
-	isNew := func(p render.Path) bool { return !preserved[template[p.Object]] }
-	ofHooks := slices.DeleteFunc(slices.Clone(random), isNew)
-	sharing := render.Sharing(c.samples, withoutPaths(random, ofHooks), ofHooks)
-
-	for _, p := range sharing {
-		preserved[template[p.Object]] = true
+	isPreserved := func(p render.Path) bool {
+		return !slices.ContainsFunc(changed, func(q render.Path) bool { return template[q.Object] == template[p.Object] })
 	}
 
-	random = slices.DeleteFunc(random, isNew)
-	changed, err := c.uncertainPaths(ctx, random)
+	// A value must be new in every template that repeats it.
+	changed = append(changed, render.Sharing(c.samples, random, slices.DeleteFunc(slices.Clone(random), isPreserved))...)
 
-	// A shared value must be new in all of its templates, or in none.
-	if len(changed) > 0 && len(sharing) > 0 {
-		return fresh, err
-	}
-
-	for _, p := range changed {
-		preserved[template[p.Object]] = false
-	}
-
-	return render.Keep(c.stored, fresh, slices.DeleteFunc(random, isNew)), err
+	return render.Keep(c.stored, fresh, slices.DeleteFunc(random, func(p render.Path) bool { return !isPreserved(p) })), err
 }

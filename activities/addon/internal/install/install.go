@@ -3,9 +3,11 @@
 package install
 
 import (
+	"bytes"
 	"encoding/json"
 	"maps"
 	"slices"
+	"strconv"
 
 	"example.com/fairlead/activities/addon/hooks"
 	"example.com/fairlead/activities/addon/kept"
@@ -45,15 +47,26 @@ func Succeeded(sync *addons.SyncProgress, pinned kept.Render, hash func([]byte) 
 	})
 
 	for _, h := range ran {
-		out[Key(h, hash)] = h.ID().String()
+		out[Key(pinned.Set, h, hash)] = h.ID().String()
 	}
 
 	return out
 }
 
-// Key identifies a hook's manifest in kept.Render.SucceededHooks. hash must be keyed, because a hook may hold a password.
-func Key(h manifest.Hook, hash func([]byte) string) string {
+// Key identifies a hook of set in kept.Render.SucceededHooks. hash must be keyed, because a hook may hold a password.
+//
+// The key of a Job or Pod covers the data of the Secrets and ConfigMaps that it names, because a new password or script
+// changes what it does.
+func Key(set manifest.Set, h manifest.Hook, hash func([]byte) string) string {
 	body, _ := json.Marshal(h.Object.Object) // cannot fail: the object was decoded from JSON
+	inputs := slices.Clone(body)
 
-	return hash(body)
+	for _, other := range hooks.At(set, manifest.PreInstall) {
+		if hooks.Works(h) && bytes.Contains(body, []byte(strconv.Quote(other.GetName()))) {
+			data, _ := json.Marshal([]any{other.Object.Object["data"], other.Object.Object["stringData"], other.Object.Object["binaryData"]})
+			inputs = append(inputs, data...)
+		}
+	}
+
+	return hash(inputs)
 }
