@@ -13,21 +13,23 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// sweepable reports whether the periodic sweep should check the add-on. The sweep skips add-ons that are
-// suspended, being deleted or waiting for their first sync.
-func sweepable(a *addons.Addon) bool {
-	if !a.DeletionTimestamp.IsZero() || a.Suspended() || unreadable.Is(a) {
-		return false
-	}
+// sweepable reports whether the periodic sweep should check the add-on.
+func sweepable(a *addons.Addon) bool { return isIdle(a) || (isActive(a) && showsSync(a)) }
+
+// isIdle reports whether the add-on waits for a change. It is false if the add-on is being synced or waits for its first sync.
+func isIdle(a *addons.Addon) bool {
 	switch a.Status.Phase {
-	case addons.PhaseSyncing:
-		return showsSync(a)
-	case addons.PhaseUninstalling:
+	case addons.PhaseSyncing, addons.PhaseUninstalling:
 		return false
 	case addons.PhasePending, "": // before the first sync, the workflow is signalled anyway when a dependency changes
-		return planWaits(a) || showsSync(a)
+		return isActive(a) && planWaits(a)
 	}
-	return true
+
+	return isActive(a)
+}
+
+func isActive(a *addons.Addon) bool {
+	return a.DeletionTimestamp.IsZero() && !a.Suspended() && !unreadable.Is(a)
 }
 
 // showsSync reports whether the status describes an unfinished sync, whose plan need not be that of the source. Only

@@ -161,7 +161,7 @@ func (a *Activities) dueHealthCheck(o *addons.Addon, p *healthPoll, messages *ra
 // awaitsHealth reports whether the add-on is idle or waits to retry a sync, so that its workflow does not update its health.
 func awaitsHealth(o *addons.Addon) bool {
 	s := &o.Status
-	if s.Health == nil || s.Sets == nil || s.Sets.Inventory == "" || !sweepable(o) {
+	if s.Health == nil || s.Sets == nil || s.Sets.Inventory == "" || !isIdle(o) {
 		return false
 	}
 

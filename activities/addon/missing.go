@@ -40,7 +40,7 @@ func (a *Activities) checkMissing(ctx context.Context, all []addons.Addon) (due 
 				exists[entry] = a.exists(ctx, entry)
 			}
 
-			if exists[entry] && sweepable(&all[i]) {
+			if exists[entry] && isIdle(&all[i]) {
 				due = append(due, dueSignal{addon: &all[i], retry: true})
 			}
 		}
