@@ -84,6 +84,41 @@ func TestChangeWithoutWritesInheritsTheCheckFromAFailedRollback(t *testing.T) {
 	}
 }
 
+func TestInheritedCheckDoesNotWaitForTheApprovalOfDrift(t *testing.T) {
+	c := wire.AddonClaim{ManualSync: true, RollbackAfter: time.Minute, LastHealthy: 1}
+	p := &wire.AddonPreview{Hash: "v3", Lifecycle: wire.LifecycleUpgrade, Plan: "drift", PlanHash: "plan-drift", Writes: 1}
+	s := State{Version: Version, Sync: &wire.AddonSync{
+		Hash: "v3", Render: "render-v3", Lifecycle: wire.LifecycleUpgrade, Unchecked: true, Applied: true, HealthyBy: now.Unix(),
+	}}
+
+	if j, pin := s.jobOf(c, p), s.pinOf(c, p); j.Kind != jobApply || !pin.Applied || pin.HealthyBy != now.Unix() {
+		t.Errorf("job = %+v, pin = %+v; want the check without the writes", j, pin)
+	}
+}
+
+func TestChangeWithoutWritesGetsNoTimeFromARollback(t *testing.T) {
+	o, state := beforeUpgrade(t)
+	o.inline = true
+	o.apply = func(in wire.AddonApplyInput) *wire.AddonApplied {
+		if in.Plan == "stored-rollback" {
+			return &wire.AddonApplied{Failed: "refused"}
+		}
+
+		return nil
+	}
+	crashes(o)
+	state = o.runOnce(t, state, wake)
+
+	o.edited(editWithoutWrites)
+	deadlines := o.recordDeadlines()
+
+	o.runOnce(t, state, wake)
+
+	if len(*deadlines) == 0 || (*deadlines)[0].After(now) {
+		t.Errorf("deadlines = %v, want %s", *deadlines, now)
+	}
+}
+
 // suspendedInHealthWait returns an upgrade that will fail its check, and its deadline.
 func suspendedInHealthWait(t *testing.T) (*fake, *State, time.Time) {
 	t.Helper()

@@ -78,7 +78,7 @@ func (s *State) pinOf(c wire.AddonClaim, p *wire.AddonPreview) *wire.AddonSync {
 
 	// Only a sync without an approval also writes what has drifted since its apply.
 	if !s.resumesApproved(p) {
-		pin.Applied = pin.Applied && p.Writes == 0
+		pin.Applied = pin.Applied && (p.Writes == 0 || s.resumesInheritedCheck(c, p))
 		pin.PlanHash = cmp.Or(p.PlanHash, p.Hash)
 		pin.Approver = wire.Approver{}
 
@@ -143,6 +143,11 @@ func (o *execution) pin(ctx workflow.Context) error {
 	pin := s.pinOf(o.claimed, p)
 	pin.ID = cmp.Or(pin.ID, o.newSyncID(ctx))
 	pin.Generation = o.generation
+
+	// The release has already had its time.
+	if s.rollsBackAutomatically() && s.onlyInheritsCheck(o.claimed, p) {
+		pin.HealthyBy = workflow.Now(ctx).Unix()
+	}
 
 	if pre, _ := splitHooks(p.Hooks); len(pre) == 0 {
 		pin.Writing = true

@@ -108,7 +108,7 @@ func (s *State) stopOfPlan(c wire.AddonClaim, p *wire.AddonPreview) (st *stop) {
 // stopOfChanges applies the gates of a plan that has work to do.
 func (s *State) stopOfChanges(c wire.AddonClaim, p *wire.AddonPreview) *stop {
 	approved := s.resumesApproved(p) || s.approvedByUser(c, p)
-	inherits := s.onlyInheritsCheck(c, p)
+	inherits := s.onlyInheritsCheck(c, p) || s.resumesInheritedCheck(c, p)
 	begun := inherits || (s.syncs(p) && s.Sync.PlanHash != "")
 	verifies := inherits || (begun && s.Sync.HealthyBy != 0 && p.Writes == 0)
 
@@ -134,7 +134,7 @@ func (s *State) stopOfChanges(c wire.AddonClaim, p *wire.AddonPreview) *stop {
 		follow.message = clauses(s.heldMessage(p), follow.message) // the end of the soak does not end a rollback
 
 		return follow
-	case needsApproval(c, p):
+	case needsApproval(c, p) && !s.resumesInheritedCheck(c, p):
 		message := fmt.Sprintf("waiting for approval of plan %s: %s", p.PlanHash, p.Summary)
 
 		return &stop{reason: reasonApproval, message: asRollback(p, clauses(s.heldMessage(p), risks(p), message))}

@@ -146,8 +146,14 @@ func (o *execution) showTestedSource(ctx workflow.Context, p *wire.AddonPreview)
 	c := o.claimed
 
 	// With manualSync, drift is a plan.
-	if j := s.jobOf(c, p); j.stop != nil && s.pending(c, p) {
+	switch j := s.jobOf(c, p); {
+	case !s.pending(c, p):
+	case j.stop != nil:
 		return o.publishWait(ctx, j)
+	case s.approvedByUser(c, p): // the offer and its approval remain until the tests have ended
+		o.reclaimLater = true
+
+		return nil
 	}
 
 	o.Plan = p

@@ -49,3 +49,37 @@ func TestStatusFollowsTheSourceDuringTheTests(t *testing.T) {
 		t.Errorf("status = %+v, want the last generation Synced and tested", st)
 	}
 }
+
+func TestApprovalDuringTheTestsIsNotConsumed(t *testing.T) {
+	const anything = "mock.Anything"
+
+	o, state := beforeUpgrade(t)
+	o.inline = true
+	o.claim.Test = true
+	o.claim.Testable = "demo-v2"
+
+	drifts := func(o *fake) {
+		o.claim.ManualSync = true
+		o.live = "edited"
+	}
+
+	var during wire.AddonStatus
+
+	o.runOnce(t, state, func(env *testsuite.TestWorkflowEnvironment) {
+		wake(env)
+		env.OnActivity(tested, anything, anything).After(time.Hour).Return(wire.AddonTested{}, nil).Once()
+
+		for i, how := range []func(*fake){drifts, func(o *fake) { o.claim.SyncRequest++ }} {
+			env.RegisterDelayedCallback(func() {
+				o.edited(how)
+				env.SignalWorkflow(wire.SignalChanged, nil)
+			}, time.Duration(i+1)*10*time.Second)
+		}
+
+		env.RegisterDelayedCallback(func() { during = o.claim.Stored }, time.Minute)
+	})
+
+	if during.Phase != wire.AddonOutOfSync || o.live != "v2" {
+		t.Errorf("phase during the tests = %s, and %s is live afterwards; want OutOfSync and v2", during.Phase, o.live)
+	}
+}
