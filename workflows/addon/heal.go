@@ -63,10 +63,8 @@ func (r *run) heal(ctx workflow.Context) error {
 		status.Sets.Inventory = healed.Inventory
 		status.Health = healthOf(healed.Health)
 
-		// LastSynced is part of a plan's hash. A heal must not void the approval of a plan that is waiting, or is
-		// being computed.
-		hasPlan := status.PlanHash != "" || (r.previewing && r.state.has(keepsPlanAfterHeal))
-		if !hasPlan {
+		// LastSynced is part of a plan's hash. A heal must not void the approval of a plan that is waiting.
+		if status.PlanHash == "" {
 			status.LastSynced = now
 		}
 

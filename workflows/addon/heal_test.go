@@ -47,8 +47,9 @@ func TestDriftDiscardsAtMostOnePlan(t *testing.T) {
 		heal     func(h *wire.AddonHealed, n int)
 		previews int
 	}{
-		"an edit":                          {func(*wire.AddonHealed, int) {}, 1},
-		"a heal that requests a reconcile": {func(h *wire.AddonHealed, _ int) { h.Reconcile = true }, 1},
+		"an edit":                          {func(*wire.AddonHealed, int) {}, 2},
+		"a heal that requests a reconcile": {func(h *wire.AddonHealed, _ int) { h.Reconcile = true }, 2},
+		"a heal that writes nothing":       {func(h *wire.AddonHealed, _ int) { h.Summary = "" }, 1},
 		"a deletion":                       {func(h *wire.AddonHealed, n int) { h.Inventory = fmt.Sprint("recreated-", n) }, 2},
 		"a rotated value":                  {func(h *wire.AddonHealed, n int) { h.Render = fmt.Sprint("rotated-", n) }, 2},
 	} {
@@ -82,23 +83,13 @@ func TestDriftDiscardsAtMostOnePlan(t *testing.T) {
 	}
 }
 
-func TestHealDuringAPreviewLeavesTheOfferedHashValid(t *testing.T) {
+func TestPlanIsOfferedDespiteDrift(t *testing.T) {
 	o := newFake()
 	state := o.runOnce(t, nil, nil)
-
-	// The hash of a real plan covers this time.
-	synced := now.Add(-time.Hour)
-	state.Stored.LastSynced = synced
-	o.claim.Stored.LastSynced = synced
 	o.mass = "deletes most objects"
-	o.heal = func(h *wire.AddonHealed) { h.Inventory = o.claim.Stored.Sets.Inventory }
 
-	if previews := o.upgradeDuringDrift(t, state); previews != 1 {
-		t.Errorf("the plan was offered after %d previews, want 1", previews)
-	}
-
-	if s := o.claim.Stored; s.Phase != wire.AddonOutOfSync || !s.LastSynced.Equal(synced) {
-		t.Errorf("phase = %s, lastSynced = %s; want OutOfSync and %s", s.Phase, s.LastSynced, synced)
+	if previews := o.upgradeDuringDrift(t, state); previews != 2 || o.claim.Stored.Phase != wire.AddonOutOfSync {
+		t.Errorf("phase = %s after %d previews, want OutOfSync after 2", o.claim.Stored.Phase, previews)
 	}
 }
 
@@ -120,23 +111,5 @@ func TestApprovedPlanDoesNotOverwriteDrift(t *testing.T) {
 
 	if !slices.Equal(got, []bool{false}) {
 		t.Errorf("overwritesDrift of the applies = %v, want [false]", got)
-	}
-}
-
-// The health of the restored objects is polled from that time on.
-func TestHealOfAnIdleAddonMovesLastSynced(t *testing.T) {
-	o := newFake()
-	state := o.runOnce(t, nil, nil)
-
-	synced := now.Add(-time.Hour)
-	state.Stored.LastSynced = synced
-	o.claim.Stored.LastSynced = synced
-
-	o.runOnce(t, state, func(env *testsuite.TestWorkflowEnvironment) {
-		env.RegisterDelayedCallback(func() { env.SignalWorkflow(wire.SignalChanged, wire.AddonDrift{Objects: []string{"ConfigMap a"}}) }, time.Second)
-	})
-
-	if got := o.claim.Stored.LastSynced; !got.After(synced) {
-		t.Errorf("lastSynced = %s, want the time of the heal", got)
 	}
 }

@@ -15,8 +15,7 @@ func (r *run) previewSource(ctx workflow.Context) (*wire.AddonPreview, error) {
 		summary = fmt.Sprintf("plan the rollback to revision %d", revision)
 	}
 
-	// A writer that keeps deleting an object or rotating a value would discard every plan. So after one such loss, drift
-	// waits for the next decision.
+	// A writer that keeps editing objects would discard every plan. So after one such loss, drift waits for the next decision.
 	r.defersHeals = r.planDiscarded
 	r.planDiscarded = false
 
@@ -47,16 +46,10 @@ func (r *run) preview(ctx workflow.Context, summary string, pinned bool) (*wire.
 		in.ResourceVersion = r.claimed.ResourceVersion
 	}
 
-	sequence := r.state.Stored.Sequence
-
 	p, err := untilEdited[wire.AddonPreview](ctx, r, summary, wire.ActivityAddonPreview, in)
 	if err != nil {
 		return nil, err
 	}
-
-	// The plan may include drift that was healed meanwhile. A sync skips that, but a plan that waits must be replaced.
-	healed := r.state.Stored.Sequence != sequence
-	r.reclaimLater = r.reclaimLater || (healed && p.PlanHash != "")
 
 	r.state.Retired = p.Retired || r.claimed.Retired
 
@@ -64,8 +57,7 @@ func (r *run) preview(ctx workflow.Context, summary string, pinned bool) (*wire.
 }
 
 // untilEdited runs an activity that writes none of the add-on's objects, and can hang on an unreachable source. An edit
-// or an intervention cancels it, and the error is then errOutdated. Drift is corrected meanwhile, which outdates the result
-// only if it recreates an object or follows a rotated value.
+// or an intervention cancels it, and the error is then errOutdated. So it is if drift is corrected meanwhile.
 func untilEdited[Out, In any](ctx workflow.Context, r *run, summary, name string, in In) (Out, error) {
 	r.setDetails(ctx, summary)
 
@@ -74,17 +66,14 @@ func untilEdited[Out, In any](ctx workflow.Context, r *run, summary, name string
 
 	activity := workflow.ExecuteActivity(options, name, in)
 	selector := r.selector(ctx, activity)
-	sets := r.state.Stored.Sets
+	sequence := r.state.Stored.Sequence
 	outdated := false
-
-	r.previewing = true
-	defer func() { r.previewing = false }()
 
 	for !activity.IsReady() && ctx.Err() == nil {
 		switch {
 		case len(r.drifted) > 0 && !r.defersHeals:
 			err := r.heal(ctx) // the next reconcile publishes what this could not
-			outdated = outdated || err != nil || !r.state.has(keepsPlanAfterHeal)
+			outdated = outdated || err != nil || !r.state.has(boundsDiscardedPlans)
 		case r.dirty:
 			if latest := r.peek(ctx); latest.Generation != r.claimed.Generation || intervention(r.claimed, latest) != "" {
 				outdated = true
@@ -98,8 +87,8 @@ func untilEdited[Out, In any](ctx workflow.Context, r *run, summary, name string
 
 	out, err := resultOf[Out](ctx, activity)
 
-	// The result would bring back the old UID or value. A failure has neither, and must reach the status.
-	if err == nil && r.state.Stored.Sets != sets && r.state.has(keepsPlanAfterHeal) {
+	// The result may describe the objects as they were before a heal. A failure does not, and must reach the status.
+	if err == nil && r.state.Stored.Sequence != sequence && r.state.has(boundsDiscardedPlans) {
 		r.planDiscarded = true
 		outdated = true
 	}

@@ -34,8 +34,8 @@ const (
 	storesStopCause behavior = 11
 	// storesRetained records in the status which objects an uninstall has retained.
 	storesRetained behavior = 11
-	// keepsPlanAfterHeal lets a plan remain valid if drift is corrected during its preview.
-	keepsPlanAfterHeal behavior = 11
+	// boundsDiscardedPlans defers heals during a preview if a heal has outdated the previous one.
+	boundsDiscardedPlans behavior = 11
 )
 
 // has reports whether the run's plan version includes b.

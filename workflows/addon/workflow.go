@@ -79,8 +79,6 @@ type run struct {
 	syncRequests []wire.SyncInput
 	// drifted names the objects that differ from what was applied. The heal method restores them.
 	drifted []string
-	// previewing is true while untilEdited waits for its activity.
-	previewing bool
 	// planDiscarded is true if a heal has outdated a plan of the last decision. defersHeals is then true for the next one.
 	planDiscarded, defersHeals bool
 	// healthChanged is true if a signal has reported a change in the objects' health, which is not read yet.
