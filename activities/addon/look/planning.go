@@ -10,6 +10,7 @@ import (
 
 	"example.com/fairlead/activities/addon/internal/annotations"
 	"example.com/fairlead/activities/addon/manifest"
+	"example.com/fairlead/activities/addon/setstore"
 	"example.com/fairlead/activities/addon/source"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/healthcheck"
@@ -186,6 +187,7 @@ func (p *planning) planAs(ctx context.Context, lifecycle string) (err error) {
 	}
 
 	r.Before = p.before.applied.Set
+	r.Interrupted = p.interruptedRenders(ctx)
 	r.Applied = r.Applied && lifecycle != Upgrade && lifecycle != Rollback
 	r.Set.Hooks = hooksFor(r.Set.Hooks, lifecycle, a.Spec.SkipHooks)
 	// A chart may turn an ordinary object into a hook of the same name. List the hooks as skipped, so that the
@@ -206,6 +208,30 @@ func (p *planning) planAs(ctx context.Context, lifecycle string) (err error) {
 	}
 	out.Plan, err = p.Planner().Plan(ctx, r)
 	return err
+}
+
+// interruptedRenders returns plan.Request.Interrupted. An unreadable render has no objects.
+func (p *planning) interruptedRenders(ctx context.Context) (sets []manifest.Set) {
+	s := &p.addon.Status
+
+	for _, render := range p.before.renders {
+		if s.Sync != nil && (s.Sync.Writing || s.Sync.Applied) && s.Sync.Hash == render.Content {
+			sets = append(sets, render.Set)
+		}
+	}
+
+	for _, r := range slices.Backward(s.Releases) {
+		if r.Outcome == addons.OutcomeSucceeded {
+			break
+		}
+
+		if r.Render != "" {
+			render, _ := p.Store.Render(ctx, p.addon.Name, setstore.Digest(r.Render))
+			sets = append(sets, render.Set)
+		}
+	}
+
+	return sets
 }
 
 // rollbackSalt returns text to add to a rollback's plan hash. It keeps the approval of a normal sync, or of an

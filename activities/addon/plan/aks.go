@@ -38,7 +38,8 @@ func (s *session) aksSelectors(t *target) (selectors []aksSelector) {
 			at := append(path.Copy(), fieldpath.FieldNameElement("matchExpressions"), fieldpath.ValueElement(value.NewValueInterface(term)))
 
 			// A recheck has no applied render, so it relies on the plan's drops.
-			isDropped := valueAt(s.appliedManifest(t), at) != nil || t.drops != nil && t.drops.Has(at)
+			wasRendered := slices.ContainsFunc(s.writtenManifests(t), func(m map[string]any) bool { return valueAt(m, at) != nil })
+			isDropped := wasRendered || (t.drops != nil && t.drops.Has(at))
 
 			switch {
 			case !slices.Contains(aksKeys, keyField(term, "key")):

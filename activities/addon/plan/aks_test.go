@@ -7,6 +7,7 @@ import (
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
+	"example.com/fairlead/activities/addon/manifest"
 	"example.com/fairlead/activities/addon/plan"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
@@ -96,6 +97,13 @@ func TestTermsLikeThoseOfAKSAreRemovedElsewhere(t *testing.T) {
 	c.sync(c.upgrade(first, second))
 	c.wantSelectors(second, "one")
 
+	// A sync that has failed after this write is reverted.
+	c.sync(c.upgrade(second, first))
+	revert := c.upgrade(second, second)
+	revert.Interrupted = []manifest.Set{c.rendered(first).Set}
+	c.sync(revert)
+	c.wantSelectors(second, "one")
+
 	c.setSelectors("editor", second, "one", controlPlane)
 	c.sync(c.upgrade(second, second))
 	c.wantSelectors(second, "one")
@@ -127,5 +135,31 @@ func TestAWildcardStandsForEveryItemOfAList(t *testing.T) {
 		if i := c.onlyItem(r); i.Action != test.want {
 			t.Errorf("%s after %s: item = %+v, want %s", test.pointer, test.edit, i, test.want)
 		}
+	}
+}
+
+func TestAWildcardRetainsNoValueOfAnotherItem(t *testing.T) {
+	const a, b = "{key: a, value: one}", "{key: b, value: two}"
+
+	tolerating := func(items string) string { return deployment + "      tolerations: [" + items + "]\n" }
+
+	for name, tt := range map[string]struct{ from, to, pointer, want string }{
+		"a removed item":  {tolerating(a + ", " + b), tolerating(b), "tolerations/*/value", "[map[key:b value:two]]"},
+		"reordered items": {tolerating(a + ", " + b), tolerating(b + ", " + a), "tolerations/*/value", "[map[key:b value:two] map[key:a value:one]]"},
+		"an edited value": {tolerating(a), tolerating("{key: a, value: two}") + "      hostname: b\n", "tolerations/*/value", "[map[key:a value:one]]"},
+		"a first item":    {deployment, tolerating(a), "tolerations/*", "[map[key:a value:one]]"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c := newCluster(t)
+			c.apply(c.rendered(tt.from))
+
+			r := c.upgrade(tt.from, tt.to)
+			r.Ignore = []addons.IgnoredDifference{{Group: "*", Kind: "*", JSONPointers: []string{"/spec/template/spec/" + tt.pointer}}}
+			c.sync(r)
+
+			if got, _, _ := unstructured.NestedSlice(c.live(c.object(tt.to).Unstructured).Object, "spec", "template", "spec", "tolerations"); fmt.Sprint(got) != tt.want {
+				t.Errorf("tolerations = %v, want %s", got, tt.want)
+			}
+		})
 	}
 }

@@ -87,19 +87,42 @@ func (s *session) expandWildcards(t *target, p pointer, from int) (out []pointer
 	switch {
 	case shape(rendered) != shapeList && shape(live) != shapeList:
 		return s.expandWildcards(t, p, i+1)
+	case shape(live) != shapeList:
+		return nil
 	case !isKeyed && i == len(p)-1:
 		// Items without keys cannot be retained one by one, because their indexes shift.
 		return []pointer{p[:i]}
-	case !isKeyed:
-		// An item that the live list lacks has no value to retain.
-		rendered = nil
 	}
 
 	for index := range max(size(rendered), size(live)) {
+		if !isKeyed && !isSameItem(rendered, live, index, p[i+1]) {
+			continue
+		}
+
 		out = append(out, s.expandWildcards(t, slices.Concat(p[:i], pointer{strconv.Itoa(index)}, p[i+1:]), i+1)...)
 	}
 
 	return out
+}
+
+// isSameItem reports whether two lists without keys have the same item at an index, apart from its field `except`. An item
+// that differs in other fields has been edited, unless it has moved or the length of the list has changed.
+func isSameItem(renderedList, liveList any, index int, except string) bool {
+	rendered, _ := renderedList.([]any)
+	live, _ := liveList.([]any)
+
+	if index >= min(len(rendered), len(live)) {
+		return false
+	}
+
+	fields, _ := rendered[index].(map[string]any)
+	matches := func(item any) bool {
+		other, _ := item.(map[string]any)
+
+		return !slices.ContainsFunc(keysOf(fields, nil), func(key string) bool { return key != except && !sameValue(fields[key], other[key]) })
+	}
+
+	return matches(live[index]) || (len(rendered) == len(live) && !slices.ContainsFunc(live, matches))
 }
 
 // resolveIndexes replaces each list index in p with a key, such as [name="web"], so that p finds the same entry

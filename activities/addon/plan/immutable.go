@@ -11,6 +11,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/structured-merge-diff/v6/fieldpath"
 
+	"example.com/fairlead/activities/addon/manifest"
 	"example.com/fairlead/internal/pkg/text"
 )
 
@@ -64,7 +65,8 @@ func (s *session) mayRetainImmutable(t *target) bool {
 func (s *session) planAroundImmutable(ctx context.Context, t *target, blamed []string, caveat string) (forecast, error) {
 	t.fixed = s.fixedFields(t, blamed)
 	if len(t.fixed) > 0 {
-		if result, err := s.dryRun(ctx, t); len(immutableFields(err)) == 0 {
+		// The live value may also contradict another field, as a selector does its template.
+		if result, err := s.dryRun(ctx, t); !apierrors.IsInvalid(err) && len(immutableFields(err)) == 0 {
 			return s.interpret(ctx, t, result, err, caveat)
 		}
 	}
@@ -110,7 +112,20 @@ func (s *session) isUnchanged(t *target, path fieldpath.Path) bool {
 		return item.Action == Create || item.Action != Replace && slices.Contains(item.Immutable, s.fieldName(path))
 	}
 
-	return sameValue(valueAt(s.appliedManifest(t), path), valueAt(t.Object.Object, path))
+	return !slices.ContainsFunc(s.writtenManifests(t), func(m map[string]any) bool { return !sameValue(valueAt(m, path), valueAt(t.Object.Object, path)) })
+}
+
+// writtenManifests returns the manifests from which the live object may have been written. The first may be nil.
+func (s *session) writtenManifests(t *target) []map[string]any {
+	all := []map[string]any{s.appliedManifest(t)}
+
+	for _, set := range s.Interrupted {
+		if i := slices.IndexFunc(set.Objects, func(o manifest.Object) bool { return o.ID() == t.id }); i >= 0 {
+			all = append(all, set.Objects[i].Object)
+		}
+	}
+
+	return all
 }
 
 // appliedManifest returns the manifest from which the live object was last written, or nil if that is unknown.

@@ -106,8 +106,9 @@ func takeOwnedFields(live map[string]any, planned, sent any, ours *fieldpath.Set
 		value, remains := result[name]
 
 		// managedFields records `annotations: {}` or `env: null` like an atomic value. Such a field sets nothing, so
-		// the apply changes it only by creating or emptying it.
-		isPlaceholder := isSent && size(want) == 0 && below.Empty() && (live[name] != nil || slices.Contains(openMaps, name))
+		// the apply changes it only by creating or emptying it. Any other empty field may be atomic, and have a default.
+		isGranular := name == "annotations" || name == "labels" || name == "metadata" || (name == "env" && live[name] != nil)
+		isPlaceholder := isGranular && isSent && size(want) == 0 && below.Empty()
 
 		switch {
 		case !remains:

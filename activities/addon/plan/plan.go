@@ -189,6 +189,8 @@ type Request struct {
 	Resumed bool
 	// Before is the render of the last completed sync, if any. Only Planner.Plan needs it.
 	Before manifest.Set
+	// Interrupted has the renders of the syncs that have written since Before, and have not completed.
+	Interrupted []manifest.Set
 	// Previous is the inventory of the last sync.
 	Previous []Owned
 	// Rollback is true if Set is an earlier release. Any object that cannot be restored is then skipped.

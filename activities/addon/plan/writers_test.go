@@ -18,6 +18,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"example.com/fairlead/activities/addon/apply"
+	"example.com/fairlead/activities/addon/manifest"
 	"example.com/fairlead/activities/addon/plan"
 )
 
@@ -243,6 +244,34 @@ func TestChangesSettleBesideAStampingWebhook(t *testing.T) {
 	}
 }
 
+func TestAnEmptiedAtomicFieldGetsItsDefault(t *testing.T) {
+	const policy = "apiVersion: networking.k8s.io/v1\nkind: NetworkPolicy\nmetadata: {name: a, namespace: NS}\nspec: {podSelector: {}, policyTypes: [%s]}\n"
+
+	c := newCluster(t)
+	c.apply(c.rendered(fmt.Sprintf(policy, "Egress")))
+
+	if i := c.sync(c.upgrade(fmt.Sprintf(policy, "Egress"), fmt.Sprintf(policy, ""))); i.Action != plan.Update {
+		t.Errorf("item = %+v, want an update to the default, Ingress", i)
+	}
+
+	c.wantSettled(fmt.Sprintf(policy, ""))
+}
+
+func TestASelectorThatAWebhookChangedIsAWarning(t *testing.T) {
+	c := newCluster(t)
+	c.mutate(func(o *unstructured.Unstructured, creates bool) {
+		if creates && o.GetKind() == "Deployment" {
+			c.set(o.Object, "other", "spec", "selector", "matchLabels", "app")
+			c.set(o.Object, "other", "spec", "template", "metadata", "labels", "app")
+		}
+	})
+	c.sync(c.rendered(deployment))
+
+	if i := c.onlyItem(c.upgrade(deployment, deployment)); i.Action != plan.Unchanged || !strings.HasSuffix(i.Warning, "spec.selector") {
+		t.Errorf("item = %+v, want it unchanged, with a warning about spec.selector", i)
+	}
+}
+
 func TestAPlanKeepsTheHashThatRelease010Published(t *testing.T) {
 	c := newCluster(t)
 	c.Hash = func(text []byte) string { return string(text) }
@@ -327,6 +356,14 @@ func TestAnImmutableFieldThatAWebhookChangedIsAWarning(t *testing.T) {
 
 			if i := c.onlyItem(c.upgrade(second, strings.Replace(second, test.from, "other", 1))); i.Blocked == "" {
 				t.Errorf("changed source = %+v, want it blocked", i)
+			}
+
+			// A sync that has failed may have recreated the object from another manifest.
+			revert := c.upgrade(second, second)
+			revert.Interrupted = []manifest.Set{c.rendered(strings.Replace(second, test.from, "other", 1)).Set}
+
+			if i := c.onlyItem(revert); i.Blocked+i.Failed == "" {
+				t.Errorf("revert = %+v, want it refused", i)
 			}
 
 			offered := c.upgrade(second, second)

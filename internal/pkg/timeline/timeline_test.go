@@ -104,7 +104,8 @@ func TestAFirstSyncAndAnImportMakeNoRequest(t *testing.T) {
 }
 
 func TestSyncsOutliveTheStatus(t *testing.T) {
-	w, a := newTestEnv(t), web()
+	w := newTestEnv(t)
+	a := web()
 	w.update(a, synced(30*time.Hour, addons.HistoryEntry{Author: "Ana", Message: "installed"}))
 
 	for n := range 10 {
@@ -115,7 +116,8 @@ func TestSyncsOutliveTheStatus(t *testing.T) {
 }
 
 func TestSyncsAndHealsOutliveTheAddon(t *testing.T) {
-	w, a := newTestEnv(t), web()
+	w := newTestEnv(t)
+	a := web()
 	w.update(a, synced(30*time.Hour, addons.HistoryEntry{Author: "Ana", Subject: "Add web", Message: "installed"}))
 	for n := range 10 {
 		w.update(a, synced(time.Duration(20-n)*time.Hour, addons.HistoryEntry{Purpose: addons.PurposeHeal, Message: fmt.Sprint(n)}))
