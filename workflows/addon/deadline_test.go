@@ -5,6 +5,8 @@ import (
 	"testing"
 	"time"
 
+	"go.temporal.io/sdk/testsuite"
+
 	"example.com/fairlead/temporal/wire"
 )
 
@@ -109,13 +111,26 @@ func TestChangeWithoutWritesGetsNoTimeFromARollback(t *testing.T) {
 	crashes(o)
 	state = o.runOnce(t, state, wake)
 
-	o.edited(editWithoutWrites)
+	// A source that differs from the rejected one is previewed instead of the rollback.
+	o.edited(func(o *fake) {
+		o.adjust = func(p *wire.AddonPreview) {
+			if o.claim.Stored.Rollback.SourceHash != "v3" {
+				*p = wire.AddonPreview{Revision: "demo-v3", Hash: "v3", Render: "render-v3", Lifecycle: wire.LifecycleUpgrade}
+			}
+		}
+	})
+
+	var started time.Time
+
 	deadlines := o.recordDeadlines()
 
-	o.runOnce(t, state, wake)
+	o.runOnce(t, state, func(env *testsuite.TestWorkflowEnvironment) {
+		started = env.Now()
+		wake(env)
+	})
 
-	if len(*deadlines) == 0 || (*deadlines)[0].After(now) {
-		t.Errorf("deadlines = %v, want %s", *deadlines, now)
+	if len(*deadlines) == 0 || (*deadlines)[0].Sub(started) > o.claim.RollbackAfter/2 {
+		t.Errorf("deadlines = %v, want the time of the edit, %s", *deadlines, started)
 	}
 }
 
