@@ -21,82 +21,75 @@ const (
 	retryDelay = 10 * time.Second
 	// rejectedDelay is the wait after the API server permanently rejects a status.
 	rejectedDelay = 5 * time.Minute
-	// prepareAttempt bounds one attempt of Prepare, the provider call that sets up the resources which Create
-	// needs.
-	prepareAttempt = 2 * time.Hour
-	// scheduleToStart is how long a call may wait for a worker that serves the provider.
-	scheduleToStart = 90 * time.Second
-	// These are the initial and maximum results of waitInterval. The Settle step waits for an instance to start,
-	// and the Vanish step waits for its deletion.
-	firstSettle, longestSettle = 10 * time.Second, 15 * time.Minute
-	firstVanish, longestVanish = time.Minute, time.Hour
-	// firstAttempts is how many times a provider call is tried before the status reports its failure. The delays
-	// between these attempts add up to 31 seconds. See withCallOptions for the calls that have no such limit.
-	firstAttempts = 6
 )
 
-var stepActivities = map[StepKind]string{
-	Prepare: wire.ActivityPrepare,
-	Create:  wire.ActivityCreate,
-	Get:     wire.ActivityGet,
-	Settle:  wire.ActivitySettle,
-	Delete:  wire.ActivityDelete,
-	Vanish:  wire.ActivityVanished,
-	Disown:  wire.ActivityDisown,
+// providerCall is one activity that calls the provider.
+type providerCall struct {
+	activity string
+	input    wire.InstanceInput
+	options  workflow.ActivityOptions
+	// interruptible lets a signal cancel a call that can take long. A first Create or Delete runs to its end, because it
+	// would take effect even if it were cancelled.
+	interruptible bool
 }
 
-// call runs a step on the provider and applies its result.
-func (r *run) call(ctx workflow.Context, s Step, claim wire.Claim) error {
-	in := wire.InstanceInput{Proxy: r.proxy, ClusterID: r.state.ClusterID, Entry: s.Entry, Quiet: s.Quiet, InstanceUID: claim.InstanceUID, Retain: s.Retain, Until: s.Until}
-	var seen wire.Instance
+// call runs the activity of a step. It passes the result to succeeded, or records the failure for Next.
+func (r *run) call(ctx workflow.Context, s Step, c providerCall, succeeded func(*Record, wire.Instance)) error {
+	var (
+		seen wire.Instance
+		err  error
+	)
+
+	if c.interruptible {
+		wait, cancel := workflow.WithCancel(ctx)
+		future := poll.Execute[wire.Instance](workflow.WithActivityOptions(wait, c.options), c.activity, c.input, c.input.WaitingSince)
+		r.awaitOrCancel(wait, future, cancel)
+		err = future.Get(wait, &seen)
+	} else {
+		err = workflow.ExecuteActivity(workflow.WithActivityOptions(ctx, c.options), c.activity, c.input).Get(ctx, &seen)
+	}
+
+	switch {
+	case c.interruptible && temporal.IsCanceledError(err):
+		return r.interrupted(ctx, s)
+	case err != nil:
+		return r.handleFailure(ctx, s, err)
+	}
+
+	r.state.Trouble = nil
+	succeeded(r.state.find(s.Entry), seen)
+
+	return nil
+}
+
+// instanceInput returns the input that all provider calls share.
+func (r *run) instanceInput(s Step) wire.InstanceInput {
+	in := wire.InstanceInput{Proxy: r.proxy, ClusterID: r.state.ClusterID, Entry: s.Entry, Quiet: s.Quiet, InstanceUID: r.claimed.InstanceUID, Retain: s.Retain, Until: s.Until}
+
 	if rec := r.state.find(s.Entry); rec != nil {
-		if s.Kind == Create {
-			rec.Sent, rec.Unused = true, false
-		}
-		in.Told, in.Patience = rec.Seen.Message, waitInterval(s.Kind, rec.Waits)
+		in.Told = rec.Seen.Message
 		in.Settled = rec.Tracked && rec.LostUntil.IsZero()
+
 		// A Quiet retry can run for up to a day, and the resources that Prepare set up may be gone by then. Leaving
 		// in.Prepared false makes Create set them up again.
 		in.Prepared = rec.Prepared && !s.Quiet
-		if r.state.unconfirmedGone(rec) {
-			// The provider did not find the instance, although the workflow has not deleted it. If Vanish finds the
-			// instance after all, it should return at once, because there is no deletion to wait for.
-			in.Patience = 0
-		}
 	}
 
-	if s.Kind == Settle || s.Kind == Vanish {
-		in.WaitingSince = r.waitingSince(ctx)
-	}
-
-	// A signal may interrupt the steps that can take long: Prepare, Settle, Vanish and a Quiet retry. A Create or
-	// Delete that is not a Quiet retry runs to its end, because it would take effect even if it were cancelled.
-	if s.Kind == Prepare || s.Kind == Settle || s.Kind == Vanish || s.Quiet && s.Kind != Disown {
-		wait, cancel := workflow.WithCancel(ctx)
-		future := poll.Execute[wire.Instance](withCallOptions(wait, s), stepActivities[s.Kind], in, in.WaitingSince)
-		r.awaitOrCancel(wait, future, cancel)
-		err := future.Get(wait, &seen)
-		if temporal.IsCanceledError(err) {
-			return r.interrupted(ctx, s)
-		}
-		return r.applyResult(ctx, s, seen, err)
-	}
-	err := workflow.ExecuteActivity(withCallOptions(ctx, s), stepActivities[s.Kind], in).Get(ctx, &seen)
-	return r.applyResult(ctx, s, seen, err)
+	return in
 }
 
-// waitInterval returns how long a Settle or Vanish activity polls before it reports back on an unfinished wait. The
-// interval doubles with each unsuccessful wait. Once it has passed:
-//   - Settle returns if the instance's message has changed, so that the workflow can show it in the status.
-//   - Vanish returns, so that the workflow can repeat the Delete.
-func waitInterval(k StepKind, waits int) time.Duration {
-	switch k {
-	case Settle:
-		return min(firstSettle<<min(waits, 10), longestSettle)
-	case Vanish:
-		return min(firstVanish<<min(waits, 10), longestVanish)
+// waitInput returns the input of a call that polls. The activity reports back on an unfinished wait after `first`, which
+// doubles with each unsuccessful wait, up to `longest`.
+func (r *run) waitInput(ctx workflow.Context, s Step, first, longest time.Duration) wire.InstanceInput {
+	in := r.instanceInput(s)
+	in.WaitingSince = r.waitingSince(ctx)
+
+	// If the provider did not find an instance that the workflow has not deleted, there is no deletion to wait for.
+	if rec := r.state.find(s.Entry); rec != nil && !r.state.unconfirmedGone(rec) {
+		in.Patience = min(first<<min(rec.Waits, 10), longest)
 	}
-	return 0
+
+	return in
 }
 
 // awaitOrCancel waits for future. It cancels future if a signal arrives that requires the workflow to read the
@@ -119,39 +112,6 @@ func (r *run) interrupted(ctx workflow.Context, s Step) error {
 	}
 	if s.Kind == Create {
 		r.boundLostAttempt(ctx, s.Entry)
-	}
-	return nil
-}
-
-// applyResult updates the state from the result of a provider call.
-func (r *run) applyResult(ctx workflow.Context, s Step, seen wire.Instance, err error) error {
-	if err != nil {
-		return r.handleFailure(ctx, s, err)
-	}
-	r.state.Trouble = nil
-	rec := r.state.find(s.Entry)
-	switch s.Kind {
-	case Prepare:
-		rec.Prepared = true
-		rec.PreparedWith = r.claimed.ProviderConfig
-	case Create:
-		r.state.recordCreate(rec, seen, workflow.Now(ctx))
-		r.createEnded(ctx, s.Entry, wire.FailureDetail{Attempt: seen.Attempt, Run: seen.Run})
-	case Get, Settle:
-		rec.observe(seen)
-		rec.trackBoot(workflow.Now(ctx))
-		r.state.Look = false
-		rec.Waits++
-		if seen.State != wire.StateProvisioning && seen.State != wire.StateUnknown {
-			rec.Waits = 0
-		}
-	case Delete:
-		rec.Deleting, rec.Purged = true, !s.Retain
-		rec.Unresponsive = rec.Unresponsive || s.Unresponsive
-	case Vanish:
-		r.state.recordVanish(rec, seen, workflow.Now(ctx))
-	case Disown:
-		rec.Disowned = true
 	}
 	return nil
 }

@@ -9,16 +9,94 @@ import (
 	"example.com/fairlead/workflows/internal/operation"
 )
 
+const (
+	// prepareAttempt bounds one attempt of Prepare, which may upload an image.
+	prepareAttempt = 2 * time.Hour
+	// firstSettle and longestSettle bound how long Settle polls before it returns a new message for the status.
+	firstSettle, longestSettle = 10 * time.Second, 15 * time.Minute
+)
+
 // CreateProxy is the workflow that gives a Managed proxy a running instance. It starts when the Proxy has none, or when
-// its instance is halted. Workflow has then chosen a zone or host (placement.go). The steps are:
-//
-//  1. Publish records the instance in the ledger, before it can exist.
-//  2. Prepare sets up what the provider needs, such as an image.
-//  3. Create calls the provider.
-//  4. Settle waits until the instance runs.
-//  5. Publish writes its address.
+// its instance is halted. Next chooses each step, so that a creation can resume after any of them.
 func CreateProxy(ctx workflow.Context, in operation.Handover[handover]) (operation.Handover[handover], error) {
-	return operate(ctx, in, outcomeOfCreation)
+	return operate(ctx, in, outcomeOfCreation, func(ctx workflow.Context, r *run, step Step) error {
+		switch step.Kind {
+		case Enter:
+			return r.record(step)
+		case Prepare:
+			return r.prepare(ctx, step)
+		case Create:
+			return r.create(ctx, step)
+		case Settle:
+			return r.waitUntilRunning(ctx, step)
+		case Publish: // the record before the instance can exist, and its address once it runs
+			return r.publish(ctx, step)
+
+		// A creation that resumes first checks what the earlier attempt has left.
+		case Get:
+			return r.get(ctx, step)
+
+		// An instance is discarded if its zone or host refuses it, or if the spec changes meanwhile.
+		case Delete:
+			return r.deleteInstance(ctx, step)
+		case Vanish:
+			return r.waitUntilGone(ctx, step)
+		}
+
+		return r.runStep(ctx, step)
+	})
+}
+
+// record adds the instance to the ledger, or renews its entry. Next publishes the ledger before it returns Create.
+func (r *run) record(step Step) error {
+	r.state.enter(step.Entry, r.claimed)
+
+	return nil
+}
+
+// prepare has the provider set up what Create needs, such as an image. It may take a day.
+func (r *run) prepare(ctx workflow.Context, step Step) error {
+	options := callOptions(step)
+	options.StartToCloseTimeout = prepareAttempt
+	options.ScheduleToCloseTimeout = quietWindow
+	options.HeartbeatTimeout = callHeartbeat
+
+	call := providerCall{activity: wire.ActivityPrepare, input: r.instanceInput(step), options: options, interruptible: true}
+
+	return r.call(ctx, step, call, func(rec *Record, _ wire.Instance) {
+		rec.Prepared = true
+		rec.PreparedWith = r.claimed.ProviderConfig
+	})
+}
+
+// create has the provider create the instance, or adopt or restart the one that has its name.
+func (r *run) create(ctx workflow.Context, step Step) error {
+	if rec := r.state.find(step.Entry); rec != nil {
+		rec.Sent = true
+		rec.Unused = false
+	}
+
+	call := providerCall{activity: wire.ActivityCreate, input: r.instanceInput(step), options: writeOptions(step), interruptible: step.Quiet}
+
+	return r.call(ctx, step, call, func(rec *Record, seen wire.Instance) {
+		r.state.recordCreate(rec, seen, workflow.Now(ctx))
+		r.createEnded(ctx, step.Entry, wire.FailureDetail{Attempt: seen.Attempt, Run: seen.Run})
+	})
+}
+
+// waitUntilRunning polls the provider until the instance has left the states Provisioning and Unknown.
+func (r *run) waitUntilRunning(ctx workflow.Context, step Step) error {
+	in := r.waitInput(ctx, step, firstSettle, longestSettle)
+	call := providerCall{activity: wire.ActivitySettle, input: in, options: waitOptions(step), interruptible: true}
+
+	return r.call(ctx, step, call, func(rec *Record, seen wire.Instance) { r.state.recordObservation(rec, seen, workflow.Now(ctx)) })
+}
+
+// get reads the instance's state from the provider, once.
+func (r *run) get(ctx workflow.Context, step Step) error {
+	call := providerCall{activity: wire.ActivityGet, input: r.instanceInput(step), options: callOptions(step), interruptible: step.Quiet}
+
+	return r.call(ctx, step, call, func(rec *Record, seen wire.Instance) { r.state.recordObservation(rec, seen, workflow.Now(ctx)) })
 }
 
 func describeCreation(instance *Record) (op operation.Record, reason string) {

@@ -10,15 +10,60 @@ import (
 	"example.com/fairlead/workflows/internal/operation"
 )
 
-// DeleteProxy is the workflow that removes all instances of a Proxy. The steps for each instance are:
-//
-//  1. Drain waits until it has no leases, unless the Proxy is being deleted.
-//  2. Delete calls the provider.
-//  3. Vanish waits until the instance is gone, and no Create can still land.
-//
-// With the annotation skip-cleanup, the only step is Disown. Afterwards, Workflow removes the finalizer.
+// firstVanish and longestVanish bound how long Vanish polls before it returns, so that the Delete is repeated.
+const firstVanish, longestVanish = time.Minute, time.Hour
+
+// DeleteProxy is the workflow that removes all instances of a Proxy. Afterwards, Workflow removes the finalizer.
 func DeleteProxy(ctx workflow.Context, in operation.Handover[handover]) (operation.Handover[handover], error) {
-	return operate(ctx, in, outcomeOfDeletion)
+	return operate(ctx, in, outcomeOfDeletion, func(ctx workflow.Context, r *run, step Step) error {
+		switch step.Kind {
+		case Drain: // only if the Proxy remains, as an External one
+			return r.drain(ctx, step)
+		case Delete:
+			return r.deleteInstance(ctx, step)
+		case Vanish:
+			return r.waitUntilGone(ctx, step)
+		case Publish:
+			return r.publish(ctx, step)
+
+		// With the annotation skip-cleanup, this is the only call.
+		case Disown:
+			return r.disown(ctx, step)
+		}
+
+		return r.runStep(ctx, step)
+	})
+}
+
+// deleteInstance requests the deletion from the provider.
+func (r *run) deleteInstance(ctx workflow.Context, step Step) error {
+	call := providerCall{activity: wire.ActivityDelete, input: r.instanceInput(step), options: writeOptions(step), interruptible: step.Quiet}
+
+	return r.call(ctx, step, call, func(rec *Record, _ wire.Instance) {
+		rec.Deleting = true
+		rec.Purged = !step.Retain
+		rec.Unresponsive = rec.Unresponsive || step.Unresponsive
+	})
+}
+
+// waitUntilGone polls the provider until the instance is gone, and no Create can still land.
+func (r *run) waitUntilGone(ctx workflow.Context, step Step) error {
+	in := r.waitInput(ctx, step, firstVanish, longestVanish)
+	call := providerCall{activity: wire.ActivityVanished, input: in, options: waitOptions(step), interruptible: true}
+
+	return r.call(ctx, step, call, func(rec *Record, seen wire.Instance) { r.state.recordVanish(rec, seen, workflow.Now(ctx)) })
+}
+
+// disown has the provider remove Fairlead's ownership metadata. It gives up early, because it is best effort and delays
+// the Proxy's deletion. The timeouts are still long enough to survive a worker restart.
+func (r *run) disown(ctx workflow.Context, step Step) error {
+	options := callOptions(step)
+	options.ScheduleToStartTimeout = 45 * time.Second
+	options.ScheduleToCloseTimeout = 75 * time.Second
+
+	call := providerCall{activity: wire.ActivityDisown, input: r.instanceInput(step), options: options}
+
+	return r.call(ctx, step, call, func(rec *Record, _ wire.Instance) { rec.Disowned = true })
 }
 
 // startsDeletion reports whether the Proxy must have no instance.

@@ -6,7 +6,7 @@
 // may exist. A place is a provider's zone or host.
 //
 // The lifecycle has three operations: CreateProxy in create.go, ReplaceProxy in replace.go and DeleteProxy in delete.go.
-// Each file lists the operation's steps, and decides when it starts and how it ends. Between operations, the workflow
+// Each has the operation's provider calls, and decides when it starts and how it ends. Between operations, the workflow
 // waits for a signal (signals.go). The prober's first result makes the Proxy Ready.
 //
 // An operation is a child workflow that runs the same loop; operation.go passes the state to it and back. In both, Next

@@ -91,6 +91,18 @@ func (r *Record) observe(i wire.Instance) {
 	}
 }
 
+// recordObservation applies the result of a Get or a Settle step.
+func (s *State) recordObservation(r *Record, seen wire.Instance, now time.Time) {
+	r.observe(seen)
+	r.trackBoot(now)
+	s.Look = false
+
+	r.Waits++
+	if seen.State != wire.StateProvisioning && seen.State != wire.StateUnknown {
+		r.Waits = 0
+	}
+}
+
 // providerMissing reports whether r's provider is missing from the providers file. want.Unserved lists the missing
 // providers, but only while the Proxy is being deleted. At any other time, the result is false.
 func (s *State) providerMissing(r *Record, want wire.Claim) bool {

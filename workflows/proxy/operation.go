@@ -43,18 +43,23 @@ type ending func(op *operation.Record, s *State, c wire.Claim, next Step) operat
 //
 // Deprecated: register CreateProxy, ReplaceProxy and DeleteProxy.
 func Operation(ctx workflow.Context, in operation.Handover[handover]) (operation.Handover[handover], error) {
-	return operate(ctx, in, map[string]ending{
-		wire.WorkflowProxyCreate:  outcomeOfCreation,
-		wire.WorkflowProxyReplace: outcomeOfReplacement,
-		wire.WorkflowProxyDelete:  outcomeOfDeletion,
-	}[in.Type])
+	switch in.Type {
+	case wire.WorkflowProxyCreate:
+		return CreateProxy(ctx, in)
+	case wire.WorkflowProxyReplace:
+		return ReplaceProxy(ctx, in)
+	}
+
+	return DeleteProxy(ctx, in)
 }
 
-// operate runs the loop of Workflow until the operation ends. Workflow starts operations if the claim has Operations set.
-func operate(ctx workflow.Context, in operation.Handover[handover], outcomeOf ending) (operation.Handover[handover], error) {
+// operate runs the loop of Workflow until the operation ends, and passes each step to its body. Workflow starts
+// operations if the claim has Operations set.
+func operate(ctx workflow.Context, in operation.Handover[handover], outcomeOf ending, body body) (operation.Handover[handover], error) {
 	r := newRun(ctx, in.Run.Input)
 	r.op = &in.Record
 	r.outcomeOf = outcomeOf
+	r.body = body
 	r.takeOver(in.Run)
 
 	// The parent's claim counts as this run's own. A reset changes the run ID, but not the original one.

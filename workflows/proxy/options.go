@@ -16,6 +16,16 @@ const (
 	pollHeartbeat = 30 * time.Second
 )
 
+const (
+	// scheduleToStart is how long a call may wait for a worker that serves the provider.
+	scheduleToStart = 90 * time.Second
+	// callHeartbeat detects a dead worker before the attempt times out.
+	callHeartbeat = 20 * time.Second
+	// firstAttempts is how many times a provider call is tried before the status reports its failure. The delays
+	// between these attempts add up to 31 seconds.
+	firstAttempts = 6
+)
+
 // withObjectOptions configures an activity that reads or writes the Proxy object.
 func withObjectOptions(ctx workflow.Context, summary string) workflow.Context {
 	return workflow.WithActivityOptions(ctx, workflow.ActivityOptions{
@@ -58,52 +68,53 @@ func withBansOptions(ctx workflow.Context, at wire.Endpoint, remaining time.Dura
 	})
 }
 
-// withCallOptions configures the activity that calls the provider for a step. At first the activity gets only a
-// few attempts. If they all fail, the workflow reports the failure in the status, and runs the step again with
-// Step.Quiet set. A Quiet step retries for up to a day.
-//
-// These steps are exceptions:
-//   - Prepare may take up to a day even without Step.Quiet, because it may upload an image.
-//   - Settle and Vanish always retry for up to a day, because they wait for an instance to start or to disappear.
-//   - Disown is best effort. If its activity fails, the workflow does not run the step again.
-func withCallOptions(ctx workflow.Context, s Step) workflow.Context {
+// callOptions returns the options that all provider calls start from. At first the activity gets only a few attempts. If
+// they all fail, the workflow reports the failure in the status, and runs the step again with Step.Quiet set. A Quiet
+// step retries for up to a day.
+func callOptions(s Step) workflow.ActivityOptions {
+	noCapacity := []string{wire.FailureQuota, wire.FailureNoCapacity}
 	o := workflow.ActivityOptions{
 		TaskQueue:              wire.ProviderQueue(s.Entry.Provider),
 		StartToCloseTimeout:    15 * time.Second,
 		ScheduleToStartTimeout: scheduleToStart,
 		ScheduleToCloseTimeout: createWindow,
-		RetryPolicy:            &temporal.RetryPolicy{InitialInterval: time.Second, BackoffCoefficient: 2, MaximumAttempts: firstAttempts, NonRetryableErrorTypes: []string{wire.FailureQuota, wire.FailureNoCapacity}},
+		RetryPolicy:            &temporal.RetryPolicy{InitialInterval: time.Second, BackoffCoefficient: 2, MaximumAttempts: firstAttempts, NonRetryableErrorTypes: noCapacity},
 		Summary:                stepVerbs[s.Kind] + " " + s.Entry.Name + " on " + location(s.Entry),
 	}
-	switch s.Kind {
-	case Prepare:
-		o.StartToCloseTimeout, o.ScheduleToCloseTimeout = prepareAttempt, quietWindow
-		o.HeartbeatTimeout = 20 * time.Second
-	case Create, Delete:
-		o.StartToCloseTimeout = wire.CreateAttempt
-		o.HeartbeatTimeout = 20 * time.Second // detects a dead worker before the attempt times out
-		o.WaitForCancellation = true
-	case Settle, Vanish:
-		o.StartToCloseTimeout = pollAttempt
-		o.HeartbeatTimeout = pollHeartbeat
-		o.ScheduleToCloseTimeout = quietWindow
-		o.RetryPolicy = quietRetry()
-	}
-	if s.Kind == Disown {
-		// Give up early, because Disown is best effort and delays the Proxy's deletion. The timeouts are still
-		// long enough to survive a worker restart.
-		o.ScheduleToStartTimeout = 45 * time.Second
-		o.ScheduleToCloseTimeout = 75 * time.Second
-	} else if s.Quiet {
+
+	if s.Quiet {
 		o.ScheduleToStartTimeout = 0
 		o.ScheduleToCloseTimeout = quietWindow
 		o.RetryPolicy = quietRetry()
 		o.Summary += " (retrying)"
 	}
+
 	if s.Movable {
-		o.RetryPolicy.NonRetryableErrorTypes = []string{wire.FailureQuota, wire.FailureNoCapacity}
+		o.RetryPolicy.NonRetryableErrorTypes = noCapacity
 	}
-	return workflow.WithActivityOptions(ctx, o)
+
+	return o
+}
+
+// writeOptions returns the options of Create and Delete, whose end the workflow must know.
+func writeOptions(s Step) workflow.ActivityOptions {
+	o := callOptions(s)
+	o.StartToCloseTimeout = wire.CreateAttempt
+	o.HeartbeatTimeout = callHeartbeat
+	o.WaitForCancellation = true
+
+	return o
+}
+
+// waitOptions returns the options of Settle and Vanish, which always retry for up to a day.
+func waitOptions(s Step) workflow.ActivityOptions {
+	o := callOptions(s)
+	o.StartToCloseTimeout = pollAttempt
+	o.HeartbeatTimeout = pollHeartbeat
+	o.ScheduleToCloseTimeout = quietWindow
+	o.RetryPolicy = quietRetry()
+
+	return o
 }
 
 func quietRetry() *temporal.RetryPolicy {

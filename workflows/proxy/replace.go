@@ -22,13 +22,36 @@ const (
 )
 
 // ReplaceProxy is the workflow that replaces an instance. It starts when the instance is lost, or when replacementCause
-// finds a cause and Workflow has got a turn (rollout.go). The steps are:
-//
-//  1. Drain waits until the instance has no leases.
-//  2. Delete calls the provider, and Vanish waits until the instance is gone.
-//  3. Enter chooses a zone or host, and the steps of CreateProxy follow.
+// finds a cause and Workflow has got a turn (rollout.go). It removes the old instance as DeleteProxy does, and then
+// creates the new one as CreateProxy does.
 func ReplaceProxy(ctx workflow.Context, in operation.Handover[handover]) (operation.Handover[handover], error) {
-	return operate(ctx, in, outcomeOfReplacement)
+	return operate(ctx, in, outcomeOfReplacement, func(ctx workflow.Context, r *run, step Step) error {
+		switch step.Kind {
+		case Drain:
+			return r.drain(ctx, step)
+		case Delete:
+			return r.deleteInstance(ctx, step)
+		case Vanish:
+			return r.waitUntilGone(ctx, step)
+
+		case Enter:
+			return r.record(step)
+		case Prepare:
+			return r.prepare(ctx, step)
+		case Create:
+			return r.create(ctx, step)
+		case Settle:
+			return r.waitUntilRunning(ctx, step)
+		case Publish:
+			return r.publish(ctx, step)
+
+		// A replacement that resumes first checks what the earlier attempt has left.
+		case Get:
+			return r.get(ctx, step)
+		}
+
+		return r.runStep(ctx, step)
+	})
 }
 
 // startsReplacement reports whether a step works on an instance that has already been created and started.

@@ -30,11 +30,11 @@ const (
 	// Get reads the instance's state once.
 	Get StepKind = "Get"
 	// Settle waits until the instance is neither Provisioning nor Unknown, or until Step.Until if that is set. After
-	// waitInterval, it also returns if the provider has a new message, so that the status can show the message.
+	// an interval (see waitInput), it also returns if the provider has a new message, so that the status can show the message.
 	Settle StepKind = "Settle"
 	// Delete asks the provider to delete the instance.
 	Delete StepKind = "Delete"
-	// Vanish waits until the provider confirms that the instance is gone. It gives up after waitInterval, so that
+	// Vanish waits until the provider confirms that the instance is gone. It gives up after an interval, so that
 	// the workflow can repeat the Delete.
 	Vanish StepKind = "Vanish"
 	// Drain waits for the instance's last lease to end, at most until Step.Until.

@@ -75,12 +75,19 @@ type run struct {
 	op        *operation.Record
 	outcomeOf ending
 	outcome   operation.Outcome
+	// body runs each step.
+	body body
 }
+
+// body runs one step of a workflow.
+type body func(workflow.Context, *run, Step) error
 
 func newRun(ctx workflow.Context, in Input) *run {
 	loop.RequireVersion(in.Version, Version)
 
 	r := &run{proxy: in.Proxy, inbox: newInbox(ctx), dirty: in.State == nil || in.Dirty}
+	r.body = func(ctx workflow.Context, r *run, step Step) error { return r.runStep(ctx, step) }
+
 	if in.State != nil {
 		r.state = *in.State
 	}
@@ -159,42 +166,59 @@ func (r *run) runSteps(ctx workflow.Context) (done bool, err error) {
 			return true, nil
 		}
 
-		if done, err := r.runStep(ctx, step, r.claimed); done || err != nil {
-			return done, err
+		if err := r.body(ctx, r, step); err != nil {
+			return false, err
 		}
+
+		if step.Kind == Release && !r.dirty {
+			return true, nil
+		}
+
 		r.inbox.drain(r)
 		r.dirty = r.dirty || step.Deadline && !step.Until.After(workflow.Now(ctx))
 	}
 	return false, nil
 }
 
-// runStep runs one step. It reports whether the finalizer was removed.
-func (r *run) runStep(ctx workflow.Context, step Step, claim wire.Claim) (done bool, err error) {
+// runStep runs any step. An operation passes it those that its body does not name. The histories of releases up to 0.7.0
+// have no operations, so it also has the provider calls.
+func (r *run) runStep(ctx workflow.Context, step Step) error {
 	switch step.Kind {
 	case Enter:
-		r.state.enter(step.Entry, claim)
-		return false, nil
+		return r.record(step)
 	case Forget:
 		r.state.drop(step.Entry, workflow.Now(ctx))
-		return false, nil
 	case Publish:
-		return false, r.publish(ctx, step)
+		return r.publish(ctx, step)
 	case AwaitTurn:
-		return false, r.awaitTurn(ctx, step)
+		return r.awaitTurn(ctx, step)
 	case Drain:
-		return false, r.drain(ctx, step)
+		return r.drain(ctx, step)
 	case Rest:
-		return false, r.sleepUntil(ctx, step.Until, "wait before creating or replacing the instance")
+		return r.sleepUntil(ctx, step.Until, "wait before creating or replacing the instance")
 	case Count:
-		return false, r.countBans(ctx)
+		return r.countBans(ctx)
 	case Condemn:
-		return false, r.requestNewAddress(ctx, step)
+		return r.requestNewAddress(ctx, step)
 	case Release:
-		err := r.release(ctx)
-		return err == nil && !r.dirty, err
-	default:
-		return false, r.call(ctx, step, claim)
+		return r.release(ctx)
+	case Get:
+		return r.get(ctx, step)
+	case Prepare:
+		return r.prepare(ctx, step)
+	case Create:
+		return r.create(ctx, step)
+	case Settle:
+		return r.waitUntilRunning(ctx, step)
+	case Delete:
+		return r.deleteInstance(ctx, step)
+	case Vanish:
+		return r.waitUntilGone(ctx, step)
+	case Disown:
+		return r.disown(ctx, step)
 	}
+
+	return nil
 }
 
 func (r *run) claim(ctx workflow.Context) (wire.Claim, error) {
