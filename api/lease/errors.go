@@ -113,7 +113,7 @@ type BudgetError struct {
 	// false if the limit is a learned rate.
 	Pool   string
 	Paused bool
-	// Asked is the rest of the target's wait, if it is known. RetryAfter is shorter while a gateway still tests that wait.
+	// Asked is the rest of the target's wait when a gateway last reported it, or 0. RetryAfter includes that wait.
 	Asked time.Duration
 }
 

@@ -82,13 +82,18 @@ func (e *Engine) Slowdowns(host string) map[string]reservation.Slowdown {
 	return all
 }
 
-// follow makes the direct leases of a host take the pace that a gateway has found, for as long as it repeats that.
+// follow makes the direct leases of a host take the pace that a gateway has found, for as long as it repeats that. A wait
+// that the site has asked for lasts to its end, unless a gateway reports another pace.
 func (e *Engine) follow(found reservation.FoundPace, now instant) {
 	i := slices.IndexFunc(e.slowdowns[found.Host], func(s *slowdown) bool { return s.namespace == found.Namespace && (!s.found || s.pool == found.Pool) })
 
 	var s *slowdown
 
 	switch {
+	case found.Pace == reservation.FullSpeed:
+		if i >= 0 && e.slowdowns[found.Host][i].isFoundPause() {
+			e.endSlowdown(e.slowdowns[found.Host][i], now)
+		}
 	case i >= 0:
 		s = e.slowdowns[found.Host][i]
 	case len(e.slowdowns) < maxSlowdowns && len(e.slowdowns[found.Host]) < maxSlowedPools:
@@ -109,13 +114,14 @@ func (e *Engine) follow(found reservation.FoundPace, now instant) {
 	s.setPace(e, found.Pace, now)
 	s.turn.next = min(s.turn.next, now+s.interval(now))
 
-	// The gateway's own requests test a site that refuses.
+	// Only the gateway's own requests test a site that refuses.
+	wait := max(found.Next, found.Asked)
 	if found.Pace == reservation.Refusing {
-		s.turn.next = now + found.Next + minBackoff
+		s.turn.next = now + wait + minBackoff
 	}
 
 	e.schedule(&s.turn.alarm, max(s.turn.next, now))
-	e.schedule(&s.end.alarm, now+found.Next+followFor)
+	e.schedule(&s.end.alarm, now+wait+followFor)
 }
 
 func (e *Engine) newSlowdown(host, namespace string) *slowdown {
@@ -218,6 +224,8 @@ func (s *slowdown) covers(p *proxy) bool {
 func (s *slowdown) coversPool(name string) bool { return !s.found || s.allPools || s.pool == name }
 
 func (s *slowdown) isPause() bool { return s.pace == reservation.Refusing }
+
+func (s *slowdown) isFoundPause() bool { return s.found && s.isPause() }
 
 func (s *slowdown) setPace(e *Engine, pace reservation.Pace, now instant) {
 	s.pace, s.since = pace, now

@@ -24,6 +24,7 @@ type TargetPace struct {
 }
 
 // FoundPace is a pace that a gateway follows by itself. Next is the time until a refusing site is tested again.
+// FullSpeed ends a pause.
 type FoundPace struct {
 	TargetPace
 

@@ -2,6 +2,7 @@ package gateway
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -104,7 +105,7 @@ func TestLeaseSitsOutAnAnnouncedPauseOnItsFirstPool(t *testing.T) {
 		pools   []string
 		least   time.Duration
 	}{
-		"the pause is short for the lease": {"", []string{"test", "vendor"}, time.Millisecond},
+		"the pause is short for the lease": {"", []string{"test", "vendor"}, 25*time.Second - 2*publishEvery - roundTrip},
 		"the wait concerns all addresses":  {"targets: [{target: shop.example, retryAfter: site}]", []string{"vendor"}, time.Second},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -124,6 +125,62 @@ func TestLeaseSitsOutAnAnnouncedPauseOnItsFirstPool(t *testing.T) {
 				expectBetween(t, "time", time.Since(started), tt.least, 30*time.Second)
 			})
 		})
+	}
+}
+
+func TestLeaseStatesTheRestOfAWaitAfterTheCrawlHasEnded(t *testing.T) {
+	inVirtualTime(t, "", func(t *testing.T, s *virtualSite) {
+		s.addProxies(10, refusesAccount("600"), "a", "b")
+
+		for page, account := range []string{"paid", "paid", "spent", "spent"} {
+			s.get(tenSeconds, fmt.Sprint(page, "?account=", account))
+		}
+
+		for _, left := range []time.Duration{400 * time.Second, 200 * time.Second} {
+			time.Sleep(200 * time.Second)
+
+			_, err := s.api.Acquire(t.Context(), client.Request{Target: "shop.example"})
+
+			refusal, ok := errors.AsType[*client.Error](err)
+			if !ok {
+				t.Fatalf("lease with %s of the wait left: %v, want a refusal", left, err)
+			}
+
+			expectBetween(t, "time to retry", refusal.RetryAfter, left-10*time.Second, left+2*time.Second)
+		}
+
+		time.Sleep(202 * time.Second)
+		equal(t, "lease after the wait", s.leasedPool(client.Request{}), "test")
+	})
+}
+
+func TestLeasesResumeIfAWaitProvesOverstated(t *testing.T) {
+	for _, seconds := range []string{"600", "60"} {
+		for _, gateways := range []int{1, 2} {
+			t.Run(fmt.Sprint(seconds, " seconds, ", gateways, " gateways"), func(t *testing.T) {
+				inVirtualTime(t, "", func(t *testing.T, s *virtualSite) {
+					s.addProxies(10, refusesAccount(seconds), "a", "b", "c")
+
+					if gateways > 1 {
+						s.replica(func(o *Options) { o.TurnWait = slots.MaxTurnWait }).do(tenSeconds, http.MethodGet, shop, "\r\n")
+					}
+
+					for page, account := range []string{"paid", "paid", "paid", "spent", "spent"} {
+						s.get(tenSeconds, fmt.Sprint(page, "?account=", account))
+					}
+
+					time.Sleep(2 * publishEvery)
+
+					if got := s.leasedPool(client.Request{}); !strings.Contains(got, "asked pool test to wait") {
+						t.Fatalf("lease = %q, want a refusal", got)
+					}
+
+					equal(t, "length of the proxy's name", len(s.get(tenSeconds, "6?account=paid")), 1)
+					time.Sleep(2 * publishEvery)
+					equal(t, "lease", s.leasedPool(client.Request{}), "test")
+				})
+			})
+		}
 	}
 }
 

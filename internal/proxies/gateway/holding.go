@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"example.com/fairlead/internal/proxies/gateway/slots"
 	"example.com/fairlead/internal/proxies/pacing/classify"
 	"example.com/fairlead/internal/proxies/pacing/hold"
 	"example.com/fairlead/internal/proxies/pacing/wait"
@@ -114,7 +115,7 @@ func (x *exchange) recordServed(r *response) {
 
 	// An error, a redirect or a cached page may come from in front of the site's limiter.
 	if x.testsWait && x.held.Refusals == 0 && r.head.Status < http.StatusMultipleChoices && !isCached(&r.head) {
-		x.pacing.endPauses(x.target.host, s.DisproveWait())
+		x.pacing.endPauses(x.target.host, slots.CandidateOf(&r.Proxy).Pool, s.DisproveWait())
 	}
 
 	now := r.started.Add(r.latency)

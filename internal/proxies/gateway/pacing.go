@@ -28,6 +28,8 @@ type pacing struct {
 
 	mu     sync.Mutex
 	shared recent.Map[string, sharedHost]
+	// disproved has a finding for each wait that a trial has disproved since the last publication.
+	disproved []wait.HostFinding
 }
 
 type sharedHost struct {
@@ -76,11 +78,12 @@ func (p *pacing) noteLimit(host string, limited bool) {
 }
 
 // endPauses ends a host's pauses, which have proved mistaken. Those of the API's pacer last until the given time, so the
-// gateway paces the host by itself until then. Direct leases stay paused.
-func (p *pacing) endPauses(host string, until time.Time) {
+// gateway paces the host by itself until then. The direct leases of the pool that was served resume too.
+func (p *pacing) endPauses(host string, served wait.Pool, until time.Time) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 
+	p.disproved = append(p.disproved, wait.HostFinding{Host: host, Pool: served, Finding: classify.Finding{Resumed: true}})
 	p.shared.Set(host, sharedHost{notBefore: until})
 	p.own.ForgetHost(host)
 }
@@ -203,6 +206,12 @@ func (p *pacing) publish(ctx context.Context) {
 		case <-ticker.C:
 		}
 
-		p.broker.PublishFindings(ctx, slices.DeleteFunc(p.own.Findings(), func(f wait.HostFinding) bool { return p.isShared(f.Host) }))
+		p.mu.Lock()
+		disproved := p.disproved
+		p.disproved = nil
+		p.mu.Unlock()
+
+		current := slices.DeleteFunc(p.own.Findings(), func(f wait.HostFinding) bool { return p.isShared(f.Host) })
+		p.broker.PublishFindings(ctx, append(disproved, current...))
 	}
 }

@@ -174,16 +174,19 @@ func (s *Routes) store(r *http.Request, e *lease.Engine, findings []wait.HostFin
 	var sync reservation.Sync
 
 	for _, f := range findings {
-		limitsRate := coversSite(f) && f.PerMinute > 0
-		followed := limitsRate || pausesLeases(f)
+		pace := reservation.TargetPace{Host: f.Host, Namespace: f.Namespace, PerMinute: f.PerMinute}
 
-		if !s.record(f) || !followed {
+		switch stored := s.record(f); {
+		case !stored:
 			continue
-		}
-
-		pace := reservation.TargetPace{Host: f.Host, Namespace: f.Namespace, Pace: reservation.Recovering, PerMinute: f.PerMinute}
-		if pausesLeases(f) {
+		case pausesLeases(f):
 			pace.Pace = reservation.Refusing
+		case coversSite(f) && f.PerMinute > 0:
+			pace.Pace = reservation.Recovering
+		case disprovesWait(f):
+			pace.Pace = reservation.FullSpeed
+		default:
+			continue
 		}
 
 		allPools := pausesLeases(f) && s.rules(f.Host).PauseSite
@@ -203,6 +206,9 @@ func coversSite(f wait.HostFinding) bool {
 
 // pausesLeases is false for an inferred pause, because the site may refuse only the gateway's crawler.
 func pausesLeases(f wait.HostFinding) bool { return coversSite(f) && f.Paused && !f.Inferred }
+
+// disprovesWait reports whether the site serves the pool, although it may have asked all of it to wait.
+func disprovesWait(f wait.HostFinding) bool { return f.Resumed || f.Spares }
 
 // record stores f, unless it merely repeats what has just been stored.
 func (s *Routes) record(f wait.HostFinding) (stored bool) {

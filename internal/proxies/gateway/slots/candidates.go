@@ -15,8 +15,8 @@ import (
 // maxCandidates bounds the proxies that one wait for a turn compares.
 const maxCandidates = 128
 
-// legacyFormats counts the older formats of a pacer's messages: those of releases 0.9.0 and 0.7.0.
-const legacyFormats = 2
+// legacyFormats counts the older formats of a pacer's messages: those of releases 0.10.0, 0.9.0 and 0.7.0.
+const legacyFormats = 3
 
 // On returns r restricted to the proxy with this UID. Get then fails with ErrNoOther if that proxy cannot serve
 // the host. r must not have a session.

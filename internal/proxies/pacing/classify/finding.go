@@ -26,6 +26,8 @@ type Finding struct {
 	// Release 0.9.0 does not have these fields.
 	Inferred bool          `json:"inferred,omitempty"`
 	Asked    time.Duration `json:"asked,omitempty"`
+	// Resumed is true if the site has lately served a request before the end of its wait. Release 0.10.0 does not have it.
+	Resumed bool `json:"resumed,omitempty"`
 	// Next is the time until the next probe of a paused site, or until the pause becomes Inferred.
 	Next time.Duration `json:"next,omitempty"`
 	// Refusals counts the refused attempts, of which the latest had Status. Pages counts the refusals that were delivered
@@ -39,12 +41,15 @@ type Finding struct {
 type findings struct {
 	limit, counts  Finding
 	bound, refused time.Time
+	// resumed is when the site last served a probe before the end of its wait.
+	resumed time.Time
 }
 
 // Finding returns the site's current finding. ok is false if there is nothing to say.
 func (s *Site) Finding(now time.Time) (f Finding, ok bool) {
 	limit := s.found.limit
 	f = s.found.counts
+	f.Resumed = now.Sub(s.found.resumed) < currentFor
 
 	switch next := s.whole.Next(&s.all.Lane, now).Sub(now); {
 	case s.all.Paused() && next > -currentFor:
@@ -52,14 +57,15 @@ func (s *Site) Finding(now time.Time) (f Finding, ok bool) {
 	case now.Sub(s.found.bound) < currentFor:
 		return Finding{
 			Scope: limit.Scope, PerMinute: limit.PerMinute, Concurrent: limit.Concurrent, Refusals: f.Refusals, Status: f.Status, Pages: f.Pages,
+			Resumed: f.Resumed,
 		}, true
 	}
 
-	return f, now.Sub(s.found.refused) < currentFor
+	return f, f.Resumed || now.Sub(s.found.refused) < currentFor
 }
 
 func (s *Site) pauseFinding(next time.Duration, now time.Time) Finding {
-	asked := pace.Later(s.askedUntil, s.all.Announced()).Sub(now)
+	asked := s.waitEnd().Sub(now)
 	f := Finding{Scope: ScopeSite, Paused: true, Inferred: asked <= 0, Next: next, Refusals: s.found.counts.Refusals, Status: s.found.counts.Status}
 
 	// Direct leases follow the site's wait, and then the learned rate, but not the back-off.
@@ -73,6 +79,9 @@ func (s *Site) pauseFinding(next time.Duration, now time.Time) Finding {
 
 	return f
 }
+
+// waitEnd returns the end of the wait that the site has asked of all addresses.
+func (s *Site) waitEnd() time.Time { return pace.Later(s.askedUntil, s.all.Announced()) }
 
 // recordBinding records the limit that a turn was held to, if any.
 func (s *Site) recordBinding(scope string, c *pace.Controller, turn pace.LaneTurn) {

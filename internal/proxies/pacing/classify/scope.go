@@ -79,6 +79,11 @@ func (s *Site) served(t Ticket, o Outcome, retried bool, now time.Time) {
 	if s.all.IsProbe(t.whole) {
 		s.wakeFrom = now.Add(-s.all.PausedFor(now) - IdleAfter)
 		s.wakeUntil = t.whole.Sent
+
+		if now.Before(s.waitEnd()) {
+			s.found.resumed = now
+		}
+
 		s.askedUntil = time.Time{}
 	}
 

@@ -128,12 +128,17 @@ func (o Observation) Legacy() Observation {
 	return o
 }
 
-// Legacy returns the message for an API of release 0.9.0. If m already suits that, it is like Request.Legacy.
+// Legacy returns the message for an API of release 0.10.0, or if m already suits that, for one of 0.9.0. If it suits both,
+// it is like Request.Legacy.
 func (m Findings) Legacy() (legacy Findings) {
+	hasResumed := slices.ContainsFunc(m.Findings, func(f HostFinding) bool { return f.Resumed })
 	hasCause := slices.ContainsFunc(m.Findings, func(f HostFinding) bool { return f.Inferred || f.Asked > 0 })
 
 	for _, f := range m.Findings {
 		switch {
+		case hasResumed:
+			f.Resumed = false
+			legacy.Findings = append(legacy.Findings, f)
 		case hasCause:
 			f.Inferred = false
 			f.Asked = 0
