@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"time"
 
 	"example.com/fairlead/api/client"
@@ -32,7 +33,7 @@ func (f *failover) fail(ctx context.Context, a attempt, err error) (retry bool) 
 		return ctx.Err() == nil
 	}
 
-	if f.awaitCapacity(ctx, a, err) {
+	if f.awaitCapacity(ctx, a, err) || f.refetchLogin(ctx, a, err) {
 		return true
 	}
 	f.metrics.of(a.Slot).failures.Inc()
@@ -90,6 +91,27 @@ func (f *failover) awaitCapacity(ctx context.Context, a attempt, err error) bool
 	f.saturated = f.waited
 
 	return waits
+}
+
+// refetchLogin reports whether the proxy has rejected a login that may have changed since its lease. The attempt then does
+// not count, and the proxy may be tried once more, with a new lease.
+func (f *failover) refetchLogin(ctx context.Context, a attempt, err error) bool {
+	if !errors.Is(err, upstream.ErrLogin) {
+		return false
+	}
+
+	mayBeOutdated := f.slots.RejectLogin(a.Slot)
+	if !mayBeOutdated || slices.Contains(f.refetched, a.Proxy.UID) || f.repeats >= maxRepeats || ctx.Err() != nil {
+		return false
+	}
+
+	f.refetched = append(f.refetched, a.Proxy.UID)
+	f.attempts--
+	f.repeats++
+	f.latest = a
+	f.err = &proxyError{a.Proxy.Name, err}
+
+	return true
 }
 
 // finalError returns the error for the client when no further attempt is possible. The parameter err is the error

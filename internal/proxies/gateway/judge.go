@@ -2,7 +2,6 @@ package gateway
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net/http"
 	"slices"
@@ -11,6 +10,7 @@ import (
 
 	"example.com/fairlead/api/client"
 	"example.com/fairlead/internal/proxies/gateway/http1"
+	"example.com/fairlead/internal/proxies/gateway/upstream"
 	"example.com/fairlead/internal/proxies/vendorerror"
 )
 
@@ -23,7 +23,6 @@ const (
 )
 
 var (
-	errProxyLogin = errors.New("the proxy rejected its configured credentials")
 	// proxyErrorHeaders mark an error page of Squid or of a vendor.
 	proxyErrorHeaders = []string{"X-Squid-Error", "X-Luminati-Error", "X-Brd-Error", "X-Brd-Err-Code", "X-Webshare-Error", "X-Webshare-Reason", "X-Proxy-Error"}
 	// proxyStatuses are the status codes with which proxies refuse requests. Such a response counts as the proxy's
@@ -78,7 +77,7 @@ func (x *exchange) handleProxyLogin(ctx context.Context, r *response) bool {
 		return false
 	}
 	unsent := !r.tunneled && x.stream == nil
-	err := fmt.Errorf("%w%s", errProxyLogin, vendorerror.Explain(r.head.Status, &r.head))
+	err := fmt.Errorf("%w%s", upstream.ErrLogin, vendorerror.Explain(r.head.Status, &r.head))
 	x.needsAttempt = x.failRequest(ctx, r, err) && (unsent || x.movable())
 	x.finish(ctx, r)
 	return true

@@ -14,7 +14,7 @@ const (
 	// released sooner if another request needs the proxy's capacity.
 	keepIdle = 2 * time.Second
 	// maxAge is how long after its grant a slot may be reused, except during an API outage. It also bounds the
-	// delay before changed proxy credentials take effect.
+	// delay before changed proxy credentials take effect, if the proxy still accepts the old ones.
 	maxAge = 30 * time.Second
 	// briefAge replaces maxAge for a session's slot, because another gateway replica may move the session to a
 	// different proxy. It also applies if the slot's API token has a quota of leases, because another replica may
@@ -63,6 +63,8 @@ type Slot struct {
 	// A retired slot is released after its current use. A doubtful slot's lease may no longer be valid, so the
 	// next periodic check (Broker.sweep) has it renewed to find out.
 	retired, doubtful bool
+	// loginRejected is true if the proxy has rejected the slot's login. Only an outage of the API lets it be reused.
+	loginRejected bool
 	// fromShare is false if the API counted the slot's only request against its host's limits. site is set while the
 	// slot carries a request to a limited host.
 	fromShare bool
@@ -80,6 +82,19 @@ func (b *Broker) Put(s *Slot, r Result) {
 	now := b.clock.Now()
 	b.fleet.conclude(s.proxy, r, now)
 	b.endUse(s, now)
+}
+
+// RejectLogin records that the proxy of s has rejected its login, so that the next request gets a new lease, with the
+// login that is stored by then. It reports whether that may be another, because s is older than its current request.
+func (b *Broker) RejectLogin(s *Slot) (mayBeOutdated bool) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+
+	for other := range s.proxy.slots {
+		other.loginRejected = other.loginRejected || other.Endpoint == s.Endpoint
+	}
+
+	return s.uses > 1
 }
 
 // The methods below require b.mu.
@@ -207,7 +222,7 @@ func (p *proxy) slotOf(a *account, except *Slot) bool {
 
 func (s *Slot) maxAge() time.Duration {
 	switch {
-	case s.account.atQuota() && s.uses >= quotaUses:
+	case s.loginRejected, s.account.atQuota() && s.uses >= quotaUses:
 		return -1
 	case s.proxy.wanted:
 		return contendedAge

@@ -1,6 +1,7 @@
 package upstream
 
 import (
+	"errors"
 	"fmt"
 	"net/http"
 	"net/netip"
@@ -22,6 +23,9 @@ const (
 // Withheld explains why an error does not quote a proxy.
 const Withheld = "the proxy's own text is withheld, because it may contain the proxy's login"
 
+// ErrLogin means that a proxy has rejected the login of a route.
+var ErrLogin = errors.New("the proxy rejected its configured credentials")
+
 // RefusedError is a proxy's refusal of a CONNECT request. It has none of the proxy's own text if the request had a
 // login.
 type RefusedError struct {
@@ -38,6 +42,11 @@ func (e *RefusedError) Error() string {
 		text += ": " + e.Explanation
 	}
 	return text
+}
+
+// Is reports whether target is ErrLogin, and the refusal is a 407.
+func (e *RefusedError) Is(target error) bool {
+	return target == ErrLogin && e.Head.Status == http.StatusProxyAuthRequired
 }
 
 // refusal returns the error for c.Established.

@@ -49,7 +49,7 @@ func (c *Conn) socksLogin() error {
 		err = c.exchange(login, reply[:])
 	}
 	if err == nil && reply[1] != socks.Succeeded {
-		return errors.New("the proxy rejected its configured credentials")
+		return ErrLogin
 	}
 	return err
 }
