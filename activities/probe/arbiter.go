@@ -119,6 +119,10 @@ func (a *arbiter) blame(ctx context.Context, s *site, t Target, at attempt, star
 	// up if another proxy has reached it since this proxy began to fail.
 	up := direct.Verdict.OK() || s.reachedAfter(since)
 	if up && !s.recoveredAfter(start) {
+		if at.response.status != t.Check.ExpectedStatus && at.response.mayBeSitesBlock() {
+			return at.response.judgeBlocked(t.Check)
+		}
+
 		return failed(Dead, "%s; the probe URL is up, so check the proxy", at.Message)
 	}
 	if at.response.status == 0 && !at.response.tunneled && !responsive(ctx, t) || ctx.Err() != nil {

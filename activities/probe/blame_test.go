@@ -34,6 +34,38 @@ func diagnose(t *testing.T, target probe.Target, want probe.Verdict) {
 	}
 }
 
+func TestRedirectOr503ThroughTLSIsTheSitesBlock(t *testing.T) {
+	proxy := endpoint(t, startForward(t).URL)
+
+	for _, tt := range []struct {
+		start  func(http.Handler) *httptest.Server
+		status int
+		want   probe.Verdict
+	}{
+		{httptest.NewTLSServer, http.StatusFound, probe.Blocked},
+		{httptest.NewTLSServer, http.StatusServiceUnavailable, probe.Blocked},
+		{httptest.NewTLSServer, http.StatusBadGateway, probe.Dead},
+		{httptest.NewServer, http.StatusFound, probe.Dead},
+	} {
+		var refused atomic.Bool
+
+		// The first request comes through the proxy. The site serves the worker's own, which follows.
+		site := tt.start(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			if !refused.Swap(true) {
+				w.WriteHeader(tt.status)
+			}
+		}))
+		t.Cleanup(site.Close)
+
+		target := targetFor(t, proxy, site.URL)
+		if site.TLS != nil {
+			target = targetFor(t, proxy, site.URL, trusting(site))
+		}
+
+		diagnose(t, target, tt.want)
+	}
+}
+
 func TestBrokenProxiesAreBlamed(t *testing.T) {
 	up, down := serve(t, echo), "http://"+porttest.Address(t)
 	for status, want := range map[int]probe.Verdict{302: probe.Dead, 401: probe.Auth, 402: probe.Forbidden, 403: probe.Forbidden, 502: probe.Dead} {

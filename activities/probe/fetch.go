@@ -36,9 +36,19 @@ type response struct {
 	fromProxy bool
 	// tunneled is true if the proxy accepted CONNECT.
 	tunneled bool
+	// secure is true if the response came through TLS with the probe URL's host.
+	secure bool
 	// throttled is true for a 429 that the proxy may have sent. That excludes a 429 inside a tunnel, which always
 	// comes from the target.
 	throttled bool
+}
+
+// mayBeSitesBlock reports whether the response is a redirect or a 503 that came through TLS. The verified connection shows
+// that the proxy has reached the site.
+func (resp response) mayBeSitesBlock() bool {
+	isRedirect := resp.status >= http.StatusMultipleChoices && resp.status < http.StatusBadRequest
+
+	return resp.secure && resp.err == nil && (isRedirect || resp.status == http.StatusServiceUnavailable)
 }
 
 // refusal is a response to CONNECT other than 200.
@@ -157,6 +167,7 @@ func get(ctx context.Context, tr *http.Transport, u string) response {
 	}
 	defer func() { _ = httpResp.Body.Close() }()
 	resp.status, resp.header = httpResp.StatusCode, httpResp.Header
+	resp.secure = req.URL.Scheme == "https"
 	resp.body, resp.err = io.ReadAll(io.LimitReader(httpResp.Body, maxBody))
 	resp.latency = time.Since(start)
 	return resp

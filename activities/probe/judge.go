@@ -36,13 +36,18 @@ func (resp response) judge(c Check) Result {
 	case resp.fromProxy:
 		return resp.judgeProxyResponse()
 	case resp.status != c.ExpectedStatus && isBlockingStatus(resp.status):
-		return failed(Blocked, "%s answered %d, expected %d; choose a probe URL (--probe-url, --default-probe-url, the chart's defaultProbeURL) that accepts this proxy, or expect that status", where, resp.status, c.ExpectedStatus)
+		return resp.judgeBlocked(c)
 	case resp.status != c.ExpectedStatus:
 		return failed(Dead, "%s answered %d, expected %d", where, resp.status, c.ExpectedStatus)
 	case !bytes.Contains(resp.body, []byte(c.BodyContains)):
 		return failed(Dead, "%s answered without %q in its first 64 KiB", where, c.BodyContains)
 	}
 	return Result{Verdict: Healthy, Latency: resp.latency}
+}
+
+func (resp response) judgeBlocked(c Check) Result {
+	return failed(Blocked, "%s answered %d, expected %d; choose a probe URL (--probe-url, --default-probe-url, the chart's defaultProbeURL) that accepts this proxy, or expect that status",
+		origin(resp.url), resp.status, c.ExpectedStatus)
 }
 
 // judgeExitRefusal recognizes a probe URL that a proxy with one of the machine's own exit addresses can never fetch.

@@ -102,7 +102,7 @@ var verdicts = []struct{ verdict, reason string }{
 	{"auth", "AuthenticationRequired"},
 	// The proxy refused the request. Check the login, the proxy's access rules and the vendor account.
 	{"forbidden", "ForbiddenByProxy"},
-	// Inconclusive: the probe URL answered 401, 403 or 429. Use a probe URL that accepts the proxy.
+	// Inconclusive: the probe URL answered 401, 403 or 429, or through TLS with a redirect or a 503 while it is up. Use a probe URL that accepts the proxy.
 	{"blocked", "BlockedByTarget"},
 	// The probe fails, because the exit address violates `exit.expect` or `exit.unique`. Check `healthCheck.exit`.
 	{"wrong-exit", "WrongExit"},
