@@ -76,7 +76,7 @@ func viewOf(p *crawl.Proxy, active int) proxyView {
 			v.Phase = crawl.PhaseReady
 		}
 	}
-	// A pool drains its members itself, so their status still says Ready.
+	// The status of a member that its pool has begun to drain can lag.
 	if v.Phase == crawl.PhaseReady && p.Retired() {
 		v.Phase, v.Reason, v.Message = crawl.PhaseDraining, string(crawl.PhaseDraining), "its pool will delete it when its leases have ended"
 	}

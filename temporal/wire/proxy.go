@@ -80,6 +80,8 @@ type Claim struct {
 	// of releases up to 0.7.0, the object's workflow runs every step itself. Operation is status.operation.
 	Operations bool   `json:"operations,omitempty"`
 	Operation  string `json:"operation,omitempty"`
+	// Retired means that the Proxy's pool drains it, in order to delete it.
+	Retired bool `json:"retired,omitempty"`
 	// DeletedBecause says why its pool has deleted the Proxy, if it has.
 	DeletedBecause string `json:"deletedBecause,omitempty"`
 

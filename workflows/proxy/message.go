@@ -53,6 +53,7 @@ const (
 	msgNoAddress        messageID = "no-address"
 	msgNeverHealthy     messageID = "never-healthy"
 	msgInterrupted      messageID = "interrupted"
+	msgRetired          messageID = "retired"
 )
 
 // wording holds the format string of each message. It may be edited without raising Version.
@@ -88,6 +89,7 @@ var wording = map[messageID]string{
 	msgUnresponsive:     "the instance did not respond to probes for %s (replacement.unhealthyAfter)",
 	msgAwaitingTurn:     "waiting for other replacements to become Ready (maxUnavailable of provider %s)",
 	msgInterrupted:      "%s; the work resumes at %s UTC",
+	msgRetired:          "its pool will delete it when its leases have ended",
 	msgRetryAt:          "retrying at %s UTC",
 	msgNoAddress:        "the instance got no address within %s",
 	msgNeverHealthy:     "no new instance has passed a probe, so replacement has stopped; check the firewall between the worker and the proxy's port, and the instance's boot log; to try another instance, set the annotation " + wire.AnnotationReplace,

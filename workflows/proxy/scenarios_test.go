@@ -16,6 +16,20 @@ var scenarios = map[string]func(p *player){
 		p.change(func(o *fake) { o.claim.Deleting, o.claim.Inputs = true, "in2" })
 		p.Ended()
 	},
+	"drained-by-its-pool": func(p *player) {
+		p.start(nil)
+		p.makeReady()
+		p.change(func(o *fake) {
+			o.claim.Retired = true
+			o.claim.Inputs = "in2"
+		})
+		p.awaitStatus(wire.PhaseDraining, wire.ReasonDraining)
+		p.change(func(o *fake) {
+			o.claim.Retired = false
+			o.claim.Inputs = "in3"
+		})
+		p.awaitStatus(wire.PhaseReady, wire.ReasonCreated)
+	},
 	"drained-by-the-last-lease": func(p *player) {
 		p.claim.DrainTimeout = time.Hour
 		failActivities(map[string]error{wire.ActivityDrained: failure(wire.FailureNotYet, false)})(p.fake)

@@ -14,7 +14,6 @@ import (
 func buildStatus(s State, want wire.Claim, v decision, now time.Time) wire.ProxyStatus {
 	status := wire.ProxyStatus{
 		Sequence:           s.Stored.Sequence,
-		Phase:              v.phase,
 		ObservedGeneration: want.Generation,
 		ObservedInputs:     want.Inputs,
 		ObservedReplace:    s.ReplaceSeen,
@@ -22,10 +21,6 @@ func buildStatus(s State, want wire.Claim, v decision, now time.Time) wire.Proxy
 		Recreations:        s.Recreations,
 		Unproven:           s.unprovenCount(want),
 	}
-	if s.has(keysMessages) {
-		status.MessageHash = v.msg.key
-	}
-
 	if s.has(recordsInstanceUID) {
 		status.InstanceUID = want.InstanceUID
 	}
@@ -54,6 +49,17 @@ func buildStatus(s State, want wire.Claim, v decision, now time.Time) wire.Proxy
 	if health != nil {
 		status.LatencyMillis, status.ExitIP, status.ProbedAt = health.LatencyMillis, truncateMessage(health.ExitIP), health.ProbedAt.Truncate(time.Second)
 	}
+
+	// The pool waits for the leases and deletes the Proxy, so only the status changes.
+	if want.Retired && v.phase == wire.PhaseReady && s.has(showsRetirement) {
+		v = decision{phase: wire.PhaseDraining, reason: wire.ReasonDraining, msg: s.message(msgRetired)}
+	}
+
+	if s.has(keysMessages) {
+		status.MessageHash = v.msg.key
+	}
+
+	status.Phase = v.phase
 	status.Conditions = s.conditions(now, v.phase, provisioned(serving, v), healthy(health))
 	return status
 }

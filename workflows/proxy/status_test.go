@@ -11,6 +11,28 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
+func TestRetiredMemberIsDrainingAndKeepsItsAddress(t *testing.T) {
+	for name, w := range map[string]*world{
+		"Managed": newProxyWorld().withInstance(wire.StateRunning).healthy(true).published(),
+		"External": newProxyWorld().with(func(s *State, c *wire.Claim) {
+			c.External = true
+			c.Endpoint = &wire.Endpoint{Host: "127.64.0.1", Port: 3128}
+			s.Health = &wire.Health{Healthy: true}
+		}).published(),
+	} {
+		w.claim.Retired = true
+
+		got := Next(w.state, w.claim, now).Status
+		if ready := condition(got.Conditions, wire.ConditionReady); got.Phase != wire.PhaseDraining || got.Host != "127.64.0.1" || ready.Reason != wire.ReasonDraining {
+			t.Errorf("%s: status = %+v, want Draining at 127.64.0.1", name, got)
+		}
+
+		if next := Next(w.published().state, w.claim, now); next.Kind != Park {
+			t.Errorf("%s: next step = %s, want Park", name, next.Kind)
+		}
+	}
+}
+
 // TestStatus checks the content of published statuses.
 func TestStatus(t *testing.T) {
 	t.Run("a healthy proxy", func(t *testing.T) {

@@ -10,7 +10,7 @@ import (
 //
 // Any change to the steps, or to when a status is published, needs a new behavior below. Rewording a status message
 // does not, because the workflow compares messages by key (see the type `message`).
-const Version = 9
+const Version = 10
 
 // oldestVersion is the plan version of Fairlead 0.1.0. A run whose input has a lower version uses it instead.
 const oldestVersion = 4
@@ -59,6 +59,9 @@ const (
 	announcesOperations behavior = 9
 	// reportsOperationFailures clears operation.Child.Legacy.
 	reportsOperationFailures behavior = 9
+
+	// showsRetirement publishes the phase Draining for a member that its pool drains.
+	showsRetirement behavior = 10
 )
 
 // has reports whether the run's plan version includes b.
