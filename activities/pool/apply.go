@@ -154,6 +154,10 @@ func (p *plan) whyRetired(m *crawl.Proxy) string {
 		return fmt.Sprintf("its pool was scaled down to %d", p.desired)
 	}
 
+	if m.Expired() {
+		return "its instance was older than replacement.maxAge"
+	}
+
 	return "its pool's template changed"
 }
 

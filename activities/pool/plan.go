@@ -32,7 +32,7 @@ type plan struct {
 	// desired is the pool's target size, and current holds the members that are up to date.
 	desired int
 	current []*crawl.Proxy
-	// outdated counts the Managed members that a rollout has yet to drain.
+	// outdated counts the Managed members that a rollout has yet to drain, including the expired ones.
 	outdated int
 	// batch is the most members that one step changes.
 	batch int
@@ -76,7 +76,7 @@ func (s *snapshot) planReplicas(p *plan) {
 	want := managedMember(s.pool)
 
 	// An unknown member is unreadable. It fills one of the replicas, but never displaces a readable member.
-	var outdated, unknown []*crawl.Proxy
+	var outdated, expired, unknown []*crawl.Proxy
 	// Outdated members count against maxSurge until their instances are gone.
 	outdatedLeaving := 0
 	for _, m := range s.byRemovalOrder() {
@@ -85,11 +85,13 @@ func (s *snapshot) planReplicas(p *plan) {
 		switch {
 		case leaving(m):
 			s.planRemoval(p, m)
-			if !upToDate {
+			if !upToDate || m.Expired() {
 				outdatedLeaving++
 			}
 		case unreadable.Is(m):
 			unknown = append(unknown, m)
+		case upToDate && m.Expired():
+			expired = append(expired, m)
 		case upToDate:
 			p.current = append(p.current, m)
 		default:
@@ -97,8 +99,17 @@ func (s *snapshot) planReplicas(p *plan) {
 		}
 		s.planUpdate(p, m, want.proxy, upToDate && !sameTemplate)
 	}
-	p.desired, p.outdated = int(s.pool.Size()), len(outdated)
+
+	p.desired = int(s.pool.Size())
 	surge, unavailable := rolloutLimits(s.pool.Spec, p.desired)
+
+	// An expired member serves until its successor is Ready. If that cannot start, the sweep replaces the member's instance.
+	if len(outdated) == 0 {
+		unavailable = 0
+	}
+
+	outdated = append(outdated, expired...)
+	p.outdated = len(outdated)
 
 	missing := p.desired - len(p.current) - len(unknown) - max(0, len(outdated)+outdatedLeaving-surge)
 	if s.expectsMembers() {

@@ -47,6 +47,12 @@ func managed(replicas, surge, unavailable int32, members string) *snapshot {
 				m.Annotations = map[string]string{crawl.AnnotationRetiredAt: s.now.Format(time.RFC3339)}
 			case "overdue":
 				m.Annotations = map[string]string{crawl.AnnotationRetiredAt: s.now.Add(-time.Hour).Format(time.RFC3339)}
+			case "expired":
+				metav1.SetMetaDataAnnotation(&m.ObjectMeta, crawl.AnnotationExpired, "1")
+				m.Spec.Replacement.MaxAge = &metav1.Duration{Duration: time.Hour}
+				m.Status.Instances = []crawl.InstanceRecord{{Incarnation: 1}}
+			case "replacing":
+				m.Annotations[crawl.AnnotationReplace] = "max-age/1"
 			case "unreadable":
 				m.SetSelfLink("unreadable:spec.port")
 			case "busy":
@@ -96,6 +102,11 @@ func TestPlanReplicas(t *testing.T) {
 		"stop while the URL is down": {managed(2, 1, 1, "old old ProbeTargetDown"), "RolloutStalled"},
 		"new pool, URL down":         {managed(1, 1, 1, "ProbeTargetDown"), "ProxiesFailing"},
 		"roll back":                  {managed(2, 1, 0, "new new old-unhealthy"), "RollingUpdate, retire old-unhealthy"},
+		"successor first":            {managed(1, 1, 1, "expired"), "RollingUpdate, create 1"},
+		"expired member serves on":   {managed(2, 1, 1, "new expired pending"), "RollingUpdate"},
+		"successor is Ready":         {managed(1, 1, 0, "expired new"), "RollingUpdate, retire expired"},
+		"expiries share the surge":   {managed(2, 1, 1, "expired retired-expired-busy new"), "RollingUpdate"},
+		"successor has no quota":     {managed(1, 1, 0, "expired-replacing QuotaExceeded"), "ProxiesFailing, retire QuotaExceeded"},
 		"delete only when unused":    {managed(0, 1, 0, "retired retired-busy retired-leasable retired-unknown overdue-busy"), "Ready, delete overdue-busy, delete retired"},
 	} {
 		p := tt.snapshot.plan()
@@ -114,6 +125,19 @@ func TestPlanReplicas(t *testing.T) {
 		}
 		if got != tt.want {
 			t.Errorf("%s: got %q, want %q", name, got, tt.want)
+		}
+	}
+}
+
+func TestAutoscaledPoolWithoutReplicasKeepsItsSize(t *testing.T) {
+	for limit, want := range map[int32]int{5: 0, 3: 1} {
+		s := managed(4, 1, 1, "a b c d")
+		s.pool.Status = s.status(s.plan(), nil)
+		s.pool.Spec.Replicas = nil
+		s.pool.Spec.Autoscale = &crawl.PoolAutoscale{Min: 1, Max: limit}
+
+		if p := s.plan(); len(p.retire) != want || len(p.create) > 0 {
+			t.Errorf("max %d: retires %d members and creates %d, want %d and 0", limit, len(p.retire), len(p.create), want)
 		}
 	}
 }

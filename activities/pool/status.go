@@ -32,8 +32,7 @@ const (
 	// reasonRolloutStalled means that a new member fails, and the message names it. Fix or revert the template.
 	reasonRolloutStalled = "RolloutStalled"
 	reasonProxiesFailing = crawl.ReasonProxiesFailing
-	// reasonWriteFailed means that Kubernetes rejected a change. Check the template, quotas and RBAC.
-	reasonWriteFailed = "WriteFailed"
+	reasonWriteFailed    = crawl.ReasonWriteFailed
 	// reasonDeleting means that the pool is being deleted.
 	reasonDeleting = "Deleting"
 	// reasonLoaded means that the list was read.

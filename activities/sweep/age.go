@@ -13,6 +13,7 @@ import (
 	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/types"
 
 	"example.com/fairlead/activities/provider"
 	"example.com/fairlead/api/crawl/ref"
@@ -61,7 +62,7 @@ func (v view) expired() []*crawl.Proxy {
 // expiresAt returns when p's instance expires, or zero if it is not eligible for replacement by age.
 func (v view) expiresAt(p *crawl.Proxy, instances map[provider.ID]*provider.Instance) time.Time {
 	r, entry := p.Spec.Replacement, v.current(p)
-	if r == nil || r.MaxAge == nil || entry == nil || !steady(p, wire.ReasonCreated, wire.ReasonSameAddress) || p.ReplacePending() || p.Annotations[crawl.AnnotationReplace] == maxAgeRequest(entry) {
+	if r == nil || r.MaxAge == nil || entry == nil || p.Retired() || p.Expired() || !steady(p, wire.ReasonCreated, wire.ReasonSameAddress) || p.ReplacePending() || p.Annotations[crawl.AnnotationReplace] == maxAgeRequest(entry) {
 		return time.Time{}
 	}
 	inst := instances[provider.ID{Place: entry.Place, Name: entry.Name}]
@@ -75,15 +76,33 @@ func (v view) expiresAt(p *crawl.Proxy, instances map[provider.ID]*provider.Inst
 // replacementBudget returns how many more replacements may start now.
 func (v view) replacementBudget() int {
 	total, busy := 0, 0
+
+	// A member that awaits its successor and that successor are one replacement.
+	awaiting := map[types.NamespacedName]int{}
+
 	for _, p := range v.managed() {
 		if !p.DeletionTimestamp.IsZero() {
 			continue
 		}
+
 		total++
-		if !settled(p) {
+
+		switch {
+		case awaitsSuccessor(p):
+			awaiting[poolOf(p)]++
+		case !settled(p):
 			busy++
+
+			if !p.Retired() {
+				awaiting[poolOf(p)]--
+			}
 		}
 	}
+
+	for _, n := range awaiting {
+		busy += max(n, 0)
+	}
+
 	return max(0, max(1, int(float64(total)*maxReplacingFraction))-busy)
 }
 
@@ -95,6 +114,8 @@ func (v view) replacementBudget() int {
 // down.
 func settled(p *crawl.Proxy) bool {
 	switch {
+	case p.Retired():
+		return !p.Expired()
 	case p.Paused():
 		return true
 	case p.ReplacePending():
@@ -118,12 +139,28 @@ func jitterFraction(uid string, incarnation int64) float64 {
 	return float64(h.Sum64()) / math.MaxUint64
 }
 
-// replaceExpired sets the replace annotation on the expired Proxies and returns how many it set.
+// replaceExpired requests the replacement of the expired Proxies, and returns how many it requested. The members that
+// await a successor are checked again, in case it cannot start.
 func (p *Provider) replaceExpired(ctx context.Context, v view) (done int, err error) {
 	var problems []error
-	for _, proxy := range v.expired() {
+
+	awaiting := slices.DeleteFunc(v.managed(), func(proxy *crawl.Proxy) bool { return !awaitsSuccessor(proxy) || v.current(proxy) == nil })
+
+	for _, proxy := range append(awaiting, v.expired()...) {
 		entry := v.current(proxy)
-		err := replace.Write(ctx, p.Live, proxy.DeepCopy(), maxAgeRequest(entry))
+
+		surges, err := p.startsSuccessorFirst(ctx, v, proxy)
+
+		switch {
+		case err != nil:
+		case !surges:
+			err = replace.Write(ctx, p.Live, proxy.DeepCopy(), maxAgeRequest(entry))
+		case proxy.Expired():
+			continue
+		default:
+			err = p.markExpired(ctx, proxy, entry)
+		}
+
 		switch {
 		case apierrors.IsConflict(err), apierrors.IsNotFound(err): // The Proxy changed or is gone. The next sweep decides again.
 		case err != nil:

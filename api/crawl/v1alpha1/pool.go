@@ -22,11 +22,15 @@ const (
 	AttributePool = "pool"
 	// AnnotationRetiredAt is the RFC 3339 time at which a pool began to drain a member.
 	AnnotationRetiredAt = "crawl.example.com/retired-at"
+	// AnnotationExpired holds the incarnation of a member's instance that has reached maxAge. The pool then replaces the member.
+	AnnotationExpired = "crawl.example.com/expired"
 	// ConditionListLoaded reports whether the last attempt to read a pool's list succeeded.
 	ConditionListLoaded = "ListLoaded"
 	// ReasonProxiesFailing means that a pool is not Ready because members are unhealthy or failed. Describe the member
 	// that the message names.
 	ReasonProxiesFailing = "ProxiesFailing"
+	// ReasonWriteFailed means that Kubernetes rejected a change. Check the template, quotas and RBAC.
+	ReasonWriteFailed = "WriteFailed"
 	// ConditionExitsRotate is present while a pool that is not marked as rotating has members whose exit address changes
 	// with each connection. Its reason says whether that is so for all Ready members.
 	ConditionExitsRotate = "ExitsRotate"
@@ -39,6 +43,15 @@ const (
 // Retired reports whether p's pool is draining it for removal. A retired proxy keeps its
 // leases and is granted no new ones.
 func (p *Proxy) Retired() bool { return p.Annotations[AnnotationRetiredAt] != "" }
+
+// Expired reports whether p's pool must replace it because of maxAge. It is false while p replaces its own instance.
+func (p *Proxy) Expired() bool {
+	current := p.Status.Current()
+	marked := current != nil && p.Annotations[AnnotationExpired] == strconv.FormatInt(current.Incarnation, 10)
+	hasMaxAge := p.Spec.Replacement != nil && p.Spec.Replacement.MaxAge != nil
+
+	return marked && hasMaxAge && !p.ReplacePending() && !p.Paused()
+}
 
 // Bulk reports whether p is an External member of a pool with a long proxy list. See LabelBulk.
 func (p *Proxy) Bulk() bool { return p.Labels[LabelBulk] == "true" && p.Spec.Mode == ModeExternal }
@@ -77,12 +90,18 @@ func (p *ProxyPool) Excludes(member, host string, port int32) bool {
 	})
 }
 
-// Size returns the desired number of Managed members: spec.replicas, clamped to the autoscale limits.
+// Size returns the desired number of Managed members: spec.replicas, clamped to the autoscale limits. An autoscaled
+// pool whose spec.replicas was removed, as by kubectl apply, keeps its size.
 func (p *ProxyPool) Size() int32 {
 	var n int32
-	if p.Spec.Replicas != nil {
+
+	switch {
+	case p.Spec.Replicas != nil:
 		n = *p.Spec.Replicas
+	case p.Spec.Autoscale != nil:
+		n = p.Status.DesiredReplicas
 	}
+
 	if a := p.Spec.Autoscale; a != nil {
 		return min(max(n, a.Min), a.Max)
 	}
@@ -104,6 +123,10 @@ func (p *ProxyPool) Inputs(secretVersion string, members []Proxy) string {
 	for i := range members {
 		m := &members[i]
 		states[i] = fmt.Sprintln(m.UID, m.Generation, m.Status.Phase, m.Status.IsTrue(ConditionReady), m.Retired())
+		if m.Expired() {
+			states[i] += AnnotationExpired
+		}
+
 		if m.Stalled() {
 			states[i] += m.Status.Condition(ConditionReady).Reason
 		}

@@ -73,7 +73,8 @@ type ProxyPoolSpec struct {
 	Template ProxyTemplate `json:"template,omitzero"`
 
 	// maxSurge is how many proxies a rolling update may run above replicas: a number, or a
-	// percentage that is rounded up. Defaults to 25%.
+	// percentage that is rounded up. Defaults to 25%. If it is set above 0, the successor of a proxy that reaches
+	// maxAge also starts first, unless the proxies have static addresses.
 	// +kubebuilder:validation:XValidation:rule="type(self) == int ? self >= 0 : self.matches('^(100|[0-9]{1,2})%$')",message="must be a non-negative number or a percentage such as 25%"
 	// +optional
 	MaxSurge *intstr.IntOrString `json:"maxSurge,omitempty"`
