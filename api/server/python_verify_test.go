@@ -15,6 +15,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 
@@ -65,9 +66,9 @@ func TestPythonCrawlerOfTheManualSurvivesABan(t *testing.T) {
 	}))
 	t.Cleanup(api.Close)
 
-	printed := runPythonCrawler(t, api.URL, "http://shop.test/1", "http://shop.test/2")
-	if want := "http://shop.test/1 200 page\nhttp://shop.test/2 200 page\n"; printed != want {
-		t.Errorf("the crawler printed %q, want %q", printed, want)
+	printed, err := runPythonCrawler(t, api.URL, "http://shop.test/1", "http://shop.test/2")
+	if want := "http://shop.test/1 200 page\nhttp://shop.test/2 200 page\n"; printed != want || err != nil {
+		t.Errorf("the crawler printed %q (%v), want %q", printed, err, want)
 	}
 
 	close(calls)
@@ -77,21 +78,54 @@ func TestPythonCrawlerOfTheManualSurvivesABan(t *testing.T) {
 		got = append(got, call)
 	}
 
-	if diff := cmp.Diff(strings.Fields("leases report renew report release leases report renew release"), got); diff != "" {
+	if diff := cmp.Diff(strings.Fields("leases report renew report expire leases report report renew release"), got); diff != "" {
 		t.Errorf("API calls (-want +got):\n%s", diff)
 	}
+
+	if banned := w.coolingAfterSeconds(t); banned != 1 || w.active() != 0 {
+		t.Errorf("%d proxies cool down and %d leases remain, want 1 and 0", banned, w.active())
+	}
+}
+
+func TestPythonCrawlerOfTheManualBansNoProxyForAForbiddenPage(t *testing.T) {
+	site := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusForbidden) }))
+	t.Cleanup(site.Close)
+
+	upstream := func(p *crawl.Proxy) {
+		address := netip.MustParseAddrPort(site.Listener.Addr().String())
+		p.Status.IP = address.Addr().String()
+		p.Status.Port = int32(address.Port())
+	}
+
+	w := newWorld(t, proxy("a", upstream), proxy("b", upstream), proxy("c", upstream))
+	api := httptest.NewServer(w.handler)
+	t.Cleanup(api.Close)
+
+	for range 2 {
+		if printed, err := runPythonCrawler(t, api.URL, "http://shop.test/admin"); printed != "http://shop.test/admin: forbidden\n" || err == nil {
+			t.Errorf("the crawler printed %q (%v), want it to fail with the forbidden page", printed, err)
+		}
+
+		if banned := w.coolingAfterSeconds(t); banned != 0 || w.active() != 0 {
+			t.Errorf("%d proxies cool down and %d leases remain, want none", banned, w.active())
+		}
+	}
+}
+
+// coolingAfterSeconds lets a few seconds pass, and counts the proxies that still cool down.
+func (w *world) coolingAfterSeconds(t *testing.T) int {
+	t.Helper()
+	w.clock.Step(5 * time.Second)
 
 	var cooling struct{ Proxies []struct{ Name string } }
 
 	w.do(http.MethodGet, "/v1/proxies?cooldown=true", "").into(t, &cooling)
 
-	if len(cooling.Proxies) != 1 || w.active() != 0 {
-		t.Errorf("%d proxies cool down and %d leases remain, want 1 and 0", len(cooling.Proxies), w.active())
-	}
+	return len(cooling.Proxies)
 }
 
 // runPythonCrawler runs the Python block of leases.md, and returns its output.
-func runPythonCrawler(t *testing.T, apiURL string, pages ...string) string {
+func runPythonCrawler(t *testing.T, apiURL string, pages ...string) (string, error) {
 	t.Helper()
 
 	manual, err := os.ReadFile("../../docs/proxies/leases.md")
@@ -118,9 +152,6 @@ func runPythonCrawler(t *testing.T, apiURL string, pages ...string) string {
 	cmd.Env = []string{"FAIRLEAD_API_URL=" + apiURL, "FAIRLEAD_TOKEN_FILE=" + tokenFile}
 
 	out, err := cmd.CombinedOutput()
-	if err != nil {
-		t.Fatalf("run the crawler: %v\n%s", err, out)
-	}
 
-	return string(out)
+	return string(out), err
 }
