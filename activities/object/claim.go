@@ -91,6 +91,7 @@ func (a *Activities) Claim(ctx context.Context, ref wire.ProxyRef) (wire.Claim, 
 		return claim, nil
 	}
 	claim.Problem = restored.problem
+
 	claim.Retired = p.Retired()
 	if claim.PoolUnproven, err = a.poolUnproven(ctx, p); err != nil {
 		return wire.Claim{}, err

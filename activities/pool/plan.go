@@ -85,6 +85,7 @@ func (s *snapshot) planReplicas(p *plan) {
 		switch {
 		case leaving(m):
 			s.planRemoval(p, m)
+
 			if !upToDate || m.Expired() {
 				outdatedLeaving++
 			}

@@ -236,7 +236,8 @@ spec:
                 - type: string
                 description: |-
                   maxSurge is how many proxies a rolling update may run above replicas: a number, or a
-                  percentage that is rounded up. Defaults to 25%.
+                  percentage that is rounded up. Defaults to 25%. If it is set above 0, the successor of a proxy that reaches
+                  maxAge also starts first, unless the proxies have static addresses.
                 maximum: 2147483647
                 minimum: -2147483648
                 x-kubernetes-int-or-string: true

@@ -13,7 +13,8 @@ const (
 	// prepareAttempt bounds one attempt of Prepare, which may upload an image.
 	prepareAttempt = 2 * time.Hour
 	// firstSettle and longestSettle bound how long Settle polls before it returns a new message for the status.
-	firstSettle, longestSettle = 10 * time.Second, 15 * time.Minute
+	firstSettle   = 10 * time.Second
+	longestSettle = 15 * time.Minute
 )
 
 // CreateProxy is the workflow that gives a Managed proxy a running instance. It starts when the Proxy has none, or when

@@ -11,7 +11,10 @@ import (
 )
 
 // firstVanish and longestVanish bound how long Vanish polls before it returns, so that the Delete is repeated.
-const firstVanish, longestVanish = time.Minute, time.Hour
+const (
+	firstVanish   = time.Minute
+	longestVanish = time.Hour
+)
 
 // DeleteProxy is the workflow that removes all instances of a Proxy. Afterwards, Workflow removes the finalizer.
 func DeleteProxy(ctx workflow.Context, in operation.Handover[handover]) (operation.Handover[handover], error) {
