@@ -80,7 +80,7 @@ func decideSync(f situation, now time.Time) verdict {
 		return verdict{actStop, stopped}
 	case f.usesEditedSetting():
 		return verdict{actRestartStep, "a setting of the running step was edited"}
-	case f.next != nil && f.next.passesGates && f.isSafePoint():
+	case f.candidateCanTakeOver():
 		return verdict{actGiveWay, "a newer change passes its gates at a safe point"}
 	case f.failure.rollsBack:
 		return verdict{actRollBack, "the upgrade has failed, and no fix can run"}
@@ -103,6 +103,10 @@ func decideSync(f situation, now time.Time) verdict {
 	}
 
 	return verdict{actContinue, "nothing stops or replaces the sync"}
+}
+
+func (f situation) candidateCanTakeOver() bool {
+	return f.next != nil && f.next.passesGates && f.isSafePoint()
 }
 
 // isSafePoint reports whether a candidate that passes its gates may take over.

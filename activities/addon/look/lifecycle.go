@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"example.com/fairlead/activities/addon/hooks"
+	"example.com/fairlead/activities/addon/internal/install"
 	"example.com/fairlead/activities/addon/kept"
 	"example.com/fairlead/activities/addon/manifest"
 	addons "example.com/fairlead/api/addons/v1alpha1"
@@ -15,7 +16,7 @@ import (
 // drift correction or an adoption, runs no hooks.
 const (
 	None     = ""
-	Install  = "install"
+	Install  = install.Lifecycle
 	Upgrade  = "upgrade"
 	Rollback = "rollback"
 	// Prune is a sync that only deletes the objects whose approved prune was postponed until a rollout

@@ -13,14 +13,16 @@ import (
 	"example.com/fairlead/activities/addon/kept"
 	"example.com/fairlead/activities/addon/manifest"
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/temporal/wire"
 )
+
+// Lifecycle is that of an install in status.sync.
+const Lifecycle = "install"
 
 // Unfinished returns the render of sync, which may be nil. ok is false unless sync is an install, and known has its
 // render. It matches the content, because the sync of a recreated Addon has no digest.
 func Unfinished(sync *addons.SyncProgress, known []kept.Render) (_ kept.Render, ok bool) {
 	for _, k := range known {
-		if sync != nil && sync.Lifecycle == wire.LifecycleInstall && sync.Hash == k.Content {
+		if sync != nil && sync.Lifecycle == Lifecycle && sync.Hash == k.Content {
 			return k, true
 		}
 	}
