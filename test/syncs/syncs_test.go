@@ -27,6 +27,7 @@ var cases = []scenario{
 	{name: "stopped-hook-has-no-record", manual: true, events: []event{{preUpgrade, revert}, {preUpgrade, terminateSync}}},
 	{name: "stopped-hook-fails-unrecorded", manual: true, hookFails: true, events: []event{{preUpgrade, revert}, {preUpgrade, terminateSync}}},
 	{name: "superseded-upgrade-has-no-record", manual: true, events: []event{{postUpgrade, edit}}},
+	{name: "typo-hidden-during-rollback", rollback: true, crashes: true, noPrune: true, events: []event{{preRollback, typo}}},
 	{name: "waiting-edit-cancels-rollback-manual", manual: true, rollback: true, crashes: true, noHooks: true, noPrune: true, events: []event{{healthWait, edit}}},
 	{name: "waiting-edit-cancels-rollback-typo", rollback: true, crashes: true, noHooks: true, noPrune: true, events: []event{{healthWait, typo}}},
 	{name: "waiting-edit-strands-upgrade-manual", manual: true, noPrune: true, events: []event{{lastWrite, edit}}},

@@ -2,6 +2,7 @@ package look
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"time"
 
@@ -12,6 +13,7 @@ import (
 	"example.com/fairlead/activities/fetch"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/healthcheck"
+	"example.com/fairlead/internal/pkg/unplanned"
 )
 
 // sourceTimeout bounds the render in sourceChanged, so that an unavailable source cannot hold up a rollback.
@@ -64,7 +66,7 @@ func remediating(s *addons.AddonStatus) bool {
 }
 
 // sourceChanged reports whether the source has a new revision, which may supersede an automatic rollback.
-// It returns false while the rollback is syncing without a pin to resume from, and if the source cannot be rendered.
+// It returns false while the rollback is syncing without a pin to resume from, and if the source is unavailable.
 func (l *Looker) sourceChanged(ctx context.Context, a *addons.Addon, before *stored) bool {
 	if a.Status.Phase == addons.PhaseSyncing && a.Status.Sync.Render == "" {
 		return false
@@ -72,6 +74,12 @@ func (l *Looker) sourceChanged(ctx context.Context, a *addons.Addon, before *sto
 	ctx, cancel := context.WithTimeout(ctx, sourceTimeout)
 	defer cancel()
 	rendered, err := l.Sources.Render(ctx, withHelmState(a), before.renders...)
+
+	// A pinned rollback continues beside a revision that cannot be rendered, and its status reports the error.
+	if _, broken := errors.AsType[*unplanned.Error](err); broken {
+		return a.Status.Sync.Render != ""
+	}
+
 	return err == nil && !l.rejected(a, rendered)
 }
 
