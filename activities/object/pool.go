@@ -12,7 +12,7 @@ import (
 )
 
 // labelPoolRevision has the same value on the Managed members of a pool that were built from the same template.
-const labelPoolRevision = "crawl.example.com/pool-revision"
+const labelPoolRevision = crawl.LabelPoolRevision
 
 // poolUnproven reports whether p is a pool member whose template may be broken: p's latest instance has never
 // passed a probe, and no member built from the same template is healthy. The workflow then does not replace an

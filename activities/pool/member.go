@@ -22,7 +22,7 @@ import (
 const (
 	// labelRevision holds a hash of what a member was built from: the template and, in a pool that imports a proxy
 	// list, the member's entry in that list.
-	labelRevision         = "crawl.example.com/pool-revision"
+	labelRevision         = crawl.LabelPoolRevision
 	secretSuffix          = "-login"
 	defaultUnhealthyAfter = 10 * time.Minute
 	// maxAttributes is the limit in the Proxy CRD.

@@ -28,9 +28,8 @@ const (
 	// reasonProgressing means that members are starting, being replaced or awaiting a probe.
 	reasonProgressing = "Progressing"
 	// reasonRollingUpdate means that members are being replaced after an edit of the template.
-	reasonRollingUpdate = "RollingUpdate"
-	// reasonRolloutStalled means that a new member fails, and the message names it. Fix or revert the template.
-	reasonRolloutStalled = "RolloutStalled"
+	reasonRollingUpdate  = "RollingUpdate"
+	reasonRolloutStalled = crawl.ReasonRolloutStalled
 	reasonProxiesFailing = crawl.ReasonProxiesFailing
 	reasonWriteFailed    = crawl.ReasonWriteFailed
 	// reasonDeleting means that the pool is being deleted.

@@ -1,10 +1,12 @@
 package sweep
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"strconv"
 
+	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/intstr"
@@ -38,11 +40,23 @@ func (p *Provider) startsSuccessorFirst(ctx context.Context, v view, proxy *craw
 		return false, client.IgnoreNotFound(err)
 	}
 
-	// The CRD has validated the value. A pool that cannot write its members creates no successor.
+	// The CRD has validated the value.
 	surge, _ := intstr.GetScaledValueFromIntOrPercent(intstr.ValueOrDefault(pool.Spec.MaxSurge, intstr.FromInt32(0)), int(pool.Size()), true)
-	canCreate := !unreadable.Is(&pool) && !slices.ContainsFunc(pool.Status.Conditions, func(c metav1.Condition) bool { return c.Reason == crawl.ReasonWriteFailed })
 
-	return surge > 0 && canCreate && metav1.IsControlledBy(proxy, &pool), nil
+	return surge > 0 && metav1.IsControlledBy(proxy, &pool) && v.canAddMember(&pool, proxy), nil
+}
+
+// canAddMember reports whether pool can create a successor of its member p.
+func (v view) canAddMember(pool *crawl.ProxyPool, p *crawl.Proxy) bool {
+	reason := cmp.Or(meta.FindStatusCondition(pool.Status.Conditions, crawl.ConditionReady), &metav1.Condition{}).Reason
+
+	// The failing members of a new template use up the surge.
+	hasNewTemplate := slices.ContainsFunc(v.proxies, func(m crawl.Proxy) bool {
+		return poolOf(&m) == poolOf(p) && m.Labels[crawl.LabelPoolRevision] != p.Labels[crawl.LabelPoolRevision]
+	})
+	stalled := hasNewTemplate && reason == crawl.ReasonRolloutStalled
+
+	return !stalled && reason != crawl.ReasonWriteFailed && !unreadable.Is(pool)
 }
 
 // markExpired sets crawl.AnnotationExpired. It returns a conflict if the Proxy has changed.

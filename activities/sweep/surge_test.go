@@ -38,16 +38,23 @@ func TestSuccessorOfAnExpiredMemberStartsFirst(t *testing.T) {
 	one := new(intstr.FromInt32(1))
 	static := editProxy(func(p *crawl.Proxy) { p.Spec.GCP = &crawl.GCPSettings{Address: "static"} })
 	waiting := aPair("successor", inPool, phase(crawl.PhaseWaiting), reason(wire.ReasonQuota), noInstance)
+	failing := func(revision string) pair {
+		return aPair("successor", inPool, phase(crawl.PhaseUnhealthy), editProxy(func(p *crawl.Proxy) { p.Labels[crawl.LabelPoolRevision] = revision }))
+	}
 	starting := aPair("successor", inPool, phase(crawl.PhaseProvisioning), noInstance)
 
 	for name, tt := range map[string]struct {
 		surge   *intstr.IntOrString
 		pairs   []pair
+		reason  string
 		inPlace bool
 	}{
 		"maxSurge is set":         {surge: one, pairs: []pair{oldMember("a")}},
 		"as a percentage":         {surge: new(intstr.FromString("10%")), pairs: []pair{oldMember("a")}},
 		"the successor starts":    {surge: one, pairs: []pair{oldMember("a", marked), starting}},
+		"the successor fails":     {surge: one, pairs: []pair{oldMember("a", marked), failing("")}, reason: crawl.ReasonRolloutStalled},
+		"a new template fails":    {surge: one, pairs: []pair{oldMember("a", marked), failing("new")}, reason: crawl.ReasonRolloutStalled, inPlace: true},
+		"the pool cannot write":   {surge: one, pairs: []pair{oldMember("a", marked)}, reason: crawl.ReasonWriteFailed, inPlace: true},
 		"maxSurge is not set":     {pairs: []pair{oldMember("a")}, inPlace: true},
 		"maxSurge is 0":           {surge: new(intstr.FromInt32(0)), pairs: []pair{oldMember("a")}, inPlace: true},
 		"maxSurge was removed":    {pairs: []pair{oldMember("a", marked)}, inPlace: true},
@@ -55,8 +62,11 @@ func TestSuccessorOfAnExpiredMemberStartsFirst(t *testing.T) {
 		"the successor is queued": {surge: one, pairs: []pair{oldMember("a", marked), waiting}, inPlace: true},
 	} {
 		t.Run(name, func(t *testing.T) {
+			pool := aPool(tt.surge)
+			pool.Status.Conditions = []metav1.Condition{{Type: crawl.ConditionReady, Reason: tt.reason}}
+
 			p, _, _ := inMemory(t, tt.pairs...)
-			if err := p.Live.Create(t.Context(), aPool(tt.surge)); err != nil {
+			if err := p.Live.Create(t.Context(), pool); err != nil {
 				t.Fatal(err)
 			}
 

@@ -15,6 +15,8 @@ const (
 	PoolFinalizer = "crawl.example.com/pool"
 	// LabelPool holds the pool's name on its members and their credential Secrets.
 	LabelPool = "crawl.example.com/pool"
+	// LabelPoolRevision holds a hash of what a member was built from.
+	LabelPoolRevision = "crawl.example.com/pool-revision"
 	// LabelBulk set to "true" marks a member of a pool with a long proxy list. The member's workflow has a
 	// lower priority than other work.
 	LabelBulk = "crawl.example.com/pool-bulk"
@@ -29,6 +31,8 @@ const (
 	// ReasonProxiesFailing means that a pool is not Ready because members are unhealthy or failed. Describe the member
 	// that the message names.
 	ReasonProxiesFailing = "ProxiesFailing"
+	// ReasonRolloutStalled means that a new member fails, and the message names it. Fix or revert the template.
+	ReasonRolloutStalled = "RolloutStalled"
 	// ReasonWriteFailed means that Kubernetes rejected a change. Check the template, quotas and RBAC.
 	ReasonWriteFailed = "WriteFailed"
 	// ConditionExitsRotate is present while a pool that is not marked as rotating has members whose exit address changes
