@@ -196,7 +196,10 @@ func newRollout(provider string, health *crawl.ProviderHealth, proxies []crawl.P
 // turnEnded reports whether p's turn has ended. `sequence` is the status.sequence that p had when the turn was
 // granted. If p comes from a stale cache, the turn may appear to last longer, but never to end early.
 func turnEnded(p *crawl.Proxy, sequence int64) bool {
-	return p.Paused() || p.Spec.Mode == crawl.ModeExternal || p.Status.Sequence > sequence && p.Status.Phase == crawl.PhaseReady
+	// A member that its pool drains does not become Ready again.
+	isBack := p.Status.Sequence > sequence && (p.Status.Phase == crawl.PhaseReady || p.Retired())
+
+	return isBack || p.Paused() || p.Spec.Mode == crawl.ModeExternal
 }
 
 func awaitsTurn(p *crawl.Proxy) bool {

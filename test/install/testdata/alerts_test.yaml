@@ -7,6 +7,7 @@ tests:
       - {series: 'proxy_operator_leases_active{job="fairlead"}', values: 0+0x30}
       - {series: 'proxy_operator_proxies{job="fairlead",phase="Ready"}', values: 2+0x30}
       - {series: 'proxy_operator_proxies{job="fairlead",phase="Unhealthy"}', values: 1+0x30}
+      - {series: 'proxy_operator_proxies{job="fairlead",namespace="scaled-to-zero",phase="Draining"}', values: 1+0x30}
       - {series: 'lease_requests_total{job="fairlead",outcome="granted"}', values: 0+100x30}
       - {series: 'lease_requests_total{job="fairlead",outcome="no_match"}', values: 0+1x30}
       - {series: 'proxy_operator_provider_target_up{job="fairlead",pod="stale"}', values: 0+0x30}

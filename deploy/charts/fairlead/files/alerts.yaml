@@ -20,7 +20,7 @@ groups:
           description: For remedies, see docs/troubleshooting.md#components in Fairlead's manual.
       - alert: FairleadNoReadyProxies
         expr: >-
-          sum by (namespace) (proxy_operator_proxies{job="fairlead"}) > 0
+          sum by (namespace) (proxy_operator_proxies{job="fairlead",phase!="Draining"}) > 0
           unless sum by (namespace) (proxy_operator_proxies{job="fairlead",phase="Ready"}) > 0
         for: 5m
         labels: {severity: critical}
