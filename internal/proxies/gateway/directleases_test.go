@@ -184,6 +184,25 @@ func TestLeasesResumeIfAWaitProvesOverstated(t *testing.T) {
 	}
 }
 
+func TestLeasesResumeIfAnotherSectionIsServedLater(t *testing.T) {
+	inVirtualTime(t, "", func(t *testing.T, s *virtualSite) {
+		s.addProxies(10, refusesAccount("600"), "a", "b")
+
+		for page, account := range []string{"paid", "paid", "spent", "spent"} {
+			s.get(tenSeconds, fmt.Sprint("items/", page, "?account=", account))
+		}
+
+		time.Sleep(2 * time.Minute)
+
+		for page := range 10 {
+			equal(t, "length of the proxy's name", len(s.get(tenSeconds, fmt.Sprint("news/", page))), 1)
+		}
+
+		time.Sleep(2 * publishEvery)
+		equal(t, "lease", s.leasedPool(client.Request{}), "test")
+	})
+}
+
 func TestInferredPauseReachesAnOlderAPI(t *testing.T) {
 	for release, tt := range map[string]struct {
 		unknown []string

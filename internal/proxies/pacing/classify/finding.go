@@ -65,7 +65,7 @@ func (s *Site) Finding(now time.Time) (f Finding, ok bool) {
 }
 
 func (s *Site) pauseFinding(next time.Duration, now time.Time) Finding {
-	asked := s.waitEnd().Sub(now)
+	asked := s.WaitEnd().Sub(now)
 	f := Finding{Scope: ScopeSite, Paused: true, Inferred: asked <= 0, Next: next, Refusals: s.found.counts.Refusals, Status: s.found.counts.Status}
 
 	// Direct leases follow the site's wait, and then the learned rate, but not the back-off.
@@ -80,8 +80,8 @@ func (s *Site) pauseFinding(next time.Duration, now time.Time) Finding {
 	return f
 }
 
-// waitEnd returns the end of the wait that the site has asked of all addresses.
-func (s *Site) waitEnd() time.Time { return pace.Later(s.askedUntil, s.all.Announced()) }
+// WaitEnd returns the end of the wait that the site has asked of all addresses.
+func (s *Site) WaitEnd() time.Time { return pace.Later(s.askedUntil, s.all.Announced()) }
 
 // recordBinding records the limit that a turn was held to, if any.
 func (s *Site) recordBinding(scope string, c *pace.Controller, turn pace.LaneTurn) {

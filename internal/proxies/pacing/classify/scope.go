@@ -80,7 +80,7 @@ func (s *Site) served(t Ticket, o Outcome, retried bool, now time.Time) {
 		s.wakeFrom = now.Add(-s.all.PausedFor(now) - IdleAfter)
 		s.wakeUntil = t.whole.Sent
 
-		if now.Before(s.waitEnd()) {
+		if now.Before(s.WaitEnd()) {
 			s.found.resumed = now
 		}
 

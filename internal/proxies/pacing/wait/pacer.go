@@ -426,7 +426,12 @@ func (h *host) findings(now time.Time) (all []HostFinding) {
 	spares := slices.ContainsFunc(h.sites, h.isApart)
 
 	for _, s := range h.sites {
-		if f, ok := s.Finding(now); ok && s.subject != nil && (s.lanes == mainLanes || h.isApart(s)) {
+		f, ok := s.Finding(now)
+
+		// Direct leases sit out a wait until they learn that it spares some sections, however old its last refusal is.
+		ok = ok || (spares && now.Before(s.WaitEnd()))
+
+		if ok && s.subject != nil && (s.lanes == mainLanes || h.isApart(s)) {
 			s.subject.Spares = spares
 			all = append(all, HostFinding{Pool: s.pool, Finding: f, Subject: *s.subject, Host: h.name})
 		}
