@@ -5,10 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"slices"
 	"time"
 
 	"example.com/fairlead/api/client"
+	"example.com/fairlead/internal/pkg/reservation"
 	"example.com/fairlead/internal/proxies/gateway/slots"
 	"example.com/fairlead/internal/proxies/gateway/upstream"
 	"example.com/fairlead/internal/proxies/pacing/pace"
@@ -25,6 +25,12 @@ type proxyError struct {
 
 func (e *proxyError) Error() string { return "proxy " + e.proxy + ": " + e.err.Error() }
 func (e *proxyError) Unwrap() error { return e.err }
+
+// loginRejection is a proxy's refusal of the login in endpoint.
+type loginRejection struct {
+	endpoint reservation.Endpoint
+	err      error
+}
 
 // fail records an attempt that yielded no response from the target, and reports whether another proxy could
 // help. It reports the failure to the API only if the proxy itself is unreachable and is not rotating.
@@ -94,22 +100,45 @@ func (f *failover) awaitCapacity(ctx context.Context, a attempt, err error) bool
 }
 
 // refetchLogin reports whether the proxy has rejected a login that may have changed since its lease. The attempt then does
-// not count, and the proxy may be tried once more, with a new lease.
+// not count, and the proxy may be tried once more, with a new lease that has another login.
 func (f *failover) refetchLogin(ctx context.Context, a attempt, err error) bool {
 	if !errors.Is(err, upstream.ErrLogin) {
 		return false
 	}
 
 	mayBeOutdated := f.slots.RejectLogin(a.Slot)
-	if !mayBeOutdated || slices.Contains(f.refetched, a.Proxy.UID) || f.repeats >= maxRepeats || ctx.Err() != nil {
+	_, refetched := f.rejections[a.Proxy.UID]
+
+	if !mayBeOutdated || refetched || f.repeats >= maxRepeats || ctx.Err() != nil {
 		return false
 	}
 
-	f.refetched = append(f.refetched, a.Proxy.UID)
+	if f.rejections == nil {
+		f.rejections = map[string]loginRejection{}
+	}
+
+	f.rejections[a.Proxy.UID] = loginRejection{a.Endpoint, err}
 	f.attempts--
 	f.repeats++
 	f.latest = a
 	f.err = &proxyError{a.Proxy.Name, err}
+
+	return true
+}
+
+// failIfSameLogin reports whether the new lease of a has the login that its proxy has just rejected. That rejection then
+// counts, and the request is not sent, because the 407 may have been the site's own.
+func (x *exchange) failIfSameLogin(ctx context.Context, a attempt) bool {
+	rejection := x.rejections[a.Proxy.UID]
+	if rejection.endpoint != a.Endpoint {
+		return false
+	}
+
+	// A rotating proxy may be tried again, for another exit.
+	x.rejections[a.Proxy.UID] = loginRejection{}
+	x.needsAttempt = x.fail(ctx, a, rejection.err)
+	x.slots.Put(a.Slot, slots.Result{})
+	x.pacing.cancel(ctx, a.turn)
 
 	return true
 }

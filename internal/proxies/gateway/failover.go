@@ -65,8 +65,8 @@ type failover struct {
 	attempts, repeats int
 	latest            attempt
 	tried             []string
-	// refetched has the UIDs of the proxies whose login was fetched again for this request.
-	refetched []string
+	// rejections has the proxies whose login was fetched again for this request, by UID.
+	rejections map[string]loginRejection
 	// preferred, if set, is the UID of the proxy for the first attempt.
 	preferred string
 	// sameProxy makes the next attempt reuse the session's proxy, or the same rotating proxy. tryExit also makes

@@ -182,6 +182,7 @@ func (x *exchange) run(ctx context.Context) error {
 			switch a, err := x.next(ctx, len(x.pending) > 0); {
 			case err != nil:
 				noSlot = err
+			case x.failIfSameLogin(ctx, a):
 			case x.leavesAddress(ctx, a):
 				noSlot = limitedBySite(x.target.host, 0)
 			default:

@@ -67,11 +67,11 @@ func TestNewPasswordOfAProxyCostsNoRequest(t *testing.T) {
 
 					expect(http.StatusOK)
 
-					// A password that is wrong costs one attempt on each proxy, and another on those whose lease was reused.
+					// A request is sent only once with each wrong login.
 					valid.Store(new("unknown"))
 					refusals.Store(0)
 					expect(http.StatusBadGateway)
-					expectBetween(t, "refusals", int(refusals.Load()), 1, (2*len(names)+1)*len(names))
+					equal(t, "refusals", int(refusals.Load()), 2*len(names)*len(names))
 				})
 			})
 		}
