@@ -79,10 +79,10 @@ func (s *session) item(ctx context.Context, t *target, caveat string) (Item, err
 	changes := compare(live, planned)
 	result := &unstructured.Unstructured{Object: f.planned}
 
-	// A difference in a field that is not the add-on's is no reason to write. An adoption writes in any case.
+	// A difference in a field that is not the add-on's is no reason to write.
 	own := planned
-	if len(changes) > 0 && f.confirmed && !s.adopts(t) {
-		own = normalize(s.ownResult(t, result).Object, ignored)
+	if len(changes) > 0 && f.confirmed {
+		own = normalize(s.countedResult(t, result).Object, ignored)
 		changes = compare(live, own)
 	}
 

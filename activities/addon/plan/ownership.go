@@ -17,6 +17,20 @@ import (
 // This file separates the add-on's changes from what admission adds to each write, such as a timestamp. The API server
 // records ownership before it calls the webhooks, so no manager owns the fields that they add.
 
+// countedResult returns result without the differences that do not count as changes. An adoption writes in any case, and
+// promises to restart nothing, so it disregards only the annotations that a webhook stamps on the object itself.
+func (s *session) countedResult(t *target, result *unstructured.Unstructured) *unstructured.Unstructured {
+	own := s.ownResult(t, result)
+	if !s.adopts(t) {
+		return own
+	}
+
+	counted := result.DeepCopy()
+	counted.SetAnnotations(own.GetAnnotations())
+
+	return counted
+}
+
 // ownResult returns a copy of result, the outcome of a dry run, in which only the add-on's fields differ from t.live.
 func (s *session) ownResult(t *target, result *unstructured.Unstructured) *unstructured.Unstructured {
 	ours := ownFields(t, result)

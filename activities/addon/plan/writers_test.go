@@ -244,6 +244,22 @@ func TestChangesSettleBesideAStampingWebhook(t *testing.T) {
 	}
 }
 
+func TestAnAdoptionDisregardsOnlyAStampOnTheObjectItself(t *testing.T) {
+	c := newCluster(t)
+	c.stampEachWrite()
+
+	// The Deployment also gets a stamp in its pod template, so its adoption restarts the pods.
+	for text, want := range map[string]plan.Action{configMap: plan.Unchanged, deployment: plan.Update} {
+		c.applyAs("another", c.object(text).Unstructured)
+
+		if i := c.sync(c.rendered(text)); !i.Adopts || i.Action != want {
+			t.Errorf("item = %+v, want an adoption with the action %s", i, want)
+		}
+
+		c.wantSettled(text)
+	}
+}
+
 func TestAnEmptiedAtomicFieldGetsItsDefault(t *testing.T) {
 	const policy = "apiVersion: networking.k8s.io/v1\nkind: NetworkPolicy\nmetadata: {name: a, namespace: NS}\nspec: {podSelector: {}, policyTypes: [%s]}\n"
 
