@@ -93,7 +93,10 @@ func TestInheritedCheckDoesNotWaitForTheApprovalOfDrift(t *testing.T) {
 		Hash: "v3", Render: "render-v3", Lifecycle: wire.LifecycleUpgrade, Unchecked: true, Applied: true, HealthyBy: now.Unix(),
 	}}
 
-	if j, pin := s.jobOf(c, p), s.pinOf(c, p); j.Kind != jobApply || !pin.Applied || pin.HealthyBy != now.Unix() {
+	j := s.jobOf(c, p)
+	pin := s.pinOf(c, p)
+
+	if j.Kind != jobApply || !pin.Applied || pin.HealthyBy != now.Unix() {
 		t.Errorf("job = %+v, pin = %+v; want the check without the writes", j, pin)
 	}
 }
