@@ -134,7 +134,7 @@ func (s *State) stopOfChanges(c wire.AddonClaim, p *wire.AddonPreview) *stop {
 		follow.message = clauses(s.heldMessage(p), follow.message) // the end of the soak does not end a rollback
 
 		return follow
-	case needsApproval(c, p) && !s.resumesInheritedCheck(c, p):
+	case s.waitsForApproval(c, p):
 		message := fmt.Sprintf("waiting for approval of plan %s: %s", p.PlanHash, p.Summary)
 
 		return &stop{reason: reasonApproval, message: asRollback(p, clauses(s.heldMessage(p), risks(p), message))}
@@ -186,6 +186,10 @@ func (s *State) pending(c wire.AddonClaim, p *wire.AddonPreview) bool {
 	}
 
 	return s.remediatesPlan(c, p) || !hooksFinished(s.Sync, p.Hooks)
+}
+
+func (s *State) waitsForApproval(c wire.AddonClaim, p *wire.AddonPreview) bool {
+	return needsApproval(c, p) && !s.resumesInheritedCheck(c, p)
 }
 
 func needsApproval(c wire.AddonClaim, p *wire.AddonPreview) bool {
