@@ -4,7 +4,7 @@
 set -euo pipefail
 . "$(dirname "$0")/common.sh"
 cd "$root"
-all_releases='34f633d 775fbc1 8e9e853 9be99fe7 d1edd719 b3c5607e c43d644b a8378ae4 446db06d 766f3c65'
+all_releases='34f633d 775fbc1 8e9e853 9be99fe7 d1edd719 b3c5607e c43d644b a8378ae4 446db06d 766f3c65 ff7a6ab0'
 releases=${RELEASES:-$all_releases}
 [ "$releases" != newest ] || releases=${all_releases##* }
 module=example.com/fairlead

@@ -7,8 +7,8 @@ set -euo pipefail
 export GOGC=${GOGC:-300} GOMEMLIMIT=${GOMEMLIMIT:-8GiB}
 lint_dir=${cache%/*}/lint
 export GOLANGCI_LINT_CACHE=$lint_dir/cache
-# The style checks apply to the lines that have changed since this commit, release 0.10.0.
-style_base=766f3c65
+# The style checks apply to the lines that have changed since this commit, release 0.11.0.
+style_base=ff7a6ab0
 
 # The prebuilt golangci-lint cannot read the packages of a Go release newer than its own.
 if conda_client > /dev/null && [[ $(go env GOVERSION) == go1.26* ]]; then

@@ -25,11 +25,12 @@ const (
 	V080  Release = "a8378ae4"
 	V090  Release = "446db06d"
 	V0100 Release = "766f3c65"
+	V0110 Release = "ff7a6ab0"
 
-	Newest = V0100
+	Newest = V0110
 )
 
-var all = []Release{V010, V020, V030, V040, V050, V060, V070, V080, V090, V0100}
+var all = []Release{V010, V020, V030, V040, V050, V060, V070, V080, V090, V0100, V0110}
 
 // Program returns the name of the release's binary.
 func (r Release) Program() string { return "fairlead-" + string(r) }
