@@ -46,6 +46,8 @@ type Activities struct {
 	Store   kept.Store
 	// Cache holds the Addons. Without it, every plan lists them from the API server.
 	Cache client.Reader
+	// ClusterName is the value of --cluster-name, or "".
+	ClusterName string
 
 	client  client.Client
 	source  *checkout.Source

@@ -34,6 +34,8 @@ type plan struct {
 	revisions map[string]string
 	digests   *lru.Cache
 	now       time.Time
+	// clusterName is Activities.ClusterName.
+	clusterName string
 	// history returns the tip's recent history. fastForward reports whether the last synced commit is an
 	// ancestor of the tip. Both fetch from git on first use.
 	history     func() (*git.History, error)
@@ -100,7 +102,7 @@ type write struct {
 // planFrom compares the tip of the branch with the given Addons. They are read before git, so none of them comes from
 // a newer commit than the tip. They may be shared with the cache, so a plan must not modify them.
 func (a *Activities) planFrom(ctx context.Context, g *addons.GitSync, all []addons.Addon) *plan {
-	p := &plan{sync: g, source: a.source, digests: a.digests, now: a.Clock.Now()}
+	p := &plan{sync: g, source: a.source, digests: a.digests, now: a.Clock.Now(), clusterName: a.ClusterName}
 	p.existing, p.syncs, p.revisions = map[string]*addons.Addon{}, map[string]*addons.GitSync{}, map[string]string{}
 	p.followed = a.followedReports(ctx, p)
 	p.predictor = follow.Predictor{Reader: follow.Reader{Sources: a.Sources, Store: a.Store}, Cache: a.predictions}

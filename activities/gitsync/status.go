@@ -71,6 +71,8 @@ func (p *plan) status(now time.Time) addons.GitSyncStatus {
 	}
 	s.Branch, s.Definitions, s.PendingRemoval = p.tip.Branch, len(p.tip.Files)-len(p.invalid), p.pending
 	s.Invalid, s.Unread = truncateFiles(p.skipped()), truncateFiles(p.unread)
+	p.recordSelection(&s)
+
 	return s
 }
 
@@ -99,6 +101,10 @@ func (p *plan) ready() metav1.Condition {
 			c.Message += fmt.Sprintf("; status.unread lists %d: %s", len(p.unread), p.unread[0].Message)
 		}
 		if warning := window.Warning(p.sync.Windows()); warning != "" {
+			c.Message += "; warning: " + warning
+		}
+
+		if warning := p.entryWarning(); warning != "" {
 			c.Message += "; warning: " + warning
 		}
 	}

@@ -34,6 +34,9 @@ spec:
       name: Commit
       priority: 1
       type: string
+    - jsonPath: .spec.cluster
+      name: Cluster
+      type: string
     name: v1alpha1
     schema:
       openAPIV3Schema:
@@ -560,6 +563,30 @@ spec:
                 - addons
                 - hash
                 type: object
+              pins:
+                description: pins lists the first 500 fields with which an override
+                  chooses an add-on's source for this cluster.
+                items:
+                  description: Pin is a field of an add-on's source that an override
+                    sets.
+                  properties:
+                    addon:
+                      description: addon is the add-on's name.
+                      type: string
+                    field:
+                      description: field is helm.chart, helm.version, git.path or
+                        git.revision.
+                      type: string
+                    value:
+                      description: value is the field's value in this cluster.
+                      type: string
+                  required:
+                  - addon
+                  - field
+                  - value
+                  type: object
+                type: array
+                x-kubernetes-list-type: atomic
               removed:
                 description: removed lists the Addons deleted for this commit.
                 items:
@@ -626,6 +653,18 @@ spec:
                   type: object
                 type: array
                 x-kubernetes-list-type: atomic
+              unselected:
+                description: unselected names the first 500 add-ons whose definitions
+                  do not select this cluster.
+                items:
+                  type: string
+                type: array
+                x-kubernetes-list-type: atomic
+              warning:
+                description: |-
+                  warning is set if spec.cluster is not the installation's --cluster-name, although the clusters file has an entry
+                  of that name. It blocks nothing.
+                type: string
             type: object
         required:
         - spec

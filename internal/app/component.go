@@ -28,6 +28,7 @@ func Worker(f *pflag.FlagSet) *Component {
 	s.manager.addScopeFlags(f)
 	s.manager.addOnlyFlag(f)
 	s.addons.addFlags(f)
+	s.console.addNameFlag(f)
 	s.sweeps.addOrphanFlags(f)
 	s.manager.addServingFlags(f)
 	return c

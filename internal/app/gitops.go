@@ -51,8 +51,13 @@ func (s *ConsoleSettings) AddFlags(f *pflag.FlagSet) {
 
 // addSharedFlags registers the flags that the starter needs too, for its notifications.
 func (s *ConsoleSettings) addSharedFlags(f *pflag.FlagSet) {
-	f.StringVar(&s.ClusterName, "cluster-name", "", "`name` of this cluster, for the console's header and notifications")
+	s.addNameFlag(f)
 	f.StringVar(&s.TemporalUI, "temporal-ui-url", "", "`URL` at which people open the Temporal UI, for links to workflows")
+}
+
+// addNameFlag registers the flag that the worker needs too, for its GitSyncs.
+func (s *ConsoleSettings) addNameFlag(f *pflag.FlagSet) {
+	f.StringVar(&s.ClusterName, "cluster-name", "", "`name` of this cluster, for the console's header, notifications, and a GitSync's warning that it reads another cluster's entry")
 }
 
 func (r *runner) temporalUI() temporalui.UI {
@@ -91,6 +96,7 @@ func (r *runner) gitSyncQueue(sources *source.Sources, store kept.Store) worker.
 		acts.Events = recorder
 		acts.Sources = sources
 		acts.Store = store
+		acts.ClusterName = r.console.ClusterName
 		acts.Cache = r.mgr.GetClient()
 		registry.RegisterWorkflowWithOptions(workflows.Workflow, workflow.RegisterOptions{Name: wire.WorkflowGitSync})
 		registry.RegisterActivityWithOptions(acts.Fetch, activity.RegisterOptions{Name: wire.ActivityGitFetch})

@@ -15,6 +15,7 @@ import (
 // +kubebuilder:printcolumn:name="Age",type=date,JSONPath=`.metadata.creationTimestamp`
 // +kubebuilder:printcolumn:name="Repo",type=string,JSONPath=`.spec.repo`,priority=1
 // +kubebuilder:printcolumn:name="Commit",type=string,JSONPath=`.status.commit`,priority=1
+// +kubebuilder:printcolumn:name="Cluster",type=string,JSONPath=`.spec.cluster`
 // +kubebuilder:validation:XValidation:rule="size(self.metadata.name) <= 63",message="the name is used as a label value and must be at most 63 characters"
 type GitSync struct {
 	metav1.TypeMeta   `json:",inline"`
@@ -225,6 +226,18 @@ type GitSyncStatus struct {
 	// +listType=atomic
 	// +optional
 	Uninstalled []UninstallRecord `json:"uninstalled,omitempty"`
+	// pins lists the first 500 fields with which an override chooses an add-on's source for this cluster.
+	// +listType=atomic
+	// +optional
+	Pins []Pin `json:"pins,omitempty"`
+	// unselected names the first 500 add-ons whose definitions do not select this cluster.
+	// +listType=atomic
+	// +optional
+	Unselected []string `json:"unselected,omitempty"`
+	// warning is set if spec.cluster is not the installation's --cluster-name, although the clusters file has an entry
+	// of that name. It blocks nothing.
+	// +optional
+	Warning string `json:"warning,omitempty"`
 	// conditions holds the Ready condition.
 	// +listType=map
 	// +listMapKey=type
@@ -241,6 +254,16 @@ type InvalidFile struct {
 	// addon is the add-on that the file defines, as far as that can be determined.
 	// +optional
 	Addon string `json:"addon,omitempty"`
+}
+
+// Pin is a field of an add-on's source that an override sets.
+type Pin struct {
+	// addon is the add-on's name.
+	Addon string `json:"addon"`
+	// field is helm.chart, helm.version, git.path or git.revision.
+	Field string `json:"field"`
+	// value is the field's value in this cluster.
+	Value string `json:"value"`
 }
 
 // PendingRemoval is a set of Addon deletions that needs approval.

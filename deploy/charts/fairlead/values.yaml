@@ -206,7 +206,8 @@ notifications:
 # The URL at which people open the console, for links. Default: that of the ingress.
 consoleURL: ""
 
-# The name of this cluster, for the console's header and notifications.
+# The name of this cluster, for the console's header and notifications. A GitSync warns if it reads another entry of its
+# clusters file than the one with this name.
 clusterName: ""
 
 # Exposes the API, the console and the git webhooks.

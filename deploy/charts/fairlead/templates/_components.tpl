@@ -64,6 +64,9 @@ args:
   {{- with .Values.defaultProbeURL }}
   - {{ print "--default-probe-url=" . | quote }}
   {{- end }}
+  {{- with .Values.clusterName }}
+  - {{ print "--cluster-name=" . | quote }}
+  {{- end }}
 {{- /* The upgrade check cannot read a provider's kubeconfig. A new path rolls the workers, so that `--wait` tests it. */}}
 annotations:
   {{- $kubeconfigs := list }}
