@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -28,11 +29,41 @@ const (
 	PhaseUnknown = "Unknown"
 )
 
+// The values of AddonState.State.
+const (
+	// StateUpToDate means that the add-on has everything that git gives its cluster. It may still be unhealthy.
+	StateUpToDate = "UpToDate"
+	// StatePinned is StateUpToDate with a chart, version, path or revision that an override sets.
+	StatePinned = "Pinned"
+	// StateWaiting means that a change waits for a condition, such as a soak or a window.
+	StateWaiting = "Waiting"
+	// StateNeedsApproval means that a change waits for a person.
+	StateNeedsApproval = "NeedsApproval"
+	// StateRejected means that a change waits because it failed in a followed cluster, or was rolled back there.
+	StateRejected = "Rejected"
+	// StateSyncing means that a change is being planned or applied.
+	StateSyncing = "Syncing"
+	// StateFailed means that a change or its tests have failed, or that the change is blocked.
+	StateFailed = "Failed"
+	// StateRolledBack means that the add-on runs an earlier release than its definition asks for.
+	StateRolledBack = "RolledBack"
+	// StateSuspended means that the add-on is suspended or paused.
+	StateSuspended = "Suspended"
+	// StateInvalidDefinition means that a GitSync skips the add-on's file.
+	StateInvalidDefinition = "InvalidDefinition"
+	// StateNotSelected means that no definition of the add-on is meant for the cluster.
+	StateNotSelected = "NotSelected"
+	// StateUnknown means that the cluster is unreachable, or cannot tell what git asks for.
+	StateUnknown = "Unknown"
+)
+
+var wordBoundary = regexp.MustCompile(`([a-z])([A-Z])`)
+
 // ClusterView compares the add-ons of a cluster with those of its followed clusters and peers.
 type ClusterView struct {
 	// Clusters has the cluster that serves the request last.
 	Clusters []Cluster `json:"clusters"`
-	// Rows has the add-ons that differ first. An API of version 0.10.0 or earlier has no rows.
+	// Rows has the add-ons that need attention first. An API of version 0.10.0 or earlier has no rows.
 	Rows []ClusterRow `json:"rows"`
 }
 
@@ -57,6 +88,11 @@ type Cluster struct {
 	FailingGitSyncs []string `json:"failingGitSyncs,omitempty"`
 	// Freeze is nil if it is not known, as for a cluster that is unreachable or runs version 0.10.0.
 	Freeze *Freeze `json:"freeze,omitempty"`
+	// Warnings say why it does not apply all of git, such as skipped files or a followed cluster that it cannot reach.
+	Warnings []string `json:"warnings,omitempty"`
+	// Wave counts from 1, and is higher than that of each cluster that it follows. An API of version 0.11.0 or earlier
+	// has neither waves nor warnings.
+	Wave int `json:"wave,omitempty"`
 }
 
 // Label returns the name to show.
@@ -69,7 +105,7 @@ type ClusterRow struct {
 	Local bool `json:"local"`
 	// Differs is true if any group differs.
 	Differs bool `json:"differs"`
-	// Groups starts with the group that the others are compared with.
+	// Groups starts with those that have the add-on and do not differ.
 	Groups []ClusterGroup `json:"groups"`
 }
 
@@ -80,10 +116,21 @@ type ClusterGroup struct {
 	// Clusters has the Label of each cluster. Label lists them, or counts them if the group is large and the row's largest.
 	Clusters []string `json:"clusters"`
 	Label    string   `json:"label"`
-	// Differs is true if the state is known to differ from that of the row's first group.
+	// Members has the index of each cluster in ClusterView.Clusters. An API of version 0.11.0 or earlier omits it.
+	Members []int `json:"members,omitempty"`
+	// Differs is true if the clusters are behind, run another chart version than most, or have a problem.
 	Differs bool `json:"differs"`
-	// Until is when the last of the clusters' waits ends, if that is known.
+	// Until is when the clusters' wait ends, if that is known.
 	Until time.Time `json:"until,omitzero"`
+}
+
+// NotesWithTime returns Notes, followed by Until if that is known.
+func (g ClusterGroup) NotesWithTime() string {
+	if g.Until.IsZero() {
+		return g.Notes()
+	}
+
+	return g.Notes() + " until " + g.Until.Format("2006-01-02 15:04 MST")
 }
 
 // AddonState is the state of an add-on in a cluster. Its fields are described under Addon.
@@ -98,11 +145,34 @@ type AddonState struct {
 	RolledBack    bool   `json:"rolledBack,omitempty"`
 	Pending       string `json:"pending,omitempty"`
 	WaitingFor    string `json:"waitingFor,omitempty"`
+
+	// State is one of the State constants, and Message gives its reason, if that needs more than the other fields. An
+	// API of version 0.11.0 or earlier has neither, nor the fields below.
+	State   string `json:"state,omitempty"`
+	Message string `json:"message,omitempty"`
+	// PendingCommit is the commit that waits, has failed or was rolled back.
+	PendingCommit string `json:"pendingCommit,omitempty"`
+	// Pin names the fields that an override sets, with their values. It can be set in any state.
+	Pin string `json:"pin,omitempty"`
 }
 
-// Notes describes the fields besides the version, the phase and the health.
+// StateText returns State in words, such as "needs approval".
+func (s AddonState) StateText() string {
+	return strings.ToLower(wordBoundary.ReplaceAllString(s.State, "$1 $2"))
+}
+
+// PendingText returns the pending version and commit in the format of Version, or whichever is known.
+func (s AddonState) PendingText() string {
+	if s.Pending == "" || s.PendingCommit == "" || s.Pending == s.PendingCommit {
+		return cmp.Or(s.Pending, s.PendingCommit)
+	}
+
+	return fmt.Sprintf("%s@%.7s", s.Pending, s.PendingCommit)
+}
+
+// Notes describes the fields besides the version, the phase, the health, the state and its message.
 func (s AddonState) Notes() string {
-	notes := []string{"tests: " + s.Tests, "pending: " + s.Pending, "waiting: " + s.WaitingFor}
+	notes := []string{"pinned: " + s.Pin, "tests: " + s.Tests, "pending: " + s.PendingText(), "waiting: " + s.WaitingFor}
 	notes = slices.DeleteFunc(notes, func(note string) bool { return strings.HasSuffix(note, ": ") })
 
 	if s.RolledBack {

@@ -27,6 +27,9 @@ type Report struct {
 	ClusterName string      `json:"clusterName,omitempty"`
 	ConsoleURL  string      `json:"consoleURL,omitempty"`
 	Freeze      *api.Freeze `json:"freeze,omitempty"`
+	// Unreachable says, by name, why the cluster's last attempt to read a cluster that it follows has failed. It is only
+	// for display, and is absent in a report for one add-on, and in one from 0.11.0 or earlier.
+	Unreachable map[string]string `json:"unreachable,omitempty"`
 }
 
 // GitSync is the progress of one GitSync.
@@ -49,6 +52,22 @@ type GitSync struct {
 	IntervalSeconds int64 `json:"intervalSeconds,omitempty"`
 	// Uninstalled is status.uninstalled. It is absent in a report from 0.7.0 or earlier.
 	Uninstalled []addons.UninstallRecord `json:"uninstalled,omitempty"`
+
+	// The remaining fields are only for display, and are absent in a report from 0.11.0 or earlier.
+
+	// SyncedAt is when Commit was synced.
+	SyncedAt time.Time `json:"syncedAt,omitzero"`
+	// Error says why the GitSync is failing, and SkipReasons why it skips each add-on in Skipped.
+	Error       string            `json:"error,omitempty"`
+	SkipReasons map[string]string `json:"skipReasons,omitempty"`
+	// Follows names the clusters in spec.follow.
+	Follows []string `json:"follows,omitempty"`
+	// PendingRemoval is status.pendingRemoval.addons. The others are the status fields of the same names.
+	PendingRemoval []string               `json:"pendingRemoval,omitempty"`
+	HeldUninstalls []addons.HeldUninstall `json:"heldUninstalls,omitempty"`
+	Pins           []addons.Pin           `json:"pins,omitempty"`
+	Unselected     []string               `json:"unselected,omitempty"`
+	Warning        string                 `json:"warning,omitempty"`
 }
 
 // lag is how long after a push the cluster has recorded it, if all is well.
@@ -83,6 +102,20 @@ type Addon struct {
 	// report from 0.7.0 or earlier.
 	Unrun   []addons.UnrunInput `json:"unrun,omitempty"`
 	Assumed string              `json:"assumed,omitempty"`
+
+	// The remaining fields are only for display, and are absent in a report from 0.11.0 or earlier.
+
+	// Hold is status.hold.
+	Hold *addons.Hold `json:"hold,omitempty"`
+	// PendingCommit is the commit whose change is not applied yet, or was rolled back, if that is known.
+	PendingCommit string `json:"pendingCommit,omitempty"`
+	// Message says why the add-on was rolled back, or else why it is not Synced.
+	Message string `json:"message,omitempty"`
+	// NewerWaits is the value of addons.AnnotationNewerWaits.
+	NewerWaits string `json:"newerWaits,omitempty"`
+	// Outdated is true if the status does not reflect the spec yet. Unreadable is true if it is no longer updated.
+	Outdated   bool `json:"outdated,omitempty"`
+	Unreadable bool `json:"unreadable,omitempty"`
 }
 
 // HasContent reports whether the add-on can be judged by its content.
@@ -216,6 +249,8 @@ func NewReport(syncs []addons.GitSync, all []addons.Addon, now time.Time) Report
 		for _, f := range g.Status.Invalid {
 			entry.Skipped = append(entry.Skipped, f.Addon)
 		}
+
+		entry.addDisplayFields(g)
 		r.GitSyncs = append(r.GitSyncs, entry)
 	}
 	for i := range all {
@@ -233,6 +268,7 @@ func reportAddon(a *addons.Addon, g *addons.GitSync) Addon {
 		Leaving: !a.DeletionTimestamp.IsZero() || a.Annotations[addons.AnnotationUninstallPlanned] == "true",
 	}
 	out.PendingVersion = credit.Origin(a, out.Pending)
+	out.addDisplayFields(a)
 
 	if s.Health != nil {
 		out.Health = s.Health.Status
