@@ -82,7 +82,21 @@ func addonCells(a client.Addon) []string {
 		phase = "Deleting"
 	}
 
-	return []string{cell(a.Name), phase, a.Namespace, cell(runningRevision(a)), a.Health, pendingChange(a), waitingFor(a), cell(a.NewerVersion), statusLine(a)}
+	return []string{cell(a.Name), phase, a.Namespace, cell(runningRevision(a)), a.Health, pendingChange(a), waitingFor(a), cell(a.NewerVersion), listMessage(a)}
+}
+
+// listMessage returns the status message, and what keeps the add-on from following the shared definition.
+func listMessage(a client.Addon) string {
+	message := statusLine(a)
+	if a.Pin != "" {
+		message = "pinned by an override to " + cell(a.Pin) + "; " + message
+	}
+
+	if a.Skipped != "" {
+		message = "invalid definition, skipped: " + oneLine(a.Skipped) + "; " + message
+	}
+
+	return strings.TrimSuffix(message, "; ")
 }
 
 func printProposals(w io.Writer, proposals []client.Proposal) error {

@@ -45,6 +45,10 @@ type Addon struct {
 	Plan          AddonCounts `json:"plan"`
 	// NextTry is when a failed sync is retried, or nil.
 	NextTry *time.Time `json:"nextTry,omitempty"`
+	// Pin names the fields of the source that an override sets in this cluster, with their values. Skipped says why a
+	// GitSync skips the definition. An API of version 0.11.0 or earlier has neither.
+	Pin     string `json:"pin,omitempty"`
+	Skipped string `json:"skipped,omitempty"`
 
 	Title     string `json:"title"`
 	Category  string `json:"category"`

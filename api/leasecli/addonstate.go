@@ -5,7 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
+	"time"
 
 	"example.com/fairlead/api/cli"
 	"example.com/fairlead/api/client"
@@ -18,6 +20,17 @@ type addonState struct {
 	Followed []client.Component `json:"followed,omitempty"`
 	// AddonsError explains why the freeze or the followed clusters are not known.
 	AddonsError string `json:"addonsError,omitempty"`
+	// Addons is empty with an API of version 0.11.0 or earlier.
+	Addons []localAddon `json:"addons,omitempty"`
+}
+
+// localAddon is the state of an add-on in the cluster that was asked.
+type localAddon struct {
+	Name string `json:"name"`
+
+	client.AddonState
+
+	Until time.Time `json:"until,omitzero"`
 }
 
 func readAddonState(ctx context.Context, api *client.Client) (s addonState) {
@@ -31,6 +44,14 @@ func readAddonState(ctx context.Context, api *client.Client) (s addonState) {
 			s.Freeze = c.Freeze
 		} else {
 			s.Followed = append(s.Followed, followedRow(c))
+		}
+	}
+
+	for _, row := range view.Rows {
+		for _, g := range row.Groups {
+			if slices.Contains(g.Members, len(view.Clusters)-1) {
+				s.Addons = append(s.Addons, localAddon{row.Addon, g.AddonState, g.Until})
+			}
 		}
 	}
 
@@ -69,8 +90,11 @@ func followedRow(c client.Cluster) client.Component {
 		facts = append(facts, fmt.Sprintf("has read %.7s", commit))
 	}
 
-	for _, name := range c.FailingGitSyncs {
-		facts = append(facts, "its GitSync "+name+" is failing")
+	facts = append(facts, c.Warnings...)
+
+	// An API of version 0.11.0 or earlier has no warnings.
+	if len(c.Warnings) == 0 && len(c.FailingGitSyncs) > 0 {
+		facts = append(facts, "failing GitSync: "+strings.Join(c.FailingGitSyncs, ", "))
 	}
 
 	if c.Freeze != nil && c.Freeze.Frozen {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -14,6 +15,8 @@ import (
 	"example.com/fairlead/api/client"
 	"example.com/fairlead/internal/pkg/commands/contexts"
 )
+
+var longCommit = regexp.MustCompile(`\b([0-9a-f]{7})[0-9a-f]{33}\b`)
 
 // clusterStatus is one cluster in the output of `fairlead status` for several.
 type clusterStatus struct {
@@ -62,12 +65,15 @@ func withSeveralStatuses(cmd *cobra.Command, output *cli.Output, check, strict *
 	}, "cooling-down", "cooling-down-for")
 }
 
-// printStatuses prints a row for each cluster, and then one for each thing that needs attention.
+// printStatuses prints a row for each cluster, then the add-ons that are not simply up to date, and then a row for each
+// thing that needs attention.
 func printStatuses(w io.Writer, statuses []clusterStatus) error {
 	t := cli.NewTable(w, "CLUSTER", "STATE", "PROXIES", "FROZEN", "MESSAGE")
 	for _, s := range statuses {
-		t.Row(s.Cluster, s.state(), s.readyProxies(), s.describeFreeze(), cmp.Or(s.Error, s.describeGitSyncs()))
+		t.Row(s.Cluster, s.state(), s.readyProxies(), s.describeFreeze(), cmp.Or(s.Error, s.describeGit()))
 	}
+
+	printAddonStates(t, statuses)
 
 	if slices.ContainsFunc(statuses, func(s clusterStatus) bool { return len(s.Attention) > 0 }) {
 		t.Row()
@@ -83,14 +89,52 @@ func printStatuses(w io.Writer, statuses []clusterStatus) error {
 	return t.Flush()
 }
 
-// state agrees with --check and --strict.
+// printAddonStates omits the add-ons that are up to date and healthy. Clusters with equal states share a row.
+func printAddonStates(t cli.Table, statuses []clusterStatus) {
+	var distinct []localAddon
+
+	clustersOf := map[localAddon][]string{}
+
+	for _, s := range statuses {
+		for _, a := range s.Addons {
+			fine := a.State == client.StateUpToDate && a.Health == "Healthy"
+			if fine || a.State == client.StateNotSelected {
+				continue
+			}
+
+			if clustersOf[a] == nil {
+				distinct = append(distinct, a)
+			}
+
+			clustersOf[a] = append(clustersOf[a], s.Cluster)
+		}
+	}
+
+	if len(distinct) == 0 {
+		return
+	}
+
+	slices.SortStableFunc(distinct, func(a, b localAddon) int { return strings.Compare(a.Name, b.Name) })
+	t.Row()
+	t.Row("ADD-ON", "CLUSTERS", "STATE", "VERSION", "HEALTH", "NOTES", "MESSAGE")
+
+	for _, a := range distinct {
+		notes := client.ClusterGroup{AddonState: a.AddonState, Until: a.Until}.NotesWithTime()
+		t.Row(brief(a.Name), strings.Join(clustersOf[a], ", "), brief(a.StateText()), brief(a.Version), brief(a.Health), brief(notes), brief(a.Message))
+	}
+}
+
+// brief abbreviates the commit IDs in an untrusted text, and puts it on one line.
+func brief(s string) string { return longCommit.ReplaceAllString(printable(s), "$1") }
+
+// state agrees with --check and --strict, except that it also warns of an unreachable followed cluster.
 func (s clusterStatus) state() string {
 	switch {
 	case s.Error != "":
 		return client.ComponentUnknown
 	case s.check(false) != nil:
 		return client.SeverityFailure
-	case s.check(true) != nil:
+	case s.check(true) != nil, slices.ContainsFunc(s.Followed, isDown):
 		return client.SeverityWarning
 	}
 
@@ -118,14 +162,24 @@ func (s clusterStatus) describeFreeze() string {
 	return "no"
 }
 
-// describeGitSyncs lists the distinct messages, because the GitSyncs of one repository usually agree.
-func (s clusterStatus) describeGitSyncs() string {
-	var parts []string
+func isDown(c client.Component) bool { return c.State == client.ComponentDown }
+
+// describeGit lists the followed clusters that are not Up, and then the distinct messages of the GitSyncs, because those
+// of one repository usually agree.
+func (s clusterStatus) describeGit() string {
+	var followed, parts []string
+
+	for _, c := range s.Followed {
+		if c.NeedsAttention() {
+			followed = append(followed, printable("follow/"+c.Name+": "+c.Message))
+		}
+	}
+
 	for _, g := range s.GitSyncs {
 		parts = append(parts, printable(g.Message))
 	}
 
 	slices.Sort(parts)
 
-	return strings.Join(slices.Compact(parts), " | ")
+	return strings.Join(append(followed, slices.Compact(parts)...), " | ")
 }

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -19,6 +20,7 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	api "example.com/fairlead/api/client"
 	"example.com/fairlead/api/server"
+	"example.com/fairlead/internal/testutil/eventually"
 )
 
 var (
@@ -39,6 +41,7 @@ type installation struct {
 func running(name, revision, commit string) *addons.Addon {
 	return addon(name, func(a *addons.Addon) {
 		a.Labels = map[string]string{addons.LabelGitSync: "main"}
+		a.Status.ObservedGeneration = a.Generation
 		a.Status.Revision = revision
 		a.Status.Message = "2 objects match " + revision
 		a.Status.Health = &addons.Health{Status: addons.HealthHealthy}
@@ -95,7 +98,7 @@ func wantGroups(t *testing.T, view api.ClusterView, want ...string) {
 	var got []string
 	for _, row := range view.Rows {
 		for _, g := range row.Groups {
-			got = append(got, strings.Join(strings.Fields(fmt.Sprintf("%s [%s] %.17s %s %s differs=%t", row.Addon, g.Label, g.Version, g.Phase, g.Notes(), g.Differs)), " "))
+			got = append(got, strings.Join(strings.Fields(fmt.Sprintf("%s [%s] %.17s %s %s differs=%t", row.Addon, g.Label, g.Version, g.State, g.Notes(), g.Differs)), " "))
 		}
 	}
 
@@ -132,7 +135,7 @@ func TestEveryRouteShowsTheRecordedCommit(t *testing.T) {
 	}
 }
 
-func TestEqualClustersAreGroupedAndDifferencesComeFirst(t *testing.T) {
+func TestEqualClustersAreGroupedAndACommitAloneIsNoDifference(t *testing.T) {
 	var peers []addons.FollowedCluster
 	for n := range 4 {
 		// Each has polled the source at another commit.
@@ -145,12 +148,144 @@ func TestEqualClustersAreGroupedAndDifferencesComeFirst(t *testing.T) {
 	i.list([]addons.FollowedCluster{{Name: "canary", URL: canary.url}}, peers...)
 
 	wantGroups(t, i.view(""),
-		"web [5 clusters] web-1.0.0@aaaaaaa Synced differs=false",
-		"web [canary] web-1.0.0@bbbbbbb Synced differs=true",
-		"dns [6 clusters] aaaaaaaaaaaaaaaaa Synced differs=false",
-		"extra [canary] aaaaaaaaaaaaaaaaa Synced differs=false",
-		"extra [5 clusters] NotDefined differs=false",
+		"dns [6 clusters] aaaaaaaaaaaaaaaaa UpToDate differs=false",
+		"extra [canary] aaaaaaaaaaaaaaaaa UpToDate differs=false",
+		"extra [5 clusters] NotSelected differs=false",
+		"web [5 clusters] web-1.0.0@aaaaaaa UpToDate differs=false",
+		"web [canary] web-1.0.0@bbbbbbb UpToDate differs=false",
 	)
+}
+
+// editGitSync changes the installation's GitSync, including its status.
+func (i *installation) editGitSync(edit func(*addons.GitSync)) {
+	i.t.Helper()
+
+	var g addons.GitSync
+	if err := i.cluster.Get(i.t.Context(), client.ObjectKey{Name: "main"}, &g); err != nil {
+		i.t.Fatal(err)
+	}
+
+	edit(&g)
+
+	if err := i.cluster.Update(i.t.Context(), &g); err != nil {
+		i.t.Fatal(err)
+	}
+}
+
+func TestProblemsComeFirstAndOnlyEqualTimesAreMerged(t *testing.T) {
+	degraded := func() *addons.Addon {
+		a := running("zone", "zone-1.0.0", commitA)
+		a.Status.Health.Status = addons.HealthDegraded
+
+		return a
+	}
+	soaking := func(left time.Duration) *addons.Addon {
+		a := running("web", "web-1.0.0", commitA)
+		a.Status.Hold = &addons.Hold{Reason: addons.HoldFollow, Until: &metav1.Time{Time: start.Add(left)}}
+
+		return a
+	}
+
+	staging := newInstallation(t, "", "", degraded(), running("web", "web-2.0.0", commitB), running("dns", "dns-2.0.0", commitB))
+	eu := newInstallation(t, "", "", degraded(), soaking(time.Hour), running("dns", "dns-2.0.0", commitB))
+	us := newInstallation(t, "us", "", degraded(), soaking(2*time.Hour), running("dns", "dns-1.0.0", commitA))
+	us.editGitSync(func(g *addons.GitSync) {
+		g.Status.Pins = []addons.Pin{{Addon: "dns", Field: "helm.version", Value: "1.0.0"}}
+	})
+	us.list([]addons.FollowedCluster{{Name: "staging", URL: staging.url}}, addons.FollowedCluster{Name: "eu", URL: eu.url})
+
+	wantGroups(t, us.view(""),
+		"zone [staging, eu, us] zone-1.0.0@aaaaaa UpToDate differs=true",
+		"dns [staging, eu] dns-2.0.0@bbbbbbb UpToDate differs=false",
+		"dns [us] dns-1.0.0@aaaaaaa Pinned pinned: helm.version 1.0.0 differs=true",
+		"web [staging] web-2.0.0@bbbbbbb UpToDate differs=false",
+		"web [eu] web-1.0.0@aaaaaaa Waiting waiting: Follow differs=true",
+		"web [us] web-1.0.0@aaaaaaa Waiting waiting: Follow differs=true",
+	)
+}
+
+func TestWavesComeFromTheFollowRelations(t *testing.T) {
+	staging := newInstallation(t, "staging", "")
+	eu := newInstallation(t, "", "")
+	us := newInstallation(t, "", "")
+	silent := newInstallation(t, "", "")
+	silent.down.Store(true)
+
+	eu.editGitSync(func(g *addons.GitSync) { g.Spec.Cluster = "prod-eu" })
+	eu.list([]addons.FollowedCluster{{Name: "staging", URL: staging.url}})
+	us.list([]addons.FollowedCluster{{Name: "prod-eu", URL: eu.url}})
+	staging.list(nil, addons.FollowedCluster{Name: "america", URL: us.url}, addons.FollowedCluster{Name: "asia", URL: silent.url}, addons.FollowedCluster{Name: "europe", URL: eu.url})
+
+	got := map[string]int{}
+	for _, c := range staging.view("").Clusters {
+		got[c.Label()] = c.Wave
+	}
+
+	if diff := cmp.Diff(map[string]int{"staging": 1, "europe": 2, "america": 3, "asia": 4}, got); diff != "" {
+		t.Errorf("waves (-want +got):\n%s", diff)
+	}
+}
+
+func TestAClusterWarnsOfWhatKeepsItFromGit(t *testing.T) {
+	staging := newInstallation(t, "", "")
+	staging.down.Store(true)
+
+	eu := newInstallation(t, "eu", "", running("web", commitA, commitA))
+	eu.list([]addons.FollowedCluster{{Name: "staging", URL: staging.url}})
+	eu.editGitSync(func(g *addons.GitSync) {
+		g.Spec.Cluster = "us"
+		g.Status.Warning = "the entry"
+		g.Status.Invalid = []addons.InvalidFile{{Addon: "new", Message: "line 2"}, {Addon: "web", Message: "line 3"}}
+		g.Status.Pins = []addons.Pin{{Addon: "web", Field: "git.path", Value: "v1"}}
+	})
+
+	want := []string{"staging is unreachable, so changes wait: it answers 502 Bad Gateway", "GitSync main skips 2 of its files: line 2", "GitSync main: the entry"}
+
+	own := eu.view("")
+	if diff := cmp.Diff(want, own.Clusters[1].Warnings); diff != "" {
+		t.Errorf("own warnings (-want +got):\n%s", diff)
+	}
+
+	wantGroups(t, own,
+		"new [eu] InvalidDefinition differs=true", "new [staging] Unknown differs=false",
+		"web [eu] aaaaaaaaaaaaaaaaa InvalidDefinition pinned: git.path v1 differs=true", "web [staging] Unknown differs=false",
+	)
+
+	var (
+		list    struct{ Addons []api.Addon }
+		details api.AddonDetails
+		health  api.Health
+	)
+
+	eu.do(http.MethodGet, "/v1/addons", "").into(t, &list)
+	eu.do(http.MethodGet, "/v1/addons/web", "").into(t, &details)
+	eu.do(http.MethodGet, "/v1/health", "").into(t, &health)
+
+	for _, a := range []api.Addon{list.Addons[0], details.Addon} {
+		if a.Pin != "git.path v1" || a.Skipped != "line 3" {
+			t.Errorf("pin = %q and skipped = %q, want those of the GitSync's status", a.Pin, a.Skipped)
+		}
+	}
+
+	if got := health.GitSyncs[0].Message; !strings.Contains(got, "reads the entry us") {
+		t.Errorf("GitSync's state = %q, want it to name the entry", got)
+	}
+
+	// No change is pending, so only the probe can tell a peer.
+	var probing sync.WaitGroup
+
+	ctx, cancel := context.WithCancel(t.Context())
+	probing.Go(func() { eu.handler.ProbeFollowed(ctx) })
+	t.Cleanup(probing.Wait)
+	defer cancel()
+
+	peer := newInstallation(t, "", "")
+	peer.list(nil, addons.FollowedCluster{Name: "eu", URL: eu.url})
+	eventually.Until(t, "the peer has the warnings", func() bool {
+		peer.advance(time.Minute)
+
+		return cmp.Equal(want, peer.view("").Clusters[0].Warnings)
+	})
 }
 
 func TestAReportOfAnOlderVersionMakesNoFalseClaim(t *testing.T) {
@@ -167,15 +302,15 @@ func TestAReportOfAnOlderVersionMakesNoFalseClaim(t *testing.T) {
 
 	view := i.view("")
 	wantGroups(t, view,
-		"web [home] web-1.0.0@aaaaaaa Synced differs=false",
-		"web [old] web-0.9.0 Synced commit unknown differs=true",
-		"dns [home] aaaaaaaaaaaaaaaaa Synced differs=false",
-		"dns [old] bbbbbbbbbbbbbbbbb Synced commit unknown differs=false",
-		"same [home] web-1.0.0@aaaaaaa Synced differs=false",
-		"same [old] web-1.0.0 Synced commit unknown differs=false",
+		"web [home] web-1.0.0@aaaaaaa UpToDate differs=false",
+		"web [old] web-0.9.0 UpToDate commit unknown differs=true",
+		"dns [home] aaaaaaaaaaaaaaaaa UpToDate differs=false",
+		"dns [old] bbbbbbbbbbbbbbbbb UpToDate commit unknown differs=false",
+		"same [home] web-1.0.0@aaaaaaa UpToDate differs=false",
+		"same [old] web-1.0.0 UpToDate commit unknown differs=false",
 	)
 
-	want := api.Cluster{Name: "old", URL: old.URL, Role: api.ClusterPeer, ConsoleURL: old.URL, Commits: []string{commitB}, ReportedAt: start}
+	want := api.Cluster{Name: "old", URL: old.URL, Role: api.ClusterPeer, ConsoleURL: old.URL, Commits: []string{commitB}, ReportedAt: start, Wave: 2}
 	if diff := cmp.Diff(want, view.Clusters[0]); diff != "" {
 		t.Errorf("cluster (-want +got):\n%s", diff)
 	}
@@ -199,6 +334,7 @@ func TestAnUnreachableClusterShowsOnlyTheTimeOfItsLastReport(t *testing.T) {
 
 		want := api.Cluster{
 			Name: "eu", URL: peer.url, Role: api.ClusterPeer, ClusterName: "eu-1", ConsoleURL: "https://eu.example", Error: "it answers 502 Bad Gateway", ReportedAt: start,
+			Wave: 2,
 		}
 		if diff := cmp.Diff(want, i.view("").Clusters[0]); diff != "" {
 			t.Errorf("cluster (-want +got):\n%s", diff)
@@ -208,7 +344,7 @@ func TestAnUnreachableClusterShowsOnlyTheTimeOfItsLastReport(t *testing.T) {
 	if err := i.cluster.Create(t.Context(), running("web", commitA, commitA)); err != nil {
 		t.Fatal(err)
 	}
-	wantGroups(t, i.view(""), "web [home] aaaaaaaaaaaaaaaaa Synced differs=false", "web [eu] Unknown differs=false")
+	wantGroups(t, i.view(""), "web [home] aaaaaaaaaaaaaaaaa UpToDate differs=false", "web [eu] Unknown differs=false")
 }
 
 func TestEachClusterIsShownOnce(t *testing.T) {

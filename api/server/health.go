@@ -70,6 +70,10 @@ func (a *API) Health(ctx context.Context) (components []api.Component, reporter 
 	return a.server.components(ctx), true
 }
 
+// ProbeFollowed checks the clusters that the GitSyncs follow until ctx is canceled, so that this cluster's rollout report
+// can name those that are unreachable.
+func (a *API) ProbeFollowed(ctx context.Context) { a.server.addons.ProbeFollowed(ctx) }
+
 // ByteLimits returns all byte limits with their use. It fails unless this replica is the leader.
 func (a *API) ByteLimits(ctx context.Context) ([]api.ByteLimit, error) {
 	e, err := a.server.Desk.Engine()

@@ -120,7 +120,7 @@ func (r *runner) addAPI(context.Context) error {
 		return err
 	}
 	serving := []anyReplica{closingAfter(r.serveAPI(api), access), r.watchProxies(api, d), r.notifyDirectly(api)}
-	for _, loop := range []func(context.Context){d.Run, api.RevokeLeases, api.MaintainUsage, recorder.Run} {
+	for _, loop := range []func(context.Context){d.Run, api.RevokeLeases, api.MaintainUsage, api.ProbeFollowed, recorder.Run} {
 		serving = append(serving, func(ctx context.Context) error {
 			loop(ctx)
 			return nil

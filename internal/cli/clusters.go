@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -26,7 +27,8 @@ func clustersCommand() *cobra.Command {
 		Use:   "clusters",
 		Short: "Compare the add-ons of this cluster, the clusters that it follows, and its peers",
 		Long: `Shows what the console's Clusters page shows. The other clusters are those in the follow and peers of the GitSyncs.
-For each add-on, clusters with the same state share a row, and * marks a row that differs from the first.
+For each add-on, clusters with the same state share a row, and * marks those that are behind, run another chart
+version or have a problem.
 An unreachable cluster does not change the exit code.`,
 		Example: `  fairlead clusters
   fairlead clusters -o json`,
@@ -63,7 +65,7 @@ func printClusters(w io.Writer, view client.ClusterView) error {
 	}
 
 	t.Row()
-	t.Row("ADD-ON", "CLUSTERS", "VERSION", "PHASE", "HEALTH", "NOTES")
+	t.Row("ADD-ON", "CLUSTERS", "VERSION", "PHASE", "HEALTH", "NOTES", "STATE", "MESSAGE")
 
 	for _, row := range view.Rows {
 		for _, g := range row.Groups {
@@ -71,12 +73,7 @@ func printClusters(w io.Writer, view client.ClusterView) error {
 				g.Label = "* " + g.Label
 			}
 
-			notes := g.Notes()
-			if !g.Until.IsZero() {
-				notes += " until " + g.Until.Format("2006-01-02 15:04 MST")
-			}
-
-			t.Row(forTerminal(row.Addon, g.Label, g.Version, g.Phase, g.Health, notes)...)
+			t.Row(forTerminal(row.Addon, g.Label, g.Version, g.Phase, g.Health, g.NotesWithTime(), g.StateText(), g.Message)...)
 		}
 	}
 
@@ -85,13 +82,16 @@ func printClusters(w io.Writer, view client.ClusterView) error {
 
 func clusterCells(c client.Cluster) []string {
 	state := client.ComponentUp
-	message := c.Error
+	message := cmp.Or(c.Error, strings.Join(c.Warnings, "; "))
 
-	if c.Error != "" {
+	switch {
+	case c.Error != "":
 		state = "Unreachable"
-	} else if len(c.FailingGitSyncs) > 0 {
+	case len(c.FailingGitSyncs) > 0:
 		state = "Failing"
-		message = "failing GitSync: " + strings.Join(c.FailingGitSyncs, ", ")
+		message = cmp.Or(message, "failing GitSync: "+strings.Join(c.FailingGitSyncs, ", ")) // 0.11.0 has no warnings
+	case len(c.Warnings) > 0:
+		state = client.SeverityWarning
 	}
 
 	freeze := "unknown"

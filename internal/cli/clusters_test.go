@@ -5,6 +5,8 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -22,11 +24,14 @@ func runAgainstView(t *testing.T, line string) string {
 		Clusters: []client.Cluster{
 			{Name: "canary", Role: client.ClusterFollowed, Error: "its host name does not resolve"},
 			{Name: "staging", Role: client.ClusterFollowed, Commits: []string{commit}, ConsoleURL: "https://staging.example"},
+			{Name: "us", Role: client.ClusterFollowed, Warnings: []string{"GitSync main skips 7 of its files: line 3"}},
 			{ClusterName: "eu", Role: client.ClusterSelf, Freeze: &client.Freeze{Frozen: true, Who: "olga", Reason: "incident\n2"}},
 		},
 		Rows: []client.ClusterRow{{Addon: "web", Groups: []client.ClusterGroup{
-			{Label: "staging", AddonState: client.AddonState{Version: commit, Phase: "Synced", Health: "Healthy"}},
-			{Label: "eu", Differs: true, AddonState: client.AddonState{Version: "web-1.0.0", Phase: "OutOfSync", WaitingFor: "Freeze"}},
+			{Label: "staging", AddonState: client.AddonState{Version: commit, Phase: "Synced", Health: "Healthy"}}, // as from an API of version 0.11.0
+			{Label: "eu", Members: []int{3}, Differs: true, AddonState: client.AddonState{
+				Version: "web-1.0.0", Phase: "OutOfSync", WaitingFor: "Follow", State: client.StateNeedsApproval, PendingCommit: commit, Pin: "git.path v1", Message: "untested",
+			}},
 		}}},
 	}
 
@@ -46,6 +51,28 @@ func runAgainstView(t *testing.T, line string) string {
 	var out strings.Builder
 	cmd := NewCommand("test")
 	cmd.SetArgs(strings.Fields(line + " --api-url " + api.URL))
+
+	if strings.Contains(line, "--context") {
+		t.Setenv("XDG_CONFIG_HOME", t.TempDir())
+
+		token := filepath.Join(t.TempDir(), "token")
+		if err := os.WriteFile(token, []byte("secret"), 0o600); err != nil {
+			t.Fatal(err)
+		}
+
+		for _, name := range []string{"a", "b"} {
+			add := NewCommand("test")
+			add.SetArgs([]string{"context", "add", name, "--api-url", api.URL, "--token-file", token})
+			add.SetOut(io.Discard)
+
+			if err := add.ExecuteContext(t.Context()); err != nil {
+				t.Fatal(err)
+			}
+		}
+
+		cmd.SetArgs(strings.Fields(line))
+	}
+
 	cmd.SetOut(&out)
 
 	if err := cmd.ExecuteContext(t.Context()); err != nil {
@@ -64,11 +91,12 @@ func TestClustersPrintsTheView(t *testing.T) {
 	const want = `CLUSTER ROLE STATE READ FREEZE REPORT CONSOLE MESSAGE
 canary Followed Unreachable - unknown - - its host name does not resolve
 staging Followed Up aaaaaaa unknown - https://staging.example -
+us Followed Warning - unknown - - GitSync main skips 7 of its files: line 3
 eu Self Up - frozen - - frozen by olga: incident 2
 
-ADD-ON CLUSTERS VERSION PHASE HEALTH NOTES
-web staging aaaaaaa Synced Healthy -
-web * eu web-1.0.0 OutOfSync - waiting: Freeze`
+ADD-ON CLUSTERS VERSION PHASE HEALTH NOTES STATE MESSAGE
+web staging aaaaaaa Synced Healthy - - -
+web * eu web-1.0.0 OutOfSync - pinned: git.path v1, pending: aaaaaaa, waiting: Follow needs approval untested`
 
 	if diff := cmp.Diff(want, runAgainstView(t, "clusters")); diff != "" {
 		t.Errorf("output (-want +got):\n%s", diff)
@@ -80,6 +108,10 @@ func TestStatusShowsTheFreezeAndTheFollowedClustersWithoutFailing(t *testing.T) 
 		"status --strict": {
 			"follow/canary Down unreachable, so changes wait: its host name does not resolve\nfollow/staging Up has read aaaaaaa\n",
 			"Add-ons are frozen by olga since", ": incident 2",
+		},
+		"status --strict --context a,b": {
+			"a Warning 0/0 yes: incident 2 follow/canary: unreachable, so changes wait: its host name does not resolve\n",
+			"web a, b needs approval web-1.0.0 - pinned: git.path v1, pending: aaaaaaa, waiting: Follow untested",
 		},
 		"status --check -o json": {`"frozen": true`, `"name": "canary",` + "\n" + `"state": "Down"`},
 	} {

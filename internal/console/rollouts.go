@@ -55,12 +55,3 @@ func unfreeze(r *request) error {
 	}
 	return r.redirect("/addons?done=unfrozen")
 }
-
-func clusterList(r *request) error {
-	var view client.ClusterView
-	if err := r.get("/v1/clusters", &view); err != nil {
-		return err
-	}
-
-	return r.show("clusters", "Clusters", view, nil)
-}

@@ -73,6 +73,7 @@ const (
 	AddressRevealed     = "address-revealed"
 	DependentsWaiting   = "dependents-waiting"
 	FieldContested      = "field-contested"
+	OtherClusterEntry   = "other-cluster-entry"
 )
 
 // Kinds of subject.

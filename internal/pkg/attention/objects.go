@@ -52,6 +52,7 @@ func (o Objects) observeAddons(ctx context.Context, seen Observation, now time.T
 	syncErr := visit(ctx, seen, o.Live, KindGitSync, &addons.GitSyncList{}, nil, func(s Subject, g *addons.GitSync) {
 		repos.Syncs[g.Name] = g
 		seen.Add(s, gitSyncFindings(g)...)
+		seen.Add(s, entryFinding(g))
 	})
 
 	all := addonsByName{}
@@ -65,6 +66,14 @@ func (o Objects) observeAddons(ctx context.Context, seen Observation, now time.T
 	all.observeWaits(seen, now)
 
 	return errors.Join(syncErr, addonErr)
+}
+
+// entryFinding lists a GitSync that seems to read another cluster's entry of its clusters file.
+func entryFinding(g *addons.GitSync) Finding {
+	return Finding{
+		Type: OtherClusterEntry, Title: "Reads another cluster's entry", Active: g.Status.Warning != "", Warning: true, Silent: true,
+		Message: g.Status.Warning, Remedy: "correct the GitSync's spec.cluster, or this installation's --cluster-name",
+	}
 }
 
 func (o Objects) observeProxies(ctx context.Context, seen Observation, now time.Time) error {

@@ -3,12 +3,13 @@ package addonapi
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	api "example.com/fairlead/api/client"
+	"example.com/fairlead/internal/addons/addonstate"
 	"example.com/fairlead/internal/addons/promotion/rollout"
 )
 
@@ -18,106 +19,131 @@ const maxNamed = 4
 // commitInVersion matches the part of a version that is not a chart's name and version.
 var commitInVersion = regexp.MustCompile(`^[0-9a-f]{40}$|@[0-9a-f]{7}$`)
 
-// compareClusters returns a row for each add-on, starting with those that differ between the clusters.
-func compareClusters(views []clusterView) []api.ClusterRow {
-	local := map[string]bool{}
+// compareClusters returns a row for each add-on: first those with a problem, then those that differ, then the others.
+// The last view is this cluster.
+func compareClusters(views []clusterView, now time.Time) []api.ClusterRow {
+	var reports []*rollout.Report
 	for _, view := range views {
-		for _, a := range view.Addons {
-			local[a.Name] = local[a.Name] || view.Role == api.ClusterSelf
-		}
+		reports = append(reports, view.report)
 	}
 
 	rows := []api.ClusterRow{}
-	for _, name := range slices.Sorted(maps.Keys(local)) {
-		groups := compareGroups(groupClusters(name, views))
-		differs := slices.ContainsFunc(groups, func(g api.ClusterGroup) bool { return g.Differs })
-		rows = append(rows, api.ClusterRow{Addon: name, Local: local[name], Differs: differs, Groups: groups})
+	concerns := map[string]addonstate.Concern{}
+
+	for _, name := range addonNames(reports) {
+		row := api.ClusterRow{Addon: addonstate.Name(name), Local: reports[len(reports)-1].Find(name) != nil}
+
+		var states []addonstate.Result
+		for _, report := range reports {
+			states = append(states, addonstate.Of(report, name, now, reports...))
+		}
+
+		markOtherCharts(states)
+
+		for _, state := range states {
+			concerns[row.Addon] = max(concerns[row.Addon], state.Concern)
+		}
+
+		row.Differs = concerns[row.Addon] != addonstate.None
+		row.Groups = groupClusters(states, views)
+		rows = append(rows, row)
 	}
 
-	slices.SortStableFunc(rows, func(a, b api.ClusterRow) int { return trueFirst(a.Differs, b.Differs) })
+	slices.SortStableFunc(rows, func(a, b api.ClusterRow) int { return cmp.Compare(concerns[b.Addon], concerns[a.Addon]) })
 
 	return rows
 }
 
-// groupClusters groups the clusters by the state of one add-on.
-func groupClusters(addon string, views []clusterView) (groups []api.ClusterGroup) {
-	for _, view := range views {
-		a := (&rollout.Report{Addons: view.Addons}).Find(addon)
-		state := stateOf(a, view.Error == "")
+// addonNames returns the sorted names of the add-ons that any cluster has, skips or is not selected for.
+func addonNames(reports []*rollout.Report) []string {
+	var names []string
 
-		i := slices.IndexFunc(groups, func(g api.ClusterGroup) bool { return g.AddonState == state })
-		if i < 0 {
-			i = len(groups)
-			groups = append(groups, api.ClusterGroup{AddonState: state})
+	for _, report := range reports {
+		if report == nil {
+			continue
 		}
 
-		g := &groups[i]
-		g.Clusters = append(g.Clusters, view.Label())
+		for _, a := range report.Addons {
+			names = append(names, a.Name)
+		}
+
+		for _, g := range report.GitSyncs {
+			names = append(append(names, g.Skipped...), g.Unselected...)
+		}
+	}
+
+	slices.Sort(names)
+
+	return slices.DeleteFunc(slices.Compact(names), func(name string) bool { return name == "" })
+}
+
+// markOtherCharts raises the concern of the clusters that run another chart version than the usual one. That is the most
+// common version among those that are up to date, so that the first wave does not stand out for being ahead.
+func markOtherCharts(states []addonstate.Result) {
+	// The revision of a git source depends on when it was polled, so it does not count.
+	chartOf := func(s addonstate.Result) string { return commitInVersion.ReplaceAllString(s.Version, "") }
+
+	var usual string
+
+	votes := map[string]int{}
+
+	// This cluster is the last, and wins a tie.
+	for _, s := range slices.Backward(states) {
+		switch {
+		case s.Version == "":
+			continue
+		case s.State == api.StateUpToDate:
+			votes[chartOf(s)] += len(states) // outweighs all clusters in other states
+		default:
+			votes[chartOf(s)]++
+		}
+
+		if votes[chartOf(s)] > votes[usual] {
+			usual = chartOf(s)
+		}
+	}
+
+	for i, s := range states {
+		if s.Version != "" && chartOf(s) != usual {
+			states[i].Concern = max(s.Concern, addonstate.Behind)
+		}
+	}
+}
+
+// groupClusters merges the clusters whose states are equal. states has an element for each view.
+func groupClusters(states []addonstate.Result, views []clusterView) (groups []api.ClusterGroup) {
+	for i, state := range states {
+		j := slices.IndexFunc(groups, func(g api.ClusterGroup) bool { return states[g.Members[0]] == state })
+		if j < 0 {
+			j = len(groups)
+			groups = append(groups, api.ClusterGroup{AddonState: state.AddonState, Until: state.Until, Differs: state.Concern != addonstate.None})
+		}
+
+		g := &groups[j]
+		g.Members = append(g.Members, i)
+		g.Clusters = append(g.Clusters, views[i].Label())
 		g.Label = strings.Join(g.Clusters, ", ")
-
-		if a != nil && a.Until != nil && a.Until.After(g.Until) {
-			g.Until = a.Until.UTC()
-		}
 	}
-
-	return groups
-}
-
-// stateOf returns the state of a, which is nil if the cluster has not reported it.
-func stateOf(a *rollout.Addon, reachable bool) api.AddonState {
-	switch {
-	case !reachable:
-		return api.AddonState{Phase: api.PhaseUnknown}
-	case a == nil:
-		return api.AddonState{Phase: api.PhaseNotDefined}
-	}
-
-	state := api.AddonState{
-		Version: cmp.Or(a.Version, a.Running), Commit: a.Commit, CommitUnknown: a.Commit == "" && a.Running != "" && a.GitSync != "",
-		Phase: string(a.Phase), Health: string(a.Health), Tests: string(a.Tests), RolledBack: a.RolledBack, WaitingFor: a.WaitingFor,
-	}
-	if a.Pending != a.Running {
-		state.Pending = cmp.Or(a.PendingVersion, a.Pending)
-	}
-
-	return state
-}
-
-// compareGroups orders an add-on's groups, and marks those that differ from the most common state.
-func compareGroups(groups []api.ClusterGroup) []api.ClusterGroup {
-	largerFirst := func(a, b api.ClusterGroup) int { return cmp.Compare(len(b.Clusters), len(a.Clusters)) }
 
 	// Only one group is counted, so that a reader can tell its members: those that no other group names.
-	slices.SortStableFunc(groups, largerFirst)
+	slices.SortStableFunc(groups, func(a, b api.ClusterGroup) int { return cmp.Compare(len(b.Clusters), len(a.Clusters)) })
 
 	if n := len(groups[0].Clusters); n > maxNamed {
 		groups[0].Label = fmt.Sprintf("%d clusters", n)
 	}
 
-	// A group without a commit would hide the differences between the others.
 	slices.SortStableFunc(groups, func(a, b api.ClusterGroup) int {
-		return cmp.Or(trueFirst(isReported(a), isReported(b)), trueFirst(a.Commit != "", b.Commit != ""))
+		return cmp.Or(trueFirst(isDefined(a), isDefined(b)), trueFirst(!a.Differs, !b.Differs), trueFirst(a.Commit != "", b.Commit != ""))
 	})
-
-	for i, g := range groups {
-		groups[i].Differs = isReported(g) && differ(groups[0].AddonState, g.AddonState)
-	}
 
 	return groups
 }
 
-func isReported(g api.ClusterGroup) bool {
-	return g.Phase != api.PhaseUnknown && g.Phase != api.PhaseNotDefined
-}
+// isDefined reports whether the clusters have the add-on, or a definition that they skip.
+func isDefined(g api.ClusterGroup) bool {
+	hasAddon := g.Phase != api.PhaseUnknown && g.Phase != api.PhaseNotDefined
 
-// differ reports whether two states are known to differ. The revision of a git source depends on when it was polled, so
-// without both commits only the versions of charts are compared.
-func differ(a, b api.AddonState) bool {
-	otherCommit := a.Commit != "" && b.Commit != "" && a.Commit != b.Commit
-	otherChart := commitInVersion.ReplaceAllString(a.Version, "") != commitInVersion.ReplaceAllString(b.Version, "")
-	otherProgress := a.Phase != b.Phase || a.WaitingFor != b.WaitingFor || a.RolledBack != b.RolledBack
-
-	return otherCommit || otherChart || otherProgress || a.Health != b.Health || a.Tests != b.Tests
+	return hasAddon || g.State == api.StateInvalidDefinition
 }
 
 // trueFirst is a comparison for sorting.

@@ -3,6 +3,8 @@ package addonapi
 import (
 	"cmp"
 	"context"
+	"fmt"
+	"maps"
 	"net/http"
 	"net/url"
 	"slices"
@@ -13,7 +15,9 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	api "example.com/fairlead/api/client"
 	"example.com/fairlead/api/server/internal/httpapi"
+	"example.com/fairlead/internal/addons/addonstate"
 	"example.com/fairlead/internal/addons/promotion/rollout"
+	"example.com/fairlead/internal/pkg/messages/text"
 )
 
 const (
@@ -25,6 +29,8 @@ const (
 	reportReuse = 5 * time.Second
 	// reportRetention is how long the time of a cluster's last report is remembered while nobody requests the view.
 	reportRetention = 7 * 24 * time.Hour
+	// maxWarnings bounds the warnings of one cluster.
+	maxWarnings = 10
 )
 
 // clusterView is the state of one cluster and its add-ons.
@@ -33,10 +39,23 @@ type clusterView struct {
 
 	Addons []rollout.Addon `json:"addons"`
 
-	// id is equal for two reports of one cluster, or empty.
-	id string
+	// report is nil if the cluster is unreachable.
+	report *rollout.Report
 	// checkedAt is when the last request to the cluster ended.
 	checkedAt time.Time
+
+	clusterIdentity
+}
+
+// clusterIdentity is what is remembered of a cluster while it is unreachable.
+type clusterIdentity struct {
+	// id is equal for two reports of one cluster, or empty.
+	id string
+	// entries are its names in clusters files.
+	entries []string
+	// follows names the clusters that it follows. That is known only if reportsFollows is true.
+	follows        []string
+	reportsFollows bool
 }
 
 // clusterList is api.ClusterView, with the add-ons of each cluster.
@@ -59,10 +78,8 @@ func (h rollouts) listClusters(w http.ResponseWriter, r *http.Request) error {
 
 	report := rollout.NewReport(syncs, all, h.clock.Now())
 	h.describe(r.Context(), &report)
-	self := viewOfReport(report, report.Time)
-	self.Role = api.ClusterSelf
 
-	followed, peers := otherClusters(syncs, self.ClusterName)
+	followed, peers := otherClusters(syncs, report.ClusterName)
 	timeout := reportTimeout
 
 	if r.URL.Query().Get("peers") == "false" {
@@ -78,8 +95,21 @@ func (h rollouts) listClusters(w http.ResponseWriter, r *http.Request) error {
 	}
 	group.Wait()
 
+	// These readings are newer than the last probe.
+	report.Unreachable = map[string]string{}
+
+	for _, view := range views[:len(followed)] {
+		if view.Error != "" && !view.Slow {
+			report.Unreachable[view.Name] = view.Error
+		}
+	}
+
+	self := viewOfReport(report, report.Time)
+	self.Role = api.ClusterSelf
+
 	views = eachClusterOnce(views[:len(followed)], views[len(followed):], self)
-	httpapi.Respond(w, http.StatusOK, clusterList{Clusters: views, Rows: compareClusters(views)})
+	numberWaves(views)
+	httpapi.Respond(w, http.StatusOK, clusterList{Clusters: views, Rows: compareClusters(views, h.clock.Now())})
 
 	return nil
 }
@@ -132,7 +162,7 @@ func (h rollouts) readCluster(ctx context.Context, cluster addons.FollowedCluste
 
 	view := viewOfReport(report, h.clock.Now())
 	if err != nil {
-		view = clusterView{Addons: []rollout.Addon{}, id: last.id}
+		view = clusterView{Addons: []rollout.Addon{}, clusterIdentity: last.clusterIdentity}
 		view.Cluster = api.Cluster{Error: err.Error(), ClusterName: last.ClusterName, ConsoleURL: last.ConsoleURL, ReportedAt: last.ReportedAt}
 	}
 
@@ -150,34 +180,75 @@ func (h rollouts) readCluster(ctx context.Context, cluster addons.FollowedCluste
 	return view
 }
 
-// viewOfReport returns a report without the details that only a hold needs.
+// viewOfReport returns a report without the details that only a hold needs. It modifies the report's add-ons.
 func viewOfReport(report rollout.Report, received time.Time) clusterView {
-	view := clusterView{Addons: httpapi.OrEmpty(report.Addons)}
+	view := clusterView{Addons: []rollout.Addon{}, report: &report}
 	view.Cluster = api.Cluster{
-		ClusterName: report.ClusterName, ConsoleURL: webURL(report.ConsoleURL), Freeze: report.Freeze, ReportedAt: received.UTC().Truncate(time.Second),
+		ClusterName: addonstate.Name(report.ClusterName), ConsoleURL: webURL(report.ConsoleURL), Freeze: report.Freeze,
+		ReportedAt: received.UTC().Truncate(time.Second), Warnings: warningsOf(report),
 	}
 
-	for i := range view.Addons {
-		a := &view.Addons[i]
+	if f := view.Freeze; f != nil {
+		f.Who = addonstate.Name(f.Who)
+		f.Reason = addonstate.Message(f.Reason)
+	}
+
+	for i := range report.Addons {
+		a := &report.Addons[i]
 		a.Files = nil
-		a.Runs = nil
 		a.Content = nil
 		a.Rendered = nil
+
+		// The state needs the runs, but the response does not.
+		view.Addons = append(view.Addons, *a)
+		view.Addons[i].Runs = nil
 	}
 
 	for _, g := range report.GitSyncs {
 		view.id = max(view.id, g.UID)
+		view.entries = append(view.entries, g.Cluster)
+		view.follows = append(view.follows, g.Follows...)
+		view.reportsFollows = view.reportsFollows || len(g.Follows) > 0 || !g.SyncedAt.IsZero()
 
-		if g.Commit != "" && !slices.Contains(view.Commits, g.Commit) {
-			view.Commits = append(view.Commits, g.Commit)
+		if commit := addonstate.Name(g.Commit); commit != "" && !slices.Contains(view.Commits, commit) {
+			view.Commits = append(view.Commits, commit)
 		}
 
 		if g.Failing {
-			view.FailingGitSyncs = append(view.FailingGitSyncs, g.Name)
+			view.FailingGitSyncs = append(view.FailingGitSyncs, addonstate.Name(g.Name))
 		}
 	}
 
 	return view
+}
+
+// warningsOf says why a cluster may not run what git asks for.
+func warningsOf(report rollout.Report) (warnings []string) {
+	add := func(what, why string) {
+		if len(warnings) < maxWarnings {
+			warnings = append(warnings, addonstate.Message(text.Joined(what, why)))
+		}
+	}
+
+	for _, name := range slices.Sorted(maps.Keys(report.Unreachable)) {
+		add(name+" is unreachable, so changes wait", report.Unreachable[name])
+	}
+
+	for _, g := range report.GitSyncs {
+		if g.Failing {
+			add("GitSync "+g.Name+" is failing", g.Error)
+		}
+
+		if len(g.Skipped) > 0 {
+			add(fmt.Sprintf("GitSync %s skips %d of its files", g.Name, len(g.Skipped)), g.SkipReasons[g.Skipped[0]])
+		}
+
+		if g.Warning != "" {
+			add("GitSync "+g.Name, g.Warning)
+		}
+	}
+
+	return warnings
 }
 
 // webURL returns address if a browser may open it, or else "".

@@ -130,6 +130,11 @@ func gitSyncState(g *addons.GitSync, stalled bool) api.Component {
 	if g.Status.Commit != "" {
 		c.Message = fmt.Sprintf("last synced %s@%.7s", g.Status.Branch, g.Status.Commit)
 	}
+
+	if g.Spec.Cluster != "" {
+		c.Message += "; reads the entry " + g.Spec.Cluster
+	}
+
 	switch ready := meta.FindStatusCondition(g.Status.Conditions, addons.ConditionReady); {
 	case unreadable.Is(g):
 		c.State = api.ComponentDown

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"net/http"
+	"sync/atomic"
 	"time"
 
 	"k8s.io/apimachinery/pkg/util/cache"
@@ -29,6 +30,8 @@ type rollouts struct {
 	clock    clock.PassiveClock
 	// reports holds the last reading of each other cluster.
 	reports *cache.Expiring
+	// unreachable is Routes.unreachable.
+	unreachable *atomic.Pointer[map[string]string]
 }
 
 // getRollouts serves the clusters that follow this one, or list it as a peer.
@@ -70,6 +73,10 @@ func (h rollouts) describe(ctx context.Context, report *rollout.Report) {
 
 	for _, g := range report.GitSyncs {
 		report.ClusterName = cmp.Or(report.ClusterName, g.Cluster)
+	}
+
+	if reasons := h.unreachable.Load(); reasons != nil {
+		report.Unreachable = *reasons
 	}
 
 	if h.freeze == nil {

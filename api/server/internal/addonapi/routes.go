@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"net/http"
 	"slices"
+	"sync/atomic"
 
 	"github.com/go-chi/chi/v5"
 	"k8s.io/apimachinery/pkg/api/meta"
@@ -70,11 +71,13 @@ type Routes struct {
 	options Options
 	store   store
 	syncs   gitSyncs
+	// unreachable has the failures of ProbeFollowed's last round, by cluster. It is nil before the first.
+	unreachable atomic.Pointer[map[string]string]
 }
 
 // New returns the routes.
 func New(o Options) *Routes {
-	return &Routes{o, store{o.Cache, o.Objects}, gitSyncs{o.Live, o.Objects, o.Log, o.GitBase}}
+	return &Routes{options: o, store: store{o.Cache, o.Objects}, syncs: gitSyncs{o.Live, o.Objects, o.Log, o.GitBase}}
 }
 
 // Register adds the routes to r, which must authenticate the caller. serve responds to the errors that remain.
@@ -123,6 +126,7 @@ func (a *Routes) Register(r chi.Router, serve func(httpapi.Handler) http.Handler
 
 	rollout := rollouts{
 		store: a.store, syncs: a.syncs, namespace: o.Namespace, freeze: o.Freeze, identity: o.Identity, clock: o.Clock, reports: cache.NewExpiring(),
+		unreachable: &a.unreachable,
 	}
 	route("GET /v1/rollouts", rollout.getRollouts)
 	route("GET /v1/clusters", rollout.listClusters)

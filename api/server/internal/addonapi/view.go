@@ -2,7 +2,9 @@ package addonapi
 
 import (
 	"cmp"
+	"context"
 	"net/http"
+	"slices"
 	"strings"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -10,6 +12,7 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	api "example.com/fairlead/api/client"
 	"example.com/fairlead/api/server/internal/httpapi"
+	"example.com/fairlead/internal/addons/addonstate"
 	"example.com/fairlead/internal/addons/outdated"
 	"example.com/fairlead/internal/addons/promotion/credit"
 	"example.com/fairlead/internal/pkg/kube/unreadable"
@@ -42,6 +45,9 @@ type addonView struct {
 	Plan          addonPlan           `json:"plan"`
 	// NextTry is when a failed sync is retried.
 	NextTry *metav1.Time `json:"nextTry,omitempty"`
+	// Pin names the fields of the source that an override sets. Skipped says why a GitSync skips the definition.
+	Pin     string `json:"pin,omitempty"`
+	Skipped string `json:"skipped,omitempty"`
 
 	Title     string `json:"title"`
 	Category  string `json:"category"`
@@ -135,10 +141,18 @@ func (h views) listAddons(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
+
+	// The list comes from the cache, and must not wait long for Kubernetes. It then lacks pins and skipped definitions.
+	ctx, cancel := context.WithTimeout(r.Context(), describeTimeout)
+	defer cancel()
+
+	syncs := h.syncs.repos(ctx).Syncs
+
 	list := addonList{Addons: make([]addonView, len(all)), Count: len(all)}
 	for i := range all {
 		list.Addons[i] = viewOfAddon(&all[i])
 		list.Addons[i].addLinks(&all[i], credit.Repos{Base: h.syncs.gitBase})
+		list.Addons[i].addGitState(syncs[all[i].Labels[addons.LabelGitSync]])
 		list.Addons[i].NewerVersion = h.newerVersion(&all[i])
 	}
 	httpapi.Respond(w, http.StatusOK, list)
@@ -154,7 +168,9 @@ func (h views) getAddon(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	details := detailsOfAddon(addon)
-	details.addCommits(addon, h.syncs.repos(r.Context()))
+	repos := h.syncs.repos(r.Context())
+	details.addCommits(addon, repos)
+	details.addGitState(repos.Syncs[details.GitSync])
 	details.addWorkflows(addon, h.ui)
 	details.NewerVersion = h.newerVersion(addon)
 	if details.Dependents, err = h.store.dependents(r.Context(), addon.Name); err != nil {
@@ -221,6 +237,19 @@ func viewOfAddon(a *addons.Addon) addonView {
 		v.Plan = addonPlan{p.Hash, p.Create, p.Update, p.Replace, p.Prune, p.Unchanged, p.Unverified, p.ContentHash}
 	}
 	return v
+}
+
+// addGitState adds what the add-on's GitSync, which may be nil, has recorded about it.
+func (v *addonView) addGitState(g *addons.GitSync) {
+	if g == nil {
+		return
+	}
+
+	v.Pin = addonstate.Pin(g.Status.Pins, v.Name)
+
+	if i := slices.IndexFunc(g.Status.Invalid, func(f addons.InvalidFile) bool { return f.Addon == v.Name }); i >= 0 {
+		v.Skipped = g.Status.Invalid[i].Message
+	}
 }
 
 func detailsOfAddon(a *addons.Addon) addonDetails {

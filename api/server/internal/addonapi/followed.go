@@ -1,0 +1,38 @@
+package addonapi
+
+import (
+	"context"
+	"time"
+
+	"k8s.io/apimachinery/pkg/util/wait"
+
+	"example.com/fairlead/internal/addons/promotion/rollout"
+)
+
+const (
+	// probeInterval is how often the followed clusters are checked.
+	probeInterval = 30 * time.Second
+	// probeAddon cannot be the name of an add-on, so a report for it is cheap to build.
+	probeAddon = "-"
+)
+
+// ProbeFollowed checks the followed clusters until ctx is canceled. This cluster's report can then say which of them are
+// unreachable without waiting for them, even while no change is pending.
+func (a *Routes) ProbeFollowed(ctx context.Context) {
+	wait.UntilWithContext(ctx, a.probeFollowed, probeInterval)
+}
+
+func (a *Routes) probeFollowed(ctx context.Context) {
+	syncs, _ := a.syncs.list(ctx) // without Kubernetes, there is no report either
+	followed, _ := otherClusters(syncs, "")
+	remote := rollout.Remote{Secrets: a.syncs.live, Namespace: a.options.Namespace}
+	reasons := map[string]string{}
+
+	for _, cluster := range followed {
+		if _, err := remote.Report(ctx, cluster, probeAddon); err != nil {
+			reasons[cluster.Name] = err.Error()
+		}
+	}
+
+	a.unreachable.Store(&reasons)
+}
