@@ -3,34 +3,18 @@ package addon
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
-	"io/fs"
-	"regexp"
-	"time"
 
 	"k8s.io/apimachinery/pkg/api/meta"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"example.com/fairlead/activities/addon/internal/optional"
-	"example.com/fairlead/activities/addon/source"
-	"example.com/fairlead/activities/git"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/promotion/credit"
-	"example.com/fairlead/internal/pkg/extension"
 	"example.com/fairlead/temporal/wire"
 )
 
-// describeTimeout bounds the lookup of a commit's author and subject. It can be short, because the render has
-// just fetched the commit into the git cache.
-const describeTimeout = 2 * time.Second
-
-var commitID = regexp.MustCompile(`^[0-9a-f]{40}$`)
-
-// attributeSync records the cause of the sync that has just ended, in the last entry of now.History. An uninstall,
-// a rollback or a drift correction has only its Purpose. For any other sync, it sets the commit that caused it, if any,
-// with its author and subject.
-func (a *Activities) attributeSync(ctx context.Context, o *addons.Addon, old, now *addons.AddonStatus) {
+// recordCommit copies the commit of the sync that has just ended to its release, if it has one. The last entry of
+// now.History gets that commit only if it caused the sync. An uninstall, a rollback or a drift correction has only its Purpose.
+func (a *Activities) recordCommit(ctx context.Context, o *addons.Addon, old, now *addons.AddonStatus, in wire.AddonPublishInput) {
 	e := &now.History[len(now.History)-1]
 
 	// A requested rollback can fail before it has a plan.
@@ -40,52 +24,44 @@ func (a *Activities) attributeSync(ctx context.Context, o *addons.Addon, old, no
 
 	// The entry of the release's own sync has the commit of failed tests.
 	failsTests := old.Tests != nil && old.Tests.Result == addons.TestsPending && now.Tests != nil && now.Tests.Result == addons.TestsFailed
-	if e.Purpose != "" || failsTests {
+	hasCause := e.Purpose == "" && !failsTests
+
+	_, released := finishedRelease(old, now, in)
+	if !hasCause && !released {
 		return
 	}
 
-	// A newer commit may have changed the definition since the sync began.
-	if sync := old.Sync; sync != nil && sync.DefinedBy != "" && sync.PlanHash == e.PlanHash {
-		o = o.DeepCopy()
-		metav1.SetMetaDataAnnotation(&o.ObjectMeta, credit.Annotation, sync.DefinedBy)
+	ended := change{commit: e.Revision}
+	if sync := old.Sync; sync != nil && sync.PlanHash == e.PlanHash {
+		o = asPinned(o, sync)
+		ended = change{commit: cmp.Or(sync.Commit, e.Revision), rollbackTo: sync.RollbackTo}
 	}
 
-	e.Commit = credit.Causing(o, old.History, e.Revision)
-	switch changed := credit.Of(o); e.Commit {
-	case "":
-	case changed.ID:
-		e.Author, e.Subject = changed.Author, changed.Subject
-	default:
-		sources := extension.Of[optional.CommitDescriber](a.Look.Sources, "syncs are recorded without their commit's author")
-		if sources != nil {
-			ctx, cancel := context.WithTimeout(ctx, describeTimeout)
-			defer cancel()
-			summary, _ := sources.DescribeCommit(ctx, o, e.Commit) // ignore errors: write the status even if git is unavailable
-			if id, change, ok := sourceChange(ctx, sources, o, old, e.Commit); ok {
-				e.Commit, summary = id, change
-			}
-			e.Author, e.Subject = summary.Author, summary.Subject
-		}
+	// A change that could not be planned has no attribution, and neither has a sync that an earlier version began.
+	attribution := toAttribution(in.Ended.Attribution)
+	if attribution.Commit == "" {
+		attribution = a.attribute(ctx, o, ended)
 	}
-	now.Fit()
+
+	// A stop adds no record after a failure of the same sync, so the last record may have its commit already.
+	if released {
+		release := &now.Releases[len(now.Releases)-1]
+		release.Commit = cmp.Or(release.Commit, attribution.Commit)
+	}
+
+	if hasCause && attribution.Cause != "" {
+		commit := a.describeCommit(ctx, o, attribution.Commit)
+		e.Commit = commit.ID
+		e.Cause = attribution.Cause
+		e.Author = commit.Author
+		e.Subject = commit.Subject
+
+		now.Fit()
+	}
 }
 
-// recordCommit stores the commit of the release that ends with this status, if one does. It then names the running commit
-// in the summary and in the Ready condition, which kubectl shows. Call it after attributeSync.
-func recordCommit(o *addons.Addon, old, now *addons.AddonStatus, in wire.AddonPublishInput) {
-	if _, ended := finishedRelease(old, now, in); ended {
-		// A stop adds no record after a failure of the same sync, so the last record may have its commit already.
-		release := &now.Releases[len(now.Releases)-1]
-
-		// The history credits a definition that it has not seen before, even if that is older than the source's commit.
-		cause := now.History[len(now.History)-1].Commit
-		if cause == credit.Of(o).ID && !hasNewDefinition(o, old) {
-			cause = ""
-		}
-
-		release.Commit = cmp.Or(release.Commit, release.CommitAfter(old.ReleaseHistory(), cause))
-	}
-
+// showCommit names the running commit in the summary and in the Ready condition, which kubectl shows.
+func showCommit(o *addons.Addon, now *addons.AddonStatus) {
 	summary := now.Summarize()
 	now.Summary.Commit = summary.Commit
 	now.Summary.Version = summary.Version
@@ -105,49 +81,23 @@ func pinDefinition(o *addons.Addon, old, now *addons.AddonStatus) {
 	}
 }
 
-// sourceChange returns the last commit that changed the add-on's files, so that the result does not depend on when the
-// source was polled. If they are unchanged since the last successful sync, it returns the definition's commit if that
-// is new, or else no commit. The last result is false if the tip is the cause, or if the history cannot be read.
-func sourceChange(ctx context.Context, sources optional.CommitDescriber, o *addons.Addon, old *addons.AddonStatus, tip string) (string, git.Summary, bool) {
-	// A search from a first install would have no end, and builds the folder for each commit.
-	previous := previousRevision(old.History, false)
-	if !commitID.MatchString(previous) {
-		return "", git.Summary{}, false
+// describeCommit adds the author and subject to a commit, if they can be found.
+func (a *Activities) describeCommit(ctx context.Context, o *addons.Addon, id string) credit.Commit {
+	if defining := credit.Of(o); defining.ID == id {
+		return defining
 	}
 
-	repo, err := sources.Repository(ctx, o)
-	if err != nil {
-		return "", git.Summary{}, false
+	sources := a.commitDescriber()
+	if sources == nil {
+		return credit.Commit{ID: id}
 	}
 
-	fingerprint := func(files fs.FS) string { return credit.Fingerprint(source.Content(ctx, &o.Spec, files)) }
-	before, beforeErr := repo.Files(ctx, previous)
-	now, err := repo.Files(ctx, tip)
+	ctx, cancel := context.WithTimeout(ctx, historyTimeout)
+	defer cancel()
 
-	if errors.Join(beforeErr, err) == nil && fingerprint(before) == fingerprint(now) {
-		defined := credit.Of(o)
-		if !hasNewDefinition(o, old) || credit.Causing(o, old.History, previous) != defined.ID {
-			defined = credit.Commit{}
-		}
+	summary, _ := sources.DescribeCommit(ctx, o, id) // write the status even if git is unavailable
 
-		return defined.ID, git.Summary{Author: defined.Author, Subject: defined.Subject}, true
-	}
-
-	if single, _ := repo.IsParent(ctx, previous, tip); single {
-		return "", git.Summary{}, false
-	}
-
-	id, summary, err := repo.Arrival(ctx, tip, fingerprint)
-
-	return id, summary, err == nil
-}
-
-// hasNewDefinition reports whether a GitSync has written the Addon since its running release last matched it.
-func hasNewDefinition(o *addons.Addon, old *addons.AddonStatus) bool {
-	_, defined := o.DefinedIn()
-	running := old.CurrentRelease()
-
-	return running == nil || running.Provenance.FirstCommit != defined
+	return credit.Commit{ID: id, Author: summary.Author, Subject: summary.Subject}
 }
 
 // previousRevision returns the revision of the last sync that succeeded, or with orFailed, of the last sync.
@@ -161,17 +111,15 @@ func previousRevision(history []addons.HistoryEntry, orFailed bool) (revision st
 	return revision
 }
 
-// describeCause describes the commit that causes a sync of the given revision. It returns "" if there is none.
-func describeCause(o *addons.Addon, revision string) string {
-	changed := credit.Of(o)
-
-	switch id := credit.Causing(o, o.Status.History, revision); id {
-	case "":
+// describeCause describes the commit that causes a plan. It returns "" if there is none.
+func describeCause(o *addons.Addon, plan addons.Attribution) string {
+	switch defining := credit.Of(o); {
+	case plan.Cause == "":
 		return ""
-	case changed.ID:
-		return wire.Summary(fmt.Sprintf("commit %.12s by %s: %s", id, changed.Author, changed.Subject))
+	case plan.Commit == defining.ID:
+		return wire.Summary(fmt.Sprintf("commit %.12s by %s: %s", plan.Commit, defining.Author, defining.Subject))
 	default:
-		return fmt.Sprintf("commit %.12s", id)
+		return fmt.Sprintf("commit %.12s", plan.Commit)
 	}
 }
 

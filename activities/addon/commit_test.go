@@ -18,7 +18,8 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// syncedAddon passes the ends of syncs through the steps of publish that record commits.
+// syncedAddon passes the ends of syncs through the steps of publish that record commits. The syncs have no attribution,
+// like those that 0.11.0 began, so publish chooses their commits as a preview would.
 type syncedAddon struct {
 	addons.Addon
 
@@ -31,6 +32,10 @@ func commitNumber(n int) string { return fmt.Sprintf("%07d%033d", n, 0) }
 
 func (a *syncedAddon) define(commit int) {
 	metav1.SetMetaDataAnnotation(&a.ObjectMeta, addons.AnnotationSource, "web.yaml@"+commitNumber(commit))
+
+	if a.Spec.Source.Git == nil {
+		a.Annotations[addons.AnnotationPin] = "digest@" + commitNumber(1)
+	}
 }
 
 // sync ends an upgrade to the revision, or a rollback if rollbackTo is not 0.
@@ -46,11 +51,16 @@ func (a *syncedAddon) sync(revision, outcome string, rollbackTo int32) {
 	}
 
 	in := wire.AddonPublishInput{Render: hash, Ended: &wire.AddonSyncEnd{Revision: revision, PlanHash: hash, Outcome: outcome, At: time.Unix(int64(a.syncs), 0)}}
+	old.Sync.PlanHash = hash
 
 	now := &addons.AddonStatus{
 		Phase: addons.PhaseSynced, Message: "2 objects match " + revision, Revision: revision, Adopted: true, AppliedHash: hash, Sets: &addons.Sets{Render: hash},
 		History: appendHistory(old.History, in.Ended), Summary: &addons.Summary{},
 	}
+	if rollbackTo > 0 {
+		now.Phase = addons.PhaseOutOfSync
+	}
+
 	if outcome == wire.OutcomeFailed {
 		now.Phase = addons.PhaseError
 		now.AppliedHash = old.AppliedHash
@@ -63,8 +73,8 @@ func (a *syncedAddon) sync(revision, outcome string, rollbackTo int32) {
 	now.Conditions[0].Message = now.Message
 	now.Fit()
 
-	a.activities.attributeSync(a.t.Context(), &a.Addon, old, now)
-	recordCommit(&a.Addon, old, now, in)
+	a.activities.recordCommit(a.t.Context(), &a.Addon, old, now, in)
+	showCommit(&a.Addon, now)
 	rollout.RecordProvenance(&a.Addon, now, in.Ended.At)
 	a.Status = *now
 }
@@ -103,7 +113,7 @@ func TestEachReleaseRetainsTheCommitThatCausedIt(t *testing.T) {
 
 	a.define(13)
 	a.sync(chart, wire.OutcomeFailed, 0)
-	a.wantRunning("a failure", commitNumber(12))
+	a.wantRunning("a failure after the writes", commitNumber(13))
 
 	var got, want []string
 	for i, commit := range []int{7, 8, 9, 10, 11, 12, 12, 4, 12, 13} {
@@ -127,7 +137,7 @@ func TestAChartFromARepositoryShowsItsVersionAndTheCommit(t *testing.T) {
 
 	a.define(2)
 	a.sync("web-2.0.0", wire.OutcomeFailed, 0)
-	a.wantRunning("a failed upgrade that applied its objects", "")
+	a.wantRunning("a failed upgrade that applied its objects", "web-2.0.0@0000002")
 
 	a.sync("web-1.0.1", wire.OutcomeSucceeded, 2)
 	a.wantRunning("the rollback", "web-1.0.1@0000001")
@@ -193,4 +203,7 @@ func TestTheCommitDoesNotDependOnWhenTheSourceWasPolled(t *testing.T) {
 	changed := repo.Push("Rename", manifest("c"))
 	a.sync(unrelated("4"), wire.OutcomeSucceeded, 0)
 	a.wantRunning("a change of the source", changed)
+
+	a.sync(installed, wire.OutcomeSucceeded, 0)
+	a.wantRunning("a return to the first commit", installed)
 }

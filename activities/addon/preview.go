@@ -40,9 +40,12 @@ func (a *Activities) Preview(ctx context.Context, in wire.AddonPreviewInput) (wi
 		return wire.AddonPreview{}, unplanned.WithMissing(unplanned.Retain(err, permanentIfRefusal(o, classify(err))), missingOf(o, err))
 	}
 	out := previewOf(observed)
+	attribution := a.attributePlan(ctx, o, observed)
+	out.Attribution = fromAttribution(attribution)
+
 	if observed.ToDo() {
 		out.Previous = previousRevision(o.Status.History, observed.Rollback.Automatic)
-		out.Cause = describeCause(o, out.Revision)
+		out.Cause = describeCause(o, attribution)
 	}
 
 	// A pinned render has passed these gates, whereas the dependencies' newest commit concerns a newer change.

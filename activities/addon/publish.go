@@ -76,9 +76,9 @@ func (a *Activities) publish(ctx context.Context, o *addons.Addon, in wire.Addon
 	status.Fit()
 	contested.AddWarning(&status)
 	if in.Ended != nil {
-		a.attributeSync(ctx, o, old, &status)
+		a.recordCommit(ctx, o, old, &status, in)
 	}
-	recordCommit(o, old, &status, in)
+	showCommit(o, &status)
 	rollout.RecordProvenance(o, &status, a.Now())
 	a.recordForFollowers(ctx, o, &status, in.Render)
 

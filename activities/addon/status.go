@@ -66,7 +66,7 @@ func toPlan(w wire.AddonStatus) *addons.Plan {
 	}
 	return &addons.Plan{
 		Hash: w.PlanHash, Risk: w.Risk, Create: w.Counts.Create, Update: w.Counts.Update, Replace: w.Counts.Replace,
-		Prune: w.Counts.Prune, Unchanged: w.Counts.Unchanged, Unverified: w.Counts.Unverified,
+		Prune: w.Counts.Prune, Unchanged: w.Counts.Unchanged, Unverified: w.Counts.Unverified, Attribution: toAttribution(w.Attribution),
 	}
 }
 
@@ -87,6 +87,7 @@ func toProgress(w *wire.AddonSync) *addons.SyncProgress {
 		Changes: w.Changes, Writing: w.Writing, Failure: w.Failure,
 		Next: w.Next, NextGeneration: w.NextGeneration, NextHash: w.NextHash,
 		HealthTimeoutSeconds: w.HealthTimeout, Unchecked: w.Unchecked, StopCause: w.StopCause, Retained: w.Retained,
+		Attribution: toAttribution(w.Attribution),
 	}
 }
 
@@ -121,6 +122,7 @@ func fromStatus(s *addons.AddonStatus) wire.AddonStatus {
 	}
 	if p := s.Plan; p != nil {
 		w.PlanHash, w.Risk = p.Hash, p.Risk
+		w.Attribution = fromAttribution(p.Attribution)
 		w.Counts = wire.AddonCounts{
 			Create: p.Create, Update: p.Update, Replace: p.Replace,
 			Prune: p.Prune, Unchanged: p.Unchanged, Unverified: p.Unverified,
@@ -161,7 +163,16 @@ func fromProgress(s *addons.SyncProgress) *wire.AddonSync {
 		Changes: s.Changes, Writing: s.Writing, Failure: s.Failure,
 		Next: s.Next, NextGeneration: s.NextGeneration, NextHash: s.NextHash,
 		HealthTimeout: s.HealthTimeoutSeconds, Unchecked: s.Unchecked, StopCause: s.StopCause, Retained: s.Retained,
+		Attribution: fromAttribution(s.Attribution),
 	}
+}
+
+func toAttribution(w wire.AddonAttribution) addons.Attribution {
+	return addons.Attribution{Commit: w.Commit, Cause: addons.ChangeCause(w.Cause)}
+}
+
+func fromAttribution(a addons.Attribution) wire.AddonAttribution {
+	return wire.AddonAttribution{Commit: a.Commit, Cause: string(a.Cause)}
 }
 
 // matchesStored reports whether the stored status equals what publishing w would write. It compares only the
@@ -177,6 +188,14 @@ func matchesStored(stored *addons.AddonStatus, w wire.AddonStatus) bool {
 	if was.Health != nil && is.Health != nil {
 		is.Health.Pods = was.Health.Pods
 		is.Health.Advisory = was.Health.Advisory
+	}
+
+	if was.Plan != nil && is.Plan != nil {
+		is.Plan.Attribution = was.Plan.Attribution
+	}
+
+	if was.Sync != nil && is.Sync != nil {
+		is.Sync.Attribution = was.Sync.Attribution
 	}
 
 	return equality.Semantic.DeepEqual(was, is)

@@ -1469,6 +1469,12 @@ spec:
                         it.
                       maxLength: 64
                       type: string
+                    cause:
+                      description: cause is what that commit changed.
+                      enum:
+                      - Definition
+                      - Source
+                      type: string
                     commit:
                       description: commit is the git commit that caused the sync,
                         if any.
@@ -1756,6 +1762,23 @@ spec:
                 description: plan summarizes the changes that the next sync would
                   make.
                 properties:
+                  attribution:
+                    description: attribution names the commit that the plan applies.
+                    properties:
+                      cause:
+                        description: |-
+                          cause is what that commit changed. It is empty if the plan brings nothing new from git, as in a rollback or after a
+                          change of a ConfigMap. The commit is then that of the restored or the running release.
+                        enum:
+                        - Definition
+                        - Source
+                        type: string
+                      commit:
+                        description: commit last changed the definition or the files
+                          that the plan applies. It is empty if that is not known.
+                        maxLength: 64
+                        type: string
+                    type: object
                   contentHash:
                     description: contentHash identifies the content that the plan
                       applies, whatever the state of the cluster.
@@ -1995,8 +2018,8 @@ spec:
                       type: string
                     commit:
                       description: |-
-                        commit last changed the definition or the source that this revision runs. A rollback has the commit of the
-                        revision that it restores.
+                        commit last changed the definition or the source that this revision runs, as its plan recorded. A rollback has
+                        the commit of the revision that it restores.
                       maxLength: 64
                       type: string
                     description:
@@ -2277,8 +2300,8 @@ spec:
                 properties:
                   commit:
                     description: |-
-                      commit is that of the last release that succeeded: the last commit that changed what runs, including the
-                      definition. It is empty if that is not known.
+                      commit is the last commit that changed the objects in the cluster, including their definition. It is that of an
+                      unfinished or failed sync once the sync has applied its objects. It is empty if the commit is not known.
                     maxLength: 64
                     type: string
                   pending:
@@ -2322,6 +2345,23 @@ spec:
                     maximum: 2147483647
                     minimum: -2147483648
                     type: integer
+                  attribution:
+                    description: attribution names the commit of the sync's plan.
+                    properties:
+                      cause:
+                        description: |-
+                          cause is what that commit changed. It is empty if the plan brings nothing new from git, as in a rollback or after a
+                          change of a ConfigMap. The commit is then that of the restored or the running release.
+                        enum:
+                        - Definition
+                        - Source
+                        type: string
+                      commit:
+                        description: commit last changed the definition or the files
+                          that the plan applies. It is empty if that is not known.
+                        maxLength: 64
+                        type: string
+                    type: object
                   changes:
                     description: changes summarizes the whole plan, including the
                       part that is already applied.

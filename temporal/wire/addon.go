@@ -169,6 +169,8 @@ type AddonStatus struct {
 	// PlanHash and Counts describe the pending plan. The hash is empty if there are no changes.
 	PlanHash string      `json:"planHash,omitempty"`
 	Counts   AddonCounts `json:"counts"`
+	// Attribution is that of the pending plan.
+	Attribution AddonAttribution `json:"attribution,omitzero"`
 	// Risk explains why the plan needs approval even without manualSync.
 	Risk   string      `json:"risk,omitempty"`
 	Sets   AddonSets   `json:"sets"`
@@ -315,6 +317,8 @@ type AddonSync struct {
 	StopCause string `json:"stopCause,omitempty"`
 	// Retained names the objects that an uninstall did not delete.
 	Retained string `json:"retained,omitempty"`
+	// Attribution is that of the sync's plan.
+	Attribution AddonAttribution `json:"attribution,omitzero"`
 }
 
 // Causes for which a sync that has not failed was stopped in favor of a newer change.

@@ -67,6 +67,8 @@ type AddonPreview struct {
 	Retired bool `json:"retired,omitempty"`
 	// Commit is the commit of source.git that was read, if the add-on has such a source.
 	Commit string `json:"commit,omitempty"`
+	// Attribution names the commit that views show for the plan, and for its sync and release.
+	Attribution AddonAttribution `json:"attribution,omitzero"`
 	// Previous is the revision that the plan replaces, and Cause describes the commit that led to the plan.
 	// They are set only if known, and if the plan has work to do.
 	Previous string `json:"previous,omitempty"`
@@ -81,6 +83,12 @@ type AddonPreview struct {
 	Hooks     []AddonHook `json:"hooks,omitempty"`
 	// Health is the health of the objects that are already applied.
 	Health AddonHealth `json:"health,omitzero"`
+}
+
+// AddonAttribution has the fields of the API type Attribution. The workflow only passes it on.
+type AddonAttribution struct {
+	Commit string `json:"commit,omitempty"`
+	Cause  string `json:"cause,omitempty"`
 }
 
 // AddonHook is a hook that a sync runs.
@@ -130,6 +138,8 @@ type AddonSyncEnd struct {
 	Message string `json:"message,omitempty"`
 	// Operation is the ID of the sync's workflow, if another workflow publishes the entry.
 	Operation string `json:"operation,omitempty"`
+	// Attribution is that of the sync's plan. It is zero if there was no plan, or if release 0.11.0 or earlier made it.
+	Attribution AddonAttribution `json:"attribution,omitzero"`
 	// Passed is AddonHealth.Passed of the sync's upgrade.
 	Passed bool `json:"passed,omitempty"`
 	// Corrected is AddonHealed.Corrected, if the entry is that of a heal.

@@ -36,6 +36,7 @@ func TestReleases(t *testing.T) {
 		"failed-hook":    remediatesFailedHook,
 		"git":            survivesRevertsInGit,
 		"health":         followsHealth,
+		"markers":        namesRunningCommit,
 		"on-call":        answersOnCall,
 		"protection":     protectsFromTheOldToolOnly,
 		"range":          gatesRangeDowngrade,

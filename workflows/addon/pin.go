@@ -93,6 +93,7 @@ func (s *State) pinOf(c wire.AddonClaim, p *wire.AddonPreview) *wire.AddonSync {
 	pin.Render = p.Render
 	pin.Revision = p.Revision
 	pin.Commit = p.Commit
+	pin.Attribution = p.Attribution
 	pin.Changes = s.changesOf(p)
 	pin.Failure = ""
 	pin.StopCause = ""

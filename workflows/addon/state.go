@@ -123,11 +123,13 @@ func (s *State) merge(c wire.AddonClaim) {
 }
 
 // equal compares statuses by value. It ignores WaitingFor, which released histories lack, and which changes only
-// together with the message.
+// together with the message. It also ignores attributions, which change only with the plan or the inputs, and which an
+// old CRD drops.
 func equal(a, b wire.AddonStatus) bool {
 	as, bs := a.Sync, b.Sync
 	a.Sync, b.Sync = nil, nil
 	a.WaitingFor = b.WaitingFor
+	a.Attribution = b.Attribution
 	same := a.LastSynced.Equal(b.LastSynced) && a.NextTry.Equal(b.NextTry)
 	a.LastSynced, b.LastSynced = time.Time{}, time.Time{}
 	a.NextTry, b.NextTry = time.Time{}, time.Time{}
@@ -147,5 +149,9 @@ func sameSync(a, b *wire.AddonSync) bool {
 	if a == nil || b == nil {
 		return a == b
 	}
-	return *a == *b
+
+	other := *b
+	other.Attribution = a.Attribution
+
+	return *a == other
 }

@@ -57,6 +57,7 @@ func withPlan(status wire.AddonStatus, p *wire.AddonPreview) wire.AddonStatus {
 	status.Digest = p.Digest
 	status.PlanHash = p.PlanHash
 	status.Counts = p.Counts
+	status.Attribution = p.Attribution
 	status.Sets.Plan = p.Plan
 	status.Risk = clip(risks(p))
 
@@ -68,6 +69,7 @@ func withoutSync(status wire.AddonStatus) wire.AddonStatus {
 	status.Sync = nil
 	status.PlanHash = ""
 	status.Counts = wire.AddonCounts{}
+	status.Attribution = wire.AddonAttribution{}
 	status.Sets.Plan = ""
 	status.Risk = ""
 
@@ -149,6 +151,7 @@ func (s *State) synced(c wire.AddonClaim, p *wire.AddonPreview, health wire.Addo
 func historyEntry(sync *wire.AddonSync, outcome, message string, now time.Time) *wire.AddonSyncEnd {
 	return &wire.AddonSyncEnd{
 		Revision: sync.Revision, PlanHash: sync.PlanHash, Approver: sync.Approver, At: wholeSeconds(now), Outcome: outcome, Message: clip(message),
+		Attribution: sync.Attribution,
 	}
 }
 

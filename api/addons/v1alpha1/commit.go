@@ -9,6 +9,30 @@ import (
 
 var commitID = regexp.MustCompile(`^[0-9a-f]{40}$`)
 
+// Attribution names the commit of a plan. It is chosen when the plan is made, and is not part of the plan's hash.
+type Attribution struct {
+	// commit last changed the definition or the files that the plan applies. It is empty if that is not known.
+	// +kubebuilder:validation:MaxLength=64
+	// +optional
+	Commit string `json:"commit,omitempty"`
+	// cause is what that commit changed. It is empty if the plan brings nothing new from git, as in a rollback or after a
+	// change of a ConfigMap. The commit is then that of the restored or the running release.
+	// +optional
+	Cause ChangeCause `json:"cause,omitempty"`
+}
+
+// ChangeCause says which repository has the commit that caused a sync.
+//
+// +kubebuilder:validation:Enum=Definition;Source
+type ChangeCause string
+
+const (
+	// CauseDefinition is a commit that the add-on's GitSync has read. It changed the definition, or files in that repository.
+	CauseDefinition ChangeCause = "Definition"
+	// CauseSource is a commit in the repository of source.git.
+	CauseSource ChangeCause = "Source"
+)
+
 // VersionOf returns what a list shows for a source revision that a commit has deployed: the commit if the source is in
 // git, and otherwise both, such as longhorn-1.10.2@6e83cc6. Without a commit, it returns the revision.
 func VersionOf(revision, commit string) string {
@@ -23,7 +47,10 @@ func VersionOf(revision, commit string) string {
 }
 
 // CommitAfter returns the commit of r, which follows the earlier releases. cause is the commit of r's entry in
-// status.history, or "". The result is "" if the commit is not known.
+// status.history, or "". Without a cause, r has the commit of the release that it restores, or else of the running one
+// unless its source is at another commit. The result is "" if the commit is not known.
+//
+// New releases record their plan's Attribution instead.
 func (r *ReleaseRecord) CommitAfter(earlier []ReleaseRecord, cause string) string {
 	restored := r.restores()
 	if restored == 0 && cause != "" {
@@ -31,9 +58,13 @@ func (r *ReleaseRecord) CommitAfter(earlier []ReleaseRecord, cause string) strin
 	}
 
 	for _, e := range slices.Backward(earlier) {
-		// A sync without a cause applies a commit that has been synced before, even if a rollback came in between.
-		synced := e.restores() == 0 && (e.Outcome == OutcomeSucceeded || e.Tests == TestsFailed)
-		if restored == 0 && synced || restored == int(e.Number) {
+		running := restored == 0 && (e.Outcome == OutcomeSucceeded || e.Tests == TestsFailed)
+		otherFiles := e.Revision != r.Revision && (commitID.MatchString(e.Revision) || commitID.MatchString(r.Revision))
+
+		switch {
+		case running && otherFiles:
+			return ""
+		case running, restored == int(e.Number):
 			return e.Commit
 		}
 	}
@@ -49,10 +80,16 @@ func (r *ReleaseRecord) restores() int {
 }
 
 // withCommits completes the releases that were recorded without a commit, as by 0.10.0, if status.history still has the
-// sync that created them.
+// sync that created them. It removes a commit that is known to be wrong.
 func (s *AddonStatus) withCommits(releases []ReleaseRecord) []ReleaseRecord {
 	for i := range releases {
 		r := &releases[i]
+		if r.precedesItsCommit(releases[:i]) {
+			r.Commit = ""
+
+			continue
+		}
+
 		if r.Commit != "" {
 			continue
 		}
@@ -77,20 +114,38 @@ func (r *ReleaseRecord) hasSourcesOf(other *ReleaseRecord) bool {
 	return r.Provenance.FirstCommit != "" && r.Provenance.FirstCommit == other.Provenance.FirstCommit && r.Revision == other.Revision
 }
 
-// runningCommit returns the commit of the last release that succeeded, or "".
-func (s *AddonStatus) runningCommit(running string) string {
-	for _, r := range slices.Backward(s.ReleaseHistory()) {
-		if r.Outcome != OutcomeSucceeded {
-			continue
-		}
+// precedesItsCommit reports whether r has returned to a commit of the source that ran before the one that r names.
+// Release 0.11.0 recorded such a return with the commit that it had left.
+func (r *ReleaseRecord) precedesItsCommit(earlier []ReleaseRecord) bool {
+	own := slices.IndexFunc(earlier, func(e ReleaseRecord) bool { return e.Revision == r.Revision })
+	named := slices.IndexFunc(earlier, func(e ReleaseRecord) bool { return e.Revision == r.Commit })
 
-		// An unfinished or failed sync may have applied another version of the chart, which r's commit did not name.
-		otherChart := s.Phase != PhaseSynced && r.Revision != running && !commitID.MatchString(running)
-		if otherChart {
-			return ""
-		}
+	return r.Commit != "" && own >= 0 && own < named && earlier[own].Commit != r.Commit
+}
 
-		return r.Commit
+// runningCommit returns the commit whose objects are in the cluster, or "".
+func (s *AddonStatus) runningCommit() string {
+	applied := s.Sync != nil && s.Sync.Applied
+	if applied && s.Sync.Attribution.Commit != "" {
+		return s.Sync.Attribution.Commit
+	}
+
+	releases := s.ReleaseHistory()
+
+	// Match by render, as runningRevision does. A first install records its render before it applies anything.
+	if s.Phase != PhaseSynced && s.Sets != nil && (s.Adopted || applied) {
+		for _, r := range slices.Backward(releases) {
+			if r.Render == s.Sets.Render {
+				return r.Commit
+			}
+		}
+	}
+
+	// The stored render can change without a release. But an applied sync that has no record yet has replaced the release.
+	for _, r := range slices.Backward(releases) {
+		if r.Outcome == OutcomeSucceeded && !applied {
+			return r.Commit
+		}
 	}
 
 	return ""

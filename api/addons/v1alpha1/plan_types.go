@@ -28,6 +28,9 @@ type Plan struct {
 	// +kubebuilder:validation:MaxLength=128
 	// +optional
 	ContentHash string `json:"contentHash,omitempty"`
+	// attribution names the commit that the plan applies.
+	// +optional
+	Attribution Attribution `json:"attribution,omitzero"`
 	// create is the number of objects to create.
 	// +optional
 	Create int32 `json:"create"`
@@ -200,6 +203,9 @@ type HistoryEntry struct {
 	// +kubebuilder:validation:MaxLength=64
 	// +optional
 	Commit string `json:"commit,omitempty"`
+	// cause is what that commit changed.
+	// +optional
+	Cause ChangeCause `json:"cause,omitempty"`
 	// author is the author of the commit, as git records it.
 	// +kubebuilder:validation:MaxLength=64
 	// +optional

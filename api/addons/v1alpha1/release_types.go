@@ -32,8 +32,8 @@ type ReleaseRecord struct {
 	// +kubebuilder:validation:MaxLength=512
 	// +optional
 	Revision string `json:"revision,omitempty"`
-	// commit last changed the definition or the source that this revision runs. A rollback has the commit of the
-	// revision that it restores.
+	// commit last changed the definition or the source that this revision runs, as its plan recorded. A rollback has
+	// the commit of the revision that it restores.
 	// +kubebuilder:validation:MaxLength=64
 	// +optional
 	Commit string `json:"commit,omitempty"`

@@ -265,6 +265,9 @@ type SyncProgress struct {
 	// +kubebuilder:validation:MaxLength=64
 	// +optional
 	Commit string `json:"commit,omitempty"`
+	// attribution names the commit of the sync's plan.
+	// +optional
+	Attribution Attribution `json:"attribution,omitzero"`
 	// definedBy has the ID, author and subject of the commit that had last changed the Addon when the sync began.
 	// +kubebuilder:validation:MaxLength=512
 	// +optional

@@ -23,8 +23,8 @@ type Summary struct {
 	// +kubebuilder:validation:MaxLength=512
 	// +optional
 	Running string `json:"running"`
-	// commit is that of the last release that succeeded: the last commit that changed what runs, including the
-	// definition. It is empty if that is not known.
+	// commit is the last commit that changed the objects in the cluster, including their definition. It is that of an
+	// unfinished or failed sync once the sync has applied its objects. It is empty if the commit is not known.
 	// +kubebuilder:validation:MaxLength=64
 	// +optional
 	Commit string `json:"commit,omitempty"`
@@ -51,7 +51,7 @@ type Summary struct {
 func (s *AddonStatus) Summarize() Summary {
 	out := Summary{Running: s.runningRevision()}
 
-	out.Commit = s.runningCommit(out.Running)
+	out.Commit = s.runningCommit()
 	if out.Commit != "" {
 		out.Version = truncate(VersionOf(out.Running, out.Commit), reasonBytes)
 	}

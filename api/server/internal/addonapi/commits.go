@@ -67,19 +67,21 @@ func (d *addonDetails) addCommits(a *addons.Addon, repos credit.Repos) {
 }
 
 // versionOfSync returns what to show for a sync. One that no commit has caused, such as a rollback or a heal, shows the
-// commit of the release that it left running.
+// commit of its own release, or else of the release that it left running.
 func versionOfSync(e addons.HistoryEntry, releases []releaseView) string {
-	commit := e.Commit
+	var own, running string
 
-	if commit == "" && e.Outcome == addons.OutcomeSucceeded {
-		for _, r := range releases {
-			if r.Outcome == addons.OutcomeSucceeded && r.At != nil && !r.At.After(e.At.Time) {
-				commit = r.Commit
-			}
+	for _, r := range releases {
+		if r.Outcome == e.Outcome && r.Revision == e.Revision && r.At.Equal(&e.At) {
+			own = r.Commit
+		}
+
+		if e.Outcome == addons.OutcomeSucceeded && r.Outcome == e.Outcome && r.At != nil && !r.At.After(e.At.Time) {
+			running = r.Commit
 		}
 	}
 
-	return addons.VersionOf(e.Revision, commit)
+	return addons.VersionOf(e.Revision, cmp.Or(e.Commit, own, running))
 }
 
 // addWorkflows links the operation and the history that addCommits has added.

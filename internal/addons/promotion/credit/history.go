@@ -13,11 +13,10 @@ import (
 
 var commitID = regexp.MustCompile(`^[0-9a-f]{40}$`)
 
-// Causing returns the commit that causes a sync of a revision, after the syncs in history. The first candidate is the
-// revision, if it is a commit ID. The second is the commit that last changed the Addon's definition in git. A candidate
-// is skipped if a successful sync has already applied it. The result is "" if no candidate remains, as when a version
-// range resolves to a new chart.
-func Causing(a *addons.Addon, history []addons.HistoryEntry, revision string) string {
+// presumedCause returns the commit that causes a sync of a revision, for a status that records none: its change could
+// not be planned, or release 0.11.0 or earlier planned it. The candidates are the revision, if it is a commit ID, and then
+// the commit that last changed the definition. One that a successful sync has already applied is skipped.
+func presumedCause(a *addons.Addon, history []addons.HistoryEntry, revision string) string {
 	moved := movesSource(history, revision)
 	if moved && !readByGitSync(a, revision) {
 		return revision
@@ -32,11 +31,28 @@ func Causing(a *addons.Addon, history []addons.HistoryEntry, revision string) st
 // Origin returns what to show for the revision of a change that has no release yet. If that revision is only the last
 // commit of a push, Origin returns the commit that changed a.
 func Origin(a *addons.Addon, revision string) string {
-	if commitID.MatchString(revision) && readByGitSync(a, revision) {
+	planned := attributionOfPlan(&a.Status)
+
+	switch {
+	case !commitID.MatchString(revision):
+	case revision == a.Status.Revision && planned.Commit != "":
+		return planned.Commit
+	case readByGitSync(a, revision):
 		return Of(a).ID
 	}
 
 	return revision
+}
+
+// attributionOfPlan returns that of the plan that waits, runs or has failed. It is zero if a later change could not be
+// planned, because status.plan is then outdated.
+func attributionOfPlan(s *addons.AddonStatus) addons.Attribution {
+	last := len(s.History) - 1
+	if s.Plan == nil || (s.Phase == addons.PhaseError && last >= 0 && Unplanned(s.History[last])) {
+		return addons.Attribution{}
+	}
+
+	return s.Plan.Attribution
 }
 
 // InMessage replaces the source's revision in a message about a's status, if it is a commit, with the commit that the
@@ -81,6 +97,10 @@ type Repos struct {
 // source.
 func InGitSync(a *addons.Addon, i int) bool {
 	e := a.Status.History[i]
+	if e.Cause != "" {
+		return e.Cause == addons.CauseDefinition || e.Commit == Of(a).ID
+	}
+
 	return a.Spec.Source.Git == nil || a.SourcePinned() || e.Commit == Of(a).ID || !movesSource(a.Status.History[:i], e.Revision)
 }
 
@@ -117,7 +137,7 @@ func (r Repos) URL(a *addons.Addon, commit string) string {
 		return r.page(a, commit, InGitSync(a, i))
 	case a.Spec.Source.Git == nil, a.SourcePinned(), commit == Of(a).ID:
 		return r.page(a, commit, true)
-	case commit == a.Status.Revision:
+	case commit == a.Status.Revision, commit == attributionOfPlan(&a.Status).Commit:
 		return r.page(a, commit, false)
 	}
 	return ""
@@ -126,18 +146,25 @@ func (r Repos) URL(a *addons.Addon, commit string) string {
 // Pending returns the commit whose change is not applied yet, or nil.
 func (r Repos) Pending(a *addons.Addon) *api.CommitRef {
 	history := a.Status.History
-	id := Causing(a, history, a.Status.Revision)
+	planned := attributionOfPlan(&a.Status)
+
+	id := planned.Commit
+	if id == "" {
+		id = presumedCause(a, history, a.Status.Revision)
+	} else if planned.Cause == "" {
+		return nil
+	}
+
 	switch last := len(history) - 1; {
 	case id == "":
 		return nil
 	case id == Of(a).ID:
 		return r.Defining(a)
-	case last >= 0 && history[last].Revision == id: // the failed sync has found the author
+	case last >= 0 && history[last].Commit == id: // the failed sync has found the author
 		return r.ofSync(a, last)
-	case a.Spec.Source.Git != nil:
-		return r.describe(a, Commit{ID: id}, false)
 	}
-	return nil
+
+	return r.describe(a, Commit{ID: id}, planned.Cause == addons.CauseDefinition)
 }
 
 // Undone returns the commit whose change the latest rollback undid, or nil.
@@ -177,12 +204,10 @@ func (r Repos) describe(a *addons.Addon, c Commit, inGitSync bool) *api.CommitRe
 }
 
 func (r Repos) page(a *addons.Addon, commit string, inGitSync bool) string {
-	sharesRepo := a.Spec.Source.Git != nil && a.SourcePinned()
-
 	var repo string
 	if g := r.Syncs[a.Labels[addons.LabelGitSync]]; g != nil && inGitSync {
 		repo = g.Spec.Repo
-	} else if !inGitSync || sharesRepo {
+	} else if a.Spec.Source.Git != nil && (!inGitSync || a.SourcePinned()) {
 		repo = a.Spec.Source.Git.Repo
 	}
 	return giturl.CommitPage(giturl.Expand(repo, r.Base), commit)

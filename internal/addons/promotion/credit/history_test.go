@@ -14,7 +14,7 @@ func TestAPinnedRevisionThatWasNeverAppliedIsNotTheCause(t *testing.T) {
 	a := &addons.Addon{ObjectMeta: metav1.ObjectMeta{Annotations: map[string]string{
 		addons.AnnotationSource: "web.yaml@" + edit, addons.AnnotationPin: "digest@" + pinned,
 	}}}
-	if got := Causing(a, nil, pinned); got != edit {
+	if got := presumedCause(a, nil, pinned); got != edit {
 		t.Errorf("commit = %s, want the definition's %s", got, edit)
 	}
 }

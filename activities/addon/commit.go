@@ -1,0 +1,133 @@
+package addon
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"regexp"
+	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"example.com/fairlead/activities/addon/internal/optional"
+	"example.com/fairlead/activities/addon/look"
+	"example.com/fairlead/activities/addon/source"
+	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/addons/promotion/credit"
+	"example.com/fairlead/internal/pkg/extension"
+)
+
+// This file gathers the facts from which credit.Choose picks a plan's commit.
+
+// historyTimeout bounds a lookup in the history of a source. It can be short, because the render has just fetched the
+// commit into the git cache.
+const historyTimeout = 2 * time.Second
+
+var commitID = regexp.MustCompile(`^[0-9a-f]{40}$`)
+
+// change is what a plan applies.
+type change struct {
+	// commit is the commit of source.git that was read. Any other text, such as a chart's version, means none.
+	commit string
+	// rollbackTo is the number of the release that the plan restores, or 0.
+	rollbackTo int32
+	// maintains is true if the plan applies the running release's content, as to correct drift.
+	maintains bool
+}
+
+// attributePlan chooses the commit of the plan that was made for o.
+func (a *Activities) attributePlan(ctx context.Context, o *addons.Addon, observed *look.Look) addons.Attribution {
+	planned := change{commit: observed.Commit, rollbackTo: observed.Rollback.Revision}
+	planned.maintains = observed.Render.Content == o.Status.AppliedHash && observed.Lifecycle != look.Upgrade
+
+	// A resumed sync retains its commit, whichever commits have arrived since.
+	if sync := o.Status.Sync; sync != nil && sync.Hash == observed.Render.Content && sync.RollbackTo == planned.rollbackTo {
+		if sync.Attribution.Commit != "" {
+			return sync.Attribution
+		}
+
+		o = asPinned(o, sync)
+	}
+
+	return a.attribute(ctx, o, planned)
+}
+
+// asPinned returns o with the commit that had last changed it when the sync began.
+func asPinned(o *addons.Addon, sync *addons.SyncProgress) *addons.Addon {
+	if sync.DefinedBy != "" {
+		o = o.DeepCopy()
+		metav1.SetMetaDataAnnotation(&o.ObjectMeta, credit.Annotation, sync.DefinedBy)
+	}
+
+	return o
+}
+
+func (a *Activities) attribute(ctx context.Context, o *addons.Addon, c change) addons.Attribution {
+	if !commitID.MatchString(c.commit) {
+		c.commit = ""
+	}
+
+	facts := credit.FactsOf(o, c.commit)
+
+	switch {
+	case c.rollbackTo > 0:
+		restored, _ := o.Status.FindRelease(c.rollbackTo)
+
+		return addons.Attribution{Commit: restored.Commit}
+	case c.maintains:
+		return addons.Attribution{Commit: facts.Running.Commit}
+	case facts.SourceMoved() && !facts.SourceInGitSync:
+		facts.FilesChangedBy = a.lastFileChange(ctx, o, facts.Running.Source, c.commit)
+	}
+
+	return credit.Choose(facts)
+}
+
+// lastFileChange returns the last commit up to tip that changed the add-on's files, so that the result does not depend
+// on when the source was polled. It returns "" if they are the same at the commit `running`, which may be empty.
+//
+// The result is tip if it does not descend from `running`, as for a first install, a return to an earlier commit or
+// another repository. So it is if the history cannot be read.
+func (a *Activities) lastFileChange(ctx context.Context, o *addons.Addon, running, tip string) string {
+	sources := a.commitDescriber()
+	if sources == nil || !commitID.MatchString(running) {
+		return tip
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, historyTimeout)
+	defer cancel()
+
+	repo, err := sources.Repository(ctx, o)
+	if err != nil {
+		return tip
+	}
+
+	fingerprint := func(files fs.FS) string { return credit.Fingerprint(source.Content(ctx, &o.Spec, files)) }
+	before, beforeErr := repo.Files(ctx, running)
+	now, err := repo.Files(ctx, tip)
+
+	if errors.Join(beforeErr, err) == nil && fingerprint(before) == fingerprint(now) {
+		return ""
+	}
+
+	// The usual push has one commit, and needs no search.
+	if single, _ := repo.IsParent(ctx, running, tip); single {
+		return tip
+	}
+
+	if descends, _ := repo.IsAncestor(ctx, running, tip); !descends {
+		return tip
+	}
+
+	id, _, err := repo.Arrival(ctx, tip, fingerprint)
+	if err != nil {
+		return tip
+	}
+
+	return id
+}
+
+// commitDescriber returns nil if the sources cannot read a repository's history.
+func (a *Activities) commitDescriber() optional.CommitDescriber {
+	return extension.Of[optional.CommitDescriber](a.Look.Sources, "syncs are recorded without their commit's author")
+}
