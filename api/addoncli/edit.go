@@ -17,17 +17,24 @@ import (
 
 // gitCommands are the commands that read and commit definitions.
 func (c commands) gitCommands() []*cobra.Command {
-	return []*cobra.Command{
-		c.catalog(), c.install(), c.edit(), c.revisions(), c.rollback(), c.suspend(), c.resume(),
-		c.patch("allow-adopt-changes", "Let a blocked adoption change existing objects, with a commit", client.AddonPatch{AllowAdoptChanges: new(true)}),
-	}
+	return []*cobra.Command{c.catalog(), c.install(), c.edit(), c.revisions(), c.rollback(), c.suspend(), c.resume(), c.allowAdoptChanges()}
 }
 
-func (c commands) patch(verb, short string, patch client.AddonPatch) *cobra.Command {
-	cmd := &cobra.Command{Use: verb + " NAME", Short: short, Args: requireName(verb + " NAME")}
+func (c commands) allowAdoptChanges() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "allow-adopt-changes NAME",
+		Short: "Let a blocked adoption change existing objects, with a commit",
+		Long:  "Commits allowAdoptChanges: true. In a definition with the field clusters, that is an override for this cluster only.",
+		Args:  requireName("allow-adopt-changes NAME"),
+	}
+
 	return c.withAPI(cmd, func(ctx context.Context, api *client.Client, cmd *cobra.Command, args []string) error {
-		done, err := api.PatchAddon(ctx, args[0], patch)
-		return printCommit(cmd, done, err)
+		// The clusters of a selector are not announced, because the override reaches none of the others.
+		out := c.commitPrinter(cmd)
+		d, _ := out.read(ctx, api, args[0])
+		out.announce(d.PossibleReach, "the change")
+
+		return out.result(api.PatchAddon(ctx, args[0], client.AddonPatch{AllowAdoptChanges: new(true)}))
 	})
 }
 
@@ -74,17 +81,27 @@ proposed an edit that is not merged yet, the command starts from that text, and 
 			cmd.PrintErrf("note: this edit starts from an open proposal, and not from the branch: %s\n", sanitize(p.Summary()))
 		}
 
+		out := c.commitPrinter(cmd)
 		commit := func(file string) error {
 			text, err := readInput(cmd, file)
 			if err != nil {
 				return err
 			}
-			done, err := api.PutAddon(ctx, args[0], client.AddonPut{YAML: text, Version: current.Version})
-			return printCommit(cmd, done, err)
+
+			// The new text may select other clusters than the current one.
+			put := client.AddonPut{YAML: text, Version: current.Version}
+			if _, err := out.announcePut(ctx, api, args[0], put); err != nil {
+				return err
+			}
+
+			return out.result(api.PutAddon(ctx, args[0], put))
 		}
 		if file != "" {
 			return commit(file)
 		}
+
+		_ = out.announceFile(ctx, api, args[0]) // the commit reports an error
+
 		return inEditor(cmd, current.YAML, commit)
 	})
 }

@@ -10,7 +10,6 @@ import (
 	"k8s.io/apimachinery/pkg/util/wait"
 
 	"example.com/fairlead/api/client"
-	"example.com/fairlead/internal/pkg/commands/prompt"
 )
 
 // ejectTimeout is how long to wait for an eject. It allows for a git sync and the download of the chart.
@@ -45,14 +44,14 @@ in a Secret in the release namespace. For an add-on defined in git, the removal 
 			eject = api.EjectAddonEverywhere
 		}
 
-		if reach != "" {
-			cmd.PrintErrln(reach + "; only this cluster gets Helm's record")
+		if reach != nil {
+			cmd.PrintErrln(sanitize(reach.Summary()) + "; only this cluster gets Helm's record")
 		}
 
 		cmd.PrintErrf("Helm's record will hold all values, including valuesFrom, in namespace %s, and helm uninstall can delete volumes%s\n",
 			sanitize(a.Namespace), dependentsWarning(a))
 		if !yes && c.terminal(cmd.InOrStdin()) {
-			if err := prompt.Continue(cmd); err != nil {
+			if err := confirmRemoval(cmd, reach); err != nil {
 				return err
 			}
 		}

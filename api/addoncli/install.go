@@ -14,7 +14,10 @@ import (
 
 	"example.com/fairlead/api/cli"
 	"example.com/fairlead/api/client"
+	"example.com/fairlead/internal/pkg/commands/prompt"
 )
+
+const flagThisCluster = "this-cluster"
 
 func (c commands) catalog() *cobra.Command {
 	o := cli.Text
@@ -41,21 +44,29 @@ func (c commands) catalog() *cobra.Command {
 
 // installOptions holds the flags of `install`.
 type installOptions struct {
+	commands
+
 	put          client.AddonPut
 	form         client.CatalogInstall
 	file, values string
 	set          []string
 	manualSync   bool
+
+	allClusters, yes bool
 }
 
 func (c commands) install() *cobra.Command {
-	var in installOptions
+	in := installOptions{commands: c}
 	cmd := &cobra.Command{
 		Use:   "install NAME",
 		Short: "Commit a new add-on, from the catalog or a definition file",
+		Long: `If the GitSync has the field cluster, a definition without the field clusters may reach every cluster
+of the clusters file. On a terminal, the command names them, and asks whether to install in this cluster
+only or in all. --this-cluster and --all-clusters answer that question. A script installs in all by default.`,
 		Example: `  fairlead addon install longhorn --set persistence.defaultClassReplicaCount=2
   fairlead addon install status --catalog uptime-kuma --values values.yaml --dry-run
   fairlead addon install umami --catalog custom-git --path umami
+  fairlead addon install longhorn --this-cluster
   fairlead addon install umami -f umami.yaml`,
 		Args: cli.Needs(1, "name the add-on: fairlead addon install NAME; see fairlead addon catalog"),
 	}
@@ -74,6 +85,11 @@ func (c commands) install() *cobra.Command {
 	f.BoolVar(&in.manualSync, "manual-sync", false, "require approval of every change (default: the entry's setting)")
 	f.BoolVar(&in.form.Adopt, "adopt", false, "take over objects that already exist")
 	f.BoolVar(&in.form.Prune, "prune", false, "delete objects that are no longer rendered")
+	f.BoolVar(&in.put.ThisCluster, flagThisCluster, false, "install it in this cluster only, by adding the field clusters to the definition")
+	f.BoolVar(&in.allClusters, flagAllClusters, false, "do not limit the definition to this cluster")
+	f.BoolVarP(&in.yes, flagYes, "y", false, "skip the question on a terminal; like --"+flagAllClusters+", unless --"+flagThisCluster+" is set")
+	cmd.MarkFlagsMutuallyExclusive(flagThisCluster, flagAllClusters)
+
 	for _, name := range []string{"catalog", "namespace", "set", "values", "repo", "chart", "version", "path", "manual-sync", "adopt", "prune"} {
 		cmd.MarkFlagsMutuallyExclusive("filename", name)
 	}
@@ -89,12 +105,45 @@ func (in *installOptions) run(ctx context.Context, api *client.Client, cmd *cobr
 	if err != nil {
 		return err
 	}
+
+	out := in.commitPrinter(cmd)
+	if !in.put.DryRun {
+		if err := in.chooseClusters(ctx, api, out, args[0]); err != nil {
+			return err
+		}
+	}
+
 	done, err := api.PutAddon(ctx, args[0], in.put)
 	if err == nil && in.put.DryRun {
+		out.announce(done.KnownReach(), "the change")
 		_, err = io.WriteString(cmd.OutOrStdout(), done.YAML)
+
 		return err
 	}
-	return printCommit(cmd, done, err)
+
+	return out.result(done, err)
+}
+
+// chooseClusters names the clusters of the install on a terminal. If neither a flag nor the definition has chosen them, it
+// asks, and updates in.put.
+func (in *installOptions) chooseClusters(ctx context.Context, api *client.Client, out *commitPrinter, name string) error {
+	trial, err := out.announcePut(ctx, api, name, in.put)
+	others := trial.PossibleReach.Others()
+
+	if chosen := in.yes || in.allClusters; err != nil || chosen || !out.attended || len(others) == 0 {
+		return err
+	}
+
+	question := fmt.Sprintf("Install it in this cluster only (%s), or in all (also %s)? [this/all]", trial.PossibleReach.Here, strings.Join(others, ", "))
+
+	answer, err := prompt.Answer(out.cmd, sanitize(question))
+	if err == nil && answer != "this" && answer != "all" {
+		return fmt.Errorf("canceled; answer this or all, or pass --%s or --%s", flagThisCluster, flagAllClusters)
+	}
+
+	in.put.ThisCluster = answer == "this"
+
+	return err
 }
 
 func (in *installOptions) fillForm(cmd *cobra.Command, name string) (err error) {
@@ -133,21 +182,4 @@ func readInput(cmd *cobra.Command, file string) (string, error) {
 		return "", fmt.Errorf("read %s: %w; save the file as UTF-8", file, err)
 	}
 	return string(data), nil
-}
-
-// printCommit prints the result of a change, or returns its error.
-func printCommit(cmd *cobra.Command, done client.Commit, err error) error {
-	switch {
-	case err != nil:
-	case done.Commit == "":
-		_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s is unchanged\n", sanitize(done.File))
-	default:
-		_, err = fmt.Fprintf(cmd.OutOrStdout(), "committed %s as %.7s\n", sanitize(done.File), done.Commit)
-	}
-
-	if err == nil && done.Reach != nil && (done.Commit != "" || done.Reach.Overridden) {
-		_, err = fmt.Fprintln(cmd.OutOrStdout(), sanitize(done.Reach.Summary()))
-	}
-
-	return err
 }

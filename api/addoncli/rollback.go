@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -96,8 +97,7 @@ func checkRollback(cmd *cobra.Command, args []string) error {
 func (r *rollbackOptions) run(ctx context.Context, api *client.Client, cmd *cobra.Command, args []string) error {
 	name := args[0]
 	if len(args) == 2 {
-		done, err := api.RollbackAddon(ctx, name, args[1])
-		return printCommit(cmd, done, err)
+		return r.restoreDefinition(ctx, api, cmd, name, args[1])
 	}
 	current, err := api.PlanRollback(ctx, name, r.revision)
 	if refusal := new(client.Error); errors.As(err, &refusal) && refusal.Status < http.StatusInternalServerError {
@@ -120,6 +120,21 @@ func (r *rollbackOptions) run(ctx context.Context, api *client.Client, cmd *cobr
 	}
 	_, err = fmt.Fprintf(cmd.OutOrStdout(), "add-on %s is rolled back to revision %d, and stays there until its definition changes or someone syncs\n", name, r.revision)
 	return err
+}
+
+// restoreDefinition commits the definition as it was at an earlier commit.
+func (r *rollbackOptions) restoreDefinition(ctx context.Context, api *client.Client, cmd *cobra.Command, name, commit string) error {
+	out := r.commitPrinter(cmd)
+
+	// A deleted definition has no clusters to read, so announce the install of its earlier text. The rollback reports any error.
+	if refusal, ok := errors.AsType[*client.Error](out.announceFile(ctx, api, name)); ok && refusal.Code == "unknown_definition" {
+		revisions, _ := api.Revisions(ctx, name)
+		if i := slices.IndexFunc(revisions, func(rev client.Revision) bool { return strings.HasPrefix(rev.Commit, commit) }); i >= 0 {
+			_, _ = out.announcePut(ctx, api, name, client.AddonPut{YAML: revisions[i].YAML})
+		}
+	}
+
+	return out.result(api.RollbackAddon(ctx, name, commit))
 }
 
 // rollBack has the plan reviewed and, unless this is a dry run, approves it and waits for the result.

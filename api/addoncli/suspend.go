@@ -14,8 +14,6 @@ import (
 // ErrPausedLocally means that `suspend` could not commit, and paused the add-on with an annotation instead.
 var ErrPausedLocally = errors.New("paused in this cluster only")
 
-const reachesEveryCluster = "the commit reaches every cluster that reads this add-on's file"
-
 func (c commands) suspend() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "suspend NAME",
@@ -36,9 +34,15 @@ func (c commands) suspend() *cobra.Command {
 			return err
 		}
 
-		cmd.PrintErrln(reachesEveryCluster + "; --local pauses it in this cluster only")
+		out := c.commitPrinter(cmd)
+		out.hint = "; --local pauses it in this cluster only"
+		_ = out.announceFile(ctx, api, args[0]) // the commit reports an error
 
-		if !*yes && c.terminal(cmd.InOrStdin()) {
+		if out.atTerminal && out.announced == "" {
+			cmd.PrintErrln(reachesEveryCluster + out.hint)
+		}
+
+		if !*yes && out.atTerminal {
 			if err := prompt.Continue(cmd); err != nil {
 				return err
 			}
@@ -51,7 +55,11 @@ func (c commands) suspend() *cobra.Command {
 			}
 		}
 
-		return printCommit(cmd, done, err)
+		if !out.atTerminal && done.KnownReach() == nil {
+			cmd.PrintErrln(reachesEveryCluster + out.hint)
+		}
+
+		return out.result(done, err)
 	})
 }
 
@@ -79,8 +87,10 @@ func (c commands) resume() *cobra.Command {
 			}
 		}
 
-		done, err := api.PatchAddon(ctx, args[0], client.AddonPatch{Suspend: new(false)})
-		if err := printCommit(cmd, done, err); err != nil {
+		out := c.commitPrinter(cmd)
+		_ = out.announceFile(ctx, api, args[0]) // the commit reports an error
+
+		if err := out.result(api.PatchAddon(ctx, args[0], client.AddonPatch{Suspend: new(false)})); err != nil {
 			return err
 		}
 

@@ -72,11 +72,11 @@ func (u *uninstallOptions) run(ctx context.Context, api *client.Client, cmd *cob
 	}
 
 	if a.GitSync != "" {
-		cmd.PrintErrln(cmp.Or(reach, reachesEveryCluster))
+		cmd.PrintErrln(cmp.Or(sanitize(reach.Summary()), reachesEveryCluster))
 	}
 
 	if !u.yes {
-		if err := prompt.Continue(cmd); err != nil {
+		if err := confirmRemoval(cmd, reach); err != nil {
 			return err
 		}
 	}
@@ -103,19 +103,35 @@ func (u *uninstallOptions) remove(ctx context.Context, api *client.Client, out i
 	return err
 }
 
-// removalReach names the clusters that a removal reaches, if the definition selects any. It refuses before the prompt
+// removalReach returns the clusters that a removal reaches, or nil if they are unknown. It refuses before the prompt
 // what the API would refuse after it.
-func removalReach(ctx context.Context, api *client.Client, a client.AddonDetails, allClusters bool) (string, error) {
+func removalReach(ctx context.Context, api *client.Client, a client.AddonDetails, allClusters bool) (*client.Reach, error) {
 	if a.GitSync == "" {
-		return "", nil
+		return nil, nil
 	}
 
 	d, _ := api.Definition(ctx, a.Name) // the removal reports that git is unavailable
 	if refusal := d.Reach.RemovalRefusal(d.File); refusal != "" && !allClusters {
-		return "", errors.New(sanitize(refusal))
+		return nil, errors.New(sanitize(refusal))
 	}
 
-	return sanitize(d.Reach.Summary()), nil
+	return d.KnownReach(), nil
+}
+
+// confirmRemoval prompts for confirmation, and names the other clusters that may lose the add-on. reach may be nil.
+func confirmRemoval(cmd *cobra.Command, reach *client.Reach) error {
+	if others := reach.Others(); len(others) > 0 {
+		verb := "also removes"
+		if reach.Possible {
+			verb = "may also remove"
+		}
+
+		if _, err := fmt.Fprintf(cmd.OutOrStdout(), "This %s it from %s. ", verb, sanitize(strings.Join(others, ", "))); err != nil {
+			return err
+		}
+	}
+
+	return prompt.Continue(cmd)
 }
 
 // summary names the objects that will be deleted and retained. It returns an error if the uninstall is refused.

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -23,7 +24,12 @@ type Definition struct {
 	Proposal *Proposal `json:"proposal,omitempty"`
 	// Reach is set if the definition has the field clusters, and selects this cluster or is the result of a change.
 	Reach *Reach `json:"reach,omitempty"`
+	// PossibleReach is set instead of Reach if the GitSync names its cluster, but no selector limits the definition.
+	PossibleReach *Reach `json:"possibleReach,omitempty"`
 }
+
+// KnownReach returns Reach or PossibleReach, whichever is set, or nil.
+func (d Definition) KnownReach() *Reach { return cmp.Or(d.Reach, d.PossibleReach) }
 
 // Commit is the result of changing a definition.
 type Commit struct {
@@ -51,13 +57,17 @@ type AddonPut struct {
 	Version string `json:"version,omitempty"`
 	// GitSync selects the repository of a new add-on when there are several.
 	GitSync string `json:"gitSync,omitempty"`
+	// ThisCluster limits a new definition to the cluster of the API, by adding the field clusters. Release 0.11.0 and
+	// earlier refuse it.
+	ThisCluster bool `json:"thisCluster,omitempty"`
 	// DryRun validates the definition and returns it without committing.
 	DryRun bool `json:"dryRun,omitempty"`
 }
 
 // AddonPatch changes the settings that are not nil.
 type AddonPatch struct {
-	Suspend           *bool `json:"suspend,omitempty"`
+	Suspend *bool `json:"suspend,omitempty"`
+	// AllowAdoptChanges applies only to the cluster of the API if the definition has the field clusters.
 	AllowAdoptChanges *bool `json:"allowAdoptChanges,omitempty"`
 	ManualSync        *bool `json:"manualSync,omitempty"`
 	Prune             *bool `json:"prune,omitempty"`
@@ -84,6 +94,16 @@ func (c *Client) Definition(ctx context.Context, name string) (d Definition, err
 	if err = c.doInto(ctx, call{method: http.MethodGet, path: addonPath(name) + "/definition", timeout: gitTimeout}, &d); err != nil {
 		err = fmt.Errorf("get the definition of add-on %s: %w", name, err)
 	}
+	return d, err
+}
+
+// TryDefinition is like Definition, but makes a single attempt, which ends after timeout.
+func (c *Client) TryDefinition(ctx context.Context, name string, timeout time.Duration) (d Definition, err error) {
+	err = c.doInto(ctx, call{method: http.MethodGet, path: addonPath(name) + "/definition", timeout: timeout, once: true}, &d)
+	if err != nil {
+		err = fmt.Errorf("get the definition of add-on %s: %w", name, err)
+	}
+
 	return d, err
 }
 

@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// Reach lists clusters of a clusters file. Only a definition with the field clusters has one.
+// Reach lists clusters of a clusters file.
 type Reach struct {
 	// Clusters are those that a Definition selects, or those in which a Commit changes the add-on.
 	Clusters []string `json:"clusters"`
@@ -14,6 +14,9 @@ type Reach struct {
 	Here string `json:"here"`
 	// Overridden is true if an override keeps this cluster from getting a part of a Commit's edit.
 	Overridden bool `json:"overridden,omitempty"`
+	// Possible is true if the definition lacks the field clusters, or if the clusters file is unusable. A change then reaches
+	// every cluster that reads the definition's folder and branch, which is known only for this one.
+	Possible bool `json:"possible,omitempty"`
 }
 
 // Others returns the clusters besides this one. r may be nil.
@@ -26,14 +29,25 @@ func (r *Reach) Others() []string {
 }
 
 // Summary describes the reach of a commit. It is empty if r is nil.
-func (r *Reach) Summary() string {
+func (r *Reach) Summary() string { return r.SummaryOf("the change") }
+
+// SummaryOf is like Summary, with the given subject of the sentence.
+func (r *Reach) SummaryOf(subject string) string {
 	if r == nil {
 		return ""
 	}
 
-	summary := "the change reaches no cluster"
-	if len(r.Clusters) > 0 {
-		summary = "the change reaches " + strings.Join(r.Clusters, ", ")
+	summary := subject + " reaches "
+
+	switch others := r.Others(); {
+	case len(r.Clusters) == 0:
+		summary += "no cluster"
+	case !r.Possible:
+		summary += strings.Join(r.Clusters, ", ")
+	case len(others) == 0:
+		summary += r.Here + ", and any other cluster that reads this add-on's file"
+	default:
+		summary += r.Here + ", and may reach " + strings.Join(others, ", ")
 	}
 
 	if r.Overridden {
@@ -47,7 +61,7 @@ func (r *Reach) Summary() string {
 // definition selects no other cluster.
 func (r *Reach) RemovalRefusal(file string) string {
 	others := r.Others()
-	if len(others) == 0 {
+	if len(others) == 0 || r.Possible {
 		return ""
 	}
 

@@ -2311,14 +2311,16 @@ components:
         version: {type: string, description: Identifies the text. Empty if the file does not exist.}
         yaml: {type: string}
         proposal: {$ref: "#/components/schemas/Proposal"}
-        reach:
-          type: object
-          description: Set if the definition has the field `clusters`, and selects this cluster or is the result of a change.
-          required: [clusters, here]
-          properties:
-            clusters: {type: array, items: {type: string}, description: "The clusters that the definition selects. In the result of a change, those in which it changes the add-on."}
-            here: {type: string, description: This cluster's name.}
-            overridden: {type: boolean, description: An override keeps this cluster from getting a part of the change.}
+        reach: {allOf: [{$ref: "#/components/schemas/Reach"}], description: "Set if the definition has the field `clusters`, and selects this cluster or is the result of a change."}
+        possibleReach: {allOf: [{$ref: "#/components/schemas/Reach"}], description: "Set instead of `reach` if the GitSync has `cluster`, but no selector limits the definition."}
+    Reach:
+      type: object
+      required: [clusters, here]
+      properties:
+        clusters: {type: array, items: {type: string}, description: "The clusters that get the definition. In the result of a change, those in which it changes the add-on."}
+        here: {type: string, description: This cluster's name.}
+        overridden: {type: boolean, description: An override keeps this cluster from getting a part of the change.}
+        possible: {type: boolean, description: "The definition lacks the field `clusters`, or the clusters file is unusable. Another cluster gets the change if it reads the same folder and branch."}
     Proposal:
       type: object
       required: [branch, url]
@@ -2357,10 +2359,11 @@ components:
             prune: {type: boolean}
         version: {type: string, description: The version to replace. Omit it to create a definition.}
         gitSync: {type: string, description: Selects the repository of a new add-on if there are several.}
+        thisCluster: {type: boolean, description: "Limits a new definition to this cluster, by adding the field `clusters`. The GitSync must have `cluster`."}
         dryRun: {type: boolean}
     AddonPatch:
       type: object
-      properties: {suspend: {type: boolean}, allowAdoptChanges: {type: boolean}, manualSync: {type: boolean}, prune: {type: boolean}, adopt: {type: boolean}, version: {type: string}}
+      properties: {suspend: {type: boolean}, allowAdoptChanges: {type: boolean, description: "For a definition with `clusters`, it applies to this cluster only."}, manualSync: {type: boolean}, prune: {type: boolean}, adopt: {type: boolean}, version: {type: string}}
     HelmChart:
       type: object
       properties: {repo: {type: string}, chart: {type: string}, version: {type: string}}

@@ -111,9 +111,24 @@ func (t *Template) Hides(before *Template, was, is *Clusters, cluster string) bo
 	return hidden(with(nil, nil), with(before.overrides, t.overrides))
 }
 
-// SameTargets reports whether two versions of a definition have the same selectors and overrides.
+// SameTargets reports whether two versions of a definition have the same selectors and overrides. It ignores the overrides
+// that set only allowAdoptChanges.
 func (t *Template) SameTargets(other *Template) bool {
-	return !slices.ContainsFunc(targetFields, func(name string) bool { return !reflect.DeepEqual(t.fields[name], other.fields[name]) })
+	return reflect.DeepEqual(t.targets(), other.targets())
+}
+
+// targets returns the decoded values that SameTargets compares.
+func (t *Template) targets() []any {
+	all := []any{t.fields[fieldClusters], t.fields[fieldExcept]}
+	written, _ := t.fields[fieldOverrides].([]any)
+
+	for i, o := range t.overrides {
+		if onlyConsent := len(o.fields) == 1 && o.fields["allowAdoptChanges"] != nil; !onlyConsent {
+			all = append(all, written[i])
+		}
+	}
+
+	return all
 }
 
 func (t *Template) parseTargets(found *problems) {

@@ -3,6 +3,7 @@
 package gitops
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"time"
@@ -14,6 +15,9 @@ import (
 // request, the change is proposed, and the error is a *ProposedError.
 type Editor interface {
 	Definition(ctx context.Context, name string) (Definition, error)
+	// InstallReach returns the clusters that a new definition without the field clusters may reach. It is nil if the
+	// GitSync names no cluster.
+	InstallReach(ctx context.Context, gitSync string) (*api.Reach, error)
 	// Proposal returns one of the add-on's open proposals, preferably the requester's, or the zero Proposal. It may be
 	// some seconds out of date.
 	Proposal(ctx context.Context, r Request) (Proposal, error)
@@ -58,6 +62,8 @@ type Request struct {
 	Direct bool
 	// AllClusters allows the removal of a definition that other clusters get too.
 	AllClusters bool
+	// ThisCluster makes Put limit the definition to the GitSync's cluster.
+	ThisCluster bool
 }
 
 // Flags are the settings that Patch changes. A nil field leaves its setting unchanged.
@@ -80,7 +86,24 @@ type Definition struct {
 	Proposal *Proposal `json:"proposal,omitempty"`
 	// Reach lists the clusters that the definition selects. In a Commit, it lists those that the commit changes.
 	Reach *api.Reach `json:"reach,omitempty"`
+	// PossibleReach holds a reach that is only possible. It is a field of its own, because the commands of release 0.11.0
+	// refuse an uninstall if Reach lists another cluster.
+	PossibleReach *api.Reach `json:"possibleReach,omitempty"`
 }
+
+// WithReach returns d with r in the field that it belongs in. r may be nil.
+func (d Definition) WithReach(r *api.Reach) Definition {
+	if r != nil && r.Possible {
+		d.PossibleReach = r
+	} else {
+		d.Reach = r
+	}
+
+	return d
+}
+
+// KnownReach returns what WithReach has stored.
+func (d Definition) KnownReach() *api.Reach { return cmp.Or(d.Reach, d.PossibleReach) }
 
 // Commit is the result of a change.
 type Commit struct {

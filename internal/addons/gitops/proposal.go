@@ -76,7 +76,7 @@ type ProposedError struct {
 	Joined bool
 	// Others holds the add-on's other proposals.
 	Others []Proposal
-	// Reach is that of the change, if its definition has the field clusters.
+	// Reach is that of the change, if the GitSync names its cluster.
 	Reach *api.Reach
 }
 

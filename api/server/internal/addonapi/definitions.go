@@ -28,6 +28,8 @@ type putRequest struct {
 	Version string           `json:"version"`
 	GitSync string           `json:"gitSync"`
 	DryRun  bool             `json:"dryRun"`
+
+	ThisCluster bool `json:"thisCluster"`
 }
 
 type patchRequest struct {
@@ -98,6 +100,11 @@ func (h definitions) putAddon(r *http.Request, req gitops.Request) (done gitops.
 	if (body.YAML == "") == (body.Catalog == nil) {
 		return done, httpapi.BadRequest("invalid_body", "set exactly one of yaml and catalog")
 	}
+
+	if body.ThisCluster && body.Version != "" {
+		return done, httpapi.BadRequest("invalid_body", "thisCluster is for a new definition, so omit version; to limit an existing one, edit its field clusters")
+	}
+
 	if body.Catalog != nil {
 		entries, err := h.catalog()
 		if err != nil {
@@ -112,6 +119,8 @@ func (h definitions) putAddon(r *http.Request, req gitops.Request) (done gitops.
 		}
 	}
 	req.Version, req.GitSync, req.DryRun = body.Version, body.GitSync, body.DryRun
+	req.ThisCluster = body.ThisCluster
+
 	return h.git.Put(r.Context(), req, body.YAML)
 }
 

@@ -145,8 +145,15 @@ func (t *target) filesAt(ctx context.Context, revision string, branch fs.FS) (fs
 // unknowns names what else the merge may cause. changed lists the files that it changes.
 func (t *target) unknowns(changed []string, result *checkout.Checkout) (all []string) {
 	after := cmp.Or(findAnywhere(result, t.name, t.file), &checkout.File{})
-	if others := t.reach(t.text, after.Text).Others(); len(others) > 0 {
-		all = append(all, "the merge also changes the add-on in "+fileList(others)+"; only the effect in "+t.tip.Cluster+" is shown")
+	reach := t.reach(t.text, after.Text)
+
+	if others := reach.Others(); len(others) > 0 {
+		verb := "also changes"
+		if reach.Possible {
+			verb = "may also change"
+		}
+
+		all = append(all, "the merge "+verb+" the add-on in "+fileList(others)+"; only the effect in "+t.tip.Cluster+" is shown")
 	}
 
 	if others := slices.DeleteFunc(changed, func(file string) bool { return file == t.file }); len(others) > 0 {

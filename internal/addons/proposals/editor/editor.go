@@ -72,7 +72,7 @@ func (e *Editor) Definition(ctx context.Context, name string) (gitops.Definition
 
 	d := t.definitionWith(t.text)
 	if t.isHere() {
-		d.Reach = t.reach(t.text, nil)
+		d = d.WithReach(t.reach(t.text, nil))
 	}
 
 	return d, t.mustExist()
@@ -93,8 +93,16 @@ func (e *Editor) Revisions(ctx context.Context, name string) ([]gitops.Revision,
 
 // Put implements gitops.Editor.
 func (e *Editor) Put(ctx context.Context, r gitops.Request, text string) (gitops.Commit, error) {
-	return e.commit(ctx, r, func(t *target) (edit, error) {
+	return e.commit(ctx, r, func(t *target) (_ edit, err error) {
+		text := text // a retry starts from the caller's text again
+
+		if r.ThisCluster {
+			text, err = t.limitedToThisCluster(text)
+		}
+
 		switch {
+		case err != nil:
+			return edit{}, err
 		case t.text == nil:
 			return edit{text: []byte(text), verb: verbInstall}, nil
 		case r.Version == "" && text != string(t.text):
@@ -116,6 +124,11 @@ func (e *Editor) Patch(ctx context.Context, r gitops.Request, flags gitops.Flags
 		if err := cmp.Or(t.mustExist(), e.validate(t, t.text)); err != nil {
 			return edit{}, err
 		}
+
+		if f := t.resolved(t.text); f.NeedsCluster() && flags.AllowAdoptChanges != nil {
+			return t.setFlagsWithConsent(flags)
+		}
+
 		return setFlags(t.text, flags)
 	})
 }
@@ -127,8 +140,7 @@ func (e *Editor) Rollback(ctx context.Context, r gitops.Request, commit string) 
 		revisions, err := cmp.Or(t.base, t).revisions(ctx)
 		for _, rev := range revisions {
 			if len(commit) >= minCommitDigits && strings.HasPrefix(rev.Commit, commit) {
-				restored := []byte(rev.YAML)
-				return edit{text: restored, verb: "roll back", body: "Restore the definition from " + rev.Commit + ".\n"}, t.checkSameTargets(restored)
+				return t.restore(rev)
 			}
 		}
 		return edit{}, cmp.Or(err, fmt.Errorf("%w: %q is not one of the last %d commits that changed %s (give at least %d digits)",
@@ -273,7 +285,7 @@ func (e *Editor) apply(ctx context.Context, t *target, r gitops.Request, change 
 		done.Commit, err = t.push(ctx, r.Who, next)
 	}
 
-	done.Reach = t.reach(t.text, next.text)
+	done.Definition = done.WithReach(t.reach(t.text, next.text))
 	if done.Reach != nil && t.overridesFlags(next.text, next.flags) {
 		done.Reach.Overridden = true
 	}

@@ -6,6 +6,7 @@ import (
 	"reflect"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	yaml3 "go.yaml.in/yaml/v3"
@@ -48,22 +49,31 @@ func setFlag(text []byte, key string, value bool) ([]byte, error) {
 	if current, _ := want[key].(bool); current == value {
 		return text, nil
 	}
+
 	_, present := want[key]
 	want[key] = value
+
 	candidates := insertions
 	if present {
 		candidates = replacements
 	}
-	for _, candidate := range candidates(text, key, value) {
+
+	return firstThatParsesTo(want, key, candidates(text, key, strconv.FormatBool(value)))
+}
+
+// firstThatParsesTo returns the first candidate that is the wanted document. key names the edited field in the error.
+func firstThatParsesTo(want map[string]any, key string, candidates [][]byte) ([]byte, error) {
+	for _, candidate := range candidates {
 		var got map[string]any
 		if yaml.Unmarshal(candidate, &got) == nil && reflect.DeepEqual(got, want) {
 			return candidate, nil
 		}
 	}
+
 	return nil, fmt.Errorf("cannot set %s without changing other values; edit the file instead", key)
 }
 
-func replacements(text []byte, key string, value bool) (candidates [][]byte) {
+func replacements(text []byte, key, value string) (candidates [][]byte) {
 	for _, m := range regexp.MustCompile(key+`["']? *:(?:( +)[\w~*]+)?`).FindAllSubmatchIndex(text, -1) {
 		head, word := text[:m[1]], fmt.Append([]byte(" "), value)
 		if m[3] >= 0 {
@@ -76,20 +86,28 @@ func replacements(text []byte, key string, value bool) (candidates [][]byte) {
 
 // insertions returns three candidate texts, each of which adds the missing key in a different position: at the end
 // of the file, on the line before the last key, or after the first "{" (for YAML in flow style).
-func insertions(text []byte, key string, value bool) [][]byte {
+func insertions(text []byte, key, value string) [][]byte {
 	var doc yaml3.Node
 	if yaml3.Unmarshal(text, &doc) != nil {
 		return nil
 	}
-	entries, newline := doc.Content[0].Content, []byte("\n")
-	if bytes.Contains(text, []byte("\r\n")) {
-		newline = []byte("\r\n")
-	}
+
+	entries := doc.Content[0].Content
+	newline := newlineOf(text)
 	last, lines := entries[len(entries)-2], slices.Collect(bytes.Lines(text))
-	line := fmt.Appendf(nil, "%s%s: %t%s", strings.Repeat(" ", last.Column-1), key, value, newline)
+	line := fmt.Appendf(nil, "%s%s%s", strings.Repeat(" ", last.Column-1), strings.TrimSpace(key+": "+value), newline)
+
 	return [][]byte{
 		slices.Concat(bytes.TrimSuffix(text, newline), newline, line),
 		slices.Concat(slices.Insert(lines, min(last.Line-1, len(lines)), line)...),
-		bytes.Replace(text, []byte("{"), fmt.Appendf(nil, "{%q: %t, ", key, value), 1),
+		bytes.Replace(text, []byte("{"), fmt.Appendf(nil, "{%q: %s, ", key, value), 1),
 	}
+}
+
+func newlineOf(text []byte) []byte {
+	if bytes.Contains(text, []byte("\r\n")) {
+		return []byte("\r\n")
+	}
+
+	return []byte("\n")
 }

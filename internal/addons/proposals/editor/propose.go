@@ -74,7 +74,7 @@ func (e *Editor) propose(ctx context.Context, base, t *target, r gitops.Request,
 	e.Log.InfoContext(ctx, "proposed a definition", "addon", r.Name, "branch", p.Branch, "client", r.Who)
 
 	result.Proposal = p.Proposal
-	result.Reach = done.Reach
+	result.Reach = done.KnownReach()
 	result.Others = slices.DeleteFunc(base.proposals(), func(other gitops.Proposal) bool { return other.Branch == p.Branch })
 
 	return done.Definition, result

@@ -1,10 +1,12 @@
 package editor
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"reflect"
+	"slices"
 
 	"example.com/fairlead/api/addons/definition"
 	api "example.com/fairlead/api/client"
@@ -13,6 +15,22 @@ import (
 )
 
 // This file finds out what an edit means for each cluster of the clusters file.
+
+// InstallReach implements gitops.Editor.
+func (e *Editor) InstallReach(ctx context.Context, gitSync string) (*api.Reach, error) {
+	g, err := e.gitSync(ctx, gitSync, "")
+	if err != nil {
+		return nil, err
+	}
+
+	tip, err := e.Source.Open(ctx, g)
+	if err != nil {
+		return nil, fmt.Errorf("%w: %w", gitops.ErrGit, err)
+	}
+
+	// Every new definition without the field clusters has the same reach.
+	return (&target{tip: tip}).reach(nil, []byte("{}")), nil
+}
 
 // resolved returns a version of the target's file as this cluster gets it. text is nil if the file does not exist.
 func (t *target) resolved(text []byte) checkout.File {
@@ -25,23 +43,36 @@ func (t *target) isHere() bool {
 	return !f.Absent()
 }
 
-// reach returns the clusters in which an edit changes the add-on, or nil if neither version has the field clusters.
+// reach returns the clusters in which an edit changes the add-on, or nil if the GitSync names no cluster and neither
+// version has the field clusters. Every command, route, form and pull request gets its answer from here.
 func (t *target) reach(before, after []byte) *api.Reach {
 	was := t.resolved(before)
 	is := t.resolved(after)
 
-	if !was.NeedsCluster() && !is.NeedsCluster() {
+	hasSelector := was.NeedsCluster() || is.NeedsCluster()
+	if !hasSelector && t.tip.Cluster == "" {
 		return nil
 	}
 
 	all := checkout.ReadClusters(t.tip.FS, t.tip.ClustersFile)
-	r := &api.Reach{Here: t.tip.Cluster, Clusters: []string{}}
+	if all.Err != nil && t.tip.Cluster == "" {
+		return nil
+	}
 
-	for _, c := range all.All {
+	r := &api.Reach{Here: t.tip.Cluster, Clusters: []string{}, Possible: !hasSelector || all.Err != nil}
+
+	// This cluster reads the definition even if the clusters file lacks its entry.
+	candidates := all.All
+	if r.Possible && all.Find(r.Here) == nil {
+		candidates = append([]definition.Cluster{{Name: r.Here}}, candidates...)
+	}
+
+	for _, c := range candidates {
 		old := was.In(all, c.Name)
 		next := is.In(all, c.Name)
+		changes := old.Absent() != next.Absent() || !reflect.DeepEqual(old.Definition, next.Definition)
 
-		if old.Absent() != next.Absent() || !reflect.DeepEqual(old.Definition, next.Definition) {
+		if changes && c.Name != "" && !slices.Contains(r.Clusters, c.Name) {
 			r.Clusters = append(r.Clusters, c.Name)
 		}
 	}

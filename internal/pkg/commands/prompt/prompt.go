@@ -41,8 +41,18 @@ func Continue(cmd *cobra.Command) error {
 
 // Ask prints a question, and returns an error unless the answer is yes.
 func Ask(cmd *cobra.Command, question string) error {
-	if _, err := fmt.Fprint(cmd.OutOrStdout(), question, " [y/N] "); err != nil {
-		return err
+	answer, err := Answer(cmd, question+" [y/N]")
+	if err == nil && answer != "y" && answer != "yes" {
+		return errors.New("canceled")
+	}
+
+	return err
+}
+
+// Answer prints a question, and returns the answer in lower case.
+func Answer(cmd *cobra.Command, question string) (string, error) {
+	if _, err := fmt.Fprint(cmd.OutOrStdout(), question, " "); err != nil {
+		return "", err
 	}
 	answers := make(chan string, 1)
 	go func() { // the read cannot be cancelled; it ends with the process
@@ -51,12 +61,9 @@ func Ask(cmd *cobra.Command, question string) error {
 	}()
 	select {
 	case <-cmd.Context().Done():
-		return cmd.Context().Err()
+		return "", cmd.Context().Err()
 	case answer := <-answers:
-		if answer != "y" && answer != "yes" {
-			return errors.New("canceled")
-		}
-		return nil
+		return answer, nil
 	}
 }
 
