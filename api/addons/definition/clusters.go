@@ -32,6 +32,9 @@ type Clusters struct {
 
 	// values has, for each variable, the scalars that a valid entry gives it.
 	values map[string]sets.Set[string]
+	// booleans names the variables that are true or false anywhere in the file. A selector may use either value, so that
+	// the last cluster can switch one off.
+	booleans sets.Set[string]
 	// mentioned has every key and scalar of the invalid entries. A selector may use those, so that one cluster's mistake
 	// does not invalidate the definitions in the others.
 	mentioned sets.Set[string]
@@ -61,7 +64,7 @@ type clusterEntry struct {
 
 // ParseClusters parses and validates a clusters file. A mistake is reported in the result, as file:line: cause.
 func ParseClusters(file string, data []byte) *Clusters {
-	c := &Clusters{File: file, values: map[string]sets.Set[string]{}, mentioned: sets.New[string]()}
+	c := &Clusters{File: file, values: map[string]sets.Set[string]{}, booleans: sets.New[string](), mentioned: sets.New[string]()}
 
 	doc, err := readDocument(file, data, clustersFormat)
 	if err == nil {
@@ -77,6 +80,7 @@ func ParseClusters(file string, data []byte) *Clusters {
 	defaults, _ := top["defaults"].(map[string]any)
 	entries, _ := top["clusters"].([]any)
 	list := entriesOf(doc.node)["clusters"]
+	c.learnBooleans(defaults)
 
 	for i, value := range entries {
 		node := itemOf(list, i)
@@ -125,9 +129,14 @@ func checkClustersFile(file string, doc *document) error {
 
 	found.checkKeys(doc.node)
 
+	if doc.node.Kind == yaml3.MappingNode {
+		found.checkMergeKey(doc.node)
+	}
+
 	if defaults := entriesOf(doc.node)["defaults"]; defaults != nil {
 		found.lines[""] = defaults.Line
 		found.checkDuplicates(defaults)
+		found.checkMergeKeys(defaults)
 		found.checkUnicodeSpaces(defaults)
 		found.check("defaults", defaults, top["defaults"], reflect.TypeFor[json.RawMessage]())
 		found.checkVariables(defaults, top["defaults"])
@@ -140,6 +149,7 @@ func parseCluster(file, field string, node *yaml3.Node, value any, defaults map[
 	found := newProblems(file)
 	found.lines[field] = node.Line
 	found.checkDuplicates(node)
+	found.checkMergeKeys(node)
 	found.checkUnicodeSpaces(node)
 	found.check(field, node, value, reflect.TypeFor[clusterEntry]())
 
@@ -213,6 +223,8 @@ func (p *problems) checkUnaltered(node *yaml3.Node, value any) {
 
 // learn records what a selector may say about a cluster. written is its entry and the defaults.
 func (c *Clusters) learn(cluster Cluster, written any) {
+	c.learnBooleans(cluster.variables)
+
 	if cluster.Err != nil {
 		c.mention(written)
 		return
@@ -228,6 +240,17 @@ func (c *Clusters) learn(cluster Cluster, written any) {
 		}
 	}
 }
+
+func (c *Clusters) learnBooleans(variables map[string]any) {
+	for name, value := range variables {
+		if text, _ := scalarText(value); isBoolean(text) {
+			c.booleans.Insert(name)
+		}
+	}
+}
+
+// isBoolean judges a scalar by its text, as a selector does, so quotes make no difference.
+func isBoolean(text string) bool { return text == "true" || text == "false" }
 
 func (c *Clusters) mention(value any) {
 	switch v := value.(type) {

@@ -11,9 +11,17 @@ import (
 // override sets fields of a definition in some clusters.
 type override struct {
 	clusters selector
-	// fields has decoded JSON values, without the selector.
+	// fields has decoded JSON values and emptyFields, without the selector.
 	fields map[string]any
 	node   *yaml3.Node
+}
+
+// emptyField stands for a field of an override that has no text after its colon, as when its last line is commented
+// out. YAML reads it as null, but its author did not ask to remove anything. If it remains after all overrides are
+// merged, the definition is invalid in that cluster.
+type emptyField struct {
+	path string
+	node *yaml3.Node
 }
 
 // overrides parses the value of the field overrides.
@@ -29,7 +37,7 @@ func (p *problems) overrides(top *yaml3.Node, value any) (all []override) {
 		o := override{node: itemOf(node, i)}
 		written, _ := item.(map[string]any)
 		o.clusters = p.selector(o.node, written, fieldClusters)
-		o.fields = maps.Clone(written)
+		o.fields = markEmpty("", o.node, written)
 		delete(o.fields, fieldClusters)
 
 		for _, name := range []string{"name", fieldExcept, fieldOverrides} {
@@ -43,6 +51,34 @@ func (p *problems) overrides(top *yaml3.Node, value any) (all []override) {
 	}
 
 	return all
+}
+
+// markEmpty returns a copy of a mapping's fields with an emptyField in place of each null that has no text. It skips
+// lists, because a list replaces the inherited one, so nothing in it removes a field.
+func markEmpty(prefix string, mapping *yaml3.Node, fields map[string]any) map[string]any {
+	marked := maps.Clone(fields)
+
+	for name, node := range entriesOf(mapping) {
+		value, has := fields[name]
+		written := resolveAlias(node)
+
+		switch nested, isMap := value.(map[string]any); {
+		case isMap:
+			marked[name] = markEmpty(prefix+name+".", node, nested)
+		case has && value == nil && written.Value == "" && written.Style == 0:
+			marked[name] = emptyField{path: prefix + name, node: node}
+		}
+	}
+
+	return marked
+}
+
+// removesNothing reports whether the field means the same without its inherited value.
+func (f emptyField) removesNothing(inherited any) bool {
+	// Elsewhere an empty map can turn a feature on, as substitute does.
+	isNoValues := f.path == "values" && reflect.DeepEqual(inherited, map[string]any{})
+
+	return inherited == nil || isNoValues || reflect.DeepEqual(inherited, []any{})
 }
 
 func matching(all []override, c *Cluster) []override {
@@ -60,7 +96,8 @@ func (o override) apply(fields map[string]any) map[string]any {
 	merged := merge(fields, o.fields, false)
 
 	// Under values, a null reaches Helm, where it removes a default of the chart.
-	if values, isMap := o.fields["values"].(map[string]any); isMap {
+	_, wasEmpty := fields["values"].(emptyField)
+	if values, isMap := o.fields["values"].(map[string]any); isMap && !wasEmpty {
 		merged["values"] = merge(fields["values"], values, true)
 	}
 
@@ -74,10 +111,16 @@ func merge(base any, changes map[string]any, retainNull bool) map[string]any {
 	maps.Copy(merged, inherited)
 
 	for key, value := range changes {
+		empty, isEmpty := value.(emptyField)
+		_, wasEmpty := merged[key].(emptyField)
+		isRemoval := value == nil || isEmpty && empty.removesNothing(merged[key])
+
 		switch nested, isMap := value.(map[string]any); {
+		case isMap && wasEmpty:
+			// A later override does not bring back the inherited keys, so the mistake remains.
 		case isMap:
 			merged[key] = merge(merged[key], nested, retainNull)
-		case value == nil && !retainNull:
+		case isRemoval && !retainNull:
 			delete(merged, key)
 		default:
 			merged[key] = value

@@ -55,6 +55,9 @@ func (x *expander) expand(node *yaml3.Node, value any, typed bool) any {
 		}
 
 		return x.text(node, v)
+	case emptyField:
+		x.addAt(v.node, "%s is empty in an override, which would remove its value: delete the key, or write {} for a map; to remove the value, write null", v.path)
+		return nil
 	}
 
 	return value

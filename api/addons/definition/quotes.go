@@ -50,15 +50,20 @@ func encodesPlain(s string) bool {
 // entriesOf returns the values of a mapping by key, including those that it merges with <<. As in Helm, a later
 // entry of the mapping overrides an earlier one, and an earlier item of a merged list overrides a later one.
 func entriesOf(node *yaml3.Node) map[string]*yaml3.Node {
+	return mergeEntries(node, maps.Copy)
+}
+
+// mergeEntries is entriesOf with another rule for adding the entries of a merge key to those that precede it.
+func mergeEntries(node *yaml3.Node, add func(preceding, merged map[string]*yaml3.Node)) map[string]*yaml3.Node {
 	node = resolveAlias(node)
 	entries := map[string]*yaml3.Node{}
 	for i, child := range node.Content {
 		switch {
 		case node.Kind == yaml3.SequenceNode:
-			maps.Copy(entries, entriesOf(node.Content[len(node.Content)-1-i]))
+			maps.Copy(entries, mergeEntries(node.Content[len(node.Content)-1-i], add))
 		case i%2 == 1:
 		case child.Tag == "!!merge":
-			maps.Copy(entries, entriesOf(node.Content[i+1]))
+			add(entries, mergeEntries(node.Content[i+1], add))
 		default:
 			entries[jsonKey(child)] = node.Content[i+1]
 		}

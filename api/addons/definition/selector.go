@@ -69,6 +69,7 @@ func (s selector) selects(c *Cluster) bool {
 }
 
 // checkKnown reports the names, keys and values that no cluster has, so that a misspelled pin lets no upgrade through.
+// Either value of a boolean is known.
 func (p *problems) checkKnown(s selector, all *Clusters) {
 	for _, e := range s {
 		for _, name := range slices.Sorted(maps.Keys(e.want)) {
@@ -76,6 +77,7 @@ func (p *problems) checkKnown(s selector, all *Clusters) {
 
 			switch isKey := all.values[name] != nil || all.mentioned.Has(name); {
 			case all.values[name].Has(value), isKey && all.mentioned.Has(value):
+			case all.booleans.Has(name) && isBoolean(value):
 			case name == "name":
 				p.addAt(e.node, "%s has no cluster named %s", all.File, quoted(value))
 			case isKey:

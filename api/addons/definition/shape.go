@@ -58,7 +58,9 @@ func (p *problems) addAt(node *yaml3.Node, format string, args ...any) {
 func (p *problems) err() error {
 	slices.SortStableFunc(p.items, func(a, b problem) int { return a.line - b.line })
 	all := make([]error, 0, len(p.items))
-	for _, one := range p.items {
+
+	// Aliases can lead to one mistake several times.
+	for _, one := range slices.Compact(slices.Clone(p.items)) {
 		all = append(all, fmt.Errorf("%s:%d: %s", p.file, one.line, one.text))
 	}
 	return errors.Join(all...)
