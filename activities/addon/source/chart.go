@@ -147,6 +147,12 @@ func (s *Sources) chartRelease(ctx context.Context, a *addons.Addon, in *inputs,
 		return Rendered{}, err
 	}
 	out, err := r.reuse(ctx, known)
+
+	// A stored render retains its warnings, because they are part of its digest.
+	if err == nil && out.Known < 0 {
+		out.Warnings = r.warningsWithTests(ctx, out.Render)
+	}
+
 	if len(unavailable) == 0 || r.dependsOn(unavailable) {
 		out.Partial = in.partial
 	}

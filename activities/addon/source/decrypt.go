@@ -60,6 +60,8 @@ func (p *pipeline) decryptWith(name string, data []byte, edit func(string) strin
 		return data, nil, nil
 	}
 
+	p.recordCiphertext(name, data)
+
 	if p.in.keys == nil && p.in.redact != nil {
 		p.in.redact(name, data)
 		plain, err = sops.Redact(name, data)
@@ -79,6 +81,15 @@ func (p *pipeline) decryptWith(name string, data []byte, edit func(string) strin
 	p.hasSecrets = true
 	p.addSecrets(file.Secrets...)
 	return file.Data, maskable(file.Secrets), nil
+}
+
+func (p *pipeline) recordCiphertext(name string, data []byte) {
+	if p.encrypted == nil {
+		p.encrypted = map[string]string{}
+	}
+
+	p.encrypted[name] = unkeyedHash(data)
+	p.encryptedOrder = append(p.encryptedOrder, p.encrypted[name])
 }
 
 // decryptSecrets does what Flux does to the data of the folder's Secrets: it decrypts the entries that are SOPS

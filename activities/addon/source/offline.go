@@ -69,7 +69,14 @@ type Output struct {
 	Warnings []string
 	// MissingAPIs lists the APIs that a chart asked for, and that Offline.Capabilities lacks.
 	MissingAPIs []string
+	// Encrypted has a digest of the ciphertext of each SOPS file that the render read, by name.
+	Encrypted map[string]string
+	// Unshown is a digest of what Set may not show: the chart's values, the order of the SOPS files, and masked values.
+	// It depends on secrets, so do not print it.
+	Unshown string
 
+	// hookText is what Helm printed for the chart's hooks. Unlike Set, it includes the tests.
+	hookText []byte
 	// verbatim returns the exact text that Helm or kustomize printed. It is nil if Set was modified afterwards.
 	verbatim func(withHooks bool) string
 }
@@ -120,10 +127,20 @@ func (o *Offline) Render(ctx context.Context, a *addons.Addon, repository fs.FS)
 	}
 	out.Warnings = p.warnings
 	out.MissingAPIs = slices.Compact(slices.Sorted(slices.Values(in.missingAPIs)))
+	out.Encrypted = p.encrypted
+
+	unshown := fmt.Sprintf("%#v %s", p.values, p.encryptedOrder)
 
 	if !o.ShowSecrets && (p.hasSecrets || len(in.secrets) > 0) {
+		for _, object := range objectsAndHooks(out.Set) {
+			unshown += unkeyedHash(fmt.Appendf(nil, "%#v", object.Object))
+		}
+
 		out.maskSecrets(mask.New(in.secrets))
 	}
+
+	out.Unshown = unkeyedHash([]byte(unshown))
+
 	return out, nil
 }
 
@@ -161,6 +178,7 @@ func (o *Offline) complete(ctx context.Context, a *addons.Addon, in *inputs, p *
 	case p.chart != nil:
 		result, err := o.template(ctx, p.chart.Archive, in.renderRequest(&a.Spec, a.Release(), p.values))
 		out.Set = result.Set
+		out.hookText = result.Text[result.BeforeHooks:]
 		in.missingAPIs = append(in.missingAPIs, result.MissingAPIs...)
 
 		tolerated := result.Text != nil && o.Lenient && p.printsVerbatim(in)
@@ -238,7 +256,8 @@ func (o *Output) finish(ctx context.Context, p *pipelineOutput) (err error) {
 	if o.Set, warnings, err = p.patch(ctx, o.Set); err != nil {
 		return err
 	}
-	p.warnings = append(p.warnings, warnings...)
+
+	p.warnings = append(p.warnings, p.unmatchedByHooks(ctx, warnings, o.hookText)...)
 	if holder, kind, found := standin.Find(o.Set); found {
 		return fmt.Errorf("%s: %w", holder.ID(), kind.Err("a value in "+holder.Source))
 	}

@@ -64,6 +64,10 @@ type pipelineOutput struct {
 	// are copied to the fields of the same names in the resulting manifest.Set.
 	sensitive [][]byte
 	inflated  map[string]string
+	// encrypted has a digest of each SOPS file that was decrypted or redacted, by name. encryptedOrder has those digests
+	// in the order of reading, which decides between two values files.
+	encrypted      map[string]string
+	encryptedOrder []string
 
 	secretUse
 }

@@ -102,6 +102,8 @@ type Rendered struct {
 	// Definition is a hash of the inputs that people write: the spec and the files in git. It does not cover the
 	// Secrets and ConfigMaps that the spec refers to, or the chart version that a range resolves to.
 	Definition string
+	// Encrypted is as in Output.
+	Encrypted map[string]string
 	// Known is an index into the stored renders that were passed to Sources.Render. It identifies the one that was
 	// reused, and is -1 if none was. A folder's stored render is reused if newer commits do not affect it.
 	// Revision then remains the commit that was originally rendered.
@@ -178,6 +180,7 @@ func (s *Sources) render(ctx context.Context, a *addons.Addon, in *inputs, known
 		return r, err
 	}
 	r.Commit = c.commit
+	r.Encrypted = p.encrypted
 	r.Unread = text.Head(strings.Join(p.folder.Ignored, ", "), maxWarning/2, "…")
 	warnings := slices.Concat([]string{ignoredWarning(p.folder.Ignored)}, p.warnings, nameWarnings(r.Set), plan.UnmatchedRules(a.Spec.IgnoreDifferences, r.Set.Objects))
 	r.Warning = strings.TrimPrefix(strings.Join(warnings, "; "), "; ")

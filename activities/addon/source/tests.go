@@ -69,3 +69,47 @@ func isTest(h manifest.Hook) bool {
 		return event == string(release.HookTest) || event == "test-success"
 	})
 }
+
+// warningsWithTests returns the warnings that the new render k would have with the chart's tests, which a patch may be
+// meant for. It renders only if a patch may have matched nothing.
+func (r *rendering) warningsWithTests(ctx context.Context, k kept.Render) []string {
+	if len(k.Warnings) == 0 || len(r.spec.Patches) == 0 {
+		return k.Warnings
+	}
+
+	// The copies keep this execution from being traced in place of the real one.
+	tests := *r
+	tests.pipelineOutput = new(*r.pipelineOutput)
+	tests.addon = r.addon.DeepCopy()
+	tests.addon.Spec.SkipHooks = r.spec.SkipHooks && !r.spec.Test
+	tests.req.AllHooks = true
+
+	view := tests.newView(k)
+	view.assumed = k.Set.Objects
+
+	// A test that does not render must not hold up the sync. Tests reports the error.
+	out, _, err := tests.execute(ctx, k.Release, view)
+	if err != nil {
+		return k.Warnings
+	}
+
+	return out.Warnings
+}
+
+// unmatchedByHooks is the counterpart of warningsWithTests for an offline render, which has the text of all hooks and so
+// needs no second render. warnings are those of p.patch.
+func (p *pipelineOutput) unmatchedByHooks(ctx context.Context, warnings []string, hookText []byte) []string {
+	if len(warnings) == 0 || len(hookText) == 0 {
+		return warnings
+	}
+
+	hooks, parseErr := manifest.ParseHelm("hooks", string(hookText))
+	placed := manifest.Place(manifest.Set{Objects: hooks}, manifest.Placement{Namespace: p.spec.Namespace, Scope: builtInScope})
+
+	_, unmatched, err := p.patch(ctx, placed.Set)
+	if parseErr != nil || err != nil {
+		return warnings
+	}
+
+	return slices.DeleteFunc(warnings, func(warning string) bool { return !slices.Contains(unmatched, warning) })
+}

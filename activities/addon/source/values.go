@@ -27,6 +27,8 @@ import (
 // maxValuesFiles bounds the total size of spec.valuesFiles, in bytes.
 const maxValuesFiles = 16 << 20
 
+const noPatterns = "patterns are not supported, so list each file"
+
 // mergeValues sets p.values by merging these fields of the spec, from lowest to highest precedence: `valuesFiles`,
 // `valuesFrom` entries without a targetPath, `values`, `valuesFrom` entries with a targetPath, and `parameters`.
 func (p *pipeline) mergeValues(ctx context.Context) error {
@@ -66,7 +68,13 @@ func (p *pipeline) valuesFiles(ctx context.Context) (texts []valuesText, _ error
 	size := 0
 	for i, name := range p.spec.ValuesFiles {
 		data, err := p.valuesFile(ctx, name)
+		isPattern := errors.Is(err, fs.ErrNotExist) && strings.Contains(name, "*")
+
 		switch size += len(data); {
+		case isPattern && p.spec.IgnoreMissingValuesFiles:
+			p.warn("spec.valuesFiles[%d]: %s is skipped: %s", i, name, noPatterns)
+		case isPattern:
+			return nil, fetch.Permanent("spec.valuesFiles[%d]: %s does not exist: %s", i, name, noPatterns)
 		case errors.Is(err, fs.ErrNotExist) && p.spec.IgnoreMissingValuesFiles:
 		case errors.Is(err, fs.ErrNotExist):
 			return nil, fetch.Permanent("spec.valuesFiles[%d]: %s does not exist; paths are relative to the top of the repository, or with %q to the chart", i, name, addons.ChartFilePrefix)
