@@ -24,8 +24,9 @@ is needed, so it suits a pull request's CI. It fails if a definition is invalid 
 Folders are read from the working copy, including uncommitted changes. Charts and other
 repositories are downloaded without credentials.
 
---against also prints how the rendered objects differ from those of a git revision. The values of
-Secrets are masked, and values that differ in every render are left out.
+--against also prints how the rendered objects differ from those of a git revision, and lists the
+changed settings and SOPS files. The values of Secrets are masked, and values that differ in every
+render are left out.
 
 A definition with the field clusters is rendered for every cluster that it selects. With --against,
 the output starts with a table of what each cluster gets, and an unchanged add-on is rendered for

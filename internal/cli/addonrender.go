@@ -89,7 +89,7 @@ func (r *renderOptions) runDefinition(ctx context.Context, out, errs io.Writer) 
 		_, _ = fmt.Fprintln(errs, "warning:", text.Printable(fmt.Sprintf(format, args...)))
 	}
 
-	rendered, err := r.renderAddon(ctx, d.Addon(), warn)
+	rendered, err := r.renderAddon(ctx, d.Addon(), content, warn)
 	if err != nil {
 		return fmt.Errorf("%s: %w", r.file, err)
 	}
@@ -128,7 +128,8 @@ func (r *renderOptions) resolve(content []byte) (*definition.Definition, error) 
 // warner prints a warning that does not stop the render.
 type warner func(format string, args ...any)
 
-func (r *renderOptions) renderAddon(ctx context.Context, a *addons.Addon, warn warner) (string, error) {
+// renderAddon renders a, which was resolved from the text `written`.
+func (r *renderOptions) renderAddon(ctx context.Context, a *addons.Addon, written []byte, warn warner) (string, error) {
 	caps, err := render.Offline(r.kubeVersion, r.apiVersions)
 	if err != nil {
 		return "", fmt.Errorf("--%s: %w", flagKubeVersion, err)
@@ -148,7 +149,7 @@ func (r *renderOptions) renderAddon(ctx context.Context, a *addons.Addon, warn w
 	a.Spec.SkipSchemaValidation = a.Spec.SkipSchemaValidation || r.skipSchema
 	a.Spec.HelmVersion = cmp.Or(r.helmVersion, a.Spec.HelmVersion)
 	output, err := offline.Render(ctx, a, repository)
-	for _, warning := range output.Warnings {
+	for _, warning := range slices.Concat(output.Warnings, checker.PlaceholderWarnings(written, output.Set)) {
 		warn("%s", warning)
 	}
 	if from := a.Spec.Source.Helm; from != nil {

@@ -10,32 +10,46 @@ import (
 	"github.com/aymanbagabas/go-udiff"
 	"sigs.k8s.io/yaml"
 
+	"example.com/fairlead/activities/addon/manifest"
 	"example.com/fairlead/activities/addon/mask"
 	"example.com/fairlead/activities/addon/source"
+	"example.com/fairlead/internal/addons/gitops/checkout"
+	"example.com/fairlead/internal/pkg/messages/text"
 )
 
 const random = "<random>"
+
+// maxUnrendered bounds the names of settings and files in a row of a list. The add-on's own section has all of them.
+const maxUnrendered = 120
 
 // objects are the objects and hooks of a render, by their identity.
 type objects map[string]map[string]any
 
 func objectsOf(a *addon, output source.Output) objects {
 	all := objects{}
-	rendered := slices.Clone(output.Set.Objects)
-	for _, hook := range output.Set.Hooks {
-		rendered = append(rendered, hook.Object)
-	}
-	for _, o := range rendered {
+	for _, o := range objectsAndHooks(output.Set) {
 		all[a.idOf(o).String()] = o.DeepCopy().Object
 	}
+	return all
+}
+
+func objectsAndHooks(set manifest.Set) []manifest.Object {
+	all := slices.Clone(set.Objects)
+	for _, hook := range set.Hooks {
+		all = append(all, hook.Object)
+	}
+
 	return all
 }
 
 // change is how one add-on differs between two versions of the repository.
 type change struct {
 	name, title string
-	// diff lists the dropped objects, and has a unified diff for each rendered object that differs.
+	// diff lists the changed settings and SOPS files and the dropped objects, and has a unified diff for each rendered
+	// object that differs.
 	diff string
+	// unrendered names those settings and files.
+	unrendered []string
 	// clusters names those that get it. It is empty for a repository without clusters.
 	clusters string
 }
@@ -49,6 +63,15 @@ func (c change) where() string {
 	return " in " + c.clusters
 }
 
+// what returns the changed settings and files as a suffix for a row.
+func (c change) what() string {
+	if len(c.unrendered) == 0 {
+		return ""
+	}
+
+	return " (" + text.Head(strings.Join(c.unrendered, ", "), maxUnrendered, "…") + ")"
+}
+
 // changes returns the add-ons that differ, sorted by name. It adds warnings to the current add-ons.
 func changes(ctx context.Context, previous, current *tree) (all []change) {
 	names := map[string]bool{}
@@ -56,25 +79,54 @@ func changes(ctx context.Context, previous, current *tree) (all []change) {
 		names[a.Name] = true
 	}
 	for _, name := range slices.Sorted(maps.Keys(names)) {
-		if title, text := current.change(ctx, previous.find(name), current.find(name)); title != "" {
-			all = append(all, change{name: name, title: title, diff: text})
+		if c, differs := current.change(ctx, previous, name); differs {
+			all = append(all, c)
 		}
 	}
 	return all
 }
 
-// change describes how an add-on changed, or returns no title if it did not. `old` and `a` are its previous and
-// current versions. `old` is nil if the add-on was added, and `a` is nil if it was removed.
-func (t *tree) change(ctx context.Context, old, a *addon) (title, text string) {
+// change describes how the named add-on differs from its version in the previous tree.
+func (t *tree) change(ctx context.Context, previous *tree, name string) (c change, differs bool) {
+	old := previous.find(name)
+	a := t.find(name)
+	c.name = name
+
+	isNamed := func(f checkout.File) bool { return f.Name == name }
+
 	switch {
+	case a == nil && old.Definition == nil && slices.ContainsFunc(t.elsewhere, isNamed):
+		// An invalid entry of the clusters file fails even the definitions that never selected the cluster.
+		return change{name: name, title: "not selected; whether it was before is unknown, because it is invalid at " + t.Against}, true
 	case a == nil:
-		return "removed; its objects keep running unless the commit has the trailer Fairlead-Uninstall", "with the trailer:\n" + t.uninstall(ctx, old)
+		c.title = "removed; its objects keep running unless the commit has the trailer Fairlead-Uninstall"
+		c.diff = "with the trailer:\n" + t.uninstall(ctx, old)
+
+		return c, true
 	case a.Err != nil:
-		return "not compared, because it fails", ""
+		return change{name: name, title: "not compared, because it fails"}, true
 	case a.skipped:
-		return "", ""
+		return c, false
 	}
 
+	c.title, c.diff = t.compareObjects(ctx, old, a)
+	u := unrenderedChanges(old, a)
+
+	// A chart's unused value still causes an upgrade, and a masked one is equal on both sides of a diff. The inputs are
+	// compared too, because a masked value may be random.
+	looksEqual := c.title == titleChanged && c.diff+u.text == ""
+	if looksEqual && old.output.Unshown != a.output.Unshown && previous.inputsOf(ctx, old) != t.inputsOf(ctx, a) {
+		u.add("input", "values", "changed, but they are masked or the rendered objects do not use them")
+	}
+
+	c.diff = u.text + c.diff
+	c.unrendered = u.names
+
+	return c, c.diff != ""
+}
+
+// compareObjects returns no text if the objects of two versions of an add-on are equal. `old` is nil if it was added.
+func (t *tree) compareObjects(ctx context.Context, old, a *addon) (title, text string) {
 	before := objects{}
 	after := objectsOf(a, a.output)
 	title = titleAdded
@@ -82,22 +134,22 @@ func (t *tree) change(ctx context.Context, old, a *addon) (title, text string) {
 	if old != nil && old.Err != nil {
 		title = "shown in full, because it fails at " + t.Against
 	} else if old != nil {
-		before, title = objectsOf(old, old.output), "changed"
+		before = objectsOf(old, old.output)
+		title = titleChanged
+
 		var retained []string
+
 		text, retained = t.deletions(ctx, old, a)
 		// A retained object does not change, so it has no diff.
 		maps.DeleteFunc(before, func(id string, _ map[string]any) bool { return slices.Contains(retained, id) })
 	}
 	if text == "" && reflect.DeepEqual(before, after) {
-		return "", ""
+		return title, ""
 	}
 	t.hideRandom(ctx, a, before, after)
 	a.warnImmutable(before, after)
-	text += diff(before, after, t.Renderer.ShowSecrets)
-	if text == "" {
-		return "", ""
-	}
-	return title, text
+
+	return title, text + diff(before, after, t.Renderer.ShowSecrets)
 }
 
 // hideRandom renders an add-on again, and masks the values that differ. It spares that render if another cluster's had no

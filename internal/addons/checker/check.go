@@ -101,6 +101,9 @@ func (c *Check) Run(ctx context.Context, w io.Writer) error {
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
+
+	r.report = append(r.report, c.definitionWarnings(current)...)
+
 	format := plainText
 	if c.Markdown {
 		format = markdown
@@ -123,6 +126,21 @@ func (c *Check) check(ctx context.Context, previous, current *version) (*result,
 	}
 
 	return c.compare(ctx, before, c.newTree(current, current.definitions)), nil
+}
+
+// definitionWarnings returns the warnings that concern a file as written, and so appear once for all clusters.
+func (c *Check) definitionWarnings(v *version) (lines []line) {
+	for _, f := range v.definitions.Files {
+		if f.Template == nil {
+			continue
+		}
+
+		for _, warning := range f.Template.Warnings(v.clusters) {
+			lines = append(lines, line{stateWarning, filepath.Join(c.Dir, f.Path) + strings.TrimPrefix(warning, f.Path)})
+		}
+	}
+
+	return lines
 }
 
 // compare checks one tree. previous may be nil.
@@ -309,7 +327,8 @@ func (c *Check) report(t *tree, changed []change) *result {
 			}
 			add(stateError, "%s", text)
 		}
-		for _, warning := range a.output.Warnings {
+
+		for _, warning := range a.warnings() {
 			add(stateWarning, "%s: %s", file, warning)
 		}
 	}

@@ -133,6 +133,18 @@ add-ons that differ from HEAD~1: 2
 	}
 }
 
+func TestTheTableNamesALostSetting(t *testing.T) {
+	repo := clusterRepository(t, map[string]string{"addons/db.yaml": sharedChart("db", "all", "overrides: [{clusters: [{env: prod}], manualSync: true}]")})
+	repo.Push("Misspell", map[string]string{"clusters.yaml": strings.Replace(threeClusters, "prod, domain: us", "production, domain: us", 1)})
+
+	got, renders := checkWith(t, repo, checker.Check{Against: "HEAD~1"})
+	wantAll(t, got, "db      changed (manualSync)  prod-us\n", "=== db in prod-us: changed\nsetting manualSync: true -> unset\n", "<nil>")
+
+	if diff := cmp.Diff(counter{"db": 2}, renders); diff != "" {
+		t.Errorf("renders (-want +got):\n%s", diff)
+	}
+}
+
 func TestAChangeForOneClusterIsFound(t *testing.T) {
 	settings := func(size int) string { return configMap("settings", fmt.Sprintf("{values.yaml: 'size: %d'}", size)) }
 	kubeVersion := "{{ if .Values.kube }}" + configMap("kube", "{version: '{{ .Capabilities.KubeVersion }}'}") + "{{ end }}"
@@ -180,7 +192,9 @@ func TestAnotherClustersRenderHidesNothing(t *testing.T) {
 
 	repo.Push("Read", map[string]string{"addons/web.yaml": sharedChart("web", "all", "valuesFrom: [{configMapRef: {name: 'set-${{ cluster.env }}'}}]")})
 	got, _ = checkWith(t, repo, checker.Check{Against: "HEAD~1"})
-	wantAll(t, got, "=== web in staging, prod-eu, prod-us: changed\n")
+	_, prod, _ := strings.Cut(got, "=== web in prod-eu, prod-us: changed\n")
+	wantAll(t, got, "=== web in staging: changed\n")
+	wantAll(t, prod, "+  size: 1\n")
 }
 
 func TestAFailureNamesItsClusters(t *testing.T) {

@@ -43,8 +43,8 @@ type Description struct {
 	Retry bool
 
 	// These hold one entry on each line.
-	destructive, hooks, writes, notes string
-	diff                              string
+	destructive, settings, hooks, writes, notes string
+	diff                                        string
 	// inputs identifies what was rendered. Unlike the renders, it has no random values.
 	inputs string
 }
@@ -63,7 +63,7 @@ func Describe(ctx context.Context, preview *source.Preview, p Proposal) *Descrip
 
 // ID changes with everything that the description depends on.
 func (d *Description) ID() string {
-	return fmt.Sprint(d.inputs, d.Unknown, d.destructive, d.hooks, d.writes, d.notes)
+	return fmt.Sprint(d.inputs, d.Unknown, d.destructive, d.settings, d.hooks, d.writes, d.notes)
 }
 
 // comparison holds the state of one call of Describe.
@@ -108,6 +108,7 @@ func (c *comparison) compare(ctx context.Context) {
 	case a.Err != nil:
 		c.miss("the proposed definition does not render here, so its effect is unknown: %v", a.Err)
 	default:
+		c.settings = unrenderedChanges(old, a).text
 		c.missLiveEffects(old, a)
 		c.describeSync(ctx, old, a, next)
 	}
@@ -124,7 +125,7 @@ func (c *comparison) renderVersion(ctx context.Context, v Version, render func(*
 		var r source.Rendered
 
 		r, a.Err = render(a.Definition.Addon())
-		a.output.Set = r.Set
+		a.output = source.Output{Set: r.Set, Encrypted: r.Encrypted}
 		c.inputs += fmt.Sprintln(r.Content, r.Input, r.Release)
 	}
 

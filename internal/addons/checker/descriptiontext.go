@@ -4,7 +4,7 @@ import "strings"
 
 // listCount is the number of lists in a description, including its footer. Each may take an equal share of the space, and
 // the diff gets the rest.
-const listCount = 6
+const listCount = 7
 
 // Markdown returns a pull request's description of at most `space` bytes. What is unknown comes first, and then
 // what cannot be undone. basis says what the description was computed for.
@@ -18,6 +18,7 @@ func (d *Description) Markdown(basis string, space int) string {
 	lists := []*block{
 		{summary: "<b>Not shown: the merge may do more than this description says</b>", text: unknown},
 		{summary: "<b>What the sync deletes, replaces or refuses</b>", text: d.destructive},
+		{summary: "<b>Settings and encrypted files that change</b>", text: d.settings},
 		{summary: "<b>Hooks that the sync runs</b>", text: d.hooks},
 		{summary: "What the sync creates, updates or retains", text: d.writes},
 		{summary: "Notes", text: d.notes},

@@ -155,7 +155,7 @@ func (c *comparison) addNotes(a *addon, next source.Rendered) {
 		c.notes = "The add-on has manualSync, so the sync waits for an approval.\n"
 	}
 
-	for _, warning := range slices.Concat(next.Warnings, []string{next.Warning}) {
+	for _, warning := range slices.Concat(next.Warnings, []string{next.Warning}, a.warnings()) {
 		if warning != "" {
 			c.notes += line{stateWarning, warning}.String()
 		}

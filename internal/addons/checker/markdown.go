@@ -105,7 +105,8 @@ func index(r *result, cut func(i int) bool) string {
 		if names[c.title] == nil {
 			titles = append(titles, c.title)
 		}
-		name := c.name
+
+		name := c.name + c.what()
 		if c.diff != "" && cut(i) {
 			name += cutMark
 		}

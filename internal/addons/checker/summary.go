@@ -16,6 +16,7 @@ import (
 // The titles of changes that the table of clusters shows, or words differently.
 const (
 	titleAdded      = "added"
+	titleChanged    = "changed"
 	titleOverridden = "unchanged because of an override"
 )
 
@@ -146,7 +147,7 @@ func (s *summary) table(cut func(i int) bool) string {
 	partial := sets.New[string]()
 
 	for i, g := range s.changes.all {
-		row := g.item.name + "\t" + stateOf(g.item.title)
+		row := g.item.name + "\t" + stateOf(g.item.title) + g.item.what()
 		rows.add(row, row, g.clusters...)
 
 		if g.item.diff != "" && cut(i) {

@@ -290,6 +290,15 @@ func (a *addon) warn(format string, args ...any) {
 	a.output.Warnings = append(a.output.Warnings, fmt.Sprintf(format, args...))
 }
 
+// warnings returns all warnings about the add-on's render in this cluster.
+func (a *addon) warnings() []string {
+	if a.skipped {
+		return a.output.Warnings
+	}
+
+	return slices.Concat(a.output.Warnings, PlaceholderWarnings(a.Text, a.output.Set))
+}
+
 // cycle follows dependsOn from the last add-on in chain, and returns the extended chain if it leads back to the
 // first. Otherwise it returns nil.
 func (t *tree) cycle(chain []string, seen map[string]bool) []string {

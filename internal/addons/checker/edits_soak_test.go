@@ -1,0 +1,16 @@
+//go:build soak
+
+package checker_test
+
+import (
+	"math/rand/v2"
+	"testing"
+
+	"example.com/fairlead/internal/testutil/testsize"
+)
+
+func TestSoakEveryEditIsListed(t *testing.T) {
+	for range testsize.Pick(20, 200) {
+		checkRandomEdits(t, rand.Uint64())
+	}
+}
