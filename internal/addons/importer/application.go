@@ -17,8 +17,12 @@ const (
 	argoSecretType = "argocd.argoproj.io/secret-type" // #nosec G101 -- a label
 )
 
-// jqStep matches one step of a jq path that names a single field or index.
-var jqStep = regexp.MustCompile(`^(?:\.?\["([^"\\]*)"\]|\."([^"\\]*)"|\.?\[([0-9]+)\]|\.([A-Za-z_]\w*))\??`)
+// jqStep matches one step of a jq path, and the pipe before it. A step names a field or an index, or is [] for every item.
+var jqStep = regexp.MustCompile(`^(?:\s*\|\s*)?(?:\.?\["([^"\\]*)"\]|\."([^"\\]*)"|\.?\[([0-9]+)\]|\.([A-Za-z_]\w*)|\.?(\[\]))\??`)
+
+// mapPointer matches the pointer to a whole object, or to a field that is a map in Kubernetes' own kinds. jq's [] iterates
+// over a map too, whereas * in a pointer does not.
+var mapPointer = regexp.MustCompile(`^(/spec|/status|/metadata|/data|/stringData|/binaryData)?$|/(labels|annotations|matchLabels|nodeSelector|selector|resources/(limits|requests))$`)
 
 // harmlessSyncOptions affect how Argo CD applies objects, but not the result.
 var harmlessSyncOptions = []string{
@@ -209,14 +213,25 @@ func (spec *argoSpec) ignores(a *app) (all []addons.IgnoredDifference) {
 	return all
 }
 
-// jqPointer converts a jq path without wildcards or filters to a JSON pointer.
+// jqPointer converts a jq path without filters or functions to a JSON pointer.
 func jqPointer(expression string) (pointer string, ok bool) {
 	for rest := strings.TrimSpace(expression); rest != ""; {
 		step := jqStep.FindStringSubmatch(rest)
 		if step == nil {
 			return "", false
 		}
-		pointer += "/" + strings.NewReplacer("~", "~0", "/", "~1").Replace(strings.Join(step[1:], ""))
+
+		key := strings.NewReplacer("~", "~0", "/", "~1").Replace(strings.Join(step[1:], ""))
+
+		if isEveryItem := step[len(step)-1] != ""; isEveryItem {
+			if mapPointer.MatchString(pointer) {
+				return "", false
+			}
+
+			key = "*"
+		}
+
+		pointer += "/" + key
 		rest = rest[len(step[0]):]
 	}
 	return pointer, pointer != ""

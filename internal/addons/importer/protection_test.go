@@ -86,3 +86,55 @@ func TestAnOCISourceIsAChartOnlyWithEvidence(t *testing.T) {
 		"kustomize settings":  {archive: application("charts/web", "path: ., kustomize: {namePrefix: a}", ""), has: manifests},
 	})
 }
+
+func TestALostOrderOfClustersIsAWarning(t *testing.T) {
+	const (
+		rolling = "strategy: {type: RollingSync}, "
+		spec    = "spec: {destination: {name: '%s', namespace: dns}, source: {repoURL: 'https://charts.example', chart: dns, targetRevision: 1.0.0}}"
+		names   = "\nwarning: ApplicationSet argocd/dns gives its add-ons another name in each cluster, such as prd-dns and stg-dns, but follow matches add-ons by name"
+		order   = "\nwarning: the RollingSync of ApplicationSet argocd/dns is not carried over"
+	)
+
+	set := func(strategy, cluster string) string {
+		return "{apiVersion: argoproj.io/v1alpha1, kind: ApplicationSet, metadata: {name: dns, namespace: argocd}, spec: {" + strategy +
+			"generators: [{list: {elements: [{c: stg}, {c: prd}]}}], template: {metadata: {name: '{{c}}-dns'}, " + fmt.Sprintf(spec, cluster) + "}}}"
+	}
+	generated := func(cluster string) string {
+		return "{apiVersion: argoproj.io/v1alpha1, kind: Application, metadata: {name: " + cluster + "-dns, namespace: argocd, " +
+			"ownerReferences: [{kind: ApplicationSet, name: dns}]}, " + fmt.Sprintf(spec, cluster) + "}"
+	}
+	saved := archived("saved.yaml", kubectlList(set(rolling, "{{c}}"), generated("stg"), generated("prd")))
+
+	runCases(t, map[string]importCase{
+		"files":             {archive: archived("set.yaml", set(rolling, "{{c}}")), has: []string{names, order, "name: stg-dns\n"}},
+		"saved objects":     {archive: saved, args: "-f saved.yaml", has: []string{names, order}},
+		"one app at a time": {archive: saved, args: "-f saved.yaml prd-dns", has: []string{names, order}},
+		"no strategy":       {archive: archived("set.yaml", set("", "{{c}}")), has: []string{names}, lacks: []string{order}},
+		"one cluster":       {archive: archived("set.yaml", set(rolling, "in-cluster")), has: []string{order}, lacks: []string{"another name"}},
+	})
+}
+
+func TestEveryItemOfAnIgnoredListIsConverted(t *testing.T) {
+	cases := map[string]importCase{}
+
+	for path, pointer := range map[string]string{
+		".webhooks[].clientConfig.caBundle":       "/webhooks/*/clientConfig/caBundle",
+		".webhooks[]?.clientConfig.caBundle":      "/webhooks/*/clientConfig/caBundle",
+		".webhooks.[] | .rules[].scope":           "/webhooks/*/rules/*/scope",
+		`.webhooks[] | select(.name == "a") | .b`: "",
+		".metadata.annotations[]":                 "",
+		".data[]":                                 "",
+	} {
+		text := strings.Replace(plainApp, "spec: {", "spec: {ignoreDifferences: [{kind: A, jqPathExpressions: ['"+path+"']}], ", 1)
+		c := importCase{archive: archived("web.yaml", text), has: []string{"  - " + pointer + "\n"}, lacks: []string{"is not carried over"}}
+
+		if pointer == "" {
+			c.has = []string{"ignoring " + path + " of A is not carried over"}
+			c.lacks = []string{"jsonPointers:"}
+		}
+
+		cases[path] = c
+	}
+
+	runCases(t, cases)
+}

@@ -95,6 +95,10 @@ func writeWarnings(b *strings.Builder, apps []*app) {
 		if a.imported() {
 			all = append(all, a.warnings()...)
 		}
+
+		if a.kind == kindApplicationSet && slices.ContainsFunc(a.tree(), (*app).imported) {
+			all = append(all, a.orderWarnings()...)
+		}
 	}
 
 	for _, warning := range slices.Compact(slices.Sorted(slices.Values(all))) {
