@@ -24,7 +24,7 @@ func (c commands) list() *cobra.Command {
 		Short:   "List add-ons and their pending changes",
 		Long: `Lists the add-ons, starting with those that are down. REVISION is the last commit that changed what runs, after the chart's
 version if it has one. PENDING is the change that is not applied yet, and WAITING is what it waits for.
-NEWER is the latest chart version, as of the last hourly check.
+NEWER is the latest chart version, as of the last hourly check. MESSAGE also names a pin and a skipped definition.
 A second table, on standard error, lists the changes that wait in pull requests, including installs.`,
 		Example: `  fairlead addon list
   fairlead addon list --health degraded

@@ -20,7 +20,7 @@ type addonState struct {
 	Followed []client.Component `json:"followed,omitempty"`
 	// AddonsError explains why the freeze or the followed clusters are not known.
 	AddonsError string `json:"addonsError,omitempty"`
-	// Addons is empty with an API of version 0.11.0 or earlier.
+	// Addons has one entry named * if the API has version 0.11.0, which reports no states.
 	Addons []localAddon `json:"addons,omitempty"`
 }
 
@@ -53,6 +53,12 @@ func readAddonState(ctx context.Context, api *client.Client) (s addonState) {
 				s.Addons = append(s.Addons, localAddon{row.Addon, g.AddonState, g.Until})
 			}
 		}
+	}
+
+	// Otherwise the cluster's add-ons would look as if they were all up to date.
+	if len(view.Rows) > 0 && len(s.Addons) == 0 {
+		unknown := client.AddonState{Phase: client.PhaseUnknown, State: client.StateUnknown, Message: "this version of the API reports no states; see `fairlead addon list`"}
+		s.Addons = []localAddon{{Name: "*", AddonState: unknown}}
 	}
 
 	// An API of version 0.10.0 or earlier does not include the freeze.

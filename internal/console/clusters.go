@@ -27,10 +27,9 @@ type clusterTable struct {
 
 // clusterColumn is one cluster or, if there are too many, one wave.
 type clusterColumn struct {
-	Title string
-	// members are indexes into ClusterView.Clusters, and names are their labels.
+	// Names are the labels of the members, which are indexes into ClusterView.Clusters.
+	Names   []string
 	members []int
-	names   []string
 }
 
 func clusterList(r *request) error {
@@ -64,12 +63,20 @@ func tableOf(view client.ClusterView) clusterTable {
 
 		c := &t.Columns[len(t.Columns)-1]
 		c.members = append(c.members, i)
-		c.names = append(c.names, all[i].Label())
-		c.Title = listOrCount(c.names)
+		c.Names = append(c.Names, all[i].Label())
 		t.Ordered = append(t.Ordered, all[i])
 	}
 
 	return t
+}
+
+// Title names the column's clusters, or the first and the last of many.
+func (c clusterColumn) Title() string {
+	if len(c.Names) > maxListed {
+		return fmt.Sprintf("%d clusters: %s … %s", len(c.Names), c.Names[0], c.Names[len(c.Names)-1])
+	}
+
+	return strings.Join(c.Names, ", ")
 }
 
 // Cell returns a row's groups, each limited to the column's clusters, with the largest first. A group
@@ -80,7 +87,7 @@ func (c clusterColumn) Cell(row client.ClusterRow) (groups []client.ClusterGroup
 
 		for n, i := range c.members {
 			if slices.Contains(g.Members, i) {
-				g.Clusters = append(g.Clusters, c.names[n])
+				g.Clusters = append(g.Clusters, c.Names[n])
 			}
 		}
 
@@ -92,19 +99,12 @@ func (c clusterColumn) Cell(row client.ClusterRow) (groups []client.ClusterGroup
 
 	// Only one group is counted, so that a reader can tell its members: those that no other group names.
 	slices.SortStableFunc(groups, func(a, b client.ClusterGroup) int { return cmp.Compare(len(b.Clusters), len(a.Clusters)) })
-	groups[0].Label = listOrCount(groups[0].Clusters)
 
-	if len(groups) == 1 {
+	if n := len(groups[0].Clusters); n == len(c.members) {
 		groups[0].Label = ""
+	} else if n > maxListed {
+		groups[0].Label = fmt.Sprintf("%d clusters", n)
 	}
 
 	return groups
-}
-
-func listOrCount(names []string) string {
-	if len(names) > maxListed {
-		return fmt.Sprintf("%d clusters", len(names))
-	}
-
-	return strings.Join(names, ", ")
 }

@@ -12,7 +12,7 @@ import (
 func TestColumnsAreClustersOrAboveSixWaves(t *testing.T) {
 	for count, want := range map[int][]string{
 		4:  {"staging: [Rejected]", "prod-01: [Pinned]", "prod-02: [Waiting]", "prod-03: [Waiting]"},
-		30: {"staging: [Rejected]", "29 clusters: [28 clusters Waiting prod-01 Pinned]"},
+		30: {"staging: [Rejected]", "29 clusters: prod-01 … prod-29: [28 clusters Waiting prod-01 Pinned]"},
 	} {
 		group := func(state string, members ...int) client.ClusterGroup {
 			return client.ClusterGroup{AddonState: client.AddonState{State: state}, Members: members}
@@ -44,7 +44,7 @@ func TestColumnsAreClustersOrAboveSixWaves(t *testing.T) {
 				cell = append(cell, g.State)
 			}
 
-			got = append(got, fmt.Sprintf("%s: %s", column.Title, cell))
+			got = append(got, fmt.Sprintf("%s: %s", column.Title(), cell))
 		}
 
 		if diff := cmp.Diff(want, got); diff != "" {
