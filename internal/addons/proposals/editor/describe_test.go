@@ -262,6 +262,7 @@ func TestDescriptionNamesWhatItDoesNotRead(t *testing.T) {
 	w.Push("Stop pruning", map[string]string{"addons/web.yaml": changed("prune: true", "prune: false")})
 	w.edit("bob", chartDefinition)
 	w.contains(w.pull(2).description, "deletes the objects that earlier syncs have retained")
+	w.contains(w.pull(2).description, "setting prune: unset -> true")
 }
 
 func TestCredentialsGoOnlyWhereMergedDefinitionsSendThem(t *testing.T) {
