@@ -184,11 +184,12 @@ func previousHealthy(a *addons.Addon) int32 {
 
 func (p *simulatedPair) runs() (staging, production []tagRun) { return p.staging.ran, p.production.ran }
 
-// simulated is one cluster with one add-on, named app.
+// simulated is one add-on in one cluster.
 type simulated struct {
 	env
 	*addon.Activities
 
+	addon  string
 	syncer *gitsync.Activities
 	status wire.AddonStatus
 	// planned is the render of the Addon's spec, and plannedDigest identifies it in the store.
@@ -214,7 +215,7 @@ type simulated struct {
 
 func newSimulated(t *testing.T, clock *clocktesting.FakePassiveClock, g *addons.GitSync) *simulated {
 	objects := &memory{objects: map[string]client.Object{}}
-	c := &simulated{env: env{T: t}}
+	c := &simulated{env: env{T: t}, addon: "app"}
 	c.describe = c.deploymentOf
 	sets, err := setstore.Open(t.Context(), setstore.Options{Client: objects, Namespace: "system", Clock: clock, Random: rand.Reader})
 	c.must(err)
@@ -224,7 +225,7 @@ func newSimulated(t *testing.T, clock *clocktesting.FakePassiveClock, g *addons.
 		Namespace: "system", Hash: store.Hash,
 	}
 	c.Activities = &addon.Activities{
-		Client: objects, Store: store, System: "system", Log: localtest.Quiet(), Now: clock.Now,
+		Client: objects, Store: store, System: "system", Log: localtest.Quiet(), Now: clock.Now, Workflows: noSignals{},
 		Look: &look.Looker{Sources: sources, Cluster: &cluster.Cluster{Client: objects}, Neighbours: &neighbour.Directory{Live: objects, Cache: objects, Store: store}},
 	}
 	c.syncer = gitsync.New(objects, &checkout.Source{Git: sources.Git, Secrets: objects})
@@ -252,7 +253,7 @@ func (c *simulated) gitSync() *addons.GitSync {
 
 func (c *simulated) app() *addons.Addon {
 	a := &addons.Addon{}
-	c.must(client.IgnoreNotFound(c.Client.Get(c.Context(), client.ObjectKey{Name: "app"}, a)))
+	c.must(client.IgnoreNotFound(c.Client.Get(c.Context(), client.ObjectKey{Name: c.addon}, a)))
 	return a
 }
 
@@ -270,6 +271,7 @@ func (c *simulated) step(poll bool) {
 	}
 	a := c.app()
 	if a.Name == "" {
+		c.status = wire.AddonStatus{}
 		return
 	}
 	if c.status.Sync != nil {
@@ -285,9 +287,13 @@ func (c *simulated) step(poll bool) {
 	s.Revision = c.planned.Revision
 	s.Version = c.planned.Version
 	s.Hold = wire.AddonHold{}
-	if s.Rollback.SourceHash != c.planned.Content {
+	s.PlanHash = ""
+	s.Definition = c.planned.Definition
+
+	if !c.staysRolledBack(a) {
 		s.Rollback = wire.AddonRollback{}
 	}
+
 	switch {
 	case c.planned.Content == s.AppliedHash:
 		s.Phase = wire.AddonSynced
@@ -302,6 +308,9 @@ func (c *simulated) step(poll bool) {
 		c.must(err)
 		s.Phase = wire.AddonPending
 		s.Hold = cmp.Or(holds.Follow, holds.Schedule)
+		s.Hold.Since = cmp.Or(c.status.Hold.Since, c.Now().Unix())
+		s.PlanHash = c.planned.Content
+
 		if tag, _ := c.describe(c.planned.Set); c.approves != nil && c.approves(s.Hold, tag) {
 			s.Hold = holds.Schedule
 		}
@@ -316,6 +325,12 @@ func (c *simulated) step(poll bool) {
 	}
 }
 
+// staysRolledBack reports whether the source still has the definition that a rollback undid.
+func (c *simulated) staysRolledBack(a *addons.Addon) bool {
+	sameDefinition := c.planned.Definition == c.status.Definition || rollout.OnlyVariablesChanged(a)
+	return c.status.Rollback.SourceHash == c.planned.Content || sameDefinition && c.planned.Content != c.status.AppliedHash
+}
+
 func (c *simulated) render(a *addons.Addon) {
 	var err error
 	c.planned, err = c.Look.Sources.Render(c.Context(), a)
@@ -326,12 +341,14 @@ func (c *simulated) render(a *addons.Addon) {
 }
 
 func (c *simulated) upgrade(s wire.AddonStatus, rollsBack bool, note string) {
+	s.Hold = wire.AddonHold{}
+	s.PlanHash = ""
 	s.Phase = wire.AddonSyncing
 	s.Sync = &wire.AddonSync{Lifecycle: wire.LifecycleUpgrade, Hash: c.planned.Content}
 	c.publish(s, c.plannedDigest, nil)
 	s.Health.Status = string(addons.HealthHealthy)
 	if !c.start(c.planned.Set) {
-		if rollsBack {
+		if rollsBack && c.app().Status.LastHealthy() > 0 {
 			return
 		}
 		s.Health.Status = string(addons.HealthDegraded)
@@ -348,7 +365,7 @@ func (c *simulated) upgrade(s wire.AddonStatus, rollsBack bool, note string) {
 
 func (c *simulated) rollBack(to wire.AddonRollback) {
 	target, _ := c.app().Status.FindRelease(to.Revision)
-	restored, err := c.Store.Render(c.Context(), "app", setstore.Digest(target.Render))
+	restored, err := c.Store.Render(c.Context(), c.addon, setstore.Digest(target.Render))
 	c.must(err)
 	s := c.status
 	s.Rollback = to
@@ -371,19 +388,26 @@ func (c *simulated) rollBack(to wire.AddonRollback) {
 
 // start runs a render, and reports whether it is healthy.
 func (c *simulated) start(set manifest.Set) bool {
-	c.runPods(set, c.policy)
+	if objectOfKind(set, "Deployment") != nil {
+		c.runPods(set, c.policy)
+	}
+
 	tag, healthy := c.describe(set)
 	c.ran = append(c.ran, tagRun{tag: tag, healthy: healthy, from: c.Now(), to: c.Now()})
 	return healthy
 }
 
 func (c *simulated) deploymentOf(set manifest.Set) (tag string, healthy bool) {
+	tag = c.tagOfDeployment(set)
+	return tag, !parseTag(tag).bad()
+}
+
+func (c *simulated) tagOfDeployment(set manifest.Set) string {
 	var d appsv1.Deployment
 	i := slices.IndexFunc(set.Objects, func(o manifest.Object) bool { return o.GetKind() == "Deployment" })
 	c.must(runtime.DefaultUnstructuredConverter.FromUnstructured(set.Objects[i].Object, &d))
-	tag = tagOf(d.Spec.Template)
 
-	return tag, !parseTag(tag).bad()
+	return tagOf(d.Spec.Template)
 }
 
 func (c *simulated) publish(s wire.AddonStatus, render string, ended *wire.AddonSyncEnd) {
@@ -391,6 +415,6 @@ func (c *simulated) publish(s wire.AddonStatus, render string, ended *wire.Addon
 	if ended != nil {
 		ended.At = c.Now()
 	}
-	c.must(c.Publish(c.Context(), wire.AddonPublishInput{Addon: wire.AddonRef{Name: "app"}, Status: s, Render: render, Ended: ended}))
+	c.must(c.Publish(c.Context(), wire.AddonPublishInput{Addon: wire.AddonRef{Name: c.addon}, Status: s, Render: render, Ended: ended}))
 	c.status = s
 }

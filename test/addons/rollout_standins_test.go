@@ -12,9 +12,11 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"example.com/fairlead/activities/addon"
 	"example.com/fairlead/activities/addon/manifest"
 	"example.com/fairlead/activities/addon/render"
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/temporal/wire"
 )
 
 // emptyCluster renders charts in this process, for a cluster that has no objects.
@@ -47,6 +49,11 @@ func (emptyCluster) Chart(ctx context.Context, archive []byte, req render.Reques
 	}
 	return set, nil, digest, err
 }
+
+// noSignals stands in for Temporal. A simulated add-on is reconciled at every step.
+type noSignals struct{ addon.Workflows }
+
+func (noSignals) AddonChanged(context.Context, wire.AddonRef) error { return nil }
 
 // memory stands in for an API server that has one client. Any other method panics.
 type memory struct {

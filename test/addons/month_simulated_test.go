@@ -1,0 +1,205 @@
+//go:build verify
+
+package addons_test
+
+import (
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"slices"
+	"testing"
+	"time"
+
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	clocktesting "k8s.io/utils/clock/testing"
+
+	"example.com/fairlead/activities/addon/manifest"
+	addons "example.com/fairlead/api/addons/v1alpha1"
+	api "example.com/fairlead/api/client"
+	"example.com/fairlead/internal/pkg/attention"
+	"example.com/fairlead/temporal/wire"
+)
+
+// TestSimulatedMonths runs seeds that once had a finding. TestSoakSimulatedMonths runs fresh ones.
+func TestSimulatedMonths(t *testing.T) {
+	t.Parallel()
+
+	for _, seed := range []uint64{2} {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) { newMonth(t, seed, "system").simulate().play() })
+	}
+}
+
+// simulate gives a month simulated clusters. Each polls git at every step, or at every second one.
+func (m *month) simulate() *month {
+	const soakSteps = 2
+
+	clock := clocktesting.NewFakePassiveClock(time.Date(2026, 1, 5, 12, 0, 0, 0, time.UTC))
+	urls := map[string]string{}
+
+	var clusters []*simulatedCluster
+
+	for _, name := range m.names {
+		g := m.gitSync(name, soakSteps*tick, func(name string) addons.FollowedCluster { return addons.FollowedCluster{Name: name, URL: urls[name]} })
+		c := newSimulatedCluster(newSimulated(m.T, clock, g))
+		c.pollEvery = 1 + m.random.IntN(2)
+		c.app.idle = func() bool {
+			return c.commit() == m.oracle.tip().id && isAtRest(c.addon("app")) && isAtRest(c.addon("shared"))
+		}
+
+		server := httptest.NewServer(c)
+		m.Cleanup(server.Close)
+
+		urls[name] = server.URL
+		m.clusters[name] = c
+		clusters = append(clusters, c)
+	}
+
+	m.longestWait = soakSteps + 2
+	m.advance = func() {
+		clock.SetTime(clock.Now().Add(tick))
+
+		// A follower may be faster than the cluster that it follows.
+		for _, i := range m.random.Perm(len(clusters)) {
+			if c := clusters[i]; c.mayChange(m.inputsOf(m.names[i]), soakSteps) {
+				c.step()
+			}
+		}
+	}
+
+	return m
+}
+
+// inputsOf identifies all that a simulated cluster reads, apart from the clock.
+func (m *month) inputsOf(name string) string {
+	inputs := fmt.Sprint(m.oracle.tip().id, m.oracle.stagingDown)
+
+	for _, name := range append(followedBy(name), name) {
+		c, _ := m.clusters[name].(*simulatedCluster)
+		inputs += fmt.Sprint(" ", c.app.status.Sequence, c.shared.status.Sequence, c.app.gitSync().Status.Sequence)
+	}
+
+	return inputs
+}
+
+// mayChange reports whether a step could have an effect. Skipping the others only saves time.
+func (c *simulatedCluster) mayChange(inputs string, soakSteps int) bool {
+	c.unchanged++
+
+	if inputs != c.inputs {
+		c.inputs = inputs
+		c.unchanged = 0
+	}
+
+	// The last of these steps is the poll that follows the end of a soak.
+	return c.unchanged <= soakSteps+c.pollEvery
+}
+
+// simulatedCluster has the add-on app, and the one that supplies its ConfigMap.
+type simulatedCluster struct {
+	app, shared      *simulated
+	pollEvery, steps int
+	down             bool
+	// supplied is the hash of the supplier's release that app has rendered.
+	supplied string
+	// inputs has been the same for the last `unchanged` steps.
+	inputs    string
+	unchanged int
+}
+
+func newSimulatedCluster(app *simulated) *simulatedCluster {
+	shared := &simulated{env: app.env, Activities: app.Activities, addon: "shared", syncer: app.syncer}
+	shared.describe = func(manifest.Set) (string, bool) { return "", true }
+
+	app.describe = func(set manifest.Set) (string, bool) {
+		tag := app.tagOfDeployment(set)
+		return tag, !slices.ContainsFunc(wordsOf(tag), isBadWord)
+	}
+
+	return &simulatedCluster{app: app, shared: shared}
+}
+
+func (c *simulatedCluster) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	if c.down {
+		w.WriteHeader(http.StatusServiceUnavailable)
+		return
+	}
+
+	c.app.ServeHTTP(w, r)
+}
+
+func (c *simulatedCluster) step() {
+	if c.down {
+		return
+	}
+
+	c.steps++
+	if c.steps%c.pollEvery == 0 && !c.app.idle() {
+		_, err := c.app.syncer.Sync(c.app.Context(), wire.GitSyncRef{Name: "app"})
+		c.app.must(err)
+	}
+
+	c.shared.step(false)
+	c.deployConfigMap()
+
+	// The add-on depends on its supplier.
+	if c.supplied != "" {
+		c.app.step(false)
+	}
+}
+
+// deployConfigMap writes the ConfigMap of the supplier's release, and renders the add-on that reads it.
+func (c *simulatedCluster) deployConfigMap() {
+	if c.supplied == c.shared.status.AppliedHash {
+		return
+	}
+
+	c.supplied = c.shared.status.AppliedHash
+
+	configMap := (&unstructured.Unstructured{Object: objectOfKind(c.shared.planned.Set, "ConfigMap")}).DeepCopy()
+	configMap.SetLabels(map[string]string{addons.LabelAddon: "shared"})
+	c.app.must(c.app.Client.Update(c.app.Context(), configMap))
+
+	if a := c.app.app(); a.Name != "" {
+		c.app.render(a)
+	}
+}
+
+func (c *simulatedCluster) named(name string) *simulated {
+	return map[string]*simulated{"app": c.app, "shared": c.shared}[name]
+}
+
+func (c *simulatedCluster) addon(name string) *addons.Addon { return c.named(name).app() }
+
+func (c *simulatedCluster) commit() string { return c.app.gitSync().Status.Commit }
+
+func (c *simulatedCluster) releases() (tags []string) {
+	for _, r := range c.app.ran {
+		tags = append(tags, r.tag)
+	}
+
+	return tags
+}
+
+func (c *simulatedCluster) setDown(down bool) { c.down = down }
+
+func (c *simulatedCluster) approve(name string) {
+	a := c.named(name)
+
+	s := a.status
+	s.Rollback = wire.AddonRollback{}
+	a.upgrade(s, a == c.app, "")
+	c.deployConfigMap()
+}
+
+func (c *simulatedCluster) rollBack(revision int32) {
+	c.app.rollBack(wire.AddonRollback{Revision: revision, SourceHash: c.app.planned.Content})
+}
+
+func (c *simulatedCluster) attention() ([]api.Attention, bool) {
+	const later = 2 * time.Hour
+
+	seen, err := attention.Objects{Live: c.app.Client, Addons: c.app.Client}.Observe(c.app.Context(), c.app.Now().Add(later))
+	c.app.must(err)
+
+	return attention.List(seen), true
+}
