@@ -7,11 +7,14 @@ import (
 	"strings"
 	"time"
 
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
 	"example.com/fairlead/activities/addon/look"
 	"example.com/fairlead/activities/addon/source"
 	"example.com/fairlead/activities/internal/heartbeat"
 	"example.com/fairlead/activities/outcome"
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/api/kube"
 	"example.com/fairlead/internal/addons/promotion/credit"
 	"example.com/fairlead/internal/addons/promotion/follow"
 	"example.com/fairlead/internal/addons/promotion/gate"
@@ -171,11 +174,34 @@ func (a *Activities) checkHolds(ctx context.Context, o *addons.Addon, subject wi
 	if latest.Generation != o.Generation || latest.Annotations[addons.AnnotationSource] != o.Annotations[addons.AnnotationSource] {
 		return holds, 0, fmt.Errorf("%w: the definition of Addon %s changed", outcome.ErrSuperseded, o.Name)
 	}
-	hold, note := g.Follow(ctx, o, sync, follow.Plan{Revision: subject.Revision, Commit: subject.Commit, Render: subject.Render})
-	holds.Follow = wireHold(hold)
-	holds.Note = text.Head(note, maxHoldBytes, "…")
+
+	// o may come from a cache that lacks the newest rejections.
+	o = o.DeepCopy()
+	rollout.RejectionsOf(latest).Record(o)
+
+	followed := g.Follow(ctx, o, sync, follow.Plan{Revision: subject.Revision, Commit: subject.Commit, Render: subject.Render})
+	holds.Follow = wireHold(followed.Hold)
+	holds.Note = text.Head(followed.Note, maxHoldBytes, "…")
 	noteNewer(&holds, o)
-	return holds, poll, nil
+
+	return holds, poll, a.recordRejections(ctx, latest, followed.Rejections)
+}
+
+// recordRejections stores on o what the followed clusters have rejected.
+func (a *Activities) recordRejections(ctx context.Context, o *addons.Addon, rejections rollout.Rejections) error {
+	if rejections.RecordedOn(o) {
+		return nil
+	}
+
+	// The patch has no lock, so that it cannot conflict with a status. Only this workflow writes the annotation.
+	marked := o.DeepCopy()
+	rejections.Record(marked)
+
+	if err := a.Client.Patch(ctx, marked, client.MergeFrom(o), kube.FieldOwner); err != nil {
+		return fmt.Errorf("record the rejections of Addon %s: %w", o.Name, err)
+	}
+
+	return nil
 }
 
 // noteNewer adds to the holds of a plan that it is not for the newest commit, if so.

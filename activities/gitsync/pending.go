@@ -1,11 +1,20 @@
 package gitsync
 
 import (
+	"context"
+	"encoding/json"
+	"errors"
 	"fmt"
+	"io/fs"
 	"slices"
 
+	"k8s.io/apimachinery/pkg/util/sets"
+
+	"example.com/fairlead/activities/git"
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/addons/gitops/checkout"
 	"example.com/fairlead/internal/addons/promotion/credit"
+	"example.com/fairlead/internal/addons/promotion/follow"
 	"example.com/fairlead/internal/addons/promotion/rollout"
 )
 
@@ -50,4 +59,43 @@ func rolledBackByPerson(a *addons.Addon) bool {
 		}
 	}
 	return false
+}
+
+// changesOnlyVariables returns the value of rollout.AnnotationVariablesOnly for an Addon that gets the definition f.
+func (p *plan) changesOnlyVariables(ctx context.Context, f *checkout.File, a *addons.Addon) (string, error) {
+	if !f.NeedsCluster() || !rolledBackByPerson(a) {
+		return "", nil
+	}
+
+	// Without the earlier commit, as after a force push, the rollback stands.
+	_, defined := a.DefinedIn()
+
+	files, err := p.tip.Repo.Files(ctx, defined)
+	if errors.As(err, new(*git.NotFoundError)) {
+		return "true", nil
+	}
+
+	if err != nil {
+		return "", err
+	}
+
+	identify := func(spec addons.AddonSpec, files fs.FS) string {
+		from, _ := follow.Inputs(ctx, &spec, "", p.source.OwnFiles(p.sync, &spec, files)) // the caller notices if ctx has ended
+		source, _ := json.Marshal(spec.Source)                                            // the spec was decoded from JSON
+
+		return string(source) + rollout.Encode(sets.KeySet(from.Inputs))
+	}
+
+	spec, _ := follow.Definition(files, a, p.sync)
+	was := identify(spec, files)
+
+	// The new text with the earlier variables shows what the definition and its files have changed.
+	switch edited := f.In(p.tip.Scope.Clusters(files), p.tip.Cluster); {
+	case identify(f.Definition.Spec, p.tip.FS) == was: // as for a suspension
+		return a.Annotations[rollout.AnnotationVariablesOnly], ctx.Err()
+	case edited.Err == nil && identify(edited.Definition.Spec, p.tip.FS) == was:
+		return "true", ctx.Err()
+	}
+
+	return "", ctx.Err()
 }

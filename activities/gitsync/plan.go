@@ -95,6 +95,8 @@ type write struct {
 	superseded string
 	// suspension is the value of credit.SuspensionAnnotation. If it is "", the annotation is left as it is.
 	suspension string
+	// variablesOnly is the value of rollout.AnnotationVariablesOnly, or "".
+	variablesOnly string
 	// tips is the value of annotationTips. If it is "", the annotation is left as it is.
 	tips string
 }
@@ -229,6 +231,11 @@ func (p *plan) planWrite(ctx context.Context, f *checkout.File, current *addons.
 			return nil
 		}
 		w.unchangedSince = p.unchangedSince(ctx, w)
+
+		w.variablesOnly, err = p.changesOnlyVariables(ctx, f, current)
+		if err != nil {
+			return err
+		}
 	}
 	p.writes = append(p.writes, w)
 	return nil
@@ -263,12 +270,18 @@ func (p *plan) merge(w write, base *addons.Addon) *addons.Addon {
 	for key, value := range map[string]string{
 		annotationPin: w.pin, credit.Annotation: w.changedBy, addons.AnnotationUnchangedSince: w.unchangedSince,
 		addons.AnnotationNewerWaits: w.newerWaits, addons.AnnotationSkipped: w.skipped, credit.SupersededAnnotation: w.superseded,
+		rollout.AnnotationVariablesOnly: w.variablesOnly,
 	} {
 		a.Annotations[key] = value
 		if value == "" {
 			delete(a.Annotations, key)
 		}
 	}
+
+	if w.current == nil && p.sync.Spec.Cluster != "" && len(p.sync.Followed()) > 0 && p.sync.Status.Commit != "" {
+		a.Annotations[follow.AnnotationAbsentAt] = p.sync.Status.Commit
+	}
+
 	rollout.RecordImposedHolds(a, p.sync)
 	rollout.RecordDroppedDependencies(a, base)
 	if w.suspension != "" {

@@ -13,6 +13,7 @@ import (
 	"example.com/fairlead/activities/addon/source"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/promotion/follow"
+	"example.com/fairlead/internal/addons/promotion/rollout"
 )
 
 // This file compares the source with earlier releases: the one that a rollback undid, and those that a revert
@@ -72,7 +73,8 @@ func (l *Looker) rejected(a *addons.Addon, rendered source.Rendered) bool {
 	case s.Rollback.SourceHash:
 		return true
 	}
-	if awaitsNewest(a) || s.DefinitionHash == nextDefinition || s.DefinitionHash == l.specHash(a) {
+
+	if awaitsNewest(a) || rollout.OnlyVariablesChanged(a) || s.DefinitionHash == nextDefinition || s.DefinitionHash == l.specHash(a) {
 		return true
 	}
 	return s.DefinitionHash != "" && s.DefinitionHash == rendered.Definition && !replacesRejectedChart(s, target, rendered)

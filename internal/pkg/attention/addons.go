@@ -238,7 +238,10 @@ func holdFinding(a *addons.Addon, now time.Time) Finding {
 	case addons.HoldUntested, addons.HoldStalled: // reported as ApprovalNeeded
 		f.Active = false
 	case addons.HoldRejected:
-		f.Remedy = "fix or revert the rejected change; `fairlead addon diff " + a.Name + "` shows it"
+		// The followed cluster has already notified of its failure, so this only lists the hold until it is overdue.
+		f.Silent = !f.Active
+		f.Active = true
+		f.Remedy = "fix or revert the rejected change, or approve it with `fairlead addon sync " + a.Name + "`; `fairlead addon diff " + a.Name + "` shows it"
 	case addons.HoldBehind:
 		f.Active = true
 		f.Message = "falling behind, because commits come faster than the soak; " + f.Message

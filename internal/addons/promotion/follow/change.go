@@ -98,7 +98,8 @@ func (r Reader) Pending(ctx context.Context, a *addons.Addon, sync *addons.GitSy
 func Change(ctx context.Context, s *source.Sources, a *addons.Addon, sync *addons.GitSync, now time.Time) (c rollout.Change, err error) {
 	c = rollout.Change{Addon: a.Name, Branch: sync.Status.Branch, Seen: rollout.Versions(a.Status.Content), Now: now}
 	c.File, _ = a.DefinedIn()
-	c.RunningCommit, c.RunningSourceCommit = runningCommits(a)
+	c.RunningCommit, c.RunningSourceCommit = runningCommits(a, a.Status.AppliedHash)
+	c.Rejections = rollout.RejectionsOf(a)
 	c.ConfigMaps = ConfigMaps(&a.Spec, s.Namespace)
 
 	for _, v := range slices.Backward(c.Seen) {

@@ -150,7 +150,7 @@ func (d *digester) source(spec *addons.AddonSpec) {
 		d.values(chart["values.yaml"])
 		delete(chart, "values.yaml")
 		for name, data := range chart {
-			d.add("chart/"+name, string(data))
+			d.add(rollout.ChartFileInput+name, string(data))
 		}
 		dir = spec.Source.Git.Manifests
 	}

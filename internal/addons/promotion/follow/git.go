@@ -21,11 +21,13 @@ type repositories struct {
 	addon    *addons.Addon
 	sync     *addons.GitSync
 	change   rollout.Change
+	// opened has the commits of the GitSync's branch that have been read.
+	opened map[string]commit
 }
 
 // Git returns the repositories of an add-on and its GitSync, for judging a change.
 func Git(s *source.Sources, a *addons.Addon, sync *addons.GitSync, change rollout.Change) rollout.Git {
-	return &repositories{s, checkoutOf(s), a, sync, change}
+	return &repositories{s, checkoutOf(s), a, sync, change, map[string]commit{}}
 }
 
 func checkoutOf(s *source.Sources) *checkout.Source {

@@ -7,6 +7,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -40,7 +41,7 @@ func ConfigMaps(spec *addons.AddonSpec, system string) (all []client.ObjectKey) 
 	return all
 }
 
-// suppliers returns the add-ons from git that deploy the ConfigMaps of a change, and have changed since a's release.
+// suppliers returns the add-ons from git that deploy the ConfigMaps of a change.
 func (r Reader) suppliers(ctx context.Context, a *addons.Addon, c rollout.Change) (all []rollout.Supplier, _ error) {
 	running := a.Status.CurrentRelease()
 	if running == nil {
@@ -62,8 +63,17 @@ func (r Reader) suppliers(ctx context.Context, a *addons.Addon, c rollout.Change
 			return nil, err
 		}
 
-		if sync != nil && changedSince(supplier, running) {
-			all = append(all, r.supplier(supplier, sync, c))
+		if sync == nil {
+			continue
+		}
+
+		s := r.supplier(supplier, sync, c)
+		s.Unchanged = !changedSince(supplier, running)
+		s.Applied = appliedSince(supplier, s.Change, renderedAt(a, running))
+
+		// One commit may give a supplier in another cluster a value, and none here.
+		if !s.Unchanged || sync.Spec.Cluster != "" {
+			all = append(all, s)
 		}
 	}
 
@@ -108,6 +118,60 @@ func (r Reader) readFromGit(ctx context.Context, name string) (*addons.Addon, *a
 func changedSince(a *addons.Addon, release *addons.ReleaseRecord) bool {
 	own := a.Status.CurrentRelease()
 	return own == nil || a.Status.Sync != nil || !own.At.Before(release.At)
+}
+
+// renderedAt returns when an add-on rendered the content of a release. That is long before the release if it is a rollback.
+func renderedAt(a *addons.Addon, release *addons.ReleaseRecord) *metav1.Time {
+	for _, v := range slices.Backward(cmp.Or(a.Status.Rendered, &addons.ContentHistory{}).Records) {
+		if v.Hash == release.Hash {
+			return &v.At
+		}
+	}
+
+	return cmp.Or(release.At, &metav1.Time{})
+}
+
+// appliedSince returns the change that an add-on has applied since the given time. newest describes its definition.
+func appliedSince(a *addons.Addon, newest rollout.Change, since *metav1.Time) rollout.Change {
+	c := newest
+	c.File, _ = a.DefinedIn()
+	c.Inputs = rollout.Inputs{}
+
+	var earlier string
+
+	for _, release := range a.Status.Releases {
+		if release.Outcome == addons.OutcomeSucceeded && !since.Before(release.At) {
+			earlier = release.Hash
+		}
+	}
+
+	if earlier != "" {
+		c.RunningCommit, c.RunningSourceCommit = runningCommits(a, earlier)
+	}
+
+	// A change that waits has not reached the ConfigMap, but one whose sync has begun may have.
+	var applied rollout.Content
+
+	for _, v := range c.Seen {
+		if earlier != "" && v.Hash == earlier || earlier == "" && v.Attempted && !since.Before(&v.At) {
+			c.Running = v.Content
+		}
+
+		if v.Attempted && (a.Status.Sync != nil || v.Hash == a.Status.AppliedHash) {
+			applied = v.Content
+		}
+	}
+
+	for digest := range applied {
+		c.Inputs[digest] = ""
+	}
+
+	if running := a.Status.CurrentRelease(); running != nil && a.Status.Sync == nil {
+		c.FirstCommit = cmp.Or(running.Provenance.FirstCommit, c.FirstCommit)
+		c.SourceCommit = cmp.Or(running.Provenance.SourceCommit, c.SourceCommit)
+	}
+
+	return c
 }
 
 func (r Reader) supplier(a *addons.Addon, sync *addons.GitSync, reader rollout.Change) rollout.Supplier {

@@ -13,9 +13,32 @@ import (
 	"example.com/fairlead/internal/addons/promotion/rollout"
 )
 
-// Follow returns the hold that the clusters that sync follows put on a plan of a. If there is none, note says what those
-// clusters could not vouch for. a must have been read after sync.
-func (g Gate) Follow(ctx context.Context, a *addons.Addon, sync *addons.GitSync, plan follow.Plan) (hold Hold, note string) {
+// Followed is what the followed clusters say about a plan.
+type Followed struct {
+	Hold Hold
+	// Note says what they could not vouch for, if there is no hold.
+	Note string
+	// Rejections are those to record on the Addon.
+	Rejections rollout.Rejections
+}
+
+// Follow judges a plan of a by the clusters that sync follows. a must have been read after sync.
+func (g Gate) Follow(ctx context.Context, a *addons.Addon, sync *addons.GitSync, plan follow.Plan) Followed {
+	// A rejection stands until its cluster is judged again, or is no longer followed.
+	out := Followed{Rejections: rollout.Rejections{}}
+	recorded := rollout.RejectionsOf(a)
+
+	for _, cluster := range sync.Followed() {
+		out.Rejections.Set(cluster.Name, recorded[cluster.Name])
+	}
+
+	out.Hold, out.Note = g.follow(ctx, a, sync, plan, out.Rejections)
+
+	return out
+}
+
+// follow returns the hold or the note, and updates the rejections.
+func (g Gate) follow(ctx context.Context, a *addons.Addon, sync *addons.GitSync, plan follow.Plan, rejections rollout.Rejections) (hold Hold, note string) {
 	if g.Reader.Sources == nil {
 		return Hold{Reason: addons.HoldFollow, Message: "this worker cannot compare commits with followed clusters: its Sources is not a *source.Sources"}, ""
 	}
@@ -40,6 +63,10 @@ func (g Gate) Follow(ctx context.Context, a *addons.Addon, sync *addons.GitSync,
 	var cause addons.HoldCause
 	for _, cluster := range sync.Followed() {
 		v := g.ask(ctx, cluster, sync, change, repos)
+		if v.Rejected != nil {
+			rejections.Set(cluster.Name, v.Rejected)
+		}
+
 		if v.Waits != "" {
 			waits = append(waits, v.Waits)
 			ends = append(ends, v.Until)

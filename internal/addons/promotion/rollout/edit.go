@@ -21,6 +21,8 @@ type edit struct {
 	ranHere bool
 	// explained is true for a whole text or list whose changed entries say all that there is to say about its change.
 	explained bool
+	// counterpart is set only for an edit of the sources.
+	counterpart counterpart
 }
 
 func (e edit) in(content Content) bool { return content.Has(e.Digest) != e.removes }

@@ -37,7 +37,8 @@ type evidence struct {
 // presence says which of the followed cluster's versions have an edit.
 type presence func(version int) bool
 
-func newEvidence(j Judge, theirs *Addon, history *addons.ContentHistory, change Rendering) *evidence {
+// newEvidence compares a change with a history. counterparts is nil, or has an entry for each of the change's edits.
+func newEvidence(j Judge, theirs *Addon, history *addons.ContentHistory, change Rendering, counterparts []counterpart) *evidence {
 	d := &evidence{Judge: j, theirs: theirs, history: history, versions: Versions(history), dropped: Decode(history.Rejected), proposed: Content{}}
 
 	var varying Content
@@ -62,6 +63,11 @@ func newEvidence(j Judge, theirs *Addon, history *addons.ContentHistory, change 
 		if f.Kind == WholeField {
 			d.counted.Delete(translate(f).name())
 		}
+	}
+
+	for i, p := range counterparts {
+		d.edits[i].counterpart = p
+		d.proposed = d.proposed.Difference(withNames(d.proposed, p.names)).Union(p.after)
 	}
 
 	for _, v := range d.versions {
@@ -152,10 +158,7 @@ func (d *evidence) judgeBy(e edit, has presence) (f finding, found bool) {
 func (d *evidence) findingOf(e edit, has presence, i int) finding {
 	f := finding{edit: e, standing: d.outcome(i), set: d.sourceOf(has.since(i)), exact: d.distances[i] == 0}
 	f.running = f.standing == soakedAndRunning
-
-	if first := has.since(i); !e.isInput && first > 0 {
-		f.external = d.sourceIndex(first) == d.sourceIndex(first-1)
-	}
+	f.external = !e.isInput && d.isExternal(has.since(i))
 
 	if f.standing == pending && d.retriesRejected(has, i) {
 		f.standing = failing

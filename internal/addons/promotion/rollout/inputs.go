@@ -17,10 +17,12 @@ type sourceEvidence struct {
 
 	// has is the presence of each of the edits.
 	has []presence
+	// findings has one for each of the edits.
+	findings []finding
 }
 
-func newSourceEvidence(j Judge, theirs *Addon, c Change) sourceEvidence {
-	d := sourceEvidence{evidence: newEvidence(j, theirs, &theirs.Content.ContentHistory, c.sources())}
+func newSourceEvidence(j Judge, theirs *Addon, c Change, counterparts []counterpart) sourceEvidence {
+	d := sourceEvidence{evidence: newEvidence(j, theirs, &theirs.Content.ContentHistory, c.sources(), counterparts)}
 
 	layered := Content{}
 	for digest, name := range c.Inputs {
@@ -33,6 +35,8 @@ func newSourceEvidence(j Judge, theirs *Addon, c Change) sourceEvidence {
 		d.edits[i].isInput = true
 		d.has = append(d.has, d.effective(d.edits[i], withNames(layered, namesOf(Content{d.edits[i].Digest: {}}))))
 	}
+
+	d.findings = d.judgeInputs(c)
 
 	return d
 }
@@ -62,17 +66,17 @@ func (d sourceEvidence) listsSkipped(i int) bool {
 	return i+1 < len(d.versions) && !d.versions[i].Attempted && d.versions[i].At.Equal(&d.versions[i+1].At)
 }
 
-// judgeInputs returns a finding for each edit of the sources.
+// judgeInputs returns a finding for each edit of the sources. If an edit has a counterpart, it sets d.has to that.
 func (d sourceEvidence) judgeInputs(c Change) (findings []finding) {
 	for k, e := range d.edits {
-		f, found := d.judgeBy(e, func(i int) bool { return d.has[k](i) && !d.workedAround(d.has[k], i) })
-		if !found {
+		f := d.judgeInput(e, d.has[k])
+		if !f.found {
 			f.standing = d.standingOfUnknown(e)
 		}
 
-		// A first install has no commit of its own, which the followed cluster would have to run.
-		if c.differs.Has(e.Digest.name()) && !found && f.standing == untested && len(c.Running) > 0 {
-			f.standing = notReceived
+		if e.counterpart.exists() {
+			d.has[k] = d.counterpartIn(e.counterpart)
+			f = d.judgeCounterpart(c, f, d.has[k])
 		}
 
 		// One byte of a credential may match by chance.
@@ -90,14 +94,61 @@ func (d sourceEvidence) judgeInputs(c Change) (findings []finding) {
 	return findings
 }
 
+func (d sourceEvidence) judgeInput(e edit, has presence) finding {
+	f, found := d.judgeBy(e, func(i int) bool { return has(i) && !d.workedAround(has, i) })
+	f.found = found
+
+	return f
+}
+
+// counterpartIn returns the versions in which a counterpart was in effect.
+func (d sourceEvidence) counterpartIn(p counterpart) presence {
+	// That the followed cluster never had an input says nothing about removing it.
+	comparable := len(p.after) > 0 || len(d.known.Intersection(p.before)) > 0 || d.history.Partial
+
+	var had []bool
+
+	for i, v := range d.versions {
+		theirs := withNames(v.Content, p.names)
+		had = append(had, comparable && (theirs.Equal(p.after) || d.listsSkipped(i) && len(p.after) > 0 && theirs.IsSuperset(p.after)))
+	}
+
+	return func(i int) bool { return i >= 0 && had[i] }
+}
+
+// judgeCounterpart returns the finding about an edit that has a counterpart. own is the finding about its own value.
+func (d sourceEvidence) judgeCounterpart(c Change, own finding, has presence) finding {
+	// What this cluster has run says nothing about the followed cluster's value.
+	e := own.edit
+	e.ranHere = false
+
+	f := d.judgeInput(e, has)
+	f.edit = own.edit
+	f.indirect = true
+
+	switch {
+	case f.found:
+	case len(d.dropped.Intersection(e.counterpart.after.Difference(e.counterpart.before))) > 0:
+		f.standing = rejectedLongAgo
+	case len(c.Running) > 0: // a first install has no commit of its own, which the followed cluster would have to run
+		f.standing = notReceived
+	}
+
+	if e.counterpart.renamed && f.standing <= max(own.standing, untested) {
+		return own
+	}
+
+	return f
+}
+
 // workedAround reports whether version i has a setting that this cluster lacks, and that is new since an edit failed.
 // That setting may be why the edit works there.
-func (d sourceEvidence) workedAround(has presence, i int) bool {
+func (d *evidence) workedAround(has presence, i int) bool {
 	theirsOnly := namesOf(d.versions[i].Content.Difference(d.proposed))
 	recovered := true
 
 	// Only the last of consecutive failures shows with which setting the followed cluster recovered.
-	for k := i - 1; has(k) && d.hasOverrideRules(); k-- {
+	for k := i - 1; k >= 0 && has(k) && d.hasOverrideRules(); k-- {
 		failed := d.outcome(k) == rejected
 		if failed && recovered && !namesOf(d.versions[k].Content).IsSuperset(theirsOnly) {
 			return true

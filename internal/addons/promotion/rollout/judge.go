@@ -54,9 +54,8 @@ type Change struct {
 	// Seen is this cluster's own content history, and Now is its clock.
 	Seen []Version
 	Now  time.Time
-
-	// differs names the inputs that have the followed cluster's values in place of this cluster's.
-	differs Names
+	// Rejections has the edits that this cluster has seen each followed cluster reject.
+	Rejections Rejections
 }
 
 // sources returns the change of the inputs, in the form of a change of fields.
@@ -139,9 +138,11 @@ type Git interface {
 	// SourcesCurrent reports whether the change, and the other cluster at the given commit, both have the newest files
 	// of their source.git.
 	SourcesCurrent(ctx context.Context, theirs *addons.AddonSpec, commit string) (bool, error)
-	// Counterparts finds what the commits of a change did to the same inputs in another cluster. The result is nil for a
-	// definition without the field clusters.
-	Counterparts(ctx context.Context, c Change, theirs Placement) (Counterparts, error)
+	// HasClusters reports whether the definition of a change has the field clusters.
+	HasClusters(ctx context.Context, c Change) (bool, error)
+	// Timeline resolves the commits of a change for this cluster, and for the other cluster's placements. subject is the
+	// index of the change's own add-on among them. The result is nil if git no longer has the change's commit.
+	Timeline(ctx context.Context, c Change, theirs []Placement, subject int) (*Timeline, error)
 }
 
 // Verdict is the state of a change in one followed cluster.
@@ -156,6 +157,8 @@ type Verdict struct {
 	Note string
 	// Running is true if the change goes ahead because of the release that the cluster is running now.
 	Running bool
+	// Rejected has the edits that the cluster rejects, for Change.Rejections. It is nil if they could not be judged.
+	Rejected Content
 }
 
 // Judge decides whether a followed cluster has run a change.
@@ -189,32 +192,46 @@ func (j Judge) Verdict(ctx context.Context, c Change) (Verdict, error) {
 // askIfUntested applies ApproveUntested to a verdict.
 func (j Judge) askIfUntested(v Verdict) Verdict {
 	if j.ApproveUntested && v.Waits == "" && v.Note != "" {
-		return Verdict{Waits: "waiting for approval: " + v.Note, Cause: addons.HoldUntested}
+		return Verdict{Waits: "waiting for approval: " + v.Note, Cause: addons.HoldUntested, Rejected: v.Rejected}
 	}
 
 	return v
 }
 
+// compare has three steps: it gathers the evidence for each edit, applies the rules that object, and words the verdict.
 func (j Judge) compare(ctx context.Context, c Change) (Verdict, error) {
 	theirs := j.Report.Find(c.Addon)
+
 	switch {
-	case c.SameSource && (theirs == nil || !theirs.HasRendered()):
+	case theirs != nil && c.SameSource && !theirs.HasRendered():
 		return Verdict{}, nil
-	case theirs == nil:
-		return j.undefined(ctx, c)
-	case !theirs.HasContent():
+	case theirs != nil && !theirs.HasContent():
 		return j.byCommits(ctx, c, theirs)
 	}
 
-	translated, err := j.translate(ctx, c, theirs)
+	evidence, err := j.gather(ctx, c, theirs)
 	if err != nil {
 		return Verdict{Waits: "git is unavailable"}, err
 	}
 
-	d := j.decide(translated, theirs)
-	if d.Cause == addons.HoldStalled {
+	findings, rejected := evidence.object()
+	d := evidence.word(findings)
+
+	v, err := j.confirm(ctx, c, theirs, d)
+	v.Rejected = rejected
+
+	return v, err
+}
+
+// confirm returns the verdict of a decision, unless the other cluster has yet to read or apply something that may change it.
+func (j Judge) confirm(ctx context.Context, c Change, theirs *Addon, d decision) (Verdict, error) {
+	switch {
+	case theirs == nil:
+		return j.confirmUndefined(ctx, c, d.Verdict)
+	case d.Cause == addons.HoldStalled:
 		return j.confirmStall(ctx, c, theirs, d.Verdict)
 	}
+
 	if d.Waits != "" || d.final || c.Chosen {
 		return d.Verdict, nil
 	}
@@ -231,6 +248,22 @@ func (j Judge) compare(ctx context.Context, c Change) (Verdict, error) {
 	}
 
 	return d.Verdict, nil
+}
+
+// confirmUndefined completes the verdict on an add-on that the other cluster does not have.
+func (j Judge) confirmUndefined(ctx context.Context, c Change, objection Verdict) (Verdict, error) {
+	if objection.Cause == addons.HoldRejected || objection.Waits == "" && c.SameSource {
+		return objection, nil
+	}
+
+	v, err := j.undefined(ctx, c)
+	if v.Waits != "" || objection.Waits == "" {
+		return v, err
+	}
+
+	objection.Waits = "waiting for approval: " + objection.Waits
+
+	return objection, nil
 }
 
 // confirmStall asks for approval, unless the other cluster has yet to read or apply something that may end the wait.

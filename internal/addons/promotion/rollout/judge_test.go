@@ -2,6 +2,7 @@ package rollout
 
 import (
 	"context"
+	"errors"
 	"testing"
 	"time"
 
@@ -21,8 +22,10 @@ func (line) IsAncestor(_ context.Context, ancestor, commit string) (bool, error)
 	return ancestor <= commit && commit[0]-ancestor[0] < 8, nil
 }
 
-func (line) Counterparts(context.Context, Change, Placement) (Counterparts, error) {
-	return Counterparts{}, nil
+func (line) HasClusters(context.Context, Change) (bool, error) { return false, nil }
+
+func (line) Timeline(context.Context, Change, []Placement, int) (*Timeline, error) {
+	return nil, errors.ErrUnsupported
 }
 
 func (line) SharesSource(*addons.AddonSpec) bool { return true }

@@ -42,6 +42,9 @@ type GitSync struct {
 	// Cluster is spec.cluster, and ClustersFile the path of its clusters file.
 	Cluster      string `json:"cluster,omitempty"`
 	ClustersFile string `json:"clustersFile,omitempty"`
+	// Folder and Recursive say which definitions it reads. Both are absent in a report from 0.11.0 or earlier.
+	Folder    string `json:"folder,omitempty"`
+	Recursive bool   `json:"recursive,omitempty"`
 	// Commit is the last commit that was synced.
 	Commit string `json:"commit"`
 	// Failing is true if the last sync did not complete.
@@ -245,6 +248,8 @@ func NewReport(syncs []addons.GitSync, all []addons.Addon, now time.Time) Report
 		entry.Uninstalled = g.Status.Uninstalled
 		entry.Cluster = g.Spec.Cluster
 		entry.ClustersFile = g.Spec.ClustersFile
+		entry.Folder = g.Folder()
+		entry.Recursive = g.Spec.Recursive
 
 		for _, f := range g.Status.Invalid {
 			entry.Skipped = append(entry.Skipped, f.Addon)

@@ -28,6 +28,12 @@ const (
 	// withdrawn is in an earlier commit, and the tip of this cluster's branch reverts it.
 	withdrawn
 
+	// otherChart is a change of the render that shared values cause only with this cluster's chart.
+	otherChart
+	// repairedInBoth is from a commit that failed there and was then fixed in both clusters, but it has no counterpart.
+	repairedInBoth
+	// unreported is from a commit that should have changed the followed cluster, whose report lacks that change.
+	unreported
 	// notRun is a new version of a chart or image that the followed cluster runs.
 	notRun
 	// notReceived is what a commit should have given the followed cluster in place of this cluster's value.
@@ -40,12 +46,16 @@ const (
 	superseded
 	// reverted was taken back by a later version.
 	reverted
+	// repairedAlone is from a commit that failed there, and that was then fixed only there.
+	repairedAlone
 
 	// pending is in the followed cluster's newest version, which is not healthy yet. No approval is requested before then.
 	pending
 
 	// rejectedLongAgo was never healthy, and its record has been dropped.
 	rejectedLongAgo
+	// rejectedEarlier was seen to fail, but the followed cluster no longer reports it.
+	rejectedEarlier
 	// rejected failed, or was rolled back.
 	rejected
 	// failing is in the followed cluster's newest version, which has failed or repeats a change that did.
@@ -68,15 +78,23 @@ var waits = map[standing]struct {
 	superseded:  {addons.HoldStalled, "CLUSTER replaced WHAT before the end of its soak: it got the value SET, and another UNDONE"},
 	reverted:    {addons.HoldStalled, "CLUSTER has reverted FIELDS: it got the value SET, and went back UNDONE"},
 
+	otherChart:     {addons.HoldStalled, "CLUSTER has run the values of CHANGE only with another chart, where they did not have this effect: FIELDS"},
+	unreported:     {addons.HoldStalled, "CLUSTER has no record of running WHAT, which also changed the add-on there"},
+	repairedInBoth: {addons.HoldStalled, "CHANGE failed in CLUSTER, and the soak of its fix does not cover FIELDS"},
+	repairedAlone:  {addons.HoldStalled, "WHAT failed in CLUSTER, and was then fixed only there"},
+
 	pending: {"", "CLUSTER has not accepted WHAT"},
 
 	rejectedLongAgo: {addons.HoldRejected, "CLUSTER may have rejected WHAT, which is older than its records"},
+	rejectedEarlier: {addons.HoldRejected, "WHAT failed in CLUSTER, which no longer reports it"},
 	rejected:        {addons.HoldRejected, "WHAT failed in CLUSTER, or was rolled back there"},
 	failing:         {addons.HoldRejected, "CLUSTER has not accepted WHAT"},
 }
 
 // hasVerdict reports whether a version with this standing says if an edit works, or is about to.
 func (s standing) hasVerdict() bool { return s != superseded && s != reverted }
+
+func (s standing) hasSoaked() bool { return s == soakedEarlier || s == soakedAndRunning }
 
 // objects reports whether the followed cluster has rejected an edit, or may be about to.
 func (s standing) objects() bool { return s == soaking || s >= pending }
@@ -88,6 +106,14 @@ type finding struct {
 
 	// set and undone are the followed cluster's sources that brought the edit and that ended it. Either may be zero.
 	set, undone addons.ContentRecord
+	// commit brought the edit to this cluster. It is set only if the finding is about that commit as a whole.
+	commit string
+	// found is true if the followed cluster had an edit of the sources, or its counterpart.
+	found bool
+	// own is true for an edit of the render whose value the followed cluster never had.
+	own bool
+	// indirect is true if the finding rests on a counterpart.
+	indirect bool
 	// external is true if the followed cluster got the edit without a change of its sources.
 	external bool
 	// exact is true if the finding rests on a version that is just like the proposed content.
@@ -97,6 +123,27 @@ type finding struct {
 	// idle names the workload whose pods have not run an untested edit. soakEnds is set if they started to run it late.
 	idle     string
 	soakEnds time.Time
+}
+
+// decision is a verdict, and how far it can be trusted.
+type decision struct {
+	Verdict
+
+	// final is true if a verdict that lets the change go ahead rests on just this content. Otherwise it is valid only
+	// if the followed cluster has read git as far as this one, because it may be about to try the change.
+	final bool
+}
+
+// word is the judge's last step.
+func (d *dossier) word(findings []finding) decision {
+	out := decision{Verdict: d.verdictOn(d.change, d.theirs, findings)}
+	out.final = !slices.ContainsFunc(findings, func(f finding) bool { return !f.exact })
+
+	if d.theirs != nil && out.Waits != "" && out.Cause != addons.HoldRejected && d.sources.outpaced() {
+		out.Cause = addons.HoldBehind
+	}
+
+	return out
 }
 
 // verdictOn returns the verdict that follows from the worst of a change's findings.
@@ -111,7 +158,7 @@ func (j Judge) verdictOn(c Change, theirs *Addon, findings []finding) (v Verdict
 
 	// A message about one of the followed cluster's commits names only that commit's fields.
 	fields := fieldNames(slices.DeleteFunc(slices.Clone(findings), func(f finding) bool {
-		return f.standing != worst.standing || f.set.Commit != worst.set.Commit || f.isInput != worst.isInput
+		return f.standing != worst.standing || f.set.Commit != worst.set.Commit || f.commit != worst.commit || f.isInput != worst.isInput
 	}))
 
 	wait, holds := waits[worst.standing]
@@ -172,6 +219,10 @@ func (j Judge) untestedNote(findings []finding) string {
 // blame names the change that a finding is about. If the followed cluster got the edit with another commit than this
 // cluster's newest, that commit is to blame.
 func (c Change) blame(f finding) string {
+	if f.commit != "" {
+		return fmt.Sprintf("commit %.7s", f.commit)
+	}
+
 	if f.external && len(c.ConfigMaps) > 0 {
 		return c.describeConfigMaps()
 	}

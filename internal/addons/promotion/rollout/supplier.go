@@ -13,18 +13,25 @@ import (
 // that such a render is due.
 const settleTime = 30 * time.Second
 
-// Supplier is an add-on from git that has changed since the running release, and deploys a ConfigMap which the
-// change reads.
+// Supplier is an add-on from git that deploys a ConfigMap which the change reads.
 type Supplier struct {
 	// Change has the supplier's name, commits and content, and Git its repositories.
 	Change Change
 	Git    Git
+	// Unchanged is true if it has written nothing since the reader's running release.
+	Unchanged bool
+	// Applied is what this cluster has applied of the supplier since the reader's running render.
+	Applied Change
 }
 
 // awaitSuppliers waits until the followed cluster would show the change, if the suppliers' commits bring it there too.
 // Its report must have all add-ons.
 func (j Judge) awaitSuppliers(ctx context.Context, c Change) (Verdict, error) {
 	for _, s := range c.Suppliers {
+		if s.Unchanged {
+			continue
+		}
+
 		j.Git = s.Git
 		name := s.Change.Addon
 

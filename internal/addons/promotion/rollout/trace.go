@@ -18,7 +18,8 @@ type trace struct {
 // changed for another reason.
 type step struct{ from, to int }
 
-func newTrace(fields *evidence, sources sourceEvidence, inputs []finding) trace {
+func newTrace(fields *evidence, sources sourceEvidence) trace {
+	inputs := sources.findings
 	t := trace{fields: fields, sources: sources, complete: len(inputs) > 0}
 
 	last := -1
@@ -54,6 +55,7 @@ func (t trace) judge(unmatched finding) finding {
 
 	f, found := t.fields.judgeBy(unmatched.edit, func(i int) bool { return slices.Contains(counterparts, t.fields.values[i][name]) })
 	f.exact = false
+	f.indirect = true
 
 	if !found || f.standing < untested && !t.complete {
 		return unmatched

@@ -28,7 +28,7 @@ func TestUnrunInputsThatDoNotFitTheStatusStillCount(t *testing.T) {
 		report := stagingWith("running: tag=1")
 		theirs := &report.Addons[0]
 		theirs.Unrun = s.Unrun
-		d := newEvidence(Judge{Report: report, Soak: time.Hour}, theirs, &theirs.Content.ContentHistory, Rendering{})
+		d := newEvidence(Judge{Report: report, Soak: time.Hour}, theirs, &theirs.Content.ContentHistory, Rendering{}, nil)
 
 		for i := range inputs {
 			f := finding{standing: soakedAndRunning}

@@ -4,51 +4,26 @@ import (
 	"slices"
 
 	"k8s.io/apimachinery/pkg/util/sets"
-
-	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
-// decision is a verdict, and how far it can be trusted.
-type decision struct {
-	Verdict
-
-	// final is true if a verdict that lets the change go ahead rests on just this content. Otherwise it is valid only
-	// if the followed cluster has read git as far as this one, because it may be about to try the change.
-	final bool
-}
-
-// decide judges a change by its content. It is a pure function.
-func (j Judge) decide(c Change, theirs *Addon) decision {
-	sources := newSourceEvidence(j, theirs, c)
-
-	findings := sources.judgeInputs(c)
-	if c.Rendered != nil && theirs.HasRendered() {
-		findings = judgeFields(c, newEvidence(j, theirs, theirs.Rendered, *c.Rendered), sources, findings)
-	}
-
-	out := decision{Verdict: j.verdictOn(c, theirs, findings)}
-
-	out.final = !slices.ContainsFunc(findings, func(f finding) bool { return !f.exact })
-	if out.Waits != "" && out.Cause != addons.HoldRejected && sources.outpaced() {
-		out.Cause = addons.HoldBehind
-	}
-	return out
-}
+// This file finds what the followed cluster's history says about the edits of a render.
 
 // judgeFields returns a finding for each edit of the render. An edit is untested unless one of these is evidence:
 //
 //  1. The followed cluster had the same value.
 //  2. It had the value's counterpart: what the same change of the sources made of that field there.
-//  3. Its report cannot show the field. The findings about the sources, which are in inputs, then stand for it.
+//  3. Its report cannot show the field. The findings about the sources then stand for it.
 //
 // Unless the first applies to every edit, the change also waits for whatever its sources wait for.
-func judgeFields(c Change, fields *evidence, sources sourceEvidence, inputs []finding) (findings []finding) {
+func judgeFields(c Change, trace trace) (findings []finding) {
+	fields := trace.fields
+	inputs := trace.sources.findings
+
 	// The followed cluster may not have read the revert yet.
 	if e, found := c.takenBack(); found {
 		return []finding{{edit: e, standing: withdrawn}}
 	}
 
-	trace := newTrace(fields, sources, inputs)
 	fields.unseen = trace.unseenChanges()
 
 	inputsDecide := len(fields.edits) == 0
@@ -66,6 +41,7 @@ func judgeFields(c Change, fields *evidence, sources sourceEvidence, inputs []fi
 			inputsDecide = inputsDecide || !e.explained
 		default:
 			f = trace.judge(f)
+			f.own = !e.explained
 			inputsObject = inputsObject || !e.explained && !e.returns()
 		}
 
@@ -85,7 +61,7 @@ func judgeFields(c Change, fields *evidence, sources sourceEvidence, inputs []fi
 
 	for _, f := range inputs {
 		// That the followed cluster once had this cluster's value says nothing about what the commit does there.
-		mayObject := inputsObject || c.differs.Has(f.Digest.name())
+		mayObject := inputsObject || f.counterpart.exists()
 		if inputsDecide || mayObject && f.standing != untested {
 			findings = append(findings, f)
 		}

@@ -1,0 +1,73 @@
+package rollout
+
+import (
+	"encoding/json"
+	"maps"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/sets"
+
+	addons "example.com/fairlead/api/addons/v1alpha1"
+)
+
+// AnnotationRejections on an Addon records its pending edits that a followed cluster has rejected, so that the rejection
+// outlives that cluster's Addon. The value is a JSON object with digests by cluster name, in the format of Encode.
+const AnnotationRejections = "fairlead.rendimiento.ai/rejections"
+
+// maxRejections bounds the digests for one cluster. A first install has an edit for each of its inputs.
+const maxRejections = 256
+
+// Rejections has the keys of the rejected edits, by the name of the followed cluster.
+type Rejections map[string]Content
+
+// RejectionsOf returns the rejections that are recorded on a.
+func RejectionsOf(a *addons.Addon) Rejections {
+	var encoded map[string]string
+
+	_ = json.Unmarshal([]byte(a.Annotations[AnnotationRejections]), &encoded) // a missing or damaged annotation records none
+
+	r := Rejections{}
+	for cluster, digests := range encoded {
+		r[cluster] = Decode(digests)
+	}
+
+	return r
+}
+
+// Set replaces the rejections of one cluster.
+func (r Rejections) Set(cluster string, edits Content) {
+	delete(r, cluster)
+
+	if len(edits) > 0 {
+		r[cluster] = sets.New(sets.List(edits)[:min(len(edits), maxRejections)]...)
+	}
+}
+
+// RecordedOn reports whether a has just these rejections.
+func (r Rejections) RecordedOn(a *addons.Addon) bool {
+	return maps.EqualFunc(r, RejectionsOf(a), Content.Equal)
+}
+
+// Record sets the annotation, or removes it if there are no rejections.
+func (r Rejections) Record(a *addons.Addon) {
+	encoded := map[string]string{}
+	for cluster, edits := range r {
+		encoded[cluster] = Encode(edits)
+	}
+
+	data, _ := json.Marshal(encoded) // a map of strings cannot fail
+	metav1.SetMetaDataAnnotation(&a.ObjectMeta, AnnotationRejections, string(data))
+
+	if len(r) == 0 {
+		delete(a.Annotations, AnnotationRejections)
+	}
+}
+
+// key identifies an edit in Rejections. Removing a value differs from setting it.
+func (e edit) key() Digest {
+	if e.removes {
+		return ^e.Digest
+	}
+
+	return e.Digest
+}

@@ -1,0 +1,201 @@
+package rollout
+
+import (
+	"slices"
+	"strings"
+)
+
+// This file is the judge's second step: the rules for definitions with the field clusters. They only add objections to
+// the findings about each value. docs/rules/promotion.md has an example of each.
+
+// ChartFileInput prefixes the names of the inputs that hold the files of a chart in git.
+const ChartFileInput = "chart/"
+
+// object returns the findings with the rules' objections, and the edits to record as rejected.
+func (d *dossier) object() (findings []finding, rejectedEdits Content) {
+	findings = slices.Clone(d.findings)
+	rejectedEdits = Content{}
+
+	for _, e := range d.edits {
+		objection := max(d.failureOfCommit(e), d.lossOfEvidence(e))
+		if objection > untested {
+			findings = append(findings, d.findingsOn(e, objection)...)
+		}
+
+		inScope := len(d.timelines) > 0 || d.wasRejected(e)
+		if inScope && max(objection, e.standing, e.fate.standing) >= rejectedLongAgo {
+			rejectedEdits.Insert(e.key())
+		}
+	}
+
+	// A counterpart that has failed proves nothing more once the followed cluster has soaked another.
+	if slices.ContainsFunc(findings, func(f finding) bool { return f.standing == repairedAlone }) {
+		for i, f := range findings {
+			if f.indirect && f.standing == rejected {
+				findings[i].standing = implied
+			}
+		}
+	}
+
+	return append(findings, d.effectsOfOtherChart()...), rejectedEdits
+}
+
+// failureOfCommit is the first rule: a failure counts for the whole commit. The followed cluster never runs this cluster's
+// own edits, so they share the fate of what their commit changed there.
+func (d *dossier) failureOfCommit(e sourceEdit) standing {
+	if !d.isOwn(e) || e.fate.standing == repairedInBoth && e.mirrored {
+		return implied
+	}
+
+	return e.fate.standing
+}
+
+// isOwn reports whether the followed cluster may never run an edit. What a supplier's edit does shows only in the render.
+func (d *dossier) isOwn(e sourceEdit) bool {
+	if e.placement == 0 {
+		return !e.shared
+	}
+
+	return slices.ContainsFunc(d.findings, func(f finding) bool { return f.own })
+}
+
+// lossOfEvidence is the second rule: evidence that disappears is not a pass.
+func (d *dossier) lossOfEvidence(e sourceEdit) standing {
+	// The add-on may not use the supplier's edit. Its findings show that, unless the followed cluster lacks it.
+	if e.placement > 0 && d.theirs != nil && !d.isOwn(e) {
+		return implied
+	}
+
+	inRecords := e.placement == 0 && slices.ContainsFunc(d.records[0], func(v Version) bool { return e.in(v.Content) })
+
+	switch {
+	case d.wasRejected(e) && !e.found && !e.fate.reported:
+		return rejectedEarlier
+	case e.fate.standing == unreported && !inRecords:
+		return unreported
+	}
+
+	return implied
+}
+
+func (d *dossier) wasRejected(e sourceEdit) bool { return d.change.Rejections[d.Cluster].Has(e.key()) }
+
+// findingsOn returns an objection to an edit. That to a supplier's edit names the fields that it may have changed.
+func (d *dossier) findingsOn(e sourceEdit, objection standing) (findings []finding) {
+	if e.placement == 0 {
+		return []finding{{edit: e.edit, standing: objection, commit: e.origin}}
+	}
+
+	for _, f := range d.findings {
+		if f.own {
+			findings = append(findings, finding{edit: f.edit, standing: objection, commit: e.origin})
+		}
+	}
+
+	if len(findings) == 0 {
+		e.Name = "the add-on " + d.change.Suppliers[e.placement-1].Applied.Addon
+		return []finding{{edit: e.edit, standing: objection, commit: e.origin}}
+	}
+
+	return findings
+}
+
+// sharedValue is an edit that the followed cluster has run only with another chart.
+type sharedValue struct {
+	sourceEdit
+
+	// arrives reports whether the followed cluster got it with one of its rendered versions.
+	arrives func(version int) bool
+}
+
+// effectsOfOtherChart is the third rule: a soak vouches for values only with the chart that ran them. It objects to each
+// edit of the render that those values did not also make in the followed cluster.
+func (d *dossier) effectsOfOtherChart() (findings []finding) {
+	if d.fields == nil || len(d.timelines) == 0 {
+		return nil
+	}
+
+	chart := Content{}
+
+	for digest, name := range d.change.Inputs {
+		if strings.HasPrefix(name, ChartInput) || strings.HasPrefix(name, ChartFileInput) {
+			chart.Insert(digest)
+		}
+	}
+
+	values := d.valuesOfOtherChart(chart)
+	if len(values) == 0 {
+		return nil
+	}
+
+	for _, e := range d.fields.edits {
+		if !e.explained && !d.hasSameEffect(e, values, namesOf(chart)) {
+			findings = append(findings, finding{edit: e, standing: otherChart, commit: values[0].origin})
+		}
+	}
+
+	return findings
+}
+
+func (d *dossier) valuesOfOtherChart(chart Content) (values []sharedValue) {
+	ranWithChart := func(has presence) bool {
+		for i, v := range d.sources.versions {
+			if has(i) && v.Content.IsSuperset(chart) && d.sources.outcome(i) != superseded {
+				return true
+			}
+		}
+
+		return false
+	}
+
+	for k, e := range d.edits {
+		value := sharedValue{sourceEdit: e}
+
+		// A supplied value is in every version from its render on. If it changed no render there, only the newest counts.
+		since := len(d.sources.versions) - 1
+		has := presence(func(i int) bool { return i >= since })
+		applies := e.mirrored && (e.fate.firstRender >= 0 || len(d.sources.edits) == 0)
+		value.arrives = func(i int) bool { return i == e.fate.firstRender }
+
+		if e.placement == 0 {
+			has = d.sources.has[k]
+			applies = e.found && !e.counterpart.renamed && !namesOf(chart).Has(e.Digest.name())
+			value.arrives = func(i int) bool { return d.trace.steps[i].brings(has) }
+		} else if e.fate.firstRender >= 0 {
+			since = d.trace.steps[e.fate.firstRender].to
+		}
+
+		if applies && !ranWithChart(has) {
+			values = append(values, value)
+		}
+	}
+
+	return values
+}
+
+// hasSameEffect reports whether the followed cluster's render got an edit together with some of the values.
+func (d *dossier) hasSameEffect(e edit, values []sharedValue, chart Names) bool {
+	for i, v := range d.fields.versions {
+		arriving := slices.DeleteFunc(slices.Clone(values), func(value sharedValue) bool { return !value.arrives(i) })
+		removes := slices.ContainsFunc(arriving, func(value sharedValue) bool { return value.removes })
+		withChart := len(withNames(d.trace.reasons(i), chart)) > 0
+
+		// A value that was renamed for a new chart may vanish from both renders, and be missed only here.
+		if len(arriving) == 0 || removes && withChart {
+			continue
+		}
+
+		sameValue := e.in(v.Content) && (i == 0 || !e.in(d.fields.versions[i-1].Content))
+
+		// A placeholder gives each cluster another value, so it is enough that the same field has changed.
+		onlyPlaceholders := !removes && !withChart && !slices.ContainsFunc(arriving, func(value sharedValue) bool { return value.shared })
+		sameField := onlyPlaceholders && d.trace.changes(e.Digest.name(), i)
+
+		// No report shows a Secret's data.
+		if sameValue || sameField || e.Kind == SecretField && !removes {
+			return true
+		}
+	}
+
+	return false
+}

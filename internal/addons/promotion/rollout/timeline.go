@@ -1,0 +1,143 @@
+package rollout
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"k8s.io/apimachinery/pkg/util/sets"
+)
+
+// This file finds the commit that brought an edit, and what that commit did in the followed cluster.
+
+// Names is a set of the upper halves of digests.
+type Names = sets.Set[uint32]
+
+// Placement says which definition the followed cluster reads, and how it resolves it.
+type Placement struct {
+	File    string
+	GitSync GitSync
+	// Absent is true if that cluster's report lacks the add-on, so that File and GitSync are only what it would use.
+	Absent bool
+}
+
+// Timeline has what git gives both clusters, from the last commit with the running content to the commit of a change.
+type Timeline struct {
+	// Snapshots has at least two entries, oldest first.
+	Snapshots []Snapshot
+	// Complete is false if there are only the two ends, as after a force push or hundreds of commits.
+	Complete bool
+	// Expected is true if the followed cluster must get what these commits give it. It may instead read another branch,
+	// folder or revision.
+	Expected bool
+	// Adopted names the inputs for which this cluster now has the followed cluster's text, as when a pin is removed.
+	Adopted Names
+}
+
+// Snapshot has the content of one commit.
+type Snapshot struct {
+	// Commit is empty for a commit of a source that follows its own branch.
+	Commit string
+	Ours   Content
+	// Theirs has the followed cluster's content for each placement. An entry is nil if there is none.
+	Theirs []Content
+}
+
+// origin is the commit that brought an edit to this cluster.
+type origin struct {
+	commit string
+	// before and after have the followed cluster's content for each placement. arrived has it at the first commit, from
+	// this one on, that a cluster has read. So a typo that is corrected within one push does not count.
+	before, after, arrived []Content
+}
+
+// delta is a change of some inputs. before and after have all values of those inputs.
+type delta struct {
+	names         Names
+	before, after Content
+}
+
+// Differing returns the names of the inputs in which two contents differ.
+func Differing(a, b Content) Names { return namesOf(a.SymmetricDifference(b)) }
+
+func deltaOf(names Names, before, after Content) delta {
+	return delta{names: names, before: withNames(before, names), after: withNames(after, names)}
+}
+
+// in reports whether some content has the change.
+func (d delta) in(content Content) bool {
+	return content.IsSuperset(d.after) && len(content.Intersection(d.before).Difference(d.after)) == 0
+}
+
+// originOf returns the origin of an edit of c. theirs has the followed cluster's records of the same add-on, whose
+// placement has the given index. ok is false if git does not show the edit, as for a version that a range resolves to.
+func (t *Timeline) originOf(e edit, c Change, theirs []Version, placement int) (o origin, ok bool) {
+	last := len(t.Snapshots) - 1
+
+	i := last
+	for i > 1 && e.in(t.Snapshots[i-1].Ours) {
+		i--
+	}
+
+	// The last content before a deselection counts too, even if no cluster has read it.
+	arrival := i
+	for arrival < last && !wasRead(t.Snapshots[arrival].Commit, c.Seen, theirs) && t.Snapshots[arrival+1].Theirs[0] != nil {
+		arrival++
+	}
+
+	o = origin{commit: t.Snapshots[i].Commit, before: t.Snapshots[i-1].Theirs, after: t.Snapshots[i].Theirs, arrived: t.Snapshots[arrival].Theirs}
+	if !t.Complete {
+		o = o.recalled(e, c, theirs, placement)
+	}
+
+	return o, e.in(t.Snapshots[last].Ours)
+}
+
+func wasRead(commit string, ours, theirs []Version) bool {
+	return commit != "" && slices.ContainsFunc(slices.Concat(ours, theirs), func(v Version) bool { return v.Commit == fmt.Sprintf("%.12s", commit) })
+}
+
+// recalled narrows the ends of an incomplete timeline to the commit that both clusters have recorded for an edit, if there
+// is one. The ends alone would hide a failure that a later commit has repaired only in the followed cluster.
+func (o origin) recalled(e edit, c Change, theirs []Version, placement int) origin {
+	var brought Version
+	for i := len(c.Seen) - 1; i >= 0 && e.in(c.Seen[i].Content); i-- {
+		brought = c.Seen[i]
+	}
+
+	// A record without a commit stands for commits that were skipped.
+	theirs = slices.DeleteFunc(slices.Clone(theirs), func(v Version) bool { return v.Commit == "" })
+
+	k := slices.IndexFunc(theirs, func(v Version) bool {
+		return v.Commit == brought.Commit || cmp.Or(v.ChangedBy, v.Commit) == cmp.Or(brought.ChangedBy, brought.Commit)
+	})
+	if k <= 0 || len(c.Running) == 0 {
+		return o
+	}
+
+	out := origin{commit: cmp.Or(brought.ChangedBy, brought.Commit), before: slices.Clone(o.before), after: slices.Clone(o.after)}
+	out.before[placement] = theirs[k-1].Content
+	out.after[placement] = theirs[k].Content
+	out.arrived = out.after
+
+	return out
+}
+
+// effect returns what the commit changed for one placement.
+func (o origin) effect(placement int) delta {
+	before := o.before[placement]
+	arrived := o.arrived[placement]
+
+	return deltaOf(Differing(before, o.after[placement]).Intersection(Differing(before, arrived)), before, arrived)
+}
+
+// retracted names the inputs that a commit changed in this cluster, and that a later one has changed again. t may be nil.
+func (t *Timeline) retracted(commit string) Names {
+	for i := 1; t != nil && i < len(t.Snapshots); i++ {
+		if s := t.Snapshots[i]; s.Commit == commit {
+			return Differing(t.Snapshots[i-1].Ours, s.Ours).Intersection(Differing(s.Ours, t.Snapshots[len(t.Snapshots)-1].Ours))
+		}
+	}
+
+	return nil
+}
