@@ -266,6 +266,8 @@ type Removal struct {
 	UID          string `json:"uid"`
 	// Commit is the commit that deleted the definition, if the add-on is defined in git.
 	Commit string `json:"commit,omitempty"`
+	// Reach lists the clusters that Commit reaches, if the GitSync names its cluster.
+	Reach *Reach `json:"reach,omitempty"`
 }
 
 func addonPath(name string) string { return "/v1/addons/" + url.PathEscape(name) }

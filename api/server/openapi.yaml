@@ -785,6 +785,15 @@ paths:
       responses:
         "200": {description: "For spec and status, see kubectl explain gitsync.", content: {application/json: {schema: {type: object, required: [gitSyncs], properties: {gitSyncs: {type: array, items: {type: object, properties: {name: {type: string}, uid: {type: string}, spec: {type: object}, status: {type: object}, proposals: {type: array, items: {$ref: "#/components/schemas/Proposal"}}}}}}}}}}
         default: {$ref: "#/components/responses/Problem"}
+  /v1/gitsyncs/{name}/reach:
+    parameters:
+      - {name: name, in: path, required: true, schema: {type: string}}
+    get:
+      operationId: getInstallReach
+      summary: List the clusters that a new definition may reach if it lacks the field clusters.
+      responses:
+        "200": {description: "The clusters at the tip of the branch. `possibleReach` is null if the GitSync has no `cluster`.", content: {application/json: {schema: {type: object, properties: {possibleReach: {oneOf: [{$ref: "#/components/schemas/Reach"}, {type: "null"}]}}}}}}
+        default: {$ref: "#/components/responses/Problem"}
   /v1/gitsyncs/{name}/sync:
     parameters:
       - {name: name, in: path, required: true, schema: {type: string}}
@@ -2390,6 +2399,7 @@ components:
       properties:
         name: {type: string}
         commit: {type: string, description: The commit that deleted the definition of an add-on defined in git.}
+        reach: {$ref: "#/components/schemas/Reach"}
         uninstall: {type: boolean}
         objectsTotal: {type: integer}
         uid: {type: string}

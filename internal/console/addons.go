@@ -26,6 +26,8 @@ type addon struct {
 	Changes   *changes  `json:"-"`
 	PlanError error     `json:"-"`
 	Inventory inventory `json:"-"`
+	// Reach is where a commit to the definition goes, or nil.
+	Reach *client.Reach `json:"-"`
 }
 
 // RolledBack reports whether the add-on stays at a restored revision, so that its plan would undo the rollback.
@@ -140,6 +142,7 @@ func (r *request) showAddon(problem error) error {
 
 // gitState returns the errors that prevent the add-on in the URL from syncing with git, keyed by GitSync name, and its
 // proposals. If the add-on does not exist yet (`a` is nil), its GitSync is unknown, so all GitSyncs are checked.
+// It sets a.Reach.
 func (r *request) gitState(a *addon) (problems map[string]string, proposals []client.Proposal, err error) {
 	if a != nil && a.GitSync == "" {
 		return nil, nil, nil
@@ -150,6 +153,10 @@ func (r *request) gitState(a *addon) (problems map[string]string, proposals []cl
 	for _, g := range syncs {
 		if problem := g.Status.ProblemOf(r.PathValue("name")); problem != "" && (a == nil || a.GitSync == g.Name) {
 			problems[g.Name] = problem
+		}
+
+		if a != nil && a.GitSync == g.Name {
+			a.Reach = r.reachAt("/v1"+r.objectPath()+"/definition", g)
 		}
 
 		proposals = append(proposals, g.Proposals...)

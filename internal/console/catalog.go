@@ -14,7 +14,16 @@ import (
 type installer struct {
 	client.CatalogEntry
 	GitSyncs []gitSync
-	Preview  client.Definition
+	// Shared lists the GitSyncs whose installs may reach other clusters.
+	Shared  []sharedSync
+	Preview client.Definition
+}
+
+// sharedSync is a GitSync that names its cluster. Reach is nil if git could not be read.
+type sharedSync struct {
+	gitSync
+
+	Reach *client.Reach
 }
 
 func (r *request) catalog() ([]client.CatalogEntry, error) {
@@ -41,7 +50,16 @@ func (r *request) installer() (*installer, error) {
 		return nil, errNotFound
 	}
 	syncs, err := r.gitSyncs()
-	return &installer{CatalogEntry: entries[i], GitSyncs: syncs}, err
+	in := &installer{CatalogEntry: entries[i], GitSyncs: syncs}
+
+	for _, g := range syncs {
+		reach := r.reachAt("/v1/gitsyncs/"+url.PathEscape(g.Name)+"/reach", g)
+		if unread := reach == nil && g.Spec.Cluster != ""; unread || len(reach.Others()) > 0 {
+			in.Shared = append(in.Shared, sharedSync{gitSync: g, Reach: reach})
+		}
+	}
+
+	return in, err
 }
 
 func installForm(r *request) error {
@@ -78,7 +96,8 @@ func install(r *request) error {
 		form.Fields[f.Key] = get("field." + f.Key)
 	}
 	path := "/addons/" + url.PathEscape(get("name"))
-	put := client.AddonPut{Catalog: &form, GitSync: get("gitSync"), DryRun: r.PostForm.Has("preview")}
+
+	put := client.AddonPut{Catalog: &form, GitSync: get("gitSync"), ThisCluster: get("clusters") == "this", DryRun: r.PostForm.Has("preview")}
 	if put.DryRun {
 		err = r.call(http.MethodPut, "/v1"+path, put, &in.Preview)
 	} else if err = r.commit(http.MethodPut, path, put, path); err == nil {

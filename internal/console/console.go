@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync/atomic"
 
+	"k8s.io/apimachinery/pkg/util/cache"
 	"k8s.io/utils/lru"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -61,13 +62,15 @@ type console struct {
 	Options
 	templates map[string]*template.Template
 	// plans caches rendered plans, so that polling does not read a large plan again.
-	plans    *lru.Cache
+	plans *lru.Cache
+	// reaches caches the results of request.reachAt.
+	reaches  *cache.Expiring
 	codeUsed atomic.Bool
 }
 
 // New returns a handler that serves the console in front of the API.
 func New(o Options) (http.Handler, error) {
-	c := &console{Options: o, plans: lru.New(cachedPlans)}
+	c := &console{Options: o, plans: lru.New(cachedPlans), reaches: cache.NewExpiring()}
 	if err := c.parseTemplates(); err != nil {
 		return nil, err
 	}

@@ -10,11 +10,7 @@ import (
 	"strings"
 
 	"example.com/fairlead/api/client"
-	"example.com/fairlead/internal/pkg/messages/text"
 )
-
-// A cookie takes the reach of a commit to the page that confirms the commit.
-const reachCookie, reachSeconds, maxReach = "fairlead_reach_", 20, 1000
 
 // editPage is the data of the edit page.
 type editPage struct {
@@ -45,29 +41,7 @@ func (r *request) commit(method, path string, body any, next string) error {
 		return err
 	}
 
-	result := cmp.Or(done.Commit, "unchanged")
-
-	// A crafted link could put its own text into a query, but not into a cookie.
-	if done.Reach != nil && (done.Commit != "" || done.Reach.Overridden) {
-		http.SetCookie(r.w, &http.Cookie{ // #nosec G124 -- it is not secret, and the console may be served over plain HTTP
-			Name: reachCookie + result, Value: url.QueryEscape(text.Head(done.Reach.Summary(), maxReach, "…")),
-			Path: next, MaxAge: reachSeconds, HttpOnly: true, SameSite: http.SameSiteStrictMode,
-		})
-	}
-
-	return r.redirect(next + "?done=" + result)
-}
-
-// reachNotice returns a sentence about the clusters that a commit has reached, or "".
-func (r *request) reachNotice(done string) string {
-	cookie, err := r.Cookie(reachCookie + done)
-	if err != nil {
-		return ""
-	}
-
-	summary, _ := url.QueryUnescape(cookie.Value) // commit has escaped it
-
-	return " T" + strings.TrimPrefix(summary, "t") + "."
+	return r.showCommitted(next, cmp.Or(done.Commit, "unchanged"), done.KnownReach())
 }
 
 func changeSetting(r *request) error {
@@ -134,7 +108,7 @@ func (r *request) reviewEdit(e *editPage) ([]diffLine, error) {
 		return nil, err
 	}
 
-	e.Reach = trial.Reach
+	e.Reach = trial.KnownReach()
 
 	var current client.Definition
 	if err := r.get("/v1"+r.objectPath()+"/draft", &current); err != nil {
@@ -202,8 +176,8 @@ func (r *request) showRemoveForm(problem error) error {
 		_ = r.get("/v1"+r.objectPath()+"/definition", &d) // the removal reports that git is unavailable
 	}
 
-	page.Reach = d.Reach
-	page.Shared = len(d.Reach.Others()) > 0 || httpErrorOf(problem).Code == "other_clusters"
+	page.Reach = d.KnownReach()
+	page.Shared = len(page.Reach.Others()) > 0 || httpErrorOf(problem).Code == "other_clusters"
 	a.PlanError = r.get("/v1"+r.objectPath()+"/uninstall", &page.Removal)
 	page.Refused = httpErrorOf(a.PlanError).Code == "cannot_uninstall"
 
@@ -224,5 +198,6 @@ func removeAddon(r *request) error {
 	} else if err != nil {
 		return r.showRemoveForm(err)
 	}
-	return r.redirect("/addons?done=" + done.Commit)
+
+	return r.showCommitted("/addons", done.Commit, done.Reach)
 }

@@ -117,6 +117,7 @@ var apiRoutes = []route{
 	{"GET /v1/addons/{name}/revisions", "", addonReaders(409)},
 	{"GET /v1/catalog", "", addonReaders(200)},
 	{"GET /v1/gitsyncs", "", addonReaders(200)},
+	{"GET /v1/gitsyncs/{name}/reach", "", addonReaders(409)},
 	{"GET /v1/rollouts", "", addonReaders(200)},
 	{"GET /v1/clusters", "", addonReaders(200)},
 	{"GET /v1/freeze", "", addonReaders(200)},

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	api "example.com/fairlead/api/client"
 	"example.com/fairlead/api/server/internal/httpapi"
 	"example.com/fairlead/internal/addons/catalog"
 	"example.com/fairlead/internal/addons/gitops"
@@ -77,6 +78,12 @@ func withGitRequest[T any](git gitops.Editor, h func(*http.Request, gitops.Reque
 
 func (h definitions) getDefinition(r *http.Request, req gitops.Request) (gitops.Definition, error) {
 	return h.git.Definition(r.Context(), req.Name)
+}
+
+// getInstallReach serves a path whose name is that of a GitSync.
+func (h definitions) getInstallReach(r *http.Request, req gitops.Request) (map[string]*api.Reach, error) {
+	reach, err := h.git.InstallReach(r.Context(), req.Name)
+	return map[string]*api.Reach{"possibleReach": reach}, err
 }
 
 func (h definitions) getDraft(r *http.Request, req gitops.Request) (gitops.Definition, error) {

@@ -80,7 +80,7 @@ func (h removals) removeAddon(w http.ResponseWriter, r *http.Request, req gitops
 	case err == nil:
 		h.log.InfoContext(r.Context(), "deleting an add-on", slog.String("addon", addon.Name), slog.Bool("uninstall", uninstall),
 			slog.String("client", httpapi.CallerOf(r).Name), slog.String("requestID", httpapi.RequestID(r.Context())))
-		httpapi.Respond(w, http.StatusAccepted, removalOf(addon, uninstall, ""))
+		httpapi.Respond(w, http.StatusAccepted, removalOf(addon, uninstall, gitops.Commit{}))
 	case errors.Is(err, remove.ErrGone):
 		return errUnknownAddon
 	case errors.Is(err, remove.ErrGit):
@@ -111,13 +111,13 @@ func (h removals) removeFromGit(w http.ResponseWriter, r *http.Request, addon *a
 
 	done, err := h.git.Remove(ctx, req, uninstall)
 	if err == nil {
-		httpapi.Respond(w, http.StatusAccepted, removalOf(addon, uninstall, done.Commit))
+		httpapi.Respond(w, http.StatusAccepted, removalOf(addon, uninstall, done))
 	}
 	return err
 }
 
-func removalOf(a *addons.Addon, uninstall bool, commit string) api.Removal {
-	return api.Removal{Name: a.Name, Uninstall: uninstall, ObjectsTotal: int(a.Status.ObjectsTotal), UID: string(a.UID), Commit: commit}
+func removalOf(a *addons.Addon, uninstall bool, done gitops.Commit) api.Removal {
+	return api.Removal{Name: a.Name, Uninstall: uninstall, ObjectsTotal: int(a.Status.ObjectsTotal), UID: string(a.UID), Commit: done.Commit, Reach: done.KnownReach()}
 }
 
 // describeDeletion describes what a deletion in progress does to the add-on's objects, and how to change that

@@ -122,6 +122,7 @@ func (a *Routes) Register(r chi.Router, serve func(httpapi.Handler) http.Handler
 	route("GET /v1/addons/{name}/revisions", withGitRequest(o.Git, definition.getRevisions))
 
 	route("GET /v1/gitsyncs", a.syncs.listGitSyncs)
+	route("GET /v1/gitsyncs/{name}/reach", withGitRequest(o.Git, definition.getInstallReach))
 	route("POST /v1/gitsyncs/{name}/sync", a.syncs.syncGit)
 
 	rollout := rollouts{
