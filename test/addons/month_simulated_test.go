@@ -16,6 +16,7 @@ import (
 	"example.com/fairlead/activities/addon/manifest"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	api "example.com/fairlead/api/client"
+	"example.com/fairlead/internal/addons/promotion/rollout"
 	"example.com/fairlead/internal/pkg/attention"
 	"example.com/fairlead/temporal/wire"
 )
@@ -178,6 +179,13 @@ func (c *simulatedCluster) releases() (tags []string) {
 	}
 
 	return tags
+}
+
+func (c *simulatedCluster) report() rollout.Report {
+	report, err := rollout.Read(c.app.Context(), c.app.Client, "", c.app.Now())
+	c.app.must(err)
+
+	return report
 }
 
 func (c *simulatedCluster) setDown(down bool) { c.down = down }

@@ -19,6 +19,7 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	api "example.com/fairlead/api/client"
 	"example.com/fairlead/deploy/local/localtest"
+	"example.com/fairlead/internal/addons/promotion/rollout"
 	"example.com/fairlead/internal/testutil/testsize"
 )
 
@@ -99,6 +100,13 @@ func (c realCluster) releases() (tags []string) {
 	}
 
 	return tags
+}
+
+func (c realCluster) report() rollout.Report {
+	report, err := rollout.Read(c.Context(), c.client, "", time.Now())
+	c.must(err)
+
+	return report
 }
 
 func (c realCluster) setDown(down bool) {

@@ -12,6 +12,7 @@ import (
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	api "example.com/fairlead/api/client"
+	"example.com/fairlead/internal/addons/promotion/rollout"
 	"example.com/fairlead/internal/testutil/gittest"
 )
 
@@ -26,6 +27,7 @@ type monthCluster interface {
 	commit() string
 	// releases returns the tag of each release of the add-on app, as tagOf does.
 	releases() []string
+	report() rollout.Report
 	setDown(down bool)
 	approve(name string)
 	rollBack(revision int32)
@@ -222,6 +224,10 @@ func (m *month) settle() {
 	}
 
 	m.checkHoldsAreListed()
+
+	for _, name := range m.up() {
+		m.checkView(name)
+	}
 }
 
 // up returns the clusters that are running.

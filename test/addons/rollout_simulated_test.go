@@ -34,6 +34,7 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/deploy/local/localtest"
 	"example.com/fairlead/internal/addons/gitops/checkout"
+	"example.com/fairlead/internal/addons/promotion/credit"
 	"example.com/fairlead/internal/addons/promotion/rollout"
 	"example.com/fairlead/temporal/wire"
 )
@@ -345,6 +346,9 @@ func (c *simulated) upgrade(s wire.AddonStatus, rollsBack bool, note string) {
 	s.PlanHash = ""
 	s.Phase = wire.AddonSyncing
 	s.Sync = &wire.AddonSync{Lifecycle: wire.LifecycleUpgrade, Hash: c.planned.Content}
+
+	chosen := credit.Choose(credit.FactsOf(c.app(), c.planned.Commit))
+	s.Sync.Attribution = wire.AddonAttribution{Commit: chosen.Commit, Cause: string(chosen.Cause)}
 	c.publish(s, c.plannedDigest, nil)
 	s.Health.Status = string(addons.HealthHealthy)
 	if !c.start(c.planned.Set) {
@@ -371,6 +375,8 @@ func (c *simulated) rollBack(to wire.AddonRollback) {
 	s.Rollback = to
 	s.Phase = wire.AddonSyncing
 	s.Sync = &wire.AddonSync{Lifecycle: wire.LifecycleRollback, RollbackTo: to.Revision, Hash: target.Hash}
+	s.Sync.Attribution.Commit = target.Commit
+
 	if to.Automatic {
 		s.Health.Status = string(addons.HealthDegraded)
 		c.publish(s, c.plannedDigest, &wire.AddonSyncEnd{Outcome: wire.OutcomeFailed, Revision: s.Revision})
