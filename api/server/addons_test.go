@@ -196,7 +196,14 @@ func TestGetAddonReturnsEveryField(t *testing.T) {
 		a.Status.Revision = strings.Repeat("6", 40)
 		a.Status.Adopted = true
 		a.Status.Releases = []addons.ReleaseRecord{{Revision: a.Status.Revision, Commit: a.Status.Revision, Outcome: addons.OutcomeSucceeded}}
-	}))
+	}), &addons.GitSync{
+		ObjectMeta: metav1.ObjectMeta{Name: "platform"},
+		Spec:       addons.GitSyncSpec{Repo: "https://github.com/acme/platform"},
+		Status: addons.GitSyncStatus{
+			Pins: []addons.Pin{{Addon: "demo", Field: "git.path", Value: "v1"}}, Invalid: []addons.InvalidFile{{Addon: "demo", Message: "line 3"}},
+		},
+	})
+	w.options.Addons.Live = w.cluster
 	w.options.Installation = &server.Installation{}
 	w.options.Installation.TemporalUI.URL = "https://temporal.example"
 	w.build()

@@ -822,6 +822,7 @@ paths:
                 properties:
                   time: {type: string, format: date-time, description: This cluster's clock.}
                   clusterName: {type: string, description: "Like consoleURL and freeze, absent if it is not known, with the parameter addon, and in a report from 0.10.0 or earlier."}
+                  unreachable: {type: object, additionalProperties: {type: string}, description: "By name, why a followed cluster could not be read at the last check. Absent with the parameter addon."}
                   consoleURL: {type: string}
                   freeze: {type: object, description: The response of GET /v1/freeze.}
                   gitSyncs:
@@ -838,6 +839,15 @@ paths:
                         skipped: {type: array, items: {type: string}, description: The add-ons whose definitions are invalid.}
                         intervalSeconds: {type: integer, description: How often the branch is polled.}
                         uninstalled: {type: array, items: {type: object}, description: The GitSync's status.uninstalled.}
+                        syncedAt: {type: string, format: date-time, description: "When commit was synced. Like the following fields, absent in a report from 0.11.0 or earlier."}
+                        error: {type: string, description: Why the GitSync is failing.}
+                        skipReasons: {type: object, additionalProperties: {type: string}, description: Why each add-on in skipped is skipped.}
+                        follows: {type: array, items: {type: string}, description: The names in spec.follow.}
+                        pendingRemoval: {type: array, items: {type: string}, description: The add-ons whose removal waits for approval.}
+                        heldUninstalls: {type: array, items: {type: object}, description: The GitSync's status.heldUninstalls.}
+                        pins: {type: array, items: {type: object}, description: The GitSync's status.pins.}
+                        unselected: {type: array, items: {type: string}, description: The add-ons whose definitions do not select this cluster.}
+                        warning: {type: string, description: The GitSync's status.warning.}
                   addons: {type: array, items: {$ref: "#/components/schemas/Rollout"}}
         default: {$ref: "#/components/responses/Problem"}
   /v1/clusters:
@@ -870,11 +880,13 @@ paths:
                         commits: {type: array, items: {type: string}, description: The distinct commits that its GitSyncs have read.}
                         slow: {type: boolean, description: "With peers=false, the cluster has not responded within a second, but may be reachable."}
                         failingGitSyncs: {type: array, items: {type: string}}
+                        warnings: {type: array, items: {type: string}, description: "Why it does not apply all of git, such as skipped files or an unreachable followed cluster."}
+                        wave: {type: integer, description: "Counts from 1, and is higher than that of each cluster that it follows."}
                         freeze: {type: object, description: The response of GET /v1/freeze. Absent if it is not known.}
                         addons: {type: array, items: {$ref: "#/components/schemas/Rollout"}}
                   rows:
                     type: array
-                    description: One row for each add-on, starting with those that differ.
+                    description: One row for each add-on, starting with those that need attention.
                     items:
                       type: object
                       properties:
@@ -883,13 +895,18 @@ paths:
                         differs: {type: boolean}
                         groups:
                           type: array
-                          description: The clusters with equal states. The others are compared with the first group.
+                          description: The clusters with equal states.
                           items:
                             type: object
                             properties:
                               clusters: {type: array, items: {type: string}}
                               label: {type: string, description: "Their names, or their number."}
-                              differs: {type: boolean}
+                              members: {type: array, items: {type: integer}, description: Their indexes in the list of clusters.}
+                              state: {type: string, description: "UpToDate, Pinned, Waiting, NeedsApproval, Rejected, Syncing, Failed, RolledBack, Suspended, InvalidDefinition, NotSelected or Unknown."}
+                              message: {type: string, description: The reason for the state.}
+                              pendingCommit: {type: string, description: "The commit that waits, has failed or was rolled back."}
+                              pin: {type: string, description: "The fields of the source that an override sets, with their values."}
+                              differs: {type: boolean, description: "They are behind, run another chart version than most, or have a problem."}
                               version: {type: string}
                               commit: {type: string}
                               commitUnknown: {type: boolean, description: The version is only the source's revision.}
@@ -1361,6 +1378,12 @@ components:
         version: {type: string}
         pending: {type: string}
         pendingVersion: {type: string}
+        pendingCommit: {type: string, description: "The commit whose change is not applied yet, or was rolled back. Like hold, message, newerWaits, outdated and unreadable, absent in a report from 0.11.0 or earlier."}
+        hold: {type: object, description: The Addon's status.hold.}
+        message: {type: string, description: "Why the add-on was rolled back, or else why it is not Synced."}
+        newerWaits: {type: string, description: "What the newest commit waits for, while the add-on is left at an earlier one."}
+        outdated: {type: boolean, description: The status does not reflect the spec yet.}
+        unreadable: {type: boolean, description: "The Addon has a malformed value, so its status is no longer updated."}
         waitingFor: {type: string}
         until: {type: string, format: date-time}
         files: {type: object, description: The fields of the spec that select files in source.git.}
@@ -2044,6 +2067,8 @@ components:
         healthMessage: {type: string, description: Why the add-on is not Healthy.}
         plan: {$ref: "#/components/schemas/AddonCounts"}
         nextTry: {type: string, format: date-time, description: When the failed operation is retried.}
+        pin: {type: string, description: "The fields of the source that an override sets in this cluster, with their values."}
+        skipped: {type: string, description: Why the GitSync skips the definition.}
         title: {type: string}
         category: {type: string}
         suspended: {type: boolean}
