@@ -85,12 +85,19 @@ func (p *commitPrinter) result(done client.Commit, err error) error {
 
 	reach := done.KnownReach()
 	matters := reach != nil && (done.Commit != "" || reach.Overridden)
+	onScreen := p.attended && reach.Summary() == p.announced
 
-	if onScreen := p.attended && reach.Summary() == p.announced; matters && !onScreen {
-		text += sanitize(reach.Summary()) + "\n"
+	if _, err := fmt.Fprint(p.cmd.OutOrStdout(), text); err != nil || !matters || onScreen {
+		return err
 	}
 
-	_, err = fmt.Fprint(p.cmd.OutOrStdout(), text)
+	// For a definition without the field clusters, scripts rely on a standard output of one line.
+	out := p.cmd.OutOrStdout()
+	if reach.Possible {
+		out = p.cmd.ErrOrStderr()
+	}
+
+	_, err = fmt.Fprintln(out, sanitize(reach.Summary()))
 
 	return err
 }
