@@ -156,7 +156,7 @@ func (r *request) gitState(a *addon) (problems map[string]string, proposals []cl
 		}
 
 		if a != nil && a.GitSync == g.Name {
-			a.Reach = r.reachAt("/v1"+r.objectPath()+"/definition", g)
+			a.Reach = r.reachAt("/v1"+r.objectPath()+"/definition", g, pageReachWait)
 		}
 
 		proposals = append(proposals, g.Proposals...)

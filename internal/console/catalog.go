@@ -53,7 +53,7 @@ func (r *request) installer() (*installer, error) {
 	in := &installer{CatalogEntry: entries[i], GitSyncs: syncs}
 
 	for _, g := range syncs {
-		reach := r.reachAt("/v1/gitsyncs/"+url.PathEscape(g.Name)+"/reach", g)
+		reach := r.reachAt("/v1/gitsyncs/"+url.PathEscape(g.Name)+"/reach", g, formReachWait)
 		if unread := reach == nil && g.Spec.Cluster != ""; unread || len(reach.Others()) > 0 {
 			in.Shared = append(in.Shared, sharedSync{gitSync: g, Reach: reach})
 		}

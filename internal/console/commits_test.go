@@ -1,6 +1,7 @@
 package console_test
 
 import (
+	"context"
 	"crypto/sha256"
 	"fmt"
 	"net/http"
@@ -109,7 +110,7 @@ func TestEveryWayToCommitNamesTheClusters(t *testing.T) {
 func (row commitRow) checkRequest(t *testing.T) {
 	s := newCommitSite(t, "")
 	read := strings.SplitN(row.read+" ", " ", 3)
-	namesClusters(t, "the read", s.request(read[0], read[1], s.fill(strings.TrimSpace(read[2]))))
+	namesClusters(t, "the read", s.poll(read[0], read[1], s.fill(strings.TrimSpace(read[2]))))
 
 	if s.hasCommitted() {
 		t.Fatal("the read made a commit")
@@ -242,6 +243,39 @@ func TestADefinitionWithoutClustersHasNoFieldReach(t *testing.T) {
 	if body := newCommitSite(t, "").request(http.MethodGet, "/v1/addons/web/definition", ""); strings.Contains(body, `"reach"`) {
 		t.Errorf("the definition has the field reach: %s", body)
 	}
+}
+
+// Scripts take the commit from the end of the output.
+func TestPossibleClustersStayOutOfTheStandardOutput(t *testing.T) {
+	var out, errs strings.Builder
+
+	check(t, newCommitSite(t, "").run("resume web", strings.NewReader(""), &out, &errs))
+	namesClusters(t, "the standard error", errs.String())
+
+	if !regexp.MustCompile(`^committed addons/web.yaml as \w{7}\n$`).MatchString(out.String()) {
+		t.Errorf("standard output = %q, want only the commit", out.String())
+	}
+}
+
+func TestTheAddonPageLoadsWhileGitHangs(t *testing.T) {
+	s := newCommitSite(t, "")
+	answered, answer := context.WithCancel(t.Context())
+	defer answer()
+
+	s.beforeRead = func(ctx context.Context) {
+		select {
+		case <-answered.Done():
+		case <-ctx.Done():
+			t.Error("the page waited until the read from git timed out")
+		}
+	}
+
+	if page := s.request(http.MethodGet, "/addons/web", ""); t.Failed() || !strings.Contains(page, "Resume") {
+		t.Fatalf("want the page without a wait for git, got %d bytes", len(page))
+	}
+
+	answer()
+	namesClusters(t, "a later poll", s.poll(http.MethodGet, "/addons/web", ""))
 }
 
 // fill replaces the placeholders of a row. {file}, {json} and {form} hold an edited definition of web.

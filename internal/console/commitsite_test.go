@@ -30,6 +30,7 @@ import (
 	"example.com/fairlead/internal/addons/gitops/checkout"
 	"example.com/fairlead/internal/addons/proposals/editor"
 	"example.com/fairlead/internal/console"
+	"example.com/fairlead/internal/testutil/eventually"
 	"example.com/fairlead/internal/testutil/gittest"
 )
 
@@ -51,11 +52,13 @@ type commitSite struct {
 	first, tip string
 	// pushes receives pushMark.
 	pushes io.Writer
+	// beforeRead is called before the API reads a definition from git.
+	beforeRead func(context.Context)
 }
 
 // newCommitSite returns a site whose definition of web ends with selector.
 func newCommitSite(t *testing.T, selector string) *commitSite {
-	s := &commitSite{t: t, pushes: io.Discard, Repo: gittest.New(t, map[string]string{
+	s := &commitSite{t: t, pushes: io.Discard, beforeRead: func(context.Context) {}, Repo: gittest.New(t, map[string]string{
 		"clusters.yaml": "clusters: [{name: staging}, {name: prod-eu}, {name: prod-us}]", "addons/web.yaml": webDefinition + selector,
 	})}
 	s.first = s.Git("rev-parse", "HEAD")
@@ -86,7 +89,7 @@ func newCommitSite(t *testing.T, selector string) *commitSite {
 
 	api, apiErr := server.New(server.Options{
 		Desk: desk.New(desk.Options{Place: desktest.NewPlace(), Log: log}), Secrets: cluster, Objects: cluster, Workflows: site{}, Log: log,
-		Addons: &server.Addons{Cache: reconciledReader{cluster}, Objects: cluster, Live: cluster, Sets: site{}, Inspector: uninstallPlanner{}, Git: commits},
+		Addons: &server.Addons{Cache: reconciledReader{cluster}, Objects: cluster, Live: cluster, Sets: site{}, Inspector: uninstallPlanner{}, Git: delayedEditor{commits, s}},
 	})
 	handler, consoleErr := console.New(console.Options{API: api, Cluster: cluster, Log: log})
 	jar, jarErr := cookiejar.New(nil)
@@ -99,6 +102,18 @@ func newCommitSite(t *testing.T, selector string) *commitSite {
 	s.browser = &http.Client{Jar: jar}
 
 	return s
+}
+
+// delayedEditor lets a test stand in for a slow git host.
+type delayedEditor struct {
+	gitops.Editor
+
+	site *commitSite
+}
+
+func (e delayedEditor) Definition(ctx context.Context, name string) (gitops.Definition, error) {
+	e.site.beforeRead(ctx)
+	return e.Editor.Definition(ctx, name)
 }
 
 // reconciledReader makes every Addon look as if its workflow had handled the latest change.
@@ -138,11 +153,23 @@ func (s *commitSite) request(method, path, body string) string {
 	return string(text)
 }
 
+// poll repeats a read until it names the clusters, as an open page does.
+func (s *commitSite) poll(method, path, body string) (page string) {
+	s.t.Helper()
+
+	eventually.Until(s.t, path+" names prod-eu", func() bool {
+		page = s.request(method, path, body)
+		return strings.Contains(page, "prod-eu")
+	})
+
+	return page
+}
+
 // inScript runs `fairlead addon` without a terminal, and returns all its output.
 func (s *commitSite) inScript(line string) (string, error) {
 	var out strings.Builder
 
-	err := s.run(line, strings.NewReader(""), &out)
+	err := s.run(line, strings.NewReader(""), &out, &out)
 
 	return out.String(), err
 }
@@ -163,7 +190,7 @@ func (s *commitSite) atTerminal(line, typed string) (string, error) {
 	check(s.t, err)
 
 	s.pushes = terminal
-	runErr := s.run(line, terminal, terminal)
+	runErr := s.run(line, terminal, terminal, terminal)
 
 	check(s.t, terminal.Close())
 
@@ -173,13 +200,13 @@ func (s *commitSite) atTerminal(line, typed string) (string, error) {
 	return string(screen), runErr
 }
 
-func (s *commitSite) run(line string, in io.Reader, out io.Writer) error {
+func (s *commitSite) run(line string, in io.Reader, out, errs io.Writer) error {
 	cmd := &cobra.Command{Use: "addon", SilenceErrors: true, SilenceUsage: true}
 	cmd.AddCommand(addoncli.Commands()...)
 	cmd.SetArgs(strings.Fields(line + " --api-url " + s.url))
 	cmd.SetIn(in)
 	cmd.SetOut(out)
-	cmd.SetErr(out)
+	cmd.SetErr(errs)
 
 	return cmd.ExecuteContext(s.t.Context())
 }

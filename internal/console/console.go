@@ -63,7 +63,7 @@ type console struct {
 	templates map[string]*template.Template
 	// plans caches rendered plans, so that polling does not read a large plan again.
 	plans *lru.Cache
-	// reaches caches the results of request.reachAt.
+	// reaches caches the reads of request.reachAt.
 	reaches  *cache.Expiring
 	codeUsed atomic.Bool
 }
