@@ -80,7 +80,7 @@ func differs(a *addons.Addon, observed *look.Look) bool {
 	}
 	now.Fit() // truncate like the stored status
 	return summarizeStatus(&a.Status) != summarizeStatus(&now) || contentChanged(&a.Status, preview) || blockedChanged(a.Status.Phase, observed) ||
-		warningChanged(&a.Status, preview.Warning) || lacksRendered(a) || follow.NeedsScrub(a.Status.Rendered) || contested.Ended(a, observed.Made)
+		warningChanged(&a.Status, preview) || lacksRendered(a) || follow.NeedsScrub(a.Status.Rendered) || contested.Ended(a, observed.Made)
 }
 
 // statusSummary holds the status fields that can change without a sync.
@@ -114,9 +114,11 @@ func contentChanged(s *addons.AddonStatus, preview wire.AddonPreview) bool {
 }
 
 // warningChanged reports whether a warning appeared on a Synced add-on, or disappeared from it. It ignores
-// changes of the warning's text.
-func warningChanged(s *addons.AddonStatus, warning string) bool {
-	return s.Phase == addons.PhaseSynced && (contested.OtherWarnings(s) != "") != (warning != "")
+// changes of the warning's text, unless other objects have become uncorrectable.
+func warningChanged(s *addons.AddonStatus, preview wire.AddonPreview) bool {
+	toggled := (contested.OtherWarnings(s) != "") != (preview.Warning != "")
+
+	return s.Phase == addons.PhaseSynced && (toggled || s.Uncorrectable != preview.Uncorrectable)
 }
 
 // blockedChanged reports whether the plan became blocked or unblocked. Comparing plan hashes would miss this: a

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -279,6 +280,8 @@ func (w *DriftWatcher) compare(ctx context.Context, a *addons.Addon, objects []s
 		return w.report(ctx, a, d.Changed)
 	case d.Plan.Err() != nil && a.Status.Phase == addons.PhaseSynced: // an object could not be planned; a full reconcile reports its error
 		return w.Signal(ctx, wire.AddonDrift{Addon: addonRef(a)})
+	case !strings.Contains(a.Status.Uncorrectable, uncorrectableIn(d.Plan)): // no write can help, but the status must name the object
+		return w.checkPlan(ctx, a, objects)
 	}
 	return nil
 }

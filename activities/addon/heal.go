@@ -75,8 +75,11 @@ func (a *Activities) heal(ctx context.Context, o *addons.Addon, d *look.Drift, i
 	// Request a full reconcile if:
 	//   - an object was not restored, or could not be planned;
 	//   - this is a retry, because the earlier attempt may have recreated objects without recording their UIDs;
-	//   - a plan is pending, because any write makes it outdated.
+	//   - a plan is pending, because any write makes it outdated;
+	//   - an object may have become uncorrectable, or ceased to be.
 	out := wire.AddonHealed{Reconcile: len(restored) < len(d.Changed) || d.Plan.Err() != nil || attempt(ctx) > 1 || planWaits(o)}
+	out.Reconcile = out.Reconcile || uncorrectableIn(d.Plan) != o.Status.Uncorrectable
+
 	if d.Followed != nil {
 		render, err := a.Store.PutRender(ctx, o.Name, *d.Followed)
 		if err != nil {

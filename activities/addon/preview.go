@@ -3,6 +3,7 @@ package addon
 import (
 	"context"
 	"fmt"
+	"strings"
 
 	"example.com/fairlead/activities/addon/hooks"
 	"example.com/fairlead/activities/addon/kept"
@@ -144,8 +145,8 @@ func previewOf(observed *look.Look) wire.AddonPreview {
 		Commit: observed.Commit, Render: string(observed.RenderDigest), Counts: countsOf(observed.Plan.Counts), Writes: observed.Writes, Summary: observed.Summary,
 		Blocked: observed.Blocked, Adopts: observed.Adopts, Mass: observed.Mass, Warning: observed.Warning,
 		Risk: observed.Risk, Rollback: wire.AddonRollback(observed.Rollback), Held: observed.Held, Retired: look.HasRetired(observed.Inventory),
-		Definition: observed.Definition,
-		Lifecycle:  observed.Lifecycle, Health: healthOf(observed.Health), ReleaseRevision: toInt32(observed.Render.Release.Revision),
+		Definition: observed.Definition, Uncorrectable: uncorrectableIn(observed.Plan),
+		Lifecycle: observed.Lifecycle, Health: healthOf(observed.Health), ReleaseRevision: toInt32(observed.Render.Release.Revision),
 	}
 	for _, s := range observed.Hooks {
 		hook := wireHook(s.Event, s.Hook)
@@ -156,6 +157,21 @@ func previewOf(observed *look.Look) wire.AddonPreview {
 		out.PlanHash = observed.Plan.Hash
 	}
 	return out
+}
+
+// uncorrectableIn names the objects whose immutable fields retain their live values, or returns "".
+func uncorrectableIn(p *plan.Plan) string {
+	var objects []string
+
+	for _, item := range p.Items {
+		// An object that is blocked, replaced or skipped is reported as such.
+		retained := item.Action != plan.Replace && item.Blocked == "" && item.Failed == ""
+		if retained && len(item.Immutable) > 0 {
+			objects = append(objects, fmt.Sprintf("%s (%s)", item.ID, strings.Join(item.Immutable, ", ")))
+		}
+	}
+
+	return text.Head(strings.Join(objects, ", "), maxSummaryBytes, "…")
 }
 
 func countsOf(c plan.Counts) wire.AddonCounts {

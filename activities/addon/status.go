@@ -21,6 +21,7 @@ func toStatus(w wire.AddonStatus) addons.AddonStatus {
 		Phase:              addons.Phase(w.Phase),
 		Message:            w.Message,
 		Warning:            w.Warning,
+		Uncorrectable:      w.Uncorrectable,
 		ReleaseRevision:    w.ReleaseRevision,
 		ObservedGeneration: w.ObservedGeneration,
 		ObservedInputs:     w.ObservedInputs,
@@ -98,6 +99,7 @@ func fromStatus(s *addons.AddonStatus) wire.AddonStatus {
 		Phase:              string(s.Phase),
 		Message:            s.Message,
 		Warning:            contested.OtherWarnings(s),
+		Uncorrectable:      s.Uncorrectable,
 		Missing:            strings.Join(s.Missing, " "),
 		ReleaseRevision:    s.ReleaseRevision,
 		ObservedGeneration: s.ObservedGeneration,
@@ -185,6 +187,8 @@ func matchesStored(stored *addons.AddonStatus, w wire.AddonStatus) bool {
 
 	// An old CRD drops these fields.
 	is.Missing = was.Missing
+	is.Uncorrectable = was.Uncorrectable
+
 	if was.Health != nil && is.Health != nil {
 		is.Health.Pods = was.Health.Pods
 		is.Health.Advisory = was.Health.Advisory

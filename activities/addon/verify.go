@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"reflect"
 	"slices"
+	"strings"
 	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -22,6 +23,7 @@ import (
 	"example.com/fairlead/internal/addons/handover"
 	"example.com/fairlead/internal/addons/healthcheck"
 	"example.com/fairlead/internal/addons/promotion/workload"
+	"example.com/fairlead/internal/pkg/messages/text"
 	"example.com/fairlead/temporal/wire"
 )
 
@@ -30,13 +32,18 @@ const (
 	// stableFor is how long workloads must stay healthy for an upgrade to pass. A single check is not enough,
 	// because a crashing container without a readiness probe is ready between its crashes.
 	stableFor = 15 * time.Second
+	// The reason why pods do not run is published once it has lasted for causeLasts. Another reason replaces it only
+	// after causeShownFor, so that a long rollout adds little history.
+	causeLasts    = 3 * time.Second
+	causeShownFor = time.Minute
 )
 
 // VerifyUpgrade waits until the objects are healthy, and returns their health. If they include workloads, they
 // must stay healthy for stableFor, even if that extends past in.Deadline. The upgrade fails only once the deadline
 // has passed, and something other than an advancing rollout is known not to be healthy.
 //
-// If in.Shown is set, it returns early with PendingUntil when pods start to fail, the deadline moves, or Advisory changes.
+// If in.Shown is set, it returns early with PendingUntil when pods start to fail or have a new reason not to run, the
+// deadline moves, or Advisory changes.
 func (a *Activities) VerifyUpgrade(ctx context.Context, in wire.AddonVerifyInput) (wire.AddonHealth, error) {
 	report, stop := startHeartbeat(ctx)
 	defer stop()
@@ -62,6 +69,7 @@ func (a *Activities) VerifyUpgrade(ctx context.Context, in wire.AddonVerifyInput
 
 	v := &verification{Activities: a, in: in, inventory: inventory, changed: changed, secrets: secrets, timeout: o.Spec.RollbackAfter(), report: report, unhealthyAt: a.Now()}
 	v.heldAt = v.unhealthyAt
+	v.began = v.unhealthyAt
 
 	_, done := handover.Wait(ctx, "the upgrade's health")
 	defer done()
@@ -132,6 +140,10 @@ type verification struct {
 	unhealthyAt time.Time
 	// heldAt is the last time at which the state was neither healthy nor advisory.
 	heldAt time.Time
+	began  time.Time
+	// cause is why pods do not run, as every poll since causeSince has found.
+	cause      string
+	causeSince time.Time
 	// pending is true if state is not a verdict, and the workflow should publish it.
 	pending bool
 }
@@ -158,9 +170,26 @@ func (v *verification) poll(ctx context.Context) (done bool, err error) {
 	// A recovery is not reported, so a flapping pod adds no history. Shown is what the workflow sent, and not what
 	// the API server stored, so this also ends if an old CRD drops the field.
 	podsStartFailing := v.in.Shown != nil && v.state.Pods == addons.PodsFailing && v.in.Shown.Pods != string(addons.PodsFailing)
-	v.pending = podsStartFailing || advisoryChanged
+	v.pending = podsStartFailing || advisoryChanged || v.hasNewCause()
 
 	return v.pending, nil
+}
+
+// hasNewCause reports whether the status should now say why the pods of a progressing rollout do not run.
+func (v *verification) hasNewCause() bool {
+	if cause := text.Cause(v.state.Message); cause != v.cause {
+		v.cause = cause
+		v.causeSince = v.unhealthyAt
+	}
+
+	if v.in.Shown == nil || v.in.Shown.Pods == string(addons.PodsFailing) || v.cause == "" {
+		return false
+	}
+
+	shown := text.Cause(v.in.Shown.Message)
+	replaceable := shown == "" || strings.HasSuffix(shown, "ContainerCreating") || v.unhealthyAt.Sub(v.began) >= causeShownFor
+
+	return v.cause != shown && replaceable && v.unhealthyAt.Sub(v.causeSince) >= causeLasts
 }
 
 // settleAdvisory reports whether the dependents must be released, or held again. As for a pass, workloads must first

@@ -25,9 +25,9 @@ func sanitize(s string) string {
 	}, s)
 }
 
-// cell formats a table cell. It shortens long text in the middle, because an error message ends with its cause.
+// cell formats a table cell. A long message retains its cause.
 func cell(s string) string {
-	return text.Middle(sanitize(strings.Join(strings.Fields(s), " ")), maxCell)
+	return text.Shorten(sanitize(strings.Join(strings.Fields(s), " ")), maxCell)
 }
 
 // summarizePlan summarizes the pending plan, or returns "" if there is none.
@@ -54,7 +54,9 @@ func summarizePlan(c client.AddonCounts) string {
 // such an add-on may still be unhealthy.
 func statusLine(a client.Addon) string {
 	message := a.Message
-	if (a.Phase == phaseSynced || a.Health == "Degraded") && a.HealthMessage != "" {
+	awaitsHealth := a.WaitingFor == "Health" && a.Health != healthy
+
+	if (a.Phase == phaseSynced || a.Health == "Degraded" || awaitsHealth) && a.HealthMessage != "" {
 		message += "; " + a.HealthMessage
 	}
 	return sanitize(strings.Join(strings.Fields(message), " "))

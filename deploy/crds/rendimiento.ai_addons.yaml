@@ -2378,7 +2378,7 @@ spec:
                     maxLength: 512
                     type: string
                   failure:
-                    description: failure is the start of the error of the last attempt,
+                    description: failure is the shortened error of the last attempt,
                       until the next one begins.
                     maxLength: 512
                     type: string
@@ -2528,6 +2528,12 @@ spec:
                 required:
                 - result
                 type: object
+              uncorrectable:
+                description: |-
+                  uncorrectable names the objects, with their fields, that differ from the source although it has not changed. The
+                  fields are immutable, so they retain their live values.
+                maxLength: 1024
+                type: string
               unrun:
                 description: |-
                   unrun lists the changed inputs of workloads that no pod ran when their release became healthy. For the clusters

@@ -55,6 +55,24 @@ func TestAHealPostponesNoAlert(t *testing.T) {
 	}}), "Warning addon-unhealthy Addon slow for 20m0s: Progressing")
 }
 
+func TestAnUncorrectableObjectIsAWarning(t *testing.T) {
+	seen := observe(t, &addons.Addon{ObjectMeta: metav1.ObjectMeta{Name: "shop"}, Status: addons.AddonStatus{Uncorrectable: "ConfigMap shop/conf (data.v)"}})
+	new(attention.Onsets).Date(seen, ago(3).Time)
+
+	wantLines(t, attention.List(seen), "Warning object-uncorrectable Addon shop for 3m0s: immutable fields differ from the source: ConfigMap shop/conf (data.v)")
+}
+
+func TestTheNextAttemptOfAFailingUpgradeIsItsRollback(t *testing.T) {
+	deadline := ago(-5)
+	items := attention.List(observe(t, &addons.Addon{ObjectMeta: metav1.ObjectMeta{Name: "shop"}, Status: addons.AddonStatus{
+		Phase: addons.PhaseSyncing, Sync: &addons.SyncProgress{HealthyBy: &deadline}, Health: &addons.Health{Status: addons.HealthDegraded, Pods: addons.PodsFailing},
+	}}))
+
+	if want := "automatic rollback at " + deadline.UTC().Format("2006-01-02T15:04:05Z"); len(items) != 1 || items[0].Retry != want {
+		t.Errorf("items = %+v, want one whose retry is %q", items, want)
+	}
+}
+
 func TestAContestedFieldIsListed(t *testing.T) {
 	correction := func(name string, count int32, at metav1.Time) addons.Correction {
 		return addons.Correction{ObjectRef: addons.ObjectRef{Group: "apps", Kind: "Deployment", Namespace: "shop", Name: name}, Pointer: "/spec/paused", Count: count, At: at}

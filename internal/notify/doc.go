@@ -31,8 +31,8 @@
 // channel or add a link.
 //
 // Each process posts to a receiver at most every 2 seconds. Up to 25 notifications share a message, with their texts
-// shortened to 200 bytes and without their remedies. A message has at most 3,500 bytes, because Slack splits longer
-// ones.
+// shortened to 200 bytes and without their remedies. A shortened text retains the cause of a failure. A message has at
+// most 3,500 bytes, because Slack splits longer ones.
 //
 // # Signing keys
 //

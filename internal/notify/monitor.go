@@ -204,11 +204,14 @@ func goneMessage(key alertKey) string {
 	return "the " + key.Kind + " was deleted"
 }
 
+// commitPrefix begins the line of a notification that names its commit.
+const commitPrefix = "\nCommit: "
+
 // messageOf returns the text of a notification. The commit and the remedy have a line each.
 func messageOf(f attention.Finding) string {
-	message := text.Middle(f.Message, maxMessage)
+	message := text.Shorten(f.Message, maxMessage)
 	if f.Active && f.Commit != nil {
-		message += "\nCommit: " + f.Commit.String()
+		message += commitPrefix + f.Commit.String()
 	}
 	if f.Active && f.Remedy != "" {
 		message += remedyPrefix + f.Remedy

@@ -23,6 +23,7 @@ const (
 	maxSlackBlock     = 2500
 	maxGroup          = 25
 	maxGroupedMessage = 200
+	maxGroupedCommit  = 160
 )
 
 type slackMessage struct {
@@ -44,10 +45,13 @@ func slackMessageOf(group ...wire.Notification) slackMessage {
 		}
 		if len(group) > 1 {
 			n.Message, _, _ = strings.Cut(n.Message, remedyPrefix)
-			n.Message = text.Middle(n.Message, maxGroupedMessage)
+
+			// The cause is usually at the end of the text, so the commit's line is shortened separately.
+			failure, _, _ := strings.Cut(n.Message, commitPrefix)
+			n.Message = text.Shorten(failure, maxGroupedMessage) + text.Head(n.Message[len(failure):], maxGroupedCommit, "…")
 		}
 		for len(escapeSlack(n.Message)) > maxSlackBlock {
-			n.Message = text.Middle(n.Message, len(n.Message)/2)
+			n.Message = text.Shorten(n.Message, len(n.Message)/2)
 		}
 		name := strings.TrimPrefix(n.Namespace+"/"+n.Name, "/")
 		part := fmt.Sprintf("*%s*: %s `%s`\n", title(n), n.Kind, escapeSlack(name))

@@ -148,6 +148,8 @@ type AddonStatus struct {
 	ObservedInputs     string `json:"observedInputs,omitempty"`
 	// Warning lists problems that did not prevent the last sync.
 	Warning string `json:"warning,omitempty"`
+	// Uncorrectable is that of the last AddonPreview.
+	Uncorrectable string `json:"uncorrectable,omitempty"`
 	// NextTry is the time of the next retry, in whole seconds, or zero if none is scheduled.
 	NextTry time.Time `json:"nextTry,omitzero"`
 	// Missing has the entries of status.missing, separated by spaces.
@@ -300,7 +302,7 @@ type AddonSync struct {
 	Changes    string `json:"changes,omitempty"`
 	// Writing is true once the pre hooks have finished, and objects may have been written.
 	Writing bool `json:"writing,omitempty"`
-	// Failure is the start of the error of the last attempt, until the next one begins.
+	// Failure is the shortened error of the last attempt, until the next one begins.
 	Failure string `json:"failure,omitempty"`
 	// Next is the revision of a newer change that waits behind this sync. NextGeneration is set once that change has
 	// been rendered, and NextHash identifies its content if it can be planned.

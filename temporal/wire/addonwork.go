@@ -77,6 +77,8 @@ type AddonPreview struct {
 	Holds AddonHolds `json:"holds,omitzero"`
 	// Warning describes problems that do not prevent the sync.
 	Warning string `json:"warning,omitempty"`
+	// Uncorrectable names the objects that differ from the source in immutable fields, which no sync changes.
+	Uncorrectable string `json:"uncorrectable,omitempty"`
 	// Lifecycle is the kind of the next sync, such as LifecycleInstall or LifecycleUpgrade. Hooks lists that sync's
 	// pre hooks, then its post hooks.
 	Lifecycle string      `json:"lifecycle,omitempty"`

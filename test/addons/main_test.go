@@ -60,6 +60,7 @@ func TestAddons(t *testing.T) {
 		"helm-is-upgrade": func(e env) { e.matchesHelm("testdata/charts/is-upgrade", nil) },
 		"sequences":       func(e env) { e.runSequences("testdata/charts/shop", gateSeeds) },
 		"shared-crd":      sharesCRDs,
+		"uncorrectable":   namesUncorrectableObject,
 	})
 }
 

@@ -161,7 +161,7 @@ func (r *run) jobOfRest(ctx workflow.Context, f situation) (*job, error) {
 		return nil, nil
 	case f.pin.unplanned:
 		// This attempt has failed, which is a safe point, so decide again.
-		s.Sync.Failure = truncateSummary(clip(err.Error()))
+		s.Sync.Failure = s.quote(clip(err.Error()), maxSyncFailure)
 		f.next.showIn(s.Sync)
 		s.fail(err.Error(), f.claim.Inputs, workflow.Now(ctx))
 

@@ -93,7 +93,7 @@ func (o *execution) appliedStatus(ctx workflow.Context, applied wire.AddonApplie
 		status.Rollback = rollback
 		status.Tests = wire.AddonTests{}
 		status.Phase = wire.AddonOutOfSync
-		status.Message = clip(rolledBack(rollback))
+		status.Message = clip(s.rolledBack(rollback))
 	}
 
 	return status
@@ -112,7 +112,7 @@ func (o *execution) recordFailure(ctx workflow.Context, cause *stepError) error 
 	s.Failure.Missing = cause.change.Missing
 
 	if s.Sync != nil {
-		s.Sync.Failure = truncateSummary(s.Failure.Message)
+		s.Sync.Failure = s.quote(s.Failure.Message, maxSyncFailure)
 
 		if !repeated {
 			s.Ended = o.entry(ctx, wire.OutcomeFailed, cause.message)

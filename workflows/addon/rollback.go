@@ -54,7 +54,7 @@ func (o *execution) endRequest(ctx workflow.Context, applied wire.AddonApplied, 
 
 	status.Rollback.Reason = clip(err.Error())
 	status.Phase = wire.AddonError
-	status.Message = clip(rolledBack(status.Rollback))
+	status.Message = clip(s.rolledBack(status.Rollback))
 
 	s.Failure = nil
 	o.reclaimLater = true
@@ -120,20 +120,20 @@ func (s *State) heldMessage(p *wire.AddonPreview) string {
 		return ""
 	}
 
-	return rolledBack(s.Stored.Rollback) + "; staying there until the definition changes or someone syncs"
+	return s.rolledBack(s.Stored.Rollback) + "; staying there until the definition changes or someone syncs"
 }
 
 // rolledBack describes a finished rollback.
-func rolledBack(r wire.AddonRollback) string {
+func (s *State) rolledBack(r wire.AddonRollback) string {
 	text := fmt.Sprintf("rolled back to revision %d", r.Revision)
 	if r.Unrestored != "" {
 		text += " except " + r.Unrestored
 	}
 	switch {
 	case r.Automatic:
-		return fmt.Sprintf("%s after the upgrade failed (%s)", text, truncateSummary(r.Reason))
+		return fmt.Sprintf("%s after the upgrade failed (%s)", text, s.quote(r.Reason, maxQuotedReason))
 	case r.Reason != "":
-		return fmt.Sprintf("the rollback to revision %d failed (%s)", r.Revision, truncateSummary(r.Reason))
+		return fmt.Sprintf("the rollback to revision %d failed (%s)", r.Revision, s.quote(r.Reason, maxQuotedReason))
 	}
 	return text
 }

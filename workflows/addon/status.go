@@ -14,6 +14,14 @@ import (
 // the status it reads back equals the one it sent.
 const maxMessage = 1000
 
+const (
+	// maxQuotedReason fits any failed health check, whose message the activity has shortened, and leaves space in a
+	// message for the plan to approve.
+	maxQuotedReason = 660
+	// maxSyncFailure leaves space in the 512 bytes of status.sync.failure for escaped quotes.
+	maxSyncFailure = 480
+)
+
 // The methods in this file build the next status from the stored one. They are pure.
 
 // status returns the stored status with a new phase and message.
@@ -37,6 +45,10 @@ func (s *State) planned(c wire.AddonClaim, p *wire.AddonPreview, phase, message 
 	status := withPlan(s.status(c, phase, message), p)
 	status.Health = healthOf(p.Health)
 	status.EjectRefusal = clip(p.EjectRefusal)
+
+	if s.has(listsUncorrectable) {
+		status.Uncorrectable = p.Uncorrectable
+	}
 
 	if p.Held {
 		status.Definition = cmp.Or(p.Definition, status.Definition)
@@ -186,6 +198,20 @@ func clip(text string) string {
 		return text
 	}
 	return strings.ToValidUTF8(text[:maxMessage], "") + " … (cut)"
+}
+
+// quote shortens a failure to limit bytes, for use in a status. Most of the result is its end, which has the cause.
+func (s *State) quote(failure string, limit int) string {
+	const gap = " … "
+
+	switch start := limit / 4; {
+	case !s.has(quotesCause):
+		return truncateSummary(failure)
+	case len(failure) > limit:
+		return strings.ToValidUTF8(failure[:start]+gap+failure[len(failure)-(limit-start-len(gap)):], "")
+	}
+
+	return failure
 }
 
 // wholeSeconds converts t to UTC and truncates it to the precision that the API server stores.

@@ -163,7 +163,7 @@ func (s *State) retryStop(c wire.AddonClaim) *stop {
 	switch r := s.Stored.Rollback; {
 	case r.Revision == 0:
 	case s.Sync == nil:
-		message = rolledBack(r) + "; " + message
+		message = s.rolledBack(r) + "; " + message
 	case s.Sync.RollbackTo > 0:
 		message = fmt.Sprintf("rollback to revision %d: %s", r.Revision, message)
 	}

@@ -14,7 +14,7 @@ import (
 // An idle run moves up to it when it wakes. The package internal/legacy runs the versions up to 9.
 //
 // Any change to the steps, or to a status, needs a new behavior below.
-const Version = 11
+const Version = 12
 
 // behavior is a change to the workflow logic. Its value is the first plan version that has it.
 type behavior int
@@ -36,6 +36,10 @@ const (
 	storesRetained behavior = 11
 	// boundsDiscardedPlans defers heals during a preview if a heal has outdated the previous one.
 	boundsDiscardedPlans behavior = 11
+	// quotesCause retains the end of a failure that a status quotes, where its cause is.
+	quotesCause behavior = 12
+	// listsUncorrectable records in the status which objects differ from the source in immutable fields.
+	listsUncorrectable behavior = 12
 )
 
 // has reports whether the run's plan version includes b.

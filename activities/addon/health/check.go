@@ -184,11 +184,20 @@ func summarize(all []finding, causeOf func(finding) string) addons.Health {
 	h := addons.Health{Status: worst.Status, Message: fmt.Sprintf("%s %s: %s", worst.id.Kind, qualifiedName(worst.id), oneLine(worst.Message))}
 	h.Advisory = !slices.ContainsFunc(unhealthy, func(f finding) bool { return !f.advisory })
 
+	others := len(unhealthy) - 1
+
+	// The worst object may only suffer from another's pods, as an APIService does.
+	culprit := slices.IndexFunc(unhealthy, func(f finding) bool { return f.podProblem != nil && *f.podProblem != "" && f.id != worst.id })
+
 	if cause := causeOf(worst); cause != "" {
 		h.Message += "; " + oneLine(cause)
+	} else if culprit >= 0 {
+		f := unhealthy[culprit]
+		h.Message += fmt.Sprintf("; %s %s: %s", f.id.Kind, qualifiedName(f.id), oneLine(*f.podProblem))
+		others--
 	}
 
-	if others := len(unhealthy) - 1; others > 0 {
+	if others > 0 {
 		h.Message += fmt.Sprintf("; and %d more", others)
 	}
 

@@ -52,9 +52,9 @@ func oneLine(message string) string {
 	return strings.TrimSuffix(strings.Join(words, " "), ".")
 }
 
-// Brief masks the secrets in h's message, and then removes its middle if it is too long. Masking comes first,
+// Brief masks the secrets in h's message, and then shortens it if it is too long. Masking comes first,
 // because a truncated secret would not be recognized.
 func Brief(h addons.Health, mask func(string) string) addons.Health {
-	h.Message = text.Middle(mask(h.Message), maxMessage)
+	h.Message = text.Shorten(mask(h.Message), maxMessage)
 	return h
 }

@@ -4,11 +4,13 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"strings"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"example.com/fairlead/activities/addon/internal/probes"
 	"example.com/fairlead/activities/addon/pods"
 	"example.com/fairlead/internal/addons/promotion/workload"
 )
@@ -32,9 +34,29 @@ func podProblem(ctx context.Context, reader client.Reader, f finding) string {
 	return problemOf(all.Items)
 }
 
+// problemOf explains the pod that is furthest from serving, or returns "".
 func problemOf(all []corev1.Pod) string {
+	now := time.Now()
+
+	// A pod that only starts or stops must not hide one that fails.
+	order := []workload.State{workload.Failing, workload.Lost, workload.Evicted, workload.Starting, workload.Serving, workload.Gone, workload.Leaving}
+	slices.SortStableFunc(all, func(a, b corev1.Pod) int {
+		return slices.Index(order, workload.StateOf(&a, now)) - slices.Index(order, workload.StateOf(&b, now))
+	})
+
+	var starting string
+
+	for i := range all {
+		problem := cmp.Or(pods.Waiting(all[i:i+1]), probes.Failing(&all[i], now))
+		if strings.HasSuffix(problem, "ContainerCreating") {
+			starting = cmp.Or(starting, problem)
+		} else if problem != "" {
+			return problem
+		}
+	}
+
 	// A crashed container is ready again as soon as it restarts, which the workload's status reflects only later.
-	return cmp.Or(pods.Waiting(all), pods.Failure(restartedSince(all, time.Now().Add(-recentRestart))))
+	return cmp.Or(pods.Failure(restartedSince(all, now.Add(-recentRestart))), starting)
 }
 
 // restartedSince returns the pods with a container that has restarted since t.

@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -87,6 +88,13 @@ func byRules(ctx context.Context, reader client.Reader, k kindMapping, o Owned, 
 	switch {
 	case silent && !needsEvidence(ctx) && isUnanswered(o, live) && k.hasConditions():
 		f.Verdict = Verdict{addons.HealthProgressing, "its controller has not written a status yet"}
+	case id.GroupKind.String() == "Pod" && f.Status != addons.HealthHealthy:
+		var pod corev1.Pod
+
+		err := runtime.DefaultUnstructuredConverter.FromUnstructured(live.Object, &pod)
+		f.podProblem = new(problemOf([]corev1.Pod{pod}))
+
+		return f, err
 	case f.Status != addons.HealthProgressing, live.GetDeletionTimestamp() != nil:
 	case isWorkload && created.Get(ctx, id) == nil: // a new workload has no pods yet
 		all, err := workload.PodsOf(ctx, reader, live)

@@ -1,6 +1,7 @@
 package hooks
 
 import (
+	"cmp"
 	"context"
 	"regexp"
 	"strings"
@@ -12,6 +13,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/wait"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"example.com/fairlead/activities/addon/internal/probes"
 	"example.com/fairlead/activities/addon/manifest"
 	"example.com/fairlead/activities/addon/pods"
 )
@@ -73,6 +75,16 @@ func (r *Runner) stuck(ctx context.Context, o *unstructured.Unstructured) string
 		}
 		return pods.Waiting(all)
 	})
+}
+
+// failingProbe explains the first pod with a probe that fails, as that of a sidecar which the hook's container waits for.
+// Such a pod may still be working, so only a timeout reports it.
+func failingProbe(all []corev1.Pod) (message string) {
+	for i := range all {
+		message = cmp.Or(message, probes.Failing(&all[i], time.Now()))
+	}
+
+	return message
 }
 
 // creationFailure returns why a Job cannot create a pod, or "". Only its Events have the cause.

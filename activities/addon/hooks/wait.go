@@ -1,6 +1,7 @@
 package hooks
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -91,7 +92,8 @@ func (r *Runner) checkAfterTimeout(ctx context.Context, o *unstructured.Unstruct
 		return err
 	}
 	_, message, _ := completion(live)
-	message += r.stuck(ctx, o)
+
+	message += cmp.Or(r.stuck(ctx, o), r.explainPods(ctx, o, failingProbe))
 	if _, attempt := splitRun(runOf(live)); attempt >= 0 {
 		message += "; a retry waits for it unless it is deleted"
 	}

@@ -1,13 +1,17 @@
 // Package pods explains why pods are pending or failed. Messages omit pod names so that they
-// stay the same when a pod is replaced.
+// stay the same when a pod is replaced. They never quote a log, a termination message or a probe's response, which may
+// contain secrets. text.Shorten recognizes their wording.
 package pods
 
 import (
 	"cmp"
 	"fmt"
+	"slices"
+	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 
+	"example.com/fairlead/activities/addon/internal/probes"
 	"example.com/fairlead/internal/pkg/messages/text"
 )
 
@@ -30,7 +34,7 @@ func first(all []corev1.Pod, explain func(*corev1.Pod) string) string {
 
 func waitingReason(pod *corev1.Pod) string {
 	for i, c := range containers(pod) {
-		if message := crashed(c); message != "" && !c.Ready {
+		if message := crashed(pod, c); message != "" && !c.Ready {
 			return message
 		}
 
@@ -47,7 +51,7 @@ func waitingReason(pod *corev1.Pod) string {
 	}
 	for _, c := range pod.Status.Conditions {
 		if c.Type == corev1.PodScheduled && c.Status == corev1.ConditionFalse {
-			return "a pod is not scheduled: " + text.Joined(c.Reason, c.Message)
+			return "a pod is not scheduled: " + text.Joined(c.Reason, schedulerFindings(c.Message))
 		}
 	}
 	return ""
@@ -55,7 +59,7 @@ func waitingReason(pod *corev1.Pod) string {
 
 func failureReason(pod *corev1.Pod) string {
 	for _, c := range containers(pod) {
-		if message := crashed(c); message != "" {
+		if message := crashed(pod, c); message != "" {
 			return message
 		}
 	}
@@ -63,12 +67,50 @@ func failureReason(pod *corev1.Pod) string {
 }
 
 // crashed describes a container's last termination, if it was a failure.
-func crashed(c corev1.ContainerStatus) string {
+func crashed(pod *corev1.Pod, c corev1.ContainerStatus) string {
 	t := cmp.Or(c.State.Terminated, c.LastTerminationState.Terminated)
-	if t == nil || t.ExitCode == 0 {
+	if t == nil {
 		return ""
 	}
-	return fmt.Sprintf("container %s exited with code %d", c.Name, t.ExitCode)
+
+	message := fmt.Sprintf("container %s exited with code %d", c.Name, t.ExitCode)
+
+	switch probe := probes.Killing(pod, c, t); {
+	case !slices.Contains([]string{"", "Error", "Completed"}, t.Reason): // these only repeat the code
+		return message + " (" + t.Reason + ")"
+	case probe != "":
+		return message + ", probably because its " + probe + " probe fails"
+	case t.ExitCode == 0:
+		return ""
+	}
+
+	return message
+}
+
+// schedulerFindings shortens a message of the scheduler, such as "0/3 nodes are available: 1 node(s) had untolerated
+// taint(s), 2 Insufficient cpu. preemption: …". It omits the sentences about preemption, and puts a lack of resources
+// before the nodes that the pod was not meant for.
+func schedulerFindings(message string) string {
+	const available = " nodes are available: "
+
+	nodes, findings, ok := strings.Cut(message, available)
+	if !ok {
+		return message
+	}
+
+	findings, _, _ = strings.Cut(findings, ". ")
+
+	var lacks, others []string
+
+	for finding := range strings.SplitSeq(strings.TrimSuffix(findings, "."), ", ") {
+		if strings.Contains(finding, "Insufficient") {
+			lacks = append(lacks, finding)
+		} else {
+			others = append(others, finding)
+		}
+	}
+
+	return nodes + available + strings.Join(append(lacks, others...), ", ")
 }
 
 func containers(pod *corev1.Pod) []corev1.ContainerStatus {

@@ -7,7 +7,11 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
-var commit1, commit2, commit3 = strings.Repeat("1", 40), strings.Repeat("2", 40), strings.Repeat("3", 40)
+var (
+	commit1 = strings.Repeat("1", 40)
+	commit2 = strings.Repeat("2", 40)
+	commit3 = strings.Repeat("3", 40)
+)
 
 func releaseOf(number int32, revision, commit string) addons.ReleaseRecord {
 	return addons.ReleaseRecord{Number: number, Revision: revision, Commit: commit, Render: revision, Outcome: addons.OutcomeSucceeded}

@@ -66,6 +66,7 @@ const Cut = " … (cut)"
 func (s *AddonStatus) Fit() {
 	s.Message = truncate(s.Message, longMessageBytes)
 	s.Warning = truncate(s.Warning, longMessageBytes)
+	s.Uncorrectable = truncate(s.Uncorrectable, messageBytes)
 	s.Operation = truncate(s.Operation, workflowBytes)
 	s.Revision = truncate(s.Revision, reasonBytes)
 	if s.Health != nil {

@@ -35,6 +35,11 @@ type AddonStatus struct {
 	// +kubebuilder:validation:MaxLength=4096
 	// +optional
 	Warning string `json:"warning,omitempty"`
+	// uncorrectable names the objects, with their fields, that differ from the source although it has not changed. The
+	// fields are immutable, so they retain their live values.
+	// +kubebuilder:validation:MaxLength=1024
+	// +optional
+	Uncorrectable string `json:"uncorrectable,omitempty"`
 	// observedGeneration is the metadata.generation that this status reflects.
 	// +optional
 	ObservedGeneration int64 `json:"observedGeneration,omitempty"`
@@ -282,7 +287,7 @@ type SyncProgress struct {
 	// writing is true once the pre hooks have finished, and objects may have been written.
 	// +optional
 	Writing bool `json:"writing,omitempty"`
-	// failure is the start of the error of the last attempt, until the next one begins.
+	// failure is the shortened error of the last attempt, until the next one begins.
 	// +kubebuilder:validation:MaxLength=512
 	// +optional
 	Failure string `json:"failure,omitempty"`

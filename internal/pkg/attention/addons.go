@@ -41,7 +41,7 @@ const (
 
 func addonFindings(a *addons.Addon, repos credit.Repos, missingGrace time.Duration, now time.Time) []Finding {
 	findings := append(syncFindings(a, repos, missingGrace), healthFindings(a, now)...)
-	return append(findings, holdFinding(a, now), recreatedFinding(a), contestedFinding(a, now))
+	return append(findings, holdFinding(a, now), recreatedFinding(a), contestedFinding(a, now), uncorrectableFinding(a))
 }
 
 func syncFindings(a *addons.Addon, repos credit.Repos, missingGrace time.Duration) []Finding {
@@ -209,8 +209,11 @@ func upgradeFindings(s *addons.AddonStatus, f Finding, now time.Time) []Finding 
 		return nil
 	}
 
+	deadline := s.Sync.HealthyBy.UTC().Format(time.RFC3339)
+
 	f.Active = true
-	f.Message += "; rolling back at " + s.Sync.HealthyBy.UTC().Format(time.RFC3339) + " unless it recovers"
+	f.Message += "; rolling back at " + deadline + " unless it recovers"
+	f.Retry = "automatic rollback at " + deadline
 	f.Grace = failingPodsGrace
 
 	if s.Sync.HealthyBy.Sub(now) < imminentRollback {
@@ -268,6 +271,15 @@ func contestedFinding(a *addons.Addon, now time.Time) Finding {
 	warning := contested.Warning(contested.Current(a, now))
 
 	return Finding{Type: FieldContested, Title: "Conflict with another writer", Active: warning != "", Warning: true, Silent: true, Message: warning}
+}
+
+// uncorrectableFinding lists the objects that differ from the source permanently. Nothing checks a suspended add-on.
+func uncorrectableFinding(a *addons.Addon) Finding {
+	return Finding{
+		Type: ObjectUncorrectable, Title: "Drift cannot be corrected", Active: a.Status.Uncorrectable != "" && !a.Suspended(), Warning: true, Silent: true,
+		Message: "immutable fields differ from the source: " + a.Status.Uncorrectable,
+		Remedy:  "make the source match, or add the fields to ignoreDifferences; if the object holds no data, delete it, and Fairlead recreates it",
+	}
 }
 
 // GitSyncFails reports whether a GitSync's Ready condition is a failure, and not a wait for an approval or a deletion.

@@ -73,6 +73,7 @@ const (
 	AddressRevealed     = "address-revealed"
 	DependentsWaiting   = "dependents-waiting"
 	FieldContested      = "field-contested"
+	ObjectUncorrectable = "object-uncorrectable"
 	OtherClusterEntry   = "other-cluster-entry"
 )
 

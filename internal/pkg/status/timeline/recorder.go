@@ -162,7 +162,7 @@ func (r *Recorder) add(entries []api.Activity) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, e := range entries {
-		e.Who, e.Message = text.Head(e.Who, maxWho, ""), text.Middle(e.Message, maxMessage)
+		e.Who, e.Message = text.Head(e.Who, maxWho, ""), text.Shorten(e.Message, maxMessage)
 		r.observed = append(r.observed, e)
 	}
 }

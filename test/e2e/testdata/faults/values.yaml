@@ -1,0 +1,2 @@
+# One of image, crash, memory, probe and node.
+fault: none
