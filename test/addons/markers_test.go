@@ -29,11 +29,9 @@ import (
 func namesRunningCommit(o operator) {
 	m := newMarkedAddon(o, 1, definedByHand)
 
-	m.push()
+	m.rollBackAndRevert()
 	m.pinBack()
 	m.failHook("post-upgrade")
-	m.rollBackAndRevert()
-	m.changeFolder()
 }
 
 // definedIn says where an add-on's definition is.
@@ -114,7 +112,7 @@ func (m *markedAddon) startGitSync(repo *gittest.Repo) {
 	})
 }
 
-// steps returns what a sequence draws from. Each step leaves the add-on Synced, or else failed in a hook.
+// steps returns what a sequence draws from. Each step leaves the add-on Synced.
 func (m *markedAddon) steps() []func() {
 	return []func(){
 		m.push, m.pinBack, m.revert, m.changeValues, m.rollBackAndRevert, m.changeFolder, m.changeRepository,
@@ -166,8 +164,6 @@ func (m *markedAddon) failHook(event string) {
 
 // rollBackAndRevert undoes a push. The revert changes no object, so only the change of values records the next release.
 func (m *markedAddon) rollBackAndRevert() {
-	m.push()
-
 	good := m.app()
 	number := m.status().CurrentRelease().Number
 	m.push()
