@@ -840,6 +840,8 @@ paths:
                         intervalSeconds: {type: integer, description: How often the branch is polled.}
                         uninstalled: {type: array, items: {type: object}, description: The GitSync's status.uninstalled.}
                         syncedAt: {type: string, format: date-time, description: "When commit was synced. Like the following fields, absent in a report from 0.11.0 or earlier."}
+                        folder: {type: string, description: The folder of the definitions.}
+                        recursive: {type: boolean}
                         error: {type: string, description: Why the GitSync is failing.}
                         skipReasons: {type: object, additionalProperties: {type: string}, description: Why each add-on in skipped is skipped.}
                         follows: {type: array, items: {type: string}, description: The names in spec.follow.}

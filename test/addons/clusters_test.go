@@ -20,6 +20,7 @@ import (
 type waves struct {
 	*testing.T
 
+	binary     string
 	repo       *gittest.Repo
 	soak       time.Duration
 	definition sharedDefinition
@@ -28,7 +29,7 @@ type waves struct {
 }
 
 func newWaves(t *testing.T, soak time.Duration, clusters string) *waves {
-	w := &waves{T: t, soak: soak, stages: map[string]*stage{}}
+	w := &waves{T: t, binary: localtest.Fairlead(t), soak: soak, stages: map[string]*stage{}}
 	w.definition = sharedDefinition{charts: serveParts(t, 2), version: "1.0.0", tag: "t0", value: "shop.${{ cluster.domain }}"}
 	w.repo = gittest.New(t, map[string]string{"clusters.yaml": clusters, "addons/app.yaml": w.definition.String()})
 
@@ -37,7 +38,7 @@ func newWaves(t *testing.T, soak time.Duration, clusters string) *waves {
 
 // join starts a cluster, and gives it its only GitSync.
 func (w *waves) join(name string) *stage {
-	s := newStage(w.T, localtest.Fairlead(w), "24h")
+	s := newStage(w.T, w.binary, "24h")
 	token := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: "fairlead-system", Name: "read"}, StringData: map[string]string{"token": readToken}}
 	s.must(s.client.Create(w.Context(), token))
 

@@ -153,6 +153,20 @@ func TestRulesForSeveralClusters(t *testing.T) {
 			m.setDown(false)
 			m.wantApplied()
 		},
+		"a variable does not end a person's rollback, but an edit of the definition does": func(m *month) {
+			m.set(allClusters, byValue, "good1")
+			m.wantApplied()
+			m.clusters["eu"].rollBack(1)
+			m.set("eu", byVariable, "own2")
+			m.settle()
+
+			if status := m.clusters["eu"].addon("app").Status; status.Rollback == nil {
+				m.Fatalf("phase = %s without a rollback, want that to stand", status.Phase)
+			}
+
+			m.set(allClusters, byValue, "good3")
+			m.wantApplied()
+		},
 		"a value is renamed for a chart that eu lacks": func(m *month) {
 			m.upgradeWithoutEU("tag1")
 			m.wantHeld(asks)

@@ -1,0 +1,76 @@
+//go:build verify && soak
+
+package addons_test
+
+import (
+	"fmt"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/deploy/local/localtest"
+	"example.com/fairlead/internal/testutil/compat"
+)
+
+// TestSoakCompatOneRepositoryForTwoClusters upgrades one of two clusters that read a clusters file, during a rejection.
+func TestSoakCompatOneRepositoryForTwoClusters(t *testing.T) {
+	t.Parallel()
+	compat.Since(compat.V0110).Run(t, func(t *testing.T, release compat.Release) {
+		for _, upgraded := range []string{"staging", "prod"} {
+			t.Run(upgraded, func(t *testing.T) { checkClustersFrom(t, release, upgraded) })
+		}
+	})
+}
+
+func checkClustersFrom(t *testing.T, release compat.Release, upgraded string) {
+	w := newWaves(t, time.Second, clustersWith("staging", "s0", "prod", "p0"))
+	w.binary = localtest.Program(t, release.Program())
+	w.join("staging")
+	prod := w.join("prod")
+	w.awaitRelease("prod", "1.0.0", "p0")
+
+	bad := w.push("clusters.yaml", clustersWith("staging", "bad-s1", "prod", "p1"))
+	w.awaitRejection("prod", bad)
+
+	s := w.stages[upgraded]
+	s.fairlead("context", "add", "stored", "--api-url", s.apiURL, "--token-file", filepath.Join(s.home, "token"))
+
+	commits := func() string {
+		status := s.awaitAddon("app", "idle", isIdle).Status
+		all := status.Summary.Commit
+
+		for _, r := range status.Releases {
+			all += fmt.Sprint(" ", r.Number, "=", r.Commit)
+		}
+
+		return all
+	}
+	before := commits()
+
+	s.upgradeWithoutChanges("app")
+	s.awaitAPIAnswers()
+	w.awaitRejection("prod", bad)
+
+	if after := commits(); after != before {
+		t.Errorf("the upgrade changed the commits from %s to %s", before, after)
+	}
+
+	if out := s.fairlead("--context", "stored", "addon", "list"); !strings.Contains(out, "app") {
+		t.Errorf("the stored context lists no add-on:\n%s", out)
+	}
+
+	// Only the new judge knows these rules, and it needs nothing new from staging.
+	if upgraded == "prod" {
+		w.push("clusters.yaml", clustersWith("staging", "s2", "prod", "p1"))
+		prod.awaitAddon("app", "Stalled", func(s *addons.AddonStatus) bool { return s.Hold != nil && s.Hold.Cause == addons.HoldStalled })
+	}
+
+	w.push("clusters.yaml", clustersWith("staging", "s3", "prod", "p3"))
+	w.awaitRelease("prod", "1.0.0", "p3")
+
+	if ran := fmt.Sprint(prod.history("app")); strings.Contains(ran, "shop.p1") {
+		t.Errorf("production ran %s", ran)
+	}
+}
