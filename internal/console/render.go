@@ -78,7 +78,7 @@ func (p page) Mark(input string) template.HTMLAttr {
 
 func (c *console) parseTemplates() error {
 	shared, err := template.New("").Funcs(template.FuncMap{
-		"tone": tone, "ago": ago, "short": short, "host": host, "code": withCode, "commit": commitRef, "isCommit": commitID.MatchString,
+		"tone": tone, "ago": ago, "short": short, "podFailure": podFailure, "host": host, "code": withCode, "commit": commitRef, "isCommit": commitID.MatchString,
 		"number": number, "bytes": text.Bytes, "millis": text.Millis, "failure": failure, "words": words, "join": strings.Join,
 		"success":  func(c counts) string { return text.Percent(c.SuccessRate()) },
 		"schemes":  func() []string { return []string{"http", "https", "socks5"} },
@@ -184,6 +184,19 @@ func commitRef(id, author, subject, page string) client.CommitRef {
 
 // short abbreviates the commit IDs and plan hashes in a text.
 func short(s string) string { return longHash.ReplaceAllString(s, "$1$2") }
+
+// maxPodFailure is about three lines of a table's cell, in bytes.
+const maxPodFailure = 180
+
+// podFailure shortens a message that says why a pod does not run, because clamping its lines would hide that cause. It
+// returns "" for any other message.
+func podFailure(message string) string {
+	if text.Cause(message) == "" {
+		return ""
+	}
+
+	return text.Shorten(message, maxPodFailure)
+}
 
 // host returns only the host of a URL, because proxy vendors put API keys in the rest of the URL.
 func host(address string) string {
