@@ -84,6 +84,14 @@ func TestRulesForSeveralClusters(t *testing.T) {
 			m.set(allClusters, byValue, "good3")
 			m.wantHeld(asks)
 		},
+		"a new variable does not replace the text around its placeholder": func(m *month) {
+			m.set("staging", byValue, "bad1", "eu", byPrefix, "own2")
+			m.wantHeld(rejected)
+			m.set("eu", byVariable, "own3")
+			m.wantHeld(rejected)
+			m.set("eu", byPrefix, "own4")
+			m.wantApplied()
+		},
 		"an edit from another commit is not affected": func(m *month) {
 			m.set("staging", byValue, "bad1")
 			m.set("eu", byFile, "own2")

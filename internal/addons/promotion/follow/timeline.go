@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"io/fs"
 	"slices"
 
 	"k8s.io/utils/lru"
@@ -117,6 +118,10 @@ func (w timelineReader) read(ctx context.Context) (t rollout.Timeline, err error
 		isLast := i == len(points)-1
 
 		s, valid, err := w.snapshot(ctx, p, isLast)
+		if err == nil && len(points) > 2 {
+			err = w.addIngredients(ctx, &s, p)
+		}
+
 		if err != nil {
 			return t, err
 		}
@@ -221,21 +226,57 @@ func (w timelineReader) snapshot(ctx context.Context, p point, isLast bool) (s r
 	return s, valid, nil
 }
 
+// addIngredients sets s.Text and s.Variables. One that cannot be resolved is s.Ours.
+func (w timelineReader) addIngredients(ctx context.Context, s *rollout.Snapshot, p point) error {
+	ours := w.placement(w.change)
+
+	at, err := w.open(ctx, p.definition)
+	if err != nil {
+		return err
+	}
+
+	source, err := w.sourceAt(ctx, at, p)
+	headSource, headErr := w.sourceAt(ctx, w.head, point{w.change.FirstCommit, w.change.SourceCommit})
+
+	// resolve returns the definition of one commit with the variables of another.
+	resolve := func(text, variables commit, source fs.FS) rollout.Content {
+		f := text.definition(ours)
+		if f.Template == nil || variables.files == nil {
+			return s.Ours
+		}
+
+		if f = f.In(scopeOf(ours).Clusters(variables.files), ours.GitSync.Cluster); f.Err != nil {
+			return s.Ours
+		}
+
+		return text.content(ctx, f.Definition, source)
+	}
+
+	s.Text = resolve(at, w.head, source)
+	s.Variables = resolve(w.head, at, headSource)
+
+	return cmp.Or(err, headErr)
+}
+
 // sharing returns s with the last snapshot's content in place of an equal one. Most commits change other add-ons.
 func sharing(s rollout.Snapshot, earlier []rollout.Snapshot) rollout.Snapshot {
 	if len(earlier) == 0 {
 		return s
 	}
 
-	last := earlier[len(earlier)-1]
-	if s.Ours.Equal(last.Ours) {
-		s.Ours = last.Ours
+	share := func(content *rollout.Content, last rollout.Content) {
+		if content.Equal(last) {
+			*content = last
+		}
 	}
 
-	for i, content := range last.Theirs {
-		if s.Theirs[i].Equal(content) {
-			s.Theirs[i] = content
-		}
+	last := earlier[len(earlier)-1]
+	share(&s.Ours, last.Ours)
+	share(&s.Text, last.Text)
+	share(&s.Variables, last.Variables)
+
+	for i := range last.Theirs {
+		share(&s.Theirs[i], last.Theirs[i])
 	}
 
 	return s

@@ -144,15 +144,15 @@ func (d *dossier) placementOf(ctx context.Context, placement int) (Placement, er
 	return Placement{Absent: true}, nil
 }
 
-// originOf returns the commit that brought an edit of the add-on or of a supplier.
-func (d *dossier) originOf(e edit, placement int) (origin, bool) {
+// originsOf returns the commits that brought an edit of the add-on or of a supplier.
+func (d *dossier) originsOf(e edit, placement int) []origin {
 	if len(d.timelines) == 0 || d.timelines[placement] == nil {
-		return origin{}, false
+		return nil
 	}
 
 	c, _, _ := d.subject(placement)
 
-	return d.timelines[placement].originOf(e, c, d.records[placement], placement)
+	return d.timelines[placement].originsOf(e, c, d.records[placement], placement)
 }
 
 // gatherValues finds what the followed cluster's history says about the value of each edit, or about its counterpart.
@@ -165,8 +165,8 @@ func (d *dossier) gatherValues(inputs []edit) {
 	counterparts := make([]counterpart, len(inputs))
 
 	for i, e := range inputs {
-		if o, ok := d.originOf(e, 0); ok && d.hasCounterparts {
-			counterparts[i] = d.timelines[0].counterpartOf(e, c, o)
+		if origins := d.originsOf(e, 0); len(origins) > 0 && d.hasCounterparts {
+			counterparts[i] = d.timelines[0].counterpartOf(e, c, origins[0])
 		}
 	}
 
@@ -192,26 +192,28 @@ func (d *dossier) gatherCommits() {
 	for i := range d.edits {
 		e := &d.edits[i]
 
-		o, ok := d.originOf(e.edit, e.placement)
-		if !ok {
-			continue
+		for n, o := range d.originsOf(e.edit, e.placement) {
+			k := key{e.placement, &o.after[0]}
+			if _, known := fates[k]; !known {
+				fates[k] = d.fateOf(o, d.timelines[e.placement])
+			}
+
+			if n == 0 || fates[k].standing > e.fate.standing {
+				e.setOrigin(o, fates[k])
+			}
 		}
-
-		before := o.before[e.placement]
-		arrived := o.arrived[e.placement]
-		name := sets.New(e.Digest.name())
-
-		e.origin = o.commit
-		e.mirrored = arrived != nil && !withNames(before, name).Equal(withNames(arrived, name))
-		e.shared = e.mirrored && e.in(arrived) && !e.in(before) && !e.counterpart.exists()
-
-		k := key{e.placement, &o.after[0]}
-		if _, known := fates[k]; !known {
-			fates[k] = d.fateOf(o, d.timelines[e.placement])
-		}
-
-		e.fate = fates[k]
 	}
+}
+
+func (e *sourceEdit) setOrigin(o origin, f fate) {
+	before := o.before[e.placement]
+	arrived := o.arrived[e.placement]
+	name := sets.New(e.Digest.name())
+
+	e.origin = o.commit
+	e.fate = f
+	e.mirrored = arrived != nil && !withNames(before, name).Equal(withNames(arrived, name))
+	e.shared = e.mirrored && e.in(arrived) && !e.in(before) && !e.counterpart.exists()
 }
 
 // fateOf returns the worst fate of what a commit changed in the followed cluster: the add-on's sources, or a supplier's.

@@ -3,6 +3,7 @@ package rollout
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 
 	"k8s.io/apimachinery/pkg/util/sets"
@@ -39,6 +40,9 @@ type Snapshot struct {
 	// Commit is empty for a commit of a source that follows its own branch.
 	Commit string
 	Ours   Content
+	// Text is Ours with the variables of the last snapshot, and Variables is Ours with the definition of the last snapshot.
+	// So they show which of the two a commit has changed. Both are nil if there is only one commit.
+	Text, Variables Content
 	// Theirs has the followed cluster's content for each placement. An entry is nil if there is none.
 	Theirs []Content
 }
@@ -69,28 +73,59 @@ func (d delta) in(content Content) bool {
 	return content.IsSuperset(d.after) && len(content.Intersection(d.before).Difference(d.after)) == 0
 }
 
-// originOf returns the origin of an edit of c. theirs has the followed cluster's records of the same add-on, whose
-// placement has the given index. ok is false if git does not show the edit, as for a version that a range resolves to.
-func (t *Timeline) originOf(e edit, c Change, theirs []Version, placement int) (o origin, ok bool) {
+// originsOf returns the commits that an edit of c comes from, starting with the last. There are two if one has changed the
+// text of a value, and another its placeholder's variable. There is none if git does not show the edit, as for a version
+// that a range resolves to.
+//
+// theirs has the followed cluster's records of the same add-on, whose placement has the given index.
+func (t *Timeline) originsOf(e edit, c Change, theirs []Version, placement int) (origins []origin) {
 	last := len(t.Snapshots) - 1
-
-	i := last
-	for i > 1 && e.in(t.Snapshots[i-1].Ours) {
-		i--
+	if !e.in(t.Snapshots[last].Ours) {
+		return nil
 	}
 
-	// The last content before a deselection counts too, even if no cluster has read it.
-	arrival := i
-	for arrival < last && !wasRead(t.Snapshots[arrival].Commit, c.Seen, theirs) && t.Snapshots[arrival+1].Theirs[0] != nil {
-		arrival++
+	newest := last
+	for newest > 1 && e.in(t.Snapshots[newest-1].Ours) {
+		newest--
 	}
 
-	o = origin{commit: t.Snapshots[i].Commit, before: t.Snapshots[i-1].Theirs, after: t.Snapshots[i].Theirs, arrived: t.Snapshots[arrival].Theirs}
-	if !t.Complete {
-		o = o.recalled(e, c, theirs, placement)
+	for _, i := range slices.Compact(append([]int{newest}, t.ingredientsOf(e.Digest.name())...)) {
+		// The last content before a deselection counts too, even if no cluster has read it.
+		arrival := i
+		for arrival < last && !wasRead(t.Snapshots[arrival].Commit, c.Seen, theirs) && t.Snapshots[arrival+1].Theirs[0] != nil {
+			arrival++
+		}
+
+		o := origin{commit: t.Snapshots[i].Commit, before: t.Snapshots[i-1].Theirs, after: t.Snapshots[i].Theirs, arrived: t.Snapshots[arrival].Theirs}
+		if !t.Complete {
+			o = o.recalled(e, c, theirs, placement)
+		}
+
+		origins = append(origins, o)
 	}
 
-	return o, e.in(t.Snapshots[last].Ours)
+	return origins
+}
+
+// ingredientsOf returns the indexes of the last commits that changed an input's text and its variables, where those
+// still differ from the running ones.
+func (t *Timeline) ingredientsOf(name uint32) (indexes []int) {
+	for _, of := range []func(Snapshot) Content{func(s Snapshot) Content { return s.Text }, func(s Snapshot) Content { return s.Variables }} {
+		values := func(i int) Content { return withNames(of(t.Snapshots[i]), sets.New(name)) }
+
+		i := len(t.Snapshots) - 1
+		if values(0).Equal(values(i)) {
+			continue
+		}
+
+		for values(i - 1).Equal(values(i)) {
+			i--
+		}
+
+		indexes = append(indexes, i)
+	}
+
+	return indexes
 }
 
 func wasRead(commit string, ours, theirs []Version) bool {
@@ -131,11 +166,14 @@ func (o origin) effect(placement int) delta {
 	return deltaOf(Differing(before, o.after[placement]).Intersection(Differing(before, arrived)), before, arrived)
 }
 
-// retracted names the inputs that a commit changed in this cluster, and that a later one has changed again. t may be nil.
+// retracted names the inputs that a commit changed in this cluster, and in which a later one has replaced that change. t may be nil.
 func (t *Timeline) retracted(commit string) Names {
 	for i := 1; t != nil && i < len(t.Snapshots); i++ {
 		if s := t.Snapshots[i]; s.Commit == commit {
-			return Differing(t.Snapshots[i-1].Ours, s.Ours).Intersection(Differing(s.Ours, t.Snapshots[len(t.Snapshots)-1].Ours))
+			names := Differing(t.Snapshots[i-1].Ours, s.Ours).Intersection(Differing(s.Ours, t.Snapshots[len(t.Snapshots)-1].Ours))
+			maps.DeleteFunc(names, func(name uint32, _ sets.Empty) bool { return slices.Contains(t.ingredientsOf(name), i) })
+
+			return names
 		}
 	}
 
