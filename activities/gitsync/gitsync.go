@@ -3,10 +3,10 @@ package gitsync
 import (
 	"context"
 	"errors"
+	"sync/atomic"
 	"time"
 
 	"go.temporal.io/sdk/activity"
-	"k8s.io/apimachinery/pkg/api/equality"
 	"k8s.io/apimachinery/pkg/util/cache"
 	"k8s.io/client-go/util/retry"
 	"k8s.io/utils/clock"
@@ -57,6 +57,8 @@ type Activities struct {
 	// predictions caches what the commits that wait would render.
 	predictions *cache.Expiring
 	seen        *seenVersion
+	// selectionDroppedAt is when the API server last dropped the fields of recordSelection from a status, or nil.
+	selectionDroppedAt atomic.Pointer[time.Time]
 }
 
 // New returns the activities. The client must not read from a cache.
@@ -118,7 +120,7 @@ func (a *Activities) check(ctx context.Context, ref wire.GitSyncRef, fetch bool)
 	}
 
 	p := a.plan(ctx, g)
-	if p.hasWork() || !equality.Semantic.DeepEqual(p.status(time.Now()), g.Status) {
+	if p.hasWork() || !a.isStored(p.status(time.Now()), g) {
 		return 0, nil
 	}
 
@@ -140,7 +142,7 @@ func (a *Activities) get(ctx context.Context, ref wire.GitSyncRef) (*addons.GitS
 }
 
 func (a *Activities) publish(ctx context.Context, read *addons.GitSync, status addons.GitSyncStatus) error {
-	if equality.Semantic.DeepEqual(status, read.Status) {
+	if a.isStored(status, read) {
 		return nil
 	}
 
@@ -157,10 +159,17 @@ func (a *Activities) publish(ctx context.Context, read *addons.GitSync, status a
 		if g.Status.Sequence != read.Status.Sequence {
 			return errors.New("another attempt wrote the GitSync status first")
 		}
-		g.Status = status
+
+		g.Status = *status.DeepCopy()
 		if err := a.client.Status().Update(ctx, g); err != nil {
 			return err
 		}
+
+		// The update has overwritten g with the response.
+		if hasSelection(&status) && !hasSelection(&g.Status) {
+			a.selectionDroppedAt.Store(new(a.Clock.Now()))
+		}
+
 		a.recordReadiness(g, read.Status)
 		return nil
 	})
