@@ -81,6 +81,20 @@ func TestMessageExplainsWaitingPods(t *testing.T) {
 	}
 }
 
+func TestMessageExplainsABarePod(t *testing.T) {
+	t.Parallel()
+	w := newHealthWorld(t)
+	w.createYAML("apiVersion: v1\nkind: ServiceAccount\nmetadata: {name: default}\n")
+
+	pod := w.createYAML(`{apiVersion: v1, kind: Pod, metadata: {name: web}, spec: {containers: [{name: main, image: i}]},
+  status: {phase: Running, containerStatuses: [{name: main, image: i, imageID: i, ready: false, restartCount: 3,
+    state: {waiting: {reason: CrashLoopBackOff}}, lastState: {terminated: {exitCode: 137, reason: OOMKilled}}}]}}`)
+
+	if got, want := w.check(pod).Message, "; container main exited with code 137 (OOMKilled)"; !strings.HasSuffix(got, want) {
+		t.Errorf("message = %q, want the suffix %q", got, want)
+	}
+}
+
 func TestMessageExplainsOnlyRecentCrashOfReadyPod(t *testing.T) {
 	t.Parallel()
 	for name, tt := range map[string]struct {

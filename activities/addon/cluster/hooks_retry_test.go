@@ -180,3 +180,17 @@ func TestTimeoutSaysWhyAJobHasNoPod(t *testing.T) {
 	}))
 	w.wantFailure(w.run(h, "a/pre-upgrade/0/1", 0), "; a pod cannot be created: exceeded quota: ***")
 }
+
+func TestTimeoutNamesAFailingProbe(t *testing.T) {
+	w := newHookWorld(t)
+	h := w.job("migrate", labelled)
+	job := w.timeOut(h, "a/pre-upgrade/0/0")[0]
+
+	pod := w.hook(`{apiVersion: v1, kind: Pod, metadata: {name: migrate-1}, spec: {automountServiceAccountToken: false,
+  containers: [{name: main, image: i, readinessProbe: {tcpSocket: {port: 80}}}]}}`)
+	pod.SetLabels(map[string]string{"batch.kubernetes.io/controller-uid": string(job.UID)})
+	w.must(w.Client.Create(t.Context(), pod.Unstructured))
+	w.status(pod, `{phase: Running, containerStatuses: [{name: main, image: i, imageID: i, ready: false, restartCount: 0, state: {running: {startedAt: `+now+`}}}]}`)
+
+	w.wantFailure(w.run(h, "a/pre-upgrade/0/1", 0), "; container main fails its readiness probe")
+}
