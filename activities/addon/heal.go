@@ -76,9 +76,9 @@ func (a *Activities) heal(ctx context.Context, o *addons.Addon, d *look.Drift, i
 	//   - an object was not restored, or could not be planned;
 	//   - this is a retry, because the earlier attempt may have recreated objects without recording their UIDs;
 	//   - a plan is pending, because any write makes it outdated;
-	//   - an object may have become uncorrectable, or ceased to be.
+	//   - an object has become uncorrectable, or ceased to be.
 	out := wire.AddonHealed{Reconcile: len(restored) < len(d.Changed) || d.Plan.Err() != nil || attempt(ctx) > 1 || planWaits(o)}
-	out.Reconcile = out.Reconcile || uncorrectableIn(d.Plan) != o.Status.Uncorrectable
+	out.Reconcile = out.Reconcile || uncorrectableChanged(o.Status.Uncorrectable, d.Plan)
 
 	if d.Followed != nil {
 		render, err := a.Store.PutRender(ctx, o.Name, *d.Followed)
@@ -98,6 +98,17 @@ func (a *Activities) heal(ctx context.Context, o *addons.Addon, d *look.Drift, i
 	out.Corrected = new(driftedFields(restored))
 	out.Inventory, out.Health = string(inventory), healthOf(health)
 	return out, err
+}
+
+// uncorrectableChanged reports whether p, which may cover only some objects, contradicts status.uncorrectable.
+func uncorrectableChanged(stored string, p *plan.Plan) bool {
+	return slices.ContainsFunc(p.Items, func(item plan.Item) bool {
+		if now := uncorrectableIn(&plan.Plan{Items: []plan.Item{item}}); now != "" {
+			return !strings.Contains(stored, now)
+		}
+
+		return strings.Contains(stored, item.ID.String()+" (")
+	})
 }
 
 // restore writes the restorable objects and records their UIDs in d.Inventory. It continues past an object that

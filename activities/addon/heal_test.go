@@ -42,3 +42,36 @@ func TestRetriedHealReportsTheRepairsOfTheLostAttempt(t *testing.T) {
 		t.Errorf("a first attempt without drift reported %q", got.Summary)
 	}
 }
+
+func TestHealBesideAnUncorrectableObjectNeedsNoReconcile(t *testing.T) {
+	frozen := configMap("a", "blue")
+	drifted := configMap("b", "blue")
+	w := newWorld(t, addons.AddonSpec{}, frozen, drifted)
+	w.syncAndPublish()
+
+	needsReconcile := func(name string) bool {
+		healed, err := w.Heal(t.Context(), wire.AddonDrift{Addon: w.ref, Objects: []string{"ConfigMap " + w.ns + "/" + name}})
+		w.must(err)
+
+		return healed.Reconcile
+	}
+
+	w.patch(frozen, `{"immutable":true,"data":{"color":"black"}}`)
+
+	if !needsReconcile("a") {
+		t.Error("a newly uncorrectable object needs no reconcile, want one that names it")
+	}
+
+	w.status(func(s *addons.AddonStatus) { s.Uncorrectable = "ConfigMap " + w.ns + "/a (data.color)" })
+	w.patch(drifted, `{"data":{"color":"black"}}`)
+
+	if needsReconcile("b") {
+		t.Error("the correction of another object needs a reconcile, want none")
+	}
+
+	w.must(w.admin.Delete(t.Context(), w.live(frozen)))
+
+	if !needsReconcile("a") {
+		t.Error("the recreated object needs no reconcile, want one that removes its name")
+	}
+}

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"time"
 
-	"k8s.io/apimachinery/pkg/util/cache"
 	"k8s.io/apimachinery/pkg/util/wait"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
@@ -31,7 +30,7 @@ func (s *Sweep) newFingerprinter(ctx context.Context) fingerprinter {
 	if s.Unchanged == nil {
 		return func(context.Context, *addons.Addon) fingerprint { return fingerprint{} }
 	}
-	s.once.Do(func() { s.matched = cache.NewExpiring() })
+
 	version := watch.ListVersions(account.Unconfined(ctx), s.Unchanged.Cluster.Metadata, s.Unchanged.Cluster.Mapper)
 	return func(ctx context.Context, a *addons.Addon) fingerprint {
 		// Only its own requests show that a confined add-on has lost a permission.
