@@ -85,7 +85,7 @@ func (a *Routes) Register(r chi.Router, serve func(httpapi.Handler) http.Handler
 	o := a.options
 	route := func(pattern string, h httpapi.Handler) { r.Handle(pattern, serve(a.guard(h))) }
 
-	view := views{a.store, a.syncs, o.Charts, o.TemporalUI}
+	view := views{a.store, a.syncs, o.Charts, o.TemporalUI, new(atomic.Pointer[map[string]*addons.GitSync])}
 	route("GET /v1/addons", view.listAddons)
 	route("GET /v1/addons/{name}", view.getAddon)
 	route("GET /v1/chart-versions", view.listChartVersions)

@@ -6,6 +6,8 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"sync/atomic"
+	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
@@ -18,6 +20,9 @@ import (
 	"example.com/fairlead/internal/pkg/kube/unreadable"
 	"example.com/fairlead/internal/pkg/temporalui"
 )
+
+// listSyncsTimeout bounds what an unavailable Kubernetes API adds to a list of add-ons.
+const listSyncsTimeout = 200 * time.Millisecond
 
 // addonView is an add-on in a list.
 type addonView struct {
@@ -131,6 +136,8 @@ type views struct {
 	syncs  gitSyncs
 	charts *outdated.Tracker
 	ui     temporalui.UI
+	// lastSyncs is the last result of recentSyncs.
+	lastSyncs *atomic.Pointer[map[string]*addons.GitSync]
 }
 
 func (h views) listAddons(w http.ResponseWriter, r *http.Request) error {
@@ -142,11 +149,7 @@ func (h views) listAddons(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 
-	// The list comes from the cache, and must not wait long for Kubernetes. It then lacks pins and skipped definitions.
-	ctx, cancel := context.WithTimeout(r.Context(), describeTimeout)
-	defer cancel()
-
-	syncs := h.syncs.repos(ctx).Syncs
+	syncs := h.recentSyncs(r.Context())
 
 	list := addonList{Addons: make([]addonView, len(all)), Count: len(all)}
 	for i := range all {
@@ -157,6 +160,34 @@ func (h views) listAddons(w http.ResponseWriter, r *http.Request) error {
 	}
 	httpapi.Respond(w, http.StatusOK, list)
 	return nil
+}
+
+// recentSyncs returns the GitSyncs by name, or its previous result if Kubernetes is slow or unavailable. The list of
+// add-ons comes from the cache and must not wait, but the API's role cannot watch GitSyncs.
+func (h views) recentSyncs(ctx context.Context) map[string]*addons.GitSync {
+	last := h.lastSyncs.Load()
+
+	timeout := listSyncsTimeout
+	if last == nil {
+		timeout = describeTimeout
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+
+	all, err := h.syncs.list(ctx)
+	if err != nil && last != nil {
+		return *last
+	}
+
+	byName := map[string]*addons.GitSync{}
+	for i := range all {
+		byName[all[i].Name] = &all[i]
+	}
+
+	h.lastSyncs.Store(&byName)
+
+	return byName
 }
 
 func (h views) getAddon(w http.ResponseWriter, r *http.Request) error {
