@@ -204,6 +204,16 @@ func (a *Activities) recordRejections(ctx context.Context, o *addons.Addon, reje
 	return nil
 }
 
+// endRejections removes the rejections of an add-on that has no pending edit, because each was reverted or applied. No hold
+// is checked then, so they would otherwise count against the same edit in a later commit.
+func (a *Activities) endRejections(ctx context.Context, o *addons.Addon, phase string) error {
+	if phase != wire.AddonSynced || o.Annotations[rollout.AnnotationRejections] == "" {
+		return nil
+	}
+
+	return a.patch(ctx, o, "end the rejections of", func() { delete(o.Annotations, rollout.AnnotationRejections) })
+}
+
 // noteNewer adds to the holds of a plan that it is not for the newest commit, if so.
 func noteNewer(holds *wire.AddonHolds, o *addons.Addon) {
 	waits := o.Annotations[addons.AnnotationNewerWaits]

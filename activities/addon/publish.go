@@ -52,6 +52,11 @@ func (a *Activities) publishTo(ctx context.Context, o *addons.Addon, in wire.Add
 	if err != nil {
 		return err
 	}
+
+	if err := a.endRejections(ctx, o, in.Status.Phase); err != nil {
+		return err
+	}
+
 	return a.endRollbackRequest(ctx, o, in)
 }
 

@@ -282,6 +282,11 @@ func (p *plan) merge(w write, base *addons.Addon) *addons.Addon {
 		a.Annotations[follow.AnnotationAbsentAt] = p.sync.Status.Commit
 	}
 
+	was, _ := base.DefinedIn()
+	if is, _ := a.DefinedIn(); was != "" && was != is {
+		a.Annotations[follow.AnnotationRenamedFrom] = was
+	}
+
 	rollout.RecordImposedHolds(a, p.sync)
 	rollout.RecordDroppedDependencies(a, base)
 	if w.suspension != "" {

@@ -3,6 +3,7 @@ package follow
 import (
 	"cmp"
 	"context"
+	"errors"
 	"io/fs"
 	"maps"
 	"slices"
@@ -21,6 +22,9 @@ import (
 
 // AnnotationAbsentAt on an Addon is the commit that its GitSync had synced before it created the Addon.
 const AnnotationAbsentAt = "fairlead.rendimiento.ai/absent-at"
+
+// AnnotationRenamedFrom on an Addon is the path that its definition had before the last rename.
+const AnnotationRenamedFrom = "fairlead.rendimiento.ai/renamed-from"
 
 // definitions caches the results of commit.definition, because a hold is judged at every poll.
 var definitions = lru.New(1024)
@@ -58,6 +62,21 @@ func (r *repositories) open(ctx context.Context, id string) (commit, error) {
 
 // definition returns a definition of the commit. The caller must not modify it.
 func (c commit) definition(of rollout.Placement) checkout.File {
+	f := c.read(of)
+	if file, _ := c.addon.DefinedIn(); of.File != file || !errors.Is(f.Err, fs.ErrNotExist) {
+		return f
+	}
+
+	// Without its earlier file, a rename would seem to have brought every edit.
+	of.File = c.addon.Annotations[AnnotationRenamedFrom]
+	if earlier := c.read(of); earlier.Name == c.addon.Name {
+		return earlier
+	}
+
+	return f
+}
+
+func (c commit) read(of rollout.Placement) checkout.File {
 	if c.files == nil || of.File == "" {
 		return checkout.File{Err: fs.ErrNotExist}
 	}

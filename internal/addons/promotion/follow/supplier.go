@@ -4,11 +4,13 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/util/sets"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"example.com/fairlead/activities/addon/render"
@@ -68,8 +70,8 @@ func (r Reader) suppliers(ctx context.Context, a *addons.Addon, c rollout.Change
 		}
 
 		s := r.supplier(supplier, sync, c)
-		s.Unchanged = !changedSince(supplier, running)
-		s.Applied = appliedSince(supplier, s.Change, renderedAt(a, running))
+		s.Unchanged = !changedSince(supplier, running.At)
+		s.Applied = appliedSince(supplier, s.Change, unaffectedUntil(a, supplier, c))
 
 		// One commit may give a supplier in another cluster a value, and none here.
 		if !s.Unchanged || sync.Spec.Cluster != "" {
@@ -114,21 +116,55 @@ func (r Reader) readFromGit(ctx context.Context, name string) (*addons.Addon, *a
 	return &a, &sync, err
 }
 
-// changedSince reports whether an add-on may have written its objects after another add-on's release.
-func changedSince(a *addons.Addon, release *addons.ReleaseRecord) bool {
+// changedSince reports whether an add-on may have written its objects after the given time.
+func changedSince(a *addons.Addon, since *metav1.Time) bool {
 	own := a.Status.CurrentRelease()
-	return own == nil || a.Status.Sync != nil || !own.At.Before(release.At)
+	return own == nil || a.Status.Sync != nil || !own.At.Before(since)
 }
 
-// renderedAt returns when an add-on rendered the content of a release. That is long before the release if it is a rollback.
-func renderedAt(a *addons.Addon, release *addons.ReleaseRecord) *metav1.Time {
-	for _, v := range slices.Backward(cmp.Or(a.Status.Rendered, &addons.ContentHistory{}).Records) {
-		if v.Hash == release.Hash {
-			return &v.At
-		}
+// unaffectedUntil returns the time up to which a supplier's releases are part of an add-on's running render, or have left
+// that render as it was. The pending change does not come from them.
+func unaffectedUntil(a, supplier *addons.Addon, c rollout.Change) *metav1.Time {
+	running := a.Status.CurrentRelease()
+
+	// The render is long before the release if that is a rollback.
+	rendered, renderChanged := periodOf(rollout.Versions(a.Status.Rendered), running.Hash, c.Now)
+	if rendered.IsZero() {
+		return cmp.Or(running.At, &metav1.Time{})
 	}
 
-	return cmp.Or(release.At, &metav1.Time{})
+	// An add-on renders again soon after its ConfigMap has changed.
+	_, edited := periodOf(c.Seen, running.Hash, c.Now)
+	byEdit := !c.Running.Equal(sets.KeySet(c.Inputs)) && !edited.After(renderChanged)
+
+	quiet := renderChanged.Add(-rollout.SettleTime)
+	if byEdit {
+		quiet = edited.Add(-rollout.SettleTime)
+	}
+
+	// A render without a recent cause was late, as after a suspension, so any of the releases may have changed it.
+	bySupplier := changedSince(supplier, &metav1.Time{Time: quiet})
+	if quiet.Before(rendered) || !byEdit && !bySupplier {
+		return &metav1.Time{Time: rendered}
+	}
+
+	return &metav1.Time{Time: quiet}
+}
+
+// periodOf returns when the last version with a release's hash came, and when the next one did, or else now. Both are zero
+// if there is no such version.
+func periodOf(versions []rollout.Version, hash string, now time.Time) (from, to time.Time) {
+	to = now
+
+	for _, v := range slices.Backward(versions) {
+		if v.Hash == hash {
+			return v.At.Time, to
+		}
+
+		to = v.At.Time
+	}
+
+	return time.Time{}, time.Time{}
 }
 
 // appliedSince returns the change that an add-on has applied since the given time. newest describes its definition.

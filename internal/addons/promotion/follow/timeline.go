@@ -126,6 +126,10 @@ func (w timelineReader) read(ctx context.Context) (t rollout.Timeline, err error
 			return t, err
 		}
 
+		if i > 0 && p.definition == points[i-1].definition {
+			s.SourceCommit = p.source
+		}
+
 		// No cluster gets an invalid definition, so its changes belong to the commit that repairs it.
 		if valid || i == 0 || isLast {
 			t.Snapshots = append(t.Snapshots, sharing(s, t.Snapshots))

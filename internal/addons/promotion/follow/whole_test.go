@@ -150,7 +150,7 @@ func TestEveryDifferenceBetweenTwoRendersIsJudged(t *testing.T) {
 			t.Errorf("seed %d: %s goes ahead, although staging has not accepted it", seed, change)
 		}
 
-		if v := judgeAfter(t, running, proposed, nil, proposed); v != (rollout.Verdict{}) {
+		if v := judgeAfter(t, running, proposed, nil, proposed); !isZero(v) {
 			t.Errorf("seed %d: the verdict on %s is %+v, although it has soaked", seed, change, v)
 		}
 	}
@@ -175,7 +175,15 @@ func TestARevertToWhatSoakedBeforeTheUpgradeDoesNotWait(t *testing.T) {
 	change := rollout.Change{Addon: "web", FirstCommit: "m", Rendered: &rollout.Rendering{Running: bad, Proposed: good}}
 
 	v, err := rollout.Judge{Cluster: "staging", Report: rollout.Report{Time: noon, Addons: []rollout.Addon{theirs}}}.Verdict(t.Context(), change)
-	if err != nil || v != (rollout.Verdict{}) {
+	if err != nil || !isZero(v) {
 		t.Errorf("verdict = %+v, error = %v, want neither", v, err)
 	}
+}
+
+// isZero reports whether a verdict lets a change go ahead and says nothing else.
+func isZero(v rollout.Verdict) bool {
+	rejects := len(v.Rejected) > 0
+	v.Rejected = nil
+
+	return !rejects && reflect.ValueOf(v).IsZero()
 }

@@ -79,7 +79,7 @@ func (d *evidence) fateOfSupplied(supplier *Addon, change delta, retracted Names
 	// changes may have been rendered together.
 	for i, v := range slices.Backward(d.versions) {
 		k := appliedAt(i)
-		soon := v.At.Sub(applied[first].At.Time) <= d.Soak+settleTime
+		soon := v.At.Sub(applied[first].At.Time) <= d.Soak+SettleTime
 
 		if k == first && d.isExternal(i) || first <= k && k < end && soon && (t.from < 0 || appliedAt(t.from) != first || !d.isExternal(t.from)) {
 			t.from = i
@@ -94,7 +94,7 @@ func (d *evidence) fateOfSupplied(supplier *Addon, change delta, retracted Names
 	}
 
 	// The change has not altered the render, unless the add-on had no chance to read it.
-	brief := end < len(applied) && applied[end].At.Sub(applied[first].At.Time) < settleTime
+	brief := end < len(applied) && applied[end].At.Sub(applied[first].At.Time) < SettleTime
 	if brief || d.versions[0].At.After(applied[first].At.Time) || d.theirs.Phase == addons.PhaseSuspended {
 		return fate{standing: unreported, firstRender: -1}
 	}

@@ -231,7 +231,7 @@ func (d *dossier) fateOf(o origin, t *Timeline) fate {
 
 	for placement := range o.after {
 		change := o.effect(placement)
-		retracted := d.timelines[placement].retracted(o.commit)
+		retracted := d.timelines[placement].retracted(o)
 		_, _, theirs := d.subject(placement)
 
 		var f fate
@@ -245,6 +245,12 @@ func (d *dossier) fateOf(o origin, t *Timeline) fate {
 			continue
 		case placement == 0:
 			f = d.sources.fateOfSources(change, retracted)
+
+			// Git does not show a range's version, which may be the one that the range has replaced.
+			if f.standing == unreported {
+				ranges := namesOf(d.change.inputsNamed(ChartInput)).Difference(namesOf(change.after))
+				f = d.sources.fateOfSources(deltaOf(change.names.Difference(ranges), change.before, change.after), retracted)
+			}
 		case d.fields != nil && theirs != nil && theirs.HasContent():
 			f = d.fields.fateOfSupplied(theirs, change, retracted)
 		default:

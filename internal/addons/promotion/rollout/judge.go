@@ -79,6 +79,19 @@ func (c Change) sources() Rendering {
 	return out
 }
 
+// inputsNamed returns the proposed inputs whose names have a prefix.
+func (c Change) inputsNamed(prefix string) Content {
+	inputs := Content{}
+
+	for digest, name := range c.Inputs {
+		if strings.HasPrefix(name, prefix) {
+			inputs.Insert(digest)
+		}
+	}
+
+	return inputs
+}
+
 // version names the chart or image of an edit whose kind is VersionField.
 func (c Change) version(e edit) string {
 	if strings.HasPrefix(e.Name, ChartInput) {
@@ -202,8 +215,11 @@ func (j Judge) askIfUntested(v Verdict) Verdict {
 func (j Judge) compare(ctx context.Context, c Change) (Verdict, error) {
 	theirs := j.Report.Find(c.Addon)
 
-	switch {
-	case theirs != nil && c.SameSource && !theirs.HasRendered():
+	// Only a render shows a change through a ConfigMap, and an add-on that is being installed again has none yet.
+	switch hidden := theirs != nil && c.SameSource && !theirs.HasRendered(); {
+	case hidden && len(c.Rejections[j.Cluster]) > 0:
+		return j.verdictOn(c, theirs, []finding{{edit: edit{Field: Field{Name: "its values"}}, standing: rejectedEarlier}}), nil
+	case hidden:
 		return Verdict{}, nil
 	case theirs != nil && !theirs.HasContent():
 		return j.byCommits(ctx, c, theirs)

@@ -1,9 +1,6 @@
 package rollout
 
-import (
-	"slices"
-	"strings"
-)
+import "slices"
 
 // This file is the judge's second step: the rules for definitions with the field clusters. They only add objections to
 // the findings about each value. docs/rules/promotion.md has an example of each.
@@ -28,16 +25,33 @@ func (d *dossier) object() (findings []finding, rejectedEdits Content) {
 		}
 	}
 
-	// A counterpart that has failed proves nothing more once the followed cluster has soaked another.
+	// A counterpart that has failed proves nothing more once the followed cluster has soaked another. Nor does the failure
+	// of a shared value beside it, if that value was part of the soak.
 	if slices.ContainsFunc(findings, func(f finding) bool { return f.standing == repairedAlone }) {
 		for i, f := range findings {
-			if f.indirect && f.standing == rejected {
+			if f.standing == rejected && (f.indirect || f.commit == "" && d.hasSoaked(f.edit)) {
 				findings[i].standing = implied
 			}
 		}
 	}
 
 	return append(findings, d.effectsOfOtherChart()...), rejectedEdits
+}
+
+// hasSoaked reports whether any version with an edit has soaked in the followed cluster.
+func (d *dossier) hasSoaked(e edit) bool {
+	history := d.fields
+	if e.isInput {
+		history = d.sources.evidence
+	}
+
+	for i := 0; history != nil && i < len(history.versions); i++ {
+		if e.in(history.versions[i].Content) && history.outcome(i).hasSoaked() {
+			return true
+		}
+	}
+
+	return false
 }
 
 // failureOfCommit is the first rule: a failure counts for the whole commit. The followed cluster never runs this cluster's
@@ -115,13 +129,7 @@ func (d *dossier) effectsOfOtherChart() (findings []finding) {
 		return nil
 	}
 
-	chart := Content{}
-
-	for digest, name := range d.change.Inputs {
-		if strings.HasPrefix(name, ChartInput) || strings.HasPrefix(name, ChartFileInput) {
-			chart.Insert(digest)
-		}
-	}
+	chart := d.change.inputsNamed(ChartInput).Union(d.change.inputsNamed(ChartFileInput))
 
 	values := d.valuesOfOtherChart(chart)
 	if len(values) == 0 {

@@ -9,9 +9,9 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
-// settleTime is how long a cluster may take to render an add-on again after its ConfigMap has changed. No report shows
+// SettleTime is how long a cluster may take to render an add-on again after its ConfigMap has changed. No report shows
 // that such a render is due.
-const settleTime = 30 * time.Second
+const SettleTime = 30 * time.Second
 
 // Supplier is an add-on from git that deploys a ConfigMap which the change reads.
 type Supplier struct {
@@ -83,7 +83,7 @@ func (j Judge) isSettling(a *Addon) bool {
 		return a.Phase == addons.PhasePending || a.Phase == addons.PhaseSyncing
 	}
 
-	recent := func(t time.Time) bool { return j.Report.Time.Sub(t) < settleTime }
+	recent := func(t time.Time) bool { return j.Report.Time.Sub(t) < SettleTime }
 	unread := !a.Content.Current && !needsPerson(a)
 
 	return unread || a.Phase == addons.PhaseSyncing || recent(a.newest().At.Time) || recent(a.Content.HealthySince)

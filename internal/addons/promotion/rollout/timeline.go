@@ -37,9 +37,10 @@ type Timeline struct {
 
 // Snapshot has the content of one commit.
 type Snapshot struct {
-	// Commit is empty for a commit of a source that follows its own branch.
 	Commit string
-	Ours   Content
+	// SourceCommit is set only if the snapshot is for a commit of a source that follows its own branch.
+	SourceCommit string
+	Ours         Content
 	// Text is Ours with the variables of the last snapshot, and Variables is Ours with the definition of the last snapshot.
 	// So they show which of the two a commit has changed. Both are nil if there is only one commit.
 	Text, Variables Content
@@ -49,7 +50,7 @@ type Snapshot struct {
 
 // origin is the commit that brought an edit to this cluster.
 type origin struct {
-	commit string
+	commit, sourceCommit string
 	// before and after have the followed cluster's content for each placement. arrived has it at the first commit, from
 	// this one on, that a cluster has read. So a typo that is corrected within one push does not count.
 	before, after, arrived []Content
@@ -92,11 +93,13 @@ func (t *Timeline) originsOf(e edit, c Change, theirs []Version, placement int) 
 	for _, i := range slices.Compact(append([]int{newest}, t.ingredientsOf(e.Digest.name())...)) {
 		// The last content before a deselection counts too, even if no cluster has read it.
 		arrival := i
-		for arrival < last && !wasRead(t.Snapshots[arrival].Commit, c.Seen, theirs) && t.Snapshots[arrival+1].Theirs[0] != nil {
+		for arrival < last && !t.Snapshots[arrival].wasRead(c.Seen, theirs, placement) && t.Snapshots[arrival+1].Theirs[0] != nil {
 			arrival++
 		}
 
 		o := origin{commit: t.Snapshots[i].Commit, before: t.Snapshots[i-1].Theirs, after: t.Snapshots[i].Theirs, arrived: t.Snapshots[arrival].Theirs}
+		o.sourceCommit = t.Snapshots[i].SourceCommit
+
 		if !t.Complete {
 			o = o.recalled(e, c, theirs, placement)
 		}
@@ -128,8 +131,14 @@ func (t *Timeline) ingredientsOf(name uint32) (indexes []int) {
 	return indexes
 }
 
-func wasRead(commit string, ours, theirs []Version) bool {
-	return commit != "" && slices.ContainsFunc(slices.Concat(ours, theirs), func(v Version) bool { return v.Commit == fmt.Sprintf("%.12s", commit) })
+// wasRead reports whether one of the clusters has a record of the snapshot.
+func (s Snapshot) wasRead(ours, theirs []Version, placement int) bool {
+	// A record does not name the commit of a source.
+	if s.SourceCommit != "" {
+		return slices.ContainsFunc(theirs, func(v Version) bool { return v.Content.Equal(s.Theirs[placement]) })
+	}
+
+	return s.Commit != "" && slices.ContainsFunc(slices.Concat(ours, theirs), func(v Version) bool { return v.Commit == fmt.Sprintf("%.12s", s.Commit) })
 }
 
 // recalled narrows the ends of an incomplete timeline to the commit that both clusters have recorded for an edit, if there
@@ -167,9 +176,9 @@ func (o origin) effect(placement int) delta {
 }
 
 // retracted names the inputs that a commit changed in this cluster, and in which a later one has replaced that change. t may be nil.
-func (t *Timeline) retracted(commit string) Names {
+func (t *Timeline) retracted(o origin) Names {
 	for i := 1; t != nil && i < len(t.Snapshots); i++ {
-		if s := t.Snapshots[i]; s.Commit == commit {
+		if s := t.Snapshots[i]; s.Commit == o.commit && s.SourceCommit == o.sourceCommit {
 			names := Differing(t.Snapshots[i-1].Ours, s.Ours).Intersection(Differing(s.Ours, t.Snapshots[len(t.Snapshots)-1].Ours))
 			maps.DeleteFunc(names, func(name uint32, _ sets.Empty) bool { return slices.Contains(t.ingredientsOf(name), i) })
 
