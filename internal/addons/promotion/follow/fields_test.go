@@ -60,7 +60,7 @@ func verdict(t *testing.T, staging []rendered, running, proposed rendered) strin
 	}
 	(&addons.AddonStatus{Rendered: theirs.Rendered}).Fit()
 	change := rollout.Change{Addon: "web", FirstCommit: "m", Rendered: &rollout.Rendering{Running: running.fields, Proposed: proposed.fields}}
-	v, err := rollout.Judge{Cluster: "staging", Report: rollout.Report{Time: noon, Addons: []rollout.Addon{theirs}}}.Verdict(t.Context(), change)
+	v, err := judgeOf(theirs).Verdict(t.Context(), change)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -149,4 +149,10 @@ func TestRenderedDigestsConfirmNoGuessAndMissNoChange(t *testing.T) {
 	if got := verdict(t, staging, at("production", "first"), at("production", twin)); !strings.HasPrefix(got, "staging has not accepted") {
 		t.Errorf("the verdict on a rejected password with the same byte is %q, want a wait", got)
 	}
+}
+
+// judgeOf returns the judge for a staging with one add-on. The GitSync names no cluster, so git is not read.
+func judgeOf(theirs rollout.Addon) rollout.Judge {
+	report := rollout.Report{Time: noon, Addons: []rollout.Addon{theirs}}
+	return rollout.Judge{Cluster: "staging", Report: report, Git: &repositories{sync: &addons.GitSync{}}}
 }

@@ -114,7 +114,7 @@ func judgeAfter(t *testing.T, running, soaked, failed, proposed []rollout.Field)
 
 	change := rollout.Change{Addon: "web", FirstCommit: "m", Rendered: &rollout.Rendering{Running: running, Proposed: proposed}}
 
-	v, err := rollout.Judge{Cluster: "staging", Report: rollout.Report{Time: noon, Addons: []rollout.Addon{theirs}}}.Verdict(t.Context(), change)
+	v, err := judgeOf(theirs).Verdict(t.Context(), change)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -174,7 +174,7 @@ func TestARevertToWhatSoakedBeforeTheUpgradeDoesNotWait(t *testing.T) {
 
 	change := rollout.Change{Addon: "web", FirstCommit: "m", Rendered: &rollout.Rendering{Running: bad, Proposed: good}}
 
-	v, err := rollout.Judge{Cluster: "staging", Report: rollout.Report{Time: noon, Addons: []rollout.Addon{theirs}}}.Verdict(t.Context(), change)
+	v, err := judgeOf(theirs).Verdict(t.Context(), change)
 	if err != nil || !isZero(v) {
 		t.Errorf("verdict = %+v, error = %v, want neither", v, err)
 	}
