@@ -90,6 +90,8 @@ func TestVerdictByContent(t *testing.T) {
 		"picked with its fix":            {"soaked: tag=1, failed: tag=2, running: tag=2 fix=1", "tag=1", "tag=2 fix=1", ""},
 		"a bad mix of soaked values":     {"soaked: a=1 tag=1, soaked: a=2 tag=2, failed: a=1 tag=2", "a=1 tag=1", "a=1 tag=2", unsettled},
 		"a rejected removal":             {"soaked: tag=1 a=1, failed: tag=1", "tag=1 a=1", "tag=1", "staging has not accepted commit m (a removal)"},
+		"a removal after a failed value": {"soaked: a=1, failed: a=2, running: a=1", "tag=1 a=1", "tag=1", ": a removal"},
+		"a removal after a trial value":  {"soaked: a=1, soaked: a=2, running: a=1", "tag=1 a=1", "tag=1", ": a removal"},
 		"the removal of an own value":    {"soaked: tag=1, failed: tag=2", "tag=1 a=1", "tag=1", ": a removal"},
 		"a chart version left behind":    {"soaked: chart=2, running: chart=3", "chart=1", "chart=2", ""},
 		"a chart version that never ran": {"running: chart=1", "chart=1", "chart=2", "waiting for approval: staging has not run shop-2 yet"},

@@ -54,7 +54,7 @@ func (d sourceEvidence) effective(e edit, ours Content) presence {
 		theirs := withNames(v.Content, namesOf(ours))
 		overridden := !ours.IsSuperset(theirs) || e.removes && !ours.Equal(theirs)
 
-		had = append(had, comparable && e.in(v.Content) && (!overridden || d.listsSkipped(i)))
+		had = append(had, comparable && e.in(v.Content) && (d.listsSkipped(i) || !overridden && !d.blamesOtherValue(e, i)))
 	}
 
 	return func(i int) bool { return i >= 0 && had[i] }
