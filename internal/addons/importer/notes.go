@@ -54,45 +54,6 @@ func (a *app) warnings() (all []string) {
 	return all
 }
 
-// orderWarnings returns what keeps the add-ons of an ApplicationSet from reaching their clusters in order.
-func (a *app) orderWarnings() (all []string) {
-	const guide = " (docs/addons/import.md#the-order-of-clusters)"
-
-	if a.object.stringAt("spec", "strategy", "type") == "RollingSync" {
-		all = append(all, "the RollingSync of "+a.String()+" is not carried over, so a change reaches all its add-ons at once; "+
-			"set follow on the GitSync of each later cluster, or dependsOn within one cluster"+guide)
-	}
-
-	if names := a.namesPerCluster(); len(names) > 1 {
-		all = append(all, a.String()+" gives its add-ons another name in each cluster, such as "+names[0]+" and "+names[1]+
-			", but follow matches add-ons by name, so no cluster would wait for another; rename them after the hand-over"+guide)
-	}
-
-	return all
-}
-
-// namesPerCluster looks for add-ons below an app whose name only one cluster has, and returns one such name for each
-// cluster. It includes the apps that are not selected, because clusters are often imported one by one.
-func (a *app) namesPerCluster() []string {
-	clusters := map[string][]string{}
-
-	for _, below := range a.tree() {
-		for _, d := range below.addons {
-			clusters[d.Name] = appendNew(clusters[d.Name], below.cluster)
-		}
-	}
-
-	examples := map[string]string{}
-
-	for _, name := range slices.Sorted(maps.Keys(clusters)) {
-		if in := clusters[name]; len(in) == 1 && examples[in[0]] == "" {
-			examples[in[0]] = name
-		}
-	}
-
-	return slices.Sorted(maps.Values(examples))
-}
-
 // sharedNotes returns the notes that at least minSharedNote imported apps have, each with its number of apps.
 func sharedNotes(apps []*app) map[string]int {
 	counts := map[string]int{}

@@ -109,8 +109,27 @@ func TestALostOrderOfClustersIsAWarning(t *testing.T) {
 		"files":             {archive: archived("set.yaml", set(rolling, "{{c}}")), has: []string{names, order, "name: stg-dns\n"}},
 		"saved objects":     {archive: saved, args: "-f saved.yaml", has: []string{names, order}},
 		"one app at a time": {archive: saved, args: "-f saved.yaml prd-dns", has: []string{names, order}},
-		"no strategy":       {archive: archived("set.yaml", set("", "{{c}}")), has: []string{names}, lacks: []string{order}},
+		"no strategy":       {archive: archived("set.yaml", set("", "{{c}}")), has: []string{names}, lacks: []string{order, "same software"}},
 		"one cluster":       {archive: archived("set.yaml", set(rolling, "in-cluster")), has: []string{order}, lacks: []string{"another name"}},
+	})
+}
+
+func TestOtherNamesWithoutACommonApplicationSetAreAWarning(t *testing.T) {
+	const warning = "\nwarning: add-ons such as prd-dns and stg-dns seem to be the same software in several clusters, but follow matches add-ons by name"
+
+	app := func(name, cluster, chart string) string {
+		return "---\n{apiVersion: argoproj.io/v1alpha1, kind: Application, metadata: {name: " + name + ", namespace: argocd}, spec: {" +
+			"destination: {name: " + cluster + ", namespace: dns}, source: {repoURL: 'https://charts.example', chart: " + chart + ", targetRevision: 1.0.0}}}\n"
+	}
+	sameChart := archived("apps.yaml", app("stg-dns", "staging", "dns")+app("prd-dns", "production", "dns"))
+	silent := []string{"warning:"}
+
+	runCases(t, map[string]importCase{
+		"the same chart":        {archive: sameChart, has: []string{warning}},
+		"one app at a time":     {archive: sameChart, args: "-f apps.yaml prd-dns", has: []string{warning}},
+		"named after a cluster": {archive: archived("apps.yaml", app("stg-dns", "stg", "dns-next")+app("prd-dns", "prd", "dns")), has: []string{warning}},
+		"other software":        {archive: archived("apps.yaml", app("stg-dns", "stg", "dns")+app("prd-web", "prd", "web")), lacks: silent},
+		"one cluster":           {archive: archived("apps.yaml", app("stg-dns", "main", "dns")+app("prd-dns", "main", "dns")), lacks: silent},
 	})
 }
 

@@ -90,14 +90,11 @@ func (a *app) summary(shared map[string]int) (state, line string) {
 
 // writeWarnings lists the warnings of the imported apps, each once.
 func writeWarnings(b *strings.Builder, apps []*app) {
-	var all []string
+	all := orderWarnings(apps)
+
 	for _, a := range apps {
 		if a.imported() {
 			all = append(all, a.warnings()...)
-		}
-
-		if a.kind == kindApplicationSet && slices.ContainsFunc(a.tree(), (*app).imported) {
-			all = append(all, a.orderWarnings()...)
 		}
 	}
 
