@@ -1334,7 +1334,7 @@ components:
       type: object
       required: [type, severity, title, kind, name, page]
       properties:
-        type: {type: string, description: "The type of the notification, such as sync-failed."}
+        type: {type: string, description: "The type of the notification, such as sync-failed. Some types send none, such as object-uncorrectable."}
         severity: {enum: [Failure, Warning]}
         title: {type: string}
         kind: {enum: [Addon, GitSync, ProxyPool, Proxy, Provider, Site, Component, Certificate, Token, Receiver, Workflow]}
@@ -2149,7 +2149,7 @@ components:
             hooks: {type: array, items: {type: object}}
             hookRuns: {type: array, items: {type: object}, description: "The last 20 hook results, oldest first."}
             lastSynced: {type: string, format: date-time}
-            sync: {type: object, description: Progress of the current sync or uninstall.}
+            sync: {type: object, description: "Progress of the current sync or uninstall. Its `attribution` has the `commit` and `cause` of its plan, as in AddonSync."}
             history: {type: array, items: {$ref: "#/components/schemas/AddonSync"}, description: "The last 10 syncs and the last 10 drift corrections, oldest first."}
             operation: {type: string, description: "The workflow ID of the current or last sync, rollback or uninstall."}
             operationURL: {type: string, description: "Its page in the Temporal UI, if the UI's address is known."}
@@ -2173,6 +2173,7 @@ components:
         message: {type: string}
         purpose: {enum: [Heal, Rollback, Uninstall], description: Absent for a sync that applied the source.}
         commit: {type: string, description: The git commit that caused the sync.}
+        cause: {enum: [Definition, Source], description: "Where that commit is: in the repository of the GitSync, or in that of source.git."}
         version: {type: string, description: What to show for revision and commit.}
         author: {type: string}
         subject: {type: string}
