@@ -63,6 +63,8 @@ type plan struct {
 	// reverts are the Addons that are being uninstalled although their definition has been restored. Their
 	// uninstall must be stopped.
 	reverts []*addons.Addon
+	// unsoaked has the new values of rollout.AnnotationUnsoaked, by the name of the Addon.
+	unsoaked map[string]rollout.Rejections
 
 	// applied, removed and reverted name the writes, removals and reverts that succeeded.
 	applied, removed, reverted []string
@@ -107,6 +109,7 @@ func (a *Activities) planFrom(ctx context.Context, g *addons.GitSync, all []addo
 	p := &plan{sync: g, source: a.source, digests: a.digests, now: a.Clock.Now(), clusterName: a.ClusterName}
 	p.existing, p.syncs, p.revisions = map[string]*addons.Addon{}, map[string]*addons.GitSync{}, map[string]string{}
 	p.followed = a.followedReports(ctx, p)
+	p.unsoaked = map[string]rollout.Rejections{}
 	p.predictor = follow.Predictor{Reader: follow.Reader{Sources: a.Sources, Store: a.Store}, Cache: a.predictions}
 	var syncs addons.GitSyncList
 	if err := a.client.List(ctx, &syncs); err != nil {
@@ -132,7 +135,7 @@ func (a *Activities) planFrom(ctx context.Context, g *addons.GitSync, all []addo
 }
 
 func (p *plan) hasWork() bool {
-	return len(p.writes)+len(p.removals)+len(p.reverts)+len(p.misannounced()) > 0 || p.releasesPrunes()
+	return len(p.writes)+len(p.removals)+len(p.reverts)+len(p.misannounced())+len(p.unsoaked) > 0 || p.releasesPrunes()
 }
 
 func (p *plan) compare(ctx context.Context) (err error) {
@@ -214,6 +217,8 @@ func (p *plan) admit(f *checkout.File, current *addons.Addon) error {
 }
 
 func (p *plan) planWrite(ctx context.Context, f *checkout.File, current *addons.Addon) error {
+	p.planUnsoaked(ctx, f, current)
+
 	w, err := p.newWrite(ctx, f.Path, f.Name, f.Definition.Addon().Spec, current)
 	if err != nil {
 		return err

@@ -179,6 +179,11 @@ func TestRulesForSeveralClusters(t *testing.T) {
 			m.upgradeWithoutEU("tag1")
 			m.wantHeld(asks)
 		},
+		"an own value does not excuse a renamed one": func(m *month) {
+			m.upgradeWithoutEU("tag1")
+			m.set("eu", byFile, "own1")
+			m.wantHeld(asks)
+		},
 		"a pinned cluster gets values with the same effect, and its own": func(m *month) {
 			m.upgradeWithoutEU("tag0")
 			m.settle()

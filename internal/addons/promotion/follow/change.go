@@ -76,7 +76,7 @@ func (r Reader) Pending(ctx context.Context, a *addons.Addon, sync *addons.GitSy
 		c.Seen = []rollout.Version{{ContentRecord: addons.ContentRecord{At: metav1.NewTime(arrival(a, now))}, Content: sets.KeySet(c.Inputs)}}
 	}
 
-	c.Suppliers, err = r.suppliers(ctx, a, c)
+	c.Suppliers, err = r.suppliers(ctx, a, c, plan)
 	if err != nil {
 		return c, err
 	}
@@ -90,7 +90,7 @@ func (r Reader) Pending(ctx context.Context, a *addons.Addon, sync *addons.GitSy
 		return c, err
 	}
 	applied, err := r.applied(ctx, a)
-	c.Rendered = r.rendering(a, applied, proposed, from.Credentials)
+	c.Rendered = r.rendering(a, applied, proposed, from)
 	return c, err
 }
 
@@ -100,6 +100,7 @@ func Change(ctx context.Context, s *source.Sources, a *addons.Addon, sync *addon
 	c.File, _ = a.DefinedIn()
 	c.RunningCommit, c.RunningSourceCommit = runningCommits(a, a.Status.AppliedHash)
 	c.Rejections = rollout.RejectionsOf(a)
+	c.Unsoaked = rollout.UnsoakedOf(a)
 	c.ConfigMaps = ConfigMaps(&a.Spec, s.Namespace)
 
 	for _, v := range slices.Backward(c.Seen) {

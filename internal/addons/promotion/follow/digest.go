@@ -77,6 +77,8 @@ type Source struct {
 	Commit string
 	// Credentials has the values and variables that look like credentials. A template may put them into any field.
 	Credentials []string
+	// Values has the text of each other value and variable that is a scalar.
+	Values map[rollout.Digest]string
 }
 
 // Inputs returns the digests of an add-on's definition and, unless files is nil, of its files in source.git. resolved is
@@ -87,6 +89,7 @@ type Source struct {
 // of a SOPS file or a referenced Secret. It fails only if ctx ends.
 func Inputs(ctx context.Context, spec *addons.AddonSpec, resolved string, files fs.FS) (Source, error) {
 	d := &digester{ctx: ctx, files: files, Source: Source{Inputs: rollout.Inputs{}}, visited: map[string]bool{}, layers: map[string][]string{}}
+	d.Values = map[rollout.Digest]string{}
 
 	// Values are read in Helm's order, in which the last one wins.
 	if source := spec.Source.Git; source != nil && files != nil {
@@ -244,6 +247,8 @@ func (d *digester) tree(root string, document any) {
 		templated := strings.HasPrefix(name, rollout.ValuesInput) || strings.HasPrefix(name, "spec.substitute.")
 		if templated && looksLikeCredential(name, string(text)) && value != "" {
 			d.Credentials = append(d.Credentials, fmt.Sprint(value))
+		} else if isScalar := !bytes.HasPrefix(text, []byte("[")) && !bytes.HasPrefix(text, []byte("{")); templated && isScalar {
+			d.Values[digestOf(name, string(text))] = fmt.Sprint(value)
 		}
 	})
 

@@ -205,9 +205,10 @@ func (r *fieldReader) image(p part, at, reference string) {
 		if !p.public(at, version) {
 			continue
 		}
-		anywhere := rollout.Field{Digest: digestOf("image "+name, version), Kind: rollout.VersionField, Name: "image " + version}
+		anywhere := rollout.Field{Digest: digestOf("image "+name, version), Kind: rollout.VersionField, Name: "image " + version, Text: version}
 		here := p.field(rollout.TagField, at, "version", strings.TrimPrefix(version, name))
 		here.Name = anywhere.Name
+		here.Text = version
 		r.fields = append(r.fields, anywhere, here)
 	}
 }
@@ -222,6 +223,8 @@ func (r *fieldReader) leaf(p part, at, key, value string) {
 		keyed := sha256.Sum256([]byte(r.hash([]byte(value))))
 		f.Digest = f.Digest.Narrowed() | rollout.Digest(binary.BigEndian.Uint32(keyed[:])>>8)
 		f.Kind = rollout.CredentialField
+	default:
+		f.Text = value
 	}
 	r.fields = append(r.fields, f)
 }

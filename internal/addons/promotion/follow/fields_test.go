@@ -60,6 +60,7 @@ func verdict(t *testing.T, staging []rendered, running, proposed rendered) strin
 	}
 	(&addons.AddonStatus{Rendered: theirs.Rendered}).Fit()
 	change := rollout.Change{Addon: "web", FirstCommit: "m", Rendered: &rollout.Rendering{Running: running.fields, Proposed: proposed.fields}}
+
 	v, err := judgeOf(theirs).Verdict(t.Context(), change)
 	if err != nil {
 		t.Fatal(err)

@@ -30,10 +30,10 @@ type Reader struct {
 }
 
 // rendering compares the applied render of a with another one.
-func (r Reader) rendering(a *addons.Addon, applied, proposed kept.Render, credentials []string) *rollout.Rendering {
+func (r Reader) rendering(a *addons.Addon, applied, proposed kept.Render, from Source) *rollout.Rendering {
 	return &rollout.Rendering{
-		Running: fieldsOf(applied.Set, credentials, r.Store.Hash), Proposed: fieldsOf(proposed.Set, credentials, r.Store.Hash),
-		Seen: rollout.Versions(a.Status.Rendered),
+		Running: fieldsOf(applied.Set, from.Credentials, r.Store.Hash), Proposed: fieldsOf(proposed.Set, from.Credentials, r.Store.Hash),
+		Seen: rollout.Versions(a.Status.Rendered), Values: from.Values,
 	}
 }
 
@@ -94,7 +94,7 @@ func (r Predictor) Predict(ctx context.Context, a *addons.Addon, spec addons.Add
 	if errors.Join(err, renderErr) != nil {
 		return nil
 	}
-	out := r.rendering(a, applied, rendered.Render, from.Credentials)
+	out := r.rendering(a, applied, rendered.Render, from)
 	r.Cache.Set(key, out, predictionTTL)
 	return out
 }

@@ -44,7 +44,7 @@ func ConfigMaps(spec *addons.AddonSpec, system string) (all []client.ObjectKey) 
 }
 
 // suppliers returns the add-ons from git that deploy the ConfigMaps of a change.
-func (r Reader) suppliers(ctx context.Context, a *addons.Addon, c rollout.Change) (all []rollout.Supplier, _ error) {
+func (r Reader) suppliers(ctx context.Context, a *addons.Addon, c rollout.Change, plan Plan) (all []rollout.Supplier, _ error) {
 	running := a.Status.CurrentRelease()
 	if running == nil {
 		return nil, nil
@@ -72,6 +72,7 @@ func (r Reader) suppliers(ctx context.Context, a *addons.Addon, c rollout.Change
 		s := r.supplier(supplier, sync, c)
 		s.Unchanged = !changedSince(supplier, running.At)
 		s.Applied = appliedSince(supplier, s.Change, unaffectedUntil(a, supplier, c))
+		s.Unused = r.usageOf(a, supplier, c, plan).unusedInputs(ctx, s.Applied)
 
 		// One commit may give a supplier in another cluster a value, and none here.
 		if !s.Unchanged || sync.Spec.Cluster != "" {

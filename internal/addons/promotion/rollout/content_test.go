@@ -192,7 +192,7 @@ func TestAChangeThatStagingCannotTestMayNeedApproval(t *testing.T) {
 		c := Change{Addon: "shop", FirstCommit: "m", LastCommit: "o", Inputs: inputsOf(proposed), Running: sets.KeySet(inputsOf("tag=1")), Now: noon}
 		got, err := j.Verdict(t.Context(), c)
 		check(t, err)
-		
+
 		if got.Waits != want.Waits || got.Cause != want.Cause || got.Running != want.Running || got.Note != "" || !got.Until.IsZero() {
 			t.Errorf("%s: verdict %+v, want %+v", proposed, got, want)
 		}

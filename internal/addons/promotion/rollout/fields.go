@@ -50,6 +50,8 @@ type Field struct {
 	Kind    FieldKind
 	// Name is for messages.
 	Name string
+	// Text is the value of a PlainField or of an image's version. It is not recorded.
+	Text string
 	// Entries has the digests of a whole text or list, in order. They are not recorded.
 	Entries []Digest
 }
@@ -59,6 +61,8 @@ type Rendering struct {
 	Running, Proposed []Field
 	// Seen is this cluster's own history of rendered fields.
 	Seen []Version
+	// Values has the text of each proposed input that is a scalar, unless it looks like a credential.
+	Values map[Digest]string
 }
 
 // ChangesPublicFields reports whether the change affects more than values from Secrets and decryption.

@@ -71,7 +71,9 @@ func (j Judge) gather(ctx context.Context, c Change, theirs *Addon) (*dossier, e
 
 	for i, s := range c.Suppliers {
 		for _, e := range editsOf(s.Applied.sources()) {
-			d.edits = append(d.edits, sourceEdit{finding: finding{edit: e, standing: untested}, placement: i + 1})
+			if !s.Unused.Has(e.Digest.name()) {
+				d.edits = append(d.edits, sourceEdit{finding: finding{edit: e, standing: untested}, placement: i + 1})
+			}
 		}
 	}
 

@@ -56,6 +56,8 @@ type Change struct {
 	Now  time.Time
 	// Rejections has the edits that this cluster has seen each followed cluster reject.
 	Rejections Rejections
+	// Unsoaked has the chart versions that each followed cluster got from a range, and was not seen to soak.
+	Unsoaked Rejections
 }
 
 // sources returns the change of the inputs, in the form of a change of fields.

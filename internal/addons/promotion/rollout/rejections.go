@@ -14,6 +14,11 @@ import (
 // outlives that cluster's Addon. The value is a JSON object with digests by cluster name, in the format of Encode.
 const AnnotationRejections = "fairlead.rendimiento.ai/rejections"
 
+// AnnotationUnsoaked on an Addon with a version range records the chart versions that a followed cluster has had without
+// soaking them. They are not pending here while that cluster reports them, because the range resolves to an earlier one.
+// The value has the format of AnnotationRejections.
+const AnnotationUnsoaked = "fairlead.rendimiento.ai/unsoaked-versions"
+
 // maxRejections bounds the digests for one cluster. A first install has an edit for each of its inputs.
 const maxRejections = 256
 
@@ -22,9 +27,18 @@ type Rejections map[string]Content
 
 // RejectionsOf returns the rejections that are recorded on a.
 func RejectionsOf(a *addons.Addon) Rejections {
+	return decodeRejections(a.Annotations[AnnotationRejections])
+}
+
+// UnsoakedOf returns the unsoaked chart versions that are recorded on a.
+func UnsoakedOf(a *addons.Addon) Rejections {
+	return decodeRejections(a.Annotations[AnnotationUnsoaked])
+}
+
+func decodeRejections(annotation string) Rejections {
 	var encoded map[string]string
 
-	_ = json.Unmarshal([]byte(a.Annotations[AnnotationRejections]), &encoded) // a missing or damaged annotation records none
+	_ = json.Unmarshal([]byte(annotation), &encoded) // a missing or damaged annotation records none
 
 	r := Rejections{}
 	for cluster, digests := range encoded {
@@ -49,17 +63,22 @@ func (r Rejections) RecordedOn(a *addons.Addon) bool {
 }
 
 // Record sets the annotation, or removes it if there are no rejections.
-func (r Rejections) Record(a *addons.Addon) {
+func (r Rejections) Record(a *addons.Addon) { r.recordAs(a, AnnotationRejections) }
+
+// RecordUnsoaked is Record for AnnotationUnsoaked.
+func (r Rejections) RecordUnsoaked(a *addons.Addon) { r.recordAs(a, AnnotationUnsoaked) }
+
+func (r Rejections) recordAs(a *addons.Addon, annotation string) {
 	encoded := map[string]string{}
 	for cluster, edits := range r {
 		encoded[cluster] = Encode(edits)
 	}
 
 	data, _ := json.Marshal(encoded) // a map of strings cannot fail
-	metav1.SetMetaDataAnnotation(&a.ObjectMeta, AnnotationRejections, string(data))
+	metav1.SetMetaDataAnnotation(&a.ObjectMeta, annotation, string(data))
 
 	if len(r) == 0 {
-		delete(a.Annotations, AnnotationRejections)
+		delete(a.Annotations, annotation)
 	}
 }
 

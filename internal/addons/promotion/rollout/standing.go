@@ -34,6 +34,8 @@ const (
 	repairedInBoth
 	// unreported is from a commit that should have changed the followed cluster, whose report lacks that change.
 	unreported
+	// unsoaked is a chart's version that the followed cluster got from a range, and had not soaked when it last reported it.
+	unsoaked
 	// notRun is a new version of a chart or image that the followed cluster runs.
 	notRun
 	// notReceived is what a commit should have given the followed cluster in place of this cluster's value.
@@ -80,6 +82,7 @@ var waits = map[standing]struct {
 
 	otherChart:     {addons.HoldStalled, "CLUSTER has run the values of CHANGE only with another chart, where they did not have this effect: FIELDS"},
 	unreported:     {addons.HoldStalled, "CLUSTER has no record of running WHAT, which also changed the add-on there"},
+	unsoaked:       {addons.HoldStalled, "CLUSTER did not soak VERSION, and no longer reports it"},
 	repairedInBoth: {addons.HoldStalled, "CHANGE failed in CLUSTER, and the soak of its fix does not cover FIELDS"},
 	repairedAlone:  {addons.HoldStalled, "WHAT failed in CLUSTER, and was then fixed only there"},
 

@@ -22,6 +22,8 @@ type Supplier struct {
 	Unchanged bool
 	// Applied is what this cluster has applied of the supplier since the reader's running render.
 	Applied Change
+	// Unused names the inputs of Applied whose edits have not changed the reader's render.
+	Unused Names
 }
 
 // awaitSuppliers waits until the followed cluster would show the change, if the suppliers' commits bring it there too.
