@@ -144,6 +144,68 @@ func TestFixOfAnInstallPreservesAPasswordWithoutAHook(t *testing.T) {
 	}
 }
 
+func TestFixOfAnInstallRegeneratesAValueThatItMakesInAnotherWay(t *testing.T) {
+	t.Parallel()
+
+	const fixed = `(eq (.Values.seed | default "a") "b")`
+
+	for name, test := range map[string]struct {
+		template string
+		isNew    bool
+	}{
+		"another alphabet":    {`{{ if FIXED }}{{ randAlphaNum 40 | b64enc }}{{ else }}{{ randAscii 40 | b64enc }}{{ end }}`, true},
+		"a wider alphabet":    {`{{ if FIXED }}{{ randAlphaNum 9 | b64enc }}{{ else }}{{ randAlpha 9 | b64enc }}{{ end }}`, true},
+		"lower case":          {`{{ if FIXED }}{{ randAlphaNum 20 | lower | b64enc }}{{ else }}{{ randAlphaNum 20 | b64enc }}{{ end }}`, true},
+		"a prefix":            {`{{ printf "%s%s" (.Values.seed | default "a") (randAlphaNum 9) | b64enc }}`, true},
+		"an encrypted value":  {`{{ encryptAES "key" (.Values.seed | default "a") | b64enc }}`, true},
+		"a removed password":  {`{{ ternary "" "changeme12" FIXED | default (randAlphaNum 10) | b64enc }}`, true},
+		"a longer validity":   {`{{ (genSelfSignedCert "a" nil nil (ternary 3650 1 FIXED)).Cert | b64enc }}`, true},
+		"the same password":   {`{{ 20 | randAlphaNum | b64enc }}`, false},
+		"the same hash":       {`{{ htpasswd "admin" "a" | b64enc }}`, false},
+		"the same validity":   {`{{ (genSelfSignedCert "a" nil nil 1).Cert | b64enc }}`, false},
+		"the same identifier": {`{{ printf "%s-%s" uuidv4 (now | date "2006") | b64enc }}`, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+
+			secret := "apiVersion: v1\nkind: Secret\nmetadata: {name: other}\ndata: {value: " + strings.ReplaceAll(test.template, "FIXED", fixed) + " }"
+			w := newChartWorldWith(t, map[string]string{"templates/other.yaml": secret})
+			first := w.writeInstall(w.preview())
+			fix := w.fix("seed: b", "seed")
+
+			if isNew := w.secretValue(fix, "other", "value") != w.secretValue(first, "other", "value"); isNew != test.isNew {
+				t.Errorf("the value is new = %t, want %t", isNew, test.isNew)
+			}
+
+			if waits := strings.Contains(fix.Risk, "new random value for Secret"); waits != test.isNew {
+				t.Errorf("risk = %q, want an approval = %t", fix.Risk, test.isNew)
+			}
+		})
+	}
+}
+
+func TestFixOfAnInstallNeedsApprovalForNewValuesOnlyAfterTheWrites(t *testing.T) {
+	t.Parallel()
+
+	w := newChartWorld(t)
+	first := w.preview()
+	w.pin(first)
+
+	fix := w.fix("host: dc", everyHook)
+	if fix.Risk != "" {
+		t.Errorf("risk = %q, want none before the writes", fix.Risk)
+	}
+
+	// The fix is not rendered again, and a later option does not make it safe.
+	w.writeInstall(first)
+	w.status(func(s *addons.AddonStatus) { s.Sets.Plan = fix.Plan })
+	w.spec(func(s *addons.AddonSpec) { s.CRDs = addons.CRDsSkip })
+
+	if later := w.preview(); !strings.Contains(later.Risk, "has already written its objects") {
+		t.Errorf("risk = %q, want the new password to wait for approval", later.Risk)
+	}
+}
+
 func TestFixOfAnInstallInAnEmptiedNamespaceRunsEveryHook(t *testing.T) {
 	t.Parallel()
 

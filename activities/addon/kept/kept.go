@@ -57,6 +57,9 @@ type Render struct {
 	// SucceededHooks is set if the render fixes an unfinished install that has begun to write. It has the pre-install hooks
 	// that succeeded before the fix, and maps the hash of each manifest to the object's ID.
 	SucceededHooks map[string]string
+	// Recipes is set for an install of a chart that generates values. It says how each one was made, so that a fix of the
+	// install can tell whether it changes that. See render.Recipes.
+	Recipes map[string]string
 }
 
 // Release is the Helm release that a chart was rendered as.
@@ -128,6 +131,7 @@ type storedRender struct {
 	Tests     json.RawMessage `json:"tests,omitempty"`
 
 	SucceededHooks map[string]string `json:"succeededHooks,omitempty"`
+	Recipes        map[string]string `json:"recipes,omitempty"`
 }
 
 // PutRender stores a render and returns its digest.
@@ -153,7 +157,7 @@ func (r Render) stored() (storedRender, error) {
 	return storedRender{
 		Revision: r.Revision, Version: r.Version, Digest: r.Digest, Content: r.Content, Input: r.Input, Answers: r.Answers, Set: set,
 		Release: r.Release, Own: r.Own, Warnings: r.Warnings, Unpatched: r.Unpatched, Followed: r.Followed, Uncertain: r.Uncertain,
-		Rules: r.Rules, Corrects: r.Corrects, Tests: r.Tests, SucceededHooks: r.SucceededHooks,
+		Rules: r.Rules, Corrects: r.Corrects, Tests: r.Tests, SucceededHooks: r.SucceededHooks, Recipes: r.Recipes,
 	}, err
 }
 
@@ -171,7 +175,7 @@ func (s Store) Render(ctx context.Context, addon string, d setstore.Digest) (Ren
 		Revision: stored.Revision, Version: stored.Version, Digest: stored.Digest, Content: stored.Content,
 		Input: stored.Input, Answers: stored.Answers, Set: set, Release: stored.Release, Own: stored.Own, Warnings: stored.Warnings,
 		Unpatched: stored.Unpatched, Followed: stored.Followed, Uncertain: stored.Uncertain, Rules: stored.Rules, Corrects: stored.Corrects, Tests: stored.Tests,
-		SucceededHooks: stored.SucceededHooks,
+		SucceededHooks: stored.SucceededHooks, Recipes: stored.Recipes,
 	}, nil
 }
 

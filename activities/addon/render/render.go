@@ -65,6 +65,11 @@ func renderWith(ctx context.Context, source *Source, req Request) (*Result, erro
 	if err != nil {
 		return nil, err
 	}
+
+	if req.Recipes {
+		replaceRandomFunctions(c)
+	}
+
 	values := req.Values
 	if values == nil {
 		values = map[string]any{}

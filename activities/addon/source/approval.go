@@ -30,10 +30,17 @@ func (r Rendered) Approvals(p *plan.Plan) []string {
 	if i := slices.IndexFunc(p.Items, func(i plan.Item) bool { return i.Action == plan.Prune }); i >= 0 && r.Unread != "" {
 		reasons = append(reasons, fmt.Sprintf("%s would be deleted, but it may be defined in files that are not read: %s", p.Items[i].ID, r.Unread))
 	}
-	if r.Regenerates != "" && p.Counts.Changes() > 0 {
+
+	switch {
+	case r.Regenerates == "":
+	case r.fixesInstall:
+		reasons = append(reasons, "this fix generates a new random value for "+r.Regenerates+
+			", and the unfinished install has already written its objects; before you approve, check that nothing has stored the first value, such as a database that has it as its password")
+	case p.Counts.Changes() > 0:
 		reasons = append(reasons, "the cluster changed, and the random value of "+r.Regenerates+
 			" cannot be carried over; approving regenerates the chart's random values, as helm upgrade would")
 	}
+
 	if r.Correction != "" {
 		reasons = append(reasons, "an earlier Fairlead version read the values differently, and correcting that changes "+r.Correction+
 			"; before you approve, check that nothing depends on the running value, such as a database that has it as its password")

@@ -3,6 +3,7 @@ package source
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 
 	"example.com/fairlead/activities/addon/hooks"
@@ -24,8 +25,8 @@ func (r *rendering) installToFix(known []kept.Render) (_ kept.Render, ok bool) {
 	return pinned, ok && !restores && pinned.Release == r.release(1, false)
 }
 
-// fixInstall renders a change to the unfinished install pinned. It preserves the random values, so that a password
-// remains, and a hook that the fix does not change is equal to the earlier one.
+// fixInstall renders a change to the unfinished install pinned. It preserves the random values that the change
+// does not touch, so that a password remains, and a hook that the fix does not change is equal to the earlier one.
 //
 // It does so even before the install has written, because a fix that waits for approval is not rendered again.
 func (r *rendering) fixInstall(ctx context.Context, pinned kept.Render) (kept.Render, error) {
@@ -41,7 +42,7 @@ func (r *rendering) fixInstall(ctx context.Context, pinned kept.Render) (kept.Re
 
 	c := carrier{rendering: r, out: &out, stored: withStringData(r.preservable(stored, fresh, pinned), fresh), samples: []manifest.Set{fresh}}
 
-	output, err := c.carryByTemplate(ctx)
+	output, err := c.carryByTemplate(ctx, pinned.Recipes)
 	if err != nil {
 		return out, err
 	}
@@ -69,9 +70,10 @@ func (r *rendering) preservable(stored, fresh manifest.Set, pinned kept.Render) 
 	}
 }
 
-// carryByTemplate returns the new output with the random values of c.stored. The values of one template may depend on
-// each other, so all of them are new if the fix changes one, such as the host in a URL with a password.
-func (c *carrier) carryByTemplate(ctx context.Context) (manifest.Set, error) {
+// carryByTemplate returns the new output with the random values of c.stored, whose recipes are given. The values of one
+// template may depend on each other, so all of them are new if the fix changes one, such as the host in a URL with a
+// password. It names the stored values that are lost in c.out.Uncertain.
+func (c *carrier) carryByTemplate(ctx context.Context, recipes map[string]string) (_ manifest.Set, err error) {
 	if err := errors.Join(waitForNextSecond(ctx), c.sample(ctx)); err != nil { // so that timestamps count as random
 		return manifest.Set{}, err
 	}
@@ -80,14 +82,13 @@ func (c *carrier) carryByTemplate(ctx context.Context) (manifest.Set, error) {
 	fresh := c.samples[0]
 	random := slices.DeleteFunc(differences(fresh, c.samples[1]), func(p render.Path) bool { return !p.Hook && isAnnotation(p) })
 
-	changed, err := c.uncertainPaths(ctx, random)
-
-	// A salted hash looks purely random, although the fix may have changed its password.
-	for _, p := range random {
-		if render.IsDigest(fresh, p) && !render.IsToken(c.stored, fresh, p) && !isAnnotation(p) {
-			changed = append(changed, p)
-		}
+	// Without a random function, only times differ.
+	if !c.generatesValues() {
+		return render.Keep(c.stored, fresh, withoutPaths(random, render.Uncertain(c.stored, c.samples, random))), nil
 	}
+
+	c.out.Recipes, err = c.recipesOf(ctx, c.out.Release, fresh)
+	changed := c.changedBy(recipes, random)
 
 	template := map[manifest.ID]string{}
 	for _, o := range objectsAndHooks(fresh) {
@@ -101,5 +102,64 @@ func (c *carrier) carryByTemplate(ctx context.Context) (manifest.Set, error) {
 	// A value must be new in every template that repeats it.
 	changed = append(changed, render.Sharing(c.samples, random, slices.DeleteFunc(slices.Clone(random), isPreserved))...)
 
+	c.out.Uncertain = describePaths(slices.DeleteFunc(slices.Clone(random), func(p render.Path) bool {
+		return isPreserved(p) || isAnnotation(p) || !render.Has(c.stored, p)
+	}))
+
 	return render.Keep(c.stored, fresh, slices.DeleteFunc(random, func(p render.Path) bool { return !isPreserved(p) })), err
+}
+
+// changedBy returns the random values that the fix makes in another way than the given recipes, or may.
+func (c *carrier) changedBy(recipes map[string]string, random []render.Path) (changed []render.Path) {
+	fresh := c.samples[0]
+	uncertain := render.Uncertain(c.stored, c.samples, random)
+
+	for _, p := range random {
+		key := render.RecipeKey(p)
+		same := recipes[key] != "" && recipes[key] == c.out.Recipes[key]
+
+		// A value that the fix adds is no change, unless it may be derived from a stored one.
+		if !render.Has(c.stored, p) {
+			same = len(withoutPaths([]render.Path{p}, uncertain)) > 0
+		}
+
+		if !same {
+			changed = append(changed, p)
+		}
+	}
+
+	// A salted hash may be that of a password which is new because of another value in its template.
+	for _, p := range random {
+		if len(changed) > 0 && render.IsDigest(fresh, p) && !render.IsToken(c.stored, fresh, p) && !isAnnotation(p) {
+			changed = append(changed, p)
+		}
+	}
+
+	return changed
+}
+
+// generatesValues reports whether the chart or its values may call a random function.
+func (r *rendering) generatesValues() bool {
+	files, _ := render.FilesMatching(r.chart.Archive, render.RandomFunction) // the chart has been rendered, so it can be read
+	return len(files) > 0 || render.RandomFunction.MatchString(fmt.Sprint(r.req.Values))
+}
+
+// recipesOf returns the recipes of the random values in a chart's output. There are none if the chart cannot be rendered
+// with the stand-ins, so that a fix preserves no value.
+func (r *rendering) recipesOf(ctx context.Context, release kept.Release, output manifest.Set) (map[string]string, error) {
+	req := r.req
+	req.Revision = release.Revision
+	req.Lookup = r.watch(r.newView(kept.Render{}).lookup)
+	req.Recipes = true
+
+	shown, _, _, err := r.Renderer.Chart(ctx, r.chart.Archive, req)
+	if err != nil {
+		return nil, ctx.Err()
+	}
+
+	// The objects with random names get those of the output.
+	shown = r.place(r.addon, shown)
+	alignNames(output, shown, manifest.Set{})
+
+	return render.Recipes(shown, differences(output, shown), r.Hash), nil
 }

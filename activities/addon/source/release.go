@@ -93,7 +93,11 @@ func (r *rendering) appliedUnderOtherName(k kept.Render) bool {
 // Helm's release record was deleted. In that case install renders an upgrade instead, so that the chart preserves
 // them.
 func (r *rendering) install(ctx context.Context) (kept.Render, error) {
-	out, err := r.renderOnce(ctx, r.release(1, false), kept.Render{})
+	out, output, err := r.execute(ctx, r.release(1, false), r.newView(kept.Render{}))
+	if err == nil && r.generatesValues() {
+		out.Recipes, err = r.recipesOf(ctx, out.Release, output)
+	}
+
 	// Status.Sync is set while a sync is unfinished, as after a failed install. That install may have created the
 	// Secrets itself, so skip the check for them and retry it as an install.
 	if err != nil || r.addon.Status.Sync != nil {

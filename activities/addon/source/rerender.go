@@ -23,6 +23,8 @@ import (
 // the cluster with Helm's lookup function: that value is still preserved.
 func (r *rendering) rerender(ctx context.Context, base kept.Render) (kept.Render, error) {
 	out, first, err := r.execute(ctx, cmp.Or(base.Release, r.release(1, false)), r.newView(base))
+	out.Recipes = base.Recipes
+
 	if err != nil || sameObjects(out.Set, base.Set) {
 		return out, err
 	}

@@ -1,10 +1,12 @@
 package source
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"strings"
 
+	"example.com/fairlead/activities/addon/internal/install"
 	"example.com/fairlead/activities/addon/kept"
 	"example.com/fairlead/activities/addon/manifest"
 	"example.com/fairlead/activities/addon/render"
@@ -30,6 +32,13 @@ func (r *rendering) reuse(ctx context.Context, known []kept.Render) (Rendered, e
 	if last := len(known) - 1; out.Known != last && last >= 0 && r.applied(known[last]) && known[last].Input.Content == r.inputDigest {
 		out.Regenerates = out.Uncertain
 	}
+
+	// Pods may have started with the values of an install that has written its objects.
+	if pinned, fixes := r.installToFix(known); fixes && !r.applied(out.Render) && install.HasWritten(r.addon.Status.Sync, pinned) {
+		out.Regenerates = out.Uncertain
+		out.fixesInstall = true
+	}
+
 	return out, err
 }
 
@@ -61,13 +70,21 @@ func (r *rendering) choose(ctx context.Context, known []kept.Render, record helm
 
 // update brings an earlier render of the wanted release (see sameRelease) up to date.
 func (r *rendering) update(ctx context.Context, base kept.Render, clusterUnchanged bool) (kept.Render, error) {
-	if clusterUnchanged {
+	// The new values of a render that still waits remain to be approved.
+	if r.applied(base) {
 		base.Uncertain = ""
+	}
+
+	if clusterUnchanged {
 		if out, ok, err := r.repatch(ctx, base); ok || err != nil {
 			return out, err
 		}
 	}
-	return r.rerender(ctx, base)
+
+	out, err := r.rerender(ctx, base)
+	out.Uncertain = cmp.Or(out.Uncertain, base.Uncertain)
+
+	return out, err
 }
 
 // legacyIndex returns the index in `known` of a render that Fairlead 0.1.0 applied and that still matches the spec,

@@ -97,6 +97,8 @@ type Rendered struct {
 	// release. Applying this render would replace them with new ones. Unlike the embedded Uncertain field, it is
 	// empty once this render has been applied.
 	Regenerates string
+	// fixesInstall is true if the cause of Regenerates is the fix of an unfinished install.
+	fixesInstall bool
 	// Correction is the embedded Corrects field until this render has been applied, and then empty.
 	Correction string
 	// Definition is a hash of the inputs that people write: the spec and the files in git. It does not cover the

@@ -30,10 +30,15 @@ func Unfinished(sync *addons.SyncProgress, known []kept.Render) (_ kept.Render, 
 	return kept.Render{}, false
 }
 
+// HasWritten reports whether the unfinished install sync, whose render is pinned, or one that it fixes has begun to write.
+func HasWritten(sync *addons.SyncProgress, pinned kept.Render) bool {
+	return sync.Writing || sync.Applied || len(pinned.SucceededHooks) > 0
+}
+
 // Succeeded returns kept.Render.SucceededHooks for a fix of the unfinished install sync, whose render is pinned.
 func Succeeded(sync *addons.SyncProgress, pinned kept.Render, hash func([]byte) string) map[string]string {
 	// Until an install or one that it fixes has begun to write, a fix starts from the beginning.
-	if !sync.Writing && !sync.Applied && len(pinned.SucceededHooks) == 0 {
+	if !HasWritten(sync, pinned) {
 		return nil
 	}
 
