@@ -24,6 +24,9 @@ const (
 	batches  = 10
 )
 
+// annotationSuccessorOf names the expired member that a member was created to replace.
+const annotationSuccessorOf = "crawl.example.com/successor-of"
+
 // plan lists the changes that a pool needs. It is computed from a snapshot of the pool and its members.
 type plan struct {
 	create, update []member
@@ -109,6 +112,9 @@ func (s *snapshot) planReplicas(p *plan) {
 		unavailable = 0
 	}
 
+	// Draining a member whose successor is Ready loses no capacity, however the other members fare.
+	succeeded, awaiting := bySuccessor(expired, p.current)
+
 	outdated = append(outdated, expired...)
 	p.outdated = len(outdated)
 
@@ -116,12 +122,36 @@ func (s *snapshot) planReplicas(p *plan) {
 	if s.expectsMembers() {
 		missing = 0
 	}
-	for range min(p.batch, missing) {
-		p.create = append(p.create, managedMember(s.pool))
+
+	for i := range min(p.batch, missing) {
+		m := managedMember(s.pool)
+		if i < len(awaiting) {
+			m.proxy.Annotations = map[string]string{annotationSuccessorOf: awaiting[i].Name}
+		}
+
+		p.create = append(p.create, m)
 	}
+
 	excess := max(0, len(p.current)-p.desired)
-	p.retire = slices.Concat(p.current[:excess], replaceable(outdated, p.current[excess:], p.desired, unavailable))
+	outdated = slices.DeleteFunc(outdated, func(m *crawl.Proxy) bool { return slices.Contains(succeeded, m) })
+	p.retire = slices.Concat(p.current[:excess], succeeded, replaceable(outdated, p.current[excess:], p.desired, unavailable))
 	p.current = append(p.current, unknown...)
+}
+
+// bySuccessor returns the expired members whose successor is Ready, and those that have none.
+func bySuccessor(expired, current []*crawl.Proxy) (succeeded, awaiting []*crawl.Proxy) {
+	for _, m := range expired {
+		i := slices.IndexFunc(current, func(c *crawl.Proxy) bool { return c.Annotations[annotationSuccessorOf] == m.Name })
+
+		switch {
+		case i < 0:
+			awaiting = append(awaiting, m)
+		case ready(current[i]):
+			succeeded = append(succeeded, m)
+		}
+	}
+
+	return succeeded, awaiting
 }
 
 // planUpdate plans an in-place update of m in two cases:

@@ -51,6 +51,8 @@ func managed(replicas, surge, unavailable int32, members string) *snapshot {
 				metav1.SetMetaDataAnnotation(&m.ObjectMeta, crawl.AnnotationExpired, "1")
 				m.Spec.Replacement.MaxAge = &metav1.Duration{Duration: time.Hour}
 				m.Status.Instances = []crawl.InstanceRecord{{Incarnation: 1}}
+			case "successor":
+				m.Annotations = map[string]string{annotationSuccessorOf: "expired"}
 			case "replacing":
 				m.Annotations[crawl.AnnotationReplace] = "max-age/1"
 			case "unreadable":
@@ -78,36 +80,39 @@ func TestPlanReplicas(t *testing.T) {
 		snapshot *snapshot
 		want     string
 	}{
-		"steady":                     {managed(2, 1, 0, "new new"), "Ready"},
-		"member restarts":            {managed(2, 1, 0, "new pending"), "Progressing"},
-		"unreadable is not replaced": {managed(2, 1, 1, "new old-unreadable"), "ProxiesFailing"},
-		"unreadable is not edited":   {managed(1, 1, 1, "edited-unreadable"), "ProxiesFailing"},
-		"unreadable displaces none":  {managed(1, 1, 1, "new unreadable"), "ProxiesFailing"},
-		"unreadable is not deleted":  {managed(0, 1, 1, "overdue-unreadable"), "Ready"},
-		"scale up":                   {managed(3, 1, 0, "new"), "Scaling, create 2"},
-		"scale down":                 {managed(1, 1, 0, "busy idle pending unhealthy"), "ProxiesFailing, retire unhealthy, retire pending, retire idle"},
-		"scale to zero":              {managed(0, 0, 0, "new old"), "RollingUpdate, retire new, retire old"},
-		"surge first":                {managed(3, 1, 0, "old old old"), "RollingUpdate, create 1"},
-		"wait for the new proxy":     {managed(3, 1, 0, "old old old pending"), "RollingUpdate"},
-		"replace one":                {managed(3, 1, 0, "old-busy old-idle old-busy new"), "RollingUpdate, retire old-idle"},
-		"drains count as surge":      {managed(3, 1, 0, "old old old-retired-busy new"), "RollingUpdate"},
-		"no surge":                   {managed(2, 0, 0, "old old"), "RollingUpdate, retire old"},
-		"stop on failure":            {managed(3, 1, 1, "old old new unhealthy"), "RolloutStalled"},
-		"free quota for the surge":   {managed(3, 1, 1, "old old-busy new QuotaExceeded"), "RolloutStalled, retire old"},
-		"edit in place":              {managed(2, 1, 1, "edited new"), "Progressing, update edited"},
-		"no member ever passed":      {managed(2, 1, 1, "dead-unhealthy neverhealthy"), "NeverHealthy"},
-		"invalid health check":       {managed(1, 1, 1, "misconfigured"), "InvalidHealthCheck"},
-		"stop on a misconfiguration": {managed(2, 1, 1, "old old misconfigured"), "RolloutStalled"},
-		"wait for the first probe":   {managed(2, 1, 0, "old old NotProbed"), "RollingUpdate"},
-		"stop while the URL is down": {managed(2, 1, 1, "old old ProbeTargetDown"), "RolloutStalled"},
-		"new pool, URL down":         {managed(1, 1, 1, "ProbeTargetDown"), "ProxiesFailing"},
-		"roll back":                  {managed(2, 1, 0, "new new old-unhealthy"), "RollingUpdate, retire old-unhealthy"},
-		"successor first":            {managed(1, 1, 1, "expired"), "RollingUpdate, create 1"},
-		"expired member serves on":   {managed(2, 1, 1, "new expired pending"), "RollingUpdate"},
-		"successor is Ready":         {managed(1, 1, 0, "expired new"), "RollingUpdate, retire expired"},
-		"expiries share the surge":   {managed(2, 1, 1, "expired retired-expired-busy new"), "RollingUpdate"},
-		"successor has no quota":     {managed(1, 1, 0, "expired-replacing QuotaExceeded"), "ProxiesFailing, retire QuotaExceeded"},
-		"delete only when unused":    {managed(0, 1, 0, "retired retired-busy retired-leasable retired-unknown overdue-busy"), "Ready, delete overdue-busy, delete retired"},
+		"steady":                      {managed(2, 1, 0, "new new"), "Ready"},
+		"member restarts":             {managed(2, 1, 0, "new pending"), "Progressing"},
+		"unreadable is not replaced":  {managed(2, 1, 1, "new old-unreadable"), "ProxiesFailing"},
+		"unreadable is not edited":    {managed(1, 1, 1, "edited-unreadable"), "ProxiesFailing"},
+		"unreadable displaces none":   {managed(1, 1, 1, "new unreadable"), "ProxiesFailing"},
+		"unreadable is not deleted":   {managed(0, 1, 1, "overdue-unreadable"), "Ready"},
+		"scale up":                    {managed(3, 1, 0, "new"), "Scaling, create 2"},
+		"scale down":                  {managed(1, 1, 0, "busy idle pending unhealthy"), "ProxiesFailing, retire unhealthy, retire pending, retire idle"},
+		"scale to zero":               {managed(0, 0, 0, "new old"), "RollingUpdate, retire new, retire old"},
+		"surge first":                 {managed(3, 1, 0, "old old old"), "RollingUpdate, create 1"},
+		"wait for the new proxy":      {managed(3, 1, 0, "old old old pending"), "RollingUpdate"},
+		"replace one":                 {managed(3, 1, 0, "old-busy old-idle old-busy new"), "RollingUpdate, retire old-idle"},
+		"drains count as surge":       {managed(3, 1, 0, "old old old-retired-busy new"), "RollingUpdate"},
+		"no surge":                    {managed(2, 0, 0, "old old"), "RollingUpdate, retire old"},
+		"stop on failure":             {managed(3, 1, 1, "old old new unhealthy"), "RolloutStalled"},
+		"free quota for the surge":    {managed(3, 1, 1, "old old-busy new QuotaExceeded"), "RolloutStalled, retire old"},
+		"edit in place":               {managed(2, 1, 1, "edited new"), "Progressing, update edited"},
+		"no member ever passed":       {managed(2, 1, 1, "dead-unhealthy neverhealthy"), "NeverHealthy"},
+		"invalid health check":        {managed(1, 1, 1, "misconfigured"), "InvalidHealthCheck"},
+		"stop on a misconfiguration":  {managed(2, 1, 1, "old old misconfigured"), "RolloutStalled"},
+		"wait for the first probe":    {managed(2, 1, 0, "old old NotProbed"), "RollingUpdate"},
+		"stop while the URL is down":  {managed(2, 1, 1, "old old ProbeTargetDown"), "RolloutStalled"},
+		"new pool, URL down":          {managed(1, 1, 1, "ProbeTargetDown"), "ProxiesFailing"},
+		"roll back":                   {managed(2, 1, 0, "new new old-unhealthy"), "RollingUpdate, retire old-unhealthy"},
+		"successor first":             {managed(1, 1, 1, "expired"), "RollingUpdate, create 1"},
+		"expired member serves on":    {managed(2, 1, 1, "new expired pending"), "RollingUpdate"},
+		"successor is Ready":          {managed(1, 1, 0, "expired new"), "RollingUpdate, retire expired"},
+		"another member is unhealthy": {managed(2, 1, 1, "expired successor unhealthy"), "RolloutStalled, retire expired"},
+		"successor is unhealthy":      {managed(2, 1, 1, "expired new successor-unhealthy"), "RolloutStalled"},
+		"only one successor is Ready": {managed(2, 2, 1, "expired expired-busy pending successor"), "RollingUpdate, retire expired"},
+		"expiries share the surge":    {managed(2, 1, 1, "expired retired-expired-busy new"), "RollingUpdate"},
+		"successor has no quota":      {managed(1, 1, 0, "expired-replacing QuotaExceeded"), "ProxiesFailing, retire QuotaExceeded"},
+		"delete only when unused":     {managed(0, 1, 0, "retired retired-busy retired-leasable retired-unknown overdue-busy"), "Ready, delete overdue-busy, delete retired"},
 	} {
 		p := tt.snapshot.plan()
 		got := tt.snapshot.status(p, nil).Conditions[0].Reason
@@ -126,6 +131,14 @@ func TestPlanReplicas(t *testing.T) {
 		if got != tt.want {
 			t.Errorf("%s: got %q, want %q", name, got, tt.want)
 		}
+	}
+}
+
+func TestASuccessorNamesTheMemberThatItReplaces(t *testing.T) {
+	p := managed(3, 2, 0, "expired expired-busy new successor-pending").plan()
+
+	if len(p.create) != 1 || p.create[0].proxy.Annotations[annotationSuccessorOf] != "expired-busy" {
+		t.Errorf("creates %+v, want one successor of expired-busy", p.create)
 	}
 }
 
