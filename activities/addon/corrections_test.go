@@ -127,6 +127,41 @@ func TestRepeatedDeletionWarnsWithoutAField(t *testing.T) {
 	w.wantWarning("ConfigMap NS/a: another writer keeps deleting it or its ownership labels; stop that writer, or remove the object from the source")
 }
 
+func TestFieldThatKeepsOutdatingAWaitingPlanWarns(t *testing.T) {
+	w := newWorld(t, addons.AddonSpec{ManualSync: true}, configMap("a", "blue"))
+	w.syncAndPublish()
+	w.wantWarningAfterOutdatedPlans()
+}
+
+func TestFieldThatKeepsOutdatingAWaitingUpgradeWarns(t *testing.T) {
+	w := newWorld(t, addons.AddonSpec{ManualSync: true}, configMap("a", "blue"))
+	w.syncAndPublish()
+	w.source.manifests = append(w.source.manifests, configMap("b", "red"))
+	w.wantWarningAfterOutdatedPlans()
+}
+
+func (w *world) wantWarningAfterOutdatedPlans() {
+	w.Log = localtest.Quiet()
+	w.Workflows = &fakeWorkflows{}
+
+	// A plan that stays the same counts for nothing.
+	for _, color := range []string{"red", "red", "red", "red", "green", "white", "black"} {
+		w.wantWarning("")
+		w.patch(configMap("a", ""), `{"data":{"color":"`+color+`"}}`)
+
+		p := w.preview()
+		in := wire.AddonPublishInput{Addon: w.ref, Status: w.claimed(), Render: p.Render}
+		in.Status.Sequence++
+		in.Status.Phase = wire.AddonOutOfSync
+		in.Status.PlanHash = p.PlanHash
+		in.Status.Sets.Plan = p.Plan
+		in.Status.ObservedGeneration = w.object().Generation
+		w.must(w.Publish(w.t.Context(), in))
+	}
+
+	w.wantWarning(colorIsContested)
+}
+
 func TestFieldThatReturnsAfterEachApprovalWarns(t *testing.T) {
 	w := newWorld(t, addons.AddonSpec{ManualSync: true}, configMap("a", "blue"))
 	w.syncAndPublish()

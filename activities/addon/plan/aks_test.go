@@ -138,6 +138,41 @@ func TestAWildcardStandsForEveryItemOfAList(t *testing.T) {
 	}
 }
 
+func TestAWildcardFollowsAnItemThatMoves(t *testing.T) {
+	const a, b = "{key: a, value: one}", "{key: b, value: two}"
+
+	tolerating := func(items string) string { return deployment + "      tolerations: [" + items + "]\n" }
+
+	for name, tt := range map[string]struct {
+		to, want string
+		warns    bool
+	}{
+		"an inserted item": {"{key: c, value: three}, " + a + ", " + b, "[map[key:c value:three] map[key:a value:tuned] map[key:b value:two]]", false},
+		"reordered items":  {b + ", " + a, "[map[key:b value:two] map[key:a value:tuned]]", false},
+		"a removed item":   {b, "[map[key:b value:two]]", false},
+		"an edited item that moves": {
+			"{key: c, value: three}, " + b + ", {key: z, value: one}", "[map[key:c value:three] map[key:b value:two] map[key:z value:one]]", true,
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			from := tolerating(a + ", " + b)
+
+			c := newCluster(t)
+			c.apply(c.rendered(from))
+			c.edit("tuner", from, `[{"op": "replace", "path": "/spec/template/spec/tolerations/0/value", "value": "tuned"}]`)
+
+			r := c.upgrade(from, tolerating(tt.to))
+			r.Ignore = []addons.IgnoredDifference{{Group: "*", Kind: "*", JSONPointers: []string{"/spec/template/spec/tolerations/*/value"}}}
+			item := c.sync(r)
+
+			got, _, _ := unstructured.NestedSlice(c.live(c.object(from).Unstructured).Object, "spec", "template", "spec", "tolerations")
+			if fmt.Sprint(got) != tt.want || (item.Warning != "") != tt.warns {
+				t.Errorf("tolerations = %v and warning = %q, want %s and a warning: %t", got, item.Warning, tt.want, tt.warns)
+			}
+		})
+	}
+}
+
 func TestAWildcardRetainsNoValueOfAnotherItem(t *testing.T) {
 	const a, b = "{key: a, value: one}", "{key: b, value: two}"
 

@@ -204,5 +204,8 @@ func (s *session) body(t *target) *unstructured.Unstructured {
 			p.remove(out.Object)
 		}
 	}
+
+	s.retainMovedValues(t, live.Object, out.Object)
+
 	return out
 }

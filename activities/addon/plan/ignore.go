@@ -1,7 +1,6 @@
 package plan
 
 import (
-	"cmp"
 	"fmt"
 	"reflect"
 	"slices"
@@ -40,12 +39,7 @@ func ruleMatches(i addons.IgnoredDifference, id manifest.ID) bool {
 
 // ignored returns JSON pointers to the fields of t that a sync must leave at their live values.
 func (s *session) ignored(t *target) []pointer {
-	var rules []pointer
-	for _, p := range s.ignoreRulePointers(t) {
-		rules = append(rules, s.expandWildcards(t, p, 0)...)
-	}
-
-	return s.resolved(t, rules)
+	return s.resolved(t, s.expandRules(t).inPlace)
 }
 
 // resolved returns the pointers of rules and the delegated fields, with their list indexes resolved.
@@ -69,60 +63,6 @@ func (s *session) ignoreRulePointers(t *target) []pointer {
 		}
 	}
 	return out
-}
-
-// expandWildcards replaces each * in p[from:] that stands in a list with the index of every item. In a map, * is a key.
-func (s *session) expandWildcards(t *target, p pointer, from int) (out []pointer) {
-	i := from + slices.Index(p[from:], "*")
-	if i < from {
-		return []pointer{p}
-	}
-
-	// Resolving an index shows where the list is, and whether its items have keys.
-	first, _ := s.resolveIndexes(t, slices.Concat(p[:i], pointer{"0"}), t.Object.Object)
-	isKeyed := !isIndex(first[i])
-	rendered, _ := first[:i].get(t.Object.Object)
-	live, _ := first[:i].get(cmp.Or(t.live, t.Unstructured).Object)
-
-	switch {
-	case shape(rendered) != shapeList && shape(live) != shapeList:
-		return s.expandWildcards(t, p, i+1)
-	case shape(live) != shapeList:
-		return nil
-	case !isKeyed && i == len(p)-1:
-		// Items without keys cannot be retained one by one, because their indexes shift.
-		return []pointer{p[:i]}
-	}
-
-	for index := range max(size(rendered), size(live)) {
-		if !isKeyed && !isSameItem(rendered, live, index, p[i+1]) {
-			continue
-		}
-
-		out = append(out, s.expandWildcards(t, slices.Concat(p[:i], pointer{strconv.Itoa(index)}, p[i+1:]), i+1)...)
-	}
-
-	return out
-}
-
-// isSameItem reports whether two lists without keys have the same item at an index, apart from its field `except`. An item
-// that differs in other fields has been edited, unless it has moved or the length of the list has changed.
-func isSameItem(renderedList, liveList any, index int, except string) bool {
-	rendered, _ := renderedList.([]any)
-	live, _ := liveList.([]any)
-
-	if index >= min(len(rendered), len(live)) {
-		return false
-	}
-
-	fields, _ := rendered[index].(map[string]any)
-	matches := func(item any) bool {
-		other, _ := item.(map[string]any)
-
-		return !slices.ContainsFunc(keysOf(fields, nil), func(key string) bool { return key != except && !sameValue(fields[key], other[key]) })
-	}
-
-	return matches(live[index]) || (len(rendered) == len(live) && !slices.ContainsFunc(live, matches))
 }
 
 // resolveIndexes replaces each list index in p with a key, such as [name="web"], so that p finds the same entry
@@ -187,13 +127,19 @@ func fieldsBelow(list *fieldpath.Set, entry any) *fieldpath.Set {
 }
 
 // movedRules returns a warning for each ignoreDifferences pointer whose list index now selects a different
-// entry than it did in the applied render.
+// entry than it did in the applied render, and for each ignored value that is lost because its item has no successor.
 func (s *session) movedRules(t *target) []string {
 	before, ok := s.before[t.id]
 	if !ok {
 		return nil
 	}
+
 	var out []string
+
+	for _, p := range s.expandRules(t).lost {
+		out = append(out, fmt.Sprintf("ignoreDifferences cannot tell which item of the changed list had %s, so that value is no longer preserved", p))
+	}
+
 	for _, p := range s.ignoreRulePointers(t) {
 		was, preserved := s.resolveIndexes(t, p, before.Object)
 		if now, _ := s.resolveIndexes(t, p, t.Object.Object); preserved && !reflect.DeepEqual(was, now) {

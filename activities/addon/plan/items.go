@@ -92,11 +92,10 @@ func (s *session) item(ctx context.Context, t *target, caveat string) (Item, err
 		item.Diff = s.diff(t.id, live, planned)
 		if s.Applied {
 			item.Drift = s.mask.Leaf(cmp.Or(changedBy(t.live, result), firstChange(changes)))
-			field, manager := contestedField(t, live, own, cmp.Or(ownFields(t, result), allFields(result)))
-			item.DriftPointer = s.mask.Leaf(field)
-			item.DriftManager = s.mask.Leaf(manager)
+			s.noteContested(&item, t, live, firstDifference(live, own, cmp.Or(ownFields(t, result), allFields(result))))
 		} else {
 			item.Regenerated = regenerated(t, changes)
+			s.noteContested(&item, t, live, firstDifference(live, own, fieldsOf(t.live, t.isOtherManager)))
 		}
 		if item.Approval, err = s.crdApprovalReason(ctx, t, f.planned); err != nil {
 			return Item{}, err

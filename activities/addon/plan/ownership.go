@@ -184,11 +184,24 @@ func takeOwnedEntries(live []any, planned, sent any, ours *fieldpath.Set) []any 
 	return append(out, own...)
 }
 
-// contestedField returns Item.DriftPointer and Item.DriftManager, given the normalized objects before and after
-// the write, and the add-on's fields.
-func contestedField(t *target, live, planned map[string]any, fields *fieldpath.Set) (jsonPointer, manager string) {
-	path := firstDifference(live, planned, fields)
+// noteContested names a field of the normalized live object that the item overwrites. path may be empty.
+func (s *session) noteContested(item *Item, t *target, live map[string]any, path fieldpath.Path) {
+	if len(path) == 0 {
+		return
+	}
 
+	field, manager := contestedField(t, path)
+	item.DriftPointer = s.mask.Leaf(field)
+	item.DriftManager = s.mask.Leaf(manager)
+	item.DriftValue = s.itemHash(Item{ID: item.ID}, map[string]any{field: valueAt(live, path)}, nil)
+}
+
+func (t *target) isOtherManager(e metav1.ManagedFieldsEntry) bool {
+	return e.Manager != cmp.Or(t.manager, addons.FieldManager)
+}
+
+// contestedField returns the JSON pointer of a field, and its other manager, if it has one.
+func contestedField(t *target, path fieldpath.Path) (jsonPointer, manager string) {
 	for i, element := range path {
 		if element.FieldName != nil {
 			jsonPointer += "/" + pointerEscapes.Replace(*element.FieldName)
@@ -208,7 +221,7 @@ func contestedField(t *target, live, planned map[string]any, fields *fieldpath.S
 
 	for _, e := range t.live.GetManagedFields() {
 		same := func(other metav1.ManagedFieldsEntry) bool { return other.Manager == e.Manager }
-		if e.Manager != cmp.Or(t.manager, addons.FieldManager) && fieldsOf(t.live, same).Has(path) {
+		if t.isOtherManager(e) && fieldsOf(t.live, same).Has(path) {
 			return jsonPointer, e.Manager
 		}
 	}

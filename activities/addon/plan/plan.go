@@ -102,9 +102,11 @@ type Item struct {
 	// Drift names a field that differs from the applied render and, if known, who changed it.
 	Drift string `json:"drift,omitempty"`
 	// DriftPointer is the JSON pointer of a drifted field, as ignoreDifferences accepts it. DriftManager is the other
-	// field manager of that field, if it has one. Both are set only if Drift is.
+	// field manager of that field, if it has one, and DriftValue is a hash of its live value. In a plan for a new render,
+	// they describe a changed field that another manager owns.
 	DriftPointer string `json:"driftPointer,omitempty"`
 	DriftManager string `json:"driftManager,omitempty"`
+	DriftValue   string `json:"driftValue,omitempty"`
 	// Rewrites is set if the object is created or updated whole, without server-side apply.
 	Rewrites bool `json:"rewrites,omitempty"`
 	// Approval is the reason why the action must wait for approval, if there is one.

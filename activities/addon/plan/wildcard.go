@@ -1,0 +1,188 @@
+package plan
+
+import (
+	"cmp"
+	"reflect"
+	"slices"
+	"strconv"
+)
+
+// This file expands the * of an ignoreDifferences pointer. In a list without keys, it must pair each rendered item with a
+// live one, because a commit may move an item.
+
+// expansion has the fields that the ignoreDifferences pointers of one object select.
+type expansion struct {
+	// inPlace has those at the same position in the render and in the live object, and moved has the others.
+	inPlace []pointer
+	moved   []location
+	// lost has live values that differ from the applied ones, and whose item may be one that could not be paired.
+	lost []pointer
+}
+
+// location is the position of one field in the render and in the live object.
+type location struct{ rendered, live pointer }
+
+func (s *session) expandRules(t *target) (x expansion) {
+	for _, p := range s.ignoreRulePointers(t) {
+		s.expand(t, location{p, p}, 0, &x)
+	}
+
+	return x
+}
+
+// expand replaces each * from the given segment on that stands in a list with the index of every item. In a map, * is a key.
+func (s *session) expand(t *target, at location, from int, x *expansion) {
+	p := at.rendered
+
+	i := from + slices.Index(p[from:], "*")
+	if i < from {
+		x.add(at)
+		return
+	}
+
+	// Resolving an index shows where the list is, and whether its items have keys.
+	first, _ := s.resolveIndexes(t, slices.Concat(p[:i], pointer{"0"}), t.Object.Object)
+	firstLive, _ := s.resolveIndexes(t, slices.Concat(at.live[:i], pointer{"0"}), t.Object.Object)
+	isKeyed := !isIndex(first[i])
+	rendered, _ := first[:i].get(t.Object.Object)
+	live, _ := firstLive[:i].get(cmp.Or(t.live, t.Unstructured).Object)
+
+	withIndexes := func(inRender, inLive int) location {
+		return location{slices.Concat(p[:i], pointer{strconv.Itoa(inRender)}, p[i+1:]), slices.Concat(at.live[:i], pointer{strconv.Itoa(inLive)}, p[i+1:])}
+	}
+
+	switch {
+	case shape(rendered) != shapeList && shape(live) != shapeList:
+		s.expand(t, at, i+1, x)
+	case shape(live) != shapeList:
+	case isKeyed:
+		for index := range max(size(rendered), size(live)) {
+			s.expand(t, withIndexes(index, index), i+1, x)
+		}
+	case i == len(p)-1:
+		// Items without keys cannot be retained one by one, because their indexes shift.
+		x.add(location{p[:i], at.live[:i]})
+	default:
+		lists := keylessLists{field: p[i+1], rendered: itemsOf(rendered), live: itemsOf(live)}
+		if before, ok := s.before[t.id]; ok {
+			applied, _ := firstLive[:i].get(before.Object)
+			lists.applied = itemsOf(applied)
+		}
+
+		pairs := lists.pair()
+		for index, inLive := range pairs {
+			if inLive >= 0 {
+				s.expand(t, withIndexes(index, inLive), i+1, x)
+			}
+		}
+
+		for _, inLive := range lists.lost(pairs) {
+			x.lost = append(x.lost, withIndexes(inLive, inLive).live[:i+2])
+		}
+	}
+}
+
+func (x *expansion) add(at location) {
+	if slices.Equal(at.rendered, at.live) {
+		x.inPlace = append(x.inPlace, at.rendered)
+	} else {
+		x.moved = append(x.moved, at)
+	}
+}
+
+// retainMovedValues copies the ignored values of the items that have moved from live to out.
+func (s *session) retainMovedValues(t *target, live, out map[string]any) {
+	for _, at := range s.expandRules(t).moved {
+		from, _ := s.resolveIndexes(t, at.live, t.Object.Object)
+		to, _ := s.resolveIndexes(t, at.rendered, t.Object.Object)
+
+		if value, has := from.get(live); has {
+			to.set(out, value)
+		} else {
+			to.remove(out)
+		}
+	}
+}
+
+// keylessLists has three versions of a list whose items have an ignored field. applied is nil before the first sync.
+type keylessLists struct {
+	field                   string
+	rendered, applied, live []map[string]any
+}
+
+func itemsOf(list any) (items []map[string]any) {
+	entries, _ := list.([]any)
+	for _, entry := range entries {
+		item, _ := entry.(map[string]any)
+		items = append(items, item)
+	}
+
+	return items
+}
+
+// pair returns, for each rendered item, the index of the same item in the live list, or -1.
+func (l keylessLists) pair() []int {
+	pairs := slices.Repeat([]int{-1}, len(l.rendered))
+
+	// The strongest evidence comes first, and each live item is used once.
+	for _, isSame := range []func(i, k int) bool{
+		func(i, k int) bool { return i == k && l.isUnchanged(i, k) },
+		l.isUnchanged,
+		func(i, k int) bool { return i == k && l.matches(i, k) },
+		func(i, k int) bool { return l.matches(i, k) && l.hasOneMatch(i) },
+		func(i, k int) bool { return i == k && l.isEditedInPlace(i) },
+	} {
+		for i := range pairs {
+			for k := range l.live {
+				if pairs[i] < 0 && !slices.Contains(pairs, k) && isSame(i, k) {
+					pairs[i] = k
+				}
+			}
+		}
+	}
+
+	return pairs
+}
+
+// matches reports whether live item k has the fields of rendered item i, apart from the ignored one.
+func (l keylessLists) matches(i, k int) bool {
+	fields := l.rendered[i]
+	return !slices.ContainsFunc(keysOf(fields, nil), func(key string) bool { return key != l.field && !sameValue(fields[key], l.live[k][key]) })
+}
+
+func (l keylessLists) countMatches(i int) (n int) {
+	for k := range l.live {
+		if l.matches(i, k) {
+			n++
+		}
+	}
+
+	return n
+}
+
+func (l keylessLists) hasOneMatch(i int) bool { return l.countMatches(i) == 1 }
+
+// isUnchanged reports whether rendered item i was applied at the position of live item k. That tells items apart which
+// differ only in the ignored field. Another ignored field may keep the item from matching.
+func (l keylessLists) isUnchanged(i, k int) bool {
+	return len(l.applied) == len(l.live) && reflect.DeepEqual(l.rendered[i], l.applied[k]) && (l.matches(i, k) || l.countMatches(i) == 0)
+}
+
+// isEditedInPlace reports whether an item that matches no live one is an edit of the one at its position. It is another
+// item if the source has also changed its ignored field.
+func (l keylessLists) isEditedInPlace(i int) bool {
+	replaced := i < len(l.applied) && !reflect.DeepEqual(l.rendered[i][l.field], l.applied[i][l.field])
+	return len(l.rendered) == len(l.live) && l.countMatches(i) == 0 && !replaced
+}
+
+// lost returns the live items that have a value of their own and no rendered item, unless every rendered item is
+// paired. They have then simply been removed.
+func (l keylessLists) lost(pairs []int) (indexes []int) {
+	for k := 0; k < len(l.applied) && len(l.applied) == len(l.live) && slices.Contains(pairs, -1); k++ {
+		if !slices.Contains(pairs, k) && !sameValue(l.applied[k][l.field], l.live[k][l.field]) {
+			indexes = append(indexes, k)
+		}
+	}
+
+	return indexes
+}
