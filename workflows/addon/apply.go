@@ -24,7 +24,9 @@ func (o *execution) apply(ctx workflow.Context) (wire.AddonApplied, error) {
 	s := &o.state
 	if s.Sync.Applied {
 		// Objects that have drifted since then need a plan of their own.
-		o.reclaimLater = o.reclaimLater || o.Plan.Writes > 0
+		if o.Plan.Writes > 0 {
+			o.reconcileAfterwards()
+		}
 
 		return wire.AddonApplied{Health: o.Plan.Health}, nil
 	}
@@ -89,7 +91,7 @@ func (o *execution) applyPart(ctx workflow.Context, part string) (wire.AddonAppl
 	// writer may keep reverting a CRD. The sweep finds any difference that remains.
 	if (applied.Defined || applied.Replan) && !o.replanned {
 		o.replanned = true
-		o.reclaimLater = true
+		o.reconcileAfterwards()
 	}
 
 	switch {

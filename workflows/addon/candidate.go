@@ -8,7 +8,7 @@ import (
 )
 
 // candidate is a change that has arrived while a sync is unfinished. It takes over only at a safe point, and only if it
-// passes every gate there. See decideSync.
+// passes every gate there. See unfinished.go.
 type candidate struct {
 	// Revision is the source's. Note says what the change waits for.
 	Revision string `json:"revision"`
@@ -31,10 +31,15 @@ type candidate struct {
 	reverts bool
 }
 
-// candidateOf describes the result of a preview of the source. It is pure.
-func (s *State) candidateOf(f situation, p *wire.AddonPreview, err error) *candidate {
-	c := f.claim
+// point is where an unfinished sync is when a candidate is previewed.
+type point struct {
+	// safe is true if a candidate that passes its gates may take over.
+	safe         bool
+	betweenSteps bool
+}
 
+// candidateOf describes the result of a preview of the source. It is pure.
+func (s *State) candidateOf(c wire.AddonClaim, at point, p *wire.AddonPreview, err error) *candidate {
 	if err != nil {
 		next := &candidate{Revision: cmp.Or(s.Sync, &wire.AddonSync{}).Revision, Note: "the source has not been planned yet"}
 		if cause, ok := errors.AsType[*stepError](err); ok && !cause.inconclusive {
@@ -52,14 +57,14 @@ func (s *State) candidateOf(f situation, p *wire.AddonPreview, err error) *candi
 	}
 
 	// A hook's timeout starts a moment before its Job does, so the claim can show a hook as working after its result.
-	if f.step == betweenSteps && next.stop != nil && next.stop.reason == reasonHook {
+	if at.betweenSteps && next.stop != nil && next.stop.reason == reasonHook {
 		next.stop = nil
 	}
 
 	next.passesGates = next.stop == nil
 
 	switch {
-	case !f.isSafePoint():
+	case !at.safe:
 		next.awaitSync(c.Hook.Message)
 	case next.passesGates:
 		next.Note = p.Revision + " is next"
@@ -102,7 +107,14 @@ func (s *State) beside(c wire.AddonClaim, status wire.AddonStatus, next *candida
 	return withPlan(status, next.Offer), next.Offer.Render
 }
 
-// showIn names the candidate in sync. The zero value removes an earlier one.
+// clearCandidate removes the name of an earlier candidate from sync.
+func clearCandidate(sync *wire.AddonSync) {
+	sync.Next = ""
+	sync.NextGeneration = 0
+	sync.NextHash = ""
+}
+
+// showIn names the candidate in sync.
 func (next *candidate) showIn(sync *wire.AddonSync) {
 	sync.Next = next.Revision
 	sync.NextGeneration = next.Generation

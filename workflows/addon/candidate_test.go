@@ -167,7 +167,7 @@ func TestStatusIdentifiesTheCandidate(t *testing.T) {
 
 		earlier := wire.AddonStatus{Sync: &wire.AddonSync{Next: "r2", NextGeneration: 2, NextHash: "v2"}}
 
-		if got, _ := s.beside(claim, earlier, s.candidateOf(situation{stage: stageWriting, claim: claim}, test.preview, test.err)); *got.Sync != test.want {
+		if got, _ := s.beside(claim, earlier, s.candidateOf(claim, point{}, test.preview, test.err)); *got.Sync != test.want {
 			t.Errorf("%s: status.sync = %+v, want %+v", name, *got.Sync, test.want)
 		}
 	}

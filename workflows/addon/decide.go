@@ -1,14 +1,11 @@
 package addon
 
 import (
-	"cmp"
 	"errors"
-	"time"
 
 	"go.temporal.io/sdk/workflow"
 
 	"example.com/fairlead/temporal/wire"
-	"example.com/fairlead/workflows/internal/loop"
 )
 
 type jobKind string
@@ -18,6 +15,8 @@ const (
 	jobWait jobKind = ""
 	// jobRelease ends the deletion of the Addon.
 	jobRelease jobKind = "release"
+	// jobGiveWay means that an unfinished sync leaves the decision to the source. It does not leave decideSource.
+	jobGiveWay jobKind = "give way"
 
 	// Each of the others is an operation. jobApply is a sync or a rollback.
 	jobApply     jobKind = "apply"
@@ -95,12 +94,12 @@ func (r *run) decideSource(ctx workflow.Context) (job, error) {
 	}
 
 	if s.Sync != nil {
-		new(candidate).showIn(s.Sync)
+		clearCandidate(s.Sync)
 	}
 
 	if s.ownsPlan() && c.RollbackRequest == 0 && !s.syncs(p) {
-		if j, err := r.jobOfUnfinished(ctx, p, err); j != nil || err != nil {
-			return *cmp.Or(j, &job{}), err
+		if j, err := r.jobOfResting(ctx, p, err); j.Kind != jobGiveWay {
+			return j, err
 		}
 	}
 
@@ -113,82 +112,6 @@ func (r *run) decideSource(ctx workflow.Context) (job, error) {
 	}
 
 	return r.decidePrune(ctx, s.jobOf(c, p))
-}
-
-// jobOfUnfinished returns the job of a sync that is not running, and whose source has changed. p and previewErr are the
-// result of the source's preview. The job is nil if the sync gives way.
-func (r *run) jobOfUnfinished(ctx workflow.Context, p *wire.AddonPreview, previewErr error) (*job, error) {
-	s := &r.state
-	c := r.claimed
-
-	f := s.situationAtRest(c, workflow.Now(ctx))
-	f.next = s.candidateOf(f, p, previewErr)
-
-	switch v := decideSync(f, workflow.Now(ctx)); v.action {
-	case actWithdraw:
-		s.noteStop(wire.StopReverted, v.reason)
-
-		return nil, nil
-	case actGiveWay:
-		return nil, nil
-	case actPostponeRetry:
-		s.fail(s.Sync.Failure, c.Inputs, workflow.Now(ctx))
-
-		return s.awaitRetry(c, f.next), nil
-	case actAwaitRetry:
-		return s.awaitRetry(c, f.next), nil
-	}
-
-	return r.jobOfRest(ctx, f)
-}
-
-// jobOfRest plans the rest of a sync that continues beside a candidate, and decides again with the result.
-func (r *run) jobOfRest(ctx workflow.Context, f situation) (*job, error) {
-	s := &r.state
-	j := job{}
-
-	pinned, err := r.previewPinned(ctx)
-	if err == nil {
-		j = s.jobOf(f.claim, pinned)
-	}
-
-	_, f.pin.unplanned = errors.AsType[*stepError](err)
-	f.pin.lost = loop.FailureType(err) == wire.FailureLost
-	f.pin.gate = j.stop
-
-	switch {
-	case decideSync(f, workflow.Now(ctx)).action == actGiveWay:
-		return nil, nil
-	case f.pin.unplanned:
-		// This attempt has failed, which is a safe point, so decide again.
-		s.Sync.Failure = s.quote(clip(err.Error()), maxSyncFailure)
-		f.next.showIn(s.Sync)
-		s.fail(err.Error(), f.claim.Inputs, workflow.Now(ctx))
-
-		return nil, errOutdated
-	case err != nil:
-		return nil, err
-	}
-
-	j.Next = f.next
-
-	return &j, nil
-}
-
-// situationAtRest gathers the facts about a sync that is not running, apart from its candidate.
-func (s *State) situationAtRest(c wire.AddonClaim, now time.Time) situation {
-	sync := s.Sync
-
-	return situation{
-		stage: stageOf(sync, c.Hook, step{kind: notRunning}, now),
-		claim: c, firstClaim: c,
-		failure: syncFailure{failed: sync.Failure != "", ofHook: sync.Attempt > 0, retryAt: cmp.Or(s.Failure, &Failure{}).Until},
-		pin: pinFacts{
-			rollback:     sync.RollbackTo > 0,
-			withdrawable: s.Stored.Phase != wire.AddonSyncing && sync.RollbackTo == 0 && !sync.Unchecked,
-			withdrawn:    sync.StopCause == wire.StopReverted,
-		},
-	}
 }
 
 // decidePrune returns the postponed prunes of a rolled-back add-on if they are due, and otherwise j. The plan of the
@@ -238,18 +161,6 @@ func (s *State) jobOfFailure(c wire.AddonClaim) job {
 	return job{stop: s.retryStop(c), retries: true}
 }
 
-// awaitRetry returns the wait of an unfinished sync for its retry. If the sync has failed, the status leads with
-// what the candidate waits for, because that is what a person can act on.
-func (s *State) awaitRetry(c wire.AddonClaim, next *candidate) *job {
-	if s.Sync.Failure == "" || next.Offer == nil {
-		return &job{Next: next, stop: s.retryStop(c), retries: true}
-	}
-
-	next.Note = "until then, the failed sync of " + s.Sync.Revision + " is retried: " + s.Sync.Failure
-
-	return &job{Plan: next.Offer, Next: next, stop: next.stop, retries: true}
-}
-
 // publishWait publishes the stop of j, and notes what to poll.
 func (r *run) publishWait(ctx workflow.Context, j job) error {
 	s := &r.state
@@ -290,7 +201,10 @@ func (r *run) publishMatch(ctx workflow.Context, p *wire.AddonPreview) error {
 	end := historyEntry(sync, wire.OutcomeSucceeded, s.withHoldNote(p.Holds, s.changesOf(p)), workflow.Now(ctx))
 	status.LastSynced = end.At
 	err := r.publishEnd(ctx, status, p.Render, end)
-	r.reclaimLater = r.reclaimLater || s.pruneDue()
+
+	if s.pruneDue() {
+		r.reconcileAfterwards()
+	}
 
 	return err
 }

@@ -69,7 +69,7 @@ func (r *run) reclaim(ctx workflow.Context, err error) error {
 		return ctx.Err()
 	}
 
-	r.dirty = true
+	r.outdateClaim()
 
 	switch {
 	case errors.Is(err, errOutdated):

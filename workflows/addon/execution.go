@@ -74,7 +74,11 @@ func operate(ctx workflow.Context, in operation.Handover[handover], steps func(*
 	outcome := o.outcome(err)
 
 	o.inbox.drain(o.run)
-	o.dirty = o.dirty || err != nil
+
+	if err != nil {
+		o.outdateClaim()
+	}
+
 	in.Run = o.handOver()
 
 	if o.op == nil {
@@ -100,7 +104,7 @@ func (o *execution) take(j job) {
 
 	if j.Next != nil {
 		o.generation = o.state.Sync.Generation
-		o.reclaimLater = true
+		o.reconcileAfterwards()
 	}
 }
 

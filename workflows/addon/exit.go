@@ -76,7 +76,9 @@ func (o *execution) record(ctx workflow.Context, applied wire.AddonApplied, heal
 	o.setFailure("")
 
 	// After a rollback, the next preview finds the plan that would sync the source again.
-	o.reclaimLater = o.reclaimLater || s.Stored.Rollback.Revision > 0 || s.pruneDue() || s.testsDue()
+	if s.Stored.Rollback.Revision > 0 || s.pruneDue() || s.testsDue() {
+		o.reconcileAfterwards()
+	}
 
 	return nil
 }

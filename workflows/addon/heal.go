@@ -20,13 +20,17 @@ func (r *run) receiveChange(c workflow.ReceiveChannel) {
 }
 
 // onChanged handles a SignalChanged. If the signal names drifted objects, it adds them to r.drifted, so
-// that only those objects are restored. Otherwise it sets r.dirty, which schedules a full reconcile.
+// that only those objects are restored. Otherwise it makes a full reconcile due.
 func (r *run) onChanged(drift wire.AddonDrift) {
 	if drift.Health {
 		r.healthChanged = true
 		return
 	}
-	r.dirty = r.dirty || len(drift.Objects) == 0
+
+	if len(drift.Objects) == 0 {
+		r.noteChange()
+	}
+
 	if r.drifted = append(r.drifted, drift.Objects...); len(r.drifted) > wire.MaxDrifted {
 		r.drifted = []string{wire.AllObjects}
 	}
@@ -44,7 +48,12 @@ func (r *run) heal(ctx workflow.Context) error {
 	options := workflow.WithTaskQueue(withPreviewOptions(ctx, "restore drifted objects"), wire.WaitsOf(workflow.GetInfo(ctx).TaskQueueName))
 	var healed wire.AddonHealed
 	err := workflow.ExecuteActivity(options, wire.ActivityAddonHeal, in).Get(ctx, &healed)
-	r.dirty = r.dirty || err != nil || healed.Reconcile // after an error, a full reconcile reports the cause in the status
+
+	// After an error, a full reconcile reports the cause in the status.
+	if err != nil || healed.Reconcile {
+		r.outdateClaim()
+	}
+
 	if healed.Summary == "" && healed.Render == "" {
 		return ctx.Err()
 	}
@@ -75,7 +84,10 @@ func (r *run) heal(ctx workflow.Context) error {
 	}
 
 	err = r.publish(ctx, status, "")
-	r.dirty = r.dirty || r.state.testsDue()
+
+	if r.state.testsDue() {
+		r.outdateClaim()
+	}
 
 	return err
 }

@@ -142,8 +142,7 @@ func (o *execution) awaitHook(ctx workflow.Context, summary string, in wire.Addo
 		in.Shown = result.Stuck
 		in.Continues = true
 
-		// A candidate may be able to take over now.
-		o.dirty = o.dirty || o.Next != nil
+		o.reconsiderCandidate()
 
 		if err := cmp.Or(o.publishProgress(ctx, s.Stored.Health), o.requireHistory(ctx)); err != nil {
 			return result, err

@@ -19,8 +19,7 @@ const rejectedDelay = time.Minute
 // claim reads the Addon into r.claimed, and updates the state from its status.
 func (r *run) claim(ctx workflow.Context) error {
 	r.inbox.drain(r)
-	r.dirty = false
-	r.reclaimLater = false
+	r.beginClaim()
 
 	if err := r.writeSyncRequests(ctx); err != nil {
 		return err
@@ -53,8 +52,7 @@ func (r *run) claim(ctx workflow.Context) error {
 // peek reads the Addon after a signal that arrived during other work. The signal is reconciled after that work, so
 // after an error peek returns the last claim.
 func (r *run) peek(ctx workflow.Context) (latest wire.AddonClaim) {
-	r.dirty = false
-	r.reclaimLater = true
+	r.beginPeek()
 
 	options := withObjectOptions(ctx, "check "+r.addon.String()+" for changes")
 	if workflow.ExecuteActivity(options, wire.ActivityAddonClaim, r.addon).Get(ctx, &latest) != nil {

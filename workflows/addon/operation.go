@@ -84,7 +84,7 @@ func (r *run) runChild(ctx workflow.Context, in operation.Handover[handover]) er
 
 	r.inbox.drainSyncs(r)
 	r.child = nil
-	r.dirty = true
+	r.outdateClaim()
 
 	switch {
 	case out != nil:
@@ -119,11 +119,10 @@ func (r *run) handOver() handover {
 func (r *run) takeOver(h handover) {
 	r.state = *h.State
 	r.state.Version = h.Version
-	r.dirty = h.Dirty || len(h.Asks) > 0
+	r.inheritDue(h)
 	r.syncRequests = h.Asks
 	r.drifted = h.Drifted
 	r.claimed = h.Claim
-	r.reclaimLater = h.ReclaimLater
 	r.replanned = h.Replanned
 	r.superseded = h.Superseded
 	r.healthChanged = h.HealthChanged

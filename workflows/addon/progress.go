@@ -30,7 +30,7 @@ func (o *execution) publishProgress(ctx workflow.Context, health wire.AddonHealt
 func (o *execution) progress(sync *wire.AddonSync, message string) (status wire.AddonStatus, render string) {
 	status = o.state.status(o.observed(), wire.AddonSyncing, message)
 	status.Sync = cloneSync(sync)
-	new(candidate).showIn(status.Sync)
+	clearCandidate(status.Sync)
 
 	if o.Kind == jobUninstall {
 		status.Phase = wire.AddonUninstalling

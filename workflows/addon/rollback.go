@@ -57,7 +57,7 @@ func (o *execution) endRequest(ctx workflow.Context, applied wire.AddonApplied, 
 	status.Message = clip(s.rolledBack(status.Rollback))
 
 	s.Failure = nil
-	o.reclaimLater = true
+	o.reconcileAfterwards()
 	o.setFailure(err.Error())
 
 	return o.publishEnd(ctx, withoutSync(status), o.render(), o.entry(ctx, wire.OutcomeFailed, err.Error()))
@@ -78,11 +78,20 @@ func (o *execution) choosesRollback(ctx workflow.Context, sync *wire.AddonSync, 
 
 	p, err := resultOf[*wire.AddonPreview](ctx, o.previewCandidate(ctx, candidateTimeout))
 
-	f := o.situation(ctx, step{kind: betweenSteps}, o.claimed)
-	f.failure.failed = true
-	f.failure.rollsBack = remediates(o.claimed, sync) && !cause.inconclusive && !hasLongerTimeout(sync, o.claimed)
+	f := o.runningSync(ctx, step{kind: betweenSteps}, o.claimed)
+	f.failed = true
+	f.rollsBack = remediates(o.claimed, sync) && !cause.inconclusive && !hasLongerTimeout(sync, o.claimed)
 
-	return o.judge(ctx, f, p, err).action == actRollBack
+	//exhaustive:enforce
+	switch o.judge(f, p, err) {
+	case runRollBack:
+		return true
+	case runGiveWay, runOn: // the failure is published, and the next decision starts the candidate or waits for the retry
+	case runStop, runRestartStep: // readAddon has handled these
+	case runReplan: // f lacks its fact
+	}
+
+	return false
 }
 
 // startRollback publishes the decision for an automatic rollback, which ends the operation. The Addon's workflow then
@@ -99,7 +108,7 @@ func (o *execution) startRollback(ctx workflow.Context, tests wire.AddonTests, r
 
 	s.Failure = nil
 	o.info.Retry = false
-	o.reclaimLater = true
+	o.reconcileAfterwards()
 
 	return o.publish(ctx, status, o.render())
 }

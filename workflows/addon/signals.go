@@ -80,7 +80,7 @@ func (r *run) onSignal(s signal) {
 // onSourceChanged requests a reconcile. If the last attempt failed, it also cancels the delay before the retry. It
 // does not clear State.Failure, so that a repeat of the same failure is not added to the sync history again.
 func (r *run) onSourceChanged() {
-	r.dirty = true
+	r.noteChange()
 	if f := r.state.Failure; f != nil {
 		f.Until = time.Time{}
 	}

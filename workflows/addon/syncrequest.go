@@ -25,7 +25,7 @@ func (r *run) receiveSyncRequest(c workflow.ReceiveChannel) {
 
 	// The queue already has the refusal of a burst. Parsing the rest of it could exceed the workflow task's deadline.
 	if len(r.syncRequests) > maxPendingRequests {
-		r.dirty = true
+		r.noteChange()
 
 		return
 	}
@@ -39,7 +39,7 @@ func (r *run) receiveSyncRequest(c workflow.ReceiveChannel) {
 //
 // A refused request is queued too, for its Event. One Event stands for all that exceed maxPendingRequests.
 func (r *run) queueSyncRequest(req wire.SyncInput) {
-	r.dirty = true
+	r.noteChange()
 	req.Plan = r.requestedPlan(req)
 
 	refusal := r.refusalOf(req)

@@ -151,7 +151,7 @@ func (o *execution) showTestedSource(ctx workflow.Context, p *wire.AddonPreview)
 	case j.stop != nil:
 		return o.publishWait(ctx, j)
 	case s.approvedByUser(c, p): // the offer and its approval remain until the tests have ended
-		o.reclaimLater = true
+		o.reconcileAfterwards()
 
 		return nil
 	}

@@ -6,116 +6,67 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// This file has the one decision about an unfinished sync. Its operation (watch.go) and the Addon's workflow (decide.go)
-// gather the facts, call decideSync, and obey. docs/addons/reference.md#changes-during-a-sync has the rules.
+// This file decides what happens to an unfinished sync. While it runs, its operation calls decideRunning (watch.go).
+// While it is at rest, which means that it was stopped or waits for a retry, decideAtRest is called (resting.go). Both are
+// pure, and their first case that applies decides. docs/addons/reference.md#changes-during-a-sync has the rules.
 
-// action is what happens to an unfinished sync.
-type action string
+// runningAction is what happens to a running sync.
+type runningAction string
 
 const (
-	actContinue action = "continue"
-	// actRestartStep runs the current step again, with new settings.
-	actRestartStep action = "restart the step"
-	// actStop stops the sync, which resumes when the reason no longer applies.
-	actStop action = "stop"
-	// actReplan stops the sync, so that its plan passes the gates again.
-	actReplan action = "plan again"
-	// actGiveWay ends the sync, and lets the source decide what runs next.
-	actGiveWay action = "give way"
-	// actWithdraw is actGiveWay for a sync that must not resume beside a later change either.
-	actWithdraw action = "withdraw"
-	actRollBack action = "roll back"
-	// actAwaitRetry waits for the retry that is scheduled, and actPostponeRetry schedules a later one.
-	actAwaitRetry    action = "wait for the retry"
-	actPostponeRetry action = "postpone the retry"
+	runOn runningAction = "continue"
+	// runStop stops the sync for a person's intervention.
+	runStop runningAction = "stop"
+	// runRestartStep runs the current step again, with new settings.
+	runRestartStep runningAction = "restart the step"
+	// runGiveWay ends the sync, because the candidate takes over.
+	runGiveWay  runningAction = "give way"
+	runRollBack runningAction = "roll back"
+	// runReplan stops the sync, so that its plan passes the gates again.
+	runReplan runningAction = "plan again"
 )
 
-// verdict is the result of decideSync.
-type verdict struct {
-	action action
-	reason string
-}
-
-// situation has the facts about an unfinished sync.
-type situation struct {
-	stage   stage
-	step    stepKind
-	failure syncFailure
-	// next is the candidate. It is nil if the source has no other content, or has not been previewed.
-	next *candidate
+// runningSync has the facts about a sync whose operation is at work.
+type runningSync struct {
+	stage stage
+	step  stepKind
 	// claim is the latest claim. The operation began with firstClaim, and its current step with stepClaim.
 	claim, firstClaim, stepClaim wire.AddonClaim
-	pin                          pinFacts
-}
 
-// syncFailure describes the last attempt at a sync.
-type syncFailure struct {
-	failed bool
-	// ofHook is true if a hook of the sync has failed.
-	ofHook bool
-	// rollsBack is true if the attempt has just failed, with evidence against an upgrade that can be rolled back.
-	rollsBack bool
-	// retryAt is set after a failure, and after an interruption in Temporal.
-	retryAt time.Time
-}
-
-// pinFacts describes the sync's own plan.
-type pinFacts struct {
-	rollback bool
-	// withdrawable is true if the sync is stopped, and the cluster still runs the last recorded release. withdrawn is true
-	// after actWithdraw.
-	withdrawable, withdrawn bool
+	// next is the candidate. It is nil if the source has no other content, or has not been previewed.
+	next *candidate
+	// failed is true if the attempt has just failed. rollsBack adds that there is evidence against an upgrade that can be
+	// rolled back.
+	failed, rollsBack bool
 	// lacksApproval is true if a person has set manualSync since the sync began without an approver.
 	lacksApproval bool
-
-	// The remaining fields are set once the rest of a stopped sync has been planned again.
-	lost, unplanned bool
-	gate            *stop
 }
 
-// decideSync returns what happens to an unfinished sync. The first case that applies decides. It is pure.
-func decideSync(f situation, now time.Time) verdict {
-	switch stopped := intervention(f.firstClaim, f.claim); {
-	case stopped != "":
-		return verdict{actStop, stopped}
+func decideRunning(f runningSync) runningAction {
+	switch {
+	case f.intervention() != "":
+		return runStop
 	case f.usesEditedSetting():
-		return verdict{actRestartStep, "a setting of the running step was edited"}
-	case f.candidateCanTakeOver():
-		return verdict{actGiveWay, "a newer change passes its gates at a safe point"}
-	case f.failure.rollsBack:
-		return verdict{actRollBack, "the upgrade has failed, and no fix can run"}
-	case f.next == nil && f.pin.lacksApproval && !f.stage.hasWritten():
-		return verdict{actReplan, "manualSync was set before the first write"}
-	case f.isWithdrawn():
-		return verdict{actWithdraw, "the source was reverted before the first write"}
-	case f.failure.failed && !f.retriesBesideCandidate():
-		return verdict{actGiveWay, "the sync has failed, and a retry would not help"}
-	case now.Before(f.failure.retryAt):
-		return verdict{actAwaitRetry, "the retry is not due"}
-	case f.failure.failed && f.next != nil && f.next.isNewOffer:
-		return verdict{actPostponeRetry, "the new plan may be the fix, which must not wait for another attempt"}
-	case f.pin.lost, f.pin.unplanned && f.next.stop == nil:
-		return verdict{actGiveWay, "the rest of the sync cannot be planned"}
-	case f.pin.gate != nil && f.pin.gate.phase != wire.AddonPending:
-		return verdict{actGiveWay, "the rest of the sync needs a person, who should decide about the newest change"}
-	case f.pin.gate != nil:
-		return verdict{actStop, f.pin.gate.message}
+		return runRestartStep
+	case f.next != nil && f.next.passesGates && f.point().safe:
+		return runGiveWay
+	case f.rollsBack: // no fix can run
+		return runRollBack
+	case f.next == nil && f.lacksApproval && !f.stage.hasWritten():
+		return runReplan
 	}
 
-	return verdict{actContinue, "nothing stops or replaces the sync"}
+	return runOn
 }
 
-func (f situation) candidateCanTakeOver() bool {
-	return f.next != nil && f.next.passesGates && f.isSafePoint()
-}
+func (f runningSync) intervention() string { return intervention(f.firstClaim, f.claim) }
 
-// isSafePoint reports whether a candidate that passes its gates may take over.
-func (f situation) isSafePoint() bool {
-	return f.stage.isSafePoint() || f.failure.failed || f.pin.withdrawn
+func (f runningSync) point() point {
+	return point{safe: f.stage.isSafePoint() || f.failed, betweenSteps: f.step == betweenSteps}
 }
 
 // usesEditedSetting reports whether the running step was started with a setting that has changed since.
-func (f situation) usesEditedSetting() bool {
+func (f runningSync) usesEditedSetting() bool {
 	was := f.stepClaim
 	now := f.claim
 
@@ -135,26 +86,95 @@ func (f situation) usesEditedSetting() bool {
 	return false
 }
 
+// restingAction is what happens to a sync at rest whose source has changed.
+type restingAction string
+
+const (
+	restResume restingAction = "resume"
+	// restStay leaves the sync stopped until one of its own gates opens.
+	restStay restingAction = "stay stopped"
+	// restGiveWay ends the sync, and lets the source decide what runs next.
+	restGiveWay restingAction = "give way"
+	// restWithdraw is restGiveWay for a sync that must not resume beside a later change either.
+	restWithdraw restingAction = "withdraw"
+	// restAwaitRetry waits for the retry that is scheduled, and restPostponeRetry schedules a later one.
+	restAwaitRetry    restingAction = "wait for the retry"
+	restPostponeRetry restingAction = "postpone the retry"
+)
+
+// restingSync has the facts about a sync at rest.
+type restingSync struct {
+	stage stage
+	// next is the candidate, which is never nil.
+	next *candidate
+
+	// failed is true if the last attempt has failed, and hookFailed if a hook has failed in any attempt.
+	failed, hookFailed bool
+	// retryAt is set after a failure, and after an interruption in Temporal.
+	retryAt time.Time
+
+	isRollback bool
+	// withdrawable is true if the cluster still runs the last recorded release. withdrawn is true after restWithdraw.
+	withdrawable, withdrawn bool
+
+	// remainder is zero until the remaining steps have been planned again.
+	remainder remainder
+}
+
+// remainder is the result of planning the remaining steps of a sync.
+type remainder struct {
+	// lost is true if the stored render is gone, and unplanned if it cannot be planned.
+	lost, unplanned bool
+	gate            *stop
+}
+
+func decideAtRest(f restingSync, now time.Time) restingAction {
+	switch gate := f.remainder.gate; {
+	case f.next.passesGates && f.point().safe:
+		return restGiveWay
+	case f.isWithdrawn():
+		return restWithdraw
+	case f.failed && !f.retriesBesideCandidate():
+		return restGiveWay
+	case now.Before(f.retryAt):
+		return restAwaitRetry
+	case f.failed && f.next.isNewOffer: // the new plan may be the fix, which must not wait for another attempt
+		return restPostponeRetry
+	case f.remainder.lost, f.remainder.unplanned && f.next.stop == nil:
+		return restGiveWay
+	case gate != nil && gate.phase != wire.AddonPending: // a person is needed, who should decide about the newest change
+		return restGiveWay
+	case gate != nil:
+		return restStay
+	}
+
+	return restResume
+}
+
+func (f restingSync) point() point {
+	return point{safe: f.stage.isSafePoint() || f.failed || f.withdrawn}
+}
+
 // isWithdrawn reports whether a person has stopped the sync before its first write, and has then reverted the source.
 // The cluster still runs that content, so the revert does not have to pass its gates to end the sync.
-func (f situation) isWithdrawn() bool {
-	if f.next == nil || f.failure.failed {
+func (f restingSync) isWithdrawn() bool {
+	if f.failed {
 		return false
 	}
 
 	gated := f.next.stop != nil && f.next.stop.reason != reasonHook
 
-	return f.pin.withdrawn || (f.pin.withdrawable && !f.stage.hasWritten() && f.next.reverts && gated)
+	return f.withdrawn || (f.withdrawable && !f.stage.hasWritten() && f.next.reverts && gated)
 }
 
 // retriesBesideCandidate reports whether a failed sync is retried, whatever candidate waits.
-func (f situation) retriesBesideCandidate() bool {
+func (f restingSync) retriesBesideCandidate() bool {
 	inPostHooks := f.stage == stagePostHook || f.stage == stageStalledPostHook
 
 	switch {
-	case f.next == nil, f.pin.rollback:
+	case f.isRollback:
 		return true
-	case inPostHooks && f.failure.ofHook:
+	case inPostHooks && f.hookFailed:
 		// A fix that a person is about to approve or correct would wait for the hook's next run.
 		return f.next.stop != nil && f.next.stop.phase == wire.AddonPending
 	}

@@ -2,6 +2,7 @@ package addon
 
 import (
 	"os"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -42,10 +43,33 @@ var (
 	stoppedInPostHooks  = moment{"stopped in the post hooks", written, wire.HookNone, step{}}
 	stoppedInHealthWait = moment{"stopped in the health wait", verifying, wire.HookNone, step{}}
 
-	safePoints   = []moment{inStalledHook, inSkippedHook, afterPreHook, inBlockedWrites, inHealthWait, inTests, stoppedBeforeWrites, stoppedInWrites, stoppedInHealthWait}
-	unsafePoints = []moment{inPreHook, inWrites, inPostHook, inCleanup, stoppedInPreHook, stoppedInInstall, stoppedInPostHooks}
-	everywhere   = append(append([]moment{}, safePoints...), unsafePoints...)
+	safePoints   = []moment{inStalledHook, inSkippedHook, afterPreHook, inBlockedWrites, inHealthWait, inTests}
+	unsafePoints = []moment{inPreHook, inWrites, inPostHook, inCleanup}
+	everyStep    = slices.Concat(safePoints, unsafePoints)
+
+	safeStops   = []moment{stoppedBeforeWrites, stoppedInWrites, stoppedInHealthWait}
+	unsafeStops = []moment{stoppedInPreHook, stoppedInInstall, stoppedInPostHooks}
+	everyStop   = slices.Concat(safeStops, unsafeStops)
 )
+
+// situation has the facts for both decisions. A moment's step says which of them applies.
+type situation struct {
+	running runningSync
+	resting restingSync
+	next    *candidate
+}
+
+func (f situation) decide() string {
+	if f.running.step == notRunning {
+		f.resting.next = f.next
+
+		return string(decideAtRest(f.resting, now))
+	}
+
+	f.running.next = f.next
+
+	return string(decideRunning(f.running))
+}
 
 type facts func(*situation)
 
@@ -54,22 +78,38 @@ func needsPerson(f *situation)  { f.next = &candidate{stop: &stop{reason: reason
 func awaitsWindow(f *situation) { f.next = &candidate{stop: &stop{reason: reasonHold}} }
 func unrenderable(f *situation) { f.next = &candidate{} }
 func reverts(f *situation)      { f.next.reverts = true }
-func withdrawable(f *situation) { f.pin.withdrawable = true }
-func hasFailed(f *situation)    { f.failure.failed = true }
-func hookFailed(f *situation)   { f.failure = syncFailure{failed: true, ofHook: true} }
-func upgradeFails(f *situation) { f.failure = syncFailure{failed: true, rollsBack: true} }
-func backsOff(f *situation)     { f.failure.retryAt = now.Add(time.Second) }
-func frozen(f *situation)       { f.pin.gate = &stop{reason: reasonHold} }
-func unapproved(f *situation)   { f.pin.lacksApproval = true }
+func withdrawable(f *situation) { f.resting.withdrawable = true }
+func backsOff(f *situation)     { f.resting.retryAt = now.Add(time.Second) }
+func frozen(f *situation)       { f.resting.remainder.gate = &stop{reason: reasonHold} }
+func unapproved(f *situation)   { f.running.lacksApproval = true }
+
+func hasFailed(f *situation) {
+	f.running.failed = true
+	f.resting.failed = true
+}
+
+func hookFailed(f *situation) {
+	f.resting.failed = true
+	f.resting.hookFailed = true
+}
+
+func upgradeFails(f *situation) {
+	f.running.failed = true
+	f.running.rollsBack = true
+}
 
 type decisionCase struct {
 	at    []moment
 	facts []facts
-	want  action
+	want  string
 }
 
 func at(moments ...moment) []moment { return moments }
 func with(all ...facts) []facts     { return all }
+
+func when[A runningAction | restingAction](moments []moment, all []facts, want A) decisionCase {
+	return decisionCase{moments, all, string(want)}
+}
 
 // decisionRows has the cases of each row of the table "Changes during a sync", by the start of the row.
 var decisionRows = []struct {
@@ -77,67 +117,72 @@ var decisionRows = []struct {
 	cases []decisionCase
 }{
 	{"A change that passes its gates", []decisionCase{
-		{safePoints, with(passes), actGiveWay},
-		{unsafePoints, with(passes), actContinue},
-		{everywhere, with(passes, hasFailed, backsOff), actGiveWay},
-		{at(afterPreHook, afterPostHook), with(passes, upgradeFails), actGiveWay},
+		when(safePoints, with(passes), runGiveWay),
+		when(safeStops, with(passes), restGiveWay),
+		when(unsafePoints, with(passes), runOn),
+		when(unsafeStops, with(passes), restResume),
+		when(everyStep, with(passes, hasFailed, backsOff), runGiveWay),
+		when(everyStop, with(passes, hasFailed, backsOff), restGiveWay),
+		when(at(afterPreHook, afterPostHook), with(passes, upgradeFails), runGiveWay),
 	}},
 	{"A change that waits, or cannot be rendered", []decisionCase{
-		{everywhere, with(needsPerson), actContinue},
-		{everywhere, with(unrenderable), actContinue},
-		{at(afterPreHook, afterPostHook), with(needsPerson, upgradeFails), actRollBack},
-		{at(afterPreHook, afterPostHook), with(unrenderable, upgradeFails), actRollBack},
-		{at(stoppedBeforeWrites), with(awaitsWindow, hasFailed), actGiveWay},
-		{at(stoppedBeforeWrites), with(awaitsWindow, hasFailed, func(f *situation) { f.pin.rollback = true }), actContinue},
-		{at(stoppedInPostHooks), with(needsPerson, hookFailed), actGiveWay},
-		{at(stoppedInPostHooks), with(unrenderable, hookFailed), actGiveWay},
-		{at(stoppedInPostHooks), with(awaitsWindow, hookFailed), actContinue},
-		{at(stoppedInWrites, stoppedInHealthWait), with(needsPerson, hookFailed), actContinue},
-		{at(stoppedInWrites), with(needsPerson, hasFailed, backsOff), actAwaitRetry},
-		{at(stoppedInWrites), with(needsPerson, hasFailed, func(f *situation) { f.next.isNewOffer = true }), actPostponeRetry},
-		{at(stoppedInWrites), with(needsPerson, func(f *situation) { f.pin.lost = true }), actGiveWay},
-		{at(stoppedInWrites), with(unrenderable, func(f *situation) { f.pin.unplanned = true }), actGiveWay},
-		{at(stoppedInWrites), with(awaitsWindow, func(f *situation) { f.pin.gate = &stop{reason: reasonApproval} }), actGiveWay},
+		when(everyStep, with(needsPerson), runOn),
+		when(everyStop, with(needsPerson), restResume),
+		when(everyStep, with(unrenderable), runOn),
+		when(everyStop, with(unrenderable), restResume),
+		when(at(afterPreHook, afterPostHook), with(needsPerson, upgradeFails), runRollBack),
+		when(at(afterPreHook, afterPostHook), with(unrenderable, upgradeFails), runRollBack),
+		when(at(stoppedBeforeWrites), with(awaitsWindow, hasFailed), restGiveWay),
+		when(at(stoppedBeforeWrites), with(awaitsWindow, hasFailed, func(f *situation) { f.resting.isRollback = true }), restResume),
+		when(at(stoppedInPostHooks), with(needsPerson, hookFailed), restGiveWay),
+		when(at(stoppedInPostHooks), with(unrenderable, hookFailed), restGiveWay),
+		when(at(stoppedInPostHooks), with(awaitsWindow, hookFailed), restResume),
+		when(at(stoppedInWrites, stoppedInHealthWait), with(needsPerson, hookFailed), restResume),
+		when(at(stoppedInWrites), with(needsPerson, hasFailed, backsOff), restAwaitRetry),
+		when(at(stoppedInWrites), with(needsPerson, hasFailed, func(f *situation) { f.next.isNewOffer = true }), restPostponeRetry),
+		when(at(stoppedInWrites), with(needsPerson, func(f *situation) { f.resting.remainder.lost = true }), restGiveWay),
+		when(at(stoppedInWrites), with(unrenderable, func(f *situation) { f.resting.remainder.unplanned = true }), restGiveWay),
+		when(at(stoppedInWrites), with(awaitsWindow, func(f *situation) { f.resting.remainder.gate = &stop{reason: reasonApproval} }), restGiveWay),
 	}},
 	{"An edit to `remediation`", []decisionCase{
-		{at(inHealthWait), with(func(f *situation) { f.claim.RollbackAfter = time.Hour }), actRestartStep},
-		{at(inHealthWait), with(func(f *situation) { f.claim.HealthChecks = "new" }), actRestartStep},
-		{at(inHealthWait), with(func(f *situation) { f.claim.HealthChecks = "" }), actContinue},
-		{at(inPreHook, inPostHook, inTests), with(func(f *situation) { f.claim.HookTimeout = time.Hour }), actRestartStep},
-		{at(inWrites, inCleanup, inHealthWait), with(func(f *situation) { f.claim.HookTimeout = time.Hour }), actContinue},
-		{at(inTests), with(func(f *situation) { f.claim.Test = false }), actRestartStep},
-		{at(inWrites, inBlockedWrites), with(func(f *situation) { f.claim.Prune = false }), actRestartStep},
+		when(at(inHealthWait), with(func(f *situation) { f.running.claim.RollbackAfter = time.Hour }), runRestartStep),
+		when(at(inHealthWait), with(func(f *situation) { f.running.claim.HealthChecks = "new" }), runRestartStep),
+		when(at(inHealthWait), with(func(f *situation) { f.running.claim.HealthChecks = "" }), runOn),
+		when(at(inPreHook, inPostHook, inTests), with(func(f *situation) { f.running.claim.HookTimeout = time.Hour }), runRestartStep),
+		when(at(inWrites, inCleanup, inHealthWait), with(func(f *situation) { f.running.claim.HookTimeout = time.Hour }), runOn),
+		when(at(inTests), with(func(f *situation) { f.running.claim.Test = false }), runRestartStep),
+		when(at(inWrites, inBlockedWrites), with(func(f *situation) { f.running.claim.Prune = false }), runRestartStep),
 	}},
 	{"`skipHooks: true`", []decisionCase{
-		{at(inSkippedHook), with(passes), actGiveWay},
-		{at(inSkippedHook), with(needsPerson), actContinue},
+		when(at(inSkippedHook), with(passes), runGiveWay),
+		when(at(inSkippedHook), with(needsPerson), runOn),
 	}},
 	{"`manualSync: true`, without another change", []decisionCase{
-		{at(afterPreHook), with(unapproved), actReplan},
-		{at(afterPostHook, inHealthWait), with(unapproved), actContinue},
-		{at(afterPreHook), with(unapproved, needsPerson), actContinue},
+		when(at(afterPreHook), with(unapproved), runReplan),
+		when(at(afterPostHook, inHealthWait), with(unapproved), runOn),
+		when(at(afterPreHook), with(unapproved, needsPerson), runOn),
 	}},
 	{"Any other edit that renders the same content", []decisionCase{
-		{everywhere, with(func(f *situation) { f.claim.Generation++ }), actContinue},
-		{everywhere, with(func(f *situation) { f.claim.SyncRequest++ }), actContinue},
+		when(everyStep, with(func(f *situation) { f.running.claim.Generation++ }), runOn),
+		when(everyStep, with(func(f *situation) { f.running.claim.SyncRequest++ }), runOn),
 	}},
 	{"A suspension", []decisionCase{
-		{everywhere, with(passes, func(f *situation) { f.claim.Suspended = true }), actStop},
-		{at(stoppedInPreHook, stoppedInPostHooks), with(passes, backsOff), actAwaitRetry},
-		{at(stoppedBeforeWrites, stoppedInPreHook), with(needsPerson, reverts, withdrawable), actWithdraw},
-		{at(stoppedBeforeWrites), with(needsPerson, func(f *situation) { f.pin.withdrawn = true }), actWithdraw},
-		{at(stoppedBeforeWrites), with(needsPerson, reverts), actContinue},
-		{at(stoppedInWrites), with(needsPerson, reverts, withdrawable), actContinue},
+		when(everyStep, with(passes, func(f *situation) { f.running.claim.Suspended = true }), runStop),
+		when(at(stoppedInPreHook, stoppedInPostHooks), with(passes, backsOff), restAwaitRetry),
+		when(at(stoppedBeforeWrites, stoppedInPreHook), with(needsPerson, reverts, withdrawable), restWithdraw),
+		when(at(stoppedBeforeWrites), with(needsPerson, func(f *situation) { f.resting.withdrawn = true }), restWithdraw),
+		when(at(stoppedBeforeWrites), with(needsPerson, reverts), restResume),
+		when(at(stoppedInWrites), with(needsPerson, reverts, withdrawable), restResume),
 	}},
 	{"A [freeze]", []decisionCase{
-		{at(stoppedBeforeWrites, stoppedInPostHooks, stoppedInHealthWait), with(awaitsWindow, frozen), actStop},
+		when(at(stoppedBeforeWrites, stoppedInPostHooks, stoppedInHealthWait), with(awaitsWindow, frozen), restStay),
 	}},
 	{"A requested [rollback]", []decisionCase{
-		{everywhere, with(passes, func(f *situation) { f.claim.RollbackRequest = 1 }), actStop},
+		when(everyStep, with(passes, func(f *situation) { f.running.claim.RollbackRequest = 1 }), runStop),
 	}},
 	{"Deletion, an eject or an uninstall", []decisionCase{
-		{everywhere, with(passes, func(f *situation) { f.claim.Deleting = true }), actStop},
-		{everywhere, with(upgradeFails, func(f *situation) { f.claim.Gone = true }), actStop},
+		when(everyStep, with(passes, func(f *situation) { f.running.claim.Deleting = true }), runStop),
+		when(everyStep, with(upgradeFails, func(f *situation) { f.running.claim.Gone = true }), runStop),
 	}},
 }
 
@@ -147,13 +192,18 @@ func TestDecisionAboutAnUnfinishedSync(t *testing.T) {
 	for _, row := range decisionRows {
 		for i, test := range row.cases {
 			for _, m := range test.at {
-				f := situation{stage: stageOf(m.sync, wire.AddonHold{Reason: m.hook}, m.step, now), step: m.step.kind, claim: claim, firstClaim: claim, stepClaim: claim}
+				stage := stageOf(m.sync, wire.AddonHold{Reason: m.hook}, m.step, now)
+				f := situation{
+					running: runningSync{stage: stage, step: m.step.kind, claim: claim, firstClaim: claim, stepClaim: claim},
+					resting: restingSync{stage: stage},
+				}
+
 				for _, add := range test.facts {
 					add(&f)
 				}
 
-				if got := decideSync(f, now); got.action != test.want {
-					t.Errorf("%s, case %d, %s: %+v, want %q", row.row, i+1, m.name, got, test.want)
+				if got := f.decide(); got != test.want {
+					t.Errorf("%s, case %d, %s: %q, want %q", row.row, i+1, m.name, got, test.want)
 				}
 			}
 		}

@@ -69,7 +69,10 @@ func (o *execution) reportUnplanned(ctx workflow.Context) error {
 	s := &o.state
 	now := workflow.Now(ctx)
 	s.Known = *s.Failure.Change
-	o.reclaimLater = o.reclaimLater || s.testsDue()
+
+	if s.testsDue() {
+		o.reconcileAfterwards()
+	}
 
 	end := historyEntry(&wire.AddonSync{Revision: s.Failure.Revision}, wire.OutcomeFailed, s.Failure.Message, now)
 

@@ -10,7 +10,8 @@ import (
 // idle waits for a signal, and does the work that needs no decision: it publishes a change of health, and corrects
 // drift. Afterwards, r.dirty says whether the Addon must be reconciled.
 func (r *run) idle(ctx workflow.Context) error {
-	r.dirty = r.dirty || r.reclaimLater
+	r.finishWork()
+
 	if !r.hasWork() {
 		r.sleep(ctx)
 	}
@@ -37,7 +38,7 @@ func (r *run) sleep(ctx workflow.Context) {
 	defer cancel()
 
 	selector := r.selector(ctx)
-	wake := func(workflow.Future) { r.dirty = true }
+	wake := func(workflow.Future) { r.noteChange() }
 
 	if f := r.state.Failure; f != nil {
 		selector.AddFuture(workflow.NewTimerWithOptions(wait, f.Until.Sub(workflow.Now(ctx)), workflow.TimerOptions{Summary: "wait before retrying"}), wake)
@@ -89,7 +90,10 @@ func (r *run) publishHealth(ctx workflow.Context) error {
 
 	status.Health = healthOf(health)
 	err := r.publish(ctx, status, "")
-	r.dirty = r.dirty || r.state.pruneDue() || r.state.testsDue()
+
+	if r.state.pruneDue() || r.state.testsDue() {
+		r.outdateClaim()
+	}
 
 	return err
 }

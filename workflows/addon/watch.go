@@ -87,8 +87,9 @@ func executeOnce[Out any](ctx workflow.Context, o *execution, st step) (out Out,
 
 // watch returns nil when the activity ends, or else the reason to cancel it.
 func (o *execution) watch(ctx workflow.Context, activity workflow.Future, st step, was wire.AddonClaim) error {
-	// A candidate that has waited for a safe point is planned again there.
-	o.dirty = o.dirty || (o.Next != nil && st.isCheck())
+	if st.isCheck() {
+		o.reconsiderCandidate()
+	}
 
 	for !activity.IsReady() && ctx.Err() == nil {
 		if err := o.checkSignals(ctx, st, was); err != nil {
@@ -117,11 +118,14 @@ func (o *execution) checkSignals(ctx workflow.Context, st step, was wire.AddonCl
 		o.refresh(ctx)
 	}
 
-	switch v := decideSync(o.situation(ctx, st, was), workflow.Now(ctx)); v.action {
-	case actStop:
-		return stoppedError(v.reason)
-	case actRestartStep:
+	//exhaustive:enforce
+	switch f := o.runningSync(ctx, st, was); decideRunning(f) {
+	case runStop:
+		return stoppedError(f.intervention())
+	case runRestartStep:
 		return errRestart
+	case runOn:
+	case runGiveWay, runRollBack, runReplan: // f lacks their facts
 	}
 
 	// An edit of skipHooks is how a person gets an uninstall past a hook.
@@ -132,9 +136,9 @@ func (o *execution) checkSignals(ctx workflow.Context, st step, was wire.AddonCl
 	return nil
 }
 
-// situation gathers the facts about the running sync, apart from its candidate. The step st began with the claim `was`.
-func (o *execution) situation(ctx workflow.Context, st step, was wire.AddonClaim) situation {
-	return situation{
+// runningSync gathers the facts about the running sync, apart from its candidate. The step st began with the claim `was`.
+func (o *execution) runningSync(ctx workflow.Context, st step, was wire.AddonClaim) runningSync {
+	return runningSync{
 		stage: stageOf(o.state.Sync, o.claimed.Hook, st, workflow.Now(ctx)), step: st.kind,
 		claim: o.claimed, firstClaim: o.decided, stepClaim: was,
 	}
@@ -150,52 +154,88 @@ func (o *execution) refresh(ctx workflow.Context) {
 // awaitEvent waits for the activity or a signal. Meanwhile it previews a source that may have changed, or waits until a
 // known candidate may be able to take over.
 func (o *execution) awaitEvent(ctx workflow.Context, activity workflow.Future, st step) error {
-	beside, cancel := workflow.WithCancel(ctx)
-	defer cancel()
-
-	f := o.situation(ctx, st, o.claimed)
-	safe := f.isSafePoint()
-	event := activity
-
-	switch next := o.Next; {
-	case activity.IsReady():
-	case o.previewDue:
-		event = o.previewCandidate(beside, previewWindow)
-	case next == nil:
-	case safe && next.stop != nil && next.stop.holds != nil:
-		event = o.pollHolds(beside, *next.stop.holds)
-	case st.kind == runningHook:
-		event = o.pollHolds(beside, wire.AddonHolds{Hook: cmp.Or(o.claimed.Hook, wire.AddonHold{Reason: wire.HookNone})})
-	case st.kind == writing && !safe:
-		event = workflow.NewTimerWithOptions(beside, st.blockedAt.Sub(workflow.Now(ctx)), workflow.TimerOptions{Summary: "wait before a write counts as blocked"})
-	}
-
-	for selector := o.selector(ctx, activity, event); !event.IsReady(); selector.Select(ctx) {
-		if activity.IsReady() || o.dirty || ctx.Err() != nil {
-			return nil
-		}
-	}
-
 	switch {
 	case activity.IsReady():
 		return nil
-	case !o.previewDue:
-		// A poll ends at once if the history is full, so another operation must take over the wait.
-		o.dirty = true
-
-		return o.requireHistory(ctx)
+	case o.previewDue:
+		return o.previewBeside(ctx, activity, st)
 	}
 
-	p, err := resultOf[*wire.AddonPreview](ctx, event)
+	return o.awaitChance(ctx, activity, st)
+}
 
-	switch {
-	case o.judge(ctx, f, p, err).action == actGiveWay:
+// previewBeside previews the source while the activity runs. It returns an error if the result takes over.
+func (o *execution) previewBeside(ctx workflow.Context, activity workflow.Future, st step) error {
+	beside, cancel := workflow.WithCancel(ctx)
+	defer cancel()
+
+	f := o.runningSync(ctx, st, o.claimed)
+
+	preview := o.previewCandidate(beside, previewWindow)
+	if !o.endsFirst(ctx, preview, activity) {
+		return nil
+	}
+
+	p, err := resultOf[*wire.AddonPreview](ctx, preview)
+
+	//exhaustive:enforce
+	switch o.judge(f, p, err) {
+	case runGiveWay:
 		return o.supersededBy(o.state.jobOf(o.claimed, p))
-	case o.state.Sync == nil:
+	case runOn:
+	case runStop, runRestartStep: // checkSignals has handled these
+	case runRollBack, runReplan: // f lacks their facts
+	}
+
+	if o.state.Sync == nil {
 		return o.showSource(ctx, p, err)
 	}
 
 	return o.publishProgress(ctx, o.state.Stored.Health)
+}
+
+// awaitChance waits for the activity or a signal, or until the candidate, if there is one, may be able to take over.
+func (o *execution) awaitChance(ctx workflow.Context, activity workflow.Future, st step) error {
+	beside, cancel := workflow.WithCancel(ctx)
+	defer cancel()
+
+	chance := o.nextChance(beside, st)
+	if !o.endsFirst(ctx, cmp.Or(chance, activity), activity) {
+		return nil
+	}
+
+	o.noteChange()
+
+	// A poll ends at once if the history is full, so another operation must take over the wait.
+	return o.requireHistory(ctx)
+}
+
+// nextChance starts the poll or the timer after which the candidate may be able to take over. It is nil if there is none.
+func (o *execution) nextChance(ctx workflow.Context, st step) workflow.Future {
+	safe := o.runningSync(ctx, st, o.claimed).point().safe
+
+	switch next := o.Next; {
+	case next == nil:
+	case safe && next.stop != nil && next.stop.holds != nil:
+		return o.pollHolds(ctx, *next.stop.holds)
+	case st.kind == runningHook:
+		return o.pollHolds(ctx, wire.AddonHolds{Hook: cmp.Or(o.claimed.Hook, wire.AddonHold{Reason: wire.HookNone})})
+	case st.kind == writing && !safe:
+		return workflow.NewTimerWithOptions(ctx, st.blockedAt.Sub(workflow.Now(ctx)), workflow.TimerOptions{Summary: "wait before a write counts as blocked"})
+	}
+
+	return nil
+}
+
+// endsFirst waits for event. It returns false if the activity ends, a signal arrives or the operation is canceled first.
+func (o *execution) endsFirst(ctx workflow.Context, event, activity workflow.Future) bool {
+	for selector := o.selector(ctx, activity, event); !event.IsReady(); selector.Select(ctx) {
+		if activity.IsReady() || o.dirty || ctx.Err() != nil {
+			return false
+		}
+	}
+
+	return !activity.IsReady()
 }
 
 // yieldBeforeWrites lets a candidate take over from a sync that has not begun to write.
@@ -219,14 +259,18 @@ func (o *execution) yieldBeforeWrites(ctx workflow.Context) error {
 
 	p, err := resultOf[*wire.AddonPreview](ctx, o.previewCandidate(ctx, candidateTimeout))
 
-	f := o.situation(ctx, step{kind: betweenSteps}, o.claimed)
-	f.pin.lacksApproval = o.lacksApproval()
+	f := o.runningSync(ctx, step{kind: betweenSteps}, o.claimed)
+	f.lacksApproval = o.lacksApproval()
 
-	switch o.judge(ctx, f, p, err).action {
-	case actGiveWay:
+	//exhaustive:enforce
+	switch o.judge(f, p, err) {
+	case runGiveWay:
 		return o.supersededBy(o.state.jobOf(o.claimed, p))
-	case actReplan:
+	case runReplan:
 		return errOutdated
+	case runOn:
+	case runStop, runRestartStep: // readAddon has handled these
+	case runRollBack: // nothing has failed
 	}
 
 	// The writes would outdate the plan before anyone could approve it.
@@ -244,7 +288,7 @@ func (o *execution) lacksApproval() bool {
 
 // readAddon reads the Addon between two steps. It returns a stoppedError if a person has intervened.
 func (o *execution) readAddon(ctx workflow.Context) error {
-	o.dirty = true
+	o.outdateClaim()
 
 	return o.checkSignals(ctx, step{kind: betweenSteps}, o.claimed)
 }
@@ -256,19 +300,19 @@ func (o *execution) previewCandidate(ctx workflow.Context, limit time.Duration) 
 }
 
 // judge sets o.Next from the result of a preview of the source, and decides with that candidate.
-func (o *execution) judge(ctx workflow.Context, f situation, p *wire.AddonPreview, err error) verdict {
+func (o *execution) judge(f runningSync, p *wire.AddonPreview, err error) runningAction {
 	// An edit that renders the same content, such as a new title, is served by this operation.
 	if err == nil && subjectOfPlan(p) == o.info.Subject {
 		o.generation = o.claimed.Generation
 		o.inputs = o.claimed.Inputs
 	} else {
-		f.next = o.state.candidateOf(f, p, err)
+		f.next = o.state.candidateOf(f.claim, f.point(), p, err)
 	}
 
-	v := decideSync(f, workflow.Now(ctx))
+	action := decideRunning(f)
 	o.previewDue = false
 	o.Next = f.next
-	o.gaveWay = v.action == actGiveWay
+	o.gaveWay = action == runGiveWay
 
-	return v
+	return action
 }

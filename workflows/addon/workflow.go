@@ -36,7 +36,7 @@ func Workflow(ctx workflow.Context, in Input) error {
 		// Read the pending signals. The workflow must not block between here and the return: a signal that arrived
 		// meanwhile would be unread, and lost when the run ends.
 		r.inbox.drain(r)
-		r.dirty = r.dirty || r.reclaimLater
+		r.finishWork()
 
 		switch {
 		case done:
@@ -61,7 +61,7 @@ type run struct {
 	// upgradePoints counts the calls of upgrade that found an old plan version.
 	upgradePoints int
 	// dirty means that a signal has arrived since the Addon was claimed (read). reclaimLater means that the add-on
-	// must be reconciled again once the current work has finished.
+	// must be reconciled again once the current work has finished. Only due.go changes them.
 	dirty, reclaimLater bool
 	// replanned is true once this run has scheduled an extra reconcile after a sync. That reconcile is needed when
 	// the sync may have outdated the preview (the computed changes to the cluster), for example by changing CRDs.
