@@ -22,6 +22,7 @@ import (
 	"example.com/fairlead/activities/instance"
 	"example.com/fairlead/activities/object"
 	"example.com/fairlead/activities/provider"
+	"example.com/fairlead/internal/pkg/runs/downgrade"
 	"example.com/fairlead/temporal/conn"
 	"example.com/fairlead/temporal/wire"
 	"example.com/fairlead/workflows/proxy"
@@ -150,6 +151,7 @@ func newActivityWorker(o Options, name string, options sdkworker.Options) sdkwor
 
 func workerOptions(o Options, name string) sdkworker.Options {
 	return sdkworker.Options{
+		Identity:          downgrade.Identity(name),
 		WorkerStopTimeout: stopTimeout,
 		OnFatalError:      func(err error) { o.onFatal(name, err) },
 		Interceptors:      []interceptor.WorkerInterceptor{conn.Failures(classify), &stopRenders{}},

@@ -47,7 +47,7 @@ func (r *runner) addWorker(ctx context.Context) error {
 		return fmt.Errorf("add the worker: %w", err)
 	}
 
-	return errors.Join(r.mgr.Add(anyReplica(r.heartbeat(health.Workers))), r.mgr.Add(anyReplica(r.stallDetector().Run)))
+	return errors.Join(r.mgr.Add(anyReplica(r.heartbeat(health.Workers))), r.mgr.Add(anyReplica(r.stallDetector().Run)), r.addDowngradeRepair(signaller))
 }
 
 // runWorker waits until Temporal is available and then polls for tasks. The wait does not delay health probes,

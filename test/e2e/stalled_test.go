@@ -44,21 +44,21 @@ func TestLostFinalizersAndStalledWorkflows(t *testing.T) {
 func (s *stack) stallAndTerminate(notified *receivers) {
 	uid := func(kind string) string { return s.kubectl("get", kind, "app", "-o", "jsonpath={.metadata.uid}") }
 	addon := wire.AddonID(wire.AddonRef{Name: "app", UID: uid("radd")})
-	// A later release leaves runs with an unknown plan version or workflow type.
-	runs := []struct{ subject, id, workflowType, queue string }{
-		{"Addon app", addon, wire.WorkflowAddon, wire.QueueAddons},
-		{"Addon app", wire.OperationID(addon, wire.WorkflowAddonSync, 99), "Later", wire.QueueAddons},
-		{"Proxy default/app", wire.ProxyID(wire.ProxyRef{Namespace: "default", Name: "app", UID: uid("proxy")}), wire.WorkflowProxy, wire.QueueMain},
-		{"ProxyPool default/app", wire.PoolID(wire.PoolRef{Namespace: "default", Name: "app", UID: uid("proxypool")}), "Later", wire.QueuePools},
-		{"GitSync app", wire.GitSyncID(wire.GitSyncRef{Name: "app", UID: uid("gitsync")}), "Later", wire.QueueGitSync},
-		{"Workflow sweep/later", "sweep/later", "Later", wire.QueueMain},
+	// No worker knows the type of these runs. TestSoakDowngrade has runs with an unknown plan version, which restart unaided.
+	runs := []struct{ subject, id, queue string }{
+		{"Addon app", addon, wire.QueueAddons},
+		{"Addon app", wire.OperationID(addon, wire.WorkflowAddonSync, 99), wire.QueueAddons},
+		{"Proxy default/app", wire.ProxyID(wire.ProxyRef{Namespace: "default", Name: "app", UID: uid("proxy")}), wire.QueueMain},
+		{"ProxyPool default/app", wire.PoolID(wire.PoolRef{Namespace: "default", Name: "app", UID: uid("proxypool")}), wire.QueuePools},
+		{"GitSync app", wire.GitSyncID(wire.GitSyncRef{Name: "app", UID: uid("gitsync")}), wire.QueueGitSync},
+		{"Workflow sweep/later", "sweep/later", wire.QueueMain},
 	}
 	temporal := s.temporal()
 
 	for _, r := range runs {
 		_, err := temporal.ExecuteWorkflow(s.t.Context(), temporalclient.StartWorkflowOptions{
 			ID: r.id, TaskQueue: r.queue, WorkflowTaskTimeout: 2 * time.Second, WorkflowIDConflictPolicy: enumspb.WORKFLOW_ID_CONFLICT_POLICY_TERMINATE_EXISTING,
-		}, r.workflowType, map[string]int{"version": 99})
+		}, "Later")
 		if err != nil {
 			s.t.Fatal(err)
 		}
@@ -78,7 +78,7 @@ func (s *stack) stallAndTerminate(notified *receivers) {
 		}
 	}
 
-	notified.await(s.t, 1, "but the run uses version 99")
+	notified.await(s.t, 1, "unable to find workflow type")
 
 	for _, r := range runs {
 		if err := temporal.TerminateWorkflow(s.t.Context(), r.id, "", "test"); err != nil {

@@ -78,7 +78,7 @@ func (d *Detector) Check(ctx context.Context) error {
 			problem = fmt.Errorf("inspect workflow %s: %w", id, err)
 		case failures == 0:
 			delete(next, id)
-			d.Suspects.retried.Delete(id)
+			d.Suspects.Forget(id)
 		case failures >= minFailures && w.Cause != recorded[id].Cause:
 			next[id] = w
 		}

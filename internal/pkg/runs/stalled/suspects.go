@@ -29,6 +29,12 @@ func (s *Suspects) Intercept(ctx context.Context, method string, request, reply 
 	return err
 }
 
+// IDs returns the workflow IDs of all suspects.
+func (s *Suspects) IDs() []string { return s.besides(nil) }
+
+// Forget removes a suspect, until its task is retried again.
+func (s *Suspects) Forget(id string) { s.retried.Delete(id) }
+
 // besides returns the suspects that are not recorded. The latest come first, so that thousands which were just
 // terminated do not delay a new one.
 func (s *Suspects) besides(recorded map[string]Workflow) []string {

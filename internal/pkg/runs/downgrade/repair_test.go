@@ -1,0 +1,197 @@
+package downgrade
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"maps"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+	enumspb "go.temporal.io/api/enums/v1"
+	temporalclient "go.temporal.io/sdk/client"
+	"go.temporal.io/sdk/worker"
+	"go.temporal.io/sdk/workflow"
+
+	api "example.com/fairlead/api/client"
+	"example.com/fairlead/deploy/local/localtest"
+	"example.com/fairlead/internal/testutil/eventually"
+	"example.com/fairlead/temporal/wire"
+	"example.com/fairlead/workflows/addon"
+	"example.com/fairlead/workflows/pool"
+	"example.com/fairlead/workflows/proxy"
+)
+
+func TestMain(m *testing.M) { os.Exit(localtest.Main(m)) }
+
+// script is the input of the workflow type Scripted, which records a version and then waits.
+type script struct {
+	Version int     `json:"version,omitempty"`
+	Run     *script `json:"run,omitempty"`
+
+	ChangeID    string `json:"changeID,omitempty"`
+	ChangeValue int    `json:"changeValue,omitempty"`
+	Operation   string `json:"operation,omitempty"`
+}
+
+func scripted(ctx workflow.Context, s script) error {
+	if s.ChangeID != "" {
+		workflow.GetVersion(ctx, s.ChangeID, workflow.DefaultVersion, workflow.Version(s.ChangeValue))
+	}
+
+	if s.Operation != "" {
+		options := workflow.ChildWorkflowOptions{WorkflowID: s.Operation, ParentClosePolicy: enumspb.PARENT_CLOSE_POLICY_REQUEST_CANCEL}
+		workflow.ExecuteChildWorkflow(workflow.WithChildOptions(ctx, options), scripted, script{Run: &script{Version: s.Version}})
+	}
+
+	return workflow.Await(ctx, func() bool { return false })
+}
+
+// world stands in for the worker around a Repairer.
+type world struct {
+	Repairer
+
+	t        *testing.T
+	now      time.Time
+	suspects map[string]bool
+	events   []string
+}
+
+func newWorld(t *testing.T) *world {
+	t.Parallel()
+
+	w := &world{t: t, suspects: map[string]bool{}}
+	address, namespace := localtest.Temporal(t)
+
+	w.Repairer = Repairer{
+		Suspects: w, Starter: w, Temporal: localtest.DialTemporal(t, address, namespace),
+		Now: func() time.Time { return w.now }, Log: slog.New(slog.DiscardHandler),
+		Record: func(e api.Activity) { w.events = append(w.events, "record "+e.Kind+" "+e.Namespace+"/"+e.Name) },
+	}
+
+	return w
+}
+
+func (w *world) IDs() []string    { return slices.Sorted(maps.Keys(w.suspects)) }
+func (w *world) Forget(id string) { delete(w.suspects, id) }
+
+func (w *world) Changed(_ context.Context, ref wire.ProxyRef) error {
+	w.events = append(w.events, "start "+wire.ProxyID(ref))
+
+	return nil
+}
+
+func (w *world) AddonChanged(_ context.Context, ref wire.AddonRef) error {
+	w.events = append(w.events, "start "+wire.AddonID(ref))
+
+	return nil
+}
+
+func (w *world) must(err error) {
+	w.t.Helper()
+
+	if err != nil {
+		w.t.Fatal(err)
+	}
+}
+
+// runOnNewerWorker starts a workflow on a worker of the next release, and stops that worker once the workflow waits.
+func (w *world) runOnNewerWorker(queue, id string, s script) {
+	identity := fmt.Sprint(strings.TrimRight(Identity(queue), "0123456789"), kinds[queue].version+1)
+	newer := worker.New(w.Temporal, queue, worker.Options{Identity: identity})
+	newer.RegisterWorkflow(scripted)
+	w.must(newer.Start())
+
+	defer newer.Stop()
+
+	_, err := w.Temporal.ExecuteWorkflow(w.t.Context(), temporalclient.StartWorkflowOptions{ID: id, TaskQueue: queue}, scripted, s)
+	w.must(err)
+
+	eventually.Until(w.t, id+" waits", func() bool { return w.waits(id) && (s.Operation == "" || w.waits(s.Operation)) })
+}
+
+func (w *world) waits(id string) bool {
+	run, err := w.Temporal.DescribeWorkflowExecution(w.t.Context(), id, "")
+
+	return err == nil && run.GetPendingWorkflowTask() == nil
+}
+
+// stall gives a workflow a task that no worker completes.
+func (w *world) stall(id string) {
+	w.must(w.Temporal.SignalWorkflow(w.t.Context(), id, "", "changed", nil))
+	w.suspects[id] = true
+}
+
+// runningAfter advances the clock, checks, and returns those of the workflows that are still running.
+func (w *world) runningAfter(d time.Duration, ids ...string) []string {
+	w.now = w.now.Add(d)
+	w.must(w.Check(w.t.Context()))
+
+	return slices.DeleteFunc(slices.Clone(ids), func(id string) bool {
+		run, err := w.Temporal.DescribeWorkflow(w.t.Context(), id, "")
+		w.must(err)
+
+		return run.Status != enumspb.WORKFLOW_EXECUTION_STATUS_RUNNING
+	})
+}
+
+func TestOnlyARunWithANewerPlanVersionIsRestarted(t *testing.T) {
+	w := newWorld(t)
+
+	w.runOnNewerWorker(wire.QueueAddons, "addon/current/1", script{Version: addon.Version - 1, ChangeID: fmt.Sprintf("plan-%d-1", addon.Version), ChangeValue: 1})
+	w.runOnNewerWorker(wire.QueueAddons, "addon/moved/2", script{Version: addon.Version, ChangeID: fmt.Sprintf("plan-%d-1", addon.Version+1), ChangeValue: 1})
+	w.runOnNewerWorker(wire.QueueAddons, "addon/syncing/3", script{Version: addon.Version + 1, Operation: "addon/syncing/sync/1-3"})
+	w.runOnNewerWorker(wire.QueueMain, "proxy/team/new/4", script{Version: proxy.Version + 1, Operation: "proxy/team/new/create/1-4"})
+	w.runOnNewerWorker(wire.QueuePools, "pool/team/current/5", script{ChangeID: "plan", ChangeValue: pool.Version})
+	w.runOnNewerWorker(wire.QueuePools, "pool/team/new/6", script{ChangeID: "plan", ChangeValue: pool.Version + 1})
+
+	// Either half of a pair can be the first to get a task.
+	stalled := []string{"addon/current/1", "addon/moved/2", "addon/syncing/sync/1-3", "proxy/team/new/4", "pool/team/current/5", "pool/team/new/6"}
+	for _, id := range stalled {
+		w.stall(id)
+	}
+
+	all := slices.Concat(stalled, []string{"addon/syncing/3", "proxy/team/new/create/1-4"})
+
+	for _, d := range []time.Duration{0, time.Minute} {
+		if diff := cmp.Diff(all, w.runningAfter(d, all...)); diff != "" {
+			t.Fatalf("running workflows within the quiet period (-want +got):\n%s", diff)
+		}
+	}
+
+	// Temporal may still note the end of a stopped worker's poll, which starts the period again.
+	w.runningAfter(quietPeriod)
+
+	if diff := cmp.Diff([]string{"addon/current/1", "pool/team/current/5"}, w.runningAfter(quietPeriod, all...)); diff != "" {
+		t.Errorf("running workflows (-want +got):\n%s", diff)
+	}
+
+	want := []string{
+		"record Addon /moved", "record Addon /syncing", "record Proxy team/new", "record ProxyPool team/new",
+		"start addon/moved/2", "start addon/syncing/3", "start proxy/team/new/4",
+	}
+	if diff := cmp.Diff(want, slices.Sorted(slices.Values(w.events))); diff != "" {
+		t.Errorf("timeline entries and starts (-want +got):\n%s", diff)
+	}
+}
+
+func TestAPollOfANewerWorkerPostponesTheRestart(t *testing.T) {
+	w := newWorld(t)
+
+	const id = "addon/app/1"
+
+	w.runOnNewerWorker(wire.QueueAddons, id, script{Version: addon.Version + 1})
+	w.stall(id)
+	w.runningAfter(0)
+
+	w.runOnNewerWorker(wire.QueueAddons, "addon/other/2", script{Version: addon.Version + 1})
+	w.stall(id)
+
+	if running := w.runningAfter(quietPeriod, id); len(running) == 0 {
+		t.Error("the workflow was terminated, although a newer worker has polled since the last check")
+	}
+}
