@@ -232,6 +232,8 @@ func describeSync(old *addons.AddonStatus, hash string) string {
 		}
 	}
 	switch {
+	case !old.Adopted && old.Sync != nil && old.Sync.Lifecycle == wire.LifecycleInstall: // the install has written these objects
+		return wire.LifecycleInstall
 	case !old.Adopted:
 		return "adoption"
 	case old.AppliedHash != hash, old.Sync != nil && old.Sync.Hash != hash:

@@ -28,3 +28,11 @@ func TestTheLastHealthyReleaseIsNeverEvicted(t *testing.T) {
 		t.Errorf("the last healthy revision is %d; revisions (-want +got):\n%s", status.LastHealthy(), diff)
 	}
 }
+
+func TestASuccessorOfAnInstallIsNoAdoption(t *testing.T) {
+	old := &addons.AddonStatus{Sync: &addons.SyncProgress{Hash: "with hooks", Lifecycle: wire.LifecycleInstall, Applied: true}}
+
+	if got := describeSync(old, "without hooks"); got != wire.LifecycleInstall {
+		t.Errorf("description = %q, want %q", got, wire.LifecycleInstall)
+	}
+}

@@ -308,6 +308,21 @@ func TestFixDoesNotWaitForAHookThatHasTimedOut(t *testing.T) {
 	}
 }
 
+func TestSkippingAPostHookFinishesTheSync(t *testing.T) {
+	o, state := beforeUpgrade(t)
+	o.hooks = jobs[3:4]
+
+	o.runOnce(t, state, slowly(o, wire.ActivityAddonHook, o.runHook, func(o *fake) {
+		editWithoutWrites(o)
+		o.claim.Hook.Reason = wire.HookTimedOut
+	}))
+	o.expectHistory(t, "v3 Succeeded")
+
+	if got := o.history[len(o.history)-1].Message; got != "1 objects" {
+		t.Errorf("the history entry says %q, want the changes that the sync has written", got)
+	}
+}
+
 func TestNewSettingsRestartTheRunningStep(t *testing.T) {
 	t.Run("prune", func(t *testing.T) {
 		o, state := beforeUpgrade(t)

@@ -2,6 +2,7 @@ package addon
 
 import (
 	"context"
+	"strings"
 	"testing"
 	"time"
 
@@ -209,5 +210,28 @@ func TestEditOfHookTimeoutRetainsTheHooksStart(t *testing.T) {
 	// In virtual time, the hook begins a second before the edit, and ends with it.
 	if ran := o.hookRuns[0].At.Sub(wholeSeconds(restarted.Began)); ran != time.Second {
 		t.Errorf("the hook began %s before its end, want 1s", ran)
+	}
+}
+
+func TestUpgradeIsRolledBackIfItsFixStopsForAnApproval(t *testing.T) {
+	o, state := beforeUpgrade(t)
+	crashes(o)
+
+	o.hooks = jobs[:2]
+	o.adjust = func(p *wire.AddonPreview) {
+		if p.Hash != "v3" {
+			p.Hooks = nil
+		}
+	}
+
+	o.runOnce(t, state, func(env *testsuite.TestWorkflowEnvironment) {
+		o.editDuring(verified, func(o *fake) {
+			edit(o)
+			o.editDuring(migration, func(o *fake) { o.claim.ManualSync = true })(env)
+		})(env)
+	})
+
+	if st := o.claim.Stored; o.live != "v1" || st.WaitingFor != "Approval" || st.Revision != "demo-v3" {
+		t.Errorf("the cluster runs %s, and %s waits for %q; want v1, and an approval of v3; statuses:\n%s", o.live, st.Revision, st.WaitingFor, strings.Join(o.statuses, "\n"))
 	}
 }

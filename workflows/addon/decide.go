@@ -111,7 +111,12 @@ func (r *run) decideSource(ctx workflow.Context) (job, error) {
 		return s.jobOfFailure(c), nil
 	}
 
-	return r.decidePrune(ctx, s.jobOf(c, p))
+	j := s.jobOf(c, p)
+	if s.stallsCheck(c, j) {
+		return job{}, r.resumePredecessor(ctx, j.stop.message)
+	}
+
+	return r.decidePrune(ctx, j)
 }
 
 // decidePrune returns the postponed prunes of a rolled-back add-on if they are due, and otherwise j. The plan of the

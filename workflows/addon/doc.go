@@ -6,8 +6,9 @@
 //
 // An operation pins its plan in status.sync (pin.go), and runs its steps in order. Each step calls an activity of
 // activities/addon, and is skipped if the status records it as finished. A newer change is only a candidate
-// (candidate.go). Whether an unfinished sync continues, gives way, is retried or is rolled back is one pure decision
-// (unfinished.go), made from its stage (stage.go). However the steps end, the operation leaves through exit.go.
+// (candidate.go). Whether an unfinished sync continues, gives way, is retried or is rolled back is a pure decision
+// (unfinished.go), made from its stage (stage.go). watch.go asks for it while the sync runs, and resting.go otherwise. However
+// the steps end, the operation leaves through exit.go. docs/development/architecture.md#a-sync has a diagram.
 //
 // To add a reason why a plan waits, declare it in stop.go, and add a row to stopCases and to the table in
 // docs/addons/reference.md#why-a-plan-waits.

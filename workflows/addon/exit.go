@@ -15,6 +15,14 @@ import (
 
 // exit handles the result of an operation's steps. It returns errNextJob if they run again.
 func (o *execution) exit(ctx workflow.Context, err error) error {
+	if finish, ok := errors.AsType[*finishAs](err); ok {
+		o.state.Sync.Hash = finish.plan.Hash
+		o.info.Subject = finish.plan.Hash
+		o.take(job{Kind: jobApply, Plan: finish.plan})
+
+		return errNextJob
+	}
+
 	cause, failed := errors.AsType[*stepError](err)
 	if failed && ctx.Err() == nil {
 		err = o.recordFailure(ctx, cause)

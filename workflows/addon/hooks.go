@@ -189,3 +189,17 @@ func splitHooks(hooks []wire.AddonHook) (pre, post []wire.AddonHook) {
 
 // isPreEvent reports whether the hooks of event run before the objects are applied or deleted.
 func isPreEvent(event string) bool { return strings.HasPrefix(event, "pre-") }
+
+// onlyDropsPostHooks reports whether the unfinished sync has written all that p would, and p has no hooks.
+func (s *State) onlyDropsPostHooks(p *wire.AddonPreview) bool {
+	if !s.has(finishesWithoutHooks) || s.Sync == nil || !s.Sync.Applied || s.Sync.RollbackTo > 0 {
+		return false
+	}
+
+	return p.Writes == 0 && len(p.Hooks) == 0 && p.Lifecycle == s.Sync.Lifecycle
+}
+
+// finishAs ends a post hook's step. The operation then finishes its sync as one of the plan.
+type finishAs struct{ plan *wire.AddonPreview }
+
+func (*finishAs) Error() string { return "the remaining hooks are skipped" }

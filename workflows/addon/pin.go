@@ -141,6 +141,8 @@ func (o *execution) pin(ctx workflow.Context) error {
 	s := &o.state
 	p := o.Plan
 
+	s.notePredecessor(o.claimed, p)
+
 	pin := s.pinOf(o.claimed, p)
 	pin.ID = cmp.Or(pin.ID, o.newSyncID(ctx))
 	pin.Generation = o.generation

@@ -28,6 +28,8 @@ type State struct {
 	Stored wire.AddonStatus `json:"stored"`
 	// Sync is the pin and the progress of the unfinished sync or uninstall. It can be one step ahead of Stored.Sync.
 	Sync *wire.AddonSync `json:"sync,omitempty"`
+	// Predecessor is the upgrade whose health check Sync has inherited. It is of use only until Sync writes.
+	Predecessor *wire.AddonSync `json:"predecessor,omitempty"`
 	// Ran and Ended are the hook and sync results to publish with the next status.
 	Ran   []wire.AddonHookRun `json:"ran,omitempty"`
 	Ended *wire.AddonSyncEnd  `json:"ended,omitempty"`

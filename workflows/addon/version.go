@@ -40,6 +40,10 @@ const (
 	quotesCause behavior = 12
 	// listsUncorrectable records in the status which objects differ from the source in immutable fields.
 	listsUncorrectable behavior = 12
+	// finishesWithoutHooks lets a sync finish as the change that skips its post hooks, instead of being superseded by it.
+	finishesWithoutHooks behavior = 12
+	// resumesPredecessor returns to an unchecked upgrade if the change that superseded it stops before its first write.
+	resumesPredecessor behavior = 12
 )
 
 // has reports whether the run's plan version includes b.

@@ -181,6 +181,10 @@ func (o *execution) previewBeside(ctx workflow.Context, activity workflow.Future
 	//exhaustive:enforce
 	switch o.judge(f, p, err) {
 	case runGiveWay:
+		if st.kind == runningHook && o.state.onlyDropsPostHooks(p) {
+			return &finishAs{p}
+		}
+
 		return o.supersededBy(o.state.jobOf(o.claimed, p))
 	case runOn:
 	case runStop, runRestartStep: // checkSignals has handled these
