@@ -25,6 +25,7 @@ linters:
     - depguard    # import rules between the layers in docs/development/architecture.md
     - errcheck    # unchecked errors
     - errorlint   # a wrapped error keeps its class only with errors.Is, errors.As and %w
+    - exhaustive  # a switch with the comment exhaustive:enforce must name every constant
     - forbidigo   # calls that break replay, and output that belongs in a log
     - gocyclo     # overly complex functions
     - gosec       # loose file permissions, command injection, weak randomness
@@ -37,6 +38,8 @@ linters:
     - unused      # dead code
 
   settings:
+    exhaustive:
+      explicit-exhaustive-switch: true
     gocyclo:
       min-complexity: 20
     nolintlint:

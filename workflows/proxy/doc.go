@@ -11,6 +11,7 @@
 //
 // An operation is a child workflow that runs the same loop; operation.go passes the state to it and back. In both, Next
 // in plan.go takes the state and a claim, and returns one of the steps in step.go.
+// docs/development/architecture.md#a-proxy shows their order.
 //
 // Reading the Proxy and writing its status are local activities, which skip the task queue. If one fails or takes over
 // 4 s, the regular activity takes over.
