@@ -242,6 +242,7 @@ func holdFinding(a *addons.Addon, now time.Time) Finding {
 		f.Active = false
 	case addons.HoldRejected:
 		// The followed cluster has already notified of its failure, so this only lists the hold until it is overdue.
+		f.Title = "Change rejected by a followed cluster"
 		f.Silent = !f.Active
 		f.Active = true
 		f.Remedy = "fix or revert the rejected change, or approve it with `fairlead addon sync " + a.Name + "`; `fairlead addon diff " + a.Name + "` shows it"
