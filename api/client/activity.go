@@ -47,8 +47,8 @@ const (
 	// ActionSuspension means that an add-on was suspended or resumed, also by the annotation `rendimiento.ai/paused`.
 	// It names the author of the commit that changed `suspend`, or `Kubernetes API`.
 	ActionSuspension = "suspension"
-	// ActionWarning means that an add-on has a new warning, such as one about a field that was added with kubectl,
-	// or that an object's workflow was restarted after a downgrade.
+	// ActionWarning means that an add-on has a new warning, such as one about a field that was added with kubectl.
+	// It also records that a workflow was restarted after a downgrade.
 	ActionWarning = "warning"
 )
 
