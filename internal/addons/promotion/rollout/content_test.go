@@ -90,8 +90,7 @@ func TestVerdictByContent(t *testing.T) {
 		"picked with its fix":            {"soaked: tag=1, failed: tag=2, running: tag=2 fix=1", "tag=1", "tag=2 fix=1", ""},
 		"a bad mix of soaked values":     {"soaked: a=1 tag=1, soaked: a=2 tag=2, failed: a=1 tag=2", "a=1 tag=1", "a=1 tag=2", unsettled},
 		"a rejected removal":             {"soaked: tag=1 a=1, failed: tag=1", "tag=1 a=1", "tag=1", "staging has not accepted commit m (a removal)"},
-		"a removal after a failed value": {"soaked: a=1, failed: a=2, running: a=1", "tag=1 a=1", "tag=1", ": a removal"},
-		"a removal after a trial value":  {"soaked: a=1, soaked: a=2, running: a=1", "tag=1 a=1", "tag=1", ": a removal"},
+		"a rejected removal from a list": {"soaked: a=1 a=s, failed: a=s", "a=1 a=p", "a=p", "staging has not accepted commit m (a removal)"},
 		"the removal of an own value":    {"soaked: tag=1, failed: tag=2", "tag=1 a=1", "tag=1", ": a removal"},
 		"a chart version left behind":    {"soaked: chart=2, running: chart=3", "chart=1", "chart=2", ""},
 		"a chart version that never ran": {"running: chart=1", "chart=1", "chart=2", "waiting for approval: staging has not run shop-2 yet"},
@@ -99,6 +98,21 @@ func TestVerdictByContent(t *testing.T) {
 	} {
 		if got := verdictOf(t, stagingWith(strings.Split(c.staging, ", ")...), c.running, c.proposed, nil); got != c.want {
 			t.Errorf("%s: verdict %q, want %q", name, got, c.want)
+		}
+	}
+}
+
+func TestWithClustersARemovalIsNotHeldForAnotherValue(t *testing.T) {
+	c := Change{Inputs: inputsOf("tag=1"), Running: sets.KeySet(inputsOf("tag=1 a=1"))}
+
+	for versions, want := range map[string]standing{
+		"soaked: a=1, failed: a=2, running: a=1":             untested,
+		"soaked: a=1, soaked: a=2, running: a=1":             untested,
+		"soaked: a=1 a=s, failed: a=s, running: a=1 a=s b=1": rejected,
+	} {
+		j := Judge{Report: stagingWith(strings.Split(versions, ", ")...), Soak: time.Hour}
+		if got := newSourceEvidence(j, &j.Report.Addons[0], c, []counterpart{}).findings[0].standing; got != want {
+			t.Errorf("%s: standing %v, want %v", versions, got, want)
 		}
 	}
 }

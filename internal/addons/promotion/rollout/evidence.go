@@ -111,7 +111,7 @@ func (d *evidence) judge(e edit) (f finding, matched bool) {
 	// That the followed cluster never had a field says nothing about removing it.
 	comparable := e.Kind != SecretField && (!e.removes || d.known.Has(e.Digest))
 
-	f, matched = d.judgeBy(e, func(i int) bool { return comparable && e.in(d.versions[i].Content) && !d.blamesOtherValue(e, i) })
+	f, matched = d.judgeBy(e, func(i int) bool { return comparable && e.in(d.versions[i].Content) })
 	if matched {
 		return f, true
 	}
@@ -119,19 +119,6 @@ func (d *evidence) judge(e edit) (f finding, matched bool) {
 	f.standing = d.standingOfUnknown(e)
 
 	return f, f.standing > untested || f.standing == implied && e.Kind == VersionField
-}
-
-// blamesOtherValue reports whether a version has replaced the value that an edit removes, and has then failed or was
-// reverted. That counts against the other value, and not against the removal.
-func (d *evidence) blamesOtherValue(e edit, i int) bool {
-	if !e.removes {
-		return false
-	}
-
-	others := withNames(d.versions[i].Content, sets.New(e.Digest.name())).Difference(d.proposed)
-	undone := slices.ContainsFunc(d.versions[i:], func(v Version) bool { return !e.in(v.Content) })
-
-	return len(others) > 0 && (undone || d.outcome(i) >= rejected)
 }
 
 // judgeBy judges an edit by the version that has it and is most like the proposed content, because clusters differ in

@@ -164,7 +164,10 @@ func (d *dossier) gatherValues(inputs []edit) {
 		return
 	}
 
-	counterparts := make([]counterpart, len(inputs))
+	var counterparts []counterpart
+	if d.hasCounterparts {
+		counterparts = make([]counterpart, len(inputs))
+	}
 
 	for i, e := range inputs {
 		if origins := d.originsOf(e, 0); len(origins) > 0 && d.hasCounterparts {

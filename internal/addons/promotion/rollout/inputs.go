@@ -19,10 +19,13 @@ type sourceEvidence struct {
 	has []presence
 	// findings has one for each of the edits.
 	findings []finding
+	// byCommit is true if the definition has the field clusters, so that a failure also counts for its whole commit.
+	byCommit bool
 }
 
+// newSourceEvidence compares a change's sources with a history. counterparts is nil unless the definition has the field clusters.
 func newSourceEvidence(j Judge, theirs *Addon, c Change, counterparts []counterpart) sourceEvidence {
-	d := sourceEvidence{evidence: newEvidence(j, theirs, &theirs.Content.ContentHistory, c.sources(), counterparts)}
+	d := sourceEvidence{evidence: newEvidence(j, theirs, &theirs.Content.ContentHistory, c.sources(), counterparts), byCommit: counterparts != nil}
 
 	layered := Content{}
 	for digest, name := range c.Inputs {
@@ -58,6 +61,27 @@ func (d sourceEvidence) effective(e edit, ours Content) presence {
 	}
 
 	return func(i int) bool { return i >= 0 && had[i] }
+}
+
+// blamesOtherValue reports whether a version has replaced the value that an edit removes, and has then failed or was
+// reverted. That counts against the other value, and not against the removal.
+func (d sourceEvidence) blamesOtherValue(e edit, i int) bool {
+	if !e.removes || !d.byCommit {
+		return false
+	}
+
+	// A value that existed beside the removed one has not replaced it.
+	others := withNames(d.versions[i].Content, namesOf(Content{e.Digest: {}})).Difference(d.proposed)
+
+	for k, v := range d.versions[:i] {
+		if !e.in(v.Content) && !d.listsSkipped(k) {
+			others = others.Difference(v.Content)
+		}
+	}
+
+	undone := slices.ContainsFunc(d.versions[i:], func(v Version) bool { return !e.in(v.Content) })
+
+	return len(others) > 0 && (undone || d.outcome(i) >= rejected)
 }
 
 // listsSkipped reports whether a version is the record of commits that arrived together with the next. It has the values
