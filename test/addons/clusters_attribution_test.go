@@ -125,6 +125,40 @@ func TestSimulatedPromotionOfAValueThatStagingIgnores(t *testing.T) {
 	}
 }
 
+// TestSimulatedPromotionOfALostValue has a pinned chart whose default for a renamed value contains an own value by chance.
+func TestSimulatedPromotionOfALostValue(t *testing.T) {
+	t.Parallel()
+
+	m := newMonth(t, 0, "system")
+	m.names = m.names[:2]
+	m.approveUntested = false
+	m.simulate().begin()
+
+	tree := m.oracle.tip().clone()
+	push := func() {
+		const template = "charts/chart0/templates/all.yaml"
+
+		files := tree.files(m.system)
+		files[template] = strings.Replace(files[template], lostValue, "lost-own1", 1)
+		m.oracle.commits = append(m.oracle.commits, monthCommit{id: m.repo.Push("Edit", files), monthTree: tree.clone()})
+		m.pass(2 * m.longestWait)
+	}
+
+	push()
+
+	tree.keys["chart1"] = "tag1"
+	tree.values[slot{allClusters, byChart}] = "chart1"
+	tree.values[slot{"eu", byChart}] = "chart0"
+	tree.values[slot{"eu", byFile}] = "own1"
+
+	push()
+
+	hold := m.clusters["eu"].addon("app").Status.Hold
+	if hold == nil || !strings.Contains(hold.Message, "env.TAG") || strings.Contains(hold.Message, "env.SIZE") {
+		t.Fatalf("hold = %+v, want a question about TAG alone", hold)
+	}
+}
+
 func TestSimulatedPromotionOfARangeWithoutStaging(t *testing.T) {
 	t.Parallel()
 

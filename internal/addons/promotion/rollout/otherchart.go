@@ -32,10 +32,15 @@ func (d *dossier) effectsOfOtherChart() (findings []finding) {
 	own := d.ownEdits(values, namesOf(chart))
 	restIsOwn := len(own) > 0 && d.areAccountedFor(values, namesOf(chart))
 
+	// No field shows a removal, so one may have changed any text around an own value.
+	removes := slices.ContainsFunc(values, func(value sharedValue) bool { return value.removes })
+
 	for _, e := range d.fields.edits {
 		// This cluster's own edits change the render too, and no soak has to vouch for that.
 		showsShared := slices.ContainsFunc(values, func(value sharedValue) bool { return d.shows(e, value.sourceEdit) })
-		showsOwn := slices.ContainsFunc(own, func(value sourceEdit) bool { return d.shows(e, value) })
+		showsOwn := slices.ContainsFunc(own, func(value sourceEdit) bool {
+			return d.shows(e, value) && (!removes || e.Text == d.change.Rendered.Values[value.Digest])
+		})
 		isOwn := !showsShared && (showsOwn || restIsOwn)
 
 		if !e.explained && !isOwn && !d.hasSameEffect(e, values, namesOf(chart)) {
