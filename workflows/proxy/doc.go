@@ -21,8 +21,8 @@
 //   - Stockout, quota or full host: Try the next zone or host. Each is retried after 5 minutes.
 //   - Six failures to reach the zone or host, or to upload an image (up to two hours each): Try the next one, unless
 //     this is a replacement. Each is retried after a minute.
-//   - Other transient error: Start a new operation after 5 seconds, doubling up to 5 minutes.
-//   - Lost reply or timeout: Resume the same operation.
+//   - Other transient error: Send a new request after 5 seconds, doubling up to 5 minutes.
+//   - Lost reply or timeout: Resume the same request.
 //
 // A call that keeps failing is retried after a quarter of the time it has waited, up to 5 minutes. Editing the Proxy
 // resets these delays.
