@@ -25,7 +25,7 @@ import (
 func TestSimulatedMonths(t *testing.T) {
 	t.Parallel()
 
-	for _, seed := range []uint64{2} {
+	for _, seed := range []uint64{2, 432, 131015} {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) { newMonth(t, seed, "system").simulate().play() })
 	}
 }

@@ -36,9 +36,13 @@ func (t *Timeline) counterpartOf(e edit, c Change, o origin) counterpart {
 		ofCommit = delta{}
 	}
 
+	ours := deltaOf(name, c.Running, proposed)
 	theirs := deltaOf(name, first, last)
 
 	switch {
+	case e.removes && last != nil && ours.before.Equal(theirs.before) && ours.after.Equal(theirs.after):
+		// Both clusters lose the same value, so one that replaced it in between is no counterpart.
+		return counterpart{}
 	case o.arrived[0] != nil && !ofCommit.before.Equal(ofCommit.after):
 		theirs = ofCommit
 	case last == nil:
@@ -53,7 +57,6 @@ func (t *Timeline) counterpartOf(e edit, c Change, o origin) counterpart {
 		return counterpart{}
 	}
 
-	ours := deltaOf(name, c.Running, proposed)
 	if shared := ours.after.Equal(theirs.after) && (len(ours.after) > 0 || ours.before.Equal(theirs.before)); shared {
 		return counterpart{}
 	}
