@@ -35,6 +35,9 @@ func withLookup(w *fixture, values string) *addons.Addon {
 	return w.shop(func(s *addons.AddonSpec) { s.Values = "from: " + w.Namespace + "\n" + values })
 }
 
+// rendersOfInstall counts the render of a chart with random values, and the one that records their recipes.
+const rendersOfInstall = 2
+
 func TestStoredRenderIsReused(t *testing.T) {
 	w := newFixture(t)
 	w.charts.serve(t, "1.2.3", random)
@@ -45,8 +48,8 @@ func TestStoredRenderIsReused(t *testing.T) {
 	other := first.Render
 	other.Content, other.Input.Content = "other", "other"
 	again := w.mustRender(withLookup(w, ""), other, first.Render)
-	if again.Known != 1 || w.renders.n != 1 {
-		t.Errorf("it is %d of the known ones, want 1, after %d renders, want 1", again.Known, w.renders.n)
+	if again.Known != 1 || w.renders.n != rendersOfInstall {
+		t.Errorf("it is %d of the known ones, want 1, after %d renders, want %d", again.Known, w.renders.n, rendersOfInstall)
 	}
 	if diff := cmp.Diff(first.Render, again.Render); diff != "" {
 		t.Errorf("(-known +taken):\n%s", diff)
@@ -58,7 +61,7 @@ func TestChangedValuesCauseNewRender(t *testing.T) {
 	w.charts.serve(t, "1.2.3", random)
 	first := w.mustRender(withLookup(w, ""))
 	second := w.mustRender(withLookup(w, "color: green"), first.Render)
-	if second.Known != -1 || w.renders.n != 2 || second.Content == first.Content {
+	if second.Known != -1 || w.renders.n != 2*rendersOfInstall || second.Content == first.Content {
 		t.Errorf("known %d, %d renders, content %s after %s", second.Known, w.renders.n, second.Content, first.Content)
 	}
 	if data(t, second, "color") != "green" || data(t, second, "password") == data(t, first, "password") {
