@@ -149,7 +149,10 @@ func TestAWildcardFollowsAnItemThatMoves(t *testing.T) {
 	}{
 		"an inserted item": {"{key: c, value: three}, " + a + ", " + b, "[map[key:c value:three] map[key:a value:tuned] map[key:b value:two]]", false},
 		"reordered items":  {b + ", " + a, "[map[key:b value:two] map[key:a value:tuned]]", false},
-		"a removed item":   {b, "[map[key:b value:two]]", false},
+		"an inserted item that differs only in the ignored field": {
+			"{key: a, value: zero}, " + a + ", " + b, "[map[key:a value:zero] map[key:a value:tuned] map[key:b value:two]]", false,
+		},
+		"a removed item": {b, "[map[key:b value:two]]", false},
 		"an edited item that moves": {
 			"{key: c, value: three}, " + b + ", {key: z, value: one}", "[map[key:c value:three] map[key:b value:two] map[key:z value:one]]", true,
 		},
@@ -182,6 +185,11 @@ func TestAWildcardRetainsNoValueOfAnotherItem(t *testing.T) {
 		"a removed item":  {tolerating(a + ", " + b), tolerating(b), "tolerations/*/value", "[map[key:b value:two]]"},
 		"reordered items": {tolerating(a + ", " + b), tolerating(b + ", " + a), "tolerations/*/value", "[map[key:b value:two] map[key:a value:one]]"},
 		"an edited value": {tolerating(a), tolerating("{key: a, value: two}") + "      hostname: b\n", "tolerations/*/value", "[map[key:a value:one]]"},
+		"an edited item": {
+			tolerating("{key: a, value: one, effect: NoExecute}"), tolerating("{key: a, value: two, effect: NoSchedule}"),
+			"tolerations/*/value", "[map[effect:NoSchedule key:a value:one]]",
+		},
+		"a replaced item": {tolerating(a), tolerating(b), "tolerations/*/value", "[map[key:b value:two]]"},
 		"a first item":    {deployment, tolerating(a), "tolerations/*", "[map[key:a value:one]]"},
 	} {
 		t.Run(name, func(t *testing.T) {

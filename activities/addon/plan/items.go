@@ -73,6 +73,8 @@ func (s *session) item(ctx context.Context, t *target, caveat string) (Item, err
 	case t.live == nil:
 		return s.creation(item, t, f.planned), nil
 	}
+
+	item.Successors = s.expandRules(t).successors
 	ignored := append(s.ignored(t), s.toolLabels(t)...)
 	item.UID, item.ResourceVersion = t.live.GetUID(), t.live.GetResourceVersion()
 	live, planned := normalize(t.live.Object, ignored), normalize(f.planned, ignored)

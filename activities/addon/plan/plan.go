@@ -107,6 +107,9 @@ type Item struct {
 	DriftPointer string `json:"driftPointer,omitempty"`
 	DriftManager string `json:"driftManager,omitempty"`
 	DriftValue   string `json:"driftValue,omitempty"`
+	// Successors says where the applied items of a list without keys are in the render, for each field that
+	// ignoreDifferences selects in such a list with *. The apply needs it, because it lacks Request.Before.
+	Successors map[string][]int `json:"successors,omitempty"`
 	// Rewrites is set if the object is created or updated whole, without server-side apply.
 	Rewrites bool `json:"rewrites,omitempty"`
 	// Approval is the reason why the action must wait for approval, if there is one.

@@ -17,7 +17,15 @@ type expansion struct {
 	moved   []location
 	// lost has live values that differ from the applied ones, and whose item may be one that could not be paired.
 	lost []pointer
+	// successors is Item.Successors.
+	successors map[string][]int
 }
+
+// An applied item that the render no longer has is edited, or else replaced by an unrelated one.
+const (
+	itemEdited   = -1
+	itemReplaced = -2
+)
 
 // location is the position of one field in the render and in the live object.
 type location struct{ rendered, live pointer }
@@ -64,9 +72,16 @@ func (s *session) expand(t *target, at location, from int, x *expansion) {
 		x.add(location{p[:i], at.live[:i]})
 	default:
 		lists := keylessLists{field: p[i+1], rendered: itemsOf(rendered), live: itemsOf(live)}
+		key := p[:i+2].String()
+
+		// A recheck lacks the applied render, and must still pair the items as the plan did.
 		if before, ok := s.before[t.id]; ok {
 			applied, _ := firstLive[:i].get(before.Object)
 			lists.applied = itemsOf(applied)
+			lists.successors = lists.findSuccessors()
+			x.noteSuccessors(key, lists.successors)
+		} else if t.reviewed != nil {
+			lists.successors = t.reviewed.Successors[key]
 		}
 
 		pairs := lists.pair()
@@ -90,6 +105,14 @@ func (x *expansion) add(at location) {
 	}
 }
 
+func (x *expansion) noteSuccessors(key string, successors []int) {
+	if x.successors == nil {
+		x.successors = map[string][]int{}
+	}
+
+	x.successors[key] = successors
+}
+
 // retainMovedValues copies the ignored values of the items that have moved from live to out.
 func (s *session) retainMovedValues(t *target, live, out map[string]any) {
 	for _, at := range s.expandRules(t).moved {
@@ -104,10 +127,13 @@ func (s *session) retainMovedValues(t *target, live, out map[string]any) {
 	}
 }
 
-// keylessLists has three versions of a list whose items have an ignored field. applied is nil before the first sync.
+// keylessLists has three versions of a list whose items have an ignored field. applied is nil before the first sync, and
+// during a recheck.
 type keylessLists struct {
 	field                   string
 	rendered, applied, live []map[string]any
+	// successors has, for each applied item, the index of the equal rendered one, itemEdited or itemReplaced.
+	successors []int
 }
 
 func itemsOf(list any) (items []map[string]any) {
@@ -118,6 +144,32 @@ func itemsOf(list any) (items []map[string]any) {
 	}
 
 	return items
+}
+
+func (l keylessLists) findSuccessors() (successors []int) {
+	for k, item := range l.applied {
+		equals := func(other map[string]any) bool { return reflect.DeepEqual(item, other) }
+		index := slices.IndexFunc(l.rendered, equals)
+
+		switch {
+		case k >= len(l.rendered):
+		case equals(l.rendered[k]):
+			index = k
+		case index >= 0:
+		case reflect.DeepEqual(item[l.field], l.rendered[k][l.field]), haveCommonField(item, l.rendered[k]):
+			index = itemEdited
+		default:
+			index = itemReplaced
+		}
+
+		successors = append(successors, index)
+	}
+
+	return successors
+}
+
+func haveCommonField(a, b map[string]any) bool {
+	return slices.ContainsFunc(keysOf(a, nil), func(key string) bool { return reflect.DeepEqual(a[key], b[key]) })
 }
 
 // pair returns, for each rendered item, the index of the same item in the live list, or -1.
@@ -165,13 +217,13 @@ func (l keylessLists) hasOneMatch(i int) bool { return l.countMatches(i) == 1 }
 // isUnchanged reports whether rendered item i was applied at the position of live item k. That tells items apart which
 // differ only in the ignored field. Another ignored field may keep the item from matching.
 func (l keylessLists) isUnchanged(i, k int) bool {
-	return len(l.applied) == len(l.live) && reflect.DeepEqual(l.rendered[i], l.applied[k]) && (l.matches(i, k) || l.countMatches(i) == 0)
+	return len(l.successors) == len(l.live) && l.successors[k] == i && (l.matches(i, k) || l.countMatches(i) == 0)
 }
 
 // isEditedInPlace reports whether an item that matches no live one is an edit of the one at its position. It is another
-// item if the source has also changed its ignored field.
+// item if the source has changed all of its fields.
 func (l keylessLists) isEditedInPlace(i int) bool {
-	replaced := i < len(l.applied) && !reflect.DeepEqual(l.rendered[i][l.field], l.applied[i][l.field])
+	replaced := i < len(l.successors) && l.successors[i] == itemReplaced
 	return len(l.rendered) == len(l.live) && l.countMatches(i) == 0 && !replaced
 }
 
