@@ -184,6 +184,50 @@ func TestFixOfAnInstallRegeneratesAValueThatItMakesInAnotherWay(t *testing.T) {
 	}
 }
 
+// 0.11.0 recorded no recipes, and a random function in the chart's values has no stand-in.
+func TestFixOfAnInstallComparesTheValuesThatHaveNoRecipe(t *testing.T) {
+	t.Parallel()
+
+	for name, test := range map[string]struct {
+		before, after string
+		hasRecipes    bool
+		isNew         bool
+	}{
+		"the same password":      {before: `randAlphaNum 40`, after: `randAlphaNum 40`},
+		"the same certificate":   {before: `(genCA "a" 1).Cert`, after: `(genCA "a" 1).Cert`},
+		"another alphabet":       {before: `randAscii 40`, after: `randAlphaNum 40`, isNew: true},
+		"another prefix":         {before: `print "test" (randAlphaNum 40)`, after: `print "prod" (randAlphaNum 40)`, isNew: true},
+		"a removed password":     {before: `"changeme12changeme12"`, after: `randAlphaNum 20`, isNew: true},
+		"a longer validity":      {before: `(genCA "a" 1).Cert`, after: `(genCA "a" 9).Cert`, isNew: true},
+		"a function in a value":  {before: `tpl .Values.made .`, after: `tpl .Values.made .`, hasRecipes: true},
+		"a constant that varies": {before: `"Changeme12Changeme12"`, after: `randAlphaNum 20`, hasRecipes: true, isNew: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+
+			value := fmt.Sprintf("{{ if .Values.seed }}{{ %s | b64enc }}{{ else }}{{ %s | b64enc }}{{ end }}", test.after, test.before)
+			w := newChartWorldWith(t, map[string]string{
+				"values.yaml":          "made: '{{ randAlphaNum 40 }}'",
+				"templates/other.yaml": "apiVersion: v1\nkind: Secret\nmetadata: {name: other}\ndata: {value: " + value + " }",
+			})
+
+			first := w.writeInstall(w.preview())
+			if !test.hasRecipes {
+				w.removeRecipes(first)
+			}
+
+			fix := w.fix("seed: b", "seed")
+			if isNew := w.secretValue(fix, "other", "value") != w.secretValue(first, "other", "value"); isNew != test.isNew {
+				t.Errorf("the value is new = %t, want %t", isNew, test.isNew)
+			}
+
+			if waits := fix.Risk != ""; waits != test.isNew {
+				t.Errorf("risk = %q, want an approval = %t", fix.Risk, test.isNew)
+			}
+		})
+	}
+}
+
 func TestFixOfAnInstallNeedsApprovalForNewValuesOnlyAfterTheWrites(t *testing.T) {
 	t.Parallel()
 
@@ -367,6 +411,25 @@ func (w *world) writeInstall(p wire.AddonPreview) wire.AddonPreview {
 	})
 
 	return p
+}
+
+// removeRecipes replaces the render of the install p with the one that 0.11.0 would have stored.
+func (w *world) removeRecipes(p wire.AddonPreview) {
+	w.t.Helper()
+
+	r, err := w.Store.Render(w.t.Context(), w.ref.Name, setstore.Digest(p.Render))
+	w.must(err)
+
+	r.Recipes = nil
+
+	digest, err := w.Store.PutRender(w.t.Context(), w.ref.Name, r)
+	w.must(err)
+
+	w.status(func(s *addons.AddonStatus) {
+		s.Sets.Plan = ""
+		s.Sets.Render = string(digest)
+		s.Sync.Render = string(digest)
+	})
 }
 
 // fix sets the values, and checks that the result is an install that runs the given hooks.

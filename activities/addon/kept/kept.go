@@ -57,8 +57,8 @@ type Render struct {
 	// SucceededHooks is set if the render fixes an unfinished install that has begun to write. It has the pre-install hooks
 	// that succeeded before the fix, and maps the hash of each manifest to the object's ID.
 	SucceededHooks map[string]string
-	// Recipes is set for an install of a chart that generates values. It says how each one was made, so that a fix of the
-	// install can tell whether it changes that. See render.Recipes.
+	// Recipes says how the install of a chart made each random value, so that a fix can tell whether it changes that.
+	// It is empty if there are no such values, and nil if they are unknown, as in a render of 0.11.0. See render.Recipes.
 	Recipes map[string]string
 }
 
@@ -131,7 +131,7 @@ type storedRender struct {
 	Tests     json.RawMessage `json:"tests,omitempty"`
 
 	SucceededHooks map[string]string `json:"succeededHooks,omitempty"`
-	Recipes        map[string]string `json:"recipes,omitempty"`
+	Recipes        map[string]string `json:"recipes,omitzero"`
 }
 
 // PutRender stores a render and returns its digest.

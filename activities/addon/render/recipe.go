@@ -5,6 +5,9 @@ import (
 	"encoding/pem"
 	"fmt"
 	"regexp"
+	"slices"
+	"strings"
+	"unicode"
 
 	"helm.sh/helm/v3/pkg/chart"
 
@@ -60,6 +63,50 @@ func RecipeKey(p Path) string { return fmt.Sprint(p.Hook, p.Nth, " ", p) }
 func Has(set manifest.Set, p Path) bool {
 	_, ok := p.valueIn(objectsByKey(set))
 	return ok
+}
+
+// Unlike returns those of the paths whose stored value does not look as if it had been made like the samples. It is the
+// test for values without a recipe. A salted hash is always unlike, because its password cannot be seen.
+func Unlike(stored manifest.Set, samples []manifest.Set, paths []Path) []Path {
+	unlike := Uncertain(stored, samples, paths)
+
+	for _, p := range paths {
+		textIn := func(set manifest.Set) string {
+			return pemBlock.ReplaceAllStringFunc(p.textIn(objectsByKey(set)), describePEM)
+		}
+
+		old := textIn(stored)
+
+		var texts []string
+		for _, sample := range samples {
+			texts = append(texts, textIn(sample))
+		}
+
+		isHash := IsDigest(samples[0], p) && !IsToken(stored, samples[0], p) && !slices.Contains(p.Fields, "annotations")
+		isOnlyPEM := pemBlock.MatchString(p.textIn(objectsByKey(stored))) && texts[0] == texts[1]
+
+		if isHash || (isOnlyPEM && old != texts[0]) || !hasAlphabetOf(old, texts) {
+			unlike = append(unlike, p)
+		}
+	}
+
+	return unlike
+}
+
+// hasAlphabetOf reports whether text has only the classes of characters that the samples have. It must also have a
+// capital if they all do, which tells a password such as changeme12 from a generated one.
+func hasAlphabetOf(text string, samples []string) bool {
+	isSymbol := func(r rune) bool { return !unicode.IsLetter(r) && !unicode.IsDigit(r) }
+
+	for _, class := range []func(rune) bool{unicode.IsUpper, unicode.IsLower, unicode.IsDigit, isSymbol} {
+		if strings.ContainsFunc(text, class) && !strings.ContainsFunc(strings.Join(samples, ""), class) {
+			return false
+		}
+	}
+
+	lacksCapital := func(s string) bool { return !strings.ContainsFunc(s, unicode.IsUpper) }
+
+	return !lacksCapital(text) || slices.ContainsFunc(samples, lacksCapital)
 }
 
 // describePEM returns what a template chooses about a key or certificate. Their functions have no stand-ins, because

@@ -82,13 +82,16 @@ func (c *carrier) carryByTemplate(ctx context.Context, recipes map[string]string
 	fresh := c.samples[0]
 	random := slices.DeleteFunc(differences(fresh, c.samples[1]), func(p render.Path) bool { return !p.Hook && isAnnotation(p) })
 
+	if c.out.Recipes, err = c.recipesOf(ctx, c.out.Release, fresh); err != nil {
+		return manifest.Set{}, err
+	}
+
 	// Without a random function, only times differ.
 	if !c.generatesValues() {
 		return render.Keep(c.stored, fresh, withoutPaths(random, render.Uncertain(c.stored, c.samples, random))), nil
 	}
 
-	c.out.Recipes, err = c.recipesOf(ctx, c.out.Release, fresh)
-	changed := c.changedBy(recipes, random)
+	changed, err := c.changedBy(ctx, recipes, random)
 
 	template := map[manifest.ID]string{}
 	for _, o := range objectsAndHooks(fresh) {
@@ -110,23 +113,45 @@ func (c *carrier) carryByTemplate(ctx context.Context, recipes map[string]string
 }
 
 // changedBy returns the random values that the fix makes in another way than the given recipes, or may.
-func (c *carrier) changedBy(recipes map[string]string, random []render.Path) (changed []render.Path) {
+func (c *carrier) changedBy(ctx context.Context, recipes map[string]string, random []render.Path) (changed []render.Path, _ error) {
 	fresh := c.samples[0]
 	uncertain := render.Uncertain(c.stored, c.samples, random)
 
+	// A recipe is itself random if its function has no stand-in, as when tpl finds it in the chart's values.
+	again, err := c.recipesOf(ctx, c.out.Release, fresh)
+	if err != nil {
+		return nil, err
+	}
+
+	var withoutRecipe []render.Path
+
 	for _, p := range random {
 		key := render.RecipeKey(p)
-		same := recipes[key] != "" && recipes[key] == c.out.Recipes[key]
+		wasConstant := recipes != nil && recipes[key] == ""
 
-		// A value that the fix adds is no change, unless it may be derived from a stored one.
-		if !render.Has(c.stored, p) {
-			same = len(withoutPaths([]render.Path{p}, uncertain)) > 0
-		}
-
-		if !same {
+		switch {
+		case !render.Has(c.stored, p):
+			// A value that the fix adds is no change, unless it may be derived from a stored one.
+			if len(withoutPaths([]render.Path{p}, uncertain)) == 0 {
+				changed = append(changed, p)
+			}
+		case wasConstant:
+			changed = append(changed, p)
+		case recipes == nil, again == nil, again[key] != c.out.Recipes[key]:
+			withoutRecipe = append(withoutRecipe, p)
+		case recipes[key] != c.out.Recipes[key]:
 			changed = append(changed, p)
 		}
 	}
+
+	// Those are judged by their appearance, for which a few samples may be too few.
+	for len(c.samples) < render.MaxSamples && len(render.Unlike(c.stored, c.samples, withoutRecipe)) > 0 {
+		if err := c.sample(ctx); err != nil {
+			return nil, err
+		}
+	}
+
+	changed = append(changed, render.Unlike(c.stored, c.samples, withoutRecipe)...)
 
 	// A salted hash may be that of a password which is new because of another value in its template.
 	for _, p := range random {
@@ -135,7 +160,7 @@ func (c *carrier) changedBy(recipes map[string]string, random []render.Path) (ch
 		}
 	}
 
-	return changed
+	return changed, nil
 }
 
 // generatesValues reports whether the chart or its values may call a random function.
@@ -144,9 +169,13 @@ func (r *rendering) generatesValues() bool {
 	return len(files) > 0 || render.RandomFunction.MatchString(fmt.Sprint(r.req.Values))
 }
 
-// recipesOf returns the recipes of the random values in a chart's output. There are none if the chart cannot be rendered
-// with the stand-ins, so that a fix preserves no value.
+// recipesOf returns the recipes of the random values in a chart's output. The result is nil if the chart cannot be
+// rendered with the stand-ins.
 func (r *rendering) recipesOf(ctx context.Context, release kept.Release, output manifest.Set) (map[string]string, error) {
+	if !r.generatesValues() {
+		return map[string]string{}, nil
+	}
+
 	req := r.req
 	req.Revision = release.Revision
 	req.Lookup = r.watch(r.newView(kept.Render{}).lookup)

@@ -94,7 +94,7 @@ func (r *rendering) appliedUnderOtherName(k kept.Render) bool {
 // them.
 func (r *rendering) install(ctx context.Context) (kept.Render, error) {
 	out, output, err := r.execute(ctx, r.release(1, false), r.newView(kept.Render{}))
-	if err == nil && r.generatesValues() {
+	if err == nil {
 		out.Recipes, err = r.recipesOf(ctx, out.Release, output)
 	}
 

@@ -24,6 +24,9 @@ data:
   answer: {{ (lookup "v1" "ConfigMap" .Values.from "answer").data | toJson | quote }}
 `
 
+// installRenders is the cost of an install with random values: one render for its objects, and one for its recipes.
+const installRenders = 2
+
 const randomConfigMapID = "ConfigMap trade/drawn"
 
 func data(t *testing.T, r source.Rendered, key string) any {
@@ -48,8 +51,8 @@ func TestStoredRenderIsReused(t *testing.T) {
 	other := first.Render
 	other.Content, other.Input.Content = "other", "other"
 	again := w.mustRender(withLookup(w, ""), other, first.Render)
-	if again.Known != 1 || w.renders.n != rendersOfInstall {
-		t.Errorf("it is %d of the known ones, want 1, after %d renders, want %d", again.Known, w.renders.n, rendersOfInstall)
+	if again.Known != 1 || w.renders.n != installRenders {
+		t.Errorf("it is %d of the known ones, want 1, after %d renders, want %d", again.Known, w.renders.n, installRenders)
 	}
 	if diff := cmp.Diff(first.Render, again.Render); diff != "" {
 		t.Errorf("(-known +taken):\n%s", diff)
@@ -61,7 +64,7 @@ func TestChangedValuesCauseNewRender(t *testing.T) {
 	w.charts.serve(t, "1.2.3", random)
 	first := w.mustRender(withLookup(w, ""))
 	second := w.mustRender(withLookup(w, "color: green"), first.Render)
-	if second.Known != -1 || w.renders.n != 2*rendersOfInstall || second.Content == first.Content {
+	if second.Known != -1 || w.renders.n != 2*installRenders || second.Content == first.Content {
 		t.Errorf("known %d, %d renders, content %s after %s", second.Known, w.renders.n, second.Content, first.Content)
 	}
 	if data(t, second, "color") != "green" || data(t, second, "password") == data(t, first, "password") {
