@@ -123,10 +123,14 @@ func (s *snapshot) planReplicas(p *plan) {
 		missing = 0
 	}
 
+	// The first new members fill the pool, as after scaling up. Draining for one of those would leave it short.
+	successors := len(expired) - len(awaiting)
+	vacancies := max(0, p.desired-(len(p.current)-successors)-len(unknown)-len(outdated))
+
 	for i := range min(p.batch, missing) {
 		m := managedMember(s.pool)
-		if i < len(awaiting) {
-			m.proxy.Annotations = map[string]string{annotationSuccessorOf: awaiting[i].Name}
+		if k := i - vacancies; k >= 0 && k < len(awaiting) {
+			m.proxy.Annotations = map[string]string{annotationSuccessorOf: awaiting[k].Name}
 		}
 
 		p.create = append(p.create, m)

@@ -3,6 +3,7 @@ package pool
 import (
 	"fmt"
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -139,6 +140,17 @@ func TestASuccessorNamesTheMemberThatItReplaces(t *testing.T) {
 
 	if len(p.create) != 1 || p.create[0].proxy.Annotations[annotationSuccessorOf] != "expired-busy" {
 		t.Errorf("creates %+v, want one successor of expired-busy", p.create)
+	}
+}
+
+func TestAMemberThatFillsAVacancyIsNotASuccessor(t *testing.T) {
+	var got []string
+	for _, m := range managed(3, 1, 0, "expired expired-busy").plan().create {
+		got = append(got, m.proxy.Annotations[annotationSuccessorOf])
+	}
+
+	if want := []string{"", "expired"}; !slices.Equal(got, want) {
+		t.Errorf("creates successors of %q, want %q", got, want)
 	}
 }
 
