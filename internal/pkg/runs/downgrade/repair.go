@@ -103,7 +103,7 @@ func (r *Repairer) check(ctx context.Context, id string) error {
 	queue := run.GetExecutionConfig().GetTaskQueue().GetName()
 
 	kind, versioned := kinds[queue]
-	if !versioned {
+	if !versioned || !strings.HasPrefix(id, kind.idPrefix) {
 		return nil
 	}
 

@@ -148,9 +148,10 @@ func TestOnlyARunWithANewerPlanVersionIsRestarted(t *testing.T) {
 	w.runOnNewerWorker(wire.QueueMain, "proxy/team/new/4", script{Version: proxy.Version + 1, Operation: "proxy/team/new/create/1-4"})
 	w.runOnNewerWorker(wire.QueuePools, "pool/team/current/5", script{ChangeID: "plan", ChangeValue: pool.Version})
 	w.runOnNewerWorker(wire.QueuePools, "pool/team/new/6", script{ChangeID: "plan", ChangeValue: pool.Version + 1})
+	w.runOnNewerWorker(wire.QueueMain, "sweep/process", script{Version: proxy.Version + 1})
 
 	// Either half of a pair can be the first to get a task.
-	stalled := []string{"addon/current/1", "addon/moved/2", "addon/syncing/sync/1-3", "proxy/team/new/4", "pool/team/current/5", "pool/team/new/6"}
+	stalled := []string{"addon/current/1", "addon/moved/2", "addon/syncing/sync/1-3", "proxy/team/new/4", "pool/team/current/5", "pool/team/new/6", "sweep/process"}
 	for _, id := range stalled {
 		w.stall(id)
 	}
@@ -166,7 +167,7 @@ func TestOnlyARunWithANewerPlanVersionIsRestarted(t *testing.T) {
 	// Temporal may still note the end of a stopped worker's poll, which starts the period again.
 	w.runningAfter(quietPeriod)
 
-	if diff := cmp.Diff([]string{"addon/current/1", "pool/team/current/5"}, w.runningAfter(quietPeriod, all...)); diff != "" {
+	if diff := cmp.Diff([]string{"addon/current/1", "pool/team/current/5", "sweep/process"}, w.runningAfter(quietPeriod, all...)); diff != "" {
 		t.Errorf("running workflows (-want +got):\n%s", diff)
 	}
 

@@ -27,16 +27,18 @@ const identityVersion = " plan-version="
 // objectKind is a kind of object that has a workflow.
 type objectKind struct {
 	name string
+	// idPrefix begins the IDs of its workflows and operations. A task queue may have others, such as the sweeps.
+	idPrefix string
 	// version is the newest plan version that this release supports.
 	version int
 }
 
 // kinds has the kind that each task queue serves.
 var kinds = map[string]objectKind{
-	wire.QueueAddons:  {"Addon", addon.Version},
-	wire.QueueMain:    {"Proxy", proxy.Version},
-	wire.QueuePools:   {"ProxyPool", pool.Version},
-	wire.QueueGitSync: {"GitSync", gitsync.Version},
+	wire.QueueAddons:  {name: "Addon", idPrefix: "addon/", version: addon.Version},
+	wire.QueueMain:    {name: "Proxy", idPrefix: "proxy/", version: proxy.Version},
+	wire.QueuePools:   {name: "ProxyPool", idPrefix: "pool/", version: pool.Version},
+	wire.QueueGitSync: {name: "GitSync", idPrefix: "gitsync/", version: gitsync.Version},
 }
 
 // Identity returns the identity of this process on a task queue: that of the SDK, followed by the plan version. It is
