@@ -107,6 +107,7 @@ spec: {containers: [{name: c, args: [--token, {{ randAlpha 8 }}]}]}`)
 	if got := value(t, patched, "Secret trade/s", "data", "password"); got != "c2V0" {
 		t.Errorf("the patched password is %v", got)
 	}
+
 	if diff := cmp.Diff(first.Set, w.mustRender(w.shop(), patched.Render).Set); diff != "" || w.renders.n != installRenders {
 		t.Errorf("%d renders; after removing the patches (-want +got):\n%s", w.renders.n, diff)
 	}

@@ -82,7 +82,8 @@ func (c *carrier) carryByTemplate(ctx context.Context, recipes map[string]string
 	fresh := c.samples[0]
 	random := slices.DeleteFunc(differences(fresh, c.samples[1]), func(p render.Path) bool { return !p.Hook && isAnnotation(p) })
 
-	if c.out.Recipes, err = c.recipesOf(ctx, c.out.Release, fresh); err != nil {
+	c.out.Recipes, err = c.recipesOf(ctx, c.out.Release, fresh)
+	if err != nil {
 		return manifest.Set{}, err
 	}
 
