@@ -38,9 +38,6 @@ func withLookup(w *fixture, values string) *addons.Addon {
 	return w.shop(func(s *addons.AddonSpec) { s.Values = "from: " + w.Namespace + "\n" + values })
 }
 
-// rendersOfInstall counts the render of a chart with random values, and the one that records their recipes.
-const rendersOfInstall = 2
-
 func TestStoredRenderIsReused(t *testing.T) {
 	w := newFixture(t)
 	w.charts.serve(t, "1.2.3", random)
