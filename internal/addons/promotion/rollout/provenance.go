@@ -25,7 +25,11 @@ func RecordProvenance(a *addons.Addon, next *addons.AddonStatus, now time.Time) 
 			p.HealthySeconds = max(int64(now.Sub(healthySince(was))/time.Second), 1)
 		}
 	}
-	if is != nil && next.Phase == addons.PhaseSynced && next.ObservedGeneration == a.Generation {
+
+	// A change that has waited behind the sync may have moved the annotations without a new generation.
+	outdated := next.ObservedGeneration != a.Generation || (a.Status.Sync != nil && a.Status.Sync.Next != "")
+
+	if is != nil && next.Phase == addons.PhaseSynced && !outdated {
 		_, is.Provenance.FirstCommit = a.DefinedIn()
 		is.Provenance.LastCommit = ""
 		is.Provenance.SourceCommit = cmp.Or(next.Resolved, &addons.Resolved{}).Commit
