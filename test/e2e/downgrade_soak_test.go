@@ -53,7 +53,8 @@ func TestSoakDowngrade(t *testing.T) {
 
 	s.createObject(downgradeAddon, "hooked", repo)
 	s.createObject(strings.Replace(downgradeAddon, "path: %[1]s", "path: %[1]s/v1", 1), "checked", repo)
-	s.kubectl("wait", "--for=create", "--timeout=2m", "job/migrate", "deployment/web")
+	s.kubectl("wait", "--for=create", "--timeout=2m", "job/migrate")
+	s.kubectl("wait", "--for=create", "--timeout=2m", "deployment/web")
 	hook := s.kubectl("get", "job/migrate", "-o", "jsonpath={.metadata.uid}")
 
 	s.finishRollout()
@@ -64,10 +65,13 @@ func TestSoakDowngrade(t *testing.T) {
 	inserted := make(chan struct{})
 
 	cloud.SetFaults(func(gce.Call) gce.Fault { return gce.Fault{Hold: inserted} })
-	s.createObject(`{apiVersion: v1, kind: Secret, metadata: {namespace: default, name: login}, stringData: {username: crawler, password: example}}`)
+	s.createObject(`{apiVersion: v1, kind: Secret, metadata: {namespace: default, name: login, labels: {crawl.example.com/cloud-init: "true"}},
+		stringData: {username: crawler, password: example}}`)
 	s.createObject(crawlObject, "Proxy", "default", "vm", "provider: gcp, authSecretRef: {name: login}, "+
 		"gcp: {zones: [europe-west1-b], machineType: e2-micro, image: projects/ubuntu-os-cloud/global/images/family/ubuntu-2404-lts-amd64}")
-	eventually.Until(t, "the VM is being created", func() bool { return cloud.Calls()["instances.insert"] > 0 })
+	eventually.Sees(t, "the VM is being created", time.Minute, func() (bool, string) {
+		return cloud.Calls()["instances.insert"] > 0, s.kubectl("get", "proxy/vm", "-o", "jsonpath={.status}")
+	})
 
 	s.stop()
 	s.program = program
