@@ -156,7 +156,7 @@ func (l keylessLists) findSuccessors() (successors []int) {
 		case equals(l.rendered[k]):
 			index = k
 		case index >= 0:
-		case reflect.DeepEqual(item[l.field], l.rendered[k][l.field]), haveCommonField(item, l.rendered[k]):
+		case reflect.DeepEqual(item[l.field], l.rendered[k][l.field]), countCommonFields(item, l.rendered[k]) > 0:
 			index = itemEdited
 		default:
 			index = itemReplaced
@@ -168,18 +168,27 @@ func (l keylessLists) findSuccessors() (successors []int) {
 	return successors
 }
 
-func haveCommonField(a, b map[string]any) bool {
-	return slices.ContainsFunc(keysOf(a, nil), func(key string) bool { return reflect.DeepEqual(a[key], b[key]) })
+func countCommonFields(a, b map[string]any) (n int) {
+	for key, value := range a {
+		if sameValue(value, b[key]) {
+			n++
+		}
+	}
+
+	return n
 }
 
 // pair returns, for each rendered item, the index of the same item in the live list, or -1.
 func (l keylessLists) pair() []int {
 	pairs := slices.Repeat([]int{-1}, len(l.rendered))
 
+	// An unfinished sync may have moved the items already, and a second move would exchange their values.
+	mustMove := l.appliedOrderLead() > 0
+
 	// The strongest evidence comes first, and each live item is used once.
 	for _, isSame := range []func(i, k int) bool{
 		func(i, k int) bool { return i == k && l.isUnchanged(i, k) },
-		l.isUnchanged,
+		func(i, k int) bool { return mustMove && l.isUnchanged(i, k) },
 		func(i, k int) bool { return i == k && l.matches(i, k) },
 		func(i, k int) bool { return l.matches(i, k) && l.hasOneMatch(i) },
 		func(i, k int) bool { return i == k && l.isEditedInPlace(i) },
@@ -194,6 +203,22 @@ func (l keylessLists) pair() []int {
 	}
 
 	return pairs
+}
+
+// appliedOrderLead returns how many more fields of the moved items the live list has at their applied positions than at
+// their rendered ones. It is negative once the render is written, and 0 if the live list does not show its order.
+func (l keylessLists) appliedOrderLead() (lead int) {
+	if len(l.live) != len(l.rendered) || len(l.live) != len(l.successors) {
+		return 1 // the length shows which list is live
+	}
+
+	for k, i := range l.successors {
+		if i >= 0 {
+			lead += countCommonFields(l.rendered[i], l.live[k]) - countCommonFields(l.rendered[k], l.live[k])
+		}
+	}
+
+	return lead
 }
 
 // matches reports whether live item k has the fields of rendered item i, apart from the ignored one.
@@ -227,11 +252,20 @@ func (l keylessLists) isEditedInPlace(i int) bool {
 	return len(l.rendered) == len(l.live) && l.countMatches(i) == 0 && !replaced
 }
 
-// lost returns the live items that have a value of their own and no rendered item, unless every rendered item is
-// paired. They have then simply been removed.
+// lost returns the live items that have a value of their own, which their rendered item may not get. If every rendered
+// item is paired, a live one that is left over has simply been removed.
 func (l keylessLists) lost(pairs []int) (indexes []int) {
-	for k := 0; k < len(l.applied) && len(l.applied) == len(l.live) && slices.Contains(pairs, -1); k++ {
-		if !slices.Contains(pairs, k) && !sameValue(l.applied[k][l.field], l.live[k][l.field]) {
+	if len(l.applied) != len(l.live) {
+		return nil
+	}
+
+	orderUnknown := l.appliedOrderLead() == 0
+
+	for k, i := range l.successors {
+		unpaired := slices.Contains(pairs, -1) && !slices.Contains(pairs, k)
+		leftBehind := orderUnknown && i >= 0 && i != k && pairs[i] != k
+
+		if (unpaired || leftBehind) && !sameValue(l.applied[k][l.field], l.live[k][l.field]) {
 			indexes = append(indexes, k)
 		}
 	}
