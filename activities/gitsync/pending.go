@@ -90,7 +90,7 @@ func (p *plan) changesOnlyVariables(ctx context.Context, f *checkout.File, a *ad
 	was := identify(spec, files)
 
 	// The new text with the earlier variables shows what the definition and its files have changed.
-	switch edited := f.In(p.tip.Scope.Clusters(files), p.tip.Cluster); {
+	switch edited := f.In(p.tip.Clusters(files), p.tip.Cluster); {
 	case identify(f.Definition.Spec, p.tip.FS) == was: // as for a suspension
 		return a.Annotations[rollout.AnnotationVariablesOnly], ctx.Err()
 	case edited.Err == nil && identify(edited.Definition.Spec, p.tip.FS) == was:

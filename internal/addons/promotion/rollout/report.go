@@ -255,7 +255,7 @@ func NewReport(syncs []addons.GitSync, all []addons.Addon, now time.Time) Report
 			entry.Skipped = append(entry.Skipped, f.Addon)
 		}
 
-		entry.addDisplayFields(g)
+		addGitSyncDisplayFields(&entry, g)
 		r.GitSyncs = append(r.GitSyncs, entry)
 	}
 	for i := range all {
@@ -273,7 +273,7 @@ func reportAddon(a *addons.Addon, g *addons.GitSync) Addon {
 		Leaving: !a.DeletionTimestamp.IsZero() || a.Annotations[addons.AnnotationUninstallPlanned] == "true",
 	}
 	out.PendingVersion = credit.Origin(a, out.Pending)
-	out.addDisplayFields(a)
+	addAddonDisplayFields(&out, a)
 
 	if s.Health != nil {
 		out.Health = s.Health.Status

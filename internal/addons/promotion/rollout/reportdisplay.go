@@ -12,7 +12,7 @@ import (
 
 // This file fills the fields of a report that package addonstate reads, and that no hold depends on.
 
-func (out *GitSync) addDisplayFields(g *addons.GitSync) {
+func addGitSyncDisplayFields(out *GitSync, g *addons.GitSync) {
 	s := &g.Status
 	out.HeldUninstalls = s.HeldUninstalls
 	out.Pins = s.Pins
@@ -43,7 +43,7 @@ func (out *GitSync) addDisplayFields(g *addons.GitSync) {
 	}
 }
 
-func (out *Addon) addDisplayFields(a *addons.Addon) {
+func addAddonDisplayFields(out *Addon, a *addons.Addon) {
 	s := &a.Status
 	out.Hold = s.Hold
 	out.NewerWaits = a.Annotations[addons.AnnotationNewerWaits]

@@ -95,11 +95,12 @@ func (r *Repairer) check(ctx context.Context, id string) error {
 	ctx, cancel := context.WithTimeout(ctx, runTimeout)
 	defer cancel()
 
-	run, err := r.Temporal.DescribeWorkflowExecution(ctx, id, "")
-	if err != nil || run.GetPendingWorkflowTask() == nil {
+	described, err := r.Temporal.DescribeWorkflow(ctx, id, "")
+	if err != nil || described.RawResponse.GetPendingWorkflowTask() == nil {
 		return err
 	}
 
+	run := described.RawResponse
 	queue := run.GetExecutionConfig().GetTaskQueue().GetName()
 
 	kind, versioned := kinds[queue]

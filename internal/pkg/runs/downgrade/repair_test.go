@@ -115,9 +115,9 @@ func (w *world) runOnNewerWorker(queue, id string, s script) {
 }
 
 func (w *world) waits(id string) bool {
-	run, err := w.Temporal.DescribeWorkflowExecution(w.t.Context(), id, "")
+	run, err := w.Temporal.DescribeWorkflow(w.t.Context(), id, "")
 
-	return err == nil && run.GetPendingWorkflowTask() == nil
+	return err == nil && run.RawResponse.GetPendingWorkflowTask() == nil
 }
 
 // stall gives a workflow a task that no worker completes.

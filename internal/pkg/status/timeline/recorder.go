@@ -162,7 +162,8 @@ func (r *Recorder) add(entries []api.Activity) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, e := range entries {
-		e.Who, e.Message = text.Head(e.Who, maxWho, ""), text.Shorten(e.Message, maxMessage)
+		e.Who = text.Head(e.Who, maxWho, "")
+		e.Message = text.Shorten(e.Message, maxMessage)
 		r.observed = append(r.observed, e)
 	}
 }
