@@ -190,6 +190,9 @@ func (s *session) body(t *target) *unstructured.Unstructured {
 
 	s.retainAKSTerms(t, out)
 
+	// This needs the rendered order, and the steps below may replace a whole list with the live one.
+	s.retainMovedValues(t, live.Object, out.Object)
+
 	for _, path := range t.fixed {
 		setAt(out.Object, path, valueAt(live.Object, path))
 	}
@@ -204,8 +207,5 @@ func (s *session) body(t *target) *unstructured.Unstructured {
 			p.remove(out.Object)
 		}
 	}
-
-	s.retainMovedValues(t, live.Object, out.Object)
-
 	return out
 }

@@ -71,7 +71,7 @@ func (s *session) expand(t *target, at location, from int, x *expansion) {
 		// Items without keys cannot be retained one by one, because their indexes shift.
 		x.add(location{p[:i], at.live[:i]})
 	default:
-		lists := keylessLists{field: p[i+1], rendered: itemsOf(rendered), live: itemsOf(live)}
+		lists := keylessLists{field: p[i+1], ignored: s.ignoredItemFields(t, p[:i]), rendered: itemsOf(rendered), live: itemsOf(live)}
 		key := p[:i+2].String()
 
 		// A recheck lacks the applied render, and must still pair the items as the plan did.
@@ -95,6 +95,19 @@ func (s *session) expand(t *target, at location, from int, x *expansion) {
 			x.lost = append(x.lost, withIndexes(inLive, inLive).live[:i+2])
 		}
 	}
+}
+
+// ignoredItemFields returns the fields of a list's items that any pointer selects, in whole or in part.
+func (s *session) ignoredItemFields(t *target, list pointer) (fields []string) {
+	covers := func(segment, name string) bool { return segment == name || segment == "*" }
+
+	for _, p := range s.ignoreRulePointers(t) {
+		if len(p) > len(list)+1 && slices.EqualFunc(p[:len(list)], list, covers) {
+			fields = append(fields, p[len(list)+1])
+		}
+	}
+
+	return fields
 }
 
 func (x *expansion) add(at location) {
@@ -130,7 +143,9 @@ func (s *session) retainMovedValues(t *target, live, out map[string]any) {
 // keylessLists has three versions of a list whose items have an ignored field. applied is nil before the first sync, and
 // during a recheck.
 type keylessLists struct {
-	field                   string
+	field string
+	// ignored has field, and the fields that other pointers select.
+	ignored                 []string
 	rendered, applied, live []map[string]any
 	// successors has, for each applied item, the index of the equal rendered one, itemEdited or itemReplaced.
 	successors []int
@@ -190,7 +205,7 @@ func (l keylessLists) pair() []int {
 		func(i, k int) bool { return i == k && l.isUnchanged(i, k) },
 		func(i, k int) bool { return mustMove && l.isUnchanged(i, k) },
 		func(i, k int) bool { return i == k && l.matches(i, k) },
-		func(i, k int) bool { return l.matches(i, k) && l.hasOneMatch(i) },
+		func(i, k int) bool { return l.matches(i, k) && l.isIdentifiable(i) },
 		func(i, k int) bool { return i == k && l.isEditedInPlace(i) },
 	} {
 		for i := range pairs {
@@ -222,9 +237,10 @@ func (l keylessLists) appliedOrderLead() (lead int) {
 }
 
 // matches reports whether live item k has the fields of rendered item i, apart from the ignored one.
-func (l keylessLists) matches(i, k int) bool {
-	fields := l.rendered[i]
-	return !slices.ContainsFunc(keysOf(fields, nil), func(key string) bool { return key != l.field && !sameValue(fields[key], l.live[k][key]) })
+func (l keylessLists) matches(i, k int) bool { return hasFields(l.live[k], l.rendered[i], l.field) }
+
+func hasFields(item, fields map[string]any, except ...string) bool {
+	return !slices.ContainsFunc(keysOf(fields, nil), func(key string) bool { return !slices.Contains(except, key) && !sameValue(fields[key], item[key]) })
 }
 
 func (l keylessLists) countMatches(i int) (n int) {
@@ -237,7 +253,12 @@ func (l keylessLists) countMatches(i int) (n int) {
 	return n
 }
 
-func (l keylessLists) hasOneMatch(i int) bool { return l.countMatches(i) == 1 }
+// isIdentifiable reports whether exactly one live item has those fields of rendered item i that no pointer ignores. An
+// ignored field shows no move: a controller may exchange the weights of two routes without reordering them.
+func (l keylessLists) isIdentifiable(i int) bool {
+	differs := func(item map[string]any) bool { return !hasFields(item, l.rendered[i], l.ignored...) }
+	return len(slices.DeleteFunc(slices.Clone(l.live), differs)) == 1
+}
 
 // isUnchanged reports whether rendered item i was applied at the position of live item k. That tells items apart which
 // differ only in the ignored field. Another ignored field may keep the item from matching.
@@ -255,7 +276,7 @@ func (l keylessLists) isEditedInPlace(i int) bool {
 // lost returns the live items that have a value of their own, which their rendered item may not get. If every rendered
 // item is paired, a live one that is left over has simply been removed.
 func (l keylessLists) lost(pairs []int) (indexes []int) {
-	if len(l.applied) != len(l.live) {
+	if l.applied == nil || len(l.applied) != len(l.live) {
 		return nil
 	}
 

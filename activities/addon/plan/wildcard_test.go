@@ -2,6 +2,7 @@ package plan_test
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
@@ -76,5 +77,70 @@ func TestARepeatedSyncMovesIgnoredValuesOnce(t *testing.T) {
 			c.sync(r)
 			check("a new plan of the unfinished sync")
 		})
+	}
+}
+
+func TestAWildcardLeavesTheChangesOfAControllerAlone(t *testing.T) {
+	const list = "/spec/template/spec/tolerations"
+
+	for name, tt := range map[string]struct {
+		rendered, tuned string
+		pointers        []string
+	}{
+		"values that it exchanges beside another ignored field": {
+			rendered: "[{key: a, value: one, effect: NoExecute}, {key: a, value: two, effect: NoSchedule}]",
+			tuned:    `[{"key": "a", "value": "one", "effect": "NoSchedule"}, {"key": "a", "value": "two", "effect": "NoExecute"}]`,
+			pointers: []string{list + "/*/value", list + "/*/effect"},
+		},
+		"items that it reorders in an ignored list": {
+			rendered: "[{key: a, value: one}, {key: b, value: two}]",
+			tuned:    `[{"key": "b", "value": "two"}, {"key": "a", "value": "one"}]`,
+			pointers: []string{list + "/*/value", list},
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			from := deployment + "      tolerations: " + tt.rendered + "\n"
+
+			c := newCluster(t)
+			c.apply(c.rendered(from))
+			c.edit("tuner", from, `[{"op": "replace", "path": "`+list+`", "value": `+tt.tuned+`}]`)
+
+			tolerations := func() string {
+				items, _, _ := unstructured.NestedSlice(c.live(c.object(from).Unstructured).Object, "spec", "template", "spec", "tolerations")
+				return fmt.Sprint(items)
+			}
+
+			want := tolerations()
+
+			for step, to := range []string{from, from + "      hostname: b\n"} {
+				r := c.upgrade(from, to)
+				r.Ignore = []addons.IgnoredDifference{{Group: "*", Kind: "*", JSONPointers: tt.pointers}}
+				c.sync(r)
+
+				if got := tolerations(); got != want {
+					t.Fatalf("after sync %d, tolerations = %s, want %s", step, got, want)
+				}
+			}
+		})
+	}
+}
+
+func TestASyncRefillsAnEmptiedListWithAWildcard(t *testing.T) {
+	const routes = "routes: {type: array, items: {type: object, x-kubernetes-preserve-unknown-fields: true}}"
+
+	from := strings.Replace(named("routed", widget), "small", "small, routes: [{host: a, weight: 1}]", 1)
+
+	c := newCluster(t)
+	c.established(strings.Replace(named("routed", widgets), "size: {type: string}", "size: {type: string}\n              "+routes, 1))
+	c.apply(c.rendered(from))
+	c.edit("tuner", from, `[{"op": "replace", "path": "/spec/routes", "value": []}]`)
+
+	r := c.upgrade(from, strings.Replace(from, "small", "large", 1))
+	r.Ignore = []addons.IgnoredDifference{{Group: "*", Kind: "*", JSONPointers: []string{"/spec/routes/*/weight"}}}
+	c.sync(r)
+
+	got, _, _ := unstructured.NestedSlice(c.live(c.object(from).Unstructured).Object, "spec", "routes")
+	if want := "[map[host:a weight:1]]"; fmt.Sprint(got) != want {
+		t.Errorf("routes = %v, want %s", got, want)
 	}
 }
