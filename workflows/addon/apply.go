@@ -47,6 +47,10 @@ func (o *execution) apply(ctx workflow.Context) (wire.AddonApplied, error) {
 		return applied, err
 	}
 
+	if s.has(withdrawsOutdatedOffer) {
+		o.withdrawOffer()
+	}
+
 	s.Retired = applied.Retired
 	sync := cloneSync(s.Sync)
 	sync.Applied = true

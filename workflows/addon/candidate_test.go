@@ -296,6 +296,19 @@ func TestFixTakesOverFromABlockedWrite(t *testing.T) {
 	}
 }
 
+func TestFinishedWritesWithdrawThePlanThatWasOfferedBesideThem(t *testing.T) {
+	o, state := beforeUpgrade(t)
+	o.runOnce(t, state, slowly(o, wire.ActivityAddonApply, o.applied, func(o *fake) {
+		edit(o)
+		o.claim.ManualSync = true
+	}))
+
+	first := slices.IndexFunc(o.statuses, func(s string) bool { return strings.Contains(s, "to become healthy") })
+	if first < 1 || !strings.Contains(o.statuses[first-1], "waiting for approval") || strings.Contains(o.statuses[first], "waiting for approval") {
+		t.Errorf("want an offer during the blocked writes, and none in the first status after them:\n%s", strings.Join(o.statuses, "\n"))
+	}
+}
+
 func TestFixDoesNotWaitForAHookThatHasTimedOut(t *testing.T) {
 	o, state := beforeUpgrade(t)
 	o.hooks = jobs[3:4]

@@ -44,6 +44,8 @@ const (
 	finishesWithoutHooks behavior = 12
 	// resumesPredecessor returns to an unchecked upgrade if the change that superseded it stops before its first write.
 	resumesPredecessor behavior = 12
+	// withdrawsOutdatedOffer removes the plan that was offered beside blocked writes, once they have finished.
+	withdrawsOutdatedOffer behavior = 12
 )
 
 // has reports whether the run's plan version includes b.

@@ -278,11 +278,16 @@ func (o *execution) yieldBeforeWrites(ctx workflow.Context) error {
 	}
 
 	// The writes would outdate the plan before anyone could approve it.
+	o.withdrawOffer()
+
+	return nil
+}
+
+// withdrawOffer makes a candidate whose plan is offered wait for the next safe point instead.
+func (o *execution) withdrawOffer() {
 	if o.Next != nil && o.Next.Offer != nil {
 		o.Next.awaitSync("")
 	}
-
-	return nil
 }
 
 // lacksApproval reports whether a person has set manualSync since a sync without an approver began.
