@@ -2,6 +2,7 @@ package rollout
 
 import (
 	"slices"
+	"time"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
@@ -95,11 +96,19 @@ func (d *evidence) fateOfSupplied(supplier *Addon, change delta, retracted Names
 
 	// The change has not altered the render, unless the add-on had no chance to read it.
 	brief := end < len(applied) && applied[end].At.Sub(applied[first].At.Time) < SettleTime
-	if brief || d.versions[0].At.After(applied[first].At.Time) || d.theirs.Phase == addons.PhaseSuspended {
+	if brief || !d.couldRenderAt(applied[first].At.Time) {
 		return fate{standing: unreported, firstRender: -1}
 	}
 
 	return fate{reported: true, firstRender: -1}
+}
+
+// couldRenderAt reports whether the followed cluster's add-on would have tried a ConfigMap that changed at the given time.
+// One that is rolled back waits for a change of its definition instead.
+func (d *evidence) couldRenderAt(at time.Time) bool {
+	_, next := lastRun(len(d.versions), func(i int) bool { return !d.versions[i].At.After(at) })
+
+	return next > 0 && d.outcome(next-1) < rejected && d.theirs.Phase != addons.PhaseSuspended
 }
 
 // isExternal reports whether a rendered version came without a change of the add-on's sources.

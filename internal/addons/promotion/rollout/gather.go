@@ -154,7 +154,7 @@ func (d *dossier) originsOf(e edit, placement int) []origin {
 
 	c, _, _ := d.subject(placement)
 
-	return d.timelines[placement].originsOf(e, c, d.records[placement], placement)
+	return d.timelines[placement].originsOf(e, c, d.records, placement)
 }
 
 // gatherValues finds what the followed cluster's history says about the value of each edit, or about its counterpart.

@@ -78,8 +78,11 @@ func (d delta) in(content Content) bool {
 // text of a value, and another its placeholder's variable. There is none if git does not show the edit, as for a version
 // that a range resolves to.
 //
-// theirs has the followed cluster's records of the same add-on, whose placement has the given index.
-func (t *Timeline) originsOf(e edit, c Change, theirs []Version, placement int) (origins []origin) {
+// records has the followed cluster's records for each placement, and the edit's add-on has the given one.
+func (t *Timeline) originsOf(e edit, c Change, records map[int][]Version, placement int) (origins []origin) {
+	// A commit that the followed cluster has read may have changed only one of these add-ons there.
+	theirs := slices.Concat(slices.Collect(maps.Values(records))...)
+
 	last := len(t.Snapshots) - 1
 	if !e.in(t.Snapshots[last].Ours) {
 		return nil
@@ -101,7 +104,7 @@ func (t *Timeline) originsOf(e edit, c Change, theirs []Version, placement int) 
 		o.sourceCommit = t.Snapshots[i].SourceCommit
 
 		if !t.Complete {
-			o = o.recalled(e, c, theirs, placement)
+			o = o.recalled(e, c, records[placement], placement)
 		}
 
 		origins = append(origins, o)
