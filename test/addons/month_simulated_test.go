@@ -25,7 +25,8 @@ import (
 func TestSimulatedMonths(t *testing.T) {
 	t.Parallel()
 
-	for _, seed := range []uint64{2, 432, 131015} {
+	// Each seed after the first has found a fault.
+	for _, seed := range []uint64{2, 432, 131015, 700047, 700244, 700667} {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) { newMonth(t, seed, "system").simulate().play() })
 	}
 }

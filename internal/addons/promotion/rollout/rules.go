@@ -82,8 +82,11 @@ func (d *dossier) lossOfEvidence(e sourceEdit) standing {
 
 	inRecords := e.placement == 0 && slices.ContainsFunc(d.records[0], func(v Version) bool { return e.in(v.Content) })
 
+	// A history can have a shared value that another one overrides, so only a version in which it took effect counts.
+	hasEvidence := e.found || e.fate.reported && (e.placement > 0 || !e.shared)
+
 	switch {
-	case d.wasRejected(e) && !e.found && !e.fate.reported:
+	case d.wasRejected(e) && !hasEvidence:
 		return rejectedEarlier
 	case e.fate.standing == unreported && !inRecords:
 		return unreported
