@@ -47,11 +47,10 @@ func (s terminal) run(line string) (string, error) {
 
 	cmd := NewCommand("test")
 	cmd.PersistentPreRunE = nil
-	cmd.SetArgs(strings.Fields(line))
 	cmd.SetIn(strings.NewReader(""))
 	cmd.SetOut(&out)
 	cmd.SetErr(io.Discard)
-	err := execute(s.t.Context(), cmd)
+	err := execute(s.t.Context(), cmd, strings.Fields(line))
 
 	return out.String(), err
 }

@@ -12,11 +12,10 @@ func printed(t *testing.T, args ...string) string {
 	var out strings.Builder
 
 	root := NewCommand("test")
-	root.SetArgs(args)
 	root.SetOut(&out)
 	root.SetErr(&out)
 
-	if err := execute(t.Context(), root); err != nil {
+	if err := execute(t.Context(), root, args); err != nil {
 		reportError(&out, err)
 	}
 

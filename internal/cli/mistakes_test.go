@@ -19,10 +19,20 @@ func runAgainst(t *testing.T, response, line string, out io.Writer) error {
 		t.Fatal(err)
 	}
 	root := NewCommand("test")
-	root.SetArgs(append(strings.Fields(line), "--api-url", api.URL, "--token-file", token))
 	root.SetOut(out)
 	root.SetErr(io.Discard)
-	return execute(t.Context(), root)
+	return execute(t.Context(), root, append(strings.Fields(line), "--api-url", api.URL, "--token-file", token))
+}
+
+func TestHelpWithAnUnknownTopicPrintsTheGeneralHelp(t *testing.T) {
+	s := newTerminal(t)
+	want, _ := s.run("--help")
+
+	for _, line := range []string{"--help proxies-and-more", "-h statsu"} {
+		if got, err := s.run(line); got != want || err != nil {
+			t.Errorf("%s: error = %v, output:\n%.300s\nwant the general help", line, err, got)
+		}
+	}
 }
 
 func TestSitesTellsATypoFromAHost(t *testing.T) {

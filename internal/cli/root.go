@@ -27,7 +27,7 @@ import (
 
 // Run executes the command named by the process's arguments and returns its exit code.
 func Run(ctx context.Context, version string) int {
-	if err := execute(ctx, NewCommand(version)); err != nil {
+	if err := execute(ctx, NewCommand(version), os.Args[1:]); err != nil {
 		return reportError(os.Stderr, err)
 	}
 	return 0

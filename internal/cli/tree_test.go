@@ -32,10 +32,9 @@ func dryRun(t *testing.T, args ...string) (ran bool, err error) {
 		// A missing flag must not hide that a typo is accepted.
 		cmd.Flags().VisitAll(func(f *pflag.Flag) { f.Annotations = nil })
 	})
-	root.SetArgs(args)
 	root.SetOut(io.Discard)
 	root.SetErr(io.Discard)
-	err = execute(t.Context(), root)
+	err = execute(t.Context(), root, args)
 	return ran, err
 }
 

@@ -24,7 +24,16 @@ func refuseTypos(root *cobra.Command) {
 }
 
 // execute runs root. It also fails on an unknown subcommand before --help, for which cobra checks no arguments.
-func execute(ctx context.Context, root *cobra.Command) error {
+func execute(ctx context.Context, root *cobra.Command, args []string) error {
+	// `fairlead --help WORD` prints the general help if WORD is not a command.
+	if len(args) == 2 && (args[0] == "--help" || args[0] == "-h") {
+		if _, _, err := root.Find(args); err != nil {
+			args = args[:1]
+		}
+	}
+
+	root.SetArgs(args)
+
 	cmd, err := root.ExecuteContextC(ctx)
 	if err != nil {
 		return inFlags(cmd, err)
