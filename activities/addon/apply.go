@@ -140,6 +140,8 @@ type loadedPlan struct {
 	render  kept.Render
 	request plan.Request
 	secrets mask.Mask
+	// refused lists the objects that skipFailed has taken out of the plan.
+	refused []manifest.ID
 }
 
 func (a *Activities) loadPlan(ctx context.Context, in wire.AddonApplyInput) (*loadedPlan, error) {
@@ -260,6 +262,7 @@ func (a *Activities) finishApply(ctx context.Context, p *loadedPlan, done []appl
 		uids[o.ID()] = uid
 	}
 	inventory := inferred.RecordChanges(look.After(&p.Plan.Plan, uids), p.request.Previous, &p.Plan.Plan, p.addon.Status.Sync.Hash, a.Now())
+	a.recordSkipped(ctx, p, inventory)
 
 	d, err := a.Store.PutInventory(ctx, p.addon.Name, inventory)
 	if err != nil {

@@ -298,9 +298,14 @@ func (w *DriftWatcher) reportRefusal(ctx context.Context, a *addons.Addon, err e
 // checkPlan plans the add-on again, because the given objects have changed. It requests a full reconcile if the
 // result differs from the add-on's status, which means that the pending plan is outdated.
 func (w *DriftWatcher) checkPlan(ctx context.Context, a *addons.Addon, objects []string) error {
-	for _, object := range objects { // planning is expensive, so count it as a repair, which leads to backoff
-		w.backoff.Repaired(object, w.Look.Now())
+	// Planning is expensive, so count it as a repair, which leads to backoff. The sweep paces the checks of all objects,
+	// and their backoff would be shared by all add-ons.
+	for _, object := range objects {
+		if object != wire.AllObjects {
+			w.backoff.Repaired(object, w.Look.Now())
+		}
 	}
+
 	observed, err := w.Look.Look(ctx, a)
 	if err != nil || !differs(a, observed) {
 		return err

@@ -69,7 +69,7 @@ func (a *Activities) Heal(ctx context.Context, in wire.AddonDrift) (wire.AddonHe
 func (a *Activities) heal(ctx context.Context, o *addons.Addon, d *look.Drift, interrupted string) (wire.AddonHealed, error) {
 	restored := a.restore(ctx, o, d)
 	summary := describeRepairs(restored)
-	if len(d.Changed) == 0 {
+	if len(restorable(o, d)) == 0 {
 		summary = interrupted
 	}
 	// Request a full reconcile if:
@@ -89,6 +89,19 @@ func (a *Activities) heal(ctx context.Context, o *addons.Addon, d *look.Drift, i
 	} else if summary == "" {
 		return out, ctx.Err()
 	}
+
+	// An earlier attempt, or a person, may have restored an object that a rollback had skipped.
+	matching := append(slices.DeleteFunc(slices.Clone(d.Plan.Items), func(item plan.Item) bool {
+		return item.Action != plan.Unchanged || item.Failed != ""
+	}), restored...)
+	out.Unrestored = a.stillUnrestored(ctx, o, matching)
+
+	for i, owned := range d.Inventory {
+		if owned.Skipped != "" && slices.ContainsFunc(matching, func(item plan.Item) bool { return item.ID == owned.ID }) {
+			d.Inventory[i].Skipped = ""
+		}
+	}
+
 	inventory, err := a.Store.PutInventory(ctx, o.Name, d.Inventory)
 	if err != nil {
 		return out, err
@@ -134,10 +147,12 @@ func (a *Activities) restore(ctx context.Context, addon *addons.Addon, d *look.D
 }
 
 // healsAutomatically reports whether the add-on's drift is corrected without approval. Its last sync must have
-// completed, and spec.manualSync must be off. The add-on need not be Synced: it also heals in the phase Error,
-// and while a plan waits.
+// completed. The add-on need not be Synced: it also heals in the phase Error, and while a plan waits. With
+// spec.manualSync, it heals only to finish a rollback; see restorable.
 func healsAutomatically(a *addons.Addon) bool {
-	return look.Settled(a) && !a.Spec.ManualSync && (a.Status.Phase == addons.PhaseSynced || a.Status.Phase == addons.PhaseError || planWaits(a))
+	allowed := !a.Spec.ManualSync || finishesRollback(a)
+
+	return look.Settled(a) && allowed && (a.Status.Phase == addons.PhaseSynced || a.Status.Phase == addons.PhaseError || planWaits(a))
 }
 
 // planWaits reports whether a change to a running add-on is held back, for whatever reason. An Addon that is being
@@ -155,10 +170,12 @@ func objectMatcher(names []string) func(manifest.ID) bool {
 
 // restorable returns the drifted items that can be restored without approval. It excludes an item that is blocked,
 // needs approval, would be adopted or belongs to another add-on. It also excludes an item that a user may be
-// replacing by hand.
+// replacing by hand. With spec.manualSync, every write needs approval, except one that a rollback has skipped.
 func restorable(a *addons.Addon, d *look.Drift) []plan.Item {
 	return slices.DeleteFunc(slices.Clone(d.Changed), func(item plan.Item) bool {
-		return item.Blocked != "" || item.Approval != "" || item.Adopts || plan.IsAddon(item.Owner) || replacedByHand(a, item)
+		needsApproval := item.Approval != "" || (a.Spec.ManualSync && !d.Skipped[item.ID])
+
+		return item.Blocked != "" || needsApproval || item.Adopts || plan.IsAddon(item.Owner) || replacedByHand(a, item)
 	})
 }
 

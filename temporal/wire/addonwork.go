@@ -382,4 +382,13 @@ type AddonHealed struct {
 	// Reconcile is set if a full reconcile must follow, for example because some drift could not be corrected
 	// from the stored render.
 	Reconcile bool `json:"reconcile,omitempty"`
+	// Unrestored is set if objects that a rollback had skipped are now restored.
+	Unrestored *AddonUnrestored `json:"unrestored,omitempty"`
+}
+
+// AddonUnrestored is what remains of a rollback's skipped objects after a heal.
+type AddonUnrestored struct {
+	// Objects replaces AddonRollback.Unrestored, and Warning replaces the status's warning, which has the causes.
+	Objects string `json:"objects,omitempty"`
+	Warning string `json:"warning,omitempty"`
 }

@@ -29,6 +29,10 @@ func TestReleases(t *testing.T) {
 	// The first two break their add-on's source, for which the prunes of concurrent scenarios would wait. The import
 	// adds CRDs.
 	o.playAlone(map[string]func(operator){"commit-statuses": reportsOnCommits, "rollback": rollsBackWithoutSource, "import": importsRunningApps})
+
+	// Their sweeps would hide a missed change in a concurrent scenario.
+	o.playAlone(map[string]func(operator){"skipped": finishesRollbackDespiteManualSync, "skipped-status": clearsRestoredRollback})
+
 	together(t, map[string]func(operator){
 		"additions":      reportsAndRemovesAdditions,
 		"dependents":     ordersAndNamesDependents,

@@ -24,6 +24,7 @@ var cases = []scenario{
 	{name: "idle-edit-cancels-rollback", manual: true, rollback: true, crashes: true, farDeadline: true, noHooks: true, noPrune: true, events: []event{{healthWait, idleEdit}}, script: expireAfterEvents},
 	{name: "neighbour-prunes-config-in-use", crashes: true, noHooks: true, script: upgradeBesideTypo},
 	{name: "neighbour-stops-approved-upgrade", manual: true, rollback: true, crashes: true, events: []event{{preUpgrade, breakNeighbour}}, script: upgradeBesideNeighbour},
+	{name: "refusal-strands-manual-rollback", manual: true, rollback: true, crashes: true, events: []event{{preRollback, refuseWrites}}},
 	{name: "stopped-hook-has-no-record", manual: true, events: []event{{preUpgrade, revert}, {preUpgrade, terminateSync}}},
 	{name: "stopped-hook-fails-unrecorded", manual: true, hookFails: true, events: []event{{preUpgrade, revert}, {preUpgrade, terminateSync}}},
 	{name: "superseded-upgrade-has-no-record", manual: true, events: []event{{postUpgrade, edit}}},

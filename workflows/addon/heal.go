@@ -67,6 +67,11 @@ func (r *run) heal(ctx workflow.Context) error {
 		status.Sync.Render = status.Sets.Render
 	}
 
+	if rest := healed.Unrestored; rest != nil {
+		status.Rollback.Unrestored = rest.Objects
+		status.Warning = clip(rest.Warning)
+	}
+
 	if healed.Summary != "" {
 		now := wholeSeconds(workflow.Now(ctx))
 		status.Sets.Inventory = healed.Inventory

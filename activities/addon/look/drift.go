@@ -21,6 +21,8 @@ type Drift struct {
 	Plan    *plan.Plan
 	// Changed are the items that need a write.
 	Changed []plan.Item
+	// Skipped marks the objects that a rollback has yet to write, and that nobody has changed since.
+	Skipped map[manifest.ID]bool
 	// Inventory is the add-on's whole inventory.
 	Inventory kept.Inventory
 	Revision  string
@@ -101,5 +103,6 @@ func (l *Looker) drift(ctx context.Context, a *addons.Addon, applied kept.Render
 		return nil, err
 	}
 	d.Changed = slices.DeleteFunc(slices.Clone(d.Plan.Items), func(item plan.Item) bool { return writeVerb(item) == "" })
+	d.Skipped = l.stillSkipped(ctx, d)
 	return d, nil
 }

@@ -107,7 +107,7 @@ func pendingInventory(previous kept.Inventory, p *plan.Plan, content string) kep
 			// manifest has not been applied yet.
 			all[item.ID] = plan.Owned{
 				ID: item.ID, UID: item.UID, Content: o.Content, Changed: o.Changed, Changing: o.Changing, New: item.UID == "" && (o.New || !ok),
-				Unrestored: o.Unrestored && item.Action != plan.Create,
+				Unrestored: o.Unrestored && item.Action != plan.Create, Skipped: o.Skipped,
 			}
 		case !ok:
 			all[item.ID] = plan.Owned{ID: item.ID, Changing: o.Changing, New: true}

@@ -181,6 +181,9 @@ type Owned struct {
 	// Unrestored marks an object that a rollback or a revert has skipped because of an immutable field. That field
 	// has the value of the release that was undone.
 	Unrestored bool `json:"unrestored,omitempty"`
+	// Skipped is set if a rollback was allowed to write the object, but the cluster refused. It is a hash of the object
+	// as the rollback left it.
+	Skipped string `json:"skipped,omitempty"`
 }
 
 // Request is the input for a plan.
