@@ -1,0 +1,88 @@
+//go:build soak
+
+package addons_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/testutil/eventually"
+)
+
+// TestSoakSkippedObjects has further variants of finishesRollbackDespiteManualSync.
+func TestSoakSkippedObjects(t *testing.T) {
+	parallelUnlessLong(t)
+
+	startReleases(ownEnv(t)).playAlone(map[string]func(operator){"requested": finishesOnlyWhatWasApproved, "pruned": finishesRollbackAfterItsPrunes})
+}
+
+// finishesOnlyWhatWasApproved requests a rollback whose plan skips one ConfigMap, and whose write of another is refused.
+func finishesOnlyWhatWasApproved(o operator) {
+	o.installMigrations("migrated")
+	o.upgradeMigrations("b", "migrated")
+	o.awaitUpgrade(2)
+
+	o.kubectl("apply", "-f", "testdata/refused-writes.yaml")
+	eventually.Within(o, "the policy is enforced", timeout, func() bool {
+		_, err := o.kubectlOutput("annotate", "configmap", "app", "--overwrite", "probe=true")
+
+		return err != nil
+	})
+
+	o.cli("rollback", "--to-revision", "1", "--yes")
+	o.wantEqual("unrestored", o.awaitRolledBack().Rollback.Unrestored, o.configMaps("app", "migrated"))
+
+	// The policy that the plan saw is lifted first, so that the sweep that restores app could restore both.
+	o.kubectl("delete", "validatingadmissionpolicybinding", "one-way")
+	eventually.Within(o, "the policy is lifted", timeout, func() bool {
+		_, err := o.kubectlOutput("delete", "configmap", "migrated", "--dry-run=server")
+
+		return err == nil
+	})
+
+	o.kubectl("delete", "validatingadmissionpolicybinding", "refused-writes")
+	o.sweepUntil("only the approved write is made", func(s addons.AddonStatus) bool { return s.Rollback.Unrestored == o.configMaps("migrated") })
+	o.wantEqual("the objects", o.app()+" "+o.migrations("migrated"), "a 2")
+}
+
+// finishesRollbackAfterItsPrunes lifts the policy only after the sync that deletes the upgrade's configuration, which
+// stores a new inventory.
+func finishesRollbackAfterItsPrunes(o operator) {
+	values := func(v string, version int) string {
+		workload := fmt.Sprintf(`[{apiVersion: v1, kind: ConfigMap, metadata: {name: config-%d}},
+  {apiVersion: apps/v1, kind: Deployment, metadata: {name: idle}, spec: {replicas: 0, selector: {matchLabels: {app: idle}},
+   template: {metadata: {labels: {app: idle}}, spec: {containers: [{name: c, image: example.test/c, envFrom: [{configMapRef: {name: config-%[1]d}}]}]}}}}, `, version)
+
+		return strings.Replace(migrationValues(v, version, []string{"migrated"}), "[", workload, 1)
+	}
+
+	observe := func() {
+		generation := o.field("Deployment.v1.apps", "idle", "metadata", "generation")
+		o.kubectl("patch", "deployment", "idle", "--subresource=status", "-p", `{"status":{"observedGeneration":`+generation+`}}`)
+	}
+
+	spec := o.chart("one-way", values("a", 1))
+	spec.Remediation = &addons.Remediation{Rollback: true, Timeout: "1s"}
+	o.allowOneWayChanges()
+	o.install(spec)
+	o.bindClaim("data")
+	observe()
+	o.await("the release is healthy", func(s addons.AddonStatus) bool { return s.LastHealthy() == 1 })
+
+	o.edit(fmt.Sprintf(`{"spec":{"manualSync":true,"values":%q}}`, values("unhealthy", 2)), addons.PhaseOutOfSync)
+	o.cli("sync")
+	o.awaitRolledBack()
+
+	if o.version("ConfigMap.v1.", "config-2") == "absent" {
+		o.Fatal("config-2 is deleted, want its prune to wait for the rollout")
+	}
+
+	observe()
+	o.sweepUntil("the prune has run", func(s addons.AddonStatus) bool { return s.Sync == nil && o.version("ConfigMap.v1.", "config-2") == "absent" })
+
+	o.kubectl("delete", "validatingadmissionpolicybinding", "one-way")
+	o.sweepUntil("the rollback is finished", func(s addons.AddonStatus) bool { return s.Rollback.Unrestored == "" })
+	o.wantEqual("the version", o.migrations("migrated"), "1")
+}
