@@ -59,6 +59,8 @@ type DriftWatcher struct {
 	known  atomic.Pointer[inventories]
 	// added holds the last plan.Item.Added of each object that has one, by addedKey.
 	added *cache.Expiring
+	// skipped holds a skippedRetry for each add-on with spec.manualSync that is finishing a rollback.
+	skipped *cache.Expiring
 
 	backoff watch.Backoff
 	mu      sync.Mutex
@@ -77,6 +79,7 @@ func (w *DriftWatcher) Run(ctx context.Context) {
 	w.retries = workqueue.NewTypedItemExponentialFailureRateLimiter[string](time.Second, 5*time.Minute)
 	w.suspects = map[string]sets.Set[string]{}
 	w.added = cache.NewExpiring()
+	w.skipped = cache.NewExpiring()
 	w.mu.Unlock()
 	var workers sync.WaitGroup
 	for range driftWorkers {
@@ -272,7 +275,7 @@ func (w *DriftWatcher) compare(ctx context.Context, a *addons.Addon, objects []s
 	}
 
 	switch {
-	case waiting && len(restorable(a, d)) == 0:
+	case waiting && len(restorable(a, d)) == 0, waiting && a.Spec.ManualSync && !w.retriesSkipped(a):
 		return w.checkPlan(ctx, a, objects)
 	case len(d.Changed) > 0 && d.Plan.Err() != nil:
 		return errors.Join(w.report(ctx, a, d.Changed), w.Signal(ctx, wire.AddonDrift{Addon: addonRef(a)}))
@@ -330,7 +333,7 @@ func (w *DriftWatcher) report(ctx context.Context, a *addons.Addon, changed []pl
 		return nil
 	}
 	for _, item := range changed {
-		if delay := w.backoff.Repaired(item.ID.String(), w.Look.Now()); delay > 0 && healsAutomatically(a) {
+		if delay := w.backoff.Repaired(item.ID.String(), w.Look.Now()); delay > 0 && healsAutomatically(a) && !a.Spec.ManualSync {
 			w.Events.Tell(a, events.Warning(eventConflict, fmt.Sprintf(
 				"%s keeps drifting (%s); backing off for %s. Stop the other controller or list the field in ignoreDifferences",
 				item.ID, cmp.Or(item.Drift, "deleted or unlabelled"), delay)))

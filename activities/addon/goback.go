@@ -1,14 +1,9 @@
 package addon
 
 import (
-	"context"
 	"errors"
 	"slices"
-	"strings"
 
-	"example.com/fairlead/activities/addon/kept"
-	"example.com/fairlead/activities/addon/look"
-	"example.com/fairlead/activities/addon/manifest"
 	"example.com/fairlead/activities/addon/plan"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/temporal/wire"
@@ -44,66 +39,4 @@ func (p *loadedPlan) skipFailed(err error) (skipped bool) {
 		skipped = true
 	}
 	return skipped
-}
-
-// recordSkipped records in inventory which objects a rollback has yet to write. An automatic rollback may write any
-// object. A requested one may write only those that its approved plan did not skip.
-func (a *Activities) recordSkipped(ctx context.Context, p *loadedPlan, inventory kept.Inventory) {
-	s := &p.addon.Status
-
-	switch s.Sync.Lifecycle {
-	case wire.LifecycleRollback:
-		automatic := s.Rollback != nil && s.Rollback.Automatic
-		skipped := map[manifest.ID]bool{}
-
-		for _, item := range p.Items {
-			skipped[item.ID] = item.Failed != "" && (automatic || slices.Contains(p.refused, item.ID))
-		}
-
-		objects := slices.DeleteFunc(slices.Clone(p.render.Set.Objects), func(o manifest.Object) bool { return !skipped[o.ID()] })
-		a.Look.RecordSkipped(ctx, inventory, objects)
-	case wire.LifecyclePrune: // the rollback's postponed prunes write nothing
-		for _, before := range p.request.Previous {
-			if i := slices.IndexFunc(inventory, func(o plan.Owned) bool { return o.ID == before.ID }); i >= 0 {
-				inventory[i].Skipped = before.Skipped
-			}
-		}
-	}
-}
-
-// finishesRollback reports whether the add-on stays at a rollback that has skipped objects. It is false once a person
-// has approved the source again and only a window is missing, because any write would void that approval.
-func finishesRollback(a *addons.Addon) bool {
-	approved := a.Status.Hold != nil && a.Status.Hold.Reason == addons.HoldWindow
-
-	return look.Held(a) && a.Status.Rollback.Unrestored != "" && !approved
-}
-
-// stillUnrestored returns what the status must say of a rollback's skipped objects, once those in matching match the
-// stored render. It returns nil if that changes nothing.
-func (a *Activities) stillUnrestored(ctx context.Context, o *addons.Addon, matching []plan.Item) *wire.AddonUnrestored {
-	if !look.Held(o) {
-		return nil
-	}
-
-	const separator = ", "
-
-	names := slices.DeleteFunc(strings.Split(o.Status.Rollback.Unrestored, separator), func(name string) bool {
-		return slices.ContainsFunc(matching, func(item plan.Item) bool { return item.ID.String() == name })
-	})
-
-	out := &wire.AddonUnrestored{Objects: strings.Join(names, separator), Warning: o.Status.Warning}
-	if out.Objects == o.Status.Rollback.Unrestored {
-		return nil
-	}
-
-	// A plan cannot predict every refusal, so the causes are retained until no object is left. The same goes for a
-	// failure to plan, which the next reconcile reports.
-	if out.Objects == "" {
-		if applied, err := a.Look.Pinned(ctx, o); err == nil {
-			out.Warning = applied.Warning
-		}
-	}
-
-	return out
 }

@@ -21,6 +21,7 @@ func runAgainst(t *testing.T, response, line string, out io.Writer) error {
 	root := NewCommand("test")
 	root.SetOut(out)
 	root.SetErr(io.Discard)
+
 	return execute(t.Context(), root, append(strings.Fields(line), "--api-url", api.URL, "--token-file", token))
 }
 

@@ -7,15 +7,88 @@ import (
 	"strings"
 	"testing"
 
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/testutil/eventually"
+	"example.com/fairlead/temporal/wire"
 )
 
 // TestSoakSkippedObjects has further variants of finishesRollbackDespiteManualSync.
 func TestSoakSkippedObjects(t *testing.T) {
 	parallelUnlessLong(t)
 
-	startReleases(ownEnv(t)).playAlone(map[string]func(operator){"requested": finishesOnlyWhatWasApproved, "pruned": finishesRollbackAfterItsPrunes})
+	startReleases(ownEnv(t)).playAlone(map[string]func(operator){
+		"approved":  leavesApprovedPlanAlone,
+		"later":     stopsFinishingWithManualSync,
+		"many":      clearsTruncatedList,
+		"pruned":    finishesRollbackAfterItsPrunes,
+		"requested": finishesOnlyWhatWasApproved,
+	})
+}
+
+// leavesApprovedPlanAlone approves the upgrade again while a dependency is missing. Restoring an object would change
+// the plan, and so void the approval.
+func leavesApprovedPlanAlone(o operator) {
+	o.installMigrations("migrated")
+	o.upgradeMigrations("unhealthy", "migrated")
+	o.awaitRolledBack()
+
+	waiting := o.edit(`{"spec":{"remediation":null,"dependsOn":[{"name":"missing"}]}}`, addons.PhasePending)
+	o.edit(fmt.Sprintf(`{"spec":{"approve":%q}}`, waiting.Plan.Hash), addons.PhasePending)
+	o.liftOneWayPolicy()
+	o.healAll()
+
+	o.edit(`{"spec":{"dependsOn":null}}`, addons.PhaseSynced)
+	o.wantEqual("the version", o.migrations("migrated"), "2")
+}
+
+// stopsFinishingWithManualSync sets manualSync after the rollback, as someone does who wants no further writes.
+func stopsFinishingWithManualSync(o operator) {
+	o.installMigrations("migrated")
+	o.edit(`{"spec":{"manualSync":false}}`, addons.PhaseSynced)
+	o.patchAddon(fmt.Sprintf(`{"spec":{"values":%q}}`, migrationValues("unhealthy", 2, []string{"migrated"})))
+	o.awaitRolledBack()
+
+	o.edit(`{"spec":{"manualSync":true}}`, addons.PhaseOutOfSync)
+	o.liftOneWayPolicy()
+	o.healAll()
+	o.wantEqual("the version", o.migrations("migrated"), "2")
+}
+
+func clearsTruncatedList(o operator) {
+	var names []string
+	for i := range 20 {
+		names = append(names, fmt.Sprint("migration-", i))
+	}
+
+	o.installMigrations(append(names, "migrated")...)
+	o.upgradeMigrations("unhealthy", append(names, "migrated")...)
+	o.contains(o.awaitRolledBack().Rollback.Unrestored, "…")
+	o.liftOneWayPolicy()
+
+	s := o.sweepUntil("the message has no exception", func(s addons.AddonStatus) bool { return !strings.Contains(s.Message, "except") })
+	o.wantEqual("unrestored and the warning", s.Rollback.Unrestored+s.Warning, "")
+}
+
+// liftOneWayPolicy returns once the ConfigMap migrated can go back.
+func (o operator) liftOneWayPolicy() {
+	o.kubectl("delete", "validatingadmissionpolicybinding", "one-way")
+	eventually.Within(o, "the policy is lifted", timeout, func() bool {
+		_, err := o.kubectlOutput("delete", "configmap", "migrated", "--dry-run=server")
+
+		return err == nil
+	})
+}
+
+// healAll reports drift in all objects, and returns once the workflow has handled that. It heals before it reconciles.
+func (o operator) healAll() {
+	a := o.addon()
+	o.must(o.client.Get(o.Context(), client.ObjectKeyFromObject(a), a))
+
+	id := wire.AddonID(wire.AddonRef{Name: a.Name, UID: string(a.UID)})
+	o.must(o.dialTemporal().SignalWorkflow(o.Context(), id, "", wire.SignalChanged, wire.AddonDrift{Objects: []string{wire.AllObjects}}))
+	o.refresh(a.Status.Phase)
 }
 
 // finishesOnlyWhatWasApproved requests a rollback whose plan skips one ConfigMap, and whose write of another is refused.
@@ -35,13 +108,7 @@ func finishesOnlyWhatWasApproved(o operator) {
 	o.wantEqual("unrestored", o.awaitRolledBack().Rollback.Unrestored, o.configMaps("app", "migrated"))
 
 	// The policy that the plan saw is lifted first, so that the sweep that restores app could restore both.
-	o.kubectl("delete", "validatingadmissionpolicybinding", "one-way")
-	eventually.Within(o, "the policy is lifted", timeout, func() bool {
-		_, err := o.kubectlOutput("delete", "configmap", "migrated", "--dry-run=server")
-
-		return err == nil
-	})
-
+	o.liftOneWayPolicy()
 	o.kubectl("delete", "validatingadmissionpolicybinding", "refused-writes")
 	o.sweepUntil("only the approved write is made", func(s addons.AddonStatus) bool { return s.Rollback.Unrestored == o.configMaps("migrated") })
 	o.wantEqual("the objects", o.app()+" "+o.migrations("migrated"), "a 2")
@@ -80,7 +147,9 @@ func finishesRollbackAfterItsPrunes(o operator) {
 	}
 
 	observe()
-	o.sweepUntil("the prune has run", func(s addons.AddonStatus) bool { return s.Sync == nil && o.version("ConfigMap.v1.", "config-2") == "absent" })
+	o.sweepUntil("the prune has run", func(s addons.AddonStatus) bool {
+		return s.Sync == nil && o.version("ConfigMap.v1.", "config-2") == "absent"
+	})
 
 	o.kubectl("delete", "validatingadmissionpolicybinding", "one-way")
 	o.sweepUntil("the rollback is finished", func(s addons.AddonStatus) bool { return s.Rollback.Unrestored == "" })

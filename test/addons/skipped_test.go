@@ -108,8 +108,7 @@ func (o operator) configMaps(names ...string) string {
 func (o operator) sweepUntil(what string, ok func(addons.AddonStatus) bool) addons.AddonStatus {
 	o.Helper()
 
-	flag := func(name string) string { return o.flags[slices.Index(o.flags, name)+1] }
-	temporal := localtest.DialTemporal(o, flag("--temporal-address"), flag("--temporal-namespace"))
+	temporal := o.dialTemporal()
 
 	return o.await(what, func(s addons.AddonStatus) bool {
 		if ok(s) {
@@ -122,4 +121,10 @@ func (o operator) sweepUntil(what string, ok func(addons.AddonStatus) bool) addo
 
 		return false
 	})
+}
+
+func (o operator) dialTemporal() temporalclient.Client {
+	flag := func(name string) string { return o.flags[slices.Index(o.flags, name)+1] }
+
+	return localtest.DialTemporal(o, flag("--temporal-address"), flag("--temporal-namespace"))
 }
