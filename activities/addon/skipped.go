@@ -10,6 +10,7 @@ import (
 	"example.com/fairlead/activities/addon/look"
 	"example.com/fairlead/activities/addon/manifest"
 	"example.com/fairlead/activities/addon/plan"
+	"example.com/fairlead/activities/addon/source"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/temporal/wire"
 )
@@ -38,7 +39,10 @@ func (a *Activities) recordSkipped(ctx context.Context, p *loadedPlan, inventory
 			skipped[item.ID] = item.Failed != "" && (automatic || slices.Contains(p.refused, item.ID))
 		}
 
-		objects := slices.DeleteFunc(slices.Clone(p.render.Set.Objects), func(o manifest.Object) bool { return !skipped[o.ID()] })
+		// An object that the chart looks up may hold a rotated password that the restored release lacks.
+		objects := slices.DeleteFunc(slices.Clone(p.render.Set.Objects), func(o manifest.Object) bool {
+			return !skipped[o.ID()] || source.LookedUp(p.render, o.ID())
+		})
 		a.Look.RecordSkipped(ctx, inventory, objects)
 	case s.Sync.Lifecycle == wire.LifecyclePrune: // the rollback's postponed prunes write nothing
 		for _, before := range p.request.Previous {
@@ -50,13 +54,14 @@ func (a *Activities) recordSkipped(ctx context.Context, p *loadedPlan, inventory
 }
 
 // finishesRollback reports whether the add-on stays at a rollback that has skipped objects. It is false once a person
-// has approved the source again, because any write would void that approval.
+// has approved the source again, because any write would void that approval. It is also false in the phase Error, in
+// which the plan that the status shows could not be updated after a write.
 func finishesRollback(a *addons.Addon) bool {
 	s := &a.Status
 	approvedByHash := s.Plan != nil && s.Plan.Hash != "" && s.Plan.Hash == a.Spec.Approve
 	approved := approvedByHash || a.Spec.SyncRequest > s.AppliedSyncRequest
 
-	return look.Held(a) && s.Rollback.Unrestored != "" && !approved
+	return look.Held(a) && s.Rollback.Unrestored != "" && !approved && s.Phase != addons.PhaseError
 }
 
 // stillUnrestored returns what the status must say of a rollback's skipped objects, once those in matching match the

@@ -20,6 +20,8 @@ func TestSoakSkippedObjects(t *testing.T) {
 
 	startReleases(ownEnv(t)).playAlone(map[string]func(operator){
 		"approved":  leavesApprovedPlanAlone,
+		"broken":    leavesBrokenDefinitionAlone,
+		"looked-up": leavesLookedUpObjectAlone,
 		"later":     stopsFinishingWithManualSync,
 		"many":      clearsTruncatedList,
 		"pruned":    finishesRollbackAfterItsPrunes,
@@ -51,6 +53,35 @@ func stopsFinishingWithManualSync(o operator) {
 	o.awaitRolledBack()
 
 	o.edit(`{"spec":{"manualSync":true}}`, addons.PhaseOutOfSync)
+	o.liftOneWayPolicy()
+	o.healAll()
+	o.wantEqual("the version", o.migrations("migrated"), "2")
+}
+
+func leavesBrokenDefinitionAlone(o operator) {
+	o.installMigrations("migrated")
+	o.upgradeMigrations("unhealthy", "migrated")
+	o.awaitRolledBack()
+
+	o.edit(`{"spec":{"values":"v: [typo"}}`, addons.PhaseError)
+	o.liftOneWayPolicy()
+	o.healAll()
+	o.wantEqual("the version", o.migrations("migrated"), "2")
+}
+
+func leavesLookedUpObjectAlone(o operator) {
+	values := func(v string, version int) string {
+		return strings.Replace(migrationValues(v, version, []string{"migrated"}), "{", "{lookUp: migrated, ", 1)
+	}
+
+	spec := o.chart("one-way", values("a", 1))
+	spec.Remediation = &addons.Remediation{Rollback: true, Timeout: "1s"}
+	o.installOneWay(spec)
+
+	o.edit(fmt.Sprintf(`{"spec":{"manualSync":true,"values":%q}}`, values("unhealthy", 2)), addons.PhaseOutOfSync)
+	o.cli("sync")
+	o.awaitRolledBack()
+
 	o.liftOneWayPolicy()
 	o.healAll()
 	o.wantEqual("the version", o.migrations("migrated"), "2")

@@ -31,6 +31,9 @@ kind: Job
 metadata: {name: {{ . }}, annotations: {helm.sh/hook: {{ . }}}}
 spec: {template: {spec: {restartPolicy: Never, containers: [{name: c, image: "example.test/j:fail"}]}}}
 {{- end }}
+{{- with .Values.lookUp }}
+{{- $_ := lookup "v1" "ConfigMap" $.Release.Namespace . }}
+{{- end }}
 {{- range .Values.extraObjects }}
 ---
 {{ toYaml . }}
