@@ -90,7 +90,7 @@ func (a *Activities) heal(ctx context.Context, o *addons.Addon, d *look.Drift, i
 		return out, ctx.Err()
 	}
 
-	// An earlier attempt, or a person, may have restored an object that a rollback had skipped.
+	// An earlier attempt may have restored an object that a rollback had skipped, so those that match already count too.
 	matching := append(slices.DeleteFunc(slices.Clone(d.Plan.Items), func(item plan.Item) bool {
 		return item.Action != plan.Unchanged || item.Failed != ""
 	}), restored...)

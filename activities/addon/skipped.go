@@ -61,7 +61,10 @@ func finishesRollback(a *addons.Addon) bool {
 	approvedByHash := s.Plan != nil && s.Plan.Hash != "" && s.Plan.Hash == a.Spec.Approve
 	approved := approvedByHash || a.Spec.SyncRequest > s.AppliedSyncRequest
 
-	return look.Held(a) && s.Rollback.Unrestored != "" && !approved && s.Phase != addons.PhaseError
+	// An edit that the status does not reflect yet may end the rollback.
+	current := s.ObservedGeneration == a.Generation && s.Phase != addons.PhaseError
+
+	return look.Held(a) && s.Rollback.Unrestored != "" && current && !approved
 }
 
 // stillUnrestored returns what the status must say of a rollback's skipped objects, once those in matching match the

@@ -26,6 +26,7 @@ func TestSoakSkippedObjects(t *testing.T) {
 		"many":      clearsTruncatedList,
 		"pruned":    finishesRollbackAfterItsPrunes,
 		"requested": finishesOnlyWhatWasApproved,
+		"undone":    leavesUndoneEditAlone,
 	})
 }
 
@@ -65,6 +66,20 @@ func leavesBrokenDefinitionAlone(o operator) {
 
 	o.edit(`{"spec":{"values":"v: [typo"}}`, addons.PhaseError)
 	o.liftOneWayPolicy()
+	o.healAll()
+	o.wantEqual("the version", o.migrations("migrated"), "2")
+}
+
+// leavesUndoneEditAlone edits a skipped object twice, so that it has the upgrade's content again.
+func leavesUndoneEditAlone(o operator) {
+	o.installMigrations("migrated")
+	o.upgradeMigrations("unhealthy", "migrated")
+	o.awaitRolledBack()
+
+	o.liftOneWayPolicy()
+	o.kubectl("patch", "configmap", "migrated", "-p", `{"data":{"version":"1"}}`)
+	o.kubectl("patch", "configmap", "migrated", "-p", `{"data":{"version":"2"}}`)
+
 	o.healAll()
 	o.wantEqual("the version", o.migrations("migrated"), "2")
 }

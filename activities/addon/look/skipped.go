@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -56,10 +57,11 @@ func (l *Looker) liveHash(ctx context.Context, o manifest.Object) string {
 		return ""
 	}
 
-	// A status update also changes the resource version and the managed fields.
+	// A status update also changes the resource version and its own entry of the managed fields. The other entries
+	// show an edit even after it is undone.
 	delete(live.Object, "status")
 	live.SetResourceVersion("")
-	live.SetManagedFields(nil)
+	live.SetManagedFields(slices.DeleteFunc(live.GetManagedFields(), func(e metav1.ManagedFieldsEntry) bool { return e.Subresource == "status" }))
 
 	content, _ := json.Marshal(live.Object) // the object was decoded from JSON, so encoding cannot fail
 
