@@ -85,6 +85,11 @@ func (p *plan) writeObjects(ctx context.Context, c client.Client) error {
 			return err
 		}
 	}
+
+	if err := p.restoreOwners(ctx, c, all); err != nil {
+		return err
+	}
+
 	return each(ctx, ofKind(all, kindAddon), func(ctx context.Context, o *object) error {
 		if err := unpause(ctx, c, o); err != nil {
 			return fmt.Errorf("resume %s: %w", idOf(o), err)
@@ -127,8 +132,7 @@ func create(ctx context.Context, c client.Client, o *object, replace bool) error
 }
 
 // prepare returns the object to create for the saved object o. It drops the owner references: they hold the
-// owners' old UIDs, so the garbage collector would delete the object. A restored pool adopts its members by label
-// instead.
+// owners' old UIDs, so the garbage collector would delete the object. See restoreOwners.
 func (p *plan) prepare(o *object) *object {
 	out := o.DeepCopy()
 	delete(out.Object, "metadata")
