@@ -8,6 +8,8 @@ import (
 
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"example.com/fairlead/activities/addon/look"
+	"example.com/fairlead/activities/addon/setstore"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
@@ -16,8 +18,8 @@ import (
 //   - add-ons that postponed a prune while o failed to render (see resumePrunes), if o has left the Error phase;
 //   - the dependents of o, if o has applied new content or waits for something else;
 //   - add-ons that wait to take over objects from o, if a sync has ended or o is newly blocked;
-//   - o itself, if it is newly blocked by objects of another add-on, or has just postponed a prune. The cause may
-//     have ended since o was planned.
+//   - o itself, if it is newly blocked by objects of another add-on, or has just ended a sync while a prune is
+//     postponed for one. The cause may have ended since then.
 func (a *Activities) signalAffected(ctx context.Context, o *addons.Addon, old *addons.AddonStatus, ended bool) {
 	newlyBlocked := isNewlyBlocked(old, &o.Status)
 	if old.Phase == addons.PhaseError && o.Status.Phase != addons.PhaseError {
@@ -27,10 +29,19 @@ func (a *Activities) signalAffected(ctx context.Context, o *addons.Addon, old *a
 	if ended || newlyBlocked {
 		a.handOver(ctx, o.Name)
 	}
-	waits, err := ended && mayHavePostponedPrunes(o), error(nil)
-	if newlyBlocked {
+
+	var (
+		waits bool
+		err   error
+	)
+
+	switch {
+	case newlyBlocked:
 		waits, err = a.Look.Neighbours.Waits(ctx, o)
+	case ended:
+		waits, err = a.pruneMayBeDue(ctx, o)
 	}
+
 	if waits {
 		err = a.Workflows.AddonChanged(ctx, addonRef(o))
 	}
@@ -110,8 +121,27 @@ func (a *Activities) resumePrunes(ctx context.Context) {
 	}
 }
 
-// mayHavePostponedPrunes reports whether o is Synced with a warning, and owns more objects than it renders.
-func mayHavePostponedPrunes(o *addons.Addon) bool {
+// pruneMayBeDue reports whether o has postponed a prune for another add-on. If that add-on was repaired during a sync
+// of o, the warning is gone, and only the inventory has this fact.
+func (a *Activities) pruneMayBeDue(ctx context.Context, o *addons.Addon) (bool, error) {
+	if mayHavePostponedPrunes(o) {
+		return true, nil
+	}
+
+	if !retainsObjects(o) || o.Status.Sets == nil {
+		return false, nil
+	}
+
+	inventory, err := a.Look.Inventory(ctx, o.Name, setstore.Digest(o.Status.Sets.Inventory))
+
+	return len(look.Waited(inventory)) > 0, err
+}
+
+// mayHavePostponedPrunes reports whether o retains objects, and has a warning.
+func mayHavePostponedPrunes(o *addons.Addon) bool { return retainsObjects(o) && o.Status.Warning != "" }
+
+// retainsObjects reports whether o prunes and is Synced, but owns more objects than it renders.
+func retainsObjects(o *addons.Addon) bool {
 	s := &o.Status
-	return o.Spec.Prune && s.Phase == addons.PhaseSynced && s.Warning != "" && s.Plan != nil && s.ObjectsTotal > s.Plan.Unchanged
+	return o.Spec.Prune && s.Phase == addons.PhaseSynced && s.Plan != nil && s.ObjectsTotal > s.Plan.Unchanged
 }

@@ -103,6 +103,8 @@ func (r *run) act(do action, version int) {
 		}
 	case breakNeighbour:
 		r.neighbour.locked(r.neighbour.defineTypo)
+	case repairNeighbour:
+		r.repairNeighbour()
 	case signalSync, cancelSync, terminateSync, terminateParent:
 		err := r.actInTemporal(do)
 		if _, closed := errors.AsType[*serviceerror.NotFound](err); closed {

@@ -45,6 +45,7 @@ const (
 	killWorker      action = "kill-worker"
 	refuseWrites    action = "refuse-writes"
 	breakNeighbour  action = "break-neighbour"
+	repairNeighbour action = "repair-neighbour"
 
 	idleEdit         action = "idle-edit" // changes no object and no hook
 	withdraw         action = "withdraw"  // an edit, and its revert

@@ -24,7 +24,9 @@ var cases = []scenario{
 	{name: "idle-edit-cancels-rollback", manual: true, rollback: true, crashes: true, farDeadline: true, noHooks: true, noPrune: true, events: []event{{healthWait, idleEdit}}, script: expireAfterEvents},
 	{name: "neighbour-prunes-config-in-use", crashes: true, noHooks: true, script: upgradeBesideTypo},
 	{name: "neighbour-stops-approved-upgrade", manual: true, rollback: true, crashes: true, events: []event{{preUpgrade, breakNeighbour}}, script: upgradeBesideNeighbour},
+	{name: "next-sync-strands-prune", crashes: true, events: []event{{postUpgrade, repairNeighbour}, {postUpgrade, idleEdit}}, script: upgradeUntilRepair},
 	{name: "refusal-strands-manual-rollback", manual: true, rollback: true, crashes: true, events: []event{{preRollback, refuseWrites}}},
+	{name: "resumed-sync-strands-prune", crashes: true, events: []event{{postUpgrade, repairNeighbour}, {postUpgrade, suspend}}, script: upgradeUntilRepair},
 	{name: "stopped-hook-has-no-record", manual: true, events: []event{{preUpgrade, revert}, {preUpgrade, terminateSync}}},
 	{name: "stopped-hook-fails-unrecorded", manual: true, hookFails: true, events: []event{{preUpgrade, revert}, {preUpgrade, terminateSync}}},
 	{name: "superseded-upgrade-has-no-record", manual: true, events: []event{{postUpgrade, edit}}},
@@ -123,6 +125,13 @@ func upgradeBesideTypo(r *run) {
 	r.fixNeighbour()
 }
 
+// upgradeUntilRepair leaves the repair of the neighbour to an event. No sweep follows, and the add-on never becomes healthy.
+func upgradeUntilRepair(r *run) {
+	r.installNeighbour()
+	r.neighbour.locked(r.neighbour.defineTypo)
+	r.upgrade()
+}
+
 func (r *run) installNeighbour() {
 	r.neighbour = r.newRun(r.t, scenario{name: r.name + "-other", team: r.name, noHooks: true, noPrune: true})
 	r.unlocked(func() {
@@ -131,10 +140,14 @@ func (r *run) installNeighbour() {
 	})
 }
 
-// fixNeighbour makes the postponed prunes due. A refresh stands in for the next sweep.
-func (r *run) fixNeighbour() {
+func (r *run) repairNeighbour() {
 	r.logf("USER fixes the neighbour")
 	r.unlocked(func() { r.neighbour.locked(r.neighbour.converge) })
+}
+
+// fixNeighbour makes the postponed prunes due. A refresh stands in for the next sweep.
+func (r *run) fixNeighbour() {
+	r.repairNeighbour()
 
 	inputs := r.refresh().Inputs(nil)
 	if !r.await(func() bool { return r.addon.Status.ObservedInputs == inputs }) {

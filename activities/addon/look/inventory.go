@@ -147,7 +147,7 @@ func After(p *plan.Plan, written map[manifest.ID]types.UID) kept.Inventory {
 func owned(item plan.Item, uid types.UID) plan.Owned {
 	leftover := item.Action == plan.Keep
 	retired := leftover && prunes.IsRetired(item)
-	onlyAwaitsPods := retired && !item.Undecided && prunes.IsConfig(item.ID)
+	onlyAwaitsPods := retired && !item.Undecided && !item.Waited && prunes.IsConfig(item.ID)
 
 	return plan.Owned{
 		ID: item.ID, UID: uid, Content: item.Content, Retired: retired, Leftover: leftover && !onlyAwaitsPods,

@@ -118,7 +118,10 @@ func (p *planning) awaitRollout(ctx context.Context) error {
 	if p.out.Lifecycle == None && prunesOnly(p.out.Plan, ids) {
 		return p.pruneDue(ctx)
 	}
+
 	postpone(p.out.Plan, ids)
+	markWaited(p.out.Plan, Waited(p.before.inventory))
+
 	return nil
 }
 

@@ -43,8 +43,24 @@ func (p *planning) retireAgain(ctx context.Context) error {
 
 		return prunes.IsRetired(item) || item.Action == plan.Prune && waits
 	}))
+	markWaited(p.out.Plan, prunes.Select(begun, func(item plan.Item) bool { return item.Undecided || item.Waited }))
 
 	return prunes.PostponeNeeded(ctx, p.pods(), p.out.Plan, prunes.Planned(begun))
+}
+
+// markWaited records that the prunes of the given objects were postponed for another add-on. Once that add-on can be
+// rendered, the inventory would otherwise list them as needed by old pods, and retain them until the add-on is healthy.
+func markWaited(p *plan.Plan, ids map[manifest.ID]bool) {
+	for i, item := range p.Items {
+		if item.Retired && ids[item.ID] {
+			p.Items[i].Waited = true
+		}
+	}
+}
+
+// Waited returns the objects of inventory whose prune is postponed for another add-on.
+func Waited(inventory kept.Inventory) map[manifest.ID]bool {
+	return retired(slices.DeleteFunc(slices.Clone(inventory), func(o plan.Owned) bool { return !o.Leftover }))
 }
 
 // pruneDue reduces a plan that only prunes retired objects to those that are due, and sets its lifecycle if any are.

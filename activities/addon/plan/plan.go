@@ -68,6 +68,8 @@ type Item struct {
 	Undecided bool `json:"undecided,omitempty"`
 	// Retired is set if the object is retained because its approved prune is postponed.
 	Retired bool `json:"retired,omitempty"`
+	// Waited is set if an earlier plan postponed the prune for another add-on, and no plan has since checked whether it is due.
+	Waited bool `json:"waited,omitempty"`
 	// Foreign is set if the object is retained because the add-on no longer owns it.
 	Foreign bool `json:"foreign,omitempty"`
 	// Shared is set if the add-on only needs the object to exist, as with a chart's CRD that another add-on owns.
