@@ -5,10 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"example.com/fairlead/activities/addon/look"
+	"example.com/fairlead/activities/addon/plan"
 	"example.com/fairlead/activities/addon/setstore"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
@@ -133,8 +134,9 @@ func (a *Activities) pruneMayBeDue(ctx context.Context, o *addons.Addon) (bool, 
 	}
 
 	inventory, err := a.Look.Inventory(ctx, o.Name, setstore.Digest(o.Status.Sets.Inventory))
+	waited := func(item plan.Owned) bool { return item.Retired && item.Leftover }
 
-	return len(look.Waited(inventory)) > 0, err
+	return slices.ContainsFunc(inventory, waited), err
 }
 
 // mayHavePostponedPrunes reports whether o retains objects, and has a warning.

@@ -120,7 +120,7 @@ func (p *planning) awaitRollout(ctx context.Context) error {
 	}
 
 	postpone(p.out.Plan, ids)
-	markWaited(p.out.Plan, Waited(p.before.inventory))
+	markWaited(p.out.Plan, waited(p.before.inventory))
 
 	return nil
 }

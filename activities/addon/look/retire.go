@@ -58,8 +58,8 @@ func markWaited(p *plan.Plan, ids map[manifest.ID]bool) {
 	}
 }
 
-// Waited returns the objects of inventory whose prune is postponed for another add-on.
-func Waited(inventory kept.Inventory) map[manifest.ID]bool {
+// waited returns the objects of inventory whose prune is postponed for another add-on.
+func waited(inventory kept.Inventory) map[manifest.ID]bool {
 	return retired(slices.DeleteFunc(slices.Clone(inventory), func(o plan.Owned) bool { return !o.Leftover }))
 }
 
