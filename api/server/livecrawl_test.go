@@ -77,6 +77,44 @@ func TestAGatewayGetsABannedMemberReplaced(t *testing.T) {
 	})
 }
 
+func TestABannedProxyIsNotCalledRateLimited(t *testing.T) {
+	for _, clients := range []int{1, 8} {
+		synctest.Test(t, func(t *testing.T) {
+			w := newLiveCrawl(t, clients, "a1", "a2", "a3")
+			w.run(15 * time.Second)
+			w.answer(func(host string) bool { return host != "a2-1" })
+			w.run(30 * time.Second)
+
+			site := w.shop(withBearer("crawler"))
+			if p := site.Proxies[0]; p.Banned < 2 || p.DescribeFailure() != "refused" || site.RateLimited != 0 {
+				t.Errorf("%d clients: %s is %q after %d bans and %d rate limits, want refused after several bans and no rate limit",
+					clients, p.Proxy, p.DescribeFailure(), p.Banned, site.RateLimited)
+			}
+		})
+	}
+}
+
+func TestALimiterThatBlocksProxiesInTurnIsCountedAsALimit(t *testing.T) {
+	for _, members := range [][]string{{"a1"}, {"a1", "a2", "a3"}} {
+		synctest.Test(t, func(t *testing.T) {
+			w := newLiveCrawl(t, 4, members...)
+			w.run(15 * time.Second)
+
+			// A larger pool's last member is still served.
+			for _, last := range members[:min(len(members), 2)] {
+				w.answer(func(host string) bool { return host > last+"-1" })
+				w.run(10 * time.Second)
+			}
+
+			w.run(10 * time.Second)
+
+			if site := w.shop(withBearer("crawler")); site.RateLimited < site.Banned {
+				t.Errorf("%v: counted %d rate limits and %d bans, want no more bans than rate limits", members, site.RateLimited, site.Banned)
+			}
+		})
+	}
+}
+
 func TestARateLimitedProxyIsNotCalledBanned(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newLiveCrawl(t, 4, "a1", "a2", "a3")
@@ -102,6 +140,11 @@ func TestARateLimitedProxyIsNotCalledBanned(t *testing.T) {
 
 		if notes := w.shop(withBearer("crawler")).Notes(); len(notes) != 1 || !strings.HasPrefix(notes[0], "The site limits ") {
 			t.Errorf("notes = %q, want the limit", notes)
+		}
+
+		// The first refusals, before any address is served again, could be bans.
+		if site := w.shop(withBearer("crawler")); site.RateLimited <= site.Banned {
+			t.Errorf("counted %d rate limits and %d bans, want mostly rate limits", site.RateLimited, site.Banned)
 		}
 	})
 }

@@ -22,6 +22,18 @@ func (t Ticket) judgeAddress(v *Verdict, o Outcome, now time.Time) {
 		s.history[k].lastOfServedAddress = now
 	}
 
+	// A page that another address gets makes the next refusal look like a limit. But a ban is as likely, until a second
+	// address is refused or this one is served again.
+	streak := &s.history[k].streak
+	streak.add(a, now)
+
+	mayBeBan := k == forbidden || k == banPage
+	refusedAlone := !recently(streak.previous, now) && !s.succeeded.Before(streak.first)
+
+	if v.Concern == Limit && mayBeBan && refusedAlone && !o.Explicit() {
+		v.Concern = Unknown
+	}
+
 	if !a.Paused() || v.Concern == Page {
 		return
 	}
@@ -29,7 +41,7 @@ func (t Ticket) judgeAddress(v *Verdict, o Outcome, now time.Time) {
 	v.Elsewhere = !s.all.Paused() && (!a.Known() || a.Probes() > 0 || o.Wait > IdleAfter)
 
 	switch {
-	case k != forbidden && k != banPage:
+	case !mayBeBan:
 	case s.hasBanned(a, k, now):
 		v.Concern = Ban
 	case max(a.PausedFor(now), s.all.PausedFor(now)) >= banAfter/2: // the probes of a large pool seldom meet an address twice

@@ -113,6 +113,53 @@ func TestVerdictAfterTheAttemptsOfARequest(t *testing.T) {
 	}
 }
 
+func TestRefusalsOfOneAddressAreNotTakenForALimit(t *testing.T) {
+	for name, tt := range map[string]struct {
+		refusal Outcome
+		// meanwhile is what happens between the address's second refusal and its third.
+		meanwhile func(*crawl)
+		want      Concern
+	}{
+		"a 403":             {denied, func(*crawl) {}, Unknown},
+		"a ban page":        {Outcome{Status: http.StatusOK, Rule: true}, func(*crawl) {}, Unknown},
+		"a 403 with a wait": {Outcome{Status: http.StatusForbidden, Wait: time.Second}, func(*crawl) {}, Limit},
+		"a 429":             {tooMany, func(*crawl) {}, Limit},
+		"a 503":             {down, func(*crawl) {}, Limit},
+
+		"the address is served again": {denied, func(c *crawl) { c.send(0, Attempt{Outcome: ok}) }, Limit},
+		"another is refused too":      {denied, func(c *crawl) { c.send(1, Attempt{Outcome: denied}) }, Limit},
+	} {
+		c := newCrawl()
+
+		// Another address gets each page that the first is refused.
+		for range 2 {
+			v := c.send(0, Attempt{Outcome: tt.refusal})
+			c.send(1, Attempt{Outcome: ok, Inquiry: v.Inquiry})
+		}
+
+		tt.meanwhile(c)
+
+		if got := c.send(0, Attempt{Outcome: tt.refusal}).Concern; got != tt.want {
+			t.Errorf("%s: concern = %q, want %q", name, got, tt.want)
+		}
+	}
+}
+
+func TestRefusedControlIsALimitUnlessAnotherAddressIsServed(t *testing.T) {
+	c := newCrawl()
+	v := c.send(0, Attempt{Outcome: denied})
+
+	if got := c.send(0, Attempt{Outcome: denied, Control: true, Inquiry: v.Inquiry}).Concern; got != Limit {
+		t.Errorf("concern = %q, want %q", got, Limit)
+	}
+
+	c.send(1, Attempt{Outcome: ok})
+
+	if got := c.send(0, Attempt{Outcome: denied, Control: true, Inquiry: v.Inquiry}).Concern; got != Unknown {
+		t.Errorf("after another address was served: concern = %q, want none", got)
+	}
+}
+
 func TestAddressIsBannedOnlyIfItsRefusalsLast(t *testing.T) {
 	for name, tt := range map[string]struct {
 		address, refusals int

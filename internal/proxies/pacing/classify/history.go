@@ -21,6 +21,25 @@ type history struct {
 	lastUnpaused time.Time
 	// lastNewPage is when a page last got its first such refusal, and lastBurst when two last did so within crowdWithin.
 	lastNewPage, lastBurst time.Time
+	// streak holds the latest such refusals.
+	streak streak
+}
+
+// streak is a series of refusals that all went to one address, which was not served between them.
+type streak struct {
+	address     *Address
+	first, last time.Time
+	// previous is when the streak before this one ended.
+	previous time.Time
+}
+
+// add counts a refusal, which may start a new streak.
+func (s *streak) add(a *Address, now time.Time) {
+	if s.address != a || !a.lastServed.Before(s.first) {
+		*s = streak{address: a, first: now, previous: s.last}
+	}
+
+	s.last = now
 }
 
 // suggestsLimit reports whether o is probably due to a limit.
