@@ -55,7 +55,7 @@ func (r *relay) serveCaptured(ctx context.Context, c *crawler) {
 
 // awaitFirstByte waits for the client to speak. If its server does so first, it relays the connection and returns false.
 func (r *relay) awaitFirstByte(ctx context.Context, c *crawler) (first byte, ok bool) {
-	if r.routes.isWebsite(c.to) || browsers.MatchString(nameOf(c.pid)) {
+	if r.routes.isWebsite(c.to) || browsers.MatchString(c.name) {
 		first, err := c.Await(noTimeout)
 
 		return first, err == nil

@@ -50,8 +50,7 @@ func (r *relay) admits(c *crawler, request *http1.Head) bool {
 		return false
 	}
 
-	name := nameOf(c.pid)
-	notice := name + " sends no proxy login; if it has one with options, pass --require-password"
+	notice := c.name + " sends no proxy login; if it has one with options, pass --require-password"
 
 	if r.trust.understandsVariables(c.program) {
 		return isUrllib3(c.pid, request)
@@ -61,7 +60,7 @@ func (r *relay) admits(c *crawler, request *http1.Head) bool {
 		notice += ". Its HTTPS is not intercepted: " + opaqueCost + interceptAdvice
 	}
 
-	r.log.once(kindOpaque, name, notice)
+	r.log.once(kindOpaque, c.name, notice)
 
 	return true
 }

@@ -109,6 +109,7 @@ func (r *relay) serveClient(ctx context.Context, tcp *net.TCPConn) {
 	origin, redirected := r.capture.Origin(addressOf(tcp.RemoteAddr()))
 	c := &crawler{Conn: http1.NewConn(tcp, noTimeout), tcp: tcp, to: origin.To}
 	c.pid = origin.PID
+	c.name = nameOf(origin.PID)
 	c.captured = redirected && origin.To != r.routes.listener
 
 	if c.captured {

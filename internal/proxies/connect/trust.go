@@ -49,6 +49,8 @@ var (
 type program struct {
 	// pid is 0 if connections are not captured.
 	pid int
+	// name is that of the process when its connection was accepted.
+	name string
 	// ignoresLogin is true if the client sent no password, although the proxy's URL has one.
 	ignoresLogin bool
 	// captured is true if the client ignored the proxy.
@@ -268,11 +270,11 @@ func (t *trust) understandsVariables(p program) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 
-	return p.pid != 0 && t.readsBundle(p, nameOf(p.pid))
+	return p.pid != 0 && t.readsBundle(p, p.name)
 }
 
 func (p program) key() clientKey {
-	return clientKey{name: nameOf(p.pid), ignoresLogin: p.ignoresLogin, captured: p.captured}
+	return clientKey{name: p.name, ignoresLogin: p.ignoresLogin, captured: p.captured}
 }
 
 // nameOf returns the name of a process: that of its script, or else of its executable.

@@ -24,7 +24,11 @@ type addition struct {
 
 // redirect connects the caller's socket to the listener, and returns the result for its call.
 func (c *Capture) redirect(listener uintptr, n *notification, call Call) (unix.Errno, error) {
-	call.PID = numberIn(n.path("status"), processField, 10)
+	// The caller waits meanwhile, and its status is slow to read. Signal 0 sends nothing, and shows that the thread is its
+	// process's first, and so has the process's number.
+	if unix.Tgkill(call.PID, call.PID, 0) != nil {
+		call.PID = numberIn(n.path("status"), processField, 10)
+	}
 
 	socket, err := copySocket(call.PID, n.descriptor())
 	if err != nil {
