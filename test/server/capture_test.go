@@ -10,7 +10,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"example.com/fairlead/deploy/local/localtest"
 	"example.com/fairlead/internal/testutil/testsize"
@@ -74,12 +73,6 @@ func TestSoakNodeNoClientCrawlsFromItsOwnAddress(t *testing.T) {
 		}
 	})
 	w.step("a signal to every process", w.checkBroadcastSignal)
-	w.checkOwnAddressUnseen(t)
-}
-
-func TestSoakNodeCaptureOverheadTimed(t *testing.T) {
-	w := newWorkstation(t)
-	w.checkOverhead(t)
 	w.checkOwnAddressUnseen(t)
 }
 
@@ -176,35 +169,5 @@ func (w *workstation) checkBroadcastSignal(t *testing.T) {
 		kill $! $(cat /proc/$!/task/*/children); wait $!; tools/scrapy/bin/python -m json.tool items.json > /dev/null`, w.user, w.connect, spider)
 	if strings.Count(log, "Received SIGTERM") != 1 || !strings.Contains(log, "Spider closed (shutdown)") {
 		t.Errorf("Scrapy did not get exactly one signal:\n%s", log)
-	}
-}
-
-// checkOverhead compares the fastest of several crawls of 2,000 pages. Without capture, the client must use the variables.
-func (w *workstation) checkOverhead(t *testing.T) {
-	// Capture costs time for each connection, and aiohttp-close opens the most.
-	for _, client := range testsize.Pick([]string{"aiohttp-close"}, []string{"aiohttp", "aiohttp-close"}) {
-		best := map[string]time.Duration{}
-
-		for range 7 {
-			libraries := map[string]string{"": client, "--no-capture": client + "-env"}
-
-			for _, flags := range slices.Sorted(maps.Keys(libraries)) {
-				library := libraries[flags]
-
-				started := time.Now()
-				w.run("%s%s %s -- tools/python-clients/bin/python fetch.py %s %s 2000 > /dev/null", w.user, w.connect, flags, library, siteURL)
-
-				if took := time.Since(started); best[flags] == 0 || took < best[flags] {
-					best[flags] = took
-				}
-			}
-		}
-
-		ratio := best[""].Seconds() / best["--no-capture"].Seconds()
-		t.Logf("%s: %s with capture, %.2f times as long as without", client, best[""], ratio)
-
-		if ratio > 1.05 {
-			t.Errorf("%s: capture takes %.2f times as long, want at most 1.05", client, ratio)
-		}
 	}
 }

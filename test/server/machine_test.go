@@ -143,10 +143,15 @@ func (m *machine) stop(signal syscall.Signal) {
 
 // try runs a command line as root, with nothing in its environment that points to the server.
 func (m *machine) try(line string) (string, error) {
+	out, err := m.command(line).CombinedOutput()
+	return strings.TrimSpace(string(out)), err
+}
+
+// command prepares a command line, in which `kubectl` reaches the server's Kubernetes API.
+func (m *machine) command(line string) *exec.Cmd {
 	cmd := exec.Command("sh", "-c", `kubectl() { `+prefix+`/libexec/fairlead/kubectl --kubeconfig `+stateDir+`/kubeconfig --request-timeout=10s "$@"; }; `+line)
 	cmd.Dir, cmd.Env = m.dir, []string{"PATH=" + prefix + "/bin:/usr/bin:/bin:/usr/sbin", "HOME=" + m.dir}
-	out, err := cmd.CombinedOutput()
-	return strings.TrimSpace(string(out)), err
+	return cmd
 }
 
 func (m *machine) run(format string, args ...any) string {

@@ -1,9 +1,15 @@
-"""fetch.py LIBRARY URL [PAGES]: prints the body of each request. Only LIBRARY-env has a proxy setting."""
+"""fetch.py LIBRARY URL [PAGES]: prints the body of each request. Only LIBRARY-env has a proxy setting.
+
+With more than BATCH pages, aiohttp reads a line from standard input before each batch.
+"""
 
 import asyncio
 import os
 import ssl
 import sys
+
+BATCH = 100
+WORKERS = 10
 
 library, url = sys.argv[1:3]
 pages = int(sys.argv[3]) if len(sys.argv) > 3 else 2
@@ -17,11 +23,15 @@ async def with_aiohttp(**options):
             async with session.get(url, proxy=proxy) as response:
                 print((await response.text()).strip(), flush=True)
 
-    workers = 1 if pages < 100 else 10
     # trust_env would slow each request, and flatter the comparison with capture.
     proxy = os.environ["HTTPS_PROXY"] if library.endswith("-env") else None
     async with aiohttp.ClientSession(connector=aiohttp.TCPConnector(**options)) as session:
-        await asyncio.gather(*(work(session, pages // workers) for _ in range(workers)))
+        if pages <= BATCH:
+            return await work(session, pages)
+
+        for _ in range(pages // BATCH):
+            sys.stdin.readline()
+            await asyncio.gather(*(work(session, BATCH // WORKERS) for _ in range(WORKERS)))
 
 
 if library == "aiohttp-certifi":
