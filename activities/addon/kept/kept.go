@@ -10,6 +10,7 @@ import (
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
+	"example.com/fairlead/activities/addon/harm"
 	"example.com/fairlead/activities/addon/manifest"
 	"example.com/fairlead/activities/addon/plan"
 	"example.com/fairlead/activities/addon/render"
@@ -37,6 +38,11 @@ type Render struct {
 	Own Own
 	// Warnings concern the render as a whole, such as a patch that matches nothing.
 	Warnings []string
+	// Findings are the harm in the render's inputs, such as an undefined variable. Once the render is applied, a later
+	// one with the same findings needs no approval for them.
+	Findings []harm.Finding
+	// Patches has hashes that identify the patches of the spec, so that a later render can tell which of its own are new.
+	Patches []string
 	// Unpatched is the chart's raw output, encoded. It does not have the changes that the Addon's options make,
 	// such as patches. It is nil if that output can be recovered from Set, and for a folder of manifests.
 	Unpatched []byte
@@ -123,6 +129,9 @@ type storedRender struct {
 	Own      Own             `json:"own,omitzero"`
 	Warnings []string        `json:"warnings,omitempty"`
 
+	Findings []harm.Finding `json:"findings,omitempty"`
+	Patches  []string       `json:"patches,omitempty"`
+
 	Unpatched json.RawMessage `json:"unpatched,omitempty"`
 	Followed  []render.Field  `json:"followed,omitempty"`
 	Uncertain string          `json:"uncertain,omitempty"`
@@ -158,6 +167,7 @@ func (r Render) stored() (storedRender, error) {
 		Revision: r.Revision, Version: r.Version, Digest: r.Digest, Content: r.Content, Input: r.Input, Answers: r.Answers, Set: set,
 		Release: r.Release, Own: r.Own, Warnings: r.Warnings, Unpatched: r.Unpatched, Followed: r.Followed, Uncertain: r.Uncertain,
 		Rules: r.Rules, Corrects: r.Corrects, Tests: r.Tests, SucceededHooks: r.SucceededHooks, Recipes: r.Recipes,
+		Findings: r.Findings, Patches: r.Patches,
 	}, err
 }
 
@@ -175,7 +185,7 @@ func (s Store) Render(ctx context.Context, addon string, d setstore.Digest) (Ren
 		Revision: stored.Revision, Version: stored.Version, Digest: stored.Digest, Content: stored.Content,
 		Input: stored.Input, Answers: stored.Answers, Set: set, Release: stored.Release, Own: stored.Own, Warnings: stored.Warnings,
 		Unpatched: stored.Unpatched, Followed: stored.Followed, Uncertain: stored.Uncertain, Rules: stored.Rules, Corrects: stored.Corrects, Tests: stored.Tests,
-		SucceededHooks: stored.SucceededHooks, Recipes: stored.Recipes,
+		SucceededHooks: stored.SucceededHooks, Recipes: stored.Recipes, Findings: stored.Findings, Patches: stored.Patches,
 	}, nil
 }
 

@@ -9,6 +9,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/dynamic"
 
+	"example.com/fairlead/activities/addon/harm"
 	"example.com/fairlead/activities/addon/manifest"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/self"
@@ -116,6 +117,8 @@ type Item struct {
 	Rewrites bool `json:"rewrites,omitempty"`
 	// Approval is the reason why the action must wait for approval, if there is one.
 	Approval string `json:"approval,omitempty"`
+	// Findings are the harm that the action would do. They are not part of Hash.
+	Findings []harm.Finding `json:"findings,omitempty"`
 	// Failed is the error that caused the object to be skipped. The Action of a skipped object is Unchanged. An
 	// object is skipped if the cluster will not take a manifest that an earlier sync applied. See Plan.Err.
 	Failed string `json:"failed,omitempty"`

@@ -31,14 +31,14 @@ func (r Rendered) Approvals(p *plan.Plan) []string {
 		reasons = append(reasons, fmt.Sprintf("%s would be deleted, but it may be defined in files that are not read: %s", p.Items[i].ID, r.Unread))
 	}
 
-	switch {
-	case r.Regenerates == "":
-	case r.fixesInstall:
-		reasons = append(reasons, "this fix generates a new random value for "+r.Regenerates+
-			", and the unfinished install has already written its objects; before you approve, check that nothing has stored the first value, such as a database that has it as its password")
-	case p.Counts.Changes() > 0:
-		reasons = append(reasons, "the cluster changed, and the random value of "+r.Regenerates+
-			" cannot be carried over; approving regenerates the chart's random values, as helm upgrade would")
+	for _, loss := range r.Losses {
+		reasons = append(reasons, loss.Message)
+	}
+
+	for _, item := range p.Items {
+		for _, finding := range item.Findings {
+			reasons = append(reasons, finding.Message)
+		}
 	}
 
 	if r.Correction != "" {

@@ -50,14 +50,14 @@ stringData:
 			a := markApplied(withLookup(w, ""), first)
 			second := w.mustRender(a, first.Render)
 			carried := value(t, first, "Secret trade/s", "data", "v") == value(t, second, "Secret trade/s", "data", "v")
-			if (second.Regenerates != "") != tt.uncertain || carried == tt.uncertain {
-				t.Errorf("carried over: %t, regenerates %q", carried, second.Regenerates)
+			if (len(second.Losses) > 0) != tt.uncertain || carried == tt.uncertain {
+				t.Errorf("carried over: %t, regenerates %q", carried, second.Losses)
 			}
-			if pending := w.mustRender(a, second.Render, first.Render); pending.Known != 0 || pending.Regenerates != second.Regenerates {
-				t.Errorf("while pending: render %d, regenerates %q", pending.Known, pending.Regenerates)
+			if pending := w.mustRender(a, second.Render, first.Render); pending.Known != 0 || !cmp.Equal(pending.Losses, second.Losses) {
+				t.Errorf("while pending: render %d, regenerates %q", pending.Known, pending.Losses)
 			}
-			if done := w.mustRender(a, second.Render); done.Regenerates != "" {
-				t.Errorf("once applied, it regenerates %q", done.Regenerates)
+			if done := w.mustRender(a, second.Render); len(done.Losses) > 0 {
+				t.Errorf("once applied, it regenerates %q", done.Losses)
 			}
 		})
 	}
@@ -80,8 +80,8 @@ stringData:
 	before, after := first.Set.Objects[0].Object["data"].(map[string]any), second.Set.Objects[0].Object["data"].(map[string]any)
 	// Twelve characters encode without padding, so the encodings concatenate.
 	want := map[string]any{"password": before["password"], "url": before["password"].(string) + "QG5ldw=="}
-	if diff := cmp.Diff(want, after); diff != "" || second.Regenerates != "" {
-		t.Errorf("regenerates %q (-want +got):\n%s", second.Regenerates, diff)
+	if diff := cmp.Diff(want, after); diff != "" || len(second.Losses) > 0 {
+		t.Errorf("regenerates %q (-want +got):\n%s", second.Losses, diff)
 	}
 }
 

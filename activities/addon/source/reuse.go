@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"example.com/fairlead/activities/addon/harm"
 	"example.com/fairlead/activities/addon/internal/install"
 	"example.com/fairlead/activities/addon/kept"
 	"example.com/fairlead/activities/addon/manifest"
@@ -30,16 +31,26 @@ func (r *rendering) reuse(ctx context.Context, known []kept.Render) (Rendered, e
 	// is last in `known`. Do so only if both renders have the same inputs. After a change to the chart or its
 	// values, new random values are expected.
 	if last := len(known) - 1; out.Known != last && last >= 0 && r.applied(known[last]) && known[last].Input.Content == r.inputDigest {
-		out.Regenerates = out.Uncertain
+		out.Losses = lossOf(out.Uncertain, "the cluster changed, and the random value of "+out.Uncertain+
+			" cannot be carried over; approving regenerates the chart's random values, as helm upgrade would")
 	}
 
 	// Pods may have started with the values of an install that has written its objects.
 	if pinned, fixes := r.installToFix(known); fixes && !r.applied(out.Render) && install.HasWritten(r.addon.Status.Sync, pinned) {
-		out.Regenerates = out.Uncertain
-		out.fixesInstall = true
+		out.Losses = lossOf(out.Uncertain, "this fix generates a new random value for "+out.Uncertain+
+			", and the unfinished install has already written its objects; before you approve, check that nothing has stored the first value, such as a database that has it as its password")
 	}
 
 	return out, err
+}
+
+// lossOf returns the finding for the generated values at place, which may be empty.
+func lossOf(place, message string) []harm.Finding {
+	if place == "" {
+		return nil
+	}
+
+	return []harm.Finding{{Kind: harm.LostGeneratedValue, Place: place, Message: message}}
 }
 
 func (r *rendering) choose(ctx context.Context, known []kept.Render, record helmRecord) (out Rendered, err error) {

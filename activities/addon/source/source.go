@@ -12,6 +12,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"example.com/fairlead/activities/addon/charts"
+	"example.com/fairlead/activities/addon/harm"
 	"example.com/fairlead/activities/addon/kept"
 	"example.com/fairlead/activities/addon/manifest"
 	"example.com/fairlead/activities/addon/mask"
@@ -93,12 +94,9 @@ type Rendered struct {
 	Partial string
 	// Unread lists the parts of a folder that may hold manifests and were not read.
 	Unread string
-	// Regenerates names random values, such as generated passwords, that could not be copied from the running
-	// release. Applying this render would replace them with new ones. Unlike the embedded Uncertain field, it is
-	// empty once this render has been applied.
-	Regenerates string
-	// fixesInstall is true if the cause of Regenerates is the fix of an unfinished install.
-	fixesInstall bool
+	// Losses name the generated values, such as passwords, that applying this render would replace with new ones. Unlike
+	// the embedded Uncertain field, it is empty once this render has been applied.
+	Losses []harm.Finding
 	// Correction is the embedded Corrects field until this render has been applied, and then empty.
 	Correction string
 	// Definition is a hash of the inputs that people write: the spec and the files in git. It does not cover the
@@ -125,7 +123,7 @@ func (r *Rendered) MaskReplaced(known []kept.Render) {
 //
 // A chart may generate random values, such as passwords. Render preserves those of the stored renders as long as
 // the chart, its Helm values, the release name, the namespace and spec.helmVersion are unchanged. If a change in
-// the cluster makes that impossible, Rendered.Regenerates names the affected random values.
+// the cluster makes that impossible, Rendered.Losses names the affected random values.
 //
 // Errors have secrets redacted, and wrap fetch.ErrPermanent if the source must be changed.
 func (s *Sources) Render(ctx context.Context, a *addons.Addon, known ...kept.Render) (Rendered, error) {

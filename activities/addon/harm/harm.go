@@ -1,0 +1,43 @@
+// Package harm describes how a sync would lose data or alter a value. Renders and plans report findings, and one gate
+// in package look makes a plan wait for an approval that names its hash.
+package harm
+
+import (
+	"slices"
+)
+
+// Kind classifies a finding. The values are stored with renders and plans.
+type Kind string
+
+// The kinds of findings.
+const (
+	// AlteredValue means that a value from a Secret or a variable does not arrive unchanged.
+	AlteredValue Kind = "AlteredValue"
+	// UndefinedVariable means that a variable without a value or a default becomes an empty string.
+	UndefinedVariable Kind = "UndefinedVariable"
+	// UnmatchedPatch means that a patch matches no object.
+	UnmatchedPatch Kind = "UnmatchedPatch"
+	// OwnedClaim means that Kubernetes would delete a PersistentVolumeClaim together with a pruned owner.
+	OwnedClaim Kind = "OwnedClaim"
+	// LostGeneratedValue means that a generated value, such as a password, cannot be retained.
+	LostGeneratedValue Kind = "LostGeneratedValue"
+	// LostIgnoredValue means that the live value of a field in ignoreDifferences cannot be retained.
+	LostIgnoredValue Kind = "LostIgnoredValue"
+	// UndecidedPrune means that an object would be deleted, although an add-on that cannot be rendered may need it.
+	UndecidedPrune Kind = "UndecidedPrune"
+)
+
+// Finding is one harm that a sync would do. It contains no secrets.
+type Finding struct {
+	Kind Kind `json:"kind"`
+	// Place identifies where the harm occurs, such as an object and a field. It must not change with an unrelated edit,
+	// so it contains no line number and no position in the spec's lists.
+	Place string `json:"place"`
+	// Message describes the harm, and gives the remedy.
+	Message string `json:"message"`
+}
+
+// In reports whether findings has one of the same kind and place.
+func (f Finding) In(findings []Finding) bool {
+	return slices.ContainsFunc(findings, func(other Finding) bool { return other.Kind == f.Kind && other.Place == f.Place })
+}
