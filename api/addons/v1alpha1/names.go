@@ -41,6 +41,10 @@ const (
 	AnnotationPaused = "rendimiento.ai/paused"
 )
 
+// AnnotationRetainedBy on a Secret with generated values names the add-on whose uninstall retained it, because a
+// volume of that add-on remained. The next install of the add-on uses the values, and removes the annotation.
+const AnnotationRetainedBy = "rendimiento.ai/retained-by"
+
 // ConditionReady is True while the objects match the source and are healthy.
 const ConditionReady = "Ready"
 
