@@ -298,7 +298,6 @@ linters:
             - {pkg: example.com/fairlead/api/addons, desc: "the two jobs are independent: move shared code to internal/pkg"}
         addon-job:
           list-mode: lax
-          # Released signatures name the types of keyservice, so that package is not in internal/addons.
           files: ["**/internal/addons/**", "**/internal/pkg/keyservice/**", "**/activities/addon/**", "**/activities/git/**", "**/activities/gitsync/**", "**/api/addons/**", "!$test"]
           deny:
             - {pkg: example.com/fairlead/internal/proxies, desc: "the two jobs are independent: move shared code to internal/pkg"}

@@ -106,7 +106,7 @@ soak compat: export FROM_SOURCE = 1
 soak: ## run the slow, random and timed tests on the newest servers; LONG=1 uses the full sizes; STAGES, PKG and RUN select
 	@deploy/tools/test.sh $(or $(STAGES),compat soak timed soak-node timed-node devserver harnesses soak-race fuzz chaos chaos-lease)
 
-compat: ## check the Go API and an upgrade against each release
+compat: ## test an upgrade from each release
 	@deploy/tools/test.sh compat
 
 BENCH ?= .

@@ -19,7 +19,6 @@ controller-gen          | deploy/tools/generate   | sigs.k8s.io/controller-tools
 workflowcheck           | deploy/tools/generate   | go.temporal.io/sdk/contrib/tools/workflowcheck   | 15
 helm                    | deploy/tools/helm       | helm.sh/helm/v3/cmd/helm                         | 60
 gotestsum               | deploy/tools/test       | gotest.tools/gotestsum                           | 10
-apidiff                 | deploy/tools/test       | golang.org/x/exp/cmd/apidiff                     | 10
 temporal-server         | temporal/devserver      | go.temporal.io/server/cmd/server                 | 30
 '
 

@@ -7,8 +7,8 @@ set -euo pipefail
 export GOGC=${GOGC:-300} GOMEMLIMIT=${GOMEMLIMIT:-8GiB}
 lint_dir=${cache%/*}/lint
 export GOLANGCI_LINT_CACHE=$lint_dir/cache
-# The style checks apply to the lines that have changed since this commit, release 0.11.0.
-style_base=ff7a6ab0
+# The style checks apply to the lines that have changed since this commit, release 0.12.0.
+style_base=62cb8cca
 
 # The prebuilt golangci-lint cannot read the packages of a Go release newer than its own.
 if conda_client > /dev/null && [[ $(go env GOVERSION) == go1.26* ]]; then
@@ -140,7 +140,6 @@ fi
 check 'the module' in_module .
 check 'the module temporal/devserver' in_module temporal/devserver
 check 'the style of new and changed lines' style
-check 'no additions to the frozen API' go -C "$root" run ./internal/tools/apilint
 check 'links to and within the manual' go -C "$root" run ./internal/tools/linklint
 check 'determinism of workflows/' workflows
 check 'GitHub workflows' github_workflows

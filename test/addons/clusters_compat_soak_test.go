@@ -17,7 +17,7 @@ import (
 // TestSoakCompatOneRepositoryForTwoClusters upgrades one of two clusters that read a clusters file, during a rejection.
 func TestSoakCompatOneRepositoryForTwoClusters(t *testing.T) {
 	t.Parallel()
-	compat.Since(compat.V0110).Run(t, func(t *testing.T, release compat.Release) {
+	compat.Since(compat.V0110).ByDefault(compat.V0110, compat.V0120).Run(t, func(t *testing.T, release compat.Release) {
 		for _, upgraded := range []string{"staging", "prod"} {
 			t.Run(upgraded, func(t *testing.T) { checkClustersFrom(t, release, upgraded) })
 		}
@@ -45,6 +45,17 @@ func checkClustersFrom(t *testing.T, release compat.Release, upgraded string) {
 			all += fmt.Sprint(" ", r.Number, "=", r.Commit)
 		}
 
+		// Release 0.12.0 began to record the commit of a waiting plan, and the cause of each sync.
+		if release.AtLeast(compat.V0120) {
+			if status.Plan != nil {
+				all += fmt.Sprint(" plan=", status.Plan.Attribution)
+			}
+
+			for _, entry := range status.History {
+				all += fmt.Sprint(" ", entry.Commit, ":", entry.Cause)
+			}
+		}
+
 		return all
 	}
 	before := commits()
@@ -61,8 +72,8 @@ func checkClustersFrom(t *testing.T, release compat.Release, upgraded string) {
 		t.Errorf("the stored context lists no add-on:\n%s", out)
 	}
 
-	// Only the new judge knows these rules, and it needs nothing new from staging.
-	if upgraded == "prod" {
+	// The judge knows these rules since 0.12.0, and needs nothing new from staging.
+	if upgraded == "prod" || release.AtLeast(compat.V0120) {
 		w.push("clusters.yaml", clustersWith("staging", "s2", "prod", "p1"))
 		prod.awaitAddon("app", "Stalled", func(s *addons.AddonStatus) bool { return s.Hold != nil && s.Hold.Cause == addons.HoldStalled })
 	}

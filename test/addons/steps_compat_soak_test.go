@@ -27,7 +27,7 @@ const (
 // TestSoakCompatUpgradeAtEachStepOfASync upgrades Fairlead once, while each add-on is at another step of a sync from the
 // value a to b. Each sync must finish without repeating a hook, and the next must run in the current plan version.
 func TestSoakCompatUpgradeAtEachStepOfASync(t *testing.T) {
-	compat.Since(compat.V090).ByDefault(compat.V090, compat.V0100).Run(t, checkStepsFrom)
+	compat.Since(compat.V090).ByDefault(compat.V090, compat.V0100, compat.Newest).Run(t, checkStepsFrom)
 }
 
 func checkStepsFrom(t *testing.T, release compat.Release) {

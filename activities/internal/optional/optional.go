@@ -1,5 +1,5 @@
-// Package optional declares the optional interfaces of a provider that are not part of the public Go API. Find
-// them with provider.As, and assert each implementation at compile time.
+// Package optional declares the optional interfaces of a provider. Find them with provider.As, and assert each
+// implementation at compile time.
 package optional
 
 import (

@@ -2,10 +2,7 @@ module example.com/fairlead/deploy/tools/test
 
 go 1.26.8
 
-tool (
-	golang.org/x/exp/cmd/apidiff
-	gotest.tools/gotestsum
-)
+tool gotest.tools/gotestsum
 
 require (
 	github.com/bitfield/gotestdox v0.2.2 // indirect
@@ -15,7 +12,6 @@ require (
 	github.com/google/shlex v0.0.0-20191202100458-e7afc7fbc510 // indirect
 	github.com/mattn/go-colorable v0.1.13 // indirect
 	github.com/mattn/go-isatty v0.0.20 // indirect
-	golang.org/x/exp v0.0.0-20260410095643-746e56fc9e2f // indirect
 	golang.org/x/mod v0.41.0 // indirect
 	golang.org/x/sync v0.23.0 // indirect
 	golang.org/x/sys v0.48.0 // indirect

@@ -1,6 +1,6 @@
-// Package extension declares the methods that Fairlead's own types add to released interfaces. Such an interface cannot
-// gain a method, so callers find these by type assertion. Assert each implementation at compile time, because a changed
-// signature would otherwise only disable a feature.
+// Package extension declares optional methods of Fairlead's own types, which callers find by type assertion.
+//
+// Assert each implementation at compile time, because a changed signature would otherwise only disable a feature.
 package extension
 
 import (

@@ -26,11 +26,12 @@ const (
 	V090  Release = "446db06d"
 	V0100 Release = "766f3c65"
 	V0110 Release = "ff7a6ab0"
+	V0120 Release = "62cb8cca"
 
-	Newest = V0110
+	Newest = V0120
 )
 
-var all = []Release{V010, V020, V030, V040, V050, V060, V070, V080, V090, V0100, V0110}
+var all = []Release{V010, V020, V030, V040, V050, V060, V070, V080, V090, V0100, V0110, V0120}
 
 // Program returns the name of the release's binary.
 func (r Release) Program() string { return "fairlead-" + string(r) }
