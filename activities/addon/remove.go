@@ -1,11 +1,15 @@
 package addon
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"strings"
 
+	corev1 "k8s.io/api/core/v1"
+	applycorev1 "k8s.io/client-go/applyconfigurations/core/v1"
+	"k8s.io/client-go/util/retry"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"example.com/fairlead/activities/addon/apply"
@@ -48,20 +52,46 @@ func (a *Activities) RemoveObjects(ctx context.Context, in wire.AddonRemoveInput
 	if err != nil && !errors.Is(err, outcome.ErrLost) {
 		return wire.AddonRemoved{}, err
 	}
-	r, p, err := a.Look.Removal(ctx, o, inventory)
+	removal, err := a.Look.Removal(ctx, o, inventory)
 	if err != nil {
 		return removalFailure(ctx, wire.AddonRemoved{}, err, secrets)
 	}
-	out := wire.AddonRemoved{Kept: describeRetained(p)}
+	out := wire.AddonRemoved{Kept: describeRetained(removal.Plan)}
+
+	for _, id := range removal.Generated {
+		err := retry.RetryOnConflict(retry.DefaultRetry, func() error { return a.markRetained(ctx, id, o.Name) })
+		if err != nil {
+			return removalFailure(ctx, out, fmt.Errorf("retain %s: %w", id, err), secrets)
+		}
+	}
+
 	if err := a.stopHooks(ctx, o, secrets); err != nil {
 		return removalFailure(ctx, out, err, secrets)
 	}
 	applier := &apply.Applier{Planner: a.Look.Planner(), Progress: func(s string) { report(secrets.Text(s)) }}
-	if err := applier.Prune(ctx, r, p); err != nil {
+	if err := applier.Prune(ctx, removal.Request, removal.Plan); err != nil {
 		return removalFailure(ctx, out, err, secrets)
 	}
-	out.Deleted = p.Counts.Prune
+	out.Deleted = removal.Plan.Counts.Prune
 	return out, nil
+}
+
+// markRetained annotates a Secret that the uninstall retains. It applies the annotation as one of the add-on's fields, so
+// that the next apply of the Secret removes it.
+func (a *Activities) markRetained(ctx context.Context, id manifest.ID, addon string) error {
+	var live corev1.Secret
+	if err := a.Look.Cluster.Client.Get(ctx, client.ObjectKey{Namespace: id.Namespace, Name: id.Name}, &live); err != nil {
+		return client.IgnoreNotFound(err)
+	}
+
+	fields, err := applycorev1.ExtractSecret(&live, addons.FieldManager)
+	if err != nil {
+		return err
+	}
+
+	fields.WithResourceVersion(live.ResourceVersion).WithAnnotations(map[string]string{addons.AnnotationRetainedBy: addon})
+
+	return a.Look.Cluster.Client.Apply(ctx, fields, client.FieldOwner(addons.FieldManager), client.ForceOwnership)
 }
 
 // refuseIfWaiting stops a step that was scheduled before a freeze began, or before the uninstall of a dependent did.
@@ -147,13 +177,26 @@ func removalFailure(ctx context.Context, out wire.AddonRemoved, err error, secre
 	return out, f.retry
 }
 
-// describeRetained lists the objects that p retains, with the reasons.
+// describeRetained lists the objects that p retains, with the reasons, and then the claims that it does not.
 func describeRetained(p *plan.Plan) string {
-	var all []string
-	for _, item := range p.Items {
-		if item.Action == plan.Keep {
-			all = append(all, item.ID.String()+" ("+item.Note+")")
+	list := func(action plan.Action, limit int) string {
+		var all []string
+
+		for _, item := range p.Items {
+			if item.Action == action {
+				all = append(all, item.ID.String()+" ("+item.Note+")")
+			}
 		}
+
+		return text.Head(strings.Join(all, ", "), limit, "…")
 	}
-	return text.Head(strings.Join(all, ", "), maxRetainedBytes, "…")
+
+	claims := list(plan.Cascade, maxRetainedBytes/2)
+	if claims == "" {
+		return list(plan.Keep, maxRetainedBytes)
+	}
+
+	claims = "; not retained: " + claims
+
+	return cmp.Or(list(plan.Keep, maxRetainedBytes-len(claims+"…")), "nothing") + claims
 }

@@ -41,6 +41,11 @@ func (i *Inspector) planUninstall(ctx context.Context, r *release, origin string
 				return nil, fmt.Errorf("add-on %s: %w", item.ID.Name, err)
 			}
 		}
+
+		if item.Action == plan.Cascade {
+			item.Action = plan.Prune
+		}
+
 		object := api.Object{Group: item.ID.Group, Version: item.Version, Kind: item.ID.Kind, Namespace: item.ID.Namespace, Name: item.ID.Name}
 		note := text.Joined(origin, cmp.Or(item.Note, item.Warning))
 		items = append(items, api.PlanItem{Object: object, Action: string(item.Action), Note: note, Blocked: item.Blocked})
@@ -85,11 +90,12 @@ func (i *Inspector) removal(ctx context.Context, r *release) (*plan.Plan, error)
 	deleted := r.addon.DeepCopy()
 	deleted.DeletionTimestamp = new(metav1.Now())
 
-	_, p, err := looker.Removal(ctx, deleted, inventory)
+	removal, err := looker.Removal(ctx, deleted, inventory)
 	if err != nil {
 		return nil, secrets.Error(err, func(s string) string { return s })
 	}
-	return p, nil
+
+	return removal.Plan, nil
 }
 
 // PlanUninstall is like Inspector.PlanUninstall.
