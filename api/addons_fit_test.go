@@ -169,10 +169,16 @@ func TestFitTruncatesTheStatusOfALargeChart(t *testing.T) {
 	if newest := got.History[9].At.UTC(); !newest.Equal(time.Unix(1999, 0)) {
 		t.Errorf("the newest sync is of %s", newest)
 	}
+
+	lastDiff, namesCommand := strings.CutSuffix(got.Preview.Items[99].Diff, "; fairlead addon diff prints all of it")
+	if !namesCommand {
+		t.Errorf("the last diff does not say how to get the rest: %q", lastDiff)
+	}
+
 	for what, text := range map[string]string{
 		"the message": got.Message, "the health message": got.Health.Message, "a condition's message": got.Conditions[0].Message,
 		"a hook run's message": got.HookRuns[19].Message, "a sync's message": got.History[9].Message,
-		"the last diff": got.Preview.Items[99].Diff,
+		"the last diff": lastDiff,
 	} {
 		if !strings.HasPrefix(text, "It went wrong") || !strings.HasSuffix(text, "… (cut)") {
 			t.Errorf("%s is not marked as truncated: %q", what, text)

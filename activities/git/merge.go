@@ -16,6 +16,7 @@ import (
 	"github.com/go-git/go-git/v5/storage/memory"
 
 	"example.com/fairlead/activities/fetch"
+	"example.com/fairlead/internal/pkg/messages/linediff"
 )
 
 // Merged is the result of a merge.
@@ -146,7 +147,7 @@ func mergeFile(ours, theirs *History, name string, c *object.Change) ([]byte, er
 // mergeLines applies both sides' edits of base. As in git, different edits conflict if they overlap or are adjacent,
 // which udiff.Merge would allow.
 func mergeLines(base, ours, theirs string) ([]byte, error) {
-	edits := slices.Concat(udiff.Lines(base, ours), udiff.Lines(base, theirs))
+	edits := slices.Concat(linediff.Edits(base, ours), linediff.Edits(base, theirs))
 	udiff.SortEdits(edits)
 	edits = slices.Compact(edits)
 

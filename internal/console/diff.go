@@ -3,9 +3,8 @@ package console
 import (
 	"strings"
 
-	udiff "github.com/aymanbagabas/go-udiff"
-
 	"example.com/fairlead/api/client"
+	"example.com/fairlead/internal/pkg/messages/linediff"
 )
 
 // Limits on the bytes of diff shown for one object and on one page. A plan can be tens of megabytes.
@@ -71,7 +70,7 @@ func changesOf(plan client.Plan) *changes {
 }
 
 func diffOf(before, after string) []diffLine {
-	return diffLines(udiff.Unified("a", "b", unixLines(before), unixLines(after)))
+	return diffLines(linediff.Unified("a", "b", unixLines(before), unixLines(after)))
 }
 
 // diffLines classifies the lines of a unified diff, and drops its file header.

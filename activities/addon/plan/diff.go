@@ -1,26 +1,25 @@
 package plan
 
 import (
-	"github.com/aymanbagabas/go-udiff"
 	"sigs.k8s.io/yaml"
 
 	"example.com/fairlead/activities/addon/manifest"
-	"example.com/fairlead/internal/pkg/messages/text"
+	"example.com/fairlead/internal/pkg/messages/linediff"
 )
 
-// MaxDiff bounds the diff of one object, in bytes.
+// MaxDiff bounds the diff of one object in CompareSets, in bytes.
 const MaxDiff = 64 << 10
 
 // diff returns a unified diff of an object, with secrets masked. live is nil for a creation, and planned is nil
-// for a deletion.
+// for a deletion. The diff is never cut, because the plan is the only place where an approver can read it.
 func (s *session) diff(id manifest.ID, live, planned map[string]any) string {
 	rendered := []manifest.Object{s.before[id]}
 	if t := s.index.byID[id]; t != nil {
 		rendered = append(rendered, t.Object)
 	}
 	live, planned = s.mask.objects(id.GroupKind, live, planned, rendered...)
-	whole := udiff.Unified("live", "planned", toYAML(live), toYAML(planned))
-	return text.Head(whole, MaxDiff, "\n… the rest of the diff is left out\n")
+
+	return linediff.Unified("live", "planned", toYAML(live), toYAML(planned))
 }
 
 func toYAML(object map[string]any) string {

@@ -86,15 +86,16 @@ func (c *cluster) recolor(r plan.Request, color string) {
 	c.patch(r.Set.Objects[0].Unstructured, fmt.Sprintf(`{"data":{"color":%q}}`, color))
 }
 
-func TestLargeDiff(t *testing.T) {
+func TestLargeDiffIsComplete(t *testing.T) {
 	c := newCluster(t)
 	var lines strings.Builder
 	for i := range 5000 {
 		fmt.Fprintf(&lines, "  key-%d: an ordinary value of the object\n", i)
 	}
 	i := c.onlyItem(c.rendered("apiVersion: v1\nkind: ConfigMap\nmetadata: {name: large, namespace: NS}\ndata:\n" + lines.String()))
-	if len(i.Diff) < plan.MaxDiff || len(i.Diff) > plan.MaxDiff+100 || !strings.HasSuffix(i.Diff, "left out\n") {
-		t.Errorf("the diff has %d bytes, and ends with %q", len(i.Diff), i.Diff[max(0, len(i.Diff)-60):])
+
+	if got := strings.Count(i.Diff, "an ordinary value"); got != 5000 {
+		t.Errorf("the diff has %d of the 5000 values", got)
 	}
 }
 

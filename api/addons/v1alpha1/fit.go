@@ -187,7 +187,7 @@ func (s *AddonStatus) fitPlan(previewLimit, planLimit int) {
 	for i := range items {
 		// Each diff gets an equal share, so that a large one does not crowd out later items.
 		share := previewLimit/len(items) - size(items[i].ObjectRef) - 64
-		items[i].Diff = truncate(items[i].Diff, min(share, diffBytes))
+		items[i].Diff = truncateDiff(items[i].Diff, min(share, diffBytes))
 	}
 	s.Preview.Items = first(items, maxPreviewItems, previewLimit)
 }
@@ -254,6 +254,17 @@ func last[T any](items []T, maxItems, bytes int) []T {
 		}
 	}
 	return items
+}
+
+// truncateDiff is like truncate, but also names the command that prints the whole diff, if that fits.
+func truncateDiff(diff string, bytes int) string {
+	const remedy = "; fairlead addon diff prints all of it"
+
+	if size(diff) <= bytes || bytes < size(Cut+remedy) {
+		return truncate(diff, bytes)
+	}
+
+	return truncate(diff, bytes-len(remedy)) + remedy
 }
 
 // truncate shortens text to fit in the given number of bytes of JSON, and marks a shortened text with Cut.

@@ -7,13 +7,13 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/aymanbagabas/go-udiff"
 	"sigs.k8s.io/yaml"
 
 	"example.com/fairlead/activities/addon/manifest"
 	"example.com/fairlead/activities/addon/mask"
 	"example.com/fairlead/activities/addon/source"
 	"example.com/fairlead/internal/addons/gitops/checkout"
+	"example.com/fairlead/internal/pkg/messages/linediff"
 	"example.com/fairlead/internal/pkg/messages/text"
 )
 
@@ -182,7 +182,7 @@ func diff(before, after objects, showSecrets bool) string {
 		if strings.HasPrefix(id, "Secret ") && !showSecrets {
 			hideSecret(before[id], after[id])
 		}
-		b.WriteString(udiff.Unified(id, id, textOf(before[id]), textOf(after[id])))
+		b.WriteString(linediff.Unified(id, id, textOf(before[id]), textOf(after[id])))
 	}
 	return b.String()
 }

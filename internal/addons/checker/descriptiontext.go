@@ -1,14 +1,18 @@
 package checker
 
-import "strings"
+import (
+	"slices"
+	"strings"
+)
 
 // listCount is the number of lists in a description, including its footer. Each may take an equal share of the space, and
 // the diff gets the rest.
 const listCount = 7
 
 // Markdown returns a pull request's description of at most `space` bytes. What is unknown comes first, and then
-// what cannot be undone. basis says what the description was computed for.
-func (d *Description) Markdown(basis string, space int) string {
+// what cannot be undone. basis says what the description was computed for. If anything is cut, it also names
+// command, which must print the whole diff in a working copy of the pull request.
+func (d *Description) Markdown(basis, command string, space int) string {
 	var unknown, out string
 
 	for _, message := range d.Unknown {
@@ -38,6 +42,14 @@ func (d *Description) Markdown(basis string, space int) string {
 
 	changes := block{summary: "Diff", language: "diff", text: d.diff}
 	changes.fit(space-len(out)-len(footer.shown), false)
+
+	if changes.cut || slices.ContainsFunc(lists, func(b *block) bool { return b.cut }) {
+		footer.text = "Some lines are cut. For the whole diff, check out this pull request and run:\n  " + command + "\n\n" + basis
+		footer.fit(space/listCount, true)
+
+		changes.shown = ""
+		changes.fit(space-len(out)-len(footer.shown), false)
+	}
 
 	return out + changes.shown + footer.shown
 }

@@ -59,7 +59,21 @@ func (e *Editor) describe(ctx context.Context, base *target, p *gitops.StoredPro
 	basis := fmt.Sprintf("cluster: %s, Kubernetes %s, GitSync %s\nmerge:   commit %s into %s at %s\n", cluster, caps.KubeVersion, base.sync.Name, p.Head, base.tip.Branch, base.tip.Commit) +
 		"Live objects were not read. The sync's own plan also shows drift, other owners,\nand what the cluster's admission rules refuse.\n"
 
-	return report{Description: d, basis: basis, id: checksum(d.ID() + cluster + p.Head)}
+	return report{Description: d, basis: basis, id: checksum(d.ID() + cluster + p.Head), command: base.checkCommand()}
+}
+
+// checkCommand returns the command that compares a working copy of a proposal with the GitSync's branch.
+func (t *target) checkCommand() string {
+	command := fmt.Sprintf(`fairlead addon check %s --against "$(git merge-base HEAD origin/%s)"`, t.tip.Folder, t.tip.Branch)
+	if t.tip.Recursive {
+		command += " --recursive"
+	}
+
+	if t.tip.ClustersFile != checkout.DefaultClustersFile {
+		command += " --clusters-file " + t.tip.ClustersFile
+	}
+
+	return command
 }
 
 // compare renders the add-on on the branch and in the result of the merge.

@@ -77,6 +77,21 @@ func TestDescriptionLeadsWithDeletionsAndHooks(t *testing.T) {
 	w.equal(w.actions(3), "")
 }
 
+func TestDescriptionThatIsCutNamesTheCommandForTheRest(t *testing.T) {
+	const command = `fairlead addon check addons --against "$(git merge-base HEAD origin/main)"`
+
+	w := newChartWorld(t, `{{ if eq .Values.word "many" }}
+---
+{apiVersion: v1, kind: ConfigMap, metadata: {name: many}, data: { {{ range until 8000 }}key{{ . }}: value, {{ end }} }}
+{{ end }}`)
+
+	w.edit("ann", changed("one", "two"))
+	w.lacks(w.pull(1).description, command)
+
+	w.edit("ann", changed("one", "many"))
+	w.contains(w.pull(1).description, command)
+}
+
 func TestDescriptionStartsFromTheRunningRevision(t *testing.T) {
 	w := newChartWorld(t, `{{- if .Release.IsInstall }}
 ---

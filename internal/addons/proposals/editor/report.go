@@ -28,6 +28,8 @@ type report struct {
 
 	// basis names the cluster and the commits. id changes with the content, but not with a commit to other add-ons.
 	basis, id string
+	// command prints the whole diff.
+	command string
 }
 
 // isIn reports whether a description is up to date.
@@ -44,7 +46,7 @@ func (r report) placeIn(description string) string {
 		after = keptNote + description
 	}
 
-	content := "\n" + r.Markdown(r.basis, max(maxDescription-len(before)-len(after), minReport)) + "\n"
+	content := "\n" + r.Markdown(r.basis, r.command, max(maxDescription-len(before)-len(after), minReport)) + "\n"
 	sum := checksum(content)
 
 	return before + "<!-- fairlead report " + r.id + " " + sum + " -->" + content + reportEnd(sum) + after
