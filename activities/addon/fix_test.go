@@ -28,7 +28,7 @@ import (
 
 // loginTemplate shares a random password between a hook and an ordinary object.
 const loginTemplate = `
-{{- $password := .Values.password | default (randAlphaNum 20) }}
+{{- $password := .Values.password | default (randAlphaNum (.Values.length | default 20 | int)) }}
 {{- $_ := set .Release "password" $password }}
 apiVersion: v1
 kind: Secret
@@ -92,7 +92,8 @@ func TestFixOfAnInstallRunsOnlyTheHooksThatItChanges(t *testing.T) {
 		"migrate: b":                     {hooks: "account migrate seed"},
 		"team: b":                        {hooks: "login seed"},
 		"password: chosenByTheUser12345": {hooks: everyHook, newPassword: true},
-		"host: dc":                       {hooks: everyHook, newPassword: true},
+		"length: 30":                     {hooks: everyHook, newPassword: true},
+		"host: dc":                       {hooks: everyHook},
 	} {
 		t.Run(values, func(t *testing.T) {
 			t.Parallel()

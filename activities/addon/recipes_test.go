@@ -22,7 +22,7 @@ func TestFixOfAnInstallRegeneratesAValueThatItMakesInAnotherWay(t *testing.T) {
 		"another alphabet":    {`{{ if FIXED }}{{ randAlphaNum 40 | b64enc }}{{ else }}{{ randAscii 40 | b64enc }}{{ end }}`, true},
 		"a wider alphabet":    {`{{ if FIXED }}{{ randAlphaNum 9 | b64enc }}{{ else }}{{ randAlpha 9 | b64enc }}{{ end }}`, true},
 		"lower case":          {`{{ if FIXED }}{{ randAlphaNum 20 | lower | b64enc }}{{ else }}{{ randAlphaNum 20 | b64enc }}{{ end }}`, true},
-		"a prefix":            {`{{ printf "%s%s" (.Values.seed | default "a") (randAlphaNum 9) | b64enc }}`, true},
+		"a greater length":    {`{{ randAlphaNum (ternary 24 8 FIXED) | trunc 63 | b64enc }}`, true},
 		"an encrypted value":  {`{{ encryptAES "key" (.Values.seed | default "a") | b64enc }}`, true},
 		"a removed password":  {`{{ ternary "" "changeme12" FIXED | default (randAlphaNum 10) | b64enc }}`, true},
 		"a longer validity":   {`{{ (genSelfSignedCert "a" nil nil (ternary 3650 1 FIXED)).Cert | b64enc }}`, true},
@@ -50,8 +50,8 @@ func TestFixOfAnInstallRegeneratesAValueThatItMakesInAnotherWay(t *testing.T) {
 	}
 }
 
-// 0.11.0 recorded no recipes, and a random function in the chart's values has no stand-in.
-func TestFixOfAnInstallComparesTheValuesThatHaveNoRecipe(t *testing.T) {
+// A render of 0.12.0 has no recipes.
+func TestFixOfAnInstallRetainsTheValuesThatHaveNoRecipe(t *testing.T) {
 	t.Parallel()
 
 	for name, test := range map[string]struct {
@@ -61,10 +61,8 @@ func TestFixOfAnInstallComparesTheValuesThatHaveNoRecipe(t *testing.T) {
 	}{
 		"the same password":      {before: `randAlphaNum 40`, after: `randAlphaNum 40`},
 		"the same certificate":   {before: `(genCA "a" 1).Cert`, after: `(genCA "a" 1).Cert`},
-		"another alphabet":       {before: `randAscii 40`, after: `randAlphaNum 40`, isNew: true},
+		"another alphabet":       {before: `randAscii 40`, after: `randAlphaNum 40`},
 		"another prefix":         {before: `print "test" (randAlphaNum 40)`, after: `print "prod" (randAlphaNum 40)`, isNew: true},
-		"a removed password":     {before: `"changeme12changeme12"`, after: `randAlphaNum 20`, isNew: true},
-		"a longer validity":      {before: `(genCA "a" 1).Cert`, after: `(genCA "a" 9).Cert`, isNew: true},
 		"a function in a value":  {before: `tpl .Values.made .`, after: `tpl .Values.made .`, hasRecipes: true},
 		"a constant that varies": {before: `"Changeme12Changeme12"`, after: `randAlphaNum 20`, hasRecipes: true, isNew: true},
 	} {
@@ -94,6 +92,19 @@ func TestFixOfAnInstallComparesTheValuesThatHaveNoRecipe(t *testing.T) {
 	}
 }
 
+func TestFixOfAnInstallDoesNotWaitForATimestamp(t *testing.T) {
+	t.Parallel()
+
+	w := newChartWorldWith(t, map[string]string{
+		"templates/other.yaml": "apiVersion: v1\nkind: Secret\nmetadata: {name: other}\nstringData: {file: '{{ now }} {{ .Values.seed }}'}",
+	})
+	w.writeInstall(w.preview())
+
+	if fix := w.fix("seed: b", "seed"); fix.Risk != "" || !strings.HasSuffix(w.secretValue(fix, "other", "file"), " b") {
+		t.Errorf("risk = %q, want the edit without an approval", fix.Risk)
+	}
+}
+
 func TestFixOfAnInstallNeedsApprovalForNewValuesOnlyAfterTheWrites(t *testing.T) {
 	t.Parallel()
 
@@ -101,7 +112,7 @@ func TestFixOfAnInstallNeedsApprovalForNewValuesOnlyAfterTheWrites(t *testing.T)
 	first := w.preview()
 	w.pin(first)
 
-	fix := w.fix("host: dc", everyHook)
+	fix := w.fix("length: 30", everyHook)
 	if fix.Risk != "" {
 		t.Errorf("risk = %q, want none before the writes", fix.Risk)
 	}
@@ -116,14 +127,14 @@ func TestFixOfAnInstallNeedsApprovalForNewValuesOnlyAfterTheWrites(t *testing.T)
 	}
 }
 
-// removeRecipes replaces the render of the install p with the one that 0.11.0 would have stored.
+// removeRecipes replaces the render of the install p with the one that 0.12.0 would have stored.
 func (w *world) removeRecipes(p wire.AddonPreview) {
 	w.t.Helper()
 
 	r, err := w.Store.Render(w.t.Context(), w.ref.Name, setstore.Digest(p.Render))
 	w.must(err)
 
-	r.Recipes = nil
+	r.Patterns = nil
 
 	digest, err := w.Store.PutRender(w.t.Context(), w.ref.Name, r)
 	w.must(err)

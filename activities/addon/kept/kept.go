@@ -63,8 +63,12 @@ type Render struct {
 	// SucceededHooks is set if the render fixes an unfinished install that has begun to write. It has the pre-install hooks
 	// that succeeded before the fix, and maps the hash of each manifest to the object's ID.
 	SucceededHooks map[string]string
-	// Recipes says how the install of a chart made each random value, so that a fix can tell whether it changes that.
-	// It is empty if there are no such values, and nil if they are unknown, as in a render of 0.11.0. See render.Recipes.
+	// Patterns says how the chart made its random values, so that the next render can tell whether it changes that. For each
+	// random field it has the text with stand-ins; see render.Replay. It is nil if that is unknown, as in a render of 0.12.0.
+	Patterns map[string]string
+	// Lost names the fields whose generated values this render does not retain from the running release.
+	Lost []string
+	// Recipes is not used. It is retained so that a render of 0.12.0 keeps its digest.
 	Recipes map[string]string
 }
 
@@ -141,6 +145,8 @@ type storedRender struct {
 
 	SucceededHooks map[string]string `json:"succeededHooks,omitempty"`
 	Recipes        map[string]string `json:"recipes,omitzero"`
+	Patterns       map[string]string `json:"patterns,omitzero"`
+	Lost           []string          `json:"lost,omitempty"`
 }
 
 // PutRender stores a render and returns its digest.
@@ -167,7 +173,7 @@ func (r Render) stored() (storedRender, error) {
 		Revision: r.Revision, Version: r.Version, Digest: r.Digest, Content: r.Content, Input: r.Input, Answers: r.Answers, Set: set,
 		Release: r.Release, Own: r.Own, Warnings: r.Warnings, Unpatched: r.Unpatched, Followed: r.Followed, Uncertain: r.Uncertain,
 		Rules: r.Rules, Corrects: r.Corrects, Tests: r.Tests, SucceededHooks: r.SucceededHooks, Recipes: r.Recipes,
-		Findings: r.Findings, Patches: r.Patches,
+		Findings: r.Findings, Patches: r.Patches, Patterns: r.Patterns, Lost: r.Lost,
 	}, err
 }
 
@@ -186,6 +192,7 @@ func (s Store) Render(ctx context.Context, addon string, d setstore.Digest) (Ren
 		Input: stored.Input, Answers: stored.Answers, Set: set, Release: stored.Release, Own: stored.Own, Warnings: stored.Warnings,
 		Unpatched: stored.Unpatched, Followed: stored.Followed, Uncertain: stored.Uncertain, Rules: stored.Rules, Corrects: stored.Corrects, Tests: stored.Tests,
 		SucceededHooks: stored.SucceededHooks, Recipes: stored.Recipes, Findings: stored.Findings, Patches: stored.Patches,
+		Patterns: stored.Patterns, Lost: stored.Lost,
 	}, nil
 }
 

@@ -49,27 +49,6 @@ func Uncertain(stored manifest.Set, samples []manifest.Set, paths []Path) []Path
 	})
 }
 
-// Sharing returns those of paths whose value repeats a random part of a value in `from`, as a URL repeats a password.
-// `samples` must hold at least two renders of the same inputs.
-func Sharing(samples []manifest.Set, paths, from []Path) []Path {
-	first := objectsByKey(samples[0])
-	second := objectsByKey(samples[1])
-
-	var random []string
-
-	for _, p := range from {
-		other := p.textIn(second)
-		words := word.FindAllString(p.textIn(first), -1)
-		random = append(random, slices.DeleteFunc(words, func(w string) bool { return len(w) < minSharedWord || strings.Contains(other, w) })...)
-	}
-
-	return slices.DeleteFunc(slices.Clone(paths), func(p Path) bool {
-		text := p.textIn(first)
-
-		return !slices.ContainsFunc(random, func(w string) bool { return strings.Contains(text, w) })
-	})
-}
-
 // IsDigest reports whether the value at p in `set` contains a hash. Callers use it to find the values that
 // Uncertain cannot judge. A hash of a random value differs in every render, so comparing renders does not show
 // whether the hash's other inputs changed.

@@ -148,7 +148,7 @@ func equalIgnoringNumberFormat(result *Result, samples []*Result) bool {
 // normalizeNumbers rewrites the numbers in text in one format. It also blanks checksums, which change with the
 // format of the numbers that they cover.
 func normalizeNumbers(text string) string {
-	text = hashPattern.ReplaceAllString(expandBase64(text), "<digest>")
+	text = hashPattern.ReplaceAllString(standIn.ReplaceAllString(expandBase64(text), "<digest>"), "<digest>")
 	return maskVolatile(inexactNumber.ReplaceAllStringFunc(misprintedFloat.ReplaceAllString(text, "$1"), func(number string) string {
 		if f, err := strconv.ParseFloat(number, 64); err == nil && number[0] != '0' {
 			number = strconv.FormatFloat(f, 'f', -1, 64)

@@ -62,10 +62,12 @@ type recorder struct {
 	req   Request
 	known map[Question]map[string]any
 	asked map[Question]Answer
+
+	interceptor interceptor
 }
 
 func newRecorder(ctx context.Context, req Request) *recorder {
-	return &recorder{ctx: ctx, req: req, known: map[Question]map[string]any{}, asked: map[Question]Answer{}}
+	return &recorder{ctx: ctx, req: req, known: map[Question]map[string]any{}, asked: map[Question]Answer{}, interceptor: newInterceptor(req.Replay)}
 }
 
 // answers returns the results, sorted by question.
@@ -77,6 +79,10 @@ func (r *recorder) answers() []Answer {
 }
 
 func (r *recorder) ask(q Question) (*unstructured.Unstructured, error) {
+	if q.APIVersion == replayAPI && r.req.Replay != nil {
+		return &unstructured.Unstructured{Object: map[string]any{"f": r.interceptor.function(q.Kind, q.Name)}}, nil
+	}
+
 	object, ok := r.known[q]
 	if !ok {
 		var answer Answer

@@ -66,8 +66,8 @@ func renderWith(ctx context.Context, source *Source, req Request) (*Result, erro
 		return nil, err
 	}
 
-	if req.Recipes {
-		replaceRandomFunctions(c)
+	if req.Replay != nil {
+		req.Replay.instrument(c)
 	}
 
 	values := req.Values
@@ -100,6 +100,7 @@ func renderWith(ctx context.Context, source *Source, req Request) (*Result, erro
 	}
 	result.Answers, result.secrets, result.allHooks = recorder.answers(), mask.New(req.Secrets), req.AllHooks
 	result.MissingAPIs = watched.APIVersions.missing()
+	result.Draws = recorder.interceptor.draws
 
 	return result, nil
 }

@@ -26,8 +26,8 @@ type Request struct {
 	SkipSchemaValidation bool
 	// AllHooks makes Result.Set include the hooks that never run, such as tests.
 	AllHooks bool
-	// Recipes replaces the random functions, so that the output shows how each random value is made. See the function Recipes.
-	Recipes bool
+	// Replay, if set, controls the random functions.
+	Replay *Replay
 	// HelmVersion overrides .Capabilities.HelmVersion.Version. From version 4, the chart's default values are read
 	// as by Helm 4, unless Helm3Values is set.
 	HelmVersion string

@@ -18,6 +18,8 @@ type Result struct {
 	Answers []Answer
 	// MissingAPIs lists the arguments for which .Capabilities.APIVersions.Has returned false.
 	MissingAPIs []string
+	// Draws describes the stand-ins that Request.Replay has asked for.
+	Draws Draws
 
 	crds, documents []document
 	hooks           []*release.Hook

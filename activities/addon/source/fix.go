@@ -2,9 +2,9 @@ package source
 
 import (
 	"context"
-	"errors"
-	"fmt"
+	"regexp"
 	"slices"
+	"time"
 
 	"example.com/fairlead/activities/addon/hooks"
 	"example.com/fairlead/activities/addon/internal/install"
@@ -12,6 +12,11 @@ import (
 	"example.com/fairlead/activities/addon/manifest"
 	"example.com/fairlead/activities/addon/render"
 )
+
+// otherTime is an offset that changes both the date and the time of day.
+const otherTime = 25*time.Hour + time.Second
+
+var timeFunction = regexp.MustCompile(`\bnow\b`)
 
 // installToFix returns the render of the unfinished install of this release, if there is one.
 func (r *rendering) installToFix(known []kept.Render) (_ kept.Render, ok bool) {
@@ -25,13 +30,15 @@ func (r *rendering) installToFix(known []kept.Render) (_ kept.Render, ok bool) {
 	return pinned, ok && !restores && pinned.Release == r.release(1, false)
 }
 
-// fixInstall renders a change to the unfinished install pinned. It preserves the random values that the change
-// does not touch, so that a password remains, and a hook that the fix does not change is equal to the earlier one.
+// fixInstall renders a change to the unfinished install pinned. It retains the random values whose recipes are unchanged,
+// so that a password remains, and a hook that the fix does not change is equal to the earlier one.
 //
 // It does so even before the install has written, because a fix that waits for approval is not rendered again.
 func (r *rendering) fixInstall(ctx context.Context, pinned kept.Render) (kept.Render, error) {
-	out, fresh, err := r.execute(ctx, pinned.Release, r.newView(kept.Render{}))
-	if err != nil {
+	t := retainer{rendering: r, release: pinned.Release, earlier: []kept.Render{pinned}, fixes: true}
+
+	out, output, err := t.run(ctx)
+	if err != nil || !r.mayCall(timeFunction) {
 		return out, err
 	}
 
@@ -40,19 +47,30 @@ func (r *rendering) fixInstall(ctx context.Context, pinned kept.Render) (kept.Re
 		return out, err
 	}
 
-	c := carrier{rendering: r, out: &out, stored: withStringData(r.preservable(stored, fresh, pinned), fresh), samples: []manifest.Set{fresh}}
+	stored = withStringData(r.preservable(stored, out.Set, pinned), output)
 
-	output, err := c.carryByTemplate(ctx, pinned.Recipes)
+	// A render at another time shows the timestamps. A new one alone is no reason to run a hook again.
+	t.replay.Now = t.replay.Now.Add(-otherTime)
+
+	_, earlier, err := t.executeWith(ctx, &t.replay)
 	if err != nil {
 		return out, err
 	}
 
-	err = r.finish(ctx, &out, output)
+	alignNames(output, earlier, stored)
+
+	times := slices.DeleteFunc(differences(output, earlier), func(p render.Path) bool {
+		return !p.Hook && isAnnotation(p) || !render.SameButTime(stored, output, p)
+	})
+
+	marked := out.Set
+	err = r.finish(ctx, &out, render.Keep(stored, output, times))
+	copyGenerated(out.Set, marked)
 
 	return out, err
 }
 
-// preservable removes from stored, the chart's output for pinned, the Jobs and Pods that must get a new random name. Only
+// preservable returns stored, the objects of pinned, without the Jobs and Pods that must get a new random name. Only
 // a hook that has succeeded keeps its name. Any other may still exist, and cannot be changed.
 func (r *rendering) preservable(stored, fresh manifest.Set, pinned kept.Render) manifest.Set {
 	succeeded := install.Succeeded(r.addon.Status.Sync, pinned, r.Hash)
@@ -65,131 +83,7 @@ func (r *rendering) preservable(stored, fresh manifest.Set, pinned kept.Render) 
 	needsNewName := func(h manifest.Hook) bool { return hooks.Works(h) && !named[h.ID()] }
 
 	return manifest.Set{
-		Objects: slices.DeleteFunc(stored.Objects, func(o manifest.Object) bool { return needsNewName(manifest.Hook{Object: o}) }),
-		Hooks:   slices.DeleteFunc(stored.Hooks, needsNewName),
+		Objects: slices.DeleteFunc(slices.Clone(stored.Objects), func(o manifest.Object) bool { return needsNewName(manifest.Hook{Object: o}) }),
+		Hooks:   slices.DeleteFunc(slices.Clone(stored.Hooks), needsNewName),
 	}
-}
-
-// carryByTemplate returns the new output with the random values of c.stored, whose recipes are given. The values of one
-// template may depend on each other, so all of them are new if the fix changes one, such as the host in a URL with a
-// password. It names the stored values that are lost in c.out.Uncertain.
-func (c *carrier) carryByTemplate(ctx context.Context, recipes map[string]string) (_ manifest.Set, err error) {
-	if err := errors.Join(waitForNextSecond(ctx), c.sample(ctx)); err != nil { // so that timestamps count as random
-		return manifest.Set{}, err
-	}
-
-	// A checksum or a random annotation is meant to restart the pods.
-	fresh := c.samples[0]
-	random := slices.DeleteFunc(differences(fresh, c.samples[1]), func(p render.Path) bool { return !p.Hook && isAnnotation(p) })
-
-	c.out.Recipes, err = c.recipesOf(ctx, c.out.Release, fresh)
-	if err != nil {
-		return manifest.Set{}, err
-	}
-
-	// Without a random function, only times differ.
-	if !c.generatesValues() {
-		return render.Keep(c.stored, fresh, withoutPaths(random, render.Uncertain(c.stored, c.samples, random))), nil
-	}
-
-	changed, err := c.changedBy(ctx, recipes, random)
-
-	template := map[manifest.ID]string{}
-	for _, o := range objectsAndHooks(fresh) {
-		template[o.ID()] = o.Source
-	}
-
-	isPreserved := func(p render.Path) bool {
-		return !slices.ContainsFunc(changed, func(q render.Path) bool { return template[q.Object] == template[p.Object] })
-	}
-
-	// A value must be new in every template that repeats it.
-	changed = append(changed, render.Sharing(c.samples, random, slices.DeleteFunc(slices.Clone(random), isPreserved))...)
-
-	c.out.Uncertain = describePaths(slices.DeleteFunc(slices.Clone(random), func(p render.Path) bool {
-		return isPreserved(p) || isAnnotation(p) || !render.Has(c.stored, p)
-	}))
-
-	return render.Keep(c.stored, fresh, slices.DeleteFunc(random, func(p render.Path) bool { return !isPreserved(p) })), err
-}
-
-// changedBy returns the random values that the fix makes in another way than the given recipes, or may.
-func (c *carrier) changedBy(ctx context.Context, recipes map[string]string, random []render.Path) (changed []render.Path, _ error) {
-	fresh := c.samples[0]
-	uncertain := render.Uncertain(c.stored, c.samples, random)
-
-	// A recipe is itself random if its function has no stand-in, as when tpl finds it in the chart's values.
-	again, err := c.recipesOf(ctx, c.out.Release, fresh)
-	if err != nil {
-		return nil, err
-	}
-
-	var withoutRecipe []render.Path
-
-	for _, p := range random {
-		key := render.RecipeKey(p)
-		wasConstant := recipes != nil && recipes[key] == ""
-
-		switch {
-		case !render.Has(c.stored, p):
-			// A value that the fix adds is no change, unless it may be derived from a stored one.
-			if len(withoutPaths([]render.Path{p}, uncertain)) == 0 {
-				changed = append(changed, p)
-			}
-		case wasConstant:
-			changed = append(changed, p)
-		case recipes == nil, again == nil, again[key] != c.out.Recipes[key]:
-			withoutRecipe = append(withoutRecipe, p)
-		case recipes[key] != c.out.Recipes[key]:
-			changed = append(changed, p)
-		}
-	}
-
-	// Those are judged by their appearance, for which a few samples may be too few.
-	for len(c.samples) < render.MaxSamples && len(render.Unlike(c.stored, c.samples, withoutRecipe)) > 0 {
-		if err := c.sample(ctx); err != nil {
-			return nil, err
-		}
-	}
-
-	changed = append(changed, render.Unlike(c.stored, c.samples, withoutRecipe)...)
-
-	// A salted hash may be that of a password which is new because of another value in its template.
-	for _, p := range random {
-		if len(changed) > 0 && render.IsDigest(fresh, p) && !render.IsToken(c.stored, fresh, p) && !isAnnotation(p) {
-			changed = append(changed, p)
-		}
-	}
-
-	return changed, nil
-}
-
-// generatesValues reports whether the chart or its values may call a random function.
-func (r *rendering) generatesValues() bool {
-	files, _ := render.FilesMatching(r.chart.Archive, render.RandomFunction) // the chart has been rendered, so it can be read
-	return len(files) > 0 || render.RandomFunction.MatchString(fmt.Sprint(r.req.Values))
-}
-
-// recipesOf returns the recipes of the random values in a chart's output. The result is nil if the chart cannot be
-// rendered with the stand-ins.
-func (r *rendering) recipesOf(ctx context.Context, release kept.Release, output manifest.Set) (map[string]string, error) {
-	if !r.generatesValues() {
-		return map[string]string{}, nil
-	}
-
-	req := r.req
-	req.Revision = release.Revision
-	req.Lookup = r.watch(r.newView(kept.Render{}).lookup)
-	req.Recipes = true
-
-	shown, _, _, err := r.Renderer.Chart(ctx, r.chart.Archive, req)
-	if err != nil {
-		return nil, ctx.Err()
-	}
-
-	// The objects with random names get those of the output.
-	shown = r.place(r.addon, shown)
-	alignNames(output, shown, manifest.Set{})
-
-	return render.Recipes(shown, differences(output, shown), r.Hash), nil
 }

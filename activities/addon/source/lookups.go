@@ -43,6 +43,10 @@ func idsOf(set manifest.Set) map[manifest.ID]bool {
 }
 
 func (v *view) lookup(ctx context.Context, q render.Question) (map[string]any, error) {
+	if result, ok := v.results[q]; ok {
+		return result, nil
+	}
+
 	live, err := v.Cluster.Lookup(ctx, q)
 	if err != nil {
 		return nil, err

@@ -206,11 +206,8 @@ func (r *rendering) repatch(ctx context.Context, base kept.Render) (kept.Render,
 	if err != nil || !exact || r.finish(ctx, &out, output) != nil {
 		return out, false, err
 	}
-	for i, o := range out.Set.Objects {
-		if j := slices.IndexFunc(base.Set.Objects, func(b manifest.Object) bool { return isSecret(b) && b.ID() == o.ID() }); j >= 0 {
-			out.Set.Objects[i].Generated = base.Set.Objects[j].Generated
-		}
-	}
+
+	copyGenerated(out.Set, base.Set)
 	out, err = r.reapplyFollowed(ctx, out, base.Followed)
 	return out, true, err
 }

@@ -66,11 +66,11 @@ func (r *rendering) nextRelease(ctx context.Context, known []kept.Render, record
 		if !base.Release.Upgrade {
 			base.Own.APIs = definedAPIs(record.set, nil)
 		}
-		return r.rerender(ctx, base)
+		return r.adopt(ctx, base)
 	case record.revision > 0:
 		next := r.release(record.revision+1, true)
 		next.Adopts = record.revision
-		return r.upgrade(ctx, next)
+		return r.upgrade(ctx, next, nil, record.set)
 	case fixes:
 		return r.fixInstall(ctx, pinned)
 	case !status.Adopted || slices.ContainsFunc(known, r.appliedUnderOtherName):
@@ -83,6 +83,17 @@ func (r *rendering) nextRelease(ctx context.Context, known []kept.Render, record
 	return r.upgradeStored(ctx, r.release(max(int(status.ReleaseRevision), 1)+1, true), known)
 }
 
+// adopt renders the revision that Helm deployed, and records how its random values were made.
+func (r *rendering) adopt(ctx context.Context, base kept.Render) (kept.Render, error) {
+	out, err := r.rerender(ctx, base)
+	if err == nil {
+		t := retainer{rendering: r, release: out.Release, view: r.newView(out)}
+		_, _, err = t.survey(ctx, &out)
+	}
+
+	return out, err
+}
+
 // appliedUnderOtherName reports whether k was applied under another release name or namespace.
 func (r *rendering) appliedUnderOtherName(k kept.Render) bool {
 	return k.Content == r.addon.Status.AppliedHash && k.Release.Revision > 0 &&
@@ -91,12 +102,10 @@ func (r *rendering) appliedUnderOtherName(k kept.Render) bool {
 
 // install renders revision 1. The release's Secrets may already exist, for example if the Addon was recreated or
 // Helm's release record was deleted. In that case install renders an upgrade instead, so that the chart preserves
-// them.
+// them. Secrets that an uninstall has retained do not make an upgrade, but supply the generated values.
 func (r *rendering) install(ctx context.Context) (kept.Render, error) {
-	out, output, err := r.execute(ctx, r.release(1, false), r.newView(kept.Render{}))
-	if err == nil {
-		out.Recipes, err = r.recipesOf(ctx, out.Release, output)
-	}
+	t := retainer{rendering: r, release: r.release(1, false)}
+	out, _, err := t.run(ctx)
 
 	// Status.Sync is set while a sync is unfinished, as after a failed install. That install may have created the
 	// Secrets itself, so skip the check for them and retry it as an install.
@@ -107,18 +116,15 @@ func (r *rendering) install(ctx context.Context) (kept.Render, error) {
 	if running, err := r.running(ctx, secrets); !running || err != nil {
 		return out, err
 	}
-	return r.upgrade(ctx, r.release(2, true))
+	return r.upgrade(ctx, r.release(2, true), nil, manifest.Set{})
 }
 
-// upgrade renders the next revision of a running release. On each rendered Secret, it marks the keys whose values
-// are random, and so change with every render.
-func (r *rendering) upgrade(ctx context.Context, next kept.Release) (kept.Render, error) {
-	out, err := r.renderOnce(ctx, next, kept.Render{})
-	if err != nil || !slices.ContainsFunc(out.Set.Objects, isSecret) {
-		return out, err
-	}
-	random, err := r.randomPaths(ctx, out, kept.Render{})
-	markGenerated(out.Set, random)
+// upgrade renders the next revision of a running release, and retains the generated values in its Secrets. previous has the
+// objects that were last applied, and known the stored renders.
+func (r *rendering) upgrade(ctx context.Context, next kept.Release, known []kept.Render, previous manifest.Set) (kept.Render, error) {
+	t := retainer{rendering: r, release: next, earlier: known, previous: previous}
+	out, _, err := t.run(ctx)
+
 	return out, err
 }
 
@@ -167,7 +173,7 @@ func (r *rendering) running(ctx context.Context, objects []manifest.Object) (boo
 		if err != nil {
 			return false, fmt.Errorf("read %s: %w", o.ID(), err)
 		}
-		if (&unstructured.Unstructured{Object: live}).GetAnnotations()[manifest.HelmReleaseName] == r.req.Release {
+		if (&unstructured.Unstructured{Object: live}).GetAnnotations()[manifest.HelmReleaseName] == r.req.Release && !isRetained(live) {
 			return true, nil
 		}
 	}

@@ -24,6 +24,9 @@ import (
 func (r *rendering) rerender(ctx context.Context, base kept.Render) (kept.Render, error) {
 	out, first, err := r.execute(ctx, cmp.Or(base.Release, r.release(1, false)), r.newView(base))
 	out.Recipes = base.Recipes
+	out.Patterns = base.Patterns
+	out.Lost = base.Lost
+	copyGenerated(out.Set, base.Set)
 
 	if err != nil || sameObjects(out.Set, base.Set) {
 		return out, err
@@ -43,7 +46,11 @@ func (r *rendering) rerender(ctx context.Context, base kept.Render) (kept.Render
 	if err := r.finish(ctx, &out, output); err != nil {
 		return out, err
 	}
-	if !r.applied(base) && out.Release.Upgrade || out.Uncertain != "" {
+
+	copyGenerated(out.Set, base.Set)
+
+	// A render without patterns may not name its random keys.
+	if out.Uncertain != "" && base.Patterns == nil {
 		markGenerated(out.Set, random)
 	}
 	return r.reapplyFollowed(ctx, out, base.Followed)
@@ -210,16 +217,6 @@ func describePaths(paths []render.Path) string {
 		names[i] = p.String()
 	}
 	return text.Head(strings.Join(names, ", "), maxWarning/2, "…")
-}
-
-// randomPaths renders the chart a second time, and returns the paths at which the result differs from `first`.
-func (r *rendering) randomPaths(ctx context.Context, first, base kept.Render) ([]render.Path, error) {
-	second, err := r.renderOnce(ctx, first.Release, base)
-	if err != nil {
-		return nil, err
-	}
-	alignNames(first.Set, second.Set, base.Set)
-	return render.Random(first.Set, second.Set)
 }
 
 // alignNames renames randomly named objects in place, so that the first and second render can be compared. Objects

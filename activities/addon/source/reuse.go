@@ -11,6 +11,7 @@ import (
 	"example.com/fairlead/activities/addon/kept"
 	"example.com/fairlead/activities/addon/manifest"
 	"example.com/fairlead/activities/addon/render"
+	"example.com/fairlead/internal/pkg/messages/text"
 )
 
 // reuse returns one of the stored renders in `known` if it is still current. Otherwise it takes the first of these
@@ -27,21 +28,40 @@ func (r *rendering) reuse(ctx context.Context, known []kept.Render) (Rendered, e
 		return Rendered{Render: known[i], Known: i}, nil
 	}
 	out, err := r.choose(ctx, known, record)
-	// Report the random values, such as passwords, that would change if `out` replaced the applied render, which
-	// is last in `known`. Do so only if both renders have the same inputs. After a change to the chart or its
-	// values, new random values are expected.
-	if last := len(known) - 1; out.Known != last && last >= 0 && r.applied(known[last]) && known[last].Input.Content == r.inputDigest {
-		out.Losses = lossOf(out.Uncertain, "the cluster changed, and the random value of "+out.Uncertain+
-			" cannot be carried over; approving regenerates the chart's random values, as helm upgrade would")
+	out.Losses = r.losses(out, known)
+
+	return out, err
+}
+
+// losses returns the generated values that applying out would replace.
+func (r *rendering) losses(out Rendered, known []kept.Render) (losses []harm.Finding) {
+	// The same revision was rendered again after a change in the cluster. The applied render is last in known.
+	for i, k := range known {
+		if i > out.Known && r.applied(k) && k.Input.Content == r.inputDigest {
+			losses = lossOf(out.Uncertain, "the cluster changed, and the random value of "+out.Uncertain+
+				" cannot be carried over; approving regenerates the chart's random values, as helm upgrade would")
+		}
 	}
 
-	// Pods may have started with the values of an install that has written its objects.
-	if pinned, fixes := r.installToFix(known); fixes && !r.applied(out.Render) && install.HasWritten(r.addon.Status.Sync, pinned) {
-		out.Losses = lossOf(out.Uncertain, "this fix generates a new random value for "+out.Uncertain+
+	if r.applied(out.Render) {
+		return losses
+	}
+
+	pinned, fixes := r.installToFix(known)
+
+	switch {
+	case !fixes:
+		for _, place := range out.Lost {
+			losses = append(losses, lossOf(place, "the generated value of "+place+" cannot be retained, because the chart now makes it in another way; "+
+				"approving replaces it, so check that nothing depends on it, or set the running value in the values")...)
+		}
+	case install.HasWritten(r.addon.Status.Sync, pinned): // pods may have started with the first values
+		places := cmp.Or(text.Head(strings.Join(out.Lost, ", "), maxWarning/2, "…"), out.Uncertain)
+		losses = lossOf(places, "this fix generates a new random value for "+places+
 			", and the unfinished install has already written its objects; before you approve, check that nothing has stored the first value, such as a database that has it as its password")
 	}
 
-	return out, err
+	return losses
 }
 
 // lossOf returns the finding for the generated values at place, which may be empty.
@@ -71,11 +91,16 @@ func (r *rendering) choose(ctx context.Context, known []kept.Render, record helm
 		}
 	}
 	out.Known = -1
-	if base == nil {
-		out.Render, err = r.firstRender(ctx, known, record)
-	} else {
+	if base != nil {
 		out.Render, err = r.update(ctx, *base, unchanged)
 	}
+
+	// A release that is still pending can start again from the running values, instead of regenerating them.
+	isPending := !slices.ContainsFunc(known, func(k kept.Render) bool { return r.applied(k) && k.Input.Content == r.inputDigest })
+	if base == nil || err == nil && out.Uncertain != "" && isPending {
+		out.Render, err = r.firstRender(ctx, known, record)
+	}
+
 	return out, err
 }
 
@@ -84,6 +109,7 @@ func (r *rendering) update(ctx context.Context, base kept.Render, clusterUnchang
 	// The new values of a render that still waits remain to be approved.
 	if r.applied(base) {
 		base.Uncertain = ""
+		base.Lost = nil
 	}
 
 	if clusterUnchanged {

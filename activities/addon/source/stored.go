@@ -17,7 +17,13 @@ import (
 // restored yet.
 func (r *rendering) upgradeStored(ctx context.Context, next kept.Release, known []kept.Render) (kept.Render, error) {
 	r.stored = r.lastKnown(known)
-	out, err := r.upgrade(ctx, next)
+
+	var previous manifest.Set
+	if i := slices.IndexFunc(known, r.applied); i >= 0 {
+		previous = known[i].Set
+	}
+
+	out, err := r.upgrade(ctx, next, known, previous)
 	if err != nil {
 		return out, err
 	}
@@ -31,7 +37,7 @@ func (r *rendering) upgradeStored(ctx context.Context, next kept.Release, known 
 	if len(r.stored) == count {
 		return out, nil
 	}
-	return r.upgrade(ctx, next)
+	return r.upgrade(ctx, next, known, previous)
 }
 
 // lastKnown returns the last known state of the release's Secrets and ConfigMaps. `known` is ordered newest first,

@@ -33,6 +33,7 @@ type Result struct {
 	// Answers are the lookups that Set depends on.
 	Answers     []render.Answer
 	MissingAPIs []string
+	Draws       render.Draws `json:",omitempty"`
 	// Text is what Helm prints with hooks, and its first BeforeHooks bytes are what it prints without. With an error,
 	// Text is set only if the templates ran and their output has an invalid object.
 	Text        []byte
@@ -58,6 +59,10 @@ func (r Renderer) Chart(ctx context.Context, archive []byte, req render.Request)
 	result, err := r.Render(ctx, archive, req)
 	if err != nil {
 		return manifest.Set{}, nil, render.Digest{}, err
+	}
+
+	if req.Replay != nil {
+		req.Replay.Draws = result.Draws
 	}
 
 	return result.Set, result.Answers, digest, nil
@@ -126,7 +131,7 @@ func run(ctx context.Context, in input, ask isolate.Ask[render.Question, isolate
 		return Result{}, err
 	}
 
-	result := Result{Answers: rendered.Answers, MissingAPIs: rendered.MissingAPIs}
+	result := Result{Answers: rendered.Answers, MissingAPIs: rendered.MissingAPIs, Draws: rendered.Draws}
 	if in.WithText {
 		result.Text = []byte(rendered.Text(true))
 		result.BeforeHooks = len(rendered.Text(false))

@@ -25,6 +25,11 @@ func (InProcess) Chart(ctx context.Context, archive []byte, req render.Request) 
 	if err != nil {
 		return manifest.Set{}, nil, render.Digest{}, err
 	}
+
+	if req.Replay != nil {
+		req.Replay.Draws = result.Draws
+	}
+
 	set, err := result.Set()
 	return set, result.Answers, digest, err
 }
