@@ -16,6 +16,7 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"example.com/fairlead/activities/addon/internal/annotations"
 	"example.com/fairlead/activities/addon/manifest"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
@@ -34,7 +35,7 @@ const maxRunID = 512
 const ttlField = "ttlSecondsAfterFinished"
 
 // ensure returns the Kubernetes object for this run of the hook, and creates it if needed. If an object with that
-// name exists but this run did not create it, ensure deletes it first; see deleteExisting.
+// name exists but this run did not create it, ensure replaces it; see replace.
 func (r *Runner) ensure(ctx context.Context, h Ran) (*unstructured.Unstructured, error) {
 	o, err := h.object()
 	if err != nil {
@@ -44,19 +45,19 @@ func (r *Runner) ensure(ctx context.Context, h Ran) (*unstructured.Unstructured,
 	if err != nil {
 		return nil, err
 	}
+
 	switch {
 	case live == nil:
-	case !h.isCreatorOf(live):
-		err, live = r.deleteExisting(ctx, h, live), nil
-	case live.GetDeletionTimestamp() != nil && !runsToCompletion(live): // this run's object is being deleted: wait, then recreate it
-		err, live = r.waitDeleted(ctx, live), nil
-	}
-	if err != nil {
-		return nil, err
-	}
-	if live != nil {
+	case live.GetDeletionTimestamp() != nil && !runsToCompletion(live):
+		if err := r.waitDeleted(ctx, live); err != nil {
+			return nil, err
+		}
+	case h.isCreatorOf(live):
 		return live, nil
+	default:
+		return r.replace(ctx, h, o, live)
 	}
+
 	return r.create(ctx, h, o)
 }
 
@@ -86,16 +87,17 @@ func (h Ran) object() (*unstructured.Unstructured, error) {
 		sum := sha256.Sum256([]byte(h.Run))
 		o.SetName(o.GetGenerateName()[:min(len(o.GetGenerateName()), maxNamePrefix)] + hex.EncodeToString(sum[:])[:maxName-maxNamePrefix])
 	}
-	annotations := map[string]string{}
-	maps.Copy(annotations, o.GetAnnotations())
-	annotations[addons.AnnotationHookRun] = h.Run
+	marks := map[string]string{}
+	maps.Copy(marks, o.GetAnnotations())
+
+	marks[addons.AnnotationHookRun] = h.Run
 	if ttl, ok := ttlOf(o); ok && ttl < int64(minJobTTL.Seconds()) {
-		annotations[addons.AnnotationHookTTL] = strconv.FormatInt(ttl, 10)
+		marks[addons.AnnotationHookTTL] = strconv.FormatInt(ttl, 10)
 		if err := unstructured.SetNestedField(o.Object, int64(minJobTTL.Seconds()), "spec", ttlField); err != nil {
 			return nil, fmt.Errorf("hook %s: %w", h.ID(), err)
 		}
 	}
-	o.SetAnnotations(annotations)
+	o.SetAnnotations(marks)
 	return o, nil
 }
 
@@ -123,18 +125,32 @@ func (r *Runner) live(ctx context.Context, o *unstructured.Unstructured) (*unstr
 	return live, nil
 }
 
-// deleteExisting deletes an existing object with the hook's name. It returns a *FailedError instead if the
-// object is a CRD or belongs to another add-on, or if no delete policy of the hook applies.
-func (r *Runner) deleteExisting(ctx context.Context, h Ran, live *unstructured.Unstructured) error {
+// replace puts o in the place of an existing object with the hook's name. It returns a *FailedError instead if the
+// object is a CRD or belongs to another add-on, or if it must be deleted and no delete policy of the hook applies.
+func (r *Runner) replace(ctx context.Context, h Ran, o, live *unstructured.Unstructured) (*unstructured.Unstructured, error) {
 	owner := live.GetLabels()[addons.LabelAddon]
+
+	// Release 0.12.0 applied a chart's Argo CD delete hook as an ordinary object.
+	wasOrdinary := owner == r.Addon && runOf(live) == "" && annotations.IsDeleteHook(live)
+
 	switch {
 	case owner != "" && owner != r.Addon:
-		return r.failure(h.ID(), "was not created: an object with that name belongs to add-on "+owner)
-	case !h.mayReplace(live) || manifest.IsDefinition(live.GroupVersionKind().GroupKind()):
-		return r.failure(h.ID(), "was not created: it exists already, and no "+string(manifest.BeforeHookCreation)+
+		return nil, r.failure(h.ID(), "was not created: an object with that name belongs to add-on "+owner)
+	case manifest.IsDefinition(h.ID().GroupKind):
+		// Applying it in place would bypass the approval of a change that drops fields.
+		return nil, r.failure(h.ID(), "was not created: it exists already, and a hook never replaces a CRD; make it an ordinary object of the chart")
+	case IsRetained(h.Hook, live):
+		return o, r.applyInPlace(ctx, o)
+	case !h.mayReplace(live) && !wasOrdinary:
+		return nil, r.failure(h.ID(), "was not created: it exists already, and no "+string(manifest.BeforeHookCreation)+
 			" policy allows replacing it; delete it, or add the policy to the chart")
 	}
-	return r.remove(ctx, live)
+
+	if err := r.remove(ctx, live); err != nil {
+		return nil, err
+	}
+
+	return r.create(ctx, h, o)
 }
 
 // mayReplace reports whether h has the policy before-hook-creation, or the one that its earlier object has escaped.

@@ -41,8 +41,8 @@ func (r *Runner) Failed(ctx context.Context, failed Ran, before []Ran) error {
 	return errors.Join(failures...)
 }
 
-// finish deletes the object that this run of the hook created, if the hook has the given delete policy. A CRD is
-// never deleted. A Job that is not deleted gets its original ttlSecondsAfterFinished back (see minJobTTL).
+// finish deletes the object that this run of the hook created, if the hook has the given delete policy, and
+// unless IsRetained. A Job that is not deleted gets its original ttlSecondsAfterFinished back (see minJobTTL).
 func (r *Runner) finish(ctx context.Context, h Ran, policy manifest.DeletePolicy) error {
 	h, _, err := r.lastAttempt(ctx, h)
 	if err != nil {
@@ -56,7 +56,7 @@ func (r *Runner) finish(ctx context.Context, h Ran, policy manifest.DeletePolicy
 	switch {
 	case err != nil || live == nil || !h.isAttemptAt(live):
 		return err
-	case slices.Contains(h.DeletePolicies, policy) && !manifest.IsDefinition(live.GroupVersionKind().GroupKind()):
+	case slices.Contains(h.DeletePolicies, policy) && !IsRetained(h.Hook, live):
 		return r.remove(ctx, live)
 	}
 	return r.restoreTTL(ctx, live)

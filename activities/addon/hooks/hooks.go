@@ -9,6 +9,7 @@ import (
 
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"example.com/fairlead/activities/addon/internal/annotations"
 	"example.com/fairlead/activities/addon/manifest"
 )
 
@@ -82,8 +83,17 @@ func (r *Runner) failure(id manifest.ID, why string) *FailedError {
 
 // At returns the hooks of an event, such as pre-install, in the order in which they run.
 func At(set manifest.Set, event manifest.Event) []manifest.Hook {
+	all := set.Hooks
+
+	// A render of release 0.12.0 lists a chart's Argo CD delete hooks as ordinary objects.
+	if event == manifest.PreDelete || event == manifest.PostDelete {
+		unsplit := slices.DeleteFunc(slices.Clone(set.Objects), func(o manifest.Object) bool { return !annotations.IsDeleteHook(o) })
+		all = slices.Concat(all, annotations.Split(unsplit).Hooks)
+	}
+
 	var found []manifest.Hook
-	for _, h := range set.Hooks {
+
+	for _, h := range all {
 		if slices.Contains(h.Events, event) {
 			found = append(found, h)
 		}

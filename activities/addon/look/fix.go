@@ -32,7 +32,7 @@ func (p *planning) skipSucceededHooks(ctx context.Context) error {
 			}
 
 			done = live.UID != ""
-			if isDeletedAfterSuccess(step.Hook) {
+			if slices.Contains(step.DeletePolicies, manifest.HookSucceeded) && !hooks.IsRetained(step.Hook, &live) {
 				done = live.UID == "" && !laterRuns
 			}
 		}
@@ -78,11 +78,6 @@ func (p *planning) runHooksAgainIfEmptied(ctx context.Context) error {
 	}
 
 	return p.planAs(ctx, Install)
-}
-
-// isDeletedAfterSuccess reports whether the cleanup deletes a hook's object. It never deletes a CRD.
-func isDeletedAfterSuccess(h manifest.Hook) bool {
-	return slices.Contains(h.DeletePolicies, manifest.HookSucceeded) && !manifest.IsDefinition(h.ID().GroupKind)
 }
 
 // skips reports whether the sync runs h for none of its events.

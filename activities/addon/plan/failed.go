@@ -10,6 +10,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/client-go/discovery"
 
+	"example.com/fairlead/activities/addon/internal/annotations"
 	"example.com/fairlead/internal/pkg/messages/text"
 )
 
@@ -46,6 +47,10 @@ func (p *Plan) Skipped() string {
 //
 // Any other error fails the plan, so that no part of a broken change is applied.
 func (s *session) itemOrFailure(ctx context.Context, t *target, caveat string) (item Item, err error) {
+	if annotations.IsDeleteHook(t) {
+		return s.deleteHook(ctx, t, caveat), nil
+	}
+
 	if err = t.mappingErr; err == nil {
 		item, err = s.item(ctx, t, caveat)
 		switch {

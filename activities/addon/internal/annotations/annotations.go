@@ -121,10 +121,15 @@ func Unsupported(objects []manifest.Object) []string {
 	return out
 }
 
+// IsDeleteHook reports whether o is a delete hook by Argo CD's annotation alone. It is then a hook in a chart too.
+func IsDeleteHook(o metav1.Object) bool {
+	return (has(o, argoHook, "PreDelete") || has(o, argoHook, "PostDelete")) && len(values(o, helmHook)) == 0
+}
+
 // WarnInChart adds a warning to o, a regular object of a chart, if it has Argo CD's hook annotation. That
-// annotation is ignored in a chart.
+// annotation is ignored in a chart, except on a delete hook.
 func WarnInChart(o manifest.Object) manifest.Object {
-	if len(values(o, argoHook)) > 0 {
+	if len(values(o, argoHook)) > 0 && !IsDeleteHook(o) {
 		o.Warning = strings.TrimPrefix(o.Warning+", annotation "+argoHook+" is ignored in a chart (use "+helmHook+")", ", ")
 	}
 	return o

@@ -1,0 +1,63 @@
+package cluster_test
+
+import (
+	"testing"
+	"time"
+
+	"example.com/fairlead/activities/addon/manifest"
+)
+
+func TestARetainedHookIsAppliedInPlace(t *testing.T) {
+	t.Parallel()
+
+	const claim = "{apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: data}, spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}}"
+
+	w := newHookWorld(t)
+	always := policies(manifest.BeforeHookCreation, manifest.HookSucceeded, manifest.HookFailed)
+	namespace := w.hook("{apiVersion: v1, kind: Namespace, metadata: {name: "+w.namespace+"-data}}", always)
+	namespace.SetNamespace("")
+
+	keptInTheCluster := w.hook("{apiVersion: v1, kind: ConfigMap, metadata: {name: live}}", always)
+	annotated := keptInTheCluster.DeepCopy()
+	annotated.SetAnnotations(map[string]string{"argocd.argoproj.io/sync-options": "Delete=false"})
+	w.must(w.Client.Create(t.Context(), annotated))
+
+	kept := w.hook("{apiVersion: v1, kind: Secret, metadata: {name: kept, annotations: {helm.sh/resource-policy: keep}}}", policies(manifest.HookFailed))
+
+	for _, h := range []manifest.Hook{namespace, w.hook(claim, always), kept, keptInTheCluster} {
+		_, err := w.run(h, "1", time.Minute).result()
+		w.must(err)
+
+		uid := w.live(h).GetUID()
+		w.must(w.Succeeded(t.Context(), ran("1", h)))
+
+		h.SetLabels(map[string]string{"version": "2"})
+		_, err = w.run(h, "2", time.Minute).result()
+		w.must(err)
+		w.must(w.Failed(t.Context(), ran("2", h)[0], nil))
+
+		if live := w.live(h); live == nil || live.GetUID() != uid || live.GetDeletionTimestamp() != nil || live.GetLabels()["version"] != "2" {
+			t.Errorf("%s is %v, want the first object with the new label", h.ID(), live)
+		}
+	}
+
+	changed := w.hook(claim)
+	changed.Object.Object["spec"].(map[string]any)["accessModes"] = []any{"ReadWriteMany"}
+	w.wantFailure(w.run(changed, "3", time.Minute), "is never deleted", "immutable")
+}
+
+func TestAKeptJobRunsAgain(t *testing.T) {
+	t.Parallel()
+
+	w := newHookWorld(t)
+	h := w.job("migrate")
+	h.SetAnnotations(map[string]string{"helm.sh/resource-policy": "keep"})
+
+	for _, run := range []string{"1", "2"} {
+		r := w.start(h, run)
+		w.status(h, completed)
+
+		_, err := r.result()
+		w.must(err)
+	}
+}
