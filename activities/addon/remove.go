@@ -52,6 +52,7 @@ func (a *Activities) RemoveObjects(ctx context.Context, in wire.AddonRemoveInput
 	if err != nil && !errors.Is(err, outcome.ErrLost) {
 		return wire.AddonRemoved{}, err
 	}
+
 	removal, err := a.Look.Removal(ctx, o, inventory)
 	if err != nil {
 		return removalFailure(ctx, wire.AddonRemoved{}, err, secrets)

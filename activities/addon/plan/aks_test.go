@@ -163,7 +163,8 @@ func TestAWildcardStandsForEveryItemOfAList(t *testing.T) {
 		{"*/env/*/value", `{"op":"add","path":"@0","value":{"name":"sidecar","image":"x"}},{"op":"replace","path":"@2/env/1/value","value":"x"}`, plan.Unchanged},
 		{"1/env/*", `{"op":"remove","path":"@1/env/0"},{"op":"replace","path":"@1/env/0/value","value":"x"}`, plan.Unchanged},
 		{"*/args/*", `{"op":"replace","path":"@1/args","value":["a","b","c"]}`, plan.Unchanged},
-		{"1/*", `{"op":"replace","path":"@1/image","value":"x"}`, plan.Update},
+		{"1/*", `{"op":"replace","path":"@1/image","value":"x"}`, plan.Unchanged},
+		{"1/*", `{"op":"replace","path":"@0/image","value":"x"}`, plan.Update},
 	}
 	for _, test := range tests {
 		c.delete(c.object(withEnv).Unstructured)
@@ -176,74 +177,5 @@ func TestAWildcardStandsForEveryItemOfAList(t *testing.T) {
 		if i := c.onlyItem(r); i.Action != test.want {
 			t.Errorf("%s after %s: item = %+v, want %s", test.pointer, test.edit, i, test.want)
 		}
-	}
-}
-
-func TestAWildcardFollowsAnItemThatMoves(t *testing.T) {
-	const a, b = "{key: a, value: one}", "{key: b, value: two}"
-
-	tolerating := func(items string) string { return deployment + "      tolerations: [" + items + "]\n" }
-
-	for name, tt := range map[string]struct {
-		to, want string
-		warns    bool
-	}{
-		"an inserted item": {"{key: c, value: three}, " + a + ", " + b, "[map[key:c value:three] map[key:a value:tuned] map[key:b value:two]]", false},
-		"reordered items":  {b + ", " + a, "[map[key:b value:two] map[key:a value:tuned]]", false},
-		"an inserted item that differs only in the ignored field": {
-			"{key: a, value: zero}, " + a + ", " + b, "[map[key:a value:zero] map[key:a value:tuned] map[key:b value:two]]", false,
-		},
-		"a removed item": {b, "[map[key:b value:two]]", false},
-		"an edited item that moves": {
-			"{key: c, value: three}, " + b + ", {key: z, value: one}", "[map[key:c value:three] map[key:b value:two] map[key:z value:one]]", true,
-		},
-	} {
-		t.Run(name, func(t *testing.T) {
-			from := tolerating(a + ", " + b)
-
-			c := newCluster(t)
-			c.apply(c.rendered(from))
-			c.edit("tuner", from, `[{"op": "replace", "path": "/spec/template/spec/tolerations/0/value", "value": "tuned"}]`)
-
-			r := c.upgrade(from, tolerating(tt.to))
-			r.Ignore = []addons.IgnoredDifference{{Group: "*", Kind: "*", JSONPointers: []string{"/spec/template/spec/tolerations/*/value"}}}
-			item := c.sync(r)
-
-			got, _, _ := unstructured.NestedSlice(c.live(c.object(from).Unstructured).Object, "spec", "template", "spec", "tolerations")
-			if fmt.Sprint(got) != tt.want || (item.Warning != "") != tt.warns {
-				t.Errorf("tolerations = %v and warning = %q, want %s and a warning: %t", got, item.Warning, tt.want, tt.warns)
-			}
-		})
-	}
-}
-
-func TestAWildcardRetainsNoValueOfAnotherItem(t *testing.T) {
-	const a, b = "{key: a, value: one}", "{key: b, value: two}"
-
-	tolerating := func(items string) string { return deployment + "      tolerations: [" + items + "]\n" }
-
-	for name, tt := range map[string]struct{ from, to, pointer, want string }{
-		"a removed item":  {tolerating(a + ", " + b), tolerating(b), "tolerations/*/value", "[map[key:b value:two]]"},
-		"reordered items": {tolerating(a + ", " + b), tolerating(b + ", " + a), "tolerations/*/value", "[map[key:b value:two] map[key:a value:one]]"},
-		"an edited value": {tolerating(a), tolerating("{key: a, value: two}") + "      hostname: b\n", "tolerations/*/value", "[map[key:a value:one]]"},
-		"an edited item": {
-			tolerating("{key: a, value: one, effect: NoExecute}"), tolerating("{key: a, value: two, effect: NoSchedule}"),
-			"tolerations/*/value", "[map[effect:NoSchedule key:a value:one]]",
-		},
-		"a replaced item": {tolerating(a), tolerating(b), "tolerations/*/value", "[map[key:b value:two]]"},
-		"a first item":    {deployment, tolerating(a), "tolerations/*", "[map[key:a value:one]]"},
-	} {
-		t.Run(name, func(t *testing.T) {
-			c := newCluster(t)
-			c.apply(c.rendered(tt.from))
-
-			r := c.upgrade(tt.from, tt.to)
-			r.Ignore = []addons.IgnoredDifference{{Group: "*", Kind: "*", JSONPointers: []string{"/spec/template/spec/" + tt.pointer}}}
-			c.sync(r)
-
-			if got, _, _ := unstructured.NestedSlice(c.live(c.object(tt.to).Unstructured).Object, "spec", "template", "spec", "tolerations"); fmt.Sprint(got) != tt.want {
-				t.Errorf("tolerations = %v, want %s", got, tt.want)
-			}
-		})
 	}
 }

@@ -190,9 +190,6 @@ func (s *session) body(t *target) *unstructured.Unstructured {
 
 	s.retainAKSTerms(t, out)
 
-	// This needs the rendered order, and the steps below may replace a whole list with the live one.
-	s.retainMovedValues(t, live.Object, out.Object)
-
 	for _, path := range t.fixed {
 		setAt(out.Object, path, valueAt(live.Object, path))
 	}
@@ -200,8 +197,9 @@ func (s *session) body(t *target) *unstructured.Unstructured {
 	for _, p := range s.ignored(t) {
 		value, has := p.get(live.Object)
 		_, wanted := p.get(out.Object)
+
 		switch {
-		case has && (wanted || ownedAt(live, p)):
+		case has && (wanted || ownedAt(live, p) || p.entersKeylessList(live.Object)):
 			p.set(out.Object, value)
 		case wanted && !has:
 			p.remove(out.Object)

@@ -39,7 +39,7 @@ func ruleMatches(i addons.IgnoredDifference, id manifest.ID) bool {
 
 // ignored returns JSON pointers to the fields of t that a sync must leave at their live values.
 func (s *session) ignored(t *target) []pointer {
-	return s.resolved(t, s.expandRules(t).inPlace)
+	return s.resolved(t, s.expandRules(t).fields)
 }
 
 // resolved returns the pointers of rules and the delegated fields, with their list indexes resolved.
@@ -127,7 +127,7 @@ func fieldsBelow(list *fieldpath.Set, entry any) *fieldpath.Set {
 }
 
 // movedRules returns a warning for each ignoreDifferences pointer whose list index now selects a different
-// entry than it did in the applied render, and for each ignored value that is lost because its item has no successor.
+// entry than it did in the applied render.
 func (s *session) movedRules(t *target) []string {
 	before, ok := s.before[t.id]
 	if !ok {
@@ -135,10 +135,6 @@ func (s *session) movedRules(t *target) []string {
 	}
 
 	var out []string
-
-	for _, p := range s.expandRules(t).lost {
-		out = append(out, fmt.Sprintf("ignoreDifferences cannot tell which item of the changed list had %s, so that value is no longer preserved", p))
-	}
 
 	for _, p := range s.ignoreRulePointers(t) {
 		was, preserved := s.resolveIndexes(t, p, before.Object)

@@ -48,6 +48,8 @@ func (s *session) items(ctx context.Context) ([]Item, error) {
 // item plans one object. caveat, if set, explains why the API server may respond differently when the object is
 // actually applied.
 func (s *session) item(ctx context.Context, t *target, caveat string) (Item, error) {
+	s.loadDefaults(ctx, t)
+
 	if t.drops == nil {
 		drops, err := s.withoutCoOwned(ctx, t, s.fieldsToDrop(t).Union(s.kubectlFieldsToDrop(t)))
 		if err != nil {
@@ -60,7 +62,7 @@ func (s *session) item(ctx context.Context, t *target, caveat string) (Item, err
 		return Item{}, err
 	}
 
-	added := s.addedByHand(t, f.planned)
+	added := strings.Trim(s.addedByHand(t, f.planned)+", "+s.leftAloneWarning(t), ", ")
 	item := Item{
 		ID: t.id, Version: t.GroupVersionKind().Version, Added: added,
 		Immutable: slices.Concat(f.immutable, s.fixedNames(t)), Unverified: f.unverified, Shared: t.Shared, Manager: t.manager, Content: s.jobContent(t),
@@ -74,7 +76,7 @@ func (s *session) item(ctx context.Context, t *target, caveat string) (Item, err
 		return s.creation(item, t, f.planned), nil
 	}
 
-	item.Successors = s.expandRules(t).successors
+	item.Lists = s.expandRules(t).lists
 	ignored := append(s.ignored(t), s.toolLabels(t)...)
 	item.UID, item.ResourceVersion = t.live.GetUID(), t.live.GetResourceVersion()
 	live, planned := normalize(t.live.Object, ignored), normalize(f.planned, ignored)
@@ -92,6 +94,8 @@ func (s *session) item(ctx context.Context, t *target, caveat string) (Item, err
 	item.Action = actionOn(f, changes)
 	if item.Action != Unchanged {
 		item.Diff = s.diff(t.id, live, planned)
+		item.Findings = s.lostValues(t)
+
 		if s.Applied {
 			item.Drift = s.mask.Leaf(cmp.Or(changedBy(t.live, result), firstChange(changes)))
 			s.noteContested(&item, t, live, firstDifference(live, own, cmp.Or(ownFields(t, result), allFields(result))))

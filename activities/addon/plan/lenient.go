@@ -65,7 +65,7 @@ func flawsIn(message string) []flaw {
 // warning returns the warning text that the plan shows for the object t. The text reports:
 //   - The tolerated flaws.
 //   - The claims that a larger template does not grow.
-//   - Fields that were added with kubectl.
+//   - Fields that were added with kubectl, and lists that are LeftAlone.
 //   - Immutable fields that differ from an unchanged source.
 //   - Each JSON pointer in spec.ignoreDifferences that selects a different list entry than it did in the last
 //     applied manifest.

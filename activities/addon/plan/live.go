@@ -65,6 +65,8 @@ type target struct {
 	fixed []fieldpath.Path
 	// reviewed is the item of the plan, during a recheck.
 	reviewed *Item
+	// defaulted has the manifests of session.appliedManifests with the API server's defaults, if they are needed.
+	defaulted []map[string]any
 	// changes are the differences that the plan writes to the live object.
 	changes []change
 	// formerHash is the item's hash as release 0.10.0 computes it. It is set only if Request.Published is.

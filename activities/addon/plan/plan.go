@@ -98,7 +98,8 @@ type Item struct {
 	// Warning describes problems that do not fail the plan, such as unknown fields in the manifest, fields that
 	// were added with kubectl, or the error in Failed.
 	Warning string `json:"warning,omitempty"`
-	// Added is the part of Warning that names the fields that were added with kubectl. It is not stored.
+	// Added is the part of Warning that names the fields that were added with kubectl, and the lists that are
+	// LeftAlone. It is not stored.
 	Added string `json:"-"`
 	// Regenerated lists the keys of a Secret that get a new random value.
 	Regenerated []string `json:"regenerated,omitempty"`
@@ -110,9 +111,8 @@ type Item struct {
 	DriftPointer string `json:"driftPointer,omitempty"`
 	DriftManager string `json:"driftManager,omitempty"`
 	DriftValue   string `json:"driftValue,omitempty"`
-	// Successors says where the applied items of a list without keys are in the render, for each field that
-	// ignoreDifferences selects in such a list with *. The apply needs it, because it lacks Request.Before.
-	Successors map[string][]int `json:"successors,omitempty"`
+	// Lists has the Pairing of each list that needs one, by JSON pointer. The apply follows it.
+	Lists map[string]Pairing `json:"lists,omitempty"`
 	// Rewrites is set if the object is created or updated whole, without server-side apply.
 	Rewrites bool `json:"rewrites,omitempty"`
 	// Approval is the reason why the action must wait for approval, if there is one.
@@ -212,6 +212,8 @@ type Request struct {
 	Previous []Owned
 	// Rollback is true if Set is an earlier release. Any object that cannot be restored is then skipped.
 	Rollback bool
+	// RollbackRequested is true if a person has requested the rollback, and so can approve it.
+	RollbackRequested bool
 	// Reverts, if set, reports whether an earlier release had the same manifest. Such an object is skipped if the
 	// cluster will not take it back. It is called concurrently.
 	Reverts func(manifest.Object) bool

@@ -48,6 +48,18 @@ func (p pointer) get(tree any) (any, bool) {
 	return nil, false
 }
 
+// entersKeylessList reports whether p, whose keyed lists have selectors, selects an item of another list in tree. An
+// apply replaces such a list whole.
+func (p pointer) entersKeylessList(tree any) bool {
+	for i, segment := range p {
+		if node, _ := p[:i].get(tree); isIndex(segment) && shape(node) == shapeList {
+			return true
+		}
+	}
+
+	return false
+}
+
 // remove deletes the value at p, and any map that becomes empty. It modifies tree in place and returns it. If tree
 // is itself a list, use the returned slice, which may be shorter.
 func (p pointer) remove(tree any) any {

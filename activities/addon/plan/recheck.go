@@ -1,12 +1,14 @@
 package plan
 
 import (
+	"cmp"
 	"context"
 	"sync"
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/client-go/kubernetes/scheme"
 
+	"example.com/fairlead/activities/addon/internal/annotations"
 	"example.com/fairlead/activities/addon/manifest"
 )
 
@@ -34,6 +36,11 @@ func (p Planner) Rechecks(r Request) *Rechecks {
 func (r *Rechecks) Item(ctx context.Context, planned Item) (fresh Item, body *unstructured.Unstructured, err error) {
 	s := *r.session // a copy, so that concurrent calls share no per-object state
 	if t := s.index.byID[planned.ID]; t != nil {
+		// A plan of release 0.12.0 may write a delete hook. See session.deleteHook.
+		if annotations.IsDeleteHook(t) {
+			return Item{ID: t.id, Action: Unchanged, UID: planned.UID}, nil, nil
+		}
+
 		t := *t
 		fresh, body, err = s.replan(ctx, &t, planned)
 		r.rememberSecret(t.id, t.live)
@@ -55,7 +62,7 @@ func (r *Rechecks) Item(ctx context.Context, planned Item) (fresh Item, body *un
 // resourceVersion to "1", which conflicts with any live object.
 func (r *Rechecks) Creation(planned Item) *unstructured.Unstructured {
 	t := r.session.index.byID[planned.ID]
-	if t == nil || planned.Action != Create || planned.Shared || planned.Unverified+planned.Warning != "" || !scheme.Scheme.Recognizes(t.GroupVersionKind()) {
+	if t == nil || annotations.IsDeleteHook(t) || planned.Action != Create || planned.Shared || planned.Unverified+planned.Warning != "" || !scheme.Scheme.Recognizes(t.GroupVersionKind()) {
 		// scheme.Scheme recognizes only built-in kinds. Other kinds are excluded because an aggregated API server may
 		// treat the resourceVersion differently.
 		return nil
@@ -118,6 +125,13 @@ func (s *session) replan(ctx context.Context, t *target, planned Item) (Item, *u
 
 	if t.formerHash != "" && t.formerHash == planned.Hash {
 		fresh.Hash = planned.Hash
+	}
+
+	// An automatic sync overwrites what has drifted since its plan. That is safe only in a list that is still paired.
+	for list, pairing := range fresh.Lists {
+		if pairing != ByPosition || planned.Lists[list] != ByPosition {
+			fresh.Approval = cmp.Or(fresh.Approval, "the ignored values in "+list+" may have changed since the plan")
+		}
 	}
 
 	return fresh, s.payload(t, fresh), nil

@@ -2,294 +2,152 @@ package plan
 
 import (
 	"cmp"
-	"reflect"
+	"context"
+	"fmt"
+	"maps"
 	"slices"
 	"strconv"
+	"strings"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+
+	"example.com/fairlead/activities/addon/harm"
+	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
-// This file expands the * of an ignoreDifferences pointer. In a list without keys, it must pair each rendered item with a
-// live one, because a commit may move an item.
+// This file expands the * of an ignoreDifferences pointer.
 
-// expansion has the fields that the ignoreDifferences pointers of one object select.
+// expansion is the result of expanding the pointers of one object.
 type expansion struct {
-	// inPlace has those at the same position in the render and in the live object, and moved has the others.
-	inPlace []pointer
-	moved   []location
-	// lost has live values that differ from the applied ones, and whose item may be one that could not be paired.
-	lost []pointer
-	// successors is Item.Successors.
-	successors map[string][]int
+	// fields retain their live values.
+	fields []pointer
+	// lists is Item.Lists.
+	lists map[string]Pairing
 }
 
-// An applied item that the render no longer has is edited, or else replaced by an unrelated one.
-const (
-	itemEdited   = -1
-	itemReplaced = -2
-)
+func (s *session) expandRules(t *target) expansion {
+	x := expansion{lists: map[string]Pairing{}}
 
-// location is the position of one field in the render and in the live object.
-type location struct{ rendered, live pointer }
-
-func (s *session) expandRules(t *target) (x expansion) {
 	for _, p := range s.ignoreRulePointers(t) {
-		s.expand(t, location{p, p}, 0, &x)
+		s.expand(t, p, 0, &x)
 	}
 
 	return x
 }
 
-// expand replaces each * from the given segment on that stands in a list with the index of every item. In a map, * is a key.
-func (s *session) expand(t *target, at location, from int, x *expansion) {
-	p := at.rendered
-
+// expand replaces each * from the given segment on with every key of a map, or every index of a list.
+func (s *session) expand(t *target, p pointer, from int, x *expansion) {
 	i := from + slices.Index(p[from:], "*")
 	if i < from {
-		x.add(at)
+		x.fields = append(x.fields, p)
 		return
 	}
 
 	// Resolving an index shows where the list is, and whether its items have keys.
 	first, _ := s.resolveIndexes(t, slices.Concat(p[:i], pointer{"0"}), t.Object.Object)
-	firstLive, _ := s.resolveIndexes(t, slices.Concat(at.live[:i], pointer{"0"}), t.Object.Object)
-	isKeyed := !isIndex(first[i])
+	liveObject := cmp.Or(t.live, t.Unstructured).Object
 	rendered, _ := first[:i].get(t.Object.Object)
-	live, _ := firstLive[:i].get(cmp.Or(t.live, t.Unstructured).Object)
+	live, _ := first[:i].get(liveObject)
 
-	withIndexes := func(inRender, inLive int) location {
-		return location{slices.Concat(p[:i], pointer{strconv.Itoa(inRender)}, p[i+1:]), slices.Concat(at.live[:i], pointer{strconv.Itoa(inLive)}, p[i+1:])}
-	}
+	var segments []string
 
 	switch {
 	case shape(rendered) != shapeList && shape(live) != shapeList:
-		s.expand(t, at, i+1, x)
+		// Fairlead must still be able to write its ownership marks.
+		segments = keysOf(mapAt(normalize(t.Object.Object, nil), first[:i]), mapAt(normalize(liveObject, nil), first[:i]))
 	case shape(live) != shapeList:
-	case isKeyed:
+	case !isIndex(first[i]):
 		for index := range max(size(rendered), size(live)) {
-			s.expand(t, withIndexes(index, index), i+1, x)
+			segments = append(segments, strconv.Itoa(index))
 		}
 	case i == len(p)-1:
 		// Items without keys cannot be retained one by one, because their indexes shift.
-		x.add(location{p[:i], at.live[:i]})
+		x.fields = append(x.fields, p[:i])
 	default:
-		lists := keylessLists{field: p[i+1], ignored: s.ignoredItemFields(t, p[:i]), rendered: itemsOf(rendered), live: itemsOf(live)}
-		key := p[:i+2].String()
+		list := keylessList{at: first[:i], ignored: s.ignoredBelow(t, p[:i])}
+		pairing := s.pair(t, list, p[:i].String())
+		x.lists[p[:i].String()] = pairing
+		segments = list.retainedIndexes(pairing, t.Object.Object, liveObject)
 
-		// A recheck lacks the applied render, and must still pair the items as the plan did.
-		if before, ok := s.before[t.id]; ok {
-			applied, _ := firstLive[:i].get(before.Object)
-			lists.applied = itemsOf(applied)
-			lists.successors = lists.findSuccessors()
-			x.noteSuccessors(key, lists.successors)
-		} else if t.reviewed != nil {
-			lists.successors = t.reviewed.Successors[key]
+		if pairing == LeftAlone {
+			x.fields = append(x.fields, p[:i])
 		}
+	}
 
-		pairs := lists.pair()
-		for index, inLive := range pairs {
-			if inLive >= 0 {
-				s.expand(t, withIndexes(index, inLive), i+1, x)
-			}
-		}
-
-		for _, inLive := range lists.lost(pairs) {
-			x.lost = append(x.lost, withIndexes(inLive, inLive).live[:i+2])
-		}
+	for _, segment := range segments {
+		s.expand(t, slices.Concat(p[:i], pointer{segment}, p[i+1:]), i+1, x)
 	}
 }
 
-// ignoredItemFields returns the fields of a list's items that any pointer selects, in whole or in part.
-func (s *session) ignoredItemFields(t *target, list pointer) (fields []string) {
-	covers := func(segment, name string) bool { return segment == name || segment == "*" }
-
-	for _, p := range s.ignoreRulePointers(t) {
-		if len(p) > len(list)+1 && slices.EqualFunc(p[:len(list)], list, covers) {
-			fields = append(fields, p[len(list)+1])
-		}
-	}
+func mapAt(object map[string]any, p pointer) map[string]any {
+	node, _ := p.get(object)
+	fields, _ := node.(map[string]any)
 
 	return fields
 }
 
-func (x *expansion) add(at location) {
-	if slices.Equal(at.rendered, at.live) {
-		x.inPlace = append(x.inPlace, at.rendered)
-	} else {
-		x.moved = append(x.moved, at)
-	}
-}
-
-func (x *expansion) noteSuccessors(key string, successors []int) {
-	if x.successors == nil {
-		x.successors = map[string][]int{}
+// ignoredBelow returns the pointers that select parts of a list, relative to that list. One is empty if the whole list is
+// ignored.
+func (s *session) ignoredBelow(t *target, list pointer) (below []pointer) {
+	for _, p := range s.ignoreRulePointers(t) {
+		if n := min(len(p), len(list)); slices.EqualFunc(p[:n], list[:n], covers) {
+			below = append(below, p[n:])
+		}
 	}
 
-	x.successors[key] = successors
+	return below
 }
 
-// retainMovedValues copies the ignored values of the items that have moved from live to out.
-func (s *session) retainMovedValues(t *target, live, out map[string]any) {
-	for _, at := range s.expandRules(t).moved {
-		from, _ := s.resolveIndexes(t, at.live, t.Object.Object)
-		to, _ := s.resolveIndexes(t, at.rendered, t.Object.Object)
+func covers(segment, key string) bool { return segment == "*" || segment == key }
 
-		if value, has := from.get(live); has {
-			to.set(out, value)
-		} else {
-			to.remove(out)
+// loadDefaults sets t.defaulted if a list seems to have changed ignored values. They may only be the API server's
+// defaults, such as the weight 1 of a route that the source gives none.
+func (s *session) loadDefaults(ctx context.Context, t *target) {
+	if t.reviewed != nil || s.listsWith(t, LosesValues)+s.listsWith(t, LeftAlone) == "" {
+		return
+	}
+
+	options := metav1.ApplyOptions{FieldManager: addons.FieldManager, Force: true, DryRun: []string{metav1.DryRunAll}}
+
+	// After an error, the defaults count as changes, which loses nothing.
+	for _, written := range s.appliedManifests(t) {
+		if result, err := t.resource.Apply(ctx, t.id.Name, &unstructured.Unstructured{Object: written}, options); err == nil {
+			t.defaulted = append(t.defaulted, result.Object)
 		}
 	}
 }
 
-// keylessLists has three versions of a list whose items have an ignored field. applied is nil before the first sync, and
-// during a recheck.
-type keylessLists struct {
-	field string
-	// ignored has field, and the fields that other pointers select.
-	ignored                 []string
-	rendered, applied, live []map[string]any
-	// successors has, for each applied item, the index of the equal rendered one, itemEdited or itemReplaced.
-	successors []int
+// listsWith names the lists of t that have the given pairing.
+func (s *session) listsWith(t *target, pairing Pairing) string {
+	lists := s.expandRules(t).lists
+	maps.DeleteFunc(lists, func(_ string, p Pairing) bool { return p != pairing })
+
+	return s.mask.Leaf(strings.Join(slices.Sorted(maps.Keys(lists)), ", "))
 }
 
-func itemsOf(list any) (items []map[string]any) {
-	entries, _ := list.([]any)
-	for _, entry := range entries {
-		item, _ := entry.(map[string]any)
-		items = append(items, item)
-	}
-
-	return items
-}
-
-func (l keylessLists) findSuccessors() (successors []int) {
-	for k, item := range l.applied {
-		equals := func(other map[string]any) bool { return reflect.DeepEqual(item, other) }
-		index := slices.IndexFunc(l.rendered, equals)
-
-		switch {
-		case k >= len(l.rendered):
-		case equals(l.rendered[k]):
-			index = k
-		case index >= 0:
-		case reflect.DeepEqual(item[l.field], l.rendered[k][l.field]), countCommonFields(item, l.rendered[k]) > 0:
-			index = itemEdited
-		default:
-			index = itemReplaced
-		}
-
-		successors = append(successors, index)
-	}
-
-	return successors
-}
-
-func countCommonFields(a, b map[string]any) (n int) {
-	for key, value := range a {
-		if sameValue(value, b[key]) {
-			n++
-		}
-	}
-
-	return n
-}
-
-// pair returns, for each rendered item, the index of the same item in the live list, or -1.
-func (l keylessLists) pair() []int {
-	pairs := slices.Repeat([]int{-1}, len(l.rendered))
-
-	// An unfinished sync may have moved the items already, and a second move would exchange their values.
-	mustMove := l.appliedOrderLead() > 0
-
-	// The strongest evidence comes first, and each live item is used once.
-	for _, isSame := range []func(i, k int) bool{
-		func(i, k int) bool { return i == k && l.isUnchanged(i, k) },
-		func(i, k int) bool { return mustMove && l.isUnchanged(i, k) },
-		func(i, k int) bool { return i == k && l.matches(i, k) },
-		func(i, k int) bool { return l.matches(i, k) && l.isIdentifiable(i) },
-		func(i, k int) bool { return i == k && l.isEditedInPlace(i) },
-	} {
-		for i := range pairs {
-			for k := range l.live {
-				if pairs[i] < 0 && !slices.Contains(pairs, k) && isSame(i, k) {
-					pairs[i] = k
-				}
-			}
-		}
-	}
-
-	return pairs
-}
-
-// appliedOrderLead returns how many more fields of the moved items the live list has at their applied positions than at
-// their rendered ones. It is negative once the render is written, and 0 if the live list does not show its order.
-func (l keylessLists) appliedOrderLead() (lead int) {
-	if len(l.live) != len(l.rendered) || len(l.live) != len(l.successors) {
-		return 1 // the length shows which list is live
-	}
-
-	for k, i := range l.successors {
-		if i >= 0 {
-			lead += countCommonFields(l.rendered[i], l.live[k]) - countCommonFields(l.rendered[k], l.live[k])
-		}
-	}
-
-	return lead
-}
-
-// matches reports whether live item k has the fields of rendered item i, apart from the ignored one.
-func (l keylessLists) matches(i, k int) bool { return hasFields(l.live[k], l.rendered[i], l.field) }
-
-func hasFields(item, fields map[string]any, except ...string) bool {
-	return !slices.ContainsFunc(keysOf(fields, nil), func(key string) bool { return !slices.Contains(except, key) && !sameValue(fields[key], item[key]) })
-}
-
-func (l keylessLists) countMatches(i int) (n int) {
-	for k := range l.live {
-		if l.matches(i, k) {
-			n++
-		}
-	}
-
-	return n
-}
-
-// isIdentifiable reports whether exactly one live item has those fields of rendered item i that no pointer ignores. An
-// ignored field shows no move: a controller may exchange the weights of two routes without reordering them.
-func (l keylessLists) isIdentifiable(i int) bool {
-	differs := func(item map[string]any) bool { return !hasFields(item, l.rendered[i], l.ignored...) }
-	return len(slices.DeleteFunc(slices.Clone(l.live), differs)) == 1
-}
-
-// isUnchanged reports whether rendered item i was applied at the position of live item k. That tells items apart which
-// differ only in the ignored field. Another ignored field may keep the item from matching.
-func (l keylessLists) isUnchanged(i, k int) bool {
-	return len(l.successors) == len(l.live) && l.successors[k] == i && (l.matches(i, k) || l.countMatches(i) == 0)
-}
-
-// isEditedInPlace reports whether an item that matches no live one is an edit of the one at its position. It is another
-// item if the source has changed all of its fields.
-func (l keylessLists) isEditedInPlace(i int) bool {
-	replaced := i < len(l.successors) && l.successors[i] == itemReplaced
-	return len(l.rendered) == len(l.live) && l.countMatches(i) == 0 && !replaced
-}
-
-// lost returns the live items that have a value of their own, which their rendered item may not get. If every rendered
-// item is paired, a live one that is left over has simply been removed.
-func (l keylessLists) lost(pairs []int) (indexes []int) {
-	if l.applied == nil || len(l.applied) != len(l.live) {
+// lostValues returns the finding for the ignored values that writing t would reset, if there are any.
+func (s *session) lostValues(t *target) []harm.Finding {
+	lists := s.listsWith(t, LosesValues)
+	if lists == "" {
 		return nil
 	}
 
-	orderUnknown := l.appliedOrderLead() == 0
+	return []harm.Finding{{
+		Kind:  harm.LostIgnoredValue,
+		Place: t.id.String() + " " + lists,
+		Message: fmt.Sprintf("%s: the items of %s cannot be paired with the live ones, so the values that ignoreDifferences retains there would be reset; "+
+			"copy the live values into the source, or approve to apply the source's values", t.id, lists),
+	}}
+}
 
-	for k, i := range l.successors {
-		unpaired := slices.Contains(pairs, -1) && !slices.Contains(pairs, k)
-		leftBehind := orderUnknown && i >= 0 && i != k && pairs[i] != k
-
-		if (unpaired || leftBehind) && !sameValue(l.applied[k][l.field], l.live[k][l.field]) {
-			indexes = append(indexes, k)
-		}
+// leftAloneWarning names the lists that a sync of t does not write, or returns "".
+func (s *session) leftAloneWarning(t *target) string {
+	lists := s.listsWith(t, LeftAlone)
+	if lists == "" || t.Shared {
+		return ""
 	}
 
-	return indexes
+	return lists + " is left as it is: its items cannot be paired with the source's, and it has changed values that ignoreDifferences retains " +
+		"(give it the same items in the source and in the cluster, or ignore the whole list)"
 }

@@ -53,9 +53,11 @@ stringData:
 			if (len(second.Losses) > 0) != tt.uncertain || carried == tt.uncertain {
 				t.Errorf("carried over: %t, regenerates %q", carried, second.Losses)
 			}
+
 			if pending := w.mustRender(a, second.Render, first.Render); pending.Known != 0 || !cmp.Equal(pending.Losses, second.Losses) {
 				t.Errorf("while pending: render %d, regenerates %q", pending.Known, pending.Losses)
 			}
+
 			if done := w.mustRender(a, second.Render); len(done.Losses) > 0 {
 				t.Errorf("once applied, it regenerates %q", done.Losses)
 			}

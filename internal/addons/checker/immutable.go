@@ -181,16 +181,12 @@ func differs(pointer string, was, now any, ignored []string) bool {
 	return len(keys) == 0 && !mayBeEqual(pointer, was, now)
 }
 
-// covers reports whether an ignoreDifferences rule's pointer names a field or a parent of it. * matches any index.
+// covers reports whether an ignoreDifferences rule's pointer names a field or a parent of it. * matches any index or key.
 func covers(rule, pointer string) bool {
 	want := strings.Split(rule, "/")
 	have := strings.Split(pointer, "/")
 
-	return len(want) <= len(have) && slices.EqualFunc(want, have[:len(want)], func(want, have string) bool {
-		_, err := strconv.Atoi(have)
-
-		return want == have || want == "*" && err == nil
-	})
+	return len(want) <= len(have) && slices.EqualFunc(want, have[:len(want)], func(want, have string) bool { return want == have || want == "*" })
 }
 
 // children returns the entries of a map or a list, by key or index.

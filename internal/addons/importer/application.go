@@ -20,10 +20,6 @@ const (
 // jqStep matches one step of a jq path, and the pipe before it. A step names a field or an index, or is [] for every item.
 var jqStep = regexp.MustCompile(`^(?:\s*\|\s*)?(?:\.?\["([^"\\]*)"\]|\."([^"\\]*)"|\.?\[([0-9]+)\]|\.([A-Za-z_]\w*)|\.?(\[\]))\??`)
 
-// mapPointer matches the pointer to a whole object, or to a field that is a map in Kubernetes' own kinds. jq's [] iterates
-// over a map too, whereas * in a pointer does not.
-var mapPointer = regexp.MustCompile(`^(/spec|/status|/metadata|/data|/stringData|/binaryData)?$|/(labels|annotations|matchLabels|nodeSelector|selector|resources/(limits|requests))$`)
-
 // harmlessSyncOptions affect how Argo CD applies objects, but not the result.
 var harmlessSyncOptions = []string{
 	"ServerSideApply", "ApplyOutOfSyncOnly", "PruneLast", "PrunePropagationPolicy", "Validate",
@@ -224,15 +220,15 @@ func jqPointer(expression string) (pointer string, ok bool) {
 		key := strings.NewReplacer("~", "~0", "/", "~1").Replace(strings.Join(step[1:], ""))
 
 		if isEveryItem := step[len(step)-1] != ""; isEveryItem {
-			if mapPointer.MatchString(pointer) {
-				return "", false
-			}
-
 			key = "*"
 		}
 
 		pointer += "/" + key
 		rest = rest[len(step[0]):]
 	}
+
+	// Ignoring every entry of a map or a list is ignoring the whole.
+	pointer = strings.TrimSuffix(pointer, "/*")
+
 	return pointer, pointer != ""
 }

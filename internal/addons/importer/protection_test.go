@@ -151,8 +151,10 @@ func TestEveryItemOfAnIgnoredListIsConverted(t *testing.T) {
 		".webhooks[]?.clientConfig.caBundle":      "/webhooks/*/clientConfig/caBundle",
 		".webhooks.[] | .rules[].scope":           "/webhooks/*/rules/*/scope",
 		`.webhooks[] | select(.name == "a") | .b`: "",
-		".metadata.annotations[]":                 "",
-		".data[]":                                 "",
+		".metadata.annotations[]":                 "/metadata/annotations",
+		".spec.containers[].resources[]":          "/spec/containers/*/resources",
+		".spec.tenants[].quota":                   "/spec/tenants/*/quota",
+		".[]":                                     "",
 	} {
 		text := strings.Replace(plainApp, "spec: {", "spec: {ignoreDifferences: [{kind: A, jqPathExpressions: ['"+path+"']}], ", 1)
 		c := importCase{archive: archived("web.yaml", text), has: []string{"  - " + pointer + "\n"}, lacks: []string{"is not carried over"}}
