@@ -26,7 +26,7 @@ const defaultRequester = "temporal"
 
 // Reasons of the Events about a sync signal or update.
 const (
-	// eventSyncRefused means that a sync signal or update approved nothing. The message gives the cause.
+	// eventSyncRefused means that a sync signal, an update or spec.syncRequest approved nothing. The message gives the cause.
 	eventSyncRefused = "SyncRefused"
 	// eventUnknownKeys means that a sync signal or update has keys that Fairlead does not know.
 	eventUnknownKeys = "SyncUnknownKeys"
@@ -60,12 +60,12 @@ func (a *Activities) approvePlan(ctx context.Context, in wire.SyncInput) error {
 		return fmt.Errorf("request a sync of add-on %s: %w", in.Addon, err)
 	}
 
-	_, err = approve.Ask(ctx, a.Client, in.Addon.Name, in.Addon.UID, approve.Request{Plan: in.Plan, Who: cmp.Or(in.Who, sender, defaultRequester)})
+	_, err = approve.Ask(ctx, a.Client, in.Addon.Name, in.Addon.UID, approve.Request{Plan: in.Plan, Unnamed: in.Unnamed, Who: cmp.Or(in.Who, sender, defaultRequester)})
 
 	switch {
 	case errors.Is(err, approve.ErrGone), errors.Is(err, approve.ErrDeleting):
 		return fmt.Errorf("%w: %w", outcome.ErrSuperseded, err)
-	case errors.Is(err, approve.ErrNothing), errors.Is(err, approve.ErrOther), errors.Is(err, approve.ErrSuspended): // the request is invalid
+	case errors.Is(err, approve.ErrNothing), errors.Is(err, approve.ErrOther), errors.Is(err, approve.ErrSuspended), errors.Is(err, approve.ErrHashRequired): // the request is invalid
 		return permanent{err}
 	}
 	return err

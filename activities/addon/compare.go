@@ -80,7 +80,7 @@ func differs(a *addons.Addon, observed *look.Look) bool {
 	}
 	now.Fit() // truncate like the stored status
 	return summarizeStatus(&a.Status) != summarizeStatus(&now) || contentChanged(&a.Status, preview) || blockedChanged(a.Status.Phase, observed) ||
-		warningChanged(&a.Status, preview) || lacksRendered(a) || follow.NeedsScrub(a.Status.Rendered) || contested.Ended(a, observed.Made)
+		warningChanged(&a.Status, preview) || findingsChanged(&a.Status, observed) || lacksRendered(a) || follow.NeedsScrub(a.Status.Rendered) || contested.Ended(a, observed.Made)
 }
 
 // statusSummary holds the status fields that can change without a sync.
@@ -119,6 +119,16 @@ func warningChanged(s *addons.AddonStatus, preview wire.AddonPreview) bool {
 	toggled := (contested.OtherWarnings(s) != "") != (preview.Warning != "")
 
 	return s.Phase == addons.PhaseSynced && (toggled || s.Uncorrectable != preview.Uncorrectable)
+}
+
+// findingsChanged reports whether the findings of the running release are not recorded yet, or whether a waiting plan has
+// gained its first risk or lost its last. Neither changes a plan's hash.
+func findingsChanged(s *addons.AddonStatus, observed *look.Look) bool {
+	if s.Phase == addons.PhaseSynced {
+		return observed.RenderDigest == "" && len(observed.Render.Findings) > 0
+	}
+
+	return s.Phase == addons.PhaseOutOfSync && s.Plan != nil && (s.Plan.Risk == "") != (observed.Risk+observed.Mass == "")
 }
 
 // blockedChanged reports whether the plan became blocked or unblocked. Comparing plan hashes would miss this: a

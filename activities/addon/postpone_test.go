@@ -8,11 +8,14 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/dynamic"
 	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
 
 	"example.com/fairlead/activities/addon"
 	"example.com/fairlead/activities/addon/plan"
@@ -60,6 +63,49 @@ func TestDoubtStopsNoSyncAndChangesNoHash(t *testing.T) {
 			w.source.broken = ""
 			w.wantPruned(3)
 		})
+	}
+}
+
+func TestPruneAsksOnceItHasWaitedAnHour(t *testing.T) {
+	w := newWorld(t, addons.AddonSpec{Prune: true}, configMap("a", "red"), configMap("b", "red"))
+	w.syncOnce()
+	w.breakNeighbour()
+
+	w.source.manifests = []string{configMap("a", "blue")}
+	w.syncAndPublish()
+	w.wantPostponed("b")
+
+	other := &addons.Addon{}
+	w.must(w.admin.Get(t.Context(), client.ObjectKey{Name: w.source.broken}, other))
+
+	// The API server sets the times of an object, so the hour passes in what the directory reads.
+	aged := interceptor.NewClient(w.admin, interceptor.Funcs{List: func(ctx context.Context, c client.WithWatch, list client.ObjectList, opts ...client.ListOption) error {
+		err := c.List(ctx, list, opts...)
+		all := list.(*addons.AddonList).Items
+
+		if i := slices.IndexFunc(all, func(a addons.Addon) bool { return a.Name == other.Name }); i >= 0 {
+			failed := metav1.NewTime(time.Now().Add(-2 * time.Hour))
+			all[i].CreationTimestamp = failed
+			all[i].ManagedFields = nil
+			all[i].Status = addons.AddonStatus{
+				Phase: addons.PhaseError, ObservedGeneration: other.Generation,
+				Conditions: []metav1.Condition{{Type: addons.ConditionReady, Status: metav1.ConditionFalse, LastTransitionTime: failed}},
+			}
+		}
+
+		return err
+	}})
+	w.Look.Neighbours.Live = aged
+	w.Look.Neighbours.Cache = aged
+
+	if p := w.preview(); p.Lifecycle != wire.LifecyclePrune || !p.Harmful || !strings.Contains(p.Risk, other.Name+" may take it over") {
+		t.Errorf("plan = %+v, want a prune that waits for approval and names %s", p, other.Name)
+	}
+
+	w.source.broken = ""
+
+	if p := w.preview(); p.Harmful || p.Counts.Prune != 1 {
+		t.Errorf("once the other add-on renders: plan = %+v, want a prune without a question", p)
 	}
 }
 

@@ -144,7 +144,7 @@ func previewOf(observed *look.Look) wire.AddonPreview {
 		Revision: observed.Render.Revision, Version: observed.Render.Version, Digest: observed.Render.Digest, Hash: observed.Render.Content,
 		Commit: observed.Commit, Render: string(observed.RenderDigest), Counts: countsOf(observed.Plan.Counts), Writes: observed.Writes, Summary: observed.Summary,
 		Blocked: observed.Blocked, Adopts: observed.Adopts, Mass: observed.Mass, Warning: observed.Warning,
-		Risk: observed.Risk, Rollback: wire.AddonRollback(observed.Rollback), Held: observed.Held, Retired: look.HasRetired(observed.Inventory),
+		Risk: observed.Risk, Harmful: observed.Harmful, Rollback: wire.AddonRollback(observed.Rollback), Held: observed.Held, Retired: look.HasRetired(observed.Inventory),
 		Definition: observed.Definition, Uncorrectable: uncorrectableIn(observed.Plan),
 		Lifecycle: observed.Lifecycle, Health: healthOf(observed.Health), ReleaseRevision: toInt32(observed.Render.Release.Revision),
 	}

@@ -66,7 +66,7 @@ func toPlan(w wire.AddonStatus) *addons.Plan {
 		return nil
 	}
 	return &addons.Plan{
-		Hash: w.PlanHash, Risk: w.Risk, Create: w.Counts.Create, Update: w.Counts.Update, Replace: w.Counts.Replace,
+		Hash: w.PlanHash, Risk: w.Risk, Approval: addons.ApprovalKind(w.Approval), Create: w.Counts.Create, Update: w.Counts.Update, Replace: w.Counts.Replace,
 		Prune: w.Counts.Prune, Unchanged: w.Counts.Unchanged, Unverified: w.Counts.Unverified, Attribution: toAttribution(w.Attribution),
 	}
 }
@@ -124,6 +124,7 @@ func fromStatus(s *addons.AddonStatus) wire.AddonStatus {
 	}
 	if p := s.Plan; p != nil {
 		w.PlanHash, w.Risk = p.Hash, p.Risk
+		w.Approval = string(p.Approval)
 		w.Attribution = fromAttribution(p.Attribution)
 		w.Counts = wire.AddonCounts{
 			Create: p.Create, Update: p.Update, Replace: p.Replace,
@@ -196,6 +197,7 @@ func matchesStored(stored *addons.AddonStatus, w wire.AddonStatus) bool {
 
 	if was.Plan != nil && is.Plan != nil {
 		is.Plan.Attribution = was.Plan.Attribution
+		is.Plan.Approval = was.Plan.Approval
 	}
 
 	if was.Sync != nil && is.Sync != nil {

@@ -8,6 +8,7 @@ import (
 	"example.com/fairlead/activities/addon/plan"
 	"example.com/fairlead/activities/events"
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	api "example.com/fairlead/api/client"
 	"example.com/fairlead/internal/pkg/messages/text"
 	"example.com/fairlead/internal/pkg/runs/interrupted"
 	"example.com/fairlead/temporal/wire"
@@ -64,6 +65,13 @@ func statusEvents(old, now *addons.AddonStatus, in wire.AddonPublishInput) []eve
 	if !isRetry(old, now, in.Ended) && !interrupted.Sync(now) {
 		out = append(out, phaseEvents(old, now, in.Ended)...)
 	}
+
+	// The workflow marks a request as handled if it does not approve the plan.
+	refused := now.AppliedSyncRequest > old.AppliedSyncRequest && planHashOf(old) == planHashOf(now)
+	if refused && (&addons.Addon{Status: *now}).RequiresHash() {
+		out = append(out, events.Warning(eventSyncRefused, api.HashRequired(in.Addon.Name, now.Plan.Hash).Error()))
+	}
+
 	// Detect a new warning by its text, because a warning has no ID. Comparing source revisions would not work: a
 	// later reconcile of the same revision can add a warning.
 	if now.Warning != "" && now.Warning != old.Warning {

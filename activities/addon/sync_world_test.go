@@ -43,7 +43,7 @@ type world struct {
 	*addon.Activities
 
 	t      *testing.T
-	admin  client.Client
+	admin  client.WithWatch
 	ns     string
 	ref    wire.AddonRef
 	source *fakeSource

@@ -13,7 +13,6 @@ import (
 	"example.com/fairlead/activities/git"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/gitops/checkout"
-	"example.com/fairlead/internal/addons/promotion/credit"
 	"example.com/fairlead/internal/addons/promotion/follow"
 	"example.com/fairlead/internal/addons/promotion/rollout"
 )
@@ -56,43 +55,33 @@ type search struct {
 // preferSoaked returns the write for the newest commit that has soaked, if the tip must wait and the Addon has not got
 // that far. Otherwise it returns newest, the write for the tip, so that its plan can be seen and approved.
 //
-// This only chooses the commit. The Addon's hold decides whether it may be applied.
+// This only chooses the commit. The Addon's hold decides whether it may be applied. A running sync owns its plan, so a tip
+// that must wait does not interrupt it, and can be approved as the fix of a failing upgrade.
 func (p *plan) preferSoaked(ctx context.Context, newest write) write {
 	a := newest.current
 	if a == nil || len(p.sync.Followed()) == 0 {
 		return newest
 	}
-	waited := a.Annotations[addons.AnnotationNewerWaits]
-	if a.Status.Phase == addons.PhaseSynced && waited == "" {
+
+	if a.Status.Phase == addons.PhaseSynced && a.Annotations[addons.AnnotationNewerWaits] == "" {
 		return newest // the next poll finds the Addon held, if it is
 	}
 
 	s := &search{plan: p, newest: newest, sources: p.openSources()}
 
 	w, err := s.run(ctx)
-	switch {
-	case err == nil:
-		w.tips = strings.Join(s.passedTips[:min(len(s.passedTips), maxChanges)], " ")
-		return w
-	case waited != "" && busy(&a.Status):
-		return s.unchanged(waited)
+	if err != nil {
+		return newest // while git or a cluster is unreachable, the tip waits like any other commit, and can be approved
 	}
-	// While git or a cluster is unreachable, the tip waits like any other commit, and can be approved.
-	return newest
+
+	w.tips = strings.Join(s.passedTips[:min(len(s.passedTips), maxChanges)], " ")
+
+	return w
 }
 
 // openSources returns the access to add-ons' repositories, with Fairlead's own identity.
 func (p *plan) openSources() *pipeline.Sources {
 	return &pipeline.Sources{Git: p.source.Git, Client: p.source.Secrets, Namespace: p.source.Namespace, GitBase: p.source.BaseURL}
-}
-
-// busy reports whether the Addon is applying its content, testing it or rolling it back.
-func busy(s *addons.AddonStatus) bool {
-	if s.Content == nil || len(s.Content.Records) == 0 || !s.Content.Records[len(s.Content.Records)-1].Attempted {
-		return false
-	}
-	testing := s.Tests != nil && s.Tests.Result == addons.TestsPending && s.Health != nil && s.Health.Status == addons.HealthHealthy
-	return s.Phase == addons.PhaseSyncing || s.Phase == addons.PhaseSynced && testing
 }
 
 // load reads the followed clusters and the state of the Addon.
@@ -143,9 +132,7 @@ func (s *search) run(ctx context.Context) (write, error) {
 	if waits == "" || err != nil {
 		return s.newest, err
 	}
-	if busy(&a.Status) && !s.isCurrent(tip) {
-		return s.unchanged(waits), nil // content that must wait does not interrupt a sync
-	}
+
 	w, err := s.earlier(ctx, tip)
 	if w == nil {
 		return s.newest, err
@@ -262,16 +249,6 @@ func (s *search) atSource(_ context.Context, c change) (write, error) {
 	w.spec, w.pin = *w.spec.DeepCopy(), ""
 	w.spec.Source.Git.Revision = c.last
 	return w, nil
-}
-
-// unchanged returns the write that leaves the Addon's content as it is.
-func (s *search) unchanged(newerWaits string) write {
-	w, a := s.newest, s.newest.current
-	w.spec, w.pin, w.newerWaits = follow.WithContent(w.spec, a.Spec), a.Annotations[annotationPin], newerWaits
-	_, w.commit = a.DefinedIn()
-	w.changedBy = a.Annotations[credit.Annotation]
-	w.summary = git.Summary{Author: a.Annotations[addons.AnnotationCommitAuthor], Subject: a.Annotations[addons.AnnotationCommitSubject]}
-	return w
 }
 
 // propose returns the change that a write would make to the source.

@@ -3,6 +3,7 @@ package addoncli
 import (
 	"io"
 	"os"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -57,6 +58,16 @@ func requireName(use string) cobra.PositionalArgs {
 func isTerminal(stream any) bool {
 	f, ok := stream.(*os.File)
 	return ok && term.IsTerminal(int(f.Fd()))
+}
+
+// attended reports whether a person can see a question and answer it.
+func (c commands) attended(cmd *cobra.Command) bool {
+	return c.terminal(cmd.InOrStdin()) && c.terminal(cmd.OutOrStdout())
+}
+
+// contextFlag returns the flag that selects the named context, quoted for a shell.
+func contextFlag(name string) string {
+	return "--context '" + strings.ReplaceAll(sanitize(name), "'", `'\''`) + "'"
 }
 
 func (c commands) coloured(w io.Writer) bool {

@@ -153,8 +153,7 @@ func (c commands) writePlan(cmd *cobra.Command, text []byte) error {
 	// The last line has the command that approves the plan. When pasted, it must act on the same cluster.
 	if name := contexts.Named(cmd.Flags()); name != "" {
 		last := strings.LastIndex(strings.TrimSpace(shown), "\n") + 1
-		flag := "--context '" + strings.ReplaceAll(sanitize(name), "'", `'\''`) + "'"
-		shown = shown[:last] + strings.Replace(shown[last:], "with: fairlead addon sync", "with: fairlead "+flag+" addon sync", 1)
+		shown = shown[:last] + strings.Replace(shown[last:], "with: fairlead addon sync", "with: fairlead "+contextFlag(name)+" addon sync", 1)
 	}
 
 	if c.coloured(cmd.OutOrStdout()) {

@@ -16,8 +16,8 @@ func heldBecause(cause addons.HoldCause) func(*addons.Addon) {
 	}
 }
 
-func TestSyncOfARejectedChangeAsksOnlyATerminal(t *testing.T) {
-	type outcome struct{ warned, asked, approved bool }
+func TestSyncApprovesOnlyWhatAPersonSawOrWhatIsSafe(t *testing.T) {
+	type outcome struct{ warned, shown, asked, approved bool }
 
 	for name, c := range map[string]struct {
 		cause    addons.HoldCause
@@ -26,24 +26,44 @@ func TestSyncOfARejectedChangeAsksOnlyATerminal(t *testing.T) {
 		flags    []string
 		want     outcome
 	}{
-		"a script":           {addons.HoldRejected, false, "", nil, outcome{true, false, true}},
-		"declined":           {addons.HoldRejected, true, "\n", nil, outcome{true, true, false}},
-		"confirmed":          {addons.HoldRejected, true, "y\n", nil, outcome{true, true, true}},
-		"with --yes":         {addons.HoldRejected, true, "", []string{"--yes"}, outcome{true, false, true}},
-		"an untested change": {addons.HoldUntested, true, "", nil, outcome{false, false, true}},
+		"a script":                {cause: addons.HoldRejected, want: outcome{warned: true}},
+		"a script with the hash":  {cause: addons.HoldRejected, flags: []string{"--plan", planHash}, want: outcome{warned: true, approved: true}},
+		"declined":                {cause: addons.HoldRejected, terminal: true, answer: "\n", want: outcome{warned: true, shown: true, asked: true}},
+		"confirmed":               {cause: addons.HoldRejected, terminal: true, answer: "y\n", want: outcome{warned: true, shown: true, asked: true, approved: true}},
+		"with --yes":              {cause: addons.HoldRejected, terminal: true, flags: []string{"--yes"}, want: outcome{warned: true}},
+		"untested, in a script":   {cause: addons.HoldUntested, want: outcome{approved: true}},
+		"untested, at a terminal": {cause: addons.HoldUntested, terminal: true, answer: "y\n", want: outcome{shown: true, asked: true, approved: true}},
+		"untested, with the hash": {cause: addons.HoldUntested, terminal: true, flags: []string{"--plan", planHash}, want: outcome{approved: true}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := newShell(t, addon("demo", withPendingPlan, heldBecause(c.cause)))
 			s.terminal = c.terminal
 			s.in = c.answer
+			s.plan.Hash = planHash
 
 			err := s.run(append([]string{"sync", "demo"}, c.flags...)...)
 
-			got := outcome{strings.Contains(s.err.String(), rejection), strings.Contains(s.out.String(), "Continue?"), len(s.mutations) > 0}
+			got := outcome{
+				warned: strings.Contains(s.err.String(), rejection), shown: strings.Contains(s.out.String(), "plan "+planHash+":"),
+				asked: strings.Contains(s.out.String(), "Continue?"), approved: len(s.mutations) > 0,
+			}
 			if got != c.want || (err == nil) != c.want.approved {
 				t.Errorf("outcome = %+v with error %v, want %+v", got, err, c.want)
 			}
 		})
+	}
+}
+
+func TestSyncDoesNotApproveAPlanThatReplacedTheOneToShow(t *testing.T) {
+	s := newShell(t, addon("demo", withPendingPlan))
+	s.terminal = true
+	s.in = "y\n"
+	s.plan.Hash = strings.Repeat("b", len(planHash))
+	s.editAtOnce = true
+	s.statusEdits = []func(*addons.Addon){func(*addons.Addon) {}, func(a *addons.Addon) { a.Status.Plan.Hash = s.plan.Hash }}
+
+	if err := s.run("sync", "demo"); err == nil || !strings.Contains(err.Error(), "has just changed") || len(s.mutations) > 0 {
+		t.Errorf("error = %v, requests = %v; want a refusal and no request", err, s.mutations)
 	}
 }
 

@@ -1,7 +1,6 @@
 package addoncli
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -28,6 +27,7 @@ const (
 type rollbackOptions struct {
 	commands
 	revision    int
+	plan        string
 	yes, dryRun bool
 	timeout     time.Duration
 }
@@ -65,7 +65,7 @@ func (c commands) rollback() *cobra.Command {
 The command prints the plan, asks for confirmation on a terminal, runs the rollback hooks and waits.
 The add-on then stays OutOfSync at that revision until its definition changes or someone syncs.
 Objects that the cluster will not take back, such as a grown volume claim, are named and left as they are.
-Without a terminal, a plan that replaces objects or risks data requires --yes.
+In a script or with --yes, a plan that could lose data requires --plan, with the hash that --dry-run prints.
 
 With COMMIT, restores the definition that fairlead addon revisions lists, with a new commit.`,
 		Example: `  fairlead addon rollback longhorn --to-revision 3
@@ -75,7 +75,8 @@ With COMMIT, restores the definition that fairlead addon revisions lists, with a
 	}
 	f := cmd.Flags()
 	f.IntVar(&r.revision, flagToRevision, 0, "`number` of the stored release to restore")
-	f.BoolVarP(&r.yes, flagYes, "y", false, "skip the confirmation prompt")
+	f.StringVar(&r.plan, flagPlan, "", "`hash` of the rollback's plan, which approves that plan without asking")
+	f.BoolVarP(&r.yes, flagYes, "y", false, "approve without asking, unless the plan requires its hash")
 	f.BoolVar(&r.dryRun, flagDryRun, false, "print the plan and change nothing")
 	f.DurationVar(&r.timeout, flagTimeout, 30*time.Minute, "maximum `duration` to wait for the rollback")
 	return c.withAPI(cmd, r.run)
@@ -89,6 +90,8 @@ func checkRollback(cmd *cobra.Command, args []string) error {
 		return requireName("rollback NAME --to-revision N")(cmd, args)
 	case cmd.Flags().Changed(flagDryRun):
 		return fmt.Errorf("--%s requires --%s", flagDryRun, flagToRevision)
+	case cmd.Flags().Changed(flagPlan):
+		return fmt.Errorf("--%s requires --%s", flagPlan, flagToRevision)
 	}
 	return cli.Needs(2, "name the add-on: fairlead addon rollback NAME --to-revision N, or rollback NAME COMMIT",
 		"name the commit; fairlead addon revisions NAME lists them; or pass --to-revision")(cmd, args)
@@ -169,15 +172,11 @@ func (r *rollbackOptions) review(ctx context.Context, api *client.Client, cmd *c
 	if !r.approvable(a) {
 		return a, fmt.Errorf("cannot roll back: add-on %s is %s", name, describePhase(a.Addon))
 	}
-	text, err := api.PlanText(ctx, name)
-	if err != nil {
+
+	if err := r.showPlan(ctx, api, cmd, a.Addon); err != nil {
 		return a, err
 	}
-	// Drop the last line, which tells the user how to approve the plan. This command approves it.
-	text = text[:bytes.LastIndexByte(bytes.TrimSpace(text), '\n')+1]
-	if err := r.writePlan(cmd, text); err != nil {
-		return a, err
-	}
+
 	return a, r.confirm(cmd, a)
 }
 
@@ -190,14 +189,16 @@ func (r *rollbackOptions) approvable(a client.AddonDetails) bool {
 
 func (r *rollbackOptions) confirm(cmd *cobra.Command, a client.AddonDetails) error {
 	switch {
-	case r.yes, r.dryRun:
+	case r.dryRun, len(r.plan) >= minHash && strings.HasPrefix(a.Plan.Hash, r.plan):
 		return nil
-	case r.terminal(cmd.InOrStdin()):
+	case r.plan != "":
+		return fmt.Errorf("the plan of this rollback is %s, not %s: review it before approving", a.Plan.Hash, sanitize(r.plan))
+	case !r.yes && r.terminal(cmd.InOrStdin()):
 		return prompt.Continue(cmd)
-	case a.Risk != "":
-		return fmt.Errorf("%s; cannot prompt for confirmation; pass --%s", sanitize(a.Risk), flagYes)
-	case a.Plan.Replace > 0:
-		return fmt.Errorf("the rollback deletes and recreates objects; cannot prompt for confirmation; pass --%s", flagYes)
+	case a.RequiresHash:
+		return fmt.Errorf("%s; %w: repeat the command with --%s %s",
+			sanitize(cmp.Or(a.Risk, "the rollback deletes and recreates objects")), client.ErrHashRequired, flagPlan, a.Plan.Hash)
 	}
+
 	return nil
 }

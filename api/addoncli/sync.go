@@ -1,6 +1,7 @@
 package addoncli
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"strings"
@@ -39,13 +40,14 @@ func (c commands) sync() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "sync NAME",
 		Short: "Approve an add-on's pending plan, or retry a failed add-on",
-		Long: `Approves one plan, and only that plan is applied. --plan takes its hash, or at least the first
-8 characters, and defaults to the pending plan. If the cluster has changed since the plan was
+		Long: `Approves one plan, and only that plan is applied. If the cluster has changed since the plan was
 computed, the sync stops and a new plan needs approval.
+--plan takes the plan's hash, or at least its first 8 characters. Without it, the command shows the
+pending plan and asks on a terminal. In a script or with --yes, it approves the pending plan unless
+that plan could lose data, includes a rejected change, or applies what a rollback undid.
 If a newer change waits for a running sync, the command waits for that change's plan.
 If the add-on or its tests have failed and no plan is pending, they are retried at once.
 That approves nothing, so with manualSync the retry stops at the new plan.
-If a followed cluster has rejected a part of the plan, the command warns, and asks on a terminal.
 The command fails if the approved plan still waits for a dependency.
 With --wait, the command prints progress and succeeds only if the add-on becomes Synced and
 passes any tests, or if the approved plan must wait for a window or the end of a freeze.
@@ -60,9 +62,9 @@ the plans that wait for approval, so it never skips a soak. It lists the other c
 		Args: requireName("sync NAME"),
 	}
 	f := cmd.Flags()
-	f.StringVar(&s.plan, flagPlan, "", "`hash` of the plan to approve (default: the pending plan)")
+	f.StringVar(&s.plan, flagPlan, "", "`hash` of the plan to approve")
 	f.BoolVar(&s.wait, flagWait, false, "wait for the sync to finish")
-	f.BoolVarP(&s.yes, flagYes, "y", false, "skip the confirmation prompt for several clusters, or for a change that a followed cluster has rejected")
+	f.BoolVarP(&s.yes, flagYes, "y", false, "approve without asking, unless the plan requires its hash")
 	f.DurationVar(&s.timeout, flagTimeout, defaultSyncTimeout, "maximum `duration` of --wait, and of waiting for a running sync")
 
 	return contexts.AllowSeveral(c.withAPI(cmd, s.run), s.runSeveral, flagPlan)
@@ -89,14 +91,14 @@ func (s *syncOptions) run(ctx context.Context, api *client.Client, cmd *cobra.Co
 		return err
 	}
 
-	if err := s.confirmRejected(cmd, before, plan); err != nil {
+	if err := s.confirm(ctx, api, cmd, before, plan); err != nil {
 		return err
 	}
 	approved, err := api.Sync(ctx, name, plan)
 	if err != nil {
 		return err
 	}
-	if _, err := fmt.Fprintln(cmd.OutOrStdout(), describeApproval(before.Addon, approved)); err != nil {
+	if _, err := fmt.Fprintln(cmd.OutOrStdout(), describeApproval(before, approved)); err != nil {
 		return err
 	}
 	if !s.wait {
@@ -133,21 +135,61 @@ func (s *syncOptions) awaitOwnChange(ctx context.Context, api *client.Client, be
 	return a, nil
 }
 
-// confirmRejected warns if the plan includes what a followed cluster has rejected. Only a terminal is asked, so that
-// scripts go ahead.
-func (s *syncOptions) confirmRejected(cmd *cobra.Command, a client.AddonDetails, plan string) error {
-	if a.Rejected == "" || plan != a.Plan.Hash {
+// confirm obtains consent for the plan with the given hash. A person who has not named it sees it first. A script has not
+// seen it, and so cannot approve a plan that requires its hash.
+func (s *syncOptions) confirm(ctx context.Context, api *client.Client, cmd *cobra.Command, a client.AddonDetails, plan string) error {
+	// A retry approves nothing new.
+	if plan != a.Plan.Hash || (!offersPlan(a) && !a.RequiresHash) {
 		return nil
 	}
 
-	cmd.PrintErrln("warning: this plan includes a rejected change: " + sanitize(a.Rejected))
-	cmd.PrintErrln("to apply only the rest, revert that change in git first")
+	named := s.plan != ""
+	attended := !s.yes && s.attended(cmd)
 
-	if s.yes || !s.terminal(cmd.InOrStdin()) {
-		return nil
+	if attended && !named {
+		if err := s.showPlan(ctx, api, cmd, a.Addon); err != nil {
+			return err
+		}
 	}
 
-	return prompt.Continue(cmd)
+	if a.Rejected != "" {
+		cmd.PrintErrln("warning: this plan includes a rejected change: " + sanitize(a.Rejected))
+		cmd.PrintErrln("to apply only the rest, revert that change in git first")
+	}
+
+	switch {
+	case attended && (!named || a.Rejected != ""):
+		return prompt.Continue(cmd)
+	case a.RequiresHash && !named:
+		return hashRequired(cmd, a)
+	}
+
+	return nil
+}
+
+// showPlan prints the pending plan of a for a command that is about to approve it. It fails if another plan is pending by now.
+func (c commands) showPlan(ctx context.Context, api *client.Client, cmd *cobra.Command, a client.Addon) error {
+	text, err := api.PlanText(ctx, a.Name)
+	if err != nil {
+		return err
+	}
+
+	if !bytes.Contains(text, []byte("\nplan "+a.Plan.Hash+":")) {
+		return fmt.Errorf("nothing was approved, because the plan of add-on %s has just changed: run the command again", a.Name)
+	}
+
+	// Drop the last line, which tells the user how to approve the plan.
+	return c.writePlan(cmd, text[:bytes.LastIndexByte(bytes.TrimSpace(text), '\n')+1])
+}
+
+// hashRequired returns the refusal of a request without a hash. Its command acts on the same cluster as cmd.
+func hashRequired(cmd *cobra.Command, a client.AddonDetails) error {
+	err := client.HashRequired(a.Name, a.Plan.Hash)
+	if name := contexts.Named(cmd.Flags()); name != "" {
+		err = fmt.Errorf("%w %s", err, contextFlag(name))
+	}
+
+	return fmt.Errorf("add-on %s is %s\n%w", a.Name, describePhase(a.Addon), err)
 }
 
 // warnIfFrozen reports a freeze, which no approval overrides. The status cannot show it, because that has only the first
@@ -174,7 +216,11 @@ func (s *syncOptions) checkReleased(ctx context.Context, api *client.Client, bef
 	return fmt.Errorf("the plan is not applied yet: add-on %s %s; the approval remains valid, and --%s waits for the sync", before.Name, sanitize(after.Message), flagWait)
 }
 
-func describeApproval(before client.Addon, approved client.Approval) string {
+func describeApproval(before client.AddonDetails, approved client.Approval) string {
+	if before.Phase == phaseSyncing && approved.Plan == before.Plan.Hash && !offersPlan(before) {
+		return fmt.Sprintf("plan %s of add-on %s is already being applied, and no newer change waits", approved.Plan, before.Name)
+	}
+
 	switch approved.Plan {
 	case "":
 		if before.WaitingFor == waitingForRetry {

@@ -99,12 +99,16 @@ func (s *syncOptions) approveShown(ctx context.Context, c *contexts.Cluster, nam
 		return "", fmt.Errorf("not approved, because the add-on has changed since its plan was shown: %s", describePhase(before.Addon))
 	}
 
+	if s.yes && before.RequiresHash {
+		return "", fmt.Errorf("%w %s", client.HashRequired(name, hash), contextFlag(c.Name))
+	}
+
 	approved, err := c.API.Sync(ctx, name, hash)
 	if err != nil {
 		return "", err
 	}
 
-	result := describeApproval(before.Addon, approved)
+	result := describeApproval(before, approved)
 
 	if !s.wait {
 		warnIfFrozen(ctx, c.API, c.Warn)

@@ -121,6 +121,8 @@ type AddonDetails struct {
 	Warning string `json:"warning"`
 	// Risk explains why the pending plan needs approval even without manualSync.
 	Risk string `json:"risk"`
+	// RequiresHash is true if only a request that names its hash can approve the pending plan.
+	RequiresHash bool `json:"requiresHash,omitempty"`
 	// Rejected names the fields of the pending plan that a followed cluster has rejected, and its reason.
 	Rejected string `json:"rejected,omitempty"`
 	// Releases lists the add-on's releases that a rollback can restore, the newest last.
@@ -202,6 +204,15 @@ type Plan struct {
 	Counts PlanCounts `json:"counts"`
 	Items  []PlanItem `json:"items"`
 	Hooks  []PlanHook `json:"hooks"`
+	// Findings are the harm for which the plan waits for approval.
+	Findings []PlanFinding `json:"findings,omitempty"`
+}
+
+// PlanFinding is one way in which a plan would lose data or alter a value.
+type PlanFinding struct {
+	// Kind classifies the finding, such as UndefinedVariable. Message describes it, and gives the remedy.
+	Kind    string `json:"kind"`
+	Message string `json:"message"`
 }
 
 // PlanCounts counts a plan's items. Unverified and blocked items also count under their action.

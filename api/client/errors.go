@@ -39,7 +39,14 @@ var (
 	ErrNoPlan = errors.New("no plan is pending")
 	// ErrOtherPlan means that the pending plan has a different hash.
 	ErrOtherPlan = errors.New("a different plan is pending")
+	// ErrHashRequired means that the request names no plan, and the pending one could lose data.
+	ErrHashRequired = errors.New("a request without a hash does not approve this plan")
 )
+
+// HashRequired returns ErrHashRequired with the commands that review and approve the add-on's plan.
+func HashRequired(addon, plan string) error {
+	return fmt.Errorf("%w: review it with `fairlead addon diff %[2]s`, and approve it with: fairlead addon sync %[2]s --plan %[3]s", ErrHashRequired, addon, plan)
+}
 
 // ErrReleased is returned by Lease.Err after Close or Detach.
 var ErrReleased = errors.New("the lease was released or detached")
@@ -71,6 +78,7 @@ var sentinels = map[string]error{
 	"git_unavailable":   errGitUnavailable,
 	"no_plan":           ErrNoPlan,
 	"other_plan":        ErrOtherPlan,
+	"hash_required":     ErrHashRequired,
 }
 
 // Error is an error response from the API.

@@ -771,7 +771,7 @@ paths:
       responses:
         "202": {description: The approval is recorded in spec.approve. For a retry the plan is empty., content: {application/json: {schema: {$ref: "#/components/schemas/AddonApproval"}}}}
         "404": {$ref: "#/components/responses/UnknownAddon"}
-        "409": {description: "`other_plan`: a different plan is pending. `no_plan`: no plan is pending. `suspended`, `being_deleted`: the add-on cannot be synced in that state.", content: {application/json: {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "409": {description: "`other_plan`: a different plan is pending. `hash_required`: the request names no plan, and the pending one could lose data. `no_plan`: no plan is pending. `suspended`, `being_deleted`: the add-on cannot be synced in that state.", content: {application/json: {schema: {$ref: "#/components/schemas/Problem"}}}}
         "503": {$ref: "#/components/responses/NoAddons"}
         default: {$ref: "#/components/responses/Problem"}
   /v1/catalog:
@@ -2159,6 +2159,7 @@ components:
             operationURL: {type: string, description: "Its page in the Temporal UI, if the UI's address is known."}
             conditions: {type: array, items: {type: object}}
             risk: {type: string, description: Why the pending plan needs approval even without manualSync.}
+            requiresHash: {type: boolean, description: Only a request that names its hash can approve the pending plan.}
             rejected: {type: string, description: "The fields of the pending plan that a followed cluster has rejected, and its reason."}
             releases: {type: array, items: {type: object}, description: "The revisions that a rollback can restore, oldest first."}
             rollback: {type: object, description: The rollback that makes the add-on differ from its source.}
@@ -2295,6 +2296,15 @@ components:
         counts: {$ref: "#/components/schemas/PlanCounts"}
         hooks: {type: array, items: {$ref: "#/components/schemas/PlanHook"}}
         items: {type: array, items: {$ref: "#/components/schemas/PlanItem"}}
+        findings:
+          type: array
+          description: The harm for which the plan waits for approval.
+          items:
+            type: object
+            required: [kind, message]
+            properties:
+              kind: {type: string, description: "Classifies the finding, such as UndefinedVariable."}
+              message: {type: string, description: "Describes it, and gives the remedy."}
     PlanCounts:
       type: object
       description: Unverified and blocked items are counted under their action, too.

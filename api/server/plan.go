@@ -14,6 +14,8 @@ type Plan struct {
 	Made   time.Time  `json:"made,omitzero"`
 	Counts PlanCounts `json:"counts"`
 	Hooks  []PlanHook `json:"hooks"`
+	// Findings are the harm for which the plan waits for approval.
+	Findings []api.PlanFinding `json:"findings,omitempty"`
 	// Items is omitted by json.Marshal because the handler streams the items one at a time.
 	Items []PlanItem `json:"-"`
 }
@@ -67,7 +69,7 @@ func (c PlanCounts) String() string { return plantext.Counts(api.PlanCounts(c)) 
 
 // response converts p to the client's type. The two share their diffs.
 func (p *Plan) response() api.Plan {
-	out := api.Plan{Hash: p.Hash, Made: p.Made, Counts: api.PlanCounts(p.Counts)}
+	out := api.Plan{Hash: p.Hash, Made: p.Made, Counts: api.PlanCounts(p.Counts), Findings: p.Findings}
 	for _, i := range p.Items {
 		out.Items = append(out.Items, api.PlanItem{
 			Object: api.Object(i.ObjectRef), Action: i.Action, Diff: i.Diff, Immutable: i.Immutable, Unverified: i.Unverified,

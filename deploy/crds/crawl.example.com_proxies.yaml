@@ -368,7 +368,6 @@ spec:
                     description: quorum is the number of urls that must succeed. Defaults
                       to a majority.
                     format: int32
-                    maximum: 2147483647
                     minimum: 1
                     type: integer
                   slowAfter:
@@ -520,8 +519,7 @@ spec:
                           anyOf:
                           - type: integer
                           - type: string
-                          maxLength: 128
-                          pattern: ^[+-]?([0-9]+(\.[0-9]*)?|\.[0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?0*[0-9]{1,3})?$
+                          pattern: ^(\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))))?$
                           x-kubernetes-int-or-string: true
                         description: |-
                           Limits describes the maximum amount of compute resources allowed.
@@ -532,8 +530,7 @@ spec:
                           anyOf:
                           - type: integer
                           - type: string
-                          maxLength: 128
-                          pattern: ^[+-]?([0-9]+(\.[0-9]*)?|\.[0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?0*[0-9]{1,3})?$
+                          pattern: ^(\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))))?$
                           x-kubernetes-int-or-string: true
                         description: |-
                           Requests describes the minimum amount of compute resources required.
@@ -596,7 +593,6 @@ spec:
                     description: diskGiB is the size of the disk, in GiB. Defaults
                       to 10, or the image's size if that is larger.
                     format: int32
-                    maximum: 2147483647
                     minimum: 1
                     type: integer
                   firmware:
@@ -620,7 +616,6 @@ spec:
                   memoryMiB:
                     description: memoryMiB is the memory, in MiB. Defaults to 1024.
                     format: int32
-                    maximum: 2147483647
                     minimum: 64
                     type: integer
                   network:
@@ -766,7 +761,6 @@ spec:
                         lastTransitionTime is the last time the condition transitioned from one status to another.
                         This should be when the underlying condition changed.  If that is not known, then using the time when the API field changed is acceptable.
                       format: date-time
-                      pattern: ^[0-9-]{10}T[0-9:]{8}([.,][0-9]+)?(Z|[+-]([01][0-9]|2[0-4]):([0-5][0-9]|60))$
                       type: string
                     message:
                       description: |-
@@ -840,7 +834,6 @@ spec:
                       description: attemptUntil is the latest time at which a create
                         call may still be running.
                       format: date-time
-                      pattern: ^[0-9-]{10}T[0-9:]{8}([.,][0-9]+)?(Z|[+-]([01][0-9]|2[0-4]):([0-5][0-9]|60))$
                       type: string
                     hash:
                       description: hash is a hash of the instance's configuration.
@@ -888,7 +881,6 @@ spec:
                 description: lastHealthCheckTime is the time of the last probe that
                   changed this status.
                 format: date-time
-                pattern: ^[0-9-]{10}T[0-9:]{8}([.,][0-9]+)?(Z|[+-]([01][0-9]|2[0-4]):([0-5][0-9]|60))$
                 type: string
               latencyMillis:
                 description: latencyMillis is the latency of the last reported probe,
@@ -938,8 +930,6 @@ spec:
               port:
                 description: port is the TCP port that clients connect to.
                 format: int32
-                maximum: 2147483647
-                minimum: -2147483648
                 type: integer
               providerExitIP:
                 description: providerExitIP is the exit address according to the provider,
@@ -955,7 +945,6 @@ spec:
                   five in one hour, recreation is delayed.
                 items:
                   format: date-time
-                  pattern: ^[0-9-]{10}T[0-9:]{8}([.,][0-9]+)?(Z|[+-]([01][0-9]|2[0-4]):([0-5][0-9]|60))$
                   type: string
                 maxItems: 16
                 type: array
@@ -977,8 +966,6 @@ spec:
                   Automatic replacement stops when the count reaches 2. For a pool member, it already stops at 1 if no member
                   created from the same template is healthy.
                 format: int32
-                maximum: 2147483647
-                minimum: -2147483648
                 type: integer
             type: object
         required:

@@ -1004,8 +1004,8 @@ spec:
                     x-kubernetes-list-type: atomic
                   strict:
                     description: |-
-                      strict rejects an undefined variable that has no default. Otherwise it becomes empty, with a
-                      warning.
+                      strict decides what happens to a variable that has no value and no default. With true, it is an error. With false,
+                      it becomes empty. If strict is unset, it becomes empty once a person has approved the plan.
                     type: boolean
                   values:
                     additionalProperties:
@@ -1088,8 +1088,9 @@ spec:
                       - name
                       type: object
                     literal:
-                      description: literal sets the value at targetPath to the key's
-                        content byte for byte, as helm --set-literal does.
+                      description: |-
+                        literal sets the value at targetPath to the key's content byte for byte, as helm --set-literal does. Otherwise
+                        the content is read as by helm --set. If that alters it, the plan waits for approval, unless literal is written as false.
                       type: boolean
                     secretRef:
                       description: secretRef names a Secret.
@@ -1202,7 +1203,6 @@ spec:
                         lastTransitionTime is the last time the condition transitioned from one status to another.
                         This should be when the underlying condition changed.  If that is not known, then using the time when the API field changed is acceptable.
                       format: date-time
-                      pattern: ^[0-9-]{10}T[0-9:]{8}([.,][0-9]+)?(Z|[+-]([01][0-9]|2[0-4]):([0-5][0-9]|60))$
                       type: string
                     message:
                       description: |-
@@ -1268,8 +1268,6 @@ spec:
                       data that came from a secret input; the worker removes those digests, and sets format to 1. Format 2 means that the
                       last record also has a digest for each whole text and list.
                     format: int32
-                    maximum: 2147483647
-                    minimum: -2147483648
                     type: integer
                   observedGeneration:
                     description: observedGeneration is the metadata.generation that
@@ -1289,7 +1287,6 @@ spec:
                         at:
                           description: at is when the add-on was given this content.
                           format: date-time
-                          pattern: ^[0-9-]{10}T[0-9:]{8}([.,][0-9]+)?(Z|[+-]([01][0-9]|2[0-4]):([0-5][0-9]|60))$
                           type: string
                         attempted:
                           description: attempted is true once a sync of this content
@@ -1359,14 +1356,11 @@ spec:
                     at:
                       description: at is the time of the last correction.
                       format: date-time
-                      pattern: ^[0-9-]{10}T[0-9:]{8}([.,][0-9]+)?(Z|[+-]([01][0-9]|2[0-4]):([0-5][0-9]|60))$
                       type: string
                     count:
                       description: count is the number of corrections. It starts again
                         after 10 minutes without one.
                       format: int32
-                      maximum: 2147483647
-                      minimum: -2147483648
                       type: integer
                     group:
                       description: group is the API group; empty for the core group.
@@ -1463,7 +1457,6 @@ spec:
                     at:
                       description: at is the completion time.
                       format: date-time
-                      pattern: ^[0-9-]{10}T[0-9:]{8}([.,][0-9]+)?(Z|[+-]([01][0-9]|2[0-4]):([0-5][0-9]|60))$
                       type: string
                     author:
                       description: author is the author of the commit, as git records
@@ -1566,13 +1559,11 @@ spec:
                   since:
                     description: since is when the plan began to wait for this reason.
                     format: date-time
-                    pattern: ^[0-9-]{10}T[0-9:]{8}([.,][0-9]+)?(Z|[+-]([01][0-9]|2[0-4]):([0-5][0-9]|60))$
                     type: string
                   until:
                     description: until is when the hold is expected to end, if that
                       is known.
                     format: date-time
-                    pattern: ^[0-9-]{10}T[0-9:]{8}([.,][0-9]+)?(Z|[+-]([01][0-9]|2[0-4]):([0-5][0-9]|60))$
                     type: string
                 required:
                 - reason
@@ -1591,7 +1582,6 @@ spec:
                     finished:
                       description: finished is the completion time.
                       format: date-time
-                      pattern: ^[0-9-]{10}T[0-9:]{8}([.,][0-9]+)?(Z|[+-]([01][0-9]|2[0-4]):([0-5][0-9]|60))$
                       type: string
                     kind:
                       description: kind is the kind of the hook's object, such as
@@ -1660,7 +1650,6 @@ spec:
               lastSynced:
                 description: lastSynced is the time of the last completed sync.
                 format: date-time
-                pattern: ^[0-9-]{10}T[0-9:]{8}([.,][0-9]+)?(Z|[+-]([01][0-9]|2[0-4]):([0-5][0-9]|60))$
                 type: string
               message:
                 description: message explains the phase and any action required.
@@ -1689,7 +1678,6 @@ spec:
               nextTry:
                 description: nextTry is the time of the next retry after a failure.
                 format: date-time
-                pattern: ^[0-9-]{10}T[0-9:]{8}([.,][0-9]+)?(Z|[+-]([01][0-9]|2[0-4]):([0-5][0-9]|60))$
                 type: string
               objects:
                 description: objects lists up to 500 of the applied objects.
@@ -1728,8 +1716,6 @@ spec:
               objectsTotal:
                 description: objectsTotal is the number of applied objects.
                 format: int32
-                maximum: 2147483647
-                minimum: -2147483648
                 type: integer
               observedGeneration:
                 description: observedGeneration is the metadata.generation that this
@@ -1763,6 +1749,14 @@ spec:
                 description: plan summarizes the changes that the next sync would
                   make.
                 properties:
+                  approval:
+                    description: |-
+                      approval says which requests can approve the plan. With Hash, a request must name the plan's hash, because the plan
+                      could lose data. With Any, spec.syncRequest or another request without a hash is enough.
+                    enum:
+                    - Any
+                    - Hash
+                    type: string
                   attribution:
                     description: attribution names the commit that the plan applies.
                     properties:
@@ -1788,8 +1782,6 @@ spec:
                   create:
                     description: create is the number of objects to create.
                     format: int32
-                    maximum: 2147483647
-                    minimum: -2147483648
                     type: integer
                   hash:
                     description: |-
@@ -1855,14 +1847,10 @@ spec:
                   prune:
                     description: prune is the number of objects to delete.
                     format: int32
-                    maximum: 2147483647
-                    minimum: -2147483648
                     type: integer
                   replace:
                     description: replace is the number of objects to delete and recreate.
                     format: int32
-                    maximum: 2147483647
-                    minimum: -2147483648
                     type: integer
                   risk:
                     description: risk explains why the plan needs approval even without
@@ -1872,21 +1860,15 @@ spec:
                   unchanged:
                     description: unchanged is the number of objects that already match.
                     format: int32
-                    maximum: 2147483647
-                    minimum: -2147483648
                     type: integer
                   unverified:
                     description: unverified is the number of changes that could not
                       be checked with a dry run.
                     format: int32
-                    maximum: 2147483647
-                    minimum: -2147483648
                     type: integer
                   update:
                     description: update is the number of objects to update.
                     format: int32
-                    maximum: 2147483647
-                    minimum: -2147483648
                     type: integer
                 type: object
               preview:
@@ -1895,8 +1877,6 @@ spec:
                   create:
                     description: create is the number of objects to create.
                     format: int32
-                    maximum: 2147483647
-                    minimum: -2147483648
                     type: integer
                   items:
                     description: items lists up to 100 of the objects that would change.
@@ -1952,20 +1932,14 @@ spec:
                   prune:
                     description: prune is the number of objects to delete.
                     format: int32
-                    maximum: 2147483647
-                    minimum: -2147483648
                     type: integer
                   unchanged:
                     description: unchanged is the number of objects that already match.
                     format: int32
-                    maximum: 2147483647
-                    minimum: -2147483648
                     type: integer
                   update:
                     description: update is the number of objects to update or replace.
                     format: int32
-                    maximum: 2147483647
-                    minimum: -2147483648
                     type: integer
                 type: object
               recreated:
@@ -1979,7 +1953,6 @@ spec:
                     at:
                       description: at is when the new UID was recorded.
                       format: date-time
-                      pattern: ^[0-9-]{10}T[0-9:]{8}([.,][0-9]+)?(Z|[+-]([01][0-9]|2[0-4]):([0-5][0-9]|60))$
                       type: string
                     holdsData:
                       description: |-
@@ -2002,8 +1975,6 @@ spec:
                 description: releaseRevision is the Helm revision (.Release.Revision)
                   of the last completed sync.
                 format: int32
-                maximum: 2147483647
-                minimum: -2147483648
                 type: integer
               releases:
                 description: |-
@@ -2015,7 +1986,6 @@ spec:
                     at:
                       description: at is the completion time.
                       format: date-time
-                      pattern: ^[0-9-]{10}T[0-9:]{8}([.,][0-9]+)?(Z|[+-]([01][0-9]|2[0-4]):([0-5][0-9]|60))$
                       type: string
                     commit:
                       description: |-
@@ -2041,14 +2011,11 @@ spec:
                         healthySince is the time since which every check has found the revision's objects healthy. Only the running
                         revision has it.
                       format: date-time
-                      pattern: ^[0-9-]{10}T[0-9:]{8}([.,][0-9]+)?(Z|[+-]([01][0-9]|2[0-4]):([0-5][0-9]|60))$
                       type: string
                     number:
                       description: number identifies the revision. As in Helm, failed
                         upgrades and rollbacks get a number too.
                       format: int32
-                      maximum: 2147483647
-                      minimum: -2147483648
                       type: integer
                     outcome:
                       description: outcome is the result of the sync.
@@ -2126,8 +2093,6 @@ spec:
                       data that came from a secret input; the worker removes those digests, and sets format to 1. Format 2 means that the
                       last record also has a digest for each whole text and list.
                     format: int32
-                    maximum: 2147483647
-                    minimum: -2147483648
                     type: integer
                   observedGeneration:
                     description: observedGeneration is the metadata.generation that
@@ -2147,7 +2112,6 @@ spec:
                         at:
                           description: at is when the add-on was given this content.
                           format: date-time
-                          pattern: ^[0-9-]{10}T[0-9:]{8}([.,][0-9]+)?(Z|[+-]([01][0-9]|2[0-4]):([0-5][0-9]|60))$
                           type: string
                         attempted:
                           description: attempted is true once a sync of this content
@@ -2251,8 +2215,6 @@ spec:
                     description: revision is the number of the restored revision in
                       status.releases.
                     format: int32
-                    maximum: 2147483647
-                    minimum: -2147483648
                     type: integer
                   sourceHash:
                     description: |-
@@ -2320,7 +2282,6 @@ spec:
                   until:
                     description: until is when the wait ends, if that is known.
                     format: date-time
-                    pattern: ^[0-9-]{10}T[0-9:]{8}([.,][0-9]+)?(Z|[+-]([01][0-9]|2[0-4]):([0-5][0-9]|60))$
                     type: string
                   version:
                     description: |-
@@ -2344,8 +2305,6 @@ spec:
                   attempt:
                     description: attempt is the number of hook failures in this sync.
                     format: int32
-                    maximum: 2147483647
-                    minimum: -2147483648
                     type: integer
                   attribution:
                     description: attribution names the commit of the sync's plan.
@@ -2402,7 +2361,6 @@ spec:
                     description: healthyBy is the deadline for an applied upgrade
                       to become healthy. After it, the upgrade is rolled back.
                     format: date-time
-                    pattern: ^[0-9-]{10}T[0-9:]{8}([.,][0-9]+)?(Z|[+-]([01][0-9]|2[0-4]):([0-5][0-9]|60))$
                     type: string
                   id:
                     description: id identifies the sync and its hook runs.
@@ -2441,15 +2399,11 @@ spec:
                     description: post is the number of post hooks, such as post-install,
                       that have succeeded.
                     format: int32
-                    maximum: 2147483647
-                    minimum: -2147483648
                     type: integer
                   pre:
                     description: pre is the number of pre hooks, such as pre-install,
                       that have succeeded.
                     format: int32
-                    maximum: 2147483647
-                    minimum: -2147483648
                     type: integer
                   render:
                     description: render is the digest of the rendered manifests that
@@ -2469,8 +2423,6 @@ spec:
                     description: rollbackTo is the number of the revision in status.releases
                       that a rollback restores.
                     format: int32
-                    maximum: 2147483647
-                    minimum: -2147483648
                     type: integer
                   stopCause:
                     description: stopCause is WriteBlocked or Reverted if the sync
@@ -2547,7 +2499,6 @@ spec:
                     from:
                       description: from is when the add-on was given the change.
                       format: date-time
-                      pattern: ^[0-9-]{10}T[0-9:]{8}([.,][0-9]+)?(Z|[+-]([01][0-9]|2[0-4]):([0-5][0-9]|60))$
                       type: string
                     input:
                       description: input is a ConfigMap or Secret in the same form.
@@ -2562,7 +2513,6 @@ spec:
                       description: until is when a pod with the input was first seen
                         serving, or the input was removed.
                       format: date-time
-                      pattern: ^[0-9-]{10}T[0-9:]{8}([.,][0-9]+)?(Z|[+-]([01][0-9]|2[0-4]):([0-5][0-9]|60))$
                       type: string
                     workload:
                       description: workload is a kind and a name, such as Deployment/web.

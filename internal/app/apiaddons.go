@@ -142,6 +142,11 @@ func apiPlan(stored kept.Plan) server.Plan {
 	for _, h := range stored.Hooks {
 		out.Hooks = append(out.Hooks, apiHook(h))
 	}
+
+	for _, f := range stored.Findings {
+		out.Findings = append(out.Findings, api.PlanFinding{Kind: string(f.Kind), Message: f.Message})
+	}
+
 	return out
 }
 

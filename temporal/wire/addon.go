@@ -174,7 +174,10 @@ type AddonStatus struct {
 	// Attribution is that of the pending plan.
 	Attribution AddonAttribution `json:"attribution,omitzero"`
 	// Risk explains why the plan needs approval even without manualSync.
-	Risk   string      `json:"risk,omitempty"`
+	Risk string `json:"risk,omitempty"`
+	// Approval is ApprovalAny or ApprovalHash while there is a plan. Plan versions before 13 do not set it.
+	Approval string `json:"approval,omitempty"`
+
 	Sets   AddonSets   `json:"sets"`
 	Health AddonHealth `json:"health,omitzero"`
 
@@ -195,6 +198,12 @@ type AddonStatus struct {
 	// EjectRefusal explains why a requested eject would fail.
 	EjectRefusal string `json:"ejectRefusal,omitempty"`
 }
+
+// The requests that can approve a plan. They match those of the API type.
+const (
+	ApprovalAny  = "Any"
+	ApprovalHash = "Hash"
+)
 
 // AddonTests is the state of a release's tests. The zero value means that none are requested.
 type AddonTests struct {

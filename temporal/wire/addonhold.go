@@ -5,8 +5,15 @@ import "time"
 // ActivityAddonHold polls until an add-on's holds change. Its input is an AddonHolds, and so is its result.
 const ActivityAddonHold = "AwaitHold"
 
-// HoldFreeze is the reason of the hold that also interrupts a running sync. It matches the API type.
-const HoldFreeze = "Freeze"
+// Reasons and causes of holds. They match those of the API type.
+const (
+	// HoldFreeze is the reason of the hold that also interrupts a running sync.
+	HoldFreeze = "Freeze"
+	// HoldWindow is the reason of the wait for a window.
+	HoldWindow = "Window"
+	// HoldCauseRejected means that a part of the change has failed in a followed cluster.
+	HoldCauseRejected = "Rejected"
+)
 
 // States of the next hook of an unfinished sync.
 const (

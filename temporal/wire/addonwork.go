@@ -49,8 +49,9 @@ type AddonPreview struct {
 	Adopts string `json:"adopts,omitempty"`
 	// Mass is a warning that the sync would delete a suspiciously large share of the objects, or is empty.
 	Mass string `json:"mass,omitempty"`
-	// Risk is any other reason why the plan needs approval.
-	Risk string `json:"risk,omitempty"`
+	// Risk is any other reason why the plan needs approval. Harmful is true if it includes a loss of data or an altered value.
+	Risk    string `json:"risk,omitempty"`
+	Harmful bool   `json:"harmful,omitempty"`
 	// Waits names a dependency that must apply the latest commit before this add-on does.
 	Waits string `json:"waits,omitempty"`
 	// WaitsForChange names a healthy dependency whose own change is not applied yet. An approval overrides that wait.
@@ -336,6 +337,8 @@ type SyncInput struct {
 	// keys. Refusal explains why the request approves nothing.
 	Unknown string `json:"unknown,omitempty"`
 	Refusal string `json:"refusal,omitempty"`
+	// Unnamed is true if the request named no plan, so that the workflow has taken Plan from the status.
+	Unnamed bool `json:"unnamed,omitempty"`
 }
 
 // AddonSweepResult is the result of WorkflowAddonSweep and ActivitySweepAddons.

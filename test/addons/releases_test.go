@@ -47,6 +47,9 @@ func TestReleases(t *testing.T) {
 		"renamed-in-git": renamesInGit,
 		"tests":          runsChartTests,
 		"pinned-tests":   testsUpgradeBesideInvalidEdit,
+		"undefined":      requiresHashForUndefinedVariable,
+		"altered":        asksForAlteredValue,
+		"unmatched":      asksForPatchThatStopsMatching,
 		"values-from":    followsValuesFrom,
 	}, o.play)
 }

@@ -35,6 +35,7 @@ func TestStagedRollout(t *testing.T) {
 
 	p.holdsBadCommits()
 	p.checkSoaked("shop")
+	p.approvesHotfix()
 	p.recordsOutage()
 	p.waitsForUnreachableStaging()
 	p.waitsForWindow()
@@ -70,6 +71,29 @@ func (p *pipeline) holdsBadCommits() {
 	p.commit()
 	p.staging.awaitTag("shop", "two")
 	p.production.awaitTag("shop", "two")
+}
+
+// approvesHotfix fixes an upgrade that is failing in production, with a commit that staging has not accepted.
+func (p *pipeline) approvesHotfix() {
+	p.setTag("solo", "two")
+	p.define("solo", "30m", "staging", "production")
+	p.production.setBroken("solo", true)
+	p.commit()
+	p.production.awaitAddon("solo", "the upgrade waits for health", func(s *addons.AddonStatus) bool { return s.Sync != nil && s.Sync.HealthyBy != nil })
+
+	p.staging.fairlead("addon", "suspend", "solo", "--local")
+	p.setTag("solo", "hotfix")
+	p.commit()
+	p.production.awaitAddon("solo", "the fix is offered", func(s *addons.AddonStatus) bool { return s.Sync != nil && s.Plan.Hash != s.Sync.PlanHash })
+
+	if diff := p.production.fairlead("addon", "diff", "solo"); !strings.Contains(diff, ":hotfix") {
+		p.Errorf("the diff lacks the fix:\n%s", diff)
+	}
+
+	p.production.fairlead("addon", "sync", "solo")
+	eventually.Within(p, "the fix is applied", timeout, func() bool { return p.production.tag("solo") == "hotfix" })
+	p.production.setBroken("solo", false)
+	p.production.awaitTag("solo", "hotfix")
 }
 
 // recordsOutage reads staging's objects, as a follower does at the end of a soak. No sweep runs in this test.

@@ -104,7 +104,7 @@ func (s *State) beside(c wire.AddonClaim, status wire.AddonStatus, next *candida
 	status.ObservedInputs = c.Inputs
 	status.AppliedSyncRequest = s.handledRequest(c, next.Offer)
 
-	return withPlan(status, next.Offer), next.Offer.Render
+	return s.withPlan(status, next.Offer), next.Offer.Render
 }
 
 // clearCandidate removes the name of an earlier candidate from sync.

@@ -43,7 +43,7 @@ func (s *State) onlyInheritsCheck(c wire.AddonClaim, p *wire.AddonPreview) bool 
 // resumesInheritedCheck reports whether p resumes such a check, and its writes need an approval. They only correct drift,
 // so the check goes ahead without them.
 func (s *State) resumesInheritedCheck(c wire.AddonClaim, p *wire.AddonPreview) bool {
-	return s.resumes(p) && s.Sync.Unchecked && s.Sync.Applied && s.Sync.HealthyBy != 0 && needsApproval(c, p) && !s.approvedByUser(c, p)
+	return s.resumes(p) && s.Sync.Unchecked && s.Sync.Applied && s.Sync.HealthyBy != 0 && s.needsApproval(c, p) && !s.approvedByUser(c, p)
 }
 
 // setDeadline starts the health wait of sync, unless it has begun.

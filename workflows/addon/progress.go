@@ -43,7 +43,7 @@ func (o *execution) progress(sync *wire.AddonSync, message string) (status wire.
 		status.AppliedSyncRequest = max(status.AppliedSyncRequest, o.claimed.SyncRequest)
 	}
 
-	status, render = o.state.beside(o.claimed, withPlan(status, o.Plan), o.Next)
+	status, render = o.state.beside(o.claimed, o.state.withPlan(status, o.Plan), o.Next)
 
 	return status, cmp.Or(render, o.render())
 }

@@ -42,7 +42,7 @@ func (s *State) status(c wire.AddonClaim, phase, message string) wire.AddonStatu
 
 // planned returns the status with the results of a preview.
 func (s *State) planned(c wire.AddonClaim, p *wire.AddonPreview, phase, message string) wire.AddonStatus {
-	status := withPlan(s.status(c, phase, message), p)
+	status := s.withPlan(s.status(c, phase, message), p)
 	status.Health = healthOf(p.Health)
 	status.EjectRefusal = clip(p.EjectRefusal)
 
@@ -63,7 +63,7 @@ func (s *State) planned(c wire.AddonClaim, p *wire.AddonPreview, phase, message 
 }
 
 // withPlan shows the previewed plan in status.
-func withPlan(status wire.AddonStatus, p *wire.AddonPreview) wire.AddonStatus {
+func (s *State) withPlan(status wire.AddonStatus, p *wire.AddonPreview) wire.AddonStatus {
 	status.Revision = p.Revision
 	status.Version = p.Version
 	status.Digest = p.Digest
@@ -72,6 +72,7 @@ func withPlan(status wire.AddonStatus, p *wire.AddonPreview) wire.AddonStatus {
 	status.Attribution = p.Attribution
 	status.Sets.Plan = p.Plan
 	status.Risk = clip(risks(p))
+	status.Approval = s.approvalOf(p)
 
 	return status
 }
@@ -84,6 +85,7 @@ func withoutSync(status wire.AddonStatus) wire.AddonStatus {
 	status.Attribution = wire.AddonAttribution{}
 	status.Sets.Plan = ""
 	status.Risk = ""
+	status.Approval = ""
 
 	return status
 }

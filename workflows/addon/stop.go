@@ -189,24 +189,48 @@ func (s *State) pending(c wire.AddonClaim, p *wire.AddonPreview) bool {
 }
 
 func (s *State) waitsForApproval(c wire.AddonClaim, p *wire.AddonPreview) bool {
-	return needsApproval(c, p) && !s.resumesInheritedCheck(c, p)
+	return s.needsApproval(c, p) && !s.resumesInheritedCheck(c, p)
 }
 
-func needsApproval(c wire.AddonClaim, p *wire.AddonPreview) bool {
+func (s *State) needsApproval(c wire.AddonClaim, p *wire.AddonPreview) bool {
 	// An automatic rollback or a postponed prune only completes an earlier sync, whose approval covers it. If only
 	// the health check is left, there is no plan to approve.
 	if p.Rollback.Automatic || p.Lifecycle == wire.LifecyclePrune || p.PlanHash == "" {
-		return false
+		return s.approvalOf(p) == wire.ApprovalHash
 	}
 
 	return c.ManualSync || p.Counts.Replace > 0 || risks(p) != "" || p.Held || p.Rollback.Revision > 0
 }
 
-// approvedByUser reports whether a user has named the hash of p, or has requested a sync while the status showed p.
+// approvalOf returns which requests can approve p. Only a person who has read a plan may let it lose data.
+func (s *State) approvalOf(p *wire.AddonPreview) string {
+	if p.PlanHash == "" || !s.has(requiresHash) {
+		return ""
+	}
+
+	// The earlier sync has passed the other gates for a postponed prune.
+	guarded := p.Mass != "" || p.Counts.Replace > 0 || p.Held || p.Holds.Follow.Cause == wire.HoldCauseRejected
+	guarded = guarded && p.Lifecycle != wire.LifecyclePrune
+
+	if (p.Harmful || guarded) && !p.Rollback.Automatic {
+		return wire.ApprovalHash
+	}
+
+	return wire.ApprovalAny
+}
+
+// approvedByUser reports whether a user has named the hash of p, or has requested a sync while the status showed p and
+// such a request is enough.
 func (s *State) approvedByUser(c wire.AddonClaim, p *wire.AddonPreview) bool {
 	requested := s.requested(c) && s.Stored.PlanHash == p.PlanHash
 
-	return p.PlanHash != "" && (requested || c.Approve == p.PlanHash)
+	// A request that is still pending while its plan waits for a window or a freeze has passed the gates of approval.
+	scheduled := s.Stored.Hold.Reason == wire.HoldWindow || s.Stored.Hold.Reason == wire.HoldFreeze
+	accepted := scheduled && s.Stored.ObservedGeneration == c.Generation
+
+	suffices := s.approvalOf(p) != wire.ApprovalHash || accepted
+
+	return p.PlanHash != "" && ((requested && suffices) || c.Approve == p.PlanHash)
 }
 
 // requested reports whether a sync request has not been handled yet.

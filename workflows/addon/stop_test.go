@@ -59,6 +59,65 @@ func TestOnlyItsOwnOverrideLiftsAStop(t *testing.T) {
 	}
 }
 
+func TestRequestWithoutAHashPassesOnlyHarmlessGates(t *testing.T) {
+	for name, c := range map[string]struct {
+		cause func(*wire.AddonPreview)
+		want  string
+	}{
+		"manualSync":     {func(*wire.AddonPreview) {}, wire.ApprovalAny},
+		"a downgrade":    {func(p *wire.AddonPreview) { p.Risk = "a downgrade" }, wire.ApprovalAny},
+		"a soak":         {func(p *wire.AddonPreview) { p.Holds.Follow.Reason = "Follow" }, wire.ApprovalAny},
+		"a finding":      {func(p *wire.AddonPreview) { p.Harmful = true }, wire.ApprovalHash},
+		"mass deletion":  {func(p *wire.AddonPreview) { p.Mass = "3 of 4" }, wire.ApprovalHash},
+		"a replacement":  {func(p *wire.AddonPreview) { p.Counts.Replace = 1 }, wire.ApprovalHash},
+		"after rollback": {func(p *wire.AddonPreview) { p.Held = true }, wire.ApprovalHash},
+		"a rejection": {func(p *wire.AddonPreview) {
+			p.Holds.Follow = wire.AddonHold{Reason: "Follow", Cause: wire.HoldCauseRejected}
+		}, wire.ApprovalHash},
+		"an overdue prune": {func(p *wire.AddonPreview) {
+			p.Lifecycle = wire.LifecyclePrune
+			p.Harmful = true
+		}, wire.ApprovalHash},
+	} {
+		w := installedWorld().with(manualSync)
+		w.Version = Version
+		c.cause(w.plan)
+		w.State.Stored = w.published()
+
+		w.SyncRequest = 1
+		w.Generation++
+
+		if passes := w.job().Kind == jobApply; w.State.Stored.Approval != c.want || passes != (c.want == wire.ApprovalAny) {
+			t.Errorf("%s: approval = %q, and a request passes = %t; want %s", name, w.State.Stored.Approval, passes, c.want)
+		}
+
+		w.Approve = w.plan.PlanHash
+
+		if j := w.job(); j.Kind != jobApply {
+			t.Errorf("%s: with the hash, the job is %+v, want a sync", name, j.stop)
+		}
+	}
+}
+
+func TestAcceptedRequestOutlastsItsWaitForAWindow(t *testing.T) {
+	w := installedWorld()
+	w.Version = int(requiresHash) - 1
+	w.plan.Mass = "3 of 4"
+	w.plan.Holds.Schedule.Reason = wire.HoldWindow
+	w.State.Stored = w.published()
+
+	w.SyncRequest = 1
+	w.State.Stored = w.published()
+
+	w.Version = Version
+	w.State.Stored = w.published()
+	w.plan.Holds = wire.AddonHolds{}
+
+	if j := w.job(); j.Kind != jobApply {
+		t.Errorf("once the window opens, the job is %+v, want a sync", j.stop)
+	}
+}
+
 func TestStatusWithoutARecordedReasonIsNotPublishedAgain(t *testing.T) {
 	for _, c := range stopCases {
 		w := installedWorld().with(c.cause)

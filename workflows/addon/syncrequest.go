@@ -40,7 +40,7 @@ func (r *run) receiveSyncRequest(c workflow.ReceiveChannel) {
 // A refused request is queued too, for its Event. One Event stands for all that exceed maxPendingRequests.
 func (r *run) queueSyncRequest(req wire.SyncInput) {
 	r.noteChange()
-	req.Plan = r.requestedPlan(req)
+	req = r.withRequestedPlan(req)
 
 	refusal := r.refusalOf(req)
 	if len(r.syncRequests) >= maxPendingRequests {
@@ -102,17 +102,24 @@ func tooLong(req wire.SyncInput) bool {
 	return len(req.Plan) > maxRequestField || len(req.Who) > maxRequestField
 }
 
-// requestedPlan returns the request's plan hash, or else the one in the status. It is empty if there is no
+// withRequestedPlan gives a request without a plan hash the one in the status. That is empty if there is no
 // plan, or no status has been read yet.
 //
 // An operation reports a plan after it has published it. A request that arrives in between names the previous plan,
 // and is refused.
-func (r *run) requestedPlan(req wire.SyncInput) string {
-	if r.child != nil {
-		return cmp.Or(req.Plan, r.reportedPlan)
+func (r *run) withRequestedPlan(req wire.SyncInput) wire.SyncInput {
+	if req.Plan != "" {
+		return req
 	}
 
-	return cmp.Or(req.Plan, r.state.Stored.PlanHash)
+	req.Unnamed = true
+	req.Plan = r.state.Stored.PlanHash
+
+	if r.child != nil {
+		req.Plan = r.reportedPlan
+	}
+
+	return req
 }
 
 // writeSyncRequests writes the queued requests to the Addon, where they survive this workflow. A signal has
@@ -141,7 +148,7 @@ func (r *run) handleSync(ctx workflow.Context) error {
 	handle := func(ctx workflow.Context, payload wire.SyncPayload) error {
 		req := wire.ParseSync(payload)
 		req.Addon = r.addon
-		req.Plan = r.requestedPlan(req)
+		req = r.withRequestedPlan(req)
 
 		if refusal := r.refusalOf(req); refusal != "" {
 			return temporal.NewNonRetryableApplicationError(refusal, wire.FailurePermanent, nil)
@@ -163,6 +170,6 @@ func (r *run) handleSync(ctx workflow.Context) error {
 
 	return workflow.SetUpdateHandlerWithOptions(ctx, wire.UpdateSync, handle, workflow.UpdateHandlerOptions{
 		Validator:   validate,
-		Description: `Approves a plan, or retries a failed add-on. Takes {"plan": "<hash>", "who": "<your name>"}; the hash defaults to the plan in the status`,
+		Description: `Approves a plan, or retries a failed add-on. Takes {"plan": "<hash>", "who": "<your name>"}; the hash defaults to the plan in the status, unless that plan could lose data`,
 	})
 }

@@ -14,7 +14,7 @@ import (
 // An idle run moves up to it when it wakes. The package internal/legacy runs the versions up to 9.
 //
 // Any change to the steps, or to a status, needs a new behavior below.
-const Version = 12
+const Version = 13
 
 // behavior is a change to the workflow logic. Its value is the first plan version that has it.
 type behavior int
@@ -46,6 +46,9 @@ const (
 	resumesPredecessor behavior = 12
 	// withdrawsOutdatedOffer removes the plan that was offered beside blocked writes, once they have finished.
 	withdrawsOutdatedOffer behavior = 12
+	// requiresHash keeps a request without a hash from approving a plan that could lose data, and makes a postponed prune
+	// wait for approval if it is harmful.
+	requiresHash behavior = 13
 )
 
 // has reports whether the run's plan version includes b.

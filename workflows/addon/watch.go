@@ -292,7 +292,7 @@ func (o *execution) withdrawOffer() {
 
 // lacksApproval reports whether a person has set manualSync since a sync without an approver began.
 func (o *execution) lacksApproval() bool {
-	return o.state.Sync.Approver == (wire.Approver{}) && needsApproval(o.claimed, o.Plan) && !needsApproval(o.decided, o.Plan)
+	return o.state.Sync.Approver == (wire.Approver{}) && o.state.needsApproval(o.claimed, o.Plan) && !o.state.needsApproval(o.decided, o.Plan)
 }
 
 // readAddon reads the Addon between two steps. It returns a stoppedError if a person has intervened.

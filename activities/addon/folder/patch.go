@@ -43,13 +43,16 @@ func Patch(ctx context.Context, set manifest.Set, patches []addons.Patch) (_ man
 				return fetch.Permanent("spec.patches[%d]: %w", i, err)
 			}
 			if !matched {
-				warnings = append(warnings, fmt.Sprintf("spec.patches[%d] matches no object", i))
+				warnings = append(warnings, Unmatched(i))
 			}
 		}
 		return nil
 	})
 	return set, warnings, err
 }
+
+// Unmatched returns the warning of Patch for the patch with index i. Stored renders have this text, so do not reword it.
+func Unmatched(i int) string { return fmt.Sprintf("spec.patches[%d] matches no object", i) }
 
 // Images replaces container images in the rendered objects and Helm hooks in `set`, as kustomize does.
 func Images(ctx context.Context, set manifest.Set, images []addons.Image) (manifest.Set, error) {
@@ -111,17 +114,24 @@ func editAll(ctx context.Context, set manifest.Set, edit func([]*manifest.Object
 	return set, nil
 }
 
-// applyPatch patches objects in place. A deleted object is left with a nil Unstructured.
+// applyPatch patches objects in place. A deleted object is left with a nil Unstructured. matched is true if each of the
+// patch's documents has matched an object.
 func applyPatch(objects []*manifest.Object, p addons.Patch) (matched bool, err error) {
 	documents, err := manifest.Values("patch", []byte(p.Patch))
 	if err != nil {
 		return false, err
 	}
+
+	matched = len(documents) > 0
+
 	for _, document := range documents {
 		matches, err := matcher(p.Target, document)
 		if err != nil {
 			return false, err
 		}
+
+		found := false
+
 		for _, o := range objects {
 			if o.Unstructured == nil || !matches(o) {
 				continue
@@ -130,9 +140,14 @@ func applyPatch(objects []*manifest.Object, p addons.Patch) (matched bool, err e
 			if err != nil {
 				return false, fmt.Errorf("%s: %s", o.ID(), mask.New(mask.SecretsOf(o.Unstructured)).Text(err.Error()))
 			}
-			o.Unstructured, matched = result, true
+
+			o.Unstructured = result
+			found = true
 		}
+
+		matched = matched && found
 	}
+
 	return matched, nil
 }
 

@@ -23,6 +23,8 @@ const (
 	LostGeneratedValue Kind = "LostGeneratedValue"
 	// LostIgnoredValue means that the live value of a field in ignoreDifferences cannot be retained.
 	LostIgnoredValue Kind = "LostIgnoredValue"
+	// RemovedCRDField means that the objects of a CRD would lose fields or versions.
+	RemovedCRDField Kind = "RemovedCRDField"
 	// UndecidedPrune means that an object would be deleted, although an add-on that cannot be rendered may need it.
 	UndecidedPrune Kind = "UndecidedPrune"
 )
@@ -40,4 +42,15 @@ type Finding struct {
 // In reports whether findings has one of the same kind and place.
 func (f Finding) In(findings []Finding) bool {
 	return slices.ContainsFunc(findings, func(other Finding) bool { return other.Kind == f.Kind && other.Place == f.Place })
+}
+
+// Add appends those of more that findings lacks.
+func Add(findings []Finding, more ...Finding) []Finding {
+	for _, f := range more {
+		if !f.In(findings) {
+			findings = append(findings, f)
+		}
+	}
+
+	return findings
 }

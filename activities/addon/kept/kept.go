@@ -41,7 +41,7 @@ type Render struct {
 	// Findings are the harm in the render's inputs, such as an undefined variable. Once the render is applied, a later
 	// one with the same findings needs no approval for them.
 	Findings []harm.Finding
-	// Patches has hashes that identify the patches of the spec, so that a later render can tell which of its own are new.
+	// Patches has a hash of each patch that matched an object. It is nil if they are unknown, as in a render of 0.12.0.
 	Patches []string
 	// Unpatched is the chart's raw output, encoded. It does not have the changes that the Addon's options make,
 	// such as patches. It is nil if that output can be recovered from Set, and for a folder of manifests.
@@ -134,7 +134,7 @@ type storedRender struct {
 	Warnings []string        `json:"warnings,omitempty"`
 
 	Findings []harm.Finding `json:"findings,omitempty"`
-	Patches  []string       `json:"patches,omitempty"`
+	Patches  []string       `json:"patches,omitzero"`
 
 	Unpatched json.RawMessage `json:"unpatched,omitempty"`
 	Followed  []render.Field  `json:"followed,omitempty"`

@@ -44,7 +44,7 @@ func (l *Looker) definitionToHold(ctx context.Context, a *addons.Addon, before *
 
 // specHash identifies the fields of the spec that shape the render.
 func (l *Looker) specHash(a *addons.Addon) string {
-	fields, _ := json.Marshal(follow.WithContent(addons.AddonSpec{}, a.Spec)) // a spec was decoded from JSON, so encoding cannot fail
+	fields, _ := json.Marshal(follow.WithContent(addons.AddonSpec{}, *a.Spec.WithoutWaivers())) // a spec was decoded from JSON, so encoding cannot fail
 	return l.Store.Hash(fields)
 }
 

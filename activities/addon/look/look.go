@@ -85,8 +85,10 @@ type Look struct {
 	// Definition is source.Rendered.Definition. During a requested rollback, it identifies the source that the
 	// rollback holds back, and during an automatic one it is empty.
 	Definition string
-	// Risk explains why the plan needs approval even if spec.manualSync is false.
-	Risk string
+	// Risk explains why the plan needs approval even if spec.manualSync is false. Harmful is true if Plan.Findings are
+	// among the reasons.
+	Risk    string
+	Harmful bool
 
 	Facts
 }

@@ -150,7 +150,7 @@ func (p *planning) summarize(ctx context.Context) (err error) {
 	}
 	out.Warning = join(missing, out.Warning, healthcheck.Unmatched(a.Spec.HealthChecks, p.rendered.Set.Objects), window.Warning(a.Spec.Windows))
 	if out.ToDo() {
-		out.Risk = join(append(p.rendered.Approvals(out.Plan), downgrade(a, before.applied, out), abandonedSecrets(before.applied, out), revertedSecrets(before.applied, out))...)
+		p.gate(secrets)
 	} else if err := out.Plan.Err(); err != nil && (a.Status.Sync == nil || !a.Status.Sync.Applied) { // let an applied sync finish
 		return err
 	}

@@ -125,7 +125,7 @@ func (l *Looker) knownDigest(a *addons.Addon, before *stored, rendered source.Re
 // samePlan returns the stored plan's digest if that plan equals l.Plan, and otherwise "".
 func (s *stored) samePlan(l *Look) setstore.Digest {
 	if s.planDigest != "" && s.plan.Hash == l.Plan.Hash && s.plan.Render == l.RenderDigest && s.plan.Previous == l.Previous &&
-		slices.EqualFunc(s.plan.Items, l.Plan.Items, sameReasons) {
+		slices.Equal(s.plan.Findings, l.Plan.Findings) && slices.EqualFunc(s.plan.Items, l.Plan.Items, sameReasons) {
 		return s.planDigest
 	}
 	return ""

@@ -65,6 +65,8 @@ type setSummary struct {
 	prunes map[manifest.ID]bool
 	// retired holds the objects in an inventory whose prune waits for a rollout.
 	retired map[manifest.ID]bool
+	// waited holds those whose prune waits for another add-on.
+	waited map[manifest.ID]bool
 	// owners are the tools and other add-ons that own a plan's blocked objects, in the format of plan.Item.Owner.
 	owners map[string]bool
 }
@@ -214,10 +216,11 @@ func (d *Directory) summarizeRender(ctx context.Context, addon string, digest se
 
 func (d *Directory) summarizeInventory(ctx context.Context, addon string, digest setstore.Digest) (setSummary, error) {
 	i, err := d.Store.Inventory(ctx, addon, digest)
-	summary := setSummary{uids: map[manifest.ID]types.UID{}, retired: map[manifest.ID]bool{}}
+	summary := setSummary{uids: map[manifest.ID]types.UID{}, retired: map[manifest.ID]bool{}, waited: map[manifest.ID]bool{}}
 	for _, o := range i {
 		summary.uids[o.ID] = o.UID
 		summary.retired[o.ID] = o.Retired && !o.Leftover
+		summary.waited[o.ID] = o.Retired && o.Leftover
 	}
 	return summary, err
 }

@@ -48,6 +48,18 @@ func (v *view) postponed(ctx context.Context, id manifest.ID) (bool, error) {
 	return !inventory.retired[id], err
 }
 
+// hasWaited reports whether the prune of an object has waited for other add-ons. Either an earlier sync has postponed it for
+// that reason, or the change of a has itself been pending for maxPostponement.
+func (v *view) hasWaited(ctx context.Context, a *addons.Addon, id manifest.ID, postponed bool) (bool, error) {
+	if !postponed {
+		return time.Since(changeBegan(a)) >= maxPostponement, nil
+	}
+
+	inventory, _, err := v.d.inventory(ctx, a)
+
+	return inventory.waited[id], err
+}
+
 // changedTogether reports whether b changed with, or after, the change of a that is being planned.
 func changedTogether(a, b *addons.Addon) bool {
 	if name := a.Labels[addons.LabelGitSync]; name != "" && name == b.Labels[addons.LabelGitSync] && !followsBranch(a) {

@@ -55,6 +55,18 @@ func TestPruneWaitsOnlyForAddonsThatChangedWithIt(t *testing.T) {
 	}
 }
 
+func TestPruneIsOverdueOnlyIfItHasWaited(t *testing.T) {
+	for pending, want := range map[time.Duration]bool{time.Minute: false, 2 * time.Hour: true} {
+		me := addonOf("shop", "main", inErrorFor(pending))
+		other := addonOf("web", "main", inErrorFor(90*time.Minute))
+
+		got, err := othersOf(t, me, &fixedSource{fail: errors.New("no such chart")}, other).Takes(t.Context(), settingsID)
+		if got.Doubt || strings.Contains(got.Overdue, "the add-on web") != want || err != nil {
+			t.Errorf("pending for %s: %+v, %v; want no doubt, and overdue = %t", pending, got, err, want)
+		}
+	}
+}
+
 func TestPruneWaitsForUnappliedDefinitions(t *testing.T) {
 	me := addonOf("shop", "main")
 	me.Annotations = map[string]string{addons.AnnotationPruneWaitsFor: "addons/a.yaml\naddons/b.yaml"}

@@ -72,6 +72,8 @@ func renderKeyOf(b *addons.Addon) renderKey { return renderKey{b.Name, b.Generat
 type desiredObjects struct {
 	has       map[manifest.ID]bool
 	renderErr error
+	// overdue is true if the render failed, and that wait is over.
+	overdue bool
 }
 
 // Holds implements plan.Others. It reports whether the add-on named in an object's label still owns the object.
@@ -135,7 +137,10 @@ func (v *view) Takes(ctx context.Context, id manifest.ID) (plan.Taking, error) {
 	if err != nil || taking.Note != "" || v.a.DeletionTimestamp != nil {
 		return taking, err
 	}
-	return v.neededByUninstall(ctx, id)
+
+	needed, err := v.neededByUninstall(ctx, id)
+
+	return cmp.Or(needed, taking), err
 }
 
 func (v *view) taker(ctx context.Context, id manifest.ID) (plan.Taking, error) {
@@ -191,7 +196,14 @@ func (v *view) findTaker(ctx context.Context, all []*addons.Addon, id manifest.I
 	if err != nil {
 		return plan.Taking{}, err
 	}
+
 	doubt, a := unappliedDefinitions(v.a), v.withEditTimes()
+
+	waited, err := v.hasWaited(ctx, a, id, postponed)
+	if err != nil {
+		return plan.Taking{}, err
+	}
+
 	for _, b := range all {
 		objects := v.rendered[renderKeyOf(b)]
 		if objects.has[id] {
@@ -200,9 +212,16 @@ func (v *view) findTaker(ctx context.Context, all []*addons.Addon, id manifest.I
 		if !postponed && !changedTogether(a, b) {
 			continue
 		}
+
+		if objects.overdue && waited {
+			doubt.Overdue = fmt.Sprintf("the add-on %s may take it over, and still cannot be rendered: fix, suspend or delete that add-on, or approve", b.Name)
+		}
+
 		if errors.Is(objects.renderErr, context.DeadlineExceeded) {
 			note := fmt.Sprintf("waiting for add-on %s to render, in case it takes over the object", b.Name)
-			doubt = cmp.Or(doubt, plan.Taking{Doubt: true, Slow: true, Note: note})
+			if !doubt.Doubt {
+				doubt = plan.Taking{Doubt: true, Slow: true, Note: note}
+			}
 		} else if objects.renderErr != nil {
 			doubt.Doubt, doubt.Slow = true, false
 			doubt.Note = fmt.Sprintf("the add-on %s may take it over, and cannot be rendered (fix, suspend or delete that add-on): %s",
@@ -305,18 +324,23 @@ func (v *view) desired(ctx context.Context, b *addons.Addon, within time.Duratio
 		r, renderErr = v.d.Sources.Render(derived.SkipMarks(account.With(bounded, b)), b.DeepCopy()) // b may belong to the cache
 	}
 
+	overdue := false
+
 	switch {
 	case ctx.Err() != nil:
 		return desiredObjects{}, ctx.Err()
 	case renderErr == nil:
 		return desiredObjects{has: summarizeSet(r.Set).owns}, nil
-	case b.Suspended() || !v.worthWaitingFor(b):
+	case b.Suspended():
 		renderErr = nil
+	case !v.worthWaitingFor(b):
+		renderErr = nil
+		overdue = v.a.DeletionTimestamp == nil
 	case bounded.Err() != nil:
 		renderErr = bounded.Err()
 	}
 	planned, _, err := v.d.planned(ctx, b)
-	return desiredObjects{has: planned.owns, renderErr: renderErr}, err
+	return desiredObjects{has: planned.owns, renderErr: renderErr, overdue: overdue}, err
 }
 
 // worthWaitingFor reports whether v.a should postpone its deletions while b cannot be rendered. The risk is that

@@ -26,6 +26,9 @@ type Taking struct {
 	Doubt bool
 	// Slow means that the cause of Doubt is a timeout while rendering the other add-on, so a retry may help.
 	Slow bool
+	// Overdue is set if the prune has stopped waiting for an add-on that still cannot be rendered. It names that add-on,
+	// and gives the remedy.
+	Overdue string
 }
 
 // Hold says whether an add-on still owns an object that carries its label.

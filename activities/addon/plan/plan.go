@@ -38,6 +38,8 @@ type Plan struct {
 	Items  []Item `json:"items"`
 	Hooks  []Hook `json:"hooks,omitempty"`
 	Counts Counts `json:"counts"`
+	// Findings are the harm for which the plan waits, from its items and its render. Package look sets them.
+	Findings []harm.Finding `json:"findings,omitempty"`
 }
 
 // Item is the planned action for one object.

@@ -12,6 +12,7 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/types"
 
+	"example.com/fairlead/activities/addon/harm"
 	"example.com/fairlead/activities/addon/manifest"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
@@ -124,6 +125,11 @@ func (s *session) leftoverItem(l *leftover) Item {
 	} else if item.Note = s.retainReason(l); item.Note != "" {
 		item.Action = Keep
 		item.Undecided = l.taken.Doubt && l.needed == ""
+	}
+
+	if item.Action == Prune && l.taken.Overdue != "" {
+		message := l.ID.String() + " would be deleted, although " + l.taken.Overdue
+		item.Findings = append(item.Findings, harm.Finding{Kind: harm.UndecidedPrune, Place: l.ID.String(), Message: message})
 	}
 
 	hashed := item

@@ -49,6 +49,7 @@ func (p *pipeline) rerunner(name string) func(context.Context, *derived.Alterati
 		again, in := initial, *p.in
 		in.secrets = slices.Clone(in.secrets)
 		again.in, again.alter, again.warnings = &in, alter, nil
+		again.findings = nil
 		again.helm = &inflater{renderer: p.helm.renderer, hash: p.helm.hash, known: p.inflated}
 		// A chart from git is packed again, because its values.yaml may be encrypted.
 		if p.spec.Source.Helm != nil {

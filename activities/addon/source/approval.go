@@ -10,49 +10,11 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"example.com/fairlead/activities/addon/internal/optional"
-	"example.com/fairlead/activities/addon/mask"
-	"example.com/fairlead/activities/addon/plan"
 	"example.com/fairlead/activities/addon/render"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/account"
 	"example.com/fairlead/internal/pkg/extension"
 )
-
-// Approvals returns the reasons why the plan p, which applies the render r, must wait for approval. Secrets in the
-// reasons are masked.
-func (r Rendered) Approvals(p *plan.Plan) []string {
-	var reasons []string
-	for _, item := range p.Items {
-		if item.Approval != "" {
-			reasons = append(reasons, item.ID.String()+": "+item.Approval)
-		}
-	}
-	if i := slices.IndexFunc(p.Items, func(i plan.Item) bool { return i.Action == plan.Prune }); i >= 0 && r.Unread != "" {
-		reasons = append(reasons, fmt.Sprintf("%s would be deleted, but it may be defined in files that are not read: %s", p.Items[i].ID, r.Unread))
-	}
-
-	for _, loss := range r.Losses {
-		reasons = append(reasons, loss.Message)
-	}
-
-	for _, item := range p.Items {
-		for _, finding := range item.Findings {
-			reasons = append(reasons, finding.Message)
-		}
-	}
-
-	if r.Correction != "" {
-		reasons = append(reasons, "an earlier Fairlead version read the values differently, and correcting that changes "+r.Correction+
-			"; before you approve, check that nothing depends on the running value, such as a database that has it as its password")
-	}
-	if len(reasons) > 0 {
-		secrets := mask.ForSet(r.Set, r.Secrets)
-		for i := range reasons {
-			reasons[i] = secrets.Leaf(reasons[i])
-		}
-	}
-	return reasons
-}
 
 // unavailableAPIs returns the APIServices that are unavailable. It checks only if API discovery was incomplete
 // (in.partial is set). If every APIService turns out to be available, the outage that affected discovery may be

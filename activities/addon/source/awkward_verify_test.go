@@ -63,7 +63,7 @@ func TestLiteralTargetPathMatchesHelmSetFile(t *testing.T) {
 	for key, s := range byKey {
 		path := cmp.Or(map[string]string{"v1": `a\.b.c`, "v2": "list[1]", "v3": "maps[0].key"}[key], key)
 		files[key], args = s, append(args, "--set-file", path+"="+key)
-		a.Spec.ValuesFrom = append(a.Spec.ValuesFrom, addons.ValuesSource{SecretRef: &addons.ValuesRef{Name: "in", Key: key}, TargetPath: path, Literal: true})
+		a.Spec.ValuesFrom = append(a.Spec.ValuesFrom, addons.ValuesSource{SecretRef: &addons.ValuesRef{Name: "in", Key: key}, TargetPath: path, Literal: new(true)})
 	}
 	r.commit(files)
 	o := source.Offline{ShowSecrets: true, Objects: []manifest.Object{secretObject("in", byKey)}}

@@ -5,7 +5,6 @@ import (
 	"testing"
 
 	"example.com/fairlead/activities/addon/kept"
-	"example.com/fairlead/activities/addon/plan"
 	"example.com/fairlead/activities/addon/source"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
@@ -27,7 +26,7 @@ func (w *fixture) apply(a *addons.Addon, r source.Rendered) kept.Render {
 func (w *fixture) wantWait(step, field string, a *addons.Addon, known ...kept.Render) source.Rendered {
 	w.t.Helper()
 	r := w.mustRender(a, known...)
-	if reasons := strings.Join(r.Approvals(&plan.Plan{}), "; "); !strings.Contains(reasons, field) || (reasons == "") != (field == "") {
+	if reasons := r.Correction; !strings.Contains(reasons, field) || (reasons == "") != (field == "") {
 		w.t.Errorf("%s: the reasons for approval are %q, want %q", step, reasons, field)
 	}
 	return r

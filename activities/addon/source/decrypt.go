@@ -27,7 +27,7 @@ func (p *pipeline) decrypt(name string, data []byte) (plain []byte, secrets [][]
 	}
 	plain, secrets, err = p.decryptWith(name, data, func(value string) string {
 		if strings.Contains(value, nextLine) {
-			p.warn("%s: a decrypted value has U+0085, and may not arrive unchanged: store it in base64", name)
+			p.reportAltered(name, "%s: a decrypted value has U+0085, and may not arrive unchanged: store it in base64", name)
 		}
 		p.decrypted[value] = nil
 		return value

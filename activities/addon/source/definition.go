@@ -25,6 +25,8 @@ func (s *Sources) definitionHash(spec *addons.AddonSpec, p *pipelineOutput) stri
 	} else if p.chart != nil {
 		source = append(source, p.chart.content)
 	}
+
+	spec = spec.WithoutWaivers()
 	fields, _ := json.Marshal(addons.AddonSpec{ // a spec was decoded from JSON, so encoding cannot fail
 		Namespace: spec.Namespace, ReleaseName: spec.ReleaseName, HelmVersion: spec.HelmVersion, CRDs: spec.CRDs, SkipHooks: spec.SkipHooks,
 		Values: spec.Values, ValuesFrom: spec.ValuesFrom, ValuesFiles: spec.ValuesFiles, Parameters: spec.Parameters, Substitute: spec.Substitute,

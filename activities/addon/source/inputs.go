@@ -13,6 +13,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"example.com/fairlead/activities/addon/internal/missing"
@@ -75,8 +76,9 @@ type valuesText struct {
 
 	index            int
 	kind, targetPath string
-	literal          bool
-	ref              addons.ValuesRef
+	// literal is true if the field of that name is, and mayAlter if it is written as false.
+	literal, mayAlter bool
+	ref               addons.ValuesRef
 	// missing is set if the cluster lacks the object or the key.
 	missing error
 }
@@ -158,7 +160,9 @@ func (in *inputs) read(ctx context.Context, spec *addons.AddonSpec, get dataRead
 }
 
 func (in *inputs) readValues(ctx context.Context, index int, from addons.ValuesSource, get dataReader) error {
-	t := valuesText{index: index, kind: kindConfigMap, targetPath: from.TargetPath, literal: from.Literal, ref: *cmp.Or(from.SecretRef, from.ConfigMapRef)}
+	t := valuesText{index: index, kind: kindConfigMap, targetPath: from.TargetPath, literal: ptr.Deref(from.Literal, false), ref: *cmp.Or(from.SecretRef, from.ConfigMapRef)}
+	t.mayAlter = ptr.Equal(from.Literal, new(false))
+
 	if t.ref.Key = cmp.Or(t.ref.Key, "values.yaml"); from.SecretRef != nil {
 		t.kind = kindSecret
 	}
@@ -210,15 +214,17 @@ func (in *inputs) readVariables(ctx context.Context, from addons.VariablesSource
 // define sets a substitution variable. As in Flux, line breaks are removed from the value, so that substituting it
 // cannot add YAML fields to a manifest.
 func (in *inputs) define(name, value string, secret bool) error {
-	hadLineBreaks := strings.Contains(value, "\n")
+	v := variable{Secret: secret, HadLineBreaks: strings.Contains(value, "\n"), HadSeveralLines: strings.Contains(strings.TrimSuffix(value, "\n"), "\n")}
 	value = strings.ReplaceAll(value, "\n", "")
+	v.Value = []byte(value)
+
 	if secret {
 		in.secrets = append(in.secrets, maskable([][]byte{[]byte(value)})...)
 	}
 	if !variableName.MatchString(name) {
 		return &missingError{fmt.Sprintf("%q is not a variable name", name), "use letters, digits and underscores"}
 	}
-	in.variables[name] = variable{[]byte(value), secret, hadLineBreaks}
+	in.variables[name] = v
 	return nil
 }
 

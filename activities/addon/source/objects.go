@@ -90,12 +90,12 @@ func (p *pipeline) exactString(o manifest.Object, path, text string) (value stri
 		if !p.namesVariable(text) {
 			return text, true, nil
 		}
-		p.warn("%s: the decrypted value is changed, because it names a variable: to keep it, annotate the object with %s: disabled", place, substituteKey)
+		p.reportAltered(place, "%s: the decrypted value is changed, because it names a variable: to keep it, annotate the object with %s: disabled", place, substituteKey)
 	}
 	if !requiresString(o, path) {
 		return "", false, nil
 	}
-	value, err = p.expand(text)
+	value, err = p.expand(objectPlace+o.ID().String(), text)
 	// With Flux, a variable can supply the quotes that make its value a string, and an empty value becomes null.
 	if value == "" || strings.ContainsAny(value[:1], `"'`) {
 		return "", false, err

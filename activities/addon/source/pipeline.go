@@ -14,6 +14,7 @@ import (
 
 	"example.com/fairlead/activities/addon/charts"
 	"example.com/fairlead/activities/addon/folder"
+	"example.com/fairlead/activities/addon/harm"
 	"example.com/fairlead/activities/addon/internal/trial"
 	"example.com/fairlead/activities/addon/manifest"
 	"example.com/fairlead/activities/addon/render"
@@ -60,6 +61,8 @@ type pipelineOutput struct {
 	// modifies the objects sets it to nil, because the text would no longer match them.
 	folder   folder.Result
 	warnings []string
+	// findings are those of the warnings that describe harm. See findings.go.
+	findings []harm.Finding
 	// sensitive holds the secret values to mask. inflated caches the rendered helmCharts of a kustomization. Both
 	// are copied to the fields of the same names in the resulting manifest.Set.
 	sensitive [][]byte

@@ -48,7 +48,7 @@ type marked struct {
 // expandYAML substitutes variables in a YAML text, and warns about each value that YAML then reads differently.
 // If `escape` is set, a variable in quotes is escaped, so that it arrives unchanged.
 func (p *pipeline) expandYAML(place, text string, escape bool) (string, error) {
-	out, err := p.expand(text)
+	out, err := p.expand(place, text)
 	if err != nil || out == text || p.in.legacy {
 		return out, err
 	}
@@ -57,7 +57,7 @@ func (p *pipeline) expandYAML(place, text string, escape bool) (string, error) {
 		return out, nil
 	}
 	if m.documents == nil || m.fill(m.text, pasted) != out {
-		p.warn("%s is not valid YAML without its variables, so they may not arrive unchanged: use each variable inside one value", place)
+		p.reportAltered(place, "%s is not valid YAML without its variables, so they may not arrive unchanged: use each variable inside one value", place)
 		return out, nil
 	}
 	if escape {
@@ -236,7 +236,7 @@ func (p *pipeline) checkScalar(place string, m marked, before, after *yaml3.Node
 		want = strings.TrimSuffix(strings.TrimPrefix(want, quote), quote)
 	}
 	if !readsAs(after, want) {
-		p.warn("%s: the value of %s does not arrive unchanged, because it is read as YAML: %s", place, references[0].name, quotingAdvice(place, before))
+		p.reportAltered(place, "%s: the value of %s does not arrive unchanged, because it is read as YAML: %s", place, references[0].name, quotingAdvice(place, before))
 	}
 }
 
@@ -264,5 +264,5 @@ func readsAs(node *yaml3.Node, want string) bool {
 }
 
 func (p *pipeline) warnOfDollars(place string) {
-	p.warn("%s: $$ becomes $, because substitute is set: to keep both, put the value in a variable", place)
+	p.reportAltered(place+", $$", "%s: $$ becomes $, because substitute is set: to keep both, put the value in a variable", place)
 }

@@ -28,9 +28,17 @@ func (p *pipeline) setTarget(t valuesText) (err error) {
 	if err != nil {
 		return fmt.Errorf("cannot set %s from %s: check its syntax, and the types of its parents; to pass the text unchanged, set literal: true", t.targetPath, t.from)
 	}
-	if !t.literal && (quoted || !survivesSet(value, false)) {
-		p.warn("spec.valuesFrom[%d]: %s does not arrive unchanged at %s, because it is read as by helm --set: set literal: true", t.index, t.from, t.targetPath)
+
+	const altered = "spec.valuesFrom[%d]: %s does not arrive unchanged at %s, because it is read as by helm --set: set literal: true"
+
+	switch {
+	case t.literal, !quoted && survivesSet(value, false):
+	case t.mayAlter:
+		p.warn(altered, t.index, t.from, t.targetPath)
+	default:
+		p.reportAltered(t.from+", at "+t.targetPath, altered, t.index, t.from, t.targetPath)
 	}
+
 	return nil
 }
 
@@ -48,7 +56,7 @@ func (t valuesText) value() (_ string, quoted bool) {
 func (p *pipeline) setParameter(ctx context.Context, i int) error {
 	v, place := p.spec.Parameters[i], fmt.Sprintf("spec.parameters[%d]", i)
 
-	value, err := p.substituteText(ctx, "", v.Value)
+	value, err := p.substitutePlain(ctx, "parameter "+v.Name, v.Value)
 	if err != nil {
 		return fmt.Errorf("substitute variables in %s: %w", place, err)
 	}
@@ -61,7 +69,7 @@ func (p *pipeline) setParameter(ctx context.Context, i int) error {
 	// The author of a parameter writes lists, null and escaped commas on purpose. A variable has no such syntax.
 	strayBackslash := strings.Contains(strings.NewReplacer(`\\`, "", `\,`, "").Replace(value), `\`)
 	if (value != v.Value || strayBackslash) && !survivesSet(value, v.ForceString) {
-		p.warn("%s: the value does not arrive unchanged at %s, because it is read as by helm --set: move it to values, in quotes", place, v.Name)
+		p.reportAltered("parameter "+v.Name, "%s: the value does not arrive unchanged at %s, because it is read as by helm --set: move it to values, in quotes", place, v.Name)
 	}
 	return nil
 }

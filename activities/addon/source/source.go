@@ -179,6 +179,9 @@ func (s *Sources) render(ctx context.Context, a *addons.Addon, in *inputs, known
 	if err != nil {
 		return r, err
 	}
+
+	s.recordFindings(&a.Spec, p, &r)
+
 	r.Commit = c.commit
 	r.Encrypted = p.encrypted
 	r.Unread = text.Head(strings.Join(p.folder.Ignored, ", "), maxWarning/2, "…")

@@ -12,6 +12,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/fluxcd/pkg/envsubst"
+	"k8s.io/utils/ptr"
 
 	"example.com/fairlead/activities/addon/manifest"
 	"example.com/fairlead/activities/fetch"
@@ -29,6 +30,8 @@ const (
 
 var (
 	variableName = regexp.MustCompile(`^[_A-Za-z][_A-Za-z0-9]*$`)
+	// expressionStart matches a ${…} up to the first character that is not part of a name or a path.
+	expressionStart = regexp.MustCompile(`^\$\{[\w.]{0,60}\}?`)
 	// fluxVariable matches a ${NAME} that is probably intended for Flux's substitution, where names are upper
 	// case by convention.
 	fluxVariable = regexp.MustCompile(`(?:^|[^$])(\$\{[A-Z][_A-Z0-9]*)(?::?[=-][^}]*)?\}`)
@@ -38,15 +41,18 @@ var (
 type variable struct {
 	Value  []byte
 	Secret bool
-	// HadLineBreaks is set if line breaks were removed from the value.
-	HadLineBreaks bool
+	// HadLineBreaks is set if line breaks were removed from the value, and HadSeveralLines if one was not at its end.
+	HadLineBreaks, HadSeveralLines bool
 }
 
 // substitute replaces variables in the folder's objects, and in the spec's values, patches and images.
 func (p *pipeline) substitute(ctx context.Context) (err error) {
 	if len(p.in.variables) == 0 {
+		p.reportUnsubstitutedInputs()
+
 		return nil
 	}
+
 	p.unsubstituted = slices.Clone(p.folder.Objects)
 
 	if len(p.folder.Objects) > 0 {
@@ -67,7 +73,7 @@ func (p *pipeline) substitute(ctx context.Context) (err error) {
 		fields[fmt.Sprintf("spec.patches[%d]", i)] = &p.spec.Patches[i].Patch
 	}
 	for _, name := range slices.Sorted(maps.Keys(fields)) {
-		*fields[name], err = p.substituteText(ctx, name, *fields[name])
+		*fields[name], err = p.substituteYAML(ctx, name, *fields[name])
 		if err != nil {
 			return fetch.Permanent("substitute variables in %s: %w", name, err)
 		}
@@ -79,7 +85,7 @@ func (p *pipeline) substitute(ctx context.Context) (err error) {
 func (p *pipeline) substituteImages(ctx context.Context) (err error) {
 	for i := range p.spec.Images {
 		for _, field := range []*string{&p.spec.Images[i].NewName, &p.spec.Images[i].NewTag} {
-			*field, err = p.substituteText(ctx, "", *field)
+			*field, err = p.substitutePlain(ctx, "image "+p.spec.Images[i].Name, *field)
 			if err != nil {
 				return fetch.Permanent("substitute variables in spec.images[%d]: %w", i, err)
 			}
@@ -92,19 +98,58 @@ func substitutionDisabled(o manifest.Object) bool {
 	return o.GetLabels()[substituteKey] == "disabled" || o.GetAnnotations()[substituteKey] == "disabled"
 }
 
-func (p *pipeline) expand(text string) (string, error) {
+// expand substitutes variables in text. place names the text in findings.
+func (p *pipeline) expand(place, text string) (string, error) {
 	if len(p.in.variables) == 0 || !strings.Contains(text, "$") {
 		return text, nil
 	}
+
 	out, strictErr := p.evaluate(text, true)
-	if strictErr == nil || p.spec.Substitute.Strict && !p.in.incomplete {
-		return out, strictErr
+	if strictErr == nil {
+		return out, nil
 	}
+
 	out, err := p.evaluate(text, false)
-	if _, name, ok := strings.Cut(strictErr.Error(), ": "); ok && err == nil {
-		p.warn("variable %s is not defined and becomes empty; write $${…} to keep it", name)
+	if err != nil {
+		return "", p.locate(text, err)
 	}
-	return out, err
+
+	if ptr.Deref(p.spec.Substitute.Strict, false) && !p.in.incomplete {
+		return "", strictErr
+	}
+
+	// The library stops at the first undefined variable, which would hide a new one behind it.
+	for _, part := range splitReferences(text) {
+		if err := p.try(part, true); err != nil {
+			_, name, _ := strings.Cut(err.Error(), ": ")
+			p.reportUndefined(place, strings.Trim(name, `"`), "becomes empty")
+		}
+	}
+
+	return out, nil
+}
+
+// locate adds to the error of a text the expression that causes it, and the remedy. It quotes only the start of the
+// expression, because what follows may be secret.
+func (p *pipeline) locate(text string, err error) error {
+	for _, part := range splitReferences(text) {
+		if start := expressionStart.FindString(part); start != "" && p.try(part, false) != nil {
+			return fmt.Errorf("%s is not a valid expression (%w); to keep it as text, write $${…}, or annotate its object with %s: disabled", start, err, substituteKey)
+		}
+	}
+
+	return err
+}
+
+// try returns the error of one part of a text that has been evaluated as a whole, and so has been counted.
+func (p *pipeline) try(part string, strict bool) error {
+	counted := p.substituted
+	p.substituted = 0
+
+	_, err := p.evaluate(part, strict)
+	p.substituted = counted
+
+	return err
 }
 
 func (p *pipeline) evaluate(text string, strict bool) (out string, err error) {
@@ -121,12 +166,16 @@ func (p *pipeline) evaluate(text string, strict bool) (out string, err error) {
 			return "", true
 		}
 
-		if v.HadLineBreaks {
-			p.warn("variable %s loses its line breaks, as in Flux: remove them, or use valuesFrom with literal: true", name)
+		const losesLineBreaks = "variable %s loses its line breaks, as in Flux: remove them, or use valuesFrom with literal: true"
+
+		if v.HadSeveralLines {
+			p.reportAltered("variable "+name, losesLineBreaks, name)
+		} else if v.HadLineBreaks {
+			p.warn(losesLineBreaks, name)
 		}
 
 		if !utf8.Valid(v.Value) || bytes.Contains(v.Value, []byte(nextLine)) {
-			p.warn("variable %s is not UTF-8 text or has U+0085, and may not arrive unchanged: store it in base64", name)
+			p.reportAltered("variable "+name, "variable %s is not UTF-8 text or has U+0085, and may not arrive unchanged: store it in base64", name)
 		}
 
 		if v.Secret {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"strings"
 
+	"example.com/fairlead/activities/addon/harm"
 	"example.com/fairlead/activities/fetch"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/isolate"
@@ -19,34 +20,50 @@ var substituteJob = isolate.Register(isolate.Job[substituteInput, substituteOutp
 type substitution struct {
 	Set  jsonSet
 	Text []byte
-	// Place names Text in warnings. It is empty if Text is not YAML.
-	Place string
+	// Place names Text in warnings.
+	Place  string
+	IsYAML bool
 }
 
 // substituteInput adds the fields of pipeline that substitution reads, and substituteOutput those that it writes.
 type substituteInput struct {
 	substitution
 
-	Variables                  map[string]variable
-	Strict, Incomplete, Legacy bool
-	Decrypted                  map[string][]byte
-	Substituted                int
+	Variables          map[string]variable
+	Strict             *bool
+	Incomplete, Legacy bool
+	Decrypted          map[string][]byte
+	Substituted        int
 }
 
 type substituteOutput struct {
 	substitution
 
 	Warnings    []string
+	Findings    []harm.Finding
 	Substituted int
 }
 
-// substituteText substitutes variables in a text. place is substitution.Place.
-func (p *pipeline) substituteText(ctx context.Context, place, text string) (string, error) {
+// substituteYAML substitutes variables in a YAML text, which place names.
+func (p *pipeline) substituteYAML(ctx context.Context, place, text string) (string, error) {
+	return p.substituteText(ctx, substitution{Place: place, Text: []byte(text), IsYAML: true})
+}
+
+// substitutePlain substitutes variables in a single value, which place names.
+func (p *pipeline) substitutePlain(ctx context.Context, place, text string) (string, error) {
+	return p.substituteText(ctx, substitution{Place: place, Text: []byte(text)})
+}
+
+func (p *pipeline) substituteText(ctx context.Context, s substitution) (string, error) {
+	text := string(s.Text)
+
 	if len(p.in.variables) == 0 || !strings.Contains(text, "$") {
+		p.reportUnsubstituted(s.Place, text)
+
 		return text, nil
 	}
 
-	out, err := p.substituteIn(ctx, substitution{Place: place, Text: []byte(text)})
+	out, err := p.substituteIn(ctx, s)
 
 	return string(out.Text), err
 }
@@ -57,6 +74,7 @@ func (p *pipeline) substituteIn(ctx context.Context, s substitution) (substituti
 		Decrypted: p.decrypted, Substituted: p.substituted,
 	}, p.useSecret)
 	p.substituted = out.Substituted
+	p.findings = harm.Add(p.findings, out.Findings...)
 
 	for _, warning := range out.Warnings {
 		p.warn("%s", warning)
@@ -92,11 +110,11 @@ func runSubstitution(_ context.Context, in substituteInput, ask isolate.Ask[[]by
 	}
 
 	text := string(in.Text)
-	if in.Place == "" {
-		text, err = p.expand(text)
-	} else {
+	if in.IsYAML {
 		text, err = p.expandYAML(in.Place, text, true)
+	} else {
+		text, err = p.expand(in.Place, text)
 	}
 
-	return substituteOutput{substitution{Set: in.Set, Text: []byte(text)}, p.warnings, p.substituted}, err
+	return substituteOutput{substitution{Set: in.Set, Text: []byte(text)}, p.warnings, p.findings, p.substituted}, err
 }

@@ -105,11 +105,11 @@ func (p *pipeline) valuesFile(ctx context.Context, name string) ([]byte, error) 
 	if err == nil {
 		data, err = p.decryptValues(name, data, substitutes)
 	}
-	if err = cmp.Or(err, standin.CheckFile(name, data)); err != nil || !substitutes {
+	if err = cmp.Or(err, standin.CheckFile(name, data)); err != nil || inChart {
 		return data, err
 	}
 
-	text, err := p.substituteText(ctx, name, string(data))
+	text, err := p.substituteYAML(ctx, name, string(data))
 	if err != nil {
 		return nil, fetch.Permanent("substitute variables in %s: %w", name, err)
 	}

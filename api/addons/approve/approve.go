@@ -31,6 +31,8 @@ var (
 	ErrNothing = errors.New("no plan is waiting for approval")
 	// ErrOther means that the pending plan differs from the requested one.
 	ErrOther = errors.New("a different plan is pending")
+	// ErrHashRequired means that the request names no plan, and the pending one could lose data.
+	ErrHashRequired = api.ErrHashRequired
 )
 
 // Client reads and patches Addons. It must bypass the cache.
@@ -43,6 +45,8 @@ type Client interface {
 type Request struct {
 	// Plan is the hash of the plan. Empty means the plan in the status, and "none" that the request may only retry.
 	Plan string
+	// Unnamed is true if the requester named no plan, and Plan is the one that was pending when the request arrived.
+	Unnamed bool
 	// Who is the approver's name, which is recorded in the history.
 	Who string
 	// Sign computes a keyed hash. Set it only if Who is authenticated: a signed approval is recorded as
@@ -76,6 +80,8 @@ func Ask(ctx context.Context, c Client, name, uid string, r Request) (*addons.Ad
 			return c.Patch(ctx, &a, client.MergeFromWithOptions(before, client.MergeFromWithOptimisticLock{}), kube.FieldOwner)
 		case err != nil || alreadyApproved(&a, plan, r) && !failed(&a):
 			return err
+		case (r.Plan == "" || r.Unnamed) && a.RequiresHash():
+			return api.HashRequired(name, plan)
 		}
 		return write(ctx, c, &a, plan, r)
 	})

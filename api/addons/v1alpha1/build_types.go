@@ -151,10 +151,10 @@ type Substitute struct {
 	// +listType=atomic
 	// +optional
 	From []VariablesSource `json:"from,omitempty"`
-	// strict rejects an undefined variable that has no default. Otherwise it becomes empty, with a
-	// warning.
+	// strict decides what happens to a variable that has no value and no default. With true, it is an error. With false,
+	// it becomes empty. If strict is unset, it becomes empty once a person has approved the plan.
 	// +optional
-	Strict bool `json:"strict,omitempty"`
+	Strict *bool `json:"strict,omitempty"`
 }
 
 // VariablesSource is a Secret or ConfigMap whose keys are variables.

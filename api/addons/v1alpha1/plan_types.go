@@ -53,12 +53,27 @@ type Plan struct {
 	// +kubebuilder:validation:MaxLength=1024
 	// +optional
 	Risk string `json:"risk,omitempty"`
+	// approval says which requests can approve the plan. With Hash, a request must name the plan's hash, because the plan
+	// could lose data. With Any, spec.syncRequest or another request without a hash is enough.
+	// +optional
+	Approval ApprovalKind `json:"approval,omitempty"`
 	// items lists up to 100 of the objects that would change.
 	// +kubebuilder:validation:MaxItems=100
 	// +listType=atomic
 	// +optional
 	Items []PlanItem `json:"items,omitempty"`
 }
+
+// ApprovalKind says which requests can approve a plan.
+//
+// +kubebuilder:validation:Enum=Any;Hash
+type ApprovalKind string
+
+// The kinds of approval.
+const (
+	ApprovalAny  ApprovalKind = "Any"
+	ApprovalHash ApprovalKind = "Hash"
+)
 
 // PlanItem is an object that a sync would change.
 type PlanItem struct {

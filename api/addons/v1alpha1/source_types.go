@@ -167,9 +167,10 @@ type ValuesSource struct {
 	// +kubebuilder:validation:MaxLength=253
 	// +optional
 	TargetPath string `json:"targetPath,omitempty"`
-	// literal sets the value at targetPath to the key's content byte for byte, as helm --set-literal does.
+	// literal sets the value at targetPath to the key's content byte for byte, as helm --set-literal does. Otherwise
+	// the content is read as by helm --set. If that alters it, the plan waits for approval, unless literal is written as false.
 	// +optional
-	Literal bool `json:"literal,omitempty"`
+	Literal *bool `json:"literal,omitempty"`
 }
 
 // ValuesRef selects a key that holds values as YAML text, or a single value if targetPath is set.

@@ -25,7 +25,7 @@ func (v *variables) restoreWritten(live, raw object) (restored []string) {
 	}
 
 	// Flux has replaced an undefined variable with nothing, but a strict definition would fail for it.
-	if known, _ := v.resolve(); v.spec.Strict && v.undefined(written, known) != "" {
+	if known, _ := v.resolve(); *v.spec.Strict && v.undefined(written, known) != "" {
 		return nil
 	}
 

@@ -118,7 +118,11 @@ func (im *importer) convertHelmRelease(a *app) {
 	}
 
 	for _, from := range spec.ValuesFrom {
-		source := addons.ValuesSource{TargetPath: from.TargetPath, Literal: from.Literal && from.TargetPath != ""}
+		source := addons.ValuesSource{TargetPath: from.TargetPath}
+		if from.TargetPath != "" {
+			source.Literal = &from.Literal
+		}
+
 		values := &addons.ValuesRef{Name: from.Name, Namespace: a.namespace, Key: from.ValuesKey, Optional: from.Optional}
 		if from.Kind == kindSecret {
 			source.SecretRef = values

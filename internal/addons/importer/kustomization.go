@@ -92,7 +92,7 @@ func (im *importer) convertKustomization(a *app) {
 	}
 	if spec.PostBuild.SubstituteStrategy == "Always" && len(spec.PostBuild.Substitute) == 0 {
 		// An add-on substitutes only if it has a variable.
-		d.Spec.Substitute = cmp.Or(d.Spec.Substitute, &addons.Substitute{Strict: im.strict()})
+		d.Spec.Substitute = cmp.Or(d.Spec.Substitute, &addons.Substitute{Strict: new(im.strict())})
 		d.Spec.Substitute.Values = map[string]string{"_": ""}
 	}
 	if d.Spec.Substitute != nil {
@@ -109,7 +109,7 @@ func (spec kustomizationSpec) substitute(namespace string, strict bool) *addons.
 	if len(spec.PostBuild.Substitute)+len(spec.PostBuild.SubstituteFrom) == 0 {
 		return nil
 	}
-	s := &addons.Substitute{Values: spec.PostBuild.Substitute, Strict: strict}
+	s := &addons.Substitute{Values: spec.PostBuild.Substitute, Strict: &strict}
 	for _, from := range spec.PostBuild.SubstituteFrom {
 		source, data := addons.VariablesSource{Optional: from.Optional}, &addons.DataRef{Name: from.Name, Namespace: namespace}
 		if from.Kind == kindSecret {

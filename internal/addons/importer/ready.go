@@ -85,7 +85,7 @@ func (a *app) checkVariables(v *variables, objects ...object) {
 		case len(missing) > 0:
 			a.note("some variables must come from %s, which is not in the input", missing[0])
 		case len(known) == 0: // without any variable, Flux substitutes nothing
-		case v.spec.Strict:
+		case *v.spec.Strict:
 			a.refuse("${%s} in %s is not defined; define it, or pass --%s if Flux makes it empty", name, o.ref(), flagLenient)
 		default:
 			a.note("${%s} in %s is not defined and becomes empty, as in Flux", name, o.ref())

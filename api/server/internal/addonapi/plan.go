@@ -108,7 +108,9 @@ func writePlanJSON(out *bufio.Writer, p *api.Plan) error {
 		Made   time.Time      `json:"made,omitzero"`
 		Counts api.PlanCounts `json:"counts"`
 		Hooks  []api.PlanHook `json:"hooks"`
-	}{p.Hash, p.Made, p.Counts, httpapi.OrEmpty(p.Hooks)})
+
+		Findings []api.PlanFinding `json:"findings,omitempty"`
+	}{p.Hash, p.Made, p.Counts, httpapi.OrEmpty(p.Hooks), p.Findings})
 	if err != nil {
 		return err
 	}

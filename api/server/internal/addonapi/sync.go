@@ -21,7 +21,7 @@ var planHashPattern = regexp.MustCompile(`^[0-9a-v]{52}$`)
 
 type syncRequest struct {
 	// Plan is the hash of the plan (the pending changes) to approve. If it is empty, the plan in the Addon's
-	// status is approved. See also api.NoPlan.
+	// status is approved, unless it could lose data. See also api.NoPlan.
 	Plan string `json:"plan"`
 }
 
@@ -58,6 +58,8 @@ func (h approvals) syncAddon(w http.ResponseWriter, r *http.Request) error {
 	case errors.Is(err, approve.ErrSuspended):
 		return httpapi.NewError(http.StatusConflict, "suspended", "add-on "+httpapi.PathParam(r, "name")+" is suspended: set spec.suspend to false and remove the annotation "+
 			addons.AnnotationPaused+", then retry")
+	case errors.Is(err, approve.ErrHashRequired):
+		return httpapi.NewError(http.StatusConflict, "hash_required", err.Error())
 	case errors.Is(err, approve.ErrNothing), errors.Is(err, approve.ErrOther):
 		return h.refuseApproval(r, requested, errors.Is(err, approve.ErrOther))
 	}

@@ -118,6 +118,8 @@ type addonDetails struct {
 
 	// Risk explains why the pending plan needs approval even without manualSync.
 	Risk string `json:"risk,omitempty"`
+	// RequiresHash is true if only a request that names its hash can approve the pending plan.
+	RequiresHash bool `json:"requiresHash,omitempty"`
 	// Rejected names the fields of the pending plan that a followed cluster has rejected, and its reason.
 	Rejected string `json:"rejected,omitempty"`
 	// Releases lists the revisions of the add-on's release, newest last.
@@ -302,7 +304,10 @@ func detailsOfAddon(a *addons.Addon) addonDetails {
 	if p := a.Status.Plan; p != nil {
 		d.Risk = p.Risk
 	}
+
+	d.RequiresHash = a.RequiresHash()
 	d.Rejected = rejectionOf(a)
+
 	return d
 }
 

@@ -130,7 +130,7 @@ func (d *digester) definition(spec *addons.AddonSpec, resolved string) {
 		d.tree("values."+p.Name, p.Value)
 	}
 	// A git source counts by its files, not by where they are stored.
-	rest := WithContent(addons.AddonSpec{}, *spec)
+	rest := WithContent(addons.AddonSpec{}, *spec.WithoutWaivers())
 	rest.Source, rest.Values, rest.Parameters = addons.AddonSource{}, "", nil
 	data, _ := json.Marshal(rest) // the spec was decoded from JSON
 	// The API server adds this default.

@@ -8,7 +8,7 @@ import (
 	api "example.com/fairlead/api/client"
 )
 
-// Changes returns each object with its diff, and the hooks. It omits the hash, so equal changes have equal text.
+// Changes returns each object with its diff, the hooks and the findings. It omits the hash, so equal changes have equal text.
 func Changes(p *api.Plan) string {
 	out := &strings.Builder{}
 	for i := range p.Items {
@@ -21,6 +21,14 @@ func Changes(p *api.Plan) string {
 
 	for _, h := range p.Hooks {
 		_, _ = fmt.Fprintf(out, "  %s %s, weight %d\n", strings.Join(h.Events, ","), nameOf(h.Object), h.Weight)
+	}
+
+	if len(p.Findings) > 0 {
+		_, _ = fmt.Fprintln(out, "\nharm that this plan would do:")
+	}
+
+	for _, f := range p.Findings {
+		_, _ = fmt.Fprintln(out, "  "+f.Message)
 	}
 
 	return out.String()

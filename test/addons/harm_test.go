@@ -1,0 +1,126 @@
+//go:build verify
+
+package addons_test
+
+import (
+	"fmt"
+	"strings"
+
+	temporalclient "go.temporal.io/sdk/client"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	addons "example.com/fairlead/api/addons/v1alpha1"
+	api "example.com/fairlead/api/client"
+	"example.com/fairlead/temporal/wire"
+)
+
+// harmChart returns a chart in git with the ConfigMap app, whose name and value come from the chart's values.
+func (e env) harmChart() addons.AddonSpec {
+	return e.filesSpec(map[string]string{
+		"Chart.yaml":         "{apiVersion: v2, name: app, version: 1.0.0}",
+		"values.yaml":        "{name: app, v: a}",
+		"templates/app.yaml": "{apiVersion: v1, kind: ConfigMap, metadata: {name: {{ .Values.name }}}, data: {v: {{ quote .Values.v }}}}",
+	})
+}
+
+// requiresHashForUndefinedVariable renames a variable, and tries each request that names no plan.
+func requiresHashForUndefinedVariable(o operator) {
+	variables := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: o.name, Name: "variables"}, Data: map[string]string{"DIR": "tmp"}}
+	o.must(o.client.Create(o.Context(), variables))
+
+	spec := o.harmChart()
+	spec.Values = `v: "/data/${DIR}"`
+	spec.Substitute = &addons.Substitute{From: []addons.VariablesSource{{ConfigMapRef: &addons.DataRef{Namespace: o.name, Name: variables.Name}}}}
+	o.install(spec)
+
+	variables.Data = map[string]string{"FOLDER": "tmp"}
+	o.must(o.client.Update(o.Context(), variables))
+
+	waiting := o.refresh(addons.PhaseOutOfSync)
+	command := fmt.Sprintf("fairlead addon sync %s --plan %s", o.name, waiting.Plan.Hash)
+	o.contains(waiting.Message, "variable DIR is not defined")
+	o.contains(o.cli("diff"), "harm that this plan would do:\n  spec.values: variable DIR", command)
+
+	o.edit(`{"spec":{"syncRequest":1}}`, addons.PhaseOutOfSync)
+	o.awaitEvent("SyncRefused", command)
+
+	out, err := o.try("sync", o.name, "--yes")
+	o.contains(fmt.Sprint(out, err), command, "exit status 1")
+
+	_, err = o.apiClient().Sync(o.Context(), o.name, "")
+	o.contains(fmt.Sprint(err), api.ErrHashRequired.Error(), command)
+
+	id := wire.AddonID(wire.AddonRef{Name: o.name, UID: o.field(addonKind, o.name, "metadata", "uid")})
+	temporal := o.dialTemporal()
+	o.must(temporal.SignalWorkflow(o.Context(), id, "", wire.SignalSync, nil))
+	o.awaitEvent("SyncRefused", "request a sync of add-on "+o.name+": "+api.ErrHashRequired.Error())
+
+	update, err := temporal.UpdateWorkflow(o.Context(), temporalclient.UpdateWorkflowOptions{
+		WorkflowID: id, UpdateName: wire.UpdateSync, WaitForStage: temporalclient.WorkflowUpdateStageCompleted,
+	})
+	o.must(err)
+	o.contains(fmt.Sprint(update.Get(o.Context(), nil)), command)
+	o.wantEqual("before the approval", o.app(), "/data/tmp")
+
+	o.cli("sync", "--plan", waiting.Plan.Hash, "--wait")
+	o.wantEqual("after the approval", o.app(), "/data/")
+
+	// The running release has this finding now, but it does not hide a second one.
+	o.setValues(`v: "/var/${DIR}"`)
+	o.contains(o.values(`v: "/var/${DIR}${FILE}x"`, addons.PhaseOutOfSync).Message, "variable FILE")
+
+	o.edit(`{"spec":{"substitute":{"strict":false}}}`, addons.PhaseSynced)
+	o.wantEqual("with strict: false", o.app(), "/var/x")
+
+	// A plan that changes nothing records its findings.
+	o.edit(`{"spec":{"substitute":{"strict":null}}}`, addons.PhaseSynced)
+	o.setValues(`v: "/var/${DIR}${FILE}y"`)
+}
+
+func asksForAlteredValue(o operator) {
+	secret := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: o.name, Name: "db"}, StringData: map[string]string{"password": `long-p4\ss9`}}
+	o.must(o.client.Create(o.Context(), secret))
+
+	spec := o.harmChart()
+	spec.ValuesFrom = []addons.ValuesSource{{SecretRef: &addons.ValuesRef{Namespace: o.name, Name: "db", Key: "password"}, TargetPath: "v"}}
+	s := o.reconciled(o.create(spec), addons.PhaseOutOfSync)
+	o.contains(s.Message, "does not arrive unchanged at v", "set literal: true")
+	o.wantEqual("before an answer", o.app(), "absent")
+
+	if diff := o.cli("diff"); strings.Contains(diff, "ss9") {
+		o.Errorf("the diff shows the password:\n%s", diff)
+	}
+
+	const patch = `{"spec":{"valuesFrom":[{"secretRef":{"namespace":%q,"name":"db","key":"password"},"targetPath":"v","literal":%t}]}}`
+
+	o.edit(fmt.Sprintf(patch, o.name, false), addons.PhaseSynced)
+	o.wantEqual("with literal: false", o.app(), "long-p4ss9")
+	o.edit(fmt.Sprintf(patch, o.name, true), addons.PhaseSynced)
+	o.wantEqual("with literal: true", o.app(), `long-p4\ss9`)
+}
+
+func asksForPatchThatStopsMatching(o operator) {
+	patchFor := func(name string) string {
+		return fmt.Sprintf(`{"patch":"{apiVersion: v1, kind: ConfigMap, metadata: {name: %s}, data: {patched: 'yes'}}"}`, name)
+	}
+	patches := func(values string, names ...string) string {
+		for i, name := range names {
+			names[i] = patchFor(name)
+		}
+
+		return fmt.Sprintf(`{"spec":{"values":%q,"patches":[%s]}}`, values, strings.Join(names, ","))
+	}
+
+	// A patch that has never matched asks nothing, wherever it stands in the list.
+	o.install(o.harmChart())
+	o.edit(patches("v: b", "app", "unknown"), addons.PhaseSynced)
+	o.edit(patches("v: c", "other", "unknown", "app"), addons.PhaseSynced)
+
+	o.contains(o.edit(patches("name: renamed", "other", "unknown", "app"), addons.PhaseOutOfSync).Message, "spec.patches[2] matches no object")
+	o.contains(o.edit(patches("name: renamed", "other", "unknown", "mistyped"), addons.PhaseOutOfSync).Message, "spec.patches[2] matches no object")
+	o.wantEqual("the renamed object", o.version("ConfigMap.v1.", "renamed"), "absent")
+
+	o.edit(patches("name: renamed", "other", "unknown", "renamed"), addons.PhaseSynced)
+	o.wantEqual("once the patch follows", o.field("ConfigMap.v1.", "renamed", "data", "patched"), "yes")
+}
