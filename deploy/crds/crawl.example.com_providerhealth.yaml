@@ -64,6 +64,7 @@ spec:
               lastCheckTime:
                 description: lastCheckTime is the time at which the last check finished.
                 format: date-time
+                pattern: ^[0-9-]{10}T[0-9:]{8}([.,][0-9]+)?(Z|[+-]([01][0-9]|2[0-4]):([0-5][0-9]|60))$
                 type: string
               ready:
                 description: ready is True if all of the provider's targets, such
@@ -88,6 +89,7 @@ spec:
                     lastTransitionTime:
                       description: lastTransitionTime is when ready last changed.
                       format: date-time
+                      pattern: ^[0-9-]{10}T[0-9:]{8}([.,][0-9]+)?(Z|[+-]([01][0-9]|2[0-4]):([0-5][0-9]|60))$
                       type: string
                     message:
                       description: message is a human-readable explanation.

@@ -368,6 +368,7 @@ spec:
                     description: quorum is the number of urls that must succeed. Defaults
                       to a majority.
                     format: int32
+                    maximum: 2147483647
                     minimum: 1
                     type: integer
                   slowAfter:
@@ -519,7 +520,8 @@ spec:
                           anyOf:
                           - type: integer
                           - type: string
-                          pattern: ^(\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))))?$
+                          maxLength: 128
+                          pattern: ^[+-]?([0-9]+(\.[0-9]*)?|\.[0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?0*[0-9]{1,3})?$
                           x-kubernetes-int-or-string: true
                         description: |-
                           Limits describes the maximum amount of compute resources allowed.
@@ -530,7 +532,8 @@ spec:
                           anyOf:
                           - type: integer
                           - type: string
-                          pattern: ^(\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))))?$
+                          maxLength: 128
+                          pattern: ^[+-]?([0-9]+(\.[0-9]*)?|\.[0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?0*[0-9]{1,3})?$
                           x-kubernetes-int-or-string: true
                         description: |-
                           Requests describes the minimum amount of compute resources required.
@@ -593,6 +596,7 @@ spec:
                     description: diskGiB is the size of the disk, in GiB. Defaults
                       to 10, or the image's size if that is larger.
                     format: int32
+                    maximum: 2147483647
                     minimum: 1
                     type: integer
                   firmware:
@@ -616,6 +620,7 @@ spec:
                   memoryMiB:
                     description: memoryMiB is the memory, in MiB. Defaults to 1024.
                     format: int32
+                    maximum: 2147483647
                     minimum: 64
                     type: integer
                   network:
@@ -761,6 +766,7 @@ spec:
                         lastTransitionTime is the last time the condition transitioned from one status to another.
                         This should be when the underlying condition changed.  If that is not known, then using the time when the API field changed is acceptable.
                       format: date-time
+                      pattern: ^[0-9-]{10}T[0-9:]{8}([.,][0-9]+)?(Z|[+-]([01][0-9]|2[0-4]):([0-5][0-9]|60))$
                       type: string
                     message:
                       description: |-
@@ -834,6 +840,7 @@ spec:
                       description: attemptUntil is the latest time at which a create
                         call may still be running.
                       format: date-time
+                      pattern: ^[0-9-]{10}T[0-9:]{8}([.,][0-9]+)?(Z|[+-]([01][0-9]|2[0-4]):([0-5][0-9]|60))$
                       type: string
                     hash:
                       description: hash is a hash of the instance's configuration.
@@ -881,6 +888,7 @@ spec:
                 description: lastHealthCheckTime is the time of the last probe that
                   changed this status.
                 format: date-time
+                pattern: ^[0-9-]{10}T[0-9:]{8}([.,][0-9]+)?(Z|[+-]([01][0-9]|2[0-4]):([0-5][0-9]|60))$
                 type: string
               latencyMillis:
                 description: latencyMillis is the latency of the last reported probe,
@@ -930,6 +938,8 @@ spec:
               port:
                 description: port is the TCP port that clients connect to.
                 format: int32
+                maximum: 2147483647
+                minimum: -2147483648
                 type: integer
               providerExitIP:
                 description: providerExitIP is the exit address according to the provider,
@@ -945,6 +955,7 @@ spec:
                   five in one hour, recreation is delayed.
                 items:
                   format: date-time
+                  pattern: ^[0-9-]{10}T[0-9:]{8}([.,][0-9]+)?(Z|[+-]([01][0-9]|2[0-4]):([0-5][0-9]|60))$
                   type: string
                 maxItems: 16
                 type: array
@@ -966,6 +977,8 @@ spec:
                   Automatic replacement stops when the count reaches 2. For a pool member, it already stops at 1 if no member
                   created from the same template is healthy.
                 format: int32
+                maximum: 2147483647
+                minimum: -2147483648
                 type: integer
             type: object
         required:

@@ -91,6 +91,7 @@ spec:
                     description: min is the size of the pool without demand. Defaults
                       to 0.
                     format: int32
+                    maximum: 2147483647
                     minimum: 0
                     type: integer
                   wakeTo:
@@ -237,6 +238,8 @@ spec:
                   maxSurge is how many proxies a rolling update may run above replicas: a number, or a
                   percentage that is rounded up. Defaults to 25%. If it is set above 0, the successor of a proxy that reaches
                   maxAge also starts first, unless the proxies have static addresses.
+                maximum: 2147483647
+                minimum: -2147483648
                 x-kubernetes-int-or-string: true
                 x-kubernetes-validations:
                 - message: must be a non-negative number or a percentage such as 25%
@@ -248,6 +251,8 @@ spec:
                 description: |-
                   maxUnavailable is how many of the desired replicas may be unavailable during a rolling update: a number,
                   or a percentage that is rounded down. Defaults to 25%. If maxSurge is 0, a value of 0 is treated as 1.
+                maximum: 2147483647
+                minimum: -2147483648
                 x-kubernetes-int-or-string: true
                 x-kubernetes-validations:
                 - message: must be a non-negative number or a percentage such as 25%
@@ -572,6 +577,7 @@ spec:
                             description: quorum is the number of urls that must succeed.
                               Defaults to a majority.
                             format: int32
+                            maximum: 2147483647
                             minimum: 1
                             type: integer
                           slowAfter:
@@ -727,7 +733,8 @@ spec:
                                   anyOf:
                                   - type: integer
                                   - type: string
-                                  pattern: ^(\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))))?$
+                                  maxLength: 128
+                                  pattern: ^[+-]?([0-9]+(\.[0-9]*)?|\.[0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?0*[0-9]{1,3})?$
                                   x-kubernetes-int-or-string: true
                                 description: |-
                                   Limits describes the maximum amount of compute resources allowed.
@@ -738,7 +745,8 @@ spec:
                                   anyOf:
                                   - type: integer
                                   - type: string
-                                  pattern: ^(\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))))?$
+                                  maxLength: 128
+                                  pattern: ^[+-]?([0-9]+(\.[0-9]*)?|\.[0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?0*[0-9]{1,3})?$
                                   x-kubernetes-int-or-string: true
                                 description: |-
                                   Requests describes the minimum amount of compute resources required.
@@ -802,6 +810,7 @@ spec:
                             description: diskGiB is the size of the disk, in GiB.
                               Defaults to 10, or the image's size if that is larger.
                             format: int32
+                            maximum: 2147483647
                             minimum: 1
                             type: integer
                           firmware:
@@ -827,6 +836,7 @@ spec:
                             description: memoryMiB is the memory, in MiB. Defaults
                               to 1024.
                             format: int32
+                            maximum: 2147483647
                             minimum: 64
                             type: integer
                           network:
@@ -983,6 +993,7 @@ spec:
                         lastTransitionTime is the last time the condition transitioned from one status to another.
                         This should be when the underlying condition changed.  If that is not known, then using the time when the API field changed is acceptable.
                       format: date-time
+                      pattern: ^[0-9-]{10}T[0-9:]{8}([.,][0-9]+)?(Z|[+-]([01][0-9]|2[0-4]):([0-5][0-9]|60))$
                       type: string
                     message:
                       description: |-
@@ -1036,11 +1047,15 @@ spec:
                 description: desiredReplicas is spec.replicas, or the number of entries
                   in the list.
                 format: int32
+                maximum: 2147483647
+                minimum: -2147483648
                 type: integer
               drainingReplicas:
                 description: drainingReplicas is the number of members that are draining
                   or being deleted.
                 format: int32
+                maximum: 2147483647
+                minimum: -2147483648
                 type: integer
               list:
                 description: list describes the last list that loaded successfully.
@@ -1053,6 +1068,8 @@ spec:
                     description: duplicates is the number of repeated entries that
                       were skipped.
                     format: int32
+                    maximum: 2147483647
+                    minimum: -2147483648
                     type: integer
                   errors:
                     description: errors gives the line number and the error for each
@@ -1065,11 +1082,14 @@ spec:
                     description: invalidLines is the number of lines that could not
                       be parsed.
                     format: int32
+                    maximum: 2147483647
+                    minimum: -2147483648
                     type: integer
                   readAt:
                     description: readAt is the time of the last accepted download,
                       or when this revision of the Secret was first read.
                     format: date-time
+                    pattern: ^[0-9-]{10}T[0-9:]{8}([.,][0-9]+)?(Z|[+-]([01][0-9]|2[0-4]):([0-5][0-9]|60))$
                     type: string
                   revision:
                     description: revision is the Secret's resourceVersion, or a digest
@@ -1096,11 +1116,15 @@ spec:
                 description: readyReplicas is the number of members that are Ready
                   and not being removed.
                 format: int32
+                maximum: 2147483647
+                minimum: -2147483648
                 type: integer
               replicas:
                 description: replicas is the number of members that are not being
                   removed.
                 format: int32
+                maximum: 2147483647
+                minimum: -2147483648
                 type: integer
               selector:
                 description: selector is the label selector of the members.
@@ -1109,6 +1133,8 @@ spec:
                 description: updatedReplicas is the number of members that match the
                   current template and are not being removed.
                 format: int32
+                maximum: 2147483647
+                minimum: -2147483648
                 type: integer
             type: object
         required:

@@ -1203,6 +1203,7 @@ spec:
                         lastTransitionTime is the last time the condition transitioned from one status to another.
                         This should be when the underlying condition changed.  If that is not known, then using the time when the API field changed is acceptable.
                       format: date-time
+                      pattern: ^[0-9-]{10}T[0-9:]{8}([.,][0-9]+)?(Z|[+-]([01][0-9]|2[0-4]):([0-5][0-9]|60))$
                       type: string
                     message:
                       description: |-
@@ -1268,6 +1269,8 @@ spec:
                       data that came from a secret input; the worker removes those digests, and sets format to 1. Format 2 means that the
                       last record also has a digest for each whole text and list.
                     format: int32
+                    maximum: 2147483647
+                    minimum: -2147483648
                     type: integer
                   observedGeneration:
                     description: observedGeneration is the metadata.generation that
@@ -1287,6 +1290,7 @@ spec:
                         at:
                           description: at is when the add-on was given this content.
                           format: date-time
+                          pattern: ^[0-9-]{10}T[0-9:]{8}([.,][0-9]+)?(Z|[+-]([01][0-9]|2[0-4]):([0-5][0-9]|60))$
                           type: string
                         attempted:
                           description: attempted is true once a sync of this content
@@ -1356,11 +1360,14 @@ spec:
                     at:
                       description: at is the time of the last correction.
                       format: date-time
+                      pattern: ^[0-9-]{10}T[0-9:]{8}([.,][0-9]+)?(Z|[+-]([01][0-9]|2[0-4]):([0-5][0-9]|60))$
                       type: string
                     count:
                       description: count is the number of corrections. It starts again
                         after 10 minutes without one.
                       format: int32
+                      maximum: 2147483647
+                      minimum: -2147483648
                       type: integer
                     group:
                       description: group is the API group; empty for the core group.
@@ -1457,6 +1464,7 @@ spec:
                     at:
                       description: at is the completion time.
                       format: date-time
+                      pattern: ^[0-9-]{10}T[0-9:]{8}([.,][0-9]+)?(Z|[+-]([01][0-9]|2[0-4]):([0-5][0-9]|60))$
                       type: string
                     author:
                       description: author is the author of the commit, as git records
@@ -1559,11 +1567,13 @@ spec:
                   since:
                     description: since is when the plan began to wait for this reason.
                     format: date-time
+                    pattern: ^[0-9-]{10}T[0-9:]{8}([.,][0-9]+)?(Z|[+-]([01][0-9]|2[0-4]):([0-5][0-9]|60))$
                     type: string
                   until:
                     description: until is when the hold is expected to end, if that
                       is known.
                     format: date-time
+                    pattern: ^[0-9-]{10}T[0-9:]{8}([.,][0-9]+)?(Z|[+-]([01][0-9]|2[0-4]):([0-5][0-9]|60))$
                     type: string
                 required:
                 - reason
@@ -1582,6 +1592,7 @@ spec:
                     finished:
                       description: finished is the completion time.
                       format: date-time
+                      pattern: ^[0-9-]{10}T[0-9:]{8}([.,][0-9]+)?(Z|[+-]([01][0-9]|2[0-4]):([0-5][0-9]|60))$
                       type: string
                     kind:
                       description: kind is the kind of the hook's object, such as
@@ -1650,6 +1661,7 @@ spec:
               lastSynced:
                 description: lastSynced is the time of the last completed sync.
                 format: date-time
+                pattern: ^[0-9-]{10}T[0-9:]{8}([.,][0-9]+)?(Z|[+-]([01][0-9]|2[0-4]):([0-5][0-9]|60))$
                 type: string
               message:
                 description: message explains the phase and any action required.
@@ -1678,6 +1690,7 @@ spec:
               nextTry:
                 description: nextTry is the time of the next retry after a failure.
                 format: date-time
+                pattern: ^[0-9-]{10}T[0-9:]{8}([.,][0-9]+)?(Z|[+-]([01][0-9]|2[0-4]):([0-5][0-9]|60))$
                 type: string
               objects:
                 description: objects lists up to 500 of the applied objects.
@@ -1716,6 +1729,8 @@ spec:
               objectsTotal:
                 description: objectsTotal is the number of applied objects.
                 format: int32
+                maximum: 2147483647
+                minimum: -2147483648
                 type: integer
               observedGeneration:
                 description: observedGeneration is the metadata.generation that this
@@ -1782,6 +1797,8 @@ spec:
                   create:
                     description: create is the number of objects to create.
                     format: int32
+                    maximum: 2147483647
+                    minimum: -2147483648
                     type: integer
                   hash:
                     description: |-
@@ -1847,10 +1864,14 @@ spec:
                   prune:
                     description: prune is the number of objects to delete.
                     format: int32
+                    maximum: 2147483647
+                    minimum: -2147483648
                     type: integer
                   replace:
                     description: replace is the number of objects to delete and recreate.
                     format: int32
+                    maximum: 2147483647
+                    minimum: -2147483648
                     type: integer
                   risk:
                     description: risk explains why the plan needs approval even without
@@ -1860,15 +1881,21 @@ spec:
                   unchanged:
                     description: unchanged is the number of objects that already match.
                     format: int32
+                    maximum: 2147483647
+                    minimum: -2147483648
                     type: integer
                   unverified:
                     description: unverified is the number of changes that could not
                       be checked with a dry run.
                     format: int32
+                    maximum: 2147483647
+                    minimum: -2147483648
                     type: integer
                   update:
                     description: update is the number of objects to update.
                     format: int32
+                    maximum: 2147483647
+                    minimum: -2147483648
                     type: integer
                 type: object
               preview:
@@ -1877,6 +1904,8 @@ spec:
                   create:
                     description: create is the number of objects to create.
                     format: int32
+                    maximum: 2147483647
+                    minimum: -2147483648
                     type: integer
                   items:
                     description: items lists up to 100 of the objects that would change.
@@ -1932,14 +1961,20 @@ spec:
                   prune:
                     description: prune is the number of objects to delete.
                     format: int32
+                    maximum: 2147483647
+                    minimum: -2147483648
                     type: integer
                   unchanged:
                     description: unchanged is the number of objects that already match.
                     format: int32
+                    maximum: 2147483647
+                    minimum: -2147483648
                     type: integer
                   update:
                     description: update is the number of objects to update or replace.
                     format: int32
+                    maximum: 2147483647
+                    minimum: -2147483648
                     type: integer
                 type: object
               recreated:
@@ -1953,6 +1988,7 @@ spec:
                     at:
                       description: at is when the new UID was recorded.
                       format: date-time
+                      pattern: ^[0-9-]{10}T[0-9:]{8}([.,][0-9]+)?(Z|[+-]([01][0-9]|2[0-4]):([0-5][0-9]|60))$
                       type: string
                     holdsData:
                       description: |-
@@ -1975,6 +2011,8 @@ spec:
                 description: releaseRevision is the Helm revision (.Release.Revision)
                   of the last completed sync.
                 format: int32
+                maximum: 2147483647
+                minimum: -2147483648
                 type: integer
               releases:
                 description: |-
@@ -1986,6 +2024,7 @@ spec:
                     at:
                       description: at is the completion time.
                       format: date-time
+                      pattern: ^[0-9-]{10}T[0-9:]{8}([.,][0-9]+)?(Z|[+-]([01][0-9]|2[0-4]):([0-5][0-9]|60))$
                       type: string
                     commit:
                       description: |-
@@ -2011,11 +2050,14 @@ spec:
                         healthySince is the time since which every check has found the revision's objects healthy. Only the running
                         revision has it.
                       format: date-time
+                      pattern: ^[0-9-]{10}T[0-9:]{8}([.,][0-9]+)?(Z|[+-]([01][0-9]|2[0-4]):([0-5][0-9]|60))$
                       type: string
                     number:
                       description: number identifies the revision. As in Helm, failed
                         upgrades and rollbacks get a number too.
                       format: int32
+                      maximum: 2147483647
+                      minimum: -2147483648
                       type: integer
                     outcome:
                       description: outcome is the result of the sync.
@@ -2093,6 +2135,8 @@ spec:
                       data that came from a secret input; the worker removes those digests, and sets format to 1. Format 2 means that the
                       last record also has a digest for each whole text and list.
                     format: int32
+                    maximum: 2147483647
+                    minimum: -2147483648
                     type: integer
                   observedGeneration:
                     description: observedGeneration is the metadata.generation that
@@ -2112,6 +2156,7 @@ spec:
                         at:
                           description: at is when the add-on was given this content.
                           format: date-time
+                          pattern: ^[0-9-]{10}T[0-9:]{8}([.,][0-9]+)?(Z|[+-]([01][0-9]|2[0-4]):([0-5][0-9]|60))$
                           type: string
                         attempted:
                           description: attempted is true once a sync of this content
@@ -2215,6 +2260,8 @@ spec:
                     description: revision is the number of the restored revision in
                       status.releases.
                     format: int32
+                    maximum: 2147483647
+                    minimum: -2147483648
                     type: integer
                   sourceHash:
                     description: |-
@@ -2282,6 +2329,7 @@ spec:
                   until:
                     description: until is when the wait ends, if that is known.
                     format: date-time
+                    pattern: ^[0-9-]{10}T[0-9:]{8}([.,][0-9]+)?(Z|[+-]([01][0-9]|2[0-4]):([0-5][0-9]|60))$
                     type: string
                   version:
                     description: |-
@@ -2305,6 +2353,8 @@ spec:
                   attempt:
                     description: attempt is the number of hook failures in this sync.
                     format: int32
+                    maximum: 2147483647
+                    minimum: -2147483648
                     type: integer
                   attribution:
                     description: attribution names the commit of the sync's plan.
@@ -2361,6 +2411,7 @@ spec:
                     description: healthyBy is the deadline for an applied upgrade
                       to become healthy. After it, the upgrade is rolled back.
                     format: date-time
+                    pattern: ^[0-9-]{10}T[0-9:]{8}([.,][0-9]+)?(Z|[+-]([01][0-9]|2[0-4]):([0-5][0-9]|60))$
                     type: string
                   id:
                     description: id identifies the sync and its hook runs.
@@ -2399,11 +2450,15 @@ spec:
                     description: post is the number of post hooks, such as post-install,
                       that have succeeded.
                     format: int32
+                    maximum: 2147483647
+                    minimum: -2147483648
                     type: integer
                   pre:
                     description: pre is the number of pre hooks, such as pre-install,
                       that have succeeded.
                     format: int32
+                    maximum: 2147483647
+                    minimum: -2147483648
                     type: integer
                   render:
                     description: render is the digest of the rendered manifests that
@@ -2423,6 +2478,8 @@ spec:
                     description: rollbackTo is the number of the revision in status.releases
                       that a rollback restores.
                     format: int32
+                    maximum: 2147483647
+                    minimum: -2147483648
                     type: integer
                   stopCause:
                     description: stopCause is WriteBlocked or Reverted if the sync
@@ -2499,6 +2556,7 @@ spec:
                     from:
                       description: from is when the add-on was given the change.
                       format: date-time
+                      pattern: ^[0-9-]{10}T[0-9:]{8}([.,][0-9]+)?(Z|[+-]([01][0-9]|2[0-4]):([0-5][0-9]|60))$
                       type: string
                     input:
                       description: input is a ConfigMap or Secret in the same form.
@@ -2513,6 +2571,7 @@ spec:
                       description: until is when a pod with the input was first seen
                         serving, or the input was removed.
                       format: date-time
+                      pattern: ^[0-9-]{10}T[0-9:]{8}([.,][0-9]+)?(Z|[+-]([01][0-9]|2[0-4]):([0-5][0-9]|60))$
                       type: string
                     workload:
                       description: workload is a kind and a name, such as Deployment/web.

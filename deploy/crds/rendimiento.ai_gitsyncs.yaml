@@ -398,6 +398,7 @@ spec:
                         lastTransitionTime is the last time the condition transitioned from one status to another.
                         This should be when the underlying condition changed.  If that is not known, then using the time when the API field changed is acceptable.
                       format: date-time
+                      pattern: ^[0-9-]{10}T[0-9:]{8}([.,][0-9]+)?(Z|[+-]([01][0-9]|2[0-4]):([0-5][0-9]|60))$
                       type: string
                     message:
                       description: |-
@@ -481,6 +482,7 @@ spec:
                     since:
                       description: since is when the wait began.
                       format: date-time
+                      pattern: ^[0-9-]{10}T[0-9:]{8}([.,][0-9]+)?(Z|[+-]([01][0-9]|2[0-4]):([0-5][0-9]|60))$
                       type: string
                     with:
                       description: with lists the first 100 add-ons that changed in
@@ -599,6 +601,7 @@ spec:
               syncedAt:
                 description: syncedAt is the time at which status.commit was synced.
                 format: date-time
+                pattern: ^[0-9-]{10}T[0-9:]{8}([.,][0-9]+)?(Z|[+-]([01][0-9]|2[0-4]):([0-5][0-9]|60))$
                 type: string
               uninstalled:
                 description: uninstalled lists the last 100 add-ons that a commit
@@ -613,6 +616,7 @@ spec:
                       description: finishedAt is when the Addon was first seen to
                         be gone.
                       format: date-time
+                      pattern: ^[0-9-]{10}T[0-9:]{8}([.,][0-9]+)?(Z|[+-]([01][0-9]|2[0-4]):([0-5][0-9]|60))$
                       type: string
                     reverted:
                       description: reverted is true if the definition has since been

@@ -23,6 +23,8 @@ func TestFindingsOfVariables(t *testing.T) {
 	t.Parallel()
 
 	w := newFixture(t)
+	w.charts.serve(t, "1.0.0", configMapText("a", "{a: b}"))
+
 	variables := map[string]string{"PLAIN": "a", "FINAL": "a\n", "LINES": "a\nb", "OCTAL": "012345670123"}
 
 	for values, want := range map[string][]string{
@@ -49,6 +51,8 @@ func TestLosingTheLastVariableIsAFinding(t *testing.T) {
 	t.Parallel()
 
 	w := newFixture(t)
+	w.charts.serve(t, "1.0.0", configMapText("a", "{a: b}"))
+
 	a := w.shop(func(s *addons.AddonSpec) {
 		s.Values = "a: /data/${DIR}"
 		s.Substitute = &addons.Substitute{From: []addons.VariablesSource{{ConfigMapRef: &addons.DataRef{Name: "gone"}, Optional: true}}}
@@ -69,6 +73,8 @@ func TestWaiverChangesOnlyTheFindings(t *testing.T) {
 	t.Parallel()
 
 	w := newFixture(t)
+	w.charts.serve(t, "1.0.0", configMapText("a", "{a: b}"))
+
 	w.secret("db", "password", "{k3,x9}")
 
 	a := w.shop(func(s *addons.AddonSpec) {
