@@ -79,6 +79,16 @@ func (e env) matchesHelm(chart string, mine func(client.Object) bool) {
 	e.resyncWritesNothing(mine)
 	e.remove(true)
 	ours = append(ours, take())
+
+	// Unlike Helm, the uninstall retains the generated Secrets of a claim.
+	for _, o := range e.objects(nil) {
+		if o.GetAnnotations()[addons.AnnotationRetainedBy] != "" {
+			isItsField := func(field, _ string) bool { return strings.HasPrefix(field, "Secret "+o.GetName()+" ") }
+			maps.DeleteFunc(helm[2], isItsField)
+			maps.DeleteFunc(ours[2], isItsField)
+		}
+	}
+
 	e.wipe(mine)
 
 	e.run("helm", "install", e.name, chart, noOpenAPI)
