@@ -145,7 +145,9 @@ func TestUninstallDeletesOnlyTheSecretsThatAreKnownNotToBeGenerated(t *testing.T
 		retained bool
 	}{
 		"a folder":                      {},
-		"a chart without random values": {render: kept.Render{Release: kept.Release{Revision: 1}, Recipes: map[string]string{}}},
+		"a chart without random values": {render: kept.Render{Release: kept.Release{Revision: 1}, Patterns: map[string]string{}}},
+		"an install by 0.12.0":          {render: kept.Render{Release: kept.Release{Revision: 1}, Recipes: map[string]string{"false 0 Secret NS/other .data.key": "a"}}},
+		"a recipe of 0.12.0":            {render: kept.Render{Release: kept.Release{Revision: 1}, Recipes: map[string]string{"false 0 Secret NS/key .data.key": "a"}}, retained: true},
 		"a chart without a record":      {render: kept.Render{Release: kept.Release{Revision: 1}}, retained: true},
 		"a lost render":                 {lost: true, retained: true},
 	} {
@@ -157,7 +159,11 @@ func TestUninstallDeletesOnlyTheSecretsThatAreKnownNotToBeGenerated(t *testing.T
 			w.create(volumeClaim("data-db-0"))
 			w.editRender(func(r *kept.Render) {
 				r.Release = test.render.Release
-				r.Recipes = test.render.Recipes
+				r.Patterns = test.render.Patterns
+
+				for key, recipe := range test.render.Recipes {
+					r.Recipes = map[string]string{strings.Replace(key, "NS", w.ns, 1): recipe}
+				}
 			})
 
 			if test.lost {

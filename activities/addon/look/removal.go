@@ -92,7 +92,7 @@ func generatedSecrets(a *addons.Addon, applied kept.Render, p *plan.Plan) []mani
 
 	// Releases up to 0.12.0 recorded at most the recipes of an install, and a kustomization's charts have no record.
 	isChart := applied.Release.Revision > 0 || a.Spec.Source.Helm != nil
-	unknown := (isChart && applied.Recipes == nil) || len(applied.Set.Inflated) > 0
+	unknown := (isChart && applied.Patterns == nil && applied.Recipes == nil) || len(applied.Set.Inflated) > 0
 	recipes := slices.Collect(maps.Keys(applied.Recipes))
 
 	for _, o := range objectsAndHooks(applied.Set) {
