@@ -137,7 +137,7 @@ func labelled(item plan.Item) bool {
 func running(l *Look, matches func(plan.Item) bool) bool {
 	found := map[manifest.ID]bool{}
 	for _, item := range l.Plan.Items {
-		found[item.ID] = matches(item)
+		found[item.ID] = matches(item) && !item.Reinstalls
 	}
 	return slices.ContainsFunc(l.Render.Set.Objects, func(o manifest.Object) bool {
 		return found[o.ID()] && !plan.NeverDeleted(o.ID().GroupKind) && annotations.Retained(o, true) == ""
@@ -158,13 +158,15 @@ func adoptLabelled(p *plan.Plan) {
 // to adopt. There is no installation if:
 //   - none of the plan's objects exist, or
 //   - some are missing, and only objects that survive an uninstall, such as CRDs, exist. An earlier installation
-//     may have left them behind.
+//     may have left them behind. If it left a Secret, none has to be missing.
 func adoptsNothing(a *addons.Addon, l *Look) bool {
 	if a.Status.Adopted || l.Lifecycle != None {
 		return false
 	}
 	exists := func(item plan.Item) bool { return item.UID != "" && !item.Shared }
-	return !slices.ContainsFunc(l.Plan.Items, exists) || l.Plan.Counts.Create > 0 && !running(l, exists)
+	incomplete := l.Plan.Counts.Create > 0 || slices.ContainsFunc(l.Plan.Items, func(item plan.Item) bool { return item.Reinstalls })
+
+	return !slices.ContainsFunc(l.Plan.Items, exists) || (incomplete && !running(l, exists))
 }
 
 // join joins the messages that are not empty.

@@ -39,6 +39,7 @@ var (
 func (s *session) checkOwnership(ctx context.Context, item *Item, t *target) error {
 	label := t.live.GetLabels()[addons.LabelAddon]
 	item.Unmarked = s.unmarked(t)
+	item.Reinstalls = t.live.GetAnnotations()[addons.AnnotationRetainedBy] == s.Addon
 	item.Adopts, item.Migrates = s.adopts(t), t.migrates
 	switch tool := toolOf(t.live); {
 	case t.Shared, label == s.Addon && tool == toolOf(t.Unstructured):

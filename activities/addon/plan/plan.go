@@ -87,6 +87,8 @@ type Item struct {
 	// Adopts is set if the object exists and this plan makes the add-on its owner. It is not set for a handover
 	// from another add-on.
 	Adopts bool `json:"adopts,omitempty"`
+	// Reinstalls is set for a Secret that an earlier uninstall of the add-on has retained.
+	Reinstalls bool `json:"reinstalls,omitempty"`
 	// Content is set only for a Job with ttlSecondsAfterFinished, and is a hash of its manifest. The cluster
 	// deletes such a Job after it finishes. If the Job is missing and the hash equals Owned.Content, the Job has
 	// already run and is not created again.
