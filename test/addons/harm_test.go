@@ -124,3 +124,24 @@ func asksForPatchThatStopsMatching(o operator) {
 	o.edit(patches("name: renamed", "other", "unknown", "renamed"), addons.PhaseSynced)
 	o.wantEqual("once the patch follows", o.field("ConfigMap.v1.", "renamed", "data", "patched"), "yes")
 }
+
+func asksBeforeHelmChartsRegenerate(o operator) {
+	const kustomization = "namePrefix: my-\nhelmCharts: [{name: app, valuesInline: {v: %s}}]"
+
+	spec := o.filesSpec(map[string]string{
+		"kustomization.yaml":               fmt.Sprintf(kustomization, "a"),
+		"charts/app/Chart.yaml":            "{apiVersion: v2, name: app, version: 1.0.0}",
+		"charts/app/values.yaml":           "v: a",
+		"charts/app/templates/secret.yaml": "{apiVersion: v1, kind: Secret, metadata: {name: app}, stringData: {v: {{ .Values.v }}, key: {{ randAlpha 20 }}}}",
+	})
+	o.install(spec)
+
+	key := func() string { return o.field("Secret.v1.", "my-app", "data", "key") }
+	first := key()
+
+	o.push(spec, "kustomization.yaml", fmt.Sprintf(kustomization, "b"))
+	o.contains(o.awaitPhase(addons.PhaseOutOfSync).Message, "the generated value of key of Secret "+o.name+"/my-app cannot be retained")
+
+	o.edit(`{"spec":{"ignoreDifferences":[{"kind":"Secret","jsonPointers":["/data/key"]}]}}`, addons.PhaseSynced)
+	o.wantEqual("the key and the edited value", key()+" "+o.field("Secret.v1.", "my-app", "data", "v"), first+" Yg==")
+}

@@ -50,6 +50,7 @@ func TestReleases(t *testing.T) {
 		"undefined":      requiresHashForUndefinedVariable,
 		"altered":        asksForAlteredValue,
 		"unmatched":      asksForPatchThatStopsMatching,
+		"inflated":       asksBeforeHelmChartsRegenerate,
 		"values-from":    followsValuesFrom,
 	}, o.play)
 }

@@ -3,9 +3,11 @@ package look
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"example.com/fairlead/activities/addon/harm"
 	"example.com/fairlead/activities/addon/kept"
+	"example.com/fairlead/activities/addon/manifest"
 	"example.com/fairlead/activities/addon/mask"
 	"example.com/fairlead/activities/addon/plan"
 )
@@ -44,6 +46,12 @@ func (p *planning) findings() (found []harm.Finding) {
 			found = harm.Add(found, item.Findings...)
 		}
 
+		if len(item.Regenerated) > 0 && p.isInflated(item.ID) {
+			place := strings.Join(item.Regenerated, ", ") + " of " + item.ID.String()
+			found = harm.Add(found, harm.Finding{Kind: harm.LostGeneratedValue, Place: place, Message: "the generated value of " + place +
+				" cannot be retained in a kustomization's helmCharts: set it in the values, list it in ignoreDifferences, or approve to replace it"})
+		}
+
 		if item.Approval != "" {
 			found = harm.Add(found, harm.Finding{Kind: harm.RemovedCRDField, Place: item.ID.String(), Message: item.ID.String() + ": " + item.Approval})
 		}
@@ -54,6 +62,16 @@ func (p *planning) findings() (found []harm.Finding) {
 	}
 
 	return harm.Add(found, slices.Concat(p.rendered.Losses, p.newInputFindings())...)
+}
+
+// isInflated reports whether an object with generated values comes from the helmCharts of a kustomization, and not from the
+// add-on's own chart, which retains them.
+func (p *planning) isInflated(id manifest.ID) bool {
+	render := p.rendered.Render
+
+	return len(render.Set.Inflated) > 0 && slices.ContainsFunc(render.Set.Objects, func(o manifest.Object) bool {
+		return o.ID() == id && (o.Folder || render.Release.Revision == 0)
+	})
 }
 
 // newInputFindings returns the findings of the render that no release in the cluster has.

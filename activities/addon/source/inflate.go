@@ -1,14 +1,17 @@
 package source
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"sigs.k8s.io/kustomize/api/types"
 
 	"example.com/fairlead/activities/addon/folder"
@@ -66,6 +69,11 @@ func (inf *inflater) Template(ctx context.Context, files folder.ChartFiles, valu
 		if err != nil {
 			return nil, err
 		}
+
+		if err := inf.markRandomKeys(ctx, set, chart, req); err != nil {
+			return nil, err
+		}
+
 		encoded, err := manifest.Encode(manifest.Set{Objects: templateOutput(set, options)})
 		if err != nil {
 			return nil, err
@@ -73,7 +81,61 @@ func (inf *inflater) Template(ctx context.Context, files folder.ChartFiles, valu
 		inf.inflated[key] = string(encoded)
 	}
 	set, err := manifest.Decode([]byte(inf.inflated[key]))
+
+	for _, o := range set.Objects {
+		for key := range strings.FieldsFuncSeq(o.Generated, func(r rune) bool { return r == ',' }) {
+			inf.generated = append(inf.generated, string(dataOf(o)[key]))
+		}
+	}
+
 	return set.Objects, err
+}
+
+// markRandomKeys sets Generated in the Secrets of a chart's output, by comparing it with a second one. It leaves out
+// certificates and their keys, which are meant to be renewed.
+func (inf *inflater) markRandomKeys(ctx context.Context, set manifest.Set, chart Package, req render.Request) error {
+	if !slices.ContainsFunc(objectsAndHooks(set), isSecret) {
+		return nil
+	}
+
+	again, _, _, err := inf.renderer.Chart(ctx, chart.Archive, req)
+	if err != nil {
+		return err
+	}
+
+	others := counterparts(objectsAndHooks(set), again)
+
+	for i, o := range pointers(set) {
+		if !isSecret(*o) {
+			continue
+		}
+
+		data := dataOf(*o)
+		other := dataOf(manifest.Object{Unstructured: &unstructured.Unstructured{Object: others[i]}})
+		hasCertificate := slices.ContainsFunc(slices.Collect(maps.Values(data)), func(v []byte) bool { return bytes.HasPrefix(v, []byte("-----BEGIN CERTIFICATE")) })
+
+		o.Generated = keysWhere(data, func(key string) bool {
+			return !bytes.Equal(data[key], other[key]) && (!hasCertificate || !bytes.HasPrefix(data[key], []byte("-----BEGIN ")))
+		})
+	}
+
+	return nil
+}
+
+// markInflatedSecrets sets Generated in the folder's Secrets that come from helmCharts. A kustomization drops that field, and
+// may rename the Secrets, so they are found by their values.
+func (p *pipeline) markInflatedSecrets() {
+	for i, o := range p.folder.Objects {
+		if len(p.generated) > 0 && isSecret(o) {
+			data := dataOf(o)
+			p.folder.Objects[i].Generated = keysWhere(data, func(key string) bool { return slices.Contains(p.generated, string(data[key])) })
+		}
+	}
+}
+
+// keysWhere returns the matching keys of a Secret in the format of manifest.Object.Generated.
+func keysWhere(data map[string][]byte, matches func(key string) bool) string {
+	return strings.Join(slices.DeleteFunc(slices.Sorted(maps.Keys(data)), func(key string) bool { return !matches(key) }), ",")
 }
 
 func (inf *inflater) request(ctx context.Context, values [][]byte, options types.HelmChart) (render.Request, error) {

@@ -38,6 +38,8 @@ type pipeline struct {
 	fetcher *charts.Fetcher
 	remote  folder.Remote
 	helm    *inflater
+	// generated holds the random values in the Secrets of helmCharts.
+	generated []string
 	// substituted counts the bytes that variables have added.
 	substituted int
 	// decrypted has the decrypted values and files of the folder as keys. For a file, the value is its ciphertext.
@@ -97,6 +99,9 @@ func (p *pipeline) run(ctx context.Context, name string) error {
 	if err := p.substitute(ctx); err != nil {
 		return err
 	}
+
+	p.markInflatedSecrets()
+
 	if err := p.mergeValues(ctx); err != nil {
 		return err
 	}
