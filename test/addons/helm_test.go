@@ -28,6 +28,9 @@ import (
 // noOpenAPI stops Helm from downloading and parsing the API schema, which is slow.
 const noOpenAPI = "--disable-openapi-validation"
 
+// encodedPEM is the start of a certificate or key in the data of a Secret.
+const encodedPEM = "LS0tLS1CRUdJTi"
+
 // snapshot maps each field of each object, as "Kind name .path", to its value.
 type snapshot map[string]string
 
@@ -39,7 +42,8 @@ var (
 	// the TTL of a hook Job.
 	jobGeneration = regexp.MustCompile(`^Job \S+ \.metadata\.generation$`)
 	// allocated matches the fields whose values the API server chooses.
-	allocated = regexp.MustCompile(`(uid|clusterIP|clusterIPs\.\d|nodePort)$`)
+	allocated  = regexp.MustCompile(`(uid|clusterIP|clusterIPs\.\d|nodePort)$`)
+	secretData = regexp.MustCompile(`^Secret \S+ \.data\.`)
 	// retained matches the kinds that Fairlead's uninstall retains and Helm's deletes.
 	retained = regexp.MustCompile(`^(CustomResourceDefinition|Namespace|PersistentVolume|PersistentVolumeClaim|StorageClass) `)
 )
@@ -107,6 +111,14 @@ func (e env) matchesHelm(chart string, mine func(client.Object) bool) {
 	for _, s := range []snapshot{helm[2], ours[2]} {
 		maps.DeleteFunc(s, func(field, _ string) bool { return retained.MatchString(field) })
 	}
+
+	// Helm replaces generated values, of which Fairlead renews only the certificates and their keys.
+	for field, value := range helm[0] {
+		if _, ok := helm[1][field]; ok && random(field) && secretData.MatchString(field) && !strings.HasPrefix(value, encodedPEM) {
+			helm[1][field] = value
+		}
+	}
+
 	for i, step := range []string{"install", "upgrade", "uninstall"} {
 		e.equal(step, helm[i].since(helm[0], random), ours[i].since(ours[0], random))
 	}

@@ -75,9 +75,9 @@ func warnsOfSloppyCharts(e env) {
 func warnsOfRegeneratedSecrets(e env) {
 	spec, _ := e.serve("testdata/charts/random-secret")
 	e.install(spec)
-	s := e.edit(`{"spec":{"manualSync":true,"values":"note: two","ignoreDifferences":[{"kind":"Secret","jsonPointers":["/data/ca.crt"]}]}}`, addons.PhaseOutOfSync)
-	e.contains(fmt.Sprint(s.Plan.Items), "regenerates the random value of password")
-	e.awaitEvent("SecretRegenerated", "of password in Secret s-regenerated/db")
+	s := e.edit(`{"spec":{"manualSync":true,"values":"note: two"}}`, addons.PhaseOutOfSync)
+	e.contains(fmt.Sprint(s.Plan.Items), "regenerates the random value of ca.crt")
+	e.awaitEvent("SecretRegenerated", "of ca.crt in Secret s-regenerated/db")
 }
 
 func keepsPasswordsOfRecreatedAddon(e env) {

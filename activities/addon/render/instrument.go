@@ -127,7 +127,7 @@ func (r *Replay) visitPipe(pipe *parse.PipeNode, action string) {
 // intercepts no more than it must.
 func (r *Replay) intercept(function *parse.IdentifierNode, action, format string) {
 	name := function.Ident
-	if name != "now" && !generator.MatchString(name) && !transformer.MatchString(name) {
+	if name != "now" && name != "len" && !generator.MatchString(name) && !transformer.MatchString(name) {
 		return
 	}
 

@@ -1,6 +1,7 @@
 package render
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/binary"
 	"fmt"
@@ -87,12 +88,22 @@ func newInterceptor(r *Replay) interceptor {
 	functions["tpl"] = r.rewrite
 	functions["now"] = r.Now.Local
 
-	return interceptor{Replay: r, functions: functions, calls: map[string]int{}, draws: Draws{}}
+	draws := Draws{}
+	functions["len"] = draws.realLength
+
+	return interceptor{Replay: r, functions: functions, calls: map[string]int{}, draws: draws}
+}
+
+// realLength replaces len, because a chart may reject a key of the wrong length.
+func (d Draws) realLength(value any) int {
+	text, _ := value.(string)
+
+	return cmp.Or(d[text].Size, reflect.Indirect(reflect.ValueOf(value)).Len())
 }
 
 // function returns the replacement of a template function, for one call.
 func (c interceptor) function(name, site string) any {
-	if name == "tpl" || name == "now" {
+	if name == "tpl" || name == "now" || name == "len" {
 		return c.functions[name]
 	}
 

@@ -5,6 +5,8 @@ import (
 	"encoding/base64"
 	"encoding/json"
 	"fmt"
+	"maps"
+	"reflect"
 	"slices"
 	"strings"
 
@@ -208,6 +210,36 @@ func (r *rendering) repatch(ctx context.Context, base kept.Render) (kept.Render,
 	}
 
 	copyGenerated(out.Set, base.Set)
+
 	out, err = r.reapplyFollowed(ctx, out, base.Followed)
+	if err == nil && r.addon.Status.Adopted && !reflect.DeepEqual(secretData(base.Set), secretData(out.Set)) {
+		err = r.notePatchedSecrets(ctx, &out, base)
+	}
+
 	return out, true, err
+}
+
+// notePatchedSecrets describes out, in which an option has changed the Secrets of base. If a patch used to set a password,
+// the chart's own random value now replaces it.
+func (r *rendering) notePatchedSecrets(ctx context.Context, out *kept.Render, base kept.Render) error {
+	t := retainer{rendering: r, release: out.Release, view: r.newView(base)}
+	fields, _, err := t.survey(ctx, out)
+
+	for _, f := range fields {
+		before := counterparts(objectsAndHooks(out.Set), base.Set)[f.object]
+		after := objectsAndHooks(out.Set)[f.object].Object
+
+		if old := render.TextAt(before, f.path); f.Retain && old != "" && old != render.TextAt(after, f.path) {
+			out.Lost = append(slices.Clone(out.Lost), placeOf(after, f.path))
+		}
+	}
+
+	return err
+}
+
+func secretData(set manifest.Set) map[manifest.ID]any {
+	data := configData(set)
+	maps.DeleteFunc(data, func(id manifest.ID, _ any) bool { return id.Kind != kindSecret })
+
+	return data
 }

@@ -72,6 +72,7 @@ func TestUpgradeRetainsAGeneratedValueOrAsks(t *testing.T) {
 		"piped length":      {`{{ 9 | randAscii }}`, retained, retained},
 		"transformed":       {`{{ randAlphaNum 32 | b64enc | trunc 20 | lower }}`, retained, retained},
 		"transformed later": {`{{ $p := uuidv4 }}{{ sha256sum $p }} {{ $p | replace "-" "" }}`, retained, retained},
+		"checked length":    {`{{ $p := randAlpha 32 }}{{ if ne (len $p) 32 }}{{ fail "short" }}{{ end }}{{ $p }}`, retained, retained},
 		"hexadecimal":       {`{{ randAlpha 8 | printf "%x" }}`, retained, retained},
 		"encoded twice":     {`base64:{{ randAlphaNum 5 | b64enc }} {{ randBytes 7 }}`, retained, retained},
 		"number":            {`{{ randInt 100000000 999999999 }}`, retained, retained},
@@ -253,6 +254,24 @@ func TestLossWaitsUntilItIsApplied(t *testing.T) {
 
 	if done := w.mustRender(a, second.Render); len(done.Losses) > 0 {
 		t.Errorf("once applied, losses = %v", done.Losses)
+	}
+}
+
+func TestRemovingAPatchOfAPasswordAsks(t *testing.T) {
+	w := newFixture(t)
+	w.charts.serve(t, "1.0.0", copiesTemplate)
+
+	a := w.ownShop("")
+	a.Spec.Patches = []addons.Patch{{Target: &addons.PatchTarget{Kind: "Secret"}, Patch: `[{op: replace, path: /stringData/password, value: set}]`}}
+	patched := w.mustRender(a)
+
+	unpatched := w.upgrade(patched, "")
+	if len(unpatched.Losses) != 1 || !strings.HasSuffix(unpatched.Losses[0].Place, "password") {
+		t.Errorf("losses = %v, want the password", unpatched.Losses)
+	}
+
+	if again := w.mustRender(markApplied(a, unpatched), unpatched.Render); len(again.Losses) > 0 || again.Set.Objects[0].Generated != "crt,key" {
+		t.Errorf("with the patch, losses = %v and the generated keys are %q", again.Losses, again.Set.Objects[0].Generated)
 	}
 }
 

@@ -52,8 +52,8 @@ func (r *rendering) losses(out Rendered, known []kept.Render) (losses []harm.Fin
 	switch {
 	case !fixes:
 		for _, place := range out.Lost {
-			losses = append(losses, lossOf(place, "the generated value of "+place+" cannot be retained, because the chart now makes it in another way; "+
-				"approving replaces it, so check that nothing depends on it, or set the running value in the values")...)
+			losses = append(losses, lossOf(place, "the running value of "+place+" cannot be retained, and the chart would generate another; "+
+				"set the running value in the values, or check that nothing depends on it and approve")...)
 		}
 	case install.HasWritten(r.addon.Status.Sync, pinned): // pods may have started with the first values
 		places := cmp.Or(text.Head(strings.Join(out.Lost, ", "), maxWarning/2, "…"), out.Uncertain)
