@@ -76,6 +76,33 @@ func TestMistakesAboutClustersChangeNothing(t *testing.T) {
 	equal(t, w.addon("a"), before)
 }
 
+func TestAnOverrideDropsAnEntryOnlyIfTheAddonHasLostItAlready(t *testing.T) {
+	define := func(name, override string) string {
+		return shared(name, "valuesFrom: [{secretRef: {name: base}}]\noverrides: [{clusters: [eu], "+override+"}]\n")
+	}
+
+	const own = "valuesFrom: [{secretRef: {name: own}}]"
+
+	w := newClusterFixture(t, files{"clusters.yaml": clusters("1", "1"), "addons/a.yaml": define("a", "lists: replace, "+own)})
+
+	// An earlier release has written such an Addon for a definition without the field.
+	w.Push("Edit", files{"addons/a.yaml": define("a", own) + "prune: true"})
+	equal(t, w.sync("Synced").Applied, []string{"a"})
+
+	before := w.addon("a")
+
+	w.Push("Drop\n\nFairlead-Uninstall: a", files{"addons/a.yaml": define("a", "valuesFrom: [{secretRef: {name: other}}]"), "addons/b.yaml": define("b", own)})
+
+	status := w.sync("InvalidDefinitions")
+	equal(t, len(status.Invalid), 2)
+	contains(t, status.Invalid[1].Message, `in cluster eu, this override drops {"secretRef":{"name":"base"}}`)
+	equal(t, w.addon("a"), before)
+
+	w.Push("Append", files{"addons/a.yaml": define("a", "lists: append, "+own), "addons/b.yaml": ""})
+	w.sync("Synced")
+	equal(t, len(w.addon("a").Spec.ValuesFrom), 2)
+}
+
 func TestTheClustersFileIsNotADefinition(t *testing.T) {
 	w := newFixture(t, files{"clusters.yaml": "unrelated: [", "addons/a.yaml": chart("a")})
 	w.patch(w.object, `{"spec":{"cluster":"eu"}}`)

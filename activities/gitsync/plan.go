@@ -13,6 +13,7 @@ import (
 	"k8s.io/utils/lru"
 
 	"example.com/fairlead/activities/git"
+	"example.com/fairlead/api/addons/definition"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/gitops/checkout"
 	"example.com/fairlead/internal/addons/promotion/credit"
@@ -196,8 +197,13 @@ func (p *plan) admit(f *checkout.File, current *addons.Addon) error {
 	if f.Err != nil {
 		return f.Err
 	}
+
 	var from string
+
+	var existing *addons.AddonSpec
+
 	if current != nil {
+		existing = &current.Spec
 		from, _ = current.DefinedIn()
 		switch owner := current.Labels[addons.LabelGitSync]; {
 		case current.Labels[addons.LabelGitOps] != "true":
@@ -213,7 +219,8 @@ func (p *plan) admit(f *checkout.File, current *addons.Addon) error {
 	if first := p.tip.Find(f.Name, from); first != f {
 		return fmt.Errorf("%s: add-on %s is already defined in %s", f.Path, f.Name, first.Path)
 	}
-	return p.admitConfined(f, current)
+
+	return cmp.Or(p.admitConfined(f, current), p.tip.CheckLists(p.tip.FS, f, existing))
 }
 
 func (p *plan) planWrite(ctx context.Context, f *checkout.File, current *addons.Addon) error {
@@ -249,7 +256,7 @@ func (p *plan) planWrite(ctx context.Context, f *checkout.File, current *addons.
 // newWrite returns the write for a definition at the tip. It may modify what spec points to.
 func (p *plan) newWrite(ctx context.Context, file, name string, spec addons.AddonSpec, current *addons.Addon) (write, error) {
 	w := write{file: file, current: current, name: name, spec: spec, commit: p.tip.Commit, summary: p.commit}
-	setDefaults(&w.spec)
+	definition.SetDefaults(&w.spec)
 	w.spec.ServiceAccountRef = cmp.Or(p.sync.Spec.ServiceAccountRef, w.spec.ServiceAccountRef)
 	p.pinVersion(&w)
 	err := p.completeSource(ctx, &w)
@@ -306,13 +313,4 @@ func (p *plan) merge(w write, base *addons.Addon) *addons.Addon {
 		a.Annotations[addons.AnnotationPruneWaitsFor] = holdText(w.hold)
 	}
 	return a
-}
-
-// setDefaults applies the CRD's defaults, so that an unchanged definition equals the stored spec.
-func setDefaults(spec *addons.AddonSpec) {
-	spec.ReplacePolicy = cmp.Or(spec.ReplacePolicy, addons.ReplaceNever)
-	for _, from := range spec.ValuesFrom {
-		ref := cmp.Or(from.SecretRef, from.ConfigMapRef)
-		ref.Key = cmp.Or(ref.Key, "values.yaml")
-	}
 }

@@ -233,6 +233,13 @@ func (s *search) atDefinition(ctx context.Context, c change) (write, error) {
 	if err := s.source.CheckConfinement(s.sync, &spec); err != nil {
 		return write{}, err
 	}
+
+	// A commit that was refused at the tip must not arrive because it has soaked in a cluster without that override.
+	f := s.tip.Scope.Read(c.files, s.newest.file)
+	if err := s.tip.CheckLists(c.files, &f, &s.newest.current.Spec); err != nil {
+		return write{}, err
+	}
+
 	then := *s.plan
 	then.tip = &checkout.Checkout{Tip: git.Tip{Branch: s.tip.Branch, Commit: c.last}, Repo: s.tip.Repo, FS: c.files}
 	then.commit = c.summary

@@ -122,7 +122,7 @@ func (r *renderOptions) resolve(content []byte) (*definition.Definition, error) 
 		return nil, fmt.Errorf("%s does not select cluster %s", r.file, r.cluster)
 	}
 
-	return d, err
+	return d, cmp.Or(err, t.CheckLists(all, r.cluster, nil))
 }
 
 // warner prints a warning that does not stop the render.

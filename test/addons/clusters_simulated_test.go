@@ -211,6 +211,19 @@ func TestSimulatedPromotionOfDifferingValues(t *testing.T) {
 			s.pass(1)
 			s.wantRan("t0_1.0.0_own")
 		},
+		"a commit that drops an entry here, and has soaked": func(s *sharedRun) {
+			const lists = "valuesFiles: [a.yaml]\noverrides: [{clusters: [production], %svaluesFiles: [b.yaml]}]"
+
+			s.repo.Push("Add values", map[string]string{"a.yaml": "a: 1", "b.yaml": "b: 1"})
+			s.definition.tag = "t1"
+			s.definition.more = fmt.Sprintf(lists, "")
+			s.define()
+			s.pass(3)
+
+			s.definition.tag = "t2"
+			s.definition.more = fmt.Sprintf(lists, "lists: append, ")
+			s.soaks(s.define(), "t2_1.0.0_shop.p0")
+		},
 		"a clusters file for each cluster": func(s *sharedRun) {
 			s.repo.Push("Split", map[string]string{"clusters.yaml": clustersWith("production", "p0"), "staging.yaml": clustersWith("staging", "s0")})
 			g := s.staging.gitSync()

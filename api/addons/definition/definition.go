@@ -31,6 +31,15 @@ func (d *Definition) Addon() *addons.Addon {
 	}
 }
 
+// SetDefaults applies the CRD's defaults, so that an unchanged definition equals the stored spec.
+func SetDefaults(spec *addons.AddonSpec) {
+	spec.ReplacePolicy = cmp.Or(spec.ReplacePolicy, addons.ReplaceNever)
+	for _, from := range spec.ValuesFrom {
+		ref := cmp.Or(from.SecretRef, from.ConfigMapRef)
+		ref.Key = cmp.Or(ref.Key, "values.yaml")
+	}
+}
+
 // content is the schema of a definition file. It has the fields of AddonSpec, with three differences: helm and git
 // are at the top level instead of under source; values is a map instead of YAML text; and the fields in
 // unsupportedFields are rejected.
@@ -49,6 +58,7 @@ var unsupportedFields = map[string]string{
 	"source":            "put helm or git at the top level",
 	"plugin":            "config management plugins are not supported; commit the plugin's output",
 	"directory.jsonnet": "Jsonnet is not supported; commit its output",
+	"lists":             "put it in an override, where it says whether that override's lists append or replace",
 	"approve":           "a plan is approved on the Addon object, not in git",
 	"syncRequest":       "a sync is requested on the Addon object, not in git",
 }

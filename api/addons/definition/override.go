@@ -11,9 +11,11 @@ import (
 // override sets fields of a definition in some clusters.
 type override struct {
 	clusters selector
-	// fields has decoded JSON values and emptyFields, without the selector.
+	// fields has decoded JSON values and emptyFields, without the selector and the field lists.
 	fields map[string]any
 	node   *yaml3.Node
+	// lists is listsAppend, listsReplace or empty.
+	lists string
 }
 
 // emptyField stands for a field of an override that has no text after its colon, as when its last line is commented
@@ -39,6 +41,7 @@ func (p *problems) overrides(top *yaml3.Node, value any) (all []override) {
 		o.clusters = p.selector(o.node, written, fieldClusters)
 		o.fields = markEmpty("", o.node, written)
 		delete(o.fields, fieldClusters)
+		o.lists = p.listsOf(o)
 
 		for _, name := range []string{"name", fieldExcept, fieldOverrides} {
 			if _, has := o.fields[name]; has {

@@ -203,6 +203,10 @@ func (t *Template) expand(found *problems, c *Cluster, overrides []override) *do
 		node = overlay(node, o.node)
 	}
 
+	if slices.ContainsFunc(overrides, func(o override) bool { return o.lists == listsAppend }) {
+		node = t.appendLists(fields, node, c, overrides)
+	}
+
 	x := expander{problems: found, cluster: c}
 
 	for name, value := range fields {

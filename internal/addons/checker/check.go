@@ -146,6 +146,7 @@ func (c *Check) definitionWarnings(v *version) (lines []line) {
 // compare checks one tree. previous may be nil.
 func (c *Check) compare(ctx context.Context, previous, current *tree) *result {
 	current.render(ctx, previous)
+	current.checkLists()
 	current.checkHealthChecks()
 	current.checkTogether()
 	current.warnMissingAPIs(previous)
@@ -178,6 +179,19 @@ func plainText(r *result) string {
 	}
 
 	return text.Printable(b.String())
+}
+
+// checkLists fails the definitions in which an override drops an inherited entry. That may be why one does not render.
+func (t *tree) checkLists() {
+	for _, a := range t.addons {
+		if !a.NeedsCluster() {
+			continue
+		}
+
+		if err := a.Template.CheckLists(t.clusters, t.cluster, nil); err != nil {
+			a.Err = errors.Join(err, a.Err)
+		}
+	}
 }
 
 // checkHealthChecks fails the rendered definitions that have an invalid health check, and warns of unused checks.

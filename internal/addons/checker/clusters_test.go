@@ -223,6 +223,22 @@ func TestAFailureNamesItsClusters(t *testing.T) {
 	wantAll(t, got, "error    cluster lab is invalid", "clusters.yaml:5: YAML reads no as false", "4 of 4 definitions failed")
 }
 
+func TestAnOverrideThatDropsAnEntryFailsAndItsFixIsShown(t *testing.T) {
+	define := func(lists string) string {
+		return sharedChart("web", "all", "valuesFiles: [base.yaml]\noverrides: [{clusters: [prod-us], "+lists+"valuesFiles: [prod.yaml]}]")
+	}
+	repo := clusterRepository(t, map[string]string{"addons/web.yaml": define(""), "base.yaml": "auth: required", "prod.yaml": "size: 3"})
+
+	for _, against := range []string{"", "HEAD"} {
+		got, _ := checkWith(t, repo, checker.Check{Against: against})
+		wantAll(t, got, `error    addons/web.yaml:6: in cluster prod-us, this override drops "base.yaml" (line 5)`, "1 of 1 definitions failed")
+	}
+
+	repo.Push("Append", map[string]string{"addons/web.yaml": define("lists: append, ")})
+	got, _ := checkWith(t, repo, checker.Check{Against: "HEAD~1"})
+	wantAll(t, got, "+  auth: required", "<nil>")
+}
+
 func TestTheCommentForManyClustersFits(t *testing.T) {
 	var clusters strings.Builder
 	for i := range 150 {

@@ -28,11 +28,16 @@ func withClusters(s *schema) *schema {
 	}
 
 	override.Properties["clusters"] = selector("clusters selects the clusters that get this override.")
+	override.Properties["lists"] = &schema{
+		Enum: []json.RawMessage{json.RawMessage(`"append"`), json.RawMessage(`"replace"`)},
+		Description: "lists says whether this override's valuesFiles, valuesFrom, patches, ignoreDifferences, dependsOn and windows " +
+			"follow the inherited entries or replace them. Without it, each must be empty or have every inherited entry.",
+	}
 	s.Properties["clusters"] = selector("clusters selects the clusters of the clusters file that get this add-on. Overrides and placeholders require it.")
 	s.Properties["exceptClusters"] = selector("exceptClusters takes clusters away from those that clusters selects.")
 	s.Properties["overrides"] = &schema{
 		Type: types{"array", "null"}, Items: override,
-		Description: "overrides set fields in some clusters. Each one that matches applies, in order. Maps merge; lists and scalars replace.",
+		Description: "overrides set fields in some clusters. Each one that matches applies, in order. Maps merge; scalars replace, and so do lists, unless the override has lists: append.",
 	}
 
 	return s

@@ -110,6 +110,15 @@ func (s Scope) Identify(files fs.FS, file string) ([]byte, error) {
 	}
 }
 
+// CheckLists is definition.Template.CheckLists for a valid definition file of a commit.
+func (s Scope) CheckLists(files fs.FS, f *File, existing *addons.AddonSpec) error {
+	if !f.NeedsCluster() {
+		return nil
+	}
+
+	return f.Template.CheckLists(s.Clusters(files), s.Cluster, existing)
+}
+
 // Resolved returns a copy of c with each definition replaced by the result of resolve, such as File.In.
 func (c *Checkout) Resolved(resolve func(*File) File) *Checkout {
 	out := *c

@@ -68,6 +68,26 @@ func TestADefinitionWithoutClustersSaysWhatIsKnown(t *testing.T) {
 	}
 }
 
+func TestAnEditDropsNoInheritedEntry(t *testing.T) {
+	dropIn := func(cluster string) string {
+		return sharedWeb + "dependsOn: [{name: db}]\noverrides: [{clusters: [" + cluster + "], dependsOn: [{name: dns}]}]\n"
+	}
+
+	w := newClusterWorld(t)
+	current, err := w.Definition(t.Context(), "web")
+	w.must(err)
+
+	for _, cluster := range []string{"eu", "us"} {
+		_, err = w.Put(t.Context(), gitops.Request{Name: "web", Who: "ann", Version: current.Version}, dropIn(cluster))
+		w.contains(fmt.Sprint(err), "in cluster "+cluster+", this override drops")
+	}
+
+	// An earlier drop must not block a suspension.
+	w.define(dropIn("us"))
+	_, err = w.Patch(t.Context(), request, gitops.Flags{Suspend: new(true)})
+	w.must(err)
+}
+
 func TestAnInstallCanBeLimitedToThisCluster(t *testing.T) {
 	const app = "name: app\nnamespace: default\ngit: {path: v1}\n"
 

@@ -122,6 +122,8 @@ func (e *Editor) version(ctx context.Context, base *target, in *checkout.Checkou
 	}
 
 	v.File = e.asSynced(base.sync, file)
+	v.File.Err = cmp.Or(v.File.Err, in.CheckLists(in.FS, file, &base.spec))
+
 	if v.File.Err != nil {
 		return v
 	}

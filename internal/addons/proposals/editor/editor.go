@@ -100,6 +100,8 @@ func (e *Editor) Put(ctx context.Context, r gitops.Request, text string) (gitops
 			text, err = t.limitedToThisCluster(text)
 		}
 
+		err = cmp.Or(err, t.checkLists([]byte(text)))
+
 		switch {
 		case err != nil:
 			return edit{}, err
@@ -300,7 +302,7 @@ func (e *Editor) validate(t *target, text []byte) error {
 
 	f := t.resolved(text)
 	if f.Err == nil {
-		f.Err = e.Source.CheckConfinement(t.sync, &f.Definition.Spec)
+		f.Err = cmp.Or(e.Source.CheckConfinement(t.sync, &f.Definition.Spec), t.tip.CheckLists(t.tip.FS, &f, &t.spec))
 	}
 
 	switch {

@@ -128,7 +128,7 @@ func (e *Editor) open(ctx context.Context, base *target, p gitops.StoredProposal
 		return nil, err
 	}
 
-	t := &target{name: base.name, sync: base.sync.DeepCopy(), syncedFile: base.file, base: base, proposal: &p}
+	t := &target{name: base.name, sync: base.sync.DeepCopy(), syncedFile: base.file, spec: base.spec, base: base, proposal: &p}
 	t.sync.Spec.Branch = p.Branch
 
 	err := t.fetch(ctx, e.Source)

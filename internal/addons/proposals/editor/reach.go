@@ -118,6 +118,24 @@ func (t *target) checkOthers(text []byte) error {
 	return nil
 }
 
+// checkLists refuses a text in which an override drops an inherited entry in any cluster, as addon check does. It is
+// only for a text that a person has written, so that an earlier drop blocks no suspension.
+func (t *target) checkLists(text []byte) error {
+	f := t.resolved(text)
+	if !f.NeedsCluster() {
+		return nil
+	}
+
+	all := checkout.ReadClusters(t.tip.FS, t.tip.ClustersFile)
+	for _, c := range all.All {
+		if err := f.Template.CheckLists(all, c.Name, nil); err != nil {
+			return fmt.Errorf("%w: %w", gitops.ErrInvalid, err)
+		}
+	}
+
+	return nil
+}
+
 // checkOnlyHere refuses to remove a definition that other clusters get, or may get.
 func (t *target) checkOnlyHere() error {
 	f := t.resolved(t.text)

@@ -27,7 +27,8 @@ type target struct {
 	sync *addons.GitSync
 	// syncedFile is the file that the Addon came from, if there is an Addon.
 	syncedFile string
-	// status is the Addon's, or zero.
+	// spec and status are the Addon's, or zero.
+	spec   addons.AddonSpec
 	status addons.AddonStatus
 
 	tip  *checkout.Checkout
@@ -62,7 +63,7 @@ func (e *Editor) locate(ctx context.Context, r gitops.Request) (*target, error) 
 // targetOf returns the target of an add-on, without its GitSync. a is zero if there is no Addon.
 func targetOf(name string, a *addons.Addon) *target {
 	file, _ := a.DefinedIn()
-	return &target{name: name, syncedFile: file, status: a.Status}
+	return &target{name: name, syncedFile: file, spec: a.Spec, status: a.Status}
 }
 
 // gitSync returns the named GitSync. If name is empty, it returns the only one, or the one with a proposal for the add-on.
