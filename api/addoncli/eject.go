@@ -34,13 +34,16 @@ in a Secret in the release namespace. For an add-on defined in git, the removal 
 			return err
 		}
 
-		reach, err := removalReach(ctx, api, a, allClusters)
+		prompts := !yes && c.terminal(cmd.InOrStdin())
+
+		reach, err := removalReach(ctx, api, a, allClusters, prompts)
 		if err != nil {
 			return err
 		}
 
+		// Without the flag, the prompt below names the other clusters.
 		eject := api.EjectAddon
-		if allClusters {
+		if allClusters || len(reach.Others()) > 0 {
 			eject = api.EjectAddonEverywhere
 		}
 
@@ -50,7 +53,7 @@ in a Secret in the release namespace. For an add-on defined in git, the removal 
 
 		cmd.PrintErrf("Helm's record will hold all values, including valuesFrom, in namespace %s, and helm uninstall can delete volumes%s\n",
 			sanitize(a.Namespace), dependentsWarning(a))
-		if !yes && c.terminal(cmd.InOrStdin()) {
+		if prompts {
 			if err := confirmRemoval(cmd, reach); err != nil {
 				return err
 			}

@@ -2,6 +2,7 @@ package addoncli
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -62,7 +63,8 @@ func (c commands) install() *cobra.Command {
 		Short: "Commit a new add-on, from the catalog or a definition file",
 		Long: `If the GitSync has the field cluster, a definition without the field clusters may reach every cluster
 of the clusters file. On a terminal, the command names them, and asks whether to install in this cluster
-only or in all. --this-cluster and --all-clusters answer that question. A script installs in all by default.`,
+only or in all. --this-cluster and --all-clusters answer that question. Without a terminal, or with
+--yes, one of them is required if the clusters file has other clusters.`,
 		Example: `  fairlead addon install longhorn --set persistence.defaultClassReplicaCount=2
   fairlead addon install status --catalog uptime-kuma --values values.yaml --dry-run
   fairlead addon install umami --catalog custom-git --path umami
@@ -87,7 +89,7 @@ only or in all. --this-cluster and --all-clusters answer that question. A script
 	f.BoolVar(&in.form.Prune, "prune", false, "delete objects that are no longer rendered")
 	f.BoolVar(&in.put.ThisCluster, flagThisCluster, false, "install it in this cluster only, by adding the field clusters to the definition")
 	f.BoolVar(&in.allClusters, flagAllClusters, false, "do not limit the definition to this cluster")
-	f.BoolVarP(&in.yes, flagYes, "y", false, "skip the question on a terminal; like --"+flagAllClusters+", unless --"+flagThisCluster+" is set")
+	f.BoolVarP(&in.yes, flagYes, "y", false, "ask no question, as in a script; implies neither --"+flagThisCluster+" nor --"+flagAllClusters)
 	cmd.MarkFlagsMutuallyExclusive(flagThisCluster, flagAllClusters)
 
 	for _, name := range []string{"catalog", "namespace", "set", "values", "repo", "chart", "version", "path", "manual-sync", "adopt", "prune"} {
@@ -114,6 +116,13 @@ func (in *installOptions) run(ctx context.Context, api *client.Client, cmd *cobr
 	}
 
 	done, err := api.PutAddon(ctx, args[0], in.put)
+
+	// An API of 0.12.0 or earlier refuses the field, so it is sent only to one that asks for it.
+	if refusal, ok := errors.AsType[*client.Error](err); ok && refusal.Code == "other_clusters" && in.allClusters {
+		in.put.AllClusters = true
+		done, err = api.PutAddon(ctx, args[0], in.put)
+	}
+
 	if err == nil && in.put.DryRun {
 		out.announce(done.KnownReach(), "the change")
 		_, err = io.WriteString(cmd.OutOrStdout(), done.YAML)
@@ -125,12 +134,12 @@ func (in *installOptions) run(ctx context.Context, api *client.Client, cmd *cobr
 }
 
 // chooseClusters names the clusters of the install on a terminal. If neither a flag nor the definition has chosen them, it
-// asks, and updates in.put.
+// asks, and updates in. Where it cannot ask, the API refuses the install.
 func (in *installOptions) chooseClusters(ctx context.Context, api *client.Client, out *commitPrinter, name string) error {
 	trial, err := out.announcePut(ctx, api, name, in.put)
 	others := trial.PossibleReach.Others()
 
-	if chosen := in.yes || in.allClusters; err != nil || chosen || !out.attended || len(others) == 0 {
+	if canAsk := out.attended && !in.yes; err != nil || in.allClusters || !canAsk || len(others) == 0 {
 		return err
 	}
 
@@ -142,6 +151,7 @@ func (in *installOptions) chooseClusters(ctx context.Context, api *client.Client
 	}
 
 	in.put.ThisCluster = answer == "this"
+	in.allClusters = answer == "all"
 
 	return err
 }

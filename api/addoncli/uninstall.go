@@ -18,7 +18,7 @@ const (
 	flagKeepObjects = "keep-objects"
 	flagYes         = "yes"
 	flagAllClusters = "all-clusters"
-	allClustersHelp = "remove the definition even if it selects other clusters too"
+	allClustersHelp = "remove the definition even if it selects other clusters too, or may reach them"
 )
 
 // uninstallOptions holds the flags of `uninstall`.
@@ -42,7 +42,7 @@ For an add-on defined in git, the removal is a commit.`,
 		Args: requireName("uninstall NAME"),
 	}
 	cmd.Flags().BoolVar(&u.keep, flagKeepObjects, false, "leave its objects in the cluster")
-	cmd.Flags().BoolVarP(&u.yes, flagYes, "y", false, "skip the confirmation prompt")
+	cmd.Flags().BoolVarP(&u.yes, flagYes, "y", false, "skip the confirmation prompt; does not imply --"+flagAllClusters)
 	cmd.Flags().BoolVar(&u.allClusters, flagAllClusters, false, allClustersHelp)
 	return c.withAPI(cmd, u.run)
 }
@@ -61,7 +61,7 @@ func (u *uninstallOptions) run(ctx context.Context, api *client.Client, cmd *cob
 		return err
 	}
 
-	reach, err := removalReach(ctx, api, a, u.allClusters)
+	reach, err := removalReach(ctx, api, a, u.allClusters, !u.yes)
 	if err != nil {
 		return err
 	}
@@ -79,7 +79,10 @@ func (u *uninstallOptions) run(ctx context.Context, api *client.Client, cmd *cob
 		if err := confirmRemoval(cmd, reach); err != nil {
 			return err
 		}
+
+		u.allClusters = u.allClusters || len(reach.Others()) > 0 // the prompt has named them
 	}
+
 	return u.remove(ctx, api, out, a.Name)
 }
 
@@ -104,14 +107,16 @@ func (u *uninstallOptions) remove(ctx context.Context, api *client.Client, out i
 }
 
 // removalReach returns the clusters that a removal reaches, or nil if they are unknown. It refuses before the prompt
-// what the API would refuse after it.
-func removalReach(ctx context.Context, api *client.Client, a client.AddonDetails, allClusters bool) (*client.Reach, error) {
+// what the API would refuse after it. If the caller prompts, the answer can allow the clusters that are only possible.
+func removalReach(ctx context.Context, api *client.Client, a client.AddonDetails, allClusters, prompts bool) (*client.Reach, error) {
 	if a.GitSync == "" {
 		return nil, nil
 	}
 
 	d, _ := api.Definition(ctx, a.Name) // the removal reports that git is unavailable
-	if refusal := d.Reach.RemovalRefusal(d.File); refusal != "" && !allClusters {
+	leftToPrompt := prompts && d.PossibleReach != nil
+
+	if refusal := d.KnownReach().RemovalRefusal(d.File); refusal != "" && !allClusters && !leftToPrompt {
 		return nil, errors.New(sanitize(refusal))
 	}
 

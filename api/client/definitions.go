@@ -60,6 +60,9 @@ type AddonPut struct {
 	// ThisCluster limits a new definition to the cluster of the API, by adding the field clusters. Release 0.11.0 and
 	// earlier refuse it.
 	ThisCluster bool `json:"thisCluster,omitempty"`
+	// AllClusters allows a new definition without the field clusters to reach other clusters. Without it or ThisCluster,
+	// that fails with the code other_clusters. Release 0.12.0 and earlier refuse it.
+	AllClusters bool `json:"allClusters,omitempty"`
 	// DryRun validates the definition and returns it without committing.
 	DryRun bool `json:"dryRun,omitempty"`
 }

@@ -58,14 +58,22 @@ func (r *Reach) SummaryOf(subject string) string {
 }
 
 // RemovalRefusal explains why a definition is not removed without the consent for all clusters. It is empty if the
-// definition selects no other cluster.
+// removal can reach no other cluster. r may be nil.
 func (r *Reach) RemovalRefusal(file string) string {
 	others := r.Others()
-	if len(others) == 0 || r.Possible {
+	if len(others) == 0 {
 		return ""
 	}
 
-	return fmt.Sprintf("%s also selects %s; pass --all-clusters (allClusters=true in the API) to remove it from every cluster. "+
-		"To remove it only here, add `exceptClusters: [%s]` to the definition; that commit uninstalls the objects only if it has the trailer Fairlead-Uninstall",
-		file, strings.Join(others, ", "), r.Here)
+	reaches := "also selects"
+	selector := ""
+
+	if r.Possible {
+		reaches = "has no field clusters, so it may also reach"
+		selector = "`clusters: all` and "
+	}
+
+	return fmt.Sprintf("%s %s %s; pass --all-clusters (allClusters=true in the API) to remove it from every cluster. "+
+		"To remove it only here, add %s`exceptClusters: [%s]` to the definition; that commit uninstalls the objects only if it has the trailer Fairlead-Uninstall",
+		file, reaches, strings.Join(others, ", "), selector, r.Here)
 }

@@ -26,6 +26,8 @@ type commitRow struct {
 	entry string
 	// input has the command's arguments, or the request's body.
 	input string
+	// query follows the path of a route.
+	query string
 	// typed answers a command's question.
 	typed string
 	// read is the request that names the clusters before a route or form is used: a method, a path and any body.
@@ -33,26 +35,26 @@ type commitRow struct {
 }
 
 var commitRows = []commitRow{
-	{entry: "install", input: "longhorn", typed: "all\n"},
+	{entry: "install", input: "longhorn {all}", typed: "all\n"},
 	{entry: "edit", input: "web -f {file}"},
 	{entry: "rollback", input: "web {first}"},
 	{entry: "suspend", input: "web", typed: "y\n"},
 	{entry: "resume", input: "web"},
 	{entry: "allow-adopt-changes", input: "web"},
-	{entry: "uninstall", input: "web {yes}", typed: "y\n"},
-	{entry: "eject", input: "web", typed: "y\n"},
+	{entry: "uninstall", input: "web {yes} {all}", typed: "y\n"},
+	{entry: "eject", input: "web {all}", typed: "y\n"},
 
 	{entry: "PUT /v1/addons/{name}", input: `{"yaml":{json},"version":"{version}"}`, read: "GET /v1/addons/web/definition"},
 	{entry: "PATCH /v1/addons/{name}", input: `{"prune":true}`, read: "GET /v1/addons/web/definition"},
 	{entry: "POST /v1/addons/{name}/rollback", input: `{"commit":"{first}"}`, read: "GET /v1/addons/web/definition"},
-	{entry: "DELETE /v1/addons/{name}", read: "GET /v1/addons/web/definition"},
-	{entry: "POST /v1/addons/{name}/eject", read: "GET /v1/addons/web/definition"},
+	{entry: "DELETE /v1/addons/{name}", query: "?allClusters=true", read: "GET /v1/addons/web/definition"},
+	{entry: "POST /v1/addons/{name}/eject", query: "?allClusters=true", read: "GET /v1/addons/web/definition"},
 
-	{entry: "POST /catalog/{id}", input: "name=longhorn", read: "GET /catalog/longhorn"},
+	{entry: "POST /catalog/{id}", input: "name=longhorn&clusters=all", read: "GET /catalog/longhorn"},
 	{entry: "POST /addons/{name}/edit", input: "{form}&reviewed={digest}", read: "POST /addons/web/edit {form}"},
 	{entry: "POST /addons/{name}/settings", input: "suspend=false", read: "GET /addons/web"},
 	{entry: "POST /addons/{name}/rollback", input: "commit={first}", read: "GET /addons/web/revisions"},
-	{entry: "POST /addons/{name}/remove", input: "confirm=web", read: "GET /addons/web/remove"},
+	{entry: "POST /addons/{name}/remove", input: "confirm=web&allClusters=on", read: "GET /addons/web/remove"},
 }
 
 // neverCommit lists the other commands, routes and forms for add-ons.
@@ -117,7 +119,7 @@ func (row commitRow) checkRequest(t *testing.T) {
 	}
 
 	method, path, _ := strings.Cut(s.fill(row.entry), " ")
-	result := s.request(method, path, s.fill(row.input))
+	result := s.request(method, path+row.query, s.fill(row.input))
 
 	// A page may name the clusters elsewhere too.
 	if !strings.HasPrefix(path, "/v1/") {
@@ -133,7 +135,7 @@ func (row commitRow) checkRequest(t *testing.T) {
 
 func (row commitRow) checkAtTerminal(t *testing.T) {
 	s := row.site(t)
-	screen, err := s.atTerminal(s.fill(row.entry+" "+strings.ReplaceAll(row.input, "{yes}", "")), row.typed)
+	screen, err := s.atTerminal(s.fill(row.entry+" "+strings.NewReplacer("{yes}", "", "{all}", "").Replace(row.input)), row.typed)
 	check(t, err)
 
 	before, after, pushed := strings.Cut(screen, pushMark)
@@ -184,15 +186,48 @@ func TestAnInstallOffersThisClusterAlone(t *testing.T) {
 }
 
 func TestAFlagAnswersTheQuestionOfAnInstall(t *testing.T) {
-	for _, flag := range []string{"--all-clusters", "--yes"} {
-		s := newCommitSite(t, "")
-		screen, err := s.atTerminal("install longhorn "+flag, "")
-		check(t, err)
-		namesClusters(t, flag, screen)
+	s := newCommitSite(t, "")
+	screen, err := s.atTerminal("install longhorn --all-clusters", "")
+	check(t, err)
+	namesClusters(t, "the screen", screen)
 
-		if got := s.file("longhorn"); strings.Contains(got, "clusters:") {
-			t.Errorf("%s limited the definition:\n%s", flag, got)
+	if got := s.file("longhorn"); strings.Contains(got, "clusters:") {
+		t.Errorf("the flag limited the definition:\n%s", got)
+	}
+}
+
+func TestNothingReachesOtherClustersUnlessAskedTo(t *testing.T) {
+	s := newCommitSite(t, "")
+	refusals := map[string]string{}
+
+	for _, line := range []string{"install longhorn", "install longhorn --yes", "uninstall web --yes", "uninstall web --yes --keep-objects", "eject web"} {
+		_, err := s.inScript(line)
+		refusals[line] = fmt.Sprint(err)
+	}
+
+	for _, line := range []string{"install longhorn --yes", "uninstall web --yes", "eject web --yes"} {
+		_, err := s.atTerminal(line, "")
+		refusals[line+" at a terminal"] = fmt.Sprint(err)
+	}
+
+	for _, r := range [][3]string{
+		{http.MethodPut, "/v1/addons/longhorn", `{"catalog":{"id":"longhorn"}}`},
+		{http.MethodDelete, "/v1/addons/web?uninstall=true"},
+		{http.MethodPost, "/v1/addons/web/eject"},
+		{http.MethodPost, "/catalog/longhorn", "name=longhorn"},
+		{http.MethodPost, "/addons/web/remove", "confirm=web"},
+	} {
+		_, refusals[r[0]+" "+r[1]] = s.send(r[0], r[1], r[2])
+	}
+
+	for what, refusal := range refusals {
+		if !strings.Contains(refusal, "may also reach prod-eu, prod-us; pass --") || !strings.Contains(refusal, "--all-clusters") {
+			t.Errorf("%s: want a refusal that names the clusters and the flag, got:\n%s", what, refusal)
 		}
+	}
+
+	if s.hasCommitted() {
+		t.Error("a refused request made a commit")
 	}
 }
 
@@ -288,7 +323,7 @@ func (s *commitSite) fill(text string) string {
 	version := fmt.Sprintf("%.8x", sha256.Sum256([]byte(s.file("web")+"\n")))
 
 	return strings.NewReplacer(
-		"{name}", "web", "{id}", "longhorn", "{yes}", "--yes", "{first}", s.first, "{version}", version, "{file}", file,
+		"{name}", "web", "{id}", "longhorn", "{yes}", "--yes", "{all}", "--all-clusters", "{first}", s.first, "{version}", version, "{file}", file,
 		"{json}", fmt.Sprintf("%q", edited), "{form}", url.Values{"yaml": {edited}, "version": {version}}.Encode(),
 		"{digest}", fmt.Sprintf("%x", sha256.Sum256([]byte(edited))),
 	).Replace(text)

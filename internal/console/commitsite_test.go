@@ -130,6 +130,18 @@ func (r reconciledReader) Get(ctx context.Context, key client.ObjectKey, o clien
 func (s *commitSite) request(method, path, body string) string {
 	s.t.Helper()
 
+	status, text := s.send(method, path, body)
+	if status >= http.StatusBadRequest {
+		s.t.Fatalf("%s %s: status %d: %s", method, path, status, text)
+	}
+
+	return text
+}
+
+// send is like request, but also returns a refusal.
+func (s *commitSite) send(method, path, body string) (int, string) {
+	s.t.Helper()
+
 	r, err := http.NewRequestWithContext(s.t.Context(), method, s.url+path, strings.NewReader(body))
 	check(s.t, err)
 	r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
@@ -144,11 +156,7 @@ func (s *commitSite) request(method, path, body string) string {
 	text, err := io.ReadAll(reply.Body)
 	check(s.t, errors.Join(err, reply.Body.Close()))
 
-	if reply.StatusCode >= http.StatusBadRequest {
-		s.t.Fatalf("%s %s: status %d: %s", method, path, reply.StatusCode, text)
-	}
-
-	return string(text)
+	return reply.StatusCode, string(text)
 }
 
 // poll repeats a read until it names the clusters, as an open page does.

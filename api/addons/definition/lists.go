@@ -44,7 +44,7 @@ type listEntry struct {
 func (t *Template) CheckLists(all *Clusters, cluster string, existing *addons.AddonSpec) error {
 	c, err := t.target(all, cluster)
 	if err != nil {
-		return nil //nolint:nilerr // Resolve reports it
+		return nil // Resolve reports it
 	}
 
 	found := newProblems(t.file)

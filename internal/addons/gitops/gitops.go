@@ -43,7 +43,7 @@ var (
 	ErrInvalid   = errors.New("invalid definition")
 	ErrDuplicate = errors.New("duplicate definition")
 	ErrRejected  = errors.New("nothing was committed")
-	// ErrOtherClusters refuses a removal without Request.AllClusters.
+	// ErrOtherClusters refuses an install or a removal without Request.AllClusters.
 	ErrOtherClusters = errors.New("other clusters")
 	ErrGit           = errors.New("git request failed")
 )
@@ -60,7 +60,7 @@ type Request struct {
 	DryRun bool
 	// Direct makes the change fail instead of being proposed.
 	Direct bool
-	// AllClusters allows the removal of a definition that other clusters get too.
+	// AllClusters allows the install or removal of a definition that other clusters may get too.
 	AllClusters bool
 	// ThisCluster makes Put limit the definition to the GitSync's cluster.
 	ThisCluster bool

@@ -31,6 +31,7 @@ type putRequest struct {
 	DryRun  bool             `json:"dryRun"`
 
 	ThisCluster bool `json:"thisCluster"`
+	AllClusters bool `json:"allClusters"`
 }
 
 type patchRequest struct {
@@ -108,6 +109,10 @@ func (h definitions) putAddon(r *http.Request, req gitops.Request) (done gitops.
 		return done, httpapi.BadRequest("invalid_body", "set exactly one of yaml and catalog")
 	}
 
+	if body.ThisCluster && body.AllClusters {
+		return done, httpapi.BadRequest("invalid_body", "set only one of thisCluster and allClusters")
+	}
+
 	if body.ThisCluster && body.Version != "" {
 		return done, httpapi.BadRequest("invalid_body", "thisCluster is for a new definition, so omit version; to limit an existing one, edit its field clusters")
 	}
@@ -127,6 +132,7 @@ func (h definitions) putAddon(r *http.Request, req gitops.Request) (done gitops.
 	}
 	req.Version, req.GitSync, req.DryRun = body.Version, body.GitSync, body.DryRun
 	req.ThisCluster = body.ThisCluster
+	req.AllClusters = body.AllClusters
 
 	return h.git.Put(r.Context(), req, body.YAML)
 }

@@ -1,6 +1,7 @@
 package editor_test
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
@@ -65,6 +66,22 @@ func TestADefinitionWithoutClustersSaysWhatIsKnown(t *testing.T) {
 		install, err := w.InstallReach(t.Context(), "main")
 		w.must(err)
 		w.equal(install.Summary(), test.want)
+	}
+}
+
+func TestOnlyOtherClustersNeedAConsent(t *testing.T) {
+	for clustersFile, refused := range map[string]bool{threeClusters: true, "clusters: [": true, "clusters: [{name: eu}]": false, "": false} {
+		w := newClusterWorld(t)
+		w.Push("Change the clusters", map[string]string{"clusters.yaml": clustersFile, "README.md": "text"})
+
+		_, installErr := w.Put(t.Context(), gitops.Request{Name: "db", Who: "ann"}, "name: db\nnamespace: default\ngit: {path: v1}\n")
+		_, removeErr := w.Remove(t.Context(), request, true)
+
+		for _, err := range []error{installErr, removeErr} {
+			if errors.Is(err, gitops.ErrOtherClusters) != refused || !refused && err != nil {
+				t.Errorf("with the clusters file %q, got %v, want a refusal: %t", clustersFile, err, refused)
+			}
+		}
 	}
 }
 

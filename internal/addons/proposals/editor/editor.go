@@ -278,6 +278,14 @@ func (e *Editor) apply(ctx context.Context, t *target, r gitops.Request, change 
 	if err != nil {
 		return done, next, err
 	}
+
+	// A dry run is how a caller learns which clusters to ask about. A version means an edit, such as of a proposed install.
+	if next.verb == verbInstall && r.Version == "" && !r.DryRun && !r.AllClusters {
+		if err := t.checkInstallChosen(next.text); err != nil {
+			return done, next, err
+		}
+	}
+
 	done.Definition = t.definitionWith(next.text)
 	switch current := t.definitionWith(t.text); {
 	case current == done.Definition:

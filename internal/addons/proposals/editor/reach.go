@@ -5,8 +5,10 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io/fs"
 	"reflect"
 	"slices"
+	"strings"
 
 	"example.com/fairlead/api/addons/definition"
 	api "example.com/fairlead/api/client"
@@ -145,8 +147,36 @@ func (t *target) checkOnlyHere() error {
 		return fmt.Errorf("%w: %s is invalid, so it may select other clusters; fix it, or pass --all-clusters (allClusters=true in the API)", gitops.ErrOtherClusters, t.file)
 	}
 
-	if refusal := t.reach(t.text, nil).RemovalRefusal(t.file); refusal != "" {
+	reach := t.reach(t.text, nil)
+	if refusal := reach.RemovalRefusal(t.file); refusal != "" {
 		return fmt.Errorf("%w: %s", gitops.ErrOtherClusters, refusal)
+	}
+
+	return t.checkClustersKnown(reach)
+}
+
+// checkInstallChosen refuses a new definition that may reach other clusters, unless its field clusters names them.
+func (t *target) checkInstallChosen(text []byte) error {
+	reach := t.reach(nil, text)
+	if others := reach.Others(); len(others) > 0 && reach.Possible {
+		return fmt.Errorf("%w: %s has no field clusters, so it may also reach %s; pass --this-cluster to install it only in %s, or --all-clusters "+
+			"(thisCluster or allClusters in the API; a command of 0.12.0 or earlier cannot send the latter)", gitops.ErrOtherClusters, t.file, strings.Join(others, ", "), reach.Here)
+	}
+
+	return t.checkClustersKnown(reach)
+}
+
+// checkClustersKnown refuses a change whose reach lists no other cluster only because the clusters file is invalid.
+// reach may be nil.
+func (t *target) checkClustersKnown(reach *api.Reach) error {
+	_, missing := fs.Lstat(t.tip.FS, t.tip.ClustersFile)
+	if reach == nil || len(reach.Clusters) == 0 || missing != nil {
+		return nil
+	}
+
+	if err := checkout.ReadClusters(t.tip.FS, t.tip.ClustersFile).Err; err != nil {
+		return fmt.Errorf("%w: %s may reach other clusters, because the clusters file is unusable; fix it, or pass --all-clusters (allClusters in the API): %w",
+			gitops.ErrOtherClusters, t.file, err)
 	}
 
 	return nil
