@@ -130,6 +130,10 @@ func (t *retainer) survey(ctx context.Context, out *kept.Render) (fields []rando
 	previous := counterparts(objects, t.previous)
 
 	for i, o := range pointers(out.Set) {
+		if o.Folder {
+			continue
+		}
+
 		paths := render.RandomTexts(shown[i], o.Object)
 
 		live, err := t.liveSecret(ctx, *o, previous[i], len(paths) > 0 || LookedUp(*out, o.ID()))
@@ -247,14 +251,14 @@ func generatedKeys(k kept.Render, o manifest.Object, shown, live map[string]any)
 	}), ",")
 }
 
-// copyGenerated gives the Secrets of set the Generated field of their counterparts in another render.
+// copyGenerated gives the chart's Secrets in set the Generated field of their counterparts in another render.
 func copyGenerated(set, from manifest.Set) {
 	generated := map[manifest.ID]string{}
 	for _, o := range objectsAndHooks(from) {
 		generated[o.ID()] = o.Generated
 	}
 
-	for _, o := range pointers(set) {
+	for _, o := range chartObjects(set) {
 		o.Generated = generated[o.ID()]
 	}
 }
