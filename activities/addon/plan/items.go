@@ -76,7 +76,10 @@ func (s *session) item(ctx context.Context, t *target, caveat string) (Item, err
 		return s.creation(item, t, f.planned), nil
 	}
 
-	item.Lists = s.expandRules(t).lists
+	if lists := s.expandRules(t).lists; len(lists) > 0 {
+		item.Lists = lists
+	}
+
 	ignored := append(s.ignored(t), s.toolLabels(t)...)
 	item.UID, item.ResourceVersion = t.live.GetUID(), t.live.GetResourceVersion()
 	live, planned := normalize(t.live.Object, ignored), normalize(f.planned, ignored)
