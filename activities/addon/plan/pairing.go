@@ -62,7 +62,7 @@ func (s *session) pair(t *target, list keylessList, name string) Pairing {
 		applied = append(applied, list.items(manifest))
 	}
 
-	if pairsByPosition(applied, live, next) {
+	if pairsByPosition(applied, live, next) && !hasAddedParent(live, append(applied, next)) {
 		return ByPosition
 	}
 
@@ -118,6 +118,29 @@ func pairsByPosition(applied [][]listItem, live, next []listItem) bool {
 	return slices.ContainsFunc(append(applied, next), func(items []listItem) bool { return !hasMoved(live, items, hasOtherFields) })
 }
 
+// hasAddedParent reports whether an ignored value is in a map that someone has added to a live item. Writing the item would
+// drop that map, and the value alone may not be valid. The lists must have one length.
+func hasAddedParent(live []listItem, written [][]listItem) bool {
+	for i, item := range live {
+		for field := range slices.Chunk(item.ignored, 2) {
+			path, _ := field[0].(string)
+			p := parsePointer(path)
+
+			hasParent := func(items []listItem) bool {
+				_, ok := p[:len(p)-1].get(items[i].whole)
+				return ok
+			}
+
+			// A nested list has its own pairing.
+			if len(p) > 1 && !slices.ContainsFunc(p, isIndex) && !slices.ContainsFunc(written, hasParent) {
+				return true
+			}
+		}
+	}
+
+	return false
+}
+
 // retainedIndexes returns the positions at which the rendered items get the ignored values of the live ones.
 func (l keylessList) retainedIndexes(pairing Pairing, rendered, live map[string]any) (indexes []string) {
 	have := l.items(live)
@@ -166,7 +189,7 @@ func (i *listItem) extract(node any, p pointer, path string) any {
 	case map[string]any:
 		for _, key := range keysOf(node, nil) {
 			if covers(p[0], key) {
-				node[key] = i.extract(node[key], p[1:], path+"/"+key)
+				node[key] = i.extract(node[key], p[1:], path+"/"+pointerEscapes.Replace(key))
 			}
 		}
 	case []any:

@@ -188,6 +188,24 @@ func TestNestedWildcardsPairEachLevel(t *testing.T) {
 	}
 }
 
+func TestAnIgnoredValueInAnAddedMapIsNotDropped(t *testing.T) {
+	const ingress = "{apiVersion: networking.k8s.io/v1, kind: Ingress, metadata: {name: web, namespace: NS}, spec: {rules: [{host: %s}]}}"
+
+	from := fmt.Sprintf(ingress, "a.test")
+	c := newCluster(t)
+	c.apply(c.rendered(from))
+	c.edit("router", from, `[{"op": "add", "path": "/spec/rules/0/http",
+		"value": {"paths": [{"path": "/", "pathType": "Prefix", "backend": {"service": {"name": "web", "port": {"number": 80}}}}]}}]`)
+
+	if drift := c.onlyItem(ignoring(c.upgrade(from, from), "/spec/rules/*/http/paths")); drift.Action != plan.Unchanged {
+		t.Errorf("without an edit, the item is %+v, want it unchanged", drift)
+	}
+
+	if edit := c.onlyItem(ignoring(c.upgrade(from, fmt.Sprintf(ingress, "b.test")), "/spec/rules/*/http/paths")); len(edit.Findings) != 1 {
+		t.Errorf("after an edit, the findings are %v, want one", edit.Findings)
+	}
+}
+
 func TestADefaultIsNotAChangedValue(t *testing.T) {
 	policy := func(ports string) string {
 		return "{apiVersion: networking.k8s.io/v1, kind: NetworkPolicy, metadata: {name: web, namespace: NS}, spec: {podSelector: {}, ingress: [{ports: [" + ports + "]}]}}"
