@@ -205,6 +205,7 @@ func (p *planning) planAs(ctx context.Context, lifecycle string) (err error) {
 	switch lifecycle {
 	case Rollback:
 		r.Rollback = true
+		r.RollbackRequested = !out.Rollback.Automatic
 		r.After += rollbackSalt(&a.Status, out.Rollback)
 	case Upgrade:
 		r.Reverts = p.reverts(ctx)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 
 	"example.com/fairlead/activities/addon/kept"
@@ -131,6 +132,8 @@ func (s *stored) samePlan(l *Look) setstore.Digest {
 	return ""
 }
 
-// sameReasons reports whether two plan items have the same Blocked and Note messages. The plan hash does not cover
-// these messages, so they are compared separately.
-func sameReasons(a, b plan.Item) bool { return a.Blocked == b.Blocked && a.Note == b.Note }
+// sameReasons reports whether two plan items have the same Blocked and Note messages, and pair their lists alike. The
+// plan hash covers neither, so they are compared separately.
+func sameReasons(a, b plan.Item) bool {
+	return a.Blocked == b.Blocked && a.Note == b.Note && maps.Equal(a.Lists, b.Lists)
+}

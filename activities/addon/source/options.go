@@ -73,8 +73,9 @@ func (r *rendering) finish(ctx context.Context, out *kept.Render, output manifes
 	out.Content, out.Unpatched = r.contentHash(), nil
 	// Store the raw output if it cannot be recovered from out.Set. That is the case if an option changed it, or
 	// if it has stringData: out.Set folds stringData into data, but a later patch may address the original
-	// field.
-	if !r.unmodified(*out) || slices.ContainsFunc(objectsAndHooks(output), func(o manifest.Object) bool { return o.Object["stringData"] != nil }) {
+	// field. An Argo CD delete hook is an object in the output, but a hook in out.Set.
+	isTransformed := func(o manifest.Object) bool { return o.Object["stringData"] != nil || annotations.IsDeleteHook(o) }
+	if !r.unmodified(*out) || slices.ContainsFunc(objectsAndHooks(output), isTransformed) {
 		if out.Unpatched, err = manifest.Encode(output); err != nil {
 			return err
 		}
@@ -92,12 +93,12 @@ func (r *rendering) finish(ctx context.Context, out *kept.Render, output manifes
 
 // markOwnership adds Helm's ownership label and annotations to the chart's objects. An add-on may have a folder of
 // manifests in addition to its chart. The folder's objects are not part of the Helm release, so they are not
-// marked. Their hook and skip annotations are interpreted here.
+// marked. Their hook and skip annotations are interpreted here, and so are those of a chart's Argo CD delete hooks.
 func (r *rendering) markOwnership(out *kept.Render) {
 	var chart, fromFolder []manifest.Object
 	for _, o := range out.Set.Objects {
 		switch {
-		case o.Folder:
+		case o.Folder, annotations.IsDeleteHook(o):
 			fromFolder = append(fromFolder, o)
 		case o.CRD, o.Shared, o.Source == createdNamespace: // Helm does not mark objects from the crds folder or --create-namespace
 			chart = append(chart, o)
