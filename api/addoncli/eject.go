@@ -53,6 +53,7 @@ in a Secret in the release namespace. For an add-on defined in git, the removal 
 
 		cmd.PrintErrf("Helm's record will hold all values, including valuesFrom, in namespace %s, and helm uninstall can delete volumes%s\n",
 			sanitize(a.Namespace), dependentsWarning(a))
+
 		if prompts {
 			if err := confirmRemoval(cmd, reach); err != nil {
 				return err

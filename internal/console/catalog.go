@@ -98,6 +98,7 @@ func install(r *request) error {
 	path := "/addons/" + url.PathEscape(get("name"))
 
 	put := client.AddonPut{Catalog: &form, GitSync: get("gitSync"), ThisCluster: get("clusters") == "this", DryRun: r.PostForm.Has("preview")}
+
 	put.AllClusters = get("clusters") == "all"
 	if put.DryRun {
 		err = r.call(http.MethodPut, "/v1"+path, put, &in.Preview)
