@@ -483,11 +483,11 @@ paths:
       summary: Delete an add-on, and optionally its objects. Idempotent. Requires scope operator.
       parameters:
         - {name: uninstall, in: query, description: Also delete the add-on's objects. By default they are retained., schema: {type: boolean, default: false}}
-        - {name: allClusters, in: query, description: Also remove a definition that selects other clusters., schema: {type: boolean, default: false}}
+        - {name: allClusters, in: query, description: Also remove a definition that selects other clusters or may reach them., schema: {type: boolean, default: false}}
       responses:
         "202": {description: Deletion has started., content: {application/json: {schema: {$ref: "#/components/schemas/AddonRemoval"}}}}
         "404": {$ref: "#/components/responses/UnknownAddon"}
-        "409": {description: "`managed_in_git`: it is defined in git, but no GitSync manages it. `being_deleted`: a deletion with a different uninstall value is in progress. `no_inventory`: the list of objects to uninstall is lost. `other_clusters`: the definition selects other clusters too. `cannot_uninstall`: the add-on contains Fairlead itself.", content: {application/json: {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "409": {description: "`managed_in_git`: it is defined in git, but no GitSync manages it. `being_deleted`: a deletion with a different uninstall value is in progress. `no_inventory`: the list of objects to uninstall is lost. `other_clusters`: the definition selects other clusters too, or may reach them. `cannot_uninstall`: the add-on contains Fairlead itself.", content: {application/json: {schema: {$ref: "#/components/schemas/Problem"}}}}
         "424": {$ref: "#/components/responses/PushRejected"}
         "503": {$ref: "#/components/responses/NoAddons"}
         default: {$ref: "#/components/responses/Problem"}
@@ -497,6 +497,7 @@ paths:
       description: |
         To replace a definition, send the `version` that `GET /v1/addons/{name}/definition` returned. If that file has changed
         since, the response is 409 `conflict`. After 502 `git_unavailable`, it is safe to repeat the request.
+        A new definition without the field `clusters` gets 409 `other_clusters` if it may reach other clusters, unless `thisCluster`, `allClusters` or `dryRun` is set.
       requestBody:
         required: true
         content: {application/json: {schema: {$ref: "#/components/schemas/AddonPut"}}}
@@ -633,7 +634,7 @@ paths:
       operationId: ejectAddon
       summary: Write Helm's release record and delete the add-on without its objects. Requires the operator scope.
       parameters:
-        - {name: allClusters, in: query, description: Also remove a definition that selects other clusters., schema: {type: boolean, default: false}}
+        - {name: allClusters, in: query, description: Also remove a definition that selects other clusters or may reach them., schema: {type: boolean, default: false}}
       responses:
         "202": {description: "The Addon is deleted once the record is written.", content: {application/json: {schema: {$ref: "#/components/schemas/AddonRemoval"}}}}
         "404": {$ref: "#/components/responses/UnknownAddon"}
@@ -2411,6 +2412,7 @@ components:
         version: {type: string, description: The version to replace. Omit it to create a definition.}
         gitSync: {type: string, description: Selects the repository of a new add-on if there are several.}
         thisCluster: {type: boolean, description: "Limits a new definition to this cluster, by adding the field `clusters`. The GitSync must have `cluster`."}
+        allClusters: {type: boolean, description: "Allows a new definition without the field `clusters` to reach other clusters."}
         dryRun: {type: boolean}
     AddonPatch:
       type: object

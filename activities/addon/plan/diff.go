@@ -7,9 +7,6 @@ import (
 	"example.com/fairlead/internal/pkg/messages/linediff"
 )
 
-// MaxDiff bounds the diff of one object in CompareSets, in bytes.
-const MaxDiff = 64 << 10
-
 // diff returns a unified diff of an object, with secrets masked. live is nil for a creation, and planned is nil
 // for a deletion. The diff is never cut, because the plan is the only place where an approver can read it.
 func (s *session) diff(id manifest.ID, live, planned map[string]any) string {

@@ -52,7 +52,7 @@ type Item struct {
 	ResourceVersion string    `json:"resourceVersion,omitempty"`
 	// Hash changes only when the planned change to the object does.
 	Hash string `json:"hash"`
-	// Diff is a unified diff with secret values masked. It is truncated to MaxDiff bytes.
+	// Diff is a unified diff with secret values masked.
 	Diff string `json:"diff,omitempty"`
 	// Immutable names the fields that only a replacement can change. Unless the Action is Replace, they keep their
 	// live values.

@@ -7,11 +7,9 @@ import (
 	"reflect"
 	"slices"
 
-	"github.com/aymanbagabas/go-udiff"
-
 	"example.com/fairlead/activities/addon/manifest"
 	"example.com/fairlead/activities/addon/mask"
-	"example.com/fairlead/internal/pkg/messages/text"
+	"example.com/fairlead/internal/pkg/messages/linediff"
 )
 
 // CompareSets returns an Item for each object and hook that differs between two renders. Its Action is Create, Update
@@ -40,7 +38,8 @@ func CompareSets(older, newer manifest.Set, back bool, secrets [][]byte) (items 
 		} else if to == nil {
 			item.Action = Prune
 		}
-		item.Diff = text.Head(udiff.Unified("from", "to", toYAML(from), toYAML(to)), MaxDiff, "\n… the rest of the diff is left out\n")
+
+		item.Diff = linediff.Unified("from", "to", toYAML(from), toYAML(to))
 		items = append(items, item)
 	}
 	return items
