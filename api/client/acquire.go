@@ -44,8 +44,8 @@ type Request struct {
 	Wait time.Duration
 	// Priority, from 0 to 9, orders waiting requests. Higher is served first.
 	Priority int
-	// IdempotencyKey makes identical requests return the same lease, even across processes. By
-	// default, each call of Acquire uses a random key for its own retries.
+	// IdempotencyKey makes identical requests return the same lease, even across processes. Once that lease
+	// has ended, each call acquires a new one. By default, each call of Acquire uses a random key for its own retries.
 	IdempotencyKey string
 	// Strategy orders the matching proxies.
 	Strategy Strategy
@@ -122,7 +122,20 @@ func (r Request) wire() wireRequest {
 	}
 }
 
+// acquire acquires again with a new key if the key's lease has ended. The API then responds with lease_ended, or up to
+// 0.12.0 replays the lease and refuses its renewal.
 func (c *Client) acquire(ctx context.Context, r Request, body wireRequest) ([]*Lease, error) {
+	leases, err := c.acquireOnce(ctx, r, body)
+	if !leaseEnded(err) {
+		return leases, err
+	}
+
+	r.IdempotencyKey = ""
+
+	return c.acquireOnce(ctx, r, body)
+}
+
+func (c *Client) acquireOnce(ctx context.Context, r Request, body wireRequest) ([]*Lease, error) {
 	resp, err := c.requestLeases(ctx, r, body)
 	if err != nil {
 		return nil, err

@@ -98,6 +98,21 @@ func TestRetriedAcquireLeaksNoLease(t *testing.T) {
 	}
 }
 
+func TestAcquireOutlastsAnOutageInWhichItsLeaseExpires(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		began := time.Now()
+		api := clienttest.New(proxyNamed("a"))
+		api.Lose = func(*http.Request) bool { return time.Since(began) < 2*time.Minute }
+
+		l := must(newClient(t, api).Acquire(t.Context(), client.Request{TTL: time.Minute}))(t)
+		defer mustClose(t, l)
+
+		if diff := cmp.Diff([]string{"lease-002"}, api.Active()); diff != "" {
+			t.Errorf("active leases (-want +got):\n%s", diff)
+		}
+	})
+}
+
 func TestKeyInUseFailsWithoutRetry(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		api := clienttest.New(proxyNamed("a"))

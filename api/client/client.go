@@ -12,8 +12,8 @@ import (
 )
 
 const (
-	// defaultRetryTimeout is the default of Options.Patience. It is long enough for the API to restart.
-	defaultRetryTimeout = time.Minute
+	// defaultRetryTimeout is the default of Options.Patience. It is long enough for the API's pod to move to another node.
+	defaultRetryTimeout = 3 * time.Minute
 	// idleConnections is the number of idle connections to the API that are kept open. It is sized for crawlers
 	// that hold many leases.
 	idleConnections = 64
@@ -31,7 +31,7 @@ type Options struct {
 	// exceed one minute, because a lease request may wait that long.
 	HTTPClient *http.Client
 	// Patience limits the total backoff between retries while the API is unavailable. The default is
-	// one minute; a negative value disables retries.
+	// three minutes; a negative value disables retries.
 	Patience time.Duration
 	// Retrying, if set, is called before each retry with the error, the backoff and the time at
 	// which retries stop.
@@ -39,7 +39,8 @@ type Options struct {
 	// Warn, if set, is called with the HeaderWarning of each successful response that has one.
 	Warn func(message string)
 	// Classify maps a response received through Lease.Transport to the result to report, or to ""
-	// for none. It must not read the body. The default is the function Classify.
+	// for none. It must not read the body. Without it, the transport reports no ban, because a page may be
+	// forbidden to everyone. Set it to the function Classify to report every 403 as a ban.
 	Classify func(*http.Response) Result
 	// Log receives the errors from renewing leases and from reporting results. The default discards them.
 	Log *slog.Logger
@@ -65,9 +66,6 @@ func New(o Options) (*Client, error) {
 	}
 	if o.Patience == 0 {
 		o.Patience = defaultRetryTimeout
-	}
-	if o.Classify == nil {
-		o.Classify = Classify
 	}
 	if o.Log == nil {
 		o.Log = slog.New(slog.DiscardHandler)

@@ -63,6 +63,7 @@ const (
 // sentinels maps API error codes to sentinel errors.
 var sentinels = map[string]error{
 	"lease_expired":     ErrExpired,
+	"lease_ended":       ErrExpired,
 	"proxy_gone":        ErrProxyGone,
 	"unknown_lease":     ErrUnknownLease,
 	"unauthorized":      ErrUnauthorized,
@@ -79,6 +80,11 @@ var sentinels = map[string]error{
 	"no_plan":           ErrNoPlan,
 	"other_plan":        ErrOtherPlan,
 	"hash_required":     ErrHashRequired,
+}
+
+// leaseEnded reports whether err is the API's response for a lease that has ended.
+func leaseEnded(err error) bool {
+	return errors.Is(err, ErrExpired) || errors.Is(err, ErrProxyGone) || errors.Is(err, ErrUnknownLease)
 }
 
 // Error is an error response from the API.

@@ -188,7 +188,7 @@ func TestLeaseIsRenewedRightAfterALongWait(t *testing.T) {
 	})
 }
 
-func TestTheSameKeyGetsTheSameLease(t *testing.T) {
+func TestTheSameKeyGetsTheSameLeaseUntilItEnds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		api := clienttest.New(proxyNamed("a"), proxyNamed("b"))
 		r := client.Request{TTL: ttl, IdempotencyKey: "job-1"}
@@ -201,8 +201,12 @@ func TestTheSameKeyGetsTheSameLease(t *testing.T) {
 		}
 		second.Detach()
 		time.Sleep(ttl + time.Second)
-		if _, err := newClient(t, api).Acquire(t.Context(), r); !errors.Is(err, client.ErrExpired) {
-			t.Errorf("an expired lease: %v", err)
+
+		third := must(newClient(t, api).Acquire(t.Context(), r))(t)
+		defer mustClose(t, third)
+
+		if third.ID() == first.ID() || len(api.Asked("POST /v1/leases/"+first.ID()+"/renew")) != 1 {
+			t.Errorf("after the expiry: %s with requests %v, want a new lease and no renewal of the expired one", third, api.Asked("POST"))
 		}
 	})
 }

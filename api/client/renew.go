@@ -2,7 +2,6 @@ package client
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"time"
 )
@@ -64,7 +63,7 @@ func (l *Lease) renewLoop() {
 			continue
 		case l.Err() != nil:
 			return
-		case errors.Is(err, ErrExpired), errors.Is(err, ErrProxyGone), errors.Is(err, ErrUnknownLease):
+		case leaseEnded(err):
 			l.end(err)
 			return
 		}

@@ -90,6 +90,19 @@ func respondByHost(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
+func withBans(o *client.Options) { o.Classify = client.Classify }
+
+func TestATransportReportsNoBanByDefault(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCrawl(t, proxyNamed("a"), "", respondByHost)
+		c.get("http://banned.test/", "http://mute.test/")
+
+		if diff := cmp.Diff([]map[string]any{{"result": "rate_limited", "target": "mute.test"}}, c.reported()); diff != "" {
+			t.Errorf("reported (-want +got):\n%s", diff)
+		}
+	})
+}
+
 func TestATransportReports(t *testing.T) {
 	trial := proxyNamed("a")
 	trial.Trial = true
@@ -134,7 +147,7 @@ func TestATransportReports(t *testing.T) {
 			if p == nil {
 				p = proxyNamed("a")
 			}
-			c := newCrawl(t, p, test.target, respondByHost)
+			c := newCrawl(t, p, test.target, respondByHost, withBans)
 			c.get(test.get...)
 			if diff := cmp.Diff(test.want, c.reported()); diff != "" {
 				t.Errorf("reported (-want +got):\n%s", diff)
@@ -159,7 +172,7 @@ func TestATrialIsDecidedOnce(t *testing.T) {
 
 func TestALaterBanIsReportedAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCrawl(t, proxyNamed("a"), "", respondByHost)
+		c := newCrawl(t, proxyNamed("a"), "", respondByHost, withBans)
 		c.get("http://banned.test/")
 		time.Sleep(time.Minute)
 		c.get("http://banned.test/")
@@ -179,7 +192,7 @@ func TestABanIsNotLostBehindARateLimit(t *testing.T) {
 			defer mu.Unlock()
 			w.WriteHeader(status[0])
 			status = status[1:]
-		})
+		}, withBans)
 		status = []int{429, 429, 403, 403}
 		inFlight, most := 0, 0
 		c.api.Edit(func() {
@@ -212,7 +225,7 @@ func TestCloseWaitsForReports(t *testing.T) {
 		"until its context ends": {takes: time.Hour, within: 5 * time.Second},
 	} {
 		bubble(t, name, func(t *testing.T) {
-			c := newCrawl(t, proxyNamed("a"), "", respondByHost)
+			c := newCrawl(t, proxyNamed("a"), "", respondByHost, withBans)
 			done := false
 			c.api.Edit(func() {
 				c.api.Instead = func(_ http.ResponseWriter, r *http.Request) bool {

@@ -35,14 +35,13 @@ type transport struct {
 }
 
 // Transport returns a copy of base that sends requests through the leased proxy. If base is nil, it copies
-// http.DefaultTransport. The transport reports bans, rate limits and an unreachable proxy to the API in the
-// background. It reports a success only on a trial lease, which tests whether a ban is over (see Grant.Trial).
-// Identical reports are sent at most every 10 s.
+// http.DefaultTransport. The transport reports rate limits and an unreachable proxy to the API in the background,
+// and bans if Options.Classify is set. It reports a success only on a trial lease, which tests whether a ban is over
+// (see Grant.Trial). Identical reports are sent at most every 10 s.
 // Once the lease is over, new requests fail with Lease.Err; use Lease.Context to also cancel requests in progress.
 func (l *Lease) Transport(base *http.Transport) http.RoundTripper { return l.transport(base) }
 
-// TransportWithoutBans is like Transport, but reports no ban. A page may be forbidden to everyone, and reporting its 403
-// would cool down one proxy after another. Call Report once another proxy has got the page.
+// TransportWithoutBans is like Transport, but reports no ban even if Options.Classify is set.
 func (l *Lease) TransportWithoutBans(base *http.Transport) http.RoundTripper {
 	t := l.transport(base)
 	t.withoutBans = true
@@ -91,12 +90,20 @@ func (t *transport) CloseIdleConnections() { t.base.CloseIdleConnections() }
 
 // observe classifies a response and reports the result.
 func (t *transport) observe(req *http.Request, resp *http.Response) {
-	report := Report{Result: t.lease.client.options.Classify(resp), Target: hostOf(req)}
+	classify := t.lease.client.options.Classify
+	reportsBans := classify != nil && !t.withoutBans
+
+	if classify == nil {
+		classify = Classify
+	}
+
+	report := Report{Result: classify(resp), Target: hostOf(req)}
 	switch report.Result {
 	case "":
 		return
 	case Banned:
-		if t.withoutBans {
+		// A page may be forbidden to everyone, and reporting its 403 would cool down one proxy after another.
+		if !reportsBans {
 			return
 		}
 	case OK:

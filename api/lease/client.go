@@ -3,6 +3,7 @@ package lease
 import (
 	"container/list"
 	"math"
+	"slices"
 	"time"
 )
 
@@ -88,6 +89,7 @@ type keyedGrant struct {
 }
 
 // replay returns the grant of an earlier request with the same idempotency key, or nil if there was none.
+// It refuses a grant of which any lease has ended, because another client may hold that proxy by now.
 func (e *Engine) replay(c *client, req *Request) (*Grant, error) {
 	k := c.keys[req.Key]
 	switch {
@@ -99,6 +101,8 @@ func (e *Engine) replay(c *client, req *Request) (*Grant, error) {
 		return nil, ErrKeyReused
 	case k.waiting > 0:
 		return nil, ErrKeyInUse
+	case slices.ContainsFunc(k.records, func(r *record) bool { return r.ended != nil }):
+		return nil, ErrKeyEnded
 	}
 	k.replayed = true
 	g := &Grant{Moved: k.moved, Repeated: true}

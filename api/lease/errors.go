@@ -27,6 +27,8 @@ var (
 	ErrKeyReused = errors.New("the key was used for another request")
 	// ErrKeyInUse means that a request with the same idempotency key is still waiting.
 	ErrKeyInUse = errors.New("a request with the same key is still waiting")
+	// ErrKeyEnded means that a lease that was granted for the idempotency key has ended.
+	ErrKeyEnded = errors.New("a lease of the key has ended")
 	// ErrTooManyKeys means that the client has reached its limit of stored idempotency keys.
 	ErrTooManyKeys = errors.New("too many keys")
 	// ErrTooManyTargets means that the lease has reached its limit of reported targets.

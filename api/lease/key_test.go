@@ -15,7 +15,7 @@ func TestKey(t *testing.T) {
 		w := newFixture(t, candidate("a"), candidate("b"))
 		return w, w.grant(k, count(2, 0))
 	}
-	t.Run("that is repeated gets the same leases while they live, and ten minutes after", func(t *testing.T) {
+	t.Run("that is repeated gets the same leases while they are active, and is refused for ten minutes after", func(t *testing.T) {
 		w, g := newWithKey(t)
 		want := g
 		want.Repeated = true
@@ -24,11 +24,12 @@ func TestKey(t *testing.T) {
 		w.restart(0)
 		w.assertEqual("after a restart", idsOf(g.Leases), idsOf(w.grant(k).Leases))
 		w.release(g.Leases[0].ID)
+		w.refusedWith(lease.ErrKeyEnded, k)
 		w.advance(time.Minute)
 		w.assertEqual("the other one expired", []lease.Lease{}, w.list())
 		w.restart(0)
 		w.advance(10*time.Minute - time.Nanosecond)
-		w.assertEqual("just in time", idsOf(g.Leases), idsOf(w.grant(k).Leases))
+		w.refusedWith(lease.ErrKeyEnded, k)
 		w.advance(time.Nanosecond)
 		w.assertEqual("later", false, w.grant(k).Repeated)
 	})
@@ -40,7 +41,9 @@ func TestKey(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		w.assertEqual("ids", idsOf(g.Leases), idsOf(w.grant(k).Leases))
+
+		w.advance(59 * time.Second)
+		w.refusedWith(lease.ErrKeyEnded, k)
 	})
 	t.Run("replays the reason that the session moved", func(t *testing.T) {
 		w := newFixture(t, candidate("a"), candidate("b"))
@@ -97,6 +100,32 @@ func TestKey(t *testing.T) {
 		w.grant(edit...)
 		w.assertEqual("repeated", true, w.grant(edit...).Repeated)
 	})
+}
+
+func TestKeyOfAnEndedLeaseIsRefused(t *testing.T) {
+	for name, end := range map[string]func(*fixture, lease.Lease){
+		"released":       func(w *fixture, l lease.Lease) { w.release(l.ID) },
+		"expired":        func(w *fixture, l lease.Lease) { w.advance(l.TTL) },
+		"expired early":  func(w *fixture, l lease.Lease) { w.must(w.Expire(t.Context(), l.ID, anyClient)) },
+		"its proxy gone": func(w *fixture, l lease.Lease) { w.Remove(l.Proxy.UID) },
+		"revoked": func(w *fixture, _ lease.Lease) {
+			_, err := w.Revoke(t.Context(), func(string, string) bool { return false })
+			w.must(err)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			k := keyed("k", "body")
+			w := newFixture(t, candidate("a"), candidate("b"))
+			l := w.acquire(k)
+
+			w.restart(0)
+			end(w, l)
+			w.refusedWith(lease.ErrKeyEnded, k)
+
+			w.restart(0)
+			w.refusedWith(lease.ErrKeyEnded, k)
+		})
+	}
 }
 
 func TestKeyOfACanceledRequest(t *testing.T) {

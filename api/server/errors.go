@@ -32,6 +32,7 @@ var knownErrors = []struct {
 	{lease.ErrTooManyTargets, "invalid", http.StatusBadRequest, "too_many_targets", "too many targets reported on one lease; acquire a lease per target", 0},
 	{lease.ErrKeyReused, "key", http.StatusUnprocessableEntity, "key_reused", "the Idempotency-Key was already used for a different request", 0},
 	{lease.ErrKeyInUse, "key", http.StatusConflict, "key_in_use", "a request with the same Idempotency-Key is still waiting", time.Second},
+	{lease.ErrKeyEnded, "key", http.StatusGone, "lease_ended", "a lease that was granted for this Idempotency-Key has ended; acquire another with a new key", 0},
 	{lease.ErrTooManyKeys, "key", http.StatusTooManyRequests, "too_many_keys", "too many recent Idempotency-Keys; use fewer keys or release leases earlier", time.Minute},
 	{lease.ErrStopped, "unavailable", http.StatusServiceUnavailable, "stopping", "the server is shutting down; retry", time.Second},
 	{lease.ErrFleetUnknown, "unavailable", http.StatusServiceUnavailable, "unavailable", messageNoFleet, time.Second},

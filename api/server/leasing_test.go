@@ -168,6 +168,11 @@ func TestAcquireWithIdempotencyKey(t *testing.T) {
 	}
 	w.do(http.MethodDelete, "/v1/leases/"+id, "")
 	awaitReply(t, replies)
+
+	if r := w.acquire(`{"ttlSeconds":60}`, withKey("k")); r.code != http.StatusGone || r.field(t, "error") != "lease_ended" {
+		t.Errorf("after the release: %d %s, want 410 lease_ended", r.code, r.text)
+	}
+
 	for name, key := range map[string]string{"empty": "", "not ASCII": "é", "too long": string(make([]byte, 256)), "a line break": "a\nb"} {
 		if r := w.acquire(`{}`, withKey(key)); r.code != http.StatusBadRequest || r.field(t, "error") != "invalid_key" {
 			t.Errorf("%s: %d %s", name, r.code, r.text)

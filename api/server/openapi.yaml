@@ -298,8 +298,8 @@ paths:
         - name: Idempotency-Key
           in: header
           description: |
-            Makes retries safe. The same key and body return the same leases, marked with Idempotency-Replayed, until
-            10 minutes after they end. Errors are not stored. Keys are scoped to the token.
+            Makes retries safe. The same key and body return the same leases, marked with Idempotency-Replayed, while
+            all of them are active, and then 410 until 10 minutes after the last has ended. Errors are not stored. Keys are scoped to the token.
           schema: {type: string, minLength: 1, maxLength: 255, pattern: "^[ -~]+$"}
       requestBody:
         required: true
@@ -317,6 +317,9 @@ paths:
           headers:
             Retry-After: {$ref: "#/components/headers/RetryAfter"}
           content: {application/json: {schema: {oneOf: [{$ref: "#/components/schemas/NoMatch"}, {$ref: "#/components/schemas/OtherProblem"}]}}}
+        "410":
+          description: "`lease_ended`: a lease that was granted for the Idempotency-Key has ended. Acquire another with a new key."
+          content: {application/json: {schema: {$ref: "#/components/schemas/Problem"}}}
         "422": {description: "`key_reused`: the Idempotency-Key was used for another request.", content: {application/json: {schema: {$ref: "#/components/schemas/Problem"}}}}
         "429":
           description: |

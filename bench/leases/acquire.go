@@ -96,6 +96,7 @@ func (c *crawler) checkAcquire(body acquireBody, key string, r reply) *violation
 	switch {
 	case r.is(http.StatusCreated):
 		return c.checkGranted(body, key, r)
+	case r.refused("lease_ended") && r.inDoubt(): // the leases of an unanswered attempt have expired
 	case r.known() && r.status != http.StatusConflict:
 		return violated(otherViolation, "lease request %+v returned %s", body, r)
 	}
@@ -156,7 +157,7 @@ func (c *crawler) checkSession(body acquireBody, l leaseResponse, r reply) *viol
 	return violated(sessionLost, "%s of %s moved from %s to %s with reason %q: %s", body.Session, c.name, was, l.Proxy.Name, l.SessionMoved, r)
 }
 
-// repeat resends an earlier request with its idempotency key, and expects the same leases.
+// repeat resends an earlier request with its idempotency key, and expects the same leases unless one has ended.
 func (c *crawler) repeat(ctx context.Context) *violation {
 	if len(c.keys) == 0 {
 		return nil
@@ -171,7 +172,12 @@ func (c *crawler) repeat(ctx context.Context) *violation {
 	for _, l := range leases {
 		ids = append(ids, l.LeaseID)
 	}
+
+	mayHaveEnded := slices.ContainsFunc(k.ids, func(id string) bool { return c.held[id] == nil || r.got >= c.held[id].until })
+
 	switch {
+	case r.refused("lease_ended") && mayHaveEnded:
+		return nil
 	case err != nil || !r.is(http.StatusCreated):
 		return violated(otherViolation, "%s of %s was granted %v, but its replay returned %s", k.key, c.name, k.ids, r)
 	case !slices.Equal(ids, k.ids):

@@ -133,10 +133,12 @@ func TestRepeatedKeyMustReturnTheSameLeases(t *testing.T) {
 		{"the same", "used", got, ""},
 		{"another lease", "used", `201 {"leaseID": "b", "proxy": {"name": "p"}}`, grantedTwice},
 		{"a refusal", "used", `409 {"error": "no_match"}`, otherViolation},
+		{"the end of a held lease", "used", `410 {"error": "lease_ended"}`, otherViolation},
 		{"the same, as if for the first time", "new", got, otherViolation},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			c, _ := newTestCrawler(t, map[string]string{acquirePath: tt.answer})
+			c.hold("a", "p")
 			c.keys = []usedKey{{key: tt.key, ids: []string{"a"}}}
 			if v := c.repeat(t.Context()); verdictOf(v) != tt.want {
 				t.Errorf("found %v, want %q", v, tt.want)

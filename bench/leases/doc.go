@@ -33,7 +33,7 @@
 //   - Leases: After each fault, every unexpired lease is listed and renewable on the same proxy. Released leases stay
 //     released. Any extra lease belongs to an unanswered request.
 //   - Capacity: No proxy exceeds maxLeases or shares an exclusive lease. A repeated idempotency key returns the same
-//     leases, marked as replayed.
+//     leases, marked as replayed, until one of them has ended.
 //   - Sessions: A session keeps its proxy, unless it reports sessionMoved: cooldown after a cooldown, which moves it
 //     for that target alone.
 //   - Cooldowns: An acknowledged cooldown is listed and honoured (a ban for at least 80% of its duration). After a ban

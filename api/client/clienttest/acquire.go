@@ -47,7 +47,7 @@ func (a *API) acquire(w http.ResponseWriter, r *http.Request) (int, any, error) 
 }
 
 // claimKey finds or creates the entry for an idempotency key. It rejects a key that was used for another
-// request, or whose request is still waiting.
+// request, whose request is still waiting, or whose lease has ended.
 func (a *API) claimKey(key, body string) (*keyEntry, error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -60,6 +60,8 @@ func (a *API) claimKey(key, body string) (*keyEntry, error) {
 		return nil, &apiError{http.StatusUnprocessableEntity, "key_reused", "the key was used for another request"}
 	case known.waiting:
 		return nil, &apiError{http.StatusConflict, "key_in_use", "a request with the same key is still waiting"}
+	case slices.ContainsFunc(known.leases, func(l *lease) bool { return a.leases[l.ID] == nil || !l.active() }):
+		return nil, &apiError{http.StatusGone, "lease_ended", "a lease of the key has ended"}
 	}
 	return known, nil
 }
