@@ -21,18 +21,20 @@ import (
 // fetch reads pages of one host, and calls keep for each page that the site serves.
 func fetch(ctx context.Context, api *client.Client, host string, pages []string, keep func(page string, body []byte)) (failed error) {
 	suspects := map[string]*client.Lease{} // the proxies that got a 403 for the current page
+	attempts := 0
 
 	for len(pages) > 0 {
-		lease, err := api.Acquire(ctx, client.Request{Target: host, Strategy: client.Rotate, Wait: 30 * time.Second})
+		lease, err := api.Acquire(ctx, client.Request{Target: host, Strategy: client.Rotate, Wait: 3 * time.Minute})
 		if err != nil {
 			return errors.Join(failed, err)
 		}
 
 		proxy := lease.Proxy().String()
 		status, body, err := download(ctx, lease, pages[0])
+		attempts++
 
 		// The proxy may be banned, or the page forbidden to everyone, so try another proxy.
-		if status == http.StatusForbidden && suspects[proxy] == nil && len(suspects) < 10 {
+		if status == http.StatusForbidden && suspects[proxy] == nil && attempts < 10 {
 			suspects[proxy] = lease
 			lease.Detach()
 			_ = api.Expire(ctx, lease.ID()) // unlike a released lease, an expired one accepts a report
@@ -41,6 +43,10 @@ func fetch(ctx context.Context, api *client.Client, host string, pages []string,
 		}
 
 		_ = lease.Close(context.WithoutCancel(ctx))
+
+		if status == 0 && attempts < 10 { // the proxy may have stopped
+			continue
+		}
 
 		if err == nil {
 			keep(pages[0], body)
@@ -54,6 +60,7 @@ func fetch(ctx context.Context, api *client.Client, host string, pages []string,
 
 		failed = errors.Join(failed, err)
 		pages = pages[1:]
+		attempts = 0
 
 		clear(suspects)
 	}
@@ -61,7 +68,7 @@ func fetch(ctx context.Context, api *client.Client, host string, pages []string,
 	return failed
 }
 
-// download reads one page through the leased proxy. Any status but 200 is an error.
+// download reads one page through the leased proxy. Any status but 200 is an error. Without a whole response, it is 0.
 func download(ctx context.Context, lease *client.Lease, page string) (status int, body []byte, err error) {
 	ctx, cancel := lease.Context(ctx) // ends with the lease, too
 	defer cancel()
@@ -71,7 +78,7 @@ func download(ctx context.Context, lease *client.Lease, page string) (status int
 		return 0, nil, err
 	}
 
-	resp, err := (&http.Client{Transport: lease.TransportWithoutBans(nil), Timeout: 30 * time.Second}).Do(req)
+	resp, err := (&http.Client{Transport: lease.Transport(nil), Timeout: 30 * time.Second}).Do(req)
 	if err != nil {
 		return 0, nil, err
 	}
@@ -82,8 +89,11 @@ func download(ctx context.Context, lease *client.Lease, page string) (status int
 	}
 
 	body, err = io.ReadAll(resp.Body)
+	if err != nil {
+		return 0, nil, err
+	}
 
-	return resp.StatusCode, body, err
+	return resp.StatusCode, body, nil
 }
 
 // why explains a failed Acquire.

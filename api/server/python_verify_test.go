@@ -111,6 +111,47 @@ func TestPythonCrawlerOfTheManualBansNoProxyForAForbiddenPage(t *testing.T) {
 	}
 }
 
+func TestPythonCrawlerOfTheManualSurvivesLostResponses(t *testing.T) {
+	t.Parallel()
+
+	site := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, "page") }))
+	t.Cleanup(site.Close)
+
+	w := newWorld(t, proxy("a", withOneLease, func(p *crawl.Proxy) {
+		address := netip.MustParseAddrPort(site.Listener.Addr().String())
+		p.Status.IP = address.Addr().String()
+		p.Status.Port = int32(address.Port())
+	}))
+
+	var grants, releases atomic.Int32
+
+	// The first grant is lost, and has ended before the crawler asks again. The first release gets a 503.
+	api := httptest.NewServer(http.HandlerFunc(func(out http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == "/v1/leases" && grants.Add(1) == 1 {
+			lost := httptest.NewRecorder()
+			w.handler.ServeHTTP(lost, r)
+			w.do(http.MethodDelete, "/v1/leases/"+reply{text: lost.Body.String()}.field(t, "leaseID").(string), "")
+
+			panic(http.ErrAbortHandler)
+		}
+
+		if r.Method == http.MethodDelete && releases.Add(1) == 1 {
+			out.WriteHeader(http.StatusServiceUnavailable)
+		} else {
+			w.handler.ServeHTTP(out, r)
+		}
+	}))
+	t.Cleanup(api.Close)
+
+	if printed, err := runPythonCrawler(t, api.URL, "http://shop.test/1"); printed != "http://shop.test/1 200 page\n" || err != nil {
+		t.Errorf("the crawler printed %q (%v), want the page", printed, err)
+	}
+
+	if grants.Load() != 3 || w.active() != 0 {
+		t.Errorf("%d lease requests, and %d leases remain; want 3 and 0", grants.Load(), w.active())
+	}
+}
+
 // cooling counts the proxies that cool down.
 func (w *world) cooling(t *testing.T) int {
 	t.Helper()

@@ -119,7 +119,7 @@ func (r *relay) carry(ctx context.Context, c *crawler, data io.Reader, facts con
 func (r *relay) tunnel(ctx context.Context, c *crawler, authority string, data io.Reader, intercept string) {
 	r.routes.foundWebsite(c.to)
 
-	gateway, err := r.dialGateway(ctx)
+	gateway, err := r.dialGateway(ctx, c)
 	if err != nil {
 		abort(c.tcp)
 

@@ -23,7 +23,7 @@ import (
 )
 
 func newTestRelay(t *testing.T, gateway http.HandlerFunc) *relay {
-	server := httptest.NewServer(gateway)
+	server := httptest.NewServer(withCA(gateway))
 	t.Cleanup(server.Close)
 
 	log := &notices{warn: func(string) {}}

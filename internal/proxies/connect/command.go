@@ -3,6 +3,7 @@
 //
 // A connection arrives as a proxy's client (relay.go), or was captured on its way to a public address (captured.go).
 // choose.go decides between the gateway and a direct connection, and trust.go whether HTTPS is intercepted.
+// While the gateway is unavailable, requests wait in outage.go.
 package connect
 
 import (
@@ -32,11 +33,26 @@ import (
 	"example.com/fairlead/internal/pkg/commands/foreground"
 	"example.com/fairlead/internal/proxies/connect/capture"
 	"example.com/fairlead/internal/proxies/hostname"
+	"example.com/fairlead/internal/proxies/pacing/hold"
 	"example.com/fairlead/internal/proxies/traffic"
 )
 
 const uncapturedClients = "Clients that ignore HTTPS_PROXY will crawl from this machine's own address: aiohttp without trust_env, " +
 	"Crawlee, Node.js before 24, Java and browsers"
+
+// envAllowUncaptured permits running a command where capture is impossible. Unlike --no-capture, it can be set for a whole
+// machine, because it turns no capture off.
+const envAllowUncaptured = "FAIRLEAD_ALLOW_UNCAPTURED"
+
+// uncapturedError is the refusal to run a command that cannot be captured.
+type uncapturedError struct{ cause error }
+
+func (e uncapturedError) Error() string {
+	return fmt.Sprintf("%v. %s. To run it anyway, pass --no-capture, or set %s=1", e.cause, uncapturedClients, envAllowUncaptured)
+}
+
+// Unwrap selects the exit code of a command that may not be run.
+func (uncapturedError) Unwrap() error { return os.ErrPermission }
 
 // options are the command's flags.
 type options struct {
@@ -61,6 +77,9 @@ func Command() *cobra.Command {
 rotated and checked for bans. On Linux, the web connections of programs that ignore the
 variables are captured too. Private addresses and databases are reached directly. Signals are
 forwarded to the command, and its exit code is returned.
+
+Where capture is impossible, as on macOS, connect runs the command only with --no-capture or
+FAIRLEAD_ALLOW_UNCAPTURED=1. While the gateway restarts, requests wait for up to 2 minutes.
 
 The command gets a proxy on loopback with a password for this run, which adds the token and
 uses TLS to the gateway. Without a command, connect prints that proxy's URL and runs until
@@ -225,6 +244,10 @@ func (o *options) run(ctx context.Context, cmd *cobra.Command, args []string) er
 	r.routes.proxyPrivate = o.proxyPrivate
 	r.routes.sites = o.sites
 
+	if o.clientTimeout > 0 {
+		r.maxWait = min(r.maxWait, hold.LastStart(o.clientTimeout, 0))
+	}
+
 	proxy := "http://" + l.Addr().String()
 	if !o.noPassword {
 		r.password = rand.Text()
@@ -278,6 +301,10 @@ func (o *options) supervise(ctx context.Context, child *exec.Cmd, r *relay) erro
 
 		if captured = !errors.Is(err, capture.ErrUnavailable); captured {
 			return err
+		}
+
+		if allowed, _ := strconv.ParseBool(os.Getenv(envAllowUncaptured)); !allowed {
+			return uncapturedError{cause: err}
 		}
 
 		r.log.warn(err.Error() + ". " + uncapturedClients)

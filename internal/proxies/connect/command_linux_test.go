@@ -70,7 +70,17 @@ func TestProgramsUnderConnect(t *testing.T) {
 		"another host": {
 			script: `connect --proxy-private --site shop.com -- curl -sS --noproxy none $OWN`, want: "direct", notice: "--site does not name it",
 		},
-		"the client's timeout":                      {script: `connect --opaque --client-timeout 90s -- curl -sS http://shop.com/`, want: "GET http://shop.com/ timeout-1m30s,any"},
+		"the client's timeout": {script: `connect --opaque --client-timeout 90s -- curl -sS http://shop.com/`, want: "GET http://shop.com/ timeout-1m30s,any"},
+		"an uncaptured command is refused": {
+			script: `connect -- $NESTED -- echo started || echo refused`, want: "refused", notice: "pass --no-capture, or set FAIRLEAD_ALLOW_UNCAPTURED=1",
+		},
+		"the flag permits an uncaptured command": {script: `connect -- $NESTED --no-capture -- echo started`, want: "started"},
+		"so does the variable": {
+			script: `export FAIRLEAD_ALLOW_UNCAPTURED=1; connect -- $NESTED -- echo started`, want: "started", notice: "cannot capture connections",
+		},
+		"the variable turns no capture off": {
+			script: `export FAIRLEAD_ALLOW_UNCAPTURED=1; connect -- true`, notice: "if it used a browser or a proxy that it did not start",
+		},
 		"a failed host is named without a terminal": {script: `connect -- true`, notice: "every request failed for store.example"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -78,7 +88,10 @@ func TestProgramsUnderConnect(t *testing.T) {
 
 			var notices strings.Builder
 
-			shell := exec.CommandContext(t.Context(), "sh", "-c", `connect() { $FAIRLEAD connect --gateway $GATEWAY --token-file $TOKEN "$@"; }; `+tt.script)
+			// A process has one seccomp listener, so a nested connect cannot capture.
+			const prelude = `NESTED="$FAIRLEAD connect --gateway $GATEWAY --token-file $TOKEN"; connect() { $NESTED "$@"; }; `
+
+			shell := exec.CommandContext(t.Context(), "sh", "-c", prelude+tt.script)
 			shell.Dir = t.TempDir()
 			shell.Env = env
 			shell.Stderr = &notices

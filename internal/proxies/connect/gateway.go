@@ -159,7 +159,7 @@ func (g *remote) dial(ctx context.Context) (halfCloser, error) {
 	}
 	conn, err := dial(ctx, "tcp", net.JoinHostPort(g.url.Hostname(), cmp.Or(g.url.Port(), g.url.Scheme)))
 	if err != nil {
-		return nil, fmt.Errorf("cannot reach the gateway at %s: %w", g.url, err)
+		return nil, err
 	}
 	return conn.(halfCloser), nil
 }

@@ -17,6 +17,7 @@ import (
 
 	"example.com/fairlead/internal/proxies/connect/capture"
 	"example.com/fairlead/internal/proxies/gateway/http1"
+	"example.com/fairlead/internal/proxies/gateway/slots"
 )
 
 const (
@@ -45,6 +46,10 @@ type relay struct {
 	capture         *capture.Capture
 	log             *notices
 
+	// maxWait is how long a request waits for the gateway, and down is true during an outage that has been reported.
+	maxWait time.Duration
+	down    atomic.Bool
+
 	warnings rate.Sometimes
 	// connections counts those to the gateway, and bytes what they have carried.
 	connections, bytes atomic.Int64
@@ -67,7 +72,7 @@ func newRelay(gateway *remote, listener netip.AddrPort, t *trust, log *notices) 
 
 	return &relay{
 		gateway: gateway, routes: routes, trust: t, log: log, capture: &capture.Capture{Listener: listener, Policy: routes},
-		warnings: rate.Sometimes{Interval: warnInterval},
+		maxWait: slots.MaxTurnWait, warnings: rate.Sometimes{Interval: warnInterval},
 	}
 }
 
@@ -154,7 +159,7 @@ func (r *relay) serveRequests(ctx context.Context, c *crawler) {
 
 // serveThroughGateway passes on request and those that follow it. At one that is to go directly, it returns its address.
 func (r *relay) serveThroughGateway(ctx context.Context, c *crawler, request *http1.Head) (direct string) {
-	gateway, err := r.dialGateway(ctx)
+	gateway, err := r.dialGateway(ctx, c)
 	if err != nil {
 		refuse(c.tcp, http.StatusBadGateway, "gateway_unreachable", err.Error())
 
@@ -175,18 +180,6 @@ func (r *relay) serveThroughGateway(ctx context.Context, c *crawler, request *ht
 	}
 
 	return direct
-}
-
-func (r *relay) dialGateway(ctx context.Context) (halfCloser, error) {
-	gateway, err := r.gateway.dial(ctx)
-
-	if err == nil {
-		r.connections.Add(1)
-	} else if ctx.Err() == nil {
-		r.warnings.Do(func() { r.log.warn(err.Error()) })
-	}
-
-	return gateway, err
 }
 
 // sendRequest passes on a request if it has the password, and reports whether another may follow.

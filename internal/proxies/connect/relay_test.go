@@ -16,7 +16,7 @@ import (
 
 // startRelay starts a relay without a password in front of a scripted gateway. dial sends it a request.
 func startRelay(t *testing.T, gateway http.HandlerFunc) (dial func(request string) net.Conn, stopGateway func()) {
-	server := httptest.NewServer(gateway)
+	server := httptest.NewServer(withCA(gateway))
 	t.Cleanup(server.Close)
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -25,6 +25,7 @@ func startRelay(t *testing.T, gateway http.HandlerFunc) (dial func(request strin
 
 	log := &notices{warn: func(string) {}}
 	r := newRelay(&remote{url: &url.URL{Scheme: "http", Host: server.Listener.Addr().String()}}, addressOf(l.Addr()), newTrust(&options{}, nil, log), log)
+	r.maxWait = 3 * firstPause
 
 	var serving sync.WaitGroup
 	serving.Go(func() { r.serve(t.Context(), l) })

@@ -1,0 +1,8 @@
+//go:build !linux
+
+package connect
+
+import "golang.org/x/sys/unix"
+
+// pollClosed is the event of a socket whose peer has closed it.
+const pollClosed = unix.POLLHUP
