@@ -107,11 +107,11 @@ func TestARefusedPoolIsReplacedOnceItsTrialIsServed(t *testing.T) {
 	w := newCrawlWorld(t, nil, "a1", "a2", "a3")
 	w.crawl(30*time.Second, always(served))
 	site := w.onlyNewAddresses()
-	w.crawl(time.Minute, site)
-	w.expect("within a minute", "")
+	w.crawl(90*time.Second, site)
+	w.expect("within 90 s", "")
 	w.crawl(10*time.Second, site)
-	w.expect("after a minute", "a1")
-	const want = "bans/1/127.64.2.49 refused by shop.example like the rest of its pool; this replacement is the trial of 2026-03-01 12:01:40 UTC"
+	w.expect("after 90 s", "a1")
+	const want = "bans/1/127.64.2.49 refused by shop.example like the rest of its pool; this replacement is the trial of 2026-03-01 12:02:10 UTC"
 	if got := w.stored("a1").ReplaceAsked(); got != want {
 		t.Errorf("replace annotation = %q, want %q", got, want)
 	}
@@ -178,6 +178,21 @@ func TestAPoolIsNotReplacedWithoutEvidence(t *testing.T) {
 			w.expect("after 3 minutes", "")
 		})
 	}
+}
+
+func TestABlockThatIsShorterThanABanReplacesNothing(t *testing.T) {
+	w := newCrawlWorld(t, nil, "a1", "a2", "a3")
+	w.crawl(30*time.Second, always(served))
+	w.crawl(90*time.Second, always(forbidden))
+	w.expect("after refusals that span 80 s", "")
+
+	// The block may be over, but clients give up while the gateway waits to test that.
+	for range 2 {
+		w.gatewayReports("shop.example", `"status":499,"reason":"client_gone"`)
+		w.check()
+	}
+
+	w.expect("after clients gave up", "")
 }
 
 func TestATrialStartsOnlyWhileTheSiteIsCrawled(t *testing.T) {

@@ -31,7 +31,8 @@ type Service struct {
 // Stall counts the tries since a site last served. It omits the failures that clients report, because most clients
 // do not report their successes.
 type Stall struct {
-	// Since and Last are the times of the first and the latest try, and LastBan that of the latest ban.
+	// Since and Last are the times of the first and the latest try, and LastBan that of the latest ban. For a site,
+	// LastBan includes the requests that found all proxies cooling down.
 	Since, Last, LastBan time.Time
 	Tries                int64
 	// Rejected means that the site has banned or rate-limited a proxy, so its host name is not a typo.
@@ -105,6 +106,10 @@ func (s *Store) addToStalls(r *Refused, now time.Time) {
 		continues := r.Namespace == "" && e != nil && e.service != nil && now.Sub(e.service.Last) < stallPause
 		if continues || e != nil && namespace != "" && namespace == r.Namespace {
 			e.addTries(int64(r.Count), r.Cause == reservation.CauseCooldown, now)
+
+			if r.Cause == reservation.CauseCooldown {
+				e.service.LastBan = now
+			}
 		}
 	}
 }

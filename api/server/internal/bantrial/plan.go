@@ -8,14 +8,16 @@ import (
 	"time"
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
+	"example.com/fairlead/internal/proxies/pacing/classify"
 	"example.com/fairlead/internal/proxies/traffic"
 )
 
 const (
-	// A pool counts as refused once the site has served no member for refusedFor, and has refused refusedMembers of
-	// them, or all of a smaller pool. A slowdown tests too few members to wait for all of a large pool.
-	refusedFor     = time.Minute
+	// A pool counts as refused once the site has served no member for classify.BanAfter, and has refused
+	// refusedMembers of them, or all of a smaller pool. A slowdown tests too few members to wait for all of a large pool.
 	refusedMembers = 3
+	// A site is still being crawled if its latest request is at most crawledWithin old.
+	crawledWithin = time.Minute
 	// A ban older than recentBan may belong to an earlier crawl.
 	recentBan = 10 * time.Minute
 	// trialEvery limits the cost of the trials that do not help.
@@ -73,8 +75,12 @@ func (p *pool) oldestRefused(host string, now time.Time) *crawl.Proxy {
 	for _, s := range p.services[host] {
 		served = later(served, s.Served)
 	}
-	// The site's own stall includes the requests that got no proxy because all members are cooling down.
-	first, last := now, p.sites[host].Last
+
+	// The site's own stall includes the requests that got no proxy because all members are cooling down. Its other tries,
+	// such as a client that gave up during a pause, do not show that the block has lasted.
+	first := now
+	last := p.sites[host].LastBan
+
 	var refused []*crawl.Proxy
 	for _, m := range p.members {
 		s := p.services[host][m.Name]
@@ -87,8 +93,11 @@ func (p *pool) oldestRefused(host string, now time.Time) *crawl.Proxy {
 			first = s.Since
 		}
 	}
-	if len(refused) == 0 || len(refused) < min(refusedMembers, len(p.members)) ||
-		last.Sub(later(first, served)) < refusedFor || now.Sub(last) > refusedFor {
+
+	banned := last.Sub(later(first, served)) >= classify.BanAfter
+	crawled := now.Sub(later(last, p.sites[host].Last)) <= crawledWithin
+
+	if len(refused) == 0 || len(refused) < min(refusedMembers, len(p.members)) || !banned || !crawled {
 		return nil
 	}
 	return refused[0]

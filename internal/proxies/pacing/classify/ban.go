@@ -2,15 +2,14 @@ package classify
 
 import "time"
 
-// An address is banned once it has been refused for longer than common limiters block. One that has never been served
-// is banned after banProbes further refusals.
-const (
-	banAfter  = 90 * time.Second
-	banProbes = 2
-)
+// BanAfter is how long an address must have been refused to count as banned. Common limiters block for less.
+const BanAfter = 90 * time.Second
+
+// banProbes is the number of further refusals after which an address that has never been served is banned.
+const banProbes = 2
 
 // ServedLately reports whether the site has served the address too recently to have banned it.
-func (a *Address) ServedLately(now time.Time) bool { return now.Sub(a.lastServed) < banAfter }
+func (a *Address) ServedLately(now time.Time) bool { return now.Sub(a.lastServed) < BanAfter }
 
 // judgeAddress adds what a refusal says about its address.
 func (t Ticket) judgeAddress(v *Verdict, o Outcome, now time.Time) {
@@ -44,7 +43,7 @@ func (t Ticket) judgeAddress(v *Verdict, o Outcome, now time.Time) {
 	case !mayBeBan:
 	case s.hasBanned(a, k, now):
 		v.Concern = Ban
-	case max(a.PausedFor(now), s.all.PausedFor(now)) >= banAfter/2: // the probes of a large pool seldom meet an address twice
+	case max(a.PausedFor(now), s.all.PausedFor(now)) >= BanAfter/2: // the probes of a large pool seldom meet an address twice
 		v.Concern = Block
 	}
 }
@@ -64,10 +63,10 @@ func (s *Site) hasBanned(a *Address, k kind, now time.Time) bool {
 	// While the crawl was idle, or the whole site was paused, the address may have worked.
 	tested := a.Probes() >= probes
 	uninterrupted := s.wakeUntil.Before(since.Add(IdleAfter))
-	lasting := pausedFor >= banAfter && (tested || uninterrupted && s.restarted.Before(since.Add(IdleAfter)))
+	lasting := pausedFor >= BanAfter && (tested || uninterrupted && s.restarted.Before(since.Add(IdleAfter)))
 
 	// A site that has since stopped serving anyone, as after an expired cookie, says nothing about this address.
-	stillAlone := alone && now.Sub(s.succeeded) < max(pausedFor, banAfter)/2
+	stillAlone := alone && now.Sub(s.succeeded) < max(pausedFor, BanAfter)/2
 
 	switch {
 	case lasting && k == banPage:
