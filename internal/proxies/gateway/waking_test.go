@@ -127,6 +127,18 @@ func TestAnIdlePoolWakesWithItsAddressesAndLosesNoPage(t *testing.T) {
 	})
 }
 
+func TestACrawlOfALimitedSiteWakesNoOtherPool(t *testing.T) {
+	inVirtualTime(t, "targets: [{target: shop.example, perMinute: 20}]", func(t *testing.T, s *virtualSite) {
+		p := s.autoscale(crawl.PoolAutoscale{Max: 3})
+		vendor := s.serve(func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write([]byte("v")) })
+		s.add("v", vendor, 10, func(p *crawl.Proxy) { p.Spec.Attributes["pool"] = "vendor" })
+
+		s.expect("pool=vendor:crawler-token", shop, "v", "v", "v")
+
+		equal(t, "size", p.size(), 0)
+	})
+}
+
 func TestARequestWaitsWhileThePoolRemovesItsLastProxy(t *testing.T) {
 	for name, leave := range map[string]func(*crawl.Proxy){
 		"draining": func(p *crawl.Proxy) { p.Annotations = map[string]string{crawl.AnnotationRetiredAt: "earlier"} },

@@ -80,10 +80,11 @@ func (b *Broker) spills(g *gate, t *throttle, now time.Time) bool {
 }
 
 // orderSpare replaces the slot of a request that the API counted, which cannot be reused. A crawl of such requests
-// would otherwise hold no slot when an outage begins.
+// would otherwise hold no slot when an outage begins. The order has the request's selection, because the API wakes every
+// pool that an order selects.
 func (b *Broker) orderSpare(s *Slot, now time.Time) {
 	if p := s.proxy; s.spare(now) && p.Available && p.ordering == 0 && !p.wanted && !b.link.down {
-		request := Request{Selection: &Selection{}, only: p.UID}
+		request := Request{Selection: s.selection, only: p.UID}
 		b.order(&waiter{Request: request, account: s.account, finished: true}, p, false, true)
 	}
 }

@@ -49,6 +49,8 @@ type Slot struct {
 
 	account *account
 	proxy   *proxy
+	// selection is that of the request which ordered the slot.
+	selection *Selection
 	// binding is set if the slot belongs to a session.
 	binding                     *binding
 	granted, renewed, idleSince time.Time
@@ -105,7 +107,7 @@ func (b *Broker) adopt(w *waiter, g reservation.Grant, fromShare bool, ordered t
 	a, p := w.account, b.fleet.find(g.Proxy)
 	fromShare = fromShare || !b.fleet.limited(w.Host)
 	s := &Slot{
-		Grant: g, Client: a.name, account: a, proxy: p, granted: b.clock.Now(), renewed: ordered,
+		Grant: g, Client: a.name, account: a, proxy: p, selection: w.Selection, granted: b.clock.Now(), renewed: ordered,
 		busy: true, retired: g.Trial || !fromShare, fromShare: fromShare, bytes: a.bytes.of(p), ttl: b.options.TTL,
 	}
 	a.slots[s], p.slots[s] = struct{}{}, struct{}{}
