@@ -247,6 +247,8 @@ type Budget struct {
 	Target string
 	// IncludeSubdomains makes the subdomains of the host Target share its limits.
 	IncludeSubdomains bool
+	// Alias, if set, is another host that shares the limits of the host Target.
+	Alias string
 	// PerProxyPerMinute limits the grants on each proxy within any minute.
 	PerProxyPerMinute float64
 	// PerMinute spaces the grants on all proxies evenly.

@@ -60,11 +60,11 @@ func (e *Engine) SetBudgets(budgets []Budget) {
 	e.budgets = map[string]limits{}
 	for _, b := range budgets {
 		l := limitsOf(b)
-		if b.IncludeSubdomains { // Both patterns lead to one site, which is named after l.pattern.
-			l.pattern = "*." + b.Target
-			e.budgets[l.pattern] = l
+
+		// All patterns lead to one site, which is named after l.pattern.
+		for _, pattern := range b.Patterns() {
+			e.budgets[pattern] = l
 		}
-		e.budgets[b.Target] = l
 	}
 	for _, s := range e.sites {
 		s.changeLimits(now)
@@ -87,9 +87,22 @@ func (e *Engine) Budgeted(target string) bool {
 	return l.any()
 }
 
+// Patterns returns the hosts and patterns that spend the budget. The first one names its site in the journal.
+func (b Budget) Patterns() []string {
+	switch {
+	case b.IncludeSubdomains:
+		return []string{"*." + b.Target, b.Target}
+	case b.Alias != "":
+		return []string{b.Target, b.Alias}
+	}
+
+	return []string{b.Target}
+}
+
 func limitsOf(b Budget) limits {
 	l := noLimits()
-	l.pattern = b.Target
+	l.pattern = b.Patterns()[0]
+
 	if b.PerMinute > 0 {
 		l.perMinute = b.PerMinute
 	}

@@ -138,7 +138,11 @@ func TestARefusedChangeLeavesTheFilesAlone(t *testing.T) {
 func TestSettingASiteChangesOnlyWhatIsGiven(t *testing.T) {
 	const general = "targets:\n- target: \"*\" # polite\n  perMinute: 600\n"
 	c := newConfigurable(t, general+"- target: Shop.Example\n  perMinute: 120 # their terms\n  maxConcurrent: 4\n")
-	c.change("PATCH /v1/targets/shop.example", `{"perMinute":1}`, 200, "www.shop.example is not covered")
+
+	if r := c.change("PATCH /v1/targets/shop.example", `{"perMinute":1}`, 200, ""); strings.Contains(r.text, "warnings") {
+		t.Errorf("www. shares the limits, but the response is %s", r.text)
+	}
+
 	lease := func() int {
 		return c.do(http.MethodPost, "/v1/leases", `{"target":"shop.example"}`, c.as["operator"]).code
 	}

@@ -62,6 +62,25 @@ func (t targetTree) budgetOwner(e *targetEntry) *targetEntry {
 	return nil
 }
 
+// aliasOf returns the www. name that shares the limits of e, or "". A host shares its own limits with that name, unless
+// an entry other than "*" matches the name.
+func (t targetTree) aliasOf(e *targetEntry) string {
+	// A pattern or an address has no such name.
+	www, err := hostname.Normalize("www." + e.Target)
+	if err != nil || !e.hasLimits() || t.covers(www) {
+		return ""
+	}
+
+	return www
+}
+
+// covers reports whether an entry other than "*" matches a host.
+func (t targetTree) covers(host string) bool {
+	e, _ := hostname.Match(t, host)
+
+	return e != nil && e.Target != hostname.Any
+}
+
 // below returns, in order, the entries of which e is the parent or an earlier ancestor.
 func (t targetTree) below(e *targetEntry) (entries []*targetEntry) {
 	for _, pattern := range slices.Sorted(maps.Keys(t)) {

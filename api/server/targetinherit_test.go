@@ -97,6 +97,42 @@ func TestAnAddedEntrySpendsItsParentsBudget(t *testing.T) {
 	c.change("PATCH /v1/targets/shop.example", `{"perMinute":2}`, 200, "does not spend the budget of shop.example")
 }
 
+func TestWWWSpendsTheBudgetOfItsHost(t *testing.T) {
+	const shop = "{target: shop.example, perMinute: 1}"
+
+	for name, tt := range map[string]struct{ entries, limitedBy string }{
+		"alone":                   {shop, "shop.example"},
+		"beside *":                {shop + `, {target: "*", perMinute: 600}`, "shop.example"},
+		"an entry of its own":     {shop + ", {target: www.shop.example, perMinute: 600}", "www.shop.example"},
+		"an entry for subdomains": {shop + `, {target: "*.shop.example", perMinute: 600}`, "*.shop.example"},
+		"a host without limits":   {`{target: shop.example, plain: true}, {target: "*", perMinute: 600}`, "*"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c := newConfigurable(t, "targets: ["+tt.entries+"]\n")
+			c.change("PATCH /v1/targets/other.test", `{"plain":true}`, 200, "") // applies the budgets
+
+			if got := c.site("www.shop.example").Limits; got == nil || got.Target != tt.limitedBy {
+				t.Errorf("limits of www = %+v, want those of %s", got, tt.limitedBy)
+			}
+
+			status := http.StatusCreated
+			if tt.limitedBy == "shop.example" {
+				status = http.StatusTooManyRequests
+			}
+
+			c.change("POST /v1/leases", `{"target":"shop.example"}`, 201, "")
+			c.change("POST /v1/leases", `{"target":"www.shop.example"}`, status, "")
+		})
+	}
+}
+
+func TestAChangeSaysWhatWWWDoesNotShare(t *testing.T) {
+	c := newConfigurable(t, "targets: []\n")
+	c.change("PATCH /v1/targets/shop.example", `{"plain":true}`, 200, "www.shop.example is not covered")
+	c.change("PATCH /v1/targets/shop.example", `{"perMinute":60}`, 200, "www.shop.example shares only the limits")
+	c.change("PATCH /v1/targets/www.shop.example", `{"plain":true}`, 200, "www.shop.example has its own entry, so it does not share the limits of shop.example")
+}
+
 func TestANewLimitNamesTheEntriesThatItDoesNotReach(t *testing.T) {
 	c := newConfigurable(t, "targets:\n- {target: old.example, includeSubdomains: true, bans: [{body: captcha}]}\n")
 	c.change("PATCH /v1/targets/www.old.example", `{"slowDown":false}`, 200, "")

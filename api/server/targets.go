@@ -41,6 +41,7 @@ type targetsFile struct {
 type targetEntry struct {
 	// Target is a host, on any port. "*.cdn.example" covers all its subdomains together, but not cdn.example, and "*"
 	// covers every other host separately. Only the most specific entry applies to a host, unless it inherits.
+	// www.HOST shares the limits of HOST, unless an entry other than "*" matches it.
 	Target string `yaml:"target"`
 	// IncludeSubdomains makes the host and all its subdomains share the entry.
 	IncludeSubdomains bool `yaml:"includeSubdomains"`
@@ -63,8 +64,9 @@ type targetEntry struct {
 	// SlowDown is true by default. If it is false, the gateway pauses refused addresses, but learns no limit and never
 	// pauses the pool.
 	SlowDown *bool `yaml:"slowDown"`
-	// Replay is true by default. If it is false, the gateway never repeats a page that was served to find the cause of
-	// a refusal. See docs/rules/gateway.md#refusals.
+	// Replay decides which slow or served requests the gateway may send again. By default, that is only a GET or HEAD
+	// without a query or credentials. If it is true, any slow request that is repeatable also goes to a second proxy. If
+	// it is false, none is sent again. See docs/rules/gateway.md#retries.
 	Replay *bool `yaml:"replay"`
 	// RetryAfter is what a Retry-After header pauses: `proxy` (the default) for the refused address, or `site` for all.
 	RetryAfter string `yaml:"retryAfter"`
@@ -280,6 +282,8 @@ func parseTargets(data []byte) (_ *targetPolicies, err error) {
 		policies.describe(&policies.listing[i], &f.Targets[i])
 	}
 
+	policies.addAliases()
+
 	return policies, nil
 }
 
@@ -323,6 +327,24 @@ func (p *targetPolicies) add(written *targetEntry) {
 		for _, rule := range e.Bans {
 			p.bans[pattern] = append(p.bans[pattern], reservation.BanRule(rule))
 		}
+	}
+}
+
+// addAliases lets the www. name of each limited host spend that host's budget. Its other settings remain those of "*",
+// which are copied because a gateway reads only the most specific pattern.
+func (p *targetPolicies) addAliases() {
+	for i, b := range p.budgets {
+		www := p.tree.aliasOf(p.tree[b.Target])
+		if www == "" {
+			continue
+		}
+
+		rules := p.rules[hostname.Any]
+		rules.Concurrent = b.MaxConcurrent > 0
+
+		p.budgets[i].Alias = www
+		p.rules[www] = rules
+		p.bans[www] = p.bans[hostname.Any]
 	}
 }
 
@@ -393,6 +415,7 @@ func (e targetEntry) rules() reservation.Rules {
 		SkipVerify: ptr.Deref(e.SkipVerify, false), Tunnel: !ptr.Deref(e.Intercept, true), Concurrent: e.MaxConcurrent != nil,
 		Plain:      ptr.Deref(e.Plain, false),
 		NoReplay:   !ptr.Deref(e.Replay, true),
+		Replay:     ptr.Deref(e.Replay, false),
 		NoSlowDown: !ptr.Deref(e.SlowDown, true), PauseSite: e.RetryAfter == "site", RequireIntercept: ptr.Deref(e.RequireIntercept, false),
 		Pool: e.Pool, Block: ptr.Deref(e.Block, false), RequestsPerTunnel: int(min(ptr.Deref(e.RequestsPerTunnel, 0), math.MaxInt32)),
 	}

@@ -42,9 +42,8 @@ func (t *Targets) limitsOf(host string) *apiclient.SiteLimits {
 
 	byPattern := map[string]lease.Budget{}
 	for _, b := range t.file.Current().budgets {
-		byPattern[b.Target] = b
-		if b.IncludeSubdomains {
-			byPattern["*."+b.Target] = b
+		for _, pattern := range b.Patterns() {
+			byPattern[pattern] = b
 		}
 	}
 	b, _ := hostname.Match(byPattern, host)

@@ -54,8 +54,17 @@ func (e *targetEdit) warnOfTwin(tree targetTree) {
 	_, notAddress := netip.ParseAddr(e.target)
 	isName := notAddress != nil && !strings.Contains(e.target, "*")
 
-	if other, _ := hostname.Match(tree, twin); isName && (other == nil || other.Target == hostname.Any) {
-		e.warn("%s is not covered; to cover both, set includeSubdomains (--include-subdomains) for %s", twin, strings.TrimPrefix(e.target, "www."))
+	const remedy = "; to cover both, set includeSubdomains (--include-subdomains) for %s"
+
+	switch entry, other := tree[e.target], tree[twin]; {
+	case tree.aliasOf(entry) == twin:
+		if len(settingsOf(e.entry(), "target", "inherit", "perMinute", "perProxyPerMinute", "maxConcurrent")) > 0 {
+			e.warn("%s shares only the limits"+remedy, twin, e.target)
+		}
+	case isName && !tree.covers(twin):
+		e.warn("%s is not covered"+remedy, twin, strings.TrimPrefix(e.target, "www."))
+	case isWWW && other != nil && other.hasLimits() && !other.IncludeSubdomains:
+		e.warn("%s has its own entry, so it does not share the limits of %s"+remedy, e.target, twin, twin)
 	}
 }
 

@@ -26,8 +26,10 @@ type Rules struct {
 	PauseSite  bool `json:"pauseSite,omitempty"`
 	// Plain selects plain mode for every request.
 	Plain bool `json:"plain,omitempty"`
-	// NoReplay forbids controls.
+	// NoReplay forbids controls, and duplicates of a running request. Replay allows duplicates of any repeatable request.
+	// Both are false if the entry does not set replay.
 	NoReplay bool `json:"noReplay,omitempty"`
+	Replay   bool `json:"replay,omitempty"`
 	// Pool, if set, replaces the pool option of a client's user name, and has the same syntax.
 	Pool string `json:"pool,omitempty"`
 	// Block refuses every request and tunnel.

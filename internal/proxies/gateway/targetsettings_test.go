@@ -4,6 +4,7 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"time"
 )
 
 func TestSubdomainsShareTheLimitOfTheirDomain(t *testing.T) {
@@ -34,4 +35,22 @@ func TestRequireInterceptRefusesOpaqueTunnels(t *testing.T) {
 		}
 		equal(t, scheme+" with intercept", fetchPages(s.client(scheme, "intercept"), "page", 1), []string{"200"})
 	}
+}
+
+func TestWWWSharesTheLimitsOfItsHost(t *testing.T) {
+	const targets = `targets: [{target: shop.example, perMinute: 120}, {target: "*", bans: [{status: 418}]}]`
+
+	inVirtualTime(t, targets, func(t *testing.T, s *virtualSite) {
+		s.addProxies(10, servesAll, "a")
+
+		started := time.Now()
+
+		for range 10 {
+			s.expect(anyProxy, shop, "a")
+			s.expect(anyProxy, "http://www.shop.example/", "a")
+		}
+
+		expectBetween(t, "time for 20 requests", time.Since(started), 9*time.Second, 14*time.Second)
+		equal(t, "ban rules of www", len(s.gateway.slots.Rules("www.shop.example").Bans), 1)
+	})
 }
