@@ -19,6 +19,9 @@ type Proxy struct {
 	Attributes map[string]string `json:"attributes"`
 	Username   string            `json:"username,omitempty"`
 	Password   string            `json:"password,omitempty"` // #nosec G117 -- the lease holder needs it
+	// LeaksClientAddress is true if the proxy is known to pass its client's address to sites in plain HTTP. HTTPS is
+	// safe. Client.List does not set it.
+	LeaksClientAddress bool `json:"leaksClientAddress,omitempty"`
 }
 
 // URL returns the proxy URL, including credentials.

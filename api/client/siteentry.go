@@ -59,7 +59,7 @@ func (e *SiteEntry) notes(limited bool) (notes []string) {
 		setting("through the pool %s", e.Pool),
 		setting("a new tunnel after %d requests", e.RequestsPerTunnel),
 		switched(e.SlowDown, "slowed down after refusals", "never slowed down"),
-		switched(e.Replay, "public pages may be replayed", "never replayed"),
+		switched(e.Replay, "slow requests may be sent twice", "never replayed"),
 		switched(e.Plain, "plain mode", "default mode"),
 		setting("a Retry-After pauses the %s", e.RetryAfter),
 		switched(e.Intercept, "interception allowed", "never intercepted"),

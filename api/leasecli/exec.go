@@ -73,7 +73,7 @@ func (e *execOptions) run(ctx context.Context, api *client.Client, cmd *cobra.Co
 	if err != nil {
 		return err
 	}
-	e.progress.printMovedSessions(lease)
+	e.progress.printWarnings(lease)
 	child.Env = e.environment(os.Environ(), lease)
 	if name := contexts.Named(cmd.Flags()); name != "" { // an inherited context would override the URL
 		child.Env = append(child.Env, contexts.Env+"="+name)

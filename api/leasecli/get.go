@@ -60,7 +60,7 @@ func (g *getOptions) run(ctx context.Context, api *client.Client, cmd *cobra.Com
 	if err != nil {
 		return err
 	}
-	g.progress.printMovedSessions(leases...)
+	g.progress.printWarnings(leases...)
 	grants := make([]client.Grant, len(leases))
 	for i, l := range leases {
 		l.Detach() // the lease outlives this process

@@ -43,11 +43,15 @@ func (p *progress) wait(d time.Duration) (stop func()) {
 	}
 }
 
-// printMovedSessions prints each session that was moved to another proxy, and the reason.
-func (p *progress) printMovedSessions(leases ...*client.Lease) {
+// printWarnings prints each session that was moved to another proxy, and each proxy that leaks its client's address.
+func (p *progress) printWarnings(leases ...*client.Lease) {
 	for _, l := range leases {
 		if g := l.Grant(); g.SessionMoved != "" {
 			p.print("fairlead: session", g.Session, "moved to", g.Proxy.Namespace+"/"+g.Proxy.Name+":", g.SessionMoved)
+		}
+
+		if proxy := l.Proxy(); proxy.LeaksClientAddress {
+			p.print("fairlead: proxy", proxy.Namespace+"/"+proxy.Name, "reveals your address to sites in plain HTTP (LeaksClientAddress); use it only for HTTPS")
 		}
 	}
 }

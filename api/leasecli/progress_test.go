@@ -60,9 +60,10 @@ func TestWaitingMessageIsPrinted(t *testing.T) {
 	}
 }
 
-func TestSessionMoveIsPrinted(t *testing.T) {
+func TestSessionMoveAndLeakArePrinted(t *testing.T) {
 	const grant = `{"leaseID":"lease-007","ttlSeconds":60,"session":"keep","sessionMoved":"draining","expiresAt":"2036-01-01T00:00:00Z",` +
-		`"proxy":{"namespace":"default","name":"b","scheme":"http","host":"127.64.0.7","port":3128}}`
+		`"proxy":{"namespace":"default","name":"b","scheme":"http","host":"127.64.0.7","port":3128,"leaksClientAddress":true}}`
+
 	for name, args := range map[string][]string{
 		"by get":  {"get", "--session", "keep"},
 		"by exec": {"exec", "--session", "keep", "true"},
@@ -78,7 +79,8 @@ func TestSessionMoveIsPrinted(t *testing.T) {
 				return true
 			}
 			s.mustRun(args...)
-			if got := s.err.String(); !strings.Contains(got, "session keep moved to default/b: draining\n") {
+
+			if got := s.err.String(); !strings.Contains(got, "session keep moved to default/b: draining\nfairlead: proxy default/b reveals your address") {
 				t.Errorf("stderr is %q", got)
 			}
 		})

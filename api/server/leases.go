@@ -29,6 +29,8 @@ type leasedProxy struct {
 	Username   string            `json:"username,omitempty"`
 	// Password is present whenever Username is, even if the password is empty.
 	Password *string `json:"password,omitempty"` // #nosec G117 -- the leaseholder needs it
+	// LeaksClientAddress is set only when a lease is acquired.
+	LeaksClientAddress bool `json:"leaksClientAddress,omitempty"`
 }
 
 type leaseResponse struct {
@@ -79,6 +81,8 @@ type renewResponse struct {
 func (g granted) response(i int) leaseResponse {
 	a := responseOf(g.Leases[i])
 	a.SessionMoved = g.Moved
+	a.Proxy.LeaksClientAddress = g.Leases[i].Proxy.RevealsClient
+
 	if c := g.credentials[i]; c != nil {
 		a.Proxy.Username, a.Proxy.Password = c.Username, &c.Password
 	}

@@ -1993,6 +1993,7 @@ components:
         attributes: {type: object, additionalProperties: {type: string}}
         username: {type: string, description: Returned only when a lease is acquired.}
         password: {type: string, description: Returned with username. May be empty.}
+        leaksClientAddress: {type: boolean, description: "The proxy passes your address to sites in plain HTTP, so use it only for HTTPS. Returned only when a lease is acquired."}
     Lease:
       type: object
       required: [leaseID, proxy, expiresAt, ttlSeconds]

@@ -113,11 +113,14 @@ func TestOpenAPIHasEveryField(t *testing.T) {
 	sameExit := func(p *crawl.Proxy) { p.Status.ExitIP = "203.0.113.10" }
 	twin := newWorld(t, proxy("a", sameExit), proxy("b", sameExit)).do(http.MethodGet, "/v1/proxies", "").field(t, "proxies").([]any)[0]
 
+	leaks := func(p *crawl.Proxy) { p.Status.Condition(crawl.ConditionHealthy).Reason = "LeaksClientAddress" }
+	leaking := newWorld(t, proxy("a", leaks)).do(http.MethodPost, "/v1/leases", "{}").field(t, "proxy")
+
 	for name, answers := range map[string][]any{
 		"Lease":        {trial},
 		"GrantedLease": {trial, moved, batch["leases"].([]any)[0]},
 		"LeaseBatch":   {batch},
-		"LeasedProxy":  {plain["proxy"]},
+		"LeasedProxy":  {plain["proxy"], leaking},
 		"ListedLease":  list,
 		"Proxy":        {w.do(http.MethodGet, "/v1/proxies", "").field(t, "proxies").([]any)[0], twin},
 		"ProxyDetails": {demo, twin},

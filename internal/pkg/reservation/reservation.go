@@ -69,8 +69,7 @@ type Order struct {
 	SkipBusy int `json:"skipBusy,omitempty"`
 	// WaitedMillis is how long the client has waited so far. It is set only for a target with limits.
 	WaitedMillis int64 `json:"waitedMillis,omitempty"`
-	// Conceal rules out the proxies that reveal their client's address. An API of release 0.6.0 rejects this field, so a
-	// gateway sets it only if the feed has marked such a proxy.
+	// Conceal rules out the proxies that reveal their client's address. A gateway sets it for plain HTTP.
 	Conceal bool `json:"conceal,omitempty"`
 	// Release lists reservations to end first, which frees their quota.
 	Release []string `json:"release,omitempty"`

@@ -13,10 +13,10 @@ import (
 
 // addRevealing adds a proxy that the prober has caught forwarding its client's address. It responds with its name.
 func (w *testEnv) addRevealing(name string, edits ...func(*crawl.Proxy)) {
-	server := serve(w.t, func(rw http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(rw, name) })
+	address := w.serve(func(rw http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(rw, name) })
 	reveals := func(p *crawl.Proxy) { p.Status.Condition(crawl.ConditionHealthy).Reason = wire.ReasonLeaksClient }
 
-	w.add(name, server.URL, 10, append(edits, reveals)...)
+	w.add(name, address, 10, append(edits, reveals)...)
 }
 
 func TestRevealingProxyCarriesOnlyTunnels(t *testing.T) {
@@ -50,17 +50,42 @@ func TestRevealingProxyGetsNoRetry(t *testing.T) {
 	w.expect(anyProxy, shop, "403", "403")
 }
 
-func TestRevealingProxyServesIfNoOtherCan(t *testing.T) {
+func TestPlainHTTPIsRefusedIfOnlyARevealingProxyIsLeft(t *testing.T) {
+	const cause = "proxy ns/a reveals your address (LeaksClientAddress), so it carries no plain HTTP\n"
+
+	for login, want := range map[string]string{
+		anyProxy:                  "no proxy is available: of 1 that match, 1 are unhealthy, 0 draining, 0 at capacity, 0 in cooldown, 0 unusable; retry later; " + cause,
+		"session=s:crawler-token": "no proxy is available: of 1 that match, 1 are unhealthy, 0 draining, 0 at capacity, 0 in cooldown, 0 unusable; retry later; " + cause,
+		"name=a:crawler-token":    "no proxy is available; " + cause,
+	} {
+		t.Run(login, func(t *testing.T) {
+			inVirtualTime(t, "", func(t *testing.T, s *virtualSite) {
+				s.addRevealing("a")
+				s.add("b", "http://127.0.0.1:1", 10, func(p *crawl.Proxy) { p.Status.Conditions = nil })
+
+				// The tunnel leaves an idle slot, and binds the session.
+				_, header := s.do(login, http.MethodConnect, "shop.example:443", "\r\n")
+				equal(t, "proxy of the tunnel", header.Get(headerProxy), "ns/a")
+
+				response, _ := s.send(login, http.MethodGet, shop, "\r\n")
+				equal(t, "status", response.StatusCode, http.StatusServiceUnavailable)
+				equal(t, "body", string(must(io.ReadAll(response.Body))), "fairlead gateway: "+want)
+			})
+		})
+	}
+}
+
+func TestDirectLeaseSaysThatItsProxyLeaks(t *testing.T) {
 	w := newTestEnv(t)
 	w.addRevealing("a")
 	w.stub("b", 10)
 
-	w.expect("name=a:crawler-token", "http://other.example/", "a")
+	for name, want := range map[string]bool{"a": true, "b": false} {
+		lease := must(w.api.Acquire(t.Context(), client.Request{Selector: map[string]string{"name": name}}))
+		lease.Detach()
 
-	header := w.expect(anyProxy, shop, "b")
-	check(w.api.Report(t.Context(), header.Get(headerLease), client.Report{Result: client.Banned}))
-	w.expect(anyProxy, shop, "a", "a")
-	equal(t, "cooldowns", w.cooldowns("b"), []string{"b shop.example banned"})
+		equal(t, "leaksClientAddress of "+name, lease.Proxy().LeaksClientAddress, want)
+	}
 }
 
 func TestSessionLeavesARevealingProxyForPlainHTTP(t *testing.T) {

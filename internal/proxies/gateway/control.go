@@ -88,15 +88,20 @@ func (x *exchange) ownControl() int {
 
 // isReplayable reports whether repeating the request of r is harmless, and would reach the site.
 func (x *exchange) isReplayable(r *response) bool {
-	// Even a GET has effects if it advances a cursor, or acts for an account.
-	safe := x.held.Reads && x.request.Length == 0 && !x.upgrade && !strings.ContainsAny(x.target.path, "?;")
-	anonymous := x.held.Key == 0 && x.held.Cookie == 0 && !x.pinned
-
-	if !safe || !anonymous || r.head.Status != http.StatusOK || x.request.Size > maxControlHead {
+	if r.head.Status != http.StatusOK || x.request.Size > maxControlHead {
 		return false
 	}
 
-	return !isCached(&r.head) && !isPrivate(&r.head) && !slices.ContainsFunc(x.request.Fields, mayHoldCredential)
+	return x.isAnonymousRead() && !isCached(&r.head) && !isPrivate(&r.head)
+}
+
+// isAnonymousRead reports whether the request is a GET or HEAD without a query or credentials. Any other GET may advance
+// a cursor, or act for an account.
+func (x *exchange) isAnonymousRead() bool {
+	safe := x.held.Reads && x.request.Length == 0 && !x.upgrade && !strings.ContainsAny(x.target.path, "?;")
+	anonymous := x.held.Key == 0 && x.held.Cookie == 0 && !x.pinned && !x.target.hasUserInfo
+
+	return safe && anonymous && !slices.ContainsFunc(x.request.Fields, mayHoldCredential)
 }
 
 func mayHoldCredential(f http1.Field) bool {

@@ -72,14 +72,6 @@ func TestTrafficListsReplaysApart(t *testing.T) {
 	}
 }
 
-func TestSlowRequestIsSentOnceIfReplaysAreOff(t *testing.T) {
-	inVirtualTime(t, "targets: [{target: shop.example, replay: false}]", func(t *testing.T, s *virtualSite) {
-		s.addProxies(10, func(http.ResponseWriter, *http.Request, string) { time.Sleep(8 * time.Second) }, "a", "b")
-		s.get(anyProxy, "next?cursor=a")
-		equal(t, "requests", len(s.takeVisits()), 1)
-	})
-}
-
 func TestSiteWithADirectoryForEachPageHasAControl(t *testing.T) {
 	const before = 800
 

@@ -54,6 +54,7 @@
 // Connecting, an intercepted TLS handshake and a tunnel's first byte get 3 s before a parallel attempt starts
 // (hedge.go), and each attempt to connect gets 20 s. A repeatable request without a response gets further attempts
 // after 3, 9 and 21 s. For a slow site, the 3 s grow to twice its slowest response of the last 10 minutes, up to 15 s.
+// That requires mayDuplicate. Any other request stays on its proxy, which new requests then avoid (slots/hung.go).
 // An error response does not end the request while another attempt is running.
 //
 // A tunnel stays on its proxy, so the choice matters more. If a proxy needs 250 ms and three typical requests' time
@@ -76,7 +77,8 @@
 //     could then not release.
 //   - The broker's copy of the fleet is only a hint for ordering slots; the engine decides. A new reason to withhold a
 //     proxy must also enter the feed, or the gateway continues to reuse its slots there.
-//   - Send a request again only if repeatable allows it, and through another proxy only if movable does.
+//   - Send a request again only if repeatable allows it, through another proxy only if movable does, and while the
+//     site may be working on it only if mayDuplicate does.
 //   - Report a proxy only with evidence. failover collects suspects, and blames them once another proxy has served the
 //     same request.
 package gateway

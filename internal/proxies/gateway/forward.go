@@ -234,6 +234,8 @@ func (x *exchange) await(ctx context.Context) error {
 			x.markTried(x.pending[len(x.pending)-1].attempt, client.MovedUnhealthy)
 			x.needsAttempt = true
 			return nil
+		case x.seemsHung():
+			x.slots.SuspectHung(x.pending[0].Slot)
 		}
 	}
 	return nil
@@ -247,9 +249,9 @@ func (x *exchange) silence() time.Duration {
 	return 0
 }
 
-// suspectHung steers later requests away from the proxy of an overdue request that no other proxy could be given.
+// suspectHung steers later requests away from the proxy of a request that ends while it seems hung.
 func (x *exchange) suspectHung() {
-	if !x.mayDuplicate() && x.silence() > x.overdueAfter() {
+	if x.seemsHung() {
 		x.pending[0].outcome.Failed = true
 	}
 }
@@ -304,6 +306,9 @@ func (x *exchange) connectionFailed(ctx context.Context, r *response, err error)
 	switch bad := x.badBody.Load(); {
 	case bad != nil: // the client's fault, not the proxy's
 		x.err = bodyError(*bad)
+	case x.mayStillRun(r):
+		x.failRequest(ctx, r, responseError{err})
+		r.outcome.Failed = true
 	case r.reused && x.repeatable(): // the other side closed an idle pooled connection; retry without blaming the proxy
 		x.send(ctx, r, false)
 		return

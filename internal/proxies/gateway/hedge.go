@@ -12,7 +12,7 @@ import (
 )
 
 // A hung proxy and a slow target look the same. So an attempt that takes too long continues, while the gateway
-// also tries another proxy (hedging).
+// also tries another proxy (hedging). If the request may not be duplicated, only new requests go elsewhere.
 
 const (
 	// A request waits twice as long as its host's slowest response within slowFor, but at most maxHedgeFactor
@@ -39,7 +39,7 @@ func (x *exchange) mustHedge(waited time.Duration) bool {
 	case x.opaque || x.pending[latest].dialed != nil:
 		return waited > x.options.HedgeAfter
 	default:
-		return x.mayDuplicate() && !x.rules.NoReplay && waited > x.overdueAfter()<<latest
+		return x.mayDuplicate() && waited > x.overdueAfter()<<latest
 	}
 }
 
@@ -48,8 +48,28 @@ func (x *exchange) isEarlyHedge(waited time.Duration) bool {
 	return x.mayHedgeEarly() && waited < x.options.HedgeAfter
 }
 
-// mayDuplicate reports whether a second proxy may get the request while the first has not responded.
-func (x *exchange) mayDuplicate() bool { return x.opaque || x.movable() && !x.inPlainMode() }
+// mayDuplicate reports whether a second proxy may get the request while the site may be working on it. An export with a
+// cursor would lose a page, because each copy of the request advances the cursor.
+func (x *exchange) mayDuplicate() bool {
+	switch {
+	case x.opaque: // the request is at most a ClientHello without early data; see awaitHello
+		return true
+	case x.inPlainMode(), x.rules.NoReplay, !x.movable():
+		return false
+	default:
+		return x.rules.Replay || x.isAnonymousRead()
+	}
+}
+
+// mayStillRun reports whether another attempt would duplicate r, which its proxy has given up on, although that is not
+// allowed. A proxy that fails at once has probably not forwarded the request. One that fails later has probably timed
+// out, while the site is still working.
+func (x *exchange) mayStillRun(r *response) bool {
+	return time.Since(r.written) > x.options.HedgeAfter && !x.mayDuplicate()
+}
+
+// seemsHung reports whether the request is overdue, and no other proxy may be given it.
+func (x *exchange) seemsHung() bool { return x.silence() > x.overdueAfter() && !x.mayDuplicate() }
 
 // mayHedgeEarly reports whether a tunnel's first attempt is connecting, and any other proxy would do as well.
 func (x *exchange) mayHedgeEarly() bool {

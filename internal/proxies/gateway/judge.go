@@ -43,6 +43,7 @@ func (x *exchange) judge(ctx context.Context, r *response) {
 
 	o := outcomeOf(&r.head, r.rule > 0 || x.leadsToBanPage(r))
 	fromTarget := r.tunneled || !fromProxy(&r.head) || o.Rule || o.Explicit() || status == http.StatusForbidden && x.login.intercept
+	proxyGaveUp := !fromTarget && status >= http.StatusBadGateway
 
 	var knownBanPage bool
 	if r.rule > 0 {
@@ -50,7 +51,10 @@ func (x *exchange) judge(ctx context.Context, r *response) {
 	}
 
 	switch {
-	case !fromTarget && status >= http.StatusBadGateway && x.handleClose(ctx, r):
+	case proxyGaveUp && x.mayStillRun(r):
+		x.failRequest(ctx, r, fmt.Errorf("HTTP %d", status))
+		x.storeFallback(ctx, r)
+	case proxyGaveUp && x.handleClose(ctx, r):
 	case !fromTarget:
 		x.needsAttempt = x.failRequest(ctx, r, fmt.Errorf("HTTP %d", status)) && x.movable()
 		x.storeFallback(ctx, r)

@@ -29,6 +29,8 @@ type response struct {
 	usage
 	// began is when the request was sent, or else when the attempt started, by Options.Clock.
 	began time.Time
+	// written is when the request was sent, by the real clock.
+	written time.Time
 	// outcome is for the broker. It is set when the attempt ends.
 	outcome slots.Result
 	route   upstream.Route
@@ -133,7 +135,9 @@ func (x *exchange) write(ctx context.Context, r *response) {
 	if !r.reused {
 		r.began = x.options.Clock.Now()
 	}
-	x.lastProgress.CompareAndSwap(0, time.Now().UnixNano())
+
+	r.written = time.Now()
+	x.lastProgress.CompareAndSwap(0, r.written.UnixNano())
 	x.scratch = x.scratch[:0]
 	if !x.opaque {
 		x.scratch = x.appendRequest(x.scratch, &r.route)

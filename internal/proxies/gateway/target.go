@@ -24,6 +24,8 @@ type target struct {
 	// path includes the query.
 	path   string
 	secure bool
+	// hasUserInfo is true if the URL had a login, which authority omits.
+	hasUserInfo bool
 	// header holds the header lines of the client's CONNECT request that are forwarded to the upstream proxy.
 	header string
 }
@@ -42,6 +44,7 @@ func parseTarget(h *http1.Head, tunnel *target) (target, error) {
 		inner := *tunnel
 		if inner.path = h.Target; absolute {
 			inner.path = t.path
+			inner.hasUserInfo = t.hasUserInfo
 		}
 		return inner, nil
 	}
@@ -75,6 +78,8 @@ func splitURL(text string) (t target, ok bool) {
 	if i := strings.IndexAny(rest, "/?"); i >= 0 {
 		t.authority, t.path = rest[:i], rest[i:]
 	}
+
+	t.hasUserInfo = strings.Contains(t.authority, "@")
 	t.authority = strings.TrimSuffix(t.authority[strings.LastIndexByte(t.authority, '@')+1:], ":")
 	if !strings.HasPrefix(t.path, "/") {
 		t.path = "/" + t.path

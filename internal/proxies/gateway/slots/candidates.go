@@ -44,8 +44,7 @@ func (b *Broker) AddCandidates(to *wait.Request, r Request) {
 	}
 
 	now := b.clock.Now()
-	w := &waiter{Request: b.narrow(a, r, now), account: a}
-	w.conceal = b.fleet.mustConceal(&w.Request, now)
+	w := &waiter{Request: b.narrow(a, r), account: a}
 	ring := b.fleet.ring(w.Selection)
 	to.Client = a.name
 
@@ -54,7 +53,7 @@ func (b *Broker) AddCandidates(to *wait.Request, r Request) {
 		ring = slices.DeleteFunc([]*proxy{b.boundProxy(w)}, func(p *proxy) bool { return p == nil })
 	case b.link.down:
 		ring = w.heldProxies()
-	case len(r.Exclude) == 0 && !w.conceal:
+	case len(r.Exclude) == 0 && !r.Plain:
 		to.Group = "*" + w.Selection.key
 	}
 
@@ -83,8 +82,8 @@ func (w *waiter) candidateOf(p *proxy, now time.Time) wait.Candidate {
 		c.Slowness = slowness
 	}
 
-	// A pacer does not see the proxy's other hosts and tunnels.
-	if !p.hasRoom(w.Host, now) {
+	// A pacer does not see the proxy's other hosts and tunnels, nor the age of its requests.
+	if !p.hasRoom(w.Host, now) || p.delivery.seemsHung {
 		c.Slowness = float64(p.MaxLeases)
 	}
 

@@ -1,25 +1,25 @@
 package slots
 
-import (
-	"slices"
-	"time"
+import "slices"
 
-	"example.com/fairlead/internal/pkg/reservation"
-)
+// explainLeak returns the refusal r of w. If w has had to pass over a proxy that reveals the gateway's address, the result
+// names that proxy. It requires the broker's mutex.
+func (f *fleet) explainLeak(w *waiter, r *Refusal) *Refusal {
+	ring := f.ring(w.Selection)
 
-// mustConceal reports whether r has to stay off the proxies that reveal the gateway's address, because another can serve
-// it. That includes a proxy that is busy or rate-limited, and one that r has tried already. Otherwise any burst of
-// requests, and the retry of any forbidden page, would reveal the address. It requires the broker's mutex.
-func (f *fleet) mustConceal(r *Request, now time.Time) bool {
-	if !r.Plain || r.only != "" {
-		return false
+	i := slices.IndexFunc(ring, func(p *proxy) bool { return p.RevealsClient && p.Available })
+	if !w.Plain || r.Code != codeNoMatch || i < 0 {
+		return r
 	}
 
-	return slices.ContainsFunc(f.ring(r.Selection), func(p *proxy) bool {
-		works := p.Available && !now.Before(p.avoidUntil) && !f.cannotRoute(p, r.Host, now)
+	explained := *r
 
-		return works && !p.RevealsClient && p.Cooldowns[r.Host] != reservation.Banned
-	})
+	// The API counts only the other proxies, and would say that none matches.
+	if !slices.ContainsFunc(ring, func(p *proxy) bool { return !p.RevealsClient }) {
+		explained.Message = "no proxy is available"
+	}
+
+	explained.Message += "; proxy " + ring[i].Name + " reveals your address (LeaksClientAddress), so it carries no plain HTTP"
+
+	return &explained
 }
-
-func revealsClient(p *proxy) bool { return p.RevealsClient }

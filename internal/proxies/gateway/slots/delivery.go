@@ -32,6 +32,8 @@ type delivery struct {
 	requests     int
 	stalledSince time.Time
 	stall        float64
+	// seemsHung is true if one of them is overdue; see Broker.SuspectHung.
+	seemsHung bool
 }
 
 type typicalKey struct{ host, namespace string }
@@ -78,6 +80,7 @@ func (p *proxy) end(s *Slot, now time.Time) {
 		s.timed = false
 		p.delivery.requests--
 		p.delivery.stall = 0
+		p.delivery.seemsHung = false
 		p.delivery.stalledSince = now
 	}
 }

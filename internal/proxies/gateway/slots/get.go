@@ -3,6 +3,7 @@ package slots
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -73,7 +74,8 @@ type Request struct {
 	Hurry bool
 	// Tunnel means that the slot is for an opaque tunnel, which may carry many requests.
 	Tunnel bool
-	// Plain means that the request is not encrypted, so a proxy can add headers to it.
+	// Plain means that the request is not encrypted, so a proxy can add headers to it. It never gets a proxy that is
+	// known to reveal its client's address.
 	Plain bool
 	// Saturated is how long vendors have refused the earlier attempts for lack of capacity.
 	Saturated time.Duration
@@ -86,8 +88,6 @@ type Request struct {
 
 	// only restricts the request to the proxy with this UID.
 	only string
-	// conceal is the latest result of fleet.mustConceal.
-	conceal bool
 }
 
 // Use is one use of a slot.
@@ -156,7 +156,7 @@ func (b *Broker) Get(ctx context.Context, r Request) (Use, error) {
 	}
 	w, now := b.unusedWaiter, b.clock.Now()
 
-	r = b.narrow(a, r, now)
+	r = b.narrow(a, r)
 	if r.Dropped != "" && b.fleet.allFull(&waiter{Request: r}, now) {
 		r.only = r.Dropped
 		r.Exclude = nil
@@ -183,9 +183,8 @@ func (b *Broker) Get(ctx context.Context, r Request) (Use, error) {
 }
 
 // narrow returns r with the selection that its next attempt may use. It requires b.mu.
-func (b *Broker) narrow(a *account, r Request, now time.Time) Request {
+func (b *Broker) narrow(a *account, r Request) Request {
 	if len(r.Selection.pools) > 0 {
-		r.conceal = b.fleet.mustConceal(&r, now)
 		r.Selection = b.fleet.remainingPools(a, r)
 	}
 
@@ -278,6 +277,10 @@ func (b *Broker) timedOut(w *waiter) *Refusal {
 
 // deliver finishes w with a slot or an error.
 func (b *Broker) deliver(w *waiter, s *Slot, err error) {
+	if refusal, ok := errors.AsType[*Refusal](err); ok {
+		err = b.fleet.explainLeak(w, refusal)
+	}
+
 	w.finished, w.err = true, err
 	if s != nil {
 		b.beginUse(w, s)
@@ -328,7 +331,6 @@ func (b *Broker) advance(w *waiter, now time.Time) {
 	}
 	w.lastResort, w.exceeded = false, ""
 	w.full = false
-	w.conceal = b.fleet.mustConceal(&w.Request, now)
 
 	if b.link.down {
 		b.prepareOffline(w, now)

@@ -44,7 +44,7 @@ func (b *Broker) order(w *waiter, p *proxy, wait, fromShare bool) {
 	order := reservation.Order{
 		Terms: w.Selection.Terms, Target: w.Host, Session: w.Session, Exclude: w.Exclude, Only: w.only, Wait: wait,
 		TTLSeconds: int64((b.options.TTL + time.Second - 1) / time.Second), Release: a.pendingReleases(),
-		Conceal: w.conceal && slices.ContainsFunc(b.fleet.ring(w.Selection), revealsClient),
+		Conceal: w.Plain,
 	}
 	sent := b.clock.Now()
 	order.EarlyTrial = w.EarlyTrial
@@ -59,6 +59,8 @@ func (b *Broker) order(w *waiter, p *proxy, wait, fromShare bool) {
 	w.order, w.orderedAt = ordered, sent
 	if p != nil {
 		order.From = p.Name
+	} else {
+		order.Exclude = slices.Concat(order.Exclude, b.hungProxies(w, sent))
 	}
 	if wait {
 		w.order = queued

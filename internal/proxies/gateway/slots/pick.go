@@ -59,7 +59,7 @@ func (b *Broker) pick(w *waiter, g *gate, mayOrder bool, now time.Time) (c choic
 		if w.fastest == 0 || slowness < w.fastest {
 			w.fastest = slowness
 		}
-		if slowness <= tolerance && c.proxy != nil {
+		if slowness <= tolerance && !p.delivery.seemsHung && c.proxy != nil {
 			compared++
 		}
 		b.consider(&c, w, p, g, mayOrder, now)
@@ -97,6 +97,10 @@ func (b *Broker) consider(c *choice, w *waiter, p *proxy, g *gate, mayOrder bool
 	// Where requests take long, a second one on a proxy that may be slow costs more than an even rotation gains.
 	if p.stalled(now) {
 		cost *= tolerance
+	}
+
+	if p.delivery.seemsHung {
+		cost *= hungCost
 	}
 
 	if c.proxy != nil {
@@ -189,7 +193,7 @@ func (f *fleet) suits(w *waiter, p *proxy, now time.Time) bool {
 }
 
 func (w *waiter) allows(p *proxy) bool {
-	if w.conceal && p.RevealsClient {
+	if w.Plain && p.RevealsClient {
 		return false
 	}
 
