@@ -38,8 +38,8 @@ const callTimeout = wire.CreateAttempt - time.Second
 
 // Activities manages the instances of one provider.
 type Activities struct {
-	// Client reads the Proxy and its Secrets without a cache.
-	Client   client.Reader
+	// Client reads the Proxy and its Secrets without a cache, and annotates the Proxy.
+	Client   client.Client
 	Provider provider.Provider
 	// ClusterID is the cluster that Provider was built for, if known.
 	ClusterID string
@@ -87,6 +87,11 @@ func (a *Activities) Create(ctx context.Context, in wire.InstanceInput) (wire.In
 			return wire.Instance{}, fmt.Errorf("prepare instance %s: %w", in.Entry.Name, err)
 		}
 	}
+
+	if err := a.recordAccess(call, in); err != nil {
+		return wire.Instance{}, fmt.Errorf("create instance %s: %w", in.Entry.Name, err)
+	}
+
 	if in.Settled && attempt(ctx) == 1 {
 		call = provider.WithSettled(call)
 	}

@@ -9,6 +9,22 @@ import (
 	"example.com/fairlead/internal/proxies/exitrefusal"
 )
 
+func TestDenialByOurOwnSquidBlamesNoProxy(t *testing.T) {
+	proxy := endpoint(t, serve(t, func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("X-Squid-Error", "ERR_ACCESS_DENIED 0")
+		w.WriteHeader(http.StatusForbidden)
+	}))
+
+	for _, u := range []string{"http://site.example/", "https://site.example/"} {
+		target := targetFor(t, proxy, u)
+		target.External = false
+
+		if r := probe.Probe(t.Context(), target); r.Verdict != probe.Misconfigured || !strings.Contains(r.Message, "allowDestinations") {
+			t.Errorf("%s: got %+v, want %s with the setting", u, r, probe.Misconfigured)
+		}
+	}
+}
+
 func TestProbeURLThatAnExitCannotFetchBlamesNoProxy(t *testing.T) {
 	for header, says := range map[string]string{
 		exitrefusal.HeaderUnroutable: "has no IPv6 address",

@@ -58,9 +58,21 @@ func (resp response) judgeExitRefusal() (r Result, refused bool) {
 	}
 	if resp.header.Get(exitrefusal.HeaderDenied) != "" {
 		return failed(Misconfigured, "the proxy denies %s, whose address is private or its machine's own; choose a public --default-probe-url, "+
-			"or allow the address with `fairlead provider set NAME --allow-destinations` (with the chart: defaultProbeURL, denyDestinations) and replace the proxy", origin(resp.url)), true
+			"or allow the address with `fairlead provider set NAME --allow-destinations` (with the chart: defaultProbeURL, allowDestinations) and replace the proxy", origin(resp.url)), true
 	}
 	return Result{}, false
+}
+
+// deniedBySquid reports whether Squid's access rules refused the request's client or destination.
+func (resp response) deniedBySquid() bool {
+	return resp.fromProxy && strings.HasPrefix(resp.header.Get(squidError), "ERR_ACCESS_DENIED")
+}
+
+// judgeOwnDenial judges a denial by a Squid that Fairlead started. The cause is our own configuration, which a
+// replacement would have too.
+func (resp response) judgeOwnDenial() Result {
+	return failed(Misconfigured, "the proxy's access rules deny the probe of %s; choose a public probe URL, or list its address in the provider's allowDestinations "+
+		"and not in denyDestinations. Also check that allowedClients has the worker, or correct your own cloudInit. Then replace the proxy", origin(resp.url))
 }
 
 func (resp response) judgeThrottled() Result {

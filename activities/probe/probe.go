@@ -91,6 +91,10 @@ func attemptAll(ctx context.Context, t Target) []attempt {
 		wg.Go(func() {
 			resp := fetch(ctx, t, u)
 			attempts[i] = attempt{resp.judge(t.Check), resp}
+
+			if !t.External && resp.deniedBySquid() {
+				attempts[i].Result = resp.judgeOwnDenial()
+			}
 		})
 	}
 	wg.Wait()

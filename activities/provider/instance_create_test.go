@@ -3,6 +3,7 @@ package provider_test
 import (
 	"context"
 	"errors"
+	"slices"
 	"testing"
 	"time"
 
@@ -13,19 +14,27 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"example.com/fairlead/activities/instance"
+	"example.com/fairlead/activities/internal/accessrecord"
 	"example.com/fairlead/activities/outcome"
 	"example.com/fairlead/activities/provider"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
+	"example.com/fairlead/internal/proxies/squid"
 	"example.com/fairlead/temporal/wire"
 )
 
 type storedProxy struct {
-	client.Reader
+	client.Client
 	proxy *crawl.Proxy
 }
 
 func (s storedProxy) Get(_ context.Context, _ client.ObjectKey, into client.Object, _ ...client.GetOption) error {
 	s.proxy.DeepCopyInto(into.(*crawl.Proxy))
+	return nil
+}
+
+func (s storedProxy) Patch(_ context.Context, patched client.Object, _ client.Patch, _ ...client.PatchOption) error {
+	s.proxy.Annotations = patched.GetAnnotations()
+
 	return nil
 }
 
@@ -61,6 +70,42 @@ func TestUpgradeKeepsAHashWithIgnoredFields(t *testing.T) {
 	a, _, in := planned(t)
 	if seen, err := callAfter(t, a.Create, in, time.Time{}); err != nil || seen.Hash != in.Entry.Hash {
 		t.Errorf("got %+v, %v; want hash %s", seen, err, in.Entry.Hash)
+	}
+}
+
+// squidBackend has the given allowDestinations. getErr is the result of Get.
+type squidBackend struct {
+	uploader
+	allowed string
+	getErr  error
+}
+
+func (b squidBackend) Access() squid.Access {
+	return squid.Access{AllowDestinations: []string{b.allowed}}
+}
+
+func (b squidBackend) Get(context.Context, provider.ID) (provider.Instance, error) {
+	return provider.Instance{}, b.getErr
+}
+
+func TestCreateRecordsTheListsOfANewInstanceOnly(t *testing.T) {
+	a, _, in := planned(t)
+
+	for _, step := range []struct {
+		backend squidBackend
+		want    string
+	}{
+		{squidBackend{allowed: "10.0.0.1", getErr: provider.ErrNotFound}, "10.0.0.1"},
+		{squidBackend{allowed: "10.0.0.2", getErr: provider.ErrNotFound}, "10.0.0.2"}, // the first attempt had failed
+		{squidBackend{allowed: "10.0.0.3"}, "10.0.0.2"},
+	} {
+		a.Provider = step.backend
+		_, err := callAfter(t, a.Create, in, time.Time{})
+
+		record, _ := accessrecord.Read(a.Client.(storedProxy).proxy, in.Entry.Incarnation)
+		if err != nil || !slices.Equal(record.AllowDestinations, []string{step.want}) {
+			t.Errorf("with %+v: record = %+v, %v; want %s", step.backend, record, err, step.want)
+		}
 	}
 }
 

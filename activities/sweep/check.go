@@ -31,9 +31,15 @@ func (c Checks) timeout() time.Duration {
 	return cmp.Or(c.Timeout, min(checkTimeout, c.Interval), checkTimeout)
 }
 
-// Monitor runs a health check every Checks.Interval until ctx is done. It does nothing unless Checks.Separate
-// is set. If the interval is zero, it clears the last result and returns.
+// Monitor starts with the worker and after each edit of the provider, and first compares the provider's lists with
+// those of its instances. If Checks.Separate is set, it then runs a health check every Checks.Interval until ctx is
+// done. If the interval is zero, it clears the last result and returns.
 func (p *Provider) Monitor(ctx context.Context) {
+	// An edit between an upgrade and the first sweep would otherwise become part of the baseline.
+	if err := p.replaceNarrowed(ctx); err != nil && ctx.Err() == nil {
+		p.Log.Warn("cannot compare the provider's lists with those of its instances; the next sweep will retry", "provider", p.Name, "error", err)
+	}
+
 	if !p.Checks.Separate {
 		return
 	}

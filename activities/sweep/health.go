@@ -3,6 +3,7 @@ package sweep
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -60,7 +61,9 @@ func boolOrder(a, b bool) int {
 // publish writes the status of the ProviderHealth. It retries on a conflict, because Proxy workflows update an
 // annotation on the same object.
 func (p *Provider) publish(ctx context.Context, targets []provider.TargetStatus, at time.Time) error {
-	return retry.RetryOnConflict(retry.DefaultBackoff, func() error {
+	warnings, listErr := p.accessWarnings(ctx)
+
+	return errors.Join(listErr, retry.RetryOnConflict(retry.DefaultBackoff, func() error {
 		h, err := providerhealth.Ensure(ctx, p.Live, p.Name)
 		if err != nil {
 			return fmt.Errorf("get or create ProviderHealth %s: %w", p.Name, err)
@@ -74,12 +77,13 @@ func (p *Provider) publish(ctx context.Context, targets []provider.TargetStatus,
 
 		previous := h.Status
 		h.Status = healthStatus(previous, p.Type, targets, at)
+		h.Status.Warnings = warnings
 		p.logTransitions(previous, h.Status)
 		if err := p.Live.Status().Update(ctx, h, kube.FieldOwner); err != nil {
 			return fmt.Errorf("write ProviderHealth %s: %w", p.Name, err)
 		}
 		return nil
-	})
+	}))
 }
 
 // healthStatus builds the status for a check. A target keeps its previous transition time unless its readiness

@@ -168,7 +168,8 @@ type ProviderSpec struct {
 	AllowedClients []string `json:"allowedClients,omitempty"`
 	// Endpoint replaces the URL of a cloud's API.
 	Endpoint string `json:"endpoint,omitempty"`
-	// Addresses lists own addresses, ranges or CIDRs, and AllowDestinations the private networks that they may reach.
+	// Addresses lists own addresses, ranges or CIDRs, and AllowDestinations the private networks that any
+	// provider's proxies may reach.
 	Addresses         []string `json:"addresses,omitempty"`
 	AllowDestinations []string `json:"allowDestinations,omitempty"`
 }

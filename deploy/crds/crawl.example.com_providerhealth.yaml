@@ -114,6 +114,14 @@ spec:
               type:
                 description: type is the provider's type, such as gcp or kvm.
                 type: string
+              warnings:
+                description: |-
+                  warnings describe lists of destinations that need a correction, and name the proxies that run with earlier
+                  rules for clients or destinations. They do not affect ready.
+                items:
+                  type: string
+                type: array
+                x-kubernetes-list-type: atomic
             type: object
         type: object
     served: true

@@ -12,20 +12,19 @@ import (
 	"example.com/fairlead/activities/provider/kubernetes"
 	"example.com/fairlead/api/server"
 	"example.com/fairlead/internal/addons/catalog"
+	"example.com/fairlead/internal/proxies/squid"
 )
 
 // Files has the paths of configuration files. An empty path is not checked.
 type Files struct{ Providers, Targets, Tokens, Catalog string }
 
-// Check loads the files as the components do, and returns the errors of all. It reads no credential, and contacts nothing.
-func (f Files) Check(log *slog.Logger) error {
+// Check loads the files as the components do, and returns the warnings and errors of all. It reads no credential, and
+// contacts nothing.
+func (f Files) Check(log *slog.Logger) (warnings []string, err error) {
 	var providersErr, targetsErr error
 
 	if f.Providers != "" {
-		offline := &runner{settings: settings{rest: &rest.Config{}}}
-		builders := offline.builders("check")
-		builders[kubernetes.Type] = withoutKubeconfig(builders[kubernetes.Type])
-		_, providersErr = provider.Load(f.Providers, builders, log)
+		warnings, providersErr = checkProviders(f.Providers, log)
 	}
 
 	if f.Targets != "" {
@@ -35,7 +34,30 @@ func (f Files) Check(log *slog.Logger) error {
 	_, tokensErr := server.OpenTokens(f.Tokens, log, clock.RealClock{})
 	_, catalogErr := catalog.Load(f.Catalog)
 
-	return errors.Join(providersErr, targetsErr, tokensErr, catalogErr)
+	return warnings, errors.Join(providersErr, targetsErr, tokensErr, catalogErr)
+}
+
+func checkProviders(path string, log *slog.Logger) (warnings []string, err error) {
+	offline := &runner{settings: settings{rest: &rest.Config{}}}
+	builders := offline.builders("check")
+	builders[kubernetes.Type] = withoutKubeconfig(builders[kubernetes.Type])
+
+	registry, err := provider.Load(path, builders, log)
+	if err != nil {
+		return nil, err
+	}
+
+	for _, name := range registry.Names() {
+		p, _ := registry.Get(name) // The name is the registry's own.
+
+		if runner, ok := provider.As[squid.Runner](p); ok {
+			for _, warning := range runner.Access().Warnings() {
+				warnings = append(warnings, "provider "+name+": "+warning)
+			}
+		}
+	}
+
+	return warnings, nil
 }
 
 // withoutKubeconfig omits the path of a kubeconfig, which only a worker has mounted.

@@ -24,11 +24,16 @@ func checkConfigCommand() *cobra.Command {
 				return errors.New("name a file with --providers, --targets, --tokens or --catalog")
 			}
 
-			if err := files.Check(slog.Default()); err != nil {
+			warnings, err := files.Check(slog.Default())
+			for _, warning := range warnings {
+				cmd.PrintErrln("warning:", warning)
+			}
+
+			if err != nil {
 				return err
 			}
 
-			_, err := fmt.Fprintln(cmd.OutOrStdout(), "the files are valid")
+			_, err = fmt.Fprintln(cmd.OutOrStdout(), "the files are valid")
 
 			return err
 		},

@@ -18,10 +18,11 @@ var (
 	subdomains  = field{Name: "includeSubdomains", Label: "Include its subdomains, such as www", Kind: asCheckbox}
 
 	allowedClients = field{Name: "allowedClients", Label: "Allowed clients", Hint: "The public addresses or CIDRs of this server, separated by commas", Kind: asList}
-	cloudFields    = []field{allowedClients, {Name: "endpoint", Label: "API endpoint", Hint: "Only to replace the cloud's own"}}
+	destinations   = field{Name: "allowDestinations", Label: "Private networks that the proxies may reach", Hint: "By default, none", Kind: asList}
+	cloudFields    = []field{allowedClients, destinations, {Name: "endpoint", Label: "API endpoint", Hint: "Only to replace the cloud's own"}}
 	ownFields      = []field{
 		{Name: "addresses", Label: "Addresses", Hint: "Addresses, ranges or CIDRs, separated by commas", Kind: asList, Required: true},
-		{Name: "allowDestinations", Label: "Private networks that they may reach", Hint: "By default, none", Kind: asList},
+		destinations,
 	}
 	sizeFields = []field{
 		{Name: "replicas", Label: "Fixed number of proxies", Hint: "Or let demand set the size with the next four fields", Kind: asNumber},
@@ -118,11 +119,13 @@ var forms = map[string]form{
 		field{Name: "project", Label: "Project", Hint: "By default, that of the key"}),
 	"add-own": providerForm("Add this machine's addresses", nil, ownFields...),
 	// These are named after the types of the providers file.
-	"change-hetzner":  changeProviderForm(field{Name: "locations", Label: "Locations", Hint: "In order of preference. Proxies in one that you remove are replaced", Kind: asList, Required: true}, allowedClients),
-	"change-ec2":      changeProviderForm(field{Name: "subnets", Label: "Subnets", Hint: "By default, those of the default VPC. Proxies in a zone that you remove are replaced", Kind: asList}, allowedClients),
-	"change-gcp":      changeProviderForm(allowedClients),
-	"change-process":  changeProviderForm(ownFields...),
-	"remove-provider": {Title: "Remove the provider", Back: "/providers", route: "DELETE /v1/providers/{name}", Fields: []field{hiddenName}},
+	"change-hetzner":    changeProviderForm(field{Name: "locations", Label: "Locations", Hint: "In order of preference. Proxies in one that you remove are replaced", Kind: asList, Required: true}, allowedClients, destinations),
+	"change-ec2":        changeProviderForm(field{Name: "subnets", Label: "Subnets", Hint: "By default, those of the default VPC. Proxies in a zone that you remove are replaced", Kind: asList}, allowedClients, destinations),
+	"change-gcp":        changeProviderForm(allowedClients, destinations),
+	"change-kubernetes": changeProviderForm(destinations),
+	"change-kvm":        changeProviderForm(destinations),
+	"change-process":    changeProviderForm(ownFields...),
+	"remove-provider":   {Title: "Remove the provider", Back: "/providers", route: "DELETE /v1/providers/{name}", Fields: []field{hiddenName}},
 
 	"add-alert": {Title: "Add an alert", Back: "/alerts", route: "POST /v1/receivers", Help: "Fairlead sends a message when something needs attention.", Fields: []field{
 		nameField,
@@ -142,8 +145,8 @@ func providerForm(title string, shared []field, own ...field) form {
 
 func changeProviderForm(fields ...field) form {
 	return form{
-		Title: "Change the provider", Saved: "The provider passed its check, and is saved. Running proxies retain their settings.", Back: "/providers", route: "PATCH /v1/providers/{name}", current: providerSettings,
-		Help: "Fairlead checks the provider before it stores anything. Running proxies retain their settings.", Fields: append([]field{hiddenName}, fields...),
+		Title: "Change the provider", Saved: "The provider passed its check, and is saved.", Back: "/providers", route: "PATCH /v1/providers/{name}", current: providerSettings,
+		Help: "Fairlead checks the provider before it stores anything. Running proxies retain their settings, but a Squid is replaced if you remove a client or a private network.", Fields: append([]field{hiddenName}, fields...),
 	}
 }
 

@@ -23,6 +23,9 @@ const generatedMark = " # rewritten by fairlead dev\n"
 var (
 	generatedLine = regexp.MustCompile(`(?m)^.*` + generatedMark)
 	listItem      = regexp.MustCompile(`(?m)^ *- `)
+	// squidEntry matches the settings of the provider squid in devProviders, and squidImage one of them.
+	squidEntry = regexp.MustCompile(`(?m)^    kubernetes:\n(      .*\n)+`)
+	squidImage = regexp.MustCompile(`(?m)^( +)image: localhost/squid:dev\n`)
 )
 
 // vmOptions selects the local backends of the VM providers.
@@ -65,25 +68,31 @@ func (o devOptions) withVMs(ctx context.Context, providersFile string, report *s
 			return err
 		}
 		defer host.Stop()
-		settings, err := json.Marshal(map[string]any{"hosts": []kvmhost.Settings{host.Settings}, "images": []kvmhost.Image{image}})
+		settings, err := json.Marshal(map[string]any{"hosts": []kvmhost.Settings{host.Settings}, "images": []kvmhost.Image{image}, "allowDestinations": []string{kvmhost.EchoAddress}})
 		if err != nil {
 			return err
 		}
 		add("kvm", string(settings))
 	}
-	if err := setGeneratedProviders(providersFile, entries); err != nil {
+	if err := setGeneratedProviders(providersFile, entries, o.Node); err != nil {
 		return fmt.Errorf("update %s: %w", providersFile, err)
 	}
 	return run()
 }
 
-// setGeneratedProviders replaces the generated entries and preserves all other text.
-func setGeneratedProviders(file string, entries []string) error {
+// setGeneratedProviders replaces the generated lines and preserves all other text.
+func setGeneratedProviders(file string, entries []string, hasNode bool) error {
 	before, err := os.ReadFile(file) // #nosec G304 -- in the state directory
 	if err != nil {
 		return err
 	}
 	text, bullet := generatedLine.ReplaceAllString(string(before), ""), listItem.Find(before)
+
+	// The pods' echo target is on the node, in any --node-subnet. A list of the user's own takes precedence.
+	if hasNode && !strings.Contains(squidEntry.FindString(text), "allowDestinations") {
+		text = squidImage.ReplaceAllString(text, "${0}${1}allowDestinations: [10.200.0.0/16]"+generatedMark)
+	}
+
 	for _, entry := range entries {
 		if bullet == nil {
 			return fmt.Errorf("cannot append to the list; delete the file, or write the list with one %q per provider", "- ")

@@ -237,3 +237,16 @@ func TestAProviderIsChangedInPlace(t *testing.T) {
 		t.Errorf("settings = %+v, want %+v and the same credential in:\n%s", all[0].Settings, want, read(t, m.Path))
 	}
 }
+
+func TestACloudTakesAllowDestinationsButNotLoopback(t *testing.T) {
+	m := newManager(t)
+	spec := hetznerSpec(t, hetzner.Token)
+	spec.AllowDestinations = []string{"10.1.2.3"}
+	_, err := m.Add(t.Context(), spec)
+	check(t, err)
+
+	_, err = m.Set(t.Context(), "cloud", api.ProviderSettings{AllowDestinations: []string{"127.0.0.1"}})
+	if err == nil || !strings.Contains(err.Error(), "always denies") || !strings.Contains(read(t, m.Path), "allowDestinations: [10.1.2.3]") {
+		t.Errorf("error = %v, want a refusal and the first list in:\n%s", err, read(t, m.Path))
+	}
+}

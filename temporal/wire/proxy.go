@@ -217,8 +217,7 @@ type Health struct {
 // Claim.UnhealthyAfter, and ReasonLeaksClient to a Warning Event.
 const (
 	// ReasonDead means that the proxy is unreachable or hung, or cannot fetch a URL that is up. Check
-	// `healthCheck.url`, and the route from the worker to the proxy. Cloud proxies and the chart's cannot reach a
-	// private probe URL until you narrow `denyDestinations`.
+	// `healthCheck.url`, and the route from the worker to the proxy.
 	ReasonDead = "Dead"
 	// ReasonLeaksClient means that the probe passes, but the proxy forwards its client's address. Disable its
 	// forwarding headers; in Squid, set `forwarded_for delete`.

@@ -115,8 +115,8 @@ var verdicts = []struct{ verdict, reason string }{
 	{VerdictExitRotates, ReasonExitRotates},
 	// Inconclusive: the proxy answered 429. Check the vendor account and its limits.
 	{"rate-limited", "RateLimited"},
-	// Inconclusive: there is no probe URL, or `exit.expect` or `caSecretRef` is unusable. Fix the setting that the
-	// message names.
+	// Inconclusive: there is no probe URL, the provider's own access rules deny it, or `exit.expect` or `caSecretRef`
+	// is unusable. Fix the setting that the message names.
 	{"misconfigured", "InvalidHealthCheck"},
 }
 

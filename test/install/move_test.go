@@ -19,7 +19,7 @@ import (
 // as instances that both installations can manage. The chart is not in the namespace that `fairlead server` uses.
 func TestSoakNodeServerBackupMovesToTheChart(t *testing.T) {
 	r, program, state := newRelease(t), localtest.Fairlead(t), t.TempDir()
-	const provider = `providers: [{name: squid, type: kubernetes, kubernetes: {image: "localhost/squid:dev", denyDestinations: [192.168.0.0/16], kubeconfig: %q}}]`
+	const provider = `providers: [{name: squid, type: kubernetes, kubernetes: {image: "localhost/squid:dev", allowDestinations: [10.200.0.0/16], kubeconfig: %q}}]`
 	api := porttest.Address(t)
 	server := startDaemon(t, "server", []string{"XDG_CONFIG_HOME=" + t.TempDir()}, program, "server", "--state-dir", state, "--bin-dir", localtest.Dir(t),
 		"--providers", tempFile(t, fmt.Sprintf(provider, r.kubeconfig)), "--default-probe-url", r.vars["TARGET"], "--http-address", api, "--gateway-address", porttest.Address(t),

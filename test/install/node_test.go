@@ -198,7 +198,13 @@ func (r *release) helm(verb string, args ...string) {
 func (r *release) helmArgs(verb, chart string, args ...string) []string {
 	values := strings.Join(append(r.values, r.expand("testdata/node.yaml")), ",")
 
-	return r.scoped(append([]string{verb, "fairlead", chart, "--values", values, "--wait", "--timeout=3m"}, args...))
+	// The target is on the node's private address. The chart of a release may lack allowDestinations.
+	openTarget := "--set=allowDestinations={" + r.vars["NODE"] + "}"
+	if chart != chartDir {
+		openTarget = "--set=denyDestinations={192.168.0.0/16}"
+	}
+
+	return r.scoped(append([]string{verb, "fairlead", chart, "--values", values, openTarget, "--wait", "--timeout=3m"}, args...))
 }
 
 func (r *release) token(scope string) string {

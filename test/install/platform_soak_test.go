@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
-	"os"
 	"os/exec"
 	"slices"
 	"strings"
@@ -17,7 +16,6 @@ import (
 
 	admissionv1 "k8s.io/api/admission/v1"
 	"k8s.io/client-go/util/cert"
-	"sigs.k8s.io/yaml"
 
 	"example.com/fairlead/deploy/local/localtest"
 	"example.com/fairlead/internal/testutil/eventually"
@@ -59,8 +57,7 @@ func TestSoakNodeRunsOnAutopilotAndDeniesItsServices(t *testing.T) {
 
 	defer r.imitate("testdata/autopilot.yaml", `[{"op": "add", "path": "/metadata/annotations/autopilot.gke.io~1resource-adjustment", "value": "{}"}]`)()
 
-	// testdata/node.yaml has a list without GKE's range, as release 0.10.0 did.
-	r.helm("install")
+	r.helm("install", "--set=allowDestinations={"+r.vars["NODE"]+","+r.vars["GKE_SERVICE"]+"}")
 	r.kubectl("apply", "--filename", r.expand("testdata/gke-service.yaml"))
 	r.kubectl("apply", "--namespace=default", "--filename", tempFile(t, guidePool(t)))
 	r.kubectl("wait", "--namespace=default", "--for=condition=Ready", "--timeout=3m", "proxypool/first")
@@ -75,27 +72,9 @@ func TestSoakNodeRunsOnAutopilotAndDeniesItsServices(t *testing.T) {
 
 	r.awaitServiceStatuses(http.StatusOK, http.StatusOK)
 
-	// The test's probe URL is in 10.0.0.0/8. A changed variable restarts the pods, as a new image would.
-	var defaults struct{ DenyDestinations []string }
-
-	check(t, yaml.Unmarshal([]byte(readFile(t, chartDir+"/values.yaml")), &defaults))
-	denied := slices.DeleteFunc(defaults.DenyDestinations, func(cidr string) bool { return cidr == "10.0.0.0/8" })
-	r.helm("upgrade", "--set=denyDestinations={"+strings.Join(denied, ",")+"}", "--set=worker.env[0].name=UPGRADED,worker.env[0].value=yes")
-	eventually.Sees(t, "the old worker has stopped", timeout, func() (bool, string) {
-		workers := r.kubectl("get", "pods", "--selector=app.kubernetes.io/component=worker", "--output=name")
-		return len(strings.Fields(workers)) == 1, workers
-	})
-
-	// The new worker replaces only the proxy for which that is requested.
-	first := strings.Fields(r.kubectl("get", "proxies", "--namespace=default", "--output=name"))[0]
-	r.kubectl("annotate", "--namespace=default", first, "crawl.example.com/replace=1")
-	r.awaitServiceStatuses(http.StatusOK, http.StatusForbidden)
-
-	// This is the command that the changelog gives.
-	const replaceAll = `kubectl get proxies -A -o jsonpath='{range .items[?(@.spec.provider=="squid")]}-n {.metadata.namespace} {.metadata.name} crawl.example.com/replace=gke{"\n"}{end}' |
-		xargs -L1 kubectl annotate --overwrite proxy`
-
-	run(t, "env", "KUBECONFIG="+r.kubeconfig, "PATH="+localtest.Dir(t)+":"+os.Getenv("PATH"), "sh", "-c", replaceAll)
+	// Without the exception the default applies, and the narrower list replaces both pods. A changed variable restarts
+	// the worker, which would otherwise wait for the kubelet to refresh the file.
+	r.helm("upgrade", "--set=worker.env[0].name=UPGRADED,worker.env[0].value=yes")
 	r.awaitServiceStatuses(http.StatusForbidden, http.StatusForbidden)
 	r.kubectl("delete", "--namespace=default", "--timeout=3m", "--cascade=foreground", "proxypool/first")
 }

@@ -11,28 +11,39 @@ import (
 	"github.com/google/go-cmp/cmp"
 	admissionv1 "k8s.io/api/admissionregistration/v1"
 	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/utils/ptr"
+	"sigs.k8s.io/yaml"
 
 	"example.com/fairlead/deploy/local/localtest"
 )
 
 const (
-	gkeServices      = "34.118.224.0/20"
 	openShiftAPI     = "--api-versions=security.openshift.io/v1"
 	autopilotWebhook = "sasecret-redacter.config.common-webhooks.networking.gke.io"
 )
 
-func TestOnlyTheDefaultListDeniesGKEServices(t *testing.T) {
+func TestEachProviderGetsTheListsThatItLacks(t *testing.T) {
 	t.Parallel()
 
-	for setting, want := range map[string]bool{
-		"log.level=info":                true,
-		"denyDestinations={10.0.0.0/8}": false,
-		"providers[0].name=a,providers[0].type=kubernetes,providers[0].kubernetes.denyDestinations={10.0.0.0/8}": false,
+	for values, want := range map[string]string{
+		// A worker of release 0.12.0 denies only this list.
+		"{}": `{denyDestinations: [10.0.0.0/8, 100.64.0.0/10, 172.16.0.0/12, 192.168.0.0/16, "fc00::/7", 34.118.224.0/20]}`,
+
+		"{denyDestinations: []}":          "{denyDestinations: []}",
+		"{allowDestinations: [10.1.2.3]}": "{allowDestinations: [10.1.2.3]}",
+
+		"{denyDestinations: [192.0.2.0/24], allowDestinations: [10.1.2.3], providers: [{name: squid, type: kubernetes, kubernetes: {allowDestinations: []}}]}": "{denyDestinations: [192.0.2.0/24], allowDestinations: []}",
 	} {
-		if got := strings.Contains(render(t, "--show-only=templates/config.yaml", "--set", setting), gkeServices); got != want {
-			t.Errorf("with %s, denied = %t, want %t", setting, got, want)
+		var got, wanted any
+
+		config := decode[corev1.ConfigMap](t, render(t, "--show-only=templates/config.yaml", "--values", tempFile(t, values)))[0]
+		check(t, yaml.Unmarshal([]byte(config.Data["providers.yaml"]), &got))
+		check(t, yaml.Unmarshal([]byte("providers: [{name: squid, type: kubernetes, kubernetes: "+want+"}]"), &wanted))
+
+		if diff := cmp.Diff(wanted, got); diff != "" {
+			t.Errorf("with %s (-want +got):\n%s", values, diff)
 		}
 	}
 }

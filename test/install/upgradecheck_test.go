@@ -50,6 +50,15 @@ auth: {tokens: [{name: a, sha256: `+strings.Repeat("a", 64)+`, scopes: [read], b
 	}
 }
 
+func TestTheUpgradeCheckNamesAllowDestinations(t *testing.T) {
+	t.Parallel()
+
+	out, err := runUpgradeCheck(t, "--set=denyDestinations={192.168.0.0/16}")
+	if err != nil || !strings.Contains(out, "omits 10.0.0.0/8") || !strings.Contains(out, "allowDestinations") {
+		t.Errorf("got %v, want success and a warning:\n%s", err, out)
+	}
+}
+
 func TestKubectlCanApplyTheRenderedCheckAgain(t *testing.T) {
 	t.Parallel()
 

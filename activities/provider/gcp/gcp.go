@@ -17,6 +17,7 @@ import (
 	"example.com/fairlead/activities/provider/internal/cloud"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/internal/proxies/providertype"
+	"example.com/fairlead/internal/proxies/squid"
 )
 
 // Type is the type of this provider in the providers file.
@@ -93,9 +94,12 @@ var _ interface {
 	provider.Retainer
 	provider.Reclaimer
 	provider.FieldUser
+	squid.Runner
 } = (*backend)(nil)
 
 func (*backend) UsedFields() []provider.Field { return providertype.UsedFields[provider.Field](Type) }
+
+func (b *backend) Access() squid.Access { return b.settings.Access() }
 
 func (s settings) validate() error {
 	switch {

@@ -48,9 +48,16 @@ type Settings struct {
 type PodSettings struct {
 	// ImagePullSecrets names Secrets in each pod's namespace.
 	ImagePullSecrets []string `json:"imagePullSecrets,omitempty"`
-	// DenyDestinations has the CIDRs to deny in addition to loopback and link-local addresses. Only the Helm chart
-	// gives it a default.
+	// DenyDestinations has the CIDRs that clients cannot reach, in addition to private, loopback, link-local and
+	// metadata addresses.
 	DenyDestinations []string `json:"denyDestinations,omitempty"`
+	// AllowDestinations has the private addresses and CIDRs that clients may reach, unless `denyDestinations` has them.
+	// It never opens a loopback, link-local or metadata address.
+	AllowDestinations []string `json:"allowDestinations,omitempty"`
+}
+
+func (s *PodSettings) access() squid.Access {
+	return squid.Access{DenyDestinations: s.DenyDestinations, AllowDestinations: s.AllowDestinations}
 }
 
 // Options configures a Provider.
@@ -80,6 +87,7 @@ var _ interface {
 	provider.Provider
 	provider.DirectCreator
 	provider.FieldUser
+	squid.Runner
 } = (*Provider)(nil)
 
 // Builder builds providers of this type. `own` is the client configuration for the cluster that holds the Proxy
@@ -126,7 +134,7 @@ func New(o Options) (*Provider, error) {
 func newIn(c *cluster, o Options) (*Provider, error) {
 	o.Image = cmp.Or(o.Image, defaultImage)
 	o.Pods = cmp.Or(o.Pods, &PodSettings{})
-	if err := (squid.Access{DenyDestinations: o.Pods.DenyDestinations}).Validate(); err != nil {
+	if err := o.Pods.access().Validate(); err != nil {
 		return nil, fmt.Errorf("kubernetes.%w", err)
 	}
 	if o.ClusterID == "" {
@@ -150,6 +158,9 @@ func staticMapper() meta.RESTMapper {
 	mapper.Add(corev1.SchemeGroupVersion.WithKind("Namespace"), meta.RESTScopeRoot)
 	return mapper
 }
+
+// Access implements squid.Runner.
+func (p *Provider) Access() squid.Access { return p.pods.access() }
 
 // Prepare does nothing, because nodes pull the image.
 func (p *Provider) Prepare(context.Context, provider.Request) error { return nil }

@@ -53,6 +53,7 @@ func nodeBackend(t *testing.T) (*local.Cluster, string, provider.Provider) {
 	})
 	p, err := kubernetes.New(kubernetes.Options{
 		Settings:  kubernetes.Settings{Image: nodeImage},
+		Pods:      &kubernetes.PodSettings{AllowDestinations: []string{cluster.Node.Address()}},
 		ClusterID: providertest.Cluster,
 		Client:    c,
 	})

@@ -37,7 +37,10 @@ func (l lab) testDefaultUserData(image func(context.Context) (kvmhost.Image, err
 	l.image, err = image(ctx)
 	must(tb, err)
 	denied := strings.TrimSuffix(l.Settings.Address, ":22") // in the lab's own network namespace
-	p := l.provider(func(s *labSettings) { s.DenyDestinations = []string{denied + "/32"} })
+	p := l.provider(func(s *labSettings) {
+		s.DenyDestinations = []string{denied + "/32"}
+		s.AllowDestinations = []string{kvmhost.EchoAddress, denied}
+	})
 	req := l.request("guest")
 	req.Spec = crawl.ProxySpec{Port: 8888, KVM: &crawl.KVMSettings{MemoryMiB: 512}}
 	req.Credentials = &secrets.Credentials{Username: user, Password: password}

@@ -74,9 +74,14 @@ func (b *backend) Places(_ context.Context, _ string, spec *crawl.ProxySpec) ([]
 	return places, nil
 }
 
-var _ provider.FieldUser = (*backend)(nil)
+var _ interface {
+	provider.FieldUser
+	squid.Runner
+} = (*backend)(nil)
 
 func (*backend) UsedFields() []provider.Field { return providertype.UsedFields[provider.Field](Type) }
+
+func (b *backend) Access() squid.Access { return b.access }
 
 func (b *backend) host(id provider.ID) (*host, error) {
 	if len(validation.IsDNS1123Label(id.Name)) > 0 {

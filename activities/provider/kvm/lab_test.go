@@ -29,9 +29,10 @@ type lab struct {
 }
 
 type labSettings struct {
-	Hosts            []kvmhost.Settings `json:"hosts"`
-	Images           []kvmhost.Image    `json:"images"`
-	DenyDestinations []string           `json:"denyDestinations"`
+	Hosts             []kvmhost.Settings `json:"hosts"`
+	Images            []kvmhost.Image    `json:"images"`
+	DenyDestinations  []string           `json:"denyDestinations"`
+	AllowDestinations []string           `json:"allowDestinations"`
 }
 
 func newLab(tb testing.TB) lab {

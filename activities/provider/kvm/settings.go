@@ -27,9 +27,12 @@ type settings struct {
 	// AllowedClients has the CIDRs that clients must connect from, in addition to any login. Include the gateway and
 	// the workers.
 	AllowedClients []string `json:"allowedClients"`
-	// DenyDestinations has the CIDRs that clients cannot reach, besides loopback and link-local addresses. Only the
-	// Helm chart gives it a default.
+	// DenyDestinations has the CIDRs that clients cannot reach, in addition to private, loopback, link-local and
+	// metadata addresses.
 	DenyDestinations []string `json:"denyDestinations"`
+	// AllowDestinations has the private addresses and CIDRs that clients may reach, unless `denyDestinations` has them.
+	// It never opens a loopback, link-local or metadata address.
+	AllowDestinations []string `json:"allowDestinations"`
 }
 
 type hostSettings struct {
@@ -95,7 +98,7 @@ func (s *settings) complete() error {
 }
 
 func (s *settings) access() squid.Access {
-	return squid.Access{AllowedClients: s.AllowedClients, DenyDestinations: s.DenyDestinations}
+	return squid.Access{AllowedClients: s.AllowedClients, DenyDestinations: s.DenyDestinations, AllowDestinations: s.AllowDestinations}
 }
 
 func (h *hostSettings) complete() error {

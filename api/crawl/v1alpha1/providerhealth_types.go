@@ -52,6 +52,11 @@ type ProviderHealthStatus struct {
 	// +listMapKey=name
 	// +optional
 	Targets []TargetHealth `json:"targets,omitempty"`
+	// warnings describe lists of destinations that need a correction, and name the proxies that run with earlier
+	// rules for clients or destinations. They do not affect ready.
+	// +listType=atomic
+	// +optional
+	Warnings []string `json:"warnings,omitempty"`
 }
 
 // TargetHealth is the health of one target of a provider, such as a KVM host.

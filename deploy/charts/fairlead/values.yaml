@@ -44,9 +44,12 @@ sops:
 providers:
   - name: squid
     type: kubernetes
-# Destinations that proxies refuse, for each provider that sets no denyDestinations of its own. The last range
-# is GKE's default for Services. Add your cluster's Service and pod ranges if they are not private.
-denyDestinations: [10.0.0.0/8, 100.64.0.0/10, 172.16.0.0/12, 192.168.0.0/16, "fc00::/7", 34.118.224.0/20]
+# Proxies refuse the private networks and GKE's range for Services. The next two lists apply to each provider that
+# has no list of that name. An edit that denies another address replaces the running proxies.
+# Further CIDRs to refuse, such as your cluster's Service and pod ranges if they are not private.
+denyDestinations: null
+# Private addresses and CIDRs that proxies may reach, unless denyDestinations has them.
+allowDestinations: null
 # Fetched through every proxy whose healthCheck sets no URL, by default every 30 s. It must answer
 # 200. This public service returns the caller's address; use your own for a large fleet.
 defaultProbeURL: https://checkip.amazonaws.com/

@@ -60,7 +60,7 @@ The provider is added only if it passes its check. The server stores the credent
 	f.StringSliceVar(&spec.AllowedClients, "allowed-clients", nil, "clouds: public `addresses` or CIDRs that may use the proxies; required if the server is behind NAT")
 	f.StringVar(&spec.Endpoint, "endpoint", "", "clouds: `URL` that replaces the cloud's API")
 	f.StringSliceVar(&spec.Addresses, "addresses", nil, "own: the machine's `addresses`, ranges or CIDRs")
-	f.StringSliceVar(&spec.AllowDestinations, "allow-destinations", nil, "own: private `addresses` or CIDRs that the proxies may reach")
+	f.StringSliceVar(&spec.AllowDestinations, "allow-destinations", nil, "private `addresses` or CIDRs that the proxies may reach")
 	return calling(cmd, func(ctx context.Context, api *client.Client, cmd *cobra.Command, args []string) (err error) {
 		spec.Name = args[0]
 		spec.Type = cmp.Or(spec.Type, spec.Name)

@@ -48,9 +48,10 @@ func setProviderCommand() *cobra.Command {
 
 	cmd := &cobra.Command{
 		Use:   "set NAME",
-		Short: "Check and change a provider's locations, clients or addresses",
+		Short: "Check and change a provider's locations, clients, destinations or addresses",
 		Long: `Replaces the lists that the flags name, and retains the other settings. The value none empties a list.
 Running proxies retain their settings, but those in a location that you remove are replaced.
+So are those that run Squid, if you remove a client or a destination.
 For a new credential, use fairlead provider add --replace-credential.`,
 		Example: `  fairlead provider set own --addresses 203.0.113.10-203.0.113.20
   fairlead provider set hetzner --locations hel1,fsn1`,
@@ -63,7 +64,7 @@ For a new credential, use fairlead provider add --replace-credential.`,
 	f.Var(setList(&s.Subnets), "subnets", "ec2: `IDs` of the subnets")
 	f.Var(setList(&s.AllowedClients), "allowed-clients", "clouds: public `addresses` or CIDRs that may use the proxies")
 	f.Var(setList(&s.Addresses), "addresses", "own: the machine's `addresses`, ranges or CIDRs")
-	f.Var(setList(&s.AllowDestinations), "allow-destinations", "own: private `addresses` or CIDRs that the proxies may reach")
+	f.Var(setList(&s.AllowDestinations), "allow-destinations", "private `addresses` or CIDRs that the proxies may reach")
 
 	return calling(cmd, func(ctx context.Context, api *client.Client, cmd *cobra.Command, args []string) error {
 		change, err := api.SetProvider(ctx, args[0], s)

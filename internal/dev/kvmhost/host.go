@@ -28,7 +28,10 @@ import (
 )
 
 // EchoURL replies with the client's address. It is reachable only from the libvirt host and its guests.
-const EchoURL = "http://10.231.255.1:8085/"
+const EchoURL = "http://" + EchoAddress + ":8085/"
+
+// EchoAddress is the host of EchoURL. It is private, so a provider must list it in allowDestinations.
+const EchoAddress = "10.231.255.1"
 
 const (
 	startTimeout = 3 * time.Minute

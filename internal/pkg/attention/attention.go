@@ -77,6 +77,7 @@ const (
 	OtherClusterEntry   = "other-cluster-entry"
 	ClockSkew           = "clock-skew"
 	SweepStopped        = "sweep-stopped"
+	ProviderAccess      = "provider-access"
 )
 
 // Kinds of subject.

@@ -107,6 +107,7 @@ func (o Objects) observeProxies(ctx context.Context, seen Observation, now time.
 	})
 	return errors.Join(proxyErr, poolErr, visit(ctx, seen, o.Live, KindProvider, &crawl.ProviderHealthList{}, nil, func(s Subject, h *crawl.ProviderHealth) {
 		seen.Add(s, providerFindings(h)...)
+		seen.Add(s, accessFindings(h)...)
 	}))
 }
 

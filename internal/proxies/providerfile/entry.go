@@ -18,9 +18,9 @@ import (
 
 // fields lists the fields of a ProviderSpec that each type uses, besides name and type.
 var fields = map[string][]string{
-	api.ProviderHetzner: {"credential", "locations", "sshKeys", "allowedClients", "endpoint"},
-	api.ProviderEC2:     {"credential", "accessKeyID", "machineCredentials", "region", "subnets", "allowedClients", "endpoint"},
-	api.ProviderGCP:     {"credential", "machineCredentials", "project", "allowedClients", "endpoint"},
+	api.ProviderHetzner: {"credential", "locations", "sshKeys", "allowedClients", "allowDestinations", "endpoint"},
+	api.ProviderEC2:     {"credential", "accessKeyID", "machineCredentials", "region", "subnets", "allowedClients", "allowDestinations", "endpoint"},
+	api.ProviderGCP:     {"credential", "machineCredentials", "project", "allowedClients", "allowDestinations", "endpoint"},
 	api.ProviderOwn:     {"addresses", "allowDestinations"},
 }
 

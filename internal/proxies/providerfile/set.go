@@ -56,7 +56,8 @@ func (m *Manager) Set(ctx context.Context, name string, s api.ProviderSettings) 
 	}
 
 	m.Registry.Reload()
-	change.Message = "provider " + name + " passed its check, and now has " + entryfile.Line(given.Content...) + "; running proxies retain their settings"
+	change.Message = "provider " + name + " passed its check, and now has " + entryfile.Line(given.Content...) +
+		"; running proxies retain their settings, but a Squid that permits a client or destination which you removed is replaced"
 
 	if s.Locations != nil || s.Subnets != nil {
 		change.Warnings = append(change.Warnings, "proxies in a location that the provider no longer has are replaced, and get new addresses")
@@ -74,15 +75,21 @@ func setFields(l *entryfile.List, name string, given *yaml.Node) error {
 	kind := entryfile.Field(l.Entries()[i], "type").Value
 	known := fields[kind]
 
-	if kind == typeProcess {
+	switch {
+	case kind == typeProcess:
 		known = fields[api.ProviderOwn]
+	case known == nil: // kubernetes and kvm, which Add does not support
+		known = []string{"allowDestinations"}
+	}
+
+	if entryfile.Field(l.Entries()[i], kind) == nil {
+		l.SetIn(l.Entries()[i], kind, &yaml.Node{Kind: yaml.MappingNode})
 	}
 
 	for pair := range slices.Chunk(given.Content, 2) {
 		key := pair[0].Value
 
-		block := entryfile.Field(l.Entries()[i], kind)
-		if block == nil || !slices.Contains(known, key) {
+		if !slices.Contains(known, key) {
 			return entryfile.Invalid("provider %s has no setting %s", name, key)
 		}
 
@@ -90,7 +97,7 @@ func setFields(l *entryfile.List, name string, given *yaml.Node) error {
 			key = "exits"
 		}
 
-		l.SetIn(block, key, entryfile.Copy(pair[1]))
+		l.SetIn(entryfile.Field(l.Entries()[i], kind), key, entryfile.Copy(pair[1]))
 	}
 
 	return nil

@@ -52,11 +52,24 @@ func (m *Manager) List(ctx context.Context) (all []api.Provider, err error) {
 			state.Type = m.Registry.Type(name)
 		}
 		all = append(all, api.Provider{
-			Name: name, Type: state.Type, Ready: string(cmp.Or(state.Ready, metav1.ConditionUnknown)), Message: state.Summary,
+			Name: name, Type: state.Type, Ready: string(cmp.Or(state.Ready, metav1.ConditionUnknown)), Message: describeHealth(state),
 			Instances: use.instances[name], Pools: use.pools[name], Settings: settings[name],
 		})
 	}
 	return all, nil
+}
+
+// describeHealth returns the number of ready targets, the warnings, and the proxies whose firewall is outdated.
+func describeHealth(state crawl.ProviderHealthStatus) string {
+	parts := append([]string{state.Summary}, state.Warnings...)
+
+	for _, target := range state.Targets {
+		if target.Reason == "ReplacementNeeded" {
+			parts = append(parts, target.Name+": "+target.Message)
+		}
+	}
+
+	return strings.Join(parts, "; ")
 }
 
 // providerUse holds what depends on each provider, by its name.

@@ -9,7 +9,6 @@ import (
 	"errors"
 	"fmt"
 	"net/netip"
-	"slices"
 	"strings"
 	"text/template"
 
@@ -21,39 +20,10 @@ import (
 
 const vmUsersFile = "/etc/squid/users"
 
-// alwaysDenied keeps clients away from cloud metadata services, which hand out
-// the machine's credentials.
-var alwaysDenied = []string{
-	"169.254.0.0/16",
-	"fe80::/10",
-	"fd00:ec2::254/128", // Amazon EC2
-	"fd20:ce::254/128",  // Compute Engine
-}
-
 //go:embed *.tmpl
 var files embed.FS
 
 var templates = template.Must(template.New("").Funcs(template.FuncMap{"acl": aclValue}).ParseFS(files, "*.tmpl"))
-
-// Access restricts who may use a proxy and what the proxy may reach.
-type Access struct {
-	// AllowedClients are the CIDRs that clients may connect from. Empty allows all.
-	AllowedClients []string
-	// DenyDestinations are CIDRs to deny in addition to loopback and link-local addresses.
-	DenyDestinations []string
-}
-
-// Validate returns an error that names the setting with an invalid CIDR.
-func (a Access) Validate() error {
-	if err := validateCIDRs("allowedClients", a.AllowedClients); err != nil {
-		return err
-	}
-	return validateCIDRs("denyDestinations", a.DenyDestinations)
-}
-
-func (a Access) admitsAnyone() bool {
-	return len(a.AllowedClients) == 0 || slices.ContainsFunc(a.AllowedClients, func(cidr string) bool { return strings.HasSuffix(cidr, "/0") })
-}
 
 // Config is the input of squid.conf.
 type Config struct {
@@ -68,7 +38,7 @@ type Config struct {
 
 // Render returns squid.conf, which contains no secrets.
 func (c Config) Render() (string, error) {
-	c.DenyDestinations = slices.Concat(alwaysDenied, c.DenyDestinations)
+	c.DenyDestinations = c.denied()
 	return render("squid.conf.tmpl", c)
 }
 

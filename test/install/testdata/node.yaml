@@ -1,7 +1,6 @@
 image: {repository: localhost/fairlead, pullPolicy: Never}
 providers:
   - {name: squid, type: kubernetes, kubernetes: {image: "localhost/squid:dev"}}
-denyDestinations: [192.168.0.0/16] # the test's target is in 10.0.0.0/8
 defaultProbeURL: $TARGET
 temporal:
   evaluation: {image: "localhost/temporal:dev", service: {clusterIP: $TEMPORAL}}

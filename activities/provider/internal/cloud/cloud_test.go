@@ -5,14 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"net/netip"
-	"os"
-	"slices"
 	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"sigs.k8s.io/yaml"
 
 	"example.com/fairlead/activities/provider"
 )
@@ -64,30 +60,6 @@ func TestClientsAreMaskedAndDefaultToTheRouteToTheAPI(t *testing.T) {
 	for want, allowed := range map[string][]string{"[127.0.0.1/32]": nil, "[203.0.113.0/24]": {"203.0.113.7/24", "203.0.113.0/24"}} {
 		if got, err := (Settings{AllowedClients: allowed}).Clients(t.Context(), "http://127.0.0.1:1/v1"); fmt.Sprint(got) != want {
 			t.Errorf("Clients(%q) = %v, %v, want %s", allowed, got, err, want)
-		}
-	}
-}
-
-func TestDeniedDestinationsDefaultToThoseOfTheChart(t *testing.T) {
-	values, err := os.ReadFile("../../../../deploy/charts/fairlead/values.yaml")
-	var chart Settings
-	if err := errors.Join(err, yaml.Unmarshal(values, &chart)); err != nil {
-		t.Fatal(err)
-	}
-
-	// Only pods can reach GKE's Services.
-	private := slices.DeleteFunc(chart.DenyDestinations, func(cidr string) bool { return cidr == "34.118.224.0/20" })
-
-	for block, want := range map[string][]string{
-		`{}`:                                     private,
-		`{"denyDestinations": null}`:             private,
-		`{"denyDestinations": []}`:               nil,
-		`{"denyDestinations": ["192.0.2.0/24"]}`: {"192.0.2.0/24"},
-	} {
-		var s Settings
-		err := provider.DecodeSettings([]byte(block), &s)
-		if got := s.Access().DenyDestinations; err != nil || !slices.Equal(got, want) {
-			t.Errorf("%s: denied = %q, %v, want %q", block, got, err, want)
 		}
 	}
 }

@@ -22,10 +22,6 @@ import (
 // carrierNAT is the shared address space of RFC 6598, which netip does not count as private.
 var carrierNAT = netip.MustParsePrefix("100.64.0.0/10")
 
-// privateNetworks is the default of denyDestinations. The Helm chart adds GKE's range for Services, which only pods
-// can reach.
-var privateNetworks = []string{"10.0.0.0/8", "100.64.0.0/10", "172.16.0.0/12", "192.168.0.0/16", "fc00::/7"}
-
 // Settings are the fields that every cloud's block of the providers file has. Embed them in the provider's own.
 type Settings struct {
 	// Endpoint replaces the URL of the cloud's API, as for an emulator. On EC2, it serves both EC2 and STS. The other
@@ -38,10 +34,12 @@ type Settings struct {
 	// the workers, which run the health checks. On EC2 and Hetzner it also sets the firewall, and defaults to the
 	// worker's IPv4 address if that is public. Hetzner accepts at most 100, and no /0.
 	AllowedClients []string `json:"allowedClients"`
-	// DenyDestinations has the CIDRs that clients cannot reach. It defaults to the private networks: 10.0.0.0/8,
-	// 100.64.0.0/10, 172.16.0.0/12, 192.168.0.0/16 and fc00::/7. Your own list replaces these, and an empty one allows
-	// them all. Loopback, link-local and the IPv6 metadata addresses of EC2 and Compute Engine are always denied.
+	// DenyDestinations has the CIDRs that clients cannot reach, in addition to private, loopback, link-local and
+	// metadata addresses.
 	DenyDestinations []string `json:"denyDestinations"`
+	// AllowDestinations has the private addresses and CIDRs that clients may reach, unless `denyDestinations` has them.
+	// It never opens a loopback, link-local or metadata address.
+	AllowDestinations []string `json:"allowDestinations"`
 }
 
 // Validate returns an error that starts with the name of the invalid setting.
@@ -63,15 +61,7 @@ func (s Settings) Cooldown() time.Duration {
 
 // Access returns the restrictions for Squid.
 func (s Settings) Access() squid.Access {
-	return squid.Access{AllowedClients: s.AllowedClients, DenyDestinations: s.Denied()}
-}
-
-// Denied returns denyDestinations, even if that list is empty, or the private networks if it is not set.
-func (s Settings) Denied() []string {
-	if s.DenyDestinations == nil {
-		return privateNetworks
-	}
-	return s.DenyDestinations
+	return squid.Access{AllowedClients: s.AllowedClients, DenyDestinations: s.DenyDestinations, AllowDestinations: s.AllowDestinations}
 }
 
 // Clients returns the sources that a proxy's firewall admits. The default is the IPv4 address with which this host
@@ -92,6 +82,16 @@ func (s Settings) Clients(ctx context.Context, endpoint string) ([]netip.Prefix,
 		return nil, fmt.Errorf("find this host's address, the default of allowedClients: %w", err)
 	}
 	return defaultClients(own)
+}
+
+// DefaultClient returns the one source that Clients returns if allowedClients is empty.
+func DefaultClient(ctx context.Context, endpoint string) (netip.Prefix, error) {
+	clients, err := Settings{}.Clients(ctx, endpoint)
+	if err != nil {
+		return netip.Prefix{}, err
+	}
+
+	return clients[0], nil
 }
 
 // Places returns prefix+zone for each zone, in order and without repeats.

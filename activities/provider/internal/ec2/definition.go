@@ -66,12 +66,24 @@ func (b *backend) clients(ctx context.Context) ([]netip.Prefix, error) {
 	return b.settings.Clients(ctx, s.url(b.settings.Region))
 }
 
+func (b *backend) DefaultClient(ctx context.Context) (netip.Prefix, error) {
+	s, err := b.session(ctx)
+	if err != nil {
+		return netip.Prefix{}, err
+	}
+
+	return cloud.DefaultClient(ctx, s.url(b.settings.Region))
+}
+
 func (b *backend) userData(req provider.Request, clients []netip.Prefix) ([]byte, error) {
 	// squid.UserData does not check custom user data, but the security group would be Fairlead's doing.
 	if req.Credentials == nil && slices.ContainsFunc(clients, func(p netip.Prefix) bool { return p.Bits() == 0 }) {
 		return nil, fmt.Errorf("refusing to create an open proxy; remove the /0 with `fairlead provider set NAME --allowed-clients` or in the chart's providers, or give the proxy a login: %w", provider.ErrPermanent)
 	}
-	access := squid.Access{DenyDestinations: b.settings.Denied()}
+
+	access := b.Access()
+	access.AllowedClients = nil
+
 	for _, prefix := range clients {
 		access.AllowedClients = append(access.AllowedClients, prefix.String())
 	}

@@ -17,6 +17,7 @@ import (
 	"example.com/fairlead/activities/provider"
 	"example.com/fairlead/activities/provider/internal/cloud"
 	"example.com/fairlead/internal/proxies/providertype"
+	"example.com/fairlead/internal/proxies/squid"
 )
 
 // Type is the type of this provider in the providers file.
@@ -79,6 +80,7 @@ var _ interface {
 	provider.Reclaimer
 	optional.Interruptible
 	optional.LateLister
+	squid.FirewallRunner
 } = (*backend)(nil)
 
 // Builder builds providers of this type for a cluster. Credentials are not searched for until the first request.
@@ -106,6 +108,8 @@ func Builder(clusterID string) provider.Builder {
 }
 
 func (*backend) UsedFields() []provider.Field { return providertype.UsedFields[provider.Field](Type) }
+
+func (b *backend) Access() squid.Access { return b.settings.Access() }
 
 func (*backend) CreatesDirectly() {}
 

@@ -61,7 +61,9 @@ func (b *backend) definition(ctx context.Context, req provider.Request) (opts hc
 func (b *backend) userData(req provider.Request, clients []netip.Prefix) (string, error) {
 	// The proxy must stay closed even if someone removes the firewall, so Squid checks either the login or the
 	// client's address. With a login, only the firewall has the addresses, and it can change on a running server.
-	access := squid.Access{DenyDestinations: b.settings.Denied()}
+	access := b.Access()
+	access.AllowedClients = nil
+
 	if req.Credentials == nil {
 		for _, client := range clients {
 			access.AllowedClients = append(access.AllowedClients, client.String())

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"net/netip"
 	"regexp"
 	"slices"
 	"strings"
@@ -20,6 +21,7 @@ import (
 	"example.com/fairlead/activities/provider/internal/cloud"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/internal/proxies/providertype"
+	"example.com/fairlead/internal/proxies/squid"
 )
 
 // Type is the type of this provider in the providers file.
@@ -68,6 +70,7 @@ var _ interface {
 	provider.Reclaimer
 	provider.FieldUser
 	optional.LateLister
+	squid.FirewallRunner
 } = (*backend)(nil)
 
 // Builder builds providers of this type for a cluster. The token is not read until the first request.
@@ -102,6 +105,12 @@ func (b *backend) Places(ctx context.Context, _ string, spec *crawl.ProxySpec) (
 }
 
 func (*backend) UsedFields() []provider.Field { return providertype.UsedFields[provider.Field](Type) }
+
+func (b *backend) Access() squid.Access { return b.settings.Access() }
+
+func (b *backend) DefaultClient(ctx context.Context) (netip.Prefix, error) {
+	return cloud.DefaultClient(ctx, b.settings.endpoint())
+}
 
 func newBackend(s settings, marks cloud.Marks, base http.RoundTripper) *backend {
 	b := &backend{settings: s, marks: marks, pacer: newPacer(s), stockouts: cloud.NewStockouts(s.Cooldown())}

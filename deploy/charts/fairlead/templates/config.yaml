@@ -1,11 +1,20 @@
 {{- /* The configuration files, by name. The API can add site entries only if it has a targets file. */}}
 {{- define "fairlead.configFiles" }}
 {{- $providers := deepCopy .Values.providers }}
+{{- $shared := dict }}
+{{- range $list := list "denyDestinations" "allowDestinations" }}
+{{- if kindIs "slice" (index $.Values $list) }}{{ $_ := set $shared $list (index $.Values $list) }}{{ end }}
+{{- end }}
 {{- range $providers }}
 {{- $settings := get . .type | default dict }}
-{{- if not (hasKey $settings "denyDestinations") }}
-{{- $_ := set . .type (set $settings "denyDestinations" $.Values.denyDestinations) }}
+{{- range $list, $entries := $shared }}
+{{- if not (hasKey $settings $list) }}{{ $_ := set $settings $list $entries }}{{ end }}
 {{- end }}
+{{- /* A worker of release 0.12.0 reloads this file during an upgrade, and denies only what the file lists. */}}
+{{- if not (or (hasKey $settings "denyDestinations") (hasKey $settings "allowDestinations")) }}
+{{- $_ := set $settings "denyDestinations" (list "10.0.0.0/8" "100.64.0.0/10" "172.16.0.0/12" "192.168.0.0/16" "fc00::/7" "34.118.224.0/20") }}
+{{- end }}
+{{- $_ := set . .type $settings }}
 {{- end }}
 providers.yaml: | {{- dict "providers" $providers | toYaml | nindent 2 }}
 targets.yaml: | {{- dict "targets" (.Values.api.targets | default list) | toYaml | nindent 2 }}

@@ -1,0 +1,138 @@
+package sweep
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"example.com/fairlead/activities/desired"
+	"example.com/fairlead/activities/internal/accessrecord"
+	"example.com/fairlead/activities/provider"
+	"example.com/fairlead/api/crawl/ref"
+	"example.com/fairlead/api/crawl/replace"
+	crawl "example.com/fairlead/api/crawl/v1alpha1"
+	"example.com/fairlead/internal/proxies/squid"
+	"example.com/fairlead/temporal/wire"
+)
+
+// narrowedRequest is the replace annotation for an incarnation whose provider's lists were narrowed.
+const narrowedRequest = "narrowed/%d the provider's allowed clients or destinations were narrowed"
+
+// maxNamed is how many outdated proxies a warning names.
+const maxNamed = 10
+
+// replaceNarrowed requests the replacement of the instances that permit a client or destination which an edit of the
+// provider has since removed. Their workflows then wait for maxUnavailable.
+func (p *Provider) replaceNarrowed(ctx context.Context) error {
+	current, proxies, err := p.squids(ctx)
+	problems := []error{err}
+
+	for _, proxy := range proxies {
+		// After a conflict, the next sweep decides again.
+		if err := p.compareAccess(ctx, proxy, current.Access); !apierrors.IsConflict(err) {
+			problems = append(problems, client.IgnoreNotFound(err))
+		}
+	}
+
+	return errors.Join(problems...)
+}
+
+func (p *Provider) compareAccess(ctx context.Context, proxy *crawl.Proxy, current squid.Access) error {
+	incarnation := proxy.Status.Current().Incarnation
+
+	// An earlier release created the instance. Record a baseline, so that only later edits count.
+	record, found := accessrecord.Read(proxy, incarnation)
+	if !found {
+		return accessrecord.Write(ctx, p.Live, proxy, accessrecord.Record{Incarnation: incarnation, Access: current}, client.MergeFromWithOptimisticLock{})
+	}
+
+	narrowed := p.narrows(ctx, current, record.Access)
+	request := fmt.Sprintf(narrowedRequest, incarnation)
+
+	switch {
+	case narrowed && isReplaceable(proxy):
+		p.Log.Info("requesting replacement of an instance whose provider's lists were narrowed", "provider", p.Name, "proxy", ref.Of(proxy).String())
+
+		return replace.Write(ctx, p.Live, proxy.DeepCopy(), request)
+	case !narrowed && proxy.ReplaceAsked() == request: // The edit was reverted in time.
+		return replace.Write(ctx, p.Live, proxy.DeepCopy(), "")
+	}
+
+	return nil
+}
+
+// isReplaceable reports whether p's workflow is idle, and would act on a request. Unlike steady, it includes an
+// instance that has no probe result, because clients may reach that one too.
+func isReplaceable(p *crawl.Proxy) bool {
+	c := p.Status.Condition(crawl.ConditionProvisioned)
+	idle := c != nil && slices.Contains([]string{wire.ReasonCreated, wire.ReasonSameAddress, wire.ReasonNeverHealthy}, c.Reason)
+
+	return idle && !p.ReplacePending() && !p.Paused() && !p.Retired() && p.DeletionTimestamp.IsZero()
+}
+
+// narrows is Access.Narrows with the provider's default for allowedClients.
+func (p *Provider) narrows(ctx context.Context, current, before squid.Access) bool {
+	firewall, hasDefault := provider.As[squid.FirewallRunner](p.Provider)
+	if !hasDefault || (len(current.AllowedClients) == 0) == (len(before.AllowedClients) == 0) {
+		return current.Narrows(before)
+	}
+
+	// Without the default, only the destinations can be compared.
+	worker, err := firewall.DefaultClient(ctx)
+
+	for _, access := range []*squid.Access{&current, &before} {
+		switch {
+		case err != nil:
+			access.AllowedClients = nil
+		case len(access.AllowedClients) == 0:
+			access.AllowedClients = []string{worker.String()}
+		}
+	}
+
+	return current.Narrows(before)
+}
+
+// accessWarnings returns the warnings about the provider's lists, and names the proxies that run with other rules.
+func (p *Provider) accessWarnings(ctx context.Context) ([]string, error) {
+	current, proxies, err := p.squids(ctx)
+
+	var outdated []string
+
+	for _, proxy := range proxies {
+		if record, found := accessrecord.Read(proxy, proxy.Status.Current().Incarnation); !found || record.Digest != current.Digest {
+			outdated = append(outdated, ref.Of(proxy).String())
+		}
+	}
+
+	if len(outdated) == 0 {
+		return current.Warnings(), err
+	}
+
+	slices.Sort(outdated)
+
+	return append(current.Warnings(), fmt.Sprintf("outdated proxies, which may permit other clients or destinations until they are replaced (annotation %s): %d, such as %s",
+		crawl.AnnotationReplace, len(outdated), strings.Join(outdated[:min(len(outdated), maxNamed)], ", "))), nil
+}
+
+// squids returns the provider's current lists, and the Proxies that serve with a Squid which the provider configured.
+func (p *Provider) squids(ctx context.Context) (accessrecord.Record, []*crawl.Proxy, error) {
+	current, runsSquid := accessrecord.Current(p.Provider)
+	if !runsSquid {
+		return current, nil, nil
+	}
+
+	proxies, err := listProxies(ctx, p.Cache)
+	v := view{provider: p.Name, proxies: proxies}
+
+	return current, slices.DeleteFunc(v.managed(), func(proxy *crawl.Proxy) bool {
+		// A pod runs Fairlead's Squid even if its Proxy sets cloudInit.
+		hasOwnSetup := proxy.Spec.CloudInit != nil && !slices.Contains(desired.IgnoredByProvider(proxy, p.Provider), string(provider.FieldCloudInit))
+
+		return hasOwnSetup || v.current(proxy) == nil || proxy.Status.ProviderID == ""
+	}), err
+}

@@ -1,0 +1,133 @@
+package sweep
+
+import (
+	"context"
+	"net/netip"
+	"slices"
+	"strings"
+	"testing"
+
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"example.com/fairlead/activities/internal/accessrecord"
+	"example.com/fairlead/activities/provider"
+	crawl "example.com/fairlead/api/crawl/v1alpha1"
+	"example.com/fairlead/internal/proxies/squid"
+	"example.com/fairlead/temporal/wire"
+)
+
+type squidBackend struct {
+	*backend
+	access squid.Access
+}
+
+func (b squidBackend) Access() squid.Access { return b.access }
+
+// podBackend ignores spec.cloudInit.
+type podBackend struct{ squidBackend }
+
+func (podBackend) UsedFields() []provider.Field { return nil }
+
+type firewallBackend struct{ squidBackend }
+
+func (firewallBackend) DefaultClient(context.Context) (netip.Prefix, error) {
+	return netip.ParsePrefix("203.0.113.7/32")
+}
+
+var serving = editProxy(func(p *crawl.Proxy) { p.Status.ProviderID = p.Name })
+
+func TestOnlyANarrowingEditRequestsReplacements(t *testing.T) {
+	p, b, _ := inMemory(t,
+		aPair("ready", serving),
+		aPair("unprobed", serving, phase(crawl.PhaseProvisioning)),
+		aPair("paused", serving, annotated(crawl.AnnotationPaused, "true")),
+		aPair("own", serving, editProxy(func(p *crawl.Proxy) { p.Spec.CloudInit = &crawl.CloudInit{UserData: "#cloud-config"} })),
+		aPair("booting", phase(crawl.PhaseProvisioning), reason(wire.ReasonProvisioning)),
+	)
+	own := squidBackend{b, squid.Access{DenyDestinations: []string{"192.0.2.0/24"}}}
+	narrowed := squidBackend{b, squid.Access{DenyDestinations: []string{"192.0.2.0/23"}}}
+
+	for _, step := range []struct {
+		name     string
+		provider provider.Provider
+		want     string
+	}{
+		{"an upgrade", podBackend{own}, ""},
+		{"widening", squidBackend{backend: b}, ""},
+		{"narrowing", narrowed, "ready unprobed"},
+		{"a revert", own, ""},
+		{"narrowing for pods", podBackend{narrowed}, "own ready unprobed"},
+	} {
+		if got := requestsAfterSweep(t, p, step.provider); got != step.want {
+			t.Errorf("after %s, the requests are for %q, want %q", step.name, got, step.want)
+		}
+	}
+}
+
+func TestEmptyAllowedClientsIsComparedAsTheFirewallsDefault(t *testing.T) {
+	for _, tt := range []struct{ before, after, want string }{
+		{"", "203.0.113.0/24", ""},
+		{"", "198.51.100.0/24", "a"},
+		{"203.0.113.0/24", "", "a"},
+	} {
+		p, b, _ := inMemory(t, aPair("a", serving))
+		requestsAfterSweep(t, p, firewallBackend{squidBackend{b, squid.Access{AllowedClients: strings.Fields(tt.before)}}})
+
+		if got := requestsAfterSweep(t, p, firewallBackend{squidBackend{b, squid.Access{AllowedClients: strings.Fields(tt.after)}}}); got != tt.want {
+			t.Errorf("from %q to %q: the requests are for %q, want %q", tt.before, tt.after, got, tt.want)
+		}
+	}
+}
+
+func TestOutdatedProxiesAreNamed(t *testing.T) {
+	pairs := []pair{aPair("current", serving), aPair("earlier-default", serving), aPair("earlier-release", serving)}
+	p, b, _ := inMemory(t, pairs...)
+
+	for i, digest := range []string{squid.Access{}.Digest(), "other"} {
+		if err := accessrecord.Write(t.Context(), p.Live, pairs[i].proxy, accessrecord.Record{Incarnation: 3, Digest: digest}); err != nil {
+			t.Fatal(err)
+		}
+	}
+
+	// The second sweep finds the baseline that the first one has recorded.
+	for range 2 {
+		requests := requestsAfterSweep(t, p, squidBackend{backend: b})
+
+		var health crawl.ProviderHealth
+		if err := p.Live.Get(t.Context(), client.ObjectKey{Name: p.Name}, &health); err != nil {
+			t.Fatal(err)
+		}
+
+		const want = ": 2, such as crawlers/earlier-default, crawlers/earlier-release"
+		if s := health.Status; requests != "" || s.Ready != "True" || len(s.Warnings) != 1 || !strings.HasSuffix(s.Warnings[0], want) {
+			t.Errorf("requests = %q, and status = %+v; want none, and a ready provider with the warning %q", requests, s, want)
+		}
+	}
+}
+
+// requestsAfterSweep sweeps with the given provider, and returns the names of the Proxies that await a replacement.
+func requestsAfterSweep(t *testing.T, p *Provider, edited provider.Provider) string {
+	t.Helper()
+
+	p.Provider = edited
+	if r, err := p.Sweep(t.Context(), wire.SweepInput{}); err != nil || r.Problem != "" {
+		t.Fatalf("Sweep = %+v, %v", r, err)
+	}
+
+	proxies, err := listProxies(t.Context(), p.Live)
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	var names []string
+
+	for _, proxy := range proxies {
+		if proxy.ReplacePending() {
+			names = append(names, proxy.Name)
+		}
+	}
+
+	slices.Sort(names)
+
+	return strings.Join(names, " ")
+}
