@@ -111,6 +111,7 @@ func TestARefusedPoolIsReplacedOnceItsTrialIsServed(t *testing.T) {
 	w.expect("within 90 s", "")
 	w.crawl(10*time.Second, site)
 	w.expect("after 90 s", "a1")
+
 	const want = "bans/1/127.64.2.49 refused by shop.example like the rest of its pool; this replacement is the trial of 2026-03-01 12:02:10 UTC"
 	if got := w.stored("a1").ReplaceAsked(); got != want {
 		t.Errorf("replace annotation = %q, want %q", got, want)

@@ -144,6 +144,7 @@ func TestTargetsFileIsReloaded(t *testing.T) {
 		defer mu.Unlock()
 		return len(applied) == 2
 	})
+
 	if diff := cmp.Diff([][]lease.Budget{{{Target: "shop.example", Alias: "www.shop.example", PerProxyPerMinute: 1.5}}, nil}, applied); diff != "" {
 		t.Errorf("budgets (-want +got):\n%s", diff)
 	}

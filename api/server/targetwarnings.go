@@ -56,8 +56,8 @@ func (e *targetEdit) warnOfTwin(tree targetTree) {
 
 	const remedy = "; to cover both, set includeSubdomains (--include-subdomains) for %s"
 
-	switch entry, other := tree[e.target], tree[twin]; {
-	case tree.aliasOf(entry) == twin:
+	switch other := tree[twin]; {
+	case tree.aliasOf(tree[e.target]) == twin:
 		if len(settingsOf(e.entry(), "target", "inherit", "perMinute", "perProxyPerMinute", "maxConcurrent")) > 0 {
 			e.warn("%s shares only the limits"+remedy, twin, e.target)
 		}

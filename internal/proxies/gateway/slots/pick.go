@@ -59,6 +59,7 @@ func (b *Broker) pick(w *waiter, g *gate, mayOrder bool, now time.Time) (c choic
 		if w.fastest == 0 || slowness < w.fastest {
 			w.fastest = slowness
 		}
+
 		if slowness <= tolerance && !p.delivery.seemsHung && c.proxy != nil {
 			compared++
 		}
