@@ -44,7 +44,7 @@ func fetch(ctx context.Context, api *client.Client, host string, pages []string,
 
 		_ = lease.Close(context.WithoutCancel(ctx))
 
-		if status == 0 && attempts < 10 { // the proxy may have stopped
+		if (status == 0 || status == http.StatusBadGateway) && attempts < 10 { // the proxy may be at fault
 			continue
 		}
 
@@ -68,7 +68,7 @@ func fetch(ctx context.Context, api *client.Client, host string, pages []string,
 	return failed
 }
 
-// download reads one page through the leased proxy. Any status but 200 is an error. Without a whole response, it is 0.
+// download reads one page through the leased proxy. Any status but 200 is an error. The status is 0 without a whole response.
 func download(ctx context.Context, lease *client.Lease, page string) (status int, body []byte, err error) {
 	ctx, cancel := lease.Context(ctx) // ends with the lease, too
 	defer cancel()
