@@ -76,9 +76,12 @@ func (a *Activities) download(ctx context.Context, from link, spec *crawl.PoolLi
 	if d.body, err = proxylist.Read(foreign.Body(resp.Body)); err != nil {
 		return nil, err
 	}
-	if d.list, err = proxylist.ParseFormat(d.body, string(spec.Scheme), spec.Format); err != nil {
+
+	d.list, err = from.rules.Parse(d.body, spec)
+	if err != nil {
 		return nil, err
 	}
+
 	if l := d.list; l.Invalid > max(len(l.Entries), toleratedInvalid) {
 		return nil, fmt.Errorf("most lines are invalid (%d); %s", l.Invalid, l.Errors[0])
 	}

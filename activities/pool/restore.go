@@ -11,7 +11,20 @@ import (
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/internal/pkg/kube/origin"
+	"example.com/fairlead/internal/proxies/pools/poolmembers"
 )
+
+// ensureMetadata records the rules of a pool's list and adds the finalizer, in memory. The rules come first, because
+// a pool that has the finalizer and no record counts as one from an earlier release.
+func ensureMetadata(pool *crawl.ProxyPool) (changed bool) {
+	if pool.Spec.List != nil {
+		rules := string(poolmembers.RulesOf(pool, nil))
+		changed = pool.Annotations[crawl.AnnotationListRules] != rules
+		metav1.SetMetaDataAnnotation(&pool.ObjectMeta, crawl.AnnotationListRules, rules)
+	}
+
+	return ensureFinalizer(pool) || changed
+}
 
 // ensureFinalizer adds the finalizer and the origin annotation to a pool, in memory. The annotation records the
 // pool's UID. A pool that is restored from a backup gets a new UID, so the mismatch reveals the restore.

@@ -12,6 +12,7 @@ import (
 
 	"example.com/fairlead/api/crawl/secrets"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
+	"example.com/fairlead/internal/proxies/pools/poolmembers"
 	"example.com/fairlead/internal/proxies/pools/proxylist"
 )
 
@@ -34,6 +35,8 @@ var errSuperseded = errors.New("another worker has the current download of the l
 // source is the result of reading a pool's list. Either list or err is set.
 type source struct {
 	list *proxylist.List
+	// rules are those by which the list was parsed.
+	rules poolmembers.Rules
 	// wanted describes the Proxies (members) that the pool should have for this list, by name. It is computed when
 	// the list is parsed, and cached with it.
 	wanted map[string]listedMember
@@ -131,7 +134,7 @@ func (a *Activities) refresh(ctx context.Context, pool *crawl.ProxyPool, from li
 	}
 	interval := crawl.DurationOr(spec.RefreshInterval, defaultRefresh)
 
-	s := source{generation: pool.Generation, sequence: appliedList(pool).Sequence, guard: g, secretVersion: from.secretVersion}
+	s := source{generation: pool.Generation, sequence: appliedList(pool).Sequence, guard: g, secretVersion: from.secretVersion, rules: from.rules}
 	if err != nil {
 		s.err = fmt.Errorf("download the list: %w", err)
 		s.expires = now.Add(min(interval, retryInterval))
@@ -166,12 +169,17 @@ func (a *Activities) loadSecret(ctx context.Context, pool *crawl.ProxyPool) sour
 	case last.generation == pool.Generation && last.secretVersion == secret.ResourceVersion:
 		return last
 	}
-	s := source{revision: secret.ResourceVersion, secretVersion: secret.ResourceVersion, generation: pool.Generation}
+	s := source{revision: secret.ResourceVersion, secretVersion: secret.ResourceVersion, generation: pool.Generation, rules: poolmembers.RulesOf(pool, &secret)}
 	if data, ok := secret.Data[ref.Key]; !ok {
 		s.err = fmt.Errorf("the Secret %s has no key %q", ref.Name, ref.Key)
-	} else if s.list, s.err = proxylist.ParseFormat(data, string(spec.Scheme), spec.Format); s.err == nil {
+	} else {
+		s.list, s.err = s.rules.Parse(data, spec)
+	}
+
+	if s.err == nil {
 		s.wanted = listMembers(pool, s.list.Entries)
 	}
+
 	a.sources.Store(string(pool.UID), s)
 	return s
 }

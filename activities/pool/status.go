@@ -3,6 +3,7 @@ package pool
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 
 	"k8s.io/apimachinery/pkg/api/equality"
@@ -135,9 +136,12 @@ func (s *snapshot) listStatus() *crawl.PoolListStatus {
 		applied.Sequence++
 		applied.Change = s.describeChange()
 	}
+
+	exposed := slices.Sorted(maps.Keys(l.Exposed))
+
 	return &crawl.PoolListStatus{
 		Revision: s.source.revision, Sequence: applied.Sequence, Duplicates: int32(l.Duplicates), InvalidLines: int32(l.Invalid), Errors: l.Errors,
-		ReadAt: applied.ReadAt, Change: applied.Change,
+		ReadAt: applied.ReadAt, Change: applied.Change, Rules: string(s.source.rules), ExposedColumns: exposed[:min(len(exposed), maxAttributes)],
 	}
 }
 

@@ -72,13 +72,15 @@ func checkPools(t *testing.T, s *stack) {
 // checkPoolImport imports the demo pool's proxies as if a vendor ran them.
 func (s *stack) checkPoolImport() {
 	addresses := s.members("demo", "{.status.ip}:{.status.port}")
-	importList := func(lines ...string) string {
+	importing := func(lines ...string) []string {
 		file := filepath.Join(s.t.TempDir(), "list.txt")
 		if err := os.WriteFile(file, []byte(strings.Join(lines, "\r\n")), 0o600); err != nil {
 			s.t.Fatal(err)
 		}
-		return s.fairlead("pool", "import", "vendor", file, "--kubeconfig", s.kubeconfig, "--timeout=3m")
+
+		return []string{"pool", "import", "vendor", file, "--kubeconfig", s.kubeconfig, "--timeout=3m"}
 	}
+	importList := func(lines ...string) string { return s.fairlead(importing(lines...)...) }
 	out := importList(addresses[0]+":user:s3cret", addresses[1], "127.0.0.1:0:user:s3cret") + s.kubectl("get", "proxypools,proxies,events", "-o", "yaml")
 	if !strings.Contains(out, "skipped line 3") || !strings.Contains(out, "2 of 2 proxies are Ready") || strings.Contains(out, "s3cret") {
 		s.t.Errorf("want line 3 skipped, 2 proxies Ready and no password:\n%s", out)
@@ -95,7 +97,16 @@ func (s *stack) checkPoolImport() {
 	if got := s.kubectl("get", "secrets", "-l", "crawl.example.com/pool=vendor", "-o", "go-template={{range .items}}{{base64decode .data.password}}{{end}}"); got != "rotated" {
 		s.t.Errorf("the member's password is %q", got)
 	}
-	importList(addresses[2] + ":user:other")
+
+	replacing := importing(addresses[2] + ":user:other")
+	stored := s.kubectl("get", "secret/vendor-list", "-o", "yaml")
+
+	out, err := s.tryFairlead(replacing...)
+	if changed := stored != s.kubectl("get", "secret/vendor-list", "-o", "yaml"); err == nil || changed {
+		s.t.Errorf("replace the list without --yes: error = %v, changed = %t, want a refusal:\n%s", err, changed, out)
+	}
+
+	s.fairlead(append(replacing, "--yes")...)
 	s.awaitPool("vendor", "Ready ready=1 updated=1 draining=0")
 }
 

@@ -98,7 +98,8 @@ func (s *stack) checkPoolExclusions(addresses []string) {
 	}
 	s.prints("added: 0, removed: 0, excluded: 2", importing("renamed"))
 	s.prints("2 of 2 proxies are Ready", "pool import remote "+filepath.Join(dir, "two")+" --api-url "+s.http)
-	s.prints("added: 0, removed: 1,", "pool import remote "+filepath.Join(dir, "one")+" --api-url "+s.http)
+	s.refuses("pass --yes", "pool import remote "+filepath.Join(dir, "one")+" --api-url "+s.http)
+	s.prints("added: 0, removed: 1,", "pool import remote "+filepath.Join(dir, "one")+" --yes --api-url "+s.http)
 	s.awaitActivity("remote", "operator: created from a list of 2 entries")
 	s.prints("is deleted", "pool delete remote --yes")
 	s.awaitPool("shop", "Ready ready=1 updated=1 draining=0")

@@ -153,7 +153,7 @@ func (m *smallMachine) crawlLargeFleet(t *testing.T, vendor *countingVendor) {
 	endCrawl := m.crawl()
 
 	for i := range testsize.Pick(2, 6) {
-		m.run("fairlead pool import vendor %s --timeout 0", vendor.list(t, 10*i, vendor.ports))
+		m.run("fairlead pool import vendor %s --yes --timeout 0", vendor.list(t, 10*i, vendor.ports))
 		<-time.After(15 * time.Second)
 	}
 	m.memory()
@@ -191,7 +191,7 @@ func (m *smallMachine) changeList(t *testing.T, vendor *countingVendor) {
 	var sizes []int
 	pace := time.Tick(10 * time.Second)
 	for round := range rounds {
-		m.run("fairlead pool import vendor %s --timeout 0", vendor.list(t, (round+1)*entries, 4*entries))
+		m.run("fairlead pool import vendor %s --yes --timeout 0", vendor.list(t, (round+1)*entries, 4*entries))
 		<-pace
 		sizes = append(sizes, m.diskUsed())
 	}

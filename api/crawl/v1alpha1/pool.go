@@ -26,6 +26,8 @@ const (
 	AnnotationRetiredAt = "crawl.example.com/retired-at"
 	// AnnotationExpired holds the incarnation of a member's instance that has reached maxAge. The pool then replaces the member.
 	AnnotationExpired = "crawl.example.com/expired"
+	// AnnotationListRules is a copy of a pool's status.list.rules, because a restore or an outdated CRD can lose the status.
+	AnnotationListRules = "crawl.example.com/list-rules"
 	// ConditionListLoaded reports whether the last attempt to read a pool's list succeeded.
 	ConditionListLoaded = "ListLoaded"
 	// ReasonProxiesFailing means that a pool is not Ready because members are unhealthy or failed. Describe the member
@@ -140,6 +142,12 @@ func (p *ProxyPool) Inputs(secretVersion string, members []Proxy) string {
 			states[i] += c.Reason
 		}
 	}
+
+	// An idle pool of an earlier release needs one reconcile, which records its rules before spec.list is next edited.
+	if p.Spec.List != nil && p.Annotations[AnnotationListRules] == "" {
+		states = append(states, AnnotationListRules)
+	}
+
 	slices.Sort(states)
 	sum := sha256.Sum256(fmt.Appendln(nil, p.UID, p.Generation, p.DeletionTimestamp.IsZero(), secretVersion, states))
 	return hex.EncodeToString(sum[:8])

@@ -138,12 +138,13 @@ type PoolListSource struct {
 	// +kubebuilder:validation:XValidation:rule="duration(self) >= duration('1s')",message="list.refreshInterval must be at least 1s"
 	// +optional
 	RefreshInterval *metav1.Duration `json:"refreshInterval,omitempty"`
-	// scheme is the proxy protocol of entries that do not specify one. Defaults to http.
+	// scheme is the proxy protocol of entries that do not specify one. Defaults to http. With https, the label https
+	// also means TLS to the proxy.
 	// +optional
 	Scheme Scheme `json:"scheme,omitempty"`
 	// format names the fields of each entry in order, such as user:password:host:port or
-	// host,port,user,password,country. A hyphen in place of a name skips that field. By default, the format is
-	// detected.
+	// host,port,user,password,country. A hyphen in place of a name skips that field, and any other name makes it an
+	// attribute. By default, the format is detected, and only well-known columns become attributes.
 	// +kubebuilder:validation:MaxLength=1024
 	// +optional
 	Format string `json:"format,omitempty"`
@@ -311,6 +312,14 @@ type PoolListStatus struct {
 	// change names the addresses that this revision added and removed, up to 20 of each. It is meant for people.
 	// +optional
 	Change string `json:"change,omitempty"`
+	// rules is the version of the rules by which the list is read. It is 2, or for a pool from release 0.12.0 or earlier,
+	// 1/ and a digest of spec.list. Such a pool moves to version 2 when it is imported again or spec.list is edited.
+	// +optional
+	Rules string `json:"rules,omitempty"`
+	// exposedColumns names up to 32 columns that are attributes only because the list is read by version 1 of the rules.
+	// +listType=atomic
+	// +optional
+	ExposedColumns []string `json:"exposedColumns,omitempty"`
 	// duplicates is the number of repeated entries that were skipped.
 	// +optional
 	Duplicates int32 `json:"duplicates,omitempty"`

@@ -94,7 +94,7 @@ func (s Routes) previewImport(i *poolimport.Import, pool *crawl.ProxyPool, list 
 	}
 	change := i.Compare(pool, list, members)
 
-	warnings := []string{list.Warning(), team.SharedPoolName(i.Namespace, i.Name, s.Fleet.Pools(nil)), poolimport.OwnerWarning(pool)}
+	warnings := []string{list.Warning(), i.JoinWarning(), team.SharedPoolName(i.Namespace, i.Name, s.Fleet.Pools(nil)), poolimport.OwnerWarning(pool)}
 	if pool.DownloadsList() {
 		warnings = append(warnings, poolimport.WarningEndsDownloads)
 	}

@@ -35,7 +35,7 @@ type importer struct {
 	// link is set if it takes the place of a file.
 	link, refresh string
 
-	// ask prompts for confirmation. It is nil if the import goes ahead without.
+	// ask prompts for confirmation. It is nil if nobody can answer, as in a script.
 	ask     func() error
 	cluster *cluster
 	out     io.Writer
@@ -58,12 +58,14 @@ func importCommand() *cobra.Command {
 		Short: "Create or update a ProxyPool from a list of proxies",
 		Long: `Stores the list in a Secret, creates or updates the ProxyPool, and waits until every
 proxy has been probed. Importing again replaces the list: proxies that it no longer
-contains are drained and removed. The command first prints how many those are, and at a
-terminal asks before it removes more than 30 % of the pool. --add retains them.
+contains are drained and removed. The command first prints how many those are. Before it
+removes more than 30 % of the pool, it asks at a terminal, and needs --yes in a script.
+--add retains them.
 
 FILE, or - for standard input, has one proxy per line (host:port,
 host:port:user:password, user:password@host:port or a URL), or is a CSV or JSON
-file. Invalid lines are reported and skipped.
+file. Invalid lines are reported and skipped. Only well-known columns, such as country,
+and those that --format names become attributes.
 
 LINK is a vendor's http or https download link. It is stored in the Secret, and the pool
 downloads its list from there every --refresh.
@@ -83,7 +85,7 @@ kubeconfig, the command imports through the HTTP API.`,
 			i.Name = args[0]
 			i.out = cmd.OutOrStdout()
 			i.warn = cmd.PrintErrln
-			if !i.yes && prompt.Attended(cmd) {
+			if prompt.Attended(cmd) {
 				i.ask = func() error { return prompt.Continue(cmd) }
 			}
 
@@ -106,7 +108,7 @@ kubeconfig, the command imports through the HTTP API.`,
 	connection.AddFlags(f)
 	f.StringVar(&i.kubeconfig, "kubeconfig", "", "kubeconfig `file` (default: $KUBECONFIG, that of a running fairlead server, or ~/.kube/config)")
 	f.StringVarP(&i.Namespace, "namespace", "n", "", "`namespace` of the pool (default: the kubeconfig context's; the chart's if only it has the pool, or the API may write only there)")
-	f.StringVar(&i.Scheme, "scheme", "", "`scheme` of entries that state none: http (default), https or socks5")
+	f.StringVar(&i.Scheme, "scheme", "", "`scheme` of entries that state none: http (default), https or socks5; https also makes the label https mean TLS")
 	f.StringVar(&i.Format, "format", "", "`fields` of each entry in order, such as user:password:host:port or host,port,user,password,country (default auto)")
 	f.StringVar(&i.Login, "login", "", "`user:password` for the entries that have no login; none removes it")
 	f.StringVar(&i.ProbeURL, "probe-url", "", "`URL` to probe through the proxies (default: the worker's --default-probe-url)")
@@ -115,7 +117,7 @@ kubeconfig, the command imports through the HTTP API.`,
 	f.BoolVar(&rotating, "rotating", false, "each connection gets a different exit address; credentials may contain {session} and {country} (default: detected for a new pool)")
 	f.BoolVar(&i.add, "add", false, "add the entries to the pool's list, instead of replacing it")
 	f.StringVar(&i.refresh, "refresh", "", "`time` between the downloads of a link (default 10m)")
-	f.BoolVarP(&i.yes, "yes", "y", false, "skip the confirmation prompt")
+	f.BoolVarP(&i.yes, "yes", "y", false, "remove more than 30 % of the pool without confirmation")
 	f.BoolVar(&i.dryRun, "dry-run", false, "only parse the list, and compare it with the pool if the cluster is reachable")
 	f.DurationVar(&i.timeout, "timeout", 10*time.Minute, "`time` to wait for the proxies; 0 does not wait")
 	cmd.MarkFlagsMutuallyExclusive("kubeconfig", "api-url")
@@ -169,6 +171,10 @@ func (i *importer) importThroughKubernetes(ctx context.Context, list *proxylist.
 		if list, err = i.Join(ctx, i.cluster); err != nil {
 			return err
 		}
+	}
+
+	if warning := i.JoinWarning(); warning != "" {
+		i.warn("Warning:", warning)
 	}
 
 	var change poolimport.Change
@@ -243,16 +249,25 @@ func (i *importer) printChange(c poolimport.Change) {
 	i.printf("members added: %d, removed: %d, excluded: %d", c.Added, c.Removed, c.Excluded)
 }
 
-// confirm asks a person before much of a pool is removed.
+// confirm requires --yes, or a person's answer, before much of a pool is removed.
 func (i *importer) confirm(c poolimport.Change) error {
-	switch {
-	case i.ask == nil || i.add || !c.RemovesMuch():
+	if i.yes || i.add || !c.RemovesMuch() {
 		return nil
-	case i.link != "":
-		i.printf("The link replaces the pool's list of %d proxies.", c.Removed)
-	default:
-		i.printf("This removes %d of the pool's %d proxies. To add to the pool instead, pass --add.", c.Removed, c.Removed+c.Retained)
 	}
+
+	effect := fmt.Sprintf("removes %d of the pool's %d proxies, with their logins", c.Removed, c.Removed+c.Retained)
+	alternative := "To add to the pool instead, pass --add"
+
+	if i.link != "" {
+		effect = fmt.Sprintf("replaces the pool's list of %d proxies with the link", c.Removed)
+		alternative = "A link cannot be added with --add; to retain the list, choose another pool"
+	}
+
+	if i.ask == nil {
+		return fmt.Errorf("nothing was imported, because this %s. To confirm that, pass --yes. %s", effect, alternative)
+	}
+
+	i.printf("This %s. %s.", effect, alternative)
 
 	return i.ask()
 }

@@ -1,10 +1,13 @@
 package poolcli
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"strings"
 	"testing"
+
+	"example.com/fairlead/internal/proxies/pools/poolimport"
 )
 
 func TestPlaceholdersNeedRotating(t *testing.T) {
@@ -33,6 +36,36 @@ func TestErrorMessagesAreNotImported(t *testing.T) {
 		cmd.SetErr(io.Discard)
 		if err := cmd.Execute(); (err != nil) != refused || refused && !strings.Contains(err.Error(), "looks like an error message") {
 			t.Errorf("%q: got %v, want refused = %t", list, err, refused)
+		}
+	}
+}
+
+func TestScriptNeedsYesWhereverATerminalAsks(t *testing.T) {
+	much := poolimport.Change{Removed: 4, Retained: 6}
+
+	for name, tt := range map[string]struct {
+		importer importer
+		change   poolimport.Change
+		// refusal is the error in a script, or "" if the import needs no confirmation.
+		refusal string
+	}{
+		"a little": {change: poolimport.Change{Removed: 3, Retained: 7}},
+		"--yes":    {importer: importer{yes: true}, change: much},
+		"--add":    {importer: importer{add: true}, change: much},
+		"much":     {change: much, refusal: "removes 4 of the pool's 10 proxies, with their logins. To confirm that, pass --yes. To add to the pool instead, pass --add"},
+		"a link":   {importer: importer{link: "https://a.example"}, change: much, refusal: "list of 4 proxies with the link. To confirm that, pass --yes"},
+	} {
+		i := tt.importer
+		i.out = io.Discard
+
+		if err := i.confirm(tt.change); (err != nil) != (tt.refusal != "") || !strings.Contains(fmt.Sprint(err), tt.refusal) {
+			t.Errorf("%s in a script: error = %v, want %q", name, err, tt.refusal)
+		}
+
+		i.ask = func() error { return errors.New("canceled") }
+
+		if asked := i.confirm(tt.change) != nil; asked != (tt.refusal != "") {
+			t.Errorf("%s at a terminal: asked = %t, want %t", name, asked, !asked)
 		}
 	}
 }

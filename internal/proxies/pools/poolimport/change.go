@@ -8,7 +8,7 @@ import (
 	"example.com/fairlead/internal/proxies/pools/proxylist"
 )
 
-// muchPercent is the part of a pool that an import may remove without a question. A download has the same limit.
+// muchPercent is the part of a pool that an import may remove without confirmation. A download has the same limit.
 const muchPercent = 30
 
 // Change counts the members that a list adds, removes and retains, and the entries that the pool excludes.

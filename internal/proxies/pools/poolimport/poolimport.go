@@ -24,6 +24,7 @@ import (
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/internal/pkg/kube/unreadable"
 	"example.com/fairlead/internal/proxies/placeholder"
+	"example.com/fairlead/internal/proxies/pools/poolmembers"
 	"example.com/fairlead/internal/proxies/pools/proxylist"
 )
 
@@ -73,6 +74,8 @@ type Import struct {
 	// joined is set by Join, and base is the stored list that it has read.
 	joined bool
 	base   []byte
+	// dropped names the attributes that Join has removed from the pool's current entries.
+	dropped []string
 	// placeholder is set if a login in the list has a placeholder such as {session}, which only a rotating pool
 	// fills in. It holds a description of that login, for CheckRotating's error message.
 	placeholder string
@@ -182,6 +185,8 @@ func (i *Import) Store(ctx context.Context, c client.Client, dryRun bool) (Store
 		}
 		metav1.SetMetaDataLabel(&secret.ObjectMeta, crawl.LabelCloudInit, "true")
 		metav1.SetMetaDataAnnotation(&secret.ObjectMeta, annotationImportedFor, i.Name)
+		metav1.SetMetaDataAnnotation(&secret.ObjectMeta, poolmembers.AnnotationCurrentRules, i.Name)
+
 		if secret.Data == nil {
 			secret.Data = map[string][]byte{}
 		}

@@ -5,7 +5,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net/url"
+	"slices"
 	"strings"
 	"time"
 
@@ -15,6 +17,7 @@ import (
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/internal/proxies/pools/listlink"
+	"example.com/fairlead/internal/proxies/pools/poolmembers"
 	"example.com/fairlead/internal/proxies/pools/proxylist"
 )
 
@@ -62,6 +65,7 @@ func (i *Import) ReadLink(link, keyFile string) (host string, err error) {
 }
 
 // Join adds the pool's current entries, if it has any, to the list that Read accepted. It returns the result.
+// The current entries keep their schemes and logins, even if the pool has read them by earlier rules.
 func (i *Import) Join(ctx context.Context, c client.Reader) (*proxylist.List, error) {
 	pool := &crawl.ProxyPool{}
 	if err := c.Get(ctx, client.ObjectKey{Namespace: i.Namespace, Name: i.Name}, pool); client.IgnoreNotFound(err) != nil {
@@ -85,21 +89,32 @@ func (i *Import) Join(ctx context.Context, c client.Reader) (*proxylist.List, er
 	}
 
 	i.base = secret.Data[spec.SecretRef.Key]
-	old, oldErr := proxylist.ParseFormat(i.base, string(spec.Scheme), spec.Format)
+	old, oldErr := poolmembers.RulesOf(pool, secret).Parse(i.base, spec)
 	added, err := proxylist.ParseFormat(i.data, cmp.Or(i.Scheme, string(spec.Scheme)), i.Format)
 
 	if err := errors.Join(oldErr, err); err != nil {
 		return nil, RefusedError("nothing can be added, because the pool's list cannot be read: " + err.Error())
 	}
 
-	text, err := proxylist.Join(old, added)
+	text, format, err := proxylist.Join(old, added)
 	if err != nil {
 		return nil, RefusedError(err.Error())
 	}
 
-	i.Format = ""
+	i.Format = format
+	i.dropped = slices.Sorted(maps.Keys(old.Exposed))
 
 	return i.Read(text)
+}
+
+// JoinWarning describes how Join has changed the pool's current entries, or returns "".
+func (i *Import) JoinWarning() string {
+	if len(i.dropped) == 0 {
+		return ""
+	}
+
+	return "the pool's current proxies lose the attributes " + strings.Join(i.dropped, ", ") +
+		", whose columns are not well known (to retain one, first name it in the pool's list.format)"
 }
 
 // Data returns the list that Store writes.

@@ -1,5 +1,5 @@
-// Package poolmembers names the members that a pool has for a proxy list. The pool's workflow and the preview of an
-// import share it.
+// Package poolmembers chooses the rules by which a pool reads its proxy list, and names its members. The pool's workflow
+// and the preview of an import share it.
 package poolmembers
 
 import (

@@ -22,6 +22,16 @@ var (
 		wachtwoord hasło haslo heslo lösenord salasana losenord şifre sifre parola пароль 密码 密碼 パスワード 비밀번호`)
 	schemeColumns = strings.Fields(`scheme protocol protocols proto protokoll protocole protocolo протокол 协议`)
 
+	// wellKnownColumn matches the names, without separators, of the columns that become attributes unasked. It matches
+	// whole names, because a familiar word proves nothing: change_ip and session_id hold a vendor's keys.
+	wellKnownColumn = regexp.MustCompile(`^(proxy|ip|ipdata|exit|geo|geolocation|location)?(` + strings.Join(strings.Fields(`
+		(country|region|state|continent|city|zip|postal)(code|name|iso|isocode)? cc location geo timezone latitude longitude lat lon
+		asn?(number|name|org)? isp org organization carrier provider vendor network datacenter zone subnet
+		type kind category tier plan group tags? anonymity(level)? anonymous rotating version google https? ssl socks[45]
+		latency ping speed timeout responsetime uptime score valid alive active status working
+		(last)?(checked|seen|verification) (created|updated|expires|expiry|expiration)(at|date)?
+		land stadt typ pays ville país pais ciudad cidade tipo страна город тип 国家 城市 类型`), "|") + `)$`)
+
 	// descriptiveWords are words that mark a column as descriptive, meaning that it does not hold a login.
 	descriptiveWords = strings.Fields(`country city region state continent location geo zip postal timezone latitude longitude lat lon
 		asn isp org organization carrier provider vendor network datacenter zone subnet ip port type kind category tier plan group tag tags label id
@@ -57,9 +67,26 @@ func findColumn(names, aliases []string) int {
 	return column
 }
 
-// A kind classifies a column, and determines whether its values may become attributes of the proxy: metadata, such
-// as its country, that every API client can see. The address, scheme and login columns never become attributes, so
-// their kind is `ignored`.
+// A grant is the reason why a column may become an attribute of the proxy: metadata, such as its country, that every
+// API client can see.
+type grant int
+
+const (
+	noGrant grant = iota
+	wellKnown
+	namedByFormat
+)
+
+func grantOf(heading string) grant {
+	if wellKnownColumn.MatchString(compact.Replace(columnName(heading))) {
+		return wellKnown
+	}
+
+	return noGrant
+}
+
+// A kind says whether a column's heading suggests a credential. The address, scheme and login columns never become
+// attributes, so their kind is `ignored`.
 type kind int
 
 const (

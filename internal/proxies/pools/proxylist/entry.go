@@ -36,6 +36,8 @@ var (
 type item struct {
 	Entry
 	lastPort int32
+	// httpsURL is set if the entry is written with https://. Only that proves TLS to the proxy, which a label does not.
+	httpsURL bool
 }
 
 // NormalizeScheme maps a vendor's spelling of a protocol to http, https or socks5. If scheme lists several
@@ -74,8 +76,12 @@ func parseItem(text string) (item, error) {
 	// Vendors also put a scheme before the other forms, and leave passwords unescaped.
 	e, err := parseBare(text[len(prefix[0]):])
 	e.Scheme = prefix[1]
+	e.httpsURL = isHTTPSURL(text)
+
 	return e, err
 }
+
+func isHTTPSURL(text string) bool { return strings.HasPrefix(strings.ToLower(text), "https://") }
 
 func parseURL(text string) (item, bool) {
 	var lastPort string
@@ -89,6 +95,7 @@ func parseURL(text string) (item, bool) {
 	e, err := parseAddress(u.Host + lastPort)
 	e.Scheme, e.Username = u.Scheme, u.User.Username()
 	e.Password, _ = u.User.Password()
+	e.httpsURL = isHTTPSURL(text)
 	// Reject the result if its user name looks more like a host than its host does. Some vendors put the address
 	// first, as in http://10.0.0.1:8080@user:1234, and url.Parse then takes the address for the login.
 	other, otherErr := newItem(e.Username, e.Password)
@@ -229,7 +236,7 @@ func newItem(host, ports string) (item, error) {
 	if cmp.Or(firstErr, lastErr) != nil || first == 0 || last < first {
 		return item{}, errPort
 	}
-	return item{Entry{Host: host, Port: int32(first)}, int32(last)}, nil
+	return item{Entry: Entry{Host: host, Port: int32(first)}, lastPort: int32(last)}, nil
 }
 
 func (e Entry) checkCredentials() error {

@@ -18,18 +18,19 @@ var (
 // format is a layout that the user has described, such as "user:password:host:port".
 type format struct {
 	*table
-	// pattern splits a line into the table's columns. It is nil for CSV.
-	pattern *regexp.Regexp
+	isCSV bool
+	// patterns split a line that is not CSV into the table's columns. The first match counts.
+	patterns []*regexp.Regexp
 }
 
 // CheckFormat returns an error unless text is empty, "auto", or a layout that ParseFormat accepts.
 func CheckFormat(text string) error {
-	_, err := parseFormat(text, "")
+	_, err := parseFormat(text, settings{})
 	return err
 }
 
 // parseFormat returns nil if the layout is to be detected.
-func parseFormat(text, defaultScheme string) (*format, error) {
+func parseFormat(text string, s settings) (*format, error) {
 	if text == "" || text == "auto" {
 		return nil, nil
 	}
@@ -38,29 +39,41 @@ func parseFormat(text, defaultScheme string) (*format, error) {
 	if isCSV {
 		names = strings.FieldsFunc(text, func(r rune) bool { return strings.ContainsRune(",;|\t", r) })
 	}
-	f := &format{table: newTable(names, defaultScheme)}
+	f := &format{table: newTable(names, s), isCSV: isCSV}
 	if f.host < 0 {
 		return nil, errors.New("the format must be auto, or name the fields in order, such as user:password:host:port or host,port,user,password,country")
 	}
-	if err := f.classify(); err != nil {
+	if err := f.classify(names); err != nil {
 		return nil, err
 	}
 	if !isCSV {
-		f.pattern = f.compile(formatField.Split(text, -1))
+		f.patterns = append(f.patterns, f.compile(formatField.Split(text, -1)))
 	}
+
+	// An at sign tells the login from the address, so no other separator can replace it.
+	if !s.legacy && !strings.Contains(text, "@") {
+		for _, separator := range []string{":", " "} {
+			between := slices.Repeat([]string{separator}, len(names)-1)
+			f.patterns = append(f.patterns, f.compile(slices.Concat([]string{""}, between, []string{""})))
+		}
+	}
+
 	return f, nil
 }
 
-// classify marks the fields named "-" as ignored, and unrecognized fields as descriptive, which makes them
-// attributes of the proxy.
+// classify marks the fields named "-" as ignored, and lets the others become attributes of the proxy.
 //
 // If the format has a user but no password, classify rejects any field whose name is unrecognized or suggests a
 // credential (the kind confidential). Such a field may be the password under a misspelled name.
-func (f *format) classify() error {
+func (f *format) classify(headings []string) error {
 	for i, name := range f.names {
+		f.grants[i] = namedByFormat
+
 		switch k := f.kinds[i]; {
 		case name == "-":
 			f.kinds[i] = ignored
+		case !f.legacy && i != f.host && strings.ContainsAny(headings[i], ":@"):
+			return fmt.Errorf("field %d of the format holds several fields; use one separator throughout, as in host,port,user,password", i+1)
 		case f.username >= 0 && f.password < 0 && (k == unrecognized || k == confidential):
 			return fmt.Errorf("the format has a user but no password, and field %d may be one; name it password, or skip it with -", i+1)
 		case k == unrecognized:
@@ -97,22 +110,38 @@ func (f *format) compile(separators []string) *regexp.Regexp {
 	return regexp.MustCompile("^" + strings.ToValidUTF8(pattern.String(), "") + "$")
 }
 
-func (f *format) parseLine(line string, withheld func(*table, int)) (item, error) {
+// parseLine splits a line at the format's own separators or, failing that, at any other common one.
+func (f *format) parseLine(line string, list *List) (item, error) {
 	line = strings.TrimSpace(line)
-	if f.pattern == nil {
-		return f.parseRow(f.split(line), withheld)
+
+	cells := f.split(line)
+	if f.isCSV && (f.legacy || f.isRow(cells)) {
+		return f.parseRow(cells, list)
 	}
+
 	var scheme string
+
+	fields := line
 	if prefix := schemePrefix.FindStringSubmatch(line); prefix != nil && f.scheme < 0 {
-		scheme, line = prefix[1], line[len(prefix[0]):]
+		scheme = prefix[1]
+		fields = line[len(prefix[0]):]
 	}
-	match := f.pattern.FindStringSubmatch(line)
-	if match == nil {
-		return item{}, errMismatch
+
+	for _, pattern := range f.patterns {
+		if match := pattern.FindStringSubmatch(fields); match != nil {
+			e, err := f.parseRow(match[1:], list)
+			e.Scheme = cmp.Or(scheme, e.Scheme)
+			e.httpsURL = e.httpsURL || isHTTPSURL(line)
+
+			return e, err
+		}
 	}
-	e, err := f.parseRow(match[1:], withheld)
-	e.Scheme = cmp.Or(scheme, e.Scheme)
-	return e, err
+
+	if !f.legacy && len(cells) == len(f.names) && f.isRow(cells) {
+		return f.parseRow(cells, list)
+	}
+
+	return item{}, errMismatch
 }
 
 // split splits a CSV line into cells. It accepts any common separator, because a spreadsheet's choice depends
@@ -128,14 +157,25 @@ func (f *format) split(line string) row {
 	return splitCells(line, ',')
 }
 
-// restrict applies the user's format to t, the columns of a JSON object. An unrecognized column becomes an
-// attribute if the format names it, and is ignored otherwise. Confidential columns are always ignored.
-func (f *format) restrict(t *table) {
-	for i, k := range t.kinds {
-		if k == unrecognized && slices.Contains(f.names, t.names[i]) {
-			t.kinds[i] = descriptive
-		} else if k == unrecognized || k == confidential {
-			t.kinds[i] = ignored
+// isRow reports whether cells are the fields of the format. They are not if the host's cell has a login while other
+// fields are missing, as when 192.0.2.1:80:secret:bob is split at commas.
+func (f *format) isRow(cells row) bool {
+	isFilled := func(column int) bool { return column < 0 || cells.cell(column) != "" }
+	complete := len(cells) >= len(f.names) && isFilled(f.port) && isFilled(f.username)
+	e, err := f.address(cells)
+
+	return cells == nil || complete || err == nil && e.Username == ""
+}
+
+// grant lets the keys that the format names become attributes of t, the columns of a JSON object.
+func (f *format) grant(t *table) {
+	for i, name := range t.names {
+		if slices.Contains(f.names, name) {
+			t.grants[i] = namedByFormat
 		}
+	}
+
+	if f.legacy {
+		f.restrictLegacy(t)
 	}
 }

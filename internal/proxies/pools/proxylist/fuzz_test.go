@@ -71,10 +71,17 @@ func FuzzErrorsOmitPassword(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, before, after string) {
 		const password = "zq7hunter2xv"
-		// Messages may quote JSON keys, so skip inputs in which the password could be part of a key.
+		// Messages may quote JSON keys and headings, so skip inputs in which the password could be part of one.
 		if strings.Contains(before, "{") && strings.Contains(after, ":") {
 			return
 		}
+
+		for line := range strings.FieldsFuncSeq(before+password+after, func(r rune) bool { return r == '\r' || r == '\n' }) {
+			if strings.Contains(line, password) && parseHeader(line, settings{}) != nil {
+				return
+			}
+		}
+
 		var messages []string
 		if list, err := Parse([]byte(before+password+after), ""); err != nil {
 			messages = []string{err.Error()}

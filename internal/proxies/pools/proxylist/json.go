@@ -16,7 +16,7 @@ import (
 // bracket, such as "[::1]:80" and "{session}:password@host:80".
 var jsonStart = regexp.MustCompile(`^\s*(\[\s*(["{\[\]]|$)|\{\s*["}])`)
 
-// plainKey matches the JSON keys that are safe to quote in errors and warnings. Any other key may contain a
+// plainKey matches the headings and JSON keys that are safe to quote in errors and warnings. Any other key may contain a
 // secret, as in a list that uses "user:password@host:80" as a key.
 var plainKey = regexp.MustCompile(`^[\pL\d_ .-]{1,64}$`)
 
@@ -58,7 +58,7 @@ func (p *parser) walk(value any, outer Entry) {
 	case map[string]any:
 		t, r := p.flatten(v)
 		if t.host >= 0 && !holdsRecords(v) {
-			add(t.parseRow(r, p.withhold))
+			add(p.parseObject(t, r))
 			return
 		}
 		outer = Entry{
@@ -67,6 +67,15 @@ func (p *parser) walk(value any, outer Entry) {
 		}
 		p.walkEnvelope(v, outer)
 	}
+}
+
+// parseObject parses a flattened object. Its keys have no order, so only a format can give that of a login.
+func (p *parser) parseObject(t *table, r row) (item, error) {
+	if p.format == nil {
+		return t.parseRow(r, &p.list)
+	}
+
+	return p.parseRow(t, r, p.format.table)
 }
 
 // walkEnvelope descends into an object such as {"count": 2, "socks5": […]}.
@@ -118,10 +127,10 @@ func (p *parser) flatten(object map[string]any) (*table, row) {
 	}
 	id := strings.Join(slices.Concat(names, keys), "\n")
 	if p.tables[id] == nil {
-		p.tables[id] = newTable(names, p.scheme)
-		p.tables[id].keys = quoteKeys(keys)
+		p.tables[id] = newTable(names, p.settings)
+		p.tables[id].labels = quoteKeys(keys)
 		if p.format != nil {
-			p.format.restrict(p.tables[id])
+			p.format.grant(p.tables[id])
 		}
 	}
 	return p.tables[id], r

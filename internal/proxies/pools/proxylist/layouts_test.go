@@ -8,7 +8,10 @@ import (
 
 // describe returns the entries with their logins and the problems, or the error.
 func describe(input, layout string) string {
-	list, err := ParseFormat([]byte(input), "", layout)
+	return describeResult(ParseFormat([]byte(input), "", layout))
+}
+
+func describeResult(list *List, err error) string {
 	if err != nil {
 		return err.Error()
 	}
@@ -16,8 +19,8 @@ func describe(input, layout string) string {
 	for _, e := range list.Entries {
 		got = append(got, strings.TrimSpace(fmt.Sprintln(strings.Replace(e.String(), "***@", "", 1), e.Username, e.Password)))
 	}
-	if len(list.Withheld) > 0 {
-		got = append(got, fmt.Sprint("withheld ", list.Withheld))
+	if len(list.Ignored) > 0 {
+		got = append(got, fmt.Sprint("ignored ", list.Ignored))
 	}
 	return strings.Join(append(got, list.Errors...), "|")
 }
@@ -26,7 +29,7 @@ func TestLayoutsAreDetected(t *testing.T) {
 	const plain, login, socks = "http://192.0.2.1:80", "http://192.0.2.1:80 alice s3cret", "socks5://192.0.2.1:80 alice s3cret"
 	for want, inputs := range map[string][]string{
 		plain: {
-			"192.0.2.1:80 -N! + ", "192.0.2.1:80 -H-S - ", "192.0.2.1:80 -A-S! +", `[{"proxy":"http://192.0.2.1:80","protocol":"http","ip":"192.0.2.1","port":80}]`,
+			"192.0.2.1:80 -N! + ", "192.0.2.1:80 -H-S - ", "192.0.2.1:80 -A-S! +",
 			"192.0.2.1:80 DE-H +", "192.0.2.1:80\tDE", "192.0.2.1:80 (Berlin, fast)", "192.0.2.1:80 Germany", "192.0.2.1 80", "192.0.2.1,80", "192.0.2.1,80,,",
 			`["192.0.2.1:80"]`, `{"ip":"198.51.100.1","data":[{"ip":"192.0.2.1","port":"80"}],"next":"https://a.example/?page=2"}`,
 		},
@@ -52,14 +55,15 @@ func TestLayoutsAreDetected(t *testing.T) {
 		"http://a.example:7000 u-{session} p@|http://a.example:7001 u-{session} p@": {
 			"a.example:7000-7001:u-{session}:p@", "http://u-{session}:p%40@a.example:7000-7001", "a.example,7000-7001,u-{session},p@", `["a.example:7000-7001:u-{session}:p@"]`,
 		},
-		"http://192.0.2.1:80 u p,a;s|s":                              {"192.0.2.1:80:u:p,a;s|s", "u:p,a;s|s@192.0.2.1:80"},
-		`socks5://192.0.2.1:1080 proxy_type="socks5" u p`:            {"Proxy Type,Proxy Host,Proxy Port,Proxy User,Proxy Password\nsocks5,192.0.2.1,1080,u,p"},
-		`socks5://192.0.2.1:80 socks5="true"`:                        {`[{"ip":"192.0.2.1","port":80,"socks5":true}]`},
-		`http://192.0.2.1:80 rack="north" alice s3cret|withheld [6]`: {"host,port,user,pass,rack,copy\n192.0.2.1,80,alice,s3cret,north,s3cret"},
-		login + "|withheld [5 6 7]":                                  {"host,port,user,pass,Clave2,sifre,PIN\n192.0.2.1,80,alice,s3cret,other1,other2,1234"},
-		plain + ` geolocation_country="NL"`:                          {`[{"host":"192.0.2.1","port":80,"geolocation":{"country":{"iso_code":"NL","names":{"en":"x"}},"postal":{"code":"1"}}}]`},
-		plain + "|withheld [3]":                                      {"host,port,jelszó\n192.0.2.1,80,s3cret"},
-		"socks5://192.0.2.2:1080|http://192.0.2.3:80|https://192.0.2.4:80|line 2: the scheme is not http, https or socks5": {
+		"http://192.0.2.1:80 u p,a;s|s":                   {"192.0.2.1:80:u:p,a;s|s", "u:p,a;s|s@192.0.2.1:80"},
+		`socks5://192.0.2.1:1080 proxy_type="socks5" u p`: {"Proxy Type,Proxy Host,Proxy Port,Proxy User,Proxy Password\nsocks5,192.0.2.1,1080,u,p"},
+		`socks5://192.0.2.1:80 socks5="true"`:             {`[{"ip":"192.0.2.1","port":80,"socks5":true}]`},
+		login + `|ignored ["city" "rack"]`:                {"host,port,user,pass,rack,city\n192.0.2.1,80,alice,s3cret,north,s3cret"},
+		login + `|ignored ["Clave2" "PIN" "sifre"]`:       {"host,port,user,pass,Clave2,sifre,PIN\n192.0.2.1,80,alice,s3cret,other1,other2,1234"},
+		plain + ` geolocation_country="NL"`:               {`[{"host":"192.0.2.1","port":80,"geolocation":{"country":{"iso_code":"NL","names":{"en":"x"}},"postal":{"code":"1"}}}]`},
+		plain + `|ignored ["proxy"]`:                      {`[{"proxy":"http://192.0.2.1:80","protocol":"http","ip":"192.0.2.1","port":80}]`},
+		plain + `|ignored ["jelszó"]`:                     {"host,port,jelszó\n192.0.2.1,80,s3cret"},
+		"socks5://192.0.2.2:1080|http://192.0.2.3:80|http://192.0.2.4:80|line 2: the scheme is not http, https or socks5": {
 			"SOCKS4,SOCKS5,HTTP,HTTPS\n192.0.2.1:4145,192.0.2.2:1080,192.0.2.3:80,192.0.2.4:80",
 		},
 	} {
@@ -73,8 +77,6 @@ func TestLayoutsAreDetected(t *testing.T) {
 
 func TestAmbiguousListsNeedAFormat(t *testing.T) {
 	for _, tt := range []struct{ input, layout, want string }{
-		{"host,port,felhasználó,jelszó\n192.0.2.1,80,alice,s3cret", "host,port,user,password", "http://192.0.2.1:80 alice s3cret"},
-		{"host;port;user;jelszó\n192.0.2.1;80;alice;s3cret", "host,port,user,password", "http://192.0.2.1:80 alice s3cret"},
 		{"192.0.2.1,80,alice,s3cret,north,7", "host,port,user,password,rack,-", `http://192.0.2.1:80 rack="north" alice s3cret`},
 		{"192.0.2.1,80,DE,elite", "host,port,country,-", `http://192.0.2.1:80 country="DE"`},
 		{"192.0.2.1:80:United States", "host:port:country", `http://192.0.2.1:80 country="United States"`},
@@ -82,7 +84,6 @@ func TestAmbiguousListsNeedAFormat(t *testing.T) {
 		{"192.0.2.1:80 alice s3cret", "host:port user password", "http://192.0.2.1:80 alice s3cret"},
 		{"192.0.2.1:80:alice:s3cret too", "host:port:user:password", "http://192.0.2.1:80 alice s3cret too"},
 		{"socks5://a.example:80:b.example:81", "user:password:host:port", "socks5://b.example:81 a.example 80"},
-		{`[{"ip":"192.0.2.1","port":80,"rack":"north","shelf":"s3cret"}]`, "host,port,rack", `http://192.0.2.1:80 rack="north"`},
 	} {
 		if got := describe(tt.input, ""); !strings.Contains(got, "no valid entry") || !strings.Contains(got, "--format") || strings.Contains(got, "s3cret") {
 			t.Errorf("%q without a format: got %q, want a refusal that names --format", tt.input, got)
@@ -98,7 +99,6 @@ func TestDamagedListsNameTheCause(t *testing.T) {
 		{`["192.0.2.1:80","192.0.2.2:8`, "", "not valid JSON"},
 		{`{"error":"rate limit: 429"}`, "", "error message"},
 		{"192.0.2.1,80\nTotal,250", "", "line 2: expected host:port"},
-		{"ip,port,Login ID,PIN\n192.0.2.1,80,alice,1234", "", "column 3 is not recognized"},
 		{"192.0.2.1:81-80", "", errPort.Error()},
 		{"192.0.2.1:1-65535", "", "at least 20001 entries"},
 		{strings.Repeat("192.0.2.1:1-9999\n", 200), "", "the limit is 20000"},
@@ -107,9 +107,7 @@ func TestDamagedListsNameTheCause(t *testing.T) {
 		{"192.0.2.1:80 alice\ts3cret", "host:port country", errMismatch.Error()},
 		{"192.0.2.1,80,alice,s3cret", "host,port,user,pasword", "a user but no password, and field 4"},
 		{"192.0.2.1:80:alice:s3cret", "host:port:user:jelszó", "a user but no password, and field 4"},
-		{`[{"ip":"192.0.2.1","port":80,"via":{"x":"alice:s3cret"}}]`, "", `entry 1: key "via.x" is not recognized`},
-		{`[{"ip":"192.0.2.1","port":80,"alice:s3cret":"a:b"}]`, "", `entry 1: key (name not shown) is not recognized`},
-		{`[{"ip":"192.0.2.1","port":80,"city":"` + strings.Repeat("x", 254) + `"}]`, "", `key "city" is longer`},
+		{`[{"ip":"192.0.2.1","port":80,"city":"` + strings.Repeat("x", 254) + `"}]`, "", `column "city" is longer`},
 		{"192.0.2.1:80", "yaml", "name the fields in order"},
 	} {
 		if got := describe(tt.input, tt.layout); !strings.Contains(got, tt.want) {
@@ -141,15 +139,5 @@ func TestSuggestedFormatsWork(t *testing.T) {
 		if got := describe(tt.input, tt.layout); got != tt.want {
 			t.Errorf("%q as %s: got %q, want %q", tt.input, tt.layout, got, tt.want)
 		}
-	}
-}
-
-func TestWithheldKeysAreNamed(t *testing.T) {
-	list, err := Parse([]byte(`[{"ip":"192.0.2.1","port":80,"token":"s3cret"}]`), "")
-	if err != nil {
-		t.Fatal(err)
-	}
-	if got := list.Warning(); !strings.HasPrefix(got, `keys "token" are not attributes`) {
-		t.Errorf("got %q", got)
 	}
 }

@@ -170,5 +170,8 @@ func hostAndPort(host, port string) (item, error) {
 		e, err = newItem(host[len(prefix[0]):], port)
 		e.Scheme = prefix[1]
 	}
+
+	e.httpsURL = isHTTPSURL(host)
+
 	return e, err
 }

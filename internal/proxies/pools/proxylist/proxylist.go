@@ -1,5 +1,5 @@
 // Package proxylist parses proxy lists in the formats that vendors issue. Its errors never quote a line or a
-// value, because any part of a malformed line may be a password. They may quote a JSON key.
+// value, because any part of a malformed line may be a password. They may quote a heading or a JSON key.
 package proxylist
 
 import (
@@ -58,30 +58,30 @@ type List struct {
 	// Invalid counts the lines or entries that could not be parsed, and Errors describes the first 20.
 	Invalid int
 	Errors  []string
-	// Withheld lists the 1-based numbers of up to 20 columns that did not become attributes because they may
-	// hold a credential.
-	Withheld []int
-	// WithheldKeys is like Withheld for a JSON list, and holds quoted keys.
-	WithheldKeys []string
+	// Ignored has the quoted names of up to 20 columns or JSON keys that did not become attributes.
+	Ignored []string
+	// Exposed has the attributes that only ParseLegacy takes from their columns.
+	Exposed map[string]bool
+	// Relabeled is set if an entry with the label https was read as a plain proxy.
+	Relabeled bool
 
 	// Doubtful describes the first entry that was accepted although it may be a total or a note, or misread.
 	Doubtful string
 }
 
-// Warning describes the withheld columns and a doubtful entry, or returns "".
+// Warning describes the ignored columns, the label https and a doubtful entry, or returns "".
 func (l *List) Warning() string {
-	return strings.Trim(l.describeWithheld()+"; "+l.Doubtful, "; ")
-}
+	var notes []string
 
-func (l *List) describeWithheld() string {
-	const cause = " are not attributes, because they may hold a credential; to use one, name it with --format or list.format"
-	switch {
-	case len(l.WithheldKeys) > 0:
-		return "keys " + strings.Join(l.WithheldKeys, ", ") + cause
-	case len(l.Withheld) > 0:
-		return fmt.Sprint("columns ", l.Withheld, cause)
+	if len(l.Ignored) > 0 {
+		notes = append(notes, "ignored columns: "+strings.Join(l.Ignored, ", ")+" (to use one, name it with --format or list.format)")
 	}
-	return ""
+
+	if l.Relabeled {
+		notes = append(notes, "the label https is read as a plain proxy that allows CONNECT (for TLS to the proxy, set --scheme or list.scheme to https)")
+	}
+
+	return strings.Trim(strings.Join(append(notes, l.Doubtful), "; "), "; ")
 }
 
 // Read returns the content of r, or an error if it exceeds the size limit of a list.
@@ -102,6 +102,18 @@ func Parse(data []byte, defaultScheme string) (*List, error) {
 // defaultScheme, or http if that is empty. Invalid lines are skipped, but a list without any
 // valid entry is an error. layout names the fields in order, as in "user:password:host:port".
 func ParseFormat(data []byte, defaultScheme, layout string) (*List, error) {
+	return parseList(data, layout, settings{scheme: cmp.Or(defaultScheme, "http")})
+}
+
+// settings apply to a whole list.
+type settings struct {
+	// scheme is that of the entries that have none.
+	scheme string
+	// legacy selects the rules of ParseLegacy.
+	legacy bool
+}
+
+func parseList(data []byte, layout string, s settings) (*List, error) {
 	text, err := decode(data)
 	if err != nil {
 		return nil, err
@@ -109,10 +121,13 @@ func ParseFormat(data []byte, defaultScheme, layout string) (*List, error) {
 	if strings.HasPrefix(strings.TrimSpace(text), "<") || strings.Contains(strings.ToLower(text), "<html") {
 		return nil, errors.New("the content is an HTML page, not a proxy list")
 	}
-	p := parser{scheme: cmp.Or(defaultScheme, "http"), unit: "line", seen: map[identity]int{}}
-	if p.format, err = parseFormat(layout, p.scheme); err != nil {
+
+	f, err := parseFormat(layout, s)
+	if err != nil {
 		return nil, err
 	}
+
+	p := newParser(s, f)
 
 	if jsonStart.MatchString(text) {
 		err = p.parseJSON(text)
@@ -142,8 +157,9 @@ func decode(data []byte) (string, error) {
 }
 
 type parser struct {
-	list   List
-	scheme string
+	settings
+
+	list List
 	// format is the layout that the caller specified. If it is nil, the parser detects the layout.
 	format *format
 	// unit ("line" or "entry") and position (its number) say where the parser is, for error messages.
@@ -166,6 +182,10 @@ type parser struct {
 type identity struct {
 	scheme, host, username, password string
 	port                             int32
+}
+
+func newParser(s settings, f *format) *parser {
+	return &parser{settings: s, format: f, unit: "line", seen: map[identity]int{}, list: List{Exposed: map[string]bool{}}}
 }
 
 func (p *parser) parseLines(text string) error {
@@ -197,7 +217,7 @@ func (p *parser) parse(line string) {
 		}
 		return
 	}
-	switch t := parseHeader(line, p.scheme); {
+	switch t := parseHeader(line, p.settings); {
 	case t != nil:
 		p.table = t
 	case p.table == nil:
@@ -205,13 +225,28 @@ func (p *parser) parse(line string) {
 	case p.table.byProtocol:
 		p.parseByProtocol(splitCells(line, p.table.separator))
 	default:
-		p.add(p.table.parseRow(splitCells(line, p.table.separator), p.withhold))
+		p.add(p.parseRow(p.table, splitCells(line, p.table.separator), p.table))
 	}
+}
+
+// parseRow parses a row of t. order is the header or format that gives the order of the login's fields.
+//
+// The host's cell may hold a whole entry, whose layout is then detected. That would swap the login of
+// 192.0.2.1:80:secret:bob under the header host,port,password,user, so such a row is refused.
+func (p *parser) parseRow(t *table, r row, order *table) (item, error) {
+	passwordFirst := order.password >= 0 && order.password < order.username
+	detectsLogin := r.cell(t.username) == "" && !strings.Contains(r.cell(t.host), "@")
+
+	if !p.legacy && passwordFirst && detectsLogin && hasLogin(r.cell(t.host)) {
+		return item{}, errMismatch
+	}
+
+	return t.parseRow(r, &p.list)
 }
 
 func (p *parser) parseText(text string) (item, error) {
 	if p.format != nil {
-		return p.format.parseLine(text, p.withhold)
+		return p.format.parseLine(text, &p.list)
 	}
 	return parseLine(text)
 }
@@ -226,16 +261,8 @@ func (p *parser) parseByProtocol(cells []string) {
 	}
 }
 
-func (p *parser) withhold(t *table, column int) {
-	if t.keys != nil {
-		p.list.WithheldKeys = insertSorted(p.list.WithheldKeys, t.keys[column])
-	} else {
-		p.list.Withheld = insertSorted(p.list.Withheld, column+1)
-	}
-}
-
 // insertSorted adds v to a sorted set of at most maxErrors elements.
-func insertSorted[T cmp.Ordered](set []T, v T) []T {
+func insertSorted(set []string, v string) []string {
 	if i, found := slices.BinarySearch(set, v); !found && len(set) < maxErrors {
 		return slices.Insert(set, i, v)
 	}
@@ -264,6 +291,13 @@ func (p *parser) accept(e item, err error) {
 	if err == nil {
 		e.Scheme, err = NormalizeScheme(cmp.Or(e.Scheme, p.scheme))
 	}
+
+	// Public lists label a plain proxy as https if it allows CONNECT.
+	if e.Scheme == "https" && !e.httpsURL && p.scheme != "https" && !p.legacy {
+		e.Scheme = "http"
+		p.list.Relabeled = true
+	}
+
 	if err = cmp.Or(err, e.checkCredentials()); err == nil {
 		for ; e.Port <= e.lastPort && !p.full(); e.Port++ {
 			p.insert(e.Entry)

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+	"github.com/google/go-cmp/cmp/cmpopts"
 )
 
 func TestFormats(t *testing.T) {
@@ -41,7 +42,7 @@ func TestFormats(t *testing.T) {
 		"ip\tport\ttype\n192.0.2.1\t1080\tSOCKS5":                                `socks5://192.0.2.1:1080 type="SOCKS5"`,
 		"proxy,city\nu:p@a:1,Köln\n,\n":                                          `http://***@a:1 city="Köln" u p`,
 		"host,port,user,pass,string,api key\nproxy,1,u,p,proxy:1:u:p,k":          "http://***@proxy:1 u p",
-		"host,port,n\na,1,y\na,1,x":                                              `http://a:1 n="x"`,
+		"host,port,tag\na,1,y\na,1,x":                                            `http://a:1 tag="x"`,
 	} {
 		list, err := Parse([]byte(input), "")
 		if err != nil || list.Invalid > 0 {
@@ -72,7 +73,7 @@ a.example:80`), "socks5")
 		"line 3: " + errPort.Error(), "line 4: " + errHost.Error(), "line 5: the scheme is not http, https or socks5",
 		"line 6: " + errFormat.Error(), "line 7: " + errHost.Error(), "line 8: " + errAmbiguous.Error(),
 	}}
-	if diff := cmp.Diff(want, got); diff != "" {
+	if diff := cmp.Diff(want, got, cmpopts.EquateEmpty()); diff != "" {
 		t.Errorf("error %v (-want +got):\n%s", err, diff)
 	}
 }

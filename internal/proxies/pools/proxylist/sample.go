@@ -28,7 +28,7 @@ func (p *parser) checkSample(text string) error {
 		parts = append(parts, strings.TrimSuffix(lines, "\n/")) // half of a comment's "//"
 	}
 
-	sample := parser{scheme: p.scheme, format: p.format, unit: p.unit, seen: map[identity]int{}}
+	sample := newParser(p.settings, p.format)
 	_ = sample.parseLines(strings.Join(parts, "\n")) // too short to be sampled again
 
 	if sample.sawAddress || sample.list.Invalid == 0 {

@@ -20,21 +20,25 @@ const (
 
 // table is the layout of a list with named fields. A column index is -1 if the column is absent.
 type table struct {
+	// legacy selects the rules of ParseLegacy.
+	legacy bool
+
 	separator                              rune
 	names                                  []string
 	kinds                                  []kind
+	grants                                 []grant
 	host, port, username, password, scheme int
 	// portScheme is "socks5" if the port is read from a column whose heading names a SOCKS port, and otherwise "".
 	portScheme string
 	// byProtocol is true if every heading is a protocol, as in "http,socks5". Each cell then holds a complete
 	// proxy entry, whose scheme defaults to the heading of its column.
 	byProtocol bool
-	// keys has the JSON key of each column. It is nil if the list is not JSON.
-	keys []string
+	// labels has the heading or JSON key of each column, quoted for messages.
+	labels []string
 }
 
 // parseHeader returns the layout that a CSV header describes, or nil if line is not a CSV header.
-func parseHeader(line, defaultScheme string) *table {
+func parseHeader(line string, s settings) *table {
 	if strings.ContainsAny(line, ":@") && !strings.Contains(strings.ToLower(line), ":port") {
 		return nil
 	}
@@ -43,7 +47,7 @@ func parseHeader(line, defaultScheme string) *table {
 		if slices.ContainsFunc(cells, func(cell string) bool { return cell != "" && strings.Trim(cell, "0123456789.") == "" }) {
 			return nil // a row of data, such as "proxy,3128"
 		}
-		t := newTable(cells, defaultScheme)
+		t := newTable(cells, s)
 		t.separator = separator
 		t.byProtocol = len(cells) > 0 && !slices.ContainsFunc(cells, func(cell string) bool { return !isProtocol(cell) || strings.ContainsAny(cell, ",|") })
 		if t.byProtocol || t.host >= 0 && !strings.ContainsAny(cells[t.host], ",;\t|") {
@@ -53,15 +57,16 @@ func parseHeader(line, defaultScheme string) *table {
 	return nil
 }
 
-func newTable(headings []string, defaultScheme string) *table {
-	t := &table{}
+func newTable(headings []string, s settings) *table {
+	t := &table{legacy: s.legacy, labels: quoteKeys(headings)}
 	for _, heading := range headings {
 		t.names, t.kinds = append(t.names, columnName(heading)), append(t.kinds, kindOf(heading))
+		t.grants = append(t.grants, grantOf(heading))
 	}
 	t.host, t.port = findColumn(t.names, hostColumns), findColumn(t.names, portColumns)
 	t.username, t.password = findColumn(t.names, userColumns), findColumn(t.names, passwordColumns)
 	t.scheme = findColumn(t.names, schemeColumns)
-	if socks := findColumn(t.names, socksPortColumns); socks >= 0 && (t.port < 0 || defaultScheme == "socks5") {
+	if socks := findColumn(t.names, socksPortColumns); socks >= 0 && (t.port < 0 || s.scheme == "socks5") {
 		t.port, t.portScheme = socks, "socks5"
 	}
 	for _, i := range []int{t.host, t.port, t.username, t.password, t.scheme} {
@@ -99,10 +104,8 @@ func (r row) cell(i int) string {
 	return r[i]
 }
 
-// parseRow parses one row into an entry. Cells other than the address, scheme and login become the entry's
-// attributes, unless they may hold a credential. parseRow calls the `withheld` function with the column of each
-// cell that it leaves out for that reason.
-func (t *table) parseRow(r row, withheld func(t *table, column int)) (item, error) {
+// parseRow parses one row into an entry, and records in list the columns that it ignores.
+func (t *table) parseRow(r row, list *List) (item, error) {
 	if r == nil {
 		return item{}, errors.New("a quoted cell does not end on this line")
 	}
@@ -119,14 +122,17 @@ func (t *table) parseRow(r row, withheld func(t *table, column int)) (item, erro
 	}
 	e.completeFrom(r)
 	e.Scheme = cmp.Or(r.cell(t.scheme), e.Scheme, t.portScheme, t.impliedScheme(r))
-	loginKnown := e.Password != "" || t.username >= 0 && t.password >= 0
-	if !loginKnown {
+
+	if t.legacy && !t.knowsLogin(e.Password) {
 		t.clearRepeats(r, e)
+
 		if err := t.checkNoLoginIsLost(r, e.Username != ""); err != nil {
 			return item{}, err
 		}
 	}
-	e.Attributes, err = t.attributes(r, e.Password, loginKnown, withheld)
+
+	e.Attributes, err = t.attributes(r, e.Password, list)
+
 	return e, err
 }
 
@@ -138,27 +144,22 @@ func (t *table) address(r row) (item, error) {
 }
 
 // completeFrom fills in a missing login from a cell that repeats e's address as a connection string, such as
-// user:password@host:port.
+// user:password@host:port. Such a cell also shows whether the proxy has an https:// URL.
 func (e *item) completeFrom(r row) {
 	for _, cell := range r {
-		if e.Username != "" || !strings.Contains(cell, ":") {
+		if !strings.Contains(cell, ":") {
 			continue
 		}
-		if full, err := parseItem(cell); err == nil && full.Host == e.Host && full.Port == e.Port {
-			e.Scheme, e.Username, e.Password = cmp.Or(e.Scheme, full.Scheme), full.Username, full.Password
-		}
-	}
-}
 
-// clearRepeats empties each cell of an unrecognized column that only repeats the address of e, so that the cell is
-// not mistaken for a possible login.
-func (t *table) clearRepeats(r row, e item) {
-	for i, k := range t.kinds {
-		if k != unrecognized || !strings.Contains(r.cell(i), ":") {
+		full, err := parseItem(cell)
+		if err != nil || full.Host != e.Host || full.Port != e.Port {
 			continue
 		}
-		if full, err := parseItem(r[i]); err == nil && full.Host == e.Host && full.Port == e.Port && full.Username+full.Password == "" {
-			r[i] = ""
+
+		e.httpsURL = e.httpsURL || full.httpsURL
+
+		if e.Username == "" {
+			e.Scheme, e.Username, e.Password = cmp.Or(e.Scheme, full.Scheme), full.Username, full.Password
 		}
 	}
 }
@@ -181,71 +182,49 @@ func (t *table) impliedScheme(r row) string {
 	return strings.Join(flagged, ",")
 }
 
-// checkNoLoginIsLost is called for a row in which no complete login was found. It returns an error if the
-// remaining cells could hold the login, because the proxy would otherwise be imported without it.
-func (t *table) checkNoLoginIsLost(r row, hasUser bool) error {
-	var suspects []int
-	for i, k := range t.kinds {
-		if value := r.cell(i); (k == unrecognized || k == confidential) && value != "" && !isProtocol(value) && !isFlag(value) {
-			suspects = append(suspects, i)
-		}
-	}
-	if len(suspects) == 0 || len(suspects) == 1 && !hasUser && !strings.Contains(r[suspects[0]], ":") {
-		return nil
-	}
-	return t.unrecognizedError(suspects[0])
-}
-
-func (t *table) unrecognizedError(column int) error {
-	remedy := "rename it, or name the columns with --format or list.format, such as host,port,user,password,country (- skips one)"
-	if t.keys != nil {
-		remedy = "rename it to username or password, or set --format or list.format to host,port to ignore unrecognized keys"
-	}
-	return fmt.Errorf("%s is not recognized and may hold a login; %s", t.label(column), remedy)
-}
-
-// label names a column in a message.
-func (t *table) label(column int) string {
-	if t.keys != nil {
-		return "key " + t.keys[column]
-	}
-	return fmt.Sprint("column ", column+1)
-}
-
-func isFlag(value string) bool {
-	return slices.Contains([]string{"true", "false", "yes", "no"}, strings.ToLower(value))
-}
-
-// attributes returns the row's remaining columns as attributes. Attributes are visible to every API client, so
-// they must not contain credentials. A cell of an unrecognized column therefore becomes an attribute only if the
-// login is known to be in other columns, or if the value cannot be a credential.
-func (t *table) attributes(r row, password string, loginKnown bool, withheld func(*table, int)) (map[string]string, error) {
+// attributes returns the row's columns that become attributes, and records the others in list.
+func (t *table) attributes(r row, password string, list *List) (map[string]string, error) {
 	attributes := map[string]string{}
+
 	for i, name := range t.names {
 		switch value := r.cell(i); {
 		case name == "" || value == "" || t.kinds[i] == ignored:
-		case t.kinds[i].withholds(value, password, loginKnown):
-			withheld(t, i)
+		case t.withholds(i, value, password):
+			list.Ignored = insertSorted(list.Ignored, t.labels[i])
 		case !utf8.ValidString(value):
 			return nil, errors.New("the row is not UTF-8; save the file as UTF-8")
 		case len(value) > maxAttributeBytes:
-			return nil, fmt.Errorf("%s is longer than %d bytes", t.label(i), maxAttributeBytes)
+			return nil, fmt.Errorf("column %s is longer than %d bytes", t.labels[i], maxAttributeBytes)
 		default:
 			attributes[name] = value
+
+			if t.grants[i] == noGrant {
+				list.Exposed[name] = true
+			}
 		}
 	}
+
 	return attributes, nil
 }
 
-// withholds reports whether a value in a column of kind k may be a credential, and so must not become an
-// attribute. It checks even columns with harmless headings, because vendors' lists often repeat the login in a
-// connection string.
-func (k kind) withholds(value, password string, loginKnown bool) bool {
+// withholds reports whether a cell must not become an attribute, which every API client can read.
+func (t *table) withholds(column int, value, password string) bool {
+	repeatsPassword := len(password) > maxCodeBytes && strings.Contains(value, password)
+	repeatsLogin := password != "" && strings.Contains(value, ":"+password)
+
 	switch {
-	case k == confidential, strings.Contains(value, "://"), strings.ContainsAny(value, ":@") && hasLogin(value):
+	case t.kinds[column] == confidential, repeatsPassword, repeatsLogin:
 		return true
-	case len(password) > maxCodeBytes && strings.Contains(value, password), password != "" && strings.Contains(value, ":"+password):
-		return true
+	case t.legacy:
+		return isLink(value) || t.mayBePassword(column, value, password)
+	case t.grants[column] == wellKnown:
+		return isLink(value)
 	}
-	return k == unrecognized && !loginKnown && len(value) > maxCodeBytes && !isProtocol(value) && !isFlag(value)
+
+	return t.grants[column] != namedByFormat
+}
+
+// isLink reports whether value is a URL, which may have a key, or a connection string with a login.
+func isLink(value string) bool {
+	return strings.Contains(value, "://") || strings.ContainsAny(value, ":@") && hasLogin(value)
 }
