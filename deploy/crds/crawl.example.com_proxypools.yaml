@@ -178,8 +178,8 @@ spec:
                   format:
                     description: |-
                       format names the fields of each entry in order, such as user:password:host:port or
-                      host,port,user,password,country. A hyphen in place of a name skips that field. By default, the format is
-                      detected.
+                      host,port,user,password,country. A hyphen in place of a name skips that field, and any other name makes it an
+                      attribute. By default, the format is detected, and only well-known columns become attributes.
                     maxLength: 1024
                     type: string
                   refreshInterval:
@@ -190,8 +190,9 @@ spec:
                     - message: list.refreshInterval must be at least 1s
                       rule: duration(self) >= duration('1s')
                   scheme:
-                    description: scheme is the proxy protocol of entries that do not
-                      specify one. Defaults to http.
+                    description: |-
+                      scheme is the proxy protocol of entries that do not specify one. Defaults to http. With https, the label https
+                      also means TLS to the proxy.
                     enum:
                     - http
                     - https
@@ -1078,6 +1079,13 @@ spec:
                       type: string
                     type: array
                     x-kubernetes-list-type: atomic
+                  exposedColumns:
+                    description: exposedColumns names up to 32 columns that are attributes
+                      only because the list is read by version 1 of the rules.
+                    items:
+                      type: string
+                    type: array
+                    x-kubernetes-list-type: atomic
                   invalidLines:
                     description: invalidLines is the number of lines that could not
                       be parsed.
@@ -1094,6 +1102,11 @@ spec:
                   revision:
                     description: revision is the Secret's resourceVersion, or a digest
                       of the downloaded entries.
+                    type: string
+                  rules:
+                    description: |-
+                      rules is the version of the rules by which the list is read. It is 2, or for a pool from release 0.12.0 or earlier,
+                      1/ and a digest of spec.list. Such a pool moves to version 2 when it is imported again or spec.list is edited.
                     type: string
                   sequence:
                     description: |-

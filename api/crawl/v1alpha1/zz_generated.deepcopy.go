@@ -401,6 +401,11 @@ func (in *PoolListStatus) DeepCopyInto(out *PoolListStatus) {
 		in, out := &in.ReadAt, &out.ReadAt
 		*out = (*in).DeepCopy()
 	}
+	if in.ExposedColumns != nil {
+		in, out := &in.ExposedColumns, &out.ExposedColumns
+		*out = make([]string, len(*in))
+		copy(*out, *in)
+	}
 	if in.Errors != nil {
 		in, out := &in.Errors, &out.Errors
 		*out = make([]string, len(*in))

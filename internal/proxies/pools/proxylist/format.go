@@ -137,7 +137,7 @@ func (f *format) parseLine(line string, list *List) (item, error) {
 		}
 	}
 
-	if !f.legacy && len(cells) == len(f.names) && f.isRow(cells) {
+	if !f.legacy && len(cells) >= len(f.names) && f.isRow(cells) {
 		return f.parseRow(cells, list)
 	}
 

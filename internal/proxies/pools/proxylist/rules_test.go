@@ -73,7 +73,7 @@ func TestFormatAppliesWhateverItsSeparator(t *testing.T) {
 		{`["192.0.2.1:80:s3cret:bob"]`, reversed, plainProxy + bobsLogin, swapped},
 		{"192.0.2.1:80:s3,c:ret:bob", reversed, plainProxy + " bob s3,c:ret", errHost.Error()},
 		{"192.0.2.1 80 s3cret bob", reversed, plainProxy + bobsLogin, errFormat.Error()},
-		{"192.0.2.1;80;s3cret;bob", "host:port:password:user", plainProxy + bobsLogin, mismatch},
+		{"192.0.2.1;80;s3cret;bob;", "host:port:password:user", plainProxy + bobsLogin, mismatch},
 		{"192.0.2.1:80:DE:Bonn", "host,port,country,city", plainProxy + ` city="Bonn" country="DE"`, plainProxy + " DE Bonn"},
 		{"192.0.2.1:80:Hong Kong", "host,port,country", plainProxy + ` country="Hong Kong"`, errFormat.Error()},
 		{"192.0.2.1:80", reversed, plainProxy, plainProxy},
