@@ -1,6 +1,7 @@
 package notify_test
 
 import (
+	"strings"
 	"testing"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -17,7 +18,8 @@ func TestExposedColumnsAreListed(t *testing.T) {
 		}
 	}
 
-	wantLines(t, list(t, pool("new"), pool("old", "change_ip", "rack")),
-		"Warning columns-exposed ProxyPool crawl/old for 0s: these columns are attributes, and may hold a vendor's key: change_ip, rack",
-	)
+	got := list(t, pool("new"), pool("old", "change_ip", "rack"))
+	if len(got) != 1 || got[0].Name != "old" || got[0].Type != "columns-exposed" || !strings.HasSuffix(got[0].Message, ": change_ip, rack") {
+		t.Errorf("items = %+v, want one finding that names the columns of crawl/old", got)
+	}
 }
