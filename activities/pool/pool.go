@@ -134,6 +134,7 @@ func (a *Activities) claim(ctx context.Context, ref wire.PoolRef) (*crawl.ProxyP
 	case unreadable.Is(pool) && !deleting(pool): // a deletion needs only the owner references
 		return nil, readable.Require(a.Events, pool)
 	}
+
 	if err := a.patch(ctx, pool, ensureMetadata); err != nil {
 		return nil, err
 	}

@@ -169,6 +169,7 @@ func (a *Activities) loadSecret(ctx context.Context, pool *crawl.ProxyPool) sour
 	case last.generation == pool.Generation && last.secretVersion == secret.ResourceVersion:
 		return last
 	}
+
 	s := source{revision: secret.ResourceVersion, secretVersion: secret.ResourceVersion, generation: pool.Generation, rules: poolmembers.RulesOf(pool, &secret)}
 	if data, ok := secret.Data[ref.Key]; !ok {
 		s.err = fmt.Errorf("the Secret %s has no key %q", ref.Name, ref.Key)

@@ -236,6 +236,7 @@ func newItem(host, ports string) (item, error) {
 	if cmp.Or(firstErr, lastErr) != nil || first == 0 || last < first {
 		return item{}, errPort
 	}
+
 	return item{Entry: Entry{Host: host, Port: int32(first)}, lastPort: int32(last)}, nil
 }
 

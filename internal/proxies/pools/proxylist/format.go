@@ -39,10 +39,12 @@ func parseFormat(text string, s settings) (*format, error) {
 	if isCSV {
 		names = strings.FieldsFunc(text, func(r rune) bool { return strings.ContainsRune(",;|\t", r) })
 	}
+
 	f := &format{table: newTable(names, s), isCSV: isCSV}
 	if f.host < 0 {
 		return nil, errors.New("the format must be auto, or name the fields in order, such as user:password:host:port or host,port,user,password,country")
 	}
+
 	if err := f.classify(names); err != nil {
 		return nil, err
 	}

@@ -128,6 +128,7 @@ func (p *parser) flatten(object map[string]any) (*table, row) {
 	id := strings.Join(slices.Concat(names, keys), "\n")
 	if p.tables[id] == nil {
 		p.tables[id] = newTable(names, p.settings)
+
 		p.tables[id].labels = quoteKeys(keys)
 		if p.format != nil {
 			p.format.grant(p.tables[id])

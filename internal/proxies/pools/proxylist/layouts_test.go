@@ -19,6 +19,7 @@ func describeResult(list *List, err error) string {
 	for _, e := range list.Entries {
 		got = append(got, strings.TrimSpace(fmt.Sprintln(strings.Replace(e.String(), "***@", "", 1), e.Username, e.Password)))
 	}
+
 	if len(list.Ignored) > 0 {
 		got = append(got, fmt.Sprint("ignored ", list.Ignored))
 	}

@@ -33,6 +33,7 @@ func (t *table) clearRepeats(r row, e item) {
 		if k != unrecognized || !strings.Contains(r.cell(i), ":") {
 			continue
 		}
+
 		if full, err := parseItem(r[i]); err == nil && full.Host == e.Host && full.Port == e.Port && full.Username+full.Password == "" {
 			r[i] = ""
 		}
@@ -48,6 +49,7 @@ func (t *table) checkNoLoginIsLost(r row, hasUser bool) error {
 			suspects = append(suspects, i)
 		}
 	}
+
 	if len(suspects) == 0 || len(suspects) == 1 && !hasUser && !strings.Contains(r[suspects[0]], ":") {
 		return nil
 	}

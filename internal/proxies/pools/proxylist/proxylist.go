@@ -217,6 +217,7 @@ func (p *parser) parse(line string) {
 		}
 		return
 	}
+
 	switch t := parseHeader(line, p.settings); {
 	case t != nil:
 		p.table = t

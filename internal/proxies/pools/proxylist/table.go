@@ -159,7 +159,9 @@ func (e *item) completeFrom(r row) {
 		e.httpsURL = e.httpsURL || full.httpsURL
 
 		if e.Username == "" {
-			e.Scheme, e.Username, e.Password = cmp.Or(e.Scheme, full.Scheme), full.Username, full.Password
+			e.Scheme = cmp.Or(e.Scheme, full.Scheme)
+			e.Username = full.Username
+			e.Password = full.Password
 		}
 	}
 }
