@@ -90,6 +90,7 @@ func (p *Provider) Sweep(ctx context.Context, _ wire.SweepInput) (wire.Sweep, er
 	if p.OfferTurn != nil {
 		signalErr = errors.Join(signalErr, p.OfferTurn(ctx, p.Name))
 	}
+
 	if problem := errors.Join(v.incompleteError(), healthErr, noticeErr, signalErr, replaceErr, p.reclaim(ctx, v), p.recordOrigins(ctx, v), p.replaceNarrowed(ctx)); problem != nil {
 		result.Problem = truncate(conn.Scrub(problem.Error()), maxProblem)
 		p.Log.Warn("sweep incomplete; the next sweep will retry", "provider", p.Name, "error", problem)

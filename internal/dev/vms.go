@@ -68,12 +68,14 @@ func (o devOptions) withVMs(ctx context.Context, providersFile string, report *s
 			return err
 		}
 		defer host.Stop()
+
 		settings, err := json.Marshal(map[string]any{"hosts": []kvmhost.Settings{host.Settings}, "images": []kvmhost.Image{image}, "allowDestinations": []string{kvmhost.EchoAddress}})
 		if err != nil {
 			return err
 		}
 		add("kvm", string(settings))
 	}
+
 	if err := setGeneratedProviders(providersFile, entries, o.Node); err != nil {
 		return fmt.Errorf("update %s: %w", providersFile, err)
 	}

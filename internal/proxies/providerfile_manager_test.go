@@ -250,3 +250,16 @@ func TestACloudTakesAllowDestinationsButNotLoopback(t *testing.T) {
 		t.Errorf("error = %v, want a refusal and the first list in:\n%s", err, read(t, m.Path))
 	}
 }
+
+func TestAProviderWithAnEmptyBlockIsNotChanged(t *testing.T) {
+	m := newManager(t)
+	check(t, os.WriteFile(m.Path, []byte("providers:\n  - name: squid\n    type: kubernetes\n    kubernetes:\n"), 0o600))
+
+	registry, err := provider.Load(m.Path, provider.NamesOnly("kubernetes"), slog.New(slog.DiscardHandler))
+	check(t, err)
+
+	m.Registry = registry
+	if _, err := m.Set(t.Context(), "squid", api.ProviderSettings{AllowDestinations: []string{"10.1.2.3"}}); err == nil || !strings.Contains(err.Error(), "edit the providers file") {
+		t.Errorf("error = %v, want a refusal with its remedy", err)
+	}
+}

@@ -28,6 +28,7 @@ const terminationGraceSeconds = 3
 // so that pod and configuration are created atomically.
 func (p *Provider) pod(req provider.Request) (*corev1.Pod, error) {
 	port := req.Spec.ListenPort()
+
 	config := squid.Config{Name: req.Name, Port: port, Container: true, Access: p.Access()}
 	if req.Credentials != nil {
 		config.UsersFile = usersDir + "/" + usersKey

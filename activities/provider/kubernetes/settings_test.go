@@ -21,6 +21,7 @@ func TestProviderSettingsShapeThePod(t *testing.T) {
 	if _, err := build("squid", []byte(`{"denyDestinations":["10.0.0.1"]}`)); err == nil || !strings.Contains(err.Error(), "kubernetes.denyDestinations") {
 		t.Errorf("an invalid CIDR returned %v", err)
 	}
+
 	p, err := build("squid", []byte(`{"imagePullSecrets":["registry"],"denyDestinations":["198.51.100.7/24"],"allowDestinations":["172.16.0.0/13"]}`))
 	if err != nil {
 		t.Fatal(err)
@@ -36,6 +37,7 @@ func TestProviderSettingsShapeThePod(t *testing.T) {
 	if diff := cmp.Diff([]corev1.LocalObjectReference{{Name: "registry"}}, pod.Spec.ImagePullSecrets); diff != "" {
 		t.Error(diff)
 	}
+
 	for _, cidr := range []string{"198.51.100.0/24", "10.0.0.0/8", "172.24.0.0/13", "169.254.0.0/16", "fe80::/10"} {
 		if conf := pod.Annotations["crawl.example.com/squid.conf"]; !strings.Contains(conf, " dst "+cidr+"\nhttp_access deny destination") {
 			t.Errorf("squid.conf does not deny %s:\n%s", cidr, conf)

@@ -82,8 +82,11 @@ func setFields(l *entryfile.List, name string, given *yaml.Node) error {
 		known = []string{"allowDestinations"}
 	}
 
-	if entryfile.Field(l.Entries()[i], kind) == nil {
+	switch block := entryfile.Field(l.Entries()[i], kind); {
+	case block == nil:
 		l.SetIn(l.Entries()[i], kind, &yaml.Node{Kind: yaml.MappingNode})
+	case block.Kind != yaml.MappingNode:
+		return entryfile.Invalid("the block %s of provider %s is empty or an alias; edit the providers file", kind, name)
 	}
 
 	for pair := range slices.Chunk(given.Content, 2) {
