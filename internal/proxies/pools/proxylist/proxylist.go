@@ -209,7 +209,21 @@ func (p *parser) parseLines(text string) error {
 	return nil
 }
 
+// followColonHeader takes a header such as host:port:password:user for the format. Detection would swap that login.
+func (p *parser) followColonHeader(line string) {
+	if p.legacy || p.format != nil || p.sawAddress || !strings.Contains(line, ":") || strings.ContainsAny(line, "0123456789,;|\t") {
+		return
+	}
+
+	if f, err := parseFormat(strings.TrimSpace(line), p.settings); err == nil && f != nil && f.password >= 0 && f.password < f.username {
+		f.grants = newTable(f.names, p.settings).grants // the user has not named these columns
+		p.format = f
+	}
+}
+
 func (p *parser) parse(line string) {
+	p.followColonHeader(line)
+
 	if p.format != nil {
 		// Skip leading lines without a digit. They must be headers, because every entry has a port.
 		if strings.ContainsAny(line, "0123456789") || len(p.seen) > 0 {

@@ -88,6 +88,17 @@ func TestFormatAppliesWhateverItsSeparator(t *testing.T) {
 	})
 }
 
+func TestHeaderWithColonsGivesTheOrderOfTheLogin(t *testing.T) {
+	list, err := Parse([]byte("host:port:password:user:change_ip\n192.0.2.1:8080:s3cret:bob:key\n"), "")
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	if got := list.Entries[0]; got.Username != "bob" || got.Password != "s3cret" || len(got.Attributes) > 0 || list.Invalid > 0 {
+		t.Errorf("entry = %#v with %d invalid lines, want the login bob:s3cret and no attribute", got, list.Invalid)
+	}
+}
+
 func TestOnlyAnHTTPSURLMeansTLS(t *testing.T) {
 	checkReadings(t, []reading{
 		{"192.0.2.1:80 HTTPS", "", plainProxy, tlsProxy},
