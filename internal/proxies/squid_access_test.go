@@ -85,6 +85,8 @@ func TestListsOfEarlierReleasesGetAWarning(t *testing.T) {
 		most + "], allowDestinations: []": "",
 		most + ", 10.0.0.0/8]":            "",
 
+		most + ", 10.0.0.0/8, 100.64.0.0/10, 172.16.0.0/12, 192.168.0.0/16, 'fc00::/7', 34.118.224.0/20]": "omits 10.0.0.0/8: ",
+
 		most + "], allowDestinations: [192.168.0.7]": "allowDestinations has 192.168.0.7, but denyDestinations overrides it",
 	} {
 		if got := strings.Join(accessOf(t, lists).Warnings(), "\n"); !strings.Contains(got, want) || want == "" && got != "" {

@@ -31,6 +31,8 @@ func TestEachProviderGetsTheListsThatItLacks(t *testing.T) {
 		// A worker of release 0.12.0 denies only this list.
 		"{}": `{denyDestinations: [10.0.0.0/8, 100.64.0.0/10, 172.16.0.0/12, 192.168.0.0/16, "fc00::/7", 34.118.224.0/20]}`,
 
+		"{denyDestinations: [192.0.2.0/24]}": `{denyDestinations: [192.0.2.0/24, 10.0.0.0/8, 100.64.0.0/10, 172.16.0.0/12, 192.168.0.0/16, "fc00::/7", 34.118.224.0/20]}`,
+
 		"{denyDestinations: []}":          "{denyDestinations: []}",
 		"{allowDestinations: [10.1.2.3]}": "{allowDestinations: [10.1.2.3]}",
 

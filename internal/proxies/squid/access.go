@@ -80,9 +80,17 @@ func (a Access) Digest() string {
 
 // Warnings describes the lists that may not do what their author meant, each with its remedy.
 func (a Access) Warnings() (warnings []string) {
+	// The chart appends the defaults to the user's list.
+	written := a.DenyDestinations
+	defaults := slices.Concat(privateNetworks, gkeServices)
+
+	if n := len(written) - len(defaults); n > 0 && slices.Equal(written[n:], defaults) {
+		written = written[:n]
+	}
+
 	// Up to release 0.12.0, a list permitted the private networks that it omitted. The author of any
 	// allowDestinations, even an empty one, knows the present rule.
-	omitted := slices.DeleteFunc(slices.Clone(privateNetworks), func(network string) bool { return covers(a.DenyDestinations, []string{network}) })
+	omitted := slices.DeleteFunc(slices.Clone(privateNetworks), func(network string) bool { return covers(written, []string{network}) })
 	if a.DenyDestinations != nil && a.AllowDestinations == nil && len(omitted) > 0 {
 		warnings = append(warnings, "new proxies deny every private network, although denyDestinations omits "+strings.Join(omitted, ", ")+
 			": list those that they must reach in allowDestinations, or set allowDestinations: [] to confirm that there are none")
