@@ -66,6 +66,7 @@ func (r *rendering) nextRelease(ctx context.Context, known []kept.Render, record
 		if !base.Release.Upgrade {
 			base.Own.APIs = definedAPIs(record.set, nil)
 		}
+
 		return r.adopt(ctx, base)
 	case record.revision > 0:
 		next := r.release(record.revision+1, true)
@@ -116,6 +117,7 @@ func (r *rendering) install(ctx context.Context) (kept.Render, error) {
 	if running, err := r.running(ctx, secrets); !running || err != nil {
 		return out, err
 	}
+
 	return r.upgrade(ctx, r.release(2, true), nil, manifest.Set{})
 }
 
@@ -173,6 +175,7 @@ func (r *rendering) running(ctx context.Context, objects []manifest.Object) (boo
 		if err != nil {
 			return false, fmt.Errorf("read %s: %w", o.ID(), err)
 		}
+
 		if (&unstructured.Unstructured{Object: live}).GetAnnotations()[manifest.HelmReleaseName] == r.req.Release && !isRetained(live) {
 			return true, nil
 		}

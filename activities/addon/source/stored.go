@@ -37,6 +37,7 @@ func (r *rendering) upgradeStored(ctx context.Context, next kept.Release, known 
 	if len(r.stored) == count {
 		return out, nil
 	}
+
 	return r.upgrade(ctx, next, known, previous)
 }
 
