@@ -159,7 +159,7 @@ func (b acquireRequest) fingerprint(ttl time.Duration) (string, error) {
 // unusable, so that one broken Secret does not fail requests that other proxies can serve. To skip a proxy,
 // readCredentials excludes it from leasing, and the loop undoes the grant and acquires again.
 func (s *server) acquireWithCredentials(ctx context.Context, e *lease.Engine, req lease.Request) (granted, error) {
-	s.fleet.noteRequest(req.Selector, req.Target)
+	s.fleet.noteRequest(req)
 	deadline := s.Clock.Now().Add(req.Wait)
 	recordMove := s.watchGrant(e, &req)
 	var skipped *credentialsError

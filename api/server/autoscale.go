@@ -91,6 +91,11 @@ func (a *API) Autoscale(ctx context.Context, c client.SubResourceClientConstruct
 // least one lease. An empty pool thus scales up even if the request failed at once instead of waiting for a proxy.
 // `cooling` members do not count as capacity.
 func desiredSize(pool *crawl.ProxyPool, u lease.Usage, requested bool, cooling int) int32 {
+	// The engine counts a waiting request for the pool that it names, even if the pool lacks its other attributes.
+	if pool.Size() == 0 && !requested {
+		u.Waiting = 0
+	}
+
 	leases, perMember := max(u.Active, u.Used)+u.Waiting, int(cmp.Or(pool.Spec.Template.Spec.MaxLeases, defaultMaxLeases))
 	if requested {
 		leases = max(leases, 1)

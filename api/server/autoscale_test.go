@@ -43,3 +43,28 @@ func TestPoolGrowsAtOnceAndShrinksAfterIdleAfter(t *testing.T) {
 		t.Errorf("%d replicas, want autoscale.min", size)
 	}
 }
+
+func TestOnlyARequestThatAPoolCouldServeWakesIt(t *testing.T) {
+	pool := &crawl.ProxyPool{
+		ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "cloud"},
+		Spec:       crawl.ProxyPoolSpec{Replicas: new(int32(0)), Autoscale: &crawl.PoolAutoscale{Max: 4}},
+	}
+
+	for name, c := range map[string]struct {
+		request lease.Request
+		want    int32
+	}{
+		"its name":          {lease.Request{Selector: map[string]string{"pool": "cloud"}, Schemes: []string{"http"}}, 1},
+		"another scheme":    {lease.Request{Selector: map[string]string{"pool": "cloud"}, Schemes: []string{"socks5"}}, 0},
+		"another attribute": {lease.Request{Selector: map[string]string{"pool": "cloud", "country": "DE"}}, 0},
+	} {
+		var f fleet
+
+		f.pools.set(pool, true)
+		f.noteRequest(c.request)
+
+		if got := desiredSize(pool, lease.Usage{Waiting: 1}, len(f.pools.takeAutoscaled(nil)[0].requested) > 0, 0); got != c.want {
+			t.Errorf("%s: size = %d, want %d", name, got, c.want)
+		}
+	}
+}

@@ -167,7 +167,7 @@ func (s *server) refuseOrder(w http.ResponseWriter, r *http.Request, order reser
 	switch {
 	case final != "":
 		httpapi.Respond(w, http.StatusConflict, reservation.Refusal{Error: "no_match", Message: final, Final: true})
-	case order.Only == "" && s.fleet.isStarting(order.Terms, namespaces):
+	case order.Only == "" && s.fleet.isStarting(order.Terms, namespaces, order.Conceal):
 		httpapi.Respond(w, http.StatusConflict, reservation.Refusal{
 			Error: "no_match", Message: "the matching pool is still starting its proxies", Starting: true, Unhealthy: none.Unhealthy, Draining: none.Draining,
 		})

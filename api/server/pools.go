@@ -15,6 +15,7 @@ import (
 
 	api "example.com/fairlead/api/client"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
+	"example.com/fairlead/api/lease"
 	"example.com/fairlead/api/server/internal/poolapi"
 	"example.com/fairlead/internal/pkg/kube/unreadable"
 	"example.com/fairlead/internal/pkg/team"
@@ -164,29 +165,42 @@ func (p *pools) in(namespaces team.Namespaces) (all []*crawl.ProxyPool) {
 	return all
 }
 
-// noteRequest adds target to knownPool.requested of each autoscaled pool that sel matches. The autoscaler needs
+// noteRequest adds the target of req to knownPool.requested of each autoscaled pool that could serve it. The autoscaler needs
 // this to count the members that cool down for the target, and because
 // the lease engine's usage figures miss three kinds of demand:
 //   - A request that is refused without waiting.
 //   - A lease that starts and ends between two autoscaler checks.
 //   - A request for an empty pool, if the selector does not name the pool. The engine then identifies the pool
 //     from the matching proxies, and an empty pool has none.
-func (f *fleet) noteRequest(sel map[string]string, target string) {
+func (f *fleet) noteRequest(req lease.Request) {
 	f.pools.mu.Lock()
 	defer f.pools.mu.Unlock()
+
 	for _, pool := range f.pools.byUID {
-		if pool.object.Spec.Autoscale == nil || pool.requested[target] || !selector.MatchesIn(pool.object.Namespace, sel, pool.attributes, nil) {
+		if pool.object.Spec.Autoscale == nil || pool.requested[req.Target] || !pool.couldServe(req) {
 			continue
 		}
+
 		if pool.requested == nil {
 			pool.requested = map[string]bool{}
 		}
-		pool.requested[target] = true
+
+		pool.requested[req.Target] = true
 	}
 }
 
-// isStarting reports whether terms select a pool that runs its own proxies, and can be expected to have one soon.
-func (f *fleet) isStarting(terms selector.Terms, namespaces team.Namespaces) bool {
+func (p *knownPool) couldServe(req lease.Request) bool {
+	// A provider's instances are plain HTTP proxies.
+	usable := len(req.Schemes) == 0 || slices.Contains(req.Schemes, string(crawl.SchemeHTTP))
+
+	return usable && selector.MatchesIn(p.object.Namespace, req.Selector, p.attributes, nil)
+}
+
+// isStarting reports whether terms select a pool that runs its own proxies, and can be expected to have one soon. With
+// conceal, that proxy must not reveal its client's address.
+func (f *fleet) isStarting(terms selector.Terms, namespaces team.Namespaces, conceal bool) bool {
+	suits := func(p *crawl.Proxy) bool { return mayServeSoon(p) && (!conceal || !probestate.RevealsClient(p)) }
+
 	return slices.ContainsFunc(f.pools.in(namespaces), func(pool *crawl.ProxyPool) bool {
 		wantsMembers := pool.Spec.Autoscale != nil || pool.Size() > 0
 		if !wantsMembers || !selector.MatchesIn(pool.Namespace, terms.Selector(), pool.MemberAttributes(), nil) {
@@ -197,7 +211,7 @@ func (f *fleet) isStarting(terms selector.Terms, namespaces team.Namespaces) boo
 			return p.Namespace != pool.Namespace || p.Spec.Attributes[poolAttribute] != pool.Name || p.Retired() || !p.DeletionTimestamp.IsZero()
 		})
 
-		return len(members) == 0 || slices.ContainsFunc(members, mayServeSoon)
+		return len(members) == 0 || slices.ContainsFunc(members, suits)
 	})
 }
 
