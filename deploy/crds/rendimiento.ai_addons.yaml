@@ -264,8 +264,8 @@ spec:
                       type: string
                     jsonPointers:
                       description: jsonPointers are the JSON pointers of the fields
-                        to ignore, such as /spec/replicas. In a list, * stands for
-                        every item.
+                        to ignore, such as /spec/replicas. * stands for every item
+                        of a list or key of a map.
                       items:
                         maxLength: 1024
                         pattern: ^(/([^/~]|~[01])*)+$

@@ -145,3 +145,17 @@ func asksBeforeHelmChartsRegenerate(o operator) {
 	o.edit(`{"spec":{"ignoreDifferences":[{"kind":"Secret","jsonPointers":["/data/key"]}]}}`, addons.PhaseSynced)
 	o.wantEqual("the key and the edited value", key()+" "+o.field("Secret.v1.", "my-app", "data", "v"), first+" Yg==")
 }
+
+func asksBeforeGeneratedKeyIsRenamed(o operator) {
+	spec := o.filesSpec(map[string]string{
+		"Chart.yaml":            "{apiVersion: v2, name: app, version: 1.0.0}",
+		"templates/secret.yaml": "apiVersion: v1\nkind: Secret\nmetadata: {name: db}\nstringData:\n{{- range .Values.keys }}\n  {{ . }}: {{ randAlpha 20 }}\n{{- end }}",
+	})
+	spec.Values = "keys: [password]"
+	o.install(spec)
+
+	// Adding or removing a generated value alone replaces none.
+	o.setValues("keys: [password, token]")
+	o.setValues("keys: [password]")
+	o.contains(o.values("keys: [admin-password]", addons.PhaseOutOfSync).Message, "/db .data.password is dropped, and the new Secret "+o.name+"/db .data.admin-password")
+}

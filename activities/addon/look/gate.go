@@ -61,6 +61,11 @@ func (p *planning) findings() (found []harm.Finding) {
 		found = harm.Add(found, harm.Finding{Kind: harm.LostGeneratedValue, Place: message, Message: message})
 	}
 
+	// A release under another name is another installation, and a rollback restores values that have run before.
+	if out.Lifecycle == Upgrade && !renamed(p.before.applied, out.Render) && !p.isRunning(out.Render) {
+		found = harm.Add(found, movedValues(p.before.applied.Set, out.Render.Set)...)
+	}
+
 	return harm.Add(found, slices.Concat(p.rendered.Losses, p.newInputFindings())...)
 }
 
@@ -80,7 +85,7 @@ func (p *planning) newInputFindings() []harm.Finding {
 	running := p.runningRenders()
 
 	// Content that has run before has passed this gate. Restoring it, or correcting its drift, must not wait.
-	if p.out.Rollback.Revision > 0 || slices.ContainsFunc(running, func(r kept.Render) bool { return r.Content == next.Content }) {
+	if p.out.Rollback.Revision > 0 || p.isRunning(next) {
 		return nil
 	}
 
@@ -90,6 +95,10 @@ func (p *planning) newInputFindings() []harm.Finding {
 
 		return accepted || neverMatched
 	})
+}
+
+func (p *planning) isRunning(render kept.Render) bool {
+	return slices.ContainsFunc(p.runningRenders(), func(r kept.Render) bool { return r.Content == render.Content })
 }
 
 // runningRenders returns the applied render, and that of an unfinished sync which has passed the gates.

@@ -319,7 +319,7 @@ type IgnoredDifference struct {
 	// +kubebuilder:validation:MaxLength=253
 	// +optional
 	Name string `json:"name,omitempty"`
-	// jsonPointers are the JSON pointers of the fields to ignore, such as /spec/replicas. In a list, * stands for every item.
+	// jsonPointers are the JSON pointers of the fields to ignore, such as /spec/replicas. * stands for every item of a list or key of a map.
 	// +kubebuilder:validation:MinItems=1
 	// +kubebuilder:validation:MaxItems=32
 	// +kubebuilder:validation:items:MaxLength=1024
