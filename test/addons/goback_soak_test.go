@@ -50,7 +50,7 @@ func rollsBackPastAPIChanges(o operator, automatic bool) {
 	upgrade := values("unhealthy", "{name: v1, served: false, storage: false, "+schema+"}, {name: v2, served: true, storage: true, "+schema+"}", "v2", "")
 	o.patchAddon(fmt.Sprintf(`{"spec":{"values":%q}}`, upgrade))
 	o.await("the plan that drops v1 waits", func(s addons.AddonStatus) bool { return s.Phase == addons.PhaseOutOfSync })
-	o.cli("sync")
+	o.cli("sync", "--plan", o.planHash())
 	if !automatic {
 		o.awaitUpgrade(2)
 		o.cli("rollback", "--to-revision", "1", "--yes")

@@ -9,6 +9,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"strconv"
+	"strings"
 	"testing"
 	"time"
 
@@ -137,6 +138,12 @@ func (c realCluster) setDown(down bool) {
 // approve ignores a failure, because the approved change may be a bad one.
 func (c realCluster) approve(name string) {
 	out, _ := c.tryFairlead("addon", "sync", name, "--yes", "--wait")
+
+	// The user follows the refusal of a plan that requires its hash.
+	if _, hash, refused := strings.Cut(out, "fairlead addon sync "+name+" --plan "); refused {
+		out, _ = c.tryFairlead("addon", "sync", name, "--plan", strings.TrimSpace(hash), "--wait")
+	}
+
 	c.Log(out)
 }
 

@@ -72,6 +72,9 @@ func (o operator) cli(verb string, args ...string) string {
 	return out
 }
 
+// planHash returns the hash of the add-on's pending plan.
+func (o operator) planHash() string { return o.field(addonKind, o.name, "status", "plan", "hash") }
+
 func (o operator) chart(name, values string) addons.AddonSpec {
 	spec, _ := o.serve("testdata/releases/" + name)
 	spec.Values = values

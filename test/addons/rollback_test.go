@@ -38,7 +38,10 @@ func rollsBackWithoutSource(o operator) {
 	o.remove(false)
 	o.reconciled(o.create(withValues(spec, "v: b")), addons.PhaseOutOfSync)
 	o.wantEqual("after the Addon returns", o.app(), "a")
-	o.cli("sync", "--wait")
+
+	out, err = o.try("sync", o.name)
+	o.contains(fmt.Sprint(out, err), "a request without a hash does not approve this plan", "exit status 1")
+	o.cli("sync", "--plan", o.planHash(), "--wait")
 	o.wantEqual("after a sync", o.app(), "b")
 
 	repository.Close()
@@ -164,6 +167,6 @@ func gatesRenamedRelease(o operator) {
 	o.install(o.chart("rollback", "v: a"))
 	s := o.edit(`{"spec":{"releaseName":"other"}}`, addons.PhaseOutOfSync)
 	o.contains(s.Message, "deletes Secret "+o.name+"/"+o.name+"-key")
-	o.cli("sync", "--wait")
+	o.cli("sync", "--plan", s.Plan.Hash, "--wait")
 	o.wantEqual("the old Secret after approval", o.version("Secret.v1.", o.name+"-key"), "absent")
 }

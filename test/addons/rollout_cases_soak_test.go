@@ -107,10 +107,14 @@ func (c promotedCase) urgentFix() {
 	c.awaitData("workers", "6")
 	c.awaitData("backend", "db.production.example:5432")
 
-	// A script is warned, and goes ahead.
+	// A script must name the plan, and is then warned.
 	c.replace("values/common.yaml", "port: 5432", "port: 9")
 	c.awaitCause(addons.HoldRejected, "has rolled back")
-	c.wantText(c.production.fairlead("addon", "sync", c.name), "warning: this plan includes a rejected change", "data.backend")
+
+	refusal, _ := c.production.tryFairlead("addon", "sync", c.name)
+	plan := c.production.awaitHold(c.name, "has rolled back").Status.Plan.Hash
+	c.wantText(refusal, "fairlead addon sync "+c.name+" --plan "+plan)
+	c.wantText(c.production.fairlead("addon", "sync", c.name, "--plan", plan), "warning: this plan includes a rejected change", "data.backend")
 	c.awaitData("backend", "db.production.example:9")
 }
 

@@ -161,7 +161,10 @@ func (r *run) actInTemporal(do action) error {
 	}
 
 	if do == signalSync {
-		r.recordApproval(a)
+		if !a.RequiresHash() {
+			r.recordApproval(a)
+		}
+
 		return r.temporal.SignalWorkflow(r.ctx, workflowID(a), "", wire.SignalSync, nil)
 	}
 
