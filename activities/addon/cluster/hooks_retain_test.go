@@ -4,6 +4,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/google/go-cmp/cmp"
+	"k8s.io/apimachinery/pkg/types"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
 	"example.com/fairlead/activities/addon/manifest"
 )
 
@@ -44,6 +48,57 @@ func TestARetainedHookIsAppliedInPlace(t *testing.T) {
 	changed := w.hook(claim)
 	changed.Object.Object["spec"].(map[string]any)["accessModes"] = []any{"ReadWriteMany"}
 	w.wantFailure(w.run(changed, "3", time.Minute), "is never deleted", "immutable")
+}
+
+func TestARetainedHookLosesTheFieldsThatItsSourceDrops(t *testing.T) {
+	t.Parallel()
+
+	w := newHookWorld(t)
+
+	// The first run creates the object, and the others apply it.
+	for _, test := range []struct{ run, data string }{{"1", "{a: x, b: x, c: x}"}, {"2", "{a: x, b: x}"}, {"3", "{a: x}"}} {
+		h := w.hook("{apiVersion: v1, kind: ConfigMap, metadata: {name: kept, annotations: {helm.sh/resource-policy: keep}}, data: " + test.data + "}")
+
+		_, err := w.run(h, test.run, time.Minute).result()
+		w.must(err)
+
+		if diff := cmp.Diff(h.Object.Object["data"], w.live(h).Object["data"]); diff != "" {
+			t.Errorf("run %s (-want +got):\n%s", test.run, diff)
+		}
+	}
+}
+
+func TestARetainedHookKeepsTheFieldsThatTheClusterSet(t *testing.T) {
+	t.Parallel()
+
+	w := newHookWorld(t)
+	claim := w.hook("{apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: data}, spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}}")
+	namespace := w.hook("{apiVersion: v1, kind: Namespace, metadata: {name: " + w.namespace + "-data}}")
+	namespace.SetNamespace("")
+
+	for _, test := range []struct {
+		hook  manifest.Hook
+		patch string
+	}{
+		{claim, `{"spec": {"volumeName": "bound", "storageClassName": "standard"}}`},
+		{namespace, `{"metadata": {"labels": {"team": "web"}}}`},
+	} {
+		_, err := w.run(test.hook, "1", time.Minute).result()
+		w.must(err)
+
+		before := w.live(test.hook)
+		w.must(w.Client.Patch(t.Context(), before, client.RawPatch(types.MergePatchType, []byte(test.patch)), client.FieldOwner("controller")))
+
+		_, err = w.run(test.hook, "2", time.Minute).result()
+		w.must(err)
+
+		after := w.live(test.hook)
+		want := []any{before.Object["spec"], before.GetLabels(), before.GetFinalizers()}
+
+		if diff := cmp.Diff(want, []any{after.Object["spec"], after.GetLabels(), after.GetFinalizers()}); diff != "" {
+			t.Errorf("%s (-want +got):\n%s", test.hook.ID(), diff)
+		}
+	}
 }
 
 func TestAKeptJobRunsAgain(t *testing.T) {

@@ -140,7 +140,7 @@ func (r *Runner) replace(ctx context.Context, h Ran, o, live *unstructured.Unstr
 		// Applying it in place would bypass the approval of a change that drops fields.
 		return nil, r.failure(h.ID(), "was not created: it exists already, and a hook never replaces a CRD; make it an ordinary object of the chart")
 	case IsRetained(h.Hook, live):
-		return o, r.applyInPlace(ctx, o)
+		return o, r.applyInPlace(ctx, o, live)
 	case !h.mayReplace(live) && !wasOrdinary:
 		return nil, r.failure(h.ID(), "was not created: it exists already, and no "+string(manifest.BeforeHookCreation)+
 			" policy allows replacing it; delete it, or add the policy to the chart")

@@ -8,6 +8,9 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/sets"
+	"k8s.io/client-go/util/csaupgrade"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"example.com/fairlead/activities/addon/internal/annotations"
@@ -24,11 +27,15 @@ func IsRetained(h manifest.Hook, live metav1.Object) bool {
 	return !Works(h) && (plan.NeverDeleted(h.ID().GroupKind) || isKept(h) || isKept(live))
 }
 
-// applyInPlace updates a retained hook's object to o.
-func (r *Runner) applyInPlace(ctx context.Context, o *unstructured.Unstructured) error {
+// applyInPlace updates a retained hook's live object to o.
+func (r *Runner) applyInPlace(ctx context.Context, o, live *unstructured.Unstructured) error {
 	id := manifest.IDOf(o)
 
-	err := r.Client.Apply(ctx, client.ApplyConfigurationFromUnstructured(o), client.FieldOwner(addons.FieldManager), client.ForceOwnership)
+	err := r.takeCreatedFields(ctx, live)
+	if err == nil {
+		err = r.Client.Apply(ctx, client.ApplyConfigurationFromUnstructured(o), client.FieldOwner(addons.FieldManager), client.ForceOwnership)
+	}
+
 	if err == nil {
 		return nil
 	}
@@ -40,4 +47,15 @@ func (r *Runner) applyInPlace(ctx context.Context, o *unstructured.Unstructured)
 	}
 
 	return fmt.Errorf("apply hook %s: %w", id, err)
+}
+
+// takeCreatedFields lets the next server-side apply remove the fields that Runner.create wrote. The API server records
+// those under the operation Update, and an apply removes only fields that are recorded under Apply.
+func (r *Runner) takeCreatedFields(ctx context.Context, live *unstructured.Unstructured) error {
+	patch, err := csaupgrade.UpgradeManagedFieldsPatch(live, sets.New(addons.FieldManager), addons.FieldManager)
+	if err != nil || patch == nil {
+		return err
+	}
+
+	return r.Client.Patch(ctx, live, client.RawPatch(types.JSONPatchType, patch), client.FieldOwner(addons.FieldManager))
 }
