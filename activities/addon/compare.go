@@ -121,11 +121,11 @@ func warningChanged(s *addons.AddonStatus, preview wire.AddonPreview) bool {
 	return s.Phase == addons.PhaseSynced && (toggled || s.Uncorrectable != preview.Uncorrectable)
 }
 
-// findingsChanged reports whether the findings of the running release are not recorded yet, or whether a waiting plan has
-// gained its first risk or lost its last. Neither changes a plan's hash.
+// findingsChanged reports whether the findings or matching patches of the running release are not recorded yet, or whether a
+// waiting plan has gained its first risk or lost its last. Neither changes a plan's hash.
 func findingsChanged(s *addons.AddonStatus, observed *look.Look) bool {
 	if s.Phase == addons.PhaseSynced {
-		return observed.RenderDigest == "" && len(observed.Render.Findings) > 0
+		return observed.RenderDigest == "" && len(observed.Render.Findings)+len(observed.Render.Patches) > 0
 	}
 
 	return s.Phase == addons.PhaseOutOfSync && s.Plan != nil && (s.Plan.Risk == "") != (observed.Risk+observed.Mass == "")

@@ -33,6 +33,8 @@ type Result struct {
 	Ignored []string
 	// Warnings name the settings and files that had no effect.
 	Warnings []string
+	// Selections say which of the kustomizations' patches have matched an object.
+	Selections []Selection
 }
 
 // Options extend a render. With the zero value, nothing is decrypted, and remote resources and helmCharts are

@@ -36,6 +36,11 @@ func kustomize(t *tree, dir, file string, o Options) (Result, error) {
 		return Result{}, t.ctx.Err()
 	}
 	defer fsys.resetSchema()
+
+	var selections []Selection
+
+	defer observeTargets(&selections)()
+
 	text, err := build(fsys, path.Join(mount, dir))
 	switch {
 	case t.ctx.Err() != nil:
@@ -49,7 +54,8 @@ func kustomize(t *tree, dir, file string, o Options) (Result, error) {
 	if err != nil {
 		return Result{}, fmt.Errorf("kustomize output: %w", err)
 	}
-	return Result{Objects: objects, Text: text}, nil
+
+	return Result{Objects: objects, Text: text, Selections: selections}, nil
 }
 
 // build runs kustomize. It recovers from the panics that some inputs cause, such as an empty file listed in a

@@ -9,6 +9,7 @@ import (
 
 	"example.com/fairlead/activities/addon/folder"
 	"example.com/fairlead/activities/addon/harm"
+	"example.com/fairlead/activities/addon/kept"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
@@ -86,12 +87,13 @@ func (p *pipeline) lacksVariables() bool {
 
 // recordFindings sets the findings of r, which was made from p or reused. A reused render with other findings must be stored
 // again. That is how the findings of a release are recorded if no plan has asked for them.
-func (s *Sources) recordFindings(spec *addons.AddonSpec, p *pipelineOutput, r *Rendered) {
-	findings := slices.Clone(p.findings)
-	matched := []string{}
+func (s *Sources) recordFindings(a *addons.Addon, p *pipelineOutput, r *Rendered, known []kept.Render) {
+	targets, lost := s.checkTargets(&a.Status, p.folder.Selections, known)
+	findings := slices.Concat(p.findings, lost)
+	matched := append([]string{}, targets...)
 
 	// The patches of a reused render are not applied again, so its warnings are the record of those that matched nothing.
-	for i, patch := range spec.Patches {
+	for i, patch := range a.Spec.Patches {
 		text, _ := json.Marshal(patch) // a patch holds only strings, so encoding cannot fail
 		id := s.Hash(text)
 
@@ -103,7 +105,9 @@ func (s *Sources) recordFindings(spec *addons.AddonSpec, p *pipelineOutput, r *R
 		}
 	}
 
-	if r.Known < 0 || !slices.Equal(r.Findings, findings) {
+	targetsChanged := len(p.folder.Selections) > 0 && !slices.Equal(r.Patches, matched)
+
+	if r.Known < 0 || targetsChanged || !slices.Equal(r.Findings, findings) {
 		r.Findings = findings
 		r.Patches = matched
 		r.Known = -1

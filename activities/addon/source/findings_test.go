@@ -112,3 +112,76 @@ func TestInvalidExpressionIsNamedWithTheRemedy(t *testing.T) {
 		}
 	}
 }
+
+func TestKustomizationPatchThatStopsMatchingIsAFinding(t *testing.T) {
+	t.Parallel()
+
+	const (
+		edit   = `'[{"op": "replace", "path": "/data/a", "value": "patched"}]'`
+		remove = `'{$patch: delete, kind: ConfigMap, metadata: {name: any}}'`
+	)
+
+	patch := func(name, text string) string {
+		return "{target: {kind: ConfigMap, name: " + name + "}, patch: " + text + "}"
+	}
+	component := func(patches ...string) string {
+		return "{apiVersion: kustomize.config.k8s.io/v1alpha1, kind: Component, patches: [" + strings.Join(patches, ", ") + "]}"
+	}
+	objects := func(names ...string) (text string) {
+		for _, name := range names {
+			text += "---\n" + configMapText(name, "{a: b}") + "\n"
+		}
+
+		return text
+	}
+
+	w := newFixture(t)
+	r := newRepo(t)
+	a := r.addon("app")
+	files := map[string]string{
+		"app/kustomization.yaml":    "{resources: [../base], components: [../shared], patches: [" + patch("one", edit) + "]}",
+		"base/kustomization.yaml":   "{resources: [all.yaml], namePrefix: x-, patchesJson6902: [" + patch("two", edit) + "]}",
+		"base/all.yaml":             objects("one", "two", "three"),
+		"shared/kustomization.yaml": component(patch("three", remove), patch("never", remove)),
+	}
+	r.commit(files)
+
+	// A render of 0.12.0 has no record of its patches. It is reused, and stored again with one.
+	old := w.mustRender(a).Render
+	old.Patches = nil
+	a.Status.AppliedHash = old.Content
+
+	running := w.mustRender(a, old)
+	if running.Known >= 0 || running.Content != old.Content || len(running.Findings) > 0 {
+		t.Fatalf("render %d has the findings %q, want the same content to store, and none", running.Known, placesOf(running))
+	}
+
+	if got := w.mustRender(a, running.Render); got.Known != 0 {
+		t.Errorf("render %d, want the stored one", got.Known)
+	}
+
+	for name, test := range map[string]struct {
+		file, text string
+		want       []string
+	}{
+		"renamed objects":   {"base/all.yaml", objects("a", "b", "c"), []string{"base/", "shared/", "app/"}},
+		"a mistyped target": {"app/kustomization.yaml", strings.Replace(files["app/kustomization.yaml"], "name: one", "name: eno", 1), []string{"app/"}},
+		"a removed patch":   {"shared/kustomization.yaml", component(patch("never", remove)), nil},
+		"a new patch":       {"shared/kustomization.yaml", component(patch("three", remove), patch("other", remove)), nil},
+	} {
+		r.commit(map[string]string{test.file: test.text})
+
+		var got []string
+
+		for _, f := range w.mustRender(a, running.Render).Findings {
+			dir, _, _ := strings.Cut(f.Message, "kustomization")
+			got = append(got, dir)
+		}
+
+		if diff := cmp.Diff(test.want, got); diff != "" {
+			t.Errorf("%s (-want +got):\n%s", name, diff)
+		}
+
+		r.commit(files)
+	}
+}

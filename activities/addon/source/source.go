@@ -180,7 +180,7 @@ func (s *Sources) render(ctx context.Context, a *addons.Addon, in *inputs, known
 		return r, err
 	}
 
-	s.recordFindings(&a.Spec, p, &r)
+	s.recordFindings(a, p, &r, known)
 
 	r.Commit = c.commit
 	r.Encrypted = p.encrypted
