@@ -159,3 +159,35 @@ func asksBeforeGeneratedKeyIsRenamed(o operator) {
 	o.setValues("keys: [password]")
 	o.contains(o.values("keys: [admin-password]", addons.PhaseOutOfSync).Message, "/db .data.password is dropped, and the new Secret "+o.name+"/db .data.admin-password")
 }
+
+// asksBeforePasswordIsLost edits the text around a password, rolls back over its rotation, and prunes it beside a claim.
+func asksBeforePasswordIsLost(o operator) {
+	spec := o.filesSpec(map[string]string{
+		"Chart.yaml":           "{apiVersion: v2, name: app, version: 1.0.0}",
+		"values.yaml":          "{db: true, length: 10, user: a}",
+		"templates/claim.yaml": "{apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: data}, spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}}",
+		"templates/secret.yaml": "{{ if .Values.db }}\napiVersion: v1\nkind: Secret\nmetadata: {name: db}\n" +
+			"stringData: {login: 'user={{ .Values.user }} password={{ randAlpha (int .Values.length) }}'}\n{{ end }}",
+	})
+	spec.Prune = true
+	spec.ManualSync = true
+	o.reconciled(o.create(spec), addons.PhaseOutOfSync)
+
+	approve := func() { o.cli("sync", "--plan", o.planHash(), "--wait") }
+	approve()
+
+	if message := o.values("user: b", addons.PhaseOutOfSync).Message; strings.Contains(message, "regenerates") {
+		o.Errorf("the plan claims to replace a password that it retains: %s", message)
+	}
+
+	o.contains(o.values("length: 12", addons.PhaseOutOfSync).Message, "cannot be retained")
+	approve()
+
+	rotated := o.field("Secret.v1.", "db", "data", "login")
+
+	o.contains(o.values("{length: 12, db: false}", addons.PhaseOutOfSync).Message, "/db deletes a generated value that a remaining claim may need")
+
+	out, err := o.try("rollback", o.name, "--to-revision", "1", "--yes")
+	o.contains(fmt.Sprint(out, err), "the rollback replaces the current value of key login", "exit status 1")
+	o.wantEqual("the password", o.field("Secret.v1.", "db", "data", "login"), rotated)
+}

@@ -51,6 +51,7 @@ func TestReleases(t *testing.T) {
 		"altered":        asksForAlteredValue,
 		"unmatched":      asksForPatchThatStopsMatching,
 		"inflated":       asksBeforeHelmChartsRegenerate,
+		"lost-password":  asksBeforePasswordIsLost,
 		"renamed-key":    asksBeforeGeneratedKeyIsRenamed,
 		"values-from":    followsValuesFrom,
 	}, o.play)

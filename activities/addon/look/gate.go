@@ -7,7 +7,6 @@ import (
 
 	"example.com/fairlead/activities/addon/harm"
 	"example.com/fairlead/activities/addon/kept"
-	"example.com/fairlead/activities/addon/manifest"
 	"example.com/fairlead/activities/addon/mask"
 	"example.com/fairlead/activities/addon/plan"
 )
@@ -46,11 +45,7 @@ func (p *planning) findings() (found []harm.Finding) {
 			found = harm.Add(found, item.Findings...)
 		}
 
-		if len(item.Regenerated) > 0 && p.isInflated(item.ID) {
-			place := strings.Join(item.Regenerated, ", ") + " of " + item.ID.String()
-			found = harm.Add(found, harm.Finding{Kind: harm.LostGeneratedValue, Place: place, Message: "the generated value of " + place +
-				" cannot be retained in a kustomization's helmCharts: set it in the values, list it in ignoreDifferences, or approve to replace it"})
-		}
+		found = harm.Add(found, p.unretainedValues(item)...)
 
 		if item.Approval != "" {
 			found = harm.Add(found, harm.Finding{Kind: harm.RemovedCRDField, Place: item.ID.String(), Message: item.ID.String() + ": " + item.Approval})
@@ -69,16 +64,6 @@ func (p *planning) findings() (found []harm.Finding) {
 	return harm.Add(found, slices.Concat(p.rendered.Losses, p.newInputFindings())...)
 }
 
-// isInflated reports whether an object with generated values comes from the helmCharts of a kustomization, and not from the
-// add-on's own chart, which retains them.
-func (p *planning) isInflated(id manifest.ID) bool {
-	render := p.rendered.Render
-
-	return len(render.Set.Inflated) > 0 && slices.ContainsFunc(render.Set.Objects, func(o manifest.Object) bool {
-		return o.ID() == id && (o.Folder || render.Release.Revision == 0)
-	})
-}
-
 // newInputFindings returns the findings of the render that no release in the cluster has.
 func (p *planning) newInputFindings() []harm.Finding {
 	next := p.rendered.Render
@@ -91,7 +76,7 @@ func (p *planning) newInputFindings() []harm.Finding {
 
 	return slices.DeleteFunc(slices.Clone(next.Findings), func(f harm.Finding) bool {
 		accepted := slices.ContainsFunc(running, func(r kept.Render) bool { return f.In(r.Findings) })
-		neverMatched := f.Kind == harm.UnmatchedPatch && !slices.ContainsFunc(running, func(r kept.Render) bool { return losesPatch(r, next) })
+		neverMatched := f.Kind == harm.UnmatchedPatch && !slices.ContainsFunc(running, func(r kept.Render) bool { return losesPatch(r, next, f) })
 
 		return accepted || neverMatched
 	})
@@ -114,8 +99,13 @@ func (p *planning) runningRenders() []kept.Render {
 
 // losesPatch reports whether a patch that matched in running may match nothing in next. An edit gives a patch another hash,
 // so one that is gone counts too: it may be the unmatched one, with a mistyped target.
-func losesPatch(running, next kept.Render) bool {
-	return running.Patches == nil || slices.ContainsFunc(running.Patches, func(id string) bool { return !slices.Contains(next.Patches, id) })
+func losesPatch(running, next kept.Render, unmatched harm.Finding) bool {
+	// The only record in a render of 0.12.0 is its warning about each patch that matched nothing.
+	if running.Patches == nil {
+		return !slices.ContainsFunc(running.Warnings, func(warning string) bool { return strings.HasPrefix(unmatched.Message, warning) })
+	}
+
+	return slices.ContainsFunc(running.Patches, func(id string) bool { return !slices.Contains(next.Patches, id) })
 }
 
 // unreadPrune returns a message if the plan prunes an object that may be defined in a file that was not read.

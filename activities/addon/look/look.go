@@ -134,7 +134,10 @@ func (l *Looker) look(ctx context.Context, a *addons.Addon, choose chooser) (*Lo
 	if len(p.rendered.Set.Objects) == 0 && len(before.inventory) > 0 {
 		return nil, p.failed(plan.ErrEmpty)
 	}
-	for _, step := range []func(context.Context) error{p.inherit, p.plan, p.reconsider, p.protectClaims, p.awaitRollout, p.summarize} {
+
+	for _, step := range []func(context.Context) error{
+		p.inherit, p.plan, p.reconsider, p.protectClaims, p.protectGenerated, p.dropRetainedKeys, p.awaitRollout, p.summarize,
+	} {
 		if err := step(ctx); err != nil {
 			return nil, p.failed(err)
 		}

@@ -49,22 +49,28 @@ func abandonedSecrets(applied kept.Render, l *Look) string {
 	return fmt.Sprintf("changing the release from %s/%s to %s/%s deletes %s", from.Namespace, from.Name, to.Namespace, to.Name, joinLimited(secrets, ", ", maxSummary))
 }
 
-// revertedSecrets returns a message if a manual rollback would replace values in Secrets that the chart reads back
-// with Helm's lookup function, such as a database password. Such a rollback needs approval: the current password
-// cannot be restored from the source, and the database may accept no other.
+// revertedSecrets returns a message if a manual rollback would replace values in Secrets that the chart generates,
+// or reads back with Helm's lookup function, such as a database password. Such a rollback needs approval: the current
+// password cannot be restored from the source, and the database may accept no other.
 func revertedSecrets(applied kept.Render, l *Look) string {
 	if l.Rollback.Revision == 0 || l.Rollback.Automatic {
 		return ""
 	}
+
+	running := secretValues(applied.Set)
+	restored := secretValues(l.Render.Set)
+
 	var keys []string
+
 	for _, now := range applied.Set.Objects {
 		id := now.ID()
 		i := slices.IndexFunc(l.Render.Set.Objects, func(o manifest.Object) bool { return o.ID() == id })
-		if i < 0 || id.GroupKind.String() != "Secret" || !source.LookedUp(applied, id) {
+		if i < 0 || id.GroupKind.String() != "Secret" {
 			continue
 		}
 		for _, f := range render.Drifted(now, l.Render.Set.Objects[i].Object) {
-			if len(f.Path.Fields) == 2 && f.Path.Fields[0] == "data" && f.Value != nil {
+			isGenerated := source.LookedUp(applied, id) || running[f.Path.String()].generated || restored[f.Path.String()].generated
+			if isGenerated && len(f.Path.Fields) == 2 && f.Path.Fields[0] == "data" && f.Value != nil {
 				keys = append(keys, f.Path.Fields[1]+" of "+id.String())
 			}
 		}
