@@ -128,6 +128,11 @@ func TestPoolRetainsItsRulesUntilItsListIsEdited(t *testing.T) {
 				p.edit(func(pool *crawl.ProxyPool) { pool.Spec.Template.Spec.MaxLeases = 7 })
 				p.expect("after an edit of the template", test.want)
 
+				p.edit(func(pool *crawl.ProxyPool) {
+					pool.Spec.List.Exclude = &[]crawl.PoolExclusion{{Address: "192.0.2.99:80"}}
+				})
+				p.expect("after an exclusion", test.want)
+
 				p.edit(func(pool *crawl.ProxyPool) { pool.Spec.List.Format = "auto" })
 				p.expect("after an edit of the list", byCurrentRules)
 

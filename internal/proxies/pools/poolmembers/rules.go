@@ -30,7 +30,11 @@ const CurrentRules Rules = "2"
 // A pool that was reconciled without a record is from an earlier release. Its record has a digest of spec.list, so an
 // edit invalidates it. The result is only right for a new pool if the first reconcile records it with the finalizer.
 func RulesOf(pool *crawl.ProxyPool, secret *corev1.Secret) Rules {
-	spec, _ := json.Marshal(pool.Spec.List) // cannot fail for this type
+	// Excluding one member must not change how the others are read.
+	list := *pool.Spec.List
+	list.Exclude = nil
+
+	spec, _ := json.Marshal(list) // cannot fail for this type
 	legacy := "1/" + Hash(append(spec, pool.Name...))
 
 	restored := origin.IsCopy(pool) || pool.Annotations[annotationRestored] != ""

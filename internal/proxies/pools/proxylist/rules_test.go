@@ -48,8 +48,8 @@ func TestOnlyWellKnownAndNamedColumnsBecomeAttributes(t *testing.T) {
 			plainProxy + ` countrycode="DE"|ignored ["modem.id" "n"]`, plainProxy + ` countrycode="DE" modem_id="9f8e" n="1"`},
 		{object + `"rack":"north","session_id":"9f8e"}`, "host,rack",
 			plainProxy + ` rack="north"|ignored ["session_id"]`, plainProxy + ` rack="north" session_id="9f8e"`},
-		{row + "https://a.example/", header + "page",
-			plainProxy + ` page="https://a.example/"` + bobsLogin, plainProxy + bobsLogin + `|ignored ["page"]`},
+		{row + "https://a.example/?key=9f8e", header + "page",
+			plainProxy + bobsLogin + `|ignored ["page"]`, plainProxy + bobsLogin + `|ignored ["page"]`},
 		{row + "9f8e", header + "api_key", plainProxy + bobsLogin + `|ignored ["api_key"]`, plainProxy + bobsLogin + `|ignored ["api_key"]`},
 		{object + `"vendor":"https://a.example/9f8e"}`, "", plainProxy + `|ignored ["vendor"]`, plainProxy + `|ignored ["vendor"]`},
 

@@ -215,15 +215,13 @@ func (t *table) withholds(column int, value, password string) bool {
 	repeatsLogin := password != "" && strings.Contains(value, ":"+password)
 
 	switch {
-	case t.kinds[column] == confidential, repeatsPassword, repeatsLogin:
+	case t.kinds[column] == confidential, repeatsPassword, repeatsLogin, isLink(value):
 		return true
 	case t.legacy:
-		return isLink(value) || t.mayBePassword(column, value, password)
-	case t.grants[column] == wellKnown:
-		return isLink(value)
+		return t.mayBePassword(column, value, password)
 	}
 
-	return t.grants[column] != namedByFormat
+	return t.grants[column] == noGrant
 }
 
 // isLink reports whether value is a URL, which may have a key, or a connection string with a login.
