@@ -51,7 +51,8 @@ func (p *Provider) compareAccess(ctx context.Context, proxy *crawl.Proxy, curren
 		return accessrecord.Write(ctx, p.Live, proxy, accessrecord.Record{Incarnation: incarnation, Access: current}, client.MergeFromWithOptimisticLock{})
 	}
 
-	narrowed := p.narrows(ctx, current, record.Access)
+	isBaseline := record.Digest == ""
+	narrowed := p.narrows(ctx, current, record.Access) || isBaseline && current.DeniesMore(record.Access)
 	request := fmt.Sprintf(narrowedRequest, incarnation)
 
 	switch {

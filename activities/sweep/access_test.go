@@ -56,6 +56,8 @@ func TestOnlyANarrowingEditRequestsReplacements(t *testing.T) {
 		{"widening", squidBackend{backend: b}, ""},
 		{"narrowing", narrowed, "ready unprobed"},
 		{"a revert", own, ""},
+		{"denying a private network", squidBackend{b, squid.Access{DenyDestinations: []string{"192.0.2.0/24", "10.0.0.0/8"}}}, "ready unprobed"},
+		{"another revert", own, ""},
 		{"narrowing for pods", podBackend{narrowed}, "own ready unprobed"},
 	} {
 		if got := requestsAfterSweep(t, p, step.provider); got != step.want {

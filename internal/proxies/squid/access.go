@@ -27,6 +27,8 @@ var (
 	privateNetworks = []string{"10.0.0.0/8", "100.64.0.0/10", "172.16.0.0/12", "192.168.0.0/16", "fc00::/7"}
 	// gkeServices is GKE's default range for Services. It is not private, but exists only inside a cluster.
 	gkeServices = []string{"34.118.224.0/20"}
+	// defaultDenials ends every denyDestinations that the chart writes.
+	defaultDenials = slices.Concat(privateNetworks, gkeServices)
 )
 
 // Runner is implemented by the providers that start a Squid. Find it with provider.As.
@@ -73,6 +75,21 @@ func (a Access) Narrows(before Access) bool {
 	return !covers(before.denied(), a.denied()) || !covers(a.clients(), before.clients())
 }
 
+// DeniesMore reports whether the user's denyDestinations has gained a destination. An instance of release 0.12.0 may permit
+// that one, even if it is private.
+func (a Access) DeniesMore(before Access) bool {
+	return !slices.Equal(a.DenyDestinations, defaultDenials) && !covers(before.writtenDenials(), a.writtenDenials())
+}
+
+// writtenDenials returns denyDestinations without the defaults that the chart appends to the user's list.
+func (a Access) writtenDenials() []string {
+	if n := len(a.DenyDestinations) - len(defaultDenials); n > 0 && slices.Equal(a.DenyDestinations[n:], defaultDenials) {
+		return a.DenyDestinations[:n]
+	}
+
+	return a.DenyDestinations
+}
+
 // Digest identifies the permitted destinations and clients, however the lists are written. It changes with a default.
 func (a Access) Digest() string {
 	return fmt.Sprintf("%.8x", sha256.Sum256(fmt.Append(nil, difference(a.denied(), nil).Ranges(), difference(a.clients(), nil).Ranges())))
@@ -80,17 +97,9 @@ func (a Access) Digest() string {
 
 // Warnings describes the lists that may not do what their author meant, each with its remedy.
 func (a Access) Warnings() (warnings []string) {
-	// The chart appends the defaults to the user's list.
-	written := a.DenyDestinations
-	defaults := slices.Concat(privateNetworks, gkeServices)
-
-	if n := len(written) - len(defaults); n > 0 && slices.Equal(written[n:], defaults) {
-		written = written[:n]
-	}
-
 	// Up to release 0.12.0, a list permitted the private networks that it omitted. The author of any
 	// allowDestinations, even an empty one, knows the present rule.
-	omitted := slices.DeleteFunc(slices.Clone(privateNetworks), func(network string) bool { return covers(written, []string{network}) })
+	omitted := slices.DeleteFunc(slices.Clone(privateNetworks), func(network string) bool { return covers(a.writtenDenials(), []string{network}) })
 	if a.DenyDestinations != nil && a.AllowDestinations == nil && len(omitted) > 0 {
 		warnings = append(warnings, "new proxies deny every private network, although denyDestinations omits "+strings.Join(omitted, ", ")+
 			": list those that they must reach in allowDestinations, or set allowDestinations: [] to confirm that there are none")
@@ -112,7 +121,7 @@ func (a Access) Warnings() (warnings []string) {
 func (a Access) denied() []string {
 	denied := slices.Concat(alwaysDenied, a.DenyDestinations)
 
-	for _, prefix := range difference(slices.Concat(privateNetworks, gkeServices), a.AllowDestinations).Prefixes() {
+	for _, prefix := range difference(defaultDenials, a.AllowDestinations).Prefixes() {
 		denied = append(denied, prefix.String())
 	}
 
