@@ -65,7 +65,14 @@ func (x *exchange) mayDuplicate() bool {
 // allowed. A proxy that fails at once has probably not forwarded the request. One that fails later has probably timed
 // out, while the site is still working.
 func (x *exchange) mayStillRun(r *response) bool {
-	return time.Since(r.written) > x.options.HedgeAfter && !x.mayDuplicate()
+	atOnce := x.options.HedgeAfter
+
+	// The site's requests are known to have effects, so only an immediate failure counts, as of a stale connection.
+	if x.rules.NoReplay {
+		atOnce /= earlyHedge
+	}
+
+	return time.Since(r.written) > atOnce && !x.mayDuplicate()
 }
 
 // seemsHung reports whether the request is overdue, and no other proxy may be given it.

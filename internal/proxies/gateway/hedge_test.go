@@ -60,11 +60,12 @@ func TestRequestThatOutlastsItsProxyIsNotSentAgain(t *testing.T) {
 		fail     func(http.ResponseWriter)
 		requests int
 	}{
-		"dropped at once":        {fail: drop, requests: 2},
-		"dropped later":          {after: 5 * time.Second, fail: drop, requests: 1},
-		"an error page at once":  {fail: timeOut, requests: 2},
-		"an error page later":    {after: 5 * time.Second, fail: timeOut, requests: 1},
-		"dropped with replay on": {targets: replayOn, after: 3500 * time.Millisecond, fail: drop, requests: 2},
+		"dropped at once":         {fail: drop, requests: 2},
+		"dropped later":           {after: 5 * time.Second, fail: drop, requests: 1},
+		"an error page at once":   {fail: timeOut, requests: 2},
+		"an error page later":     {after: 5 * time.Second, fail: timeOut, requests: 1},
+		"dropped with replay off": {targets: replayOff, after: time.Second, fail: drop, requests: 1},
+		"dropped with replay on":  {targets: replayOn, after: 3500 * time.Millisecond, fail: drop, requests: 2},
 	} {
 		t.Run(name, func(t *testing.T) {
 			inVirtualTime(t, tt.targets, func(t *testing.T, s *virtualSite) {
