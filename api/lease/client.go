@@ -107,7 +107,14 @@ func (e *Engine) replay(c *client, req *Request) (*Grant, error) {
 	k.replayed = true
 	g := &Grant{Moved: k.moved, Repeated: true}
 	for _, r := range k.records {
-		g.Leases = append(g.Leases, e.leaseView(r))
+		l := e.leaseView(r)
+
+		// The journal does not store this fact, and it may have changed since the grant.
+		if p := e.fleet.proxies[r.proxy.UID]; p != nil {
+			l.Proxy.RevealsClient = p.RevealsClient
+		}
+
+		g.Leases = append(g.Leases, l)
 	}
 	return g, nil
 }

@@ -33,6 +33,15 @@ func TestKey(t *testing.T) {
 		w.advance(time.Nanosecond)
 		w.assertEqual("later", false, w.grant(k).Repeated)
 	})
+	t.Run("says after a restart that its proxy leaks", func(t *testing.T) {
+		leaking := candidate("a")
+		leaking.RevealsClient = true
+
+		w := newFixture(t, leaking)
+		w.grant(k)
+		w.restart(0)
+		w.assertEqual("RevealsClient", true, w.grant(k).Leases[0].Proxy.RevealsClient)
+	})
 	t.Run("lives as long as a lease that is renewed", func(t *testing.T) {
 		w, g := newWithKey(t)
 		for range 20 {

@@ -34,7 +34,7 @@ func revealingFinding(s Subject, proxies []*crawl.Proxy) Finding {
 	f := Finding{
 		Type: AddressRevealed, Title: "Proxy reveals this machine's address", Active: true, Warning: true, Silent: true,
 		Message: c.Message, Since: c.LastTransitionTime.Time, Retry: "at the next probe",
-		Remedy: "reconfigure or remove the proxy; the gateway sends it plain HTTP only if no other proxy can serve the request",
+		Remedy: "reconfigure or remove the proxy; the gateway sends it no plain HTTP",
 	}
 	if s.Kind == KindPool {
 		f.Message = fmt.Sprintf("%d of its proxies; %s: %s", len(proxies), first.Name, c.Message)
