@@ -140,8 +140,8 @@ func TestLimitingATokenEndsItsOtherLeasesAndSessions(t *testing.T) {
 	w.lease(`{"session":"s"}`, withBearer("c"), withKey("k"))
 	writeTokens(t, w.tokens, crawlerIn("c", "team-b"))
 	w.advance(time.Second)
-	if r := w.acquire(`{"session":"s"}`, withBearer("c"), withKey("k")); r.code != http.StatusUnauthorized {
-		t.Errorf("replaying the grant of the other namespace: %d %s, want 401", r.code, r.text)
+	if r := w.acquire(`{"session":"s"}`, withBearer("c"), withKey("k")); r.code != http.StatusGone {
+		t.Errorf("replaying the grant of the other namespace: %d %s, want 410", r.code, r.text)
 	}
 	w.lease(`{"session":"s"}`, withBearer("c"))
 	w.wantHolders("c team-b/b")

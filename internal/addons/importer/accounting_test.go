@@ -157,10 +157,10 @@ func TestReadyMeansThatTheCheckCanPass(t *testing.T) {
 		"a defined variable":    {archive: withVariables("{substitute: {HOST: a}}"), has: []string{"1 ready", "strict: true"}},
 		"an undefined variable": {archive: withVariables("{substitute: {A: a}}"), has: []string{"0 ready", "${HOST} in ConfigMap flux-system/settings is not defined"}},
 		"an allowed one": {
-			archive: withVariables("{substitute: {A: a}}"), args: "-f . --allow-undefined-variables", has: []string{"1 ready", "becomes empty"}, lacks: []string{"strict"},
+			archive: withVariables("{substitute: {A: a}}"), args: "-f . --allow-undefined-variables", has: []string{"1 ready", "becomes empty", "strict: false"},
 		},
 		"an older Flux": {
-			archive: withVariables("{substitute: {A: a}}") + archived("flux.yaml", "image: ghcr.io/fluxcd/kustomize-controller:v1.8.5"), has: []string{"1 ready"}, lacks: []string{"strict"},
+			archive: withVariables("{substitute: {A: a}}") + archived("flux.yaml", "image: ghcr.io/fluxcd/kustomize-controller:v1.8.5"), has: []string{"1 ready", "strict: false"},
 		},
 		"a source that is not in git":   {archive: withVariables("{substituteFrom: [{kind: Secret, name: s}]}"), has: []string{"1 ready", "must come from Secret flux-system/s"}},
 		"a variable of an unknown root": {archive: withVariables("{substitute: {HOST: '${STAGE}'}}"), has: []string{"0 ready", "it has ${STAGE}, but"}},
