@@ -49,10 +49,14 @@ func TestOnlyAnAnonymousReadIsDuplicatedWhileItRuns(t *testing.T) {
 
 func TestRequestThatOutlastsItsProxyIsNotSentAgain(t *testing.T) {
 	drop := func(http.ResponseWriter) { panic(http.ErrAbortHandler) }
-	timeOut := func(w http.ResponseWriter) {
-		w.Header().Set("X-Squid-Error", "ERR_READ_TIMEOUT 0")
-		w.WriteHeader(http.StatusGatewayTimeout)
+	errorPage := func(status int, code string) func(http.ResponseWriter) {
+		return func(w http.ResponseWriter) {
+			w.Header().Set("X-Squid-Error", code)
+			w.WriteHeader(status)
+		}
 	}
+	timeOut := errorPage(http.StatusGatewayTimeout, "ERR_READ_TIMEOUT 0")
+	notConnected := errorPage(http.StatusServiceUnavailable, "ERR_CONNECT_FAIL 110")
 
 	for name, tt := range map[string]struct {
 		targets  string
@@ -64,6 +68,7 @@ func TestRequestThatOutlastsItsProxyIsNotSentAgain(t *testing.T) {
 		"dropped later":           {after: 5 * time.Second, fail: drop, requests: 1},
 		"an error page at once":   {fail: timeOut, requests: 2},
 		"an error page later":     {after: 5 * time.Second, fail: timeOut, requests: 1},
+		"never connected":         {targets: replayOff, after: 3500 * time.Millisecond, fail: notConnected, requests: 2},
 		"dropped with replay off": {targets: replayOff, after: time.Second, fail: drop, requests: 1},
 		"dropped with replay on":  {targets: replayOn, after: 3500 * time.Millisecond, fail: drop, requests: 2},
 	} {

@@ -51,7 +51,7 @@ func (x *exchange) judge(ctx context.Context, r *response) {
 	}
 
 	switch {
-	case proxyGaveUp && x.mayStillRun(r):
+	case proxyGaveUp && x.mayStillRun(r) && !vendorerror.NotSent(&r.head):
 		x.failRequest(ctx, r, fmt.Errorf("HTTP %d", status))
 		x.storeFallback(ctx, r)
 	case proxyGaveUp && x.handleClose(ctx, r):
