@@ -111,6 +111,31 @@ func TestPythonCrawlerOfTheManualBansNoProxyForAForbiddenPage(t *testing.T) {
 	}
 }
 
+func TestPythonCrawlerOfTheManualAsksTwiceForABrokenPage(t *testing.T) {
+	var requests atomic.Int32
+
+	site := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		requests.Add(1)
+		w.WriteHeader(http.StatusBadGateway)
+	}))
+	t.Cleanup(site.Close)
+
+	upstream := func(p *crawl.Proxy) {
+		address := netip.MustParseAddrPort(site.Listener.Addr().String())
+		p.Status.IP = address.Addr().String()
+		p.Status.Port = int32(address.Port())
+	}
+
+	w := newWorld(t, proxy("a", upstream), proxy("b", upstream), proxy("c", upstream))
+	api := httptest.NewServer(w.handler)
+	t.Cleanup(api.Close)
+
+	printed, _ := runPythonCrawler(t, api.URL, "http://shop.test/1")
+	if printed != "http://shop.test/1: unreachable\n" || requests.Load() != 2 {
+		t.Errorf("the crawler printed %q after %d requests, want it to give up after 2", printed, requests.Load())
+	}
+}
+
 func TestPythonCrawlerOfTheManualSurvivesLostResponses(t *testing.T) {
 	t.Parallel()
 
