@@ -130,7 +130,7 @@ func (f *format) parseLine(line string, list *List) (item, error) {
 	}
 
 	for _, pattern := range f.patterns {
-		if match := pattern.FindStringSubmatch(fields); match != nil {
+		if match := pattern.FindStringSubmatch(fields); match != nil && !f.splitsURL(match[1:]) {
 			e, err := f.parseRow(match[1:], list)
 			e.Scheme = cmp.Or(scheme, e.Scheme)
 			e.httpsURL = e.httpsURL || isHTTPSURL(line)
@@ -144,6 +144,14 @@ func (f *format) parseLine(line string, list *List) (item, error) {
 	}
 
 	return item{}, errMismatch
+}
+
+// splitsURL reports whether the colon of a URL was taken for a separator. The password would then end with the URL's
+// scheme, and the rest, which may have a key, would no longer look like a URL.
+func (f *format) splitsURL(fields []string) bool {
+	return !f.legacy && slices.ContainsFunc(fields, func(field string) bool {
+		return strings.HasPrefix(field, "//") && field != row(fields).cell(f.password)
+	})
 }
 
 // split splits a CSV line into cells. It accepts any common separator, because a spreadsheet's choice depends

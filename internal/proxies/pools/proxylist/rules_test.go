@@ -82,6 +82,7 @@ func TestFormatAppliesWhateverItsSeparator(t *testing.T) {
 		{"s3cret:bob@192.0.2.1:80", reversed, mismatch, swapped},
 		{"192.0.2.1:80:s3cret:bob", "host,password,user", errFormat.Error(), swapped},
 		{"192.0.2.1:80:s3cret:bob", "host,port", mismatch, swapped},
+		{"192.0.2.1:80:bob:s3cret:https://a.example/?key=9f8e", "host:port:user:password:-", mismatch, plainProxy + " bob s3cret:https"},
 		{`{"proxy":"192.0.2.1:80:s3cret:bob"}`, reversed, mismatch, swapped},
 		{reversed + "\n192.0.2.1:80:s3cret:bob", "", mismatch, swapped},
 		{"192.0.2.1,80,s3cret:bob", "host,port,password:user", "use one separator throughout, as in host,port,user,password", "or list.format"},
