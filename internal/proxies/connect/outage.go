@@ -69,8 +69,8 @@ func (r *relay) openGateway(ctx context.Context) (halfCloser, error) {
 	conn, err := r.gateway.dial(ctx)
 
 	// A port forward or a load balancer accepts connections even without a gateway, and a request that was written to one
-	// cannot be sent again. A TLS handshake rules that out. After an outage, the gateway may still lack its API.
-	if err == nil && (r.gateway.url.Scheme != "https" || r.down.Load()) {
+	// cannot be sent again. A gateway that has just restarted may still lack its API.
+	if err == nil {
 		conn, err = r.gateway.confirm(ctx, conn)
 	}
 
