@@ -66,6 +66,19 @@ func TestOnlyANarrowingEditRequestsReplacements(t *testing.T) {
 	}
 }
 
+func TestTheDefaultDenialsNarrowOnlyAnInstanceWithoutAList(t *testing.T) {
+	defaults := strings.Fields("10.0.0.0/8 100.64.0.0/10 172.16.0.0/12 192.168.0.0/16 fc00::/7 34.118.224.0/20")
+
+	for want, before := range map[string][]string{"a": nil, "": append([]string{"192.0.2.0/24"}, defaults...)} {
+		p, b, _ := inMemory(t, aPair("a", serving))
+		requestsAfterSweep(t, p, squidBackend{b, squid.Access{DenyDestinations: before}})
+
+		if got := requestsAfterSweep(t, p, squidBackend{b, squid.Access{DenyDestinations: defaults}}); got != want {
+			t.Errorf("from %q: the requests are for %q, want %q", before, got, want)
+		}
+	}
+}
+
 func TestEmptyAllowedClientsIsComparedAsTheFirewallsDefault(t *testing.T) {
 	for _, tt := range []struct{ before, after, want string }{
 		{"", "203.0.113.0/24", ""},

@@ -78,7 +78,10 @@ func (a Access) Narrows(before Access) bool {
 // DeniesMore reports whether the user's denyDestinations has gained a destination. An instance of release 0.12.0 may permit
 // that one, even if it is private.
 func (a Access) DeniesMore(before Access) bool {
-	return !slices.Equal(a.DenyDestinations, defaultDenials) && !covers(before.writtenDenials(), a.writtenDenials())
+	// The chart writes the defaults when the user removes their list.
+	removed := before.DenyDestinations != nil && slices.Equal(a.DenyDestinations, defaultDenials)
+
+	return !removed && !covers(before.writtenDenials(), a.writtenDenials())
 }
 
 // writtenDenials returns denyDestinations without the defaults that the chart appends to the user's list.
