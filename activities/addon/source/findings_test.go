@@ -185,3 +185,31 @@ func TestKustomizationPatchThatStopsMatchingIsAFinding(t *testing.T) {
 		r.commit(files)
 	}
 }
+
+func TestPatchThatStopsMatchingInOneOfTwoUsesIsAFinding(t *testing.T) {
+	t.Parallel()
+
+	const overlay = "{resources: [all.yaml], components: [../shared], namePrefix: %s-}"
+
+	w := newFixture(t)
+	r := newRepo(t)
+	a := r.addon("app")
+	r.commit(map[string]string{
+		"app/kustomization.yaml": "resources: [../a, ../b]",
+		"a/kustomization.yaml":   fmt.Sprintf(overlay, "a"),
+		"a/all.yaml":             configMapText("web", "{a: b}"),
+		"b/kustomization.yaml":   fmt.Sprintf(overlay, "b"),
+		"b/all.yaml":             configMapText("web", "{a: b}"),
+		"shared/kustomization.yaml": "{apiVersion: kustomize.config.k8s.io/v1alpha1, kind: Component, " +
+			`patches: [{target: {name: web}, patch: '[{"op": "replace", "path": "/data/a", "value": "patched"}]'}]}`,
+	})
+
+	running := w.mustRender(a).Render
+	a.Status.AppliedHash = running.Content
+
+	r.commit(map[string]string{"b/all.yaml": configMapText("renamed", "{a: b}")})
+
+	if got := w.mustRender(a, running); len(got.Findings) != 1 {
+		t.Errorf("the findings are %q, want one", placesOf(got))
+	}
+}

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
+	"strings"
 
 	"example.com/fairlead/activities/addon/folder"
 	"example.com/fairlead/activities/addon/harm"
@@ -26,35 +27,41 @@ func (s *Sources) checkTargets(status *addons.AddonStatus, selections []folder.S
 		}
 	}
 
-	for _, selection := range selections {
-		if target, text := s.patchIDs(selection); selection.Matched {
-			matched = append(matched, target, text)
-		} else {
-			unmatchedTexts = append(unmatchedTexts, text)
-		}
-	}
-
-	isLost := func(id string) bool { return slices.Contains(before, id) && !slices.Contains(matched, id) }
+	// A base or component may be included several times, so each match of an ID has a number.
+	matches := map[string]int{}
+	nextMatch := func(id string) string { return fmt.Sprint(id, "#", matches[id]+1) }
 
 	for _, selection := range selections {
 		target, text := s.patchIDs(selection)
-		isMistyped := isLost(text) && !slices.Contains(matched, target)
+		if !selection.Matched {
+			unmatchedTexts = append(unmatchedTexts, text)
 
-		if isLost(target) || isMistyped {
-			findings = harm.Add(findings, harm.Finding{Kind: harm.UnmatchedPatch, Place: target, Message: fmt.Sprintf(
+			continue
+		}
+
+		matched = append(matched, nextMatch(target), nextMatch(text))
+		matches[target]++
+		matches[text]++
+	}
+
+	for _, selection := range selections {
+		target, text := s.patchIDs(selection)
+		isMistyped := slices.Contains(before, nextMatch(text)) && matches[target] == 0
+
+		if !selection.Matched && (slices.Contains(before, nextMatch(target)) || isMistyped) {
+			findings = harm.Add(findings, harm.Finding{Kind: harm.UnmatchedPatch, Place: nextMatch(target), Message: fmt.Sprintf(
 				"%skustomization: the patch with the target %s matches no object, so an object may be deployed without it: correct its target, or remove it",
 				selection.Dir, targetOf(selection))})
 		}
 	}
 
 	// A text that an unmatched patch shares does not identify the matching one.
-	return slices.DeleteFunc(matched, func(id string) bool { return slices.Contains(unmatchedTexts, id) }), findings
+	return slices.DeleteFunc(matched, func(match string) bool { return slices.Contains(unmatchedTexts, strings.Split(match, "#")[0]) }), findings
 }
 
 // patchIDs identifies a patch in two ways, so that it is still recognized after an edit of either its text or its target.
 func (s *Sources) patchIDs(selection folder.Selection) (target, text string) {
-	return s.Hash(fmt.Appendf(nil, "target %s in %q", targetOf(selection), selection.Dir)),
-		s.Hash(fmt.Appendf(nil, "patch %q in %q", selection.Patch, selection.Dir))
+	return s.Hash(fmt.Appendf(nil, "target %s", targetOf(selection))), s.Hash(fmt.Appendf(nil, "patch %q in %q", selection.Patch, selection.Dir))
 }
 
 func targetOf(selection folder.Selection) []byte {
