@@ -165,7 +165,7 @@ func asksBeforePasswordIsLost(o operator) {
 	spec := o.filesSpec(map[string]string{
 		"Chart.yaml":           "{apiVersion: v2, name: app, version: 1.0.0}",
 		"values.yaml":          "{db: true, length: 10, user: a}",
-		"templates/claim.yaml": "{apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: data}, spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}}",
+		"templates/claim.yaml": claimTemplate,
 		"templates/secret.yaml": "{{ if .Values.db }}\napiVersion: v1\nkind: Secret\nmetadata: {name: db}\n" +
 			"stringData: {login: 'user={{ .Values.user }} password={{ randAlpha (int .Values.length) }}'}\n{{ end }}",
 	})
@@ -185,9 +185,53 @@ func asksBeforePasswordIsLost(o operator) {
 
 	rotated := o.field("Secret.v1.", "db", "data", "login")
 
-	o.contains(o.values("{length: 12, db: false}", addons.PhaseOutOfSync).Message, "/db deletes a generated value that a remaining claim may need")
+	o.contains(o.values("{length: 12, db: false}", addons.PhaseOutOfSync).Message, "/db .data.login is deleted, although a remaining claim may need it")
 
 	out, err := o.try("rollback", o.name, "--to-revision", "1", "--yes")
 	o.contains(fmt.Sprint(out, err), "the rollback replaces the current value of key login", "exit status 1")
 	o.wantEqual("the password", o.field("Secret.v1.", "db", "data", "login"), rotated)
+}
+
+const (
+	claimTemplate   = "{apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: data}, spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}}"
+	keyedSecretHead = "apiVersion: v1\nkind: Secret\nmetadata: {name: db, annotations: {%s}}\nstringData:\n  user: a\n"
+	keyedSecretKeys = "{{- range .Values.keys }}\n  {{ . }}: {{ randAlpha 20 }}\n{{- end }}"
+)
+
+func asksBeforeAHookDropsAGeneratedKey(o operator) {
+	spec := o.filesSpec(map[string]string{
+		"Chart.yaml":            "{apiVersion: v2, name: app, version: 1.0.0}",
+		"templates/claim.yaml":  claimTemplate,
+		"templates/secret.yaml": fmt.Sprintf(keyedSecretHead, "helm.sh/hook: 'pre-install,pre-upgrade'") + keyedSecretKeys,
+	})
+	spec.Values = "keys: [password]"
+	o.install(spec)
+
+	o.contains(o.values("keys: [admin-password]", addons.PhaseOutOfSync).Message, "/db .data.password is dropped, and the new")
+	o.contains(o.values("keys: []", addons.PhaseOutOfSync).Message, "/db .data.password is deleted, although a remaining claim may need it")
+}
+
+func retainsPasswordInAutomaticRollback(o operator) {
+	spec := o.filesSpec(map[string]string{
+		"Chart.yaml":         "{apiVersion: v2, name: app, version: 1.0.0}",
+		"templates/app.yaml": "{apiVersion: v1, kind: ConfigMap, metadata: {name: app}, data: {v: {{ quote .Values.v }}}}",
+		"templates/db.yaml":  "{{ if .Values.keys }}\n" + claimTemplate + "\n---\n" + fmt.Sprintf(keyedSecretHead, "") + keyedSecretKeys + "\n{{ end }}",
+	})
+	spec.Values = "v: a"
+	spec.Prune = true
+	spec.Remediation = &addons.Remediation{Rollback: true, Timeout: "1s"}
+	o.install(spec)
+	o.await("the release is healthy", func(s addons.AddonStatus) bool { return s.LastHealthy() == 1 })
+
+	// The claim is never bound, so the upgrade does not become healthy.
+	o.patchAddon(`{"spec":{"values":"{v: b, keys: [password]}"}}`)
+	o.awaitRolledBack()
+
+	password := o.field("Secret.v1.", "db", "data", "password")
+	if password == "absent" {
+		o.Fatal("the rollback has deleted the password, and left its claim")
+	}
+
+	o.edit(`{"spec":{"remediation":null,"values":"{v: c, keys: [password]}"}}`, addons.PhaseSynced)
+	o.wantEqual("the password after the fix", o.field("Secret.v1.", "db", "data", "password"), password)
 }

@@ -52,6 +52,8 @@ func TestReleases(t *testing.T) {
 		"unmatched":      asksForPatchThatStopsMatching,
 		"inflated":       asksBeforeHelmChartsRegenerate,
 		"lost-password":  asksBeforePasswordIsLost,
+		"hook-key":       asksBeforeAHookDropsAGeneratedKey,
+		"kept-password":  retainsPasswordInAutomaticRollback,
 		"renamed-key":    asksBeforeGeneratedKeyIsRenamed,
 		"values-from":    followsValuesFrom,
 	}, o.play)

@@ -52,13 +52,8 @@ func (p *planning) findings() (found []harm.Finding) {
 		}
 	}
 
-	for _, message := range nonEmpty([]string{abandonedSecrets(p.before.applied, out), revertedSecrets(p.before.applied, out)}) {
+	for _, message := range nonEmpty([]string{abandonedSecrets(p.before.applied, out), revertedSecrets(p.before.applied, out), p.droppedValues}) {
 		found = harm.Add(found, harm.Finding{Kind: harm.LostGeneratedValue, Place: message, Message: message})
-	}
-
-	// A release under another name is another installation, and a rollback restores values that have run before.
-	if out.Lifecycle == Upgrade && !renamed(p.before.applied, out.Render) && !p.isRunning(out.Render) {
-		found = harm.Add(found, movedValues(p.before.applied.Set, out.Render.Set)...)
 	}
 
 	return harm.Add(found, slices.Concat(p.rendered.Losses, p.newInputFindings())...)

@@ -15,6 +15,9 @@ import (
 
 // This file finds the generated values, such as passwords, that a plan would lose although its render retains what it can.
 
+// claimMayNeed is the note of a Secret that a plan retains for a claim.
+const claimMayNeed = "a retained claim may need its generated values"
+
 // dropRetainedKeys removes from each item's Regenerated the keys in which only the text around a generated value changes.
 func (p *planning) dropRetainedKeys(context.Context) error {
 	next := p.rendered.Render
@@ -22,7 +25,7 @@ func (p *planning) dropRetainedKeys(context.Context) error {
 		return nil
 	}
 
-	values := secretValues(next.Set)
+	values := secretValues(next.Set.Objects)
 
 	for i, item := range p.out.Plan.Items {
 		p.out.Plan.Items[i].Regenerated = slices.DeleteFunc(item.Regenerated, func(key string) bool {
@@ -42,7 +45,7 @@ func (p *planning) unretainedValues(item plan.Item) []harm.Finding {
 	}
 
 	next := p.rendered.Render
-	values := secretValues(next.Set)
+	values := secretValues(next.Set.Objects)
 	place := strings.Join(item.Regenerated, ", ") + " of " + item.ID.String()
 
 	var problem string
@@ -71,49 +74,77 @@ func (p *planning) isInflated(id manifest.ID) bool {
 	})
 }
 
-// protectGenerated adds a finding to the prune of a Secret with a generated value, if a claim of the add-on remains. The data in
-// that claim may need the value when its workload returns.
+// protectGenerated sets p.droppedValues if the plan drops a generated value that may still be needed. It is needed if a claim of
+// the add-on remains, or if another value is generated, as when a chart renames a key. An automatic rollback cannot ask, so it
+// retains the Secret instead of pruning it.
 func (p *planning) protectGenerated(ctx context.Context) error {
-	items := p.out.Plan.Items
-	before := secretValues(p.before.applied.Set)
-	dropped := onlyGeneratedIn(before, secretValues(p.rendered.Set))
+	out := p.out
 
-	isLost := func(item plan.Item) bool {
-		return item.Action == plan.Prune && slices.ContainsFunc(dropped, func(place string) bool { return before[place].secret == item.ID })
+	// The failed upgrade no longer counts as running once its rollback has begun.
+	renders := p.runningRenders()
+	if out.Rollback.Automatic {
+		renders = p.before.renders
 	}
-	if !slices.ContainsFunc(items, isLost) {
+
+	var running []manifest.Object
+
+	for _, k := range renders {
+		running = append(running, objectsAndHooks(k.Set)...)
+	}
+
+	before := secretValues(running)
+	after := secretValues(objectsAndHooks(out.Render.Set))
+	dropped := onlyGeneratedIn(before, after)
+
+	// A Secret that the plan leaves alone still has its values.
+	deleted := slices.DeleteFunc(slices.Clone(dropped), func(place string) bool { return !writes(out.Plan, before[place].secret) })
+
+	p.droppedValues = p.movedValues(deleted, dropped, onlyGeneratedIn(after, before))
+	if len(deleted) == 0 || p.droppedValues != "" {
 		return nil
 	}
 
-	claimRemains, err := p.claims().AddToRemoval(ctx, &plan.Plan{Items: slices.Clone(items)}, p.addon.Name, objectsAndHooks(p.before.applied.Set))
+	claimRemains, err := p.claims().AddToRemoval(ctx, &plan.Plan{Items: slices.Clone(out.Plan.Items)}, p.addon.Name, running)
+	if !claimRemains || err != nil {
+		return err
+	}
 
-	for i, item := range items {
-		if claimRemains && isLost(item) {
-			items[i].Findings = append(item.Findings, harm.Finding{Kind: harm.LostGeneratedValue, Place: item.ID.String(), Message: "pruning " + item.ID.String() +
-				" deletes a generated value that a remaining claim may need: annotate the Secret with helm.sh/resource-policy=keep, or approve the plan"})
+	if !out.Rollback.Automatic {
+		p.droppedValues = "the generated value of " + joinLimited(deleted, ", ", maxHarm/2) +
+			" is deleted, although a remaining claim may need it; save the value, or check that nothing depends on it, and approve"
+
+		return nil
+	}
+
+	for _, item := range slices.Clone(out.Plan.Items) {
+		isDeleted := func(place string) bool { return before[place].secret == item.ID }
+		if item.Action == plan.Prune && slices.ContainsFunc(deleted, isDeleted) {
+			out.Plan.Put(plan.Item{ID: item.ID, Version: item.Version, UID: item.UID, Hash: item.Hash, Action: plan.Keep, Note: claimMayNeed})
 		}
 	}
 
-	return err
+	return nil
 }
 
-// movedValues returns a finding if next drops a generated value of running, and generates another under a new key or in a
-// new Secret. A chart that renames a key does that, and nothing records that the two belong together.
-func movedValues(running, next manifest.Set) []harm.Finding {
-	before := secretValues(running)
-	after := secretValues(next)
+// writes reports whether p changes or deletes an object, or runs it as a hook.
+func writes(p *plan.Plan, id manifest.ID) bool {
+	return slices.ContainsFunc(p.Hooks, func(h plan.Hook) bool { return h.ID == id }) ||
+		slices.ContainsFunc(p.Items, func(item plan.Item) bool { return item.ID == id && writeVerb(item) != "" })
+}
 
-	dropped := onlyGeneratedIn(before, after)
-	added := onlyGeneratedIn(after, before)
+// movedValues returns a message if an added value may take the place of a dropped one. Nothing records that the two belong
+// together. Of the values in hooks, only those in deleted count, because a chart may render a hook only for its install.
+func (p *planning) movedValues(deleted, dropped, added []string) string {
+	ordinary := secretValues(p.before.applied.Set.Objects)
+	dropped = slices.DeleteFunc(dropped, func(place string) bool { return !ordinary[place].generated && !slices.Contains(deleted, place) })
 
-	if len(dropped) == 0 || len(added) == 0 {
-		return nil
+	// A release under another name is another installation, and a rollback restores values that have run before.
+	if len(dropped) == 0 || len(added) == 0 || p.out.Lifecycle != Upgrade || renamed(p.before.applied, p.out.Render) || p.isRunning(p.out.Render) {
+		return ""
 	}
 
-	place := joinLimited(dropped, ", ", maxHarm/4)
-
-	return []harm.Finding{{Kind: harm.LostGeneratedValue, Place: place, Message: "the generated value of " + place + " is dropped, and the new " +
-		joinLimited(added, ", ", maxHarm/4) + " may take its place; set the running value in the values, or check that nothing depends on it and approve"}}
+	return "the generated value of " + joinLimited(dropped, ", ", maxHarm/4) + " is dropped, and the new " + joinLimited(added, ", ", maxHarm/4) +
+		" may take its place; set the running value in the values, or check that nothing depends on it and approve"
 }
 
 // secretValue is the value of a key in a Secret, in base64.
@@ -123,12 +154,12 @@ type secretValue struct {
 	generated bool
 }
 
-// secretValues returns the values in the Secrets of a render, by place. A certificate or its key does not count as generated,
+// secretValues returns the values in the Secrets among objects, by place. A certificate or its key does not count as generated,
 // because an upgrade renews it anyway.
-func secretValues(set manifest.Set) map[string]secretValue {
+func secretValues(objects []manifest.Object) map[string]secretValue {
 	values := map[string]secretValue{}
 
-	for _, o := range set.Objects {
+	for _, o := range objects {
 		if o.GetKind() != "Secret" {
 			continue
 		}

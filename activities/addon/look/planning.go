@@ -28,6 +28,8 @@ type planning struct {
 	out      *Look
 	// hooksLost is true if the hooks that an unfinished install has run must run again.
 	hooksLost bool
+	// droppedValues is a message if the plan drops a generated value that may still be needed.
+	droppedValues string
 }
 
 // placeDeferred resolves the namespaces of objects that were rendered and stored before their kind was served.

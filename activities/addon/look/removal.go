@@ -76,7 +76,7 @@ func (l *Looker) Removal(ctx context.Context, a *addons.Addon, inventory kept.In
 		owned := pruned[id] || live.Labels[addons.LabelAddon] == a.Name
 
 		if needed && owned {
-			out.Plan.Put(plan.Item{ID: id, Version: "v1", Action: plan.Keep, Note: "a retained claim may need its generated values"})
+			out.Plan.Put(plan.Item{ID: id, Version: "v1", Action: plan.Keep, Note: claimMayNeed})
 			out.Generated = append(out.Generated, id)
 		}
 	}

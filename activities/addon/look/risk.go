@@ -57,8 +57,8 @@ func revertedSecrets(applied kept.Render, l *Look) string {
 		return ""
 	}
 
-	running := secretValues(applied.Set)
-	restored := secretValues(l.Render.Set)
+	running := secretValues(applied.Set.Objects)
+	restored := secretValues(l.Render.Set.Objects)
 
 	var keys []string
 
