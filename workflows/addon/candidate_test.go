@@ -321,6 +321,40 @@ func TestFixDoesNotWaitForAHookThatHasTimedOut(t *testing.T) {
 	}
 }
 
+func TestPreviewWithoutAResultIsRepeatedWhileAHookRuns(t *testing.T) {
+	var outage sync.Once
+
+	o, state := beforeUpgrade(t)
+	o.hooks = jobs[1:2]
+
+	start := slowly(o, wire.ActivityAddonHook, o.runHook, func(o *fake) {
+		edit(o)
+		o.claim.Hook.Reason = wire.HookWorking
+		o.fail = func(name string) (err error) {
+			if name == wire.ActivityAddonPreview {
+				outage.Do(func() { err = failure(wire.FailureLost) })
+			}
+
+			return err
+		}
+	})
+
+	o.runOnce(t, state, func(env *testsuite.TestWorkflowEnvironment) {
+		start(env)
+		env.RegisterDelayedCallback(func() {
+			o.edited(func(o *fake) { o.claim.Hook.Reason = wire.HookTimedOut })
+			env.SignalWorkflow(wire.SignalChanged, nil)
+		}, 2*candidateTimeout)
+	})
+
+	namesBoth := func(status string) bool {
+		return strings.Contains(status, "hook 1 of 1") && strings.Contains(status, "demo-v3 waits")
+	}
+	if !slices.ContainsFunc(o.statuses, namesBoth) {
+		t.Errorf("no status names the edit while the hook runs:\n%s", strings.Join(o.statuses, "\n"))
+	}
+}
+
 func TestSkippingAPostHookFinishesTheSync(t *testing.T) {
 	o, state := beforeUpgrade(t)
 	o.hooks = jobs[3:4]

@@ -49,6 +49,8 @@ const (
 	// requiresHash keeps a request without a hash from approving a plan that could lose data, and makes a postponed prune
 	// wait for approval if it is harmful.
 	requiresHash behavior = 13
+	// repeatsPreview previews a candidate again if its preview has ended without a result, as in an outage.
+	repeatsPreview behavior = 13
 )
 
 // has reports whether the run's plan version includes b.
