@@ -61,7 +61,8 @@ func (s *Sources) checkTargets(status *addons.AddonStatus, selections []folder.S
 
 // patchIDs identifies a patch in two ways, so that it is still recognized after an edit of either its text or its target.
 func (s *Sources) patchIDs(selection folder.Selection) (target, text string) {
-	return s.Hash(fmt.Appendf(nil, "target %s", targetOf(selection))), s.Hash(fmt.Appendf(nil, "patch %q in %q", selection.Patch, selection.Dir))
+	return s.Hash(fmt.Appendf(nil, "target %s in %q", targetOf(selection), selection.Dir)),
+		s.Hash(fmt.Appendf(nil, "patch %q in %q", selection.Patch, selection.Dir))
 }
 
 func targetOf(selection folder.Selection) []byte {
