@@ -185,7 +185,7 @@ func asksBeforePasswordIsLost(o operator) {
 
 	rotated := o.field("Secret.v1.", "db", "data", "login")
 
-	o.contains(o.values("{length: 12, db: false}", addons.PhaseOutOfSync).Message, "/db .data.login is deleted, although a remaining claim may need it")
+	o.contains(o.values("{length: 12, db: false}", addons.PhaseOutOfSync).Message, "/db .data.login is lost, although a remaining claim may need it")
 
 	out, err := o.try("rollback", o.name, "--to-revision", "1", "--yes")
 	o.contains(fmt.Sprint(out, err), "the rollback replaces the current value of key login", "exit status 1")
@@ -208,7 +208,7 @@ func asksBeforeAHookDropsAGeneratedKey(o operator) {
 	o.install(spec)
 
 	o.contains(o.values("keys: [admin-password]", addons.PhaseOutOfSync).Message, "/db .data.password is dropped, and the new")
-	o.contains(o.values("keys: []", addons.PhaseOutOfSync).Message, "/db .data.password is deleted, although a remaining claim may need it")
+	o.contains(o.values("keys: []", addons.PhaseOutOfSync).Message, "/db .data.password is lost, although a remaining claim may need it")
 }
 
 func retainsPasswordInAutomaticRollback(o operator) {
@@ -234,4 +234,20 @@ func retainsPasswordInAutomaticRollback(o operator) {
 
 	o.edit(`{"spec":{"remediation":null,"values":"{v: c, keys: [password]}"}}`, addons.PhaseSynced)
 	o.wantEqual("the password after the fix", o.field("Secret.v1.", "db", "data", "password"), password)
+}
+
+func asksForPasswordThatARollbackRemoved(o operator) {
+	spec := o.filesSpec(map[string]string{
+		"Chart.yaml":            "{apiVersion: v2, name: app, version: 1.0.0}",
+		"templates/claim.yaml":  "{{ if .Values.keys }}\n" + claimTemplate + "\n{{ end }}",
+		"templates/secret.yaml": fmt.Sprintf(keyedSecretHead, "") + keyedSecretKeys,
+	})
+	spec.Remediation = &addons.Remediation{Rollback: true, Timeout: "1s"}
+	o.install(spec)
+	o.await("the release is healthy", func(s addons.AddonStatus) bool { return s.LastHealthy() == 1 })
+
+	o.patchAddon(`{"spec":{"values":"keys: [password]"}}`)
+	o.awaitRolledBack()
+
+	o.contains(o.values("keys: [password, token]", addons.PhaseOutOfSync).Message, "/db .data.password is lost, although a remaining claim may need it")
 }

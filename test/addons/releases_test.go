@@ -54,6 +54,7 @@ func TestReleases(t *testing.T) {
 		"lost-password":  asksBeforePasswordIsLost,
 		"hook-key":       asksBeforeAHookDropsAGeneratedKey,
 		"kept-password":  retainsPasswordInAutomaticRollback,
+		"undone-key":     asksForPasswordThatARollbackRemoved,
 		"renamed-key":    asksBeforeGeneratedKeyIsRenamed,
 		"values-from":    followsValuesFrom,
 	}, o.play)

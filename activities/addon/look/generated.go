@@ -11,6 +11,8 @@ import (
 	"example.com/fairlead/activities/addon/manifest"
 	"example.com/fairlead/activities/addon/plan"
 	"example.com/fairlead/activities/addon/render"
+	"example.com/fairlead/activities/addon/setstore"
+	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
 // This file finds the generated values, such as passwords, that a plan would lose although its render retains what it can.
@@ -79,19 +81,7 @@ func (p *planning) isInflated(id manifest.ID) bool {
 // retains the Secret instead of pruning it.
 func (p *planning) protectGenerated(ctx context.Context) error {
 	out := p.out
-
-	// The failed upgrade no longer counts as running once its rollback has begun.
-	renders := p.runningRenders()
-	if out.Rollback.Automatic {
-		renders = p.before.renders
-	}
-
-	var running []manifest.Object
-
-	for _, k := range renders {
-		running = append(running, objectsAndHooks(k.Set)...)
-	}
-
+	running := p.writtenObjects()
 	before := secretValues(running)
 	after := secretValues(objectsAndHooks(out.Render.Set))
 	dropped := onlyGeneratedIn(before, after)
@@ -99,7 +89,11 @@ func (p *planning) protectGenerated(ctx context.Context) error {
 	// A Secret that the plan leaves alone still has its values.
 	deleted := slices.DeleteFunc(slices.Clone(dropped), func(place string) bool { return !writes(out.Plan, before[place].secret) })
 
-	p.droppedValues = p.movedValues(deleted, dropped, onlyGeneratedIn(after, before))
+	added := onlyGeneratedIn(after, before)
+
+	p.droppedValues = p.movedValues(deleted, dropped, added)
+	deleted = append(deleted, p.undoneValues(ctx, added, after)...)
+
 	if len(deleted) == 0 || p.droppedValues != "" {
 		return nil
 	}
@@ -111,14 +105,14 @@ func (p *planning) protectGenerated(ctx context.Context) error {
 
 	if !out.Rollback.Automatic {
 		p.droppedValues = "the generated value of " + joinLimited(deleted, ", ", maxHarm/2) +
-			" is deleted, although a remaining claim may need it; save the value, or check that nothing depends on it, and approve"
+			" is lost, although a remaining claim may need it; save the value, or check that nothing depends on it, and approve"
 
 		return nil
 	}
 
 	for _, item := range slices.Clone(out.Plan.Items) {
 		isDeleted := func(place string) bool { return before[place].secret == item.ID }
-		if item.Action == plan.Prune && slices.ContainsFunc(deleted, isDeleted) {
+		if (item.Action == plan.Prune || item.Undecided) && slices.ContainsFunc(deleted, isDeleted) {
 			out.Plan.Put(plan.Item{ID: item.ID, Version: item.Version, UID: item.UID, Hash: item.Hash, Action: plan.Keep, Note: claimMayNeed})
 		}
 	}
@@ -126,10 +120,50 @@ func (p *planning) protectGenerated(ctx context.Context) error {
 	return nil
 }
 
+// writtenObjects returns the objects and hooks that the applied release, or an unfinished sync, may have written.
+func (p *planning) writtenObjects() (objects []manifest.Object) {
+	s := &p.addon.Status
+
+	// The failed upgrade no longer counts as running once its rollback has begun.
+	renders := p.runningRenders()
+	if p.out.Rollback.Automatic {
+		renders = p.before.renders
+	}
+
+	for _, k := range renders {
+		if k.Content != s.AppliedHash && !p.out.Rollback.Automatic && !s.Sync.Writing && !s.Sync.Applied {
+			k.Set.Objects = nil
+		}
+
+		objects = append(objects, objectsAndHooks(k.Set)...)
+	}
+
+	return objects
+}
+
+// undoneValues returns those of the added places in which the upgrade that was rolled back had generated another value. The
+// rollback has removed that key from a Secret that remains.
+func (p *planning) undoneValues(ctx context.Context, added []string, values map[string]secretValue) []string {
+	releases := p.addon.Status.Releases
+	if len(added) == 0 || len(releases) < 2 || p.out.Lifecycle != Upgrade || p.isRunning(p.out.Render) {
+		return nil
+	}
+
+	failed := releases[len(releases)-2]
+	if failed.Outcome != addons.OutcomeFailed || releases[len(releases)-1].Outcome != addons.OutcomeSucceeded {
+		return nil
+	}
+
+	undone, _ := p.Store.Render(ctx, p.addon.Name, setstore.Digest(failed.Render)) // an unreadable render has no objects
+	old := secretValues(undone.Set.Objects)
+
+	return slices.DeleteFunc(slices.Clone(added), func(place string) bool { return !old[place].generated || old[place].data == values[place].data })
+}
+
 // writes reports whether p changes or deletes an object, or runs it as a hook.
 func writes(p *plan.Plan, id manifest.ID) bool {
 	return slices.ContainsFunc(p.Hooks, func(h plan.Hook) bool { return h.ID == id }) ||
-		slices.ContainsFunc(p.Items, func(item plan.Item) bool { return item.ID == id && writeVerb(item) != "" })
+		slices.ContainsFunc(p.Items, func(item plan.Item) bool { return item.ID == id && (writeVerb(item) != "" || item.Undecided) })
 }
 
 // movedValues returns a message if an added value may take the place of a dropped one. Nothing records that the two belong
