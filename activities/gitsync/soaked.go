@@ -235,7 +235,7 @@ func (s *search) atDefinition(ctx context.Context, c change) (write, error) {
 	}
 
 	// A commit that was refused at the tip must not arrive because it has soaked in a cluster without that override.
-	f := s.tip.Scope.Read(c.files, s.newest.file)
+	f := s.tip.Read(c.files, s.newest.file)
 	if err := s.tip.CheckLists(c.files, &f, &s.newest.current.Spec); err != nil {
 		return write{}, err
 	}

@@ -173,14 +173,6 @@ func (s *Sources) newRendering(a *addons.Addon, in *inputs, p *pipelineOutput) (
 	return r, err
 }
 
-// renderOnce renders the chart as the given revision of the Helm release. `base` is an earlier render of that
-// release, or the zero value. If it is set, the chart sees the release's own objects and APIs as `base` recorded
-// them.
-func (r *rendering) renderOnce(ctx context.Context, release kept.Release, base kept.Render) (kept.Render, error) {
-	out, _, err := r.execute(ctx, release, r.newView(base))
-	return out, err
-}
-
 // execute runs the chart's templates. It returns two forms of the output: the finished render, to which the spec's
 // options (such as patches) are applied, and the chart's raw output without them.
 func (r *rendering) execute(ctx context.Context, release kept.Release, view *view) (kept.Render, manifest.Set, error) {

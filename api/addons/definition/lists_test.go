@@ -124,8 +124,8 @@ func TestMistakesAboutLists(t *testing.T) {
 		withOverrides("", "lists: append, values: {hosts: [a]}"):                              "ingress.yaml:7: `lists: append` applies only to dependsOn, ",
 		withOverrides("lists: append", "prune: true"):                                         "ingress.yaml:5: lists is not allowed in a definition: put it in an override",
 		withOverrides("valuesFiles: [a]", "lists: append, valuesFiles: b"):                    "ingress.yaml:7: valuesFiles must be a list",
-		withOverrides("dependsOn: [{nmae: a}]", "lists: append, dependsOn: [{name: b}]"):      `ingress.yaml:5: unknown field "dependsOn[0].nmae"`,
-		withOverrides("dependsOn: [{name: a}]", "lists: append, dependsOn: [{nmae: b}]"):      `ingress.yaml:7: unknown field "dependsOn[1].nmae"`,
+		withOverrides("dependsOn: [{names: a}]", "lists: append, dependsOn: [{name: b}]"):     `ingress.yaml:5: unknown field "dependsOn[0].names"`,
+		withOverrides("dependsOn: [{name: a}]", "lists: append, dependsOn: [{names: b}]"):     `ingress.yaml:7: unknown field "dependsOn[1].names"`,
 		withOverrides("valuesFiles: ['${{ cluster.x }}']", "lists: append, valuesFiles: [b]"): "ingress.yaml:5: cluster prod-us has no variable x",
 	} {
 		if _, err := resolve(clustersFile, text, "prod-us"); !strings.Contains(fmt.Sprint(err), want) {

@@ -1,9 +1,5 @@
 package v1alpha1
 
-import (
-	"k8s.io/utils/ptr"
-)
-
 // RequiresHash reports whether only a request that names its hash can approve the pending plan. It is false once the plan
 // is approved, so that any request can retry its sync.
 func (a *Addon) RequiresHash() bool {
@@ -30,15 +26,17 @@ func (a *Addon) RequiresHash() bool {
 func (s *AddonSpec) WithoutWaivers() *AddonSpec {
 	out := s.DeepCopy()
 
-	if out.Substitute != nil && !ptr.Deref(out.Substitute.Strict, false) {
+	if out.Substitute != nil && isFalse(out.Substitute.Strict) {
 		out.Substitute.Strict = nil
 	}
 
 	for i, from := range out.ValuesFrom {
-		if !ptr.Deref(from.Literal, false) {
+		if isFalse(from.Literal) {
 			out.ValuesFrom[i].Literal = nil
 		}
 	}
 
 	return out
 }
+
+func isFalse(setting *bool) bool { return setting != nil && !*setting }

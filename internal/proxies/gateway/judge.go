@@ -43,7 +43,6 @@ func (x *exchange) judge(ctx context.Context, r *response) {
 
 	o := outcomeOf(&r.head, r.rule > 0 || x.leadsToBanPage(r))
 	fromTarget := r.tunneled || !fromProxy(&r.head) || o.Rule || o.Explicit() || status == http.StatusForbidden && x.login.intercept
-	proxyGaveUp := !fromTarget && status >= http.StatusBadGateway
 
 	var knownBanPage bool
 	if r.rule > 0 {
@@ -51,13 +50,8 @@ func (x *exchange) judge(ctx context.Context, r *response) {
 	}
 
 	switch {
-	case proxyGaveUp && x.mayStillRun(r) && !vendorerror.NotSent(&r.head):
-		x.failRequest(ctx, r, fmt.Errorf("HTTP %d", status))
-		x.storeFallback(ctx, r)
-	case proxyGaveUp && x.handleClose(ctx, r):
 	case !fromTarget:
-		x.needsAttempt = x.failRequest(ctx, r, fmt.Errorf("HTTP %d", status)) && x.movable()
-		x.storeFallback(ctx, r)
+		x.handleProxyError(ctx, r)
 	case x.inPlainMode():
 		x.deliverPlain(ctx, r)
 	case x.control:
@@ -71,6 +65,22 @@ func (x *exchange) judge(ctx context.Context, r *response) {
 	default:
 		r.served = o
 		x.accept(ctx, r)
+	}
+}
+
+// handleProxyError handles a response that the proxy has made itself.
+func (x *exchange) handleProxyError(ctx context.Context, r *response) {
+	gaveUp := r.head.Status >= http.StatusBadGateway
+	err := fmt.Errorf("HTTP %d", r.head.Status)
+
+	switch {
+	case gaveUp && x.mayStillRun(r) && !vendorerror.NotSent(&r.head):
+		x.failRequest(ctx, r, err)
+		x.storeFallback(ctx, r)
+	case gaveUp && x.handleClose(ctx, r):
+	default:
+		x.needsAttempt = x.failRequest(ctx, r, err) && x.movable()
+		x.storeFallback(ctx, r)
 	}
 }
 

@@ -93,16 +93,7 @@ func (b *Broker) boundProxy(w *waiter) *proxy {
 // consider makes p the choice if it can take w now, and is much better than the choice so far. A new slot can be
 // ordered even on a full proxy if one of its slots is idle, because freeCapacity releases the idle slot first.
 func (b *Broker) consider(c *choice, w *waiter, p *proxy, g *gate, mayOrder bool, now time.Time) {
-	cost := float64(p.load()+1) * p.slowness(now)
-
-	// Where requests take long, a second one on a proxy that may be slow costs more than an even rotation gains.
-	if p.stalled(now) {
-		cost *= tolerance
-	}
-
-	if p.delivery.seemsHung {
-		cost *= hungCost
-	}
+	cost := p.costOfRequest(now)
 
 	if c.proxy != nil {
 		// A slow and busy proxy is not used yet, so any other is better, whatever its cost.
@@ -140,6 +131,22 @@ func (b *Broker) consider(c *choice, w *waiter, p *proxy, g *gate, mayOrder bool
 	c.proxy = p
 	c.slot = idle
 	c.cost = cost
+}
+
+// costOfRequest returns the relative cost of giving p one more request.
+func (p *proxy) costOfRequest(now time.Time) float64 {
+	cost := float64(p.load()+1) * p.slowness(now)
+
+	// Where requests take long, a second one on a proxy that may be slow costs more than an even rotation gains.
+	if p.stalled(now) {
+		cost *= tolerance
+	}
+
+	if p.delivery.seemsHung {
+		cost *= hungCost
+	}
+
+	return cost
 }
 
 // freeCapacity releases idle slots, so that the API can grant a new slot. If p is full, it releases a surplus slot
