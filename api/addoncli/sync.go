@@ -98,6 +98,7 @@ func (s *syncOptions) run(ctx context.Context, api *client.Client, cmd *cobra.Co
 	if err != nil {
 		return err
 	}
+
 	if _, err := fmt.Fprintln(cmd.OutOrStdout(), describeApproval(before, approved)); err != nil {
 		return err
 	}

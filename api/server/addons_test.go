@@ -186,7 +186,8 @@ func TestGetAddonReturnsEveryField(t *testing.T) {
 		a.Annotations[addons.AnnotationPaused] = "true"
 		a.Annotations["rendimiento.ai/paused-by"] = "olga"
 		a.Spec.Suspend = true
-		a.Status.Rollback, a.Status.Plan = &addons.RollbackStatus{Revision: 1}, &addons.Plan{Hash: "abc", Risk: "a downgrade", Approval: addons.ApprovalHash}
+		a.Status.Rollback = &addons.RollbackStatus{Revision: 1}
+		a.Status.Plan = &addons.Plan{Hash: "abc", Risk: "a downgrade", Approval: addons.ApprovalHash}
 		a.Status.History = append(a.Status.History, a.Status.History[0])
 		a.Status.History[0].Commit, a.Status.History[1].Purpose = "1234", addons.PurposeRollback
 		a.Status.History[0].Revision = strings.Repeat("5", 40)

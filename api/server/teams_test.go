@@ -140,6 +140,7 @@ func TestLimitingATokenEndsItsOtherLeasesAndSessions(t *testing.T) {
 	w.lease(`{"session":"s"}`, withBearer("c"), withKey("k"))
 	writeTokens(t, w.tokens, crawlerIn("c", "team-b"))
 	w.advance(time.Second)
+
 	if r := w.acquire(`{"session":"s"}`, withBearer("c"), withKey("k")); r.code != http.StatusGone {
 		t.Errorf("replaying the grant of the other namespace: %d %s, want 410", r.code, r.text)
 	}

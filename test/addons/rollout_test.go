@@ -153,6 +153,7 @@ func (p *pipeline) freezes() {
 	}
 	s.deleteDeployment("shop")
 	s.awaitAddon("shop", "the drift is planned", func(st *addons.AddonStatus) bool { return st.Plan != nil && st.Plan.Create == 1 })
+
 	if got := []string{s.tag("shop"), s.tag("new"), s.tag("solo")}; !slices.Equal(got, []string{"", "", "hotfix"}) {
 		p.Errorf("during the freeze, the tags of shop, new and solo are %q; want only solo's", got)
 	}

@@ -216,6 +216,7 @@ func (d *Directory) summarizeRender(ctx context.Context, addon string, digest se
 
 func (d *Directory) summarizeInventory(ctx context.Context, addon string, digest setstore.Digest) (setSummary, error) {
 	i, err := d.Store.Inventory(ctx, addon, digest)
+
 	summary := setSummary{uids: map[manifest.ID]types.UID{}, retired: map[manifest.ID]bool{}, waited: map[manifest.ID]bool{}}
 	for _, o := range i {
 		summary.uids[o.ID] = o.UID

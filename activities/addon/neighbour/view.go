@@ -340,6 +340,7 @@ func (v *view) desired(ctx context.Context, b *addons.Addon, within time.Duratio
 		renderErr = bounded.Err()
 	}
 	planned, _, err := v.d.planned(ctx, b)
+
 	return desiredObjects{has: planned.owns, renderErr: renderErr, overdue: overdue}, err
 }
 

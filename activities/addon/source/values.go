@@ -105,6 +105,7 @@ func (p *pipeline) valuesFile(ctx context.Context, name string) ([]byte, error) 
 	if err == nil {
 		data, err = p.decryptValues(name, data, substitutes)
 	}
+
 	if err = cmp.Or(err, standin.CheckFile(name, data)); err != nil || inChart {
 		return data, err
 	}

@@ -109,6 +109,7 @@ func (spec kustomizationSpec) substitute(namespace string, strict bool) *addons.
 	if len(spec.PostBuild.Substitute)+len(spec.PostBuild.SubstituteFrom) == 0 {
 		return nil
 	}
+
 	s := &addons.Substitute{Values: spec.PostBuild.Substitute, Strict: &strict}
 	for _, from := range spec.PostBuild.SubstituteFrom {
 		source, data := addons.VariablesSource{Optional: from.Optional}, &addons.DataRef{Name: from.Name, Namespace: namespace}
