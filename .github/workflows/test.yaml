@@ -36,7 +36,7 @@ jobs:
     runs-on: ubuntu-24.04
     # The tests install Debian packages, and run pods and virtual machines as root.
     container:
-      image: golang:1.26-bookworm
+      image: golang:1.27-bookworm
       # containerd cannot use overlayfs on the container's own file system, so /tmp is a volume.
       options: --privileged --init --volume /tmp
     env:

@@ -1,6 +1,6 @@
 module example.com/fairlead/deploy/tools/test
 
-go 1.26.8
+go 1.27.0
 
 tool gotest.tools/gotestsum
 
