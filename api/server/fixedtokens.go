@@ -20,8 +20,8 @@ import (
 // an older image ignores it, and so that it does not apply to a user's own --tokens.
 const valuesSuffix = ".from-values"
 
-// withTokensFromValues replaces all but the generated tokens of a tokens file. `helm rollback` restores auth.tokens,
-// but does not write the Secret of the generated tokens, whose copy of those entries is then out of date.
+// withTokensFromValues replaces all but the generated tokens of a tokens file. Up to 0.12.0, the chart copied
+// auth.tokens into the Secret of the generated tokens, and that copy is not updated.
 func withTokensFromValues(content, values []byte) ([]byte, error) {
 	all, contentErr := parseTokens(content)
 	listed, valuesErr := parseTokens(values)
@@ -59,7 +59,7 @@ func (s *server) revokeGenerated(r *http.Request, name string, dryRun bool) erro
 		return errUnknownToken
 	}
 
-	if err := s.Tokens.file.Suppress(r.Context(), dryRun, fixed[i].Keys[1]); err != nil || dryRun {
+	if err := s.Tokens.file.Store.Suppress(r.Context(), dryRun, s.Tokens.file.List, fixed[i].Keys[1]); err != nil || dryRun {
 		return err
 	}
 
@@ -99,6 +99,6 @@ func (s *server) tokenOwnedByChart(name, state, verb string) error {
 func (s *server) regeneration(name string) string {
 	secret := s.Installation.GeneratedTokens
 
-	return fmt.Sprintf("to generate a new %s token, run `kubectl -n %s patch secret %s -p '{\"data\":{%[1]q:null}}'`, and repeat your `helm upgrade`",
+	return fmt.Sprintf("to generate a new %s token, run `kubectl -n %s patch secret %s -p '{\"data\":{%[1]q:null}}'`",
 		name, secret.Namespace, secret.Name)
 }

@@ -22,6 +22,7 @@ import (
 	"example.com/fairlead/activities/provider"
 	apiclient "example.com/fairlead/api/client"
 	"example.com/fairlead/api/kube"
+	"example.com/fairlead/internal/app/chartsecrets"
 	"example.com/fairlead/internal/pkg/kube/unreadable"
 	"example.com/fairlead/internal/pkg/kube/watches"
 	"example.com/fairlead/internal/pkg/runs/stalled"
@@ -65,6 +66,8 @@ type settings struct {
 	notify  notifySettings
 	stored  storeSettings
 	console ConsoleSettings
+	// generator has the flags with which a starter generates the chart's Secrets.
+	generator chartsecrets.Keeper
 	// checkedGateway is the address at which the API checks the gateways. It is a pointer, because Combined learns
 	// the address after it has copied its settings.
 	checkedGateway *string

@@ -47,6 +47,7 @@ func Starter(f *pflag.FlagSet) *Component {
 	s.addons.addSystemFlag(f)
 	s.notify.addFlags(f)
 	s.console.addSharedFlags(f)
+	addGeneratorFlags(f, &s.generator)
 	f.DurationVar(&s.retention, "temporal-retention", 0,
 		"raise the Temporal namespace's retention to this `duration`, and delete its oldest closed runs beyond a fixed number; only for a namespace that nothing else uses (default: neither)")
 
@@ -83,6 +84,13 @@ func (c *Component) Run(ctx context.Context) error {
 	if s.rest, err = c.connections.rest(); err != nil {
 		return err
 	}
+
+	stopGenerating, err := s.generateSecrets(ctx)
+	if err != nil {
+		return err
+	}
+	defer stopGenerating()
+
 	disconnect, err := c.connections.open(ctx, &s, c.connect)
 	if err != nil {
 		return err

@@ -8,10 +8,14 @@ import (
 	"github.com/spf13/cobra"
 
 	"example.com/fairlead/internal/app"
+	"example.com/fairlead/internal/app/chartsecrets"
 )
 
 func checkConfigCommand() *cobra.Command {
-	var files app.Files
+	var (
+		files    app.Files
+		generate []string
+	)
 
 	cmd := &cobra.Command{
 		Use:     "check-config",
@@ -29,7 +33,7 @@ func checkConfigCommand() *cobra.Command {
 				cmd.PrintErrln("warning:", warning)
 			}
 
-			if err != nil {
+			if err := errors.Join(err, chartsecrets.Check(generate)); err != nil {
 				return err
 			}
 
@@ -43,6 +47,7 @@ func checkConfigCommand() *cobra.Command {
 	cmd.Flags().StringVar(&files.Targets, "targets", "", "targets `file`")
 	cmd.Flags().StringVar(&files.Tokens, "tokens", "", "tokens `file`")
 	cmd.Flags().StringVar(&files.Catalog, "catalog", "", "catalog `file`")
+	cmd.Flags().StringSliceVar(&generate, "generate", nil, "`Secrets` that the starter of this version must be able to generate")
 
 	return cmd
 }

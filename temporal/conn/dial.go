@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
+	"strings"
 	"time"
 
 	"go.temporal.io/sdk/client"
@@ -91,10 +92,15 @@ func (o Options) client() (client.Options, *attributes) {
 	attrs := &attributes{namespace: o.Namespace, log: o.Log}
 	options.HostPort, options.Namespace, options.Identity = o.Address, o.Namespace, o.Identity
 	options.Logger = log.NewStructuredLogger(slog.New(demotingHandler{o.Log.Handler()}))
-	if c := &options.ConnectionOptions; c.GrpcCompression == nil && c.TLS == nil && options.Credentials == nil {
-		// A server without TLS is assumed to be on a local network, where gzip costs more time than it saves.
+
+	// A Kubernetes Service or a server without TLS is on a local network, where gzip costs more time than it saves.
+	c := &options.ConnectionOptions
+	isPlain := c.TLS == nil && options.Credentials == nil
+
+	if c.GrpcCompression == nil && (isPlain || strings.Contains(o.Address, ".svc:")) {
 		c.GrpcCompression = &client.GrpcCompressionNone{}
 	}
+
 	options.Interceptors = append(slices.Clip(options.Interceptors), &skipUpserts{})
 	options.ConnectionOptions.DialOptions = append(slices.Clip(options.ConnectionOptions.DialOptions), grpc.WithChainUnaryInterceptor(attrs.intercept))
 	return options, attrs

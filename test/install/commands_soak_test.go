@@ -169,8 +169,7 @@ func (p *production) revokeGeneratedToken() {
 	p.expect(p.apiURL(), "kubectl -n egress patch secret fairlead-tokens -p '"+patch+"'", "token", "revoke", "crawler", "--yes")
 	p.awaitStatus(p.replicas(), p.token("crawler"), http.StatusUnauthorized)
 
-	p.kubectl("patch", "secret", "fairlead-tokens", "-p", patch)
-	p.helm("upgrade", "--reuse-values")
+	p.rotate("crawler")
 	p.refreshVolumes()
 
 	token := p.token("crawler")

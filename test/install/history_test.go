@@ -9,8 +9,10 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+	corev1 "k8s.io/api/core/v1"
 	storagev1 "k8s.io/api/storage/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/utils/ptr"
 
 	"example.com/fairlead/deploy/local/localtest"
 )
@@ -48,6 +50,39 @@ func TestTheChartsTemporalDoesNotContactItsVendor(t *testing.T) {
 	const want = "--dynamic-config-value=frontend.enableServerVersionCheck=false"
 	if got := podTemplates(t)["temporal"].Spec.Containers[0].Args; !slices.Contains(got, want) {
 		t.Errorf("arguments = %q, want %s", got, want)
+	}
+}
+
+func TestWithoutAClusterTemporalHasAClaimIfTheLeaseStoreHasOne(t *testing.T) {
+	t.Parallel()
+
+	for values, want := range map[string]map[string]string{
+		"addons.enabled=false":                     {"leases": "", "temporal": ""},
+		"leases.volume.storageClass=fast":          {"leases": "fast", "temporal": "fast"},
+		"leases.postgres.secret=postgres":          {},
+		"leases.volume.existingClaim=mine":         {},
+		"temporal.evaluation.volume.enabled=false": {"leases": ""},
+	} {
+		classes := map[string]string{}
+
+		for _, claim := range decode[corev1.PersistentVolumeClaim](t, render(t, "--set=crds.install=false,"+values)) {
+			if claim.Kind == "PersistentVolumeClaim" {
+				classes[claim.Labels["app.kubernetes.io/component"]] = ptr.Deref(claim.Spec.StorageClassName, "")
+			}
+		}
+
+		if diff := cmp.Diff(want, classes); diff != "" {
+			t.Errorf("%s: classes of the claims (-want +got):\n%s", values, diff)
+		}
+	}
+}
+
+// A bad self-upgrade could not be rolled back without Temporal.
+func TestANewImageDoesNotRestartTemporal(t *testing.T) {
+	t.Parallel()
+
+	if diff := cmp.Diff(podTemplates(t)["temporal"], podTemplates(t, "--set=image.tag=next")["temporal"]); diff != "" {
+		t.Errorf("Temporal's pod has changed (-before +after):\n%s", diff)
 	}
 }
 

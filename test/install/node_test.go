@@ -11,6 +11,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -49,6 +50,8 @@ func TestNodeHelmInstallAndUpgrade(t *testing.T) {
 	r.approveWithOnlyAKubeconfig("1")
 	r.readWithoutTheOperatorToken()
 
+	r.checkTemporalNeedsTheCredential()
+
 	operator := r.newWorkstation("fairlead-operator")
 	operator.approveBySignal()
 	r.checkPermissions()
@@ -80,8 +83,8 @@ type release struct {
 	values []string
 }
 
-// temporalImage is loaded once, because the tests share a node.
-var temporalImage sync.Once
+// temporalImages are loaded once, because the tests share a node.
+var temporalImages sync.Once
 
 func newRelease(t *testing.T) *release {
 	cluster := localtest.Node(t)
@@ -93,7 +96,10 @@ func newRelease(t *testing.T) *release {
 	}}
 	check(t, os.Chmod(r.vars["VOLUME"], 0o777)) // fsGroup does not apply to hostPath volumes
 	loadFairleadImage(t, localtest.Fairlead(t), "dev")
-	temporalImage.Do(func() { loadTemporalImage(t) })
+	temporalImages.Do(func() {
+		loadTemporalImage(t)
+		loadProxyImage(t)
+	})
 	r.removePrevious()
 	// Remove what the local cluster preinstalls, so that the chart has to provide it.
 	r.kubectl("delete", "--ignore-not-found", "--filename=../../deploy/crds")
@@ -150,6 +156,29 @@ func loadTemporalImage(t *testing.T) {
 	rootfs, image := filepath.Join(t.TempDir(), "rootfs.tar"), filepath.Join(t.TempDir(), "image.tar")
 	run(t, "tar", append([]string{"--dereference", "--mode=755", "-cf", rootfs, "-C", filepath.Dir(localtest.Program(t, "temporal")), "temporal"}, loaders...)...)
 	run(t, "bash", "../../deploy/images/archive.sh", "localhost/temporal:dev", rootfs, image, `{"Entrypoint":["/temporal"]}`)
+	check(t, localtest.Node(t).Node.LoadImage(t.Context(), image))
+}
+
+// loadProxyImage builds a substitute for HAProxy's official image from the host's programs.
+func loadProxyImage(t *testing.T) {
+	loadHostPrograms(t, "docker.io/library/haproxy:3.2-alpine", `{"Env":["PATH=/usr/sbin:/usr/bin:/bin"]}`,
+		"/usr/sbin/haproxy", "/bin/sh", "/bin/cp", "/bin/cat", "/usr/bin/cmp")
+}
+
+// loadHostPrograms builds an image of some programs of the host, with their libraries.
+func loadHostPrograms(t *testing.T, name, config string, programs ...string) {
+	files := slices.Clone(programs)
+	for _, program := range programs {
+		files = append(files, regexp.MustCompile(`/\S+`).FindAllString(run(t, "ldd", program), -1)...)
+	}
+
+	slices.Sort(files)
+
+	rootfs := filepath.Join(t.TempDir(), "rootfs.tar")
+	image := filepath.Join(t.TempDir(), "image.tar")
+
+	run(t, "tar", append([]string{"--dereference", "--hard-dereference", "--mode=755", "-cf", rootfs}, slices.Compact(files)...)...)
+	run(t, "bash", "../../deploy/images/archive.sh", name, rootfs, image, config)
 	check(t, localtest.Node(t).Node.LoadImage(t.Context(), image))
 }
 

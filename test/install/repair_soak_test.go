@@ -21,11 +21,11 @@ func TestSoakNodeRepairsTemporalAsPrinted(t *testing.T) {
 
 	defer s.abandon()
 
-	s.adopt()
+	s.adopt(chartDir, "dev")
 	s.push("dev", "remediation: {rollback: true, timeout: 3m}", `{"temporal": {"evaluation": {"image": "localhost/temporal:nope"}}}`)
 
 	admin := &workstation{release: &s.release, env: []string{"KUBECONFIG=" + localtest.Kubeconfig(t, localtest.Node(t).Config), "HOME=" + t.TempDir()}}
-	symptoms := regexp.MustCompile(`(?ms)^temporal +Down.*^fairlead-temporal\S+ +0/1 +\S*Image`)
+	symptoms := regexp.MustCompile(`(?ms)^temporal +Down.*^fairlead-temporal\S+ +0/2 +\S*Image`)
 
 	eventually.Sees(t, "Temporal is down for lack of its image", timeout, func() (bool, string) {
 		out, _ := admin.shell("fairlead --context test status; kubectl --namespace egress get pods")

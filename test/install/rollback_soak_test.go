@@ -8,11 +8,11 @@ import (
 	"strings"
 	"testing"
 
-	"example.com/fairlead/internal/testutil/compat"
-)
+	"github.com/google/go-cmp/cmp"
 
-// beforeHooks is the last release whose chart always has the generated Secrets in its manifest.
-const beforeHooks = compat.V080
+	"example.com/fairlead/internal/testutil/compat"
+	"example.com/fairlead/internal/testutil/eventually"
+)
 
 // releasedChart returns the directory of a release's chart.
 func releasedChart(t *testing.T, release compat.Release) string {
@@ -24,101 +24,103 @@ func releasedChart(t *testing.T, release compat.Release) string {
 	return filepath.Join(source, "deploy/charts/fairlead")
 }
 
-func TestSoakGeneratedSecretsOfAReleaseSurviveUpgradesAndRollbacks(t *testing.T) {
-	released := releasedChart(t, beforeHooks)
+func TestSoakARetiredTokenStaysRetiredThroughARollbackToARelease(t *testing.T) {
+	released := releasedChart(t, compat.V0120)
+
+	for _, hooks := range []string{"--set=auth.useHooks=false", "--set=auth.useHooks=true"} {
+		p := newPodless(t)
+		p.deploy(released, hooks)
+
+		original := p.generated()
+		uids := p.uids()
+
+		// The second upgrade is the first whose manifest lacks the copy of the read token.
+		p.deploy(chartDir, "--reuse-values")
+		starter := p.startStarter()
+		p.deploy(chartDir, "--reuse-values")
+		p.expectGenerated("the upgrade", original)
+
+		if got := p.uids(); got != uids {
+			t.Errorf("%s: UIDs of the Secrets = %s, want %s", hooks, got, uids)
+		}
+
+		if manifest := p.run("helm", "get", "manifest", "fairlead"); strings.Contains(manifest, "inherited-secrets.yaml") {
+			t.Errorf("%s: the manifest still has a generated Secret", hooks)
+		}
+
+		rotated := p.rotate()
+
+		starter.stop()
+		p.run("helm", "rollback", "fairlead", "1")
+		p.expectSuppressed(original["operator"])
+
+		p.deploy(chartDir, "--reuse-values")
+		starter = p.startStarter()
+		p.awaitConsistent()
+		p.expectGenerated("the second upgrade", rotated)
+
+		starter.stop()
+		p.run("helm", "uninstall", "fairlead")
+	}
+}
+
+// uids returns those of the Secrets that the chart of 0.12.0 generates.
+func (p *podless) uids() string {
+	return p.run("kubectl", "get", "secrets", "fairlead-tokens", "fairlead-read-token", "fairlead-generated-ca", "--output=jsonpath={..uid}")
+}
+
+func TestSoakTheChartOfAReleaseAdoptsTheStartersSecrets(t *testing.T) {
 	p := newPodless(t)
-	p.deploy(released)
+	p.deploy(chartDir)
 
 	defer p.run("helm", "uninstall", "fairlead")
 
+	p.startStarter().stop()
+
 	original := p.generated()
-	uid := p.secret("tokens").UID
+	p.deploy(releasedChart(t, compat.V0120))
 
-	p.deploy(chartDir, "--reuse-values")
-	p.expectGenerated("the upgrade", original)
-	p.expectCopy("the upgrade")
-	p.run("helm", "rollback", "fairlead", "1")
-	p.expectGenerated("the rollback to the release", original)
-	p.deploy(chartDir, "--no-hooks")
-	p.expectGenerated("an upgrade without hooks", original)
-
-	if got := p.secret("tokens").UID; got != uid {
-		t.Errorf("the UID of the Secret = %s, want %s: it was recreated without a change", got, uid)
-	}
-
-	rotated := p.rotate()
-
-	p.run("helm", "rollback", "fairlead", "2")
-	p.expectGenerated("the rollback to the first upgrade", rotated)
-	p.deploy(released)
-	p.expectGenerated("a downgrade", rotated)
+	// The chart writes the tokens file in another style.
+	original["tokens.yaml"] = p.generated()["tokens.yaml"]
+	p.expectGenerated("a downgrade", original)
+	p.awaitConsistent()
 }
 
 // The test has only one Helm, so a copy of the chart takes it for another version.
 func TestSoakSecretsStayInTheManifestIfHelmCouldNotRollBackWithoutThem(t *testing.T) {
 	p := newPodless(t)
-	p.deploy(releasedChart(t, beforeHooks))
+	p.deploy(releasedChart(t, compat.V0120))
 
 	defer p.run("helm", "uninstall", "fairlead")
 
 	chart := filepath.Join(t.TempDir(), "fairlead")
 	run(t, "cp", "-RL", chartDir, chart)
 
-	template := filepath.Join(chart, "templates/_generated.tpl")
+	template := filepath.Join(chart, "templates/inherited-secrets.yaml")
 	text := strings.ReplaceAll(readFile(t, template), ".Capabilities.HelmVersion.Version", ".Values.clusterName")
 	check(t, os.WriteFile(template, []byte(text), 0o600))
+
+	p.deploy(chart, "--set=clusterName=v3.21.4")
+
+	defer p.startStarter().stop()
+
+	rotated := p.rotate()
 
 	for version, want := range map[string]bool{"v3.21.4": true, "v4.1.4": true, "v3.22": false, "v4.2.0": false} {
 		p.deploy(chart, "--set=clusterName="+version)
 
-		if got := strings.Contains(p.run("helm", "get", "manifest", "fairlead"), "templates/tokens.yaml"); got != want {
-			t.Errorf("Helm %s: the Secret is in the manifest = %t, want %t", version, got, want)
+		if got := strings.Contains(p.run("helm", "get", "manifest", "fairlead"), "inherited-secrets.yaml"); got != want {
+			t.Errorf("Helm %s: the Secrets are in the manifest = %t, want %t", version, got, want)
 		}
 
-		if got := strings.Contains(p.run("helm", "get", "manifest", "fairlead"), "component: read-token"); got != want {
-			t.Errorf("Helm %s: the copy of the read token is in the manifest = %t, want %t", version, got, want)
-		}
-
-		p.expectCopy("an upgrade with Helm " + version)
+		p.expectGenerated("an upgrade with Helm "+version, rotated)
 	}
-}
 
-func TestSoakTheCopyOfTheReadTokenRotatesNothingAndReplacesNobodysSecret(t *testing.T) {
-	released := releasedChart(t, compat.V0110)
+	p.run("helm", "rollback", "fairlead", "2")
 
-	for _, hooks := range []string{"--set=auth.useHooks=false", "--set=auth.useHooks=true"} {
-		p := newPodless(t)
-		p.deploy(released, hooks)
-		original := p.generated()
+	eventually.Sees(t, "the starter undoes the rollback", timeout, func() (bool, string) {
+		diff := cmp.Diff(rotated, p.generated())
 
-		p.deploy(chartDir, hooks)
-		p.expectCopy("the upgrade")
-		p.run("helm", "rollback", "fairlead", "1")
-		p.run("helm", "rollback", "fairlead", "2")
-		p.expectCopy("a rollback to the upgrade")
-		p.run("helm", "uninstall", "fairlead")
-		p.deploy(chartDir, hooks)
-		p.expectCopy("another install")
-		p.expectGenerated("these steps", original)
-		p.run("helm", "uninstall", "fairlead")
-
-		p.run("kubectl", "delete", "secret", "fairlead-read-token", "--ignore-not-found")
-		p.run("kubectl", "create", "secret", "generic", "fairlead-read-token", "--from-literal=token=mine")
-		p.deploy(chartDir, hooks)
-
-		if got := p.secret("read-token").Data; len(got) != 1 || string(got["token"]) != "mine" {
-			t.Errorf("%s: the user's Secret = %q, want it unchanged", hooks, got)
-		}
-
-		p.run("helm", "uninstall", "fairlead")
-	}
-}
-
-func TestSoakChartCanGenerateItsSecretsWithoutHooks(t *testing.T) {
-	p := newPodless(t)
-	p.deploy(chartDir, "--no-hooks", "--set=auth.useHooks=false")
-
-	defer p.run("helm", "uninstall", "fairlead")
-
-	p.rotate("--no-hooks", "--set=auth.useHooks=false")
+		return diff == "", diff
+	})
 }

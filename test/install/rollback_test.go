@@ -3,17 +3,20 @@
 package install
 
 import (
+	"crypto/sha256"
+	"fmt"
 	"maps"
-	"path/filepath"
-	"regexp"
 	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"example.com/fairlead/deploy/local/localtest"
+	"example.com/fairlead/deploy/local/ports/porttest"
+	"example.com/fairlead/internal/testutil/eventually"
 )
 
 // podless is a release in a cluster without a node.
@@ -36,17 +39,40 @@ func (p *podless) run(program string, args ...string) string {
 	return run(p.t, program, append(args, "--kubeconfig", p.kubeconfig, "--namespace", p.namespace)...)
 }
 
-// deploy installs or upgrades the release. It turns auth.useHooks on if the chart has that value.
+// deploy installs or upgrades the release.
 func (p *podless) deploy(chart string, args ...string) {
 	p.t.Helper()
 
 	const values = "--set=image.repository=localhost/fairlead,crds.install=false,addons.enabled=false,upgradeCheck.enabled=false"
 
-	if strings.Contains(readFile(p.t, filepath.Join(chart, "values.yaml")), "useHooks") {
-		args = append([]string{"--set=auth.useHooks=true"}, args...)
-	}
-
 	p.run("helm", append([]string{"upgrade", "--install", "fairlead", chart, values}, args...)...)
+}
+
+// startStarter runs the release's starter as its pod would, but without Temporal. It returns once the Secrets exist.
+func (p *podless) startStarter() *daemon {
+	p.t.Helper()
+
+	var (
+		deployment appsv1.Deployment
+		account    corev1.ServiceAccount
+	)
+
+	key := client.ObjectKey{Namespace: p.namespace, Name: "fairlead-starter"}
+	check(p.t, p.kube.Get(p.t.Context(), key, &deployment))
+	check(p.t, p.kube.Get(p.t.Context(), key, &account))
+
+	config := localtest.AsServiceAccount(p.t, p.kube, localtest.ControlPlane(p.t), &account)
+	command := append([]string{localtest.Fairlead(p.t)}, deployment.Spec.Template.Spec.Containers[0].Args...)
+	command = append(command, "--kubeconfig", localtest.Kubeconfig(p.t, config),
+		"--temporal-address", porttest.Address(p.t), "--temporal-credential-file", tempFile(p.t, ""))
+
+	starter := startDaemon(p.t, "starter", nil, command...)
+
+	eventually.Sees(p.t, "the starter dials Temporal", timeout, func() (bool, string) {
+		return strings.Contains(starter.log(), "Temporal is unavailable"), starter.log()
+	})
+
+	return starter
 }
 
 func (p *podless) secret(name string) (s corev1.Secret) {
@@ -56,14 +82,26 @@ func (p *podless) secret(name string) (s corev1.Secret) {
 	return s
 }
 
-// expectCopy verifies that the reader's Secret has the current read token, and nothing else.
-func (p *podless) expectCopy(after string) {
+// awaitConsistent waits until the tokens file lists each token, and the reader's Secret has only the read token.
+func (p *podless) awaitConsistent() {
 	p.t.Helper()
 
-	if diff := cmp.Diff(map[string][]byte{"read": p.secret("tokens").Data["read"]}, p.secret("read-token").Data); diff != "" {
-		p.t.Fatalf("the copy of the read token after %s (-want +got):\n%s", after, diff)
-	}
+	eventually.Sees(p.t, "the tokens file and the copy are current", timeout, func() (bool, string) {
+		tokens := p.secret("tokens").Data
+
+		for _, scope := range []string{"operator", "crawler", "read"} {
+			if !strings.Contains(string(tokens["tokens.yaml"]), hashOf(tokens[scope])) {
+				return false, "tokens.yaml lacks " + scope
+			}
+		}
+
+		diff := cmp.Diff(map[string][]byte{"read": tokens["read"]}, p.secret("read-token").Data)
+
+		return diff == "", diff
+	})
 }
+
+func hashOf(token []byte) string { return fmt.Sprintf("%x", sha256.Sum256(token)) }
 
 // generated returns the keys of both generated Secrets.
 func (p *podless) generated() map[string][]byte {
@@ -81,13 +119,14 @@ func (p *podless) expectGenerated(after string, want map[string][]byte) {
 	}
 }
 
-// rotate replaces the crawler token as the install guide says, and the CA. It returns the generated keys.
-func (p *podless) rotate(args ...string) map[string][]byte {
+// rotate replaces the operator and read tokens, and the CA, as the install guide says. It returns the generated keys.
+func (p *podless) rotate() map[string][]byte {
 	before := p.generated()
 
-	p.run("kubectl", "patch", "secret", "fairlead-tokens", "--patch", `{"data":{"crawler":null}}`)
-	p.run("kubectl", "delete", "secret", "fairlead-generated-ca")
-	p.deploy(chartDir, args...)
+	p.run("kubectl", "patch", "secret", "fairlead-tokens", "--patch", `{"data":{"operator":null,"read":null}}`)
+	p.run("kubectl", "delete", "secret", "fairlead-generated-ca", "--wait=false")
+	p.run("kubectl", "wait", "--for=create", "secret/fairlead-generated-ca")
+	p.awaitConsistent()
 
 	after := p.generated()
 	changed := map[string]bool{}
@@ -96,7 +135,7 @@ func (p *podless) rotate(args ...string) map[string][]byte {
 		changed[key] = string(value) != string(before[key])
 	}
 
-	want := map[string]bool{"crawler": true, "tokens.yaml": true, "tls.crt": true, "tls.key": true, "operator": false, "read": false}
+	want := map[string]bool{"crawler": false, "tokens.yaml": true, "tls.crt": true, "tls.key": true, "operator": true, "read": true}
 	if diff := cmp.Diff(want, changed); diff != "" {
 		p.t.Fatalf("keys that the rotation changed (-want +got):\n%s", diff)
 	}
@@ -104,15 +143,30 @@ func (p *podless) rotate(args ...string) map[string][]byte {
 	return after
 }
 
+// expectSuppressed verifies that the API refuses a token, even if the tokens file lists it.
+func (p *podless) expectSuppressed(token []byte) {
+	p.t.Helper()
+
+	if listed := string(p.secret("settings").Data["suppressed-tokens"]); !strings.Contains(listed, hashOf(token)) {
+		p.t.Errorf("suppressed tokens = %q, want %s", listed, hashOf(token))
+	}
+}
+
 func TestRotatedSecretsSurviveARollbackAndAnUninstall(t *testing.T) {
 	t.Parallel()
 
 	p := newPodless(t)
-	p.deploy(chartDir)
+	p.deploy(chartDir, "--set=settings.writable=false")
+	starter := p.startStarter()
 	p.run("kubectl", "annotate", "secret", "fairlead-tokens", "example.test/copy-to=crawlers")
 
-	rotated := p.rotate("--set-json", `auth.tokens=[{"name":"shop","scopes":["read"],"sha256":"`+strings.Repeat("a", 64)+`"}]`)
+	original := p.generated()
+	rotated := p.rotate()
+	p.expectSuppressed(original["operator"])
 
+	// A rollback must change nothing by itself, whether or not a starter would repair it.
+	starter.stop()
+	p.deploy(chartDir, "--set-json", `auth.tokens=[{"name":"shop","scopes":["read"],"sha256":"`+strings.Repeat("a", 64)+`"}]`)
 	p.run("helm", "rollback", "fairlead", "1")
 	p.expectGenerated("helm rollback", rotated)
 
@@ -129,37 +183,10 @@ func TestRotatedSecretsSurviveARollbackAndAnUninstall(t *testing.T) {
 	}
 }
 
-func TestTheCopyOfTheReadTokenFollowsTheOriginal(t *testing.T) {
+func TestTwoRendersAreEqual(t *testing.T) {
 	t.Parallel()
 
-	for _, hooks := range []string{"--set=auth.useHooks=false", "--set=auth.useHooks=true"} {
-		p := newPodless(t)
-		p.deploy(chartDir, hooks)
-		p.expectCopy("the install")
-
-		p.run("kubectl", "patch", "secret", "fairlead-tokens", "--patch", `{"data":{"read":null}}`)
-		p.deploy(chartDir, hooks)
-		p.expectCopy("a rotation")
-
-		p.run("helm", "rollback", "fairlead", "1")
-		p.expectCopy("a rollback")
-		p.run("helm", "uninstall", "fairlead")
-	}
-}
-
-// Argo CD would recreate a hook at every sync.
-func TestGeneratedSecretsAreNotHooksWithoutACluster(t *testing.T) {
-	t.Parallel()
-
-	manifests := render(t, "--set=crds.install=false,auth.useHooks=true", "--no-hooks")
-	for _, name := range []string{"name: test-fairlead-tokens\n  namespace:", "name: test-fairlead-generated-ca\n  namespace:"} {
-		if !strings.Contains(manifests, name) {
-			t.Errorf("helm template --no-hooks does not render %q", name)
-		}
-	}
-
-	// Its token would differ from that of a first Secret whose data Argo CD ignores.
-	if !regexp.MustCompile(`argocd.argoproj.io/hook: Skip\n(  .*\n)*  name: test-fairlead-read-token\n`).MatchString(manifests) {
-		t.Error("helm template does not render the copy of the read token, marked for Argo CD to skip")
+	if diff := cmp.Diff(render(t, "--set=crds.install=false"), render(t, "--set=crds.install=false")); diff != "" {
+		t.Errorf("the second render differs (-first +second):\n%s", diff)
 	}
 }

@@ -35,7 +35,7 @@ func TestSoakNodeManagesItself(t *testing.T) {
 
 	defer s.abandon()
 
-	s.adopt()
+	s.adopt(chartDir, "dev")
 	s.upgrade()
 	s.rollBackCrashingImage()
 	s.checkReadToken()
@@ -54,16 +54,16 @@ type selfManaged struct {
 	values string
 }
 
-func (s *selfManaged) adopt() {
+func (s *selfManaged) adopt(chart, tag string) {
 	pods := s.allPods()
 
 	s.values = run(s.t, "helm", s.scoped([]string{"get", "values", "fairlead", "--output=json"})...)
 
 	// A GitSync removes no Addon if its folder is missing.
-	files := packagedChart(s.t)
+	files := packagedChart(s.t, chart)
 	files["addons/README.md"] = "Definitions"
 	s.repo = gittest.New(s.t, files)
-	commit := s.push("dev", "remediation: {rollback: true, timeout: 3m}", "{}")
+	commit := s.push(tag, "remediation: {rollback: true, timeout: 3m}", "{}")
 
 	url := serve(s.t, listenOnNode(s.t, 0), s.repo.Handler())
 	s.kubectl("apply", "--filename", tempFile(s.t, fmt.Sprintf(
@@ -85,7 +85,7 @@ func (s *selfManaged) upgrade() {
 	}
 
 	// Without the handover, the health wait has a second attempt, after a heartbeat timeout.
-	history := run(s.t, "temporal", "workflow", "show", "--address", s.vars["TEMPORAL"]+":7233", "--workflow-id", a.Status.Operation, "--output=json")
+	history := s.temporal("workflow", "show", "--workflow-id", a.Status.Operation, "--output=json")
 	s.t.Logf("health waits of the upgrade: %d", strings.Count(history, `"VerifyUpgrade"`))
 
 	if !strings.Contains(history, "VerifyUpgrade") || strings.Contains(history, "TIMEOUT_TYPE_HEARTBEAT") {
@@ -167,8 +167,12 @@ func (s *selfManaged) abandon() {
 	_, _ = s.try("kubectl", "patch", "radd", "fairlead", "--type=merge", `--patch={"metadata":{"finalizers":null}}`)
 }
 
-// push commits the definition with an image tag, further fields, and JSON that is merged into the values.
 func (s *selfManaged) push(tag, fields, overrides string) (commit string) {
+	return s.repo.Push("Run "+tag, map[string]string{ownDefinition: s.definition(tag, fields, overrides)})
+}
+
+// definition returns one with an image tag, further fields, and JSON that is merged into the values.
+func (s *selfManaged) definition(tag, fields, overrides string) string {
 	values := []byte(s.values)
 
 	for _, patch := range []string{overrides, `{"image": {"tag": "` + tag + `"}}`} {
@@ -178,9 +182,7 @@ func (s *selfManaged) push(tag, fields, overrides string) (commit string) {
 		values = merged
 	}
 
-	definition := fmt.Sprintf("name: fairlead\nnamespace: egress\ngit: {path: charts/fairlead}\nadopt: true\nprune: true\n%s\nvalues: %s\n", fields, values)
-
-	return s.repo.Push("Run "+tag, map[string]string{ownDefinition: definition})
+	return fmt.Sprintf("name: fairlead\nnamespace: egress\ngit: {path: charts/fairlead}\nadopt: true\nprune: true\n%s\nvalues: %s\n", fields, values)
 }
 
 func (s *selfManaged) revert() (commit string) {
@@ -241,9 +243,9 @@ func (s *selfManaged) allPods() string {
 }
 
 // packagedChart returns the files of the packaged chart, below charts/fairlead.
-func packagedChart(t *testing.T) map[string]string {
+func packagedChart(t *testing.T, chart string) map[string]string {
 	dir := t.TempDir()
-	run(t, "helm", "package", chartDir, "--destination", dir)
+	run(t, "helm", "package", chart, "--destination", dir)
 
 	archives, err := filepath.Glob(filepath.Join(dir, "*.tgz"))
 	check(t, err)

@@ -6,8 +6,6 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"net/http"
-	"path/filepath"
-	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -42,7 +40,7 @@ func TestSoakNodeUpgradeFromRelease(t *testing.T) {
 func TestSoakNodeGatewayBridgesAnUpgradeAndItsRollback(t *testing.T) {
 	r := newRelease(t)
 	loadFairleadImage(t, localtest.Fairlead(t), "next")
-	loadSleepImage(t)
+	loadHostPrograms(t, "localhost/sleep:dev", `{"Entrypoint":["/bin/sleep"]}`, "/bin/sleep")
 
 	// The init container stands in for a volume that moves to another node. It takes longer than a request waits.
 	r.values = []string{tempFile(t, fmt.Sprintf(`
@@ -82,17 +80,4 @@ auth:
 			t.Errorf("after helm %s, the token of the values gets %d %s, want %d", step.args[0], code, body, step.status)
 		}
 	}
-}
-
-// loadSleepImage builds an image of the host's sleep, with its libraries.
-func loadSleepImage(t *testing.T) {
-	const sleep = "/bin/sleep"
-
-	libraries := regexp.MustCompile(`/\S+`).FindAllString(run(t, "ldd", sleep), -1)
-	rootfs := filepath.Join(t.TempDir(), "rootfs.tar")
-	image := filepath.Join(t.TempDir(), "image.tar")
-
-	run(t, "tar", append([]string{"--dereference", "--mode=755", "-cf", rootfs, sleep}, libraries...)...)
-	run(t, "bash", "../../deploy/images/archive.sh", "localhost/sleep:dev", rootfs, image, `{"Entrypoint":["`+sleep+`"]}`)
-	check(t, localtest.Node(t).Node.LoadImage(t.Context(), image))
 }

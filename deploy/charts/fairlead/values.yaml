@@ -75,17 +75,11 @@ platform:
   autopilot: auto
 
 auth:
-  # A Secret with the keys tokens.yaml and read. If empty, the chart generates one with an
-  # operator, a crawler and a read token. Set it when rendering with `helm template` or
-  # Argo CD, which would generate new tokens on every render.
+  # A Secret with the keys tokens.yaml and read. If empty, the starter generates one with an
+  # operator, a crawler and a read token.
   existingSecret: ""
   # Further entries for the generated tokens file: [{name, sha256, scopes, namespaces, quota, byteLimit}].
   tokens: []
-  # Write the generated tokens and CA in Helm hooks, so that `helm rollback` does not bring back earlier ones.
-  # Do not combine this with Helm's --no-hooks. A rollback still brings back those of a revision from before you set this.
-  # If you set it after the install, the same applies to revisions made by Helm 3 before 3.22, or Helm 4 before 4.2.
-  # After such a rollback, rotate a retired token again.
-  useHooks: false
 
 settings:
   # Let `fairlead token`, `sites` and `notify`, and the console, store entries in the Secret <release>-settings. Entries in
@@ -111,11 +105,13 @@ temporal:
     caSecret: "" # a Secret with ca.crt; default: the public roots
     clientSecret: "" # a Secret with tls.crt and tls.key, for mTLS
     serverName: ""
-  # One unauthenticated server on SQLite. It retains a week of workflow history.
+  # One server on SQLite, behind a sidecar that requires a generated client certificate. It retains a week of workflow history.
   evaluation:
     image: temporalio/temporal:1.7.0 # another image starts with an empty database
+    proxyImage: haproxy:3.2-alpine # the sidecar; must have sh, cp, cat and cmp
     # Without a volume, the history is lost with the pod. If neither a claim nor a class is named, there is a volume only
-    # with addons.enabled, and if leases.volume uses the default StorageClass. The chart's claim is deleted on uninstall.
+    # with addons.enabled, and if leases.volume uses the default StorageClass. With `helm template` or Argo CD, there is one
+    # whenever the chart creates the claim of leases.volume, and of the same class. The chart's claim is deleted on uninstall.
     volume:
       enabled: true
       existingClaim: ""
@@ -189,8 +185,8 @@ gateway:
   url: ""
   intercept:
     # A kubernetes.io/tls Secret with the CA that signs certificates for clients with the
-    # option intercept. Those clients must trust its tls.crt. If empty, the chart generates one and
-    # retains it, unless auth.existingSecret is set.
+    # option intercept. Those clients must trust its tls.crt. If empty, the starter generates one,
+    # unless auth.existingSecret is set.
     caSecret: ""
     # A Secret whose ca.crt verifies intercepted targets, besides the public roots.
     targetCASecret: ""

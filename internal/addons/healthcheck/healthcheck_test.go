@@ -115,8 +115,8 @@ func TestInvalidEntriesAreNamed(t *testing.T) {
 		`{apiVersion: a.b/v1, current: "status.x = 1"}`:                            "healthChecks[0].current is not a valid CEL expression: line 1, column 10: Syntax error",
 		`{apiVersion: a.b/v1, current: "true", failed: "status.list.exist(e, e)"}`: "healthChecks[0].failed is not a valid CEL expression: there is no function exist",
 		`{apiVersion: a.b/v1, current: "kind.matches('(')"}`:                       "healthChecks[0].current is not a valid CEL expression: error parsing regexp",
-		`{apiVersion: a.b/v1}`:                                                         "healthChecks[0].current is not a valid CEL expression",
-		`{apiVersion: cert-manager.io, current: "true"}`:                               `healthChecks[0].apiVersion is "cert-manager.io": write a group and a version`,
+		`{apiVersion: a.b/v1}`:                           "healthChecks[0].current is not a valid CEL expression",
+		`{apiVersion: cert-manager.io, current: "true"}`: `healthChecks[0].apiVersion is "cert-manager.io": write a group and a version`,
 		`{apiVersion: a.b/v1, current: "true"}, {apiVersion: a.b/v2, current: "true"}`: "healthChecks[1] has the same group and kind as healthChecks[0]",
 	} {
 		if err := healthcheck.Validate(parse[[]addons.HealthCheck](t, "["+entries+"]")); !strings.HasPrefix(fmt.Sprint(err), want) {

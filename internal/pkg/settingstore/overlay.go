@@ -110,10 +110,15 @@ func (o *Overlay[T]) RemoveHidden(ctx context.Context, dryRun bool, name string)
 	})
 }
 
-// Suppress permanently takes the file's entry with this key out of effect, even if the file loses and regains it.
-func (o *Overlay[T]) Suppress(ctx context.Context, dryRun bool, key string) error {
-	return o.Store.Update(ctx, dryRun, func(data map[string]string) error {
-		data[o.suppressedKey()] += key + "\n"
+// Suppress permanently takes the entries with these keys in a file's list out of effect, even if the file loses and
+// regains them.
+func (s *Store) Suppress(ctx context.Context, dryRun bool, list string, keys ...string) error {
+	return s.Update(ctx, dryRun, func(data map[string]string) error {
+		for _, key := range keys {
+			if !slices.Contains(strings.Fields(data[suppressedKey(list)]), key) {
+				data[suppressedKey(list)] += key + "\n"
+			}
+		}
 
 		return nil
 	})
@@ -163,7 +168,7 @@ func (o *Overlay[T]) merge(base T, version *Version) View[T] {
 	neverValid := o.view.version == nil || o.view.Incomplete
 	v.Incomplete = err != nil && neverValid
 
-	suppressed := Entry{Keys: strings.Fields(version.Data[o.suppressedKey()])}
+	suppressed := Entry{Keys: strings.Fields(version.Data[suppressedKey(o.List)])}
 	listed, _ := o.Entries(o.Content()) // the content was valid when it was loaded
 	v.Fixed = slices.DeleteFunc(listed, suppressed.overlaps)
 
@@ -208,5 +213,6 @@ func (o *Overlay[T]) render(entries ...[]Entry) []byte {
 	return []byte(entryfile.Block(root, 0) + "\n")
 }
 
-func (o *Overlay[T]) entriesKey() string    { return o.List + ".yaml" }
-func (o *Overlay[T]) suppressedKey() string { return "suppressed-" + o.List }
+func (o *Overlay[T]) entriesKey() string { return o.List + ".yaml" }
+
+func suppressedKey(list string) string { return "suppressed-" + list }

@@ -23,10 +23,18 @@ args:
   {{- end }}
   {{- if not .Values.temporal.address }}
   - --temporal-retention=168h
+  - --temporal-credential-file=/mnt/temporal-credential/tls.pem
+  {{- end }}
+  {{- with include "fairlead.generated" . }}
+  - --generate={{ . }}
+  - --release={{ $.Release.Name }}
   {{- end }}
 ports: {metrics: 9102, health: 9103}
 env: {{- include "fairlead.temporalEnv" . | nindent 2 }}
-volumes: {{- include "fairlead.controllerVolumes" . | nindent 2 }}
+{{- $volumes := include "fairlead.controllerVolumes" . | fromYaml }}
+{{- /* The pod would wait for the Secret that it is to create, so it writes the file itself. */}}
+{{- if not .Values.temporal.address }}{{ $_ := set $volumes "temporal-credential" (dict "emptyDir" (dict "medium" "Memory")) }}{{ end }}
+volumes: {{ toJson $volumes }}
 {{- end }}
 
 {{/* The worker renders for syncs, and the API for pull requests. Takes (list addons component) of the values. */}}
@@ -263,6 +271,7 @@ volumes: {
 {{/*
 The claim of the evaluation server, or empty. A claim that cannot bind would stop Temporal, so by default there is one
 only if the leases already depend on a default StorageClass that provisions volumes. An earlier claim stays in use.
+Without a cluster, the lease store's claim stands for such a class, and Temporal's uses the same one.
 Only an installer of the add-on controller is sure to have permission to list StorageClasses.
 The values are absent after `helm upgrade --reuse-values` from an older chart.
 */}}
@@ -273,7 +282,9 @@ The values are absent after `helm upgrade --reuse-values` from an older chart.
 {{- if not (dig "enabled" true $volume) }}
 {{- else if $volume.existingClaim }}{{ $volume.existingClaim }}
 {{- else if or $volume.storageClass (lookup "v1" "PersistentVolumeClaim" .Release.Namespace $name) }}{{ $name }}
-{{- else if and .Values.addons.enabled (not (or $leases.postgres.secret $leases.volume.existingClaim)) }}
+{{- else if or $leases.postgres.secret $leases.volume.existingClaim }}
+{{- else if not (include "fairlead.connected" .) }}{{ $name }}
+{{- else if .Values.addons.enabled }}
 {{- $provisions := false }}
 {{- range (lookup "storage.k8s.io/v1" "StorageClass" "" "").items }}
 {{- $default := eq (dig "metadata" "annotations" "storageclass.kubernetes.io/is-default-class" "" .) "true" }}
@@ -288,6 +299,12 @@ The values are absent after `helm upgrade --reuse-values` from an older chart.
 {{- $t := .Values.temporal -}}
 TEMPORAL_ADDRESS: {value: {{ $t.address | default (printf "%s-temporal.%s.svc:7233" (include "fairlead.name" .) .Release.Namespace) | quote }}}
 TEMPORAL_NAMESPACE: {value: {{ quote $t.namespace }}}
+{{- if not $t.address }}
+TEMPORAL_TLS_SERVER_NAME: {value: localhost}
+TEMPORAL_TLS_SERVER_CA_CERT_PATH: {value: /mnt/temporal-credential/tls.pem}
+TEMPORAL_TLS_CLIENT_CERT_PATH: {value: /mnt/temporal-credential/tls.pem}
+TEMPORAL_TLS_CLIENT_KEY_PATH: {value: /mnt/temporal-credential/tls.pem}
+{{- end }}
 {{- if $t.apiKeySecret }}
 TEMPORAL_API_KEY_FILE: {value: /mnt/temporal-key/api-key}
 {{- end }}
@@ -308,6 +325,9 @@ TEMPORAL_TLS_CLIENT_KEY_PATH: {value: /mnt/temporal-client/tls.key}
 
 {{- define "fairlead.controllerVolumes" -}}
 config: {configMap: {name: {{ include "fairlead.name" . }}-config}}
+{{- if not .Values.temporal.address }}
+temporal-credential: {{ include "fairlead.secretKey" (list (print (include "fairlead.name" .) "-temporal-credential") "tls.pem") }}
+{{- end }}
 {{- with .Values.temporal.apiKeySecret }}
 temporal-key: {{ include "fairlead.secretKey" (list . "api-key") }}
 {{- end }}

@@ -67,6 +67,15 @@ spec:
       {{- $_ := set $pod "serviceAccountName" (print $name "-starter") }}
       {{- end }}
       {{- toYaml $pod | nindent 6 }}
+      {{- if not .Values.temporal.address }}
+      {{- /* Nothing can be rolled back while Temporal is down, so its sidecar's image is pulled first. */}}
+      initContainers:
+        - name: temporal-proxy
+          image: {{ include "fairlead.temporalProxyImage" . }}
+          command: [haproxy, -v]
+          resources: {{ toJson .Values.starter.resources }}
+          securityContext: {{- include "fairlead.containerSecurity" . | nindent 12 }}
+      {{- end }}
       containers:
         - name: check
           image: "{{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}"
@@ -75,6 +84,10 @@ spec:
             - check-config
             {{- range $file, $_ := $files }}
             - --{{ trimSuffix ".yaml" $file }}=/mnt/config/{{ $file }}
+            {{- end }}
+            {{- /* The image of 0.12.0 fails here. Its starter would not create the Secrets for which the pods wait. */}}
+            {{- with include "fairlead.generated" . }}
+            - --generate={{ . }}
             {{- end }}
           terminationMessagePolicy: FallbackToLogsOnError
           resources: {{ toJson .Values.starter.resources }}

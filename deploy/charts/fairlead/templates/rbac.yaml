@@ -81,9 +81,20 @@ subjects:
 {{- /* The API creates this Secret by server-side apply, for which resourceNames also limits the verb create. */}}
 {{- range $component := list "starter" "worker" "api" }}
 {{- $verbs := list "get" "watch" }}
-{{- if and (eq $component "api") (include "fairlead.writable" $) }}{{ $verbs = concat $verbs (list "create" "patch" "update") }}{{ end }}
+{{- $listsRetiredTokens := and (eq $component "starter") (not $.Values.auth.existingSecret) }}
+{{- if or $listsRetiredTokens (and (eq $component "api") (include "fairlead.writable" $)) }}{{ $verbs = concat $verbs (list "create" "patch" "update") }}{{ end }}
 {{- $rule := dict "apiGroups" (list "") "resources" (list "secrets") "resourceNames" (list (print (include "fairlead.name" $) "-settings")) "verbs" $verbs }}
 {{- include "fairlead.grant" (dict "root" $ "component" $component "scope" "settings" "rules" (list $rule) "namespace" $.Release.Namespace) }}
+{{- end }}
+
+{{- with include "fairlead.generated" . }}
+{{- $components := append (splitList "," .) "generated-state" }}
+{{- if has "tokens" $components }}{{ $components = append $components "read-token" }}{{ end }}
+{{- $names := list }}
+{{- range $components }}{{ $names = append $names (print (include "fairlead.name" $) "-" .) }}{{ end }}
+{{- $secrets := dict "apiGroups" (list "") "resources" (list "secrets") }}
+{{- $rules := list (merge (dict "verbs" (list "create")) $secrets) (merge (dict "resourceNames" $names "verbs" (list "get" "list" "watch" "update")) $secrets) }}
+{{- include "fairlead.grant" (dict "root" $ "component" "starter" "scope" "generated" "rules" $rules "namespace" $.Release.Namespace) }}
 {{- end }}
 
 {{- range $component, $scopes := .Files.Get "files/rbac.yaml" | fromYaml }}

@@ -1,4 +1,4 @@
-// Package localcert issues the certificates that Fairlead stores in its state directory.
+// Package localcert issues the certificates that Fairlead stores in its state directory or in a Secret.
 //
 // They are valid at any time, so they need no renewal, and a wrong clock cannot invalidate them. An expiry would
 // protect little, because the key that signs a certificate is stored next to it. To revoke one, delete the keys.
@@ -9,6 +9,7 @@ import (
 	"crypto/rand"
 	"crypto/tls"
 	"crypto/x509"
+	"crypto/x509/pkix"
 	"encoding/pem"
 	"fmt"
 	"time"
@@ -20,6 +21,18 @@ import (
 type Pair struct {
 	tls.Certificate
 	CertPEM, KeyPEM []byte
+}
+
+// SharedName is the host name for which a certificate of Shared is valid.
+const SharedName = "localhost"
+
+// Shared returns a new self-signed certificate that works as a shared secret: a server and its clients all present it,
+// and trust no other.
+func Shared(commonName string) (*Pair, error) {
+	return Issue(x509.Certificate{
+		Subject: pkix.Name{CommonName: commonName}, DNSNames: []string{SharedName},
+		KeyUsage: x509.KeyUsageDigitalSignature, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth},
+	}, nil, nil)
 }
 
 // Issue creates a certificate for keyPEM, or for a new key if keyPEM holds none. It sets the validity of template.

@@ -67,15 +67,21 @@ func Load(certFile, keyFile string) (*Authority, error) {
 	return &Authority{ca: ca, presented: ca.Certificate, key: key, leaves: recent.Map[string, leaf]{Limit: maxLeaves}}, err
 }
 
-// Ensure creates a self-signed CA that does not expire, unless certFile exists.
+// Generate returns a new self-signed CA that does not expire.
+func Generate() (*localcert.Pair, error) {
+	return localcert.Issue(x509.Certificate{
+		Subject: pkix.Name{CommonName: "Fairlead gateway CA " + rand.Text()[:8]},
+		IsCA:    true, BasicConstraintsValid: true, MaxPathLenZero: true, KeyUsage: x509.KeyUsageCertSign | x509.KeyUsageCRLSign,
+	}, nil, nil)
+}
+
+// Ensure generates a CA, unless certFile exists.
 func Ensure(certFile, keyFile string) error {
 	if _, err := os.Stat(certFile); !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	ca, err := localcert.Issue(x509.Certificate{
-		Subject: pkix.Name{CommonName: "Fairlead gateway CA " + rand.Text()[:8]},
-		IsCA:    true, BasicConstraintsValid: true, MaxPathLenZero: true, KeyUsage: x509.KeyUsageCertSign | x509.KeyUsageCRLSign,
-	}, nil, nil)
+
+	ca, err := Generate()
 	if err != nil {
 		return err
 	}

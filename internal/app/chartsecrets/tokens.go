@@ -1,0 +1,73 @@
+package chartsecrets
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+	"sigs.k8s.io/yaml"
+
+	"example.com/fairlead/api/server"
+)
+
+const keyTokensFile = "tokens.yaml"
+
+// listedHashes returns the hash of each token of a tokens file, by name. An invalid file lists none, and is replaced.
+func listedHashes(content []byte) map[string]string {
+	var file struct {
+		Tokens []struct{ Name, SHA256 string }
+	}
+
+	_ = yaml.Unmarshal(content, &file)
+
+	hashes := map[string]string{}
+	for _, token := range file.Tokens {
+		hashes[token.Name] = strings.ToLower(token.SHA256)
+	}
+
+	return hashes
+}
+
+// publishTokens makes the API accept the current tokens and refuse the retired ones, and gives readers their copy.
+func (k *Keeper) publishTokens(ctx context.Context, tokens *secret, retired []string) error {
+	// The API of 0.12.0 also reads this list, so it refuses a retired token that a rollback has restored.
+	if len(retired) > 0 {
+		if err := k.Settings.Suppress(ctx, false, "tokens", retired...); err != nil {
+			return err
+		}
+	}
+
+	listed := listedHashes(tokens.Data[keyTokensFile])
+	wanted := maps.Clone(listed)
+	file := "tokens:\n"
+
+	for _, c := range layouts[componentTokens].credentials {
+		name := c.keys[0]
+		wanted[name] = fingerprint(tokens.Data[name])
+		file += fmt.Sprintf("- {name: %s, scopes: [%[1]s], sha256: %q}\n", name, wanted[name])
+	}
+
+	if !maps.Equal(listed, wanted) {
+		tokens.Data[keyTokensFile] = []byte(file)
+	}
+
+	if err := k.write(ctx, tokens); err != nil {
+		return err
+	}
+
+	readers, err := k.read(ctx, componentReadToken, corev1.SecretTypeOpaque)
+	if err != nil {
+		return err
+	}
+
+	// Users may have had a Secret of this name before the chart did.
+	if readers.exists() && readers.stored.Labels[labelComponent] != componentReadToken {
+		return nil
+	}
+
+	readers.Data[string(server.ScopeRead)] = tokens.Data[string(server.ScopeRead)]
+
+	return k.write(ctx, readers)
+}
