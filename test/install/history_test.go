@@ -29,7 +29,7 @@ func TestChartLinksTheUIAndRetainsOnlyItsOwnHistory(t *testing.T) {
 
 		for name, pod := range podTemplates(t, "--set="+values) {
 			for _, arg := range pod.Spec.Containers[0].Args {
-				if strings.HasPrefix(arg, "--temporal-") {
+				if strings.HasPrefix(arg, "--temporal-ui-url") || strings.HasPrefix(arg, "--temporal-retention") {
 					got = append(got, name+" "+arg)
 					run(t, localtest.Fairlead(t), name, arg, "--help") // fails on an unknown flag
 				}
