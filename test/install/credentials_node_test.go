@@ -27,8 +27,8 @@ func (r *release) temporal(args ...string) string {
 func (r *release) checkTemporalNeedsTheCredential() {
 	r.t.Helper()
 
-	if out := r.temporal("workflow", "list"); !strings.Contains(out, "Running") {
-		r.t.Errorf("workflows with the credential = %q, want a running one", out)
+	if out := r.temporal("workflow", "list"); !strings.Contains(out, "Sweep") {
+		r.t.Errorf("workflows with the credential = %q, want a sweep", out)
 	}
 
 	other := issue(r.t, r.t.TempDir(), "localhost")
