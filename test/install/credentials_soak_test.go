@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/deploy/local/localtest"
 	"example.com/fairlead/internal/testutil/compat"
 	"example.com/fairlead/internal/testutil/eventually"
@@ -94,7 +95,12 @@ func TestSoakNodeUpgradesItselfFromARelease(t *testing.T) {
 	current := s.rotate("operator")
 	s.awaitToken(current, http.StatusOK)
 
-	s.awaitSynced("the revert", s.revert())
+	// The earlier CRDs lack some fields, so the revert waits for approval.
+	reverted := s.revert()
+	held := s.await("the plan", func(a *addons.Addon) bool { return a.Status.Plan != nil && a.Status.Phase == addons.PhaseOutOfSync })
+	s.temporal("workflow", "signal", "--workflow-id=addon/fairlead/"+string(held.UID), "--name=sync", `--input={"plan":"`+held.Status.Plan.Hash+`"}`)
+
+	s.awaitSynced("the revert", reverted)
 	s.awaitRollout()
 	s.checkImages(released)
 	s.awaitToken(current, http.StatusOK)

@@ -222,7 +222,7 @@ ingress:
 # Restricts incoming traffic to the release's own pods and the NetworkPolicy peers below.
 networkPolicy:
   enabled: false
-  clients: [] # may reach the API and the gateway; include the ingress controller
+  clients: [] # may reach the API and the gateway; include the ingress controller, and the Kubernetes API server for readers
   monitoring: [] # may reach the API and the metrics ports
 
 # Applies to components with more than one replica.
