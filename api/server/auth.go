@@ -9,6 +9,7 @@ import (
 
 	"example.com/fairlead/api/server/internal/httpapi"
 	"example.com/fairlead/internal/pkg/kube/kubeuser"
+	"example.com/fairlead/internal/pkg/kube/serviceproxy"
 	"example.com/fairlead/internal/pkg/team"
 )
 
@@ -41,6 +42,13 @@ func (s *server) authenticate(next http.Handler) http.Handler {
 			next.ServeHTTP(w, r)
 			return
 		}
+
+		// Later steps read only Authorization, and so does a leader of 0.12.0 to which this replica forwards the request.
+		if token := r.Header.Get(serviceproxy.TokenHeader); token != "" {
+			r.Header.Set("Authorization", "Bearer "+token)
+			w.Header().Set("Vary", serviceproxy.TokenHeader)
+		}
+
 		scheme, token, _ := strings.Cut(r.Header.Get("Authorization"), " ")
 		found, ok := s.Tokens.find(strings.TrimSpace(token))
 		s.Tokens.uses.note(r, strings.TrimSpace(token), ok, s.Clock.Now())

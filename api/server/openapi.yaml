@@ -1186,7 +1186,7 @@ paths:
         default: {$ref: "#/components/responses/Problem"}
 components:
   securitySchemes:
-    token: {type: http, scheme: bearer}
+    token: {type: http, scheme: bearer, description: "The header `Fairlead-Token: TOKEN` also works, and takes precedence. Kubernetes' Service proxy passes it on."}
   parameters:
     AddonName: {name: name, in: path, required: true, schema: {type: string}}
     Window: {name: window, in: query, schema: {enum: [hour, day], default: hour}}

@@ -17,6 +17,7 @@ import (
 	"example.com/fairlead/activities/events"
 	"example.com/fairlead/activities/git"
 	"example.com/fairlead/activities/gitsync"
+	"example.com/fairlead/api/server"
 	"example.com/fairlead/internal/addons/catalog"
 	"example.com/fairlead/internal/addons/gitops/checkout"
 	"example.com/fairlead/internal/console"
@@ -40,6 +41,8 @@ type ConsoleSettings struct {
 	oidc signin.Settings
 	// signIn is the single sign-on client, or nil if OIDC is not configured. openTokens sets it.
 	signIn *signin.Client
+	// tokens are the API's. openTokens sets them too.
+	tokens *server.Tokens
 }
 
 // AddFlags registers the console's flags on f.
@@ -84,7 +87,7 @@ func (r *runner) withConsole(api http.Handler) (http.Handler, error) {
 		Local: r.gatewayOptions.APIURL != "", GatewayCA: ca, NoProxies: !r.manager.managesProxies(),
 		TemporalUI: r.temporalUI(), ClusterName: s.ClusterName,
 		LastRun:   func(ctx context.Context, id string) (string, string) { return runhistory.LastRun(ctx, r.temporal, id) },
-		LoginCode: s.LoginCode, LoginToken: s.LoginToken, SignIn: s.signIn,
+		LoginCode: s.LoginCode, LoginToken: s.LoginToken, SignIn: s.signIn, Tokens: s.tokens,
 	})
 }
 

@@ -18,6 +18,8 @@ func (r *runner) openTokens() (*server.Tokens, error) {
 	if err != nil {
 		return nil, err
 	}
+
+	r.console.tokens = tokens
 	r.console.signIn, err = r.console.oidc.Open(&signin.States{Client: r.live, Namespace: r.addons.system}, time.Now)
 	// An empty setting usually comes from an unset shell variable or an empty Secret. It must not open the API.
 	switch {

@@ -1,6 +1,7 @@
 package console
 
 import (
+	"cmp"
 	"context"
 	"embed"
 	"html/template"
@@ -13,6 +14,8 @@ import (
 	"k8s.io/utils/lru"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"example.com/fairlead/api/server"
+	"example.com/fairlead/internal/pkg/kube/serviceproxy"
 	"example.com/fairlead/internal/pkg/temporalui"
 	"example.com/fairlead/internal/signin"
 )
@@ -34,6 +37,8 @@ type Options struct {
 	// API is the handler of the HTTP API. The console calls it in process, and passes it every request that is
 	// not for a console page.
 	API http.Handler
+	// Tokens are those of the API. They seal the cookie of a sign-in with a token.
+	Tokens *server.Tokens
 	// Cluster reads ProxyPools, ProviderHealth objects, Events and the status of Proxies from Kubernetes. These
 	// reads bypass the API's authorization.
 	Cluster client.Reader
@@ -80,6 +85,10 @@ func New(o Options) (http.Handler, error) {
 			o.API.ServeHTTP(w, r)
 			return
 		}
+
+		// The cookie's name and the commands on a page depend on the host. A website cannot make a browser send this header.
+		r.Host = cmp.Or(r.Header.Get(serviceproxy.HostHeader), r.Host)
+
 		h := w.Header()
 		h.Set("Content-Security-Policy", contentSecurityPolicy)
 		h.Set("X-Content-Type-Options", "nosniff")

@@ -27,6 +27,7 @@ import (
 	"example.com/fairlead/api/lease/desk/desktest"
 	"example.com/fairlead/api/server"
 	"example.com/fairlead/internal/console"
+	"example.com/fairlead/internal/pkg/kube/serviceproxy"
 	"example.com/fairlead/temporal/wire"
 )
 
@@ -75,7 +76,7 @@ func newSite(t *testing.T, others ...client.Object) site {
 		Desk: desk.New(desk.Options{Place: desktest.NewPlace(), Log: log}), Secrets: cluster, Objects: cluster, Workflows: site{}, Log: log,
 		Tokens: tokens, Installation: observing(cluster), Pools: &server.Pools{Client: cluster}, Addons: &server.Addons{Cache: cluster, Objects: cluster, Live: cluster, Sets: site{}},
 	})
-	h, err := console.New(console.Options{API: api, Cluster: cluster, Log: log})
+	h, err := console.New(console.Options{API: api, Tokens: tokens, Cluster: cluster, Log: log})
 	if err := errors.Join(writeErr, tokensErr, schemeErr, apiErr, err); err != nil {
 		t.Fatal(err)
 	}
@@ -87,7 +88,7 @@ func (s site) do(token, request string, headers ...string) *httptest.ResponseRec
 	parts := append(strings.Fields(request), "")
 	r, w := httptest.NewRequest(parts[0], parts[1], strings.NewReader(parts[2])), httptest.NewRecorder()
 	r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
-	r.Header.Set("Cookie", "fairlead_session="+token)
+	r.Header.Set(serviceproxy.TokenHeader, token)
 	for i := 0; i < len(headers); i += 2 {
 		r.Header.Set(headers[i], headers[i+1])
 	}
@@ -106,7 +107,6 @@ func TestAccess(t *testing.T) {
 		{"wrong", approve + planHash, nil, 401},
 		{"", "GET /login?code=guess", nil, 401},
 		{"", "POST /login token=wrong", nil, 401},
-		{"operator", "GET /v1/addons", nil, 401}, // the API ignores the cookie
 		{"crawler", "GET /addons", nil, 403},
 		{"crawler", "GET /pools", nil, 403},
 		{"crawler", "GET /providers", nil, 403},
@@ -135,9 +135,11 @@ func TestAccess(t *testing.T) {
 
 func TestLoginSetsASecureCookieAndRedirectsLocally(t *testing.T) {
 	s := newSite(t)
+	cookie := regexp.MustCompile(`^fairlead_session=sealed\.token\.[\w-]+\.read; Path=/; Max-Age=43200; HttpOnly; Secure; SameSite=Lax$`)
+
 	for next, want := range map[string]string{"/addons?q=a": "/addons?q=a", "//other.example": "/", `/a/../\other.example`: "/", "https://other.example": "/"} {
 		h := s.do("", "POST /login token=read&next="+url.QueryEscape(next), "Origin", "https://example.com").Header()
-		if h.Get("Location") != want || h.Get("Set-Cookie") != "fairlead_session=read; Path=/; Max-Age=43200; HttpOnly; Secure; SameSite=Lax" {
+		if h.Get("Location") != want || !cookie.MatchString(h.Get("Set-Cookie")) {
 			t.Errorf("next=%s: %v", next, h)
 		}
 	}

@@ -7,9 +7,10 @@
 //
 // # Security
 //
-//   - The token is stored for 12 hours in an HttpOnly, SameSite=Lax cookie, which is Secure over HTTPS. It is checked
-//     on every request, so removing it from the tokens file ends its sessions. /v1 does not accept the cookie.
-//     Its name includes the port, but a browser still sends it to every port of the host.
+//   - The token is sealed (server.Tokens.Seal) for 12 hours in an HttpOnly, SameSite=Lax cookie, which is Secure over
+//     HTTPS. It is checked on every request, so revoking it ends its sessions. /v1 accepts neither the cookie nor its
+//     value. The cookie's name includes the port, but a browser still sends it to every port of the host.
+//   - `fairlead console` sends the token in the header Fairlead-Token instead.
 //   - Cross-origin form posts are refused by their Sec-Fetch-Site or Origin header. The Content-Security-Policy allows
 //     no inline script or style, and no framing.
 //   - Secret values are masked in diffs. Proxy credentials, user data, lease IDs and the paths of vendor list URLs are

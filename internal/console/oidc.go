@@ -62,7 +62,7 @@ func finishSignIn(r *request) error {
 		return r.sendToProvider(*done.Retry)
 	}
 	r.console.Log.InfoContext(r.Context(), "signed in", "client", done.Name)
-	r.setCookie(done.Token, int(done.TTL.Seconds()))
+	r.setCookie(done.Cookie, int(done.TTL.Seconds()))
 	return r.redirect(done.Next)
 }
 

@@ -1,15 +1,18 @@
 package console
 
 import (
-	"cmp"
 	"crypto/subtle"
+	"fmt"
 	"net/http"
 	"net/url"
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	"example.com/fairlead/api/server"
+	"example.com/fairlead/internal/pkg/kube/kubeuser"
+	"example.com/fairlead/internal/pkg/kube/serviceproxy"
 	"example.com/fairlead/internal/pkg/sessioncookie"
 	"example.com/fairlead/internal/pkg/team"
 )
@@ -47,7 +50,7 @@ func (u user) ReadsAll() bool { return u.Reader() && u.ReadNamespaces == nil }
 // ends the session.
 func signedIn(next handler) handler {
 	return func(r *request) error {
-		r.token = cmp.Or(r.tokenIn(sessioncookie.Name(r.Host)), r.tokenIn(sessioncookie.Shared))
+		r.token = r.sessionToken()
 		if r.get("/v1/whoami", &r.user) == nil {
 			return next(r)
 		}
@@ -88,8 +91,8 @@ func loginForm(r *request) error {
 	if subtle.ConstantTimeCompare([]byte(code), []byte(c.LoginCode)) != 1 || c.codeUsed.Swap(true) {
 		return r.showLogin(&httpError{status: http.StatusUnauthorized, Message: "This login link is invalid or was already used. Sign in with a token."})
 	}
-	r.setCookie(c.LoginToken, sessioncookie.Seconds)
-	return r.redirect("/")
+
+	return r.startSession(c.LoginToken, "/")
 }
 
 func login(r *request) error {
@@ -101,8 +104,20 @@ func login(r *request) error {
 		}
 		return r.showLogin(httpErr)
 	}
-	r.setCookie(r.token, sessioncookie.Seconds)
-	return r.redirect(r.next())
+
+	return r.startSession(r.token, r.next())
+}
+
+// startSession signs the browser in with an API token, and opens the page next.
+func (r *request) startSession(token, next string) error {
+	sealed, err := r.console.Tokens.Seal(token, sessioncookie.Seconds*time.Second)
+	if err != nil {
+		return fmt.Errorf("seal the session cookie: %w", err)
+	}
+
+	r.setCookie(sealed, sessioncookie.Seconds)
+
+	return r.redirect(next)
 }
 
 func (r *request) showLogin(problem error) error {
@@ -120,30 +135,55 @@ func (r *request) next() string {
 func logout(r *request) error {
 	r.setCookie("", -1)
 
-	// The shared cookie would sign the user in again, unless it belongs to another console.
-	r.token = r.tokenIn(sessioncookie.Shared)
-	if r.token != "" && httpErrorOf(r.get("/v1/whoami", nil)).status != http.StatusUnauthorized {
-		r.setNamedCookie(sessioncookie.Shared, "", -1)
-	}
-
 	return r.redirect("/login")
 }
 
-// tokenIn returns the token in the named cookie, or "".
-func (r *request) tokenIn(name string) (token string) {
-	if cookie, err := r.Cookie(name); err == nil {
-		token, _ = url.QueryUnescape(cookie.Value)
+// sessionToken returns the token with which the request calls the API, or "".
+func (r *request) sessionToken() string {
+	if token := r.Header.Get(serviceproxy.TokenHeader); token != "" {
+		return token
+	}
+
+	// `fairlead console` of 0.12.0 sends its token as the cookie. A browser never sends this header.
+	_, isFromCommand := r.Header[kubeuser.Header]
+	if !isFromCommand {
+		r.deleteTokenCookies()
+	}
+
+	cookie, err := r.Cookie(sessioncookie.Name(r.Host))
+	if err != nil {
+		return ""
+	}
+
+	if isFromCommand && !isSealed(cookie) {
+		token, _ := url.QueryUnescape(cookie.Value)
+
+		return token
+	}
+
+	token := r.console.Tokens.Unseal(cookie.Value)
+	if token == "" && r.console.SignIn != nil {
+		return r.console.SignIn.Token(cookie.Value)
 	}
 
 	return token
 }
 
-func (r *request) setCookie(token string, maxAge int) {
-	r.setNamedCookie(sessioncookie.Name(r.Host), token, maxAge)
+// deleteTokenCookies deletes the cookies in which this console stored a token up to 0.12.0. Those of other ports are
+// retained, because an older console may still use them.
+func (r *request) deleteTokenCookies() {
+	for _, cookie := range r.Cookies() {
+		isOwn := cookie.Name == sessioncookie.Name(r.Host) || cookie.Name == sessioncookie.Shared
+		if isOwn && !isSealed(cookie) {
+			http.SetCookie(r.w, sessioncookie.New(cookie.Name, "", -1, r.overTLS()))
+		}
+	}
 }
 
-func (r *request) setNamedCookie(name, token string, maxAge int) {
-	http.SetCookie(r.w, sessioncookie.New(name, token, maxAge, r.overTLS()))
+func isSealed(cookie *http.Cookie) bool { return strings.HasPrefix(cookie.Value, sessioncookie.Sealed) }
+
+func (r *request) setCookie(value string, maxAge int) {
+	http.SetCookie(r.w, sessioncookie.New(sessioncookie.Name(r.Host), value, maxAge, r.overTLS()))
 }
 
 // overTLS reports whether the browser uses HTTPS, which an ingress may have terminated.

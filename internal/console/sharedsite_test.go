@@ -31,6 +31,7 @@ import (
 	"example.com/fairlead/api/lease/desk/desktest"
 	"example.com/fairlead/api/server"
 	"example.com/fairlead/internal/console"
+	"example.com/fairlead/internal/pkg/kube/serviceproxy"
 )
 
 // private marks everything that team-b must not see.
@@ -150,7 +151,7 @@ func (s *sharedSite) state() []string {
 	return state
 }
 
-// send sends the request of a route, to the console with a cookie or to the API with a bearer token.
+// send sends the request of a route, to the console or to the API.
 func (s *sharedSite) send(token string, toConsole bool, rt route, leaseID string) *httptest.ResponseRecorder {
 	request := strings.NewReplacer(
 		"/catalog/{id}", "/catalog/longhorn", "/webhooks/{host}", "/webhooks/github", "{id}", leaseID, "{plan}", planHash, "{namespace}", "team-a",
@@ -174,7 +175,7 @@ func (s *sharedSite) send(token string, toConsole bool, rt route, leaseID string
 	s.sent++
 	if toConsole {
 		r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
-		r.Header.Set("Cookie", "fairlead_session="+token)
+		r.Header.Set(serviceproxy.TokenHeader, token)
 	} else if token != "" {
 		r.Header.Set("Authorization", "Bearer "+token)
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"example.com/fairlead/api/lease"
+	"example.com/fairlead/internal/pkg/kube/serviceproxy"
 )
 
 func (s *sharedSite) expectPage(who, path, want, unwanted string) {
@@ -75,7 +76,7 @@ func TestAnUnknownURLIsAPageForBrowsersOnly(t *testing.T) {
 	} {
 		r, w := httptest.NewRequestWithContext(t.Context(), http.MethodGet, test.path, nil), httptest.NewRecorder()
 		r.Header.Set("Accept", test.accept)
-		r.Header.Set("Cookie", "fairlead_session=read")
+		r.Header.Set(serviceproxy.TokenHeader, "read")
 		s.handler.ServeHTTP(w, r)
 		if got := w.Header().Get("Content-Type"); w.Code != test.status || !strings.HasPrefix(got, test.contentType) {
 			t.Errorf("%+v: got %d %s", test, w.Code, got)

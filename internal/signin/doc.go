@@ -6,6 +6,6 @@
 // record used states on the Kubernetes Lease fairlead-sign-in, so signing in needs the Kubernetes API, and get, create
 // and update on that Lease. The ID token's signature, issuer, audience and expiry are verified.
 //
-// The session is an encrypted HttpOnly cookie that any replica accepts. A person's leases show the client
-// oidc:NAME#ID, and are never shared with a token or another person of the same name.
+// The session is an encrypted HttpOnly cookie that any replica accepts, but not as a bearer token. A person's leases
+// show the client oidc:NAME#ID, and are never shared with a token or another person of the same name.
 package signin

@@ -9,14 +9,21 @@ import (
 	"encoding/json"
 	"strings"
 	"time"
+
+	"example.com/fairlead/internal/pkg/sessioncookie"
 )
 
-// A sealed (encrypted) value starts with a prefix that names its purpose: a sign-in attempt in progress, or a
-// session. The prefix is authenticated, so a value that was sealed for one purpose cannot be used for the other.
+// A sealed (encrypted) value starts with a prefix that names its purpose: a sign-in attempt in progress, a session's
+// cookie, or its bearer token. The prefix is authenticated, so a value cannot be used for another purpose.
 const (
 	purposeAttempt = "attempt."
+	purposeCookie  = sessioncookie.Sealed + "person."
 	purposeSession = "session."
 )
+
+// tokenTTL is how long the bearer token for one page request is valid. It allows for a slow git push, and for the clock
+// of the leader, to which the request may be forwarded.
+const tokenTTL = 10 * time.Minute
 
 // sealer encrypts the values that browsers hold.
 type sealer struct {

@@ -83,9 +83,9 @@ type Attempt struct {
 // Result is a completed sign-in.
 type Result struct {
 	Name string
-	// Token is a bearer token for the API, which is valid for TTL.
-	Token string
-	TTL   time.Duration
+	// Cookie is the value of the session cookie, which is valid for TTL. The API does not accept it; see Client.Token.
+	Cookie string
+	TTL    time.Duration
 	// Next is the value that was given to Start.
 	Next string
 	// Retry, if set, replaces all other fields: the sign-in continues with this attempt.
@@ -152,8 +152,21 @@ func (c *Client) Finish(ctx context.Context, sealed string, query url.Values) (R
 	if err := c.config.States.use(ctx, p.State, c.config.Now()); err != nil {
 		return Result{}, err
 	}
-	token, err := seal(c.sealer(), purposeSession, who, c.config.SessionTTL)
-	return Result{Name: who.Name, Token: token, TTL: c.config.SessionTTL, Next: p.Next}, err
+	cookie, err := seal(c.sealer(), purposeCookie, who, c.config.SessionTTL)
+	return Result{Name: who.Name, Cookie: cookie, TTL: c.config.SessionTTL, Next: p.Next}, err
+}
+
+// Token returns a bearer token for the API calls of one page request, or "" if cookie is not a valid Result.Cookie.
+// The token must not reach the browser.
+func (c *Client) Token(cookie string) string {
+	who, ok := unseal[person](c.sealer(), purposeCookie, cookie)
+	if !ok {
+		return ""
+	}
+
+	token, _ := seal(c.sealer(), purposeSession, who, tokenTTL) // a person can always be encoded
+
+	return token
 }
 
 // Session returns the person that a token belongs to, and their scopes under the current Config.Groups. ok is

@@ -102,7 +102,12 @@ func (w *world) groupsAreLimited(t *testing.T) {
 		b := newBrowser(t)
 		cookies := b.signIn(r, account).Result().Cookies()
 		wantPage(t, b.do(r, "GET /catalog"), 403, "may not view add-ons")
-		session := cookies[len(cookies)-1].Value
+		cookie := cookies[len(cookies)-1].Value
+		if _, _, ok := r.signIn.Session(cookie); ok {
+			t.Error("the API accepts the session cookie as a bearer token")
+		}
+
+		session := r.signIn.Token(cookie)
 		req, reply := httptest.NewRequest(http.MethodGet, "/v1/whoami", nil), httptest.NewRecorder()
 		req.Header.Set("Authorization", "Bearer "+session)
 		r.ServeHTTP(reply, req)

@@ -111,7 +111,7 @@ func (w *world) replica(t *testing.T, flags ...string) *replica {
 		Tokens: server.WithSessions(tokens, signIn), Addons: &server.Addons{Cache: w.client, Objects: w.client, Live: w.client, Sets: r, Git: commits},
 	})
 	must(t, err)
-	r.Handler, err = console.New(console.Options{API: api, Cluster: w.client, Log: log, SignIn: signIn})
+	r.Handler, err = console.New(console.Options{API: api, Tokens: tokens, Cluster: w.client, Log: log, SignIn: signIn})
 	must(t, err)
 	return r
 }

@@ -57,7 +57,7 @@ func (s *stack) redirectOf(link string) string {
 	if err != nil {
 		s.t.Fatal(err)
 	}
-	req.Header.Set("Cookie", "fairlead_session="+strings.TrimSpace(string(token)))
+	req.Header.Set("Fairlead-Token", strings.TrimSpace(string(token)))
 	resp, err := http.DefaultTransport.RoundTrip(req)
 	if err != nil {
 		s.t.Fatal(err)

@@ -282,12 +282,12 @@ func (r *release) approveWithOnlyAKubeconfig(version string) {
 }
 
 func (r *release) checkConsole() {
-	cookie := "fairlead_session=" + r.token("operator")
+	token := r.token("operator")
 	for path, want := range map[string]string{
 		"/proxies/default/squid": "Ready", "/pools/default/first": "Ready", "/addons/hello": "Synced", "/providers": "Providers", "/git": "missing",
 		"/activity": "hello", "/addons/hello/objects/Namespace/hello": "Live YAML",
 	} {
-		code, body := get(http.DefaultClient, "http://"+r.vars["API"]+":8090"+path, "Cookie", cookie)
+		code, body := get(http.DefaultClient, "http://"+r.vars["API"]+":8090"+path, "Fairlead-Token", token)
 		if code != http.StatusOK || !strings.Contains(body, want) || strings.Contains(body, "forbidden") {
 			r.t.Errorf("console page %s: got %d, want %q and no RBAC error:\n%s", path, code, want, body)
 		}

@@ -1,5 +1,5 @@
-// Package sessioncookie defines the cookie that holds a console's token. The console sets it, and so does
-// `fairlead console`.
+// Package sessioncookie defines the cookie of a console's session. The console sets it, and so does `fairlead console`.
+// It never holds a token, because a browser sends it to every port of the host.
 package sessioncookie
 
 import (
@@ -10,6 +10,8 @@ import (
 const (
 	// Shared is the name on the default port, and the prefix of the other names. Up to 0.10.0, every port used it.
 	Shared = "fairlead_session"
+	// Sealed starts every value that the console sets. Up to 0.12.0, the value was the token.
+	Sealed = "sealed."
 	// Seconds is how long a sign-in with a token lasts.
 	Seconds = 12 * 60 * 60
 )
@@ -24,10 +26,10 @@ func Name(host string) string {
 	return Shared
 }
 
-// New returns a cookie that holds token for maxAge seconds. A negative maxAge deletes it.
-func New(name, token string, maxAge int, overTLS bool) *http.Cookie {
+// New returns a cookie that holds value for maxAge seconds. A negative maxAge deletes it.
+func New(name, value string, maxAge int, overTLS bool) *http.Cookie {
 	return &http.Cookie{ // #nosec G124 -- Secure is set only over TLS, so that a port-forward with plain HTTP works
-		Name: name, Value: url.QueryEscape(token), Path: "/", MaxAge: maxAge,
+		Name: name, Value: value, Path: "/", MaxAge: maxAge,
 		HttpOnly: true, SameSite: http.SameSiteLaxMode, Secure: overTLS,
 	}
 }

@@ -1,0 +1,39 @@
+package server_test
+
+import (
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+
+	"example.com/fairlead/api/server"
+	"example.com/fairlead/internal/pkg/kube/serviceproxy"
+)
+
+func TestATokenInItsOwnHeaderReachesTheLeaderAndNoLog(t *testing.T) {
+	w, path, _ := withTokens(t)
+	token, hash := server.NewToken()
+	writeTokens(t, path, entryFor("read", hash))
+	w.options.Tokens = w.openTokens(path)
+	w.build()
+
+	// Like a leader of 0.12.0, this one reads only Authorization.
+	leader := httptest.NewServer(http.HandlerFunc(func(reply http.ResponseWriter, r *http.Request) {
+		r.Header.Del(serviceproxy.TokenHeader)
+		w.handler.ServeHTTP(reply, r)
+	}))
+	defer leader.Close()
+
+	f, s := follower(t, leader.URL, w.openTokens(path))
+
+	for sent, want := range map[string]int{token: http.StatusOK, token + "x": http.StatusUnauthorized} {
+		got := f.overHTTP(s, http.MethodGet, "/v1/leases", http.NoBody, withBearer("of-a-gateway"), func(r *http.Request) { r.Header.Set(serviceproxy.TokenHeader, sent) })
+		if got.code != want || got.header.Get("Vary") != serviceproxy.TokenHeader {
+			t.Errorf("status = %d and Vary = %q, want %d and %s", got.code, got.header.Get("Vary"), want, serviceproxy.TokenHeader)
+		}
+	}
+
+	if logs := w.log.String() + f.log.String(); strings.Contains(logs, token) {
+		t.Errorf("the token is logged:\n%s", logs)
+	}
+}
