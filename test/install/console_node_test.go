@@ -80,8 +80,8 @@ func (w *workstation) startConsole() string {
 	return w.console.log()
 }
 
-// interruptConsole presses Ctrl-C once `fairlead console` is ready, and returns its output. It must exit with 0.
-func (w *workstation) interruptConsole() string {
+// interruptConsole calls use once `fairlead console` is ready, presses Ctrl-C, and returns the output. It must exit with 0.
+func (w *workstation) interruptConsole(use func(printed string)) string {
 	log, err := os.Create(filepath.Join(w.t.TempDir(), "log"))
 	check(w.t, err)
 
@@ -95,6 +95,7 @@ func (w *workstation) interruptConsole() string {
 	check(w.t, cmd.Start())
 
 	eventually.Within(w.t, "the console is forwarded", timeout, func() bool { return strings.Contains(readFile(w.t, log.Name()), "Ctrl-C") })
+	use(readFile(w.t, log.Name()))
 	check(w.t, cmd.Process.Signal(os.Interrupt))
 	check(w.t, cmd.Wait())
 
@@ -175,6 +176,7 @@ func (r *release) readWithoutTheOperatorToken() {
 
 	for script, want := range map[string]string{
 		"fairlead --context test addon list":                                                              `(?s)(can only read).*hello`,
+		"fairlead --context test activity hello":                                                          `(?s)(can only read).*sync`,
 		"! fairlead --context test freeze --reason x":                                                     `(needs the operator token)`,
 		"! kubectl get secret fairlead-tokens":                                                            `(Forbidden)`,
 		"kubectl get secret fairlead-read-token --template '{{range $key, $_ := .data}}{{$key}} {{end}}'": `^(read) $`,
@@ -187,9 +189,37 @@ func (r *release) readWithoutTheOperatorToken() {
 		w.find(want, out)
 	}
 
-	if printed := w.interruptConsole(); strings.Contains(printed, "TEMPORAL_ADDRESS") || !strings.Contains(printed, "not forwarded with the read token") {
+	w.failToForward()
+
+	if printed := w.interruptConsole(w.readInTheBrowser); strings.Contains(printed, "TEMPORAL_ADDRESS") || !strings.Contains(printed, "not forwarded with the read token") {
 		r.t.Errorf("want no Temporal for a reader, and the reason:\n%s", printed)
 	}
+}
+
+// failToForward checks that the user cannot reach the chart's Temporal, by a port-forward or through a proxy.
+func (w *workstation) failToForward() {
+	pod := w.kubectl("get", "pods", "--selector=app.kubernetes.io/component=temporal", "--output=jsonpath={.items[0].metadata.name}")
+
+	for path, resource := range map[string]string{
+		"pods/" + pod + "/portforward?ports=7233": "pods/portforward",
+		"pods/" + pod + ":8233/proxy/":            "pods/proxy",
+		"services/fairlead-temporal:8233/proxy/":  "services/proxy",
+	} {
+		out, _ := w.shell("kubectl get --raw '/api/v1/namespaces/egress/" + path + "'")
+		w.find(`(cannot get resource "`+resource+`")`, out)
+	}
+
+	out, _ := w.shell("kubectl auth can-i create pods --subresource=portforward")
+	w.find(`(?m)^(no)`, out)
+}
+
+// readInTheBrowser follows links of the console through the Service proxy, which rewrites them, and signs out.
+func (w *workstation) readInTheBrowser(printed string) {
+	w.startBrowser()
+	w.open(w.find(`Console: +(\S+)`, printed), "Sign out", "hello")
+	w.evaluate(`document.querySelector('a[href="/addons"]').click()`, "Sign out", "hello")
+	w.open(consoleURL+"/connect", "--api-url "+consoleURL)
+	w.evaluate(`document.getElementById("logout").click()`, "API token")
 }
 
 // approveBySignal opens the printed links, and approves a change with the command that the Temporal UI shows.

@@ -6,11 +6,12 @@ import (
 	"net/http"
 	"net/http/httputil"
 	"net/url"
-	"slices"
+	"path"
 	"strings"
 	"sync"
 	"sync/atomic"
 
+	"example.com/fairlead/internal/pkg/kube/serviceproxy"
 	"example.com/fairlead/internal/pkg/sessioncookie"
 )
 
@@ -19,13 +20,20 @@ const signInPrefix = "/sign-in/"
 
 // browserProxy passes a browser's requests to a pod.
 //
-// A browser sends its cookies to every port of 127.0.0.1, and a port that serves one cluster now may have served another
-// an hour ago. So a pod gets a session cookie only if the value is known to be its own.
+// A browser sends its cookies to every port of 127.0.0.1, also after the command has ended. So its session cookie holds
+// only a random handle, which this proxy replaces on the way to its own pod.
 type browserProxy struct {
 	httputil.ReverseProxy
 
-	// ownValues has those values as its keys: the context's token, and the cookies that the pod has set.
-	ownValues sync.Map
+	// sessions maps each handle to its session.
+	sessions sync.Map
+}
+
+// session is what a pod gets in place of a handle.
+type session struct {
+	cookie string
+	// token is set only for the session of the sign-in link.
+	token string
 }
 
 func newBrowserProxy(transport http.RoundTripper) *browserProxy {
@@ -48,27 +56,57 @@ func (p *browserProxy) rewrite(r *httputil.ProxyRequest) {
 	r.Out.Header.Del("Cookie")
 
 	for _, cookie := range r.In.Cookies() {
-		if !strings.HasPrefix(cookie.Name, sessioncookie.Shared) || p.isOwnSession(r.In, cookie) {
+		if !strings.HasPrefix(cookie.Name, sessioncookie.Shared) {
 			r.Out.AddCookie(cookie)
 		}
 	}
+
+	// The API would take the token, and thereby let a handle serve as one.
+	s, ok := p.sessionOf(r.In)
+	if !ok || strings.HasPrefix(path.Clean(r.In.URL.Path), "/v1/") {
+		return
+	}
+
+	r.Out.AddCookie(sessioncookie.New(sessioncookie.Name(r.In.Host), s.cookie, 0, false))
+
+	if s.token != "" {
+		r.Out.Header.Set(serviceproxy.TokenHeader, s.token)
+	}
 }
 
-func (p *browserProxy) isOwnSession(r *http.Request, cookie *http.Cookie) bool {
-	_, isKnown := p.ownValues.Load(cookie.Value)
+func (p *browserProxy) newHandle(s session) string {
+	handle := rand.Text()
+	p.sessions.Store(handle, s)
 
-	return isKnown && cookie.Name == sessioncookie.Name(r.Host)
+	return handle
 }
 
-// adoptCookies records the pod's session cookies. It also removes the attribute Secure, which a pod with TLS sets,
-// because the browser uses plain HTTP.
+func (p *browserProxy) sessionOf(r *http.Request) (session, bool) {
+	stored, _ := p.sessions.Load(handleIn(r))
+	s, ok := stored.(session)
+
+	return s, ok
+}
+
+// handleIn returns the value of the request's session cookie, or "".
+func handleIn(r *http.Request) string {
+	cookie, err := r.Cookie(sessioncookie.Name(r.Host))
+	if err != nil {
+		return ""
+	}
+
+	return cookie.Value
+}
+
+// adoptCookies replaces the pod's session cookies, in which 0.12.0 stores a token, with handles. It also removes the
+// attribute Secure, which a pod with TLS sets, because the browser uses plain HTTP.
 func (p *browserProxy) adoptCookies(response *http.Response) error {
 	cookies := response.Cookies()
 	response.Header.Del("Set-Cookie")
 
 	for _, cookie := range cookies { // #nosec G124 -- see above
 		if strings.HasPrefix(cookie.Name, sessioncookie.Shared) && cookie.Value != "" {
-			p.ownValues.Store(cookie.Value, true)
+			cookie.Value = p.newHandle(session{cookie: cookie.Value})
 		}
 
 		cookie.Secure = false
@@ -87,27 +125,38 @@ type consoleProxy struct {
 }
 
 func newConsoleProxy(transport http.RoundTripper, token string) *consoleProxy {
-	p := &consoleProxy{browserProxy: newBrowserProxy(transport), token: token, signInPath: signInPrefix + rand.Text()}
-	p.ownValues.Store(url.QueryEscape(token), true)
-
-	return p
+	return &consoleProxy{browserProxy: newBrowserProxy(transport), token: token, signInPath: signInPrefix + rand.Text()}
 }
 
 func (p *consoleProxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	if !strings.HasPrefix(r.URL.Path, signInPrefix) {
+	switch {
+	case strings.HasPrefix(r.URL.Path, signInPrefix):
+		p.signIn(w, r)
+	case r.Method == http.MethodPost && r.URL.Path == "/logout":
+		p.signOut(w, r)
+	default:
 		p.browserProxy.ServeHTTP(w, r)
-
-		return
 	}
+}
 
+// signOut ends the session here, because the pod does not know the handle, and a reader's Role allows no POST.
+func (p *consoleProxy) signOut(w http.ResponseWriter, r *http.Request) {
+	p.sessions.Delete(handleIn(r))
+	http.SetCookie(w, sessioncookie.New(sessioncookie.Name(r.Host), "", -1, false))
+	http.Redirect(w, r, "/login", http.StatusSeeOther)
+}
+
+func (p *consoleProxy) signIn(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Cache-Control", "no-store")
 
 	isLink := r.Method == http.MethodGet && subtle.ConstantTimeCompare([]byte(r.URL.Path), []byte(p.signInPath)) == 1
-	isSignedIn := slices.ContainsFunc(r.Cookies(), func(c *http.Cookie) bool { return p.isOwnSession(r, c) })
+	_, isSignedIn := p.sessionOf(r)
 
 	switch {
 	case isLink && !p.used.Swap(true):
-		http.SetCookie(w, sessioncookie.New(sessioncookie.Name(r.Host), p.token, sessioncookie.Seconds, false))
+		// A pod of 0.12.0 reads only the cookie.
+		handle := p.newHandle(session{token: p.token, cookie: url.QueryEscape(p.token)})
+		http.SetCookie(w, sessioncookie.New(sessioncookie.Name(r.Host), handle, sessioncookie.Seconds, false))
 	case !isSignedIn:
 		http.Error(w, "This sign-in link is invalid or was already used. Restart `fairlead console` for a new one.", http.StatusUnauthorized)
 

@@ -93,12 +93,46 @@ func connectToChart(ctx context.Context, kubeconfig clientcmd.ClientConfig, warn
 	// The host only labels error messages, because the transport chooses the pod.
 	in.api = client.Options{URL: "http://" + in.name + "." + in.namespace, Token: cmp.Or(token.operator, token.read), HTTPClient: &http.Client{Transport: transport}}
 
+	err = in.tryForward(setup)
+	if errors.Is(err, errMayNotForward) {
+		proxy := in.newServiceProxy()
+		transport.next = proxy
+		in.api.HTTPClient.Transport = transport
+
+		return in, proxy.check(setup, in.api.Token, in.pod.Labels[labelComponent] == componentAPI && isReady(in.pod))
+	}
+
 	// The client retries every error of a dial. That suits a restarting pod, but not a refusal.
-	if refused, ok := errors.AsType[refusedError](ping(setup, in.api)); ok {
+	if refused, ok := errors.AsType[refusedError](err); ok {
 		return installation{}, refused
 	}
 
 	return in, nil
+}
+
+// tryForward returns the error of a port-forward to the API. It ignores one that only a pod that is not ready may cause.
+func (in installation) tryForward(ctx context.Context) error {
+	err := ping(ctx, in.api)
+	if err == nil || errors.Is(err, errMayNotForward) || isReady(in.pod) {
+		return err
+	}
+
+	// Without a ready pod, ping has not asked Kubernetes, which authorizes a port-forward to a pod in any state.
+	conn, err := in.forward(ctx, in.pod.Name, apiPort)
+	if err == nil {
+		_ = conn.Close()
+	}
+
+	if errors.Is(err, errMayNotForward) {
+		return err
+	}
+
+	return nil
+}
+
+// nameOf returns the name of a component's Service. The chart names its ServiceAccounts in the same way.
+func (in installation) nameOf(component string) string {
+	return strings.TrimSuffix(in.pod.Spec.ServiceAccountName, in.pod.Labels[labelComponent]) + component
 }
 
 // openCluster returns a release without a name, in the context's namespace.

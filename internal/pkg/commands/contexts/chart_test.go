@@ -261,7 +261,7 @@ func TestEachMissingPermissionIsNamed(t *testing.T) {
 	c.connect(fmt.Sprintf("missing permission to get secrets/main-read-token in namespace %s, which is enough to read. "+
 		"Changes need permission to get secrets/main-tokens in namespace %[1]s, whose operator token equals cluster-admin", c.namespace))
 	c.grant(getSecrets)
-	c.connect("missing permission to get and create pods/portforward in namespace " + c.namespace)
+	c.connect("missing permission to get and create pods/portforward in namespace " + c.namespace + ", or to get services/proxy of http:main-api:http")
 	c.grant(forwardPort)
 	c.wantCall(c.connect("<nil>"), "api-1", "op")
 
@@ -321,7 +321,7 @@ func TestAReaderGetsTheCopyOfTheReadToken(t *testing.T) {
 
 	stop()
 	c.addPod("main", "api-2")
-	c.connect("Argo CD does not create it")
+	c.connect("the release's starter creates it")
 
 	c.addSecret("main-read-token", map[string]string{"read": "ro"})
 	c.wantCall(c.connect("<nil>"), "api-2", "ro")

@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 	"net"
-	"strings"
+	"net/http"
 
 	"golang.org/x/sync/errgroup"
 )
@@ -55,7 +55,8 @@ func (c *Context) ServeConsole(ctx context.Context, preferred Ports, warn func(.
 func (in installation) listen(ctx context.Context, l *listeners, preferred Ports) (Links, error) {
 	proxy := newConsoleProxy(in.api.HTTPClient.Transport, in.api.Token)
 
-	console, err := l.start(ctx, "the console", preferred.Console, serveHTTP(proxy))
+	// A page on another port of 127.0.0.1 can make the browser send the handle.
+	console, err := l.start(ctx, "the console", preferred.Console, serveHTTP(http.NewCrossOriginProtection().Handler(proxy)))
 	if err != nil {
 		return Links{}, err
 	}
@@ -90,7 +91,5 @@ func (in installation) listen(ctx context.Context, l *listeners, preferred Ports
 // hasOwnTemporal reports whether the release uses the chart's Temporal. It compares names instead of looking for a pod,
 // which may be missing just now.
 func (in installation) hasOwnTemporal() bool {
-	prefix := strings.TrimSuffix(in.pod.Spec.ServiceAccountName, in.pod.Labels[labelComponent])
-
-	return variable(in.pod, "TEMPORAL_ADDRESS") == prefix+componentTemporal+"."+in.namespace+".svc:"+temporalPort
+	return variable(in.pod, "TEMPORAL_ADDRESS") == in.nameOf(componentTemporal)+"."+in.namespace+".svc:"+temporalPort
 }

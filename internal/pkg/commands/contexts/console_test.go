@@ -9,6 +9,7 @@ import (
 	"net"
 	"net/http"
 	"net/url"
+	"regexp"
 	"strings"
 	"sync"
 	"testing"
@@ -17,6 +18,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"example.com/fairlead/internal/pkg/commands/contexts"
+	"example.com/fairlead/internal/pkg/kube/serviceproxy"
 	"example.com/fairlead/internal/pkg/sessioncookie"
 )
 
@@ -24,17 +26,17 @@ var freePorts = contexts.Ports{Console: "0", TemporalUI: "0", Temporal: "0"}
 
 // reply is what a browser gets, without following a redirect.
 type reply struct {
-	Status          int
-	SetCookie, Body string
+	Status                    int
+	SetCookie, Location, Body string
 }
 
-// showRequest is a page that shows a request's host and credentials. With ?token=, it signs in as the console does.
+// showRequest is a page that shows a request's host and credentials. With ?token=, it signs in as the console of 0.12.0 does.
 func showRequest(w http.ResponseWriter, r *http.Request) {
 	if token := r.FormValue("token"); token != "" {
 		http.SetCookie(w, sessioncookie.New(sessioncookie.Name(r.Host), token, 60, r.TLS != nil))
 	}
 
-	_, _ = fmt.Fprintf(w, "%s [%s] [%s]", r.Host, r.Header.Get("Cookie"), r.Header.Get("Authorization"))
+	_, _ = fmt.Fprintf(w, "%s [%s] [%s]", r.Host, r.Header.Get("Cookie"), r.Header.Get("Authorization")+r.Header.Get(serviceproxy.TokenHeader))
 }
 
 // newOperator returns a cluster whose user may get the operator token, which needs escaping in a cookie.
@@ -92,7 +94,9 @@ func (c *cluster) browse(method, address, cookies string) reply {
 	body, err := io.ReadAll(response.Body)
 	c.check(err)
 
-	return reply{Status: response.StatusCode, SetCookie: response.Header.Get("Set-Cookie"), Body: strings.TrimSpace(string(body))}
+	return reply{
+		Status: response.StatusCode, SetCookie: response.Header.Get("Set-Cookie"), Location: response.Header.Get("Location"), Body: strings.TrimSpace(string(body)),
+	}
 }
 
 func (c *cluster) wantReply(method, address, cookies string, want reply) {
@@ -103,6 +107,20 @@ func (c *cluster) wantReply(method, address, cookies string, want reply) {
 	}
 }
 
+// signIn opens an address that starts a session, and returns the cookie. It must hold only a handle.
+func (c *cluster) signIn(address string) string {
+	c.t.Helper()
+
+	got := c.browse("GET", address, "").SetCookie
+
+	match := regexp.MustCompile(`^(fairlead_session_\d+=[A-Z2-7]{26}); Path=/; Max-Age=\d+; HttpOnly; SameSite=Lax$`).FindStringSubmatch(got)
+	if match == nil {
+		c.t.Fatalf("Set-Cookie = %q, want a random handle", got)
+	}
+
+	return match[1]
+}
+
 func TestTheLinkSignsInOneBrowser(t *testing.T) {
 	t.Parallel()
 
@@ -110,17 +128,44 @@ func TestTheLinkSignsInOneBrowser(t *testing.T) {
 	c.startPod(c.newPod("main", "api", "api-1"), map[string]http.HandlerFunc{"8090": showRequest})
 	links, host, _ := c.serveConsole(freePorts)
 
-	cookie := sessioncookie.Name(host) + "=o%2Fp"
 	refused := reply{Status: 401, Body: "This sign-in link is invalid or was already used. Restart `fairlead console` for a new one."}
 	redirect := `<a href="/">See Other</a>.`
 
 	c.wantReply("GET", links.SignIn+"x", "", refused)
 	c.wantReply("POST", links.SignIn, "", refused)
-	c.wantReply("GET", links.SignIn, "", reply{Status: 303, SetCookie: cookie + "; Path=/; Max-Age=43200; HttpOnly; SameSite=Lax", Body: redirect})
+	cookie := c.signIn(links.SignIn)
 	c.wantReply("GET", links.SignIn, "", refused)
 	c.wantReply("GET", links.SignIn, sessioncookie.Name(host)+"=stale", refused)
-	c.wantReply("GET", links.SignIn, cookie, reply{Status: 303, Body: redirect})
-	c.wantReply("GET", "http://"+host, "", reply{Status: 200, Body: host + " [] []"})
+	c.wantReply("GET", links.SignIn, cookie, reply{Status: 303, Location: "/", Body: redirect})
+
+	name := sessioncookie.Name(host)
+	anonymous := reply{Status: 200, Body: host + " [] []"}
+	signedIn := reply{Status: 200, Body: host + " [" + name + "=o%2Fp] [o/p]"}
+
+	c.wantReply("GET", "http://"+host, "", anonymous)
+	c.wantReply("GET", "http://"+host, name+"=o%2Fp", anonymous)
+	c.wantReply("GET", "http://"+host+"/v1/tokens", cookie, anonymous)
+	c.wantReply("GET", "http://"+host, cookie, signedIn)
+
+	// The handle means nothing to the next command.
+	_, next, _ := c.serveConsole(freePorts)
+	c.wantReply("GET", "http://"+next, strings.Replace(cookie, name, sessioncookie.Name(next), 1), reply{Status: 200, Body: next + " [] []"})
+
+	request, err := http.NewRequestWithContext(t.Context(), http.MethodPost, "http://"+host+"/logout", http.NoBody)
+	c.check(err)
+
+	request.Header = http.Header{"Cookie": {cookie}, "Sec-Fetch-Site": {"same-site"}}
+	response, err := http.DefaultTransport.RoundTrip(request)
+	c.check(err)
+	c.check(response.Body.Close())
+
+	if response.StatusCode != http.StatusForbidden {
+		t.Errorf("status for a form on another port = %d, want 403", response.StatusCode)
+	}
+
+	c.wantReply("GET", "http://"+host, cookie, signedIn)
+	c.wantReply("POST", "http://"+host+"/logout", cookie, reply{Status: 303, Location: "/login", SetCookie: name + "=; Path=/; Max-Age=0; HttpOnly; SameSite=Lax"})
+	c.wantReply("GET", "http://"+host, cookie, anonymous)
 }
 
 func TestAPodGetsOnlyItsOwnSessionCookie(t *testing.T) {
@@ -132,14 +177,16 @@ func TestAPodGetsOnlyItsOwnSessionCookie(t *testing.T) {
 	links, host, _ := c.serveConsole(freePorts)
 
 	name := sessioncookie.Name(host)
-	all := "fairlead_session=a; fairlead_session_1=o%2Fp; _csrf=x; " + name + "=o%2Fp"
-	c.wantReply("GET", "http://"+host, all, reply{Status: 200, Body: host + " [_csrf=x; " + name + "=o%2Fp] []"})
+	cookie := c.signIn(links.SignIn)
+	ui := sessioncookie.Name(strings.TrimPrefix(links.TemporalUI, "http://"))
+	all := "fairlead_session=a; fairlead_session_1=o%2Fp; _csrf=x; " + cookie + "; " + strings.Replace(cookie, name, ui, 1)
+	c.wantReply("GET", "http://"+host, all, reply{Status: 200, Body: host + " [_csrf=x; " + name + "=o%2Fp] [o/p]"})
 	c.wantReply("GET", links.TemporalUI, all, reply{Status: 200, Body: strings.TrimPrefix(links.TemporalUI, "http://") + " [_csrf=x] []"})
 
-	// This cookie is another cluster's, which had the port earlier, until this pod sets it. It does so over TLS.
+	// This cookie is another cluster's, which had the port earlier. This pod sets the same value, over TLS.
+	cookie = c.signIn("http://" + host + "?token=mine")
 	c.wantReply("GET", "http://"+host, name+"=mine", reply{Status: 200, Body: host + " [] []"})
-	c.wantReply("GET", "http://"+host+"?token=mine", "", reply{Status: 200, SetCookie: name + "=mine; Path=/; Max-Age=60; HttpOnly; SameSite=Lax", Body: host + " [] []"})
-	c.wantReply("GET", "http://"+host, name+"=mine", reply{Status: 200, Body: host + " [" + name + "=mine] []"})
+	c.wantReply("GET", "http://"+host, cookie, reply{Status: 200, Body: host + " [" + name + "=mine] []"})
 
 	request, err := http.NewRequestWithContext(t.Context(), http.MethodGet, links.TemporalUI, http.NoBody)
 	c.check(err)

@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/tls"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -31,6 +32,11 @@ const (
 
 // refusedError is the failure of a port-forward that a retry would repeat.
 type refusedError struct{ error }
+
+func (e refusedError) Unwrap() error { return e.error }
+
+// errMayNotForward is in a refusedError if the user has no Role that allows a port-forward.
+var errMayNotForward = errors.New("missing permission to get and create pods/portforward")
 
 // transport sends every request to a port of one of the release's components.
 func (r *release) transport(component, port string) *http.Transport {
@@ -61,13 +67,15 @@ func (r *release) dial(ctx context.Context, component, port string) (net.Conn, e
 	}
 
 	conn, err := r.forward(ctx, pods.Items[i].Name, port)
-	if err != nil || argument(pods.Items[i], "--tls-cert-file=") == "" {
+	if err != nil || !hasTLS(pods.Items[i]) {
 		return conn, err
 	}
 
 	// Kubernetes has authenticated the pod, as it does without TLS. The certificate's CA would come from the same cluster.
 	return tls.Client(conn, &tls.Config{InsecureSkipVerify: true}), nil // #nosec G402 -- see above
 }
+
+func hasTLS(p corev1.Pod) bool { return argument(p, "--tls-cert-file=") != "" }
 
 func isReady(p corev1.Pod) bool {
 	return p.DeletionTimestamp == nil && slices.ContainsFunc(p.Status.Conditions, func(c corev1.PodCondition) bool {
@@ -105,7 +113,7 @@ func (r *release) explainResponse(pod string, response *http.Response) error {
 	// Only the text tells the authorizer's denial from that of an admission webhook. A WebSocket needs get, and from
 	// Kubernetes 1.35 also create.
 	if response.StatusCode == http.StatusForbidden && strings.Contains(status.Message, `resource "pods/portforward"`) {
-		return refusedError{fmt.Errorf("missing permission to get and create pods/portforward in namespace %s: %s", r.namespace, reason)}
+		return refusedError{fmt.Errorf("%w in namespace %s: %s", errMayNotForward, r.namespace, reason)}
 	}
 
 	err := fmt.Errorf("forward a port of pod %s: %s: %s", pod, response.Status, reason)
