@@ -218,7 +218,7 @@ func (w *workstation) readInTheBrowser(printed string) {
 	w.startBrowser()
 	w.open(w.find(`Console: +(\S+)`, printed), "Sign out", "hello")
 	w.evaluate(`document.querySelector('a[href="/addons"]').click()`, "Sign out", "hello")
-	w.open(consoleURL+"/connect", "--api-url "+consoleURL)
+	w.evaluate(`document.querySelector('a[href="/addons/hello"]').click()`, "Sign out", "Synced")
 	w.evaluate(`document.getElementById("logout").click()`, "API token")
 }
 
