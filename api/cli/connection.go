@@ -8,7 +8,9 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"net/http"
 	"os"
+	"strconv"
 	"sync"
 	"time"
 
@@ -18,6 +20,7 @@ import (
 	"example.com/fairlead/api/client"
 	"example.com/fairlead/internal/pkg/commands/contexts"
 	"example.com/fairlead/internal/pkg/commands/localserver"
+	"example.com/fairlead/internal/pkg/plaintext"
 )
 
 // Environment variables that configure the API connection.
@@ -48,6 +51,8 @@ const (
 // Connection holds a command's settings for connecting to the API.
 type Connection struct {
 	URL, TokenFile string
+	// AllowPlaintext permits sending the token to a public address without TLS.
+	AllowPlaintext bool
 	// Patience is how long to retry an unreachable API.
 	Patience time.Duration
 	// Retrying, if set, is called with the backoff before each retry.
@@ -63,13 +68,16 @@ type Connection struct {
 	reached  client.Options
 }
 
-// AddFlags registers the --context, --api-url and --token-file flags.
+// AddFlags registers the --context, --api-url, --token-file and --allow-plaintext flags.
 func (c *Connection) AddFlags(f *pflag.FlagSet) {
 	c.flags = f
 	contexts.AddFlag(f)
 	f.StringVar(&c.URL, flagURL, cmp.Or(os.Getenv(EnvURL), DefaultURL), "`URL` of the HTTP API; overrides $"+EnvURL+" and a running fairlead server")
 	c.urlGiven = func() bool { return f.Changed(flagURL) || os.Getenv(EnvURL) != "" }
 	f.StringVar(&c.TokenFile, flagTokenFile, os.Getenv(EnvTokenFile), "`file` containing the API token; overrides $"+EnvTokenFile+" (default: that of a running fairlead server, or "+DefaultTokenFile+")")
+
+	allowed, _ := strconv.ParseBool(os.Getenv(plaintext.Env)) // any other value allows nothing
+	f.BoolVar(&c.AllowPlaintext, plaintext.Flag, allowed, "send the token to a public address without TLS, which exposes it to the network; overrides $"+plaintext.Env)
 }
 
 // Action is the body of a command that calls the API.
@@ -116,7 +124,10 @@ func (c *Connection) locate(cmd *cobra.Command) (o client.Options, err error) {
 	if c.selected == nil {
 		c.applyDefaults()
 
-		return client.Options{URL: c.URL, TokenFile: c.TokenFile}, nil
+		// Like the client's default, this transport ignores HTTP_PROXY, which `lease exec` points at a leased proxy.
+		transport := plaintext.Guard(&http.Transport{ForceAttemptHTTP2: true}, c.AllowPlaintext)
+
+		return client.Options{URL: c.URL, TokenFile: c.TokenFile, HTTPClient: &http.Client{Transport: transport}}, nil
 	}
 
 	c.reached, err = c.selected.Connect(cmd.Context(), cmd.PrintErrln)
@@ -127,6 +138,7 @@ func (c *Connection) locate(cmd *cobra.Command) (o client.Options, err error) {
 
 	c.URL = c.reached.URL
 	c.TokenFile = c.reached.TokenFile
+	c.AllowPlaintext = c.selected.AllowPlaintext
 
 	return c.reached, nil
 }

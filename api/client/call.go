@@ -109,7 +109,7 @@ func (c *Client) doInto(ctx context.Context, op call, v any) error {
 // isTransient reports whether a retry may succeed.
 func isTransient(err error, attempt int) bool {
 	var token *tokenError
-	if errors.As(err, &token) {
+	if errors.As(err, &token) || errors.Is(err, ErrPlaintext) {
 		return false
 	}
 	var apiErr *Error

@@ -51,6 +51,10 @@ func HashRequired(addon, plan string) error {
 // ErrReleased is returned by Lease.Err after Close or Detach.
 var ErrReleased = errors.New("the lease was released or detached")
 
+// ErrPlaintext is returned by a transport in Options.HTTPClient that refuses to send the token without TLS, as that of
+// the fairlead commands does. It is not retried. The default transport never returns it.
+var ErrPlaintext = errors.New("refusing to send the token without TLS")
+
 var errGitUnavailable = errors.New("git is unavailable")
 
 // Error codes that affect retries.

@@ -7,10 +7,11 @@ import (
 	"strings"
 
 	"example.com/fairlead/api/client"
+	"example.com/fairlead/internal/pkg/plaintext"
 )
 
 // environment returns base plus the variables for the command of `lease exec`: the proxy URL with its
-// credentials, the lease ID, and the API's URL and token file.
+// credentials, the lease ID, and the settings with which to call the API.
 func (c *connection) environment(base []string, l *client.Lease) []string {
 	proxy := proxyURL(l.Proxy())
 	set := map[string]string{
@@ -22,6 +23,9 @@ func (c *connection) environment(base []string, l *client.Lease) []string {
 	}
 	if path, err := filepath.Abs(c.TokenFile); err == nil && c.TokenFile != "" {
 		set[EnvTokenFile] = path // absolute, because the command may change directory
+	}
+	if c.AllowPlaintext {
+		set[plaintext.Env] = "1"
 	}
 	env := slices.Clone(base)
 	for _, name := range slices.Sorted(maps.Keys(set)) {

@@ -165,6 +165,11 @@ spec:
                   description: 'FollowedCluster is another Fairlead installation:
                     one that must run a change first, or a peer.'
                   properties:
+                    allowPlaintext:
+                      description: |-
+                        allowPlaintext permits sending the token to a public address without TLS, which exposes it to the network.
+                        A private address or a Service does not need it.
+                      type: boolean
                     name:
                       description: name identifies the cluster in messages, such as
                         staging.
@@ -226,6 +231,11 @@ spec:
                   description: 'FollowedCluster is another Fairlead installation:
                     one that must run a change first, or a peer.'
                   properties:
+                    allowPlaintext:
+                      description: |-
+                        allowPlaintext permits sending the token to a public address without TLS, which exposes it to the network.
+                        A private address or a Service does not need it.
+                      type: boolean
                     name:
                       description: name identifies the cluster in messages, such as
                         staging.

@@ -14,6 +14,7 @@ import (
 	"example.com/fairlead/api/cli"
 	"example.com/fairlead/internal/pkg/commands/contexts"
 	"example.com/fairlead/internal/pkg/messages/text"
+	"example.com/fairlead/internal/pkg/plaintext"
 )
 
 func contextCommand() *cobra.Command {
@@ -42,6 +43,7 @@ func addContextCommand() *cobra.Command {
 	f.StringVar(&c.URL, "api-url", "", "`URL` of the HTTP API")
 	f.StringVar(&c.TokenFile, "token-file", "", "`file` containing the API token; only its path is stored")
 	f.StringVar(&c.CAFile, "ca-file", "", "PEM `file` of the certificates that verify the API (default: the system's roots)")
+	f.BoolVar(&c.AllowPlaintext, plaintext.Flag, false, "let commands send the token to a public address without TLS, which exposes it to the network")
 
 	return cmd
 }

@@ -20,6 +20,10 @@ type FollowedCluster struct {
 	// the read scope. Its optional key ca.crt is the CA of that cluster's certificate.
 	// +optional
 	TokenSecretRef *SecretRef `json:"tokenSecretRef,omitempty"`
+	// allowPlaintext permits sending the token to a public address without TLS, which exposes it to the network.
+	// A private address or a Service does not need it.
+	// +optional
+	AllowPlaintext bool `json:"allowPlaintext,omitempty"`
 }
 
 // Window is a recurring period in which changes are allowed.

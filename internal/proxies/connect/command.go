@@ -31,6 +31,7 @@ import (
 	"example.com/fairlead/api/leasecli"
 	"example.com/fairlead/internal/pkg/commands/contexts"
 	"example.com/fairlead/internal/pkg/commands/foreground"
+	"example.com/fairlead/internal/pkg/plaintext"
 	"example.com/fairlead/internal/proxies/connect/capture"
 	"example.com/fairlead/internal/proxies/hostname"
 	"example.com/fairlead/internal/proxies/pacing/hold"
@@ -59,7 +60,7 @@ type options struct {
 	cli.Connection
 	gateway, caFile                    string
 	pool, session, name                string
-	opaque, noPassword, allowPlaintext bool
+	opaque, noPassword                 bool
 	intercept, noCapture, proxyPrivate bool
 	requirePassword, daemons, plain    bool
 	sites                              []string
@@ -108,7 +109,7 @@ it is stopped. See docs/proxies/crawlers.md.`,
 	f.BoolVar(&o.requirePassword, "require-password", false, "ask browsers and Java for the proxy's login too, so that the options in their user name apply")
 	f.StringVar(&o.gateway, "gateway", "", "`URL` of the gateway, such as https://proxy.example.com:8091 (default: ask the API)")
 	f.StringVar(&o.caFile, "ca-file", "", "PEM `file` of certificates that verify the API and the gateway, besides the system's roots")
-	f.BoolVar(&o.allowPlaintext, "allow-plaintext", false, "send the token to another machine without TLS, which exposes it to the network; not needed from a pod to a Service")
+	f.Lookup(plaintext.Flag).Usage = "send the token to another machine without TLS, which exposes it to the network; not needed from a pod to a Service; overrides $" + plaintext.Env
 	f.BoolVar(&o.daemons, flagDaemons, false, "")
 	f.Lookup(flagDaemons).Hidden = true
 

@@ -127,7 +127,7 @@ func (o *options) checkURL(server, text string) (*url.URL, error) {
 	switch {
 	case err != nil || u.Hostname() == "" || u.User != nil || u.Scheme != "http" && u.Scheme != "https":
 		return nil, fmt.Errorf("the URL of %s must be https://HOST[:PORT] or http://HOST[:PORT], without a login", server)
-	case u.Scheme == "http" && !o.allowPlaintext && !hostname.IsLoopback(u.Hostname()) && !staysInCluster(u):
+	case u.Scheme == "http" && !o.AllowPlaintext && !hostname.IsLoopback(u.Hostname()) && !staysInCluster(u):
 		return nil, fmt.Errorf("%s at %s has no TLS, so the token would travel unencrypted; enable TLS, or pass --allow-plaintext on a trusted network", server, u)
 	}
 

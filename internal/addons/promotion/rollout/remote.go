@@ -20,6 +20,7 @@ import (
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	api "example.com/fairlead/api/client"
+	"example.com/fairlead/internal/pkg/plaintext"
 )
 
 const (
@@ -82,7 +83,7 @@ func (r Remote) get(ctx context.Context, cluster addons.FollowedCluster, path st
 	transport := &http.Transport{
 		Proxy: http.ProxyFromEnvironment, DisableKeepAlives: true, TLSClientConfig: &tls.Config{RootCAs: roots, MinVersion: tls.VersionTLS12},
 	}
-	response, err := transport.RoundTrip(request)
+	response, err := plaintext.Guard(transport, cluster.AllowPlaintext).RoundTrip(request)
 	if err != nil {
 		return describeFailure(err)
 	}
@@ -90,7 +91,7 @@ func (r Remote) get(ctx context.Context, cluster addons.FollowedCluster, path st
 	switch response.StatusCode {
 	case http.StatusOK:
 	case http.StatusUnauthorized, http.StatusForbidden:
-		return errors.New("it refuses the request: tokenSecretRef needs a token with the read scope for all namespaces")
+		return errors.New("it refuses the request: tokenSecretRef needs a token with the read scope for all namespaces, and its API needs --tokens")
 	case http.StatusNotFound:
 		return errNotFairlead
 	default:
@@ -135,6 +136,8 @@ func (r Remote) credentials(ctx context.Context, ref *addons.SecretRef) (token s
 
 func describeFailure(err error) error {
 	switch {
+	case errors.Is(err, api.ErrPlaintext):
+		return errors.New("its token is not sent without TLS to an address that may be public: use https, or set allowPlaintext in its entry")
 	case errors.As(err, new(*tls.CertificateVerificationError)):
 		return errors.New("its certificate is expired, for another name, or from a CA that is not in the Secret's ca.crt")
 	case errors.As(err, new(*net.DNSError)):

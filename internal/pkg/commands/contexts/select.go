@@ -15,6 +15,8 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 	"k8s.io/client-go/tools/clientcmd"
+
+	"example.com/fairlead/internal/pkg/plaintext"
 )
 
 // Flag and Env select contexts.
@@ -154,6 +156,14 @@ func resolve(f *pflag.FlagSet) (selected []Context, several bool, err error) {
 	}
 
 	all, err := All(valueOf(f, "kubeconfig"))
+
+	// The command's flag adds to what a context has stored.
+	if allowed, _ := f.GetBool(plaintext.Flag); allowed { // fails only if the command has no such flag
+		for name, c := range all {
+			c.AllowPlaintext = true
+			all[name] = c
+		}
+	}
 
 	// A kubeconfig's name may contain a comma or a wildcard.
 	if c, ok := all[value]; ok {

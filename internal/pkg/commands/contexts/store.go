@@ -20,6 +20,8 @@ type Stored struct {
 	URL       string `json:"apiURL"`
 	TokenFile string `json:"tokenFile"`
 	CAFile    string `json:"caFile,omitempty"`
+	// AllowPlaintext permits sending the token to a public address without TLS.
+	AllowPlaintext bool `json:"allowPlaintext,omitempty"`
 }
 
 // Store is the content of the user's contexts.yaml.
