@@ -8,6 +8,8 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"net/http/cookiejar"
+	"net/url"
 	"path/filepath"
 	"runtime"
 	"slices"
@@ -21,6 +23,7 @@ import (
 	"example.com/fairlead/deploy/local/localtest"
 	"example.com/fairlead/internal/proxies/traffic"
 	"example.com/fairlead/internal/testutil/eventually"
+	"example.com/fairlead/internal/testutil/tokentest"
 )
 
 var (
@@ -32,6 +35,9 @@ var (
 // busySite is crawled through every proxy, and has banned a tenth of them.
 const busySite = "shop.test"
 
+// browser holds the session that signIn starts.
+var browser http.Client
+
 // BenchmarkConsole runs `fairlead api` with one pool of 5,000 proxies. It reports how much its resident memory
 // grows while gateways send the traffic of 100,000 hosts, and then the p99 response time of each page.
 func BenchmarkConsole(b *testing.B) {
@@ -41,12 +47,14 @@ func BenchmarkConsole(b *testing.B) {
 	api, base := w.start("api", []string{
 		fairlead(b), "api", "--kubeconfig", localtest.Kubeconfig(b, w.rest), "--namespace", w.namespace, "--log-level=warn", "--http-address", address,
 		"--temporal-address", w.temporalAddress, "--temporal-namespace", w.temporalNamespace, "--leases", filepath.Join(b.TempDir(), "leases.db"),
+		"--tokens", tokentest.Tokens(b),
 	}), "http://"+address
 	w.awaitListener(address)
 	eventually.Within(b, "the API is ready", waitTimeout, func() bool {
 		_, err := callAPI(http.MethodGet, base+"/readyz", nil)
 		return err == nil
 	})
+	w.signIn(base)
 	proxy := func(i int) string { return w.namespace + "/" + numbered("p", i%*consoleProxies) }
 
 	before := w.memory(api).resident
@@ -156,7 +164,8 @@ func callAPI(method, url string, body []byte) (string, error) {
 		return "", err
 	}
 	req.Header.Set("Content-Type", "application/json")
-	resp, err := http.DefaultClient.Do(req)
+	req.Header.Set("Authorization", "Bearer "+tokentest.Operator)
+	resp, err := browser.Do(req)
 	if err != nil {
 		return "", err
 	}
@@ -166,4 +175,16 @@ func callAPI(method, url string, body []byte) (string, error) {
 		err = fmt.Errorf("%s %s: %s: %.300s", method, url, resp.Status, text)
 	}
 	return string(text), err
+}
+
+// signIn signs browser in to the console at base.
+func (w *world) signIn(base string) {
+	jar, err := cookiejar.New(nil)
+	w.must("create a cookie jar", err)
+
+	browser.Jar = jar
+
+	resp, err := browser.PostForm(base+"/login", url.Values{"token": {tokentest.Operator}})
+	w.must("sign in", err)
+	w.must("close the page", resp.Body.Close())
 }

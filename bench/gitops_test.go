@@ -19,6 +19,7 @@ import (
 	"example.com/fairlead/deploy/local/ports"
 	"example.com/fairlead/internal/testutil/eventually"
 	"example.com/fairlead/internal/testutil/gittest"
+	"example.com/fairlead/internal/testutil/tokentest"
 )
 
 var definitionCount = flag.Int("definitions", 500, "number of definitions in BenchmarkGitSync")
@@ -127,13 +128,14 @@ func (w *world) startConsole() string {
 	w.tb.Cleanup(free.Release)
 	address := fmt.Sprintf("127.0.0.1:%d", free.Ports[0])
 	w.start("api", []string{
-		fairlead(w.tb), "api", "--http-address", address, "--leases", filepath.Join(w.tb.TempDir(), "leases.db"),
+		fairlead(w.tb), "api", "--http-address", address, "--tokens", tokentest.Tokens(w.tb), "--leases", filepath.Join(w.tb.TempDir(), "leases.db"),
 		"--kubeconfig", localtest.Kubeconfig(w.tb, w.rest), "--temporal-address", w.temporalAddress, "--temporal-namespace", w.temporalNamespace,
 	})
 	eventually.Until(w.tb, "the API is ready", func() bool {
 		status, _ := consoleRequest(http.MethodGet, "http://"+address+"/readyz")
 		return status == http.StatusOK
 	})
+	w.signIn("http://" + address)
 	return "http://" + address
 }
 
@@ -153,7 +155,7 @@ func consoleRequest(method, url string) (status int, body string) {
 		return 0, err.Error()
 	}
 	req.Header.Set("X-Gitlab-Token", "bench")
-	resp, err := http.DefaultClient.Do(req)
+	resp, err := browser.Do(req)
 	if err != nil {
 		return 0, err.Error()
 	}

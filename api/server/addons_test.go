@@ -331,7 +331,7 @@ func TestAPauseAndAResumeNameTheirCaller(t *testing.T) {
 		err := w.cluster.Get(t.Context(), client.ObjectKey{Name: "demo"}, &got)
 
 		value := got.Annotations["fairlead.rendimiento.ai/pause-changed-by"]
-		if err != nil || value == last || !strings.HasSuffix(value, " anonymous") {
+		if err != nil || value == last || !strings.HasSuffix(value, " tester") {
 			t.Errorf("after %s, annotation = %q (%v), want a new value with the caller", method, value, err)
 		}
 

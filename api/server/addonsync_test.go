@@ -84,7 +84,7 @@ func TestSync(t *testing.T) {
 			t.Errorf("%d (-want +got):\n%s", r.code, diff)
 		}
 		sign, _ := l.sets.Signer(t.Context())
-		if who, verified := approve.Approver(a, sign); a.Spec.Approve != planHash || who != "anonymous" || !verified {
+		if who, verified := approve.Approver(a, sign); a.Spec.Approve != planHash || who != "tester" || !verified {
 			t.Errorf("approve %q by %q, verified %t", a.Spec.Approve, who, verified)
 		}
 	})

@@ -16,6 +16,7 @@
 //  3. Check the caller's scope and namespaces in the handler, as exportBans does with httpapi.OperatorOnly.
 //  4. Describe it in api/server/openapi.yaml, and add a row with each scope's status to
 //     internal/console/routes_test.go. Run make generate.
+//  5. If a lease's holder, the worker or a gateway calls it, list it in api/server/tokenless.go and its test.
 //
 // # Adding a target setting
 //

@@ -36,7 +36,7 @@ func TestAChangeThatCannotRunIsAcceptedWithAWarning(t *testing.T) {
 	var got api.Health
 	w.do(http.MethodGet, "/v1/health", "").into(t, &got)
 	want := api.Health{
-		Stalled: stalled, Components: []api.Component{temporal, {Name: "lease-store", State: "Up"}},
+		Stalled: stalled, Components: []api.Component{temporal, {Name: "lease-store", State: "Up"}, {Name: "tokens-file", State: "Up"}},
 		GitSyncs: []api.Component{{Name: "main", State: "Unknown", Message: "last synced main@0123456; newer commits are not deployed while changes are stalled; unread files: 1, such as addons/a/b.yaml: in a subfolder"}},
 	}
 	if diff := cmp.Diff(want, got); diff != "" {

@@ -151,7 +151,7 @@ func TestListLeases(t *testing.T) {
 	r := w.do(http.MethodGet, "/v1/leases", "")
 	r.into(t, &got)
 	want := map[string]any{"count": 1.0, "leases": []any{map[string]any{
-		"leaseID": id, "client": "anonymous", "target": "shop.example", "ttlSeconds": 60.0,
+		"leaseID": id, "client": "tester", "target": "shop.example", "ttlSeconds": 60.0,
 		"grantedAt": "2026-03-01T12:00:00Z", "expiresAt": "2026-03-01T12:01:00Z",
 		"proxy": map[string]any{
 			"namespace": "crawl", "name": "demo", "scheme": "http", "host": "127.64.0.1", "port": 3128.0,

@@ -12,6 +12,9 @@ info:
     401, 403, 404, 405, 413, 415, 429, 500 or 503. A malformed query is 400 `invalid_query`, an unknown token is 401
     `unauthorized`, and repeated authentication failures from one address are 429 `too_many_failures`.
 
+    An API without tokens serves only the health checks, metrics, webhooks, this document, the routes under `/v1/leases`,
+    `/v1/sessions` and `/v1/gateway`, and GET on proxies and usage. Every other route returns 403 `no_tokens`.
+
     One replica, the leader, serves leases and the others forward to it. During a failover the response is 503 with
     Retry-After: `no_leader` (the request had no effect), `leader_lost` (its outcome is unknown), `unavailable` (the lease
     store is unavailable) or `stopping` (the server is shutting down).

@@ -90,6 +90,11 @@ func TestInvalidRequestsAreRejected(t *testing.T) {
 	w := newWorld(t, proxy("demo"))
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
+			w := w
+			if tt.code == http.StatusUnsupportedMediaType { // a request with a token needs no Content-Type
+				w = newTokenlessWorld(t, "")
+			}
+
 			r := w.do(tt.method, tt.path, tt.body)
 			message, _ := r.field(t, "message").(string)
 			if r.code != tt.code || r.field(t, "error") != tt.errCode || !strings.Contains(message, tt.wantMsg) {
@@ -106,7 +111,7 @@ func TestInvalidRequestsAreRejected(t *testing.T) {
 }
 
 func TestContentType(t *testing.T) {
-	w := newWorld(t, proxy("demo"))
+	w := newTokenlessWorld(t, "")
 	for kind, code := range map[string]int{
 		"application/json": 201, "application/json; charset=utf-8": 201,
 		"application/x-www-form-urlencoded": 415, "text/plain": 415, "json": 415, "": 415,

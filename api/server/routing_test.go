@@ -140,7 +140,7 @@ func TestWholeNumbersInAnyNotation(t *testing.T) {
 }
 
 func TestCurlContentTypeNeedsABearerToken(t *testing.T) {
-	w := newWorld(t, proxy("a"))
+	w := newTokenlessWorld(t, "")
 	w.skipOpenAPI = true // OpenAPI cannot express JSON under a form content type
 	form := func(r *http.Request) { r.Header.Set("Content-Type", "application/x-www-form-urlencoded") }
 	w.do(http.MethodPost, "/v1/leases", `{"ttlSeconds":60}`, form, withBearer("token")).wantText(t, 201, `"ttlSeconds":60`)

@@ -50,7 +50,7 @@ type Options struct {
 	Pools *Pools
 	// AccessLog, if set, gets a line for each grant, renewal, release and report of a lease.
 	AccessLog *accesslog.Log
-	// Tokens authenticates and authorizes requests. Nil disables authentication.
+	// Tokens authenticates and authorizes requests. If it is nil, anyone may lease, and all other routes are closed.
 	Tokens *Tokens
 	// Targets supplies the ban rules that gateways apply. It may be nil.
 	Targets *Targets
@@ -137,6 +137,11 @@ func New(o Options) (*API, error) {
 		return nil, err
 	}
 	o.Tokens.warnIfOpen(o.Log)
+
+	if o.Tokens == nil {
+		o.Log.Warn("the API serves only leasing; the console, add-ons, pools and the configuration need --tokens")
+	}
+
 	return &API{s.routes(), s}, nil
 }
 
@@ -152,7 +157,7 @@ func (a *API) Watch(ctx context.Context, proxies Informers) error {
 // Mount adds the caller's routes behind the API's authentication.
 func (a *API) Mount(routes func(chi.Router)) {
 	a.Group(func(r chi.Router) {
-		r.Use(a.server.authenticate)
+		r.Use(a.server.limitWithoutTokens, a.server.authenticate)
 		routes(r)
 	})
 }
@@ -160,7 +165,7 @@ func (a *API) Mount(routes func(chi.Router)) {
 func (s *server) routes() *chi.Mux {
 	r := chi.NewRouter()
 	r.Use(httpapi.Identify, s.logRequests, s.recoverPanics, httpapi.CheckQuery, limitBody, middleware.GetHead)
-	r.NotFound(httpapi.NotFound)
+	r.NotFound(s.notFound)
 	r.MethodNotAllowed(httpapi.MethodNotAllowed(r))
 
 	r.Get("/healthz", func(w http.ResponseWriter, _ *http.Request) { httpapi.Respond(w, http.StatusOK, status{"ok"}) })
@@ -168,7 +173,7 @@ func (s *server) routes() *chi.Mux {
 	r.Get("/openapi.yaml", openAPI)
 	r.Post("/v1/webhooks/{host}", s.serve(s.addons.Webhooks()))
 	r.Group(func(r chi.Router) {
-		r.Use(s.authenticate, s.warnIfStalled)
+		r.Use(s.limitWithoutTokens, s.authenticate, s.warnIfStalled)
 		r.Method(http.MethodGet, "/metrics", s.metricsHandler())
 		r.Get("/v1/proxies", s.onLeader(s.listProxies))
 		r.Get("/v1/proxies/{namespace}/{name}", s.onLeader(s.getProxy))

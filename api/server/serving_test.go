@@ -109,7 +109,7 @@ func TestReadyz(t *testing.T) {
 		t.Fatal(err)
 	}
 	synced := w.handler
-	w.handler = unsynced
+	w.handler = worldAPI{API: unsynced}
 	wantReadyz(http.StatusServiceUnavailable, "object cache has not synced")
 	w.handler = synced
 	wantReadyz(http.StatusServiceUnavailable, "no API replica is the leader")

@@ -159,7 +159,7 @@ func TestAccessLogRecordsTheLeaseLifecycle(t *testing.T) {
 		}
 		got = append(got, fmt.Sprint(e.Event, " ", e.Start.Sub(start), "-", e.End.Sub(start), " ", e.Client, " ", e.ExitIP, " ", e.Host, " ", e.Result))
 	}
-	const who = " anonymous 127.64.0.1 shop.example "
+	const who = " tester 127.64.0.1 shop.example "
 	want := []string{"acquire 0s-2m0s" + who, "renew 0s-3m0s" + who, "report 2m0s-2m0s" + who + "banned", "renew 0s-4m0s" + who, "release 0s-3m0s" + who}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)

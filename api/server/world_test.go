@@ -28,6 +28,7 @@ import (
 	"example.com/fairlead/api/lease/desk"
 	"example.com/fairlead/api/lease/desk/desktest"
 	"example.com/fairlead/api/server"
+	"example.com/fairlead/internal/testutil/tokentest"
 )
 
 var start = time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
@@ -41,10 +42,27 @@ type world struct {
 	place   *desktest.Place
 	stop    func()
 	options server.Options
-	handler *server.API
+	handler worldAPI
 	events  *events
+	// testerTokens is the initial options.Tokens. Until a test replaces it, every request is an operator's.
+	testerTokens *server.Tokens
 	// skipOpenAPI disables the OpenAPI check, for requests that the document does not allow.
 	skipOpenAPI bool
+}
+
+// worldAPI is the API. If asOperator is true, it adds an operator's token to each request.
+type worldAPI struct {
+	*server.API
+
+	asOperator bool
+}
+
+func (a worldAPI) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	if a.asOperator {
+		tokentest.AsOperator(a.API).ServeHTTP(w, r)
+	} else {
+		a.API.ServeHTTP(w, r)
+	}
 }
 
 func newWorld(t testing.TB, objects ...client.Object) *world {
@@ -74,6 +92,8 @@ func newIdleWorld(t testing.TB, objects ...client.Object) *world {
 		}),
 		Secrets: w.cluster, Objects: w.cluster, Workflows: &signalRecorder{}, Log: log, Clock: w.clock,
 	}
+	w.testerTokens = w.openTokens(tokentest.Tokens(t))
+	w.options.Tokens = w.testerTokens
 	w.build()
 	return w
 }
@@ -86,7 +106,8 @@ func (w *world) build() {
 	if err != nil {
 		w.t.Fatal(err)
 	}
-	w.handler, w.events = h, &events{cluster: w.cluster}
+	w.handler = worldAPI{API: h, asOperator: w.options.Tokens == w.testerTokens}
+	w.events = &events{cluster: w.cluster}
 	if err := h.Watch(w.t.Context(), w.events); err != nil {
 		w.t.Fatal(err)
 	}

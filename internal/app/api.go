@@ -52,7 +52,7 @@ func defaultAPISettings() apiSettings {
 
 func (s *apiSettings) addFlags(f *pflag.FlagSet) {
 	f.StringVar(&s.address, "http-address", s.address, "`host:port` to listen on")
-	f.StringVar(&s.tokensFile, "tokens", "", "`file` of accepted bearer tokens; without it or $DISCOVERY_TOKEN, authentication is disabled")
+	f.StringVar(&s.tokensFile, "tokens", "", "`file` of accepted bearer tokens; without it or $DISCOVERY_TOKEN, anyone may lease, and other routes and the console are closed")
 	s.tokensGiven = func() bool { return f.Changed("tokens") }
 	addAccessLogFlag(f, &s.accessLog)
 	addImportFlag(f, &s.importNamespace)
@@ -189,10 +189,18 @@ func (r *runner) serveAPI(api *server.API) anyReplica {
 			return err
 		}
 
-		handler, err := r.withConsole(traceHandler(api))
+		traced := traceHandler(api)
+
+		handler, err := r.withConsole(traced)
 		if err != nil {
 			return err
 		}
+
+		// The console reads Kubernetes itself, so it needs a signed-in user. Without tokens, the API refuses its pages.
+		if !api.HasTokens() {
+			handler = traced
+		}
+
 		return r.listen(ctx, api, handler, secure)
 	}
 }

@@ -51,7 +51,8 @@ func apiCommand() *cobra.Command {
 	cmd.Use, cmd.Short = "api", "Serve leases and add-ons over HTTP"
 	cmd.Long = `Serves the HTTP API for proxy leases and add-ons, along with /metrics, /healthz,
 /readyz and /openapi.yaml. --only proxies disables the add-on routes; the lease
-routes are always served.
+routes are always served. Without --tokens, the console and all routes that leasing
+does not need are closed.
 
 Leases, sessions and cooldowns are stored in a file, or in PostgreSQL when there are
 several replicas. One replica is the leader, and the others forward lease requests

@@ -14,6 +14,7 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+	"k8s.io/utils/clock"
 	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 
 	"example.com/fairlead/api/cli"
@@ -25,6 +26,7 @@ import (
 	"example.com/fairlead/deploy/local/ports/porttest"
 	"example.com/fairlead/internal/cli/backup"
 	"example.com/fairlead/internal/pkg/commands/contexts"
+	"example.com/fairlead/internal/testutil/tokentest"
 )
 
 // terminal is a user's shell, with its own home and working directory.
@@ -115,8 +117,14 @@ func emptyAPI(t *testing.T) http.HandlerFunc {
 	cluster := fake.NewClientBuilder().WithScheme(scheme).Build()
 	log := localtest.Quiet()
 
+	tokens, err := server.OpenTokens(tokentest.Tokens(t), log, clock.RealClock{})
+	if err != nil {
+		t.Fatal(err)
+	}
+
 	api, err := server.New(server.Options{
-		Desk: desk.New(desk.Options{Place: desktest.NewPlace(), Log: log}), Secrets: cluster, Objects: cluster, Log: log, Workflows: noWorkflows{},
+		Tokens: tokens,
+		Desk:   desk.New(desk.Options{Place: desktest.NewPlace(), Log: log}), Secrets: cluster, Objects: cluster, Log: log, Workflows: noWorkflows{},
 		Addons: &server.Addons{Cache: cluster, Objects: cluster, Sets: noSets{}, Live: cluster, Namespace: "fairlead-system"},
 	})
 	if err != nil {
@@ -128,7 +136,7 @@ func emptyAPI(t *testing.T) http.HandlerFunc {
 		if r.URL.Path == "/v1/proxies" {
 			_, _ = io.WriteString(w, `{"proxies":[{"name":"a","lendable":true},{"name":"b"}]}`)
 		} else {
-			api.ServeHTTP(w, r)
+			tokentest.AsOperator(api).ServeHTTP(w, r)
 		}
 	}
 }

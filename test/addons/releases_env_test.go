@@ -24,6 +24,7 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/deploy/local/localtest"
 	"example.com/fairlead/internal/testutil/eventually"
+	"example.com/fairlead/internal/testutil/tokentest"
 )
 
 // operator is an env with the HTTP API and the CLI.
@@ -38,7 +39,7 @@ func (e env) withAPI() operator {
 	e.must(err)
 	address := listener.Addr().String()
 	e.must(listener.Close())
-	args := append([]string{"api", "--http-address", address, "--leases", filepath.Join(e.TempDir(), "leases.db")}, e.flags...)
+	args := append([]string{"api", "--http-address", address, "--tokens", tokentest.Tokens(e), "--leases", filepath.Join(e.TempDir(), "leases.db")}, e.flags...)
 	cmd := exec.Command(localtest.Fairlead(e), args...)
 	cmd.Stderr = e.Output()
 	e.must(cmd.Start())
@@ -57,7 +58,7 @@ func (e env) withAPI() operator {
 // try runs `fairlead addon ARGS` without a terminal.
 func (o operator) try(args ...string) (string, error) {
 	cmd := exec.CommandContext(o.Context(), localtest.Fairlead(o), append([]string{"addon"}, args...)...)
-	cmd.Env = []string{"HOME=" + o.home, "FAIRLEAD_API_URL=" + o.apiURL}
+	cmd.Env = []string{"HOME=" + o.home, "FAIRLEAD_API_URL=" + o.apiURL, "FAIRLEAD_TOKEN_FILE=" + tokentest.File(o)}
 	out, err := cmd.CombinedOutput()
 	return string(out), err
 }

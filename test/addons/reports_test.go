@@ -23,6 +23,7 @@ import (
 	api "example.com/fairlead/api/client"
 	"example.com/fairlead/internal/testutil/eventually"
 	"example.com/fairlead/internal/testutil/gittest"
+	"example.com/fairlead/internal/testutil/tokentest"
 )
 
 // syncedRepo is a repository with a GitSync.
@@ -167,7 +168,7 @@ func answersOnCall(o operator) {
 }
 
 func (o operator) apiClient() *api.Client {
-	c, err := api.New(api.Options{URL: o.apiURL})
+	c, err := api.New(api.Options{URL: o.apiURL, Token: tokentest.Operator})
 	o.must(err)
 	return c
 }

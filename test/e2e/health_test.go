@@ -22,11 +22,13 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	apiclient "example.com/fairlead/api/client"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/deploy/local/localtest"
 	"example.com/fairlead/deploy/local/ports/porttest"
 	"example.com/fairlead/internal/proxies/probes/probestate"
 	"example.com/fairlead/internal/testutil/eventually"
+	"example.com/fairlead/internal/testutil/tokentest"
 )
 
 func testDeadProxiesAreWithdrawnWhileTemporalIsDown(t *testing.T) {
@@ -37,27 +39,33 @@ func testDeadProxiesAreWithdrawnWhileTemporalIsDown(t *testing.T) {
 	addresses, providers := porttest.Addresses(t, 2), providersFile(t)
 	viaRelay, api := addresses[0], addresses[1]
 	link := newRelay(t, viaRelay, temporal)
-	launchComponent(t, "api", config, viaRelay, namespace, "--namespace", ns, "--http-address", api, "--leases", filepath.Join(t.TempDir(), "leases.db"))
+	launchComponent(t, "api", config, viaRelay, namespace, "--namespace", ns, "--http-address", api, "--leases", filepath.Join(t.TempDir(), "leases.db"),
+		"--tokens", tokentest.Tokens(t))
 	awaitStatus(t, "http://"+api+"/readyz", http.StatusOK)
 	var workers []component
 	for range 2 {
 		workers = append(workers, startComponent(t, "worker", config, viaRelay, namespace, "--namespace", ns, "--providers", providers, "--default-probe-url", "http://"+api+"/healthz"))
 	}
+	tokenFile := tokentest.File(t)
 	fairlead := func(args ...string) string {
 		t.Helper()
 		cmd := exec.Command(program, args...)
-		cmd.Env = append(os.Environ(), "FAIRLEAD_API_URL=http://"+api)
+		cmd.Env = append(os.Environ(), "FAIRLEAD_API_URL=http://"+api, "FAIRLEAD_TOKEN_FILE="+tokenFile)
 		out, err := cmd.CombinedOutput()
 		if err != nil {
 			t.Fatalf("fairlead %v: %v\n%s", args, err, out)
 		}
 		return string(out)
 	}
+	operator, err := apiclient.New(apiclient.Options{URL: "http://" + api, Token: tokentest.Operator, Patience: -1})
+	if err != nil {
+		t.Fatal(err)
+	}
 	awaitPhase := func(name string, phase crawl.Phase) {
 		t.Helper()
 		eventually.Sees(t, fmt.Sprint("the API shows ", name, " as ", phase), 3*time.Minute, func() (bool, string) {
-			_, body := get("http://" + api + "/v1/proxies/" + ns + "/" + name)
-			return strings.Contains(body, fmt.Sprintf(`"phase":%q`, phase)), body
+			details, err := operator.ProxyDetails(t.Context(), ns, name)
+			return details.Phase == string(phase), fmt.Sprint(details.Phase, err)
 		})
 	}
 	servers := map[string]*httptest.Server{}
@@ -91,8 +99,8 @@ func testDeadProxiesAreWithdrawnWhileTemporalIsDown(t *testing.T) {
 	}
 	fairlead("lease", "exec", "--target=other.test", "--", "sh", "-c", `"$0" lease report "$FAIRLEAD_LEASE" banned`, program)
 	for want, got := range map[string]string{
-		`(?s)/probed +Unhealthy.*connection refused.*Ready: 1 of 3`:       fairlead("status"),
-		`(?s)Leases: +3/10.*anonymous +shop.test.*other.test +banned +1 `: fairlead("status", "spare"),
+		`(?s)/probed +Unhealthy.*connection refused.*Ready: 1 of 3`:    fairlead("status"),
+		`(?s)Leases: +3/10.*tester +shop.test.*other.test +banned +1 `: fairlead("status", "spare"),
 	} {
 		if !regexp.MustCompile(want).MatchString(got) {
 			t.Errorf("the status does not match %s:\n%s", want, got)
