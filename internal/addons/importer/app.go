@@ -130,8 +130,9 @@ type app struct {
 	credentials []ref
 	// identitySource is the Flux source whose provider the add-on's chart has.
 	identitySource ref
-	// unverified names the sources whose signatures Flux verifies, and Fairlead does not.
-	unverified []string
+	// unverified describes the signature checks that Fairlead lacks, and unconfined the limits that the add-ons lack.
+	// unseen names what the input does not show of either.
+	unverified, unconfined, unseen []string
 
 	// selected is true if the app is listed in the report and should be imported if possible. undeployed is true
 	// if the app is defined in the files but nothing deploys it. An undeployed app is never imported.

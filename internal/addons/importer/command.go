@@ -19,6 +19,7 @@ const (
 	flagClusters     = "clusters"
 	flagPlugin       = "kustomize-plugin"
 	flagLenient      = "allow-undefined-variables"
+	flagAcceptLoss   = "accept-lost-protection"
 )
 
 type options struct {
@@ -27,7 +28,7 @@ type options struct {
 	out, kubeconfig, systemNamespace string
 	// chartRepos maps a release or chart name to its repository. The key "" is the default.
 	chartRepos                                      map[string]string
-	printSecrets, lenient                           bool
+	printSecrets, lenient, acceptLoss               bool
 	checkoutDirs, rootValuesFiles, kustomizePlugins []string
 	clustersFile                                    string
 	// arguments holds the flags and names for printing a command that repeats this import. It omits -f, so that
@@ -80,6 +81,7 @@ definitions. It fails only if no app can be imported.`,
 	f.StringVar(&o.clustersFile, flagClusters, "", "`file` with Argo CD's cluster Secrets, for the clusters generator of ApplicationSets")
 	f.StringArrayVar(&o.kustomizePlugins, flagPlugin, nil, "`name` of an Argo CD plugin that only runs kustomize build, or '' for a plugin without a name; repeatable")
 	f.BoolVar(&o.lenient, flagLenient, false, "make an undefined Flux variable empty, as Flux before 2.9 does, instead of an error")
+	f.BoolVar(&o.acceptLoss, flagAcceptLoss, false, "import the apps that would lose a signature check, the limits of an AppProject or Flux's default ServiceAccount")
 	f.StringVar(&o.out, flagOut, "", "`directory` to write the definitions to")
 	f.StringVar(&o.kubeconfig, "kubeconfig", "", "kubeconfig `file` (default: $KUBECONFIG, then ~/.kube/config)")
 	f.StringArrayVar(&chartRepos, flagChartRepo, nil,
@@ -111,6 +113,9 @@ func (o *options) parse(names, chartRepos []string) {
 	}
 	if o.lenient {
 		o.arguments = append(o.arguments, "--"+flagLenient)
+	}
+	if o.acceptLoss {
+		o.arguments = append(o.arguments, "--"+flagAcceptLoss)
 	}
 	o.arguments = append(o.arguments, names...)
 }

@@ -22,13 +22,13 @@ type chartTemplate struct {
 
 // chartSpec is the spec of a HelmChart, or of the template for one in a HelmRelease.
 type chartSpec struct {
-	Chart                    string          `json:"chart"`
-	Version                  string          `json:"version"`
-	SourceRef                fluxRef         `json:"sourceRef"`
-	ReconcileStrategy        string          `json:"reconcileStrategy"`
-	ValuesFiles              []string        `json:"valuesFiles"`
-	IgnoreMissingValuesFiles bool            `json:"ignoreMissingValuesFiles"`
-	Verify                   json.RawMessage `json:"verify"`
+	Chart                    string           `json:"chart"`
+	Version                  string           `json:"version"`
+	SourceRef                fluxRef          `json:"sourceRef"`
+	ReconcileStrategy        string           `json:"reconcileStrategy"`
+	ValuesFiles              []string         `json:"valuesFiles"`
+	IgnoreMissingValuesFiles bool             `json:"ignoreMissingValuesFiles"`
+	Verify                   *json.RawMessage `json:"verify"`
 }
 
 // fluxChart sets the chart source of d, the add-on that is converted from the HelmRelease `a`.
@@ -69,7 +69,7 @@ func (im *importer) inlineChart(a *app, d *addon, template chartTemplate) {
 
 func (im *importer) helmChart(a *app, d *addon, chart chartSpec, namespace string) {
 	if chart.Verify != nil {
-		a.unverified = appendNew(a.unverified, "the chart of "+a.String())
+		a.loseSignature("Flux", "the chart of "+a.String())
 	}
 	d.Spec.IgnoreMissingValuesFiles = chart.IgnoreMissingValuesFiles
 	if len(chart.ValuesFiles) > 0 && !slices.ContainsFunc(chart.ValuesFiles, func(file string) bool {

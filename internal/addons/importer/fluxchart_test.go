@@ -22,8 +22,8 @@ func TestInlineOCIRepositoryIsImportedLikeAReferencedOne(t *testing.T) {
 	} {
 		spec := "spec: {url: 'oci://registry.example/charts/shop', " + fields + "}"
 		source := archived("source.yaml", "apiVersion: source.toolkit.fluxcd.io/v1\nkind: OCIRepository\nmetadata: {name: web-shop, namespace: web}\n"+spec)
-		referenced := checkOut(t, source+releaseWithChart("chartRef: {kind: OCIRepository, name: web-shop}")).imports("-f", ".")
-		inline := checkOut(t, releaseWithChart("chart: {kind: OCIRepository, "+spec+"}")).imports("-f", ".")
+		referenced := checkOut(t, source+releaseWithChart("chartRef: {kind: OCIRepository, name: web-shop}")).imports("-f", ".", acceptLoss)
+		inline := checkOut(t, releaseWithChart("chart: {kind: OCIRepository, "+spec+"}")).imports("-f", ".", acceptLoss)
 
 		if diff := cmp.Diff(referenced, inline); diff != "" || !strings.Contains(inline, want) {
 			t.Errorf("with %s, want %q in:\n%s\n(-referenced +inline):\n%s", fields, want, inline, diff)

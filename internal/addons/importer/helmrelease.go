@@ -101,6 +101,7 @@ func (im *importer) convertHelmRelease(a *app) {
 	d.chart = true
 	a.addons = []*addon{d}
 	a.applyCommon(d, spec.fluxCommon)
+	im.applyDefaultAccount(a, helmController)
 	if spec.Upgrade.PreserveValues {
 		a.refuse("with upgrade.preserveValues, the release may have values that the HelmRelease lacks")
 	}

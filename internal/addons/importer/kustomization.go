@@ -185,7 +185,7 @@ func (a *app) decodeSource(o object, spec any, dropped ...string) {
 	}
 
 	if o.verifies() {
-		a.unverified = appendNew(a.unverified, o.ref().String())
+		a.loseSignature("Flux", o.ref().String())
 	}
 }
 
@@ -202,6 +202,10 @@ func (im *importer) fluxRepository(a *app, source ref, folder string) (repositor
 		return im.artifact(a, source, folder)
 	}
 	o, found := im.find(a, source)
+	if !found {
+		a.unseen = appendNew(a.unseen, "whether Flux verifies "+source.String())
+	}
+
 	if from := a.root().object.file; !found && from.in != nil && (source.name == fluxSystem || source.kind == kindGitRepository) {
 		// Guess the missing source, because the GitRepository that `flux bootstrap` creates is usually not in the
 		// imported files. Walk from the top of the checkout down to the root app's file, and use the first directory
@@ -217,7 +221,7 @@ func (im *importer) fluxRepository(a *app, source ref, folder string) (repositor
 	case source.kind != kindGitRepository:
 		// The apps that it deploys can still be imported from a cluster.
 		if found && o.verifies() {
-			a.unverified = appendNew(a.unverified, source.String())
+			a.loseSignature("Flux", source.String())
 		}
 
 		a.refuse("its source is %s; manifests must be in git", source)

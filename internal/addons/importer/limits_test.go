@@ -7,6 +7,9 @@ import (
 	"testing"
 )
 
+// openProject has the fields of the project that Argo CD creates.
+const openProject = `sourceRepos: ['*'], destinations: [{server: '*', namespace: '*'}], clusterResourceWhitelist: [{group: '*', kind: '*'}], `
+
 func projectText(spec string) string {
 	return archived("project.yaml", "apiVersion: argoproj.io/v1alpha1\nkind: AppProject\nmetadata: {name: default, namespace: argocd}\nspec: {"+spec+"}")
 }
@@ -14,7 +17,7 @@ func projectText(spec string) string {
 // The expected windows follow Argo CD's rules: a deny window wins, and without an allow window all other times are open.
 func TestSyncWindowsAreCarriedOver(t *testing.T) {
 	app := archived("a.yaml", plainApp)
-	windows := func(list string) string { return app + projectText("syncWindows: ["+list+"]") }
+	windows := func(list string) string { return app + projectText(openProject+"syncWindows: ["+list+"]") }
 	const night = "{kind: allow, schedule: '0 22 * * *', duration: 90m, timeZone: Europe/Berlin, "
 	runCases(t, map[string]importCase{
 		"allow":             {archive: windows(night + "applications: ['w*']}"), has: []string{"cron: 0 22 * * *", "duration: 1h30m\n", "timeZone: Europe/Berlin"}},
@@ -35,12 +38,12 @@ func TestSyncWindowsAreCarriedOver(t *testing.T) {
 		"a yearly deny": {archive: windows("{kind: deny, schedule: '0 0 24 12 *', duration: 48h, applications: [web]}"), has: []string{"0 ready", "repeat daily or weekly"}},
 		"always denied": {archive: windows("{kind: deny, schedule: '* * * * *', duration: 1h, applications: [web]}"), has: []string{"0 ready", "never open"}},
 		"a global project's": {
-			archive: app + projectText("") + archived("global.yaml", "{apiVersion: argoproj.io/v1alpha1, kind: AppProject, metadata: {name: all}, spec: {syncWindows: ["+night+"applications: [web]}]}}") +
+			archive: app + projectText(openProject) + archived("global.yaml", "{apiVersion: argoproj.io/v1alpha1, kind: AppProject, metadata: {name: all}, spec: {syncWindows: ["+night+"applications: [web]}]}}") +
 				archived("cm.yaml", "{apiVersion: v1, kind: ConfigMap, metadata: {name: argocd-cm}, data: {globalProjects: '[{projectName: all, labelSelector: {matchExpressions: [{key: a, operator: DoesNotExist}]}}]'}}"),
 			has: []string{"cron: 0 22 * * *"},
 		},
 		"a parent's": {
-			archive: archived("apps/a.yaml", plainApp) + archived("root.yaml", applicationText("root", "path: apps")) + projectText("syncWindows: ["+night+"applications: [root]}]"),
+			archive: archived("apps/a.yaml", plainApp) + archived("root.yaml", applicationText("root", "path: apps")) + projectText(openProject+"syncWindows: ["+night+"applications: [root]}]"),
 			has:     []string{"the sync windows of Application argocd/root no longer delay"},
 		},
 	})
@@ -48,13 +51,10 @@ func TestSyncWindowsAreCarriedOver(t *testing.T) {
 
 func TestRestrictionsOfProjectsAreNoted(t *testing.T) {
 	app := archived("a.yaml", plainApp)
-	const open = `sourceRepos: ['*'], destinations: [{server: '*', namespace: '*'}], clusterResourceWhitelist: [{group: '*', kind: '*'}], description: all`
+	const open = openProject + "description: all"
 	runCases(t, map[string]importCase{
-		"none":           {archive: app + projectText(open), lacks: []string{"AppProject"}},
-		"signatures":     {archive: app + projectText(open+", signatureKeys: [{keyID: A}]"), has: []string{"note: signatureKeys of AppProject default is not enforced"}},
-		"a wildcard ban": {archive: app + projectText("clusterResourceBlacklist: [{group: '*', kind: '*'}]"), has: []string{"clusterResourceBlacklist of"}},
-		"no whitelist":   {archive: app + projectText(""), has: []string{"1 ready", "AppProject default has no clusterResourceWhitelist"}},
-		"an empty one":   {archive: app + projectText("clusterResourceWhitelist: []"), has: []string{"has no clusterResourceWhitelist"}},
+		"none":  {archive: app + projectText(open), lacks: []string{"AppProject"}},
+		"roles": {archive: app + projectText(open+", roles: [{name: a}]"), has: []string{"1 ready", "note: roles of AppProject default is not enforced"}},
 		"a global project's whitelist": {
 			archive: app + projectText("") + archived("global.yaml", "{apiVersion: argoproj.io/v1alpha1, kind: AppProject, metadata: {name: all}, spec: {"+open+"}}") +
 				archived("cm.yaml", "{apiVersion: v1, kind: ConfigMap, metadata: {name: argocd-cm}, data: {globalProjects: '[{projectName: all, labelSelector: {}}]'}}"),
@@ -65,7 +65,7 @@ func TestRestrictionsOfProjectsAreNoted(t *testing.T) {
 				strings.Replace(projectText(open), "project.yaml", "web/project.yaml", 1),
 			has: []string{"omit:\n- group: argoproj.io\n  kind: AppProject"},
 		},
-		"not read": {archive: archived("a.yaml", plainApp[:len(plainApp)-2]+", project: shop}"), has: []string{"AppProject shop is not in the input"}},
+		"not read": {archive: archived("a.yaml", plainApp[:len(plainApp)-2]+", project: shop}"), has: []string{"1 ready", "does not show the restrictions and sync windows of AppProject shop"}},
 	})
 }
 

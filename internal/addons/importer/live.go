@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"helm.sh/helm/v3/pkg/release"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime/schema"
@@ -117,6 +118,12 @@ func (l *live) read(ctx context.Context) (err error) {
 	}
 	for _, kind := range liveKinds {
 		objects, err := l.list(ctx, kind)
+
+		// A team may be allowed to read its Applications but not their projects. The report then names those.
+		if kind.Kind == kindAppProject && apierrors.IsForbidden(err) {
+			continue
+		}
+
 		if err != nil {
 			return err
 		}

@@ -42,18 +42,6 @@ func (a *app) noteUnread(d *addon) {
 	}
 }
 
-// warnings returns the protections that an app loses. They include those of its parents, whose sources hold the app's
-// own manifest, and which may have no add-on.
-func (a *app) warnings() (all []string) {
-	for ; a != nil; a = a.parent {
-		for _, source := range a.unverified {
-			all = appendNew(all, "Flux verifies the signature of "+source+", but Fairlead does not, and will deploy unsigned content")
-		}
-	}
-
-	return all
-}
-
 // sharedNotes returns the notes that at least minSharedNote imported apps have, each with its number of apps.
 func sharedNotes(apps []*app) map[string]int {
 	counts := map[string]int{}

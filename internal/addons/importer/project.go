@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	klabels "k8s.io/apimachinery/pkg/labels"
 	"sigs.k8s.io/yaml"
 )
@@ -23,24 +22,28 @@ const (
 // onlyWildcards matches a list, in JSON, whose entries allow everything.
 var onlyWildcards = regexp.MustCompile(`^\[("\*"|\{("\w+":"\*",?)+\}|,)+\]$`)
 
-// applyProject converts the sync windows of an Application's AppProject, and notes its other restrictions.
+// applyProject converts the sync windows of an Application's AppProject, and records its other restrictions.
 func (im *importer) applyProject(a *app) {
-	if a.kind != kindApplication || len(a.addons) == 0 {
+	if a.kind != kindApplication || a.undeployed {
 		return
 	}
+
 	projects := im.projectsOf(a)
-	// Files rarely hold the project "default", which Argo CD creates.
-	if name := projectName(a); len(projects) == 0 && (name != "default" || im.live != nil && im.live.Cluster == nil) {
-		a.noteUnreadProject(name)
+	if len(projects) == 0 {
+		a.noteUnreadProject(projectName(a))
+	} else {
+		// This also applies to a parent without add-ons, because its children lose its signature checks.
+		im.recordProtections(a, projects)
 	}
+
+	if len(a.addons) == 0 {
+		return
+	}
+
 	for _, project := range projects {
 		if fields := restrictions(project); len(fields) > 0 {
 			a.note("%s of AppProject %s is not enforced; confine the add-on as a team's (docs/addons/teams.md)", strings.Join(fields, ", "), project.GetName())
 		}
-	}
-	// Argo CD joins the lists of a project and its global projects.
-	if len(projects) > 0 && !slices.ContainsFunc(projects, allowsClusterScope) {
-		a.note("AppProject %s has no clusterResourceWhitelist, so it forbids cluster-scoped objects; that is not enforced unless you confine the add-on as a team's (docs/addons/teams.md)", projectName(a))
 	}
 	a.convertWindows(projectName(a), im.windowsOf(a))
 	for _, parent := range withAncestors(a.deployers...) {
@@ -59,7 +62,7 @@ func (im *importer) noteWindowsOfParent(a, parent *app) {
 func projectName(a *app) string { return cmp.Or(a.object.stringAt("spec", "project"), "default") }
 
 func (a *app) noteUnreadProject(name string) {
-	a.note("AppProject %s is not in the input, so its sync windows and restrictions are not carried over", name)
+	a.unseen = appendNew(a.unseen, "the restrictions and sync windows of AppProject "+name)
 }
 
 // projectsOf returns an Application's AppProject, followed by the global projects from which that inherits.
@@ -123,11 +126,6 @@ func (im *importer) windowsOf(a *app) (windows []syncWindow) {
 func otherFields(project object) []string {
 	spec, _ := project.Object["spec"].(map[string]any)
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(spec)), func(name string) bool { return name == "syncWindows" || name == "description" })
-}
-
-func allowsClusterScope(project object) bool {
-	kinds, _, _ := unstructured.NestedSlice(project.Object, "spec", "clusterResourceWhitelist")
-	return len(kinds) > 0
 }
 
 // restrictions names the fields of a project that may forbid something.

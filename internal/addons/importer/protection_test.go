@@ -44,7 +44,7 @@ func TestFluxProvidersAreConvertedOrNamed(t *testing.T) {
 	})
 }
 
-func TestLostSignatureChecksAreWarnings(t *testing.T) {
+func TestLostSignatureChecksMustBeAccepted(t *testing.T) {
 	const verify = "verify: {provider: cosign}"
 	warns := func(source string) []string {
 		return []string{"skipped\nwarning: Flux verifies the signature of " + source + ", but", "# Warning: Flux verifies the signature of " + source}
@@ -52,7 +52,7 @@ func TestLostSignatureChecksAreWarnings(t *testing.T) {
 	git := archived("source.yaml", "{apiVersion: source.toolkit.fluxcd.io/v1, kind: GitRepository, metadata: {name: flux-system, namespace: flux-system}, "+
 		"spec: {url: 'https://git.example/a', verify: {mode: HEAD, secretRef: {name: keys}}}}") + archived("ks.yaml", kustomizationText("apps", "apps", ""))
 	chart := archived("chart.yaml", "{apiVersion: source.toolkit.fluxcd.io/v1, kind: HelmChart, metadata: {name: c, namespace: web}, "+
-		"spec: {chart: shop, version: 1.0.0, sourceRef: {kind: HelmRepository, name: charts}, "+verify+"}}\n---\n"+releaseText(""))
+		"spec: {chart: shop, version: 1.0.0, sourceRef: {kind: HelmRepository, name: charts}, "+verify+"}}\n---\n"+strings.Split(releaseText(""), "---")[0])
 
 	// The parent cannot be imported, but the release that it has deployed can.
 	const owned = "namespace: web, uid: %s, resourceVersion: '1', labels: {kustomize.toolkit.fluxcd.io/name: apps, kustomize.toolkit.fluxcd.io/namespace: web}"
@@ -65,7 +65,7 @@ func TestLostSignatureChecksAreWarnings(t *testing.T) {
 		"{apiVersion: helm.toolkit.fluxcd.io/v2, kind: HelmRelease, metadata: {name: web, " + fmt.Sprintf(owned, "d") + "}, " +
 		"spec: {chart: {spec: {chart: web, version: 1.0.0, sourceRef: {kind: HelmRepository, name: charts}}}}}\n"
 
-	runCases(t, map[string]importCase{
+	runLosses(t, map[string]importCase{
 		"a chart template": {archive: archived("web.yaml", strings.Replace(releaseText(""), "chart: web,", "chart: web, "+verify+",", 1)), has: warns("the chart of HelmRelease web/web")},
 		"a HelmChart":      {archive: chart + releaseWithChart("chartRef: {kind: HelmChart, name: c}"), has: warns("the chart of HelmRelease web/shop")},
 		"an OCIRepository": {
@@ -74,7 +74,6 @@ func TestLostSignatureChecksAreWarnings(t *testing.T) {
 		"a GitRepository":          {archive: git + archived("apps/settings.yaml", configMapText("a: b")), has: warns("GitRepository flux-system/flux-system")},
 		"a parent's GitRepository": {archive: git + archived("apps/web.yaml", releaseText("")), has: warns("GitRepository flux-system/flux-system")},
 		"a parent's OCIRepository": {archive: archived("dump.yaml", dump), args: "-f dump.yaml", has: []string{"Flux verifies the signature of OCIRepository web/fleet"}},
-		"none":                     {archive: archived("web.yaml", releaseText("")), has: []string{"1 ready"}, lacks: []string{"arning"}},
 	})
 }
 

@@ -20,7 +20,7 @@ var renovateFiles = []string{"renovate.json*", ".renovaterc*", ".github/renovate
 // Argo CD, Flux or Helm to Fairlead.
 func (im *importer) report(w io.Writer, apps []*app, clusters map[string][]*app) error {
 	var b strings.Builder
-	for _, remark := range append(im.remarks, im.advice(apps)...) {
+	for _, remark := range slices.Concat(im.remarks, unseenProtections(apps), im.advice(apps)) {
 		b.WriteString("note: " + oneLine(remark) + "\n")
 	}
 	counts := summarize(&b, apps)
@@ -94,7 +94,7 @@ func writeWarnings(b *strings.Builder, apps []*app) {
 
 	for _, a := range apps {
 		if a.imported() {
-			all = append(all, a.warnings()...)
+			all = append(all, a.lostProtections()...)
 		}
 	}
 

@@ -35,6 +35,7 @@ func (o *options) run(ctx context.Context, stdin io.Reader, stdout io.Writer) er
 	if !slices.ContainsFunc(apps, func(a *app) bool { return a.selected }) {
 		return errors.New(strings.Join(append([]string{"found no Argo CD Application, Flux Kustomization or HelmRelease, or Helm release"}, im.gaps...), "; "))
 	}
+	im.blockLostProtections(apps)
 	clusters := im.byCluster(apps)
 	for dir, apps := range clusters {
 		finish(dir, apps)
@@ -71,6 +72,9 @@ func (im *importer) discover(ctx context.Context, stdin io.Reader) (apps []*app,
 	for _, a := range apps {
 		a.checkVariables(a.variables, a.rendered...)
 		im.noteFluxOperator(a)
+		if a.kind == kindKustomization {
+			im.applyDefaultAccount(a, kustomizeController)
+		}
 		a.omitGitOpsObjects()
 		im.omitOldTool(a)
 		a.carryHookTimeout()

@@ -118,6 +118,7 @@ func (im *importer) readAlone(name string, text []byte) error {
 		file.path = "standard input"
 	}
 	im.wanted = append(im.wanted, file)
+	im.settings.observeAccount(text)
 	return im.scan.parse(file, text)
 }
 

@@ -13,7 +13,9 @@ import (
 var (
 	// lenientController matches the images of kustomize-controller before 1.9, which made strictness the default.
 	lenientController = regexp.MustCompile(`kustomize-controller:v(0|1\.[0-8])\.`)
-	luaHealthCheck    = regexp.MustCompile(`resource\.customizations\.health\.\w|health\.lua"?:`)
+	// multitenant matches the settings of a FluxInstance and of Flux's chart that set a default ServiceAccount.
+	multitenant    = regexp.MustCompile(`multitenant"?:\s*true|multitenancy"?:[\s{]*"?enabled"?:\s*true`)
+	luaHealthCheck = regexp.MustCompile(`resource\.customizations\.health\.\w|health\.lua"?:`)
 )
 
 // settings is what the input shows of how Argo CD, Flux and SOPS are set up.
@@ -26,6 +28,10 @@ type settings struct {
 	keys                         keyKinds
 	// globalProjects is that key of the cluster's argocd-cm.
 	globalProjects string
+	// defaultAccount is set if a file appears to give Flux a default ServiceAccount.
+	defaultAccount bool
+	// controllers holds the Deployments of a cluster's Flux controllers, by component.
+	controllers map[string][]object
 }
 
 func (s *settings) observe(text []byte) {
@@ -36,6 +42,11 @@ func (s *settings) observe(text []byte) {
 	s.oldFlux = s.oldFlux || lenientController.Match(text)
 	s.luaHealthChecks = s.luaHealthChecks || has("health") && luaHealthCheck.Match(text)
 	s.keys.observe(text)
+	s.observeAccount(text)
+}
+
+func (s *settings) observeAccount(text []byte) {
+	s.defaultAccount = s.defaultAccount || bytes.Contains(text, []byte(defaultAccountFlag)) || bytes.Contains(text, []byte("multitenan")) && multitenant.Match(text)
 }
 
 // strict reports whether Flux rejects an undefined variable. Without evidence, it does, as current versions do.
@@ -47,19 +58,27 @@ func (im *importer) strict() bool {
 
 // observeControllers reads the settings of Flux and Argo CD from the cluster.
 func (im *importer) observeControllers(ctx context.Context) {
+	im.settings.controllers = map[string][]object{}
+
 	for _, source := range []struct {
 		kind   schema.GroupKind
 		labels client.MatchingLabels
 	}{
-		{schema.GroupKind{Group: "apps", Kind: "Deployment"}, client.MatchingLabels{"app.kubernetes.io/component": "kustomize-controller"}},
+		{schema.GroupKind{Group: "apps", Kind: "Deployment"}, client.MatchingLabels{labelComponent: kustomizeController}},
+		{schema.GroupKind{Group: "apps", Kind: "Deployment"}, client.MatchingLabels{labelComponent: helmController}},
 		{schema.GroupKind{Kind: kindConfigMap}, client.MatchingLabels{"app.kubernetes.io/part-of": "argocd"}},
 	} {
 		objects, err := im.live.list(ctx, source.kind, source.labels)
 		if err != nil {
-			im.remarks = append(im.remarks, "the default settings of Argo CD and Flux are assumed: "+err.Error())
+			im.remarks = appendNew(im.remarks, "the default settings of Argo CD and Flux are assumed: "+err.Error())
 		}
 		for _, o := range objects {
-			if slices.Contains([]string{"kustomize-controller", "argocd-cm"}, o.GetName()) {
+			// Saved objects are not filtered by label.
+			if component := source.labels[labelComponent]; component != "" && (o.GetName() == component || o.GetLabels()[labelComponent] == component) {
+				im.settings.controllers[component] = append(im.settings.controllers[component], o)
+			}
+
+			if slices.Contains([]string{kustomizeController, "argocd-cm"}, o.GetName()) {
 				text, _ := o.MarshalJSON() // cannot fail: o was decoded from JSON
 				im.settings.observe(text)
 				im.settings.globalProjects += dataOf(o)[keyGlobalProjects]

@@ -40,16 +40,21 @@ func (w syncWindow) matches(name string, spec *argoSpec) bool {
 		if len(patterns) == 0 {
 			return
 		}
-		results = append(results, slices.ContainsFunc(patterns, func(pattern string) bool {
-			g, err := glob.Compile(pattern)
-			return err == nil && slices.ContainsFunc(values, g.Match)
-		}))
+		results = append(results, matchesGlob(patterns, values))
 	}
 	to := spec.Destination
 	selector(w.Applications, name)
 	selector(w.Namespaces, to.Namespace)
 	selector(w.Clusters, slices.DeleteFunc([]string{to.Name, to.Server}, func(s string) bool { return s == "" })...)
 	return slices.Contains(results, true) && (!w.AndOperator || !slices.Contains(results, false))
+}
+
+// matchesGlob reports whether one of Argo CD's patterns matches one of the values.
+func matchesGlob(patterns, values []string) bool {
+	return slices.ContainsFunc(patterns, func(pattern string) bool {
+		g, err := glob.Compile(pattern)
+		return err == nil && slices.ContainsFunc(values, g.Match)
+	})
 }
 
 // convertWindows sets the windows of the app's add-ons, or refuses the app if they cannot be expressed.

@@ -33,7 +33,7 @@ func (a *app) format() {
 			continue
 		}
 		header := a.origin()
-		for _, warning := range a.warnings() {
+		for _, warning := range a.lostProtections() {
 			header += comment("Warning: %s.", warning) + "\n"
 		}
 		for _, note := range a.notes {
