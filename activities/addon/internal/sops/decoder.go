@@ -12,7 +12,9 @@ import (
 	"io"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
+	"time"
 )
 
 const (
@@ -45,6 +47,7 @@ type decoder struct {
 	secrets [][]byte
 
 	meta  metadata
+	rule  rule
 	block cipher.Block
 	mac   hash.Hash
 }
@@ -60,6 +63,12 @@ func (d *decoder) begin(meta metadata) error {
 	if d.redact {
 		return nil
 	}
+
+	var err error
+	if d.rule, err = meta.rule(); err != nil {
+		return err
+	}
+
 	key, err := d.keys.dataKey(meta)
 	if err == nil {
 		d.block, err = aes.NewCipher(key)
@@ -71,25 +80,40 @@ func (d *decoder) onlyEncrypted() bool {
 	return strings.EqualFold(d.meta["mac_only_encrypted"], "true")
 }
 
-// value returns the plaintext and type of the value at path, and adds it to the MAC. The type is
-// empty if text is not encrypted.
-func (d *decoder) value(path []string, text string) (plain, kind string, err error) {
-	if !valueForm.MatchString(text) {
+// value returns the plaintext and type of a value, and adds it to the MAC. The type is empty if text is not encrypted.
+func (d *decoder) value(at position, text string) (plain, kind string, err error) {
+	// sops leaves null and the empty string as they are.
+	encrypted := valueForm.MatchString(text)
+	if !d.redact {
+		encrypted = text != "" && d.rule.encrypts(at)
+	}
+
+	if !encrypted {
 		if !d.onlyEncrypted() {
 			_, _ = io.WriteString(d.mac, text)
 		}
 		return text, "", nil
 	}
-	at := strings.Join(path, ":") + ":"
-	plain, kind, ok := d.open(text, at)
+
+	context := strings.Join(at.path, ":") + ":"
+	plain, kind, ok := d.open(text, context)
+
 	switch {
+	case kind == "":
+		return "", "", fmt.Errorf("the value of %s is not encrypted, although the file's %s requires that: it was changed without sops", at, d.rule.name)
+	case !ok:
+		return "", "", fmt.Errorf("the value of %s was changed or moved without sops", at)
 	case kind == typeComment: // not covered by the MAC
 		return plain, kind, nil
-	case !ok:
-		return "", "", fmt.Errorf("the value of %s was changed or moved without sops", strings.Join(path, "."))
 	}
+
+	// The MAC does not cover the type, so a type must not alter the text, as int would "0123".
+	if value, err := typed(plain, kind); err != nil || canonical(value) != plain {
+		return "", "", typeError(at, kind)
+	}
+
 	_, _ = io.WriteString(d.mac, plain)
-	if !d.redact && !slices.Contains(publicPaths, at) {
+	if !d.redact && !slices.Contains(publicPaths, context) {
 		d.secrets = append(d.secrets, []byte(plain))
 		if kind != "time" {
 			plain = d.alter(plain)
@@ -140,4 +164,44 @@ func (d *decoder) verify() error {
 		return errMAC
 	}
 	return nil
+}
+
+func typed(plain, kind string) (any, error) {
+	switch kind {
+	case "str", "bytes":
+		return plain, nil
+	case "int":
+		return strconv.ParseInt(plain, 10, 64)
+	case "float":
+		return strconv.ParseFloat(plain, 64)
+	case "bool":
+		return strconv.ParseBool(plain)
+	case "time":
+		return time.Parse(time.RFC3339Nano, plain)
+	}
+	return nil, errors.ErrUnsupported
+}
+
+func typeError(at position, kind string) error {
+	return fmt.Errorf("the value of %s is not of type %s", at, kind)
+}
+
+// commentError is for a value of type comment outside a list, where sops writes none.
+func commentError(at position) error {
+	return fmt.Errorf("the value of %s is a comment: the file was changed without sops", at)
+}
+
+// canonical returns a value in the form that sops uses to compute the MAC.
+func canonical(value any) string {
+	switch v := value.(type) {
+	case nil:
+		return ""
+	case bool:
+		return map[bool]string{true: "True", false: "False"}[v]
+	case float64:
+		return strconv.FormatFloat(v, 'f', -1, 64)
+	case time.Time:
+		return v.Format(time.RFC3339Nano)
+	}
+	return fmt.Sprint(value)
 }

@@ -46,7 +46,7 @@ port_unencrypted: 0x10
 `
 )
 
-func keysOf(t *testing.T, key sopstest.Key) sops.Keys {
+func keysOf(t testing.TB, key sopstest.Key) sops.Keys {
 	t.Helper()
 	keys, err := sops.ParseKeys([]byte("# created: today\r\n" + sopstest.NewKey(t).Identity + "\r\n" + key.Identity))
 	if err != nil {
@@ -66,9 +66,12 @@ func TestDecryptMatchesTheSopsProgram(t *testing.T) {
 		"mac-only.yaml":  {secret, []string{"--encrypted-regex", "^stringData$", "--mac-only-encrypted"}},
 		"documents.yaml": {secret + "---\n" + secret, []string{"--encrypted-regex", "^(data|stringData)$"}},
 		"a.json":         {text: `{"z": "` + canary + `", "a": [1, 2.5, true, null, {"b": "<é>"}], "e": {}, "n_unencrypted": 1000000}`},
+		"escapes.json":   {text: `{"z": "` + canary + `", "tab": "\ta\nb", "a_unencrypted": ["\u0085 \u007f", 1e21, 1e-7]}`},
+		"marked.yaml":    {"a: b\n# secret\nc:\n  - " + canary + "\nd: e\n", []string{"--encrypted-comment-regex", "secret", "--mac-only-encrypted"}},
 		"data.json":      {text: `{"data": "` + canary + `"}`},
 		"db.env":         {text: "# note\nPASSWORD=" + canary + "\nURL=a=b #c\nEMPTY=\nLINES=a\\nb\nQUOTED=\"x y\"\nPORT_unencrypted=1\n"},
 		"app.ini":        {text: "top = 1\n; note\n[db]\npassword = " + canary + "\nlonger_name = a b\n[other]\nx_unencrypted = y\n"},
+		"peers.ini":      {text: "[peer]\nkey = " + canary + "\nx =\n[peer]\nkey = b\nx =\n"},
 		"tls.key":        {text: canary},
 		"blob.bin":       {text: canary + "\x00\xff\n"},
 	} {
@@ -120,4 +123,91 @@ func TestDecryptRejectsWhatItCannotVerify(t *testing.T) {
 	if err != nil || strings.Count(string(got.Data), canary) != 2 {
 		t.Errorf("concatenated files: %v\n%s", err, got.Data)
 	}
+}
+
+func TestDecryptRejectsContentThatNoMACCovers(t *testing.T) {
+	const forged = "ENC[AES256_GCM,data:AA==,iv:AA==,tag:AA==,type:comment]"
+
+	key := sopstest.NewKey(t)
+	good := key.Encrypt(t, "a.yaml", secret+"  pin: '0123'\n  list:\n  # note\n  - a\n", "--encrypted-regex", "^stringData$")
+	partial := key.Encrypt(t, "a.yaml", secret, "--encrypted-regex", "^stringData$", "--mac-only-encrypted")
+	env := key.Encrypt(t, "a.env", "A="+canary+"\n")
+	ini := key.Encrypt(t, "a.ini", "[db]\npassword = "+canary+"\n", "--mac-only-encrypted")
+	binary := key.Encrypt(t, "a.bin", canary)
+	comment := regexp.MustCompile(`ENC\S*type:comment]`).FindString(good)
+
+	edit := func(text, pattern, replacement string) string {
+		return regexp.MustCompile(pattern).ReplaceAllString(text, replacement)
+	}
+	add := func(text, line string) string { return edit(text, `\nstringData:\n`, "${0}    "+line+"\n") }
+
+	for name, tt := range map[string]struct{ text, want string }{
+		"forged comments as values":   {add(good, "role: "+forged+"\n    admin: "+forged), "stringData.role was changed"},
+		"a forged comment in a list":  {strings.Replace(good, comment, forged, 1), "stringData.list was changed"},
+		"a real comment as a value":   {edit(good, `list:\n.*\n.*\n`, "list: "+comment+"\n"), "stringData.list is a comment"},
+		"a document in front":         {"a: b\n---\n" + good, "line 1 has no sops section"},
+		"a list as a document":        {good + "---\n- null\n", "is not a mapping"},
+		"a second sops section":       {good + "sops: {}\n", "sops occurs twice"},
+		"a repeated key":              {add(good, "password: ''"), "stringData.password occurs twice"},
+		"an alias":                    {add(good, "a: &a ''\n    b: *a"), "stringData.b is an alias"},
+		"an alias as a key":           {add(good, "a: &a ''\n    *a : ''"), "is not a string"},
+		"an unknown type":             {edit(good, `(user: .*)type:str`, "${1}type:text"), "is not of type text"},
+		"a type that alters a value":  {edit(good, `(pin: .*)type:str`, "${1}type:int"), "is not of type int"},
+		"plaintext for ciphertext":    {edit(good, `user: .*`, "user: admin"), "stringData.user is not encrypted"},
+		"plaintext outside the MAC":   {add(partial, "role: admin"), "stringData.role is not encrypted"},
+		"two rules":                   {good + "    unencrypted_suffix: x\n", "more than one rule"},
+		"a variable without a value":  {"ROLE\n" + env, "line 1 is not"},
+		"a variable like a comment":   {";ROLE=admin\n" + env, ";ROLE is not encrypted"},
+		"a comment that opens quotes": {"; a = \"\"\"\nrole = admin\n; \"\"\"\n" + ini, "DEFAULT.role is not encrypted"},
+		"a colon as the separator":    {"role: admin_unencrypted = 1\n" + ini, "line 1 is not"},
+		"an emptied INI key":          {edit(ini, `password.*\n`, "${0}password =\n"), "db.password occurs twice"},
+		"YAML in JSON":                {edit(binary, `^\{`, "{a: null,"), "not valid JSON"},
+		"a key beside binary data":    {edit(binary, `^\{`, `{"a": null,`), "keys beside"},
+	} {
+		got, err := keysOf(t, key).Decrypt("file", []byte(tt.text))
+		if err == nil || !strings.Contains(err.Error(), tt.want) || strings.Contains(err.Error(), canary) {
+			t.Errorf("%s: got %q and %v, want the error %q", name, got.Data, err, tt.want)
+		}
+	}
+}
+
+// FuzzDecrypt inserts text into encrypted files. Whatever Decrypt accepts must have exactly the text that the MAC covers.
+func FuzzDecrypt(f *testing.F) {
+	key := sopstest.NewKey(f)
+	keys := keysOf(f, key)
+	names := []string{"a.yaml", "a.json", "a.env", "a.ini"}
+	files := []string{
+		key.Encrypt(f, names[0], "a:\n  # note\n  - "+canary+"\nb_unencrypted: c\n"),
+		key.Encrypt(f, names[1], `{"a": ["`+canary+`"], "b_unencrypted": "c"}`),
+		key.Encrypt(f, names[2], "# note\na="+canary+"\nb_unencrypted=c\n"),
+		key.Encrypt(f, names[3], "; note\na = "+canary+"\nb_unencrypted = c\n"),
+	}
+
+	for i := range files {
+		for _, text := range []string{"", "x: y\n---\n", "x=y\n", "x\n", "# x\n"} {
+			f.Add(uint8(i), uint16(0), uint8(0), text)
+		}
+	}
+
+	f.Fuzz(func(t *testing.T, file uint8, offset uint16, removed uint8, inserted string) {
+		name := names[int(file)%len(files)]
+		text := files[int(file)%len(files)]
+		at := int(offset) % len(text)
+		edited := []byte(text[:at] + inserted + text[min(at+int(removed), len(text)):])
+
+		_, _ = sops.Redact(name, edited) // must not panic
+
+		got, err := keys.Decrypt(name, edited)
+		if err != nil {
+			if strings.Contains(err.Error(), canary) && !strings.Contains(inserted, canary) {
+				t.Fatalf("the error has the secret: %v", err)
+			}
+
+			return
+		}
+
+		if _, covered := read(name, string(got.Data)); covered != canary+"c" {
+			t.Fatalf("the values are %q, want %q:\n%s", covered, canary+"c", edited)
+		}
+	})
 }

@@ -9,42 +9,23 @@ import (
 	"path"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
-	"time"
 
 	"go.yaml.in/yaml/v3"
 )
 
+const mergeKey = "<<"
+
 var commentForm = regexp.MustCompile(`ENC\[AES256_GCM,[^\]]*\]`)
 
-// tree decrypts a YAML or JSON file. It also handles binary files, which sops stores as a JSON object with the
-// content under the key "data".
+// tree decrypts a YAML, JSON or binary file.
 func (d *decoder) tree(name string, data []byte) ([]byte, error) {
-	documents, err := d.documents(data)
-	if err != nil {
-		return nil, err
+	if json.Valid(data) {
+		return d.object(name, data)
 	}
-	if !json.Valid(data) || len(documents) != 1 {
-		return emitYAML(documents)
-	}
-	root := documents[0].Content[0]
-	if len(root.Content) == 2 && root.Content[0].Value == "data" && root.Content[1].Kind == yaml.ScalarNode && path.Ext(name) != ".json" {
-		var content string
-		if root.Content[1].Decode(&content) != nil {
-			return nil, errors.New("its data is not a string")
-		}
-		return []byte(content), nil
-	}
-	var out bytes.Buffer
-	err = json.Indent(&out, appendJSON(nil, root), "", "\t")
-	return append(out.Bytes(), '\n'), err
-}
 
-// documents decrypts each YAML document in data, and verifies the MACs (sops's integrity checksums). One MAC
-// covers all documents that were encrypted together; a file may be a concatenation of several such groups.
-func (d *decoder) documents(data []byte) ([]*yaml.Node, error) {
-	var all []*yaml.Node
+	var documents []*yaml.Node
+
 	for stream := yaml.NewDecoder(bytes.NewReader(data)); ; {
 		document := &yaml.Node{}
 		if err := stream.Decode(document); errors.Is(err, io.EOF) {
@@ -52,6 +33,28 @@ func (d *decoder) documents(data []byte) ([]*yaml.Node, error) {
 		} else if err != nil {
 			return nil, err
 		}
+
+		// Broken JSON may still be YAML. Only a YAML file may be a concatenation of JSON files.
+		if document.Content[0].Style&yaml.FlowStyle != 0 && formats[path.Ext(name)] != "YAML" {
+			return nil, errors.New("it is not valid JSON")
+		}
+
+		documents = append(documents, document)
+	}
+
+	documents, err := d.documents(documents)
+	if err != nil {
+		return nil, err
+	}
+
+	return emitYAML(documents)
+}
+
+// documents decrypts each document, and verifies the MACs (sops's integrity checksums). One MAC covers all
+// documents that were encrypted together; a file may be a concatenation of several such groups.
+func (d *decoder) documents(documents []*yaml.Node) ([]*yaml.Node, error) {
+	var all []*yaml.Node
+	for _, document := range documents {
 		// When redacting, omit an object whose kind is encrypted. Redaction would replace the kind with a
 		// placeholder, which is not a valid Kubernetes kind.
 		_, kind := find(document.Content[0], "kind")
@@ -71,6 +74,20 @@ func (d *decoder) documents(data []byte) ([]*yaml.Node, error) {
 
 func (d *decoder) document(document *yaml.Node) error {
 	root, meta := document.Content[0], metadata{}
+
+	// A "---" at the start or end of a concatenated file leaves an empty document.
+	if root.Kind == yaml.ScalarNode && root.Value == "" && root.Style == 0 {
+		return nil
+	}
+
+	if root.Kind != yaml.MappingNode {
+		return fmt.Errorf("the document at line %d is not a mapping", max(root.Line, 1))
+	}
+
+	if err := checkKeys(root, nil); err != nil {
+		return err
+	}
+
 	if i, section := find(root, "sops"); section != nil {
 		meta.add("", section)
 		// If the content ends with a comment, the parser attaches that comment to the sops key that follows it.
@@ -89,9 +106,39 @@ func (d *decoder) document(document *yaml.Node) error {
 		}
 	}
 	if d.meta == nil {
-		return nil
+		return fmt.Errorf("the document at line %d has no sops section, so no MAC covers it; move it to a file of its own", max(root.Line, 1))
 	}
-	return d.walk(document, nil)
+
+	above := document.HeadComment
+	d.comments(document, nil)
+
+	return d.walk(root, position{}, above)
+}
+
+// checkKeys refuses the keys that sops does. The MAC covers no key, so a repeated one could blank a value.
+func checkKeys(mapping *yaml.Node, at []string) error {
+	seen := map[string]bool{}
+
+	for entry := range slices.Chunk(mapping.Content, 2) {
+		key := entry[0]
+
+		_, isString := valueOf(key).(string)
+		if !isString || key.Kind != yaml.ScalarNode || key.ShortTag() == "!!binary" {
+			return fmt.Errorf("the key at line %d is not a string", key.Line)
+		}
+
+		if key.Value == mergeKey && entry[1].Kind == yaml.ScalarNode {
+			return fmt.Errorf("the value of %s is not a mapping", position{path: append(at, key.Value)})
+		}
+
+		if seen[key.Value] {
+			return fmt.Errorf("the key %s occurs twice", position{path: append(at, key.Value)})
+		}
+
+		seen[key.Value] = true
+	}
+
+	return nil
 }
 
 // find returns the index of key in a mapping, and its value or nil.
@@ -114,36 +161,75 @@ func (m metadata) add(name string, node *yaml.Node) {
 			m.add(strings.TrimPrefix(name+"__map_"+node.Content[i-1].Value, "__map_"), child)
 		}
 	}
-	if node.Kind == yaml.ScalarNode {
+	if node.Kind == yaml.ScalarNode && node.ShortTag() != "!!null" {
 		m[name] = node.Value
 	}
 }
 
-// walk decrypts node in place. The parameter `at` is the path of node: the mapping keys that lead to it from the
-// root. As in sops, a path does not include list indexes.
-func (d *decoder) walk(node *yaml.Node, at []string) error {
-	d.comments(node, at)
+// walk decrypts node in place. `above` holds further comments that precede a collection's first entry.
+func (d *decoder) walk(node *yaml.Node, at position, above string) error {
+	above = joinLines(above, node.HeadComment, node.LineComment)
+	d.comments(node, at.path)
+
+	width := 1
+
 	switch node.Kind {
-	case yaml.AliasNode: // sops expands aliases when it encrypts, so an alias means that the file was edited since
-		return errMAC
+	case yaml.AliasNode: // sops expands aliases when it encrypts
+		return fmt.Errorf("the value of %s is an alias: the file was changed without sops", at)
 	case yaml.ScalarNode:
 		return d.scalar(node, at)
-	}
-	for i, child := range node.Content {
-		below := at
-		if node.Kind == yaml.MappingNode {
-			if below = append(slices.Clone(at), node.Content[i-i%2].Value); i%2 == 0 {
-				d.comments(child, below)
-				continue
-			}
-		}
-		if err := d.walk(child, below); err != nil {
+	case yaml.MappingNode:
+		if err := checkKeys(node, at.path); err != nil {
 			return err
 		}
+
+		width = 2
 	}
+
+	// The MAC covers no tag, and sops drops them.
+	node.Tag = ""
+
+	for entry := range slices.Chunk(node.Content, width) {
+		// A list item is its own key.
+		key, value := entry[0], entry[width-1]
+		before, after := commentsAround(key, value)
+		below := position{at.path, joinLines(at.comments, above, before)}
+
+		if node.Kind == yaml.MappingNode {
+			below.path = append(slices.Clone(at.path), key.Value)
+			d.comments(key, below.path)
+			normalizeKey(key)
+		}
+
+		if err := d.walk(value, below, ""); err != nil {
+			return err
+		}
+
+		switch {
+		case value.Tag != typeComment:
+			above = after
+		case node.Kind == yaml.SequenceNode:
+			above = joinLines(above, before, after)
+		default:
+			return commentError(below)
+		}
+	}
+
 	foldComments(node)
+
 	return nil
 }
+
+// commentsAround returns the comments that sops places before and after an entry. Those of a collection are within it.
+func commentsAround(key, value *yaml.Node) (before, after string) {
+	if value.Kind != yaml.ScalarNode {
+		return joinLines(key.HeadComment, key.LineComment), key.FootComment
+	}
+
+	return joinLines(key.HeadComment, key.LineComment, value.HeadComment, value.LineComment), joinLines(key.FootComment, value.FootComment)
+}
+
+func joinLines(lines ...string) string { return strings.Trim(strings.Join(lines, "\n"), "\n") }
 
 func (d *decoder) comments(node *yaml.Node, at []string) {
 	for _, text := range []*string{&node.HeadComment, &node.LineComment, &node.FootComment} {
@@ -170,54 +256,76 @@ func foldComments(list *yaml.Node) {
 	list.Content = items
 }
 
-func (d *decoder) scalar(node *yaml.Node, at []string) error {
-	plain, kind, err := d.value(at, canonical(node))
-	if err != nil || kind == "" {
+func (d *decoder) scalar(node *yaml.Node, at position) error {
+	var value any
+	if node.Decode(&value) != nil {
+		return fmt.Errorf("the value of %s does not match its tag", at)
+	}
+
+	plain, kind, err := d.value(at, canonical(value))
+	if err != nil {
 		return err
 	}
-	// The MAC does not cover a value's type, so check that the plaintext parses as that type.
-	value, err := typed(plain, kind)
-	var out yaml.Node
-	if err != nil || out.Encode(value) != nil {
-		return fmt.Errorf("the value of %s is not of type %s", strings.Join(at, "."), kind)
-	}
-	if node.Tag, node.Value, node.Style = out.Tag, out.Value, out.Style; kind == typeComment {
+
+	switch kind {
+	case "":
+		normalize(node)
+	case typeComment:
 		node.Tag = typeComment
+		node.Value = plain
+	default:
+		// This fails only if d.alter does not retain the type.
+		if value, err = typed(plain, kind); err != nil {
+			return typeError(at, kind)
+		}
+
+		setValue(node, value)
 	}
+
 	return nil
 }
 
-func typed(plain, kind string) (any, error) {
-	switch kind {
-	case "int":
-		return strconv.ParseInt(plain, 10, 64)
-	case "float":
-		return strconv.ParseFloat(plain, 64)
-	case "bool":
-		return strconv.ParseBool(plain)
-	case "time":
-		return time.Parse(time.RFC3339Nano, plain)
+// normalize rewrites an unencrypted scalar as sops does. The MAC covers neither tags nor quotes, and without its
+// quotes, "yes" is a boolean for Helm and Kubernetes.
+func normalize(node *yaml.Node) {
+	if node.Style == 0 || node.Style&yaml.TaggedStyle != 0 {
+		setValue(node, valueOf(node))
 	}
-	return plain, nil
 }
 
-// canonical returns the text of a scalar in the form that sops uses to compute the MAC.
-func canonical(node *yaml.Node) string {
-	var value any
-	if node.Decode(&value) != nil {
-		return node.Value
+// normalizeKey is normalize for a key. sops prints the merge key with its tag, however it was written.
+func normalizeKey(key *yaml.Node) {
+	if key.Value != mergeKey {
+		normalize(key)
+		return
 	}
-	switch v := value.(type) {
-	case nil:
-		return ""
-	case bool:
-		return map[bool]string{true: "True", false: "False"}[v]
-	case float64:
-		return strconv.FormatFloat(v, 'f', -1, 64)
-	case time.Time:
-		return v.Format(time.RFC3339Nano)
+
+	key.Tag = "!!merge"
+	key.Style = yaml.TaggedStyle
+}
+
+// setValue replaces the value of a scalar, and retains its comments.
+func setValue(node *yaml.Node, value any) {
+	out := &yaml.Node{}
+
+	// The library cannot read back some strings in the style that it chooses, such as lines that start with a tab.
+	if out.Encode(value) != nil || canonical(valueOf(out)) != canonical(value) {
+		out = quoted(canonical(value))
 	}
-	return fmt.Sprint(value)
+
+	node.Tag = out.Tag
+	node.Value = out.Value
+	node.Style = out.Style
+}
+
+func quoted(text string) *yaml.Node {
+	return &yaml.Node{Kind: yaml.ScalarNode, Tag: "!!str", Value: text, Style: yaml.DoubleQuotedStyle}
+}
+
+// valueOf returns the value of a node, or nil if it does not match its tag.
+func valueOf(node *yaml.Node) (value any) {
+	_ = node.Decode(&value)
+	return value
 }
 
 func emitYAML(documents []*yaml.Node) ([]byte, error) {
@@ -233,26 +341,4 @@ func emitYAML(documents []*yaml.Node) ([]byte, error) {
 	}
 	err := encoder.Close()
 	return out.Bytes(), err
-}
-
-// appendJSON appends node to out as JSON. Unlike json.Marshal of a map, it preserves the order of keys.
-func appendJSON(out []byte, node *yaml.Node) []byte {
-	if node.Kind == yaml.ScalarNode {
-		var value any
-		_ = node.Decode(&value) // cannot fail: the node was parsed from JSON or set by decoder.scalar
-		text, _ := json.Marshal(value)
-		return append(out, text...)
-	}
-	brackets, separators := "[]", ",,"
-	if node.Kind == yaml.MappingNode {
-		brackets, separators = "{}", ",:"
-	}
-	out = append(out, brackets[0])
-	for i, child := range node.Content {
-		if i > 0 {
-			out = append(out, separators[i%2])
-		}
-		out = appendJSON(out, child)
-	}
-	return append(out, brackets[1])
 }

@@ -3,6 +3,7 @@ package sopstest
 
 import (
 	"bytes"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -39,6 +40,12 @@ func (k Key) Decrypt(t testing.TB, name, text string) string {
 	return k.run(t, name, text, []string{"decrypt"})
 }
 
+// Try is like Run with this key, but returns the error if sops fails.
+func (k Key) Try(t testing.TB, name, text string, args ...string) (string, error) {
+	t.Helper()
+	return try(t, name, text, "SOPS_AGE_KEY="+k.Identity, args)
+}
+
 func (k Key) run(t testing.TB, name, text string, args []string) string {
 	t.Helper()
 	return Run(t, name, text, "SOPS_AGE_KEY="+k.Identity, args...)
@@ -46,6 +53,17 @@ func (k Key) run(t testing.TB, name, text string, args []string) string {
 
 // Run returns the output of sops for a file with the given name and text. variable is added to its environment.
 func Run(t testing.TB, name, text, variable string, args ...string) string {
+	t.Helper()
+
+	out, err := try(t, name, text, variable, args)
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	return out
+}
+
+func try(t testing.TB, name, text, variable string, args []string) (string, error) {
 	t.Helper()
 	dir := t.TempDir()
 	if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
@@ -57,7 +75,7 @@ func Run(t testing.TB, name, text, variable string, args ...string) string {
 	cmd.Env = []string{"HOME=" + dir, variable, "SOPS_DISABLE_VERSION_CHECK=1"}
 	out, err := cmd.Output()
 	if err != nil {
-		t.Fatalf("sops %v: %v\n%s", args, err, &stderr)
+		return "", fmt.Errorf("sops %v: %w\n%s", args, err, &stderr)
 	}
-	return string(out)
+	return string(out), nil
 }
