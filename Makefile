@@ -26,10 +26,11 @@ dev: build ## run the local stack; NODE=1 adds a node for pods, KVM=1 a libvirt 
 	@exec "$(BIN)/fairlead" dev --build-script deploy/tools/build.sh $(if $(NODE),--node) $(if $(KVM),--kvm) $(if $(GCP),--gcp-emulator) $(ARGS)
 
 PREFIX ?= $(HOME)/.local
-# Servers to compile and install for `fairlead dev`: by default none if it can get prebuilt ones.
-PREBUILT = $(MAMBA_EXE)$(CONDA_EXE)$(shell command -v micromamba || command -v mamba || command -v conda || command -v kube-apiserver || uname | grep -v Linux)
-SERVERS ?= $(if $(PREBUILT),,etcd kube-apiserver kube-controller-manager kube-scheduler kubectl temporal-devserver)
-install: build ## install fairlead in PREFIX/bin (default ~/.local/bin); SERVERS= never compiles servers
+# Servers to compile and install for `fairlead server` and `fairlead dev`, which run only on Linux. Kubernetes may be
+# prebuilt. Temporal may not, because the Temporal CLI's server accepts every local user.
+PREBUILT = $(MAMBA_EXE)$(CONDA_EXE)$(shell command -v micromamba || command -v mamba || command -v conda || command -v kube-apiserver)
+SERVERS ?= $(if $(filter Linux,$(shell uname)),$(strip $(if $(PREBUILT),,etcd kube-apiserver kube-controller-manager kube-scheduler kubectl) temporal-devserver))
+install: build ## install fairlead and its Temporal server under PREFIX (default ~/.local); SERVERS= compiles no server
 	install -d "$(DESTDIR)$(PREFIX)/bin"
 	install "$(BIN)/fairlead" "$(DESTDIR)$(PREFIX)/bin/"
 	$(if $(SERVERS),deploy/tools/build.sh $(SERVERS))

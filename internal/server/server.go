@@ -127,6 +127,7 @@ func (o *serverOptions) runServer(ctx context.Context, out io.Writer) error {
 		return err
 	}
 	finder.Upgrade = true
+	finder.PrivateTemporal = true
 	o.FindServers = func(ctx context.Context) (string, error) { return o.openState(ctx, finder) }
 
 	// The servers inherit the umask and the environment. etcd would tell systemd that the whole service is ready.
@@ -274,7 +275,7 @@ func (o *serverOptions) serve(ctx context.Context, stack *local.Stack, report *P
 		Backup: func(ctx context.Context, file string) error { return o.backUp(ctx, self, file) },
 	}
 	env.Health = func() []client.Component {
-		return slices.Concat(upkeep.ServerStates(stack.Servers()), keeper.States(), o.fileStates())
+		return slices.Concat(upkeep.ServerStates(stack.Servers()), o.temporalExposure(stack), keeper.States(), o.fileStates())
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	var maintenance sync.WaitGroup
@@ -325,12 +326,10 @@ func (o *serverOptions) notifyReady() {
 // banner contains no secret, because a service's output is stored in the journal.
 func (o *serverOptions) banner(stack *local.Stack) string {
 	warning := ""
-	if o.TemporalAddress == "" && stack.TemporalTLS == nil {
-		warning = `
-  Warning: the Temporal CLI's server has no authentication, so every user of this machine can
-  control the proxies. The servers of the fairlead-server archive prevent that.
-`
+	for _, exposure := range o.temporalExposure(stack) {
+		warning = "\n  Warning: " + exposure.Message + ".\n"
 	}
+
 	gateway := o.gatewayURL
 	if _, port, _ := net.SplitHostPort(o.Components.GatewayAddress()); strings.HasPrefix(gateway, "https:") {
 		gateway += ", or http://127.0.0.1:" + port + " on this machine"

@@ -164,7 +164,7 @@ func upgradeFilesFrom(t *testing.T, release compat.Release) {
 	// On a new machine, everything comes from the release's backup. Own addresses get new instances.
 	s.remove(".")
 	s.start()
-	s.runOwnBinary("restore", "--yes", backup)
+	s.runOwnBinary("restore", "--take-over", backup)
 	s.stop()
 	s.start()
 

@@ -72,7 +72,7 @@ func upgradeServerFrom(t *testing.T, release compat.Release) {
 		}
 	}
 	s.start()
-	s.runOwnBinary("restore", "--yes", backup)
+	s.runOwnBinary("restore", "--take-over", backup)
 	s.awaitPool("kept", "Ready ready=1 updated=1 draining=0")
 	s.wantServerState("after the restore", backedUp)
 	s.wantNoMatch(banned, noMatch{InCooldown: 1})

@@ -199,7 +199,7 @@ func (w *site) restoreRepeatedly(t *testing.T) {
 	w.runDocumented(s, "takeover-")
 	w.checkInstances(t)
 
-	const restore = "exec fairlead restore encrypted --age-identity key.txt --yes"
+	const restore = "exec fairlead restore encrypted --age-identity key.txt --take-over"
 	kills := 0
 	for delay := time.Duration(0); ; delay += 10*time.Millisecond + delay/5 {
 		cmd, out := w.shell(s, restore), &output{ready: make(chan struct{})}

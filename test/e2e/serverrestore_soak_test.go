@@ -63,7 +63,7 @@ func TestSoakServerReturnsFromItsNewestBackupAlone(t *testing.T) {
 	}
 
 	s.start()
-	s.fairlead("restore", "--yes", backup)
+	s.fairlead("restore", "--take-over", backup)
 	s.awaitPool("cloud", "Ready ready=1 updated=1 draining=0")
 	// The restart also has to survive files that the running server tolerates.
 	s.stop()
@@ -93,7 +93,7 @@ func TestSoakServerWithoutPoolsIsBackedUp(t *testing.T) {
 	s.remove("etcd")
 	s.start()
 	s.awaitBackupRow("Down", "restore "+s.dir)
-	s.fairlead("restore", "--yes", s.newestBackup())
+	s.fairlead("restore", "--take-over", s.newestBackup())
 	s.awaitPool("demo", "Ready ready=1 updated=1 draining=0")
 
 	s.kubectl("delete", "proxypool/demo", "--cascade=foreground", "--timeout=3m")
@@ -115,7 +115,7 @@ func TestSoakServerWithoutPoolsIsBackedUp(t *testing.T) {
 	s.stop()
 	s.remove(".")
 	s.start()
-	s.fairlead("restore", "--yes", backup)
+	s.fairlead("restore", "--take-over", backup)
 
 	if diff := cmp.Diff(want, s.readFiles("tokens.yaml", "targets.yaml")); diff != "" {
 		t.Errorf("after the restore (-want +got):\n%s", diff)
@@ -165,7 +165,7 @@ func TestSoakServerReturnsWithTheCertificateInItsBackup(t *testing.T) {
 
 	s.fairlead("restore", "--yes", backup, "--files-only", "--state-dir", s.dir)
 	s.start()
-	s.fairlead("restore", "--yes", backup)
+	s.fairlead("restore", "--take-over", backup)
 	s.awaitPool("vendor", "Ready ready=1 updated=1 draining=0")
 	s.fairlead("connect", "--", "curl", "-fsS", "--noproxy", "", s.echo)
 

@@ -49,7 +49,7 @@ func TestSoakNodeServerBackupMovesToTheChart(t *testing.T) {
 	const mount = `{volumes: [{name: pods, secret: {secretName: pods}}], volumeMounts: [{name: pods, mountPath: /mnt/pods}]}`
 	r.helm("install", "--values", tempFile(t, fmt.Sprintf(provider+"\nworker: %[2]s\nstarter: %[2]s\n", "/mnt/pods/kubeconfig", mount)))
 	newAPI := []string{"--api-url=http://" + r.vars["API"] + ":8090", "--token-file=" + tempFile(t, r.token("operator"))}
-	t.Log(run(t, program, append([]string{"restore", "--yes", backup, "--kubeconfig", r.kubeconfig}, newAPI...)...))
+	t.Log(run(t, program, append([]string{"restore", "--take-over", backup, "--kubeconfig", r.kubeconfig}, newAPI...)...))
 
 	r.kubectl("wait", "--namespace=default", "--for=condition=Ready", "--timeout=3m", "proxies,proxypools", "--all")
 	for _, pool := range []string{"first", "vendor"} {

@@ -139,7 +139,7 @@ func TestSoakNodeBackupRestoresWithoutReplacingAnInstance(t *testing.T) {
 		}
 		m.run("mv %[1]s/etcd %[1]s/etcd.damaged", stateDir)
 		m.start()
-		m.run("fairlead restore --yes daily.backup")
+		m.run("fairlead restore --take-over daily.backup")
 		verify("kubectl")
 	})
 	m.step("into another cluster", func(t *testing.T) {
@@ -149,7 +149,7 @@ func TestSoakNodeBackupRestoresWithoutReplacingAnInstance(t *testing.T) {
 		// The process provider's instances are on this machine, so the new installation has to run here too.
 		m.run("cd %s && rm -rf etcd pki kubeconfig temporal leases.db", stateDir)
 		m.start("--kubeconfig=" + kubeconfig)
-		m.run("fairlead restore --yes move.backup && fairlead addon list")
+		m.run("fairlead restore --take-over move.backup && fairlead addon list")
 		verify(prefix + "/libexec/fairlead/kubectl --kubeconfig " + kubeconfig)
 	})
 }
@@ -166,7 +166,7 @@ func TestSoakNodeNewestBackupRestoresOnANewMachine(t *testing.T) {
 	m.killAll()
 	m.run("cp %s/operator.token . && find %[1]s -mindepth 1 -delete", stateDir)
 	m.start()
-	m.run("%s", strings.ReplaceAll(documented(t, "Restore on a new machine"), "restore", "restore --yes"))
+	m.run("%s", strings.ReplaceAll(documented(t, "Restore on a new machine"), "restore", "restore --take-over"))
 	m.run("cmp operator.token %s/operator.token", stateDir)
 	m.awaitOwnAddresses()
 	m.sources("pool=vendor")

@@ -259,7 +259,7 @@ func (m *smallMachine) restoreFromNewestBackup(t *testing.T) {
 
 	m.start()
 	began := time.Now()
-	t.Log(m.run("fairlead restore --yes newest.backup | tail -n 12"))
+	t.Log(m.run("fairlead restore --take-over newest.backup | tail -n 12"))
 	t.Logf("%s: the restore took %s", time.Now().Format(time.TimeOnly), time.Since(began))
 	m.stop(syscall.SIGTERM)
 	m.start()

@@ -100,7 +100,8 @@ func newCommand(o *backupOptions) *cobra.Command {
 		Short: "Save Fairlead's objects, Secrets, release histories, timeline, cooldowns and usage to a file",
 		Long: `Saves the Proxies, ProxyPools, Addons and GitSyncs with their status, the Secrets and
 ConfigMaps that they refer to, the release histories and their key, the cluster ID, the
-timeline, and the cooldowns and usage if the API is reachable. The file holds secrets.
+timeline, and the cooldowns and usage if the API is reachable. It also saves the generated
+tokens and CA, so the file holds the operator token.
 For fairlead server, it also saves the configuration files and credentials in the state
 directory. It does not include the add-ons' own objects or volumes.`,
 		Example: `  fairlead backup fairlead.backup
@@ -173,7 +174,7 @@ func (o *backupOptions) run(cmd *cobra.Command, path string) error {
 		protection = "It holds secrets and is encrypted."
 	}
 	printLine(cmd, "Wrote %s from %s, cluster ID %s:\n  %s; cooldowns: %s; bans: %s; %s\n%s\n%s",
-		path, host, f.ClusterID, count(f.Objects), cooldowns, bans, records, protection, f.Server.describe())
+		path, host, f.ClusterID, count(f.Objects), cooldowns, bans, records, protection, f.describe())
 	return nil
 }
 

@@ -43,7 +43,10 @@ func collect(ctx context.Context, c client.Reader, system string) (f *file, dang
 	}
 	for _, id := range sorted(data) {
 		o := data[id]
-		if ownedByAddon := o.GetLabels()[addons.LabelAddon] != ""; !ownedByAddon && (referenced[id] || id.namespace == system && isSetting(o)) {
+		needed := referenced[id] || id.namespace == system && isSetting(o)
+		recreated := o.GetLabels()[addons.LabelAddon] != "" || f.isGenerated(o, internalComponents)
+
+		if f.isCredential(o) || needed && !recreated {
 			f.Objects = append(f.Objects, o)
 		}
 	}

@@ -50,6 +50,8 @@ type file struct {
 
 	// id is a digest of the content. It is set when the file is read.
 	id string
+	// credentials holds the generated tokens and CA once a restore has moved them out of Objects.
+	credentials []*object
 	// commits holds the commit that each GitSync had synced, even if the GitSync is not selected.
 	commits map[string]string
 	// only holds what --only names, or is nil. A part, such as the timeline, has an id without a kind.

@@ -20,13 +20,9 @@ import (
 	apiclient "example.com/fairlead/api/client"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/api/kube"
-	"example.com/fairlead/internal/pkg/kube/origin"
 )
 
-const (
-	questionStopped = "Two installations must never manage the same instances. Is the old one stopped?"
-	remedyAPI       = "Set FAIRLEAD_API_URL and FAIRLEAD_TOKEN_FILE to this installation's API and operator token; a new installation has new tokens."
-)
+const remedyAPI = "Set FAIRLEAD_API_URL and FAIRLEAD_TOKEN_FILE to this installation's API and operator token; a new installation has new tokens."
 
 type restoreOptions struct {
 	servers
@@ -35,6 +31,7 @@ type restoreOptions struct {
 	maxSize                   uint32
 	yes, dryRun, newInstances bool
 	overwrite, filesOnly      bool
+	takeOver                  bool
 }
 
 // RestoreCommand returns the restore command.
@@ -43,24 +40,30 @@ func RestoreCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "restore FILE",
 		Short: "Restore a backup into an installed Fairlead",
-		Long: `Restores a file that fairlead backup wrote, and takes over the running instances.
-Stop the old installation first. Workers of the new one may be running. If the command
-is interrupted, run it again. It refuses a damaged file, and a cluster with different
-live state, before it writes anything.
+		Long: `Restores a file that fairlead backup wrote. Workers may be running. If the command is
+interrupted, run it again. It refuses a damaged file, and a cluster with different live
+state, before it writes anything.
+
+In another cluster, it takes over the running instances, the generated tokens and the CA.
+Stop the old installation first, and agree at the prompt or pass --take-over; --yes is not
+enough. For a drill, pass --new-instances, which takes over nothing.
 
 With --only, it restores the selected objects and what they need, and ignores the rest.`,
 		Example: `  fairlead restore fairlead.backup --dry-run
   fairlead restore fairlead.backup
+  fairlead restore fairlead.backup --take-over      # without a prompt
   fairlead restore fairlead.backup --only pool/eu --only addon/db
   fairlead restore fairlead.backup --new-instances  # a staging copy
   fairlead restore --cluster-id ID                  # after a restore by Velero or kubectl`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
+			o.yes = o.yes || o.takeOver
+
 			switch {
 			case (len(args) == 0) == (o.clusterID == ""):
 				return errors.New("name either the FILE to restore or --" + flagClusterID)
 			case len(args) == 0:
-				return o.takeOver(cmd)
+				return o.setClusterID(cmd)
 			case o.filesOnly:
 				return o.restoreFilesOnly(cmd, args[0])
 			}
@@ -71,15 +74,17 @@ With --only, it restores the selected objects and what they need, and ignores th
 	o.addFlags(f)
 	f.StringVar(&o.identityFile, flagIdentity, "", "`file` with the age private key of an encrypted backup")
 	f.StringVar(&o.clusterID, flagClusterID, "", "restore no file, and only take over the instances of the cluster with this `ID`")
-	f.BoolVar(&o.newInstances, "new-instances", false, "create new instances instead of taking over those of the old installation, which may keep running")
+	f.BoolVar(&o.newInstances, flagNewInstances, false, "create new instances instead of taking over those of the old installation, which may keep running")
 	f.StringArrayVar(&o.only, "only", nil, "restore only this `selection`: KIND, KIND/NAME, KIND/NAMESPACE/NAME, cooldowns, timeline or usage; may be repeated")
 	f.Uint32Var(&o.maxSize, flagMaxSize, defaultMaxSize, "refuse a file that expands to more than this many `MiB`")
-	f.BoolVarP(&o.yes, "yes", "y", false, "do not ask for confirmation")
+	f.BoolVarP(&o.yes, "yes", "y", false, "do not ask for confirmation, and refuse to take over without --"+flagTakeOver)
+	f.BoolVar(&o.takeOver, flagTakeOver, false, "take over the instances, generated tokens and CA of the saved installation, which must be stopped if it is another; implies --yes")
 	f.BoolVar(&o.overwrite, flagOverwrite, false, "also overwrite files in the state directory that are newer than the backup, which --yes does not")
 	f.BoolVar(&o.filesOnly, flagFilesOnly, false, "only write the files into the --state-dir of a stopped fairlead server that cannot start without them")
 	f.BoolVar(&o.dryRun, "dry-run", false, "check the file and the cluster, print the plan, and write nothing")
-	cmd.MarkFlagsMutuallyExclusive(flagClusterID, "new-instances", flagFilesOnly)
+	cmd.MarkFlagsMutuallyExclusive(flagClusterID, flagNewInstances, flagFilesOnly)
 	cmd.MarkFlagsMutuallyExclusive(flagClusterID, "only", flagFilesOnly)
+	cmd.MarkFlagsMutuallyExclusive(flagTakeOver, flagNewInstances)
 	return cmd
 }
 
@@ -95,7 +100,7 @@ func (o *restoreOptions) restore(cmd *cobra.Command, path string) error {
 		return err
 	}
 	printLine(cmd, "Restoring %s, a backup of cluster %s from %s, into %s:", path, f.ClusterID, f.Created.Format(time.RFC3339), host)
-	p, question, err := o.plan(ctx, c, f)
+	p, err := o.plan(ctx, c, f)
 	if err != nil {
 		return err
 	}
@@ -108,9 +113,12 @@ func (o *restoreOptions) restore(cmd *cobra.Command, path string) error {
 	}
 	o.announce(cmd, p)
 	files.announce(cmd)
-	if proceed, err := o.confirm(cmd, question); !proceed {
+
+	proceed, replaceCredentials, err := o.confirmPlan(cmd, p)
+	if !proceed {
 		return err
 	}
+
 	// The providers and their credentials must be in place before the Proxies.
 	if err := o.restoreFiles(cmd, files); err != nil {
 		return err
@@ -122,41 +130,47 @@ func (o *restoreOptions) restore(cmd *cobra.Command, path string) error {
 	}
 	if written := slices.Concat(p.create, p.replace); len(written) > 0 {
 		printLine(cmd, "Restored %s. Follow them with: kubectl get proxypools,proxies,addons,gitsyncs --all-namespaces", count(written))
-	} else {
+	} else if !replaceCredentials || len(p.differing) == 0 {
 		printLine(cmd, "No objects were created or replaced.")
 	}
-	return errors.Join(cmp.Or(o.restoreCooldowns(cmd, p), bansErr), p.finish(ctx, c), o.restoreRecords(cmd, c, f))
+
+	// The credentials come last, because the steps before them call the API with the installation's current token.
+	return errors.Join(cmp.Or(o.restoreCooldowns(cmd, p), bansErr), p.finish(ctx, c), o.restoreRecords(cmd, c, f), p.restoreCredentials(cmd, c, replaceCredentials))
 }
 
-// plan returns a plan without conflicts, and the question that confirms it.
-func (o *restoreOptions) plan(ctx context.Context, c client.Reader, f *file) (*plan, string, error) {
+// plan returns a plan without conflicts.
+func (o *restoreOptions) plan(ctx context.Context, c client.Reader, f *file) (*plan, error) {
 	liveID, _, err := kube.ClusterID(ctx, c)
 	if err != nil {
-		return nil, "", err
+		return nil, err
 	}
-	foreign, question := liveID != f.ClusterID, "Continue?"
+
+	foreign := liveID != f.ClusterID
+
 	if o.newInstances {
 		f.ClusterID = liveID
 		f.dropInstances()
-		question = "Every Managed proxy gets a new instance. Continue?"
 	}
+
 	p, err := newPlan(ctx, c, f)
 	if err != nil {
-		return nil, "", err
+		return nil, err
 	}
-	p.foreign = foreign
-	p.checkGenerated(ctx, c)
 
-	if p.only == nil && !o.newInstances {
-		question = questionStopped
-	}
-	return p, question, p.conflictError()
+	p.foreign = foreign
+
+	return p, cmp.Or(p.conflictError(), p.checkGenerated(ctx, c))
 }
 
 // announce prints the plan and its warnings. An unusable API is only a warning, because the
 // objects can be restored without it.
 func (o *restoreOptions) announce(cmd *cobra.Command, p *plan) {
 	printLine(cmd, "%s", p)
+
+	if len(p.differing) > 0 && !o.newInstances {
+		printLine(cmd, "  replace  %s, only if you agree or pass --%s", listIDs(p.differing), flagTakeOver)
+	}
+
 	var parts []string
 	if len(p.Usage) > 0 {
 		parts = append(parts, "the "+partUsage)
@@ -234,6 +248,9 @@ func (o *restoreOptions) read(path string) (*file, error) {
 	if len(o.only) > 0 {
 		err = f.reduce(o.only)
 	}
+
+	f.separateCredentials()
+
 	return f, err
 }
 
@@ -266,60 +283,30 @@ func (f *file) dropInstances() {
 	f.Cooldowns = slices.DeleteFunc(f.Cooldowns, func(p proxyCooldowns) bool { return dropped[id{kindProxy, p.Namespace, p.Name}] })
 }
 
-// takeOver sets the cluster ID, so that workers adopt the instances of Proxies that another tool, such as
-// Velero, has restored.
-func (o *restoreOptions) takeOver(cmd *cobra.Command) error {
-	ctx := cmd.Context()
-
-	c, host, err := o.cluster(cmd)
-	if err != nil {
-		return err
-	}
-	own, _, err := listOwn(ctx, c)
-	if err != nil {
-		return err
-	}
-	current, _, err := kube.ClusterID(ctx, c)
-	if err != nil {
-		return err
-	}
-	byCluster := map[string]int{}
-	for _, p := range ofKind(own, kindProxy) {
-		byCluster[origin.Of(p).Cluster]++
-	}
-	if n := byCluster[current]; n > 0 && current != o.clusterID {
-		return fmt.Errorf("the instances of %s have the current cluster ID %s, and would be abandoned; delete those Proxies first", proxyCount(n), current)
-	}
-	printLine(cmd, "Setting the cluster ID of %s to %s (recorded on %d of its Proxies).", host, o.clusterID, byCluster[o.clusterID])
-	if proceed, err := o.confirm(cmd, questionStopped); !proceed {
-		return err
-	}
-	if err := kube.TakeOver(ctx, c, o.clusterID, time.Now()); err != nil {
-		return err
-	}
-	printLine(cmd, "Workers adopt the instances within seconds.")
-	return nil
-}
-
 // confirm reports whether the restore may proceed, prompting the user if necessary. It returns false and no
 // error for a dry run, and an error if the user declines.
 func (o *restoreOptions) confirm(cmd *cobra.Command, question string) (bool, error) {
 	if o.context != "" {
 		question = "On " + o.context + ": " + question
 	}
-	switch in, ok := cmd.InOrStdin().(*os.File); {
+	switch {
 	case o.dryRun:
 		printLine(cmd, "Dry run: nothing was written.")
 		return false, nil
 	case o.yes:
 		return true, nil
-	case ok && !term.IsTerminal(int(in.Fd())): // #nosec G115 -- a file descriptor fits an int
+	case !canPrompt(cmd):
 		return false, errors.New("cannot prompt for confirmation; pass --yes to answer: " + question)
 	}
 	if !ask(cmd, question) {
 		return false, errors.New("canceled; nothing was written")
 	}
 	return true, nil
+}
+
+func canPrompt(cmd *cobra.Command) bool {
+	in, isFile := cmd.InOrStdin().(*os.File)
+	return !isFile || term.IsTerminal(int(in.Fd())) // #nosec G115 -- a file descriptor fits an int
 }
 
 // ask prompts the user, and reports whether the answer is yes.

@@ -141,12 +141,22 @@ func (s *serverState) validate() error {
 	return nil
 }
 
-// describe says what a backup holds and omits. s is nil for a backup of a cluster.
-func (s *serverState) describe() string {
-	if s == nil {
-		return "It does not include the add-ons' own objects or volumes, or Fairlead's Helm values and the tokens and the CA that the chart generates."
+// describe says what a backup holds and omits.
+func (f *file) describe() string {
+	const omitted = "\nIt does not include the add-ons' own objects or volumes, or Fairlead's Helm values."
+
+	switch {
+	case f.Server != nil:
+		return f.Server.describe()
+	case slices.ContainsFunc(f.Objects, func(o *object) bool { return f.isCredential(o) && componentOf(o) == componentTokens }):
+		return "It includes the operator token, so protect it like an administrator's kubeconfig." + omitted
 	}
-	text := "It includes these files of " + s.StateDir + ": " + names(s.Files) + "."
+
+	return "Namespace " + f.SystemNamespace + " has no generated tokens. If the chart is installed in another, pass --system-namespace." + omitted
+}
+
+func (s *serverState) describe() string {
+	text := "It includes the operator token, and these files of " + s.StateDir + ": " + names(s.Files) + "."
 	if len(s.Omitted) > 0 {
 		text += "\nIt does not include " + strings.Join(abridge(s.Omitted, maxConflicts), ", ") + "."
 	}

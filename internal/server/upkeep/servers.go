@@ -1,6 +1,7 @@
 package upkeep
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -31,6 +32,9 @@ type Finder struct {
 	BuildScript string
 	// Kubernetes, Node and Temporal select the servers that are needed.
 	Kubernetes, Node, Temporal bool
+	// PrivateTemporal prefers BinDir's temporal-devserver even if the other servers come from elsewhere, because the
+	// Temporal CLI's server accepts every local user.
+	PrivateTemporal bool
 	// Upgrade ignores the recorded source. The caller must then check that the servers can open the data.
 	Upgrade bool
 	// Out receives the output of installers.
@@ -176,9 +180,27 @@ func (f Finder) programs(temporalServer string) []string {
 	return names
 }
 
+// temporalServer returns the name of the Temporal server to use with the other servers in dir.
+func (f Finder) temporalServer(dir string) string {
+	if f.locateServer(dir, temporal.Program) != "" {
+		return temporal.Program
+	}
+
+	return temporal.CLI
+}
+
+// locateServer is locate, except that it applies PrivateTemporal.
+func (f Finder) locateServer(dir, name string) string {
+	if f.PrivateTemporal && name == temporal.Program {
+		return cmp.Or(locate(f.BinDir, name), locate(dir, name))
+	}
+
+	return locate(dir, name)
+}
+
 // check reports the servers that are missing from dir, or from PATH if dir is empty.
 func (f Finder) check(dir string) error {
-	missing := slices.DeleteFunc(f.programs(temporal.ProgramIn(dir)), func(name string) bool { return locate(dir, name) != "" })
+	missing := slices.DeleteFunc(f.programs(f.temporalServer(dir)), func(name string) bool { return f.locateServer(dir, name) != "" })
 	switch {
 	case len(missing) == 0:
 		return nil
@@ -188,8 +210,8 @@ func (f Finder) check(dir string) error {
 	return fmt.Errorf("%v not found in %s", missing, dir)
 }
 
-// link fills StateDir/bin with symlinks to the servers, kubectl and the node images, and returns its path. It
-// looks for the servers and kubectl in dir, or on PATH if dir is empty.
+// link fills StateDir/bin with symlinks to the servers, their clients and the node images, and returns its path. It
+// looks for the servers and clients in dir, or on PATH if dir is empty.
 func (f Finder) link(dir string) (string, error) {
 	// Remove the old links before looking for the servers. If the user has added StateDir/bin to PATH, the
 	// search would otherwise find the links themselves.
@@ -198,8 +220,9 @@ func (f Finder) link(dir string) (string, error) {
 		return "", err
 	}
 	errs := []error{os.Symlink(filepath.Join(f.BinDir, "images"), filepath.Join(bin, "images"))}
-	for _, name := range append(f.programs(temporal.ProgramIn(dir)), "kubectl") {
-		if path := locate(dir, name); path != "" {
+	// The Temporal CLI is also a client. If it is the server, it is listed twice in a row.
+	for _, name := range slices.Compact(append(f.programs(f.temporalServer(dir)), temporal.CLI, "kubectl")) {
+		if path := f.locateServer(dir, name); path != "" {
 			errs = append(errs, os.Symlink(path, filepath.Join(bin, name)))
 		}
 	}

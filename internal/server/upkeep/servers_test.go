@@ -50,6 +50,33 @@ func TestStateReusesServerSource(t *testing.T) {
 	wantError(t, f, "servers.json is corrupt")
 }
 
+func TestServerCombinesItsOwnTemporalWithPrebuiltServers(t *testing.T) {
+	f, path := newFinder(t)
+	f.Upgrade = true
+	f.PrivateTemporal = true
+
+	// An earlier start had only the CLI.
+	writeFakePrograms(t, path, f.programs(temporal.CLI)...)
+	wantServersFrom(t, f, path)
+	writeFakePrograms(t, f.StateDir, "etcd")
+
+	writeFakePrograms(t, f.BinDir, temporal.Program)
+	wantServersFrom(t, f, path)
+
+	for name, dir := range map[string]string{temporal.Program: f.BinDir, temporal.CLI: path} {
+		if got, err := os.Readlink(filepath.Join(f.StateDir, "bin", name)); filepath.Dir(got) != dir {
+			t.Errorf("%s is %s (%v), want the one in %s", name, got, err, dir)
+		}
+	}
+
+	// The CLI is then optional.
+	if err := os.Remove(filepath.Join(path, temporal.CLI)); err != nil {
+		t.Fatal(err)
+	}
+
+	wantServersFrom(t, f, path)
+}
+
 func TestReleasedStateRequiresCompiledServers(t *testing.T) {
 	f, path := newFinder(t)
 	writeFakePrograms(t, f.StateDir, "etcd")

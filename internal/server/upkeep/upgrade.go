@@ -39,6 +39,9 @@ const (
 // serverVersion finds the number in the --version output of etcd, kube-apiserver and the Temporal CLI.
 var serverVersion = regexp.MustCompile(`(?:etcd Version: |Kubernetes v|Server )(\d+\.\d+\.\d+)`)
 
+// sameTemporalSchema lists, in ascending order, minor versions of the Temporal server whose schema/sqlite is identical.
+var sameTemporalSchema = []string{"1.31", "1.32"}
+
 // Versions maps the programs that use a state directory to their versions.
 type Versions map[string]string
 
@@ -96,9 +99,8 @@ func Upgrade(stateDir string, next Versions, out io.Writer) error {
 		}
 		_, _ = fmt.Fprintf(out, "upgrading to %s; the previous data is in %s\n", next, saved)
 	}
-	// Temporal cannot migrate a SQLite database, which holds only work in progress. And the workflows of a cluster
-	// that was deleted must not act on the instances that a restore is about to adopt.
-	if empty || previous[programTemporal] != next[programTemporal] {
+	// The workflows of a cluster that was deleted must not act on the instances that a restore is about to adopt.
+	if empty || !opensHistory(previous[programTemporal], next[programTemporal]) {
 		if err := os.RemoveAll(filepath.Join(stateDir, temporalDir)); err != nil {
 			return err
 		}
@@ -107,6 +109,18 @@ func Upgrade(stateDir string, next Versions, out io.Writer) error {
 	// would rotate the good copy away.
 	return record(stateDir, next)
 }
+
+// opensHistory reports whether Temporal version next can open the database of version previous. Temporal cannot
+// migrate a SQLite database, which holds only work in progress, so any other version starts with an empty one.
+func opensHistory(previous, next string) bool {
+	was := slices.Index(sameTemporalSchema, minorOf(previous))
+	is := slices.Index(sameTemporalSchema, minorOf(next))
+
+	return previous == next || was >= 0 && is >= was
+}
+
+// minorOf returns "1.32" for "1.32.4".
+func minorOf(number string) string { return strings.TrimSuffix(number, filepath.Ext(number)) }
 
 func readVersion(ctx context.Context, program string) (string, error) {
 	if filepath.Base(program) == temporal.Program { // it has no --version
@@ -158,7 +172,7 @@ func checkNoDowngrade(stateDir string, previous, next Versions) error {
 	for _, name := range slices.Sorted(maps.Keys(next)) {
 		was, wasErr := version.ParseMajorMinor(previous[name])
 		is, isErr := version.ParseMajorMinor(next[name])
-		// A development build has no comparable version, and Temporal gets a new database.
+		// A development build has no comparable version, and an older Temporal gets a new database.
 		if wasErr == nil && isErr == nil && name != programTemporal && is.LessThan(was) {
 			return fmt.Errorf("%s was last used by %s %s, whose data %s cannot safely open: install the newer version again, "+
 				`or see "Undo an upgrade" in docs/operations/server.md`, stateDir, name, previous[name], next[name])

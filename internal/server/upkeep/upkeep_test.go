@@ -82,7 +82,7 @@ func TestDailyBackupsAreRotatedOnlyAfterASuccess(t *testing.T) {
 }
 
 func TestUpgrade(t *testing.T) {
-	first := Versions{"fairlead": "v0.5.1", "etcd": "3.6.4", "kube-apiserver": "1.34.3", "temporal": "v1.31.0"}
+	first := Versions{"fairlead": "v0.5.1", "etcd": "3.6.4", "kube-apiserver": "1.34.3", "temporal": "1.31.0"}
 	tests := []struct {
 		program, version string
 		copies           int
@@ -97,7 +97,9 @@ func TestUpgrade(t *testing.T) {
 		{program: "etcd", version: "3.7.0", copies: 1},
 		{program: "etcd", version: "3.4.16", refusal: "last used by etcd 3.6.4"},
 		{program: "kube-apiserver", version: "1.30.3", refusal: "last used by kube-apiserver 1.34.3"},
-		{program: "temporal", version: "v1.30.0", copies: 1, newTemporal: true},
+		{program: "temporal", version: "1.30.0", copies: 1, newTemporal: true},
+		{program: "temporal", version: "1.32.4", copies: 1},
+		{program: "temporal", version: "1.33.0", copies: 1, newTemporal: true},
 	}
 	for _, tt := range tests {
 		t.Run(tt.program+" "+tt.version, func(t *testing.T) {
