@@ -13,6 +13,7 @@ import (
 
 	"github.com/spf13/cobra"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/utils/clock"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 
@@ -30,6 +31,7 @@ import (
 	"example.com/fairlead/internal/testutil/eventually"
 	"example.com/fairlead/internal/testutil/gittest"
 	"example.com/fairlead/internal/testutil/ptytest"
+	"example.com/fairlead/internal/testutil/tokentest"
 )
 
 const (
@@ -85,13 +87,15 @@ func newCommitSite(t *testing.T, selector string) *commitSite {
 		}
 	}
 
+	tokens, tokensErr := server.OpenTokens(tokentest.Tokens(t), log, clock.RealClock{})
 	api, apiErr := server.New(server.Options{
-		Desk: desk.New(desk.Options{Place: desktest.NewPlace(), Log: log}), Secrets: cluster, Objects: cluster, Workflows: site{}, Log: log,
+		Tokens: tokens,
+		Desk:   desk.New(desk.Options{Place: desktest.NewPlace(), Log: log}), Secrets: cluster, Objects: cluster, Workflows: site{}, Log: log,
 		Addons: &server.Addons{Cache: reconciledReader{cluster}, Objects: cluster, Live: cluster, Sets: site{}, Inspector: uninstallPlanner{}, Git: delayedEditor{commits, s}},
 	})
-	handler, consoleErr := console.New(console.Options{API: api, Cluster: cluster, Log: log})
+	handler, consoleErr := console.New(console.Options{API: tokentest.AsOperator(api), Cluster: cluster, Log: log})
 	jar, jarErr := cookiejar.New(nil)
-	check(t, errors.Join(schemeErr, apiErr, consoleErr, jarErr))
+	check(t, errors.Join(schemeErr, tokensErr, apiErr, consoleErr, jarErr))
 
 	listener := httptest.NewServer(handler)
 	t.Cleanup(listener.Close)

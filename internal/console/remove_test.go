@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/utils/clock"
 	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
@@ -18,6 +19,7 @@ import (
 	"example.com/fairlead/api/lease/desk/desktest"
 	"example.com/fairlead/api/server"
 	"example.com/fairlead/internal/console"
+	"example.com/fairlead/internal/testutil/tokentest"
 )
 
 type uninstallPlanner struct{ server.Inspector }
@@ -33,12 +35,14 @@ func TestRemovePageNamesDeletedAndRetainedObjects(t *testing.T) {
 	log := slog.New(slog.DiscardHandler)
 	scheme, schemeErr := kube.Scheme()
 	cluster := fake.NewClientBuilder().WithScheme(scheme).WithObjects(&addons.Addon{ObjectMeta: metav1.ObjectMeta{Name: "web"}}).Build()
+	tokens, tokensErr := server.OpenTokens(tokentest.Tokens(t), log, clock.RealClock{})
 	backend, apiErr := server.New(server.Options{
-		Desk: desk.New(desk.Options{Place: desktest.NewPlace(), Log: log}), Secrets: cluster, Objects: cluster, Workflows: site{}, Log: log,
+		Tokens: tokens,
+		Desk:   desk.New(desk.Options{Place: desktest.NewPlace(), Log: log}), Secrets: cluster, Objects: cluster, Workflows: site{}, Log: log,
 		Addons: &server.Addons{Cache: cluster, Objects: cluster, Live: cluster, Sets: site{}, Inspector: uninstallPlanner{}},
 	})
-	h, err := console.New(console.Options{API: backend, Cluster: cluster, Log: log})
-	if err := errors.Join(schemeErr, apiErr, err); err != nil {
+	h, err := console.New(console.Options{API: tokentest.AsOperator(backend), Cluster: cluster, Log: log})
+	if err := errors.Join(schemeErr, tokensErr, apiErr, err); err != nil {
 		t.Fatal(err)
 	}
 	page := httptest.NewRecorder()

@@ -12,6 +12,7 @@ import (
 	"os"
 
 	"example.com/fairlead/api/client"
+	"example.com/fairlead/internal/pkg/plaintext"
 )
 
 // Connect returns the URL, token and HTTP client with which to call the context's API. It calls warn if the token can
@@ -37,7 +38,9 @@ func (c *Context) Connect(ctx context.Context, warn func(...any)) (client.Option
 		}
 	}
 
-	return client.Options{URL: c.URL, TokenFile: c.TokenFile, HTTPClient: &http.Client{Transport: &http.Transport{TLSClientConfig: config}}}, nil
+	transport := plaintext.Guard(&http.Transport{TLSClientConfig: config}, c.AllowPlaintext)
+
+	return client.Options{URL: c.URL, TokenFile: c.TokenFile, HTTPClient: &http.Client{Transport: transport}}, nil
 }
 
 // Explain names the context in connection and authentication errors, and returns others unchanged.
