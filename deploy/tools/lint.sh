@@ -10,12 +10,7 @@ export GOLANGCI_LINT_CACHE=$lint_dir/cache
 # The style checks apply to the lines that have changed since this commit, release 0.12.0.
 style_base=62cb8cca
 
-# The prebuilt golangci-lint cannot read the packages of a Go release newer than its own.
-if conda_client > /dev/null && [[ $(go env GOVERSION) == go1.26* ]]; then
-  "$here/setup.sh" prebuilt-lint
-else
-  "$here/build.sh" golangci-lint
-fi
+"$here/build.sh" golangci-lint
 failed=()
 
 # check WHAT COMMAND...: continues after a failure, so that one run reports everything.
