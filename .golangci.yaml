@@ -39,7 +39,7 @@ linters:
 
   settings:
     exhaustive:
-      explicit-exhaustive-switch: true
+      explicit-exhaustive: true
     gocyclo:
       min-complexity: 20
     nolintlint:
@@ -199,6 +199,7 @@ linters:
           list-mode: lax
           files: ["**/api/addoncli/**", "**/api/cli/**", "**/api/leasecli/**", "!$test"]
           allow:
+            - example.com/fairlead/internal/pkg/plaintext
             - example.com/fairlead/internal/pkg/commands/foreground$
             - example.com/fairlead/internal/pkg/commands/localserver$
             - example.com/fairlead/api/cli$

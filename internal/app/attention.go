@@ -167,6 +167,6 @@ func readIfSet(file string) []byte {
 	if file == "" {
 		return nil
 	}
-	content, _ := os.ReadFile(filepath.Clean(file))
+	content, _ := os.ReadFile(filepath.Clean(file)) // #nosec G703 -- named by the operator
 	return content
 }

@@ -136,7 +136,7 @@ func (e env) awaitGitSync(sync *addons.GitSync, name string, ok func(*addons.Add
 
 // correctionsRepository commits the definitions of the corrections, and creates their Secrets.
 func (e env) correctionsRepository() string {
-	key, err := age.GenerateX25519Identity()
+	key, err := age.GenerateX25519Identity() //nolint:staticcheck // most users have X25519 keys
 	e.must(err)
 	for name, data := range map[string]map[string]string{
 		"age":  {"age.agekey": key.String()},

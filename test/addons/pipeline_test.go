@@ -17,7 +17,7 @@ import (
 // rendersFluxLayout installs a chart with a folder that needs decryption and substitution.
 func rendersFluxLayout(e env) {
 	const password, domain = "c4nary-password", "c4nary.example.com"
-	key, err := age.GenerateX25519Identity()
+	key, err := age.GenerateX25519Identity() //nolint:staticcheck // most users have X25519 keys
 	e.must(err)
 	e.kubectl("create", "secret", "generic", "age", "--from-literal=age.agekey="+key.String())
 	e.kubectl("create", "secret", "generic", "variables", "--from-literal=DOMAIN="+domain)

@@ -39,8 +39,8 @@ status: {observedGeneration: 1, replicas: 2, updatedReplicas: 2, unavailableRepl
 		objects []health.Owned
 		want    addons.Health
 	}{
-		"nothing was applied":                     {nil, addons.Health{Status: addons.HealthHealthy}},
-		"all is well":                             {[]health.Owned{config}, addons.Health{Status: addons.HealthHealthy}},
+		"nothing was applied": {nil, addons.Health{Status: addons.HealthHealthy}},
+		"all is well":         {[]health.Owned{config}, addons.Health{Status: addons.HealthHealthy}},
 		"one removed itself when it had finished": {[]health.Owned{config, finished}, addons.Health{Status: addons.HealthHealthy}},
 		"one unhealthy object": {[]health.Owned{config, deploy},
 			addons.Health{Status: addons.HealthProgressing, Message: "Deployment " + in + "/web: 1 of 2 replicas are available"}},

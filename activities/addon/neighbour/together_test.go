@@ -32,7 +32,7 @@ func TestPruneWaitsOnlyForAddonsThatChangedWithIt(t *testing.T) {
 	edited := fromGit("shop", "2", time.Hour)
 	edited.ManagedFields = []metav1.ManagedFieldsEntry{{
 		Manager: "fairlead", Operation: metav1.ManagedFieldsOperationUpdate, APIVersion: addons.GroupVersion.String(),
-		Time: &metav1.Time{Time: now}, FieldsType: "FieldsV1", FieldsV1: &metav1.FieldsV1{Raw: []byte(`{"f:spec":{}}`)},
+		Time: &metav1.Time{Time: now}, FieldsType: "FieldsV1", FieldsV1: metav1.NewFieldsV1(`{"f:spec":{}}`),
 	}}
 	for name, tt := range map[string]struct {
 		me, other *addons.Addon

@@ -35,14 +35,18 @@ func (p pointer) get(tree any) (any, bool) {
 	if len(p) == 0 {
 		return tree, true
 	}
+
+	first := p[0]  // #nosec G602 -- p is not empty
+	below := p[1:] // #nosec G602 -- p is not empty
+
 	switch node := tree.(type) {
 	case map[string]any:
-		if child, ok := node[p[0]]; ok {
-			return p[1:].get(child)
+		if child, ok := node[first]; ok {
+			return below.get(child)
 		}
 	case []any:
-		if i := indexOf(node, p[0]); i >= 0 {
-			return p[1:].get(node[i])
+		if i := indexOf(node, first); i >= 0 {
+			return below.get(node[i])
 		}
 	}
 	return nil, false
@@ -66,27 +70,31 @@ func (p pointer) remove(tree any) any {
 	if len(p) == 0 {
 		return nil
 	}
+
+	first := p[0]  // #nosec G602 -- p is not empty
+	below := p[1:] // #nosec G602 -- p is not empty
+
 	switch node := tree.(type) {
 	case map[string]any:
-		child, ok := node[p[0]]
+		child, ok := node[first]
 		if !ok {
 			return tree
 		}
-		rest := p[1:].remove(child)
+		rest := below.remove(child)
 		if m, isMap := rest.(map[string]any); len(p) == 1 || isMap && len(m) == 0 {
-			delete(node, p[0])
+			delete(node, first)
 		} else {
-			node[p[0]] = rest
+			node[first] = rest
 		}
 	case []any:
-		i := indexOf(node, p[0])
+		i := indexOf(node, first)
 		if i < 0 {
 			return tree
 		}
 		if len(p) == 1 {
 			return slices.Delete(node, i, i+1)
 		}
-		node[i] = p[1:].remove(node[i])
+		node[i] = below.remove(node[i])
 	}
 	return tree
 }

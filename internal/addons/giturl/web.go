@@ -30,9 +30,9 @@ func CommitPage(repo, commit string) string {
 	case web == nil:
 		return ""
 	case web.Host == "bitbucket.org":
-		return web.JoinPath("commits", commit).String()
+		return web.JoinPath("commits", commit).String() // #nosec G125 -- a commit is a hash
 	case strings.Contains(web.Host, "gitlab"):
-		return web.JoinPath("-", "commit", commit).String()
+		return web.JoinPath("-", "commit", commit).String() // #nosec G125 -- a commit is a hash
 	}
-	return web.JoinPath("commit", commit).String()
+	return web.JoinPath("commit", commit).String() // #nosec G125 -- a commit is a hash
 }

@@ -187,8 +187,8 @@ func (o *backupOptions) check(path string) (recipients []age.Recipient, err erro
 		return nil, fmt.Errorf("%s exists; choose another name or pass --force", path)
 	}
 	for _, key := range o.recipients {
-		parsed, err := age.ParseRecipients(strings.NewReader(key))
-		if err != nil { // do not quote the value: it may be a private key
+		parsed, err := age.ParseRecipients(strings.NewReader(key)) //nolint:staticcheck // most users have X25519 keys
+		if err != nil {                                            // do not quote the value: it may be a private key
 			return nil, fmt.Errorf("--%s is not an age public key; it starts with age1, and `age-keygen -y KEYFILE` prints it", flagRecipient)
 		}
 		recipients = append(recipients, parsed...)

@@ -28,7 +28,7 @@ func parse(t *testing.T, documents ...string) (objects []*object) {
 }
 
 func TestDamagedFileIsNeverMisread(t *testing.T) {
-	key, err := age.GenerateX25519Identity()
+	key, err := age.GenerateX25519Identity() //nolint:staticcheck // most users have X25519 keys
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -143,7 +143,7 @@ func (c *ownCluster) run(cmd *cobra.Command, typed string, args ...string) strin
 	input, err := os.Open(os.DevNull)
 	c.check(err)
 
-	defer input.Close()
+	defer func() { _ = input.Close() }()
 
 	cmd.SetIn(input)
 

@@ -130,7 +130,7 @@ func writeBundle(ca []byte, warn func(string)) (string, error) {
 	dir, _ = filepath.Abs(dir) // otherwise it stays relative
 
 	wgetrc := cmp.Or(os.Getenv(wgetVariable), "/etc/wgetrc")
-	settings, _ := os.ReadFile(filepath.Clean(wgetrc))
+	settings, _ := os.ReadFile(filepath.Clean(wgetrc)) // #nosec G703 -- from the user's own environment
 	settings = fmt.Appendf(settings, "\nca_certificate = %s\n", filepath.Join(dir, bundleName))
 
 	// The command may switch to another user.
@@ -138,7 +138,7 @@ func writeBundle(ca []byte, warn func(string)) (string, error) {
 		file := filepath.Join(dir, name)
 		mode := os.FileMode(0o644)
 
-		if info, err := os.Stat(filepath.Clean(wgetrc)); err == nil && name == wgetName {
+		if info, err := os.Stat(filepath.Clean(wgetrc)); err == nil && name == wgetName { // #nosec G703 -- from the user's own environment
 			mode &= info.Mode() | 0o600 // the settings can hold a login
 		}
 
@@ -158,11 +158,11 @@ func writeBundle(ca []byte, warn func(string)) (string, error) {
 func readCertificates(path string) (certificates []byte, err error) {
 	entries, err := os.ReadDir(path)
 	if err != nil {
-		text, err := os.ReadFile(filepath.Clean(path))
+		text, err := os.ReadFile(filepath.Clean(path)) // #nosec G703 -- from the user's own environment
 		return certificatesIn(text), err
 	}
 	for _, entry := range entries {
-		text, _ := os.ReadFile(filepath.Clean(filepath.Join(path, entry.Name()))) // OpenSSL also skips subdirectories and broken links
+		text, _ := os.ReadFile(filepath.Clean(filepath.Join(path, entry.Name()))) // #nosec G703 -- from the user's own environment; OpenSSL also skips subdirectories and broken links
 		certificates = append(certificates, certificatesIn(text)...)
 	}
 	return certificates, nil

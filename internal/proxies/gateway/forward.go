@@ -339,7 +339,7 @@ func (x *exchange) finish(ctx context.Context, r *response) {
 	r.finished = true
 	if r.dialed != nil {
 		r.cancelDial()
-		<-r.dialed
+		<-r.dialed //nolint:errcheck // the dial was just canceled
 	}
 	if r.conn != nil && r.poolable && r.body.Complete() && !r.head.Close && x.uploaded() {
 		x.pool.Put(r.conn)

@@ -109,9 +109,9 @@ func (d *evidence) translation(fields []Field) func(Field) Digest {
 // judge judges a rendered edit by the versions with the same value. matched is false if they decide nothing.
 func (d *evidence) judge(e edit) (f finding, matched bool) {
 	// That the followed cluster never had a field says nothing about removing it.
-	comparable := e.Kind != SecretField && (!e.removes || d.known.Has(e.Digest))
+	canCompare := e.Kind != SecretField && (!e.removes || d.known.Has(e.Digest))
 
-	f, matched = d.judgeBy(e, func(i int) bool { return comparable && e.in(d.versions[i].Content) })
+	f, matched = d.judgeBy(e, func(i int) bool { return canCompare && e.in(d.versions[i].Content) })
 	if matched {
 		return f, true
 	}

@@ -48,7 +48,7 @@ func newSourceEvidence(j Judge, theirs *Addon, c Change, counterparts []counterp
 // them overrides the others.
 func (d sourceEvidence) effective(e edit, ours Content) presence {
 	// The sources may have lost an input before their first record.
-	comparable := !e.removes || d.known.Has(e.Digest) || d.history.Partial || len(ours) > 0
+	canCompare := !e.removes || d.known.Has(e.Digest) || d.history.Partial || len(ours) > 0
 
 	var had []bool
 	for i, v := range d.versions {
@@ -57,7 +57,7 @@ func (d sourceEvidence) effective(e edit, ours Content) presence {
 		theirs := withNames(v.Content, namesOf(ours))
 		overridden := !ours.IsSuperset(theirs) || e.removes && !ours.Equal(theirs)
 
-		had = append(had, comparable && e.in(v.Content) && (d.listsSkipped(i) || !overridden && !d.blamesOtherValue(e, i)))
+		had = append(had, canCompare && e.in(v.Content) && (d.listsSkipped(i) || !overridden && !d.blamesOtherValue(e, i)))
 	}
 
 	return func(i int) bool { return i >= 0 && had[i] }
@@ -128,13 +128,13 @@ func (d sourceEvidence) judgeInput(e edit, has presence) finding {
 // counterpartIn returns the versions in which a counterpart was in effect.
 func (d sourceEvidence) counterpartIn(p counterpart) presence {
 	// That the followed cluster never had an input says nothing about removing it.
-	comparable := len(p.after) > 0 || len(d.known.Intersection(p.before)) > 0 || d.history.Partial
+	canCompare := len(p.after) > 0 || len(d.known.Intersection(p.before)) > 0 || d.history.Partial
 
 	var had []bool
 
 	for i, v := range d.versions {
 		theirs := withNames(v.Content, p.names)
-		had = append(had, comparable && (theirs.Equal(p.after) || d.listsSkipped(i) && len(p.after) > 0 && theirs.IsSuperset(p.after)))
+		had = append(had, canCompare && (theirs.Equal(p.after) || d.listsSkipped(i) && len(p.after) > 0 && theirs.IsSuperset(p.after)))
 	}
 
 	return func(i int) bool { return i >= 0 && had[i] }

@@ -184,5 +184,5 @@ func (h host) resourceURL(resource string) (*url.URL, error) {
 		return nil, err
 	}
 
-	return api.JoinPath("repos", owner, name, resource), nil
+	return api.JoinPath("repos", owner, name, resource), nil // #nosec G125 -- from the URL of the GitSync's own repository
 }

@@ -21,7 +21,7 @@ type Key struct{ Identity, Recipient string }
 // NewKey generates a key.
 func NewKey(t testing.TB) Key {
 	t.Helper()
-	identity, err := age.GenerateX25519Identity()
+	identity, err := age.GenerateX25519Identity() //nolint:staticcheck // most users have X25519 keys
 	if err != nil {
 		t.Fatal(err)
 	}
