@@ -165,6 +165,7 @@ func callAPI(method, url string, body []byte) (string, error) {
 	}
 	req.Header.Set("Content-Type", "application/json")
 	req.Header.Set("Authorization", "Bearer "+tokentest.Operator)
+
 	resp, err := browser.Do(req)
 	if err != nil {
 		return "", err

@@ -155,6 +155,7 @@ func consoleRequest(method, url string) (status int, body string) {
 		return 0, err.Error()
 	}
 	req.Header.Set("X-Gitlab-Token", "bench")
+
 	resp, err := browser.Do(req)
 	if err != nil {
 		return 0, err.Error()

@@ -24,6 +24,7 @@ func (c *connection) environment(base []string, l *client.Lease) []string {
 	if path, err := filepath.Abs(c.TokenFile); err == nil && c.TokenFile != "" {
 		set[EnvTokenFile] = path // absolute, because the command may change directory
 	}
+
 	if c.AllowPlaintext {
 		set[plaintext.Env] = "1"
 	}

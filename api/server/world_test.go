@@ -107,6 +107,7 @@ func (w *world) build() {
 		w.t.Fatal(err)
 	}
 	w.handler = worldAPI{API: h, asOperator: w.options.Tokens == w.testerTokens}
+
 	w.events = &events{cluster: w.cluster}
 	if err := h.Watch(w.t.Context(), w.events); err != nil {
 		w.t.Fatal(err)

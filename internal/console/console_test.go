@@ -76,6 +76,7 @@ func newSite(t *testing.T, others ...client.Object) site {
 		Desk: desk.New(desk.Options{Place: desktest.NewPlace(), Log: log}), Secrets: cluster, Objects: cluster, Workflows: site{}, Log: log,
 		Tokens: tokens, Installation: observing(cluster), Pools: &server.Pools{Client: cluster}, Addons: &server.Addons{Cache: cluster, Objects: cluster, Live: cluster, Sets: site{}},
 	})
+
 	h, err := console.New(console.Options{API: api, Tokens: tokens, Cluster: cluster, Log: log})
 	if err := errors.Join(writeErr, tokensErr, schemeErr, apiErr, err); err != nil {
 		t.Fatal(err)

@@ -41,6 +41,7 @@ func TestRemovePageNamesDeletedAndRetainedObjects(t *testing.T) {
 		Desk:   desk.New(desk.Options{Place: desktest.NewPlace(), Log: log}), Secrets: cluster, Objects: cluster, Workflows: site{}, Log: log,
 		Addons: &server.Addons{Cache: cluster, Objects: cluster, Live: cluster, Sets: site{}, Inspector: uninstallPlanner{}},
 	})
+
 	h, err := console.New(console.Options{API: tokentest.AsOperator(backend), Cluster: cluster, Log: log})
 	if err := errors.Join(schemeErr, tokensErr, apiErr, err); err != nil {
 		t.Fatal(err)

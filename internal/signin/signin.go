@@ -153,6 +153,7 @@ func (c *Client) Finish(ctx context.Context, sealed string, query url.Values) (R
 		return Result{}, err
 	}
 	cookie, err := seal(c.sealer(), purposeCookie, who, c.config.SessionTTL)
+
 	return Result{Name: who.Name, Cookie: cookie, TTL: c.config.SessionTTL, Next: p.Next}, err
 }
 

@@ -102,6 +102,7 @@ func (w *world) groupsAreLimited(t *testing.T) {
 		b := newBrowser(t)
 		cookies := b.signIn(r, account).Result().Cookies()
 		wantPage(t, b.do(r, "GET /catalog"), 403, "may not view add-ons")
+
 		cookie := cookies[len(cookies)-1].Value
 		if _, _, ok := r.signIn.Session(cookie); ok {
 			t.Error("the API accepts the session cookie as a bearer token")

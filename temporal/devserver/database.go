@@ -65,14 +65,14 @@ func prepareDatabase(ctx context.Context, o options, cfg *config.SQL) error {
 // createDatabaseFile sets up a missing database in a temporary file and renames it, so that a crash cannot
 // leave a partial one.
 func createDatabaseFile(file string, cfg *config.SQL) error {
-	_, err := os.Stat(file)
+	_, err := os.Stat(file) // #nosec G703 -- the path is the caller's to choose
 	if err == nil {
 		return nil
 	}
 	if !errors.Is(err, os.ErrNotExist) {
 		return fmt.Errorf("open the database: %w", err)
 	}
-	if err := os.MkdirAll(filepath.Dir(file), 0o750); err != nil {
+	if err := os.MkdirAll(filepath.Dir(file), 0o750); err != nil { // #nosec G703 -- the path is the caller's to choose
 		return fmt.Errorf("create the database's folder: %w", err)
 	}
 	draftFile := file + ".new"
@@ -83,14 +83,14 @@ func createDatabaseFile(file string, cfg *config.SQL) error {
 	draft.ConnectAttributes = map[string]string{"mode": "rwc"}
 	// Remove leftover files, or SQLite would replay a deleted database's log into the new one.
 	for _, old := range []string{draftFile, draftFile + "-journal", file + "-wal", file + "-shm", file + "-journal"} {
-		if err := os.RemoveAll(old); err != nil {
+		if err := os.RemoveAll(old); err != nil { // #nosec G703 -- the path is the caller's to choose
 			return fmt.Errorf("remove stale database files: %w", err)
 		}
 	}
 	if err := sqliteschema.SetupSchema(&draft); err != nil {
 		return fmt.Errorf("set up the database %s: %w", draftFile, err)
 	}
-	if err := os.Rename(draftFile, file); err != nil {
+	if err := os.Rename(draftFile, file); err != nil { // #nosec G703 -- the path is the caller's to choose
 		return fmt.Errorf("rename the new database: %w", err)
 	}
 	return nil

@@ -52,7 +52,7 @@ func launch(t *testing.T, args ...string) *server {
 	}()
 	t.Cleanup(func() {
 		_ = s.cmd.Process.Kill()
-		<-s.done // the exit status, or the closed channel if the test has read it
+		t.Log("the server has exited:", <-s.done) // nil if the test has read the exit status
 	})
 	return s
 }

@@ -84,7 +84,7 @@ func writeReadyFile(o options) error {
 	if err := os.WriteFile(draft, []byte(o.address()+"\n"), 0o600); err != nil { // #nosec G703 -- the path is the caller's to choose
 		return fmt.Errorf("write the ready file: %w", err)
 	}
-	if err := os.Rename(draft, o.ReadyFile); err != nil {
+	if err := os.Rename(draft, o.ReadyFile); err != nil { // #nosec G703 -- the path is the caller's to choose
 		return fmt.Errorf("write the ready file: %w", err)
 	}
 	return nil
@@ -94,7 +94,7 @@ func removeReadyFile(o options) error {
 	if o.ReadyFile == "" {
 		return nil
 	}
-	if err := os.Remove(o.ReadyFile); err != nil && !errors.Is(err, os.ErrNotExist) {
+	if err := os.Remove(o.ReadyFile); err != nil && !errors.Is(err, os.ErrNotExist) { // #nosec G703 -- the path is the caller's to choose
 		return fmt.Errorf("remove the ready file: %w", err)
 	}
 	return nil

@@ -49,7 +49,8 @@ func testAPIServesItsJournalWithoutKubernetes(t *testing.T) {
 
 	newRelay(t, free[0], server.Host)
 	awaitStatus(t, s.http+"/readyz", http.StatusOK)
-	awaitStatus(t, s.http+"/v1/proxies", http.StatusOK)          // Temporal is still unavailable
+	awaitStatus(t, s.http+"/v1/proxies", http.StatusOK) // Temporal is still unavailable
+
 	for _, path := range []string{"/v1/addons", "/", "/login"} { // this API has no tokens
 		answers(http.MethodGet, path, "", http.StatusForbidden, "--tokens")
 	}

@@ -57,6 +57,7 @@ func testDeadProxiesAreWithdrawnWhileTemporalIsDown(t *testing.T) {
 		}
 		return string(out)
 	}
+
 	operator, err := apiclient.New(apiclient.Options{URL: "http://" + api, Token: tokentest.Operator, Patience: -1})
 	if err != nil {
 		t.Fatal(err)

@@ -29,6 +29,7 @@ func TestSoakRestore(t *testing.T) {
 
 	w, old := newSite(t)
 	w.runDocumented(old, "fairlead backup")
+
 	key, err := age.GenerateX25519Identity() //nolint:staticcheck // most users have X25519 keys
 	if err != nil {
 		t.Fatal(err)

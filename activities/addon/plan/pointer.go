@@ -80,6 +80,7 @@ func (p pointer) remove(tree any) any {
 		if !ok {
 			return tree
 		}
+
 		rest := below.remove(child)
 		if m, isMap := rest.(map[string]any); len(p) == 1 || isMap && len(m) == 0 {
 			delete(node, first)

@@ -34,5 +34,6 @@ func CommitPage(repo, commit string) string {
 	case strings.Contains(web.Host, "gitlab"):
 		return web.JoinPath("-", "commit", commit).String() // #nosec G125 -- a commit is a hash
 	}
+
 	return web.JoinPath("commit", commit).String() // #nosec G125 -- a commit is a hash
 }

@@ -114,6 +114,7 @@ func (o *options) parse(names, chartRepos []string) {
 	if o.lenient {
 		o.arguments = append(o.arguments, "--"+flagLenient)
 	}
+
 	if o.acceptLoss {
 		o.arguments = append(o.arguments, "--"+flagAcceptLoss)
 	}

@@ -61,6 +61,7 @@ func TestNoFieldIsDroppedSilently(t *testing.T) {
 			r.must(os.RemoveAll("out"))
 			r.must(os.Mkdir("out", 0o700))
 			r.write("app.yaml", text)
+
 			out, err := r.try("-f", "app.yaml", acceptLoss)
 			if outputs[text] = out + fmt.Sprint(err); err == nil {
 				outputs[text] += r.definitions()

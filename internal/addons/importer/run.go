@@ -72,6 +72,7 @@ func (im *importer) discover(ctx context.Context, stdin io.Reader) (apps []*app,
 	for _, a := range apps {
 		a.checkVariables(a.variables, a.rendered...)
 		im.noteFluxOperator(a)
+
 		if a.kind == kindKustomization {
 			im.applyDefaultAccount(a, kustomizeController)
 		}

@@ -100,6 +100,7 @@ func (o *restoreOptions) restore(cmd *cobra.Command, path string) error {
 		return err
 	}
 	printLine(cmd, "Restoring %s, a backup of cluster %s from %s, into %s:", path, f.ClusterID, f.Created.Format(time.RFC3339), host)
+
 	p, err := o.plan(ctx, c, f)
 	if err != nil {
 		return err
@@ -289,6 +290,7 @@ func (o *restoreOptions) confirm(cmd *cobra.Command, question string) (bool, err
 	if o.context != "" {
 		question = "On " + o.context + ": " + question
 	}
+
 	switch {
 	case o.dryRun:
 		printLine(cmd, "Dry run: nothing was written.")

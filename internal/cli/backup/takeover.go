@@ -57,28 +57,35 @@ func (o *restoreOptions) setClusterID(cmd *cobra.Command) error {
 	if err != nil {
 		return err
 	}
+
 	own, _, err := listOwn(ctx, c)
 	if err != nil {
 		return err
 	}
+
 	current, _, err := kube.ClusterID(ctx, c)
 	if err != nil {
 		return err
 	}
+
 	byCluster := map[string]int{}
 	for _, p := range ofKind(own, kindProxy) {
 		byCluster[origin.Of(p).Cluster]++
 	}
+
 	if n := byCluster[current]; n > 0 && current != o.clusterID {
 		return fmt.Errorf("the instances of %s have the current cluster ID %s, and would be abandoned; delete those Proxies first", proxyCount(n), current)
 	}
 	printLine(cmd, "Setting the cluster ID of %s to %s (recorded on %d of its Proxies).", host, o.clusterID, byCluster[o.clusterID])
+
 	if proceed, err := o.confirmTakeover(cmd, o.clusterID); !proceed {
 		return err
 	}
+
 	if err := kube.TakeOver(ctx, c, o.clusterID, time.Now()); err != nil {
 		return err
 	}
 	printLine(cmd, "Workers adopt the instances within seconds.")
+
 	return nil
 }

@@ -65,7 +65,9 @@ func (d *decoder) begin(meta metadata) error {
 	}
 
 	var err error
-	if d.rule, err = meta.rule(); err != nil {
+
+	d.rule, err = meta.rule()
+	if err != nil {
 		return err
 	}
 
@@ -179,6 +181,7 @@ func typed(plain, kind string) (any, error) {
 	case "time":
 		return time.Parse(time.RFC3339Nano, plain)
 	}
+
 	return nil, errors.ErrUnsupported
 }
 
@@ -203,5 +206,6 @@ func canonical(value any) string {
 	case time.Time:
 		return v.Format(time.RFC3339Nano)
 	}
+
 	return fmt.Sprint(value)
 }

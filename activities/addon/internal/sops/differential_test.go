@@ -264,7 +264,8 @@ func (g generator) edit(text string) string {
 		lines[at] = g.pick("", line+line, "#"+line)
 	case 1:
 		other := g.IntN(at + 1)
-		lines[at], lines[other] = lines[other], line
+		lines[at] = lines[other]
+		lines[other] = line
 	case 2:
 		lines[at] = ciphertext.ReplaceAllLiteralString(line, value)
 	case 3:

@@ -72,10 +72,15 @@ func appendJSON(out []byte, node *yaml.Node) []byte {
 		text, _ := json.Marshal(valueOf(node))
 		return append(out, text...)
 	}
-	brackets, separators := "[]", ",,"
+
+	brackets := "[]"
+	separators := ",,"
+
 	if node.Kind == yaml.MappingNode {
-		brackets, separators = "{}", ",:"
+		brackets = "{}"
+		separators = ",:"
 	}
+
 	out = append(out, brackets[0])
 	for i, child := range node.Content {
 		if i > 0 {
@@ -83,5 +88,6 @@ func appendJSON(out []byte, node *yaml.Node) []byte {
 		}
 		out = appendJSON(out, child)
 	}
+
 	return append(out, brackets[1])
 }

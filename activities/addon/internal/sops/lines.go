@@ -107,7 +107,12 @@ func (f lineFormat) parse(text string) (content []line, meta metadata, _ error) 
 		}
 
 		rest = rest[len(m[0]):]
-		whole, marker, comment, header, key, value := m[0], m[1], m[2], m[3], m[4], m[5]
+		whole := m[0]
+		marker := m[1]
+		comment := m[2]
+		header := m[3]
+		key := m[4]
+		value := m[5]
 		l := line{prefix: strings.TrimSuffix(whole, "\n"), position: position{path: section}}
 
 		switch {
@@ -156,6 +161,7 @@ func (f lineFormat) unquote(value string) string {
 	if f == dotenv {
 		return strings.ReplaceAll(value, `\n`, "\n")
 	}
+
 	for _, quote := range []string{tripleQuote, "`", `"`, "'"} {
 		if len(value) < 2*len(quote) || !strings.HasPrefix(value, quote) || !strings.HasSuffix(value, quote) {
 			continue

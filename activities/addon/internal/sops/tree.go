@@ -161,6 +161,7 @@ func (m metadata) add(name string, node *yaml.Node) {
 			m.add(strings.TrimPrefix(name+"__map_"+node.Content[i-1].Value, "__map_"), child)
 		}
 	}
+
 	if node.Kind == yaml.ScalarNode && node.ShortTag() != "!!null" {
 		m[name] = node.Value
 	}
@@ -191,7 +192,8 @@ func (d *decoder) walk(node *yaml.Node, at position, above string) error {
 
 	for entry := range slices.Chunk(node.Content, width) {
 		// A list item is its own key.
-		key, value := entry[0], entry[width-1]
+		key := entry[0]
+		value := entry[width-1]
 		before, after := commentsAround(key, value)
 		below := position{at.path, joinLines(at.comments, above, before)}
 

@@ -83,6 +83,7 @@ func (r Remote) get(ctx context.Context, cluster addons.FollowedCluster, path st
 	transport := &http.Transport{
 		Proxy: http.ProxyFromEnvironment, DisableKeepAlives: true, TLSClientConfig: &tls.Config{RootCAs: roots, MinVersion: tls.VersionTLS12},
 	}
+
 	response, err := plaintext.Guard(transport, cluster.AllowPlaintext).RoundTrip(request)
 	if err != nil {
 		return describeFailure(err)

@@ -21,6 +21,7 @@ type Key struct{ Identity, Recipient string }
 // NewKey generates a key.
 func NewKey(t testing.TB) Key {
 	t.Helper()
+
 	identity, err := age.GenerateX25519Identity() //nolint:staticcheck // most users have X25519 keys
 	if err != nil {
 		t.Fatal(err)
@@ -77,5 +78,6 @@ func try(t testing.TB, name, text, variable string, args []string) (string, erro
 	if err != nil {
 		return "", fmt.Errorf("sops %v: %w\n%s", args, err, &stderr)
 	}
+
 	return string(out), nil
 }
