@@ -10,7 +10,7 @@ import (
 
 const (
 	// helmVersion is the version that charts see as .Capabilities.HelmVersion.
-	helmVersion = "v3.22.1"
+	helmVersion = "v3.22.2"
 	// helmKubeVersion is that Helm version's default Kubernetes version.
 	helmKubeVersion = "v1.37.0"
 )
