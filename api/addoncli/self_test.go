@@ -15,6 +15,7 @@ import (
 	"example.com/fairlead/api/lease/desk/desktest"
 	"example.com/fairlead/api/server"
 	"example.com/fairlead/deploy/local/localtest"
+	"example.com/fairlead/internal/testutil/tokentest"
 )
 
 // refusingWorker is the worker of an add-on that contains Fairlead.
@@ -32,14 +33,15 @@ func TestARefusedUninstallNeitherPromptsNorDeletes(t *testing.T) {
 	log := localtest.Quiet()
 
 	handler, err := server.New(server.Options{
-		Desk: desk.New(desk.Options{Place: desktest.NewPlace(), Log: log}), Secrets: s.cluster, Objects: s.cluster, Log: log, Workflows: noWorkflows{},
+		Tokens: operatorTokens(t),
+		Desk:   desk.New(desk.Options{Place: desktest.NewPlace(), Log: log}), Secrets: s.cluster, Objects: s.cluster, Log: log, Workflows: noWorkflows{},
 		Addons: &server.Addons{Cache: s.cluster, Objects: s.cluster, Live: s.cluster, Sets: s, Inspector: refusingWorker{}},
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
 
-	served := httptest.NewServer(handler)
+	served := httptest.NewServer(tokentest.AsOperator(handler))
 	t.Cleanup(served.Close)
 	t.Setenv(cli.EnvURL, served.URL)
 

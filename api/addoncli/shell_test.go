@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/utils/clock"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 
@@ -27,6 +28,7 @@ import (
 	"example.com/fairlead/deploy/local/localtest"
 	"example.com/fairlead/internal/addons/outdated"
 	"example.com/fairlead/internal/pkg/temporalui"
+	"example.com/fairlead/internal/testutil/tokentest"
 	"example.com/fairlead/temporal/wire"
 )
 
@@ -71,8 +73,10 @@ func newShell(t *testing.T, objects ...client.Object) *shell {
 	}
 	s := &shell{t: t, reconcileWait: time.Minute, cluster: fake.NewClientBuilder().WithScheme(scheme).WithObjects(objects...).Build()}
 	log := localtest.Quiet()
+
 	api, err := server.New(server.Options{
-		Desk: desk.New(desk.Options{Place: desktest.NewPlace(), Log: log}), Secrets: s.cluster, Objects: s.cluster, Log: log,
+		Tokens: operatorTokens(t),
+		Desk:   desk.New(desk.Options{Place: desktest.NewPlace(), Log: log}), Secrets: s.cluster, Objects: s.cluster, Log: log,
 		Installation: &server.Installation{TemporalUI: temporalui.UI{URL: "https://ui", Namespace: "prod"}},
 		Workflows:    noWorkflows{}, Addons: &server.Addons{
 			Cache: reconciledReader{s.cluster}, Objects: s.cluster, Sets: s, Inspector: worker{}, Charts: outdated.New(nil, worker{}.newest, time.Now),
@@ -84,7 +88,7 @@ func newShell(t *testing.T, objects ...client.Object) *shell {
 	}
 	h := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		s.beforeRequest(r)
-		api.ServeHTTP(w, r)
+		tokentest.AsOperator(api).ServeHTTP(w, r)
 	}))
 	t.Cleanup(h.Close)
 	t.Chdir(t.TempDir())
@@ -191,4 +195,15 @@ func withPendingPlan(a *addons.Addon) {
 	a.Status.Phase, a.Status.Message = addons.PhaseOutOfSync, "2 changes wait"
 	a.Status.Plan = &addons.Plan{Hash: planHash, Create: 1, Prune: 1}
 	a.Status.Sets = &addons.Sets{Plan: "digest"}
+}
+
+func operatorTokens(t *testing.T) *server.Tokens {
+	t.Helper()
+
+	tokens, err := server.OpenTokens(tokentest.Tokens(t), localtest.Quiet(), clock.RealClock{})
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	return tokens
 }
