@@ -13,6 +13,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/utils/clock"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/api/client"
@@ -21,6 +22,7 @@ import (
 	"example.com/fairlead/api/server"
 	"example.com/fairlead/deploy/local/localtest"
 	"example.com/fairlead/internal/addons/proposals/editor"
+	"example.com/fairlead/internal/testutil/tokentest"
 	"example.com/fairlead/starter"
 )
 
@@ -33,16 +35,22 @@ type replica struct {
 
 func (w *fixture) api() replica {
 	log := localtest.Quiet()
+	tokens, err := server.OpenTokens(tokentest.Tokens(w.t), log, clock.RealClock{})
+	w.must(err)
+
 	api, err := server.New(server.Options{
-		Desk: desk.New(desk.Options{Place: desktest.NewPlace(), Log: log}), Secrets: w.client, Objects: w.client, Workflows: &starter.Signaller{}, Log: log,
+		Tokens: tokens,
+		Desk:   desk.New(desk.Options{Place: desktest.NewPlace(), Log: log}), Secrets: w.client, Objects: w.client, Workflows: &starter.Signaller{}, Log: log,
 		Addons: &server.Addons{Cache: w.client, Objects: w.client, Live: w.client, Namespace: "default", Git: &editor.Editor{Client: w.client, Source: w.source, Log: log}},
 	})
 	w.must(err)
 	s := httptest.NewServer(api)
 	w.t.Cleanup(s.Close)
-	c, err := client.New(client.Options{URL: s.URL})
+
+	c, err := client.New(client.Options{URL: s.URL, Token: tokentest.Operator})
 	w.must(err)
-	return replica{c, api}
+
+	return replica{c, tokentest.AsOperator(api)}
 }
 
 func (r replica) post(path, body string, header ...string) int {
@@ -83,10 +91,10 @@ func TestEachEditIsOneCommit(t *testing.T) {
 	w.must(err)
 	w.sync("Synced")
 	equal(t, w.deletionState("a"), "uninstalled")
-	equal(t, w.Pull().Git("log", "--format=%an: %s"), `anonymous: addons: uninstall a (by anonymous via fairlead)
-anonymous: addons: roll back a (by anonymous via fairlead)
-anonymous: addons: suspend a (by anonymous via fairlead)
-anonymous: addons: install a (by anonymous via fairlead)
+	equal(t, w.Pull().Git("log", "--format=%an: %s"), `tester: addons: uninstall a (by tester via fairlead)
+tester: addons: roll back a (by tester via fairlead)
+tester: addons: suspend a (by tester via fairlead)
+tester: addons: install a (by tester via fairlead)
 test: Initial commit`)
 }
 
