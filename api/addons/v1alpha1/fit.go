@@ -288,7 +288,7 @@ func escapedLen(r rune) int {
 	switch {
 	case strings.ContainsRune("\"\\\b\f\n\r\t", r):
 		return 2
-	case r < ' ', r == '<', r == '>', r == '&', r == '\u2028', r == '\u2029', r == utf8.RuneError:
+	case r < ' ', r == '<', r == '>', r == '&', r == '\u2028', r == '\u2029':
 		return 6
 	}
 	return utf8.RuneLen(r)

@@ -12,6 +12,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"math"
 	"net"
 	"os"
 	"os/exec"
@@ -65,7 +66,7 @@ type options struct {
 	requirePassword, daemons, plain    bool
 	sites                              []string
 	clientTimeout                      time.Duration
-	port                               uint16
+	port                               int
 }
 
 // Command returns the connect command.
@@ -104,7 +105,7 @@ it is stopped. See docs/proxies/crawlers.md.`,
 	f.BoolVar(&o.noCapture, "no-capture", false, "only set the variables, for a command that runs sudo; programs that ignore them connect directly")
 	f.BoolVar(&o.proxyPrivate, "proxy-private", false, "send requests for private addresses through the gateway too")
 	f.StringVar(&o.name, "name", "", "`name` of this run in the traffic statistics (default: the command and the machine)")
-	f.Uint16Var(&o.port, "port", 0, "`port` to listen on at 127.0.0.1 (default: a free one)")
+	f.IntVar(&o.port, "port", 0, "`port` to listen on at 127.0.0.1 (default: a free one)")
 	f.BoolVar(&o.noPassword, "no-password", false, "listen without a password; every user of this machine can then crawl with your token")
 	f.BoolVar(&o.requirePassword, "require-password", false, "ask browsers and Java for the proxy's login too, so that the options in their user name apply")
 	f.StringVar(&o.gateway, "gateway", "", "`URL` of the gateway, such as https://proxy.example.com:8091 (default: ask the API)")
@@ -235,7 +236,7 @@ func (o *options) run(ctx context.Context, cmd *cobra.Command, args []string) er
 		defer func() { _ = os.RemoveAll(filepath.Dir(bundle)) }()
 	}
 
-	l, err := new(net.ListenConfig).Listen(ctx, "tcp", "127.0.0.1:"+strconv.Itoa(int(o.port)))
+	l, err := listenOn(ctx, o.port)
 	if err != nil {
 		return fmt.Errorf("listen for the crawler (--port): %w", err)
 	}
@@ -365,4 +366,12 @@ func stay(ctx context.Context, cmd *cobra.Command, proxy, bundle string) error {
 	}
 	<-ctx.Done()
 	return nil
+}
+
+func listenOn(ctx context.Context, port int) (net.Listener, error) {
+	if port < 0 || port > math.MaxUint16 {
+		return nil, fmt.Errorf("port %d is out of range", port)
+	}
+
+	return new(net.ListenConfig).Listen(ctx, "tcp", "127.0.0.1:"+strconv.Itoa(port))
 }

@@ -206,7 +206,22 @@ func (w *testEnv) serve(h http.HandlerFunc) string {
 
 // stub registers a proxy that responds to everything with its name, and accepts CONNECT.
 func (w *testEnv) stub(name string, maxLeases int32) *crawl.Proxy {
-	return w.add(name, w.serve(func(rw http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(rw, name) }), maxLeases)
+	return w.add(name, w.serve(func(rw http.ResponseWriter, r *http.Request) {
+		if r.Method != http.MethodConnect {
+			_, _ = io.WriteString(rw, name)
+
+			return
+		}
+
+		// A proxy leaves its tunnel open, whereas net/http would close the connection after its response.
+		conn, _, err := http.NewResponseController(rw).Hijack()
+		check(err)
+
+		defer func() { _ = conn.Close() }()
+
+		_, _ = io.WriteString(conn, "HTTP/1.1 200 OK\r\n\r\n"+name)
+		_, _ = io.Copy(io.Discard, conn)
+	}), maxLeases)
 }
 
 // write sends a request on a new connection. rest holds further headers, a blank line and the body.
