@@ -130,6 +130,10 @@ it is stopped. See docs/proxies/crawlers.md.`,
 			return nil
 		}
 
+		if o.port < 0 || o.port > math.MaxUint16 {
+			return fmt.Errorf("--port %d is out of range", o.port)
+		}
+
 		stored, err := contexts.WithURL(cmd)
 		if err != nil {
 			return err
@@ -236,7 +240,7 @@ func (o *options) run(ctx context.Context, cmd *cobra.Command, args []string) er
 		defer func() { _ = os.RemoveAll(filepath.Dir(bundle)) }()
 	}
 
-	l, err := listenOn(ctx, o.port)
+	l, err := new(net.ListenConfig).Listen(ctx, "tcp", "127.0.0.1:"+strconv.Itoa(o.port))
 	if err != nil {
 		return fmt.Errorf("listen for the crawler (--port): %w", err)
 	}
@@ -366,12 +370,4 @@ func stay(ctx context.Context, cmd *cobra.Command, proxy, bundle string) error {
 	}
 	<-ctx.Done()
 	return nil
-}
-
-func listenOn(ctx context.Context, port int) (net.Listener, error) {
-	if port < 0 || port > math.MaxUint16 {
-		return nil, fmt.Errorf("port %d is out of range", port)
-	}
-
-	return new(net.ListenConfig).Listen(ctx, "tcp", "127.0.0.1:"+strconv.Itoa(port))
 }
