@@ -216,7 +216,7 @@ func (w *workstation) failToForward() {
 // readInTheBrowser follows links of the console through the Service proxy, which rewrites them, and signs out.
 func (w *workstation) readInTheBrowser(printed string) {
 	w.startBrowser()
-	w.open(w.find(`Console: +(\S+)`, printed), "Sign out", "hello")
+	w.open(w.find(`Console: +(\S+)`, printed), "Sign out", "1 of 1 synced")
 	w.evaluate(`document.querySelector('a[href="/addons"]').click()`, "Sign out", "hello")
 	w.evaluate(`document.querySelector('a[href="/addons/hello"]').click()`, "Sign out", "Synced")
 	w.evaluate(`document.getElementById("logout").click()`, "API token")
