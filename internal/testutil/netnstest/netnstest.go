@@ -40,7 +40,7 @@ func Inside(t *testing.T, hosts, resolvConf string) bool {
 
 	unshare := func(command ...string) *exec.Cmd {
 		// #nosec G204 -- the test's own binary
-		return exec.CommandContext(t.Context(), "unshare", append([]string{"--map-root-user", "--net", "--mount"}, command...)...) // #nosec G702 -- the test runs itself
+		return exec.CommandContext(t.Context(), "unshare", append([]string{"--map-root-user", "--net", "--mount"}, command...)...) //nolint:gosec // the test runs itself
 	}
 
 	if err := unshare("true").Run(); err != nil {
