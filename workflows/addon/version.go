@@ -16,6 +16,9 @@ import (
 // Any change to the steps, or to a status, needs a new behavior below.
 const Version = 13
 
+// Oldest is the plan version of the previous release. A run that began with an earlier one is restarted.
+const Oldest = 12
+
 // behavior is a change to the workflow logic. Its value is the first plan version that has it.
 type behavior int
 

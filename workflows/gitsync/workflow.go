@@ -18,6 +18,9 @@ import (
 // starts.
 const Version = 1
 
+// Oldest is the plan version of the previous release. A run that began with an earlier one is restarted.
+const Oldest = 1
+
 // Workflow runs until the GitSync is deleted. A run discards its unread signals when it continues as new. No
 // change is missed, because every run starts with a full sync.
 func Workflow(ctx workflow.Context, ref wire.GitSyncRef) error {

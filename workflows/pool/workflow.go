@@ -20,6 +20,9 @@ import (
 // starts to reconcile.
 const Version = 2
 
+// Oldest is the plan version of the previous release. A run that began with an earlier one is restarted.
+const Oldest = 2
+
 // versionIdlePolls is the first version that polls within one attempt, which a signal abandons.
 const versionIdlePolls = 2
 

@@ -12,6 +12,9 @@ import (
 // does not, because the workflow compares messages by key (see the type `message`).
 const Version = 10
 
+// Oldest is the plan version of the previous release. A run that began with an earlier one is restarted.
+const Oldest = 10
+
 // oldestVersion is the plan version of Fairlead 0.1.0. A run whose input has a lower version uses it instead.
 const oldestVersion = 4
 
