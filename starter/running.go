@@ -28,12 +28,12 @@ func (s *Signaller) AddonRunning(ctx context.Context, ref wire.AddonRef) (bool, 
 
 // ListRunning returns the IDs of running Proxy workflows. The list can lag by seconds.
 func (s *Signaller) ListRunning(ctx context.Context) (map[string]bool, error) {
-	return s.listRunning(ctx, wire.WorkflowProxy)
+	return s.RunningOfType(ctx, wire.WorkflowProxy)
 }
 
 // ListAddonsRunning is ListRunning for Addons.
 func (s *Signaller) ListAddonsRunning(ctx context.Context) (map[string]bool, error) {
-	return s.listRunning(ctx, wire.WorkflowAddon)
+	return s.RunningOfType(ctx, wire.WorkflowAddon)
 }
 
 func (s *Signaller) running(ctx context.Context, spec workflowSpec) (bool, error) {
@@ -54,7 +54,8 @@ func (s *Signaller) running(ctx context.Context, spec workflowSpec) (bool, error
 	return true, nil // this includes a paused workflow, and any status that a later server version adds
 }
 
-func (s *Signaller) listRunning(ctx context.Context, workflow string) (map[string]bool, error) {
+// RunningOfType is ListRunning for any workflow type.
+func (s *Signaller) RunningOfType(ctx context.Context, workflow string) (map[string]bool, error) {
 	running := map[string]bool{}
 	request := &workflowservice.ListWorkflowExecutionsRequest{
 		PageSize: listPageSize,

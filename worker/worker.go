@@ -23,7 +23,7 @@ import (
 	"example.com/fairlead/activities/instance"
 	"example.com/fairlead/activities/object"
 	"example.com/fairlead/activities/provider"
-	"example.com/fairlead/internal/pkg/runs/downgrade"
+	"example.com/fairlead/internal/pkg/runs/planversion"
 	"example.com/fairlead/internal/pkg/runs/skew"
 	"example.com/fairlead/temporal/conn"
 	"example.com/fairlead/temporal/wire"
@@ -155,7 +155,7 @@ func newActivityWorker(o Options, name string, options sdkworker.Options) sdkwor
 
 func workerOptions(o Options, name string) sdkworker.Options {
 	return sdkworker.Options{
-		Identity:          downgrade.Identity(name),
+		Identity:          planversion.Identity(name),
 		WorkerStopTimeout: stopTimeout,
 		OnFatalError:      func(err error) { o.onFatal(name, err) },
 		Interceptors:      []interceptor.WorkerInterceptor{cmp.Or(o.Skew, &skew.Meter{}), conn.Failures(classify), &stopRenders{}},

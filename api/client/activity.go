@@ -48,7 +48,7 @@ const (
 	// It names the author of the commit that changed `suspend`, or `Kubernetes API`.
 	ActionSuspension = "suspension"
 	// ActionWarning means that an add-on has a new warning, such as one about a field that was added with kubectl.
-	// It also records that a workflow was restarted after a downgrade.
+	// It also records that workflows were restarted after an upgrade or a downgrade.
 	ActionWarning = "warning"
 )
 

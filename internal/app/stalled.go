@@ -7,12 +7,17 @@ import (
 	"path/filepath"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"example.com/fairlead/internal/pkg/runs/downgrade"
+	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/pkg/runs/planversion"
 	"example.com/fairlead/internal/pkg/runs/stalled"
 	"example.com/fairlead/internal/pkg/status/timeline"
 	"example.com/fairlead/starter"
+	"example.com/fairlead/temporal/wire"
 )
 
 func (r *runner) stalledRecord() client.ObjectKey {
@@ -26,16 +31,40 @@ func (r *runner) stallDetector() *stalled.Detector {
 	}
 }
 
-// addDowngradeRepair restarts the workflows that a newer release has left behind, and records that in the timeline.
-func (r *runner) addDowngradeRepair(signaller *starter.Signaller) error {
+// addVersionRepair restarts the workflows that other releases have left behind, and records that in the timeline.
+func (r *runner) addVersionRepair(signaller *starter.Signaller) error {
 	recorder := &timeline.Recorder{Store: r.timelineStore(), Now: time.Now, Log: r.log}
-	repairer := &downgrade.Repairer{Suspects: r.suspects, Temporal: r.temporal, Starter: signaller, Record: recorder.Record, Now: time.Now, Log: r.log}
+	repairer := &planversion.Repairer{
+		Suspects: r.suspects, Temporal: r.temporal, Starter: signaller, Record: recorder.Record, RefuseSync: r.refuseSync, Now: time.Now, Log: r.log,
+	}
+
+	// Add-ons come first, because people wait for them, and there may be thousands of proxies.
+	if r.manager.managesAddons() {
+		repairer.Queues = []string{wire.QueueAddons, wire.QueueGitSync}
+	}
+
+	if r.manager.managesProxies() {
+		repairer.Queues = append(repairer.Queues, wire.QueuePools, wire.QueueMain)
+	}
 
 	return errors.Join(r.mgr.Add(anyReplica(repairer.Run)), r.mgr.Add(anyReplica(func(ctx context.Context) error {
 		recorder.Run(ctx)
 
 		return nil
 	})))
+}
+
+// refuseSync emits the Event with which an Addon's workflow would refuse a sync request.
+func (r *runner) refuseSync(ctx context.Context, addon wire.AddonRef, message string) error {
+	now := metav1.Now()
+
+	return r.live.Create(ctx, &corev1.Event{
+		ObjectMeta:     metav1.ObjectMeta{Namespace: metav1.NamespaceDefault, GenerateName: addon.Name + "-"},
+		InvolvedObject: corev1.ObjectReference{APIVersion: addons.GroupVersion.String(), Kind: "Addon", Name: addon.Name, UID: types.UID(addon.UID)},
+		Source:         corev1.EventSource{Component: "fairlead"},
+		Type:           corev1.EventTypeWarning, Reason: "SyncRefused", Message: message,
+		FirstTimestamp: now, LastTimestamp: now, Count: 1,
+	})
 }
 
 // cliFlags returns the flags with which the Temporal CLI reaches the installation's workflows. Without a state directory,

@@ -48,7 +48,7 @@ func (r *runner) addWorker(ctx context.Context) error {
 		return fmt.Errorf("add the worker: %w", err)
 	}
 
-	return errors.Join(r.mgr.Add(anyReplica(r.heartbeat(health.Workers, work.Skew.Warning))), r.mgr.Add(anyReplica(r.stallDetector().Run)), r.addDowngradeRepair(signaller))
+	return errors.Join(r.mgr.Add(anyReplica(r.heartbeat(health.Workers, work.Skew.Warning))), r.mgr.Add(anyReplica(r.stallDetector().Run)), r.addVersionRepair(signaller))
 }
 
 // runWorker waits until Temporal is available and then polls for tasks. The wait does not delay health probes,

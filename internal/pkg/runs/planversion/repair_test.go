@@ -1,4 +1,4 @@
-package downgrade
+package planversion
 
 import (
 	"context"
@@ -36,6 +36,7 @@ type script struct {
 	ChangeID    string `json:"changeID,omitempty"`
 	ChangeValue int    `json:"changeValue,omitempty"`
 	Operation   string `json:"operation,omitempty"`
+	Activity    string `json:"activity,omitempty"`
 }
 
 func scripted(ctx workflow.Context, s script) error {
@@ -43,9 +44,14 @@ func scripted(ctx workflow.Context, s script) error {
 		workflow.GetVersion(ctx, s.ChangeID, workflow.DefaultVersion, workflow.Version(s.ChangeValue))
 	}
 
+	if s.Activity != "" {
+		options := workflow.ActivityOptions{TaskQueue: "unserved", StartToCloseTimeout: time.Hour}
+		workflow.ExecuteActivity(workflow.WithActivityOptions(ctx, options), s.Activity)
+	}
+
 	if s.Operation != "" {
 		options := workflow.ChildWorkflowOptions{WorkflowID: s.Operation, ParentClosePolicy: enumspb.PARENT_CLOSE_POLICY_REQUEST_CANCEL}
-		workflow.ExecuteChildWorkflow(workflow.WithChildOptions(ctx, options), scripted, script{Run: &script{Version: s.Version}})
+		workflow.ExecuteChildWorkflow(workflow.WithChildOptions(ctx, options), "Operation", script{Run: &script{Version: s.Version}})
 	}
 
 	return workflow.Await(ctx, func() bool { return false })
@@ -59,18 +65,26 @@ type world struct {
 	now      time.Time
 	suspects map[string]bool
 	events   []string
+	// listed has the IDs that RunningOfType returns, by workflow type.
+	listed map[string]map[string]bool
 }
 
 func newWorld(t *testing.T) *world {
 	t.Parallel()
 
-	w := &world{t: t, suspects: map[string]bool{}}
+	w := &world{t: t, suspects: map[string]bool{}, listed: map[string]map[string]bool{}}
 	address, namespace := localtest.Temporal(t)
 
 	w.Repairer = Repairer{
+		Queues:   slices.Sorted(maps.Keys(kinds)),
 		Suspects: w, Starter: w, Temporal: localtest.DialTemporal(t, address, namespace),
 		Now: func() time.Time { return w.now }, Log: slog.New(slog.DiscardHandler),
 		Record: func(e api.Activity) { w.events = append(w.events, "record "+e.Kind+" "+e.Namespace+"/"+e.Name) },
+		RefuseSync: func(_ context.Context, ref wire.AddonRef, _ string) error {
+			w.events = append(w.events, "refuse "+wire.AddonID(ref))
+
+			return nil
+		},
 	}
 
 	return w
@@ -78,6 +92,10 @@ func newWorld(t *testing.T) *world {
 
 func (w *world) IDs() []string    { return slices.Sorted(maps.Keys(w.suspects)) }
 func (w *world) Forget(id string) { delete(w.suspects, id) }
+
+func (w *world) RunningOfType(_ context.Context, workflow string) (map[string]bool, error) {
+	return w.listed[workflow], nil
+}
 
 func (w *world) Changed(_ context.Context, ref wire.ProxyRef) error {
 	w.events = append(w.events, "start "+wire.ProxyID(ref))
@@ -99,16 +117,37 @@ func (w *world) must(err error) {
 	}
 }
 
-// runOnNewerWorker starts a workflow on a worker of the next release, and stops that worker once the workflow waits.
 func (w *world) runOnNewerWorker(queue, id string, s script) {
-	identity := fmt.Sprint(strings.TrimRight(Identity(queue), "0123456789"), kinds[queue].version+1)
-	newer := worker.New(w.Temporal, queue, worker.Options{Identity: identity})
-	newer.RegisterWorkflow(scripted)
-	w.must(newer.Start())
+	w.runOn(fmt.Sprint(strings.TrimRight(Identity(queue), "0123456789"), kinds[queue].newest+1), queue, id, s)
+}
 
-	defer newer.Stop()
+// runOnOlderWorker uses the identity of 0.12.0, and lists the workflow.
+func (w *world) runOnOlderWorker(queue, id string, s script) {
+	w.runOn(fmt.Sprint("1@host@ plan-version=", kinds[queue].oldest), queue, id, s)
 
-	_, err := w.Temporal.ExecuteWorkflow(w.t.Context(), temporalclient.StartWorkflowOptions{ID: id, TaskQueue: queue}, scripted, s)
+	kind := kinds[queue].workflow
+	if w.listed[kind] == nil {
+		w.listed[kind] = map[string]bool{}
+	}
+
+	w.listed[kind][id] = true
+}
+
+// runOn starts a workflow on a worker of another release, and stops that worker once the workflow waits.
+func (w *world) runOn(identity, queue, id string, s script) {
+	kind := kinds[queue].workflow
+	if !strings.HasPrefix(id, kinds[queue].idPrefix) || strings.Contains(id, "/diff") {
+		kind = "Other"
+	}
+
+	other := worker.New(w.Temporal, queue, worker.Options{Identity: identity})
+	other.RegisterWorkflowWithOptions(scripted, workflow.RegisterOptions{Name: "Operation"})
+	other.RegisterWorkflowWithOptions(scripted, workflow.RegisterOptions{Name: kind})
+	w.must(other.Start())
+
+	defer other.Stop()
+
+	_, err := w.Temporal.ExecuteWorkflow(w.t.Context(), temporalclient.StartWorkflowOptions{ID: id, TaskQueue: queue}, kind, s)
 	w.must(err)
 
 	eventually.Until(w.t, id+" waits", func() bool { return w.waits(id) && (s.Operation == "" || w.waits(s.Operation)) })
@@ -126,10 +165,14 @@ func (w *world) stall(id string) {
 	w.suspects[id] = true
 }
 
-// runningAfter advances the clock, checks, and returns those of the workflows that are still running.
+// runningAfter checks at the usual interval for a while, and returns those of the workflows that are still running.
 func (w *world) runningAfter(d time.Duration, ids ...string) []string {
-	w.now = w.now.Add(d)
 	w.must(w.Check(w.t.Context()))
+
+	for range d / checkInterval {
+		w.now = w.now.Add(checkInterval)
+		w.must(w.Check(w.t.Context()))
+	}
 
 	return slices.DeleteFunc(slices.Clone(ids), func(id string) bool {
 		run, err := w.Temporal.DescribeWorkflow(w.t.Context(), id, "")
@@ -187,12 +230,92 @@ func TestAPollOfANewerWorkerPostponesTheRestart(t *testing.T) {
 
 	w.runOnNewerWorker(wire.QueueAddons, id, script{Version: addon.Version + 1})
 	w.stall(id)
-	w.runningAfter(0)
+	w.runningAfter(time.Minute)
 
 	w.runOnNewerWorker(wire.QueueAddons, "addon/other/2", script{Version: addon.Version + 1})
 	w.stall(id)
 
-	if running := w.runningAfter(quietPeriod, id); len(running) == 0 {
+	if running := w.runningAfter(time.Minute, id); len(running) == 0 {
 		t.Error("the workflow was terminated, although a newer worker has polled since the last check")
+	}
+}
+
+func TestTheQuietPeriodStartsAgainAfterAGapOrAnError(t *testing.T) {
+	w := newWorld(t)
+
+	const id = "addon/app/1"
+
+	w.runOnNewerWorker(wire.QueueAddons, id, script{Version: addon.Version + 1})
+	w.stall(id)
+	w.runningAfter(time.Minute)
+
+	w.now = w.now.Add(time.Hour)
+
+	if running := w.runningAfter(time.Minute, id); len(running) == 0 {
+		t.Fatal("the workflow was terminated within a minute of a gap")
+	}
+
+	canceled, cancel := context.WithCancel(t.Context())
+	cancel()
+
+	if err := w.Check(canceled); err == nil {
+		t.Fatal("a check with a canceled context has succeeded")
+	}
+
+	if running := w.runningAfter(time.Minute, id); len(running) == 0 {
+		t.Error("the workflow was terminated within a minute of an error")
+	}
+}
+
+func TestOlderRunsAreRestartedAtOnceUnlessTheyAreBusy(t *testing.T) {
+	w := newWorld(t)
+	movedUp := fmt.Sprintf("plan-%d-1", addon.Oldest)
+
+	w.runOnOlderWorker(wire.QueueAddons, "addon/previous/1", script{Version: addon.Oldest})
+	w.runOnOlderWorker(wire.QueuePools, "pool/team/idle/2", script{})
+	w.runOnOlderWorker(wire.QueuePools, "pool/team/previous/3", script{ChangeID: "plan", ChangeValue: pool.Oldest, Activity: "Plan"})
+	w.runOnOlderWorker(wire.QueueAddons, "addon/previous/diff/1", script{})
+	retained := []string{"addon/previous/1", "pool/team/idle/2", "pool/team/previous/3", "addon/previous/diff/1"}
+
+	w.runOnOlderWorker(wire.QueueAddons, "addon/moved/4", script{Version: addon.Oldest - 1, ChangeID: movedUp, ChangeValue: 1})
+	w.runOnOlderWorker(wire.QueueMain, "proxy/team/parked/5", script{Version: proxy.Oldest - 1})
+	parked := []string{"addon/moved/4", "proxy/team/parked/5"}
+
+	w.runOnOlderWorker(wire.QueueMain, "proxy/team/creating/6", script{Version: proxy.Oldest - 1, Operation: "proxy/team/creating/create/1-6"})
+	w.runOnOlderWorker(wire.QueueMain, "proxy/team/first/7", script{Version: 4})
+	w.runOnOlderWorker(wire.QueuePools, "pool/team/first/8", script{Activity: "Reconcile"})
+	w.runOnOlderWorker(wire.QueueAddons, "addon/approved/9", script{Version: addon.Oldest - 1})
+	w.must(w.Temporal.SignalWorkflow(t.Context(), "addon/approved/9", "", wire.SignalSync, nil))
+	busy := []string{"proxy/team/creating/6", "proxy/team/creating/create/1-6", "proxy/team/first/7", "pool/team/first/8", "addon/approved/9"}
+
+	all := slices.Concat(retained, busy, parked)
+	if diff := cmp.Diff(slices.Concat(retained, busy), w.runningAfter(time.Minute, all...)); diff != "" {
+		t.Fatalf("running workflows within the quiet period (-want +got):\n%s", diff)
+	}
+
+	if diff := cmp.Diff(retained, w.runningAfter(2*quietPeriod, all...)); diff != "" {
+		t.Errorf("running workflows (-want +got):\n%s", diff)
+	}
+
+	want := []string{
+		"record Cluster /workflows", "refuse addon/approved/9", "start addon/approved/9", "start addon/moved/4",
+		"start proxy/team/creating/6", "start proxy/team/first/7", "start proxy/team/parked/5",
+	}
+	if diff := cmp.Diff(want, slices.Sorted(slices.Values(w.events))); diff != "" {
+		t.Errorf("timeline entries, Events and starts (-want +got):\n%s", diff)
+	}
+}
+
+func TestAWorkerLeavesTheQueuesThatItDoesNotServe(t *testing.T) {
+	w := newWorld(t)
+	w.Queues = []string{wire.QueueMain}
+
+	const id = "addon/app/1"
+
+	w.runOnOlderWorker(wire.QueueAddons, id, script{Version: addon.Oldest - 1})
+	w.stall(id)
+
+	if running := w.runningAfter(2*quietPeriod, id); len(running) == 0 {
+		t.Error("a worker for proxies has terminated the workflow of an add-on")
 	}
 }
