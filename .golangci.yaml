@@ -333,10 +333,7 @@ linters:
         text: internal/addons/(giturl|promotion/window)'
       - linters: [depguard] # the workflows' own helpers follow the same rules as they do
         path: ^workflows/
-        text: import 'example.com/fairlead/workflows/(addon/)?internal/
-      - linters: [depguard] # it converts between the types of two plan versions
-        path: ^workflows/addon/version\.go$
-        text: import 'encoding/json'
+        text: import 'example.com/fairlead/workflows/internal/
       - linters: [gosec] # tests run programs, write files and listen on loopback
         path: _test\.go$
       - linters: [gocyclo] # all subtests of a test count as one function

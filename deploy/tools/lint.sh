@@ -51,9 +51,8 @@ style() (
     exit
   fi
 
-  # A legacy package is a frozen copy of released code, so its lines are not new.
   files=$({ git diff --name-only --diff-filter=d "$style_base" -- "${@%...}"; git ls-files --others --exclude-standard -- "${@%...}"; } |
-    grep '\.go$' | grep -vE 'zz_generated|testdata/|/internal/legacy/') || exit 0
+    grep '\.go$' | grep -vE 'zz_generated|testdata/') || exit 0
 
   # Loading only the changed packages keeps this run short.
   packages=$(grep -v '^temporal/devserver/' <<< "$files" | xargs -r dirname | sort -u | sed 's|^|./|')

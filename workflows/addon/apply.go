@@ -47,9 +47,7 @@ func (o *execution) apply(ctx workflow.Context) (wire.AddonApplied, error) {
 		return applied, err
 	}
 
-	if s.has(withdrawsOutdatedOffer) {
-		o.withdrawOffer()
-	}
+	o.withdrawOffer()
 
 	s.Retired = applied.Retired
 	sync := cloneSync(s.Sync)
@@ -60,7 +58,7 @@ func (o *execution) apply(ctx workflow.Context) (wire.AddonApplied, error) {
 			return applied, nil // the next status is the last one
 		}
 
-		s.setDeadline(sync, o.claimed, workflow.Now(ctx))
+		setDeadline(sync, o.claimed, workflow.Now(ctx))
 	}
 
 	// New pods have not proved stable yet, so only a later check may release the dependents.

@@ -97,25 +97,19 @@ func TestLostApprovedPlanIsRecomputed(t *testing.T) {
 }
 
 func TestRetryOfAManualSyncStopsAtThePlan(t *testing.T) {
-	for _, version := range []int{8, Version} {
-		o := newFake()
-		o.claim.ManualSync = true
-		o.fail = unplannable("")
-		state := o.runOnce(t, nil, nil)
-		o.fail = nil
+	o := newFake()
+	o.claim.ManualSync = true
+	o.fail = unplannable("")
+	state := o.runOnce(t, nil, nil)
+	o.fail = nil
 
-		next := o.runInput(t, Input{Addon: ref, Version: version, State: state}, func(env *testsuite.TestWorkflowEnvironment) {
-			env.RegisterDelayedCallback(func() { env.SignalWorkflow(wire.SignalSync, nil) }, time.Second)
-		})
-		if next.Dirty { // an old run only writes the request
-			o.runInput(t, next, nil)
-		}
+	o.runOnce(t, state, func(env *testsuite.TestWorkflowEnvironment) {
+		env.RegisterDelayedCallback(func() { env.SignalWorkflow(wire.SignalSync, nil) }, time.Second)
+	})
+	o.expectPhase(t, wire.AddonOutOfSync)
 
-		o.expectPhase(t, wire.AddonOutOfSync)
-
-		if o.claim.Approve != wire.NoPlan {
-			t.Errorf("version %d: the request names plan %q, want %q", version, o.claim.Approve, wire.NoPlan)
-		}
+	if o.claim.Approve != wire.NoPlan {
+		t.Errorf("the request names plan %q, want %q", o.claim.Approve, wire.NoPlan)
 	}
 }
 

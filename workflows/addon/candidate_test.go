@@ -56,11 +56,9 @@ func (o *fake) edited(how func(*fake)) {
 	o.claim.Inputs = fmt.Sprint("edit", o.claim.Generation)
 }
 
-// editDuring edits the fake and signals the workflow while the named activity runs. The operation runs inside the
-// Addon's workflow, so that the signal always arrives before the activity's result.
+// editDuring edits the fake and signals the workflow while the named activity runs. The signal arrives together with
+// the activity's result.
 func (o *fake) editDuring(name string, how func(*fake)) func(*testsuite.TestWorkflowEnvironment) {
-	o.inline = true
-
 	return func(env *testsuite.TestWorkflowEnvironment) {
 		wake(env)
 
@@ -68,7 +66,7 @@ func (o *fake) editDuring(name string, how func(*fake)) func(*testsuite.TestWork
 			if called == name {
 				o.fail = nil
 				o.edited(how)
-				env.SignalWorkflowSkippingWorkflowTask(wire.SignalChanged, nil)
+				o.signalsResult.Store(true)
 			}
 
 			return nil
@@ -220,7 +218,6 @@ func TestFailedHookIsNotRepeatedWhileItsFixNeedsAPerson(t *testing.T) {
 
 		o, state := beforeUpgrade(t)
 		o.hooks = jobs[3:4]
-		o.inline = true
 		o.claim.RollbackAfter = 0
 		o.approve("plan-v2-over-v1-0", "ann")
 		o.hook = func(wire.AddonHookInput) wire.AddonHookResult {
@@ -245,7 +242,6 @@ func TestFailedSyncIsRetriedBesideAWaitingChangeOnlyIfItHasWritten(t *testing.T)
 	for fails, want := range map[string]string{migration: "v2 Failed", writes: "v2 Failed, v2 Succeeded"} {
 		o, state := beforeUpgrade(t)
 		o.hooks = jobs
-		o.inline = true
 		o.claim.RollbackAfter = 0
 		o.approve("plan-v2-over-v1-0", "ann")
 		o.fail = failing(fails, wire.FailurePermanent)
@@ -270,8 +266,6 @@ func TestFailedSyncIsRetriedBesideAWaitingChangeOnlyIfItHasWritten(t *testing.T)
 // slowly makes the first call of an activity take an hour, and edits the fake after two seconds.
 func slowly[In, Out any](o *fake, name string, run func(context.Context, In) (Out, error), how func(*fake)) func(*testsuite.TestWorkflowEnvironment) {
 	const anything = "mock.Anything"
-
-	o.inline = true
 
 	return func(env *testsuite.TestWorkflowEnvironment) {
 		var late Out

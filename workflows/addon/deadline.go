@@ -24,7 +24,7 @@ func (s *State) remediatesPlan(c wire.AddonClaim, p *wire.AddonPreview) bool {
 
 // owesCheck reports whether an upgrade that can be rolled back has written, and has not passed its health check.
 func (s *State) owesCheck(c wire.AddonClaim) bool {
-	if !s.has(passesOnHealthCheck) || s.Sync == nil || !canRollBack(c) {
+	if s.Sync == nil || !canRollBack(c) {
 		return false
 	}
 
@@ -47,14 +47,14 @@ func (s *State) resumesInheritedCheck(c wire.AddonClaim, p *wire.AddonPreview) b
 }
 
 // setDeadline starts the health wait of sync, unless it has begun.
-func (s *State) setDeadline(sync *wire.AddonSync, c wire.AddonClaim, now time.Time) {
+func setDeadline(sync *wire.AddonSync, c wire.AddonClaim, now time.Time) {
 	sync.HealthyBy = cmp.Or(sync.HealthyBy, now.Add(c.RollbackAfter).Unix())
-	s.followTimeout(sync, c)
+	followTimeout(sync, c)
 }
 
 // followTimeout moves the deadline of sync, which may be nil, by the change in remediation.timeout.
-func (s *State) followTimeout(sync *wire.AddonSync, c wire.AddonClaim) {
-	if !s.has(storesHealthTimeout) || sync == nil || sync.HealthyBy == 0 || c.RollbackAfter == 0 {
+func followTimeout(sync *wire.AddonSync, c wire.AddonClaim) {
+	if sync == nil || sync.HealthyBy == 0 || c.RollbackAfter == 0 {
 		return
 	}
 

@@ -70,7 +70,6 @@ func TestSuccessorInheritsTheHealthCheck(t *testing.T) {
 
 func TestChangeWithoutWritesInheritsTheCheckFromAFailedRollback(t *testing.T) {
 	o, state := beforeUpgrade(t)
-	o.inline = true
 	o.apply = func(in wire.AddonApplyInput) *wire.AddonApplied {
 		if in.Plan == "stored-rollback" {
 			return &wire.AddonApplied{Failed: "refused"}
@@ -104,7 +103,6 @@ func TestInheritedCheckDoesNotWaitForTheApprovalOfDrift(t *testing.T) {
 
 func TestChangeWithoutWritesGetsNoTimeFromARollback(t *testing.T) {
 	o, state := beforeUpgrade(t)
-	o.inline = true
 	o.apply = func(in wire.AddonApplyInput) *wire.AddonApplied {
 		if in.Plan == "stored-rollback" {
 			return &wire.AddonApplied{Failed: "refused"}

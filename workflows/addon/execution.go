@@ -19,8 +19,6 @@ type execution struct {
 	*run
 	job
 
-	// info describes the operation, also if it is not a child workflow.
-	info *operation.Record
 	// decided is the claim that the job was decided on, whereas run.claimed has the latest settings.
 	decided wire.AddonClaim
 	// generation and inputs identify the newest spec that is known to have the operation's content.
@@ -37,32 +35,10 @@ type execution struct {
 	replans int
 }
 
-// Operation is SyncAddon, RollBackAddon or UninstallAddon, whichever its input names.
-// A program may register it under each of these names instead.
-//
-// Deprecated: register SyncAddon, RollBackAddon and UninstallAddon.
-func Operation(ctx workflow.Context, in operation.Handover[handover]) (operation.Handover[handover], error) {
-	switch in.Type {
-	case wire.WorkflowAddonRollback:
-		return RollBackAddon(ctx, in)
-	case wire.WorkflowAddonUninstall:
-		return UninstallAddon(ctx, in)
-	}
-
-	return SyncAddon(ctx, in)
-}
-
 // operate runs the steps of an operation, and hands the state back to the Addon's workflow.
 func operate(ctx workflow.Context, in operation.Handover[handover], steps func(*execution) error) (operation.Handover[handover], error) {
-	if isLegacy(in.Run.Input) {
-		return legacyOperation(ctx, in)
-	}
-
-	o := &execution{run: newRun(ctx, in.Run.Input), info: &in.Record}
-	if in.ID != "" {
-		o.op = o.info
-	}
-
+	o := &execution{run: newRun(ctx, in.Run.Input)}
+	o.op = &in.Record
 	o.takeOver(in.Run)
 	o.take(in.Run.Job)
 
@@ -80,10 +56,6 @@ func operate(ctx workflow.Context, in operation.Handover[handover], steps func(*
 	}
 
 	in.Run = o.handOver()
-
-	if o.op == nil {
-		return in, ctx.Err()
-	}
 
 	return operation.Close(ctx, o.addon, in, outcome)
 }
@@ -149,9 +121,9 @@ func (o *execution) pollJob(ctx workflow.Context) error {
 	switch err := o.claim(ctx); {
 	case err != nil:
 		return err
-	case o.info.Displaced:
+	case o.op.Displaced:
 		return stoppedError("another workflow has taken over")
-	case o.info.Retry && s.Failure == nil:
+	case o.op.Retry && s.Failure == nil:
 		return stoppedError("superseded by a newer change")
 	}
 
@@ -160,11 +132,11 @@ func (o *execution) pollJob(ctx workflow.Context) error {
 	switch {
 	case err != nil:
 		return err
-	case j.Kind == jobWait && o.op != nil && o.outlasts(j):
+	case j.Kind == jobWait && o.outlasts(j):
 		return nil
 	case j.Kind == jobWait:
 		return stoppedError(s.Stored.Message)
-	case j.Kind == jobUnplanned, s.subjectOf(j) != o.info.Subject:
+	case j.Kind == jobUnplanned, s.subjectOf(j) != o.op.Subject:
 		return o.supersededBy(j)
 	}
 
@@ -176,9 +148,9 @@ func (o *execution) pollJob(ctx workflow.Context) error {
 // outlasts reports whether the operation stays open during a wait, because its retry or its tests follow.
 func (o *execution) outlasts(wait job) bool {
 	s := &o.state
-	awaitsTests := s.Sync == nil && s.Stored.Tests.Result == wire.TestsPending && s.Stored.AppliedHash == o.info.Subject
+	awaitsTests := s.Sync == nil && s.Stored.Tests.Result == wire.TestsPending && s.Stored.AppliedHash == o.op.Subject
 
-	return (wait.retries && o.info.Retry) || (awaitsTests && !o.claimed.Suspended && o.info.Failure == "")
+	return (wait.retries && o.op.Retry) || (awaitsTests && !o.claimed.Suspended && o.op.Failure == "")
 }
 
 // requireHistory ends an operation whose history is full. The Addon's workflow resumes the work in a new one.

@@ -17,7 +17,7 @@ import (
 func (o *execution) exit(ctx workflow.Context, err error) error {
 	if finish, ok := errors.AsType[*finishAs](err); ok {
 		o.state.Sync.Hash = finish.plan.Hash
-		o.info.Subject = finish.plan.Hash
+		o.op.Subject = finish.plan.Hash
 		o.take(job{Kind: jobApply, Plan: finish.plan})
 
 		return errNextJob
@@ -29,7 +29,7 @@ func (o *execution) exit(ctx workflow.Context, err error) error {
 	}
 
 	switch _, stopped := errors.AsType[stoppedError](err); {
-	case err == nil && failed && o.info.Retry && o.op != nil: // all retries share this operation
+	case err == nil && failed && o.op.Retry: // all retries share this operation
 	case err == nil, errors.Is(err, errNextJob):
 		return err
 	case ctx.Err() != nil:
@@ -51,16 +51,16 @@ func (o *execution) outcome(err error) operation.Outcome {
 	reason, stopped := errors.AsType[stoppedError](err)
 
 	// A workflow task that was lost may have published the result already.
-	applied := o.info.Subject == s.Stored.AppliedHash || o.info.Subject == subjectOfRollback(s.Stored.Rollback.Revision)
+	applied := o.op.Subject == s.Stored.AppliedHash || o.op.Subject == subjectOfRollback(s.Stored.Rollback.Revision)
 	finished := applied && s.Sync == nil && s.Stored.Tests.Result != wire.TestsPending
 
 	switch {
 	case err != nil && !stopped:
 		return operation.Outcome{}
 	case s.uninstalled(o.claimed):
-		return operation.Done("uninstalled; retained: " + cmp.Or(o.retainedObjects(), "nothing"))
-	case o.info.Failure != "", stopped && !finished:
-		return o.info.Unfinished(string(reason))
+		return operation.Done("uninstalled; retained: " + cmp.Or(s.Sync.Retained, "nothing"))
+	case o.op.Failure != "", stopped && !finished:
+		return o.op.Unfinished(string(reason))
 	}
 
 	return operation.Done(s.Stored.Message)
@@ -122,7 +122,7 @@ func (o *execution) recordFailure(ctx workflow.Context, cause *stepError) error 
 	s.Failure.Missing = cause.change.Missing
 
 	if s.Sync != nil {
-		s.Sync.Failure = s.quote(s.Failure.Message, maxSyncFailure)
+		s.Sync.Failure = quote(s.Failure.Message, maxSyncFailure)
 
 		if !repeated {
 			s.Ended = o.entry(ctx, wire.OutcomeFailed, cause.message)
@@ -140,8 +140,8 @@ func (o *execution) recordFailure(ctx workflow.Context, cause *stepError) error 
 
 // setFailure notes the result of an attempt. "" is a success.
 func (o *execution) setFailure(message string) {
-	o.info.Failure = clip(message)
-	o.info.Retry = o.info.Retry && message != ""
+	o.op.Failure = clip(message)
+	o.op.Retry = o.op.Retry && message != ""
 }
 
 // entry returns the operation's entry for status.history.
@@ -151,7 +151,7 @@ func (o *execution) entry(ctx workflow.Context, outcome, message string) *wire.A
 	}
 
 	end := historyEntry(o.state.Sync, outcome, message, workflow.Now(ctx))
-	end.Operation = o.info.ID
+	end.Operation = o.op.ID
 
 	return end
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
@@ -58,8 +59,8 @@ type fake struct {
 	removed  bool
 	released bool
 	kept     string
-	// inline stands for a worker that has not registered the operations.
-	inline bool
+	// signalsResult makes a SignalChanged arrive in the same workflow task as the next result of an activity.
+	signalsResult atomic.Bool
 	// fail, if set, is called before each activity. hook, if set, decides each hook's result.
 	fail func(name string) error
 	hook func(in wire.AddonHookInput) wire.AddonHookResult
@@ -186,10 +187,7 @@ func (o *fake) register(env registry) {
 		o.mu.Lock()
 		defer o.mu.Unlock()
 
-		claim := o.claim
-		claim.Operations = !o.inline
-
-		return claim, err
+		return o.claim, err
 	})
 	add(wire.ActivityWake, func(context.Context, wire.AddonRef) error { return o.do(wire.ActivityWake) })
 	add(wire.ActivityAddonPreview, func(_ context.Context, in wire.AddonPreviewInput) (wire.AddonPreview, error) {

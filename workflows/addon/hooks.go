@@ -119,16 +119,14 @@ func (o *execution) awaitHook(ctx workflow.Context, summary string, in wire.Addo
 	st := step{kind: runningHook, summary: summary, start: func(ctx workflow.Context, resumed wire.StillWaiting) workflow.Future {
 		in.Timeout = o.claimed.HookTimeout
 
-		if s.has(retainsHookStart) && in.Began.IsZero() {
+		if in.Began.IsZero() {
 			in.Began = workflow.Now(ctx)
 		}
 
 		return workflow.ExecuteActivity(withWaitOptions(ctx, summary, in.Timeout+hookSlack), wire.ActivityAddonHook, in, resumed)
 	}}
 
-	if s.has(showsStuckHooks) {
-		in.Shown = new("")
-	}
+	in.Shown = new("")
 
 	o.hookInput = &in
 	defer func() { o.hookInput = nil }()
@@ -192,7 +190,7 @@ func isPreEvent(event string) bool { return strings.HasPrefix(event, "pre-") }
 
 // onlyDropsPostHooks reports whether the unfinished sync has written all that p would, and p has no hooks.
 func (s *State) onlyDropsPostHooks(p *wire.AddonPreview) bool {
-	if !s.has(finishesWithoutHooks) || s.Sync == nil || !s.Sync.Applied || s.Sync.RollbackTo > 0 {
+	if s.Sync == nil || !s.Sync.Applied || s.Sync.RollbackTo > 0 {
 		return false
 	}
 

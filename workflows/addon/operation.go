@@ -20,7 +20,6 @@ type handover struct {
 	Replanned     bool            `json:"replanned,omitempty"`
 	Superseded    bool            `json:"superseded,omitempty"`
 	HealthChanged bool            `json:"healthChanged,omitempty"`
-	Retained      string          `json:"retained,omitempty"`
 }
 
 // runOperation runs a job as an operation, and takes the state back when that ends.
@@ -46,15 +45,7 @@ func (r *run) runOperation(ctx workflow.Context, j job) error {
 	in := operation.Handover[handover]{Record: op, Run: r.handOver()}
 	in.Run.Job = j
 
-	if r.claimed.Operations {
-		return r.runChild(ctx, in)
-	}
-
-	// A program may have registered only Workflow, so the operation runs inside it.
-	out, err := Operation(ctx, in)
-	r.takeOver(out.Run)
-
-	return err
+	return r.runChild(ctx, in)
 }
 
 func (r *run) runChild(ctx workflow.Context, in operation.Handover[handover]) error {
@@ -112,7 +103,6 @@ func (r *run) handOver() handover {
 	return handover{
 		Input: Input{Addon: r.addon, Version: r.state.Version, State: &r.state, Dirty: r.dirty, Asks: r.syncRequests, Drifted: r.drifted},
 		Claim: r.claimed, ReclaimLater: r.reclaimLater, Replanned: r.replanned, Superseded: r.superseded, HealthChanged: r.healthChanged,
-		Retained: r.retained,
 	}
 }
 
@@ -126,5 +116,4 @@ func (r *run) takeOver(h handover) {
 	r.replanned = h.Replanned
 	r.superseded = h.Superseded
 	r.healthChanged = h.HealthChanged
-	r.retained = h.Retained
 }

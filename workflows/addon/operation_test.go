@@ -41,7 +41,6 @@ var wantOperations = map[string]string{
 	"idle-edit-during-the-health-wait":    "sync Completed, sync Canceled, sync Failed, rollback Completed",
 	"fix-replaces-a-stalled-hook":         "sync Canceled, sync Completed",
 	"overtaken-before-its-tests":          "sync Canceled, sync Completed",
-	"worker-without-operations":           "",
 }
 
 var operationScenarios = map[string]func(p *player){
@@ -131,11 +130,6 @@ var operationScenarios = map[string]func(p *player){
 		p.startSlowHook()
 		p.change(func(o *fake) { o.claim.Suspended = true })
 		p.awaitPhase(wire.AddonSuspended)
-	},
-	"worker-without-operations": func(p *player) {
-		p.inline = true
-		p.start()
-		p.awaitPhase(wire.AddonSynced)
 	},
 }
 

@@ -101,15 +101,6 @@ func (s *State) pinOf(c wire.AddonClaim, p *wire.AddonPreview) *wire.AddonSync {
 	return &pin
 }
 
-// noteStop records why the unfinished sync was stopped in favor of a candidate. cause is a wire.Stop constant.
-func (s *State) noteStop(cause, reason string) {
-	if s.has(storesStopCause) {
-		s.Sync.StopCause = cause
-	} else {
-		s.Sync.Failure = reason
-	}
-}
-
 // changesOf describes what a sync of p changes. The plan of a resumed sync has only the remainder.
 func (s *State) changesOf(p *wire.AddonPreview) string {
 	switch {

@@ -12,7 +12,7 @@ import (
 // notePredecessor remembers the unchecked upgrade that a sync of p is about to supersede.
 func (s *State) notePredecessor(c wire.AddonClaim, p *wire.AddonPreview) {
 	switch {
-	case !s.has(resumesPredecessor), s.syncs(p):
+	case s.syncs(p):
 	case !s.owesCheck(c), s.Sync.RollbackTo > 0:
 		s.Predecessor = nil
 	case s.Sync.Writing, s.Sync.Applied:

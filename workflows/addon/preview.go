@@ -73,7 +73,7 @@ func untilEdited[Out, In any](ctx workflow.Context, r *run, summary, name string
 		switch {
 		case len(r.drifted) > 0 && !r.defersHeals:
 			err := r.heal(ctx) // the next reconcile publishes what this could not
-			outdated = outdated || err != nil || !r.state.has(boundsDiscardedPlans)
+			outdated = outdated || err != nil
 		case r.dirty:
 			if latest := r.peek(ctx); latest.Generation != r.claimed.Generation || intervention(r.claimed, latest) != "" {
 				outdated = true
@@ -88,7 +88,7 @@ func untilEdited[Out, In any](ctx workflow.Context, r *run, summary, name string
 	out, err := resultOf[Out](ctx, activity)
 
 	// The result may describe the objects as they were before a heal. A failure does not, and must reach the status.
-	if err == nil && r.state.Stored.Sequence != sequence && r.state.has(boundsDiscardedPlans) {
+	if err == nil && r.state.Stored.Sequence != sequence {
 		r.planDiscarded = true
 		outdated = true
 	}

@@ -24,7 +24,7 @@ func (r *run) jobOfResting(ctx workflow.Context, p *wire.AddonPreview, previewEr
 	//exhaustive:enforce
 	switch decideAtRest(f, workflow.Now(ctx)) {
 	case restWithdraw:
-		s.noteStop(wire.StopReverted, "the source was reverted before the first write")
+		s.Sync.StopCause = wire.StopReverted
 
 		return job{Kind: jobGiveWay}, nil
 	case restGiveWay:
@@ -65,7 +65,7 @@ func (r *run) jobOfRemainder(ctx workflow.Context, f restingSync) (job, error) {
 
 	if unplanned {
 		// This attempt has failed, which is a safe point, so decide again.
-		s.Sync.Failure = s.quote(clip(err.Error()), maxSyncFailure)
+		s.Sync.Failure = quote(clip(err.Error()), maxSyncFailure)
 		f.next.showIn(s.Sync)
 		s.fail(err.Error(), c.Inputs, workflow.Now(ctx))
 

@@ -89,13 +89,12 @@ func TestAnUpgradeThatResumesAfterItsWritesIsVerified(t *testing.T) {
 
 func TestASignalAtTheEndOfAnApplyKeepsItsResult(t *testing.T) {
 	o, state := beforeUpgrade(t)
-	o.inline = true
 
 	o.runOnce(t, state, func(env *testsuite.TestWorkflowEnvironment) {
 		wake(env)
 
 		o.apply = func(wire.AddonApplyInput) *wire.AddonApplied {
-			env.SignalWorkflowSkippingWorkflowTask(wire.SignalChanged, nil)
+			o.signalsResult.Store(true)
 
 			return nil
 		}

@@ -98,7 +98,7 @@ func (o *execution) choosesRollback(ctx workflow.Context, sync *wire.AddonSync, 
 // plans the rollback. rejected is the hash of the content to undo.
 func (o *execution) startRollback(ctx workflow.Context, tests wire.AddonTests, rejected, syncID string) error {
 	s := &o.state
-	rollback := wire.AddonRollback{Revision: o.claimed.LastHealthy, SourceHash: rejected, Automatic: true, Reason: o.info.Failure}
+	rollback := wire.AddonRollback{Revision: o.claimed.LastHealthy, SourceHash: rejected, Automatic: true, Reason: o.op.Failure}
 
 	status := s.status(o.observed(), wire.AddonSyncing, fmt.Sprintf("rolling back to revision %d: %s", rollback.Revision, rollback.Reason))
 	status.Tests = tests
@@ -107,7 +107,7 @@ func (o *execution) startRollback(ctx workflow.Context, tests wire.AddonTests, r
 	status.Sync.Unchecked = s.owesCheck(o.claimed)
 
 	s.Failure = nil
-	o.info.Retry = false
+	o.op.Retry = false
 	o.reconcileAfterwards()
 
 	return o.publish(ctx, status, o.render())
@@ -140,9 +140,9 @@ func (s *State) rolledBack(r wire.AddonRollback) string {
 	}
 	switch {
 	case r.Automatic:
-		return fmt.Sprintf("%s after the upgrade failed (%s)", text, s.quote(r.Reason, maxQuotedReason))
+		return fmt.Sprintf("%s after the upgrade failed (%s)", text, quote(r.Reason, maxQuotedReason))
 	case r.Reason != "":
-		return fmt.Sprintf("the rollback to revision %d failed (%s)", r.Revision, s.quote(r.Reason, maxQuotedReason))
+		return fmt.Sprintf("the rollback to revision %d failed (%s)", r.Revision, quote(r.Reason, maxQuotedReason))
 	}
 	return text
 }

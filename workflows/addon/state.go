@@ -47,11 +47,6 @@ type State struct {
 
 	// Version is the plan version of the run that holds the state, and of its operations.
 	Version int `json:"version"`
-
-	// Only Next and the runs before plan version 10 use the remaining fields.
-	LostPlan string    `json:"lostPlan,omitempty"`
-	Work     Work      `json:"work,omitzero"`
-	Settled  time.Time `json:"settled,omitzero"`
 }
 
 // Failure describes the last failed attempt and its retry.
@@ -112,7 +107,7 @@ func (s *State) merge(c wire.AddonClaim) {
 		}
 	}
 
-	s.followTimeout(s.Sync, c)
+	followTimeout(s.Sync, c)
 
 	// After an upgrade or a termination, only the status shows that the spec is not new.
 	if s.Stored.Revision != "" && s.Stored.ObservedGeneration == c.Generation {

@@ -45,10 +45,7 @@ func (s *State) planned(c wire.AddonClaim, p *wire.AddonPreview, phase, message 
 	status := s.withPlan(s.status(c, phase, message), p)
 	status.Health = healthOf(p.Health)
 	status.EjectRefusal = clip(p.EjectRefusal)
-
-	if s.has(listsUncorrectable) {
-		status.Uncorrectable = p.Uncorrectable
-	}
+	status.Uncorrectable = p.Uncorrectable
 
 	if p.Held {
 		status.Definition = cmp.Or(p.Definition, status.Definition)
@@ -203,17 +200,16 @@ func clip(text string) string {
 }
 
 // quote shortens a failure to limit bytes, for use in a status. Most of the result is its end, which has the cause.
-func (s *State) quote(failure string, limit int) string {
+func quote(failure string, limit int) string {
 	const gap = " … "
 
-	switch start := limit / 4; {
-	case !s.has(quotesCause):
-		return truncateSummary(failure)
-	case len(failure) > limit:
-		return strings.ToValidUTF8(failure[:start]+gap+failure[len(failure)-(limit-start-len(gap)):], "")
+	if len(failure) <= limit {
+		return failure
 	}
 
-	return failure
+	start := limit / 4
+
+	return strings.ToValidUTF8(failure[:start]+gap+failure[len(failure)-(limit-start-len(gap)):], "")
 }
 
 // wholeSeconds converts t to UTC and truncates it to the precision that the API server stores.

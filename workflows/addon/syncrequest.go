@@ -50,7 +50,6 @@ func (r *run) queueSyncRequest(req wire.SyncInput) {
 	if refusal == "" {
 		r.syncRequests = append(r.syncRequests, r.pinned(req))
 	} else {
-		// A worker of 0.7.0 ignores Refusal, and would take an empty Plan for the pending one.
 		r.syncRequests = append(r.syncRequests, wire.SyncInput{Plan: wire.NoPlan, Unknown: req.Unknown, Refusal: refusal})
 	}
 }

@@ -75,7 +75,7 @@ func testedRevision(c wire.AddonClaim, j job) string {
 
 // test waits until the tests of the recorded release are due, if it has any. The operation's next job is then runTests.
 func (o *execution) test(ctx workflow.Context) error {
-	if o.state.Stored.Tests.Result != wire.TestsPending || o.op == nil {
+	if o.state.Stored.Tests.Result != wire.TestsPending {
 		return nil
 	}
 
@@ -86,7 +86,7 @@ func (o *execution) runTests(ctx workflow.Context) error {
 	s := &o.state
 
 	// This write makes status.operation name an operation that only runs the tests.
-	if o.op != nil && o.claimed.Operation != o.op.ID {
+	if o.claimed.Operation != o.op.ID {
 		if err := o.write(ctx, s.Stored, "", s.Ended); err != nil {
 			return err
 		}
@@ -121,14 +121,13 @@ func (o *execution) showSource(ctx workflow.Context, p *wire.AddonPreview, previ
 	offered := o.Next != nil && o.Next.Offer != nil
 	cause, unplanned := errors.AsType[*stepError](previewErr)
 
-	if p != nil && s.has(followsSourceDuringTests) {
+	if p != nil {
 		s.Failure = nil
 	}
 
 	switch {
 	case offered:
 		return o.publishWait(ctx, job{Plan: o.Next.Offer, stop: o.Next.stop})
-	case !s.has(followsSourceDuringTests):
 	case unplanned && !cause.inconclusive:
 		s.previewFailed(c, cause, workflow.Now(ctx))
 
@@ -175,7 +174,7 @@ func (o *execution) recordTests(ctx workflow.Context, tested wire.AddonTested) e
 		tests.Result = wire.TestsFailed
 		tests.Message = clip(tested.Failed)
 		o.setFailure("the tests failed: " + tested.Failed)
-		s.Ended = historyEntry(&wire.AddonSync{Revision: testedRevision(o.decided, o.job)}, wire.OutcomeFailed, o.info.Failure, workflow.Now(ctx))
+		s.Ended = historyEntry(&wire.AddonSync{Revision: testedRevision(o.decided, o.job)}, wire.OutcomeFailed, o.op.Failure, workflow.Now(ctx))
 
 		if tests.RollsBack && o.choosesRollback(ctx, &wire.AddonSync{Lifecycle: wire.LifecycleUpgrade}, &stepError{}) {
 			return o.startRollback(ctx, tests, s.Stored.AppliedHash, fmt.Sprint("test-", tests.Run))

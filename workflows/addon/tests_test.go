@@ -15,7 +15,6 @@ func TestStatusFollowsTheSourceDuringTheTests(t *testing.T) {
 	const anything = "mock.Anything"
 
 	o, state := beforeUpgrade(t)
-	o.inline = true
 	o.claim.Test = true
 	o.claim.Testable = "demo-v2"
 
@@ -54,7 +53,6 @@ func TestApprovalDuringTheTestsIsNotConsumed(t *testing.T) {
 	const anything = "mock.Anything"
 
 	o, state := beforeUpgrade(t)
-	o.inline = true
 	o.claim.Test = true
 	o.claim.Testable = "demo-v2"
 

@@ -67,12 +67,8 @@ func (o *execution) deleteObjects(ctx workflow.Context) error {
 			return &stepError{message: clauses("uninstalling: "+removed.Failed, o.cancelUninstallHint())}
 		}
 
-		o.retained = removed.Kept
-
 		// A post-delete hook may fail, and its retry runs in another workflow.
-		if s.has(storesRetained) {
-			s.Sync.Retained = clip(removed.Kept)
-		}
+		s.Sync.Retained = clip(removed.Kept)
 	}
 
 	s.Sync.Applied = true
@@ -134,15 +130,10 @@ func (r *run) release(ctx workflow.Context) (done bool, err error) {
 	}
 
 	// The starter signals when the finalizer is gone. That signal would fail the workflow task of a local activity.
-	in := wire.AddonReleaseInput{Addon: r.addon, Uninstalled: c.Uninstall, Kept: r.retainedObjects()}
+	in := wire.AddonReleaseInput{Addon: r.addon, Uninstalled: c.Uninstall, Kept: cmp.Or(s.Sync, &wire.AddonSync{}).Retained}
 	err = workflow.ExecuteActivity(withObjectOptions(ctx, "remove the finalizer of "+r.addon.String()), wire.ActivityAddonRelease, in).Get(ctx, nil)
 
 	return err == nil, err
-}
-
-// retainedObjects names the objects that an uninstall did not delete.
-func (r *run) retainedObjects() string {
-	return cmp.Or(r.retained, cmp.Or(r.state.Sync, &wire.AddonSync{}).Retained)
 }
 
 // cancelUninstallHint says how to cancel an uninstall. It is "" unless the Addon is being deleted.

@@ -16,7 +16,7 @@ func (o *execution) verify(ctx workflow.Context, health wire.AddonHealth) (wire.
 
 	for remediates(o.claimed, s.Sync) {
 		// The status has the deadline, so that a restart of the workflow does not extend the wait.
-		s.setDeadline(s.Sync, o.claimed, workflow.Now(ctx))
+		setDeadline(s.Sync, o.claimed, workflow.Now(ctx))
 
 		if err := o.publishProgress(ctx, health); err != nil {
 			return health, err
@@ -48,12 +48,11 @@ func (o *execution) verify(ctx workflow.Context, health wire.AddonHealth) (wire.
 // checkHealth runs one check. It returns errRestart if a person has changed its settings.
 func (o *execution) checkHealth(ctx workflow.Context) (wire.AddonHealth, error) {
 	s := &o.state
-	timeout := o.claimed.RollbackAfter
 	deadline := time.Unix(s.Sync.HealthyBy, 0).UTC()
 	in := wire.AddonVerifyInput{Addon: o.addon, Inventory: s.Stored.Sets.Inventory, Deadline: deadline, Shown: new(s.Stored.Health), ShowsAdvisory: true}
 	summary := fmt.Sprintf("wait until the upgrade is healthy, or roll back at %s UTC", deadline.Format(time.TimeOnly))
 
-	health, err := executeOnce[wire.AddonHealth](ctx, o, step{
+	return executeOnce[wire.AddonHealth](ctx, o, step{
 		kind:    checkingHealth,
 		summary: summary,
 		start: func(ctx workflow.Context, resumed wire.StillWaiting) workflow.Future {
@@ -62,10 +61,4 @@ func (o *execution) checkHealth(ctx workflow.Context) (wire.AddonHealth, error) 
 			return workflow.ExecuteActivity(withWaitOptions(ctx, summary, window), wire.ActivityAddonVerify, in, resumed)
 		},
 	})
-
-	if edited := o.claimed.RollbackAfter; edited > 0 && !s.has(storesHealthTimeout) {
-		s.Sync.HealthyBy += seconds(edited - timeout)
-	}
-
-	return health, err
 }

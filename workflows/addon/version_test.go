@@ -1,70 +1,51 @@
 package addon
 
 import (
+	"errors"
+	"fmt"
+	"strings"
 	"testing"
 	"time"
 
+	"go.temporal.io/sdk/temporal"
 	"go.temporal.io/sdk/testsuite"
 	"go.temporal.io/sdk/workflow"
 
 	"example.com/fairlead/temporal/wire"
-	"example.com/fairlead/workflows/addon/internal/legacy"
+	"example.com/fairlead/workflows/internal/operation"
 )
 
-func TestOldRunContinuesAsNewWhenItWakes(t *testing.T) {
-	for version := 2; version <= legacy.Version; version++ {
+// A panic fails the workflow task, not the workflow.
+func TestRunBelowTheOldestVersionWaitsForItsRestart(t *testing.T) {
+	const want = "the worker restarts such a run from the object's status"
+
+	for _, name := range append(wire.AddonOperations(), wire.WorkflowAddon) {
 		o := newFake()
-		state := o.runOnce(t, nil, nil)
-		o.content = "v2"
+		env := environment()
+		o.register(env)
 
-		next := o.runInput(t, Input{Addon: ref, Version: version, State: state}, wake)
-		o.expectCalls(t)
-		next = o.runInput(t, next, nil)
-
-		if next.State.Version != Version || o.live != "v2" {
-			t.Errorf("version %d continued as %d, and %s is live; want %d and v2", version, next.State.Version, o.live, Version)
-		}
-	}
-}
-
-// A run with a held plan has been awake under the earlier release. Its replay gets the default version for each wake.
-func TestOldRunThatHasBeenAwakeAlsoContinuesAsNew(t *testing.T) {
-	o := newFake()
-	o.holds = wire.AddonHolds{Addon: ref, Follow: wire.AddonHold{Reason: "Follow"}}
-
-	next := o.runInput(t, Input{Addon: ref, Version: 9}, func(env *testsuite.TestWorkflowEnvironment) {
-		for _, replayed := range []string{"plan-10-1", "plan-10-2"} {
-			env.OnGetVersion(replayed, workflow.DefaultVersion, 1).Return(workflow.DefaultVersion)
+		if in := (Input{Addon: ref, Version: Oldest - 1}); name == wire.WorkflowAddon {
+			env.ExecuteWorkflow(Workflow, in)
+		} else {
+			env.ExecuteWorkflow(name, operation.Handover[handover]{Run: handover{Input: in}})
 		}
 
-		env.RegisterDelayedCallback(func() { env.SignalWorkflow(wire.SignalSync, wire.SyncInput{Who: "ann"}) }, time.Second)
-	})
-	if o.claim.Approver.Name != "ann" || o.live != "" || next.Version != legacy.Version+1 {
-		t.Fatalf("approver %q, live %q, next version %d; want only the request written", o.claim.Approver.Name, o.live, next.Version)
+		panicked, ok := errors.AsType[*temporal.PanicError](env.GetWorkflowError())
+		if !ok || !strings.Contains(panicked.Error(), want) || len(o.calls) > 0 {
+			t.Errorf("%s ended with %v after the activities %q, want none and a panic with %q", name, env.GetWorkflowError(), o.calls, want)
+		}
 	}
-
-	o.runInput(t, next, nil)
-	o.expectPhase(t, wire.AddonSynced)
 }
 
 func TestRunWithAHeldPlanUpgradesAtItsNextReconcile(t *testing.T) {
 	o := newFake()
 	o.holds = wire.AddonHolds{Addon: ref, Follow: wire.AddonHold{Reason: "Follow"}}
 
-	next := o.runInput(t, Input{Addon: ref, Version: 10}, func(env *testsuite.TestWorkflowEnvironment) {
-		env.OnGetVersion("plan-11-1", workflow.DefaultVersion, 1).Return(workflow.DefaultVersion)
+	next := o.runInput(t, Input{Addon: ref, Version: Oldest}, func(env *testsuite.TestWorkflowEnvironment) {
+		env.OnGetVersion(fmt.Sprintf("plan-%d-1", Oldest+1), workflow.DefaultVersion, 1).Return(workflow.DefaultVersion)
 		env.RegisterDelayedCallback(func() { env.SignalWorkflow(wire.SignalSync, wire.SyncInput{Who: "ann"}) }, time.Second)
 	})
 	if o.live != "v1" || next.State.Version != Version {
 		t.Errorf("%q was synced with version %d, want v1 and %d", o.live, next.State.Version, Version)
-	}
-}
-
-func TestDeprecatedNextStillChoosesAStep(t *testing.T) {
-	s := State{Version: Version, Work: Work{Preview: newAddonWorld().plan}}
-	want := wire.AddonSync{Lifecycle: wire.LifecycleInstall, Hash: "v1", PlanHash: "hash1"}
-
-	if got := Next(s, wire.AddonClaim{}, now); got.Kind != Begin || *got.Sync != want {
-		t.Errorf("step = %+v, want the start of %+v", got, want)
 	}
 }

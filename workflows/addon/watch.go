@@ -79,7 +79,7 @@ func executeOnce[Out any](ctx workflow.Context, o *execution, st step) (out Out,
 	}
 
 	if st.kind == writing && o.gaveWay {
-		o.state.noteStop(wire.StopWriteBlocked, "a write is blocked")
+		o.state.Sync.StopCause = wire.StopWriteBlocked
 	}
 
 	return out, interrupted
@@ -313,7 +313,7 @@ func (o *execution) previewCandidate(ctx workflow.Context, limit time.Duration) 
 // judge sets o.Next from the result of a preview of the source, and decides with that candidate.
 func (o *execution) judge(f runningSync, p *wire.AddonPreview, err error) runningAction {
 	// An edit that renders the same content, such as a new title, is served by this operation.
-	if err == nil && subjectOfPlan(p) == o.info.Subject {
+	if err == nil && subjectOfPlan(p) == o.op.Subject {
 		o.generation = o.claimed.Generation
 		o.inputs = o.claimed.Inputs
 	} else {

@@ -14,10 +14,6 @@ const shortRun = 25
 // Workflow manages one Addon until its finalizer is removed. Each run waits for a signal, reconciles, and
 // continues as new.
 func Workflow(ctx workflow.Context, in Input) error {
-	if isLegacy(in) {
-		return legacyWorkflow(ctx, in)
-	}
-
 	r := newRun(ctx, in)
 	if err := r.handleSync(ctx); err != nil {
 		return err
@@ -85,21 +81,19 @@ type run struct {
 	healthChanged bool
 	// claimed is the last claim.
 	claimed wire.AddonClaim
-	// retained names the objects that an uninstall did not delete, for plan versions without storesRetained.
-	retained string
 
 	// child is set in the Addon's workflow while an operation holds the state. reportedPlan is the plan that the
 	// operation's status shows.
 	child        *operation.Child[handover, signal]
 	reportedPlan string
-	// op is set if this run is a child workflow.
+	// op is set if this run is an operation.
 	op *operation.Record
 	// interrupted names an operation that ended without a result, until the next claim.
 	interrupted *wire.AddonSyncEnd
 }
 
 func newRun(ctx workflow.Context, in Input) *run {
-	loop.RequireVersion(in.Version, Version)
+	loop.RequireVersion(in.Version, Oldest, Version)
 
 	r := &run{
 		addon: in.Addon, inbox: newInbox(ctx), syncRequests: in.Asks, drifted: in.Drifted,

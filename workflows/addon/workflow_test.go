@@ -7,7 +7,9 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+	"go.temporal.io/sdk/activity"
 	"go.temporal.io/sdk/converter"
+	"go.temporal.io/sdk/interceptor"
 	"go.temporal.io/sdk/testsuite"
 	"go.temporal.io/sdk/worker"
 	"go.temporal.io/sdk/workflow"
@@ -41,6 +43,7 @@ func (o *fake) runInput(t *testing.T, in Input, signals func(*testsuite.TestWork
 	t.Helper()
 	env := environment()
 	o.register(env)
+	o.signalWithResults(env)
 	o.calls, o.statuses = nil, nil
 	if signals != nil {
 		signals(env)
@@ -60,6 +63,42 @@ func (o *fake) runInput(t *testing.T, in Input, signals func(*testsuite.TestWork
 	}
 
 	return next
+}
+
+// signalWithResults implements fake.signalsResult. The test environment can do that only for the top workflow, so this
+// writes to the signal channel of the workflow that ran the activity, which is usually an operation.
+func (o *fake) signalWithResults(env *testsuite.TestWorkflowEnvironment) {
+	inboxes := &changeChannels{byWorkflow: map[string]workflow.Channel{}}
+
+	env.SetWorkerOptions(worker.Options{DeadlockDetectionTimeout: time.Minute, Interceptors: []interceptor.WorkerInterceptor{inboxes}})
+	env.SetOnActivityCompletedListener(func(info *activity.Info, _ converter.EncodedValue, _ error) {
+		if o.signalsResult.Swap(false) {
+			inboxes.byWorkflow[info.WorkflowExecution.ID].SendAsync(wire.AddonDrift{})
+		}
+	})
+}
+
+// changeChannels collects the channel of SignalChanged of each workflow that starts.
+type changeChannels struct {
+	interceptor.WorkerInterceptorBase
+
+	byWorkflow map[string]workflow.Channel
+}
+
+func (c *changeChannels) InterceptWorkflow(_ workflow.Context, next interceptor.WorkflowInboundInterceptor) interceptor.WorkflowInboundInterceptor {
+	return &channelCollector{interceptor.WorkflowInboundInterceptorBase{Next: next}, c}
+}
+
+type channelCollector struct {
+	interceptor.WorkflowInboundInterceptorBase
+
+	channels *changeChannels
+}
+
+func (c *channelCollector) ExecuteWorkflow(ctx workflow.Context, in *interceptor.ExecuteWorkflowInput) (any, error) {
+	c.channels.byWorkflow[workflow.GetInfo(ctx).WorkflowExecution.ID] = workflow.GetSignalChannel(ctx, wire.SignalChanged).(workflow.Channel)
+
+	return c.Next.ExecuteWorkflow(ctx, in)
 }
 
 func wake(env *testsuite.TestWorkflowEnvironment) {

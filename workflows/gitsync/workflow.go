@@ -11,6 +11,7 @@ import (
 	"go.temporal.io/sdk/workflow"
 
 	"example.com/fairlead/temporal/wire"
+	"example.com/fairlead/workflows/internal/loop"
 	"example.com/fairlead/workflows/internal/poll"
 )
 
@@ -24,6 +25,8 @@ const Oldest = 1
 // Workflow runs until the GitSync is deleted. A run discards its unread signals when it continues as new. No
 // change is missed, because every run starts with a full sync.
 func Workflow(ctx workflow.Context, ref wire.GitSyncRef) error {
+	loop.RecordVersion(ctx, Oldest, Version)
+
 	changed := workflow.GetSignalChannel(ctx, wire.SignalChanged)
 	drain := func() {
 		for changed.Len() > 0 {
@@ -55,13 +58,6 @@ func Workflow(ctx workflow.Context, ref wire.GitSyncRef) error {
 // sync fetches and applies the branch. If an activity fails with an application error, sync returns the failure in
 // the report instead of as an error. The workflow then stays alive and polls, and its next run retries the sync.
 func sync(ctx workflow.Context, ref wire.GitSyncRef) (report wire.GitSyncReport, err error) {
-	if workflow.GetVersion(ctx, "plan", workflow.DefaultVersion, Version) == workflow.DefaultVersion {
-		// A run that started before the Version constant existed has DefaultVersion. It fetches and applies in one
-		// activity. That activity returns a wire.GitSyncResult, which decodes into `report` because its fields are
-		// a subset of wire.GitSyncReport's.
-		err = workflow.ExecuteActivity(withSummary(ctx, ""), wire.ActivityGitSync, ref).Get(ctx, &report)
-		return report, err
-	}
 	var planned wire.GitSyncReport
 	err = workflow.ExecuteActivity(withSummary(ctx, "fetch and compare "+ref.Name), wire.ActivityGitFetch, ref).Get(ctx, &planned)
 	if err == nil && planned.Pending {

@@ -13,6 +13,7 @@ import (
 	"go.temporal.io/sdk/workflow"
 
 	"example.com/fairlead/temporal/wire"
+	"example.com/fairlead/workflows/internal/loop"
 	"example.com/fairlead/workflows/internal/poll"
 )
 
@@ -22,9 +23,6 @@ const Version = 2
 
 // Oldest is the plan version of the previous release. A run that began with an earlier one is restarted.
 const Oldest = 2
-
-// versionIdlePolls is the first version that polls within one attempt, which a signal abandons.
-const versionIdlePolls = 2
 
 const (
 	heartbeatTimeout = 10 * time.Second
@@ -61,12 +59,10 @@ func Workflow(ctx workflow.Context, in Input) error {
 		in.Known = ""
 	}
 
-	version := workflow.GetVersion(ctx, "plan", workflow.DefaultVersion, Version)
-	if version == workflow.DefaultVersion {
-		return runV0(ctx, in, changed)
-	}
+	// An idle run has recorded no version, so it is valid under any release.
+	loop.RecordVersion(ctx, Oldest, Version)
 
-	r := &run{version: version, changed: changed, request: wire.PoolPlanRequest{Pool: in.Pool, Known: in.Known, PollAfter: in.PollAfter}}
+	r := &run{changed: changed, request: wire.PoolPlanRequest{Pool: in.Pool, Known: in.Known, PollAfter: in.PollAfter}}
 	plan, settled := r.reconcile(ctx)
 	// Do not block between this call of `drain` and the return. A signal that arrived while the workflow was
 	// blocked would stay unread, and unread signals are lost when the run ends.
@@ -83,7 +79,6 @@ func Workflow(ctx workflow.Context, in Input) error {
 }
 
 type run struct {
-	version workflow.Version
 	changed workflow.ReceiveChannel
 	request wire.PoolPlanRequest
 	// state is the reason and message of the last plan, for display in the Temporal UI.
@@ -129,7 +124,7 @@ func (r *run) plan(ctx workflow.Context) (plan wire.PoolPlan, err error) {
 		r.request.Known = ""
 	}
 
-	if r.request.Known == "" || r.version < versionIdlePolls {
+	if r.request.Known == "" {
 		r.request.PollAfter = 0
 	}
 

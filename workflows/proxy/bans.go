@@ -114,10 +114,12 @@ func (s *State) parseBan(value string) (b ban, found bool) {
 // banSummary describes the counted bans.
 func (s *State) banSummary(want wire.Claim) string {
 	count, window := strconv.Itoa(s.Suspicion.Counted), want.Bans.Window.String()
-	if !s.has(keysMessages) || s.Suspicion.Targets == "" {
-		return s.message(msgBanReports, count, window).text
+
+	if s.Suspicion.Targets == "" {
+		return newMessage(msgBanReports, count, window).text
 	}
-	return s.message(msgBanTargets, count, window, s.Suspicion.Targets).text
+
+	return newMessage(msgBanTargets, count, window, s.Suspicion.Targets).text
 }
 
 // decideRunning keeps a running instance in service, unless its address was banned.
@@ -130,7 +132,7 @@ func decideRunning(s State, want wire.Claim, cur *Record) decision {
 	switch again := banned && s.hasAddress(cur, b.address); {
 	case again && b.tries >= maxBanTries:
 		v.reason = wire.ReasonSameAddress
-		v.msg = s.message(msgSameAddress, b.address, b.summary, strconv.Itoa(b.tries))
+		v.msg = newMessage(msgSameAddress, b.address, b.summary, strconv.Itoa(b.tries))
 	case again:
 		b.tries++
 		v.step = Step{Kind: Condemn, Entry: cur.Entry, Value: b.value()}
@@ -142,7 +144,7 @@ func decideRunning(s State, want wire.Claim, cur *Record) decision {
 		if !banned {
 			b.tries = 0
 		}
-		b = ban{b.tries + 1, s.exitAddress(cur), s.message(msgBanInherited, cmp.Or(s.Suspicion.Targets, "a target")).text}
+		b = ban{b.tries + 1, s.exitAddress(cur), newMessage(msgBanInherited, cmp.Or(s.Suspicion.Targets, "a target")).text}
 		v.step = Step{Kind: Condemn, Entry: cur.Entry, Value: b.value()}
 	default:
 		v.step = Step{Kind: Count, Entry: cur.Entry}
@@ -180,7 +182,7 @@ func decideEndpoint(s State, want wire.Claim, now time.Time) decision {
 	case s.Suspicion == nil:
 	case s.Suspicion.Counted >= want.Bans.Count:
 		v.reason = wire.ReasonBanned
-		v.msg = s.message(msgExternalBanned, fmt.Sprintf("%s:%d", at.Host, at.Port), s.banSummary(want), now.UTC().Format("2006-01-02 15:04"))
+		v.msg = newMessage(msgExternalBanned, fmt.Sprintf("%s:%d", at.Host, at.Port), s.banSummary(want), now.UTC().Format("2006-01-02 15:04"))
 		// Set the message key that the first case above will use on the next reconcile. The workflow compares
 		// messages by key, so a different key would publish the ban twice.
 		v.msg.key = string(msgExternalBanned)

@@ -82,7 +82,7 @@ func (r *run) instanceInput(s Step) wire.InstanceInput {
 // doubles with each unsuccessful wait, up to `longest`.
 func (r *run) waitInput(ctx workflow.Context, s Step, first, longest time.Duration) wire.InstanceInput {
 	in := r.instanceInput(s)
-	in.WaitingSince = r.waitingSince(ctx)
+	in.WaitingSince = workflow.Now(ctx)
 
 	// If the provider did not find an instance that the workflow has not deleted, there is no deletion to wait for.
 	if rec := r.state.find(s.Entry); rec != nil && !r.state.unconfirmedGone(rec) {
@@ -133,14 +133,16 @@ func (r *run) handleFailure(ctx workflow.Context, s Step, err error) error {
 		rec.Disowned, rec.Marked = true, true
 		return nil
 	}
-	return r.recordFailure(ctx, s, r.state.classifyFailure(s, err))
+
+	return r.recordFailure(ctx, s, classifyFailure(s, err))
 }
 
 // recordFailure records a provider failure in the state, so that Next, the function that plans the workflow's next
 // step, reports it and decides whether to retry.
 func (r *run) recordFailure(ctx workflow.Context, s Step, t Trouble) error {
 	t.Config = r.claimed.ProviderConfig
-	if (s.Kind == Prepare || s.Kind == Create) && r.state.has(triesOtherPlaces) && r.state.recordRejection(s, &t, workflow.Now(ctx)) {
+
+	if (s.Kind == Prepare || s.Kind == Create) && r.state.recordRejection(s, &t, workflow.Now(ctx)) {
 		// After a failed Prepare, Next may assume that no Create was sent, and drop the instance's record without
 		// calling the provider. That could leak an instance if the workflow was reset (rewound to an earlier
 		// event) in Temporal, because the original run may have sent a Create. Setting r.dirty makes the workflow
@@ -185,21 +187,18 @@ func (r *run) boundLostAttempt(ctx workflow.Context, e wire.Entry) {
 	}
 }
 
-func (s *State) classifyFailure(step Step, err error) Trouble {
+func classifyFailure(step Step, err error) Trouble {
 	var timeout *temporal.TimeoutError
 	var app *temporal.ApplicationError
 	class, msg := wire.FailureTransient, message{text: err.Error()}
 	switch {
 	case errors.As(err, &timeout) && timeout.TimeoutType() == enumspb.TIMEOUT_TYPE_SCHEDULE_TO_START:
-		class, msg = wire.FailureProviderUnavailable, s.message(msgNoWorker, step.Entry.Provider)
+		class = wire.FailureProviderUnavailable
+		msg = newMessage(msgNoWorker, step.Entry.Provider)
 	case errors.As(err, &timeout):
-		msg = s.message(msgTimeout, string(step.Kind), step.Entry.Name, location(step.Entry))
+		msg = newMessage(msgTimeout, string(step.Kind), step.Entry.Name, location(step.Entry))
 	case errors.As(err, &app):
 		class, msg.text = app.Type(), app.Message()
-	}
-
-	if !s.has(keysMessages) {
-		msg.key = ""
 	}
 
 	return Trouble{Type: class, Message: msg.text, Key: msg.key}

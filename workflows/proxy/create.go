@@ -121,10 +121,11 @@ func outcomeOfCreation(op *operation.Record, s *State, want wire.Claim, next Ste
 }
 
 func decideCreate(s State, want wire.Claim, cur *Record, now time.Time) decision {
-	v := decision{wire.PhaseProvisioning, wire.ReasonProvisioning, s.message(msgCreating, cur.Name, location(cur.Entry)), step(s, Create, cur)}
+	v := decision{wire.PhaseProvisioning, wire.ReasonProvisioning, newMessage(msgCreating, cur.Name, location(cur.Entry)), step(s, Create, cur)}
 
-	v.step.Movable = s.movable(want, cur)
-	if prepared := cur.Prepared && cur.PreparedWith == want.ProviderConfig; want.Prepare && !prepared && s.has(preparesPlaces) {
+	v.step.Movable = movable(want, cur)
+
+	if prepared := cur.Prepared && cur.PreparedWith == want.ProviderConfig; want.Prepare && !prepared {
 		v.step.Kind = Prepare
 	}
 

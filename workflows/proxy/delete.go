@@ -106,7 +106,7 @@ func decideDeleting(s State, want wire.Claim, now time.Time) decision {
 	}
 	r := &s.Ledger[0]
 
-	v := decision{wire.PhaseDeleting, wire.ReasonDeleting, s.withDeletionWait(r, s.message(msgDeleting, r.Name), now), removalStep(s, r)}
+	v := decision{wire.PhaseDeleting, wire.ReasonDeleting, s.withDeletionWait(r, newMessage(msgDeleting, r.Name), now), removalStep(s, r)}
 	switch {
 	case s.Trouble != nil:
 		v.reason = reasonOf(s.Trouble)
@@ -115,7 +115,7 @@ func decideDeleting(s State, want wire.Claim, now time.Time) decision {
 		// Report the missing provider only until Delete succeeds. The call can still succeed on another worker,
 		// whose providers file may have this provider.
 		v.reason = wire.ReasonUnavailable
-		v.msg = s.message(msgProviderMissing, r.Name, r.Provider)
+		v.msg = newMessage(msgProviderMissing, r.Name, r.Provider)
 		v.step.Quiet = true
 	}
 
@@ -125,7 +125,7 @@ func decideDeleting(s State, want wire.Claim, now time.Time) decision {
 // decideAbandon removes the finalizer without deleting the instances. It first tries to remove their ownership
 // metadata, so that a sweep does not delete them as orphans.
 func decideAbandon(s State, want wire.Claim) decision {
-	v := decision{wire.PhaseDeleting, wire.ReasonDeleting, s.message(msgAbandoning), Step{Kind: Release}}
+	v := decision{wire.PhaseDeleting, wire.ReasonDeleting, newMessage(msgAbandoning), Step{Kind: Release}}
 	for i := range s.Ledger {
 		if r := &s.Ledger[i]; !r.Disowned && !s.providerMissing(r, want) {
 			v.step = Step{Kind: Disown, Entry: r.Entry}
@@ -165,9 +165,9 @@ func removalStep(s State, r *Record) Step {
 func (s *State) withDeletionWait(r *Record, msg message, now time.Time) message {
 	switch {
 	case r.Deleting && s.attemptUntil(r).After(now):
-		return msg.join("; ", s.message(msgCreateInFlight, timeOfDay(s.attemptUntil(r))))
+		return msg.join("; ", newMessage(msgCreateInFlight, timeOfDay(s.attemptUntil(r))))
 	case r.Waits > 0 && r.Sent:
-		return msg.join("; ", s.message(msgStillExists, r.Seen.Message))
+		return msg.join("; ", newMessage(msgStillExists, r.Seen.Message))
 	}
 
 	return msg

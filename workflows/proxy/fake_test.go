@@ -33,8 +33,6 @@ type fake struct {
 	booting bool
 	// retains makes the provider report that it retains a deleted instance's resources.
 	retains bool
-	// inline stands for a worker that has not registered the operations.
-	inline bool
 	// fail, if set, is called before each activity.
 	fail func(activity string) error
 }
@@ -67,10 +65,7 @@ func (o *fake) register(env registry) {
 		o.mu.Lock()
 		defer o.mu.Unlock()
 
-		claim := o.claim
-		claim.Operations = !o.inline
-
-		return claim, err
+		return o.claim, err
 	})
 	add(wire.ActivityWake, func(context.Context, wire.ProxyRef) error { return o.do(wire.ActivityWake) })
 	add(wire.ActivityPublish, func(ctx context.Context, in wire.PublishInput) error {

@@ -151,7 +151,7 @@ func (s *State) recordVanish(r *Record, seen wire.Instance, now time.Time) {
 	switch {
 	case seen.State == wire.StateGone:
 		entry := r.Entry
-		retained := seen.Retains && !r.Purged && s.has(retainsAddresses)
+		retained := seen.Retains && !r.Purged
 		s.drop(entry, now)
 		if retained {
 			entry.AttemptUntil = time.Time{}
@@ -180,7 +180,7 @@ func (s *State) enter(e wire.Entry, want wire.Claim) {
 		return r.Vacant && r.Provider == e.Provider && r.Place == e.Place && r.Name == e.Name
 	})
 	inherits := len(s.Ledger) < before
-	s.Ledger = append(s.Ledger, Record{Entry: e, Fresh: true, Tracked: true, Unused: want.Prepare && !inherits && s.has(preparesPlaces)})
+	s.Ledger = append(s.Ledger, Record{Entry: e, Fresh: true, Tracked: true, Unused: want.Prepare && !inherits})
 	s.DeadSince = time.Time{}
 	s.Health, s.Drain, s.Suspicion, s.ReplaceSeen = nil, nil, nil, want.Replace
 }

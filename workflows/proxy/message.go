@@ -10,8 +10,7 @@ import (
 // message is the text of the Provisioned condition, plus a key: a hash of the message's ID and arguments. The
 // workflow detects a status change by comparing keys, so rewording a text does not break replay.
 //
-// The workflow compares texts only if the message has no key (see verbatim), or if the run uses the workflow logic
-// of Fairlead 0.1.0 (see keysMessages).
+// The workflow compares texts only if the message has no key (see verbatim).
 type message struct{ key, text string }
 
 // messageID identifies a message. Changing an ID or its list of arguments changes the message's key, and so
@@ -95,21 +94,18 @@ var wording = map[messageID]string{
 	msgNeverHealthy:     "no new instance has passed a probe, so replacement has stopped; check the firewall between the worker and the proxy's port, and the instance's boot log; to try another instance, set the annotation " + wire.AnnotationReplace,
 }
 
-// message formats a message. The arguments are hashed into the key, so they must be the same on replay.
+// newMessage formats a message. The arguments are hashed into the key, so they must be the same on replay.
 //
 // Do not pass the text of another message as an argument. Rewording that text would change this message's key and
 // break replay. Passing such a text is safe only if it comes from the workflow history, or if the caller overwrites
 // the key of the returned message, as decideEndpoint does.
-func (s *State) message(id messageID, args ...string) message {
-	format := wording[id]
-	if !s.has(keysMessages) {
-		format = wordingV4[id]
-	}
+func newMessage(id messageID, args ...string) message {
 	values := make([]any, len(args))
 	for i, arg := range args {
 		values[i] = arg
 	}
-	return message{wire.HashMessage(append([]string{string(id)}, args...)...), fmt.Sprintf(format, values...)}
+
+	return message{wire.HashMessage(append([]string{string(id)}, args...)...), fmt.Sprintf(wording[id], values...)}
 }
 
 // verbatim returns a message without a key, which is compared by its text. The text must come from the history,

@@ -38,23 +38,7 @@ type handover struct {
 // ending returns how an operation ends before the next step, or the zero value if it runs that step. It is pure.
 type ending func(op *operation.Record, s *State, c wire.Claim, next Step) operation.Outcome
 
-// Operation is CreateProxy, ReplaceProxy or DeleteProxy, whichever its input names.
-// A program may register it under each of these names instead.
-//
-// Deprecated: register CreateProxy, ReplaceProxy and DeleteProxy.
-func Operation(ctx workflow.Context, in operation.Handover[handover]) (operation.Handover[handover], error) {
-	switch in.Type {
-	case wire.WorkflowProxyCreate:
-		return CreateProxy(ctx, in)
-	case wire.WorkflowProxyReplace:
-		return ReplaceProxy(ctx, in)
-	}
-
-	return DeleteProxy(ctx, in)
-}
-
-// operate runs the loop of Workflow until the operation ends, and passes each step to its body. Workflow starts
-// operations if the claim has Operations set.
+// operate runs the loop of Workflow until the operation ends, and passes each step to its body.
 func operate(ctx workflow.Context, in operation.Handover[handover], outcomeOf ending, body body) (operation.Handover[handover], error) {
 	r := newRun(ctx, in.Run.Input)
 	r.op = &in.Record
@@ -86,7 +70,7 @@ func operate(ctx workflow.Context, in operation.Handover[handover], outcomeOf en
 
 // announce makes status.operation name an operation that starts with no new status, such as a retry.
 func (r *run) announce(ctx workflow.Context) {
-	if !r.state.has(announcesOperations) || r.dirty || r.state.Refused != nil || isBookkeeping(Next(r.state, r.claimed, workflow.Now(ctx))) {
+	if r.dirty || r.state.Refused != nil || isBookkeeping(Next(r.state, r.claimed, workflow.Now(ctx))) {
 		return
 	}
 
@@ -103,7 +87,6 @@ func (r *run) runOperation(ctx workflow.Context, op operation.Record) error {
 
 	child := &operation.Child[handover, signal]{
 		ID:         id,
-		Legacy:     !r.state.has(reportsOperationFailures),
 		Attributes: []temporal.SearchAttributeUpdate{wire.KeyProvider.ValueSet(op.Reported.Provider), wire.KeyReason.ValueSet(operationReasons[op.Type])},
 		Listen:     func(s workflow.Selector) { r.inbox.add(s, r) },
 		Show:       func(p operation.Progress) { _ = upsert(ctx, p) }, // the attributes are valid

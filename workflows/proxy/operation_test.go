@@ -19,7 +19,6 @@ var wantOperations = map[string]string{
 	"deleted-during-a-drain":           "create Completed, replace Canceled, delete Completed",
 	"operation-canceled":               "create Completed, replace Canceled, replace Completed",
 	"parent-terminated":                "create Completed, replace Canceled, replace Completed",
-	"worker-without-operations":        "",
 }
 
 var operationScenarios = map[string]func(p *player){
@@ -61,11 +60,6 @@ var operationScenarios = map[string]func(p *player){
 		p.until("the child's request for a new parent", func(o *fake) bool { return slices.Contains(o.calls, wire.ActivityWake) })
 		p.start(nil)
 		p.finishReplacement()
-	},
-	"worker-without-operations": func(p *player) {
-		p.inline = true
-		p.start(nil)
-		p.makeReady()
 	},
 }
 

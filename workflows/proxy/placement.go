@@ -80,8 +80,8 @@ func (s *State) bestPlace(want wire.Claim) string {
 // movable reports whether the instance `cur` may be created in another place. It must have a pending Create
 // (cur.Fresh) and must not exist yet. If the provider has reported the instance, it exists, and the pending Create
 // is only a restart.
-func (s *State) movable(want wire.Claim, cur *Record) bool {
-	return s.has(triesOtherPlaces) && len(want.Places) > 1 && cur.Fresh && cur.Seen.State == ""
+func movable(want wire.Claim, cur *Record) bool {
+	return len(want.Places) > 1 && cur.Fresh && cur.Seen.State == ""
 }
 
 // decideRejected handles an instance whose creation failed in its current place. The instance may move if that
@@ -93,8 +93,9 @@ func decideRejected(s State, want wire.Claim, cur *Record, now time.Time) (decis
 	if last.RetryAt.IsZero() || !cur.Fresh {
 		return decision{}, false
 	}
+
 	place := cur.Place
-	if (placeFull(last.Type) || cur.Unused) && s.movable(want, cur) {
+	if (placeFull(last.Type) || cur.Unused) && movable(want, cur) {
 		place = s.bestPlace(want)
 	}
 	retryAt := s.rejectionAt(place).RetryAt
@@ -103,7 +104,7 @@ func decideRejected(s State, want wire.Claim, cur *Record, now time.Time) (decis
 	case cur.Deleting, place != cur.Place && !retryAt.After(now):
 		v.step = removalStep(s, cur)
 	case retryAt.After(now):
-		v.msg = v.msg.join("; ", s.message(msgRetryAt, timeOfDay(retryAt)))
+		v.msg = v.msg.join("; ", newMessage(msgRetryAt, timeOfDay(retryAt)))
 		v.step = Step{Kind: Rest, Until: retryAt}
 	default:
 		return decision{}, false

@@ -88,7 +88,7 @@ func nextInWrongCluster(s State, want wire.Claim, now time.Time) Step {
 	case want.Deleting && want.SkipCleanup: // Release only removes the finalizer, and deletes no instance
 		return Step{Kind: Release}
 	}
-	v := decision{wire.PhaseWaiting, wire.ReasonWrongCluster, s.message(msgWrongCluster, s.ClusterID, want.ClusterID), Step{Kind: Park}}
+	v := decision{wire.PhaseWaiting, wire.ReasonWrongCluster, newMessage(msgWrongCluster, s.ClusterID, want.ClusterID), Step{Kind: Park}}
 	shown := s
 	if want.Origin != "" {
 		// The Proxy records that another cluster owns its instances, for example after a restore from a backup.
@@ -104,7 +104,7 @@ func nextInWrongCluster(s State, want wire.Claim, now time.Time) Step {
 
 // decidePaused takes no action, but still reports the proxy's health.
 func decidePaused(s State, want wire.Claim) decision {
-	v := decision{wire.PhasePending, wire.ReasonPaused, s.message(msgPaused), Step{Kind: Park}}
+	v := decision{wire.PhasePending, wire.ReasonPaused, newMessage(msgPaused), Step{Kind: Park}}
 	cur := s.statusRecord(want)
 	switch {
 	case s.endpoint(want, v, cur) != nil:
@@ -119,11 +119,7 @@ func decidePaused(s State, want wire.Claim) decision {
 
 func decideExternal(s State, want wire.Claim, now time.Time) decision {
 	if r := s.otherRecord(nil); r != nil {
-		v := retire(s, want, r, now, cause{msg: s.message(msgExternal, r.Name)})
-		if s.has(reportsExternalCleanupErrors) {
-			return withProviderError(s, v)
-		}
-		return v
+		return withProviderError(s, retire(s, want, r, now, cause{msg: newMessage(msgExternal, r.Name)}))
 	}
 	return decideEndpoint(s, want, now)
 }

@@ -15,7 +15,7 @@ func decideManaged(s State, want wire.Claim, now time.Time) decision {
 		return decision{wire.PhaseFailed, wire.ReasonPermanent, s.Trouble.message(), Step{Kind: Park}}
 	}
 	if r := s.otherRecord(cur); r != nil {
-		return withProviderError(s, retire(s, want, r, now, cause{msg: s.message(msgPlacementChanged, r.Name, location(r.Entry))}))
+		return withProviderError(s, retire(s, want, r, now, cause{msg: newMessage(msgPlacementChanged, r.Name, location(r.Entry))}))
 	}
 	if cur == nil || cur.Vacant {
 		return decideNew(s, want, cur, now)
@@ -25,8 +25,8 @@ func decideManaged(s State, want wire.Claim, now time.Time) decision {
 	}
 	v := decideCurrent(s, want, cur, now)
 	// The replacement must not inherit a banned IP address.
-	inheritsBan := s.has(releasesBannedAddresses) && v.reason == wire.ReasonBanned && !want.HoldsAddress
-	v.step.Retain = v.step.Kind == Delete && s.has(retainsAddresses) && !inheritsBan
+	inheritsBan := v.reason == wire.ReasonBanned && !want.HoldsAddress
+	v.step.Retain = v.step.Kind == Delete && !inheritsBan
 	return withProviderError(s, v)
 }
 
@@ -54,8 +54,6 @@ func decideProblem(s State, cur *Record, p *wire.Problem) decision {
 func decideCurrent(s State, want wire.Claim, cur *Record, now time.Time) decision {
 	why, due := s.replacementCause(want, cur, now)
 	switch {
-	case cur.Deleting && !s.has(keysMessages):
-		return retire(s, want, cur, now, s.publishedCauseV4())
 	case cur.Deleting:
 		return retire(s, want, cur, now, why)
 	case hashVersion(cur.Hash) != hashVersion(want.Hash):
@@ -83,7 +81,7 @@ func decideSeen(s State, want wire.Claim, cur *Record, now time.Time) decision {
 		}
 		return decideRunning(s, want, cur)
 	case wire.StateStopped:
-		return decision{wire.PhaseReplacing, wire.ReasonReplacing, s.message(msgStopped, cur.Seen.Message), removalStep(s, cur)}
+		return decision{wire.PhaseReplacing, wire.ReasonReplacing, newMessage(msgStopped, cur.Seen.Message), removalStep(s, cur)}
 	case wire.StateHalted:
 		return decision{step: Step{Kind: Enter, Entry: withAttemptDeadline(cur.Entry, false, now)}}
 	case wire.StateGone:
@@ -93,7 +91,8 @@ func decideSeen(s State, want wire.Claim, cur *Record, now time.Time) decision {
 			// instance.
 			return decision{step: Step{Kind: Enter, Entry: withAttemptDeadline(cur.Entry, false, now)}}
 		}
-		return decision{wire.PhaseReplacing, wire.ReasonReplacing, s.message(msgVanished), step(s, Vanish, cur)}
+
+		return decision{wire.PhaseReplacing, wire.ReasonReplacing, newMessage(msgVanished), step(s, Vanish, cur)}
 	default:
 		v := decision{wire.PhaseProvisioning, wire.ReasonProvisioning, verbatim(cur.Seen.Message), step(s, Settle, cur)}
 		if s.serving(cur) { // the instance may still be serving, so rely on its probes
@@ -106,7 +105,7 @@ func decideSeen(s State, want wire.Claim, cur *Record, now time.Time) decision {
 // decideRefresh returns a Get step, which reads the instance's state from the provider. An instance that is
 // serving stays in service meanwhile.
 func decideRefresh(s State, cur *Record) decision {
-	v := decision{wire.PhaseProvisioning, wire.ReasonProvisioning, s.message(msgChecking, cur.Name), step(s, Get, cur)}
+	v := decision{wire.PhaseProvisioning, wire.ReasonProvisioning, newMessage(msgChecking, cur.Name), step(s, Get, cur)}
 	if s.serving(cur) {
 		v.phase, v.reason = healthPhase(s.healthOf(cur.Incarnation)), wire.ReasonCreated
 	}

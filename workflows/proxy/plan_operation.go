@@ -24,7 +24,7 @@ const retriesSuffix = " (retries)"
 
 // dueOperation returns the operation that starts with the next step, if any.
 func dueOperation(s *State, proxy wire.ProxyRef, want wire.Claim, next Step, now time.Time) (operation.Record, bool) {
-	if !want.Operations || !s.has(runsOperations) || want.Gone || want.ClusterID != s.ClusterID {
+	if want.Gone || want.ClusterID != s.ClusterID {
 		return operation.Record{}, false
 	}
 
@@ -78,7 +78,7 @@ func (s *State) needsOperation(step Step) bool {
 // withResumeDelay postpones the work of an operation that a user has just canceled or terminated, and says so.
 func (s *State) withResumeDelay(v decision, now time.Time) decision {
 	if ops := s.Operations; ops.Interrupted != "" && ops.ResumeAt.After(now) && s.needsOperation(v.step) {
-		v.msg = s.message(msgInterrupted, ops.Interrupted, timeOfDay(ops.ResumeAt))
+		v.msg = newMessage(msgInterrupted, ops.Interrupted, timeOfDay(ops.ResumeAt))
 		v.step = Step{Kind: Rest, Entry: v.step.Entry, Until: ops.ResumeAt}
 	}
 

@@ -13,7 +13,7 @@ import (
 // An overtaken run uses regular activities. Its workflow task may have timed out, and the newer status may be from
 // the task that replaced it. Temporal does not schedule the activities of such a task, so it overwrites nothing.
 func executeShort[In any](ctx workflow.Context, r *run, name string, in In) workflow.Future {
-	if !r.state.has(usesLocalActivities) || r.overtaken {
+	if r.overtaken {
 		return workflow.ExecuteActivity(ctx, name, in)
 	}
 	return local.Execute(ctx, name, in)
@@ -26,7 +26,7 @@ func (r *run) merge(ctx workflow.Context, claim wire.Claim) error {
 	known := r.state.Stored.Sequence
 	r.state.merge(claim, workflow.Now(ctx))
 
-	if !r.state.has(usesLocalActivities) || r.state.Stored.Sequence == known {
+	if r.state.Stored.Sequence == known {
 		return nil
 	}
 
@@ -39,7 +39,7 @@ func (r *run) merge(ctx workflow.Context, claim wire.Claim) error {
 // noteLostChanges handles the changes to the Proxy since the last known status, if a lost workflow task has already
 // published a status for them. Once that status is adopted, the Proxy looks unchanged.
 func (s *State) noteLostChanges(c wire.Claim) {
-	if s.has(usesLocalActivities) && s.Stored.Sequence > 0 && c.Stored.Sequence > s.Stored.Sequence {
+	if s.Stored.Sequence > 0 && c.Stored.Sequence > s.Stored.Sequence {
 		// A change of the provider's settings is still visible afterwards. Handling it here would let takeOver
 		// restore the failure, and attribute it to the new settings.
 		if c.Inputs != s.Stored.ObservedInputs {

@@ -83,33 +83,34 @@ type cause struct {
 func (s *State) replacementCause(want wire.Claim, cur *Record, now time.Time) (why cause, due bool) {
 	switch {
 	case cur.Hash != want.Hash:
-		return cause{msg: s.message(msgSpecChanged)}, true
+		return cause{msg: newMessage(msgSpecChanged)}, true
 	case want.Replace != "" && want.Replace != s.ReplaceSeen:
 		return s.requestedCause(want), true
 	case cur.Seen.State == wire.StateStopped && cur.Waits == 0:
-		return cause{msg: s.message(msgStopped, cur.Seen.Message)}, false
+		return cause{msg: newMessage(msgStopped, cur.Seen.Message)}, false
 	case s.addressOverdue(want, cur, now) && (cur.Unresponsive || want.UnhealthyAfter > 0 && !s.replacementFutile(want)):
-		return cause{msg: s.message(msgNoAddress, addressTimeout(want).String()), unresponsive: true}, true
+		return cause{msg: newMessage(msgNoAddress, addressTimeout(want).String()), unresponsive: true}, true
 	case cur.Unresponsive, s.unresponsive(want, cur, now) && !s.replacementFutile(want):
-		return cause{msg: s.message(msgUnresponsive, want.UnhealthyAfter.String()), unresponsive: true}, true
+		return cause{msg: newMessage(msgUnresponsive, want.UnhealthyAfter.String()), unresponsive: true}, true
 	}
-	return cause{msg: s.message(msgDeletingOld)}, false
+
+	return cause{msg: newMessage(msgDeletingOld)}, false
 }
 
 // requestedCause returns the cause of a replacement that the replace annotation requested. Any text after the
 // first space in the annotation's value is the requester's reason.
 func (s *State) requestedCause(want wire.Claim) cause {
 	b, banned := s.parseBan(want.Replace)
-	msg := s.message(msgRequested)
+	msg := newMessage(msgRequested)
 	switch {
 	case banned && b.tries > 1:
-		return cause{msg: s.message(msgBannedAgain, b.address, b.summary), banned: true}
+		return cause{msg: newMessage(msgBannedAgain, b.address, b.summary), banned: true}
 	case banned:
-		return cause{msg: s.message(msgBanned, b.address, b.summary), banned: true}
+		return cause{msg: newMessage(msgBanned, b.address, b.summary), banned: true}
 	case strings.HasPrefix(want.Replace, wire.MaxAgePrefix):
-		return cause{msg: s.message(msgMaxAge)}
-	case want.ReplaceBy != "" && s.has(keysMessages):
-		msg = s.message(msgRequestedBy, want.ReplaceBy)
+		return cause{msg: newMessage(msgMaxAge)}
+	case want.ReplaceBy != "":
+		msg = newMessage(msgRequestedBy, want.ReplaceBy)
 	}
 	if _, reason, found := strings.Cut(want.Replace, " "); found {
 		msg = msg.join(": ", verbatim(reason))
@@ -179,6 +180,6 @@ func (s *State) budgetUntil(now time.Time) time.Time {
 }
 
 func decideBudget(s State, until time.Time) decision {
-	msg := s.message(msgCreationBudget, strconv.Itoa(maxRecreations+1), timeOfDay(until))
+	msg := newMessage(msgCreationBudget, strconv.Itoa(maxRecreations+1), timeOfDay(until))
 	return decision{wire.PhaseWaiting, wire.ReasonBudget, msg, Step{Kind: Rest, Until: until}}
 }

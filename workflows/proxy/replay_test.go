@@ -36,30 +36,6 @@ func registerOperations(w interface {
 
 func TestReplay(t *testing.T) { recordings.ReplayAll(t) }
 
-func TestOperationReplaysUnderEachName(t *testing.T) {
-	generic := historytest.Recordings{Register: func(w worker.WorkflowRegistry) {
-		for _, name := range wire.ProxyOperations() {
-			w.RegisterWorkflowWithOptions(Operation, workflow.RegisterOptions{Name: name})
-		}
-	}}
-
-	for name, file := range map[string]string{
-		wire.WorkflowProxyCreate:  "v9-created-and-deleted-2.json",
-		wire.WorkflowProxyReplace: "v9-replaced-by-update-4.json",
-		wire.WorkflowProxyDelete:  "v9-created-and-deleted-4.json",
-	} {
-		recordings.Each(t, file, func(_ string, h *historypb.History) {
-			if got := h.GetEvents()[0].GetWorkflowExecutionStartedEventAttributes().GetWorkflowType().GetName(); got != name {
-				t.Fatalf("%s is a %s, want a %s", file, got, name)
-			}
-
-			if err := generic.Replay(h); err != nil {
-				t.Errorf("replay %s: %v", file, err)
-			}
-		})
-	}
-}
-
 // Without a recorded history for a phase or reason, a change could break its replay unnoticed.
 func TestRecordingsHaveEveryPhaseAndReason(t *testing.T) {
 	var all []byte

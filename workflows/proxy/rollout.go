@@ -25,7 +25,7 @@ type turn struct {
 // unresponsive. It waits too, because a network fault can make the whole fleet unresponsive at once.
 func (s *State) needsTurn(want wire.Claim, r *Record, why cause) bool {
 	started := s.Stored.Phase == wire.PhaseDraining || s.Stored.Phase == wire.PhaseReplacing || s.Turn == turn{s.Stored.Sequence, true}
-	if !s.has(rollsReplacements) || !want.Rolling || started || !s.serving(r) {
+	if !want.Rolling || started || !s.serving(r) {
 		return false
 	}
 	h := s.healthOf(r.Incarnation)
@@ -40,7 +40,7 @@ func decideTurn(s State, r *Record, why cause) decision {
 	denied := s.Turn == turn{s.Stored.Sequence, false} || c != nil && c.Reason == wire.ReasonReplacementPending
 	return decision{
 		healthPhase(s.healthOf(r.Incarnation)), wire.ReasonReplacementPending,
-		why.msg.join("; ", s.message(msgAwaitingTurn, r.Provider)),
+		why.msg.join("; ", newMessage(msgAwaitingTurn, r.Provider)),
 		Step{Kind: AwaitTurn, Entry: r.Entry, Quiet: denied},
 	}
 }
@@ -48,7 +48,7 @@ func decideTurn(s State, r *Record, why cause) decision {
 func (r *run) awaitTurn(ctx workflow.Context, s Step) error {
 	in := wire.TurnInput{Proxy: r.proxy, Provider: s.Entry.Provider, Sequence: r.state.Stored.Sequence, Wait: s.Quiet}
 	if in.Wait {
-		in.WaitingSince = r.waitingSince(ctx)
+		in.WaitingSince = workflow.Now(ctx)
 	}
 
 	wait, cancel := workflow.WithCancel(ctx)
@@ -90,7 +90,7 @@ func (s *State) unresponsive(want wire.Claim, cur *Record, now time.Time) bool {
 
 // unhealthyDeadline returns when replacement.unhealthyAfter expires, or zero.
 func (s *State) unhealthyDeadline(want wire.Claim) time.Time {
-	if !s.has(replacesUnhealthy) || want.UnhealthyAfter <= 0 || s.DeadSince.IsZero() {
+	if want.UnhealthyAfter <= 0 || s.DeadSince.IsZero() {
 		return time.Time{}
 	}
 	return s.DeadSince.Add(want.UnhealthyAfter)

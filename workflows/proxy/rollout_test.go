@@ -12,7 +12,7 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// rolloutScenarios record the steps that plan version 5 added.
+// rolloutScenarios cover replacement turns, full zones and unresponsive instances.
 var rolloutScenarios = map[string]func(p *player){
 	"awaits-its-turn": func(p *player) {
 		p.claim.Prepare, p.claim.Rolling, p.busy, p.retains = true, true, true, true
@@ -25,9 +25,10 @@ var rolloutScenarios = map[string]func(p *player){
 	},
 	"upgraded-while-idle": func(p *player) {
 		w := newProxyWorld().withInstance(wire.StateRunning, func(r *Record) { r.Provider = p.Name }).healthy(true)
-		w.claim.Provider, w.state.Version = p.Name, 4
+		w.claim.Provider = p.Name
+		w.state.Version = Oldest
 		p.claim.Stored, p.claim.Rolling, p.busy = w.published().state.Stored, true, true
-		p.Start(wire.WorkflowProxy, Input{Proxy: p.ref(), Version: 4, State: &w.state})
+		p.Start(wire.WorkflowProxy, Input{Proxy: p.ref(), Version: Oldest, State: &w.state})
 		p.change(func(o *fake) { o.claim.Hash, o.claim.Inputs = "v1:bb", "in2" })
 		p.awaitStatus(wire.PhaseReady, wire.ReasonReplacementPending)
 		p.change(func(o *fake) { o.claim.Hash, o.claim.Inputs = "v1:aa", "in3" })

@@ -120,7 +120,7 @@ func (r *run) onHealth(h wire.Health) {
 // It then triggers a reconcile only if a new check for bans is needed.
 func (r *run) onLease() {
 	// The pending claim may bring the first ban limit. If it brings none, it discards the suspicion.
-	if r.dirty && r.state.Bans == nil && r.state.has(countsEarlyBans) {
+	if r.dirty && r.state.Bans == nil {
 		r.state.Suspicion = &Suspicion{}
 		return
 	}

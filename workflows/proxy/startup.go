@@ -21,7 +21,7 @@ const (
 //
 // It returns false in the Replacing phase, so that a replacement that has started can finish.
 func (s *State) replacementFutile(want wire.Claim) bool {
-	return s.has(stopsFutileReplacements) && s.Stored.Phase != wire.PhaseReplacing && (s.Unproven >= maxUnproven || s.Unproven > 0 && want.PoolUnproven)
+	return s.Stored.Phase != wire.PhaseReplacing && (s.Unproven >= maxUnproven || s.Unproven > 0 && want.PoolUnproven)
 }
 
 // withDeadline adds a deadline to v.step if the instance is unresponsive or has no address. At the deadline, the
@@ -40,14 +40,15 @@ func (s *State) withDeadline(v decision, want wire.Claim, cur *Record, now time.
 	case deadline.IsZero(), v.step.Kind != Park && v.step.Kind != Settle:
 	case s.addressOverdue(want, cur, now):
 		v.phase, v.reason = wire.PhaseWaiting, wire.ReasonNoAddress
-		v.msg = s.message(msgNoAddress, addressTimeout(want).String()).join(": ", v.msg)
+		v.msg = newMessage(msgNoAddress, addressTimeout(want).String()).join(": ", v.msg)
 	case s.replacementFutile(want) && !deadline.After(now):
-		v.reason, v.msg = wire.ReasonNeverHealthy, s.message(msgNeverHealthy)
+		v.reason = wire.ReasonNeverHealthy
+		v.msg = newMessage(msgNeverHealthy)
 	case v.step.Kind == Park:
-		v.step = Step{Kind: Rest, Until: deadline, Deadline: s.has(claimsAtDeadlines)}
+		v.step = Step{Kind: Rest, Until: deadline, Deadline: true}
 	default:
 		v.step.Until = deadline
-		v.step.Deadline = s.has(claimsAtDeadlines)
+		v.step.Deadline = true
 	}
 	return v
 }
@@ -58,9 +59,10 @@ func (s *State) recordCreate(r *Record, seen wire.Instance, now time.Time) {
 	if !s.DeadSince.IsZero() { // Reset the unresponsive time, because a restarted instance needs time to boot.
 		s.DeadSince = now
 	}
+
 	// Count only a new instance, which has never been observed or probed. This excludes an instance that was
 	// restarted or adopted.
-	if s.has(stopsFutileReplacements) && r.Seen.State == "" && s.Health == nil {
+	if r.Seen.State == "" && s.Health == nil {
 		s.Unproven++
 	}
 	r.observe(seen)
@@ -69,7 +71,7 @@ func (s *State) recordCreate(r *Record, seen wire.Instance, now time.Time) {
 
 // unprovenCount returns the value of status.unprovenInstances.
 func (s *State) unprovenCount(want wire.Claim) int32 {
-	if !s.has(stopsFutileReplacements) || want.External {
+	if want.External {
 		return 0
 	}
 	return s.Unproven
@@ -85,7 +87,7 @@ func (r *Record) trackBoot(now time.Time) {
 
 // addressDeadline returns when r must have an address, or zero if it is not waiting for one.
 func (s *State) addressDeadline(want wire.Claim, r *Record) time.Time {
-	if !s.has(boundsAddressWait) || r.BootingSince.IsZero() || r.Seen.State != wire.StateProvisioning || s.Stored.Host != "" {
+	if r.BootingSince.IsZero() || r.Seen.State != wire.StateProvisioning || s.Stored.Host != "" {
 		return time.Time{}
 	}
 	return r.BootingSince.Add(addressTimeout(want))

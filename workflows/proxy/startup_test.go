@@ -12,7 +12,7 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// startupScenarios record the steps that plan version 6 added.
+// startupScenarios cover new instances that do not become Ready.
 var startupScenarios = map[string]func(p *player){
 	"never-healthy": func(p *player) {
 		p.claim.UnhealthyAfter, p.claim.PoolUnproven = time.Second, true

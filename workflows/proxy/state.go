@@ -10,7 +10,7 @@ import (
 // Input is the argument of Workflow, for the first run and for each continue-as-new.
 type Input struct {
 	Proxy wire.ProxyRef `json:"proxy"`
-	// Version is the plan version of the run. Values below 4 mean 4.
+	// Version is the plan version of the run.
 	Version int `json:"version,omitempty"`
 	// State is carried over from the previous run; nil for the first run.
 	State *State `json:"state,omitempty"`

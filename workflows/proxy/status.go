@@ -20,9 +20,7 @@ func buildStatus(s State, want wire.Claim, v decision, now time.Time) wire.Proxy
 		Ledger:             s.entries(),
 		Recreations:        s.Recreations,
 		Unproven:           s.unprovenCount(want),
-	}
-	if s.has(recordsInstanceUID) {
-		status.InstanceUID = want.InstanceUID
+		InstanceUID:        want.InstanceUID,
 	}
 
 	var health *wire.Health
@@ -51,14 +49,11 @@ func buildStatus(s State, want wire.Claim, v decision, now time.Time) wire.Proxy
 	}
 
 	// The pool waits for the leases and deletes the Proxy, so only the status changes.
-	if want.Retired && v.phase == wire.PhaseReady && s.has(showsRetirement) {
-		v = decision{phase: wire.PhaseDraining, reason: wire.ReasonDraining, msg: s.message(msgRetired)}
+	if want.Retired && v.phase == wire.PhaseReady {
+		v = decision{phase: wire.PhaseDraining, reason: wire.ReasonDraining, msg: newMessage(msgRetired)}
 	}
 
-	if s.has(keysMessages) {
-		status.MessageHash = v.msg.key
-	}
-
+	status.MessageHash = v.msg.key
 	status.Phase = v.phase
 	status.Conditions = s.conditions(now, v.phase, provisioned(serving, v), healthy(health))
 	return status
@@ -202,7 +197,7 @@ func equal(a, b wire.ProxyStatus) bool {
 	}
 	for _, s := range []*wire.ProxyStatus{&a, &b} { // compare the remaining fields directly
 		s.Sequence, s.ProbedAt, s.Ledger, s.Recreations, s.Conditions = 0, time.Time{}, nil, nil, nil
-		// This field changes only along with Host. Comparing it would add a write to the histories of 0.4.0, which lack it.
+		// This field changes only along with Host. Comparing it would rewrite the statuses of 0.4.0, which lack it.
 		s.ProviderExitIP = ""
 	}
 	return reflect.DeepEqual(a, b)

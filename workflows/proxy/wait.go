@@ -10,15 +10,6 @@ import (
 	"example.com/fairlead/workflows/internal/poll"
 )
 
-// waitingSince returns WaitingSince for the input of a wait that starts now. Earlier plan versions poll through retries.
-func (r *run) waitingSince(ctx workflow.Context) time.Time {
-	if !r.state.has(waitsWithoutRetries) {
-		return time.Time{}
-	}
-
-	return workflow.Now(ctx)
-}
-
 // drain waits until an instance has no more leases. If the leases cannot be queried, it waits for the drain
 // timeout.
 func (r *run) drain(ctx workflow.Context, s Step) error {
@@ -27,7 +18,7 @@ func (r *run) drain(ctx workflow.Context, s Step) error {
 		since = d.Since
 	}
 	r.state.Drain = &DrainWait{Incarnation: s.Entry.Incarnation, Since: since, Until: s.Until}
-	in := wire.DrainInput{Proxy: r.proxy, Incarnation: s.Entry.Incarnation, WaitingSince: r.waitingSince(ctx)}
+	in := wire.DrainInput{Proxy: r.proxy, Incarnation: s.Entry.Incarnation, WaitingSince: workflow.Now(ctx)}
 	wait, cancel := workflow.WithCancel(ctx)
 	future := poll.Execute[struct{}](withDrainOptions(wait, s.Until.Sub(workflow.Now(ctx))), wire.ActivityDrained, in, in.WaitingSince)
 	r.awaitOrCancel(wait, future, cancel)

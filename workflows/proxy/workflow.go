@@ -23,7 +23,9 @@ func Workflow(ctx workflow.Context, in Input) error {
 		if err := r.sleep(ctx); err != nil {
 			return err
 		}
-		r.upgrade(ctx)
+
+		r.state.Version = loop.Upgrade(ctx, r.state.Version, Version)
+
 		done, err := r.reconcile(ctx)
 		if err != nil {
 			return err
@@ -64,10 +66,6 @@ type run struct {
 	superseded bool
 	// overtaken is true once a claim of this run has found a status that was ahead of the state.
 	overtaken bool
-	// upgradable is true while run.upgrade may switch this run to a newer version of the workflow logic. That is
-	// allowed only before the run's first reconcile. It is never allowed if the run started dirty, or with an
-	// Input.Version below oldestVersion.
-	upgradable bool
 
 	// child is set in the object's workflow while an operation holds the state.
 	child *operation.Child[handover, signal]
@@ -83,7 +81,7 @@ type run struct {
 type body func(workflow.Context, *run, Step) error
 
 func newRun(ctx workflow.Context, in Input) *run {
-	loop.RequireVersion(in.Version, Version)
+	loop.RequireVersion(in.Version, Oldest, Version)
 
 	r := &run{proxy: in.Proxy, inbox: newInbox(ctx), dirty: in.State == nil || in.Dirty}
 	r.body = func(ctx workflow.Context, r *run, step Step) error { return r.runStep(ctx, step) }
@@ -91,8 +89,9 @@ func newRun(ctx workflow.Context, in Input) *run {
 	if in.State != nil {
 		r.state = *in.State
 	}
-	r.state.Version = max(in.Version, oldestVersion)
-	r.upgradable = in.Version >= oldestVersion && !r.dirty
+
+	r.state.Version = in.Version
+
 	return r
 }
 
@@ -180,8 +179,8 @@ func (r *run) runSteps(ctx workflow.Context) (done bool, err error) {
 	return false, nil
 }
 
-// runStep runs any step. An operation passes it those that its body does not name. The histories of releases up to 0.7.0
-// have no operations, so it also has the provider calls.
+// runStep is the body of the Proxy's workflow. An operation passes it the steps that its own body does not name. Only
+// those bodies create, delete or disown an instance.
 func (r *run) runStep(ctx workflow.Context, step Step) error {
 	switch step.Kind {
 	case Enter:
@@ -204,18 +203,10 @@ func (r *run) runStep(ctx workflow.Context, step Step) error {
 		return r.release(ctx)
 	case Get:
 		return r.get(ctx, step)
-	case Prepare:
-		return r.prepare(ctx, step)
-	case Create:
-		return r.create(ctx, step)
 	case Settle:
 		return r.waitUntilRunning(ctx, step)
-	case Delete:
-		return r.deleteInstance(ctx, step)
-	case Vanish:
-		return r.waitUntilGone(ctx, step)
-	case Disown:
-		return r.disown(ctx, step)
+	default:
+		panic("the step " + string(step.Kind) + " is due outside the operation that runs it")
 	}
 
 	return nil

@@ -20,6 +20,10 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
+// version labels the recorded histories. A run lasts only seconds, but it may be in progress during an upgrade, so new
+// code must still replay those of the previous release.
+const version = 1
+
 var record = flag.Bool("record", false, "record new histories for the replay test, on a real Temporal server")
 
 func TestMain(m *testing.M) { os.Exit(localtest.Main(m)) }
@@ -77,7 +81,7 @@ func TestRecord(t *testing.T) {
 				if tt.kills != nil && len(result.Kills) != tt.kills[n] {
 					t.Errorf("run %d tried to delete %+v, want %d", n+1, result.Kills, tt.kills[n])
 				}
-				replayAndSave(t, c, fmt.Sprintf("v%d-%s-%d", Version, name, n+1), run)
+				replayAndSave(t, c, fmt.Sprintf("v%d-%s-%d", version, name, n+1), run)
 			}
 		})
 	}

@@ -12,10 +12,6 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// Version is the version of the workflow logic, and labels the recorded histories in the replay tests. A run lasts
-// only seconds, but it may be in progress during an upgrade, so new code must still replay old histories.
-const Version = 1
-
 const (
 	// scheduleToStart limits the wait for a worker. It is short because the next run follows soon.
 	scheduleToStart = 50 * time.Second

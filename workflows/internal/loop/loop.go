@@ -1,4 +1,4 @@
-// Package loop has what the reconcile loops of Addons and Proxies share, apart from their operations.
+// Package loop has what the reconcile loops share, apart from their operations.
 package loop
 
 import (
@@ -11,12 +11,24 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// RequireVersion fails the workflow task if the run's plan version is too new. Temporal retries the task until a newer
-// worker takes it.
-func RequireVersion(used, supported int) {
-	if used > supported {
-		panic(fmt.Sprintf("this worker supports plan versions up to %d, but the run uses version %d; upgrade the worker", supported, used))
+// RequireVersion fails the workflow task unless the run's plan version is between oldest and newest. Call it before any
+// command. Temporal retries the task until a worker that supports the version takes it, or the run is restarted.
+func RequireVersion(used, oldest, newest int) {
+	switch {
+	case used > newest:
+		panic(fmt.Sprintf("this worker supports plan versions up to %d, but the run uses version %d; upgrade the worker", newest, used))
+	case used < oldest:
+		panic(fmt.Sprintf("this worker supports plan versions from %d, but the run began with version %d; "+
+			"the worker restarts such a run from the object's status by itself", oldest, used))
 	}
+}
+
+// RecordVersion is RequireVersion for a workflow whose input has no plan version. A new run records newest in its history.
+func RecordVersion(ctx workflow.Context, oldest, newest int) {
+	recorded := workflow.GetVersion(ctx, "plan", workflow.DefaultVersion, workflow.Version(newest))
+
+	// A history without the marker has version 0.
+	RequireVersion(max(int(recorded), 0), oldest, newest)
 }
 
 // Upgrade returns the plan version with which a run continues when it wakes. The run may have been idle since before a

@@ -30,9 +30,6 @@ const (
 // Child is the parent's side of one operation.
 type Child[Run, Signal any] struct {
 	ID string
-	// Legacy is set in a run before plan version 9, which takes every failure of the child for a duplicate ID or a
-	// termination, and cancels the child as soon as Temporal suggests continuing as new.
-	Legacy bool
 	// Attributes are search attributes for the child, besides the object's name.
 	Attributes []temporal.SearchAttributeUpdate
 	// Listen adds the parent's signal handlers to a selector. They append to Signals.
@@ -101,7 +98,7 @@ func Overtaken(ctx workflow.Context, op *Record, writer, uid string) {
 func (c *Child[Run, Signal]) notStarted(ctx workflow.Context, err error) {
 	// If an earlier run of the parent has used the ID, the state is outdated.
 	_, duplicate := errors.AsType[*temporal.ChildWorkflowExecutionAlreadyStartedError](err)
-	if duplicate || c.Legacy || ctx.Err() != nil {
+	if duplicate || ctx.Err() != nil {
 		cancelByID(ctx, c.ID)
 	} else {
 		c.fail("could not be started", err)
@@ -191,7 +188,7 @@ func (c *Child[Run, Signal]) mustContinueAsNew(ctx workflow.Context, signals int
 	info := workflow.GetInfo(ctx)
 	nearsLimit := signals > maxSignals || info.GetCurrentHistoryLength() > maxEvents || info.GetCurrentHistorySize() > maxHistoryBytes
 
-	return loop.HistoryFull(ctx) && (c.Legacy || nearsLimit)
+	return loop.HistoryFull(ctx) && nearsLimit
 }
 
 // result returns what a closed child handed back, or nil.
@@ -216,7 +213,7 @@ func (c *Child[Run, Signal]) result(ctx workflow.Context, child workflow.Future)
 	switch {
 	case err == nil:
 		return &out
-	case canceled != nil, temporal.IsTerminatedError(err), c.Legacy:
+	case canceled != nil, temporal.IsTerminatedError(err):
 		c.Interrupted = fmt.Sprintf("workflow %s was %s in Temporal", c.ID, how)
 	default:
 		c.fail("failed", err)
