@@ -45,7 +45,6 @@ func addonWorkers(o Options, recorder *events.Recorder) map[string]sdkworker.Wor
 	register(w, wire.ActivityAddonPreview, acts.Preview)
 	register(w, wire.ActivityAddonPublish, acts.Publish)
 	registerStep(w, wire.ActivityAddonApply, acts.Apply, func(r wire.AddonApplied) string { return r.Failed })
-	register(w, wire.ActivityAddonSettle, acts.AwaitHealth) // for plan versions before 7
 	register(w, wire.ActivityAddonRelease, acts.Release)
 	register(w, wire.ActivityAddonEject, acts.EjectToHelm)
 	register(w, wire.ActivityAddonAsk, acts.AskForSync)

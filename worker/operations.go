@@ -24,8 +24,7 @@ import (
 	"example.com/fairlead/workflows/proxy"
 )
 
-// registerProxyOperations registers the operations of Proxies, and a claim that says so. A program that registers only
-// proxy.Workflow and the plain claim gets no child workflows, which it could not run.
+// registerProxyOperations registers the operations of Proxies, and a claim that says so to a worker of 0.12.0.
 func registerProxyOperations(w sdkworker.Worker, o Options, objects *object.Activities) {
 	w.RegisterWorkflowWithOptions(proxy.CreateProxy, workflow.RegisterOptions{Name: wire.WorkflowProxyCreate})
 	w.RegisterWorkflowWithOptions(proxy.ReplaceProxy, workflow.RegisterOptions{Name: wire.WorkflowProxyReplace})
@@ -86,7 +85,8 @@ func registerStep[In, Out any](w sdkworker.Worker, name string, run func(context
 			return err
 		})
 
-		// A workflow of an earlier release passes no second argument, and would mistake StillWaiting for the result.
+		// A caller without the second argument, such as the one that deletes a stalled hook, would mistake StillWaiting
+		// for the result.
 		if waiting, ok := errors.AsType[*wire.StillWaiting](err); ok && resumed == nil {
 			return out, &outcome.NotYet{After: time.Millisecond, What: waiting.For}
 		}

@@ -27,8 +27,8 @@ func (w testWorker) RegisterActivityWithOptions(fn any, options activity.Registe
 	w.env.RegisterActivityWithOptions(fn, options)
 }
 
-// Such a workflow would take StillWaiting for a hook that has succeeded.
-func TestAWaitOfAnEarlierReleaseIsHandedOverByARetry(t *testing.T) {
+// A caller that passes no second argument would take StillWaiting for a step that has succeeded.
+func TestAWaitThatItsCallerCannotResumeIsHandedOverByARetry(t *testing.T) {
 	t.Parallel()
 
 	stopped := make(chan struct{})

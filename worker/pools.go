@@ -20,6 +20,5 @@ func PoolQueue(o pool.Options) Queue {
 		for _, name := range pool.Steps() {
 			r.RegisterActivityWithOptions(activities.Step, activity.RegisterOptions{Name: name})
 		}
-		r.RegisterActivityWithOptions(activities.Reconcile, activity.RegisterOptions{Name: wire.ActivityReconcilePool})
 	}}
 }

@@ -1,7 +1,6 @@
 package addon
 
 import (
-	"cmp"
 	"context"
 	"time"
 
@@ -11,64 +10,33 @@ import (
 	"example.com/fairlead/activities/addon/manifest"
 	"example.com/fairlead/activities/addon/mask"
 	"example.com/fairlead/activities/addon/setstore"
-	"example.com/fairlead/activities/outcome"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/account"
 	"example.com/fairlead/temporal/wire"
 )
 
-// messageDelay is the period after a sync in which AwaitHealth ignores changes of the health message. Changes
+// messageDelay is the period after a sync in which WatchWaits ignores changes of the health message. Changes
 // of the health status are always reported.
 const messageDelay = 15 * time.Second
 
-// AwaitHealth checks the health of the applied objects once, and returns it if it differs from the health that
-// was last published (in.Told). Otherwise it returns an *outcome.NotYet, so that Temporal retries the activity
-// after a delay that grows with the time since the sync. If only the health message differs, that counts as a
-// change once messageDelay has passed since the sync.
-//
-// Only plan versions before 7 poll in this way. Later ones set in.Once after a signal from WatchWaits.
+// AwaitHealth returns the health of the applied objects. The workflow runs it after a signal from WatchWaits.
 func (a *Activities) AwaitHealth(ctx context.Context, in wire.AddonSettleInput) (wire.AddonHealth, error) {
-	o, err := a.getForPoll(ctx, in)
+	// A cached Addon could be stale, and a new release would then be judged as if it had rolled out.
+	o, err := a.getActive(ctx, in.Addon)
 	if err != nil {
 		return wire.AddonHealth{}, err
 	}
+
 	ctx = account.With(ctx, o)
+
 	inventory, err := a.Look.Inventory(ctx, o.Name, setstore.Digest(in.Inventory))
 	if err != nil {
 		return wire.AddonHealth{}, classify(err)
 	}
-	if in.Once {
-		now, _, err := a.healthChange(ctx, o, inventory, in.Told, true)
-		return now, err
-	}
-	since := a.Now().Sub(cmp.Or(o.Status.LastSynced, &o.CreationTimestamp).Time)
-	unchanged := &outcome.NotYet{After: min(max(since, time.Second), time.Minute), What: o.Name + " is still " + in.Told.Status}
-	if since < messageDelay && a.hasHealthStatus(ctx, o, inventory, in.Told) {
-		return wire.AddonHealth{}, unchanged
-	}
-	// Ignore the message on the activity's first attempt. The Addon's status was just written, and a new message
-	// alone does not justify another write so soon.
-	withMessage := since >= messageDelay && attempt(ctx) > 1
-	now, changed, err := a.healthChange(ctx, o, inventory, in.Told, withMessage)
-	if err == nil && !changed {
-		return wire.AddonHealth{}, unchanged
-	}
+
+	now, _, err := a.healthChange(ctx, o, inventory, in.Told, true)
+
 	return now, err
-}
-
-// getForPoll reads the Addon for AwaitHealth. Polls are frequent right after a sync, so it returns the cached
-// Addon if the cache already shows that sync as finished. Otherwise it reads from the API server.
-func (a *Activities) getForPoll(ctx context.Context, in wire.AddonSettleInput) (*addons.Addon, error) {
-	// A single check is not a poll. A stale Addon could make it judge a new release as if it had rolled out.
-	if o := a.cached(ctx, in.Addon); !in.Once && o != nil && look.Settled(o) && o.Status.Sets.Inventory == in.Inventory && a.justSynced(o) {
-		return o, nil
-	}
-
-	return a.getActive(ctx, in.Addon)
-}
-
-func (a *Activities) justSynced(o *addons.Addon) bool {
-	return o.Status.LastSynced != nil && a.Now().Sub(o.Status.LastSynced.Time) < messageDelay
 }
 
 // hasHealthStatus reports whether the objects still have the given health status. It uses Look.Poll, a cheaper

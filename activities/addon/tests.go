@@ -44,8 +44,7 @@ func (a *Activities) RunTests(ctx context.Context, in wire.AddonTestInput) (wire
 		return wire.AddonTested{}, err
 	}
 
-	edited := in.Generation != 0 && o.Generation != in.Generation
-	if t := o.Status.Tests; edited || t == nil || t.Result != addons.TestsPending || t.Run != in.Run {
+	if t := o.Status.Tests; t == nil || t.Result != addons.TestsPending || t.Run != in.Run {
 		return wire.AddonTested{}, fmt.Errorf("%w: test run %d of Addon %s is not due", outcome.ErrSuperseded, in.Run, in.Addon)
 	}
 	ctx = account.With(ctx, o)

@@ -115,7 +115,7 @@ func TestACauseThatAnOldCRDDroppedIsNotAChange(t *testing.T) {
 	_, applied := w.syncOnce()
 	w.Look.Cluster.Client = podsByApp{WithWatch: w.Look.Cluster.Client} // the zero pod has never been ready
 
-	in := wire.AddonSettleInput{Addon: w.ref, Inventory: applied.Inventory, Once: true}
+	in := wire.AddonSettleInput{Addon: w.ref, Inventory: applied.Inventory}
 	failing, err := w.AwaitHealth(t.Context(), in)
 	w.must(err)
 

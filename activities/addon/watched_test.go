@@ -6,12 +6,12 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"example.com/fairlead/activities/addon"
+	"example.com/fairlead/activities/addon/setstore"
 	"example.com/fairlead/activities/outcome"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/deploy/local/localtest"
@@ -90,23 +90,24 @@ func TestHealthIsReadOnlyAfterAChange(t *testing.T) {
 		t.Errorf("the apply read %d objects and found %+v, want none and Progressing", reads.n.Load(), done.Health)
 	}
 	w.status(func(s *addons.AddonStatus) { s.Phase = addons.PhaseSynced })
-	synced := w.object().CreationTimestamp.Time
-	w.Now = func() time.Time { return synced }
 	w.Drift = &addon.DriftWatcher{Cache: w.admin, Live: w.admin, Look: w.Look, Log: localtest.Quiet(), Signal: func(context.Context, wire.AddonDrift) error { return nil }}
 	var running sync.WaitGroup
 	t.Cleanup(running.Wait)
 	running.Go(func() { w.Drift.Run(t.Context()) })
-	in := wire.AddonSettleInput{Addon: w.ref, Inventory: done.Inventory, Told: done.Health}
-	eventually.Until(t, "a poll reads nothing", func() bool {
+	inventory, err := w.Look.Inventory(t.Context(), w.ref.Name, setstore.Digest(done.Inventory))
+	w.must(err)
+
+	unchanged := func() bool {
+		return addon.HasHealthStatus(w.Activities, t.Context(), w.object(), inventory, done.Health)
+	}
+
+	eventually.Until(t, "a check reads nothing", func() bool {
 		before := reads.n.Load()
-		_, err := w.AwaitHealth(t.Context(), in)
-		return errors.As(err, new(*outcome.NotYet)) && reads.n.Load() == before
+
+		return unchanged() && reads.n.Load() == before
 	})
 	w.must(w.admin.Status().Patch(t.Context(), w.live(operator), client.RawPatch(types.MergePatchType, []byte(stalledStatus))))
-	eventually.Until(t, "a poll reports the change", func() bool {
-		now, err := w.AwaitHealth(t.Context(), in)
-		return err == nil && now.Status == string(addons.HealthDegraded)
-	})
+	eventually.Until(t, "a check reports the change", func() bool { return !unchanged() })
 }
 
 func TestFreezeThatTheWatchMissedStopsTheApply(t *testing.T) {

@@ -69,22 +69,6 @@ func New(c client.Client, source *checkout.Source) *Activities {
 	}
 }
 
-// Sync does the work of Fetch and Apply in one activity. It exists for workflow runs that were started by an older
-// Fairlead version, which lacks those two activities. A git failure or an invalid definition is reported in the
-// status, not returned.
-func (a *Activities) Sync(ctx context.Context, ref wire.GitSyncRef) (wire.GitSyncResult, error) {
-	defer heartbeat.Start(ctx, heartbeatEvery)()
-	g, err := a.get(ctx, ref)
-	if g == nil {
-		return wire.GitSyncResult{Gone: err == nil}, err
-	}
-	p := a.confineAndPlan(ctx, g)
-	a.apply(ctx, p)
-	status := p.status(time.Now())
-	result := wire.GitSyncResult{Commit: status.Commit, Reason: p.ready().Reason, PollAfter: p.pollAfter()}
-	return result, a.publish(ctx, g, status)
-}
-
 // AwaitChange polls git, starting after the delay, until a sync would change an Addon or the GitSync's status. It may
 // return earlier; see heartbeat.Idle.
 //

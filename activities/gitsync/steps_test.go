@@ -15,7 +15,6 @@ import (
 	"example.com/fairlead/activities/events"
 	"example.com/fairlead/activities/gitsync"
 	"example.com/fairlead/deploy/local/localtest"
-	"example.com/fairlead/temporal/wire"
 )
 
 // failingCreate returns activities that fail to create the named Addon, and a list that records each create
@@ -72,8 +71,7 @@ func TestFailuresFailTheActivityAndRecordOneEvent(t *testing.T) {
 	w := newFixture(t, files{"addons/a.yaml": chart("a")})
 	a := gitsync.New(w.client, w.source)
 	a.Events = events.NewRecorder(w.client, localtest.Quiet())
-	// Runs of the released workflow still call Sync.
-	_, err := a.Sync(t.Context(), wire.GitSyncRef{Name: w.object.Name, UID: string(w.object.UID)})
+	_, err := w.run(a)
 	w.must(err)
 	w.Push("Add", files{"addons/b.yaml": chart("b"), "addons/bad.yaml": "prnue: true\n"})
 	_, err = w.run(a)
@@ -92,5 +90,5 @@ func TestFailuresFailTheActivityAndRecordOneEvent(t *testing.T) {
 		got = append(got, fmt.Sprint(e.Type, " ", e.Reason, " ", e.Count))
 	}
 	slices.Sort(got)
-	equal(t, got, []string{"Normal AddonsChanged 1", "Normal Synced 1", "Warning FetchFailed 1", "Warning InvalidDefinitions 1"})
+	equal(t, got, []string{"Normal AddonsChanged 1", "Normal AddonsChanged 1", "Normal Synced 1", "Warning FetchFailed 1", "Warning InvalidDefinitions 1"})
 }

@@ -1,7 +1,6 @@
 package pool
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -146,28 +145,6 @@ func (a *Activities) Step(ctx context.Context, req wire.PoolStepRequest) (wire.P
 		return result, stepError(result.Error)
 	}
 	return result, nil
-}
-
-// Reconcile plans and applies one batch of changes in a single activity. It serves workflow runs that started
-// before Plan and Step were separate activities. If there are no changes but the pool has to be polled, it
-// returns an *outcome.NotYet.
-func (a *Activities) Reconcile(ctx context.Context, ref wire.PoolRef) (wire.PoolResult, error) {
-	plan, err := a.Plan(ctx, wire.PoolPlanRequest{Pool: ref})
-	if err == nil && len(plan.Steps) == 0 && plan.Poll {
-		_, err = a.check(ctx, wire.PoolPlanRequest{Pool: ref, Known: plan.State()})
-		return wire.PoolResult{}, cmp.Or[error](err, &outcome.NotYet{After: time.Second, What: "the pool has changed"})
-	}
-	counts := map[string]int{}
-	for _, step := range plan.Steps {
-		result, stepErr := a.Step(ctx, wire.PoolStepRequest{Pool: ref, Revision: plan.Revision, Step: step})
-		// Report at least one change. If all counts were zero, the workflow would consider the pool idle and wait
-		// for a signal instead of continuing with the remaining work.
-		counts[step.Activity], err = max(1, result.Count), cmp.Or(err, stepErr)
-	}
-	return wire.PoolResult{
-		Created: counts[wire.ActivityCreateMembers], Updated: counts[wire.ActivityUpdateMembers], Retired: counts[wire.ActivityDrainMembers],
-		Deleted: counts[wire.ActivityDeleteMembers] + counts[wire.ActivityDeleteLogins], Gone: plan.Gone,
-	}, err
 }
 
 // describe returns the steps of p.

@@ -101,7 +101,6 @@ func (r *runner) gitSyncQueue(sources *source.Sources, store kept.Store) worker.
 		registry.RegisterWorkflowWithOptions(workflows.Workflow, workflow.RegisterOptions{Name: wire.WorkflowGitSync})
 		registry.RegisterActivityWithOptions(acts.Fetch, activity.RegisterOptions{Name: wire.ActivityGitFetch})
 		registry.RegisterActivityWithOptions(acts.Apply, activity.RegisterOptions{Name: wire.ActivityGitApply})
-		registry.RegisterActivityWithOptions(acts.Sync, activity.RegisterOptions{Name: wire.ActivityGitSync})
 		registry.RegisterActivityWithOptions(acts.AwaitChange, activity.RegisterOptions{Name: wire.ActivityGitAwait})
 	}}
 }

@@ -123,10 +123,10 @@ type AddonClaim struct {
 	// Holds is what holds back an uninstall.
 	Holds AddonHolds `json:"holds,omitzero"`
 
-	// Operations is true if the worker has registered the workflows of operations. Otherwise, as in the histories
-	// of releases up to 0.7.0, the object's workflow runs every step itself. Operation is status.operation.
-	Operations bool   `json:"operations,omitempty"`
-	Operation  string `json:"operation,omitempty"`
+	// Operations is always true. Only a worker of 0.12.0 reads it, and would otherwise start no child workflows.
+	Operations bool `json:"operations,omitempty"`
+	// Operation is status.operation.
+	Operation string `json:"operation,omitempty"`
 
 	Stored AddonStatus `json:"stored"`
 }

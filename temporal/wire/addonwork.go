@@ -262,13 +262,13 @@ type AddonTidyInput struct {
 	Stalled bool `json:"stalled,omitempty"`
 }
 
-// AddonSettleInput is the input of ActivityAddonSettle, which returns when the objects' health differs from
-// Told, the health that the status currently reports.
+// AddonSettleInput is the input of ActivityAddonSettle, which returns the objects' health. Told is the health that the
+// status currently reports.
 type AddonSettleInput struct {
 	Addon     AddonRef    `json:"addon"`
 	Inventory string      `json:"inventory"`
 	Told      AddonHealth `json:"told"`
-	// Once makes the activity return the health even if it is unchanged.
+	// Once is always true. Only a worker of 0.12.0 reads it, and would otherwise poll until the health changes.
 	Once bool `json:"once,omitempty"`
 }
 
@@ -287,9 +287,8 @@ type AddonVerifyInput struct {
 // AddonTestInput is the input of ActivityAddonTest, which runs the test hooks of the applied release.
 type AddonTestInput struct {
 	Addon AddonRef `json:"addon"`
-	// Generation, if set, is as in AddonPreviewInput. Run is AddonTests.Run.
-	Generation int64 `json:"generation"`
-	Run        int64 `json:"run"`
+	// Run is AddonTests.Run.
+	Run int64 `json:"run"`
 }
 
 // AddonTested is the result of ActivityAddonTest.

@@ -12,9 +12,10 @@ const WorkflowGitSync = "GitSync"
 // does not delay the sync of a git push.
 const QueueGitSync = "fairlead-gitsync"
 
-// Activities of a GitSync.
+// Activities of a GitSync. ActivityGitFetch and ActivityGitApply return a GitSyncReport.
 const (
-	ActivityGitSync  = "SyncDefinitions"
+	ActivityGitFetch = "FetchDefinitions"
+	ActivityGitApply = "ApplyDefinitions"
 	ActivityGitAwait = "AwaitGitChange"
 )
 
@@ -26,24 +27,6 @@ type GitSyncRef struct {
 
 // GitSyncID is the workflow ID of a GitSync.
 func GitSyncID(ref GitSyncRef) string { return "gitsync/" + ref.Name + "/" + ref.UID }
-
-// GitSyncResult summarizes one sync. The object's status has the details.
-type GitSyncResult struct {
-	// Gone is true if the GitSync was deleted.
-	Gone   bool   `json:"gone,omitempty"`
-	Commit string `json:"commit,omitempty"`
-	// Reason is the reason of the Ready condition.
-	Reason string `json:"reason,omitempty"`
-	// PollAfter is the delay before the next poll.
-	PollAfter time.Duration `json:"pollAfter,omitempty"`
-}
-
-// Activities that sync a GitSync in two steps. Both return a GitSyncReport. Workflow runs from older Fairlead
-// versions call ActivityGitSync instead, which does both steps.
-const (
-	ActivityGitFetch = "FetchDefinitions"
-	ActivityGitApply = "ApplyDefinitions"
-)
 
 // Names is a list of names that may be truncated. Count is its length before truncation.
 type Names struct {

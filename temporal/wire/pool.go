@@ -8,8 +8,6 @@ const (
 	QueuePools = "fairlead-pools"
 	// WorkflowPool is the type of the workflow that manages one ProxyPool.
 	WorkflowPool = "ProxyPool"
-	// ActivityReconcilePool takes a PoolRef and returns a PoolResult.
-	ActivityReconcilePool = "ReconcilePool"
 )
 
 // AnnotationRetiredBecause says why a pool has begun to drain a Managed member. It becomes Claim.DeletedBecause.
@@ -27,19 +25,7 @@ func (r PoolRef) String() string { return r.Namespace + "/" + r.Name }
 // PoolID returns the workflow ID of a ProxyPool.
 func PoolID(ref PoolRef) string { return "pool/" + ref.String() + "/" + ref.UID }
 
-// PoolResult counts the members that one reconcile changed. The zero value means that the
-// pool needs nothing until its next event.
-type PoolResult struct {
-	Created int `json:"created,omitempty"`
-	Updated int `json:"updated,omitempty"`
-	Retired int `json:"retired,omitempty"`
-	Deleted int `json:"deleted,omitempty"`
-	// Gone means that the pool no longer exists.
-	Gone bool `json:"gone,omitempty"`
-}
-
-// Activities of the pool workflow. A workflow run that an older Fairlead version started calls
-// ActivityReconcilePool instead of these.
+// Activities of the pool workflow.
 const (
 	// ActivityPlanPool takes a PoolPlanRequest and returns a PoolPlan. It also polls drains and URLs.
 	ActivityPlanPool = "PlanPool"

@@ -63,9 +63,8 @@ type Claim struct {
 	// PoolUnproven means that the Proxy is a pool member that has not passed a probe, and that no member with
 	// the same pool revision is healthy either.
 	PoolUnproven bool `json:"poolUnproven,omitempty"`
-	// Prepare and Rolling say which activities the worker supports: Prepare for ActivityPrepare, and Rolling for
-	// ActivityTurn. Both are false for a Fairlead 0.1.0 worker, which may still be running during an upgrade.
-	// Prepare is also false if the provider has nothing to prepare.
+	// Prepare means that ActivityPrepare precedes a creation. It is false if the provider has nothing to prepare.
+	// Rolling means that ActivityTurn precedes a replacement. It is false if the instance is about to be reclaimed.
 	Prepare bool `json:"prepare,omitempty"`
 	Rolling bool `json:"rolling,omitempty"`
 	// HoldsAddress means that the provider retains an address only to keep it from the replacement, so a banned
@@ -76,10 +75,10 @@ type Claim struct {
 	// Problem explains why the desired state cannot be acted on until something changes.
 	Problem *Problem `json:"problem,omitempty"`
 
-	// Operations is true if the worker has registered the workflows of operations. Otherwise, as in the histories
-	// of releases up to 0.7.0, the object's workflow runs every step itself. Operation is status.operation.
-	Operations bool   `json:"operations,omitempty"`
-	Operation  string `json:"operation,omitempty"`
+	// Operations is always true. Only a worker of 0.12.0 reads it, and would otherwise start no child workflows.
+	Operations bool `json:"operations,omitempty"`
+	// Operation is status.operation.
+	Operation string `json:"operation,omitempty"`
 	// Retired means that the Proxy's pool drains it, in order to delete it.
 	Retired bool `json:"retired,omitempty"`
 	// DeletedBecause says why its pool has deleted the Proxy, if it has.
@@ -183,8 +182,7 @@ type ReplaceInput struct {
 	Value string `json:"value"`
 }
 
-// ReleaseInput is the input of ActivityRelease, which removes the Proxy's finalizer. ProxyRef is embedded so that
-// older workflow histories, whose input is a bare ProxyRef, still decode.
+// ReleaseInput is the input of ActivityRelease, which removes the Proxy's finalizer.
 type ReleaseInput struct {
 	ProxyRef
 	// Left lists the abandoned instances.

@@ -40,7 +40,7 @@ type SyncPayload = converter.RawValue
 //
 // A workflow calls it without yielding, for payloads of up to 2 MiB, so its time must stay linear and small.
 func ParseSync(payload SyncPayload) SyncInput {
-	req, ok := DecodeSync(payload)
+	req, ok := decodeSync(payload)
 	hashes := hashesIn(payload.Payload().GetData())
 
 	fields := fieldsOf(payload)
@@ -112,8 +112,8 @@ func objectionOf(fields map[string]json.RawMessage, plan string) string {
 	return ""
 }
 
-// DecodeSync reads only the keys "plan" and "who" of a sync request. ok is false if the payload has another type.
-func DecodeSync(payload SyncPayload) (req SyncInput, ok bool) {
+// decodeSync reads only the keys "plan" and "who" of a sync request. ok is false if the payload has another type.
+func decodeSync(payload SyncPayload) (req SyncInput, ok bool) {
 	var known struct{ Plan, Who string }
 
 	err := converter.GetDefaultDataConverter().FromPayload(payload.Payload(), &known)

@@ -122,7 +122,7 @@ var wordPattern = regexp.MustCompile(`\\u....|\\.|[0-9a-z]+`)
 func releasedParseSync(payload SyncPayload) SyncInput {
 	data := payload.Payload().GetData()
 
-	req, ok := DecodeSync(payload)
+	req, ok := decodeSync(payload)
 	words := wordPattern.FindAllString(strings.ToLower(string(data)), -1)
 	hashes := slices.DeleteFunc(words, func(word string) bool { return len(word) != planHashLength })
 

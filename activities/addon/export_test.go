@@ -1,0 +1,4 @@
+package addon
+
+// HasHealthStatus is the cheap check of WatchWaits.
+var HasHealthStatus = (*Activities).hasHealthStatus
