@@ -32,7 +32,6 @@ import (
 	"example.com/fairlead/internal/addons/promotion/window"
 	"example.com/fairlead/internal/testutil/testsize"
 	"example.com/fairlead/temporal/wire"
-	addonflow "example.com/fairlead/workflows/addon"
 	proxyflow "example.com/fairlead/workflows/proxy"
 )
 
@@ -273,8 +272,7 @@ func (w *schemaWorld) decodeAndPlan(ctx context.Context, o *unstructured.Unstruc
 		return err
 	case *addons.Addon:
 		w.options.Activities.Client = dryRun
-		claim, err := w.options.Activities.Claim(ctx, addonRef(typed))
-		addonflow.Next(addonflow.State{Version: addonflow.Version, Stored: claim.Stored}, claim, time.Now()) //nolint:staticcheck // old runs still decide with it
+		_, err := w.options.Activities.Claim(ctx, addonRef(typed))
 
 		return err
 	case *addons.GitSync:
