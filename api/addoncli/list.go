@@ -82,7 +82,7 @@ func addonCells(a client.Addon) []string {
 		phase = "Deleting"
 	}
 
-	return []string{cell(a.Name), phase, a.Namespace, cell(runningRevision(a)), a.Health, pendingChange(a), waitingFor(a), cell(a.NewerVersion), listMessage(a)}
+	return []string{cell(a.Name), phase, a.Namespace, cell(cmp.Or(a.Version, a.Running)), a.Health, pendingChange(a), waitingFor(a), cell(a.NewerVersion), listMessage(a)}
 }
 
 // listMessage returns the status message, and what keeps the add-on from following the shared definition.
@@ -108,15 +108,6 @@ func printProposals(w io.Writer, proposals []client.Proposal) error {
 	}
 
 	return t.Flush()
-}
-
-// runningRevision returns what the add-on runs. An API of version 0.10.0 or earlier reports no Version, and one of 0.3.0
-// or earlier no Running.
-func runningRevision(a client.Addon) string {
-	if a.Running == "" && a.Plan.Hash == "" {
-		return a.Revision
-	}
-	return cmp.Or(a.Version, a.Origin(a.Running).ID)
 }
 
 // pendingChange summarizes the plan, after its revision if that differs from the running one.

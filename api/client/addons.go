@@ -25,7 +25,7 @@ type Addon struct {
 	Running string `json:"running"`
 	Pending string `json:"pending"`
 	// Commit is the last commit that changed what runs, including the definition, if that is known. Version is what to
-	// show: that commit, a chart's version and the commit, or else Running. An API of version 0.10.0 or earlier has neither.
+	// show: that commit, a chart's version and the commit, or else Running.
 	Commit    string `json:"commit,omitempty"`
 	CommitURL string `json:"commitURL,omitempty"`
 	Version   string `json:"version,omitempty"`
@@ -46,7 +46,7 @@ type Addon struct {
 	// NextTry is when a failed sync is retried, or nil.
 	NextTry *time.Time `json:"nextTry,omitempty"`
 	// Pin names the fields of the source that an override sets in this cluster, with their values. Skipped says why a
-	// GitSync skips the definition. An API of version 0.11.0 or earlier has neither.
+	// GitSync skips the definition.
 	Pin     string `json:"pin,omitempty"`
 	Skipped string `json:"skipped,omitempty"`
 

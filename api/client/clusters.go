@@ -3,6 +3,7 @@ package client
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"regexp"
@@ -63,7 +64,7 @@ var wordBoundary = regexp.MustCompile(`([a-z])([A-Z])`)
 type ClusterView struct {
 	// Clusters has the cluster that serves the request last.
 	Clusters []Cluster `json:"clusters"`
-	// Rows has the add-ons that need attention first. An API of version 0.10.0 or earlier has no rows.
+	// Rows has the add-ons that need attention first.
 	Rows []ClusterRow `json:"rows"`
 }
 
@@ -86,12 +87,11 @@ type Cluster struct {
 	// Commits are the distinct commits that its GitSyncs have read. FailingGitSyncs names those whose last sync failed.
 	Commits         []string `json:"commits,omitempty"`
 	FailingGitSyncs []string `json:"failingGitSyncs,omitempty"`
-	// Freeze is nil if it is not known, as for a cluster that is unreachable or runs version 0.10.0.
+	// Freeze is nil if it is not known, as for a cluster that is unreachable.
 	Freeze *Freeze `json:"freeze,omitempty"`
 	// Warnings say why it does not apply all of git, such as skipped files or a followed cluster that it cannot reach.
 	Warnings []string `json:"warnings,omitempty"`
-	// Wave counts from 1, and is higher than that of each cluster that it follows. An API of version 0.11.0 or earlier
-	// has neither waves nor warnings.
+	// Wave counts from 1, and is higher than that of each cluster that it follows.
 	Wave int `json:"wave,omitempty"`
 }
 
@@ -116,7 +116,7 @@ type ClusterGroup struct {
 	// Clusters has the Label of each cluster. Label lists them, or counts them if the group is large and the row's largest.
 	Clusters []string `json:"clusters"`
 	Label    string   `json:"label"`
-	// Members has the index of each cluster in ClusterView.Clusters. An API of version 0.11.0 or earlier omits it.
+	// Members has the index of each cluster in ClusterView.Clusters.
 	Members []int `json:"members,omitempty"`
 	// Differs is true if the clusters are behind, run another chart version than most, or have a problem.
 	Differs bool `json:"differs"`
@@ -146,8 +146,7 @@ type AddonState struct {
 	Pending       string `json:"pending,omitempty"`
 	WaitingFor    string `json:"waitingFor,omitempty"`
 
-	// State is one of the State constants, and Message gives its reason, if that needs more than the other fields. An
-	// API of version 0.11.0 or earlier has neither, nor the fields below.
+	// State is one of the State constants, and Message gives its reason, if that needs more than the other fields.
 	State   string `json:"state,omitempty"`
 	Message string `json:"message,omitempty"`
 	// PendingCommit is the commit that waits, has failed or was rolled back.
@@ -197,7 +196,15 @@ func (c *Client) FollowedClusters(ctx context.Context) (ClusterView, error) {
 }
 
 func (c *Client) clusters(ctx context.Context, op call) (view ClusterView, err error) {
-	if err = c.doInto(ctx, op, &view); err != nil {
+	err = c.doInto(ctx, op, &view)
+
+	// An API that numbers no waves reports no states either, so its add-ons would all look up to date.
+	if err == nil && slices.ContainsFunc(view.Clusters, func(c Cluster) bool { return c.Wave == 0 }) {
+		view = ClusterView{}
+		err = errors.New("the API is more than one release older than this client; upgrade the API")
+	}
+
+	if err != nil {
 		err = fmt.Errorf("list the clusters: %w", err)
 	}
 

@@ -57,8 +57,7 @@ type AddonPut struct {
 	Version string `json:"version,omitempty"`
 	// GitSync selects the repository of a new add-on when there are several.
 	GitSync string `json:"gitSync,omitempty"`
-	// ThisCluster limits a new definition to the cluster of the API, by adding the field clusters. Release 0.11.0 and
-	// earlier refuse it.
+	// ThisCluster limits a new definition to the cluster of the API, by adding the field clusters.
 	ThisCluster bool `json:"thisCluster,omitempty"`
 	// AllClusters allows a new definition without the field clusters to reach other clusters. Without it or ThisCluster,
 	// that fails with the code other_clusters. Release 0.12.0 and earlier refuse it.

@@ -109,12 +109,30 @@ func (e *Error) Error() string {
 	}
 
 	message := strings.TrimPrefix(e.Field+": "+e.Message, ": ")
+	if e.Unsupported() {
+		message += "; if the API is older than this client, upgrade the API"
+	}
 
 	if e.RequestID == "" {
 		return fmt.Sprintf("%s: %s", e.Code, message)
 	}
 
 	return fmt.Sprintf("%s: %s (request %s)", e.Code, message, e.RequestID)
+}
+
+// Unsupported reports whether the API does not know the request's route, or one of its fields or parameters.
+func (e *Error) Unsupported() bool {
+	// Released APIs use these codes for other errors too, so only the message distinguishes them.
+	switch e.Code {
+	case "not_found":
+		return strings.HasPrefix(e.Message, "no route for ")
+	case "invalid_body":
+		return strings.Contains(e.Message, "unknown field")
+	case "invalid_query":
+		return strings.HasPrefix(e.Message, "unknown parameter")
+	}
+
+	return e.Code == "method_not_allowed"
 }
 
 // Unwrap returns the sentinel error for Code, if there is one.

@@ -3,7 +3,6 @@ package client
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"net/http"
 	"strings"
@@ -62,10 +61,6 @@ func (c *Client) Proposals(ctx context.Context) (all []Proposal, err error) {
 // Draft returns the text that an edit starts from: that of the caller's open Proposal, or else the add-on's Definition.
 func (c *Client) Draft(ctx context.Context, name string) (d Definition, err error) {
 	err = c.doInto(ctx, call{method: http.MethodGet, path: addonPath(name) + "/draft", timeout: gitTimeout}, &d)
-	if apiErr, ok := errors.AsType[*Error](err); ok && apiErr.Status == http.StatusNotFound {
-		return c.Definition(ctx, name) // an older API lacks the route
-	}
-
 	if err != nil {
 		err = fmt.Errorf("get the definition of add-on %s: %w", name, err)
 	}

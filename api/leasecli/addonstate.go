@@ -20,7 +20,7 @@ type addonState struct {
 	Followed []client.Component `json:"followed,omitempty"`
 	// AddonsError explains why the freeze or the followed clusters are not known.
 	AddonsError string `json:"addonsError,omitempty"`
-	// Addons has one entry named * if the API has version 0.11.0, which reports no states.
+	// Addons has the state of each add-on in the cluster that was asked.
 	Addons []localAddon `json:"addons,omitempty"`
 }
 
@@ -55,20 +55,6 @@ func readAddonState(ctx context.Context, api *client.Client) (s addonState) {
 		}
 	}
 
-	// Otherwise the cluster's add-ons would look as if they were all up to date.
-	if len(view.Rows) > 0 && len(s.Addons) == 0 {
-		unknown := client.AddonState{Phase: client.PhaseUnknown, State: client.StateUnknown, Message: "this version of the API reports no states; see `fairlead addon list`"}
-		s.Addons = []localAddon{{Name: "*", AddonState: unknown}}
-	}
-
-	// An API of version 0.10.0 or earlier does not include the freeze.
-	if err == nil && s.Freeze == nil {
-		var freeze client.Freeze
-		if freeze, err = api.Frozen(ctx); err == nil {
-			s.Freeze = &freeze
-		}
-	}
-
 	if err != nil {
 		s.AddonsError = err.Error()
 	}
@@ -79,7 +65,7 @@ func readAddonState(ctx context.Context, api *client.Client) (s addonState) {
 func hasNoAddons(err error) bool {
 	refusal, ok := errors.AsType[*client.Error](err)
 
-	return ok && (refusal.Status == http.StatusForbidden || refusal.Status == http.StatusNotFound || refusal.Code == "no_addons")
+	return ok && (refusal.Status == http.StatusForbidden || refusal.Code == "no_addons")
 }
 
 func followedRow(c client.Cluster) client.Component {
@@ -97,11 +83,6 @@ func followedRow(c client.Cluster) client.Component {
 	}
 
 	facts = append(facts, c.Warnings...)
-
-	// An API of version 0.11.0 or earlier has no warnings.
-	if len(c.Warnings) == 0 && len(c.FailingGitSyncs) > 0 {
-		facts = append(facts, "failing GitSync: "+strings.Join(c.FailingGitSyncs, ", "))
-	}
 
 	if c.Freeze != nil && c.Freeze.Frozen {
 		facts = append(facts, "frozen: "+c.Freeze.Reason)

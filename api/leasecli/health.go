@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net/http"
 	"slices"
 	"strings"
 	"time"
@@ -24,16 +23,12 @@ type installation struct {
 
 	// ByteLimits are the limits of which at least 80 % is used.
 	ByteLimits []client.ByteLimit `json:"byteLimits,omitempty"`
-	// Attention is nil if the API is too old to have the list.
+	// Attention lists what needs a person.
 	Attention []client.Attention `json:"attention"`
 }
 
 func readInstallation(ctx context.Context, api *client.Client) (i installation, err error) {
 	i.Health, err = api.Health(ctx)
-	if isNotFound(err) {
-		i.Components = []client.Component{{Name: "all", State: client.ComponentUnknown, Message: "this version of the API does not report its components"}}
-		return i, nil
-	}
 	if err != nil {
 		return i, err
 	}
@@ -42,22 +37,13 @@ func readInstallation(ctx context.Context, api *client.Client) (i installation, 
 	i.ByteLimits = slices.DeleteFunc(limits, func(l client.ByteLimit) bool { return !l.Near() })
 	i.addonState = readAddonState(ctx, api)
 
-	if i.Attention, err = api.Attention(ctx); isNotFound(err) {
-		return i, nil
-	}
-	return i, err
-}
+	i.Attention, err = api.Attention(ctx)
 
-func isNotFound(err error) bool {
-	refusal, ok := errors.AsType[*client.Error](err)
-	return ok && refusal.Status == http.StatusNotFound
+	return i, err
 }
 
 // check returns an error that names the failures in the list, and with strict also the warnings.
 func (i installation) check(strict bool) error {
-	if i.Attention == nil {
-		return i.Check()
-	}
 	var found []string
 	for _, a := range i.Attention {
 		if strict || a.Severity == client.SeverityFailure {
@@ -84,14 +70,15 @@ func (i installation) print(w io.Writer) error {
 		t.Row()
 		t.Row(i.Stalled)
 	}
-	switch {
-	case len(i.Attention) > 0:
-		t.Row()
+
+	t.Row()
+
+	if len(i.Attention) > 0 {
 		t.Row(fmt.Sprintf("NEEDS ATTENTION (%d)", len(i.Attention)))
-	case i.Attention != nil:
-		t.Row()
+	} else {
 		t.Row("Nothing needs attention.")
 	}
+
 	for _, a := range i.Attention {
 		printAttention(t, a)
 	}

@@ -3,7 +3,6 @@ package cli
 import (
 	"cmp"
 	"context"
-	"errors"
 	"io"
 	"regexp"
 	"strings"
@@ -46,8 +45,6 @@ An unreachable cluster does not change the exit code.`,
 		switch {
 		case err != nil:
 			return err
-		case view.Rows == nil:
-			return errors.New("this command needs an API newer than 0.10.0; open the console's Clusters page instead")
 		case output == cli.JSON:
 			return cli.PrintJSON(cmd.OutOrStdout(), view)
 		}
@@ -89,7 +86,6 @@ func clusterCells(c client.Cluster) []string {
 		state = "Unreachable"
 	case len(c.FailingGitSyncs) > 0:
 		state = "Failing"
-		message = cmp.Or(message, "failing GitSync: "+strings.Join(c.FailingGitSyncs, ", ")) // 0.11.0 has no warnings
 	case len(c.Warnings) > 0:
 		state = client.SeverityWarning
 	}

@@ -28,11 +28,15 @@ func runAgainstView(t *testing.T, line string) string {
 			{ClusterName: "eu", Role: client.ClusterSelf, Freeze: &client.Freeze{Frozen: true, Who: "olga", Reason: "incident\n2"}},
 		},
 		Rows: []client.ClusterRow{{Addon: "web", Groups: []client.ClusterGroup{
-			{Label: "staging", AddonState: client.AddonState{Version: commit, Phase: "Synced", Health: "Healthy"}}, // as from an API of version 0.11.0
+			{Label: "staging", AddonState: client.AddonState{Version: commit, Phase: "Synced", Health: "Healthy"}},
 			{Label: "eu", Members: []int{3}, Differs: true, AddonState: client.AddonState{
 				Version: "web-1.0.0", Phase: "OutOfSync", WaitingFor: "Follow", State: client.StateNeedsApproval, PendingCommit: commit, Pin: "git.path v1", Message: "untested",
 			}},
 		}}},
+	}
+
+	for i := range view.Clusters {
+		view.Clusters[i].Wave = 1
 	}
 
 	api := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -121,6 +125,32 @@ func TestStatusShowsTheFreezeAndTheFollowedClustersWithoutFailing(t *testing.T) 
 			if !strings.Contains(got, want) {
 				t.Errorf("%s lacks %q:\n%s", line, want, got)
 			}
+		}
+	}
+}
+
+func TestCommandsTellAnOldAPIToUpgrade(t *testing.T) {
+	// The responses are those of released APIs.
+	api := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		switch r.URL.Path {
+		case "/v1/clusters":
+			_, _ = io.WriteString(w, `{"clusters":[{"name":"","role":"Self"}],"rows":[]}`)
+		case "/v1/freeze":
+			http.Error(w, `{"error":"invalid_body","message":"unknown field \"reason\": the fields are who"}`, http.StatusBadRequest)
+		default:
+			http.Error(w, `{"error":"not_found","message":"no route for `+r.URL.Path+`; see GET /openapi.yaml"}`, http.StatusNotFound)
+		}
+	}))
+	t.Cleanup(api.Close)
+
+	for _, line := range []string{"clusters", "status", "addon freeze incident"} {
+		cmd := NewCommand("test")
+		cmd.SetArgs(strings.Fields(line + " --api-url " + api.URL))
+		cmd.SetOut(io.Discard)
+		cmd.SetErr(io.Discard)
+
+		if err := cmd.ExecuteContext(t.Context()); err == nil || !strings.Contains(err.Error(), "upgrade the API") {
+			t.Errorf("%s: error = %v, want one that says to upgrade the API", line, err)
 		}
 	}
 }

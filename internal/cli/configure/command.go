@@ -119,7 +119,7 @@ func report(cmd *cobra.Command, change client.Change, err error) error {
 	return err
 }
 
-// warnIfReadOnly is for a command that is about to read a credential. An older API does not have the route.
+// warnIfReadOnly is for a command that is about to read a credential. The write reports any error.
 func warnIfReadOnly(ctx context.Context, api *client.Client, cmd *cobra.Command, collection string) {
 	if !isTerminal(cmd) {
 		return

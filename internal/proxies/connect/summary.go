@@ -82,7 +82,7 @@ func (r *relay) summary(ctx context.Context) (line string, problems []string) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), summaryTimeout)
 	defer cancel()
 
-	// Without an answer, as from a gateway of 0.6.0, only the relay's own counts are known.
+	// Without an answer, only the relay's own counts are known.
 	var s gateway.RunSummary
 
 	body, _ := r.gateway.get(ctx, gateway.PathRun, "application/json", "")

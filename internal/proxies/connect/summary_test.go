@@ -37,7 +37,7 @@ func TestSummary(t *testing.T) {
 			"4 requests, 2 pages served, 1 address, 0 B; most traffic: b 900 B, c 7 B, a 5 B; direct: db.example:5432\nevery request failed for d",
 		`{"connections": 3, "hosts": {"a": {"failed": true, "advice": {"message": "Its certificate is bad", "command": "trust a"}}}}`: "" +
 			"0 requests, 0 pages served, 0 addresses, 0 B; most traffic: a 0 B; direct: db.example:5432\nIts certificate is bad\n  trust a",
-		"a gateway of 0.6.0": "2 connections, 0 B; direct: db.example:5432",
+		"no answer": "2 connections, 0 B; direct: db.example:5432",
 	} {
 		r := newTestRelay(t, func(w http.ResponseWriter, _ *http.Request) {
 			w.Header().Set("Content-Type", "application/json")
