@@ -288,9 +288,9 @@ func TestAClusterWarnsOfWhatKeepsItFromGit(t *testing.T) {
 	})
 }
 
-func TestAReportOfAnOlderVersionMakesNoFalseClaim(t *testing.T) {
+func TestAReportWithoutCommitsMakesNoFalseClaim(t *testing.T) {
 	old := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		_, _ = fmt.Fprintf(w, `{"time":"2026-01-01T00:00:00Z","gitSyncs":[{"name":"main","commit":%[1]q}],"addons":[
+		_, _ = fmt.Fprintf(w, `{"time":"2026-01-01T00:00:00Z","gitSyncs":[{"name":"main","folder":"addons","commit":%[1]q}],"addons":[
 {"name":"dns","gitSync":"main","phase":"Synced","health":"Healthy","running":%[1]q},
 {"name":"same","gitSync":"main","phase":"Synced","health":"Healthy","running":"web-1.0.0"},
 {"name":"web","gitSync":"main","phase":"Synced","health":"Healthy","running":"web-0.9.0"}]}`, commitB)
@@ -310,9 +310,24 @@ func TestAReportOfAnOlderVersionMakesNoFalseClaim(t *testing.T) {
 		"same [old] web-1.0.0 UpToDate commit unknown differs=false",
 	)
 
-	want := api.Cluster{Name: "old", URL: old.URL, Role: api.ClusterPeer, ConsoleURL: old.URL, Commits: []string{commitB}, ReportedAt: start, Wave: 2}
+	want := api.Cluster{Name: "old", URL: old.URL, Role: api.ClusterPeer, ConsoleURL: old.URL, Commits: []string{commitB}, ReportedAt: start, Wave: 1}
 	if diff := cmp.Diff(want, view.Clusters[0]); diff != "" {
 		t.Errorf("cluster (-want +got):\n%s", diff)
+	}
+}
+
+func TestAClusterThatIsTooOldIsToldToUpgrade(t *testing.T) {
+	old := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		_, _ = fmt.Fprintf(w, `{"time":"2026-01-01T00:00:00Z","gitSyncs":[{"uid":"1","name":"main","commit":%q}],"addons":[]}`, commitB)
+	}))
+	t.Cleanup(old.Close)
+
+	i := newInstallation(t, "home", "", running("web", commitA, commitA))
+	i.list(nil, addons.FollowedCluster{Name: "old", URL: old.URL})
+
+	const want = "it runs Fairlead 0.11.0 or earlier; upgrade that cluster"
+	if got := i.view("").Clusters[0].Error; got != want {
+		t.Errorf("error = %q, want %q", got, want)
 	}
 }
 
@@ -334,7 +349,7 @@ func TestAnUnreachableClusterShowsOnlyTheTimeOfItsLastReport(t *testing.T) {
 
 		want := api.Cluster{
 			Name: "eu", URL: peer.url, Role: api.ClusterPeer, ClusterName: "eu-1", ConsoleURL: "https://eu.example", Error: "it answers 502 Bad Gateway", ReportedAt: start,
-			Wave: 2,
+			Wave: 1,
 		}
 		if diff := cmp.Diff(want, i.view("").Clusters[0]); diff != "" {
 			t.Errorf("cluster (-want +got):\n%s", diff)

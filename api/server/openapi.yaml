@@ -828,7 +828,7 @@ paths:
                 required: [time, gitSyncs, addons]
                 properties:
                   time: {type: string, format: date-time, description: This cluster's clock.}
-                  clusterName: {type: string, description: "Like consoleURL and freeze, absent if it is not known, with the parameter addon, and in a report from 0.10.0 or earlier."}
+                  clusterName: {type: string, description: "Like consoleURL and freeze, absent if it is not known, and with the parameter addon."}
                   unreachable: {type: object, additionalProperties: {type: string}, description: "By name, why a followed cluster could not be read at the last check. Absent with the parameter addon."}
                   consoleURL: {type: string}
                   freeze: {type: object, description: The response of GET /v1/freeze.}
@@ -846,8 +846,8 @@ paths:
                         skipped: {type: array, items: {type: string}, description: The add-ons whose definitions are invalid.}
                         intervalSeconds: {type: integer, description: How often the branch is polled.}
                         uninstalled: {type: array, items: {type: object}, description: The GitSync's status.uninstalled.}
-                        syncedAt: {type: string, format: date-time, description: "When commit was synced. Like the following fields, absent in a report from 0.11.0 or earlier."}
-                        folder: {type: string, description: The folder of the definitions.}
+                        syncedAt: {type: string, format: date-time, description: "When commit was synced."}
+                        folder: {type: string, description: The folder of the definitions. A follower refuses a report without it as too old.}
                         recursive: {type: boolean}
                         error: {type: string, description: Why the GitSync is failing.}
                         skipReasons: {type: object, additionalProperties: {type: string}, description: Why each add-on in skipped is skipped.}
@@ -1384,11 +1384,11 @@ components:
         rolledBack: {type: boolean}
         leaving: {type: boolean, description: "The Addon is being deleted, or its uninstall waits."}
         running: {type: string}
-        commit: {type: string, description: "The last commit that changed what runs. Like version and pendingVersion, absent in a report from 0.10.0 or earlier."}
+        commit: {type: string, description: "The last commit that changed what runs."}
         version: {type: string}
         pending: {type: string}
         pendingVersion: {type: string}
-        pendingCommit: {type: string, description: "The commit whose change is not applied yet, or was rolled back. Like hold, message, newerWaits, outdated and unreadable, absent in a report from 0.11.0 or earlier."}
+        pendingCommit: {type: string, description: "The commit whose change is not applied yet, or was rolled back."}
         hold: {type: object, description: The Addon's status.hold.}
         message: {type: string, description: "Why the add-on was rolled back, or else why it is not Synced."}
         newerWaits: {type: string, description: "What the newest commit waits for, while the add-on is left at an earlier one."}
@@ -1410,12 +1410,12 @@ components:
               healthySince: {type: string, format: date-time, description: Set for the running release.}
               healthySeconds: {type: integer, description: Set for a release that an upgrade replaced.}
               current: {type: boolean, description: The release is running and matches its definition.}
-        unrun: {type: array, items: {type: object}, description: "The Addon's status.unrun. Absent in a report from 0.7.0 or earlier."}
+        unrun: {type: array, items: {type: object}, description: "The Addon's status.unrun."}
         assumed: {type: string, description: A message that names the kinds whose health is only assumed.}
-        rendered: {type: object, description: "The Addon's status.rendered, in the format of content. Absent in a report from 0.5.0 or earlier."}
+        rendered: {type: object, description: "The Addon's status.rendered, in the format of content."}
         content:
           type: object
-          description: The Addon's status.content, and the state of the running release. Absent in a report from 0.4.0.
+          description: The Addon's status.content, and the state of the running release.
           properties:
             observedGeneration: {type: integer}
             chart: {type: string}

@@ -17,8 +17,12 @@ import (
 	"example.com/fairlead/internal/testutil/testsize"
 )
 
+// oldClusterHold is part of the hold's message while the followed cluster is more than one release older.
+const oldClusterHold = "upgrade that cluster"
+
 // TestSoakCompatFollowAcrossVersions upgrades one of two clusters, or both, during a hold. The upgrade must apply
-// nothing, and production must then read the report of a staging cluster that is newer, or older, than itself.
+// nothing, and production must then read the report of a staging cluster that is newer, or older, than itself. If staging
+// is more than one release older, production must hold every change until staging is upgraded.
 func TestSoakCompatFollowAcrossVersions(t *testing.T) {
 	t.Parallel()
 	compat.Since(compat.V040).ByDefault(compat.V040, compat.Newest).Run(t, func(t *testing.T, release compat.Release) {
@@ -67,6 +71,11 @@ func checkFollowAcrossVersions(t *testing.T, release compat.Release, upgraded st
 
 	for _, s := range stages {
 		s.upgradeWithoutChanges("shop")
+	}
+
+	if upgraded == "production" && release != compat.Newest {
+		p.production.awaitHold("shop", oldClusterHold)
+		p.staging.upgradeWithoutChanges("shop")
 	}
 
 	for _, finish := range afterUpgrade {
@@ -145,6 +154,16 @@ func checkHoldCausesFrom(t *testing.T, release compat.Release) {
 	for i, s := range []*stage{p.production, p.staging} {
 		s.upgrade()
 		s.awaitAPIAnswers()
+
+		// Production cannot judge the changes yet, but must remember the rejection.
+		if s == p.production && release != compat.Newest {
+			for _, c := range []promotedCase{rejected, stalled} {
+				s.subtest(t, c.name).refresh(addons.PhasePending)
+				c.awaitCause("", oldClusterHold)
+			}
+
+			continue
+		}
 
 		if diff := cmp.Diff(before, held()); diff != "" {
 			t.Errorf("upgrade %d changed the holds (-before +after):\n%s", i+1, diff)

@@ -2,7 +2,6 @@ package addonstate
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"time"
 
@@ -125,12 +124,6 @@ func leftBehind(a *rollout.Addon, g rollout.GitSync) verdict {
 		return verdict{state: api.StateWaiting, concern: Behind, waitingFor: string(addons.HoldFollow), commit: g.Commit, message: a.NewerWaits}
 	}
 
-	// A report from 0.11.0 or earlier has no reason, but shows that the running release does not match the commit.
-	endsEarlier := func(run rollout.Run) bool { return run.Current && run.LastCommit != "" && run.LastCommit != g.Commit }
-	if g.Commit != "" && !g.Failing && slices.ContainsFunc(a.Runs, endsEarlier) {
-		return verdict{state: api.StateWaiting, concern: Behind, commit: g.Commit}
-	}
-
 	return verdict{}
 }
 
@@ -148,12 +141,8 @@ func unread(g rollout.GitSync, now time.Time, others []*rollout.Report) verdict 
 	}
 
 	tip := newestOnBranch(g, others)
-
-	switch {
-	case tip.Commit == g.Commit:
+	if tip.Commit == g.Commit {
 		return verdict{}
-	case g.SyncedAt.IsZero(): // a report from 0.11.0 or earlier, which may be ahead or behind
-		return verdict{state: api.StateUnknown, message: fmt.Sprintf("it has read %.7s, and another cluster %.7s", g.Commit, tip.Commit)}
 	}
 
 	// The commit may not concern this add-on, so the cluster is behind only once it has missed a poll.
@@ -188,11 +177,8 @@ func sameRepository(a, b string) bool { return a == b || giturl.Identity(a) == g
 
 // settled is the verdict for an add-on that has everything that git gives its cluster.
 func settled(a *rollout.Addon, g rollout.GitSync) verdict {
-	switch {
-	case Pin(g.Pins, a.Name) != "":
+	if Pin(g.Pins, a.Name) != "" {
 		return verdict{state: api.StatePinned}
-	case g.Cluster != "" && g.SyncedAt.IsZero(): // a report from 0.11.0
-		return verdict{state: api.StateUpToDate, message: "overrides unknown"}
 	}
 
 	return verdict{state: api.StateUpToDate}

@@ -209,17 +209,14 @@ func TestAClusterThatHasNotReadTheTipWaitsForItsPoll(t *testing.T) {
 	}
 }
 
-func TestAnOlderReportGivesWhatItCan(t *testing.T) {
+func TestASparseReportGivesWhatItCan(t *testing.T) {
 	for _, test := range []struct{ sync, addon, want string }{
 		{``, `"phase":"Synced"`, "up to date"},
-		{`,"cluster":"eu"`, `"phase":"Synced"`, "up to date overrides unknown"},
 		{`,"skipped":["web"]`, `"phase":"Synced"`, "invalid definition (problem)"},
-		{`,"commit":"` + next + `"`, `"phase":"Synced"`, "unknown it has read bbbbbbb, and another cluster aaaaaaa"},
 		{``, `"phase":"Pending","waitingFor":"Follow"`, "waiting [waiting: Follow] (behind)"},
 		{``, `"phase":"OutOfSync","rolledBack":true`, "rolled back [rolled back] (problem)"},
 		{``, `"phase":"Synced","leaving":true`, "waiting [waiting: Uninstall] (behind)"},
 		{``, `"phase":"Synced","tests":"Failed"`, "failed [tests: Failed] (problem)"},
-		{``, `"phase":"Synced","runs":[{"current":true,"lastCommit":"earlier"}]`, "waiting [pending: " + good + "] (behind)"},
 		{``, `"phase":"Hibernating"`, "unknown"},
 	} {
 		report := decode(t, fmt.Sprintf(`{"gitSyncs":[{"name":"main","repo":"https://git.example/ops/gitops","branch":"main","commit":%q%s}],

@@ -208,7 +208,7 @@ func viewOfReport(report rollout.Report, received time.Time) clusterView {
 		view.id = max(view.id, g.UID)
 		view.entries = append(view.entries, g.Cluster)
 		view.follows = append(view.follows, g.Follows...)
-		view.reportsFollows = view.reportsFollows || len(g.Follows) > 0 || !g.SyncedAt.IsZero()
+		view.reportsFollows = true
 
 		if commit := addonstate.Name(g.Commit); commit != "" && !slices.Contains(view.Commits, commit) {
 			view.Commits = append(view.Commits, commit)

@@ -288,12 +288,6 @@ func sharing(s rollout.Snapshot, earlier []rollout.Snapshot) rollout.Snapshot {
 
 // isExpected reports whether the other cluster must get what the timeline gives it.
 func (w timelineReader) isExpected(ctx context.Context) (bool, error) {
-	// A report of 0.11.0 does not name its folder. If the definition still selects that cluster, it does not read the file.
-	app := w.theirs[0]
-	if newest := w.tip.definition(app); app.Absent && app.GitSync.Folder == "" && !newest.Absent() {
-		return false, nil
-	}
-
 	// The timeline has this cluster's revision of the source for both.
 	other := w.head.definition(w.theirs[w.subject])
 	if other.Definition != nil && revisionOf(other.Definition) != w.revisionAt(w.head) {

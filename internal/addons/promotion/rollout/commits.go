@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// This file judges a followed cluster whose report has no digests.
+// This file judges a followed cluster whose add-on has no digests, for example because it has too many values.
 
 // requirement is one part of a change, such as its chart version. matches reports whether a run had that part.
 type requirement struct {
@@ -16,7 +16,7 @@ type requirement struct {
 	matches func(Run) (bool, error)
 }
 
-// byCommits judges a change without digests, as 0.4.0 does. Each of its parts must have been healthy for j.Soak,
+// byCommits judges a change without digests. Each of its parts must have been healthy for j.Soak,
 // though not in the same release: a cluster with its own folder may take a version that the followed cluster has since
 // left behind.
 func (j Judge) byCommits(ctx context.Context, c Change, theirs *Addon) (Verdict, error) {

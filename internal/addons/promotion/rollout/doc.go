@@ -14,6 +14,6 @@
 // that deploy a change's ConfigMaps.
 //
 // report.go builds what a cluster serves to its followers, and remote.go reads it. content.go and fields.go record the
-// histories in that report. releases.go and commits.go have the rules for followed clusters of earlier releases.
+// histories in that report. commits.go has the rules for an add-on that has no such history.
 // imposed.go and dropped.go record on an Addon the holds and dependencies that outlast its GitSync or definition.
 package rollout

@@ -11,6 +11,7 @@ import (
 	"net"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 	"time"
 
@@ -35,7 +36,7 @@ type Remote struct {
 	Namespace string
 }
 
-// Report returns a cluster's report, for all add-ons or for the named one.
+// Report returns a cluster's report, for all add-ons or for the named one. It fails if that cluster is too old to be judged.
 func (r Remote) Report(ctx context.Context, cluster addons.FollowedCluster, addon string) (Report, error) {
 	path := "/v1/rollouts"
 	if addon != "" {
@@ -43,11 +44,17 @@ func (r Remote) Report(ctx context.Context, cluster addons.FollowedCluster, addo
 	}
 	var report Report
 	err := r.get(ctx, cluster, path, &report)
-	// Any other JSON object would read as a cluster that defines nothing.
-	if err == nil && report.Time.IsZero() {
-		err = errNotFairlead
+
+	switch {
+	case err != nil:
+		return Report{}, err
+	case report.Time.IsZero(): // any other JSON object would read as a cluster that defines nothing
+		return Report{}, errNotFairlead
+	case slices.ContainsFunc(report.GitSyncs, func(g GitSync) bool { return g.Folder == "" }): // every release since 0.12.0 names it
+		return Report{}, errTooOld
 	}
-	return report, err
+
+	return report, nil
 }
 
 // Objects returns the live health of an add-on's objects in a cluster.
@@ -62,7 +69,10 @@ func Unhealthy(o api.ObjectHealth) bool {
 	return !o.Hook && !o.Leftover && o.Health != string(addons.HealthHealthy)
 }
 
-var errNotFairlead = errors.New("its url is not the API of Fairlead 0.4 or later")
+var (
+	errNotFairlead = errors.New("its url is not the API of a supported Fairlead release; correct the url, or upgrade that cluster")
+	errTooOld      = errors.New("it runs Fairlead 0.11.0 or earlier; upgrade that cluster")
+)
 
 func (r Remote) get(ctx context.Context, cluster addons.FollowedCluster, path string, result any) error {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)

@@ -22,19 +22,19 @@ type Report struct {
 	Time     time.Time `json:"time"`
 	GitSyncs []GitSync `json:"gitSyncs"`
 	Addons   []Addon   `json:"addons"`
-	// ClusterName, ConsoleURL and Freeze are only for display. Each is absent if the cluster does not know it, in a report
-	// for one add-on, and in a report from 0.10.0 or earlier.
+	// ClusterName, ConsoleURL and Freeze are only for display. Each is absent if the cluster does not know it, and in
+	// a report for one add-on.
 	ClusterName string      `json:"clusterName,omitempty"`
 	ConsoleURL  string      `json:"consoleURL,omitempty"`
 	Freeze      *api.Freeze `json:"freeze,omitempty"`
 	// Unreachable says, by name, why the cluster's last attempt to read a cluster that it follows has failed. It is only
-	// for display, and is absent in a report for one add-on, and in one from 0.11.0 or earlier.
+	// for display, and is absent in a report for one add-on.
 	Unreachable map[string]string `json:"unreachable,omitempty"`
 }
 
 // GitSync is the progress of one GitSync.
 type GitSync struct {
-	// UID tells whether two reports are of the same cluster. It is absent in a report from 0.10.0 or earlier.
+	// UID tells whether two reports are of the same cluster.
 	UID    string `json:"uid,omitempty"`
 	Name   string `json:"name"`
 	Repo   string `json:"repo"`
@@ -42,7 +42,7 @@ type GitSync struct {
 	// Cluster is spec.cluster, and ClustersFile the path of its clusters file.
 	Cluster      string `json:"cluster,omitempty"`
 	ClustersFile string `json:"clustersFile,omitempty"`
-	// Folder and Recursive say which definitions it reads. Both are absent in a report from 0.11.0 or earlier.
+	// Folder and Recursive say which definitions it reads. Remote.Report refuses a report without Folder as too old.
 	Folder    string `json:"folder,omitempty"`
 	Recursive bool   `json:"recursive,omitempty"`
 	// Commit is the last commit that was synced.
@@ -53,10 +53,10 @@ type GitSync struct {
 	Skipped []string `json:"skipped,omitempty"`
 	// IntervalSeconds is how often the branch is polled.
 	IntervalSeconds int64 `json:"intervalSeconds,omitempty"`
-	// Uninstalled is status.uninstalled. It is absent in a report from 0.7.0 or earlier.
+	// Uninstalled is status.uninstalled.
 	Uninstalled []addons.UninstallRecord `json:"uninstalled,omitempty"`
 
-	// The remaining fields are only for display, and are absent in a report from 0.11.0 or earlier.
+	// The remaining fields are only for display.
 
 	// SyncedAt is when Commit was synced.
 	SyncedAt time.Time `json:"syncedAt,omitzero"`
@@ -85,28 +85,27 @@ type Addon struct {
 	Phase   addons.Phase        `json:"phase"`
 	Health  addons.HealthStatus `json:"health,omitempty"`
 	Tests   addons.TestResult   `json:"tests,omitempty"`
-	// PendingVersion is what to show for Pending. It is absent in a report from 0.10.0 or earlier.
+	// PendingVersion is what to show for Pending.
 	PendingVersion string `json:"pendingVersion,omitempty"`
 	// RolledBack is true while the add-on runs an earlier release than its definition asks for.
 	RolledBack bool `json:"rolledBack,omitempty"`
 	// Leaving is true if the Addon is being deleted, or if its uninstall waits.
 	Leaving bool `json:"leaving,omitempty"`
-	// File is the path of its definition. It is absent in a report from 0.10.0 or earlier.
+	// File is the path of its definition.
 	File string `json:"file,omitempty"`
 	// Files has only the fields of the spec that select files in source.git.
 	Files *addons.AddonSpec `json:"files,omitempty"`
 	// Runs lists the releases that were healthy and tested, and were not rolled back, oldest first.
 	Runs []Run `json:"runs,omitempty"`
-	// Content is absent in a report from 0.4.0. Otherwise it decides, and Runs only resolves version ranges.
+	// Content decides if it has records, and Runs then only resolves version ranges.
 	Content *ContentReport `json:"content,omitempty"`
-	// Rendered is absent in a report from 0.5.0 or earlier.
+	// Rendered is status.rendered.
 	Rendered *addons.ContentHistory `json:"rendered,omitempty"`
-	// Unrun is status.unrun. Assumed is a message that names the kinds whose health is only assumed. Both are absent in a
-	// report from 0.7.0 or earlier.
+	// Unrun is status.unrun. Assumed is a message that names the kinds whose health is only assumed.
 	Unrun   []addons.UnrunInput `json:"unrun,omitempty"`
 	Assumed string              `json:"assumed,omitempty"`
 
-	// The remaining fields are only for display, and are absent in a report from 0.11.0 or earlier.
+	// The remaining fields are only for display.
 
 	// Hold is status.hold.
 	Hold *addons.Hold `json:"hold,omitempty"`
