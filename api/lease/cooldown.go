@@ -120,7 +120,7 @@ func (e *Engine) ClearTarget(_ context.Context, target string) (cleared int, err
 
 		e.endSlowdown(s, now)
 	}
-	e.feed.record(feedEntry{host: target, cleared: true})
+	e.feed.record(feedEntry{clearedHost: target})
 	return cleared, e.finish()
 }
 

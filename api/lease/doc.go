@@ -9,7 +9,7 @@
 //
 // The package uses these terms:
 //   - A target is a host that clients crawl.
-//   - A site enforces the limits of a target: its budget, and its slowdown after it refused several addresses.
+//   - A site enforces the limits of a target: its budget, and the slowdown that a gateway has found.
 //   - A slot is a proxy's capacity for one lease.
 //   - A batch is a request for several leases.
 //   - A strike is a ban of a proxy by a target. Only consecutive bans are counted.

@@ -45,10 +45,9 @@ type feed struct {
 	polled  chan struct{}
 }
 
-// feedEntry names a proxy that changed, the slowdown of a host, or a host that was cleared.
+// feedEntry names a proxy that changed, or a host that was cleared.
 type feedEntry struct {
-	uid, host, namespace string
-	cleared              bool
+	uid, clearedHost string
 }
 
 type reader struct {
@@ -151,10 +150,8 @@ func (e *Engine) update(since reservation.Cursor) reservation.Update {
 	for _, change := range f.log[since.Position-f.start:] {
 		switch p := e.fleet.proxies[change.uid]; {
 		case seen[change]:
-		case change.cleared:
-			u.Cleared = append(u.Cleared, shares.IDOf(change.host))
-		case change.host != "":
-			u.Paces = append(u.Paces, e.paceOf(change.host, change.namespace))
+		case change.clearedHost != "":
+			u.Cleared = append(u.Cleared, shares.IDOf(change.clearedHost))
 		case p != nil:
 			u.Proxies = append(u.Proxies, p.state())
 		default:
@@ -176,28 +173,6 @@ func (e *Engine) addSnapshot(u *reservation.Update) {
 			u.Budgeted = append(u.Budgeted, pattern)
 		}
 	}
-	for host, slowdowns := range e.slowdowns {
-		for _, s := range slowdowns {
-			if !s.found {
-				u.Paces = append(u.Paces, e.paceOf(host, s.namespace))
-			}
-		}
-	}
-}
-
-func (e *Engine) paceOf(host, namespace string) reservation.TargetPace {
-	current := reservation.TargetPace{Host: host, Namespace: namespace}
-	for _, s := range e.slowdowns[host] {
-		if s.namespace != namespace || s.found {
-			continue
-		}
-
-		current.Pace = s.pace
-		if s.pace == reservation.Recovering {
-			current.PerMinute = min(s.perMinute, shares.Unlimited)
-		}
-	}
-	return current
 }
 
 // State converts c to the form that gateways receive. The result is marked as available and has no cooldowns.
@@ -232,12 +207,6 @@ func (f *feed) cursor() reservation.Cursor {
 
 // recordChange records that the state of p changed.
 func (f *feed) recordChange(p *proxy) { f.record(feedEntry{uid: p.UID}) }
-
-func (f *feed) recordSlowdown(s *slowdown) {
-	if !s.found {
-		f.record(feedEntry{host: s.host, namespace: s.namespace})
-	}
-}
 
 func (f *feed) record(change feedEntry) {
 	if len(f.log) >= 2*feedLength {

@@ -20,7 +20,7 @@ const (
 )
 
 // SyncReservations renews and releases a gateway's reservations. If sync.Move is set, it also rebinds a session to
-// another proxy for one target, and it applies sync.Observation. It returns the IDs of the reservations that could not be renewed. A release is
+// another proxy for one target. It returns the IDs of the reservations that could not be renewed. A release is
 // handled like Expire rather than Release, so the gateway can still report results for the reservation afterwards.
 func (e *Engine) SyncReservations(_ context.Context, client string, sync reservation.Sync) (lost []string, err error) {
 	now, err := e.lockWithoutFleet()
@@ -39,11 +39,6 @@ func (e *Engine) SyncReservations(_ context.Context, client string, sync reserva
 	e.gateways.UsesToken(sync.Gateway, shares.Token(sync.Caller), now)
 	if sync.Move != nil {
 		e.move(*sync.Move, own, now)
-	}
-	if o := sync.Observation; o != nil {
-		if r, err := e.authorized(o.ID, own); err == nil {
-			e.observe(r, *o, now)
-		}
 	}
 
 	for _, found := range sync.Found {

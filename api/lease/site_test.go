@@ -1,7 +1,6 @@
 package lease_test
 
 import (
-	"slices"
 	"testing"
 	"time"
 
@@ -81,65 +80,20 @@ func TestMostSpecificBudgetApplies(t *testing.T) {
 	w.assertLimited("api.shop.test", "perMinute", 20*time.Second)
 }
 
-// observe passes on what a gateway saw on the lease l.
-func (w *fixture) observe(l lease.Lease, o reservation.Observation) {
-	w.t.Helper()
-	o.ID, o.Target = l.ID, l.Target
-	_, err := w.SyncReservations(w.t.Context(), l.Client, reservation.Sync{Observation: &o})
-	w.must(err)
-}
-
-func TestSlowdownBacksOffAndRecoversGradually(t *testing.T) {
-	w := newWithLimits(t)
-	inFlight := w.acquire(target("shop"))
-	w.observe(w.acquire(target("shop")), reservation.Observation{Refused: true, SlowDown: true, Served: 300, ServedSeconds: 37})
-	w.observe(inFlight, reservation.Observation{}) // sent before the refusals, so it shows nothing
-	for _, seconds := range []time.Duration{1, 2, 4, 8} {
-		w.assertLimited("shop", "slowDown", seconds*time.Second)
-		w.advance(seconds * time.Second)
-		w.observe(w.acquire(target("shop")), reservation.Observation{Refused: true})
-	}
-	w.advance(8 * time.Second)
-	w.observe(w.acquire(target("shop")), reservation.Observation{})
-	w.assertEqual("80 % of the 300 requests in 60 s", 240.0, w.Slowdowns("shop")["crawl"].PerMinute)
-	w.assertLimited("shop", "slowDown", time.Second)
-	w.advance(90 * time.Second)
-	w.assertEqual("doubled rate", 480.0, w.Slowdowns("shop")["crawl"].PerMinute)
-	w.advance(3 * time.Minute)
-	w.assertEqual("slowdowns", 0, len(w.Slowdowns("shop")))
-	w.grant(target("shop"), count(50, 0))
-}
-
 func TestSlowdownHonoursRetryAfterWithinItsNamespace(t *testing.T) {
 	other := candidate("other", region("us"))
 	other.Key = "crawl-2/other"
 	w := newFixture(t, candidate("a"), candidate("b"), other)
-	w.observe(w.acquire(target("shop"), inRegion("eu")), reservation.Observation{Refused: true, SlowDown: true, RetryAfterSeconds: 120})
+	w.follow("crawl", reservation.Refusing, 0, 2*time.Minute)
 	w.advance(time.Minute)
-	w.assertLimited("shop", "slowDown", time.Minute, inRegion("eu"))
+
+	want := lease.BudgetError{Target: "shop", Limit: "slowDown", RetryAfter: time.Minute + time.Second, Paused: true}
+	w.assertEqual("refusal", want, *refusal[*lease.BudgetError](w, target("shop"), inRegion("eu")))
 	w.assertEqual("proxy", other.Key, w.acquire(target("shop")).Proxy.Key)
 	paused := w.wait(target("shop"), inRegion("eu"))
 	_, err := w.ClearTarget(t.Context(), "shop")
 	w.must(err)
 	paused.granted()
-}
-
-func TestSlowdownReplacesOnlyTheCooldownsThatItExplains(t *testing.T) {
-	names := []string{"old-ban", "new-ban", "guessed", "stated", "last"}
-	var fleet []lease.Candidate
-	for _, name := range names {
-		fleet = append(fleet, candidate(name, region(name)))
-	}
-	w := newFixture(t, fleet...)
-	on := func(name string) lease.Lease { return w.acquire(target("shop"), inRegion(name)) }
-	w.reportBan(on("old-ban"))
-	w.advance(time.Minute)
-	w.reportBan(on("new-ban"))
-	w.report(on("guessed"), lease.Report{Result: lease.ResultRateLimited})
-	w.report(on("stated"), lease.Report{Result: lease.ResultRateLimited, RetryAfter: 20 * time.Second})
-	w.observe(on("last"), reservation.Observation{Refused: true, SlowDown: true, Forbidden: true})
-	cooling := slices.DeleteFunc(names, func(name string) bool { return len(w.facts(name).Cooldowns) == 0 })
-	w.assertEqual("cooling down", []string{"old-ban", "stated"}, cooling)
 }
 
 // follow passes on the pace that a gateway has found for "shop".
@@ -194,13 +148,5 @@ func TestDirectLeasesFollowAGatewaysFinding(t *testing.T) {
 		w := newWithLimits(t)
 		w.follow("other", reservation.Refusing, 0, time.Minute)
 		w.grant(target("shop"), count(50, 0))
-	})
-	t.Run("the slowdown of a 0.6.0 gateway takes precedence", func(t *testing.T) {
-		w := newWithLimits(t)
-		w.follow("crawl", reservation.Recovering, 600, 0)
-		w.observe(w.acquire(target("shop")), reservation.Observation{Refused: true, SlowDown: true})
-		w.follow("crawl", reservation.Recovering, 600, 0)
-		w.assertEqual("pace", reservation.Refusing, w.Slowdowns("shop")["crawl"].Pace)
-		w.assertEqual("the limit on an order", "slowDown", refusal[*lease.BudgetError](w, target("shop"), order).Limit)
 	})
 }

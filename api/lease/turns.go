@@ -138,7 +138,7 @@ func (e *Engine) limitError(w *waiter, now instant) *BudgetError {
 		err.RetryAfter = max(slowed.delay(now), delays[n-1])
 		err.Pool = slowed.pool
 		err.Asked = slowed.asked
-		err.Paused = slowed.isFoundPause()
+		err.Paused = slowed.isPause()
 	case delays[n-1] > 0:
 		err.RetryAfter = delays[n-1]
 	case s.turn.next > now || s.available("", nil).perMinute == 0:

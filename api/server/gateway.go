@@ -3,6 +3,7 @@ package server
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"maps"
 	"net/http"
@@ -40,14 +41,14 @@ const (
 // client finds the gateway and reports a result, such as a ban, for a named session.
 func (s *server) gatewayRoutes(r chi.Router) {
 	r.Get("/v1/gateway", s.serveOnLeader(s.locateGateway))
-	r.Post(reservation.PathReserve, s.onLeader(s.reserve))
-	r.Post(reservation.PathSync, s.onLeader(s.syncReservations))
+	r.Post(reservation.PathReserve, s.onLeader(s.unlessTooOld(s.reserve)))
+	r.Post(reservation.PathSync, s.onLeader(s.unlessTooOld(s.syncReservations)))
 	r.Post(reservation.PathFeed, s.onLeader(s.feed))
 	r.Post(reservation.PathTurn, s.onLeader(s.awaitTurn))
 	r.Post(reservation.PathPaceWait, s.paceRoute(s.pace.Wait))
 	r.Post(reservation.PathPaceObserve, s.paceRoute(s.pace.Observe))
 	r.Post(reservation.PathFindings, s.paceRoute(s.pace.Publish))
-	r.Put(reservation.PathHeartbeat, s.onLeader(s.heartbeat))
+	r.Put(reservation.PathHeartbeat, s.onLeader(s.unlessTooOld(s.heartbeat)))
 	r.Post("/v1/sessions/{name}/report", s.onLeader(s.reportSession))
 }
 
@@ -201,7 +202,7 @@ func (s *server) grantOf(ctx context.Context, g granted) reservation.Grant {
 }
 
 func (s *server) syncReservations(w http.ResponseWriter, r *http.Request, e *lease.Engine) {
-	sync, err := readSync(r)
+	sync, err := s.readSync(r)
 	synced := reservation.Synced{Caller: sync.Caller}
 	if err == nil {
 		err = s.usage.AddByteLimits(r.Context(), e, httpapi.CallerOf(r), &synced)
@@ -216,9 +217,6 @@ func (s *server) syncReservations(w http.ResponseWriter, r *http.Request, e *lea
 		s.fail(w, r, err)
 		return
 	}
-	if sync.Observation != nil {
-		awaitGateways(r, e)
-	}
 	for _, pool := range s.fleet.Pools(sync.Caller.Namespaces) {
 		if pool.Spec.Autoscale != nil {
 			synced.AutoscaledPools = append(synced.AutoscaledPools, pool.Namespace+"/"+pool.Name)
@@ -227,21 +225,30 @@ func (s *server) syncReservations(w http.ResponseWriter, r *http.Request, e *lea
 	httpapi.Respond(w, http.StatusOK, synced)
 }
 
-func readSync(r *http.Request) (sync reservation.Sync, err error) {
-	sync.Gateway, sync.Caller = r.Header.Get(reservation.HeaderGateway), gatewayCaller(r)
-	err = cmp.Or(httpapi.Decode(r, &sync), httpapi.CheckName("gateway", sync.Gateway))
+func (s *server) readSync(r *http.Request) (reservation.Sync, error) {
+	var body struct {
+		reservation.Sync
+
+		// Observation identifies a gateway that is too old; see errOldGateway.
+		Observation *json.RawMessage `json:"observation"`
+	}
+
+	err := httpapi.Decode(r, &body)
+	sync := body.Sync
+	sync.Gateway = r.Header.Get(reservation.HeaderGateway)
+	sync.Caller = gatewayCaller(r)
+
+	err = cmp.Or(err, httpapi.CheckName("gateway", sync.Gateway))
+	if err == nil && body.Observation != nil {
+		return sync, s.markTooOld(r)
+	}
+
 	if m := sync.Move; err == nil && m != nil {
 		m.Refused = r.Header.Get(reservation.HeaderRefused) != ""
 		m.Target, err = targetOf(m.Target)
 		err = cmp.Or(err, httpapi.CheckName("session", m.Session))
 		if m.Session == "" {
 			err = httpapi.BadRequest("invalid_body", "move requires a session")
-		}
-	}
-	if o := sync.Observation; err == nil && o != nil {
-		o.Target, err = targetOf(o.Target)
-		if o.Target == "" {
-			err = httpapi.BadRequest("invalid_body", "observation requires a target")
 		}
 	}
 	return sync, err
@@ -327,7 +334,6 @@ func (s *server) confineUpdate(u *reservation.Update, namespaces team.Namespaces
 	}
 	u.Namespaces = namespaces
 	u.Proxies = slices.DeleteFunc(u.Proxies, func(p reservation.Proxy) bool { return !namespaces.HasKey(p.Name) })
-	u.Paces = slices.DeleteFunc(u.Paces, func(t reservation.TargetPace) bool { return !namespaces.Has(t.Namespace) })
 	maps.DeleteFunc(u.Wanted, func(uid string, _ int) bool {
 		p := s.fleet.Get(uid)
 		return p == nil || !namespaces.Has(p.Namespace)

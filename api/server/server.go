@@ -12,6 +12,7 @@ import (
 	"github.com/go-chi/chi/v5/middleware"
 	"github.com/prometheus/client_golang/prometheus"
 	"k8s.io/utils/clock"
+	"k8s.io/utils/lru"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"example.com/fairlead/api/lease/desk"
@@ -100,6 +101,8 @@ type server struct {
 
 	onsets              attention.Onsets
 	gatewayCertificates expiry.Reports
+	// oldGateways has a gatewayKey for each gateway that is refused as too old.
+	oldGateways *lru.Cache
 
 	addons  *addonapi.Routes
 	traffic *trafficapi.Traffic
@@ -127,6 +130,7 @@ func New(o Options) (*API, error) {
 	}
 	s := &server{Options: o, fleet: newFleet(o.Desk), skipped: &skippedProxies{clock: o.Clock}, authFailures: newAuthFailures(o.Clock), metrics: newMetrics()}
 	s.forward, s.fleet.describe = s.newForwarder(), s.candidate
+	s.oldGateways = lru.New(maxOldGateways)
 	s.attachSettings()
 	s.addons = s.addonRoutes()
 	s.usage = &trafficapi.Usage{Fleet: s.fleet, TokenLimits: o.Tokens.byteLimits, Record: s.record, Clock: o.Clock, Log: o.Log}

@@ -52,7 +52,7 @@ func checkGatewayWithAPI(t *testing.T, gatewayProgram, apiProgram string) {
 	s.apply("deploy/examples/pool.yaml", "replicas: 3", fmt.Sprint("replicas: ", mixedProxies))
 	s.awaitPool("demo", fmt.Sprintf("Ready ready=%d updated=%[1]d draining=0", mixedProxies))
 	exits := s.members("demo", "{.status.ip}")
-	calls := watchPaceCalls(t, s.http, apiProgram != program)
+	calls := watchPaceCalls(t, s.http)
 	address := s.startGateway(gatewayProgram, calls.url, w.caFile)
 
 	for i, mode := range []struct {

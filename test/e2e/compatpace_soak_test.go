@@ -11,7 +11,6 @@ import (
 	"net/url"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -27,13 +26,10 @@ type paceCalls struct {
 	url string
 	// accepted has the paths of the calls that succeeded.
 	accepted sync.Map
-	// findingsRefused is true if the last findings were refused. A gateway sends them one at a time.
-	findingsRefused atomic.Bool
 }
 
-// watchPaceCalls starts the relay. An older API refuses findings with fields that it does not know, and must then accept
-// the gateway's next call, which omits them.
-func watchPaceCalls(t *testing.T, apiURL string, isOlderAPI bool) *paceCalls {
+// watchPaceCalls starts the relay.
+func watchPaceCalls(t *testing.T, apiURL string) *paceCalls {
 	api, err := url.Parse(apiURL)
 	if err != nil {
 		t.Fatal(err)
@@ -45,18 +41,10 @@ func watchPaceCalls(t *testing.T, apiURL string, isOlderAPI bool) *paceCalls {
 		FlushInterval: -1,
 		ModifyResponse: func(r *http.Response) error {
 			path := r.Request.URL.Path
-			isFirstRefusal := false
-
-			if isOlderAPI && path == reservation.PathFindings {
-				refused := r.StatusCode == http.StatusBadRequest
-				refusedBefore := calls.findingsRefused.Swap(refused)
-				isFirstRefusal = refused && !refusedBefore
-			}
 
 			switch {
 			case r.StatusCode < http.StatusMultipleChoices:
 				calls.accepted.Store(path, true)
-			case isFirstRefusal:
 			case strings.HasPrefix(path, "/v1/gateway/pace/"):
 				t.Errorf("POST %s = %s, want success", path, r.Status)
 			}

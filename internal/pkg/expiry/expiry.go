@@ -17,7 +17,7 @@ import (
 // Notice is how long before its expiry a certificate needs attention, unless its lifetime is short.
 const Notice = 30 * 24 * time.Hour
 
-// notBeforeSuffix forms the key of a certificate's start date in Header. Version 0.6.0 neither sends nor reads it.
+// notBeforeSuffix forms the key of a certificate's start date in Header.
 const notBeforeSuffix = ".not-before"
 
 // Header carries a gateway's certificates to the API, as the result of Encode.

@@ -21,18 +21,17 @@ const (
 	PathReserve = "/v1/gateway/reserve"
 	PathSync    = "/v1/gateway/sync"
 	PathFeed    = "/v1/gateway/feed"
-	// An API of release 0.5.0 lacks PathTurn.
-	PathTurn = "/v1/gateway/turn"
-	// These take the messages of package wait. An API of release 0.6.0 lacks them.
+	PathTurn    = "/v1/gateway/turn"
+	// These take the messages of package wait.
 	PathPaceWait    = "/v1/gateway/pace/wait"
 	PathPaceObserve = "/v1/gateway/pace/observe"
 	PathFindings    = "/v1/gateway/pace/findings"
 )
 
-// PathHeartbeat takes a Heartbeat by PUT. An API of release 0.4.0 lacks it.
+// PathHeartbeat takes a Heartbeat by PUT.
 const PathHeartbeat = "/v1/gateway/heartbeat"
 
-// These headers extend orders and renewals. They are not fields, because an older API rejects unknown fields.
+// These headers extend orders and renewals. They are not fields, because the API of the previous release would reject those.
 const (
 	// HeaderGateway holds Heartbeat.Gateway, and HeaderGrace the seconds to add to a lease's TTL.
 	HeaderGateway = "Fairlead-Gateway"
@@ -167,10 +166,9 @@ const (
 
 // Sync renews and releases reservations. An empty one only checks the token.
 type Sync struct {
-	Renew       []string     `json:"renew,omitempty"`
-	Release     []string     `json:"release,omitempty"`
-	Move        *Move        `json:"move,omitempty"`
-	Observation *Observation `json:"observation,omitempty"`
+	Renew   []string `json:"renew,omitempty"`
+	Release []string `json:"release,omitempty"`
+	Move    *Move    `json:"move,omitempty"`
 	// The API sets these. Gateway is the value of HeaderGateway.
 	Gateway string `json:"-"`
 	Caller  Caller `json:"-"`
@@ -252,8 +250,6 @@ type Update struct {
 	Limits   map[string]shares.Limit `json:"limits,omitzero"`
 	Bans     map[string][]BanRule    `json:"bans,omitempty"`
 	Rules    map[string]Rules        `json:"rules,omitempty"`
-	// Paces lists the targets whose pace changed. In a snapshot, it lists all that are slowed down.
-	Paces []TargetPace `json:"paces,omitempty"`
 	// Cleared lists the hosts whose cooldowns an operator has cleared. Gateways forget what they have learned about them.
 	Cleared []shares.SiteID `json:"cleared,omitempty"`
 	// Wanted counts, by proxy UID, the requests that are waiting for capacity held by gateways' reservations.

@@ -43,31 +43,3 @@ type Slowdown struct {
 	PerMinute float64
 	Next      time.Time
 }
-
-// maxSeconds limits the durations of an Observation to a day.
-const maxSeconds = 24 * 60 * 60
-
-// Observation reports to the API how a target responded on the reservation ID. A gateway of release 0.6.0 sends one to start a slowdown,
-// and for each response while the target's pace is Refusing.
-type Observation struct {
-	ID                string `json:"id"`
-	Target            string `json:"target"`
-	Refused           bool   `json:"refused,omitempty"`
-	RetryAfterSeconds int64  `json:"retryAfterSeconds,omitempty"`
-	// SlowDown starts a slowdown. Before it refused, the target served Served requests in ServedSeconds.
-	SlowDown      bool    `json:"slowDown,omitempty"`
-	Served        int     `json:"served,omitempty"`
-	ServedSeconds float64 `json:"servedSeconds,omitempty"`
-	// Forbidden means that the refusal was a 403 that matched no ban rule.
-	Forbidden bool `json:"forbidden,omitempty"`
-}
-
-// RetryAfter returns RetryAfterSeconds as a duration between 0 and a day.
-func (o Observation) RetryAfter() time.Duration {
-	return time.Duration(min(max(o.RetryAfterSeconds, 0), maxSeconds)) * time.Second
-}
-
-// ServedWithin returns ServedSeconds as a duration between 0 and a day.
-func (o Observation) ServedWithin() time.Duration {
-	return time.Duration(min(max(o.ServedSeconds, 0), maxSeconds) * float64(time.Second))
-}

@@ -203,30 +203,13 @@ func TestLeasesResumeIfAnotherSectionIsServedLater(t *testing.T) {
 	})
 }
 
-func TestInferredPauseReachesAnOlderAPI(t *testing.T) {
-	for release, tt := range map[string]struct {
-		unknown []string
-		path    string
-	}{
-		"0.9.0": {[]string{`"inferred"`}, "/items"},
-		"0.7.0": {[]string{`"inferred"`, `"path"`}, ""},
-	} {
-		t.Run(release, func(t *testing.T) {
-			inVirtualTime(t, "", func(t *testing.T, s *virtualSite) {
-				s.addProxies(10, refusesAfter(3, http.StatusTooManyRequests, time.Hour), "a", "b", "c")
+func TestAnAPIThatLacksAFieldIsNamedAsTooOld(t *testing.T) {
+	inVirtualTime(t, "", func(t *testing.T, s *virtualSite) {
+		s.stub("a", 10)
 
-				g := s.replica(func(o *Options) {
-					o.APIURL = s.apiWithout(tt.unknown)
-					o.TurnWait = slots.MaxTurnWait
-				})
-				g.expect(tenSeconds, shop+"items/1", "a", "b", "c", "429")
-
-				if findings := s.site("shop.example").Findings; !s.isPaused() || findings[0].Path != tt.path {
-					t.Errorf("findings = %+v, want a pause with the path %q", findings, tt.path)
-				}
-			})
-		})
-	}
+		g := s.replica(func(o *Options) { o.APIURL = s.apiWithout([]string{`"conceal"`}) })
+		(&linked{testEnv: g}).expectRefusal(anyProxy, shop, "api_unavailable: fairlead gateway: the lease API is more than one release older than this gateway; upgrade the API")
+	})
 }
 
 // apiWithout returns the URL of an API that does not know the given fields.

@@ -86,7 +86,7 @@ func TestSoakCrawlersShareASitesRateDuringAnOutageTimed(t *testing.T) {
 					log, paths = append(log, time.Now()), append(paths, r.URL.Path)
 				}
 			}).URL, 100)
-			gateways := []*linked{w.link(false), w.link(false)}
+			gateways := []*linked{w.link(), w.link()}
 			ctx, cancel := context.WithCancel(t.Context())
 			var crawlers sync.WaitGroup
 			for _, g := range gateways {

@@ -26,8 +26,8 @@ type linked struct {
 	beats, unanswered atomic.Int32
 }
 
-// link starts another gateway. If old is true, its API behaves like that of release 0.4.0.
-func (w *testEnv) link(old bool) *linked {
+// link starts another gateway.
+func (w *testEnv) link() *linked {
 	l, api := &linked{}, httputil.NewSingleHostReverseProxy(must(url.Parse(w.gateway.options.APIURL)))
 	api.ErrorHandler = func(http.ResponseWriter, *http.Request, error) {}
 	api.Transport = w.network.transport(w.t)
@@ -41,10 +41,6 @@ func (w *testEnv) link(old bool) *linked {
 		}
 		if cut {
 			panic(http.ErrAbortHandler)
-		}
-		if old {
-			r.URL.Path = strings.Replace(r.URL.Path, reservation.PathHeartbeat, "/v1/gateway/unknown", 1)
-			r.Header = http.Header{"Authorization": r.Header["Authorization"], "Content-Type": r.Header["Content-Type"]}
 		}
 		api.ServeHTTP(rw, r)
 	})
@@ -85,7 +81,7 @@ func TestGatewayServesThroughAnOutage(t *testing.T) {
 				_, _ = io.WriteString(rw, name)
 			}), 10)
 		}
-		g := w.link(false)
+		g := w.link()
 		const cart = "session=cart:crawler-token"
 		g.expect(cart, shop, "a")
 		g.expect("name=b:crawler-token", shop, "b")
@@ -128,7 +124,7 @@ func TestOwnCooldownReachesTheAPIAfterAnOutage(t *testing.T) {
 		w := newVirtualEnv(t, "targets: [{target: strict.example, bans: [{body: a}]}]", func(o *Options) { o.Log = slog.New(log) })
 		w.stub("a", 10)
 		w.stub("b", 10)
-		g := w.link(false)
+		g := w.link()
 		g.expect(anyProxy, shop, "a", "b")
 		g.cutOff()
 		eventually.Until(t, "the gateway finds the ban", func() bool {
@@ -146,7 +142,7 @@ func TestCutOffGatewaySpendsOnlyItsShare(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		w := newVirtualEnv(t, `targets: [{target: "*", perProxyPerMinute: 5}, {target: rare.example, maxConcurrent: 1}]`)
 		w.stub("a", 10)
-		g := w.link(false)
+		g := w.link()
 		g.expect(anyProxy, "http://first.example/", "a")
 		g.settle(2)
 		g.expect(anyProxy, "http://second.example/", "a")
@@ -180,7 +176,7 @@ func TestSmallRateIsServedDuringAnOutage(t *testing.T) {
 			inBubble(t, func(t *testing.T) {
 				w := newVirtualEnv(t, fmt.Sprintf(`targets: [{target: "*", perMinute: %d}]`, perMinute))
 				w.stub("a", 10)
-				g := w.link(false)
+				g := w.link()
 				g.expect(anyProxy, "http://first.example/", "a")
 				g.cutOff()
 				w.clock.Step(3 * time.Second)
@@ -200,7 +196,7 @@ func TestQuietTokenIsServedDuringAnOutage(t *testing.T) {
 		w := newVirtualEnv(t, "")
 		w.stub("a", 10)
 		w.stub("b", 10)
-		g := w.link(false)
+		g := w.link()
 		g.expect(anyProxy, shop, "a", "b")
 		w.clock.Step(9 * time.Minute)
 		eventually.Until(t, "one lease is left", func() bool { return len(must(w.api.List(t.Context()))) == 1 })
@@ -217,7 +213,7 @@ func TestQuietTokenRetainsALeaseInEachPool(t *testing.T) {
 		w.stub("b", 10)
 		other := w.serve(func(rw http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(rw, "c") })
 		w.add("c", other, 10, func(p *crawl.Proxy) { p.Spec.Attributes["pool"] = "other" })
-		g := w.link(false)
+		g := w.link()
 		g.expect("pool=test:crawler-token", shop, "a", "b")
 		g.expect("pool=other:crawler-token", shop, "c")
 		g.settle(1)
@@ -240,26 +236,22 @@ func TestSparesLeaveHalfOfAProxyFree(t *testing.T) {
 }
 
 func TestLimitedHostsNeedNoOrders(t *testing.T) {
-	for old, wantOrders := range map[bool]int32{false: 0, true: 10} {
-		t.Run(fmt.Sprint("API of 0.4.0: ", old), func(t *testing.T) {
-			inBubble(t, func(t *testing.T) {
-				w := newVirtualEnv(t, `targets: [{target: "*", perMinute: 600, maxConcurrent: 5}, {target: shop.example, slowDown: true}]`)
-				w.stub("a", 10)
-				g := w.link(old)
-				g.expect(anyProxy, shop, "a")
-				g.settle(1)
-				before := w.calls.Load()
+	inBubble(t, func(t *testing.T) {
+		w := newVirtualEnv(t, `targets: [{target: "*", perMinute: 600, maxConcurrent: 5}, {target: shop.example, slowDown: true}]`)
+		w.stub("a", 10)
+		g := w.link()
+		g.expect(anyProxy, shop, "a")
+		g.settle(1)
+		before := w.calls.Load()
 
-				for i := range 10 {
-					g.expect(anyProxy, fmt.Sprintf("http://host%d.example/", i), "a")
-				}
-				// A request can arrive just before the previous one has returned its lease.
-				if orders := w.calls.Load() - before; orders < wantOrders || orders > wantOrders+3 {
-					t.Errorf("10 requests caused %d orders, want %d", orders, wantOrders)
-				}
-			})
-		})
-	}
+		for i := range 10 {
+			g.expect(anyProxy, fmt.Sprintf("http://host%d.example/", i), "a")
+		}
+		// A request can arrive just before the previous one has returned its lease.
+		if orders := w.calls.Load() - before; orders > 3 {
+			t.Errorf("10 requests caused %d orders, want at most 3", orders)
+		}
+	})
 }
 
 func TestByteLimitHoldsDuringAnOutage(t *testing.T) {
@@ -280,7 +272,7 @@ func TestTokenWellBelowItsQuotaKeepsItsSessionsInAnOutage(t *testing.T) {
 		for _, name := range []string{"a", "b", "c"} {
 			w.stub(name, 10)
 		}
-		g := w.link(false)
+		g := w.link()
 
 		sessions := map[string]string{}
 		for _, session := range []string{"1", "2", "3"} {

@@ -11,9 +11,11 @@ import (
 	"net/http"
 	"net/url"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
+	"example.com/fairlead/api/client"
 	"example.com/fairlead/internal/pkg/expiry"
 	"example.com/fairlead/internal/pkg/files/reload"
 	"example.com/fairlead/internal/pkg/reservation"
@@ -64,6 +66,11 @@ var (
 	errUnverified  = &Refusal{
 		Status: errUnavailable.Status, Code: errUnavailable.Code, Message: "the lease API is unavailable, and this gateway does not know the token",
 	}
+	// errOldAPI means that the API lacks a route or a field that every supported release has.
+	errOldAPI = &Refusal{
+		Status: errUnavailable.Status, Code: errUnavailable.Code, Final: true,
+		Message: "the lease API is more than one release older than this gateway; upgrade the API",
+	}
 	errBusy = &Refusal{
 		Status: http.StatusServiceUnavailable, Code: codeNoMatch, Cause: reservation.CauseAtCapacity,
 		Message: "no proxy is available: all that match are at capacity",
@@ -99,6 +106,8 @@ type api struct {
 	certificates   func() []expiry.Certificate
 	// problem is the API's own explanation of an outage, or nil if the latest heartbeat or sync got none.
 	problem atomic.Pointer[unavailableError]
+	// logOldAPI reports errOldAPI, which no client sees if the call was a heartbeat or for the pacer.
+	logOldAPI func()
 }
 
 func newAPI(o Options) (*api, error) {
@@ -110,7 +119,10 @@ func newAPI(o Options) (*api, error) {
 	if transport == nil {
 		transport = reload.APITransport(&http.Transport{DialContext: new(net.Dialer).DialContext, MaxIdleConnsPerHost: 256, IdleConnTimeout: 30 * time.Second})
 	}
-	return &api{base: strings.TrimRight(base, "/"), sendsTraffic: o.Traffic != nil, certificates: o.Certificates, grace: fmt.Sprint(seconds(o.Grace)), client: &http.Client{
+
+	logOldAPI := sync.OnceFunc(func() { o.Log.Error(errOldAPI.Message) })
+
+	return &api{base: strings.TrimRight(base, "/"), logOldAPI: logOldAPI, sendsTraffic: o.Traffic != nil, certificates: o.Certificates, grace: fmt.Sprint(seconds(o.Grace)), client: &http.Client{
 		Transport: transport,
 		// Following a redirect could send the token to another server.
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
@@ -149,7 +161,7 @@ func send[Out, In any](ctx context.Context, a *api, method, token, path string, 
 		req.Header.Set(reservation.HeaderEarlyTrial, "true")
 	}
 
-	if sync, ok := any(in).(reservation.Sync); ok && sync.Move != nil && sync.Move.Refused {
+	if s, ok := any(in).(reservation.Sync); ok && s.Move != nil && s.Move.Refused {
 		req.Header.Set(reservation.HeaderRefused, "true")
 	}
 
@@ -169,7 +181,7 @@ func send[Out, In any](ctx context.Context, a *api, method, token, path string, 
 	case err != nil || resp.StatusCode == http.StatusNoContent:
 		return out, err
 	case resp.StatusCode >= http.StatusMultipleChoices:
-		return out, refusalOf(resp.StatusCode, body)
+		return out, a.refusalOf(resp.StatusCode, body)
 	}
 	return out, json.Unmarshal(body, &out)
 }
@@ -196,11 +208,15 @@ func (a *api) header(token, path string) http.Header {
 	return h
 }
 
-func refusalOf(status int, body []byte) error {
+func (a *api) refusalOf(status int, body []byte) error {
 	var r reservation.Refusal
 	switch _ = json.Unmarshal(body, &r); { // r stays empty if the body is not from the API, such as a load balancer's page
 	case r.Error == "unauthorized", r.Error == "too_many_failures":
 		return ErrLogin
+	case (&client.Error{Code: r.Error, Message: r.Message}).Unsupported():
+		a.logOldAPI()
+
+		return errOldAPI
 	case r.Error == "forbidden":
 		return &Refusal{Status: status, Code: r.Error, Message: r.Message, Final: true}
 	case r.Error != "" && status == http.StatusBadRequest:

@@ -2,8 +2,6 @@ package slots
 
 import (
 	"context"
-	"errors"
-	"net/http"
 	"slices"
 	"time"
 
@@ -14,9 +12,6 @@ import (
 
 // maxCandidates bounds the proxies that one wait for a turn compares.
 const maxCandidates = 128
-
-// legacyFormats counts the older formats of a pacer's messages: those of releases 0.10.0, 0.9.0 and 0.7.0.
-const legacyFormats = 3
 
 // On returns r restricted to the proxy with this UID. Get then fails with ErrNoOther if that proxy cannot serve
 // the host. r must not have a session.
@@ -130,24 +125,15 @@ func (b *Broker) PublishFindings(ctx context.Context, findings []wait.HostFindin
 	}
 }
 
-// hasPacer reports whether the API is available, and recent enough to have a pacer. It requires b.mu.
+// hasPacer reports whether the API is available, and its pacer has not just failed. It requires b.mu.
 func (b *Broker) hasPacer() bool { return !b.link.down && b.clock.Now().After(b.noPacerUntil) }
 
-func callPacer[Out any, In interface{ Legacy() In }](ctx context.Context, b *Broker, token, path string, in In) (Out, error) {
+func callPacer[Out, In any](ctx context.Context, b *Broker, token, path string, in In) (Out, error) {
 	// A canceled call could leave a turn open at the API.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), wait.Longest+probeTimeout)
 	defer cancel()
 
 	out, err := post[Out](ctx, b.api, token, path, in)
-
-	// An older API refuses the fields that it does not know.
-	for range legacyFormats {
-		if refusal, ok := errors.AsType[*Refusal](err); ok && refusal.Status == http.StatusBadRequest {
-			in = in.Legacy()
-			out, err = post[Out](ctx, b.api, token, path, in)
-		}
-	}
-
 	if err == nil {
 		return out, nil
 	}
@@ -155,13 +141,8 @@ func callPacer[Out any, In interface{ Legacy() In }](ctx context.Context, b *Bro
 	b.mu.Lock()
 	defer b.mu.Unlock()
 
-	// The gateway can pace by itself, so only the other calls show whether the API is down. That of release 0.6.0 has no pacer.
-	pause := probeTimeout
-	if errors.Is(err, errNotFound) {
-		pause = time.Minute
-	}
-
-	b.noPacerUntil = b.clock.Now().Add(pause)
+	// The gateway can pace by itself, so only the other calls show whether the API is down.
+	b.noPacerUntil = b.clock.Now().Add(probeTimeout)
 
 	return out, err
 }

@@ -90,12 +90,7 @@
 //   - SIGTERM: The gateway announces when it exits. The engine frees its share and leases then, even if it is killed
 //     first.
 //   - The API restarts: The gateway continues. The engine loads the shares from the journal, and withholds them until
-//     each gateway confirms. They are usage records, which 0.4.0 ignores.
-//   - The API is 0.5.0: The gateway paces the requests in a tunnel by its share, and lets them pass while the site is
-//     recalled. The engine responds to a turn with 404.
-//   - The API is 0.4.0: The gateway gets no share or grace, and orders each request to a limited site. The engine
-//     ignores the headers that extend an order; it would reject new fields.
-//   - The gateway is 0.4.0: The gateway orders each request to a limited site. The engine grants those like any lease.
+//     each gateway confirms.
 //
 // # Whose share it is
 //

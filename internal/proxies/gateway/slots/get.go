@@ -107,9 +107,8 @@ type waiter struct {
 	Request
 	account *account
 	// tunnel is set for a further request in the tunnel that has this slot. It waits only for a turn, and is not among
-	// Broker.waiters. uncounted is set if the API is too old to count it.
+	// Broker.waiters.
 	tunnel     *Slot
-	uncounted  bool
 	cancelTurn context.CancelFunc
 	// pool is the part of Selection that the request may use now (see Broker.choosePool). skipBusy is for its orders.
 	pool     *Selection

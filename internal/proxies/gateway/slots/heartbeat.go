@@ -2,7 +2,6 @@ package slots
 
 import (
 	"context"
-	"errors"
 	"net/http"
 	"time"
 
@@ -63,10 +62,6 @@ func (b *Broker) heartbeat(ctx context.Context, token string, leave bool) time.D
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
 	granted, err := send[shares.Allowance](ctx, b.api, http.MethodPut, token, reservation.PathHeartbeat, h)
-	if errors.Is(err, errNotFound) {
-		// An older API grants no share, so every request to a limited host needs an order.
-		_, err = post[reservation.Synced](ctx, b.api, token, reservation.PathSync, reservation.Sync{})
-	}
 
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -2,7 +2,6 @@ package slots
 
 import (
 	"context"
-	"errors"
 	"time"
 
 	"example.com/fairlead/internal/pkg/reservation"
@@ -44,7 +43,7 @@ func (h *Hold) AwaitTurn(ctx context.Context) (time.Duration, error) {
 // advanceTunnel is Broker.advance for a request in a tunnel. It requires b.mu.
 func (b *Broker) advanceTunnel(w *waiter, now time.Time) {
 	p, g := w.tunnel.proxy, b.gateOf(w.Host, now)
-	if !g.limited || !g.hasRate() || w.uncounted && !g.balance.Usable {
+	if !g.limited || !g.hasRate() {
 		b.deliver(w, nil, nil)
 		return
 	}
@@ -57,7 +56,7 @@ func (b *Broker) advanceTunnel(w *waiter, now time.Time) {
 	w.exceeded = shares.LimitPerProxy
 
 	t := b.awaitShare(w, &g, g.nextOn(p), now)
-	if b.spills(&g, t, now) && w.mayOrder(now) && !w.uncounted && !b.stopping {
+	if b.spills(&g, t, now) && w.mayOrder(now) && !b.stopping {
 		w.order = queued
 		turn := reservation.Turn{ID: w.tunnel.ID, Target: w.Host, WaitedMillis: w.waited(now).Milliseconds()}
 		ctx, cancel := context.WithCancel(b.ctx)
@@ -84,9 +83,6 @@ func (b *Broker) requestTurn(ctx context.Context, w *waiter, turn reservation.Tu
 	case w.finished:
 	case err == nil:
 		b.deliver(w, nil, nil)
-	case errors.Is(err, errNotFound):
-		w.uncounted = true
-		b.advance(w, b.clock.Now())
 	default:
 		b.handleRefusal(w, b.refusal(err), true)
 	}

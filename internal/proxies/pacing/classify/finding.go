@@ -23,10 +23,9 @@ type Finding struct {
 	PerMinute  float64 `json:"perMinute,omitempty"`
 	Concurrent int     `json:"concurrent,omitempty"`
 	// Inferred is true for a pause that the site has not asked for. Otherwise Asked is the rest of the site's wait.
-	// Release 0.9.0 does not have these fields.
 	Inferred bool          `json:"inferred,omitempty"`
 	Asked    time.Duration `json:"asked,omitempty"`
-	// Resumed is true if the site has lately served a request before the end of its wait. Release 0.10.0 does not have it.
+	// Resumed is true if the site has lately served a request before the end of its wait.
 	Resumed bool `json:"resumed,omitempty"`
 	// Next is the time until the next probe of a paused site, or until the pause becomes Inferred.
 	Next time.Duration `json:"next,omitempty"`

@@ -37,8 +37,7 @@ type Attempt struct {
 	// Elapsed is the time since the request's first attempt.
 	Elapsed time.Duration `json:"elapsed,omitempty"`
 	// Inquiry is that of the request's latest Verdict.
-	Inquiry Inquiry `json:"inquiry,omitzero"`
-	// Evidence is unknown to an API of release 0.7.0.
+	Inquiry  Inquiry  `json:"inquiry,omitzero"`
 	Evidence Evidence `json:"evidence,omitzero"`
 }
 

@@ -1,7 +1,6 @@
 package wait
 
 import (
-	"slices"
 	"time"
 
 	"example.com/fairlead/internal/proxies/pacing/classify"
@@ -37,8 +36,7 @@ type Request struct {
 	Timeout time.Duration `json:"timeout,omitempty"`
 }
 
-// Sections holds the hashes of some parts of a host, such as a directory. 0 is none. An API of release 0.7.0
-// ignores the last.
+// Sections holds the hashes of some parts of a host, such as a directory. 0 is none.
 type Sections [5]uint32
 
 // The indexes of Sections. The path has three levels.
@@ -112,44 +110,6 @@ type HostFinding struct {
 // Findings is the message with which a gateway publishes them.
 type Findings struct {
 	Findings []HostFinding `json:"findings"`
-}
-
-// Legacy returns the message without the fields that an API of release 0.7.0 refuses.
-func (r Request) Legacy() Request {
-	r.Run = ""
-
-	return r
-}
-
-// Legacy is like Request.Legacy.
-func (o Observation) Legacy() Observation {
-	o.Evidence = classify.Evidence{}
-
-	return o
-}
-
-// Legacy returns the message for an API of release 0.10.0, or if m already suits that, for one of 0.9.0. If it suits both,
-// it is like Request.Legacy.
-func (m Findings) Legacy() (legacy Findings) {
-	hasResumed := slices.ContainsFunc(m.Findings, func(f HostFinding) bool { return f.Resumed })
-	hasCause := slices.ContainsFunc(m.Findings, func(f HostFinding) bool { return f.Inferred || f.Asked > 0 })
-
-	for _, f := range m.Findings {
-		switch {
-		case hasResumed:
-			f.Resumed = false
-			legacy.Findings = append(legacy.Findings, f)
-		case hasCause:
-			f.Inferred = false
-			f.Asked = 0
-			legacy.Findings = append(legacy.Findings, f)
-		case f.Lanes == 0:
-			f.Subject = Subject{}
-			legacy.Findings = append(legacy.Findings, f)
-		}
-	}
-
-	return legacy
 }
 
 func (r Request) policy() classify.Policy {
