@@ -29,9 +29,9 @@ func (a *Activities) composeStatus(ctx context.Context, old *addons.AddonStatus,
 
 	s.Releases = releases(old, &s, in)
 	trackHealthySince(&s, a.Now())
-	s.Conditions = slices.Clone(old.Conditions)
+	s.Conditions = slices.Clone(old.Upgraded().Conditions)
 	setReady(&s, metav1.NewTime(a.Now()))
-	setUnhealthy(old, &s, metav1.NewTime(a.Now()))
+	setUnhealthy(&s, metav1.NewTime(a.Now()))
 	l := &statusLists{store: a.Store, addon: in.Addon.Name, old: old}
 	if err := l.fill(ctx, &s, in); err != nil {
 		return s, nil, fmt.Errorf("read the sets of Addon %s: %w", in.Addon, err)
@@ -43,23 +43,6 @@ func (a *Activities) composeStatus(ctx context.Context, old *addons.AddonStatus,
 	s.Fit()
 	s.Summary = new(s.Summarize())
 	return s, l, nil
-}
-
-// oldMaxHistory limits status.history in the CRDs up to 0.10.0, which an upgrade with Helm leaves in place.
-const oldMaxHistory = 10
-
-// historyForOldCRD drops the oldest heals until the history has oldMaxHistory entries.
-func historyForOldCRD(history []addons.HistoryEntry) []addons.HistoryEntry {
-	excess := len(history) - oldMaxHistory
-
-	return slices.DeleteFunc(history, func(e addons.HistoryEntry) bool {
-		drop := excess > 0 && e.Purpose == addons.PurposeHeal
-		if drop {
-			excess--
-		}
-
-		return drop
-	})
 }
 
 // pinnedSets returns the sets that the unfinished sync needs, if status.sets has another plan.
@@ -97,15 +80,12 @@ func setReady(s *addons.AddonStatus, now metav1.Time) {
 
 // setUnhealthy records since when the objects are not healthy. Ready cannot say that, because it is also false while a
 // change waits.
-func setUnhealthy(old, s *addons.AddonStatus, now metav1.Time) {
+func setUnhealthy(s *addons.AddonStatus, now metav1.Time) {
 	if s.Health == nil || isHealthy(s) {
 		meta.RemoveStatusCondition(&s.Conditions, addons.ConditionUnhealthy)
 		return
 	}
-	// A status of 0.5.0 lacks the condition.
-	if ready := meta.FindStatusCondition(old.Conditions, addons.ConditionReady); ready != nil && old.Health != nil && !isHealthy(old) {
-		now = ready.LastTransitionTime
-	}
+
 	meta.SetStatusCondition(&s.Conditions, metav1.Condition{
 		Type: addons.ConditionUnhealthy, Status: metav1.ConditionTrue, Reason: string(s.Health.Status), ObservedGeneration: s.ObservedGeneration, LastTransitionTime: now,
 	})

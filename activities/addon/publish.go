@@ -187,10 +187,6 @@ func racesWithApproval(o *addons.Addon, s wire.AddonStatus) bool {
 
 func (a *Activities) write(ctx context.Context, o *addons.Addon, ref wire.AddonRef) error {
 	err := a.Client.Status().Update(ctx, o, kube.FieldOwner)
-	if apierrors.IsInvalid(err) && len(o.Status.History) > oldMaxHistory {
-		o.Status.History = historyForOldCRD(o.Status.History)
-		err = a.Client.Status().Update(ctx, o, kube.FieldOwner)
-	}
 
 	switch {
 	case apierrors.IsNotFound(err):

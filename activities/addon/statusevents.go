@@ -10,7 +10,6 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	api "example.com/fairlead/api/client"
 	"example.com/fairlead/internal/pkg/messages/text"
-	"example.com/fairlead/internal/pkg/runs/interrupted"
 	"example.com/fairlead/temporal/wire"
 )
 
@@ -62,7 +61,7 @@ func statusEvents(old, now *addons.AddonStatus, in wire.AddonPublishInput) []eve
 	}
 	out = append(out, syncEndEvents(old, now, in.Ended)...)
 
-	if !isRetry(old, now, in.Ended) && !interrupted.Sync(now) {
+	if !isRetry(old, now, in.Ended) && !now.IsInterrupted() {
 		out = append(out, phaseEvents(old, now, in.Ended)...)
 	}
 

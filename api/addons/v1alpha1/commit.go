@@ -79,62 +79,16 @@ func (r *ReleaseRecord) restores() int {
 	return number
 }
 
-// withCommits completes the releases that were recorded without a commit, as by 0.10.0, if status.history still has the
-// sync that created them. It removes a commit that is known to be wrong.
-func (s *AddonStatus) withCommits(releases []ReleaseRecord) []ReleaseRecord {
-	for i := range releases {
-		r := &releases[i]
-		if r.precedesItsCommit(releases[:i]) {
-			r.Commit = ""
-
-			continue
-		}
-
-		if r.Commit != "" {
-			continue
-		}
-
-		syncs := slices.DeleteFunc(slices.Clone(s.History), func(e HistoryEntry) bool {
-			return e.Purpose == PurposeHeal || e.Revision != r.Revision || !e.At.Equal(r.At)
-		})
-
-		switch {
-		case i > 0 && r.restores() == 0 && r.hasSourcesOf(&releases[i-1]): // its sync may be credited to an older definition
-			r.Commit = releases[i-1].Commit
-		case len(syncs) == 1:
-			r.Commit = r.CommitAfter(releases[:i], syncs[0].Commit)
-		}
-	}
-
-	return releases
-}
-
-// hasSourcesOf reports whether r is known to have another release's definition and revision, as after a change of a ConfigMap.
-func (r *ReleaseRecord) hasSourcesOf(other *ReleaseRecord) bool {
-	return r.Provenance.FirstCommit != "" && r.Provenance.FirstCommit == other.Provenance.FirstCommit && r.Revision == other.Revision
-}
-
-// precedesItsCommit reports whether r has returned to a commit of the source that ran before the one that r names.
-// Release 0.11.0 recorded such a return with the commit that it had left.
-func (r *ReleaseRecord) precedesItsCommit(earlier []ReleaseRecord) bool {
-	own := slices.IndexFunc(earlier, func(e ReleaseRecord) bool { return e.Revision == r.Revision })
-	named := slices.IndexFunc(earlier, func(e ReleaseRecord) bool { return e.Revision == r.Commit })
-
-	return r.Commit != "" && own >= 0 && own < named && earlier[own].Commit != r.Commit
-}
-
-// runningCommit returns the commit whose objects are in the cluster, or "".
+// runningCommit returns the commit whose objects are in the cluster, or "". s must be upgraded.
 func (s *AddonStatus) runningCommit() string {
 	applied := s.Sync != nil && s.Sync.Applied
 	if applied && s.Sync.Attribution.Commit != "" {
 		return s.Sync.Attribution.Commit
 	}
 
-	releases := s.ReleaseHistory()
-
 	// Match by render, as runningRevision does. A first install records its render before it applies anything.
 	if s.Phase != PhaseSynced && s.Sets != nil && (s.Adopted || applied) {
-		for _, r := range slices.Backward(releases) {
+		for _, r := range slices.Backward(s.Releases) {
 			if r.Render == s.Sets.Render {
 				return r.Commit
 			}
@@ -142,7 +96,7 @@ func (s *AddonStatus) runningCommit() string {
 	}
 
 	// The stored render can change without a release. But an applied sync that has no record yet has replaced the release.
-	for _, r := range slices.Backward(releases) {
+	for _, r := range slices.Backward(s.Releases) {
 		if r.Outcome == OutcomeSucceeded && !applied {
 			return r.Commit
 		}

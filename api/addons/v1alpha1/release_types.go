@@ -124,24 +124,8 @@ type RollbackStatus struct {
 	Unrestored string `json:"unrestored,omitempty"`
 }
 
-// ReleaseHistory returns a copy of status.releases. That list is empty if the add-on was last synced by a
-// Fairlead version that did not record revisions. ReleaseHistory then returns one record, for the applied
-// release.
-func (s *AddonStatus) ReleaseHistory() []ReleaseRecord {
-	if len(s.Releases) > 0 || !s.Adopted || s.Sets == nil || s.Sets.Render == "" || s.Sync != nil && s.Sync.Applied {
-		return s.withCommits(slices.Clone(s.Releases))
-	}
-	applied := ReleaseRecord{
-		Number: max(s.ReleaseRevision, 1), Outcome: OutcomeSucceeded, At: s.LastSynced, Hash: s.AppliedHash, Render: s.Sets.Render,
-		Healthy: s.Health != nil && s.Health.Status == HealthHealthy,
-	}
-	for _, e := range s.History { // use the last successful sync: status.revision may be that of a pending plan
-		if e.Outcome == OutcomeSucceeded {
-			applied.Revision = e.Revision
-		}
-	}
-	return []ReleaseRecord{applied}
-}
+// ReleaseHistory returns a copy of status.releases, with what an earlier Fairlead version did not record; see Upgraded.
+func (s *AddonStatus) ReleaseHistory() []ReleaseRecord { return s.Upgraded().Releases }
 
 // FindRelease returns the revision with this number.
 func (s *AddonStatus) FindRelease(number int32) (ReleaseRecord, bool) {

@@ -1,7 +1,6 @@
 package v1alpha1
 
 import (
-	"cmp"
 	"slices"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -49,6 +48,7 @@ type Summary struct {
 
 // Summarize derives status.summary from the other fields, and from the reason that the workflow recorded in it.
 func (s *AddonStatus) Summarize() Summary {
+	s = s.Upgraded()
 	out := Summary{Running: s.runningRevision()}
 
 	out.Commit = s.runningCommit()
@@ -84,7 +84,7 @@ func (s *AddonStatus) runningRevision() string {
 	}
 
 	// Match by render, not by outcome: an upgrade whose post hook failed is running, and one whose pre hook failed is not.
-	for _, r := range slices.Backward(s.ReleaseHistory()) {
+	for _, r := range slices.Backward(s.Releases) {
 		if r.Render == s.Sets.Render {
 			return r.Revision
 		}
@@ -103,9 +103,8 @@ func (s *AddonStatus) waitingFor(pending bool) (what string, until *metav1.Time)
 	case s.Phase == PhaseSyncing && s.Sync != nil && s.Sync.HealthyBy != nil:
 		return WaitingForHealth, s.Sync.HealthyBy
 	}
-	what = unrecordedReasons[s.Phase]
 	if s.Summary != nil {
-		what = cmp.Or(s.Summary.WaitingFor, what)
+		what = s.Summary.WaitingFor
 	}
 	// A plan may need approval although its revision is running, if an unfinished sync applied other values.
 	planned := s.Plan != nil && s.Plan.Hash != ""
@@ -119,7 +118,3 @@ func (s *AddonStatus) waitingFor(pending bool) (what string, until *metav1.Time)
 func (s *AddonStatus) offersPlan() bool {
 	return s.Sync != nil && s.Sync.Next != "" && s.Plan != nil && s.Plan.Hash != s.Sync.PlanHash
 }
-
-// unrecordedReasons is for the statuses of releases up to 0.4.0, whose workflows recorded no reason. Each of these
-// phases then had only one, apart from a hold.
-var unrecordedReasons = map[Phase]string{PhasePending: WaitingForDependencies, PhaseOutOfSync: WaitingForApproval, PhaseSuspended: WaitingForResume}

@@ -117,6 +117,7 @@ func releaseOf(s *addons.AddonStatus) release {
 	healthy := s.Health != nil && s.Health.Status == addons.HealthHealthy
 	r.inherited = s.Adopted && s.Operation == "" && s.Sync == nil && !healthy && !r.rolledOut
 
+	// The status is not upgraded, because an estimated time must not end a wait for health.
 	if c := meta.FindStatusCondition(s.Conditions, addons.ConditionUnhealthy); c != nil {
 		r.unhealthySince = c.LastTransitionTime.Time
 	}

@@ -16,7 +16,6 @@ import (
 	"example.com/fairlead/internal/addons/promotion/credit"
 	"example.com/fairlead/internal/addons/promotion/rollout"
 	"example.com/fairlead/internal/pkg/messages/text"
-	"example.com/fairlead/internal/pkg/runs/interrupted"
 	"example.com/fairlead/internal/pkg/temporalui"
 	"example.com/fairlead/temporal/wire"
 )
@@ -47,7 +46,7 @@ func addonFindings(a *addons.Addon, repos credit.Repos, missingGrace time.Durati
 func syncFindings(a *addons.Addon, repos credit.Repos, missingGrace time.Duration) []Finding {
 	s := &a.Status
 	switch {
-	case rollout.AwaitsUninstall(a, repos.Syncs[a.Labels[addons.LabelGitSync]]), interrupted.Sync(s):
+	case rollout.AwaitsUninstall(a, repos.Syncs[a.Labels[addons.LabelGitSync]]), s.IsInterrupted():
 		return nil
 	case awaitsPrerequisite(s):
 		f := failedFinding(a, repos)
@@ -167,7 +166,7 @@ func healthFindings(a *addons.Addon, now time.Time) []Finding {
 		Type: AddonUnhealthy, Message: text.Joined(string(health.Status), health.Message), Since: notReadySince(s.Conditions),
 		Remedy: "`fairlead addon objects " + a.Name + "` shows the state of each object",
 	}
-	if c := meta.FindStatusCondition(s.Conditions, addons.ConditionUnhealthy); c != nil {
+	if c := meta.FindStatusCondition(s.Upgraded().Conditions, addons.ConditionUnhealthy); c != nil {
 		f.Since = c.LastTransitionTime.Time
 	}
 

@@ -16,7 +16,6 @@ import (
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/internal/addons/contested"
 	"example.com/fairlead/internal/pkg/messages/text"
-	"example.com/fairlead/internal/pkg/runs/interrupted"
 	"example.com/fairlead/internal/pkg/temporalui"
 	"example.com/fairlead/temporal/wire"
 )
@@ -129,7 +128,7 @@ func evictedSyncs(old, a *addons.Addon) []api.Activity {
 // to its status.history. That happens, for example, when its source cannot be rendered.
 func failureWithoutSync(old, a *addons.Addon, now time.Time) []api.Activity {
 	was, is := old.Status.Phase, a.Status.Phase
-	if is == was || is != addons.PhaseError && is != addons.PhaseBlocked || a.DeletionTimestamp != nil || interrupted.Sync(&a.Status) {
+	if is == was || is != addons.PhaseError && is != addons.PhaseBlocked || a.DeletionTimestamp != nil || a.Status.IsInterrupted() {
 		return nil
 	}
 	last := lastSync(a)
