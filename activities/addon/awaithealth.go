@@ -99,10 +99,7 @@ func (a *Activities) healthChange(
 	ctx context.Context, o *addons.Addon, inventory kept.Inventory, published wire.AddonHealth, withMessage bool,
 ) (now wire.AddonHealth, changed bool, err error) {
 	differs := func(now wire.AddonHealth) bool {
-		// An old CRD drops the field, so its absence alone is not a change.
-		causeChanged := published.Pods != "" && now.Pods != published.Pods
-
-		return now.Status != published.Status || now.Advisory != published.Advisory || causeChanged || withMessage && now.Message != published.Message
+		return now.Status != published.Status || now.Advisory != published.Advisory || now.Pods != published.Pods || withMessage && now.Message != published.Message
 	}
 	raw, err := a.Look.RawHealth(ctx, inventory)
 	if err != nil {

@@ -1,7 +1,6 @@
 package addon_test
 
 import (
-	"context"
 	"fmt"
 	"slices"
 	"strings"
@@ -9,10 +8,6 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
-	"k8s.io/apimachinery/pkg/api/errors"
-	"k8s.io/apimachinery/pkg/util/validation/field"
-	"sigs.k8s.io/controller-runtime/pkg/client"
-	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/deploy/local/localtest"
@@ -180,51 +175,28 @@ func TestFieldThatReturnsAfterEachApprovalWarns(t *testing.T) {
 	w.wantWarning(colorIsContested)
 }
 
-// oldCRD refuses a status.history with more than 10 entries.
-var oldCRD = interceptor.Funcs{
-	SubResourceUpdate: func(ctx context.Context, c client.Client, _ string, o client.Object, options ...client.SubResourceUpdateOption) error {
-		if n := len(o.(*addons.Addon).Status.History); n > 10 {
-			return errors.NewInvalid(addons.GroupVersion.WithKind("Addon").GroupKind(), o.GetName(), field.ErrorList{field.TooMany(field.NewPath("status", "history"), n, 10)})
-		}
-
-		return c.Status().Update(ctx, o, options...)
-	},
-}
-
 func TestHealsDisplaceNoSync(t *testing.T) {
-	for name, tt := range map[string]struct {
-		crd          interceptor.Funcs
-		syncs, heals int
-	}{
-		"a full history":             {interceptor.Funcs{}, 10, 10},
-		"an old CRD":                 {oldCRD, 7, 3},
-		"an old CRD, a full history": {oldCRD, 10, 0},
-	} {
-		t.Run(name, func(t *testing.T) {
-			w := newWorld(t, addons.AddonSpec{}, configMap("a", "blue"))
-			w.Client = interceptor.NewClient(w.Client.(client.WithWatch), tt.crd)
-			w.syncAndPublish()
+	w := newWorld(t, addons.AddonSpec{}, configMap("a", "blue"))
+	w.syncAndPublish()
 
-			var want, got []string
+	var want, got []string
 
-			for i := range tt.syncs {
-				want = append(want, fmt.Sprint("sync ", i))
-				w.publishEnd(wire.AddonSyncEnd{Message: want[i]}, func(s *wire.AddonStatus) { s.AppliedHash = want[i] })
-			}
+	for i := range 10 {
+		want = append(want, fmt.Sprint("sync ", i))
+		w.publishEnd(wire.AddonSyncEnd{Message: want[i]}, func(s *wire.AddonStatus) { s.AppliedHash = want[i] })
+	}
 
-			for i := range 12 {
-				want = append(want, fmt.Sprint("heal ", i))
-				w.publishEnd(wire.AddonSyncEnd{Message: fmt.Sprint("heal ", i)}, func(*wire.AddonStatus) {})
-			}
+	for i := range 12 {
+		want = append(want, fmt.Sprint("heal ", i))
+		w.publishEnd(wire.AddonSyncEnd{Message: fmt.Sprint("heal ", i)}, func(*wire.AddonStatus) {})
+	}
 
-			for _, e := range w.object().Status.History {
-				got = append(got, e.Message)
-			}
+	for _, e := range w.object().Status.History {
+		got = append(got, e.Message)
+	}
 
-			if diff := cmp.Diff(slices.Delete(want, tt.syncs, len(want)-tt.heals), got); diff != "" {
-				t.Errorf("history (-want +got):\n%s", diff)
-			}
-		})
+	if diff := cmp.Diff(slices.Delete(want, 10, 12), got); diff != "" {
+		t.Errorf("history (-want +got):\n%s", diff)
 	}
 }
 

@@ -186,22 +186,9 @@ func matchesStored(stored *addons.AddonStatus, w wire.AddonStatus) bool {
 	is.LastSynced = was.LastSynced // a workflow task that runs again has a later clock
 	is.Summary = was.Summary       // Summarize has completed the stored one
 
-	// An old CRD drops these fields.
-	is.Missing = was.Missing
-	is.Uncorrectable = was.Uncorrectable
-
-	if was.Health != nil && is.Health != nil {
-		is.Health.Pods = was.Health.Pods
-		is.Health.Advisory = was.Health.Advisory
-	}
-
+	// The CRD of 0.12.0 drops this field.
 	if was.Plan != nil && is.Plan != nil {
-		is.Plan.Attribution = was.Plan.Attribution
 		is.Plan.Approval = was.Plan.Approval
-	}
-
-	if was.Sync != nil && is.Sync != nil {
-		is.Sync.Attribution = was.Sync.Attribution
 	}
 
 	return equality.Semantic.DeepEqual(was, is)

@@ -66,8 +66,6 @@ type Sweep struct {
 	once sync.Once
 	// matched holds the fingerprints of the add-ons that matched their status, by UID.
 	matched *cache.Expiring
-	// uncorrectable holds the last value of status.uncorrectable that each add-on was signalled for, by UID.
-	uncorrectable *cache.Expiring
 }
 
 // SweepAddons checks every add-on once. A failed check does not stop the others, and is reported in the
@@ -85,10 +83,7 @@ func (s *Sweep) SweepAddons(ctx context.Context) (wire.AddonSweepResult, error) 
 	}
 	var t tally
 	t.count(false, false, s.KeepKey(ctx))
-	s.once.Do(func() {
-		s.matched = cache.NewExpiring()
-		s.uncorrectable = cache.NewExpiring()
-	})
+	s.once.Do(func() { s.matched = cache.NewExpiring() })
 
 	fingerprintOf := s.newFingerprinter(ctx)
 	var group errgroup.Group
@@ -165,7 +160,7 @@ func (s *Sweep) signalFor(a *addons.Addon, observed *look.Look, checkErr error) 
 	}
 
 	if a.Status.Phase != addons.PhaseError || a.Status.FailedTests() {
-		if checkErr == nil && !differs(s.withDroppedField(a, observed), observed) {
+		if checkErr == nil && !differs(a, observed) {
 			return nil, nil
 		}
 		return s.Workflows.AddonChanged, checkErr
@@ -179,26 +174,6 @@ func (s *Sweep) signalFor(a *addons.Addon, observed *look.Look, checkErr error) 
 		return s.Workflows.AddonChanged, nil
 	}
 	return nil, nil
-}
-
-// withDroppedField returns a with status.uncorrectable, if that is still absent after a recent sweep has signalled for it.
-// The CRD of 0.11.0 or earlier drops the field, which must not cause a reconcile at each sweep.
-func (s *Sweep) withDroppedField(a *addons.Addon, observed *look.Look) *addons.Addon {
-	found := uncorrectableIn(observed.Plan)
-	if found == "" || a.Status.Uncorrectable != "" {
-		return a
-	}
-
-	if signalled, _ := s.uncorrectable.Get(a.UID); signalled != found {
-		s.uncorrectable.Set(a.UID, found, compareAtLeastEvery)
-
-		return a
-	}
-
-	a = a.DeepCopy()
-	a.Status.Uncorrectable = found
-
-	return a
 }
 
 func (s *Sweep) check(ctx context.Context, a *addons.Addon) (*look.Look, error) {

@@ -239,26 +239,6 @@ func TestSweepSignalsAddonsWhoseStatusIsOutdated(t *testing.T) {
 	}
 }
 
-func TestSweepDoesNotRepeatASignalForAFieldThatAnOldCRDDrops(t *testing.T) {
-	immutable := func(field string) *look.Look {
-		return observed(func(l *look.Look) { l.Plan.Items = []plan.Item{{Action: plan.Unchanged, Immutable: []string{field}}} })
-	}
-
-	l := &fakeLooker{results: map[string]*look.Look{}}
-	s, _ := sweepOf(t, l, []*addons.Addon{syncedAddon("web")})
-
-	var woken []int
-
-	for _, field := range []string{"data.a", "data.a", "data.b"} {
-		l.results["web"] = immutable(field)
-		woken = append(woken, run(t, s).Woken)
-	}
-
-	if diff := cmp.Diff([]int{1, 0, 1}, woken); diff != "" {
-		t.Errorf("add-ons woken by each sweep (-want +got):\n%s", diff)
-	}
-}
-
 func TestFailedCheckSignalsTheAddonAndSweepContinues(t *testing.T) {
 	l := &fakeLooker{
 		fail:    map[string]error{"a": errors.New("its repository is https://user:secret@charts.example.com"), "b": errors.New("no")},

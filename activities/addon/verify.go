@@ -170,8 +170,7 @@ func (v *verification) poll(ctx context.Context) (done bool, err error) {
 		return v.pollAfterDeadline(ctx)
 	}
 
-	// A recovery is not reported, so a flapping pod adds no history. Shown is what the workflow sent, and not what
-	// the API server stored, so this also ends if an old CRD drops the field.
+	// A recovery is not reported, so a flapping pod adds no history.
 	podsStartFailing := v.in.Shown != nil && v.state.Pods == addons.PodsFailing && v.in.Shown.Pods != string(addons.PodsFailing)
 	v.pending = podsStartFailing || advisoryChanged || v.hasNewCause()
 

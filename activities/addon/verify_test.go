@@ -109,21 +109,3 @@ func TestMergedUnrunInputsEndOnceEveryInputRuns(t *testing.T) {
 		}
 	}
 }
-
-func TestACauseThatAnOldCRDDroppedIsNotAChange(t *testing.T) {
-	w := newWorld(t, addons.AddonSpec{}, operator)
-	_, applied := w.syncOnce()
-	w.Look.Cluster.Client = podsByApp{WithWatch: w.Look.Cluster.Client} // the zero pod has never been ready
-
-	in := wire.AddonSettleInput{Addon: w.ref, Inventory: applied.Inventory, Once: true}
-	failing, err := w.AwaitHealth(t.Context(), in)
-	w.must(err)
-
-	in.Told = wire.AddonHealth{Status: failing.Status, Message: failing.Message}
-	got, err := w.AwaitHealth(t.Context(), in)
-	w.must(err)
-
-	if failing.Pods != "Failing" || got != in.Told {
-		t.Errorf("health = %+v and then %+v, want failing pods and then %+v", failing, got, in.Told)
-	}
-}

@@ -3,10 +3,10 @@ package gitsync
 import (
 	"context"
 	"errors"
-	"sync/atomic"
 	"time"
 
 	"go.temporal.io/sdk/activity"
+	"k8s.io/apimachinery/pkg/api/equality"
 	"k8s.io/apimachinery/pkg/util/cache"
 	"k8s.io/client-go/util/retry"
 	"k8s.io/utils/clock"
@@ -57,8 +57,6 @@ type Activities struct {
 	// predictions caches what the commits that wait would render.
 	predictions *cache.Expiring
 	seen        *seenVersion
-	// selectionDroppedAt is when the API server last dropped the fields of recordSelection from a status, or nil.
-	selectionDroppedAt atomic.Pointer[time.Time]
 }
 
 // New returns the activities. The client must not read from a cache.
@@ -120,7 +118,7 @@ func (a *Activities) check(ctx context.Context, ref wire.GitSyncRef, fetch bool)
 	}
 
 	p := a.plan(ctx, g)
-	if p.hasWork() || !a.isStored(p.status(time.Now()), g) {
+	if p.hasWork() || !equality.Semantic.DeepEqual(p.status(time.Now()), g.Status) {
 		return 0, nil
 	}
 
@@ -142,12 +140,11 @@ func (a *Activities) get(ctx context.Context, ref wire.GitSyncRef) (*addons.GitS
 }
 
 func (a *Activities) publish(ctx context.Context, read *addons.GitSync, status addons.GitSyncStatus) error {
-	if a.isStored(status, read) {
+	if equality.Semantic.DeepEqual(status, read.Status) {
 		return nil
 	}
 
-	// A new generation also changes observedInputs. Setting it after the comparison avoids a write at each poll if
-	// the installed CRD lacks the field.
+	// A new generation also changes observedInputs.
 	status.ObservedGeneration = read.Generation
 	status.Sequence++
 
@@ -163,11 +160,6 @@ func (a *Activities) publish(ctx context.Context, read *addons.GitSync, status a
 		g.Status = *status.DeepCopy()
 		if err := a.client.Status().Update(ctx, g); err != nil {
 			return err
-		}
-
-		// The update has overwritten g with the response.
-		if hasSelection(&status) && !hasSelection(&g.Status) {
-			a.selectionDroppedAt.Store(new(a.Clock.Now()))
 		}
 
 		a.recordReadiness(g, read.Status)

@@ -3,19 +3,12 @@ package gitsync
 import (
 	"cmp"
 	"fmt"
-	"time"
-
-	"k8s.io/apimachinery/pkg/api/equality"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
-const (
-	// maxSelection bounds status.pins and status.unselected.
-	maxSelection = 500
-	// oldCRDRecheck is how often the selection is written again while the installed CRD drops it.
-	oldCRDRecheck = time.Hour
-)
+// maxSelection bounds status.pins and status.unselected.
+const maxSelection = 500
 
 // recordSelection records in s what the clusters file and the overrides mean for this cluster.
 func (p *plan) recordSelection(s *addons.GitSyncStatus) {
@@ -64,21 +57,4 @@ func (p *plan) entryWarning() string {
 	}
 
 	return fmt.Sprintf("spec.cluster is %s, but --cluster-name is %s, which is another entry of %s", p.tip.Cluster, p.clusterName, p.tip.ClustersFile)
-}
-
-// isStored reports whether writing status to g would change nothing. The CRD of 0.11.0 or earlier drops the selection,
-// whose absence must not cause a sync at each poll.
-func (a *Activities) isStored(status addons.GitSyncStatus, g *addons.GitSync) bool {
-	if at := a.selectionDroppedAt.Load(); at != nil && a.Clock.Since(*at) < oldCRDRecheck && !hasSelection(&g.Status) {
-		status.Pins = nil
-		status.Unselected = nil
-		status.Warning = ""
-	}
-
-	return equality.Semantic.DeepEqual(status, g.Status)
-}
-
-// hasSelection reports whether s has any field that recordSelection sets.
-func hasSelection(s *addons.GitSyncStatus) bool {
-	return len(s.Pins) > 0 || len(s.Unselected) > 0 || s.Warning != ""
 }

@@ -1,17 +1,12 @@
 package gitsync_test
 
 import (
-	"context"
 	"testing"
-	"time"
 
-	clocktesting "k8s.io/utils/clock/testing"
 	"sigs.k8s.io/controller-runtime/pkg/client"
-	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
 
 	"example.com/fairlead/activities/gitsync"
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/deploy/local/localtest"
 )
 
 func TestPinsAndUnselectedDefinitionsAreRecordedWithoutWritingAnAddon(t *testing.T) {
@@ -53,43 +48,4 @@ func TestReadingAnotherClustersEntryOnlyWarns(t *testing.T) {
 		equal(t, g.Status.Conditions[0].Reason, "Synced")
 		contains(t, g.Status.Conditions[0].Message, test.want)
 	}
-}
-
-func TestPinsThatAnOldCRDDropsAreNotWrittenAtEachPoll(t *testing.T) {
-	w := newClusterFixture(t, files{"clusters.yaml": clusters("1", "2"), "addons/a.yaml": shared("a", "")})
-	w.Push("Pin", files{"addons/a.yaml": shared("a", "overrides: [{clusters: [eu], helm: {version: 0.9.0}}]"), "addons/b.yaml": shared("b", "exceptClusters: [eu]")})
-
-	oldCRD := true
-	clock := clocktesting.NewFakePassiveClock(time.Now())
-
-	activities := gitsync.New(interceptor.NewClient(localtest.Client(t, localtest.ControlPlane(t)), interceptor.Funcs{
-		SubResourceUpdate: func(ctx context.Context, c client.Client, _ string, o client.Object, options ...client.SubResourceUpdateOption) error {
-			if g, ok := o.(*addons.GitSync); ok && oldCRD {
-				g.Status.Pins = nil
-				g.Status.Unselected = nil
-			}
-
-			return c.Status().Update(ctx, o, options...)
-		},
-	}), w.source)
-	activities.Clock = clock
-
-	poll := func() addons.GitSyncStatus {
-		_, err := w.run(activities)
-		w.must(err)
-
-		var g addons.GitSync
-		w.must(w.client.Get(t.Context(), client.ObjectKeyFromObject(w.object), &g))
-
-		return g.Status
-	}
-
-	first := poll()
-	equal(t, poll(), first)
-
-	// Applying the new CRD needs neither a commit nor a restart.
-	oldCRD = false
-
-	clock.SetTime(clock.Now().Add(time.Hour))
-	equal(t, poll().Unselected, []string{"b"})
 }

@@ -1,6 +1,7 @@
 package app
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -44,16 +45,28 @@ func (r *runner) addWorker(ctx context.Context) error {
 		}
 		work.Queues = append(work.Queues, r.gitSyncQueue(r.sources.Load(), work.Addons.Activities.Store))
 	}
-	if err := r.mgr.Add(anyReplica(func(ctx context.Context) error { return r.runWorker(ctx, work) })); err != nil {
+
+	crds := &crdCheck{config: r.rest, log: r.log}
+	if err := r.mgr.AddReadyzCheck("crds", crds.ready); err != nil {
+		return fmt.Errorf("add the CRD readiness check: %w", err)
+	}
+
+	if err := r.mgr.Add(anyReplica(func(ctx context.Context) error { return r.runWorker(ctx, work, crds) })); err != nil {
 		return fmt.Errorf("add the worker: %w", err)
 	}
 
-	return errors.Join(r.mgr.Add(anyReplica(r.heartbeat(health.Workers, work.Skew.Warning))), r.mgr.Add(anyReplica(r.stallDetector().Run)), r.addDowngradeRepair(signaller))
+	warning := func() string { return cmp.Or(crds.warning(), work.Skew.Warning()) }
+
+	return errors.Join(r.mgr.Add(anyReplica(r.heartbeat(health.Workers, warning))), r.mgr.Add(anyReplica(r.stallDetector().Run)), r.addDowngradeRepair(signaller))
 }
 
-// runWorker waits until Temporal is available and then polls for tasks. The wait does not delay health probes,
-// because the manager runs the prober separately.
-func (r *runner) runWorker(ctx context.Context, work worker.Options) error {
+// runWorker waits until the CRDs are recent enough and Temporal is available, and then polls for tasks. The wait does not
+// delay health probes, because the manager runs the prober separately.
+func (r *runner) runWorker(ctx context.Context, work worker.Options, crds *crdCheck) error {
+	if r.manager.managesAddons() && !crds.await(ctx) {
+		return nil
+	}
+
 	check, err := dial(ctx, r.temporalOptions)
 	if err != nil {
 		return err
