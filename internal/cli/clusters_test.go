@@ -143,7 +143,7 @@ func TestCommandsTellAnOldAPIToUpgrade(t *testing.T) {
 	}))
 	t.Cleanup(api.Close)
 
-	for _, line := range []string{"clusters", "status", "addon freeze incident"} {
+	for _, line := range []string{"clusters", "status", "freeze --reason incident"} {
 		cmd := NewCommand("test")
 		cmd.SetArgs(strings.Fields(line + " --api-url " + api.URL))
 		cmd.SetOut(io.Discard)
