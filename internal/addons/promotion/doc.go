@@ -23,7 +23,7 @@
 //
 // api/server/internal/addonapi serves the report and the freeze.
 //
-// Released names fix the paths of these components:
+// These components are in other folders:
 //
 //   - activities/gitsync chooses the commit that each Addon gets, in version.go and soaked.go.
 //   - activities/addon calls the gate in hold.go, and records the digests in followers.go.

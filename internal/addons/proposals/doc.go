@@ -23,7 +23,7 @@
 // api/server/internal/addonapi has the routes, and internal/addons/checker describes the change in a pull request,
 // which source.Preview renders.
 //
-// Released names fix the paths of these components:
+// These components are in other folders:
 //
 //   - internal/addons/gitops is the contract between the API and the editor, and its package checkout reads the definitions.
 //   - activities/git fetches and pushes, and activities/gitsync applies the commits.

@@ -30,7 +30,7 @@
 // internal/proxies/gateway drives this flow in turn.go and refused.go, and its package slots has the Spender.
 // api/server/internal/paceapi serves the Pacer that gateways share.
 //
-// Released names fix the paths of these components:
+// These components are in other folders:
 //
 //   - api/lease has the Dealer, and applies limits and findings to direct leases.
 //   - api/server reads the limits, in targets.go.

@@ -24,6 +24,6 @@
 //
 // api/server/internal/poolapi has the routes, and api/server/internal/bantrial replaces members that a site refuses.
 //
-// Released names fix the paths of workflows/pool, activities/pool, the ProxyPool type in api/crawl/v1alpha1, and
+// The other components are workflows/pool, activities/pool, the ProxyPool type in api/crawl/v1alpha1, and
 // starter, which signals the workflow.
 package pools

@@ -22,7 +22,6 @@
 //
 // internal/app wires the prober, in prober.go.
 //
-// Released names fix the paths of activities/probe, worker (probe.go, verdicts.go), workflows/proxy and api/server
-// (candidate.go, unreachable.go). Released fields have the types probeplan.Plan and probeusage.Meter, so do not rename
-// those.
+// The other components are in activities/probe, worker (probe.go, verdicts.go), workflows/proxy and api/server
+// (candidate.go, unreachable.go).
 package probes
