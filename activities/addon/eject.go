@@ -49,7 +49,7 @@ func (a *Activities) eject(ctx context.Context, o *addons.Addon) error {
 	if err != nil {
 		return err
 	}
-	return a.Look.Cluster.AddHelmReleaseContext(ctx, record)
+	return a.Look.Cluster.AddHelmRelease(ctx, record)
 }
 
 // checkedRecord returns Helm's record of the applied release, after a dry run of its writes has succeeded.

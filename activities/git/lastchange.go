@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"io/fs"
-	"math"
 	"runtime"
 	"strings"
 
@@ -12,23 +11,10 @@ import (
 	"github.com/go-git/go-git/v5/plumbing/object"
 )
 
-// LastChange returns the newest commit, starting at tip, whose fingerprint differs from that of all its parents.
-// Like git log, it passes a merge and follows the branch that the content came from. It fails if the change is more
-// than about 200 generations old.
-//
-// Deprecated: use Arrival, which finds the commit that deployed a change.
-func (r *Repo) LastChange(ctx context.Context, tip string, fingerprint func(fs.FS) string) (string, Summary, error) {
-	return r.findChange(ctx, tip, math.MaxInt, fingerprint)
-}
-
-// Arrival is like LastChange, but returns the commit that brought the change to the branch. Like git log
-// --first-parent, it stops at a merge.
+// Arrival returns the commit that brought a change to the branch: the newest one, starting at tip, whose fingerprint
+// differs from that of its first parent. Like git log --first-parent, it stops at a merge. It fails if the change is
+// more than about 200 generations old.
 func (r *Repo) Arrival(ctx context.Context, tip string, fingerprint func(fs.FS) string) (string, Summary, error) {
-	return r.findChange(ctx, tip, 1, fingerprint)
-}
-
-// findChange considers at most the given number of parents of each commit.
-func (r *Repo) findChange(ctx context.Context, tip string, parents int, fingerprint func(fs.FS) string) (string, Summary, error) {
 	prints := map[plumbing.Hash]string{}
 	at := plumbing.NewHash(tip)
 	for _, depth := range []int{0, 2, 16, historyDepth} { // the change is usually recent
@@ -36,7 +22,7 @@ func (r *Repo) findChange(ctx context.Context, tip string, parents int, fingerpr
 		if err != nil {
 			return "", Summary{}, err
 		}
-		c, found := h.lastChange(ctx, h.commits[at], parents, func(c *object.Commit) string {
+		c, found := h.lastChange(ctx, h.commits[at], func(c *object.Commit) string {
 			if _, ok := prints[c.TreeHash]; !ok {
 				prints[c.TreeHash] = fingerprint(h.filesOf(c))
 			}
@@ -63,17 +49,21 @@ func (r *Repo) FirstParent(ctx context.Context, commit string) (string, error) {
 	return h.tip.ParentHashes[0].String(), nil
 }
 
-// lastChange follows the parents of c that have its fingerprint. If it reaches a commit whose parents are not in h,
+// lastChange follows the first parents of c that have its fingerprint. If it reaches a commit whose parent is not in h,
 // it returns that commit and false.
-func (h *History) lastChange(ctx context.Context, c *object.Commit, parents int, fingerprint func(*object.Commit) string) (*object.Commit, bool) {
-	for _, id := range c.ParentHashes[:min(parents, len(c.ParentHashes))] {
-		parent := h.commits[id]
+func (h *History) lastChange(ctx context.Context, c *object.Commit, fingerprint func(*object.Commit) string) (*object.Commit, bool) {
+	for len(c.ParentHashes) > 0 {
+		parent := h.commits[c.ParentHashes[0]]
 		if parent == nil || ctx.Err() != nil {
 			return c, false
 		}
-		if fingerprint(parent) == fingerprint(c) {
-			return h.lastChange(ctx, parent, parents, fingerprint)
+
+		if fingerprint(parent) != fingerprint(c) {
+			break
 		}
+
+		c = parent
 	}
+
 	return c, true
 }

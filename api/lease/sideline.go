@@ -1,7 +1,6 @@
 package lease
 
 import (
-	"context"
 	"time"
 )
 
@@ -14,20 +13,6 @@ type sideline struct {
 	client *client
 	proxy  *proxy
 	alarm  alarm
-}
-
-// ProxyOf returns the proxy of a lease, as it was at the time of the grant. Like Lookup, it also finds a lease
-// that recently expired or lost its proxy, but not one that was released.
-//
-// Deprecated: use Lookup, whose Lease has the proxy.
-func (e *Engine) ProxyOf(_ context.Context, id string, mayAccess Holder) (Candidate, error) {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	r, err := e.authorized(id, mayAccess)
-	if err != nil {
-		return Candidate{}, err
-	}
-	return r.proxy.Candidate, nil
 }
 
 func (e *Engine) sideline(p *proxy, c *client, now instant) {

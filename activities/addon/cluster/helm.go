@@ -66,21 +66,14 @@ func (c *Cluster) HelmReleases(ctx context.Context, namespace, name string) ([]*
 	return records, nil
 }
 
-// AddHelmRelease calls AddHelmReleaseContext with the background context.
-//
-// Deprecated: use AddHelmReleaseContext, whose context carries the add-on's identity.
-func (c *Cluster) AddHelmRelease(record *release.Release) error {
-	return c.AddHelmReleaseContext(context.Background(), record)
-}
-
-// AddHelmReleaseContext stores `record` as the newest revision of its Helm release, and raises record.Version if
+// AddHelmRelease stores `record` as the newest revision of its Helm release, and raises record.Version if
 // necessary. It marks the previously deployed revision as superseded. To make retries safe, it does nothing if a
 // stored record has the same Info.Description.
-func (c *Cluster) AddHelmReleaseContext(ctx context.Context, record *release.Release) error {
+func (c *Cluster) AddHelmRelease(ctx context.Context, record *release.Release) error {
 	return addHelmRelease(boundSecrets{c.core.Secrets(record.Namespace), ctx, nil}, record)
 }
 
-// CheckHelmRelease dry-runs the writes of AddHelmReleaseContext.
+// CheckHelmRelease dry-runs the writes of AddHelmRelease.
 func (c *Cluster) CheckHelmRelease(ctx context.Context, record *release.Release) error {
 	return addHelmRelease(boundSecrets{c.core.Secrets(record.Namespace), ctx, []string{metav1.DryRunAll}}, record)
 }

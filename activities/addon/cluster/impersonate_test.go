@@ -31,14 +31,14 @@ func TestHelmRecordsAreWrittenAsTheAddonsAccount(t *testing.T) {
 	record := &release.Release{Name: "web", Namespace: namespace, Version: 1, Info: &release.Info{Status: release.StatusDeployed}}
 	for name, want := range map[string]string{"idle": `:idle" cannot list resource "secrets"`, "missing": "/missing does not exist"} {
 		ctx := account.With(t.Context(), &addons.Addon{Spec: addons.AddonSpec{ServiceAccountRef: &addons.ServiceAccountRef{Namespace: namespace, Name: name}}})
-		if err := c.AddHelmReleaseContext(ctx, record); !apierrors.IsForbidden(err) || !strings.Contains(err.Error(), want) {
+		if err := c.AddHelmRelease(ctx, record); !apierrors.IsForbidden(err) || !strings.Contains(err.Error(), want) {
 			t.Errorf("as %s: %v, want a refusal with %q", name, err, want)
 		}
 	}
-	if err := c.AddHelmRelease(record); err == nil || !strings.Contains(err.Error(), "without the identity") {
+	if err := c.AddHelmRelease(t.Context(), record); err == nil || !strings.Contains(err.Error(), "without the identity") {
 		t.Errorf("without an identity: %v, want a refusal", err)
 	}
-	if err := c.AddHelmReleaseContext(account.Unconfined(t.Context()), record); err != nil {
+	if err := c.AddHelmRelease(account.Unconfined(t.Context()), record); err != nil {
 		t.Errorf("unconfined: %v", err)
 	}
 }

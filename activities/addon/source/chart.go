@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"path"
 	"strings"
 
@@ -69,18 +68,6 @@ func checkVersion(archive []byte, want string) error {
 		return fetch.Permanent("source.helm.digest pins version %s, not %s; update or remove the digest", got, want)
 	}
 	return err
-}
-
-// PackChart packages the chart in a folder. Like `helm dependency build` it downloads missing
-// dependencies, but without credentials.
-//
-// Deprecated: Sources.Render packages a chart itself, with the credentials of its dependencies.
-func PackChart(ctx context.Context, fetcher *charts.Fetcher, repository fs.FS, dir string) (Package, error) {
-	files, err := folder.Chart(ctx, repository, dir)
-	if err != nil {
-		return Package{}, err
-	}
-	return pack(ctx, fetcher, nil, files)
 }
 
 func pack(ctx context.Context, fetcher *charts.Fetcher, logins chartLogins, files folder.ChartFiles) (Package, error) {

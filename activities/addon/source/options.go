@@ -25,13 +25,6 @@ import (
 
 const createdNamespace = "spec.createNamespace"
 
-// WithCRDs returns set with policy applied to all of its CRDs, including those from templates.
-//
-// Deprecated: Sources.Render applies spec.crds, and like Helm only to the CRDs in crds folders.
-func WithCRDs(set manifest.Set, policy addons.CRDPolicy) manifest.Set {
-	return withCRDs(set, policy, func(o manifest.Object) bool { return manifest.IsDefinition(o.ID().GroupKind) })
-}
-
 func withCRDs(set manifest.Set, policy addons.CRDPolicy, selected func(manifest.Object) bool) manifest.Set {
 	all := set.Objects
 	set.Objects, set.Skipped = nil, slices.Clone(set.Skipped)
