@@ -120,7 +120,7 @@ func TestDeletionUsesTheRequestedUninstallSetting(t *testing.T) {
 				c.beforeDelete = func() { c.patch(test.between) }
 			}
 			for range 2 { // the request is idempotent
-				a, err := remove.Ask(t.Context(), c, "demo", test.uninstall)
+				a, err := remove.Ask(t.Context(), c, "demo", test.uninstall, "")
 				if err != nil || a.Name != "demo" {
 					t.Fatalf("%v, %v", a, err)
 				}
@@ -134,10 +134,10 @@ func TestDeletionInProgressKeepsItsUninstallSetting(t *testing.T) {
 	for name, first := range map[string]bool{"that keeps the objects": false, "that removes them": true} {
 		t.Run(name, func(t *testing.T) {
 			c := newCluster(t)
-			if _, err := remove.Ask(t.Context(), c, "demo", first); err != nil {
+			if _, err := remove.Ask(t.Context(), c, "demo", first, ""); err != nil {
 				t.Fatal(err)
 			}
-			a, err := remove.Ask(t.Context(), c, "demo", !first)
+			a, err := remove.Ask(t.Context(), c, "demo", !first, "")
 			if !errors.Is(err, remove.ErrDeleting) || a == nil || a.Uninstalls() != first {
 				t.Errorf("%+v, %v", a, err)
 			}
@@ -152,14 +152,14 @@ func TestAskRejectsGitManagedAndMissingAddons(t *testing.T) {
 		a.Annotations = map[string]string{addons.AnnotationSource: "addons/demo.yaml@1234"}
 	})
 	before := c.read().ResourceVersion
-	a, err := remove.Ask(t.Context(), c, "demo", true)
+	a, err := remove.Ask(t.Context(), c, "demo", true, "")
 	if !errors.Is(err, remove.ErrGit) || a == nil || a.Annotations[addons.AnnotationSource] != "addons/demo.yaml@1234" {
 		t.Errorf("defined in git: %+v, %v", a, err)
 	}
 	if after := c.read().ResourceVersion; after != before {
 		t.Error("the Addon was modified")
 	}
-	if _, err := remove.Ask(t.Context(), c, "none", true); !errors.Is(err, remove.ErrGone) {
+	if _, err := remove.Ask(t.Context(), c, "none", true, ""); !errors.Is(err, remove.ErrGone) {
 		t.Errorf("unknown name: %v", err)
 	}
 }
@@ -178,7 +178,7 @@ func TestFailedDeletionRemovesItsUninstallAnnotation(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			c := newCluster(t, test.edits...)
 			c.del = func(client.Object, ...client.DeleteOption) error { return broken }
-			if _, err := remove.Ask(t.Context(), c, "demo", test.uninstall); !errors.Is(err, broken) {
+			if _, err := remove.Ask(t.Context(), c, "demo", test.uninstall, ""); !errors.Is(err, broken) {
 				t.Errorf("error = %v", err)
 			}
 			c.wantState(false, test.staysMarked)
@@ -188,7 +188,7 @@ func TestFailedDeletionRemovesItsUninstallAnnotation(t *testing.T) {
 		c := newCluster(t)
 		ctx, cancel := context.WithCancel(t.Context())
 		c.del = func(client.Object, ...client.DeleteOption) error { cancel(); return ctx.Err() }
-		if _, err := remove.Ask(ctx, c, "demo", true); !errors.Is(err, context.Canceled) {
+		if _, err := remove.Ask(ctx, c, "demo", true, ""); !errors.Is(err, context.Canceled) {
 			t.Errorf("error = %v", err)
 		}
 		c.wantState(false, false)
@@ -202,7 +202,7 @@ func TestDeletionWithALostResponse(t *testing.T) {
 		c.del = func(obj client.Object, opts ...client.DeleteOption) error {
 			return errors.Join(lost, c.Client.Delete(t.Context(), obj, opts...))
 		}
-		if _, err := remove.Ask(t.Context(), c, "demo", true); !errors.Is(err, lost) {
+		if _, err := remove.Ask(t.Context(), c, "demo", true, ""); !errors.Is(err, lost) {
 			t.Errorf("error = %v", err)
 		}
 		c.wantState(true, true)
@@ -214,7 +214,7 @@ func TestDeletionWithALostResponse(t *testing.T) {
 			late = func() error { return c.Client.Delete(t.Context(), obj, opts...) }
 			return lost
 		}
-		if _, err := remove.Ask(t.Context(), c, "demo", true); !errors.Is(err, lost) {
+		if _, err := remove.Ask(t.Context(), c, "demo", true, ""); !errors.Is(err, lost) {
 			t.Errorf("error = %v", err)
 		}
 		if err := late(); !apierrors.IsConflict(err) {
@@ -235,7 +235,7 @@ func TestRecreatedAddonIsNotDeleted(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if _, err := remove.Ask(t.Context(), c, "demo", true); !errors.Is(err, remove.ErrGone) {
+	if _, err := remove.Ask(t.Context(), c, "demo", true, ""); !errors.Is(err, remove.ErrGone) {
 		t.Errorf("error = %v", err)
 	}
 	c.wantState(false, false)
@@ -251,7 +251,7 @@ func TestConcurrentDeletionsWithOppositeSettings(t *testing.T) {
 		var mu sync.Mutex
 		for _, uninstall := range []bool{true, false} {
 			all.Go(func() {
-				_, err := remove.Ask(t.Context(), c, "demo", uninstall)
+				_, err := remove.Ask(t.Context(), c, "demo", uninstall, "")
 				mu.Lock()
 				defer mu.Unlock()
 				errs[uninstall] = err

@@ -32,7 +32,7 @@ package addon
 //     in rules.go.
 //  3. Read it where it takes effect; see the list below.
 //  4. If it changes the rendered objects, add it to definitionHash in source/definition.go, so that editing it ends a
-//     rollback. Also add it to Request.DigestOf if the chart must render again, or else to contentHashWith in
+//     rollback. Also add it to Request.Digest if the chart must render again, or else to contentHashWith in
 //     source/options.go. Hash it only when it is set. Otherwise every existing add-on upgrades.
 //  5. If Argo CD or Flux has an equivalent, convert it in internal/addons/importer.
 //  6. Test it in test/addons, and describe it in a guide and the changelog.

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"example.com/fairlead/activities/fetch"
 	"example.com/fairlead/activities/git"
 	"example.com/fairlead/internal/testutil/eventually"
 )
@@ -132,7 +133,7 @@ func TestMissingCommitIsNotCached(t *testing.T) {
 	reader := s.reader(t)
 	_, err := reader.Files(t.Context(), s.repoURL(), hidden, nil)
 	var missing *git.NotFoundError
-	if !errors.As(err, &missing) || !errors.Is(err, git.ErrPermanent) {
+	if !errors.As(err, &missing) || !errors.Is(err, fetch.ErrPermanent) {
 		t.Errorf("error %v", err)
 	}
 	checkCacheEmpty(t, reader)

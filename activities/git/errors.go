@@ -15,13 +15,6 @@ import (
 	"example.com/fairlead/activities/fetch"
 )
 
-// Every error that a Reader's methods return wraps one of these, unless it comes from the caller's context.
-// Errors from reading the files of a commit, and from Repo.Commit, may wrap neither.
-var (
-	ErrPermanent = fetch.ErrPermanent
-	ErrTemporary = fetch.ErrTemporary
-)
-
 // ErrSubmodule is returned for a read inside a submodule.
 var ErrSubmodule = errors.New("git submodule, which is not fetched")
 
@@ -31,9 +24,6 @@ type NotFoundError struct{ Repo, What string }
 func (e *NotFoundError) Error() string { return "repository " + e.Repo + " has no " + e.What }
 
 func (e *NotFoundError) Unwrap() error { return fetch.ErrPermanent }
-
-// TooLargeError reports that a commit exceeds one of the Reader's size limits.
-type TooLargeError = fetch.TooLargeError
 
 // IsDenied reports whether the server requires credentials or rejected them.
 func IsDenied(err error) bool {

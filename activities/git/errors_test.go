@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"example.com/fairlead/activities/fetch"
 	"example.com/fairlead/activities/git"
 )
 
@@ -17,13 +18,13 @@ func TestErrorClassification(t *testing.T) {
 		class  error
 		want   string
 	}{
-		{http.StatusUnauthorized, git.ErrPermanent, "credentialsSecretRef"},
-		{http.StatusForbidden, git.ErrPermanent, "grants access"},
-		{http.StatusNotFound, git.ErrPermanent, "check the URL"},
-		{http.StatusTeapot, git.ErrPermanent, "418"},
-		{http.StatusTooManyRequests, git.ErrTemporary, "429"},
-		{http.StatusBadGateway, git.ErrTemporary, "502"},
-		{http.StatusFound, git.ErrPermanent, "use that URL"},
+		{http.StatusUnauthorized, fetch.ErrPermanent, "credentialsSecretRef"},
+		{http.StatusForbidden, fetch.ErrPermanent, "grants access"},
+		{http.StatusNotFound, fetch.ErrPermanent, "check the URL"},
+		{http.StatusTeapot, fetch.ErrPermanent, "418"},
+		{http.StatusTooManyRequests, fetch.ErrTemporary, "429"},
+		{http.StatusBadGateway, fetch.ErrTemporary, "502"},
+		{http.StatusFound, fetch.ErrPermanent, "use that URL"},
 	} {
 		t.Run(http.StatusText(tt.status), func(t *testing.T) {
 			s := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
@@ -46,7 +47,7 @@ func TestErrorClassification(t *testing.T) {
 		s := httptest.NewTLSServer(nil)
 		s.Close()
 		_, err := (&git.Reader{}).Resolve(t.Context(), s.URL, "main", nil)
-		if !errors.Is(err, git.ErrTemporary) {
+		if !errors.Is(err, fetch.ErrTemporary) {
 			t.Errorf("error %v", err)
 		}
 	})
@@ -54,7 +55,7 @@ func TestErrorClassification(t *testing.T) {
 		for _, dir := range []string{t.TempDir(), "/none"} {
 			_, err := (&git.Reader{}).Resolve(t.Context(), dir, "main", nil)
 			_, filesErr := (&git.Reader{}).Files(t.Context(), dir, strings.Repeat("a", 40), nil)
-			if !errors.Is(err, git.ErrPermanent) || !errors.Is(filesErr, git.ErrPermanent) {
+			if !errors.Is(err, fetch.ErrPermanent) || !errors.Is(filesErr, fetch.ErrPermanent) {
 				t.Errorf("errors %v, %v", err, filesErr)
 			}
 		}
@@ -70,7 +71,7 @@ func TestErrorClassification(t *testing.T) {
 		}))
 		defer s.Close()
 		_, err := (&git.Reader{HTTP: s.Client().Transport}).Resolve(t.Context(), s.URL, "main", nil)
-		if !errors.Is(err, git.ErrPermanent) || !strings.Contains(err.Error(), "400") {
+		if !errors.Is(err, fetch.ErrPermanent) || !strings.Contains(err.Error(), "400") {
 			t.Errorf("error %v", err)
 		}
 	})

@@ -24,6 +24,9 @@ import (
 // A repository is an https:// or ssh:// URL, user@host:path, or an absolute path with or without file://. Plain
 // http:// is allowed too, but with credentials only on loopback. A Reader is safe for concurrent use, and
 // identical concurrent requests share one fetch.
+//
+// Every error that its methods return wraps fetch.ErrPermanent or fetch.ErrTemporary, unless it comes from the caller's
+// context. Errors from reading the files of a commit, and from Repo.Commit, may wrap neither.
 type Reader struct {
 	// Dir caches a shallow clone of each remote repository. Readers must not share it. Unrelated files in it are left alone.
 	Dir string

@@ -13,6 +13,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"example.com/fairlead/activities/fetch"
 	"example.com/fairlead/activities/git"
 )
 
@@ -194,7 +195,7 @@ func TestInvalidLocationsAreRejected(t *testing.T) {
 			_, files := reader.Files(t.Context(), tt.repo, strings.Repeat("a", 40), tt.with)
 			_, part := reader.Files(t.Context(), tt.repo, "main", tt.with)
 			for _, err := range []error{err, whole, files, part} {
-				if !errors.Is(err, git.ErrPermanent) || !strings.Contains(err.Error(), tt.contains) || strings.Contains(err.Error(), password) {
+				if !errors.Is(err, fetch.ErrPermanent) || !strings.Contains(err.Error(), tt.contains) || strings.Contains(err.Error(), password) {
 					t.Errorf("error %v, want one that says %q", err, tt.contains)
 				}
 			}

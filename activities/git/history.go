@@ -176,13 +176,8 @@ func (h *History) Log(file string, limit int) ([]Revision, error) {
 }
 
 // Removal finds the commits that deleted a file. The result has no commits if the tip has the file, or if it
-// was deleted before the history begins.
-func (h *History) Removal(file string) (Removal, error) {
-	return h.RemovalUnless(file, func(fs.FS) bool { return false })
-}
-
-// RemovalUnless is like Removal, but the file also counts as deleted in the commits for which ignored returns true.
-func (h *History) RemovalUnless(file string, ignored func(fs.FS) bool) (Removal, error) {
+// was deleted before the history begins. The file also counts as deleted in the commits for which ignored returns true.
+func (h *History) Removal(file string, ignored func(fs.FS) bool) (Removal, error) {
 	has := func(c *object.Commit) (bool, error) {
 		blob, err := blobAt(c, file)
 		return !blob.IsZero() && !ignored(h.filesOf(c)), err

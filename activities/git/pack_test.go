@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"example.com/fairlead/activities/fetch"
 	"example.com/fairlead/activities/git"
 )
 
@@ -86,8 +87,8 @@ func TestLargeFilesAreNotRead(t *testing.T) {
 		reader := s.reader(t)
 		reader.MaxFile = 1 << 20
 		_, err := reader.Files(t.Context(), s.repoURL(), commit, nil)
-		var large *git.TooLargeError
-		if !errors.As(err, &large) || large.Limit != reader.MaxFile || !errors.Is(err, git.ErrPermanent) {
+		var large *fetch.TooLargeError
+		if !errors.As(err, &large) || large.Limit != reader.MaxFile || !errors.Is(err, fetch.ErrPermanent) {
 			t.Errorf("error %v", err)
 		}
 		checkCacheEmpty(t, reader)
@@ -96,7 +97,7 @@ func TestLargeFilesAreNotRead(t *testing.T) {
 		files, err := (&git.Reader{MaxFile: 1 << 20}).Files(t.Context(), r.dir, commit, nil)
 		must(t, err)
 		_, err = fs.ReadFile(files, "large")
-		var large *git.TooLargeError
+		var large *fetch.TooLargeError
 		if !errors.As(err, &large) {
 			t.Errorf("error %v", err)
 		}

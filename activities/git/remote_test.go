@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"example.com/fairlead/activities/fetch"
 	"example.com/fairlead/activities/git"
 	"example.com/fairlead/internal/testutil/eventually"
 )
@@ -95,7 +96,7 @@ func TestFetchAndCache(t *testing.T) {
 		reader := s.reader(t)
 		reader.MaxPack = 64
 		_, err := reader.Files(t.Context(), s.repoURL(), second, nil)
-		var large *git.TooLargeError
+		var large *fetch.TooLargeError
 		if !errors.As(err, &large) {
 			t.Errorf("error %v", err)
 		}
@@ -151,7 +152,7 @@ func TestFetchAndCache(t *testing.T) {
 			}
 			return s.Client().Transport.RoundTrip(req)
 		})
-		if _, err := reader.Files(t.Context(), s.repoURL(), second, nil); !errors.Is(err, git.ErrPermanent) {
+		if _, err := reader.Files(t.Context(), s.repoURL(), second, nil); !errors.Is(err, fetch.ErrPermanent) {
 			t.Errorf("error %v", err)
 		}
 		breaks = false
@@ -165,7 +166,7 @@ func TestFetchAndCache(t *testing.T) {
 		reader := s.reader(t)
 		reader.Silence = 100 * time.Millisecond
 		_, err := reader.Files(t.Context(), s.repoURL(), second, nil)
-		if !errors.Is(err, git.ErrTemporary) || !strings.Contains(err.Error(), "sent nothing for too long") {
+		if !errors.Is(err, fetch.ErrTemporary) || !strings.Contains(err.Error(), "sent nothing for too long") {
 			t.Errorf("error %v", err)
 		}
 	})
@@ -176,7 +177,7 @@ func TestFetchAndCache(t *testing.T) {
 		reader := s.reader(t)
 		reader.Total = 200 * time.Millisecond
 		_, err := reader.Files(t.Context(), s.repoURL(), second, nil)
-		if !errors.Is(err, git.ErrTemporary) || !errors.Is(err, context.DeadlineExceeded) {
+		if !errors.Is(err, fetch.ErrTemporary) || !errors.Is(err, context.DeadlineExceeded) {
 			t.Errorf("error %v", err)
 		}
 	})

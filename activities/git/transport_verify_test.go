@@ -22,6 +22,7 @@ import (
 
 	certutil "k8s.io/client-go/util/cert"
 
+	"example.com/fairlead/activities/fetch"
 	"example.com/fairlead/activities/git"
 	"example.com/fairlead/internal/testutil/gittest"
 )
@@ -154,7 +155,7 @@ func TestSSHFailuresNameTheirCause(t *testing.T) {
 		"authorization failed":       {"identity": private, "known_hosts": good["known_hosts"]},
 		"it's' does not appear":      good,
 	} {
-		if _, err := open(t, url+"/it's", data).Tip(t.Context(), ""); !errors.Is(err, git.ErrPermanent) || !strings.Contains(err.Error(), want) {
+		if _, err := open(t, url+"/it's", data).Tip(t.Context(), ""); !errors.Is(err, fetch.ErrPermanent) || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want %q", err, want)
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/utils/lru"
 
+	"example.com/fairlead/activities/fetch"
 	"example.com/fairlead/activities/git"
 	"example.com/fairlead/api/addons/definition"
 	addons "example.com/fairlead/api/addons/v1alpha1"
@@ -146,7 +147,7 @@ func (p *plan) compare(ctx context.Context) (err error) {
 	p.findUnread = sync.OnceValues(p.tip.Elsewhere)
 	p.history = sync.OnceValues(func() (*git.History, error) {
 		h, err := p.tip.Repo.History(ctx, p.tip.Commit)
-		if large := new(git.TooLargeError); errors.As(err, &large) {
+		if large := new(fetch.TooLargeError); errors.As(err, &large) {
 			// Continue with an empty history. Uninstalling requires a trailer in the message of the commit that
 			// deleted the definition. No such commit will be found, so a removed Addon's objects are retained.
 			return &git.History{}, nil

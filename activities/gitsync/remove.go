@@ -80,7 +80,7 @@ func (p *plan) planRemoval(a *addons.Addon, since string) error {
 	r := removal{addon: a, author: p.commit.Author}
 	var original git.Removal
 	for i, file := range append([]string{file}, p.previouslySkipped(a.Name)...) {
-		deleted, err := h.RemovalUnless(file, p.deselects(file))
+		deleted, err := h.Removal(file, p.deselects(file))
 		if err != nil {
 			return err
 		}

@@ -50,13 +50,8 @@ type Leftover struct {
 // Field is a field of the Proxy spec that only some providers use.
 type Field string
 
-// The provider-specific fields. The block of a newer provider type has no constant: its Field is the type's name.
-const (
-	FieldCloudInit  Field = "cloudInit"
-	FieldKubernetes Field = "kubernetes"
-	FieldGCP        Field = "gcp"
-	FieldKVM        Field = "kvm"
-)
+// FieldCloudInit is spec.cloudInit. The Field of a provider type's block is the name of the type.
+const FieldCloudInit Field = "cloudInit"
 
 // FieldUser is implemented by providers that ignore some of the provider-specific fields. Setting an ignored field
 // causes a Warning Event. Editing an ignored field does not replace the instance, unless Fairlead 0.1.0 created

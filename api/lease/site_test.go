@@ -60,7 +60,7 @@ func TestMaxConcurrentCountsActiveLeases(t *testing.T) {
 	w.SetBudgets([]lease.Budget{budget})
 	w.assertLimited("shop", "maxConcurrent", time.Second)
 	first, second, third := w.wait(target("shop")), w.wait(target("shop")), w.wait(target("shop"))
-	w.assertEqual("demand for more proxies", 0, w.UsageBy("region")["eu"].Waiting)
+	w.assertEqual("demand for more proxies", 0, w.UsageBy("", "region")["eu"].Waiting)
 	w.release(held.ID)
 	first.granted()
 	second.assertWaiting()
@@ -188,7 +188,7 @@ func TestDirectLeasesFollowAGatewaysFinding(t *testing.T) {
 		w := newWithLimits(t)
 		w.follow("crawl", reservation.Refusing, 0, time.Minute)
 		w.wait(target("shop"), func(r *lease.Request) { r.Selector = map[string]string{"pool": "empty"} })
-		w.assertEqual("waiting", 1, w.UsageBy("pool")["empty"].Waiting)
+		w.assertEqual("waiting", 1, w.UsageBy("", "pool")["empty"].Waiting)
 	})
 	t.Run("other namespaces are not slowed", func(t *testing.T) {
 		w := newWithLimits(t)

@@ -25,10 +25,8 @@ type Usage struct {
 // UsageBy groups the proxies by the value of an attribute. If a waiting request's selector sets that attribute,
 // the request counts for that group, even if the group has no proxies. Otherwise it counts for every group that
 // has a matching proxy.
-func (e *Engine) UsageBy(attribute string) map[string]Usage { return e.UsageIn("", attribute) }
-
-// UsageIn is UsageBy for the proxies of one namespace, or of all if namespace is "".
-func (e *Engine) UsageIn(namespace, attribute string) map[string]Usage {
+// It counts the proxies of one namespace, or of all if namespace is "".
+func (e *Engine) UsageBy(namespace, attribute string) map[string]Usage {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	groups := map[string]Usage{}

@@ -18,12 +18,12 @@ func TestUsageCountsDemandPerGroup(t *testing.T) {
 	w.assertEqual("usage", map[string]lease.Usage{
 		"eu": {Active: 1, Capacity: 10, Used: 10, Waiting: 1},
 		"us": {Waiting: 3},
-	}, w.UsageBy("region"))
+	}, w.UsageBy("", "region"))
 }
 
 func TestOnlyAWaitThatMoreProxiesWouldShortenIsRateLimited(t *testing.T) {
 	w := newWithLimits(t, lease.Budget{Target: "shop", PerProxyPerMinute: 1})
-	limited := func() bool { return w.UsageBy("region")["eu"].RateLimited }
+	limited := func() bool { return w.UsageBy("", "region")["eu"].RateLimited }
 
 	w.acquire(target("shop"), session("login"))
 	tunnel := w.acquire(target("shop"))

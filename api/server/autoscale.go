@@ -55,7 +55,7 @@ func (a *API) Autoscale(ctx context.Context, c client.SubResourceClientConstruct
 		for _, known := range autoscaled {
 			pool := known.object
 			if usage[pool.Namespace] == nil {
-				usage[pool.Namespace] = e.UsageIn(pool.Namespace, poolAttribute)
+				usage[pool.Namespace] = e.UsageBy(pool.Namespace, poolAttribute)
 			}
 
 			demand := usage[pool.Namespace][pool.Name]

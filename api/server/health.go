@@ -61,27 +61,9 @@ type Installation struct {
 	TemporalUI temporalui.UI
 }
 
-// Health returns the state of the components. reporter is false while another replica is the
-// leader, so that only one of them notifies.
-func (a *API) Health(ctx context.Context) (components []api.Component, reporter bool) {
-	if a.server.leaderURL() != "" {
-		return nil, false
-	}
-	return a.server.components(ctx), true
-}
-
 // ProbeFollowed checks the clusters that the GitSyncs follow until ctx is canceled, so that this cluster's rollout report
 // can name those that are unreachable.
 func (a *API) ProbeFollowed(ctx context.Context) { a.server.addons.ProbeFollowed(ctx) }
-
-// ByteLimits returns all byte limits with their use. It fails unless this replica is the leader.
-func (a *API) ByteLimits(ctx context.Context) ([]api.ByteLimit, error) {
-	e, err := a.server.Desk.Engine()
-	if err != nil {
-		return nil, err
-	}
-	return a.server.usage.Limits(ctx, e)
-}
 
 func (s *server) healthRoutes(r chi.Router) {
 	r.Get("/v1/health", s.getHealth)

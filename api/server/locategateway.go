@@ -38,7 +38,7 @@ func (s *server) locateGateway(w http.ResponseWriter, r *http.Request, _ *lease.
 	for pool := range strings.FieldsFuncSeq(p.Get(poolAttribute), func(c rune) bool { return c == '>' || c == '|' }) {
 		terms := selector.Terms{Exact: map[string]string{poolAttribute: pool}}
 		wanted := terms.Selector()
-		members := slices.DeleteFunc(slices.Clone(all), func(p *crawl.Proxy) bool { return !selector.MatchesIn(p.Namespace, wanted, p.Spec.Attributes, nil) })
+		members := slices.DeleteFunc(slices.Clone(all), func(p *crawl.Proxy) bool { return !selector.Matches(p.Namespace, wanted, p.Spec.Attributes, nil) })
 
 		chosen = append(chosen, members...)
 		if len(members) > 0 {

@@ -193,7 +193,7 @@ func (p *knownPool) couldServe(req lease.Request) bool {
 	// A provider's instances are plain HTTP proxies.
 	usable := len(req.Schemes) == 0 || slices.Contains(req.Schemes, string(crawl.SchemeHTTP))
 
-	return usable && selector.MatchesIn(p.object.Namespace, req.Selector, p.attributes, nil)
+	return usable && selector.Matches(p.object.Namespace, req.Selector, p.attributes, nil)
 }
 
 // isStarting reports whether terms select a pool that runs its own proxies, and can be expected to have one soon. With
@@ -203,7 +203,7 @@ func (f *fleet) isStarting(terms selector.Terms, namespaces team.Namespaces, con
 
 	return slices.ContainsFunc(f.pools.in(namespaces), func(pool *crawl.ProxyPool) bool {
 		wantsMembers := pool.Spec.Autoscale != nil || pool.Size() > 0
-		if !wantsMembers || !selector.MatchesIn(pool.Namespace, terms.Selector(), pool.MemberAttributes(), nil) {
+		if !wantsMembers || !selector.Matches(pool.Namespace, terms.Selector(), pool.MemberAttributes(), nil) {
 			return false
 		}
 
@@ -273,12 +273,12 @@ func (f *fleet) PoolsMatching(terms selector.Terms, namespaces team.Namespaces) 
 		if p.Spec.Rotating && !pools[pool] {
 			placeholders = f.describe(p).Placeholders
 		}
-		if selector.MatchesIn(p.Namespace, selected, p.Spec.Attributes, placeholders) {
+		if selector.Matches(p.Namespace, selected, p.Spec.Attributes, placeholders) {
 			pools[pool] = true
 		}
 	}
 	for _, pool := range f.pools.in(namespaces) {
-		if selector.MatchesIn(pool.Namespace, selected, pool.MemberAttributes(), nil) {
+		if selector.Matches(pool.Namespace, selected, pool.MemberAttributes(), nil) {
 			pools[pool.Namespace+"/"+pool.Name] = true
 		}
 	}

@@ -74,7 +74,7 @@ func (s *server) explainSelector(terms selector.Terms, namespaces team.Namespace
 	}
 	for _, pool := range s.fleet.pools.in(namespaces) {
 		attributes := pool.MemberAttributes()
-		if !populated[pool.Namespace+"/"+pool.Name] && selector.MatchesIn(pool.Namespace, terms.Selector(), attributes, nil) {
+		if !populated[pool.Namespace+"/"+pool.Name] && selector.Matches(pool.Namespace, terms.Selector(), attributes, nil) {
 			return ""
 		}
 		existing.add(attributes, nil)

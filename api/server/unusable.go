@@ -87,7 +87,7 @@ func (s *skippedProxies) find(selected selector.Selector) *credentialsError {
 	defer s.mu.Unlock()
 	s.prune()
 	for _, n := range s.entries {
-		if selector.MatchesIn(n.proxy.Namespace, selected, n.proxy.Spec.Attributes, nil) {
+		if selector.Matches(n.proxy.Namespace, selected, n.proxy.Spec.Attributes, nil) {
 			return n.err
 		}
 	}

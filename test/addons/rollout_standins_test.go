@@ -44,7 +44,7 @@ func (emptyCluster) Chart(ctx context.Context, archive []byte, req render.Reques
 	if err != nil {
 		return set, nil, digest, err
 	}
-	if digest, err = req.DigestOf(render.ArchiveDigest(archive)); err == nil {
+	if digest, err = req.Digest(render.ArchiveDigest(archive)); err == nil {
 		set, err = result.Set()
 	}
 	return set, nil, digest, err

@@ -60,13 +60,13 @@ func TestErrorsDoNotLeakSecrets(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			_, err := folder.Render(t.Context(), os.DirFS(files.onDisk(t)), "app")
+			_, err := folder.Build(t.Context(), os.DirFS(files.onDisk(t)), "app", folder.Options{})
 			wantNoCanary(t, err)
 		})
 	}
 	t.Run("a secret passed by the caller", func(t *testing.T) {
 		files := repository{"app/a.yaml": "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: !!int " + canary + "}\n"}
-		_, err := folder.Render(t.Context(), os.DirFS(files.onDisk(t)), "app", []byte(canary))
+		_, err := folder.Build(t.Context(), os.DirFS(files.onDisk(t)), "app", folder.Options{Secrets: [][]byte{[]byte(canary)}})
 		wantNoCanary(t, err)
 	})
 }

@@ -36,10 +36,10 @@ func TestPatchesMatchKustomizeBuild(t *testing.T) {
 		`- {op: add, path: /spec/priority, value: 2000000000}`,
 		`{kind: Pod, metadata: {name: any}, spec: {hostname: null, containers: [{name: b, $patch: delete}, {name: c}]}}`,
 	} {
-		want, err := folder.Render(t.Context(), fstest.MapFS{
+		want, err := folder.Build(t.Context(), fstest.MapFS{
 			"pod.yaml":           {Data: pod},
 			"kustomization.yaml": {Data: fmt.Appendf(nil, "resources: [pod.yaml]\npatches: [{target: {kind: Pod}, patch: %q}]", patch)},
-		}, ".")
+		}, ".", folder.Options{})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -138,7 +138,7 @@ func TestKustomizationIsConfinedToTheRepository(t *testing.T) {
 			for name, content := range files {
 				files[name] = strings.ReplaceAll(strings.ReplaceAll(content, "HTTP:URL", strings.ToUpper(o.url)), "URL", o.url)
 			}
-			_, err := folder.Render(t.Context(), os.DirFS(files.onDisk(t)), "app")
+			_, err := folder.Build(t.Context(), os.DirFS(files.onDisk(t)), "app", folder.Options{})
 			want := strings.ReplaceAll(tt.want, "URL", o.url)
 			if err == nil || !strings.Contains(err.Error(), want) {
 				t.Errorf("the error is\n%v\nand lacks\n%s", err, want)
@@ -186,7 +186,7 @@ func FuzzKustomization(f *testing.F) {
 		}
 		files["app/kustomization.yaml"] = &fstest.MapFile{Data: []byte(kustomization)}
 		files["app/x.yaml"] = &fstest.MapFile{Data: []byte(file)}
-		result, err := folder.Render(t.Context(), files, "app")
+		result, err := folder.Build(t.Context(), files, "app", folder.Options{})
 		if err == nil && len(result.Objects) == 0 {
 			t.Error("an empty render returned no error")
 		}

@@ -57,17 +57,12 @@ type Options struct {
 	Helm Helm
 }
 
-// Render builds the kustomization in dir, a slash-separated path in repository. If dir has no kustomization,
-// Render reads its top-level YAML files in name order.
+// Build builds the kustomization in dir, a slash-separated path in repository. If dir has no kustomization,
+// Build reads its top-level YAML files in name order.
 //
 // The repository must not change during the call, and must implement fs.ReadLinkFS if it has symlinks. Links
-// that leave it are rejected. In errors, the given secrets are redacted, and so are the values of any Secret in
+// that leave it are rejected. In errors, o.Secrets are redacted, and so are the values of any Secret in
 // the files that were read.
-func Render(ctx context.Context, repository fs.FS, dir string, secrets ...[]byte) (Result, error) {
-	return Build(ctx, repository, dir, Options{Secrets: secrets})
-}
-
-// Build is Render with options.
 func Build(ctx context.Context, repository fs.FS, dir string, o Options) (Result, error) {
 	t := newTree(ctx, repository)
 	t.decrypt, t.valuesFiles = o.Decrypt, o.ValuesFiles

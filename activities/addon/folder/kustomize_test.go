@@ -153,7 +153,7 @@ generators: [generator.yaml]
 	} {
 		t.Run(name, func(t *testing.T) {
 			dir := base.with(files).onDisk(t)
-			got, err := folder.Render(t.Context(), os.DirFS(dir), "app")
+			got, err := folder.Build(t.Context(), os.DirFS(dir), "app", folder.Options{})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -195,7 +195,7 @@ func TestCustomSchemaDoesNotLeak(t *testing.T) {
 	without := base.with(customSchema)
 	without["app/kustomization.yaml"] = "resources: [../base]\npatches: [{path: patch.yaml}]\n"
 	render := func(files repository) string {
-		got, err := folder.Render(t.Context(), os.DirFS(files.onDisk(t)), "app")
+		got, err := folder.Build(t.Context(), os.DirFS(files.onDisk(t)), "app", folder.Options{})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -44,10 +44,10 @@ func TestPatchesMatchKustomize(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			entry, encodeErr := json.Marshal(p)
-			want, buildErr := folder.Render(t.Context(), fstest.MapFS{
+			want, buildErr := folder.Build(t.Context(), fstest.MapFS{
 				"all.yaml":           {Data: []byte(unpatched)},
 				"kustomization.yaml": {Data: fmt.Appendf(nil, "resources: [all.yaml]\npatches: [%s]", entry)},
-			}, ".")
+			}, ".", folder.Options{})
 			got, warnings, err := folder.Patch(t.Context(), manifest.Set{Objects: objects}, []addons.Patch{p})
 			if err := errors.Join(encodeErr, buildErr, err); err != nil {
 				t.Fatal(err)

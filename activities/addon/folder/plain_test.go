@@ -42,7 +42,7 @@ func TestPlainFolderIsReadInNameOrder(t *testing.T) {
 		"app/.github/ci.yaml":    "on: push",
 		"shared.yaml":            configMap("shared"),
 	}.onDisk(t)
-	got, err := folder.Render(t.Context(), os.DirFS(dir), "./app/")
+	got, err := folder.Build(t.Context(), os.DirFS(dir), "./app/", folder.Options{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -64,7 +64,7 @@ func TestPlainFolderIsReadInNameOrder(t *testing.T) {
 func TestRenderRepositoryRoot(t *testing.T) {
 	files := fstest.MapFS{"a.yaml": {Data: []byte(configMap("a"))}}
 	for _, dir := range []string{"", ".", "./"} {
-		got, err := folder.Render(t.Context(), files, dir)
+		got, err := folder.Build(t.Context(), files, dir, folder.Options{})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -96,7 +96,7 @@ func TestRenderErrorMessages(t *testing.T) {
 		"an empty kustomization": {repository{"app/kustomization.yaml": "namePrefix: a-\n"}, "app", "render folder app: it has no objects"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			_, err := folder.Render(t.Context(), os.DirFS(tt.files.onDisk(t)), tt.dir)
+			_, err := folder.Build(t.Context(), os.DirFS(tt.files.onDisk(t)), tt.dir, folder.Options{})
 			if err == nil || !strings.Contains(err.Error(), tt.want) {
 				t.Errorf("the error is\n%v\nand lacks\n%s", err, tt.want)
 			}
@@ -105,7 +105,7 @@ func TestRenderErrorMessages(t *testing.T) {
 }
 
 func TestEmptyFolderReturnsErrEmpty(t *testing.T) {
-	_, err := folder.Render(t.Context(), fstest.MapFS{"app/a.txt": {}}, "app")
+	_, err := folder.Build(t.Context(), fstest.MapFS{"app/a.txt": {}}, "app", folder.Options{})
 	if !errors.Is(err, folder.ErrEmpty) {
 		t.Errorf("the error is %v", err)
 	}
@@ -118,7 +118,7 @@ func TestRenderHonorsCancellation(t *testing.T) {
 		"plain":     {"app/a.yaml": {Data: []byte(configMap("a"))}},
 		"kustomize": {"app/a.yaml": {Data: []byte(configMap("a"))}, "app/kustomization.yaml": {Data: []byte("resources: [a.yaml]")}},
 	} {
-		if _, err := folder.Render(ctx, files, "app"); !errors.Is(err, context.Canceled) {
+		if _, err := folder.Build(ctx, files, "app", folder.Options{}); !errors.Is(err, context.Canceled) {
 			t.Errorf("%s: the error is %v", name, err)
 		}
 	}
@@ -134,7 +134,7 @@ func TestEverythingThatMayHoldManifestsIsReportedAsIgnored(t *testing.T) {
 		"app/README.md":      "-> ../missing.md",
 		"shared/e.yaml":      configMap("e"),
 	}.onDisk(t)
-	got, err := folder.Render(t.Context(), os.DirFS(dir), "app")
+	got, err := folder.Build(t.Context(), os.DirFS(dir), "app", folder.Options{})
 	if diff := cmp.Diff([]string{"app/b.YAML", "app/.hidden", "app/json", "app/linked"}, got.Ignored); diff != "" || err != nil {
 		t.Errorf("error %v; ignored (-want +got):\n%s", err, diff)
 	}
@@ -143,7 +143,7 @@ func TestEverythingThatMayHoldManifestsIsReportedAsIgnored(t *testing.T) {
 func TestAnEncryptedManifestIsRejectedUnlessAnOperatorDecryptsIt(t *testing.T) {
 	for kind, rejected := range map[string]bool{"Secret": true, "SopsSecret": false} {
 		text := "apiVersion: v1\nkind: " + kind + "\nmetadata: {name: a}\nstringData:\n  v: ENC[AES256_GCM,data:AA==,type:str]\n"
-		_, err := folder.Render(t.Context(), fstest.MapFS{"a.yaml": {Data: []byte(text)}}, ".")
+		_, err := folder.Build(t.Context(), fstest.MapFS{"a.yaml": {Data: []byte(text)}}, ".", folder.Options{})
 		if (err != nil) != rejected || rejected && !strings.Contains(err.Error(), "a.yaml is encrypted with SOPS") {
 			t.Errorf("%s: the error is %v", kind, err)
 		}

@@ -102,17 +102,11 @@ func dataOfCapable(t *testing.T, caps render.Capabilities) map[string]string {
 }
 
 func TestDigestChangesWithInputs(t *testing.T) {
-	source, err := render.Open(chartDir("plain"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	other, err := render.Open(chartDir("hooks"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	const source, other = "sha256:1", "sha256:2"
+
 	base := render.Request{Release: "shop", Namespace: "trade", Hash: hash, Values: map[string]any{"a": "b"}}
 	base.Capabilities = render.Capabilities{KubeVersion: "v1.36.0", APIVersions: []string{"v1", "apps/v1"}}
-	digest := func(s *render.Source, change func(*render.Request)) render.Digest {
+	digest := func(s string, change func(*render.Request)) render.Digest {
 		req := base
 		change(&req)
 		d, err := req.Digest(s)

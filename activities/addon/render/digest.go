@@ -16,11 +16,8 @@ type Digest struct {
 }
 
 // Digest hashes the request and the chart. It uses Request.Hash, a keyed hash function, so that secrets in the
-// values cannot be guessed from the digest.
-func (r Request) Digest(source *Source) (Digest, error) { return r.DigestOf(source.Digest()) }
-
-// DigestOf is like Digest, but takes the chart's Source.Digest.
-func (r Request) DigestOf(chart string) (Digest, error) {
+// values cannot be guessed from the digest. chart is the ArchiveDigest of the chart.
+func (r Request) Digest(chart string) (Digest, error) {
 	parts := []any{chart, r.Release, r.Namespace, r.Values}
 	if r.HelmVersion != "" {
 		parts = append(parts, r.HelmVersion)

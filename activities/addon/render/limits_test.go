@@ -83,11 +83,7 @@ func TestInvalidArchivesAreRejected(t *testing.T) {
 
 func TestDigestOfAnArchiveIsItsSHA256(t *testing.T) {
 	data := pack(t, entry{"big/Chart.yaml", []byte(chartYAML)})
-	one, err := render.Archive(data)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if d := one.Digest(); !strings.HasPrefix(d, "sha256:") || len(d) != len("sha256:")+64 {
+	if d := render.ArchiveDigest(data); !strings.HasPrefix(d, "sha256:") || len(d) != len("sha256:")+64 {
 		t.Errorf("digest %q", d)
 	}
 }

@@ -16,14 +16,10 @@ import (
 // Source holds a chart's files and is safe for concurrent use. Each render parses them again,
 // because Helm modifies the chart.
 type Source struct {
-	files       []*loader.BufferedFile
-	hashPattern string
+	files []*loader.BufferedFile
 	// dir is the directory that the chart was loaded from, or "" for an archive.
 	dir string
 }
-
-// Digest identifies the content. For an archive it is the SHA-256 that repositories publish.
-func (s *Source) Digest() string { return s.hashPattern }
 
 // Archive loads a packaged chart. Nested archives count towards Helm's size limits.
 func Archive(data []byte) (*Source, error) {
@@ -37,10 +33,10 @@ func Archive(data []byte) (*Source, error) {
 	if err != nil {
 		return nil, fmt.Errorf("unpack the chart: %w", err)
 	}
-	return &Source{files: files, hashPattern: ArchiveDigest(data)}, nil
+	return &Source{files: files}, nil
 }
 
-// ArchiveDigest returns the Source.Digest of a packaged chart.
+// ArchiveDigest identifies a packaged chart. It is the SHA-256 that repositories publish.
 func ArchiveDigest(data []byte) string {
 	sum := sha256.Sum256(data)
 	return "sha256:" + hex.EncodeToString(sum[:])
@@ -53,16 +49,12 @@ func Directory(dir string) (*Source, error) {
 		return nil, fmt.Errorf("load the chart in %s: %w", dir, err)
 	}
 	s := &Source{dir: filepath.Clean(dir), files: make([]*loader.BufferedFile, 0, len(c.Raw))}
-	h := sha256.New()
 	for _, f := range c.Raw { // sorted by name
 		s.files = append(s.files, &loader.BufferedFile{Name: f.Name, Data: f.Data})
-		_, _ = fmt.Fprintf(h, "%q %d\n", f.Name, len(f.Data))
-		_, _ = h.Write(f.Data)
 	}
 	if err := checkFiles(s.files); err != nil {
 		return nil, fmt.Errorf("load the chart in %s: %w", dir, err)
 	}
-	s.hashPattern = "sha256:" + hex.EncodeToString(h.Sum(nil))
 	return s, nil
 }
 

@@ -150,7 +150,7 @@ func (s *Sources) newRendering(a *addons.Addon, in *inputs, p *pipelineOutput) (
 	req := in.renderRequest(&a.Spec, a.Release(), p.values)
 	req.OwnAPIs = a.Spec.CRDs != addons.CRDsSkip
 	req.Hash = s.Hash
-	input, err := req.DigestOf(p.chart.content)
+	input, err := req.Digest(p.chart.content)
 	r := &rendering{Sources: s, addon: a, pipelineOutput: p, in: in, req: req, inputDigest: input.Content}
 	if err == nil && (len(p.folder.Objects)+len(p.spec.Images) > 0 || p.spec.NamespaceMetadata != nil) {
 		var id []byte
@@ -190,5 +190,5 @@ func (r *rendering) execute(ctx context.Context, release kept.Release, view *vie
 func (r *rendering) digest(own kept.Own) (render.Digest, error) {
 	req := r.req
 	req.APIVersions = visibleAPIs(req.APIVersions, own.APIs)
-	return req.DigestOf(r.chart.content)
+	return req.Digest(r.chart.content)
 }

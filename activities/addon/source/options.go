@@ -25,15 +25,16 @@ import (
 
 const createdNamespace = "spec.createNamespace"
 
-func withCRDs(set manifest.Set, policy addons.CRDPolicy, selected func(manifest.Object) bool) manifest.Set {
+// withCRDs applies policy to the CRDs from crds folders. Like Helm, it leaves those from templates alone.
+func withCRDs(set manifest.Set, policy addons.CRDPolicy) manifest.Set {
 	all := set.Objects
 	set.Objects, set.Skipped = nil, slices.Clone(set.Skipped)
 	for _, o := range all {
-		if selected(o) && policy == addons.CRDsSkip {
+		if o.CRD && policy == addons.CRDsSkip {
 			set.Skipped = append(set.Skipped, o.ID())
 			continue
 		}
-		o.Shared = o.Shared || selected(o) && policy == addons.CRDsCreate
+		o.Shared = o.Shared || o.CRD && policy == addons.CRDsCreate
 		set.Objects = append(set.Objects, o)
 	}
 	return set
@@ -77,7 +78,7 @@ func (r *rendering) finish(ctx context.Context, out *kept.Render, output manifes
 		return err
 	}
 	r.markOwnership(out)
-	out.Set = withCRDs(out.Set, r.addon.Spec.CRDs, func(o manifest.Object) bool { return o.CRD })
+	out.Set = withCRDs(out.Set, r.addon.Spec.CRDs)
 	if err := r.checkStandIns(out.Set); err != nil {
 		return err
 	}

@@ -54,12 +54,8 @@ type Client interface {
 // Ask deletes the named Addon and, if uninstall is true, its objects. It returns the Addon as it was when
 // deleted, and succeeds if the same kind of deletion is already in progress. If the error is ErrDeleting or
 // ErrGit, the Addon is returned too.
-func Ask(ctx context.Context, c Client, name string, uninstall bool) (*addons.Addon, error) {
-	return AskAs(ctx, c, name, uninstall, "")
-}
-
-// AskAs is like Ask, and records the requester in AnnotationBy.
-func AskAs(ctx context.Context, c Client, name string, uninstall bool, requester string) (*addons.Addon, error) {
+// It records the requester in AnnotationBy.
+func Ask(ctx context.Context, c Client, name string, uninstall bool, requester string) (*addons.Addon, error) {
 	r := removal{client: c, name: name, uninstall: uninstall, requester: requester}
 	err := retry.RetryOnConflict(conflictBackoff(), func() error { return r.attempt(ctx) })
 	if apierrors.IsNotFound(err) {

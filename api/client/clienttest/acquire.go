@@ -116,7 +116,7 @@ func (a *API) matching(b acquireBody) []*Proxy {
 	selected := selector.Terms{Exact: b.Selector, AnyOf: b.AnyOf, NoneOf: b.NoneOf, Pools: b.Pools}.Selector()
 	var matching []*Proxy
 	for _, p := range a.proxies {
-		if selector.MatchesIn(p.Namespace, selected, p.Attributes, nil) && (len(b.Schemes) == 0 || slices.Contains(b.Schemes, p.Scheme)) {
+		if selector.Matches(p.Namespace, selected, p.Attributes, nil) && (len(b.Schemes) == 0 || slices.Contains(b.Schemes, p.Scheme)) {
 			matching = append(matching, p)
 		}
 	}

@@ -33,13 +33,8 @@ type Client interface {
 
 // Ask requests a replacement by setting the replace annotation to value, and returns the updated Proxy. It
 // writes nothing if the annotation already has that value. If uid is set, a Proxy with a different UID yields
-// ErrGone.
-func Ask(ctx context.Context, c Client, key client.ObjectKey, uid, value string) (*crawl.Proxy, error) {
-	return AskAs(ctx, c, key, uid, value, "")
-}
-
-// AskAs is like Ask, and records the requester for the Proxy's status and Events.
-func AskAs(ctx context.Context, c Client, key client.ObjectKey, uid, value, requester string) (*crawl.Proxy, error) {
+// ErrGone. It records the requester for the Proxy's status and Events.
+func Ask(ctx context.Context, c Client, key client.ObjectKey, uid, value, requester string) (*crawl.Proxy, error) {
 	var p crawl.Proxy
 	err := retry.RetryOnConflict(retry.DefaultBackoff, func() error {
 		p = crawl.Proxy{}

@@ -51,7 +51,7 @@ func (r Result) Printed(withHooks bool) string {
 
 // Chart implements source.Renderer.
 func (r Renderer) Chart(ctx context.Context, archive []byte, req render.Request) (manifest.Set, []render.Answer, render.Digest, error) {
-	digest, err := req.DigestOf(render.ArchiveDigest(archive))
+	digest, err := req.Digest(render.ArchiveDigest(archive))
 	if err != nil {
 		return manifest.Set{}, nil, render.Digest{}, err
 	}

@@ -20,7 +20,7 @@ type Editor interface {
 	InstallReach(ctx context.Context, gitSync string) (*api.Reach, error)
 	// Proposal returns one of the add-on's open proposals, preferably the requester's, or the zero Proposal. It may be
 	// some seconds out of date.
-	Proposal(ctx context.Context, r Request) (Proposal, error)
+	Proposal(ctx context.Context, r Request) (api.Proposal, error)
 	// Draft returns the definition in the requester's proposed edit or in a proposed install, or else the same as Definition.
 	Draft(ctx context.Context, r Request) (Definition, error)
 	// Revisions returns recent versions of a definition, newest first.
@@ -83,7 +83,7 @@ type Definition struct {
 	Version string `json:"version"`
 	YAML    string `json:"yaml"`
 	// Proposal is set if the text is that of an open proposal.
-	Proposal *Proposal `json:"proposal,omitempty"`
+	Proposal *api.Proposal `json:"proposal,omitempty"`
 	// Reach lists the clusters that the definition selects. In a Commit, it lists those that the commit changes.
 	Reach *api.Reach `json:"reach,omitempty"`
 	// PossibleReach holds a reach that is only possible. It is a field of its own, because the commands of release 0.11.0

@@ -14,12 +14,9 @@ import (
 // a proposed install has no Addon.
 const ProposalPrefix = "proposal.fairlead.rendimiento.ai/"
 
-// Proposal is a change that waits on a branch of its own.
-type Proposal = api.Proposal
-
 // StoredProposal is the record of a Proposal. Fairlead only adds commits to its branch, and never reuses that name.
 type StoredProposal struct {
-	Proposal
+	api.Proposal
 
 	// Key is that of the annotation.
 	Key string `json:"-"`
@@ -56,7 +53,7 @@ func Proposals(g *addons.GitSync) (all []StoredProposal) {
 }
 
 // OpenProposals returns the proposals of a GitSync that were open at their last check.
-func OpenProposals(g *addons.GitSync) (open []Proposal) {
+func OpenProposals(g *addons.GitSync) (open []api.Proposal) {
 	for _, p := range Proposals(g) {
 		if p.ClosedAt == 0 {
 			open = append(open, p.Proposal)
@@ -71,11 +68,11 @@ func OriginOf(g *addons.GitSync) string { return g.Spec.Repo + " " + g.Spec.Bran
 
 // ProposedError reports that a change was proposed. It is an error so that no caller takes the change for applied.
 type ProposedError struct {
-	Proposal Proposal
+	Proposal api.Proposal
 	// Joined is set if the proposal was open already.
 	Joined bool
 	// Others holds the add-on's other proposals.
-	Others []Proposal
+	Others []api.Proposal
 	// Reach is that of the change, if the GitSync names its cluster.
 	Reach *api.Reach
 }

@@ -92,7 +92,7 @@ func FuzzLoginSelects(f *testing.F) {
 			return
 		}
 		matches := func(l *login, attributes map[string]string) bool {
-			return selector.Matches(l.selection.Selector(), attributes, nil)
+			return selector.Matches("", l.selection.Selector(), attributes, nil)
 		}
 		with := map[string]string{name: value}
 		got := []bool{matches(selecting, with), matches(selecting, nil), matches(excluding, with), matches(excluding, nil)}

@@ -76,14 +76,9 @@ func (t Terms) WithoutPools(pools []string) Terms {
 // term.
 func Exact(name string) bool { return name == "" || name[0] >= ' ' }
 
-// Matches reports whether a proxy satisfies s. The parameter `placeholders` is placeholder.Selectable of the proxy's
+// Matches reports whether a proxy in a namespace satisfies s. `placeholders` is placeholder.Selectable of the proxy's
 // credentials. For example, it contains "country" if the user name is "bob-country-{country}".
-func Matches(s Selector, attributes map[string]string, placeholders []string) bool {
-	return MatchesIn("", s, attributes, placeholders)
-}
-
-// MatchesIn is Matches for a proxy in a namespace. Matches itself is false for a selector that requires one.
-func MatchesIn(namespace string, s Selector, attributes map[string]string, placeholders []string) bool {
+func Matches(namespace string, s Selector, attributes map[string]string, placeholders []string) bool {
 	for name, value := range s {
 		if !MatchesEntry(namespace, name, value, attributes, placeholders) {
 			return false
@@ -92,7 +87,7 @@ func MatchesIn(namespace string, s Selector, attributes map[string]string, place
 	return true
 }
 
-// MatchesEntry is MatchesIn for one entry of a selector.
+// MatchesEntry is Matches for one entry of a selector.
 //
 // If the proxy has a placeholder for the attribute, its vendor can be asked for any value. Two rules then apply:
 //   - An exact or AnyOf term matches if one of its values passes placeholder.Accepts.

@@ -30,7 +30,7 @@ func TestMatches(t *testing.T) {
 		{"noneOf when the vendor chooses", selector.Terms{NoneOf: lists{"country": {"de"}}}, nil, country, false},
 		{"every term must match", selector.Terms{Exact: de, AnyOf: lists{"kind": {"dc"}}}, de, nil, false},
 	} {
-		if got := selector.Matches(tc.terms.Selector(), tc.attributes, tc.placeholders); got != tc.want {
+		if got := selector.Matches("", tc.terms.Selector(), tc.attributes, tc.placeholders); got != tc.want {
 			t.Errorf("%s: got %v, want %v", tc.name, got, tc.want)
 		}
 	}

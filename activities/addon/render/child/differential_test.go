@@ -46,7 +46,7 @@ func renderInProcess(ctx context.Context, archive []byte, req render.Request) (m
 	if err != nil {
 		return manifest.Set{}, nil, render.Digest{}, err
 	}
-	digest, err := req.Digest(source)
+	digest, err := req.Digest(render.ArchiveDigest(archive))
 	if err != nil {
 		return manifest.Set{}, nil, render.Digest{}, err
 	}

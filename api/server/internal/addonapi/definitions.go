@@ -91,7 +91,7 @@ func (h definitions) getDraft(r *http.Request, req gitops.Request) (gitops.Defin
 	return h.git.Draft(r.Context(), req)
 }
 
-func (h definitions) getProposal(r *http.Request, req gitops.Request) (gitops.Proposal, error) {
+func (h definitions) getProposal(r *http.Request, req gitops.Request) (api.Proposal, error) {
 	return h.git.Proposal(r.Context(), req)
 }
 
@@ -190,7 +190,7 @@ func respondGitError(w http.ResponseWriter, r *http.Request, err error) bool {
 	if proposed, ok := errors.AsType[*gitops.ProposedError](err); ok {
 		httpapi.Respond(w, http.StatusFailedDependency, struct {
 			httpapi.Problem
-			Proposal gitops.Proposal `json:"proposal"`
+			Proposal api.Proposal `json:"proposal"`
 		}{httpapi.Problem{Error: "push_rejected", Message: err.Error(), RequestID: httpapi.RequestID(r.Context())}, proposed.Proposal})
 
 		return true

@@ -75,7 +75,7 @@ func (h removals) removeAddon(w http.ResponseWriter, r *http.Request, req gitops
 
 	ctx, cancel := context.WithTimeout(r.Context(), httpapi.KubeWriteTimeout)
 	defer cancel()
-	addon, err := remove.AskAs(ctx, h.store.objects, name, uninstall, httpapi.CallerOf(r).Name)
+	addon, err := remove.Ask(ctx, h.store.objects, name, uninstall, httpapi.CallerOf(r).Name)
 	switch {
 	case err == nil:
 		h.log.InfoContext(r.Context(), "deleting an add-on", slog.String("addon", addon.Name), slog.Bool("uninstall", uninstall),

@@ -32,7 +32,7 @@ type gitSyncView struct {
 	// CommitURL is the page of status.commit.
 	CommitURL string `json:"commitURL,omitempty"`
 	// Proposals lists the open proposals.
-	Proposals []gitops.Proposal `json:"proposals,omitempty"`
+	Proposals []api.Proposal `json:"proposals,omitempty"`
 }
 
 type gitSyncRequest struct {

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"example.com/fairlead/activities/addon/source"
+	"example.com/fairlead/activities/fetch"
 	"example.com/fairlead/activities/git"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/checker"
@@ -47,7 +48,7 @@ func (e *Editor) describe(ctx context.Context, base *target, p *gitops.StoredPro
 	switch {
 	case err != nil:
 		d.Unknown = []string{"the effect of the merge cannot be computed: " + err.Error()}
-		d.Retry = !errors.Is(err, git.ErrPermanent)
+		d.Retry = !errors.Is(err, fetch.ErrPermanent)
 	case p.Conflict != "":
 		d.Unknown = []string{"this pull request conflicts with " + base.tip.Branch + " in " + p.Conflict + ", so its effect is unknown until that is resolved"}
 	default:

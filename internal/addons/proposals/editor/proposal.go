@@ -15,6 +15,7 @@ import (
 
 	"example.com/fairlead/activities/git"
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	api "example.com/fairlead/api/client"
 	"example.com/fairlead/api/kube"
 	"example.com/fairlead/internal/addons/gitops"
 	"example.com/fairlead/internal/addons/giturl"
@@ -31,7 +32,7 @@ const (
 )
 
 // Proposal implements gitops.Editor.
-func (e *Editor) Proposal(ctx context.Context, r gitops.Request) (found gitops.Proposal, err error) {
+func (e *Editor) Proposal(ctx context.Context, r gitops.Request) (found api.Proposal, err error) {
 	t, err := e.locate(ctx, gitops.Request{Name: r.Name})
 	if err != nil {
 		return found, err
@@ -247,8 +248,8 @@ func (t *target) stored() []gitops.StoredProposal {
 }
 
 // proposals returns the add-on's open proposals.
-func (t *target) proposals() []gitops.Proposal {
-	return slices.DeleteFunc(gitops.OpenProposals(t.sync), func(p gitops.Proposal) bool { return p.Addon != t.name })
+func (t *target) proposals() []api.Proposal {
+	return slices.DeleteFunc(gitops.OpenProposals(t.sync), func(p api.Proposal) bool { return p.Addon != t.name })
 }
 
 // action returns the verb of a proposal that begins with a commit of the given verb.

@@ -12,6 +12,7 @@ import (
 
 	"example.com/fairlead/activities/git"
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	api "example.com/fairlead/api/client"
 	"example.com/fairlead/internal/addons/gitops"
 	"example.com/fairlead/internal/addons/gitops/checkout"
 	"example.com/fairlead/internal/addons/proposals/commitstatus"
@@ -37,7 +38,7 @@ func (e *Editor) propose(ctx context.Context, base, t *target, r gitops.Request,
 		id := strings.ToLower(rand.Text()[:6])
 		t = new(*base)
 		t.proposal = &gitops.StoredProposal{
-			Proposal: gitops.Proposal{Branch: prefix + t.name + "-" + id, Addon: t.name, Verb: base.action(verb), Author: r.Who},
+			Proposal: api.Proposal{Branch: prefix + t.name + "-" + id, Addon: t.name, Verb: base.action(verb), Author: r.Who},
 			Key:      gitops.ProposalPrefix + "id." + id, Origin: gitops.OriginOf(t.sync), Version: t.version(),
 		}
 	}
@@ -75,7 +76,7 @@ func (e *Editor) propose(ctx context.Context, base, t *target, r gitops.Request,
 
 	result.Proposal = p.Proposal
 	result.Reach = done.KnownReach()
-	result.Others = slices.DeleteFunc(base.proposals(), func(other gitops.Proposal) bool { return other.Branch == p.Branch })
+	result.Others = slices.DeleteFunc(base.proposals(), func(other api.Proposal) bool { return other.Branch == p.Branch })
 
 	return done.Definition, result
 }

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	api "example.com/fairlead/api/client"
 	"example.com/fairlead/internal/addons/gitops"
 	"example.com/fairlead/internal/addons/gitops/checkout"
 )
@@ -26,7 +27,7 @@ func TestPullRequestLifecycle(t *testing.T) {
 			w.contains(w.rejected(w.Put(t.Context(), edit, text)), f.permission)
 
 			first := w.proposed(w.Put(t.Context(), edit, text))
-			w.equal(first, gitops.Proposal{Branch: w.branches(), URL: "https://host.example/1", Addon: "web", Verb: "update", Author: "ann"})
+			w.equal(first, api.Proposal{Branch: w.branches(), URL: "https://host.example/1", Addon: "web", Verb: "update", Author: "ann"})
 			w.equal(w.pull(1).title, "addons: update web (by ann via fairlead)")
 			w.contains(w.pull(1).description, "\n````diff\nlabel helm.sh/chart: v1 -> v2 (objects: 2)\n")
 			w.lacks(w.pull(1).description, "canary")
@@ -41,7 +42,7 @@ func TestPullRequestLifecycle(t *testing.T) {
 
 			open, err := w.Proposal(t.Context(), request)
 			w.must(err)
-			w.equal(open, gitops.Proposal{})
+			w.equal(open, api.Proposal{})
 
 			revisions, err := w.Revisions(t.Context(), "web")
 			w.must(err)
@@ -164,7 +165,7 @@ func TestProposalRetainsThePushesOfOthers(t *testing.T) {
 	w := newWorld(t, forge{}, false)
 	fromMain := w.editRequest()
 	first := w.proposed(w.Put(t.Context(), fromMain, web+"prune: true\n"))
-	w.equal(first, gitops.Proposal{Branch: w.branches(), Addon: "web", Verb: "update", Author: "ann"})
+	w.equal(first, api.Proposal{Branch: w.branches(), Addon: "web", Verb: "update", Author: "ann"})
 	stale := w.editRequest()
 
 	w.Git("fetch")

@@ -34,6 +34,7 @@ import (
 	"example.com/fairlead/activities/addon/source"
 	"example.com/fairlead/activities/git"
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	api "example.com/fairlead/api/client"
 	"example.com/fairlead/internal/addons/gitops"
 	"example.com/fairlead/internal/addons/gitops/checkout"
 	"example.com/fairlead/internal/addons/proposals/editor"
@@ -243,7 +244,7 @@ func (w *world) pull(number int) (p pull) {
 }
 
 // edit proposes a text as a person, starting from their draft.
-func (w *world) edit(who, text string) gitops.Proposal {
+func (w *world) edit(who, text string) api.Proposal {
 	w.t.Helper()
 	return w.proposed(w.Put(w.t.Context(), w.requestOf(who), text))
 }
@@ -261,7 +262,7 @@ func (w *world) requestOf(who string) gitops.Request {
 }
 
 // poll runs the checks of the GitSync's next poll, and returns the open proposals.
-func (w *world) poll() []gitops.Proposal {
+func (w *world) poll() []api.Proposal {
 	w.now = w.now.Add(time.Hour)
 	w.must(w.refresher.Start(w.t.Context()))
 	w.refresher.Wait()
@@ -294,7 +295,7 @@ func (w *world) locked(f func()) {
 	f()
 }
 
-func (w *world) proposed(done gitops.Commit, err error) gitops.Proposal {
+func (w *world) proposed(done gitops.Commit, err error) api.Proposal {
 	w.t.Helper()
 
 	proposed, ok := errors.AsType[*gitops.ProposedError](err)

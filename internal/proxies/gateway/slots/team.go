@@ -54,5 +54,5 @@ func (a *account) confine(s *Selection) *Selection {
 }
 
 func (s *Selection) matches(p *proxy) bool {
-	return selector.MatchesIn(team.NamespaceOf(p.Name), s.selector, p.Attributes, p.Placeholders)
+	return selector.Matches(team.NamespaceOf(p.Name), s.selector, p.Attributes, p.Placeholders)
 }
