@@ -6,7 +6,7 @@ package addon
 //   - Claim: Adds the finalizer, and reads the Addon. See claim.go.
 //   - Preview: Gathers the render, the plan and the health. See look, which does the next four items.
 //   - Fetches and decrypts the source, or reuses the stored render. See source, charts, internal/sops, ../git.
-//   - Renders a chart in a subprocess, or builds a folder. See render, render/child, folder.
+//   - Renders a chart in a subprocess, or builds a folder. See render, internal/addons/chartjob, folder.
 //   - Compares each object by a dry run, and checks who owns it. See plan, neighbour.
 //   - Judges each object's health. See health, pods.
 //   - AwaitHold: Waits for a freeze, window or followed cluster. WatchWaits, a loop in each worker, signals when a

@@ -22,8 +22,8 @@ const buildIdle = 5 * time.Second
 // pools run the jobs of this process. Charts have their own, because a kustomization waits for its helmCharts.
 type pools struct{ charts, builds *Pool }
 
-// enabled is global because the limits protect the whole process, and released functions such as source.Content
-// have no parameter for them. It is nil in other programs, which have no child command.
+// enabled is global because the limits protect the whole process. It is nil in tests, which have no child
+// command.
 var enabled atomic.Pointer[pools]
 
 // AddFlags registers the flags that Enable reads.
@@ -79,15 +79,6 @@ func Enable(f *pflag.FlagSet) error {
 	enabled.Store(&pools{charts: all[0], builds: all[1]})
 
 	return nil
-}
-
-// EnabledChartLimits returns the limits that Enable read for charts, or else the defaults.
-func EnabledChartLimits() Limits {
-	if p := enabled.Load(); p != nil {
-		return p.charts.Limits()
-	}
-
-	return ChartLimits()
 }
 
 // program returns the path of this binary. It prefers /proc, which still works after the file was replaced on disk.

@@ -1,6 +1,6 @@
 //go:build soak
 
-package child_test
+package chartjob_test
 
 import (
 	"errors"
@@ -9,31 +9,31 @@ import (
 	"time"
 
 	"example.com/fairlead/activities/addon/render"
-	"example.com/fairlead/activities/addon/render/child"
+	"example.com/fairlead/internal/addons/isolate"
 )
 
 func TestSoakRunawayChartFailsOnlyItsRender(t *testing.T) {
 	const canary = "canary-of-the-values"
-	loops := func(r *child.Renderer) { r.Timeout = 2 * time.Second }
+	loops := func(r *renderer) { r.Timeout = 2 * time.Second }
 	for name, c := range map[string]struct {
 		template string
-		change   func(*child.Renderer)
+		change   func(*renderer)
 		is       error
 		says     string
 	}{
 		"a template that calls tpl on itself": {
 			template: `{{ define "t" }}{{ tpl "{{ include \"t\" . }}" . }}{{ end }}{{ tpl .Values.self . }}`,
-			change:   func(r *child.Renderer) { r.MaxMemory = 4 << 30 }, // the race detector needs more memory
-			is:       child.ErrRecursion, says: "a template includes or calls itself without end",
+			change:   func(r *renderer) { r.MaxMemory = 4 << 30 }, // the race detector needs more memory
+			is:       isolate.ErrRecursion, says: "a template includes or calls itself without end",
 		},
 		"a template that loops": {
 			template: `{{ range until 2000 }}{{ range until 2000 }}{{ range until 2000 }}{{ end }}{{ end }}{{ end }}`,
-			change:   loops, is: child.ErrTime, says: "takes too long",
+			change:   loops, is: isolate.ErrTime, says: "takes too long",
 		},
-		"a template that makes a list of a billion": {template: `{{ range until 1000000000 }}{{ end }}`, is: child.ErrMemory, says: "memory"},
+		"a template that makes a list of a billion": {template: `{{ range until 1000000000 }}{{ end }}`, is: isolate.ErrMemory, says: "memory"},
 		"a template that allocates bit by bit": {
 			template: `{{ $d := dict }}{{ range $i := until 100000 }}{{ $_ := set $d (toString $i) (repeat 100000 "x") }}{{ end }}`,
-			is:       child.ErrMemory, says: "memory",
+			is:       isolate.ErrMemory, says: "memory",
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

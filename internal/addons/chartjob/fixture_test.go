@@ -1,6 +1,7 @@
-package child_test
+package chartjob_test
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"fmt"
 	"io/fs"
@@ -9,21 +10,20 @@ import (
 	"path/filepath"
 	"strconv"
 	"testing"
+	"time"
 
 	"golang.org/x/sys/unix"
 
 	"example.com/fairlead/activities/addon/render"
-	"example.com/fairlead/activities/addon/render/child"
 	"example.com/fairlead/activities/addon/render/rendertest"
+	"example.com/fairlead/internal/addons/chartjob"
+	"example.com/fairlead/internal/addons/isolate"
 	"example.com/fairlead/internal/testutil/eventually"
 )
 
-// asChild is the argument that makes the test binary run as a child.
-const asChild = "render-child"
-
 func TestMain(m *testing.M) {
-	if len(os.Args) > 1 && os.Args[1] == asChild {
-		if err := child.Serve(os.Stdin, os.Stdout); err != nil {
+	if len(os.Args) > 1 && os.Args[1] == isolate.ChildName {
+		if err := isolate.Serve(os.Stdin, os.Stdout); err != nil {
 			fmt.Fprintln(os.Stderr, err)
 			os.Exit(1)
 		}
@@ -32,10 +32,31 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// newRenderer returns a Renderer that runs the test binary. It checks that no child outlives the test.
-func newRenderer(t *testing.T, change func(*child.Renderer)) *child.Renderer {
+// renderer renders charts in a Pool of its own. Timeout and MaxMemory, if set, replace the default limits.
+type renderer struct {
+	*isolate.Pool
+	chartjob.Renderer
+
+	Timeout   time.Duration
+	MaxMemory int64
+}
+
+func (r *renderer) limits() isolate.Limits {
+	l := isolate.ChartLimits()
+	l.Timeout = cmp.Or(r.Timeout, l.Timeout)
+	l.Memory = cmp.Or(r.MaxMemory, l.Memory)
+
+	return l
+}
+
+// newRenderer returns a renderer that runs the test binary. It checks that no child outlives the test.
+func newRenderer(t *testing.T, change func(*renderer)) *renderer {
 	t.Helper()
-	r := &child.Renderer{Command: []string{os.Args[0], asChild}}
+
+	r := &renderer{}
+	r.Pool = &isolate.Pool{Command: []string{os.Args[0], isolate.ChildName}, Limits: r.limits}
+	r.Renderer = chartjob.Renderer{Pool: r.Pool}
+
 	if change != nil {
 		change(r)
 	}
@@ -114,7 +135,7 @@ const configMap = "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: a}\ndata: {
 func testChart(t *testing.T, name string) []byte {
 	t.Helper()
 	files := map[string]string{}
-	dir := os.DirFS(filepath.Join("..", "testdata", "charts", name))
+	dir := os.DirFS(filepath.Join("..", "..", "..", "activities", "addon", "render", "testdata", "charts", name))
 	err := fs.WalkDir(dir, ".", func(file string, d fs.DirEntry, err error) error {
 		if err != nil || d.IsDir() {
 			return err

@@ -1,4 +1,4 @@
-package child_test
+package chartjob_test
 
 import (
 	"bytes"
@@ -15,8 +15,8 @@ import (
 	"testing"
 
 	"example.com/fairlead/activities/addon/render"
-	"example.com/fairlead/activities/addon/render/child"
 	"example.com/fairlead/activities/addon/render/rendertest"
+	"example.com/fairlead/internal/addons/isolate"
 	"example.com/fairlead/internal/testutil/eventually"
 )
 
@@ -26,7 +26,7 @@ type blockedRender struct {
 	failed        chan error
 }
 
-func startBlockedRender(ctx context.Context, t *testing.T, r *child.Renderer) blockedRender {
+func startBlockedRender(ctx context.Context, t *testing.T, r *renderer) blockedRender {
 	t.Helper()
 	a := blockedRender{asked: make(chan struct{}), answer: make(chan struct{}), failed: make(chan error, 1)}
 	var once sync.Once
@@ -56,7 +56,7 @@ func TestKilledChildFailsOnlyItsRender(t *testing.T) {
 		t.Fatal(err)
 	}
 	close(a.answer)
-	if err := <-a.failed; !errors.Is(err, child.ErrEnded) || !strings.Contains(err.Error(), "killed") {
+	if err := <-a.failed; !errors.Is(err, isolate.ErrEnded) || !strings.Contains(err.Error(), "killed") {
 		t.Errorf("got error %v, want one that says it was killed", err)
 	}
 	if _, _, _, err := r.Chart(t.Context(), chartOf(t, configMap), request(t, nil)); err != nil {
@@ -98,7 +98,7 @@ func TestServeReturnsOnEOFDuringRender(t *testing.T) {
 	served := make(chan error, 1)
 	questions, out := io.Pipe()
 
-	go func() { served <- child.Serve(in, out) }()
+	go func() { served <- isolate.Serve(in, out) }()
 
 	// The lookup is never answered, so the render never completes.
 	body, err := json.Marshal(map[string]any{
@@ -139,7 +139,7 @@ func TestInvalidChildCommandIsAnError(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			before := openFiles(t)
-			r := newRenderer(t, func(r *child.Renderer) { r.Command = command })
+			r := newRenderer(t, func(r *renderer) { r.Command = command })
 			if _, _, _, err := r.Chart(t.Context(), chartOf(t, configMap), request(t, nil)); err == nil {
 				t.Error("the render succeeded, want an error")
 			}
@@ -154,7 +154,7 @@ func TestSecretsStayOutOfArgsEnvAndStderr(t *testing.T) {
 	const canary = "canary-of-the-values"
 	t.Setenv("OF_THE_PARENT", canary)
 	log := t.TempDir() + "/stderr"
-	r := newRenderer(t, func(r *child.Renderer) {
+	r := newRenderer(t, func(r *renderer) {
 		r.Command = append([]string{"/bin/sh", "-c", `exec 2>"$0"; exec "$@"`, log}, r.Command...)
 	})
 	// Helm logs values whose type conflicts with the default, including their content.

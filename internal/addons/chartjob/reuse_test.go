@@ -1,4 +1,4 @@
-package child_test
+package chartjob_test
 
 import (
 	"fmt"
@@ -10,13 +10,12 @@ import (
 	"testing"
 	"time"
 
-	"example.com/fairlead/activities/addon/render/child"
 	"example.com/fairlead/internal/testutil/eventually"
 )
 
 func TestChildrenAreReusedAndNotLeaked(t *testing.T) {
 	before := openFiles(t)
-	r := newRenderer(t, func(r *child.Renderer) {
+	r := newRenderer(t, func(r *renderer) {
 		r.Renders = 10
 		r.Idle = 5 * time.Second
 	})
@@ -57,7 +56,7 @@ func TestHighMemoryChildIsReplaced(t *testing.T) {
 	large := chartOf(t, `{{ $d := dict }}{{ range $i := until 500 }}{{ $_ := set $d (toString $i) (repeat 100000 "x") }}{{ end }}`+configMap)
 	render := func(maxMemory int64) {
 		t.Helper()
-		r := newRenderer(t, func(r *child.Renderer) { r.MaxMemory = maxMemory })
+		r := newRenderer(t, func(r *renderer) { r.MaxMemory = maxMemory })
 		if _, _, _, err := r.Chart(t.Context(), large, request(t, nil)); err != nil {
 			t.Fatal(err)
 		}

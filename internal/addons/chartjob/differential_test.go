@@ -1,4 +1,4 @@
-package child_test
+package chartjob_test
 
 import (
 	"context"
