@@ -116,3 +116,8 @@ func (discard) Load(context.Context, func(lease.Change) error) error { return ni
 func (discard) Commit(context.Context, []lease.Change) error         { return nil }
 func (discard) Held() error                                          { return nil }
 func (discard) Close() error                                         { return nil }
+
+// LoadUsage loads nothing, because CommitUsage discards its changes.
+func (discard) LoadUsage(context.Context, func(lease.Change) error) error { return nil }
+
+func (discard) CommitUsage(context.Context, []lease.Change) error { return nil }

@@ -1,6 +1,7 @@
 package gitsync_test
 
 import (
+	"context"
 	"crypto/hmac"
 	"crypto/sha256"
 	"errors"
@@ -35,7 +36,7 @@ func (w *fixture) api() replica {
 	log := localtest.Quiet()
 	api, err := server.New(server.Options{
 		Desk: desk.New(desk.Options{Place: desktest.NewPlace(), Log: log}), Secrets: w.client, Objects: w.client, Workflows: &starter.Signaller{}, Log: log,
-		Addons: &server.Addons{Cache: w.client, Objects: w.client, Live: w.client, Namespace: "default", Git: &editor.Editor{Client: w.client, Source: w.source, Log: log}},
+		Addons: &server.Addons{Cache: w.client, Objects: w.client, Live: w.client, Sets: intactSets{}, Namespace: "default", Git: &editor.Editor{Client: w.client, Source: w.source, Log: log}},
 	})
 	w.must(err)
 	s := httptest.NewServer(api)
@@ -175,3 +176,8 @@ func TestWebhooksAreAuthenticated(t *testing.T) {
 		}
 	}
 }
+
+// intactSets has the inventory of every add-on.
+type intactSets struct{ server.Sets }
+
+func (intactSets) InventoryLost(context.Context, *addons.Addon) (bool, error) { return false, nil }

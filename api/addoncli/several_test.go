@@ -20,7 +20,7 @@ import (
 	"example.com/fairlead/api/addoncli"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/api/cli"
-	"example.com/fairlead/api/server"
+	api "example.com/fairlead/api/client"
 	"example.com/fairlead/deploy/local/ports/porttest"
 	"example.com/fairlead/internal/pkg/commands/contexts"
 )
@@ -54,8 +54,8 @@ func newClusters(t *testing.T) map[string]*shell {
 		}
 
 		shells[name] = newShell(t, a)
-		shells[name].plan = server.Plan{Hash: hashOf(name), Counts: server.PlanCounts{Update: 1}, Items: []server.PlanItem{
-			{ObjectRef: addons.ObjectRef{Kind: "ConfigMap", Name: "settings"}, Action: "update", Diff: diff},
+		shells[name].plan = api.Plan{Hash: hashOf(name), Counts: api.PlanCounts{Update: 1}, Items: []api.PlanItem{
+			{Object: api.Object{Kind: "ConfigMap", Name: "settings"}, Action: "update", Diff: diff},
 		}}
 		store.Contexts[name] = contexts.Stored{URL: os.Getenv(cli.EnvURL), TokenFile: os.DevNull}
 	}

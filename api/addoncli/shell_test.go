@@ -20,6 +20,7 @@ import (
 	"example.com/fairlead/api/addoncli"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/api/cli"
+	api "example.com/fairlead/api/client"
 	"example.com/fairlead/api/kube"
 	"example.com/fairlead/api/lease/desk"
 	"example.com/fairlead/api/lease/desk/desktest"
@@ -38,7 +39,7 @@ var start = time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 type shell struct {
 	t       *testing.T
 	cluster client.Client
-	plan    server.Plan
+	plan    api.Plan
 	// terminal makes every stream count as a terminal.
 	terminal bool
 	in       string
@@ -56,7 +57,7 @@ type shell struct {
 }
 
 // Plan implements server.Sets.
-func (s *shell) Plan(context.Context, *addons.Addon) (server.Plan, error) { return s.plan, nil }
+func (s *shell) Plan(context.Context, *addons.Addon) (api.Plan, error) { return s.plan, nil }
 
 // Signer implements server.Sets.
 func (s *shell) Signer(context.Context) (func([]byte) string, error) {
@@ -191,4 +192,10 @@ func withPendingPlan(a *addons.Addon) {
 	a.Status.Phase, a.Status.Message = addons.PhaseOutOfSync, "2 changes wait"
 	a.Status.Plan = &addons.Plan{Hash: planHash, Create: 1, Prune: 1}
 	a.Status.Sets = &addons.Sets{Plan: "digest"}
+}
+
+func (*shell) InventoryLost(context.Context, *addons.Addon) (bool, error) { return false, nil }
+
+func (*shell) PlanSuspended(context.Context, *addons.Addon) (digest, hash string, err error) {
+	return "", "", nil
 }

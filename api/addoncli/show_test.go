@@ -11,7 +11,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/api/server"
+	api "example.com/fairlead/api/client"
 	"example.com/fairlead/deploy/local/ports"
 )
 
@@ -43,11 +43,11 @@ web    Synced      storage     storage-1.2.3   Progressing   -   -   -   all is 
 	}
 }
 
-func somePlan() server.Plan {
-	return server.Plan{
-		Hash: planHash, Counts: server.PlanCounts{Update: 1, Unchanged: 3},
-		Items: []server.PlanItem{{
-			ObjectRef: addons.ObjectRef{Group: "apps", Version: "v1", Kind: "Deployment", Namespace: "storage", Name: "ui"}, Action: "update",
+func somePlan() api.Plan {
+	return api.Plan{
+		Hash: planHash, Counts: api.PlanCounts{Update: 1, Unchanged: 3},
+		Items: []api.PlanItem{{
+			Object: api.Object{Group: "apps", Version: "v1", Kind: "Deployment", Namespace: "storage", Name: "ui"}, Action: "update",
 			Unverified: "why \x1b]0;title\x07", Diff: "--- live\n+++ planned\n@@ -1 +1 @@\n-replicas: 1\n+replicas: 2\n same\n",
 		}},
 	}

@@ -24,6 +24,11 @@ func (s staticJournal) Commit(context.Context, []Change) error { return nil }
 func (s staticJournal) Held() error                            { return nil }
 func (s staticJournal) Close() error                           { return nil }
 
+// LoadUsage loads nothing, because CommitUsage discards its changes.
+func (staticJournal) LoadUsage(context.Context, func(Change) error) error { return nil }
+
+func (staticJournal) CommitUsage(context.Context, []Change) error { return nil }
+
 // samples returns a change of each kind.
 func samples() []Change {
 	p := newProxy(Candidate{Key: "crawl/a", UID: "uid-a", Host: "10.0.0.1", Port: 3128, Scheme: "http", Attributes: map[string]string{"region": "eu"}})

@@ -15,8 +15,10 @@ type Change struct {
 	Value []byte
 }
 
-// Journal stores an Engine's state. Except for Held, its methods are called by one goroutine at a time.
+// Journal stores an Engine's state. Load, Commit and Close are called by one goroutine at a time.
 type Journal interface {
+	UsageJournal
+
 	// Load passes every stored record to the callback, in any order. The callback may retain the bytes of a
 	// Change.
 	Load(ctx context.Context, each func(Change) error) error
@@ -31,7 +33,7 @@ type Journal interface {
 	Close() error
 }
 
-// UsageJournal is an optional interface of a Journal that also stores the API's usage totals. Journal.Load does
+// UsageJournal is the part of a Journal that stores the API's usage totals. Journal.Load does
 // not return these records, so an older version can still open the journal. Their Kind is ignored. The methods may
 // be called concurrently with those of Journal, and fail after Close.
 type UsageJournal interface {
@@ -40,8 +42,5 @@ type UsageJournal interface {
 	CommitUsage(ctx context.Context, changes []Change) error
 }
 
-// UsageJournal returns the engine's journal, or nil if that cannot store usage.
-func (e *Engine) UsageJournal() UsageJournal {
-	j, _ := e.journal.(UsageJournal)
-	return j
-}
+// UsageJournal returns the part of the engine's journal that stores usage.
+func (e *Engine) UsageJournal() UsageJournal { return e.journal }

@@ -102,6 +102,11 @@ func (m *memoryJournal) Close() error {
 	return nil
 }
 
+// LoadUsage loads nothing, because CommitUsage discards its changes.
+func (*memoryJournal) LoadUsage(context.Context, func(lease.Change) error) error { return nil }
+
+func (*memoryJournal) CommitUsage(context.Context, []lease.Change) error { return nil }
+
 // failCommits makes every later Commit return err. With inDoubt, the changes are still applied.
 func (m *memoryJournal) failCommits(err error, inDoubt bool) {
 	m.mu.Lock()

@@ -13,27 +13,27 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/api/server"
+	api "example.com/fairlead/api/client"
 )
 
-func deployment(name string) addons.ObjectRef {
-	return addons.ObjectRef{Group: "apps", Version: "v1", Kind: "Deployment", Namespace: "storage", Name: name}
+func deployment(name string) api.Object {
+	return api.Object{Group: "apps", Version: "v1", Kind: "Deployment", Namespace: "storage", Name: name}
 }
 
 // fullPlan returns a plan that uses every field.
-func fullPlan() server.Plan {
-	return server.Plan{
+func fullPlan() api.Plan {
+	return api.Plan{
 		Hash: planHash, Made: start,
-		Counts: server.PlanCounts{Create: 1, Update: 1, Replace: 1, Keep: 1, Unchanged: 2, Unverified: 1, Blocked: 1},
-		Items: []server.PlanItem{
-			{ObjectRef: addons.ObjectRef{Version: "v1", Kind: "Namespace", Name: "storage"}, Action: "create", Diff: "--- live\n+++ planned\n@@ -0,0 +1 @@\n+kind: <Namespace>\n"},
-			{ObjectRef: deployment("ui"), Action: "update", Diff: "--- live\n+++ planned\n@@ -1 +1 @@\n-replicas: 1\n+replicas: 2\n", Unverified: "namespace storage comes in the same plan"},
-			{ObjectRef: deployment("db"), Action: "replace", Immutable: []string{"spec.selector", "spec.name"}, Blocked: "it is Helm's", Owner: "Helm release old/db", Adopts: true},
-			{ObjectRef: deployment("same"), Action: "unchanged"},
-			{ObjectRef: deployment("taken"), Action: "unchanged", Adopts: true},
-			{ObjectRef: addons.ObjectRef{Version: "v1", Kind: "PersistentVolumeClaim", Namespace: "storage", Name: "data"}, Action: "keep", Note: "objects of this kind are never pruned"},
+		Counts: api.PlanCounts{Create: 1, Update: 1, Replace: 1, Keep: 1, Unchanged: 2, Unverified: 1, Blocked: 1},
+		Items: []api.PlanItem{
+			{Object: api.Object{Version: "v1", Kind: "Namespace", Name: "storage"}, Action: "create", Diff: "--- live\n+++ planned\n@@ -0,0 +1 @@\n+kind: <Namespace>\n"},
+			{Object: deployment("ui"), Action: "update", Diff: "--- live\n+++ planned\n@@ -1 +1 @@\n-replicas: 1\n+replicas: 2\n", Unverified: "namespace storage comes in the same plan"},
+			{Object: deployment("db"), Action: "replace", Immutable: []string{"spec.selector", "spec.name"}, Blocked: "it is Helm's", Owner: "Helm release old/db", Adopts: true},
+			{Object: deployment("same"), Action: "unchanged"},
+			{Object: deployment("taken"), Action: "unchanged", Adopts: true},
+			{Object: api.Object{Version: "v1", Kind: "PersistentVolumeClaim", Namespace: "storage", Name: "data"}, Action: "keep", Note: "objects of this kind are never pruned"},
 		},
-		Hooks: []server.PlanHook{{ObjectRef: addons.ObjectRef{Group: "batch", Kind: "Job", Namespace: "storage", Name: "check"}, Events: []string{"pre-install", "pre-upgrade"}, Weight: -5}},
+		Hooks: []api.PlanHook{{Object: api.Object{Group: "batch", Kind: "Job", Namespace: "storage", Name: "check"}, Events: []string{"pre-install", "pre-upgrade"}, Weight: -5}},
 	}
 }
 
@@ -44,14 +44,9 @@ func TestGetPlanReturnsEveryField(t *testing.T) {
 	if r.code != http.StatusOK || r.header.Get("Content-Type") != "application/json" || r.header.Get("Cache-Control") != "no-store" {
 		t.Errorf("%d %v", r.code, r.header)
 	}
-	var got struct {
-		server.Plan
-
-		Items []server.PlanItem `json:"items"`
-	}
+	var got api.Plan
 	r.into(t, &got)
-	got.Plan.Items = got.Items
-	if diff := cmp.Diff(fullPlan(), got.Plan); diff != "" {
+	if diff := cmp.Diff(fullPlan(), got); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)
 	}
 	d, _ := openAPI(t, w)
@@ -84,7 +79,7 @@ func TestGetPlanReturnsEveryField(t *testing.T) {
 
 func TestEmptyPlanHasEmptyJSONArrays(t *testing.T) {
 	w, s := withAddons(t, addon("demo", pendingPlan))
-	s.plan = server.Plan{Hash: planHash}
+	s.plan = api.Plan{Hash: planHash}
 	r := w.do(http.MethodGet, "/v1/addons/demo/plan?format=json", "")
 	if got := r.object(t); fmt.Sprint(got["items"], got["hooks"]) != "[] []" {
 		t.Errorf("%s", r.text)

@@ -17,6 +17,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	api "example.com/fairlead/api/client"
 	"example.com/fairlead/api/server"
 	"example.com/fairlead/internal/addons/promotion/credit"
 )
@@ -25,20 +26,20 @@ const planHash = "0123456789abcdefghijklmnopqrstuv0123456789abcdefghij"
 
 // sets is a fake server.Sets.
 type sets struct {
-	plan server.Plan
+	plan api.Plan
 	err  error
 	// reading, if set, receives a channel from each call to Plan, which blocks until that channel is closed.
 	reading chan chan struct{}
 }
 
-func (s *sets) Plan(_ context.Context, a *addons.Addon) (server.Plan, error) {
+func (s *sets) Plan(_ context.Context, a *addons.Addon) (api.Plan, error) {
 	if s.reading != nil {
 		done := make(chan struct{})
 		s.reading <- done
 		<-done
 	}
 	if a.Status.Sets == nil || a.Status.Sets.Plan != "digest" {
-		return server.Plan{}, server.ErrNoPlan
+		return api.Plan{}, server.ErrNoPlan
 	}
 	return s.plan, s.err
 }
@@ -249,7 +250,7 @@ func TestAddonRoutesEnforceScopes(t *testing.T) {
 	if err := w.cluster.Create(t.Context(), addon("demo", pendingPlan)); err != nil {
 		t.Fatal(err)
 	}
-	s := &sets{plan: server.Plan{Hash: planHash}}
+	s := &sets{plan: api.Plan{Hash: planHash}}
 	w.options.Addons = &server.Addons{Cache: w.cluster, Objects: w.cluster, Sets: s}
 	w.build()
 	for _, test := range []struct {
@@ -337,4 +338,10 @@ func TestAPauseAndAResumeNameTheirCaller(t *testing.T) {
 
 		last = value
 	}
+}
+
+func (*sets) InventoryLost(context.Context, *addons.Addon) (bool, error) { return false, nil }
+
+func (*sets) PlanSuspended(context.Context, *addons.Addon) (digest, hash string, err error) {
+	return "", "", nil
 }

@@ -44,20 +44,20 @@ func (s *server) configurationRoutes(r chi.Router) {
 	collectionRoutes(s, r, "receivers", attention.KindReceiver, s.Installation.Receivers, func(spec api.ReceiverSpec) (name, action string) { return spec.Name, "added" })
 }
 
-// providerSetter is an Installation.Providers that can also change a provider.
-type providerSetter interface {
+// Providers lists, adds, changes and removes providers.
+type Providers interface {
+	entryfile.Collection[api.ProviderSpec, api.Provider, api.Change]
 	Set(ctx context.Context, name string, s api.ProviderSettings) (api.Change, error)
 }
 
 func (s *server) setProvider(r *http.Request, settings api.ProviderSettings) (api.Change, error) {
-	providers, ok := s.Installation.Providers.(providerSetter)
-	if !ok {
+	if s.Installation.Providers == nil {
 		return api.Change{}, errNotManaged
 	}
 
 	name := httpapi.PathParam(r, "name")
 
-	change, err := providers.Set(r.Context(), name, settings)
+	change, err := s.Installation.Providers.Set(r.Context(), name, settings)
 	if err == nil {
 		s.recordChange(r, api.ActionEdit, "Provider", name, change.Message)
 	}

@@ -7,13 +7,11 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	api "example.com/fairlead/api/client"
-	"example.com/fairlead/internal/pkg/entryfile"
+	"example.com/fairlead/api/server"
 )
 
 // anyProvider accepts every provider, and starts none.
-type anyProvider struct {
-	entryfile.Collection[api.ProviderSpec, api.Provider, api.Change]
-}
+type anyProvider struct{ server.Providers }
 
 func (anyProvider) Add(context.Context, api.ProviderSpec) (api.Change, error) {
 	return api.Change{}, nil

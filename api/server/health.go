@@ -26,8 +26,7 @@ import (
 // carriedOutLater matches the paths at which a change is only stored, for a workflow to carry out.
 var carriedOutLater = regexp.MustCompile(`^/v1/(addons|gitsyncs|pools)(/|$)|^/v1/proxies/[^/]+/[^/]+/replace$|^/v1/freeze$`)
 
-// Installation holds the API's functions that need other components. They are not fields of Options, which must stay
-// comparable.
+// Installation holds the API's functions that need other components.
 type Installation struct {
 	// RecordActivity adds a change to the timeline, such as a freeze or a cooldown. It must not block, and may be nil.
 	RecordActivity func(api.Activity)
@@ -53,7 +52,7 @@ type Installation struct {
 	// GeneratedTokens names the Secret in which the chart has generated a token for each scope, if it has.
 	GeneratedTokens types.NamespacedName
 	// Providers and Receivers manage the providers and the receivers of notifications. They may be nil.
-	Providers entryfile.Collection[api.ProviderSpec, api.Provider, api.Change]
+	Providers Providers
 	Receivers entryfile.Collection[api.ReceiverSpec, api.Receiver, api.AddedReceiver]
 	// Identity returns the cluster's name and the URL of its console, for other clusters. Either may be "", and it may be nil.
 	Identity func(context.Context) (name, consoleURL string)

@@ -20,13 +20,10 @@ func (t *Tokens) findPerson(token string) (httpapi.Caller, bool) {
 	for _, scope := range scopes {
 		who.Scopes = append(who.Scopes, team.Scope(scope))
 	}
-	switch {
-	case t.sessionLimits == nil:
-		// The Sessions interface has no namespaces, so its scopes apply to all.
-		who.Limits = team.LimitTo(nil)
-	case ok:
+
+	if ok {
 		var subject string
-		subject, who.Limits, ok = t.sessionLimits.Limits(token)
+		subject, who.Limits, ok = t.sessions.Limits(token)
 		// People may be able to choose their name, so two can have the same.
 		who.Client += fmt.Sprintf("#%.6x", sha256.Sum256([]byte(subject)))
 	}

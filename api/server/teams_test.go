@@ -61,6 +61,8 @@ func (namedSessions) Session(token string) (string, []server.Scope, bool) {
 	return name, []server.Scope{server.ScopeCrawler}, ok
 }
 
+func (namedSessions) Limits(string) (string, team.Limits, bool) { return "1", team.LimitTo(nil), true }
+
 // holders lists the active leases as "client proxy".
 func (w teams) holders() (all []string) {
 	w.t.Helper()
@@ -199,7 +201,7 @@ func TestMissingLimitGrantsNothing(t *testing.T) {
 		granted  bool
 	}{
 		{limitlessSessions{}, false},
-		{namedSessions{}, true}, // a program's own implementation, which cannot have limits
+		{namedSessions{}, true},
 	} {
 		server.WithSessions(w.options.Tokens, tt.sessions)
 		listed := w.do(http.MethodGet, "/v1/proxies", "", ada).field(t, "count")

@@ -24,7 +24,6 @@ import (
 	"example.com/fairlead/api/lease"
 	"example.com/fairlead/api/server/internal/httpapi"
 	"example.com/fairlead/api/server/internal/trafficapi"
-	"example.com/fairlead/internal/pkg/extension"
 	"example.com/fairlead/internal/pkg/files/reload"
 	"example.com/fairlead/internal/pkg/files/yamldoc"
 	"example.com/fairlead/internal/pkg/settingstore"
@@ -72,8 +71,6 @@ type Tokens struct {
 	discovery *entry
 	// sessions verifies console sign-in sessions. It may be nil.
 	sessions Sessions
-	// sessionLimits is nil if sessions is a program's own implementation.
-	sessionLimits extension.SessionLimits
 	// listed has the name of every token that the file has listed since the API started.
 	listed sync.Map
 	uses   tokenUses
@@ -91,10 +88,11 @@ type tokenSet struct {
 	settled time.Time
 }
 
-// Sessions recognizes the bearer tokens of people who signed in to the console. The scopes of a program's own
-// implementation apply to all namespaces, and New logs a warning that says so.
+// Sessions recognizes the bearer tokens of people who signed in to the console.
 type Sessions interface {
 	Session(token string) (name string, scopes []Scope, ok bool)
+	// Limits returns the provider's unique ID of the person behind a session, and the namespaces of their scopes.
+	Limits(token string) (subject string, limits team.Limits, ok bool)
 }
 
 type entry struct {
@@ -149,17 +147,13 @@ func WithSessions(t *Tokens, sessions Sessions) *Tokens {
 		t = &Tokens{}
 	}
 	t.sessions = sessions
-	t.sessionLimits, _ = sessions.(extension.SessionLimits)
 	return t
 }
 
-// warnIfOpen logs the checks that t does not make. t may be nil.
+// warnIfOpen logs a warning if t is nil.
 func (t *Tokens) warnIfOpen(log *slog.Logger) {
-	switch {
-	case t == nil:
+	if t == nil {
 		log.Warn("WARNING: authentication is disabled, so anyone who can reach the API can lease proxies and read their credentials; set --tokens or DISCOVERY_TOKEN")
-	case t.sessions != nil && t.sessionLimits == nil:
-		log.Warn("the Sessions implementation has no namespace limits, so a person's scopes apply to all namespaces")
 	}
 }
 

@@ -9,14 +9,11 @@ import (
 	"go.temporal.io/sdk/temporal"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/pkg/extension"
 	"example.com/fairlead/temporal/wire"
 )
 
 // diffTimeout ends a diff that no worker takes.
 const diffTimeout = 90 * time.Second
-
-var _ extension.SuspendedPlanner = (*addonSets)(nil)
 
 // PlanSuspended has a worker make the plan, because the API cannot render. Concurrent requests share one run.
 func (s *addonSets) PlanSuspended(ctx context.Context, a *addons.Addon) (digest, hash string, err error) {

@@ -20,7 +20,6 @@ import (
 	api "example.com/fairlead/api/client"
 	"example.com/fairlead/api/server"
 	"example.com/fairlead/internal/addons/gitops"
-	"example.com/fairlead/internal/pkg/extension"
 )
 
 // servedAddons returns the dependencies of the API's add-on routes, or nil if add-ons are disabled.
@@ -78,8 +77,6 @@ type addonSets struct {
 	temporal  temporalclient.Client
 }
 
-var _ extension.InventoryChecker = (*addonSets)(nil)
-
 func (s *addonSets) open(ctx context.Context) (kept.Store, error) {
 	store, err := setstore.Open(ctx, setstore.Options{Client: s.client, Namespace: s.namespace, Clock: clock.RealClock{}, Random: rand.Reader})
 	return kept.Store{Store: store}, err
@@ -95,20 +92,20 @@ func (s *addonSets) Signer(ctx context.Context) (func([]byte) string, error) {
 }
 
 // Plan implements server.Sets.
-func (s *addonSets) Plan(ctx context.Context, a *addons.Addon) (server.Plan, error) {
+func (s *addonSets) Plan(ctx context.Context, a *addons.Addon) (api.Plan, error) {
 	if a.Status.Sets == nil || a.Status.Sets.Plan == "" {
-		return server.Plan{}, server.ErrNoPlan
+		return api.Plan{}, server.ErrNoPlan
 	}
 	store, err := s.open(ctx)
 	if err != nil {
-		return server.Plan{}, err
+		return api.Plan{}, err
 	}
 	stored, err := store.Plan(ctx, a.Name, setstore.Digest(a.Status.Sets.Plan))
 	if errors.Is(err, setstore.ErrNotFound) {
 		err = errors.Join(server.ErrNoPlan, err)
 	}
 	if err != nil {
-		return server.Plan{}, fmt.Errorf("read the plan of add-on %s: %w", a.Name, err)
+		return api.Plan{}, fmt.Errorf("read the plan of add-on %s: %w", a.Name, err)
 	}
 	return apiPlan(stored), nil
 }
@@ -130,12 +127,12 @@ func (s *addonSets) InventoryLost(ctx context.Context, a *addons.Addon) (bool, e
 }
 
 // apiPlan converts a stored plan to its API form, omitting the data that only a sync needs.
-func apiPlan(stored kept.Plan) server.Plan {
-	out := server.Plan{Hash: stored.Hash, Made: stored.Made, Counts: server.PlanCounts(stored.Counts), Items: make([]server.PlanItem, len(stored.Items))}
+func apiPlan(stored kept.Plan) api.Plan {
+	out := api.Plan{Hash: stored.Hash, Made: stored.Made, Counts: api.PlanCounts(stored.Counts), Items: make([]api.PlanItem, len(stored.Items))}
 	for i := range stored.Items {
 		item := &stored.Items[i]
-		out.Items[i] = server.PlanItem{
-			ObjectRef: addon.RefOf(item.ID, item.Version), Action: string(item.Action), Diff: item.Diff, Immutable: item.Immutable,
+		out.Items[i] = api.PlanItem{
+			Object: api.Object(addon.RefOf(item.ID, item.Version)), Action: string(item.Action), Diff: item.Diff, Immutable: item.Immutable,
 			Unverified: item.Unverified, Blocked: item.Blocked, Owner: item.Owner, Note: item.Note, Adopts: item.Adopts, Warning: item.Warnings(),
 		}
 	}
@@ -150,8 +147,8 @@ func apiPlan(stored kept.Plan) server.Plan {
 	return out
 }
 
-func apiHook(h plan.Hook) server.PlanHook {
-	out := server.PlanHook{ObjectRef: addon.RefOf(h.ID, ""), Weight: h.Weight}
+func apiHook(h plan.Hook) api.PlanHook {
+	out := api.PlanHook{Object: api.Object(addon.RefOf(h.ID, "")), Weight: h.Weight}
 	for _, e := range h.Events {
 		out.Events = append(out.Events, string(e))
 	}

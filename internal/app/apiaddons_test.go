@@ -16,6 +16,7 @@ import (
 	"example.com/fairlead/activities/addon/plan"
 	"example.com/fairlead/activities/addon/setstore"
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	api "example.com/fairlead/api/client"
 	"example.com/fairlead/api/server"
 	"example.com/fairlead/deploy/local/localtest"
 )
@@ -57,10 +58,10 @@ func TestTheAPIReadsThePlansOfTheSetStore(t *testing.T) {
 	ref := addons.ObjectRef{Group: "batch", Version: "v1", Kind: "Job", Namespace: "ns", Name: "check"}
 	hook := ref
 	hook.Version = ""
-	want := server.Plan{
-		Hash: "hash", Counts: server.PlanCounts{Update: 1, Blocked: 1},
-		Items: []server.PlanItem{{ObjectRef: ref, Action: "update", Diff: "+1", Blocked: "no", Owner: "Helm", Adopts: true}},
-		Hooks: []server.PlanHook{{ObjectRef: hook, Events: []string{"pre-install"}, Weight: 3}},
+	want := api.Plan{
+		Hash: "hash", Counts: api.PlanCounts{Update: 1, Blocked: 1},
+		Items: []api.PlanItem{{ObjectRef: ref, Action: "update", Diff: "+1", Blocked: "no", Owner: "Helm", Adopts: true}},
+		Hooks: []api.PlanHook{{ObjectRef: hook, Events: []string{"pre-install"}, Weight: 3}},
 	}
 	if diff := cmp.Diff(want, got); diff != "" || err != nil {
 		t.Errorf("%v (-want +got):\n%s", err, diff)

@@ -24,7 +24,6 @@ import (
 	"example.com/fairlead/internal/addons/inspect"
 	"example.com/fairlead/internal/addons/outdated"
 	"example.com/fairlead/internal/addons/self"
-	"example.com/fairlead/internal/pkg/extension"
 )
 
 const flagWorkerURL = "worker-url"
@@ -36,9 +35,6 @@ func (s *addonSettings) addWorkerFlag(f *pflag.FlagSet) {
 // addonInspector is an inspect.Inspector or an inspect.Remote.
 type addonInspector interface {
 	server.Inspector
-	extension.ReleaseComparer
-	extension.ImageLister
-	extension.UninstallPlanner
 	Newest(ctx context.Context, addon string) (outdated.Newest, error)
 }
 

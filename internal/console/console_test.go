@@ -21,6 +21,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	api "example.com/fairlead/api/client"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/api/kube"
 	"example.com/fairlead/api/lease/desk"
@@ -44,8 +45,8 @@ func (site) Signer(context.Context) (func([]byte) string, error) {
 	return func([]byte) string { return "signed" }, nil
 }
 
-func (site) Plan(context.Context, *addons.Addon) (server.Plan, error) {
-	return server.Plan{Hash: planHash, Hooks: []server.PlanHook{{}}, Items: []server.PlanItem{{
+func (site) Plan(context.Context, *addons.Addon) (api.Plan, error) {
+	return api.Plan{Hash: planHash, Hooks: []api.PlanHook{{}}, Items: []api.PlanItem{{
 		Action: "replace", Blocked: markup, Warning: markup, Immutable: []string{markup}, Diff: strings.Repeat("+"+markup+"\n", 100_000),
 	}}}, nil
 }
@@ -183,4 +184,10 @@ func TestUnchangedPollHasNoBody(t *testing.T) {
 			t.Errorf("version %s: status %d, want %d", version, got.Code, want)
 		}
 	}
+}
+
+func (site) InventoryLost(context.Context, *addons.Addon) (bool, error) { return false, nil }
+
+func (site) PlanSuspended(context.Context, *addons.Addon) (digest, hash string, err error) {
+	return "", "", nil
 }

@@ -16,7 +16,6 @@ import (
 	"golang.org/x/oauth2"
 
 	"example.com/fairlead/api/server"
-	"example.com/fairlead/internal/pkg/extension"
 	"example.com/fairlead/internal/pkg/team"
 )
 
@@ -168,8 +167,6 @@ func (c *Client) Session(token string) (name string, scopes []server.Scope, ok b
 	slices.Sort(scopes)
 	return who.Name, slices.Compact(scopes), len(scopes) > 0
 }
-
-var _ extension.SessionLimits = (*Client)(nil)
 
 // Limits returns the provider's ID of the person that a token belongs to, and the namespaces of each of their
 // scopes. Scopes are kept apart, so that a group that reads everywhere does not widen another that crawls in one

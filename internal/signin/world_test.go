@@ -24,6 +24,7 @@ import (
 
 	"example.com/fairlead/activities/git"
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	api "example.com/fairlead/api/client"
 	"example.com/fairlead/api/lease/desk"
 	"example.com/fairlead/api/lease/desk/desktest"
 	"example.com/fairlead/api/server"
@@ -86,7 +87,7 @@ func (*replica) Signer(context.Context) (func([]byte) string, error) {
 	return func([]byte) string { return "signed" }, nil
 }
 
-func (*replica) Plan(context.Context, *addons.Addon) (server.Plan, error) { return server.Plan{}, nil }
+func (*replica) Plan(context.Context, *addons.Addon) (api.Plan, error) { return api.Plan{}, nil }
 
 // replica returns a new replica with the given extra flags. It accepts the API token "robot", unless the flags
 // include --tokens= with an empty value.
@@ -205,4 +206,10 @@ func must(t *testing.T, err error) {
 	if err != nil {
 		t.Fatal(err)
 	}
+}
+
+func (*replica) InventoryLost(context.Context, *addons.Addon) (bool, error) { return false, nil }
+
+func (*replica) PlanSuspended(context.Context, *addons.Addon) (digest, hash string, err error) {
+	return "", "", nil
 }

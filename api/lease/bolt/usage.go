@@ -14,8 +14,6 @@ import (
 // version verifies all buckets when it opens the file.
 var usageBucket = []byte("usage")
 
-var _ lease.UsageJournal = (*journal)(nil)
-
 // LoadUsage implements lease.UsageJournal.
 func (j *journal) LoadUsage(_ context.Context, each func(lease.Change) error) error {
 	if err := errors.Join(j.usable(), j.checkFile()); err != nil {

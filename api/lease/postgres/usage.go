@@ -15,8 +15,6 @@ const usageKind int16 = -2
 // loadUsagePage is loadPage for a single kind.
 const loadUsagePage = `SELECT kind, key, value FROM state WHERE kind = $1 AND key > $2 ORDER BY key LIMIT $3`
 
-var _ lease.UsageJournal = (*Journal)(nil)
-
 // LoadUsage implements lease.UsageJournal.
 func (j *Journal) LoadUsage(ctx context.Context, each func(lease.Change) error) error {
 	for key := []byte{}; ; {

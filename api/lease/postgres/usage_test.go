@@ -24,7 +24,7 @@ func TestNextLeaderLoadsUsageApartFromLeases(t *testing.T) {
 		want[key], changes = "usage", append(changes, put(key, "usage"))
 	}
 	for _, group := range [][]lease.Change{changes, {deletion("gone")}} {
-		if err := first.(lease.UsageJournal).CommitUsage(t.Context(), group); err != nil {
+		if err := first.CommitUsage(t.Context(), group); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -32,10 +32,10 @@ func TestNextLeaderLoadsUsageApartFromLeases(t *testing.T) {
 		t.Fatal(err)
 	}
 	next, got := mustLead(t, dsn), map[string]string{}
-	if first.(lease.UsageJournal).CommitUsage(t.Context(), []lease.Change{put("late", "1")}) == nil {
+	if first.CommitUsage(t.Context(), []lease.Change{put("late", "1")}) == nil {
 		t.Error("the former leader wrote usage")
 	}
-	err := next.(lease.UsageJournal).LoadUsage(t.Context(), func(c lease.Change) error {
+	err := next.LoadUsage(t.Context(), func(c lease.Change) error {
 		got[c.Key] += string(c.Value)
 		return nil
 	})

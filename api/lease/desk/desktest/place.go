@@ -147,6 +147,11 @@ func (j *journal) held() error {
 
 func (j *journal) Close() error { return nil }
 
+// LoadUsage loads nothing, because CommitUsage discards its changes.
+func (*journal) LoadUsage(context.Context, func(lease.Change) error) error { return nil }
+
+func (*journal) CommitUsage(context.Context, []lease.Change) error { return nil }
+
 // Start runs d in the background until the test ends or stop is called. A Desk runs a lease engine while its
 // process is the leader.
 func Start(t testing.TB, d *desk.Desk) (stop func()) {

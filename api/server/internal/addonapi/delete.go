@@ -12,18 +12,17 @@ import (
 	api "example.com/fairlead/api/client"
 	"example.com/fairlead/api/server/internal/httpapi"
 	"example.com/fairlead/internal/addons/gitops"
-	"example.com/fairlead/internal/pkg/extension"
 )
 
 // allClusters is the parameter that allows the removal of a definition which other clusters get too.
 const allClusters = "allClusters"
 
-// removals deletes and ejects add-ons. git, inventory and planner may be nil.
+// removals deletes and ejects add-ons. git and inspector may be nil.
 type removals struct {
 	store     store
 	git       gitops.Editor
-	inventory extension.InventoryChecker
-	planner   extension.UninstallPlanner
+	sets      Sets
+	inspector Inspector
 	log       *slog.Logger
 }
 
@@ -56,16 +55,13 @@ func (h removals) deleteAddon(w http.ResponseWriter, r *http.Request) error {
 // lacksInventory reports whether the inventory of the add-on in the URL path is known to be lost. It ignores read
 // errors, which the deletion or the uninstall reports.
 func (h removals) lacksInventory(r *http.Request) bool {
-	if h.inventory == nil {
-		return false
-	}
 	addon, err := readAddon(r, h.store.objects)
 	if err != nil || !addon.DeletionTimestamp.IsZero() {
 		return false
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), httpapi.KubeReadTimeout)
 	defer cancel()
-	lost, err := h.inventory.InventoryLost(ctx, addon)
+	lost, err := h.sets.InventoryLost(ctx, addon)
 	return lost && err == nil
 }
 

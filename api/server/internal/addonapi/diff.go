@@ -20,7 +20,7 @@ func (h inspection) compareReleases(w http.ResponseWriter, r *http.Request) erro
 	if err != nil {
 		return err
 	}
-	if h.comparer == nil {
+	if h.inspector == nil {
 		return errNoInspector
 	}
 	all := addon.Status.ReleaseHistory()
@@ -39,7 +39,7 @@ func (h inspection) compareReleases(w http.ResponseWriter, r *http.Request) erro
 			origin.CommitURL = repos.URL(addon, release.Commit)
 			diff.Releases = append(diff.Releases, origin)
 		}
-		diff.Items, err = h.comparer.Compare(ctx, name, all[from].Number, all[to].Number)
+		diff.Items, err = h.inspector.Compare(ctx, name, all[from].Number, all[to].Number)
 		return err
 	})
 	if err != nil {

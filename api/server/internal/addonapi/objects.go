@@ -14,7 +14,6 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	api "example.com/fairlead/api/client"
 	"example.com/fairlead/api/server/internal/httpapi"
-	"example.com/fairlead/internal/pkg/extension"
 )
 
 // inspectTimeout bounds a read of live objects. It is shorter than the API client's timeout, so that the client
@@ -26,12 +25,18 @@ const parallelRenders = 4
 
 var errNoInspector = httpapi.NewError(http.StatusServiceUnavailable, "objects_unavailable", "this API server cannot read the objects of add-ons")
 
-// Inspector reads the live objects of add-ons, and masks their secrets.
+// Inspector reads the live objects and the stored renders of add-ons, and masks their secrets.
 type Inspector interface {
 	// Objects returns the health of each object, unhealthy ones first.
 	Objects(ctx context.Context, addon string) ([]api.ObjectHealth, error)
 	// Object returns the live state of o, or nil if o is not an object of the add-on.
 	Object(ctx context.Context, addon string, o api.Object) (*api.LiveObject, error)
+	// Compare returns the difference between two stored releases.
+	Compare(ctx context.Context, addon string, from, to int32) ([]api.PlanItem, error)
+	// Images returns the images in the add-on's stored render.
+	Images(ctx context.Context, addon string) ([]api.Image, error)
+	// PlanUninstall returns the objects that an uninstall would now delete or retain.
+	PlanUninstall(ctx context.Context, addon string) ([]api.PlanItem, error)
 }
 
 // inspection serves the live objects and the stored renders of add-ons. All fields but store may be nil.
@@ -39,9 +44,6 @@ type inspection struct {
 	store     store
 	syncs     gitSyncs
 	inspector Inspector
-	comparer  extension.ReleaseComparer
-	images    extension.ImageLister
-	uninstall extension.UninstallPlanner
 	timeline  Timeline
 }
 
@@ -91,10 +93,7 @@ func (h inspection) planUninstall(w http.ResponseWriter, r *http.Request) error 
 	}
 	var items []api.PlanItem
 	err := h.inspect(w, r, func(ctx context.Context, addon string) (err error) {
-		if h.uninstall == nil {
-			return errNoInspector
-		}
-		items, err = h.uninstall.PlanUninstall(ctx, addon)
+		items, err = h.inspector.PlanUninstall(ctx, addon)
 		return err
 	})
 	if err := cmp.Or(err, refusalOf(items)); err != nil {
@@ -126,7 +125,7 @@ func refusalOf(plan []api.PlanItem) error {
 // checkUninstall returns an error if the worker is known to refuse an uninstall. A worker that does not respond in time
 // refuses it later.
 func (h removals) checkUninstall(ctx context.Context, addon string) error {
-	if h.planner == nil {
+	if h.inspector == nil {
 		return nil
 	}
 
@@ -134,7 +133,7 @@ func (h removals) checkUninstall(ctx context.Context, addon string) error {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
 
-	plan, _ := h.planner.PlanUninstall(ctx, addon)
+	plan, _ := h.inspector.PlanUninstall(ctx, addon)
 
 	return refusalOf(plan)
 }
@@ -162,7 +161,7 @@ func (h inspection) listImages(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	if h.images == nil {
+	if h.inspector == nil {
 		return errNoInspector
 	}
 	httpapi.ExtendDeadline(w, inspectTimeout)
@@ -173,7 +172,7 @@ func (h inspection) listImages(w http.ResponseWriter, r *http.Request) error {
 	group.SetLimit(parallelRenders)
 	for i := range all {
 		group.Go(func() error {
-			images, err := h.images.Images(ctx, all[i].Name)
+			images, err := h.inspector.Images(ctx, all[i].Name)
 			out[i] = api.AddonImages{Addon: all[i].Name, Images: httpapi.OrEmpty(images)}
 			if err != nil {
 				out[i].Error = err.Error()

@@ -2,7 +2,6 @@ package addonapi
 
 import (
 	"bufio"
-	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -14,7 +13,6 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	api "example.com/fairlead/api/client"
 	"example.com/fairlead/api/server/internal/httpapi"
-	"example.com/fairlead/internal/pkg/extension"
 )
 
 const (
@@ -30,9 +28,7 @@ var ErrNoPlan = errors.New("the plan is no longer stored")
 // plans serves the pending plan of an add-on.
 type plans struct {
 	store store
-	load  func(context.Context, *addons.Addon) (api.Plan, error)
-	// suspended may be nil.
-	suspended extension.SuspendedPlanner
+	sets  Sets
 	// downloads is a semaphore that limits the plans held in memory.
 	downloads chan struct{}
 }
@@ -47,7 +43,7 @@ func (h plans) getPlan(w http.ResponseWriter, r *http.Request) error {
 		return query.Err
 	}
 	addon, err := h.store.currentAddon(r)
-	if err == nil && addon.Suspended() && addon.DeletionTimestamp.IsZero() && h.suspended != nil {
+	if err == nil && addon.Suspended() && addon.DeletionTimestamp.IsZero() {
 		addon, err = h.planSuspended(w, r, addon)
 	}
 	if err != nil {
@@ -63,7 +59,7 @@ func (h plans) getPlan(w http.ResponseWriter, r *http.Request) error {
 		httpapi.RetryAfter(w, time.Second)
 		return httpapi.NewError(http.StatusServiceUnavailable, "busy", fmt.Sprintf("the limit of %d concurrent plan downloads is reached; retry shortly", maxPlanDownloads))
 	}
-	p, err := h.load(r.Context(), addon)
+	p, err := h.sets.Plan(r.Context(), addon)
 	switch {
 	case errors.Is(err, ErrNoPlan), err == nil && p.Hash != addon.Status.Plan.Hash:
 		return httpapi.NewError(http.StatusGone, "plan_gone", "plan "+addon.Status.Plan.Hash+" of add-on "+addon.Name+" is no longer stored; the next reconcile recreates it")
@@ -82,7 +78,7 @@ func (h plans) getPlan(w http.ResponseWriter, r *http.Request) error {
 // planSuspended returns a copy of a whose status has a new plan, or none. No reconcile plans a suspended add-on.
 func (h plans) planSuspended(w http.ResponseWriter, r *http.Request, a *addons.Addon) (*addons.Addon, error) {
 	httpapi.ExtendDeadline(w, planWriteTimeout)
-	digest, hash, err := h.suspended.PlanSuspended(r.Context(), a)
+	digest, hash, err := h.sets.PlanSuspended(r.Context(), a)
 	if err != nil {
 		return nil, httpapi.NewError(http.StatusConflict, "suspended", "add-on "+a.Name+" is suspended, and cannot be planned: "+err.Error())
 	}

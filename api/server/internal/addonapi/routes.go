@@ -13,15 +13,10 @@ import (
 	"k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/apimachinery/pkg/util/cache"
 	"k8s.io/utils/clock"
-	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"example.com/fairlead/api/addons/remove"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	api "example.com/fairlead/api/client"
 	"example.com/fairlead/api/server/internal/httpapi"
-	"example.com/fairlead/internal/addons/gitops"
-	"example.com/fairlead/internal/addons/outdated"
-	"example.com/fairlead/internal/pkg/extension"
 	"example.com/fairlead/internal/pkg/status/timeline"
 	"example.com/fairlead/internal/pkg/team"
 	"example.com/fairlead/internal/pkg/temporalui"
@@ -30,29 +25,13 @@ import (
 // CodeNoAddons is the error code of all routes on an API server that does not manage add-ons.
 const CodeNoAddons = "no_addons"
 
-// Options holds the dependencies of the routes; server.Addons describes most. If Cache is nil, add-ons are disabled.
+// Options holds the dependencies of the routes. If Cache is nil, add-ons are disabled.
 type Options struct {
-	Cache, Live client.Reader
-	Objects     remove.Client
-	// Freeze reads and writes the freeze's ConfigMap.
-	Freeze                 client.Client
-	Namespace, CatalogFile string
-	GitBase                string
-	Git                    gitops.Editor
-	Charts                 *outdated.Tracker
-	TemporalUI             temporalui.UI
+	Addons
+
+	TemporalUI temporalui.UI
 	// Identity returns this cluster's name and the URL of its console. It may be nil.
 	Identity func(context.Context) (name, consoleURL string)
-
-	// Plan returns the plan that the status refers to, or ErrNoPlan.
-	Plan      func(context.Context, *addons.Addon) (api.Plan, error)
-	Signer    func(context.Context) (func([]byte) string, error)
-	Inventory extension.InventoryChecker
-	Suspended extension.SuspendedPlanner
-	Inspector Inspector
-	Comparer  extension.ReleaseComparer
-	Images    extension.ImageLister
-	Uninstall extension.UninstallPlanner
 
 	Timeline Timeline
 	// Record adds an entry to the timeline.
@@ -90,15 +69,15 @@ func (a *Routes) Register(r chi.Router, serve func(httpapi.Handler) http.Handler
 	route("GET /v1/addons/{name}", view.getAddon)
 	route("GET /v1/chart-versions", view.listChartVersions)
 
-	inspect := inspection{a.store, a.syncs, o.Inspector, o.Comparer, o.Images, o.Uninstall, o.Timeline}
+	inspect := inspection{a.store, a.syncs, o.Inspector, o.Timeline}
 	route("GET /v1/addons/{name}/objects", inspect.listObjects)
 	route("GET /v1/addons/{name}/objects/{kind}/{object}", inspect.getObject)
 	route("GET /v1/addons/{name}/diff", inspect.compareReleases)
 	route("GET /v1/addons/{name}/uninstall", inspect.planUninstall)
 	route("GET /v1/images", inspect.listImages)
 
-	route("GET /v1/addons/{name}/plan", plans{a.store, o.Plan, o.Suspended, make(chan struct{}, maxPlanDownloads)}.getPlan)
-	route("POST /v1/addons/{name}/sync", approvals{o.Objects, o.Signer, o.Log}.syncAddon)
+	route("GET /v1/addons/{name}/plan", plans{a.store, o.Sets, make(chan struct{}, maxPlanDownloads)}.getPlan)
+	route("POST /v1/addons/{name}/sync", approvals{o.Objects, o.Sets, o.Log}.syncAddon)
 	route("POST /v1/addons/{name}/refresh", a.store.refreshAddon)
 	route("PUT /v1/addons/{name}/pause", a.store.pauseAddon)
 	route("DELETE /v1/addons/{name}/pause", a.store.pauseAddon)
@@ -107,7 +86,7 @@ func (a *Routes) Register(r chi.Router, serve func(httpapi.Handler) http.Handler
 	route("POST /v1/addons/{name}/releases/{number}/rollback", rollback.planRollback)
 	route("DELETE /v1/addons/{name}/rollback", rollback.cancelRollback)
 
-	removal := removals{a.store, o.Git, o.Inventory, o.Uninstall, o.Log}
+	removal := removals{a.store, o.Git, o.Sets, o.Inspector, o.Log}
 	route("DELETE /v1/addons/{name}", removal.deleteAddon)
 	route("POST /v1/addons/{name}/eject", removal.ejectAddon)
 
@@ -126,13 +105,13 @@ func (a *Routes) Register(r chi.Router, serve func(httpapi.Handler) http.Handler
 	route("POST /v1/gitsyncs/{name}/sync", a.syncs.syncGit)
 
 	rollout := rollouts{
-		store: a.store, syncs: a.syncs, namespace: o.Namespace, freeze: o.Freeze, identity: o.Identity, clock: o.Clock, reports: cache.NewExpiring(),
+		store: a.store, syncs: a.syncs, namespace: o.Namespace, freeze: o.Live, identity: o.Identity, clock: o.Clock, reports: cache.NewExpiring(),
 		unreachable: &a.unreachable,
 	}
 	route("GET /v1/rollouts", rollout.getRollouts)
 	route("GET /v1/clusters", rollout.listClusters)
 
-	freeze := freezes{o.Freeze, o.Namespace, o.Record, o.Log}
+	freeze := freezes{o.Live, o.Namespace, o.Record, o.Log}
 	route("GET /v1/freeze", freeze.getFreeze)
 	route("PUT /v1/freeze", freeze.freeze)
 	route("DELETE /v1/freeze", freeze.unfreeze)

@@ -44,7 +44,7 @@ func (s *store) restart(now time.Time) {
 	s.check(err)
 	// Released versions refuse a journal with records that they do not know.
 	s.check(s.journal.Load(s.t.Context(), func(c lease.Change) error { return fmt.Errorf("the lease engine would load %q", c.Key) }))
-	s.Ledger, err = Open(s.t.Context(), s.journal.(lease.UsageJournal), now)
+	s.Ledger, err = Open(s.t.Context(), s.journal, now)
 	s.check(err)
 }
 

@@ -116,9 +116,6 @@ func (u *Usage) ledgerOf(ctx context.Context, e *lease.Engine) (*ledger.Ledger, 
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	if u.engine != e {
-		if e.UsageJournal() == nil {
-			u.Log.WarnContext(ctx, "the lease journal is not a lease.UsageJournal, so usage totals and byte limits start again with each leader")
-		}
 		l, err := ledger.Open(ctx, e.UsageJournal(), u.Clock.Now())
 		if err != nil {
 			return nil, fmt.Errorf("load the stored usage: %w", err)
