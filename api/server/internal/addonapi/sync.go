@@ -35,7 +35,7 @@ func (b syncRequest) validate() error {
 // approvals approves plans.
 type approvals struct {
 	objects remove.Client
-	signer  func(context.Context) (func([]byte) string, error)
+	sets    Sets
 	log     *slog.Logger
 }
 
@@ -102,7 +102,7 @@ func (h approvals) approvePlan(r *http.Request) (*addons.Addon, string, error) {
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), httpapi.KubeWriteTimeout)
 	defer cancel()
-	sign, err := h.signer(ctx)
+	sign, err := h.sets.Signer(ctx)
 	if err != nil {
 		return nil, "", err
 	}
