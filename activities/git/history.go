@@ -12,6 +12,8 @@ import (
 
 	"github.com/go-git/go-git/v5/plumbing"
 	"github.com/go-git/go-git/v5/plumbing/object"
+
+	"example.com/fairlead/activities/fetch"
 )
 
 // historyDepth is how many generations of ancestors a History holds in addition to its tip.
@@ -71,7 +73,7 @@ func (r *Repo) IsAncestor(ctx context.Context, ancestor, commit string) (bool, e
 	}
 	for _, depth := range []int{0, 2, 16, historyDepth} {
 		h, err := r.history(ctx, commit, depth)
-		if errors.As(err, new(*TooLargeError)) {
+		if errors.As(err, new(*fetch.TooLargeError)) {
 			break
 		}
 		if err != nil {

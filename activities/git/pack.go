@@ -105,7 +105,7 @@ func (r *Reader) receivePack(ctx context.Context, dir string, base *clone, from 
 
 func (r *Reader) download(pack *os.File, from io.Reader) error {
 	err := fetch.Copy(pack, from, r.MaxPack)
-	if large := new(TooLargeError); errors.As(err, &large) {
+	if large := new(fetch.TooLargeError); errors.As(err, &large) {
 		return fmt.Errorf("pack: %w: move the manifests to a smaller repository", err)
 	}
 	if err != nil {
@@ -163,14 +163,14 @@ func (r *Reader) checkSizes(ctx context.Context, pack io.ReadSeeker) (contents p
 			return contents, err
 		}
 		if left -= size; left < 0 {
-			return contents, fmt.Errorf("unpacked content: %w", &TooLargeError{Limit: r.MaxPack * maxInflation})
+			return contents, fmt.Errorf("unpacked content: %w", &fetch.TooLargeError{Limit: r.MaxPack * maxInflation})
 		}
 	}
 	return contents, nil
 }
 
 func (r *Reader) inflatedSize(scanner *packfile.Scanner, header *packfile.ObjectHeader) (int64, error) {
-	tooLarge := fmt.Errorf("file in the commit: %w", &TooLargeError{Limit: r.MaxFile})
+	tooLarge := fmt.Errorf("file in the commit: %w", &fetch.TooLargeError{Limit: r.MaxFile})
 	if header.Length > r.MaxFile {
 		return 0, tooLarge
 	}

@@ -265,7 +265,7 @@ func (e *entry) read() ([]byte, error) {
 func (e *entry) checkSize() error {
 	size, err := e.tree.store.EncodedObjectSize(e.hash)
 	if err == nil && size > e.tree.maxFile {
-		err = &TooLargeError{Limit: e.tree.maxFile}
+		err = &fetch.TooLargeError{Limit: e.tree.maxFile}
 	}
 	return err
 }
