@@ -26,6 +26,7 @@ import (
 	"example.com/fairlead/activities/addon/cluster"
 	"example.com/fairlead/activities/addon/kept"
 	"example.com/fairlead/activities/addon/look"
+	"example.com/fairlead/activities/addon/look/looktest"
 	"example.com/fairlead/activities/addon/manifest"
 	"example.com/fairlead/activities/addon/neighbour"
 	"example.com/fairlead/activities/addon/setstore"
@@ -228,6 +229,8 @@ func (w *addonWorld) must(err error) {
 
 // fakeSources holds the manifests of each add-on by name. NS stands for the add-on's namespace.
 type fakeSources struct {
+	looktest.Plain
+
 	mu     sync.Mutex
 	byName map[string]string
 	// commit is the tip of the branch that all sources share.

@@ -293,6 +293,9 @@ func (w *schemaWorld) decodeAndPlan(ctx context.Context, o *unstructured.Unstruc
 type anyProvider struct{}
 
 func (anyProvider) Get(string) (provider.Provider, error) { return onePlace{}, nil }
+func (anyProvider) Type(string) string                    { return "" }
+func (anyProvider) MaxUnavailable(string, int) int        { return 1 }
+func (anyProvider) Serves(string) bool                    { return true }
 func (anyProvider) Config(string) string                  { return "" }
 
 // onePlace is a provider that implements only Places.

@@ -13,7 +13,6 @@ import (
 	"example.com/fairlead/activities/provider"
 	"example.com/fairlead/api/crawl/ref"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/internal/pkg/extension"
 	"example.com/fairlead/internal/proxies/probes/probestate"
 	"example.com/fairlead/temporal/wire"
 )
@@ -55,7 +54,7 @@ func (t *terminations) run(ctx context.Context) {
 
 		for _, name := range t.Providers.Names() {
 			backend, _ := t.Providers.Get(name) // nil if it was just removed
-			if watcher, ok := provider.As[extension.TerminationWatcher](backend); ok {
+			if watcher, ok := provider.As[provider.TerminationWatcher](backend); ok {
 				t.running.Go(func() { t.watch(watching, name, watcher) })
 			}
 		}
@@ -69,10 +68,10 @@ func (t *terminations) run(ctx context.Context) {
 	}
 }
 
-func (t *terminations) watch(ctx context.Context, name string, watcher extension.TerminationWatcher) {
+func (t *terminations) watch(ctx context.Context, name string, watcher provider.TerminationWatcher) {
 	wait.UntilWithContext(ctx, func(ctx context.Context) {
 		// The provider's health reports an unavailable backend.
-		err := watcher.WatchTerminations(ctx, func(e extension.InstanceEvent) { t.handle(ctx, e) })
+		err := watcher.WatchTerminations(ctx, func(e provider.InstanceEvent) { t.handle(ctx, e) })
 		if !apierrors.IsForbidden(err) {
 			return
 		}
@@ -88,7 +87,7 @@ func (t *terminations) watch(ctx context.Context, name string, watcher extension
 	}, rewatchAfter)
 }
 
-func (t *terminations) handle(ctx context.Context, e extension.InstanceEvent) {
+func (t *terminations) handle(ctx context.Context, e provider.InstanceEvent) {
 	key := wire.ProxyRef{Namespace: e.Namespace, Name: e.Name, UID: e.UID}
 
 	proxy := t.inService(ctx, key)

@@ -16,26 +16,13 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"example.com/fairlead/activities/addon/cluster"
-	"example.com/fairlead/activities/addon/internal/optional"
 	"example.com/fairlead/activities/addon/kept"
 	"example.com/fairlead/activities/addon/look"
-	"example.com/fairlead/activities/addon/source"
 	"example.com/fairlead/activities/events"
 	"example.com/fairlead/activities/outcome"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/pkg/kube/unreadable"
 	"example.com/fairlead/temporal/wire"
-)
-
-var (
-	_ optional.Follower        = (*source.Sources)(nil)
-	_ optional.Exporter        = (*source.Sources)(nil)
-	_ optional.Tester          = (*source.Sources)(nil)
-	_ optional.CommitDescriber = (*source.Sources)(nil)
-	_ optional.DiscoveryCache  = (*cluster.Cluster)(nil)
-	_ optional.DeletedSecrets  = (*cluster.Cluster)(nil)
-	_ optional.HelmStorage     = (*cluster.Cluster)(nil)
 )
 
 // Activities holds the activities for Addon objects. Their RBAC rules are separate, in

@@ -98,15 +98,10 @@ func (a *Activities) describeCommit(ctx context.Context, o *addons.Addon, id str
 		return defining
 	}
 
-	sources := a.commitDescriber()
-	if sources == nil {
-		return credit.Commit{ID: id}
-	}
-
 	ctx, cancel := context.WithTimeout(ctx, historyTimeout)
 	defer cancel()
 
-	summary, _ := sources.DescribeCommit(ctx, o, id) // write the status even if git is unavailable
+	summary, _ := a.Look.Sources.DescribeCommit(ctx, o, id) // write the status even if git is unavailable
 
 	return credit.Commit{ID: id, Author: summary.Author, Subject: summary.Subject}
 }

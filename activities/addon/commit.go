@@ -9,12 +9,10 @@ import (
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"example.com/fairlead/activities/addon/internal/optional"
 	"example.com/fairlead/activities/addon/look"
 	"example.com/fairlead/activities/addon/source"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/promotion/credit"
-	"example.com/fairlead/internal/pkg/extension"
 )
 
 // This file gathers the facts from which credit.Choose picks a plan's commit.
@@ -89,15 +87,14 @@ func (a *Activities) attribute(ctx context.Context, o *addons.Addon, c change) a
 // The result is tip if it does not descend from `running`, as for a first install, a return to an earlier commit or
 // another repository. So it is if the history cannot be read.
 func (a *Activities) lastFileChange(ctx context.Context, o *addons.Addon, running, tip string) string {
-	sources := a.commitDescriber()
-	if sources == nil || !commitID.MatchString(running) {
+	if !commitID.MatchString(running) {
 		return tip
 	}
 
 	ctx, cancel := context.WithTimeout(ctx, historyTimeout)
 	defer cancel()
 
-	repo, err := sources.Repository(ctx, o)
+	repo, err := a.Look.Sources.Repository(ctx, o)
 	if err != nil {
 		return tip
 	}
@@ -125,9 +122,4 @@ func (a *Activities) lastFileChange(ctx context.Context, o *addons.Addon, runnin
 	}
 
 	return id
-}
-
-// commitDescriber returns nil if the sources cannot read a repository's history.
-func (a *Activities) commitDescriber() optional.CommitDescriber {
-	return extension.Of[optional.CommitDescriber](a.Look.Sources, "syncs are recorded without their commit's author")
 }

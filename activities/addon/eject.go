@@ -8,7 +8,6 @@ import (
 	"helm.sh/helm/v3/pkg/release"
 	helmtime "helm.sh/helm/v3/pkg/time"
 
-	"example.com/fairlead/activities/addon/internal/optional"
 	"example.com/fairlead/activities/addon/setstore"
 	"example.com/fairlead/activities/outcome"
 	addons "example.com/fairlead/api/addons/v1alpha1"
@@ -54,10 +53,6 @@ func (a *Activities) eject(ctx context.Context, o *addons.Addon) error {
 
 // checkedRecord returns Helm's record of the applied release, after a dry run of its writes has succeeded.
 func (a *Activities) checkedRecord(ctx context.Context, o *addons.Addon) (*release.Release, error) {
-	sources, ok := a.Look.Sources.(optional.Exporter)
-	if !ok {
-		return nil, permanent{fmt.Errorf("%T cannot export a Helm release", a.Look.Sources)}
-	}
 	history := o.Status.ReleaseHistory()
 	if len(history) == 0 || o.Status.Sync != nil || o.Status.Sets == nil {
 		return nil, permanent{errors.New("the add-on has no completed release")}
@@ -66,7 +61,7 @@ func (a *Activities) checkedRecord(ctx context.Context, o *addons.Addon) (*relea
 	if err != nil {
 		return nil, err
 	}
-	record, err := sources.Export(ctx, o, applied)
+	record, err := a.Look.Sources.Export(ctx, o, applied)
 	if err != nil {
 		return nil, err
 	}

@@ -271,7 +271,7 @@ func newChartWorldWith(t *testing.T, templates map[string]string) *world {
 
 	w := newWorld(t, addons.AddonSpec{})
 	w.Look.Sources = &source.Sources{
-		Charts: &charts.Fetcher{Dir: t.TempDir(), Transport: site.Client().Transport}, Renderer: rendertest.InProcess{},
+		Charts: &charts.Fetcher{Dir: t.TempDir(), Transport: site.Client().Transport.(*http.Transport)}, Renderer: rendertest.InProcess{},
 		Cluster: w.Look.Cluster, Client: w.admin, Namespace: w.ns, Hash: w.Store.Hash,
 	}
 	w.spec(func(s *addons.AddonSpec) {

@@ -53,7 +53,7 @@ func newAddonFixture(t *testing.T) *addonFixture {
 	return &addonFixture{
 		Activities: &addon.Activities{
 			Client: c, Store: store, System: system, Workflows: &fakeWorkflows{}, Log: localtest.Quiet(), Now: now.Now,
-			Look: &look.Looker{Neighbours: &neighbour.Directory{Live: c, Cache: c, Store: store}},
+			Look: &look.Looker{Sources: &fakeSource{}, Neighbours: &neighbour.Directory{Live: c, Cache: c, Store: store}},
 		},
 		T: t, now: now,
 	}

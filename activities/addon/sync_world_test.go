@@ -24,6 +24,7 @@ import (
 	"example.com/fairlead/activities/addon/cluster"
 	"example.com/fairlead/activities/addon/kept"
 	"example.com/fairlead/activities/addon/look"
+	"example.com/fairlead/activities/addon/look/looktest"
 	"example.com/fairlead/activities/addon/manifest"
 	"example.com/fairlead/activities/addon/neighbour"
 	"example.com/fairlead/activities/addon/setstore"
@@ -118,6 +119,8 @@ func (c *writeCounter) RoundTrip(r *http.Request) (*http.Response, error) {
 
 // fakeSource renders fixed manifests. NS stands for the test's namespace.
 type fakeSource struct {
+	looktest.Plain
+
 	addon, ns string
 	manifests []string
 	secrets   [][]byte

@@ -13,7 +13,6 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"example.com/fairlead/activities/addon/hooks"
-	"example.com/fairlead/activities/addon/internal/optional"
 	"example.com/fairlead/activities/addon/kept"
 	"example.com/fairlead/activities/addon/manifest"
 	"example.com/fairlead/activities/addon/setstore"
@@ -130,13 +129,9 @@ func (a *Activities) loadTests(ctx context.Context, o *addons.Addon) (*hookEvent
 	if err != nil {
 		return nil, classifyLost(err)
 	}
-	sources, ok := a.Look.Sources.(optional.Tester)
-	if !ok {
-		return nil, permanent{fmt.Errorf("%T cannot render tests", a.Look.Sources)}
-	}
 
 	// A new render sees the cluster as the release has left it, so the stored tests are only the fallback.
-	tests, err := sources.Tests(ctx, o, applied)
+	tests, err := a.Look.Sources.Tests(ctx, o, applied)
 	if err != nil && applied.Tests != nil {
 		var stored manifest.Set
 
@@ -153,12 +148,11 @@ func (a *Activities) loadTests(ctx context.Context, o *addons.Addon) (*hookEvent
 
 // renderTests returns kept.Render.Tests for a new render. An error is reported when the tests are due.
 func (a *Activities) renderTests(ctx context.Context, o *addons.Addon, render kept.Render) []byte {
-	sources, ok := a.Look.Sources.(optional.Tester)
-	if !ok || !o.Spec.Test || render.Release.Revision == 0 { // a folder's render has its tests already
+	if !o.Spec.Test || render.Release.Revision == 0 { // a folder's render has its tests already
 		return nil
 	}
 
-	tests, err := sources.Tests(ctx, o, render)
+	tests, err := a.Look.Sources.Tests(ctx, o, render)
 	if err != nil {
 		return nil
 	}

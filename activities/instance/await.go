@@ -10,7 +10,6 @@ import (
 	"go.temporal.io/sdk/activity"
 
 	"example.com/fairlead/activities/internal/heartbeat"
-	"example.com/fairlead/activities/internal/optional"
 	"example.com/fairlead/activities/outcome"
 	"example.com/fairlead/activities/provider"
 	"example.com/fairlead/internal/pkg/runs/skew"
@@ -100,7 +99,7 @@ func (a *Activities) createPending(ctx context.Context, in wire.InstanceInput) (
 		return async.CreatePending(ctx, id(in.Entry))
 	}
 	// AttemptUntil remains set only if the result of a Create was lost.
-	if late, ok := provider.As[optional.LateLister](a.Provider); ok && !in.Entry.AttemptUntil.IsZero() {
+	if late, ok := provider.As[provider.LateLister](a.Provider); ok && !in.Entry.AttemptUntil.IsZero() {
 		return skew.Since(ctx, in.Entry.AttemptUntil) < late.VisibilityDelay(), nil
 	}
 	return false, nil

@@ -15,7 +15,6 @@ import (
 	"example.com/fairlead/activities/desired"
 	"example.com/fairlead/activities/events"
 	"example.com/fairlead/activities/internal/bounded"
-	"example.com/fairlead/activities/internal/optional"
 	"example.com/fairlead/activities/internal/readable"
 	"example.com/fairlead/activities/outcome"
 	"example.com/fairlead/activities/provider"
@@ -23,7 +22,6 @@ import (
 	"example.com/fairlead/api/crawl/secrets"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/api/kube"
-	"example.com/fairlead/internal/pkg/extension"
 	"example.com/fairlead/internal/pkg/kube/origin"
 	"example.com/fairlead/internal/pkg/kube/unreadable"
 	"example.com/fairlead/temporal/wire"
@@ -132,8 +130,7 @@ func runID(ctx context.Context) string {
 // instance as gone.
 func (a *Activities) clusterID(ctx context.Context) (string, error) {
 	id, err := a.Cluster.ID(ctx, a.Client)
-	registry := extension.Of[extension.ClusterBound](a.Providers, "a reconcile does not wait for the providers after the cluster ID changes")
-	if registry != nil && err == nil && !registry.Serves(id) {
+	if err == nil && !a.Providers.Serves(id) {
 		return "", &outcome.NotYet{After: time.Second, What: "the providers are switching to cluster ID " + id}
 	}
 	return id, err
@@ -188,7 +185,7 @@ func (a *Activities) fillDesired(ctx context.Context, p *crawl.Proxy, claim *wir
 	}
 	_, direct := provider.As[provider.DirectCreator](prov)
 	claim.Prepare = !direct
-	_, claim.HoldsAddress = provider.As[optional.AddressHolder](prov)
+	_, claim.HoldsAddress = provider.As[provider.AddressHolder](prov)
 	claim.ProviderConfig = a.Providers.Config(p.Spec.Provider)
 	claim.Places, err = placesOf(ctx, prov, p)
 	if err != nil {

@@ -10,7 +10,6 @@ import (
 
 	"example.com/fairlead/activities/desired"
 	"example.com/fairlead/activities/events"
-	"example.com/fairlead/activities/provider"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/internal/pkg/messages/text"
 	"example.com/fairlead/internal/proxies/pools/billing"
@@ -122,21 +121,13 @@ func (a *Activities) specEvents(p *crawl.Proxy, old *crawl.ProxyStatus) []events
 	return append(out, a.billingEvents(p)...)
 }
 
-// providerTypes is an optional interface of Providers. Without it, billing periods are unknown.
-type providerTypes interface {
-	Type(name string) string
-}
-
-var _ providerTypes = (*provider.Registry)(nil)
-
 // billingEvents warns about a maxAge that wastes paid time. A pool warns for all of its members.
 func (a *Activities) billingEvents(p *crawl.Proxy) []events.Event {
 	r := p.Spec.Replacement
-	types, ok := a.Providers.(providerTypes)
-	if !ok || r == nil || p.Spec.Mode == crawl.ModeExternal || p.Labels[crawl.LabelPool] != "" {
+	if r == nil || p.Spec.Mode == crawl.ModeExternal || p.Labels[crawl.LabelPool] != "" {
 		return nil
 	}
-	if warning := billing.Of(types.Type(p.Spec.Provider)).Warning(crawl.DurationOr(r.MaxAge, 0), 0); warning != "" {
+	if warning := billing.Of(a.Providers.Type(p.Spec.Provider)).Warning(crawl.DurationOr(r.MaxAge, 0), 0); warning != "" {
 		return []events.Event{events.Warning(billing.EventReason, warning)}
 	}
 	return nil

@@ -18,7 +18,6 @@ import (
 	"example.com/fairlead/api/crawl/secrets"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/api/kube"
-	"example.com/fairlead/internal/pkg/extension"
 	"example.com/fairlead/internal/pkg/temporalui"
 	"example.com/fairlead/temporal/wire"
 )
@@ -34,12 +33,13 @@ type Providers interface {
 	Get(name string) (provider.Provider, error)
 	// Config is a hash of the provider's settings.
 	Config(name string) string
+	// Type returns the provider's type.
+	Type(name string) string
+	// MaxUnavailable returns how many of a provider's `total` proxies may be replaced at once.
+	MaxUnavailable(name string, total int) int
+	// Serves reports whether the providers were built for this cluster ID.
+	Serves(clusterID string) bool
 }
-
-var (
-	_ extension.ClusterBound  = (*provider.Registry)(nil)
-	_ extension.RolloutLimits = (*provider.Registry)(nil)
-)
 
 // Activities implements the activities on Proxy objects.
 type Activities struct {

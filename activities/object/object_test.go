@@ -37,7 +37,10 @@ func (direct) CreatesDirectly() {}
 // fakeProviders is a providers file with two providers.
 type fakeProviders struct{}
 
-func (fakeProviders) Config(name string) string { return "config of " + name }
+func (fakeProviders) Type(string) string             { return "" }
+func (fakeProviders) MaxUnavailable(string, int) int { return 1 }
+func (fakeProviders) Serves(string) bool             { return true }
+func (fakeProviders) Config(name string) string      { return "config of " + name }
 
 func (fakeProviders) Get(name string) (provider.Provider, error) {
 	if name == "direct" {

@@ -23,7 +23,6 @@ import (
 	"example.com/fairlead/api/crawl/ref"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/api/kube"
-	"example.com/fairlead/internal/pkg/extension"
 	"example.com/fairlead/internal/pkg/kube/unreadable"
 	"example.com/fairlead/internal/pkg/runs/skew"
 	"example.com/fairlead/temporal/wire"
@@ -150,10 +149,7 @@ func (a *Activities) proxies(ctx context.Context) ([]crawl.Proxy, error) {
 }
 
 func (a *Activities) maxUnavailable(name string, total int) int {
-	if limits := extension.Of[extension.RolloutLimits](a.Providers, "proxies are replaced one at a time"); limits != nil {
-		return min(limits.MaxUnavailable(name, total), maxTurns)
-	}
-	return 1
+	return min(a.Providers.MaxUnavailable(name, total), maxTurns)
 }
 
 // rollout is the state of one provider's voluntary replacements.

@@ -57,7 +57,7 @@
 // Implement Provider in provider.go, by the contract above. A provider makes single, idempotent calls. The Proxy's
 // workflow does the retrying, replacing and draining, so a provider imports nothing from Temporal.
 //
-// Then implement the optional interfaces that apply, in optional.go and activities/internal/optional. They cover slow
+// Then implement the optional interfaces that apply, in optional.go. They cover slow
 // creates, static addresses, and backends that list instances late or reclaim them. Every built-in type implements
 // FieldUser, and returns providertype.UsedFields[provider.Field](Type).
 //

@@ -47,6 +47,49 @@ type Leftover struct {
 	CreatedAt time.Time
 }
 
+// LateLister is implemented by providers whose backend can hide a new instance for a while.
+type LateLister interface {
+	// VisibilityDelay is how long after the end of a Create with an unknown result Get may still miss its instance.
+	VisibilityDelay() time.Duration
+}
+
+// Interruptible is implemented by providers whose backend gives notice before it reclaims an instance.
+type Interruptible interface {
+	// Interruptions maps the ProviderID of each instance that has such a notice to a short reason. It may include
+	// instances that are already gone, or that belong to someone else.
+	Interruptions(ctx context.Context) (map[string]string, error)
+}
+
+// AddressHolder is a Retainer that retains an instance's address so that the replacement cannot get it, and
+// releases it afterwards. The workflow calls its DeleteRetaining even after a ban.
+type AddressHolder interface {
+	Retainer
+	// HoldsAddress only marks the provider, and is never called.
+	HoldsAddress()
+}
+
+// Resumer is implemented by providers whose instances run on the worker's machine.
+type Resumer interface {
+	// Resume restarts the halted instances at their addresses. An instance that fails to start remains halted.
+	Resume(ctx context.Context) error
+}
+
+// TerminationWatcher is implemented by providers whose backend announces the deletion of an instance.
+type TerminationWatcher interface {
+	// WatchTerminations reports each instance, and then each change in order, until the watch ends. The caller
+	// repeats the call. It misses an instance that disappears between two calls.
+	WatchTerminations(ctx context.Context, report func(InstanceEvent)) error
+}
+
+// InstanceEvent is the state of the instance that a Proxy has in one place.
+type InstanceEvent struct {
+	// Namespace, Name and UID identify the Proxy.
+	Namespace, Name, UID string
+	Place                string
+	// Terminating is true from the start of the instance's deletion.
+	Terminating bool
+}
+
 // Field is a field of the Proxy spec that only some providers use.
 type Field string
 

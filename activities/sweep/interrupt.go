@@ -9,7 +9,6 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"example.com/fairlead/activities/internal/bounded"
-	"example.com/fairlead/activities/internal/optional"
 	"example.com/fairlead/activities/provider"
 	"example.com/fairlead/api/crawl/ref"
 	"example.com/fairlead/api/crawl/replace"
@@ -20,7 +19,7 @@ import (
 // replaceInterrupted requests the replacement of the instances that the backend is about to reclaim, so that they
 // are drained while they still run. It overwrites a pending request, which may be waiting for maxUnavailable.
 func (p *Provider) replaceInterrupted(ctx context.Context, v view) error {
-	backend, ok := provider.As[optional.Interruptible](p.Provider)
+	backend, ok := provider.As[provider.Interruptible](p.Provider)
 	if !ok || len(v.listing.Instances) == 0 {
 		return nil
 	}

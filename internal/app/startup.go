@@ -7,7 +7,7 @@ import (
 
 	"k8s.io/apimachinery/pkg/util/wait"
 
-	"example.com/fairlead/internal/pkg/extension"
+	"example.com/fairlead/activities/provider"
 )
 
 const (
@@ -47,7 +47,7 @@ func (r *runner) addResumer(ctx context.Context) error {
 func (r *runner) resumeProxies(ctx context.Context) (err error) {
 	for _, name := range r.registry.Names() {
 		p, _ := r.registry.Get(name) // p is nil if the provider was removed meanwhile.
-		if local, ok := p.(extension.Resumer); ok {
+		if local, ok := p.(provider.Resumer); ok {
 			ctx, cancel := context.WithTimeout(ctx, resumeTimeout)
 			err = errors.Join(err, local.Resume(ctx))
 			cancel()

@@ -8,6 +8,7 @@ import (
 	"reflect"
 	"strings"
 
+	"helm.sh/helm/v3/pkg/release"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -21,6 +22,14 @@ import (
 
 // emptyCluster renders charts in this process, for a cluster that has no objects.
 type emptyCluster struct{}
+
+func (emptyCluster) Refresh() {}
+
+func (emptyCluster) DeletedSecret(string, string) map[string]any { return nil }
+
+func (emptyCluster) HelmRelease(context.Context, string, string) (*release.Release, error) {
+	return nil, nil
+}
 
 func (emptyCluster) Capabilities(context.Context) (render.Capabilities, string, error) {
 	capabilities, err := render.Offline("", nil)

@@ -44,7 +44,7 @@ func requireAuth(authorization, challenge string) func(http.ResponseWriter, *htt
 // which gets special treatment.
 func routeHosts(t *testing.T, f *Fetcher, sites map[string]*site) {
 	t.Helper()
-	transport := f.Transport.(*http.Transport)
+	transport := f.Transport
 	for _, s := range sites {
 		if s.TLS != nil {
 			transport.TLSClientConfig = &tls.Config{RootCAs: s.Client().Transport.(*http.Transport).TLSClientConfig.RootCAs, ServerName: "example.com"}

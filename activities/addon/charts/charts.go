@@ -16,7 +16,6 @@ import (
 
 	"example.com/fairlead/activities/fetch"
 	"example.com/fairlead/activities/internal/ratelimit"
-	"example.com/fairlead/internal/pkg/extension"
 )
 
 // Source identifies a chart in a repository.
@@ -55,7 +54,7 @@ type Fetcher struct {
 	// Dir is the cache directory, which processes may share.
 	Dir string
 	// Transport defaults to NewTransport().
-	Transport http.RoundTripper
+	Transport *http.Transport
 	// Now defaults to time.Now.
 	Now    func() time.Time
 	Limits Limits
@@ -211,16 +210,13 @@ func (f *Fetcher) transport(ca string) http.RoundTripper {
 	if ca == "" {
 		return f.Transport
 	}
-	base := extension.Of[*http.Transport](f.Transport, "the CA in a repository's Secret is ignored")
-	if base == nil {
-		return f.Transport
-	}
+
 	roots, err := x509.SystemCertPool()
 	if err != nil {
 		roots = x509.NewCertPool()
 	}
 	roots.AppendCertsFromPEM([]byte(ca)) // Credentials.Check has validated it
-	t := base.Clone()
+	t := f.Transport.Clone()
 	t.TLSClientConfig = &tls.Config{RootCAs: roots, MinVersion: tls.VersionTLS12}
 	t.DisableKeepAlives = true // the transport serves one session, so idle connections would leak
 	return t

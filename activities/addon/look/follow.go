@@ -3,13 +3,11 @@ package look
 import (
 	"context"
 
-	"example.com/fairlead/activities/addon/internal/optional"
 	"example.com/fairlead/activities/addon/manifest"
 	"example.com/fairlead/activities/addon/plan"
 	"example.com/fairlead/activities/addon/setstore"
 	"example.com/fairlead/activities/addon/source"
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/pkg/extension"
 )
 
 // Rotated reports whether a value that the chart reads from the cluster, such as a password, has changed in one of
@@ -17,10 +15,6 @@ import (
 // looked-up object differs from the stored render. Call it only if Settled(a) is true, which means that the add-on
 // is idle and has a stored render.
 func (l *Looker) Rotated(ctx context.Context, a *addons.Addon, selected func(manifest.ID) bool) (bool, error) {
-	sources := l.follower()
-	if sources == nil {
-		return false, nil
-	}
 	applied, err := l.Store.Render(ctx, a.Name, setstore.Digest(a.Status.Sets.Render))
 	if err != nil {
 		return false, err
@@ -31,7 +25,7 @@ func (l *Looker) Rotated(ctx context.Context, a *addons.Addon, selected func(man
 			ids = append(ids, o.ID())
 		}
 	}
-	_, updated, err := sources.Follow(ctx, a, applied, ids)
+	_, updated, err := l.Sources.Follow(ctx, a, applied, ids)
 	return updated, err
 }
 
@@ -47,18 +41,13 @@ func (l *Looker) follow(ctx context.Context, a *addons.Addon, rendered *source.R
 			changed = append(changed, item.ID)
 		}
 	}
-	sources := l.follower()
-	if sources == nil || len(changed) == 0 || !a.Status.Adopted {
+
+	if len(changed) == 0 || !a.Status.Adopted {
 		return false, nil
 	}
-	followed, updated, err := sources.Follow(ctx, a, rendered.Render, changed)
+	followed, updated, err := l.Sources.Follow(ctx, a, rendered.Render, changed)
 	if updated {
 		rendered.Render, rendered.Known = followed, -1
 	}
 	return updated, err
-}
-
-// follower returns nil if l.Sources cannot update a render with values from the live objects.
-func (l *Looker) follower() optional.Follower {
-	return extension.Of[optional.Follower](l.Sources, "a sync reverts live values that a chart looks up, such as a rotated password")
 }

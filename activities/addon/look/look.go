@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"time"
 
+	"helm.sh/helm/v3/pkg/release"
+
 	"example.com/fairlead/activities/addon/cluster"
 	"example.com/fairlead/activities/addon/internal/missing"
 	"example.com/fairlead/activities/addon/kept"
@@ -15,6 +17,7 @@ import (
 	"example.com/fairlead/activities/addon/plan"
 	"example.com/fairlead/activities/addon/setstore"
 	"example.com/fairlead/activities/addon/source"
+	"example.com/fairlead/activities/git"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/account"
 	"example.com/fairlead/internal/addons/self"
@@ -28,6 +31,15 @@ type Sources interface {
 	Render(ctx context.Context, a *addons.Addon, known ...kept.Render) (source.Rendered, error)
 	// Secrets returns the add-on's secret values, for masking. Missing ones are skipped.
 	Secrets(ctx context.Context, a *addons.Addon) ([][]byte, error)
+	// Follow updates a render with values from the changed live objects, and reports whether any differed.
+	Follow(ctx context.Context, a *addons.Addon, k kept.Render, changed []manifest.ID) (kept.Render, bool, error)
+	// Export converts an applied render to a Helm release record.
+	Export(ctx context.Context, a *addons.Addon, applied kept.Render) (*release.Release, error)
+	// Tests returns the test hooks of an applied render.
+	Tests(ctx context.Context, a *addons.Addon, applied kept.Render) ([]manifest.Hook, error)
+	// DescribeCommit and Repository read the history of the add-on's repository.
+	DescribeCommit(ctx context.Context, a *addons.Addon, commit string) (git.Summary, error)
+	Repository(ctx context.Context, a *addons.Addon) (*git.Repo, error)
 }
 
 // Looker renders and plans add-ons and checks their health. It is safe for concurrent use.

@@ -9,11 +9,9 @@ import (
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
-	"example.com/fairlead/activities/addon/internal/optional"
 	"example.com/fairlead/activities/addon/render"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/account"
-	"example.com/fairlead/internal/pkg/extension"
 )
 
 // unavailableAPIs returns the APIServices that are unavailable. It checks only if API discovery was incomplete
@@ -30,16 +28,11 @@ func (s *Sources) unavailableAPIs(ctx context.Context, in *inputs) ([]any, error
 	}
 	services, _ := list["items"].([]any)
 	services = slices.DeleteFunc(services, isAvailable)
-	if cache := s.discoveryCache(); cache != nil && len(services) == 0 {
-		cache.Refresh()
+	if len(services) == 0 {
+		s.Cluster.Refresh()
 		in.capabilities, in.partial, err = s.Cluster.Capabilities(ctx)
 	}
 	return services, err
-}
-
-// discoveryCache returns nil if s.Cluster's list of APIs cannot be refreshed.
-func (s *Sources) discoveryCache() optional.DiscoveryCache {
-	return extension.Of[optional.DiscoveryCache](s.Cluster, "charts may be rendered with an outdated list of APIs")
 }
 
 // dependsOn reports whether the chart or its values mention the API group of one of the given APIServices. The

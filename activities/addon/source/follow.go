@@ -11,12 +11,10 @@ import (
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
-	"example.com/fairlead/activities/addon/internal/optional"
 	"example.com/fairlead/activities/addon/kept"
 	"example.com/fairlead/activities/addon/manifest"
 	"example.com/fairlead/activities/addon/render"
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/pkg/extension"
 )
 
 // chartTimeout limits the wait for a chart that is not cached, so that a slow repository does not delay drift
@@ -109,9 +107,8 @@ func (s *Sources) drift(ctx context.Context, a *addons.Addon, k kept.Render, cha
 // moment if it is known. Otherwise a password that was rotated just before would be replaced by the stored one.
 func (s *Sources) lastState(ctx context.Context, o manifest.Object, applied bool) (map[string]any, error) {
 	live, err := s.Cluster.Lookup(ctx, render.Question{APIVersion: o.GetAPIVersion(), Kind: o.GetKind(), Namespace: o.GetNamespace(), Name: o.GetName()})
-	deleted := extension.Of[optional.DeletedSecrets](s.Cluster, "a deleted Secret is restored from the stored render, not from its last state")
-	if deleted != nil && err == nil && live == nil && applied && isSecret(o) {
-		return deleted.DeletedSecret(o.GetNamespace(), o.GetName()), nil
+	if err == nil && live == nil && applied && isSecret(o) {
+		return s.Cluster.DeletedSecret(o.GetNamespace(), o.GetName()), nil
 	}
 	return live, err
 }

@@ -198,7 +198,7 @@ func (o *Offline) complete(ctx context.Context, a *addons.Addon, in *inputs, p *
 	return out, err
 }
 
-// template runs a chart's templates. A program's own Renderer provides only the objects.
+// template runs a chart's templates. A test's Renderer provides only the objects.
 func (o *Offline) template(ctx context.Context, archive []byte, req render.Request) (chartjob.Result, error) {
 	if o.Renderer == nil {
 		return chartjob.Renderer{WithText: true}.Render(ctx, archive, req)

@@ -197,22 +197,27 @@ func (p *Preview) miss(format string, args ...any) {
 
 // blindfold is a Cluster with the real version and APIs, but without objects. As a Renderer, it notes each lookup of a
 // chart, also if the chart then fails.
+//
+// It does not embed the cluster, so that a new method of Cluster cannot show real objects to a preview.
 type blindfold struct {
-	Cluster
-
+	cluster Cluster
 	preview *Preview
 }
+
+func (b blindfold) Capabilities(ctx context.Context) (caps render.Capabilities, partial string, err error) {
+	return b.cluster.Capabilities(ctx)
+}
+
+func (b blindfold) Scope() manifest.Scope { return b.cluster.Scope() }
+
+func (b blindfold) Refresh() { b.cluster.Refresh() }
+
+func (blindfold) DeletedSecret(string, string) map[string]any { return nil }
 
 func (blindfold) Lookup(context.Context, render.Question) (map[string]any, error) { return nil, nil }
 
 func (blindfold) HelmRelease(context.Context, string, string) (*release.Release, error) {
 	return nil, nil
-}
-
-func (b blindfold) Refresh() {
-	if cache := b.preview.Sources.discoveryCache(); cache != nil {
-		cache.Refresh()
-	}
 }
 
 func (b blindfold) Chart(ctx context.Context, archive []byte, req render.Request) (manifest.Set, []render.Answer, render.Digest, error) {

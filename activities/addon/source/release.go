@@ -12,12 +12,10 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"example.com/fairlead/activities/addon/internal/annotations"
-	"example.com/fairlead/activities/addon/internal/optional"
 	"example.com/fairlead/activities/addon/kept"
 	"example.com/fairlead/activities/addon/manifest"
 	"example.com/fairlead/activities/addon/plan"
 	"example.com/fairlead/activities/addon/render"
-	"example.com/fairlead/internal/pkg/extension"
 )
 
 // helmRecord describes a running release that Helm installed. It is zero if there is none.
@@ -40,11 +38,11 @@ func (r *rendering) release(revision int, upgrade bool) kept.Release {
 // renders again if the cache was wrong about those APIs.
 func (r *rendering) firstRender(ctx context.Context, known []kept.Render, record helmRecord) (kept.Render, error) {
 	out, err := r.nextRelease(ctx, known, record)
-	cache := r.discoveryCache()
-	if err != nil || cache == nil || len(out.Own.APIs) == 0 {
+	if err != nil || len(out.Own.APIs) == 0 {
 		return out, err
 	}
-	cache.Refresh()
+
+	r.Cluster.Refresh()
 	now, _, err := r.Cluster.Capabilities(ctx)
 	if err != nil || maps.Equal(definedAPIs(out.Set, now.APIVersions), definedAPIs(out.Set, r.req.APIVersions)) {
 		return out, err
@@ -132,11 +130,10 @@ func (r *rendering) upgrade(ctx context.Context, next kept.Release, known []kept
 
 // helmRecord reads the Helm release that the add-on's first sync would adopt.
 func (r *rendering) helmRecord(ctx context.Context) (helmRecord, error) {
-	storage := extension.Of[optional.HelmStorage](r.Cluster, "a release that Helm installed is rendered as a new installation")
-	if storage == nil || r.addon.Status.Adopted {
+	if r.addon.Status.Adopted {
 		return helmRecord{}, nil
 	}
-	last, err := storage.HelmRelease(ctx, r.req.Namespace, r.req.Release)
+	last, err := r.Cluster.HelmRelease(ctx, r.req.Namespace, r.req.Release)
 	if last == nil || err != nil {
 		return helmRecord{}, err
 	}

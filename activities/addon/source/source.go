@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync"
 
+	"helm.sh/helm/v3/pkg/release"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"example.com/fairlead/activities/addon/charts"
@@ -77,6 +78,12 @@ type Cluster interface {
 	Capabilities(ctx context.Context) (caps render.Capabilities, partial string, err error)
 	Lookup(ctx context.Context, q render.Question) (map[string]any, error)
 	Scope() manifest.Scope
+	// Refresh invalidates the cached list of APIs.
+	Refresh()
+	// DeletedSecret returns the last state of a deleted Secret, or nil.
+	DeletedSecret(namespace, name string) map[string]any
+	// HelmRelease returns Helm's newest record of a release, or nil.
+	HelmRelease(ctx context.Context, namespace, name string) (*release.Release, error)
 }
 
 // Rendered is the desired state of an add-on.

@@ -10,14 +10,14 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"example.com/fairlead/internal/pkg/extension"
+	"example.com/fairlead/activities/provider"
 )
 
-var _ extension.TerminationWatcher = (*Provider)(nil)
+var _ provider.TerminationWatcher = (*Provider)(nil)
 
 // WatchTerminations reports the state of this provider's pods to the prober. It reads only metadata, and caches
 // nothing. Options.Client must be a client.WithWatch.
-func (p *Provider) WatchTerminations(ctx context.Context, report func(extension.InstanceEvent)) error {
+func (p *Provider) WatchTerminations(ctx context.Context, report func(provider.InstanceEvent)) error {
 	watcher, ok := p.client.(client.WithWatch)
 	if !ok {
 		return fmt.Errorf("watch pods: %w", errors.ErrUnsupported)
@@ -45,7 +45,7 @@ func (p *Provider) WatchTerminations(ctx context.Context, report func(extension.
 
 		// Even a forced deletion sets the timestamp. The event type Deleted can also mean that a label was removed.
 		inst := instanceFromMeta(pod, suffix)
-		report(extension.InstanceEvent{
+		report(provider.InstanceEvent{
 			Namespace: inst.Owner.Namespace, Name: inst.Owner.Name, UID: inst.Owner.UID,
 			Place: inst.Place, Terminating: pod.DeletionTimestamp != nil,
 		})

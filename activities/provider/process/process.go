@@ -14,7 +14,6 @@ import (
 	"example.com/fairlead/activities/provider"
 	"example.com/fairlead/activities/provider/process/internal/exit"
 	"example.com/fairlead/activities/provider/process/life"
-	"example.com/fairlead/internal/pkg/extension"
 )
 
 // Type is the type of this provider in the providers file.
@@ -68,7 +67,7 @@ var _ interface {
 	provider.Provider
 	provider.DirectCreator
 	provider.FieldUser
-	extension.Resumer
+	provider.Resumer
 } = (*Provider)(nil)
 
 // Builder builds providers of this type.

@@ -18,7 +18,6 @@ import (
 	"example.com/fairlead/activities/provider/process"
 	"example.com/fairlead/activities/provider/process/forward"
 	"example.com/fairlead/activities/provider/process/life"
-	"example.com/fairlead/internal/pkg/extension"
 	"example.com/fairlead/internal/testutil/eventually"
 )
 
@@ -60,7 +59,7 @@ func (b *backend) killShared() {
 }
 
 func (b *backend) resume() error {
-	p, ok := b.withExits(routedExits).(extension.Resumer)
+	p, ok := b.withExits(routedExits).(provider.Resumer)
 	if !ok {
 		b.t.Fatal("the provider cannot resume its instances")
 	}

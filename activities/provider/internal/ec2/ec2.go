@@ -13,7 +13,6 @@ import (
 	"k8s.io/apimachinery/pkg/util/cache"
 	"k8s.io/apimachinery/pkg/util/validation"
 
-	"example.com/fairlead/activities/internal/optional"
 	"example.com/fairlead/activities/provider"
 	"example.com/fairlead/activities/provider/internal/cloud"
 	"example.com/fairlead/internal/proxies/providertype"
@@ -78,8 +77,8 @@ var _ interface {
 	provider.DirectCreator
 	provider.FieldUser
 	provider.Reclaimer
-	optional.Interruptible
-	optional.LateLister
+	provider.Interruptible
+	provider.LateLister
 	squid.FirewallRunner
 } = (*backend)(nil)
 

@@ -57,7 +57,7 @@ func (b *backend) List(ctx context.Context) (provider.Listing, error) {
 	return listing, err
 }
 
-// VisibilityDelay implements optional.LateLister. A listed instance does not end the wait: once it is terminated, a
+// VisibilityDelay implements provider.LateLister. A listed instance does not end the wait: once it is terminated, a
 // slow attempt skips its client token and launches another.
 func (*backend) VisibilityDelay() time.Duration { return visibilityDelay }
 

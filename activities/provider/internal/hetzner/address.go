@@ -24,7 +24,7 @@ const labelHeldUntil = cloud.MarkPrefix + "held-until"
 // holdTime outlasts the default cooldown after a third consecutive ban, and adds at most one billed hour.
 const holdTime = 50 * time.Minute
 
-// HoldsAddress implements optional.AddressHolder.
+// HoldsAddress implements provider.AddressHolder.
 func (*backend) HoldsAddress() {}
 
 // holdAddress marks the server's address and turns off its automatic deletion. One request does both, so the

@@ -16,7 +16,6 @@ import (
 	"github.com/hetznercloud/hcloud-go/v2/hcloud"
 	"k8s.io/utils/ptr"
 
-	"example.com/fairlead/activities/internal/optional"
 	"example.com/fairlead/activities/provider"
 	"example.com/fairlead/activities/provider/internal/cloud"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
@@ -66,10 +65,10 @@ type backend struct {
 }
 
 var _ interface {
-	optional.AddressHolder
+	provider.AddressHolder
 	provider.Reclaimer
 	provider.FieldUser
-	optional.LateLister
+	provider.LateLister
 	squid.FirewallRunner
 } = (*backend)(nil)
 

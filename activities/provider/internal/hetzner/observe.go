@@ -46,7 +46,7 @@ func (b *backend) List(ctx context.Context) (provider.Listing, error) {
 	return listing, err
 }
 
-// VisibilityDelay implements optional.LateLister. A create request that timed out can still take effect.
+// VisibilityDelay implements provider.LateLister. A create request that timed out can still take effect.
 func (*backend) VisibilityDelay() time.Duration { return visibilityWait }
 
 // is reports whether server, which may be nil, is this cluster's instance id.

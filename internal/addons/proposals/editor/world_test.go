@@ -20,6 +20,7 @@ import (
 	"testing"
 	"time"
 
+	"helm.sh/helm/v3/pkg/release"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
@@ -105,6 +106,14 @@ type world struct {
 
 // cluster serves Ingresses. Its objects must not be read.
 type cluster struct{ t *testing.T }
+
+func (cluster) Refresh() {}
+
+func (cluster) DeletedSecret(string, string) map[string]any { return nil }
+
+func (cluster) HelmRelease(context.Context, string, string) (*release.Release, error) {
+	return nil, nil
+}
 
 func (cluster) Capabilities(context.Context) (render.Capabilities, string, error) {
 	return render.Capabilities{KubeVersion: "v1.31.4", APIVersions: []string{"v1", "networking.k8s.io/v1/Ingress", "own.example/v1"}}, "", nil
