@@ -25,6 +25,7 @@ type Definition struct {
 	// Reach is set if the definition has the field clusters, and selects this cluster or is the result of a change.
 	Reach *Reach `json:"reach,omitempty"`
 	// PossibleReach is set instead of Reach if the GitSync names its cluster, but no selector limits the definition.
+	// It is a field of its own, because the commands of release 0.11.0 refuse an uninstall if Reach lists another cluster.
 	PossibleReach *Reach `json:"possibleReach,omitempty"`
 }
 

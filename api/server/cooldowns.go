@@ -9,21 +9,11 @@ import (
 	"slices"
 	"time"
 
+	api "example.com/fairlead/api/client"
 	"example.com/fairlead/api/lease"
 	"example.com/fairlead/api/server/internal/httpapi"
 	"example.com/fairlead/internal/proxies/hostname"
 )
-
-// cooldownView is a cooldown in a response. A cooldown excludes a proxy from leases for one target, or for
-// lease.AllTargets.
-type cooldownView struct {
-	// Target is empty if the cooldown applies to leases that name no target.
-	Target  string       `json:"target"`
-	Result  lease.Result `json:"result"`
-	Until   time.Time    `json:"until"`
-	Strikes int          `json:"strikes"`
-	Trial   bool         `json:"trial"`
-}
 
 type cooldownRequest struct {
 	Target  string `json:"target"`
@@ -45,8 +35,8 @@ func (b cooldownRequest) validate() error {
 	return nil
 }
 
-func cooldownOf(c lease.Cooldown) cooldownView {
-	return cooldownView{Target: c.Target, Result: c.Result, Until: c.Until.UTC(), Strikes: c.Strikes, Trial: c.Trial}
+func cooldownOf(c lease.Cooldown) api.Cooldown {
+	return api.Cooldown{Target: c.Target, Result: api.Result(c.Result), Until: c.Until.UTC(), Strikes: c.Strikes, Trial: c.Trial}
 }
 
 // startCooldown starts a cooldown on one proxy, for one target or for all.

@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"time"
 
+	api "example.com/fairlead/api/client"
 	"example.com/fairlead/api/lease"
 	"example.com/fairlead/api/server/internal/httpapi"
 	"example.com/fairlead/internal/pkg/team"
@@ -67,14 +68,6 @@ type leaseView struct {
 type leaseList struct {
 	Leases []leaseView `json:"leases"`
 	Count  int         `json:"count"`
-}
-
-type renewResponse struct {
-	LeaseID       string    `json:"leaseID"`
-	ExpiresAt     time.Time `json:"expiresAt"`
-	TTLSeconds    int64     `json:"ttlSeconds"`
-	ProxyHealthy  bool      `json:"proxyHealthy"`
-	ProxyDraining bool      `json:"proxyDraining"`
 }
 
 // response builds the response for g.Leases[i], including the proxy's credentials.
@@ -150,7 +143,7 @@ func (s *server) renew(w http.ResponseWriter, r *http.Request, e *lease.Engine) 
 		s.fail(w, r, err)
 		return
 	}
-	httpapi.Respond(w, http.StatusOK, renewResponse{
+	httpapi.Respond(w, http.StatusOK, api.Renewal{
 		LeaseID: id, ExpiresAt: renewed.Lease.ExpiresAt.UTC(), TTLSeconds: int64(renewed.Lease.TTL / time.Second),
 		ProxyHealthy: renewed.Healthy, ProxyDraining: renewed.Draining,
 	})

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"slices"
 
+	api "example.com/fairlead/api/client"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/api/lease"
 	"example.com/fairlead/api/server/internal/httpapi"
@@ -13,54 +14,15 @@ import (
 	"example.com/fairlead/internal/proxies/probes/probestate"
 )
 
-// maxListedCooldowns is the maximum length of proxyView.ActiveCooldowns.
+// maxListedCooldowns is the maximum length of api.ProxyStatus.ActiveCooldowns.
 const maxListedCooldowns = 10
 
-// proxyView is a proxy in a list. It never includes credentials.
-type proxyView struct {
-	Namespace     string            `json:"namespace"`
-	Name          string            `json:"name"`
-	Mode          crawl.Mode        `json:"mode"`
-	Provider      string            `json:"provider,omitempty"`
-	Phase         crawl.Phase       `json:"phase"`
-	Reason        string            `json:"reason,omitempty"`
-	Message       string            `json:"message,omitempty"`
-	Healthy       bool              `json:"healthy"`
-	Lendable      bool              `json:"lendable"`
-	Scheme        crawl.Scheme      `json:"scheme"`
-	Host          string            `json:"host"`
-	Port          int32             `json:"port"`
-	Attributes    map[string]string `json:"attributes"`
-	LatencyMillis int64             `json:"latencyMillis"`
-	ExitIP        string            `json:"exitIP,omitempty"`
-	// SameExitAs names another proxy with this exit address, as namespace/name.
-	SameExitAs   string `json:"sameExitAs,omitempty"`
-	ActiveLeases int    `json:"activeLeases"`
-	MaxLeases    int    `json:"maxLeases"`
-	// CoolingDown counts the cooldowns that currently prevent leases. ActiveCooldowns lists up to
-	// maxListedCooldowns of them, starting with the one that ends last.
-	CoolingDown     int            `json:"coolingDown,omitempty"`
-	ActiveCooldowns []cooldownView `json:"activeCooldowns,omitempty"`
-}
-
-// proxyDetails is the response for a single proxy.
-type proxyDetails struct {
-	proxyView
-
-	Cooldowns []cooldownView `json:"cooldowns"`
-	// Bans counts the bans reported for the proxy's address within spec.replacement.bans.window. The count is
-	// capped at spec.replacement.bans.count, and is 0 if that limit is not set.
-	Bans int `json:"bans"`
-	// InheritedBan means that a Managed proxy with a ban limit is cooling down for a ban that came with its address.
-	InheritedBan bool `json:"inheritedBan"`
-}
-
-func viewOf(p *crawl.Proxy, active int) proxyView {
+func viewOf(p *crawl.Proxy, active int) api.ProxyStatus {
 	host, port := addressOf(p)
-	v := proxyView{
-		Namespace: p.Namespace, Name: p.Name, Mode: p.Spec.Mode, Provider: p.Spec.Provider, Phase: p.Status.Phase,
+	v := api.ProxyStatus{
+		Namespace: p.Namespace, Name: p.Name, Mode: string(p.Spec.Mode), Provider: p.Spec.Provider,
 		Healthy: passesProbes(p), Lendable: leasable(p),
-		Scheme: p.Scheme(), Host: host, Port: port, Attributes: attributesOf(p.Spec.Attributes),
+		Scheme: string(p.Scheme()), Host: host, Port: int(port), Attributes: attributesOf(p.Spec.Attributes),
 		LatencyMillis: p.Status.LatencyMillis, ExitIP: shownExit(p),
 		ActiveLeases: active, MaxLeases: maxLeasesOf(p),
 	}
@@ -70,23 +32,32 @@ func viewOf(p *crawl.Proxy, active int) proxyView {
 	if c := p.Status.Condition(crawl.ConditionHealthy); c != nil && v.Message == "" {
 		v.Message = c.Message
 	}
-	if r := probestate.Override(p); r != nil && (v.Phase == crawl.PhaseReady || v.Phase == crawl.PhaseUnhealthy) {
-		v.Phase, v.Reason, v.Message = crawl.PhaseUnhealthy, r.Reason, r.Message
+
+	phase := p.Status.Phase
+	if r := probestate.Override(p); r != nil && (phase == crawl.PhaseReady || phase == crawl.PhaseUnhealthy) {
+		phase = crawl.PhaseUnhealthy
+		v.Reason = r.Reason
+		v.Message = r.Message
+
 		if r.Healthy {
-			v.Phase = crawl.PhaseReady
+			phase = crawl.PhaseReady
 		}
 	}
 	// The status of a member that its pool has begun to drain can lag.
-	if v.Phase == crawl.PhaseReady && p.Retired() {
-		v.Phase, v.Reason, v.Message = crawl.PhaseDraining, string(crawl.PhaseDraining), "its pool will delete it when its leases have ended"
+	if phase == crawl.PhaseReady && p.Retired() {
+		phase = crawl.PhaseDraining
+		v.Reason = string(crawl.PhaseDraining)
+		v.Message = "its pool will delete it when its leases have ended"
 	}
 
 	// The status of an unreadable Proxy is no longer updated.
 	if unreadable.Is(p) {
-		v.Phase = crawl.PhaseFailed
+		phase = crawl.PhaseFailed
 		v.Reason = unreadable.Reason
 		v.Message = unreadable.Problem(p)
 	}
+
+	v.Phase = string(phase)
 
 	return v
 }
@@ -128,7 +99,7 @@ func (u exitUsers) besides(p *crawl.Proxy) string {
 }
 
 // setCooldowns fills in CoolingDown and ActiveCooldowns. It sorts its argument in place.
-func (v *proxyView) setCooldowns(active []lease.Cooldown) {
+func setCooldowns(v *api.ProxyStatus, active []lease.Cooldown) {
 	slices.SortFunc(active, func(a, b lease.Cooldown) int {
 		return cmp.Or(b.Until.Compare(a.Until), cmp.Compare(a.Target, b.Target))
 	})
@@ -160,13 +131,13 @@ func (s *server) getProxy(w http.ResponseWriter, r *http.Request, e *lease.Engin
 		s.fail(w, r, err)
 		return
 	}
-	view := proxyDetails{proxyView: viewOf(p, facts.Active), Cooldowns: []cooldownView{}, Bans: facts.Bans, InheritedBan: facts.InheritedBan}
+	view := api.ProxyDetails{ProxyStatus: viewOf(p, facts.Active), Cooldowns: []api.Cooldown{}, Bans: facts.Bans, InheritedBan: facts.InheritedBan}
 	view.SameExitAs = exitUsersOf(inNamespaces(httpapi.CallerOf(r).Visible(), s.fleet.sorted())).besides(p)
 
 	for _, c := range facts.Cooldowns {
 		view.Cooldowns = append(view.Cooldowns, cooldownOf(c))
 	}
-	view.setCooldowns(slices.DeleteFunc(facts.Cooldowns, func(c lease.Cooldown) bool { return !c.Trial && !c.Until.After(s.Clock.Now()) }))
+	setCooldowns(&view.ProxyStatus, slices.DeleteFunc(facts.Cooldowns, func(c lease.Cooldown) bool { return !c.Trial && !c.Until.After(s.Clock.Now()) }))
 	httpapi.Respond(w, http.StatusOK, view)
 }
 

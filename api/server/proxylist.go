@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 
+	api "example.com/fairlead/api/client"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/api/lease"
 	"example.com/fairlead/api/server/internal/httpapi"
@@ -16,8 +17,8 @@ import (
 )
 
 type proxyList struct {
-	Proxies []proxyView `json:"proxies"`
-	Count   int         `json:"count"`
+	Proxies []api.ProxyStatus `json:"proxies"`
+	Count   int               `json:"count"`
 	// Summary is set if the request has a limit.
 	Summary *proxySummary `json:"summary,omitempty"`
 }
@@ -96,7 +97,7 @@ func parseProxyFilter(r *http.Request) (proxyFilter, error) {
 
 func (f proxyFilter) list(proxies []*crawl.Proxy, counts map[string]int, cooldowns map[string][]lease.Cooldown) proxyList {
 	summary := &proxySummary{Phases: map[crawl.Phase]int{}}
-	list := proxyList{Proxies: []proxyView{}, Summary: summary}
+	list := proxyList{Proxies: []api.ProxyStatus{}, Summary: summary}
 	exits := exitUsersOf(proxies)
 
 	for _, p := range proxies {
@@ -104,7 +105,7 @@ func (f proxyFilter) list(proxies []*crawl.Proxy, counts map[string]int, cooldow
 			continue
 		}
 		v, active := viewOf(p, counts[string(p.UID)]), cooldowns[string(p.UID)]
-		summary.Phases[v.effectivePhase()]++
+		summary.Phases[effectivePhase(&v)]++
 		summary.CoolingDown += min(len(active), 1)
 		if summary.ActiveLeases += v.ActiveLeases; v.Lendable {
 			summary.Capacity += v.MaxLeases
@@ -113,7 +114,7 @@ func (f proxyFilter) list(proxies []*crawl.Proxy, counts map[string]int, cooldow
 			continue
 		}
 		if summary.Matches++; summary.Matches > f.Offset && len(list.Proxies) < f.Limit {
-			v.setCooldowns(active)
+			setCooldowns(&v, active)
 			v.SameExitAs = exits.besides(p)
 			list.Proxies = append(list.Proxies, v)
 		}
@@ -136,11 +137,11 @@ func (f proxyFilter) inScope(p *crawl.Proxy) bool {
 	return inNamespace && ofProvider && (f.healthy == nil || *f.healthy == passesProbes(p))
 }
 
-func (f proxyFilter) matches(v *proxyView, active []lease.Cooldown) bool {
-	state := v.effectivePhase()
+func (f proxyFilter) matches(v *api.ProxyStatus, active []lease.Cooldown) bool {
+	state := effectivePhase(v)
 	attention := len(active) > 0 || slices.Contains([]crawl.Phase{crawl.PhaseUnhealthy, crawl.PhaseFailed, crawl.PhaseDraining, crawl.PhaseWaiting}, state)
 	return (f.phase == "" || f.phase == state) && (f.attention == nil || *f.attention == attention) &&
-		f.matchesCooldowns(active) && (len(f.search) == 0 || f.search.Matches(v.searchText(active)))
+		f.matchesCooldowns(active) && (len(f.search) == 0 || f.search.Matches(searchText(v, active)))
 }
 
 func (f proxyFilter) matchesCooldowns(active []lease.Cooldown) bool {
@@ -155,15 +156,17 @@ func (f proxyFilter) matchesCooldowns(active []lease.Cooldown) bool {
 
 // effectivePhase returns the phase that filters and summaries use. A Ready proxy that fails its probes counts
 // as Unhealthy, and a proxy without a phase as Pending.
-func (v *proxyView) effectivePhase() crawl.Phase {
-	if v.Phase == crawl.PhaseReady && !v.Healthy {
+func effectivePhase(v *api.ProxyStatus) crawl.Phase {
+	phase := crawl.Phase(v.Phase)
+	if phase == crawl.PhaseReady && !v.Healthy {
 		return crawl.PhaseUnhealthy
 	}
-	return cmp.Or(v.Phase, crawl.PhasePending)
+
+	return cmp.Or(phase, crawl.PhasePending)
 }
 
-func (v *proxyView) searchText(active []lease.Cooldown) string {
-	words := []string{v.Namespace + "/" + v.Name, string(v.Mode), v.Provider, net.JoinHostPort(v.Host, strconv.Itoa(int(v.Port))), v.ExitIP, v.Reason}
+func searchText(v *api.ProxyStatus, active []lease.Cooldown) string {
+	words := []string{v.Namespace + "/" + v.Name, v.Mode, v.Provider, net.JoinHostPort(v.Host, strconv.Itoa(v.Port)), v.ExitIP, v.Reason}
 	for key, value := range v.Attributes {
 		words = append(words, key+"="+value)
 	}

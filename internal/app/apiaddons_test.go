@@ -55,13 +55,13 @@ func TestTheAPIReadsThePlansOfTheSetStore(t *testing.T) {
 	}
 	a.Status.Sets.Plan = string(digest)
 	got, err := sets.Plan(t.Context(), a)
-	ref := addons.ObjectRef{Group: "batch", Version: "v1", Kind: "Job", Namespace: "ns", Name: "check"}
+	ref := api.Object{Group: "batch", Version: "v1", Kind: "Job", Namespace: "ns", Name: "check"}
 	hook := ref
 	hook.Version = ""
 	want := api.Plan{
 		Hash: "hash", Counts: api.PlanCounts{Update: 1, Blocked: 1},
-		Items: []api.PlanItem{{ObjectRef: ref, Action: "update", Diff: "+1", Blocked: "no", Owner: "Helm", Adopts: true}},
-		Hooks: []api.PlanHook{{ObjectRef: hook, Events: []string{"pre-install"}, Weight: 3}},
+		Items: []api.PlanItem{{Object: ref, Action: "update", Diff: "+1", Blocked: "no", Owner: "Helm", Adopts: true}},
+		Hooks: []api.PlanHook{{Object: hook, Events: []string{"pre-install"}, Weight: 3}},
 	}
 	if diff := cmp.Diff(want, got); diff != "" || err != nil {
 		t.Errorf("%v (-want +got):\n%s", err, diff)

@@ -19,6 +19,7 @@ import (
 	"example.com/fairlead/activities/git"
 	"example.com/fairlead/api/addoncli"
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	api "example.com/fairlead/api/client"
 	"example.com/fairlead/api/kube"
 	"example.com/fairlead/api/lease/desk"
 	"example.com/fairlead/api/lease/desk/desktest"
@@ -109,7 +110,7 @@ type delayedEditor struct {
 	site *commitSite
 }
 
-func (e delayedEditor) Definition(ctx context.Context, name string) (gitops.Definition, error) {
+func (e delayedEditor) Definition(ctx context.Context, name string) (api.Definition, error) {
 	e.site.beforeRead(ctx)
 	return e.Editor.Definition(ctx, name)
 }

@@ -3,10 +3,8 @@
 package gitops
 
 import (
-	"cmp"
 	"context"
 	"errors"
-	"time"
 
 	api "example.com/fairlead/api/client"
 )
@@ -14,7 +12,7 @@ import (
 // Editor reads and changes definitions in git. Each change is at most one commit. If the branch requires a pull
 // request, the change is proposed, and the error is a *ProposedError.
 type Editor interface {
-	Definition(ctx context.Context, name string) (Definition, error)
+	Definition(ctx context.Context, name string) (api.Definition, error)
 	// InstallReach returns the clusters that a new definition without the field clusters may reach. It is nil if the
 	// GitSync names no cluster.
 	InstallReach(ctx context.Context, gitSync string) (*api.Reach, error)
@@ -22,9 +20,9 @@ type Editor interface {
 	// some seconds out of date.
 	Proposal(ctx context.Context, r Request) (api.Proposal, error)
 	// Draft returns the definition in the requester's proposed edit or in a proposed install, or else the same as Definition.
-	Draft(ctx context.Context, r Request) (Definition, error)
+	Draft(ctx context.Context, r Request) (api.Definition, error)
 	// Revisions returns recent versions of a definition, newest first.
-	Revisions(ctx context.Context, name string) ([]Revision, error)
+	Revisions(ctx context.Context, name string) ([]api.Revision, error)
 	// Put creates a definition if r.Version is empty, and replaces it otherwise. If r.Version is empty and the
 	// definition already exists with a different text, the error is a *ConflictError.
 	Put(ctx context.Context, r Request, text string) (Commit, error)
@@ -75,24 +73,8 @@ type Flags struct {
 	Adopt             *bool `json:"adopt"`
 }
 
-// Definition is a definition file at the tip of its branch.
-type Definition struct {
-	GitSync string `json:"gitSync"`
-	File    string `json:"file"`
-	// Version identifies the text. It is empty if the file does not exist.
-	Version string `json:"version"`
-	YAML    string `json:"yaml"`
-	// Proposal is set if the text is that of an open proposal.
-	Proposal *api.Proposal `json:"proposal,omitempty"`
-	// Reach lists the clusters that the definition selects. In a Commit, it lists those that the commit changes.
-	Reach *api.Reach `json:"reach,omitempty"`
-	// PossibleReach holds a reach that is only possible. It is a field of its own, because the commands of release 0.11.0
-	// refuse an uninstall if Reach lists another cluster.
-	PossibleReach *api.Reach `json:"possibleReach,omitempty"`
-}
-
 // WithReach returns d with r in the field that it belongs in. r may be nil.
-func (d Definition) WithReach(r *api.Reach) Definition {
+func WithReach(d api.Definition, r *api.Reach) api.Definition {
 	if r != nil && r.Possible {
 		d.PossibleReach = r
 	} else {
@@ -102,29 +84,15 @@ func (d Definition) WithReach(r *api.Reach) Definition {
 	return d
 }
 
-// KnownReach returns what WithReach has stored.
-func (d Definition) KnownReach() *api.Reach { return cmp.Or(d.Reach, d.PossibleReach) }
-
 // Commit is the result of a change.
 type Commit struct {
-	Definition
+	api.Definition
 	// Commit is empty after a dry run, or if the definition was already as requested.
 	Commit string `json:"commit"`
 }
 
-// Revision is the content of a definition at one commit.
-type Revision struct {
-	Commit  string    `json:"commit"`
-	Author  string    `json:"author"`
-	Time    time.Time `json:"time"`
-	Subject string    `json:"subject"`
-	YAML    string    `json:"yaml"`
-	// PullRequestURL is set if the commit has merged a proposal.
-	PullRequestURL string `json:"pullRequestURL,omitempty"`
-}
-
 // ConflictError reports that a definition is not at the version the caller expected.
-type ConflictError struct{ Current Definition }
+type ConflictError struct{ Current api.Definition }
 
 func (e *ConflictError) Error() string {
 	if e.Current.Version == "" {

@@ -77,7 +77,7 @@ func withGitRequest[T any](git gitops.Editor, h func(*http.Request, gitops.Reque
 	}
 }
 
-func (h definitions) getDefinition(r *http.Request, req gitops.Request) (gitops.Definition, error) {
+func (h definitions) getDefinition(r *http.Request, req gitops.Request) (api.Definition, error) {
 	return h.git.Definition(r.Context(), req.Name)
 }
 
@@ -87,7 +87,7 @@ func (h definitions) getInstallReach(r *http.Request, req gitops.Request) (map[s
 	return map[string]*api.Reach{"possibleReach": reach}, err
 }
 
-func (h definitions) getDraft(r *http.Request, req gitops.Request) (gitops.Definition, error) {
+func (h definitions) getDraft(r *http.Request, req gitops.Request) (api.Definition, error) {
 	return h.git.Draft(r.Context(), req)
 }
 
@@ -95,9 +95,9 @@ func (h definitions) getProposal(r *http.Request, req gitops.Request) (api.Propo
 	return h.git.Proposal(r.Context(), req)
 }
 
-func (h definitions) getRevisions(r *http.Request, req gitops.Request) (map[string][]gitops.Revision, error) {
+func (h definitions) getRevisions(r *http.Request, req gitops.Request) (map[string][]api.Revision, error) {
 	revisions, err := h.git.Revisions(r.Context(), req.Name)
-	return map[string][]gitops.Revision{"revisions": httpapi.OrEmpty(revisions)}, err
+	return map[string][]api.Revision{"revisions": httpapi.OrEmpty(revisions)}, err
 }
 
 func (h definitions) putAddon(r *http.Request, req gitops.Request) (done gitops.Commit, err error) {
@@ -181,7 +181,7 @@ func respondGitError(w http.ResponseWriter, r *http.Request, err error) bool {
 	if conflict := new(gitops.ConflictError); errors.As(err, &conflict) {
 		httpapi.Respond(w, http.StatusConflict, struct {
 			httpapi.Problem
-			Current gitops.Definition `json:"current"`
+			Current api.Definition `json:"current"`
 		}{httpapi.Problem{Error: "conflict", Message: err.Error(), RequestID: httpapi.RequestID(r.Context())}, conflict.Current})
 		return true
 	}

@@ -47,7 +47,7 @@ type addonView struct {
 	// Health is the health of the applied objects. It is empty before the first sync.
 	Health        addons.HealthStatus `json:"health"`
 	HealthMessage string              `json:"healthMessage"`
-	Plan          addonPlan           `json:"plan"`
+	Plan          api.AddonCounts     `json:"plan"`
 	// NextTry is when a failed sync is retried.
 	NextTry *metav1.Time `json:"nextTry,omitempty"`
 	// Pin names the fields of the source that an override sets. Skipped says why a GitSync skips the definition.
@@ -61,19 +61,6 @@ type addonView struct {
 	// add-on's objects.
 	Deleting     bool `json:"deleting"`
 	Uninstalling bool `json:"uninstalling"`
-}
-
-// addonPlan summarizes the pending plan. Hash is empty if there is none.
-type addonPlan struct {
-	Hash       string `json:"hash"`
-	Create     int32  `json:"create"`
-	Update     int32  `json:"update"`
-	Replace    int32  `json:"replace"`
-	Prune      int32  `json:"prune"`
-	Unchanged  int32  `json:"unchanged"`
-	Unverified int32  `json:"unverified"`
-
-	ContentHash string `json:"contentHash,omitempty"`
 }
 
 type addonList struct {
@@ -267,7 +254,10 @@ func viewOfAddon(a *addons.Addon) addonView {
 		v.Health, v.HealthMessage = h.Status, h.Message
 	}
 	if p := a.Status.Plan; p != nil {
-		v.Plan = addonPlan{p.Hash, p.Create, p.Update, p.Replace, p.Prune, p.Unchanged, p.Unverified, p.ContentHash}
+		v.Plan = api.AddonCounts{
+			Hash: p.Hash, ContentHash: p.ContentHash, Create: int(p.Create), Update: int(p.Update), Replace: int(p.Replace),
+			Prune: int(p.Prune), Unchanged: int(p.Unchanged), Unverified: int(p.Unverified),
+		}
 	}
 	return v
 }

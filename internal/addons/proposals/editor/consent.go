@@ -12,6 +12,7 @@ import (
 	yaml3 "go.yaml.in/yaml/v3"
 	"sigs.k8s.io/yaml"
 
+	api "example.com/fairlead/api/client"
 	"example.com/fairlead/internal/addons/gitops"
 	"example.com/fairlead/internal/addons/gitops/checkout"
 )
@@ -56,7 +57,7 @@ func (t *target) setFlagsWithConsent(flags gitops.Flags) (edit, error) {
 }
 
 // restore returns the edit that rolls back to a revision. No cluster gains a consent by it.
-func (t *target) restore(rev gitops.Revision) (edit, error) {
+func (t *target) restore(rev api.Revision) (edit, error) {
 	next := edit{text: []byte(rev.YAML), verb: "roll back", body: "Restore the definition from " + rev.Commit + ".\n"}
 	restored := t.resolved(next.text)
 

@@ -17,6 +17,7 @@ import (
 	"example.com/fairlead/activities/addon/source"
 	"example.com/fairlead/activities/git"
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	api "example.com/fairlead/api/client"
 	"example.com/fairlead/internal/addons/gitops"
 	"example.com/fairlead/internal/addons/gitops/checkout"
 )
@@ -64,22 +65,22 @@ type edit struct {
 }
 
 // Definition implements gitops.Editor.
-func (e *Editor) Definition(ctx context.Context, name string) (gitops.Definition, error) {
+func (e *Editor) Definition(ctx context.Context, name string) (api.Definition, error) {
 	t, err := e.read(ctx, name)
 	if err != nil {
-		return gitops.Definition{}, err
+		return api.Definition{}, err
 	}
 
 	d := t.definitionWith(t.text)
 	if t.isHere() {
-		d = d.WithReach(t.reach(t.text, nil))
+		d = gitops.WithReach(d, t.reach(t.text, nil))
 	}
 
 	return d, t.mustExist()
 }
 
 // Revisions implements gitops.Editor.
-func (e *Editor) Revisions(ctx context.Context, name string) ([]gitops.Revision, error) {
+func (e *Editor) Revisions(ctx context.Context, name string) ([]api.Revision, error) {
 	t, err := e.read(ctx, name)
 	if err != nil {
 		return nil, err
@@ -295,7 +296,7 @@ func (e *Editor) apply(ctx context.Context, t *target, r gitops.Request, change 
 		done.Commit, err = t.push(ctx, r.Who, next)
 	}
 
-	done.Definition = done.WithReach(t.reach(t.text, next.text))
+	done.Definition = gitops.WithReach(done.Definition, t.reach(t.text, next.text))
 	if done.Reach != nil && t.overridesFlags(next.text, next.flags) {
 		done.Reach.Overridden = true
 	}

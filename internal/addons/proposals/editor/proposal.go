@@ -54,10 +54,10 @@ func (e *Editor) Proposal(ctx context.Context, r gitops.Request) (found api.Prop
 }
 
 // Draft implements gitops.Editor.
-func (e *Editor) Draft(ctx context.Context, r gitops.Request) (gitops.Definition, error) {
+func (e *Editor) Draft(ctx context.Context, r gitops.Request) (api.Definition, error) {
 	t, err := e.read(ctx, r.Name)
 	if err != nil {
-		return gitops.Definition{}, err
+		return api.Definition{}, err
 	}
 
 	// If the proposal cannot be read, the version still keeps an edit from overwriting it.

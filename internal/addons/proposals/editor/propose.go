@@ -30,7 +30,7 @@ const (
 
 // propose commits a change to the branch of t, or to a new branch if t is nil. Its success is a *gitops.ProposedError,
 // except in a dry run, so that no caller can mistake a proposal for a deployed change. verb is what the change would do to base.
-func (e *Editor) propose(ctx context.Context, base, t *target, r gitops.Request, change func(*target) (edit, error), verb string) (gitops.Definition, error) {
+func (e *Editor) propose(ctx context.Context, base, t *target, r gitops.Request, change func(*target) (edit, error), verb string) (api.Definition, error) {
 	result := &gitops.ProposedError{Joined: t != nil}
 	prefix := cmp.Or(base.sync.Spec.BranchPrefix, defaultBranchPrefix)
 
@@ -45,7 +45,7 @@ func (e *Editor) propose(ctx context.Context, base, t *target, r gitops.Request,
 
 	p := t.proposal
 	if p.Author != r.Who {
-		return gitops.Definition{}, fmt.Errorf("%w: %s; merge or close that first", gitops.ErrRejected, p.Summary())
+		return api.Definition{}, fmt.Errorf("%w: %s; merge or close that first", gitops.ErrRejected, p.Summary())
 	}
 
 	done, next, err := e.apply(ctx, t, r, change)

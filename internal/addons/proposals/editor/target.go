@@ -16,6 +16,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	api "example.com/fairlead/api/client"
 	"example.com/fairlead/internal/addons/gitops"
 	"example.com/fairlead/internal/addons/gitops/checkout"
 	"example.com/fairlead/internal/addons/promotion/credit"
@@ -146,15 +147,15 @@ func (t *target) version() string { return t.definitionWith(t.text).Version }
 
 // definitionWith returns the Definition that the target file would have with the given content. A nil text
 // means that the file does not exist.
-func (t *target) definitionWith(text []byte) gitops.Definition {
-	d := gitops.Definition{GitSync: t.sync.Name, File: t.file, YAML: string(text)}
+func (t *target) definitionWith(text []byte) api.Definition {
+	d := api.Definition{GitSync: t.sync.Name, File: t.file, YAML: string(text)}
 	if text != nil {
 		d.Version = fmt.Sprintf("%.8x", sha256.Sum256(text))
 	}
 	return d
 }
 
-func (t *target) revisions(ctx context.Context) ([]gitops.Revision, error) {
+func (t *target) revisions(ctx context.Context) ([]api.Revision, error) {
 	h, err := t.tip.Repo.History(ctx, t.tip.Commit)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", gitops.ErrGit, err)
@@ -162,7 +163,7 @@ func (t *target) revisions(ctx context.Context) ([]gitops.Revision, error) {
 	log, err := h.Log(t.file, maxRevisions)
 	merges := credit.MergesOf(t.sync)
 
-	var revisions []gitops.Revision
+	var revisions []api.Revision
 	for _, r := range log {
 		// Truncated means that the fetched history ends at this commit. The file was probably changed by an earlier
 		// commit, so this commit's author and message would mislead.
@@ -171,7 +172,7 @@ func (t *target) revisions(ctx context.Context) ([]gitops.Revision, error) {
 		}
 		if subject, _, _ := strings.Cut(r.Message, "\n"); !r.Deleted {
 			merge := merges.Of(r.Commit)
-			revisions = append(revisions, gitops.Revision{
+			revisions = append(revisions, api.Revision{
 				Commit: r.Commit, Author: cmp.Or(merge.Author, r.Author), Time: r.Time.UTC(), Subject: subject, YAML: string(asUTF8(r.Content)), PullRequestURL: merge.URL,
 			})
 		}
