@@ -279,7 +279,7 @@ func (w *schemaWorld) decodeAndPlan(ctx context.Context, o *unstructured.Unstruc
 		return err
 	case *addons.GitSync:
 		// The rest of a GitSync's plan depends on its repository. An invalid window is reported in the status.
-		window.Warning(typed.Windows())
+		window.Warning(typed.Spec.Windows)
 
 		if typed.PollInterval() < time.Second || typed.SoakTime() < 0 {
 			return fmt.Errorf("interval = %s, soak = %s", typed.PollInterval(), typed.SoakTime())

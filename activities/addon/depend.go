@@ -119,7 +119,7 @@ func (a *Activities) awaitDependencyChanges(ctx context.Context, o *addons.Addon
 		message := "waits for " + d.Name + ", which has a change that is not applied yet"
 		if next {
 			out.Waits = cmp.Or(out.Waits, message)
-		} else if sync == nil || rollout.MayNeed(o, other, len(sync.Followed()) > 0) {
+		} else if sync == nil || rollout.MayNeed(o, other, len(sync.Spec.Follow) > 0) {
 			out.WaitsForChange = cmp.Or(out.WaitsForChange, message+"; proceed without it with `fairlead addon sync "+o.Name+"`")
 		}
 	}

@@ -291,7 +291,7 @@ func (p *plan) merge(w write, base *addons.Addon) *addons.Addon {
 		}
 	}
 
-	if w.current == nil && p.sync.Spec.Cluster != "" && len(p.sync.Followed()) > 0 && p.sync.Status.Commit != "" {
+	if w.current == nil && p.sync.Spec.Cluster != "" && len(p.sync.Spec.Follow) > 0 && p.sync.Status.Commit != "" {
 		a.Annotations[follow.AnnotationAbsentAt] = p.sync.Status.Commit
 	}
 

@@ -59,7 +59,7 @@ type search struct {
 // that must wait does not interrupt it, and can be approved as the fix of a failing upgrade.
 func (p *plan) preferSoaked(ctx context.Context, newest write) write {
 	a := newest.current
-	if a == nil || len(p.sync.Followed()) == 0 {
+	if a == nil || len(p.sync.Spec.Follow) == 0 {
 		return newest
 	}
 
@@ -294,7 +294,7 @@ func (s *search) rendered(ctx context.Context, c candidate) rollout.Change {
 // waits returns what a change waits for in the first cluster that holds it, or "".
 func (s *search) waits(ctx context.Context, c rollout.Change) (string, error) {
 	repos := follow.Git(s.sources, &addons.Addon{Spec: s.newest.spec}, s.sync, c)
-	for i, cluster := range s.sync.Followed() {
+	for i, cluster := range s.sync.Spec.Follow {
 		v, err := rollout.NewJudge(s.sync, cluster.Name, s.reports[i], repos).Verdict(ctx, c)
 		if v.Waits != "" || err != nil {
 			return v.Waits, err

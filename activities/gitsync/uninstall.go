@@ -22,7 +22,7 @@ const maxUninstallRecords = 100
 
 // holdUninstalls moves the uninstalls that must wait from p.removals to p.held.
 func (p *plan) holdUninstalls(ctx context.Context) {
-	if len(p.sync.Followed()) == 0 {
+	if len(p.sync.Spec.Follow) == 0 {
 		return
 	}
 
@@ -104,7 +104,7 @@ func (p *plan) judgeUninstall(ctx context.Context, a *addons.Addon, held addons.
 
 	var notes []string
 
-	for i, cluster := range p.sync.Followed() {
+	for i, cluster := range p.sync.Spec.Follow {
 		// An error leaves a verdict that waits, and the next poll tries again.
 		v, _ := rollout.NewJudge(p.sync, cluster.Name, reports[i], repos).Uninstall(ctx, c, successors)
 		if v.Waits != "" {

@@ -20,7 +20,7 @@ import (
 func (a *Activities) followedReports(ctx context.Context, p *plan) func() ([]rollout.Report, error) {
 	return sync.OnceValues(func() (reports []rollout.Report, _ error) {
 		remote := rollout.Remote{Secrets: a.source.Secrets, Namespace: a.source.Namespace}
-		for _, cluster := range p.sync.Followed() {
+		for _, cluster := range p.sync.Spec.Follow {
 			report, err := remote.Report(ctx, cluster, "")
 			if err != nil {
 				return nil, err
@@ -38,7 +38,7 @@ func (a *Activities) followedReports(ctx context.Context, p *plan) func() ([]rol
 func (p *plan) pinVersion(w *write) {
 	helm := w.spec.Source.Helm
 	versions, isRange := rollout.RangeOf(helm)
-	if !isRange || len(p.sync.Followed()) == 0 {
+	if !isRange || len(p.sync.Spec.Follow) == 0 {
 		return
 	}
 	var running, pinned string
@@ -77,7 +77,7 @@ func (p *plan) planUnsoaked(ctx context.Context, f *checkout.File, current *addo
 
 		from, _ := follow.Inputs(ctx, &f.Definition.Spec, "", nil) // it reads no files
 
-		for i, cluster := range p.sync.Followed() {
+		for i, cluster := range p.sync.Spec.Follow {
 			versions, known := rollout.NewJudge(p.sync, cluster.Name, reports[i], nil).UnsoakedVersions(f.Name, from.Inputs)
 			if !known {
 				versions = recorded[cluster.Name]

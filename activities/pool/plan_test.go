@@ -197,7 +197,7 @@ func TestUnlistedMembersDoNotCountAsReady(t *testing.T) {
 
 func TestExclusionAppliesWhileTheListIsUnavailable(t *testing.T) {
 	s := managed(0, 0, 0, "kept excluded")
-	s.pool.Spec = crawl.ProxyPoolSpec{List: &crawl.PoolListSource{Exclude: &[]crawl.PoolExclusion{{Address: "[2001:db8::1]:80"}}}}
+	s.pool.Spec = crawl.ProxyPoolSpec{List: &crawl.PoolListSource{Exclude: []crawl.PoolExclusion{{Address: "[2001:db8::1]:80"}}}}
 	s.source.err = errSuperseded
 	s.members[0].Spec.Endpoint = &crawl.Endpoint{Host: "2001:db8::1", Port: 81}
 	s.members[1].Spec.Endpoint = &crawl.Endpoint{Host: "2001:db8::1", Port: 80}

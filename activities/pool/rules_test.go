@@ -129,7 +129,7 @@ func TestPoolRetainsItsRulesUntilItsListIsEdited(t *testing.T) {
 				p.expect("after an edit of the template", test.want)
 
 				p.edit(func(pool *crawl.ProxyPool) {
-					pool.Spec.List.Exclude = &[]crawl.PoolExclusion{{Address: "192.0.2.99:80"}}
+					pool.Spec.List.Exclude = []crawl.PoolExclusion{{Address: "192.0.2.99:80"}}
 				})
 				p.expect("after an exclusion", test.want)
 

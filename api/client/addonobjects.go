@@ -24,8 +24,8 @@ type ObjectHealth struct {
 	// File is the manifest, kustomization or chart template that the object comes from.
 	File string `json:"file,omitempty"`
 	// Owned lists up to 50 objects that this one owns, unhealthy ones first, except those shown elsewhere in the tree.
-	// Only AddonObjects sets it. It is a pointer, so that ObjectHealth stays comparable.
-	Owned *[]ObjectHealth `json:"owned,omitempty"`
+	// Only AddonObjects sets it.
+	Owned []ObjectHealth `json:"owned,omitempty"`
 }
 
 // LiveObject is an object of an add-on as it is in the cluster, with secrets masked.

@@ -29,8 +29,8 @@ type Addon struct {
 	Commit    string `json:"commit,omitempty"`
 	CommitURL string `json:"commitURL,omitempty"`
 	Version   string `json:"version,omitempty"`
-	// Origins is read by Origin. It is a pointer, so that Addon stays comparable.
-	Origins *map[string]CommitRef `json:"origins,omitempty"`
+	// Origins is read by Origin.
+	Origins map[string]CommitRef `json:"origins,omitempty"`
 	// WaitingFor is Approval, Dependencies, Dependents, Health, Hook, Resume, Retry, Uninstall, or the reason of a hold. WaitingUntil is when that
 	// wait ends, if that is known.
 	WaitingFor   string     `json:"waitingFor"`
@@ -62,8 +62,8 @@ type Addon struct {
 // Origin returns what to show for the running or the pending revision. The revision of a git source is the last commit
 // of a push, so Origin prefers the commit that changed the add-on. A release or a sync has its own Version.
 func (a Addon) Origin(revision string) CommitRef {
-	if a.Origins != nil && (*a.Origins)[revision].ID != "" {
-		return (*a.Origins)[revision]
+	if a.Origins[revision].ID != "" {
+		return a.Origins[revision]
 	}
 	return CommitRef{ID: revision}
 }

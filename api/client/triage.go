@@ -15,11 +15,7 @@ func TriageAddons(all []Addon, health string) []Addon {
 
 // FailingPods returns the failing pods that an object owns, directly or not.
 func (o ObjectHealth) FailingPods() (pods []ObjectHealth) {
-	if o.Owned == nil {
-		return nil
-	}
-
-	for _, child := range *o.Owned {
+	for _, child := range o.Owned {
 		if child.Kind == "Pod" && child.Health == "Degraded" {
 			pods = append(pods, child)
 		}

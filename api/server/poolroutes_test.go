@@ -122,7 +122,7 @@ func TestSettingRetainsAConcurrentEdit(t *testing.T) {
 	w, _, as := withTokens(t, "operator")
 	pool := &crawl.ProxyPool{
 		ObjectMeta: metav1.ObjectMeta{Namespace: "crawl", Name: "vendor"},
-		Spec:       crawl.ProxyPoolSpec{List: &crawl.PoolListSource{Exclude: &[]crawl.PoolExclusion{{Address: "a:1"}}}},
+		Spec:       crawl.ProxyPoolSpec{List: &crawl.PoolListSource{Exclude: []crawl.PoolExclusion{{Address: "a:1"}}}},
 	}
 	var edit sync.Once
 	pools := fake.NewClientBuilder().WithScheme(w.cluster.Scheme()).WithObjects(pool).WithInterceptorFuncs(interceptor.Funcs{

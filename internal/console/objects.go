@@ -39,7 +39,7 @@ type branch struct {
 // Open reports whether the branch, or anything below it, is not healthy. An owned object that leads to no pod has no health.
 func (b branch) Open() bool {
 	unhealthy := func(health string) bool { return health != "" && health != "Healthy" }
-	return unhealthy(b.Health) || b.Owned != nil && unhealthy((*b.Owned)[0].Health)
+	return unhealthy(b.Health) || len(b.Owned) > 0 && unhealthy(b.Owned[0].Health)
 }
 
 // inventory returns up to maxObjects of the add-on's objects, with their health. If health cannot be read, it

@@ -67,7 +67,7 @@ func newSharedRun(t *testing.T, charts string, prepare func(*sharedRun)) *shared
 
 	following := sync("production")
 	following.Spec.Soak = simulatedSoak.String()
-	following.Spec.Follow = &[]addons.FollowedCluster{{Name: "the-first-wave", URL: server.URL}}
+	following.Spec.Follow = []addons.FollowedCluster{{Name: "the-first-wave", URL: server.URL}}
 	s.production = newSimulated(t, s.clock, following)
 
 	prepare(s)

@@ -89,7 +89,7 @@ func (m *month) gitSync(cluster string, soak time.Duration, followed func(name s
 	}
 
 	if len(follow) > 0 {
-		g.Spec.Follow = &follow
+		g.Spec.Follow = follow
 		g.Spec.Soak = soak.String()
 		g.Spec.ApproveUntested = m.approveUntested
 	}

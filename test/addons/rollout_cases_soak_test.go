@@ -159,7 +159,7 @@ func (p *pipeline) install(t *testing.T, name string, files map[string]string) p
 
 	spec.Path = "production"
 	spec.Soak = caseSoak.String()
-	spec.Follow = &[]addons.FollowedCluster{{Name: "staging", URL: p.staging.apiURL, TokenSecretRef: &addons.SecretRef{Name: "staging-read"}}}
+	spec.Follow = []addons.FollowedCluster{{Name: "staging", URL: p.staging.apiURL, TokenSecretRef: &addons.SecretRef{Name: "staging-read"}}}
 	follower := &addons.GitSync{ObjectMeta: metav1.ObjectMeta{Name: name}, Spec: spec}
 	p.production.must(p.production.client.Create(t.Context(), follower))
 	p.production.awaitAddon(name, "Ready", (*addons.AddonStatus).Ready)

@@ -107,7 +107,7 @@ func (p *pipeline) addFollower(folder string) *stage {
 	s.must(s.client.Create(p.Context(), token))
 	s.must(s.client.Create(p.Context(), &addons.GitSync{ObjectMeta: metav1.ObjectMeta{Name: "main"}, Spec: addons.GitSyncSpec{
 		Repo: p.repo, Path: folder, Interval: &metav1.Duration{Duration: time.Second}, Soak: p.soak.String(),
-		Follow: &[]addons.FollowedCluster{{Name: "production", URL: p.production.apiURL, TokenSecretRef: &addons.SecretRef{Name: token.Name}}},
+		Follow: []addons.FollowedCluster{{Name: "production", URL: p.production.apiURL, TokenSecretRef: &addons.SecretRef{Name: token.Name}}},
 	}}))
 	return s
 }

@@ -172,7 +172,7 @@ func (p *pipeline) sequence(t *testing.T, at site, dependency string, seed uint6
 	interval := s.soak / 8
 
 	follower := s.gitSync(true, interval, p.staging.apiURL)
-	follower.Followed()[0].TokenSecretRef = &addons.SecretRef{Name: "staging-read"}
+	follower.Spec.Follow[0].TokenSecretRef = &addons.SecretRef{Name: "staging-read"}
 
 	p.staging.syncDuring(t, s.gitSync(false, interval, ""))
 	p.staging.awaitTag(at.name, first)

@@ -90,7 +90,7 @@ func connect(t *testing.T, staging, production *stage, soak, interval time.Durat
 	token := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: "fairlead-system", Name: "staging-read"}, StringData: map[string]string{"token": readToken + "\n"}}
 	e.must(p.production.client.Create(t.Context(), token))
 	spec.Path, spec.Soak = "production", soak.String()
-	spec.Follow = &[]addons.FollowedCluster{{Name: "staging", URL: p.staging.apiURL, TokenSecretRef: &addons.SecretRef{Name: token.Name}}}
+	spec.Follow = []addons.FollowedCluster{{Name: "staging", URL: p.staging.apiURL, TokenSecretRef: &addons.SecretRef{Name: token.Name}}}
 	e.must(p.production.client.Create(t.Context(), &addons.GitSync{ObjectMeta: metav1.ObjectMeta{Name: "main"}, Spec: spec}))
 	return p
 }

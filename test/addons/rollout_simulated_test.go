@@ -129,7 +129,7 @@ func (s *stagedRun) gitSync(production bool, interval time.Duration, staging str
 	g.Spec = addons.GitSyncSpec{Repo: s.main.Remote, Branch: "main", Path: clusterName(production), Interval: &metav1.Duration{Duration: interval}}
 	if production {
 		g.Spec.Repo, g.Spec.Branch = s.release.Remote, s.release.Git("branch", "--show-current")
-		g.Spec.Soak, g.Spec.Follow = s.soak.String(), &[]addons.FollowedCluster{{Name: "staging", URL: staging}}
+		g.Spec.Soak, g.Spec.Follow = s.soak.String(), []addons.FollowedCluster{{Name: "staging", URL: staging}}
 	}
 	return g
 }
@@ -151,7 +151,7 @@ func (p *simulatedPair) setWindow(open bool) {
 	g := p.production.gitSync()
 	g.Spec.Windows = nil
 	if !open {
-		g.Spec.Windows = &[]addons.Window{{Cron: "0 0 1 7 *", Duration: "1h"}}
+		g.Spec.Windows = []addons.Window{{Cron: "0 0 1 7 *", Duration: "1h"}}
 	}
 	p.production.must(p.production.Client.Update(p.production.Context(), g))
 }

@@ -61,22 +61,6 @@ func (g *GitSync) PollInterval() time.Duration {
 	return g.Spec.Interval.Duration
 }
 
-// Followed returns spec.follow. That field and spec.windows are pointers, so that GitSyncSpec stays comparable.
-func (g *GitSync) Followed() []FollowedCluster {
-	if g.Spec.Follow == nil {
-		return nil
-	}
-	return *g.Spec.Follow
-}
-
-// Windows returns spec.windows.
-func (g *GitSync) Windows() []Window {
-	if g.Spec.Windows == nil {
-		return nil
-	}
-	return *g.Spec.Windows
-}
-
 // SoakTime returns spec.soak, or zero if it is not set.
 func (g *GitSync) SoakTime() time.Duration {
 	soak, _ := time.ParseDuration(g.Spec.Soak) // the API server validates the field

@@ -123,14 +123,14 @@ type GitSyncSpec struct {
 	// +listType=map
 	// +listMapKey=name
 	// +optional
-	Follow *[]FollowedCluster `json:"follow,omitempty"`
+	Follow []FollowedCluster `json:"follow,omitzero"`
 	// peers names further clusters to show on the Clusters page and in `fairlead clusters`. No change waits for them.
 	// The list may include this cluster.
 	// +kubebuilder:validation:MaxItems=100
 	// +listType=map
 	// +listMapKey=name
 	// +optional
-	Peers *[]FollowedCluster `json:"peers,omitempty"`
+	Peers []FollowedCluster `json:"peers,omitzero"`
 	// soak is how long each followed cluster must have run a change while healthy, such as 2h. Defaults to 0s.
 	// +kubebuilder:validation:MaxLength=32
 	// +kubebuilder:validation:XValidation:rule="self.matches('^([0-9]{1,5}(h|m|s)){1,3}$')",message="soak must be a duration in hours, minutes and seconds, such as 48h or 1h30m"
@@ -144,7 +144,7 @@ type GitSyncSpec struct {
 	// +kubebuilder:validation:MaxItems=16
 	// +listType=atomic
 	// +optional
-	Windows *[]Window `json:"windows,omitempty"`
+	Windows []Window `json:"windows,omitzero"`
 	// approveRemoval approves the Addon deletions that are listed in status.pendingRemoval. Set it to the value of
 	// status.pendingRemoval.hash.
 	// +kubebuilder:validation:MaxLength=64

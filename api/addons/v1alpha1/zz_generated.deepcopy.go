@@ -685,34 +685,22 @@ func (in *GitSyncSpec) DeepCopyInto(out *GitSyncSpec) {
 	}
 	if in.Follow != nil {
 		in, out := &in.Follow, &out.Follow
-		*out = new([]FollowedCluster)
-		if **in != nil {
-			in, out := *in, *out
-			*out = make([]FollowedCluster, len(*in))
-			for i := range *in {
-				(*in)[i].DeepCopyInto(&(*out)[i])
-			}
+		*out = make([]FollowedCluster, len(*in))
+		for i := range *in {
+			(*in)[i].DeepCopyInto(&(*out)[i])
 		}
 	}
 	if in.Peers != nil {
 		in, out := &in.Peers, &out.Peers
-		*out = new([]FollowedCluster)
-		if **in != nil {
-			in, out := *in, *out
-			*out = make([]FollowedCluster, len(*in))
-			for i := range *in {
-				(*in)[i].DeepCopyInto(&(*out)[i])
-			}
+		*out = make([]FollowedCluster, len(*in))
+		for i := range *in {
+			(*in)[i].DeepCopyInto(&(*out)[i])
 		}
 	}
 	if in.Windows != nil {
 		in, out := &in.Windows, &out.Windows
-		*out = new([]Window)
-		if **in != nil {
-			in, out := *in, *out
-			*out = make([]Window, len(*in))
-			copy(*out, *in)
-		}
+		*out = make([]Window, len(*in))
+		copy(*out, *in)
 	}
 }
 

@@ -153,10 +153,11 @@ func (p *ProxyPool) Inputs(secretVersion string, members []Proxy) string {
 	return hex.EncodeToString(sum[:8])
 }
 
-// Exclusions returns exclude, which is a pointer so that PoolListSource stays comparable. l may be nil.
+// Exclusions returns exclude. l may be nil.
 func (l *PoolListSource) Exclusions() []PoolExclusion {
-	if l == nil || l.Exclude == nil {
+	if l == nil {
 		return nil
 	}
-	return *l.Exclude
+
+	return l.Exclude
 }

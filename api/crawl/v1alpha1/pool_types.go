@@ -152,7 +152,7 @@ type PoolListSource struct {
 	// +kubebuilder:validation:MaxItems=2000
 	// +listType=atomic
 	// +optional
-	Exclude *[]PoolExclusion `json:"exclude,omitempty"`
+	Exclude []PoolExclusion `json:"exclude,omitzero"`
 }
 
 // PoolExclusion excludes the list entries at an address.

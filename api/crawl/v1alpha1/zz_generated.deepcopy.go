@@ -375,12 +375,8 @@ func (in *PoolListSource) DeepCopyInto(out *PoolListSource) {
 	}
 	if in.Exclude != nil {
 		in, out := &in.Exclude, &out.Exclude
-		*out = new([]PoolExclusion)
-		if **in != nil {
-			in, out := *in, *out
-			*out = make([]PoolExclusion, len(*in))
-			copy(*out, *in)
-		}
+		*out = make([]PoolExclusion, len(*in))
+		copy(*out, *in)
 	}
 }
 

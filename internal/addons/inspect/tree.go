@@ -97,7 +97,7 @@ func (i *Inspector) listDependents(ctx context.Context, namespace string, found 
 // below returns up to maxPods branches of owner, least healthy first, or nil if it has none. A workload
 // has the health of its least healthy pod. An object that leads to no pod has no health. Objects in shown are
 // skipped and the others are added to it, so an object with several owners appears once, and a cycle ends.
-func (d dependents) below(owner api.Object, safe func(string) string, shown map[api.Object]bool) *[]api.ObjectHealth {
+func (d dependents) below(owner api.Object, safe func(string) string, shown map[api.Object]bool) []api.ObjectHealth {
 	owner.Version = ""
 	var branches []api.ObjectHealth
 	for _, o := range d[owner] {
@@ -111,18 +111,17 @@ func (d dependents) below(owner api.Object, safe func(string) string, shown map[
 		if o.Group != "" {
 			o.Owned = d.below(o.Object, safe, shown)
 		}
-		if o.Owned != nil {
-			o.Health = (*o.Owned)[0].Health
+		if len(o.Owned) > 0 {
+			o.Health = o.Owned[0].Health
 		}
 		branches = append(branches, o)
 	}
-	if len(branches) == 0 {
-		return nil
-	}
+
 	slices.SortStableFunc(branches, func(a, b api.ObjectHealth) int { return cmp.Compare(severity(b.Health), severity(a.Health)) })
 	branches = branches[:min(len(branches), maxPods)]
 	for n := range branches {
 		branches[n].Message = safe(branches[n].Message)
 	}
-	return &branches
+
+	return branches
 }

@@ -36,9 +36,7 @@ func TestTheTreeLeadsToPodsWithTheUnhealthyOnesFirst(t *testing.T) {
 	walk = func(indent string, branches []api.ObjectHealth) {
 		for _, b := range branches {
 			got = append(got, indent+strings.TrimSpace(b.Kind+" "+b.Name+" "+b.Health+" "+b.Message))
-			if b.Owned != nil {
-				walk(indent+"  ", *b.Owned)
-			}
+			walk(indent+"  ", b.Owned)
 		}
 	}
 	walk("", all)
@@ -65,7 +63,7 @@ func TestAnObjectAppearsOnce(t *testing.T) {
 	i := New(Options{Cluster: fake.NewClientBuilder().WithObjects(child("member"), child("shared")).Build()})
 	all := []api.ObjectHealth{node("Service", "a"), node("Service", "b"), node("ConfigMap", "member")}
 	want := []api.ObjectHealth{all[0], all[1], all[2]}
-	want[0].Owned = &[]api.ObjectHealth{node("ConfigMap", "shared")}
+	want[0].Owned = []api.ObjectHealth{node("ConfigMap", "shared")}
 	i.addOwned(t.Context(), "shop", all, strings.Clone)
 	if diff := cmp.Diff(want, all); diff != "" {
 		t.Error(diff)

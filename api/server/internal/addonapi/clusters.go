@@ -119,10 +119,8 @@ func (h rollouts) listClusters(w http.ResponseWriter, r *http.Request) error {
 func otherClusters(syncs []addons.GitSync, ownName string) (followed, peers []addons.FollowedCluster) {
 	var listed []addons.FollowedCluster
 	for _, g := range syncs {
-		followed = append(followed, g.Followed()...)
-		if g.Spec.Peers != nil {
-			listed = append(listed, *g.Spec.Peers...)
-		}
+		followed = append(followed, g.Spec.Follow...)
+		listed = append(listed, g.Spec.Peers...)
 	}
 
 	byName := func(a, b addons.FollowedCluster) int {

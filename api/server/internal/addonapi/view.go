@@ -41,7 +41,7 @@ type addonView struct {
 	CommitURL string `json:"commitURL,omitempty"`
 	Version   string `json:"version,omitempty"`
 	// Origins maps the running and the pending revision, if they are commits, to the commit that changed the add-on.
-	Origins *map[string]api.CommitRef `json:"origins,omitempty"`
+	Origins map[string]api.CommitRef `json:"origins,omitempty"`
 	// NewerVersion is the latest version of the chart, if it is newer than the running one.
 	NewerVersion string `json:"newerVersion"`
 	// Health is the health of the applied objects. It is empty before the first sync.

@@ -22,7 +22,7 @@ func setExclusions(pool *crawl.ProxyPool, members []*crawl.Proxy, set apiclient.
 		if len(found) != 1 {
 			return wrong("include", "%q matches %d exclusions; the pool excludes %s", name, len(found), cmp.Or(strings.Join(excluded(list), ", "), "nothing"))
 		}
-		list.Exclude = new(slices.DeleteFunc(list.Exclusions(), func(e crawl.PoolExclusion) bool { return e == found[0] }))
+		list.Exclude = slices.DeleteFunc(list.Exclusions(), func(e crawl.PoolExclusion) bool { return e == found[0] })
 		if len(list.Exclusions()) == 0 {
 			list.Exclude = nil
 		}
@@ -42,7 +42,7 @@ func setExclusions(pool *crawl.ProxyPool, members []*crawl.Proxy, set apiclient.
 		case len(found) > 1:
 			return wrong("exclude", "%q matches %d members, such as %s; give a member's name", name, len(found), found[0].Member)
 		case !slices.Contains(list.Exclusions(), found[0]):
-			list.Exclude = new(append(list.Exclusions(), found[0]))
+			list.Exclude = append(list.Exclusions(), found[0])
 		}
 	}
 	return nil

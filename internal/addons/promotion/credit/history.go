@@ -104,9 +104,8 @@ func InGitSync(a *addons.Addon, i int) bool {
 	return a.Spec.Source.Git == nil || a.SourcePinned() || e.Commit == Of(a).ID || !movesSource(a.Status.History[:i], e.Revision)
 }
 
-// Origins returns the commits to show for a's running and pending revisions, if those are commits, or nil. It needs no
-// GitSync.
-func (r Repos) Origins(a *addons.Addon) *map[string]api.CommitRef {
+// Origins returns the commits to show for a's running and pending revisions, if those are commits. It needs no GitSync.
+func (r Repos) Origins(a *addons.Addon) map[string]api.CommitRef {
 	s := a.Status.Summarize()
 
 	// The running revision comes last, because a plan that only changes values has the same one.
@@ -119,10 +118,8 @@ func (r Repos) Origins(a *addons.Addon) *map[string]api.CommitRef {
 			origins[revision] = api.CommitRef{ID: id, URL: r.URL(a, id)}
 		}
 	}
-	if len(origins) == 0 {
-		return nil
-	}
-	return &origins
+
+	return origins
 }
 
 // Defining returns the commit that last changed a's definition, or nil if a does not come from git.

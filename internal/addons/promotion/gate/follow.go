@@ -28,7 +28,7 @@ func (g Gate) Follow(ctx context.Context, a *addons.Addon, sync *addons.GitSync,
 	out := Followed{Rejections: rollout.Rejections{}}
 	recorded := rollout.RejectionsOf(a)
 
-	for _, cluster := range sync.Followed() {
+	for _, cluster := range sync.Spec.Follow {
 		out.Rejections.Set(cluster.Name, recorded[cluster.Name])
 	}
 
@@ -61,7 +61,7 @@ func (g Gate) follow(ctx context.Context, a *addons.Addon, sync *addons.GitSync,
 	var waits, notes []string
 	var ends []time.Time
 	var cause addons.HoldCause
-	for _, cluster := range sync.Followed() {
+	for _, cluster := range sync.Spec.Follow {
 		v := g.ask(ctx, cluster, sync, change, repos)
 		if v.Rejected != nil {
 			rejections.Set(cluster.Name, v.Rejected)

@@ -49,11 +49,11 @@ func BypassesHolds(g *addons.GitSync, a *addons.Addon) bool {
 }
 
 func holdsOf(g *addons.GitSync) (holds []string) {
-	if len(g.Followed()) > 0 {
+	if len(g.Spec.Follow) > 0 {
 		holds = append(holds, string(addons.HoldFollow))
 	}
 
-	if len(g.Windows()) > 0 {
+	if len(g.Spec.Windows) > 0 {
 		holds = append(holds, string(addons.HoldWindow))
 	}
 

@@ -24,7 +24,7 @@ func addGitSyncDisplayFields(out *GitSync, g *addons.GitSync) {
 		out.SkipReasons[f.Addon] = f.Message
 	}
 
-	for _, cluster := range g.Followed() {
+	for _, cluster := range g.Spec.Follow {
 		out.Follows = append(out.Follows, cluster.Name)
 	}
 

@@ -87,7 +87,7 @@ func (j Judge) decideSuccessor(name string) (v Verdict) {
 // AwaitsUninstall reports whether a held uninstall probably explains why an add-on of g cannot sync: the commit has deleted
 // its source too, or it is a successor whose objects still belong to the old add-on. g may be nil.
 func AwaitsUninstall(a *addons.Addon, g *addons.GitSync) bool {
-	if g == nil || len(g.Followed()) == 0 {
+	if g == nil || len(g.Spec.Follow) == 0 {
 		return false
 	}
 

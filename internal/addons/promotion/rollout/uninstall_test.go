@@ -19,7 +19,7 @@ func TestASuccessorThatNeedsAPersonStallsTheUninstall(t *testing.T) {
 
 func TestAHeldUninstallExplainsOnlyItsOwnEffects(t *testing.T) {
 	g := &addons.GitSync{}
-	g.Spec.Follow = &[]addons.FollowedCluster{{Name: "staging"}}
+	g.Spec.Follow = []addons.FollowedCluster{{Name: "staging"}}
 	g.Status.HeldUninstalls = []addons.HeldUninstall{{Addon: "old", With: []string{"new"}}}
 
 	for _, tt := range []struct {

@@ -22,7 +22,7 @@ func (e *Editor) skipSoak(ctx context.Context, g *addons.GitSync, r gitops.Reque
 		commit = held.Commit
 	}
 
-	if commit == "" || len(g.Followed()) == 0 {
+	if commit == "" || len(g.Spec.Follow) == 0 {
 		return commitErr
 	}
 
