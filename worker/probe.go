@@ -63,7 +63,7 @@ type ProbeOptions struct {
 	Meter *probeusage.Meter
 	// Observed, if set together with Kubernetes and Providers, has a proxy withdrawn as soon as its pod is
 	// terminating. It signals the Proxy's workflow to check the instance.
-	Observed observer
+	Observed func(context.Context, wire.ProxyRef) error
 }
 
 // Probe probes every Proxy and reports changes until ctx is canceled. Only one replica may run it at a time.

@@ -25,11 +25,6 @@ const (
 	forbiddenPause = time.Minute
 )
 
-// observer is not a function, because ProbeOptions must stay comparable.
-type observer interface {
-	Observed(context.Context, wire.ProxyRef) error
-}
-
 // terminations withdraws the proxies whose instance someone else is deleting, as in a node drain. Such an instance
 // can still pass its probes.
 type terminations struct {
@@ -116,7 +111,7 @@ func (t *terminations) withdraw(ctx context.Context, proxy *crawl.Proxy, result 
 	defer cancel()
 
 	_ = probestate.SetOverride(ctx, t.Kubernetes, proxy, &result)
-	_ = t.Observed.Observed(ctx, ref.Of(proxy))
+	_ = t.Observed(ctx, ref.Of(proxy))
 }
 
 // resultOf returns the result for a proxy whose instance is terminating.

@@ -178,7 +178,7 @@ func (w *podWorld) providers(own *rest.Config, more string) *provider.Registry {
 func (w *podWorld) probe(providers *provider.Registry, log *slog.Logger, observed func(context.Context, wire.ProxyRef) error) {
 	w.running.Go(func() {
 		worker.Probe(w.t.Context(), worker.ProbeOptions{
-			Cache: client.NewNamespacedClient(w.live, w.namespace), Kubernetes: w.live, Tell: w.signaller, Observed: observedFunc(observed),
+			Cache: client.NewNamespacedClient(w.live, w.namespace), Kubernetes: w.live, Tell: w.signaller, Observed: observed,
 			DefaultURL: w.squid.URL, Providers: providers, Log: log,
 		})
 	})
@@ -221,7 +221,3 @@ func (w *podWorld) startPod(key wire.ProxyRef, predecessor types.UID) *corev1.Po
 
 	return pod
 }
-
-type observedFunc func(context.Context, wire.ProxyRef) error
-
-func (f observedFunc) Observed(ctx context.Context, ref wire.ProxyRef) error { return f(ctx, ref) }

@@ -18,7 +18,7 @@ import (
 // StoreDir is the subdirectory of a state directory that holds the last valid versions.
 const StoreDir = "last-valid"
 
-// defaultStore belongs to the process, because released functions with fixed signatures open most of the files.
+// defaultStore belongs to the process, which has one state directory. Only `fairlead server` sets it.
 var defaultStore atomic.Pointer[Store]
 
 // Store retains the last valid version of each File across restarts. It saves nothing until StoreDir exists.
