@@ -49,7 +49,7 @@ func (w *waves) join(name string) *stage {
 
 	spec := addons.GitSyncSpec{Repo: w.repo.Remote, Cluster: name, Interval: &metav1.Duration{Duration: time.Second}}
 	if len(earlier) > 0 {
-		spec.Follow = &earlier
+		spec.Follow = earlier
 		spec.Soak = w.soak.String()
 	}
 
