@@ -2,7 +2,7 @@
 // from a failing probe URL, applies thresholds, and reports changes. It depends on neither Temporal nor a
 // Kubernetes client.
 //
-// Start at Engine.Run in engine.go, which schedules the probes, or at Probe in probe.go, which runs one. fetch.go
+// Start at Engine.Run in engine.go, which schedules the probes, or at attemptAll in probe.go, which runs one. fetch.go
 // sends the request, judge.go turns the response into a verdict, and arbiter.go decides whether the proxy or the probe
 // URL is at fault. metered.go limits the bytes that probes spend.
 //

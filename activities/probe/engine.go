@@ -45,8 +45,8 @@ type Options struct {
 	Metrics Metrics
 	// Tracer, if set, records a span per probe. No trace header is sent.
 	Tracer trace.Tracer
-	// Probe, if set, replaces the default way to probe a target. The default works like the package-level
-	// function Probe, and also checks whether a failure was caused by the probe URL and not by the proxy.
+	// Probe, if set, replaces the default way to probe a target. The default also checks whether a failure was
+	// caused by the probe URL and not by the proxy.
 	Probe func(context.Context, Target) Result
 	Clock clock.WithTicker
 	// Jitter returns a number in [0, 1).

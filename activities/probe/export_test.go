@@ -11,3 +11,18 @@ func FakeBytes(ctx context.Context, n int64) {
 		count.received.Add(n)
 	}
 }
+
+// Probe probes t once. It differs from the scheduled probes that Engine runs in two ways:
+//   - It does not check whether the probe URL works without the proxy, so it returns Dead even if the URL is down.
+//   - It returns Blocked in place of ExitUnknown.
+func Probe(ctx context.Context, t Target) Result {
+	if t.Problem != nil {
+		return *t.Problem
+	}
+	t = t.withSession()
+	r := conclude(ctx, t, attemptAll(ctx, t))
+	if r.Verdict == ExitUnknown {
+		r.Verdict = Blocked
+	}
+	return r
+}

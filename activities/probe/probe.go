@@ -62,21 +62,6 @@ type Result struct {
 	Throttled bool
 }
 
-// Probe probes t once. It differs from the scheduled probes that Engine runs in two ways:
-//   - It does not check whether the probe URL works without the proxy, so it returns Dead even if the URL is down.
-//   - It returns Blocked in place of ExitUnknown.
-func Probe(ctx context.Context, t Target) Result {
-	if t.Problem != nil {
-		return *t.Problem
-	}
-	t = t.withSession()
-	r := conclude(ctx, t, attemptAll(ctx, t))
-	if r.Verdict == ExitUnknown {
-		r.Verdict = Blocked
-	}
-	return r
-}
-
 // attempt is the outcome for one probe URL.
 type attempt struct {
 	Result

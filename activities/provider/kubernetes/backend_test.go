@@ -36,10 +36,9 @@ func newBackend(t *testing.T) *backend {
 
 func (b *backend) open(clusterID string) provider.Provider {
 	b.t.Helper()
-	p, err := kubernetes.New(kubernetes.Options{
+	p, err := kubernetes.New(b.client, kubernetes.Options{
 		Settings:  kubernetes.Settings{Namespace: b.namespace, Image: "localhost/squid:dev"},
 		ClusterID: clusterID,
-		Client:    b.client,
 		Name:      "pods",
 	})
 	if err != nil {

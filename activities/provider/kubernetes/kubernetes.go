@@ -69,8 +69,6 @@ type Options struct {
 	Name string
 	// ClusterID identifies the cluster that owns the instances.
 	ClusterID string
-	// Client reads and writes pods and Secrets live, without a cache.
-	Client client.Client
 }
 
 // Provider runs instances as pods.
@@ -125,12 +123,7 @@ func Builder(own *rest.Config, clusterID string) provider.Builder {
 	}
 }
 
-// New validates o and returns a Provider. It makes no requests. Unlike one from Builder, the Provider does not detect
-// OpenShift or GKE Autopilot.
-func New(o Options) (*Provider, error) {
-	return newIn(&cluster{client: o.Client, foreign: o.Kubeconfig != ""}, o)
-}
-
+// newIn validates o and returns a Provider. It makes no requests.
 func newIn(c *cluster, o Options) (*Provider, error) {
 	o.Image = cmp.Or(o.Image, defaultImage)
 	o.Pods = cmp.Or(o.Pods, &PodSettings{})

@@ -23,10 +23,9 @@ func TestSoakNodePodContract(t *testing.T) {
 			t.Fatal(err)
 		}
 		h := (&backend{t: t, client: c, namespace: namespace}).harness(func(b *backend, clusterID string) provider.Provider {
-			p, err := kubernetes.New(kubernetes.Options{
+			p, err := kubernetes.New(b.client, kubernetes.Options{
 				Settings:  kubernetes.Settings{Namespace: b.namespace, Image: nodeImage},
 				ClusterID: clusterID,
-				Client:    b.client,
 			})
 			if err != nil {
 				t.Fatal(err)

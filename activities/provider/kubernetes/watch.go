@@ -16,7 +16,7 @@ import (
 var _ provider.TerminationWatcher = (*Provider)(nil)
 
 // WatchTerminations reports the state of this provider's pods to the prober. It reads only metadata, and caches
-// nothing. Options.Client must be a client.WithWatch.
+// nothing.
 func (p *Provider) WatchTerminations(ctx context.Context, report func(provider.InstanceEvent)) error {
 	watcher, ok := p.client.(client.WithWatch)
 	if !ok {
