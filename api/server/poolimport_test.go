@@ -49,7 +49,7 @@ func TestAnImportAddsToAListInAnotherFormat(t *testing.T) {
 	put(`{"add":true,"list":"192.0.2.4:80","attributes":{"country":"de"}}`, "would also apply to the pool's current proxies")
 	secret := put(`{"add":true,"list":"192.0.2.3:80\n192.0.2.4:80","scheme":"http"}`, `"proxies":4`)
 
-	list, err := proxylist.ParseFormat(secret.Data["list"], "", "")
+	list, err := proxylist.Parse(secret.Data["list"], "", "")
 	if err != nil {
 		t.Fatal(err)
 	}

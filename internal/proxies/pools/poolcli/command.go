@@ -226,7 +226,7 @@ func (i *importer) describeChange(ctx context.Context) (change poolimport.Change
 		i.warn("Warning:", poolimport.WarningEndsDownloads)
 	}
 
-	list, err := proxylist.ParseFormat(i.Data(), scheme, i.Format)
+	list, err := proxylist.Parse(i.Data(), scheme, i.Format)
 	if err != nil {
 		return change, err
 	}

@@ -90,7 +90,7 @@ func (i *Import) Join(ctx context.Context, c client.Reader) (*proxylist.List, er
 
 	i.base = secret.Data[spec.SecretRef.Key]
 	old, oldErr := poolmembers.RulesOf(pool, secret).Parse(i.base, spec)
-	added, err := proxylist.ParseFormat(i.data, cmp.Or(i.Scheme, string(spec.Scheme)), i.Format)
+	added, err := proxylist.Parse(i.data, cmp.Or(i.Scheme, string(spec.Scheme)), i.Format)
 
 	if err := errors.Join(oldErr, err); err != nil {
 		return nil, RefusedError("nothing can be added, because the pool's list cannot be read: " + err.Error())

@@ -53,7 +53,7 @@ func RulesOf(pool *crawl.ProxyPool, secret *corev1.Secret) Rules {
 // Parse parses a pool's list.
 func (r Rules) Parse(data []byte, spec *crawl.PoolListSource) (*proxylist.List, error) {
 	if r == CurrentRules {
-		return proxylist.ParseFormat(data, string(spec.Scheme), spec.Format)
+		return proxylist.Parse(data, string(spec.Scheme), spec.Format)
 	}
 
 	return proxylist.ParseLegacy(data, string(spec.Scheme), spec.Format)

@@ -23,7 +23,7 @@ type format struct {
 	patterns []*regexp.Regexp
 }
 
-// CheckFormat returns an error unless text is empty, "auto", or a layout that ParseFormat accepts.
+// CheckFormat returns an error unless text is empty, "auto", or a layout that Parse accepts.
 func CheckFormat(text string) error {
 	_, err := parseFormat(text, settings{})
 	return err

@@ -23,7 +23,7 @@ func FuzzParse(f *testing.F) {
 		f.Add([]byte(seed))
 	}
 	f.Fuzz(func(t *testing.T, data []byte) {
-		list, err := Parse(data, "")
+		list, err := Parse(data, "", "")
 		if err != nil {
 			return
 		}
@@ -83,7 +83,7 @@ func FuzzErrorsOmitPassword(f *testing.F) {
 		}
 
 		var messages []string
-		if list, err := Parse([]byte(before+password+after), ""); err != nil {
+		if list, err := Parse([]byte(before+password+after), "", ""); err != nil {
 			messages = []string{err.Error()}
 		} else {
 			messages = append(slices.Clone(list.Errors), list.Warning())
@@ -104,7 +104,7 @@ func entryURL(e Entry) string {
 
 func checkOnlyEntry(t *testing.T, text, layout string, want Entry) {
 	t.Helper()
-	list, err := ParseFormat([]byte(text), "", layout)
+	list, err := Parse([]byte(text), "", layout)
 	if err != nil {
 		t.Fatalf("parse %q: %v", text, err)
 	}

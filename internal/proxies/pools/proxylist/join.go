@@ -33,7 +33,7 @@ func Join(old, added *List) (data []byte, layout string, err error) {
 
 	layout = formatFor(wanted)
 
-	joined, err := ParseFormat(text.Bytes(), "", layout)
+	joined, err := Parse(text.Bytes(), "", layout)
 	if err != nil || !maps.EqualFunc(wanted, attributesByURL(joined.Entries), maps.Equal) {
 		return nil, "", errors.New("the lists cannot be joined without changing an entry, or are too long; import one file with all entries")
 	}

@@ -27,7 +27,7 @@ func TestOneWordHostsRemainProxies(t *testing.T) {
 		"192.0.2.1:80\ntotal:2:bob:secret":   "2 proxies",
 		"squid:3128\n192.0.2.1:80\ntor:9050": "3 proxies line 1 has a one-word host",
 	} {
-		list, err := Parse([]byte(input), "")
+		list, err := Parse([]byte(input), "", "")
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -8,7 +8,7 @@ import (
 
 // describe returns the entries with their logins and the problems, or the error.
 func describe(input, layout string) string {
-	return describeResult(ParseFormat([]byte(input), "", layout))
+	return describeResult(Parse([]byte(input), "", layout))
 }
 
 func describeResult(list *List, err error) string {

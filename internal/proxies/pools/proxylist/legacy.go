@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// ParseLegacy is like ParseFormat, with the rules of release 0.12.0, which the pools of that time retain. Its entries
+// ParseLegacy is like Parse, with the rules of release 0.12.0, which the pools of that time retain. Its entries
 // must never change, or an upgrade would replace members. The rules differ in three ways:
 //   - Every column becomes an attribute unless it looks like a credential, and a row that may lose its login is invalid.
 //   - A format with commas does not apply to a line with other separators, whose layout is detected.

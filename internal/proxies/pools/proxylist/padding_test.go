@@ -18,7 +18,7 @@ func TestEmptyCellsAreNotPartOfAPassword(t *testing.T) {
 		first + "a;;" + second + "b":                "[a;; b] true",
 		first + "a;b" + second + "c,d":              "[a;b c,d] false",
 	} {
-		list, err := Parse([]byte(input), "")
+		list, err := Parse([]byte(input), "", "")
 		if err != nil {
 			t.Fatalf("%q: %v", input, err)
 		}

@@ -93,15 +93,10 @@ func Read(r io.Reader) ([]byte, error) {
 	return data, err
 }
 
-// Parse is ParseFormat with the layout detected.
-func Parse(data []byte, defaultScheme string) (*List, error) {
-	return ParseFormat(data, defaultScheme, "")
-}
-
-// ParseFormat parses a list, which may be gzip-compressed. Entries without a scheme get
+// Parse parses a list, which may be gzip-compressed. Entries without a scheme get
 // defaultScheme, or http if that is empty. Invalid lines are skipped, but a list without any
 // valid entry is an error. layout names the fields in order, as in "user:password:host:port".
-func ParseFormat(data []byte, defaultScheme, layout string) (*List, error) {
+func Parse(data []byte, defaultScheme, layout string) (*List, error) {
 	return parseList(data, layout, settings{scheme: cmp.Or(defaultScheme, "http")})
 }
 

@@ -44,7 +44,7 @@ func TestFormats(t *testing.T) {
 		"host,port,user,pass,string,api key\nproxy,1,u,p,proxy:1:u:p,k":          "http://***@proxy:1 u p",
 		"host,port,tag\na,1,y\na,1,x":                                            `http://a:1 tag="x"`,
 	} {
-		list, err := Parse([]byte(input), "")
+		list, err := Parse([]byte(input), "", "")
 		if err != nil || list.Invalid > 0 {
 			t.Errorf("%q: %v, %v", input, list, err)
 			continue
@@ -83,7 +83,7 @@ func TestUnusableListsAreRejected(t *testing.T) {
 	for port := range maxEntries {
 		fmt.Fprintf(&full, "a.example:%d\n", port+1)
 	}
-	if _, err := Parse([]byte(full.String()), ""); err != nil {
+	if _, err := Parse([]byte(full.String()), "", ""); err != nil {
 		t.Errorf("a list at the limit: %v", err)
 	}
 	for want, input := range map[string]string{
@@ -94,7 +94,7 @@ func TestUnusableListsAreRejected(t *testing.T) {
 		"20001 entries":  full.String() + "b.example:1",
 		"8 MiB":          compressed(strings.Repeat("#", maxBytes+1)),
 	} {
-		if _, err := Parse([]byte(input), ""); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := Parse([]byte(input), "", ""); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want %q", err, want)
 		}
 	}
@@ -110,7 +110,7 @@ func compressed(text string) string {
 
 func TestConnectionStringsDoNotBecomeAttributes(t *testing.T) {
 	for _, cell := range []string{"a.example:80:user:s3cret", "user:s3cret@a.example:80"} {
-		list, err := Parse([]byte("host,port,line,country\na.example,80,"+cell+",de\n"), "http")
+		list, err := Parse([]byte("host,port,line,country\na.example,80,"+cell+",de\n"), "http", "")
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -90,7 +90,7 @@ func TestFormatAppliesWhateverItsSeparator(t *testing.T) {
 }
 
 func TestHeaderWithColonsGivesTheOrderOfTheLogin(t *testing.T) {
-	list, err := Parse([]byte("host:port:password:user:change_ip\n192.0.2.1:8080:s3cret:bob:key\n"), "")
+	list, err := Parse([]byte("host:port:password:user:change_ip\n192.0.2.1:8080:s3cret:bob:key\n"), "", "")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -120,13 +120,13 @@ func TestOnlyAnHTTPSURLMeansTLS(t *testing.T) {
 			tlsProxy + bobsLogin + `|ignored ["url"]`, tlsProxy + bobsLogin + `|ignored ["url"]`},
 	})
 
-	if got := describeResult(Parse([]byte("192.0.2.1:80 HTTPS"), "https")); got != tlsProxy {
+	if got := describeResult(Parse([]byte("192.0.2.1:80 HTTPS"), "https", "")); got != tlsProxy {
 		t.Errorf("with the scheme https: got %q, want %q", got, tlsProxy)
 	}
 }
 
 func TestWarningNamesIgnoredColumnsAndTheLabel(t *testing.T) {
-	list, err := Parse([]byte("ip,port,protocol,Change IP\n192.0.2.1,80,https,9f8e"), "")
+	list, err := Parse([]byte("ip,port,protocol,Change IP\n192.0.2.1,80,https,9f8e"), "", "")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -17,7 +17,7 @@ func TestWrongFileIsRefusedFromASample(t *testing.T) {
 		"one long line": largeText("a,"),
 		"a log":         largeText("192.0.2.1 - - [02/Jan/2026:10:11:12 +0000] \"GET /a HTTP/1.1\" 200 512\n"),
 	} {
-		if _, err := Parse([]byte(text), ""); err == nil || !strings.Contains(err.Error(), "probably the wrong file") {
+		if _, err := Parse([]byte(text), "", ""); err == nil || !strings.Contains(err.Error(), "probably the wrong file") {
 			t.Errorf("%s: error = %v, want a refusal from the sample", name, err)
 		}
 	}
@@ -34,7 +34,7 @@ func TestLargeListWithFewValidEntriesIsRead(t *testing.T) {
 		"after junk":                        largeText("expired:"+strings.Repeat("x", 99)+"\n") + entry,
 		"after junk, with old line endings": largeText("expired:"+strings.Repeat("x", 99)+"\r") + entry,
 	} {
-		if list, err := Parse([]byte(text), ""); err != nil || len(list.Entries) != 1 {
+		if list, err := Parse([]byte(text), "", ""); err != nil || len(list.Entries) != 1 {
 			t.Errorf("%s: list = %v, error = %v, want one entry", name, list, err)
 		}
 	}
