@@ -17,6 +17,7 @@ temporal-devserver      | temporal/devserver      | .                           
 golangci-lint           | deploy/tools/lint       | github.com/golangci/golangci-lint/v2/cmd/golangci-lint | 90
 controller-gen          | deploy/tools/generate   | sigs.k8s.io/controller-tools/cmd/controller-gen  | 60
 workflowcheck           | deploy/tools/generate   | go.temporal.io/sdk/contrib/tools/workflowcheck   | 15
+deadcode                | deploy/tools/generate   | golang.org/x/tools/cmd/deadcode                  | 15
 helm                    | deploy/tools/helm       | helm.sh/helm/v3/cmd/helm                         | 60
 gotestsum               | deploy/tools/test       | gotest.tools/gotestsum                           | 10
 temporal-server         | temporal/devserver      | go.temporal.io/server/cmd/server                 | 30

@@ -80,6 +80,18 @@ workflows() (
   go -C "$root" vet -vettool="$bin/workflowcheck" -config="$config" ./workflows/...
 )
 
+# dead_code: every function that is linked into the binary must be reachable from main.go. The exceptions are the Go
+# client, which serves other programs, and the local stack and the fake clouds, which also have controls for tests.
+dead_code() (
+  local found
+  cd "$root"
+  found=$("$bin/deadcode" .) || exit
+  if grep -vE '^(api/client/|deploy/local/|internal/dev/|$)' <<< "$found"; then
+    echo 'lint: delete these functions, or move them into a test file if only tests call them'
+    exit 1
+  fi
+)
+
 # github_workflows: shellcheck and pyflakes are disabled, so that the result does not depend on what is installed.
 github_workflows() (
   cd "$root"
@@ -135,13 +147,14 @@ elif [ $# -gt 0 ]; then
   exit
 fi
 
-"$here/build.sh" workflowcheck
+"$here/build.sh" workflowcheck deadcode
 "$here/setup.sh" lint
 check 'the module' in_module .
 check 'the module temporal/devserver' in_module temporal/devserver
 check 'the style of new and changed lines' style
 check 'links to and within the manual' go -C "$root" run ./internal/tools/linklint
 check 'determinism of workflows/' workflows
+check 'no function is unreachable from main.go' dead_code
 check 'GitHub workflows' github_workflows
 check 'shell scripts' scripts
 check 'test names match build tags' test_names
