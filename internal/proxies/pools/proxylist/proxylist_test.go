@@ -68,7 +68,7 @@ socks4://u:secret@a.example:80
 secret
 fd00:1::1:8080
 a.example:80:u:secret@b.example:80
-a.example:80`), "socks5")
+a.example:80`), "socks5", "")
 	want := &List{Entries: []Entry{{Scheme: "socks5", Host: "a.example", Port: 80}}, Duplicates: 1, Invalid: 6, Errors: []string{
 		"line 3: " + errPort.Error(), "line 4: " + errHost.Error(), "line 5: the scheme is not http, https or socks5",
 		"line 6: " + errFormat.Error(), "line 7: " + errHost.Error(), "line 8: " + errAmbiguous.Error(),
