@@ -108,7 +108,7 @@ func compareWithInProcess(t *testing.T, withValues []string) {
 // charts returns the test charts of package render that terminate and are deterministic.
 func charts(t *testing.T) []string {
 	t.Helper()
-	dirs, err := os.ReadDir("../testdata/charts")
+	dirs, err := os.ReadDir("../../../activities/addon/render/testdata/charts")
 	if err != nil {
 		t.Fatal(err)
 	}
