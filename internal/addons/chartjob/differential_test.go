@@ -126,7 +126,7 @@ func charts(t *testing.T) []string {
 
 func valuesFiles(t *testing.T) []string {
 	t.Helper()
-	files, err := filepath.Glob("../testdata/values/*.yaml")
+	files, err := filepath.Glob("../../../activities/addon/render/testdata/values/*.yaml")
 	if err != nil || len(files) < 5 {
 		t.Fatalf("files of values: %v, error %v", files, err)
 	}
