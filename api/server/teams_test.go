@@ -175,7 +175,7 @@ func TestPersonAndTokenOfOneNameAreDifferentClients(t *testing.T) {
 	}
 	w.advance(time.Second)
 	w.lease(`{"session":"s"}`, person)
-	w.wantHolders(name+" team-a/a", "oidc:"+name+" team-b/b")
+	w.wantHolders(name+" team-a/a", "oidc:"+name+"#6b86b273ff34 team-b/b")
 }
 
 // limitedSessions is namedSessions with one subject and a limit.
