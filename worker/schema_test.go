@@ -277,7 +277,7 @@ func (w *schemaWorld) decodeAndPlan(ctx context.Context, o *unstructured.Unstruc
 		return err
 	case *addons.GitSync:
 		// The rest of a GitSync's plan depends on its repository. An invalid window is reported in the status.
-		window.Warning(typed.Windows())
+		window.Warning(typed.Spec.Windows)
 
 		if typed.PollInterval() < time.Second || typed.SoakTime() < 0 {
 			return fmt.Errorf("interval = %s, soak = %s", typed.PollInterval(), typed.SoakTime())
@@ -291,6 +291,9 @@ func (w *schemaWorld) decodeAndPlan(ctx context.Context, o *unstructured.Unstruc
 type anyProvider struct{}
 
 func (anyProvider) Get(string) (provider.Provider, error) { return onePlace{}, nil }
+func (anyProvider) Type(string) string                    { return "" }
+func (anyProvider) MaxUnavailable(string, int) int        { return 1 }
+func (anyProvider) Serves(string) bool                    { return true }
 func (anyProvider) Config(string) string                  { return "" }
 
 // onePlace is a provider that implements only Places.

@@ -197,7 +197,7 @@ func TestUnlistedMembersDoNotCountAsReady(t *testing.T) {
 
 func TestExclusionAppliesWhileTheListIsUnavailable(t *testing.T) {
 	s := managed(0, 0, 0, "kept excluded")
-	s.pool.Spec = crawl.ProxyPoolSpec{List: &crawl.PoolListSource{Exclude: &[]crawl.PoolExclusion{{Address: "[2001:db8::1]:80"}}}}
+	s.pool.Spec = crawl.ProxyPoolSpec{List: &crawl.PoolListSource{Exclude: []crawl.PoolExclusion{{Address: "[2001:db8::1]:80"}}}}
 	s.source.err = errSuperseded
 	s.members[0].Spec.Endpoint = &crawl.Endpoint{Host: "2001:db8::1", Port: 81}
 	s.members[1].Spec.Endpoint = &crawl.Endpoint{Host: "2001:db8::1", Port: 80}
@@ -255,7 +255,7 @@ func TestLongListIsPlannedInTenBatchesOfBulkMembers(t *testing.T) {
 	for size, want := range map[int]string{bulkAbove: "32 false", 300: "250 true", 5000: "500 true"} {
 		s := managed(0, 0, 0, "")
 		s.pool.Spec = crawl.ProxyPoolSpec{List: &crawl.PoolListSource{}}
-		list, err := proxylist.Parse(fmt.Appendf(nil, "a.example:1-%d", size), "")
+		list, err := proxylist.Parse(fmt.Appendf(nil, "a.example:1-%d", size), "", "")
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"path"
 	"strings"
 
@@ -69,18 +68,6 @@ func checkVersion(archive []byte, want string) error {
 		return fetch.Permanent("source.helm.digest pins version %s, not %s; update or remove the digest", got, want)
 	}
 	return err
-}
-
-// PackChart packages the chart in a folder. Like `helm dependency build` it downloads missing
-// dependencies, but without credentials.
-//
-// Deprecated: Sources.Render packages a chart itself, with the credentials of its dependencies.
-func PackChart(ctx context.Context, fetcher *charts.Fetcher, repository fs.FS, dir string) (Package, error) {
-	files, err := folder.Chart(ctx, repository, dir)
-	if err != nil {
-		return Package{}, err
-	}
-	return pack(ctx, fetcher, nil, files)
 }
 
 func pack(ctx context.Context, fetcher *charts.Fetcher, logins chartLogins, files folder.ChartFiles) (Package, error) {
@@ -163,7 +150,7 @@ func (s *Sources) newRendering(a *addons.Addon, in *inputs, p *pipelineOutput) (
 	req := in.renderRequest(&a.Spec, a.Release(), p.values)
 	req.OwnAPIs = a.Spec.CRDs != addons.CRDsSkip
 	req.Hash = s.Hash
-	input, err := req.DigestOf(p.chart.content)
+	input, err := req.Digest(p.chart.content)
 	r := &rendering{Sources: s, addon: a, pipelineOutput: p, in: in, req: req, inputDigest: input.Content}
 	if err == nil && (len(p.folder.Objects)+len(p.spec.Images) > 0 || p.spec.NamespaceMetadata != nil) {
 		var id []byte
@@ -203,5 +190,5 @@ func (r *rendering) execute(ctx context.Context, release kept.Release, view *vie
 func (r *rendering) digest(own kept.Own) (render.Digest, error) {
 	req := r.req
 	req.APIVersions = visibleAPIs(req.APIVersions, own.APIs)
-	return req.DigestOf(r.chart.content)
+	return req.Digest(r.chart.content)
 }

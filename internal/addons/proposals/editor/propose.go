@@ -12,6 +12,7 @@ import (
 
 	"example.com/fairlead/activities/git"
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	api "example.com/fairlead/api/client"
 	"example.com/fairlead/internal/addons/gitops"
 	"example.com/fairlead/internal/addons/gitops/checkout"
 	"example.com/fairlead/internal/addons/proposals/commitstatus"
@@ -29,7 +30,7 @@ const (
 
 // propose commits a change to the branch of t, or to a new branch if t is nil. Its success is a *gitops.ProposedError,
 // except in a dry run, so that no caller can mistake a proposal for a deployed change. verb is what the change would do to base.
-func (e *Editor) propose(ctx context.Context, base, t *target, r gitops.Request, change func(*target) (edit, error), verb string) (gitops.Definition, error) {
+func (e *Editor) propose(ctx context.Context, base, t *target, r gitops.Request, change func(*target) (edit, error), verb string) (api.Definition, error) {
 	result := &gitops.ProposedError{Joined: t != nil}
 	prefix := cmp.Or(base.sync.Spec.BranchPrefix, defaultBranchPrefix)
 
@@ -37,14 +38,14 @@ func (e *Editor) propose(ctx context.Context, base, t *target, r gitops.Request,
 		id := strings.ToLower(rand.Text()[:6])
 		t = new(*base)
 		t.proposal = &gitops.StoredProposal{
-			Proposal: gitops.Proposal{Branch: prefix + t.name + "-" + id, Addon: t.name, Verb: base.action(verb), Author: r.Who},
+			Proposal: api.Proposal{Branch: prefix + t.name + "-" + id, Addon: t.name, Verb: base.action(verb), Author: r.Who},
 			Key:      gitops.ProposalPrefix + "id." + id, Origin: gitops.OriginOf(t.sync), Version: t.version(),
 		}
 	}
 
 	p := t.proposal
 	if p.Author != r.Who {
-		return gitops.Definition{}, fmt.Errorf("%w: %s; merge or close that first", gitops.ErrRejected, p.Summary())
+		return api.Definition{}, fmt.Errorf("%w: %s; merge or close that first", gitops.ErrRejected, p.Summary())
 	}
 
 	done, next, err := e.apply(ctx, t, r, change)
@@ -75,7 +76,7 @@ func (e *Editor) propose(ctx context.Context, base, t *target, r gitops.Request,
 
 	result.Proposal = p.Proposal
 	result.Reach = done.KnownReach()
-	result.Others = slices.DeleteFunc(base.proposals(), func(other gitops.Proposal) bool { return other.Branch == p.Branch })
+	result.Others = slices.DeleteFunc(base.proposals(), func(other api.Proposal) bool { return other.Branch == p.Branch })
 
 	return done.Definition, result
 }

@@ -20,6 +20,7 @@ import (
 	"testing"
 	"time"
 
+	"helm.sh/helm/v3/pkg/release"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
@@ -34,6 +35,7 @@ import (
 	"example.com/fairlead/activities/addon/source"
 	"example.com/fairlead/activities/git"
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	api "example.com/fairlead/api/client"
 	"example.com/fairlead/internal/addons/gitops"
 	"example.com/fairlead/internal/addons/gitops/checkout"
 	"example.com/fairlead/internal/addons/proposals/editor"
@@ -104,6 +106,14 @@ type world struct {
 
 // cluster serves Ingresses. Its objects must not be read.
 type cluster struct{ t *testing.T }
+
+func (cluster) Refresh() {}
+
+func (cluster) DeletedSecret(string, string) map[string]any { return nil }
+
+func (cluster) HelmRelease(context.Context, string, string) (*release.Release, error) {
+	return nil, nil
+}
 
 func (cluster) Capabilities(context.Context) (render.Capabilities, string, error) {
 	return render.Capabilities{KubeVersion: "v1.31.4", APIVersions: []string{"v1", "networking.k8s.io/v1/Ingress", "own.example/v1"}}, "", nil
@@ -243,7 +253,7 @@ func (w *world) pull(number int) (p pull) {
 }
 
 // edit proposes a text as a person, starting from their draft.
-func (w *world) edit(who, text string) gitops.Proposal {
+func (w *world) edit(who, text string) api.Proposal {
 	w.t.Helper()
 	return w.proposed(w.Put(w.t.Context(), w.requestOf(who), text))
 }
@@ -261,7 +271,7 @@ func (w *world) requestOf(who string) gitops.Request {
 }
 
 // poll runs the checks of the GitSync's next poll, and returns the open proposals.
-func (w *world) poll() []gitops.Proposal {
+func (w *world) poll() []api.Proposal {
 	w.now = w.now.Add(time.Hour)
 	w.must(w.refresher.Start(w.t.Context()))
 	w.refresher.Wait()
@@ -294,7 +304,7 @@ func (w *world) locked(f func()) {
 	f()
 }
 
-func (w *world) proposed(done gitops.Commit, err error) gitops.Proposal {
+func (w *world) proposed(done gitops.Commit, err error) api.Proposal {
 	w.t.Helper()
 
 	proposed, ok := errors.AsType[*gitops.ProposedError](err)
