@@ -3,7 +3,6 @@
 package addons_test
 
 import (
-	"context"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -26,13 +25,13 @@ import (
 // TestSoakCompatUpgradeDuringHookAndApproval upgrades the worker while one add-on runs a hook, another waits for
 // approval, and a third is being uninstalled.
 func TestSoakCompatUpgradeDuringHookAndApproval(t *testing.T) {
-	compat.Since(compat.V070).ByDefault(compat.Newest).Run(t, func(t *testing.T, release compat.Release) {
+	compat.Since(compat.V070).ByDefault(compat.V0110, compat.Newest).Run(t, func(t *testing.T, release compat.Release) {
 		address, namespace := localtest.Temporal(t)
 		temporal := localtest.DialTemporal(t, address, namespace)
 		root := clusterEnv(t, localtest.ControlPlane(t)).withTemporal(address, namespace)
 		stop := root.start(localtest.Program(t, release.Program()))
 
-		finishApproval := root.subtest(t, "approval-"+string(release)).beginApproval(temporal)
+		finishApproval := root.subtest(t, "approval-"+string(release)).beginApproval(temporal, release)
 		finishHook := root.subtest(t, "hook-"+string(release)).beginHook(temporal, release)
 		finishUninstall := root.subtest(t, "uninstall-"+string(release)).beginUninstall(temporal, release)
 
@@ -54,7 +53,7 @@ func (e env) beginHook(temporal temporalclient.Client, release compat.Release) (
 	var job batchv1.Job
 
 	eventually.Within(e, "the hook runs", timeout, func() bool { return e.client.Get(e.Context(), key, &job) == nil })
-	wantCompleted := e.trackOperation(temporal, release, wire.WorkflowAddonSync)
+	wantEnded := e.trackOperation(temporal, release, wire.WorkflowAddonSync)
 
 	return func() {
 		var now batchv1.Job
@@ -72,7 +71,7 @@ func (e env) beginHook(temporal temporalclient.Client, release compat.Release) (
 			e.Errorf("Jobs = %q, hooks = %v, history = %v; want one of each", jobs, s.HookRuns, s.History)
 		}
 
-		wantCompleted()
+		wantEnded()
 
 		e.commitValue(spec, "next")
 		e.wantSyncChild(temporal, e.refresh(addons.PhaseSynced))
@@ -81,7 +80,7 @@ func (e env) beginHook(temporal temporalclient.Client, release compat.Release) (
 }
 
 // beginApproval leaves an add-on waiting for the approval of its second plan. finish signals the hash of each plan.
-func (e env) beginApproval(temporal temporalclient.Client) (finish func()) {
+func (e env) beginApproval(temporal temporalclient.Client, release compat.Release) (finish func()) {
 	spec := e.repository("web")
 	spec.ManualSync = true
 	created := e.create(spec)
@@ -89,12 +88,15 @@ func (e env) beginApproval(temporal temporalclient.Client) (finish func()) {
 	e.commitValue(spec, "unread")
 	pending := e.refresh(addons.PhaseOutOfSync).Plan.Hash
 
+	id := wire.AddonID(wire.AddonRef{Name: e.name, UID: string(created.UID)})
+	run := compat.Track(e.T, temporal, id)
 	signal := func(hash string) {
-		id := wire.AddonID(wire.AddonRef{Name: e.name, UID: string(created.UID)})
 		e.must(temporal.SignalWorkflow(e.Context(), id, "", wire.SignalSync, map[string]string{"planHash": hash}))
 	}
 
 	return func() {
+		run.AwaitUpgrade(e.T, temporal, release.RestartsAddons())
+
 		signal(old)
 		eventually.Within(e, "a Warning Event reports the refusal", timeout, func() bool {
 			var all corev1.EventList
@@ -132,19 +134,19 @@ func (e env) beginUninstall(temporal temporalclient.Client, release compat.Relea
 		return blocker.DeletionTimestamp != nil
 	})
 
-	wantCompleted := e.trackOperation(temporal, release, wire.WorkflowAddonUninstall)
+	wantEnded := e.trackOperation(temporal, release, wire.WorkflowAddonUninstall)
 
 	return func() {
 		e.must(e.client.Patch(e.Context(), blocker, mergePatch(`{"metadata":{"finalizers":null}}`)))
 		e.delete(e.addon())
 		e.equal("after the uninstall", snapshot{}, e.versions(nil))
-		wantCompleted()
+		wantEnded()
 	}
 }
 
-// trackOperation finds the add-on's running child workflow. wantCompleted checks that this very run completes.
-// Releases before 0.8.0 ran no child workflows.
-func (e env) trackOperation(temporal temporalclient.Client, release compat.Release, workflowType string) (wantCompleted func()) {
+// trackOperation finds the add-on's running child workflow. wantEnded checks that this very run completes, or is
+// terminated if the upgrade restarts the add-on's workflow. Releases before 0.8.0 ran no child workflows.
+func (e env) trackOperation(temporal temporalclient.Client, release compat.Release, workflowType string) (wantEnded func()) {
 	if !release.AtLeast(compat.V080) {
 		return func() {}
 	}
@@ -158,12 +160,9 @@ func (e env) trackOperation(temporal temporalclient.Client, release compat.Relea
 		e.Fatalf("workflow %s is a %s %s, want a running %s", id, info.GetStatus(), info.GetType().GetName(), workflowType)
 	}
 
-	return func() {
-		ctx, cancel := context.WithTimeout(e.Context(), timeout)
-		defer cancel()
+	run := compat.Track(e.T, temporal, id)
 
-		e.must(temporal.GetWorkflow(ctx, id, info.GetExecution().GetRunId()).Get(ctx, nil))
-	}
+	return func() { run.AwaitEnd(e.T, temporal, release.RestartsAddons()) }
 }
 
 // commitValue commits a ConfigMap with the given value to an add-on's repository.

@@ -25,12 +25,12 @@ import (
 
 	"example.com/fairlead/activities/addon/manifest"
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/deploy"
 	"example.com/fairlead/deploy/local/child"
 	"example.com/fairlead/deploy/local/controlplane"
 	"example.com/fairlead/deploy/local/localtest"
-	"example.com/fairlead/deploy/local/ports"
+	"example.com/fairlead/deploy/local/ports/porttest"
 	"example.com/fairlead/internal/testutil/eventually"
+	"example.com/fairlead/internal/testutil/testcluster"
 )
 
 // A release of the staged chart never becomes ready if its tag starts with crashTag, and fails its test if it
@@ -138,15 +138,8 @@ func (p *pipeline) checkSoaked(name string) {
 
 func newStage(t *testing.T, binary, sweep string) *stage {
 	dir := t.TempDir()
-	free, err := ports.Reserve(3)
-	env{T: t}.must(err)
-	group, err := child.NewGroup(filepath.Join(dir, "processes"))
-	env{T: t}.must(err)
-	t.Cleanup(func() { env{T: t}.must(group.Stop(context.Background())) })
-	plane, err := controlplane.Start(t.Context(), group, controlplane.Options{Dir: dir, BinDir: localtest.Dir(t), Port: free.Ports[0], EtcdPort: free.Ports[1]})
-	env{T: t}.must(err)
-	env{T: t}.must(controlplane.Apply(t.Context(), plane.Config, deploy.Files, "crds/*.yaml"))
-	address, tokens := fmt.Sprintf("127.0.0.1:%d", free.Ports[2]), filepath.Join(dir, "tokens.yaml")
+	plane := ownControlPlane(t)
+	address, tokens := porttest.Address(t), filepath.Join(dir, "tokens.yaml")
 	s := &stage{
 		env: envOf(t, plane.Config), apiURL: "http://" + address, binary: binary,
 		running: map[string]*exec.Cmd{}, broken: map[string]bool{}, runs: map[string][]*tagRun{},
@@ -174,6 +167,19 @@ func newStage(t *testing.T, binary, sweep string) *stage {
 		t.Cleanup(func() { s.kill(component) })
 	}
 	return s
+}
+
+// ownControlPlane starts an API server that no other test uses, so that no other worker sees the test's add-ons.
+func ownControlPlane(t *testing.T) *controlplane.ControlPlane {
+	dir := t.TempDir()
+	group, err := child.NewGroup(filepath.Join(dir, "processes"))
+	env{T: t}.must(err)
+	t.Cleanup(func() { env{T: t}.must(group.Stop(context.Background())) })
+
+	plane, err := testcluster.Start(t.Context(), group, dir, localtest.Dir(t))
+	env{T: t}.must(err)
+
+	return plane
 }
 
 func (s *stage) launch(component string) {

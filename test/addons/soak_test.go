@@ -96,7 +96,7 @@ func checkUpgradeFrom(t *testing.T, release compat.Release) {
 	stop()
 	root.start(localtest.Fairlead(t))
 	for name, e := range all {
-		e.refresh(addons.PhaseSynced) // ends the workflow run that the released binary started
+		e.refresh(addons.PhaseSynced) // the second reconcile is never in a run that the released binary started
 		if s := e.refresh(addons.PhaseSynced); len(s.History) != 1 || len(s.HookRuns) != hooks[name] {
 			t.Errorf("%s: history %v, hooks %v", name, s.History, s.HookRuns)
 		}

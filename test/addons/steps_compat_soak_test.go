@@ -25,33 +25,52 @@ const (
 )
 
 // TestSoakCompatUpgradeAtEachStepOfASync upgrades Fairlead once, while each add-on is at another step of a sync from the
-// value a to b. Each sync must finish without repeating a hook, and the next must run in the current plan version.
+// value a to b. Each sync must finish without repeating a hook, whether its workflow is restarted or continues, and the
+// next must run in the current plan version.
 func TestSoakCompatUpgradeAtEachStepOfASync(t *testing.T) {
-	compat.Since(compat.V090).ByDefault(compat.V090, compat.V0100, compat.Newest).Run(t, checkStepsFrom)
+	t.Parallel()
+	compat.Since(compat.V010).ByDefault(append(compat.Milestones, compat.V0100)...).Run(t, checkStepsFrom)
 }
 
-func checkStepsFrom(t *testing.T, release compat.Release) {
+// scenariosFor returns the scenarios for the features that a release has.
+func scenariosFor(release compat.Release) map[string]func(*interruptedSync) {
 	scenarios := map[string]func(*interruptedSync){
-		"idle":          upgradeWhileIdle,
-		"approval":      upgradeBeforeApproval,
-		"hold":          upgradeDuringHold,
-		"pre-hook":      func(s *interruptedSync) { upgradeDuringHook(s, "migrate") },
-		"post-hook":     func(s *interruptedSync) { upgradeDuringHook(s, "notify") },
-		"apply":         upgradeDuringApply,
-		"health-wait":   upgradeDuringHealthWait,
-		"crash":         upgradeBeforeRollback,
-		"failed-hook":   upgradeAfterFailedHook,
-		"refused-write": upgradeAfterRefusedWrite,
-		"suspended":     upgradeWhileSuspended,
+		"idle":             upgradeWhileIdle,
+		"approval":         upgradeBeforeApproval,
+		"written-approval": upgradeAfterWrittenApproval,
+		"unread-signal":    upgradeAfterUnreadSignal,
+		"pre-hook":         func(s *interruptedSync) { upgradeDuringHook(s, "migrate") },
+		"post-hook":        func(s *interruptedSync) { upgradeDuringHook(s, "notify") },
+		"unseen-hook":      upgradeAfterUnseenHook,
+		"apply":            upgradeDuringApply,
+		"failed-hook":      upgradeAfterFailedHook,
+		"refused-write":    upgradeAfterRefusedWrite,
+		"suspended":        upgradeWhileSuspended,
+	}
+
+	if release.AtLeast(compat.V030) {
+		scenarios["health-wait"] = upgradeDuringHealthWait
+		scenarios["crash"] = upgradeBeforeRollback
+	}
+
+	if release.AtLeast(compat.V040) {
+		scenarios["hold"] = upgradeDuringHold
 	}
 
 	if release.AtLeast(compat.V0100) {
 		maps.Copy(scenarios, pinScenarios)
 	}
 
+	return scenarios
+}
+
+func checkStepsFrom(t *testing.T, release compat.Release) {
+	t.Parallel()
+
+	scenarios := scenariosFor(release)
 	address, namespace := localtest.Temporal(t)
 	temporal := localtest.DialTemporal(t, address, namespace, func(o *temporalclient.Options) { o.Identity = signalSender })
-	root := clusterEnv(t, localtest.ControlPlane(t)).withTemporal(address, namespace)
+	root := clusterEnv(t, ownControlPlane(t).Config).withTemporal(address, namespace)
 	root.run("kubectl", "apply", "-f", "testdata/releases/interrupted-crd.yaml")
 	spec, _ := root.serve("testdata/releases/interrupted")
 	stop := root.start(localtest.Program(t, release.Program()))
@@ -71,12 +90,16 @@ func checkStepsFrom(t *testing.T, release compat.Release) {
 				s.env = root.subtest(t, "step-"+name+"-"+string(release))
 				s.runHooks()
 				s.install(withValues(spec, "v: a"))
-				s.await("the install is healthy", func(st addons.AddonStatus) bool { return st.LastHealthy() == 1 })
+
+				if s.storesReleases() {
+					s.await("the install is healthy", func(st addons.AddonStatus) bool { return st.LastHealthy() == 1 })
+				}
 
 				// Some steps last only a minute, so all syncs start together.
 				awaitInstalls()
 				scenario(s)
 				s.wantNextEditSynced()
+				s.awaitMigration()
 				s.remove(false)
 			})
 
@@ -97,14 +120,65 @@ func checkStepsFrom(t *testing.T, release compat.Release) {
 func upgradeWhileIdle(s *interruptedSync) {
 	s.setValues("v: b")
 	s.upgradeWhen("the sync has finished", inPhase(addons.PhaseSynced))
+	s.awaitMigration()
+	s.refresh(addons.PhaseSynced)
 	s.wantFinished(upgradeHooks)
 }
 
+// upgradeBeforeApproval signals as soon as the workflow has been restarted.
 func upgradeBeforeApproval(s *interruptedSync) {
-	plan := s.edit(`{"spec":{"values":"v: b","manualSync":true}}`, addons.PhaseOutOfSync).Plan.Hash
-	s.upgradeWhen("the plan waits", inPhase(addons.PhaseOutOfSync))
-	s.must(s.temporal.SignalWorkflow(s.Context(), s.workflowID(), "", wire.SignalSync, nil))
+	plan := s.stopBeforeApproval()
+	s.awaitStart()
+	s.awaitMigration()
 
+	s.signalSync(plan)
+	s.wantSignalApplied(plan)
+}
+
+func upgradeAfterWrittenApproval(s *interruptedSync) {
+	plan := s.stopBeforeApproval()
+	s.patchAddon(fmt.Sprintf(`{"spec":{"approve":%q}}`, plan))
+	s.awaitStart()
+
+	s.wantEqual("the approved plan", s.wantFinished(upgradeHooks).PlanHash, plan)
+}
+
+// upgradeAfterUnreadSignal approves while no worker runs. A restart loses the signal, and must say so.
+func upgradeAfterUnreadSignal(s *interruptedSync) {
+	plan := s.stopBeforeApproval()
+	s.signalSync("")
+	s.awaitStart()
+
+	if s.release.RestartsAddons() {
+		s.awaitMigration()
+		s.awaitEvent("SyncRefused", "again")
+		s.refresh(addons.PhaseOutOfSync)
+		s.wantEqual("hooks after the refusal", s.startedHooks(), "")
+		s.signalSync("")
+	}
+
+	s.wantSignalApplied(plan)
+}
+
+// stopBeforeApproval returns the hash of the plan that waits when the release stops.
+func (s *interruptedSync) stopBeforeApproval() (plan string) {
+	plan = s.edit(`{"spec":{"values":"v: b","manualSync":true}}`, addons.PhaseOutOfSync).Plan.Hash
+	s.stopWhen("the plan waits", inPhase(addons.PhaseOutOfSync))
+
+	return plan
+}
+
+// signalSync approves a plan. Without one, the signal has no payload.
+func (s *interruptedSync) signalSync(plan string) {
+	var payload any
+	if plan != "" {
+		payload = map[string]string{"planHash": plan}
+	}
+
+	s.must(s.temporal.SignalWorkflow(s.Context(), s.workflowID(), "", wire.SignalSync, payload))
+}
+
+func (s *interruptedSync) wantSignalApplied(plan string) {
 	entry := s.wantFinished(upgradeHooks)
 	s.wantEqual("the approver", entry.Who, signalSender)
 	s.wantEqual("the approved plan", entry.PlanHash, plan)
@@ -123,36 +197,47 @@ func upgradeDuringHold(s *interruptedSync) {
 
 func upgradeDuringHook(s *interruptedSync, hook string) {
 	s.syncUntilHook(hook)
-	wantCompleted := s.trackOperation(s.temporal, s.release, wire.WorkflowAddonSync)
+	wantEnded := s.trackOperation(s.temporal, s.release, wire.WorkflowAddonSync)
 	s.upgradeWhen("the hook runs", inPhase(addons.PhaseSyncing))
 	s.awaitResumedActivity()
 
 	s.stalledHook.Store("")
 	s.wantFinished(upgradeHooks)
-	wantCompleted()
+	wantEnded()
+}
+
+// upgradeAfterUnseenHook lets a hook succeed while no worker runs, so that only its Job has the result.
+func upgradeAfterUnseenHook(s *interruptedSync) {
+	s.syncUntilHook("migrate")
+	s.stopWhen("the hook runs", inPhase(addons.PhaseSyncing))
+
+	s.stalledHook.Store("")
+	s.kubectl("wait", "--for=condition=Complete", "--timeout="+timeout.String(), "job/migrate")
+	s.awaitStart()
+	s.wantFinished(upgradeHooks)
 }
 
 func upgradeDuringApply(s *interruptedSync) {
 	admit := s.blockSecondStore(stallWrite)
 	s.patchAddon(`{"spec":{"values":"v: b"}}`)
 	eventually.Within(s, "the first Store is written", timeout, func() bool { return s.stores() == "b absent" })
-	wantCompleted := s.trackOperation(s.temporal, s.release, wire.WorkflowAddonSync)
+	wantEnded := s.trackOperation(s.temporal, s.release, wire.WorkflowAddonSync)
 	s.upgradeWhen("the apply runs", func(st addons.AddonStatus) bool { return st.Phase == addons.PhaseSyncing && s.stores() == "b absent" })
 
 	admit()
 	s.wantFinished(upgradeHooks)
-	wantCompleted()
+	wantEnded()
 }
 
 func upgradeDuringHealthWait(s *interruptedSync) {
 	s.syncUntilHealthWait("30m")
-	wantCompleted := s.trackOperation(s.temporal, s.release, wire.WorkflowAddonSync)
+	wantEnded := s.trackOperation(s.temporal, s.release, wire.WorkflowAddonSync)
 	s.upgradeWhen("the sync waits for health", waitsForHealth)
 	s.awaitResumedActivity()
 
 	s.setPods("web", 1, 1)
 	s.wantFinished(upgradeHooks)
-	wantCompleted()
+	wantEnded()
 }
 
 func upgradeBeforeRollback(s *interruptedSync) {

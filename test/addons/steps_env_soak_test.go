@@ -41,6 +41,8 @@ type interruptedSync struct {
 
 	temporal temporalclient.Client
 	release  compat.Release
+	// released is the add-on's run when the release stopped.
+	released compat.Run
 	// awaitStop waits until the release has stopped, and awaitStart until the current binary has started.
 	awaitStop, awaitStart func()
 	// stalledHook names a Job that does not finish, and failingHook one that fails once.
@@ -51,8 +53,15 @@ type interruptedSync struct {
 	started []string
 }
 
-// upgradeWhen waits for a state, and then for the upgrade of Fairlead. It checks that the release stopped in that state.
+// upgradeWhen waits for a state, and then for the upgrade of Fairlead.
 func (s *interruptedSync) upgradeWhen(what string, reached func(addons.AddonStatus) bool) {
+	s.Helper()
+	s.stopWhen(what, reached)
+	s.awaitStart()
+}
+
+// stopWhen waits for a state, and then for the release to stop. It checks that the release stopped in that state.
+func (s *interruptedSync) stopWhen(what string, reached func(addons.AddonStatus) bool) {
 	s.Helper()
 	s.await(what, reached)
 	s.awaitStop()
@@ -65,18 +74,42 @@ func (s *interruptedSync) upgradeWhen(what string, reached func(addons.AddonStat
 	s.must(s.client.DeleteAllOf(s.Context(), &batchv1.Job{}, client.InNamespace(s.name),
 		client.MatchingFields{"status.successful": "1"}, client.PropagationPolicy(metav1.DeletePropagationBackground)))
 
-	s.awaitStart()
+	s.released = compat.Track(s.T, s.temporal, s.workflowID())
 }
 
-// awaitResumedActivity waits until the new worker runs the activity that the release left unfinished.
+// awaitMigration waits until the release's run has been restarted, or checks that it continues if its plan version is
+// supported.
+func (s *interruptedSync) awaitMigration() {
+	s.Helper()
+	s.released.AwaitUpgrade(s.T, s.temporal, s.release.RestartsAddons())
+}
+
+// storesReleases reports whether the release wrote status.releases.
+func (s *interruptedSync) storesReleases() bool { return s.release.AtLeast(compat.V030) }
+
+// awaitResumedActivity waits until the new worker runs the activity that the release left unfinished. That is a retry,
+// unless the workflow was restarted.
 func (s *interruptedSync) awaitResumedActivity() {
+	s.awaitMigration()
+
 	eventually.Within(s, "the activity resumes", timeout, func() bool {
-		described, err := s.temporal.DescribeWorkflow(s.Context(), s.current().Status.Operation, "")
-		s.must(err)
+		operation := s.current().Status.Operation
+		if operation == "" {
+			return false
+		}
+
+		// The status of a restarted workflow may name an operation that is terminated, or has yet to start.
+		described, err := s.temporal.DescribeWorkflow(s.Context(), operation, "")
+		if err != nil || described.RawResponse.GetWorkflowExecutionInfo().GetCloseTime() != nil {
+			return false
+		}
 
 		pending := described.RawResponse.GetPendingActivities()
+		if len(pending) == 0 || pending[0].GetState() != enumspb.PENDING_ACTIVITY_STATE_STARTED {
+			return false
+		}
 
-		return len(pending) > 0 && pending[0].GetAttempt() > 1 && pending[0].GetState() == enumspb.PENDING_ACTIVITY_STATE_STARTED
+		return s.release.RestartsAddons() || pending[0].GetAttempt() > 1
 	})
 }
 
@@ -100,7 +133,22 @@ func (s *interruptedSync) wantFinished(hooks string) addons.HistoryEntry {
 	st := s.await("the sync finishes", inPhase(addons.PhaseSynced))
 	s.wantEqual("the cluster", s.app()+" "+s.stores(), "b b b")
 	s.wantEqual("hooks", s.startedHooks(), hooks)
-	s.wantEqual("releases", releases(st), "1 install Succeeded, 2 upgrade Succeeded")
+
+	if s.storesReleases() {
+		s.wantEqual("releases", releases(st), "1 install Succeeded, 2 upgrade Succeeded")
+	}
+
+	if s.release.AtLeast(compat.V090) {
+		s.wantStoreMarkedAsChanged()
+	}
+
+	s.wantEqual("hooks after the health has changed", s.startedHooks(), hooks)
+
+	return st.History[len(st.History)-1]
+}
+
+func (s *interruptedSync) wantStoreMarkedAsChanged() {
+	s.Helper()
 
 	// Pending counts only if the inventory says that the Store has changed recently.
 	s.reportFirstStore("Pending")
@@ -109,9 +157,6 @@ func (s *interruptedSync) wantFinished(hooks string) addons.HistoryEntry {
 	})
 	s.reportFirstStore("Ready")
 	s.awaitHealth(addons.HealthHealthy)
-	s.wantEqual("hooks after the health has changed", s.startedHooks(), hooks)
-
-	return st.History[len(st.History)-1]
 }
 
 func (s *interruptedSync) wantNextEditSynced() {

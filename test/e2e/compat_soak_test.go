@@ -16,6 +16,7 @@ import (
 	"example.com/fairlead/deploy/local/temporal"
 	"example.com/fairlead/internal/testutil/compat"
 	"example.com/fairlead/internal/testutil/eventually"
+	"example.com/fairlead/temporal/wire"
 )
 
 // contents is a kubectl output format that prints the name, UID and data of each object in a list.
@@ -33,14 +34,8 @@ func TestSoakCompatUpgrade(t *testing.T) {
 func upgradeFrom(t *testing.T, release compat.Release) {
 	t.Parallel()
 
-	create := newStack
-	// The first release can start only the compiled Temporal server.
-	if release == compat.V010 && temporal.ProgramIn(localtest.Dir(t)) == temporal.CLI {
-		create = newStackOnSharedTemporal
-	}
-	s := create(t)
+	s := newStackFor(t, release)
 	s.flags = append(s.flags, "--addon-sweep-interval=2s")
-	s.program = localtest.Program(t, release.Program())
 	s.start()
 	s.kubectl("apply", "-f", s.example("addon-chart.yaml"), "-f", s.example("addon-folder.yaml"))
 	s.apply("test/e2e/testdata/compat-objects.yaml", "CHART_REPOSITORY", serveCompatChart(t))
@@ -49,12 +44,13 @@ func upgradeFrom(t *testing.T, release compat.Release) {
 	finishProposal := s.beginProposal(release)
 	leases := s.createLeaseState("demo")
 	before := s.upgradeInvariants()
+	run := compat.Track(t, s.temporal(), s.proxyWorkflow("demo"))
 	s.stop()
 
 	s.program = program
 	s.start()
 	s.checkLeaseState(leases)
-	// Edit twice. The first edit is handled by the workflow run that the released binary started, and the
+	// Edit twice. The first edit may be handled by the workflow run that the released binary started, and the
 	// second by the run that follows it.
 	for _, value := range []string{"true", "false"} {
 		s.patchAndReconcile(objects[0], `{"spec":{"attributes":{"edited":"`+value+`"}}}`)
@@ -66,6 +62,7 @@ func upgradeFrom(t *testing.T, release compat.Release) {
 		t.Errorf("the upgrade changed state (-before +after):\n%s", diff)
 	}
 
+	run.AwaitUpgrade(t, s.temporal(), release.RestartsProxies())
 	finishProposal()
 
 	// Restoring the generated password requires the render that the released binary stored.
@@ -83,13 +80,32 @@ func upgradeFrom(t *testing.T, release compat.Release) {
 	}
 }
 
+// newStackFor returns a stack that runs a release's `fairlead dev`.
+func newStackFor(t *testing.T, release compat.Release) *stack {
+	create := newStack
+
+	// The first release can start only the compiled Temporal server.
+	if release == compat.V010 && temporal.ProgramIn(localtest.Dir(t)) == temporal.CLI {
+		create = newStackOnSharedTemporal
+	}
+
+	s := create(t)
+	s.program = localtest.Program(t, release.Program())
+
+	return s
+}
+
+// proxyWorkflow returns the workflow ID of a Proxy in the default namespace.
+func (s *stack) proxyWorkflow(name string) string {
+	return wire.ProxyID(wire.ProxyRef{Namespace: "default", Name: name, UID: string(s.proxy(name).UID)})
+}
+
 // upgradeInvariants returns the state that an upgrade must not change.
 func (s *stack) upgradeInvariants() map[string]string {
 	s.t.Helper()
 	return map[string]string{
 		"processes":    strings.Join(s.processes(), "\n"),
 		"instance":     s.kubectl("get", "proxy", "demo", "-o", "jsonpath={.status.ip} {.status.specHash} {.status.instances[*].incarnation}"),
-		"workflow":     s.firstRun(s.kubectl("get", "proxy", "demo", "-o", "jsonpath={.metadata.uid}")),
 		"secrets":      s.kubectl("get", "secrets", "generated", "login", "-o", contents),
 		"hook":         s.kubectl("get", "configmap", "hook", "-o", "jsonpath={.metadata.uid} {.data}"),
 		"chart":        s.kubectl("-n", "hello", "get", "configmaps,services", "-o", contents),

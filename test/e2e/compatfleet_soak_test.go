@@ -48,7 +48,7 @@ func upgradeFleetFrom(t *testing.T, release compat.Release) {
 
 	s.program = program
 	s.start()
-	// Edit twice. The first edit is handled by the workflow run that the released binary started, and the
+	// Edit twice. The first edit may be handled by the workflow run that the released binary started, and the
 	// second by the run that follows it.
 	for _, n := range []string{"2", "3"} {
 		s.patchAndReconcile("proxypool/managed", `{"spec":{"maxSurge":`+n+`}}`)

@@ -3,19 +3,13 @@
 package e2e
 
 import (
-	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"fmt"
 	"io/fs"
-	"maps"
-	"net/http"
-	"net/http/httptest"
 	"path/filepath"
-	"slices"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -23,93 +17,159 @@ import (
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/deploy/local/localtest"
-	"example.com/fairlead/internal/fakes/hetzner"
 	"example.com/fairlead/internal/testutil/compat"
 	"example.com/fairlead/internal/testutil/eventually"
+	"example.com/fairlead/temporal/wire"
 )
 
-// TestSoakCompatUpgradeDuringReplacement upgrades while one replacement drains, and another has created a server
-// without getting the cloud's response.
+// TestSoakCompatUpgradeDuringReplacement upgrades while one proxy is at rest, the replacement of another drains, and that
+// of a third waits for the cloud to confirm its new instance.
 func TestSoakCompatUpgradeDuringReplacement(t *testing.T) {
 	t.Parallel()
-	compat.Since(compat.V070).ByDefault(compat.Newest).Run(t, upgradeDuringReplacement)
+	compat.Since(compat.V010).ByDefault(compat.Milestones...).Run(t, upgradeDuringReplacement)
 }
 
 func upgradeDuringReplacement(t *testing.T, release compat.Release) {
-	cloud := hetzner.New(hetzner.Options{})
-	t.Cleanup(cloud.Close)
-	front := &createCounter{cloud: cloud}
-	cloudAPI := httptest.NewServer(front)
-	t.Cleanup(cloudAPI.Close)
+	t.Parallel()
 
-	// The command changes only the providers file in the state directory.
-	s := newServer(t)
-	providers := slices.Index(s.flags, "--providers")
-	s.flags = slices.Delete(s.flags, providers, providers+2)
-	s.program = localtest.Program(t, release.Program())
-	s.start()
-
-	// Each pool has its own provider, whose maxUnavailable allows one replacement at a time.
-	create := func(pool string) (proxy string) {
-		s.configure(hetzner.Token, "provider add "+pool+" --type hetzner --allowed-clients 127.0.0.0/8 --endpoint "+cloudAPI.URL+"/v1", true, "")
-		s.configure("", "pool create "+pool+" --replicas 1 --provider "+pool, true, "")
-		s.awaitPool(pool, "Ready ready=1 updated=1 draining=0")
-
-		return s.members(pool, "{.metadata.name}")[0]
-	}
-	draining := create("draining")
+	s := startReplacementStack(t, release)
+	draining := s.create("draining")
 	lease, _ := s.acquire(`{"ttlSeconds":900}`)
-	creating := create("creating")
-	leased := s.proxy(draining).Status.ProviderID
+	resting := s.create("resting")
+	replaced := []string{draining}
 
-	front.stalls.Store(true)
-	s.kubectl("annotate", "proxy", draining, creating, crawl.AnnotationReplace+"=first")
-	s.kubectl("wait", "--for=jsonpath={.status.phase}=Draining", "--timeout=2m", "proxy/"+draining)
-	eventually.Within(t, "the third server is created", 2*time.Minute, func() bool { return front.created.Load() == 3 })
-	operations := []string{s.proxy(draining).Status.Operation, s.proxy(creating).Status.Operation}
+	// The first release has no cloud provider.
+	if s.cloud != nil {
+		replaced = append(replaced, s.create(inCloud))
+		s.cloud.stall()
+	}
+
+	leased := s.proxy(draining).Status.ProviderID
+	atRest := s.instancesOf(resting)
+	s.beginReplacements(replaced)
+	operations := s.trackOperations(replaced)
+
+	var runs []compat.Run
+
+	for _, name := range append(replaced, resting) {
+		runs = append(runs, compat.Track(t, s.serverTemporal(), s.proxyWorkflow(name)))
+	}
+
 	s.stop()
 
-	front.stalls.Store(false)
+	if s.cloud != nil {
+		s.cloud.resume()
+	}
+
 	s.program = program
 	s.start()
 
+	for _, run := range runs {
+		run.AwaitUpgrade(t, s.serverTemporal(), release.RestartsProxies())
+	}
+
+	// A restarted workflow must resume the drain, and not skip it.
+	eventually.Within(t, "the replacement waits for the lease", time.Minute, func() bool { return s.waitsForDrain(draining) })
+
 	if got := s.proxy(draining).Status; got.Phase != crawl.PhaseDraining || got.ProviderID != leased {
-		t.Errorf("the leased proxy is %s on server %s, want Draining on %s", got.Phase, got.ProviderID, leased)
+		t.Errorf("the leased proxy is %s on instance %s, want Draining on %s", got.Phase, got.ProviderID, leased)
 	}
 
 	s.release(lease)
 
-	for i, name := range []string{draining, creating} {
+	for _, name := range replaced {
 		instance := s.awaitReplaced(name, "first")
 
-		// Earlier releases ran no child workflows.
-		if !release.AtLeast(compat.V080) {
-			continue
+		// Releases before 0.8.0 ran no child workflows.
+		if operation, found := operations[name]; found {
+			operation.AwaitEnd(t, s.serverTemporal(), release.RestartsProxies())
+
+			if !release.RestartsProxies() && instance.Workflow != operation.WorkflowID() {
+				t.Errorf("%s was replaced by workflow %q, want the release's operation %q", name, instance.Workflow, operation.WorkflowID())
+			}
 		}
+	}
 
-		if operations[i] == "" || instance.Workflow != operations[i] {
-			t.Fatalf("%s was replaced by workflow %q, want the release's operation %q", name, instance.Workflow, operations[i])
+	if got := s.instancesOf(resting); got != atRest {
+		t.Errorf("the proxy at rest has the instances %s, want %s", got, atRest)
+	}
+
+	if s.cloud != nil && s.cloud.created() != s.wantCreated {
+		t.Errorf("the cloud has created %d instances, want %d: %v", s.cloud.created(), s.wantCreated, s.cloud.resources())
+	}
+
+	s.checkNextReplacement(draining)
+	s.deleteAll()
+}
+
+// beginReplacements waits until the first proxy drains, and the cloud has the request for the second one's new instance.
+func (s *replacementStack) beginReplacements(names []string) {
+	before := 0
+	if s.cloud != nil {
+		before = s.cloud.created()
+	}
+
+	for _, name := range names {
+		s.kubectl("annotate", "proxy", name, crawl.AnnotationReplace+"=first")
+	}
+
+	s.kubectl("wait", "--for=jsonpath={.status.phase}=Draining", "--timeout=2m", "proxy/"+names[0])
+
+	if s.cloud != nil {
+		eventually.Within(s.t, "the new instance is requested", 2*time.Minute, func() bool { return s.cloud.created() == before+1 })
+	}
+}
+
+// trackOperations returns the child workflow of each proxy, if the release runs any.
+func (s *replacementStack) trackOperations(names []string) map[string]compat.Run {
+	operations := map[string]compat.Run{}
+
+	if s.from.AtLeast(compat.V080) {
+		for _, name := range names {
+			operations[name] = compat.Track(s.t, s.serverTemporal(), s.proxy(name).Status.Operation)
 		}
-
-		s.awaitOperationCompleted(operations[i])
 	}
 
-	if n := front.created.Load(); n != 4 {
-		t.Errorf("%d servers were created, want 2 and their 2 replacements: %v", n, cloud.Resources())
+	return operations
+}
+
+// waitsForDrain reports whether the proxy's operation is running, and has scheduled the wait for its leases.
+func (s *replacementStack) waitsForDrain(name string) bool {
+	described, err := s.serverTemporal().DescribeWorkflow(s.t.Context(), s.proxy(name).Status.Operation, "")
+	if err != nil || described.RawResponse.GetWorkflowExecutionInfo().GetCloseTime() != nil {
+		return false
 	}
 
-	s.kubectl("annotate", "--overwrite", "proxy", draining, crawl.AnnotationReplace+"=second")
+	pending := described.RawResponse.GetPendingActivities()
 
-	if got := s.awaitReplaced(draining, "second").Workflow; !strings.HasPrefix(got, "proxy/default/"+draining+"/replace/") {
-		t.Errorf("the next instance's workflow = %q, want a replace operation", got)
+	return len(pending) > 0 && pending[0].GetActivityType().GetName() == wire.ActivityDrained
+}
+
+func (s *replacementStack) checkNextReplacement(name string) {
+	s.kubectl("annotate", "--overwrite", "proxy", name, crawl.AnnotationReplace+"=second")
+
+	if got := s.awaitReplaced(name, "second").Workflow; !strings.HasPrefix(got, "proxy/default/"+name+"/replace/") {
+		s.t.Errorf("the next instance's workflow = %q, want a replace operation", got)
+	}
+}
+
+// deleteAll waits up to three minutes, until the create without a response can no longer land.
+func (s *replacementStack) deleteAll() {
+	s.kubectl("delete", "proxypools,proxies", "--all", "--cascade=foreground", "--timeout=4m")
+
+	left := s.processes()
+	if s.cloud != nil {
+		left = append(left, s.cloud.resources()...)
 	}
 
-	// This waits about three minutes, until the create without a response can no longer land.
-	s.kubectl("delete", "proxypools", "--all", "--cascade=foreground", "--timeout=4m")
-
-	if left := cloud.Resources(); len(left) > 0 {
-		t.Errorf("left after deletion: %v", left)
+	if len(left) > 0 {
+		s.t.Errorf("left after deletion: %v", left)
 	}
+}
+
+// instancesOf identifies the instances of a proxy.
+func (s *stack) instancesOf(name string) string {
+	return s.kubectl("get", "proxy", name, "-o", "jsonpath={.status.providerID} {.status.ip} {.status.instances[*].incarnation}")
 }
 
 // awaitReplaced waits until a proxy is Ready after the given request for a replacement, and returns its only instance.
@@ -124,17 +184,6 @@ func (s *stack) awaitReplaced(name, request string) crawl.InstanceRecord {
 	})
 
 	return status.Instances[0]
-}
-
-func (s *stack) awaitOperationCompleted(id string) {
-	s.t.Helper()
-
-	ctx, cancel := context.WithTimeout(s.t.Context(), time.Minute)
-	defer cancel()
-
-	if err := s.serverTemporal().GetWorkflow(ctx, id, "").Get(ctx, nil); err != nil {
-		s.t.Errorf("operation %s: %v, want it to complete", id, err)
-	}
 }
 
 // serverTemporal returns a client for the Temporal of `fairlead server`. The compiled server accepts only its own
@@ -157,29 +206,4 @@ func (s *stack) serverTemporal() temporalclient.Client {
 	config.RootCAs.AddCert(pair.Leaf)
 
 	return localtest.DialTemporal(s.t, s.temporalAddress, s.temporalNamespace, func(o *temporalclient.Options) { o.ConnectionOptions.TLS = config })
-}
-
-// createCounter counts the servers that a fake of Hetzner Cloud creates.
-type createCounter struct {
-	cloud   http.Handler
-	created atomic.Int32
-	// stalls withholds the response to a create until its client has left.
-	stalls atomic.Bool
-}
-
-func (c *createCounter) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	response := httptest.NewRecorder()
-	c.cloud.ServeHTTP(response, r)
-
-	if r.Method == http.MethodPost && r.URL.Path == "/v1/servers" && response.Code < http.StatusMultipleChoices {
-		c.created.Add(1)
-
-		if c.stalls.Load() {
-			<-r.Context().Done()
-		}
-	}
-
-	maps.Copy(w.Header(), response.Header())
-	w.WriteHeader(response.Code)
-	_, _ = response.Body.WriteTo(w)
 }

@@ -67,7 +67,7 @@ func upgradeUsageFrom(t *testing.T, release compat.Release) {
 		}
 		return code == http.StatusTooManyRequests, string(body)
 	})
-	// The edit makes the current binary plan again, and the hold's workflow run is that of the release.
+	// The edit makes the current binary plan again.
 	generation := s.kubectl("patch", "radd/hello", "--type=merge", `--patch={"spec":{"values":"greeting: Hi"}}`, "-o", "jsonpath={.metadata.generation}")
 	eventually.Sees(t, "the freeze holds the edit", 2*time.Minute, func() (bool, string) {
 		status := s.kubectl("get", "radd/hello", "-o", "jsonpath={.status.observedGeneration} {.status.hold.message}")

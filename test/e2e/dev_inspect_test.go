@@ -100,13 +100,3 @@ func (s *stack) temporal() temporalclient.Client {
 	s.t.Helper()
 	return localtest.DialTemporal(s.t, s.temporalAddress, s.temporalNamespace)
 }
-
-// firstRun returns the ID of the first workflow run of Proxy demo, which created its instance.
-func (s *stack) firstRun(uid string) string {
-	s.t.Helper()
-	run, err := s.temporal().DescribeWorkflow(s.t.Context(), "proxy/default/demo/"+uid, "")
-	if err != nil {
-		s.t.Fatal(err)
-	}
-	return run.RawResponse.GetWorkflowExecutionInfo().GetFirstRunId()
-}

@@ -1,4 +1,5 @@
-// Package compat chooses the releases that an upgrade test starts from. deploy/tools/compat.sh builds their binaries.
+// Package compat chooses the releases that an upgrade test starts from, and checks what the upgrade does to their workflows.
+// deploy/tools/compat.sh builds their binaries.
 package compat
 
 import (
@@ -38,6 +39,9 @@ func (r Release) Program() string { return "fairlead-" + string(r) }
 
 // AtLeast reports whether r is first or a later release.
 func (r Release) AtLeast(first Release) bool { return slices.Index(all, r) >= slices.Index(all, first) }
+
+// Milestones are the releases from which every step of a sync and of a replacement is upgraded by default.
+var Milestones = []Release{V010, V030, V070, V090, V0110, Newest}
 
 // Range holds the releases that a test supports.
 type Range struct{ supported, defaults []Release }
