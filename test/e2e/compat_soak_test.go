@@ -8,7 +8,6 @@ import (
 	"os/exec"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/google/go-cmp/cmp"
 
@@ -118,7 +117,7 @@ func (s *stack) upgradeInvariants() map[string]string {
 func (s *stack) patchAndReconcile(object, patch string) {
 	s.t.Helper()
 	generation := s.kubectl("patch", object, "--type=merge", "--patch="+patch, "-o", "jsonpath={.metadata.generation}")
-	eventually.Sees(s.t, object+" is Ready at generation "+generation, 2*time.Minute, func() (bool, string) {
+	eventually.Sees(s.t, object+" is Ready at generation "+generation, migrationTimeout, func() (bool, string) {
 		status := s.kubectl("get", object, "-o", `jsonpath={.status.observedGeneration} {.status.conditions[?(@.type=="Ready")].status} {.status}`)
 		return strings.HasPrefix(status, generation+" True "), status
 	})

@@ -22,6 +22,8 @@ import (
 )
 
 const (
+	// migrationTimeout covers the 70 s before a busy run is restarted, and the minute in which a pool's workflow starts again.
+	migrationTimeout = 4 * time.Minute
 	// fleetTimeout limits a step that involves every workflow of the fleet.
 	fleetTimeout = 15 * time.Minute
 
@@ -94,7 +96,11 @@ func migrateFleetFrom(t *testing.T, release compat.Release) {
 	}
 
 	s.release(first)
-	s.awaitOneRestartEntry(size)
+
+	entries := s.awaitMigration()
+	if want := fmt.Sprintf("restarted %d workflows", size); len(entries) != 1 || !strings.Contains(entries[0].Message, want) {
+		t.Errorf("timeline = %+v, want one entry that says %q", entries, want)
+	}
 }
 
 // createParkedFleet imports a list whose entries differ only in their logins, and waits until each has a parked workflow.
@@ -184,14 +190,17 @@ func (s *stack) terminationTimes(temporal temporalclient.Client) (times []time.T
 	}
 }
 
-func (s *stack) awaitOneRestartEntry(count int) {
-	want := fmt.Sprintf("restarted %d workflows", count)
+// awaitMigration waits until the timeline reports that workflows were restarted, and returns those entries.
+func (s *stack) awaitMigration() []client.Activity {
+	s.t.Helper()
 
-	eventually.Sees(s.t, "the timeline has one entry that says "+want, 3*time.Minute, func() (bool, string) {
-		var page client.ActivityPage
+	var page client.ActivityPage
 
+	eventually.Within(s.t, "the timeline reports the migration", migrationTimeout, func() bool {
 		s.call(http.MethodGet, "/v1/activity?q=restarted", "", &page)
 
-		return len(page.Entries) == 1 && strings.Contains(page.Entries[0].Message, want), fmt.Sprintf("%+v", page.Entries)
+		return len(page.Entries) > 0
 	})
+
+	return page.Entries
 }

@@ -68,6 +68,12 @@ func upgradeSettingsFrom(t *testing.T, release compat.Release) {
 
 	s.program = program
 	s.start()
+
+	// A request waits for the idle pool to wake for less time than a busy workflow waits for its restart.
+	if release.RestartsProxies() {
+		s.awaitMigration()
+	}
+
 	s.awaitPool("linked", "Ready ready=1 updated=1 draining=0")
 
 	if diff := cmp.Diff(before, state()); diff != "" {

@@ -69,7 +69,7 @@ func upgradeUsageFrom(t *testing.T, release compat.Release) {
 	})
 	// The edit makes the current binary plan again.
 	generation := s.kubectl("patch", "radd/hello", "--type=merge", `--patch={"spec":{"values":"greeting: Hi"}}`, "-o", "jsonpath={.metadata.generation}")
-	eventually.Sees(t, "the freeze holds the edit", 2*time.Minute, func() (bool, string) {
+	eventually.Sees(t, "the freeze holds the edit", migrationTimeout, func() (bool, string) {
 		status := s.kubectl("get", "radd/hello", "-o", "jsonpath={.status.observedGeneration} {.status.hold.message}")
 		return strings.HasPrefix(status, generation+" ") && strings.Contains(status, "incident 7"), status
 	})

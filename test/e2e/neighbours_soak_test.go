@@ -81,6 +81,7 @@ func TestSoakCompatUnreadableObjects(t *testing.T) {
 
 		s.program = program
 		s.start()
+		s.awaitMigration()
 		s.kubectl("wait", "--for=delete", "--timeout=2m", "proxy/old")
 
 		lease, _ := s.acquire(`{"selector":{"pool":"new"}}`)
