@@ -131,6 +131,7 @@ func upgradeBeforeApproval(s *interruptedSync) {
 	s.awaitStart()
 	s.awaitMigration()
 
+	plan = s.hashAfterUpgrade(plan)
 	s.signalSync(plan)
 	s.wantSignalApplied(plan)
 }
@@ -139,6 +140,13 @@ func upgradeAfterWrittenApproval(s *interruptedSync) {
 	plan := s.stopBeforeApproval()
 	s.patchAddon(fmt.Sprintf(`{"spec":{"approve":%q}}`, plan))
 	s.awaitStart()
+
+	// An approval of another hash applies nothing.
+	if current := s.hashAfterUpgrade(plan); current != plan {
+		s.wantEqual("hooks before the second approval", s.startedHooks(), "")
+		s.patchAddon(fmt.Sprintf(`{"spec":{"approve":%q}}`, current))
+		plan = current
+	}
 
 	s.wantEqual("the approved plan", s.wantFinished(upgradeHooks).PlanHash, plan)
 }
@@ -154,6 +162,8 @@ func upgradeAfterUnreadSignal(s *interruptedSync) {
 		s.awaitEvent("SyncRefused", "again")
 		s.refresh(addons.PhaseOutOfSync)
 		s.wantEqual("hooks after the refusal", s.startedHooks(), "")
+
+		plan = s.hashAfterUpgrade(plan)
 		s.signalSync("")
 	}
 
@@ -166,6 +176,18 @@ func (s *interruptedSync) stopBeforeApproval() (plan string) {
 	s.stopWhen("the plan waits", inPhase(addons.PhaseOutOfSync))
 
 	return plan
+}
+
+// hashAfterUpgrade returns the hash by which a waiting plan is approved. That is the release's own since 0.3.0. The plan of
+// an earlier release gets another hash.
+func (s *interruptedSync) hashAfterUpgrade(plan string) string {
+	if s.release.AtLeast(compat.V030) {
+		return plan
+	}
+
+	s.awaitMigration()
+
+	return s.refresh(addons.PhaseOutOfSync).Plan.Hash
 }
 
 // signalSync approves a plan. Without one, the signal has no payload.

@@ -131,6 +131,8 @@ func (c *createCounter) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	_, _ = response.Body.WriteTo(w)
 }
 
+const insertMethod = "instances.insert"
+
 // heldInserts counts the VMs that are requested from an emulator of Compute Engine, and can hold their operations.
 type heldInserts struct {
 	cloud   *gce.Emulator
@@ -138,13 +140,14 @@ type heldInserts struct {
 	resumed chan struct{}
 
 	mu sync.Mutex
-	// names is a set, because a retry requests the same VM again.
-	names sets.Set[string]
+	// requests has the ID of each insert. A retry repeats its ID, and a replacement repeats the VM's name.
+	requests sets.Set[string]
 }
 
 func newHeldInserts(cloud *gce.Emulator) *heldInserts {
-	h := &heldInserts{cloud: cloud, resumed: make(chan struct{}), names: sets.New[string]()}
+	h := &heldInserts{cloud: cloud, resumed: make(chan struct{}), requests: sets.New[string]()}
 	cloud.SetFaults(h.fault)
+	cloud.Observe(h.record)
 
 	return h
 }
@@ -157,20 +160,20 @@ func (h *heldInserts) created() int {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 
-	return h.names.Len()
+	return h.requests.Len()
 }
 
-func (h *heldInserts) fault(call gce.Call) gce.Fault {
-	if call.Method != "instances.insert" {
-		return gce.Fault{}
-	}
-
+func (h *heldInserts) record(exchange gce.Exchange) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 
-	h.names.Insert(call.Name)
+	if exchange.Method == insertMethod && exchange.Status == http.StatusOK {
+		h.requests.Insert(exchange.URL.Query().Get("requestId"))
+	}
+}
 
-	if h.stalls.Load() {
+func (h *heldInserts) fault(call gce.Call) gce.Fault {
+	if call.Method == insertMethod && h.stalls.Load() {
 		return gce.Fault{Hold: h.resumed}
 	}
 
