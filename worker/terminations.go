@@ -13,7 +13,6 @@ import (
 	"example.com/fairlead/activities/provider"
 	"example.com/fairlead/api/crawl/ref"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/internal/pkg/extension"
 	"example.com/fairlead/internal/proxies/probes/probestate"
 	"example.com/fairlead/temporal/wire"
 )
@@ -25,11 +24,6 @@ const (
 	// forbiddenPause is added if a permission is missing.
 	forbiddenPause = time.Minute
 )
-
-// observer is not a function, because ProbeOptions must stay comparable.
-type observer interface {
-	Observed(context.Context, wire.ProxyRef) error
-}
 
 // terminations withdraws the proxies whose instance someone else is deleting, as in a node drain. Such an instance
 // can still pass its probes.
@@ -55,7 +49,7 @@ func (t *terminations) run(ctx context.Context) {
 
 		for _, name := range t.Providers.Names() {
 			backend, _ := t.Providers.Get(name) // nil if it was just removed
-			if watcher, ok := provider.As[extension.TerminationWatcher](backend); ok {
+			if watcher, ok := provider.As[provider.TerminationWatcher](backend); ok {
 				t.running.Go(func() { t.watch(watching, name, watcher) })
 			}
 		}
@@ -69,10 +63,10 @@ func (t *terminations) run(ctx context.Context) {
 	}
 }
 
-func (t *terminations) watch(ctx context.Context, name string, watcher extension.TerminationWatcher) {
+func (t *terminations) watch(ctx context.Context, name string, watcher provider.TerminationWatcher) {
 	wait.UntilWithContext(ctx, func(ctx context.Context) {
 		// The provider's health reports an unavailable backend.
-		err := watcher.WatchTerminations(ctx, func(e extension.InstanceEvent) { t.handle(ctx, e) })
+		err := watcher.WatchTerminations(ctx, func(e provider.InstanceEvent) { t.handle(ctx, e) })
 		if !apierrors.IsForbidden(err) {
 			return
 		}
@@ -88,7 +82,7 @@ func (t *terminations) watch(ctx context.Context, name string, watcher extension
 	}, rewatchAfter)
 }
 
-func (t *terminations) handle(ctx context.Context, e extension.InstanceEvent) {
+func (t *terminations) handle(ctx context.Context, e provider.InstanceEvent) {
 	key := wire.ProxyRef{Namespace: e.Namespace, Name: e.Name, UID: e.UID}
 
 	proxy := t.inService(ctx, key)
@@ -117,7 +111,7 @@ func (t *terminations) withdraw(ctx context.Context, proxy *crawl.Proxy, result 
 	defer cancel()
 
 	_ = probestate.SetOverride(ctx, t.Kubernetes, proxy, &result)
-	_ = t.Observed.Observed(ctx, ref.Of(proxy))
+	_ = t.Observed(ctx, ref.Of(proxy))
 }
 
 // resultOf returns the result for a proxy whose instance is terminating.

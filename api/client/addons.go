@@ -25,12 +25,12 @@ type Addon struct {
 	Running string `json:"running"`
 	Pending string `json:"pending"`
 	// Commit is the last commit that changed what runs, including the definition, if that is known. Version is what to
-	// show: that commit, a chart's version and the commit, or else Running. An API of version 0.10.0 or earlier has neither.
+	// show: that commit, a chart's version and the commit, or else Running.
 	Commit    string `json:"commit,omitempty"`
 	CommitURL string `json:"commitURL,omitempty"`
 	Version   string `json:"version,omitempty"`
-	// Origins is read by Origin. It is a pointer, so that Addon stays comparable.
-	Origins *map[string]CommitRef `json:"origins,omitempty"`
+	// Origins is read by Origin.
+	Origins map[string]CommitRef `json:"origins,omitempty"`
 	// WaitingFor is Approval, Dependencies, Dependents, Health, Hook, Resume, Retry, Uninstall, or the reason of a hold. WaitingUntil is when that
 	// wait ends, if that is known.
 	WaitingFor   string     `json:"waitingFor"`
@@ -46,7 +46,7 @@ type Addon struct {
 	// NextTry is when a failed sync is retried, or nil.
 	NextTry *time.Time `json:"nextTry,omitempty"`
 	// Pin names the fields of the source that an override sets in this cluster, with their values. Skipped says why a
-	// GitSync skips the definition. An API of version 0.11.0 or earlier has neither.
+	// GitSync skips the definition.
 	Pin     string `json:"pin,omitempty"`
 	Skipped string `json:"skipped,omitempty"`
 
@@ -62,8 +62,8 @@ type Addon struct {
 // Origin returns what to show for the running or the pending revision. The revision of a git source is the last commit
 // of a push, so Origin prefers the commit that changed the add-on. A release or a sync has its own Version.
 func (a Addon) Origin(revision string) CommitRef {
-	if a.Origins != nil && (*a.Origins)[revision].ID != "" {
-		return (*a.Origins)[revision]
+	if a.Origins[revision].ID != "" {
+		return a.Origins[revision]
 	}
 	return CommitRef{ID: revision}
 }

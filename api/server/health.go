@@ -26,8 +26,7 @@ import (
 // carriedOutLater matches the paths at which a change is only stored, for a workflow to carry out.
 var carriedOutLater = regexp.MustCompile(`^/v1/(addons|gitsyncs|pools)(/|$)|^/v1/proxies/[^/]+/[^/]+/replace$|^/v1/freeze$`)
 
-// Installation holds the API's functions that need other components. They are not fields of Options, which must stay
-// comparable.
+// Installation holds the API's functions that need other components.
 type Installation struct {
 	// RecordActivity adds a change to the timeline, such as a freeze or a cooldown. It must not block, and may be nil.
 	RecordActivity func(api.Activity)
@@ -53,7 +52,7 @@ type Installation struct {
 	// GeneratedTokens names the Secret in which the chart has generated a token for each scope, if it has.
 	GeneratedTokens types.NamespacedName
 	// Providers and Receivers manage the providers and the receivers of notifications. They may be nil.
-	Providers entryfile.Collection[api.ProviderSpec, api.Provider, api.Change]
+	Providers Providers
 	Receivers entryfile.Collection[api.ReceiverSpec, api.Receiver, api.AddedReceiver]
 	// Identity returns the cluster's name and the URL of its console, for other clusters. Either may be "", and it may be nil.
 	Identity func(context.Context) (name, consoleURL string)
@@ -61,27 +60,9 @@ type Installation struct {
 	TemporalUI temporalui.UI
 }
 
-// Health returns the state of the components. reporter is false while another replica is the
-// leader, so that only one of them notifies.
-func (a *API) Health(ctx context.Context) (components []api.Component, reporter bool) {
-	if a.server.leaderURL() != "" {
-		return nil, false
-	}
-	return a.server.components(ctx), true
-}
-
 // ProbeFollowed checks the clusters that the GitSyncs follow until ctx is canceled, so that this cluster's rollout report
 // can name those that are unreachable.
 func (a *API) ProbeFollowed(ctx context.Context) { a.server.addons.ProbeFollowed(ctx) }
-
-// ByteLimits returns all byte limits with their use. It fails unless this replica is the leader.
-func (a *API) ByteLimits(ctx context.Context) ([]api.ByteLimit, error) {
-	e, err := a.server.Desk.Engine()
-	if err != nil {
-		return nil, err
-	}
-	return a.server.usage.Limits(ctx, e)
-}
 
 func (s *server) healthRoutes(r chi.Router) {
 	r.Get("/v1/health", s.getHealth)

@@ -61,6 +61,8 @@ func (namedSessions) Session(token string) (string, []server.Scope, bool) {
 	return name, []server.Scope{server.ScopeCrawler}, ok
 }
 
+func (namedSessions) Limits(string) (string, team.Limits, bool) { return "1", team.LimitTo(nil), true }
+
 // holders lists the active leases as "client proxy".
 func (w teams) holders() (all []string) {
 	w.t.Helper()
@@ -107,7 +109,7 @@ func TestDemandCountsForOneTeamsPool(t *testing.T) {
 	w := newTeams(t, crawlerIn("b", "team-b"))
 	w.lease(`{}`, withBearer("b"))
 	replies := w.startWaiting(`{"selector":{"pool":"vendor"},"waitSeconds":1}`, withBearer("b"))
-	got := []lease.Usage{w.engine().UsageIn("team-a", "pool")["vendor"], w.engine().UsageIn("team-b", "pool")["vendor"]}
+	got := []lease.Usage{w.engine().UsageBy("team-a", "pool")["vendor"], w.engine().UsageBy("team-b", "pool")["vendor"]}
 	if diff := cmp.Diff([]lease.Usage{{Capacity: 1}, {Capacity: 1, Active: 1, Used: 1, Waiting: 1}}, got); diff != "" {
 		t.Error(diff)
 	}
@@ -173,7 +175,7 @@ func TestPersonAndTokenOfOneNameAreDifferentClients(t *testing.T) {
 	}
 	w.advance(time.Second)
 	w.lease(`{"session":"s"}`, person)
-	w.wantHolders(name+" team-a/a", "oidc:"+name+" team-b/b")
+	w.wantHolders(name+" team-a/a", "oidc:"+name+"#6b86b273ff34 team-b/b")
 }
 
 // limitedSessions is namedSessions with one subject and a limit.
@@ -199,7 +201,7 @@ func TestMissingLimitGrantsNothing(t *testing.T) {
 		granted  bool
 	}{
 		{limitlessSessions{}, false},
-		{namedSessions{}, true}, // a program's own implementation, which cannot have limits
+		{namedSessions{}, true},
 	} {
 		server.WithSessions(w.options.Tokens, tt.sessions)
 		listed := w.do(http.MethodGet, "/v1/proxies", "", ada).field(t, "count")

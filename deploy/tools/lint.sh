@@ -46,9 +46,8 @@ style() (
     exit
   fi
 
-  # A legacy package is a frozen copy of released code, so its lines are not new.
   files=$({ git diff --name-only --diff-filter=d "$style_base" -- "${@%...}"; git ls-files --others --exclude-standard -- "${@%...}"; } |
-    grep '\.go$' | grep -vE 'zz_generated|testdata/|/internal/legacy/') || exit 0
+    grep '\.go$' | grep -vE 'zz_generated|testdata/') || exit 0
 
   # Loading only the changed packages keeps this run short.
   packages=$(grep -v '^temporal/devserver/' <<< "$files" | xargs -r dirname | sort -u | sed 's|^|./|')
@@ -73,6 +72,18 @@ workflows() (
   mkdir -p "$lint_dir"
   cmp -s "$here/workflowcheck.yaml" "$config" || cp "$here/workflowcheck.yaml" "$config"
   go -C "$root" vet -vettool="$bin/workflowcheck" -config="$config" ./workflows/...
+)
+
+# dead_code: every function that is linked into the binary must be reachable from main.go. The exceptions are the Go
+# client, which serves other programs, and the local stack and the fake clouds, which also have controls for tests.
+dead_code() (
+  local found
+  cd "$root"
+  found=$("$bin/deadcode" .) || exit
+  if grep -vE '^(api/client/|deploy/local/|internal/dev/|$)' <<< "$found"; then
+    echo 'lint: delete these functions, or move them into a test file if only tests call them'
+    exit 1
+  fi
 )
 
 # github_workflows: shellcheck and pyflakes are disabled, so that the result does not depend on what is installed.
@@ -130,13 +141,14 @@ elif [ $# -gt 0 ]; then
   exit
 fi
 
-"$here/build.sh" workflowcheck
+"$here/build.sh" workflowcheck deadcode
 "$here/setup.sh" lint
 check 'the module' in_module .
 check 'the module temporal/devserver' in_module temporal/devserver
 check 'the style of new and changed lines' style
 check 'links to and within the manual' go -C "$root" run ./internal/tools/linklint
 check 'determinism of workflows/' workflows
+check 'no function is unreachable from main.go' dead_code
 check 'GitHub workflows' github_workflows
 check 'shell scripts' scripts
 check 'test names match build tags' test_names

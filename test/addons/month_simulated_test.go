@@ -136,8 +136,7 @@ func (c *simulatedCluster) step() {
 
 	c.steps++
 	if c.steps%c.pollEvery == 0 && !c.app.idle() {
-		_, err := c.app.syncer.Sync(c.app.Context(), wire.GitSyncRef{Name: "app"})
-		c.app.must(err)
+		c.app.syncDefinitions()
 	}
 
 	c.shared.step(false)

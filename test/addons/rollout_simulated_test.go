@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"crypto/rand"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
@@ -31,6 +32,7 @@ import (
 	"example.com/fairlead/activities/addon/source"
 	"example.com/fairlead/activities/git"
 	"example.com/fairlead/activities/gitsync"
+	"example.com/fairlead/activities/outcome"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/deploy/local/localtest"
 	"example.com/fairlead/internal/addons/gitops/checkout"
@@ -129,7 +131,7 @@ func (s *stagedRun) gitSync(production bool, interval time.Duration, staging str
 	g.Spec = addons.GitSyncSpec{Repo: s.main.Remote, Branch: "main", Path: clusterName(production), Interval: &metav1.Duration{Duration: interval}}
 	if production {
 		g.Spec.Repo, g.Spec.Branch = s.release.Remote, s.release.Git("branch", "--show-current")
-		g.Spec.Soak, g.Spec.Follow = s.soak.String(), &[]addons.FollowedCluster{{Name: "staging", URL: staging}}
+		g.Spec.Soak, g.Spec.Follow = s.soak.String(), []addons.FollowedCluster{{Name: "staging", URL: staging}}
 	}
 	return g
 }
@@ -151,7 +153,7 @@ func (p *simulatedPair) setWindow(open bool) {
 	g := p.production.gitSync()
 	g.Spec.Windows = nil
 	if !open {
-		g.Spec.Windows = &[]addons.Window{{Cron: "0 0 1 7 *", Duration: "1h"}}
+		g.Spec.Windows = []addons.Window{{Cron: "0 0 1 7 *", Duration: "1h"}}
 	}
 	p.production.must(p.production.Client.Update(p.production.Context(), g))
 }
@@ -259,6 +261,20 @@ func (c *simulated) app() *addons.Addon {
 }
 
 // step reconciles the add-on, after polling git if it is due. A bad upgrade that is rolled back runs for one tick.
+// syncDefinitions runs the activities of one sync. As in the workflow, a failure that the status reports is not an error.
+func (c *simulated) syncDefinitions() {
+	ref := wire.GitSyncRef{Name: "app"}
+
+	report, err := c.syncer.Fetch(c.Context(), ref)
+	if err == nil && report.Pending {
+		_, err = c.syncer.Apply(c.Context(), ref, report.Commit)
+	}
+
+	if _, reported := errors.AsType[*outcome.Failing](err); !reported {
+		c.must(err)
+	}
+}
+
 func (c *simulated) step(poll bool) {
 	if len(c.ran) > 0 {
 		c.ran[len(c.ran)-1].to = c.Now()
@@ -267,8 +283,7 @@ func (c *simulated) step(poll bool) {
 	c.observeOld()
 
 	if poll && (c.idle == nil || !c.idle()) {
-		_, err := c.syncer.Sync(c.Context(), wire.GitSyncRef{Name: "app"})
-		c.must(err)
+		c.syncDefinitions()
 	}
 	a := c.app()
 	if a.Name == "" {

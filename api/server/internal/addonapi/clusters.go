@@ -119,10 +119,8 @@ func (h rollouts) listClusters(w http.ResponseWriter, r *http.Request) error {
 func otherClusters(syncs []addons.GitSync, ownName string) (followed, peers []addons.FollowedCluster) {
 	var listed []addons.FollowedCluster
 	for _, g := range syncs {
-		followed = append(followed, g.Followed()...)
-		if g.Spec.Peers != nil {
-			listed = append(listed, *g.Spec.Peers...)
-		}
+		followed = append(followed, g.Spec.Follow...)
+		listed = append(listed, g.Spec.Peers...)
 	}
 
 	byName := func(a, b addons.FollowedCluster) int {
@@ -208,7 +206,7 @@ func viewOfReport(report rollout.Report, received time.Time) clusterView {
 		view.id = max(view.id, g.UID)
 		view.entries = append(view.entries, g.Cluster)
 		view.follows = append(view.follows, g.Follows...)
-		view.reportsFollows = view.reportsFollows || len(g.Follows) > 0 || !g.SyncedAt.IsZero()
+		view.reportsFollows = true
 
 		if commit := addonstate.Name(g.Commit); commit != "" && !slices.Contains(view.Commits, commit) {
 			view.Commits = append(view.Commits, commit)
