@@ -8,6 +8,8 @@ import (
 	"os"
 	"os/exec"
 	"testing"
+
+	"example.com/fairlead/internal/testutil/testcluster"
 )
 
 // Addresses that the namespace has, besides loopback.
@@ -39,7 +41,6 @@ func Inside(t *testing.T, hosts, resolvConf string) bool {
 	}
 
 	unshare := func(command ...string) *exec.Cmd {
-		// #nosec G204 -- the test's own binary
 		return exec.CommandContext(t.Context(), "unshare", append([]string{"--map-root-user", "--net", "--mount"}, command...)...) //nolint:gosec // the test runs itself
 	}
 
@@ -48,7 +49,9 @@ func Inside(t *testing.T, hosts, resolvConf string) bool {
 	}
 
 	cmd := unshare("sh", "-ec", setup, "sh", hosts, resolvConf, t.TempDir(), os.Args[0], "-test.run=^"+t.Name()+"$")
-	cmd.Env = append(os.Environ(), variable+"=1")
+
+	// The API server that the packages share is outside the namespace.
+	cmd.Env = append(os.Environ(), variable+"=1", testcluster.KubeconfigEnv+"=")
 
 	if out, err := cmd.CombinedOutput(); err != nil {
 		t.Errorf("in the network namespace: %v\n%s", err, out)

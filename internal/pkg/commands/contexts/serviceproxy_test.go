@@ -19,6 +19,7 @@ import (
 	fairlead "example.com/fairlead/api/client"
 	"example.com/fairlead/internal/pkg/kube/kubeuser"
 	"example.com/fairlead/internal/pkg/kube/serviceproxy"
+	"example.com/fairlead/internal/testutil/netnstest"
 )
 
 // newReader returns a cluster whose user has the reader's Role of the manual, and its release's API pod.
@@ -47,23 +48,9 @@ func newReader(t *testing.T, args ...string) (*cluster, *corev1.Pod) {
 	return c, pod
 }
 
-// serveEndpoint makes pod the endpoint of the API's Service. Kubernetes refuses a loopback address there, so the server
-// listens on another address of this machine.
+// serveEndpoint makes pod the endpoint of the API's Service.
 func (c *cluster) serveEndpoint(pod *corev1.Pod, handler http.HandlerFunc) {
-	addresses, err := net.InterfaceAddrs()
-	c.check(err)
-
-	var ip string
-
-	for _, address := range addresses {
-		if own, ok := address.(*net.IPNet); ok && own.IP.To4() != nil && own.IP.IsGlobalUnicast() {
-			ip = own.IP.String()
-		}
-	}
-
-	if ip == "" {
-		c.t.Skip("this machine has only loopback addresses")
-	}
+	const ip = netnstest.Private
 
 	listener, err := net.Listen("tcp", ip+":0")
 	c.check(err)
@@ -106,7 +93,20 @@ func serveReader(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-func TestAReaderUsesTheServiceProxy(t *testing.T) {
+// Kubernetes refuses a loopback address as an endpoint, so the cluster runs in a network namespace that has another.
+func TestServiceProxy(t *testing.T) {
+	t.Parallel()
+
+	if !netnstest.Inside(t, "127.0.0.1 localhost\n", "") {
+		return
+	}
+
+	t.Run("a reader uses it", readerUsesTheServiceProxy)
+	t.Run("a reader outlasts a pod that is not ready", readerOutlastsAnUnreadyPod)
+	t.Run("an older API is distinguished from a wrong token", olderAPIIsNotAWrongToken)
+}
+
+func readerUsesTheServiceProxy(t *testing.T) {
 	t.Parallel()
 
 	for name, args := range map[string][]string{"plain": nil, "TLS": {"--tls-cert-file=tls.crt"}} {
@@ -139,7 +139,7 @@ func TestAReaderUsesTheServiceProxy(t *testing.T) {
 	}
 }
 
-func TestAReaderOutlastsAPodThatIsNotReady(t *testing.T) {
+func readerOutlastsAnUnreadyPod(t *testing.T) {
 	t.Parallel()
 
 	c, pod := newReader(t)
@@ -156,7 +156,7 @@ func TestAReaderOutlastsAPodThatIsNotReady(t *testing.T) {
 	}
 }
 
-func TestAnOlderAPIIsDistinguishedFromAWrongToken(t *testing.T) {
+func olderAPIIsNotAWrongToken(t *testing.T) {
 	t.Parallel()
 
 	c, pod := newReader(t)
