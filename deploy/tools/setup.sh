@@ -77,12 +77,12 @@ install_conda() {
 
 # install_npm PACKAGE NAME/
 install_npm() {
-  local prefix
+  local prefix PATH=$bin:$PATH
   prefix=$cache/npm-$(digest <<< "$1")
   [ -e "$prefix/.complete" ] || lock_cache
   if [ ! -e "$prefix/.complete" ]; then
     if ! command -v npm > /dev/null; then
-      echo "Some tests require $1 from npm: install Node.js and npm."
+      echo "Some tests require $1 from npm: install Node.js 26 and npm."
       return
     fi
     echo "installing $1 from npm ..."
