@@ -60,6 +60,8 @@ type Repairer struct {
 	// unchecked has the listed workflows that have not been read yet, and waiting those that must be read again.
 	unchecked []string
 	waiting   map[string]bool
+	// unfinished has the remaining steps of each restart that failed after its termination, by workflow ID.
+	unfinished map[string]func(context.Context) error
 	// listed is false until the running workflows have been listed, and again after some were migrated.
 	listed bool
 	// migrated counts the restarts of older runs that the timeline does not have yet.
@@ -88,6 +90,7 @@ func (r *Repairer) Check(ctx context.Context) error {
 		r.pace = rate.NewLimiter(restartsPerSecond, 1)
 		r.quiet = map[need]quiet{}
 		r.waiting = map[string]bool{}
+		r.unfinished = map[string]func(context.Context) error{}
 	}
 
 	problem := r.list(ctx)
@@ -158,6 +161,14 @@ func (r *Repairer) finishMigration() {
 func (r *Repairer) check(ctx context.Context, id string) (due bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, runTimeout)
 	defer cancel()
+
+	if finish, ok := r.unfinished[id]; ok {
+		if err := finish(ctx); err != nil && !isNotFound(err) {
+			return true, err
+		}
+
+		delete(r.unfinished, id)
+	}
 
 	described, err := r.Temporal.DescribeWorkflow(ctx, id, "")
 	if err != nil && !isNotFound(err) {

@@ -2,6 +2,7 @@ package planversion
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"maps"
@@ -67,6 +68,8 @@ type world struct {
 	events   []string
 	// listed has the IDs that RunningOfType returns, by workflow type.
 	listed map[string]map[string]bool
+	// startErr fails each start of an Addon's workflow.
+	startErr error
 }
 
 func newWorld(t *testing.T) *world {
@@ -104,6 +107,10 @@ func (w *world) Changed(_ context.Context, ref wire.ProxyRef) error {
 }
 
 func (w *world) AddonChanged(_ context.Context, ref wire.AddonRef) error {
+	if w.startErr != nil {
+		return w.startErr
+	}
+
 	w.events = append(w.events, "start "+wire.AddonID(ref))
 
 	return nil
@@ -317,5 +324,26 @@ func TestAWorkerLeavesTheQueuesThatItDoesNotServe(t *testing.T) {
 
 	if running := w.runningAfter(2*quietPeriod, id); len(running) == 0 {
 		t.Error("a worker for proxies has terminated the workflow of an add-on")
+	}
+}
+
+func TestARestartThatFailsAfterTheTerminationIsFinishedLater(t *testing.T) {
+	w := newWorld(t)
+
+	const id = "addon/app/1"
+
+	w.runOnOlderWorker(wire.QueueAddons, id, script{Version: addon.Oldest - 1})
+	w.must(w.Temporal.SignalWorkflow(t.Context(), id, "", wire.SignalSync, nil))
+	w.startErr = errors.New("unavailable")
+
+	for w.Check(t.Context()) == nil && w.now.Sub(time.Time{}) < 3*quietPeriod {
+		w.now = w.now.Add(checkInterval)
+	}
+
+	w.startErr = nil
+	w.runningAfter(checkInterval)
+
+	if diff := cmp.Diff([]string{"start " + id, "refuse " + id, "record Cluster /workflows"}, w.events); diff != "" {
+		t.Errorf("starts, Events and timeline entries (-want +got):\n%s", diff)
 	}
 }

@@ -35,27 +35,40 @@ func (r *Repairer) restart(ctx context.Context, run *workflowservice.DescribeWor
 		return err
 	}
 
+	terminated := err == nil
 	entry, uid := entryOf(kind, object.GetWorkflowId())
 
-	var problem error
-
-	if err == nil {
+	if terminated {
 		r.report(entry, n, reason)
-		problem = r.refuseUnwritten(ctx, kind, object, wire.AddonRef{Name: entry.Name, UID: uid})
 	}
 
-	if err := r.terminateOperations(ctx, run, reason); err != nil {
-		return err
+	finish := func(ctx context.Context) error {
+		if err := r.terminateOperations(ctx, run, reason); err != nil {
+			return err
+		}
+
+		switch kind.workflow {
+		case wire.WorkflowProxy:
+			return r.Starter.Changed(ctx, wire.ProxyRef{Namespace: entry.Namespace, Name: entry.Name, UID: uid})
+		case wire.WorkflowAddon:
+			addon := wire.AddonRef{Name: entry.Name, UID: uid}
+			if err := r.Starter.AddonChanged(ctx, addon); err != nil || !terminated {
+				return err
+			}
+
+			return r.refuseUnwritten(ctx, kind, object, addon)
+		}
+
+		return nil
 	}
 
-	switch kind.workflow {
-	case wire.WorkflowAddon:
-		return errors.Join(problem, r.Starter.AddonChanged(ctx, wire.AddonRef{Name: entry.Name, UID: uid}))
-	case wire.WorkflowProxy:
-		return r.Starter.Changed(ctx, wire.ProxyRef{Namespace: entry.Namespace, Name: entry.Name, UID: uid})
+	// The run is closed now, so no later check would find what is left to do.
+	err = finish(ctx)
+	if err != nil {
+		r.unfinished[run.GetWorkflowExecutionInfo().GetExecution().GetWorkflowId()] = finish
 	}
 
-	return nil
+	return err
 }
 
 // terminateOperations terminates run and its children. An operation that cannot replay its cancellation would otherwise
@@ -95,10 +108,6 @@ func (r *Repairer) report(entry api.Activity, n need, reason string) {
 // refuseUnwritten reports the sync requests that were lost with a terminated run. They are not passed on, because one
 // without a hash could approve a plan that its sender has not seen.
 func (r *Repairer) refuseUnwritten(ctx context.Context, kind objectKind, run *commonpb.WorkflowExecution, addon wire.AddonRef) error {
-	if kind.workflow != wire.WorkflowAddon {
-		return nil
-	}
-
 	h, err := readHistory(ctx, r.Temporal, kind, run)
 	if err != nil || h.unwritten == 0 {
 		return err
