@@ -108,7 +108,9 @@ func TestTheDefaultAccountOfFluxIsCarriedOver(t *testing.T) {
 		flag     = "--default-service-account=tenant"
 		instance = "{apiVersion: fluxcd.controlplane.io/v1, kind: FluxInstance, metadata: {name: flux, namespace: flux-system}, spec: {cluster: {multitenant: true}}}"
 		source   = "{apiVersion: source.toolkit.fluxcd.io/v1, kind: GitRepository, metadata: {name: flux-system, namespace: flux-system}, spec: {url: 'https://git.example/a'}}"
-		patch    = "resources: [components.yaml]\npatches: [{target: {kind: Deployment}, patch: '- {op: add, path: /spec/template/spec/containers/0/args/-, value: " + flag + "}'}]"
+		crd      = "{apiVersion: apiextensions.k8s.io/v1, kind: CustomResourceDefinition, metadata: {name: helmreleases.helm.toolkit.fluxcd.io}, spec: {versions: [{schema: " +
+			"{openAPIV3Schema: {description: 'If the --default-service-account flag is set, its value will be used as a controller level fallback'}}}]}}"
+		patch = "resources: [components.yaml]\npatches: [{target: {kind: Deployment}, patch: '- {op: add, path: /spec/template/spec/containers/0/args/-, value: " + flag + "}'}]"
 	)
 
 	controller := func(component, suffix, args string) string {
@@ -126,6 +128,7 @@ func TestTheDefaultAccountOfFluxIsCarriedOver(t *testing.T) {
 	release := releaseText("")
 	confined := []string{"serviceAccountRef:\n", "  name: tenant\n"}
 	lost := []string{"\nwarning: helm-controller may confine HelmRelease web/web with --default-service-account"}
+	stock := archived("flux/components.yaml", controller("helm-controller", "", "")+"\n---\n"+crd)
 	files := archived("flux/components.yaml", controller("helm-controller", "", "")) + archived("flux/kustomization.yaml", patch) + archived("web/release.yaml", release)
 
 	runCases(t, map[string]importCase{
@@ -135,6 +138,8 @@ func TestTheDefaultAccountOfFluxIsCarriedOver(t *testing.T) {
 		"its own account":    saved([]string{"  name: own\n"}, releaseText("serviceAccountName: own"), controller("helm-controller", "", flag)),
 		"another controller": unconfined(saved([]string{"1 ready"}, release, controller("helm-controller", "", ""), controller("kustomize-controller", "", flag))),
 		"no Deployment":      unconfined(saved([]string{"1 ready", "does not show whether Deployment helm-controller has --default-service-account\n"}, release)),
+		"the stock CRDs":     unconfined(importCase{archive: stock + archived("web/release.yaml", release), has: []string{"1 ready"}}),
+		"a comment":          unconfined(importCase{archive: archived("web.yaml", "# multitenant: true\n  # - "+flag+"\n"+release), has: []string{"1 ready"}}),
 		"a rendered patch": {
 			archive: files + archived("kustomization.yaml", "resources: [flux, web/release.yaml, root.yaml]") + archived("root.yaml", kustomizationText("flux-system", ".", "serviceAccountName: admin")),
 			has:     confined,

@@ -13,6 +13,9 @@ import (
 var (
 	// lenientController matches the images of kustomize-controller before 1.9, which made strictness the default.
 	lenientController = regexp.MustCompile(`kustomize-controller:v(0|1\.[0-8])\.`)
+	// withoutEffect matches what mentions a default ServiceAccount but sets none: a comment line, and the description
+	// in Flux's own CRDs, which every gotk-components.yaml has.
+	withoutEffect = regexp.MustCompile(`(?m)^[ \t]*#.*|` + defaultAccountFlag + `\s+flag\b`)
 	// multitenant matches the settings of a FluxInstance and of Flux's chart that set a default ServiceAccount.
 	multitenant    = regexp.MustCompile(`multitenant"?:\s*true|multitenancy"?:[\s{]*"?enabled"?:\s*true`)
 	luaHealthCheck = regexp.MustCompile(`resource\.customizations\.health\.\w|health\.lua"?:`)
@@ -46,7 +49,12 @@ func (s *settings) observe(text []byte) {
 }
 
 func (s *settings) observeAccount(text []byte) {
-	s.defaultAccount = s.defaultAccount || bytes.Contains(text, []byte(defaultAccountFlag)) || bytes.Contains(text, []byte("multitenan")) && multitenant.Match(text)
+	if !bytes.Contains(text, []byte(defaultAccountFlag)) && !bytes.Contains(text, []byte("multitenan")) {
+		return
+	}
+
+	text = withoutEffect.ReplaceAll(text, nil)
+	s.defaultAccount = s.defaultAccount || bytes.Contains(text, []byte(defaultAccountFlag)) || multitenant.Match(text)
 }
 
 // strict reports whether Flux rejects an undefined variable. Without evidence, it does, as current versions do.
