@@ -32,7 +32,9 @@ func (r *runner) stallDetector() *stalled.Detector {
 }
 
 // addVersionRepair restarts the workflows that other releases have left behind, and records that in the timeline.
-func (r *runner) addVersionRepair(signaller *starter.Signaller) error {
+// It begins once polling is closed. Until then, as while the CRDs are too old, only an older worker may be running, and
+// that could not execute the new runs.
+func (r *runner) addVersionRepair(signaller *starter.Signaller, polling <-chan struct{}) error {
 	recorder := &timeline.Recorder{Store: r.timelineStore(), Now: time.Now, Log: r.log}
 	repairer := &planversion.Repairer{
 		Suspects: r.suspects, Temporal: r.temporal, Starter: signaller, Record: recorder.Record, RefuseSync: r.refuseSync, Now: time.Now, Log: r.log,
@@ -47,7 +49,16 @@ func (r *runner) addVersionRepair(signaller *starter.Signaller) error {
 		repairer.Queues = append(repairer.Queues, wire.QueuePools, wire.QueueMain)
 	}
 
-	return errors.Join(r.mgr.Add(anyReplica(repairer.Run)), r.mgr.Add(anyReplica(func(ctx context.Context) error {
+	repair := func(ctx context.Context) error {
+		select {
+		case <-polling:
+			return repairer.Run(ctx)
+		case <-ctx.Done():
+			return nil
+		}
+	}
+
+	return errors.Join(r.mgr.Add(anyReplica(repair)), r.mgr.Add(anyReplica(func(ctx context.Context) error {
 		recorder.Run(ctx)
 
 		return nil

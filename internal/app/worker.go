@@ -24,7 +24,16 @@ func (r *runner) addWorker(ctx context.Context) error {
 	if err := r.mgr.AddReadyzCheck("temporal", temporalReady(r.temporal, r.temporalOptions.Namespace)); err != nil {
 		return fmt.Errorf("add the Temporal readiness check: %w", err)
 	}
-	work := worker.Options{Temporal: r.temporal, Kubernetes: r.live, Log: r.log, OnPolling: r.onPolling, Skew: &skew.Meter{}}
+	work := worker.Options{Temporal: r.temporal, Kubernetes: r.live, Log: r.log, Skew: &skew.Meter{}}
+	polling := make(chan struct{})
+	work.OnPolling = func() {
+		close(polling)
+
+		if r.onPolling != nil {
+			r.onPolling()
+		}
+	}
+
 	signaller := &starter.Signaller{Temporal: r.temporal}
 	work.Queues = append(work.Queues, r.notificationQueue())
 	if r.manager.managesProxies() {
@@ -57,7 +66,7 @@ func (r *runner) addWorker(ctx context.Context) error {
 
 	warning := func() string { return cmp.Or(crds.warning(), work.Skew.Warning()) }
 
-	return errors.Join(r.mgr.Add(anyReplica(r.heartbeat(health.Workers, warning))), r.mgr.Add(anyReplica(r.stallDetector().Run)), r.addVersionRepair(signaller))
+	return errors.Join(r.mgr.Add(anyReplica(r.heartbeat(health.Workers, warning))), r.mgr.Add(anyReplica(r.stallDetector().Run)), r.addVersionRepair(signaller, polling))
 }
 
 // runWorker waits until the CRDs are recent enough and Temporal is available, and then polls for tasks. The wait does not
