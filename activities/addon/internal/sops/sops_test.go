@@ -68,6 +68,7 @@ func TestDecryptMatchesTheSopsProgram(t *testing.T) {
 		"a.json":         {text: `{"z": "` + canary + `", "a": [1, 2.5, true, null, {"b": "<é>"}], "e": {}, "n_unencrypted": 1000000}`},
 		"escapes.json":   {text: `{"z": "` + canary + `", "tab": "\ta\nb", "a_unencrypted": ["\u0085 \u007f", 1e21, 1e-7]}`},
 		"marked.yaml":    {"a: b\n# secret\nc:\n  - " + canary + "\nd: e\n", []string{"--encrypted-comment-regex", "secret", "--mac-only-encrypted"}},
+		"repeated.json":  {text: `{"//": "one", "a": "` + canary + `", "//": "two"}`},
 		"data.json":      {text: `{"data": "` + canary + `"}`},
 		"db.env":         {text: "# note\nPASSWORD=" + canary + "\nURL=a=b #c\nEMPTY=\nLINES=a\\nb\nQUOTED=\"x y\"\nPORT_unencrypted=1\n"},
 		"app.ini":        {text: "top = 1\n; note\n[db]\npassword = " + canary + "\nlonger_name = a b\n[other]\nx_unencrypted = y\n"},

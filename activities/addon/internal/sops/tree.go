@@ -115,9 +115,10 @@ func (d *decoder) document(document *yaml.Node) error {
 	return d.walk(root, position{}, above)
 }
 
-// checkKeys refuses the keys that sops does. The MAC covers no key, so a repeated one could blank a value.
+// checkKeys refuses the keys that sops does. The MAC covers no key, so a repeated one could blank a value. JSON
+// may repeat a key, as for comments, so that is allowed if each of its values is encrypted for it.
 func checkKeys(mapping *yaml.Node, at []string) error {
-	seen := map[string]bool{}
+	wasEncrypted := map[string]bool{}
 
 	for entry := range slices.Chunk(mapping.Content, 2) {
 		key := entry[0]
@@ -131,11 +132,12 @@ func checkKeys(mapping *yaml.Node, at []string) error {
 			return fmt.Errorf("the value of %s is not a mapping", position{path: append(at, key.Value)})
 		}
 
-		if seen[key.Value] {
+		isEncrypted := valueForm.MatchString(entry[1].Value)
+		if previous, repeated := wasEncrypted[key.Value]; repeated && (!previous || !isEncrypted) {
 			return fmt.Errorf("the key %s occurs twice", position{path: append(at, key.Value)})
 		}
 
-		seen[key.Value] = true
+		wasEncrypted[key.Value] = isEncrypted
 	}
 
 	return nil
