@@ -66,6 +66,7 @@ func TestTheLimitsOfAProjectMustBeAccepted(t *testing.T) {
 		"its own cluster":       unconfined(changed("server: '*'", "server: 'https://kubernetes.default.svc'")),
 		"every namespaced kind": unconfined(app + projectText(openProject+"namespaceResourceWhitelist: [{group: '*', kind: '*'}]")),
 		"a confined parent":     unconfined(nested + projectText("")),
+		"every repository":      unconfined(changed("['*']", "['**']")),
 		"no project":            {archive: app, has: []string{"1 ready", "note: a protection may be lost, because the input does not show the restrictions and sync windows of AppProject default\n"}},
 	})
 }
@@ -140,6 +141,7 @@ func TestTheDefaultAccountOfFluxIsCarriedOver(t *testing.T) {
 		"no Deployment":      unconfined(saved([]string{"1 ready", "does not show whether Deployment helm-controller has --default-service-account\n"}, release)),
 		"the stock CRDs":     unconfined(importCase{archive: stock + archived("web/release.yaml", release), has: []string{"1 ready"}}),
 		"a comment":          unconfined(importCase{archive: archived("web.yaml", "# multitenant: true\n  # - "+flag+"\n"+release), has: []string{"1 ready"}}),
+		"another chart":      unconfined(importCase{archive: archived("web.yaml", releaseText("values: {multitenancy: {enabled: true}}")), has: []string{"1 ready"}}),
 		"a rendered patch": {
 			archive: files + archived("kustomization.yaml", "resources: [flux, web/release.yaml, root.yaml]") + archived("root.yaml", kustomizationText("flux-system", ".", "serviceAccountName: admin")),
 			has:     confined,

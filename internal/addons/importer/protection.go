@@ -113,7 +113,7 @@ func (im *importer) recordProtections(a *app, projects []object) {
 // cluster-scoped kinds allows none.
 func (l projectLimits) confining(spec *argoSpec) []string {
 	confines := map[string]bool{
-		"sourceRepos":                !slices.Contains(l.SourceRepos, "*") || slices.ContainsFunc(l.SourceRepos, isDenial),
+		"sourceRepos":                !slices.ContainsFunc(l.SourceRepos, isWildcard) || slices.ContainsFunc(l.SourceRepos, isDenial),
 		"destinations":               !l.allowsEveryNamespace(spec),
 		"clusterResourceWhitelist":   !slices.ContainsFunc(l.ClusterResourceWhitelist, resourcePattern.matchesAll),
 		"namespaceResourceWhitelist": len(l.NamespaceResourceWhitelist) > 0 && !slices.ContainsFunc(l.NamespaceResourceWhitelist, resourcePattern.matchesAll),
@@ -138,10 +138,12 @@ func (l projectLimits) allowsEveryNamespace(spec *argoSpec) (allowed bool) {
 		}
 
 		patterns := slices.DeleteFunc([]string{to.Server, to.Name}, func(pattern string) bool { return pattern == "" })
-		allowed = allowed || to.Namespace == "*" && matchesGlob(patterns, own)
+		allowed = allowed || isWildcard(to.Namespace) && matchesGlob(patterns, own)
 	}
 
 	return allowed
 }
+
+func isWildcard(pattern string) bool { return pattern == "*" || pattern == "**" }
 
 func isDenial(pattern string) bool { return strings.HasPrefix(pattern, "!") }

@@ -16,6 +16,8 @@ var (
 	// withoutEffect matches what mentions a default ServiceAccount but sets none: a comment line, and the description
 	// in Flux's own CRDs, which every gotk-components.yaml has.
 	withoutEffect = regexp.MustCompile(`(?m)^[ \t]*#.*|` + defaultAccountFlag + `\s+flag\b`)
+	// fluxInstallation matches the kind and the charts that install Flux. Other charts have settings for tenants too.
+	fluxInstallation = regexp.MustCompile(`FluxInstance|flux-instance|flux2`)
 	// multitenant matches the settings of a FluxInstance and of Flux's chart that set a default ServiceAccount.
 	multitenant    = regexp.MustCompile(`multitenant"?:\s*true|multitenancy"?:[\s{]*"?enabled"?:\s*true`)
 	luaHealthCheck = regexp.MustCompile(`resource\.customizations\.health\.\w|health\.lua"?:`)
@@ -54,7 +56,8 @@ func (s *settings) observeAccount(text []byte) {
 	}
 
 	text = withoutEffect.ReplaceAll(text, nil)
-	s.defaultAccount = s.defaultAccount || bytes.Contains(text, []byte(defaultAccountFlag)) || multitenant.Match(text)
+	isLockedDown := fluxInstallation.Match(text) && multitenant.Match(text)
+	s.defaultAccount = s.defaultAccount || bytes.Contains(text, []byte(defaultAccountFlag)) || isLockedDown
 }
 
 // strict reports whether Flux rejects an undefined variable. Without evidence, it does, as current versions do.
