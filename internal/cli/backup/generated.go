@@ -127,7 +127,8 @@ func (p *plan) restoreCredentials(cmd *cobra.Command, c client.Client, replace b
 		}
 	}
 
-	printLine(cmd, "Replaced %s with the saved contents. If you have copied a token or the CA from this installation, read it again.", listIDs(p.differing))
+	printLine(cmd, "Replaced %s with the saved contents, except for any credential that this installation has retired, which its starter replaces again. "+
+		"If you have copied a token or the CA from this installation, read it again.", listIDs(p.differing))
 
 	return nil
 }
