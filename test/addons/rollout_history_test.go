@@ -244,7 +244,7 @@ func TestPromotionThroughGitHistories(t *testing.T) {
 	}
 }
 
-// A report of 0.5.0 is judged by its sources, so the oracle must find the faults of that release.
+// An add-on without a rendered history is judged by its sources, so the oracle must find the faults of that method.
 func TestTheOracleFindsWhatSourcesMiss(t *testing.T) {
 	t.Parallel()
 

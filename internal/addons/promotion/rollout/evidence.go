@@ -49,7 +49,7 @@ func newEvidence(j Judge, theirs *Addon, history *addons.ContentHistory, change 
 
 	translate := d.translation(slices.Concat(change.Running, change.Proposed))
 	for _, e := range editsOf(change) {
-		e.ranHere = slices.ContainsFunc(change.Seen, func(v Version) bool { return v.Hash != "" && e.in(v.Content) })
+		e.ranHere = d.hasRevertRules() && slices.ContainsFunc(change.Seen, func(v Version) bool { return v.Hash != "" && e.in(v.Content) })
 		e.Digest = translate(e.Field)
 		e.replaces.Digest = translate(e.replaces)
 		d.edits = append(d.edits, e)
@@ -175,7 +175,7 @@ func (d *evidence) findingOf(e edit, has presence, i int) finding {
 		}
 
 		goesBack := slices.ContainsFunc(d.values[:i], func(earlier map[uint32]Digest) bool { return earlier[name] == d.values[later][name] })
-		if goesBack {
+		if goesBack && d.hasRevertRules() {
 			f.standing = reverted
 			f.undone = d.sourceOf(later)
 			return f

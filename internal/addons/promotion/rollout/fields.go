@@ -15,9 +15,6 @@ import (
 // have changed are.
 const maxFields = 800
 
-// WholeFormat is the Format of a rendered history whose newest record has each WholeField.
-const WholeFormat = 2
-
 // FieldKind says how a rendered field is recorded and compared.
 type FieldKind int
 

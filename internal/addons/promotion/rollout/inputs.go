@@ -29,7 +29,7 @@ func newSourceEvidence(j Judge, theirs *Addon, c Change, counterparts []counterp
 
 	layered := Content{}
 	for digest, name := range c.Inputs {
-		if strings.HasPrefix(name, ValuesInput) {
+		if strings.HasPrefix(name, ValuesInput) && d.hasOverrideRules() {
 			layered.Insert(digest)
 		}
 	}
@@ -172,7 +172,7 @@ func (d *evidence) workedAround(has presence, i int) bool {
 	recovered := true
 
 	// Only the last of consecutive failures shows with which setting the followed cluster recovered.
-	for k := i - 1; k >= 0 && has(k); k-- {
+	for k := i - 1; k >= 0 && has(k) && d.hasOverrideRules(); k-- {
 		failed := d.outcome(k) == rejected
 		if failed && recovered && !namesOf(d.versions[k].Content).IsSuperset(theirsOnly) {
 			return true

@@ -72,10 +72,7 @@ func judgeFields(c Change, trace trace) (findings []finding) {
 
 // hides reports whether the followed cluster's report would not show an edit even if that cluster had it.
 func (d *evidence) hides(e edit, sourcesChange bool) bool {
-	// A history that 0.6.0 stored has no whole texts and lists, also after an upgrade.
-	lacksWhole := e.Kind == WholeField && d.history.Format < WholeFormat
-
-	return e.Kind == SecretField || sourcesChange && lacksWhole
+	return e.Kind == SecretField || sourcesChange && d.lacksWholeField(e)
 }
 
 // isOfVersionNotRun reports whether an edit gives a container a version that the followed cluster has not run. The
