@@ -16,9 +16,11 @@ import (
 const (
 	// maxArchive bounds a packaged chart, in bytes.
 	maxArchive = 64 << 20
+	// maxUnpacked bounds the files of a chart and its subcharts, in bytes. Helm's own limit would exceed a render's memory.
+	maxUnpacked = 100 << 20
 	// maxFiles bounds the files of a chart and its subcharts.
 	maxFiles = 20_000
-	// maxNested limits the nesting depth of archives. Helm has no limit, and an archive can contain itself.
+	// maxNested limits the nesting depth of archives, because an archive can contain itself.
 	maxNested = 8
 )
 
@@ -31,13 +33,13 @@ type budget struct {
 	files int
 }
 
-func newBudget() *budget { return &budget{bytes: loader.MaxDecompressedChartSize, files: maxFiles} }
+func newBudget() *budget { return &budget{bytes: maxUnpacked, files: maxFiles} }
 
 func (b *budget) spend(size int64) error {
 	b.bytes -= size
 	b.files--
 	if b.bytes < 0 {
-		return fmt.Errorf("%w: it unpacks to more than %d bytes", ErrTooLarge, loader.MaxDecompressedChartSize)
+		return fmt.Errorf("%w: it unpacks to more than %d bytes", ErrTooLarge, maxUnpacked)
 	}
 	if b.files < 0 {
 		return fmt.Errorf("%w: it has more than %d files", ErrTooLarge, maxFiles)
@@ -80,11 +82,11 @@ func (b *budget) walk(data []byte, depth int) error {
 		return nil
 	}
 	// Limit the whole stream, not just the file contents: an archive may consist entirely of tar headers.
-	stream := &io.LimitedReader{R: unzipped, N: 2 * loader.MaxDecompressedChartSize}
+	stream := &io.LimitedReader{R: unzipped, N: 2 * maxUnpacked}
 	for files := tar.NewReader(stream); ; {
 		header, err := files.Next()
 		if stream.N <= 0 {
-			return fmt.Errorf("%w: it unpacks to more than %d bytes", ErrTooLarge, loader.MaxDecompressedChartSize)
+			return fmt.Errorf("%w: it unpacks to more than %d bytes", ErrTooLarge, maxUnpacked)
 		}
 		if err != nil {
 			return nil
