@@ -32,10 +32,13 @@ spec:
 // uninstall sets the uninstall annotation and deletes the Addon.
 func (w *world) uninstall() {
 	w.t.Helper()
+
+	// The deletion comes first, because the uninstalls of parallel tests would wait for an Addon that has only the annotation.
+	w.must(w.admin.Delete(w.t.Context(), w.object()))
+
 	o := w.object()
 	o.Annotations = map[string]string{addons.AnnotationUninstall: "true"}
 	w.must(w.admin.Update(w.t.Context(), o))
-	w.must(w.admin.Delete(w.t.Context(), o))
 }
 
 func (w *world) remove() wire.AddonRemoved {

@@ -76,7 +76,7 @@ func TestAClusterScopedOwnerShowsChildrenOnlyInTheAddonsNamespace(t *testing.T) 
 		return &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: "settings", OwnerReferences: owners}}
 	}
 	i := New(Options{Cluster: fake.NewClientBuilder().WithObjects(child("shop"), child("other-team")).Build()})
-	for home, want := range map[string]*[]api.ObjectHealth{
+	for home, want := range map[string][]api.ObjectHealth{
 		"shop": {{Object: api.Object{Version: "v1", Kind: "ConfigMap", Namespace: "shop", Name: "settings"}}},
 		"":     nil,
 	} {

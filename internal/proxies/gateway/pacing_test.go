@@ -375,7 +375,7 @@ func TestRefusedRequestWaitsForTwoMinutesOrUntilItsClientLeaves(t *testing.T) {
 	})
 }
 
-func TestGatewaysPaceThemselvesIfTheAPIHasNoPacer(t *testing.T) {
+func TestGatewaysPaceThemselvesIfThePacersRoutesFail(t *testing.T) {
 	inVirtualTime(t, "", func(t *testing.T, s *virtualSite) {
 		var refusals, calls atomic.Int32
 
@@ -414,6 +414,8 @@ func TestGatewaysPaceThemselvesIfTheAPIHasNoPacer(t *testing.T) {
 		crawlers.Wait()
 		expectBetween(t, "time for 200 pages at 4 a second", time.Since(started), 45*time.Second, 100*time.Second)
 		expectBetween(t, "refusals", refusals.Load(), 1, 100)
-		expectBetween(t, "calls to the missing routes", calls.Load(), 1, 10)
+
+		// After a failure, each of the two gateways pauses its calls for 2.5 seconds.
+		expectBetween(t, "calls to the failing routes", calls.Load(), 1, 2*int32(1+time.Since(started)/(2500*time.Millisecond)))
 	})
 }
