@@ -62,6 +62,13 @@ func checkClustersFrom(t *testing.T, release compat.Release, upgraded string) {
 
 	s.upgradeWithoutChanges("app")
 	s.awaitAPIAnswers()
+
+	// Production must remember the rejection while it waits for a staging cluster that is too old.
+	if upgraded == "prod" && release != compat.Newest {
+		prod.awaitHold("app", oldClusterHold)
+		w.stages["staging"].upgradeWithoutChanges("app")
+	}
+
 	w.awaitRejection("prod", bad)
 
 	if after := commits(); after != before {

@@ -3,7 +3,6 @@
 package addons_test
 
 import (
-	"fmt"
 	"testing"
 	"time"
 
@@ -30,19 +29,14 @@ const (
 )
 
 // TestSoakCompatNewHealthRulesApplyNothing upgrades from 0.7.0 beside a refused route, an unbound claim with a dependent,
-// and an outage. The CRD lacks status.unrun and status.health.pods throughout.
+// and an outage.
 func TestSoakCompatNewHealthRulesApplyNothing(t *testing.T) {
 	t.Parallel()
 	compat.Only(compat.V070).Run(t, checkNewHealthRules)
 }
 
 func checkNewHealthRules(t *testing.T, release compat.Release) {
-	const status = "/spec/versions/0/schema/openAPIV3Schema/properties/status/properties/"
-
 	s := newStage(t, localtest.Program(t, release.Program()), "5s")
-	s.run("kubectl", "patch", "crd/addons.rendimiento.ai", "--type=json", "-p",
-		fmt.Sprintf(`[{"op":"remove","path":"%sunrun"},{"op":"remove","path":"%[1]shealth/properties/pods"}]`, status))
-
 	p := &pipeline{T: t, repo: t.TempDir(), staging: s}
 	s.run("git", "init", "-b", "main", p.repo)
 

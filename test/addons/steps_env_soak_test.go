@@ -43,6 +43,8 @@ type interruptedSync struct {
 	release  compat.Release
 	// released is the add-on's run when the release stopped.
 	released compat.Run
+	// stoppedAt is a time between the release's stop and the current binary's start.
+	stoppedAt time.Time
 	// awaitStop waits until the release has stopped, and awaitStart until the current binary has started.
 	awaitStop, awaitStart func()
 	// stalledHook names a Job that does not finish, and failingHook one that fails once.
@@ -65,6 +67,7 @@ func (s *interruptedSync) stopWhen(what string, reached func(addons.AddonStatus)
 	s.Helper()
 	s.await(what, reached)
 	s.awaitStop()
+	s.stoppedAt = time.Now()
 
 	if st := s.current().Status; !reached(st) {
 		s.Fatalf("the release stopped at %s: %s; want that %s", st.Phase, st.Message, what)
@@ -88,7 +91,7 @@ func (s *interruptedSync) awaitMigration() {
 func (s *interruptedSync) storesReleases() bool { return s.release.AtLeast(compat.V030) }
 
 // awaitResumedActivity waits until the new worker runs the activity that the release left unfinished. That is a retry,
-// unless the workflow was restarted.
+// or a new activity if the release has handed its wait over, or the workflow was restarted.
 func (s *interruptedSync) awaitResumedActivity() {
 	s.awaitMigration()
 
@@ -109,7 +112,7 @@ func (s *interruptedSync) awaitResumedActivity() {
 			return false
 		}
 
-		return s.release.RestartsAddons() || pending[0].GetAttempt() > 1
+		return pending[0].GetLastStartedTime().AsTime().After(s.stoppedAt)
 	})
 }
 
