@@ -58,6 +58,12 @@ func checkClustersFrom(t *testing.T, release compat.Release, upgraded string) {
 
 		return all
 	}
+
+	// After a rollback, the waiting plan gets its commit only in the next reconcile, so the release must have done one.
+	inputs := s.awaitAddon("app", "idle", isIdle).Status.ObservedInputs
+	s.kubectl("annotate", "radd/app", addons.AnnotationRefresh+"=released")
+	s.awaitAddon("app", "reconciled", func(st *addons.AddonStatus) bool { return st.ObservedInputs != inputs })
+
 	before := commits()
 
 	s.upgradeWithoutChanges("app")

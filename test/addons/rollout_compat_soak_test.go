@@ -182,7 +182,7 @@ func checkHoldCausesFrom(t *testing.T, release compat.Release) {
 func (s *stage) upgradeWithoutChanges(name string) {
 	before := s.awaitAddon(name, "idle", isIdle)
 	s.upgrade()
-	s.kubectl("annotate", "gitsync/main", "radd/"+name, addons.AnnotationRefresh+"=upgraded")
+	s.kubectl("annotate", "--overwrite", "gitsync/main", "radd/"+name, addons.AnnotationRefresh+"=upgraded")
 	s.kubectl("wait", "gitsync/main", "--for=jsonpath={.status.observedInputs}=1/upgraded", "--timeout="+timeout.String())
 	after := s.awaitAddon(name, "reconciled with digests", func(st *addons.AddonStatus) bool {
 		return st.ObservedInputs != before.Status.ObservedInputs && st.Content != nil && st.Rendered != nil

@@ -265,6 +265,7 @@ func upgradeDuringHealthWait(s *interruptedSync) {
 func upgradeBeforeRollback(s *interruptedSync) {
 	s.syncUntilHealthWait("1m")
 	s.upgradeWhen("the sync waits for health", waitsForHealth)
+	s.awaitMigration()
 
 	st := s.awaitRolledBack()
 	s.contains(st.Rollback.Reason, "not healthy within 1m", "Deployment "+s.name+"/web")
