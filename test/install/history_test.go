@@ -125,4 +125,13 @@ func TestTemporalHasAClaimOnlyWhereItCanBind(t *testing.T) {
 	wantClaim("leases.volume.storageClass=standard", "test-fairlead-temporal")
 	wantClaim("addons.enabled=false", "")
 	wantClaim("leases.postgres.secret=postgres", "")
+
+	// The claim of 0.12.0 names no class. A rollback would remove the field, which Kubernetes refuses.
+	manifests := render(t, "--dry-run=server", "--kubeconfig="+localtest.Kubeconfig(t, config), "--set=crds.install=false,leases.volume.storageClass=standard")
+
+	for _, claim := range decode[corev1.PersistentVolumeClaim](t, manifests) {
+		if claim.Name == "test-fairlead-temporal" && claim.Spec.StorageClassName != nil {
+			t.Errorf("class of Temporal's claim = %q, want none", *claim.Spec.StorageClassName)
+		}
+	}
 }

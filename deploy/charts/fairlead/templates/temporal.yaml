@@ -12,7 +12,9 @@ kind: PersistentVolumeClaim
 metadata: {{- include "fairlead.metadata" $id | nindent 2 }}
 spec:
   accessModes: [ReadWriteOnce]
-  {{- with $volume.storageClass | default .Values.leases.volume.storageClass }}
+  {{- /* With a cluster, the leases' class is the default one. A claim of 0.12.0 names none, and a rollback could not remove the field. */}}
+  {{- $leaseClass := ternary .Values.leases.volume.storageClass "" (empty (include "fairlead.connected" .)) }}
+  {{- with $volume.storageClass | default $leaseClass }}
   storageClassName: {{ quote . }}
   {{- end }}
   resources:
