@@ -6,6 +6,7 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"maps"
+	"os/exec"
 	"strings"
 	"testing"
 
@@ -189,4 +190,27 @@ func TestTwoRendersAreEqual(t *testing.T) {
 	if diff := cmp.Diff(render(t, "--set=crds.install=false"), render(t, "--set=crds.install=false")); diff != "" {
 		t.Errorf("the second render differs (-first +second):\n%s", diff)
 	}
+}
+
+// The starter would replace the user's tokens file, and permanently retire its token named operator.
+func TestRefusesToGenerateTokensInAUsersSecret(t *testing.T) {
+	t.Parallel()
+
+	config := localtest.ControlPlane(t)
+	kube := localtest.Client(t, config)
+	namespace := localtest.Namespace(t, kube, "own-tokens")
+
+	own := &corev1.Secret{StringData: map[string]string{"tokens.yaml": "tokens: []", "read": "mine"}}
+	own.Namespace = namespace
+	own.Name = "test-fairlead-tokens"
+	check(t, kube.Create(t.Context(), own))
+
+	args := []string{"--dry-run=server", "--kubeconfig=" + localtest.Kubeconfig(t, config), "--namespace=" + namespace, "--set=crds.install=false"}
+
+	out, err := exec.CommandContext(t.Context(), localtest.Program(t, "helm"), templateArgs(args...)...).CombinedOutput()
+	if err == nil || !strings.Contains(string(out), "set auth.existingSecret") {
+		t.Errorf("helm: %v: %.300s; want a refusal that names auth.existingSecret", err, out)
+	}
+
+	render(t, append(args, "--set=auth.existingSecret="+own.Name)...)
 }
