@@ -84,6 +84,19 @@ func TestRestoreSetsNewerFilesApart(t *testing.T) {
 	}
 }
 
+func TestACopyOfAServerGetsNeitherItsTokensNorItsCA(t *testing.T) {
+	saved := &serverState{}
+	for _, name := range []string{"gateway-ca.crt", "gateway-ca.key", "last-valid/tokens.yaml", "operator.token", "targets.yaml", "tokens.yaml"} {
+		saved.Files = append(saved.Files, stateFile{Name: name})
+	}
+
+	for newInstances, want := range map[bool][]stateFile{true: {{Name: "targets.yaml"}}, false: saved.Files} {
+		if diff := cmp.Diff(want, (&restoreOptions{newInstances: newInstances}).filesToRestore(saved).Files); diff != "" {
+			t.Errorf("files with newInstances = %t (-want +got):\n%s", newInstances, diff)
+		}
+	}
+}
+
 func TestBackupCannotNameOtherFiles(t *testing.T) {
 	for _, name := range []string{"../x", "/etc/x", "a/../bin/etcd", "bin/etcd", "kubeconfig", ""} {
 		if err := (&serverState{Files: []stateFile{{Name: name}}}).validate(); err == nil {

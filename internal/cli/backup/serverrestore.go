@@ -61,7 +61,7 @@ func (o *restoreOptions) restoreFilesOnly(cmd *cobra.Command, backup string) err
 	}
 
 	// The flags of a stopped server are unknown. The restore of the objects compares them.
-	files, err := newFilePlan(f.Server, localserver.Server{StateDir: dir, Settings: f.Server.Settings})
+	files, err := newFilePlan(o.filesToRestore(f.Server), localserver.Server{StateDir: dir, Settings: f.Server.Settings})
 	if err != nil {
 		return err
 	}
@@ -91,7 +91,18 @@ func (o *restoreOptions) planFiles(f *file) (*filePlan, error) {
 	if err != nil || server.StateDir == "" {
 		return &filePlan{warnings: []string{"the target is not a fairlead server on this machine, so these files are not restored: " + names(f.Server.Files)}}, err
 	}
-	return newFilePlan(f.Server, server)
+
+	return newFilePlan(o.filesToRestore(f.Server), server)
+}
+
+// filesToRestore omits the tokens and the CA from a copy, because the original may keep running.
+func (o *restoreOptions) filesToRestore(saved *serverState) *serverState {
+	selected := *saved
+	selected.Files = slices.DeleteFunc(slices.Clone(saved.Files), func(f stateFile) bool {
+		return o.newInstances && slices.Contains([]string{"tokens.yaml", "gateway-ca.crt"}, fileGroup(f.Name))
+	})
+
+	return &selected
 }
 
 func newFilePlan(saved *serverState, server localserver.Server) (*filePlan, error) {
