@@ -214,3 +214,23 @@ func TestRefusesToGenerateTokensInAUsersSecret(t *testing.T) {
 
 	render(t, append(args, "--set=auth.existingSecret="+own.Name)...)
 }
+
+// The API would stop, and its new pod would wait for a Secret that only a starter creates.
+func TestAnUpgradeNeedsAStarterUntilTheSecretsExist(t *testing.T) {
+	t.Parallel()
+
+	p := newPodless(t)
+	p.deploy(chartDir)
+
+	defer p.run("helm", "uninstall", "fairlead")
+
+	args := templateArgs("--is-upgrade", "--dry-run=server", "--set=crds.install=false,starter.replicas=0", "--kubeconfig", p.kubeconfig, "--namespace", p.namespace)
+
+	out, err := exec.CommandContext(t.Context(), localtest.Program(t, "helm"), args...).CombinedOutput()
+	if err == nil || !strings.Contains(string(out), "starter.replicas must be at least 1") {
+		t.Errorf("helm: %v: %.300s; want a refusal that names starter.replicas", err, out)
+	}
+
+	p.startStarter().stop()
+	p.deploy(chartDir, "--set=starter.replicas=0")
+}

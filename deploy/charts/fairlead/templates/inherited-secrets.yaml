@@ -25,3 +25,12 @@ type: {{ $live.type }}
 data: {{ toJson $live.data }}
 {{- end }}
 {{- end }}
+{{- /* The API's new pod would replace the running one, and then wait for a Secret that only a starter creates. */}}
+{{- if and .Release.IsUpgrade (eq (int .Values.starter.replicas) 0) (include "fairlead.connected" .) }}
+{{- range include "fairlead.generated" . | splitList "," | compact }}
+{{- $name := print (include "fairlead.name" $) "-" . }}
+{{- if not (lookup "v1" "Secret" $.Release.Namespace $name) }}
+{{- fail (printf "starter.replicas must be at least 1 until the starter has created the Secret %s" $name) }}
+{{- end }}
+{{- end }}
+{{- end }}
