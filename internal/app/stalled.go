@@ -24,20 +24,18 @@ func (r *runner) stalledRecord() client.ObjectKey {
 	return client.ObjectKey{Namespace: r.addons.system, Name: r.manager.scopedName("fairlead-stalled-workflows")}
 }
 
-func (r *runner) stallDetector() *stalled.Detector {
-	return &stalled.Detector{
-		Suspects: r.suspects, Temporal: r.temporal, Namespace: r.temporalOptions.Namespace,
-		Kubernetes: r.live, Record: r.stalledRecord(), Log: r.log,
-	}
-}
-
-// addVersionRepair restarts the workflows that other releases have left behind, and records that in the timeline.
-// It begins once polling is closed. Until then, as while the CRDs are too old, only an older worker may be running, and
+// addWorkflowRepair restarts the workflows that other releases have left behind, and records that in the timeline.
+// It also records the workflows that are stalled for any other cause.
+// Restarts begin once polling is closed. Until then, as while the CRDs are too old, only an older worker may be running, and
 // that could not execute the new runs.
-func (r *runner) addVersionRepair(signaller *starter.Signaller, polling <-chan struct{}) error {
+func (r *runner) addWorkflowRepair(signaller *starter.Signaller, polling <-chan struct{}) error {
 	recorder := &timeline.Recorder{Store: r.timelineStore(), Now: time.Now, Log: r.log}
 	repairer := &planversion.Repairer{
-		Suspects: r.suspects, Temporal: r.temporal, Starter: signaller, Record: recorder.Record, RefuseSync: r.refuseSync, Now: time.Now, Log: r.log,
+		Suspects: r.suspects, Temporal: r.temporal, Starter: signaller, Record: recorder.Record, RefuseSync: r.refuseSync, Alone: r.alone, Now: time.Now, Log: r.log,
+	}
+	detector := &stalled.Detector{
+		Suspects: r.suspects, Temporal: r.temporal, Namespace: r.temporalOptions.Namespace,
+		Kubernetes: r.live, Record: r.stalledRecord(), WillRestart: repairer.WillRestart, Log: r.log,
 	}
 
 	// Add-ons come first, because people wait for them, and there may be thousands of proxies.
@@ -58,7 +56,7 @@ func (r *runner) addVersionRepair(signaller *starter.Signaller, polling <-chan s
 		}
 	}
 
-	return errors.Join(r.mgr.Add(anyReplica(repair)), r.mgr.Add(anyReplica(func(ctx context.Context) error {
+	return errors.Join(r.mgr.Add(anyReplica(detector.Run)), r.mgr.Add(anyReplica(repair)), r.mgr.Add(anyReplica(func(ctx context.Context) error {
 		recorder.Run(ctx)
 
 		return nil

@@ -2,11 +2,13 @@ package planversion
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"maps"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	enumspb "go.temporal.io/api/enums/v1"
@@ -23,6 +25,8 @@ const (
 	checkInterval = 10 * time.Second
 	// runTimeout limits the calls for one run.
 	runTimeout = 30 * time.Second
+	// restartGrace is how long an older run may wait for its restart before it counts as stalled.
+	restartGrace = 5 * time.Minute
 	// restartsPerSecond protects Temporal and the providers, because each restarted proxy looks up its instance.
 	restartsPerSecond = 20
 	// listedPerCheck is how many listed runs one check reads.
@@ -52,8 +56,10 @@ type Repairer struct {
 	// Record adds an entry to the timeline, and RefuseSync emits the Event SyncRefused.
 	Record     func(api.Activity)
 	RefuseSync func(ctx context.Context, addon wire.AddonRef, message string) error
-	Now        func() time.Time
-	Log        *slog.Logger
+	// Alone means that no other process can run a worker, so no restart needs to wait.
+	Alone bool
+	Now   func() time.Time
+	Log   *slog.Logger
 
 	pace  *rate.Limiter
 	quiet map[need]quiet
@@ -64,6 +70,10 @@ type Repairer struct {
 	unfinished map[string]func(context.Context) error
 	// listed is false until the running workflows have been listed, and again after some were migrated.
 	listed bool
+	// sawOlderGo is true once no older worker has polled any of the queues for quietPeriod.
+	sawOlderGo bool
+	// dueSince maps the ID of each older run that waits for its restart to the time when it was found.
+	dueSince sync.Map
 	// migrated counts the restarts of older runs that the timeline does not have yet.
 	migrated int
 }
@@ -93,7 +103,7 @@ func (r *Repairer) Check(ctx context.Context) error {
 		r.unfinished = map[string]func(context.Context) error{}
 	}
 
-	problem := r.list(ctx)
+	problem := errors.Join(r.watchOlderWorkers(ctx), r.list(ctx))
 
 	next := r.unchecked[:min(listedPerCheck, len(r.unchecked))]
 	r.unchecked = r.unchecked[len(next):]
@@ -110,6 +120,8 @@ func (r *Repairer) Check(ctx context.Context) error {
 
 		if due {
 			r.waiting[id] = true
+		} else {
+			r.dueSince.Delete(id)
 		}
 	}
 
@@ -118,6 +130,48 @@ func (r *Repairer) Check(ctx context.Context) error {
 	}
 
 	return problem
+}
+
+// WillRestart reports whether a workflow is an older run whose restart is due soon. Its task fails until then, as is
+// usual after an upgrade. It may be called concurrently with Check.
+func (r *Repairer) WillRestart(id string) bool {
+	stored, _ := r.dueSince.Load(id)
+	since, due := stored.(time.Time)
+
+	return due && r.Now().Sub(since) < restartGrace
+}
+
+// watchOlderWorkers has the workflows listed again when the older workers are gone, because they may have parked further
+// runs during a rolling upgrade.
+func (r *Repairer) watchOlderWorkers(ctx context.Context) error {
+	if r.sawOlderGo {
+		return nil
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, runTimeout)
+	defer cancel()
+
+	allGone := true
+	anyPolled := false
+
+	for _, queue := range r.Queues {
+		older := need{queue: queue, version: kinds[queue].oldest - 1}
+
+		gone, err := r.workersAreGone(ctx, older)
+		if err != nil {
+			return err
+		}
+
+		allGone = allGone && gone
+		anyPolled = anyPolled || !r.quiet[older].lastPoll.IsZero()
+	}
+
+	r.sawOlderGo = allGone
+	if allGone && anyPolled {
+		r.listed = false
+	}
+
+	return nil
 }
 
 // list queues all running workflows. A parked one gets no task, so it would otherwise be found only when a signal wakes
@@ -141,7 +195,7 @@ func (r *Repairer) list(ctx context.Context) error {
 		ids = append(ids, slices.Sorted(maps.Keys(running))...)
 	}
 
-	r.unchecked = ids
+	r.unchecked = append(r.unchecked, ids...)
 	r.listed = true
 
 	return nil
@@ -197,6 +251,10 @@ func (r *Repairer) check(ctx context.Context, id string) (due bool, err error) {
 	// A newer run waits even if it is parked, because this may be the old worker of a rolling upgrade.
 	n := need{queue: queue, version: version}
 	atOnce := n.isOlder() && isParked(run) && version >= kind.firstToRefuse
+
+	if n.isOlder() {
+		r.dueSince.LoadOrStore(id, r.Now())
+	}
 
 	if !atOnce {
 		if gone, err := r.workersAreGone(ctx, n); err != nil || !gone {

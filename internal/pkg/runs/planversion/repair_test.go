@@ -347,3 +347,47 @@ func TestARestartThatFailsAfterTheTerminationIsFinishedLater(t *testing.T) {
 		t.Errorf("starts, Events and timeline entries (-want +got):\n%s", diff)
 	}
 }
+
+func TestRunsThatAnOlderWorkerParksDuringARollingUpgradeAreRestarted(t *testing.T) {
+	w := newWorld(t)
+	w.runningAfter(checkInterval)
+
+	const id = "addon/late/1"
+
+	w.runOnOlderWorker(wire.QueueAddons, id, script{Version: addon.Oldest - 1})
+
+	if running := w.runningAfter(3*quietPeriod, id); len(running) > 0 {
+		t.Error("the workflow is still running, although the older worker is gone")
+	}
+}
+
+func TestABusyOlderRunIsNotStalledUnlessItsRestartIsOverdue(t *testing.T) {
+	w := newWorld(t)
+
+	const id = "addon/app/1"
+
+	w.runOnOlderWorker(wire.QueueAddons, id, script{Version: addon.Oldest - 1})
+	w.stall(id)
+	w.runningAfter(checkInterval)
+
+	got := []bool{w.WillRestart(id), w.WillRestart("addon/other/2")}
+	w.now = w.now.Add(restartGrace)
+	got = append(got, w.WillRestart(id))
+
+	if want := []bool{true, false, false}; !slices.Equal(got, want) {
+		t.Errorf("WillRestart of the run, of another, and after the grace period = %v, want %v", got, want)
+	}
+}
+
+func TestTheOnlyWorkerRestartsABusyRunAtOnce(t *testing.T) {
+	w := newWorld(t)
+	w.Alone = true
+
+	const id = "addon/app/1"
+
+	w.runOnOlderWorker(wire.QueueAddons, id, script{Version: addon.Oldest - 1, Activity: "Apply"})
+
+	if running := w.runningAfter(0, id); len(running) > 0 {
+		t.Error("the workflow is still running after the first check")
+	}
+}

@@ -73,6 +73,13 @@ type quiet struct {
 // workersAreGone reports whether no worker that meets a need has polled for quietPeriod. Temporal forgets the pollers when
 // it restarts, so the period counts only while it is being observed.
 func (r *Repairer) workersAreGone(ctx context.Context, n need) (bool, error) {
+	if r.Alone {
+		return true, nil
+	}
+
+	// All older runs of a queue share one period.
+	n.version = max(n.version, kinds[n.queue].oldest-1)
+
 	queue, err := r.Temporal.DescribeTaskQueue(ctx, n.queue, enumspb.TASK_QUEUE_TYPE_WORKFLOW)
 	if err != nil {
 		clear(r.quiet)

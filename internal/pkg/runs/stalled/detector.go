@@ -32,7 +32,9 @@ type Detector struct {
 	// Kubernetes must bypass the cache. Record names the ConfigMap.
 	Kubernetes client.Client
 	Record     client.ObjectKey
-	Log        *slog.Logger
+	// WillRestart, if set, reports whether a workflow fails only until this worker restarts it, so that it needs no attention.
+	WillRestart func(id string) bool
+	Log         *slog.Logger
 }
 
 // Run checks periodically until ctx is canceled.
@@ -68,6 +70,12 @@ func (d *Detector) Check(ctx context.Context) error {
 	inspected := map[string]int{}
 
 	for _, id := range slices.Concat(slices.Sorted(maps.Keys(recorded)), d.Suspects.besides(recorded)) {
+		if d.WillRestart != nil && d.WillRestart(id) {
+			delete(next, id)
+
+			continue
+		}
+
 		inspected[Kind(id)]++
 		if inspected[Kind(id)] > MaxPerKind {
 			continue

@@ -111,6 +111,11 @@ func TestAWorkflowIsRecordedWhileItsTaskFails(t *testing.T) {
 		t.Errorf("after an outage, error = %v and record = %v; want an error and %v", err, w.check(), want)
 	}
 
+	w.WillRestart = func(id string) bool { return id == "signaled" }
+	if got := w.check(); len(got) != 1 || got["unknown"] == "" {
+		t.Errorf("record = %v, want only the workflow that is not about to be restarted", got)
+	}
+
 	w.fixed.Store(true)
 	w.must(w.Temporal.TerminateWorkflow(t.Context(), "unknown", "", "test"))
 	eventually.Until(t, "the record is empty", func() bool { return len(w.check()) == 0 })
