@@ -139,7 +139,8 @@ func (p *pipeline) checkSoaked(name string) {
 func newStage(t *testing.T, binary, sweep string) *stage {
 	dir := t.TempDir()
 	plane := ownControlPlane(t)
-	address, tokens := porttest.Address(t), filepath.Join(dir, "tokens.yaml")
+	address := porttest.Address(t)
+	tokens := filepath.Join(dir, "tokens.yaml")
 	s := &stage{
 		env: envOf(t, plane.Config), apiURL: "http://" + address, binary: binary,
 		running: map[string]*exec.Cmd{}, broken: map[string]bool{}, runs: map[string][]*tagRun{},

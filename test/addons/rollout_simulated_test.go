@@ -131,7 +131,8 @@ func (s *stagedRun) gitSync(production bool, interval time.Duration, staging str
 	g.Spec = addons.GitSyncSpec{Repo: s.main.Remote, Branch: "main", Path: clusterName(production), Interval: &metav1.Duration{Duration: interval}}
 	if production {
 		g.Spec.Repo, g.Spec.Branch = s.release.Remote, s.release.Git("branch", "--show-current")
-		g.Spec.Soak, g.Spec.Follow = s.soak.String(), []addons.FollowedCluster{{Name: "staging", URL: staging}}
+		g.Spec.Soak = s.soak.String()
+		g.Spec.Follow = []addons.FollowedCluster{{Name: "staging", URL: staging}}
 	}
 	return g
 }

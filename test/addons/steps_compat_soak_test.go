@@ -270,6 +270,13 @@ func upgradeBeforeRollback(s *interruptedSync) {
 	st := s.awaitRolledBack()
 	s.contains(st.Rollback.Reason, "not healthy within 1m", "Deployment "+s.name+"/web")
 	s.wantEqual("releases", releases(st), "1 install Succeeded, 2 upgrade Failed, 3 rollback to 1 Succeeded")
+
+	// The prune may be postponed while another scenario's add-on is changing, and could take the object over.
+	if s.version("Deployment.v1.apps", "web") != "absent" {
+		s.Logf("the prune is postponed: %s; %s", st.Message, st.Warning)
+		s.await("the Deployment is pruned", func(addons.AddonStatus) bool { return s.version("Deployment.v1.apps", "web") == "absent" })
+	}
+
 	s.wantEqual("the cluster", s.app()+" "+s.version("Deployment.v1.apps", "web"), "a absent")
 	s.wantEqual("hooks", s.startedHooks(), upgradeHooks+" restore")
 }

@@ -118,7 +118,7 @@ func decideRejected(s State, want wire.Claim, cur *Record, now time.Time) (decis
 // resources.
 func decideNew(s State, want wire.Claim, vacant *Record, now time.Time) decision {
 	if until := s.budgetUntil(now); until.After(now) {
-		return decideBudget(s, until)
+		return decideBudget(until)
 	}
 	// Incarnation distinguishes successive instances with the same name. It is the sequence number of the status
 	// that first lists the entry, so it is unique.

@@ -179,7 +179,7 @@ func (s *State) budgetUntil(now time.Time) time.Time {
 	return s.Recreations[len(s.Recreations)-1-maxRecreations].Add(recreationWindow)
 }
 
-func decideBudget(s State, until time.Time) decision {
+func decideBudget(until time.Time) decision {
 	msg := newMessage(msgCreationBudget, strconv.Itoa(maxRecreations+1), timeOfDay(until))
 	return decision{wire.PhaseWaiting, wire.ReasonBudget, msg, Step{Kind: Rest, Until: until}}
 }
