@@ -137,6 +137,7 @@ func TestDeletionInProgressKeepsItsUninstallSetting(t *testing.T) {
 			if _, err := remove.Ask(t.Context(), c, "demo", first, ""); err != nil {
 				t.Fatal(err)
 			}
+
 			a, err := remove.Ask(t.Context(), c, "demo", !first, "")
 			if !errors.Is(err, remove.ErrDeleting) || a == nil || a.Uninstalls() != first {
 				t.Errorf("%+v, %v", a, err)
@@ -152,6 +153,7 @@ func TestAskRejectsGitManagedAndMissingAddons(t *testing.T) {
 		a.Annotations = map[string]string{addons.AnnotationSource: "addons/demo.yaml@1234"}
 	})
 	before := c.read().ResourceVersion
+
 	a, err := remove.Ask(t.Context(), c, "demo", true, "")
 	if !errors.Is(err, remove.ErrGit) || a == nil || a.Annotations[addons.AnnotationSource] != "addons/demo.yaml@1234" {
 		t.Errorf("defined in git: %+v, %v", a, err)
@@ -159,6 +161,7 @@ func TestAskRejectsGitManagedAndMissingAddons(t *testing.T) {
 	if after := c.read().ResourceVersion; after != before {
 		t.Error("the Addon was modified")
 	}
+
 	if _, err := remove.Ask(t.Context(), c, "none", true, ""); !errors.Is(err, remove.ErrGone) {
 		t.Errorf("unknown name: %v", err)
 	}

@@ -89,6 +89,7 @@ func TestAskRetriesAfterAConflict(t *testing.T) {
 	c, _ := newClientWithProxy(t)
 	racing := &racingProxyClient{Client: c, beforePatch: annotate("example.com/other", "kept")}
 	key := client.ObjectKey{Namespace: "crawlers", Name: "demo"}
+
 	p, err := replace.Ask(t.Context(), racing, key, "u1", "first", "")
 	if err != nil || p.Annotations[crawl.AnnotationReplace] != "first" {
 		t.Fatalf("asked: %v, %v", p, err)
@@ -97,6 +98,7 @@ func TestAskRetriesAfterAConflict(t *testing.T) {
 	if got := readProxy(t, c).Annotations; got["example.com/other"] != "kept" || got[crawl.AnnotationReplace] != "first" {
 		t.Errorf("stored: %v", got)
 	}
+
 	if _, err := replace.Ask(t.Context(), c, key, "another", "second", ""); !errors.Is(err, replace.ErrGone) {
 		t.Errorf("another object of that name: %v", err)
 	}

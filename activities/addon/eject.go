@@ -48,6 +48,7 @@ func (a *Activities) eject(ctx context.Context, o *addons.Addon) error {
 	if err != nil {
 		return err
 	}
+
 	return a.Look.Cluster.AddHelmRelease(ctx, record)
 }
 
@@ -61,6 +62,7 @@ func (a *Activities) checkedRecord(ctx context.Context, o *addons.Addon) (*relea
 	if err != nil {
 		return nil, err
 	}
+
 	record, err := a.Look.Sources.Export(ctx, o, applied)
 	if err != nil {
 		return nil, err

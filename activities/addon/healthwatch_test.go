@@ -54,6 +54,7 @@ func TestChangeOfHealthIsSignalled(t *testing.T) {
 
 	w.must(w.admin.Status().Patch(t.Context(), w.live(operator), client.RawPatch(types.MergePatchType, []byte(stalledStatus))))
 	eventually.Until(t, "a signal", func() bool { return signals.Load() > 0 })
+
 	now, err := w.AwaitHealth(t.Context(), wire.AddonSettleInput{Addon: w.ref, Inventory: done.Inventory, Told: done.Health})
 	if err != nil || now.Status != string(addons.HealthDegraded) {
 		t.Errorf("health = %+v, %v; want Degraded", now, err)

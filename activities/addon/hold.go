@@ -164,6 +164,7 @@ func (a *Activities) checkHolds(ctx context.Context, o *addons.Addon, subject wi
 	if sync == nil && o.DeletionTimestamp.IsZero() {
 		holds.Follow = wireHold(gate.Orphaned(o))
 	}
+
 	if sync == nil || len(sync.Spec.Follow) == 0 || subject.Revision == "" {
 		return holds, poll, nil
 	}

@@ -165,6 +165,7 @@ func (r *Reader) update(ctx context.Context, at location, want request, c *Crede
 	if errors.As(err, new(negotiationError)) && ctx.Err() == nil {
 		files, err = r.extend(ctx, s, r.emptyClone(key), at, want, c)
 	}
+
 	if want.ancestors > 0 && errors.As(err, new(*fetch.TooLargeError)) {
 		s.oversized, s.oversizedErr = want, err
 	}

@@ -87,6 +87,7 @@ func TestLargeFilesAreNotRead(t *testing.T) {
 		reader := s.reader(t)
 		reader.MaxFile = 1 << 20
 		_, err := reader.Files(t.Context(), s.repoURL(), commit, nil)
+
 		var large *fetch.TooLargeError
 		if !errors.As(err, &large) || large.Limit != reader.MaxFile || !errors.Is(err, fetch.ErrPermanent) {
 			t.Errorf("error %v", err)
@@ -97,6 +98,7 @@ func TestLargeFilesAreNotRead(t *testing.T) {
 		files, err := (&git.Reader{MaxFile: 1 << 20}).Files(t.Context(), r.dir, commit, nil)
 		must(t, err)
 		_, err = fs.ReadFile(files, "large")
+
 		var large *fetch.TooLargeError
 		if !errors.As(err, &large) {
 			t.Errorf("error %v", err)

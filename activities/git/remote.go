@@ -118,6 +118,7 @@ func (r *Reader) fetchInto(ctx context.Context, dir string, base *clone, at loca
 		defer func() { _ = reply.Close() }()
 		err = r.receivePack(ctx, dir, base, demux(reply, req.Capabilities, nil))
 	}
+
 	if err != nil && len(req.Haves) > 0 && !errors.As(err, new(*fetch.TooLargeError)) {
 		return negotiationError{err}
 	}

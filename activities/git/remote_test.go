@@ -96,6 +96,7 @@ func TestFetchAndCache(t *testing.T) {
 		reader := s.reader(t)
 		reader.MaxPack = 64
 		_, err := reader.Files(t.Context(), s.repoURL(), second, nil)
+
 		var large *fetch.TooLargeError
 		if !errors.As(err, &large) {
 			t.Errorf("error %v", err)

@@ -101,6 +101,7 @@ func TestGitHubAppKeepsItsCloneAcrossTokens(t *testing.T) {
 		t.Errorf("the cache has %v, want one clone", names)
 	}
 	data["githubAppInstallationOwner"] = []byte("bob")
+
 	if _, err := openApp(); !errors.Is(err, fetch.ErrPermanent) || !strings.Contains(err.Error(), `not installed for "bob"`) {
 		t.Errorf("unknown owner: %v", err)
 	}

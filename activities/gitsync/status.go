@@ -78,6 +78,7 @@ func (p *plan) status(now time.Time) addons.GitSyncStatus {
 
 func (p *plan) ready() metav1.Condition {
 	c := metav1.Condition{Type: addons.ConditionReady, Status: metav1.ConditionFalse, ObservedGeneration: p.sync.Generation}
+
 	_, invalidWindows := window.Parse(p.sync.Spec.Windows)
 	switch skipped := p.skipped(); {
 	case p.err != nil:
@@ -100,6 +101,7 @@ func (p *plan) ready() metav1.Condition {
 		if len(p.unread) > 0 {
 			c.Message += fmt.Sprintf("; status.unread lists %d: %s", len(p.unread), p.unread[0].Message)
 		}
+
 		if warning := window.Warning(p.sync.Spec.Windows); warning != "" {
 			c.Message += "; warning: " + warning
 		}

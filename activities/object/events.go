@@ -127,6 +127,7 @@ func (a *Activities) billingEvents(p *crawl.Proxy) []events.Event {
 	if r == nil || p.Spec.Mode == crawl.ModeExternal || p.Labels[crawl.LabelPool] != "" {
 		return nil
 	}
+
 	if warning := billing.Of(a.Providers.Type(p.Spec.Provider)).Warning(crawl.DurationOr(r.MaxAge, 0), 0); warning != "" {
 		return []events.Event{events.Warning(billing.EventReason, warning)}
 	}

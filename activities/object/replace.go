@@ -22,6 +22,7 @@ func (a *Activities) AskForReplacement(ctx context.Context, in wire.ReplaceInput
 	if strings.HasPrefix(in.Value, wire.BansPrefix) {
 		requester = ""
 	}
+
 	_, err := replace.Ask(ctx, a.Client, key, in.Proxy.UID, in.Value, requester)
 	switch {
 	case errors.Is(err, replace.ErrGone), errors.Is(err, replace.ErrDeleting):

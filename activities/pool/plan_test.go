@@ -255,6 +255,7 @@ func TestLongListIsPlannedInTenBatchesOfBulkMembers(t *testing.T) {
 	for size, want := range map[int]string{bulkAbove: "32 false", 300: "250 true", 5000: "500 true"} {
 		s := managed(0, 0, 0, "")
 		s.pool.Spec = crawl.ProxyPoolSpec{List: &crawl.PoolListSource{}}
+
 		list, err := proxylist.Parse(fmt.Appendf(nil, "a.example:1-%d", size), "", "")
 		if err != nil {
 			t.Fatal(err)

@@ -20,9 +20,11 @@ func Probe(ctx context.Context, t Target) Result {
 		return *t.Problem
 	}
 	t = t.withSession()
+
 	r := conclude(ctx, t, attemptAll(ctx, t))
 	if r.Verdict == ExitUnknown {
 		r.Verdict = Blocked
 	}
+
 	return r
 }

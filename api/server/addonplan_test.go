@@ -46,6 +46,7 @@ func TestGetPlanReturnsEveryField(t *testing.T) {
 	}
 	var got api.Plan
 	r.into(t, &got)
+
 	if diff := cmp.Diff(fullPlan(), got); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)
 	}

@@ -38,6 +38,7 @@ func (c poolCollector) Collect(ch chan<- prometheus.Metric) {
 	if err != nil {
 		return
 	}
+
 	for pool, u := range e.UsageBy("", poolAttribute) {
 		ch <- prometheus.MustNewConstMetric(poolActiveDesc, prometheus.GaugeValue, float64(u.Active), pool)
 		ch <- prometheus.MustNewConstMetric(poolCapacityDesc, prometheus.GaugeValue, float64(u.Capacity), pool)

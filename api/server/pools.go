@@ -273,6 +273,7 @@ func (f *fleet) PoolsMatching(terms selector.Terms, namespaces team.Namespaces) 
 		if p.Spec.Rotating && !pools[pool] {
 			placeholders = f.describe(p).Placeholders
 		}
+
 		if selector.Matches(p.Namespace, selected, p.Spec.Attributes, placeholders) {
 			pools[pool] = true
 		}

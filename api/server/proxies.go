@@ -19,6 +19,7 @@ const maxListedCooldowns = 10
 
 func viewOf(p *crawl.Proxy, active int) api.ProxyStatus {
 	host, port := addressOf(p)
+
 	v := api.ProxyStatus{
 		Namespace: p.Namespace, Name: p.Name, Mode: string(p.Spec.Mode), Provider: p.Spec.Provider,
 		Healthy: passesProbes(p), Lendable: leasable(p),

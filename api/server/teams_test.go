@@ -109,6 +109,7 @@ func TestDemandCountsForOneTeamsPool(t *testing.T) {
 	w := newTeams(t, crawlerIn("b", "team-b"))
 	w.lease(`{}`, withBearer("b"))
 	replies := w.startWaiting(`{"selector":{"pool":"vendor"},"waitSeconds":1}`, withBearer("b"))
+
 	got := []lease.Usage{w.engine().UsageBy("team-a", "pool")["vendor"], w.engine().UsageBy("team-b", "pool")["vendor"]}
 	if diff := cmp.Diff([]lease.Usage{{Capacity: 1}, {Capacity: 1, Active: 1, Used: 1, Waiting: 1}}, got); diff != "" {
 		t.Error(diff)

@@ -58,6 +58,7 @@ func TestTheAPIReadsThePlansOfTheSetStore(t *testing.T) {
 	ref := api.Object{Group: "batch", Version: "v1", Kind: "Job", Namespace: "ns", Name: "check"}
 	hook := ref
 	hook.Version = ""
+
 	want := api.Plan{
 		Hash: "hash", Counts: api.PlanCounts{Update: 1, Blocked: 1},
 		Items: []api.PlanItem{{Object: ref, Action: "update", Diff: "+1", Blocked: "no", Owner: "Helm", Adopts: true}},

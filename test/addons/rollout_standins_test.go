@@ -53,6 +53,7 @@ func (emptyCluster) Chart(ctx context.Context, archive []byte, req render.Reques
 	if err != nil {
 		return set, nil, digest, err
 	}
+
 	if digest, err = req.Digest(render.ArchiveDigest(archive)); err == nil {
 		set, err = result.Set()
 	}

@@ -101,6 +101,7 @@ func (s *State) replacementCause(want wire.Claim, cur *Record, now time.Time) (w
 // first space in the annotation's value is the requester's reason.
 func (s *State) requestedCause(want wire.Claim) cause {
 	b, banned := s.parseBan(want.Replace)
+
 	msg := newMessage(msgRequested)
 	switch {
 	case banned && b.tries > 1:

@@ -44,6 +44,7 @@ func requireAuth(authorization, challenge string) func(http.ResponseWriter, *htt
 // which gets special treatment.
 func routeHosts(t *testing.T, f *Fetcher, sites map[string]*site) {
 	t.Helper()
+
 	transport := f.Transport
 	for _, s := range sites {
 		if s.TLS != nil {

@@ -35,9 +35,11 @@ func TestHelmRecordsAreWrittenAsTheAddonsAccount(t *testing.T) {
 			t.Errorf("as %s: %v, want a refusal with %q", name, err, want)
 		}
 	}
+
 	if err := c.AddHelmRelease(t.Context(), record); err == nil || !strings.Contains(err.Error(), "without the identity") {
 		t.Errorf("without an identity: %v, want a refusal", err)
 	}
+
 	if err := c.AddHelmRelease(account.Unconfined(t.Context()), record); err != nil {
 		t.Errorf("unconfined: %v", err)
 	}

@@ -186,6 +186,7 @@ func FuzzKustomization(f *testing.F) {
 		}
 		files["app/kustomization.yaml"] = &fstest.MapFile{Data: []byte(kustomization)}
 		files["app/x.yaml"] = &fstest.MapFile{Data: []byte(file)}
+
 		result, err := folder.Build(t.Context(), files, "app", folder.Options{})
 		if err == nil && len(result.Objects) == 0 {
 			t.Error("an empty render returned no error")

@@ -153,6 +153,7 @@ generators: [generator.yaml]
 	} {
 		t.Run(name, func(t *testing.T) {
 			dir := base.with(files).onDisk(t)
+
 			got, err := folder.Build(t.Context(), os.DirFS(dir), "app", folder.Options{})
 			if err != nil {
 				t.Fatal(err)

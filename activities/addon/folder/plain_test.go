@@ -42,6 +42,7 @@ func TestPlainFolderIsReadInNameOrder(t *testing.T) {
 		"app/.github/ci.yaml":    "on: push",
 		"shared.yaml":            configMap("shared"),
 	}.onDisk(t)
+
 	got, err := folder.Build(t.Context(), os.DirFS(dir), "./app/", folder.Options{})
 	if err != nil {
 		t.Fatal(err)
@@ -134,6 +135,7 @@ func TestEverythingThatMayHoldManifestsIsReportedAsIgnored(t *testing.T) {
 		"app/README.md":      "-> ../missing.md",
 		"shared/e.yaml":      configMap("e"),
 	}.onDisk(t)
+
 	got, err := folder.Build(t.Context(), os.DirFS(dir), "app", folder.Options{})
 	if diff := cmp.Diff([]string{"app/b.YAML", "app/.hidden", "app/json", "app/linked"}, got.Ignored); diff != "" || err != nil {
 		t.Errorf("error %v; ignored (-want +got):\n%s", err, diff)
@@ -143,6 +145,7 @@ func TestEverythingThatMayHoldManifestsIsReportedAsIgnored(t *testing.T) {
 func TestAnEncryptedManifestIsRejectedUnlessAnOperatorDecryptsIt(t *testing.T) {
 	for kind, rejected := range map[string]bool{"Secret": true, "SopsSecret": false} {
 		text := "apiVersion: v1\nkind: " + kind + "\nmetadata: {name: a}\nstringData:\n  v: ENC[AES256_GCM,data:AA==,type:str]\n"
+
 		_, err := folder.Build(t.Context(), fstest.MapFS{"a.yaml": {Data: []byte(text)}}, ".", folder.Options{})
 		if (err != nil) != rejected || rejected && !strings.Contains(err.Error(), "a.yaml is encrypted with SOPS") {
 			t.Errorf("%s: the error is %v", kind, err)

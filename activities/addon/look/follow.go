@@ -45,6 +45,7 @@ func (l *Looker) follow(ctx context.Context, a *addons.Addon, rendered *source.R
 	if len(changed) == 0 || !a.Status.Adopted {
 		return false, nil
 	}
+
 	followed, updated, err := l.Sources.Follow(ctx, a, rendered.Render, changed)
 	if updated {
 		rendered.Render, rendered.Known = followed, -1

@@ -33,6 +33,7 @@ func Archive(data []byte) (*Source, error) {
 	if err != nil {
 		return nil, fmt.Errorf("unpack the chart: %w", err)
 	}
+
 	return &Source{files: files}, nil
 }
 

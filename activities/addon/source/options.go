@@ -78,6 +78,7 @@ func (r *rendering) finish(ctx context.Context, out *kept.Render, output manifes
 		return err
 	}
 	r.markOwnership(out)
+
 	out.Set = withCRDs(out.Set, r.addon.Spec.CRDs)
 	if err := r.checkStandIns(out.Set); err != nil {
 		return err

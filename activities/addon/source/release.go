@@ -133,6 +133,7 @@ func (r *rendering) helmRecord(ctx context.Context) (helmRecord, error) {
 	if r.addon.Status.Adopted {
 		return helmRecord{}, nil
 	}
+
 	last, err := r.Cluster.HelmRelease(ctx, r.req.Namespace, r.req.Release)
 	if last == nil || err != nil {
 		return helmRecord{}, err

@@ -17,6 +17,7 @@ import (
 // openRemote returns a provider that has a kubeconfig setting but uses the same API server.
 func (b *backend) openRemote(name, clusterID string) provider.Provider {
 	b.t.Helper()
+
 	p, err := kubernetes.New(b.client, kubernetes.Options{
 		Settings:  kubernetes.Settings{Namespace: b.namespace, Image: "localhost/squid:dev", Kubeconfig: "elsewhere"},
 		ClusterID: clusterID,

@@ -51,6 +51,7 @@ func nodeBackend(t *testing.T) (*local.Cluster, string, provider.Provider) {
 	eventually.Until(t, "the namespace has its service account", func() bool {
 		return c.Get(t.Context(), client.ObjectKey{Namespace: ns.Name, Name: "default"}, &corev1.ServiceAccount{}) == nil
 	})
+
 	p, err := kubernetes.New(c, kubernetes.Options{
 		Settings:  kubernetes.Settings{Image: nodeImage},
 		Pods:      &kubernetes.PodSettings{AllowDestinations: []string{cluster.Node.Address()}},

@@ -35,6 +35,7 @@ func TestNextLeaderLoadsUsageApartFromLeases(t *testing.T) {
 	if first.CommitUsage(t.Context(), []lease.Change{put("late", "1")}) == nil {
 		t.Error("the former leader wrote usage")
 	}
+
 	err := next.LoadUsage(t.Context(), func(c lease.Change) error {
 		got[c.Key] += string(c.Value)
 		return nil

@@ -147,6 +147,7 @@ func rendered(t *testing.T, s samples.Samples) (commit string, objects []string)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	result, err := folder.Build(t.Context(), files, from.Path, folder.Options{})
 	if err != nil {
 		t.Fatal(err)

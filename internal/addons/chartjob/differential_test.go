@@ -46,6 +46,7 @@ func renderInProcess(ctx context.Context, archive []byte, req render.Request) (m
 	if err != nil {
 		return manifest.Set{}, nil, render.Digest{}, err
 	}
+
 	digest, err := req.Digest(render.ArchiveDigest(archive))
 	if err != nil {
 		return manifest.Set{}, nil, render.Digest{}, err
@@ -108,6 +109,7 @@ func compareWithInProcess(t *testing.T, withValues []string) {
 // charts returns the test charts of package render that terminate and are deterministic.
 func charts(t *testing.T) []string {
 	t.Helper()
+
 	dirs, err := os.ReadDir("../../../activities/addon/render/testdata/charts")
 	if err != nil {
 		t.Fatal(err)
@@ -126,6 +128,7 @@ func charts(t *testing.T) []string {
 
 func valuesFiles(t *testing.T) []string {
 	t.Helper()
+
 	files, err := filepath.Glob("../../../activities/addon/render/testdata/values/*.yaml")
 	if err != nil || len(files) < 5 {
 		t.Fatalf("files of values: %v, error %v", files, err)

@@ -56,6 +56,7 @@ func TestKilledChildFailsOnlyItsRender(t *testing.T) {
 		t.Fatal(err)
 	}
 	close(a.answer)
+
 	if err := <-a.failed; !errors.Is(err, isolate.ErrEnded) || !strings.Contains(err.Error(), "killed") {
 		t.Errorf("got error %v, want one that says it was killed", err)
 	}
@@ -139,6 +140,7 @@ func TestInvalidChildCommandIsAnError(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			before := openFiles(t)
+
 			r := newRenderer(t, func(r *renderer) { r.Command = command })
 			if _, _, _, err := r.Chart(t.Context(), chartOf(t, configMap), request(t, nil)); err == nil {
 				t.Error("the render succeeded, want an error")

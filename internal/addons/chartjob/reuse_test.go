@@ -56,6 +56,7 @@ func TestHighMemoryChildIsReplaced(t *testing.T) {
 	large := chartOf(t, `{{ $d := dict }}{{ range $i := until 500 }}{{ $_ := set $d (toString $i) (repeat 100000 "x") }}{{ end }}`+configMap)
 	render := func(maxMemory int64) {
 		t.Helper()
+
 		r := newRenderer(t, func(r *renderer) { r.MaxMemory = maxMemory })
 		if _, _, _, err := r.Chart(t.Context(), large, request(t, nil)); err != nil {
 			t.Fatal(err)

@@ -14,6 +14,7 @@ import (
 
 func TestSoakRunawayChartFailsOnlyItsRender(t *testing.T) {
 	const canary = "canary-of-the-values"
+
 	loops := func(r *renderer) { r.Timeout = 2 * time.Second }
 	for name, c := range map[string]struct {
 		template string

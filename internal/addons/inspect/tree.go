@@ -111,6 +111,7 @@ func (d dependents) below(owner api.Object, safe func(string) string, shown map[
 		if o.Group != "" {
 			o.Owned = d.below(o.Object, safe, shown)
 		}
+
 		if len(o.Owned) > 0 {
 			o.Health = o.Owned[0].Health
 		}

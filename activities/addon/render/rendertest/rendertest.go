@@ -17,6 +17,7 @@ func (InProcess) Chart(ctx context.Context, archive []byte, req render.Request) 
 	if err != nil {
 		return manifest.Set{}, nil, render.Digest{}, err
 	}
+
 	digest, err := req.Digest(render.ArchiveDigest(archive))
 	if err != nil {
 		return manifest.Set{}, nil, render.Digest{}, err

@@ -71,6 +71,7 @@ func (h removals) removeAddon(w http.ResponseWriter, r *http.Request, req gitops
 
 	ctx, cancel := context.WithTimeout(r.Context(), httpapi.KubeWriteTimeout)
 	defer cancel()
+
 	addon, err := remove.Ask(ctx, h.store.objects, name, uninstall, httpapi.CallerOf(r).Name)
 	switch {
 	case err == nil:

@@ -20,6 +20,7 @@ func (h inspection) compareReleases(w http.ResponseWriter, r *http.Request) erro
 	if err != nil {
 		return err
 	}
+
 	if h.inspector == nil {
 		return errNoInspector
 	}

@@ -161,6 +161,7 @@ func (h inspection) listImages(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
+
 	if h.inspector == nil {
 		return errNoInspector
 	}

@@ -59,6 +59,7 @@ func (h plans) getPlan(w http.ResponseWriter, r *http.Request) error {
 		httpapi.RetryAfter(w, time.Second)
 		return httpapi.NewError(http.StatusServiceUnavailable, "busy", fmt.Sprintf("the limit of %d concurrent plan downloads is reached; retry shortly", maxPlanDownloads))
 	}
+
 	p, err := h.sets.Plan(r.Context(), addon)
 	switch {
 	case errors.Is(err, ErrNoPlan), err == nil && p.Hash != addon.Status.Plan.Hash:
@@ -78,6 +79,7 @@ func (h plans) getPlan(w http.ResponseWriter, r *http.Request) error {
 // planSuspended returns a copy of a whose status has a new plan, or none. No reconcile plans a suspended add-on.
 func (h plans) planSuspended(w http.ResponseWriter, r *http.Request, a *addons.Addon) (*addons.Addon, error) {
 	httpapi.ExtendDeadline(w, planWriteTimeout)
+
 	digest, hash, err := h.sets.PlanSuspended(r.Context(), a)
 	if err != nil {
 		return nil, httpapi.NewError(http.StatusConflict, "suspended", "add-on "+a.Name+" is suspended, and cannot be planned: "+err.Error())

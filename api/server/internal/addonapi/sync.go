@@ -102,6 +102,7 @@ func (h approvals) approvePlan(r *http.Request) (*addons.Addon, string, error) {
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), httpapi.KubeWriteTimeout)
 	defer cancel()
+
 	sign, err := h.sets.Signer(ctx)
 	if err != nil {
 		return nil, "", err

@@ -22,6 +22,7 @@ func setExclusions(pool *crawl.ProxyPool, members []*crawl.Proxy, set apiclient.
 		if len(found) != 1 {
 			return wrong("include", "%q matches %d exclusions; the pool excludes %s", name, len(found), cmp.Or(strings.Join(excluded(list), ", "), "nothing"))
 		}
+
 		list.Exclude = slices.DeleteFunc(list.Exclusions(), func(e crawl.PoolExclusion) bool { return e == found[0] })
 		if len(list.Exclusions()) == 0 {
 			list.Exclude = nil

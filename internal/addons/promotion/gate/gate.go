@@ -93,6 +93,7 @@ func (g Gate) Window(a *addons.Addon, sync *addons.GitSync) Hold {
 	if err != nil {
 		return Hold{Reason: addons.HoldWindow, Message: "invalid spec." + err.Error()}
 	}
+
 	theirs, err := window.Parse(cmp.Or(sync, &addons.GitSync{}).Spec.Windows)
 	if err != nil {
 		return Hold{Reason: addons.HoldWindow, Message: "GitSync " + sync.Name + " has an invalid spec." + err.Error()}

@@ -121,6 +121,7 @@ func (i *Import) Read(data []byte) (list *proxylist.List, err error) {
 	if err := i.normalizeScheme(); err != nil {
 		return nil, err
 	}
+
 	if list, err = proxylist.Parse(data, i.Scheme, i.Format); err != nil {
 		return nil, err
 	}

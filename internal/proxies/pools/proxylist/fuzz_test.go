@@ -104,6 +104,7 @@ func entryURL(e Entry) string {
 
 func checkOnlyEntry(t *testing.T, text, layout string, want Entry) {
 	t.Helper()
+
 	list, err := Parse([]byte(text), "", layout)
 	if err != nil {
 		t.Fatalf("parse %q: %v", text, err)

@@ -83,6 +83,7 @@ func TestUnusableListsAreRejected(t *testing.T) {
 	for port := range maxEntries {
 		fmt.Fprintf(&full, "a.example:%d\n", port+1)
 	}
+
 	if _, err := Parse([]byte(full.String()), "", ""); err != nil {
 		t.Errorf("a list at the limit: %v", err)
 	}
