@@ -20,22 +20,22 @@ type gateways struct {
 }
 
 // Heartbeat records a gateway's heartbeat, and returns what the gateway may spend. The share is durable.
-func (e *Engine) Heartbeat(_ context.Context, who reservation.Caller, h reservation.Heartbeat) (reservation.Allowance, error) {
+func (e *Engine) Heartbeat(_ context.Context, who reservation.Caller, h shares.Heartbeat) (shares.Allowance, error) {
 	now, err := e.lock()
 	if err != nil {
-		return reservation.Allowance{}, err
+		return shares.Allowance{}, err
 	}
 	e.endRecalls(now)
 	first := e.gateways.Empty()
 	if !e.gateways.Admit(h.Gateway, who.Client) {
-		return reservation.Allowance{}, e.finish()
+		return shares.Allowance{}, e.finish()
 	}
 	if first {
 		e.recallAll(now)
 	}
-	var response reservation.Allowance
-	if share, ok := e.gateways.Heartbeat(shares.Heartbeat(h), shares.Token(who), now); ok {
-		response = reservation.Allowance{Share: share, Recalled: map[shares.SiteID]bool{}}
+	var response shares.Allowance
+	if share, ok := e.gateways.Heartbeat(h, shares.Token(who), now); ok {
+		response = shares.Allowance{Share: share, Recalled: map[shares.SiteID]bool{}}
 		for s := range e.recalled {
 			response.Recalled[s.recall.ID] = e.gateways.Keeps(h.Gateway, &s.recall) && float64(s.active) <= s.available("", nil).concurrent
 		}

@@ -21,12 +21,12 @@ var (
 type member struct {
 	w    *fixture
 	who  reservation.Caller
-	last reservation.Allowance
-	next reservation.Heartbeat
+	last shares.Allowance
+	next shares.Heartbeat
 }
 
 func (w *fixture) join(id string, who reservation.Caller) *member {
-	m := &member{w: w, who: who, next: reservation.Heartbeat{Gateway: id, GraceSeconds: 120, OldestRenewal: time.Hour}}
+	m := &member{w: w, who: who, next: shares.Heartbeat{Gateway: id, GraceSeconds: 120, OldestRenewal: time.Hour}}
 	m.beat()
 	m.beat()
 	return m

@@ -276,8 +276,8 @@ func gatewayCaller(r *http.Request) reservation.Caller {
 }
 
 func (s *server) heartbeat(w http.ResponseWriter, r *http.Request, e *lease.Engine) {
-	var h reservation.Heartbeat
-	var allowance reservation.Allowance
+	var h shares.Heartbeat
+	var allowance shares.Allowance
 	err := httpapi.Decode(r, &h)
 	if err = cmp.Or(err, checkHeartbeat(h)); err == nil {
 		allowance, err = e.Heartbeat(r.Context(), gatewayCaller(r), h)
@@ -290,7 +290,7 @@ func (s *server) heartbeat(w http.ResponseWriter, r *http.Request, e *lease.Engi
 	httpapi.Respond(w, http.StatusOK, allowance)
 }
 
-func checkHeartbeat(h reservation.Heartbeat) error {
+func checkHeartbeat(h shares.Heartbeat) error {
 	if longest := int64(shares.MaxGrace / time.Second); h.Gateway == "" || h.GraceSeconds < 0 || h.GraceSeconds > longest {
 		return httpapi.BadRequest("invalid_body", "a heartbeat requires a gateway, and graceSeconds between 0 and %d", longest)
 	}

@@ -377,7 +377,8 @@ type AddonHealed struct {
 	PlanHash  string      `json:"planHash,omitempty"`
 	Inventory string      `json:"inventory,omitempty"`
 	Health    AddonHealth `json:"health,omitzero"`
-	// Corrected has the drifted field of up to MaxDrifted restored objects. As a pointer, it leaves the type comparable.
+	// Corrected has the drifted field of up to MaxDrifted restored objects. It is a pointer so that an empty list
+	// survives JSON: in AddonSyncEnd, the field's presence distinguishes a heal from a sync.
 	Corrected *[]AddonField `json:"corrected,omitempty"`
 	// Render is set if the stored render was updated, for example to follow a rotated password.
 	Render string `json:"render,omitempty"`

@@ -28,12 +28,12 @@ const (
 	PathFindings    = "/v1/gateway/pace/findings"
 )
 
-// PathHeartbeat takes a Heartbeat by PUT.
+// PathHeartbeat takes a shares.Heartbeat by PUT.
 const PathHeartbeat = "/v1/gateway/heartbeat"
 
 // These headers extend orders and renewals. They are not fields, because the API of the previous release would reject those.
 const (
-	// HeaderGateway holds Heartbeat.Gateway, and HeaderGrace the seconds to add to a lease's TTL.
+	// HeaderGateway holds shares.Heartbeat.Gateway, and HeaderGrace the seconds to add to a lease's TTL.
 	HeaderGateway = "Fairlead-Gateway"
 	HeaderGrace   = "Fairlead-Grace"
 	// HeaderCrawler holds the IP address of the client whose token a gateway verifies.
@@ -85,12 +85,6 @@ type Turn struct {
 	// WaitedMillis is how long the request has waited so far.
 	WaitedMillis int64 `json:"waitedMillis,omitempty"`
 }
-
-// Heartbeat is declared here because the released signature of lease.Engine.Heartbeat names it.
-type Heartbeat shares.Heartbeat
-
-// Allowance is the response to a Heartbeat. It is declared here for the same reason.
-type Allowance shares.Allowance
 
 // Grant is a reservation.
 type Grant struct {
