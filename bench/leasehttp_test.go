@@ -95,7 +95,7 @@ func (w *world) serveLeases(b *testing.B) (url, token string) {
 	var components sync.WaitGroup
 	components.Go(func() { d.Run(ctx) })
 	components.Go(func() { _ = proxies.Start(ctx) })
-	components.Go(func() { _ = server.Serve(ctx, l, api, log) })
+	components.Go(func() { _ = server.Serve(ctx, l, api, log, nil) })
 	b.Cleanup(func() {
 		stop()
 		components.Wait()
@@ -114,7 +114,7 @@ func (w *world) tokensFile(path string, log *slog.Logger) (tokens *server.Tokens
 	}})
 	w.must("write the tokens file", err)
 	w.must("write the tokens file", os.WriteFile(path, data, 0o600))
-	tokens, err = server.OpenTokens(path, log, clock.RealClock{})
+	tokens, err = server.OpenTokens(path, "", log, clock.RealClock{})
 	w.must("read the tokens file", err)
 	return tokens, token
 }

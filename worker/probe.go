@@ -241,7 +241,7 @@ func (p *prober) reportOutage(ctx context.Context, o probe.Outage) {
 	}
 	var proxy crawl.Proxy
 	if p.Cache.Get(ctx, client.ObjectKey{Namespace: o.Namespace, Name: o.Name}, &proxy) == nil {
-		p.events.Tell(&proxy, event)
+		p.events.Tell("", &proxy, event)
 	}
 }
 

@@ -334,7 +334,7 @@ func (w *DriftWatcher) report(ctx context.Context, a *addons.Addon, changed []pl
 	}
 	for _, item := range changed {
 		if delay := w.backoff.Repaired(item.ID.String(), w.Look.Now()); delay > 0 && healsAutomatically(a) && !a.Spec.ManualSync {
-			w.Events.Tell(a, events.Warning(eventConflict, fmt.Sprintf(
+			w.Events.Tell("", a, events.Warning(eventConflict, fmt.Sprintf(
 				"%s keeps drifting (%s); backing off for %s. Stop the other controller or list the field in ignoreDifferences",
 				item.ID, cmp.Or(item.Drift, "deleted or unlabelled"), delay)))
 		}

@@ -40,7 +40,7 @@ func (a *Activities) resumeHistory(ctx context.Context, o *addons.Addon) error {
 	if err := a.write(ctx, o, addonRef(o)); err != nil {
 		return err
 	}
-	a.Events.Tell(o, events.Normal(eventResumed, fmt.Sprintf("resumed the release history of %d objects", status.ObjectsTotal)))
+	a.Events.Tell("", o, events.Normal(eventResumed, fmt.Sprintf("resumed the release history of %d objects", status.ObjectsTotal)))
 	return nil
 }
 

@@ -122,7 +122,7 @@ func (e stuckError) Error() string { return string(e) }
 
 // runHook runs h. A hook that fails is reported in the result, and an error means that the call should be retried.
 func (a *Activities) runHook(ctx context.Context, o *addons.Addon, e *hookEvent, h hooks.Ran, timeout time.Duration, report func(string)) (wire.AddonHookResult, error) {
-	e.runner.Stuck = func(why string) { a.Events.TellAbout(caller.Operation(ctx), o, events.Warning(eventHookWaits, why)) }
+	e.runner.Stuck = func(why string) { a.Events.Tell(caller.Operation(ctx), o, events.Warning(eventHookWaits, why)) }
 	output, err := e.runner.Run(ctx, h, timeout, func(progress string) { report(e.secrets.Text(progress)) })
 	var failed *hooks.FailedError
 	switch {

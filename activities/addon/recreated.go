@@ -82,7 +82,7 @@ func recreated(before, after kept.Inventory, applied *addons.Plan, at time.Time)
 // warnOfDataLoss records an Event if the newest recreated object with data is not in the old status.
 func (a *Activities) warnOfDataLoss(o *addons.Addon, old *addons.AddonStatus) {
 	if warning := o.DataLossWarning(); warning != "" && !slices.ContainsFunc(old.Recreated, o.Status.Recreated[0].Equal) {
-		a.Events.Tell(o, events.Warning(eventRecreated, warning))
+		a.Events.Tell("", o, events.Warning(eventRecreated, warning))
 	}
 }
 

@@ -111,7 +111,7 @@ func (a *Activities) removeFinalizer(ctx context.Context, o *addons.Addon, event
 	if err != nil {
 		return err
 	}
-	a.Events.TellAbout(temporalui.OperationIf(o.Status.Operation, "uninstall"), o, event)
+	a.Events.Tell(temporalui.OperationIf(o.Status.Operation, "uninstall"), o, event)
 	a.handOver(ctx, o.Name)
 	a.resumePrunes(ctx)
 	return nil

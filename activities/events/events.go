@@ -73,11 +73,10 @@ func spamKey(e *corev1.Event) string {
 
 // Tell queues events for o, in order, and returns without waiting for the writes. It truncates long messages.
 // Events are dropped if the queue is full or the rate limit is exceeded.
-func (r *Recorder) Tell(o client.Object, events ...Event) { r.TellAbout("", o, events...) }
-
-// TellAbout is Tell for the Events of an operation. Unless its workflow ID is empty, each Event has it in an annotation
+//
+// operation is the workflow ID of the operation that the Events belong to, or "". Each Event has it in an annotation
 // and at the end of its message, even a truncated one. It names no run, so that the Events of retries aggregate.
-func (r *Recorder) TellAbout(operation string, o client.Object, events ...Event) {
+func (r *Recorder) Tell(operation string, o client.Object, events ...Event) {
 	if r == nil {
 		return
 	}

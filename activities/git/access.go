@@ -12,7 +12,7 @@ import (
 
 // Access holds the credentials and trust anchors for a repository. The zero value is anonymous.
 type Access struct {
-	basic                Credentials
+	basic                fetch.Credentials
 	identity, knownHosts string
 	app                  githubApp
 	tls                  tlsFiles
@@ -30,7 +30,7 @@ func AccessFromSecret(data map[string][]byte) (Access, error) {
 		return Access{}, err
 	}
 	a := Access{
-		basic:    Credentials{Username: get("username"), Password: get("password"), Token: cmp.Or(get("token"), get("bearerToken"))},
+		basic:    fetch.Credentials{Username: get("username"), Password: get("password"), Token: cmp.Or(get("token"), get("bearerToken"))},
 		identity: cmp.Or(get("identity"), get("ssh-privatekey")), knownHosts: get("known_hosts"), app: app,
 		tls: tlsFiles{ca: cmp.Or(get("ca.crt"), get("caFile")), cert: get("tls.crt"), key: get("tls.key")},
 	}

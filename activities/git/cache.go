@@ -44,7 +44,7 @@ type slot struct {
 }
 
 // fetchTree returns the files of a commit, fetching the objects that the cache lacks.
-func (r *Reader) fetchTree(ctx context.Context, at location, want request, c *Credentials) (*tree, error) {
+func (r *Reader) fetchTree(ctx context.Context, at location, want request, c *fetch.Credentials) (*tree, error) {
 	if err := r.cleanOnce(); err != nil {
 		return nil, err
 	}
@@ -141,7 +141,7 @@ func (r *Reader) checkout(c *clone, at location, want request) (*tree, error) {
 
 // update fetches the requested commit into the repository's clone. It starts a new clone if the current one is
 // too large or an incremental fetch fails.
-func (r *Reader) update(ctx context.Context, at location, want request, c *Credentials) (*tree, error) {
+func (r *Reader) update(ctx context.Context, at location, want request, c *fetch.Credentials) (*tree, error) {
 	key := r.cacheKey(at)
 	s := r.slot(key)
 	select {
@@ -213,7 +213,7 @@ func (r *Reader) emptyClone(key string) *clone {
 
 // extend fetches the requested objects that are missing from the given clone. It stores the extended clone in the
 // slot, and returns the files of the commit.
-func (r *Reader) extend(ctx context.Context, s *slot, base *clone, at location, want request, c *Credentials) (*tree, error) {
+func (r *Reader) extend(ctx context.Context, s *slot, base *clone, at location, want request, c *fetch.Credentials) (*tree, error) {
 	defer r.hold(base)()
 	incoming, err := os.MkdirTemp(r.Dir, fetch.Unfinished)
 	if err != nil {

@@ -48,7 +48,7 @@ func TestOnlyUnusedClonesAreEvicted(t *testing.T) {
 	reader := s.reader(t)
 	reader.MaxKept = 1
 	cloneAs := func(name string) fs.FS {
-		files, err := reader.Files(t.Context(), s.repoURL(), commit, &git.Credentials{Username: name, Password: password})
+		files, err := reader.Files(t.Context(), s.repoURL(), commit, &fetch.Credentials{Username: name, Password: password})
 		must(t, err)
 		return files
 	}

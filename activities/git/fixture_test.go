@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"example.com/fairlead/activities/fetch"
 	"example.com/fairlead/activities/git"
 	"example.com/fairlead/internal/testutil/shorttest"
 )
@@ -112,7 +113,7 @@ func (s *server) reader(t *testing.T) *git.Reader {
 	return &git.Reader{Dir: filepath.Join(t.TempDir(), "kept"), HTTP: s.Client().Transport}
 }
 
-func credentials() *git.Credentials { return &git.Credentials{Username: user, Password: password} }
+func credentials() *fetch.Credentials { return &fetch.Credentials{Username: user, Password: password} }
 
 func must(t *testing.T, err error) {
 	t.Helper()

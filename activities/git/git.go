@@ -64,9 +64,6 @@ type Reader struct {
 	cleaned        bool
 }
 
-// Credentials are a user name and password, or a token. They are sent only to the repository's host.
-type Credentials = fetch.Credentials
-
 var (
 	commitForm      = regexp.MustCompile(`^[0-9a-f]{40}$`)
 	shortCommitForm = regexp.MustCompile(`^[0-9a-f]{4,39}$`)
@@ -74,7 +71,7 @@ var (
 
 // Resolve returns the commit of a branch, a tag, a full commit ID, or HEAD if name is empty.
 // A server's references are cached for 3 seconds.
-func (r *Reader) Resolve(ctx context.Context, repo, name string, c *Credentials) (commit string, err error) {
+func (r *Reader) Resolve(ctx context.Context, repo, name string, c *fetch.Credentials) (commit string, err error) {
 	p, err := r.Open(ctx, repo, Access{basic: c.OrNone()})
 	if err != nil {
 		return "", err
@@ -84,7 +81,7 @@ func (r *Reader) Resolve(ctx context.Context, repo, name string, c *Credentials)
 
 // Files returns the files of a commit. Symbolic links are not followed. The commit is not evicted from the cache
 // until the returned file system has been garbage-collected.
-func (r *Reader) Files(ctx context.Context, repo, commit string, c *Credentials) (fs.ReadLinkFS, error) {
+func (r *Reader) Files(ctx context.Context, repo, commit string, c *fetch.Credentials) (fs.ReadLinkFS, error) {
 	p, err := r.Open(ctx, repo, Access{basic: c.OrNone()})
 	if err != nil {
 		return nil, err

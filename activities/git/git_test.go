@@ -172,7 +172,7 @@ func TestFiles(t *testing.T) {
 func TestInvalidLocationsAreRejected(t *testing.T) {
 	tests := []struct {
 		name, repo string
-		with       *git.Credentials
+		with       *fetch.Credentials
 		contains   string
 	}{
 		{"credentials in a URL", "https://robot:c4nary@git.example/x", nil, "move them to a Secret"},

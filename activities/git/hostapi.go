@@ -39,7 +39,7 @@ func (r *Repo) GetJSON(ctx context.Context, from *url.URL) (status int, reply []
 func (r *Repo) CallAPI(ctx context.Context, method string, to *url.URL, body []byte, basic bool) (status int, reply []byte, retryAt time.Time, err error) {
 	c := *r.credentials
 	if c.Token == "" && !basic {
-		c = Credentials{Token: c.Password}
+		c = fetch.Credentials{Token: c.Password}
 	}
 	if c.Token == "" && c.Password == "" {
 		return 0, nil, retryAt, fetch.Permanent("the Secret of credentialsSecretRef needs a token or a GitHub App, also if git uses SSH")
@@ -66,7 +66,7 @@ func (r *Repo) CallAPI(ctx context.Context, method string, to *url.URL, body []b
 
 // sendToAPI follows the redirects with which hosts answer for a renamed repository. An http.Client would turn a POST
 // into a GET, and could take the credentials to another origin.
-func sendToAPI(ctx context.Context, next http.RoundTripper, method string, to *url.URL, body []byte, c Credentials) (*http.Response, error) {
+func sendToAPI(ctx context.Context, next http.RoundTripper, method string, to *url.URL, body []byte, c fetch.Credentials) (*http.Response, error) {
 	for redirects := 0; ; redirects++ {
 		req, err := http.NewRequestWithContext(ctx, method, to.String(), bytes.NewReader(body))
 		if err != nil {

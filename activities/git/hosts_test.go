@@ -57,16 +57,16 @@ func TestASignInPageMeansThatCredentialsAreRefused(t *testing.T) {
 		if _, err := reader.Resolve(t.Context(), repo, "main", nil); !git.IsDenied(err) || !strings.Contains(err.Error(), "check credentialsSecretRef") {
 			t.Errorf("%d without credentials: %v", status, err)
 		}
-		if _, err := reader.Resolve(t.Context(), repo, "main", &git.Credentials{Token: password}); err != nil {
+		if _, err := reader.Resolve(t.Context(), repo, "main", &fetch.Credentials{Token: password}); err != nil {
 			t.Errorf("%d with a Bearer token: %v", status, err)
 		}
 	}
 }
 
 func TestBitbucketGetsItsUserNameForTokens(t *testing.T) {
-	reader := host(t, git.Credentials{Username: "x-token-auth", Password: password}.Header(), func(w http.ResponseWriter) { w.WriteHeader(http.StatusUnauthorized) })
+	reader := host(t, fetch.Credentials{Username: "x-token-auth", Password: password}.Header(), func(w http.ResponseWriter) { w.WriteHeader(http.StatusUnauthorized) })
 	for _, repo := range []string{"https://me@bitbucket.org/team/a.git", "team/b"} {
-		if _, err := reader.Resolve(t.Context(), repo, "main", &git.Credentials{Token: password}); err != nil {
+		if _, err := reader.Resolve(t.Context(), repo, "main", &fetch.Credentials{Token: password}); err != nil {
 			t.Errorf("%s: %v", repo, err)
 		}
 	}
@@ -84,7 +84,7 @@ func TestNoRequestIsSentBeforeARateLimitEnds(t *testing.T) {
 		"GitHub":  {http.StatusForbidden, map[string]string{"X-Ratelimit-Remaining": "0", "X-Ratelimit-Reset": strconv.FormatInt(end.Unix(), 10)}},
 	} {
 		var requests atomic.Int32
-		other := git.Credentials{Username: "other", Password: password}
+		other := fetch.Credentials{Username: "other", Password: password}
 		reader := host(t, other.Header(), func(w http.ResponseWriter) {
 			requests.Add(1)
 			for key, value := range tt.header {
@@ -108,7 +108,7 @@ func TestNoRequestIsSentBeforeARateLimitEnds(t *testing.T) {
 func TestForbiddenTokenIsNotSentInAnotherScheme(t *testing.T) {
 	reader := host(t, "Bearer "+password, func(w http.ResponseWriter) { w.WriteHeader(http.StatusForbidden) })
 
-	if _, err := reader.Resolve(t.Context(), "https://gitea.example/o/r", "main", &git.Credentials{Token: password}); !git.IsDenied(err) {
+	if _, err := reader.Resolve(t.Context(), "https://gitea.example/o/r", "main", &fetch.Credentials{Token: password}); !git.IsDenied(err) {
 		t.Errorf("error = %v, want the 403", err)
 	}
 }

@@ -4,6 +4,8 @@ import (
 	"context"
 	"maps"
 	"time"
+
+	"example.com/fairlead/activities/fetch"
 )
 
 // listingTTL is how long a server's references are cached. It is short, because a branch can resolve to its
@@ -38,7 +40,7 @@ func (l listing) resolve(name string) Resolved {
 
 // resolveName resolves a branch or tag. If the cached listing lacks the name, it queries the server again,
 // because the name may have been pushed since.
-func (r *Reader) resolveName(ctx context.Context, at location, name string, c *Credentials) (Resolved, error) {
+func (r *Reader) resolveName(ctx context.Context, at location, name string, c *fetch.Credentials) (Resolved, error) {
 	if at.url == nil {
 		names, err := localNames(at.path)
 		return listing{names: names}.resolve(name), classify(err)
@@ -55,7 +57,7 @@ func (r *Reader) resolveName(ctx context.Context, at location, name string, c *C
 
 // list returns the repository's references. It uses a cached listing only if that listing was requested from the
 // server at or after the given time.
-func (r *Reader) list(ctx context.Context, at location, c *Credentials, since time.Time) (listing, error) {
+func (r *Reader) list(ctx context.Context, at location, c *fetch.Credentials, since time.Time) (listing, error) {
 	key := r.cacheKey(at)
 	for {
 		l, err := r.listings.Join(ctx, key, r.Total, func(ctx context.Context) (listing, error) {

@@ -27,7 +27,7 @@ func (l location) String() string {
 
 // parse parses a repository's URL or path, and rejects one that could leak a secret. Errors do not quote the
 // URL, which may contain a password.
-func parse(repo string, c *Credentials) (location, error) {
+func parse(repo string, c *fetch.Credentials) (location, error) {
 	at, err := giturl.Parse(repo)
 	if err != nil {
 		return location{}, fetch.Permanent("%w", err)

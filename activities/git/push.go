@@ -23,6 +23,8 @@ import (
 	"github.com/go-git/go-git/v5/plumbing/transport"
 	"github.com/go-git/go-git/v5/storage/filesystem"
 	"github.com/go-git/go-git/v5/storage/memory"
+
+	"example.com/fairlead/activities/fetch"
 )
 
 // outcomeTimeout limits the check of a failed push. The check outlives the caller's context, whose expiry may be why
@@ -103,7 +105,7 @@ func (r *Repo) pushRemote(ctx context.Context, update *packp.Command, objects *m
 }
 
 // withoutLogin masks the credentials in a server's reason for rejecting a push. Users need the rest of that text.
-func withoutLogin(text string, c Credentials) string {
+func withoutLogin(text string, c fetch.Credentials) string {
 	basic := base64.StdEncoding.EncodeToString([]byte(cmp.Or(c.Username, "x-access-token") + ":" + cmp.Or(c.Token, c.Password)))
 	for _, secret := range []string{basic, c.Token, c.Password} {
 		if secret != "" {

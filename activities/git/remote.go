@@ -18,7 +18,7 @@ import (
 	"example.com/fairlead/activities/fetch"
 )
 
-func (r *Reader) remoteNames(ctx context.Context, at location, c *Credentials) (map[string]string, error) {
+func (r *Reader) remoteNames(ctx context.Context, at location, c *fetch.Credentials) (map[string]string, error) {
 	s, err := r.connect(ctx, at, c, transport.UploadPackServiceName)
 	if err != nil {
 		return nil, err
@@ -100,7 +100,7 @@ func (e negotiationError) Unwrap() error { return e.error }
 
 // fetchInto fetches the requested objects that are missing from the given clone. It writes them as a pack into dir,
 // which must be empty.
-func (r *Reader) fetchInto(ctx context.Context, dir string, base *clone, at location, want request, c *Credentials) error {
+func (r *Reader) fetchInto(ctx context.Context, dir string, base *clone, at location, want request, c *fetch.Credentials) error {
 	s, err := r.connect(ctx, at, c, transport.UploadPackServiceName)
 	if err != nil {
 		return err

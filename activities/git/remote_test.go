@@ -21,7 +21,7 @@ func TestCredentials(t *testing.T) {
 	commit := r.commit(map[string]string{"a": "1"})
 	s := r.serve(true)
 	t.Run("are required", func(t *testing.T) {
-		for _, c := range []*git.Credentials{nil, {Username: user, Password: "wrong"}} {
+		for _, c := range []*fetch.Credentials{nil, {Username: user, Password: "wrong"}} {
 			reader := s.reader(t)
 			_, err := reader.Resolve(t.Context(), s.repoURL(), "main", c)
 			_, filesErr := reader.Files(t.Context(), s.repoURL(), commit, c)
@@ -38,7 +38,7 @@ func TestCredentials(t *testing.T) {
 		}
 		_, err = reader.Files(t.Context(), s.repoURL(), commit, credentials())
 		must(t, err)
-		for _, c := range []*git.Credentials{nil, {Username: user, Password: "wrong"}} {
+		for _, c := range []*fetch.Credentials{nil, {Username: user, Password: "wrong"}} {
 			_, err := reader.Resolve(t.Context(), s.repoURL(), "", c)
 			_, filesErr := reader.Files(t.Context(), s.repoURL(), commit, c)
 			if !git.IsDenied(err) || !git.IsDenied(filesErr) {

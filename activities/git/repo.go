@@ -19,7 +19,7 @@ import (
 type Repo struct {
 	reader      *Reader
 	location    location
-	credentials *Credentials
+	credentials *fetch.Credentials
 }
 
 // Tip is a branch and its newest commit.
@@ -42,7 +42,7 @@ func (r *Reader) Open(ctx context.Context, repo string, access Access) (*Repo, e
 		if err != nil {
 			return nil, err
 		}
-		c = Credentials{Token: token}
+		c = fetch.Credentials{Token: token}
 	}
 	at, err := parse(giturl.Expand(repo, r.BaseURL), &c)
 	if err != nil {

@@ -33,7 +33,7 @@ type session struct {
 }
 
 // connect starts a service on the server and reads its advertised references.
-func (r *Reader) connect(ctx context.Context, at location, c *Credentials, service string) (s *session, err error) {
+func (r *Reader) connect(ctx context.Context, at location, c *fetch.Credentials, service string) (s *session, err error) {
 	if at.url.Scheme == schemeSSH {
 		return r.connectSSH(ctx, at, service)
 	}
@@ -51,7 +51,7 @@ func (r *Reader) connect(ctx context.Context, at location, c *Credentials, servi
 
 // authMethods lists the ways to present c, in the order to try them. GitHub and GitLab take a
 // token only as a Basic password; some other servers take it only as a Bearer token.
-func authMethods(c Credentials) []transport.AuthMethod {
+func authMethods(c fetch.Credentials) []transport.AuthMethod {
 	switch {
 	case c.Token != "":
 		return []transport.AuthMethod{

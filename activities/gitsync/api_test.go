@@ -36,7 +36,7 @@ type replica struct {
 
 func (w *fixture) api() replica {
 	log := localtest.Quiet()
-	tokens, err := server.OpenTokens(tokentest.Tokens(w.t), log, clock.RealClock{})
+	tokens, err := server.OpenTokens(tokentest.Tokens(w.t), "", log, clock.RealClock{})
 	w.must(err)
 
 	api, err := server.New(server.Options{

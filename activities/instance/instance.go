@@ -97,7 +97,7 @@ func (a *Activities) Create(ctx context.Context, in wire.InstanceInput) (wire.In
 	}
 	call = provider.WithProgress(call, func(message string) {
 		p := metav1.ObjectMeta{Namespace: in.Proxy.Namespace, Name: in.Proxy.Name, UID: types.UID(in.Proxy.UID)}
-		a.Events.Tell(&crawl.Proxy{ObjectMeta: p}, events.Normal("CreateProgress", message))
+		a.Events.Tell("", &crawl.Proxy{ObjectMeta: p}, events.Normal("CreateProgress", message))
 	})
 	inst, err := a.Provider.Create(call, req)
 	if err != nil {

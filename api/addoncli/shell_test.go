@@ -201,7 +201,7 @@ func withPendingPlan(a *addons.Addon) {
 func operatorTokens(t *testing.T) *server.Tokens {
 	t.Helper()
 
-	tokens, err := server.OpenTokens(tokentest.Tokens(t), localtest.Quiet(), clock.RealClock{})
+	tokens, err := server.OpenTokens(tokentest.Tokens(t), "", localtest.Quiet(), clock.RealClock{})
 	if err != nil {
 		t.Fatal(err)
 	}

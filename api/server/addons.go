@@ -13,9 +13,6 @@ type (
 	Inspector = addonapi.Inspector
 )
 
-// ErrNoPlan means that the plan in the status is no longer stored.
-var ErrNoPlan = addonapi.ErrNoPlan
-
 // addonRoutes gives the add-on routes their dependencies.
 func (s *server) addonRoutes() *addonapi.Routes {
 	if s.Addons == nil {

@@ -39,7 +39,7 @@ func (s *sets) Plan(_ context.Context, a *addons.Addon) (api.Plan, error) {
 		<-done
 	}
 	if a.Status.Sets == nil || a.Status.Sets.Plan != "digest" {
-		return api.Plan{}, server.ErrNoPlan
+		return api.Plan{}, api.ErrNoPlan
 	}
 	return s.plan, s.err
 }

@@ -110,7 +110,7 @@ func TestDrainingReplicaClosesConnectionsWithAResponse(t *testing.T) {
 	served := make(chan error, 1)
 
 	go func() {
-		served <- server.ServeReplica(ctx, l, http.NotFoundHandler(), slog.New(slog.DiscardHandler), draining.Load)
+		served <- server.Serve(ctx, l, http.NotFoundHandler(), slog.New(slog.DiscardHandler), draining.Load)
 	}()
 
 	for _, want := range []bool{true, false} {

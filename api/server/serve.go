@@ -23,16 +23,13 @@ const (
 )
 
 // Serve serves h on l until ctx is canceled, then drains in-flight requests and closes l.
-func Serve(ctx context.Context, l net.Listener, h http.Handler, log *slog.Logger) error {
-	return ServeReplica(ctx, l, h, log, func() bool { return false })
-}
-
-// ServeReplica is Serve for a replica that announces its shutdown: draining becomes true some time before ctx is
-// canceled. Each response then closes its connection. Closing an idle one instead loses a request that is on its way.
-func ServeReplica(ctx context.Context, l net.Listener, h http.Handler, log *slog.Logger, draining func() bool) error {
+//
+// A replica announces its shutdown with draining, which becomes true some time before ctx is canceled. Each response
+// then closes its connection. Closing an idle one instead loses a request that is on its way. draining may be nil.
+func Serve(ctx context.Context, l net.Listener, h http.Handler, log *slog.Logger, draining func() bool) error {
 	s := &http.Server{
 		Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			if draining() {
+			if draining != nil && draining() {
 				w.Header().Set("Connection", "close")
 			}
 
@@ -52,7 +49,7 @@ func ServeReplica(ctx context.Context, l net.Listener, h http.Handler, log *slog
 	s.SetKeepAlivesEnabled(false) // clients reconnect to another replica
 
 	// Followers still forward requests here. They can repeat a refused request, but not one whose connection is reset.
-	if draining() {
+	if draining != nil && draining() {
 		time.Sleep(stopLinger)
 	}
 

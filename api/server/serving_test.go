@@ -183,7 +183,7 @@ func TestServeDrainsInFlightRequests(t *testing.T) {
 	})
 	ctx, cancel := context.WithCancel(t.Context())
 	ended := make(chan error, 1)
-	go func() { ended <- server.Serve(ctx, l, handler, newWorld(t).options.Log) }()
+	go func() { ended <- server.Serve(ctx, l, handler, newWorld(t).options.Log, nil) }()
 
 	got := make(chan string, 1)
 	go func() {
@@ -261,7 +261,7 @@ func TestServeRejectsOversizedHeaders(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	ended := make(chan error, 1)
 	w := newWorld(t)
-	go func() { ended <- server.Serve(ctx, l, w.handler, w.options.Log) }()
+	go func() { ended <- server.Serve(ctx, l, w.handler, w.options.Log, nil) }()
 	defer func() {
 		cancel()
 		if err := <-ended; err != nil {

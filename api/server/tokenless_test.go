@@ -33,7 +33,7 @@ var pathParameter = regexp.MustCompile(`{\w+}`)
 func newTokenlessWorld(t *testing.T, discoveryToken string) *world {
 	w := newWorld(t, proxy("demo"), addon(privateAddon))
 
-	tokens, err := server.OpenTokensWithDiscovery("", discoveryToken, w.options.Log, w.clock)
+	tokens, err := server.OpenTokens("", discoveryToken, w.options.Log, w.clock)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -101,16 +101,12 @@ type entry struct {
 	hash [sha256.Size]byte
 }
 
-// OpenTokens reads the tokens file at path. If path is empty, it returns nil, which disables authentication. A file
-// without entries accepts no token, and a missing file is an error.
-func OpenTokens(path string, log *slog.Logger, c clock.PassiveClock) (*Tokens, error) {
-	return OpenTokensWithDiscovery(path, "", log, c)
-}
-
-// OpenTokensWithDiscovery is like OpenTokens. In addition, if discoveryToken (the value of DiscoveryTokenEnv) is
-// not empty, clients may present it as a bearer token with the crawler scope. Setting it enables authentication
-// even without a tokens file.
-func OpenTokensWithDiscovery(path, discoveryToken string, log *slog.Logger, c clock.PassiveClock) (*Tokens, error) {
+// OpenTokens reads the tokens file at path. If path and discoveryToken are empty, it returns nil, which disables
+// authentication. A file without entries accepts no token, and a missing file is an error.
+//
+// If discoveryToken (the value of DiscoveryTokenEnv) is not empty, clients may present it as a bearer token with the
+// crawler scope. Setting it enables authentication even without a tokens file.
+func OpenTokens(path, discoveryToken string, log *slog.Logger, c clock.PassiveClock) (*Tokens, error) {
 	if path == "" && discoveryToken == "" {
 		return nil, nil
 	}

@@ -140,7 +140,7 @@ func (r *rig) startAPI(targetsFile string, exits []*exit) string {
 	objects := fake.NewFakeClient()
 	api := must(server.New(server.Options{
 		Desk: d, Targets: targets, Secrets: objects, Objects: objects, Workflows: struct{ server.Teller }{}, Log: log,
-		Tokens: must(server.OpenTokens(tokens, log, clock.RealClock{})),
+		Tokens: must(server.OpenTokens(tokens, "", log, clock.RealClock{})),
 	}))
 	check(api.Watch(context.Background(), &informer{exits: exits}))
 	r.run(d.Run)
@@ -148,7 +148,7 @@ func (r *rig) startAPI(targetsFile string, exits []*exit) string {
 	r.run(api.MaintainUsage)
 	<-d.Opened()
 	l := listen(loopback())
-	r.run(func(ctx context.Context) { check(server.Serve(ctx, l, api, log)) })
+	r.run(func(ctx context.Context) { check(server.Serve(ctx, l, api, log, nil)) })
 	return "http://" + l.Addr().String()
 }
 

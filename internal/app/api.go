@@ -216,9 +216,9 @@ func (r *runner) listen(ctx context.Context, api *server.API, handler http.Handl
 	}
 	api.SetPeerName(r.api.tls.peerName)
 	group, ctx := errgroup.WithContext(ctx)
-	group.Go(func() error { return server.ServeReplica(ctx, l, handler, r.log, r.api.shutdown.draining) })
+	group.Go(func() error { return server.Serve(ctx, l, handler, r.log, r.api.shutdown.draining) })
 	if r.api.local != nil {
-		group.Go(func() error { return server.Serve(ctx, r.api.local, handler, r.log) })
+		group.Go(func() error { return server.Serve(ctx, r.api.local, handler, r.log, nil) })
 	}
 	return group.Wait()
 }

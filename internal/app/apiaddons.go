@@ -94,7 +94,7 @@ func (s *addonSets) Signer(ctx context.Context) (func([]byte) string, error) {
 // Plan implements server.Sets.
 func (s *addonSets) Plan(ctx context.Context, a *addons.Addon) (api.Plan, error) {
 	if a.Status.Sets == nil || a.Status.Sets.Plan == "" {
-		return api.Plan{}, server.ErrNoPlan
+		return api.Plan{}, api.ErrNoPlan
 	}
 	store, err := s.open(ctx)
 	if err != nil {
@@ -102,7 +102,7 @@ func (s *addonSets) Plan(ctx context.Context, a *addons.Addon) (api.Plan, error)
 	}
 	stored, err := store.Plan(ctx, a.Name, setstore.Digest(a.Status.Sets.Plan))
 	if errors.Is(err, setstore.ErrNotFound) {
-		err = errors.Join(server.ErrNoPlan, err)
+		err = errors.Join(api.ErrNoPlan, err)
 	}
 	if err != nil {
 		return api.Plan{}, fmt.Errorf("read the plan of add-on %s: %w", a.Name, err)

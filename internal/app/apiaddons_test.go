@@ -17,7 +17,6 @@ import (
 	"example.com/fairlead/activities/addon/setstore"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	api "example.com/fairlead/api/client"
-	"example.com/fairlead/api/server"
 	"example.com/fairlead/deploy/local/localtest"
 )
 
@@ -27,16 +26,16 @@ func TestTheAPIReadsThePlansOfTheSetStore(t *testing.T) {
 	const namespace = "api-addons"
 	sets := &addonSets{client: c, namespace: namespace}
 	a := &addons.Addon{ObjectMeta: metav1.ObjectMeta{Name: "demo"}, Status: addons.AddonStatus{Sets: &addons.Sets{Plan: "0"}}}
-	if _, err := sets.Plan(t.Context(), a); err == nil || errors.Is(err, server.ErrNoPlan) {
+	if _, err := sets.Plan(t.Context(), a); err == nil || errors.Is(err, api.ErrNoPlan) {
 		t.Errorf("without the namespace: %v", err)
 	}
 	if err := c.Create(t.Context(), &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: namespace}}); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := sets.Plan(t.Context(), a); !errors.Is(err, server.ErrNoPlan) {
+	if _, err := sets.Plan(t.Context(), a); !errors.Is(err, api.ErrNoPlan) {
 		t.Errorf("with an unknown digest: %v", err)
 	}
-	if _, err := sets.Plan(t.Context(), &addons.Addon{}); !errors.Is(err, server.ErrNoPlan) {
+	if _, err := sets.Plan(t.Context(), &addons.Addon{}); !errors.Is(err, api.ErrNoPlan) {
 		t.Errorf("without a digest: %v", err)
 	}
 

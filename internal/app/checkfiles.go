@@ -31,7 +31,7 @@ func (f Files) Check(log *slog.Logger) (warnings []string, err error) {
 		_, targetsErr = server.OpenTargets(f.Targets, log, clock.RealClock{})
 	}
 
-	_, tokensErr := server.OpenTokens(f.Tokens, log, clock.RealClock{})
+	_, tokensErr := server.OpenTokens(f.Tokens, "", log, clock.RealClock{})
 	_, catalogErr := catalog.Load(f.Catalog)
 
 	return warnings, errors.Join(providersErr, targetsErr, tokensErr, catalogErr)

@@ -105,7 +105,7 @@ func (r *renderOptions) resolve(content []byte) (*definition.Definition, error) 
 	}
 
 	if r.cluster == "" {
-		return t.Resolve(nil, "")
+		return t.Resolve(nil, "", nil)
 	}
 
 	// Outside a working copy, the path starts at the current directory.
@@ -117,7 +117,7 @@ func (r *renderOptions) resolve(content []byte) (*definition.Definition, error) 
 		r.apiVersions = slices.Concat(c.APIVersions, r.apiVersions)
 	}
 
-	d, err := t.Resolve(all, r.cluster)
+	d, err := t.Resolve(all, r.cluster, nil)
 	if errors.Is(err, definition.ErrNotSelected) {
 		return nil, fmt.Errorf("%s does not select cluster %s", r.file, r.cluster)
 	}

@@ -117,7 +117,7 @@ func emptyAPI(t *testing.T) http.HandlerFunc {
 	cluster := fake.NewClientBuilder().WithScheme(scheme).Build()
 	log := localtest.Quiet()
 
-	tokens, err := server.OpenTokens(tokentest.Tokens(t), log, clock.RealClock{})
+	tokens, err := server.OpenTokens(tokentest.Tokens(t), "", log, clock.RealClock{})
 	if err != nil {
 		t.Fatal(err)
 	}

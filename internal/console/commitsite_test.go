@@ -88,7 +88,7 @@ func newCommitSite(t *testing.T, selector string) *commitSite {
 		}
 	}
 
-	tokens, tokensErr := server.OpenTokens(tokentest.Tokens(t), log, clock.RealClock{})
+	tokens, tokensErr := server.OpenTokens(tokentest.Tokens(t), "", log, clock.RealClock{})
 	api, apiErr := server.New(server.Options{
 		Tokens: tokens,
 		Desk:   desk.New(desk.Options{Place: desktest.NewPlace(), Log: log}), Secrets: cluster, Objects: cluster, Workflows: site{}, Log: log,

@@ -59,7 +59,7 @@ func newSite(t *testing.T, others ...client.Object) site {
 		text += fmt.Sprintf("- {name: %s, sha256: '%x', scopes: [%[1]s]}\n", scope, sha256.Sum256([]byte(scope)))
 	}
 	writeErr := os.WriteFile(file, []byte(text), 0o600)
-	tokens, tokensErr := server.OpenTokens(file, log, clock.RealClock{})
+	tokens, tokensErr := server.OpenTokens(file, "", log, clock.RealClock{})
 	scheme, schemeErr := kube.Scheme()
 	web, now := metav1.ObjectMeta{Name: "web"}, metav1.Now()
 	cluster := fake.NewClientBuilder().WithScheme(scheme).WithObjects(

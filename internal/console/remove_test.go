@@ -35,7 +35,7 @@ func TestRemovePageNamesDeletedAndRetainedObjects(t *testing.T) {
 	log := slog.New(slog.DiscardHandler)
 	scheme, schemeErr := kube.Scheme()
 	cluster := fake.NewClientBuilder().WithScheme(scheme).WithObjects(&addons.Addon{ObjectMeta: metav1.ObjectMeta{Name: "web"}}).Build()
-	tokens, tokensErr := server.OpenTokens(tokentest.Tokens(t), log, clock.RealClock{})
+	tokens, tokensErr := server.OpenTokens(tokentest.Tokens(t), "", log, clock.RealClock{})
 	backend, apiErr := server.New(server.Options{
 		Tokens: tokens,
 		Desk:   desk.New(desk.Options{Place: desktest.NewPlace(), Log: log}), Secrets: cluster, Objects: cluster, Workflows: site{}, Log: log,

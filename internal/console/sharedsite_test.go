@@ -101,7 +101,7 @@ func sharedTokens(t *testing.T, log *slog.Logger) *server.Tokens {
 		text += fmt.Sprintf("- {name: %s, sha256: '%x', %s}\n", name, sha256.Sum256([]byte(name)), access)
 	}
 	check(t, os.WriteFile(file, []byte(text), 0o600))
-	tokens, err := server.OpenTokens(file, log, clock.RealClock{})
+	tokens, err := server.OpenTokens(file, "", log, clock.RealClock{})
 	check(t, err)
 	return tokens
 }

@@ -61,7 +61,7 @@ func openSite(ctx context.Context, stateDir string) (*practiceSite, error) {
 func (s *practiceSite) start(ctx context.Context) (stop func() error) {
 	ctx, cancel := context.WithCancel(ctx)
 	ended := make(chan error, 1)
-	go func() { ended <- server.Serve(ctx, s.listener, s, slog.New(slog.DiscardHandler)) }()
+	go func() { ended <- server.Serve(ctx, s.listener, s, slog.New(slog.DiscardHandler), nil) }()
 	return func() error {
 		cancel()
 		return <-ended

@@ -40,7 +40,7 @@ func (c *configured) start() error {
 	if err != nil {
 		return err
 	}
-	_, tokensErr := apiserver.OpenTokens(env.TokensFile, slog.New(slog.DiscardHandler), clock.RealClock{})
+	_, tokensErr := apiserver.OpenTokens(env.TokensFile, "", slog.New(slog.DiscardHandler), clock.RealClock{})
 	_, targetsErr := apiserver.OpenTargets(env.TargetsFile, slog.New(slog.DiscardHandler), clock.RealClock{})
 	return errors.Join(tokensErr, targetsErr)
 }

@@ -104,7 +104,7 @@ func (w *world) replica(t *testing.T, flags ...string) *replica {
 	signIn, err := settings.Open(&signin.States{Client: w.client, Namespace: "default"}, func() time.Time { return time.Now().Add(r.ahead) })
 	must(t, err)
 	r.signIn = signIn
-	tokens, err := server.OpenTokens(*tokensFile, log, clock.RealClock{})
+	tokens, err := server.OpenTokens(*tokensFile, "", log, clock.RealClock{})
 	must(t, err)
 	commits := &editor.Editor{Client: w.client, Source: &checkout.Source{Git: &git.Reader{Dir: t.TempDir()}}, Log: log}
 	api, err := server.New(server.Options{

@@ -29,7 +29,7 @@ func (a *Archive) Reader() io.Reader { return io.NewSectionReader(a.file, 0, a.S
 // Close releases the file.
 func (a *Archive) Close() error { return a.file.Close() }
 
-func (f *Fetcher) fetch(ctx context.Context, r Resolved, creds *Credentials) (*Archive, error) {
+func (f *Fetcher) fetch(ctx context.Context, r Resolved, creds *fetch.Credentials) (*Archive, error) {
 	if !sha256Digest.MatchString(r.Digest) {
 		return nil, fetch.Permanent("the chart has no digest: resolve it first")
 	}

@@ -18,7 +18,7 @@ type registryClient struct {
 	auth.Client
 
 	// login is masked in the registry's messages.
-	login Credentials
+	login fetch.Credentials
 	// fallback is tried if the registry refuses a token. See tokenAsPassword.
 	fallback *registryClient
 }
@@ -49,7 +49,7 @@ func (s *session) registryClient(base *url.URL) *registryClient {
 // token, but GHCR, Docker Hub, GitLab and ECR take a personal token only this way.
 func (s *session) tokenAsPassword() *session {
 	other := *s
-	other.creds = Credentials{Username: cmp.Or(s.creds.Username, "x-access-token"), Password: s.creds.Token, CA: s.creds.CA}
+	other.creds = fetch.Credentials{Username: cmp.Or(s.creds.Username, "x-access-token"), Password: s.creds.Token, CA: s.creds.CA}
 	return &other
 }
 

@@ -10,6 +10,8 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+
+	"example.com/fairlead/activities/fetch"
 )
 
 const pullToken = "pull-token"
@@ -63,10 +65,10 @@ func TestRegistryTokenAuth(t *testing.T) {
 	for _, tt := range []struct {
 		name          string
 		wantsPassword bool
-		creds         *Credentials
+		creds         *fetch.Credentials
 	}{
 		{"anonymous", false, nil},
-		{"with a password", true, &Credentials{Username: "me", Password: secret}},
+		{"with a password", true, &fetch.Credentials{Username: "me", Password: secret}},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			s, d := newRegistry(t, newTLSSite(t)), tokenService(t, newTLSSite(t), tt.wantsPassword)
@@ -94,14 +96,14 @@ func TestRegistryTokenAuth(t *testing.T) {
 func TestRegistryBasicAuth(t *testing.T) {
 	s := newRegistry(t, newSite(t))
 	s.pushShop(t, "1.0.0")
-	creds := Credentials{Username: "me", Password: secret}
+	creds := fetch.Credentials{Username: "me", Password: secret}
 	s.intercept(requireAuth(creds.Header(), `Basic realm="registry"`))
 	f, _ := newFetcher(t)
 	_, _, err := get(t.Context(), f, s.ociSource(""), &creds)
 	must(t, err)
 	_, err = f.Resolve(t.Context(), s.ociSource(""), nil)
 	wantError(t, err, ErrPermanent, "401", "credentialsSecretRef")
-	_, err = f.Resolve(t.Context(), s.ociSource("1.0.0"), &Credentials{Username: "me", Password: secret + "x"})
+	_, err = f.Resolve(t.Context(), s.ociSource("1.0.0"), &fetch.Credentials{Username: "me", Password: secret + "x"})
 	wantError(t, err, ErrPermanent, "401")
 }
 
@@ -110,12 +112,12 @@ func TestRegistryStaticBearerToken(t *testing.T) {
 	s.pushShop(t, "1.0.0")
 	s.intercept(requireAuth("Bearer "+secret, `Bearer realm="http://127.0.0.1:1/"`))
 	f, _ := newFetcher(t)
-	_, _, err := get(t.Context(), f, s.ociSource(""), &Credentials{Token: secret})
+	_, _, err := get(t.Context(), f, s.ociSource(""), &fetch.Credentials{Token: secret})
 	must(t, err)
 }
 
 func TestPasswordIsNotSentToUnsafeRealms(t *testing.T) {
-	creds := &Credentials{Username: "me", Password: secret}
+	creds := &fetch.Credentials{Username: "me", Password: secret}
 	for _, tt := range []struct{ name, realm, want string }{
 		{"plain HTTP", "http://desk.example/token", "uses http but registry was contacted over https"},
 		{"plain HTTP on loopback", "http://127.0.0.1/token", "uses http"},
@@ -156,7 +158,7 @@ func TestBlobRedirectGetsNoCredentials(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			s, storage := newRegistry(t, newTLSSite(t)), newTLSSite(t)
 			s.pushShop(t, "1.0.0")
-			creds := &Credentials{Username: "me", Password: secret}
+			creds := &fetch.Credentials{Username: "me", Password: secret}
 			s.intercept(redirectFrom("/v2/team/shop/blobs/"+digest(packed), "https://storage.example/blob?signature=x"))
 			if !tt.open {
 				s.intercept(requireAuth(creds.Header(), `Basic realm="registry"`))

@@ -33,9 +33,6 @@ type Source struct {
 	Pin string
 }
 
-// Credentials are sent only to the repository's origin and to the token service of a registry.
-type Credentials = fetch.Credentials
-
 // Resolved identifies one chart archive. If that archive is cached, Fetch does not contact the repository.
 type Resolved struct {
 	Source
@@ -125,7 +122,7 @@ var chartName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._-]*(/[A-Za-z0-9][A-Z
 
 // Resolve selects a chart version and finds the digest of its archive. It downloads the archive only if the
 // repository's index lists no digest for it.
-func (f *Fetcher) Resolve(ctx context.Context, src Source, creds *Credentials) (Resolved, error) {
+func (f *Fetcher) Resolve(ctx context.Context, src Source, creds *fetch.Credentials) (Resolved, error) {
 	resolved, err := f.partition(ctx).resolve(ctx, src, creds)
 	if err != nil {
 		return Resolved{}, fmt.Errorf("resolve chart %q: %w", src.Chart, err)
@@ -133,7 +130,7 @@ func (f *Fetcher) Resolve(ctx context.Context, src Source, creds *Credentials) (
 	return resolved, nil
 }
 
-func (f *Fetcher) resolve(ctx context.Context, src Source, creds *Credentials) (Resolved, error) {
+func (f *Fetcher) resolve(ctx context.Context, src Source, creds *fetch.Credentials) (Resolved, error) {
 	repo, err := parseURL(src.Repo)
 	if err != nil {
 		return Resolved{}, fmt.Errorf("repository: %w", err)
@@ -151,7 +148,7 @@ func (f *Fetcher) resolve(ctx context.Context, src Source, creds *Credentials) (
 }
 
 // Fetch returns the archive, from the cache if possible. The caller must close it.
-func (f *Fetcher) Fetch(ctx context.Context, r Resolved, creds *Credentials) (*Archive, error) {
+func (f *Fetcher) Fetch(ctx context.Context, r Resolved, creds *fetch.Credentials) (*Archive, error) {
 	archive, err := f.partition(ctx).fetch(ctx, r, creds)
 	if err != nil {
 		return nil, fmt.Errorf("fetch chart %s-%s: %w", r.Chart, r.Version, err)
@@ -187,7 +184,7 @@ func (l Limits) orDefault() Limits {
 // request is the key for coalescing and caching downloads.
 type request struct {
 	url   string
-	creds Credentials
+	creds fetch.Credentials
 	// origin is the only origin that may receive creds.
 	origin fetch.Origin
 	// digest is the expected digest, if known.
@@ -195,7 +192,7 @@ type request struct {
 }
 
 // sessionFor returns a session whose credentials are scoped to the origin of repo.
-func (f *Fetcher) sessionFor(repo *url.URL, creds *Credentials) *session {
+func (f *Fetcher) sessionFor(repo *url.URL, creds *fetch.Credentials) *session {
 	if repo.Scheme == schemeOCI {
 		repo = registryURL(repo, creds.OrNone())
 	}
@@ -215,7 +212,7 @@ func (f *Fetcher) transport(ca string) http.RoundTripper {
 	if err != nil {
 		roots = x509.NewCertPool()
 	}
-	roots.AppendCertsFromPEM([]byte(ca)) // Credentials.Check has validated it
+	roots.AppendCertsFromPEM([]byte(ca)) // fetch.Credentials.Check has validated it
 	t := f.Transport.Clone()
 	t.TLSClientConfig = &tls.Config{RootCAs: roots, MinVersion: tls.VersionTLS12}
 	t.DisableKeepAlives = true // the transport serves one session, so idle connections would leak

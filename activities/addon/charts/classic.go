@@ -13,7 +13,7 @@ import (
 )
 
 // resolveClassic looks a chart up in the index.yaml of an HTTP repository.
-func (f *Fetcher) resolveClassic(ctx context.Context, repo *url.URL, src Source, creds *Credentials) (Resolved, error) {
+func (f *Fetcher) resolveClassic(ctx context.Context, repo *url.URL, src Source, creds *fetch.Credentials) (Resolved, error) {
 	s := f.sessionFor(repo, creds)
 	index := *repo
 	index.RawPath = path.Join(index.RawPath, "index.yaml")

@@ -10,6 +10,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"example.com/fairlead/activities/fetch"
 	"example.com/fairlead/internal/testutil/eventually"
 )
 
@@ -130,7 +131,7 @@ func TestIndexIsCachedAndRevalidated(t *testing.T) {
 	})
 	t.Run("other credentials download it again", func(t *testing.T) {
 		before := len(s.requests("/charts/index.yaml"))
-		_, err := f.Resolve(t.Context(), s.source(""), &Credentials{Token: secret})
+		_, err := f.Resolve(t.Context(), s.source(""), &fetch.Credentials{Token: secret})
 		must(t, err)
 		requests := s.requests("/charts/index.yaml")[before:]
 		if len(requests) != 1 || requests[0].Header.Get("If-None-Match") != "" {

@@ -4,6 +4,8 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+
+	"example.com/fairlead/activities/fetch"
 )
 
 // requireSecret rejects requests that lack the secret as a password or token.
@@ -23,10 +25,10 @@ func TestRepositoryAuthentication(t *testing.T) {
 	f, _ := newFetcher(t, s)
 	for _, tt := range []struct {
 		name  string
-		creds *Credentials
+		creds *fetch.Credentials
 	}{
-		{"a password", &Credentials{Username: "me", Password: secret}},
-		{"a token", &Credentials{Token: secret}},
+		{"a password", &fetch.Credentials{Username: "me", Password: secret}},
+		{"a token", &fetch.Credentials{Token: secret}},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			if _, _, err := get(t.Context(), f, s.source(""), tt.creds); err != nil {
@@ -39,17 +41,17 @@ func TestRepositoryAuthentication(t *testing.T) {
 		wantError(t, err, ErrPermanent, s.URL+"/charts/index.yaml", "401", "credentialsSecretRef")
 	})
 	t.Run("wrong credentials fail", func(t *testing.T) {
-		_, err := f.Resolve(t.Context(), s.source(""), &Credentials{Username: secret, Password: "wrong"})
+		_, err := f.Resolve(t.Context(), s.source(""), &fetch.Credentials{Username: secret, Password: "wrong"})
 		wantError(t, err, ErrPermanent, "401")
 	})
 	t.Run("a line break is rejected", func(t *testing.T) {
-		_, err := f.Resolve(t.Context(), s.source(""), &Credentials{Token: secret + "\n"})
+		_, err := f.Resolve(t.Context(), s.source(""), &fetch.Credentials{Token: secret + "\n"})
 		wantError(t, err, ErrPermanent, "line break")
 	})
 }
 
 func TestCredentialsStayAtTheirOrigin(t *testing.T) {
-	creds := &Credentials{Username: "me", Password: secret}
+	creds := &fetch.Credentials{Username: "me", Password: secret}
 	for _, tt := range []struct {
 		name string
 		// relocate makes the repository point to the other site for the archive.
@@ -130,10 +132,10 @@ func redirectFrom(path, to string) func(http.ResponseWriter, *http.Request) bool
 func TestCredentialsAreNotSentInPlainText(t *testing.T) {
 	f, _ := newFetcher(t)
 	src := Source{Repo: "http://charts.example.com/x", Chart: "shop", Version: "1.0.0"}
-	_, err := f.Resolve(t.Context(), src, &Credentials{Token: secret})
+	_, err := f.Resolve(t.Context(), src, &fetch.Credentials{Token: secret})
 	wantError(t, err, ErrPermanent, "over https only")
 	r := Resolved{Source: src, Digest: digest(nil), URL: src.Repo + "/shop.tgz"}
-	_, err = f.Fetch(t.Context(), r, &Credentials{Username: "me", Password: secret})
+	_, err = f.Fetch(t.Context(), r, &fetch.Credentials{Username: "me", Password: secret})
 	wantError(t, err, ErrPermanent, "over https only")
 }
 

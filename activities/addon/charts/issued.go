@@ -8,7 +8,7 @@ import (
 	"example.com/fairlead/activities/fetch"
 )
 
-// issuedClient sends requests to a registry with the current login of Credentials.Issuer.
+// issuedClient sends requests to a registry with the current login of fetch.Credentials.Issuer.
 type issuedClient struct {
 	session *session
 	base    *url.URL
@@ -17,7 +17,7 @@ type issuedClient struct {
 // Do sends a request without a body. If the registry refuses the login, which may have been revoked, Do tries once
 // more with a new one.
 func (c issuedClient) Do(req *http.Request) (*http.Response, error) {
-	var refused Credentials
+	var refused fetch.Credentials
 	var refusal *Error
 
 	for range 2 {
@@ -46,7 +46,7 @@ func (c issuedClient) Do(req *http.Request) (*http.Response, error) {
 
 // clientFor returns a client that sends login to the registry's own origin only. A cloud's token is worth more than a
 // registry's password, so not even a token service that the registry names may get it.
-func (c issuedClient) clientFor(login Credentials) *registryClient {
+func (c issuedClient) clientFor(login fetch.Credentials) *registryClient {
 	s := *c.session
 	s.creds = login
 	s.client = &http.Client{Transport: sameOrigin{s.origin, s.client.Transport}}

@@ -14,7 +14,7 @@ import (
 )
 
 // Newest returns the newest versions of a chart. It downloads no archive.
-func (f *Fetcher) Newest(ctx context.Context, src Source, creds *Credentials) (outdated.Newest, error) {
+func (f *Fetcher) Newest(ctx context.Context, src Source, creds *fetch.Credentials) (outdated.Newest, error) {
 	versions, err := f.partition(ctx).versions(ctx, src, creds)
 	if err != nil {
 		return outdated.Newest{}, fmt.Errorf("list the versions of chart %q: %w", src.Chart, err)
@@ -33,7 +33,7 @@ func (f *Fetcher) Newest(ctx context.Context, src Source, creds *Credentials) (o
 	return out, nil
 }
 
-func (f *Fetcher) versions(ctx context.Context, src Source, creds *Credentials) ([]string, error) {
+func (f *Fetcher) versions(ctx context.Context, src Source, creds *fetch.Credentials) ([]string, error) {
 	repo, err := parseURL(src.Repo)
 	if err != nil {
 		return nil, fmt.Errorf("repository: %w", err)

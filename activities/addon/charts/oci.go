@@ -35,7 +35,7 @@ const (
 )
 
 // resolveOCI resolves a version to a tag and its chart layer.
-func (f *Fetcher) resolveOCI(ctx context.Context, repo *url.URL, src Source, creds *Credentials) (Resolved, error) {
+func (f *Fetcher) resolveOCI(ctx context.Context, repo *url.URL, src Source, creds *fetch.Credentials) (Resolved, error) {
 	ctx, cancel := context.WithTimeout(ctx, f.Limits.Total)
 	defer cancel()
 	ref := *repo
@@ -63,7 +63,7 @@ func (f *Fetcher) resolveOCI(ctx context.Context, repo *url.URL, src Source, cre
 
 // registryURL returns the base URL of a registry. The scheme is HTTPS, unless the registry is on a loopback
 // address and the credentials have no CA certificate.
-func registryURL(u *url.URL, creds Credentials) *url.URL {
+func registryURL(u *url.URL, creds fetch.Credentials) *url.URL {
 	scheme := fetch.SchemeHTTPS
 	if fetch.IsLoopback(u.Hostname()) && creds.CA == "" {
 		scheme = fetch.SchemeHTTP

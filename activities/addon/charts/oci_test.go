@@ -15,6 +15,8 @@ import (
 	"github.com/opencontainers/image-spec/specs-go"
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 	"oras.land/oras-go/v2/registry/remote"
+
+	"example.com/fairlead/activities/fetch"
 )
 
 // newRegistry makes s serve an in-memory OCI registry.
@@ -167,7 +169,7 @@ func TestIndexThatRefersToARegistry(t *testing.T) {
 		t.Run("with the digest "+indexed, func(t *testing.T) {
 			s.serveShopIndex(indexed, "oci://"+r.host()+"/team/shop:1.0.0")
 			f, _ := newFetcher(t)
-			got, content, err := get(t.Context(), f, s.source(""), &Credentials{Token: secret})
+			got, content, err := get(t.Context(), f, s.source(""), &fetch.Credentials{Token: secret})
 			if err != nil || got.Digest != digest(packed) || string(content) != string(packed) {
 				t.Errorf("digest %s, error %v", got.Digest, err)
 			}

@@ -13,6 +13,8 @@ import (
 	"strings"
 
 	"github.com/Masterminds/semver/v3"
+
+	"example.com/fairlead/activities/fetch"
 )
 
 // resolution records which archive an exact version resolved to.
@@ -38,7 +40,7 @@ func (f *Fetcher) Cached(digest string) ([]byte, bool) {
 
 // ResolveOrRecall is Resolve, except that an exact version whose archive is cached still resolves
 // when the repository is unavailable or no longer lists it. Rejected credentials remain an error.
-func (f *Fetcher) ResolveOrRecall(ctx context.Context, src Source, creds *Credentials) (Resolved, error) {
+func (f *Fetcher) ResolveOrRecall(ctx context.Context, src Source, creds *fetch.Credentials) (Resolved, error) {
 	f = f.partition(ctx)
 	resolved, err := f.Resolve(ctx, src, creds)
 	if err == nil {

@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"testing"
 
+	"example.com/fairlead/activities/fetch"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/account"
 )
@@ -20,9 +21,9 @@ func TestCacheDoesNotServeOneTeamsPrivateChartToAnother(t *testing.T) {
 	var found Resolved
 	for _, owner := range []context.Context{team("team-b"), t.Context()} {
 		var err error
-		found, err = f.ResolveOrRecall(owner, private.source("1.0.0"), &Credentials{Token: secret})
+		found, err = f.ResolveOrRecall(owner, private.source("1.0.0"), &fetch.Credentials{Token: secret})
 		must(t, err)
-		archive, err := f.Fetch(owner, found, &Credentials{Token: secret})
+		archive, err := f.Fetch(owner, found, &fetch.Credentials{Token: secret})
 		must(t, err)
 		must(t, archive.Close())
 		if _, ok := f.Cached(found.Digest); !ok {
@@ -41,6 +42,6 @@ func TestCacheDoesNotServeOneTeamsPrivateChartToAnother(t *testing.T) {
 	private.mu.Unlock()
 	_, err = f.ResolveOrRecall(team("team-a"), private.source("1.0.0"), nil)
 	wantError(t, err, ErrTemporary, "503")
-	_, err = f.ResolveOrRecall(team("team-b"), private.source("1.0.0"), &Credentials{Token: "renewed"})
+	_, err = f.ResolveOrRecall(team("team-b"), private.source("1.0.0"), &fetch.Credentials{Token: "renewed"})
 	must(t, err)
 }

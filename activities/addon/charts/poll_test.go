@@ -4,12 +4,14 @@ import (
 	"encoding/pem"
 	"strings"
 	"testing"
+
+	"example.com/fairlead/activities/fetch"
 )
 
 func TestTagsArePolledWithHEAD(t *testing.T) {
 	s := newRegistry(t, newTLSSite(t))
 	s.pushShop(t, "1.0.0")
-	trust := &Credentials{CA: string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: s.Certificate().Raw}))}
+	trust := &fetch.Credentials{CA: string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: s.Certificate().Raw}))}
 	f, _ := newFetcher(t)
 	src := s.ociSource("1.0.0")
 	for range 3 {

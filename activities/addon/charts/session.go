@@ -18,7 +18,7 @@ type session struct {
 	client *http.Client
 	// origin is the only origin that receives creds.
 	origin fetch.Origin
-	creds  Credentials
+	creds  fetch.Credentials
 }
 
 // redirect is the client's CheckRedirect function. After the first redirect to another origin, it drops the

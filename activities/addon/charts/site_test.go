@@ -16,6 +16,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"example.com/fairlead/activities/fetch"
 )
 
 // site is a web server that records its requests.
@@ -149,7 +151,7 @@ func newFetcher(t *testing.T, sites ...*site) (*Fetcher, *clock) {
 }
 
 // get resolves and fetches a chart, and returns its archive.
-func get(ctx context.Context, f *Fetcher, src Source, creds *Credentials) (Resolved, []byte, error) {
+func get(ctx context.Context, f *Fetcher, src Source, creds *fetch.Credentials) (Resolved, []byte, error) {
 	r, err := f.Resolve(ctx, src, creds)
 	if err != nil {
 		return r, nil, err

@@ -17,7 +17,7 @@ func Require(recorder *events.Recorder, o client.Object) error {
 		return nil
 	}
 
-	recorder.Tell(o, events.Warning(unreadable.Reason, err.Error()))
+	recorder.Tell("", o, events.Warning(unreadable.Reason, err.Error()))
 
 	return &outcome.NotYet{What: err.Error()}
 }

@@ -73,7 +73,7 @@ func Parse(file string, data []byte) (*Definition, error) {
 		return nil, err
 	}
 
-	return t.Resolve(nil, "")
+	return t.Resolve(nil, "", nil)
 }
 
 // build validates an ordinary definition, and converts it. found may already hold problems.

@@ -72,7 +72,7 @@ func (t *Template) CheckLists(all *Clusters, cluster string, existing *addons.Ad
 
 // resolvesTo reports whether the named list of a cluster equals that of spec, which may be nil.
 func (t *Template) resolvesTo(spec *addons.AddonSpec, name string, all *Clusters, cluster string) bool {
-	d, err := t.Resolve(all, cluster)
+	d, err := t.Resolve(all, cluster, nil)
 	if err != nil || spec == nil {
 		return false
 	}

@@ -66,13 +66,10 @@ func (t *Template) NeedsCluster() bool {
 
 // Resolve returns the ordinary definition that the named cluster gets, or ErrNotSelected. It is a pure function. Unless
 // t.NeedsCluster, it ignores its arguments.
-func (t *Template) Resolve(all *Clusters, cluster string) (*Definition, error) {
-	return t.ResolveWith(all, cluster, nil)
-}
-
-// ResolveWith is like Resolve, but fills the placeholders from another cluster's variables, unless that is nil. The
-// result shows in which fields two clusters get the same text.
-func (t *Template) ResolveWith(all *Clusters, cluster string, variables *Cluster) (*Definition, error) {
+//
+// Unless variables is nil, the placeholders are filled from that cluster's variables instead. The result then shows in
+// which fields two clusters get the same text.
+func (t *Template) Resolve(all *Clusters, cluster string, variables *Cluster) (*Definition, error) {
 	found := newProblems(t.file)
 	if !t.NeedsCluster() {
 		t.checkOrdinary(found)

@@ -37,7 +37,7 @@ func resolve(clusters, text, cluster string) (*definition.Definition, error) {
 		return nil, err
 	}
 
-	return t.Resolve(definition.ParseClusters("clusters.yaml", []byte(clusters)), cluster)
+	return t.Resolve(definition.ParseClusters("clusters.yaml", []byte(clusters)), cluster, nil)
 }
 
 // TestAResolvedDefinitionEqualsAnOrdinaryOne resolves for prod-us.

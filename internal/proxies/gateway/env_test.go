@@ -105,7 +105,7 @@ func newTestEnvOn(t *testing.T, network *memoryNetwork, targetsFile string, edit
 	api := must(server.New(server.Options{
 		Targets: targets,
 		Desk:    w.desk, Secrets: w.secrets, Objects: w.secrets, Workflows: struct{ server.Teller }{}, Log: log,
-		Tokens: must(server.OpenTokens(tokens, log, clock.RealClock{})),
+		Tokens: must(server.OpenTokens(tokens, "", log, clock.RealClock{})),
 	}))
 	w.server = api
 	check(api.Watch(t.Context(), &w.proxies))

@@ -83,7 +83,7 @@ func (w *billingEnv) startAPI(proxies ...*crawl.Proxy) {
 	w.desk = desk.New(desk.Options{Place: bolt.New(w.leases, log), Log: log, Notify: ignoreNotice})
 	api := must(server.New(server.Options{
 		Desk: w.desk, Secrets: w.secrets, Objects: w.secrets, Workflows: struct{ server.Teller }{}, Log: log, Clock: w.clock,
-		Tokens: must(server.OpenTokens(w.tokens, log, clock.RealClock{})),
+		Tokens: must(server.OpenTokens(w.tokens, "", log, clock.RealClock{})),
 	}))
 	check(api.Watch(w.t.Context(), &w.proxies))
 	check(api.WatchPools(w.t.Context(), &w.pools))

@@ -56,7 +56,7 @@ func TestTheSchemaAgreesWithTheParser(t *testing.T) {
 	} {
 		template, parseErr := parser.ParseTemplate("a.yaml", []byte(text))
 		if parseErr == nil {
-			_, parseErr = template.Resolve(clusters, "one")
+			_, parseErr = template.Resolve(clusters, "one", nil)
 		}
 
 		if err := validate(t, published, text); (err == nil) != valid || (parseErr == nil) != valid {

@@ -40,7 +40,7 @@ type Addons struct {
 // Sets reads the add-on data that is stored outside the Addon objects: the plans and the key that signs
 // approvals.
 type Sets interface {
-	// Plan returns the plan that the status refers to, or ErrNoPlan.
+	// Plan returns the plan that the status refers to, or api.ErrNoPlan if it is no longer stored.
 	Plan(ctx context.Context, a *addons.Addon) (api.Plan, error)
 	// Signer returns the function that signs approvals made through the API.
 	Signer(ctx context.Context) (func([]byte) string, error)

@@ -22,9 +22,6 @@ const (
 	planWriteTimeout = 2 * time.Minute
 )
 
-// ErrNoPlan means that the plan in the status is no longer stored.
-var ErrNoPlan = errors.New("the plan is no longer stored")
-
 // plans serves the pending plan of an add-on.
 type plans struct {
 	store store
@@ -61,7 +58,7 @@ func (h plans) getPlan(w http.ResponseWriter, r *http.Request) error {
 	}
 	p, err := h.sets.Plan(r.Context(), addon)
 	switch {
-	case errors.Is(err, ErrNoPlan), err == nil && p.Hash != addon.Status.Plan.Hash:
+	case errors.Is(err, api.ErrNoPlan), err == nil && p.Hash != addon.Status.Plan.Hash:
 		return httpapi.NewError(http.StatusGone, "plan_gone", "plan "+addon.Status.Plan.Hash+" of add-on "+addon.Name+" is no longer stored; the next reconcile recreates it")
 	case err != nil:
 		return err

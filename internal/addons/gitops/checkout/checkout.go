@@ -264,7 +264,7 @@ func (f *File) parse(mode fs.FileMode) {
 
 	f.Template, f.Err = definition.ParseTemplate(f.Path, f.Text)
 	if f.Err == nil {
-		f.Definition, f.Err = f.Template.Resolve(nil, "")
+		f.Definition, f.Err = f.Template.Resolve(nil, "", nil)
 	}
 
 	if f.Err == nil || f.NeedsCluster() && f.Template.Name != "" {

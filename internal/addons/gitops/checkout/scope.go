@@ -149,7 +149,7 @@ func (f *File) Invalid() bool { return f.Err != nil && !f.Absent() }
 func (f *File) In(all *definition.Clusters, cluster string) File {
 	out := *f
 	if f.NeedsCluster() {
-		out.Definition, out.Err = f.Template.Resolve(all, cluster)
+		out.Definition, out.Err = f.Template.Resolve(all, cluster, nil)
 	}
 
 	return out

@@ -316,14 +316,14 @@ func (w timelineReader) adopted(ctx context.Context) (rollout.Names, error) {
 	// Both get this cluster's present variables, so that only their texts can differ from the proposed one.
 	cluster := ours.GitSync.Cluster
 	all := scopeOf(ours).Clusters(w.head.files)
-	oldText, _ := earlier.Template.Resolve(all, cluster) // without it, every input counts as rewritten
+	oldText, _ := earlier.Template.Resolve(all, cluster, nil) // without it, every input counts as rewritten
 
 	var variables *definition.Cluster
 	if all != nil {
 		variables = all.Find(cluster)
 	}
 
-	theirText, _ := other.Template.ResolveWith(scopeOf(theirs).Clusters(w.head.files), theirs.GitSync.Cluster, variables)
+	theirText, _ := other.Template.Resolve(scopeOf(theirs).Clusters(w.head.files), theirs.GitSync.Cluster, variables)
 
 	proposed := w.head.content(ctx, mine.Definition, source)
 	rewritten := rollout.Differing(proposed, w.head.content(ctx, oldText, source))

@@ -103,7 +103,7 @@ func (st *stack) startAPI(t *testing.T) (stop func()) {
 	api := must(server.New(server.Options{
 		Targets: targets, Desk: d, Log: quiet,
 		Secrets: struct{ kubeclient.Client }{}, Objects: struct{ kubeclient.Client }{}, Workflows: struct{ server.Teller }{},
-		Tokens: must(server.OpenTokens(filepath.Join(dir, "tokens.yaml"), quiet, clock.RealClock{})),
+		Tokens: must(server.OpenTokens(filepath.Join(dir, "tokens.yaml"), "", quiet, clock.RealClock{})),
 	}))
 	check(api.Watch(t.Context(), &informer{proxies: len(st.site.exits)}))
 	st.api = api

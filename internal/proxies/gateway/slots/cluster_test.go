@@ -81,7 +81,7 @@ func (c *cluster) startAPI() {
 	api := must(server.New(server.Options{
 		Targets: targets, Desk: d, Log: quiet,
 		Secrets: struct{ kubeclient.Client }{}, Objects: struct{ kubeclient.Client }{}, Workflows: struct{ server.Teller }{},
-		Tokens: must(server.OpenTokens(filepath.Join(c.dir, "tokens.yaml"), quiet, clock.RealClock{})),
+		Tokens: must(server.OpenTokens(filepath.Join(c.dir, "tokens.yaml"), "", quiet, clock.RealClock{})),
 	}))
 	check(api.Watch(c.t.Context(), &informer{proxies: c.proxies}))
 	c.api.Store(&apiProcess{api, d, desktest.Run(c.t, d)})
