@@ -289,6 +289,10 @@ func (s *fakeSources) Render(_ context.Context, o *addons.Addon, known ...kept.R
 	return out, err
 }
 
+func (s *fakeSources) RenderUnmarked(ctx context.Context, a *addons.Addon) (source.Rendered, error) {
+	return s.Render(ctx, a)
+}
+
 // configMapManifest returns the manifest of a ConfigMap with one key, color.
 func configMapManifest(name, color string) string {
 	return "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: " + name + ", namespace: NS}\ndata: {color: " + color + "}\n---\n"

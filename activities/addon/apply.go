@@ -41,9 +41,11 @@ func (a *Activities) Apply(ctx context.Context, in wire.AddonApplyInput) (wire.A
 	if err != nil {
 		return wire.AddonApplied{}, err
 	}
-	ctx = created.Collect(account.With(ctx, p.addon))
+
+	ctx = account.With(ctx, p.addon)
 	objects, before := p.part(in.Part)
 	applier := &apply.Applier{Planner: a.Look.Planner(), Progress: report, Installs: p.addon.Status.Sync.Lifecycle == wire.LifecycleInstall}
+	applier.Created = &created.Objects{}
 
 	// A failure rolls such an upgrade back, so a generated kind gets as much time as the upgrade's health does.
 	if p.addon.Status.Sync.Lifecycle == wire.LifecycleUpgrade {
@@ -81,7 +83,8 @@ func (a *Activities) Apply(ctx context.Context, in wire.AddonApplyInput) (wire.A
 		return out, nil
 	}
 	out.Deleted = p.Counts.Prune
-	return out, a.finishApply(ctx, p, done, before, &out)
+
+	return out, a.finishApply(ctx, p, done, before, applier.Created, &out)
 }
 
 // outdatesWarning reports whether a prune may add a warning that the preview lacks, or end one that it has.
@@ -249,7 +252,7 @@ func countWritten(done []apply.Done) int {
 }
 
 // finishApply stores the inventory of a fully applied plan and checks the health of its objects.
-func (a *Activities) finishApply(ctx context.Context, p *loadedPlan, done []apply.Done, before []manifest.Object, out *wire.AddonApplied) error {
+func (a *Activities) finishApply(ctx context.Context, p *loadedPlan, done []apply.Done, before []manifest.Object, fresh *created.Objects, out *wire.AddonApplied) error {
 	uids := map[manifest.ID]types.UID{}
 	for _, d := range done {
 		uids[d.ID] = d.UID
@@ -268,11 +271,13 @@ func (a *Activities) finishApply(ctx context.Context, p *loadedPlan, done []appl
 	if err != nil {
 		return err
 	}
-	state, err := a.Look.Health(ctx, p.needingHealthCheck(inventory), p.secrets)
+
+	state, err := a.Look.Health(ctx, p.needingHealthCheck(inventory), p.secrets, health.Options{Created: fresh})
 	if err != nil {
 		return err
 	}
-	a.Drift.rememberHealth(healthKeyOf(p.addon, inventory, healthOf(state), createdVersion(ctx)))
+
+	a.Drift.rememberHealth(healthKeyOf(p.addon, inventory, healthOf(state), fresh.Version))
 	out.Inventory, out.Health, out.Retired = string(d), healthOf(state), look.HasRetired(inventory)
 	return nil
 }

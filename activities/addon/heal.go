@@ -11,6 +11,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"example.com/fairlead/activities/addon/apply"
+	"example.com/fairlead/activities/addon/health"
 	"example.com/fairlead/activities/addon/look"
 	"example.com/fairlead/activities/addon/manifest"
 	"example.com/fairlead/activities/addon/plan"
@@ -106,10 +107,13 @@ func (a *Activities) heal(ctx context.Context, o *addons.Addon, d *look.Drift, i
 	if err != nil {
 		return out, err
 	}
-	health, err := a.Look.Health(ctx, d.Inventory, d.Secrets)
+
+	state, err := a.Look.Health(ctx, d.Inventory, d.Secrets, health.Options{})
 	out.Summary, out.Revision, out.PlanHash = summary, d.Revision, d.Plan.Hash
 	out.Corrected = new(driftedFields(restored))
-	out.Inventory, out.Health = string(inventory), healthOf(health)
+	out.Inventory = string(inventory)
+	out.Health = healthOf(state)
+
 	return out, err
 }
 

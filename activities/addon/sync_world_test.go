@@ -160,6 +160,10 @@ func (s *fakeSource) Render(_ context.Context, a *addons.Addon, known ...kept.Re
 	return out, nil
 }
 
+func (s *fakeSource) RenderUnmarked(ctx context.Context, a *addons.Addon) (source.Rendered, error) {
+	return s.Render(ctx, a)
+}
+
 func (s *fakeSource) add(set *manifest.Set, o manifest.Object) {
 	labels := o.GetLabels()
 	if labels == nil {

@@ -77,7 +77,7 @@ func (a *Activities) VerifyUpgrade(ctx context.Context, in wire.AddonVerifyInput
 	_, done := handover.Wait(ctx, "the upgrade's health")
 	defer done()
 
-	err = wait.PollUntilContextCancel(health.ForCompletion(ctx, changed), verifyEvery, true, v.poll)
+	err = wait.PollUntilContextCancel(ctx, verifyEvery, true, v.poll)
 	out := healthOf(v.state)
 
 	switch {
@@ -89,7 +89,7 @@ func (a *Activities) VerifyUpgrade(ctx context.Context, in wire.AddonVerifyInput
 		err = a.refuseIfFrozen(ctx, o)
 	case in.Shown != nil:
 		// The status also shows the failures that do not count against the upgrade.
-		v.state, err = a.Look.Health(ctx, inventory, secrets)
+		v.state, err = a.Look.Health(ctx, inventory, secrets, health.Options{})
 		out = healthOf(v.state)
 		out.Passed = true
 	}
@@ -152,7 +152,7 @@ type verification struct {
 }
 
 func (v *verification) poll(ctx context.Context) (done bool, err error) {
-	v.state, err = v.Look.Health(ctx, v.inventory, v.secrets)
+	v.state, err = v.check(ctx, v.inventory, health.Completion)
 	if err != nil {
 		return false, err
 	}
@@ -175,6 +175,11 @@ func (v *verification) poll(ctx context.Context) (done bool, err error) {
 	v.pending = podsStartFailing || advisoryChanged || v.hasNewCause()
 
 	return v.pending, nil
+}
+
+// check returns the health of objects, as far as it counts for the purpose.
+func (v *verification) check(ctx context.Context, objects kept.Inventory, purpose health.Purpose) (addons.Health, error) {
+	return v.Look.Health(ctx, objects, v.secrets, health.Options{Purpose: purpose, Changed: v.changed})
 }
 
 // hasNewCause reports whether the status should now say why the pods of a progressing rollout do not run.
@@ -240,7 +245,7 @@ func (v *verification) pollAfterDeadline(ctx context.Context) (done bool, err er
 		}
 	}
 
-	switch state, err := v.Look.Health(health.ForUpgrade(ctx, v.changed), others, v.secrets); {
+	switch state, err := v.check(ctx, others, health.Rollback); {
 	case err != nil:
 		return false, err
 	case state.Status != addons.HealthHealthy && state.Status != "", v.state.Status == "": // "" is that of leftovers only
@@ -260,7 +265,7 @@ func (v *verification) pollAfterDeadline(ctx context.Context) (done bool, err er
 
 // unfinished returns an error that names the object which the upgrade waits for, or nil if the last one has just finished.
 func (v *verification) unfinished(ctx context.Context, objects kept.Inventory) error {
-	state, err := v.Look.Health(ctx, objects, v.secrets)
+	state, err := v.check(ctx, objects, health.Completion)
 	if err != nil || state.Status == addons.HealthHealthy {
 		return err
 	}

@@ -11,7 +11,6 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"example.com/fairlead/activities/addon/health"
-	"example.com/fairlead/activities/addon/internal/created"
 	"example.com/fairlead/activities/addon/internal/inferred"
 	"example.com/fairlead/activities/addon/kept"
 	"example.com/fairlead/activities/addon/manifest"
@@ -80,16 +79,6 @@ func healthKeyOf(o *addons.Addon, inventory kept.Inventory, state wire.AddonHeal
 		text = fmt.Appendln(text, owned.ID, v, inferred.IsFresh(owned.Changed))
 	}
 	return sha256.Sum256(text)
-}
-
-// createdVersion returns a function that gives the resourceVersions of the objects that this apply has created.
-func createdVersion(ctx context.Context) func(manifest.ID) string {
-	return func(id manifest.ID) string {
-		if o := created.Get(ctx, id); o != nil {
-			return o.GetResourceVersion()
-		}
-		return ""
-	}
 }
 
 // version returns the resourceVersion of an add-on's object, or "" if w is nil or does not know the object.

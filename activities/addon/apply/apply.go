@@ -47,6 +47,8 @@ type Applier struct {
 	// OverwritesDrift, if set, selects the objects that are created or updated even if they have drifted since the plan.
 	// It must be nil for a plan that a person has approved. It is called concurrently.
 	OverwritesDrift func(manifest.ID) bool
+	// Created, if set, collects the responses to creations.
+	Created *created.Objects
 }
 
 // Done is the result of applying one object.
@@ -275,7 +277,7 @@ func (a *Applier) write(ctx context.Context, r plan.Request, fresh plan.Item, bo
 		return "", err
 	}
 	if fresh.Action == plan.Create {
-		created.Add(ctx, fresh.ID, written)
+		a.Created.Add(fresh.ID, written)
 	}
 	return written.GetUID(), nil
 }

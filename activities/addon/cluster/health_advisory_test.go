@@ -58,11 +58,13 @@ func TestHowLongAVerdictHoldsDependents(t *testing.T) {
 			live := object(t, c.live+"\nmetadata: {name: shop, namespace: shop, generation: 2}")
 
 			ctx := account.With(t.Context(), &addons.Addon{Spec: addons.AddonSpec{HealthChecks: c.checks}})
+
+			var opts health.Options
 			if c.upgrade {
-				ctx = health.ForCompletion(ctx, map[manifest.ID]bool{manifest.IDOf(live): true})
+				opts = health.Options{Purpose: health.Completion, Changed: map[manifest.ID]bool{manifest.IDOf(live): true}}
 			}
 
-			holds := holdsDependents(ctx, t, live)
+			holds := holdsDependents(ctx, t, live, opts)
 			start := time.Now()
 
 			for holds() && time.Since(start) < always {
@@ -77,7 +79,7 @@ func TestHowLongAVerdictHoldsDependents(t *testing.T) {
 }
 
 // holdsDependents returns a check of an object that a sync has created just now.
-func holdsDependents(ctx context.Context, t *testing.T, live *unstructured.Unstructured) func() bool {
+func holdsDependents(ctx context.Context, t *testing.T, live *unstructured.Unstructured, opts health.Options) func() bool {
 	t.Helper()
 
 	crd := object(t, `
@@ -94,7 +96,7 @@ spec: {versions: [{name: v1, schema: {openAPIV3Schema: {properties: {status: {pr
 	mapper.Add(live.GroupVersionKind(), meta.RESTScopeNamespace)
 
 	return func() bool {
-		got, err := health.Check(ctx, reader, mapper, owned)
+		got, err := health.Check(ctx, reader, mapper, owned, opts)
 		if err != nil {
 			t.Fatal(err)
 		}

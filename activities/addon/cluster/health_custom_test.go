@@ -85,12 +85,12 @@ func TestRulesThatAnEarlierReleaseLackedStartNothing(t *testing.T) {
 		mapper.Add(live.GroupVersionKind(), meta.RESTScopeNamespace)
 
 		ctx := account.With(t.Context(), &addons.Addon{Status: addons.AddonStatus{Adopted: true, Operation: c.operation}})
-		ctx = health.ForUpgrade(ctx, map[manifest.ID]bool{id: c.changed})
+		opts := health.Options{Purpose: health.Rollback, Changed: map[manifest.ID]bool{id: c.changed}}
 
 		// A fake client adds its kinds to its scheme. In the default one, they would count as built in for other tests.
 		reader := fake.NewClientBuilder().WithScheme(runtime.NewScheme()).WithObjects(live, object(t, class)).Build()
 
-		got, err := health.Check(ctx, reader, mapper, []health.Owned{{ID: id}})
+		got, err := health.Check(ctx, reader, mapper, []health.Owned{{ID: id}}, opts)
 		if err != nil || got.Status != c.want {
 			t.Errorf("%s: health = %+v, %v; want %s", name, got, err, c.want)
 		}

@@ -165,7 +165,7 @@ func TestAnEvictionLoopIsAnOutageAndADrainIsNot(t *testing.T) {
 			Conditions: []metav1.Condition{{Type: addons.ConditionUnhealthy, LastTransitionTime: metav1.NewTime(time.Now().Add(-c.unhealthyFor))}},
 		}})
 
-		got, err := health.Check(ctx, cluster, testrestmapper.TestOnlyStaticRESTMapper(scheme.Scheme), []health.Owned{{ID: manifest.IDOf(live)}})
+		got, err := health.Check(ctx, cluster, testrestmapper.TestOnlyStaticRESTMapper(scheme.Scheme), []health.Owned{{ID: manifest.IDOf(live)}}, health.Options{})
 		if err != nil || got.Status != c.want {
 			t.Errorf("%s: health = %+v, %v; want %s", name, got, err, c.want)
 		}

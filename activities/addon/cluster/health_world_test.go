@@ -84,7 +84,7 @@ func (w *healthWorld) check(objects ...health.Owned) addons.Health {
 
 func (w *healthWorld) checkAs(reader client.Reader, mapper meta.RESTMapper, objects ...health.Owned) addons.Health {
 	w.t.Helper()
-	h, err := health.Check(w.t.Context(), reader, mapper, objects)
+	h, err := health.Check(w.t.Context(), reader, mapper, objects, health.Options{})
 	w.must(err)
 	return h
 }

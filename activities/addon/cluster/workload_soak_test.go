@@ -119,7 +119,7 @@ func (s *shop) judge(a *shopApp) judgement {
 	}})
 	aged := stepClock{s, time.Now().Add(-2 * time.Minute)}
 
-	verdict, err := health.Check(ctx, aged, s.RESTMapper(), []health.Owned{a.Owned})
+	verdict, err := health.Check(ctx, aged, s.RESTMapper(), []health.Owned{a.Owned}, health.Options{})
 	s.must(err)
 
 	live, pods, err := workload.Read(ctx, aged, a.Kind, a.Namespace, a.Name)

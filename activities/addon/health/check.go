@@ -38,6 +38,15 @@ type Owned struct {
 	Changed int64
 }
 
+// Options adapts a check to the sync that requests it. With the zero value, every object is read and judged in full.
+type Options struct {
+	Purpose Purpose
+	// Changed has the objects whose spec the upgrade changed. It matters only with a Purpose.
+	Changed map[manifest.ID]bool
+	// Created, if set, has the objects that were created a moment ago. They are not read again.
+	Created *created.Objects
+}
+
 // Check returns the health of the least healthy object. The message comes from the object's controller, so it
 // may be long and contain secrets; see Brief. An object is Unknown, not Missing, if its API is unavailable or
 // reading it is forbidden. An API server outage is returned as an error. The add-on's spec.healthChecks, which
@@ -45,14 +54,14 @@ type Owned struct {
 //
 // reader must read from the API server, not from a cache. mapper is queried once per kind. If it returns an API
 // version that is no longer served, the objects of that kind are Unknown.
-func Check(ctx context.Context, reader client.Reader, mapper meta.RESTMapper, objects []Owned) (addons.Health, error) {
-	all, err := checkAll(ctx, reader, mapper, objects)
+func Check(ctx context.Context, reader client.Reader, mapper meta.RESTMapper, objects []Owned, opts Options) (addons.Health, error) {
+	all, err := checkAll(ctx, reader, mapper, objects, opts)
 	if err != nil {
 		return addons.Health{}, err
 	}
 
 	return summarize(all, func(worst finding) string {
-		if created.Get(ctx, worst.id) != nil { // a new workload has no pods yet
+		if opts.Created.Get(worst.id) != nil { // a new workload has no pods yet
 			return ""
 		}
 
@@ -73,7 +82,7 @@ func Poll(ctx context.Context, reader client.Reader, mapper meta.RESTMapper, obj
 	checks := account.HealthChecks(ctx)
 	static := func(o Owned) bool { return Static(o.GroupKind) && !healthcheck.Applies(checks, o.GroupKind) }
 
-	all, err := checkAll(ctx, reader, mapper, slices.DeleteFunc(slices.Clone(objects), static))
+	all, err := checkAll(ctx, reader, mapper, slices.DeleteFunc(slices.Clone(objects), static), Options{})
 	if err != nil {
 		return addons.Health{}, err
 	}
@@ -103,7 +112,7 @@ type finding struct {
 }
 
 // checkAll returns a finding for each object, in order.
-func checkAll(ctx context.Context, reader client.Reader, mapper meta.RESTMapper, objects []Owned) ([]finding, error) {
+func checkAll(ctx context.Context, reader client.Reader, mapper meta.RESTMapper, objects []Owned, opts Options) ([]finding, error) {
 	kinds := mapKinds(ctx, reader, mapper, objects)
 	all := make([]finding, len(objects))
 	g, groupCtx := errgroup.WithContext(ctx)
@@ -111,7 +120,7 @@ func checkAll(ctx context.Context, reader client.Reader, mapper meta.RESTMapper,
 
 	for i, o := range objects {
 		g.Go(func() (err error) {
-			all[i], err = checkObject(groupCtx, reader, kinds[o.GroupKind], o)
+			all[i], err = checkObject(groupCtx, reader, kinds[o.GroupKind], o, opts)
 			if err != nil {
 				return fmt.Errorf("check the health of %s: %w", o.ID, err)
 			}

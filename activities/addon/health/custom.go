@@ -1,7 +1,6 @@
 package health
 
 import (
-	"context"
 	"strings"
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
@@ -11,9 +10,9 @@ import (
 	"example.com/fairlead/internal/pkg/messages/text"
 )
 
-// judgeOwned is like Judge, but also considers when the object was changed, and the upgrade in ctx. assumed is true if
-// nothing in the object's status shows it to be ready.
-func judgeOwned(ctx context.Context, o Owned, live *unstructured.Unstructured) (v Verdict, assumed bool) {
+// judgeOwned is like Judge, but also considers when the object was changed, and the purpose of the check. assumed is
+// true if nothing in the object's status shows it to be ready.
+func judgeOwned(o Owned, live *unstructured.Unstructured, opts Options) (v Verdict, assumed bool) {
 	v, assumed = infer(live, inferred.IsRecent(o.Changed))
 
 	// 0.8.0 took such a route for healthy, and recorded no changes. Upgrading Fairlead must not block its add-on.
@@ -21,7 +20,7 @@ func judgeOwned(ctx context.Context, o Owned, live *unstructured.Unstructured) (
 		return Verdict{Status: addons.HealthHealthy}, true
 	}
 
-	return inUpgrade(ctx, o.ID, live, v), assumed
+	return inUpgrade(opts, o.ID, live, v), assumed
 }
 
 // infer adds the conventions of operators to the stated verdict. Their progress counts only if withProgress is true.
@@ -49,14 +48,14 @@ func infer(live *unstructured.Unstructured, withProgress bool) (v Verdict, assum
 }
 
 // isGuess reports whether v is a verdict on a route, or a failure that no field with a specified meaning supports.
-func isGuess(ctx context.Context, live *unstructured.Unstructured, v Verdict) bool {
+func isGuess(live *unstructured.Unstructured, v Verdict, purpose Purpose) bool {
 	failed := v.Status == addons.HealthDegraded
 	if !isRoute(live) {
 		return failed && stated(asObserved(live)).Status == addons.HealthHealthy
 	}
 
 	// A refusal that counts against an upgrade rolls it back, and dependents must not get ahead of that.
-	rollsBack := failed && ctx.Value(upgradeKey{}) != nil
+	rollsBack := failed && purpose != 0
 
 	return !rollsBack && live.GetDeletionTimestamp() == nil
 }

@@ -13,7 +13,7 @@ import (
 // Each is like Check, but returns one verdict per object. Its messages may contain secrets. A healthy object
 // has a message only if nothing is known about its health.
 func Each(ctx context.Context, reader client.Reader, mapper meta.RESTMapper, objects []Owned) ([]Verdict, error) {
-	all, err := checkAll(ctx, reader, mapper, objects)
+	all, err := checkAll(ctx, reader, mapper, objects, Options{})
 	if err != nil {
 		return nil, err
 	}

@@ -51,7 +51,7 @@ func mapKinds(ctx context.Context, reader client.Reader, mapper meta.RESTMapper,
 }
 
 // checkObject reads one object and assesses it.
-func checkObject(ctx context.Context, reader client.Reader, k kindMapping, o Owned) (f finding, err error) {
+func checkObject(ctx context.Context, reader client.Reader, k kindMapping, o Owned, opts Options) (f finding, err error) {
 	f.id = o.ID
 
 	if k.err != nil {
@@ -59,7 +59,7 @@ func checkObject(ctx context.Context, reader client.Reader, k kindMapping, o Own
 		return f, err
 	}
 
-	live, err := read(ctx, reader, k, o.ID)
+	live, err := read(ctx, reader, k, o.ID, opts.Created)
 
 	switch {
 	case err != nil:
@@ -67,26 +67,26 @@ func checkObject(ctx context.Context, reader client.Reader, k kindMapping, o Own
 	case o.UID != "" && live.GetUID() != o.UID:
 		f.Verdict = Verdict{addons.HealthMissing, "was deleted and recreated"}
 	case k.check != nil && live.GetDeletionTimestamp() == nil:
-		f.Verdict = byCheck(ctx, k.check, live)
+		f.Verdict = byCheck(ctx, k.check, live, opts.Purpose)
 		f.selector = workload.Selector(live)
 	default:
-		return byRules(ctx, reader, k, o, live)
+		return byRules(ctx, reader, k, o, live, opts)
 	}
 
 	return f, err
 }
 
 // byRules judges an object by its status, and reads what it waits for if that is not enough.
-func byRules(ctx context.Context, reader client.Reader, k kindMapping, o Owned, live *unstructured.Unstructured) (finding, error) {
+func byRules(ctx context.Context, reader client.Reader, k kindMapping, o Owned, live *unstructured.Unstructured, opts Options) (finding, error) {
 	id := o.ID
 	f := finding{id: id, selector: workload.Selector(live)}
-	f.Verdict, f.assumed = judgeOwned(ctx, o, live)
-	f.advisory = isGuess(ctx, live, f.Verdict) && !inferred.IsFresh(o.Changed)
+	f.Verdict, f.assumed = judgeOwned(o, live, opts)
+	f.advisory = isGuess(live, f.Verdict, opts.Purpose) && !inferred.IsFresh(o.Changed)
 	_, isWorkload := capacityOf(live)
 	silent := f.Status == addons.HealthHealthy && f.assumed
 
 	switch {
-	case silent && !needsEvidence(ctx) && isUnanswered(o, live) && k.hasConditions():
+	case silent && opts.Purpose != Rollback && isUnanswered(o, live) && k.hasConditions():
 		f.Verdict = Verdict{addons.HealthProgressing, "its controller has not written a status yet"}
 	case id.GroupKind.String() == "Pod" && f.Status != addons.HealthHealthy:
 		var pod corev1.Pod
@@ -96,7 +96,7 @@ func byRules(ctx context.Context, reader client.Reader, k kindMapping, o Owned, 
 
 		return f, err
 	case f.Status != addons.HealthProgressing, live.GetDeletionTimestamp() != nil:
-	case isWorkload && created.Get(ctx, id) == nil: // a new workload has no pods yet
+	case isWorkload && opts.Created.Get(id) == nil: // a new workload has no pods yet
 		all, err := workload.PodsOf(ctx, reader, live)
 		f.Verdict, f.pods = judgePods(ctx, live, f.Verdict, workload.Count(live, all, time.Now()))
 		f.podProblem = new(problemOf(all.Items))
@@ -121,8 +121,8 @@ func awaitsConsumer(ctx context.Context, reader client.Reader, claim *unstructur
 
 // byCheck judges an object by the add-on's own check. An expression gives no cause, so byCheck adds that of a Ready
 // condition.
-func byCheck(ctx context.Context, check *healthcheck.Check, live *unstructured.Unstructured) (v Verdict) {
-	v = evaluate(ctx, check, live)
+func byCheck(ctx context.Context, check *healthcheck.Check, live *unstructured.Unstructured, purpose Purpose) (v Verdict) {
+	v = evaluate(ctx, check, live, purpose)
 	if c, ok := conditionOf(live, "Ready"); ok && c.status != "True" && v.Status != addons.HealthHealthy {
 		v.Message += "; " + c.describe()
 	}
@@ -131,8 +131,8 @@ func byCheck(ctx context.Context, check *healthcheck.Check, live *unstructured.U
 
 // read gets an object. For Secrets and ConfigMaps, whose data may be sensitive or large, it gets only the
 // metadata, unless a health check needs the data.
-func read(ctx context.Context, reader client.Reader, k kindMapping, id manifest.ID) (*unstructured.Unstructured, error) {
-	if response := created.Get(ctx, id); response != nil {
+func read(ctx context.Context, reader client.Reader, k kindMapping, id manifest.ID, fresh *created.Objects) (*unstructured.Unstructured, error) {
+	if response := fresh.Get(id); response != nil {
 		return response, nil
 	}
 	gvk, key := k.mapping.GroupVersionKind, client.ObjectKey{Namespace: id.Namespace, Name: id.Name}

@@ -39,7 +39,9 @@ func (l *Looker) setInventory(ctx context.Context, a *addons.Addon, out *Look, p
 	if out.ToDo() && (out.Previous == "" || out.Inherited != nil) && !a.Status.Adopted {
 		return nil
 	}
-	out.Health, err = l.Health(ctx, applied, secrets)
+
+	out.Health, err = l.Health(ctx, applied, secrets, health.Options{})
+
 	return err
 }
 
@@ -50,19 +52,20 @@ func applyPending(a *addons.Addon, l *Look) bool {
 }
 
 // Health returns the combined health of an inventory's objects, with secrets masked.
-func (l *Looker) Health(ctx context.Context, inventory kept.Inventory, secrets mask.Mask) (addons.Health, error) {
-	h, err := l.RawHealth(ctx, inventory)
+func (l *Looker) Health(ctx context.Context, inventory kept.Inventory, secrets mask.Mask, opts health.Options) (addons.Health, error) {
+	h, err := l.RawHealth(ctx, inventory, opts)
 	return health.Brief(h, secrets.Leaf), secrets.Error(err, func(s string) string { return s })
 }
 
 // RawHealth is like Health, but does not mask secrets. An empty inventory is healthy. The result is zero if the
 // inventory has entries, but none whose health counts; see inService.
-func (l *Looker) RawHealth(ctx context.Context, inventory kept.Inventory) (addons.Health, error) {
+func (l *Looker) RawHealth(ctx context.Context, inventory kept.Inventory, opts health.Options) (addons.Health, error) {
 	objects := inService(inventory)
 	if len(objects) == 0 && len(inventory) > 0 {
 		return addons.Health{}, nil
 	}
-	return health.Check(ctx, l.Cluster.Client, l.Cluster.Mapper, objects)
+
+	return health.Check(ctx, l.Cluster.Client, l.Cluster.Mapper, objects, opts)
 }
 
 // Progress is a cheaper health check for polls. See health.Progress.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"example.com/fairlead/activities/addon/health"
 	"example.com/fairlead/activities/addon/internal/prunes"
 	"example.com/fairlead/activities/addon/kept"
 	"example.com/fairlead/activities/addon/manifest"
@@ -65,12 +66,12 @@ func waited(inventory kept.Inventory) map[manifest.ID]bool {
 
 // pruneDue reduces a plan that only prunes retired objects to those that are due, and sets its lifecycle if any are.
 func (p *planning) pruneDue(ctx context.Context) error {
-	health, err := p.Health(ctx, p.before.inventory, Mask(p.rendered.Set, p.rendered.Secrets))
+	state, err := p.Health(ctx, p.before.inventory, Mask(p.rendered.Set, p.rendered.Secrets), health.Options{})
 	if err != nil {
 		return err
 	}
 
-	if health.Status != addons.HealthHealthy {
+	if state.Status != addons.HealthHealthy {
 		postpone(p.out.Plan, p.neededUntilHealthy(ctx))
 	}
 

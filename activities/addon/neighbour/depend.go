@@ -8,7 +8,6 @@ import (
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/account"
-	"example.com/fairlead/internal/addons/promotion/derived"
 	"example.com/fairlead/internal/addons/promotion/rollout"
 )
 
@@ -61,7 +60,7 @@ func (d *Directory) behind(ctx context.Context, a, b *addons.Addon) (bool, error
 	case !b.ReadyForDependents(): // b was ready when checked earlier, but may have started a sync since
 		return true, nil
 	}
-	rendered, err := d.Sources.Render(derived.SkipMarks(account.With(ctx, b)), b)
+	rendered, err := d.Sources.RenderUnmarked(account.With(ctx, b), b)
 	// The error may quote b's source, so an add-on of another team only waits for b.
 	if err != nil && account.Covers(a.Spec.ServiceAccountRef, b.Spec.ServiceAccountRef) {
 		return false, fmt.Errorf("dependency %s: %w", b.Name, err)

@@ -21,7 +21,7 @@ import (
 
 // Sources renders add-ons.
 type Sources interface {
-	Render(ctx context.Context, a *addons.Addon, known ...kept.Render) (source.Rendered, error)
+	RenderUnmarked(ctx context.Context, a *addons.Addon) (source.Rendered, error)
 }
 
 // Directory answers questions about all add-ons in the cluster. It is safe for concurrent use.

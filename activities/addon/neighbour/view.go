@@ -22,7 +22,6 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/account"
 	"example.com/fairlead/internal/addons/giturl"
-	"example.com/fairlead/internal/addons/promotion/derived"
 	"example.com/fairlead/internal/pkg/kube/unreadable"
 	"example.com/fairlead/internal/pkg/messages/text"
 )
@@ -321,7 +320,7 @@ func (v *view) desired(ctx context.Context, b *addons.Addon, within time.Duratio
 
 	renderErr := unreadable.Err(b)
 	if renderErr == nil {
-		r, renderErr = v.d.Sources.Render(derived.SkipMarks(account.With(bounded, b)), b.DeepCopy()) // b may belong to the cache
+		r, renderErr = v.d.Sources.RenderUnmarked(account.With(bounded, b), b.DeepCopy()) // b may belong to the cache
 	}
 
 	overdue := false

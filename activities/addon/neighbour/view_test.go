@@ -13,7 +13,6 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 
-	"example.com/fairlead/activities/addon/kept"
 	"example.com/fairlead/activities/addon/manifest"
 	"example.com/fairlead/activities/addon/neighbour"
 	"example.com/fairlead/activities/addon/plan"
@@ -29,7 +28,7 @@ type fixedSource struct {
 	renders int
 }
 
-func (s *fixedSource) Render(context.Context, *addons.Addon, ...kept.Render) (out source.Rendered, err error) {
+func (s *fixedSource) RenderUnmarked(context.Context, *addons.Addon) (out source.Rendered, err error) {
 	s.renders++
 	out.Set.Objects, err = manifest.Parse("all.yaml", []byte(s.text))
 	return out, errors.Join(err, s.fail)
@@ -208,9 +207,9 @@ func TestPruneWaitsForAnUnreadableAddonOfTheSameBranch(t *testing.T) {
 // hangingSource blocks on every render except those of the add-on web.
 type hangingSource struct{ web fixedSource }
 
-func (s *hangingSource) Render(ctx context.Context, a *addons.Addon, _ ...kept.Render) (source.Rendered, error) {
+func (s *hangingSource) RenderUnmarked(ctx context.Context, a *addons.Addon) (source.Rendered, error) {
 	if a.Name == "web" {
-		return s.web.Render(ctx, a)
+		return s.web.RenderUnmarked(ctx, a)
 	}
 	<-ctx.Done()
 	return source.Rendered{}, ctx.Err()

@@ -64,6 +64,8 @@ type inputs struct {
 	files fs.FS
 	// mayLogIn, if set, reports whether a remote base may get the credentials.
 	mayLogIn func(address string) bool
+	// skipMarks is set by RenderUnmarked.
+	skipMarks bool
 
 	ruleSet
 }

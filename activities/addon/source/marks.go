@@ -31,7 +31,9 @@ func (s *Sources) markDerived(ctx context.Context, a *addons.Addon, in *inputs, 
 		return nil
 	}
 	r.Set = unmarked(r.Set)
-	if !p.hasSecrets && !readsSecrets(r.Render) || derived.SkipsMarks(ctx) {
+
+	usesSecrets := p.hasSecrets || readsSecrets(r.Render)
+	if !usesSecrets || in.skipMarks {
 		return nil
 	}
 	if r.Known < 0 {

@@ -134,6 +134,16 @@ func (r *Rendered) MaskReplaced(known []kept.Render) {
 //
 // Errors have secrets redacted, and wrap fetch.ErrPermanent if the source must be changed.
 func (s *Sources) Render(ctx context.Context, a *addons.Addon, known ...kept.Render) (Rendered, error) {
+	return s.readAndRender(ctx, a, known, false)
+}
+
+// RenderUnmarked renders objects that are neither stored nor shown. It does not mark the values that derive from
+// secrets, which saves rendering the source again.
+func (s *Sources) RenderUnmarked(ctx context.Context, a *addons.Addon) (Rendered, error) {
+	return s.readAndRender(ctx, a, nil, true)
+}
+
+func (s *Sources) readAndRender(ctx context.Context, a *addons.Addon, known []kept.Render, skipMarks bool) (Rendered, error) {
 	// The status, unlike this process, still knows after a restart that the last render may have exceeded a limit.
 	if a.Status.Phase == addons.PhaseError && a.Status.ObservedGeneration == a.Generation {
 		ctx = isolate.Failing(ctx)
@@ -142,6 +152,8 @@ func (s *Sources) Render(ctx context.Context, a *addons.Addon, known ...kept.Ren
 	ctx = account.With(ctx, a)
 	in, err := s.read(ctx, a)
 	if err == nil {
+		in.skipMarks = skipMarks
+
 		var r Rendered
 		if r, err = s.render(ctx, a, in, known); err == nil {
 			r.Secrets = slices.Concat(in.secrets, s.remembered(a.Name).secrets)

@@ -3,7 +3,6 @@
 package created
 
 import (
-	"context"
 	"sync"
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
@@ -11,27 +10,34 @@ import (
 	"example.com/fairlead/activities/addon/manifest"
 )
 
-type key struct{}
-
-// Collect returns a context in which Add stores objects.
-func Collect(ctx context.Context) context.Context { return context.WithValue(ctx, key{}, &sync.Map{}) }
+// Objects holds the responses of one apply. It is safe for concurrent use. A nil *Objects stores nothing.
+type Objects struct{ responses sync.Map }
 
 // Add stores a new workload or Service. It ignores other kinds: a custom resource without a status counts as healthy,
 // so its response proves nothing.
-func Add(ctx context.Context, id manifest.ID, o *unstructured.Unstructured) {
-	objects, ok := ctx.Value(key{}).(*sync.Map)
-	if ok && (id.Group == "apps" || id.GroupKind.String() == "Service") {
-		objects.Store(id, o)
+func (c *Objects) Add(id manifest.ID, o *unstructured.Unstructured) {
+	if c != nil && (id.Group == "apps" || id.GroupKind.String() == "Service") {
+		c.responses.Store(id, o)
 	}
 }
 
 // Get returns what Add stored, or nil.
-func Get(ctx context.Context, id manifest.ID) *unstructured.Unstructured {
-	objects, ok := ctx.Value(key{}).(*sync.Map)
-	if !ok {
+func (c *Objects) Get(id manifest.ID) *unstructured.Unstructured {
+	if c == nil {
 		return nil
 	}
-	stored, _ := objects.Load(id)
+
+	stored, _ := c.responses.Load(id)
 	o, _ := stored.(*unstructured.Unstructured)
+
 	return o
+}
+
+// Version returns the resourceVersion of what Add stored, or "".
+func (c *Objects) Version(id manifest.ID) string {
+	if o := c.Get(id); o != nil {
+		return o.GetResourceVersion()
+	}
+
+	return ""
 }

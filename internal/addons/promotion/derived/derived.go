@@ -6,7 +6,6 @@
 package derived
 
 import (
-	"context"
 	"encoding/json"
 	"regexp"
 	"slices"
@@ -66,15 +65,6 @@ func InName(marks string) bool {
 		return slices.Equal(m.Path, []string{"metadata", "name"}) || slices.Equal(m.Path, []string{"metadata", "namespace"})
 	})
 }
-
-type skipKey struct{}
-
-// SkipMarks returns a context for a render whose objects are neither stored nor shown. Such a render gets no
-// marks, which saves rendering it again.
-func SkipMarks(ctx context.Context) context.Context { return context.WithValue(ctx, skipKey{}, true) }
-
-// SkipsMarks reports whether ctx comes from SkipMarks.
-func SkipsMarks(ctx context.Context) bool { return ctx.Value(skipKey{}) != nil }
 
 func decode(marks string) []mark {
 	var all []mark
