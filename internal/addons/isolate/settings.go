@@ -22,8 +22,9 @@ const buildIdle = 5 * time.Second
 // pools run the jobs of this process. Charts have their own, because a kustomization waits for its helmCharts.
 type pools struct{ charts, builds *Pool }
 
-// enabled is global because the limits protect the whole process. It is nil in tests, which have no child
-// command.
+// enabled is global because the limits protect the whole process. Jobs start wherever a source's YAML or chart is
+// parsed, and a caller that forgot to pass the pools would run its job without limits. It is nil in tests, which have
+// no child command.
 var enabled atomic.Pointer[pools]
 
 // AddFlags registers the flags that Enable reads.

@@ -18,7 +18,9 @@ import (
 // StoreDir is the subdirectory of a state directory that holds the last valid versions.
 const StoreDir = "last-valid"
 
-// defaultStore belongs to the process, which has one state directory. Only `fairlead server` sets it.
+// defaultStore is global because the process has one state directory, and only `fairlead server` sets it. The API, the
+// gateway and the providers open their files in code that they share with the other commands. A file that was opened
+// without the store would keep the server from starting after a bad edit.
 var defaultStore atomic.Pointer[Store]
 
 // Store retains the last valid version of each File across restarts. It saves nothing until StoreDir exists.
