@@ -52,7 +52,7 @@ func (s *server) listActivity(w http.ResponseWriter, r *http.Request) {
 	s.addons.LinkCommits(ctx, page.Entries)
 
 	for i, e := range page.Entries {
-		page.Entries[i].WorkflowURL = s.Installation.TemporalUI.Workflow(e.Workflow, e.RunID)
+		page.Entries[i].WorkflowURL = s.TemporalUI.Workflow(e.Workflow, e.RunID)
 	}
 
 	if err != nil {
@@ -63,8 +63,8 @@ func (s *server) listActivity(w http.ResponseWriter, r *http.Request) {
 
 // record adds an entry to the timeline. The API writes to the timeline in no other way.
 func (s *server) record(e api.Activity) {
-	if s.Installation.RecordActivity != nil {
-		s.Installation.RecordActivity(e)
+	if s.RecordActivity != nil {
+		s.RecordActivity(e)
 	}
 }
 

@@ -21,6 +21,6 @@ func (s *server) addonRoutes() *addonapi.Routes {
 
 	return addonapi.New(addonapi.Options{
 		Addons: *s.Addons, Timeline: s.Activity, Record: s.record, Clock: s.Clock, Log: s.Log,
-		TemporalUI: s.Installation.TemporalUI, Identity: s.Installation.Identity,
+		TemporalUI: s.TemporalUI, Identity: s.Identity,
 	})
 }

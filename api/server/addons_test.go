@@ -206,8 +206,7 @@ func TestGetAddonReturnsEveryField(t *testing.T) {
 		},
 	})
 	w.options.Addons.Live = w.cluster
-	w.options.Installation = &server.Installation{}
-	w.options.Installation.TemporalUI.URL = "https://temporal.example"
+	w.options.TemporalUI.URL = "https://temporal.example"
 	w.build()
 
 	r := w.do(http.MethodGet, "/v1/addons/demo", "")

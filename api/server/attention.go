@@ -35,8 +35,8 @@ func (s *server) findings(ctx context.Context) attention.Observation {
 	seen := attention.NewObservation()
 	seen.AddComponents(s.components(ctx))
 	certificates := s.gatewayCertificates.Certificates()
-	if s.Installation.Certificates != nil {
-		certificates = append(certificates, s.Installation.Certificates(ctx)...)
+	if s.Certificates != nil {
+		certificates = append(certificates, s.Certificates(ctx)...)
 	}
 	seen.AddCertificates(certificates, s.Clock.Now())
 	// The limits cannot be read while the lease store is down, which has its own finding.
@@ -64,8 +64,8 @@ func (s *server) listAttention(w http.ResponseWriter, r *http.Request) {
 	who := httpapi.CallerOf(r)
 	readable := who.Namespaces(team.ScopeRead)
 	var objects attention.Observation
-	if s.Installation.Findings != nil {
-		objects = s.Installation.Findings(r.Context())
+	if s.Findings != nil {
+		objects = s.Findings(r.Context())
 	}
 	// The traffic store limits itself to the caller's namespaces.
 	refusals := attention.NewObservation()

@@ -8,7 +8,6 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	api "example.com/fairlead/api/client"
-	"example.com/fairlead/api/server"
 	"example.com/fairlead/internal/pkg/attention"
 	"example.com/fairlead/internal/pkg/status/health"
 )
@@ -18,12 +17,10 @@ func TestACrawlerSeesOnlyTheStatesOfComponentsInTheList(t *testing.T) {
 	objects := attention.NewObservation()
 	objects.Add(attention.Subject{Kind: attention.KindAddon, Name: "web"}, attention.Finding{Active: true, Warning: true, Message: "waits"})
 	objects.Add(attention.Subject{Kind: attention.KindPool, Namespace: "crawl", Name: "eu"}, attention.Finding{Active: true, Warning: true, Message: "2 of 5"})
-	w.options.Installation = &server.Installation{
-		Components: func(context.Context) []api.Component {
-			return []api.Component{{Name: health.Temporal, State: api.ComponentDown, Message: "a host"}}
-		},
-		Findings: func(context.Context) attention.Observation { return objects },
+	w.options.Components = func(context.Context) []api.Component {
+		return []api.Component{{Name: health.Temporal, State: api.ComponentDown, Message: "a host"}}
 	}
+	w.options.Findings = func(context.Context) attention.Observation { return objects }
 	w.build()
 	for scope, want := range map[string][]string{
 		"read":    {"Component temporal: a host", "Addon web: waits", "ProxyPool crawl/eu: 2 of 5"},

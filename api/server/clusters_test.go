@@ -53,7 +53,7 @@ func newInstallation(t *testing.T, name, consoleURL string, objects ...client.Ob
 	sync := &addons.GitSync{ObjectMeta: metav1.ObjectMeta{Name: "main", UID: types.UID(t.TempDir())}, Status: addons.GitSyncStatus{Commit: commitB}}
 	i := &installation{world: newWorld(t, append(objects, sync)...)}
 	i.options.Addons = &server.Addons{Cache: i.cluster, Objects: i.cluster, Live: i.cluster, Namespace: "system", Sets: &sets{}}
-	i.options.Installation = &server.Installation{Identity: func(context.Context) (string, string) { return name, consoleURL }}
+	i.options.Identity = func(context.Context) (string, string) { return name, consoleURL }
 	i.build()
 
 	listener := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

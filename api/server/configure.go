@@ -33,7 +33,7 @@ func (s *server) configurationRoutes(r chi.Router) {
 	r.Patch("/v1/targets/{name}", s.changing(http.StatusOK, withBody(s.setTarget)))
 	r.Delete("/v1/targets/{name}", s.changing(http.StatusOK, removing(s.removeTarget)))
 
-	collectionRoutes(s, r, "providers", "Provider", s.Installation.Providers, func(spec api.ProviderSpec) (name, action string) {
+	collectionRoutes(s, r, "providers", "Provider", s.Providers, func(spec api.ProviderSpec) (name, action string) {
 		if spec.ReplaceCredential {
 			return spec.Name, "replaced the credential"
 		}
@@ -41,7 +41,7 @@ func (s *server) configurationRoutes(r chi.Router) {
 	})
 	r.Patch("/v1/providers/{name}", s.changing(http.StatusOK, withBody(s.setProvider)))
 
-	collectionRoutes(s, r, "receivers", attention.KindReceiver, s.Installation.Receivers, func(spec api.ReceiverSpec) (name, action string) { return spec.Name, "added" })
+	collectionRoutes(s, r, "receivers", attention.KindReceiver, s.Receivers, func(spec api.ReceiverSpec) (name, action string) { return spec.Name, "added" })
 }
 
 // Providers lists, adds, changes and removes providers.
@@ -51,13 +51,13 @@ type Providers interface {
 }
 
 func (s *server) setProvider(r *http.Request, settings api.ProviderSettings) (api.Change, error) {
-	if s.Installation.Providers == nil {
+	if s.Providers == nil {
 		return api.Change{}, errNotManaged
 	}
 
 	name := httpapi.PathParam(r, "name")
 
-	change, err := s.Installation.Providers.Set(r.Context(), name, settings)
+	change, err := s.Providers.Set(r.Context(), name, settings)
 	if err == nil {
 		s.recordChange(r, api.ActionEdit, "Provider", name, change.Message)
 	}

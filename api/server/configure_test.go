@@ -37,9 +37,10 @@ func newConfigurable(t *testing.T, targets string, operators ...string) *configu
 	if c.options.Targets, err = server.OpenTargets(c.targets, c.options.Log, c.clock); err != nil {
 		t.Fatal(err)
 	}
-	c.options.Installation = &server.Installation{OwnTokenFile: own, RecordActivity: func(e api.Activity) {
+	c.options.OwnTokenFile = own
+	c.options.RecordActivity = func(e api.Activity) {
 		c.timeline = append(c.timeline, e.Who+": "+e.Kind+" "+e.Name+": "+e.Message)
-	}}
+	}
 	c.build()
 	return c
 }
@@ -179,7 +180,8 @@ func TestSettingASiteChangesOnlyWhatIsGiven(t *testing.T) {
 
 func TestTheChartsFilesAreNotChanged(t *testing.T) {
 	c := newConfigurable(t, "targets:\n- {target: a.example, block: true}\n", "crawler")
-	c.options.Installation.OwnTokenFile = ""
+	c.options.OwnTokenFile = ""
+	c.build()
 	before := c.content(c.tokens) + c.content(c.targets)
 	c.change("PATCH /v1/targets/b.example", `{"perMinute":5}`, 409,
 		`"values":"api:\n  targets:\n    - {target: a.example, block: true}\n    - target: b.example\n      inherit: true\n      perMinute: 5\n"`)

@@ -9,7 +9,6 @@ import (
 
 	api "example.com/fairlead/api/client"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/api/server"
 )
 
 const cooldownsPath = "/v1/proxies/crawl/demo/cooldowns"
@@ -101,7 +100,7 @@ func TestOperatorsCooldownChangesAreRecorded(t *testing.T) {
 	w := newWorld(t, proxy("demo"))
 	var got []string
 	record := func(e api.Activity) { got = append(got, e.Action+" "+e.Kind+" "+e.Name+": "+e.Message) }
-	w.options.Installation = &server.Installation{RecordActivity: record}
+	w.options.RecordActivity = record
 	w.build()
 	w.do(http.MethodPost, cooldownsPath, `{"target":"*","seconds":60}`)
 	w.do(http.MethodDelete, "/v1/proxies/crawl/missing/cooldowns", "")

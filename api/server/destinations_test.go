@@ -21,7 +21,7 @@ func TestTheTimelineNamesAProvidersAllowedDestinations(t *testing.T) {
 	const host = "operator: Provider own: added, with access to the machine's own services at "
 
 	c := newConfigurable(t, "targets: []\n")
-	c.options.Installation.Providers = anyProvider{}
+	c.options.Providers = anyProvider{}
 	c.build()
 
 	for destinations, want := range map[string]string{

@@ -42,12 +42,12 @@ func (s *server) ownsToken(name string) bool {
 
 // isGenerated reports whether the chart has generated the token. It names those after their scopes.
 func (s *server) isGenerated(name string) bool {
-	return s.Installation.GeneratedTokens.Name != "" && slices.Contains(scopes, team.Scope(name)) && settingstore.Has(s.Tokens.view().Fixed, name)
+	return s.GeneratedTokens.Name != "" && slices.Contains(scopes, team.Scope(name)) && settingstore.Has(s.Tokens.view().Fixed, name)
 }
 
 // mayRevokeGenerated excludes the read token, which the worker uses, and the operator token, which may be the only one.
 func (s *server) mayRevokeGenerated(name string) bool {
-	return name == string(team.ScopeCrawler) && s.Installation.Settings.Writable() && s.isGenerated(name)
+	return name == string(team.ScopeCrawler) && s.Settings.Writable() && s.isGenerated(name)
 }
 
 // revokeGenerated stores the token's hash, so that `helm rollback` cannot bring the token back.
@@ -89,7 +89,7 @@ func (s *server) tokenOwnedByChart(name, state, verb string) error {
 	switch {
 	case s.isGenerated(name):
 		remedy = "the chart generates it. For a token with other settings, run `fairlead token create NAME`; " + s.regeneration(name)
-	case s.Installation.Settings != nil && !settingstore.Has(s.Tokens.view().Fixed, name):
+	case s.Settings != nil && !settingstore.Has(s.Tokens.view().Fixed, name):
 		remedy = settingstore.ReadOnlyRemedy
 	}
 
@@ -97,7 +97,7 @@ func (s *server) tokenOwnedByChart(name, state, verb string) error {
 }
 
 func (s *server) regeneration(name string) string {
-	secret := s.Installation.GeneratedTokens
+	secret := s.GeneratedTokens
 
 	return fmt.Sprintf("to generate a new %s token, run `kubectl -n %s patch secret %s -p '{\"data\":{%[1]q:null}}'`",
 		name, secret.Namespace, secret.Name)

@@ -8,57 +8,17 @@ import (
 	"strings"
 
 	"github.com/go-chi/chi/v5"
-	"k8s.io/apimachinery/pkg/types"
 
 	api "example.com/fairlead/api/client"
 	"example.com/fairlead/api/lease/desk"
 	"example.com/fairlead/api/server/internal/httpapi"
-	"example.com/fairlead/internal/pkg/attention"
-	"example.com/fairlead/internal/pkg/entryfile"
-	"example.com/fairlead/internal/pkg/expiry"
 	"example.com/fairlead/internal/pkg/files/reload"
-	"example.com/fairlead/internal/pkg/settingstore"
 	"example.com/fairlead/internal/pkg/status/health"
 	"example.com/fairlead/internal/pkg/team"
-	"example.com/fairlead/internal/pkg/temporalui"
 )
 
 // carriedOutLater matches the paths at which a change is only stored, for a workflow to carry out.
 var carriedOutLater = regexp.MustCompile(`^/v1/(addons|gitsyncs|pools)(/|$)|^/v1/proxies/[^/]+/[^/]+/replace$|^/v1/freeze$`)
-
-// Installation holds the API's functions that need other components.
-type Installation struct {
-	// RecordActivity adds a change to the timeline, such as a freeze or a cooldown. It must not block, and may be nil.
-	RecordActivity func(api.Activity)
-	// Components reports the state of the other components. It may be nil.
-	Components func(context.Context) []api.Component
-	// TestNotifications sends a test notification to each receiver in a caller's name. It may be nil.
-	TestNotifications func(ctx context.Context, who string) ([]api.NotificationTest, error)
-	// Findings judges the Kubernetes objects and the notification receivers. The result is shared. It may be nil.
-	Findings func(context.Context) attention.Observation
-	// Certificates returns the certificates that this process can read. It may be nil.
-	Certificates func(context.Context) []expiry.Certificate
-	// SeparateGateway describes a gateway in another process, if it has a URL.
-	SeparateGateway api.Gateway
-	// GatewayURL returns the proxy URL for a client that has reached the API at host, or "". It may be nil.
-	GatewayURL func(host string) string
-	// ProbeUsage returns the bytes of health probes in the last days, by day and pool. It may be nil.
-	ProbeUsage func(context.Context) ([]api.UsageRow, error)
-	// OwnTokenFile holds the token of the other components, if they run in this process. Only then does the API change
-	// the tokens and targets files, which otherwise belong to the chart and may have a copy in each replica.
-	OwnTokenFile string
-	// Settings, if set, holds the tokens and site entries that the API adds to those of the chart's files.
-	Settings *settingstore.Store
-	// GeneratedTokens names the Secret in which the chart has generated a token for each scope, if it has.
-	GeneratedTokens types.NamespacedName
-	// Providers and Receivers manage the providers and the receivers of notifications. They may be nil.
-	Providers Providers
-	Receivers entryfile.Collection[api.ReceiverSpec, api.Receiver, api.AddedReceiver]
-	// Identity returns the cluster's name and the URL of its console, for other clusters. Either may be "", and it may be nil.
-	Identity func(context.Context) (name, consoleURL string)
-	// TemporalUI links workflows. Its zero value links none.
-	TemporalUI temporalui.UI
-}
 
 // ProbeFollowed checks the clusters that the GitSyncs follow until ctx is canceled, so that this cluster's rollout report
 // can name those that are unreachable.
@@ -77,8 +37,8 @@ func (s *server) warnIfStalled(next http.Handler) http.Handler {
 		s.warnIfIncomplete(w, r)
 
 		// Every lease request passes here, so the cheap checks come first.
-		if s.Installation.Components != nil && !strings.HasPrefix(r.URL.Path, leasesPath) && !isGatewayCall(r) && waitsForWorkflow(r) {
-			if stalled := health.Stalled(s.Installation.Components(r.Context())); stalled != "" {
+		if s.Components != nil && !strings.HasPrefix(r.URL.Path, leasesPath) && !isGatewayCall(r) && waitsForWorkflow(r) {
+			if stalled := health.Stalled(s.Components(r.Context())); stalled != "" {
 				w.Header().Set(api.HeaderWarning, stalled)
 			}
 		}
@@ -118,8 +78,8 @@ func (s *server) getHealth(w http.ResponseWriter, r *http.Request) {
 }
 
 func (s *server) components(ctx context.Context) (all []api.Component) {
-	if s.Installation.Components != nil {
-		all = s.Installation.Components(ctx)
+	if s.Components != nil {
+		all = s.Components(ctx)
 	}
 	all = append(all, s.leaseStoreState())
 	if s.hasTokensFile() {
@@ -129,7 +89,7 @@ func (s *server) components(ctx context.Context) (all []api.Component) {
 		all = append(all, fileState(health.TargetsFile, &s.Targets.file.File))
 	}
 
-	if s.Installation.Settings != nil {
+	if s.Settings != nil {
 		all = append(all, s.settingsState())
 	}
 
@@ -159,8 +119,8 @@ func fileState[T any](name string, f *reload.File[T]) api.Component {
 func (s *server) testNotifications(w http.ResponseWriter, r *http.Request) {
 	err := httpapi.OperatorOnly(r, "send a test notification")
 	var results []api.NotificationTest
-	if err == nil && s.Installation.TestNotifications != nil {
-		results, err = s.Installation.TestNotifications(r.Context(), httpapi.CallerOf(r).Name)
+	if err == nil && s.TestNotifications != nil {
+		results, err = s.TestNotifications(r.Context(), httpapi.CallerOf(r).Name)
 	}
 	if err == nil && len(results) == 0 {
 		err = httpapi.NewError(http.StatusConflict, "no_receivers", "no receiver is configured: run `fairlead notify add`, start the starter with --notify, or set the chart value notifications.secrets")

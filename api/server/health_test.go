@@ -28,7 +28,7 @@ func TestAChangeThatCannotRunIsAcceptedWithAWarning(t *testing.T) {
 		t.Fatal(err)
 	}
 	temporal := health.Down(health.Temporal, "refused")
-	w.options.Installation = &server.Installation{Components: func(context.Context) []api.Component { return []api.Component{temporal} }}
+	w.options.Components = func(context.Context) []api.Component { return []api.Component{temporal} }
 	w.options.Addons.Live, w.options.Addons.Objects = w.cluster, w.cluster
 	w.build()
 

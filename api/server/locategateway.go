@@ -53,13 +53,13 @@ func (s *server) locateGateway(w http.ResponseWriter, r *http.Request, _ *lease.
 	gateway := api.Gateway{ReachesLoopback: slices.ContainsFunc(chosen, reachesLoopback)}
 	gateway.ReachesPrivate = len(chosen) > 0 && !slices.ContainsFunc(chosen, isPublic)
 
-	if s.Installation.GatewayURL != nil {
-		gateway.URL = s.Installation.GatewayURL((&url.URL{Host: r.Host}).Hostname())
+	if s.GatewayURL != nil {
+		gateway.URL = s.GatewayURL((&url.URL{Host: r.Host}).Hostname())
 	}
 
 	// This also clears ReachesPrivate: proxy pods have private addresses, but are not meant for the cluster's Services.
-	if s.Installation.SeparateGateway.URL != "" {
-		gateway = s.Installation.SeparateGateway
+	if s.SeparateGateway.URL != "" {
+		gateway = s.SeparateGateway
 	}
 
 	httpapi.Respond(w, http.StatusOK, gateway)

@@ -11,10 +11,12 @@ import (
 	"github.com/go-chi/chi/v5"
 	"github.com/go-chi/chi/v5/middleware"
 	"github.com/prometheus/client_golang/prometheus"
+	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/utils/clock"
 	"k8s.io/utils/lru"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	api "example.com/fairlead/api/client"
 	"example.com/fairlead/api/lease/desk"
 	"example.com/fairlead/api/server/internal/addonapi"
 	"example.com/fairlead/api/server/internal/httpapi"
@@ -22,7 +24,10 @@ import (
 	"example.com/fairlead/api/server/internal/trafficapi"
 	"example.com/fairlead/internal/pkg/accesslog"
 	"example.com/fairlead/internal/pkg/attention"
+	"example.com/fairlead/internal/pkg/entryfile"
 	"example.com/fairlead/internal/pkg/expiry"
+	"example.com/fairlead/internal/pkg/settingstore"
+	"example.com/fairlead/internal/pkg/temporalui"
 )
 
 // Defaults for Options.MaxLeaseTTL and Options.DefaultLeaseTTL.
@@ -45,8 +50,6 @@ type Options struct {
 	Addons *Addons
 	// Activity supplies the stored part of the activity timeline. It may be nil.
 	Activity ActivityStore
-	// Installation connects the API to the other components. It may be nil.
-	Installation *Installation
 	// Pools enables the pool routes. It may be nil.
 	Pools *Pools
 	// AccessLog, if set, gets a line for each grant, renewal, release and report of a lease.
@@ -69,6 +72,39 @@ type Options struct {
 	// Metrics is the registry that the API registers its metrics with and serves. It defaults to a new
 	// registry.
 	Metrics *prometheus.Registry
+
+	// The remaining fields connect the API to the other components.
+
+	// RecordActivity adds a change to the timeline, such as a freeze or a cooldown. It must not block, and may be nil.
+	RecordActivity func(api.Activity)
+	// Components reports the state of the other components. It may be nil.
+	Components func(context.Context) []api.Component
+	// TestNotifications sends a test notification to each receiver in a caller's name. It may be nil.
+	TestNotifications func(ctx context.Context, who string) ([]api.NotificationTest, error)
+	// Findings judges the Kubernetes objects and the notification receivers. The result is shared. It may be nil.
+	Findings func(context.Context) attention.Observation
+	// Certificates returns the certificates that this process can read. It may be nil.
+	Certificates func(context.Context) []expiry.Certificate
+	// SeparateGateway describes a gateway in another process, if it has a URL.
+	SeparateGateway api.Gateway
+	// GatewayURL returns the proxy URL for a client that has reached the API at host, or "". It may be nil.
+	GatewayURL func(host string) string
+	// ProbeUsage returns the bytes of health probes in the last days, by day and pool. It may be nil.
+	ProbeUsage func(context.Context) ([]api.UsageRow, error)
+	// OwnTokenFile holds the token of the other components, if they run in this process. Only then does the API change
+	// the tokens and targets files, which otherwise belong to the chart and may have a copy in each replica.
+	OwnTokenFile string
+	// Settings, if set, holds the tokens and site entries that the API adds to those of the chart's files.
+	Settings *settingstore.Store
+	// GeneratedTokens names the Secret in which the chart has generated a token for each scope, if it has.
+	GeneratedTokens types.NamespacedName
+	// Providers and Receivers manage the providers and the receivers of notifications. They may be nil.
+	Providers Providers
+	Receivers entryfile.Collection[api.ReceiverSpec, api.Receiver, api.AddedReceiver]
+	// Identity returns the cluster's name and the URL of its console, for other clusters. Either may be "", and it may be nil.
+	Identity func(context.Context) (name, consoleURL string)
+	// TemporalUI links workflows. Its zero value links none.
+	TemporalUI temporalui.UI
 }
 
 func (o Options) withDefaults() Options {
@@ -122,9 +158,6 @@ func New(o Options) (*API, error) {
 		return nil, errors.New("the API needs a Desk, a Secrets reader, Objects, Workflows and a Log")
 	}
 	o = o.withDefaults()
-	if o.Installation == nil {
-		o.Installation = &Installation{}
-	}
 	if o.DefaultLeaseTTL > o.MaxLeaseTTL {
 		return nil, errors.New("the default lease TTL exceeds the maximum")
 	}

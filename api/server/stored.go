@@ -17,15 +17,15 @@ import (
 	"example.com/fairlead/internal/pkg/status/health"
 )
 
-// This file connects the tokens and targets to Installation.Settings, which holds the entries that commands have added.
+// This file connects the tokens and targets to Options.Settings, which holds the entries that commands have added.
 
 func (s *server) attachSettings() {
 	if s.hasTokensFile() {
-		s.Tokens.file.Store = s.Installation.Settings
+		s.Tokens.file.Store = s.Settings
 	}
 
 	if s.Targets != nil {
-		s.Targets.file.Store = s.Installation.Settings
+		s.Targets.file.Store = s.Settings
 	}
 }
 
@@ -33,13 +33,13 @@ func (s *server) hasTokensFile() bool { return s.Tokens != nil && s.Tokens.file.
 
 // canSave reports whether the API may write its files or the settings store.
 func (s *server) canSave() bool {
-	return s.Installation.OwnTokenFile != "" || s.Installation.Settings.Writable()
+	return s.OwnTokenFile != "" || s.Settings.Writable()
 }
 
 // listReadOnly returns the collections that this API cannot change.
 func (s *server) listReadOnly(context.Context) ([]string, error) {
 	writable := map[string]bool{
-		"providers": s.Installation.OwnTokenFile != "",
+		"providers": s.OwnTokenFile != "",
 		"receivers": s.canSave(),
 		"targets":   s.canSave() && s.Targets != nil,
 		"tokens":    s.canSave() && s.hasTokensFile(),
@@ -53,7 +53,7 @@ func (s *server) settingsState() api.Component {
 	tokens := s.Tokens.view()
 	targets := s.Targets.view()
 
-	if err := errors.Join(s.Installation.Settings.Err(), tokens.Err, targets.Err); err != nil {
+	if err := errors.Join(s.Settings.Err(), tokens.Err, targets.Err); err != nil {
 		return health.Down(health.StoredSettings, err.Error())
 	}
 

@@ -29,8 +29,8 @@ func newCharted(t *testing.T, targets string) *charted {
 
 	c := &charted{configurable: newConfigurable(t, targets, "crawler", "crawler2")}
 	c.store = &settingstore.Store{Client: fake.NewClientBuilder().Build(), Key: types.NamespacedName{Namespace: "egress", Name: "fairlead-settings"}}
-	c.options.Installation.OwnTokenFile = ""
-	c.options.Installation.GeneratedTokens = types.NamespacedName{Namespace: "egress", Name: "fairlead-tokens"}
+	c.options.OwnTokenFile = ""
+	c.options.GeneratedTokens = types.NamespacedName{Namespace: "egress", Name: "fairlead-tokens"}
 
 	c.restart()
 	c.must(c.store.Refresh(t.Context()))
@@ -49,7 +49,7 @@ func (c *charted) must(err error) {
 // restart replaces the API with one that has not read the store. The leases are retained.
 func (c *charted) restart() {
 	c.store = &settingstore.Store{Client: c.store.Client, Key: c.store.Key}
-	c.options.Installation.Settings = c.store
+	c.options.Settings = c.store
 	c.options.Tokens = c.openTokens(c.tokens)
 	c.build()
 }

@@ -26,7 +26,7 @@ func TestTokenChangesAreRecorded(t *testing.T) {
 	writeTokens(t, path, entryFor("operator", operatorHash))
 	var got []string
 	w.options.Tokens = w.openTokens(path)
-	w.options.Installation = &server.Installation{RecordActivity: func(e api.Activity) { got = append(got, e.Kind+" "+e.Name+": "+e.Message) }}
+	w.options.RecordActivity = func(e api.Activity) { got = append(got, e.Kind+" "+e.Name+": "+e.Message) }
 	w.build()
 
 	for i, step := range []struct {

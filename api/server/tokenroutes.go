@@ -92,7 +92,7 @@ func (s *server) revokeToken(r *http.Request, name string, dryRun bool) (api.Cha
 	}
 
 	if generated {
-		change.Warnings = append(change.Warnings, "the chart's Secret retains the token, which would work again without the Secret "+s.Installation.Settings.Key.Name+"; "+s.regeneration(name))
+		change.Warnings = append(change.Warnings, "the chart's Secret retains the token, which would work again without the Secret "+s.Settings.Key.Name+"; "+s.regeneration(name))
 
 		return change, s.revokeGenerated(r, name, dryRun)
 	}
@@ -110,7 +110,7 @@ func (s *server) revokeToken(r *http.Request, name string, dryRun bool) (api.Cha
 
 func (s *server) checkRevocable(e tokenEntry, all []tokenEntry) error {
 	// No component uses a stored token, and the chart's values can always add an operator.
-	if s.Installation.Settings != nil {
+	if s.Settings != nil {
 		return nil
 	}
 
@@ -118,13 +118,13 @@ func (s *server) checkRevocable(e tokenEntry, all []tokenEntry) error {
 	otherOperator := func(other tokenEntry) bool {
 		return other.Name != e.Name && slices.Contains(other.Scopes, team.ScopeOperator)
 	}
-	own, _ := os.ReadFile(filepath.Clean(s.Installation.OwnTokenFile)) // without the file, the next start replaces the token
+	own, _ := os.ReadFile(filepath.Clean(s.OwnTokenFile)) // without the file, the next start replaces the token
 	switch {
 	case isOperator && !slices.ContainsFunc(all, otherOperator):
-		return entryfile.Conflict("entry_in_use", "%s is the last operator token; to replace the server's own, delete %s and restart", e.Name, s.Installation.OwnTokenFile)
+		return entryfile.Conflict("entry_in_use", "%s is the last operator token; to replace the server's own, delete %s and restart", e.Name, s.OwnTokenFile)
 	case strings.EqualFold(e.SHA256, hashToken(trimToken(string(own)))):
 		// The worker and the backups would fail, and the next start would list the token again.
-		return entryfile.Conflict("entry_in_use", "the server itself uses token %s; to replace it, delete %s and restart", e.Name, s.Installation.OwnTokenFile)
+		return entryfile.Conflict("entry_in_use", "the server itself uses token %s; to replace it, delete %s and restart", e.Name, s.OwnTokenFile)
 	}
 	return nil
 }

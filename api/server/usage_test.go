@@ -14,7 +14,6 @@ import (
 
 	apiclient "example.com/fairlead/api/client"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/api/server"
 	"example.com/fairlead/internal/proxies/probes/probestate"
 )
 
@@ -159,7 +158,7 @@ func TestProbeTotalsCountOnce(t *testing.T) {
 		return apiclient.UsageRow{Day: day, Pool: "crawl/vendor", UsageCounts: apiclient.UsageCounts{BytesReceived: bytes}}
 	}
 	var totals []apiclient.UsageRow
-	w.options.Installation = &server.Installation{ProbeUsage: func(context.Context) ([]apiclient.UsageRow, error) { return totals, nil }}
+	w.options.ProbeUsage = func(context.Context) ([]apiclient.UsageRow, error) { return totals, nil }
 	w.build()
 	once, cancel := context.WithCancel(t.Context())
 	cancel()

@@ -108,13 +108,11 @@ func (r *runner) addAPI(context.Context) error {
 	api, d, err := r.newAPI(server.Options{
 		Secrets: r.mgr.GetClient(), Addons: r.servedAddons(previews, recorder.Record), Activity: r.timelineStore(), Targets: targets, Metrics: r.metrics,
 		Pools: r.servedPools(r.api.importNamespace), AccessLog: access, HandOverTimeout: r.api.shutdown.delay,
-		Installation: &server.Installation{
-			Components: r.components(), TestNotifications: r.testNotifications, RecordActivity: recorder.Record, ProbeUsage: r.probeUsage,
-			OwnTokenFile: r.ownTokenFile(), Providers: r.providerManager(), Receivers: r.receivers(),
-			Settings: r.store, GeneratedTokens: types.NamespacedName{Namespace: r.addons.system, Name: r.stored.generatedTokens},
-			Findings: shared(findingsMaxAge, r.findings()), Certificates: shared(certificatesMaxAge, r.certificates),
-			GatewayURL: r.gatewayURL, SeparateGateway: r.separateGateway, TemporalUI: r.temporalUI(), Identity: r.identity,
-		},
+		Components: r.components(), TestNotifications: r.testNotifications, RecordActivity: recorder.Record, ProbeUsage: r.probeUsage,
+		OwnTokenFile: r.ownTokenFile(), Providers: r.providerManager(), Receivers: r.receivers(),
+		Settings: r.store, GeneratedTokens: types.NamespacedName{Namespace: r.addons.system, Name: r.stored.generatedTokens},
+		Findings: shared(findingsMaxAge, r.findings()), Certificates: shared(certificatesMaxAge, r.certificates),
+		GatewayURL: r.gatewayURL, SeparateGateway: r.separateGateway, TemporalUI: r.temporalUI(), Identity: r.identity,
 	})
 	if err != nil {
 		return err

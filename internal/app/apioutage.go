@@ -13,7 +13,7 @@ import (
 // in the lease store. It is used while Kubernetes is unavailable at startup, because the controller-runtime
 // manager that the full API needs cannot be created then.
 func (r *runner) serveWithoutKubernetes(ctx context.Context) error {
-	api, d, err := r.newAPI(server.Options{Secrets: r.live, Installation: &server.Installation{Settings: r.store}})
+	api, d, err := r.newAPI(server.Options{Secrets: r.live, Settings: r.store})
 	if err != nil {
 		return err
 	}

@@ -13,7 +13,6 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	api "example.com/fairlead/api/client"
-	"example.com/fairlead/api/server"
 	"example.com/fairlead/internal/console"
 	"example.com/fairlead/internal/pkg/attention"
 )
@@ -73,12 +72,12 @@ func TestAStalledWorkflowIsShownOnThePageOfItsObject(t *testing.T) {
 }
 
 // observing returns an installation whose list of what needs attention comes from cluster.
-func observing(cluster client.Client) *server.Installation {
-	return &server.Installation{Findings: func(ctx context.Context) attention.Observation {
+func observing(cluster client.Client) func(context.Context) attention.Observation {
+	return func(ctx context.Context) attention.Observation {
 		seen, err := attention.Objects{Live: cluster, Addons: cluster, Proxies: cluster}.Observe(ctx, time.Now())
 		if err != nil {
 			seen.AddUnknown(err)
 		}
 		return seen
-	}}
+	}
 }

@@ -75,7 +75,7 @@ func newSite(t *testing.T, others ...client.Object) site {
 	).WithObjects(others...).Build()
 	api, apiErr := server.New(server.Options{
 		Desk: desk.New(desk.Options{Place: desktest.NewPlace(), Log: log}), Secrets: cluster, Objects: cluster, Workflows: site{}, Log: log,
-		Tokens: tokens, Installation: observing(cluster), Pools: &server.Pools{Client: cluster}, Addons: &server.Addons{Cache: cluster, Objects: cluster, Live: cluster, Sets: site{}},
+		Tokens: tokens, Findings: observing(cluster), Pools: &server.Pools{Client: cluster}, Addons: &server.Addons{Cache: cluster, Objects: cluster, Live: cluster, Sets: site{}},
 	})
 
 	h, err := console.New(console.Options{API: api, Tokens: tokens, Cluster: cluster, Log: log})

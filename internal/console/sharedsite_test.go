@@ -72,7 +72,7 @@ func newSharedSiteOf(t *testing.T, proxies []*crawl.Proxy) *sharedSite {
 	).WithIndex(&corev1.Event{}, "involvedObject.uid", func(client.Object) []string { return nil }).Build()}
 	d := desk.New(desk.Options{Place: desktest.NewPlace(), Log: log, Notify: func(context.Context, lease.Notice) error { return nil }})
 	s.api, err = server.New(server.Options{
-		Desk: d, Secrets: s.cluster, Objects: s.cluster, Workflows: site{}, Log: log, Tokens: sharedTokens(t, log), Activity: s, Installation: observing(s.cluster),
+		Desk: d, Secrets: s.cluster, Objects: s.cluster, Workflows: site{}, Log: log, Tokens: sharedTokens(t, log), Activity: s, Findings: observing(s.cluster),
 		Pools: &server.Pools{Client: s.cluster}, Addons: &server.Addons{Cache: s.cluster, Objects: s.cluster, Live: s.cluster, Sets: site{}},
 	})
 	check(t, err)
