@@ -78,8 +78,8 @@ func newShell(t *testing.T, objects ...client.Object) *shell {
 	api, err := server.New(server.Options{
 		Tokens: operatorTokens(t),
 		Desk:   desk.New(desk.Options{Place: desktest.NewPlace(), Log: log}), Secrets: s.cluster, Objects: s.cluster, Log: log,
-		Installation: &server.Installation{TemporalUI: temporalui.UI{URL: "https://ui", Namespace: "prod"}},
-		Workflows:    noWorkflows{}, Addons: &server.Addons{
+		TemporalUI: temporalui.UI{URL: "https://ui", Namespace: "prod"},
+		Workflows:  noWorkflows{}, Addons: &server.Addons{
 			Cache: reconciledReader{s.cluster}, Objects: s.cluster, Sets: s, Inspector: worker{}, Charts: outdated.New(nil, worker{}.newest, time.Now),
 			Live: s.cluster, Namespace: "fairlead-system",
 		},
@@ -201,7 +201,7 @@ func withPendingPlan(a *addons.Addon) {
 func operatorTokens(t *testing.T) *server.Tokens {
 	t.Helper()
 
-	tokens, err := server.OpenTokens(tokentest.Tokens(t), localtest.Quiet(), clock.RealClock{})
+	tokens, err := server.OpenTokens(tokentest.Tokens(t), "", localtest.Quiet(), clock.RealClock{})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -13,9 +13,6 @@ type (
 	Inspector = addonapi.Inspector
 )
 
-// ErrNoPlan means that the plan in the status is no longer stored.
-var ErrNoPlan = addonapi.ErrNoPlan
-
 // addonRoutes gives the add-on routes their dependencies.
 func (s *server) addonRoutes() *addonapi.Routes {
 	if s.Addons == nil {
@@ -24,6 +21,6 @@ func (s *server) addonRoutes() *addonapi.Routes {
 
 	return addonapi.New(addonapi.Options{
 		Addons: *s.Addons, Timeline: s.Activity, Record: s.record, Clock: s.Clock, Log: s.Log,
-		TemporalUI: s.Installation.TemporalUI, Identity: s.Installation.Identity,
+		TemporalUI: s.TemporalUI, Identity: s.Identity,
 	})
 }

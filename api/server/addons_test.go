@@ -39,7 +39,7 @@ func (s *sets) Plan(_ context.Context, a *addons.Addon) (api.Plan, error) {
 		<-done
 	}
 	if a.Status.Sets == nil || a.Status.Sets.Plan != "digest" {
-		return api.Plan{}, server.ErrNoPlan
+		return api.Plan{}, api.ErrNoPlan
 	}
 	return s.plan, s.err
 }
@@ -206,8 +206,7 @@ func TestGetAddonReturnsEveryField(t *testing.T) {
 		},
 	})
 	w.options.Addons.Live = w.cluster
-	w.options.Installation = &server.Installation{}
-	w.options.Installation.TemporalUI.URL = "https://temporal.example"
+	w.options.TemporalUI.URL = "https://temporal.example"
 	w.build()
 
 	r := w.do(http.MethodGet, "/v1/addons/demo", "")

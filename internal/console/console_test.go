@@ -59,7 +59,7 @@ func newSite(t *testing.T, others ...client.Object) site {
 		text += fmt.Sprintf("- {name: %s, sha256: '%x', scopes: [%[1]s]}\n", scope, sha256.Sum256([]byte(scope)))
 	}
 	writeErr := os.WriteFile(file, []byte(text), 0o600)
-	tokens, tokensErr := server.OpenTokens(file, log, clock.RealClock{})
+	tokens, tokensErr := server.OpenTokens(file, "", log, clock.RealClock{})
 	scheme, schemeErr := kube.Scheme()
 	web, now := metav1.ObjectMeta{Name: "web"}, metav1.Now()
 	cluster := fake.NewClientBuilder().WithScheme(scheme).WithObjects(
@@ -75,7 +75,7 @@ func newSite(t *testing.T, others ...client.Object) site {
 	).WithObjects(others...).Build()
 	api, apiErr := server.New(server.Options{
 		Desk: desk.New(desk.Options{Place: desktest.NewPlace(), Log: log}), Secrets: cluster, Objects: cluster, Workflows: site{}, Log: log,
-		Tokens: tokens, Installation: observing(cluster), Pools: &server.Pools{Client: cluster}, Addons: &server.Addons{Cache: cluster, Objects: cluster, Live: cluster, Sets: site{}},
+		Tokens: tokens, Findings: observing(cluster), Pools: &server.Pools{Client: cluster}, Addons: &server.Addons{Cache: cluster, Objects: cluster, Live: cluster, Sets: site{}},
 	})
 
 	h, err := console.New(console.Options{API: api, Tokens: tokens, Cluster: cluster, Log: log})
