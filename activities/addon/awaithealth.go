@@ -69,6 +69,7 @@ func (a *Activities) healthChange(
 	differs := func(now wire.AddonHealth) bool {
 		return now.Status != published.Status || now.Advisory != published.Advisory || now.Pods != published.Pods || withMessage && now.Message != published.Message
 	}
+
 	raw, err := a.Look.RawHealth(ctx, inventory, health.Options{})
 	if err != nil {
 		return now, false, a.maskError(ctx, o, err)

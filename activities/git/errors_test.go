@@ -83,6 +83,7 @@ func TestAnEchoedLoginIsNotInTheError(t *testing.T) {
 			_, sent, _ := r.BasicAuth()
 			_, _ = fmt.Fprintf(w, format, len(sent)+11, sent)
 		}))
+
 		_, err := (&git.Reader{HTTP: s.Client().Transport}).Resolve(t.Context(), s.URL, "main", &fetch.Credentials{Username: "u", Password: password})
 		if err == nil || strings.Contains(err.Error(), password[:5]) || !strings.Contains(err.Error(), s.URL) {
 			t.Errorf("%q: error %v, want the host and no password", format, err)

@@ -57,6 +57,7 @@ func TestASignInPageMeansThatCredentialsAreRefused(t *testing.T) {
 		if _, err := reader.Resolve(t.Context(), repo, "main", nil); !git.IsDenied(err) || !strings.Contains(err.Error(), "check credentialsSecretRef") {
 			t.Errorf("%d without credentials: %v", status, err)
 		}
+
 		if _, err := reader.Resolve(t.Context(), repo, "main", &fetch.Credentials{Token: password}); err != nil {
 			t.Errorf("%d with a Bearer token: %v", status, err)
 		}

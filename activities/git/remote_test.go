@@ -38,6 +38,7 @@ func TestCredentials(t *testing.T) {
 		}
 		_, err = reader.Files(t.Context(), s.repoURL(), commit, credentials())
 		must(t, err)
+
 		for _, c := range []*fetch.Credentials{nil, {Username: user, Password: "wrong"}} {
 			_, err := reader.Resolve(t.Context(), s.repoURL(), "", c)
 			_, filesErr := reader.Files(t.Context(), s.repoURL(), commit, c)

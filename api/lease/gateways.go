@@ -33,6 +33,7 @@ func (e *Engine) Heartbeat(_ context.Context, who reservation.Caller, h shares.H
 	if first {
 		e.recallAll(now)
 	}
+
 	var response shares.Allowance
 	if share, ok := e.gateways.Heartbeat(h, shares.Token(who), now); ok {
 		response = shares.Allowance{Share: share, Recalled: map[shares.SiteID]bool{}}

@@ -35,6 +35,7 @@ func withTokens(t *testing.T, names ...string) (w *world, path string, as map[st
 
 func (w *world) openTokens(path string) *server.Tokens {
 	w.t.Helper()
+
 	tokens, err := server.OpenTokens(path, "", w.options.Log, w.clock)
 	if err != nil {
 		w.t.Fatal(err)
@@ -266,6 +267,7 @@ func TestTokensFile(t *testing.T) {
 			if err := os.WriteFile(path, []byte(tt.content), 0o600); err != nil {
 				t.Fatal(err)
 			}
+
 			_, err := server.OpenTokens(path, "", w.options.Log, w.clock)
 			if err == nil || !strings.Contains(err.Error(), tt.wantMsg) || !strings.Contains(err.Error(), path) {
 				t.Errorf("got %v, want an error with %q and the file", err, tt.wantMsg)

@@ -118,6 +118,7 @@ func (s *server) checkRevocable(e tokenEntry, all []tokenEntry) error {
 	otherOperator := func(other tokenEntry) bool {
 		return other.Name != e.Name && slices.Contains(other.Scopes, team.ScopeOperator)
 	}
+
 	own, _ := os.ReadFile(filepath.Clean(s.OwnTokenFile)) // without the file, the next start replaces the token
 	switch {
 	case isOperator && !slices.ContainsFunc(all, otherOperator):

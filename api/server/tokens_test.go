@@ -28,6 +28,7 @@ func TestDiscoveryTokenBesideTokensFile(t *testing.T) {
 			if err := os.WriteFile(path, []byte(tt.file), 0o600); err != nil {
 				t.Fatal(err)
 			}
+
 			tokens, err := OpenTokens(path, tt.discovery, slog.New(slog.DiscardHandler), clock.RealClock{})
 			if err != nil {
 				t.Fatal(err)

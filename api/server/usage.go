@@ -22,6 +22,7 @@ func (a *API) MaintainUsage(ctx context.Context) {
 			pause = countInstancesEvery
 			// Statistics begin now, so that a quiet period after the start does not show as uncounted.
 			s.traffic.Store(e)
+
 			if err := errors.Join(s.usage.Maintain(ctx, e), s.usage.CountProbes(ctx, e, s.ProbeUsage)); err != nil && ctx.Err() == nil {
 				warning.Do(func() { s.Log.WarnContext(ctx, "cannot update the stored usage; retrying", "error", err) })
 			}

@@ -32,9 +32,11 @@ func TestTheAPIReadsThePlansOfTheSetStore(t *testing.T) {
 	if err := c.Create(t.Context(), &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: namespace}}); err != nil {
 		t.Fatal(err)
 	}
+
 	if _, err := sets.Plan(t.Context(), a); !errors.Is(err, api.ErrNoPlan) {
 		t.Errorf("with an unknown digest: %v", err)
 	}
+
 	if _, err := sets.Plan(t.Context(), &addons.Addon{}); !errors.Is(err, api.ErrNoPlan) {
 		t.Errorf("without a digest: %v", err)
 	}

@@ -220,5 +220,6 @@ func serveIfSet(ctx context.Context, address string, handler http.Handler) error
 	if err != nil {
 		return err
 	}
+
 	return server.Serve(ctx, l, handler, slog.New(slog.DiscardHandler), nil)
 }

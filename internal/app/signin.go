@@ -14,6 +14,7 @@ import (
 // openTokens returns the API's credentials: bearer tokens and, if configured, single sign-on sessions.
 func (r *runner) openTokens() (*server.Tokens, error) {
 	discovery, discoverySet := os.LookupEnv(server.DiscoveryTokenEnv)
+
 	tokens, err := server.OpenTokens(r.api.tokensFile, discovery, r.log, clock.RealClock{})
 	if err != nil {
 		return nil, err

@@ -169,6 +169,7 @@ func TestIndexThatRefersToARegistry(t *testing.T) {
 		t.Run("with the digest "+indexed, func(t *testing.T) {
 			s.serveShopIndex(indexed, "oci://"+r.host()+"/team/shop:1.0.0")
 			f, _ := newFetcher(t)
+
 			got, content, err := get(t.Context(), f, s.source(""), &fetch.Credentials{Token: secret})
 			if err != nil || got.Digest != digest(packed) || string(content) != string(packed) {
 				t.Errorf("digest %s, error %v", got.Digest, err)

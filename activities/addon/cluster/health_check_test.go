@@ -225,6 +225,7 @@ func TestAPIServerOutageIsAnError(t *testing.T) {
 	unreachable := w.client(func(c *rest.Config) {
 		c.Wrap(func(http.RoundTripper) http.RoundTripper { return refusing{} })
 	})
+
 	_, err := health.Check(t.Context(), unreachable, w.mapper(), []health.Owned{config}, health.Options{})
 	if !errors.Is(err, errRefused) || !strings.Contains(err.Error(), config.String()) {
 		t.Errorf("without an API server: %v, want an error that names the object", err)
@@ -232,12 +233,14 @@ func TestAPIServerOutageIsAnError(t *testing.T) {
 	down := w.client(func(c *rest.Config) {
 		c.Wrap(func(http.RoundTripper) http.RoundTripper { return unavailable{} })
 	})
+
 	_, err = health.Check(t.Context(), down, w.mapper(), []health.Owned{config}, health.Options{})
 	if !apierrors.IsServiceUnavailable(err) {
 		t.Errorf("while the API server is not available: %v, want its error", err)
 	}
 	ended, cancel := context.WithCancel(t.Context())
 	cancel()
+
 	if _, err := health.Check(ended, w.Client, w.mapper(), []health.Owned{config}, health.Options{}); !errors.Is(err, context.Canceled) {
 		t.Errorf("with a cancelled context: %v, want %v", err, context.Canceled)
 	}
