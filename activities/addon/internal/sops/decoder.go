@@ -45,6 +45,7 @@ type decoder struct {
 	redact  bool
 	alter   func(string) string
 	secrets [][]byte
+	isJSON  bool
 
 	meta  metadata
 	rule  rule

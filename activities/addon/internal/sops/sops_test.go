@@ -150,6 +150,7 @@ func TestDecryptRejectsContentThatNoMACCovers(t *testing.T) {
 		"a list as a document":        {good + "---\n- null\n", "is not a mapping"},
 		"a second sops section":       {good + "sops: {}\n", "sops occurs twice"},
 		"a repeated key":              {add(good, "password: ''"), "stringData.password occurs twice"},
+		"a repeated ciphertext":       {add(good, "password: "+forged), "stringData.password occurs twice"},
 		"an alias":                    {add(good, "a: &a ''\n    b: *a"), "stringData.b is an alias"},
 		"an alias as a key":           {add(good, "a: &a ''\n    *a : ''"), "is not a string"},
 		"an unknown type":             {edit(good, `(user: .*)type:str`, "${1}type:text"), "is not of type text"},

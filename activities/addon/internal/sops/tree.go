@@ -20,7 +20,8 @@ var commentForm = regexp.MustCompile(`ENC\[AES256_GCM,[^\]]*\]`)
 
 // tree decrypts a YAML, JSON or binary file.
 func (d *decoder) tree(name string, data []byte) ([]byte, error) {
-	if json.Valid(data) {
+	d.isJSON = json.Valid(data)
+	if d.isJSON {
 		return d.object(name, data)
 	}
 
@@ -84,7 +85,7 @@ func (d *decoder) document(document *yaml.Node) error {
 		return fmt.Errorf("the document at line %d is not a mapping", max(root.Line, 1))
 	}
 
-	if err := checkKeys(root, nil); err != nil {
+	if err := d.checkKeys(root, nil); err != nil {
 		return err
 	}
 
@@ -117,8 +118,8 @@ func (d *decoder) document(document *yaml.Node) error {
 
 // checkKeys refuses the keys that sops does. The MAC covers no key, so a repeated one could blank a value. JSON
 // may repeat a key, as for comments, so that is allowed if each of its values is encrypted for it.
-func checkKeys(mapping *yaml.Node, at []string) error {
-	wasEncrypted := map[string]bool{}
+func (d *decoder) checkKeys(mapping *yaml.Node, at []string) error {
+	repeatable := map[string]bool{}
 
 	for entry := range slices.Chunk(mapping.Content, 2) {
 		key := entry[0]
@@ -132,12 +133,12 @@ func checkKeys(mapping *yaml.Node, at []string) error {
 			return fmt.Errorf("the value of %s is not a mapping", position{path: append(at, key.Value)})
 		}
 
-		isEncrypted := valueForm.MatchString(entry[1].Value)
-		if previous, repeated := wasEncrypted[key.Value]; repeated && (!previous || !isEncrypted) {
+		mayRepeat := d.isJSON && valueForm.MatchString(entry[1].Value)
+		if previous, repeated := repeatable[key.Value]; repeated && (!previous || !mayRepeat) {
 			return fmt.Errorf("the key %s occurs twice", position{path: append(at, key.Value)})
 		}
 
-		wasEncrypted[key.Value] = isEncrypted
+		repeatable[key.Value] = mayRepeat
 	}
 
 	return nil
@@ -182,7 +183,7 @@ func (d *decoder) walk(node *yaml.Node, at position, above string) error {
 	case yaml.ScalarNode:
 		return d.scalar(node, at)
 	case yaml.MappingNode:
-		if err := checkKeys(node, at.path); err != nil {
+		if err := d.checkKeys(node, at.path); err != nil {
 			return err
 		}
 
