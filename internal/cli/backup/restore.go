@@ -82,7 +82,7 @@ With --only, it restores the selected objects and what they need, and ignores th
 	f.BoolVar(&o.overwrite, flagOverwrite, false, "also overwrite files in the state directory that are newer than the backup, which --yes does not")
 	f.BoolVar(&o.filesOnly, flagFilesOnly, false, "only write the files into the --state-dir of a stopped fairlead server that cannot start without them")
 	f.BoolVar(&o.dryRun, "dry-run", false, "check the file and the cluster, print the plan, and write nothing")
-	cmd.MarkFlagsMutuallyExclusive(flagClusterID, flagNewInstances, flagFilesOnly)
+	cmd.MarkFlagsMutuallyExclusive(flagClusterID, flagNewInstances)
 	cmd.MarkFlagsMutuallyExclusive(flagClusterID, "only", flagFilesOnly)
 	cmd.MarkFlagsMutuallyExclusive(flagTakeOver, flagNewInstances)
 	return cmd

@@ -192,6 +192,7 @@ func TestFilesOnlyRestoresIntoAStoppedServer(t *testing.T) {
 		{[]string{backup, "--state-dir", dir, "--only=usage"}, "none of the others", " newer"},
 		{[]string{backup, "--state-dir", dir, "--dry-run"}, "nothing was written", " newer"},
 		{[]string{backup, "--state-dir", dir}, "Retained the newer tokens.yaml", "saved newer"},
+		{[]string{backup, "--state-dir", dir, "--overwrite-newer", "--new-instances"}, "backup --new-instances", "saved newer"},
 		{[]string{backup, "--state-dir", dir, "--overwrite-newer"}, "Start the server", "saved saved"},
 	} {
 		var out strings.Builder

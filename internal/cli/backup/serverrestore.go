@@ -77,6 +77,10 @@ func (o *restoreOptions) restoreFilesOnly(cmd *cobra.Command, backup string) err
 		return err
 	}
 
+	if o.newInstances {
+		backup += " --" + flagNewInstances
+	}
+
 	printLine(cmd, "The files are in place. Start the server, and restore the rest with: fairlead restore %s", backup)
 
 	return nil
