@@ -7,7 +7,7 @@ import (
 	"os/signal"
 	"syscall"
 
-	"example.com/fairlead/internal/cli"
+	"example.com/fairlead/cmd"
 )
 
 // version is set by the linker.

@@ -17,7 +17,7 @@ import (
 
 	"example.com/fairlead/deploy/local/controlplane"
 	"example.com/fairlead/deploy/local/localtest"
-	"example.com/fairlead/internal/testutil/eventually"
+	"example.com/fairlead/internal/pkg/testutil/eventually"
 )
 
 // TestOversizedObjectIsEditableAfterCRDUpgrade stores an oversized object under a CRD without size limits, like

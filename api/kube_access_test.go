@@ -7,7 +7,7 @@ import (
 
 	"k8s.io/client-go/rest"
 
-	"example.com/fairlead/api/kube"
+	"example.com/fairlead/internal/pkg/kube"
 )
 
 const content = `apiVersion: v1

@@ -9,8 +9,8 @@ import (
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/api/kube"
 	"example.com/fairlead/deploy/local/localtest"
+	"example.com/fairlead/internal/pkg/kube"
 )
 
 func TestSchemeKnowsWhatFairleadReadsAndWrites(t *testing.T) {

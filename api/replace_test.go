@@ -10,9 +10,9 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 
-	"example.com/fairlead/api/crawl/replace"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/api/kube"
+	"example.com/fairlead/internal/pkg/kube"
+	"example.com/fairlead/internal/proxies/replace"
 	"example.com/fairlead/temporal/wire"
 )
 

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"example.com/fairlead/internal/testutil/gittest"
+	"example.com/fairlead/internal/pkg/testutil/gittest"
 )
 
 // BenchmarkAddonCheckClusters checks a change of one chart among 100 add-ons, for 50 clusters and for one. Every cluster

@@ -14,7 +14,7 @@ import (
 
 	"sigs.k8s.io/yaml"
 
-	"example.com/fairlead/activities/addon/render/rendertest"
+	"example.com/fairlead/internal/addons/render/rendertest"
 )
 
 // indexFile is the URL path of a Helm HTTP repository's index.

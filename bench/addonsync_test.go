@@ -6,7 +6,7 @@ import (
 	"time"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/testutil/gittest"
+	"example.com/fairlead/internal/pkg/testutil/gittest"
 )
 
 const (

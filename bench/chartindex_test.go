@@ -18,7 +18,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"example.com/fairlead/activities/addon/charts"
+	"example.com/fairlead/internal/addons/charts"
 )
 
 const (

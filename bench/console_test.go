@@ -21,9 +21,9 @@ import (
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/deploy/local/localtest"
+	"example.com/fairlead/internal/pkg/testutil/eventually"
+	"example.com/fairlead/internal/pkg/testutil/tokentest"
 	"example.com/fairlead/internal/proxies/traffic"
-	"example.com/fairlead/internal/testutil/eventually"
-	"example.com/fairlead/internal/testutil/tokentest"
 )
 
 var (

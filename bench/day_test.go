@@ -11,10 +11,10 @@ import (
 	"go.temporal.io/sdk/interceptor"
 	"google.golang.org/grpc"
 
-	"example.com/fairlead/api/crawl/ref"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/deploy/local/localtest"
-	"example.com/fairlead/internal/testutil/eventually"
+	"example.com/fairlead/internal/pkg/testutil/eventually"
+	"example.com/fairlead/internal/proxies/ref"
 	"example.com/fairlead/starter"
 	"example.com/fairlead/temporal/wire"
 )

@@ -25,14 +25,14 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	clocktesting "k8s.io/utils/clock/testing"
 
-	"example.com/fairlead/activities/probe"
 	"example.com/fairlead/activities/provider"
 	"example.com/fairlead/activities/provider/gcp"
-	"example.com/fairlead/api/crawl/ref"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
+	"example.com/fairlead/deploy/local/fakes/gce"
 	"example.com/fairlead/deploy/local/localtest"
-	"example.com/fairlead/internal/dev/gce"
-	"example.com/fairlead/internal/testutil/eventually"
+	"example.com/fairlead/internal/pkg/testutil/eventually"
+	"example.com/fairlead/internal/proxies/probe"
+	"example.com/fairlead/internal/proxies/ref"
 	"example.com/fairlead/starter"
 	"example.com/fairlead/temporal/wire"
 )

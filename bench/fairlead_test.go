@@ -19,7 +19,7 @@ import (
 	"example.com/fairlead/activities/sweep"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/deploy/local/localtest"
-	"example.com/fairlead/internal/testutil/eventually"
+	"example.com/fairlead/internal/pkg/testutil/eventually"
 	"example.com/fairlead/starter"
 	"example.com/fairlead/worker"
 )

@@ -18,8 +18,8 @@ import (
 	"k8s.io/client-go/util/cert"
 	"k8s.io/client-go/util/keyutil"
 
+	"example.com/fairlead/cmd"
 	"example.com/fairlead/deploy/local/localtest"
-	"example.com/fairlead/internal/cli"
 )
 
 // roleGateway makes the test binary run `fairlead gateway` under the CPU profiler.

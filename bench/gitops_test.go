@@ -16,10 +16,10 @@ import (
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/deploy/local/localtest"
-	"example.com/fairlead/deploy/local/ports"
-	"example.com/fairlead/internal/testutil/eventually"
-	"example.com/fairlead/internal/testutil/gittest"
-	"example.com/fairlead/internal/testutil/tokentest"
+	"example.com/fairlead/internal/pkg/ports"
+	"example.com/fairlead/internal/pkg/testutil/eventually"
+	"example.com/fairlead/internal/pkg/testutil/gittest"
+	"example.com/fairlead/internal/pkg/testutil/tokentest"
 )
 
 var definitionCount = flag.Int("definitions", 500, "number of definitions in BenchmarkGitSync")

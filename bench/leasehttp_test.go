@@ -24,9 +24,9 @@ import (
 	"sigs.k8s.io/yaml"
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/api/lease/bolt"
-	"example.com/fairlead/api/lease/desk"
 	"example.com/fairlead/api/server"
+	"example.com/fairlead/internal/proxies/lease/bolt"
+	"example.com/fairlead/internal/proxies/lease/leader"
 	"example.com/fairlead/temporal/wire"
 )
 

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"example.com/fairlead/api/lease"
+	"example.com/fairlead/internal/proxies/lease"
 )
 
 const (

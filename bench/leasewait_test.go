@@ -12,8 +12,8 @@ import (
 	"testing"
 	"time"
 
-	"example.com/fairlead/api/lease"
-	"example.com/fairlead/api/lease/bolt"
+	"example.com/fairlead/internal/proxies/lease"
+	"example.com/fairlead/internal/proxies/lease/bolt"
 )
 
 const (

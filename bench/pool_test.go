@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"example.com/fairlead/deploy/local/localtest"
-	"example.com/fairlead/deploy/local/ports"
-	"example.com/fairlead/internal/testutil/eventually"
+	"example.com/fairlead/internal/pkg/ports"
+	"example.com/fairlead/internal/pkg/testutil/eventually"
 )
 
 const importedMaxLeases = 10_000

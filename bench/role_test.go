@@ -13,8 +13,8 @@ import (
 	"testing"
 
 	"example.com/fairlead/activities/provider/process/forward"
-	"example.com/fairlead/activities/provider/process/forward/forwardtest"
-	"example.com/fairlead/activities/provider/process/life"
+	"example.com/fairlead/activities/provider/process/forward/life"
+	"example.com/fairlead/activities/provider/providertest/forwardtest"
 )
 
 // The test binary re-executes itself in one of these roles.

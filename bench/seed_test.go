@@ -17,13 +17,13 @@ import (
 	"golang.org/x/sync/errgroup"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"example.com/fairlead/activities/desired"
-	"example.com/fairlead/activities/object"
 	"example.com/fairlead/activities/provider"
-	"example.com/fairlead/activities/provider/process/life"
-	"example.com/fairlead/api/crawl/ref"
+	"example.com/fairlead/activities/provider/process/forward/life"
+	"example.com/fairlead/activities/proxy"
+	"example.com/fairlead/activities/proxy/desired"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/internal/testutil/eventually"
+	"example.com/fairlead/internal/pkg/testutil/eventually"
+	"example.com/fairlead/internal/proxies/ref"
 	"example.com/fairlead/temporal/wire"
 	"example.com/fairlead/workflows/proxy"
 )

@@ -7,7 +7,7 @@ import (
 
 	temporalclient "go.temporal.io/sdk/client"
 
-	"example.com/fairlead/deploy/local/ports"
+	"example.com/fairlead/internal/pkg/ports"
 	"example.com/fairlead/temporal/wire"
 )
 

@@ -11,9 +11,9 @@ import (
 	"github.com/google/go-cmp/cmp"
 	clocktesting "k8s.io/utils/clock/testing"
 
-	"example.com/fairlead/activities/probe"
-	"example.com/fairlead/api/crawl/ref"
-	"example.com/fairlead/internal/testutil/eventually"
+	"example.com/fairlead/internal/pkg/testutil/eventually"
+	"example.com/fairlead/internal/proxies/probe"
+	"example.com/fairlead/internal/proxies/ref"
 	"example.com/fairlead/temporal/wire"
 	"example.com/fairlead/worker"
 )

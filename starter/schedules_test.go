@@ -15,7 +15,7 @@ import (
 	temporalclient "go.temporal.io/sdk/client"
 
 	"example.com/fairlead/deploy/local/localtest"
-	"example.com/fairlead/internal/testutil/eventually"
+	"example.com/fairlead/internal/pkg/testutil/eventually"
 	"example.com/fairlead/starter"
 	"example.com/fairlead/temporal/wire"
 )

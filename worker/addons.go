@@ -9,8 +9,8 @@ import (
 	"example.com/fairlead/activities/addon"
 	"example.com/fairlead/activities/events"
 	"example.com/fairlead/temporal/wire"
-	"example.com/fairlead/worker/internal/diff"
 	workflows "example.com/fairlead/workflows/addon"
+	"example.com/fairlead/workflows/addon/diff"
 	"example.com/fairlead/workflows/sweep"
 )
 

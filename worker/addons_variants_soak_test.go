@@ -13,9 +13,9 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"example.com/fairlead/activities/addon/setstore"
-	"example.com/fairlead/api/addons/approve"
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/addons/request/approve"
+	"example.com/fairlead/internal/addons/storage/setstore"
 )
 
 const notePatch = `{"metadata":{"annotations":{"rendimiento.ai/note":"looked at"}}}`

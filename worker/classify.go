@@ -4,10 +4,10 @@ import (
 	"errors"
 	"time"
 
-	"example.com/fairlead/activities/fetch"
-	"example.com/fairlead/activities/outcome"
 	"example.com/fairlead/activities/provider"
+	"example.com/fairlead/internal/pkg/fetch"
 	"example.com/fairlead/temporal/conn"
+	"example.com/fairlead/temporal/outcome"
 	"example.com/fairlead/temporal/wire"
 )
 

@@ -24,11 +24,11 @@ import (
 
 	"example.com/fairlead/activities/provider"
 	"example.com/fairlead/activities/provider/process"
-	"example.com/fairlead/api/crawl/ref"
-	"example.com/fairlead/api/crawl/secrets"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/deploy/local/localtest"
-	"example.com/fairlead/internal/testutil/eventually"
+	"example.com/fairlead/internal/pkg/testutil/eventually"
+	"example.com/fairlead/internal/proxies/ref"
+	"example.com/fairlead/internal/proxies/secrets"
 	"example.com/fairlead/worker"
 )
 

@@ -13,7 +13,7 @@ import (
 
 	"example.com/fairlead/activities/provider/gcp"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/internal/dev/gce"
+	"example.com/fairlead/deploy/local/fakes/gce"
 	"example.com/fairlead/temporal/wire"
 )
 

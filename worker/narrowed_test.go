@@ -15,7 +15,7 @@ import (
 	"example.com/fairlead/activities/provider/kubernetes"
 	"example.com/fairlead/activities/sweep"
 	"example.com/fairlead/deploy/local/localtest"
-	"example.com/fairlead/internal/testutil/eventually"
+	"example.com/fairlead/internal/pkg/testutil/eventually"
 	"example.com/fairlead/worker"
 )
 

@@ -11,8 +11,8 @@ import (
 	"go.temporal.io/sdk/testsuite"
 	sdkworker "go.temporal.io/sdk/worker"
 
-	"example.com/fairlead/internal/addons/handover"
 	"example.com/fairlead/temporal/conn"
+	"example.com/fairlead/temporal/outcome/handover"
 	"example.com/fairlead/temporal/wire"
 )
 

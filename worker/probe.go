@@ -16,14 +16,14 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"example.com/fairlead/activities/events"
-	"example.com/fairlead/activities/probe"
 	"example.com/fairlead/activities/provider"
-	"example.com/fairlead/api/crawl/secrets"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/internal/pkg/kube/unreadable"
-	"example.com/fairlead/internal/proxies/probes/probestate"
-	"example.com/fairlead/internal/proxies/probes/probeusage"
+	"example.com/fairlead/internal/proxies/probe"
+	"example.com/fairlead/internal/proxies/probe/probestate"
+	"example.com/fairlead/internal/proxies/probe/probeusage"
 	"example.com/fairlead/internal/proxies/providertype"
+	"example.com/fairlead/internal/proxies/secrets"
 	"example.com/fairlead/temporal/wire"
 )
 

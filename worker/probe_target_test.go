@@ -5,8 +5,8 @@ import (
 
 	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 
-	"example.com/fairlead/activities/probe"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
+	"example.com/fairlead/internal/proxies/probe"
 )
 
 // A probe without its CA would fail the TLS handshake, and a working proxy would count as dead.

@@ -12,10 +12,10 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"example.com/fairlead/activities/provider"
-	"example.com/fairlead/api/crawl/ref"
-	"example.com/fairlead/api/crawl/secrets"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/internal/pkg/kube/origin"
+	"example.com/fairlead/internal/proxies/ref"
+	"example.com/fairlead/internal/proxies/secrets"
 	"example.com/fairlead/temporal/wire"
 )
 

@@ -14,10 +14,10 @@ import (
 
 	"example.com/fairlead/activities/provider"
 	"example.com/fairlead/activities/sweep"
-	"example.com/fairlead/api/crawl/ref"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/deploy/local/localtest"
-	"example.com/fairlead/internal/testutil/eventually"
+	"example.com/fairlead/internal/pkg/testutil/eventually"
+	"example.com/fairlead/internal/proxies/ref"
 	"example.com/fairlead/temporal/wire"
 )
 

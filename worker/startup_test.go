@@ -8,9 +8,9 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"example.com/fairlead/activities/provider/gcp"
-	"example.com/fairlead/api/crawl/ref"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/internal/dev/gce"
+	"example.com/fairlead/deploy/local/fakes/gce"
+	"example.com/fairlead/internal/proxies/ref"
 	"example.com/fairlead/temporal/historytest"
 	"example.com/fairlead/temporal/wire"
 )

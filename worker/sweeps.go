@@ -8,8 +8,8 @@ import (
 	"go.temporal.io/sdk/workflow"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"example.com/fairlead/activities/object"
 	"example.com/fairlead/activities/provider"
+	"example.com/fairlead/activities/proxy"
 	"example.com/fairlead/activities/sweep"
 	"example.com/fairlead/temporal/wire"
 	workflows "example.com/fairlead/workflows/sweep"

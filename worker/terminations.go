@@ -11,9 +11,9 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"example.com/fairlead/activities/provider"
-	"example.com/fairlead/api/crawl/ref"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/internal/proxies/probes/probestate"
+	"example.com/fairlead/internal/proxies/probe/probestate"
+	"example.com/fairlead/internal/proxies/ref"
 	"example.com/fairlead/temporal/wire"
 )
 

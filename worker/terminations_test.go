@@ -27,8 +27,8 @@ import (
 	"example.com/fairlead/activities/provider/kubernetes"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/deploy/local/localtest"
-	"example.com/fairlead/internal/proxies/probes/probestate"
-	"example.com/fairlead/internal/testutil/eventually"
+	"example.com/fairlead/internal/pkg/testutil/eventually"
+	"example.com/fairlead/internal/proxies/probe/probestate"
 	"example.com/fairlead/temporal/wire"
 	"example.com/fairlead/worker"
 )

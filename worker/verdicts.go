@@ -10,9 +10,9 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"example.com/fairlead/activities/probe"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/internal/proxies/probes/probestate"
+	"example.com/fairlead/internal/proxies/probe"
+	"example.com/fairlead/internal/proxies/probe/probestate"
 )
 
 // writeVerdicts stores probe results in one Secret per pool, and deletes the Secrets that are no longer needed. It

@@ -17,16 +17,16 @@ import (
 	"go.temporal.io/sdk/workflow"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"example.com/fairlead/activities/desired"
-	"example.com/fairlead/activities/drain"
 	"example.com/fairlead/activities/events"
-	"example.com/fairlead/activities/instance"
-	"example.com/fairlead/activities/object"
 	"example.com/fairlead/activities/provider"
-	"example.com/fairlead/internal/pkg/runs/planversion"
-	"example.com/fairlead/internal/pkg/runs/skew"
+	"example.com/fairlead/activities/proxy"
+	"example.com/fairlead/activities/proxy/desired"
+	"example.com/fairlead/activities/proxy/drain"
+	"example.com/fairlead/activities/proxy/instance"
 	"example.com/fairlead/temporal/conn"
+	"example.com/fairlead/temporal/heartbeat/skew"
 	"example.com/fairlead/temporal/wire"
+	"example.com/fairlead/worker/planversion"
 	"example.com/fairlead/workflows/proxy"
 )
 

@@ -11,7 +11,7 @@ import (
 	"go.temporal.io/sdk/workflow"
 
 	"example.com/fairlead/temporal/wire"
-	"example.com/fairlead/workflows/internal/poll"
+	"example.com/fairlead/workflows/internal/loop/poll"
 )
 
 func TestLongWaitNeitherRetriesNorTimesOut(t *testing.T) {

@@ -16,12 +16,12 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"example.com/fairlead/activities/addon/kept"
-	"example.com/fairlead/activities/addon/look"
 	"example.com/fairlead/activities/events"
-	"example.com/fairlead/activities/outcome"
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/addons/preview"
+	"example.com/fairlead/internal/addons/storage"
 	"example.com/fairlead/internal/pkg/kube/unreadable"
+	"example.com/fairlead/temporal/outcome"
 	"example.com/fairlead/temporal/wire"
 )
 

@@ -4,14 +4,14 @@ import (
 	"context"
 	"time"
 
-	"example.com/fairlead/activities/addon/health"
-	"example.com/fairlead/activities/addon/kept"
-	"example.com/fairlead/activities/addon/look"
-	"example.com/fairlead/activities/addon/manifest"
-	"example.com/fairlead/activities/addon/mask"
-	"example.com/fairlead/activities/addon/setstore"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/account"
+	"example.com/fairlead/internal/addons/health"
+	"example.com/fairlead/internal/addons/manifest"
+	"example.com/fairlead/internal/addons/mask"
+	"example.com/fairlead/internal/addons/preview"
+	"example.com/fairlead/internal/addons/storage"
+	"example.com/fairlead/internal/addons/storage/setstore"
 	"example.com/fairlead/temporal/wire"
 )
 

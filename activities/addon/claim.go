@@ -8,16 +8,16 @@ import (
 	"slices"
 	"strings"
 
-	"example.com/fairlead/activities/addon/hooks"
-	"example.com/fairlead/activities/addon/look"
-	"example.com/fairlead/activities/addon/setstore"
-	"example.com/fairlead/activities/internal/readable"
-	"example.com/fairlead/api/addons/approve"
+	"example.com/fairlead/activities/events/readable"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/account"
-	"example.com/fairlead/internal/addons/healthcheck"
+	"example.com/fairlead/internal/addons/health/healthcheck"
+	"example.com/fairlead/internal/addons/hooks"
+	"example.com/fairlead/internal/addons/preview"
+	"example.com/fairlead/internal/addons/request/approve"
+	"example.com/fairlead/internal/addons/storage/setstore"
 	"example.com/fairlead/internal/pkg/kube/unreadable"
-	"example.com/fairlead/internal/pkg/messages/text"
+	"example.com/fairlead/internal/pkg/text"
 	"example.com/fairlead/temporal/wire"
 )
 

@@ -9,12 +9,12 @@ import (
 	"github.com/google/go-cmp/cmp"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"example.com/fairlead/activities/addon/look"
-	"example.com/fairlead/activities/addon/source"
-	"example.com/fairlead/activities/git"
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/addons/git"
+	"example.com/fairlead/internal/addons/preview"
 	"example.com/fairlead/internal/addons/promotion/rollout"
-	"example.com/fairlead/internal/testutil/gittest"
+	"example.com/fairlead/internal/addons/source"
+	"example.com/fairlead/internal/pkg/testutil/gittest"
 	"example.com/fairlead/temporal/wire"
 )
 

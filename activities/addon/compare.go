@@ -4,12 +4,12 @@ import (
 	"cmp"
 	"errors"
 
-	"example.com/fairlead/activities/addon/look"
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/addons/contested"
+	"example.com/fairlead/internal/addons/preview"
 	"example.com/fairlead/internal/addons/promotion/follow"
+	"example.com/fairlead/internal/addons/state/contested"
 	"example.com/fairlead/internal/pkg/kube/unreadable"
-	"example.com/fairlead/internal/pkg/status/unplanned"
+	"example.com/fairlead/temporal/outcome/unplanned"
 	"example.com/fairlead/temporal/wire"
 )
 

@@ -4,12 +4,12 @@ import (
 	"context"
 	"strings"
 
-	"example.com/fairlead/activities/addon/manifest"
-	"example.com/fairlead/activities/addon/plan"
-	"example.com/fairlead/activities/addon/setstore"
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/addons/contested"
-	"example.com/fairlead/internal/pkg/messages/text"
+	"example.com/fairlead/internal/addons/manifest"
+	"example.com/fairlead/internal/addons/plan"
+	"example.com/fairlead/internal/addons/state/contested"
+	"example.com/fairlead/internal/addons/storage/setstore"
+	"example.com/fairlead/internal/pkg/text"
 	"example.com/fairlead/temporal/wire"
 )
 

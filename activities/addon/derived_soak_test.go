@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"testing"
 
-	"example.com/fairlead/internal/testutil/testsize"
+	"example.com/fairlead/internal/pkg/testutil/testsize"
 )
 
 func TestSoakNothingDerivedFromASecretIsShown(t *testing.T) {

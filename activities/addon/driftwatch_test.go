@@ -13,13 +13,13 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"example.com/fairlead/activities/addon"
-	"example.com/fairlead/activities/addon/kept"
-	"example.com/fairlead/activities/addon/manifest"
-	"example.com/fairlead/activities/addon/render"
-	"example.com/fairlead/activities/addon/source"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/deploy/local/localtest"
-	"example.com/fairlead/internal/testutil/eventually"
+	"example.com/fairlead/internal/addons/manifest"
+	"example.com/fairlead/internal/addons/render"
+	"example.com/fairlead/internal/addons/source"
+	"example.com/fairlead/internal/addons/storage"
+	"example.com/fairlead/internal/pkg/testutil/eventually"
 	"example.com/fairlead/temporal/wire"
 )
 

@@ -12,15 +12,15 @@ import (
 	utilnet "k8s.io/apimachinery/pkg/util/net"
 	"k8s.io/client-go/discovery"
 
-	"example.com/fairlead/activities/addon/apply"
-	"example.com/fairlead/activities/addon/look"
-	"example.com/fairlead/activities/addon/mask"
-	"example.com/fairlead/activities/addon/plan"
-	"example.com/fairlead/activities/addon/setstore"
-	"example.com/fairlead/activities/fetch"
-	"example.com/fairlead/activities/outcome"
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/pkg/messages/text"
+	"example.com/fairlead/internal/addons/apply"
+	"example.com/fairlead/internal/addons/mask"
+	"example.com/fairlead/internal/addons/plan"
+	"example.com/fairlead/internal/addons/preview"
+	"example.com/fairlead/internal/addons/storage/setstore"
+	"example.com/fairlead/internal/pkg/fetch"
+	"example.com/fairlead/internal/pkg/text"
+	"example.com/fairlead/temporal/outcome"
 )
 
 const (

@@ -17,12 +17,12 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"example.com/fairlead/activities/addon/charts"
-	"example.com/fairlead/activities/addon/manifest"
-	"example.com/fairlead/activities/addon/render/rendertest"
-	"example.com/fairlead/activities/addon/setstore"
-	"example.com/fairlead/activities/addon/source"
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/addons/charts"
+	"example.com/fairlead/internal/addons/manifest"
+	"example.com/fairlead/internal/addons/render/rendertest"
+	"example.com/fairlead/internal/addons/source"
+	"example.com/fairlead/internal/addons/storage/setstore"
 	"example.com/fairlead/temporal/wire"
 )
 

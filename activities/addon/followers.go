@@ -4,9 +4,9 @@ import (
 	"context"
 	"log/slog"
 
-	"example.com/fairlead/activities/addon/setstore"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/promotion/follow"
+	"example.com/fairlead/internal/addons/storage/setstore"
 )
 
 // recordForFollowers adds to a new status what the clusters that follow this one judge a change by. previewed is the

@@ -11,12 +11,12 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"k8s.io/apimachinery/pkg/util/sets"
 
-	"example.com/fairlead/activities/addon/render/rendertest"
-	"example.com/fairlead/activities/addon/source"
-	"example.com/fairlead/activities/git"
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/addons/git"
 	"example.com/fairlead/internal/addons/promotion/follow"
 	"example.com/fairlead/internal/addons/promotion/rollout"
+	"example.com/fairlead/internal/addons/render/rendertest"
+	"example.com/fairlead/internal/addons/source"
 )
 
 // reportWorld is an add-on whose chart gets the key P of the Secret input.

@@ -4,8 +4,8 @@ import (
 	"errors"
 	"slices"
 
-	"example.com/fairlead/activities/addon/plan"
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/addons/plan"
 	"example.com/fairlead/temporal/wire"
 )
 

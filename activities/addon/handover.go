@@ -9,9 +9,9 @@ import (
 
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"example.com/fairlead/activities/addon/plan"
-	"example.com/fairlead/activities/addon/setstore"
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/addons/plan"
+	"example.com/fairlead/internal/addons/storage/setstore"
 )
 
 // signalAffected signals the add-ons that the new status of o may unblock. ended is true if a sync of o has

@@ -10,14 +10,14 @@ import (
 
 	"k8s.io/apimachinery/pkg/util/sets"
 
-	"example.com/fairlead/activities/addon/apply"
-	"example.com/fairlead/activities/addon/health"
-	"example.com/fairlead/activities/addon/look"
-	"example.com/fairlead/activities/addon/manifest"
-	"example.com/fairlead/activities/addon/plan"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/account"
-	"example.com/fairlead/internal/pkg/messages/text"
+	"example.com/fairlead/internal/addons/apply"
+	"example.com/fairlead/internal/addons/health"
+	"example.com/fairlead/internal/addons/manifest"
+	"example.com/fairlead/internal/addons/plan"
+	"example.com/fairlead/internal/addons/preview"
+	"example.com/fairlead/internal/pkg/text"
 	"example.com/fairlead/temporal/wire"
 )
 

@@ -5,10 +5,10 @@ import (
 	"slices"
 	"time"
 
-	"example.com/fairlead/activities/addon/kept"
-	"example.com/fairlead/activities/addon/manifest"
-	"example.com/fairlead/activities/addon/plan"
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/addons/manifest"
+	"example.com/fairlead/internal/addons/plan"
+	"example.com/fairlead/internal/addons/storage"
 )
 
 // This file finds the failure of a healthy add-on. Any one object can prove it, so only changed objects are read.

@@ -7,8 +7,8 @@ import (
 
 	"go.temporal.io/sdk/activity"
 
-	"example.com/fairlead/activities/internal/heartbeat"
-	"example.com/fairlead/internal/pkg/messages/text"
+	"example.com/fairlead/internal/pkg/text"
+	"example.com/fairlead/temporal/heartbeat"
 )
 
 // PulseEvery is the heartbeat interval of the add-on activities. It is short because an activity learns of its

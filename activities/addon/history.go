@@ -10,11 +10,11 @@ import (
 
 	"k8s.io/apimachinery/pkg/api/equality"
 
-	"example.com/fairlead/activities/addon/manifest"
-	"example.com/fairlead/activities/addon/setstore"
 	"example.com/fairlead/activities/events"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/account"
+	"example.com/fairlead/internal/addons/manifest"
+	"example.com/fairlead/internal/addons/storage/setstore"
 	"example.com/fairlead/temporal/wire"
 )
 

@@ -9,18 +9,18 @@ import (
 
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"example.com/fairlead/activities/addon/look"
-	"example.com/fairlead/activities/addon/source"
-	"example.com/fairlead/activities/internal/heartbeat"
-	"example.com/fairlead/activities/outcome"
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/api/kube"
-	"example.com/fairlead/internal/addons/promotion/credit"
+	"example.com/fairlead/internal/addons/attribution"
+	"example.com/fairlead/internal/addons/preview"
 	"example.com/fairlead/internal/addons/promotion/follow"
-	"example.com/fairlead/internal/addons/promotion/gate"
+	"example.com/fairlead/internal/addons/promotion/follow/gate"
 	"example.com/fairlead/internal/addons/promotion/rollout"
-	"example.com/fairlead/internal/pkg/messages/text"
-	"example.com/fairlead/internal/pkg/runs/skew"
+	"example.com/fairlead/internal/addons/source"
+	"example.com/fairlead/internal/pkg/kube"
+	"example.com/fairlead/internal/pkg/text"
+	"example.com/fairlead/temporal/heartbeat"
+	"example.com/fairlead/temporal/heartbeat/skew"
+	"example.com/fairlead/temporal/outcome"
 	"example.com/fairlead/temporal/wire"
 )
 

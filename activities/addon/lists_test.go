@@ -8,11 +8,11 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"example.com/fairlead/activities/addon/kept"
-	"example.com/fairlead/activities/addon/manifest"
-	"example.com/fairlead/activities/addon/plan"
-	"example.com/fairlead/activities/addon/setstore"
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/addons/manifest"
+	"example.com/fairlead/internal/addons/plan"
+	"example.com/fairlead/internal/addons/storage"
+	"example.com/fairlead/internal/addons/storage/setstore"
 	"example.com/fairlead/temporal/wire"
 )
 

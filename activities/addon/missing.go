@@ -4,10 +4,10 @@ import (
 	"context"
 	"errors"
 
-	"example.com/fairlead/activities/addon/internal/missing"
-	"example.com/fairlead/activities/addon/plan"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/account"
+	"example.com/fairlead/internal/addons/plan"
+	"example.com/fairlead/internal/addons/plan/missing"
 )
 
 // This file retries an add-on as soon as a kind, a Namespace or an input that it lacks appears.

@@ -14,13 +14,13 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 
-	"example.com/fairlead/activities/addon/kept"
-	"example.com/fairlead/activities/addon/look"
-	"example.com/fairlead/activities/addon/source"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/deploy/local/localtest"
-	"example.com/fairlead/internal/pkg/status/unplanned"
-	"example.com/fairlead/internal/testutil/eventually"
+	"example.com/fairlead/internal/addons/preview"
+	"example.com/fairlead/internal/addons/source"
+	"example.com/fairlead/internal/addons/storage"
+	"example.com/fairlead/internal/pkg/testutil/eventually"
+	"example.com/fairlead/temporal/outcome/unplanned"
 	"example.com/fairlead/temporal/wire"
 )
 

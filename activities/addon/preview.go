@@ -5,15 +5,15 @@ import (
 	"fmt"
 	"strings"
 
-	"example.com/fairlead/activities/addon/hooks"
-	"example.com/fairlead/activities/addon/kept"
-	"example.com/fairlead/activities/addon/look"
-	"example.com/fairlead/activities/addon/manifest"
-	"example.com/fairlead/activities/addon/plan"
-	"example.com/fairlead/activities/outcome"
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/pkg/messages/text"
-	"example.com/fairlead/internal/pkg/status/unplanned"
+	"example.com/fairlead/internal/addons/hooks"
+	"example.com/fairlead/internal/addons/manifest"
+	"example.com/fairlead/internal/addons/plan"
+	"example.com/fairlead/internal/addons/preview"
+	"example.com/fairlead/internal/addons/storage"
+	"example.com/fairlead/internal/pkg/text"
+	"example.com/fairlead/temporal/outcome"
+	"example.com/fairlead/temporal/outcome/unplanned"
 	"example.com/fairlead/temporal/wire"
 )
 

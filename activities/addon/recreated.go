@@ -9,12 +9,12 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
-	"example.com/fairlead/activities/addon/kept"
-	"example.com/fairlead/activities/addon/manifest"
-	"example.com/fairlead/activities/addon/plan"
-	"example.com/fairlead/activities/addon/setstore"
 	"example.com/fairlead/activities/events"
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/addons/manifest"
+	"example.com/fairlead/internal/addons/plan"
+	"example.com/fairlead/internal/addons/storage"
+	"example.com/fairlead/internal/addons/storage/setstore"
 )
 
 // listRecreated returns the next value of status.recreated for Addon o, whose status is about to refer to the given

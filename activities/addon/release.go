@@ -9,14 +9,14 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"example.com/fairlead/activities/addon/setstore"
 	"example.com/fairlead/activities/events"
-	"example.com/fairlead/activities/outcome"
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/api/kube"
 	"example.com/fairlead/internal/addons/account"
+	"example.com/fairlead/internal/addons/storage/setstore"
+	"example.com/fairlead/internal/pkg/kube"
 	"example.com/fairlead/internal/pkg/kube/unreadable"
-	"example.com/fairlead/internal/pkg/temporalui"
+	"example.com/fairlead/temporal/outcome"
+	"example.com/fairlead/temporal/temporalui"
 	"example.com/fairlead/temporal/wire"
 )
 

@@ -8,10 +8,10 @@ import (
 
 	"k8s.io/apimachinery/pkg/util/sets"
 
-	"example.com/fairlead/activities/addon/internal/prunes"
-	"example.com/fairlead/activities/addon/kept"
-	"example.com/fairlead/activities/addon/manifest"
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/addons/manifest"
+	"example.com/fairlead/internal/addons/plan/prunes"
+	"example.com/fairlead/internal/addons/storage"
 )
 
 // checkRetiredEvery exceeds checkHealthEvery, because the two checks take turns.

@@ -7,8 +7,8 @@ import (
 
 	"k8s.io/apimachinery/pkg/util/cache"
 
-	"example.com/fairlead/activities/addon/look"
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/addons/preview"
 )
 
 func TestALastingRefusalIsRetriedEverLessOften(t *testing.T) {

@@ -10,7 +10,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/addons/contested"
+	"example.com/fairlead/internal/addons/state/contested"
 	"example.com/fairlead/temporal/wire"
 )
 

@@ -5,11 +5,11 @@ import (
 	"fmt"
 	"strings"
 
-	"example.com/fairlead/activities/addon/plan"
 	"example.com/fairlead/activities/events"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	api "example.com/fairlead/api/client"
-	"example.com/fairlead/internal/pkg/messages/text"
+	"example.com/fairlead/internal/addons/plan"
+	"example.com/fairlead/internal/pkg/text"
 	"example.com/fairlead/temporal/wire"
 )
 

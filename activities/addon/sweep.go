@@ -12,9 +12,9 @@ import (
 	"k8s.io/apimachinery/pkg/util/cache"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"example.com/fairlead/activities/addon/look"
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/pkg/messages/text"
+	"example.com/fairlead/internal/addons/preview"
+	"example.com/fairlead/internal/pkg/text"
 	"example.com/fairlead/temporal/conn"
 	"example.com/fairlead/temporal/wire"
 )

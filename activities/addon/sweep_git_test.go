@@ -9,10 +9,10 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"example.com/fairlead/activities/addon/source"
-	"example.com/fairlead/activities/git"
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/testutil/shorttest"
+	"example.com/fairlead/internal/addons/git"
+	"example.com/fairlead/internal/addons/source"
+	"example.com/fairlead/internal/pkg/testutil/shorttest"
 )
 
 // push commits a file to the repository in dir, which it initializes if necessary.

@@ -17,16 +17,16 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/utils/clock"
 
-	"example.com/fairlead/activities/addon/charts"
-	"example.com/fairlead/activities/addon/cluster"
-	"example.com/fairlead/activities/addon/kept"
-	"example.com/fairlead/activities/addon/look"
-	"example.com/fairlead/activities/addon/neighbour"
-	"example.com/fairlead/activities/addon/render/rendertest"
-	"example.com/fairlead/activities/addon/setstore"
-	"example.com/fairlead/activities/addon/source"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/deploy/local/localtest"
+	"example.com/fairlead/internal/addons/charts"
+	"example.com/fairlead/internal/addons/cluster"
+	"example.com/fairlead/internal/addons/preview"
+	"example.com/fairlead/internal/addons/preview/neighbour"
+	"example.com/fairlead/internal/addons/render/rendertest"
+	"example.com/fairlead/internal/addons/source"
+	"example.com/fairlead/internal/addons/storage"
+	"example.com/fairlead/internal/addons/storage/setstore"
 )
 
 // repository serves versions of one chart and records the requests.

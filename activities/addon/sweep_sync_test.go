@@ -4,9 +4,9 @@ import (
 	"errors"
 	"testing"
 
-	"example.com/fairlead/activities/addon/look"
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/pkg/status/unplanned"
+	"example.com/fairlead/internal/addons/preview"
+	"example.com/fairlead/temporal/outcome/unplanned"
 )
 
 func TestSweepSignalsAnUnfinishedSyncOnlyForNewContent(t *testing.T) {

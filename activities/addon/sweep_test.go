@@ -16,12 +16,12 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 
 	"example.com/fairlead/activities/addon"
-	"example.com/fairlead/activities/addon/kept"
-	"example.com/fairlead/activities/addon/look"
-	"example.com/fairlead/activities/addon/plan"
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/api/kube"
 	"example.com/fairlead/deploy/local/localtest"
+	"example.com/fairlead/internal/addons/plan"
+	"example.com/fairlead/internal/addons/preview"
+	"example.com/fairlead/internal/addons/storage"
+	"example.com/fairlead/internal/pkg/kube"
 	"example.com/fairlead/temporal/wire"
 )
 

@@ -8,10 +8,10 @@ import (
 
 	"k8s.io/apimachinery/pkg/util/wait"
 
+	"example.com/fairlead/activities/addon/watch"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/account"
-	"example.com/fairlead/internal/addons/contested"
-	"example.com/fairlead/internal/addons/watch"
+	"example.com/fairlead/internal/addons/state/contested"
 )
 
 // compareAtLeastEvery bounds how long a fingerprint replaces a comparison. An admission webhook can change the

@@ -9,9 +9,9 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"example.com/fairlead/activities/addon"
-	"example.com/fairlead/activities/addon/look"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/deploy/local/localtest"
+	"example.com/fairlead/internal/addons/preview"
 )
 
 // sweptWorld has a sweep of one add-on, and no watch.

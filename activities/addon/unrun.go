@@ -10,11 +10,11 @@ import (
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"example.com/fairlead/activities/addon/manifest"
-	"example.com/fairlead/activities/addon/setstore"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/account"
-	"example.com/fairlead/internal/addons/promotion/workload"
+	"example.com/fairlead/internal/addons/manifest"
+	"example.com/fairlead/internal/addons/storage/setstore"
+	"example.com/fairlead/internal/addons/workload"
 )
 
 // This file maintains status.unrun. A release can be healthy although no pod has its changes.

@@ -9,9 +9,9 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"example.com/fairlead/activities/addon/harm"
-	"example.com/fairlead/activities/addon/setstore"
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/addons/harm"
+	"example.com/fairlead/internal/addons/storage/setstore"
 	"example.com/fairlead/temporal/wire"
 )
 

@@ -12,9 +12,9 @@ import (
 	"k8s.io/apimachinery/pkg/util/cache"
 	"k8s.io/apimachinery/pkg/util/wait"
 
+	"example.com/fairlead/activities/addon/watch"
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/addons/promotion/gate"
-	"example.com/fairlead/internal/addons/watch"
+	"example.com/fairlead/internal/addons/promotion/follow/gate"
 	"example.com/fairlead/internal/pkg/kube/unreadable"
 )
 

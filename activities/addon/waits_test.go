@@ -12,12 +12,12 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 
 	"example.com/fairlead/activities/addon"
-	"example.com/fairlead/activities/addon/look"
-	"example.com/fairlead/activities/addon/neighbour"
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/api/kube"
 	"example.com/fairlead/deploy/local/localtest"
+	"example.com/fairlead/internal/addons/preview"
+	"example.com/fairlead/internal/addons/preview/neighbour"
 	"example.com/fairlead/internal/addons/promotion/rollout"
+	"example.com/fairlead/internal/pkg/kube"
 )
 
 // The statuses in this test never change, and their messages match no hold.

@@ -10,11 +10,11 @@ import (
 	"k8s.io/client-go/tools/cache"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"example.com/fairlead/activities/addon/health"
-	"example.com/fairlead/activities/addon/internal/inferred"
-	"example.com/fairlead/activities/addon/kept"
-	"example.com/fairlead/activities/addon/manifest"
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/addons/health"
+	"example.com/fairlead/internal/addons/health/inferred"
+	"example.com/fairlead/internal/addons/manifest"
+	"example.com/fairlead/internal/addons/storage"
 	"example.com/fairlead/internal/pkg/kube/unreadable"
 	"example.com/fairlead/temporal/wire"
 )

@@ -14,8 +14,8 @@ import (
 	"k8s.io/client-go/tools/record"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"example.com/fairlead/internal/pkg/messages/text"
-	"example.com/fairlead/internal/pkg/temporalui"
+	"example.com/fairlead/internal/pkg/text"
+	"example.com/fairlead/temporal/temporalui"
 )
 
 // +kubebuilder:rbac:groups="",resources=events,verbs=create;patch

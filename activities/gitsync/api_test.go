@@ -18,12 +18,12 @@ import (
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/api/client"
-	"example.com/fairlead/api/lease/desk"
-	"example.com/fairlead/api/lease/desk/desktest"
 	"example.com/fairlead/api/server"
 	"example.com/fairlead/deploy/local/localtest"
 	"example.com/fairlead/internal/addons/proposals/editor"
-	"example.com/fairlead/internal/testutil/tokentest"
+	"example.com/fairlead/internal/pkg/testutil/tokentest"
+	"example.com/fairlead/internal/proxies/lease/leader"
+	"example.com/fairlead/internal/proxies/lease/leasetest"
 	"example.com/fairlead/starter"
 )
 

@@ -14,9 +14,9 @@ import (
 	"k8s.io/client-go/util/retry"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"example.com/fairlead/api/addons/remove"
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/api/kube"
+	"example.com/fairlead/internal/addons/request/remove"
+	"example.com/fairlead/internal/pkg/kube"
 )
 
 const parallelWrites = 8

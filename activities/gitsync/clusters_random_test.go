@@ -12,11 +12,11 @@ import (
 	"strings"
 	"testing"
 
-	"example.com/fairlead/activities/addon/source"
-	"example.com/fairlead/activities/git"
 	"example.com/fairlead/activities/gitsync"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/checker"
+	"example.com/fairlead/internal/addons/git"
+	"example.com/fairlead/internal/addons/source"
 )
 
 // dumpTemplate prints all that a render was given, in one word.

@@ -9,7 +9,7 @@ import (
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/api/client"
-	"example.com/fairlead/internal/addons/promotion/credit"
+	"example.com/fairlead/internal/addons/attribution"
 )
 
 // clusters returns a clusters file in which eu and us have the given variable `size`.

@@ -7,10 +7,10 @@ import (
 	"strings"
 	"time"
 
-	"example.com/fairlead/activities/git"
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/addons/gitops/checkout"
-	"example.com/fairlead/internal/addons/promotion/credit"
+	"example.com/fairlead/internal/addons/attribution"
+	"example.com/fairlead/internal/addons/checkout"
+	"example.com/fairlead/internal/addons/git"
 )
 
 // creditTimeout limits the time that one sync spends on finding the commits that changed its Addons.

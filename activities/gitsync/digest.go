@@ -9,8 +9,8 @@ import (
 	"maps"
 	"path"
 
-	"example.com/fairlead/activities/git"
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/addons/git"
 )
 
 // digest returns a hash of the repository content that an add-on renders. If the hash cannot be computed, it

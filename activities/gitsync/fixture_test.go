@@ -13,12 +13,12 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"example.com/fairlead/activities/git"
 	"example.com/fairlead/activities/gitsync"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/deploy/local/localtest"
-	"example.com/fairlead/internal/addons/gitops/checkout"
-	"example.com/fairlead/internal/testutil/gittest"
+	"example.com/fairlead/internal/addons/checkout"
+	"example.com/fairlead/internal/addons/git"
+	"example.com/fairlead/internal/pkg/testutil/gittest"
 	"example.com/fairlead/temporal/wire"
 )
 

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"strings"
 
-	"example.com/fairlead/activities/git"
+	"example.com/fairlead/internal/addons/git"
 )
 
 // followPrefix marks an annotationPin value whose source follows a branch or tag and is not pinned to a commit.

@@ -13,14 +13,14 @@ import (
 	"k8s.io/utils/lru"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"example.com/fairlead/activities/addon/kept"
-	pipeline "example.com/fairlead/activities/addon/source"
 	"example.com/fairlead/activities/events"
-	"example.com/fairlead/activities/internal/heartbeat"
-	"example.com/fairlead/activities/internal/readable"
-	"example.com/fairlead/activities/outcome"
+	"example.com/fairlead/activities/events/readable"
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/addons/gitops/checkout"
+	"example.com/fairlead/internal/addons/checkout"
+	pipeline "example.com/fairlead/internal/addons/source"
+	"example.com/fairlead/internal/addons/storage"
+	"example.com/fairlead/temporal/heartbeat"
+	"example.com/fairlead/temporal/outcome"
 	"example.com/fairlead/temporal/wire"
 )
 

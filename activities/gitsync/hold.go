@@ -16,7 +16,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/api/kube"
+	"example.com/fairlead/internal/pkg/kube"
 )
 
 // This file maintains addons.AnnotationPruneWaitsFor. A commit may move an object to an add-on whose definition cannot

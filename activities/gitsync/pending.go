@@ -10,10 +10,10 @@ import (
 
 	"k8s.io/apimachinery/pkg/util/sets"
 
-	"example.com/fairlead/activities/git"
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/addons/gitops/checkout"
-	"example.com/fairlead/internal/addons/promotion/credit"
+	"example.com/fairlead/internal/addons/attribution"
+	"example.com/fairlead/internal/addons/checkout"
+	"example.com/fairlead/internal/addons/git"
 	"example.com/fairlead/internal/addons/promotion/follow"
 	"example.com/fairlead/internal/addons/promotion/rollout"
 )

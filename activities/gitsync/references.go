@@ -15,9 +15,9 @@ import (
 
 	"sigs.k8s.io/kustomize/api/konfig"
 
-	"example.com/fairlead/activities/addon/manifest"
-	pipeline "example.com/fairlead/activities/addon/source"
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/addons/manifest"
+	pipeline "example.com/fairlead/internal/addons/source"
 )
 
 var errSymlink = errors.New("a symlink hides which files are read")

@@ -9,9 +9,9 @@ import (
 	"maps"
 	"slices"
 
-	"example.com/fairlead/activities/git"
-	"example.com/fairlead/api/addons/definition"
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/addons/definition"
+	"example.com/fairlead/internal/addons/git"
 )
 
 // maxRemovalPercent is the share of a GitSync's Addons that one sync may remove without approval. Removing a

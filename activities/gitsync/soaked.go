@@ -9,12 +9,12 @@ import (
 
 	"k8s.io/apimachinery/pkg/util/sets"
 
-	pipeline "example.com/fairlead/activities/addon/source"
-	"example.com/fairlead/activities/git"
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/addons/gitops/checkout"
+	"example.com/fairlead/internal/addons/checkout"
+	"example.com/fairlead/internal/addons/git"
 	"example.com/fairlead/internal/addons/promotion/follow"
 	"example.com/fairlead/internal/addons/promotion/rollout"
+	pipeline "example.com/fairlead/internal/addons/source"
 )
 
 var (

@@ -10,10 +10,10 @@ import (
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"example.com/fairlead/activities/internal/ratelimit"
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/addons/promotion/window"
-	"example.com/fairlead/internal/pkg/messages/text"
+	"example.com/fairlead/internal/addons/window"
+	"example.com/fairlead/internal/pkg/fetch/ratelimit"
+	"example.com/fairlead/internal/pkg/text"
 )
 
 // Reasons of the Ready condition.

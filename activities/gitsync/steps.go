@@ -7,8 +7,8 @@ import (
 	"slices"
 	"time"
 
-	"example.com/fairlead/activities/internal/heartbeat"
-	"example.com/fairlead/activities/outcome"
+	"example.com/fairlead/temporal/heartbeat"
+	"example.com/fairlead/temporal/outcome"
 	"example.com/fairlead/temporal/wire"
 )
 

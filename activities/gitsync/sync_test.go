@@ -6,8 +6,8 @@ import (
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"example.com/fairlead/api/addons/definition"
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/addons/definition"
 )
 
 func TestOnlyChangedDefinitionsAreWritten(t *testing.T) {

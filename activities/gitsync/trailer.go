@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"example.com/fairlead/internal/addons/gitops/checkout"
+	"example.com/fairlead/internal/addons/checkout"
 )
 
 // The intent type says whether a commit that removes an add-on also asks to uninstall its objects. A commit asks

@@ -8,10 +8,10 @@ import (
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"example.com/fairlead/api/addons/remove"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/promotion/follow"
 	"example.com/fairlead/internal/addons/promotion/rollout"
+	"example.com/fairlead/internal/addons/request/remove"
 )
 
 // This file makes an uninstall wait for the followed clusters, and records uninstalls for the clusters that follow this

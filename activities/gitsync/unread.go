@@ -7,9 +7,9 @@ import (
 	"io/fs"
 	"slices"
 
-	"example.com/fairlead/activities/git"
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/addons/gitops/checkout"
+	"example.com/fairlead/internal/addons/checkout"
+	"example.com/fairlead/internal/addons/git"
 )
 
 // misplaced checks whether the Addon that r would remove is still defined in the repository, in a file that the

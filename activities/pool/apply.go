@@ -19,7 +19,7 @@ import (
 	"example.com/fairlead/activities/events"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/internal/pkg/kube/unreadable"
-	"example.com/fairlead/internal/pkg/messages/text"
+	"example.com/fairlead/internal/pkg/text"
 	"example.com/fairlead/temporal/wire"
 )
 

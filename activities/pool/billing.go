@@ -4,7 +4,7 @@ import (
 	"time"
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/internal/proxies/pools/billing"
+	"example.com/fairlead/internal/proxies/providertype/billing"
 )
 
 const (

@@ -10,9 +10,9 @@ import (
 	"strings"
 	"time"
 
-	"example.com/fairlead/activities/fetch"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/internal/pkg/messages/foreign"
+	"example.com/fairlead/internal/pkg/fetch"
+	"example.com/fairlead/internal/pkg/text/foreign"
 	"example.com/fairlead/internal/proxies/pools/proxylist"
 )
 

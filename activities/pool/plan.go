@@ -11,7 +11,7 @@ import (
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/internal/pkg/kube/unreadable"
-	"example.com/fairlead/internal/proxies/probes/probestate"
+	"example.com/fairlead/internal/proxies/probe/probestate"
 	"example.com/fairlead/temporal/wire"
 )
 

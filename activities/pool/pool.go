@@ -16,12 +16,12 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/controller/controllerutil"
 
 	"example.com/fairlead/activities/events"
-	"example.com/fairlead/activities/internal/readable"
-	"example.com/fairlead/activities/outcome"
+	"example.com/fairlead/activities/events/readable"
 	apiclient "example.com/fairlead/api/client"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/internal/pkg/kube/unreadable"
-	"example.com/fairlead/internal/proxies/probes/probestate"
+	"example.com/fairlead/internal/proxies/probe/probestate"
+	"example.com/fairlead/temporal/outcome"
 	"example.com/fairlead/temporal/wire"
 )
 

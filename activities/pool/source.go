@@ -10,10 +10,10 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"example.com/fairlead/api/crawl/secrets"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/internal/proxies/pools/poolmembers"
 	"example.com/fairlead/internal/proxies/pools/proxylist"
+	"example.com/fairlead/internal/proxies/secrets"
 )
 
 const (

@@ -14,9 +14,9 @@ import (
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/internal/pkg/kube/origin"
 	"example.com/fairlead/internal/pkg/kube/unreadable"
-	"example.com/fairlead/internal/pkg/messages/text"
-	"example.com/fairlead/internal/proxies/pools/billing"
+	"example.com/fairlead/internal/pkg/text"
 	"example.com/fairlead/internal/proxies/pools/proxylist"
+	"example.com/fairlead/internal/proxies/providertype/billing"
 )
 
 // Reasons of a pool's conditions.

@@ -11,10 +11,10 @@ import (
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"example.com/fairlead/activities/internal/heartbeat"
-	"example.com/fairlead/activities/outcome"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/internal/pkg/kube/origin"
+	"example.com/fairlead/temporal/heartbeat"
+	"example.com/fairlead/temporal/outcome"
 	"example.com/fairlead/temporal/wire"
 )
 

@@ -15,7 +15,7 @@ import (
 	kjson "sigs.k8s.io/json"
 	"sigs.k8s.io/yaml"
 
-	"example.com/fairlead/internal/pkg/files/yamldoc"
+	"example.com/fairlead/internal/pkg/fileutil/yamldoc"
 )
 
 // reservedNames cannot be provider names. Each provider has a sweep (a periodic check), whose Temporal Schedule

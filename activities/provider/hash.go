@@ -7,9 +7,9 @@ import (
 	"encoding/json"
 	"fmt"
 
-	"example.com/fairlead/api/crawl/secrets"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/internal/proxies/providertype"
+	"example.com/fairlead/internal/proxies/secrets"
 )
 
 // HashVersion prefixes every hash. Hashes of different versions are not comparable.

@@ -11,10 +11,10 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"go.temporal.io/sdk/testsuite"
 
-	"example.com/fairlead/activities/instance"
-	"example.com/fairlead/activities/outcome"
 	"example.com/fairlead/activities/provider"
-	"example.com/fairlead/internal/pkg/runs/skew"
+	"example.com/fairlead/activities/proxy/instance"
+	"example.com/fairlead/temporal/heartbeat/skew"
+	"example.com/fairlead/temporal/outcome"
 	"example.com/fairlead/temporal/wire"
 )
 

@@ -13,12 +13,12 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"example.com/fairlead/activities/instance"
-	"example.com/fairlead/activities/internal/accessrecord"
-	"example.com/fairlead/activities/outcome"
 	"example.com/fairlead/activities/provider"
+	"example.com/fairlead/activities/provider/accessrecord"
+	"example.com/fairlead/activities/provider/squid"
+	"example.com/fairlead/activities/proxy/instance"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/internal/proxies/squid"
+	"example.com/fairlead/temporal/outcome"
 	"example.com/fairlead/temporal/wire"
 )
 

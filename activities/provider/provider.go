@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
-	"example.com/fairlead/api/crawl/secrets"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
+	"example.com/fairlead/internal/proxies/secrets"
 )
 
 // Provider manages instances on one backend. All methods must be idempotent and safe

@@ -15,7 +15,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/intstr"
 	"k8s.io/utils/clock"
 
-	"example.com/fairlead/internal/pkg/files/reload"
+	"example.com/fairlead/internal/pkg/fileutil/reload"
 )
 
 // ErrUnknownProvider is returned for a name that is not in the providers file.

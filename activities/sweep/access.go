@@ -10,13 +10,13 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"example.com/fairlead/activities/desired"
-	"example.com/fairlead/activities/internal/accessrecord"
 	"example.com/fairlead/activities/provider"
-	"example.com/fairlead/api/crawl/ref"
-	"example.com/fairlead/api/crawl/replace"
+	"example.com/fairlead/activities/provider/accessrecord"
+	"example.com/fairlead/activities/provider/squid"
+	"example.com/fairlead/activities/proxy/desired"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/internal/proxies/squid"
+	"example.com/fairlead/internal/proxies/ref"
+	"example.com/fairlead/internal/proxies/replace"
 	"example.com/fairlead/temporal/wire"
 )
 

@@ -9,10 +9,10 @@ import (
 
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"example.com/fairlead/activities/internal/accessrecord"
 	"example.com/fairlead/activities/provider"
+	"example.com/fairlead/activities/provider/accessrecord"
+	"example.com/fairlead/activities/provider/squid"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/internal/proxies/squid"
 	"example.com/fairlead/temporal/wire"
 )
 

@@ -16,9 +16,9 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"example.com/fairlead/activities/provider"
-	"example.com/fairlead/api/crawl/ref"
-	"example.com/fairlead/api/crawl/replace"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
+	"example.com/fairlead/internal/proxies/ref"
+	"example.com/fairlead/internal/proxies/replace"
 	"example.com/fairlead/temporal/wire"
 )
 

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"example.com/fairlead/internal/proxies/pools/billing"
+	"example.com/fairlead/internal/proxies/providertype/billing"
 )
 
 func TestAgeTakesTheInstanceNearestTheEndOfItsHour(t *testing.T) {

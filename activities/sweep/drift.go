@@ -2,8 +2,8 @@ package sweep
 
 import (
 	"example.com/fairlead/activities/provider"
-	"example.com/fairlead/api/crawl/ref"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
+	"example.com/fairlead/internal/proxies/ref"
 	"example.com/fairlead/temporal/wire"
 )
 

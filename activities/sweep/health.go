@@ -12,10 +12,10 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/util/retry"
 
-	"example.com/fairlead/activities/internal/providerhealth"
 	"example.com/fairlead/activities/provider"
+	"example.com/fairlead/activities/proxy/providerhealth"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/api/kube"
+	"example.com/fairlead/internal/pkg/kube"
 	"example.com/fairlead/internal/pkg/kube/unreadable"
 	"example.com/fairlead/temporal/conn"
 )

@@ -8,11 +8,11 @@ import (
 
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"example.com/fairlead/activities/internal/bounded"
 	"example.com/fairlead/activities/provider"
-	"example.com/fairlead/api/crawl/ref"
-	"example.com/fairlead/api/crawl/replace"
+	"example.com/fairlead/activities/proxy/bounded"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
+	"example.com/fairlead/internal/proxies/ref"
+	"example.com/fairlead/internal/proxies/replace"
 	"example.com/fairlead/temporal/wire"
 )
 

@@ -8,8 +8,8 @@ import (
 
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"example.com/fairlead/activities/internal/bounded"
 	"example.com/fairlead/activities/provider"
+	"example.com/fairlead/activities/proxy/bounded"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 )
 

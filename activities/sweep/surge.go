@@ -13,7 +13,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/api/kube"
+	"example.com/fairlead/internal/pkg/kube"
 	"example.com/fairlead/internal/pkg/kube/unreadable"
 	"example.com/fairlead/temporal/wire"
 )

@@ -11,11 +11,11 @@ import (
 
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"example.com/fairlead/activities/desired"
-	"example.com/fairlead/activities/internal/bounded"
 	"example.com/fairlead/activities/provider"
+	"example.com/fairlead/activities/proxy/bounded"
+	"example.com/fairlead/activities/proxy/desired"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/internal/proxies/pools/billing"
+	"example.com/fairlead/internal/proxies/providertype/billing"
 	"example.com/fairlead/temporal/conn"
 	"example.com/fairlead/temporal/wire"
 )

@@ -11,7 +11,7 @@ import (
 	"example.com/fairlead/activities/provider"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/internal/pkg/kube/unreadable"
-	"example.com/fairlead/internal/proxies/pools/billing"
+	"example.com/fairlead/internal/proxies/providertype/billing"
 )
 
 // view is a snapshot of a provider's instances and of all Proxies. A sweep makes its decisions from one view.

@@ -18,8 +18,8 @@ import (
 	"example.com/fairlead/activities/provider/process/forward"
 	"example.com/fairlead/api/client"
 	"example.com/fairlead/api/client/clienttest"
-	"example.com/fairlead/deploy/local/ports"
-	"example.com/fairlead/internal/testutil/eventually"
+	"example.com/fairlead/internal/pkg/ports"
+	"example.com/fairlead/internal/pkg/testutil/eventually"
 )
 
 const exitAddress = "127.64.11.1"

@@ -3,10 +3,10 @@ package server
 import (
 	"net/http"
 
-	"example.com/fairlead/api/lease"
 	"example.com/fairlead/api/server/internal/httpapi"
-	"example.com/fairlead/internal/pkg/accesslog"
-	"example.com/fairlead/internal/pkg/reservation"
+	"example.com/fairlead/internal/proxies/lease"
+	"example.com/fairlead/internal/proxies/reservation"
+	"example.com/fairlead/internal/proxies/traffic/accesslog"
 )
 
 // leaseHandler serves a request on the replica that grants leases.

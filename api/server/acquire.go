@@ -11,10 +11,10 @@ import (
 	"slices"
 	"time"
 
-	"example.com/fairlead/api/crawl/secrets"
-	"example.com/fairlead/api/lease"
 	"example.com/fairlead/api/server/internal/httpapi"
-	"example.com/fairlead/internal/pkg/team"
+	"example.com/fairlead/internal/pkg/access/team"
+	"example.com/fairlead/internal/proxies/lease"
+	"example.com/fairlead/internal/proxies/secrets"
 	"example.com/fairlead/internal/proxies/selector"
 )
 

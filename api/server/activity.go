@@ -9,8 +9,8 @@ import (
 	api "example.com/fairlead/api/client"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/api/server/internal/httpapi"
-	"example.com/fairlead/internal/pkg/status/timeline"
-	"example.com/fairlead/internal/pkg/team"
+	"example.com/fairlead/internal/pkg/access/team"
+	"example.com/fairlead/internal/status/timeline"
 )
 
 // +kubebuilder:rbac:namespace=fairlead-system,groups="",resources=configmaps,verbs=get;list;create;update

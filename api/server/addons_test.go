@@ -19,7 +19,7 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	api "example.com/fairlead/api/client"
 	"example.com/fairlead/api/server"
-	"example.com/fairlead/internal/addons/promotion/credit"
+	"example.com/fairlead/internal/addons/attribution"
 )
 
 const planHash = "0123456789abcdefghijklmnopqrstuv0123456789abcdefghij"

@@ -11,11 +11,11 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"example.com/fairlead/api/addons/approve"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	api "example.com/fairlead/api/client"
 	"example.com/fairlead/api/server"
 	"example.com/fairlead/deploy/local/localtest"
+	"example.com/fairlead/internal/addons/request/approve"
 	"example.com/fairlead/temporal/wire"
 )
 

@@ -7,10 +7,10 @@ import (
 	"slices"
 
 	api "example.com/fairlead/api/client"
-	"example.com/fairlead/api/lease/desk"
 	"example.com/fairlead/api/server/internal/httpapi"
-	"example.com/fairlead/internal/pkg/attention"
-	"example.com/fairlead/internal/pkg/team"
+	"example.com/fairlead/internal/pkg/access/team"
+	"example.com/fairlead/internal/proxies/lease/leader"
+	"example.com/fairlead/internal/status/attention"
 )
 
 // Findings judges the components, sites, byte limits and certificates, for notifications. reporter is false while

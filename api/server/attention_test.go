@@ -8,8 +8,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	api "example.com/fairlead/api/client"
-	"example.com/fairlead/internal/pkg/attention"
-	"example.com/fairlead/internal/pkg/status/health"
+	"example.com/fairlead/internal/status/attention"
+	"example.com/fairlead/internal/status/attention/health"
 )
 
 func TestACrawlerSeesOnlyTheStatesOfComponentsInTheList(t *testing.T) {

@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"example.com/fairlead/api/server/internal/httpapi"
-	"example.com/fairlead/internal/pkg/kube/kubeuser"
-	"example.com/fairlead/internal/pkg/kube/serviceproxy"
-	"example.com/fairlead/internal/pkg/team"
+	"example.com/fairlead/internal/pkg/access/kubeuser"
+	"example.com/fairlead/internal/pkg/access/serviceproxy"
+	"example.com/fairlead/internal/pkg/access/team"
 )
 
 // Scope is a set of permissions granted to a token.

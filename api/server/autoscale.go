@@ -13,8 +13,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/api/lease"
 	"example.com/fairlead/api/server/internal/poolapi"
+	"example.com/fairlead/internal/proxies/lease"
 )
 
 // +kubebuilder:rbac:groups=crawl.example.com,resources=proxypools/scale,verbs=update

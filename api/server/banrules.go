@@ -9,7 +9,7 @@ import (
 	"go.yaml.in/yaml/v3"
 	"golang.org/x/net/http/httpguts"
 
-	"example.com/fairlead/internal/pkg/reservation"
+	"example.com/fairlead/internal/proxies/reservation"
 )
 
 // maxBanText is the maximum length, in bytes, of the text that a rule searches for in a response body. It is

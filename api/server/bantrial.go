@@ -6,7 +6,7 @@ import (
 
 	"golang.org/x/time/rate"
 
-	"example.com/fairlead/api/server/internal/bantrial"
+	"example.com/fairlead/api/server/bantrial"
 	"example.com/fairlead/api/server/internal/httpapi"
 )
 

@@ -4,9 +4,9 @@ import (
 	"strings"
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/api/lease"
 	"example.com/fairlead/internal/pkg/kube/unreadable"
-	"example.com/fairlead/internal/proxies/probes/probestate"
+	"example.com/fairlead/internal/proxies/lease"
+	"example.com/fairlead/internal/proxies/probe/probestate"
 	"example.com/fairlead/temporal/wire"
 )
 

@@ -11,9 +11,9 @@ import (
 
 	api "example.com/fairlead/api/client"
 	"example.com/fairlead/api/server/internal/httpapi"
-	"example.com/fairlead/internal/pkg/attention"
-	"example.com/fairlead/internal/pkg/entryfile"
-	"example.com/fairlead/internal/pkg/team"
+	"example.com/fairlead/internal/pkg/access/team"
+	"example.com/fairlead/internal/pkg/settingstore/entryfile"
+	"example.com/fairlead/internal/status/attention"
 )
 
 // configureTimeout allows for the check of a provider. It is shorter than the client's timeout.

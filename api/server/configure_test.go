@@ -11,7 +11,7 @@ import (
 
 	api "example.com/fairlead/api/client"
 	"example.com/fairlead/api/server"
-	"example.com/fairlead/internal/pkg/reservation"
+	"example.com/fairlead/internal/proxies/reservation"
 )
 
 // configurable is an API that owns its files, as that of `fairlead server` does. Its clock stands still, so no file

@@ -10,9 +10,9 @@ import (
 	"time"
 
 	api "example.com/fairlead/api/client"
-	"example.com/fairlead/api/lease"
 	"example.com/fairlead/api/server/internal/httpapi"
 	"example.com/fairlead/internal/proxies/hostname"
+	"example.com/fairlead/internal/proxies/lease"
 )
 
 type cooldownRequest struct {

@@ -4,9 +4,9 @@ import (
 	"context"
 	"errors"
 
-	"example.com/fairlead/api/crawl/secrets"
-	"example.com/fairlead/api/lease"
 	"example.com/fairlead/api/server/internal/httpapi"
+	"example.com/fairlead/internal/proxies/lease"
+	"example.com/fairlead/internal/proxies/secrets"
 )
 
 // errGone means that the proxy was deleted after the lease was granted.

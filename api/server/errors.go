@@ -8,9 +8,9 @@ import (
 	"strings"
 	"time"
 
-	"example.com/fairlead/api/lease"
-	"example.com/fairlead/api/lease/desk"
 	"example.com/fairlead/api/server/internal/httpapi"
+	"example.com/fairlead/internal/proxies/lease"
+	"example.com/fairlead/internal/proxies/lease/leader"
 )
 
 // knownErrors maps sentinel errors to responses; the first match wins. A placeholder in a message, such as {id},

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"example.com/fairlead/api/lease"
 	"example.com/fairlead/api/server/internal/httpapi"
+	"example.com/fairlead/internal/proxies/lease"
 )
 
 func TestSharedLimitErrorDoesNotSuggestRaisingAQuota(t *testing.T) {

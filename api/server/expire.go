@@ -3,8 +3,8 @@ package server
 import (
 	"net/http"
 
-	"example.com/fairlead/api/lease"
 	"example.com/fairlead/api/server/internal/httpapi"
+	"example.com/fairlead/internal/proxies/lease"
 )
 
 // expire ends a lease as if its TTL had elapsed. The client can still report results for the lease afterwards,

@@ -5,8 +5,8 @@ import (
 	"errors"
 	"time"
 
-	"example.com/fairlead/api/lease"
-	"example.com/fairlead/internal/pkg/team"
+	"example.com/fairlead/internal/pkg/access/team"
+	"example.com/fairlead/internal/proxies/lease"
 	"example.com/fairlead/internal/proxies/selector"
 )
 

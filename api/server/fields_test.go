@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"example.com/fairlead/internal/addons/gitops"
+	"example.com/fairlead/internal/addons/request/gitops"
 )
 
 func TestUnknownFieldErrorListsEmbeddedFields(t *testing.T) {

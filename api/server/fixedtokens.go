@@ -9,9 +9,9 @@ import (
 	"sigs.k8s.io/yaml"
 
 	api "example.com/fairlead/api/client"
-	"example.com/fairlead/internal/pkg/entryfile"
+	"example.com/fairlead/internal/pkg/access/team"
 	"example.com/fairlead/internal/pkg/settingstore"
-	"example.com/fairlead/internal/pkg/team"
+	"example.com/fairlead/internal/pkg/settingstore/entryfile"
 )
 
 // This file handles the tokens that the chart defines.

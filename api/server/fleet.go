@@ -15,10 +15,10 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/api/lease"
-	"example.com/fairlead/internal/pkg/team"
-	"example.com/fairlead/internal/proxies/probes/probestate"
-	"example.com/fairlead/internal/proxies/recent"
+	"example.com/fairlead/internal/pkg/access/team"
+	"example.com/fairlead/internal/pkg/recent"
+	"example.com/fairlead/internal/proxies/lease"
+	"example.com/fairlead/internal/proxies/probe/probestate"
 )
 
 // maxFormerPools is the number of deleted proxies whose pool is remembered. It is the largest size of a pool.

@@ -7,7 +7,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/api/lease"
+	"example.com/fairlead/internal/proxies/lease"
 )
 
 // observingDesk is a fake candidateSink. During each call it records the phases that a reader of the fleet

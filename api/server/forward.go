@@ -18,10 +18,10 @@ import (
 
 	"go.opentelemetry.io/otel/propagation"
 
-	"example.com/fairlead/api/lease"
-	"example.com/fairlead/api/lease/desk"
 	"example.com/fairlead/api/server/internal/httpapi"
-	"example.com/fairlead/internal/pkg/files/reload"
+	"example.com/fairlead/internal/pkg/fileutil/reload"
+	"example.com/fairlead/internal/proxies/lease"
+	"example.com/fairlead/internal/proxies/lease/leader"
 )
 
 const (

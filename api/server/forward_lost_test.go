@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"example.com/fairlead/api/lease/desk/desktest"
+	"example.com/fairlead/internal/proxies/lease/leasetest"
 )
 
 // frozenLeader accepts requests and never responds, like a stopped process.

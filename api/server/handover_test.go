@@ -11,10 +11,10 @@ import (
 	"testing"
 	"time"
 
-	"example.com/fairlead/api/lease"
-	"example.com/fairlead/api/lease/desk/desktest"
 	"example.com/fairlead/api/server"
-	"example.com/fairlead/internal/testutil/eventually"
+	"example.com/fairlead/internal/pkg/testutil/eventually"
+	"example.com/fairlead/internal/proxies/lease"
+	"example.com/fairlead/internal/proxies/lease/leasetest"
 )
 
 // watchedPlace counts the lookups of the leader. A request makes one for each attempt.

@@ -10,11 +10,11 @@ import (
 	"github.com/go-chi/chi/v5"
 
 	api "example.com/fairlead/api/client"
-	"example.com/fairlead/api/lease/desk"
 	"example.com/fairlead/api/server/internal/httpapi"
-	"example.com/fairlead/internal/pkg/files/reload"
-	"example.com/fairlead/internal/pkg/status/health"
-	"example.com/fairlead/internal/pkg/team"
+	"example.com/fairlead/internal/pkg/access/team"
+	"example.com/fairlead/internal/pkg/fileutil/reload"
+	"example.com/fairlead/internal/proxies/lease/leader"
+	"example.com/fairlead/internal/status/attention/health"
 )
 
 // carriedOutLater matches the paths at which a change is only stored, for a workflow to carry out.

@@ -15,7 +15,7 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	api "example.com/fairlead/api/client"
 	"example.com/fairlead/api/server"
-	"example.com/fairlead/internal/pkg/status/health"
+	"example.com/fairlead/internal/status/attention/health"
 )
 
 func TestAChangeThatCannotRunIsAcceptedWithAWarning(t *testing.T) {

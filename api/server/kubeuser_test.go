@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"example.com/fairlead/internal/pkg/kube/kubeuser"
+	"example.com/fairlead/internal/pkg/access/kubeuser"
 )
 
 func TestAKubernetesUserIsRecordedButGrantsNothing(t *testing.T) {

@@ -6,10 +6,10 @@ import (
 	"net/http"
 	"time"
 
-	"example.com/fairlead/api/lease"
-	"example.com/fairlead/api/lease/desk"
 	"example.com/fairlead/api/server/internal/httpapi"
 	"example.com/fairlead/api/server/internal/trafficapi"
+	"example.com/fairlead/internal/proxies/lease"
+	"example.com/fairlead/internal/proxies/lease/leader"
 )
 
 // handOverPoll is how often a request checks for the next leader.

@@ -9,9 +9,9 @@ import (
 	"time"
 
 	api "example.com/fairlead/api/client"
-	"example.com/fairlead/api/lease"
 	"example.com/fairlead/api/server/internal/httpapi"
-	"example.com/fairlead/internal/pkg/team"
+	"example.com/fairlead/internal/pkg/access/team"
+	"example.com/fairlead/internal/proxies/lease"
 )
 
 type renewRequest struct {

@@ -10,7 +10,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/internal/testutil/eventually"
+	"example.com/fairlead/internal/pkg/testutil/eventually"
 )
 
 // withKey sets the Idempotency-Key header.

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/internal/proxies/probes/probeplan"
-	"example.com/fairlead/internal/proxies/probes/probestate"
+	"example.com/fairlead/internal/proxies/probe/probeplan"
+	"example.com/fairlead/internal/proxies/probe/probestate"
 	"example.com/fairlead/internal/proxies/traffic"
 )
 

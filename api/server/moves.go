@@ -4,8 +4,8 @@ import (
 	"cmp"
 
 	apiclient "example.com/fairlead/api/client"
-	"example.com/fairlead/api/lease"
-	"example.com/fairlead/internal/pkg/reservation"
+	"example.com/fairlead/internal/proxies/lease"
+	"example.com/fairlead/internal/proxies/reservation"
 )
 
 // watchGrant returns a function that lists the move of req's session, if the grant that it is given has one.

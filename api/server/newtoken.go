@@ -15,8 +15,8 @@ import (
 
 	"sigs.k8s.io/yaml"
 
-	"example.com/fairlead/internal/pkg/files/atomicfile"
-	"example.com/fairlead/internal/pkg/team"
+	"example.com/fairlead/internal/pkg/access/team"
+	"example.com/fairlead/internal/pkg/fileutil/atomicfile"
 )
 
 // NewToken returns a random token and the hash to list in a tokens file.

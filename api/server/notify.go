@@ -3,7 +3,7 @@ package server
 import (
 	"context"
 
-	"example.com/fairlead/api/lease"
+	"example.com/fairlead/internal/proxies/lease"
 	"example.com/fairlead/temporal/wire"
 )
 

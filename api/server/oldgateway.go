@@ -3,9 +3,9 @@ package server
 import (
 	"net/http"
 
-	"example.com/fairlead/api/lease"
 	"example.com/fairlead/api/server/internal/httpapi"
-	"example.com/fairlead/internal/pkg/reservation"
+	"example.com/fairlead/internal/proxies/lease"
+	"example.com/fairlead/internal/proxies/reservation"
 )
 
 // maxOldGateways bounds server.oldGateways. A gateway that is evicted is recognized again at its next observation.

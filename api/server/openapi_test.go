@@ -13,7 +13,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/api/lease"
+	"example.com/fairlead/internal/proxies/lease"
 )
 
 type document struct {

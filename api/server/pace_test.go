@@ -11,9 +11,9 @@ import (
 
 	api "example.com/fairlead/api/client"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/internal/pkg/reservation"
 	"example.com/fairlead/internal/proxies/pacing/classify"
 	"example.com/fairlead/internal/proxies/pacing/wait"
+	"example.com/fairlead/internal/proxies/reservation"
 )
 
 // findingIn returns the body that publishes one finding for shop.example.

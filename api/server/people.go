@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"example.com/fairlead/api/server/internal/httpapi"
-	"example.com/fairlead/internal/pkg/team"
+	"example.com/fairlead/internal/pkg/access/team"
 )
 
 // personPrefix begins the client name of a person who signed in. A token's name cannot contain a colon, so a person

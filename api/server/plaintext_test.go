@@ -11,7 +11,7 @@ import (
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	api "example.com/fairlead/api/client"
-	"example.com/fairlead/internal/testutil/netnstest"
+	"example.com/fairlead/deploy/local/netnstest"
 )
 
 func TestOtherClustersGetNoTokenInClearAtAPublicAddress(t *testing.T) {

@@ -3,8 +3,8 @@ package server
 import (
 	"github.com/prometheus/client_golang/prometheus"
 
-	"example.com/fairlead/api/lease"
-	"example.com/fairlead/api/lease/desk"
+	"example.com/fairlead/internal/proxies/lease"
+	"example.com/fairlead/internal/proxies/lease/leader"
 )
 
 // poolAttribute is the proxy attribute that holds the name of the proxy's pool.

@@ -21,9 +21,9 @@ import (
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/api/server"
-	"example.com/fairlead/internal/pkg/status/timeline"
 	"example.com/fairlead/internal/proxies/pools/poolmembers"
 	"example.com/fairlead/internal/proxies/pools/proxylist"
+	"example.com/fairlead/internal/status/timeline"
 )
 
 // TestPoolRoutes does not cover the scale subresource, which the fake client lacks. The tests in test/e2e cover

@@ -15,11 +15,11 @@ import (
 
 	api "example.com/fairlead/api/client"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/api/lease"
 	"example.com/fairlead/api/server/internal/poolapi"
+	"example.com/fairlead/internal/pkg/access/team"
 	"example.com/fairlead/internal/pkg/kube/unreadable"
-	"example.com/fairlead/internal/pkg/team"
-	"example.com/fairlead/internal/proxies/probes/probestate"
+	"example.com/fairlead/internal/proxies/lease"
+	"example.com/fairlead/internal/proxies/probe/probestate"
 	"example.com/fairlead/internal/proxies/selector"
 )
 

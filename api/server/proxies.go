@@ -8,10 +8,10 @@ import (
 
 	api "example.com/fairlead/api/client"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/api/lease"
 	"example.com/fairlead/api/server/internal/httpapi"
 	"example.com/fairlead/internal/pkg/kube/unreadable"
-	"example.com/fairlead/internal/proxies/probes/probestate"
+	"example.com/fairlead/internal/proxies/lease"
+	"example.com/fairlead/internal/proxies/probe/probestate"
 )
 
 // maxListedCooldowns is the maximum length of api.ProxyStatus.ActiveCooldowns.

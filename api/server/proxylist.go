@@ -11,8 +11,8 @@ import (
 
 	api "example.com/fairlead/api/client"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/api/lease"
 	"example.com/fairlead/api/server/internal/httpapi"
+	"example.com/fairlead/internal/proxies/lease"
 	"example.com/fairlead/internal/proxies/selector"
 )
 

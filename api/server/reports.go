@@ -5,9 +5,9 @@ import (
 	"net/http"
 	"time"
 
-	"example.com/fairlead/api/lease"
 	"example.com/fairlead/api/server/internal/httpapi"
-	"example.com/fairlead/internal/pkg/reservation"
+	"example.com/fairlead/internal/proxies/lease"
+	"example.com/fairlead/internal/proxies/reservation"
 	"example.com/fairlead/internal/proxies/traffic"
 )
 

@@ -9,10 +9,10 @@ import (
 
 	"k8s.io/apimachinery/pkg/util/wait"
 
-	"example.com/fairlead/api/lease"
 	"example.com/fairlead/api/server/internal/httpapi"
-	"example.com/fairlead/internal/pkg/files/reload"
-	"example.com/fairlead/internal/pkg/team"
+	"example.com/fairlead/internal/pkg/access/team"
+	"example.com/fairlead/internal/pkg/fileutil/reload"
+	"example.com/fairlead/internal/proxies/lease"
 )
 
 // blankGrace is how long the tokens file must stay blank before leases are revoked. A file that is rewritten in

@@ -4,12 +4,12 @@ import (
 	"context"
 	"time"
 
-	"example.com/fairlead/api/crawl/secrets"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/api/lease"
-	"example.com/fairlead/internal/pkg/reservation"
-	"example.com/fairlead/internal/proxies/placeholder"
+	"example.com/fairlead/internal/proxies/lease"
+	"example.com/fairlead/internal/proxies/reservation"
+	"example.com/fairlead/internal/proxies/secrets"
 	"example.com/fairlead/internal/proxies/selector"
+	"example.com/fairlead/internal/proxies/selector/placeholder"
 )
 
 // loginTimeout bounds a read from the Secret cache, which blocks until it has synced.

@@ -6,9 +6,9 @@ import (
 	"slices"
 
 	"example.com/fairlead/api/server/internal/httpapi"
-	"example.com/fairlead/internal/pkg/team"
-	"example.com/fairlead/internal/proxies/placeholder"
+	"example.com/fairlead/internal/pkg/access/team"
 	"example.com/fairlead/internal/proxies/selector"
+	"example.com/fairlead/internal/proxies/selector/placeholder"
 )
 
 const (

@@ -17,17 +17,17 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	api "example.com/fairlead/api/client"
-	"example.com/fairlead/api/lease/desk"
 	"example.com/fairlead/api/server/internal/addonapi"
 	"example.com/fairlead/api/server/internal/httpapi"
-	"example.com/fairlead/api/server/internal/paceapi"
 	"example.com/fairlead/api/server/internal/trafficapi"
-	"example.com/fairlead/internal/pkg/accesslog"
-	"example.com/fairlead/internal/pkg/attention"
-	"example.com/fairlead/internal/pkg/entryfile"
+	"example.com/fairlead/api/server/paceapi"
 	"example.com/fairlead/internal/pkg/expiry"
 	"example.com/fairlead/internal/pkg/settingstore"
-	"example.com/fairlead/internal/pkg/temporalui"
+	"example.com/fairlead/internal/pkg/settingstore/entryfile"
+	"example.com/fairlead/internal/proxies/lease/leader"
+	"example.com/fairlead/internal/proxies/traffic/accesslog"
+	"example.com/fairlead/internal/status/attention"
+	"example.com/fairlead/temporal/temporalui"
 )
 
 // Defaults for Options.MaxLeaseTTL and Options.DefaultLeaseTTL.

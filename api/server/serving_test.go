@@ -18,11 +18,11 @@ import (
 
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"example.com/fairlead/api/lease/bolt"
-	"example.com/fairlead/api/lease/desk"
-	"example.com/fairlead/api/lease/desk/desktest"
 	"example.com/fairlead/api/server"
-	"example.com/fairlead/internal/testutil/eventually"
+	"example.com/fairlead/internal/pkg/testutil/eventually"
+	"example.com/fairlead/internal/proxies/lease/bolt"
+	"example.com/fairlead/internal/proxies/lease/leader"
+	"example.com/fairlead/internal/proxies/lease/leasetest"
 )
 
 type panickingReader struct{ client.Reader }

@@ -10,7 +10,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	api "example.com/fairlead/api/client"
-	"example.com/fairlead/internal/pkg/attention"
+	"example.com/fairlead/internal/status/attention"
 )
 
 // Outcomes as a gateway of 0.5.0 reports them. NOW stands for its clock.

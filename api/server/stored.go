@@ -12,9 +12,9 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	api "example.com/fairlead/api/client"
-	"example.com/fairlead/internal/pkg/entryfile"
 	"example.com/fairlead/internal/pkg/settingstore"
-	"example.com/fairlead/internal/pkg/status/health"
+	"example.com/fairlead/internal/pkg/settingstore/entryfile"
+	"example.com/fairlead/internal/status/attention/health"
 )
 
 // This file connects the tokens and targets to Options.Settings, which holds the entries that commands have added.

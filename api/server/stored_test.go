@@ -14,7 +14,7 @@ import (
 
 	api "example.com/fairlead/api/client"
 	"example.com/fairlead/api/server"
-	"example.com/fairlead/internal/pkg/files/reload"
+	"example.com/fairlead/internal/pkg/fileutil/reload"
 	"example.com/fairlead/internal/pkg/settingstore"
 )
 

@@ -11,7 +11,7 @@ import (
 	"github.com/google/go-cmp/cmp/cmpopts"
 
 	api "example.com/fairlead/api/client"
-	"example.com/fairlead/internal/pkg/reservation"
+	"example.com/fairlead/internal/proxies/reservation"
 )
 
 // siteCommands are bodies for PATCH /v1/targets/TARGET. No two set the same thing.

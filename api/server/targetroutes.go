@@ -13,10 +13,10 @@ import (
 
 	api "example.com/fairlead/api/client"
 	"example.com/fairlead/api/server/internal/httpapi"
-	"example.com/fairlead/internal/pkg/attention"
-	"example.com/fairlead/internal/pkg/entryfile"
 	"example.com/fairlead/internal/pkg/settingstore"
+	"example.com/fairlead/internal/pkg/settingstore/entryfile"
 	"example.com/fairlead/internal/proxies/hostname"
+	"example.com/fairlead/internal/status/attention"
 )
 
 // banRule is a new item of bans.

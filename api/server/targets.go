@@ -18,13 +18,13 @@ import (
 	"k8s.io/utils/ptr"
 
 	apiclient "example.com/fairlead/api/client"
-	"example.com/fairlead/api/lease"
 	"example.com/fairlead/api/server/internal/httpapi"
-	"example.com/fairlead/internal/pkg/files/reload"
-	"example.com/fairlead/internal/pkg/files/yamldoc"
-	"example.com/fairlead/internal/pkg/reservation"
+	"example.com/fairlead/internal/pkg/fileutil/reload"
+	"example.com/fairlead/internal/pkg/fileutil/yamldoc"
 	"example.com/fairlead/internal/pkg/settingstore"
 	"example.com/fairlead/internal/proxies/hostname"
+	"example.com/fairlead/internal/proxies/lease"
+	"example.com/fairlead/internal/proxies/reservation"
 )
 
 var (

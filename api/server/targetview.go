@@ -4,8 +4,8 @@ import (
 	"math"
 
 	apiclient "example.com/fairlead/api/client"
-	"example.com/fairlead/api/lease"
 	"example.com/fairlead/internal/proxies/hostname"
+	"example.com/fairlead/internal/proxies/lease"
 )
 
 // This file shows the entries and limits of the targets file in responses.

@@ -14,10 +14,10 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/api/lease"
 	"example.com/fairlead/api/server"
-	"example.com/fairlead/internal/pkg/accesslog"
-	"example.com/fairlead/internal/pkg/team"
+	"example.com/fairlead/internal/pkg/access/team"
+	"example.com/fairlead/internal/proxies/lease"
+	"example.com/fairlead/internal/proxies/traffic/accesslog"
 )
 
 // teams is a world with one proxy of the pool vendor in each of the namespaces team-a and team-b. The value of each

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	api "example.com/fairlead/api/client"
-	"example.com/fairlead/internal/pkg/team"
+	"example.com/fairlead/internal/pkg/access/team"
 )
 
 // tokenChange identifies a change by the token's name and the message of its timeline entry.

@@ -11,8 +11,8 @@ import (
 
 	api "example.com/fairlead/api/client"
 	"example.com/fairlead/api/server/internal/httpapi"
-	"example.com/fairlead/internal/pkg/entryfile"
-	"example.com/fairlead/internal/pkg/team"
+	"example.com/fairlead/internal/pkg/access/team"
+	"example.com/fairlead/internal/pkg/settingstore/entryfile"
 )
 
 // setToken changes a token's settings, and retains its secret.

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"example.com/fairlead/api/server"
-	"example.com/fairlead/internal/pkg/kube/serviceproxy"
+	"example.com/fairlead/internal/pkg/access/serviceproxy"
 )
 
 func TestATokenInItsOwnHeaderReachesTheLeaderAndNoLog(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 	"github.com/go-chi/chi/v5"
 
 	"example.com/fairlead/api/server/internal/httpapi"
-	"example.com/fairlead/internal/pkg/reservation"
+	"example.com/fairlead/internal/proxies/reservation"
 	"example.com/fairlead/internal/proxies/traffic"
 )
 

@@ -12,11 +12,11 @@ import (
 
 	api "example.com/fairlead/api/client"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/api/lease"
 	"example.com/fairlead/api/server/internal/httpapi"
-	"example.com/fairlead/internal/pkg/entryfile"
+	"example.com/fairlead/internal/pkg/access/team"
 	"example.com/fairlead/internal/pkg/settingstore"
-	"example.com/fairlead/internal/pkg/team"
+	"example.com/fairlead/internal/pkg/settingstore/entryfile"
+	"example.com/fairlead/internal/proxies/lease"
 )
 
 var errUnknownToken = entryfile.Unknown("the tokens file has no token of that name; `fairlead token ls` lists them")

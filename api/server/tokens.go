@@ -21,13 +21,13 @@ import (
 
 	apiclient "example.com/fairlead/api/client"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/api/lease"
 	"example.com/fairlead/api/server/internal/httpapi"
 	"example.com/fairlead/api/server/internal/trafficapi"
-	"example.com/fairlead/internal/pkg/files/reload"
-	"example.com/fairlead/internal/pkg/files/yamldoc"
+	"example.com/fairlead/internal/pkg/access/team"
+	"example.com/fairlead/internal/pkg/fileutil/reload"
+	"example.com/fairlead/internal/pkg/fileutil/yamldoc"
 	"example.com/fairlead/internal/pkg/settingstore"
-	"example.com/fairlead/internal/pkg/team"
+	"example.com/fairlead/internal/proxies/lease"
 )
 
 var tokenNamePattern = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._@-]{0,62}$`)

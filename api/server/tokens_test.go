@@ -8,7 +8,7 @@ import (
 
 	"k8s.io/utils/clock"
 
-	"example.com/fairlead/internal/pkg/team"
+	"example.com/fairlead/internal/pkg/access/team"
 )
 
 func TestDiscoveryTokenBesideTokensFile(t *testing.T) {

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"example.com/fairlead/internal/pkg/sessioncookie"
+	"example.com/fairlead/internal/pkg/access/sessioncookie"
 )
 
 // sealedToken starts a value of the form sealedToken + CIPHERTEXT + "." + NAME. The plaintext is the expiry, in

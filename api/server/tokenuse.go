@@ -10,7 +10,7 @@ import (
 	"time"
 
 	api "example.com/fairlead/api/client"
-	"example.com/fairlead/internal/pkg/reservation"
+	"example.com/fairlead/internal/proxies/reservation"
 	"example.com/fairlead/internal/proxies/traffic"
 )
 

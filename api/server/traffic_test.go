@@ -14,7 +14,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	apiclient "example.com/fairlead/api/client"
-	"example.com/fairlead/internal/pkg/accesslog"
+	"example.com/fairlead/internal/proxies/traffic/accesslog"
 )
 
 func TestLeaseReportsShowWhichProxyFailsSinceWhen(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"example.com/fairlead/api/server/internal/httpapi"
-	"example.com/fairlead/internal/proxies/probes/probestate"
+	"example.com/fairlead/internal/proxies/probe/probestate"
 )
 
 const (

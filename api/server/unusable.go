@@ -8,8 +8,8 @@ import (
 
 	"k8s.io/utils/clock"
 
-	"example.com/fairlead/api/crawl/secrets"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
+	"example.com/fairlead/internal/proxies/secrets"
 	"example.com/fairlead/internal/proxies/selector"
 )
 

@@ -14,7 +14,7 @@ import (
 
 	apiclient "example.com/fairlead/api/client"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/internal/proxies/probes/probestate"
+	"example.com/fairlead/internal/proxies/probe/probestate"
 )
 
 // usage returns the rows and the limits that a token sees.

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/api/lease"
 	"example.com/fairlead/api/server/internal/httpapi"
+	"example.com/fairlead/internal/proxies/lease"
 )
 
 func (b acquireRequest) validate() error {

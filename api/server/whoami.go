@@ -5,7 +5,7 @@ import (
 	"net/http"
 
 	"example.com/fairlead/api/server/internal/httpapi"
-	"example.com/fairlead/internal/pkg/team"
+	"example.com/fairlead/internal/pkg/access/team"
 )
 
 // The console runs in the API's process and shows Events.

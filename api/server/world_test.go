@@ -23,12 +23,12 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/api/kube"
-	"example.com/fairlead/api/lease"
-	"example.com/fairlead/api/lease/desk"
-	"example.com/fairlead/api/lease/desk/desktest"
 	"example.com/fairlead/api/server"
-	"example.com/fairlead/internal/testutil/tokentest"
+	"example.com/fairlead/internal/pkg/kube"
+	"example.com/fairlead/internal/pkg/testutil/tokentest"
+	"example.com/fairlead/internal/proxies/lease"
+	"example.com/fairlead/internal/proxies/lease/leader"
+	"example.com/fairlead/internal/proxies/lease/leasetest"
 )
 
 var start = time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)

@@ -11,8 +11,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/bench/internal/dice"
-	"example.com/fairlead/bench/internal/interrupt"
+	"example.com/fairlead/bench/internal/harness/dice"
+	"example.com/fairlead/bench/internal/harness/interrupt"
 	"example.com/fairlead/temporal/wire"
 )
 

@@ -17,10 +17,10 @@ import (
 	"k8s.io/client-go/metadata"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"example.com/fairlead/api/kube"
-	"example.com/fairlead/bench/internal/dice"
-	"example.com/fairlead/bench/internal/history"
-	"example.com/fairlead/bench/internal/interrupt"
+	"example.com/fairlead/bench/internal/harness/dice"
+	"example.com/fairlead/bench/internal/harness/history"
+	"example.com/fairlead/bench/internal/harness/interrupt"
+	"example.com/fairlead/internal/pkg/kube"
 )
 
 type options struct {

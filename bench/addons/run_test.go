@@ -8,7 +8,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"example.com/fairlead/bench/internal/interrupt"
+	"example.com/fairlead/bench/internal/harness/interrupt"
 )
 
 func TestKillPointsSurroundEachWrite(t *testing.T) {

@@ -15,7 +15,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"example.com/fairlead/bench/internal/history"
+	"example.com/fairlead/bench/internal/harness/history"
 	"example.com/fairlead/temporal/wire"
 )
 

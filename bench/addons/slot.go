@@ -13,8 +13,8 @@ import (
 	"k8s.io/client-go/tools/clientcmd"
 	clientcmdapi "k8s.io/client-go/tools/clientcmd/api"
 
-	"example.com/fairlead/bench/internal/dice"
-	"example.com/fairlead/bench/internal/supervisor"
+	"example.com/fairlead/bench/internal/harness/dice"
+	"example.com/fairlead/bench/internal/harness/supervisor"
 	"example.com/fairlead/temporal/conn"
 )
 

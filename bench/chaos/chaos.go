@@ -17,10 +17,10 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"example.com/fairlead/api/kube"
-	"example.com/fairlead/bench/internal/history"
-	"example.com/fairlead/bench/internal/interrupt"
+	"example.com/fairlead/bench/internal/harness/history"
+	"example.com/fairlead/bench/internal/harness/interrupt"
 	"example.com/fairlead/deploy/local/controlplane"
+	"example.com/fairlead/internal/pkg/kube"
 	"example.com/fairlead/starter"
 	"example.com/fairlead/temporal/conn"
 )

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/bench/internal/dice"
+	"example.com/fairlead/bench/internal/harness/dice"
 )
 
 // Faults inside a fake cloud. They add to the faults that inject.go injects into provider calls.

@@ -9,7 +9,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/internal/fakes/ec2"
+	"example.com/fairlead/deploy/local/fakes/ec2"
 )
 
 var ec2Kind = cloudKind{

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"example.com/fairlead/bench/internal/dice"
+	"example.com/fairlead/bench/internal/harness/dice"
 )
 
 // fault is a fault injected into one provider call.

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/internal/dev/gce"
+	"example.com/fairlead/deploy/local/fakes/gce"
 )
 
 var gcpKind = cloudKind{

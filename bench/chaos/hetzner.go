@@ -10,7 +10,7 @@ import (
 	"time"
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/internal/fakes/hetzner"
+	"example.com/fairlead/deploy/local/fakes/hetzner"
 )
 
 const cloudHiddenServer = "server visible late"

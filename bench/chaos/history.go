@@ -8,7 +8,7 @@ import (
 
 	historypb "go.temporal.io/api/history/v1"
 
-	"example.com/fairlead/bench/internal/history"
+	"example.com/fairlead/bench/internal/harness/history"
 	"example.com/fairlead/temporal/wire"
 )
 

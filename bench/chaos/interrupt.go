@@ -6,7 +6,7 @@ import (
 	"time"
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/bench/internal/interrupt"
+	"example.com/fairlead/bench/internal/harness/interrupt"
 	"example.com/fairlead/temporal/wire"
 )
 

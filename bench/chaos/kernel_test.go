@@ -12,7 +12,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"example.com/fairlead/activities/provider/process/life"
+	"example.com/fairlead/activities/provider/process/forward/life"
 )
 
 func TestParseLocks(t *testing.T) {

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"example.com/fairlead/bench/internal/dice"
+	"example.com/fairlead/bench/internal/harness/dice"
 )
 
 // outage is a fault injected into a whole component.

@@ -12,8 +12,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"example.com/fairlead/bench/internal/dice"
-	"example.com/fairlead/bench/internal/supervisor"
+	"example.com/fairlead/bench/internal/harness/dice"
+	"example.com/fairlead/bench/internal/harness/supervisor"
 )
 
 // program is a role (worker or starter) that runs in a child process, and is restarted whenever it exits.

@@ -5,8 +5,8 @@ import (
 	"strings"
 	"time"
 
-	"example.com/fairlead/bench/internal/dice"
-	"example.com/fairlead/bench/internal/interrupt"
+	"example.com/fairlead/bench/internal/harness/dice"
+	"example.com/fairlead/bench/internal/harness/interrupt"
 )
 
 // action is an operation on an object, its instance or its workflow.

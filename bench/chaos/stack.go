@@ -15,8 +15,8 @@ import (
 	"example.com/fairlead/deploy"
 	"example.com/fairlead/deploy/local/child"
 	"example.com/fairlead/deploy/local/controlplane"
-	"example.com/fairlead/deploy/local/ports"
 	"example.com/fairlead/deploy/local/temporal"
+	"example.com/fairlead/internal/pkg/ports"
 )
 
 // stopTimeout is how long the servers may take to stop.

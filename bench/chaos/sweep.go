@@ -11,7 +11,7 @@ import (
 	temporalclient "go.temporal.io/sdk/client"
 	"go.temporal.io/sdk/temporal"
 
-	"example.com/fairlead/bench/internal/history"
+	"example.com/fairlead/bench/internal/harness/history"
 	"example.com/fairlead/temporal/wire"
 )
 

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"testing"
 
-	"example.com/fairlead/bench/internal/history"
+	"example.com/fairlead/bench/internal/harness/history"
 )
 
 func TestRetryReportsTheLastCompleteAttempt(t *testing.T) {

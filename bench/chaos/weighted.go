@@ -1,6 +1,6 @@
 package main
 
-import "example.com/fairlead/bench/internal/dice"
+import "example.com/fairlead/bench/internal/harness/dice"
 
 // weighted is a choice and its relative probability.
 type weighted[T any] struct {

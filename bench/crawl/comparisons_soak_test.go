@@ -6,7 +6,7 @@ import (
 	"net/http"
 	"slices"
 
-	"example.com/fairlead/internal/testutil/testsize"
+	"example.com/fairlead/internal/pkg/testutil/testsize"
 )
 
 const limiterPython = "python-limiters/python"

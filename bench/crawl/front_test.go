@@ -24,12 +24,12 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 
 	crawlv1 "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/api/lease"
-	"example.com/fairlead/api/lease/bolt"
-	"example.com/fairlead/api/lease/desk"
 	"example.com/fairlead/api/server"
 	"example.com/fairlead/internal/proxies/gateway"
 	"example.com/fairlead/internal/proxies/gateway/slots"
+	"example.com/fairlead/internal/proxies/lease"
+	"example.com/fairlead/internal/proxies/lease/bolt"
+	"example.com/fairlead/internal/proxies/lease/leader"
 )
 
 // front is the proxy that the client uses.

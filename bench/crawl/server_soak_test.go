@@ -14,9 +14,9 @@ import (
 
 	"example.com/fairlead/deploy/local/child"
 	"example.com/fairlead/deploy/local/localtest"
-	"example.com/fairlead/deploy/local/ports"
+	"example.com/fairlead/internal/pkg/ports"
+	"example.com/fairlead/internal/pkg/testutil/eventually"
 	"example.com/fairlead/internal/proxies/gateway/authority"
-	"example.com/fairlead/internal/testutil/eventually"
 )
 
 // serverTimeout bounds the start of the server, its stop, and an import.

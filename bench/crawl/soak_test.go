@@ -18,7 +18,7 @@ import (
 	"text/tabwriter"
 	"time"
 
-	"example.com/fairlead/internal/testutil/testsize"
+	"example.com/fairlead/internal/pkg/testutil/testsize"
 )
 
 const (

@@ -11,7 +11,7 @@ import (
 	"net/http"
 	"time"
 
-	"example.com/fairlead/bench/internal/dice"
+	"example.com/fairlead/bench/internal/harness/dice"
 )
 
 const (

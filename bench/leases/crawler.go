@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"example.com/fairlead/bench/internal/dice"
+	"example.com/fairlead/bench/internal/harness/dice"
 )
 
 // crawler is a client that uses leases and verifies that the API retains what it acknowledged. It sends one

@@ -6,7 +6,7 @@ import (
 	"net/http"
 	"time"
 
-	"example.com/fairlead/bench/internal/dice"
+	"example.com/fairlead/bench/internal/harness/dice"
 )
 
 // killSingle kills the only replica after a random delay, restarts it at once, and measures the time until it

@@ -14,8 +14,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"example.com/fairlead/bench/internal/dice"
-	"example.com/fairlead/bench/internal/supervisor"
+	"example.com/fairlead/bench/internal/harness/dice"
+	"example.com/fairlead/bench/internal/harness/supervisor"
 )
 
 const gateways = 2

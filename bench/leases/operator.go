@@ -7,7 +7,7 @@ import (
 	"net/url"
 	"time"
 
-	"example.com/fairlead/bench/internal/dice"
+	"example.com/fairlead/bench/internal/harness/dice"
 )
 
 // operator is a client that starts and clears cooldowns. It also verifies that acknowledged cooldowns appear in

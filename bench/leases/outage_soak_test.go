@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"example.com/fairlead/deploy/local/localtest"
-	"example.com/fairlead/internal/testutil/testsize"
+	"example.com/fairlead/internal/pkg/testutil/testsize"
 )
 
 // Two gateways carry 20 requests a second while the API is suspended, and later killed and started again. Even the

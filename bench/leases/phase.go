@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"example.com/fairlead/bench/internal/dice"
+	"example.com/fairlead/bench/internal/harness/dice"
 )
 
 const (

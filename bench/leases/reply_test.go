@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"example.com/fairlead/bench/internal/dice"
-	"example.com/fairlead/deploy/local/ports/porttest"
+	"example.com/fairlead/bench/internal/harness/dice"
+	"example.com/fairlead/internal/pkg/testutil/porttest"
 )
 
 func TestReplyClassifiesTheOutcome(t *testing.T) {

@@ -12,7 +12,7 @@ import (
 	"sync"
 	"time"
 
-	"example.com/fairlead/bench/internal/supervisor"
+	"example.com/fairlead/bench/internal/harness/supervisor"
 )
 
 type options struct {

@@ -21,8 +21,8 @@ import (
 
 	"example.com/fairlead/deploy/local"
 	"example.com/fairlead/deploy/local/localtest"
-	"example.com/fairlead/deploy/local/ports"
-	"example.com/fairlead/internal/testutil/eventually"
+	"example.com/fairlead/internal/pkg/ports"
+	"example.com/fairlead/internal/pkg/testutil/eventually"
 )
 
 const settleTimeout = 30 * time.Second

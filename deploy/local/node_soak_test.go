@@ -9,7 +9,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"k8s.io/client-go/tools/clientcmd"
 
-	"example.com/fairlead/internal/testutil/testnode"
+	"example.com/fairlead/deploy/local/localtest/testnode"
 )
 
 func TestSoakNodePodRecoversAfterTheStackIsKilled(t *testing.T) {

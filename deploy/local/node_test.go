@@ -24,7 +24,7 @@ import (
 	"k8s.io/client-go/rest"
 
 	"example.com/fairlead/deploy/local"
-	"example.com/fairlead/internal/testutil/eventually"
+	"example.com/fairlead/internal/pkg/testutil/eventually"
 )
 
 const squidConf = `http_port 3128

@@ -8,8 +8,8 @@ import (
 	"strconv"
 
 	"example.com/fairlead/deploy/local/controlplane"
-	"example.com/fairlead/deploy/local/ports"
 	"example.com/fairlead/deploy/local/temporal"
+	"example.com/fairlead/internal/pkg/ports"
 )
 
 // Names of the flags that set Options, for error messages. See also Ports.Flags.

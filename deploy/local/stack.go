@@ -29,7 +29,6 @@ import (
 	"golang.org/x/sync/errgroup"
 	"k8s.io/client-go/rest"
 
-	"example.com/fairlead/api/kube"
 	"example.com/fairlead/deploy"
 	"example.com/fairlead/deploy/local/child"
 	"example.com/fairlead/deploy/local/controlplane"
@@ -37,6 +36,7 @@ import (
 	"example.com/fairlead/deploy/local/node"
 	"example.com/fairlead/deploy/local/samples"
 	"example.com/fairlead/deploy/local/temporal"
+	"example.com/fairlead/internal/pkg/kube"
 )
 
 // Stack is a running local stack.

@@ -21,8 +21,8 @@ import (
 
 	"example.com/fairlead/deploy/local"
 	"example.com/fairlead/deploy/local/child"
-	"example.com/fairlead/deploy/local/ports"
-	"example.com/fairlead/internal/testutil/eventually"
+	"example.com/fairlead/internal/pkg/ports"
+	"example.com/fairlead/internal/pkg/testutil/eventually"
 )
 
 // TestStack shares one stack between its steps, which depend on their order.

@@ -16,9 +16,9 @@ import (
 
 	api "example.com/fairlead/api/client"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/api/kube"
-	"example.com/fairlead/internal/proxies/probes/probeplan"
-	"example.com/fairlead/internal/proxies/probes/probeusage"
+	"example.com/fairlead/internal/pkg/kube"
+	"example.com/fairlead/internal/proxies/probe/probeplan"
+	"example.com/fairlead/internal/proxies/probe/probeusage"
 )
 
 var errDown = errors.New("unavailable")

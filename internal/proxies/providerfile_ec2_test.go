@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	api "example.com/fairlead/api/client"
-	"example.com/fairlead/internal/fakes/ec2"
+	"example.com/fairlead/deploy/local/fakes/ec2"
 )
 
 func TestEC2IsCheckedFirst(t *testing.T) {

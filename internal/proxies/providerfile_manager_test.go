@@ -15,14 +15,14 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 
 	"example.com/fairlead/activities/provider"
-	"example.com/fairlead/activities/provider/clouds"
 	"example.com/fairlead/activities/provider/process"
+	"example.com/fairlead/activities/provider/providerfile"
 	api "example.com/fairlead/api/client"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/api/kube"
-	"example.com/fairlead/internal/dev/gce"
-	"example.com/fairlead/internal/fakes/hetzner"
-	"example.com/fairlead/internal/proxies/providerfile"
+	"example.com/fairlead/cmd/app/clouds"
+	"example.com/fairlead/deploy/local/fakes/gce"
+	"example.com/fairlead/deploy/local/fakes/hetzner"
+	"example.com/fairlead/internal/pkg/kube"
 )
 
 const noProviders = "# mine\nproviders: []\n"

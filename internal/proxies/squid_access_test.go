@@ -9,7 +9,7 @@ import (
 
 	"sigs.k8s.io/yaml"
 
-	"example.com/fairlead/internal/proxies/squid"
+	"example.com/fairlead/activities/provider/squid"
 )
 
 func TestSquidDeniesPrivateNetworksUnlessAllowed(t *testing.T) {

@@ -9,8 +9,8 @@ import (
 	"golang.org/x/crypto/bcrypt"
 
 	"example.com/fairlead/activities/provider"
-	"example.com/fairlead/api/crawl/secrets"
-	"example.com/fairlead/internal/proxies/squid"
+	"example.com/fairlead/activities/provider/squid"
+	"example.com/fairlead/internal/proxies/secrets"
 )
 
 func TestUserDataIsTheSameOnEveryAttempt(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"example.com/fairlead/activities/provider"
-	"example.com/fairlead/internal/proxies/squid"
+	"example.com/fairlead/activities/provider/squid"
 )
 
 func TestOwnUserDataIsUnchanged(t *testing.T) {

@@ -15,9 +15,9 @@ import (
 	"strings"
 	"testing"
 
-	"example.com/fairlead/deploy/local/ports"
-	"example.com/fairlead/internal/proxies/squid"
-	"example.com/fairlead/internal/testutil/eventually"
+	"example.com/fairlead/activities/provider/squid"
+	"example.com/fairlead/internal/pkg/ports"
+	"example.com/fairlead/internal/pkg/testutil/eventually"
 )
 
 // Squid asks an allowed client to log in and refuses all others. Logins and denied

@@ -13,8 +13,8 @@ import (
 	"go.temporal.io/sdk/interceptor"
 	"go.temporal.io/sdk/temporal"
 
-	"example.com/fairlead/internal/pkg/runs/skew"
-	"example.com/fairlead/internal/pkg/status/unplanned"
+	"example.com/fairlead/temporal/heartbeat/skew"
+	"example.com/fairlead/temporal/outcome/unplanned"
 	"example.com/fairlead/temporal/wire"
 )
 

@@ -21,7 +21,7 @@ import (
 	"example.com/fairlead/deploy/local/child"
 	"example.com/fairlead/deploy/local/localtest"
 	"example.com/fairlead/deploy/local/temporal"
-	"example.com/fairlead/internal/testutil/gittest"
+	"example.com/fairlead/internal/pkg/testutil/gittest"
 )
 
 const comparedTemplate = `

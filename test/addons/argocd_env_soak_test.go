@@ -18,7 +18,7 @@ import (
 	"example.com/fairlead/deploy/local/child"
 	"example.com/fairlead/deploy/local/controlplane"
 	"example.com/fairlead/deploy/local/localtest"
-	"example.com/fairlead/deploy/local/ports"
+	"example.com/fairlead/internal/pkg/ports"
 )
 
 const argoSettings = `

@@ -15,7 +15,7 @@ import (
 	clocktesting "k8s.io/utils/clock/testing"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/testutil/gittest"
+	"example.com/fairlead/internal/pkg/testutil/gittest"
 )
 
 // sharedDefinition is the add-on app in every cluster. Its release is described as tag_version_value_own, and fails if

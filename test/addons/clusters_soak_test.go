@@ -14,8 +14,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/addons/promotion/credit"
-	"example.com/fairlead/internal/testutil/eventually"
+	"example.com/fairlead/internal/addons/attribution"
+	"example.com/fairlead/internal/pkg/testutil/eventually"
 )
 
 // TestSoakOneRepositoryForManyClusters takes three clusters, and then a fourth, through the life of one definition.

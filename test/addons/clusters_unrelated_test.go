@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/testutil/gittest"
+	"example.com/fairlead/internal/pkg/testutil/gittest"
 )
 
 // editSupplier changes the supplier in every cluster, in a way that the add-on does not use.

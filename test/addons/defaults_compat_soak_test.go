@@ -10,7 +10,7 @@ import (
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/deploy/local/localtest"
-	"example.com/fairlead/internal/testutil/compat"
+	"example.com/fairlead/internal/pkg/testutil/compat"
 )
 
 const (

@@ -32,7 +32,7 @@ import (
 	"example.com/fairlead/deploy"
 	"example.com/fairlead/deploy/local/controlplane"
 	"example.com/fairlead/deploy/local/localtest"
-	"example.com/fairlead/internal/testutil/eventually"
+	"example.com/fairlead/internal/pkg/testutil/eventually"
 )
 
 const timeout = 3 * time.Minute

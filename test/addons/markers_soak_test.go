@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"testing"
 
-	"example.com/fairlead/internal/testutil/testsize"
+	"example.com/fairlead/internal/pkg/testutil/testsize"
 )
 
 // TestSoakViewsNameTheRunningCommit plays every step of markers_test.go in a random order, for each place of a

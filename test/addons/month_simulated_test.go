@@ -13,11 +13,11 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	clocktesting "k8s.io/utils/clock/testing"
 
-	"example.com/fairlead/activities/addon/manifest"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	api "example.com/fairlead/api/client"
+	"example.com/fairlead/internal/addons/manifest"
 	"example.com/fairlead/internal/addons/promotion/rollout"
-	"example.com/fairlead/internal/pkg/attention"
+	"example.com/fairlead/internal/status/attention"
 	"example.com/fairlead/temporal/wire"
 )
 

@@ -21,7 +21,7 @@ import (
 	api "example.com/fairlead/api/client"
 	"example.com/fairlead/deploy/local/localtest"
 	"example.com/fairlead/internal/addons/promotion/rollout"
-	"example.com/fairlead/internal/testutil/testsize"
+	"example.com/fairlead/internal/pkg/testutil/testsize"
 )
 
 // TestSoakSimulatedMonths draws a month for three or four clusters: good and bad edits, variables, overrides, values files,

@@ -7,7 +7,7 @@ import (
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	api "example.com/fairlead/api/client"
-	"example.com/fairlead/internal/addons/addonstate"
+	"example.com/fairlead/internal/addons/state"
 )
 
 // checkView compares the state and the commit that the views show for a cluster at rest with what it runs.

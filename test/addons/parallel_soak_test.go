@@ -8,7 +8,7 @@ import (
 	"example.com/fairlead/deploy"
 	"example.com/fairlead/deploy/local/controlplane"
 	"example.com/fairlead/deploy/local/localtest"
-	"example.com/fairlead/internal/testutil/testsize"
+	"example.com/fairlead/internal/pkg/testutil/testsize"
 )
 
 // parallelUnlessLong lets a test run beside others. At its long size, one test can keep a small machine busy.

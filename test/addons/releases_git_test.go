@@ -16,7 +16,7 @@ import (
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	api "example.com/fairlead/api/client"
-	"example.com/fairlead/internal/testutil/eventually"
+	"example.com/fairlead/internal/pkg/testutil/eventually"
 )
 
 // survivesRevertsInGit removes an add-on's definition from git twice, first without and then with an uninstall,

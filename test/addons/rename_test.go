@@ -7,7 +7,7 @@ import (
 	"os"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/testutil/gittest"
+	"example.com/fairlead/internal/pkg/testutil/gittest"
 )
 
 // continuesRenamedRelease renames an add-on in both orders of events, and back.

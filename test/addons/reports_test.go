@@ -21,9 +21,9 @@ import (
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	api "example.com/fairlead/api/client"
-	"example.com/fairlead/internal/testutil/eventually"
-	"example.com/fairlead/internal/testutil/gittest"
-	"example.com/fairlead/internal/testutil/tokentest"
+	"example.com/fairlead/internal/pkg/testutil/eventually"
+	"example.com/fairlead/internal/pkg/testutil/gittest"
+	"example.com/fairlead/internal/pkg/testutil/tokentest"
 )
 
 // syncedRepo is a repository with a GitSync.

@@ -11,7 +11,7 @@ import (
 	"strings"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/testutil/eventually"
+	"example.com/fairlead/internal/pkg/testutil/eventually"
 )
 
 func rollsBackWithoutSource(o operator) {

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"example.com/fairlead/internal/addons/promotion/credit"
+	"example.com/fairlead/internal/addons/attribution"
 )
 
 // mergeStyles are the ways in which several commits reach a branch at once. A rebase is also a plain push.

@@ -23,14 +23,14 @@ import (
 	"k8s.io/apimachinery/pkg/util/wait"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"example.com/fairlead/activities/addon/manifest"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/deploy/local/child"
 	"example.com/fairlead/deploy/local/controlplane"
 	"example.com/fairlead/deploy/local/localtest"
-	"example.com/fairlead/deploy/local/ports/porttest"
-	"example.com/fairlead/internal/testutil/eventually"
-	"example.com/fairlead/internal/testutil/testcluster"
+	"example.com/fairlead/deploy/local/testcluster"
+	"example.com/fairlead/internal/addons/manifest"
+	"example.com/fairlead/internal/pkg/testutil/eventually"
+	"example.com/fairlead/internal/pkg/testutil/porttest"
 )
 
 // A release of the staged chart never becomes ready if its tag starts with crashTag, and fails its test if it

@@ -11,7 +11,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
-	"example.com/fairlead/activities/addon/manifest"
+	"example.com/fairlead/internal/addons/manifest"
 	"example.com/fairlead/temporal/wire"
 )
 

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"example.com/fairlead/activities/addon/manifest"
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/addons/manifest"
 )
 
 // likenessCase is a history in which staging has a value both in a release that fails and in one that soaks.

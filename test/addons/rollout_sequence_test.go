@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"example.com/fairlead/internal/testutil/gittest"
+	"example.com/fairlead/internal/pkg/testutil/gittest"
 )
 
 // The ways in which a change reaches production.

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"example.com/fairlead/activities/addon/manifest"
+	"example.com/fairlead/internal/addons/manifest"
 )
 
 // knobs are the settings of a chart that renders each of them in another way. A missing one has its default.

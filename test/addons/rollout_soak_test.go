@@ -9,7 +9,7 @@ import (
 	"time"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/testutil/testsize"
+	"example.com/fairlead/internal/pkg/testutil/testsize"
 )
 
 // TestSoakStagedSequences runs random sequences, one per add-on, in batches that share two clusters and their

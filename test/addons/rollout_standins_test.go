@@ -14,9 +14,9 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"example.com/fairlead/activities/addon"
-	"example.com/fairlead/activities/addon/manifest"
-	"example.com/fairlead/activities/addon/render"
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/addons/manifest"
+	"example.com/fairlead/internal/addons/render"
 	"example.com/fairlead/temporal/wire"
 )
 

@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/testutil/eventually"
+	"example.com/fairlead/internal/pkg/testutil/eventually"
 )
 
 const container = "Deployment web .spec.template.spec.containers."

@@ -16,8 +16,8 @@ import (
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/deploy/local/localtest"
-	"example.com/fairlead/internal/testutil/compat"
-	"example.com/fairlead/internal/testutil/testsize"
+	"example.com/fairlead/internal/pkg/testutil/compat"
+	"example.com/fairlead/internal/pkg/testutil/testsize"
 )
 
 // defaultCharts have custom resources, a generated Secret and a lookup. A long run compares every chart in testdata.

@@ -25,8 +25,8 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	api "example.com/fairlead/api/client"
 	"example.com/fairlead/deploy/local/localtest"
-	"example.com/fairlead/internal/testutil/eventually"
-	"example.com/fairlead/internal/testutil/testsize"
+	"example.com/fairlead/internal/pkg/testutil/eventually"
+	"example.com/fairlead/internal/pkg/testutil/testsize"
 )
 
 // TestSoakUninstallRandomGraphs removes random dependency graphs in one commit each. A finalizer is removed only while

@@ -20,7 +20,7 @@ import (
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/deploy/local/localtest"
-	"example.com/fairlead/internal/testutil/eventually"
+	"example.com/fairlead/internal/pkg/testutil/eventually"
 )
 
 // repairsOwnWebhook upgrades a chart whose Deployment serves a webhook for its ConfigMaps, with Fairlead and with Helm.

@@ -28,9 +28,9 @@ import (
 	"example.com/fairlead/deploy/local/child"
 	"example.com/fairlead/deploy/local/controlplane"
 	"example.com/fairlead/deploy/local/localtest"
-	"example.com/fairlead/deploy/local/ports"
 	"example.com/fairlead/deploy/local/temporal"
-	"example.com/fairlead/internal/testutil/testcluster"
+	"example.com/fairlead/deploy/local/testcluster"
+	"example.com/fairlead/internal/pkg/ports"
 	"example.com/fairlead/temporal/wire"
 )
 

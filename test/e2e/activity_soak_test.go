@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"example.com/fairlead/internal/testutil/eventually"
+	"example.com/fairlead/internal/pkg/testutil/eventually"
 )
 
 func TestSoakActivityAndNotificationsSurviveADeadReceiverAndARestart(t *testing.T) {

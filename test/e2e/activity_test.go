@@ -16,7 +16,7 @@ import (
 	"testing"
 	"time"
 
-	"example.com/fairlead/internal/testutil/eventually"
+	"example.com/fairlead/internal/pkg/testutil/eventually"
 )
 
 // receivers records the notifications sent to two test endpoints: a signed JSON webhook and a Slack webhook.

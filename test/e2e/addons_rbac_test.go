@@ -22,7 +22,7 @@ import (
 	"example.com/fairlead/deploy"
 	"example.com/fairlead/deploy/local/controlplane"
 	"example.com/fairlead/deploy/local/localtest"
-	"example.com/fairlead/internal/testutil/eventually"
+	"example.com/fairlead/internal/pkg/testutil/eventually"
 )
 
 // commitFile writes the file and commits all of dir, initializing the repository if needed.

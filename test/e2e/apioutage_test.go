@@ -11,11 +11,11 @@ import (
 	"testing"
 	"time"
 
-	"example.com/fairlead/api/lease"
-	"example.com/fairlead/api/lease/bolt"
 	"example.com/fairlead/deploy/local/localtest"
-	"example.com/fairlead/deploy/local/ports/porttest"
-	"example.com/fairlead/internal/testutil/eventually"
+	"example.com/fairlead/internal/pkg/testutil/eventually"
+	"example.com/fairlead/internal/pkg/testutil/porttest"
+	"example.com/fairlead/internal/proxies/lease"
+	"example.com/fairlead/internal/proxies/lease/bolt"
 )
 
 func testAPIServesItsJournalWithoutKubernetes(t *testing.T) {

@@ -15,7 +15,7 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"example.com/fairlead/deploy/local/localtest"
-	"example.com/fairlead/internal/testutil/eventually"
+	"example.com/fairlead/internal/pkg/testutil/eventually"
 )
 
 const desktopWidth, desktopHeight = 1360, 830

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"example.com/fairlead/api/client"
-	"example.com/fairlead/internal/testutil/eventually"
+	"example.com/fairlead/internal/pkg/testutil/eventually"
 )
 
 // prints runs a command line that must succeed and print want.

@@ -13,8 +13,8 @@ import (
 
 	"example.com/fairlead/deploy/local/localtest"
 	"example.com/fairlead/deploy/local/temporal"
-	"example.com/fairlead/internal/testutil/compat"
-	"example.com/fairlead/internal/testutil/eventually"
+	"example.com/fairlead/internal/pkg/testutil/compat"
+	"example.com/fairlead/internal/pkg/testutil/eventually"
 	"example.com/fairlead/temporal/wire"
 )
 

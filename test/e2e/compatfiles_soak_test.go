@@ -20,10 +20,10 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"example.com/fairlead/activities/provider/process"
+	"example.com/fairlead/deploy/local/fakes/hetzner"
 	"example.com/fairlead/deploy/local/localtest"
-	"example.com/fairlead/internal/fakes/hetzner"
-	"example.com/fairlead/internal/testutil/compat"
-	"example.com/fairlead/internal/testutil/eventually"
+	"example.com/fairlead/internal/pkg/testutil/compat"
+	"example.com/fairlead/internal/pkg/testutil/eventually"
 )
 
 // TestSoakCompatUpgradeOfFilesAndOwnAddresses is the upgrade test for the data that release b3c5607e began to store:

@@ -11,10 +11,10 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"example.com/fairlead/deploy/local/fakes/gce"
 	"example.com/fairlead/deploy/local/localtest"
-	"example.com/fairlead/internal/dev/gce"
-	"example.com/fairlead/internal/testutil/compat"
-	"example.com/fairlead/internal/testutil/gittest"
+	"example.com/fairlead/internal/pkg/testutil/compat"
+	"example.com/fairlead/internal/pkg/testutil/gittest"
 )
 
 // TestSoakCompatUpgradeOfPoolsVMsAndGitSync is the upgrade test for the features that release 775fbc1

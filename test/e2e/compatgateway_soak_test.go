@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"example.com/fairlead/deploy/local/localtest"
-	"example.com/fairlead/deploy/local/ports/porttest"
-	"example.com/fairlead/internal/testutil/compat"
+	"example.com/fairlead/internal/pkg/testutil/compat"
+	"example.com/fairlead/internal/pkg/testutil/porttest"
 )
 
 // The limits of the sites in checkGatewayWithAPI, and the size of its pool.

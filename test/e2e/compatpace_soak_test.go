@@ -16,8 +16,8 @@ import (
 
 	"golang.org/x/time/rate"
 
-	"example.com/fairlead/internal/pkg/reservation"
-	"example.com/fairlead/internal/testutil/eventually"
+	"example.com/fairlead/internal/pkg/testutil/eventually"
+	"example.com/fairlead/internal/proxies/reservation"
 )
 
 // paceCalls relays a gateway's requests to the API. It fails the test if the API refuses a call to its pacer, which a

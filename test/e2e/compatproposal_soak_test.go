@@ -7,9 +7,9 @@ import (
 	"strings"
 
 	"example.com/fairlead/api/client"
-	"example.com/fairlead/internal/testutil/compat"
-	"example.com/fairlead/internal/testutil/eventually"
-	"example.com/fairlead/internal/testutil/gittest"
+	"example.com/fairlead/internal/pkg/testutil/compat"
+	"example.com/fairlead/internal/pkg/testutil/eventually"
+	"example.com/fairlead/internal/pkg/testutil/gittest"
 )
 
 // beginProposal leaves an edit in an open pull request in Gitea. finish checks that the upgraded API finds the pull

@@ -13,10 +13,10 @@ import (
 
 	"k8s.io/apimachinery/pkg/util/sets"
 
+	"example.com/fairlead/deploy/local/fakes/gce"
+	"example.com/fairlead/deploy/local/fakes/hetzner"
 	"example.com/fairlead/deploy/local/localtest"
-	"example.com/fairlead/internal/dev/gce"
-	"example.com/fairlead/internal/fakes/hetzner"
-	"example.com/fairlead/internal/testutil/compat"
+	"example.com/fairlead/internal/pkg/testutil/compat"
 )
 
 // inCloud names the proxy whose new instance the cloud does not confirm before the upgrade.

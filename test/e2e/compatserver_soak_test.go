@@ -16,8 +16,8 @@ import (
 	"example.com/fairlead/api/client"
 	"example.com/fairlead/deploy/local/echo"
 	"example.com/fairlead/deploy/local/localtest"
-	"example.com/fairlead/internal/testutil/compat"
-	"example.com/fairlead/internal/testutil/eventually"
+	"example.com/fairlead/internal/pkg/testutil/compat"
+	"example.com/fairlead/internal/pkg/testutil/eventually"
 )
 
 // TestSoakCompatUpgradeOfServerBansAndPrices is the upgrade test for the data that release d1edd719 began to store.

@@ -16,8 +16,8 @@ import (
 
 	"example.com/fairlead/api/client"
 	"example.com/fairlead/deploy/local/localtest"
-	"example.com/fairlead/internal/testutil/compat"
-	"example.com/fairlead/internal/testutil/eventually"
+	"example.com/fairlead/internal/pkg/testutil/compat"
+	"example.com/fairlead/internal/pkg/testutil/eventually"
 )
 
 // TestSoakCompatUpgradeOfUsageFreezeAndBackup is the upgrade test for the data that release 9be99fe7 began to store.

@@ -17,8 +17,8 @@ import (
 	"k8s.io/client-go/rest"
 
 	"example.com/fairlead/deploy/local/localtest"
-	"example.com/fairlead/deploy/local/ports/porttest"
-	"example.com/fairlead/internal/testutil/eventually"
+	"example.com/fairlead/internal/pkg/testutil/eventually"
+	"example.com/fairlead/internal/pkg/testutil/porttest"
 )
 
 // TestComponents runs the components as separate processes. Its subtests share a control plane, in which Addons and

@@ -16,8 +16,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"example.com/fairlead/internal/fakes/hetzner"
-	"example.com/fairlead/internal/testutil/eventually"
+	"example.com/fairlead/deploy/local/fakes/hetzner"
+	"example.com/fairlead/internal/pkg/testutil/eventually"
 )
 
 // configure runs a command with the given input, and requires its outcome and a part of its output. It returns its

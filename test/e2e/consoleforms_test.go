@@ -17,9 +17,9 @@ import (
 
 	"github.com/chromedp/chromedp"
 
-	"example.com/fairlead/deploy/local/ports/porttest"
-	"example.com/fairlead/internal/fakes/hetzner"
-	"example.com/fairlead/internal/testutil/eventually"
+	"example.com/fairlead/deploy/local/fakes/hetzner"
+	"example.com/fairlead/internal/pkg/testutil/eventually"
+	"example.com/fairlead/internal/pkg/testutil/porttest"
 )
 
 // TestFormsManageAServer does each ordinary job in a browser, starting with an empty `fairlead server`.

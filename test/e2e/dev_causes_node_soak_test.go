@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"example.com/fairlead/internal/testutil/eventually"
+	"example.com/fairlead/internal/pkg/testutil/eventually"
 )
 
 // podFaults are the values of the chart faults, each with the words that name it. An add-on has the name of its fault.

@@ -18,7 +18,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"example.com/fairlead/deploy/local/localtest"
-	"example.com/fairlead/internal/testutil/eventually"
+	"example.com/fairlead/internal/pkg/testutil/eventually"
 )
 
 // apiCacheTimeout is how long the API's cache may take to see a proxy on a busy machine.

@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"example.com/fairlead/deploy/local/localtest"
-	"example.com/fairlead/deploy/local/ports/porttest"
+	"example.com/fairlead/internal/pkg/testutil/porttest"
 )
 
 // testDevUsesAnExistingClusterAndTemporal uses an existing control plane, Temporal server and external proxy.

@@ -13,8 +13,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/api/kube"
 	"example.com/fairlead/deploy/local/localtest"
+	"example.com/fairlead/internal/pkg/kube"
 )
 
 // client returns the Kubernetes client of the current run. It is not safe for concurrent use.

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"example.com/fairlead/internal/testutil/testnode"
+	"example.com/fairlead/deploy/local/localtest/testnode"
 )
 
 // TestSoakNodeDevRunsPods runs the scenarios that need real pods on one stack, which is expensive to start.

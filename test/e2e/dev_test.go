@@ -16,7 +16,7 @@ import (
 
 	"example.com/fairlead/activities/provider/process"
 	"example.com/fairlead/deploy/local/localtest"
-	"example.com/fairlead/deploy/local/ports"
+	"example.com/fairlead/internal/pkg/ports"
 )
 
 // Timeouts for starting and stopping the stack.

@@ -14,9 +14,9 @@ import (
 
 	"go.temporal.io/api/workflowservice/v1"
 
-	"example.com/fairlead/internal/dev/gce"
-	"example.com/fairlead/internal/testutil/eventually"
-	"example.com/fairlead/internal/testutil/gittest"
+	"example.com/fairlead/deploy/local/fakes/gce"
+	"example.com/fairlead/internal/pkg/testutil/eventually"
+	"example.com/fairlead/internal/pkg/testutil/gittest"
 	"example.com/fairlead/workflows/addon"
 	"example.com/fairlead/workflows/proxy"
 )

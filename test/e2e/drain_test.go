@@ -11,7 +11,7 @@ import (
 	"time"
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/internal/testutil/eventually"
+	"example.com/fairlead/internal/pkg/testutil/eventually"
 )
 
 // replaceLeasedProxy requests the replacement of a leased proxy. The drain must wait for the

@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"example.com/fairlead/deploy/local/echo"
-	"example.com/fairlead/deploy/local/ports/porttest"
-	"example.com/fairlead/internal/testutil/eventually"
+	"example.com/fairlead/internal/pkg/testutil/eventually"
+	"example.com/fairlead/internal/pkg/testutil/porttest"
 )
 
 func TestSoakTerminatedPoolWorkflowFinishesItsDrain(t *testing.T) {

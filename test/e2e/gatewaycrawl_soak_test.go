@@ -14,9 +14,9 @@ import (
 	"time"
 
 	"example.com/fairlead/deploy/local/localtest"
-	"example.com/fairlead/deploy/local/ports/porttest"
-	"example.com/fairlead/internal/testutil/eventually"
-	"example.com/fairlead/internal/testutil/testsize"
+	"example.com/fairlead/internal/pkg/testutil/eventually"
+	"example.com/fairlead/internal/pkg/testutil/porttest"
+	"example.com/fairlead/internal/pkg/testutil/testsize"
 )
 
 func TestSoakRealCrawlsFinish(t *testing.T) {

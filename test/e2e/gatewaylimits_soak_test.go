@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"example.com/fairlead/internal/testutil/testsize"
+	"example.com/fairlead/internal/pkg/testutil/testsize"
 )
 
 // rateLimitedShop serves 60 requests per address and minute, and refuses the others with status.

@@ -25,10 +25,10 @@ import (
 	apiclient "example.com/fairlead/api/client"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/deploy/local/localtest"
-	"example.com/fairlead/deploy/local/ports/porttest"
-	"example.com/fairlead/internal/proxies/probes/probestate"
-	"example.com/fairlead/internal/testutil/eventually"
-	"example.com/fairlead/internal/testutil/tokentest"
+	"example.com/fairlead/internal/pkg/testutil/eventually"
+	"example.com/fairlead/internal/pkg/testutil/porttest"
+	"example.com/fairlead/internal/pkg/testutil/tokentest"
+	"example.com/fairlead/internal/proxies/probe/probestate"
 )
 
 func testDeadProxiesAreWithdrawnWhileTemporalIsDown(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 	"net/http"
 	"strings"
 
-	"example.com/fairlead/internal/testutil/eventually"
+	"example.com/fairlead/internal/pkg/testutil/eventually"
 )
 
 // leaseState is journal content that must survive a restart. The stack must have one proxy.

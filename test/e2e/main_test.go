@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"example.com/fairlead/deploy/local/localtest"
-	"example.com/fairlead/internal/testutil/testinput"
+	"example.com/fairlead/internal/pkg/testutil/testinput"
 )
 
 // program is the fairlead binary under test, which is built with buildFlags.

@@ -12,9 +12,9 @@ import (
 	"testing"
 	"time"
 
-	"example.com/fairlead/internal/pkg/kube/cgroups"
-	"example.com/fairlead/internal/testutil/eventually"
-	"example.com/fairlead/internal/testutil/gittest"
+	"example.com/fairlead/deploy/local/node/cgroups"
+	"example.com/fairlead/internal/pkg/testutil/eventually"
+	"example.com/fairlead/internal/pkg/testutil/gittest"
 )
 
 // TestSoakNodeRendersFitTheContainer gives the worker a memory limit of the size of the chart's request.

@@ -20,10 +20,10 @@ import (
 	"example.com/fairlead/api/server"
 	"example.com/fairlead/deploy/local/child"
 	"example.com/fairlead/deploy/local/localtest"
-	"example.com/fairlead/internal/testutil/compat"
-	"example.com/fairlead/internal/testutil/eventually"
-	"example.com/fairlead/internal/testutil/gittest"
-	"example.com/fairlead/internal/testutil/testcluster"
+	"example.com/fairlead/deploy/local/testcluster"
+	"example.com/fairlead/internal/pkg/testutil/compat"
+	"example.com/fairlead/internal/pkg/testutil/eventually"
+	"example.com/fairlead/internal/pkg/testutil/gittest"
 )
 
 const (

@@ -14,7 +14,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"example.com/fairlead/internal/testutil/eventually"
+	"example.com/fairlead/internal/pkg/testutil/eventually"
 )
 
 func TestSoakPoolCommandsAndImports(t *testing.T) {

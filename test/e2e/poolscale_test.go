@@ -10,7 +10,7 @@ import (
 
 	"go.temporal.io/api/workflowservice/v1"
 
-	"example.com/fairlead/internal/testutil/eventually"
+	"example.com/fairlead/internal/pkg/testutil/eventually"
 	"example.com/fairlead/temporal/historytest"
 )
 

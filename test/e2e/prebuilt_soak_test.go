@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"example.com/fairlead/deploy/local/localtest"
-	"example.com/fairlead/internal/testutil/testsize"
+	"example.com/fairlead/internal/pkg/testutil/testsize"
 )
 
 func TestSoakTourOnOldestKubernetes(t *testing.T) {

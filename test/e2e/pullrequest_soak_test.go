@@ -18,9 +18,9 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"example.com/fairlead/internal/testutil/eventually"
-	"example.com/fairlead/internal/testutil/gittest"
-	"example.com/fairlead/internal/testutil/testsize"
+	"example.com/fairlead/internal/pkg/testutil/eventually"
+	"example.com/fairlead/internal/pkg/testutil/gittest"
+	"example.com/fairlead/internal/pkg/testutil/testsize"
 )
 
 const protectedRepo = "/repos/ops/gitops"

@@ -17,8 +17,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"example.com/fairlead/api/client"
-	"example.com/fairlead/internal/testutil/eventually"
-	"example.com/fairlead/internal/testutil/gittest"
+	"example.com/fairlead/internal/pkg/testutil/eventually"
+	"example.com/fairlead/internal/pkg/testutil/gittest"
 )
 
 // reviewedChart has conditions on APIs and on the revision, hooks, immutable fields, and a lookup.

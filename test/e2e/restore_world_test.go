@@ -22,15 +22,15 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"example.com/fairlead/activities/addon/render/rendertest"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	apiclient "example.com/fairlead/api/client"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
+	"example.com/fairlead/deploy/local/fakes/gce"
 	"example.com/fairlead/deploy/local/localtest"
-	"example.com/fairlead/internal/dev/gce"
-	"example.com/fairlead/internal/testutil/eventually"
-	"example.com/fairlead/internal/testutil/gittest"
-	"example.com/fairlead/internal/testutil/ptytest"
+	"example.com/fairlead/internal/addons/render/rendertest"
+	"example.com/fairlead/internal/pkg/testutil/eventually"
+	"example.com/fairlead/internal/pkg/testutil/gittest"
+	"example.com/fairlead/internal/pkg/testutil/ptytest"
 )
 
 const (

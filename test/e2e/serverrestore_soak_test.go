@@ -18,8 +18,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"example.com/fairlead/deploy/local/echo"
-	"example.com/fairlead/internal/fakes/hetzner"
-	"example.com/fairlead/internal/testutil/eventually"
+	"example.com/fairlead/deploy/local/fakes/hetzner"
+	"example.com/fairlead/internal/pkg/testutil/eventually"
 )
 
 func TestSoakServerReturnsFromItsNewestBackupAlone(t *testing.T) {

@@ -10,8 +10,8 @@ import (
 	enumspb "go.temporal.io/api/enums/v1"
 	temporalclient "go.temporal.io/sdk/client"
 
-	"example.com/fairlead/internal/testutil/eventually"
-	"example.com/fairlead/internal/testutil/gittest"
+	"example.com/fairlead/internal/pkg/testutil/eventually"
+	"example.com/fairlead/internal/pkg/testutil/gittest"
 	"example.com/fairlead/temporal/wire"
 )
 

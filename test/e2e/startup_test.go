@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"example.com/fairlead/deploy/local/localtest"
-	"example.com/fairlead/deploy/local/ports/porttest"
+	"example.com/fairlead/internal/pkg/testutil/porttest"
 )
 
 func testComponentsWaitForKubernetesAndTemporalAtStartup(t *testing.T) {

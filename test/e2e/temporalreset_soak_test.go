@@ -11,7 +11,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/internal/testutil/eventually"
+	"example.com/fairlead/internal/pkg/testutil/eventually"
 )
 
 // TestSoakImportAndScaleUpOutliveAResetOfTemporal deletes the database of a running server's Temporal, as the server

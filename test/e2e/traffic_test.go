@@ -19,7 +19,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"example.com/fairlead/api/client"
-	"example.com/fairlead/internal/testutil/eventually"
+	"example.com/fairlead/internal/pkg/testutil/eventually"
 )
 
 // served counts the pages that a site served to an address, and those that it refused.

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"example.com/fairlead/deploy/local/localtest"
-	"example.com/fairlead/internal/testutil/eventually"
-	"example.com/fairlead/internal/testutil/gittest"
+	"example.com/fairlead/internal/pkg/testutil/eventually"
+	"example.com/fairlead/internal/pkg/testutil/gittest"
 )
 
 const crawlObject = `{apiVersion: crawl.example.com/v1alpha1, kind: %s, metadata: {namespace: %s, name: %s}, spec: {%s}}`

@@ -6,8 +6,8 @@ import (
 	"path/filepath"
 	"testing"
 
+	"example.com/fairlead/deploy/local/fakes/kvmhost"
 	"example.com/fairlead/deploy/local/localtest"
-	"example.com/fairlead/internal/dev/kvmhost"
 )
 
 func TestSoakNodeKVMExampleSurvivesAHostReboot(t *testing.T) {

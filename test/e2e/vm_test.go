@@ -13,7 +13,7 @@ import (
 	"example.com/fairlead/activities/provider/kubernetes"
 	"example.com/fairlead/activities/provider/process"
 	"example.com/fairlead/deploy/local/localtest"
-	"example.com/fairlead/internal/testutil/eventually"
+	"example.com/fairlead/internal/pkg/testutil/eventually"
 )
 
 // runGCPExample creates, replaces and deletes the example VM. The stack must run with --gcp-emulator.

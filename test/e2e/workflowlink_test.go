@@ -16,7 +16,7 @@ import (
 	"github.com/chromedp/chromedp"
 	enumspb "go.temporal.io/api/enums/v1"
 
-	"example.com/fairlead/internal/testutil/eventually"
+	"example.com/fairlead/internal/pkg/testutil/eventually"
 	"example.com/fairlead/temporal/wire"
 )
 

@@ -17,7 +17,7 @@ import (
 	"time"
 
 	"example.com/fairlead/deploy/local/localtest"
-	"example.com/fairlead/internal/testutil/eventually"
+	"example.com/fairlead/internal/pkg/testutil/eventually"
 )
 
 // firstCrawl runs the commands of docs/first-crawl.md through the port forwards of the chart's notes.

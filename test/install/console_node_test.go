@@ -17,7 +17,7 @@ import (
 	"k8s.io/client-go/rest"
 
 	"example.com/fairlead/deploy/local/localtest"
-	"example.com/fairlead/internal/testutil/eventually"
+	"example.com/fairlead/internal/pkg/testutil/eventually"
 )
 
 // consoleURL is the address of Fairlead's printed links. Its port is free in the node's network namespace.

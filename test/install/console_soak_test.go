@@ -5,7 +5,7 @@ package install
 import (
 	"strings"
 
-	"example.com/fairlead/internal/testutil/eventually"
+	"example.com/fairlead/internal/pkg/testutil/eventually"
 )
 
 // forwardDuringOutages starts `fairlead console` while the API or Temporal has no pod.

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"example.com/fairlead/internal/testutil/eventually"
+	"example.com/fairlead/internal/pkg/testutil/eventually"
 )
 
 // This file holds the routine events that must cause no outage.

@@ -11,8 +11,8 @@ import (
 	"testing"
 
 	"example.com/fairlead/deploy/local/localtest"
-	"example.com/fairlead/deploy/local/ports/porttest"
-	"example.com/fairlead/internal/testutil/eventually"
+	"example.com/fairlead/internal/pkg/testutil/eventually"
+	"example.com/fairlead/internal/pkg/testutil/porttest"
 )
 
 // The test follows "Move to a cluster" in docs/operations/server.md. Squid pods take the place of virtual machines,

@@ -23,7 +23,7 @@ import (
 	"example.com/fairlead/deploy/local/echo"
 	"example.com/fairlead/deploy/local/localtest"
 	"example.com/fairlead/deploy/local/samples"
-	"example.com/fairlead/internal/testutil/eventually"
+	"example.com/fairlead/internal/pkg/testutil/eventually"
 )
 
 func TestNodeHelmInstallAndUpgrade(t *testing.T) {

@@ -19,9 +19,9 @@ import (
 	"time"
 
 	"example.com/fairlead/deploy/local/localtest"
-	"example.com/fairlead/deploy/local/ports/porttest"
-	"example.com/fairlead/internal/testutil/eventually"
-	"example.com/fairlead/internal/testutil/testsize"
+	"example.com/fairlead/internal/pkg/testutil/eventually"
+	"example.com/fairlead/internal/pkg/testutil/porttest"
+	"example.com/fairlead/internal/pkg/testutil/testsize"
 )
 
 // goCrawlerMain precedes the Go block of leases.md. Its arguments are the site's host and the pages.

@@ -18,7 +18,7 @@ import (
 	"k8s.io/client-go/util/cert"
 
 	"example.com/fairlead/deploy/local/localtest"
-	"example.com/fairlead/internal/testutil/eventually"
+	"example.com/fairlead/internal/pkg/testutil/eventually"
 )
 
 func TestSoakNodeRunsUnderOpenShiftsRanges(t *testing.T) {

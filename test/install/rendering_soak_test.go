@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"example.com/fairlead/internal/testutil/compat"
+	"example.com/fairlead/internal/pkg/testutil/compat"
 )
 
 func TestSoakDuplicateVariableOfAReleaseSurvivesAnUpgrade(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"example.com/fairlead/deploy/local/localtest"
-	"example.com/fairlead/internal/testutil/eventually"
+	"example.com/fairlead/internal/pkg/testutil/eventually"
 )
 
 var shellBlock = regexp.MustCompile("(?s)```sh\n(.*?)```")

@@ -17,7 +17,7 @@ import (
 
 	"example.com/fairlead/deploy/local/localtest"
 	"example.com/fairlead/internal/pkg/settingstore"
-	"example.com/fairlead/internal/testutil/eventually"
+	"example.com/fairlead/internal/pkg/testutil/eventually"
 )
 
 func TestReplicasShareTheSettingsWithPermissionForOneSecret(t *testing.T) {

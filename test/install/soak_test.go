@@ -23,11 +23,11 @@ import (
 	fairlead "example.com/fairlead/api/client"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/deploy/local/localtest"
-	"example.com/fairlead/deploy/local/ports/porttest"
 	"example.com/fairlead/deploy/local/postgres"
 	"example.com/fairlead/deploy/local/postgres/postgrestest"
-	"example.com/fairlead/internal/testutil/eventually"
-	"example.com/fairlead/internal/testutil/testsize"
+	"example.com/fairlead/internal/pkg/testutil/eventually"
+	"example.com/fairlead/internal/pkg/testutil/porttest"
+	"example.com/fairlead/internal/pkg/testutil/testsize"
 )
 
 // Each round creates a batch of Proxies and deletes the previous batch. While both are in

@@ -21,7 +21,7 @@ import (
 
 	"example.com/fairlead/deploy/local/echo"
 	"example.com/fairlead/deploy/local/localtest"
-	"example.com/fairlead/deploy/local/ports/porttest"
+	"example.com/fairlead/internal/pkg/testutil/porttest"
 )
 
 // This file provides the servers that a production release depends on.

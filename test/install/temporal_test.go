@@ -22,8 +22,8 @@ import (
 	"google.golang.org/grpc/status"
 
 	"example.com/fairlead/deploy/local/localtest"
-	"example.com/fairlead/deploy/local/ports/porttest"
-	"example.com/fairlead/internal/testutil/eventually"
+	"example.com/fairlead/internal/pkg/testutil/eventually"
+	"example.com/fairlead/internal/pkg/testutil/porttest"
 	"example.com/fairlead/temporal/conn"
 	"example.com/fairlead/temporal/wire"
 )

@@ -16,7 +16,7 @@ import (
 	"testing"
 	"time"
 
-	"example.com/fairlead/deploy/local/ports/porttest"
+	"example.com/fairlead/internal/pkg/testutil/porttest"
 )
 
 func TestAPIRequiresDiscoveryTokenAndReloadsItsCertificate(t *testing.T) {

@@ -20,8 +20,8 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"example.com/fairlead/deploy/local/localtest"
-	"example.com/fairlead/deploy/local/ports/porttest"
-	"example.com/fairlead/internal/testutil/eventually"
+	"example.com/fairlead/internal/pkg/testutil/eventually"
+	"example.com/fairlead/internal/pkg/testutil/porttest"
 )
 
 func TestTracing(t *testing.T) {

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"example.com/fairlead/deploy/local/localtest"
-	"example.com/fairlead/internal/testutil/compat"
+	"example.com/fairlead/internal/pkg/testutil/compat"
 )
 
 func TestSoakNodeUpgradeFromRelease(t *testing.T) {

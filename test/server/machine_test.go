@@ -22,7 +22,7 @@ import (
 	"testing"
 	"time"
 
-	"example.com/fairlead/internal/testutil/eventually"
+	"example.com/fairlead/internal/pkg/testutil/eventually"
 )
 
 const (

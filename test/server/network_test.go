@@ -27,8 +27,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"example.com/fairlead/internal/pkg/testutil/eventually"
 	"example.com/fairlead/internal/proxies/gateway/authority"
-	"example.com/fairlead/internal/testutil/eventually"
 )
 
 const (

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"example.com/fairlead/internal/testutil/testsize"
+	"example.com/fairlead/internal/pkg/testutil/testsize"
 )
 
 const (

@@ -9,7 +9,7 @@ import (
 	"syscall"
 	"testing"
 
-	"example.com/fairlead/internal/testutil/eventually"
+	"example.com/fairlead/internal/pkg/testutil/eventually"
 )
 
 func TestSoakNodeOwnAddressesServeTheFirstClientAfterAReboot(t *testing.T) {

@@ -25,9 +25,9 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"example.com/fairlead/api/client"
-	"example.com/fairlead/internal/fakes/hetzner"
-	"example.com/fairlead/internal/proxies/probes/probeplan"
-	"example.com/fairlead/internal/testutil/testsize"
+	"example.com/fairlead/deploy/local/fakes/hetzner"
+	"example.com/fairlead/internal/pkg/testutil/testsize"
+	"example.com/fairlead/internal/proxies/probe/probeplan"
 )
 
 const (

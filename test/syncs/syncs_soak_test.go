@@ -9,7 +9,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"example.com/fairlead/internal/testutil/testsize"
+	"example.com/fairlead/internal/pkg/testutil/testsize"
 )
 
 // TestSoakDisturbedSyncs installs and upgrades add-ons with Kubernetes' own Deployment, ReplicaSet and Job controllers,

@@ -10,7 +10,7 @@ import (
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/deploy/local/localtest"
-	"example.com/fairlead/internal/testutil/operationtest"
+	"example.com/fairlead/deploy/local/localtest/operationtest"
 )
 
 func TestMain(m *testing.M) { os.Exit(localtest.Main(m)) }

@@ -7,7 +7,7 @@ import (
 	"go.temporal.io/sdk/workflow"
 
 	"example.com/fairlead/temporal/wire"
-	"example.com/fairlead/workflows/internal/poll"
+	"example.com/fairlead/workflows/internal/loop/poll"
 )
 
 // In the first attempt of a hold's poll, checks are up to 45 s apart, and each sends one heartbeat.

@@ -6,8 +6,8 @@ import (
 	"go.temporal.io/sdk/workflow"
 
 	"example.com/fairlead/temporal/wire"
-	"example.com/fairlead/workflows/internal/local"
 	"example.com/fairlead/workflows/internal/loop"
+	"example.com/fairlead/workflows/internal/loop/local"
 	"example.com/fairlead/workflows/internal/operation"
 )
 

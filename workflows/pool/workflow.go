@@ -14,7 +14,7 @@ import (
 
 	"example.com/fairlead/temporal/wire"
 	"example.com/fairlead/workflows/internal/loop"
-	"example.com/fairlead/workflows/internal/poll"
+	"example.com/fairlead/workflows/internal/loop/poll"
 )
 
 // Version is the version of the workflow logic that new runs follow. A run records it in its history when it

@@ -10,7 +10,7 @@ import (
 
 	"example.com/fairlead/temporal/wire"
 	"example.com/fairlead/workflows/internal/loop"
-	"example.com/fairlead/workflows/internal/poll"
+	"example.com/fairlead/workflows/internal/loop/poll"
 )
 
 const (

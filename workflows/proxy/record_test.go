@@ -15,8 +15,8 @@ import (
 	sdkworker "go.temporal.io/sdk/worker"
 
 	"example.com/fairlead/deploy/local/localtest"
-	"example.com/fairlead/internal/testutil/eventually"
-	"example.com/fairlead/internal/testutil/operationtest"
+	"example.com/fairlead/deploy/local/localtest/operationtest"
+	"example.com/fairlead/internal/pkg/testutil/eventually"
 	"example.com/fairlead/temporal/historytest"
 	"example.com/fairlead/temporal/wire"
 )

@@ -7,7 +7,7 @@ import (
 	"go.temporal.io/sdk/workflow"
 
 	"example.com/fairlead/temporal/wire"
-	"example.com/fairlead/workflows/internal/poll"
+	"example.com/fairlead/workflows/internal/loop/poll"
 )
 
 // turn is the result of the last AwaitTurn step: whether the provider's maxUnavailable allows this Proxy to

@@ -16,7 +16,7 @@ import (
 	"golang.org/x/sync/singleflight"
 	"google.golang.org/api/option"
 
-	"example.com/fairlead/activities/provider/internal/cloud"
+	"example.com/fairlead/activities/provider/cloud"
 	"example.com/fairlead/internal/pkg/googleauth"
 )
 

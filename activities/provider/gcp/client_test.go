@@ -15,7 +15,7 @@ import (
 	"golang.org/x/oauth2"
 
 	"example.com/fairlead/activities/provider"
-	"example.com/fairlead/activities/provider/internal/cloud"
+	"example.com/fairlead/activities/provider/cloud"
 )
 
 // emptyProject answers in memory, so that a test can use a fake clock.

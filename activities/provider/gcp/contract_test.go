@@ -12,7 +12,7 @@ import (
 	"example.com/fairlead/activities/provider/gcp"
 	"example.com/fairlead/activities/provider/providertest"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/internal/dev/gce"
+	"example.com/fairlead/deploy/local/fakes/gce"
 )
 
 const zone = "europe-west1-b"

@@ -8,7 +8,7 @@ import (
 	"cloud.google.com/go/compute/apiv1/computepb"
 
 	"example.com/fairlead/activities/provider"
-	"example.com/fairlead/activities/provider/internal/cloud"
+	"example.com/fairlead/activities/provider/cloud"
 )
 
 // Prepare checks access to the zone before anything is created. After a failed Create, the workflow needs a 404 to

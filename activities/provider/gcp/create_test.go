@@ -12,10 +12,10 @@ import (
 
 	"example.com/fairlead/activities/provider"
 	"example.com/fairlead/activities/provider/providertest"
-	"example.com/fairlead/api/crawl/secrets"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/internal/dev/gce"
-	"example.com/fairlead/internal/testutil/eventually"
+	"example.com/fairlead/deploy/local/fakes/gce"
+	"example.com/fairlead/internal/pkg/testutil/eventually"
+	"example.com/fairlead/internal/proxies/secrets"
 )
 
 func (c *cloud) create(req provider.Request) provider.Instance {

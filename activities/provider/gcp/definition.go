@@ -9,9 +9,9 @@ import (
 	"cloud.google.com/go/compute/apiv1/computepb"
 
 	"example.com/fairlead/activities/provider"
-	"example.com/fairlead/activities/provider/internal/cloud"
+	"example.com/fairlead/activities/provider/cloud"
+	"example.com/fairlead/activities/provider/squid"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/internal/proxies/squid"
 )
 
 const (

@@ -20,8 +20,8 @@ import (
 	"example.com/fairlead/activities/provider"
 	"example.com/fairlead/activities/provider/gcp"
 	"example.com/fairlead/activities/provider/providertest"
-	"example.com/fairlead/internal/dev/gce"
-	"example.com/fairlead/internal/testutil/eventually"
+	"example.com/fairlead/deploy/local/fakes/gce"
+	"example.com/fairlead/internal/pkg/testutil/eventually"
 )
 
 func TestDefaultScriptIsAStartupScriptOnEveryImage(t *testing.T) {

@@ -13,7 +13,7 @@ import (
 	"sync"
 	"testing"
 
-	"example.com/fairlead/internal/dev/gce"
+	"example.com/fairlead/deploy/local/fakes/gce"
 )
 
 // discovery is Google's machine-readable description of the Compute Engine API.

@@ -11,7 +11,7 @@ import (
 	"google.golang.org/api/iterator"
 
 	"example.com/fairlead/activities/provider"
-	"example.com/fairlead/activities/provider/internal/cloud"
+	"example.com/fairlead/activities/provider/cloud"
 )
 
 // pageSize is the largest page size that the API allows in a list request.

@@ -16,7 +16,7 @@ import (
 	"example.com/fairlead/activities/provider"
 	"example.com/fairlead/activities/provider/gcp"
 	"example.com/fairlead/activities/provider/providertest"
-	"example.com/fairlead/internal/dev/gce"
+	"example.com/fairlead/deploy/local/fakes/gce"
 )
 
 func (c *cloud) addOwned(zone, uid, status string) {

@@ -9,7 +9,7 @@ import (
 	"cloud.google.com/go/compute/apiv1/computepb"
 
 	"example.com/fairlead/activities/provider"
-	"example.com/fairlead/activities/provider/internal/cloud"
+	"example.com/fairlead/activities/provider/cloud"
 )
 
 // labelLegacyUID marks the instances of the legacy operator, which Fairlead replaces.

@@ -9,7 +9,7 @@ import (
 
 	"example.com/fairlead/activities/provider"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/api/kube"
+	"example.com/fairlead/internal/pkg/kube"
 )
 
 // controller returns the pod's controller reference. kubectl drain requires --force to evict a pod that has none.

@@ -9,7 +9,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"example.com/fairlead/activities/provider"
-	"example.com/fairlead/api/kube"
+	"example.com/fairlead/internal/pkg/kube"
 )
 
 // Create creates the pod and, if the proxy has a login, its Secret. It returns

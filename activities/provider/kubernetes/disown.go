@@ -9,7 +9,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"example.com/fairlead/activities/provider"
-	"example.com/fairlead/api/kube"
+	"example.com/fairlead/internal/pkg/kube"
 )
 
 // Disown removes the ownership labels from the pod and its Secret, and the pod's

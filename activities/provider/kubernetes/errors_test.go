@@ -13,7 +13,7 @@ import (
 	"example.com/fairlead/activities/provider/providertest"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/deploy/local/localtest"
-	"example.com/fairlead/internal/testutil/eventually"
+	"example.com/fairlead/internal/pkg/testutil/eventually"
 )
 
 func TestAPIErrorsAreClassified(t *testing.T) {

@@ -14,8 +14,8 @@ import (
 
 	"example.com/fairlead/activities/provider"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/api/kube"
-	"example.com/fairlead/internal/pkg/files/reload"
+	"example.com/fairlead/internal/pkg/fileutil/reload"
+	"example.com/fairlead/internal/pkg/kube"
 )
 
 // identityTimeout limits the request for a cluster's UID, so that an unresponsive cluster cannot block a Proxy's

@@ -7,8 +7,8 @@ import (
 	"k8s.io/utils/ptr"
 
 	"example.com/fairlead/activities/provider"
+	"example.com/fairlead/activities/provider/squid"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/internal/proxies/squid"
 )
 
 // Names and paths within a pod. squidUser is the UID of "proxy" on Debian and Ubuntu.

@@ -20,11 +20,11 @@ import (
 	"example.com/fairlead/activities/provider"
 	"example.com/fairlead/activities/provider/kubernetes"
 	"example.com/fairlead/activities/provider/providertest"
-	"example.com/fairlead/api/crawl/secrets"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/deploy/local"
 	"example.com/fairlead/deploy/local/localtest"
-	"example.com/fairlead/internal/testutil/eventually"
+	"example.com/fairlead/internal/pkg/testutil/eventually"
+	"example.com/fairlead/internal/proxies/secrets"
 )
 
 const nodeImage = "localhost/squid:dev"

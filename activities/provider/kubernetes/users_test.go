@@ -12,8 +12,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
 
 	"example.com/fairlead/activities/provider/providertest"
-	"example.com/fairlead/api/crawl/secrets"
 	"example.com/fairlead/deploy/local/localtest"
+	"example.com/fairlead/internal/proxies/secrets"
 )
 
 func TestCredentialsAreInTheSecretOnlyAndHashed(t *testing.T) {

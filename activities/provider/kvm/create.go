@@ -14,7 +14,7 @@ import (
 	"libvirt.org/go/libvirtxml"
 
 	"example.com/fairlead/activities/provider"
-	"example.com/fairlead/internal/proxies/squid"
+	"example.com/fairlead/activities/provider/squid"
 )
 
 // Create defines and starts the domain, continuing where an earlier call stopped.

@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"example.com/fairlead/activities/provider"
-	"example.com/fairlead/internal/pkg/messages/foreign"
+	"example.com/fairlead/internal/pkg/text/foreign"
 )
 
 // stallTimeout cancels a download that has stopped making progress.

@@ -13,10 +13,10 @@ import (
 	"time"
 
 	"example.com/fairlead/activities/provider"
-	"example.com/fairlead/api/crawl/secrets"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/internal/dev/kvmhost"
-	"example.com/fairlead/internal/testutil/eventually"
+	"example.com/fairlead/deploy/local/fakes/kvmhost"
+	"example.com/fairlead/internal/pkg/testutil/eventually"
+	"example.com/fairlead/internal/proxies/secrets"
 )
 
 // BenchmarkTinyGuestServes measures from Create to the first proxied request.

@@ -19,8 +19,8 @@ import (
 	"time"
 
 	"example.com/fairlead/activities/provider"
-	"example.com/fairlead/internal/dev/kvmhost"
-	"example.com/fairlead/internal/testutil/testsize"
+	"example.com/fairlead/deploy/local/fakes/kvmhost"
+	"example.com/fairlead/internal/pkg/testutil/testsize"
 )
 
 func TestSoakNodeHost(t *testing.T) {

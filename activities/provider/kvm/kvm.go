@@ -12,9 +12,9 @@ import (
 	"k8s.io/utils/ptr"
 
 	"example.com/fairlead/activities/provider"
+	"example.com/fairlead/activities/provider/squid"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/internal/proxies/providertype"
-	"example.com/fairlead/internal/proxies/squid"
 )
 
 // Type is the type of this provider in the providers file.

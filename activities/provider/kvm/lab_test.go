@@ -16,8 +16,8 @@ import (
 	"example.com/fairlead/activities/provider/kvm"
 	"example.com/fairlead/activities/provider/providertest"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/internal/dev/kvmhost"
-	"example.com/fairlead/internal/testutil/eventually"
+	"example.com/fairlead/deploy/local/fakes/kvmhost"
+	"example.com/fairlead/internal/pkg/testutil/eventually"
 )
 
 // lab is a real libvirt host. Its default image is a blank disk, on which a

@@ -10,7 +10,7 @@ import (
 	"slices"
 	"strings"
 
-	"example.com/fairlead/internal/proxies/squid"
+	"example.com/fairlead/activities/provider/squid"
 )
 
 var (

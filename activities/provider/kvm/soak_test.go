@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"example.com/fairlead/activities/provider"
-	"example.com/fairlead/internal/dev/kvmhost"
-	"example.com/fairlead/internal/testutil/eventually"
-	"example.com/fairlead/internal/testutil/testsize"
+	"example.com/fairlead/deploy/local/fakes/kvmhost"
+	"example.com/fairlead/internal/pkg/testutil/eventually"
+	"example.com/fairlead/internal/pkg/testutil/testsize"
 )
 
 func TestSoakNodeTinyGuestServesTimed(t *testing.T) {

@@ -11,7 +11,7 @@ import (
 	"syscall"
 
 	"example.com/fairlead/activities/provider"
-	"example.com/fairlead/activities/provider/process/holder"
+	"example.com/fairlead/internal/pkg/ports/holder"
 )
 
 // maxProbes bounds how many addresses are tried for one instance.

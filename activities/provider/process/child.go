@@ -14,8 +14,8 @@ import (
 
 	"example.com/fairlead/activities/provider"
 	"example.com/fairlead/activities/provider/process/forward"
-	"example.com/fairlead/activities/provider/process/internal/exit"
-	"example.com/fairlead/activities/provider/process/life"
+	"example.com/fairlead/activities/provider/process/forward/exit"
+	"example.com/fairlead/activities/provider/process/forward/life"
 )
 
 const (

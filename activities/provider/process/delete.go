@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"example.com/fairlead/activities/provider"
-	"example.com/fairlead/activities/provider/process/internal/shared"
-	"example.com/fairlead/activities/provider/process/life"
+	"example.com/fairlead/activities/provider/process/forward/life"
+	"example.com/fairlead/activities/provider/process/forward/shared"
 )
 
 // Delete stops the process and removes the instance before it returns. It ignores an instance of another

@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"example.com/fairlead/activities/provider"
-	"example.com/fairlead/activities/provider/process/internal/exit"
+	"example.com/fairlead/activities/provider/process/forward/exit"
 )
 
 const (

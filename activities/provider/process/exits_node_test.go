@@ -26,9 +26,9 @@ import (
 
 	"example.com/fairlead/activities/provider"
 	"example.com/fairlead/activities/provider/process"
-	"example.com/fairlead/activities/provider/process/internal/exit"
-	"example.com/fairlead/internal/proxies/exitrefusal"
-	"example.com/fairlead/internal/testutil/eventually"
+	"example.com/fairlead/activities/provider/process/forward/exit"
+	"example.com/fairlead/internal/pkg/testutil/eventually"
+	"example.com/fairlead/internal/proxies/tunnel/exitrefusal"
 )
 
 const exitHosts = `

@@ -12,7 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"example.com/fairlead/activities/provider"
-	"example.com/fairlead/activities/provider/process/internal/ofd"
+	"example.com/fairlead/activities/provider/process/forward/ofd"
 )
 
 const (

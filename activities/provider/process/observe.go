@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 
 	"example.com/fairlead/activities/provider"
-	"example.com/fairlead/activities/provider/process/life"
+	"example.com/fairlead/activities/provider/process/forward/life"
 )
 
 // processState is the state of an instance's process.

@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"example.com/fairlead/activities/provider"
-	"example.com/fairlead/activities/provider/process/internal/exit"
-	"example.com/fairlead/activities/provider/process/life"
+	"example.com/fairlead/activities/provider/process/forward/exit"
+	"example.com/fairlead/activities/provider/process/forward/life"
 )
 
 // Type is the type of this provider in the providers file.

@@ -21,12 +21,12 @@ import (
 
 	"example.com/fairlead/activities/provider"
 	"example.com/fairlead/activities/provider/process"
-	"example.com/fairlead/activities/provider/process/forward/forwardtest"
-	"example.com/fairlead/activities/provider/process/life"
+	"example.com/fairlead/activities/provider/process/forward/life"
 	"example.com/fairlead/activities/provider/providertest"
-	"example.com/fairlead/api/crawl/secrets"
+	"example.com/fairlead/activities/provider/providertest/forwardtest"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/internal/testutil/eventually"
+	"example.com/fairlead/internal/pkg/testutil/eventually"
+	"example.com/fairlead/internal/proxies/secrets"
 )
 
 // The arguments that make this test program a proxy; a stubborn one ignores SIGTERM.

@@ -13,7 +13,7 @@ import (
 	"syscall"
 
 	"example.com/fairlead/activities/provider"
-	"example.com/fairlead/activities/provider/process/internal/shared"
+	"example.com/fairlead/activities/provider/process/forward/shared"
 )
 
 // sharedLog receives only the errors that end a shared process.

@@ -17,8 +17,8 @@ import (
 	"example.com/fairlead/activities/provider"
 	"example.com/fairlead/activities/provider/process"
 	"example.com/fairlead/activities/provider/process/forward"
-	"example.com/fairlead/activities/provider/process/life"
-	"example.com/fairlead/internal/testutil/eventually"
+	"example.com/fairlead/activities/provider/process/forward/life"
+	"example.com/fairlead/internal/pkg/testutil/eventually"
 )
 
 const routedExits = "2001:db8:64::/64"

@@ -11,7 +11,7 @@ import (
 
 	"example.com/fairlead/activities/provider"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/internal/pkg/files/atomicfile"
+	"example.com/fairlead/internal/pkg/fileutil/atomicfile"
 )
 
 // identityFile holds the identity of a state directory: a random ID that is written when the directory is created.

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"example.com/fairlead/activities/provider"
-	"example.com/fairlead/api/crawl/secrets"
-	"example.com/fairlead/internal/testutil/eventually"
+	"example.com/fairlead/internal/pkg/testutil/eventually"
+	"example.com/fairlead/internal/proxies/secrets"
 )
 
 // timeouts lists the deadlines with which the tests interrupt a call. They range from zero to about the time that

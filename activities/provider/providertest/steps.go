@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"example.com/fairlead/activities/provider"
-	"example.com/fairlead/internal/testutil/eventually"
+	"example.com/fairlead/internal/pkg/testutil/eventually"
 )
 
 // deleteTimeout allows for a cloud VM, which can take minutes to shut down.

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"example.com/fairlead/deploy/local/child"
-	"example.com/fairlead/internal/testutil/eventually"
+	"example.com/fairlead/internal/pkg/testutil/eventually"
 )
 
 // awaitStatus waits until the only child of g satisfies want.

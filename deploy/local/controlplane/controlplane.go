@@ -12,8 +12,8 @@ import (
 
 	"k8s.io/client-go/rest"
 
-	"example.com/fairlead/api/kube"
 	"example.com/fairlead/deploy/local/child"
+	"example.com/fairlead/internal/pkg/kube"
 )
 
 // NodeName is the name of the only node that the cluster may have.

@@ -15,12 +15,12 @@ import (
 	"k8s.io/utils/clock"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"example.com/fairlead/activities/addon/setstore"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/deploy"
 	"example.com/fairlead/deploy/local/controlplane"
 	"example.com/fairlead/deploy/local/localtest"
-	"example.com/fairlead/internal/testutil/eventually"
+	"example.com/fairlead/internal/addons/storage/setstore"
+	"example.com/fairlead/internal/pkg/testutil/eventually"
 )
 
 const system = "fairlead-system"

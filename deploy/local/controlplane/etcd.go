@@ -15,7 +15,7 @@ import (
 	"k8s.io/client-go/rest"
 
 	"example.com/fairlead/deploy/local/child"
-	"example.com/fairlead/deploy/local/ports"
+	"example.com/fairlead/internal/pkg/ports"
 )
 
 // copyPageSize is the number of keys that CopyEtcd reads at once. A value can have 1.5 MiB.

@@ -7,7 +7,7 @@ import (
 	"k8s.io/client-go/tools/clientcmd"
 	clientcmdapi "k8s.io/client-go/tools/clientcmd/api"
 
-	"example.com/fairlead/internal/pkg/files/atomicfile"
+	"example.com/fairlead/internal/pkg/fileutil/atomicfile"
 )
 
 // contextName names the cluster, the user and the context in every kubeconfig.

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"example.com/fairlead/deploy/local/localtest"
-	"example.com/fairlead/internal/testutil/testcluster"
+	"example.com/fairlead/deploy/local/testcluster"
 )
 
 func TestMain(m *testing.M) {

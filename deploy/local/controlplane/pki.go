@@ -10,8 +10,8 @@ import (
 	"os"
 	"path/filepath"
 
-	"example.com/fairlead/internal/pkg/files/atomicfile"
-	"example.com/fairlead/internal/pkg/files/localcert"
+	"example.com/fairlead/internal/pkg/fileutil/atomicfile"
+	"example.com/fairlead/internal/pkg/localcert"
 )
 
 // leaf describes a leaf certificate, stored as <name>.crt and <name>.key.

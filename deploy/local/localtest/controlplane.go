@@ -6,8 +6,8 @@ import (
 
 	"k8s.io/client-go/rest"
 
-	"example.com/fairlead/api/kube"
-	"example.com/fairlead/internal/testutil/testcluster"
+	"example.com/fairlead/deploy/local/testcluster"
+	"example.com/fairlead/internal/pkg/kube"
 )
 
 // ControlPlane returns administrator credentials for an API server with Fairlead's CRDs. The tests of a package

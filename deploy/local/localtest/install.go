@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"example.com/fairlead/internal/testutil/testinput"
+	"example.com/fairlead/internal/pkg/testutil/testinput"
 )
 
 // installer installs programs when `go test` runs without make.

@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"example.com/fairlead/internal/testutil/testinput"
+	"example.com/fairlead/internal/pkg/testutil/testinput"
 )
 
 // Program returns the path of an executable in Dir or on PATH. It fails the test if there is none.

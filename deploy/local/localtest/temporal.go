@@ -14,8 +14,8 @@ import (
 	"go.temporal.io/sdk/log"
 
 	"example.com/fairlead/deploy/local/controlplane"
-	"example.com/fairlead/deploy/local/ports"
 	"example.com/fairlead/deploy/local/temporal"
+	"example.com/fairlead/internal/pkg/ports"
 )
 
 // namespaceCount returns how many namespaces this package's tests may use. They are created before the server

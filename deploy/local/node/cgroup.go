@@ -11,7 +11,7 @@ import (
 	"syscall"
 	"time"
 
-	"example.com/fairlead/internal/pkg/kube/cgroups"
+	"example.com/fairlead/deploy/local/node/cgroups"
 )
 
 // cgroups returns the node's root cgroup in each hierarchy of the host. kubelet creates all of its cgroups

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"example.com/fairlead/deploy/local/ports"
 	"example.com/fairlead/deploy/local/postgres"
+	"example.com/fairlead/internal/pkg/ports"
 )
 
 // PostgreSQL refuses to run as root, so root starts it as another user.

@@ -18,10 +18,10 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"example.com/fairlead/deploy/local/child"
-	"example.com/fairlead/deploy/local/ports"
 	"example.com/fairlead/deploy/local/postgres"
 	"example.com/fairlead/deploy/local/postgres/postgrestest"
-	"example.com/fairlead/internal/testutil/eventually"
+	"example.com/fairlead/internal/pkg/ports"
+	"example.com/fairlead/internal/pkg/testutil/eventually"
 )
 
 // envOwned makes the test binary start a server in that directory and wait to be killed.

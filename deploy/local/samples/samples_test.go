@@ -16,14 +16,14 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"sigs.k8s.io/yaml"
 
-	"example.com/fairlead/activities/addon/charts"
-	"example.com/fairlead/activities/addon/folder"
-	"example.com/fairlead/activities/addon/manifest"
-	"example.com/fairlead/activities/addon/render"
-	"example.com/fairlead/activities/git"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/deploy"
 	"example.com/fairlead/deploy/local/samples"
+	"example.com/fairlead/internal/addons/charts"
+	"example.com/fairlead/internal/addons/folder"
+	"example.com/fairlead/internal/addons/git"
+	"example.com/fairlead/internal/addons/manifest"
+	"example.com/fairlead/internal/addons/render"
 )
 
 // writeSamples writes the samples and serves their charts.

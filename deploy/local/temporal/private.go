@@ -6,7 +6,7 @@ import (
 	"os"
 	"slices"
 
-	"example.com/fairlead/internal/pkg/files/localcert"
+	"example.com/fairlead/internal/pkg/localcert"
 )
 
 // writeCredential writes a new self-signed certificate and its key to file, and returns a client's configuration.

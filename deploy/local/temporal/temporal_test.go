@@ -12,8 +12,8 @@ import (
 
 	"example.com/fairlead/deploy/local/child"
 	"example.com/fairlead/deploy/local/localtest"
-	"example.com/fairlead/deploy/local/ports"
 	"example.com/fairlead/deploy/local/temporal"
+	"example.com/fairlead/internal/pkg/ports"
 	"example.com/fairlead/temporal/wire"
 )
 

@@ -9,12 +9,12 @@ import (
 
 	"sigs.k8s.io/yaml"
 
-	"example.com/fairlead/activities/addon/manifest"
-	"example.com/fairlead/activities/addon/mask"
-	"example.com/fairlead/activities/addon/source"
-	"example.com/fairlead/internal/addons/gitops/checkout"
-	"example.com/fairlead/internal/pkg/messages/linediff"
-	"example.com/fairlead/internal/pkg/messages/text"
+	"example.com/fairlead/internal/addons/checkout"
+	"example.com/fairlead/internal/addons/manifest"
+	"example.com/fairlead/internal/addons/mask"
+	"example.com/fairlead/internal/addons/source"
+	"example.com/fairlead/internal/pkg/linediff"
+	"example.com/fairlead/internal/pkg/text"
 )
 
 const random = "<random>"

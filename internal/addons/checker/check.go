@@ -18,10 +18,10 @@ import (
 	"github.com/go-git/go-git/v5/plumbing"
 	"k8s.io/apimachinery/pkg/util/sets"
 
-	"example.com/fairlead/activities/addon/source"
-	"example.com/fairlead/internal/addons/gitops/checkout"
-	"example.com/fairlead/internal/addons/healthcheck"
-	"example.com/fairlead/internal/pkg/messages/text"
+	"example.com/fairlead/internal/addons/checkout"
+	"example.com/fairlead/internal/addons/health/healthcheck"
+	"example.com/fairlead/internal/addons/source"
+	"example.com/fairlead/internal/pkg/text"
 )
 
 // Check is one run of the command.

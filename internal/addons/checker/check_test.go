@@ -8,10 +8,10 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"example.com/fairlead/activities/addon/source"
-	"example.com/fairlead/activities/git"
 	"example.com/fairlead/internal/addons/checker"
-	"example.com/fairlead/internal/testutil/gittest"
+	"example.com/fairlead/internal/addons/git"
+	"example.com/fairlead/internal/addons/source"
+	"example.com/fairlead/internal/pkg/testutil/gittest"
 )
 
 func configMap(name, data string) string {

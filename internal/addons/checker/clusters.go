@@ -9,9 +9,9 @@ import (
 	"path/filepath"
 	"slices"
 
-	"example.com/fairlead/activities/addon/render"
-	"example.com/fairlead/api/addons/definition"
-	"example.com/fairlead/internal/addons/gitops/checkout"
+	"example.com/fairlead/internal/addons/checkout"
+	"example.com/fairlead/internal/addons/definition"
+	"example.com/fairlead/internal/addons/render"
 )
 
 // This file checks a repository whose definitions select clusters. Each cluster is checked as a repository of its own.

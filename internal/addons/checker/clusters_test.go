@@ -9,13 +9,13 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"example.com/fairlead/activities/addon/manifest"
-	"example.com/fairlead/activities/addon/render"
-	"example.com/fairlead/activities/addon/render/rendertest"
-	"example.com/fairlead/activities/addon/source"
-	"example.com/fairlead/activities/git"
 	"example.com/fairlead/internal/addons/checker"
-	"example.com/fairlead/internal/testutil/gittest"
+	"example.com/fairlead/internal/addons/git"
+	"example.com/fairlead/internal/addons/manifest"
+	"example.com/fairlead/internal/addons/render"
+	"example.com/fairlead/internal/addons/render/rendertest"
+	"example.com/fairlead/internal/addons/source"
+	"example.com/fairlead/internal/pkg/testutil/gittest"
 )
 
 const threeClusters = `clusters:

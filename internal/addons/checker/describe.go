@@ -9,13 +9,13 @@ import (
 	"reflect"
 	"slices"
 
-	"example.com/fairlead/activities/addon/kept"
-	"example.com/fairlead/activities/addon/source"
-	"example.com/fairlead/activities/fetch"
-	"example.com/fairlead/api/addons/definition"
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/addons/gitops/checkout"
-	"example.com/fairlead/internal/addons/healthcheck"
+	"example.com/fairlead/internal/addons/checkout"
+	"example.com/fairlead/internal/addons/definition"
+	"example.com/fairlead/internal/addons/health/healthcheck"
+	"example.com/fairlead/internal/addons/source"
+	"example.com/fairlead/internal/addons/storage"
+	"example.com/fairlead/internal/pkg/fetch"
 )
 
 // Version is one side of a change to a definition.

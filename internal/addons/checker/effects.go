@@ -11,10 +11,10 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
 
-	"example.com/fairlead/activities/addon/hooks"
-	"example.com/fairlead/activities/addon/look"
-	"example.com/fairlead/activities/addon/manifest"
-	"example.com/fairlead/activities/addon/source"
+	"example.com/fairlead/internal/addons/hooks"
+	"example.com/fairlead/internal/addons/manifest"
+	"example.com/fairlead/internal/addons/preview"
+	"example.com/fairlead/internal/addons/source"
 )
 
 // This file lists what a sync does to each object of a proposal.

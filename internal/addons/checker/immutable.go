@@ -15,10 +15,10 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
 
-	"example.com/fairlead/activities/addon/manifest"
-	"example.com/fairlead/activities/addon/mask"
-	"example.com/fairlead/activities/addon/plan"
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/addons/manifest"
+	"example.com/fairlead/internal/addons/mask"
+	"example.com/fairlead/internal/addons/plan"
 )
 
 // This file predicts which updates the API server will refuse. Where that depends on the cluster, it does not warn.

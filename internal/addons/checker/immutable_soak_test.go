@@ -9,8 +9,8 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"example.com/fairlead/activities/addon/manifest"
 	"example.com/fairlead/deploy/local/localtest"
+	"example.com/fairlead/internal/addons/manifest"
 )
 
 func TestMain(m *testing.M) { os.Exit(localtest.Main(m)) }

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"example.com/fairlead/internal/testutil/gittest"
+	"example.com/fairlead/internal/pkg/testutil/gittest"
 )
 
 // In these manifests, NAME is the object's name and EDIT is the text that an edit replaces.

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"example.com/fairlead/internal/pkg/messages/text"
+	"example.com/fairlead/internal/pkg/text"
 )
 
 const (

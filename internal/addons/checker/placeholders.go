@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"example.com/fairlead/activities/addon/manifest"
+	"example.com/fairlead/internal/addons/manifest"
 )
 
 // placeholderText matches a placeholder or a misspelling of one, up to the end of the variable's name. Group 1 is the $

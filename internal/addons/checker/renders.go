@@ -8,10 +8,10 @@ import (
 	"reflect"
 	"slices"
 
-	"example.com/fairlead/activities/addon/folder"
-	"example.com/fairlead/activities/addon/manifest"
-	"example.com/fairlead/activities/addon/source"
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/addons/folder"
+	"example.com/fairlead/internal/addons/manifest"
+	"example.com/fairlead/internal/addons/source"
 )
 
 // This file avoids renders, of which many clusters would need too many.

@@ -8,7 +8,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"example.com/fairlead/internal/addons/checker"
-	"example.com/fairlead/internal/testutil/gittest"
+	"example.com/fairlead/internal/pkg/testutil/gittest"
 )
 
 // encrypted returns YAML in the form of a SOPS file, with `ciphertext` in place of the text's %s. No key opens it.

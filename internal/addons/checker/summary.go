@@ -10,7 +10,7 @@ import (
 
 	"k8s.io/apimachinery/pkg/util/sets"
 
-	"example.com/fairlead/api/addons/definition"
+	"example.com/fairlead/internal/addons/definition"
 )
 
 // The titles of changes that the table of clusters shows, or words differently.

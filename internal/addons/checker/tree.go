@@ -13,13 +13,13 @@ import (
 
 	"k8s.io/apimachinery/pkg/util/sets"
 
-	"example.com/fairlead/activities/addon/manifest"
-	"example.com/fairlead/activities/addon/render"
-	"example.com/fairlead/activities/addon/source"
-	"example.com/fairlead/api/addons/definition"
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/addons/gitops/checkout"
+	"example.com/fairlead/internal/addons/checkout"
+	"example.com/fairlead/internal/addons/definition"
+	"example.com/fairlead/internal/addons/manifest"
 	"example.com/fairlead/internal/addons/promotion/follow"
+	"example.com/fairlead/internal/addons/render"
+	"example.com/fairlead/internal/addons/source"
 )
 
 // version is what was read from either the git working copy or a commit.

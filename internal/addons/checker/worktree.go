@@ -10,7 +10,7 @@ import (
 	gogit "github.com/go-git/go-git/v5"
 	"github.com/go-git/go-git/v5/plumbing/filemode"
 
-	"example.com/fairlead/activities/git"
+	"example.com/fairlead/internal/addons/git"
 )
 
 // workTree is a working copy as the cluster reads it: without the content of its submodules.

@@ -10,7 +10,7 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"sigs.k8s.io/yaml"
 
-	"example.com/fairlead/activities/addon/render"
+	"example.com/fairlead/internal/addons/render"
 )
 
 // appsChart is the Argo project's chart that renders Applications from its values.

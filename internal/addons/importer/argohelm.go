@@ -9,9 +9,9 @@ import (
 	"slices"
 	"strings"
 
-	"example.com/fairlead/activities/addon/render"
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/addons/helmvalues"
+	"example.com/fairlead/internal/addons/render"
+	"example.com/fairlead/internal/addons/render/helmvalues"
 )
 
 type argoHelm struct {

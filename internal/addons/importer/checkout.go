@@ -14,7 +14,7 @@ import (
 	"github.com/go-git/go-git/v5/plumbing"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/addons/giturl"
+	"example.com/fairlead/internal/addons/git/giturl"
 )
 
 var (

@@ -7,7 +7,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"example.com/fairlead/internal/pkg/commands/contexts"
+	"example.com/fairlead/cmd/contexts"
 )
 
 const (

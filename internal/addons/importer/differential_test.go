@@ -12,10 +12,10 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"example.com/fairlead/activities/addon/manifest"
-	"example.com/fairlead/activities/addon/source"
-	"example.com/fairlead/api/addons/definition"
 	"example.com/fairlead/deploy/local/localtest"
+	"example.com/fairlead/internal/addons/definition"
+	"example.com/fairlead/internal/addons/manifest"
+	"example.com/fairlead/internal/addons/source"
 )
 
 var update = flag.Bool("update", false, "rewrite the golden files")

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"example.com/fairlead/internal/pkg/commands/contexts"
+	"example.com/fairlead/cmd/contexts"
 )
 
 // resources maps app kinds to kubectl resource names. The names are fully qualified, because other operators

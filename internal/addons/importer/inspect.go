@@ -14,9 +14,9 @@ import (
 	"sigs.k8s.io/kustomize/api/types"
 	"sigs.k8s.io/yaml"
 
-	"example.com/fairlead/activities/addon/folder"
-	"example.com/fairlead/activities/addon/source"
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/addons/folder"
+	"example.com/fairlead/internal/addons/source"
 )
 
 var remoteResource = regexp.MustCompile(`^(?:git::)?(?:[a-z+]+://(?:[^/@]*@)?([^/:]+)|[\w.-]+@([\w.-]+):|(github\.com)[/:])`)

@@ -4,9 +4,9 @@ import (
 	"slices"
 	"strings"
 
-	"example.com/fairlead/activities/addon/folder"
-	"example.com/fairlead/activities/addon/manifest"
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/addons/folder"
+	"example.com/fairlead/internal/addons/manifest"
 )
 
 const (

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"example.com/fairlead/activities/addon/manifest"
 	"example.com/fairlead/deploy/local/localtest"
+	"example.com/fairlead/internal/addons/manifest"
 )
 
 func TestFluxsOwnManifestsAreLeftOut(t *testing.T) {

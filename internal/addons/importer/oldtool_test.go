@@ -8,8 +8,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"example.com/fairlead/activities/addon/source"
-	"example.com/fairlead/api/addons/definition"
+	"example.com/fairlead/internal/addons/definition"
+	"example.com/fairlead/internal/addons/source"
 )
 
 func TestTheOldToolGetsNoAddon(t *testing.T) {

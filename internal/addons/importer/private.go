@@ -8,8 +8,8 @@ import (
 
 	"helm.sh/helm/v3/pkg/release"
 
-	"example.com/fairlead/activities/addon/manifest"
-	"example.com/fairlead/activities/addon/mask"
+	"example.com/fairlead/internal/addons/manifest"
+	"example.com/fairlead/internal/addons/mask"
 )
 
 // minEmbedded is the minimum length of a value for substring matching against Secret data. A shorter value would

@@ -6,7 +6,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"helm.sh/helm/v3/pkg/release"
 
-	"example.com/fairlead/activities/addon/render"
+	"example.com/fairlead/internal/addons/render"
 )
 
 func TestSecretValuesAreSplitOff(t *testing.T) {

@@ -10,7 +10,7 @@ import (
 	"slices"
 	"strings"
 
-	"example.com/fairlead/internal/pkg/messages/text"
+	"example.com/fairlead/internal/pkg/text"
 )
 
 // renovateFiles are the files in which Renovate looks for a repository's configuration.

@@ -9,8 +9,8 @@ import (
 	"slices"
 	"strings"
 
-	"example.com/fairlead/activities/addon/manifest"
-	"example.com/fairlead/activities/addon/render"
+	"example.com/fairlead/internal/addons/manifest"
+	"example.com/fairlead/internal/addons/render"
 )
 
 // maxListed is the number of objects that one line of the report names.

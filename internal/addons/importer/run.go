@@ -10,8 +10,8 @@ import (
 	"slices"
 	"strings"
 
-	"example.com/fairlead/activities/addon/cluster"
-	"example.com/fairlead/internal/pkg/commands/contexts"
+	"example.com/fairlead/cmd/contexts"
+	"example.com/fairlead/internal/addons/cluster"
 )
 
 func (o *options) run(ctx context.Context, stdin io.Reader, stdout io.Writer) error {

@@ -15,7 +15,7 @@ import (
 	"sigs.k8s.io/kustomize/api/konfig"
 	"sigs.k8s.io/yaml"
 
-	"example.com/fairlead/activities/addon/manifest"
+	"example.com/fairlead/internal/addons/manifest"
 )
 
 const (

@@ -11,7 +11,7 @@ import (
 	"github.com/gobwas/glob"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/addons/promotion/window"
+	"example.com/fairlead/internal/addons/window"
 )
 
 const (

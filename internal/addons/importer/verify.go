@@ -14,8 +14,8 @@ import (
 	"slices"
 	"strings"
 
-	"example.com/fairlead/api/addons/definition"
-	"example.com/fairlead/internal/pkg/messages/text"
+	"example.com/fairlead/internal/addons/definition"
+	"example.com/fairlead/internal/pkg/text"
 )
 
 const (

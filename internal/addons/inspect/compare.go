@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"net/url"
 
-	"example.com/fairlead/activities/addon/manifest"
-	"example.com/fairlead/activities/addon/plan"
-	"example.com/fairlead/activities/addon/setstore"
 	api "example.com/fairlead/api/client"
+	"example.com/fairlead/internal/addons/manifest"
+	"example.com/fairlead/internal/addons/plan"
+	"example.com/fairlead/internal/addons/storage/setstore"
 )
 
 // Compare returns the objects and hooks that differ between the stored renders of two revisions of an add-on.

@@ -13,11 +13,11 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/client-go/kubernetes/scheme"
 
-	"example.com/fairlead/activities/addon/manifest"
-	"example.com/fairlead/activities/addon/mask"
-	"example.com/fairlead/activities/addon/setstore"
 	api "example.com/fairlead/api/client"
-	"example.com/fairlead/internal/addons/promotion/derived"
+	"example.com/fairlead/internal/addons/manifest"
+	"example.com/fairlead/internal/addons/mask"
+	"example.com/fairlead/internal/addons/mask/derived"
+	"example.com/fairlead/internal/addons/storage/setstore"
 )
 
 // imageForm tells an image from a pattern, such as the "!*:latest" of an admission policy.

@@ -10,8 +10,8 @@ import (
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	api "example.com/fairlead/api/client"
-	"example.com/fairlead/internal/addons/promotion/workload"
-	"example.com/fairlead/internal/pkg/messages/text"
+	"example.com/fairlead/internal/addons/workload"
+	"example.com/fairlead/internal/pkg/text"
 )
 
 const maxPods = 50

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	api "example.com/fairlead/api/client"
-	"example.com/fairlead/internal/addons/outdated"
+	"example.com/fairlead/internal/addons/charts/outdated"
 )
 
 // Path is where a worker serves its Inspector.

@@ -13,7 +13,7 @@ import (
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	api "example.com/fairlead/api/client"
-	"example.com/fairlead/internal/pkg/messages/text"
+	"example.com/fairlead/internal/pkg/text"
 )
 
 // ownedKinds are the kinds that the tree shows besides pods. Only their metadata is read.

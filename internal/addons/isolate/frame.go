@@ -10,7 +10,7 @@ import (
 
 	kjson "sigs.k8s.io/json"
 
-	"example.com/fairlead/activities/fetch"
+	"example.com/fairlead/internal/pkg/fetch"
 )
 
 // commonClasses are the sentinel errors that every job preserves.

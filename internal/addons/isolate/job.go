@@ -8,7 +8,7 @@ import (
 	"fmt"
 	"time"
 
-	"example.com/fairlead/activities/fetch"
+	"example.com/fairlead/internal/pkg/fetch"
 )
 
 // parkAfter is how long a child waits for one answer, such as a download, before it is stopped to free its slot.

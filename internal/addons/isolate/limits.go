@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"example.com/fairlead/activities/fetch"
+	"example.com/fairlead/internal/pkg/fetch"
 )
 
 // Reasons why a child process exits before it completes a task.

@@ -12,7 +12,7 @@ import (
 	"syscall"
 	"time"
 
-	"example.com/fairlead/activities/fetch"
+	"example.com/fairlead/internal/pkg/fetch"
 )
 
 // exitTimeout is how long to wait for a child to exit after one of its pipes has closed.

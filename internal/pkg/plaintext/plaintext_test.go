@@ -9,8 +9,8 @@ import (
 	"testing"
 
 	"example.com/fairlead/api/client"
+	"example.com/fairlead/deploy/local/netnstest"
 	"example.com/fairlead/internal/pkg/plaintext"
-	"example.com/fairlead/internal/testutil/netnstest"
 )
 
 // The hosts file has no search list, so it also has the short names of Services. All these addresses are public.

@@ -10,8 +10,8 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"example.com/fairlead/internal/pkg/entryfile"
-	"example.com/fairlead/internal/pkg/files/reload"
+	"example.com/fairlead/internal/pkg/fileutil/reload"
+	"example.com/fairlead/internal/pkg/settingstore/entryfile"
 )
 
 // Entry is an item of a configuration file's list.

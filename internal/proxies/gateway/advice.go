@@ -9,9 +9,9 @@ import (
 	"strings"
 	"time"
 
-	"example.com/fairlead/internal/proxies/advice"
 	"example.com/fairlead/internal/proxies/gateway/slots"
 	"example.com/fairlead/internal/proxies/traffic"
+	"example.com/fairlead/internal/proxies/traffic/advice"
 )
 
 // This file gathers the counts from which package advice explains a bad crawl.

@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"example.com/fairlead/api/client"
-	"example.com/fairlead/internal/pkg/reservation"
 	"example.com/fairlead/internal/proxies/gateway/slots"
 	"example.com/fairlead/internal/proxies/gateway/upstream"
 	"example.com/fairlead/internal/proxies/pacing/pace"
+	"example.com/fairlead/internal/proxies/reservation"
 )
 
 // An attempt that gets no response may have failed through the fault of its proxy or of the target. The next attempts

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"example.com/fairlead/internal/testutil/eventually"
+	"example.com/fairlead/internal/pkg/testutil/eventually"
 )
 
 func TestBadTargetAffectsNoProxyOrSession(t *testing.T) {

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"example.com/fairlead/internal/testutil/eventually"
+	"example.com/fairlead/internal/pkg/testutil/eventually"
 )
 
 func TestNextPlaceInAFullPoolGoesToTheTokenThatHoldsTheFewest(t *testing.T) {

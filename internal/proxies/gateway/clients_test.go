@@ -14,7 +14,7 @@ import (
 	"syscall"
 	"testing"
 
-	"example.com/fairlead/internal/testutil/shorttest"
+	"example.com/fairlead/internal/pkg/testutil/shorttest"
 )
 
 func TestMessagesPassAsSent(t *testing.T) {

@@ -10,8 +10,8 @@ import (
 
 	clocktesting "k8s.io/utils/clock/testing"
 
-	"example.com/fairlead/internal/pkg/reservation"
 	"example.com/fairlead/internal/proxies/pacing/shares"
+	"example.com/fairlead/internal/proxies/reservation"
 )
 
 // advanceWhileWaiting advances a gateway's fake clock for as long as a request waits for a proxy. The clock stands

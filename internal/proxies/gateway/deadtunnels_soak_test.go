@@ -13,7 +13,7 @@ import (
 	"k8s.io/utils/clock"
 
 	"example.com/fairlead/deploy/local/localtest"
-	"example.com/fairlead/internal/testutil/testsize"
+	"example.com/fairlead/internal/pkg/testutil/testsize"
 )
 
 const pageSpider = `import scrapy

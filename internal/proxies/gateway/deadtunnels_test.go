@@ -19,9 +19,9 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/internal/pkg/accesslog"
+	"example.com/fairlead/internal/pkg/testutil/eventually"
 	"example.com/fairlead/internal/proxies/traffic"
-	"example.com/fairlead/internal/testutil/eventually"
+	"example.com/fairlead/internal/proxies/traffic/accesslog"
 )
 
 // brokenProxies lists the ways in which a proxy fails to carry a tunnel.

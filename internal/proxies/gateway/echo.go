@@ -11,7 +11,7 @@ import (
 
 	"example.com/fairlead/internal/proxies/gateway/slots"
 	"example.com/fairlead/internal/proxies/gateway/upstream"
-	"example.com/fairlead/internal/proxies/vendorerror"
+	"example.com/fairlead/internal/proxies/tunnel/vendorerror"
 )
 
 // minSearchedPassword is the length from which a password is unlikely to occur in a site's page by chance.

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"example.com/fairlead/internal/testutil/shorttest"
+	"example.com/fairlead/internal/pkg/testutil/shorttest"
 )
 
 func TestVendorsEchoOfItsLoginIsWithheld(t *testing.T) {

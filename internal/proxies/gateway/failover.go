@@ -7,13 +7,13 @@ import (
 	"slices"
 	"time"
 
-	"example.com/fairlead/internal/pkg/reservation"
 	"example.com/fairlead/internal/proxies/gateway/http1"
 	"example.com/fairlead/internal/proxies/gateway/slots"
 	"example.com/fairlead/internal/proxies/gateway/upstream"
 	"example.com/fairlead/internal/proxies/pacing/hold"
 	"example.com/fairlead/internal/proxies/pacing/wait"
-	"example.com/fairlead/internal/proxies/placeholder"
+	"example.com/fairlead/internal/proxies/reservation"
+	"example.com/fairlead/internal/proxies/selector/placeholder"
 	"example.com/fairlead/internal/proxies/traffic"
 )
 

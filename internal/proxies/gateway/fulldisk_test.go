@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"example.com/fairlead/internal/pkg/reservation"
-	"example.com/fairlead/internal/testutil/eventually"
+	"example.com/fairlead/internal/pkg/testutil/eventually"
+	"example.com/fairlead/internal/proxies/reservation"
 )
 
 func TestRefusalIncludesTheAPIsExplanation(t *testing.T) {

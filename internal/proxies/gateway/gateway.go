@@ -19,14 +19,14 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"k8s.io/utils/clock"
 
-	"example.com/fairlead/internal/pkg/accesslog"
 	"example.com/fairlead/internal/proxies/gateway/authority"
 	"example.com/fairlead/internal/proxies/gateway/http1"
 	"example.com/fairlead/internal/proxies/gateway/slots"
 	"example.com/fairlead/internal/proxies/gateway/upstream"
 	"example.com/fairlead/internal/proxies/pacing/wait"
 	"example.com/fairlead/internal/proxies/traffic"
-	"example.com/fairlead/internal/proxies/warm"
+	"example.com/fairlead/internal/proxies/traffic/accesslog"
+	"example.com/fairlead/internal/proxies/tunnel/warm"
 )
 
 const (

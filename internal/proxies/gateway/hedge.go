@@ -7,8 +7,8 @@ import (
 	"sync"
 	"time"
 
+	"example.com/fairlead/internal/pkg/recent"
 	"example.com/fairlead/internal/proxies/pacing/classify"
-	"example.com/fairlead/internal/proxies/recent"
 )
 
 // A hung proxy and a slow target look the same. So an attempt that takes too long continues, while the gateway

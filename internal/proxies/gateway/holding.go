@@ -11,11 +11,11 @@ import (
 	"sync/atomic"
 	"time"
 
+	"example.com/fairlead/internal/pkg/recent"
 	"example.com/fairlead/internal/proxies/gateway/slots"
 	"example.com/fairlead/internal/proxies/pacing/classify"
 	"example.com/fairlead/internal/proxies/pacing/hold"
 	"example.com/fairlead/internal/proxies/pacing/wait"
-	"example.com/fairlead/internal/proxies/recent"
 )
 
 const (

@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"example.com/fairlead/internal/pkg/reservation"
 	"example.com/fairlead/internal/proxies/gateway/upstream"
+	"example.com/fairlead/internal/proxies/reservation"
 )
 
 func TestFewConnectionsWithHugeCertificatesStayIdle(t *testing.T) {

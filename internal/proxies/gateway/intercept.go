@@ -10,11 +10,11 @@ import (
 	"os"
 	"syscall"
 
-	"example.com/fairlead/internal/proxies/advice"
 	"example.com/fairlead/internal/proxies/gateway/http1"
 	"example.com/fairlead/internal/proxies/gateway/slots"
 	"example.com/fairlead/internal/proxies/gateway/upstream"
 	"example.com/fairlead/internal/proxies/hostname"
+	"example.com/fairlead/internal/proxies/traffic/advice"
 )
 
 const codeInterceptRequired = "intercept_required"

@@ -11,7 +11,7 @@ import (
 	"example.com/fairlead/api/client"
 	"example.com/fairlead/internal/proxies/gateway/http1"
 	"example.com/fairlead/internal/proxies/gateway/upstream"
-	"example.com/fairlead/internal/proxies/vendorerror"
+	"example.com/fairlead/internal/proxies/tunnel/vendorerror"
 )
 
 const (

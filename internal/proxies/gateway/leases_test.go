@@ -18,10 +18,10 @@ import (
 
 	"example.com/fairlead/api/client"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	engine "example.com/fairlead/api/lease"
-	"example.com/fairlead/deploy/local/ports/porttest"
-	"example.com/fairlead/internal/pkg/reservation"
-	"example.com/fairlead/internal/testutil/eventually"
+	"example.com/fairlead/internal/pkg/testutil/eventually"
+	"example.com/fairlead/internal/pkg/testutil/porttest"
+	engine "example.com/fairlead/internal/proxies/lease"
+	"example.com/fairlead/internal/proxies/reservation"
 )
 
 func ignoreNotice(context.Context, engine.Notice) error { return nil }

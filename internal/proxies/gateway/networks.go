@@ -13,7 +13,7 @@ import (
 
 	"sigs.k8s.io/yaml"
 
-	"example.com/fairlead/internal/pkg/files/yamldoc"
+	"example.com/fairlead/internal/pkg/fileutil/yamldoc"
 )
 
 // Networks maps source addresses to logins, for clients that cannot send a proxy password.

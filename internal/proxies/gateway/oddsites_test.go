@@ -26,9 +26,9 @@ import (
 
 	"github.com/elazarl/goproxy"
 
-	"example.com/fairlead/deploy/local/ports/porttest"
+	"example.com/fairlead/internal/pkg/testutil/eventually"
+	"example.com/fairlead/internal/pkg/testutil/porttest"
 	"example.com/fairlead/internal/proxies/gateway/authority"
-	"example.com/fairlead/internal/testutil/eventually"
 )
 
 // The hosts of every odd site. The targets file has a switch for the last two.

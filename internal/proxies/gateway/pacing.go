@@ -6,10 +6,10 @@ import (
 	"sync"
 	"time"
 
+	"example.com/fairlead/internal/pkg/recent"
 	"example.com/fairlead/internal/proxies/gateway/slots"
 	"example.com/fairlead/internal/proxies/pacing/classify"
 	"example.com/fairlead/internal/proxies/pacing/wait"
-	"example.com/fairlead/internal/proxies/recent"
 )
 
 const (

@@ -16,8 +16,8 @@ import (
 
 	"golang.org/x/time/rate"
 
-	"example.com/fairlead/internal/pkg/reservation"
 	"example.com/fairlead/internal/proxies/gateway/slots"
+	"example.com/fairlead/internal/proxies/reservation"
 )
 
 func servesAll(http.ResponseWriter, *http.Request, string) {}

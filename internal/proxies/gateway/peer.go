@@ -10,9 +10,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"example.com/fairlead/internal/pkg/reservation"
 	"example.com/fairlead/internal/proxies/gateway/http1"
 	"example.com/fairlead/internal/proxies/gateway/socks"
+	"example.com/fairlead/internal/proxies/reservation"
 )
 
 const (

@@ -6,13 +6,13 @@ import (
 	"sync/atomic"
 	"time"
 
-	"example.com/fairlead/internal/pkg/accesslog"
-	"example.com/fairlead/internal/pkg/team"
-	"example.com/fairlead/internal/proxies/advice"
+	"example.com/fairlead/internal/pkg/access/team"
 	"example.com/fairlead/internal/proxies/gateway/slots"
 	"example.com/fairlead/internal/proxies/gateway/upstream"
 	"example.com/fairlead/internal/proxies/selector"
 	"example.com/fairlead/internal/proxies/traffic"
+	"example.com/fairlead/internal/proxies/traffic/accesslog"
+	"example.com/fairlead/internal/proxies/traffic/advice"
 )
 
 // tunnelUnit is the granularity, in bytes, at which an open tunnel adds its traffic to the statistics.

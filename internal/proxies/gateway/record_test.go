@@ -14,8 +14,8 @@ import (
 
 	"example.com/fairlead/api/client"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/deploy/local/ports/porttest"
-	"example.com/fairlead/internal/pkg/accesslog"
+	"example.com/fairlead/internal/pkg/testutil/porttest"
+	"example.com/fairlead/internal/proxies/traffic/accesslog"
 )
 
 func TestStatisticsAndAccessLogOfTwoGateways(t *testing.T) {

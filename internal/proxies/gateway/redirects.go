@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"example.com/fairlead/api/client"
+	"example.com/fairlead/internal/pkg/recent"
 	"example.com/fairlead/internal/proxies/gateway/slots"
 	"example.com/fairlead/internal/proxies/hostname"
-	"example.com/fairlead/internal/proxies/recent"
 )
 
 // Many sites ban an address by redirecting it to a page that looks like a ban to every visitor. The client fetches that

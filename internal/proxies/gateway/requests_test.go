@@ -26,9 +26,9 @@ import (
 
 	"example.com/fairlead/api/client"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/internal/pkg/accesslog"
+	"example.com/fairlead/internal/pkg/testutil/eventually"
 	"example.com/fairlead/internal/proxies/traffic"
-	"example.com/fairlead/internal/testutil/eventually"
+	"example.com/fairlead/internal/proxies/traffic/accesslog"
 )
 
 // opaqueTunnel is a keep-alive HTTPS connection that, like httpx's, never repeats a request.

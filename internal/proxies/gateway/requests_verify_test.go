@@ -22,7 +22,7 @@ import (
 	clocktesting "k8s.io/utils/clock/testing"
 
 	"example.com/fairlead/deploy/local/localtest"
-	"example.com/fairlead/internal/testutil/eventually"
+	"example.com/fairlead/internal/pkg/testutil/eventually"
 )
 
 // nginx puts its SETTINGS and a static page's headers into one record, and with Certbot's settings, its session

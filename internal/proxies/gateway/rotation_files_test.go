@@ -15,8 +15,8 @@ import (
 
 	clocktesting "k8s.io/utils/clock/testing"
 
-	"example.com/fairlead/internal/pkg/files/localcert"
-	"example.com/fairlead/internal/pkg/files/reload"
+	"example.com/fairlead/internal/pkg/fileutil/reload"
+	"example.com/fairlead/internal/pkg/localcert"
 	"example.com/fairlead/internal/proxies/gateway/authority"
 )
 

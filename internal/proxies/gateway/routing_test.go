@@ -10,7 +10,7 @@ import (
 
 	"example.com/fairlead/api/client"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/internal/testutil/eventually"
+	"example.com/fairlead/internal/pkg/testutil/eventually"
 )
 
 const (

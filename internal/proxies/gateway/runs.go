@@ -12,10 +12,10 @@ import (
 	"time"
 
 	"example.com/fairlead/api/client"
-	"example.com/fairlead/internal/proxies/advice"
+	"example.com/fairlead/internal/pkg/recent"
 	"example.com/fairlead/internal/proxies/gateway/http1"
-	"example.com/fairlead/internal/proxies/recent"
 	"example.com/fairlead/internal/proxies/traffic"
+	"example.com/fairlead/internal/proxies/traffic/advice"
 )
 
 const (

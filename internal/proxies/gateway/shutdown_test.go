@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"example.com/fairlead/internal/testutil/eventually"
+	"example.com/fairlead/internal/pkg/testutil/eventually"
 )
 
 func TestShutdownServesALastRequestOnEachConnection(t *testing.T) {

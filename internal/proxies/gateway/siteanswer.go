@@ -6,9 +6,9 @@ import (
 	"net/http"
 	"time"
 
-	"example.com/fairlead/internal/pkg/reservation"
 	"example.com/fairlead/internal/proxies/gateway/slots"
 	"example.com/fairlead/internal/proxies/pacing/classify"
+	"example.com/fairlead/internal/proxies/reservation"
 )
 
 // A client reacts to the statuses that its site sends, for example by sleeping after a 429. So a request that was never

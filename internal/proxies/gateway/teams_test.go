@@ -15,7 +15,7 @@ import (
 	"example.com/fairlead/api/client"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/api/server"
-	"example.com/fairlead/internal/testutil/eventually"
+	"example.com/fairlead/internal/pkg/testutil/eventually"
 )
 
 // teamEnv is a gateway whose API has the tokens a, b and all. The proxies a1 and a2 are in the pool team-a/vendor,

@@ -8,9 +8,9 @@ import (
 	"strings"
 
 	"example.com/fairlead/api/client"
-	"example.com/fairlead/internal/proxies/exitrefusal"
 	"example.com/fairlead/internal/proxies/gateway/http1"
 	"example.com/fairlead/internal/proxies/gateway/upstream"
+	"example.com/fairlead/internal/proxies/tunnel/exitrefusal"
 )
 
 // missingVersion returns the IP version of a proxy's exit, if the proxy's response h says that the target has no address

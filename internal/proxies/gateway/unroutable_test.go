@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/internal/proxies/exitrefusal"
+	"example.com/fairlead/internal/proxies/tunnel/exitrefusal"
 )
 
 func asManaged(p *crawl.Proxy) {

@@ -12,7 +12,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"example.com/fairlead/deploy/local/ports/porttest"
+	"example.com/fairlead/internal/pkg/testutil/porttest"
 	"example.com/fairlead/internal/proxies/gateway/http1"
 )
 

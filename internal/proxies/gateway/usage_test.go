@@ -22,11 +22,11 @@ import (
 
 	"example.com/fairlead/api/client"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/api/lease/bolt"
-	"example.com/fairlead/api/lease/desk"
-	"example.com/fairlead/api/lease/desk/desktest"
 	"example.com/fairlead/api/server"
-	"example.com/fairlead/internal/testutil/eventually"
+	"example.com/fairlead/internal/pkg/testutil/eventually"
+	"example.com/fairlead/internal/proxies/lease/bolt"
+	"example.com/fairlead/internal/proxies/lease/leader"
+	"example.com/fairlead/internal/proxies/lease/leasetest"
 )
 
 // billingEnv is a gateway in front of an API that stores usage in a lease file. The value of each token is its name.

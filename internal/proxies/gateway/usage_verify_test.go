@@ -20,9 +20,9 @@ import (
 	"testing"
 	"time"
 
-	"example.com/fairlead/deploy/local/ports/porttest"
+	"example.com/fairlead/internal/pkg/testutil/eventually"
+	"example.com/fairlead/internal/pkg/testutil/porttest"
 	"example.com/fairlead/internal/proxies/gateway/authority"
-	"example.com/fairlead/internal/testutil/eventually"
 )
 
 // startSquid returns the address of a Squid, and a function that sums the bytes that it has logged for a port.

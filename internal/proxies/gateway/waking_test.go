@@ -20,9 +20,9 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/internal/pkg/reservation"
 	"example.com/fairlead/internal/proxies/pacing/classify"
 	"example.com/fairlead/internal/proxies/pacing/wait"
+	"example.com/fairlead/internal/proxies/reservation"
 )
 
 const bootTime = time.Minute

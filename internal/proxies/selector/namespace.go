@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"example.com/fairlead/internal/pkg/team"
+	"example.com/fairlead/internal/pkg/access/team"
 )
 
 const (

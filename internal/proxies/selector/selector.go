@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"example.com/fairlead/internal/proxies/placeholder"
+	"example.com/fairlead/internal/proxies/selector/placeholder"
 )
 
 // A Selector maps attribute names to required values. AnyOf and NoneOf terms are stored under the attribute name

@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"example.com/fairlead/api/client"
-	"example.com/fairlead/internal/proxies/advice"
+	"example.com/fairlead/internal/proxies/traffic/advice"
 )
 
 // placeKey identifies the redirects of one host to one place.

@@ -5,7 +5,7 @@ import (
 	"net/http"
 	"time"
 
-	"example.com/fairlead/internal/pkg/reservation"
+	"example.com/fairlead/internal/proxies/reservation"
 )
 
 const (

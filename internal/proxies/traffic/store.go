@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"example.com/fairlead/api/client"
-	"example.com/fairlead/internal/pkg/team"
-	"example.com/fairlead/internal/proxies/recent"
+	"example.com/fairlead/internal/pkg/access/team"
+	"example.com/fairlead/internal/pkg/recent"
 )
 
 // rememberedBatches is the minimum number of recent batch IDs that are remembered in order to ignore retries.

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"example.com/fairlead/api/client"
-	"example.com/fairlead/internal/proxies/advice"
+	"example.com/fairlead/internal/proxies/traffic/advice"
 )
 
 const (

@@ -13,7 +13,7 @@ import (
 	"syscall"
 	"time"
 
-	"example.com/fairlead/internal/proxies/warm"
+	"example.com/fairlead/internal/proxies/tunnel/warm"
 )
 
 const (

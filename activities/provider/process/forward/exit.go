@@ -8,8 +8,8 @@ import (
 	"strings"
 	"syscall"
 
-	"example.com/fairlead/activities/provider/process/internal/exit"
-	"example.com/fairlead/internal/proxies/exitrefusal"
+	"example.com/fairlead/activities/provider/process/forward/exit"
+	"example.com/fairlead/internal/proxies/tunnel/exitrefusal"
 )
 
 var errUnroutable = errors.New("the target has no address in the IP version")

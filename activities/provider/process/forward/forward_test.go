@@ -21,8 +21,8 @@ import (
 	"github.com/spf13/pflag"
 
 	"example.com/fairlead/activities/provider/process/forward"
-	"example.com/fairlead/deploy/local/ports/porttest"
-	"example.com/fairlead/internal/testutil/eventually"
+	"example.com/fairlead/internal/pkg/testutil/eventually"
+	"example.com/fairlead/internal/pkg/testutil/porttest"
 )
 
 const exitAddress = "127.64.9.1"

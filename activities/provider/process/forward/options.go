@@ -9,7 +9,7 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"example.com/fairlead/activities/provider/process/internal/shared"
+	"example.com/fairlead/activities/provider/process/forward/shared"
 )
 
 // Options configure a forward proxy.

@@ -14,9 +14,9 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"example.com/fairlead/activities/provider/process/internal/exit"
-	"example.com/fairlead/activities/provider/process/internal/shared"
-	"example.com/fairlead/activities/provider/process/life"
+	"example.com/fairlead/activities/provider/process/forward/exit"
+	"example.com/fairlead/activities/provider/process/forward/life"
+	"example.com/fairlead/activities/provider/process/forward/shared"
 )
 
 const (

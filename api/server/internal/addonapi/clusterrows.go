@@ -9,8 +9,8 @@ import (
 	"time"
 
 	api "example.com/fairlead/api/client"
-	"example.com/fairlead/internal/addons/addonstate"
 	"example.com/fairlead/internal/addons/promotion/rollout"
+	"example.com/fairlead/internal/addons/state"
 )
 
 // maxNamed is the number of clusters above which a row's largest group is counted instead of listed.

@@ -15,9 +15,9 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	api "example.com/fairlead/api/client"
 	"example.com/fairlead/api/server/internal/httpapi"
-	"example.com/fairlead/internal/addons/addonstate"
 	"example.com/fairlead/internal/addons/promotion/rollout"
-	"example.com/fairlead/internal/pkg/messages/text"
+	"example.com/fairlead/internal/addons/state"
+	"example.com/fairlead/internal/pkg/text"
 )
 
 const (

@@ -6,8 +6,8 @@ import (
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	api "example.com/fairlead/api/client"
-	"example.com/fairlead/internal/addons/promotion/credit"
-	"example.com/fairlead/internal/pkg/temporalui"
+	"example.com/fairlead/internal/addons/attribution"
+	"example.com/fairlead/temporal/temporalui"
 )
 
 // syncView is a finished sync.

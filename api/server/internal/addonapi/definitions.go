@@ -11,8 +11,8 @@ import (
 
 	api "example.com/fairlead/api/client"
 	"example.com/fairlead/api/server/internal/httpapi"
-	"example.com/fairlead/internal/addons/catalog"
-	"example.com/fairlead/internal/addons/gitops"
+	"example.com/fairlead/internal/addons/definition/catalog"
+	"example.com/fairlead/internal/addons/request/gitops"
 )
 
 const (

@@ -7,11 +7,11 @@ import (
 	"log/slog"
 	"net/http"
 
-	"example.com/fairlead/api/addons/remove"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	api "example.com/fairlead/api/client"
 	"example.com/fairlead/api/server/internal/httpapi"
-	"example.com/fairlead/internal/addons/gitops"
+	"example.com/fairlead/internal/addons/request/gitops"
+	"example.com/fairlead/internal/addons/request/remove"
 )
 
 // allClusters is the parameter that allows the removal of a definition which other clusters get too.

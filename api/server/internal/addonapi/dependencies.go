@@ -5,11 +5,11 @@ import (
 
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"example.com/fairlead/api/addons/remove"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	api "example.com/fairlead/api/client"
-	"example.com/fairlead/internal/addons/gitops"
-	"example.com/fairlead/internal/addons/outdated"
+	"example.com/fairlead/internal/addons/charts/outdated"
+	"example.com/fairlead/internal/addons/request/gitops"
+	"example.com/fairlead/internal/addons/request/remove"
 )
 
 // Addons holds the dependencies of the add-on routes. Cache, Objects and Sets are required.

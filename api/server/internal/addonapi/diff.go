@@ -11,7 +11,7 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	api "example.com/fairlead/api/client"
 	"example.com/fairlead/api/server/internal/httpapi"
-	"example.com/fairlead/internal/pkg/status/timeline"
+	"example.com/fairlead/internal/status/timeline"
 )
 
 // compareReleases serves the difference between two stored releases. It writes nothing.

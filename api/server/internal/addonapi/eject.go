@@ -10,7 +10,7 @@ import (
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/api/server/internal/httpapi"
-	"example.com/fairlead/internal/addons/gitops"
+	"example.com/fairlead/internal/addons/request/gitops"
 )
 
 // ejectWaits is how many times an eject waits refreshTimeout for its dry run, which may download the chart.

@@ -13,15 +13,15 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"example.com/fairlead/api/addons/remove"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	api "example.com/fairlead/api/client"
-	"example.com/fairlead/api/kube"
 	"example.com/fairlead/api/server/internal/httpapi"
-	"example.com/fairlead/internal/addons/gitops"
-	"example.com/fairlead/internal/addons/giturl"
-	"example.com/fairlead/internal/pkg/attention"
+	"example.com/fairlead/internal/addons/git/giturl"
+	"example.com/fairlead/internal/addons/request/gitops"
+	"example.com/fairlead/internal/addons/request/remove"
+	"example.com/fairlead/internal/pkg/kube"
 	"example.com/fairlead/internal/pkg/kube/unreadable"
+	"example.com/fairlead/internal/status/attention"
 )
 
 type gitSyncView struct {

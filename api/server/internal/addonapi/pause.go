@@ -8,9 +8,9 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/api/kube"
 	"example.com/fairlead/api/server/internal/httpapi"
-	"example.com/fairlead/internal/pkg/status/timeline"
+	"example.com/fairlead/internal/pkg/kube"
+	"example.com/fairlead/internal/status/timeline"
 )
 
 // annotationPausedBy names who paused an add-on through the API. A pause without it belongs to kubectl or to an

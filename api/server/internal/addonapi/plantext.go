@@ -6,7 +6,7 @@ import (
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	api "example.com/fairlead/api/client"
-	"example.com/fairlead/internal/pkg/messages/plantext"
+	"example.com/fairlead/internal/addons/state/plantext"
 )
 
 // writePlanText writes the plan in human-readable form: a summary, each object with its diff, the hooks, and the

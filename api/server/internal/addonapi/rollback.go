@@ -10,8 +10,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/api/kube"
 	"example.com/fairlead/api/server/internal/httpapi"
+	"example.com/fairlead/internal/pkg/kube"
 )
 
 // rollbacks requests and cancels rollbacks to a stored release.

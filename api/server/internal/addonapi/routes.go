@@ -17,9 +17,9 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	api "example.com/fairlead/api/client"
 	"example.com/fairlead/api/server/internal/httpapi"
-	"example.com/fairlead/internal/pkg/status/timeline"
-	"example.com/fairlead/internal/pkg/team"
-	"example.com/fairlead/internal/pkg/temporalui"
+	"example.com/fairlead/internal/pkg/access/team"
+	"example.com/fairlead/internal/status/timeline"
+	"example.com/fairlead/temporal/temporalui"
 )
 
 // CodeNoAddons is the error code of all routes on an API server that does not manage add-ons.

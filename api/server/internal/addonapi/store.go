@@ -17,10 +17,10 @@ import (
 	"k8s.io/apimachinery/pkg/util/wait"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"example.com/fairlead/api/addons/remove"
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/api/kube"
 	"example.com/fairlead/api/server/internal/httpapi"
+	"example.com/fairlead/internal/addons/request/remove"
+	"example.com/fairlead/internal/pkg/kube"
 )
 
 // errUnknownAddon means that the Addon in the path does not exist.

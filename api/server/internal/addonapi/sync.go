@@ -8,11 +8,11 @@ import (
 	"net/http"
 	"regexp"
 
-	"example.com/fairlead/api/addons/approve"
-	"example.com/fairlead/api/addons/remove"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	api "example.com/fairlead/api/client"
 	"example.com/fairlead/api/server/internal/httpapi"
+	"example.com/fairlead/internal/addons/request/approve"
+	"example.com/fairlead/internal/addons/request/remove"
 	"example.com/fairlead/temporal/wire"
 )
 

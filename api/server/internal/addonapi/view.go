@@ -14,11 +14,11 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	api "example.com/fairlead/api/client"
 	"example.com/fairlead/api/server/internal/httpapi"
-	"example.com/fairlead/internal/addons/addonstate"
-	"example.com/fairlead/internal/addons/outdated"
-	"example.com/fairlead/internal/addons/promotion/credit"
+	"example.com/fairlead/internal/addons/attribution"
+	"example.com/fairlead/internal/addons/charts/outdated"
+	"example.com/fairlead/internal/addons/state"
 	"example.com/fairlead/internal/pkg/kube/unreadable"
-	"example.com/fairlead/internal/pkg/temporalui"
+	"example.com/fairlead/temporal/temporalui"
 )
 
 // listSyncsTimeout bounds what an unavailable Kubernetes API adds to a list of add-ons.

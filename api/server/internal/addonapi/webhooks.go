@@ -20,7 +20,7 @@ import (
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/api/server/internal/httpapi"
-	"example.com/fairlead/internal/addons/gitops"
+	"example.com/fairlead/internal/addons/request/gitops"
 )
 
 const (

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"example.com/fairlead/api/lease"
-	"example.com/fairlead/internal/pkg/team"
+	"example.com/fairlead/internal/pkg/access/team"
+	"example.com/fairlead/internal/proxies/lease"
 )
 
 // Caller is the authenticated identity behind a request.

@@ -6,7 +6,7 @@ import (
 	"io"
 	"net/http"
 
-	"example.com/fairlead/internal/pkg/messages/userinput"
+	"example.com/fairlead/internal/pkg/text/userinput"
 )
 
 // fieldOfCode has the errors that are always about the same field.

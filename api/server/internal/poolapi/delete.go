@@ -13,8 +13,8 @@ import (
 	apiclient "example.com/fairlead/api/client"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/api/server/internal/httpapi"
-	"example.com/fairlead/internal/pkg/status/timeline"
 	"example.com/fairlead/internal/proxies/pools/poolimport"
+	"example.com/fairlead/internal/status/timeline"
 )
 
 func (s Routes) deletePool(r *http.Request) (result apiclient.PoolDeletion, err error) {

@@ -18,8 +18,8 @@ import (
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/api/server/internal/httpapi"
 	"example.com/fairlead/internal/pkg/kube/unreadable"
-	"example.com/fairlead/internal/pkg/status/timeline"
 	"example.com/fairlead/internal/proxies/pools/poolimport"
+	"example.com/fairlead/internal/status/timeline"
 )
 
 // strict makes an outdated CRD reject a field instead of dropping it.

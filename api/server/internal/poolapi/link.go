@@ -6,7 +6,7 @@ import (
 
 	apiclient "example.com/fairlead/api/client"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/internal/pkg/team"
+	"example.com/fairlead/internal/pkg/access/team"
 	"example.com/fairlead/internal/proxies/pools/poolimport"
 )
 

@@ -25,12 +25,12 @@ import (
 	apiclient "example.com/fairlead/api/client"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/api/server/internal/httpapi"
+	"example.com/fairlead/internal/pkg/access/team"
 	"example.com/fairlead/internal/pkg/kube/unreadable"
-	"example.com/fairlead/internal/pkg/messages/userinput"
-	"example.com/fairlead/internal/pkg/status/timeline"
-	"example.com/fairlead/internal/pkg/team"
+	"example.com/fairlead/internal/pkg/text/userinput"
 	"example.com/fairlead/internal/proxies/pools/poolimport"
 	"example.com/fairlead/internal/proxies/pools/poollist"
+	"example.com/fairlead/internal/status/timeline"
 )
 
 const (

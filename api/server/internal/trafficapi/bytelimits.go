@@ -10,13 +10,13 @@ import (
 
 	apiclient "example.com/fairlead/api/client"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/api/lease"
 	"example.com/fairlead/api/server/internal/httpapi"
-	"example.com/fairlead/api/server/internal/ledger"
-	"example.com/fairlead/internal/pkg/attention"
-	"example.com/fairlead/internal/pkg/messages/text"
-	"example.com/fairlead/internal/pkg/reservation"
-	"example.com/fairlead/internal/pkg/team"
+	"example.com/fairlead/internal/pkg/access/team"
+	"example.com/fairlead/internal/pkg/text"
+	"example.com/fairlead/internal/proxies/lease"
+	"example.com/fairlead/internal/proxies/reservation"
+	"example.com/fairlead/internal/proxies/usage"
+	"example.com/fairlead/internal/status/attention"
 )
 
 // The values of apiclient.ByteLimit.Period.

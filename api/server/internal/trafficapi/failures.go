@@ -5,9 +5,9 @@ import (
 	"slices"
 
 	apiclient "example.com/fairlead/api/client"
-	"example.com/fairlead/api/lease"
 	"example.com/fairlead/api/server/internal/httpapi"
-	"example.com/fairlead/internal/pkg/team"
+	"example.com/fairlead/internal/pkg/access/team"
+	"example.com/fairlead/internal/proxies/lease"
 	"example.com/fairlead/internal/proxies/traffic"
 )
 

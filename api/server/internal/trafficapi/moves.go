@@ -6,8 +6,8 @@ import (
 	"time"
 
 	apiclient "example.com/fairlead/api/client"
-	"example.com/fairlead/internal/pkg/team"
-	"example.com/fairlead/internal/proxies/recent"
+	"example.com/fairlead/internal/pkg/access/team"
+	"example.com/fairlead/internal/pkg/recent"
 )
 
 const (

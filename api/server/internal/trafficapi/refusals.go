@@ -9,11 +9,11 @@ import (
 	"unicode"
 
 	apiclient "example.com/fairlead/api/client"
-	"example.com/fairlead/internal/pkg/reservation"
-	"example.com/fairlead/internal/pkg/team"
-	"example.com/fairlead/internal/proxies/advice"
+	"example.com/fairlead/internal/pkg/access/team"
 	"example.com/fairlead/internal/proxies/hostname"
+	"example.com/fairlead/internal/proxies/reservation"
 	"example.com/fairlead/internal/proxies/traffic"
+	"example.com/fairlead/internal/proxies/traffic/advice"
 )
 
 // maxRefusalMessage is above the length at which gateways shorten a message.

@@ -4,9 +4,9 @@ import (
 	"fmt"
 	"time"
 
-	"example.com/fairlead/api/lease"
-	"example.com/fairlead/internal/pkg/attention"
+	"example.com/fairlead/internal/proxies/lease"
 	"example.com/fairlead/internal/proxies/traffic"
+	"example.com/fairlead/internal/status/attention"
 )
 
 // AddSiteFindings judges whether each site serves requests.

@@ -14,10 +14,10 @@ import (
 
 	apiclient "example.com/fairlead/api/client"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/api/lease"
 	"example.com/fairlead/api/server/internal/httpapi"
-	"example.com/fairlead/internal/pkg/team"
+	"example.com/fairlead/internal/pkg/access/team"
 	"example.com/fairlead/internal/proxies/hostname"
+	"example.com/fairlead/internal/proxies/lease"
 	"example.com/fairlead/internal/proxies/selector"
 	"example.com/fairlead/internal/proxies/traffic"
 )

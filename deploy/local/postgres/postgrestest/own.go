@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"example.com/fairlead/deploy/local/child"
-	"example.com/fairlead/deploy/local/ports"
 	"example.com/fairlead/deploy/local/postgres"
+	"example.com/fairlead/internal/pkg/ports"
 )
 
 // Own is a server dedicated to one test.

@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"example.com/fairlead/deploy/local/child"
-	"example.com/fairlead/deploy/local/ports"
 	"example.com/fairlead/deploy/local/postgres"
+	"example.com/fairlead/internal/pkg/ports"
 )
 
 const (

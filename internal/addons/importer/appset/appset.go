@@ -12,7 +12,7 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"sigs.k8s.io/yaml"
 
-	"example.com/fairlead/activities/addon/render"
+	"example.com/fairlead/internal/addons/render"
 )
 
 // Inputs are what generators read.

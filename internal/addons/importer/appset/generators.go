@@ -10,7 +10,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
 
-	"example.com/fairlead/activities/addon/render"
+	"example.com/fairlead/internal/addons/render"
 )
 
 const localServer = "https://kubernetes.default.svc"

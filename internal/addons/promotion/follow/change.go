@@ -10,13 +10,13 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/sets"
 
-	"example.com/fairlead/activities/addon/setstore"
-	"example.com/fairlead/activities/addon/source"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/account"
-	"example.com/fairlead/internal/addons/gitops/checkout"
-	"example.com/fairlead/internal/addons/promotion/credit"
+	"example.com/fairlead/internal/addons/attribution"
+	"example.com/fairlead/internal/addons/checkout"
 	"example.com/fairlead/internal/addons/promotion/rollout"
+	"example.com/fairlead/internal/addons/source"
+	"example.com/fairlead/internal/addons/storage/setstore"
 )
 
 // Read returns the source of an add-on at a commit of its source.git. An empty commit means the one

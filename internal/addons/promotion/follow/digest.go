@@ -22,8 +22,8 @@ import (
 	"k8s.io/apimachinery/pkg/util/yaml"
 	"sigs.k8s.io/kustomize/api/konfig"
 
-	"example.com/fairlead/activities/addon/folder"
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/addons/folder"
 	"example.com/fairlead/internal/addons/promotion/rollout"
 )
 

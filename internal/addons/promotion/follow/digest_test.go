@@ -12,7 +12,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"k8s.io/apimachinery/pkg/util/sets"
 
-	"example.com/fairlead/api/addons/definition"
+	"example.com/fairlead/internal/addons/definition"
 	"example.com/fairlead/internal/addons/promotion/rollout"
 )
 

@@ -12,10 +12,10 @@ import (
 	"slices"
 	"strings"
 
-	"example.com/fairlead/activities/addon/manifest"
-	"example.com/fairlead/activities/addon/mask"
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/addons/promotion/derived"
+	"example.com/fairlead/internal/addons/manifest"
+	"example.com/fairlead/internal/addons/mask"
+	"example.com/fairlead/internal/addons/mask/derived"
 	"example.com/fairlead/internal/addons/promotion/rollout"
 )
 

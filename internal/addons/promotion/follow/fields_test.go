@@ -8,10 +8,10 @@ import (
 	"testing/fstest"
 	"time"
 
-	"example.com/fairlead/activities/addon/source"
-	"example.com/fairlead/api/addons/definition"
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/addons/definition"
 	"example.com/fairlead/internal/addons/promotion/rollout"
+	"example.com/fairlead/internal/addons/source"
 )
 
 var noon = time.Date(2026, 1, 5, 12, 0, 0, 0, time.UTC)

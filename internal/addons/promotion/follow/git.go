@@ -5,13 +5,13 @@ import (
 	"context"
 	"errors"
 
-	"example.com/fairlead/activities/addon/source"
-	"example.com/fairlead/activities/git"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/account"
-	"example.com/fairlead/internal/addons/gitops/checkout"
-	"example.com/fairlead/internal/addons/giturl"
+	"example.com/fairlead/internal/addons/checkout"
+	"example.com/fairlead/internal/addons/git"
+	"example.com/fairlead/internal/addons/git/giturl"
 	"example.com/fairlead/internal/addons/promotion/rollout"
+	"example.com/fairlead/internal/addons/source"
 )
 
 // repositories implements rollout.Git for one change. It contacts a git server only when commits differ.

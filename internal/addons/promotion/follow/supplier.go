@@ -13,11 +13,11 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"example.com/fairlead/activities/addon/render"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/account"
-	"example.com/fairlead/internal/addons/promotion/credit"
+	"example.com/fairlead/internal/addons/attribution"
 	"example.com/fairlead/internal/addons/promotion/rollout"
+	"example.com/fairlead/internal/addons/render"
 )
 
 // ConfigMaps returns the ConfigMaps that a spec reads values or variables from. system is the default namespace.

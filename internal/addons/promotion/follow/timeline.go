@@ -9,8 +9,8 @@ import (
 
 	"k8s.io/utils/lru"
 
-	"example.com/fairlead/activities/git"
-	"example.com/fairlead/api/addons/definition"
+	"example.com/fairlead/internal/addons/definition"
+	"example.com/fairlead/internal/addons/git"
 	"example.com/fairlead/internal/addons/promotion/rollout"
 )
 

@@ -12,7 +12,7 @@ import (
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	api "example.com/fairlead/api/client"
-	"example.com/fairlead/internal/addons/promotion/credit"
+	"example.com/fairlead/internal/addons/attribution"
 	"example.com/fairlead/internal/pkg/kube/unreadable"
 )
 

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/addons/promotion/derived"
+	"example.com/fairlead/internal/addons/mask/derived"
 )
 
 // PartID returns the Field.Part of an object or container, given as kind/name.

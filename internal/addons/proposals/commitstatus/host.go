@@ -13,11 +13,11 @@ import (
 	"strings"
 	"time"
 
-	"example.com/fairlead/activities/git"
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/addons/giturl"
-	"example.com/fairlead/internal/addons/promotion/credit"
-	"example.com/fairlead/internal/pkg/messages/text"
+	"example.com/fairlead/internal/addons/attribution"
+	"example.com/fairlead/internal/addons/git"
+	"example.com/fairlead/internal/addons/git/giturl"
+	"example.com/fairlead/internal/pkg/text"
 )
 
 const (

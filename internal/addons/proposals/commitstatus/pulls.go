@@ -12,9 +12,9 @@ import (
 	"strings"
 	"time"
 
-	"example.com/fairlead/activities/git"
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/addons/giturl"
+	"example.com/fairlead/internal/addons/git"
+	"example.com/fairlead/internal/addons/git/giturl"
 )
 
 // GitLab's API can take over half a minute to see a branch that was just pushed.

@@ -19,11 +19,11 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/api/kube"
-	"example.com/fairlead/internal/addons/gitops/checkout"
-	"example.com/fairlead/internal/addons/giturl"
-	"example.com/fairlead/internal/addons/promotion/credit"
-	"example.com/fairlead/internal/pkg/messages/text"
+	"example.com/fairlead/internal/addons/attribution"
+	"example.com/fairlead/internal/addons/checkout"
+	"example.com/fairlead/internal/addons/git/giturl"
+	"example.com/fairlead/internal/pkg/kube"
+	"example.com/fairlead/internal/pkg/text"
 )
 
 const (

@@ -21,11 +21,11 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 
-	"example.com/fairlead/activities/git"
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/api/kube"
-	"example.com/fairlead/internal/addons/gitops/checkout"
-	"example.com/fairlead/internal/addons/promotion/credit"
+	"example.com/fairlead/internal/addons/attribution"
+	"example.com/fairlead/internal/addons/checkout"
+	"example.com/fairlead/internal/addons/git"
+	"example.com/fairlead/internal/pkg/kube"
 )
 
 // world is a cluster with the add-on web, and a git host that enforces its provider's documented rules.

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/addons/promotion/credit"
+	"example.com/fairlead/internal/addons/attribution"
 	"example.com/fairlead/internal/addons/promotion/rollout"
 )
 

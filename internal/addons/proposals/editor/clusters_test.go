@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/addons/gitops"
+	"example.com/fairlead/internal/addons/request/gitops"
 )
 
 const (

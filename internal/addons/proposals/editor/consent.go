@@ -13,8 +13,8 @@ import (
 	"sigs.k8s.io/yaml"
 
 	api "example.com/fairlead/api/client"
-	"example.com/fairlead/internal/addons/gitops"
-	"example.com/fairlead/internal/addons/gitops/checkout"
+	"example.com/fairlead/internal/addons/checkout"
+	"example.com/fairlead/internal/addons/request/gitops"
 )
 
 // This file edits allowAdoptChanges in a definition with the field clusters. The flag is a person's consent to one

@@ -9,14 +9,14 @@ import (
 	"slices"
 	"strings"
 
-	"example.com/fairlead/activities/addon/source"
-	"example.com/fairlead/activities/fetch"
-	"example.com/fairlead/activities/git"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/checker"
-	"example.com/fairlead/internal/addons/gitops"
-	"example.com/fairlead/internal/addons/gitops/checkout"
-	"example.com/fairlead/internal/pkg/messages/text"
+	"example.com/fairlead/internal/addons/checkout"
+	"example.com/fairlead/internal/addons/git"
+	"example.com/fairlead/internal/addons/request/gitops"
+	"example.com/fairlead/internal/addons/source"
+	"example.com/fairlead/internal/pkg/fetch"
+	"example.com/fairlead/internal/pkg/text"
 )
 
 // maxFileList bounds a list of files in a message, in bytes.

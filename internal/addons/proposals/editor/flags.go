@@ -12,7 +12,7 @@ import (
 	yaml3 "go.yaml.in/yaml/v3"
 	"sigs.k8s.io/yaml"
 
-	"example.com/fairlead/internal/addons/gitops"
+	"example.com/fairlead/internal/addons/request/gitops"
 )
 
 func setFlags(text []byte, flags gitops.Flags) (next edit, err error) {

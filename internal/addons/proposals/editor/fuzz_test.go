@@ -6,8 +6,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"example.com/fairlead/api/addons/definition"
-	"example.com/fairlead/internal/addons/gitops"
+	"example.com/fairlead/internal/addons/definition"
+	"example.com/fairlead/internal/addons/request/gitops"
 )
 
 // FuzzSetFlags checks that an edited definition parses, differs only in the requested field, has

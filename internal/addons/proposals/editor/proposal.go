@@ -13,14 +13,14 @@ import (
 	"k8s.io/client-go/util/retry"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"example.com/fairlead/activities/git"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	api "example.com/fairlead/api/client"
-	"example.com/fairlead/api/kube"
-	"example.com/fairlead/internal/addons/gitops"
-	"example.com/fairlead/internal/addons/giturl"
-	"example.com/fairlead/internal/addons/promotion/credit"
+	"example.com/fairlead/internal/addons/attribution"
+	"example.com/fairlead/internal/addons/git"
+	"example.com/fairlead/internal/addons/git/giturl"
 	"example.com/fairlead/internal/addons/proposals/commitstatus"
+	"example.com/fairlead/internal/addons/request/gitops"
+	"example.com/fairlead/internal/pkg/kube"
 )
 
 const (

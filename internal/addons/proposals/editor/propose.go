@@ -10,13 +10,13 @@ import (
 	"strings"
 	"time"
 
-	"example.com/fairlead/activities/git"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	api "example.com/fairlead/api/client"
-	"example.com/fairlead/internal/addons/gitops"
-	"example.com/fairlead/internal/addons/gitops/checkout"
+	"example.com/fairlead/internal/addons/checkout"
+	"example.com/fairlead/internal/addons/git"
 	"example.com/fairlead/internal/addons/proposals/commitstatus"
-	"example.com/fairlead/internal/pkg/messages/text"
+	"example.com/fairlead/internal/addons/request/gitops"
+	"example.com/fairlead/internal/pkg/text"
 )
 
 const (

@@ -10,10 +10,10 @@ import (
 	"slices"
 	"strings"
 
-	"example.com/fairlead/api/addons/definition"
 	api "example.com/fairlead/api/client"
-	"example.com/fairlead/internal/addons/gitops"
-	"example.com/fairlead/internal/addons/gitops/checkout"
+	"example.com/fairlead/internal/addons/checkout"
+	"example.com/fairlead/internal/addons/definition"
+	"example.com/fairlead/internal/addons/request/gitops"
 )
 
 // This file finds out what an edit means for each cluster of the clusters file.

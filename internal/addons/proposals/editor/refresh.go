@@ -10,10 +10,10 @@ import (
 	"k8s.io/apimachinery/pkg/util/wait"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"example.com/fairlead/activities/git"
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/addons/gitops"
-	"example.com/fairlead/internal/pkg/messages/text"
+	"example.com/fairlead/internal/addons/git"
+	"example.com/fairlead/internal/addons/request/gitops"
+	"example.com/fairlead/internal/pkg/text"
 )
 
 const (

@@ -17,9 +17,9 @@ import (
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	api "example.com/fairlead/api/client"
-	"example.com/fairlead/internal/addons/gitops"
-	"example.com/fairlead/internal/addons/gitops/checkout"
-	"example.com/fairlead/internal/addons/promotion/credit"
+	"example.com/fairlead/internal/addons/attribution"
+	"example.com/fairlead/internal/addons/checkout"
+	"example.com/fairlead/internal/addons/request/gitops"
 )
 
 // target is the file that defines an add-on, or would define it.

@@ -8,11 +8,11 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"example.com/fairlead/api/addons/remove"
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/api/kube"
-	"example.com/fairlead/internal/addons/gitops"
 	"example.com/fairlead/internal/addons/promotion/rollout"
+	"example.com/fairlead/internal/addons/request/gitops"
+	"example.com/fairlead/internal/addons/request/remove"
+	"example.com/fairlead/internal/pkg/kube"
 )
 
 // skipSoak lets the uninstall that a person has requested go ahead without the followed clusters. commit and commitErr are

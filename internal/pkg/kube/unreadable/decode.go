@@ -17,7 +17,7 @@ import (
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/internal/pkg/messages/text"
+	"example.com/fairlead/internal/pkg/text"
 )
 
 // The time to parse, compare or print a quantity grows faster than its digits and the value of its exponent.

@@ -16,9 +16,9 @@ import (
 	"sync"
 	"time"
 
-	"example.com/fairlead/internal/pkg/files/atomicfile"
-	"example.com/fairlead/internal/pkg/files/localcert"
-	"example.com/fairlead/internal/proxies/recent"
+	"example.com/fairlead/internal/pkg/fileutil/atomicfile"
+	"example.com/fairlead/internal/pkg/localcert"
+	"example.com/fairlead/internal/pkg/recent"
 )
 
 const (

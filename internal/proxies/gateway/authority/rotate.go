@@ -9,7 +9,7 @@ import (
 
 	"k8s.io/utils/clock"
 
-	"example.com/fairlead/internal/pkg/files/reload"
+	"example.com/fairlead/internal/pkg/fileutil/reload"
 )
 
 // Open is like Load, but reloads the files when they change.

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"example.com/fairlead/internal/pkg/reservation"
-	"example.com/fairlead/internal/proxies/recent"
+	"example.com/fairlead/internal/pkg/recent"
+	"example.com/fairlead/internal/proxies/reservation"
 )
 
 const (

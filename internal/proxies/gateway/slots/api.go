@@ -17,8 +17,8 @@ import (
 
 	"example.com/fairlead/api/client"
 	"example.com/fairlead/internal/pkg/expiry"
-	"example.com/fairlead/internal/pkg/files/reload"
-	"example.com/fairlead/internal/pkg/reservation"
+	"example.com/fairlead/internal/pkg/fileutil/reload"
+	"example.com/fairlead/internal/proxies/reservation"
 	"example.com/fairlead/internal/proxies/traffic"
 )
 

@@ -18,8 +18,8 @@ import (
 	"k8s.io/utils/clock"
 
 	"example.com/fairlead/internal/pkg/expiry"
+	"example.com/fairlead/internal/pkg/recent"
 	"example.com/fairlead/internal/proxies/pacing/shares"
-	"example.com/fairlead/internal/proxies/recent"
 	"example.com/fairlead/internal/proxies/traffic"
 )
 

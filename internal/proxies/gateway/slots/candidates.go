@@ -5,9 +5,9 @@ import (
 	"slices"
 	"time"
 
-	"example.com/fairlead/internal/pkg/reservation"
-	"example.com/fairlead/internal/pkg/team"
+	"example.com/fairlead/internal/pkg/access/team"
 	"example.com/fairlead/internal/proxies/pacing/wait"
+	"example.com/fairlead/internal/proxies/reservation"
 )
 
 // maxCandidates bounds the proxies that one wait for a turn compares.

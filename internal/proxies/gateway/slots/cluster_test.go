@@ -26,12 +26,12 @@ import (
 	kubeclient "sigs.k8s.io/controller-runtime/pkg/client"
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/api/lease"
-	"example.com/fairlead/api/lease/desk"
-	"example.com/fairlead/api/lease/desk/desktest"
 	"example.com/fairlead/api/server"
-	"example.com/fairlead/internal/pkg/reservation"
 	"example.com/fairlead/internal/proxies/gateway/slots"
+	"example.com/fairlead/internal/proxies/lease"
+	"example.com/fairlead/internal/proxies/lease/leader"
+	"example.com/fairlead/internal/proxies/lease/leasetest"
+	"example.com/fairlead/internal/proxies/reservation"
 )
 
 const (

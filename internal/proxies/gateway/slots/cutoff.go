@@ -7,9 +7,9 @@ import (
 	"slices"
 	"sync/atomic"
 
-	"example.com/fairlead/internal/pkg/reservation"
-	"example.com/fairlead/internal/pkg/team"
-	"example.com/fairlead/internal/proxies/recent"
+	"example.com/fairlead/internal/pkg/access/team"
+	"example.com/fairlead/internal/pkg/recent"
+	"example.com/fairlead/internal/proxies/reservation"
 )
 
 const byteLimitOffline = " has used this gateway's part of its byte limit while the lease API is unavailable"

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"example.com/fairlead/internal/pkg/team"
+	"example.com/fairlead/internal/pkg/access/team"
 )
 
 const (

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"example.com/fairlead/internal/pkg/reservation"
-	"example.com/fairlead/internal/pkg/team"
+	"example.com/fairlead/internal/pkg/access/team"
+	"example.com/fairlead/internal/proxies/reservation"
 )
 
 // minPoll is the minimum interval between feed requests, which limits their rate when the state changes

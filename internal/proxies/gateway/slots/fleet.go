@@ -6,10 +6,10 @@ import (
 	"strings"
 	"time"
 
-	"example.com/fairlead/internal/pkg/reservation"
+	"example.com/fairlead/internal/pkg/recent"
 	"example.com/fairlead/internal/proxies/hostname"
 	"example.com/fairlead/internal/proxies/pacing/pace"
-	"example.com/fairlead/internal/proxies/recent"
+	"example.com/fairlead/internal/proxies/reservation"
 )
 
 // maxRings limits the number of selectors whose matching proxies (see fleet.ring) are cached.

@@ -8,8 +8,8 @@ import (
 	"slices"
 	"time"
 
-	"example.com/fairlead/internal/pkg/reservation"
 	"example.com/fairlead/internal/proxies/pacing/shares"
+	"example.com/fairlead/internal/proxies/reservation"
 	"example.com/fairlead/internal/proxies/selector"
 )
 

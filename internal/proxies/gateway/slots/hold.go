@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"example.com/fairlead/internal/pkg/reservation"
+	"example.com/fairlead/internal/proxies/reservation"
 )
 
 // Tunnel is a connection that the broker may close. Its methods must not block.

@@ -5,7 +5,7 @@ package slots_test
 import (
 	"testing"
 
-	"example.com/fairlead/internal/testutil/testsize"
+	"example.com/fairlead/internal/pkg/testutil/testsize"
 )
 
 func TestSoakSiteLimitsHoldThroughFaults(t *testing.T) {

@@ -9,10 +9,10 @@ import (
 	"testing/synctest"
 	"time"
 
-	"example.com/fairlead/api/lease"
-	"example.com/fairlead/internal/pkg/reservation"
 	"example.com/fairlead/internal/proxies/gateway/slots"
+	"example.com/fairlead/internal/proxies/lease"
 	"example.com/fairlead/internal/proxies/pacing/shares"
+	"example.com/fairlead/internal/proxies/reservation"
 	"example.com/fairlead/internal/proxies/selector"
 )
 

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"example.com/fairlead/internal/pkg/reservation"
+	"example.com/fairlead/internal/proxies/reservation"
 )
 
 // maxQueued limits how many orders (API calls that acquire a slot) may wait at the API for one token and host.

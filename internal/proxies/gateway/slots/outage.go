@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"example.com/fairlead/internal/pkg/reservation"
+	"example.com/fairlead/internal/proxies/reservation"
 )
 
 // While its link is down, the broker sends no orders or reports, and serves requests with the slots that it holds.

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"example.com/fairlead/internal/pkg/reservation"
+	"example.com/fairlead/internal/proxies/reservation"
 )
 
 const (

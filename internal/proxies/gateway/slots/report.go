@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"example.com/fairlead/api/client"
-	"example.com/fairlead/internal/pkg/reservation"
+	"example.com/fairlead/internal/proxies/reservation"
 )
 
 const (

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"example.com/fairlead/api/client"
-	"example.com/fairlead/internal/proxies/recent"
+	"example.com/fairlead/internal/pkg/recent"
 )
 
 // movedInOutage is the reason for a session's return from a proxy that the gateway chose without the API.

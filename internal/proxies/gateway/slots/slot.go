@@ -5,8 +5,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"example.com/fairlead/internal/pkg/reservation"
 	"example.com/fairlead/internal/proxies/pacing/shares"
+	"example.com/fairlead/internal/proxies/reservation"
 )
 
 const (

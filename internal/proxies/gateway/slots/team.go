@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"slices"
 
-	"example.com/fairlead/internal/pkg/team"
-	"example.com/fairlead/internal/proxies/recent"
+	"example.com/fairlead/internal/pkg/access/team"
+	"example.com/fairlead/internal/pkg/recent"
 	"example.com/fairlead/internal/proxies/selector"
 )
 

@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
-	"example.com/fairlead/internal/pkg/reservation"
 	"example.com/fairlead/internal/proxies/pacing/shares"
+	"example.com/fairlead/internal/proxies/reservation"
 )
 
 // MaxTurnWait is the default of Options.TurnWait. A request in an open tunnel always waits that long, because the tunnel

@@ -13,8 +13,8 @@ import (
 	"syscall"
 	"time"
 
-	"example.com/fairlead/internal/pkg/reservation"
 	"example.com/fairlead/internal/proxies/gateway/http1"
+	"example.com/fairlead/internal/proxies/reservation"
 )
 
 const (

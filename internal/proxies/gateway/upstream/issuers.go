@@ -14,7 +14,7 @@ import (
 	"slices"
 	"time"
 
-	"example.com/fairlead/internal/pkg/reservation"
+	"example.com/fairlead/internal/proxies/reservation"
 )
 
 // The target chooses the URLs of its issuers, so these limit the work for one chain.

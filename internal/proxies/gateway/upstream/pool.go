@@ -11,9 +11,9 @@ import (
 	"syscall"
 	"time"
 
-	"example.com/fairlead/internal/pkg/reservation"
+	"example.com/fairlead/internal/pkg/recent"
 	"example.com/fairlead/internal/proxies/gateway/http1"
-	"example.com/fairlead/internal/proxies/recent"
+	"example.com/fairlead/internal/proxies/reservation"
 )
 
 const (

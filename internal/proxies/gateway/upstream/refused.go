@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"example.com/fairlead/internal/proxies/gateway/http1"
-	"example.com/fairlead/internal/proxies/vendorerror"
+	"example.com/fairlead/internal/proxies/tunnel/vendorerror"
 )
 
 const (

@@ -10,9 +10,9 @@ import (
 	"net/http"
 	"time"
 
+	"example.com/fairlead/internal/pkg/recent"
 	"example.com/fairlead/internal/proxies/pacing/classify"
 	"example.com/fairlead/internal/proxies/pacing/pace"
-	"example.com/fairlead/internal/proxies/recent"
 )
 
 const (

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"example.com/fairlead/internal/pkg/team"
-	"example.com/fairlead/internal/proxies/recent"
+	"example.com/fairlead/internal/pkg/access/team"
+	"example.com/fairlead/internal/pkg/recent"
 )
 
 const (

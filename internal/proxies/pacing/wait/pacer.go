@@ -10,10 +10,10 @@ import (
 	"sync"
 	"time"
 
+	"example.com/fairlead/internal/pkg/recent"
 	"example.com/fairlead/internal/proxies/pacing/classify"
 	"example.com/fairlead/internal/proxies/pacing/pace"
 	"example.com/fairlead/internal/proxies/pacing/shares"
-	"example.com/fairlead/internal/proxies/recent"
 )
 
 const (

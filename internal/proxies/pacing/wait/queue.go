@@ -7,7 +7,7 @@ import (
 	"sort"
 	"time"
 
-	"example.com/fairlead/internal/proxies/recent"
+	"example.com/fairlead/internal/pkg/recent"
 )
 
 // A retry prefers an address that the site has served to an unknown one, and any to the one that has just refused it.

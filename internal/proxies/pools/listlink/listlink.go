@@ -15,7 +15,7 @@ import (
 	"path/filepath"
 	"sync"
 
-	"example.com/fairlead/internal/pkg/files/atomicfile"
+	"example.com/fairlead/internal/pkg/fileutil/atomicfile"
 )
 
 // Annotation holds the approval on the Secret of a link.

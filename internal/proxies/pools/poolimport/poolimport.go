@@ -20,12 +20,12 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/controller/controllerutil"
 
-	"example.com/fairlead/api/crawl/secrets"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/internal/pkg/kube/unreadable"
-	"example.com/fairlead/internal/proxies/placeholder"
 	"example.com/fairlead/internal/proxies/pools/poolmembers"
 	"example.com/fairlead/internal/proxies/pools/proxylist"
+	"example.com/fairlead/internal/proxies/secrets"
+	"example.com/fairlead/internal/proxies/selector/placeholder"
 )
 
 // maxNameLength is the limit in the ProxyPool CRD.

@@ -1,0 +1,90 @@
+package notify_test
+
+import (
+	"testing"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/status/attention"
+)
+
+func TestAFailureIsDatedFromItsStartAndListedWhileItIsRetried(t *testing.T) {
+	addon := func(name string, s addons.AddonStatus) *addons.Addon {
+		s.Adopted = true
+		s.Conditions = append(s.Conditions, notReady("Pending", "a hold", 600)...)
+		return &addons.Addon{ObjectMeta: metav1.ObjectMeta{Name: name}, Status: s}
+	}
+	wantLines(t, list(t,
+		addon("unhealthy", addons.AddonStatus{
+			Phase: addons.PhaseSynced, Health: &addons.Health{Status: addons.HealthDegraded},
+			Conditions: []metav1.Condition{{Type: addons.ConditionUnhealthy, Status: "True", LastTransitionTime: ago(30)}},
+		}),
+		addon("failed", addons.AddonStatus{Phase: addons.PhaseError, Message: "refused", History: []addons.HistoryEntry{
+			{Outcome: addons.OutcomeFailed, At: ago(900)}, {Outcome: addons.OutcomeFailed, At: ago(20)}, {Outcome: addons.OutcomeFailed, At: ago(15)},
+		}}),
+		addon("leaving", addons.AddonStatus{Phase: addons.PhaseUninstalling, Message: "try 2", History: []addons.HistoryEntry{
+			{Purpose: addons.PurposeUninstall, Outcome: addons.OutcomeFailed, At: ago(10), Message: "waits for a finalizer"},
+		}}),
+	),
+		"Failure addon-unhealthy Addon unhealthy for 30m0s: Degraded",
+		"Failure sync-failed Addon failed for 20m0s: refused",
+		"Failure sync-failed Addon leaving for 10m0s: waits for a finalizer")
+}
+
+func TestACanceledSyncIsNoFailure(t *testing.T) {
+	addon := func(name string, interrupted *bool, nextTry metav1.Time) *addons.Addon {
+		return &addons.Addon{ObjectMeta: metav1.ObjectMeta{Name: name}, Status: addons.AddonStatus{
+			Phase: addons.PhaseError, Message: "why", NextTry: &nextTry, Interrupted: interrupted, Conditions: notReady("Error", "why", 5),
+			History: []addons.HistoryEntry{{Outcome: addons.OutcomeStopped, At: ago(5)}},
+		}}
+	}
+
+	const failure = "Failure sync-failed Addon failed for 5m0s: why"
+
+	wantLines(t, list(t, addon("canceled", new(true), ago(2)), addon("failed", new(false), ago(4))), failure)
+
+	// A status of 0.9.0 has only the times.
+	wantLines(t, list(t, addon("canceled", nil, ago(4)), addon("failed", nil, ago(2))), failure)
+}
+
+func TestAHealPostponesNoAlert(t *testing.T) {
+	wantLines(t, list(t, &addons.Addon{ObjectMeta: metav1.ObjectMeta{Name: "slow"}, Status: addons.AddonStatus{
+		Phase: addons.PhaseSynced, Adopted: true, Health: &addons.Health{Status: addons.HealthProgressing}, Conditions: notReady("Progressing", "", 20),
+		LastSynced: new(ago(1)), Releases: []addons.ReleaseRecord{{Outcome: addons.OutcomeSucceeded, At: new(ago(20))}},
+	}}), "Warning addon-unhealthy Addon slow for 20m0s: Progressing")
+}
+
+func TestAnUncorrectableObjectIsAWarning(t *testing.T) {
+	seen := observe(t, &addons.Addon{ObjectMeta: metav1.ObjectMeta{Name: "shop"}, Status: addons.AddonStatus{Uncorrectable: "ConfigMap shop/conf (data.v)"}})
+	new(attention.Onsets).Date(seen, ago(3).Time)
+
+	wantLines(t, attention.List(seen), "Warning object-uncorrectable Addon shop for 3m0s: immutable fields differ from the source: ConfigMap shop/conf (data.v)")
+}
+
+func TestTheNextAttemptOfAFailingUpgradeIsItsRollback(t *testing.T) {
+	deadline := ago(-5)
+	items := attention.List(observe(t, &addons.Addon{ObjectMeta: metav1.ObjectMeta{Name: "shop"}, Status: addons.AddonStatus{
+		Phase: addons.PhaseSyncing, Sync: &addons.SyncProgress{HealthyBy: &deadline}, Health: &addons.Health{Status: addons.HealthDegraded, Pods: addons.PodsFailing},
+	}}))
+
+	if want := "automatic rollback at " + deadline.UTC().Format("2006-01-02T15:04:05Z"); len(items) != 1 || items[0].Retry != want {
+		t.Errorf("items = %+v, want one whose retry is %q", items, want)
+	}
+}
+
+func TestAContestedFieldIsListed(t *testing.T) {
+	correction := func(name string, count int32, at metav1.Time) addons.Correction {
+		return addons.Correction{ObjectRef: addons.ObjectRef{Group: "apps", Kind: "Deployment", Namespace: "shop", Name: name}, Pointer: "/spec/paused", Count: count, At: at}
+	}
+
+	a := &addons.Addon{ObjectMeta: metav1.ObjectMeta{Name: "shop"}}
+	a.Status.Corrections = []addons.Correction{correction("rare", 2, ago(1)), correction("web", 3, ago(5)), correction("past", 9, ago(11))}
+
+	// The API dates a finding from when it first saw it.
+	seen := observe(t, a)
+	new(attention.Onsets).Date(seen, ago(3).Time)
+
+	wantLines(t, attention.List(seen), `Warning field-contested Addon shop for 3m0s: Deployment.apps shop/web: another writer keeps changing /spec/paused; `+
+		`stop it, or add to ignoreDifferences: {group: "apps", kind: Deployment, namespace: "shop", name: "web", jsonPointers: ["/spec/paused"]}`)
+}

@@ -1,0 +1,94 @@
+package console
+
+import (
+	"cmp"
+	"html/template"
+	"net/http"
+	"regexp"
+	"slices"
+
+	"example.com/fairlead/api/client"
+	"example.com/fairlead/internal/status/attention"
+)
+
+const stateStarting = "Starting"
+
+var inBackticks = regexp.MustCompile("`([^`]+)`")
+
+// installation is the state of the components and what needs attention, for the Overview.
+type installation struct {
+	// Components need attention, and Healthy are the others.
+	Components, Healthy []component
+	// Attention is the start of the list of what needs a person, and More counts the rest.
+	Attention []client.Attention
+	More      int
+	Err       error
+}
+
+type component struct{ client.Component }
+
+func (c component) Tone() string {
+	return map[string]string{client.ComponentUp: "good", client.ComponentDown: "bad", client.ComponentUnknown: "warn", client.ComponentNotConfigured: "idle", stateStarting: "idle"}[c.State]
+}
+
+func (r *request) installation() (i installation) {
+	var report client.Health
+	var list struct{ Items []client.Attention }
+	i.Err = cmp.Or(r.get("/v1/health", &report), r.get("/v1/attention", &list))
+	for _, c := range report.Components {
+		if c.Starting {
+			c.State = stateStarting
+		}
+		if c.NeedsAttention() {
+			i.Components = append(i.Components, component{c})
+		} else {
+			i.Healthy = append(i.Healthy, component{c})
+		}
+	}
+	i.Attention = list.Items
+	if !r.Form.Has("all") && len(i.Attention) > maxAttention {
+		i.Attention, i.More = i.Attention[:maxAttention], len(i.Attention)-maxAttention
+	}
+	return i
+}
+
+// problem returns the first entry of the Overview's list that is about an object, or nil. An object's badge shows
+// it, so that its state is the same on every page.
+func problem(items []client.Attention, kind, namespace, name string) *client.Attention {
+	for i, item := range items {
+		if item.Kind == kind && item.Namespace == namespace && item.Name == name {
+			return &items[i]
+		}
+	}
+
+	return nil
+}
+
+// attention returns what needs a person. If that is unknown, objects show their own status, and the Overview the error.
+func (r *request) attention() []client.Attention {
+	var list struct{ Items []client.Attention }
+
+	_ = r.get("/v1/attention", &list)
+
+	return list.Items
+}
+
+// stalledWorkflows returns the stalled workflows of the objects on the requested page, whose status cannot show them.
+func (r *request) stalledWorkflows() []client.Attention {
+	return slices.DeleteFunc(r.attention(), func(item client.Attention) bool {
+		return item.Type != attention.WorkflowStalled || item.Page != r.URL.Path
+	})
+}
+
+// withCode renders the parts of a text that are in backticks as code.
+func withCode(text string) template.HTML {
+	return template.HTML(inBackticks.ReplaceAllString(template.HTMLEscapeString(text), `<code class="copy">$1</code>`)) // #nosec G203 -- the text is escaped
+}
+
+// testNotifications sends a test notification, and shows the timeline, which has each receiver's result.
+func testNotifications(r *request) error {
+	if err := r.call(http.MethodPost, "/v1/notifications/test", nil, nil); err != nil {
+		return err
+	}
+	return r.redirect("/activity?action=" + client.ActionNotification)
+}

@@ -1,0 +1,56 @@
+package console_test
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"net/http/httptest"
+	"strings"
+	"testing"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/utils/clock"
+	"sigs.k8s.io/controller-runtime/pkg/client/fake"
+
+	addons "example.com/fairlead/api/addons/v1alpha1"
+	api "example.com/fairlead/api/client"
+	"example.com/fairlead/api/server"
+	"example.com/fairlead/api/server/console"
+	"example.com/fairlead/internal/pkg/kube"
+	"example.com/fairlead/internal/pkg/testutil/tokentest"
+	"example.com/fairlead/internal/proxies/lease/leader"
+	"example.com/fairlead/internal/proxies/lease/leasetest"
+)
+
+type uninstallPlanner struct{ server.Inspector }
+
+func (uninstallPlanner) PlanUninstall(context.Context, string) ([]api.PlanItem, error) {
+	return []api.PlanItem{
+		{Object: api.Object{Kind: "Service", Namespace: "shop", Name: "web"}, Action: "prune"},
+		{Object: api.Object{Kind: "Namespace", Name: "shop"}, Action: "keep", Note: markup},
+	}, nil
+}
+
+func TestRemovePageNamesDeletedAndRetainedObjects(t *testing.T) {
+	log := slog.New(slog.DiscardHandler)
+	scheme, schemeErr := kube.Scheme()
+	cluster := fake.NewClientBuilder().WithScheme(scheme).WithObjects(&addons.Addon{ObjectMeta: metav1.ObjectMeta{Name: "web"}}).Build()
+	tokens, tokensErr := server.OpenTokens(tokentest.Tokens(t), "", log, clock.RealClock{})
+	backend, apiErr := server.New(server.Options{
+		Tokens: tokens,
+		Desk:   desk.New(desk.Options{Place: desktest.NewPlace(), Log: log}), Secrets: cluster, Objects: cluster, Workflows: site{}, Log: log,
+		Addons: &server.Addons{Cache: cluster, Objects: cluster, Live: cluster, Sets: site{}, Inspector: uninstallPlanner{}},
+	})
+
+	h, err := console.New(console.Options{API: tokentest.AsOperator(backend), Cluster: cluster, Log: log})
+	if err := errors.Join(schemeErr, tokensErr, apiErr, err); err != nil {
+		t.Fatal(err)
+	}
+	page := httptest.NewRecorder()
+	h.ServeHTTP(page, httptest.NewRequest("GET", "http://localhost/addons/web/remove", nil))
+	for _, want := range []string{"Objects to delete: 1. Objects to retain: 1.", "<b>Service</b> shop/web", "<b>Namespace</b> shop<small>&#34;&gt;&lt;i&gt;"} {
+		if !strings.Contains(page.Body.String(), want) {
+			t.Errorf("the page lacks %q:\n%s", want, page.Body)
+		}
+	}
+}

@@ -1,0 +1,196 @@
+package console
+
+import (
+	"crypto/subtle"
+	"fmt"
+	"net/http"
+	"net/url"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"example.com/fairlead/api/server"
+	"example.com/fairlead/internal/pkg/access/kubeuser"
+	"example.com/fairlead/internal/pkg/access/serviceproxy"
+	"example.com/fairlead/internal/pkg/access/sessioncookie"
+	"example.com/fairlead/internal/pkg/access/team"
+)
+
+// localPath matches redirect targets that cannot leave this site.
+var localPath = regexp.MustCompile(`^/[a-z][^\\\s]*$`)
+
+// user is the owner of a token, or a person who used single sign-on.
+type user struct {
+	Name   string         `json:"name"`
+	Scopes []server.Scope `json:"scopes"`
+	// Namespaces limits the proxies that the user sees, and ReadNamespaces limits the read scope.
+	Namespaces     team.Namespaces `json:"namespaces"`
+	ReadNamespaces team.Namespaces `json:"readNamespaces"`
+}
+
+// Operator reports whether the user has the operator scope. The console uses it to choose the actions and forms
+// to show. The API enforces the scope on every change.
+func (u user) Operator() bool { return slices.Contains(u.Scopes, server.ScopeOperator) }
+
+// Reader reports whether the user has the read or operator scope. Other users see only the proxies and their
+// own leases.
+func (u user) Reader() bool { return u.Operator() || slices.Contains(u.Scopes, server.ScopeRead) }
+
+// Crawls reports whether the user may use the proxies.
+func (u user) Crawls() bool { return u.Operator() || slices.Contains(u.Scopes, server.ScopeCrawler) }
+
+// Reads reports whether the user may see the pools, statuses, Events and traffic of a namespace.
+func (u user) Reads(namespace string) bool { return u.Reader() && u.ReadNamespaces.Has(namespace) }
+
+// ReadsAll reports whether the user may also see what belongs to no namespace, such as add-ons and providers.
+func (u user) ReadsAll() bool { return u.Reader() && u.ReadNamespaces == nil }
+
+// signedIn requires a valid session. It checks the token with the API on every request, so revoking the token
+// ends the session.
+func signedIn(next handler) handler {
+	return func(r *request) error {
+		r.token = r.sessionToken()
+		if r.get("/v1/whoami", &r.user) == nil {
+			return next(r)
+		}
+		if r.Method != http.MethodGet {
+			// A redirect would discard what the user typed.
+			return &httpError{status: http.StatusUnauthorized, Message: "Your session has ended. Sign in from another tab, then reload this page to submit the form again."}
+		}
+		return r.redirect("/login?next=" + url.QueryEscape(r.URL.RequestURI()))
+	}
+}
+
+// needsRead requires the read or operator scope. It guards the pages that read Kubernetes directly, where
+// Fairlead's API cannot check the scope.
+func needsRead(next handler) handler {
+	return func(r *request) error {
+		if !r.user.Reader() {
+			return &httpError{status: http.StatusForbidden, Message: "This page requires the read or operator scope."}
+		}
+		return next(r)
+	}
+}
+
+// needsReadAll is needsRead for the pages that show what belongs to no namespace.
+func needsReadAll(next handler) handler {
+	return needsRead(func(r *request) error {
+		if !r.user.ReadsAll() {
+			return &httpError{status: http.StatusForbidden, Message: "This page is not available to users who are limited to namespaces."}
+		}
+		return next(r)
+	})
+}
+
+func loginForm(r *request) error {
+	c, code := r.console, r.Form.Get("code")
+	if code == "" {
+		return r.showLogin(nil)
+	}
+	if subtle.ConstantTimeCompare([]byte(code), []byte(c.LoginCode)) != 1 || c.codeUsed.Swap(true) {
+		return r.showLogin(&httpError{status: http.StatusUnauthorized, Message: "This login link is invalid or was already used. Sign in with a token."})
+	}
+
+	return r.startSession(c.LoginToken, "/")
+}
+
+func login(r *request) error {
+	r.token = strings.TrimSpace(r.PostForm.Get("token"))
+	if err := r.get("/v1/whoami", nil); err != nil {
+		httpErr := httpErrorOf(err)
+		if httpErr.status == http.StatusUnauthorized {
+			httpErr.Message = "That token is not valid."
+		}
+		return r.showLogin(httpErr)
+	}
+
+	return r.startSession(r.token, r.next())
+}
+
+// startSession signs the browser in with an API token, and opens the page next.
+func (r *request) startSession(token, next string) error {
+	sealed, err := r.console.Tokens.Seal(token, sessioncookie.Seconds*time.Second)
+	if err != nil {
+		return fmt.Errorf("seal the session cookie: %w", err)
+	}
+
+	r.setCookie(sealed, sessioncookie.Seconds)
+
+	return r.redirect(next)
+}
+
+func (r *request) showLogin(problem error) error {
+	return r.show("login", "Sign in", r.console.startURL(), problem)
+}
+
+// next returns the page to open after signing in.
+func (r *request) next() string {
+	if next := r.Form.Get("next"); localPath.MatchString(next) {
+		return next
+	}
+	return "/"
+}
+
+func logout(r *request) error {
+	r.setCookie("", -1)
+
+	return r.redirect("/login")
+}
+
+// sessionToken returns the token with which the request calls the API, or "".
+func (r *request) sessionToken() string {
+	if token := r.Header.Get(serviceproxy.TokenHeader); token != "" {
+		return token
+	}
+
+	// `fairlead console` of 0.12.0 sends its token as the cookie. A browser never sends this header.
+	_, isFromCommand := r.Header[kubeuser.Header]
+	if !isFromCommand {
+		r.deleteTokenCookies()
+	}
+
+	cookie, err := r.Cookie(sessioncookie.Name(r.Host))
+	if err != nil {
+		return ""
+	}
+
+	if isFromCommand && !isSealed(cookie) {
+		token, _ := url.QueryUnescape(cookie.Value)
+
+		return token
+	}
+
+	token := r.console.Tokens.Unseal(cookie.Value)
+	if token == "" && r.console.SignIn != nil {
+		return r.console.SignIn.Token(cookie.Value)
+	}
+
+	return token
+}
+
+// deleteTokenCookies deletes the cookies in which this console stored a token up to 0.12.0. Those of other ports are
+// retained, because an older console may still use them.
+func (r *request) deleteTokenCookies() {
+	for _, cookie := range r.Cookies() {
+		isOwn := cookie.Name == sessioncookie.Name(r.Host) || cookie.Name == sessioncookie.Shared
+		if isOwn && !isSealed(cookie) {
+			http.SetCookie(r.w, sessioncookie.New(cookie.Name, "", -1, r.overTLS()))
+		}
+	}
+}
+
+func isSealed(cookie *http.Cookie) bool { return strings.HasPrefix(cookie.Value, sessioncookie.Sealed) }
+
+func (r *request) setCookie(value string, maxAge int) {
+	http.SetCookie(r.w, sessioncookie.New(sessioncookie.Name(r.Host), value, maxAge, r.overTLS()))
+}
+
+// overTLS reports whether the browser uses HTTPS, which an ingress may have terminated.
+func (r *request) overTLS() bool {
+	origin := r.Header.Get("Origin")
+	if strings.HasPrefix(r.URL.Path, "/login/") { // single sign-on requests carry no Origin header, so use the configured sign-on URL
+		origin = r.console.startURL()
+	}
+	return r.TLS != nil || strings.HasPrefix(origin, "https://")
+}

@@ -1,0 +1,239 @@
+package signin
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/coreos/go-oidc/v3/oidc"
+	"golang.org/x/oauth2"
+
+	"example.com/fairlead/api/server"
+	"example.com/fairlead/internal/pkg/access/team"
+)
+
+const (
+	// CallbackPath is the path of the redirect URL.
+	CallbackPath = "/login/callback"
+	// AttemptTTL is how long a person has to complete the sign-in at the provider.
+	AttemptTTL = 10 * time.Minute
+	// providerTimeout bounds the requests to the provider in one call of Start or Finish.
+	providerTimeout = 8 * time.Second
+)
+
+// Error classes of Finish. Any other error is an outage of the provider or of Kubernetes.
+var (
+	ErrStale    = errors.New("this sign-in has expired, was already used, or was started in another browser")
+	ErrRejected = errors.New("sign-in failed")
+	ErrNoAccess = errors.New("no access")
+)
+
+// Config describes the client that is registered at the provider.
+type Config struct {
+	Issuer, ClientID string
+	RedirectURL      string
+	// Scopes are requested besides openid. Nil selects profile and email, and groups if the
+	// provider supports it.
+	Scopes []string
+	// NameClaim and GroupsClaim name the claims that hold a person's name and groups. If NameClaim is empty, the
+	// name is the first of these claims that has a value: email, preferred_username, sub. An email address that
+	// the provider marks as unverified is skipped.
+	NameClaim, GroupsClaim string
+	// Groups maps a group to what its members may do.
+	Groups     map[string][]Grant
+	SessionTTL time.Duration
+	States     *States
+	HTTP       *http.Client
+	Now        func() time.Time
+}
+
+// Grant is an API scope in some namespaces, or in all.
+type Grant struct {
+	Scope      server.Scope
+	Namespaces team.Namespaces
+}
+
+// Client runs the flow. It is safe for concurrent use.
+type Client struct {
+	config Config
+	// sealer uses the current session key, which is the same on all replicas.
+	sealer func() sealer
+	// secret returns the current client secret, which is empty for a public client.
+	secret   func() string
+	provider atomic.Pointer[oidc.Provider]
+}
+
+// Attempt is a sign-in that has been started.
+type Attempt struct {
+	// URL is the provider's page to send the browser to.
+	URL string
+	// State is the OAuth state, which the provider returns in the callback's query. Sealed is the encrypted
+	// attempt, which the caller must store in a cookie and pass to Finish.
+	State, Sealed string
+}
+
+// Result is a completed sign-in.
+type Result struct {
+	Name string
+	// Cookie is the value of the session cookie, which is valid for TTL. The API does not accept it; see Client.Token.
+	Cookie string
+	TTL    time.Duration
+	// Next is the value that was given to Start.
+	Next string
+	// Retry, if set, replaces all other fields: the sign-in continues with this attempt.
+	Retry *Attempt
+}
+
+// pendingAttempt is the content of Attempt.Sealed.
+type pendingAttempt struct {
+	State, Nonce, Verifier, Next string
+	// GuessedGroups is true if the scope "groups" was requested only because the provider lists it.
+	GuessedGroups bool
+}
+
+// RedirectURL returns the console URL to which the provider sends the browser after a sign-in.
+func (c *Client) RedirectURL() string { return c.config.RedirectURL }
+
+// Start begins a sign-in. The parameter `next` is the page to open afterwards; Finish returns it as Result.Next.
+func (c *Client) Start(ctx context.Context, next string) (Attempt, error) {
+	return c.start(ctx, next, true)
+}
+
+func (c *Client) start(ctx context.Context, next string, guessGroups bool) (Attempt, error) {
+	ctx, cancel := context.WithTimeout(oidc.ClientContext(ctx, c.config.HTTP), providerTimeout)
+	defer cancel()
+	provider, err := c.discover(ctx)
+	if err != nil {
+		return Attempt{}, err
+	}
+	p := pendingAttempt{State: rand.Text(), Nonce: rand.Text(), Verifier: oauth2.GenerateVerifier(), Next: next}
+	config := c.oauth(provider)
+	p.GuessedGroups = guessGroups && c.config.Scopes == nil && listsGroupsScope(provider)
+	if p.GuessedGroups {
+		config.Scopes = append(config.Scopes, "groups")
+	}
+	sealed, err := seal(c.sealer(), purposeAttempt, p, AttemptTTL)
+	return Attempt{config.AuthCodeURL(p.State, oidc.Nonce(p.Nonce), oauth2.S256ChallengeOption(p.Verifier)), p.State, sealed}, err
+}
+
+// Finish completes an attempt with the query of the callback. It succeeds at most once per attempt.
+func (c *Client) Finish(ctx context.Context, sealed string, query url.Values) (Result, error) {
+	p, ok := unseal[pendingAttempt](c.sealer(), purposeAttempt, sealed)
+	if !ok || p.State != query.Get("state") {
+		return Result{}, ErrStale
+	}
+	// Keycloak lists the scopes of all its clients, and refuses one that this client does not have.
+	if query.Get("error") == "invalid_scope" && p.GuessedGroups {
+		retry, err := c.start(ctx, p.Next, false)
+		return Result{Retry: &retry}, err
+	}
+	if code := query.Get("error"); code != "" {
+		return Result{}, fmt.Errorf("%w: the provider answered %.100s %.300s", ErrRejected, code, query.Get("error_description"))
+	}
+	ctx, cancel := context.WithTimeout(oidc.ClientContext(ctx, c.config.HTTP), providerTimeout)
+	defer cancel()
+	who, err := c.identify(ctx, p, query.Get("code"))
+	if err != nil {
+		return Result{}, err
+	}
+	if err := c.admit(&who); err != nil {
+		return Result{}, err
+	}
+	// Marking the OAuth state as used writes to Kubernetes. Do it after the checks above, so that only people with
+	// access can cause a write.
+	if err := c.config.States.use(ctx, p.State, c.config.Now()); err != nil {
+		return Result{}, err
+	}
+	cookie, err := seal(c.sealer(), purposeCookie, who, c.config.SessionTTL)
+
+	return Result{Name: who.Name, Cookie: cookie, TTL: c.config.SessionTTL, Next: p.Next}, err
+}
+
+// Token returns a bearer token for the API calls of one page request, or "" if cookie is not a valid Result.Cookie.
+// The token must not reach the browser.
+func (c *Client) Token(cookie string) string {
+	who, ok := unseal[person](c.sealer(), purposeCookie, cookie)
+	if !ok {
+		return ""
+	}
+
+	token, _ := seal(c.sealer(), purposeSession, who, tokenTTL) // a person can always be encoded
+
+	return token
+}
+
+// Session returns the person that a token belongs to, and their scopes under the current Config.Groups. ok is
+// false if the token is invalid or has expired, or if none of the person's groups has a scope.
+func (c *Client) Session(token string) (name string, scopes []server.Scope, ok bool) {
+	who, _ := unseal[person](c.sealer(), purposeSession, token)
+	for _, group := range who.Groups {
+		for _, grant := range c.config.Groups[group] {
+			scopes = append(scopes, grant.Scope)
+		}
+	}
+	slices.Sort(scopes)
+	return who.Name, slices.Compact(scopes), len(scopes) > 0
+}
+
+// Limits returns the provider's ID of the person that a token belongs to, and the namespaces of each of their
+// scopes. Scopes are kept apart, so that a group that reads everywhere does not widen another that crawls in one
+// namespace.
+func (c *Client) Limits(token string) (subject string, limits team.Limits, ok bool) {
+	who, ok := unseal[person](c.sealer(), purposeSession, token)
+	limits = team.Limits{}
+	for _, group := range who.Groups {
+		for _, grant := range c.config.Groups[group] {
+			scope := team.Scope(grant.Scope)
+			limits[scope] = limits.Of(scope).Union(grant.Namespaces)
+		}
+	}
+	return who.Subject, limits, ok
+}
+
+// discover returns the provider's metadata, which is cached after the first successful request. The provider's
+// signing keys are still reloaded on demand.
+func (c *Client) discover(ctx context.Context) (*oidc.Provider, error) {
+	if provider := c.provider.Load(); provider != nil {
+		return provider, nil
+	}
+	provider, err := oidc.NewProvider(ctx, c.config.Issuer)
+	if err != nil && strings.Contains(err.Error(), "{tenantid}") {
+		return nil, fmt.Errorf("the issuer %s serves many tenants: set --oidc-issuer to https://login.microsoftonline.com/TENANT-ID/v2.0", c.config.Issuer)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("read the configuration of the provider %s: %.300s", c.config.Issuer, err.Error())
+	}
+	c.provider.Store(provider)
+	return provider, nil
+}
+
+// listsGroupsScope reports whether the provider advertises the scope "groups". Google and Entra ID refuse it.
+func listsGroupsScope(provider *oidc.Provider) bool {
+	var supported struct {
+		Scopes []string `json:"scopes_supported"`
+	}
+	_ = provider.Claims(&supported) // the field is optional
+	return slices.Contains(supported.Scopes, "groups")
+}
+
+func (c *Client) oauth(provider *oidc.Provider) *oauth2.Config {
+	scopes := c.config.Scopes
+	if scopes == nil {
+		scopes = []string{"profile", "email"}
+	}
+	endpoint := provider.Endpoint()
+	if c.secret() == "" {
+		endpoint.AuthStyle = oauth2.AuthStyleInParams
+	}
+	return &oauth2.Config{
+		ClientID: c.config.ClientID, ClientSecret: c.secret(), Endpoint: endpoint, RedirectURL: c.config.RedirectURL,
+		Scopes: append([]string{oidc.ScopeOpenID}, slices.DeleteFunc(slices.Clone(scopes), func(s string) bool { return s == oidc.ScopeOpenID })...),
+	}
+}

@@ -1,0 +1,60 @@
+package addoncli
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"example.com/fairlead/api/client"
+	"example.com/fairlead/cmd/cli"
+	"example.com/fairlead/internal/pkg/text"
+)
+
+// hashWidth is the length to which plan hashes are truncated in tables.
+const hashWidth = 12
+
+func (c commands) history() *cobra.Command {
+	o := cli.Text
+	cmd := &cobra.Command{
+		Use:   "history NAME",
+		Short: "List an add-on's recent syncs",
+		Long: `Lists the last 10 syncs and 10 heals, newest first. An approver is marked "unverified" unless the approval
+was made with an API token, because anyone who can edit the Addon can write a name.
+WORKFLOW names the sync in Temporal, with a link if the API knows the UI's address.`,
+		Example: `  fairlead addon history longhorn
+  fairlead addon history longhorn -o json`,
+		Args: requireName("history NAME"),
+	}
+	return c.withOutput(cmd, &o, func(ctx context.Context, api *client.Client, cmd *cobra.Command, args []string) error {
+		a, err := api.Addon(ctx, args[0])
+		if err != nil {
+			return err
+		}
+		slices.Reverse(a.History)
+		if o == cli.JSON {
+			return cli.PrintJSON(cmd.OutOrStdout(), struct {
+				History []client.AddonSync `json:"history"`
+			}{a.History})
+		}
+
+		t := cli.NewTable(cmd.OutOrStdout(), "WHEN", "REVISION", "PLAN", "WHO", "OUTCOME", "MESSAGE", "WORKFLOW")
+		for _, h := range a.History {
+			t.Row(formatTime(h.At), cell(cmp.Or(h.Version, a.Origin(h.Revision).ID)), text.Head(cell(h.PlanHash), hashWidth, "…"), formatApprover(h), h.Outcome, cell(text.Joined(commitOf(h.Commit, h.Author, h.Subject), h.Message))+linkOf(cmp.Or(h.PullRequestURL, h.CommitURL)),
+				sanitize(h.Workflow)+linkOf(h.WorkflowURL))
+		}
+		return t.Flush()
+	})
+}
+
+func formatApprover(h client.AddonSync) string {
+	if h.Who == "" || h.Verified {
+		return cell(h.Who)
+	}
+	return cell(h.Who) + " (unverified)"
+}
+
+// linkOf returns the suffix that links a row's commit or workflow.
+func linkOf(url string) string { return strings.TrimRight(" "+sanitize(url), " ") }

@@ -1,0 +1,204 @@
+package addoncli
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"example.com/fairlead/api/client"
+	"example.com/fairlead/cmd/cli"
+	"example.com/fairlead/cmd/cli/prompt"
+)
+
+const (
+	flagToRevision = "to-revision"
+	flagDryRun     = "dry-run"
+)
+
+// rollbackOptions holds the flags of `rollback`.
+type rollbackOptions struct {
+	commands
+	revision    int
+	plan        string
+	yes, dryRun bool
+	timeout     time.Duration
+}
+
+func (c commands) releases() *cobra.Command {
+	o := cli.Text
+	cmd := &cobra.Command{Use: "releases NAME", Short: "List the stored revisions, which can be compared or rolled back to", Args: requireName("releases NAME")}
+	return c.withOutput(cmd, &o, func(ctx context.Context, api *client.Client, cmd *cobra.Command, args []string) error {
+		a, err := api.Addon(ctx, args[0])
+		if err != nil {
+			return err
+		}
+		slices.Reverse(a.Releases)
+		if o == cli.JSON {
+			return cli.PrintJSON(cmd.OutOrStdout(), map[string][]client.AddonRelease{"releases": a.Releases})
+		}
+		t := cli.NewTable(cmd.OutOrStdout(), "REVISION", "WHEN", "SOURCE", "OUTCOME", "HEALTHY", "TESTS", "DESCRIPTION")
+		for _, r := range a.Releases {
+			t.Row(strconv.Itoa(r.Number), formatTime(r.At), cell(cmp.Or(r.Version, a.Origin(r.Revision).ID)), r.Outcome, strconv.FormatBool(r.Healthy), cell(r.Tests), cell(r.Description))
+		}
+		err = t.Flush()
+		if len(a.Releases) > 1 {
+			cmd.PrintErrf("\nTo see what differs and who approved it: fairlead addon diff %s --from %d --to %d\n", a.Name, a.Releases[1].Number, a.Releases[0].Number)
+		}
+		return err
+	})
+}
+
+func (c commands) rollback() *cobra.Command {
+	r := rollbackOptions{commands: c}
+	cmd := &cobra.Command{
+		Use:   "rollback NAME (--to-revision N | COMMIT)",
+		Short: "Restore a stored release, or an earlier definition in git",
+		Long: `With --to-revision, restores a release that fairlead addon releases lists. The source is not needed.
+The command prints the plan, asks for confirmation on a terminal, runs the rollback hooks and waits.
+The add-on then stays OutOfSync at that revision until its definition changes or someone syncs.
+Objects that the cluster will not take back, such as a grown volume claim, are named and left as they are.
+In a script or with --yes, a plan that could lose data requires --plan, with the hash that --dry-run prints.
+
+With COMMIT, restores the definition that fairlead addon revisions lists, with a new commit.`,
+		Example: `  fairlead addon rollback longhorn --to-revision 3
+  fairlead addon rollback longhorn --to-revision 3 --dry-run
+  fairlead addon rollback longhorn 4f2a9c1`,
+		Args: checkRollback,
+	}
+	f := cmd.Flags()
+	f.IntVar(&r.revision, flagToRevision, 0, "`number` of the stored release to restore")
+	f.StringVar(&r.plan, flagPlan, "", "`hash` of the rollback's plan, which approves that plan without asking")
+	f.BoolVarP(&r.yes, flagYes, "y", false, "approve without asking, unless the plan requires its hash")
+	f.BoolVar(&r.dryRun, flagDryRun, false, "print the plan and change nothing")
+	f.DurationVar(&r.timeout, flagTimeout, 30*time.Minute, "maximum `duration` to wait for the rollback")
+	return c.withAPI(cmd, r.run)
+}
+
+func checkRollback(cmd *cobra.Command, args []string) error {
+	switch stored := cmd.Flags().Changed(flagToRevision); {
+	case stored && len(args) > 1:
+		return fmt.Errorf("pass either --%s or a commit", flagToRevision)
+	case stored:
+		return requireName("rollback NAME --to-revision N")(cmd, args)
+	case cmd.Flags().Changed(flagDryRun):
+		return fmt.Errorf("--%s requires --%s", flagDryRun, flagToRevision)
+	case cmd.Flags().Changed(flagPlan):
+		return fmt.Errorf("--%s requires --%s", flagPlan, flagToRevision)
+	}
+	return cli.Needs(2, "name the add-on: fairlead addon rollback NAME --to-revision N, or rollback NAME COMMIT",
+		"name the commit; fairlead addon revisions NAME lists them; or pass --to-revision")(cmd, args)
+}
+
+func (r *rollbackOptions) run(ctx context.Context, api *client.Client, cmd *cobra.Command, args []string) error {
+	name := args[0]
+	if len(args) == 2 {
+		return r.restoreDefinition(ctx, api, cmd, name, args[1])
+	}
+	current, err := api.PlanRollback(ctx, name, r.revision)
+	if refusal := new(client.Error); errors.As(err, &refusal) && refusal.Status < http.StatusInternalServerError {
+		return err // the API has left no request
+	}
+	if err == nil {
+		err = r.rollBack(ctx, api, cmd, name, current)
+	}
+	if err != nil || r.dryRun {
+		// PlanRollback left a rollback request on the add-on. Cancel that request, because it would keep the
+		// add-on from syncing its source.
+		return errors.Join(err, api.CancelRollback(context.WithoutCancel(ctx), name))
+	}
+	// After a rollback, the add-on no longer matches its source, so it gets a pending plan that would apply the
+	// source again. Refresh now, so that the user's next command sees that plan. Errors are ignored, because the
+	// rollback has succeeded.
+	_, _ = api.RefreshAddon(ctx, name)
+	if a, err := api.Addon(ctx, name); err == nil && a.Rollback != nil && a.Rollback.Unrestored != "" {
+		cmd.PrintErrf("warning: the cluster did not take back %s: %s\n", sanitize(a.Rollback.Unrestored), sanitize(a.Warning))
+	}
+	_, err = fmt.Fprintf(cmd.OutOrStdout(), "add-on %s is rolled back to revision %d, and stays there until its definition changes or someone syncs\n", name, r.revision)
+	return err
+}
+
+// restoreDefinition commits the definition as it was at an earlier commit.
+func (r *rollbackOptions) restoreDefinition(ctx context.Context, api *client.Client, cmd *cobra.Command, name, commit string) error {
+	out := r.commitPrinter(cmd)
+
+	// A deleted definition has no clusters to read, so announce the install of its earlier text. The rollback reports any error.
+	if refusal, ok := errors.AsType[*client.Error](out.announceFile(ctx, api, name)); ok && refusal.Code == "unknown_definition" {
+		revisions, _ := api.Revisions(ctx, name)
+		if i := slices.IndexFunc(revisions, func(rev client.Revision) bool { return strings.HasPrefix(rev.Commit, commit) }); i >= 0 {
+			_, _ = out.announcePut(ctx, api, name, client.AddonPut{YAML: revisions[i].YAML})
+		}
+	}
+
+	return out.result(api.RollbackAddon(ctx, name, commit))
+}
+
+// rollBack has the plan reviewed and, unless this is a dry run, approves it and waits for the result.
+func (r *rollbackOptions) rollBack(ctx context.Context, api *client.Client, cmd *cobra.Command, name string, current bool) error {
+	before, err := r.review(ctx, api, cmd, name, current)
+	if err != nil || r.dryRun {
+		return err
+	}
+	approved, err := api.Sync(ctx, name, before.Plan.Hash)
+	if err != nil {
+		return err
+	}
+	f := syncWatcher{api: api, name: name, approved: approved, poll: r.poll, print: cmd.PrintErrln, uid: before.UID, last: latestSync(before.History)}
+	f.afterTimeout = "is withdrawn unless it has begun"
+
+	return f.follow(ctx, r.timeout)
+}
+
+// review waits for the plan, prints it and obtains confirmation.
+func (r *rollbackOptions) review(ctx context.Context, api *client.Client, cmd *cobra.Command, name string, current bool) (a client.AddonDetails, err error) {
+	for attempt := 1; !current; attempt++ {
+		if attempt == refreshAttempts {
+			return a, errReconcileTimeout
+		}
+		if current, err = api.PlanRollback(ctx, name, r.revision); err != nil {
+			return a, err
+		}
+	}
+	if a, err = api.Addon(ctx, name); err != nil {
+		return a, err
+	}
+	if !r.approvable(a) {
+		return a, fmt.Errorf("cannot roll back: add-on %s is %s", name, describePhase(a.Addon))
+	}
+
+	if err := r.showPlan(ctx, api, cmd, a.Addon); err != nil {
+		return a, err
+	}
+
+	return a, r.confirm(cmd, a)
+}
+
+// approvable reports whether the pending plan belongs to the requested rollback. If an earlier attempt at the
+// same rollback failed, its plan can be approved again.
+func (r *rollbackOptions) approvable(a client.AddonDetails) bool {
+	failed := a.Phase == phaseError && a.Rollback != nil && a.Rollback.Revision == r.revision && a.Plan.Hash != ""
+	return a.RollbackRequest == r.revision && (a.Phase == phaseOutOfSync || failed)
+}
+
+func (r *rollbackOptions) confirm(cmd *cobra.Command, a client.AddonDetails) error {
+	switch {
+	case r.dryRun, len(r.plan) >= minHash && strings.HasPrefix(a.Plan.Hash, r.plan):
+		return nil
+	case r.plan != "":
+		return fmt.Errorf("the plan of this rollback is %s, not %s: review it before approving", a.Plan.Hash, sanitize(r.plan))
+	case !r.yes && r.terminal(cmd.InOrStdin()):
+		return prompt.Continue(cmd)
+	case a.RequiresHash:
+		return fmt.Errorf("%s; %w: repeat the command with --%s %s",
+			sanitize(cmp.Or(a.Risk, "the rollback deletes and recreates objects")), client.ErrHashRequired, flagPlan, a.Plan.Hash)
+	}
+
+	return nil
+}

@@ -1,0 +1,261 @@
+package addoncli
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"example.com/fairlead/api/client"
+	"example.com/fairlead/cmd/cli/prompt"
+	"example.com/fairlead/cmd/contexts"
+)
+
+const (
+	flagPlan    = "plan"
+	flagWait    = "wait"
+	flagTimeout = "timeout"
+)
+
+// hashLength is the length of a plan hash, and minHash its shortest accepted prefix.
+const hashLength, minHash = 52, 8
+
+// freezeTimeout bounds a request whose only result is a warning.
+const freezeTimeout = 5 * time.Second
+
+// syncOptions holds the flags of `sync`.
+type syncOptions struct {
+	commands
+	plan    string
+	wait    bool
+	yes     bool
+	timeout time.Duration
+}
+
+func (c commands) sync() *cobra.Command {
+	s := syncOptions{commands: c}
+	cmd := &cobra.Command{
+		Use:   "sync NAME",
+		Short: "Approve an add-on's pending plan, or retry a failed add-on",
+		Long: `Approves one plan, and only that plan is applied. If the cluster has changed since the plan was
+computed, the sync stops and a new plan needs approval.
+--plan takes the plan's hash, or at least its first 8 characters. Without it, the command shows the
+pending plan and asks on a terminal. In a script or with --yes, it approves the pending plan unless
+that plan could lose data, includes a rejected change, or applies what a rollback undid.
+If a newer change waits for a running sync, the command waits for that change's plan.
+If the add-on or its tests have failed and no plan is pending, they are retried at once.
+That approves nothing, so with manualSync the retry stops at the new plan.
+The command fails if the approved plan still waits for a dependency.
+With --wait, the command prints progress and succeeds only if the add-on becomes Synced and
+passes any tests, or if the approved plan must wait for a window or the end of a freeze.
+The wait outlasts a restart of the API.
+
+With a list or a pattern in --context, it prints each distinct diff, asks once, and approves only
+the plans that wait for approval, so it never skips a soak. It lists the other clusters.`,
+		Example: `  fairlead addon diff longhorn
+  fairlead addon sync longhorn --plan "$(fairlead addon diff longhorn -o json | jq -r .hash)" --wait
+  fairlead addon sync longhorn --wait --timeout 10m
+  fairlead addon sync longhorn --context 'prod-*' --wait`,
+		Args: requireName("sync NAME"),
+	}
+	f := cmd.Flags()
+	f.StringVar(&s.plan, flagPlan, "", "`hash` of the plan to approve")
+	f.BoolVar(&s.wait, flagWait, false, "wait for the sync to finish")
+	f.BoolVarP(&s.yes, flagYes, "y", false, "approve without asking, unless the plan requires its hash")
+	f.DurationVar(&s.timeout, flagTimeout, defaultSyncTimeout, "maximum `duration` of --wait, and of waiting for a running sync")
+
+	return contexts.AllowSeveral(c.withAPI(cmd, s.run), s.runSeveral, flagPlan)
+}
+
+func (s *syncOptions) run(ctx context.Context, api *client.Client, cmd *cobra.Command, args []string) error {
+	name := args[0]
+
+	before, err := s.awaitReconciled(ctx, api, name, cmd.PrintErrln)
+	if err == nil && s.plan == "" && waitsBehindSync(before) {
+		before, err = s.awaitOwnChange(ctx, api, before, cmd.PrintErrln)
+	}
+
+	if err != nil {
+		return err
+	}
+
+	plan, err := s.resolvePlan(before.Addon)
+	if err != nil {
+		return err
+	}
+	if plan == "" && before.Phase == phaseSynced {
+		_, err = fmt.Fprintf(cmd.OutOrStdout(), "add-on %s is already in sync%s\n", name, sanitize(healthSuffix(before.Addon)))
+		return err
+	}
+
+	if err := s.confirm(ctx, api, cmd, before, plan); err != nil {
+		return err
+	}
+	approved, err := api.Sync(ctx, name, plan)
+	if err != nil {
+		return err
+	}
+
+	if _, err := fmt.Fprintln(cmd.OutOrStdout(), describeApproval(before, approved)); err != nil {
+		return err
+	}
+	if !s.wait {
+		warnIfFrozen(ctx, api, cmd.PrintErrln)
+		return s.checkReleased(ctx, api, before.Addon, cmd.PrintErrln)
+	}
+	f := syncWatcher{api: api, name: name, approved: approved, poll: s.poll, print: cmd.PrintErrln, uid: before.UID, last: latestSync(before.History)}
+	if plan == client.NoPlan {
+		f.retried = before.NextTry
+	}
+
+	return f.follow(ctx, s.timeout)
+}
+
+// awaitOwnChange is awaitNextPlan, but fails if the plan is for a later change. The wait can be long, and the caller has
+// not asked to approve what arrived during it. The wait counts towards the timeout.
+func (s *syncOptions) awaitOwnChange(ctx context.Context, api *client.Client, before client.AddonDetails, warn func(...any)) (client.AddonDetails, error) {
+	began := time.Now()
+
+	a, content, err := s.awaitNextPlan(ctx, api, before, s.timeout, warn)
+	if err != nil {
+		return a, fmt.Errorf("nothing was approved, because %w", err)
+	}
+
+	s.timeout -= time.Since(began).Truncate(time.Second)
+
+	isOtherEdit := a.Generation != before.Generation
+	isOtherContent := content != "" && a.Plan.ContentHash != content
+
+	if (isOtherEdit || isOtherContent) && offersPlan(a) {
+		return a, fmt.Errorf("nothing was approved, because add-on %s changed during the wait: review its plan with fairlead addon diff %[1]s", a.Name)
+	}
+
+	return a, nil
+}
+
+// confirm obtains consent for the plan with the given hash. A person who has not named it sees it first. A script has not
+// seen it, and so cannot approve a plan that requires its hash.
+func (s *syncOptions) confirm(ctx context.Context, api *client.Client, cmd *cobra.Command, a client.AddonDetails, plan string) error {
+	// A retry approves nothing new.
+	if plan != a.Plan.Hash || (!offersPlan(a) && !a.RequiresHash) {
+		return nil
+	}
+
+	named := s.plan != ""
+	attended := !s.yes && s.attended(cmd)
+
+	if attended && !named {
+		if err := s.showPlan(ctx, api, cmd, a.Addon); err != nil {
+			return err
+		}
+	}
+
+	if a.Rejected != "" {
+		cmd.PrintErrln("warning: this plan includes a rejected change: " + sanitize(a.Rejected))
+		cmd.PrintErrln("to apply only the rest, revert that change in git first")
+	}
+
+	switch {
+	case attended && (!named || a.Rejected != ""):
+		return prompt.Continue(cmd)
+	case a.RequiresHash && !named:
+		return hashRequired(cmd, a)
+	}
+
+	return nil
+}
+
+// showPlan prints the pending plan of a for a command that is about to approve it. It fails if another plan is pending by now.
+func (c commands) showPlan(ctx context.Context, api *client.Client, cmd *cobra.Command, a client.Addon) error {
+	text, err := api.PlanText(ctx, a.Name)
+	if err != nil {
+		return err
+	}
+
+	if !bytes.Contains(text, []byte("\nplan "+a.Plan.Hash+":")) {
+		return fmt.Errorf("nothing was approved, because the plan of add-on %s has just changed: run the command again", a.Name)
+	}
+
+	// Drop the last line, which tells the user how to approve the plan.
+	return c.writePlan(cmd, text[:bytes.LastIndexByte(bytes.TrimSpace(text), '\n')+1])
+}
+
+// hashRequired returns the refusal of a request without a hash. Its command acts on the same cluster as cmd.
+func hashRequired(cmd *cobra.Command, a client.AddonDetails) error {
+	err := client.HashRequired(a.Name, a.Plan.Hash)
+	if name := contexts.Named(cmd.Flags()); name != "" {
+		err = fmt.Errorf("%w %s", err, contextFlag(name))
+	}
+
+	return fmt.Errorf("add-on %s is %s\n%w", a.Name, describePhase(a.Addon), err)
+}
+
+// warnIfFrozen reports a freeze, which no approval overrides. The status cannot show it, because that has only the first
+// reason for a wait. The command still succeeds, because the approval is stored.
+func warnIfFrozen(ctx context.Context, api *client.Client, warn func(...any)) {
+	ctx, cancel := context.WithTimeout(ctx, freezeTimeout)
+	defer cancel()
+
+	// An API of an early release has no freeze.
+	if freeze, err := api.Frozen(ctx); err == nil && freeze.Frozen {
+		warn("warning: add-ons are frozen, so no plan is applied until `fairlead unfreeze`: " + sanitize(freeze.Reason))
+	}
+}
+
+// checkReleased fails if the add-on waited for a dependency before the approval, and still does.
+func (s *syncOptions) checkReleased(ctx context.Context, api *client.Client, before client.Addon, warn func(...any)) error {
+	if before.WaitingFor != waitingForDependencies {
+		return nil
+	}
+	after, err := s.awaitReconciled(ctx, api, before.Name, warn)
+	if err != nil || after.WaitingFor != waitingForDependencies || after.ObservedGeneration < after.Generation {
+		return err
+	}
+	return fmt.Errorf("the plan is not applied yet: add-on %s %s; the approval remains valid, and --%s waits for the sync", before.Name, sanitize(after.Message), flagWait)
+}
+
+func describeApproval(before client.AddonDetails, approved client.Approval) string {
+	if before.Phase == phaseSyncing && approved.Plan == before.Plan.Hash && !offersPlan(before) {
+		return fmt.Sprintf("plan %s of add-on %s is already being applied, and no newer change waits", approved.Plan, before.Name)
+	}
+
+	switch approved.Plan {
+	case "":
+		if before.WaitingFor == waitingForRetry {
+			return "requested a retry of add-on " + before.Name
+		}
+
+		return "requested another run of the tests of add-on " + before.Name
+	case before.Plan.Hash:
+		return fmt.Sprintf("approved plan %s of add-on %s (%s)", approved.Plan, before.Name, summarizePlan(before.Plan))
+	}
+	return fmt.Sprintf("approved plan %s of add-on %s", approved.Plan, before.Name)
+}
+
+// resolvePlan returns the full hash of the plan to approve, client.NoPlan for a retry, or "" if none is named or pending.
+func (s *syncOptions) resolvePlan(a client.Addon) (string, error) {
+	prefix, pending := strings.TrimSuffix(s.plan, "…"), a.Plan.Hash // `addon history` ends a truncated hash with "…"
+	switch {
+	case s.plan == "" && pending == "" && a.WaitingFor == waitingForRetry:
+		return client.NoPlan, nil
+	case s.plan == "":
+		// Send the hash explicitly. Without a hash, the API approves whichever plan is pending, so a retried
+		// request could approve a newer plan.
+		return pending, nil
+	case len(prefix) >= hashLength:
+		// Let the API check a full hash. Besides the pending plan, the API accepts a plan that was already
+		// approved and applied, so that the command can be repeated.
+		return prefix, nil
+	case pending == "":
+		return "", fmt.Errorf("add-on %s has no pending plan: it is %s", a.Name, describePhase(a))
+	case len(prefix) < minHash:
+		return "", fmt.Errorf("--%s needs the first %d characters of a hash, or more: the pending plan is %s", flagPlan, minHash, pending)
+	case !strings.HasPrefix(pending, prefix):
+		return "", fmt.Errorf("plan %s of add-on %s is not pending; the pending plan is %s: review it with fairlead addon diff %s before approving",
+			prefix, a.Name, pending, a.Name)
+	}
+	return pending, nil
+}

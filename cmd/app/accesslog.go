@@ -1,0 +1,21 @@
+package app
+
+import (
+	"context"
+
+	"github.com/spf13/pflag"
+
+	"example.com/fairlead/internal/proxies/traffic/accesslog"
+)
+
+func addAccessLogFlag(f *pflag.FlagSet, path *string) {
+	f.StringVar(path, "access-log", "", "`file` to append a JSON line to for each use of a proxy, or - for standard output")
+}
+
+// closingAfter wraps serve so that log, which may be nil, is closed when serve returns.
+func closingAfter(serve anyReplica, log *accesslog.Log) anyReplica {
+	return func(ctx context.Context) error {
+		defer log.Close()
+		return serve(ctx)
+	}
+}

@@ -1,0 +1,18 @@
+// Package clouds registers the providers for public clouds, some of whose packages are internal.
+package clouds
+
+import (
+	"example.com/fairlead/activities/provider"
+	"example.com/fairlead/activities/provider/ec2"
+	"example.com/fairlead/activities/provider/gcp"
+	"example.com/fairlead/activities/provider/hetzner"
+)
+
+// Builders returns the builder of each cloud's provider type, for a cluster.
+func Builders(clusterID string) map[string]provider.Builder {
+	return map[string]provider.Builder{
+		ec2.Type:     ec2.Builder(clusterID),
+		gcp.Type:     gcp.Builder(clusterID),
+		hetzner.Type: hetzner.Builder(clusterID),
+	}
+}

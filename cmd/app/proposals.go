@@ -1,0 +1,50 @@
+package app
+
+import (
+	"context"
+	"time"
+
+	"example.com/fairlead/internal/addons/cluster"
+	"example.com/fairlead/internal/addons/proposals/editor"
+	"example.com/fairlead/internal/addons/render/chartjob"
+	"example.com/fairlead/internal/addons/source"
+	"example.com/fairlead/internal/proxies/lease/leader"
+)
+
+// previewSources returns what the API renders pull requests with, or nil if add-ons are disabled. Its caches are its
+// own, so that an unmerged change cannot affect a sync.
+func (r *runner) previewSources() (*source.Sources, error) {
+	if !r.manager.managesAddons() {
+		return nil, nil
+	}
+
+	// With a worker to query, the API may not impersonate the add-on service account. Any identity may discover APIs.
+	open := r.openAddonCluster
+	if r.addons.workerURL != "" {
+		open = func() (*cluster.Cluster, error) { return cluster.Open(r.rest, "") }
+	}
+
+	c, err := open()
+	if err != nil {
+		return nil, err
+	}
+
+	return &source.Sources{
+		Charts: r.temporaryCharts(), Git: r.temporaryGitReader(), Renderer: chartjob.Renderer{}, Cluster: c, Client: r.live,
+		Namespace: r.addons.system, GitBase: r.addons.gitBaseURL, RemoteHosts: r.addons.remoteHosts,
+	}, nil
+}
+
+func (r *runner) definitionEditor(previews *source.Sources) *editor.Editor {
+	return &editor.Editor{Client: r.live, Source: r.gitSource(r.temporaryGitReader()), Sources: previews, Cluster: r.console.ClusterName, Log: r.log}
+}
+
+// refreshProposals keeps the descriptions of pull requests up to date, from the API's leader.
+func (r *runner) refreshProposals(d *desk.Desk, previews *source.Sources) anyReplica {
+	refresher := &editor.Refresher{Editor: r.definitionEditor(previews), Addons: r.mgr.GetClient(), Now: time.Now}
+
+	return func(ctx context.Context) error {
+		refresher.Run(ctx, leads(d))
+		return nil
+	}
+}

@@ -1,0 +1,37 @@
+package app
+
+import (
+	"errors"
+	"os"
+	"time"
+
+	"k8s.io/utils/clock"
+
+	"example.com/fairlead/api/server"
+	"example.com/fairlead/api/server/console/signin"
+)
+
+// openTokens returns the API's credentials: bearer tokens and, if configured, single sign-on sessions.
+func (r *runner) openTokens() (*server.Tokens, error) {
+	discovery, discoverySet := os.LookupEnv(server.DiscoveryTokenEnv)
+
+	tokens, err := server.OpenTokens(r.api.tokensFile, discovery, r.log, clock.RealClock{})
+	if err != nil {
+		return nil, err
+	}
+
+	r.console.tokens = tokens
+	r.console.signIn, err = r.console.oidc.Open(&signin.States{Client: r.live, Namespace: r.addons.system}, time.Now)
+	// An empty setting usually comes from an unset shell variable or an empty Secret. It must not open the API.
+	switch {
+	case err != nil:
+		return nil, err
+	case r.console.signIn != nil:
+		return server.WithSessions(tokens, r.console.signIn), nil
+	case tokens == nil && discoverySet:
+		return nil, errors.New(server.DiscoveryTokenEnv + " is empty: set a token, or unset the variable to disable authentication")
+	case tokens == nil && r.api.tokensGiven != nil && r.api.tokensGiven():
+		return nil, errors.New("--tokens is empty: pass a file, or omit the flag to disable authentication")
+	}
+	return tokens, nil
+}

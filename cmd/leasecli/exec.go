@@ -1,0 +1,122 @@
+package leasecli
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"sync"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"example.com/fairlead/api/client"
+	"example.com/fairlead/cmd/cli"
+	"example.com/fairlead/cmd/cli/foreground"
+	"example.com/fairlead/cmd/contexts"
+)
+
+const (
+	// releaseTimeout is the timeout for releasing the lease.
+	releaseTimeout = 10 * time.Second
+	// execWait is how long exec waits for a proxy by default.
+	execWait = 30 * time.Second
+)
+
+// Ended is the error of `lease exec` and `connect` when their command fails. It carries the exit code; the cause has
+// already been printed.
+type Ended struct{ Code int }
+
+func (e *Ended) Error() string { return fmt.Sprintf("the command exited with code %d", e.Code) }
+
+// execOptions holds the flags of `exec`.
+type execOptions struct {
+	*connection
+	request client.Request
+}
+
+func (c *connection) execCommand() *cobra.Command {
+	e := execOptions{connection: c}
+	cmd := &cobra.Command{
+		Use:   "exec [flags] -- COMMAND [ARGUMENT...]",
+		Short: "Run a command with a leased proxy in its environment",
+		Long: `Leases a proxy and runs the command with HTTP_PROXY and HTTPS_PROXY set, in upper and lower
+case. A SOCKS proxy is exported as socks5h://, and also as ALL_PROXY. NO_PROXY is unchanged.
+` + EnvLease + `, ` + EnvURL + ` and ` + EnvTokenFile + ` let the command report results.
+
+The lease is renewed while the command runs and released when it exits. Signals are forwarded
+to the command, and its exit code is returned. During an outage of the API, renewals are retried
+until it responds. If the lease is lost, a warning is printed and the command keeps running.`,
+		Example: `  fairlead lease exec -- curl -s https://shop.example/
+  fairlead lease exec --target shop.example --selector region=eu --wait 5m -- python3 crawl.py
+  fairlead lease exec -- sh -c 'fetch-all || fairlead lease report "$FAIRLEAD_LEASE" banned'`,
+		Args: cli.Needs(0, "missing command: fairlead lease exec [flags] -- COMMAND [ARGUMENT...]"),
+		PreRunE: func(cmd *cobra.Command, _ []string) error {
+			_, err := contexts.WithURL(cmd)
+
+			return err
+		},
+		RunE: c.runEWithRequest(&e.request, e.run),
+	}
+	cmd.Flags().SetInterspersed(false) // flags after the command name belong to the command
+	addRequestFlags(cmd.Flags(), &e.request, execWait)
+	return cmd
+}
+
+func (e *execOptions) run(ctx context.Context, api *client.Client, cmd *cobra.Command, args []string) error {
+	child, code := foreground.Find(cmd, args)
+	if child == nil {
+		return &Ended{code}
+	}
+	stop := e.progress.wait(e.request.Wait)
+	lease, err := api.Acquire(ctx, e.request)
+	stop()
+	if err != nil {
+		return err
+	}
+	e.progress.printWarnings(lease)
+	child.Env = e.environment(os.Environ(), lease)
+	if name := contexts.Named(cmd.Flags()); name != "" { // an inherited context would override the URL
+		child.Env = append(child.Env, contexts.Env+"="+name)
+	}
+
+	stopRenewing := e.renewInBackground(cmd, lease)
+	code, err = foreground.Run(ctx, child)
+
+	stopRenewing()
+
+	release, cancel := context.WithTimeout(context.WithoutCancel(ctx), releaseTimeout)
+	defer cancel()
+	if err := lease.Close(release); err != nil {
+		cmd.PrintErrln("fairlead:", e.Explain(err))
+	}
+	if code != 0 {
+		return &Ended{code}
+	}
+	return err
+}
+
+// renewInBackground takes over the renewals of lease until stop is called.
+func (e *execOptions) renewInBackground(cmd *cobra.Command, lease *client.Lease) (stop func()) {
+	lease.Detach()
+
+	ctx, cancel := context.WithCancel(context.WithoutCancel(cmd.Context())) // the command may outlive a signal
+	e.Patience = -1                                                         // keepRenewing retries, and prints its own messages
+
+	var renewing sync.WaitGroup
+
+	renewing.Go(func() {
+		err := e.Runs(func(_ context.Context, api *client.Client, _ *cobra.Command, _ []string) error {
+			keepRenewing(ctx, api, lease, cmd.PrintErrln)
+
+			return nil
+		})(cmd, nil)
+		if err != nil {
+			cmd.PrintErrln("fairlead: cannot renew the lease:", err)
+		}
+	})
+
+	return func() {
+		cancel()
+		renewing.Wait()
+	}
+}

@@ -1,0 +1,156 @@
+package checkout
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"path"
+
+	"k8s.io/utils/lru"
+
+	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/addons/definition"
+)
+
+// DefaultClustersFile is the path of the clusters file unless a GitSync or a flag names another.
+const DefaultClustersFile = "clusters.yaml"
+
+// parsedClusters caches clusters files by path and content, because a walk through history reads the same few again
+// for each commit and add-on.
+var parsedClusters = lru.New(16)
+
+// Scope says for which cluster definitions are resolved. Cluster is empty if none is named.
+type Scope struct{ Cluster, ClustersFile string }
+
+// ScopeOf returns the scope of a GitSync.
+func ScopeOf(g *addons.GitSync) Scope {
+	return Scope{Cluster: g.Spec.Cluster, ClustersFile: path.Clean(cmp.Or(g.Spec.ClustersFile, DefaultClustersFile))}
+}
+
+// ReadClusters parses a clusters file. An error is reported in the result.
+func ReadClusters(files fs.FS, file string) *definition.Clusters {
+	var text []byte
+
+	info, err := fs.Lstat(files, file)
+
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		err = errors.New("the file does not exist")
+	case err == nil && !info.Mode().IsRegular():
+		err = errors.New("it is not a regular file")
+	case err == nil:
+		text, err = fs.ReadFile(files, file)
+	}
+
+	if err != nil {
+		return &definition.Clusters{File: file, Err: fmt.Errorf("%s: %w", file, err)}
+	}
+
+	key := [2]string{file, string(text)}
+	cached, _ := parsedClusters.Get(key)
+
+	all, found := cached.(*definition.Clusters)
+	if !found {
+		all = definition.ParseClusters(file, text)
+		parsedClusters.Add(key, all)
+	}
+
+	return all
+}
+
+// Clusters returns the clusters file of a commit, or nil if the scope names no cluster.
+func (s Scope) Clusters(files fs.FS) *definition.Clusters {
+	if s.Cluster == "" {
+		return nil
+	}
+
+	return ReadClusters(files, s.ClustersFile)
+}
+
+// Read returns a definition file of a commit, resolved with that commit's clusters file.
+func (s Scope) Read(files fs.FS, file string) File {
+	text, err := fs.ReadFile(files, file)
+	if err != nil {
+		return File{Path: file, Err: err}
+	}
+
+	return s.Resolve(files, file, text)
+}
+
+// Resolve is like Read for a given text. A nil text is a file that does not exist.
+func (s Scope) Resolve(files fs.FS, file string, text []byte) File {
+	f := File{Path: file, Text: text, Err: fs.ErrNotExist}
+	if text != nil {
+		f.parse(0)
+	}
+
+	if !f.NeedsCluster() {
+		return f
+	}
+
+	return f.In(s.Clusters(files), s.Cluster)
+}
+
+// Identify returns what a commit's definition file means for this cluster. An edit for another cluster does not change it.
+func (s Scope) Identify(files fs.FS, file string) ([]byte, error) {
+	text, err := fs.ReadFile(files, file)
+	if err != nil || s.Cluster == "" {
+		return text, err
+	}
+
+	switch f := s.Read(files, file); {
+	case !f.NeedsCluster():
+		return text, nil
+	case f.Err != nil:
+		return append(text, f.Err.Error()...), nil
+	default:
+		return json.Marshal(f.Definition)
+	}
+}
+
+// CheckLists is definition.Template.CheckLists for a valid definition file of a commit.
+func (s Scope) CheckLists(files fs.FS, f *File, existing *addons.AddonSpec) error {
+	if !f.NeedsCluster() {
+		return nil
+	}
+
+	return f.Template.CheckLists(s.Clusters(files), s.Cluster, existing)
+}
+
+// Resolved returns a copy of c with each definition replaced by the result of resolve, such as File.In.
+func (c *Checkout) Resolved(resolve func(*File) File) *Checkout {
+	out := *c
+	out.Files = nil
+	out.Unselected = nil
+	out.byPath = map[string]int{}
+	out.byName = map[string][]int{}
+
+	for _, f := range c.Definitions() {
+		out.include(resolve(&f))
+	}
+
+	return &out
+}
+
+// NeedsCluster reports whether the file is known to have the field clusters.
+func (f *File) NeedsCluster() bool { return f.Template != nil && f.Template.NeedsCluster() }
+
+// Absent reports whether the file is missing, or does not select the cluster.
+func (f *File) Absent() bool {
+	return errors.Is(f.Err, definition.ErrNotSelected) || f.Text == nil && errors.Is(f.Err, fs.ErrNotExist)
+}
+
+// Invalid reports whether the file has a mistake that concerns the cluster.
+func (f *File) Invalid() bool { return f.Err != nil && !f.Absent() }
+
+// In returns the file as one cluster gets it. all is as for definition.Template.Resolve.
+func (f *File) In(all *definition.Clusters, cluster string) File {
+	out := *f
+	if f.NeedsCluster() {
+		out.Definition, out.Err = f.Template.Resolve(all, cluster, nil)
+	}
+
+	return out
+}

@@ -1,0 +1,140 @@
+// Package catalog lists the add-ons offered for installation, and builds their definitions.
+package catalog
+
+import (
+	"bytes"
+	"cmp"
+	_ "embed"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"slices"
+	"strings"
+
+	yaml "go.yaml.in/yaml/v3"
+	"k8s.io/apimachinery/pkg/util/validation"
+
+	"example.com/fairlead/internal/addons/definition"
+	"example.com/fairlead/internal/pkg/fileutil/yamldoc"
+)
+
+//go:embed catalog.yaml
+var builtin []byte
+
+const (
+	kindHelm       = "helm"
+	kindCustomHelm = "custom-helm"
+	kindCustomGit  = "custom-git"
+)
+
+// Entry is one installable add-on.
+type Entry struct {
+	ID          string  `json:"id" yaml:"id"`
+	Kind        string  `json:"kind" yaml:"kind"`
+	Title       string  `json:"title" yaml:"title"`
+	Category    string  `json:"category,omitempty" yaml:"category"`
+	Description string  `json:"description,omitempty" yaml:"description"`
+	Homepage    string  `json:"homepage,omitempty" yaml:"homepage"`
+	Helm        Chart   `json:"helm,omitzero" yaml:"helm"`
+	Namespace   string  `json:"namespace,omitempty" yaml:"namespace"`
+	Fields      []Field `json:"fields,omitempty" yaml:"fields"`
+	ManualSync  bool    `json:"manualSync,omitempty" yaml:"manualSync"`
+	Notes       string  `json:"notes,omitempty" yaml:"notes"`
+}
+
+// Chart locates a Helm chart.
+type Chart struct {
+	Repo    string `json:"repo" yaml:"repo"`
+	Chart   string `json:"chart" yaml:"chart"`
+	Version string `json:"version" yaml:"version"`
+}
+
+// Field is a chart value that has its own form input.
+type Field struct {
+	// Key is a dotted path in the values.
+	Key   string `json:"key" yaml:"key"`
+	Label string `json:"label" yaml:"label"`
+	// Type is string, number or boolean.
+	Type        string `json:"type" yaml:"type"`
+	Default     Scalar `json:"default,omitempty" yaml:"default"`
+	Description string `json:"description,omitempty" yaml:"description"`
+}
+
+// Load returns the entries of the given catalog file, followed by the built-in entries. An entry in the file
+// replaces the built-in entry with the same ID. If the path is "", Load returns only the built-in entries.
+func Load(file string) ([]Entry, error) {
+	entries, err := parse(builtin)
+	if err != nil || file == "" {
+		return entries, err
+	}
+	data, err := os.ReadFile(file) // #nosec G304 -- named by the operator
+	if err != nil {
+		return nil, fmt.Errorf("read the catalog: %w", err)
+	}
+	own, err := parse(data)
+	if err != nil {
+		return nil, fmt.Errorf("catalog %s: %w", file, err)
+	}
+	return append(own, slices.DeleteFunc(entries, func(e Entry) bool { return Find(own, e.ID) != nil })...), nil
+}
+
+// Find returns the entry with the given ID, or nil.
+func Find(entries []Entry, id string) *Entry {
+	if i := slices.IndexFunc(entries, func(e Entry) bool { return e.ID == id }); i >= 0 {
+		return &entries[i]
+	}
+	return nil
+}
+
+type document struct {
+	Entries []Entry `yaml:"entries"`
+}
+
+func parse(data []byte) (entries []Entry, err error) {
+	decoder := yaml.NewDecoder(bytes.NewReader(data))
+	decoder.KnownFields(true)
+	for {
+		var doc document
+		if err := decoder.Decode(&doc); errors.Is(err, io.EOF) {
+			return entries, nil
+		} else if err != nil {
+			return nil, yamldoc.Explain(data, err)
+		}
+		for _, e := range doc.Entries {
+			if Find(entries, e.ID) != nil {
+				return nil, fmt.Errorf("entry %q is listed twice", e.ID)
+			}
+			if err := e.complete(); err != nil {
+				return nil, fmt.Errorf("entry %q: %w", e.ID, err)
+			}
+			entries = append(entries, e)
+		}
+	}
+}
+
+// complete sets defaults and checks that the entry can be installed.
+func (e *Entry) complete() error {
+	e.Kind, e.Title = cmp.Or(e.Kind, kindHelm), cmp.Or(e.Title, e.ID)
+	if len(validation.IsDNS1123Label(e.ID)) > 0 {
+		return errors.New("id must consist of lowercase letters, digits and dashes")
+	}
+	if !slices.Contains([]string{kindHelm, kindCustomHelm, kindCustomGit}, e.Kind) {
+		return errors.New("kind must be helm, custom-helm or custom-git")
+	}
+	for i := range e.Fields {
+		f := &e.Fields[i]
+		f.Type, f.Label = cmp.Or(f.Type, "string"), cmp.Or(f.Label, f.Key)
+		if slices.Contains(strings.Split(f.Key, "."), "") || !slices.Contains([]string{"string", "number", "boolean"}, f.Type) {
+			return fmt.Errorf("field %q needs a dotted key and a type of string, number or boolean", f.Key)
+		}
+		if node, err := f.node(string(f.Default)); err == nil && f.Default != "" {
+			f.Default = Scalar(node.Value) // normalize booleans, so that yes and True become true
+		}
+	}
+	text, err := e.Definition(e.ID, Install{})
+	if err == nil && e.Kind == kindHelm {
+		_, err = definition.Parse("generated definition", []byte(text))
+	}
+	return err
+}

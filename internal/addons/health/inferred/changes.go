@@ -1,0 +1,53 @@
+package inferred
+
+import (
+	"time"
+
+	"example.com/fairlead/internal/addons/manifest"
+	"example.com/fairlead/internal/addons/plan"
+)
+
+// progressFor is how long after a change an object's progress counts, because some resources say Pending for ever. It
+// ends before an add-on that is Progressing notifies.
+const progressFor = 10 * time.Minute
+
+// freshFor is how long after a change a guess about an object may hold the add-on's dependents. One of them may provide
+// what the object lacks, such as a route's Gateway or a Gateway's certificate.
+const freshFor = 30 * time.Second
+
+// IsFresh reports whether a guess still holds dependents after a change at the given Unix time.
+func IsFresh(changed int64) bool { return time.Since(time.Unix(changed, 0)) < freshFor }
+
+// IsRecent reports whether progress still counts after a change at the given Unix time.
+func IsRecent(changed int64) bool { return time.Since(time.Unix(changed, 0)) < progressFor }
+
+// IsChange reports whether applying item changes a custom resource. The built-in kinds do not count, so that most syncs
+// store no new inventory.
+func IsChange(item plan.Item) bool {
+	return item.Action != plan.Unchanged && item.Action != plan.Keep && IsCustom(item.ID.Group)
+}
+
+// RecordChanges sets Changed in next, the inventory after p has applied content, and returns next. An object has changed
+// now if p or an earlier plan for that content wrote it, and otherwise retains its time from the previous inventory.
+func RecordChanges(next, previous []plan.Owned, p *plan.Plan, content string, now time.Time) []plan.Owned {
+	changed := map[manifest.ID]int64{}
+
+	for _, o := range previous {
+		changed[o.ID] = o.Changed
+		if o.Changing != "" && o.Changing == content {
+			changed[o.ID] = now.Unix()
+		}
+	}
+
+	for _, item := range p.Items {
+		if IsChange(item) {
+			changed[item.ID] = now.Unix()
+		}
+	}
+
+	for i, o := range next {
+		next[i].Changed = changed[o.ID]
+	}
+
+	return next
+}

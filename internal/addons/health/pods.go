@@ -1,0 +1,68 @@
+package health
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"example.com/fairlead/internal/addons/workload"
+	"example.com/fairlead/internal/addons/workload/pods"
+	"example.com/fairlead/internal/addons/workload/probes"
+)
+
+// recentRestart is how long after a restart the preceding crash can still explain an unhealthy workload.
+const recentRestart = time.Minute
+
+// podProblem explains why a workload's pods are not running, since the workload's own status does not give the
+// cause. It is best effort, and returns "" on any error.
+func podProblem(ctx context.Context, reader client.Reader, f finding) string {
+	if f.podProblem != nil {
+		return *f.podProblem
+	}
+
+	if f.selector == nil {
+		return ""
+	}
+
+	_, all, _ := workload.Read(ctx, reader, f.id.Kind, f.id.Namespace, f.id.Name)
+
+	return problemOf(all.Items)
+}
+
+// problemOf explains the pod that is furthest from serving, or returns "".
+func problemOf(all []corev1.Pod) string {
+	now := time.Now()
+
+	// A pod that only starts or stops must not hide one that fails.
+	order := []workload.State{workload.Failing, workload.Lost, workload.Evicted, workload.Starting, workload.Serving, workload.Gone, workload.Leaving}
+	slices.SortStableFunc(all, func(a, b corev1.Pod) int {
+		return slices.Index(order, workload.StateOf(&a, now)) - slices.Index(order, workload.StateOf(&b, now))
+	})
+
+	var starting string
+
+	for i := range all {
+		problem := cmp.Or(pods.Waiting(all[i:i+1]), probes.Failing(&all[i], now))
+		if strings.HasSuffix(problem, "ContainerCreating") {
+			starting = cmp.Or(starting, problem)
+		} else if problem != "" {
+			return problem
+		}
+	}
+
+	// A crashed container is ready again as soon as it restarts, which the workload's status reflects only later.
+	return cmp.Or(pods.Failure(restartedSince(all, now.Add(-recentRestart))), starting)
+}
+
+// restartedSince returns the pods with a container that has restarted since t.
+func restartedSince(all []corev1.Pod, t time.Time) []corev1.Pod {
+	restarted := func(c corev1.ContainerStatus) bool {
+		return c.RestartCount > 0 && c.State.Running != nil && c.State.Running.StartedAt.After(t)
+	}
+	return slices.DeleteFunc(all, func(p corev1.Pod) bool { return !slices.ContainsFunc(p.Status.ContainerStatuses, restarted) })
+}

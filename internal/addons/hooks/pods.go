@@ -1,0 +1,120 @@
+package hooks
+
+import (
+	"cmp"
+	"context"
+	"regexp"
+	"strings"
+	"sync"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/util/wait"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"example.com/fairlead/internal/addons/manifest"
+	"example.com/fairlead/internal/addons/workload/pods"
+	"example.com/fairlead/internal/addons/workload/probes"
+)
+
+// pollInterval is the interval between checks for stuck pods.
+const pollInterval = 10 * time.Second
+
+// creationPrefix matches the start of a FailedCreate Event, up to the pod's name, which differs at each attempt.
+var creationPrefix = regexp.MustCompile(`^.*Error creating: (pods "[^"]*" is forbidden: )?`)
+
+// pods lists the pods of a Job, or the Pod itself.
+func (r *Runner) pods(ctx context.Context, o *unstructured.Unstructured) ([]corev1.Pod, error) {
+	opts := []client.ListOption{client.InNamespace(o.GetNamespace())}
+	if isPod(o) {
+		opts = append(opts, client.MatchingFields{"metadata.name": o.GetName()})
+	} else {
+		opts = append(opts, client.MatchingLabels{"batch.kubernetes.io/controller-uid": string(o.GetUID())})
+	}
+	var list corev1.PodList
+	err := r.Client.List(ctx, &list, opts...)
+	return list.Items, err
+}
+
+// watchPods polls the pods of o in the background until stop is called, and passes the reasons why they are not
+// running to r.Stuck.
+func (r *Runner) watchPods(ctx context.Context, o *unstructured.Unstructured) (stop func()) {
+	if r.Stuck == nil {
+		return func() {}
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	var poller sync.WaitGroup
+	poller.Go(func() { r.reportStuck(ctx, o) })
+	return func() { cancel(); poller.Wait() }
+}
+
+// reportStuck reports each distinct reason once, until ctx ends.
+func (r *Runner) reportStuck(ctx context.Context, o *unstructured.Unstructured) {
+	reported := map[string]bool{"": true}
+	_ = wait.PollUntilContextCancel(ctx, pollInterval, false, func(ctx context.Context) (bool, error) {
+		why := r.stuck(ctx, o)
+		if !reported[why] {
+			reported[why] = true
+			r.Stuck(r.Mask("hook " + manifest.IDOf(o).String() + " has not finished yet" + why))
+		}
+
+		if r.Polled != nil && ctx.Err() == nil {
+			r.Polled(r.Mask(strings.TrimPrefix(why, "; ")))
+		}
+
+		return false, nil
+	})
+}
+
+// stuck returns a message suffix that explains why the pods of o are not running, or "".
+func (r *Runner) stuck(ctx context.Context, o *unstructured.Unstructured) string {
+	return r.explainPods(ctx, o, func(all []corev1.Pod) string {
+		if len(all) == 0 {
+			return r.creationFailure(ctx, o)
+		}
+		return pods.Waiting(all)
+	})
+}
+
+// failingProbe explains the first pod with a probe that fails, as that of a sidecar which the hook's container waits for.
+// Such a pod may still be working, so only a timeout reports it.
+func failingProbe(all []corev1.Pod) (message string) {
+	for i := range all {
+		message = cmp.Or(message, probes.Failing(&all[i], time.Now()))
+	}
+
+	return message
+}
+
+// creationFailure returns why a Job cannot create a pod, or "". Only its Events have the cause.
+func (r *Runner) creationFailure(ctx context.Context, job *unstructured.Unstructured) string {
+	var all corev1.EventList
+	err := r.Client.List(ctx, &all, client.InNamespace(job.GetNamespace()), client.MatchingFields{"involvedObject.uid": string(job.GetUID()), "reason": "FailedCreate"})
+	if err != nil || len(all.Items) == 0 {
+		return ""
+	}
+	// The names of one object's Events sort by time.
+	return "a pod cannot be created: " + creationPrefix.ReplaceAllString(all.Items[len(all.Items)-1].Message, "")
+}
+
+// isWorking reports whether a pod has not ended, and is not stuck.
+func isWorking(pod corev1.Pod) bool {
+	return pod.Status.Phase != corev1.PodSucceeded && pod.Status.Phase != corev1.PodFailed && pods.Waiting([]corev1.Pod{pod}) == ""
+}
+
+// failureCause returns a message suffix that explains why the pods of a Job failed.
+func (r *Runner) failureCause(ctx context.Context, o *unstructured.Unstructured) string {
+	if !isJob(o) {
+		return ""
+	}
+	return r.explainPods(ctx, o, pods.Failure)
+}
+
+func (r *Runner) explainPods(ctx context.Context, o *unstructured.Unstructured, explain func([]corev1.Pod) string) string {
+	all, err := r.pods(ctx, o)
+	if message := explain(all); err == nil && message != "" {
+		return "; " + message
+	}
+	return ""
+}

@@ -1,0 +1,178 @@
+// Package annotations interprets the Helm, Argo CD and Flux annotations that control how an
+// object is applied and deleted.
+package annotations
+
+import (
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"example.com/fairlead/internal/addons/manifest"
+)
+
+const (
+	argo        = "argocd.argoproj.io/"
+	argoHook    = argo + "hook"
+	argoOptions = argo + "sync-options"
+	argoWave    = argo + "sync-wave"
+	argoPolicy  = argo + "hook-delete-policy"
+	skipDryRun  = "SkipDryRunOnMissingResource=true"
+
+	flux          = "kustomize.toolkit.fluxcd.io/"
+	fluxPrune     = flux + "prune"
+	fluxReconcile = flux + "reconcile"
+	fluxSSA       = flux + "ssa"
+
+	helmHook = "helm.sh/hook"
+	helmKeep = "helm.sh/resource-policy"
+)
+
+// gitOpsKey matches the keys of the annotations that control Argo CD, Flux or Flux 1.
+var gitOpsKey = regexp.MustCompile(`^((argocd\.argoproj\.io|(kustomize\.toolkit\.)?fluxcd\.io|flux\.weave\.works)/|helm\.toolkit\.fluxcd\.io/driftDetection$)`)
+
+// supported lists the Argo CD and Flux annotations that need no warning, with their accepted
+// values. Nil accepts any value.
+var supported = map[string][]string{
+	argoHook:                 {"PreSync", "Sync", "PostSync", "PreDelete", "PostDelete", "Skip"},
+	argoPolicy:               {"BeforeHookCreation", "HookSucceeded", "HookFailed"},
+	argoOptions:              {"Prune=false", "Delete=false", "ServerSideApply=true", skipDryRun},
+	argo + "tracking-id":     nil,
+	argo + "installation-id": nil,
+	argo + "instance":        nil,
+	fluxPrune:                nil,
+	fluxReconcile:            nil,
+	fluxSSA:                  {"Merge", "IfNotPresent", "Ignore"},
+	flux + "substitute":      {"disabled"},
+	flux + "name":            nil,
+	flux + "namespace":       nil,
+}
+
+// Retained returns a description of the annotation that protects o from deletion, such as "helm.sh/resource-policy
+// is keep", or "" if there is none. `uninstall` is true if the deletion is part of an uninstall, and false if it
+// is a prune. A Protection does not count, because it is meant for another tool.
+func Retained(o metav1.Object, uninstall bool) string {
+	option := "Prune"
+	if uninstall {
+		option = "Delete"
+	}
+	for _, rule := range [][2]string{
+		{helmKeep, "keep"}, {argoOptions, option + "=false"}, {argoOptions, option + "=confirm"},
+		{fluxPrune, "disabled"}, {fluxReconcile, "disabled"}, {fluxSSA, "Ignore"},
+	} {
+		if has(o, rule[0], rule[1]) && rule[0] != ProtectionKey(o.GetAnnotations()) {
+			return rule[0] + " is " + rule[1]
+		}
+	}
+	return ""
+}
+
+// CanRetain reports whether Retained reads the annotation or label with this key.
+func CanRetain(key string) bool {
+	return slices.Contains([]string{helmKeep, argoOptions, fluxPrune, fluxReconcile, fluxSSA}, key)
+}
+
+// Paused reports whether Flux's annotations exclude o from being applied.
+func Paused(o metav1.Object) bool {
+	return has(o, fluxReconcile, "disabled") || has(o, fluxSSA, "Ignore")
+}
+
+// SkipDryRun is the annotation that SkipsDryRun reads, with its value.
+const SkipDryRun = argoOptions + ": " + skipDryRun
+
+// SkipsDryRun reports whether o may be planned although its kind is not served.
+func SkipsDryRun(o metav1.Object) bool { return has(o, argoOptions, skipDryRun) }
+
+// Split separates the manifests of a folder into regular objects, hooks, and skipped objects, which must be
+// neither applied nor pruned. Each hook is also listed in Skipped, so that its live object is not pruned.
+func Split(objects []manifest.Object) manifest.Set {
+	var set manifest.Set
+	for _, o := range objects {
+		h, isHook := hookOf(o)
+		switch {
+		case Paused(o), has(o, argoHook, "Skip"), isHook && len(h.Events) == 0:
+			set.Skipped = append(set.Skipped, o.ID())
+		case isHook:
+			set.Hooks, set.Skipped = append(set.Hooks, h), append(set.Skipped, o.ID())
+		default:
+			o.Shared = o.Shared || has(o, fluxSSA, "IfNotPresent")
+			set.Objects = append(set.Objects, o)
+		}
+	}
+	sortHooks(set.Hooks)
+	return set
+}
+
+// Unsupported names each Argo CD or Flux annotation in objects that Fairlead does not implement.
+func Unsupported(objects []manifest.Object) []string {
+	var out []string
+	seen := map[string]bool{}
+	for _, o := range objects {
+		for _, name := range unsupported(o) {
+			if !seen[name] {
+				seen[name] = true
+				out = append(out, fmt.Sprintf("annotation %s is not supported (first on %s)", name, o.ID()))
+			}
+		}
+	}
+	return out
+}
+
+// IsDeleteHook reports whether o is a delete hook by Argo CD's annotation alone. It is then a hook in a chart too.
+func IsDeleteHook(o metav1.Object) bool {
+	return (has(o, argoHook, "PreDelete") || has(o, argoHook, "PostDelete")) && len(values(o, helmHook)) == 0
+}
+
+// WarnInChart adds a warning to o, a regular object of a chart, if it has Argo CD's hook annotation. That
+// annotation is ignored in a chart, except on a delete hook.
+func WarnInChart(o manifest.Object) manifest.Object {
+	if len(values(o, argoHook)) > 0 && !IsDeleteHook(o) {
+		o.Warning = strings.TrimPrefix(o.Warning+", annotation "+argoHook+" is ignored in a chart (use "+helmHook+")", ", ")
+	}
+	return o
+}
+
+func unsupported(o manifest.Object) []string {
+	var out []string
+	h, isHook := hookOf(o)
+	// `ordered` is true if Fairlead honors Argo CD's sync-wave annotation on o. It does so only on hooks, where
+	// the wave becomes h.Weight. A negative wave on a Sync hook is not honored: it asks to run the hook before the
+	// regular objects are applied, but Fairlead always runs Sync hooks afterwards.
+	ordered := isHook && (h.Weight >= 0 || !has(o, argoHook, "Sync"))
+	keys := slices.Collect(maps.Keys(o.GetAnnotations()))
+	if has(o, flux+"force", "enabled") { // Flux also accepts this setting as a label
+		keys = append(keys, flux+"force")
+	}
+	slices.Sort(keys)
+	for _, key := range keys {
+		accepted, known := supported[key]
+		switch {
+		case !gitOpsKey.MatchString(key), key == argoWave && ordered:
+		case !known:
+			out = append(out, key)
+		case accepted != nil:
+			for _, v := range slices.DeleteFunc(values(o, key), func(v string) bool { return containsFold(accepted, v) }) {
+				out = append(out, key+": "+v)
+			}
+		}
+	}
+	return out
+}
+
+func has(o metav1.Object, key, value string) bool { return containsFold(values(o, key), value) }
+
+// values splits a comma-separated annotation. Flux also accepts its settings as labels.
+func values(o metav1.Object, key string) []string {
+	list := o.GetAnnotations()[key]
+	if strings.HasPrefix(key, flux) {
+		list += "," + o.GetLabels()[key]
+	}
+	return strings.Fields(strings.ReplaceAll(list, ",", " "))
+}
+
+func containsFold(list []string, value string) bool {
+	return slices.ContainsFunc(list, func(v string) bool { return strings.EqualFold(v, value) })
+}

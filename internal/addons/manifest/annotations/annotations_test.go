@@ -1,0 +1,29 @@
+package annotations
+
+import (
+	"strings"
+	"testing"
+
+	"example.com/fairlead/internal/addons/manifest"
+)
+
+func TestUnsupportedAnnotationsAreNamed(t *testing.T) {
+	for annotations, want := range map[string]string{
+		argoHook + ": PreSync, " + argoWave + ": '-1'":    "",
+		argoHook + ": Sync, " + argoWave + ": '1'":        "",
+		argoHook + ": Sync, " + argoWave + ": '-1'":       argoWave,
+		argoHook + ": SyncFail":                           argoHook + ": SyncFail",
+		argoOptions + ": 'Prune=false, Force=true'":       argoOptions + ": Force=true",
+		"fluxcd.io/ignore: 'true'":                        "fluxcd.io/ignore",
+		"helm.toolkit.fluxcd.io/driftDetection: disabled": "helm.toolkit.fluxcd.io/driftDetection",
+		"reconcile.fluxcd.io/requestedAt: now":            "",
+	} {
+		objects, err := manifest.Parse("a.yaml", []byte("{apiVersion: v1, kind: Pod, metadata: {name: a, annotations: {"+annotations+"}}}"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := strings.Join(unsupported(objects[0]), "; "); got != want {
+			t.Errorf("%s: got %q, want %q", annotations, got, want)
+		}
+	}
+}

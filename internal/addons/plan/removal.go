@@ -1,0 +1,146 @@
+package plan
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	appsv1 "k8s.io/api/apps/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/util/sets"
+
+	"example.com/fairlead/internal/addons/account"
+	"example.com/fairlead/internal/addons/manifest"
+)
+
+// Cascade is the action of a claim that Kubernetes deletes with its owner. Only the plan of an uninstall has it.
+const Cascade Action = "cascade"
+
+// Removal plans an uninstall, which deletes the objects of r.Previous. It ignores r.Set and r.Prune. Plan
+// cannot be used for this, because it rejects an empty render.
+func (p Planner) Removal(ctx context.Context, r Request) (*Plan, error) {
+	r.Set, r.Prune = manifest.Set{}, true
+	s := p.newSession(r)
+	if err := s.findLeftovers(ctx); err != nil {
+		return nil, err
+	}
+	if err := s.checkUndecided(); err != nil {
+		return nil, err
+	}
+	// A confined add-on that deleted its own permissions could not finish.
+	if as := account.From(ctx); as != nil {
+		s.retained = Retained(s.liveLeftovers(), true, true, &as.ServiceAccountRef)
+	}
+	s.updateMask()
+
+	return s.planOf(ctx, s.prune())
+}
+
+// Put adds an item to the plan of an uninstall, or replaces the item of the same object.
+func (p *Plan) Put(item Item) {
+	p.Items = append(slices.DeleteFunc(p.Items, func(old Item) bool { return old.ID == item.ID }), item)
+	slices.SortFunc(p.Items, func(a, b Item) int { return strings.Compare(a.ID.String(), b.ID.String()) })
+	p.Counts = count(p.Items)
+}
+
+// AddToRemoval adds the add-on's claims to p, the plan of its uninstall, and reports whether one of them remains.
+// `rendered` has the objects and hooks of the applied render, if that is known.
+func (c Claims) AddToRemoval(ctx context.Context, p *Plan, addon string, rendered []manifest.Object) (remains bool, err error) {
+	cascade := c.cascadeOf(p)
+	listed := map[manifest.ID]bool{}
+
+	for _, item := range p.Items {
+		listed[item.ID] = true
+
+		if item.ID.Namespace != "" {
+			cascade.namespaces.Insert(item.ID.Namespace)
+		}
+	}
+
+	for _, o := range rendered {
+		if o.GetNamespace() != "" {
+			cascade.namespaces.Insert(o.GetNamespace())
+		}
+	}
+
+	claims, err := cascade.claims(ctx)
+	if err != nil || len(claims) == 0 {
+		return false, err
+	}
+
+	templates, err := cascade.claimTemplates(ctx, rendered)
+	if err != nil {
+		return false, err
+	}
+
+	for _, claim := range claims {
+		fromTemplate := templates.Has(claim.id.Namespace + "/" + strings.TrimRight(claim.id.Name, "0123456789"))
+
+		switch {
+		case claim.deleted && len(claim.deletedOwners) > 0:
+			p.Put(Item{ID: claim.id, Version: "v1", Action: Cascade, Note: "deleted with its owner " + claim.deletedOwners[0].String()})
+		case claim.deleted: // its owners are gone already
+		case listed[claim.id]:
+			remains = true
+		case claim.addon == addon, claim.descends, fromTemplate:
+			remains = true
+
+			p.Put(Item{ID: claim.id, Version: "v1", Action: Keep, Note: "a PersistentVolumeClaim is never pruned"})
+		}
+	}
+
+	return remains, nil
+}
+
+// claimTemplates returns the names that the add-on's StatefulSets give their claims, as "shop/data-db-" for shop/data-db-0.
+// It includes those that an operator has created for the add-on's objects, and rendered ones that no longer exist.
+func (c *cascade) claimTemplates(ctx context.Context, rendered []manifest.Object) (sets.Set[string], error) {
+	ctx = account.Unconfined(ctx)
+	workloads := slices.DeleteFunc(slices.Clone(rendered), func(o manifest.Object) bool { return o.ID().GroupKind != statefulSetKind })
+
+	for namespace := range c.namespaces {
+		list, err := c.Client.Resource(appsv1.SchemeGroupVersion.WithResource("statefulsets")).Namespace(namespace).List(ctx, metav1.ListOptions{})
+		if err != nil {
+			return nil, fmt.Errorf("list StatefulSets: %w", err)
+		}
+
+		for _, live := range list.Items {
+			fate, err := c.fateOf(ctx, &live)
+			if err != nil {
+				return nil, err
+			}
+
+			if fate.descends || c.planned[live.GetUID()] {
+				workloads = append(workloads, manifest.Object{Unstructured: &live})
+			}
+		}
+	}
+
+	names := sets.New[string]()
+
+	for _, o := range workloads {
+		templates, _, _ := unstructured.NestedSlice(o.Object, "spec", "volumeClaimTemplates")
+		for _, template := range templates {
+			name, _ := pointer{"metadata", "name"}.get(template)
+			names.Insert(fmt.Sprintf("%s/%v-%s-", o.GetNamespace(), name, o.GetName()))
+		}
+	}
+
+	return names, nil
+}
+
+// checkUndecided returns an error if another add-on might take over an object. A prune can retain the object
+// and check again later, but an uninstall has no later reconcile.
+func (s *session) checkUndecided() error {
+	for _, l := range s.leftovers {
+		if l.taken.Slow {
+			return fmt.Errorf("%s: %s: %w", l.ID, l.taken.Note, context.DeadlineExceeded)
+		}
+		if l.taken.Doubt {
+			return fmt.Errorf("%s: %s", l.ID, l.taken.Note)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,43 @@
+package look
+
+import (
+	"cmp"
+	"context"
+
+	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/addons/source"
+	"example.com/fairlead/internal/addons/storage/setstore"
+)
+
+// Pinned is Look for a stored render instead of the source's: that of the unfinished sync, or else the applied one.
+func (l *Looker) Pinned(ctx context.Context, a *addons.Addon) (*Look, error) {
+	// status.sets may have the plan of a newer change.
+	a = a.DeepCopy()
+	a.Status.Sets = cmp.Or(a.Status.Sets, &addons.Sets{})
+	a.Status.Sets.Plan = cmp.Or(a.Status.Sync, &addons.SyncProgress{}).Plan
+
+	return l.look(ctx, a, l.pinned)
+}
+
+// pinned is the counterpart of desired for Pinned.
+func (l *Looker) pinned(ctx context.Context, a *addons.Addon, before *stored, out *Look) (source.Rendered, error) {
+	s := &a.Status
+	if remediating(s) {
+		out.Rollback = *s.Rollback
+
+		return l.rollbackRender(ctx, a, before, out.Rollback)
+	}
+
+	pin := cmp.Or(s.Sync, &addons.SyncProgress{Render: s.Sets.Render})
+
+	render, err := l.Store.Render(ctx, a.Name, setstore.Digest(pin.Render))
+	if err != nil {
+		return source.Rendered{}, err
+	}
+
+	secrets, err := l.Sources.Secrets(ctx, a)
+	rendered := source.Rendered{Render: render, Secrets: secrets, Commit: pin.Commit, Known: -1}
+	rendered.MaskReplaced(before.renders)
+
+	return rendered, err
+}

@@ -1,0 +1,124 @@
+package look
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"k8s.io/apimachinery/pkg/runtime/schema"
+
+	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/addons/account"
+	"example.com/fairlead/internal/addons/manifest"
+	"example.com/fairlead/internal/addons/plan"
+	"example.com/fairlead/internal/addons/plan/prunes"
+	"example.com/fairlead/internal/addons/source"
+	"example.com/fairlead/internal/addons/storage"
+	"example.com/fairlead/internal/addons/storage/setstore"
+)
+
+// RemovalRefusal returns why an add-on with this inventory must not be uninstalled, or "". The uninstall would delete
+// the worker or its permissions halfway. It need not look for their Namespace, which is never deleted.
+func (l *Looker) RemovalRefusal(addon string, inventory kept.Inventory) string {
+	for _, o := range inventory {
+		ref := addons.ServiceAccountRef{Namespace: o.ID.Namespace, Name: o.ID.Name}
+		if o.ID.GroupKind == (schema.GroupKind{Kind: "ServiceAccount"}) && slices.Contains(l.Self.Accounts, ref) {
+			return fmt.Sprintf("Fairlead cannot uninstall itself: add-on %s contains %s, which Fairlead acts as; "+
+				"to remove Fairlead, use fairlead addon eject and then helm uninstall", addon, o.ID)
+		}
+	}
+
+	return ""
+}
+
+// Removal is the plan of an uninstall.
+type Removal struct {
+	Request plan.Request
+	Plan    *plan.Plan
+	// Generated lists the Secrets that are retained for a claim. The uninstall must annotate them with
+	// AnnotationRetainedBy before it deletes anything.
+	Generated []manifest.ID
+}
+
+// Removal plans the uninstall of the objects in an add-on's inventory, both for its preview and to execute it.
+func (l *Looker) Removal(ctx context.Context, a *addons.Addon, inventory kept.Inventory) (out Removal, err error) {
+	ctx = account.With(ctx, a)
+	out.Request = plan.Request{Addon: a.Name, Previous: inventory, Prune: true, Others: l.Neighbours.Of(a)}
+
+	out.Plan, err = l.Planner().Removal(ctx, out.Request)
+	if err != nil {
+		return out, err
+	}
+
+	applied, err := l.Store.Render(ctx, a.Name, setstore.Digest(cmp.Or(a.Status.Sets, &addons.Sets{}).Render))
+	if ignoreLost(err) != nil {
+		return out, err
+	}
+
+	claimRemains, err := l.claims().AddToRemoval(ctx, out.Plan, a.Name, objectsAndHooks(applied.Set))
+	if err != nil {
+		return out, err
+	}
+
+	pruned := prunes.Planned(out.Plan)
+
+	for _, id := range generatedSecrets(a, applied, out.Plan) {
+		live, err := l.Metadata(ctx, id)
+		if err != nil {
+			return out, err
+		}
+
+		// An interrupted uninstall may have deleted the StatefulSet that showed whose claim it is.
+		needed := claimRemains || live.Annotations[addons.AnnotationRetainedBy] == a.Name
+		owned := pruned[id] || live.Labels[addons.LabelAddon] == a.Name
+
+		if needed && owned {
+			out.Plan.Put(plan.Item{ID: id, Version: "v1", Action: plan.Keep, Note: claimMayNeed})
+			out.Generated = append(out.Generated, id)
+		}
+	}
+
+	return out, nil
+}
+
+// generatedSecrets returns the Secrets that may have generated values, among the objects of p and the hooks. An uninstall
+// never deletes a hook, but the next install would replace it.
+func generatedSecrets(a *addons.Addon, applied kept.Render, p *plan.Plan) []manifest.ID {
+	// An object that the render lacks, perhaps because the render is lost, may have any values.
+	generated := prunes.Select(p, func(plan.Item) bool { return true })
+
+	// Releases up to 0.12.0 recorded at most the recipes of an install, and a kustomization's charts have no record.
+	isChart := applied.Release.Revision > 0 || a.Spec.Source.Helm != nil
+	unknown := (isChart && applied.Patterns == nil && applied.Recipes == nil) || len(applied.Set.Inflated) > 0
+	recipes := slices.Collect(maps.Keys(applied.Recipes))
+
+	for _, o := range objectsAndHooks(applied.Set) {
+		hasRecipe := slices.ContainsFunc(recipes, func(key string) bool { return strings.Contains(key, " "+o.ID().String()+" .") })
+		generated[o.ID()] = unknown || hasRecipe || o.Generated != "" || source.LookedUp(applied, o.ID())
+	}
+
+	return slices.DeleteFunc(slices.Collect(maps.Keys(generated)), func(id manifest.ID) bool {
+		return !generated[id] || id.GroupKind != schema.GroupKind{Kind: "Secret"} || id.Name == ""
+	})
+}
+
+func objectsAndHooks(set manifest.Set) []manifest.Object {
+	all := slices.Clone(set.Objects)
+	for _, h := range set.Hooks {
+		all = append(all, h.Object)
+	}
+
+	return all
+}
+
+// protectClaims keeps a sync from deleting a claim through its owner without an approval.
+func (p *planning) protectClaims(ctx context.Context) error {
+	return p.claims().Protect(ctx, p.out.Plan, !p.out.Rollback.Automatic)
+}
+
+func (l *Looker) claims() plan.Claims {
+	return plan.Claims{Planner: l.Planner(), Metadata: l.Cluster.Metadata}
+}

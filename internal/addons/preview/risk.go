@@ -1,0 +1,102 @@
+package look
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/Masterminds/semver/v3"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/addons/manifest"
+	"example.com/fairlead/internal/addons/plan"
+	"example.com/fairlead/internal/addons/render"
+	"example.com/fairlead/internal/addons/source"
+	"example.com/fairlead/internal/addons/storage"
+)
+
+// downgrade returns a message if the chart's version range now resolves to a lower version, although the range
+// still allows the applied one. The user did not request such a downgrade, so it needs approval.
+func downgrade(a *addons.Addon, applied kept.Render, l *Look) string {
+	helm, next := a.Spec.Source.Helm, l.Render
+	if helm == nil || l.Rollback.Revision > 0 || strings.TrimSuffix(applied.Revision, applied.Version) != strings.TrimSuffix(next.Revision, next.Version) {
+		return ""
+	}
+	allowed, err1 := semver.NewConstraint(helm.Version)
+	from, err2 := semver.NewVersion(applied.Version)
+	to, err3 := semver.NewVersion(next.Version)
+	if err1 != nil || err2 != nil || err3 != nil || !to.LessThan(from) || !allowed.Check(from) {
+		return ""
+	}
+	return fmt.Sprintf("the range %s now resolves to %s, which downgrades %s: restore that version in the repository, or approve", helm.Version, next.Version, applied.Version)
+}
+
+// abandonedSecrets returns a message if the plan changes the Helm release's name or namespace and also prunes
+// Secrets. The message lists those Secrets.
+func abandonedSecrets(applied kept.Render, l *Look) string {
+	var secrets []string
+	for _, item := range l.Plan.Items {
+		if item.Action == plan.Prune && item.ID.Group == "" && item.ID.Kind == "Secret" {
+			secrets = append(secrets, item.ID.String())
+		}
+	}
+	if len(secrets) == 0 || !renamed(applied, l.Render) {
+		return ""
+	}
+	from, to := applied.Release, l.Render.Release
+	return fmt.Sprintf("changing the release from %s/%s to %s/%s deletes %s", from.Namespace, from.Name, to.Namespace, to.Name, joinLimited(secrets, ", ", maxSummary))
+}
+
+// revertedSecrets returns a message if a manual rollback would replace values in Secrets that the chart generates,
+// or reads back with Helm's lookup function, such as a database password. Such a rollback needs approval: the current
+// password cannot be restored from the source, and the database may accept no other.
+func revertedSecrets(applied kept.Render, l *Look) string {
+	if l.Rollback.Revision == 0 || l.Rollback.Automatic {
+		return ""
+	}
+
+	running := secretValues(applied.Set.Objects)
+	restored := secretValues(l.Render.Set.Objects)
+
+	var keys []string
+
+	for _, now := range applied.Set.Objects {
+		id := now.ID()
+		i := slices.IndexFunc(l.Render.Set.Objects, func(o manifest.Object) bool { return o.ID() == id })
+		if i < 0 || id.GroupKind.String() != "Secret" {
+			continue
+		}
+		for _, f := range render.Drifted(now, l.Render.Set.Objects[i].Object) {
+			isGenerated := source.LookedUp(applied, id) || running[f.Path.String()].generated || restored[f.Path.String()].generated
+			if isGenerated && len(f.Path.Fields) == 2 && f.Path.Fields[0] == "data" && f.Value != nil {
+				keys = append(keys, f.Path.Fields[1]+" of "+id.String())
+			}
+		}
+	}
+	if len(keys) == 0 {
+		return ""
+	}
+	return "the rollback replaces the current value of key " + joinLimited(keys, ", ", maxSummary)
+}
+
+// missingDependencies returns a warning that names the Addons in spec.dependsOn that do not exist or are being
+// deleted. It returns "" if there are none.
+func (l *Looker) missingDependencies(ctx context.Context, a *addons.Addon) (string, error) {
+	var missing []string
+	for _, d := range a.Spec.DependsOn {
+		var other addons.Addon
+		err := l.Neighbours.Live.Get(ctx, client.ObjectKey{Name: d.Name}, &other)
+		if client.IgnoreNotFound(err) != nil {
+			return "", fmt.Errorf("read Addon %s: %w", d.Name, err)
+		}
+		if err != nil || !other.DeletionTimestamp.IsZero() {
+			missing = append(missing, d.Name)
+		}
+	}
+	if len(missing) == 0 {
+		return "", nil
+	}
+	return "depends on " + strings.Join(missing, ", ") + ", which was removed", nil
+}

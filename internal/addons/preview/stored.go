@@ -1,0 +1,139 @@
+package look
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/addons/plan"
+	"example.com/fairlead/internal/addons/source"
+	"example.com/fairlead/internal/addons/storage"
+	"example.com/fairlead/internal/addons/storage/setstore"
+)
+
+// ErrNoInventory is returned if the stored inventory is missing or corrupt.
+var ErrNoInventory = errors.New("the inventory is lost, so nothing can be pruned or uninstalled: " +
+	"restore its Secret; or remove any annotation " + addons.AnnotationUninstall +
+	" and delete the Addon, which leaves its objects running, and recreate it to adopt them")
+
+// stored holds an add-on's plan, its renders and its inventory (the list of objects that it owns). Package
+// setstore saves each of these under a digest and calls it a "set". A set is "lost" if it is missing or corrupt.
+type stored struct {
+	plan       kept.Plan
+	planDigest setstore.Digest
+
+	// renders are the planned, the pinned and the applied render, in that order; digests has their digests. A render is
+	// left out if it is lost. The applied one may also be left out after an interrupted sync (see dropSuperseded).
+	renders []kept.Render
+	digests []setstore.Digest
+	// applied is the render in status.sets.render. It is zero if there is none, or if it is lost.
+	applied kept.Render
+
+	inventory       kept.Inventory
+	inventoryDigest setstore.Digest
+}
+
+func (l *Looker) stored(ctx context.Context, a *addons.Addon) (*stored, error) {
+	s := &stored{}
+	if a.Status.Sets == nil {
+		return s, nil
+	}
+	sets := *a.Status.Sets
+	var err error
+	s.inventoryDigest = setstore.Digest(sets.Inventory)
+	if s.inventory, err = l.Inventory(ctx, a.Name, s.inventoryDigest); err != nil {
+		return nil, err
+	}
+	wanted := []setstore.Digest{setstore.Digest(sets.Render)}
+
+	// The source may return to the content of the unfinished sync, which must then keep its random values.
+	if sync := a.Status.Sync; sync != nil && sync.RollbackTo == 0 {
+		wanted = slices.Insert(wanted, 0, setstore.Digest(sync.Render))
+	}
+
+	if sets.Plan != "" {
+		s.plan, err = l.Store.Plan(ctx, a.Name, setstore.Digest(sets.Plan))
+		if err := ignoreLost(err); err != nil {
+			return nil, err
+		}
+		if err == nil {
+			s.planDigest = setstore.Digest(sets.Plan)
+			wanted = slices.Insert(wanted, 0, s.plan.Render)
+		}
+	}
+	err = s.read(ctx, l.Store, a.Name, wanted)
+	if i := slices.Index(s.digests, setstore.Digest(sets.Render)); i >= 0 {
+		s.applied = s.renders[i]
+	}
+	s.dropSuperseded(a)
+	return s, err
+}
+
+// read loads the wanted renders, skipping duplicates and lost ones.
+func (s *stored) read(ctx context.Context, store kept.Store, addon string, wanted []setstore.Digest) error {
+	for i, d := range wanted {
+		if d == "" || slices.Contains(wanted[i+1:], d) {
+			continue
+		}
+		r, err := store.Render(ctx, addon, d)
+		if err == nil {
+			s.renders, s.digests = append(s.renders, r), append(s.digests, d)
+		} else if err := ignoreLost(err); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Inventory reads an inventory of the add-on. If it is lost, the error is ErrNoInventory, which is permanent:
+// nothing can be pruned or uninstalled without it.
+func (l *Looker) Inventory(ctx context.Context, addon string, d setstore.Digest) (kept.Inventory, error) {
+	i, err := l.Store.Inventory(ctx, addon, d)
+	if setstore.IsLost(err) {
+		return nil, fmt.Errorf("add-on %s: %w (%w)", addon, ErrNoInventory, err)
+	}
+	return i, err
+}
+
+// ignoreLost returns nil if err reports a missing or corrupt set, and otherwise err.
+func ignoreLost(err error) error {
+	if setstore.IsLost(err) {
+		return nil
+	}
+	return err
+}
+
+// knownDigest returns the render's digest if the render is already stored, and otherwise "".
+func (l *Looker) knownDigest(a *addons.Addon, before *stored, rendered source.Rendered) (setstore.Digest, error) {
+	if rendered.Known >= 0 {
+		return before.digests[rendered.Known], nil
+	}
+	d, err := l.Store.RenderDigest(a.Name, rendered.Render)
+	if err != nil {
+		return "", err
+	}
+	for _, known := range before.digests {
+		if known == d {
+			return d, nil
+		}
+	}
+	return "", nil
+}
+
+// samePlan returns the stored plan's digest if that plan equals l.Plan, and otherwise "".
+func (s *stored) samePlan(l *Look) setstore.Digest {
+	if s.planDigest != "" && s.plan.Hash == l.Plan.Hash && s.plan.Render == l.RenderDigest && s.plan.Previous == l.Previous &&
+		slices.Equal(s.plan.Findings, l.Plan.Findings) && slices.EqualFunc(s.plan.Items, l.Plan.Items, sameReasons) {
+		return s.planDigest
+	}
+	return ""
+}
+
+// sameReasons reports whether two plan items have the same Blocked and Note messages, and pair their lists alike. The
+// plan hash covers neither, so they are compared separately.
+func sameReasons(a, b plan.Item) bool {
+	return a.Blocked == b.Blocked && a.Note == b.Note && maps.Equal(a.Lists, b.Lists)
+}

@@ -1,0 +1,99 @@
+// Package trial parses a doubtful input in a limited child process, before the caller parses it itself. Values and
+// chart metadata are read in every sweep, so an input that has passed is not tried again.
+package trial
+
+import (
+	"bytes"
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+
+	"k8s.io/utils/lru"
+	"sigs.k8s.io/yaml"
+
+	"example.com/fairlead/internal/addons/isolate"
+	"example.com/fairlead/internal/addons/render"
+	"example.com/fairlead/internal/addons/render/helmvalues"
+	"example.com/fairlead/internal/pkg/fetch"
+)
+
+const (
+	// maxHarmless is the size in bytes up to which YAML without aliases is always cheap to parse.
+	maxHarmless = 256 << 10
+	// maxExpanded bounds a text with its aliases expanded, in bytes. It is the limit of a stored render.
+	maxExpanded = 64 << 20
+	maxPassed   = 10_000
+)
+
+type (
+	job   = isolate.Job[[]byte, isolate.None, isolate.None, isolate.None]
+	noAsk = isolate.Ask[isolate.None, isolate.None]
+)
+
+var (
+	yamlJob  = isolate.Register(job{Name: "parse YAML", Run: parseYAML})
+	chartJob = isolate.Register(job{Name: "load the chart", Chart: true, Run: loadChart})
+
+	passed = lru.New(maxPassed)
+)
+
+// YAML returns an error if parsing text exceeds a limit. It leaves syntax errors to the caller.
+func YAML(ctx context.Context, name string, text []byte) error {
+	mayHaveAliases := bytes.ContainsRune(text, '&') && bytes.ContainsRune(text, '*')
+	if len(text) <= maxHarmless && !mayHaveAliases {
+		return nil
+	}
+
+	return try(ctx, yamlJob, name, text)
+}
+
+// Dependencies is YAML for the files in which a chart lists its dependencies.
+func Dependencies(ctx context.Context, files map[string][]byte) (err error) {
+	for _, name := range []string{"Chart.yaml", "Chart.lock", "requirements.yaml", "requirements.lock"} {
+		err = errors.Join(err, YAML(ctx, name, files[name]))
+	}
+
+	return err
+}
+
+// Chart returns an error if loading a packaged chart exceeds a limit. It leaves other errors to the caller.
+func Chart(ctx context.Context, name string, archive []byte) error {
+	return try(ctx, chartJob, name, archive)
+}
+
+func try(ctx context.Context, j job, name string, data []byte) error {
+	key := fmt.Sprint(j.Name, sha256.Sum256(data))
+	if _, ok := passed.Get(key); ok {
+		return nil
+	}
+
+	if _, err := j.Call(ctx, data, nil); err != nil {
+		return fmt.Errorf("%s: %w", name, err)
+	}
+
+	passed.Add(key, nil)
+
+	return nil
+}
+
+func parseYAML(_ context.Context, text []byte, _ noAsk) (isolate.None, error) {
+	documents, _ := helmvalues.Documents(text, true)
+	size := 0
+
+	for _, document := range documents {
+		expanded, _ := yaml.YAMLToJSON(document)
+
+		size += len(expanded)
+		if size > maxExpanded {
+			return isolate.None{}, fetch.Permanent("its YAML aliases expand to more than %d MiB", maxExpanded>>20)
+		}
+	}
+
+	return isolate.None{}, nil
+}
+
+func loadChart(_ context.Context, archive []byte, _ noAsk) (isolate.None, error) {
+	_, _ = render.ArchiveVersion(archive)
+	return isolate.None{}, nil
+}

@@ -1,0 +1,79 @@
+package pods_test
+
+import (
+	"testing"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"sigs.k8s.io/yaml"
+
+	"example.com/fairlead/internal/addons/workload/pods"
+)
+
+func TestWaitingAndFailureMessages(t *testing.T) {
+	const (
+		running     = `{phase: Running, containerStatuses: [{name: main, state: {running: {}}}]}`
+		unscheduled = `{phase: Pending, conditions: [{type: PodScheduled, status: "False", reason: Unschedulable, message: no nodes available}]}`
+	)
+	for name, c := range map[string]struct {
+		statuses          []string
+		waiting, failures string
+	}{
+		"none":            {},
+		"one that runs":   {statuses: []string{running}},
+		"no node for one": {statuses: []string{running, unscheduled}, waiting: "a pod is not scheduled: Unschedulable: no nodes available"},
+		"no image": {
+			statuses: []string{`{containerStatuses: [{name: main, state: {waiting: {reason: ErrImagePull, message: not found}}}]}`},
+			waiting:  "container main waits: ErrImagePull: not found",
+		},
+		"one that crashes again and again": {
+			statuses: []string{`{containerStatuses: [{name: main, state: {waiting: {reason: CrashLoopBackOff, message: back-off 10s}}, lastState: {terminated: {exitCode: 3}}}]}`},
+			waiting:  "container main exited with code 3", failures: "container main exited with code 3",
+		},
+		"one that keeps exiting with code 0": {
+			statuses: []string{`{containerStatuses: [{name: main, state: {waiting: {reason: CrashLoopBackOff, message: back-off 10s}}, lastState: {terminated: {exitCode: 0}}}]}`},
+			waiting:  "container main waits: CrashLoopBackOff",
+		},
+		"one that is about to run again": {
+			statuses: []string{`{containerStatuses: [{name: main, state: {terminated: {exitCode: 3}}}]}`},
+			waiting:  "container main exited with code 3", failures: "container main exited with code 3",
+		},
+		"one that restarted and is not ready": {
+			statuses: []string{`{containerStatuses: [{name: main, state: {running: {}}, lastState: {terminated: {exitCode: 3}}}]}`},
+			waiting:  "container main exited with code 3", failures: "container main exited with code 3",
+		},
+		"one that works again": {
+			statuses: []string{`{containerStatuses: [{name: main, ready: true, state: {running: {}}, lastState: {terminated: {exitCode: 3}}}]}`},
+			failures: "container main exited with code 3",
+		},
+		"an init container": {
+			statuses: []string{`{initContainerStatuses: [{name: first, state: {terminated: {exitCode: 1}}}], containerStatuses: [{name: main, state: {waiting: {reason: PodInitializing}}}]}`},
+			waiting:  "container first exited with code 1", failures: "container first exited with code 1",
+		},
+		"an init container that is not created": {
+			statuses: []string{`{initContainerStatuses: [{name: first, state: {waiting: {reason: PodInitializing}}}], containerStatuses: [{name: main, state: {waiting: {reason: PodInitializing}}}]}`},
+			waiting:  "container first waits: PodInitializing",
+		},
+		"one between two init containers": {
+			statuses: []string{`{initContainerStatuses: [{name: first, state: {terminated: {exitCode: 0}}}, {name: second, state: {waiting: {reason: PodInitializing}}}]}`},
+		},
+		"one that was evicted": {statuses: []string{`{phase: Failed, reason: Evicted, message: the node was low on memory}`}, failures: "the node was low on memory"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			var all []corev1.Pod
+			for i, status := range c.statuses {
+				pod := corev1.Pod{ObjectMeta: metav1.ObjectMeta{Name: string(rune('a' + i))}}
+				if err := yaml.UnmarshalStrict([]byte(status), &pod.Status); err != nil {
+					t.Fatal(err)
+				}
+				all = append(all, pod)
+			}
+			if got := pods.Waiting(all); got != c.waiting {
+				t.Errorf("waiting: %q, want %q", got, c.waiting)
+			}
+			if got := pods.Failure(all); got != c.failures {
+				t.Errorf("failure: %q, want %q", got, c.failures)
+			}
+		})
+	}
+}

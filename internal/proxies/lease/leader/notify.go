@@ -1,0 +1,103 @@
+package desk
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"example.com/fairlead/internal/proxies/lease"
+)
+
+const (
+	// maxConcurrentNotifies and notifyTimeout limit the number and duration of calls to Options.Notify, so that
+	// calls do not pile up while their receiver is unavailable.
+	maxConcurrentNotifies = 16
+	notifyTimeout         = 5 * time.Second
+	// firstRetry and maxRetry bound the backoff after a failed delivery.
+	firstRetry = 500 * time.Millisecond
+	maxRetry   = 30 * time.Second
+)
+
+// noticeKey identifies a notice by its proxy and its kind; see deliverNotices. Of the pending notices with the
+// same key, only the newest is delivered.
+type noticeKey struct {
+	uid    string
+	banned bool
+}
+
+// deliverNotices passes the lease engine's notices to d.Notify until ctx is done or the engine stops. A notice
+// informs a proxy's workflow that the proxy has reached its limit of ban reports, or is draining and has no leases
+// left. Failed deliveries are retried, because the workflow has no other way to learn that the limit was reached.
+// Lease requests never wait for a delivery.
+func (d *Desk) deliverNotices(ctx context.Context, e *lease.Engine) {
+	if d.Notify == nil {
+		return
+	}
+	pending, retry, lastLogged := map[noticeKey]lease.Notice{}, firstRetry, ""
+	for {
+		for _, n := range e.Notices() {
+			pending[noticeKey{n.Proxy.UID, n.Banned}] = n
+		}
+		d.dropRemoved(pending)
+		err := d.deliverPending(ctx, pending)
+		var again <-chan time.Time
+		if err == nil {
+			retry, lastLogged = firstRetry, ""
+		} else {
+			if err.Error() != lastLogged && ctx.Err() == nil {
+				lastLogged = err.Error()
+				d.Log.WarnContext(ctx, "cannot signal lease changes to workflows; retrying", "proxies", len(pending), "error", err)
+			}
+			again = time.After(retry)
+			retry = min(2*retry, maxRetry)
+		}
+		select {
+		case <-ctx.Done():
+			return
+		case <-e.Done():
+			return
+		case <-e.Noticed():
+		case <-again:
+		}
+	}
+}
+
+// dropRemoved discards the notices of proxies that are no longer in d.fleet, so that `pending` cannot grow without
+// limit.
+func (d *Desk) dropRemoved(pending map[noticeKey]lease.Notice) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for k := range pending {
+		if _, ok := d.fleet[k.uid]; !ok {
+			delete(pending, k)
+		}
+	}
+}
+
+// deliverPending sends all pending notices and deletes the delivered ones. It returns the first error.
+func (d *Desk) deliverPending(ctx context.Context, pending map[noticeKey]lease.Notice) error {
+	var mu sync.Mutex
+	var delivered []noticeKey
+	var g errgroup.Group
+	g.SetLimit(maxConcurrentNotifies)
+	for k, n := range pending {
+		g.Go(func() error {
+			ctx, cancel := context.WithTimeout(ctx, notifyTimeout)
+			defer cancel()
+			if err := d.Notify(ctx, n); err != nil {
+				return err
+			}
+			mu.Lock()
+			defer mu.Unlock()
+			delivered = append(delivered, k)
+			return nil
+		})
+	}
+	err := g.Wait()
+	for _, k := range delivered {
+		delete(pending, k)
+	}
+	return err
+}
