@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"example.com/fairlead/activities/events/readable"
+	"example.com/fairlead/activities/events"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/account"
 	"example.com/fairlead/internal/addons/health/healthcheck"
@@ -29,7 +29,7 @@ func (a *Activities) Claim(ctx context.Context, ref wire.AddonRef) (wire.AddonCl
 
 	o, found, err := a.getToClaim(ctx, ref)
 	if errors.Is(err, errUnreadable) {
-		return wire.AddonClaim{}, readable.Require(a.Events, o)
+		return wire.AddonClaim{}, events.RequireReadable(a.Events, o)
 	}
 
 	if err != nil {

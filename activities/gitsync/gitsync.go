@@ -14,7 +14,6 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"example.com/fairlead/activities/events"
-	"example.com/fairlead/activities/events/readable"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/checkout"
 	pipeline "example.com/fairlead/internal/addons/source"
@@ -116,7 +115,7 @@ func (a *Activities) get(ctx context.Context, ref wire.GitSyncRef) (*addons.GitS
 		return nil, client.IgnoreNotFound(err)
 	}
 
-	if err := readable.Require(a.Events, &g); err != nil {
+	if err := events.RequireReadable(a.Events, &g); err != nil {
 		return nil, err
 	}
 

@@ -16,7 +16,6 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/controller/controllerutil"
 
 	"example.com/fairlead/activities/events"
-	"example.com/fairlead/activities/events/readable"
 	apiclient "example.com/fairlead/api/client"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/internal/pkg/kube/unreadable"
@@ -132,7 +131,7 @@ func (a *Activities) claim(ctx context.Context, ref wire.PoolRef) (*crawl.ProxyP
 	case err != nil:
 		return nil, fmt.Errorf("read ProxyPool %s: %w", ref, err)
 	case unreadable.Is(pool) && !deleting(pool): // a deletion needs only the owner references
-		return nil, readable.Require(a.Events, pool)
+		return nil, events.RequireReadable(a.Events, pool)
 	}
 
 	if err := a.patch(ctx, pool, ensureMetadata); err != nil {

@@ -13,7 +13,6 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/controller/controllerutil"
 
 	"example.com/fairlead/activities/events"
-	"example.com/fairlead/activities/events/readable"
 	"example.com/fairlead/activities/provider"
 	"example.com/fairlead/activities/proxy/bounded"
 	"example.com/fairlead/activities/proxy/desired"
@@ -47,7 +46,7 @@ func (a *Activities) Claim(ctx context.Context, ref wire.ProxyRef) (wire.Claim, 
 
 	// A deletion needs only the recorded instances.
 	if unreadable.Is(p) && !claim.Deleting {
-		return wire.Claim{}, readable.Require(a.Events, p)
+		return wire.Claim{}, events.RequireReadable(a.Events, p)
 	}
 
 	storedUID := p.Status.InstanceUID

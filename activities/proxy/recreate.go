@@ -14,7 +14,7 @@ import (
 	"k8s.io/client-go/util/retry"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"example.com/fairlead/activities/events/readable"
+	"example.com/fairlead/activities/events"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/internal/pkg/kube"
 	"example.com/fairlead/internal/pkg/kube/origin"
@@ -70,7 +70,7 @@ func (a *Activities) ownerIsStale(ctx context.Context, p *crawl.Proxy) (bool, er
 // recreate replaces p, whose deletion cannot be undone, with a copy that has no owner reference. The pool
 // adopts the copy, now or when the pool is restored.
 func (a *Activities) recreate(ctx context.Context, p *crawl.Proxy, r restoration) error {
-	if err := readable.Require(a.Events, p); err != nil {
+	if err := events.RequireReadable(a.Events, p); err != nil {
 		return err
 	}
 
