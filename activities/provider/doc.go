@@ -24,12 +24,12 @@
 //     resource has the instance's name, Get returns ErrNotFound and Create returns ErrPermanent. Delete of another
 //     cluster's instance succeeds and changes nothing.
 //   - Create, Get and Delete return ErrPermanent for an invalid name or place, such as an empty name or ../escape.
-//   - Call provider.Overdue(ctx) immediately before you create a resource. A create that lands after its deadline can
+//   - Call Overdue(ctx) immediately before you create a resource. A create that lands after its deadline can
 //     leak an instance.
 //   - The proxy must listen on the spec's port and require req.Credentials. For a VM, squid.UserData in
 //     internal/proxies/squid generates such user data and refuses an open proxy on a public address. It returns custom
 //     user data unchecked.
-//   - A provider.ReportProgress during Create becomes an Event, which suits a choice such as the price.
+//   - A ReportProgress during Create becomes an Event, which suits a choice such as the price.
 //   - Errors reach the status and Events, so they must not contain user data or credentials.
 //
 // # Errors
@@ -59,12 +59,12 @@
 //
 // Then implement the optional interfaces that apply, in optional.go. They cover slow
 // creates, static addresses, and backends that list instances late or reclaim them. Every built-in type implements
-// FieldUser, and returns providertype.UsedFields[provider.Field](Type).
+// FieldUser, and returns providertype.UsedFields[Field](Type).
 //
 // # Registering a provider
 //
-//  1. Export a Type constant and a function that returns a provider.Builder. The builder reads its block of the
-//     providers file, which is named after Type, with provider.DecodeSettings. It returns a pointer, and must not
+//  1. Export a Type constant and a function that returns a Builder. The builder reads its block of the
+//     providers file, which is named after Type, with DecodeSettings. It returns a pointer, and must not
 //     contact the backend.
 //  2. Add it to Builders in activities/provider/clouds, and its type to deploy/charts/fairlead/values.schema.json.
 //     Builders supplies the cluster ID, and is also called with an empty one.

@@ -8,7 +8,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"example.com/fairlead/activities/notify"
-	"example.com/fairlead/activities/provider/providerfile"
+	"example.com/fairlead/activities/provider"
 	"example.com/fairlead/internal/pkg/settingstore"
 )
 
@@ -64,8 +64,8 @@ func (r *runner) ownTokenFile() string {
 }
 
 // providerManager requires that a worker in this process has been added, because that loads the providers.
-func (r *runner) providerManager() *providerfile.Manager {
-	return &providerfile.Manager{
+func (r *runner) providerManager() *provider.FileManager {
+	return &provider.FileManager{
 		Registry: r.registry, Path: r.providersFile, StateDir: r.stateDir,
 		Live: r.live, Namespaces: r.manager.namespaces, Disabled: !r.manager.managesProxies(),
 	}

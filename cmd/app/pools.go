@@ -14,7 +14,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"example.com/fairlead/activities/pool"
-	"example.com/fairlead/activities/provider/providerfile"
+	"example.com/fairlead/activities/provider"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/api/server"
 	"example.com/fairlead/starter"
@@ -82,7 +82,7 @@ func (r *runner) checkProvider(ctx context.Context, name string) error {
 		return err
 	}
 
-	return providerfile.CheckReported(ctx, r.live, name)
+	return provider.CheckReported(ctx, r.live, name)
 }
 
 // servePools returns a runnable that feeds the cached ProxyPools to the API and runs the pool autoscaler and

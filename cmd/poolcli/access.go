@@ -14,7 +14,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"example.com/fairlead/activities/provider/providerfile"
+	"example.com/fairlead/activities/provider"
 	"example.com/fairlead/api/client"
 	"example.com/fairlead/api/server"
 	"example.com/fairlead/cmd/cli"
@@ -109,7 +109,7 @@ func (a *access) direct(cmd *cobra.Command, args []string) (*client.Client, stri
 	}
 
 	pools := server.Pools{Client: c, ImportNamespace: namespace, CheckProvider: func(ctx context.Context, name string) error {
-		return providerfile.CheckReported(ctx, c, name)
+		return provider.CheckReported(ctx, c, name)
 	}}
 
 	// A pool outside the context's own namespace may be another team's. Without --kubeconfig, the API resolves the name.

@@ -16,7 +16,6 @@ import (
 
 	"example.com/fairlead/activities/provider"
 	"example.com/fairlead/activities/provider/process"
-	"example.com/fairlead/activities/provider/providerfile"
 	api "example.com/fairlead/api/client"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/cmd/app/clouds"
@@ -43,11 +42,11 @@ func read(t *testing.T, path string) string {
 	return string(data)
 }
 
-func newManager(t *testing.T) *providerfile.Manager {
+func newManager(t *testing.T) *provider.FileManager {
 	t.Helper()
 	scheme, err := kube.Scheme()
 	check(t, err)
-	m := &providerfile.Manager{StateDir: t.TempDir(), Live: fake.NewClientBuilder().WithScheme(scheme).Build()}
+	m := &provider.FileManager{StateDir: t.TempDir(), Live: fake.NewClientBuilder().WithScheme(scheme).Build()}
 	m.Path = filepath.Join(m.StateDir, "providers.yaml")
 	check(t, os.WriteFile(m.Path, []byte(noProviders), 0o600))
 	builders := clouds.Builders("test")
@@ -57,7 +56,7 @@ func newManager(t *testing.T) *providerfile.Manager {
 	return m
 }
 
-func credentials(m *providerfile.Manager) []string {
+func credentials(m *provider.FileManager) []string {
 	files, _ := filepath.Glob(filepath.Join(m.StateDir, "credentials", "*"))
 	return files
 }
@@ -143,7 +142,7 @@ func TestUnsafeSpecsAreRefused(t *testing.T) {
 		"addresses is required":       {Name: "a", Type: api.ProviderOwn},
 		"the name must":               {Name: "../a", Type: api.ProviderOwn, Addresses: loopback},
 	} {
-		if _, err := new(providerfile.Manager).Add(t.Context(), spec); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := new(provider.FileManager).Add(t.Context(), spec); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%+v: error = %v, want %q", spec, err, want)
 		}
 	}
@@ -168,7 +167,7 @@ func TestACredentialOfTheUserIsRetained(t *testing.T) {
 }
 
 func TestTheChartGetsValuesWithoutTheCredential(t *testing.T) {
-	_, err := new(providerfile.Manager).Add(t.Context(), api.ProviderSpec{Name: "cloud", Type: api.ProviderHetzner, Credential: "token"})
+	_, err := new(provider.FileManager).Add(t.Context(), api.ProviderSpec{Name: "cloud", Type: api.ProviderHetzner, Credential: "token"})
 	const want = `providers:
   - name: cloud
     type: hetzner

@@ -1,4 +1,4 @@
-package providerfile
+package provider
 
 import (
 	"cmp"
@@ -15,7 +15,7 @@ import (
 const typeProcess = "process"
 
 // Set checks a provider with the given settings, and only then changes it in the file.
-func (m *Manager) Set(ctx context.Context, name string, s api.ProviderSettings) (change api.Change, err error) {
+func (m *FileManager) Set(ctx context.Context, name string, s api.ProviderSettings) (change api.Change, err error) {
 	if len(s.AllowedClients) > 0 {
 		s.AllowedClients = asCIDRs(s.AllowedClients)
 	}

@@ -1,5 +1,5 @@
 // Package providerfile lists, adds, changes and removes the providers of the providers file for the API.
-package providerfile
+package provider
 
 import (
 	"bytes"
@@ -17,7 +17,6 @@ import (
 	"go.yaml.in/yaml/v3"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"example.com/fairlead/activities/provider"
 	api "example.com/fairlead/api/client"
 	"example.com/fairlead/internal/pkg/fileutil/atomicfile"
 	"example.com/fairlead/internal/pkg/settingstore/entryfile"
@@ -40,10 +39,10 @@ var (
 // fieldOfReason has the failed checks that one field of the request causes.
 var fieldOfReason = map[string]string{"InvalidCredentials": "credential", "ExitNotConfigured": "addresses"}
 
-// Manager changes the providers file. Its methods are safe for concurrent use.
-type Manager struct {
+// FileManager changes the providers file. Its methods are safe for concurrent use.
+type FileManager struct {
 	// Registry reads the file at Path. It is nil if the file belongs to other processes.
-	Registry       *provider.Registry
+	Registry       *Registry
 	Path, StateDir string
 	// Live is an uncached client. Namespaces are those of the managed proxies, or empty for all.
 	Live       client.Reader
@@ -53,7 +52,7 @@ type Manager struct {
 }
 
 // Add checks a provider, and only then adds it to the file.
-func (m *Manager) Add(ctx context.Context, spec api.ProviderSpec) (change api.Change, err error) {
+func (m *FileManager) Add(ctx context.Context, spec api.ProviderSpec) (change api.Change, err error) {
 	if m.Disabled {
 		return change, errDisabled
 	}
@@ -121,7 +120,7 @@ func store(file, credential string) error {
 }
 
 // check runs the provider's own check. Its first status is the verdict, and the others are warnings.
-func (m *Manager) check(ctx context.Context, candidate []byte, spec api.ProviderSpec) (change api.Change, err error) {
+func (m *FileManager) check(ctx context.Context, candidate []byte, spec api.ProviderSpec) (change api.Change, err error) {
 	providers, err := m.Registry.Preview(candidate)
 	if err != nil {
 		return change, entryfile.Invalid("%v", err)
@@ -146,7 +145,7 @@ func (m *Manager) check(ctx context.Context, candidate []byte, spec api.Provider
 }
 
 // Remove removes a provider that has no instances, and the credential that Add stored for it.
-func (m *Manager) Remove(ctx context.Context, name string, dryRun bool) (change api.Change, err error) {
+func (m *FileManager) Remove(ctx context.Context, name string, dryRun bool) (change api.Change, err error) {
 	if m.Disabled {
 		return change, errDisabled
 	}
@@ -182,7 +181,7 @@ func (m *Manager) Remove(ctx context.Context, name string, dryRun bool) (change 
 }
 
 // disposable returns a credential's file, or "" if the file is the user's own or an entry still has it.
-func (m *Manager) disposable(file string, l *entryfile.List) string {
+func (m *FileManager) disposable(file string, l *entryfile.List) string {
 	if filepath.Dir(file) != filepath.Join(m.StateDir, credentialsDir) || bytes.Contains(l.Text(), []byte(file)) {
 		return ""
 	}
@@ -197,7 +196,7 @@ func credentialFileOf(entry *yaml.Node) string {
 	return ""
 }
 
-func (m *Manager) file() entryfile.File {
+func (m *FileManager) file() entryfile.File {
 	return entryfile.File{Path: m.Path, List: "providers", Key: "name", Validate: func(data []byte) error {
 		_, err := m.Registry.Preview(data)
 		return err

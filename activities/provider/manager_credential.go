@@ -1,4 +1,4 @@
-package providerfile
+package provider
 
 import (
 	"cmp"
@@ -11,7 +11,7 @@ import (
 )
 
 // replaceCredential checks a provider's new credential, and only then stores it in file and deletes the old one.
-func (m *Manager) replaceCredential(ctx context.Context, spec api.ProviderSpec, file string) (change api.Change, err error) {
+func (m *FileManager) replaceCredential(ctx context.Context, spec api.ProviderSpec, file string) (change api.Change, err error) {
 	bare := api.ProviderSpec{Name: spec.Name, Type: spec.Type, Credential: spec.Credential, AccessKeyID: spec.AccessKeyID}
 	spec.ReplaceCredential = false
 	if !reflect.DeepEqual(spec, bare) {
@@ -68,7 +68,7 @@ func (m *Manager) replaceCredential(ctx context.Context, spec api.ProviderSpec, 
 
 // checkSameAccount refuses a credential that sees none of a provider's instances. Those would be recreated in the
 // other account, and continue to be billed in this one.
-func (m *Manager) checkSameAccount(ctx context.Context, candidate []byte, name string) error {
+func (m *FileManager) checkSameAccount(ctx context.Context, candidate []byte, name string) error {
 	use, err := m.use(ctx)
 	providers, previewErr := m.Registry.Preview(candidate)
 	if err := cmp.Or(err, previewErr); err != nil || !use.created[name] {

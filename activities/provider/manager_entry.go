@@ -1,4 +1,4 @@
-package providerfile
+package provider
 
 import (
 	"cmp"

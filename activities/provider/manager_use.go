@@ -1,4 +1,4 @@
-package providerfile
+package provider
 
 import (
 	"cmp"
@@ -12,14 +12,13 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"example.com/fairlead/activities/provider"
 	api "example.com/fairlead/api/client"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/internal/pkg/settingstore/entryfile"
 )
 
 // List describes the providers. Without a Registry, it knows those that a worker has checked.
-func (m *Manager) List(ctx context.Context) (all []api.Provider, err error) {
+func (m *FileManager) List(ctx context.Context) (all []api.Provider, err error) {
 	if m.Disabled {
 		return nil, nil
 	}
@@ -47,7 +46,7 @@ func (m *Manager) List(ctx context.Context) (all []api.Provider, err error) {
 		settings = settingsIn(text)
 	}
 	for _, name := range names {
-		state := states[provider.ObjectName(name)]
+		state := states[ObjectName(name)]
 		if m.Registry != nil {
 			state.Type = m.Registry.Type(name)
 		}
@@ -81,7 +80,7 @@ type providerUse struct {
 }
 
 // use returns what it could count, even with an error.
-func (m *Manager) use(ctx context.Context) (use providerUse, failed error) {
+func (m *FileManager) use(ctx context.Context) (use providerUse, failed error) {
 	use = providerUse{instances: map[string]int{}, created: map[string]bool{}, pools: map[string][]string{}}
 	namespaces := m.Namespaces
 	if len(namespaces) == 0 {
@@ -116,7 +115,7 @@ func (m *Manager) use(ctx context.Context) (use providerUse, failed error) {
 }
 
 // checkUnused refuses the removal of a provider with instances, which nothing could delete afterwards.
-func (m *Manager) checkUnused(ctx context.Context, name string) (warnings []string, err error) {
+func (m *FileManager) checkUnused(ctx context.Context, name string) (warnings []string, err error) {
 	use, err := m.use(ctx)
 	if err != nil {
 		return nil, err
@@ -147,7 +146,7 @@ func (m *Manager) checkUnused(ctx context.Context, name string) (warnings []stri
 	if err != nil || len(listing.Incomplete) > 0 {
 		return append(warnings, "the provider's instances cannot be listed; check in the account that none remain"), nil
 	}
-	if reclaimer, ok := provider.As[provider.Reclaimer](p); ok {
+	if reclaimer, ok := As[Reclaimer](p); ok {
 		if leftovers, _ := reclaimer.Leftovers(ctx); len(leftovers) > 0 {
 			warnings = append(warnings, fmt.Sprintf("unused resources such as addresses remain in the account (%d), and may be billed", len(leftovers)))
 		}
@@ -167,9 +166,9 @@ func CheckReported(ctx context.Context, c client.Reader, name string) error {
 		known = append(known, report.Name)
 	}
 
-	if slices.Contains(known, provider.ObjectName(name)) {
+	if slices.Contains(known, ObjectName(name)) {
 		return nil
 	}
 
-	return fmt.Errorf("%w %q: the workers report %s", provider.ErrUnknownProvider, name, cmp.Or(strings.Join(known, ", "), "none"))
+	return fmt.Errorf("%w %q: the workers report %s", ErrUnknownProvider, name, cmp.Or(strings.Join(known, ", "), "none"))
 }
