@@ -13,7 +13,6 @@ import (
 	"testing"
 
 	"example.com/fairlead/activities/provider/process/forward"
-	"example.com/fairlead/activities/provider/process/forward/life"
 	"example.com/fairlead/activities/provider/providertest/forwardtest"
 )
 
@@ -67,14 +66,14 @@ func runFleet(ctx context.Context, args []string) error {
 	if len(args) < 2 {
 		return errors.New("want port, lock file and state directories")
 	}
-	var locks []*life.Life // keep the locks reachable, or the garbage collector closes their files
+	var locks []*forward.LivenessLock // keep the locks reachable, or the garbage collector closes their files
 	for _, dir := range args[2:] {
 		files, err := filepath.Glob(filepath.Join(dir, "*", lifeFile))
 		if err != nil {
 			return err
 		}
 		for _, path := range files {
-			l, err := life.Begin(path)
+			l, err := forward.LockLiveness(path)
 			if err != nil {
 				return err
 			}

@@ -18,7 +18,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"example.com/fairlead/activities/provider"
-	"example.com/fairlead/activities/provider/process/forward/life"
+	"example.com/fairlead/activities/provider/process/forward"
 	"example.com/fairlead/activities/proxy"
 	"example.com/fairlead/activities/proxy/desired"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
@@ -144,7 +144,7 @@ func (f *fleet) startInstances() {
 			f.tb.Fatal(process.Exit())
 		default:
 		}
-		signs, err := life.Look(lock)
+		signs, err := forward.ReadLiveness(lock)
 		f.must("read the fleet's lock file", err)
 		return signs.Listening
 	})

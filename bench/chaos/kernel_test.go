@@ -12,7 +12,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"example.com/fairlead/activities/provider/process/forward/life"
+	"example.com/fairlead/activities/provider/process/forward"
 )
 
 func TestParseLocks(t *testing.T) {
@@ -103,11 +103,11 @@ func TestReadProcesses(t *testing.T) {
 		t.Fatal(err)
 	}
 	_ = cmd.Wait() // reports the kill
-	boot, err := life.BootID()
+	boot, err := forward.BootID()
 	if err != nil {
 		t.Fatal(err)
 	}
-	if s, err := life.Look(lockFile); err != nil || s.PID != 0 || s.BootID == "" || s.BootID == boot {
+	if s, err := forward.ReadLiveness(lockFile); err != nil || s.PID != 0 || s.BootID == "" || s.BootID == boot {
 		t.Errorf("after a simulated reboot the lock file shows %+v, %v", s, err)
 	}
 	eventually(t, "the proxy is gone", func() bool { return len(read(owner)) == 0 })

@@ -14,8 +14,6 @@ import (
 
 	"example.com/fairlead/activities/provider"
 	"example.com/fairlead/activities/provider/process/forward"
-	"example.com/fairlead/activities/provider/process/forward/exit"
-	"example.com/fairlead/activities/provider/process/forward/life"
 )
 
 const (
@@ -41,7 +39,7 @@ type child struct {
 func (p *Provider) start(ctx context.Context, dir string, r *record) error {
 	// Clear the lock file, so that the previous process is not mistaken for the new one. Seize clears and locks the
 	// file. Release that lock at once, so that the new process can take it.
-	release, err := life.Seize(filepath.Join(dir, r.LifeFile))
+	release, err := forward.SeizeLiveness(filepath.Join(dir, r.LifeFile))
 	if err != nil {
 		return err
 	}
@@ -63,7 +61,7 @@ func (p *Provider) launch(ctx context.Context, dir string, r *record) error {
 		if err := p.exits.Verify(r.Exit); err != nil {
 			return err
 		}
-		if exit.Claimed(r.Exit) {
+		if forward.IsExitClaimed(r.Exit) {
 			return fmt.Errorf("another proxy uses the exit address %s: %w", r.Exit, provider.ErrTransient)
 		}
 	}
@@ -141,7 +139,7 @@ func (c *child) waitListening(ctx context.Context) error {
 	tick := time.NewTicker(pollInterval)
 	defer tick.Stop()
 	for {
-		s, err := life.Look(c.lockPath)
+		s, err := forward.ReadLiveness(c.lockPath)
 		switch {
 		case err != nil:
 			return err
@@ -153,7 +151,7 @@ func (c *child) waitListening(ctx context.Context) error {
 		select {
 		case status := <-c.exited:
 			c.exited = nil
-			if s, lookErr := life.Look(c.lockPath); lookErr == nil && s.PID != 0 {
+			if s, lookErr := forward.ReadLiveness(c.lockPath); lookErr == nil && s.PID != 0 {
 				continue // Our process exited, but another one holds the lock file. Wait for that one to listen.
 			}
 			return c.startError("the process exited immediately (" + status + ")")

@@ -10,8 +10,7 @@ import (
 	"time"
 
 	"example.com/fairlead/activities/provider"
-	"example.com/fairlead/activities/provider/process/forward/life"
-	"example.com/fairlead/activities/provider/process/forward/shared"
+	"example.com/fairlead/activities/provider/process/forward"
 )
 
 // Delete stops the process and removes the instance before it returns. It ignores an instance of another
@@ -131,7 +130,7 @@ func stopAll(ctx context.Context, dir string) (release func(), err error) {
 
 // removeUnstarted removes an instance that could not be started.
 func (p *Provider) removeUnstarted(dir, lifePath string) error {
-	release, err := life.Seize(lifePath)
+	release, err := forward.SeizeLiveness(lifePath)
 	if err != nil {
 		return err
 	}
@@ -146,21 +145,21 @@ func stopProcess(ctx context.Context, path string) (release func() error, err er
 	graceCtx, cancel := context.WithTimeout(ctx, stopGrace)
 	defer cancel()
 	release, err = signalUntilGone(graceCtx, path, syscall.SIGTERM)
-	if err == nil || ctx.Err() != nil || !errors.Is(err, life.ErrAlive) {
+	if err == nil || ctx.Err() != nil || !errors.Is(err, forward.ErrAlive) {
 		return release, err
 	}
 	return signalUntilGone(ctx, path, syscall.SIGKILL)
 }
 
 // signalUntilGone sends sig once to each process that holds the lock file. It returns when it has locked the
-// file itself with life.Seize.
+// file itself with forward.SeizeLiveness.
 func signalUntilGone(ctx context.Context, path string, sig os.Signal) (release func() error, err error) {
 	tick := time.NewTicker(pollInterval)
 	defer tick.Stop()
 	lastSignaled := 0
 	for {
-		release, err = life.Seize(path)
-		if !errors.Is(err, life.ErrAlive) {
+		release, err = forward.SeizeLiveness(path)
+		if !errors.Is(err, forward.ErrAlive) {
 			return release, err
 		}
 		if lastSignaled, err = signalHolder(path, sig, lastSignaled); err != nil {
@@ -168,7 +167,7 @@ func signalUntilGone(ctx context.Context, path string, sig os.Signal) (release f
 		}
 		select {
 		case <-ctx.Done():
-			return nil, fmt.Errorf("process %d is still running after %s: %w: %w", lastSignaled, sig, life.ErrAlive, ctx.Err())
+			return nil, fmt.Errorf("process %d is still running after %s: %w: %w", lastSignaled, sig, forward.ErrAlive, ctx.Err())
 		case <-tick.C:
 		}
 	}
@@ -178,11 +177,11 @@ func signalUntilGone(ctx context.Context, path string, sig os.Signal) (release f
 // PID that it signaled, or lastSignaled if it signaled none. A shared process gets a request to stop the
 // proxy instead, on every call.
 func signalHolder(path string, sig os.Signal, lastSignaled int) (int, error) {
-	s, err := life.Look(path)
+	s, err := forward.ReadLiveness(path)
 	if err != nil || s.PID == 0 {
 		return lastSignaled, err
 	}
-	isShared, err := shared.Holds(path)
+	isShared, err := forward.IsShared(path)
 	if err != nil || !isShared && s.PID == lastSignaled {
 		return lastSignaled, err
 	}
@@ -194,11 +193,11 @@ func signalHolder(path string, sig os.Signal, lastSignaled int) (int, error) {
 	defer func() { _ = process.Release() }()
 	// Check the lock again, in case the PID was reused before FindProcess. From here on the handle refers to
 	// one process, so a later reuse is harmless.
-	if again, err := life.Look(path); err != nil || again.PID != s.PID {
+	if again, err := forward.ReadLiveness(path); err != nil || again.PID != s.PID {
 		return lastSignaled, err
 	}
 	if isShared {
-		err = shared.Stop(process, path)
+		err = forward.StopShared(process, path)
 	} else {
 		err = process.Signal(sig)
 	}

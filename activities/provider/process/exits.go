@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"example.com/fairlead/activities/provider"
-	"example.com/fairlead/activities/provider/process/forward/exit"
+	"example.com/fairlead/activities/provider/process/forward"
 )
 
 const (
@@ -38,10 +38,10 @@ func (p *Provider) setExits(s exitSettings) (err error) {
 	if len(s.Exits) == 0 && (s.Exits != nil || s.AllowDestinations != nil) {
 		return errors.New("process.exits is empty: list the machine's addresses, or remove exits and allowDestinations")
 	}
-	if p.exits, err = exit.ParseRanges(s.Exits); err != nil {
+	if p.exits, err = forward.ParseExitRanges(s.Exits); err != nil {
 		return fmt.Errorf("process.exits: %w", err)
 	}
-	if _, err := exit.ParseAllowed(s.AllowDestinations); err != nil {
+	if _, err := forward.ParseAllowedDestinations(s.AllowDestinations); err != nil {
 		return fmt.Errorf("process.allowDestinations: %w", err)
 	}
 	p.allowDestinations = s.AllowDestinations
@@ -62,7 +62,7 @@ func (p *Provider) chooseExit(req provider.Request) (oldest netip.Addr, err erro
 	released := p.readReleased()
 	var unusable error
 	for addr := range p.exits.Candidates(fmt.Sprint(req.Owner.UID, "/", req.Incarnation)) {
-		if owners[addr] != "" || exit.Claimed(addr) {
+		if owners[addr] != "" || forward.IsExitClaimed(addr) {
 			continue
 		}
 		switch err := p.exits.Verify(addr); {

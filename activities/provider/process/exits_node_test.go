@@ -26,7 +26,7 @@ import (
 
 	"example.com/fairlead/activities/provider"
 	"example.com/fairlead/activities/provider/process"
-	"example.com/fairlead/activities/provider/process/forward/exit"
+	"example.com/fairlead/activities/provider/process/forward"
 	"example.com/fairlead/internal/pkg/testutil/eventually"
 	"example.com/fairlead/internal/proxies/tunnel/exitrefusal"
 )
@@ -208,7 +208,7 @@ func testReuse(t *testing.T) {
 
 	// The previous test's process claims its addresses until it has exited.
 	for addr := range strings.FieldsSeq(exits) {
-		eventually.Until(t, addr+" is free", func() bool { return !exit.Claimed(netip.MustParseAddr(addr)) })
+		eventually.Until(t, addr+" is free", func() bool { return !forward.IsExitClaimed(netip.MustParseAddr(addr)) })
 	}
 
 	b := newBackend(t)

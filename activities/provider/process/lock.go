@@ -12,7 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"example.com/fairlead/activities/provider"
-	"example.com/fairlead/activities/provider/process/forward/ofd"
+	"example.com/fairlead/activities/provider/process/forward"
 )
 
 const (
@@ -53,7 +53,7 @@ func waitLock(ctx context.Context, f *os.File, at int64) error {
 		if err := provider.Overdue(ctx); err != nil { // After the deadline, do not take even a free lock.
 			return fmt.Errorf("timed out waiting for the lock: %w: %w", err, provider.ErrTransient)
 		}
-		err := ofd.TryLock(f, at)
+		err := forward.TryLock(f, at)
 		if !errors.Is(err, unix.EAGAIN) && !errors.Is(err, unix.EACCES) {
 			return err
 		}

@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 
 	"example.com/fairlead/activities/provider"
-	"example.com/fairlead/activities/provider/process/forward/life"
+	"example.com/fairlead/activities/provider/process/forward"
 )
 
 // processState is the state of an instance's process.
@@ -100,7 +100,7 @@ func (p *Provider) observe(id provider.ID, dir string) (provider.Instance, error
 }
 
 func (p *Provider) readState(dir string, r *record) (processState, error) {
-	s, err := life.Look(filepath.Join(dir, r.LifeFile))
+	s, err := forward.ReadLiveness(filepath.Join(dir, r.LifeFile))
 	if err != nil {
 		return 0, err
 	}

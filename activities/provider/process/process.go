@@ -12,8 +12,7 @@ import (
 	"time"
 
 	"example.com/fairlead/activities/provider"
-	"example.com/fairlead/activities/provider/process/forward/exit"
-	"example.com/fairlead/activities/provider/process/forward/life"
+	"example.com/fairlead/activities/provider/process/forward"
 )
 
 // Type is the type of this provider in the providers file.
@@ -43,7 +42,7 @@ type Options struct {
 	Command []string
 	// Now defaults to time.Now.
 	Now func() time.Time
-	// BootID returns an ID that changes with every reboot. It defaults to life.BootID.
+	// BootID returns an ID that changes with every reboot. It defaults to forward.BootID.
 	BootID func() (string, error)
 }
 
@@ -59,7 +58,7 @@ type Provider struct {
 	now          func() time.Time
 	bootID       func() (string, error)
 
-	exits             exit.Ranges
+	exits             forward.ExitRanges
 	allowDestinations []string
 }
 
@@ -124,7 +123,7 @@ func New(o Options) (*Provider, error) {
 		p.now = time.Now
 	}
 	if p.bootID == nil {
-		p.bootID = life.BootID
+		p.bootID = forward.BootID
 	}
 	return p, nil
 }

@@ -21,7 +21,7 @@ import (
 
 	"example.com/fairlead/activities/provider"
 	"example.com/fairlead/activities/provider/process"
-	"example.com/fairlead/activities/provider/process/forward/life"
+	"example.com/fairlead/activities/provider/process/forward"
 	"example.com/fairlead/activities/provider/providertest"
 	"example.com/fairlead/activities/provider/providertest/forwardtest"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
@@ -100,7 +100,7 @@ func (b *backend) open(change ...func(*process.Options)) *process.Provider {
 // stopAll kills the remaining proxies, so that none outlives the test.
 func (b *backend) stopAll() {
 	for _, path := range b.glob("*/life-*") {
-		if s, err := life.Look(path); err == nil && s.PID != 0 {
+		if s, err := forward.ReadLiveness(path); err == nil && s.PID != 0 {
 			// Proxies can share a process, which is then already gone.
 			if err := syscall.Kill(s.PID, syscall.SIGKILL); err != nil && !errors.Is(err, syscall.ESRCH) {
 				b.t.Errorf("kill process %d: %v", s.PID, err)
@@ -125,7 +125,7 @@ func (b *backend) pid() int {
 	if len(paths) != 1 {
 		b.t.Fatalf("the lock files are %v", paths)
 	}
-	s, err := life.Look(paths[0])
+	s, err := forward.ReadLiveness(paths[0])
 	if err != nil {
 		b.t.Fatal(err)
 	}

@@ -13,7 +13,7 @@ import (
 	"syscall"
 
 	"example.com/fairlead/activities/provider"
-	"example.com/fairlead/activities/provider/process/forward/shared"
+	"example.com/fairlead/activities/provider/process/forward"
 )
 
 // sharedLog receives only the errors that end a shared process.
@@ -22,7 +22,7 @@ const sharedLog = ".shared.log"
 // startShared runs a proxy in the state directory's shared process, and waits until it listens. A proxy that starts
 // too late cannot leak, because it runs only while it holds its lock file.
 func (p *Provider) startShared(ctx context.Context, c *child, args []string) error {
-	req := shared.Request{Args: args, LockFile: c.lockPath, LogFile: filepath.Join(c.dir, logFile)}
+	req := forward.SharedRequest{Args: args, LockFile: c.lockPath, LogFile: filepath.Join(c.dir, logFile)}
 	err := p.requestProxy(ctx, c, req)
 	if err != nil && c.exited == nil { // The process may have been exiting, after its last proxy was deleted.
 		err = p.requestProxy(ctx, c, req)
@@ -30,7 +30,7 @@ func (p *Provider) startShared(ctx context.Context, c *child, args []string) err
 	return err
 }
 
-func (p *Provider) requestProxy(ctx context.Context, c *child, req shared.Request) error {
+func (p *Provider) requestProxy(ctx context.Context, c *child, req forward.SharedRequest) error {
 	conn, err := p.dialShared(ctx)
 	if err != nil {
 		return err
@@ -105,7 +105,7 @@ func (p *Provider) spawnShared(socket *net.UnixAddr) (net.Conn, error) {
 	if err != nil {
 		return nil, diskError("connect to the shared process", err)
 	}
-	cmd, err := p.spawn(filepath.Join(p.stateDir, sharedLog), 0, []string{"--" + shared.Flag}, inherited)
+	cmd, err := p.spawn(filepath.Join(p.stateDir, sharedLog), 0, []string{"--" + forward.SharedFlag}, inherited)
 	if err != nil {
 		return nil, errors.Join(err, conn.Close())
 	}

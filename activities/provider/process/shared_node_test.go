@@ -17,7 +17,6 @@ import (
 	"example.com/fairlead/activities/provider"
 	"example.com/fairlead/activities/provider/process"
 	"example.com/fairlead/activities/provider/process/forward"
-	"example.com/fairlead/activities/provider/process/forward/life"
 	"example.com/fairlead/internal/pkg/testutil/eventually"
 )
 
@@ -42,7 +41,7 @@ func (b *backend) pids() []int {
 	b.t.Helper()
 	pids := map[int]bool{}
 	for _, path := range b.glob("*/life-*") {
-		s, err := life.Look(path)
+		s, err := forward.ReadLiveness(path)
 		must(b.t, err)
 		pids[s.PID] = true
 	}
@@ -142,7 +141,7 @@ func testSeparateProcess(t *testing.T) {
 	cmd := exec.Command(os.Args[0], append([]string{asProxy}, o.Args()...)...)
 	must(t, cmd.Start())
 	eventually.Until(t, "the proxy listens", func() bool {
-		s, err := life.Look(o.LockFile)
+		s, err := forward.ReadLiveness(o.LockFile)
 		return err == nil && s.Listening
 	})
 	must(t, b.resume())

@@ -8,7 +8,6 @@ import (
 	"strings"
 	"syscall"
 
-	"example.com/fairlead/activities/provider/process/forward/exit"
 	"example.com/fairlead/internal/proxies/tunnel/exitrefusal"
 )
 
@@ -16,7 +15,7 @@ var errUnroutable = errors.New("the target has no address in the IP version")
 
 // useExit makes d.from an exit address.
 func (d *dialer) useExit(allowDestinations string) error {
-	allowed, err := exit.ParseAllowed(strings.FieldsFunc(allowDestinations, func(r rune) bool { return r == ',' }))
+	allowed, err := ParseAllowedDestinations(strings.FieldsFunc(allowDestinations, func(r rune) bool { return r == ',' }))
 	if err != nil {
 		return fmt.Errorf("--%s: %w", flagAllow, err)
 	}
@@ -25,16 +24,16 @@ func (d *dialer) useExit(allowDestinations string) error {
 	d.Control = func(_, address string, socket syscall.RawConn) error {
 		target, err := netip.ParseAddrPort(address)
 		if err != nil {
-			return fmt.Errorf("%q: %w", address, exit.ErrDenied)
+			return fmt.Errorf("%q: %w", address, ErrDenied)
 		}
 		if err := allowed.Check(target.Addr()); err != nil {
 			return err
 		}
 		// If the exit has been removed from the machine, binding it would still succeed, but no reply would arrive.
-		if err := (exit.Ranges{}).Verify(d.from); err != nil {
+		if err := (ExitRanges{}).Verify(d.from); err != nil {
 			return err
 		}
-		return exit.PrepareSocket(socket)
+		return PrepareExitSocket(socket)
 	}
 	return nil
 }
@@ -50,7 +49,7 @@ func (d *dialer) explain(h http.Header, err error) {
 	case errors.Is(err, errUnroutable):
 		cause = "destination_ip_unroutable"
 		h.Set(exitrefusal.HeaderUnroutable, d.from.String())
-	case errors.Is(err, exit.ErrDenied):
+	case errors.Is(err, ErrDenied):
 		cause = "destination_ip_prohibited"
 		h.Set(exitrefusal.HeaderDenied, d.from.String())
 	}

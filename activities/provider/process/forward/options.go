@@ -8,8 +8,6 @@ import (
 	"time"
 
 	"github.com/spf13/pflag"
-
-	"example.com/fairlead/activities/provider/process/forward/shared"
 )
 
 // Options configure a forward proxy.
@@ -59,8 +57,8 @@ func (o *Options) AddFlags(fs *pflag.FlagSet) {
 	fs.StringVar(&o.AuthFile, flagAuthFile, "", "`file` with \"username:password\" that clients must present (default: none)")
 	fs.StringVar(&o.LockFile, flagLockFile, "", "existing `file` to lock while the proxy runs; fails when another process holds it")
 	fs.DurationVar(&o.StopGrace, flagStopGrace, time.Second, "`time` for which requests and tunnels may continue after SIGTERM")
-	fs.BoolVar(&o.Shared, shared.Flag, false, "run the proxies that the process provider requests")
-	fs.Lookup(shared.Flag).Hidden = true
+	fs.BoolVar(&o.Shared, SharedFlag, false, "run the proxies that the process provider requests")
+	fs.Lookup(SharedFlag).Hidden = true
 }
 
 // Args returns the command-line flags that reproduce o, except for LoopbackClients, Out and Shared.

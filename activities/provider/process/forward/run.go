@@ -13,10 +13,6 @@ import (
 	"time"
 
 	"github.com/spf13/pflag"
-
-	"example.com/fairlead/activities/provider/process/forward/exit"
-	"example.com/fairlead/activities/provider/process/forward/life"
-	"example.com/fairlead/activities/provider/process/forward/shared"
 )
 
 const (
@@ -35,12 +31,12 @@ const (
 // the socket, to show that it is running, and the second afterwards, to show that it is listening.
 func Run(ctx context.Context, o Options) error {
 	if o.Shared {
-		return shared.Serve(ctx, runArgs)
+		return ServeShared(ctx, runArgs)
 	}
 	if o.LockFile == "" {
 		return run(ctx, o, func() error { return nil })
 	}
-	alive, err := life.Begin(o.LockFile)
+	alive, err := LockLiveness(o.LockFile)
 	if err != nil {
 		return err
 	}
@@ -67,7 +63,7 @@ func run(ctx context.Context, o Options, listening func() error) error {
 		return err
 	}
 	if p.dialer.isExit {
-		claim, err := exit.Claim(p.dialer.from)
+		claim, err := ClaimExit(p.dialer.from)
 		if err != nil {
 			return err
 		}

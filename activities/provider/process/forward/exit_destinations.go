@@ -1,4 +1,4 @@
-package exit
+package forward
 
 import (
 	"errors"
@@ -21,12 +21,12 @@ var (
 	nat64 = netip.MustParsePrefix("64:ff9b::/96")
 )
 
-// Allowed lists the exceptions to the denied destinations.
-type Allowed []netip.Prefix
+// AllowedDestinations lists the exceptions to the denied destinations.
+type AllowedDestinations []netip.Prefix
 
-// ParseAllowed parses addresses and CIDRs.
-func ParseAllowed(entries []string) (Allowed, error) {
-	var allowed Allowed
+// ParseAllowedDestinations parses addresses and CIDRs.
+func ParseAllowedDestinations(entries []string) (AllowedDestinations, error) {
+	var allowed AllowedDestinations
 	for _, entry := range entries {
 		prefix, err := netip.ParsePrefix(entry)
 		if addr, addrErr := netip.ParseAddr(entry); addrErr == nil {
@@ -42,7 +42,7 @@ func ParseAllowed(entries []string) (Allowed, error) {
 
 // Check returns an error unless a proxy may connect to the resolved address addr. Allowing a network admits its
 // private addresses, but not the machine's own or link-local ones, which have to be listed singly.
-func (a Allowed) Check(addr netip.Addr) error {
+func (a AllowedDestinations) Check(addr netip.Addr) error {
 	addr = addr.Unmap().WithZone("")
 	if nat64.Contains(addr) {
 		addr = netip.AddrFrom4([4]byte(addr.AsSlice()[12:]))

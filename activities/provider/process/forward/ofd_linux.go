@@ -1,4 +1,4 @@
-package ofd
+package forward
 
 import (
 	"io"

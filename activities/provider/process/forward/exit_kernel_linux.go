@@ -1,4 +1,4 @@
-package exit
+package forward
 
 import (
 	"errors"
@@ -15,8 +15,8 @@ import (
 // route.
 var noRoute = []unix.Errno{unix.ENETUNREACH, unix.EHOSTUNREACH, unix.EACCES, unix.EINVAL}
 
-// PrepareSocket prepares a socket for binding to an exit address.
-func PrepareSocket(c syscall.RawConn) (err error) {
+// PrepareExitSocket prepares a socket for binding to an exit address.
+func PrepareExitSocket(c syscall.RawConn) (err error) {
 	controlErr := c.Control(func(fd uintptr) {
 		socket := int(fd) // #nosec G115 -- a file descriptor
 		err = errors.Join(

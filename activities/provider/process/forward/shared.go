@@ -2,8 +2,8 @@
 //
 // The process locks each proxy's lock file, as a separate process would (see package life). A proxy starts on a
 // Request over a unix socket. It stops when its lock file is truncated, which needs neither that socket nor disk space.
-// Later releases stop the proxies of a running process, so Holds and Stop must stay compatible with it.
-package shared
+// Later releases stop the proxies of a running process, so IsShared and StopShared must stay compatible with it.
+package forward
 
 import (
 	"context"
@@ -23,8 +23,8 @@ import (
 )
 
 const (
-	// Flag makes the proxy program call Serve.
-	Flag = "shared"
+	// SharedFlag makes the proxy program call ServeShared.
+	SharedFlag = "shared"
 	// listenerFD is where the process inherits its socket.
 	listenerFD = 3
 	// markByte is the byte of a lock file that only a shared process locks. Package life uses the two before it.
@@ -37,8 +37,8 @@ const (
 	acceptPause = 100 * time.Millisecond
 )
 
-// Request starts a proxy. The process responds with a JSON string when that proxy has stopped: its error, or "".
-type Request struct {
+// SharedRequest starts a proxy. The process responds with a JSON string when that proxy has stopped: its error, or "".
+type SharedRequest struct {
 	// Args are the flags of the proxy, which name LockFile too.
 	Args     []string `json:"args"`
 	LockFile string   `json:"lockFile"`
@@ -48,12 +48,12 @@ type Request struct {
 // RunFunc runs one proxy until ctx is canceled.
 type RunFunc func(ctx context.Context, args []string, log io.Writer) error
 
-// Serve runs the requested proxies. It returns when the last one has stopped, or ctx is canceled.
-func Serve(ctx context.Context, run RunFunc) error {
+// ServeShared runs the requested proxies. It returns when the last one has stopped, or ctx is canceled.
+func ServeShared(ctx context.Context, run RunFunc) error {
 	socket := os.NewFile(listenerFD, "socket")
 	l, err := net.FileListener(socket)
 	if err != nil {
-		return fmt.Errorf("--%s requires a socket from the process provider: %w", Flag, err)
+		return fmt.Errorf("--%s requires a socket from the process provider: %w", SharedFlag, err)
 	}
 	_ = socket.Close() // The listener has its own descriptor.
 	s := &server{run: run, listener: l}
@@ -79,8 +79,8 @@ func Serve(ctx context.Context, run RunFunc) error {
 	}
 }
 
-// Holds reports whether a shared process runs the proxy of a lock file. Such a process must not be killed.
-func Holds(lockFile string) (bool, error) {
+// IsShared reports whether a shared process runs the proxy of a lock file. Such a process must not be killed.
+func IsShared(lockFile string) (bool, error) {
 	f, err := os.Open(lockFile) // #nosec G304 -- a path of the state directory
 	if err != nil {
 		return false, fmt.Errorf("open lock file: %w", err)
@@ -93,9 +93,9 @@ func Holds(lockFile string) (bool, error) {
 	return lock.Type != unix.F_UNLCK, nil
 }
 
-// Stop tells a shared process to stop one proxy. A proxy that is still starting can miss that, so repeat the call
+// StopShared tells a shared process to stop one proxy. A proxy that is still starting can miss that, so repeat the call
 // until the lock file is released.
-func Stop(process *os.Process, lockFile string) error {
+func StopShared(process *os.Process, lockFile string) error {
 	if err := os.Truncate(lockFile, stopSize); err != nil {
 		return err
 	}
@@ -130,7 +130,7 @@ func (s *server) count(change int) bool {
 
 func (s *server) handle(ctx context.Context, conn net.Conn) {
 	defer func() { _ = conn.Close() }()
-	var req Request
+	var req SharedRequest
 	err := json.NewDecoder(conn).Decode(&req)
 	if err == nil {
 		err = s.runProxy(ctx, req)
@@ -142,7 +142,7 @@ func (s *server) handle(ctx context.Context, conn net.Conn) {
 	_ = json.NewEncoder(conn).Encode(result) // The caller disconnects once the proxy listens.
 }
 
-func (s *server) runProxy(ctx context.Context, req Request) error {
+func (s *server) runProxy(ctx context.Context, req SharedRequest) error {
 	// A process's record locks do not exclude each other, and closing any descriptor of a file releases them all.
 	// So a repeated request must not even open the file.
 	name := filepath.Base(req.LockFile)
@@ -175,7 +175,7 @@ func (s *server) runProxy(ctx context.Context, req Request) error {
 	return s.run(ctx, req.Args, log)
 }
 
-// awaitStop returns when Stop has truncated the lock file, or ctx is canceled.
+// awaitStop returns when StopShared has truncated the lock file, or ctx is canceled.
 func awaitStop(ctx context.Context, lockFile *os.File) {
 	signals := make(chan os.Signal, 1)
 	signal.Notify(signals, stopSignal)

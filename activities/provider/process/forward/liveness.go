@@ -1,6 +1,6 @@
 // Package life detects whether a process is alive by its record locks on a file.
 // The kernel releases the locks when the process exits, so PID reuse is harmless.
-package life
+package forward
 
 import (
 	"encoding/json"
@@ -12,11 +12,9 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
-
-	"example.com/fairlead/activities/provider/process/forward/ofd"
 )
 
-// ErrAlive means that the lock file is held by a running process or by a caller of Seize.
+// ErrAlive means that the lock file is held by a running process or by a caller of SeizeLiveness.
 var ErrAlive = errors.New("a process holds the lock file")
 
 // A process locks one byte of the file when it starts, and another when it is listening. These are the offsets of
@@ -33,29 +31,29 @@ type startRecord struct {
 	Started time.Time `json:"started"`
 }
 
-// Life is the lock that a running process holds.
-type Life struct{ file *os.File }
+// LivenessLock is the lock that a running process holds.
+type LivenessLock struct{ file *os.File }
 
-// Begin locks the existing file at path for this process. It returns ErrAlive if another process holds it. The
+// LockLiveness locks the existing file at path for this process. It returns ErrAlive if another process holds it. The
 // process must not open the file again, because closing any descriptor of the file releases its locks.
-func Begin(path string) (*Life, error) {
+func LockLiveness(path string) (*LivenessLock, error) {
 	f, err := os.OpenFile(path, os.O_RDWR, 0) // #nosec G304 -- the file named on the command line
 	if err != nil {
 		return nil, fmt.Errorf("open lock file: %w", err)
 	}
-	l := &Life{file: f}
+	l := &LivenessLock{file: f}
 	if err := l.begin(path); err != nil {
 		return nil, errors.Join(err, f.Close())
 	}
 	return l, nil
 }
 
-func (l *Life) begin(path string) error {
+func (l *LivenessLock) begin(path string) error {
 	if err := l.lock(aliveByte); err != nil {
 		return fmt.Errorf("lock %s: %w", path, err)
 	}
 	// The file may have been removed between opening and locking it. It cannot be removed after this check: the
-	// provider calls Seize before it removes a lock file, and Seize fails while this process holds the lock.
+	// provider calls SeizeLiveness before it removes a lock file, and SeizeLiveness fails while this process holds the lock.
 	if err := sameFile(l.file, path); err != nil {
 		return err
 	}
@@ -77,7 +75,7 @@ func (l *Life) begin(path string) error {
 }
 
 // Listening marks this process as ready to serve.
-func (l *Life) Listening() error {
+func (l *LivenessLock) Listening() error {
 	if err := l.lock(listeningByte); err != nil {
 		return fmt.Errorf("mark %s as listening: %w", l.file.Name(), err)
 	}
@@ -86,11 +84,11 @@ func (l *Life) Listening() error {
 
 // End releases the lock. The caller must hold a reference to l until then, or the garbage collector closes the
 // file and releases the lock early.
-func (l *Life) End() error { return l.file.Close() }
+func (l *LivenessLock) End() error { return l.file.Close() }
 
 // lock takes a POSIX record lock. Unlike an open file description lock, it reveals the holder's PID to other
 // processes.
-func (l *Life) lock(at int64) error {
+func (l *LivenessLock) lock(at int64) error {
 	lock := unix.Flock_t{Type: unix.F_WRLCK, Whence: io.SeekStart, Start: at, Len: 1}
 	return lockError(unix.FcntlFlock(l.file.Fd(), unix.F_SETLK, &lock))
 }
@@ -117,8 +115,8 @@ func sameFile(f *os.File, path string) error {
 	return nil
 }
 
-// Signs is the state of a process, as read from its lock file.
-type Signs struct {
+// Liveness is the state of a process, as read from its lock file.
+type Liveness struct {
 	// PID identifies the running process, or is 0 if there is none.
 	PID int
 	// Listening is true if the running process is ready to serve.
@@ -129,25 +127,25 @@ type Signs struct {
 	Started time.Time
 }
 
-// Look returns the state of the process whose lock file is at path.
-func Look(path string) (Signs, error) {
+// ReadLiveness returns the state of the process whose lock file is at path.
+func ReadLiveness(path string) (Liveness, error) {
 	f, err := os.Open(path) // #nosec G304 -- a path of the state directory
 	if err != nil {
-		return Signs{}, fmt.Errorf("open lock file: %w", err)
+		return Liveness{}, fmt.Errorf("open lock file: %w", err)
 	}
 	defer func() { _ = f.Close() }()
 	pid, err := holder(f, aliveByte)
 	if err != nil {
-		return Signs{}, err
+		return Liveness{}, err
 	}
 	listening, err := holder(f, listeningByte)
 	if err != nil {
-		return Signs{}, err
+		return Liveness{}, err
 	}
-	s := Signs{PID: pid, Listening: pid != 0 && listening == pid}
+	s := Liveness{PID: pid, Listening: pid != 0 && listening == pid}
 	data, err := io.ReadAll(f)
 	if err != nil {
-		return Signs{}, fmt.Errorf("read lock file: %w", err)
+		return Liveness{}, fmt.Errorf("read lock file: %w", err)
 	}
 	var record startRecord
 	if json.Unmarshal(data, &record) == nil { // Ignore an invalid record: the process may have been killed while writing it.
@@ -165,7 +163,7 @@ func holder(f *os.File, at int64) (int, error) {
 	switch {
 	case lock.Type == unix.F_UNLCK:
 		return 0, nil
-	case lock.Pid == -1: // An open file description lock has no PID. Only Seize takes one, so no process is running.
+	case lock.Pid == -1: // An open file description lock has no PID. Only SeizeLiveness takes one, so no process is running.
 		return 0, nil
 	case lock.Pid == 0:
 		return 0, fmt.Errorf("%s is locked by a process of another pid namespace", f.Name())
@@ -173,16 +171,16 @@ func holder(f *os.File, at int64) (int, error) {
 	return int(lock.Pid), nil
 }
 
-// Seize clears the lock file at path and makes Begin fail until release is called. It returns ErrAlive if a
+// SeizeLiveness clears the lock file at path and makes LockLiveness fail until release is called. It returns ErrAlive if a
 // process holds the file.
-func Seize(path string) (release func() error, err error) {
+func SeizeLiveness(path string) (release func() error, err error) {
 	f, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE, 0o600) // #nosec G304 -- a path of the state directory
 	if err != nil {
 		return nil, fmt.Errorf("open lock file: %w", err)
 	}
 	// Take an open file description lock. A POSIX record lock would be released as soon as this process called
 	// Look, which opens and closes the same file.
-	if err := lockError(ofd.TryLock(f, aliveByte)); err != nil {
+	if err := lockError(TryLock(f, aliveByte)); err != nil {
 		return nil, errors.Join(fmt.Errorf("seize %s: %w", path, err), f.Close())
 	}
 	if err := f.Truncate(0); err != nil {

@@ -1,4 +1,4 @@
-package life_test
+package forward_test
 
 import (
 	"bufio"
@@ -10,7 +10,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"example.com/fairlead/activities/provider/process/forward/life"
+	"example.com/fairlead/activities/provider/process/forward"
 )
 
 // lockFileEnv makes this test binary run holdLock on the named file.
@@ -25,7 +25,7 @@ func TestMain(m *testing.M) {
 
 // holdLock locks path, and then advances one state per line of input. It prints each state.
 func holdLock(path string) int {
-	l, err := life.Begin(path)
+	l, err := forward.LockLiveness(path)
 	if err != nil {
 		printLine(err.Error())
 		return 3
@@ -52,7 +52,7 @@ type process struct {
 	out *bufio.Scanner
 }
 
-func start(t *testing.T, path string) *process {
+func startHolder(t *testing.T, path string) *process {
 	t.Helper()
 	cmd := exec.Command(os.Args[0])
 	cmd.Env = append(os.Environ(), lockFileEnv+"="+path)
@@ -91,9 +91,9 @@ func lockFile(t *testing.T) string {
 	return path
 }
 
-func readSigns(t *testing.T, path string) life.Signs {
+func readSigns(t *testing.T, path string) forward.Liveness {
 	t.Helper()
-	s, err := life.Look(path)
+	s, err := forward.ReadLiveness(path)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -102,12 +102,12 @@ func readSigns(t *testing.T, path string) life.Signs {
 
 func TestLookReportsProcessState(t *testing.T) {
 	path := lockFile(t)
-	if s := readSigns(t, path); s != (life.Signs{}) {
+	if s := readSigns(t, path); s != (forward.Liveness{}) {
 		t.Errorf("before any process: signs = %+v", s)
 	}
-	p := start(t, path)
+	p := startHolder(t, path)
 	p.readLine(t)
-	boot, err := life.BootID()
+	boot, err := forward.BootID()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -133,32 +133,32 @@ func TestLookReportsProcessState(t *testing.T) {
 
 func TestOnlyOneProcessHoldsTheLock(t *testing.T) {
 	path := lockFile(t)
-	first := start(t, path)
+	first := startHolder(t, path)
 	first.readLine(t)
-	if got := start(t, path).readLine(t); got == "alive" {
+	if got := startHolder(t, path).readLine(t); got == "alive" {
 		t.Error("two processes hold the lock")
 	}
-	if _, err := life.Seize(path); !errors.Is(err, life.ErrAlive) {
+	if _, err := forward.SeizeLiveness(path); !errors.Is(err, forward.ErrAlive) {
 		t.Errorf("seizing the file of a living process gave %v", err)
 	}
 }
 
 func TestBeginFailsOnASeizedFile(t *testing.T) {
 	path := lockFile(t)
-	release, err := life.Seize(path)
+	release, err := forward.SeizeLiveness(path)
 	if err != nil {
 		t.Fatal(err)
 	}
 	if s := readSigns(t, path); s.PID != 0 { // Look must not release the lock either.
 		t.Errorf("a seized file shows process %d", s.PID)
 	}
-	if got := start(t, path).readLine(t); got == "alive" {
+	if got := startHolder(t, path).readLine(t); got == "alive" {
 		t.Error("a process locked a seized file")
 	}
 	if err := release(); err != nil {
 		t.Fatal(err)
 	}
-	if got := start(t, path).readLine(t); got != "alive" {
+	if got := startHolder(t, path).readLine(t); got != "alive" {
 		t.Errorf("after the release a process says %q", got)
 	}
 }
@@ -168,10 +168,10 @@ func TestMissingLockFileIsAnError(t *testing.T) {
 	if err := os.Remove(path); err != nil {
 		t.Fatal(err)
 	}
-	if got := start(t, path).readLine(t); got == "alive" {
+	if got := startHolder(t, path).readLine(t); got == "alive" {
 		t.Error("a process started without a lock file")
 	}
-	if _, err := life.Look(path); !errors.Is(err, os.ErrNotExist) {
+	if _, err := forward.ReadLiveness(path); !errors.Is(err, os.ErrNotExist) {
 		t.Errorf("Look on a missing file returned %v", err)
 	}
 }

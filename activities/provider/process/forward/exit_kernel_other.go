@@ -1,6 +1,6 @@
 //go:build !linux
 
-package exit
+package forward
 
 import (
 	"errors"
@@ -10,7 +10,7 @@ import (
 
 var errNotLinux = errors.New("exit addresses require Linux")
 
-// PrepareSocket is not supported on this system.
-func PrepareSocket(syscall.RawConn) error { return errNotLinux }
+// PrepareExitSocket is not supported on this system.
+func PrepareExitSocket(syscall.RawConn) error { return errNotLinux }
 
 func lookUpRoute(netip.Addr) (local bool, link int, err error) { return false, 0, errNotLinux }

@@ -1,6 +1,6 @@
 //go:build !linux
 
-package ofd
+package forward
 
 import (
 	"errors"

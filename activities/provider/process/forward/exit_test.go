@@ -1,4 +1,4 @@
-package exit_test
+package forward_test
 
 import (
 	"errors"
@@ -9,12 +9,12 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"example.com/fairlead/activities/provider/process/forward/exit"
+	"example.com/fairlead/activities/provider/process/forward"
 )
 
 func candidates(t *testing.T, entry, seed string) []netip.Addr {
 	t.Helper()
-	ranges, err := exit.ParseRanges([]string{entry})
+	ranges, err := forward.ParseExitRanges([]string{entry})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -65,7 +65,7 @@ func TestInvalidRangesAreRefused(t *testing.T) {
 		"::/0":                    "cannot reach other networks",
 		"::ffff:203.0.113.1":      "cannot reach other networks",
 	} {
-		if _, err := exit.ParseRanges([]string{entry}); err == nil || !strings.Contains(err.Error(), says) {
+		if _, err := forward.ParseExitRanges([]string{entry}); err == nil || !strings.Contains(err.Error(), says) {
 			t.Errorf("%q: error = %v, want one that says %q", entry, err, says)
 		}
 	}
@@ -83,11 +83,11 @@ func TestDestinations(t *testing.T) {
 		{"0.0.0.0/0 ::/0", "10.213.77.1 fd77::1", "127.0.0.1 169.254.169.254 ::1 fe80::1"},
 		{"127.0.0.1", "127.0.0.1", "127.0.0.2"},
 	} {
-		allowed, err := exit.ParseAllowed(strings.Fields(tt.allow))
+		allowed, err := forward.ParseAllowedDestinations(strings.Fields(tt.allow))
 		if err != nil {
 			t.Fatal(err)
 		}
-		for text, want := range map[string]error{tt.reachable: nil, tt.denied: exit.ErrDenied} {
+		for text, want := range map[string]error{tt.reachable: nil, tt.denied: forward.ErrDenied} {
 			for addr := range strings.FieldsSeq(text) {
 				if err := allowed.Check(netip.MustParseAddr(addr)); !errors.Is(err, want) {
 					t.Errorf("allowing %q: Check(%s) = %v, want %v", tt.allow, addr, err, want)

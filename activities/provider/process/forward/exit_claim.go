@@ -1,4 +1,4 @@
-package exit
+package forward
 
 import (
 	"fmt"
@@ -7,9 +7,9 @@ import (
 	"net/netip"
 )
 
-// Claim marks addr as in use until the result is closed or the process exits. The mark is an abstract socket, which
+// ClaimExit marks addr as in use until the result is closed or the process exits. The mark is an abstract socket, which
 // every process in the network namespace can see, so providers with different state directories respect it too.
-func Claim(addr netip.Addr) (io.Closer, error) {
+func ClaimExit(addr netip.Addr) (io.Closer, error) {
 	conn, err := net.ListenUnixgram("unixgram", claimName(addr))
 	if err != nil {
 		return nil, fmt.Errorf("another proxy uses the exit address %s: %w", addr, err)
@@ -17,8 +17,8 @@ func Claim(addr netip.Addr) (io.Closer, error) {
 	return conn, nil
 }
 
-// Claimed reports whether a running proxy has claimed addr.
-func Claimed(addr netip.Addr) bool {
+// IsExitClaimed reports whether a running proxy has claimed addr.
+func IsExitClaimed(addr netip.Addr) bool {
 	conn, err := net.DialUnix("unixgram", nil, claimName(addr))
 	if err == nil {
 		_ = conn.Close() // Nothing was written.

@@ -1,6 +1,6 @@
 // Package exit manages the machine's own addresses as the exits of proxies: which addresses are configured, whether
 // they can be used, and which destinations a proxy may reach from them.
-package exit
+package forward
 
 import (
 	"crypto/sha256"
@@ -15,8 +15,8 @@ import (
 // maxCandidates bounds how many addresses of one range are considered for an instance.
 const maxCandidates = 1024
 
-// Ranges lists exit addresses, in order of preference.
-type Ranges []addressRange
+// ExitRanges lists exit addresses, in order of preference.
+type ExitRanges []addressRange
 
 type addressRange struct {
 	first, last netip.Addr
@@ -24,9 +24,9 @@ type addressRange struct {
 	prefix netip.Prefix
 }
 
-// ParseRanges parses addresses, CIDRs and ranges of the form FIRST-LAST.
-func ParseRanges(entries []string) (Ranges, error) {
-	var ranges Ranges
+// ParseExitRanges parses addresses, CIDRs and ranges of the form FIRST-LAST.
+func ParseExitRanges(entries []string) (ExitRanges, error) {
+	var ranges ExitRanges
 	for _, entry := range entries {
 		r, err := parseRange(entry)
 		switch {
@@ -76,7 +76,7 @@ func hostsOf(prefix netip.Prefix) addressRange {
 }
 
 // Candidates yields addresses of each range in turn. The seed selects where they start within a range.
-func (rs Ranges) Candidates(seed string) iter.Seq[netip.Addr] {
+func (rs ExitRanges) Candidates(seed string) iter.Seq[netip.Addr] {
 	sum := sha256.Sum256([]byte(seed))
 	return func(yield func(netip.Addr) bool) {
 		for _, r := range rs {
@@ -102,7 +102,7 @@ func (r addressRange) next(addr netip.Addr) netip.Addr {
 
 // Verify returns an error, with the command that fixes it, unless the machine receives the packets for addr. A
 // successful bind would not show that: with ip_nonlocal_bind, any address can be bound.
-func (rs Ranges) Verify(addr netip.Addr) error {
+func (rs ExitRanges) Verify(addr netip.Addr) error {
 	local, link, err := lookUpRoute(addr)
 	if local || err != nil {
 		return err
