@@ -13,7 +13,7 @@ import (
 	"testing"
 
 	"example.com/fairlead/activities/provider/process/forward"
-	"example.com/fairlead/activities/provider/providertest/forwardtest"
+	"example.com/fairlead/activities/provider/providertest"
 )
 
 // The test binary re-executes itself in one of these roles.
@@ -41,11 +41,11 @@ func runRole(args []string) (code int, isRole bool) {
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
 	defer stop()
-	err := forwardtest.FollowOwner(args[2])
+	err := providertest.FollowOwner(args[2])
 	switch {
 	case err != nil:
 	case args[1] == roleProxy:
-		err = forwardtest.Run(ctx, args[3:])
+		err = providertest.RunForward(ctx, args[3:])
 	case args[1] == roleCharts:
 		err = runCharts(ctx, args[3:])
 	case args[1] == roleGateway:

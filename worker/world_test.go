@@ -16,7 +16,7 @@ import (
 
 	"example.com/fairlead/activities/provider"
 	"example.com/fairlead/activities/provider/process"
-	"example.com/fairlead/activities/provider/providertest/forwardtest"
+	"example.com/fairlead/activities/provider/providertest"
 	"example.com/fairlead/activities/proxy/drain"
 	"example.com/fairlead/activities/sweep"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
@@ -34,7 +34,7 @@ const asProxy = "proxy"
 
 func TestMain(m *testing.M) {
 	if len(os.Args) > 1 && os.Args[1] == asProxy {
-		os.Exit(forwardtest.Main(os.Args[2:]))
+		os.Exit(providertest.ForwardMain(os.Args[2:]))
 	}
 	os.Exit(localtest.Main(m))
 }

@@ -9,7 +9,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"example.com/fairlead/activities/provider"
-	"example.com/fairlead/activities/provider/providertest/forwardtest"
+	"example.com/fairlead/activities/provider/providertest"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/deploy/local/localtest"
 	"example.com/fairlead/temporal/wire"
@@ -20,7 +20,7 @@ const asProxy = "proxy"
 
 func TestMain(m *testing.M) {
 	if len(os.Args) > 1 && os.Args[1] == asProxy {
-		os.Exit(forwardtest.Main(os.Args[2:]))
+		os.Exit(providertest.ForwardMain(os.Args[2:]))
 	}
 	os.Exit(localtest.Main(m))
 }

@@ -23,7 +23,7 @@ import (
 
 	"example.com/fairlead/activities/provider"
 	"example.com/fairlead/activities/provider/process"
-	"example.com/fairlead/activities/provider/providertest/forwardtest"
+	"example.com/fairlead/activities/provider/providertest"
 	"example.com/fairlead/activities/proxy/desired"
 	"example.com/fairlead/activities/sweep"
 	"example.com/fairlead/cmd/app/clouds"
@@ -85,10 +85,10 @@ func runRole(args []string) (code int, isRole bool) {
 
 // runProxy is `fairlead proxy`, except that it exits with the owner process.
 func runProxy(ctx context.Context, owner string, args []string) error {
-	if err := forwardtest.FollowOwner(owner); err != nil {
+	if err := providertest.FollowOwner(owner); err != nil {
 		return err
 	}
-	return forwardtest.Run(ctx, args)
+	return providertest.RunForward(ctx, args)
 }
 
 // component holds the dependencies of a worker or a starter.

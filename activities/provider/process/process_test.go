@@ -23,7 +23,6 @@ import (
 	"example.com/fairlead/activities/provider/process"
 	"example.com/fairlead/activities/provider/process/forward"
 	"example.com/fairlead/activities/provider/providertest"
-	"example.com/fairlead/activities/provider/providertest/forwardtest"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/internal/pkg/testutil/eventually"
 	"example.com/fairlead/internal/proxies/secrets"
@@ -39,9 +38,9 @@ func TestMain(m *testing.M) {
 	if len(os.Args) > 1 {
 		switch as := os.Args[1]; as {
 		case asProxy:
-			os.Exit(forwardtest.Main(os.Args[2:]))
+			os.Exit(providertest.ForwardMain(os.Args[2:]))
 		case asStubbornProxy:
-			os.Exit(forwardtest.Stubborn(os.Args[2:]))
+			os.Exit(providertest.StubbornForwardMain(os.Args[2:]))
 		case string(providertest.Create), string(providertest.Delete):
 			os.Exit(runCall(providertest.Call(as), os.Args[2], os.Args[3], os.Args[4]))
 		}

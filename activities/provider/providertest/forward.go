@@ -1,5 +1,5 @@
 // Package forwardtest lets a test binary re-execute itself as a forward proxy.
-package forwardtest
+package providertest
 
 import (
 	"context"
@@ -16,17 +16,17 @@ import (
 	"example.com/fairlead/activities/provider/process/forward"
 )
 
-// Main runs `fairlead proxy` until SIGTERM and returns the exit code.
-func Main(args []string) int {
+// ForwardMain runs `fairlead proxy` until SIGTERM and returns the exit code.
+func ForwardMain(args []string) int {
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
 	defer stop()
-	return exitCode(Run(ctx, args))
+	return exitCode(RunForward(ctx, args))
 }
 
-// Stubborn is like Main but ignores SIGTERM.
-func Stubborn(args []string) int {
+// StubbornForwardMain is like ForwardMain but ignores SIGTERM.
+func StubbornForwardMain(args []string) int {
 	signal.Ignore(syscall.SIGTERM)
-	return exitCode(Run(context.Background(), args))
+	return exitCode(RunForward(context.Background(), args))
 }
 
 func exitCode(err error) int {
@@ -37,8 +37,8 @@ func exitCode(err error) int {
 	return 0
 }
 
-// Run parses the flags of `fairlead proxy` and serves until ctx is done.
-func Run(ctx context.Context, args []string) error {
+// RunForward parses the flags of `fairlead proxy` and serves until ctx is done.
+func RunForward(ctx context.Context, args []string) error {
 	o := forward.Options{Out: os.Stderr}
 	fs := pflag.NewFlagSet("proxy", pflag.ContinueOnError)
 	o.AddFlags(fs)
