@@ -13,7 +13,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/source"
 
 	"example.com/fairlead/activities/provider"
-	"example.com/fairlead/activities/proxy/desired"
+	"example.com/fairlead/activities/proxy"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/internal/pkg/testutil/eventually"
 	"example.com/fairlead/temporal/wire"
@@ -115,7 +115,7 @@ func (r *bareReconciler) Reconcile(ctx context.Context, in reconcile.Request) (r
 	if err != nil || p.Status.IsTrue(crawl.ConditionProvisioned) {
 		return reconcile.Result{}, client.IgnoreNotFound(err)
 	}
-	req, err := desired.Request(ctx, r.cache, &p)
+	req, err := proxy.DesiredRequest(ctx, r.cache, &p)
 	if err != nil {
 		return reconcile.Result{}, err
 	}

@@ -19,8 +19,7 @@ import (
 
 	"example.com/fairlead/activities/provider"
 	"example.com/fairlead/activities/provider/process/forward"
-	"example.com/fairlead/activities/proxy"
-	"example.com/fairlead/activities/proxy/desired"
+	proxyactivities "example.com/fairlead/activities/proxy"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/internal/pkg/testutil/eventually"
 	"example.com/fairlead/internal/proxies/ref"
@@ -90,7 +89,7 @@ func (f *fleet) seedInstance(p *crawl.Proxy, at netip.Addr) error {
 	if p.Spec.Mode == crawl.ModeExternal {
 		return nil
 	}
-	req, err := desired.Request(f.ctx, f.client, p)
+	req, err := proxyactivities.DesiredRequest(f.ctx, f.client, p)
 	if err != nil {
 		return err
 	}
@@ -174,7 +173,7 @@ func (f *fleet) startInstances() {
 // park starts each proxy's workflow with the state that an earlier run would have passed to Continue-As-New.
 func (f *fleet) park() {
 	f.tb.Helper()
-	claims := &object.Activities{Client: f.client, Providers: f.registry}
+	claims := &proxyactivities.Objects{Client: f.client, Providers: f.registry}
 	f.each("park a workflow", func(i int) error {
 		key := ref.Of(f.proxies[i])
 		claim, err := claims.Claim(f.ctx, key)

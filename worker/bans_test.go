@@ -16,7 +16,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"example.com/fairlead/activities/proxy/drain"
+	"example.com/fairlead/activities/proxy"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/internal/pkg/testutil/eventually"
 	"example.com/fairlead/temporal/wire"
@@ -52,7 +52,7 @@ func TestABannedAddressIsReplaced(t *testing.T) {
 	api := &leaseAPI{world: w}
 	server := httptest.NewServer(api)
 	defer server.Close()
-	w.api = drain.Options{URL: server.URL}
+	w.api = proxy.DrainOptions{URL: server.URL}
 	key := w.create(&crawl.Proxy{ObjectMeta: metav1.ObjectMeta{Name: "banned"}, Spec: crawl.ProxySpec{
 		Provider: "local", Replacement: &crawl.Replacement{Bans: &crawl.BanLimit{Count: 3}},
 	}})

@@ -12,7 +12,7 @@ import (
 	"k8s.io/utils/ptr"
 
 	"example.com/fairlead/activities/addon"
-	"example.com/fairlead/activities/proxy"
+	proxyactivities "example.com/fairlead/activities/proxy"
 	"example.com/fairlead/internal/pkg/text"
 	"example.com/fairlead/starter"
 	"example.com/fairlead/temporal/conn"
@@ -25,7 +25,7 @@ import (
 )
 
 // registerProxyOperations registers the operations of Proxies, and a claim that says so to a worker of 0.12.0.
-func registerProxyOperations(w sdkworker.Worker, o Options, objects *object.Activities) {
+func registerProxyOperations(w sdkworker.Worker, o Options, objects *proxyactivities.Objects) {
 	w.RegisterWorkflowWithOptions(proxy.CreateProxy, workflow.RegisterOptions{Name: wire.WorkflowProxyCreate})
 	w.RegisterWorkflowWithOptions(proxy.ReplaceProxy, workflow.RegisterOptions{Name: wire.WorkflowProxyReplace})
 	w.RegisterWorkflowWithOptions(proxy.DeleteProxy, workflow.RegisterOptions{Name: wire.WorkflowProxyDelete})

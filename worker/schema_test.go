@@ -261,7 +261,7 @@ func (w *schemaWorld) decodeAndPlan(ctx context.Context, o *unstructured.Unstruc
 
 	switch typed := typed.(type) {
 	case *crawl.Proxy:
-		claim, err := (&object.Activities{Client: dryRun, Providers: anyProvider{}}).Claim(ctx, ref.Of(typed))
+		claim, err := (&proxy.Objects{Client: dryRun, Providers: anyProvider{}}).Claim(ctx, ref.Of(typed))
 		proxyflow.Next(proxyflow.State{Version: proxyflow.Version, Stored: claim.Stored}, claim, time.Now())
 
 		return err

@@ -46,7 +46,7 @@ func registerProviderSweep(w sdkworker.Worker, o Options, name string, p provide
 		Name: name, Type: o.Providers.Type(name), Provider: p,
 		Cache: o.Sweeps.Cache, Live: o.Kubernetes, Workflows: o.Sweeps.Workflows,
 		Cluster: o.Cluster, Orphans: o.Sweeps.Orphans, Checks: o.Sweeps.Checks, Metrics: o.Sweeps.Metrics, Log: o.Log,
-		OfferTurn: (&object.Activities{Client: o.Kubernetes, Cache: o.Sweeps.Cache, Providers: o.Providers}).OfferTurn,
+		OfferTurn: (&proxy.Objects{Client: o.Kubernetes, Cache: o.Sweeps.Cache, Providers: o.Providers}).OfferTurn,
 	}
 	register(w, wire.ActivitySweep, acts.Sweep)
 	register(w, wire.ActivityDeleteOrphan, acts.DeleteOrphan)

@@ -19,10 +19,7 @@ import (
 
 	"example.com/fairlead/activities/events"
 	"example.com/fairlead/activities/provider"
-	"example.com/fairlead/activities/proxy"
-	"example.com/fairlead/activities/proxy/desired"
-	"example.com/fairlead/activities/proxy/drain"
-	"example.com/fairlead/activities/proxy/instance"
+	proxyactivities "example.com/fairlead/activities/proxy"
 	"example.com/fairlead/temporal/conn"
 	"example.com/fairlead/temporal/heartbeat/skew"
 	"example.com/fairlead/temporal/wire"
@@ -51,9 +48,9 @@ type Options struct {
 	// ProviderMetrics counts provider calls. It may be nil.
 	ProviderMetrics *ProviderMetrics
 	// API configures the client that queries leases and ban reports.
-	API drain.Options
+	API proxyactivities.DrainOptions
 	// Cluster identifies the cluster that holds the objects.
-	Cluster desired.Cluster
+	Cluster proxyactivities.Cluster
 	// LegacyFinalizer, if set, is removed together with Fairlead's finalizer.
 	LegacyFinalizer string
 	// Sweeps is nil to disable the Proxy sweeps.
@@ -122,7 +119,7 @@ func serve(ctx context.Context, o Options) error {
 func newMainWorker(o Options, recorder *events.Recorder) sdkworker.Worker {
 	main := sdkworker.New(o.Temporal, wire.QueueMain, workerOptions(o, wire.QueueMain))
 	main.RegisterWorkflowWithOptions(proxy.Workflow, workflow.RegisterOptions{Name: wire.WorkflowProxy})
-	objects := &object.Activities{Client: o.Kubernetes, Providers: o.Providers, Cluster: o.Cluster, LegacyFinalizer: o.LegacyFinalizer, Events: recorder}
+	objects := &proxyactivities.Objects{Client: o.Kubernetes, Providers: o.Providers, Cluster: o.Cluster, LegacyFinalizer: o.LegacyFinalizer, Events: recorder}
 	if o.Sweeps != nil {
 		objects.Cache = o.Sweeps.Cache
 	}
@@ -131,7 +128,7 @@ func newMainWorker(o Options, recorder *events.Recorder) sdkworker.Worker {
 	register(main, wire.ActivityPublish, objects.Publish)
 	register(main, wire.ActivityRelease, objects.Release)
 	register(main, wire.ActivityReplace, objects.AskForReplacement)
-	leases := drain.New(o.API)
+	leases := proxyactivities.NewDrains(o.API)
 	register(main, wire.ActivityDrained, leases.AwaitDrained)
 	register(main, wire.ActivityBans, leases.CountBans)
 	registerSweeps(main, o)
@@ -237,7 +234,7 @@ func (q *queues) reconcile() {
 		taskQueue := wire.ProviderQueue(name)
 		w := newActivityWorker(q.options, taskQueue, workerOptions(q.options, taskQueue))
 		observed := &instrumented{Provider: p, name: name, metrics: q.options.ProviderMetrics}
-		acts := &instance.Activities{Client: q.options.Kubernetes, Provider: observed, ClusterID: cluster, Events: q.events}
+		acts := &proxyactivities.Instances{Client: q.options.Kubernetes, Provider: observed, ClusterID: cluster, Events: q.events}
 		register(w, wire.ActivityPrepare, acts.Prepare)
 		register(w, wire.ActivityCreate, acts.Create)
 		register(w, wire.ActivityGet, acts.Get)

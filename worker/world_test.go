@@ -17,7 +17,7 @@ import (
 	"example.com/fairlead/activities/provider"
 	"example.com/fairlead/activities/provider/process"
 	"example.com/fairlead/activities/provider/providertest"
-	"example.com/fairlead/activities/proxy/drain"
+	"example.com/fairlead/activities/proxy"
 	"example.com/fairlead/activities/sweep"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/deploy/local/localtest"
@@ -50,7 +50,7 @@ type world struct {
 	cluster   string
 	stateDir  string
 	// api configures the lease API. The zero value means that there is none.
-	api  drain.Options
+	api  proxy.DrainOptions
 	runs map[string]int
 }
 

@@ -12,7 +12,7 @@ import (
 	"go.temporal.io/sdk/testsuite"
 
 	"example.com/fairlead/activities/provider"
-	"example.com/fairlead/activities/proxy/instance"
+	"example.com/fairlead/activities/proxy"
 	"example.com/fairlead/temporal/heartbeat/skew"
 	"example.com/fairlead/temporal/outcome"
 	"example.com/fairlead/temporal/wire"
@@ -94,7 +94,7 @@ func TestVanish(t *testing.T) {
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			p := &scriptedProvider{answers: tt.answers}
-			a := &instance.Activities{Provider: p}
+			a := &proxy.Instances{Provider: p}
 			var e wire.Entry
 			if tt.until > 0 {
 				e.AttemptUntil = time.Now().Add(tt.until)
@@ -112,7 +112,7 @@ func TestSettle(t *testing.T) {
 		provider.Provisioning: false, provider.Unknown: false, provider.Running: true, provider.Stopped: true, provider.Halted: true,
 	} {
 		t.Run(string(state), func(t *testing.T) {
-			a := &instance.Activities{Provider: &scriptedProvider{answers: []getResult{{state: state}}}}
+			a := &proxy.Instances{Provider: &scriptedProvider{answers: []getResult{{state: state}}}}
 			seen, err := call(t, a.Settle, wire.Entry{})
 			if settled && (err != nil || seen.State != string(state)) || !settled && !isNotYet(err) {
 				t.Errorf("state %q, error %v; want settled %v", seen.State, err, settled)
@@ -122,7 +122,7 @@ func TestSettle(t *testing.T) {
 }
 
 func TestPermanentGetAndDeleteErrorsAreRetried(t *testing.T) {
-	a := &instance.Activities{Provider: &scriptedProvider{answers: []getResult{{err: fmt.Errorf("forbidden: %w", provider.ErrPermanent)}}}}
+	a := &proxy.Instances{Provider: &scriptedProvider{answers: []getResult{{err: fmt.Errorf("forbidden: %w", provider.ErrPermanent)}}}}
 	for name, fn := range map[string]func(context.Context, wire.InstanceInput) (wire.Instance, error){"get": a.Get, "vanish": a.Vanish, "delete": a.Delete} {
 		t.Run(name, func(t *testing.T) {
 			if _, err := call(t, fn, wire.Entry{}); !errors.Is(provider.Class(err), provider.ErrTransient) {
@@ -135,7 +135,7 @@ func TestPermanentGetAndDeleteErrorsAreRetried(t *testing.T) {
 // Permission to write one Proxy's status must not allow deleting another Proxy's instance.
 func TestEntryOfAnotherProxyCausesNoProviderCall(t *testing.T) {
 	p := &scriptedProvider{answers: []getResult{{state: provider.Running}}}
-	a := &instance.Activities{Provider: p}
+	a := &proxy.Instances{Provider: p}
 	others := wire.InstanceInput{Proxy: wire.ProxyRef{UID: "u2"}, Entry: wire.Entry{Name: provider.InstanceName("u1")}}
 	for name, want := range map[string]struct {
 		call  func(context.Context, wire.InstanceInput) (wire.Instance, error)
@@ -169,10 +169,10 @@ func TestPollsReportPersistentFailures(t *testing.T) {
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			for what, fn := range map[string]func(*instance.Activities, context.Context, wire.InstanceInput) (wire.Instance, error){
-				"settle": (*instance.Activities).Settle, "vanish": (*instance.Activities).Vanish,
+			for what, fn := range map[string]func(*proxy.Instances, context.Context, wire.InstanceInput) (wire.Instance, error){
+				"settle": (*proxy.Instances).Settle, "vanish": (*proxy.Instances).Vanish,
 			} {
-				a := &instance.Activities{Provider: &scriptedProvider{answers: []getResult{tt.answer}}}
+				a := &proxy.Instances{Provider: &scriptedProvider{answers: []getResult{tt.answer}}}
 				poll := func(ctx context.Context, in wire.InstanceInput) (wire.Instance, error) { return fn(a, ctx, in) }
 				_, err := callAfter(t, poll, wire.InstanceInput{Quiet: tt.quiet, Patience: time.Minute}, tt.failing)
 				var failing *outcome.Failing
@@ -186,7 +186,7 @@ func TestPollsReportPersistentFailures(t *testing.T) {
 
 func TestWaitReturnsCurrentStateAfterItsTimeout(t *testing.T) {
 	p := &scriptedProvider{answers: []getResult{{state: provider.Provisioning}}}
-	a := &instance.Activities{Provider: p}
+	a := &proxy.Instances{Provider: p}
 	p.message = "ImagePullBackOff: no such image"
 	for name, tt := range map[string]struct {
 		reported string
@@ -221,7 +221,7 @@ func TestVanishWaitsForPendingInsert(t *testing.T) {
 	for _, p := range []*asyncProvider{{pending: true}, {err: provider.ErrTransient}, {}} {
 		p.answers = []getResult{{err: provider.ErrNotFound}}
 
-		seen, err := call(t, (&instance.Activities{Provider: p}).Vanish, wire.Entry{})
+		seen, err := call(t, (&proxy.Instances{Provider: p}).Vanish, wire.Entry{})
 		if gone, want := seen.State == wire.StateGone, !p.pending && p.err == nil; gone != want {
 			t.Errorf("pending %t, error %v: got %+v, %v", p.pending, p.err, seen, err)
 		}
@@ -237,7 +237,7 @@ func TestVanishWaitsForAHiddenInstanceOnlyAfterALostCreate(t *testing.T) {
 		p := &lateProvider{}
 		p.answers = []getResult{{err: provider.ErrNotFound}}
 
-		seen, err := call(t, (&instance.Activities{Provider: p}).Vanish, wire.Entry{AttemptUntil: attemptUntil})
+		seen, err := call(t, (&proxy.Instances{Provider: p}).Vanish, wire.Entry{AttemptUntil: attemptUntil})
 		if gone := seen.State == wire.StateGone; gone != want {
 			t.Errorf("attempt until %s: gone = %t, %v, want %t", attemptUntil, gone, err, want)
 		}
@@ -247,7 +247,7 @@ func TestVanishWaitsForAHiddenInstanceOnlyAfterALostCreate(t *testing.T) {
 func TestVanishWaitsForTheFenceOnTemporalsClock(t *testing.T) {
 	const ahead = 10 * time.Minute
 
-	a := &instance.Activities{Provider: &scriptedProvider{answers: []getResult{{err: provider.ErrNotFound}}}}
+	a := &proxy.Instances{Provider: &scriptedProvider{answers: []getResult{{err: provider.ErrNotFound}}}}
 	vanish := func(ctx context.Context, in wire.InstanceInput) (wire.Instance, error) {
 		return a.Vanish(skew.With(ctx, ahead), in)
 	}

@@ -16,7 +16,7 @@ import (
 	"example.com/fairlead/activities/provider"
 	"example.com/fairlead/activities/provider/accessrecord"
 	"example.com/fairlead/activities/provider/squid"
-	"example.com/fairlead/activities/proxy/instance"
+	"example.com/fairlead/activities/proxy"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/temporal/outcome"
 	"example.com/fairlead/temporal/wire"
@@ -54,7 +54,7 @@ func (uploader) Create(_ context.Context, req provider.Request) (provider.Instan
 
 // planned returns activities for a Proxy whose instance is about to be created, the status record of that
 // instance, and the input for Create. The hash includes a field that the provider ignores, as in release 0.1.0.
-func planned(t *testing.T) (*instance.Activities, *crawl.InstanceRecord, wire.InstanceInput) {
+func planned(t *testing.T) (*proxy.Instances, *crawl.InstanceRecord, wire.InstanceInput) {
 	p := &crawl.Proxy{ObjectMeta: metav1.ObjectMeta{UID: "u1"}, Spec: crawl.ProxySpec{GCP: &crawl.GCPSettings{Spot: true}}}
 	hash, err := provider.Hash("u1", &p.Spec, nil, nil)
 	if err != nil {
@@ -63,7 +63,7 @@ func planned(t *testing.T) (*instance.Activities, *crawl.InstanceRecord, wire.In
 	e := wire.Entry{Name: provider.InstanceName("u1"), Hash: hash, AttemptUntil: time.Now().Add(time.Hour)}
 	p.Status = crawl.ProxyStatus{Sequence: 1, Instances: []crawl.InstanceRecord{{Name: e.Name, Hash: hash, AttemptUntil: &metav1.Time{Time: e.AttemptUntil}}}}
 
-	return &instance.Activities{Client: storedProxy{proxy: p}, Provider: uploader{}}, p.Status.Current(), wire.InstanceInput{Proxy: wire.ProxyRef{UID: "u1"}, Entry: e}
+	return &proxy.Instances{Client: storedProxy{proxy: p}, Provider: uploader{}}, p.Status.Current(), wire.InstanceInput{Proxy: wire.ProxyRef{UID: "u1"}, Entry: e}
 }
 
 func TestUpgradeKeepsAHashWithIgnoredFields(t *testing.T) {
@@ -151,7 +151,7 @@ func (d *slowDeleter) Delete(ctx context.Context, _ provider.ID) error {
 
 func TestSlowDeleteReturnsBeforeTheActivityTimesOut(t *testing.T) {
 	p := &slowDeleter{}
-	if _, err := call(t, (&instance.Activities{Provider: p}).Delete, wire.Entry{}); !errors.Is(err, provider.ErrBusy) || p.timeout > wire.CreateAttempt-time.Second {
+	if _, err := call(t, (&proxy.Instances{Provider: p}).Delete, wire.Entry{}); !errors.Is(err, provider.ErrBusy) || p.timeout > wire.CreateAttempt-time.Second {
 		t.Errorf("Delete = %v with a timeout of %s", err, p.timeout)
 	}
 }

@@ -1,4 +1,4 @@
-package object
+package proxy
 
 import (
 	"context"
@@ -14,8 +14,6 @@ import (
 
 	"example.com/fairlead/activities/events"
 	"example.com/fairlead/activities/provider"
-	"example.com/fairlead/activities/proxy/bounded"
-	"example.com/fairlead/activities/proxy/desired"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/internal/pkg/kube"
 	"example.com/fairlead/internal/pkg/kube/origin"
@@ -31,7 +29,7 @@ import (
 //
 // For a Proxy that is being deleted, Claim adds no finalizer and reads no Secret. If that Proxy was restored
 // from a backup, Claim may finish the deletion itself and report it as Gone (see spareInstance).
-func (a *Activities) Claim(ctx context.Context, ref wire.ProxyRef) (wire.Claim, error) {
+func (a *Objects) Claim(ctx context.Context, ref wire.ProxyRef) (wire.Claim, error) {
 	id, err := a.clusterID(ctx)
 	if err != nil {
 		return wire.Claim{}, err
@@ -99,7 +97,7 @@ func (a *Activities) Claim(ctx context.Context, ref wire.ProxyRef) (wire.Claim, 
 
 // unknownProviders returns the providers that the Proxy's recorded instances use but that are not configured.
 // `ledger` holds those instances, from status.instances.
-func (a *Activities) unknownProviders(ledger []wire.Entry) []string {
+func (a *Objects) unknownProviders(ledger []wire.Entry) []string {
 	var names []string
 	for _, e := range ledger {
 		if _, err := a.Providers.Get(e.Provider); err != nil && !slices.Contains(names, e.Provider) {
@@ -111,7 +109,7 @@ func (a *Activities) unknownProviders(ledger []wire.Entry) []string {
 
 // placesOf returns the places, such as zones or hosts, in which p may run. It gives up after providerTimeout.
 func placesOf(ctx context.Context, prov provider.Provider, p *crawl.Proxy) ([]string, error) {
-	return bounded.Call(ctx, providerTimeout, func(ctx context.Context) ([]string, error) {
+	return CallBounded(ctx, providerTimeout, func(ctx context.Context) ([]string, error) {
 		return prov.Places(ctx, p.Namespace, &p.Spec)
 	})
 }
@@ -127,7 +125,7 @@ func runID(ctx context.Context) string {
 // clusterID returns the cluster ID. If the ID has changed, as after a restore, clusterID fails until the
 // providers have been rebuilt for the new ID. Providers that still use the old ID would report every restored
 // instance as gone.
-func (a *Activities) clusterID(ctx context.Context) (string, error) {
+func (a *Objects) clusterID(ctx context.Context) (string, error) {
 	id, err := a.Cluster.ID(ctx, a.Client)
 	if err == nil && !a.Providers.Serves(id) {
 		return "", &outcome.NotYet{After: time.Second, What: "the providers are switching to cluster ID " + id}
@@ -137,7 +135,7 @@ func (a *Activities) clusterID(ctx context.Context) (string, error) {
 
 // ensureFinalizer adds the finalizer to a Managed Proxy. It also sets the origin annotation, by which a copy of
 // the Proxy is recognized after a restore from a backup.
-func (a *Activities) ensureFinalizer(ctx context.Context, p *crawl.Proxy, r restoration) error {
+func (a *Objects) ensureFinalizer(ctx context.Context, p *crawl.Proxy, r restoration) error {
 	if p.Spec.Mode != crawl.ModeManaged {
 		return nil
 	}
@@ -165,7 +163,7 @@ func banLimit(p *crawl.Proxy) *wire.BanLimit {
 }
 
 // fillDesired fills in the desired state, or the problem that prevents determining it.
-func (a *Activities) fillDesired(ctx context.Context, p *crawl.Proxy, claim *wire.Claim) error {
+func (a *Objects) fillDesired(ctx context.Context, p *crawl.Proxy, claim *wire.Claim) error {
 	claim.DrainTimeout = p.DrainTimeout()
 	claim.Bans = banLimit(p)
 	if p.Spec.Mode == crawl.ModeExternal {
@@ -194,7 +192,7 @@ func (a *Activities) fillDesired(ctx context.Context, p *crawl.Proxy, claim *wir
 		}
 		return nil
 	}
-	req, err := desired.RequestFor(ctx, a.Client, p, prov)
+	req, err := DesiredRequestFor(ctx, a.Client, p, prov)
 	switch {
 	case errors.Is(err, secrets.ErrCredentials):
 		claim.Problem = &wire.Problem{Reason: wire.ReasonCredentials, Message: err.Error()}
@@ -216,7 +214,7 @@ func (a *Activities) fillDesired(ctx context.Context, p *crawl.Proxy, claim *wir
 // saveLogin copies the running instance's credentials to a separate Secret. If the original Secret changes, the
 // instance still expects the old credentials until it is replaced, and the copy keeps it leasable meanwhile. A
 // failure to save the copy, such as an exceeded Secret quota, must not stop the reconcile.
-func (a *Activities) saveLogin(ctx context.Context, p *crawl.Proxy, req provider.Request) {
+func (a *Objects) saveLogin(ctx context.Context, p *crawl.Proxy, req provider.Request) {
 	if current := p.Status.Current(); current == nil || current.Hash != req.Hash {
 		return
 	}

@@ -1,4 +1,4 @@
-package object
+package proxy
 
 import (
 	"cmp"
@@ -13,7 +13,7 @@ import (
 )
 
 // whyPoolDeleted returns why p's pool has deleted it, or "" if that is not known. No error may delay the deletion.
-func (a *Activities) whyPoolDeleted(ctx context.Context, p *crawl.Proxy) string {
+func (a *Objects) whyPoolDeleted(ctx context.Context, p *crawl.Proxy) string {
 	if p.Retired() {
 		return wire.Summary(cmp.Or(p.Annotations[wire.AnnotationRetiredBecause], "its pool drained it"))
 	}

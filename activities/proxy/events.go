@@ -1,4 +1,4 @@
-package object
+package proxy
 
 import (
 	"fmt"
@@ -9,7 +9,6 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"example.com/fairlead/activities/events"
-	"example.com/fairlead/activities/proxy/desired"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/internal/pkg/text"
 	"example.com/fairlead/internal/proxies/providertype/billing"
@@ -101,7 +100,7 @@ func sameCause(old, now *crawl.ProxyStatus) bool {
 // specEvents returns up to three Events. The first reports that the Proxy was restored from a backup and has just
 // adopted the original Proxy's instance. The others, sent once per generation, list the spec fields that the
 // Proxy's mode or provider ignores, and those that waste paid time.
-func (a *Activities) specEvents(p *crawl.Proxy, old *crawl.ProxyStatus) []events.Event {
+func (a *Objects) specEvents(p *crawl.Proxy, old *crawl.ProxyStatus) []events.Event {
 	var out []events.Event
 	if p.Status.InstanceUID != "" && old.InstanceUID == "" {
 		out = append(out, events.Normal(eventRestored, "adopted the instance of the original Proxy, UID "+p.Status.InstanceUID))
@@ -109,10 +108,10 @@ func (a *Activities) specEvents(p *crawl.Proxy, old *crawl.ProxyStatus) []events
 	if old.ObservedGeneration == p.Status.ObservedGeneration || !p.DeletionTimestamp.IsZero() {
 		return out
 	}
-	ignoredBy, ignored := "mode External", desired.IgnoredByMode(p)
+	ignoredBy, ignored := "mode External", IgnoredByMode(p)
 	if p.Spec.Mode != crawl.ModeExternal && a.Providers != nil {
 		if prov, err := a.Providers.Get(p.Spec.Provider); err == nil {
-			ignoredBy, ignored = "provider "+p.Spec.Provider, desired.IgnoredByProvider(p, prov)
+			ignoredBy, ignored = "provider "+p.Spec.Provider, IgnoredByProvider(p, prov)
 		}
 	}
 	if len(ignored) > 0 {
@@ -122,7 +121,7 @@ func (a *Activities) specEvents(p *crawl.Proxy, old *crawl.ProxyStatus) []events
 }
 
 // billingEvents warns about a maxAge that wastes paid time. A pool warns for all of its members.
-func (a *Activities) billingEvents(p *crawl.Proxy) []events.Event {
+func (a *Objects) billingEvents(p *crawl.Proxy) []events.Event {
 	r := p.Spec.Replacement
 	if r == nil || p.Spec.Mode == crawl.ModeExternal || p.Labels[crawl.LabelPool] != "" {
 		return nil

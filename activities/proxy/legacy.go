@@ -1,4 +1,4 @@
-package object
+package proxy
 
 import (
 	"context"
@@ -14,7 +14,7 @@ import (
 //
 // adopt adds an entry for every possible place (zone or host), because the legacy operator did not record where
 // the instance runs. It does nothing unless the legacy operator wrote the Proxy's status (p.Foreign).
-func (a *Activities) adopt(ctx context.Context, p *crawl.Proxy, claim *wire.Claim) {
+func (a *Objects) adopt(ctx context.Context, p *crawl.Proxy, claim *wire.Claim) {
 	if !p.Foreign() || p.Spec.Mode == crawl.ModeExternal {
 		return
 	}
@@ -32,7 +32,7 @@ func (a *Activities) adopt(ctx context.Context, p *crawl.Proxy, claim *wire.Clai
 }
 
 // otherFinalizers returns a copy of the list without the finalizers of Fairlead and the legacy operator.
-func (a *Activities) otherFinalizers(finalizers []string) []string {
+func (a *Objects) otherFinalizers(finalizers []string) []string {
 	return slices.DeleteFunc(slices.Clone(finalizers), func(f string) bool {
 		return f == crawl.Finalizer || f == a.LegacyFinalizer
 	})

@@ -1,4 +1,4 @@
-package object
+package proxy
 
 import (
 	"cmp"
@@ -17,7 +17,7 @@ const labelPoolRevision = crawl.LabelPoolRevision
 // poolUnproven reports whether p is a pool member whose template may be broken: p's latest instance has never
 // passed a probe, and no member built from the same template is healthy. The workflow then does not replace an
 // unresponsive instance, because a new one would probably fail in the same way.
-func (a *Activities) poolUnproven(ctx context.Context, p *crawl.Proxy) (bool, error) {
+func (a *Objects) poolUnproven(ctx context.Context, p *crawl.Proxy) (bool, error) {
 	pool := p.Labels[crawl.LabelPool]
 	if pool == "" || p.Status.UnprovenInstances == 0 {
 		return false, nil

@@ -1,4 +1,4 @@
-package object
+package proxy
 
 import (
 	"cmp"
@@ -26,7 +26,7 @@ import (
 
 // Publish writes a status, fenced by its sequence number. Repeating a write, as after a lost reply, does
 // nothing. If another writer has stored the same or a higher sequence, Publish returns ErrSuperseded.
-func (a *Activities) Publish(ctx context.Context, in wire.PublishInput) error {
+func (a *Objects) Publish(ctx context.Context, in wire.PublishInput) error {
 	p, found, err := a.get(ctx, in.Proxy)
 	if err != nil {
 		return err
@@ -82,7 +82,7 @@ func nameWorkflows(ctx context.Context, old, now *crawl.ProxyStatus) {
 	}
 }
 
-func (a *Activities) writeStatus(ctx context.Context, p *crawl.Proxy) error {
+func (a *Objects) writeStatus(ctx context.Context, p *crawl.Proxy) error {
 	ctx, span := otel.Tracer("example.com/fairlead/activities/object").Start(ctx, "status.patch",
 		trace.WithAttributes(attribute.String("proxy", p.Namespace+"/"+p.Name), attribute.String("phase", string(p.Status.Phase))))
 	defer span.End()

@@ -1,4 +1,4 @@
-package object_test
+package proxy_test
 
 import (
 	"context"

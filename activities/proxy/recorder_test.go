@@ -1,4 +1,4 @@
-package object_test
+package proxy_test
 
 import (
 	"context"
@@ -23,7 +23,7 @@ type storedEvent struct {
 }
 
 // flushEvents closes the recorder and returns the Events in ns, oldest first.
-func flushEvents(t *testing.T, a *object.Activities, ns string) []storedEvent {
+func flushEvents(t *testing.T, a *proxy.Objects, ns string) []storedEvent {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()

@@ -1,4 +1,4 @@
-package object
+package proxy
 
 import (
 	"context"
@@ -36,7 +36,7 @@ var recreateBackoff = wait.Backoff{Steps: 10, Duration: 100 * time.Millisecond, 
 //   - p is a pool member, and the garbage collector deleted it because its owner reference has the pool's UID
 //     from before the restore. spareInstance recreates p, unless p has the skip-cleanup annotation.
 //   - p is a copy of another cluster's Proxy. spareInstance only removes the finalizer.
-func (a *Activities) spareInstance(ctx context.Context, p *crawl.Proxy, r restoration) (bool, error) {
+func (a *Objects) spareInstance(ctx context.Context, p *crawl.Proxy, r restoration) (bool, error) {
 	restored := origin.IsCopy(p) || p.Status.InstanceUID != "" || r.problem != nil
 	if !restored || p.DeletionTimestamp.IsZero() || p.Released() {
 		return false, nil
@@ -55,7 +55,7 @@ func (a *Activities) spareInstance(ctx context.Context, p *crawl.Proxy, r restor
 
 // ownerIsStale reports whether p's controller is a ProxyPool that no longer exists, or that now has another
 // UID, as after a restore.
-func (a *Activities) ownerIsStale(ctx context.Context, p *crawl.Proxy) (bool, error) {
+func (a *Objects) ownerIsStale(ctx context.Context, p *crawl.Proxy) (bool, error) {
 	owner := metav1.GetControllerOf(p)
 	if owner == nil || owner.Kind != "ProxyPool" {
 		return false, nil
@@ -69,7 +69,7 @@ func (a *Activities) ownerIsStale(ctx context.Context, p *crawl.Proxy) (bool, er
 
 // recreate replaces p, whose deletion cannot be undone, with a copy that has no owner reference. The pool
 // adopts the copy, now or when the pool is restored.
-func (a *Activities) recreate(ctx context.Context, p *crawl.Proxy, r restoration) error {
+func (a *Objects) recreate(ctx context.Context, p *crawl.Proxy, r restoration) error {
 	if err := events.RequireReadable(a.Events, p); err != nil {
 		return err
 	}
@@ -98,7 +98,7 @@ func (a *Activities) recreate(ctx context.Context, p *crawl.Proxy, r restoration
 
 // getOrRecreate is get. If the Proxy is gone because an earlier attempt of the activity began to recreate it,
 // getOrRecreate first creates the copy.
-func (a *Activities) getOrRecreate(ctx context.Context, ref wire.ProxyRef) (*crawl.Proxy, bool, error) {
+func (a *Objects) getOrRecreate(ctx context.Context, ref wire.ProxyRef) (*crawl.Proxy, bool, error) {
 	p, found, err := a.get(ctx, ref)
 	if err != nil || found || !activity.IsActivity(ctx) || !activity.HasHeartbeatDetails(ctx) {
 		return p, found, err
@@ -110,7 +110,7 @@ func (a *Activities) getOrRecreate(ctx context.Context, ref wire.ProxyRef) (*cra
 	return nil, false, a.createCopy(ctx, &next)
 }
 
-func (a *Activities) createCopy(ctx context.Context, next *crawl.Proxy) error {
+func (a *Objects) createCopy(ctx context.Context, next *crawl.Proxy) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), recreateTimeout)
 	defer cancel()
 	// The copy is not needed if the name is taken, or if the namespace is being deleted.
@@ -134,7 +134,7 @@ func (a *Activities) createCopy(ctx context.Context, next *crawl.Proxy) error {
 	return nil
 }
 
-func (a *Activities) setFinalizers(ctx context.Context, p *crawl.Proxy, finalizers []string) error {
+func (a *Objects) setFinalizers(ctx context.Context, p *crawl.Proxy, finalizers []string) error {
 	edited := p.DeepCopy()
 	edited.Finalizers = finalizers
 	if err := a.Client.Patch(ctx, edited, client.MergeFromWithOptions(p, client.MergeFromWithOptimisticLock{}), kube.FieldOwner); err != nil {

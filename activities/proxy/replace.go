@@ -1,4 +1,4 @@
-package object
+package proxy
 
 import (
 	"context"
@@ -16,7 +16,7 @@ import (
 
 // AskForReplacement requests a new instance by setting the Proxy's replace annotation. Because the request is
 // stored on the Proxy, it is not lost if the workflow ends.
-func (a *Activities) AskForReplacement(ctx context.Context, in wire.ReplaceInput) error {
+func (a *Objects) AskForReplacement(ctx context.Context, in wire.ReplaceInput) error {
 	key := types.NamespacedName{Namespace: in.Proxy.Namespace, Name: in.Proxy.Name}
 	requester := "a Temporal workflow update"
 	if strings.HasPrefix(in.Value, wire.BansPrefix) {

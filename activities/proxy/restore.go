@@ -1,4 +1,4 @@
-package object
+package proxy
 
 import (
 	"context"
@@ -11,7 +11,6 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"example.com/fairlead/activities/provider"
-	"example.com/fairlead/activities/proxy/bounded"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/internal/pkg/kube/origin"
 	"example.com/fairlead/temporal/wire"
@@ -42,7 +41,7 @@ func (r restoration) record(dst, p *crawl.Proxy) (changed bool) {
 
 // restore checks whether p was restored from a backup under a new UID. If so, p inherits the original Proxy's
 // instance: restore records that instance in p.Status, in memory only.
-func (a *Activities) restore(ctx context.Context, p *crawl.Proxy, clusterID string) restoration {
+func (a *Objects) restore(ctx context.Context, p *crawl.Proxy, clusterID string) restoration {
 	r := restoration{cluster: origin.Of(p).Cluster}
 	if r.foreign = r.cluster != "" && r.cluster != clusterID; r.foreign {
 		return r
@@ -86,7 +85,7 @@ func inherit(p *crawl.Proxy, candidates []provider.Instance, clusterID string) b
 
 // restoreCandidates returns instances that may have belonged to the Proxy from which p was restored. It calls
 // the provider only if p shows signs of a restore.
-func (a *Activities) restoreCandidates(ctx context.Context, p *crawl.Proxy) ([]provider.Instance, error) {
+func (a *Objects) restoreCandidates(ctx context.Context, p *crawl.Proxy) ([]provider.Instance, error) {
 	switch current := p.Status.Current(); {
 	case current != nil && current.Name != provider.InstanceName(p.InstanceUID()):
 		return a.lookUp(ctx, p, current.Provider, current.Name, current.Place)
@@ -98,7 +97,7 @@ func (a *Activities) restoreCandidates(ctx context.Context, p *crawl.Proxy) ([]p
 		// Ignore an error from List, because p may not be a restored Proxy at all. Returning the error would
 		// block the creation of its instance.
 		if prov, err := a.Providers.Get(p.Spec.Provider); err == nil {
-			listing, _ := bounded.Call(ctx, providerTimeout, prov.List)
+			listing, _ := CallBounded(ctx, providerTimeout, prov.List)
 			return listing.Instances, nil
 		}
 	}
@@ -114,7 +113,7 @@ func copiedWithoutOrigin(p *crawl.Proxy) bool {
 
 // lookUp searches the given places (zones or hosts) for the named instance. If none are given, it searches every
 // place that p's spec allows. An error from one place is returned only if no other place has the instance.
-func (a *Activities) lookUp(ctx context.Context, p *crawl.Proxy, providerName, name string, places ...string) ([]provider.Instance, error) {
+func (a *Objects) lookUp(ctx context.Context, p *crawl.Proxy, providerName, name string, places ...string) ([]provider.Instance, error) {
 	prov, err := a.Providers.Get(providerName)
 	if err != nil {
 		return nil, err
@@ -130,7 +129,7 @@ func (a *Activities) lookUp(ctx context.Context, p *crawl.Proxy, providerName, n
 	var calls sync.WaitGroup
 	for i, place := range places {
 		calls.Go(func() {
-			answers[i].instance, answers[i].err = bounded.Call(ctx, providerTimeout, func(ctx context.Context) (provider.Instance, error) {
+			answers[i].instance, answers[i].err = CallBounded(ctx, providerTimeout, func(ctx context.Context) (provider.Instance, error) {
 				return prov.Get(ctx, provider.ID{Place: place, Name: name})
 			})
 		})

@@ -1,4 +1,4 @@
-package object
+package proxy
 
 import (
 	"cmp"
@@ -17,7 +17,6 @@ import (
 	"k8s.io/apimachinery/pkg/util/wait"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"example.com/fairlead/activities/proxy/providerhealth"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/internal/pkg/kube"
 	"example.com/fairlead/internal/pkg/kube/unreadable"
@@ -46,7 +45,7 @@ const (
 //
 // A turn is never released explicitly. It ends when the Proxy is Ready again, or is paused, deleted or made
 // External. Failing replacements therefore use up maxUnavailable and stop the rollout.
-func (a *Activities) AwaitTurn(ctx context.Context, in wire.TurnInput) (granted bool, err error) {
+func (a *Objects) AwaitTurn(ctx context.Context, in wire.TurnInput) (granted bool, err error) {
 	err = heartbeat.Wait(ctx, in.WaitingSince, func() error {
 		granted, err = a.takeTurn(ctx, in)
 		if apierrors.IsConflict(err) || apierrors.IsAlreadyExists(err) {
@@ -59,8 +58,8 @@ func (a *Activities) AwaitTurn(ctx context.Context, in wire.TurnInput) (granted 
 	return granted, err
 }
 
-func (a *Activities) takeTurn(ctx context.Context, in wire.TurnInput) (bool, error) {
-	health, err := providerhealth.Ensure(ctx, a.Client, in.Provider)
+func (a *Objects) takeTurn(ctx context.Context, in wire.TurnInput) (bool, error) {
+	health, err := EnsureProviderHealth(ctx, a.Client, in.Provider)
 	if err != nil {
 		return false, fmt.Errorf("read the replacement turns of provider %s: %w", in.Provider, err)
 	}
@@ -89,12 +88,12 @@ func (a *Activities) takeTurn(ctx context.Context, in wire.TurnInput) (bool, err
 
 // OfferTurn wakes a Proxy that is waiting for a replacement turn on the provider, if a turn is free. Each Proxy
 // that takes a turn then wakes the next waiting Proxy. OfferTurn must be called from an activity.
-func (a *Activities) OfferTurn(ctx context.Context, provider string) error {
+func (a *Objects) OfferTurn(ctx context.Context, provider string) error {
 	proxies, err := a.proxies(ctx)
 	if err != nil || len(newRollout(provider, &crawl.ProviderHealth{}, proxies).waiting) == 0 {
 		return err
 	}
-	health, err := providerhealth.Ensure(ctx, a.Client, provider)
+	health, err := EnsureProviderHealth(ctx, a.Client, provider)
 	if err != nil {
 		return fmt.Errorf("read the replacement turns of provider %s: %w", provider, err)
 	}
@@ -103,7 +102,7 @@ func (a *Activities) OfferTurn(ctx context.Context, provider string) error {
 
 // passTurn is called after p's status has been written. If p held a turn and that turn has ended, it offers the
 // turn to another Proxy. `before` is p's previous status.
-func (a *Activities) passTurn(ctx context.Context, p *crawl.Proxy, before *crawl.ProxyStatus) {
+func (a *Objects) passTurn(ctx context.Context, p *crawl.Proxy, before *crawl.ProxyStatus) {
 	current := before.Current()
 	// Skip a Proxy that was not being replaced: it had no instance, was Ready, or was provisioning its first
 	// instance (incarnation 1).
@@ -114,7 +113,7 @@ func (a *Activities) passTurn(ctx context.Context, p *crawl.Proxy, before *crawl
 		return
 	}
 	// Errors are ignored, because the periodic sweep offers the turn again.
-	health, err := providerhealth.Ensure(ctx, a.Client, current.Provider)
+	health, err := EnsureProviderHealth(ctx, a.Client, current.Provider)
 	if err != nil || !strings.Contains(health.Annotations[annotationTurns], string(p.UID)) {
 		return
 	}
@@ -127,7 +126,7 @@ func (a *Activities) passTurn(ctx context.Context, p *crawl.Proxy, before *crawl
 
 // wakeWaiter signals one waiting Proxy if a turn is free. It picks the Proxy at random, so that turns that end
 // together wake different Proxies.
-func (a *Activities) wakeWaiter(ctx context.Context, provider string, r rollout) error {
+func (a *Objects) wakeWaiter(ctx context.Context, provider string, r rollout) error {
 	waiting := slices.DeleteFunc(r.waiting, func(p *crawl.Proxy) bool { _, held := r.turns[p.UID]; return held })
 	if len(waiting) == 0 || len(r.turns) >= a.maxUnavailable(provider, r.total) {
 		return nil
@@ -140,7 +139,7 @@ func (a *Activities) wakeWaiter(ctx context.Context, provider string, r rollout)
 }
 
 // proxies lists all Proxies. They share memory with the cache and must not be modified.
-func (a *Activities) proxies(ctx context.Context) ([]crawl.Proxy, error) {
+func (a *Objects) proxies(ctx context.Context) ([]crawl.Proxy, error) {
 	var list crawl.ProxyList
 	if err := cmp.Or[client.Reader](a.Cache, a.Client).List(ctx, &list, client.UnsafeDisableDeepCopy); err != nil {
 		return nil, fmt.Errorf("list Proxies: %w", err)
@@ -148,7 +147,7 @@ func (a *Activities) proxies(ctx context.Context) ([]crawl.Proxy, error) {
 	return list.Items, nil
 }
 
-func (a *Activities) maxUnavailable(name string, total int) int {
+func (a *Objects) maxUnavailable(name string, total int) int {
 	return min(a.Providers.MaxUnavailable(name, total), maxTurns)
 }
 

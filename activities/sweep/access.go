@@ -13,7 +13,7 @@ import (
 	"example.com/fairlead/activities/provider"
 	"example.com/fairlead/activities/provider/accessrecord"
 	"example.com/fairlead/activities/provider/squid"
-	"example.com/fairlead/activities/proxy/desired"
+	"example.com/fairlead/activities/proxy"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/internal/proxies/ref"
 	"example.com/fairlead/internal/proxies/replace"
@@ -130,10 +130,10 @@ func (p *Provider) squids(ctx context.Context) (accessrecord.Record, []*crawl.Pr
 	proxies, err := listProxies(ctx, p.Cache)
 	v := view{provider: p.Name, proxies: proxies}
 
-	return current, slices.DeleteFunc(v.managed(), func(proxy *crawl.Proxy) bool {
+	return current, slices.DeleteFunc(v.managed(), func(px *crawl.Proxy) bool {
 		// A pod runs Fairlead's Squid even if its Proxy sets cloudInit.
-		hasOwnSetup := proxy.Spec.CloudInit != nil && !slices.Contains(desired.IgnoredByProvider(proxy, p.Provider), string(provider.FieldCloudInit))
+		hasOwnSetup := px.Spec.CloudInit != nil && !slices.Contains(proxy.IgnoredByProvider(px, p.Provider), string(provider.FieldCloudInit))
 
-		return hasOwnSetup || v.current(proxy) == nil || proxy.Status.ProviderID == ""
+		return hasOwnSetup || v.current(px) == nil || px.Status.ProviderID == ""
 	}), err
 }

@@ -11,7 +11,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"example.com/fairlead/activities/provider"
-	"example.com/fairlead/activities/proxy/bounded"
+	"example.com/fairlead/activities/proxy"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/internal/pkg/kube"
 	"example.com/fairlead/internal/pkg/kube/unreadable"
@@ -85,7 +85,7 @@ func (p *Provider) check(ctx context.Context) ([]provider.TargetStatus, error) {
 	ctx, span := p.startSpan(ctx, "providerhealth.check")
 	defer span.End()
 	start := p.now()
-	targets, err := bounded.Call(ctx, p.Checks.timeout(), func(ctx context.Context) ([]provider.TargetStatus, error) {
+	targets, err := proxy.CallBounded(ctx, p.Checks.timeout(), func(ctx context.Context) ([]provider.TargetStatus, error) {
 		return uniqueTargets(p.Provider.Check(ctx)), nil
 	})
 	if ctx.Err() != nil { // Do not record a check that a shutdown interrupted as a provider failure.

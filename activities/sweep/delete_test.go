@@ -18,7 +18,7 @@ import (
 
 	"example.com/fairlead/activities/provider"
 	"example.com/fairlead/activities/provider/process"
-	"example.com/fairlead/activities/proxy/desired"
+	"example.com/fairlead/activities/proxy"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/deploy/local/localtest"
 	"example.com/fairlead/temporal/wire"
@@ -90,7 +90,7 @@ func newMachine(t *testing.T, cluster string) *machine {
 
 func TestDeleteOrphan(t *testing.T) {
 	live, ns := apiServer(t)
-	id, err := desired.Cluster("").ID(t.Context(), live)
+	id, err := proxy.Cluster("").ID(t.Context(), live)
 	if err != nil {
 		t.Fatal(err)
 	}

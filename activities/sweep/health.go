@@ -13,7 +13,7 @@ import (
 	"k8s.io/client-go/util/retry"
 
 	"example.com/fairlead/activities/provider"
-	"example.com/fairlead/activities/proxy/providerhealth"
+	"example.com/fairlead/activities/proxy"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/internal/pkg/kube"
 	"example.com/fairlead/internal/pkg/kube/unreadable"
@@ -34,8 +34,8 @@ const (
 // The key and value of the label that marks a ProviderHealth as managed by Fairlead. A sweep never deletes a
 // ProviderHealth that lacks this label.
 const (
-	labelManagedBy = providerhealth.LabelManagedBy
-	managedBy      = providerhealth.ManagedBy
+	labelManagedBy = proxy.LabelManagedBy
+	managedBy      = proxy.ManagedBy
 )
 
 // uniqueTargets returns one status per target (a part of the provider's backend, such as a host), sorted by name.
@@ -64,7 +64,7 @@ func (p *Provider) publish(ctx context.Context, targets []provider.TargetStatus,
 	warnings, listErr := p.accessWarnings(ctx)
 
 	return errors.Join(listErr, retry.RetryOnConflict(retry.DefaultBackoff, func() error {
-		h, err := providerhealth.Ensure(ctx, p.Live, p.Name)
+		h, err := proxy.EnsureProviderHealth(ctx, p.Live, p.Name)
 		if err != nil {
 			return fmt.Errorf("get or create ProviderHealth %s: %w", p.Name, err)
 		}

@@ -9,7 +9,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"example.com/fairlead/activities/provider"
-	"example.com/fairlead/activities/proxy/bounded"
+	"example.com/fairlead/activities/proxy"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/internal/proxies/ref"
 	"example.com/fairlead/internal/proxies/replace"
@@ -23,7 +23,7 @@ func (p *Provider) replaceInterrupted(ctx context.Context, v view) error {
 	if !ok || len(v.listing.Instances) == 0 {
 		return nil
 	}
-	notices, err := bounded.Call(ctx, checkTimeout, backend.Interruptions)
+	notices, err := proxy.CallBounded(ctx, checkTimeout, backend.Interruptions)
 	if err != nil {
 		return fmt.Errorf("list interruption notices: %w", err)
 	}

@@ -9,7 +9,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"example.com/fairlead/activities/provider"
-	"example.com/fairlead/activities/proxy/bounded"
+	"example.com/fairlead/activities/proxy"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 )
 
@@ -42,7 +42,7 @@ func (p *Provider) reclaim(ctx context.Context, v view) error {
 }
 
 func (p *Provider) leaked(ctx context.Context, reclaimer provider.Reclaimer, v view) ([]provider.Leftover, error) {
-	all, err := bounded.Call(ctx, deleteTimeout, reclaimer.Leftovers)
+	all, err := proxy.CallBounded(ctx, deleteTimeout, reclaimer.Leftovers)
 	if err != nil {
 		return nil, fmt.Errorf("list leaked resources: %w", err)
 	}

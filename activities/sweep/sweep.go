@@ -12,8 +12,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"example.com/fairlead/activities/provider"
-	"example.com/fairlead/activities/proxy/bounded"
-	"example.com/fairlead/activities/proxy/desired"
+	"example.com/fairlead/activities/proxy"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/internal/proxies/providertype/billing"
 	"example.com/fairlead/temporal/conn"
@@ -54,7 +53,7 @@ type Provider struct {
 	Live      client.Client
 	Workflows Workflows
 	// Cluster identifies the cluster that holds the Proxies.
-	Cluster desired.Cluster
+	Cluster proxy.Cluster
 	Orphans Orphans
 	Checks  Checks
 	Metrics *Metrics
@@ -113,7 +112,7 @@ func (p *Provider) gather(ctx context.Context) (v view, healthErr, err error) {
 	if !p.Checks.Separate {
 		checking.Go(func() { v.targets, healthErr = p.check(ctx) })
 	}
-	v.listing, err = bounded.Call(ctx, listTimeout, p.Provider.List)
+	v.listing, err = proxy.CallBounded(ctx, listTimeout, p.Provider.List)
 	checking.Wait()
 	if err != nil {
 		return v, healthErr, errors.Join(fmt.Errorf("list the instances of provider %s: %w", p.Name, err), healthErr)

@@ -24,7 +24,7 @@ import (
 	"example.com/fairlead/activities/provider"
 	"example.com/fairlead/activities/provider/process"
 	"example.com/fairlead/activities/provider/providertest"
-	"example.com/fairlead/activities/proxy/desired"
+	"example.com/fairlead/activities/proxy"
 	"example.com/fairlead/activities/sweep"
 	"example.com/fairlead/cmd/app/clouds"
 	"example.com/fairlead/internal/pkg/kube"
@@ -136,7 +136,7 @@ func runComponent(ctx context.Context, file string, add func(context.Context, *c
 	c.signaller = &starter.Signaller{Temporal: c.temporal}
 	err = retry(ctx, "read the cluster's identity", func(ctx context.Context) error {
 		var err error
-		c.cluster, err = desired.Cluster("").ID(ctx, c.live)
+		c.cluster, err = proxy.Cluster("").ID(ctx, c.live)
 		return err
 	})
 	if err != nil {

@@ -17,8 +17,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/manager"
 
 	"example.com/fairlead/activities/provider"
-	"example.com/fairlead/activities/proxy/desired"
-	"example.com/fairlead/activities/proxy/drain"
+	"example.com/fairlead/activities/proxy"
 	apiclient "example.com/fairlead/api/client"
 	"example.com/fairlead/cmd/app/chartsecrets"
 	"example.com/fairlead/internal/addons/source"
@@ -53,11 +52,11 @@ type settings struct {
 	defaultProbeURL string
 	legacyFinalizer string
 	traceProbes     bool
-	leaseAPI        drain.Options
+	leaseAPI        proxy.DrainOptions
 	poolListHosts   []string
 
 	// cluster is the value of --cluster-id. Its ID method returns the ID that proxy instances are tagged with.
-	cluster desired.Cluster
+	cluster proxy.Cluster
 
 	manager managerSettings
 	api     apiSettings
@@ -102,14 +101,14 @@ func (s *settings) addTraceFlag(f *pflag.FlagSet) {
 	f.BoolVar(&s.traceProbes, "trace-health-probes", false, "record a span for every health probe when tracing is enabled by OTEL_* variables")
 }
 
-func addClusterFlag(f *pflag.FlagSet, cluster *desired.Cluster) {
+func addClusterFlag(f *pflag.FlagSet, cluster *proxy.Cluster) {
 	f.StringVar((*string)(cluster), "cluster-id", "", "cluster `ID` recorded on instances (default: the ID that was restored, or the UID of namespace kube-system)")
 }
 
 // addLeaseFlags registers the flags with which the worker reaches the API.
 func (s *settings) addLeaseFlags(f *pflag.FlagSet) {
-	f.StringVar(&s.leaseAPI.URL, drain.FlagURL, "", "`URL` of the API, queried for active leases; without it a replacement waits for the full drainTimeout")
-	f.StringVar(&s.leaseAPI.TokenFile, drain.FlagTokenFile, "", "`file` containing an API token with the read scope; read on every request")
+	f.StringVar(&s.leaseAPI.URL, proxy.FlagAPIURL, "", "`URL` of the API, queried for active leases; without it a replacement waits for the full drainTimeout")
+	f.StringVar(&s.leaseAPI.TokenFile, proxy.FlagAPITokenFile, "", "`file` containing an API token with the read scope; read on every request")
 }
 
 // runner runs the components of one process on a shared object cache.

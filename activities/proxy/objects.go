@@ -1,7 +1,7 @@
-// Package object holds the activities on Proxy objects: reading the desired state, writing status and Events,
+// Package proxy holds the activities on Proxy objects: reading the desired state, writing status and Events,
 // granting replacement turns and removing the finalizer. A turn is the permission to replace an instance. Turns
 // limit how many proxies of a provider are replaced at once.
-package object
+package proxy
 
 import (
 	"context"
@@ -13,7 +13,6 @@ import (
 
 	"example.com/fairlead/activities/events"
 	"example.com/fairlead/activities/provider"
-	"example.com/fairlead/activities/proxy/desired"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/internal/pkg/kube"
 	"example.com/fairlead/internal/proxies/secrets"
@@ -41,15 +40,15 @@ type Providers interface {
 	Serves(clusterID string) bool
 }
 
-// Activities implements the activities on Proxy objects.
-type Activities struct {
+// Objects implements the activities on Proxy objects.
+type Objects struct {
 	// Client must be uncached, because a cache may lag behind a workflow's own writes.
 	Client client.Client
 	// Cache lists Proxies, to count replacement turns and find healthy pool members. It defaults to Client.
 	Cache     client.Reader
 	Providers Providers
 	// Cluster identifies the cluster that holds the Proxies.
-	Cluster desired.Cluster
+	Cluster Cluster
 	// LegacyFinalizer is the previous operator's finalizer. It is removed together with Fairlead's.
 	LegacyFinalizer string
 	// Events records Kubernetes Events. It may be nil.
@@ -57,7 +56,7 @@ type Activities struct {
 }
 
 // get reads the Proxy. found is false if it does not exist or has a different UID.
-func (a *Activities) get(ctx context.Context, ref wire.ProxyRef) (p *crawl.Proxy, found bool, err error) {
+func (a *Objects) get(ctx context.Context, ref wire.ProxyRef) (p *crawl.Proxy, found bool, err error) {
 	p = &crawl.Proxy{}
 	err = a.Client.Get(ctx, types.NamespacedName{Namespace: ref.Namespace, Name: ref.Name}, p)
 	switch {
@@ -70,7 +69,7 @@ func (a *Activities) get(ctx context.Context, ref wire.ProxyRef) (p *crawl.Proxy
 }
 
 // Release removes the finalizer from a Proxy that is being deleted.
-func (a *Activities) Release(ctx context.Context, in wire.ReleaseInput) error {
+func (a *Objects) Release(ctx context.Context, in wire.ReleaseInput) error {
 	ref := in.ProxyRef
 	p, found, err := a.get(ctx, ref)
 	if err != nil || !found {

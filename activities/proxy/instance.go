@@ -1,6 +1,6 @@
 // Package instance wraps provider calls as activities. It resolves references, sets
 // deadlines and converts results; the workflow makes the decisions.
-package instance
+package proxy
 
 import (
 	"cmp"
@@ -19,7 +19,6 @@ import (
 
 	"example.com/fairlead/activities/events"
 	"example.com/fairlead/activities/provider"
-	"example.com/fairlead/activities/proxy/desired"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/internal/pkg/kube/unreadable"
 	"example.com/fairlead/internal/proxies/secrets"
@@ -36,8 +35,8 @@ const heartbeatEvery = 5 * time.Second
 // Delete have time to return the provider's error.
 const callTimeout = wire.CreateAttempt - time.Second
 
-// Activities manages the instances of one provider.
-type Activities struct {
+// Instances manages the instances of one provider.
+type Instances struct {
 	// Client reads the Proxy and its Secrets without a cache, and annotates the Proxy.
 	Client   client.Client
 	Provider provider.Provider
@@ -49,7 +48,7 @@ type Activities struct {
 
 // Prepare runs the slow work that the provider needs before Create, such as uploading a base image. Its progress
 // appears as the heartbeat details in the Temporal UI.
-func (a *Activities) Prepare(ctx context.Context, in wire.InstanceInput) (wire.Instance, error) {
+func (a *Instances) Prepare(ctx context.Context, in wire.InstanceInput) (wire.Instance, error) {
 	req, err := a.request(ctx, in)
 	if err != nil {
 		return wire.Instance{}, err
@@ -68,7 +67,7 @@ func (a *Activities) Prepare(ctx context.Context, in wire.InstanceInput) (wire.I
 }
 
 // Create creates the instance of in.Entry, or returns the existing one.
-func (a *Activities) Create(ctx context.Context, in wire.InstanceInput) (wire.Instance, error) {
+func (a *Instances) Create(ctx context.Context, in wire.InstanceInput) (wire.Instance, error) {
 	if err := confirmAttempt(ctx); err != nil {
 		return wire.Instance{}, fmt.Errorf("create instance %s: %w", in.Entry.Name, err)
 	}
@@ -139,7 +138,7 @@ func attemptDeadline(ctx context.Context, e wire.Entry) time.Time {
 
 // request builds the provider request. It returns ErrSuperseded if the request is no longer wanted: the Proxy
 // was deleted, its spec hash changed, a Secret became unusable, or its status no longer records this attempt.
-func (a *Activities) request(ctx context.Context, in wire.InstanceInput) (provider.Request, error) {
+func (a *Instances) request(ctx context.Context, in wire.InstanceInput) (provider.Request, error) {
 	var p crawl.Proxy
 	err := a.Client.Get(ctx, types.NamespacedName{Namespace: in.Proxy.Namespace, Name: in.Proxy.Name}, &p)
 	switch {
@@ -165,9 +164,9 @@ func recorded(status *crawl.ProxyStatus, e wire.Entry) bool {
 	})
 }
 
-func (a *Activities) resolve(ctx context.Context, p *crawl.Proxy, in wire.InstanceInput) (provider.Request, error) {
+func (a *Instances) resolve(ctx context.Context, p *crawl.Proxy, in wire.InstanceInput) (provider.Request, error) {
 	p.Status.InstanceUID = in.InstanceUID
-	req, err := desired.RequestFor(ctx, a.Client, p, a.Provider)
+	req, err := DesiredRequestFor(ctx, a.Client, p, a.Provider)
 	if errors.Is(err, secrets.ErrUnusable) {
 		return provider.Request{}, fmt.Errorf("%w: %w", outcome.ErrSuperseded, err)
 	}
@@ -192,7 +191,7 @@ func (a *Activities) resolve(ctx context.Context, p *crawl.Proxy, in wire.Instan
 // The instance name must derive from the Proxy's UID, or from the UID that the Proxy had before it was restored
 // from a backup. In the second case, an existing instance must also record this Proxy's namespace and name as its
 // owner.
-func (a *Activities) isOwnInstance(ctx context.Context, in wire.InstanceInput) (bool, error) {
+func (a *Instances) isOwnInstance(ctx context.Context, in wire.InstanceInput) (bool, error) {
 	// A provider that was built for another cluster would wrongly report the instance as not found.
 	if a.ClusterID != "" && in.ClusterID != a.ClusterID {
 		return false, fmt.Errorf("this worker manages cluster %s, not %s: %w", a.ClusterID, in.ClusterID, provider.ErrTransient)
@@ -211,7 +210,7 @@ func (a *Activities) isOwnInstance(ctx context.Context, in wire.InstanceInput) (
 }
 
 // find gets the instance. Another Proxy's instance is reported as not found.
-func (a *Activities) find(ctx context.Context, in wire.InstanceInput) (provider.Instance, error) {
+func (a *Instances) find(ctx context.Context, in wire.InstanceInput) (provider.Instance, error) {
 	if ours, err := a.isOwnInstance(ctx, in); !ours {
 		return provider.Instance{}, cmp.Or(err, fmt.Errorf("instance %s belongs to another Proxy: %w", in.Entry.Name, provider.ErrNotFound))
 	}
@@ -219,7 +218,7 @@ func (a *Activities) find(ctx context.Context, in wire.InstanceInput) (provider.
 }
 
 // Get returns the state of the instance, which is Gone if it does not exist.
-func (a *Activities) Get(ctx context.Context, in wire.InstanceInput) (wire.Instance, error) {
+func (a *Instances) Get(ctx context.Context, in wire.InstanceInput) (wire.Instance, error) {
 	inst, err := a.find(ctx, in)
 	switch {
 	case errors.Is(err, provider.ErrNotFound):
@@ -231,7 +230,7 @@ func (a *Activities) Get(ctx context.Context, in wire.InstanceInput) (wire.Insta
 }
 
 // Delete asks the provider to delete the instance.
-func (a *Activities) Delete(ctx context.Context, in wire.InstanceInput) (wire.Instance, error) {
+func (a *Instances) Delete(ctx context.Context, in wire.InstanceInput) (wire.Instance, error) {
 	if ours, err := a.isOwnInstance(ctx, in); !ours {
 		return wire.Instance{Attempt: attempt(ctx)}, retryable(err)
 	}
@@ -252,7 +251,7 @@ func (a *Activities) Delete(ctx context.Context, in wire.InstanceInput) (wire.In
 }
 
 // Disown removes Fairlead's ownership metadata from the instance.
-func (a *Activities) Disown(ctx context.Context, in wire.InstanceInput) (wire.Instance, error) {
+func (a *Instances) Disown(ctx context.Context, in wire.InstanceInput) (wire.Instance, error) {
 	if ours, err := a.isOwnInstance(ctx, in); !ours {
 		return wire.Instance{Attempt: attempt(ctx)}, retryable(err)
 	}

@@ -1,5 +1,5 @@
 // Package providerhealth creates the ProviderHealth object of a provider.
-package providerhealth
+package proxy
 
 import (
 	"context"
@@ -19,9 +19,9 @@ const (
 	ManagedBy      = "fairlead"
 )
 
-// Ensure returns the ProviderHealth of the named provider. It creates the object if it is missing, and adds the
+// EnsureProviderHealth returns the ProviderHealth of the named provider. It creates the object if it is missing, and adds the
 // managed-by label if the object has none.
-func Ensure(ctx context.Context, c client.Client, name string) (*crawl.ProviderHealth, error) {
+func EnsureProviderHealth(ctx context.Context, c client.Client, name string) (*crawl.ProviderHealth, error) {
 	name = provider.ObjectName(name)
 	h := &crawl.ProviderHealth{}
 	err := c.Get(ctx, client.ObjectKey{Name: name}, h)

@@ -1,6 +1,6 @@
 // Package drain holds the activities that query the lease API for the active leases
 // and ban reports of a proxy.
-package drain
+package proxy
 
 import (
 	"context"
@@ -16,24 +16,24 @@ import (
 )
 
 const (
-	// callTimeout limits one API request. It is well under the timeout of an activity attempt.
-	callTimeout      = 10 * time.Second
+	// leaseAPITimeout limits one API request. It is well under the timeout of an activity attempt.
+	leaseAPITimeout  = 10 * time.Second
 	maxResponseBytes = 1 << 20
-	// pollInterval is the usual delay before the API is queried again. It can be long, because the API also signals
+	// drainPollInterval is the usual delay before the API is queried again. It can be long, because the API also signals
 	// the proxy's workflow when the last lease ends.
-	pollInterval = 15 * time.Second
+	drainPollInterval = 15 * time.Second
 	// staleCacheDelay is the retry delay while the API's cache does not yet show the Proxy as draining.
 	staleCacheDelay = 500 * time.Millisecond
 )
 
 // Names of the worker's command-line flags, for use in error messages.
 const (
-	FlagURL       = "api-url"
-	FlagTokenFile = "api-token-file" // #nosec G101 -- the name of a flag, not a token
+	FlagAPIURL       = "api-url"
+	FlagAPITokenFile = "api-token-file" // #nosec G101 -- the name of a flag, not a token
 )
 
-// Options configures access to the lease API.
-type Options struct {
+// DrainOptions configures access to the lease API.
+type DrainOptions struct {
 	// URL is the API's base URL, such as http://fairlead-api:8090, or empty if there is no API.
 	URL string
 	// TokenFile is the path of the bearer token, or "" if the API requires no authentication. The file is read
@@ -42,30 +42,30 @@ type Options struct {
 }
 
 // Check returns an error if URL is set and is not an HTTP or HTTPS URL.
-func (o Options) Check() error {
+func (o DrainOptions) Check() error {
 	u, err := url.Parse(o.URL)
 	if o.URL == "" || err == nil && (u.Scheme == "http" || u.Scheme == "https") && u.Host != "" {
 		return nil
 	}
-	return fmt.Errorf("--%s must be a URL such as http://127.0.0.1:8090", FlagURL)
+	return fmt.Errorf("--%s must be a URL such as http://127.0.0.1:8090", FlagAPIURL)
 }
 
-// Activities queries the lease API.
-type Activities struct {
-	options Options
+// Drains queries the lease API.
+type Drains struct {
+	options DrainOptions
 	client  *http.Client
 }
 
-// New returns activities that query the API at o.URL.
-func New(o Options) *Activities {
+// NewDrains returns activities that query the API at o.URL.
+func NewDrains(o DrainOptions) *Drains {
 	transport := http.DefaultTransport
 	if standard, ok := transport.(*http.Transport); ok {
 		transport = reload.APITransport(standard)
 	}
 
-	return &Activities{options: o, client: &http.Client{
+	return &Drains{options: o, client: &http.Client{
 		Transport: transport,
-		Timeout:   callTimeout,
+		Timeout:   leaseAPITimeout,
 		// Following a redirect could send the token to another server.
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}}
@@ -74,11 +74,11 @@ func New(o Options) *Activities {
 // AwaitDrained succeeds once the API reports the proxy as draining with no active leases. It also succeeds if the
 // API does not know the proxy. Until then, and while the API is unavailable, it returns an *outcome.NotYet, which
 // requests a retry. The caller limits the total wait.
-func (a *Activities) AwaitDrained(ctx context.Context, in wire.DrainInput) error {
+func (a *Drains) AwaitDrained(ctx context.Context, in wire.DrainInput) error {
 	return heartbeat.Poll(ctx, in.WaitingSince, func(ctx context.Context) error { return a.checkDrained(ctx, in) })
 }
 
-func (a *Activities) checkDrained(ctx context.Context, in wire.DrainInput) error {
+func (a *Drains) checkDrained(ctx context.Context, in wire.DrainInput) error {
 	proxy, known, err := a.query(ctx, in.Proxy)
 	switch {
 	case err != nil || !known: // An unknown proxy has no leases, so it counts as drained; err is then nil.

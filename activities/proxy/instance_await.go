@@ -1,4 +1,4 @@
-package instance
+package proxy
 
 import (
 	"cmp"
@@ -28,7 +28,7 @@ const (
 //   - the timeout in.Patience has passed, and the instance has a new message (one that differs from in.Told);
 //   - provider calls have been failing for longer than reportAfter;
 //   - a provider call succeeds after the workflow has reported a failure (in.Quiet).
-func (a *Activities) Settle(ctx context.Context, in wire.InstanceInput) (wire.Instance, error) {
+func (a *Instances) Settle(ctx context.Context, in wire.InstanceInput) (wire.Instance, error) {
 	return await(ctx, in, func(ctx context.Context) (wire.Instance, error) {
 		seen, err := a.Get(ctx, in)
 		if err != nil || seen.State != wire.StateProvisioning && seen.State != wire.StateUnknown {
@@ -52,11 +52,11 @@ func (a *Activities) Settle(ctx context.Context, in wire.InstanceInput) (wire.In
 //
 // If the instance or a pending operation still exists after the timeout in.Patience, Vanish returns the state
 // Unknown.
-func (a *Activities) Vanish(ctx context.Context, in wire.InstanceInput) (wire.Instance, error) {
+func (a *Instances) Vanish(ctx context.Context, in wire.InstanceInput) (wire.Instance, error) {
 	return await(ctx, in, func(ctx context.Context) (wire.Instance, error) { return a.confirmGone(ctx, in) })
 }
 
-func (a *Activities) confirmGone(ctx context.Context, in wire.InstanceInput) (wire.Instance, error) {
+func (a *Instances) confirmGone(ctx context.Context, in wire.InstanceInput) (wire.Instance, error) {
 	// If createPending below would query the provider, look for the instance first. That query is costly, and is
 	// not needed if the instance still exists.
 	if _, async := provider.As[provider.AsyncCreator](a.Provider); async && !in.Settled {
@@ -94,7 +94,7 @@ func (a *Activities) confirmGone(ctx context.Context, in wire.InstanceInput) (wi
 	return wire.Instance{State: wire.StateGone, Attempt: attempt(ctx), Retains: retains}, nil
 }
 
-func (a *Activities) createPending(ctx context.Context, in wire.InstanceInput) (bool, error) {
+func (a *Instances) createPending(ctx context.Context, in wire.InstanceInput) (bool, error) {
 	if async, ok := provider.As[provider.AsyncCreator](a.Provider); ok && !in.Settled {
 		return async.CreatePending(ctx, id(in.Entry))
 	}

@@ -1,4 +1,4 @@
-package drain
+package proxy
 
 import (
 	"context"
@@ -32,9 +32,9 @@ type proxyResponse struct {
 
 // query gets a Proxy from the API; known is false if the API does not know it. Every error is an
 // *outcome.NotYet, so an unavailable API is polled again.
-func (a *Activities) query(ctx context.Context, ref wire.ProxyRef) (proxy proxyResponse, known bool, err error) {
+func (a *Drains) query(ctx context.Context, ref wire.ProxyRef) (proxy proxyResponse, known bool, err error) {
 	if a.options.URL == "" {
-		return proxyResponse{}, false, notYet("cannot read the leases of Proxy %s: start the worker with --%s", ref, FlagURL)
+		return proxyResponse{}, false, notYet("cannot read the leases of Proxy %s: start the worker with --%s", ref, FlagAPIURL)
 	}
 	req, err := a.request(ctx, ref)
 	if err != nil {
@@ -42,7 +42,7 @@ func (a *Activities) query(ctx context.Context, ref wire.ProxyRef) (proxy proxyR
 	}
 	resp, err := a.client.Do(req)
 	if err != nil {
-		return proxyResponse{}, false, notYet("query the API for Proxy %s (--%s): %v", ref, FlagURL, err)
+		return proxyResponse{}, false, notYet("query the API for Proxy %s (--%s): %v", ref, FlagAPIURL, err)
 	}
 	defer func() { _ = resp.Body.Close() }()
 	body, err := io.ReadAll(io.LimitReader(resp.Body, maxResponseBytes))
@@ -52,7 +52,7 @@ func (a *Activities) query(ctx context.Context, ref wire.ProxyRef) (proxy proxyR
 	return parseResponse(ref, resp.StatusCode, body)
 }
 
-func (a *Activities) request(ctx context.Context, ref wire.ProxyRef) (*http.Request, error) {
+func (a *Drains) request(ctx context.Context, ref wire.ProxyRef) (*http.Request, error) {
 	base := strings.TrimRight(a.options.URL, "/")
 	address := base + "/v1/proxies/" + url.PathEscape(ref.Namespace) + "/" + url.PathEscape(ref.Name)
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, address, http.NoBody)
@@ -61,7 +61,7 @@ func (a *Activities) request(ctx context.Context, ref wire.ProxyRef) (*http.Requ
 	}
 	token, err := os.ReadFile(filepath.Clean(a.options.TokenFile))
 	if err != nil {
-		return nil, fmt.Errorf("read the token (--%s): %w", FlagTokenFile, err)
+		return nil, fmt.Errorf("read the token (--%s): %w", FlagAPITokenFile, err)
 	}
 	req.Header.Set("Authorization", "Bearer "+strings.TrimSpace(strings.TrimPrefix(string(token), "\ufeff")))
 	return req, nil
@@ -73,15 +73,15 @@ func parseResponse(ref wire.ProxyRef, code int, body []byte) (proxy proxyRespons
 	case code == http.StatusNotFound && proxy.Error == "unknown_proxy":
 		return proxy, false, nil
 	case code == http.StatusUnauthorized:
-		return proxy, false, notYet("the API rejected the worker's token: check --%s", FlagTokenFile)
+		return proxy, false, notYet("the API rejected the worker's token: check --%s", FlagAPITokenFile)
 	case code != http.StatusOK:
 		return proxy, false, notYet("the API returned %d %s for Proxy %s", code, proxy.Error, ref)
 	case !readable || proxy.ActiveLeases == nil:
-		return proxy, false, notYet("--%s is not a Fairlead API", FlagURL)
+		return proxy, false, notYet("--%s is not a Fairlead API", FlagAPIURL)
 	}
 	return proxy, true, nil
 }
 
 func notYet(format string, args ...any) error {
-	return &outcome.NotYet{After: pollInterval, What: fmt.Sprintf(format, args...)}
+	return &outcome.NotYet{After: drainPollInterval, What: fmt.Sprintf(format, args...)}
 }

@@ -1,4 +1,4 @@
-package drain
+package proxy
 
 import (
 	"errors"
@@ -21,7 +21,7 @@ var demo = wire.DrainInput{Proxy: wire.ProxyRef{Namespace: "crawl", Name: "demo"
 
 // pollOnce runs AwaitDrained and returns the retry delay and its reason, or zero values if the proxy is
 // drained.
-func pollOnce(t *testing.T, a *Activities) (time.Duration, string) {
+func pollOnce(t *testing.T, a *Drains) (time.Duration, string) {
 	t.Helper()
 	err := a.AwaitDrained(t.Context(), demo)
 	var notYet *outcome.NotYet
@@ -43,14 +43,14 @@ func TestAwaitDrained(t *testing.T) {
 		wantMessage string
 	}{
 		{name: "no lease is left", code: 200, body: `{"phase":"Draining","activeLeases":0}`},
-		{name: "leases are left", code: 200, body: `{"phase":"Draining","activeLeases":2}`, after: pollInterval, wantMessage: "instance 3 of Proxy crawl/demo has active leases: 2"},
+		{name: "leases are left", code: 200, body: `{"phase":"Draining","activeLeases":2}`, after: drainPollInterval, wantMessage: "instance 3 of Proxy crawl/demo has active leases: 2"},
 		{name: "the API may still grant leases", code: 200, body: `{"phase":"Ready","activeLeases":0}`, after: staleCacheDelay, wantMessage: "has not yet observed"},
 		{name: "an unknown proxy has no leases", code: 404, body: `{"error":"unknown_proxy"}`},
-		{name: "a 404 from another service is retried", code: 404, body: `nginx`, after: pollInterval, wantMessage: "404"},
-		{name: "a response from another service is retried", code: 200, body: `{"phase":"Draining"}`, after: pollInterval, wantMessage: "--api-url is not a Fairlead API"},
-		{name: "the token is rejected", code: 401, body: `{"error":"unauthorized"}`, after: pollInterval, wantMessage: "--api-token-file"},
-		{name: "the API is unavailable", code: 503, body: `{"error":"unavailable"}`, after: pollInterval, wantMessage: "503 unavailable"},
-		{name: "a redirection is not followed", code: 302, after: pollInterval, wantMessage: "302"},
+		{name: "a 404 from another service is retried", code: 404, body: `nginx`, after: drainPollInterval, wantMessage: "404"},
+		{name: "a response from another service is retried", code: 200, body: `{"phase":"Draining"}`, after: drainPollInterval, wantMessage: "--api-url is not a Fairlead API"},
+		{name: "the token is rejected", code: 401, body: `{"error":"unauthorized"}`, after: drainPollInterval, wantMessage: "--api-token-file"},
+		{name: "the API is unavailable", code: 503, body: `{"error":"unavailable"}`, after: drainPollInterval, wantMessage: "503 unavailable"},
+		{name: "a redirection is not followed", code: 302, after: drainPollInterval, wantMessage: "302"},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -63,7 +63,7 @@ func TestAwaitDrained(t *testing.T) {
 				_, _ = io.WriteString(w, tt.body)
 			}))
 			defer api.Close()
-			after, why := pollOnce(t, New(Options{URL: api.URL + "/"}))
+			after, why := pollOnce(t, NewDrains(DrainOptions{URL: api.URL + "/"}))
 			if after != tt.after || !strings.Contains(why, tt.wantMessage) {
 				t.Errorf("retry after %s, %q; want %s, %q", after, why, tt.after, tt.wantMessage)
 			}
@@ -74,13 +74,13 @@ func TestAwaitDrained(t *testing.T) {
 func TestAwaitDrainedWithoutAnAPI(t *testing.T) {
 	gone := httptest.NewServer(http.NotFoundHandler())
 	gone.Close()
-	for wantMessage, o := range map[string]Options{
+	for wantMessage, o := range map[string]DrainOptions{
 		"--api-url":                 {},
 		"connection refused":        {URL: gone.URL},
 		"(--api-token-file): open ": {URL: gone.URL, TokenFile: filepath.Join(t.TempDir(), "none")},
 	} {
-		if after, why := pollOnce(t, New(o)); after != pollInterval || !strings.Contains(why, wantMessage) {
-			t.Errorf("retry after %s, %q; want %s, %q", after, why, pollInterval, wantMessage)
+		if after, why := pollOnce(t, NewDrains(o)); after != drainPollInterval || !strings.Contains(why, wantMessage) {
+			t.Errorf("retry after %s, %q; want %s, %q", after, why, drainPollInterval, wantMessage)
 		}
 	}
 }
@@ -93,7 +93,7 @@ func TestTheTokenIsReadForEachCall(t *testing.T) {
 	}))
 	defer api.Close()
 	file := filepath.Join(t.TempDir(), "token")
-	a := New(Options{URL: api.URL, TokenFile: file})
+	a := NewDrains(DrainOptions{URL: api.URL, TokenFile: file})
 	for _, token := range []string{"first", "second"} {
 		if err := os.WriteFile(file, []byte(token+"\n"), 0o600); err != nil {
 			t.Fatal(err)
@@ -112,7 +112,7 @@ func TestCheck(t *testing.T) {
 		"": true, "http://127.0.0.1:8090": true, "https://api.example/fairlead/": true,
 		"127.0.0.1:8090": false, "ftp://api": false, "http://": false, "http://[::1": false,
 	} {
-		if err := (Options{URL: address}).Check(); (err == nil) != ok {
+		if err := (DrainOptions{URL: address}).Check(); (err == nil) != ok {
 			t.Errorf("%q: %v", address, err)
 		}
 	}

@@ -1,4 +1,4 @@
-package object_test
+package proxy_test
 
 import (
 	"context"
@@ -52,13 +52,13 @@ func (fakeProviders) Get(name string) (provider.Provider, error) {
 	return onePlace{}, nil
 }
 
-func newActivities(t *testing.T) (*object.Activities, string) {
+func newActivities(t *testing.T) (*proxy.Objects, string) {
 	t.Helper()
 	c := localtest.Client(t, localtest.ControlPlane(t))
-	return &object.Activities{Client: c, Providers: fakeProviders{}}, localtest.Namespace(t, c, "object")
+	return &proxy.Objects{Client: c, Providers: fakeProviders{}}, localtest.Namespace(t, c, "object")
 }
 
-func create(t *testing.T, a *object.Activities, p *crawl.Proxy) wire.ProxyRef {
+func create(t *testing.T, a *proxy.Objects, p *crawl.Proxy) wire.ProxyRef {
 	t.Helper()
 	if err := a.Client.Create(t.Context(), p); err != nil {
 		t.Fatal(err)

@@ -1,4 +1,4 @@
-package desired
+package proxy
 
 import (
 	"context"
@@ -11,10 +11,10 @@ import (
 	"example.com/fairlead/internal/proxies/providertype"
 )
 
-// RequestFor is like Request, but clears the spec fields that prov does not use, so that they do not affect the
+// DesiredRequestFor is like DesiredRequest, but clears the spec fields that prov does not use, so that they do not affect the
 // hash. It clears nothing if the current instance's hash already includes those fields.
-func RequestFor(ctx context.Context, r client.Reader, p *crawl.Proxy, prov provider.Provider) (provider.Request, error) {
-	req, err := Request(ctx, r, p)
+func DesiredRequestFor(ctx context.Context, r client.Reader, p *crawl.Proxy, prov provider.Provider) (provider.Request, error) {
+	req, err := DesiredRequest(ctx, r, p)
 	// Release 0.1.0 included the ignored fields in the hash. If the current instance has such a hash, keep it: a
 	// different hash would replace the instance just because Fairlead was upgraded.
 	if current := p.Status.Current(); err != nil || current != nil && current.Hash == req.Hash {

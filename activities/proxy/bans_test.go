@@ -1,4 +1,4 @@
-package drain
+package proxy
 
 import (
 	"errors"
@@ -25,13 +25,13 @@ func TestCountBans(t *testing.T) {
 	}{
 		{name: "the address was banned", code: 200, body: `{"phase":"Ready","host":"10.0.0.1","port":3128,"activeLeases":2,"bans":7}`, bans: 7},
 		{name: "the address was not banned", code: 200, body: `{"host":"10.0.0.1","port":3128,"activeLeases":0,"bans":0}`},
-		{name: "bans of another host are ignored", code: 200, body: `{"host":"10.0.0.2","port":3128,"activeLeases":0,"bans":7}`, after: pollInterval, wantMessage: "at 10.0.0.2:3128; waiting for 10.0.0.1:3128"},
-		{name: "bans of another port are ignored", code: 200, body: `{"host":"10.0.0.1","port":3129,"activeLeases":0,"bans":7}`, after: pollInterval, wantMessage: "at 10.0.0.1:3129; waiting for 10.0.0.1:3128"},
+		{name: "bans of another host are ignored", code: 200, body: `{"host":"10.0.0.2","port":3128,"activeLeases":0,"bans":7}`, after: drainPollInterval, wantMessage: "at 10.0.0.2:3128; waiting for 10.0.0.1:3128"},
+		{name: "bans of another port are ignored", code: 200, body: `{"host":"10.0.0.1","port":3129,"activeLeases":0,"bans":7}`, after: drainPollInterval, wantMessage: "at 10.0.0.1:3129; waiting for 10.0.0.1:3128"},
 		{name: "an unknown proxy has none", code: 404, body: `{"error":"unknown_proxy"}`},
-		{name: "an API without ban counts is retried", code: 200, body: `{"host":"10.0.0.1","port":3128,"activeLeases":0}`, after: pollInterval, wantMessage: "older than this worker"},
-		{name: "a response from another service is retried", code: 200, body: `{"bans":7}`, after: pollInterval, wantMessage: "--api-url is not a Fairlead API"},
-		{name: "an API without a leader is retried", code: 503, body: `{"error":"no_leader"}`, after: pollInterval, wantMessage: "503 no_leader"},
-		{name: "the token is rejected", code: 401, body: `{"error":"unauthorized"}`, after: pollInterval, wantMessage: "--api-token-file"},
+		{name: "an API without ban counts is retried", code: 200, body: `{"host":"10.0.0.1","port":3128,"activeLeases":0}`, after: drainPollInterval, wantMessage: "older than this worker"},
+		{name: "a response from another service is retried", code: 200, body: `{"bans":7}`, after: drainPollInterval, wantMessage: "--api-url is not a Fairlead API"},
+		{name: "an API without a leader is retried", code: 503, body: `{"error":"no_leader"}`, after: drainPollInterval, wantMessage: "503 no_leader"},
+		{name: "the token is rejected", code: 401, body: `{"error":"unauthorized"}`, after: drainPollInterval, wantMessage: "--api-token-file"},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -43,7 +43,7 @@ func TestCountBans(t *testing.T) {
 				_, _ = io.WriteString(w, tt.body)
 			}))
 			defer api.Close()
-			got, err := New(Options{URL: api.URL}).CountBans(t.Context(), in)
+			got, err := NewDrains(DrainOptions{URL: api.URL}).CountBans(t.Context(), in)
 			var notYet *outcome.NotYet
 			switch {
 			case errors.As(err, &notYet):

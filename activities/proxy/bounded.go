@@ -1,6 +1,6 @@
 // Package bounded enforces a timeout on read-only calls into client libraries that
 // may ignore their context.
-package bounded
+package proxy
 
 import (
 	"context"
@@ -12,8 +12,8 @@ import (
 // specific result.
 const grace = 1500 * time.Millisecond
 
-// Call runs f with a timeout. If f does not return, its goroutine is abandoned.
-func Call[T any](ctx context.Context, timeout time.Duration, f func(context.Context) (T, error)) (T, error) {
+// CallBounded runs f with a timeout. If f does not return, its goroutine is abandoned.
+func CallBounded[T any](ctx context.Context, timeout time.Duration, f func(context.Context) (T, error)) (T, error) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	var result, zero T

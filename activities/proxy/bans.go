@@ -1,4 +1,4 @@
-package drain
+package proxy
 
 import (
 	"context"
@@ -12,13 +12,13 @@ import (
 // the API does not know the proxy. If the API is unavailable, is too old to count bans, or has a different address
 // for the proxy, CountBans returns an *outcome.NotYet, which requests a retry. The caller limits how long the
 // retries last.
-func (a *Activities) CountBans(ctx context.Context, in wire.BansInput) (wire.Bans, error) {
+func (a *Drains) CountBans(ctx context.Context, in wire.BansInput) (wire.Bans, error) {
 	proxy, known, err := a.query(ctx, in.Proxy)
 	switch at := (wire.Endpoint{Host: proxy.Host, Port: proxy.Port}); {
 	case err != nil || !known:
 		return wire.Bans{}, err
 	case proxy.Bans == nil:
-		return wire.Bans{}, notYet("the API at --%s does not count bans: it is older than this worker", FlagURL)
+		return wire.Bans{}, notYet("the API at --%s does not count bans: it is older than this worker", FlagAPIURL)
 	case at != in.Address:
 		return wire.Bans{}, notYet("the API still reports Proxy %s at %s:%d; waiting for %s:%d", in.Proxy, at.Host, at.Port, in.Address.Host, in.Address.Port)
 	}

@@ -1,4 +1,4 @@
-package instance
+package proxy
 
 import (
 	"context"
@@ -15,7 +15,7 @@ import (
 )
 
 // recordAccess stores the provider's lists of clients and destinations, before an instance is created with them.
-func (a *Activities) recordAccess(ctx context.Context, in wire.InstanceInput) error {
+func (a *Instances) recordAccess(ctx context.Context, in wire.InstanceInput) error {
 	record, runsSquid := accessrecord.Current(a.Provider)
 	if !runsSquid {
 		return nil

@@ -1,6 +1,6 @@
 // Package desired builds the provider request that describes the instance a Proxy should have. It also supplies
 // the cluster ID that is recorded on instances.
-package desired
+package proxy
 
 import (
 	"context"
@@ -27,10 +27,10 @@ func (c Cluster) ID(ctx context.Context, r client.Reader) (string, error) {
 	return id, err
 }
 
-// Request builds the provider request for p. It reads the Secrets of p, and computes the hash that shows whether
+// DesiredRequest builds the provider request for p. It reads the Secrets of p, and computes the hash that shows whether
 // an existing instance still matches the spec and Secrets. The caller must set the request's Place, Incarnation,
 // InsertNumber and Owner.ClusterID fields.
-func Request(ctx context.Context, r client.Reader, p *crawl.Proxy) (provider.Request, error) {
+func DesiredRequest(ctx context.Context, r client.Reader, p *crawl.Proxy) (provider.Request, error) {
 	userData, err := secrets.UserData(ctx, r, p)
 	if err != nil {
 		return provider.Request{}, err
