@@ -6,7 +6,6 @@ import (
 
 	"golang.org/x/time/rate"
 
-	"example.com/fairlead/api/server/bantrial"
 	"example.com/fairlead/api/server/internal/httpapi"
 )
 
@@ -19,7 +18,7 @@ func (a *API) ReplaceRefusedPools(ctx context.Context) {
 	for {
 		if e, err := s.Desk.Engine(); err == nil && s.fleet.hasSynced() {
 			bounded, cancel := context.WithTimeout(ctx, httpapi.KubeWriteTimeout)
-			err := bantrial.Check(bounded, s.Objects, s.fleet, s.traffic.Store(e), s.Clock.Now())
+			err := checkBanTrials(bounded, s.Objects, s.fleet, s.traffic.Store(e), s.Clock.Now())
 			cancel()
 			if err != nil && ctx.Err() == nil {
 				warning.Do(func() { s.Log.WarnContext(ctx, "cannot replace the members of a refused pool; retrying", "error", err) })

@@ -20,7 +20,6 @@ import (
 	"example.com/fairlead/api/server/internal/addonapi"
 	"example.com/fairlead/api/server/internal/httpapi"
 	"example.com/fairlead/api/server/internal/trafficapi"
-	"example.com/fairlead/api/server/paceapi"
 	"example.com/fairlead/internal/pkg/expiry"
 	"example.com/fairlead/internal/pkg/settingstore"
 	"example.com/fairlead/internal/pkg/settingstore/entryfile"
@@ -143,7 +142,7 @@ type server struct {
 	addons  *addonapi.Routes
 	traffic *trafficapi.Traffic
 	usage   *trafficapi.Usage
-	pace    *paceapi.Routes
+	pace    *paceRoutes
 }
 
 // API is the HTTP handler for all API routes.
@@ -167,7 +166,7 @@ func New(o Options) (*API, error) {
 	s.attachSettings()
 	s.addons = s.addonRoutes()
 	s.usage = &trafficapi.Usage{Fleet: s.fleet, TokenLimits: o.Tokens.byteLimits, Record: s.record, Clock: o.Clock, Log: o.Log}
-	s.pace = paceapi.New(o.Clock, o.Targets.rulesOf)
+	s.pace = newPaceRoutes(o.Clock, o.Targets.rulesOf)
 	s.traffic = &trafficapi.Traffic{Findings: s.pace.Findings, Fleet: s.fleet, Usage: s.usage, SiteLimits: o.Targets.limitsOf, SiteEntry: o.Targets.entryOf, Access: o.Tokens.accessOf, Clock: o.Clock}
 	s.traffic.ProbeFailing = s.probeFailing
 	if err := s.registerMetrics(); err != nil {

@@ -1,5 +1,5 @@
 // Package paceapi serves the pacer that gateways share, and holds what they have found out about sites' limits.
-package paceapi
+package server
 
 import (
 	"cmp"
@@ -29,14 +29,14 @@ const (
 	currentFor  = 10 * time.Second
 	followEvery = 500 * time.Millisecond
 	// These bound the memory that a token can fill.
-	maxHosts = 1 << 12
-	maxPools = 32
-	maxTurns = 1 << 16
-	maxWait  = 24 * time.Hour
+	maxHosts      = 1 << 12
+	maxPacedPools = 32
+	maxTurns      = 1 << 16
+	maxPaceWait   = 24 * time.Hour
 )
 
-// Routes holds the state of the routes, which is not journaled: a site that still limits shows that again.
-type Routes struct {
+// paceRoutes holds the state of the routes, which is not journaled: a site that still limits shows that again.
+type paceRoutes struct {
 	clock clock.PassiveClock
 	pacer *wait.Pacer
 	rules func(host string) reservation.Rules
@@ -60,16 +60,16 @@ type finding struct {
 	at time.Time
 }
 
-// New returns the routes. rules returns a host's settings.
-func New(c clock.PassiveClock, rules func(host string) reservation.Rules) *Routes {
-	return &Routes{
+// newPaceRoutes returns the routes. rules returns a host's settings.
+func newPaceRoutes(c clock.PassiveClock, rules func(host string) reservation.Rules) *paceRoutes {
+	return &paceRoutes{
 		clock: c, rules: rules, pacer: wait.NewPacer(true), turns: map[string]openTurn{},
 		findings: recent.Map[string, []finding]{Limit: maxHosts}, limitedAt: recent.Map[string, time.Time]{Limit: maxHosts},
 	}
 }
 
 // Wait serves reservation.PathPaceWait.
-func (s *Routes) Wait(w http.ResponseWriter, r *http.Request, _ *lease.Engine) error {
+func (s *paceRoutes) Wait(w http.ResponseWriter, r *http.Request, _ *lease.Engine) error {
 	var request wait.Request
 
 	err := httpapi.Decode(r, &request)
@@ -96,7 +96,7 @@ func (s *Routes) Wait(w http.ResponseWriter, r *http.Request, _ *lease.Engine) e
 }
 
 // open returns the ID of a turn. It is random, so only the turn's holder can end it.
-func (s *Routes) open(turn wait.ProxyTurn) string {
+func (s *paceRoutes) open(turn wait.ProxyTurn) string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
@@ -116,7 +116,7 @@ func (s *Routes) open(turn wait.ProxyTurn) string {
 	return id
 }
 
-func (s *Routes) close(id string) wait.ProxyTurn {
+func (s *paceRoutes) close(id string) wait.ProxyTurn {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
@@ -130,7 +130,7 @@ func (s *Routes) close(id string) wait.ProxyTurn {
 }
 
 // Observe serves reservation.PathPaceObserve.
-func (s *Routes) Observe(w http.ResponseWriter, r *http.Request, e *lease.Engine) error {
+func (s *paceRoutes) Observe(w http.ResponseWriter, r *http.Request, e *lease.Engine) error {
 	var o wait.Observation
 
 	if err := httpapi.Decode(r, &o); err != nil {
@@ -138,7 +138,7 @@ func (s *Routes) Observe(w http.ResponseWriter, r *http.Request, e *lease.Engine
 	}
 
 	verdict := wait.Reply{Verdict: classify.Verdict{Action: classify.Retry, Inquiry: o.Inquiry}, Limited: true}
-	o.Wait = min(o.Wait, maxWait)
+	o.Wait = min(o.Wait, maxPaceWait)
 
 	if turn := s.close(o.ID); turn.Valid() {
 		verdict = turn.Observe(o.Attempt)
@@ -151,7 +151,7 @@ func (s *Routes) Observe(w http.ResponseWriter, r *http.Request, e *lease.Engine
 }
 
 // Publish serves reservation.PathFindings.
-func (s *Routes) Publish(w http.ResponseWriter, r *http.Request, e *lease.Engine) error {
+func (s *paceRoutes) Publish(w http.ResponseWriter, r *http.Request, e *lease.Engine) error {
 	var message wait.Findings
 
 	err := httpapi.Decode(r, &message)
@@ -170,7 +170,7 @@ func (s *Routes) Publish(w http.ResponseWriter, r *http.Request, e *lease.Engine
 }
 
 // store records findings, and makes the direct leases of their pools follow announced pauses and learned rates.
-func (s *Routes) store(r *http.Request, e *lease.Engine, findings []wait.HostFinding) {
+func (s *paceRoutes) store(r *http.Request, e *lease.Engine, findings []wait.HostFinding) {
 	var sync reservation.Sync
 
 	for _, f := range findings {
@@ -190,7 +190,7 @@ func (s *Routes) store(r *http.Request, e *lease.Engine, findings []wait.HostFin
 		}
 
 		allPools := pausesLeases(f) && s.rules(f.Host).PauseSite
-		sync.Found = append(sync.Found, reservation.FoundPace{TargetPace: pace, Pool: f.Name, AllPools: allPools, Next: f.Next, Asked: min(f.Asked, maxWait)})
+		sync.Found = append(sync.Found, reservation.FoundPace{TargetPace: pace, Pool: f.Name, AllPools: allPools, Next: f.Next, Asked: min(f.Asked, maxPaceWait)})
 	}
 
 	if len(sync.Found) > 0 {
@@ -211,7 +211,7 @@ func pausesLeases(f wait.HostFinding) bool { return coversSite(f) && f.Paused &&
 func disprovesWait(f wait.HostFinding) bool { return f.Resumed || f.Spares }
 
 // record stores f, unless it merely repeats what has just been stored.
-func (s *Routes) record(f wait.HostFinding) (stored bool) {
+func (s *paceRoutes) record(f wait.HostFinding) (stored bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
@@ -226,7 +226,7 @@ func (s *Routes) record(f wait.HostFinding) (stored bool) {
 
 	switch {
 	case i < 0:
-		s.findings.Set(f.Host, append(all[max(len(all)-maxPools, 0):], finding{f, now}))
+		s.findings.Set(f.Host, append(all[max(len(all)-maxPacedPools, 0):], finding{f, now}))
 	case now.Sub(all[i].at) < followEvery && all[i].Paused == f.Paused && all[i].Inferred == f.Inferred:
 		return false
 	default:
@@ -237,7 +237,7 @@ func (s *Routes) record(f wait.HostFinding) (stored bool) {
 }
 
 // Findings returns the current findings for a host, in the given namespaces.
-func (s *Routes) Findings(host string, namespaces team.Namespaces) (visible []apiclient.SiteFinding) {
+func (s *paceRoutes) Findings(host string, namespaces team.Namespaces) (visible []apiclient.SiteFinding) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
@@ -261,10 +261,10 @@ func (s *Routes) Findings(host string, namespaces team.Namespaces) (visible []ap
 	return visible
 }
 
-func (s *Routes) isCurrent(f finding) bool { return s.clock.Since(f.at) <= currentFor+f.Next }
+func (s *paceRoutes) isCurrent(f finding) bool { return s.clock.Since(f.at) <= currentFor+f.Next }
 
 // InfersPause reports whether a gateway has paused the pool of p for a host, although direct leases continue.
-func (s *Routes) InfersPause(host string, p lease.Candidate) bool {
+func (s *paceRoutes) InfersPause(host string, p lease.Candidate) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
@@ -276,7 +276,7 @@ func (s *Routes) InfersPause(host string, p lease.Candidate) bool {
 }
 
 // LimitsAddresses reports whether requests through a pool wait for a limit that a site sets on each address.
-func (s *Routes) LimitsAddresses(namespace, pool string) bool {
+func (s *paceRoutes) LimitsAddresses(namespace, pool string) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
@@ -287,7 +287,7 @@ func (s *Routes) LimitsAddresses(namespace, pool string) bool {
 
 // Forget drops what has been learned about a host. It returns the number of pauses that only gateways followed; the lease
 // engine counts the others.
-func (s *Routes) Forget(host string) (pauses int) {
+func (s *paceRoutes) Forget(host string) (pauses int) {
 	s.pacer.ForgetHost(host)
 
 	s.mu.Lock()
@@ -321,7 +321,7 @@ func checkRanges(f wait.HostFinding) error {
 	knownScope := f.Scope == "" || f.Scope == classify.ScopeAddress || f.Scope == classify.ScopeSite
 	negative := f.PerMinute < 0 || f.Next < 0 || min(f.Concurrent, f.Refusals, f.Status, f.Pages) < 0
 
-	if !knownScope || negative || f.Next > maxWait || !f.Valid() {
+	if !knownScope || negative || f.Next > maxPaceWait || !f.Valid() {
 		return httpapi.BadRequest("invalid_body", "the finding for %s is out of range", f.Host)
 	}
 

@@ -1,4 +1,4 @@
-package bantrial
+package server
 
 import (
 	"cmp"
@@ -30,9 +30,9 @@ const (
 	maxSiteName = 80
 )
 
-// Check starts the trials that are due, and requests the replacements that follow from them. Each write requires the
+// checkBanTrials starts the trials that are due, and requests the replacements that follow from them. Each write requires the
 // cached object to be current, so a stale cache repeats nothing.
-func Check(ctx context.Context, c replace.Client, fleet trafficapi.Pools, store *traffic.Store, now time.Time) (err error) {
+func checkBanTrials(ctx context.Context, c replace.Client, fleet trafficapi.Pools, store *traffic.Store, now time.Time) (err error) {
 	pools, tested := observe(fleet, store), map[string]bool{}
 	for _, p := range pools {
 		if p.trial.Served.IsZero() && now.Sub(p.trial.Started) < trialEvery {

@@ -1,7 +1,7 @@
 // Package bantrial replaces the members of a pool that a site refuses altogether. A gateway reports a 403 as a ban
 // only if another proxy is then served, so replacement.bans alone never replaces such a pool. One member is replaced
 // as a trial, and the others only if the site serves its new address.
-package bantrial
+package server
 
 import (
 	"slices"
