@@ -16,7 +16,6 @@ import (
 	"example.com/fairlead/activities/gitsync"
 	"example.com/fairlead/api/server"
 	"example.com/fairlead/api/server/console"
-	"example.com/fairlead/api/server/console/signin"
 	"example.com/fairlead/internal/addons/checkout"
 	"example.com/fairlead/internal/addons/definition/catalog"
 	"example.com/fairlead/internal/addons/git"
@@ -38,9 +37,9 @@ type ConsoleSettings struct {
 	// console with LoginToken.
 	LoginCode, LoginToken string
 
-	oidc signin.Settings
+	oidc console.SignInSettings
 	// signIn is the single sign-on client, or nil if OIDC is not configured. openTokens sets it.
-	signIn *signin.Client
+	signIn *console.SignInClient
 	// tokens are the API's. openTokens sets them too.
 	tokens *server.Tokens
 }

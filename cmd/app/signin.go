@@ -8,7 +8,7 @@ import (
 	"k8s.io/utils/clock"
 
 	"example.com/fairlead/api/server"
-	"example.com/fairlead/api/server/console/signin"
+	"example.com/fairlead/api/server/console"
 )
 
 // openTokens returns the API's credentials: bearer tokens and, if configured, single sign-on sessions.
@@ -21,7 +21,7 @@ func (r *runner) openTokens() (*server.Tokens, error) {
 	}
 
 	r.console.tokens = tokens
-	r.console.signIn, err = r.console.oidc.Open(&signin.States{Client: r.live, Namespace: r.addons.system}, time.Now)
+	r.console.signIn, err = r.console.oidc.Open(&console.SignInStates{Client: r.live, Namespace: r.addons.system}, time.Now)
 	// An empty setting usually comes from an unset shell variable or an empty Secret. It must not open the API.
 	switch {
 	case err != nil:

@@ -15,7 +15,6 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"example.com/fairlead/api/server"
-	"example.com/fairlead/api/server/console/signin"
 	"example.com/fairlead/internal/pkg/access/serviceproxy"
 	"example.com/fairlead/temporal/temporalui"
 )
@@ -59,7 +58,7 @@ type Options struct {
 	// LoginToken.
 	LoginCode, LoginToken string
 	// SignIn, if set, offers single sign-on. The API must accept the session tokens that this client issues.
-	SignIn *signin.Client
+	SignIn *SignInClient
 	Log    *slog.Logger
 }
 
@@ -152,11 +151,11 @@ func (c *console) routes() http.Handler {
 // publicPages returns the pages that need no session, by pattern.
 func publicPages() map[string]handler {
 	return map[string]handler{
-		"GET /login":                 loginForm,
-		"POST /login":                login,
-		"GET /login/start":           startSignIn,
-		"GET " + signin.CallbackPath: finishSignIn,
-		"POST /logout":               logout,
+		"GET /login":          loginForm,
+		"POST /login":         login,
+		"GET /login/start":    startSignIn,
+		"GET " + CallbackPath: finishSignIn,
+		"POST /logout":        logout,
 	}
 }
 

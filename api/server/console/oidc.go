@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"net/http"
 	"strings"
-
-	"example.com/fairlead/api/server/console/signin"
 )
 
 // maxNext limits the length of the post-login redirect path, which must fit in a cookie.
@@ -22,7 +20,7 @@ func (c *console) startURL() string {
 	if c.SignIn == nil {
 		return ""
 	}
-	return strings.TrimSuffix(c.SignIn.RedirectURL(), signin.CallbackPath) + "/login/start"
+	return strings.TrimSuffix(c.SignIn.RedirectURL(), CallbackPath) + "/login/start"
 }
 
 func startSignIn(r *request) error {
@@ -40,8 +38,8 @@ func startSignIn(r *request) error {
 	return r.sendToProvider(attempt)
 }
 
-func (r *request) sendToProvider(attempt signin.Attempt) error {
-	r.setAttemptCookie(attempt.State, attempt.Sealed, int(signin.AttemptTTL.Seconds()))
+func (r *request) sendToProvider(attempt SignInAttempt) error {
+	r.setAttemptCookie(attempt.State, attempt.Sealed, int(SignInAttemptTTL.Seconds()))
 	return r.redirect(attempt.URL)
 }
 
@@ -69,9 +67,9 @@ func finishSignIn(r *request) error {
 func (r *request) refuseSignIn(err error) error {
 	status := http.StatusServiceUnavailable
 	switch {
-	case errors.Is(err, signin.ErrNoAccess):
+	case errors.Is(err, ErrNoAccess):
 		status = http.StatusForbidden
-	case errors.Is(err, signin.ErrStale), errors.Is(err, signin.ErrRejected):
+	case errors.Is(err, ErrSignInStale), errors.Is(err, ErrSignInRejected):
 		status = http.StatusUnauthorized
 	default:
 		err = fmt.Errorf("single sign-on is unavailable: %w", err)
@@ -89,7 +87,7 @@ func attemptCookie(state string) string {
 
 func (r *request) setAttemptCookie(state, sealed string, maxAge int) {
 	http.SetCookie(r.w, &http.Cookie{ // #nosec G124 -- Secure is set only over TLS, so that a port-forward with plain HTTP works
-		Name: attemptCookie(state), Value: sealed, Path: signin.CallbackPath, MaxAge: maxAge,
+		Name: attemptCookie(state), Value: sealed, Path: CallbackPath, MaxAge: maxAge,
 		HttpOnly: true, SameSite: http.SameSiteLaxMode, Secure: r.overTLS(),
 	})
 }

@@ -1,4 +1,4 @@
-package signin
+package console
 
 import (
 	"context"
@@ -22,21 +22,21 @@ import (
 const (
 	// CallbackPath is the path of the redirect URL.
 	CallbackPath = "/login/callback"
-	// AttemptTTL is how long a person has to complete the sign-in at the provider.
-	AttemptTTL = 10 * time.Minute
+	// SignInAttemptTTL is how long a person has to complete the sign-in at the provider.
+	SignInAttemptTTL = 10 * time.Minute
 	// providerTimeout bounds the requests to the provider in one call of Start or Finish.
 	providerTimeout = 8 * time.Second
 )
 
 // Error classes of Finish. Any other error is an outage of the provider or of Kubernetes.
 var (
-	ErrStale    = errors.New("this sign-in has expired, was already used, or was started in another browser")
-	ErrRejected = errors.New("sign-in failed")
-	ErrNoAccess = errors.New("no access")
+	ErrSignInStale    = errors.New("this sign-in has expired, was already used, or was started in another browser")
+	ErrSignInRejected = errors.New("sign-in failed")
+	ErrNoAccess       = errors.New("no access")
 )
 
-// Config describes the client that is registered at the provider.
-type Config struct {
+// SignInConfig describes the client that is registered at the provider.
+type SignInConfig struct {
 	Issuer, ClientID string
 	RedirectURL      string
 	// Scopes are requested besides openid. Nil selects profile and email, and groups if the
@@ -49,7 +49,7 @@ type Config struct {
 	// Groups maps a group to what its members may do.
 	Groups     map[string][]Grant
 	SessionTTL time.Duration
-	States     *States
+	States     *SignInStates
 	HTTP       *http.Client
 	Now        func() time.Time
 }
@@ -60,9 +60,9 @@ type Grant struct {
 	Namespaces team.Namespaces
 }
 
-// Client runs the flow. It is safe for concurrent use.
-type Client struct {
-	config Config
+// SignInClient runs the flow. It is safe for concurrent use.
+type SignInClient struct {
+	config SignInConfig
 	// sealer uses the current session key, which is the same on all replicas.
 	sealer func() sealer
 	// secret returns the current client secret, which is empty for a public client.
@@ -70,8 +70,8 @@ type Client struct {
 	provider atomic.Pointer[oidc.Provider]
 }
 
-// Attempt is a sign-in that has been started.
-type Attempt struct {
+// SignInAttempt is a sign-in that has been started.
+type SignInAttempt struct {
 	// URL is the provider's page to send the browser to.
 	URL string
 	// State is the OAuth state, which the provider returns in the callback's query. Sealed is the encrypted
@@ -79,19 +79,19 @@ type Attempt struct {
 	State, Sealed string
 }
 
-// Result is a completed sign-in.
-type Result struct {
+// SignInResult is a completed sign-in.
+type SignInResult struct {
 	Name string
-	// Cookie is the value of the session cookie, which is valid for TTL. The API does not accept it; see Client.Token.
+	// Cookie is the value of the session cookie, which is valid for TTL. The API does not accept it; see SignInClient.Token.
 	Cookie string
 	TTL    time.Duration
 	// Next is the value that was given to Start.
 	Next string
 	// Retry, if set, replaces all other fields: the sign-in continues with this attempt.
-	Retry *Attempt
+	Retry *SignInAttempt
 }
 
-// pendingAttempt is the content of Attempt.Sealed.
+// pendingAttempt is the content of SignInAttempt.Sealed.
 type pendingAttempt struct {
 	State, Nonce, Verifier, Next string
 	// GuessedGroups is true if the scope "groups" was requested only because the provider lists it.
@@ -99,19 +99,19 @@ type pendingAttempt struct {
 }
 
 // RedirectURL returns the console URL to which the provider sends the browser after a sign-in.
-func (c *Client) RedirectURL() string { return c.config.RedirectURL }
+func (c *SignInClient) RedirectURL() string { return c.config.RedirectURL }
 
-// Start begins a sign-in. The parameter `next` is the page to open afterwards; Finish returns it as Result.Next.
-func (c *Client) Start(ctx context.Context, next string) (Attempt, error) {
+// Start begins a sign-in. The parameter `next` is the page to open afterwards; Finish returns it as SignInResult.Next.
+func (c *SignInClient) Start(ctx context.Context, next string) (SignInAttempt, error) {
 	return c.start(ctx, next, true)
 }
 
-func (c *Client) start(ctx context.Context, next string, guessGroups bool) (Attempt, error) {
+func (c *SignInClient) start(ctx context.Context, next string, guessGroups bool) (SignInAttempt, error) {
 	ctx, cancel := context.WithTimeout(oidc.ClientContext(ctx, c.config.HTTP), providerTimeout)
 	defer cancel()
 	provider, err := c.discover(ctx)
 	if err != nil {
-		return Attempt{}, err
+		return SignInAttempt{}, err
 	}
 	p := pendingAttempt{State: rand.Text(), Nonce: rand.Text(), Verifier: oauth2.GenerateVerifier(), Next: next}
 	config := c.oauth(provider)
@@ -119,46 +119,46 @@ func (c *Client) start(ctx context.Context, next string, guessGroups bool) (Atte
 	if p.GuessedGroups {
 		config.Scopes = append(config.Scopes, "groups")
 	}
-	sealed, err := seal(c.sealer(), purposeAttempt, p, AttemptTTL)
-	return Attempt{config.AuthCodeURL(p.State, oidc.Nonce(p.Nonce), oauth2.S256ChallengeOption(p.Verifier)), p.State, sealed}, err
+	sealed, err := seal(c.sealer(), purposeAttempt, p, SignInAttemptTTL)
+	return SignInAttempt{config.AuthCodeURL(p.State, oidc.Nonce(p.Nonce), oauth2.S256ChallengeOption(p.Verifier)), p.State, sealed}, err
 }
 
 // Finish completes an attempt with the query of the callback. It succeeds at most once per attempt.
-func (c *Client) Finish(ctx context.Context, sealed string, query url.Values) (Result, error) {
+func (c *SignInClient) Finish(ctx context.Context, sealed string, query url.Values) (SignInResult, error) {
 	p, ok := unseal[pendingAttempt](c.sealer(), purposeAttempt, sealed)
 	if !ok || p.State != query.Get("state") {
-		return Result{}, ErrStale
+		return SignInResult{}, ErrSignInStale
 	}
 	// Keycloak lists the scopes of all its clients, and refuses one that this client does not have.
 	if query.Get("error") == "invalid_scope" && p.GuessedGroups {
 		retry, err := c.start(ctx, p.Next, false)
-		return Result{Retry: &retry}, err
+		return SignInResult{Retry: &retry}, err
 	}
 	if code := query.Get("error"); code != "" {
-		return Result{}, fmt.Errorf("%w: the provider answered %.100s %.300s", ErrRejected, code, query.Get("error_description"))
+		return SignInResult{}, fmt.Errorf("%w: the provider answered %.100s %.300s", ErrSignInRejected, code, query.Get("error_description"))
 	}
 	ctx, cancel := context.WithTimeout(oidc.ClientContext(ctx, c.config.HTTP), providerTimeout)
 	defer cancel()
 	who, err := c.identify(ctx, p, query.Get("code"))
 	if err != nil {
-		return Result{}, err
+		return SignInResult{}, err
 	}
 	if err := c.admit(&who); err != nil {
-		return Result{}, err
+		return SignInResult{}, err
 	}
 	// Marking the OAuth state as used writes to Kubernetes. Do it after the checks above, so that only people with
 	// access can cause a write.
 	if err := c.config.States.use(ctx, p.State, c.config.Now()); err != nil {
-		return Result{}, err
+		return SignInResult{}, err
 	}
 	cookie, err := seal(c.sealer(), purposeCookie, who, c.config.SessionTTL)
 
-	return Result{Name: who.Name, Cookie: cookie, TTL: c.config.SessionTTL, Next: p.Next}, err
+	return SignInResult{Name: who.Name, Cookie: cookie, TTL: c.config.SessionTTL, Next: p.Next}, err
 }
 
-// Token returns a bearer token for the API calls of one page request, or "" if cookie is not a valid Result.Cookie.
+// Token returns a bearer token for the API calls of one page request, or "" if cookie is not a valid SignInResult.Cookie.
 // The token must not reach the browser.
-func (c *Client) Token(cookie string) string {
+func (c *SignInClient) Token(cookie string) string {
 	who, ok := unseal[person](c.sealer(), purposeCookie, cookie)
 	if !ok {
 		return ""
@@ -169,9 +169,9 @@ func (c *Client) Token(cookie string) string {
 	return token
 }
 
-// Session returns the person that a token belongs to, and their scopes under the current Config.Groups. ok is
+// Session returns the person that a token belongs to, and their scopes under the current SignInConfig.Groups. ok is
 // false if the token is invalid or has expired, or if none of the person's groups has a scope.
-func (c *Client) Session(token string) (name string, scopes []server.Scope, ok bool) {
+func (c *SignInClient) Session(token string) (name string, scopes []server.Scope, ok bool) {
 	who, _ := unseal[person](c.sealer(), purposeSession, token)
 	for _, group := range who.Groups {
 		for _, grant := range c.config.Groups[group] {
@@ -185,7 +185,7 @@ func (c *Client) Session(token string) (name string, scopes []server.Scope, ok b
 // Limits returns the provider's ID of the person that a token belongs to, and the namespaces of each of their
 // scopes. Scopes are kept apart, so that a group that reads everywhere does not widen another that crawls in one
 // namespace.
-func (c *Client) Limits(token string) (subject string, limits team.Limits, ok bool) {
+func (c *SignInClient) Limits(token string) (subject string, limits team.Limits, ok bool) {
 	who, ok := unseal[person](c.sealer(), purposeSession, token)
 	limits = team.Limits{}
 	for _, group := range who.Groups {
@@ -199,7 +199,7 @@ func (c *Client) Limits(token string) (subject string, limits team.Limits, ok bo
 
 // discover returns the provider's metadata, which is cached after the first successful request. The provider's
 // signing keys are still reloaded on demand.
-func (c *Client) discover(ctx context.Context) (*oidc.Provider, error) {
+func (c *SignInClient) discover(ctx context.Context) (*oidc.Provider, error) {
 	if provider := c.provider.Load(); provider != nil {
 		return provider, nil
 	}
@@ -223,7 +223,7 @@ func listsGroupsScope(provider *oidc.Provider) bool {
 	return slices.Contains(supported.Scopes, "groups")
 }
 
-func (c *Client) oauth(provider *oidc.Provider) *oauth2.Config {
+func (c *SignInClient) oauth(provider *oidc.Provider) *oauth2.Config {
 	scopes := c.config.Scopes
 	if scopes == nil {
 		scopes = []string{"profile", "email"}

@@ -1,6 +1,6 @@
 //go:build verify
 
-package signin_test
+package console_test
 
 import (
 	"bufio"
@@ -26,7 +26,6 @@ import (
 	api "example.com/fairlead/api/client"
 	"example.com/fairlead/api/server"
 	"example.com/fairlead/api/server/console"
-	"example.com/fairlead/api/server/console/signin"
 	"example.com/fairlead/deploy/local/localtest"
 	"example.com/fairlead/internal/addons/checkout"
 	"example.com/fairlead/internal/addons/git"
@@ -49,7 +48,7 @@ type world struct {
 }
 
 func newWorld(t *testing.T) *world {
-	node := exec.Command(localtest.Program(t, "node"), "testdata/provider.mjs", filepath.Join(localtest.Dir(t), "oidc-provider"), consoleURL+signin.CallbackPath)
+	node := exec.Command(localtest.Program(t, "node"), "testdata/provider.mjs", filepath.Join(localtest.Dir(t), "oidc-provider"), consoleURL+console.CallbackPath)
 	node.Stderr = t.Output()
 	in, err := node.StdinPipe()
 	must(t, err)
@@ -69,7 +68,7 @@ func newWorld(t *testing.T) *world {
 func (w *world) flags(t *testing.T) []string {
 	return []string{
 		"--oidc-issuer=" + w.issuer, "--oidc-client-id=fairlead", "--oidc-client-secret-file=" + file(t, "c4nary+/=\n"),
-		"--oidc-redirect-url=" + consoleURL + signin.CallbackPath, "--oidc-session-key-file=" + file(t, strings.Repeat("k", 32)),
+		"--oidc-redirect-url=" + consoleURL + console.CallbackPath, "--oidc-session-key-file=" + file(t, strings.Repeat("k", 32)),
 	}
 }
 
@@ -78,7 +77,7 @@ type replica struct {
 	http.Handler
 	// ahead is the offset of the replica's clock from real time.
 	ahead  time.Duration
-	signIn *signin.Client
+	signIn *console.SignInClient
 }
 
 func (*replica) Lease(context.Context, wire.ProxyRef) error { return nil }
@@ -93,7 +92,7 @@ func (*replica) Plan(context.Context, *addons.Addon) (api.Plan, error) { return 
 // include --tokens= with an empty value.
 func (w *world) replica(t *testing.T, flags ...string) *replica {
 	r, log := &replica{}, localtest.Quiet()
-	var settings signin.Settings
+	var settings console.SignInSettings
 	f := pflag.NewFlagSet("api", pflag.ContinueOnError)
 	settings.AddFlags(f)
 	tokensFile := f.String("tokens", file(t, fmt.Sprintf("tokens: [{name: robot, sha256: '%x', scopes: [read]}]", sha256.Sum256([]byte("robot")))), "")
@@ -101,7 +100,7 @@ func (w *world) replica(t *testing.T, flags ...string) *replica {
 	if !f.Changed("oidc-group") {
 		must(t, f.Parse([]string{"--oidc-group=cn=sre,dc=example=operator", "--oidc-group=developers=read"}))
 	}
-	signIn, err := settings.Open(&signin.States{Client: w.client, Namespace: "default"}, func() time.Time { return time.Now().Add(r.ahead) })
+	signIn, err := settings.Open(&console.SignInStates{Client: w.client, Namespace: "default"}, func() time.Time { return time.Now().Add(r.ahead) })
 	must(t, err)
 	r.signIn = signIn
 	tokens, err := server.OpenTokens(*tokensFile, "", log, clock.RealClock{})
@@ -176,7 +175,7 @@ func (b *browser) signIn(r *replica, account string) *httptest.ResponseRecorder 
 
 // clone returns a new browser with a copy of the cookies that b would send to the callback.
 func (b *browser) clone() *browser {
-	callback, err := url.Parse(consoleURL + signin.CallbackPath)
+	callback, err := url.Parse(consoleURL + console.CallbackPath)
 	must(b.t, err)
 	other := newBrowser(b.t)
 	other.jar.SetCookies(callback, b.jar.Cookies(callback))

@@ -1,4 +1,4 @@
-package signin
+package console
 
 import (
 	"bytes"
@@ -24,15 +24,15 @@ const (
 	minSessionKey      = 32
 )
 
-// Settings are the command-line form of a Config.
-type Settings struct {
-	config                                   Config
+// SignInSettings are the command-line form of a SignInConfig.
+type SignInSettings struct {
+	config                                   SignInConfig
 	groups                                   []string
 	clientSecretFile, sessionKeyFile, caFile string
 }
 
 // AddFlags registers the flags on f.
-func (s *Settings) AddFlags(f *pflag.FlagSet) {
+func (s *SignInSettings) AddFlags(f *pflag.FlagSet) {
 	c := &s.config
 	f.StringVar(&c.Issuer, "oidc-issuer", "", "`URL` of an OpenID Connect provider; enables single sign-on for the console")
 	f.StringVar(&c.ClientID, "oidc-client-id", "", "client `ID` registered at the provider")
@@ -49,13 +49,13 @@ func (s *Settings) AddFlags(f *pflag.FlagSet) {
 
 // Open validates the settings and returns a Client, or nil if single sign-on is not configured. It does not
 // contact the provider, so that a provider outage cannot keep the API from starting.
-func (s *Settings) Open(states *States, now func() time.Time) (*Client, error) {
-	unset := Settings{config: Config{GroupsClaim: defaultGroupsClaim, SessionTTL: defaultSessionTTL}}
+func (s *SignInSettings) Open(states *SignInStates, now func() time.Time) (*SignInClient, error) {
+	unset := SignInSettings{config: SignInConfig{GroupsClaim: defaultGroupsClaim, SessionTTL: defaultSessionTTL}}
 	if reflect.DeepEqual(*s, unset) || reflect.ValueOf(*s).IsZero() {
 		return nil, nil
 	}
 
-	c := &Client{config: s.config, secret: func() string { return "" }}
+	c := &SignInClient{config: s.config, secret: func() string { return "" }}
 	c.config.States = states
 	c.config.Now = now
 
@@ -66,7 +66,7 @@ func (s *Settings) Open(states *States, now func() time.Time) (*Client, error) {
 	return c, nil
 }
 
-func (s *Settings) check() error {
+func (s *SignInSettings) check() error {
 	switch c := s.config; {
 	case !isSecureURL(c.Issuer):
 		return errors.New("--oidc-issuer must be an https:// URL")
@@ -87,7 +87,7 @@ func isSecureURL(address string) bool {
 	return err == nil && u.Host != "" && (u.Scheme == fetch.SchemeHTTPS || u.Scheme == fetch.SchemeHTTP && fetch.IsLoopback(u.Hostname()))
 }
 
-func (s *Settings) readGroups(c *Config) error {
+func (s *SignInSettings) readGroups(c *SignInConfig) error {
 	if len(s.groups) == 0 {
 		return errors.New("--oidc-group is required: only members of a mapped group can sign in")
 	}
@@ -114,7 +114,7 @@ func (s *Settings) readGroups(c *Config) error {
 	return nil
 }
 
-func (s *Settings) openSessionKey(c *Client) (err error) {
+func (s *SignInSettings) openSessionKey(c *SignInClient) (err error) {
 	tooShort := fmt.Errorf("the key needs at least %d bytes; create it with `openssl rand -hex 32`", minSessionKey)
 	if s.sessionKeyFile == "" {
 		return fmt.Errorf("--oidc-session-key-file: %w", tooShort)
@@ -131,7 +131,7 @@ func (s *Settings) openSessionKey(c *Client) (err error) {
 	return err
 }
 
-func (s *Settings) openClientSecret(c *Client) (err error) {
+func (s *SignInSettings) openClientSecret(c *SignInClient) (err error) {
 	if s.clientSecretFile == "" {
 		return nil
 	}
@@ -152,7 +152,7 @@ func (s *Settings) openClientSecret(c *Client) (err error) {
 	return err
 }
 
-func (s *Settings) openCA(c *Config) error {
+func (s *SignInSettings) openCA(c *SignInConfig) error {
 	c.HTTP = &http.Client{Timeout: providerTimeout}
 
 	if s.caFile == "" {

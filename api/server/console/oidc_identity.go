@@ -1,4 +1,4 @@
-package signin
+package console
 
 import (
 	"cmp"
@@ -34,7 +34,7 @@ type person struct {
 type claims map[string]json.RawMessage
 
 // identify redeems an authorization code, and returns the name and groups of the person who signed in.
-func (c *Client) identify(ctx context.Context, p pendingAttempt, code string) (person, error) {
+func (c *SignInClient) identify(ctx context.Context, p pendingAttempt, code string) (person, error) {
 	provider, err := c.discover(ctx)
 	if err != nil {
 		return person{}, err
@@ -45,7 +45,7 @@ func (c *Client) identify(ctx context.Context, p pendingAttempt, code string) (p
 	}
 	found, err := c.verify(ctx, provider, token, p.Nonce)
 	if err != nil {
-		return person{}, fmt.Errorf("%w: invalid ID token: %w", ErrRejected, err)
+		return person{}, fmt.Errorf("%w: invalid ID token: %w", ErrSignInRejected, err)
 	}
 	if err := c.complete(ctx, provider, token, found); err != nil {
 		return person{}, err
@@ -61,7 +61,7 @@ func (c *Client) identify(ctx context.Context, p pendingAttempt, code string) (p
 }
 
 // complete adds the claims that a provider may leave out of the ID token in the authorization code flow.
-func (c *Client) complete(ctx context.Context, provider *oidc.Provider, token *oauth2.Token, found claims) error {
+func (c *SignInClient) complete(ctx context.Context, provider *oidc.Provider, token *oauth2.Token, found claims) error {
 	groups := c.config.GroupsClaim
 	lacksAccess := found.list(groups) == nil || groups == claimEmail && found[claimEmailVerified] == nil
 	var err error
@@ -79,7 +79,7 @@ func (c *Client) complete(ctx context.Context, provider *oidc.Provider, token *o
 
 // addFromAccessToken copies the groups from the access token, which is the only place where Keycloak puts
 // realm_access.roles by default. It reports false unless the provider signed that token for this person and client.
-func (c *Client) addFromAccessToken(ctx context.Context, provider *oidc.Provider, token *oauth2.Token, found claims) bool {
+func (c *SignInClient) addFromAccessToken(ctx context.Context, provider *oidc.Provider, token *oauth2.Token, found claims) bool {
 	// The audience of an access token is a resource server, so the client is checked in the claim azp instead.
 	verified, err := provider.Verifier(&oidc.Config{SkipClientIDCheck: true, Now: c.config.Now}).Verify(ctx, token.AccessToken)
 	var access claims
@@ -98,14 +98,14 @@ func exchangeError(err error) error {
 	case !ok:
 		return fmt.Errorf("redeem the code: %w", err)
 	case refused.ErrorCode == "invalid_grant":
-		return ErrStale
+		return ErrSignInStale
 	case refused.ErrorCode == "":
 		return fmt.Errorf("redeem the code: the provider answered %s", refused.Response.Status)
 	}
-	return fmt.Errorf("%w: the provider answered %.100s; check the client ID, the client secret and the redirect URL", ErrRejected, refused.ErrorCode)
+	return fmt.Errorf("%w: the provider answered %.100s; check the client ID, the client secret and the redirect URL", ErrSignInRejected, refused.ErrorCode)
 }
 
-func (c *Client) verify(ctx context.Context, provider *oidc.Provider, token *oauth2.Token, nonce string) (found claims, err error) {
+func (c *SignInClient) verify(ctx context.Context, provider *oidc.Provider, token *oauth2.Token, nonce string) (found claims, err error) {
 	raw, _ := token.Extra("id_token").(string)
 	id, err := provider.Verifier(&oidc.Config{ClientID: c.config.ClientID, Now: c.config.Now}).Verify(ctx, raw)
 	if err != nil {
@@ -128,7 +128,7 @@ func (c *Client) verify(ctx context.Context, provider *oidc.Provider, token *oau
 // admit returns ErrNoAccess unless the person is in a group that the configuration maps to a scope (a set of
 // permissions). It removes the unmapped groups from who.Groups, because the full list might not fit in the session
 // cookie.
-func (c *Client) admit(who *person) error {
+func (c *SignInClient) admit(who *person) error {
 	total := len(who.Groups)
 	who.Groups = slices.DeleteFunc(who.Groups, func(group string) bool { return len(c.config.Groups[group]) == 0 })
 	switch {

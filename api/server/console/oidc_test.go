@@ -1,6 +1,6 @@
 //go:build verify
 
-package signin_test
+package console_test
 
 import (
 	"fmt"
@@ -20,7 +20,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/api/server/console/signin"
+	"example.com/fairlead/api/server/console"
 	"example.com/fairlead/internal/addons/definition"
 	"example.com/fairlead/internal/pkg/testutil/gittest"
 )
@@ -260,8 +260,8 @@ func (w *world) tokensKeepWorking(t *testing.T) {
 }
 
 func TestInvalidFlagsAreNamed(t *testing.T) {
-	open := func(flags ...string) (*signin.Client, error) {
-		var s signin.Settings
+	open := func(flags ...string) (*console.SignInClient, error) {
+		var s console.SignInSettings
 		f := pflag.NewFlagSet("api", pflag.ContinueOnError)
 		s.AddFlags(f)
 		must(t, f.Parse(flags))

@@ -1,4 +1,4 @@
-package signin
+package console
 
 import (
 	"crypto/aes"
@@ -39,7 +39,7 @@ type envelope[T any] struct {
 // newSealer derives the encryption key from the session key, the issuer and the client ID. Changing the issuer or
 // client thus invalidates existing sessions. That is intended: a session holds the user's group names, which could
 // mean something else to the new issuer or client.
-func newSealer(c *Config, sessionKey []byte) (sealer, error) {
+func newSealer(c *SignInConfig, sessionKey []byte) (sealer, error) {
 	key, err := hkdf.Key(sha256.New, sessionKey, nil, c.Issuer+" "+c.ClientID, sha256.Size)
 	if err != nil {
 		return sealer{}, err

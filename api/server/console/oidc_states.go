@@ -1,4 +1,4 @@
-package signin
+package console
 
 import (
 	"context"
@@ -27,16 +27,16 @@ const (
 // conflictBackoff retries long enough for a whole team to sign in at once.
 var conflictBackoff = wait.Backoff{Steps: 12, Duration: 10 * time.Millisecond, Factor: 1.4, Jitter: 1}
 
-// States records the OAuth state values of recent sign-ins as annotations on one Kubernetes Lease, so that
+// SignInStates records the OAuth state values of recent sign-ins as annotations on one Kubernetes Lease, so that
 // every replica rejects a replayed callback.
-type States struct {
+type SignInStates struct {
 	// Client must not read from a cache.
 	Client    client.Client
 	Namespace string
 }
 
-// use records state as used. It returns ErrStale if the state was used before.
-func (s *States) use(ctx context.Context, state string, now time.Time) error {
+// use records state as used. It returns ErrSignInStale if the state was used before.
+func (s *SignInStates) use(ctx context.Context, state string, now time.Time) error {
 	key := fmt.Sprintf("%s%.12x", statePrefix, sha256.Sum256([]byte(state)))
 	lostRace := func(err error) bool { return apierrors.IsConflict(err) || apierrors.IsAlreadyExists(err) }
 	err := retry.OnError(conflictBackoff, lostRace, func() error {
@@ -45,21 +45,21 @@ func (s *States) use(ctx context.Context, state string, now time.Time) error {
 			return err
 		}
 		if lease.Annotations[key] != "" {
-			return ErrStale
+			return ErrSignInStale
 		}
 		maps.DeleteFunc(lease.Annotations, func(key, value string) bool {
 			expiry, _ := time.Parse(time.RFC3339, value)
 			return strings.HasPrefix(key, statePrefix) && expiry.Before(now)
 		})
-		// A sign-in attempt expires after AttemptTTL. Keep the record twice as long, in case the replicas' clocks
+		// A sign-in attempt expires after SignInAttemptTTL. Keep the record twice as long, in case the replicas' clocks
 		// differ.
-		metav1.SetMetaDataAnnotation(&lease.ObjectMeta, key, now.Add(2*AttemptTTL).UTC().Format(time.RFC3339))
+		metav1.SetMetaDataAnnotation(&lease.ObjectMeta, key, now.Add(2*SignInAttemptTTL).UTC().Format(time.RFC3339))
 		if lease.ResourceVersion == "" {
 			return s.Client.Create(ctx, lease)
 		}
 		return s.Client.Update(ctx, lease)
 	})
-	if err != nil && !errors.Is(err, ErrStale) {
+	if err != nil && !errors.Is(err, ErrSignInStale) {
 		return fmt.Errorf("record the sign-in on Lease %s/%s: %w", s.Namespace, leaseName, err)
 	}
 	return err

@@ -8,4 +8,4 @@
 //
 // The session is an encrypted HttpOnly cookie that any replica accepts, but not as a bearer token. A person's leases
 // show the client oidc:NAME#ID, and are never shared with a token or another person of the same name.
-package signin
+package console

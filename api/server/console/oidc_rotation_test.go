@@ -1,6 +1,6 @@
 //go:build verify
 
-package signin_test
+package console_test
 
 import (
 	"net/http"
