@@ -11,8 +11,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/bench/internal/harness/dice"
-	"example.com/fairlead/bench/internal/harness/interrupt"
+	"example.com/fairlead/bench/internal/harness"
 	"example.com/fairlead/temporal/wire"
 )
 
@@ -20,7 +19,7 @@ import (
 type fault struct {
 	kill killPoint
 	// interruption happens at the first write of an operation, starting from the write with the number `from`.
-	interruption interrupt.Kind
+	interruption harness.Interruption
 	from         int
 }
 
@@ -31,8 +30,8 @@ func drawInterruptions(seed uint64, writes []int, n int) (faults []fault) {
 		n = len(writes)
 	}
 
-	d := dice.New(seed, "interruptions")
-	kinds := interrupt.Kinds()
+	d := harness.NewDice(seed, "interruptions")
+	kinds := harness.Interruptions()
 
 	var left []int
 
@@ -84,7 +83,7 @@ func (l *lifecycle) beforeWrite(ctx context.Context, n int, write string) error 
 		return client.IgnoreNotFound(err)
 	}
 
-	operation, found, err := interrupt.Find(ctx, l.temporal, wire.AddonID(wire.AddonRef{Name: a.Name, UID: string(a.UID)}))
+	operation, found, err := harness.FindOperation(ctx, l.temporal, wire.AddonID(wire.AddonRef{Name: a.Name, UID: string(a.UID)}))
 	if err != nil || !found {
 		return err
 	}
@@ -108,7 +107,7 @@ func (l *lifecycle) beforeWrite(ctx context.Context, n int, write string) error 
 
 // sweepUnlessCanceled runs the sweep if the child ends before its parent's interruption reaches it. Only the sweep
 // restarts that parent, and the slot's Schedule is too slow. A canceled child must restart its parent without help.
-func (l *lifecycle) sweepUnlessCanceled(ctx context.Context, o interrupt.Operation) {
+func (l *lifecycle) sweepUnlessCanceled(ctx context.Context, o harness.Operation) {
 	if temporal.IsCanceledError(l.temporal.GetWorkflow(ctx, o.Child.GetWorkflowId(), "").Get(ctx, nil)) {
 		return
 	}

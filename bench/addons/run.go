@@ -17,9 +17,7 @@ import (
 	"k8s.io/client-go/metadata"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"example.com/fairlead/bench/internal/harness/dice"
-	"example.com/fairlead/bench/internal/harness/history"
-	"example.com/fairlead/bench/internal/harness/interrupt"
+	"example.com/fairlead/bench/internal/harness"
 	"example.com/fairlead/internal/pkg/kube"
 )
 
@@ -55,7 +53,7 @@ type run struct {
 	objects metadata.Interface
 	cluster *cluster
 	stop    func(error)
-	hits    interrupt.Tally
+	hits    harness.InterruptionTally
 
 	mu           sync.Mutex
 	result       *result
@@ -70,7 +68,7 @@ func runAll(ctx context.Context, o options) (*result, error) {
 		options: o, start: time.Now(), log: slog.New(slog.DiscardHandler), canary: fmt.Sprintf("CANARY%016x", o.seed),
 		stop: stop, killsByWrite: map[string]int{}, result: &result{counts: map[verdict]int{}, steps: map[int]bool{}},
 	}
-	r.secrets = history.Disguises(r.canary)
+	r.secrets = harness.Disguises(r.canary)
 	err := r.run(ctx)
 	if why := context.Cause(ctx); why != nil {
 		err = why // any other error is a consequence of this one
@@ -212,7 +210,7 @@ func drawKillPoints(seed uint64, writes, n int) (points []killPoint) {
 	for i := range writes {
 		all = append(all, killPoint{i + 1, false}, killPoint{i + 1, true})
 	}
-	d := dice.New(seed, "blows")
+	d := harness.NewDice(seed, "blows")
 	for i := len(all) - 1; i > 0; i-- {
 		j := d.Below(i + 1)
 		all[i], all[j] = all[j], all[i]

@@ -8,7 +8,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"example.com/fairlead/bench/internal/harness/interrupt"
+	"example.com/fairlead/bench/internal/harness"
 )
 
 func TestKillPointsSurroundEachWrite(t *testing.T) {
@@ -39,12 +39,12 @@ func TestInterruptionsCoverEachWriteAndKind(t *testing.T) {
 		t.Errorf("interruptions by write (-want +got):\n%s", diff)
 	}
 
-	var kinds []interrupt.Kind
+	var kinds []harness.Interruption
 	for _, f := range drawInterruptions(7, []int{3}, 1) {
 		kinds = append(kinds, f.interruption)
 	}
 
-	if diff := cmp.Diff(interrupt.Kinds(), kinds); diff != "" {
+	if diff := cmp.Diff(harness.Interruptions(), kinds); diff != "" {
 		t.Errorf("kinds in the shortest run (-want +got):\n%s", diff)
 	}
 }

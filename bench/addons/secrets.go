@@ -15,7 +15,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"example.com/fairlead/bench/internal/harness/history"
+	"example.com/fairlead/bench/internal/harness"
 	"example.com/fairlead/temporal/wire"
 )
 
@@ -55,7 +55,7 @@ func (l *lifecycle) searchHistories(ctx context.Context) error {
 		return err
 	}
 
-	for _, id := range history.Children(runs) {
+	for _, id := range harness.ChildWorkflows(runs) {
 		if _, err := l.searchWorkflow(ctx, id, nil); err != nil {
 			return err
 		}
@@ -65,17 +65,17 @@ func (l *lifecycle) searchHistories(ctx context.Context) error {
 }
 
 // searchWorkflow waits until a workflow has closed, and checks and returns its runs. They must include the known ones.
-func (l *lifecycle) searchWorkflow(ctx context.Context, id string, known []string) (runs history.ByRun, err error) {
+func (l *lifecycle) searchWorkflow(ctx context.Context, id string, known []string) (runs harness.EventsByRun, err error) {
 	var last error
 
 	// The export does not use the poll's context, whose deadline would replace the last error.
 	err = l.poll(ctx, func(context.Context) (bool, error) {
-		runs, last = history.Export(ctx, l.temporal, l.slot.name, id, known)
+		runs, last = harness.ExportHistory(ctx, l.temporal, l.slot.name, id, known)
 		return last == nil, nil
 	})
 
 	switch {
-	case errors.Is(last, history.ErrOpen):
+	case errors.Is(last, harness.ErrWorkflowOpen):
 		return nil, violated(leftBehind, "workflow %s is still open", id)
 	case err != nil:
 		return nil, fmt.Errorf("export the histories of %s: %w (last: %w)", id, err, last)
@@ -85,7 +85,7 @@ func (l *lifecycle) searchWorkflow(ctx context.Context, id string, known []strin
 		l.hits.Add(events)
 
 		for _, e := range events {
-			for kind, problem := range map[verdict]string{secretLeaked: history.Problem(e, l.secrets), otherViolation: history.FailedTask(e)} {
+			for kind, problem := range map[verdict]string{secretLeaked: harness.EventProblem(e, l.secrets), otherViolation: harness.FailedTask(e)} {
 				if problem != "" {
 					return nil, violated(kind, "event %d (%s) of run %s of %s %s", e.GetEventId(), e.GetEventType(), run, id, problem)
 				}

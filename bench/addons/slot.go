@@ -13,8 +13,7 @@ import (
 	"k8s.io/client-go/tools/clientcmd"
 	clientcmdapi "k8s.io/client-go/tools/clientcmd/api"
 
-	"example.com/fairlead/bench/internal/harness/dice"
-	"example.com/fairlead/bench/internal/harness/supervisor"
+	"example.com/fairlead/bench/internal/harness"
 	"example.com/fairlead/temporal/conn"
 )
 
@@ -45,16 +44,16 @@ func (r *run) openSlot(ctx context.Context, i int) (*slot, error) {
 	if s.temporal, err = conn.Dial(ctx, conn.Options{Address: r.stack.address, Namespace: s.name, Log: r.log}); err != nil {
 		return nil, errors.Join(err, s.close())
 	}
-	for component, p := range map[string]*supervisor.Program{"worker": worker, "starter": starter} {
-		pauses := dice.New(s.seed, s.name, component)
+	for component, p := range map[string]*harness.Program{"worker": worker, "starter": starter} {
+		pauses := harness.NewDice(s.seed, s.name, component)
 		s.programs.Go(func() { p.Supervise(ctx, func() time.Duration { return pauses.Between(0, time.Second) }) })
 	}
 	return s, nil
 }
 
 // program configures a Fairlead component for this slot. An exit without a kill stops the run.
-func (s *slot) program(component string, more ...string) *supervisor.Program {
-	return &supervisor.Program{
+func (s *slot) program(component string, more ...string) *harness.Program {
+	return &harness.Program{
 		Name: s.name + "-" + component, Log: filepath.Join(s.dir, s.name+"-"+component+".log"), OnExit: s.stop,
 		Command: append([]string{
 			filepath.Join(s.binDir, "fairlead"), component, "--only", "addons",
@@ -64,7 +63,7 @@ func (s *slot) program(component string, more ...string) *supervisor.Program {
 }
 
 // route starts the gate g, and gives the program p a kubeconfig that points to that gate.
-func (s *slot) route(p *supervisor.Program, g *gate) error {
+func (s *slot) route(p *harness.Program, g *gate) error {
 	gateURL, server, err := s.stack.startGate(g)
 	if err != nil {
 		return err

@@ -17,8 +17,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"example.com/fairlead/bench/internal/harness/history"
-	"example.com/fairlead/bench/internal/harness/interrupt"
+	"example.com/fairlead/bench/internal/harness"
 	"example.com/fairlead/deploy/local/controlplane"
 	"example.com/fairlead/internal/pkg/kube"
 	"example.com/fairlead/starter"
@@ -85,7 +84,7 @@ type run struct {
 	signaller *starter.Signaller
 	observer  *observer
 	progress  *progress
-	hits      interrupt.Tally
+	hits      harness.InterruptionTally
 	worker    *program
 	starter   *program
 
@@ -109,7 +108,7 @@ func runAll(ctx context.Context, o options) (result, error) {
 		options: o, canary: fmt.Sprintf("CANARY%016x", o.seed), stop: stop,
 		slots: make(chan struct{}, concurrent), exports: make(chan struct{}, exporters), idle: make(chan struct{}),
 	}
-	r.secrets = history.Disguises(r.canary)
+	r.secrets = harness.Disguises(r.canary)
 	err := r.run(ctx)
 	return r.result, err
 }

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/bench/internal/harness/dice"
+	"example.com/fairlead/bench/internal/harness"
 )
 
 // Faults inside a fake cloud. They add to the faults that inject.go injects into provider calls.
@@ -87,7 +87,7 @@ func (r *run) startCloud(ctx context.Context, name, dir string) (fakeCloud, erro
 		mu.Lock()
 		defer mu.Unlock()
 		calls[method]++
-		f := draw(dice.New(r.seed, "cloud", name, method, calls[method]), choices)
+		f := draw(harness.NewDice(r.seed, "cloud", name, method, calls[method]), choices)
 		if f != "" {
 			r.progress.event(f)
 		}

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"example.com/fairlead/bench/internal/harness/dice"
+	"example.com/fairlead/bench/internal/harness"
 )
 
 // fault is a fault injected into one provider call.
@@ -73,7 +73,7 @@ func lostAttempt(seed uint64, lifecycle string) (scriptID string, n int, f fault
 	if n, err := strconv.Atoi(lifecycle); err == nil && n <= forcedLifecycles {
 		return lifecycle + ".1", 0, forcedFaults[n%len(forcedFaults)]
 	}
-	d := dice.New(seed, "lost attempt", lifecycle)
+	d := harness.NewDice(seed, "lost attempt", lifecycle)
 	if !d.Chance(45) {
 		return "", 0, faultNone
 	}
@@ -115,12 +115,12 @@ func drawFault(seed uint64, scriptID string, m method, n int) fault {
 		return f
 	}
 
-	return draw(dice.New(seed, "fault", scriptID, m, n), otherFaults[m])
+	return draw(harness.NewDice(seed, "fault", scriptID, m, n), otherFaults[m])
 }
 
 // delayOf picks the random delay for a provider call that has faultSlow or faultLandsLate.
 func delayOf(seed uint64, scriptID string, m method, n int) time.Duration {
-	d := dice.New(seed, "delay", scriptID, m, n)
+	d := harness.NewDice(seed, "delay", scriptID, m, n)
 	if m == methodCreate && d.Chance(40) {
 		return d.Between(5*time.Second, 55*time.Second)
 	}

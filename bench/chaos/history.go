@@ -8,7 +8,7 @@ import (
 
 	historypb "go.temporal.io/api/history/v1"
 
-	"example.com/fairlead/bench/internal/harness/history"
+	"example.com/fairlead/bench/internal/harness"
 	"example.com/fairlead/temporal/wire"
 )
 
@@ -20,7 +20,7 @@ func (a *actor) readHistories(ctx context.Context) error {
 		return err
 	}
 
-	for _, id := range history.Children(runs) {
+	for _, id := range harness.ChildWorkflows(runs) {
 		if _, err := a.readWorkflow(ctx, id, nil); err != nil {
 			return err
 		}
@@ -32,7 +32,7 @@ func (a *actor) readHistories(ctx context.Context) error {
 }
 
 // readWorkflow waits until a workflow has closed, and checks and returns its runs. They must include the known ones.
-func (a *actor) readWorkflow(ctx context.Context, id string, known []string) (runs history.ByRun, err error) {
+func (a *actor) readWorkflow(ctx context.Context, id string, known []string) (runs harness.EventsByRun, err error) {
 	a.exports <- struct{}{}
 	defer func() { <-a.exports }()
 
@@ -40,10 +40,10 @@ func (a *actor) readWorkflow(ctx context.Context, id string, known []string) (ru
 	defer cancel()
 
 	err = retry(limited, "export the histories of "+id, func(ctx context.Context) (err error) {
-		runs, err = history.Export(ctx, a.temporal, temporalNamespace, id, known)
+		runs, err = harness.ExportHistory(ctx, a.temporal, temporalNamespace, id, known)
 		return err
 	})
-	if errors.Is(err, history.ErrOpen) && ctx.Err() == nil {
+	if errors.Is(err, harness.ErrWorkflowOpen) && ctx.Err() == nil {
 		a.fail(&violation{stuck, a.ref.UID, "the object is deleted, but " + id + " is still open"})
 	}
 
@@ -58,7 +58,7 @@ func (a *actor) readWorkflow(ctx context.Context, id string, known []string) (ru
 // checkHistory checks one workflow run. uid is the UID of the workflow's Proxy, or empty for a sweep.
 func (r *run) checkHistory(id, runID, uid string, events []*historypb.HistoryEvent) {
 	for _, e := range events {
-		if problem := cmp.Or(history.Problem(e, r.secrets), history.FailedTask(e)); problem != "" {
+		if problem := cmp.Or(harness.EventProblem(e, r.secrets), harness.FailedTask(e)); problem != "" {
 			r.fail(&violation{broken, uid, fmt.Sprintf("event %d (%s) of run %s of %s %s", e.GetEventId(), e.GetEventType(), runID, id, problem)})
 		}
 	}

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/bench/internal/harness/interrupt"
+	"example.com/fairlead/bench/internal/harness"
 	"example.com/fairlead/temporal/wire"
 )
 
@@ -25,14 +25,14 @@ func (a *actor) interruptOperation(ctx context.Context, st step) error {
 		}
 	}
 
-	a.interruptNext(ctx, interrupt.Kind(st.do))
+	a.interruptNext(ctx, harness.Interruption(st.do))
 
 	return nil
 }
 
 // interruptNext waits for an open operation, and interrupts it. It gives up after operationTimeout, or once the object
 // is deleted.
-func (a *actor) interruptNext(ctx context.Context, kind interrupt.Kind) {
+func (a *actor) interruptNext(ctx context.Context, kind harness.Interruption) {
 	ctx, cancel := context.WithTimeout(ctx, operationTimeout)
 	defer cancel()
 
@@ -44,16 +44,16 @@ func (a *actor) interruptNext(ctx context.Context, kind interrupt.Kind) {
 }
 
 // tryInterrupt returns false if no operation is open, or Temporal is down.
-func (a *actor) tryInterrupt(ctx context.Context, kind interrupt.Kind) bool {
-	operation, found, err := interrupt.Find(ctx, a.temporal, wire.ProxyID(a.ref))
+func (a *actor) tryInterrupt(ctx context.Context, kind harness.Interruption) bool {
+	operation, found, err := harness.FindOperation(ctx, a.temporal, wire.ProxyID(a.ref))
 	if err != nil || !found {
 		return false
 	}
 
 	switch kind {
-	case interrupt.TerminateParent:
+	case harness.TerminateParent:
 		a.observer.disturb(a.ref.UID, actTerminate)
-	case interrupt.CancelParent:
+	case harness.CancelParent:
 		a.observer.disturb(a.ref.UID, actCancel)
 	}
 

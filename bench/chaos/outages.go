@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"example.com/fairlead/bench/internal/harness/dice"
+	"example.com/fairlead/bench/internal/harness"
 )
 
 // outage is a fault injected into a whole component.
@@ -36,7 +36,7 @@ var laterOutages = []weighted[outage]{{50, killWorker}, {18, killStarter}, {18, 
 
 // nthOutage draws the nth outage, counted from 0.
 func nthOutage(seed uint64, n int) scheduledOutage {
-	d := dice.New(seed, "blow", n)
+	d := harness.NewDice(seed, "blow", n)
 	o := scheduledOutage{duration: d.Between(0, 3*time.Second)}
 	if n < len(firstOutages) {
 		o.after, o.outage = d.Between(3*time.Second, 7*time.Second), firstOutages[n]

@@ -12,13 +12,12 @@ import (
 	"sync/atomic"
 	"time"
 
-	"example.com/fairlead/bench/internal/harness/dice"
-	"example.com/fairlead/bench/internal/harness/supervisor"
+	"example.com/fairlead/bench/internal/harness"
 )
 
 // program is a role (worker or starter) that runs in a child process, and is restarted whenever it exits.
 type program struct {
-	supervisor.Program
+	harness.Program
 
 	crashes atomic.Int64 // exits caused by an injected crash
 	done    chan struct{}
@@ -39,8 +38,8 @@ func startProgram(ctx context.Context, dir, name, role string, s roleSettings) (
 		return nil, fmt.Errorf("write the settings of %s: %w", name, err)
 	}
 	p := &program{done: make(chan struct{})}
-	p.Program = supervisor.Program{Name: name, Command: []string{self, role, settings}, Log: filepath.Join(dir, name+".log"), OnExit: p.exited}
-	pauses := dice.New(s.Seed, "pauses", name)
+	p.Program = harness.Program{Name: name, Command: []string{self, role, settings}, Log: filepath.Join(dir, name+".log"), OnExit: p.exited}
+	pauses := harness.NewDice(s.Seed, "pauses", name)
 	go func() {
 		defer close(p.done)
 		p.Supervise(ctx, func() time.Duration { return pauses.Between(50*time.Millisecond, 2*time.Second) })

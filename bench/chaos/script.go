@@ -5,8 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"example.com/fairlead/bench/internal/harness/dice"
-	"example.com/fairlead/bench/internal/harness/interrupt"
+	"example.com/fairlead/bench/internal/harness"
 )
 
 // action is an operation on an object, its instance or its workflow.
@@ -29,10 +28,10 @@ const (
 	actReset          action = "reset the workflow"
 
 	// These wait for an open child workflow.
-	actTerminateChild  = action(interrupt.TerminateChild)
-	actCancelChild     = action(interrupt.CancelChild)
-	actTerminateParent = action(interrupt.TerminateParent)
-	actCancelParent    = action(interrupt.CancelParent)
+	actTerminateChild  = action(harness.TerminateChild)
+	actCancelChild     = action(harness.CancelChild)
+	actTerminateParent = action(harness.TerminateParent)
+	actCancelParent    = action(harness.CancelParent)
 )
 
 var actions = []weighted[action]{
@@ -87,7 +86,7 @@ type objectScript struct {
 	steps                       []step
 	ending                      ending
 	// whileDeleting, if set, interrupts the operation that is open after the deletion.
-	whileDeleting interrupt.Kind
+	whileDeleting harness.Interruption
 }
 
 // script describes one lifecycle: a sequence of Proxy objects that are created and deleted in turn under the same
@@ -99,7 +98,7 @@ type script struct {
 
 // newScript generates the random script of a lifecycle from the seed.
 func newScript(seed uint64, lifecycle int) script {
-	d := dice.New(seed, "script", lifecycle)
+	d := harness.NewDice(seed, "script", lifecycle)
 	s := script{lifecycle: lifecycle}
 	n := 1
 	if d.Chance(20) {
@@ -117,7 +116,7 @@ func newScript(seed uint64, lifecycle int) script {
 	return s
 }
 
-func newObjectScript(d *dice.Dice, last bool) objectScript {
+func newObjectScript(d *harness.Dice, last bool) objectScript {
 	l := objectScript{secretAuth: d.Chance(40), secretCloudInit: d.Chance(40)}
 	if d.Chance(30) {
 		l.drain = d.Between(0, 3*time.Second)
@@ -131,14 +130,14 @@ func newObjectScript(d *dice.Dice, last bool) objectScript {
 	}
 	l.ending = draw(d, endings)
 
-	if kinds := interrupt.Kinds(); d.Chance(25) {
+	if kinds := harness.Interruptions(); d.Chance(25) {
 		l.whileDeleting = kinds[d.Below(len(kinds))]
 	}
 
 	return l
 }
 
-func newStep(d *dice.Dice) step {
+func newStep(d *harness.Dice) step {
 	s := step{do: draw(d, actions), duration: d.Between(200*time.Millisecond, 3*time.Second), roll: d.Next(), once: draw(d, preconditions)}
 	if s.do == actReboot {
 		s.once = onceReady // a reboot has no effect unless the proxy is running

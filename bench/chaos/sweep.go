@@ -11,7 +11,7 @@ import (
 	temporalclient "go.temporal.io/sdk/client"
 	"go.temporal.io/sdk/temporal"
 
-	"example.com/fairlead/bench/internal/harness/history"
+	"example.com/fairlead/bench/internal/harness"
 	"example.com/fairlead/temporal/wire"
 )
 
@@ -61,7 +61,7 @@ func (r *run) sweepOnce(ctx context.Context, o temporalclient.StartWorkflowOptio
 		workflow += " failed"
 	}
 
-	events, err := history.Events(ctx, r.temporal, o.ID, sweep.GetRunID())
+	events, err := harness.RunEvents(ctx, r.temporal, o.ID, sweep.GetRunID())
 	if err != nil {
 		return err
 	}

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"testing"
 
-	"example.com/fairlead/bench/internal/harness/history"
+	"example.com/fairlead/bench/internal/harness"
 )
 
 func TestRetryReportsTheLastCompleteAttempt(t *testing.T) {
@@ -17,14 +17,14 @@ func TestRetryReportsTheLastCompleteAttempt(t *testing.T) {
 	err := retry(ctx, "export", func(attempt context.Context) error {
 		attempts++
 		if attempts == 1 {
-			return history.ErrOpen
+			return harness.ErrWorkflowOpen
 		}
 
 		cancel()
 
 		return attempt.Err()
 	})
-	if !errors.Is(err, history.ErrOpen) {
-		t.Errorf("error = %v, want %v", err, history.ErrOpen)
+	if !errors.Is(err, harness.ErrWorkflowOpen) {
+		t.Errorf("error = %v, want %v", err, harness.ErrWorkflowOpen)
 	}
 }

@@ -1,6 +1,6 @@
 package main
 
-import "example.com/fairlead/bench/internal/harness/dice"
+import "example.com/fairlead/bench/internal/harness"
 
 // weighted is a choice and its relative probability.
 type weighted[T any] struct {
@@ -8,6 +8,6 @@ type weighted[T any] struct {
 	value  T
 }
 
-func draw[T any](d *dice.Dice, choices []weighted[T]) T {
+func draw[T any](d *harness.Dice, choices []weighted[T]) T {
 	return choices[d.Side(len(choices), func(i int) int { return choices[i].weight })].value
 }

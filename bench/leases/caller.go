@@ -11,7 +11,7 @@ import (
 	"net/http"
 	"time"
 
-	"example.com/fairlead/bench/internal/harness/dice"
+	"example.com/fairlead/bench/internal/harness"
 )
 
 const (
@@ -29,7 +29,7 @@ type caller struct {
 	http  *http.Client
 	token string
 	urls  []string
-	dice  *dice.Dice
+	dice  *harness.Dice
 	// failed is the index of the replica that failed the previous request, or -1.
 	failed int
 }
@@ -48,7 +48,7 @@ type request struct {
 	unforwarded bool
 }
 
-func newCaller(now func() time.Duration, token string, urls []string, d *dice.Dice) *caller {
+func newCaller(now func() time.Duration, token string, urls []string, d *harness.Dice) *caller {
 	return &caller{now: now, token: token, urls: urls, dice: d, failed: -1, http: &http.Client{
 		Transport: &http.Transport{DialContext: (&net.Dialer{Timeout: dialTimeout}).DialContext, MaxIdleConnsPerHost: 1},
 	}}

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"example.com/fairlead/bench/internal/harness/dice"
+	"example.com/fairlead/bench/internal/harness"
 )
 
 // crawler is a client that uses leases and verifies that the API retains what it acknowledged. It sends one
@@ -18,7 +18,7 @@ type crawler struct {
 	*phase
 
 	name string
-	dice *dice.Dice
+	dice *harness.Dice
 
 	held map[string]*grant
 	// sessions maps a session's name to its proxy. The entry is deleted if a lease request for the session gets
@@ -70,7 +70,7 @@ const (
 func (p *phase) newCrawler(i int) *crawler {
 	name := crawlerName(i)
 	return &crawler{
-		caller: p.newCaller(name), phase: p, name: name, dice: dice.New(p.seed, p.name, name),
+		caller: p.newCaller(name), phase: p, name: name, dice: harness.NewDice(p.seed, p.name, name),
 		held: map[string]*grant{}, sessions: map[string]string{}, released: map[string]time.Duration{}, audits: make(chan *sync.WaitGroup, 1),
 		moved: map[sessionTarget]string{},
 	}

@@ -6,13 +6,13 @@ import (
 	"net/http"
 	"time"
 
-	"example.com/fairlead/bench/internal/harness/dice"
+	"example.com/fairlead/bench/internal/harness"
 )
 
 // killSingle kills the only replica after a random delay, restarts it at once, and measures the time until it
 // serves.
 func (p *phase) killSingle(ctx context.Context, n int) error {
-	d := dice.New(p.seed, p.name, "kill", n)
+	d := harness.NewDice(p.seed, p.name, "kill", n)
 	if err := sleep(ctx, d.Between(300*time.Millisecond, 2500*time.Millisecond)); err != nil {
 		return err
 	}
@@ -49,20 +49,20 @@ var leaderFaults = []fault{faultKill, faultPause, faultPartition}
 
 // nthFault returns the nth fault and its duration.
 func nthFault(seed uint64, n int) (fault, time.Duration) {
-	d := dice.New(seed, "round", n/len(leaderFaults))
+	d := harness.NewDice(seed, "round", n/len(leaderFaults))
 	left := append([]fault(nil), leaderFaults...)
 	for i := len(left) - 1; i > 0; i-- {
 		j := d.Below(i + 1)
 		left[i], left[j] = left[j], left[i]
 	}
-	return left[n%len(leaderFaults)], dice.New(seed, "blow", n).Between(3*time.Second, 8*time.Second)
+	return left[n%len(leaderFaults)], harness.NewDice(seed, "blow", n).Between(3*time.Second, 8*time.Second)
 }
 
 // failOver injects the nth fault into the leader, measures the time until another replica serves, and heals the
 // fault.
 func (p *phase) failOver(ctx context.Context, n int) error {
 	kind, duration := nthFault(p.seed, n)
-	if err := sleep(ctx, dice.New(p.seed, p.name, "pause", n).Between(500*time.Millisecond, 2500*time.Millisecond)); err != nil {
+	if err := sleep(ctx, harness.NewDice(p.seed, p.name, "pause", n).Between(500*time.Millisecond, 2500*time.Millisecond)); err != nil {
 		return err
 	}
 	leader, err := p.leader(ctx)

@@ -14,15 +14,14 @@ import (
 	"sync/atomic"
 	"time"
 
-	"example.com/fairlead/bench/internal/harness/dice"
-	"example.com/fairlead/bench/internal/harness/supervisor"
+	"example.com/fairlead/bench/internal/harness"
 )
 
 const gateways = 2
 
 // gateway is a `fairlead gateway` process. It reaches the API through a relay, which can cut it off.
 type gateway struct {
-	*supervisor.Program
+	*harness.Program
 	address string
 	// cut holds back all traffic while it is set, as a partition does.
 	cut atomic.Bool
@@ -41,7 +40,7 @@ func (p *phase) withGateways(ctx context.Context, use func([]*gateway) error) er
 			return err
 		}
 		name, address := fmt.Sprintf("%s-gateway-%d", p.name, i+1), fmt.Sprint("127.0.0.1:", p.stack.ports.Ports[4+i])
-		g := &gateway{address: address, Program: &supervisor.Program{
+		g := &gateway{address: address, Program: &harness.Program{
 			Name: name, Log: filepath.Join(p.dir, name+".log"), OnExit: p.stop,
 			Command: []string{filepath.Join(p.binDir, "fairlead"), "gateway", "--gateway-address", address, "--api-url", "http://" + l.Addr().String()},
 		}}
@@ -126,7 +125,7 @@ func (p *phase) strainGateways(ctx context.Context, all []*gateway) *violation {
 			})
 		}
 	}
-	d := dice.New(p.seed, p.name, "cuts")
+	d := harness.NewDice(p.seed, p.name, "cuts")
 	for sleep(ctx, d.Between(2*time.Second, 6*time.Second)) == nil {
 		g := all[d.Below(len(all))]
 		g.cut.Store(true)

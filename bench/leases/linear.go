@@ -10,7 +10,7 @@ import (
 
 	"github.com/anishathalye/porcupine"
 
-	"example.com/fairlead/bench/internal/harness/dice"
+	"example.com/fairlead/bench/internal/harness"
 )
 
 const (
@@ -58,7 +58,7 @@ func (h *history) currentEra() int {
 }
 
 // anyID returns one of a proxy's latest lease IDs, or "" if it has none.
-func (h *history) anyID(proxy string, d *dice.Dice) string {
+func (h *history) anyID(proxy string, d *harness.Dice) string {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	ids := h.ids[proxy]
@@ -108,11 +108,11 @@ type recorder struct {
 	*phase
 
 	number int
-	dice   *dice.Dice
+	dice   *harness.Dice
 }
 
 func (p *phase) newRecorder(i int) *recorder {
-	return &recorder{caller: p.newCaller(nameRecorder), phase: p, number: i, dice: dice.New(p.seed, p.name, "recorder", i)}
+	return &recorder{caller: p.newCaller(nameRecorder), phase: p, number: i, dice: harness.NewDice(p.seed, p.name, "recorder", i)}
 }
 
 var operations = []struct {

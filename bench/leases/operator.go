@@ -7,7 +7,7 @@ import (
 	"net/url"
 	"time"
 
-	"example.com/fairlead/bench/internal/harness/dice"
+	"example.com/fairlead/bench/internal/harness"
 )
 
 // operator is a client that starts and clears cooldowns. It also verifies that acknowledged cooldowns appear in
@@ -16,11 +16,11 @@ type operator struct {
 	*caller
 	*phase
 
-	dice *dice.Dice
+	dice *harness.Dice
 }
 
 func (p *phase) newOperator(i int) *operator {
-	return &operator{caller: p.newCaller(nameOperator), phase: p, dice: dice.New(p.seed, p.name, "operator", i)}
+	return &operator{caller: p.newCaller(nameOperator), phase: p, dice: harness.NewDice(p.seed, p.name, "operator", i)}
 }
 
 // work starts and clears random cooldowns until ctx is done.

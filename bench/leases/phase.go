@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"example.com/fairlead/bench/internal/harness/dice"
+	"example.com/fairlead/bench/internal/harness"
 )
 
 const (
@@ -43,7 +43,7 @@ func (r *run) newPhase(name string, replicas []*replica) *phase {
 }
 
 func (p *phase) newCaller(name string) *caller {
-	return newCaller(p.now, tokenOf(name), p.urls, dice.New(p.seed, p.name, "caller", name))
+	return newCaller(p.now, tokenOf(name), p.urls, harness.NewDice(p.seed, p.name, "caller", name))
 }
 
 // execute starts the replicas and the load, injects the faults with an audit after each, and finally checks

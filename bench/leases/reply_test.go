@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"example.com/fairlead/bench/internal/harness/dice"
+	"example.com/fairlead/bench/internal/harness"
 	"example.com/fairlead/internal/pkg/testutil/porttest"
 )
 
@@ -41,7 +41,7 @@ func TestReplyClassifiesTheOutcome(t *testing.T) {
 
 func testCaller(urls ...string) *caller {
 	start := time.Now()
-	return newCaller(func() time.Duration { return time.Since(start) }, "token", urls, dice.New(1))
+	return newCaller(func() time.Duration { return time.Since(start) }, "token", urls, harness.NewDice(1))
 }
 
 func TestDialErrorMeansNoEffect(t *testing.T) {

@@ -12,7 +12,7 @@ import (
 	"sync"
 	"time"
 
-	"example.com/fairlead/bench/internal/harness/supervisor"
+	"example.com/fairlead/bench/internal/harness"
 )
 
 type options struct {
@@ -135,7 +135,7 @@ func (r *run) runPostgresPhase(ctx context.Context) error {
 
 // replica is one `fairlead api` process.
 type replica struct {
-	*supervisor.Program
+	*harness.Program
 
 	url string
 	// link is the number of the replica's network namespace, or 0 for the host's.
@@ -151,7 +151,7 @@ func (r *run) newReplica(name, host string, port int, leases ...string) *replica
 		filepath.Join(r.binDir, "fairlead"), "api", "--kubeconfig", r.stack.kubeconfig, "--tokens", r.stack.tokens, "--targets", r.stack.targets,
 		"--http-address", address, "--temporal-address", "127.0.0.1:1", "--max-lease-ttl", "2h", "--cooldown", firstBan.String(),
 	}
-	program := &supervisor.Program{Name: name, Command: append(command, leases...), Log: filepath.Join(r.dir, name+".log"), OnExit: r.stop}
+	program := &harness.Program{Name: name, Command: append(command, leases...), Log: filepath.Join(r.dir, name+".log"), OnExit: r.stop}
 	return &replica{Program: program, url: "http://" + address}
 }
 

@@ -1,4 +1,4 @@
-package dice_test
+package harness_test
 
 import (
 	"testing"
@@ -6,11 +6,11 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"example.com/fairlead/bench/internal/harness/dice"
+	"example.com/fairlead/bench/internal/harness"
 )
 
 // drawn returns a sample of every kind of draw.
-func drawn(d *dice.Dice) []any {
+func drawn(d *harness.Dice) []any {
 	var all []any
 	for range 20 {
 		all = append(all, d.Next(), d.Below(7), d.Chance(50), d.Between(time.Second, time.Minute))
@@ -19,11 +19,11 @@ func drawn(d *dice.Dice) []any {
 }
 
 func TestSameSeedAndPathRepeat(t *testing.T) {
-	first := drawn(dice.New(7, "a", 1))
-	if diff := cmp.Diff(first, drawn(dice.New(7, "a", 1))); diff != "" {
+	first := drawn(harness.NewDice(7, "a", 1))
+	if diff := cmp.Diff(first, drawn(harness.NewDice(7, "a", 1))); diff != "" {
 		t.Errorf("the same seed and path draw something else (-first +second):\n%s", diff)
 	}
-	for _, other := range []*dice.Dice{dice.New(8, "a", 1), dice.New(7, "b", 1), dice.New(7, "a", 2)} {
+	for _, other := range []*harness.Dice{harness.NewDice(8, "a", 1), harness.NewDice(7, "b", 1), harness.NewDice(7, "a", 2)} {
 		if cmp.Equal(first, drawn(other)) {
 			t.Error("another seed or path draws the same")
 		}
@@ -31,7 +31,7 @@ func TestSameSeedAndPathRepeat(t *testing.T) {
 }
 
 func TestDrawsAreWithinBounds(t *testing.T) {
-	d := dice.New(1)
+	d := harness.NewDice(1)
 	seen := map[time.Duration]bool{}
 	for range 1000 {
 		got := d.Between(2*time.Millisecond, 4*time.Millisecond)
@@ -49,7 +49,7 @@ func TestDrawsAreWithinBounds(t *testing.T) {
 }
 
 func TestSideFollowsTheWeights(t *testing.T) {
-	d := dice.New(1)
+	d := harness.NewDice(1)
 	weights := []int{1, 0, 3}
 	var counts [3]int
 	for range 4000 {

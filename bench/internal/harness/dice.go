@@ -1,5 +1,5 @@
 // Package dice provides seeded random streams, so that a chaos run can be repeated.
-package dice
+package harness
 
 import (
 	"crypto/sha256"
@@ -15,8 +15,8 @@ type Dice struct {
 	n   int
 }
 
-// New returns the stream for a seed and a path.
-func New(seed uint64, path ...any) *Dice {
+// NewDice returns the stream for a seed and a path.
+func NewDice(seed uint64, path ...any) *Dice {
 	return &Dice{key: fmt.Sprint(append([]any{seed}, path...)...)}
 }
 

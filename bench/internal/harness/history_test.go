@@ -1,4 +1,4 @@
-package history
+package harness
 
 import (
 	"encoding/base64"
@@ -44,7 +44,7 @@ func TestProblem(t *testing.T) {
 		{"a large event", payload(strings.Repeat("x", maxEvent)), "bytes"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			if got := Problem(tt.event, Disguises(canary)); (got == "") != (tt.says == "") || !strings.Contains(got, tt.says) {
+			if got := EventProblem(tt.event, Disguises(canary)); (got == "") != (tt.says == "") || !strings.Contains(got, tt.says) {
 				t.Errorf("the verdict is %q, want %q", got, tt.says)
 			}
 		})
@@ -98,7 +98,7 @@ func TestLinks(t *testing.T) {
 		{"another event", &historypb.HistoryEvent{}, nil},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			if diff := cmp.Diff(tt.want, Links(tt.event), cmpopts.EquateEmpty()); diff != "" {
+			if diff := cmp.Diff(tt.want, LinkedRuns(tt.event), cmpopts.EquateEmpty()); diff != "" {
 				t.Errorf("runs (-want +got):\n%s", diff)
 			}
 		})

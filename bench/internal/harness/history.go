@@ -1,6 +1,6 @@
 // Package history exports workflow histories and checks them for secrets, oversized
 // events and failed workflow tasks.
-package history
+package harness
 
 import (
 	"bytes"
@@ -22,32 +22,32 @@ import (
 // maxEvent is the size limit of a history event, in bytes.
 const maxEvent = 64 << 10
 
-// ErrOpen means that a workflow is still running.
-var ErrOpen = errors.New("the workflow is still open")
+// ErrWorkflowOpen means that a workflow is still running.
+var ErrWorkflowOpen = errors.New("the workflow is still open")
 
-// ByRun holds the events of a workflow by run ID.
-type ByRun map[string][]*historypb.HistoryEvent
+// EventsByRun holds the events of a workflow by run ID.
+type EventsByRun map[string][]*historypb.HistoryEvent
 
-// Export returns every run of a closed workflow, or none if the workflow does not exist. Temporal's list of runs is
-// eventually consistent, so Export fails while the list lacks a run that a history links to, or a known one. Pass the
+// ExportHistory returns every run of a closed workflow, or none if the workflow does not exist. Temporal's list of runs is
+// eventually consistent, so ExportHistory fails while the list lacks a run that a history links to, or a known one. Pass the
 // runs that were terminated, canceled or reset as known, because they may have no link.
-func Export(ctx context.Context, c client.Client, namespace, id string, known []string) (ByRun, error) {
+func ExportHistory(ctx context.Context, c client.Client, namespace, id string, known []string) (EventsByRun, error) {
 	listed, err := listRuns(ctx, c, namespace, id)
 	if err != nil {
 		return nil, err
 	}
 
-	runs := ByRun{}
+	runs := EventsByRun{}
 	known = slices.Clone(known)
 
 	for runID := range listed {
-		runs[runID], err = Events(ctx, c, id, runID)
+		runs[runID], err = RunEvents(ctx, c, id, runID)
 		if err != nil {
 			return nil, err
 		}
 
 		for _, e := range runs[runID] {
-			known = append(known, Links(e)...)
+			known = append(known, LinkedRuns(e)...)
 		}
 	}
 
@@ -60,8 +60,8 @@ func Export(ctx context.Context, c client.Client, namespace, id string, known []
 	return runs, nil
 }
 
-// Events returns the history of one run.
-func Events(ctx context.Context, c client.Client, id, runID string) (all []*historypb.HistoryEvent, err error) {
+// RunEvents returns the history of one run.
+func RunEvents(ctx context.Context, c client.Client, id, runID string) (all []*historypb.HistoryEvent, err error) {
 	for events := c.GetWorkflowHistory(ctx, id, runID, false, enumspb.HISTORY_EVENT_FILTER_TYPE_ALL_EVENT); events.HasNext(); {
 		e, err := events.Next()
 		if err != nil {
@@ -74,9 +74,9 @@ func Events(ctx context.Context, c client.Client, id, runID string) (all []*hist
 	return all, nil
 }
 
-// Children returns the distinct IDs of the child workflows that the runs have requested. A parent that is terminated
+// ChildWorkflows returns the distinct IDs of the child workflows that the runs have requested. A parent that is terminated
 // may never record that its child started.
-func Children(runs ByRun) (ids []string) {
+func ChildWorkflows(runs EventsByRun) (ids []string) {
 	for _, events := range runs {
 		for _, e := range events {
 			if child := e.GetStartChildWorkflowExecutionInitiatedEventAttributes(); child != nil {
@@ -102,7 +102,7 @@ func listRuns(ctx context.Context, c client.Client, namespace, id string) (map[s
 	}
 
 	if desc.Status == enumspb.WORKFLOW_EXECUTION_STATUS_RUNNING {
-		return nil, ErrOpen
+		return nil, ErrWorkflowOpen
 	}
 
 	runs := map[string]bool{}
@@ -125,8 +125,8 @@ func listRuns(ctx context.Context, c client.Client, namespace, id string) (map[s
 	return runs, nil
 }
 
-// Links returns the IDs of the runs that an event refers to through continue-as-new or a reset.
-func Links(e *historypb.HistoryEvent) []string {
+// LinkedRuns returns the IDs of the runs that an event refers to through continue-as-new or a reset.
+func LinkedRuns(e *historypb.HistoryEvent) []string {
 	started := e.GetWorkflowExecutionStartedEventAttributes()
 	reset := e.GetWorkflowTaskFailedEventAttributes()
 	all := []string{
@@ -136,10 +136,10 @@ func Links(e *historypb.HistoryEvent) []string {
 	return slices.DeleteFunc(all, func(runID string) bool { return runID == "" })
 }
 
-// Problem returns a description of the problem if the event is too large or contains one of the given secrets.
+// EventProblem returns a description of the problem if the event is too large or contains one of the given secrets.
 // Otherwise it returns "". Build the secrets argument with Disguises: payloads are JSON, so a secret in a byte
 // slice appears as base64.
-func Problem(e *historypb.HistoryEvent, secrets [][]byte) string {
+func EventProblem(e *historypb.HistoryEvent, secrets [][]byte) string {
 	data, err := proto.Marshal(e)
 	if err != nil {
 		return "cannot be encoded: " + err.Error()

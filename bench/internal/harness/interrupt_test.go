@@ -1,4 +1,4 @@
-package interrupt
+package harness
 
 import (
 	"slices"
@@ -17,14 +17,14 @@ func TestOnlyOurInterruptionsOfOpenOperationsCount(t *testing.T) {
 		closed = `{"eventType":"ChildWorkflowExecutionCompleted"},`
 	)
 
-	terminated := func(k Kind) string {
+	terminated := func(k Interruption) string {
 		return `{"eventType":"WorkflowExecutionTerminated","workflowExecutionTerminatedEventAttributes":{"reason":"` + string(k) + `"}}`
 	}
-	canceled := func(k Kind) string {
+	canceled := func(k Interruption) string {
 		return `{"eventType":"WorkflowExecutionCancelRequested","workflowExecutionCancelRequestedEventAttributes":{"cause":"` + string(k) + `"}}`
 	}
 
-	var tally Tally
+	var tally InterruptionTally
 
 	for _, events := range []string{
 		child + terminated(TerminateChild),

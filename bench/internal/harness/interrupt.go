@@ -1,6 +1,6 @@
 // Package interrupt terminates or cancels an operation or its parent, as a user can in the Temporal UI. An operation
 // is a child of an object's workflow.
-package interrupt
+package harness
 
 import (
 	"cmp"
@@ -20,30 +20,32 @@ import (
 	"go.temporal.io/sdk/client"
 )
 
-// Kind is a way to interrupt an operation. It is also the reason that the history records.
-type Kind string
+// Interruption is a way to interrupt an operation. It is also the reason that the history records.
+type Interruption string
 
 // The kinds of interruption.
 const (
-	TerminateChild  Kind = "terminate a child"
-	CancelChild     Kind = "cancel a child"
-	TerminateParent Kind = "terminate its parent"
-	CancelParent    Kind = "cancel its parent"
+	TerminateChild  Interruption = "terminate a child"
+	CancelChild     Interruption = "cancel a child"
+	TerminateParent Interruption = "terminate its parent"
+	CancelParent    Interruption = "cancel its parent"
 )
 
-// Kinds returns every Kind.
-func Kinds() []Kind { return []Kind{TerminateChild, CancelChild, TerminateParent, CancelParent} }
+// Interruptions returns every Kind.
+func Interruptions() []Interruption {
+	return []Interruption{TerminateChild, CancelChild, TerminateParent, CancelParent}
+}
 
 // OfParent reports whether k acts on the object's workflow.
-func (k Kind) OfParent() bool { return k == TerminateParent || k == CancelParent }
+func (k Interruption) OfParent() bool { return k == TerminateParent || k == CancelParent }
 
 // Operation is a child workflow that was seen open.
 type Operation struct {
 	Parent, Child *commonpb.WorkflowExecution
 }
 
-// Find returns the open child of a running workflow, if there is one.
-func Find(ctx context.Context, c client.Client, parentID string) (o Operation, found bool, err error) {
+// FindOperation returns the open child of a running workflow, if there is one.
+func FindOperation(ctx context.Context, c client.Client, parentID string) (o Operation, found bool, err error) {
 	parent, err := c.DescribeWorkflow(ctx, parentID, "")
 	if _, missing := errors.AsType[*serviceerror.NotFound](err); missing {
 		return o, false, nil
@@ -65,8 +67,8 @@ func Find(ctx context.Context, c client.Client, parentID string) (o Operation, f
 	return o, false, nil
 }
 
-// Interrupt sends the request. The operation may have ended meanwhile, so only Hits shows whether it came in time.
-func (o Operation) Interrupt(ctx context.Context, c client.Client, namespace string, k Kind) (err error) {
+// Interrupt sends the request. The operation may have ended meanwhile, so only InterruptionHits shows whether it came in time.
+func (o Operation) Interrupt(ctx context.Context, c client.Client, namespace string, k Interruption) (err error) {
 	target := o.Child
 	if k.OfParent() {
 		target = o.Parent
@@ -87,19 +89,19 @@ func (o Operation) Interrupt(ctx context.Context, c client.Client, namespace str
 	return err
 }
 
-// Hit is an interruption that arrived during an operation.
-type Hit struct {
-	Kind Kind
+// InterruptionHit is an interruption that arrived during an operation.
+type InterruptionHit struct {
+	Kind Interruption
 	// Operation is the child's workflow type.
 	Operation string
 }
 
-// Hits returns the interruptions in the history of one run, of a parent or a child.
-func Hits(run []*historypb.HistoryEvent) (hits []Hit) {
+// InterruptionHits returns the interruptions in the history of one run, of a parent or a child.
+func InterruptionHits(run []*historypb.HistoryEvent) (hits []InterruptionHit) {
 	operation := ""
 
 	for _, e := range run {
-		var reason Kind
+		var reason Interruption
 
 		switch e.GetEventType() {
 		case enumspb.EVENT_TYPE_WORKFLOW_EXECUTION_STARTED:
@@ -112,36 +114,36 @@ func Hits(run []*historypb.HistoryEvent) (hits []Hit) {
 			enumspb.EVENT_TYPE_CHILD_WORKFLOW_EXECUTION_CANCELED, enumspb.EVENT_TYPE_CHILD_WORKFLOW_EXECUTION_TERMINATED:
 			operation = ""
 		case enumspb.EVENT_TYPE_WORKFLOW_EXECUTION_TERMINATED:
-			reason = Kind(e.GetWorkflowExecutionTerminatedEventAttributes().GetReason())
+			reason = Interruption(e.GetWorkflowExecutionTerminatedEventAttributes().GetReason())
 		case enumspb.EVENT_TYPE_WORKFLOW_EXECUTION_CANCEL_REQUESTED:
-			reason = Kind(e.GetWorkflowExecutionCancelRequestedEventAttributes().GetCause())
+			reason = Interruption(e.GetWorkflowExecutionCancelRequestedEventAttributes().GetCause())
 		}
 
-		if operation != "" && slices.Contains(Kinds(), reason) {
-			hits = append(hits, Hit{reason, operation})
+		if operation != "" && slices.Contains(Interruptions(), reason) {
+			hits = append(hits, InterruptionHit{reason, operation})
 		}
 	}
 
 	return hits
 }
 
-// Tally counts hits. It is safe for concurrent use.
-type Tally struct {
+// InterruptionTally counts hits. It is safe for concurrent use.
+type InterruptionTally struct {
 	mu   sync.Mutex
-	hits []Hit
+	hits []InterruptionHit
 }
 
 // Add counts the hits in the history of one run.
-func (t *Tally) Add(run []*historypb.HistoryEvent) {
+func (t *InterruptionTally) Add(run []*historypb.HistoryEvent) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 
-	t.hits = append(t.hits, Hits(run)...)
+	t.hits = append(t.hits, InterruptionHits(run)...)
 }
 
 // Missing returns the kinds that never hit.
-func (t *Tally) Missing() (kinds []string) {
-	for _, k := range Kinds() {
+func (t *InterruptionTally) Missing() (kinds []string) {
+	for _, k := range Interruptions() {
 		if len(t.byOperation(k)) == 0 {
 			kinds = append(kinds, string(k))
 		}
@@ -151,10 +153,10 @@ func (t *Tally) Missing() (kinds []string) {
 }
 
 // String returns a line for a run's summary.
-func (t *Tally) String() string {
+func (t *InterruptionTally) String() string {
 	var kinds []string
 
-	for _, k := range Kinds() {
+	for _, k := range Interruptions() {
 		var parts []string
 
 		counts := t.byOperation(k)
@@ -168,7 +170,7 @@ func (t *Tally) String() string {
 	return "interruptions that hit: " + strings.Join(kinds, ", ")
 }
 
-func (t *Tally) byOperation(k Kind) map[string]int {
+func (t *InterruptionTally) byOperation(k Interruption) map[string]int {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 

@@ -1,5 +1,5 @@
 // Package supervisor runs the processes that the chaos tests kill, pause and restart.
-package supervisor
+package harness
 
 import (
 	"bytes"
