@@ -16,5 +16,5 @@ var version = "dev"
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM)
 	context.AfterFunc(ctx, stop) // a second Ctrl-C exits immediately
-	os.Exit(cli.Run(ctx, version))
+	os.Exit(cmd.Run(ctx, version))
 }

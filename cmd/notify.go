@@ -1,4 +1,4 @@
-package cli
+package cmd
 
 import (
 	"context"
@@ -8,7 +8,6 @@ import (
 
 	"example.com/fairlead/api/client"
 	apicli "example.com/fairlead/cmd/cli"
-	"example.com/fairlead/cmd/configure"
 )
 
 func notifyCommand() *cobra.Command {
@@ -37,6 +36,6 @@ func notifyCommand() *cobra.Command {
 	})
 	cmd := &cobra.Command{Use: "notify", Short: "Add, list, remove and test the receivers of notifications", Args: cobra.NoArgs, RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() }}
 	cmd.AddCommand(test)
-	cmd.AddCommand(configure.ReceiverCommands()...)
+	cmd.AddCommand(newReceiverCommands()...)
 	return cmd
 }

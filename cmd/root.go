@@ -1,5 +1,5 @@
-// Package cli defines the fairlead command tree.
-package cli
+// Package cmd defines the fairlead command tree.
+package cmd
 
 import (
 	"cmp"
@@ -16,7 +16,6 @@ import (
 	"example.com/fairlead/cmd/addoncli"
 	"example.com/fairlead/cmd/app"
 	"example.com/fairlead/cmd/backup"
-	"example.com/fairlead/cmd/configure"
 	"example.com/fairlead/cmd/connect"
 	"example.com/fairlead/cmd/dev"
 	"example.com/fairlead/cmd/leasecli"
@@ -82,8 +81,8 @@ over HTTP. It also installs cluster add-ons from Helm charts and git repositorie
 		leasecli.StatusCommand(),
 		leasecli.TrafficCommand(),
 		sitesCommand(),
-		configure.TokenCommand(),
-		configure.ProviderCommand(),
+		newTokenCommand(),
+		newProviderCommand(),
 		contextCommand(),
 		consoleCommand(),
 		usageCommand(),

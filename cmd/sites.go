@@ -1,14 +1,13 @@
-package cli
+package cmd
 
 import (
 	"github.com/spf13/cobra"
 
-	"example.com/fairlead/cmd/configure"
 	"example.com/fairlead/cmd/leasecli"
 )
 
 func sitesCommand() *cobra.Command {
 	cmd := leasecli.SitesCommand()
-	cmd.AddCommand(configure.SiteCommands()...)
+	cmd.AddCommand(newSiteCommands()...)
 	return cmd
 }

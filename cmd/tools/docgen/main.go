@@ -34,7 +34,7 @@ func run(args []string) error {
 
 	module := os.DirFS(".")
 	pages := map[string]func() (string, error){
-		"cli":           func() (string, error) { return cliPage(cli.NewCommand("dev")), nil },
+		"cli":           func() (string, error) { return cliPage(cmd.NewCommand("dev")), nil },
 		"configuration": func() (string, error) { return sourcePage("Configuration files", "Field", configurationSections) },
 		"reasons":       func() (string, error) { return sourcePage("Reasons and remedies", "Reason", reasonSections) },
 		"events": func() (string, error) {

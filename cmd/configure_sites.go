@@ -1,4 +1,4 @@
-package configure
+package cmd
 
 import (
 	"context"
@@ -15,8 +15,8 @@ import (
 
 var hyphenated = regexp.MustCompile(`-[a-z]`)
 
-// SiteCommands returns the subcommands of `fairlead sites`.
-func SiteCommands() []*cobra.Command {
+// newSiteCommands returns the subcommands of `fairlead sites`.
+func newSiteCommands() []*cobra.Command {
 	list := listCommand("List the sites' limits, ban rules and settings", (*client.Client).ConfiguredSites, func(cmd *cobra.Command, sites []client.ConfiguredSite) error {
 		t := cli.NewTable(cmd.OutOrStdout(), "TARGET", "SETTINGS")
 		for _, s := range sites {

@@ -1,4 +1,4 @@
-package configure
+package cmd
 
 import (
 	"cmp"
@@ -15,8 +15,8 @@ import (
 
 const timeLayout = "2006-01-02 15:04:05Z"
 
-// TokenCommand returns `fairlead token`.
-func TokenCommand() *cobra.Command {
+// newTokenCommand returns `fairlead token`.
+func newTokenCommand() *cobra.Command {
 	revoke := &cobra.Command{
 		Use:     "revoke NAME",
 		Aliases: []string{"rm"},

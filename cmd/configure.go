@@ -1,5 +1,5 @@
 // Package configure has the commands that change tokens, sites, providers and notification receivers through the API.
-package configure
+package cmd
 
 import (
 	"context"

@@ -1,4 +1,4 @@
-package configure
+package cmd
 
 import (
 	"cmp"
@@ -13,8 +13,8 @@ import (
 	"example.com/fairlead/cmd/cli"
 )
 
-// ProviderCommand returns `fairlead provider`.
-func ProviderCommand() *cobra.Command {
+// newProviderCommand returns `fairlead provider`.
+func newProviderCommand() *cobra.Command {
 	remove := &cobra.Command{
 		Use:     "rm NAME",
 		Aliases: []string{"remove", "delete"},

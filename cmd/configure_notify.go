@@ -1,4 +1,4 @@
-package configure
+package cmd
 
 import (
 	"cmp"
@@ -12,8 +12,8 @@ import (
 	"example.com/fairlead/cmd/cli"
 )
 
-// ReceiverCommands returns the subcommands of `fairlead notify` that manage receivers.
-func ReceiverCommands() []*cobra.Command {
+// newReceiverCommands returns the subcommands of `fairlead notify` that manage receivers.
+func newReceiverCommands() []*cobra.Command {
 	remove := &cobra.Command{
 		Use:     "rm NAME",
 		Aliases: []string{"remove", "delete"},

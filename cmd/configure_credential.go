@@ -1,4 +1,4 @@
-package configure
+package cmd
 
 import (
 	"errors"
