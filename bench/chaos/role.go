@@ -26,7 +26,7 @@ import (
 	"example.com/fairlead/activities/provider/providertest"
 	"example.com/fairlead/activities/proxy"
 	"example.com/fairlead/activities/sweep"
-	"example.com/fairlead/cmd/app/clouds"
+	"example.com/fairlead/cmd/app"
 	"example.com/fairlead/internal/pkg/kube"
 	"example.com/fairlead/starter"
 	"example.com/fairlead/temporal/conn"
@@ -191,7 +191,7 @@ func (c *component) faultyProviders() (*provider.Registry, error) {
 	inner := process.Builder(process.Options{ClusterID: c.cluster, Command: []string{self, roleProxy, strconv.Itoa(c.Owner)}})
 	kind := process.Type
 	if c.Cloud != "" {
-		kind, inner = c.Cloud, clouds.Builders(c.cluster)[c.Cloud]
+		kind, inner = c.Cloud, app.CloudBuilders(c.cluster)[c.Cloud]
 	}
 	build := func(name string, settings json.RawMessage) (provider.Provider, error) {
 		inside, err := inner(name, settings)

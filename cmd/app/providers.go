@@ -10,12 +10,11 @@ import (
 	"example.com/fairlead/activities/provider/kubernetes"
 	"example.com/fairlead/activities/provider/kvm"
 	"example.com/fairlead/activities/provider/process"
-	"example.com/fairlead/cmd/app/clouds"
 )
 
 // builders returns a builder for each provider type.
 func (r *runner) builders(clusterID string) map[string]provider.Builder {
-	all := clouds.Builders(clusterID)
+	all := CloudBuilders(clusterID)
 	all[process.Type] = process.Builder(process.Options{ClusterID: clusterID})
 	all[kubernetes.Type] = kubernetes.Builder(r.rest, clusterID)
 	all[kvm.Type] = kvm.Builder(clusterID)

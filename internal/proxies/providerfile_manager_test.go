@@ -18,7 +18,7 @@ import (
 	"example.com/fairlead/activities/provider/process"
 	api "example.com/fairlead/api/client"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/cmd/app/clouds"
+	"example.com/fairlead/cmd/app"
 	"example.com/fairlead/deploy/local/fakes/gce"
 	"example.com/fairlead/deploy/local/fakes/hetzner"
 	"example.com/fairlead/internal/pkg/kube"
@@ -49,7 +49,7 @@ func newManager(t *testing.T) *provider.FileManager {
 	m := &provider.FileManager{StateDir: t.TempDir(), Live: fake.NewClientBuilder().WithScheme(scheme).Build()}
 	m.Path = filepath.Join(m.StateDir, "providers.yaml")
 	check(t, os.WriteFile(m.Path, []byte(noProviders), 0o600))
-	builders := clouds.Builders("test")
+	builders := app.CloudBuilders("test")
 	builders[process.Type] = process.Builder(process.Options{ClusterID: "test"})
 	m.Registry, err = provider.Load(m.Path, builders, slog.New(slog.DiscardHandler))
 	check(t, err)

@@ -1,5 +1,5 @@
 // Package clouds registers the providers for public clouds, some of whose packages are internal.
-package clouds
+package app
 
 import (
 	"example.com/fairlead/activities/provider"
@@ -8,8 +8,8 @@ import (
 	"example.com/fairlead/activities/provider/hetzner"
 )
 
-// Builders returns the builder of each cloud's provider type, for a cluster.
-func Builders(clusterID string) map[string]provider.Builder {
+// CloudBuilders returns the builder of each cloud's provider type, for a cluster.
+func CloudBuilders(clusterID string) map[string]provider.Builder {
 	return map[string]provider.Builder{
 		ec2.Type:     ec2.Builder(clusterID),
 		gcp.Type:     gcp.Builder(clusterID),
