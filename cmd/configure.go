@@ -12,7 +12,6 @@ import (
 
 	"example.com/fairlead/api/client"
 	"example.com/fairlead/cmd/cli"
-	"example.com/fairlead/cmd/cli/prompt"
 )
 
 func group(use, short string, commands ...*cobra.Command) *cobra.Command {
@@ -97,7 +96,7 @@ func removing(cmd *cobra.Command, remove removal) *cobra.Command {
 			return err
 		}
 		if !*yes {
-			if err := prompt.Confirm(cmd); err != nil {
+			if err := cli.Confirm(cmd); err != nil {
 				return err
 			}
 		}

@@ -15,7 +15,6 @@ import (
 
 	"example.com/fairlead/api/client"
 	"example.com/fairlead/cmd/cli"
-	"example.com/fairlead/cmd/cli/prompt"
 )
 
 const flagThisCluster = "this-cluster"
@@ -145,7 +144,7 @@ func (in *installOptions) chooseClusters(ctx context.Context, api *client.Client
 
 	question := fmt.Sprintf("Install it in this cluster only (%s), or in all (also %s)? [this/all]", trial.PossibleReach.Here, strings.Join(others, ", "))
 
-	answer, err := prompt.Answer(out.cmd, sanitize(question))
+	answer, err := cli.Answer(out.cmd, sanitize(question))
 	if err == nil && answer != "this" && answer != "all" {
 		return fmt.Errorf("canceled; answer this or all, or pass --%s or --%s", flagThisCluster, flagAllClusters)
 	}

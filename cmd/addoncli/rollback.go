@@ -15,7 +15,6 @@ import (
 
 	"example.com/fairlead/api/client"
 	"example.com/fairlead/cmd/cli"
-	"example.com/fairlead/cmd/cli/prompt"
 )
 
 const (
@@ -194,7 +193,7 @@ func (r *rollbackOptions) confirm(cmd *cobra.Command, a client.AddonDetails) err
 	case r.plan != "":
 		return fmt.Errorf("the plan of this rollback is %s, not %s: review it before approving", a.Plan.Hash, sanitize(r.plan))
 	case !r.yes && r.terminal(cmd.InOrStdin()):
-		return prompt.Continue(cmd)
+		return cli.Continue(cmd)
 	case a.RequiresHash:
 		return fmt.Errorf("%s; %w: repeat the command with --%s %s",
 			sanitize(cmp.Or(a.Risk, "the rollback deletes and recreates objects")), client.ErrHashRequired, flagPlan, a.Plan.Hash)

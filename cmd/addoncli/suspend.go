@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"example.com/fairlead/api/client"
-	"example.com/fairlead/cmd/cli/prompt"
+	"example.com/fairlead/cmd/cli"
 )
 
 // ErrPausedLocally means that `suspend` could not commit, and paused the add-on with an annotation instead.
@@ -43,7 +43,7 @@ func (c commands) suspend() *cobra.Command {
 		}
 
 		if !*yes && out.atTerminal {
-			if err := prompt.Continue(cmd); err != nil {
+			if err := cli.Continue(cmd); err != nil {
 				return err
 			}
 		}

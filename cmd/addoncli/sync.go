@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"example.com/fairlead/api/client"
-	"example.com/fairlead/cmd/cli/prompt"
+	"example.com/fairlead/cmd/cli"
 	"example.com/fairlead/cmd/contexts"
 )
 
@@ -160,7 +160,7 @@ func (s *syncOptions) confirm(ctx context.Context, api *client.Client, cmd *cobr
 
 	switch {
 	case attended && (!named || a.Rejected != ""):
-		return prompt.Continue(cmd)
+		return cli.Continue(cmd)
 	case a.RequiresHash && !named:
 		return hashRequired(cmd, a)
 	}

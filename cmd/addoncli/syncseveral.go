@@ -12,7 +12,6 @@ import (
 
 	"example.com/fairlead/api/client"
 	"example.com/fairlead/cmd/cli"
-	"example.com/fairlead/cmd/cli/prompt"
 	"example.com/fairlead/cmd/contexts"
 )
 
@@ -84,7 +83,7 @@ func (s *syncOptions) confirmSeveral(cmd *cobra.Command, clusters []*contexts.Cl
 		return fmt.Errorf("cannot prompt for confirmation; pass --%s", flagYes)
 	}
 
-	return prompt.Ask(cmd, "Approve on "+strings.Join(approving, ", ")+"?")
+	return cli.Ask(cmd, "Approve on "+strings.Join(approving, ", ")+"?")
 }
 
 // approveShown approves the plan with the given hash, and describes the result.

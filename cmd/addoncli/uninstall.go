@@ -11,7 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"example.com/fairlead/api/client"
-	"example.com/fairlead/cmd/cli/prompt"
+	"example.com/fairlead/cmd/cli"
 )
 
 const (
@@ -136,7 +136,7 @@ func confirmRemoval(cmd *cobra.Command, reach *client.Reach) error {
 		}
 	}
 
-	return prompt.Continue(cmd)
+	return cli.Continue(cmd)
 }
 
 // summary names the objects that will be deleted and retained. It returns an error if the uninstall is refused.

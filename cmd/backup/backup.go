@@ -15,7 +15,6 @@ import (
 
 	apiclient "example.com/fairlead/api/client"
 	"example.com/fairlead/cmd/cli"
-	"example.com/fairlead/cmd/cli/localserver"
 	"example.com/fairlead/cmd/contexts"
 	"example.com/fairlead/internal/pkg/kube"
 )
@@ -49,7 +48,7 @@ func (s *servers) addFlags(f *pflag.FlagSet) {
 
 // cluster returns a client and the address of the API server.
 func (s *servers) cluster(cmd *cobra.Command) (client.Client, string, error) {
-	kubeconfig, err := contexts.Kubeconfig(cmd.Flags(), localserver.Kubeconfig(s.kubeconfig))
+	kubeconfig, err := contexts.Kubeconfig(cmd.Flags(), cli.ServerKubeconfig(s.kubeconfig))
 	if err != nil {
 		return nil, "", err
 	}

@@ -10,14 +10,14 @@ import (
 
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"example.com/fairlead/cmd/cli/localserver"
+	"example.com/fairlead/cmd/cli"
 	"example.com/fairlead/internal/pkg/kube"
 )
 
 func checkNotRestoring(ctx context.Context, c client.Reader) error {
 	_, takeover, err := kube.ClusterID(ctx, c)
 	if err == nil && takeover.ClusterID != "" && takeover.Finished.IsZero() {
-		return localserver.ErrRestoring
+		return cli.ErrRestoring
 	}
 	return err
 }
@@ -36,16 +36,16 @@ func (f *file) protectEarlier(path string) error {
 	switch {
 	case emptied && sameCluster:
 		// The owner deleted the last pool. Tokens and limits still change, so the backups go on.
-		aside := localserver.EmptiedPrefix + f.Created.Format("2006-01-02T150405Z") + ".backup"
+		aside := cli.EmptiedPrefix + f.Created.Format("2006-01-02T150405Z") + ".backup"
 		return os.Rename(name, filepath.Join(filepath.Dir(path), aside))
 	case emptied:
 		// A new etcd has a new cluster ID.
-		return fmt.Errorf("%w; restore %s, or move the backups away to start afresh", localserver.ErrLost, name)
+		return fmt.Errorf("%w; restore %s, or move the backups away to start afresh", cli.ErrStateLost, name)
 	case sameCluster:
 		return nil
 	case f.unconfigured():
 		// This may be the replacement of a lost server. A copy of its backup would overwrite the one that it needs.
-		return localserver.ErrEmpty
+		return cli.ErrStateEmpty
 	case latest != nil:
 		return os.Rename(name, strings.TrimSuffix(name, ".backup")+"-"+latest.id+".backup")
 	}

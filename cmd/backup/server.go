@@ -13,7 +13,7 @@ import (
 	"strings"
 	"time"
 
-	"example.com/fairlead/cmd/cli/localserver"
+	"example.com/fairlead/cmd/cli"
 	"example.com/fairlead/internal/pkg/fileutil/reload"
 )
 
@@ -37,7 +37,7 @@ var (
 type serverState struct {
 	StateDir string      `json:"stateDir"`
 	Files    []stateFile `json:"files"`
-	// Settings are those of localserver.Server.
+	// Settings are those of cli.LocalServer.
 	Settings []string `json:"settings,omitempty"`
 	// Omitted has the absolute paths of the files that the server may need, and that are not in Files.
 	Omitted []string `json:"omitted,omitempty"`
@@ -51,19 +51,19 @@ type stateFile struct {
 }
 
 // localServer returns the running server that the command addresses. Its StateDir is "" if there is none.
-func (s *servers) localServer() (localserver.Server, error) {
+func (s *servers) localServer() (cli.LocalServer, error) {
 	if s.stateDir != "" {
-		server, ok := localserver.In(s.stateDir)
+		server, ok := cli.ServerIn(s.stateDir)
 		if !ok {
 			return server, fmt.Errorf("no fairlead server runs in %s, or you may not read that directory", s.stateDir)
 		}
 		return server, nil
 	}
-	server, _ := localserver.Find()
+	server, _ := cli.FindServer()
 	own, ownErr := os.Stat(server.Kubeconfig)
-	used, err := os.Stat(cmp.Or(localserver.Kubeconfig(s.kubeconfig), os.Getenv("KUBECONFIG"))) // #nosec G703 -- the user's own kubeconfig
+	used, err := os.Stat(cmp.Or(cli.ServerKubeconfig(s.kubeconfig), os.Getenv("KUBECONFIG"))) // #nosec G703 -- the user's own kubeconfig
 	if s.context != "" || ownErr != nil || err != nil || !os.SameFile(own, used) {
-		server = localserver.Server{}
+		server = cli.LocalServer{}
 	}
 	return server, nil
 }
@@ -77,7 +77,7 @@ func (s *servers) collectServer() (*serverState, error) {
 	return readServer(server)
 }
 
-func readServer(server localserver.Server) (*serverState, error) {
+func readServer(server cli.LocalServer) (*serverState, error) {
 	// The command may run as root, so it must not follow a link out of a directory that the service can write.
 	root, err := os.OpenRoot(server.StateDir)
 	if err != nil {

@@ -12,7 +12,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"example.com/fairlead/cmd/cli/localserver"
+	"example.com/fairlead/cmd/cli"
 )
 
 var savedAt = time.Date(2026, 3, 5, 12, 0, 0, 0, time.UTC)
@@ -38,7 +38,7 @@ func TestServerBackupHoldsTheConfigurationAndNamesTheRest(t *testing.T) {
 	if err := os.Symlink(filepath.Join(outside, "secret"), filepath.Join(dir, "link")); err != nil {
 		t.Fatal(err)
 	}
-	state, err := readServer(localserver.Server{StateDir: dir, Files: []string{"/etc/key.pem"}})
+	state, err := readServer(cli.LocalServer{StateDir: dir, Files: []string{"/etc/key.pem"}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -68,9 +68,9 @@ func TestRestoreSetsNewerFilesApart(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	putFiles(t, dir, later, string(generated), localserver.GeneratedFile)
+	putFiles(t, dir, later, string(generated), cli.GeneratedFile)
 
-	p, err := newFilePlan(saved, localserver.Server{StateDir: dir, Settings: []string{"--same=1"}})
+	p, err := newFilePlan(saved, cli.LocalServer{StateDir: dir, Settings: []string{"--same=1"}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -113,7 +113,7 @@ func TestPeriodicBackupDisplacesNoBetterOne(t *testing.T) {
 	pool.SetName("vendor")
 
 	stateDir := t.TempDir()
-	putFiles(t, stateDir, savedAt, `{"tokens.yaml": "2026-03-05T12:00:00Z"}`, localserver.GeneratedFile)
+	putFiles(t, stateDir, savedAt, `{"tokens.yaml": "2026-03-05T12:00:00Z"}`, cli.GeneratedFile)
 
 	initial := &serverState{StateDir: stateDir, Files: []stateFile{{Name: "tokens.yaml", Modified: savedAt}, {Name: "fullchain.pem"}}}
 	edited := &serverState{StateDir: stateDir, Files: []stateFile{{Name: "tokens.yaml", Modified: savedAt.Add(time.Minute)}}}
@@ -128,16 +128,16 @@ func TestPeriodicBackupDisplacesNoBetterOne(t *testing.T) {
 		// want is a pattern for the name of the latest backup afterwards.
 		want string
 	}{
-		{"first start", nil, of("new", initial), localserver.ErrEmpty, today},
+		{"first start", nil, of("new", initial), cli.ErrStateEmpty, today},
 		{"first token", nil, of("new", edited), nil, today},
 		{"first pool", nil, of("new", initial, pool), nil, today},
 		{"no change", of("old", edited, pool), of("old", edited, pool), nil, yesterday},
 		{"last pool deleted", of("old", initial, pool), of("old", initial), nil, "before-emptied-2026-03-05T120000Z.backup"},
 		{"still without a pool", of("old", initial), of("old", initial), nil, yesterday},
-		{"etcd lost", of("old", edited, pool), of("new", edited), localserver.ErrLost, yesterday},
+		{"etcd lost", of("old", edited, pool), of("new", edited), cli.ErrStateLost, yesterday},
 		{"etcd lost and filled again", of("old", edited, pool), of("new", edited, pool), nil, "fairlead-2026-03-04-*.backup"},
 		{"empty etcd lost", of("old", edited), of("new", edited), nil, "fairlead-2026-03-04-*.backup"},
-		{"empty etcd and files lost", of("old", edited), of("new", initial), localserver.ErrEmpty, yesterday},
+		{"empty etcd and files lost", of("old", edited), of("new", initial), cli.ErrStateEmpty, yesterday},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			dir := t.TempDir()

@@ -20,7 +20,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/wait"
 
 	apiclient "example.com/fairlead/api/client"
-	"example.com/fairlead/cmd/cli/localserver"
+	"example.com/fairlead/cmd/cli"
 	"example.com/fairlead/internal/pkg/fileutil/reload"
 )
 
@@ -41,7 +41,7 @@ type filePlan struct {
 // restoreFilesOnly writes the files of a backup without a running server, for one that cannot start because its flags
 // name some of them, such as a TLS certificate.
 func (o *restoreOptions) restoreFilesOnly(cmd *cobra.Command, backup string) error {
-	if _, running := localserver.In(o.stateDir); running || o.stateDir == "" {
+	if _, running := cli.ServerIn(o.stateDir); running || o.stateDir == "" {
 		return errors.New("--" + flagFilesOnly + " requires the --state-dir of a stopped server; for a running one, omit it")
 	}
 
@@ -61,7 +61,7 @@ func (o *restoreOptions) restoreFilesOnly(cmd *cobra.Command, backup string) err
 	}
 
 	// The flags of a stopped server are unknown. The restore of the objects compares them.
-	files, err := newFilePlan(o.filesToRestore(f.Server), localserver.Server{StateDir: dir, Settings: f.Server.Settings})
+	files, err := newFilePlan(o.filesToRestore(f.Server), cli.LocalServer{StateDir: dir, Settings: f.Server.Settings})
 	if err != nil {
 		return err
 	}
@@ -109,7 +109,7 @@ func (o *restoreOptions) filesToRestore(saved *serverState) *serverState {
 	return &selected
 }
 
-func newFilePlan(saved *serverState, server localserver.Server) (*filePlan, error) {
+func newFilePlan(saved *serverState, server cli.LocalServer) (*filePlan, error) {
 	root, err := os.OpenRoot(server.StateDir)
 	if err != nil {
 		return nil, err
@@ -139,9 +139,9 @@ func newFilePlan(saved *serverState, server localserver.Server) (*filePlan, erro
 	return p, nil
 }
 
-// readGenerated returns the content of localserver.GeneratedFile. Without it, the initial files count as the owner's.
+// readGenerated returns the content of cli.GeneratedFile. Without it, the initial files count as the owner's.
 func readGenerated(stateDir fs.FS) (generated map[string]time.Time) {
-	if data, err := fs.ReadFile(stateDir, localserver.GeneratedFile); err == nil {
+	if data, err := fs.ReadFile(stateDir, cli.GeneratedFile); err == nil {
 		_ = json.Unmarshal(data, &generated)
 	}
 
@@ -155,14 +155,14 @@ func fileGroup(name string) string {
 }
 
 // compareSettings warns of what the backup cannot restore. It returns the saved files, and one for --notify.
-func (p *filePlan) compareSettings(saved *serverState, server localserver.Server) []stateFile {
+func (p *filePlan) compareSettings(saved *serverState, server cli.LocalServer) []stateFile {
 	files := slices.Clone(saved.Files)
 	notifies := slices.ContainsFunc(server.Settings, func(s string) bool { return strings.HasPrefix(s, notifySetting) })
 	var missing []string
 	for _, setting := range saved.Settings {
 		if receivers, ok := strings.CutPrefix(setting, notifySetting); ok && !notifies {
-			files = slices.DeleteFunc(files, func(f stateFile) bool { return f.Name == localserver.ReceiversFile })
-			files = append(files, stateFile{Name: localserver.ReceiversFile, Data: []byte(receivers + "\n")})
+			files = slices.DeleteFunc(files, func(f stateFile) bool { return f.Name == cli.ReceiversFile })
+			files = append(files, stateFile{Name: cli.ReceiversFile, Data: []byte(receivers + "\n")})
 		} else if !slices.Contains(server.Settings, setting) {
 			missing = append(missing, setting)
 		}

@@ -18,7 +18,6 @@ import (
 	"github.com/spf13/pflag"
 
 	"example.com/fairlead/api/client"
-	"example.com/fairlead/cmd/cli/localserver"
 	"example.com/fairlead/cmd/contexts"
 	"example.com/fairlead/internal/pkg/plaintext"
 )
@@ -96,7 +95,7 @@ func (c *Connection) Runs(a Action) func(*cobra.Command, []string) error {
 
 // applyDefaults completes the settings from a running `fairlead server`, or else from `fairlead dev`.
 func (c *Connection) applyDefaults() {
-	if server, ok := localserver.Find(); ok {
+	if server, ok := FindServer(); ok {
 		if c.urlGiven != nil && !c.urlGiven() {
 			c.URL = server.URL
 		}

@@ -29,7 +29,6 @@ import (
 
 	"example.com/fairlead/api/client"
 	"example.com/fairlead/cmd/cli"
-	"example.com/fairlead/cmd/cli/foreground"
 	"example.com/fairlead/cmd/connect/capture"
 	"example.com/fairlead/cmd/contexts"
 	"example.com/fairlead/cmd/leasecli"
@@ -118,7 +117,7 @@ it is stopped. See docs/proxies/crawlers.md.`,
 	run := o.Runs(func(ctx context.Context, _ *client.Client, cmd *cobra.Command, args []string) error {
 		err := o.run(ctx, cmd, args)
 		if ended, ok := errors.AsType[*leasecli.Ended](err); ok && ctx.Err() != nil {
-			foreground.DieIfInterrupted(ended.Code)
+			cli.DieIfInterrupted(ended.Code)
 		}
 		return err
 	})
@@ -212,7 +211,7 @@ func (o *options) run(ctx context.Context, cmd *cobra.Command, args []string) er
 	var child *exec.Cmd
 	if len(args) > 0 {
 		var code int
-		if child, code = foreground.Find(cmd, args); child == nil {
+		if child, code = cli.FindProgram(cmd, args); child == nil {
 			return &leasecli.Ended{Code: code}
 		}
 	}
@@ -295,7 +294,7 @@ func (o *options) supervise(ctx context.Context, child *exec.Cmd, r *relay) erro
 	captured := false
 	r.capture.Successor = o.daemonServer()
 
-	code, err := foreground.RunWith(ctx, child, func() error {
+	code, err := cli.RunForegroundWith(ctx, child, func() error {
 		if o.noCapture {
 			return child.Start()
 		}

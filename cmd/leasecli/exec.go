@@ -11,7 +11,6 @@ import (
 
 	"example.com/fairlead/api/client"
 	"example.com/fairlead/cmd/cli"
-	"example.com/fairlead/cmd/cli/foreground"
 	"example.com/fairlead/cmd/contexts"
 )
 
@@ -63,7 +62,7 @@ until it responds. If the lease is lost, a warning is printed and the command ke
 }
 
 func (e *execOptions) run(ctx context.Context, api *client.Client, cmd *cobra.Command, args []string) error {
-	child, code := foreground.Find(cmd, args)
+	child, code := cli.FindProgram(cmd, args)
 	if child == nil {
 		return &Ended{code}
 	}
@@ -80,7 +79,7 @@ func (e *execOptions) run(ctx context.Context, api *client.Client, cmd *cobra.Co
 	}
 
 	stopRenewing := e.renewInBackground(cmd, lease)
-	code, err = foreground.Run(ctx, child)
+	code, err = cli.RunForeground(ctx, child)
 
 	stopRenewing()
 

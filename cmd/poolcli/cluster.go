@@ -12,7 +12,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/cmd/cli/localserver"
+	"example.com/fairlead/cmd/cli"
 	"example.com/fairlead/cmd/contexts"
 	"example.com/fairlead/internal/pkg/kube"
 	"example.com/fairlead/internal/pkg/kube/unreadable"
@@ -33,7 +33,7 @@ type cluster struct {
 
 // openCluster opens the context that flags select, or else the kubeconfig's current one.
 func openCluster(flags *pflag.FlagSet, kubeconfig string, timeout time.Duration) (*cluster, error) {
-	loader, err := contexts.Kubeconfig(flags, localserver.Kubeconfig(kubeconfig))
+	loader, err := contexts.Kubeconfig(flags, cli.ServerKubeconfig(kubeconfig))
 	if err != nil {
 		return nil, err
 	}

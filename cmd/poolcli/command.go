@@ -18,7 +18,6 @@ import (
 	apiclient "example.com/fairlead/api/client"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/cmd/cli"
-	"example.com/fairlead/cmd/cli/prompt"
 	"example.com/fairlead/internal/proxies/pools/poolimport"
 	"example.com/fairlead/internal/proxies/pools/proxylist"
 	"example.com/fairlead/internal/proxies/probe/probeplan"
@@ -85,8 +84,8 @@ kubeconfig, the command imports through the HTTP API.`,
 			i.Name = args[0]
 			i.out = cmd.OutOrStdout()
 			i.warn = cmd.PrintErrln
-			if prompt.Attended(cmd) {
-				i.ask = func() error { return prompt.Continue(cmd) }
+			if cli.Attended(cmd) {
+				i.ask = func() error { return cli.Continue(cmd) }
 			}
 
 			data, list, err := i.read(args[1], cmd.InOrStdin())

@@ -11,7 +11,6 @@ import (
 
 	"example.com/fairlead/api/client"
 	"example.com/fairlead/cmd/cli"
-	"example.com/fairlead/cmd/cli/prompt"
 )
 
 type deleter struct {
@@ -53,7 +52,7 @@ func (d *deleter) run(ctx context.Context, api *client.Client, cmd *cobra.Comman
 		return err
 	}
 	if !d.yes {
-		if err := prompt.Confirm(cmd); err != nil {
+		if err := cli.Confirm(cmd); err != nil {
 			return err
 		}
 	}

@@ -19,7 +19,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"example.com/fairlead/api/client"
-	"example.com/fairlead/cmd/cli/localserver"
+	"example.com/fairlead/cmd/cli"
 	"example.com/fairlead/internal/pkg/fileutil/atomicfile"
 	"example.com/fairlead/internal/pkg/fileutil/reload"
 	"example.com/fairlead/internal/status/attention/health"
@@ -50,16 +50,16 @@ func (o *serverOptions) prepareConfiguration() error {
 		o.generated = slices.DeleteFunc([]string{"operator.token", "tokens.yaml", "targets.yaml", "providers.yaml", "gateway-ca.crt", "gateway-ca.key"},
 			func(name string) bool { return exists(filepath.Join(o.StateDir, name)) })
 	}
-	receivers, err := os.ReadFile(filepath.Join(o.StateDir, localserver.ReceiversFile))
+	receivers, err := os.ReadFile(filepath.Join(o.StateDir, cli.ReceiversFile))
 	if names := strings.TrimSpace(string(receivers)); err == nil && names != "" && !o.flags.Changed("notify") {
 		if err := o.flags.Set("notify", names); err != nil {
-			return fmt.Errorf("read %s in %s: %w", localserver.ReceiversFile, o.StateDir, err)
+			return fmt.Errorf("read %s in %s: %w", cli.ReceiversFile, o.StateDir, err)
 		}
 	}
 	return os.MkdirAll(lastValid, 0o700)
 }
 
-// recordGenerated writes localserver.GeneratedFile after the first start.
+// recordGenerated writes cli.GeneratedFile after the first start.
 func (o *serverOptions) recordGenerated() error {
 	if len(o.generated) == 0 {
 		return nil
@@ -74,10 +74,10 @@ func (o *serverOptions) recordGenerated() error {
 	if err != nil {
 		return err
 	}
-	return atomicfile.Write(filepath.Join(o.StateDir, localserver.GeneratedFile), data, 0o600)
+	return atomicfile.Write(filepath.Join(o.StateDir, cli.GeneratedFile), data, 0o600)
 }
 
-// settings returns the fields Settings and Files of localserver.Server.
+// settings returns the fields Settings and Files of cli.LocalServer.
 func (o *serverOptions) settings() (settings, files []string) {
 	o.flags.Visit(func(f *pflag.Flag) {
 		value := f.Value.String()

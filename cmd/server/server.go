@@ -25,7 +25,7 @@ import (
 	"k8s.io/utils/clock"
 
 	"example.com/fairlead/api/client"
-	"example.com/fairlead/cmd/cli/localserver"
+	"example.com/fairlead/cmd/cli"
 	"example.com/fairlead/cmd/server/upkeep"
 	"example.com/fairlead/deploy/local"
 	"example.com/fairlead/deploy/local/child"
@@ -261,10 +261,10 @@ func (o *serverOptions) serve(ctx context.Context, stack *local.Stack, report *P
 	}
 	env.Console.GatewayURL = o.gatewayURL
 	env.ConsoleURL = o.apiURL
-	self := localserver.Server{PID: os.Getpid(), URL: env.APIURL, TokenFile: env.APITokenFile, Kubeconfig: Absolute(stack.Kubeconfig), Gateway: o.gatewayURL}
+	self := cli.LocalServer{PID: os.Getpid(), URL: env.APIURL, TokenFile: env.APITokenFile, Kubeconfig: Absolute(stack.Kubeconfig), Gateway: o.gatewayURL}
 	self.StateDir = o.StateDir
 	self.Settings, self.Files = o.settings()
-	withdraw, err := localserver.Announce(o.StateDir, self)
+	withdraw, err := cli.AnnounceServer(o.StateDir, self)
 	if err != nil {
 		return fmt.Errorf("record the server's address for local commands: %w", err)
 	}
@@ -294,7 +294,7 @@ func (o *serverOptions) serve(ctx context.Context, stack *local.Stack, report *P
 }
 
 // backUp runs `fairlead backup` in this process, and logs its warnings.
-func (o *serverOptions) backUp(ctx context.Context, self localserver.Server, file string) error {
+func (o *serverOptions) backUp(ctx context.Context, self cli.LocalServer, file string) error {
 	var warnings strings.Builder
 	cmd := o.backupCommand()
 	cmd.SetArgs([]string{file, "--force", "--state-dir", self.StateDir, "--kubeconfig", self.Kubeconfig, "--api-url", self.URL, "--token-file", self.TokenFile})

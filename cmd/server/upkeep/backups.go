@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"example.com/fairlead/cmd/cli/localserver"
+	"example.com/fairlead/cmd/cli"
 )
 
 // backupEvery leaves time for retries within the hour in which a change is promised to be in a backup.
@@ -25,12 +25,12 @@ func (m *Maintainer) backUp(ctx context.Context, now time.Time) (message string,
 		return "", false, err
 	}
 	err = m.Backup(ctx, file)
-	if errors.Is(err, localserver.ErrEmpty) || errors.Is(err, localserver.ErrLost) {
+	if errors.Is(err, cli.ErrStateEmpty) || errors.Is(err, cli.ErrStateLost) {
 		m.lastEmpty = now
 	}
 	sinceEmpty := now.Sub(m.lastEmpty)
 	switch {
-	case errors.Is(err, localserver.ErrEmpty), errors.Is(err, localserver.ErrRestoring) && sinceEmpty < backupEvery:
+	case errors.Is(err, cli.ErrStateEmpty), errors.Is(err, cli.ErrRestoring) && sinceEmpty < backupEvery:
 		return "none is written, and earlier ones are retained: " + err.Error(), false, nil
 	case err != nil && existed:
 		return "", false, fmt.Errorf("today's backup is out of date: %w", err)
@@ -43,5 +43,5 @@ func (m *Maintainer) backUp(ctx context.Context, now time.Time) (message string,
 	// rotate counts today's file among those that it retains, although the second pattern does not match it.
 	return file, !existed, errors.Join(
 		rotate(file, dailyPrefix+"????-??-??"+dailySuffix, m.KeepBackups),
-		rotate(file, localserver.EmptiedPrefix+"*"+dailySuffix, m.KeepBackups+1))
+		rotate(file, cli.EmptiedPrefix+"*"+dailySuffix, m.KeepBackups+1))
 }

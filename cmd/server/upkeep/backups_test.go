@@ -9,7 +9,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"example.com/fairlead/cmd/cli/localserver"
+	"example.com/fairlead/cmd/cli"
 )
 
 func TestEmptiedInstallationRetainsItsBackupUntilItIsRestored(t *testing.T) {
@@ -25,7 +25,7 @@ func TestEmptiedInstallationRetainsItsBackupUntilItIsRestored(t *testing.T) {
 		return os.WriteFile(file, nil, 0o600)
 	}}
 	write(t, m.StateDir, "backups/fairlead-2026-03-04.backup", "")
-	for _, refusal = range []error{localserver.ErrEmpty, localserver.ErrRestoring} {
+	for _, refusal = range []error{cli.ErrStateEmpty, cli.ErrRestoring} {
 		if _, _, err := m.backUp(t.Context(), start); err != nil {
 			t.Errorf("%v is reported as a failure: %v", refusal, err)
 		}
@@ -53,12 +53,12 @@ func TestLostEtcdIsReportedUntilItIsRestored(t *testing.T) {
 	now := time.Date(2026, 3, 5, 12, 0, 0, 0, time.UTC)
 	m := &Maintainer{StateDir: t.TempDir(), KeepBackups: 1, Log: quiet, Backup: func(context.Context, string) error { return refusal }}
 
-	refusal = localserver.ErrLost
-	if _, _, err := m.backUp(t.Context(), now); !errors.Is(err, localserver.ErrLost) {
+	refusal = cli.ErrStateLost
+	if _, _, err := m.backUp(t.Context(), now); !errors.Is(err, cli.ErrStateLost) {
 		t.Errorf("error = %v, want ErrLost", err)
 	}
 
-	refusal = localserver.ErrRestoring
+	refusal = cli.ErrRestoring
 
 	if _, _, err := m.backUp(t.Context(), now.Add(time.Minute)); err != nil {
 		t.Errorf("a restore in progress is reported as a failure: %v", err)

@@ -33,7 +33,7 @@ type Maintainer struct {
 	StateDir string
 	// Defragment shrinks etcd's database.
 	Defragment func(context.Context) error
-	// Backup writes or replaces a backup, atomically. It may decline with localserver.ErrEmpty, ErrLost or ErrRestoring.
+	// Backup writes or replaces a backup, atomically. It may decline with cli.ErrStateEmpty, ErrLost or ErrRestoring.
 	Backup func(ctx context.Context, file string) error
 	// KeepBackups is the number of daily backups to retain, at least 1.
 	KeepBackups int

@@ -1,5 +1,5 @@
 // Package prompt asks the user of a command to confirm a change.
-package prompt
+package cli
 
 import (
 	"bufio"

@@ -1,4 +1,4 @@
-package localserver
+package cli
 
 import (
 	"errors"
@@ -10,13 +10,13 @@ import (
 	"testing"
 )
 
-func announce(t *testing.T, pid int) (Server, func()) {
+func announce(t *testing.T, pid int) (LocalServer, func()) {
 	t.Helper()
 	t.Setenv("XDG_CONFIG_HOME", t.TempDir())
 	t.Setenv("KUBECONFIG", "")
 	t.Chdir(t.TempDir())
-	s := Server{PID: pid, URL: "http://127.0.0.1:9090", TokenFile: "/state/operator.token", Kubeconfig: "/state/kubeconfig"}
-	withdraw, err := Announce(t.TempDir(), s)
+	s := LocalServer{PID: pid, URL: "http://127.0.0.1:9090", TokenFile: "/state/operator.token", Kubeconfig: "/state/kubeconfig"}
+	withdraw, err := AnnounceServer(t.TempDir(), s)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -25,11 +25,11 @@ func announce(t *testing.T, pid int) (Server, func()) {
 
 func TestRunningServerIsFoundUntilItWithdraws(t *testing.T) {
 	want, withdraw := announce(t, os.Getpid())
-	if got, _ := Find(); !reflect.DeepEqual(got, want) {
+	if got, _ := FindServer(); !reflect.DeepEqual(got, want) {
 		t.Errorf("found %+v, want %+v", got, want)
 	}
 	withdraw()
-	if got, _ := Find(); reflect.DeepEqual(got, want) {
+	if got, _ := FindServer(); reflect.DeepEqual(got, want) {
 		t.Error("found a server that has stopped")
 	}
 }
@@ -40,7 +40,7 @@ func TestKilledServerIsNotFound(t *testing.T) {
 		t.Fatal(err)
 	}
 	killed, _ := announce(t, exited.Process.Pid)
-	if got, _ := Find(); reflect.DeepEqual(got, killed) {
+	if got, _ := FindServer(); reflect.DeepEqual(got, killed) {
 		t.Error("found a server whose process has exited")
 	}
 }
@@ -50,7 +50,7 @@ func TestDevInTheWorkingDirectoryTakesPrecedence(t *testing.T) {
 	if err := errors.Join(os.Mkdir(filepath.Dir(devLock), 0o700), os.WriteFile(devLock, fmt.Appendf(nil, `{"pid":%d}`, os.Getppid()), 0o600)); err != nil {
 		t.Fatal(err)
 	}
-	if got, ok := Find(); ok {
+	if got, ok := FindServer(); ok {
 		t.Errorf("found %+v", got)
 	}
 }
@@ -59,7 +59,7 @@ func TestChosenKubeconfigTakesPrecedence(t *testing.T) {
 	s, _ := announce(t, os.Getpid())
 	for _, tt := range []struct{ flag, variable, want string }{{"", "", s.Kubeconfig}, {"mine", "", "mine"}, {"", "mine", ""}} {
 		t.Setenv("KUBECONFIG", tt.variable)
-		if got := Kubeconfig(tt.flag); got != tt.want {
+		if got := ServerKubeconfig(tt.flag); got != tt.want {
 			t.Errorf("flag %q, $KUBECONFIG %q: got %q, want %q", tt.flag, tt.variable, got, tt.want)
 		}
 	}

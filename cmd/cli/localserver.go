@@ -1,5 +1,5 @@
 // Package localserver lets commands find the `fairlead server` that runs on this machine.
-package localserver
+package cli
 
 import (
 	"encoding/json"
@@ -17,8 +17,8 @@ const (
 	fileName = "server.json"
 )
 
-// Server says how to reach a running server. It holds no secret.
-type Server struct {
+// LocalServer says how to reach a running server. It holds no secret.
+type LocalServer struct {
 	PID        int    `json:"pid"`
 	URL        string `json:"url"`
 	TokenFile  string `json:"tokenFile"`
@@ -33,8 +33,8 @@ type Server struct {
 	Files []string `json:"files,omitempty"`
 }
 
-// Announce lets Find return s until withdraw is called or the process s.PID exits.
-func Announce(stateDir string, s Server) (withdraw func(), err error) {
+// AnnounceServer lets FindServer return s until withdraw is called or the process s.PID exits.
+func AnnounceServer(stateDir string, s LocalServer) (withdraw func(), err error) {
 	data, err := json.Marshal(s)
 	if err != nil {
 		return nil, err
@@ -52,26 +52,28 @@ func Announce(stateDir string, s Server) (withdraw func(), err error) {
 	return func() { _ = os.Remove(file) }, nil // Find ignores a leftover file, whose process is gone
 }
 
-// Find returns the running server that this user started last, or else that of the systemd unit, if the user may
+// FindServer returns the running server that this user started last, or else that of the systemd unit, if the user may
 // read its state directory. It finds none while `fairlead dev` runs in the working directory, so that a command
 // that is meant for the experiment never reaches the real fleet.
-func Find() (Server, bool) {
+func FindServer() (LocalServer, bool) {
 	dev, devRuns := readRunning(devLock)
 	for _, file := range []string{userLink(), filepath.Join(systemDir, fileName)} {
 		if s, ok := readRunning(file); ok && (!devRuns || dev.PID == s.PID) {
 			return s, true
 		}
 	}
-	return Server{}, false
+	return LocalServer{}, false
 }
 
-// In returns the server that runs in stateDir.
-func In(stateDir string) (Server, bool) { return readRunning(filepath.Join(stateDir, fileName)) }
+// ServerIn returns the server that runs in stateDir.
+func ServerIn(stateDir string) (LocalServer, bool) {
+	return readRunning(filepath.Join(stateDir, fileName))
+}
 
-// Kubeconfig returns the kubeconfig of the running server, unless the user chose one with flag or $KUBECONFIG. In
+// ServerKubeconfig returns the kubeconfig of the running server, unless the user chose one with flag or $KUBECONFIG. In
 // every other case it returns flag.
-func Kubeconfig(flag string) string {
-	if s, ok := Find(); ok && flag == "" && os.Getenv("KUBECONFIG") == "" {
+func ServerKubeconfig(flag string) string {
+	if s, ok := FindServer(); ok && flag == "" && os.Getenv("KUBECONFIG") == "" {
 		return s.Kubeconfig
 	}
 	return flag
@@ -86,10 +88,10 @@ func userLink() string {
 	return filepath.Join(dir, "fairlead", fileName)
 }
 
-func readRunning(file string) (s Server, ok bool) {
+func readRunning(file string) (s LocalServer, ok bool) {
 	data, err := os.ReadFile(file) // #nosec G304 -- one of this package's fixed paths
 	if err != nil || json.Unmarshal(data, &s) != nil || s.PID <= 0 {
-		return Server{}, false
+		return LocalServer{}, false
 	}
 	return s, !errors.Is(syscall.Kill(s.PID, 0), syscall.ESRCH)
 }

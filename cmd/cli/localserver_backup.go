@@ -1,4 +1,4 @@
-package localserver
+package cli
 
 import "errors"
 
@@ -15,7 +15,7 @@ const (
 
 // The reasons for which a server's periodic backup is not written, so that it displaces no better one.
 var (
-	ErrEmpty     = errors.New("nothing has been configured yet")
-	ErrLost      = errors.New("the installation is empty, but the latest backup has the objects of an earlier one")
-	ErrRestoring = errors.New("a restore is unfinished; if it was interrupted, run it again")
+	ErrStateEmpty = errors.New("nothing has been configured yet")
+	ErrStateLost  = errors.New("the installation is empty, but the latest backup has the objects of an earlier one")
+	ErrRestoring  = errors.New("a restore is unfinished; if it was interrupted, run it again")
 )

@@ -1,5 +1,5 @@
 // Package foreground runs a user's command as a shell would: with the same standard streams, signals and exit code.
-package foreground
+package cli
 
 import (
 	"context"
@@ -22,9 +22,9 @@ const (
 	codeSignal        = 128
 )
 
-// Find returns the command for args, with the streams of cmd. If there is no such program, Find prints the cause,
+// FindProgram returns the command for args, with the streams of cmd. If there is no such program, FindProgram prints the cause,
 // and returns nil and an exit code.
-func Find(cmd *cobra.Command, args []string) (child *exec.Cmd, code int) {
+func FindProgram(cmd *cobra.Command, args []string) (child *exec.Cmd, code int) {
 	program, err := exec.LookPath(args[0])
 	child = exec.Command(program, args[1:]...) // #nosec G204 -- the user's own command
 	child.Args[0] = args[0]
@@ -37,13 +37,13 @@ func Find(cmd *cobra.Command, args []string) (child *exec.Cmd, code int) {
 	return child, 0
 }
 
-// Run runs child until it exits, forwards signals to it, and returns its exit code. ctx only prevents the start.
-func Run(ctx context.Context, child *exec.Cmd) (code int, err error) {
-	return RunWith(ctx, child, child.Start)
+// RunForeground runs child until it exits, forwards signals to it, and returns its exit code. ctx only prevents the start.
+func RunForeground(ctx context.Context, child *exec.Cmd) (code int, err error) {
+	return RunForegroundWith(ctx, child, child.Start)
 }
 
-// RunWith is like Run, with a function that starts child.
-func RunWith(ctx context.Context, child *exec.Cmd, start func() error) (code int, err error) {
+// RunForegroundWith is like RunForeground, with a function that starts child.
+func RunForegroundWith(ctx context.Context, child *exec.Cmd, start func() error) (code int, err error) {
 	// Install the handler first. Otherwise an early signal could kill this process and leave the child running.
 	signals := make(chan os.Signal, 8)
 	for _, s := range []os.Signal{syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP, syscall.SIGQUIT, syscall.SIGUSR1, syscall.SIGUSR2} {
