@@ -12,7 +12,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"example.com/fairlead/cmd/server"
-	"example.com/fairlead/cmd/server/upkeep"
 	"example.com/fairlead/deploy/local"
 	"example.com/fairlead/temporal/temporalui"
 )
@@ -72,7 +71,7 @@ func runDev(ctx context.Context, o devOptions, out io.Writer) error {
 		return err
 	}
 	finder.BuildScript = o.buildScript
-	o.FindServers = func(ctx context.Context) (string, error) { return upkeep.UpgradeServers(ctx, finder) }
+	o.FindServers = func(ctx context.Context) (string, error) { return server.UpgradeServers(ctx, finder) }
 	o.BeforeClean = func(ctx context.Context) error { return stopProxies(ctx, o.StateDir) }
 	return o.Run(ctx, out, o.runWithSite)
 }

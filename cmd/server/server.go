@@ -26,7 +26,6 @@ import (
 
 	"example.com/fairlead/api/client"
 	"example.com/fairlead/cmd/cli"
-	"example.com/fairlead/cmd/server/upkeep"
 	"example.com/fairlead/deploy/local"
 	"example.com/fairlead/deploy/local/child"
 	"example.com/fairlead/internal/pkg/fileutil/reload"
@@ -211,7 +210,7 @@ func (o *serverOptions) flag(name string) string { return o.flags.Lookup(name).V
 
 // openState runs when the state directory is locked and no server has started. It returns the directory of the
 // servers, once the data is ready for their versions.
-func (o *serverOptions) openState(ctx context.Context, finder upkeep.Finder) (string, error) {
+func (o *serverOptions) openState(ctx context.Context, finder BinaryFinder) (string, error) {
 	if err := os.Chmod(o.StateDir, 0o700); err != nil { // #nosec G302 -- a directory
 		return "", err
 	}
@@ -224,21 +223,21 @@ func (o *serverOptions) openState(ctx context.Context, finder upkeep.Finder) (st
 	if err := o.Components.ListenEarly(ctx); err != nil {
 		return "", err
 	}
-	if err := upkeep.FreeSpace(ctx, o.StateDir, o.temporalSize.Value(), slog.Default()); err != nil {
+	if err := FreeSpace(ctx, o.StateDir, o.temporalSize.Value(), slog.Default()); err != nil {
 		return "", err
 	}
 	dir, err := finder.Find(ctx)
 	if err != nil {
 		return "", err
 	}
-	versions, err := upkeep.ReadVersions(ctx, o.version, dir, finder.Kubernetes, finder.Temporal)
+	versions, err := ReadVersions(ctx, o.version, dir, finder.Kubernetes, finder.Temporal)
 	if err != nil {
 		return "", err
 	}
-	if err := upkeep.Upgrade(o.StateDir, versions, finder.Out); err != nil || !finder.Kubernetes {
+	if err := UpgradeStateDir(o.StateDir, versions, finder.Out); err != nil || !finder.Kubernetes {
 		return dir, err
 	}
-	return dir, upkeep.ConvertEtcd(ctx, o.StateDir, dir, finder.Out)
+	return dir, ConvertEtcd(ctx, o.StateDir, dir, finder.Out)
 }
 
 // serve runs the components and the periodic maintenance until ctx is canceled.
@@ -270,12 +269,12 @@ func (o *serverOptions) serve(ctx context.Context, stack *local.Stack, report *P
 	}
 	defer withdraw()
 
-	keeper := &upkeep.Maintainer{
+	keeper := &Maintainer{
 		StateDir: o.StateDir, Defragment: stack.Defragment, KeepBackups: o.keepBackups, Log: slog.Default(),
 		Backup: func(ctx context.Context, file string) error { return o.backUp(ctx, self, file) },
 	}
 	env.Health = func() []client.Component {
-		return slices.Concat(upkeep.ServerStates(stack.Servers()), o.temporalExposure(stack), keeper.States(), o.fileStates())
+		return slices.Concat(ServerStates(stack.Servers()), o.temporalExposure(stack), keeper.States(), o.fileStates())
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	var maintenance sync.WaitGroup

@@ -6,7 +6,6 @@ import (
 
 	"go.temporal.io/sdk/client"
 
-	"example.com/fairlead/cmd/server/upkeep"
 	"example.com/fairlead/deploy/local"
 	"example.com/fairlead/temporal/conn"
 )
@@ -16,7 +15,7 @@ const minTemporalSize = 4 << 20
 
 // boundSpace keeps the state directory small until ctx is canceled.
 func (o *serverOptions) boundSpace(ctx context.Context, stack *local.Stack) {
-	space := upkeep.Space{StateDir: o.StateDir, Limit: o.temporalSize.Value(), Namespace: o.temporalNamespace, Reset: stack.ResetTemporal, Log: slog.Default()}
+	space := Space{StateDir: o.StateDir, Limit: o.temporalSize.Value(), Namespace: o.temporalNamespace, Reset: stack.ResetTemporal, Log: slog.Default()}
 	if o.TemporalAddress == "" {
 		base := &client.Options{ConnectionOptions: client.ConnectionOptions{TLS: stack.TemporalTLS}}
 		c, err := conn.Lazy(conn.Options{Address: stack.TemporalAddress, Namespace: o.temporalNamespace, Log: space.Log, Base: base})

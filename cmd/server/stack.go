@@ -17,7 +17,6 @@ import (
 	"example.com/fairlead/api/client"
 	apiserver "example.com/fairlead/api/server"
 	"example.com/fairlead/cmd/app"
-	"example.com/fairlead/cmd/server/upkeep"
 	"example.com/fairlead/deploy/local"
 	"example.com/fairlead/internal/pkg/fileutil/reload"
 )
@@ -66,18 +65,18 @@ func (o *StackOptions) AddFlags(f *pflag.FlagSet) {
 
 // Prepare validates the flags, makes the directories absolute, and returns the Finder that locates the server
 // binaries. If --bin-dir is not set, that uses the directory of the release archive, `make install` or `make dev`.
-func (o *StackOptions) Prepare(out io.Writer) (upkeep.Finder, error) {
+func (o *StackOptions) Prepare(out io.Writer) (BinaryFinder, error) {
 	if runtime.GOOS != "linux" {
-		return upkeep.Finder{}, errors.New("this command requires Linux; run it in a Linux VM, or install Fairlead in a cluster")
+		return BinaryFinder{}, errors.New("this command requires Linux; run it in a Linux VM, or install Fairlead in a cluster")
 	}
 	if err := o.Components.Check(); err != nil {
-		return upkeep.Finder{}, err
+		return BinaryFinder{}, err
 	}
 	given := o.BinDir != ""
 	if !given {
 		self, err := os.Executable()
 		if err != nil {
-			return upkeep.Finder{}, fmt.Errorf("find the server binaries: %w", err)
+			return BinaryFinder{}, fmt.Errorf("find the server binaries: %w", err)
 		}
 		o.BinDir = filepath.Join(filepath.Dir(self), "..", "libexec", "fairlead")
 		if _, err := os.Stat(o.BinDir); err != nil {
@@ -86,7 +85,7 @@ func (o *StackOptions) Prepare(out io.Writer) (upkeep.Finder, error) {
 	}
 	o.StateDir, o.BinDir = Absolute(o.StateDir), Absolute(o.BinDir)
 
-	return upkeep.Finder{
+	return BinaryFinder{
 		StateDir: o.StateDir, BinDir: o.BinDir, BinDirOnly: given,
 		Kubernetes: o.Kubeconfig == "", Node: o.Node, Temporal: o.TemporalAddress == "", Out: out,
 	}, nil
@@ -145,7 +144,7 @@ func (o StackOptions) Environment(stack *local.Stack, providers string) (app.Env
 		APIURL:            "http://" + DialAddress(o.HTTPAddress),
 		APITokenFile:      o.TokenFile(),
 		Console:           o.Console,
-		Health:            func() []client.Component { return upkeep.ServerStates(stack.Servers()) },
+		Health:            func() []client.Component { return ServerStates(stack.Servers()) },
 	}
 	if env.ProvidersFile == "" {
 		env.ProvidersFile = filepath.Join(o.StateDir, "providers.yaml")

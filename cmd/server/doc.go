@@ -42,4 +42,4 @@
 // The last two copies from before an upgrade are retained. For a new minor version of etcd, the objects move into a
 // new database, which runs the previous etcd from etcd/program. A new version of Temporal starts with an empty
 // database, unless its schema is known to be the same.
-package upkeep
+package server

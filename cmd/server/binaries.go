@@ -1,4 +1,4 @@
-package upkeep
+package server
 
 import (
 	"cmp"
@@ -17,11 +17,11 @@ import (
 	"example.com/fairlead/deploy/local/temporal"
 )
 
-// Finder finds or installs the Kubernetes and Temporal binaries for one state directory.
+// BinaryFinder finds or installs the Kubernetes and Temporal binaries for one state directory.
 //
 // Older servers cannot open the data of newer ones, so a state directory records where its
 // servers came from, and every later start of `fairlead dev` uses the same source.
-type Finder struct {
+type BinaryFinder struct {
 	// StateDir must exist and be locked by the caller.
 	StateDir string
 	// BinDir is the absolute path of the directory for compiled servers and node images.
@@ -43,7 +43,7 @@ type Finder struct {
 
 // Find returns a directory that contains the servers. For a new state directory it tries BinDir,
 // PATH, conda-forge and BuildScript, in that order.
-func (f Finder) Find(ctx context.Context) (string, error) {
+func (f BinaryFinder) Find(ctx context.Context) (string, error) {
 	if !f.Kubernetes && !f.Temporal {
 		return f.BinDir, nil
 	}
@@ -97,8 +97,8 @@ type source struct {
 
 // recorded returns the source of the servers that created the state directory, or the zero value if the
 // directory holds no server data yet or f.Upgrade is set.
-func (f Finder) recorded() (source, error) {
-	if f.Upgrade || !exists(filepath.Join(f.StateDir, "etcd")) && !exists(filepath.Join(f.StateDir, "temporal")) {
+func (f BinaryFinder) recorded() (source, error) {
+	if f.Upgrade || !isPresent(filepath.Join(f.StateDir, "etcd")) && !isPresent(filepath.Join(f.StateDir, "temporal")) {
 		return source{}, nil
 	}
 	path := filepath.Join(f.StateDir, recordFile)
@@ -116,7 +116,7 @@ func (f Finder) recorded() (source, error) {
 	return from, nil
 }
 
-func (f Finder) record(from source) error {
+func (f BinaryFinder) record(from source) error {
 	data, err := json.Marshal(from)
 	if err != nil {
 		return err
@@ -124,7 +124,7 @@ func (f Finder) record(from source) error {
 	return os.WriteFile(filepath.Join(f.StateDir, recordFile), append(data, '\n'), 0o600)
 }
 
-func (f Finder) choose() source {
+func (f BinaryFinder) choose() source {
 	switch {
 	case f.BinDirOnly || f.check(f.BinDir) == nil:
 	case f.check("") == nil:
@@ -135,7 +135,7 @@ func (f Finder) choose() source {
 	return source{Kind: fromBinDir}
 }
 
-func (f Finder) provide(ctx context.Context, from source) (string, error) {
+func (f BinaryFinder) provide(ctx context.Context, from source) (string, error) {
 	switch {
 	case from.Kind == fromBinDir:
 		if err := f.compile(ctx); err != nil {
@@ -154,7 +154,7 @@ func (f Finder) provide(ctx context.Context, from source) (string, error) {
 	return f.link(dir)
 }
 
-func (f Finder) compile(ctx context.Context) error {
+func (f BinaryFinder) compile(ctx context.Context) error {
 	if f.BuildScript == "" || f.BinDirOnly {
 		return nil
 	}
@@ -166,7 +166,7 @@ func (f Finder) compile(ctx context.Context) error {
 }
 
 // programs lists the required executables, given the name of the Temporal server.
-func (f Finder) programs(temporalServer string) []string {
+func (f BinaryFinder) programs(temporalServer string) []string {
 	var names []string
 	if f.Kubernetes {
 		names = append(controlplane.Programs(), "kube-controller-manager")
@@ -181,7 +181,7 @@ func (f Finder) programs(temporalServer string) []string {
 }
 
 // temporalServer returns the name of the Temporal server to use with the other servers in dir.
-func (f Finder) temporalServer(dir string) string {
+func (f BinaryFinder) temporalServer(dir string) string {
 	if f.locateServer(dir, temporal.Program) != "" {
 		return temporal.Program
 	}
@@ -190,7 +190,7 @@ func (f Finder) temporalServer(dir string) string {
 }
 
 // locateServer is locate, except that it applies PrivateTemporal.
-func (f Finder) locateServer(dir, name string) string {
+func (f BinaryFinder) locateServer(dir, name string) string {
 	if f.PrivateTemporal && name == temporal.Program {
 		return cmp.Or(locate(f.BinDir, name), locate(dir, name))
 	}
@@ -199,7 +199,7 @@ func (f Finder) locateServer(dir, name string) string {
 }
 
 // check reports the servers that are missing from dir, or from PATH if dir is empty.
-func (f Finder) check(dir string) error {
+func (f BinaryFinder) check(dir string) error {
 	missing := slices.DeleteFunc(f.programs(f.temporalServer(dir)), func(name string) bool { return f.locateServer(dir, name) != "" })
 	switch {
 	case len(missing) == 0:
@@ -212,7 +212,7 @@ func (f Finder) check(dir string) error {
 
 // link fills StateDir/bin with symlinks to the servers, their clients and the node images, and returns its path. It
 // looks for the servers and clients in dir, or on PATH if dir is empty.
-func (f Finder) link(dir string) (string, error) {
+func (f BinaryFinder) link(dir string) (string, error) {
 	// Remove the old links before looking for the servers. If the user has added StateDir/bin to PATH, the
 	// search would otherwise find the links themselves.
 	bin := filepath.Join(f.StateDir, "bin")
@@ -229,7 +229,7 @@ func (f Finder) link(dir string) (string, error) {
 	return bin, errors.Join(errs...)
 }
 
-func (f Finder) run(ctx context.Context, program string, args ...string) error {
+func (f BinaryFinder) run(ctx context.Context, program string, args ...string) error {
 	cmd := exec.CommandContext(ctx, program, args...) // #nosec G204 -- the user's conda client or build script
 	cmd.Stdout, cmd.Stderr = f.Out, f.Out
 	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) }

@@ -1,4 +1,4 @@
-package upkeep
+package server
 
 import (
 	"context"
@@ -76,9 +76,9 @@ func ReadVersions(ctx context.Context, fairlead, binDir string, withKubernetes, 
 	return v, nil
 }
 
-// Upgrade prepares a state directory, on which no server may be running, for the given versions. If they differ from
+// UpgradeStateDir prepares a state directory, on which no server may be running, for the given versions. If they differ from
 // those of the last start, it first copies the data. It refuses a downgrade to an earlier minor version.
-func Upgrade(stateDir string, next Versions, out io.Writer) error {
+func UpgradeStateDir(stateDir string, next Versions, out io.Writer) error {
 	previous, err := readRecorded(stateDir)
 	if err := errors.Join(err, finishConversion(stateDir)); err != nil {
 		return err
@@ -88,7 +88,7 @@ func Upgrade(stateDir string, next Versions, out io.Writer) error {
 	if next["etcd"] != "" {
 		data = filepath.Join(stateDir, etcdDir, "member")
 	}
-	empty := !exists(data)
+	empty := !isPresent(data)
 	if !empty && !maps.Equal(previous, next) {
 		if err := checkNoDowngrade(stateDir, previous, next); err != nil {
 			return err
@@ -190,7 +190,7 @@ func copyData(stateDir string, now time.Time) (string, error) {
 		return "", err
 	}
 	for _, name := range []string{etcdDir, leasesFile, versionsFile} {
-		if from := filepath.Join(stateDir, name); exists(from) {
+		if from := filepath.Join(stateDir, name); isPresent(from) {
 			if err := copyPath(from, partial); err != nil {
 				return "", err
 			}
@@ -212,7 +212,7 @@ func copyPath(from, to string) error {
 	return nil
 }
 
-func exists(path string) bool {
+func isPresent(path string) bool {
 	_, err := os.Stat(path)
 	return err == nil
 }

@@ -1,4 +1,4 @@
-package upkeep
+package server
 
 import (
 	"context"
@@ -32,7 +32,7 @@ func ConvertEtcd(ctx context.Context, stateDir, binDir string, out io.Writer) er
 	dir := filepath.Join(stateDir, etcdDir)
 	from := controlplane.EtcdData{Dir: dir, Program: filepath.Join(dir, retainedProgram)}
 	to := controlplane.EtcdData{Dir: dir + ".new", Program: filepath.Join(binDir, "etcd")}
-	if !exists(from.Program) {
+	if !isPresent(from.Program) {
 		// `fairlead dev` of 0.5.0 retained no copy, but linked the etcd that it took from conda-forge or PATH.
 		from.Program = filepath.Join(stateDir, "bin", "etcd")
 	}
@@ -42,7 +42,7 @@ func ConvertEtcd(ctx context.Context, stateDir, binDir string, out io.Writer) er
 		return fmt.Errorf("read the version of %s: %w", to.Program, err)
 	}
 
-	if !exists(filepath.Join(dir, "member")) || !exists(from.Program) {
+	if !isPresent(filepath.Join(dir, "member")) || !isPresent(from.Program) {
 		return retain(to.Program, is, dir)
 	}
 
@@ -87,7 +87,7 @@ func ConvertEtcd(ctx context.Context, stateDir, binDir string, out io.Writer) er
 // finishConversion puts the converted data in place, if ConvertEtcd has moved the old data away.
 func finishConversion(stateDir string) error {
 	dir := filepath.Join(stateDir, etcdDir)
-	if exists(dir) || !exists(dir+".old") || !exists(filepath.Join(dir+".new", retainedProgram)) {
+	if isPresent(dir) || !isPresent(dir+".old") || !isPresent(filepath.Join(dir+".new", retainedProgram)) {
 		return nil
 	}
 	if err := os.Rename(dir+".new", dir); err != nil {

@@ -1,4 +1,4 @@
-package upkeep
+package server
 
 import (
 	"context"
@@ -88,7 +88,7 @@ func TestDisposableDataIsDeletedUntilThereIsSpace(t *testing.T) {
 			}
 			writeDatabase(t, dir, 100, 100)
 			left := func() []string {
-				return slices.DeleteFunc(slices.Clone(all), func(name string) bool { return !exists(filepath.Join(dir, name)) })
+				return slices.DeleteFunc(slices.Clone(all), func(name string) bool { return !isPresent(filepath.Join(dir, name)) })
 			}
 			s := Space{StateDir: dir, Limit: 256 << 20, Log: quiet, Reset: func(string) error { return os.Remove(filepath.Join(dir, all[2])) }}
 			if err := s.round(t.Context(), time.Now(), func(string) bool { return len(all)-len(left()) < needed }); err != nil {

@@ -1,4 +1,4 @@
-package upkeep
+package server
 
 import (
 	"io"
@@ -24,7 +24,7 @@ func installServers(t *testing.T, etcd, kubernetes string) string {
 
 func TestDevUpgradesItsDataWhenPathHasNewerServers(t *testing.T) {
 	older, newer := installServers(t, "3.4.16", "1.34.3"), installServers(t, "3.4.17", "1.37.0")
-	f := Finder{StateDir: t.TempDir(), BinDir: t.TempDir(), Kubernetes: true, Temporal: true, Out: io.Discard}
+	f := BinaryFinder{StateDir: t.TempDir(), BinDir: t.TempDir(), Kubernetes: true, Temporal: true, Out: io.Discard}
 	path := os.Getenv("PATH")
 	start := func(dir string, wantCopies int) error {
 		t.Helper()
@@ -53,7 +53,7 @@ func TestDevUpgradesItsDataWhenPathHasNewerServers(t *testing.T) {
 	if got, err := readVersion(t.Context(), saved); got != "3.4.16" {
 		t.Errorf("the copy's etcd = %q (%v), want 3.4.16", got, err)
 	}
-	if !exists(filepath.Join(f.StateDir, "temporal/temporal.db")) {
+	if !isPresent(filepath.Join(f.StateDir, "temporal/temporal.db")) {
 		t.Error("Temporal's database was deleted, although its version is the same")
 	}
 	if err := start(older, 1); err == nil || !strings.Contains(err.Error(), "last used by kube-apiserver 1.37.0") {

@@ -1,4 +1,4 @@
-package upkeep
+package server
 
 import (
 	"context"
@@ -9,7 +9,7 @@ import (
 
 // UpgradeServers finds the servers of `fairlead dev`, prepares the data for their versions, and returns their
 // directory. It ignores Fairlead's own version, which changes with every commit.
-func UpgradeServers(ctx context.Context, f Finder) (string, error) {
+func UpgradeServers(ctx context.Context, f BinaryFinder) (string, error) {
 	previous, err := readRecorded(f.StateDir)
 	if err := errors.Join(err, finishConversion(f.StateDir)); err != nil {
 		return "", err
@@ -41,7 +41,7 @@ func UpgradeServers(ctx context.Context, f Finder) (string, error) {
 	maps.Copy(next, found)
 	err = record(f.StateDir, was)
 	if err == nil && !maps.Equal(was, next) {
-		err = Upgrade(f.StateDir, next, f.Out)
+		err = UpgradeStateDir(f.StateDir, next, f.Out)
 	}
 	if err != nil || !f.Kubernetes {
 		return dir, err

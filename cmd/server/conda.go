@@ -1,4 +1,4 @@
-package upkeep
+package server
 
 import (
 	"context"
@@ -27,7 +27,7 @@ func condaClient() string {
 }
 
 // installConda installs packages in the user's cache directory, once, and returns their bin directory.
-func (f Finder) installConda(ctx context.Context, packages []string) (string, error) {
+func (f BinaryFinder) installConda(ctx context.Context, packages []string) (string, error) {
 	cache, err := os.UserCacheDir()
 	if err != nil {
 		return "", err
@@ -35,7 +35,7 @@ func (f Finder) installConda(ctx context.Context, packages []string) (string, er
 	list := strings.Join(packages, " ")
 	prefix := filepath.Join(cache, "fairlead", "servers", fmt.Sprintf("%.8x", sha256.Sum256([]byte(list))))
 	bin := filepath.Join(prefix, "bin")
-	if exists(bin) {
+	if isPresent(bin) {
 		return bin, nil
 	}
 	client := condaClient()
@@ -65,7 +65,7 @@ func (f Finder) installConda(ctx context.Context, packages []string) (string, er
 		return "", fmt.Errorf("%w\n%sThe download needs access to conda-forge (conda.anaconda.org)", err, output.String())
 	}
 
-	if err := os.Rename(env, prefix); err != nil && !exists(bin) {
+	if err := os.Rename(env, prefix); err != nil && !isPresent(bin) {
 		return "", err
 	}
 	return bin, nil

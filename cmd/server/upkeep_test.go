@@ -1,4 +1,4 @@
-package upkeep
+package server
 
 import (
 	"context"
@@ -104,7 +104,7 @@ func TestUpgrade(t *testing.T) {
 	for _, tt := range tests {
 		t.Run(tt.program+" "+tt.version, func(t *testing.T) {
 			dir := t.TempDir()
-			if err := Upgrade(dir, first, io.Discard); err != nil {
+			if err := UpgradeStateDir(dir, first, io.Discard); err != nil {
 				t.Fatal(err)
 			}
 			write(t, dir, "etcd/member/snap/db", "objects")
@@ -113,12 +113,12 @@ func TestUpgrade(t *testing.T) {
 			next := Versions{"fairlead": first["fairlead"], "etcd": first["etcd"], "kube-apiserver": first["kube-apiserver"], "temporal": first["temporal"]}
 			next[tt.program] = tt.version
 			for range 2 { // a service whose start fails is started again
-				err := Upgrade(dir, next, io.Discard)
+				err := UpgradeStateDir(dir, next, io.Discard)
 				if (err == nil) != (tt.refusal == "") || err != nil && !strings.Contains(err.Error(), tt.refusal) {
 					t.Fatalf("error = %v, want %q", err, tt.refusal)
 				}
 			}
-			if exists(filepath.Join(dir, "temporal")) == tt.newTemporal {
+			if isPresent(filepath.Join(dir, "temporal")) == tt.newTemporal {
 				t.Errorf("Temporal's database is deleted: %t, want %t", !tt.newTemporal, tt.newTemporal)
 			}
 			copies := backups(t, dir)
@@ -143,7 +143,7 @@ func TestConversionThatWasInterruptedBetweenItsRenamesIsFinished(t *testing.T) {
 	write(t, dir, "etcd.old/member/snap/db", "old")
 	write(t, dir, "etcd.new/member/snap/db", "converted")
 	write(t, dir, "etcd.new/"+retainedProgram, "")
-	if err := Upgrade(dir, Versions{"etcd": "3.7.0"}, io.Discard); err != nil {
+	if err := UpgradeStateDir(dir, Versions{"etcd": "3.7.0"}, io.Discard); err != nil {
 		t.Fatal(err)
 	}
 	if data, err := os.ReadFile(filepath.Join(dir, "etcd/member/snap/db")); string(data) != "converted" {

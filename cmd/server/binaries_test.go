@@ -1,4 +1,4 @@
-package upkeep
+package server
 
 import (
 	"io"
@@ -111,15 +111,15 @@ func TestFailedDownloadReportsItsCause(t *testing.T) {
 	wantError(t, f, "which contains them\n  - put etcd")
 }
 
-// newFinder returns a Finder with empty directories. It also sets PATH to one empty directory, and returns that
+// newFinder returns a BinaryFinder with empty directories. It also sets PATH to one empty directory, and returns that
 // directory.
-func newFinder(t *testing.T) (Finder, string) {
+func newFinder(t *testing.T) (BinaryFinder, string) {
 	path := t.TempDir()
 	t.Setenv("PATH", path)
 	t.Setenv("XDG_CACHE_HOME", t.TempDir())
 	t.Setenv("MAMBA_EXE", "")
 	t.Setenv("CONDA_EXE", "")
-	return Finder{StateDir: t.TempDir(), BinDir: t.TempDir(), Kubernetes: true, Temporal: true, Out: io.Discard}, path
+	return BinaryFinder{StateDir: t.TempDir(), BinDir: t.TempDir(), Kubernetes: true, Temporal: true, Out: io.Discard}, path
 }
 
 // writeFakePrograms creates executables that exit with status 3.
@@ -132,7 +132,7 @@ func writeFakePrograms(t *testing.T, dir string, names ...string) {
 	}
 }
 
-func wantServersFrom(t *testing.T, f Finder, want string) {
+func wantServersFrom(t *testing.T, f BinaryFinder, want string) {
 	t.Helper()
 	dir, err := f.Find(t.Context())
 	if err != nil {
@@ -143,7 +143,7 @@ func wantServersFrom(t *testing.T, f Finder, want string) {
 	}
 }
 
-func wantError(t *testing.T, f Finder, want string) {
+func wantError(t *testing.T, f BinaryFinder, want string) {
 	t.Helper()
 	if _, err := f.Find(t.Context()); err == nil || !strings.Contains(err.Error(), want) {
 		t.Errorf("Find returned %v, want an error containing %q", err, want)
