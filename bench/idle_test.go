@@ -14,7 +14,7 @@ import (
 
 	"example.com/fairlead/activities/sweep"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/deploy/local/echo"
+	"example.com/fairlead/deploy/local"
 	"example.com/fairlead/deploy/local/localtest"
 	"example.com/fairlead/internal/pkg/testutil/eventually"
 	"example.com/fairlead/internal/proxies/probe"
@@ -93,7 +93,7 @@ func (w *world) echo() (url string) {
 	w.tb.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	w.must("serve the echo target", err)
-	w.run("the echo target", func(ctx context.Context) error { return echo.Serve(ctx, l) })
+	w.run("the echo target", func(ctx context.Context) error { return local.ServeEcho(ctx, l) })
 	return "http://" + l.Addr().String() + "/"
 }
 

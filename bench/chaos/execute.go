@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"sync"
 
-	"example.com/fairlead/deploy/local/echo"
+	"example.com/fairlead/deploy/local"
 )
 
 // execute runs the scripts alongside the components, the observer, the sweeps and the outages.
@@ -29,7 +29,7 @@ func (r *run) execute(ctx context.Context, scripts []script) (err error) {
 		func() error { return r.observer.scan(background) },
 		func() error { return r.observer.followCalls(background, r.role.CallLog) },
 		func() error { return r.injectOutages(background) },
-		func() error { return echo.Serve(background, r.target) },
+		func() error { return local.ServeEcho(background, r.target) },
 	} {
 		others.Go(func() {
 			if err := watch(); err != nil {

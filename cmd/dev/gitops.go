@@ -15,7 +15,6 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/cmd/server"
 	"example.com/fairlead/deploy/local"
-	"example.com/fairlead/deploy/local/samples"
 	"example.com/fairlead/internal/pkg/kube"
 	"example.com/fairlead/internal/pkg/kube/unreadable"
 )
@@ -30,7 +29,7 @@ func (o *devOptions) setUpConsole(ctx context.Context, stack *local.Stack) error
 	}
 	c := &o.Console
 	c.LoginCode, c.LoginToken = rand.Text(), strings.TrimSpace(string(token))
-	c.CatalogFile, c.TemporalUI = cmp.Or(c.CatalogFile, o.example(samples.CatalogFile)), cmp.Or(c.TemporalUI, stack.UIAddress)
+	c.CatalogFile, c.TemporalUI = cmp.Or(c.CatalogFile, o.example(local.SampleCatalogFile)), cmp.Or(c.TemporalUI, stack.UIAddress)
 	if o.Kubeconfig != "" {
 		return nil
 	}
@@ -58,12 +57,12 @@ func (o *devOptions) ensureGitSync(ctx context.Context, stack *local.Stack) erro
 	return c.Create(ctx, &addons.GitSync{
 		ObjectMeta: metav1.ObjectMeta{Name: "local"},
 		// Poll often, because a local repository sends no webhooks.
-		Spec: addons.GitSyncSpec{Repo: o.example(samples.GitOpsRepository), Interval: &metav1.Duration{Duration: 5 * time.Second}},
+		Spec: addons.GitSyncSpec{Repo: o.example(local.SampleGitOpsRepository), Interval: &metav1.Duration{Duration: 5 * time.Second}},
 	})
 }
 
 // consoleBanner returns the banner's lines about the console and the repository.
 func (o *devOptions) consoleBanner() string {
 	return fmt.Sprintf("\n  Console          http://%s/login?code=%s  (works once)\n  GitOps repo      %s",
-		server.DialAddress(o.HTTPAddress), o.Console.LoginCode, relative(o.example(samples.GitOpsRepository)))
+		server.DialAddress(o.HTTPAddress), o.Console.LoginCode, relative(o.example(local.SampleGitOpsRepository)))
 }

@@ -32,9 +32,7 @@ import (
 	"example.com/fairlead/deploy"
 	"example.com/fairlead/deploy/local/child"
 	"example.com/fairlead/deploy/local/controlplane"
-	"example.com/fairlead/deploy/local/echo"
 	"example.com/fairlead/deploy/local/node"
-	"example.com/fairlead/deploy/local/samples"
 	"example.com/fairlead/deploy/local/temporal"
 	"example.com/fairlead/internal/pkg/kube"
 )
@@ -216,16 +214,16 @@ func (s *Stack) startEcho(ctx context.Context) error {
 		return fmt.Errorf("start the echo target: %w", err)
 	}
 	s.EchoURL = "http://" + l.Addr().String()
-	examples := samples.Samples{Dir: filepath.Join(s.options.StateDir, "examples"), Files: deploy.Examples, URL: s.EchoURL}
-	charts := echo.Beside{Path: samples.ChartsPath, Handler: http.FileServer(http.Dir(examples.ChartsDir()))}
-	s.echo.Go(func() error { return echo.Serve(serve, l, charts) })
+	examples := Samples{Dir: filepath.Join(s.options.StateDir, "examples"), Files: deploy.Examples, URL: s.EchoURL}
+	charts := EchoMount{Path: SampleChartsPath, Handler: http.FileServer(http.Dir(examples.ChartsDir()))}
+	s.echo.Go(func() error { return ServeEcho(serve, l, charts) })
 	if s.cluster.Node != nil {
 		l, err := s.cluster.Node.Listen(s.options.Ports.Echo)
 		if err != nil {
 			return err
 		}
 		s.NodeEchoURL = "http://" + l.Addr().String()
-		s.echo.Go(func() error { return echo.Serve(serve, l, charts) })
+		s.echo.Go(func() error { return ServeEcho(serve, l, charts) })
 	}
 	if err := s.writeExamples(); err != nil {
 		return fmt.Errorf("write the examples: %w", err)

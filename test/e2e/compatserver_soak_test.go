@@ -14,7 +14,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"example.com/fairlead/api/client"
-	"example.com/fairlead/deploy/local/echo"
+	"example.com/fairlead/deploy/local"
 	"example.com/fairlead/deploy/local/localtest"
 	"example.com/fairlead/internal/pkg/testutil/compat"
 	"example.com/fairlead/internal/pkg/testutil/eventually"
@@ -81,7 +81,7 @@ func upgradeServerFrom(t *testing.T, release compat.Release) {
 
 // newServer returns a stack that runs `fairlead server` with a process provider. It probes a site on loopback.
 func newServer(t *testing.T) *stack {
-	site := httptest.NewServer(echo.Handler())
+	site := httptest.NewServer(local.EchoHandler())
 	t.Cleanup(site.Close)
 	s, dir := newStack(t), t.TempDir()
 	s.asServer(site.URL)

@@ -13,14 +13,14 @@ import (
 	"strings"
 	"sync/atomic"
 
-	"example.com/fairlead/deploy/local/echo"
+	"example.com/fairlead/deploy/local"
 )
 
 // checkConnect runs shell commands through `fairlead connect`. It requires the demo pool. test/server has the real
 // crawlers, on another machine.
 func (s *stack) checkConnect() {
 	exits := slices.Sorted(slices.Values(s.members("demo", "{.status.ip}")))
-	sites := s.serveSites(echo.Handler())
+	sites := s.serveSites(local.EchoHandler())
 	upload := s.serveSites(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body)
 		_, _ = io.WriteString(w, string(body)+r.Header.Get("Proxy-Authorization"))

@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"example.com/fairlead/deploy/local/echo"
+	"example.com/fairlead/deploy/local"
 	"example.com/fairlead/internal/pkg/testutil/eventually"
 	"example.com/fairlead/internal/pkg/testutil/porttest"
 )
@@ -53,7 +53,7 @@ func TestSoakScrapyLosesNoPageWhileAProxyDiesAndThePoolRolls(t *testing.T) {
 		if served.Add(1) > 100 && !rolled.Load() {
 			time.Sleep(time.Second) // makes the crawl outlast the rollout
 		}
-		echo.Handler().ServeHTTP(w, r)
+		local.EchoHandler().ServeHTTP(w, r)
 	}))
 	crawled := make(chan []string, 1)
 	go func() { crawled <- s.runScrapy("pool=demo", sites, 500) }()

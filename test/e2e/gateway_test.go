@@ -16,14 +16,14 @@ import (
 	"github.com/chromedp/cdproto/fetch"
 	"github.com/chromedp/chromedp"
 
-	"example.com/fairlead/deploy/local/echo"
+	"example.com/fairlead/deploy/local"
 	"example.com/fairlead/deploy/local/localtest"
 )
 
 // checkGatewayClients fetches an HTTP and an HTTPS page with each real client. The pages show
 // the caller's address, which must be that of a member of the demo pool.
 func (s *stack) checkGatewayClients() {
-	exits, sites := s.members("demo", "{.status.ip}"), s.serveSites(echo.Handler())
+	exits, sites := s.members("demo", "{.status.ip}"), s.serveSites(local.EchoHandler())
 	scrapy, err := filepath.EvalSymlinks(localtest.Program(s.t, "scrapy"))
 	if err != nil {
 		s.t.Fatal(err)

@@ -17,7 +17,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"example.com/fairlead/deploy/local/echo"
+	"example.com/fairlead/deploy/local"
 	"example.com/fairlead/deploy/local/fakes/hetzner"
 	"example.com/fairlead/internal/pkg/testutil/eventually"
 )
@@ -177,7 +177,7 @@ func TestSoakServerReturnsWithTheCertificateInItsBackup(t *testing.T) {
 // newIsolatedServer returns a `fairlead server` with the provider "process". Only its own commands find it, so the test
 // may be parallel.
 func newIsolatedServer(t *testing.T) *stack {
-	site := httptest.NewServer(echo.Handler())
+	site := httptest.NewServer(local.EchoHandler())
 	t.Cleanup(site.Close)
 
 	s := newStack(t)

@@ -20,9 +20,7 @@ import (
 	fairlead "example.com/fairlead/api/client"
 	"example.com/fairlead/deploy"
 	"example.com/fairlead/deploy/local"
-	"example.com/fairlead/deploy/local/echo"
 	"example.com/fairlead/deploy/local/localtest"
-	"example.com/fairlead/deploy/local/samples"
 	"example.com/fairlead/internal/pkg/testutil/eventually"
 )
 
@@ -186,11 +184,11 @@ func loadHostPrograms(t *testing.T, name, config string, programs ...string) {
 func serveTarget(t *testing.T, cluster *local.Cluster) string {
 	listener, err := cluster.Node.Listen(0)
 	check(t, err)
-	examples := samples.Samples{Dir: t.TempDir(), Files: deploy.Examples, URL: "http://" + listener.Addr().String()}
+	examples := local.Samples{Dir: t.TempDir(), Files: deploy.Examples, URL: "http://" + listener.Addr().String()}
 	check(t, examples.Write())
 	mux := http.NewServeMux()
-	mux.Handle("/", echo.Handler())
-	mux.Handle(samples.ChartsPath, http.FileServer(http.Dir(examples.Dir)))
+	mux.Handle("/", local.EchoHandler())
+	mux.Handle(local.SampleChartsPath, http.FileServer(http.Dir(examples.Dir)))
 	server := &httptest.Server{Listener: listener, Config: &http.Server{Handler: mux}}
 	server.Start()
 	t.Cleanup(server.Close)

@@ -19,7 +19,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"example.com/fairlead/deploy/local/echo"
+	"example.com/fairlead/deploy/local"
 	"example.com/fairlead/deploy/local/localtest"
 	"example.com/fairlead/internal/pkg/testutil/porttest"
 )
@@ -30,7 +30,7 @@ func (p *production) serveSite() {
 	config := &tls.Config{Certificates: p.site.config.Certificates}
 	serve(p.t, tls.NewListener(listenOnNode(p.t, 443), config), http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		time.Sleep(4 * crawlPause) // so that a tunnel usually has a request in progress
-		echo.Handler().ServeHTTP(w, r)
+		local.EchoHandler().ServeHTTP(w, r)
 	}))
 	p.vars["SITE"] = "https://" + p.vars["NODE"] + "/"
 }

@@ -1,4 +1,4 @@
-package samples
+package local
 
 import (
 	"errors"
@@ -20,10 +20,10 @@ import (
 
 // Names of files and directories in Samples.Dir.
 const (
-	// GitOpsRepository is a bare repository for add-on definitions.
-	GitOpsRepository = "gitops.git"
-	// CatalogFile is an add-on catalog that lists the sample chart.
-	CatalogFile = "catalog.yaml"
+	// SampleGitOpsRepository is a bare repository for add-on definitions.
+	SampleGitOpsRepository = "gitops.git"
+	// SampleCatalogFile is an add-on catalog that lists the sample chart.
+	SampleCatalogFile = "catalog.yaml"
 )
 
 const catalog = `# Rewritten at every start. To add entries, copy this file and pass --catalog.
@@ -40,10 +40,10 @@ entries:
 `
 
 func (s Samples) writeGitOps() error {
-	if err := os.WriteFile(filepath.Join(s.Dir, CatalogFile), fmt.Appendf(nil, catalog, s.URL+ChartsPath), 0o600); err != nil {
+	if err := os.WriteFile(filepath.Join(s.Dir, SampleCatalogFile), fmt.Appendf(nil, catalog, s.URL+SampleChartsPath), 0o600); err != nil {
 		return err
 	}
-	dir := filepath.Join(s.Dir, GitOpsRepository)
+	dir := filepath.Join(s.Dir, SampleGitOpsRepository)
 	if _, err := os.Stat(dir); !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}

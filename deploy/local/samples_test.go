@@ -1,4 +1,4 @@
-package samples_test
+package local_test
 
 import (
 	"io"
@@ -18,7 +18,7 @@ import (
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/deploy"
-	"example.com/fairlead/deploy/local/samples"
+	"example.com/fairlead/deploy/local"
 	"example.com/fairlead/internal/addons/charts"
 	"example.com/fairlead/internal/addons/folder"
 	"example.com/fairlead/internal/addons/git"
@@ -27,11 +27,11 @@ import (
 )
 
 // writeSamples writes the samples and serves their charts.
-func writeSamples(t *testing.T) samples.Samples {
+func writeSamples(t *testing.T) local.Samples {
 	t.Helper()
-	s := samples.Samples{Dir: t.TempDir(), Files: deploy.Examples}
+	s := local.Samples{Dir: t.TempDir(), Files: deploy.Examples}
 	mux := http.NewServeMux()
-	mux.Handle(samples.ChartsPath, http.StripPrefix(samples.ChartsPath, http.FileServer(http.Dir(s.ChartsDir()))))
+	mux.Handle(local.SampleChartsPath, http.StripPrefix(local.SampleChartsPath, http.FileServer(http.Dir(s.ChartsDir()))))
 	server := httptest.NewServer(mux)
 	t.Cleanup(server.Close)
 	s.URL = server.URL
@@ -42,7 +42,7 @@ func writeSamples(t *testing.T) samples.Samples {
 }
 
 // addon strictly decodes one of the written Addon manifests.
-func addon(t *testing.T, s samples.Samples, file string) addons.Addon {
+func addon(t *testing.T, s local.Samples, file string) addons.Addon {
 	t.Helper()
 	text, err := os.ReadFile(filepath.Join(s.Dir, file))
 	if err != nil {
@@ -135,7 +135,7 @@ func TestChartDigestIsReproducible(t *testing.T) {
 }
 
 // rendered renders the folder example and returns the commit and the object IDs.
-func rendered(t *testing.T, s samples.Samples) (commit string, objects []string) {
+func rendered(t *testing.T, s local.Samples) (commit string, objects []string) {
 	t.Helper()
 	from := addon(t, s, "addon-folder.yaml").Spec.Source.Git
 	r := &git.Reader{Dir: t.TempDir()}

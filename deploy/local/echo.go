@@ -1,6 +1,6 @@
 // Package echo is the local stack's probe target. It responds with the client's IP address,
 // which shows a proxy's exit address.
-package echo
+package local
 
 import (
 	"context"
@@ -26,9 +26,9 @@ type requestInfo struct {
 	Headers http.Header `json:"headers"`
 }
 
-// Handler responds to /json with details of the request, and to any other path with the client's IP address and
+// EchoHandler responds to /json with details of the request, and to any other path with the client's IP address and
 // a newline. The address comes from the connection; headers such as X-Forwarded-For are not trusted.
-func Handler() http.Handler {
+func EchoHandler() http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("/json", func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Type", "application/json")
@@ -42,17 +42,17 @@ func Handler() http.Handler {
 	return mux
 }
 
-// Beside is an additional handler that Serve mounts at the prefix Path. The prefix is stripped from the URL
+// EchoMount is an additional handler that ServeEcho mounts at the prefix Path. The prefix is stripped from the URL
 // before Handler is called.
-type Beside struct {
+type EchoMount struct {
 	Path    string
 	Handler http.Handler
 }
 
-// Serve serves the echo target on l until ctx is done. It closes l.
-func Serve(ctx context.Context, l net.Listener, others ...Beside) error {
+// ServeEcho serves the echo target on l until ctx is done. It closes l.
+func ServeEcho(ctx context.Context, l net.Listener, others ...EchoMount) error {
 	mux := http.NewServeMux()
-	mux.Handle("/", Handler())
+	mux.Handle("/", EchoHandler())
 	for _, other := range others {
 		mux.Handle(other.Path, http.StripPrefix(strings.TrimSuffix(other.Path, "/"), other.Handler))
 	}

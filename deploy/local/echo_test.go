@@ -1,4 +1,4 @@
-package echo_test
+package local_test
 
 import (
 	"context"
@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"example.com/fairlead/deploy/local/echo"
+	"example.com/fairlead/deploy/local"
 )
 
 // serve runs the echo target until the test ends and returns its URL.
@@ -21,7 +21,7 @@ func serve(t *testing.T) string {
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	ended := make(chan error, 1)
-	go func() { ended <- echo.Serve(ctx, l) }()
+	go func() { ended <- local.ServeEcho(ctx, l) }()
 	t.Cleanup(func() {
 		cancel()
 		if err := <-ended; err != nil {
@@ -87,7 +87,7 @@ func TestExtraHandlerServesItsPrefix(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	ended := make(chan error, 1)
 	path := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { _, _ = io.WriteString(w, "path "+r.URL.Path) })
-	go func() { ended <- echo.Serve(ctx, l, echo.Beside{Path: "/files/", Handler: path}) }()
+	go func() { ended <- local.ServeEcho(ctx, l, local.EchoMount{Path: "/files/", Handler: path}) }()
 	defer func() {
 		cancel()
 		if err := <-ended; err != nil {

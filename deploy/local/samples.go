@@ -1,6 +1,6 @@
 // Package samples creates the chart repository, git repositories, catalog and Addon manifests
 // that let `fairlead dev` demonstrate add-ons offline.
-package samples
+package local
 
 import (
 	"bytes"
@@ -10,8 +10,8 @@ import (
 	"path/filepath"
 )
 
-// ChartsPath is the URL path of the chart repository.
-const ChartsPath = "/charts/"
+// SampleChartsPath is the URL path of the chart repository.
+const SampleChartsPath = "/charts/"
 
 // Samples generates the samples from Files into Dir.
 type Samples struct {
@@ -23,7 +23,7 @@ type Samples struct {
 	URL string
 }
 
-// ChartsDir returns the directory to serve at ChartsPath.
+// ChartsDir returns the directory to serve at SampleChartsPath.
 func (s Samples) ChartsDir() string { return filepath.Join(s.Dir, "charts") }
 
 // Write creates the samples. Existing git repositories are retained, with the user's commits.
