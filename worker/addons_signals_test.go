@@ -13,7 +13,6 @@ import (
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/deploy/local/localtest"
-	"example.com/fairlead/deploy/local/localtest/operationtest"
 	"example.com/fairlead/internal/pkg/testutil/eventually"
 	"example.com/fairlead/temporal/wire"
 )
@@ -124,7 +123,7 @@ func TestChangeThatTheDryRunRefusesIsAFailedOperation(t *testing.T) {
 
 	w.source.set(o.Name, configMapManifest("shop", "blue, not/a/key: x"))
 	w.wake(o)
-	operationtest.Expect(t, w.temporal, id, "sync Completed, sync Failed")
+	localtest.ExpectOperations(t, w.temporal, id, "sync Completed, sync Failed")
 	w.awaitIdle(o)
 
 	w.source.set(o.Name, configMapManifest("shop", "red"))

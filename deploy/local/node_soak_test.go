@@ -9,11 +9,11 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"k8s.io/client-go/tools/clientcmd"
 
-	"example.com/fairlead/deploy/local/localtest/testnode"
+	"example.com/fairlead/deploy/local/localtest"
 )
 
 func TestSoakNodePodRecoversAfterTheStackIsKilled(t *testing.T) {
-	stateDir := testnode.Alone(t)
+	stateDir := localtest.AloneWithStack(t)
 	before := hostSnapshot(t)
 	o := options(t)
 	o.StateDir = stateDir

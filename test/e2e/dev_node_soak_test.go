@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"example.com/fairlead/deploy/local/localtest/testnode"
+	"example.com/fairlead/deploy/local/localtest"
 )
 
 // TestSoakNodeDevRunsPods runs the scenarios that need real pods on one stack, which is expensive to start.
@@ -59,7 +59,7 @@ func runSquidExample(t *testing.T, s *stack, subnet int) {
 func newNodeStack(t *testing.T, subnet int) *stack {
 	t.Helper()
 
-	dir := testnode.Alone(t)
+	dir := localtest.AloneWithStack(t)
 	s := newStack(t)
 	s.dir = dir
 	s.kubeconfig = filepath.Join(dir, "kubeconfig")

@@ -15,7 +15,7 @@ import (
 
 	"github.com/chromedp/chromedp"
 
-	"example.com/fairlead/deploy/local/localtest/operationtest"
+	"example.com/fairlead/deploy/local/localtest"
 	"example.com/fairlead/internal/pkg/testutil/eventually"
 	"example.com/fairlead/internal/proxies/ref"
 	"example.com/fairlead/temporal/historytest"
@@ -29,7 +29,7 @@ func checkOperationHistory(t *testing.T, s *stack, since time.Time) {
 	addon := "addon/hello/" + s.helloField(".metadata.uid")
 	proxy := wire.ProxyID(ref.Of(s.proxy("demo")))
 
-	operationtest.Expect(t, temporal, addon, "sync Completed")
+	localtest.ExpectOperations(t, temporal, addon, "sync Completed")
 
 	signal := func(input map[string]string) {
 		if err := temporal.SignalWorkflow(t.Context(), addon, "", wire.SignalSync, input); err != nil {
@@ -46,10 +46,10 @@ func checkOperationHistory(t *testing.T, s *stack, since time.Time) {
 
 	t.Log("a replacement waits for the README's lease")
 	s.kubectl("annotate", "proxy/demo", "crawl.example.com/replace=1 blocked")
-	operationtest.Expect(t, temporal, proxy, "create Completed, replace Running")
-	operationtest.Expect(t, temporal, addon, "sync Completed, sync Failed, rollback Completed")
+	localtest.ExpectOperations(t, temporal, proxy, "create Completed, replace Running")
+	localtest.ExpectOperations(t, temporal, addon, "sync Completed, sync Failed, rollback Completed")
 	s.kubectl("patch", "proxy/demo", "--type=merge", "-p", `{"spec": {"replacement": {"drainTimeout": "1s"}}}`)
-	operationtest.Expect(t, temporal, proxy, "create Completed, replace Completed")
+	localtest.ExpectOperations(t, temporal, proxy, "create Completed, replace Completed")
 
 	t.Log("an old hash under a mistaken key approves nothing")
 
@@ -62,7 +62,7 @@ func checkOperationHistory(t *testing.T, s *stack, since time.Time) {
 		return strings.Contains(out, "SyncRefused") && strings.Contains(out, "unknown keys: planHash"), out
 	})
 	signal(map[string]string{"planHash": fixed, "who": "on-call"})
-	operationtest.Expect(t, temporal, addon, "sync Completed, sync Failed, rollback Completed, sync Completed")
+	localtest.ExpectOperations(t, temporal, addon, "sync Completed, sync Failed, rollback Completed, sync Completed")
 
 	syncs := strings.Fields(s.helloField(".status.history[*].workflow"))
 	if len(syncs) != 4 {
@@ -80,7 +80,7 @@ func checkOperationHistory(t *testing.T, s *stack, since time.Time) {
 	b.readOperation(list, "approved", syncs[3], "approved by on-call", "1 to update")
 	b.readOperation(list, "replaced", replaced.Current().Workflow, "requested by kubectl-annotate: blocked", "old address", "new address "+replaced.IP)
 	s.kubectl("delete", "proxy/demo", "--timeout=3m")
-	operationtest.Expect(t, temporal, proxy, "create Completed, replace Completed, delete Completed")
+	localtest.ExpectOperations(t, temporal, proxy, "create Completed, replace Completed, delete Completed")
 	s.kubectl("annotate", "radd/hello", "rendimiento.ai/uninstall=true")
 	s.kubectl("delete", "radd/hello", "--timeout=60s")
 }

@@ -10,7 +10,6 @@ import (
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/deploy/local/localtest"
-	"example.com/fairlead/deploy/local/localtest/operationtest"
 )
 
 func TestMain(m *testing.M) { os.Exit(localtest.Main(m)) }
@@ -90,7 +89,9 @@ func timeFix(r *run) {
 	}
 
 	parent := workflowID(r.addon)
-	r.unlocked(func() { operationtest.Expect(r.t, r.temporal, parent, "sync Completed, sync Canceled, sync Completed") })
+	r.unlocked(func() {
+		localtest.ExpectOperations(r.t, r.temporal, parent, "sync Completed, sync Canceled, sync Completed")
+	})
 }
 
 // expireAfterEvents shortens the timeout only once the status shows the edit, which therefore cannot come too late.

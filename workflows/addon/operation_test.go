@@ -9,7 +9,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"go.temporal.io/sdk/activity"
 
-	"example.com/fairlead/deploy/local/localtest/operationtest"
+	"example.com/fairlead/deploy/local/localtest"
 	"example.com/fairlead/internal/pkg/testutil/eventually"
 	"example.com/fairlead/temporal/wire"
 )
@@ -46,7 +46,7 @@ var wantOperations = map[string]string{
 var operationScenarios = map[string]func(p *player){
 	"retries-share-an-operation": func(p *player) {
 		p.failApplies(4)
-		operationtest.Expect(p.T, p.Client, p.Name, "sync Failed, sync Running")
+		localtest.ExpectOperations(p.T, p.Client, p.Name, "sync Failed, sync Running")
 		eventually.Until(p.T, "the parent's search attribute is Error", func() bool {
 			d, err := p.Client.DescribeWorkflow(p.T.Context(), p.Name, "")
 			p.must(err)
@@ -87,7 +87,7 @@ var operationScenarios = map[string]func(p *player){
 		p.start()
 		p.awaitPhase(wire.AddonSynced)
 		p.Idle()
-		operationtest.Expect(p.T, p.Client, p.Name, "sync Running")
+		localtest.ExpectOperations(p.T, p.Client, p.Name, "sync Running")
 
 		p.mu.Lock()
 		p.health.Status = wire.Healthy

@@ -16,7 +16,6 @@ import (
 	"go.temporal.io/sdk/workflow"
 
 	"example.com/fairlead/deploy/local/localtest"
-	"example.com/fairlead/deploy/local/localtest/operationtest"
 	"example.com/fairlead/internal/pkg/testutil/eventually"
 	"example.com/fairlead/temporal/historytest"
 	"example.com/fairlead/temporal/wire"
@@ -96,7 +95,7 @@ func playScenarios(t *testing.T, chosen func(name string) bool) {
 					want = "sync Completed"
 				}
 
-				operationtest.Expect(t, c, name, want)
+				localtest.ExpectOperations(t, c, name, want)
 				p.Keep(recordings, Version, *record)
 			})
 		}

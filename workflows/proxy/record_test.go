@@ -15,7 +15,6 @@ import (
 	sdkworker "go.temporal.io/sdk/worker"
 
 	"example.com/fairlead/deploy/local/localtest"
-	"example.com/fairlead/deploy/local/localtest/operationtest"
 	"example.com/fairlead/internal/pkg/testutil/eventually"
 	"example.com/fairlead/temporal/historytest"
 	"example.com/fairlead/temporal/wire"
@@ -62,7 +61,7 @@ func playScenarios(t *testing.T, chosen func(name string) bool) {
 				some[name](p)
 
 				if want, ok := wantOperations[name]; ok {
-					operationtest.Expect(t, c, name, want)
+					localtest.ExpectOperations(t, c, name, want)
 				}
 
 				p.Keep(recordings, Version, *record)

@@ -51,7 +51,7 @@ var shared = environment{installer: newInstaller()}
 // Main runs the tests and then stops the servers that they started. A package whose tests call ControlPlane,
 // Temporal, Node or Fairlead must declare
 //
-//	func TestMain(m *testing.M) { os.Exit(localtest.Main(m)) }
+//	func TestMain(m *testing.M) { os.Exit(Main(m)) }
 func Main(m *testing.M) int {
 	dir, err := os.MkdirTemp("", "fairlead-test-")
 	if err != nil {

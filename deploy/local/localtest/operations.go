@@ -1,5 +1,5 @@
 // Package operationtest lets tests check an object's operations as the Temporal UI lists them.
-package operationtest
+package localtest
 
 import (
 	"fmt"
@@ -17,8 +17,8 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// Expect waits until the children of a workflow are as wanted, in the form "sync Failed, rollback Completed".
-func Expect(t *testing.T, c client.Client, parentID, want string) {
+// ExpectOperations waits until the children of a workflow are as wanted, in the form "sync Failed, rollback Completed".
+func ExpectOperations(t *testing.T, c client.Client, parentID, want string) {
 	t.Helper()
 
 	request := &workflowservice.ListWorkflowExecutionsRequest{Query: fmt.Sprintf("ParentWorkflowId = %q AND ExecutionStatus != 'ContinuedAsNew'", parentID)}

@@ -1,5 +1,5 @@
 // Package testnode supports the tests that start a whole stack with a node.
-package testnode
+package localtest
 
 import (
 	"context"
@@ -13,17 +13,16 @@ import (
 	"golang.org/x/sys/unix"
 
 	"example.com/fairlead/deploy/local/child"
-	"example.com/fairlead/deploy/local/localtest"
 	"example.com/fairlead/deploy/local/node"
 )
 
-// Alone calls localtest.Alone, and returns the path for the stack's state directory, which does not exist yet.
+// AloneWithStack calls Alone, and returns the path for the stack's state directory, which does not exist yet.
 //
 // The path is always the same, because a node's network and cgroups are named after it. If a test binary is killed, the
 // next call can therefore remove its node, whose routes would otherwise block the subnet until a reboot.
-func Alone(t testing.TB) (stateDir string) {
+func AloneWithStack(t testing.TB) (stateDir string) {
 	t.Helper()
-	localtest.Alone(t)
+	Alone(t)
 
 	stateDir = filepath.Join(os.TempDir(), "fairlead-test-stack")
 	if err := remove(t.Context(), stateDir); err != nil {
