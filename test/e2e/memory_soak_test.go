@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"example.com/fairlead/deploy/local/node/cgroups"
+	"example.com/fairlead/deploy/local/node"
 	"example.com/fairlead/internal/pkg/testutil/eventually"
 	"example.com/fairlead/internal/pkg/testutil/gittest"
 )
@@ -99,7 +99,7 @@ type memoryCgroup struct{ dir, events string }
 func newMemoryCgroup(t *testing.T, limit int) memoryCgroup {
 	t.Helper()
 
-	if err := cgroups.Delegate(t.Context()); err != nil {
+	if err := node.DelegateCgroups(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 

@@ -10,8 +10,6 @@ import (
 	"slices"
 	"syscall"
 	"time"
-
-	"example.com/fairlead/deploy/local/node/cgroups"
 )
 
 // cgroups returns the node's root cgroup in each hierarchy of the host. kubelet creates all of its cgroups
@@ -38,7 +36,7 @@ func (n *Node) makeCgroups(ctx context.Context) error {
 		}
 	}
 	// Without the controllers, kubelet exits with "missing controllers".
-	if err := cgroups.Delegate(ctx, n.name); err != nil {
+	if err := DelegateCgroups(ctx, n.name); err != nil {
 		return fmt.Errorf("delegate the cgroup v2 controllers to the node: %w", err)
 	}
 	return nil

@@ -1,5 +1,5 @@
 // Package cgroups prepares the cgroup v2 hierarchy for child cgroups that have resource limits.
-package cgroups
+package node
 
 import (
 	"context"
@@ -17,15 +17,15 @@ const (
 	// cgroupRoot has a cgroup.controllers file only on a host that uses cgroup v2 alone.
 	cgroupRoot = "/sys/fs/cgroup"
 	// initCgroup receives the processes of a container's root cgroup. Docker-in-Docker uses the same name.
-	initCgroup      = "init"
-	delegateTimeout = 10 * time.Second
-	pollEvery       = 50 * time.Millisecond
+	initCgroup         = "init"
+	delegateTimeout    = 10 * time.Second
+	cgroupPollInterval = 50 * time.Millisecond
 )
 
-// Delegate makes every controller available below the root cgroup, and below the named children of the root. A
+// DelegateCgroups makes every controller available below the root cgroup, and below the named children of the root. A
 // container delegates none by default, and systemd only those that its units use. Nothing disables the root's
-// controllers afterwards, because other cgroups may have started to use them. On cgroup v1, Delegate does nothing.
-func Delegate(ctx context.Context, children ...string) error {
+// controllers afterwards, because other cgroups may have started to use them. On cgroup v1, DelegateCgroups does nothing.
+func DelegateCgroups(ctx context.Context, children ...string) error {
 	available, err := os.ReadFile(filepath.Join(cgroupRoot, "cgroup.controllers"))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
@@ -57,7 +57,7 @@ func Delegate(ctx context.Context, children ...string) error {
 		select {
 		case <-ctx.Done():
 			return fmt.Errorf("%s still has processes: %w", cgroupRoot, err)
-		case <-time.After(pollEvery):
+		case <-time.After(cgroupPollInterval):
 		}
 		err = enable(cgroupRoot)
 	}
