@@ -78,12 +78,12 @@ func showCommit(o *addons.Addon, now *addons.AddonStatus) {
 	now.Summary.Version = summary.Version
 
 	ready := meta.FindStatusCondition(now.Conditions, addons.ConditionReady)
-	ready.Message = credit.InMessage(&addons.Addon{ObjectMeta: o.ObjectMeta, Status: *now}, ready.Message)
+	ready.Message = attribution.InMessage(&addons.Addon{ObjectMeta: o.ObjectMeta, Status: *now}, ready.Message)
 }
 
 // pinDefinition records which commit had defined the Addon when the unfinished sync began.
 func pinDefinition(o *addons.Addon, old, now *addons.AddonStatus) {
-	switch commit := credit.Of(o); {
+	switch commit := attribution.Of(o); {
 	case now.Sync == nil:
 	case old.Sync != nil && old.Sync.ID == now.Sync.ID:
 		now.Sync.DefinedBy = old.Sync.DefinedBy
@@ -93,8 +93,8 @@ func pinDefinition(o *addons.Addon, old, now *addons.AddonStatus) {
 }
 
 // describeCommit adds the author and subject to a commit, if they can be found.
-func (a *Activities) describeCommit(ctx context.Context, o *addons.Addon, id string) credit.Commit {
-	if defining := credit.Of(o); defining.ID == id {
+func (a *Activities) describeCommit(ctx context.Context, o *addons.Addon, id string) attribution.Commit {
+	if defining := attribution.Of(o); defining.ID == id {
 		return defining
 	}
 
@@ -103,7 +103,7 @@ func (a *Activities) describeCommit(ctx context.Context, o *addons.Addon, id str
 
 	summary, _ := a.Look.Sources.DescribeCommit(ctx, o, id) // write the status even if git is unavailable
 
-	return credit.Commit{ID: id, Author: summary.Author, Subject: summary.Subject}
+	return attribution.Commit{ID: id, Author: summary.Author, Subject: summary.Subject}
 }
 
 // previousRevision returns the revision of the last sync that succeeded, or with orFailed, of the last sync.
@@ -119,7 +119,7 @@ func previousRevision(history []addons.HistoryEntry, orFailed bool) (revision st
 
 // describeCause describes the commit that causes a plan. It returns "" if there is none.
 func describeCause(o *addons.Addon, plan addons.Attribution) string {
-	switch defining := credit.Of(o); {
+	switch defining := attribution.Of(o); {
 	case plan.Cause == "":
 		return ""
 	case plan.Commit == defining.ID:

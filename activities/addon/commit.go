@@ -15,7 +15,7 @@ import (
 	"example.com/fairlead/internal/addons/source"
 )
 
-// This file gathers the facts from which credit.Choose picks a plan's commit.
+// This file gathers the facts from which attribution.Choose picks a plan's commit.
 
 // historyTimeout bounds a lookup in the history of a source. It can be short, because the render has just fetched the
 // commit into the git cache.
@@ -54,7 +54,7 @@ func (a *Activities) attributePlan(ctx context.Context, o *addons.Addon, observe
 func asPinned(o *addons.Addon, sync *addons.SyncProgress) *addons.Addon {
 	if sync.DefinedBy != "" {
 		o = o.DeepCopy()
-		metav1.SetMetaDataAnnotation(&o.ObjectMeta, credit.Annotation, sync.DefinedBy)
+		metav1.SetMetaDataAnnotation(&o.ObjectMeta, attribution.Annotation, sync.DefinedBy)
 	}
 
 	return o
@@ -65,7 +65,7 @@ func (a *Activities) attribute(ctx context.Context, o *addons.Addon, c change) a
 		c.commit = ""
 	}
 
-	facts := credit.FactsOf(o, c.commit)
+	facts := attribution.FactsOf(o, c.commit)
 
 	switch {
 	case c.rollbackTo > 0:
@@ -78,7 +78,7 @@ func (a *Activities) attribute(ctx context.Context, o *addons.Addon, c change) a
 		facts.FilesChangedBy = a.lastFileChange(ctx, o, facts.Running.Source, c.commit)
 	}
 
-	return credit.Choose(facts)
+	return attribution.Choose(facts)
 }
 
 // lastFileChange returns the last commit up to tip that changed the add-on's files, so that the result does not depend
@@ -99,7 +99,7 @@ func (a *Activities) lastFileChange(ctx context.Context, o *addons.Addon, runnin
 		return tip
 	}
 
-	fingerprint := func(files fs.FS) string { return credit.Fingerprint(source.Content(ctx, &o.Spec, files)) }
+	fingerprint := func(files fs.FS) string { return attribution.Fingerprint(source.Content(ctx, &o.Spec, files)) }
 	before, beforeErr := repo.Files(ctx, running)
 	now, err := repo.Files(ctx, tip)
 

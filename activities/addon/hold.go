@@ -223,7 +223,7 @@ func noteNewer(holds *wire.AddonHolds, o *addons.Addon) {
 		return
 	}
 
-	commit := credit.Of(o).ID
+	commit := attribution.Of(o).ID
 	note := fmt.Sprintf("commit %.7s is the newest that has soaked, while %s", commit, text.Head(waits, maxHoldBytes, "…"))
 	holds.Note = strings.TrimSuffix(note+"; "+holds.Note, "; ")
 	if holds.Schedule.Reason != "" {

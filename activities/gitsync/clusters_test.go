@@ -42,7 +42,7 @@ func TestTheClustersFileIsAnInputOnlyWhereItChangesTheDefinition(t *testing.T) {
 	w.Push("Unpin us", files{"addons/a.yaml": shared("a", "")})
 	equal(t, w.sync("Synced").Applied, []string{"a"})
 	equal(t, w.addon("a").Spec.Values, "size: 3\n")
-	equal(t, credit.Of(w.addon("a")).ID, commit)
+	equal(t, attribution.Of(w.addon("a")).ID, commit)
 }
 
 func TestMistakesAboutClustersChangeNothing(t *testing.T) {

@@ -47,7 +47,7 @@ func (p *plan) creditWrites(ctx context.Context) {
 }
 
 func creditOf(commit string, summary git.Summary) string {
-	return credit.Commit{ID: commit, Author: truncateLine(summary.Author), Subject: truncateLine(summary.Subject)}.String()
+	return attribution.Commit{ID: commit, Author: truncateLine(summary.Author), Subject: truncateLine(summary.Subject)}.String()
 }
 
 // creditSuspensions finds the commit that suspends or resumes each add-on, which later commits must not hide.
@@ -90,7 +90,7 @@ func (p *plan) noteSuperseded(ctx context.Context) {
 		}
 		// The previous commit may have been replaced before the API has seen it.
 		if a := w.current; a != nil && (a.Status.Phase != addons.PhaseSynced || a.Status.ObservedGeneration != a.Generation) {
-			commits = append(append(commits, credit.Of(a).ID), strings.Fields(a.Annotations[credit.SupersededAnnotation])...)
+			commits = append(append(commits, attribution.Of(a).ID), strings.Fields(a.Annotations[attribution.SupersededAnnotation])...)
 		}
 		p.writes[i].superseded = strings.Join(commits[:min(len(commits), maxChanges)], " ")
 	}
@@ -130,10 +130,10 @@ func (p *plan) fingerprint(ctx context.Context, w *write) func(fs.FS) string {
 	startsElsewhere := w.current == nil && strings.HasPrefix(w.pin, followPrefix) && p.revisions[w.spec.Source.Git.Revision] != p.tip.Commit
 
 	return func(files fs.FS) string {
-		fingerprint := credit.Fingerprint(checkout.ScopeOf(p.sync).Identify(files, w.file))
+		fingerprint := attribution.Fingerprint(checkout.ScopeOf(p.sync).Identify(files, w.file))
 		// A change may also come from a source in the same repository.
 		if w.pin != "" && !startsElsewhere {
-			fingerprint += credit.Fingerprint(contentOf(ctx, &w.spec, files))
+			fingerprint += attribution.Fingerprint(contentOf(ctx, &w.spec, files))
 		}
 		return fingerprint
 	}

@@ -16,7 +16,7 @@ func TestAnAddonIsCreditedToTheCommitThatChangedIt(t *testing.T) {
 	})
 	wantCredit := func(addon, id, subject string) {
 		t.Helper()
-		equal(t, credit.Of(w.addon(addon)), credit.Commit{ID: id, Author: "test", Subject: subject})
+		equal(t, attribution.Of(w.addon(addon)), attribution.Commit{ID: id, Author: "test", Subject: subject})
 	}
 	w.sync("Synced")
 
@@ -52,7 +52,7 @@ func TestOvertakenCommitsAreListedForTheirStatuses(t *testing.T) {
 	w.Push("Adopt a", files{"addons/a.yaml": chart("a") + "adopt: true\n"})
 	w.sync("Synced")
 	// No workflow runs here, so the first commit was not applied either.
-	equal(t, w.addon("a").Annotations[credit.SupersededAnnotation], overtaken+" "+first)
+	equal(t, w.addon("a").Annotations[attribution.SupersededAnnotation], overtaken+" "+first)
 }
 
 func TestAMissingFolderIsBlamedOnTheCommitThatRemovedIt(t *testing.T) {
@@ -63,12 +63,12 @@ func TestAMissingFolderIsBlamedOnTheCommitThatRemovedIt(t *testing.T) {
 	for _, text := range []string{"in the same push", "in a later push"} {
 		w.Push("Edit the README", files{"README.md": text})
 		w.sync("Synced")
-		equal(t, credit.Of(w.addon("web")).ID, removal)
+		equal(t, attribution.Of(w.addon("web")).ID, removal)
 	}
 
 	restored := w.Push("Restore the folder", files{"web/cm.yaml": configMap("a")})
 	w.sync("Synced")
-	equal(t, credit.Of(w.addon("web")).ID, restored)
+	equal(t, attribution.Of(w.addon("web")).ID, restored)
 	equal(t, w.addon("web").Spec.Source.Git.Revision, restored)
 }
 
@@ -85,13 +85,13 @@ func TestANewAddonIsCreditedToTheCommitThatItRuns(t *testing.T) {
 	w.Push("Add a README", files{"README.md": "text"})
 
 	w.sync("Synced")
-	equal(t, credit.Of(w.addon("web")).ID, edited)
-	equal(t, credit.Of(w.addon("branch")).ID, edited)
-	equal(t, credit.Of(w.addon("stable")).ID, defined)
+	equal(t, attribution.Of(w.addon("web")).ID, edited)
+	equal(t, attribution.Of(w.addon("branch")).ID, edited)
+	equal(t, attribution.Of(w.addon("stable")).ID, defined)
 
 	// The credit that an earlier release recorded lasts until the add-on changes.
-	w.patch(w.addon("web"), `{"metadata":{"annotations":{"`+credit.Annotation+`":"`+defined+`\ntest\nfirst"}}}`)
+	w.patch(w.addon("web"), `{"metadata":{"annotations":{"`+attribution.Annotation+`":"`+defined+`\ntest\nfirst"}}}`)
 	w.Push("Edit the README", files{"README.md": "more"})
 	w.sync("Synced")
-	equal(t, credit.Of(w.addon("web")).ID, defined)
+	equal(t, attribution.Of(w.addon("web")).ID, defined)
 }

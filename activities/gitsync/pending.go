@@ -54,7 +54,7 @@ func rolledBackByPerson(a *addons.Addon) bool {
 	}
 	// A new commit clears status.rollback, although it may have to wait.
 	for _, e := range slices.Backward(a.Status.History) {
-		if e.Purpose != addons.PurposeHeal && !credit.Unplanned(e) {
+		if e.Purpose != addons.PurposeHeal && !attribution.Unplanned(e) {
 			return e.Purpose == addons.PurposeRollback && e.Who != ""
 		}
 	}

@@ -93,11 +93,11 @@ type write struct {
 	hold []string
 	// unchangedSince is the value of addons.AnnotationUnchangedSince, or "".
 	unchangedSince string
-	// changedBy is the value of credit.Annotation, or "".
+	// changedBy is the value of attribution.Annotation, or "".
 	changedBy string
-	// superseded is the value of credit.SupersededAnnotation, or "".
+	// superseded is the value of attribution.SupersededAnnotation, or "".
 	superseded string
-	// suspension is the value of credit.SuspensionAnnotation. If it is "", the annotation is left as it is.
+	// suspension is the value of attribution.SuspensionAnnotation. If it is "", the annotation is left as it is.
 	suspension string
 	// variablesOnly is the value of rollout.AnnotationVariablesOnly, or "".
 	variablesOnly string
@@ -281,8 +281,8 @@ func (p *plan) merge(w write, base *addons.Addon) *addons.Addon {
 	}
 	a.Annotations[addons.AnnotationCommitAuthor], a.Annotations[addons.AnnotationCommitSubject] = truncateLine(w.summary.Author), truncateLine(w.summary.Subject)
 	for key, value := range map[string]string{
-		annotationPin: w.pin, credit.Annotation: w.changedBy, addons.AnnotationUnchangedSince: w.unchangedSince,
-		addons.AnnotationNewerWaits: w.newerWaits, addons.AnnotationSkipped: w.skipped, credit.SupersededAnnotation: w.superseded,
+		annotationPin: w.pin, attribution.Annotation: w.changedBy, addons.AnnotationUnchangedSince: w.unchangedSince,
+		addons.AnnotationNewerWaits: w.newerWaits, addons.AnnotationSkipped: w.skipped, attribution.SupersededAnnotation: w.superseded,
 		rollout.AnnotationVariablesOnly: w.variablesOnly,
 	} {
 		a.Annotations[key] = value
@@ -303,7 +303,7 @@ func (p *plan) merge(w write, base *addons.Addon) *addons.Addon {
 	rollout.RecordImposedHolds(a, p.sync)
 	rollout.RecordDroppedDependencies(a, base)
 	if w.suspension != "" {
-		a.Annotations[credit.SuspensionAnnotation] = w.suspension
+		a.Annotations[attribution.SuspensionAnnotation] = w.suspension
 	}
 
 	if w.tips != "" {

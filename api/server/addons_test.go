@@ -183,7 +183,7 @@ func TestWithdrawingAWaitingRollbackWithdrawsItsApproval(t *testing.T) {
 func TestGetAddonReturnsEveryField(t *testing.T) {
 	w, _ := withAddons(t, addon("demo", fullStatus, func(a *addons.Addon) {
 		a.Annotations[addons.AnnotationRollbackTo] = "1"
-		a.Annotations[credit.SuspensionAnnotation] = credit.Commit{ID: "1234"}.String()
+		a.Annotations[attribution.SuspensionAnnotation] = attribution.Commit{ID: "1234"}.String()
 		a.Annotations[addons.AnnotationPaused] = "true"
 		a.Annotations["rendimiento.ai/paused-by"] = "olga"
 		a.Spec.Suspend = true

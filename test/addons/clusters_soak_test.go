@@ -51,8 +51,8 @@ func TestSoakOneRepositoryForManyClusters(t *testing.T) {
 	w.awaitRead(us, w.push("addons/app.yaml", w.definition.String()))
 	w.awaitRelease("prod-eu", "1.0.2", "e-fixed")
 
-	if pinned := w.awaitRelease("prod-us", "1.0.1", "u-fixed"); pinned.Generation != fixed.Generation || credit.Of(pinned).ID != fix {
-		t.Errorf("the pinned Addon was written for commit %s", credit.Of(pinned).ID)
+	if pinned := w.awaitRelease("prod-us", "1.0.1", "u-fixed"); pinned.Generation != fixed.Generation || attribution.Of(pinned).ID != fix {
+		t.Errorf("the pinned Addon was written for commit %s", attribution.Of(pinned).ID)
 	}
 
 	w.definition.more = ""

@@ -84,7 +84,7 @@ func TestProductionRunsNoHalfOfAPullRequest(t *testing.T) {
 			}
 
 			synced := tip(p.production.app().Status.History)
-			credited := []string{p.staging.app().Status.History[1].Commit, synced.Commit, credit.Of(p.production.app()).ID}
+			credited := []string{p.staging.app().Status.History[1].Commit, synced.Commit, attribution.Of(p.production.app()).ID}
 
 			if !slices.Equal(slices.Compact(slices.Clone(credited)), []string{merge}) || !strings.Contains(synced.Message, merge[:7]) {
 				t.Errorf("the change is credited to %q, with the note %q; want only %s", credited, synced.Message, merge)

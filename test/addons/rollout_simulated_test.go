@@ -363,7 +363,7 @@ func (c *simulated) upgrade(s wire.AddonStatus, rollsBack bool, note string) {
 	s.Phase = wire.AddonSyncing
 	s.Sync = &wire.AddonSync{Lifecycle: wire.LifecycleUpgrade, Hash: c.planned.Content}
 
-	chosen := credit.Choose(credit.FactsOf(c.app(), c.planned.Commit))
+	chosen := attribution.Choose(attribution.FactsOf(c.app(), c.planned.Commit))
 	s.Sync.Attribution = wire.AddonAttribution{Commit: chosen.Commit, Cause: string(chosen.Cause)}
 	c.publish(s, c.plannedDigest, nil)
 	s.Health.Status = string(addons.HealthHealthy)

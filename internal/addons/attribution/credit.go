@@ -1,6 +1,6 @@
-// Package credit records on an Addon which commit changed it. That commit differs from the one that the GitSync
+// Package attribution records on an Addon which commit changed it. That commit differs from the one that the GitSync
 // read when later commits of the same push changed other files.
-package credit
+package attribution
 
 import (
 	"crypto/rand"

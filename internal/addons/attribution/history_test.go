@@ -1,4 +1,4 @@
-package credit
+package attribution
 
 import (
 	"strings"

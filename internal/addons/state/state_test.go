@@ -164,7 +164,7 @@ func TestEachStateHasItsReason(t *testing.T) {
 		"suspended [pending: next] (behind)":                                     newCluster(pushed(addons.PhaseSuspended)),
 		"suspended": newCluster(pushed(addons.PhaseSuspended), func(c *cluster) {
 			c.web.Spec.Suspend = true
-			c.web.Annotations[credit.SuspensionAnnotation] = credit.Commit{ID: next}.String()
+			c.web.Annotations[attribution.SuspensionAnnotation] = attribution.Commit{ID: next}.String()
 		}),
 
 		"invalid definition line 3 (problem)":                 newCluster(skipped),

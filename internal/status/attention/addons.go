@@ -38,12 +38,12 @@ const (
 	slowAfter = 15 * time.Minute
 )
 
-func addonFindings(a *addons.Addon, repos credit.Repos, missingGrace time.Duration, now time.Time) []Finding {
+func addonFindings(a *addons.Addon, repos attribution.Repos, missingGrace time.Duration, now time.Time) []Finding {
 	findings := append(syncFindings(a, repos, missingGrace), healthFindings(a, now)...)
 	return append(findings, holdFinding(a, now), recreatedFinding(a), contestedFinding(a, now), uncorrectableFinding(a))
 }
 
-func syncFindings(a *addons.Addon, repos credit.Repos, missingGrace time.Duration) []Finding {
+func syncFindings(a *addons.Addon, repos attribution.Repos, missingGrace time.Duration) []Finding {
 	s := &a.Status
 	switch {
 	case rollout.AwaitsUninstall(a, repos.Syncs[a.Labels[addons.LabelGitSync]]), s.IsInterrupted():
@@ -61,7 +61,7 @@ func syncFindings(a *addons.Addon, repos credit.Repos, missingGrace time.Duratio
 		f.Message = s.History[len(s.History)-1].Message
 		return []Finding{f}
 	case s.Phase == addons.PhaseSynced:
-		message := text.Joined("synced", credit.InMessage(a, s.Revision))
+		message := text.Joined("synced", attribution.InMessage(a, s.Revision))
 		return []Finding{{Type: SyncFailed, Message: message}, {Type: ApprovalNeeded, Message: message}, {Type: RolledBack, Message: message}}
 	case s.Phase == addons.PhaseSyncing && s.Rollback == nil && s.Summarize().WaitingFor == addons.WaitingForApproval: // a newer change
 	case s.Phase != addons.PhaseOutOfSync && !needsApproval(s.Hold):
@@ -115,7 +115,7 @@ func failingSince(s *addons.AddonStatus) time.Time {
 	return since
 }
 
-func failedFinding(a *addons.Addon, repos credit.Repos) Finding {
+func failedFinding(a *addons.Addon, repos attribution.Repos) Finding {
 	f := Finding{
 		Type: SyncFailed, Active: true, Message: a.Status.Message, Since: failingSince(&a.Status), Commit: repos.Pending(a),
 		NextAttempt: timeOf(a.Status.NextTry), Remedy: "correct the cause or the definition; `fairlead addon sync " + a.Name + "` retries now",
@@ -142,7 +142,7 @@ func failedOperation(s *addons.AddonStatus) string {
 	return ""
 }
 
-func rollbackFinding(a *addons.Addon, repos credit.Repos) Finding {
+func rollbackFinding(a *addons.Addon, repos attribution.Repos) Finding {
 	r := a.Status.Rollback
 	f := Finding{
 		Type: RolledBack, Active: true, Warning: r.Reason == "", Episode: fmt.Sprint(r.Revision, r.SourceHash), Commit: repos.Undone(a),
@@ -320,7 +320,7 @@ func gitSyncFindings(g *addons.GitSync) []Finding {
 }
 
 func commitStatusFinding(g *addons.GitSync) Finding {
-	failure := credit.LedgerOf(g).Failure
+	failure := attribution.LedgerOf(g).Failure
 	if failure == nil {
 		return Finding{Type: CommitStatusFailing, Message: "no commit status is failing"}
 	}

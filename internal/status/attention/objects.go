@@ -48,7 +48,7 @@ func (o Objects) Observe(ctx context.Context, now time.Time) (Observation, error
 }
 
 func (o Objects) observeAddons(ctx context.Context, seen Observation, now time.Time) error {
-	repos := credit.Repos{Base: o.GitBase, Syncs: map[string]*addons.GitSync{}}
+	repos := attribution.Repos{Base: o.GitBase, Syncs: map[string]*addons.GitSync{}}
 	syncErr := visit(ctx, seen, o.Live, KindGitSync, &addons.GitSyncList{}, nil, func(s Subject, g *addons.GitSync) {
 		repos.Syncs[g.Name] = g
 		seen.Add(s, gitSyncFindings(g)...)

@@ -29,22 +29,22 @@ type releaseView struct {
 }
 
 // repos returns what links commits. If the GitSyncs cannot be read, their commits have no links.
-func (h gitSyncs) repos(ctx context.Context) credit.Repos {
-	repos := credit.Repos{Base: h.gitBase, Syncs: map[string]*addons.GitSync{}}
+func (h gitSyncs) repos(ctx context.Context) attribution.Repos {
+	repos := attribution.Repos{Base: h.gitBase, Syncs: map[string]*addons.GitSync{}}
 	all, _ := h.list(ctx)
 	for i := range all {
 		repos.Syncs[all[i].Name] = &all[i]
-		repos.Merges = append(repos.Merges, credit.MergesOf(&all[i])...)
+		repos.Merges = append(repos.Merges, attribution.MergesOf(&all[i])...)
 	}
 	return repos
 }
 
-func (v *addonView) addLinks(a *addons.Addon, repos credit.Repos) {
+func (v *addonView) addLinks(a *addons.Addon, repos attribution.Repos) {
 	v.Origins = repos.Origins(a)
 	v.CommitURL = repos.URL(a, v.Commit)
 }
 
-func (d *addonDetails) addCommits(a *addons.Addon, repos credit.Repos) {
+func (d *addonDetails) addCommits(a *addons.Addon, repos attribution.Repos) {
 	d.ChangedBy, d.History = repos.Defining(a), []syncView{}
 	d.SuspendedBy = repos.Suspending(a)
 	if a.Status.Rollback != nil {

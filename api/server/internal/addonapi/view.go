@@ -143,7 +143,7 @@ func (h views) listAddons(w http.ResponseWriter, r *http.Request) error {
 	list := addonList{Addons: make([]addonView, len(all)), Count: len(all)}
 	for i := range all {
 		list.Addons[i] = viewOfAddon(&all[i])
-		list.Addons[i].addLinks(&all[i], credit.Repos{Base: h.syncs.gitBase})
+		list.Addons[i].addLinks(&all[i], attribution.Repos{Base: h.syncs.gitBase})
 		list.Addons[i].addGitState(syncs[all[i].Labels[addons.LabelGitSync]])
 		list.Addons[i].NewerVersion = h.newerVersion(&all[i])
 	}
@@ -231,7 +231,7 @@ func viewOfAddon(a *addons.Addon) addonView {
 		Title: a.Spec.Title, Category: a.Spec.Category, Suspended: a.Suspended(),
 		Deleting: !a.DeletionTimestamp.IsZero(), Uninstalling: !a.DeletionTimestamp.IsZero() && a.Uninstalls(),
 	}
-	v.Message = credit.InMessage(a, v.Message)
+	v.Message = attribution.InMessage(a, v.Message)
 
 	// The status of an unreadable Addon is no longer updated.
 	if err := unreadable.Err(a); err != nil {

@@ -55,7 +55,7 @@ func (r Reader) Pending(ctx context.Context, a *addons.Addon, sync *addons.GitSy
 		return c, err
 	}
 	_, c.FirstCommit = a.DefinedIn()
-	c.ChangedBy = credit.Of(a).ID
+	c.ChangedBy = attribution.Of(a).ID
 	c.LastCommit = rollout.LastCommit(sync, a)
 	c.Pinned = a.SourcePinned()
 	c.Chosen = a.Annotations[addons.AnnotationNewerWaits] != ""

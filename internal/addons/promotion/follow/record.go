@@ -100,7 +100,7 @@ func appendContent(a *addons.Addon, next *addons.AddonStatus, from Source, now t
 	rollout.Append(h, content, arrival(a, now))
 	if !unchanged {
 		h.Records[len(h.Records)-1].Commit = rollout.ShortCommit(a)
-		h.Records[len(h.Records)-1].ChangedBy = fmt.Sprintf("%.12s", a.Annotations[credit.Annotation])
+		h.Records[len(h.Records)-1].ChangedBy = fmt.Sprintf("%.12s", a.Annotations[attribution.Annotation])
 	}
 
 	// The last render still describes the add-on after an edit such as a suspension, but not after new content.

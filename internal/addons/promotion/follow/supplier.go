@@ -215,7 +215,7 @@ func (r Reader) supplier(a *addons.Addon, sync *addons.GitSync, reader rollout.C
 	c := rollout.Change{Addon: a.Name, Branch: sync.Status.Branch, Seen: rollout.Versions(a.Status.Content), Now: reader.Now}
 	_, c.FirstCommit = a.DefinedIn()
 	c.LastCommit = rollout.LastCommit(sync, a)
-	c.ChangedBy = credit.Of(a).ID
+	c.ChangedBy = attribution.Of(a).ID
 	c.Pinned = a.SourcePinned()
 
 	if n := len(c.Seen); n > 0 {

@@ -271,7 +271,7 @@ func reportAddon(a *addons.Addon, g *addons.GitSync) Addon {
 		RolledBack: s.Rollback != nil, Runs: runsOf(a, g), Content: contentOf(a), Rendered: s.Rendered, Unrun: s.Unrun,
 		Leaving: !a.DeletionTimestamp.IsZero() || a.Annotations[addons.AnnotationUninstallPlanned] == "true",
 	}
-	out.PendingVersion = credit.Origin(a, out.Pending)
+	out.PendingVersion = attribution.Origin(a, out.Pending)
 	addAddonDisplayFields(&out, a)
 
 	if s.Health != nil {

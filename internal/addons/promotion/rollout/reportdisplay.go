@@ -59,16 +59,16 @@ func addAddonDisplayFields(out *Addon, a *addons.Addon) {
 		return
 	}
 
-	out.Message = credit.InMessage(a, s.Message)
-	commit := credit.Repos{}.Pending(a)
+	out.Message = attribution.InMessage(a, s.Message)
+	commit := attribution.Repos{}.Pending(a)
 
 	if a.RolledBack() {
 		out.Message = s.Rollback.Reason
-		commit = cmp.Or(credit.Repos{}.Undone(a), commit)
+		commit = cmp.Or(attribution.Repos{}.Undone(a), commit)
 	}
 
 	// The commit that suspends an add-on is never synced, but has taken effect.
-	if commit != nil && (!a.Spec.Suspend || commit.ID != credit.Suspension(a).ID) {
+	if commit != nil && (!a.Spec.Suspend || commit.ID != attribution.Suspension(a).ID) {
 		out.PendingCommit = commit.ID
 	}
 }

@@ -52,7 +52,7 @@ type payload struct {
 }
 
 // post also returns the time until which the host wants no requests, if it gave one. It updates s.Pipeline.
-func (h host) post(ctx context.Context, s *credit.Status) (time.Time, error) {
+func (h host) post(ctx context.Context, s *attribution.Status) (time.Time, error) {
 	to, err := h.endpoint(s.Commit)
 	if err != nil {
 		return time.Time{}, err
@@ -121,7 +121,7 @@ func unexpectedStatus(code int) error {
 	return fmt.Errorf("HTTP %d %s", code, http.StatusText(code))
 }
 
-func (h host) payloadOf(s credit.Status) payload {
+func (h host) payloadOf(s attribution.Status) payload {
 	p := payload{Context: text.Middle("fairlead/"+h.Cluster+"/"+s.Addon, maxField), Description: s.State, TargetURL: h.consoleURL + "/addons/" + s.Addon}
 	if s.State == invalid {
 		p.TargetURL = h.consoleURL + "/git"

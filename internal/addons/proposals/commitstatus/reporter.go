@@ -97,14 +97,14 @@ func (r *Reporter) Check(ctx context.Context) error {
 }
 
 func (r *Reporter) report(ctx context.Context, g *addons.GitSync, managed []*addons.Addon, consoleURL string) {
-	ledger := credit.LedgerOf(g)
+	ledger := attribution.LedgerOf(g)
 	stored, wasUnsaved := r.unsaved.LoadAndDelete(g.UID)
-	if unsaved, ok := stored.(credit.Ledger); ok {
+	if unsaved, ok := stored.(attribution.Ledger); ok {
 		ledger = unsaved
 	}
 	// New settings may name another host or status, and may have corrected the last failure.
 	if target := fmt.Sprintf("%.6x", sha256.Sum256(fmt.Appendln(nil, g.Spec.Repo, *g.Spec.CommitStatus))); ledger.Target != target {
-		ledger = credit.Ledger{Target: target}
+		ledger = attribution.Ledger{Target: target}
 	}
 	update(&ledger, g, managed, r.Now().UTC().Truncate(time.Second), func(file string) string { return r.blame(ctx, g, file) })
 	r.post(ctx, g, &ledger, consoleURL)
@@ -133,7 +133,7 @@ func (r *Reporter) blame(ctx context.Context, g *addons.GitSync, file string) st
 			return invalid
 		}
 
-		return credit.Fingerprint(scope.Identify(files, file))
+		return attribution.Fingerprint(scope.Identify(files, file))
 	})
 	if err != nil {
 		return ""
@@ -142,7 +142,7 @@ func (r *Reporter) blame(ctx context.Context, g *addons.GitSync, file string) st
 }
 
 // post sends statuses until one fails. A failure pauses all of them, so an outage costs one request per backoff.
-func (r *Reporter) post(ctx context.Context, g *addons.GitSync, l *credit.Ledger, consoleURL string) {
+func (r *Reporter) post(ctx context.Context, g *addons.GitSync, l *attribution.Ledger, consoleURL string) {
 	for range postsPerCheck {
 		s := nextOf(l)
 		if s == nil {
@@ -159,7 +159,7 @@ func (r *Reporter) post(ctx context.Context, g *addons.GitSync, l *credit.Ledger
 		}
 		now := r.Now().UTC().Truncate(time.Second)
 		if l.Failure == nil {
-			l.Failure = &credit.Failure{Since: now}
+			l.Failure = &attribution.Failure{Since: now}
 			r.Log.WarnContext(ctx, "cannot post a commit status; retrying", "gitSync", g.Name, "error", err)
 		}
 		if errors.Is(err, errLimited) {
@@ -174,7 +174,7 @@ func (r *Reporter) post(ctx context.Context, g *addons.GitSync, l *credit.Ledger
 }
 
 // nextOf returns the unposted status with the fewest attempts, so that one that always fails holds up no other.
-func nextOf(l *credit.Ledger) (next *credit.Status) {
+func nextOf(l *attribution.Ledger) (next *attribution.Status) {
 	for i := range l.Statuses {
 		if s := &l.Statuses[i]; !s.Posted && (next == nil || s.Attempts < next.Attempts) {
 			next = s
@@ -183,7 +183,7 @@ func nextOf(l *credit.Ledger) (next *credit.Status) {
 	return next
 }
 
-func (r *Reporter) postOne(ctx context.Context, g *addons.GitSync, s *credit.Status, consoleURL string) (time.Time, error) {
+func (r *Reporter) postOne(ctx context.Context, g *addons.GitSync, s *attribution.Status, consoleURL string) (time.Time, error) {
 	ctx, cancel := context.WithTimeout(ctx, postTimeout)
 	defer cancel()
 	repo, err := r.Source.OpenRepository(ctx, g)
@@ -199,12 +199,12 @@ func (r *Reporter) postOne(ctx context.Context, g *addons.GitSync, s *credit.Sta
 	return h.post(ctx, s)
 }
 
-func (r *Reporter) save(ctx context.Context, g *addons.GitSync, l credit.Ledger) error {
+func (r *Reporter) save(ctx context.Context, g *addons.GitSync, l attribution.Ledger) error {
 	value, err := json.Marshal(l)
-	if err != nil || string(value) == g.Annotations[credit.LedgerAnnotation] {
+	if err != nil || string(value) == g.Annotations[attribution.LedgerAnnotation] {
 		return err
 	}
-	annotations, err := json.Marshal(map[string]string{credit.LedgerAnnotation: string(value)})
+	annotations, err := json.Marshal(map[string]string{attribution.LedgerAnnotation: string(value)})
 	if err != nil {
 		return err
 	}

@@ -241,7 +241,7 @@ func TestOvertakenCommitsGetAFinalStatus(t *testing.T) {
 	w.set("c1", addons.PhaseSynced)
 	w.wantPosts(time.Minute, "c1 success: Applied")
 	w.set("c3", addons.PhaseOutOfSync)
-	w.addon.Annotations[credit.SupersededAnnotation] = "c2 c1 c0"
+	w.addon.Annotations[attribution.SupersededAnnotation] = "c2 c1 c0"
 	if err := w.cluster.Update(t.Context(), w.addon); err != nil {
 		t.Fatal(err)
 	}
@@ -256,7 +256,7 @@ func TestGitLabsRefusalOfASecondPendingIsNoFailure(t *testing.T) {
 	w.wantPosts(time.Minute, "c1 pending: Waiting")
 	w.set("c1", addons.PhaseOutOfSync)
 	w.wantPosts(time.Minute)
-	if failure := credit.LedgerOf(w.gitSync()).Failure; failure != nil || w.requests != 1 {
+	if failure := attribution.LedgerOf(w.gitSync()).Failure; failure != nil || w.requests != 1 {
 		t.Errorf("failure %v after %d requests, want none after 1", failure, w.requests)
 	}
 	w.set("c2", addons.PhaseError)
@@ -271,7 +271,7 @@ func TestAnOutageLosesNoStatusAndCausesFewRequests(t *testing.T) {
 		w.wantPosts(20 * time.Second)
 		w.set("c2", addons.PhaseSynced, succeeded("c2"))
 		w.wantPosts(10 * time.Minute)
-		if w.requests+1 > most || credit.LedgerOf(w.gitSync()).Failure == nil {
+		if w.requests+1 > most || attribution.LedgerOf(w.gitSync()).Failure == nil {
 			t.Errorf("HTTP %d: %d requests in 10 minutes, want at most %d and a recorded failure", code, w.requests+1, most)
 		}
 		w.outage, w.now = 0, w.now.Add(time.Hour)
@@ -285,7 +285,7 @@ func TestACommitThatTheHostRefusesHoldsUpNoOther(t *testing.T) {
 	w.wantPosts(time.Minute)
 	w.set("c2", addons.PhaseSynced)
 	w.wantPosts(2*time.Minute, "c2 success: Applied")
-	if failure := credit.LedgerOf(w.gitSync()).Failure; failure != nil {
+	if failure := attribution.LedgerOf(w.gitSync()).Failure; failure != nil {
 		t.Errorf("failure = %v, want none", failure)
 	}
 }

@@ -32,7 +32,7 @@ const rolloutTimeout = 15 * time.Minute
 const maxBacklog = 200
 
 // update records in l what has become of the commits that changed g's add-ons. blame finds the commit that broke a file.
-func update(l *credit.Ledger, g *addons.GitSync, managed []*addons.Addon, now time.Time, blame func(file string) string) {
+func update(l *attribution.Ledger, g *addons.GitSync, managed []*addons.Addon, now time.Time, blame func(file string) string) {
 	since := l.Changed
 	set := func(addon, commit, state string) {
 		if record(l, addon, commit, state) {
@@ -41,7 +41,7 @@ func update(l *credit.Ledger, g *addons.GitSync, managed []*addons.Addon, now ti
 	}
 	current, latest := map[[2]string]bool{}, map[string]string{}
 	for _, a := range managed {
-		commit := credit.Of(a).ID
+		commit := attribution.Of(a).ID
 		current[[2]string{a.Name, commit}] = true
 
 		latest[a.Name] = stateOf(a, g, commit, now)
@@ -55,7 +55,7 @@ func update(l *credit.Ledger, g *addons.GitSync, managed []*addons.Addon, now ti
 		}
 		// A commit may have come and gone between two checks, or while the API was down.
 		for i, e := range a.Status.History {
-			unseen := !since.IsZero() && e.At.After(since) && credit.InGitSync(a, i)
+			unseen := !since.IsZero() && e.At.After(since) && attribution.InGitSync(a, i)
 			if s := l.Find(a.Name, e.Commit); e.Commit != commit && (unseen || s != nil) {
 				state := outcomeOf(&a.Status, e.Commit, now)
 				set(a.Name, e.Commit, state)
@@ -75,11 +75,11 @@ func update(l *credit.Ledger, g *addons.GitSync, managed []*addons.Addon, now ti
 }
 
 // unseenCommits returns the commits that an add-on's new commit overtook before they got a status.
-func unseenCommits(l *credit.Ledger, a *addons.Addon, commit, state string) []string {
+func unseenCommits(l *attribution.Ledger, a *addons.Addon, commit, state string) []string {
 	if state == "" || l.Find(a.Name, commit) != nil {
 		return nil
 	}
-	earlier := strings.Fields(a.Annotations[credit.SupersededAnnotation])
+	earlier := strings.Fields(a.Annotations[attribution.SupersededAnnotation])
 	// The commits before a known one were handled with it, and may be forgotten.
 	if i := slices.IndexFunc(earlier, func(id string) bool { return l.Find(a.Name, id) != nil }); i >= 0 {
 		return earlier[:i]
@@ -88,8 +88,8 @@ func unseenCommits(l *credit.Ledger, a *addons.Addon, commit, state string) []st
 }
 
 // breakingCommit returns the commit to blame for an invalid file. It searches once, so later pushes are not blamed.
-func breakingCommit(l *credit.Ledger, f addons.InvalidFile, tip string, blame func(file string) string) string {
-	if i := slices.IndexFunc(l.Statuses, func(s credit.Status) bool { return s.Addon == f.Addon && s.State == invalid }); i >= 0 {
+func breakingCommit(l *attribution.Ledger, f addons.InvalidFile, tip string, blame func(file string) string) string {
+	if i := slices.IndexFunc(l.Statuses, func(s attribution.Status) bool { return s.Addon == f.Addon && s.State == invalid }); i >= 0 {
 		return l.Statuses[i].Commit
 	}
 	// A file can also become invalid without changing, as when its GitSync is confined.
@@ -101,7 +101,7 @@ func breakingCommit(l *credit.Ledger, f addons.InvalidFile, tip string, blame fu
 
 // retire concludes the statuses that are not current, by the state of their add-on's latest commit. It forgets them once
 // they are posted and that commit no longer waits.
-func retire(l *credit.Ledger, current map[[2]string]bool, latest map[string]string) {
+func retire(l *attribution.Ledger, current map[[2]string]bool, latest map[string]string) {
 	backlog := 0
 	for i, s := range slices.Backward(l.Statuses) {
 		if current[[2]string{s.Addon, s.Commit}] {
@@ -117,7 +117,7 @@ func retire(l *credit.Ledger, current map[[2]string]bool, latest map[string]stri
 }
 
 // conclude gives an overtaken commit its final state, unless the sync of the latest commit is in progress.
-func conclude(s *credit.Status, latest string) {
+func conclude(s *attribution.Status, latest string) {
 	pending := strings.HasPrefix(s.State, waiting)
 	switch {
 	case latest == applied && (pending || s.State == superseded):
@@ -128,19 +128,19 @@ func conclude(s *credit.Status, latest string) {
 }
 
 // change makes a new state due, in the pipeline that has the old one.
-func change(s *credit.Status, state string) {
-	*s = credit.Status{Addon: s.Addon, Commit: s.Commit, State: state, Pipeline: s.Pipeline}
+func change(s *attribution.Status, state string) {
+	*s = attribution.Status{Addon: s.Addon, Commit: s.Commit, State: state, Pipeline: s.Pipeline}
 }
 
 // record sets the state of a commit if that is news for its author, and reports whether it did. Retries, drift and later
 // outages therefore post nothing.
-func record(l *credit.Ledger, addon, commit, state string) bool {
+func record(l *attribution.Ledger, addon, commit, state string) bool {
 	s := l.Find(addon, commit)
 	switch {
 	case state == "", commit == "", addon == "":
 		return false
 	case s == nil:
-		l.Statuses = append(l.Statuses, credit.Status{Addon: addon, Commit: commit, State: state})
+		l.Statuses = append(l.Statuses, attribution.Status{Addon: addon, Commit: commit, State: state})
 	case s.State != state && (strings.HasPrefix(s.State, waiting) || s.State == superseded || state == applied || state == rolledBack):
 		change(s, state)
 	default:
@@ -184,7 +184,7 @@ func outcomeOf(s *addons.AddonStatus, commit string, now time.Time) (state strin
 		case e.Purpose == addons.PurposeRollback && e.Outcome == addons.OutcomeSucceeded && latest:
 			state = rolledBack
 		case e.Purpose != "":
-		case credit.Unplanned(e):
+		case attribution.Unplanned(e):
 			if e.Commit == commit {
 				state = failed
 			}

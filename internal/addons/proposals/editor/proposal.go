@@ -206,7 +206,7 @@ func (e *Editor) replace(ctx context.Context, g *addons.GitSync, was, now gitops
 func (e *Editor) forget(ctx context.Context, g *addons.GitSync, p gitops.StoredProposal, merged []string) error {
 	return e.annotate(ctx, g, func(latest *addons.GitSync) {
 		if latest.Annotations[p.Key] != "" && len(merged) > 0 {
-			credit.Merge{Commits: merged, Author: p.Author, URL: p.URL}.Record(latest)
+			attribution.Merge{Commits: merged, Author: p.Author, URL: p.URL}.Record(latest)
 		}
 
 		delete(latest.Annotations, p.Key)

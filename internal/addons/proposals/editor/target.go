@@ -161,7 +161,7 @@ func (t *target) revisions(ctx context.Context) ([]api.Revision, error) {
 		return nil, fmt.Errorf("%w: %w", gitops.ErrGit, err)
 	}
 	log, err := h.Log(t.file, maxRevisions)
-	merges := credit.MergesOf(t.sync)
+	merges := attribution.MergesOf(t.sync)
 
 	var revisions []api.Revision
 	for _, r := range log {
