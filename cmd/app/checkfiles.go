@@ -12,7 +12,7 @@ import (
 	"example.com/fairlead/activities/provider/kubernetes"
 	"example.com/fairlead/activities/provider/squid"
 	"example.com/fairlead/api/server"
-	"example.com/fairlead/internal/addons/definition/catalog"
+	"example.com/fairlead/internal/addons/definition"
 )
 
 // Files has the paths of configuration files. An empty path is not checked.
@@ -32,7 +32,7 @@ func (f Files) Check(log *slog.Logger) (warnings []string, err error) {
 	}
 
 	_, tokensErr := server.OpenTokens(f.Tokens, "", log, clock.RealClock{})
-	_, catalogErr := catalog.Load(f.Catalog)
+	_, catalogErr := definition.LoadCatalog(f.Catalog)
 
 	return warnings, errors.Join(providersErr, targetsErr, tokensErr, catalogErr)
 }

@@ -17,7 +17,7 @@ import (
 	"example.com/fairlead/api/server"
 	"example.com/fairlead/api/server/console"
 	"example.com/fairlead/internal/addons/checkout"
-	"example.com/fairlead/internal/addons/definition/catalog"
+	"example.com/fairlead/internal/addons/definition"
 	"example.com/fairlead/internal/addons/git"
 	"example.com/fairlead/internal/addons/source"
 	"example.com/fairlead/internal/addons/storage"
@@ -72,7 +72,7 @@ func (r *runner) withConsole(api http.Handler) (http.Handler, error) {
 	if err := checkHTTPURL("temporal-ui-url", s.TemporalUI); err != nil {
 		return nil, err
 	}
-	if _, err := catalog.Load(s.CatalogFile); err != nil {
+	if _, err := definition.LoadCatalog(s.CatalogFile); err != nil {
 		// A typo in the catalog must not stop leasing.
 		r.log.Error("the catalog is unavailable until --catalog is fixed", "error", err)
 	}

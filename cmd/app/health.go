@@ -15,7 +15,7 @@ import (
 	"example.com/fairlead/activities/notify"
 	apiclient "example.com/fairlead/api/client"
 	"example.com/fairlead/api/server"
-	"example.com/fairlead/internal/addons/definition/catalog"
+	"example.com/fairlead/internal/addons/definition"
 	"example.com/fairlead/internal/proxies/hostname"
 	"example.com/fairlead/internal/status/attention/health"
 )
@@ -97,7 +97,7 @@ func (r *runner) catalogState() []apiclient.Component {
 		return nil
 	}
 
-	if _, err := catalog.Load(r.console.CatalogFile); err != nil {
+	if _, err := definition.LoadCatalog(r.console.CatalogFile); err != nil {
 		return []apiclient.Component{health.Down(health.CatalogFile, err.Error())}
 	}
 

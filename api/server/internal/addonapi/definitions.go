@@ -11,7 +11,7 @@ import (
 
 	api "example.com/fairlead/api/client"
 	"example.com/fairlead/api/server/internal/httpapi"
-	"example.com/fairlead/internal/addons/definition/catalog"
+	"example.com/fairlead/internal/addons/definition"
 	"example.com/fairlead/internal/addons/request/gitops"
 )
 
@@ -24,11 +24,11 @@ const (
 )
 
 type putRequest struct {
-	YAML    string           `json:"yaml"`
-	Catalog *catalog.Install `json:"catalog"`
-	Version string           `json:"version"`
-	GitSync string           `json:"gitSync"`
-	DryRun  bool             `json:"dryRun"`
+	YAML    string                     `json:"yaml"`
+	Catalog *definition.CatalogInstall `json:"catalog"`
+	Version string                     `json:"version"`
+	GitSync string                     `json:"gitSync"`
+	DryRun  bool                       `json:"dryRun"`
 
 	ThisCluster bool `json:"thisCluster"`
 	AllClusters bool `json:"allClusters"`
@@ -122,7 +122,7 @@ func (h definitions) putAddon(r *http.Request, req gitops.Request) (done gitops.
 		if err != nil {
 			return done, err
 		}
-		entry := catalog.Find(entries, body.Catalog.ID)
+		entry := definition.FindInCatalog(entries, body.Catalog.ID)
 		if entry == nil {
 			return done, fmt.Errorf("%w: the catalog has no entry %q", gitops.ErrInvalid, body.Catalog.ID)
 		}
@@ -162,13 +162,13 @@ func (h definitions) rollbackAddon(r *http.Request, req gitops.Request) (gitops.
 func (h definitions) getCatalog(w http.ResponseWriter, _ *http.Request) error {
 	entries, err := h.catalog()
 	if err == nil {
-		httpapi.Respond(w, http.StatusOK, map[string][]catalog.Entry{"entries": entries})
+		httpapi.Respond(w, http.StatusOK, map[string][]definition.CatalogEntry{"entries": entries})
 	}
 	return err
 }
 
-func (h definitions) catalog() ([]catalog.Entry, error) {
-	entries, err := catalog.Load(h.catalogFile)
+func (h definitions) catalog() ([]definition.CatalogEntry, error) {
+	entries, err := definition.LoadCatalog(h.catalogFile)
 	if err != nil {
 		return nil, httpapi.NewError(http.StatusInternalServerError, "invalid_catalog", err.Error())
 	}

@@ -1,4 +1,4 @@
-package catalog_test
+package definition_test
 
 import (
 	"encoding/json"
@@ -10,24 +10,24 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"example.com/fairlead/internal/addons/definition/catalog"
+	"example.com/fairlead/internal/addons/definition"
 )
 
-func load(t *testing.T, text string) ([]catalog.Entry, error) {
+func load(t *testing.T, text string) ([]definition.CatalogEntry, error) {
 	file := filepath.Join(t.TempDir(), "catalog.yaml")
 	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	return catalog.Load(file)
+	return definition.LoadCatalog(file)
 }
 
-func longhorn(t *testing.T, form string) (string, error) {
-	entries, err := catalog.Load("")
-	var in catalog.Install
+func installLonghorn(t *testing.T, form string) (string, error) {
+	entries, err := definition.LoadCatalog("")
+	var in definition.CatalogInstall
 	if err != nil || json.Unmarshal([]byte(form), &in) != nil {
 		t.Fatal(err, form)
 	}
-	return catalog.Find(entries, "longhorn").Definition("storage", in)
+	return definition.FindInCatalog(entries, "longhorn").Definition("storage", in)
 }
 
 func TestFileExtendsAndOverridesTheCatalog(t *testing.T) {
@@ -42,7 +42,7 @@ func TestFileExtendsAndOverridesTheCatalog(t *testing.T) {
 }
 
 func TestYAMLIsMergedOverTypedFields(t *testing.T) {
-	got, err := longhorn(t, `{"fields": {"persistence.defaultClassReplicaCount": 2, "defaultSettings.defaultDataPath": "no"},
+	got, err := installLonghorn(t, `{"fields": {"persistence.defaultClassReplicaCount": 2, "defaultSettings.defaultDataPath": "no"},
 		"valuesYaml": "preUpgradeChecker:\n  jobEnabled: yes # on purpose\npersistence:\n  defaultClass: false\n"}`)
 	const want = `name: storage
 title: Longhorn
@@ -76,7 +76,7 @@ func TestMistakesAreNamed(t *testing.T) {
 		`{"valuesYaml": "a: 1\n---\nb: 2"}`:                           "one YAML map",
 		`{"valuesYaml": "a:\n\tb: 2"}`:                                "line 2 has a tab",
 	} {
-		if _, err := longhorn(t, form); !strings.Contains(fmt.Sprint(err), want) {
+		if _, err := installLonghorn(t, form); !strings.Contains(fmt.Sprint(err), want) {
 			t.Errorf("%s: got %v, want %q", form, err, want)
 		}
 	}

@@ -1,4 +1,4 @@
-package catalog_test
+package definition_test
 
 import (
 	"testing"
@@ -7,13 +7,12 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"example.com/fairlead/internal/addons/definition"
-	"example.com/fairlead/internal/addons/definition/catalog"
 )
 
 // wantValues checks that the definition of a form has the values that Helm reads from `want`.
-func wantValues(t *testing.T, in catalog.Install, want map[string]any) {
+func wantValues(t *testing.T, in definition.CatalogInstall, want map[string]any) {
 	t.Helper()
-	entry := catalog.Entry{Kind: "helm", Helm: catalog.Chart{Repo: "https://charts.example", Chart: "a", Version: "1.0.0"}, Fields: []catalog.Field{{Key: "v", Type: "string"}}}
+	entry := definition.CatalogEntry{Kind: "helm", Helm: definition.CatalogChart{Repo: "https://charts.example", Chart: "a", Version: "1.0.0"}, Fields: []definition.CatalogField{{Key: "v", Type: "string"}}}
 	text, err := entry.Definition("a", in)
 	if err != nil {
 		t.Errorf("%q: %v", want, err)
@@ -33,7 +32,7 @@ func TestFormValuesReachTheAddonUnchanged(t *testing.T) {
 	for _, s := range []string{
 		"012", "yes", "y", "null", "~", "1e3", "1_000", "0o17", "0b1", "12:30:45", "<<", "=", `pa\ss`, `"a'`, "a #b", "a: b", "{a,b}", "pa$$w", " a ", "a\n", "\na", " a\nb", "\ta\nb", "a\r\nb", "🔑",
 	} {
-		wantValues(t, catalog.Install{Fields: map[string]catalog.Scalar{"v": catalog.Scalar(s)}}, map[string]any{"v": s})
+		wantValues(t, definition.CatalogInstall{Fields: map[string]definition.Scalar{"v": definition.Scalar(s)}}, map[string]any{"v": s})
 	}
 	for _, text := range []string{
 		"a: yes\nb: 'yes'\nc: 012\nd: '012'\ne: !!str 1", "a: >\n  one\n  two\n\n  three\n    indented\n  four\n", "a: |+\n  one\n\n", "a: |2\n   one\n  two\n", "a: |\n\n  one\n",
@@ -43,6 +42,6 @@ func TestFormValuesReachTheAddonUnchanged(t *testing.T) {
 		if err := yaml.Unmarshal([]byte(text), &want); err != nil {
 			t.Fatal(err)
 		}
-		wantValues(t, catalog.Install{ValuesYAML: text}, want)
+		wantValues(t, definition.CatalogInstall{ValuesYAML: text}, want)
 	}
 }

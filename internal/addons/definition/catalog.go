@@ -1,5 +1,5 @@
 // Package catalog lists the add-ons offered for installation, and builds their definitions.
-package catalog
+package definition
 
 import (
 	"bytes"
@@ -15,7 +15,6 @@ import (
 	yaml "go.yaml.in/yaml/v3"
 	"k8s.io/apimachinery/pkg/util/validation"
 
-	"example.com/fairlead/internal/addons/definition"
 	"example.com/fairlead/internal/pkg/fileutil/yamldoc"
 )
 
@@ -28,30 +27,30 @@ const (
 	kindCustomGit  = "custom-git"
 )
 
-// Entry is one installable add-on.
-type Entry struct {
-	ID          string  `json:"id" yaml:"id"`
-	Kind        string  `json:"kind" yaml:"kind"`
-	Title       string  `json:"title" yaml:"title"`
-	Category    string  `json:"category,omitempty" yaml:"category"`
-	Description string  `json:"description,omitempty" yaml:"description"`
-	Homepage    string  `json:"homepage,omitempty" yaml:"homepage"`
-	Helm        Chart   `json:"helm,omitzero" yaml:"helm"`
-	Namespace   string  `json:"namespace,omitempty" yaml:"namespace"`
-	Fields      []Field `json:"fields,omitempty" yaml:"fields"`
-	ManualSync  bool    `json:"manualSync,omitempty" yaml:"manualSync"`
-	Notes       string  `json:"notes,omitempty" yaml:"notes"`
+// CatalogEntry is one installable add-on.
+type CatalogEntry struct {
+	ID          string         `json:"id" yaml:"id"`
+	Kind        string         `json:"kind" yaml:"kind"`
+	Title       string         `json:"title" yaml:"title"`
+	Category    string         `json:"category,omitempty" yaml:"category"`
+	Description string         `json:"description,omitempty" yaml:"description"`
+	Homepage    string         `json:"homepage,omitempty" yaml:"homepage"`
+	Helm        CatalogChart   `json:"helm,omitzero" yaml:"helm"`
+	Namespace   string         `json:"namespace,omitempty" yaml:"namespace"`
+	Fields      []CatalogField `json:"fields,omitempty" yaml:"fields"`
+	ManualSync  bool           `json:"manualSync,omitempty" yaml:"manualSync"`
+	Notes       string         `json:"notes,omitempty" yaml:"notes"`
 }
 
-// Chart locates a Helm chart.
-type Chart struct {
+// CatalogChart locates a Helm chart.
+type CatalogChart struct {
 	Repo    string `json:"repo" yaml:"repo"`
 	Chart   string `json:"chart" yaml:"chart"`
 	Version string `json:"version" yaml:"version"`
 }
 
-// Field is a chart value that has its own form input.
-type Field struct {
+// CatalogField is a chart value that has its own form input.
+type CatalogField struct {
 	// Key is a dotted path in the values.
 	Key   string `json:"key" yaml:"key"`
 	Label string `json:"label" yaml:"label"`
@@ -61,9 +60,9 @@ type Field struct {
 	Description string `json:"description,omitempty" yaml:"description"`
 }
 
-// Load returns the entries of the given catalog file, followed by the built-in entries. An entry in the file
-// replaces the built-in entry with the same ID. If the path is "", Load returns only the built-in entries.
-func Load(file string) ([]Entry, error) {
+// LoadCatalog returns the entries of the given catalog file, followed by the built-in entries. An entry in the file
+// replaces the built-in entry with the same ID. If the path is "", LoadCatalog returns only the built-in entries.
+func LoadCatalog(file string) ([]CatalogEntry, error) {
 	entries, err := parse(builtin)
 	if err != nil || file == "" {
 		return entries, err
@@ -76,33 +75,33 @@ func Load(file string) ([]Entry, error) {
 	if err != nil {
 		return nil, fmt.Errorf("catalog %s: %w", file, err)
 	}
-	return append(own, slices.DeleteFunc(entries, func(e Entry) bool { return Find(own, e.ID) != nil })...), nil
+	return append(own, slices.DeleteFunc(entries, func(e CatalogEntry) bool { return FindInCatalog(own, e.ID) != nil })...), nil
 }
 
-// Find returns the entry with the given ID, or nil.
-func Find(entries []Entry, id string) *Entry {
-	if i := slices.IndexFunc(entries, func(e Entry) bool { return e.ID == id }); i >= 0 {
+// FindInCatalog returns the entry with the given ID, or nil.
+func FindInCatalog(entries []CatalogEntry, id string) *CatalogEntry {
+	if i := slices.IndexFunc(entries, func(e CatalogEntry) bool { return e.ID == id }); i >= 0 {
 		return &entries[i]
 	}
 	return nil
 }
 
-type document struct {
-	Entries []Entry `yaml:"entries"`
+type catalogDocument struct {
+	Entries []CatalogEntry `yaml:"entries"`
 }
 
-func parse(data []byte) (entries []Entry, err error) {
+func parse(data []byte) (entries []CatalogEntry, err error) {
 	decoder := yaml.NewDecoder(bytes.NewReader(data))
 	decoder.KnownFields(true)
 	for {
-		var doc document
+		var doc catalogDocument
 		if err := decoder.Decode(&doc); errors.Is(err, io.EOF) {
 			return entries, nil
 		} else if err != nil {
 			return nil, yamldoc.Explain(data, err)
 		}
 		for _, e := range doc.Entries {
-			if Find(entries, e.ID) != nil {
+			if FindInCatalog(entries, e.ID) != nil {
 				return nil, fmt.Errorf("entry %q is listed twice", e.ID)
 			}
 			if err := e.complete(); err != nil {
@@ -114,7 +113,7 @@ func parse(data []byte) (entries []Entry, err error) {
 }
 
 // complete sets defaults and checks that the entry can be installed.
-func (e *Entry) complete() error {
+func (e *CatalogEntry) complete() error {
 	e.Kind, e.Title = cmp.Or(e.Kind, kindHelm), cmp.Or(e.Title, e.ID)
 	if len(validation.IsDNS1123Label(e.ID)) > 0 {
 		return errors.New("id must consist of lowercase letters, digits and dashes")
@@ -132,9 +131,9 @@ func (e *Entry) complete() error {
 			f.Default = Scalar(node.Value) // normalize booleans, so that yes and True become true
 		}
 	}
-	text, err := e.Definition(e.ID, Install{})
+	text, err := e.Definition(e.ID, CatalogInstall{})
 	if err == nil && e.Kind == kindHelm {
-		_, err = definition.Parse("generated definition", []byte(text))
+		_, err = Parse("generated definition", []byte(text))
 	}
 	return err
 }

@@ -1,4 +1,4 @@
-package catalog
+package definition
 
 import (
 	"cmp"
@@ -16,14 +16,14 @@ import (
 	"example.com/fairlead/internal/pkg/fileutil/yamldoc"
 )
 
-// Install is a filled-in catalog form. Namespace, ManualSync and the fields of Helm take the entry's defaults
+// CatalogInstall is a filled-in catalog form. Namespace, ManualSync and the fields of Helm take the entry's defaults
 // if they are unset.
-type Install struct {
-	ID        string `json:"id"`
-	Namespace string `json:"namespace"`
-	Helm      Chart  `json:"helm"`
-	Git       Folder `json:"git"`
-	// Fields maps field keys to values. A missing key takes the Field's Default. An empty value sets nothing,
+type CatalogInstall struct {
+	ID        string        `json:"id"`
+	Namespace string        `json:"namespace"`
+	Helm      CatalogChart  `json:"helm"`
+	Git       CatalogFolder `json:"git"`
+	// Fields maps field keys to values. A missing key takes the CatalogField's Default. An empty value sets nothing,
 	// so the chart's own default applies.
 	Fields map[string]Scalar `json:"fields"`
 	// ValuesYAML holds further Helm values. If it sets the same key as Fields, ValuesYAML takes precedence.
@@ -33,8 +33,8 @@ type Install struct {
 	Prune      bool   `json:"prune"`
 }
 
-// Folder locates a folder in git.
-type Folder struct {
+// CatalogFolder locates a folder in git.
+type CatalogFolder struct {
 	Repo     string `json:"repo" yaml:"repo,omitempty"`
 	Path     string `json:"path" yaml:"path"`
 	Revision string `json:"revision" yaml:"revision,omitempty"`
@@ -55,22 +55,22 @@ func (s *Scalar) UnmarshalJSON(data []byte) error {
 // file is an add-on definition as it is written in YAML. The struct's field order determines the order of the keys
 // in the generated text.
 type file struct {
-	Name            string     `yaml:"name"`
-	Title           string     `yaml:"title,omitempty"`
-	Category        string     `yaml:"category,omitempty"`
-	Namespace       string     `yaml:"namespace"`
-	CreateNamespace bool       `yaml:"createNamespace"`
-	Helm            *Chart     `yaml:"helm,omitempty"`
-	Git             *Folder    `yaml:"git,omitempty"`
-	Values          *yaml.Node `yaml:"values,omitempty"`
-	Adopt           bool       `yaml:"adopt,omitempty"`
-	Prune           bool       `yaml:"prune,omitempty"`
-	ManualSync      bool       `yaml:"manualSync,omitempty"`
+	Name            string         `yaml:"name"`
+	Title           string         `yaml:"title,omitempty"`
+	Category        string         `yaml:"category,omitempty"`
+	Namespace       string         `yaml:"namespace"`
+	CreateNamespace bool           `yaml:"createNamespace"`
+	Helm            *CatalogChart  `yaml:"helm,omitempty"`
+	Git             *CatalogFolder `yaml:"git,omitempty"`
+	Values          *yaml.Node     `yaml:"values,omitempty"`
+	Adopt           bool           `yaml:"adopt,omitempty"`
+	Prune           bool           `yaml:"prune,omitempty"`
+	ManualSync      bool           `yaml:"manualSync,omitempty"`
 }
 
 // Definition returns the text of a definition file for this entry and form. It validates only the form's fields
 // and values; the caller must validate the resulting definition.
-func (e *Entry) Definition(name string, in Install) (string, error) {
+func (e *CatalogEntry) Definition(name string, in CatalogInstall) (string, error) {
 	values, err := e.values(in)
 	if err != nil {
 		return "", err
@@ -85,11 +85,11 @@ func (e *Entry) Definition(name string, in Install) (string, error) {
 	if e.Kind == kindHelm {
 		f.Title, f.Category = e.Title, e.Category
 	}
-	if e.Kind == kindCustomGit || in.Git != (Folder{}) {
+	if e.Kind == kindCustomGit || in.Git != (CatalogFolder{}) {
 		f.Git = &in.Git
 	}
-	if e.Kind != kindCustomGit || in.Helm != (Chart{}) {
-		f.Helm = &Chart{cmp.Or(in.Helm.Repo, e.Helm.Repo), cmp.Or(in.Helm.Chart, e.Helm.Chart), cmp.Or(in.Helm.Version, e.Helm.Version)}
+	if e.Kind != kindCustomGit || in.Helm != (CatalogChart{}) {
+		f.Helm = &CatalogChart{cmp.Or(in.Helm.Repo, e.Helm.Repo), cmp.Or(in.Helm.Chart, e.Helm.Chart), cmp.Or(in.Helm.Version, e.Helm.Version)}
 	}
 	var text strings.Builder
 	encoder := yaml.NewEncoder(&text)
@@ -100,13 +100,13 @@ func (e *Entry) Definition(name string, in Install) (string, error) {
 
 // values merges the form's fields into the user's values YAML. It works on YAML nodes, to preserve the user's
 // comments and formatting.
-func (e *Entry) values(in Install) (*yaml.Node, error) {
+func (e *CatalogEntry) values(in CatalogInstall) (*yaml.Node, error) {
 	values, err := parseValues(in.ValuesYAML)
 	if err != nil {
 		return nil, fmt.Errorf("values: %w", yamldoc.Explain([]byte(in.ValuesYAML), err))
 	}
 	for key := range in.Fields {
-		if !slices.ContainsFunc(e.Fields, func(f Field) bool { return f.Key == key }) {
+		if !slices.ContainsFunc(e.Fields, func(f CatalogField) bool { return f.Key == key }) {
 			return nil, fmt.Errorf("catalog entry %s has no field %q; set it in the values YAML", e.ID, key)
 		}
 	}
@@ -163,7 +163,7 @@ func avoidEncoderFaults(node *yaml.Node, inFlow bool) {
 // decimal matches a decimal number. It rejects leading zeros, because YAML would read 010 as octal.
 var decimal = regexp.MustCompile(`^-?(0|[1-9][0-9]*)(\.[0-9]+)?$`)
 
-func (f Field) node(text string) (*yaml.Node, error) {
+func (f CatalogField) node(text string) (*yaml.Node, error) {
 	node := &yaml.Node{Kind: yaml.ScalarNode, Value: strings.TrimSpace(text)}
 	var flag bool
 	switch {
