@@ -9,7 +9,6 @@ import (
 	"sigs.k8s.io/kustomize/kyaml/filesys"
 	"sigs.k8s.io/kustomize/kyaml/openapi"
 
-	"example.com/fairlead/internal/addons/folder/standin"
 	"example.com/fairlead/internal/addons/git"
 )
 
@@ -137,7 +136,7 @@ func (b *buildFS) content(t *tree, rel string) ([]byte, error) {
 }
 
 func (b *buildFS) check(name string, data []byte) error {
-	if err := standin.CheckFile(name, data); err != nil {
+	if err := RejectStandIns(name, data); err != nil {
 		return err
 	}
 	if err := b.checkAliases(data); err != nil {

@@ -20,7 +20,6 @@ import (
 	"helm.sh/helm/v3/pkg/ignore"
 	"sigs.k8s.io/yaml"
 
-	"example.com/fairlead/internal/addons/folder/standin"
 	"example.com/fairlead/internal/addons/render/trial"
 )
 
@@ -192,8 +191,8 @@ func (w chartWalk) visit(name string, depth int) error {
 
 func (w chartWalk) add(name, at string) (err error) {
 	w.found[name], err = w.file(at)
-	if loadedByHelm.MatchString(name) && standin.LFS.Pattern.Match(w.found[name]) {
-		return standin.LFS.Err(at)
+	if loadedByHelm.MatchString(name) && LFS.Pattern.Match(w.found[name]) {
+		return LFS.Err(at)
 	}
 	return err
 }

@@ -14,7 +14,6 @@ import (
 	"github.com/gobwas/glob"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/addons/folder/standin"
 	"example.com/fairlead/internal/addons/manifest"
 )
 
@@ -60,7 +59,7 @@ func (r *Result) read(t *tree, name string) error {
 	if err != nil || bytes.Contains(data, []byte(skipMarker)) || t.configuresAddon(name, data) {
 		return err
 	}
-	if err := standin.CheckFile(name, data); err != nil {
+	if err := RejectStandIns(name, data); err != nil {
 		return err
 	}
 	objects, err := manifest.Parse(name, data)

@@ -66,7 +66,7 @@ type Options struct {
 func Build(ctx context.Context, repository fs.FS, dir string, o Options) (Result, error) {
 	t := newTree(ctx, repository)
 	t.decrypt, t.valuesFiles = o.Decrypt, o.ValuesFiles
-	result, err := render(t, path.Clean(dir), o)
+	result, err := renderDir(t, path.Clean(dir), o)
 	if err != nil {
 		return Result{}, redactError(fmt.Errorf("render folder %s: %w", path.Clean(dir), err), t, slices.Concat(o.Secrets, t.decrypted))
 	}
@@ -91,7 +91,7 @@ func ArgoOverrides(repository fs.FS, dir, app string) []string {
 	return warnings
 }
 
-func render(t *tree, dir string, o Options) (Result, error) {
+func renderDir(t *tree, dir string, o Options) (Result, error) {
 	at, info, err := t.resolve(dir)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):

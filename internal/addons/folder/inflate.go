@@ -15,7 +15,6 @@ import (
 	"sigs.k8s.io/kustomize/kyaml/yaml/merge2"
 	"sigs.k8s.io/yaml"
 
-	"example.com/fairlead/internal/addons/folder/standin"
 	"example.com/fairlead/internal/addons/manifest"
 )
 
@@ -129,7 +128,7 @@ func (e *expander) valuesFile(at location, name string) (data []byte, err error)
 	if err != nil {
 		return nil, err
 	}
-	return data, standin.CheckFile(name, data)
+	return data, RejectStandIns(name, data)
 }
 
 // mergeInline combines valuesInline with the values file according to valuesMerge.

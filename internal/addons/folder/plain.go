@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"example.com/fairlead/internal/addons/folder/standin"
 	"example.com/fairlead/internal/addons/git"
 	"example.com/fairlead/internal/addons/manifest"
 )
@@ -53,7 +52,7 @@ func (t *tree) manifests(file string) ([]manifest.Object, error) {
 	if err != nil || t.configuresAddon(file, data) {
 		return nil, err
 	}
-	if err := standin.CheckFile(file, data); err != nil {
+	if err := RejectStandIns(file, data); err != nil {
 		return nil, err
 	}
 	return manifest.Parse(file, data)

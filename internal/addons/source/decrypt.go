@@ -10,7 +10,7 @@ import (
 
 	"sigs.k8s.io/kustomize/api/konfig"
 
-	"example.com/fairlead/internal/addons/folder/standin"
+	"example.com/fairlead/internal/addons/folder"
 	"example.com/fairlead/internal/addons/sops"
 	"example.com/fairlead/internal/pkg/fetch"
 )
@@ -56,7 +56,7 @@ func (p *pipeline) decryptValues(name string, data []byte, substitutes bool) ([]
 // decryptWith is decrypt, with each decrypted value replaced by the result of edit.
 func (p *pipeline) decryptWith(name string, data []byte, edit func(string) string) (plain []byte, secrets [][]byte, err error) {
 	p.public = append(p.public, data)
-	if p.spec.Decryption == nil || !sops.IsEncrypted(data) || standin.HasSopsSecret(data) || standin.DisablesDecryption(data) && !p.in.legacy {
+	if p.spec.Decryption == nil || !sops.IsEncrypted(data) || folder.HasSopsSecret(data) || folder.DisablesDecryption(data) && !p.in.legacy {
 		return data, nil, nil
 	}
 
@@ -96,7 +96,7 @@ func (p *pipeline) recordCiphertext(name string, data []byte) {
 // files, and gives decrypted files the format that their key names.
 func (p *pipeline) decryptSecrets() error {
 	for _, o := range p.folder.Objects {
-		if p.spec.Decryption == nil || !isSecret(o) || standin.StaysEncrypted(o) {
+		if p.spec.Decryption == nil || !isSecret(o) || folder.StaysEncrypted(o) {
 			continue
 		}
 		entries, _ := o.Object["data"].(map[string]any)

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/addons/folder/standin"
+	"example.com/fairlead/internal/addons/folder"
 	"example.com/fairlead/internal/addons/git"
 	"example.com/fairlead/internal/addons/git/giturl"
 	"example.com/fairlead/internal/addons/manifest"
@@ -59,7 +59,7 @@ func (s *Sources) renderFolder(ctx context.Context, a *addons.Addon, p *pipeline
 	if err != nil {
 		return Rendered{}, err
 	}
-	if o, kind, found := standin.Find(all); found {
+	if o, kind, found := folder.FindStandIn(all); found {
 		return Rendered{}, fmt.Errorf("%s: %w", o.ID(), kind.Err("a value in "+o.Source+" or spec.patches"))
 	}
 	// Hash all objects, including the hooks, to match the hashes that Fairlead 0.1.0 stored. Otherwise an unchanged

@@ -17,7 +17,7 @@ import (
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/charts"
-	"example.com/fairlead/internal/addons/folder/standin"
+	"example.com/fairlead/internal/addons/folder"
 	"example.com/fairlead/internal/addons/git"
 	"example.com/fairlead/internal/addons/isolate"
 	"example.com/fairlead/internal/addons/manifest"
@@ -258,7 +258,7 @@ func (o *Output) finish(ctx context.Context, p *pipelineOutput) (err error) {
 	}
 
 	p.warnings = append(p.warnings, p.unmatchedByHooks(ctx, warnings, o.hookText)...)
-	if holder, kind, found := standin.Find(o.Set); found {
+	if holder, kind, found := folder.FindStandIn(o.Set); found {
 		return fmt.Errorf("%s: %w", holder.ID(), kind.Err("a value in "+holder.Source))
 	}
 	return nil

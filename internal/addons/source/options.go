@@ -13,7 +13,7 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/addons/folder/standin"
+	"example.com/fairlead/internal/addons/folder"
 	"example.com/fairlead/internal/addons/manifest"
 	"example.com/fairlead/internal/addons/manifest/annotations"
 	"example.com/fairlead/internal/addons/render"
@@ -111,7 +111,7 @@ func (r *rendering) markOwnership(out *kept.Render) {
 // checkStandIns returns an error if an object contains a stand-in instead of real content: SOPS ciphertext or a Git
 // LFS pointer.
 func (r *rendering) checkStandIns(set manifest.Set) error {
-	o, kind, found := standin.Find(set)
+	o, kind, found := folder.FindStandIn(set)
 	if !found {
 		return nil
 	}

@@ -15,7 +15,6 @@ import (
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/folder"
-	"example.com/fairlead/internal/addons/folder/standin"
 	"example.com/fairlead/internal/addons/manifest"
 	"example.com/fairlead/internal/addons/mask/derived"
 	"example.com/fairlead/internal/addons/render"
@@ -106,7 +105,7 @@ func (p *pipeline) valuesFile(ctx context.Context, name string) ([]byte, error) 
 		data, err = p.decryptValues(name, data, substitutes)
 	}
 
-	if err = cmp.Or(err, standin.CheckFile(name, data)); err != nil || inChart {
+	if err = cmp.Or(err, folder.RejectStandIns(name, data)); err != nil || inChart {
 		return data, err
 	}
 

@@ -1,6 +1,6 @@
 // Package standin recognizes stand-ins: text that git stores in place of a file's real content, namely SOPS
 // ciphertext and Git LFS pointers. Applying a stand-in would overwrite real data.
-package standin
+package folder
 
 import (
 	"encoding/base64"
@@ -12,19 +12,19 @@ import (
 	"example.com/fairlead/internal/pkg/fetch"
 )
 
-// Kind is one kind of stand-in.
-type Kind struct {
+// StandInKind is one kind of stand-in.
+type StandInKind struct {
 	Pattern *regexp.Regexp
 	problem string
 }
 
 // The kinds of stand-in.
 var (
-	SOPS = Kind{
+	SOPS = StandInKind{
 		regexp.MustCompile(`ENC\[AES256_GCM,`),
 		"is encrypted with SOPS: set decryption.secretRef to a Secret with the age key, or decryption.keyService; it applies to manifests, the data of their Secrets, generator inputs and values files",
 	}
-	LFS = Kind{
+	LFS = StandInKind{
 		regexp.MustCompile(`version https://(git-lfs|hawser)\.github\.com/spec/v1\s+(ext-\S+ \S+\s+)*oid sha256:[0-9a-f]{64}`),
 		"is a Git LFS pointer, and Fairlead does not fetch LFS content: commit the file itself",
 	}
@@ -54,11 +54,11 @@ func StaysEncrypted(o manifest.Object) bool {
 }
 
 // Err returns the permanent error for a file of this kind.
-func (k Kind) Err(file string) error { return fetch.Permanent("%s %s", file, k.problem) }
+func (k StandInKind) Err(file string) error { return fetch.Permanent("%s %s", file, k.problem) }
 
-// CheckFile rejects a file that contains a stand-in. It accepts SOPS ciphertext if the file has an object
+// RejectStandIns rejects a file that contains a stand-in. It accepts SOPS ciphertext if the file has an object
 // that stays encrypted.
-func CheckFile(name string, data []byte) error {
+func RejectStandIns(name string, data []byte) error {
 	switch {
 	case LFS.Pattern.Match(data):
 		return LFS.Err(name)
@@ -68,9 +68,9 @@ func CheckFile(name string, data []byte) error {
 	return nil
 }
 
-// Find searches rendered manifests, including their Helm hooks, and returns the first object that holds a
+// FindStandIn searches rendered manifests, including their Helm hooks, and returns the first object that holds a
 // stand-in, as text or in base64. It skips CRDs and the objects that stay encrypted.
-func Find(set manifest.Set) (holder manifest.Object, kind Kind, found bool) {
+func FindStandIn(set manifest.Set) (holder manifest.Object, kind StandInKind, found bool) {
 	objects := slices.Clone(set.Objects)
 	for _, h := range set.Hooks {
 		objects = append(objects, h.Object)
@@ -79,16 +79,16 @@ func Find(set manifest.Set) (holder manifest.Object, kind Kind, found bool) {
 		if StaysEncrypted(o) || manifest.IsDefinition(o.ID().GroupKind) {
 			continue
 		}
-		for _, k := range []Kind{SOPS, LFS} {
+		for _, k := range []StandInKind{SOPS, LFS} {
 			if k.within(o.Object) {
 				return o, k, true
 			}
 		}
 	}
-	return manifest.Object{}, Kind{}, false
+	return manifest.Object{}, StandInKind{}, false
 }
 
-func (k Kind) within(value any) bool {
+func (k StandInKind) within(value any) bool {
 	switch v := value.(type) {
 	case map[string]any:
 		for _, child := range v {
