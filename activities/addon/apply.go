@@ -17,7 +17,6 @@ import (
 	"example.com/fairlead/internal/addons/account"
 	"example.com/fairlead/internal/addons/apply"
 	"example.com/fairlead/internal/addons/health"
-	"example.com/fairlead/internal/addons/health/inferred"
 	"example.com/fairlead/internal/addons/manifest"
 	"example.com/fairlead/internal/addons/manifest/created"
 	"example.com/fairlead/internal/addons/mask"
@@ -264,7 +263,7 @@ func (a *Activities) finishApply(ctx context.Context, p *loadedPlan, done []appl
 		}
 		uids[o.ID()] = uid
 	}
-	inventory := inferred.RecordChanges(look.After(&p.Plan.Plan, uids), p.request.Previous, &p.Plan.Plan, p.addon.Status.Sync.Hash, a.Now())
+	inventory := health.RecordChanges(look.After(&p.Plan.Plan, uids), p.request.Previous, &p.Plan.Plan, p.addon.Status.Sync.Hash, a.Now())
 	a.recordSkipped(ctx, p, inventory)
 
 	d, err := a.Store.PutInventory(ctx, p.addon.Name, inventory)

@@ -11,7 +11,7 @@ import (
 	"example.com/fairlead/activities/events"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/account"
-	"example.com/fairlead/internal/addons/health/healthcheck"
+	"example.com/fairlead/internal/addons/health"
 	"example.com/fairlead/internal/addons/hooks"
 	"example.com/fairlead/internal/addons/preview"
 	"example.com/fairlead/internal/addons/request/approve"
@@ -117,7 +117,7 @@ func (a *Activities) claimUnfinished(ctx context.Context, o *addons.Addon, claim
 	claim.Prune = o.Spec.Prune
 	claim.Testable = a.testable(ctx, o)
 
-	if claim.RollbackAfter > 0 && healthcheck.Validate(o.Spec.HealthChecks) == nil {
+	if claim.RollbackAfter > 0 && health.ValidateChecks(o.Spec.HealthChecks) == nil {
 		claim.HealthChecks = a.specHash(addons.AddonSpec{HealthChecks: o.Spec.HealthChecks})
 	}
 

@@ -15,7 +15,7 @@ import (
 	"example.com/fairlead/activities/addon/watch"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/account"
-	"example.com/fairlead/internal/addons/health/inferred"
+	"example.com/fairlead/internal/addons/health"
 	"example.com/fairlead/internal/addons/manifest"
 	"example.com/fairlead/internal/addons/plan"
 	"example.com/fairlead/internal/addons/preview"
@@ -193,7 +193,7 @@ func (a *Activities) checkHealth(ctx context.Context, o *addons.Addon, p *health
 		delay := min(age/2, max(time.Since(p.changed)/2, messageDelay))
 
 		// No watch reports that inferred progress has stopped counting, or a change to an object that is not watched.
-		mayExpire := slices.ContainsFunc(p.inventory, func(o plan.Owned) bool { return inferred.IsRecent(o.Changed) })
+		mayExpire := slices.ContainsFunc(p.inventory, func(o plan.Owned) bool { return health.IsRecentChange(o.Changed) })
 		if mayExpire || p.checked == (healthKey{}) {
 			delay = min(delay, time.Minute)
 		}

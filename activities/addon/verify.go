@@ -15,7 +15,6 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/account"
 	"example.com/fairlead/internal/addons/health"
-	"example.com/fairlead/internal/addons/health/healthcheck"
 	"example.com/fairlead/internal/addons/manifest"
 	"example.com/fairlead/internal/addons/mask"
 	"example.com/fairlead/internal/addons/plan"
@@ -100,7 +99,7 @@ func (a *Activities) VerifyUpgrade(ctx context.Context, in wire.AddonVerifyInput
 // validHealthChecks returns spec.healthChecks, or those of the pinned plan if an edit has made them invalid. A typo must
 // not roll back a healthy upgrade.
 func (a *Activities) validHealthChecks(ctx context.Context, o *addons.Addon) []addons.HealthCheck {
-	if o.Status.Sync == nil || healthcheck.Validate(o.Spec.HealthChecks) == nil {
+	if o.Status.Sync == nil || health.ValidateChecks(o.Spec.HealthChecks) == nil {
 		return o.Spec.HealthChecks
 	}
 

@@ -12,7 +12,6 @@ import (
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/health"
-	"example.com/fairlead/internal/addons/health/inferred"
 	"example.com/fairlead/internal/addons/manifest"
 	"example.com/fairlead/internal/addons/storage"
 	"example.com/fairlead/internal/pkg/kube/unreadable"
@@ -76,7 +75,7 @@ func healthKeyOf(o *addons.Addon, inventory kept.Inventory, state wire.AddonHeal
 		}
 
 		// No watch reports that a change has stopped being fresh, so the key does.
-		text = fmt.Appendln(text, owned.ID, v, inferred.IsFresh(owned.Changed))
+		text = fmt.Appendln(text, owned.ID, v, health.IsFreshChange(owned.Changed))
 	}
 	return sha256.Sum256(text)
 }

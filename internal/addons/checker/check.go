@@ -19,7 +19,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"example.com/fairlead/internal/addons/checkout"
-	"example.com/fairlead/internal/addons/health/healthcheck"
+	"example.com/fairlead/internal/addons/health"
 	"example.com/fairlead/internal/addons/source"
 	"example.com/fairlead/internal/pkg/text"
 )
@@ -201,8 +201,8 @@ func (t *tree) checkHealthChecks() {
 			continue
 		}
 		checks := a.Definition.Spec.HealthChecks
-		a.Err = healthcheck.Validate(checks)
-		if warning := healthcheck.Unmatched(checks, a.output.Set.Objects); warning != "" && a.Err == nil {
+		a.Err = health.ValidateChecks(checks)
+		if warning := health.UnmatchedChecks(checks, a.output.Set.Objects); warning != "" && a.Err == nil {
 			a.warn("%s", warning)
 		}
 	}

@@ -12,7 +12,7 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/checkout"
 	"example.com/fairlead/internal/addons/definition"
-	"example.com/fairlead/internal/addons/health/healthcheck"
+	"example.com/fairlead/internal/addons/health"
 	"example.com/fairlead/internal/addons/source"
 	"example.com/fairlead/internal/addons/storage"
 	"example.com/fairlead/internal/pkg/fetch"
@@ -99,7 +99,7 @@ func (c *comparison) compare(ctx context.Context) {
 
 	a := c.renderVersion(ctx, c.After, func(a *addons.Addon) (_ source.Rendered, err error) {
 		next, err = c.preview.Next(ctx, a, c.After.Repository, c.running)
-		return next, errors.Join(err, healthcheck.Validate(a.Spec.HealthChecks))
+		return next, errors.Join(err, health.ValidateChecks(a.Spec.HealthChecks))
 	})
 
 	switch certain := !c.Retry && len(c.preview.Unknown) == 0; {

@@ -16,7 +16,6 @@ import (
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/account"
-	"example.com/fairlead/internal/addons/health/healthcheck"
 	"example.com/fairlead/internal/addons/manifest"
 	"example.com/fairlead/internal/addons/manifest/created"
 )
@@ -80,7 +79,7 @@ func Progress(ctx context.Context, reader client.Reader, mapper meta.RESTMapper,
 // the kinds for which Static is true, such as ConfigMaps, so it does not notice if such an object is missing.
 func Poll(ctx context.Context, reader client.Reader, mapper meta.RESTMapper, objects []Owned) (addons.Health, error) {
 	checks := account.HealthChecks(ctx)
-	static := func(o Owned) bool { return Static(o.GroupKind) && !healthcheck.Applies(checks, o.GroupKind) }
+	static := func(o Owned) bool { return Static(o.GroupKind) && !HasCheck(checks, o.GroupKind) }
 
 	all, err := checkAll(ctx, reader, mapper, slices.DeleteFunc(slices.Clone(objects), static), Options{})
 	if err != nil {

@@ -6,14 +6,13 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/addons/health/inferred"
 	"example.com/fairlead/internal/pkg/text"
 )
 
 // judgeOwned is like Judge, but also considers when the object was changed, and the purpose of the check. assumed is
 // true if nothing in the object's status shows it to be ready.
 func judgeOwned(o Owned, live *unstructured.Unstructured, opts Options) (v Verdict, assumed bool) {
-	v, assumed = infer(live, inferred.IsRecent(o.Changed))
+	v, assumed = infer(live, IsRecentChange(o.Changed))
 
 	// 0.8.0 took such a route for healthy, and recorded no changes. Upgrading Fairlead must not block its add-on.
 	if o.Changed == 0 && isUnattached(live) {
@@ -35,7 +34,7 @@ func infer(live *unstructured.Unstructured, withProgress bool) (v Verdict, assum
 		return reported, false
 	}
 
-	reading := inferred.Read(live)
+	reading := Infer(live)
 
 	switch {
 	case reading.Fails():
@@ -44,7 +43,7 @@ func infer(live *unstructured.Unstructured, withProgress bool) (v Verdict, assum
 		v = Verdict{addons.HealthProgressing, reading.Message}
 	}
 
-	return v, reading.Signal != inferred.Fine
+	return v, reading.Signal != Fine
 }
 
 // isGuess reports whether v is a verdict on a route, or a failure that no field with a specified meaning supports.
@@ -62,7 +61,7 @@ func isGuess(live *unstructured.Unstructured, v Verdict, purpose Purpose) bool {
 
 // isCustom reports whether live is a custom resource.
 func isCustom(live *unstructured.Unstructured) bool {
-	return inferred.IsCustom(live.GroupVersionKind().Group)
+	return IsCustomGroup(live.GroupVersionKind().Group)
 }
 
 func isRoute(live *unstructured.Unstructured) bool {

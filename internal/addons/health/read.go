@@ -17,8 +17,6 @@ import (
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/account"
-	"example.com/fairlead/internal/addons/health/healthcheck"
-	"example.com/fairlead/internal/addons/health/inferred"
 	"example.com/fairlead/internal/addons/manifest"
 	"example.com/fairlead/internal/addons/manifest/created"
 	"example.com/fairlead/internal/addons/workload"
@@ -29,7 +27,7 @@ type kindMapping struct {
 	mapping *meta.RESTMapping
 	err     error
 	// check is the add-on's own health check for the kind, or nil.
-	check *healthcheck.Check
+	check *CustomCheck
 	// hasConditions reads the kind's CRD at its first call.
 	hasConditions func() bool
 }
@@ -42,7 +40,7 @@ func mapKinds(ctx context.Context, reader client.Reader, mapper meta.RESTMapper,
 		if _, ok := kinds[o.GroupKind]; !ok {
 			mapping, err := mapper.RESTMapping(o.GroupKind)
 			kinds[o.GroupKind] = kindMapping{
-				mapping: mapping, err: err, check: healthcheck.For(account.HealthChecks(ctx), o.GroupKind),
+				mapping: mapping, err: err, check: CheckFor(account.HealthChecks(ctx), o.GroupKind),
 				hasConditions: sync.OnceValue(func() bool { return declaresConditions(ctx, reader, mapping) }),
 			}
 		}
@@ -81,7 +79,7 @@ func byRules(ctx context.Context, reader client.Reader, k kindMapping, o Owned, 
 	id := o.ID
 	f := finding{id: id, selector: workload.Selector(live)}
 	f.Verdict, f.assumed = judgeOwned(o, live, opts)
-	f.advisory = isGuess(live, f.Verdict, opts.Purpose) && !inferred.IsFresh(o.Changed)
+	f.advisory = isGuess(live, f.Verdict, opts.Purpose) && !IsFreshChange(o.Changed)
 	_, isWorkload := capacityOf(live)
 	silent := f.Status == addons.HealthHealthy && f.assumed
 
@@ -121,7 +119,7 @@ func awaitsConsumer(ctx context.Context, reader client.Reader, claim *unstructur
 
 // byCheck judges an object by the add-on's own check. An expression gives no cause, so byCheck adds that of a Ready
 // condition.
-func byCheck(ctx context.Context, check *healthcheck.Check, live *unstructured.Unstructured, purpose Purpose) (v Verdict) {
+func byCheck(ctx context.Context, check *CustomCheck, live *unstructured.Unstructured, purpose Purpose) (v Verdict) {
 	v = evaluate(ctx, check, live, purpose)
 	if c, ok := conditionOf(live, "Ready"); ok && c.status != "True" && v.Status != addons.HealthHealthy {
 		v.Message += "; " + c.describe()

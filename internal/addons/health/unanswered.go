@@ -12,13 +12,12 @@ import (
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/account"
-	"example.com/fairlead/internal/addons/health/inferred"
 )
 
 // isUnanswered reports whether a sync has just created live, and no controller has written its status. It reads the
 // field managers, because a CRD's defaults can fill in a status.
 func isUnanswered(o Owned, live *unstructured.Unstructured) bool {
-	isNew := inferred.IsFresh(o.Changed) && inferred.IsFresh(live.GetCreationTimestamp().Unix())
+	isNew := IsFreshChange(o.Changed) && IsFreshChange(live.GetCreationTimestamp().Unix())
 
 	return isNew && !slices.ContainsFunc(live.GetManagedFields(), func(e metav1.ManagedFieldsEntry) bool {
 		return e.Manager != addons.FieldManager && e.FieldsV1 != nil && bytes.Contains(e.FieldsV1.GetRawBytes(), []byte(`"f:status"`))

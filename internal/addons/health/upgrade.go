@@ -6,7 +6,6 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/addons/health/healthcheck"
 	"example.com/fairlead/internal/addons/manifest"
 )
 
@@ -41,7 +40,7 @@ func inUpgrade(opts Options, id manifest.ID, live *unstructured.Unstructured, v 
 }
 
 // evaluate runs the add-on's own check. An old observedGeneration hides no failure, and is no evidence for a rollback.
-func evaluate(ctx context.Context, check *healthcheck.Check, live *unstructured.Unstructured, purpose Purpose) (v Verdict) {
+func evaluate(ctx context.Context, check *CustomCheck, live *unstructured.Unstructured, purpose Purpose) (v Verdict) {
 	observed := asObserved(live)
 
 	v.Status, v.Message = check.Evaluate(ctx, observed)

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/addons/health/healthcheck"
+	"example.com/fairlead/internal/addons/health"
 	"example.com/fairlead/internal/addons/manifest"
 	"example.com/fairlead/internal/addons/source"
 	"example.com/fairlead/internal/addons/storage"
@@ -38,7 +38,7 @@ func (l *Looker) desired(ctx context.Context, a *addons.Addon, before *stored, o
 		out.Rollback = *s.Rollback
 		return l.rollbackRender(ctx, a, before, out.Rollback)
 	}
-	if err := healthcheck.Validate(a.Spec.HealthChecks); err != nil { // checked here, so that it never blocks a rollback
+	if err := health.ValidateChecks(a.Spec.HealthChecks); err != nil { // checked here, so that it never blocks a rollback
 		return source.Rendered{}, fetch.Permanent("%w", err)
 	}
 	rendered, err := l.Sources.Render(ctx, withHelmState(a), before.renders...)

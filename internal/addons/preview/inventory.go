@@ -10,7 +10,6 @@ import (
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/health"
-	"example.com/fairlead/internal/addons/health/inferred"
 	"example.com/fairlead/internal/addons/manifest"
 	"example.com/fairlead/internal/addons/mask"
 	"example.com/fairlead/internal/addons/plan"
@@ -25,7 +24,7 @@ func (l *Looker) setInventory(ctx context.Context, a *addons.Addon, out *Look, p
 	if applyPending(a, out) {
 		out.Inventory = pendingInventory(previous, out.Plan, out.Render.Content)
 	} else {
-		out.Inventory = inferred.RecordChanges(exactInventory(out.Plan), previous, out.Plan, out.Render.Content, l.Now())
+		out.Inventory = health.RecordChanges(exactInventory(out.Plan), previous, out.Plan, out.Render.Content, l.Now())
 		applied = out.Inventory
 	}
 	var err error
@@ -99,7 +98,7 @@ func pendingInventory(previous kept.Inventory, p *plan.Plan, content string) kep
 	}
 	for _, item := range p.Items {
 		o, ok := all[item.ID]
-		if inferred.IsChange(item) {
+		if health.ChangesCustomResource(item) {
 			o.Changing = content
 		}
 

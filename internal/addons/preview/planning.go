@@ -9,7 +9,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/addons/health/healthcheck"
+	"example.com/fairlead/internal/addons/health"
 	"example.com/fairlead/internal/addons/manifest"
 	"example.com/fairlead/internal/addons/manifest/annotations"
 	"example.com/fairlead/internal/addons/source"
@@ -150,7 +150,7 @@ func (p *planning) summarize(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	out.Warning = join(missing, out.Warning, healthcheck.Unmatched(a.Spec.HealthChecks, p.rendered.Set.Objects), window.Warning(a.Spec.Windows))
+	out.Warning = join(missing, out.Warning, health.UnmatchedChecks(a.Spec.HealthChecks, p.rendered.Set.Objects), window.Warning(a.Spec.Windows))
 	if out.ToDo() {
 		p.gate(secrets)
 	} else if err := out.Plan.Err(); err != nil && (a.Status.Sync == nil || !a.Status.Sync.Applied) { // let an applied sync finish

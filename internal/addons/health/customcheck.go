@@ -1,5 +1,5 @@
 // Package healthcheck evaluates an Addon's spec.healthChecks, with the meaning of Flux's healthCheckExprs.
-package healthcheck
+package health
 
 import (
 	"context"
@@ -16,8 +16,8 @@ import (
 	"example.com/fairlead/internal/addons/manifest"
 )
 
-// Check is one compiled entry of spec.healthChecks. It is safe for concurrent use.
-type Check struct {
+// CustomCheck is one compiled entry of spec.healthChecks. It is safe for concurrent use.
+type CustomCheck struct {
 	// name is the entry's path, such as healthChecks[0].
 	name  string
 	steps []step
@@ -32,8 +32,8 @@ type step struct {
 	*expression
 }
 
-// Validate returns an error that names each invalid entry.
-func Validate(checks []addons.HealthCheck) error {
+// ValidateChecks returns an error that names each invalid entry.
+func ValidateChecks(checks []addons.HealthCheck) error {
 	var problems []error
 	for i, c := range checks {
 		problems = append(problems, compile(checks, i).err)
@@ -44,8 +44,8 @@ func Validate(checks []addons.HealthCheck) error {
 	return errors.Join(problems...)
 }
 
-// Unmatched returns a warning that names the entries that apply to none of the objects, or "".
-func Unmatched(checks []addons.HealthCheck, objects []manifest.Object) string {
+// UnmatchedChecks returns a warning that names the entries that apply to none of the objects, or "".
+func UnmatchedChecks(checks []addons.HealthCheck, objects []manifest.Object) string {
 	var warnings []string
 	for i, c := range checks {
 		if !slices.ContainsFunc(objects, func(o manifest.Object) bool { return match(checks, o.ID().GroupKind) == i }) {
@@ -55,13 +55,13 @@ func Unmatched(checks []addons.HealthCheck, objects []manifest.Object) string {
 	return strings.Join(warnings, "; ")
 }
 
-// Applies reports whether an entry applies to a kind.
-func Applies(checks []addons.HealthCheck, kind schema.GroupKind) bool {
+// HasCheck reports whether an entry applies to a kind.
+func HasCheck(checks []addons.HealthCheck, kind schema.GroupKind) bool {
 	return match(checks, kind) >= 0
 }
 
-// For compiles the entry that applies to a kind. It returns nil if there is none.
-func For(checks []addons.HealthCheck, kind schema.GroupKind) *Check {
+// CheckFor compiles the entry that applies to a kind. It returns nil if there is none.
+func CheckFor(checks []addons.HealthCheck, kind schema.GroupKind) *CustomCheck {
 	if i := match(checks, kind); i >= 0 {
 		return compile(checks, i)
 	}
@@ -70,7 +70,7 @@ func For(checks []addons.HealthCheck, kind schema.GroupKind) *Check {
 
 // Evaluate returns the health of an object. It is Unknown if the entry is invalid or an expression fails. The
 // message may quote the object, unless that is a Secret.
-func (c *Check) Evaluate(ctx context.Context, live *unstructured.Unstructured) (status addons.HealthStatus, message string) {
+func (c *CustomCheck) Evaluate(ctx context.Context, live *unstructured.Unstructured) (status addons.HealthStatus, message string) {
 	if c.err != nil {
 		return addons.HealthUnknown, c.err.Error()
 	}
@@ -111,8 +111,8 @@ func kindOf(c addons.HealthCheck) schema.GroupKind {
 	return schema.FromAPIVersionAndKind(c.APIVersion, c.Kind).GroupKind()
 }
 
-func compile(checks []addons.HealthCheck, i int) *Check {
-	from, c := checks[i], &Check{name: fmt.Sprintf("healthChecks[%d]", i)}
+func compile(checks []addons.HealthCheck, i int) *CustomCheck {
+	from, c := checks[i], &CustomCheck{name: fmt.Sprintf("healthChecks[%d]", i)}
 	// A group without a version would be read as a version of the core group.
 	if from.APIVersion != "v1" && kindOf(from).Group == "" {
 		c.err = fmt.Errorf("%s.apiVersion is %q: write a group and a version, such as cert-manager.io/v1", c.name, from.APIVersion)

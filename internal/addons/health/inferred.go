@@ -1,6 +1,6 @@
 // Package inferred reads the status of any custom resource by the conventions that operators share. A reading can be
 // wrong, so it must cause nothing that cannot be undone.
-package inferred
+package health
 
 import (
 	"cmp"
@@ -51,9 +51,9 @@ func (r Reading) Fails() bool { return r.Signal == Failed || r.Signal == Negativ
 // Progresses reports whether the operator has yet to finish.
 func (r Reading) Progresses() bool { return r.Signal == Working || r.Signal == Unready }
 
-// IsCustom reports whether an API group holds custom resources. The name decides where it can, because a program may add
+// IsCustomGroup reports whether an API group holds custom resources. The name decides where it can, because a program may add
 // an operator's types to client-go's scheme.
-func IsCustom(group string) bool {
+func IsCustomGroup(group string) bool {
 	if !strings.HasSuffix(group, ".k8s.io") {
 		return strings.Contains(group, ".")
 	}
@@ -61,8 +61,8 @@ func IsCustom(group string) bool {
 	return !scheme.Scheme.IsGroupRegistered(group) && group != "apiextensions.k8s.io" && group != "apiregistration.k8s.io"
 }
 
-// Read returns what the status of a custom resource says, whatever its status.observedGeneration.
-func Read(live *unstructured.Unstructured) Reading {
+// Infer returns what the status of a custom resource says, whatever its status.observedGeneration.
+func Infer(live *unstructured.Unstructured) Reading {
 	status, _ := live.Object["status"].(map[string]any)
 
 	// Whenever a node is drained, Longhorn calls its volumes degraded, and fails to schedule their replicas.

@@ -1,4 +1,4 @@
-package inferred
+package health
 
 import (
 	"regexp"

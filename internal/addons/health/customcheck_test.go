@@ -1,4 +1,4 @@
-package healthcheck_test
+package health_test
 
 import (
 	"fmt"
@@ -9,7 +9,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/addons/health/healthcheck"
+	"example.com/fairlead/internal/addons/health"
 	"example.com/fairlead/internal/addons/manifest"
 )
 
@@ -27,7 +27,7 @@ func widget(t *testing.T, fields string) *unstructured.Unstructured {
 
 func verdict(t *testing.T, c addons.HealthCheck, live *unstructured.Unstructured) string {
 	c.APIVersion = live.GetAPIVersion()
-	status, message := healthcheck.For([]addons.HealthCheck{c}, live.GroupVersionKind().GroupKind()).Evaluate(t.Context(), live)
+	status, message := health.CheckFor([]addons.HealthCheck{c}, live.GroupVersionKind().GroupKind()).Evaluate(t.Context(), live)
 	return strings.TrimSpace(string(status) + " " + message)
 }
 
@@ -99,12 +99,12 @@ func TestAnEntryForTheKindWinsOverOneForItsGroup(t *testing.T) {
 	checks := parse[[]addons.HealthCheck](t, `[{apiVersion: shop.example/v1, current: "false"}, {apiVersion: shop.example/v9, kind: Widget, current: "true"},
 {apiVersion: v1, kind: Widget, current: "false"}]`)
 	live := widget(t, "spec: {}")
-	if status, _ := healthcheck.For(checks, live.GroupVersionKind().GroupKind()).Evaluate(t.Context(), live); status != addons.HealthHealthy {
+	if status, _ := health.CheckFor(checks, live.GroupVersionKind().GroupKind()).Evaluate(t.Context(), live); status != addons.HealthHealthy {
 		t.Errorf("health = %s, want Healthy", status)
 	}
 	gadget := live.DeepCopy()
 	gadget.SetKind("Gadget")
-	got := healthcheck.Unmatched(checks, []manifest.Object{{Unstructured: live}, {Unstructured: gadget}})
+	got := health.UnmatchedChecks(checks, []manifest.Object{{Unstructured: live}, {Unstructured: gadget}})
 	if want := "healthChecks[2] (v1 Widget) matches no object"; got != want {
 		t.Errorf("warning = %q, want %q", got, want)
 	}
@@ -119,7 +119,7 @@ func TestInvalidEntriesAreNamed(t *testing.T) {
 		`{apiVersion: cert-manager.io, current: "true"}`: `healthChecks[0].apiVersion is "cert-manager.io": write a group and a version`,
 		`{apiVersion: a.b/v1, current: "true"}, {apiVersion: a.b/v2, current: "true"}`: "healthChecks[1] has the same group and kind as healthChecks[0]",
 	} {
-		if err := healthcheck.Validate(parse[[]addons.HealthCheck](t, "["+entries+"]")); !strings.HasPrefix(fmt.Sprint(err), want) {
+		if err := health.ValidateChecks(parse[[]addons.HealthCheck](t, "["+entries+"]")); !strings.HasPrefix(fmt.Sprint(err), want) {
 			t.Errorf("%s: %v, want %s", entries, err, want)
 		}
 	}

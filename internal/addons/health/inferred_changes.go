@@ -1,4 +1,4 @@
-package inferred
+package health
 
 import (
 	"time"
@@ -15,16 +15,16 @@ const progressFor = 10 * time.Minute
 // what the object lacks, such as a route's Gateway or a Gateway's certificate.
 const freshFor = 30 * time.Second
 
-// IsFresh reports whether a guess still holds dependents after a change at the given Unix time.
-func IsFresh(changed int64) bool { return time.Since(time.Unix(changed, 0)) < freshFor }
+// IsFreshChange reports whether a guess still holds dependents after a change at the given Unix time.
+func IsFreshChange(changed int64) bool { return time.Since(time.Unix(changed, 0)) < freshFor }
 
-// IsRecent reports whether progress still counts after a change at the given Unix time.
-func IsRecent(changed int64) bool { return time.Since(time.Unix(changed, 0)) < progressFor }
+// IsRecentChange reports whether progress still counts after a change at the given Unix time.
+func IsRecentChange(changed int64) bool { return time.Since(time.Unix(changed, 0)) < progressFor }
 
-// IsChange reports whether applying item changes a custom resource. The built-in kinds do not count, so that most syncs
+// ChangesCustomResource reports whether applying item changes a custom resource. The built-in kinds do not count, so that most syncs
 // store no new inventory.
-func IsChange(item plan.Item) bool {
-	return item.Action != plan.Unchanged && item.Action != plan.Keep && IsCustom(item.ID.Group)
+func ChangesCustomResource(item plan.Item) bool {
+	return item.Action != plan.Unchanged && item.Action != plan.Keep && IsCustomGroup(item.ID.Group)
 }
 
 // RecordChanges sets Changed in next, the inventory after p has applied content, and returns next. An object has changed
@@ -40,7 +40,7 @@ func RecordChanges(next, previous []plan.Owned, p *plan.Plan, content string, no
 	}
 
 	for _, item := range p.Items {
-		if IsChange(item) {
+		if ChangesCustomResource(item) {
 			changed[item.ID] = now.Unix()
 		}
 	}
