@@ -18,7 +18,6 @@ import (
 	"example.com/fairlead/internal/addons/apply"
 	"example.com/fairlead/internal/addons/health"
 	"example.com/fairlead/internal/addons/manifest"
-	"example.com/fairlead/internal/addons/manifest/created"
 	"example.com/fairlead/internal/addons/mask"
 	"example.com/fairlead/internal/addons/plan"
 	"example.com/fairlead/internal/addons/plan/prunes"
@@ -44,7 +43,7 @@ func (a *Activities) Apply(ctx context.Context, in wire.AddonApplyInput) (wire.A
 	ctx = account.With(ctx, p.addon)
 	objects, before := p.part(in.Part)
 	applier := &apply.Applier{Planner: a.Look.Planner(), Progress: report, Installs: p.addon.Status.Sync.Lifecycle == wire.LifecycleInstall}
-	applier.Created = &created.Objects{}
+	applier.Created = &manifest.CreatedObjects{}
 
 	// A failure rolls such an upgrade back, so a generated kind gets as much time as the upgrade's health does.
 	if p.addon.Status.Sync.Lifecycle == wire.LifecycleUpgrade {
@@ -251,7 +250,7 @@ func countWritten(done []apply.Done) int {
 }
 
 // finishApply stores the inventory of a fully applied plan and checks the health of its objects.
-func (a *Activities) finishApply(ctx context.Context, p *loadedPlan, done []apply.Done, before []manifest.Object, fresh *created.Objects, out *wire.AddonApplied) error {
+func (a *Activities) finishApply(ctx context.Context, p *loadedPlan, done []apply.Done, before []manifest.Object, fresh *manifest.CreatedObjects, out *wire.AddonApplied) error {
 	uids := map[manifest.ID]types.UID{}
 	for _, d := range done {
 		uids[d.ID] = d.UID

@@ -20,7 +20,6 @@ import (
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/manifest"
-	"example.com/fairlead/internal/addons/manifest/created"
 	"example.com/fairlead/internal/addons/plan"
 )
 
@@ -48,7 +47,7 @@ type Applier struct {
 	// It must be nil for a plan that a person has approved. It is called concurrently.
 	OverwritesDrift func(manifest.ID) bool
 	// Created, if set, collects the responses to creations.
-	Created *created.Objects
+	Created *manifest.CreatedObjects
 }
 
 // Done is the result of applying one object.

@@ -17,7 +17,6 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/account"
 	"example.com/fairlead/internal/addons/manifest"
-	"example.com/fairlead/internal/addons/manifest/created"
 )
 
 // parallelReads bounds the load on the API server, and how many objects are in memory.
@@ -43,7 +42,7 @@ type Options struct {
 	// Changed has the objects whose spec the upgrade changed. It matters only with a Purpose.
 	Changed map[manifest.ID]bool
 	// Created, if set, has the objects that were created a moment ago. They are not read again.
-	Created *created.Objects
+	Created *manifest.CreatedObjects
 }
 
 // Check returns the health of the least healthy object. The message comes from the object's controller, so it

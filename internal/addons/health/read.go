@@ -18,7 +18,6 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/account"
 	"example.com/fairlead/internal/addons/manifest"
-	"example.com/fairlead/internal/addons/manifest/created"
 	"example.com/fairlead/internal/addons/workload"
 )
 
@@ -129,7 +128,7 @@ func byCheck(ctx context.Context, check *CustomCheck, live *unstructured.Unstruc
 
 // read gets an object. For Secrets and ConfigMaps, whose data may be sensitive or large, it gets only the
 // metadata, unless a health check needs the data.
-func read(ctx context.Context, reader client.Reader, k kindMapping, id manifest.ID, fresh *created.Objects) (*unstructured.Unstructured, error) {
+func read(ctx context.Context, reader client.Reader, k kindMapping, id manifest.ID, fresh *manifest.CreatedObjects) (*unstructured.Unstructured, error) {
 	if response := fresh.Get(id); response != nil {
 		return response, nil
 	}

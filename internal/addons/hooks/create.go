@@ -18,7 +18,6 @@ import (
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/manifest"
-	"example.com/fairlead/internal/addons/manifest/annotations"
 )
 
 // minJobTTL is the minimum ttlSecondsAfterFinished with which a hook Job is created, so that the cluster does
@@ -131,7 +130,7 @@ func (r *Runner) replace(ctx context.Context, h Ran, o, live *unstructured.Unstr
 	owner := live.GetLabels()[addons.LabelAddon]
 
 	// Release 0.12.0 applied a chart's Argo CD delete hook as an ordinary object.
-	wasOrdinary := owner == r.Addon && runOf(live) == "" && annotations.IsDeleteHook(live)
+	wasOrdinary := owner == r.Addon && runOf(live) == "" && manifest.IsDeleteHook(live)
 
 	switch {
 	case owner != "" && owner != r.Addon:

@@ -10,7 +10,6 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"example.com/fairlead/internal/addons/manifest"
-	"example.com/fairlead/internal/addons/manifest/annotations"
 )
 
 // Runner runs hooks one at a time. An interrupted call can be retried, even by another process.
@@ -87,8 +86,8 @@ func At(set manifest.Set, event manifest.Event) []manifest.Hook {
 
 	// A render of release 0.12.0 lists a chart's Argo CD delete hooks as ordinary objects.
 	if event == manifest.PreDelete || event == manifest.PostDelete {
-		unsplit := slices.DeleteFunc(slices.Clone(set.Objects), func(o manifest.Object) bool { return !annotations.IsDeleteHook(o) })
-		all = slices.Concat(all, annotations.Split(unsplit).Hooks)
+		unsplit := slices.DeleteFunc(slices.Clone(set.Objects), func(o manifest.Object) bool { return !manifest.IsDeleteHook(o) })
+		all = slices.Concat(all, manifest.SplitHooks(unsplit).Hooks)
 	}
 
 	var found []manifest.Hook

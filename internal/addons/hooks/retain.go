@@ -15,14 +15,13 @@ import (
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/manifest"
-	"example.com/fairlead/internal/addons/manifest/annotations"
 	"example.com/fairlead/internal/addons/plan"
 )
 
 // IsRetained reports whether no delete policy may delete the hook's live object, because a prune or an uninstall would
 // not. A Job or a Pod is never retained, because it must be recreated to run again.
 func IsRetained(h manifest.Hook, live metav1.Object) bool {
-	isKept := func(o metav1.Object) bool { return annotations.Retained(o, false)+annotations.Retained(o, true) != "" }
+	isKept := func(o metav1.Object) bool { return manifest.RetainedBy(o, false)+manifest.RetainedBy(o, true) != "" }
 
 	return !Works(h) && (plan.NeverDeleted(h.ID().GroupKind) || isKept(h) || isKept(live))
 }

@@ -11,7 +11,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 	"sigs.k8s.io/structured-merge-diff/v6/value"
 
-	"example.com/fairlead/internal/addons/manifest/annotations"
+	"example.com/fairlead/internal/addons/manifest"
 )
 
 // serverMetadata are the metadata fields that the API server writes.
@@ -28,7 +28,7 @@ func normalize(object map[string]any, ignored []pointer) map[string]any {
 	for _, label := range markLabels {
 		pointer{"metadata", "labels", label}.remove(out)
 	}
-	if key := annotations.ProtectionKey((&unstructured.Unstructured{Object: out}).GetAnnotations()); key != "" {
+	if key := manifest.ProtectionKey((&unstructured.Unstructured{Object: out}).GetAnnotations()); key != "" {
 		pointer{"metadata", "annotations", key}.remove(out)
 	}
 	for _, annotation := range markAnnotations {

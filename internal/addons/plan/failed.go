@@ -10,7 +10,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/client-go/discovery"
 
-	"example.com/fairlead/internal/addons/manifest/annotations"
+	"example.com/fairlead/internal/addons/manifest"
 	"example.com/fairlead/internal/pkg/text"
 )
 
@@ -47,7 +47,7 @@ func (p *Plan) Skipped() string {
 //
 // Any other error fails the plan, so that no part of a broken change is applied.
 func (s *session) itemOrFailure(ctx context.Context, t *target, caveat string) (item Item, err error) {
-	if annotations.IsDeleteHook(t) {
+	if manifest.IsDeleteHook(t) {
 		return s.deleteHook(ctx, t, caveat), nil
 	}
 

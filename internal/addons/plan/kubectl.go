@@ -8,7 +8,7 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"sigs.k8s.io/structured-merge-diff/v6/fieldpath"
 
-	"example.com/fairlead/internal/addons/manifest/annotations"
+	"example.com/fairlead/internal/addons/manifest"
 	"example.com/fairlead/internal/pkg/text"
 )
 
@@ -72,5 +72,5 @@ func isKubectl(e metav1.ManagedFieldsEntry) bool {
 // without its protection, an object can be deleted.
 func isSafeguard(path fieldpath.Path) bool {
 	name := path[len(path)-1].FieldName
-	return path.String() == ".spec.replicas" || name != nil && annotations.CanRetain(*name)
+	return path.String() == ".spec.replicas" || name != nil && manifest.CanRetain(*name)
 }

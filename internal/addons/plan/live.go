@@ -17,7 +17,6 @@ import (
 	"sigs.k8s.io/structured-merge-diff/v6/fieldpath"
 
 	"example.com/fairlead/internal/addons/manifest"
-	"example.com/fairlead/internal/addons/manifest/annotations"
 	"example.com/fairlead/internal/addons/mask"
 	"example.com/fairlead/internal/addons/plan/missing"
 )
@@ -202,7 +201,7 @@ func (s *session) loadTarget(ctx context.Context, i int) error {
 	switch {
 	case s.skipsUnreadable(t, err):
 		t.mappingErr = err
-	case meta.IsNoMatchError(err) && annotations.SkipsDryRun(t):
+	case meta.IsNoMatchError(err) && manifest.SkipsDryRun(t):
 		t.deferred = true
 		t.unservedReason = "its kind is not served yet, so it is created after the other objects"
 	default:
@@ -255,7 +254,7 @@ func (t *target) read(ctx context.Context) error {
 		return fmt.Errorf("read the live object: %w", err)
 	}
 	t.live = live
-	t.Shared = t.Shared || annotations.Paused(live) && !annotations.Paused(t)
+	t.Shared = t.Shared || manifest.IsPaused(live) && !manifest.IsPaused(t)
 	return nil
 }
 

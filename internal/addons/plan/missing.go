@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"strings"
 
-	"example.com/fairlead/internal/addons/manifest/annotations"
+	"example.com/fairlead/internal/addons/manifest"
 	"example.com/fairlead/internal/addons/plan/missing"
 )
 
@@ -20,8 +20,8 @@ func (m masker) missingOf(err error) string {
 
 // unserved returns the error for an object whose kind neither the cluster nor the add-on provides.
 func (s *session) unserved(t *target, err error) error {
-	remedy := "install its CRD, or if a controller generates that from another object of this add-on, annotate this object with " + annotations.SkipDryRun
-	if annotations.SkipsDryRun(t) {
+	remedy := "install its CRD, or if a controller generates that from another object of this add-on, annotate this object with " + manifest.SkipDryRun
+	if manifest.SkipsDryRun(t) {
 		remedy = "it is applied when its kind is served"
 	}
 

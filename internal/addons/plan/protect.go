@@ -7,7 +7,7 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/addons/manifest/annotations"
+	"example.com/fairlead/internal/addons/manifest"
 )
 
 // protect adds the annotations of Request.ProtectFrom to body, the object to write for t. They are not part of the
@@ -24,10 +24,10 @@ func (s *session) protect(t *target, body *unstructured.Unstructured) {
 func (s *session) protectionDiffers(t *target) bool {
 	want, live := s.protection(t), t.live.GetAnnotations()
 	if want == "" {
-		return annotations.ProtectionKey(live) != "" && ownedAt(t.live, pointer{"metadata", "annotations", addons.AnnotationProtection}) &&
+		return manifest.ProtectionKey(live) != "" && ownedAt(t.live, pointer{"metadata", "annotations", addons.AnnotationProtection}) &&
 			t.GetAnnotations()[addons.AnnotationProtection] == ""
 	}
-	return live[addons.AnnotationProtection] != want || annotations.ProtectionKey(live) == ""
+	return live[addons.AnnotationProtection] != want || manifest.ProtectionKey(live) == ""
 }
 
 func (s *session) protection(t *target) string {
@@ -35,5 +35,5 @@ func (s *session) protection(t *target) string {
 	if t.live != nil {
 		live = t.live.GetAnnotations()
 	}
-	return annotations.Protection(s.ProtectFrom, t, live)
+	return manifest.Protection(s.ProtectFrom, t, live)
 }

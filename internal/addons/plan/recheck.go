@@ -9,7 +9,6 @@ import (
 	"k8s.io/client-go/kubernetes/scheme"
 
 	"example.com/fairlead/internal/addons/manifest"
-	"example.com/fairlead/internal/addons/manifest/annotations"
 )
 
 // Rechecks replans individual objects of one plan Request. It is safe for concurrent use.
@@ -37,7 +36,7 @@ func (r *Rechecks) Item(ctx context.Context, planned Item) (fresh Item, body *un
 	s := *r.session // a copy, so that concurrent calls share no per-object state
 	if t := s.index.byID[planned.ID]; t != nil {
 		// A plan of release 0.12.0 may write a delete hook. See session.deleteHook.
-		if annotations.IsDeleteHook(t) {
+		if manifest.IsDeleteHook(t) {
 			return Item{ID: t.id, Action: Unchanged, UID: planned.UID}, nil, nil
 		}
 
@@ -62,7 +61,7 @@ func (r *Rechecks) Item(ctx context.Context, planned Item) (fresh Item, body *un
 // resourceVersion to "1", which conflicts with any live object.
 func (r *Rechecks) Creation(planned Item) *unstructured.Unstructured {
 	t := r.session.index.byID[planned.ID]
-	if t == nil || annotations.IsDeleteHook(t) || planned.Action != Create || planned.Shared || planned.Unverified+planned.Warning != "" || !scheme.Scheme.Recognizes(t.GroupVersionKind()) {
+	if t == nil || manifest.IsDeleteHook(t) || planned.Action != Create || planned.Shared || planned.Unverified+planned.Warning != "" || !scheme.Scheme.Recognizes(t.GroupVersionKind()) {
 		// scheme.Scheme recognizes only built-in kinds. Other kinds are excluded because an aggregated API server may
 		// treat the resourceVersion differently.
 		return nil

@@ -10,7 +10,6 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/account"
 	"example.com/fairlead/internal/addons/manifest"
-	"example.com/fairlead/internal/addons/manifest/annotations"
 )
 
 const rbacGroup = "rbac.authorization.k8s.io"
@@ -24,7 +23,7 @@ func Retained(dropped []*unstructured.Unstructured, prune, uninstall bool, as *a
 	}
 	reasons := map[manifest.ID]string{}
 	for _, o := range dropped {
-		switch id, annotation := manifest.IDOf(o), annotations.Retained(o, uninstall); {
+		switch id, annotation := manifest.IDOf(o), manifest.RetainedBy(o, uninstall); {
 		case NeverDeleted(id.GroupKind):
 			reasons[id] = fmt.Sprintf("a %s is never pruned", id.Kind)
 		case annotation != "":

@@ -13,7 +13,6 @@ import (
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/manifest"
-	"example.com/fairlead/internal/addons/manifest/annotations"
 	"example.com/fairlead/internal/addons/plan"
 	"example.com/fairlead/internal/addons/source"
 	"example.com/fairlead/internal/addons/storage"
@@ -140,7 +139,7 @@ func running(l *Look, matches func(plan.Item) bool) bool {
 		found[item.ID] = matches(item) && !item.Reinstalls
 	}
 	return slices.ContainsFunc(l.Render.Set.Objects, func(o manifest.Object) bool {
-		return found[o.ID()] && !plan.NeverDeleted(o.ID().GroupKind) && annotations.Retained(o, true) == ""
+		return found[o.ID()] && !plan.NeverDeleted(o.ID().GroupKind) && manifest.RetainedBy(o, true) == ""
 	})
 }
 

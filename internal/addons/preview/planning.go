@@ -11,7 +11,6 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/health"
 	"example.com/fairlead/internal/addons/manifest"
-	"example.com/fairlead/internal/addons/manifest/annotations"
 	"example.com/fairlead/internal/addons/source"
 	"example.com/fairlead/internal/addons/storage/setstore"
 	"example.com/fairlead/internal/addons/window"
@@ -35,7 +34,7 @@ type planning struct {
 // placeDeferred resolves the namespaces of objects that were rendered and stored before their kind was served.
 func (p *planning) placeDeferred() {
 	set := p.rendered.Set
-	if !slices.ContainsFunc(set.Objects, func(o manifest.Object) bool { return annotations.SkipsDryRun(o) }) {
+	if !slices.ContainsFunc(set.Objects, func(o manifest.Object) bool { return manifest.SkipsDryRun(o) }) {
 		return
 	}
 

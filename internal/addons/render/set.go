@@ -8,7 +8,6 @@ import (
 	"helm.sh/helm/v3/pkg/release"
 
 	"example.com/fairlead/internal/addons/manifest"
-	"example.com/fairlead/internal/addons/manifest/annotations"
 )
 
 // Set parses the rendered chart into objects and hooks, in the order in which Helm creates them. It omits test
@@ -39,7 +38,7 @@ func (r *Result) set() (manifest.Set, error) {
 			return manifest.Set{}, err
 		}
 		for _, o := range objects {
-			set.Objects = append(set.Objects, annotations.WarnInChart(o))
+			set.Objects = append(set.Objects, manifest.WarnOfHookInChart(o))
 		}
 	}
 	var err error

@@ -13,7 +13,6 @@ import (
 	"example.com/fairlead/internal/addons/git"
 	"example.com/fairlead/internal/addons/git/giturl"
 	"example.com/fairlead/internal/addons/manifest"
-	"example.com/fairlead/internal/addons/manifest/annotations"
 	"example.com/fairlead/internal/addons/render"
 	"example.com/fairlead/internal/addons/storage"
 	"example.com/fairlead/internal/pkg/fetch"
@@ -70,7 +69,7 @@ func (s *Sources) renderFolder(ctx context.Context, a *addons.Addon, p *pipeline
 	}
 	r := Rendered{Render: kept.Render{
 		Revision: c.commit, Version: c.commit, Digest: c.commit, Content: s.Hash(encoded),
-		Set: p.withStoredFields(annotations.Split(all.Objects)), Warnings: append(warnings, annotations.Unsupported(all.Objects)...),
+		Set: p.withStoredFields(manifest.SplitHooks(all.Objects)), Warnings: append(warnings, manifest.UnsupportedAnnotations(all.Objects)...),
 		Input: render.Digest{Content: s.Hash(fmt.Appendf(nil, "folder %q of %q at %q beside %q", from.Path, c.url, from.Revision, p.folder.Ignored))},
 	}}
 	// Reuse a stored render if it has the same content and inputs. A commit that changes only other folders then

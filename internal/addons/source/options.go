@@ -15,7 +15,6 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/folder"
 	"example.com/fairlead/internal/addons/manifest"
-	"example.com/fairlead/internal/addons/manifest/annotations"
 	"example.com/fairlead/internal/addons/render"
 	"example.com/fairlead/internal/addons/storage"
 )
@@ -68,7 +67,7 @@ func (r *rendering) finish(ctx context.Context, out *kept.Render, output manifes
 	// Store the raw output if it cannot be recovered from out.Set. That is the case if an option changed it, or
 	// if it has stringData: out.Set folds stringData into data, but a later patch may address the original
 	// field. An Argo CD delete hook is an object in the output, but a hook in out.Set.
-	isTransformed := func(o manifest.Object) bool { return o.Object["stringData"] != nil || annotations.IsDeleteHook(o) }
+	isTransformed := func(o manifest.Object) bool { return o.Object["stringData"] != nil || manifest.IsDeleteHook(o) }
 	if !r.unmodified(*out) || slices.ContainsFunc(objectsAndHooks(output), isTransformed) {
 		if out.Unpatched, err = manifest.Encode(output); err != nil {
 			return err
@@ -93,7 +92,7 @@ func (r *rendering) markOwnership(out *kept.Render) {
 	var chart, fromFolder []manifest.Object
 	for _, o := range out.Set.Objects {
 		switch {
-		case o.Folder, annotations.IsDeleteHook(o):
+		case o.Folder, manifest.IsDeleteHook(o):
 			fromFolder = append(fromFolder, o)
 		case o.CRD, o.Shared, o.Source == createdNamespace: // Helm does not mark objects from the crds folder or --create-namespace
 			chart = append(chart, o)
@@ -101,11 +100,11 @@ func (r *rendering) markOwnership(out *kept.Render) {
 			chart = append(chart, o.WithHelmMarks(out.Release.Name, out.Release.Namespace))
 		}
 	}
-	split := annotations.Split(fromFolder)
+	split := manifest.SplitHooks(fromFolder)
 	out.Set = r.withStoredFields(manifest.Set{
 		Objects: append(chart, split.Objects...), Hooks: append(out.Set.Hooks, split.Hooks...), Skipped: slices.Concat(out.Set.Skipped, split.Skipped),
 	})
-	out.Warnings = append(out.Warnings, annotations.Unsupported(fromFolder)...)
+	out.Warnings = append(out.Warnings, manifest.UnsupportedAnnotations(fromFolder)...)
 }
 
 // checkStandIns returns an error if an object contains a stand-in instead of real content: SOPS ciphertext or a Git

@@ -12,7 +12,6 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"example.com/fairlead/internal/addons/manifest"
-	"example.com/fairlead/internal/addons/manifest/annotations"
 	"example.com/fairlead/internal/addons/plan"
 	"example.com/fairlead/internal/addons/render"
 	"example.com/fairlead/internal/addons/storage"
@@ -166,7 +165,7 @@ func (r *rendering) deployedBy(last *release.Release) bool {
 func (r *rendering) running(ctx context.Context, objects []manifest.Object) (bool, error) {
 	view := r.newView(kept.Render{})
 	for _, o := range objects {
-		if plan.NeverDeleted(o.ID().GroupKind) || annotations.Retained(o, true) != "" {
+		if plan.NeverDeleted(o.ID().GroupKind) || manifest.RetainedBy(o, true) != "" {
 			continue
 		}
 		live, err := view.lookup(ctx, render.Question{APIVersion: o.GetAPIVersion(), Kind: o.GetKind(), Namespace: o.GetNamespace(), Name: o.GetName()})

@@ -1,4 +1,4 @@
-package annotations
+package manifest
 
 import (
 	"strings"
@@ -21,7 +21,7 @@ var protections = map[addons.GitOpsTool][]string{
 func Protection(tool addons.GitOpsTool, rendered metav1.Object, live map[string]string) string {
 	for _, protection := range protections[tool] {
 		key, _, _ := strings.Cut(protection, "=")
-		if len(values(rendered, key)) == 0 && (live[key] == "" || key == ProtectionKey(live)) {
+		if len(annotationValues(rendered, key)) == 0 && (live[key] == "" || key == ProtectionKey(live)) {
 			return protection
 		}
 	}

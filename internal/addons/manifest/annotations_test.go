@@ -1,10 +1,8 @@
-package annotations
+package manifest
 
 import (
 	"strings"
 	"testing"
-
-	"example.com/fairlead/internal/addons/manifest"
 )
 
 func TestUnsupportedAnnotationsAreNamed(t *testing.T) {
@@ -18,7 +16,7 @@ func TestUnsupportedAnnotationsAreNamed(t *testing.T) {
 		"helm.toolkit.fluxcd.io/driftDetection: disabled": "helm.toolkit.fluxcd.io/driftDetection",
 		"reconcile.fluxcd.io/requestedAt: now":            "",
 	} {
-		objects, err := manifest.Parse("a.yaml", []byte("{apiVersion: v1, kind: Pod, metadata: {name: a, annotations: {"+annotations+"}}}"))
+		objects, err := Parse("a.yaml", []byte("{apiVersion: v1, kind: Pod, metadata: {name: a, annotations: {"+annotations+"}}}"))
 		if err != nil {
 			t.Fatal(err)
 		}

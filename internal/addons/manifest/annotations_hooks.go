@@ -1,37 +1,35 @@
-package annotations
+package manifest
 
 import (
 	"cmp"
 	"slices"
 	"strconv"
 	"strings"
-
-	"example.com/fairlead/internal/addons/manifest"
 )
 
 // hookEvents maps a value of Argo CD's or Helm's hook annotation, in lower case, to the events on which the hook
 // runs.
-var hookEvents = map[string][]manifest.Event{
-	"presync":       {manifest.PreInstall, manifest.PreUpgrade},
-	"sync":          {manifest.PostInstall, manifest.PostUpgrade},
-	"postsync":      {manifest.PostInstall, manifest.PostUpgrade},
-	"predelete":     {manifest.PreDelete},
-	"postdelete":    {manifest.PostDelete},
-	"pre-install":   {manifest.PreInstall},
-	"post-install":  {manifest.PostInstall},
-	"pre-upgrade":   {manifest.PreUpgrade},
-	"post-upgrade":  {manifest.PostUpgrade},
-	"pre-delete":    {manifest.PreDelete},
-	"post-delete":   {manifest.PostDelete},
-	"pre-rollback":  {manifest.PreRollback},
-	"post-rollback": {manifest.PostRollback},
+var hookEvents = map[string][]Event{
+	"presync":       {PreInstall, PreUpgrade},
+	"sync":          {PostInstall, PostUpgrade},
+	"postsync":      {PostInstall, PostUpgrade},
+	"predelete":     {PreDelete},
+	"postdelete":    {PostDelete},
+	"pre-install":   {PreInstall},
+	"post-install":  {PostInstall},
+	"pre-upgrade":   {PreUpgrade},
+	"post-upgrade":  {PostUpgrade},
+	"pre-delete":    {PreDelete},
+	"post-delete":   {PostDelete},
+	"pre-rollback":  {PreRollback},
+	"post-rollback": {PostRollback},
 }
 
 // hookOf reads the hook annotations of o. Argo CD's take precedence over Helm's.
-func hookOf(o manifest.Object) (h manifest.Hook, isHook bool) {
-	phases := values(o, argoHook)
+func hookOf(o Object) (h Hook, isHook bool) {
+	phases := annotationValues(o, argoHook)
 	if len(phases) == 0 && !has(o, helmHook, "crd-install") { // Helm 2's crd-install hooks count as regular objects
-		phases = values(o, helmHook)
+		phases = annotationValues(o, helmHook)
 	}
 	h.Object = o
 	for _, phase := range phases {
@@ -39,16 +37,16 @@ func hookOf(o manifest.Object) (h manifest.Hook, isHook bool) {
 	}
 	// Argo CD and Helm both read a malformed weight as zero.
 	h.Weight, _ = strconv.Atoi(cmp.Or(o.GetAnnotations()[argoWave], o.GetAnnotations()[helmHook+"-weight"]))
-	for _, p := range []manifest.DeletePolicy{manifest.BeforeHookCreation, manifest.HookSucceeded, manifest.HookFailed} {
+	for _, p := range []DeletePolicy{BeforeHookCreation, HookSucceeded, HookFailed} {
 		if has(o, helmHook+"-delete-policy", string(p)) || has(o, argoPolicy, strings.ReplaceAll(string(p), "-", "")) {
 			h.DeletePolicies = append(h.DeletePolicies, p)
 		}
 	}
 	if len(h.DeletePolicies) == 0 {
-		h.DeletePolicies = []manifest.DeletePolicy{manifest.BeforeHookCreation}
+		h.DeletePolicies = []DeletePolicy{BeforeHookCreation}
 	}
-	for _, p := range values(o, helmHook+"-output-log-policy") {
-		h.LogPolicies = append(h.LogPolicies, manifest.LogPolicy(p))
+	for _, p := range annotationValues(o, helmHook+"-output-log-policy") {
+		h.LogPolicies = append(h.LogPolicies, LogPolicy(p))
 	}
 	return h, len(phases) > 0
 }
@@ -56,22 +54,22 @@ func hookOf(o manifest.Object) (h manifest.Hook, isHook bool) {
 // sortHooks orders hooks as Argo CD does: by phase, wave (Hook.Weight), kind and name. Sync and PostSync hooks run
 // on the same events, so ordering by phase puts the Sync hooks first. Ordering by kind creates a Job's
 // ServiceAccount before the Job.
-func sortHooks(hooks []manifest.Hook) {
-	var objects []manifest.Object
+func sortHooks(hooks []Hook) {
+	var objects []Object
 	for _, h := range hooks {
 		objects = append(objects, h.Object)
 	}
 	stage := map[string]int{}
-	for i, group := range manifest.Stages(objects) {
+	for i, group := range Stages(objects) {
 		stage[group[0].GetKind()] = i
 	}
-	phase := func(h manifest.Hook) int {
+	phase := func(h Hook) int {
 		if has(h, argoHook, "Sync") {
 			return 0
 		}
 		return 1
 	}
-	slices.SortStableFunc(hooks, func(a, b manifest.Hook) int {
+	slices.SortStableFunc(hooks, func(a, b Hook) int {
 		return cmp.Or(phase(a)-phase(b), cmp.Compare(a.Weight, b.Weight), stage[a.GetKind()]-stage[b.GetKind()], cmp.Compare(a.GetName(), b.GetName()))
 	})
 }

@@ -1,6 +1,6 @@
 // Package annotations interprets the Helm, Argo CD and Flux annotations that control how an
 // object is applied and deleted.
-package annotations
+package manifest
 
 import (
 	"fmt"
@@ -10,8 +10,6 @@ import (
 	"strings"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-
-	"example.com/fairlead/internal/addons/manifest"
 )
 
 const (
@@ -51,10 +49,10 @@ var supported = map[string][]string{
 	flux + "namespace":       nil,
 }
 
-// Retained returns a description of the annotation that protects o from deletion, such as "helm.sh/resource-policy
+// RetainedBy returns a description of the annotation that protects o from deletion, such as "helm.sh/resource-policy
 // is keep", or "" if there is none. `uninstall` is true if the deletion is part of an uninstall, and false if it
 // is a prune. A Protection does not count, because it is meant for another tool.
-func Retained(o metav1.Object, uninstall bool) string {
+func RetainedBy(o metav1.Object, uninstall bool) string {
 	option := "Prune"
 	if uninstall {
 		option = "Delete"
@@ -70,13 +68,13 @@ func Retained(o metav1.Object, uninstall bool) string {
 	return ""
 }
 
-// CanRetain reports whether Retained reads the annotation or label with this key.
+// CanRetain reports whether RetainedBy reads the annotation or label with this key.
 func CanRetain(key string) bool {
 	return slices.Contains([]string{helmKeep, argoOptions, fluxPrune, fluxReconcile, fluxSSA}, key)
 }
 
-// Paused reports whether Flux's annotations exclude o from being applied.
-func Paused(o metav1.Object) bool {
+// IsPaused reports whether Flux's annotations exclude o from being applied.
+func IsPaused(o metav1.Object) bool {
 	return has(o, fluxReconcile, "disabled") || has(o, fluxSSA, "Ignore")
 }
 
@@ -86,14 +84,14 @@ const SkipDryRun = argoOptions + ": " + skipDryRun
 // SkipsDryRun reports whether o may be planned although its kind is not served.
 func SkipsDryRun(o metav1.Object) bool { return has(o, argoOptions, skipDryRun) }
 
-// Split separates the manifests of a folder into regular objects, hooks, and skipped objects, which must be
+// SplitHooks separates the manifests of a folder into regular objects, hooks, and skipped objects, which must be
 // neither applied nor pruned. Each hook is also listed in Skipped, so that its live object is not pruned.
-func Split(objects []manifest.Object) manifest.Set {
-	var set manifest.Set
+func SplitHooks(objects []Object) Set {
+	var set Set
 	for _, o := range objects {
 		h, isHook := hookOf(o)
 		switch {
-		case Paused(o), has(o, argoHook, "Skip"), isHook && len(h.Events) == 0:
+		case IsPaused(o), has(o, argoHook, "Skip"), isHook && len(h.Events) == 0:
 			set.Skipped = append(set.Skipped, o.ID())
 		case isHook:
 			set.Hooks, set.Skipped = append(set.Hooks, h), append(set.Skipped, o.ID())
@@ -106,8 +104,8 @@ func Split(objects []manifest.Object) manifest.Set {
 	return set
 }
 
-// Unsupported names each Argo CD or Flux annotation in objects that Fairlead does not implement.
-func Unsupported(objects []manifest.Object) []string {
+// UnsupportedAnnotations names each Argo CD or Flux annotation in objects that Fairlead does not implement.
+func UnsupportedAnnotations(objects []Object) []string {
 	var out []string
 	seen := map[string]bool{}
 	for _, o := range objects {
@@ -123,19 +121,19 @@ func Unsupported(objects []manifest.Object) []string {
 
 // IsDeleteHook reports whether o is a delete hook by Argo CD's annotation alone. It is then a hook in a chart too.
 func IsDeleteHook(o metav1.Object) bool {
-	return (has(o, argoHook, "PreDelete") || has(o, argoHook, "PostDelete")) && len(values(o, helmHook)) == 0
+	return (has(o, argoHook, "PreDelete") || has(o, argoHook, "PostDelete")) && len(annotationValues(o, helmHook)) == 0
 }
 
-// WarnInChart adds a warning to o, a regular object of a chart, if it has Argo CD's hook annotation. That
+// WarnOfHookInChart adds a warning to o, a regular object of a chart, if it has Argo CD's hook annotation. That
 // annotation is ignored in a chart, except on a delete hook.
-func WarnInChart(o manifest.Object) manifest.Object {
-	if len(values(o, argoHook)) > 0 && !IsDeleteHook(o) {
+func WarnOfHookInChart(o Object) Object {
+	if len(annotationValues(o, argoHook)) > 0 && !IsDeleteHook(o) {
 		o.Warning = strings.TrimPrefix(o.Warning+", annotation "+argoHook+" is ignored in a chart (use "+helmHook+")", ", ")
 	}
 	return o
 }
 
-func unsupported(o manifest.Object) []string {
+func unsupported(o Object) []string {
 	var out []string
 	h, isHook := hookOf(o)
 	// `ordered` is true if Fairlead honors Argo CD's sync-wave annotation on o. It does so only on hooks, where
@@ -154,7 +152,7 @@ func unsupported(o manifest.Object) []string {
 		case !known:
 			out = append(out, key)
 		case accepted != nil:
-			for _, v := range slices.DeleteFunc(values(o, key), func(v string) bool { return containsFold(accepted, v) }) {
+			for _, v := range slices.DeleteFunc(annotationValues(o, key), func(v string) bool { return containsFold(accepted, v) }) {
 				out = append(out, key+": "+v)
 			}
 		}
@@ -162,10 +160,12 @@ func unsupported(o manifest.Object) []string {
 	return out
 }
 
-func has(o metav1.Object, key, value string) bool { return containsFold(values(o, key), value) }
+func has(o metav1.Object, key, value string) bool {
+	return containsFold(annotationValues(o, key), value)
+}
 
-// values splits a comma-separated annotation. Flux also accepts its settings as labels.
-func values(o metav1.Object, key string) []string {
+// annotationValues splits a comma-separated annotation. Flux also accepts its settings as labels.
+func annotationValues(o metav1.Object, key string) []string {
 	list := o.GetAnnotations()[key]
 	if strings.HasPrefix(key, flux) {
 		list += "," + o.GetLabels()[key]
