@@ -16,7 +16,6 @@ import (
 	api "example.com/fairlead/api/client"
 	"example.com/fairlead/internal/addons/manifest"
 	"example.com/fairlead/internal/addons/mask"
-	"example.com/fairlead/internal/addons/mask/derived"
 	"example.com/fairlead/internal/addons/storage/setstore"
 )
 
@@ -54,7 +53,7 @@ func imagesOf(o manifest.Object, hook bool, secrets mask.Mask) (all []api.Image)
 	if manifest.IsDefinition(kind.GroupKind()) {
 		return nil
 	}
-	var hider derived.Hider
+	var hider mask.Hider
 	hider.Add(o.Object, o.Derived)
 	custom := !scheme.Scheme.IsGroupRegistered(kind.Group)
 	walk(hider.Hide(o.Object)["spec"], "spec", func(fields map[string]any, field string) {
@@ -108,7 +107,7 @@ func imageIn(fields map[string]any, field string, custom bool) api.Image {
 }
 
 func textOf(value any) string {
-	if hidden, ok := value.(derived.Hidden); ok {
+	if hidden, ok := value.(mask.Hidden); ok {
 		return hidden.Shown
 	}
 	text, _ := value.(string)

@@ -16,7 +16,6 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/manifest"
 	"example.com/fairlead/internal/addons/mask"
-	"example.com/fairlead/internal/addons/mask/derived"
 	"example.com/fairlead/internal/addons/storage"
 	"example.com/fairlead/internal/addons/storage/setstore"
 	"example.com/fairlead/internal/pkg/text"
@@ -85,7 +84,7 @@ func (i *Inspector) outline(ctx context.Context, store kept.Store, addon, digest
 		return manifest.Set{}, err
 	}
 	for n, o := range render.Set.Objects {
-		if o.ID().GroupKind != secretKind && (o.Derived == "" || o.Derived == derived.None) {
+		if o.ID().GroupKind != secretKind && (o.Derived == "" || o.Derived == mask.NoneDerived) {
 			render.Set.Objects[n].Unstructured = &unstructured.Unstructured{Object: map[string]any{
 				"apiVersion": o.GetAPIVersion(), "kind": o.GetKind(), "metadata": o.Object["metadata"],
 			}}
@@ -165,7 +164,7 @@ func maskedYAML(live *unstructured.Unstructured, rendered []manifest.Set, secret
 			data[key] = mask.Masked
 		}
 	}
-	var hider derived.Hider
+	var hider mask.Hider
 	for _, set := range rendered {
 		objects := slices.Clone(set.Objects)
 		for _, h := range set.Hooks {
@@ -191,7 +190,7 @@ func maskTree(node any, secrets mask.Mask) any {
 		for n, child := range v {
 			v[n] = maskTree(child, secrets)
 		}
-	case derived.Hidden:
+	case mask.Hidden:
 		return secrets.Leaf(v.Shown)
 	case nil, bool:
 	default:

@@ -7,7 +7,6 @@ import (
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/manifest"
-	"example.com/fairlead/internal/addons/mask/derived"
 )
 
 // ForSet returns a Mask for `set`, the output of one render. The Mask hides the given secrets, set.Sensitive, the
@@ -23,7 +22,7 @@ func ForSet(set manifest.Set, secrets [][]byte) Mask {
 	secrets = slices.Concat(secrets, set.Sensitive)
 	for _, o := range objects {
 		secrets = append(secrets, SecretsOf(o.Unstructured)...)
-		secrets = append(secrets, derived.Values(o.Derived)...)
+		secrets = append(secrets, DerivedValues(o.Derived)...)
 	}
 	m := New(secrets)
 	if len(secrets) == 0 {

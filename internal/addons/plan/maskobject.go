@@ -11,7 +11,6 @@ import (
 
 	"example.com/fairlead/internal/addons/manifest"
 	"example.com/fairlead/internal/addons/mask"
-	"example.com/fairlead/internal/addons/mask/derived"
 )
 
 // Placeholders for the values of a Secret. They reveal only whether a value changes.
@@ -39,7 +38,7 @@ func (m masker) objects(kind schema.GroupKind, live, planned map[string]any, ren
 		}
 		maskValues(before, after)
 	}
-	var hider derived.Hider
+	var hider mask.Hider
 	for _, o := range rendered {
 		if o.Unstructured != nil {
 			hider.Add(o.Object, o.Derived)
@@ -213,7 +212,7 @@ func (m masker) leafValue(leaf any) (shown any, hidden bool) {
 	switch leaf := leaf.(type) {
 	case nil, bool:
 		return leaf, false
-	case derived.Hidden:
+	case mask.Hidden:
 		return m.Leaf(leaf.Shown), true
 	}
 	text := fmt.Sprint(leaf)

@@ -13,7 +13,6 @@ import (
 
 	"example.com/fairlead/internal/addons/manifest"
 	"example.com/fairlead/internal/addons/mask"
-	"example.com/fairlead/internal/addons/mask/derived"
 	"example.com/fairlead/internal/addons/render"
 	"example.com/fairlead/internal/addons/storage"
 )
@@ -23,7 +22,7 @@ import (
 // secretUse records how a pipeline and its chart used secrets.
 type secretUse struct {
 	// alter is applied to every secret input. It is nil for the real render.
-	alter *derived.Alteration
+	alter *mask.Alteration
 	// hasSecrets is set once a secret of any length was an input.
 	hasSecrets bool
 	// lookedUp holds the values of the Secrets that the chart looked up by name.
@@ -31,7 +30,7 @@ type secretUse struct {
 	// public holds texts without plaintext secrets, such as the repository's files before decryption.
 	public [][]byte
 	// rerun runs the pipeline again from its start.
-	rerun func(context.Context, *derived.Alteration) (*pipelineOutput, error)
+	rerun func(context.Context, *mask.Alteration) (*pipelineOutput, error)
 	// last is the latest execution of the chart's templates.
 	last *execution
 }
@@ -43,9 +42,9 @@ type execution struct {
 }
 
 // rerunner returns the function for secretUse.rerun. Call it before p runs.
-func (p *pipeline) rerunner(name string) func(context.Context, *derived.Alteration) (*pipelineOutput, error) {
+func (p *pipeline) rerunner(name string) func(context.Context, *mask.Alteration) (*pipelineOutput, error) {
 	initial := *p
-	return func(ctx context.Context, alter *derived.Alteration) (*pipelineOutput, error) {
+	return func(ctx context.Context, alter *mask.Alteration) (*pipelineOutput, error) {
 		again, in := initial, *p.in
 		in.secrets = slices.Clone(in.secrets)
 		again.in, again.alter, again.warnings = &in, alter, nil
@@ -117,7 +116,7 @@ func (u *secretUse) watch(lookup render.Lookup) render.Lookup {
 }
 
 // alterSecret alters a Secret's values in place, and the copy of them that kubectl keeps in an annotation.
-func alterSecret(alter *derived.Alteration, secret map[string]any) {
+func alterSecret(alter *mask.Alteration, secret map[string]any) {
 	data, _ := secret["data"].(map[string]any)
 	for key, encoded := range data {
 		if value, err := base64.StdEncoding.DecodeString(fmt.Sprint(encoded)); err == nil && alter != nil {

@@ -7,7 +7,7 @@ import (
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/manifest"
-	"example.com/fairlead/internal/addons/mask/derived"
+	"example.com/fairlead/internal/addons/mask"
 	"example.com/fairlead/internal/addons/render"
 	"example.com/fairlead/internal/addons/storage"
 )
@@ -143,7 +143,7 @@ func chartObjects(set manifest.Set) []*manifest.Object {
 func secretsOf(set manifest.Set) [][]byte {
 	all := slices.Clone(set.Sensitive)
 	for _, o := range pointers(set) {
-		all = append(all, derived.Values(o.Derived)...)
+		all = append(all, mask.DerivedValues(o.Derived)...)
 	}
 	return all
 }
@@ -152,7 +152,7 @@ func secretsOf(set manifest.Set) [][]byte {
 // API and the status address objects by name.
 func nameWarnings(set manifest.Set) []string {
 	for _, o := range pointers(set) {
-		if derived.InName(o.Derived) {
+		if mask.IsNameDerived(o.Derived) {
 			return []string{"the name or namespace of a " + o.GetKind() + " in " + o.Source + " depends on a secret, and is visible to readers: take it from a value that is not secret"}
 		}
 	}

@@ -22,7 +22,6 @@ import (
 	"example.com/fairlead/internal/addons/isolate"
 	"example.com/fairlead/internal/addons/manifest"
 	"example.com/fairlead/internal/addons/mask"
-	"example.com/fairlead/internal/addons/mask/derived"
 	"example.com/fairlead/internal/addons/render"
 	"example.com/fairlead/internal/addons/render/chartjob"
 	"example.com/fairlead/internal/addons/sops/keyservice"
@@ -276,7 +275,7 @@ func (o *Output) maskSecrets(secrets mask.Mask) {
 				}
 			}
 		}
-		var hider derived.Hider
+		var hider mask.Hider
 		hider.Add(object.Object, object.Derived)
 		object.Object = hider.Hide(object.Object)
 		maskLeaves(object.Object, secrets.Without(hider.Coincidences()))
@@ -299,7 +298,7 @@ func maskLeaves(value any, secrets mask.Mask) any {
 		for i, child := range v {
 			v[i] = maskLeaves(child, secrets)
 		}
-	case derived.Hidden:
+	case mask.Hidden:
 		return secrets.Leaf(v.Shown)
 	default:
 		if text := fmt.Sprint(v); secrets.Leaf(text) != text {

@@ -15,7 +15,6 @@ import (
 	"example.com/fairlead/internal/addons/isolate"
 	"example.com/fairlead/internal/addons/manifest"
 	"example.com/fairlead/internal/addons/mask"
-	"example.com/fairlead/internal/addons/mask/derived"
 	"example.com/fairlead/internal/pkg/fetch"
 )
 
@@ -38,7 +37,7 @@ type tracer struct {
 func (t tracer) mark(ctx context.Context, set manifest.Set) (manifest.Set, error) {
 	set.Objects, set.Hooks = slices.Clone(set.Objects), slices.Clone(set.Hooks)
 	objects := objectsAndHooks(set)
-	c := derived.Comparison{Words: t.publicWords(), Exempt: map[string]bool{}}
+	c := mask.Comparison{Words: t.publicWords(), Exempt: map[string]bool{}}
 	control := counterparts(objects, t.controlRender(ctx, set))
 	altered := make([][]map[string]any, len(objects))
 	for _, other := range t.alteredRenders(ctx, c.Words) {
@@ -52,7 +51,7 @@ func (t tracer) mark(ctx context.Context, set manifest.Set) (manifest.Set, error
 
 	// The name that kustomize generates for a Secret ends in a hash of its content. Lists of objects show that name.
 	for _, o := range objects {
-		c.Exempt[o.GetName()] = derived.GeneratedSuffix.MatchString(o.GetName())
+		c.Exempt[o.GetName()] = mask.GeneratedSuffix.MatchString(o.GetName())
 	}
 	for i, o := range pointers(set) {
 		o.Derived = c.Marks(o.Object, control[i], altered[i])
@@ -69,12 +68,12 @@ func (t tracer) hide(ctx context.Context, err error) error {
 	}
 
 	var status apierrors.APIStatus
-	if !t.real.hasSecrets || !derived.Quotes(err.Error()) || errors.Is(err, fetch.ErrTemporary) || errors.As(err, &status) {
+	if !t.real.hasSecrets || !mask.MayQuoteInput(err.Error()) || errors.Is(err, fetch.ErrTemporary) || errors.As(err, &status) {
 		return err
 	}
 	words := t.publicWords()
 	var altered []string
-	for _, alter := range derived.Alterations(words) {
+	for _, alter := range mask.Alterations(words) {
 		message := ""
 		if _, other := t.render(ctx, alter, false); other != nil {
 			message = other.Error()
@@ -82,20 +81,20 @@ func (t tracer) hide(ctx context.Context, err error) error {
 		altered = append(altered, message)
 	}
 	t.in.secrets = append(t.in.secrets, t.real.lookedUp...)
-	return mask.Mask{}.Error(err, func(message string) string { return derived.Message(message, altered, words) })
+	return mask.Mask{}.Error(err, func(message string) string { return mask.HideInMessage(message, altered, words) })
 }
 
 // alteredRenders returns the altered renders that succeed. If none does, the first result is an empty set, so that
 // the public words decide what is shown. Usually the chart rejects only a few values that it names itself, so
 // renders that spare those follow.
-func (t tracer) alteredRenders(ctx context.Context, words *derived.Words) []manifest.Set {
+func (t tracer) alteredRenders(ctx context.Context, words *mask.PublicWords) []manifest.Set {
 	var sets []manifest.Set
-	add := func(alter *derived.Alteration) {
+	add := func(alter *mask.Alteration) {
 		if set, err := t.render(ctx, alter, true); err == nil {
 			sets = append(sets, set)
 		}
 	}
-	alterations := derived.Alterations(words)
+	alterations := mask.Alterations(words)
 	for _, alter := range alterations {
 		add(alter)
 	}
@@ -121,7 +120,7 @@ func (t tracer) controlRender(ctx context.Context, set manifest.Set) manifest.Se
 	return control
 }
 
-func (t tracer) render(ctx context.Context, alter *derived.Alteration, withConstants bool) (manifest.Set, error) {
+func (t tracer) render(ctx context.Context, alter *mask.Alteration, withConstants bool) (manifest.Set, error) {
 	p, err := t.real.rerun(ctx, alter)
 	if err != nil {
 		return manifest.Set{}, err
@@ -135,8 +134,8 @@ func (t tracer) render(ctx context.Context, alter *derived.Alteration, withConst
 }
 
 // publicWords returns the words of the inputs that are not secret.
-func (t tracer) publicWords() *derived.Words {
-	words := derived.NewWords()
+func (t tracer) publicWords() *mask.PublicWords {
+	words := mask.NewPublicWords()
 	spec, _ := json.Marshal(t.addon.Spec) // cannot fail: the spec was decoded from JSON
 	words.Add(fmt.Sprint(ownWords, " ", t.addon.Name, " ", t.in.capabilities, " ", t.addon.Spec.Values, " ", t.addon.Spec.Patches, " ", string(spec)))
 	for _, text := range t.real.public {
@@ -158,7 +157,7 @@ func (t tracer) publicWords() *derived.Words {
 	return words
 }
 
-func addChartWords(words *derived.Words, archive []byte) {
+func addChartWords(words *mask.PublicWords, archive []byte) {
 	for name, data := range chartFiles(archive) {
 		if isSubchart(name) {
 			addChartWords(words, data)

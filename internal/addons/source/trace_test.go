@@ -10,7 +10,6 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/manifest"
 	"example.com/fairlead/internal/addons/mask"
-	"example.com/fairlead/internal/addons/mask/derived"
 	"example.com/fairlead/internal/addons/source"
 	"example.com/fairlead/internal/addons/storage"
 )
@@ -22,7 +21,7 @@ func withSecretValues(s *addons.AddonSpec) {
 // shownData returns the data of the render's first object as a page would show it.
 func shownData(r source.Rendered) map[string]string {
 	o := r.Set.Objects[0]
-	var hider derived.Hider
+	var hider mask.Hider
 	hider.Add(o.Object, o.Derived)
 	data, _ := hider.Hide(o.Object)["data"].(map[string]any)
 	shown := map[string]string{}

@@ -16,7 +16,7 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/folder"
 	"example.com/fairlead/internal/addons/manifest"
-	"example.com/fairlead/internal/addons/mask/derived"
+	"example.com/fairlead/internal/addons/mask"
 	"example.com/fairlead/internal/addons/render"
 	"example.com/fairlead/internal/addons/render/helmvalues"
 	"example.com/fairlead/internal/addons/render/trial"
@@ -185,7 +185,7 @@ func (p *pipeline) ownObject(t valuesText) (manifest.Object, bool) {
 		case o.GetKind() != t.kind || cmp.Or(o.GetNamespace(), p.spec.Namespace) != t.ref.Namespace:
 		case o.GetName() == t.ref.Name:
 			return o, true
-		case derived.GeneratedSuffix.ReplaceAllString(o.GetName(), "") == t.ref.Name:
+		case mask.GeneratedSuffix.ReplaceAllString(o.GetName(), "") == t.ref.Name:
 			generated = o
 		}
 	}

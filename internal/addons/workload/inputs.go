@@ -16,7 +16,7 @@ import (
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/manifest"
-	"example.com/fairlead/internal/addons/mask/derived"
+	"example.com/fairlead/internal/addons/mask"
 )
 
 // templatePaths locates the pod templates. Jobs and Pods are missing, because they are healthy only once they run.
@@ -32,7 +32,7 @@ func Inputs(objects []manifest.Object) map[addons.WorkloadInput][]any {
 	byName := map[string]manifest.Object{}
 
 	for _, o := range objects {
-		if !derived.InName(o.Derived) { // the names enter the status
+		if !mask.IsNameDerived(o.Derived) { // the names enter the status
 			byName[path.Join(o.GetNamespace(), o.ID().GroupKind.String(), o.GetName())] = o
 		}
 	}

@@ -15,7 +15,6 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/manifest"
 	"example.com/fairlead/internal/addons/mask"
-	"example.com/fairlead/internal/addons/mask/derived"
 	"example.com/fairlead/internal/addons/promotion/rollout"
 )
 
@@ -38,21 +37,21 @@ var (
 func fieldsOf(set manifest.Set, credentials []string, hash func([]byte) string) []rollout.Field {
 	var generated []string
 	for _, o := range set.Objects {
-		if name := o.GetName(); derived.GeneratedSuffix.MatchString(name) {
-			generated = append(generated, name, derived.GeneratedSuffix.ReplaceAllString(name, ""))
+		if name := o.GetName(); mask.GeneratedSuffix.MatchString(name) {
+			generated = append(generated, name, mask.GeneratedSuffix.ReplaceAllString(name, ""))
 		}
 	}
 	r := &fieldReader{credentials: credentials, hash: hash, names: strings.NewReplacer(generated...)}
 	secrets := mask.New(set.Sensitive)
 	read := func(o manifest.Object, name string) {
-		var hider derived.Hider
+		var hider mask.Hider
 		hider.Add(o.Object, o.Derived)
 		p := part{kind: o.GetKind(), name: name, shown: o.GetKind() + "/" + r.names.Replace(o.GetName()), secrets: secrets.Without(hider.Coincidences())}
 		// Without marks, any value may have been computed from a secret.
 		p.unmarked = o.Derived == "" && len(set.Sensitive) > 0
 		// The marks omit a Secret's data, so any of it may have been computed from a secret input.
 		p.secretData = p.kind == "Secret" && (o.Derived != "" || len(set.Sensitive) > 0)
-		r.object(p, hider.Hide(o.Object), derived.InName(o.Derived))
+		r.object(p, hider.Hide(o.Object), mask.IsNameDerived(o.Derived))
 	}
 	for _, o := range set.Objects {
 		read(o, r.names.Replace(o.GetName()))
@@ -98,7 +97,7 @@ func (r *fieldReader) object(p part, object map[string]any, secretName bool) {
 		case key == "spec" && p.kind == "CustomResourceDefinition":
 			schema, _ := json.Marshal(value) // the value was decoded from JSON
 			// The encoder escapes the mask of a derived value.
-			r.leaf(p, key, "", strings.ReplaceAll(string(schema), `\u003csecret\u003e`, derived.Masked))
+			r.leaf(p, key, "", strings.ReplaceAll(string(schema), `\u003csecret\u003e`, mask.DerivedPlaceholder))
 		case p.secretData && (key == "data" || key == "stringData"):
 			data := p
 			data.unmarked = true
@@ -163,8 +162,8 @@ func (r *fieldReader) element(p part, at string, element any) {
 func (r *fieldReader) scalar(p part, at string, value any) {
 	original := fmt.Sprint(value)
 	text := p.secrets.Leaf(r.names.Replace(original))
-	if strings.Contains(text, derived.Masked) {
-		// A derived.Hidden prints its real value only in this form.
+	if strings.Contains(text, mask.DerivedPlaceholder) {
+		// A mask.Hidden prints its real value only in this form.
 		r.fields = append(r.fields, p.field(rollout.SecretField, at, "secret", fmt.Sprintf("%#v", value)))
 	}
 	lines := strings.Split(text, "\n")
@@ -239,7 +238,7 @@ func (r *fieldReader) isCredential(name, value string) bool {
 
 // public reports whether a field has no secret in its path or value.
 func (p part) public(at, value string) bool {
-	return !strings.Contains(p.secrets.Leaf(at)+value, derived.Masked)
+	return !strings.Contains(p.secrets.Leaf(at)+value, mask.DerivedPlaceholder)
 }
 
 func (p part) field(kind rollout.FieldKind, at, key, value string) rollout.Field {

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/addons/mask/derived"
+	"example.com/fairlead/internal/addons/mask"
 )
 
 // PartID returns the Field.Part of an object or container, given as kind/name.
@@ -29,7 +29,7 @@ func (d *evidence) requireRun(f finding, i int) finding {
 	}
 
 	for _, u := range d.theirs.Unrun {
-		part := PartID(derived.GeneratedSuffix.ReplaceAllString(u.Input, ""))
+		part := PartID(mask.GeneratedSuffix.ReplaceAllString(u.Input, ""))
 		sameObject := part == f.InputOf || part == d.paired[f.InputOf] || u.Input == addons.AnyInput
 
 		switch {

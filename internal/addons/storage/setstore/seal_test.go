@@ -10,7 +10,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"example.com/fairlead/internal/addons/manifest"
-	"example.com/fairlead/internal/addons/mask/derived"
+	"example.com/fairlead/internal/addons/mask"
 	"example.com/fairlead/internal/addons/storage/setstore"
 )
 
@@ -20,7 +20,7 @@ func TestRenderWithOnlyShortSecretsIsEncrypted(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	objects[0].Derived = derived.None
+	objects[0].Derived = mask.NoneDerived
 	data, err := manifest.Encode(manifest.Set{Objects: objects})
 	if err != nil {
 		t.Fatal(err)

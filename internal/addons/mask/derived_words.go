@@ -1,4 +1,4 @@
-package derived
+package mask
 
 import "regexp"
 
@@ -7,32 +7,32 @@ const maxLetters = 4
 
 var word = regexp.MustCompile(`[\pL\pN]+`)
 
-// Words are the words of a render's public inputs, such as the chart's files. They decide what is shown where an
+// PublicWords are the words of a render's public inputs, such as the chart's files. They decide what is shown where an
 // altered render has no counterpart to compare with, for example because it failed.
-type Words struct{ public, secret map[string]bool }
+type PublicWords struct{ public, secret map[string]bool }
 
-// NewWords returns an empty Words.
-func NewWords() *Words {
-	return &Words{public: map[string]bool{}, secret: map[string]bool{}}
+// NewPublicWords returns an empty Words.
+func NewPublicWords() *PublicWords {
+	return &PublicWords{public: map[string]bool{}, secret: map[string]bool{}}
 }
 
 // Add adds the words of a public text.
-func (w *Words) Add(text string) {
+func (w *PublicWords) Add(text string) {
 	for _, one := range word.FindAllString(text, -1) {
 		w.public[one] = true
 	}
 }
 
 // addSecret overrides Add for the words of a secret, which a chart may contain as its default password.
-func (w *Words) addSecret(text string) {
+func (w *PublicWords) addSecret(text string) {
 	for _, one := range word.FindAllString(text, -1) {
 		w.secret[one] = len(one) >= minSearched
 	}
 }
 
 // Among returns the secrets that consist only of public words.
-func (w *Words) Among(secrets [][]byte) (public []string) {
-	withoutSecrets := Words{public: w.public}
+func (w *PublicWords) Among(secrets [][]byte) (public []string) {
+	withoutSecrets := PublicWords{public: w.public}
 	for _, secret := range secrets {
 		if text := string(secret); word.MatchString(text) && withoutSecrets.isPublic(text) {
 			public = append(public, text)
@@ -42,7 +42,7 @@ func (w *Words) Among(secrets [][]byte) (public []string) {
 }
 
 // isPublic reports whether line consists of public words that are not part of a secret.
-func (w *Words) isPublic(line string) bool {
+func (w *PublicWords) isPublic(line string) bool {
 	words := word.FindAllString(line, -1)
 	letters := 0
 	for _, one := range words {

@@ -2,8 +2,8 @@
 // whatever a template did with that secret.
 //
 // The caller renders again with its secret inputs changed by each of the Alterations. A Comparison turns the
-// differences into marks, which are stored with the object. Hide and Values apply the marks later.
-package derived
+// differences into marks, which are stored with the object. Hide and DerivedValues apply the marks later.
+package mask
 
 import (
 	"encoding/json"
@@ -13,10 +13,10 @@ import (
 )
 
 const (
-	// Masked replaces a derived value.
-	Masked = "<secret>"
-	// None is the marks of an object that was compared and has no derived value.
-	None = "[]"
+	// DerivedPlaceholder replaces a derived value.
+	DerivedPlaceholder = "<secret>"
+	// NoneDerived is the marks of an object that was compared and has no derived value.
+	NoneDerived = "[]"
 
 	// minSearched is the length in bytes from which a value is distinctive enough to search for in other text.
 	minSearched = 4
@@ -42,10 +42,10 @@ type mark struct {
 	Coincidence bool `json:"coincidence,omitempty"`
 }
 
-// Values returns the texts to search for in messages and logs, given an object's marks. A short or common value
+// DerivedValues returns the texts to search for in messages and logs, given an object's marks. A short or common value
 // is returned with the rest of its line and in quotes, as the API server cites it, so that ordinary words stay
 // readable.
-func Values(marks string) [][]byte {
+func DerivedValues(marks string) [][]byte {
 	var all [][]byte
 	for _, m := range decode(marks) {
 		if m.Coincidence {
@@ -59,8 +59,8 @@ func Values(marks string) [][]byte {
 	return all
 }
 
-// InName reports whether an object's marks cover its name or namespace.
-func InName(marks string) bool {
+// IsNameDerived reports whether an object's marks cover its name or namespace.
+func IsNameDerived(marks string) bool {
 	return slices.ContainsFunc(decode(marks), func(m mark) bool {
 		return slices.Equal(m.Path, []string{"metadata", "name"}) || slices.Equal(m.Path, []string{"metadata", "namespace"})
 	})

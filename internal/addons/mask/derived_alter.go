@@ -1,4 +1,4 @@
-package derived
+package mask
 
 import (
 	"encoding/base64"
@@ -27,13 +27,13 @@ type Alteration struct {
 	shift   int
 	reshape bool
 	sparing bool
-	words   *Words
+	words   *PublicWords
 }
 
 // Alterations returns the alterations to render with. The first preserves length and punctuation, so that most
 // charts still render. The second changes those too, which exposes values that depend only on them. Both report
 // each secret that they alter to w.
-func Alterations(w *Words) []*Alteration {
+func Alterations(w *PublicWords) []*Alteration {
 	return []*Alteration{{shift: 1, words: w}, {shift: 2, reshape: true, words: w}}
 }
 

@@ -1,4 +1,4 @@
-package derived
+package mask
 
 import (
 	"regexp"
@@ -13,18 +13,18 @@ var (
 	field     = regexp.MustCompile(`\S+`)
 )
 
-// Quotes reports whether an error message may quote the input.
-func Quotes(message string) bool {
+// MayQuoteInput reports whether an error message may quote the input.
+func MayQuoteInput(message string) bool {
 	_, quoted := split(message)
 	return quoted != ""
 }
 
-// Message hides the derived parts of a render's error message. It preserves the start, which gives the file, the
+// HideInMessage hides the derived parts of a render's error message. It preserves the start, which gives the file, the
 // line and the kind of failure. `altered` has the message of each altered render, or "" if it succeeded.
 //
 // The rest of the message is shown where every altered render fails with the same text. If one does not fail in
 // the same way, the rest is shown only if it consists of public words.
-func Message(message string, altered []string, w *Words) string {
+func HideInMessage(message string, altered []string, w *PublicWords) string {
 	start, quoted := split(message)
 	fields := field.FindAllString(quoted, -1)
 	confirmed := true
@@ -37,12 +37,12 @@ func Message(message string, altered []string, w *Words) string {
 		}
 		for i := range fields {
 			if fields[i] != theirFields[i] {
-				fields[i] = Masked
+				fields[i] = DerivedPlaceholder
 			}
 		}
 	}
-	if !confirmed && !w.isPublic(strings.ReplaceAll(strings.Join(fields, " "), Masked, "")) {
-		return strings.TrimRight(start, " ") + " " + Masked
+	if !confirmed && !w.isPublic(strings.ReplaceAll(strings.Join(fields, " "), DerivedPlaceholder, "")) {
+		return strings.TrimRight(start, " ") + " " + DerivedPlaceholder
 	}
 	i := -1
 	return start + field.ReplaceAllStringFunc(quoted, func(string) string {

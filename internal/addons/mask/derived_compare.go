@@ -1,4 +1,4 @@
-package derived
+package mask
 
 import (
 	"encoding/json"
@@ -11,10 +11,10 @@ import (
 
 // Comparison finds the derived values of a render's objects.
 type Comparison struct {
-	Words *Words
+	Words *PublicWords
 	// Exempt lists field values that are never marked.
 	Exempt map[string]bool
-	// Public lists the secrets that consist of public words; see Words.Among.
+	// Public lists the secrets that consist of public words; see PublicWords.Among.
 	Public []string
 }
 

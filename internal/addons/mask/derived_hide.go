@@ -1,4 +1,4 @@
-package derived
+package mask
 
 import (
 	"cmp"
@@ -65,13 +65,13 @@ func (h *Hider) index() {
 		switch {
 		case m.Coincidence:
 		case m.Key && h.keys[path+separator+m.Value] == "":
-			h.keys[path+separator+m.Value] = fmt.Sprintf("%s %d", Masked, len(h.keys)+1)
+			h.keys[path+separator+m.Value] = fmt.Sprintf("%s %d", DerivedPlaceholder, len(h.keys)+1)
 		case m.Key:
 		case h.lines[path] == nil:
 			h.lines[path] = map[string]string{"": ""}
 			fallthrough
 		default:
-			h.lines[path][m.Before+m.Value+m.After] = m.Before + Masked + m.After
+			h.lines[path][m.Before+m.Value+m.After] = m.Before + DerivedPlaceholder + m.After
 		}
 	}
 	for _, rendered := range h.rendered {
@@ -100,7 +100,7 @@ func (h *Hider) show(path string, value any) any {
 	for i, line := range lines {
 		shown, found := known[line]
 		if !found {
-			shown = Masked
+			shown = DerivedPlaceholder
 		}
 		lines[i] = shown
 	}
