@@ -20,7 +20,6 @@ import (
 	"example.com/fairlead/internal/addons/manifest"
 	"example.com/fairlead/internal/addons/mask"
 	"example.com/fairlead/internal/addons/plan"
-	"example.com/fairlead/internal/addons/plan/prunes"
 	"example.com/fairlead/internal/addons/preview"
 	"example.com/fairlead/internal/addons/source"
 	"example.com/fairlead/internal/addons/storage"
@@ -106,7 +105,7 @@ func (a *Activities) execute(ctx context.Context, applier *apply.Applier, p *loa
 // deleted later, by a separate sync with the lifecycle LifecyclePrune.
 func (a *Activities) prune(ctx context.Context, applier *apply.Applier, p *loadedPlan) error {
 	// Turning spec.prune off withdraws the approval, so the recheck retains the objects without retiring them.
-	approved := prunes.Select(&p.Plan.Plan, func(item plan.Item) bool { return item.Action == plan.Prune && p.request.Prune })
+	approved := plan.SelectObjects(&p.Plan.Plan, func(item plan.Item) bool { return item.Action == plan.Prune && p.request.Prune })
 
 	if sets := p.addon.Status.Sets; len(approved) > 0 && sets != nil && p.addon.Status.Sync.Lifecycle != wire.LifecyclePrune {
 		previous, err := a.Store.Render(ctx, p.addon.Name, setstore.Digest(sets.Render))
@@ -118,19 +117,19 @@ func (a *Activities) prune(ctx context.Context, applier *apply.Applier, p *loade
 
 	// Each further round has fewer prunes.
 	for {
-		if err := prunes.PostponeNeeded(ctx, a.pods(), &p.Plan.Plan, approved); err != nil {
+		if err := plan.PostponeNeededPrunes(ctx, a.pods(), &p.Plan.Plan, approved); err != nil {
 			return err
 		}
 
 		err := applier.Prune(ctx, p.request, &p.Plan.Plan)
-		if moved, ok := errors.AsType[*apply.MovedError](err); !ok || !prunes.RetainRechecked(&p.Plan.Plan, moved.Items) {
+		if moved, ok := errors.AsType[*apply.MovedError](err); !ok || !plan.RetainRechecked(&p.Plan.Plan, moved.Items) {
 			return err
 		}
 	}
 }
 
-func (a *Activities) pods() prunes.Pods {
-	return prunes.Pods{Client: a.Look.Cluster.Dynamic, Metadata: a.Look.Metadata}
+func (a *Activities) pods() plan.PodReader {
+	return plan.PodReader{Client: a.Look.Cluster.Dynamic, Metadata: a.Look.Metadata}
 }
 
 // loadedPlan is a stored plan together with the inputs needed to apply it.

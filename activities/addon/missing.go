@@ -7,7 +7,6 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/account"
 	"example.com/fairlead/internal/addons/plan"
-	"example.com/fairlead/internal/addons/plan/missing"
 )
 
 // This file retries an add-on as soon as a kind, a Namespace or an input that it lacks appears.
@@ -18,7 +17,7 @@ func missingOf(o *addons.Addon, err error) string {
 
 	// In a new cluster, another add-on may provide a ConfigMap or Secret. Later, someone has probably deleted it.
 	if !planned && !o.Status.Adopted {
-		return missing.Join([]string{missing.Of(err)})
+		return plan.JoinMissing([]string{plan.MissingEntryOf(err)})
 	}
 
 	entries := make([]string, len(failed))
@@ -26,7 +25,7 @@ func missingOf(o *addons.Addon, err error) string {
 		entries[i] = one.Missing
 	}
 
-	return missing.Join(entries)
+	return plan.JoinMissing(entries)
 }
 
 // checkMissing returns the add-ons for which an entry of status.missing now exists. One is enough, because its objects
@@ -51,9 +50,9 @@ func (a *Activities) checkMissing(ctx context.Context, all []addons.Addon) (due 
 
 // exists returns false after an error, which leaves the add-on to the next check or its backoff.
 func (a *Activities) exists(ctx context.Context, entry string) bool {
-	entry, terminating := missing.CutTerminating(entry)
+	entry, terminating := plan.CutTerminating(entry)
 
-	kind, object := missing.Parse(entry)
+	kind, object := plan.ParseMissing(entry)
 	if kind != nil {
 		_, err := a.Look.Cluster.Mapper.RESTMapping(kind.GroupKind(), kind.Version)
 

@@ -10,7 +10,7 @@ import (
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/manifest"
-	"example.com/fairlead/internal/addons/plan/prunes"
+	"example.com/fairlead/internal/addons/plan"
 	"example.com/fairlead/internal/addons/storage"
 )
 
@@ -21,7 +21,7 @@ const checkRetiredEvery = 2 * checkHealthEvery
 type retiredPoll struct {
 	checked time.Time
 	// users is nil until a check has succeeded.
-	users map[manifest.ID]prunes.User
+	users map[manifest.ID]plan.PodVersion
 	// unused is how many retired objects had no user.
 	unused int
 }
@@ -31,7 +31,7 @@ type retiredPoll struct {
 func (a *Activities) checkRetired(ctx context.Context, o *addons.Addon, inventory kept.Inventory, p *retiredPoll) error {
 	defer func() { p.checked = time.Now() }()
 
-	changed := func(user prunes.User) bool {
+	changed := func(user plan.PodVersion) bool {
 		live, err := a.Look.Metadata(ctx, user.Pod)
 
 		return err != nil || live.ResourceVersion != user.ResourceVersion

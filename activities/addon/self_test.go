@@ -10,7 +10,6 @@ import (
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/plan"
-	"example.com/fairlead/internal/addons/plan/self"
 	"example.com/fairlead/internal/addons/storage/setstore"
 	"example.com/fairlead/temporal/outcome"
 	"example.com/fairlead/temporal/wire"
@@ -29,7 +28,7 @@ func roleBinding(name, role, account string) string {
 
 // runsIn makes the activities those of a Fairlead with the ServiceAccount "worker" and the Service "temporal".
 func (w *world) runsIn(namespace string) {
-	w.Look.Self = self.New(namespace, "temporal."+namespace+".svc:7233", "system:serviceaccount:"+namespace+":worker")
+	w.Look.Self = plan.NewInstallation(namespace, "temporal."+namespace+".svc:7233", "system:serviceaccount:"+namespace+":worker")
 }
 
 // planned returns the items of a preview that are not unchanged, by the object's name.

@@ -27,7 +27,7 @@ import (
 	"example.com/fairlead/internal/addons/git"
 	"example.com/fairlead/internal/addons/git/giturl"
 	"example.com/fairlead/internal/addons/isolate"
-	"example.com/fairlead/internal/addons/plan/self"
+	"example.com/fairlead/internal/addons/plan"
 	"example.com/fairlead/internal/addons/preview"
 	"example.com/fairlead/internal/addons/preview/neighbour"
 	"example.com/fairlead/internal/addons/render/chartjob"
@@ -163,17 +163,17 @@ func (r *runner) addonOptions(ctx context.Context, workflows *starter.Signaller)
 }
 
 // ownInstallation returns what this worker depends on. It asks the API server which user the worker is.
-func (r *runner) ownInstallation(ctx context.Context) (self.Installation, error) {
+func (r *runner) ownInstallation(ctx context.Context) (plan.Installation, error) {
 	var review authenticationv1.SelfSubjectReview
 
 	switch err := r.live.Create(ctx, &review); {
 	case apierrors.IsForbidden(err): // by default, every user may ask
 		r.log.Warn("cannot find the worker's own ServiceAccount, so an add-on may delete it", "error", err)
 	case err != nil:
-		return self.Installation{}, fmt.Errorf("start the add-on controller: find this process's Kubernetes user: %w", err)
+		return plan.Installation{}, fmt.Errorf("start the add-on controller: find this process's Kubernetes user: %w", err)
 	}
 
-	return self.New(r.addons.system, r.temporalOptions.Address, r.addons.identity(), review.Status.UserInfo.Username), nil
+	return plan.NewInstallation(r.addons.system, r.temporalOptions.Address, r.addons.identity(), review.Status.UserInfo.Username), nil
 }
 
 // openAddonCluster returns the clients that act for add-ons. They refuse a request whose context names no identity.

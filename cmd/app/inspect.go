@@ -19,7 +19,7 @@ import (
 	"example.com/fairlead/internal/addons/charts/outdated"
 	"example.com/fairlead/internal/addons/cluster"
 	"example.com/fairlead/internal/addons/inspect"
-	"example.com/fairlead/internal/addons/plan/self"
+	"example.com/fairlead/internal/addons/plan"
 	"example.com/fairlead/internal/addons/preview"
 	"example.com/fairlead/internal/addons/preview/neighbour"
 	"example.com/fairlead/internal/addons/source"
@@ -53,19 +53,19 @@ func (r *runner) apiInspector(sets *addonSets) addonInspector {
 	}
 
 	// Only a worker knows its own account, and refuses that account's uninstall when it starts.
-	return r.inspector(c, self.New(r.addons.system, r.temporalOptions.Address, r.addons.identity()))
+	return r.inspector(c, plan.NewInstallation(r.addons.system, r.temporalOptions.Address, r.addons.identity()))
 }
 
 // serveInspector serves the live objects of add-ons on this worker's metrics address. An API that runs with
 // --worker-url reads them from there, using the worker's access to the cluster instead of its own.
-func (r *runner) serveInspector(c *cluster.Cluster, own self.Installation, sign func([]byte) string) error {
+func (r *runner) serveInspector(c *cluster.Cluster, own plan.Installation, sign func([]byte) string) error {
 	if err := r.mgr.AddMetricsServerExtraHandler(inspect.Path, r.inspector(c, own).Handler(sign)); err != nil {
 		return fmt.Errorf("serve the objects of add-ons: %w", err)
 	}
 	return nil
 }
 
-func (r *runner) inspector(c *cluster.Cluster, own self.Installation) *inspect.Inspector {
+func (r *runner) inspector(c *cluster.Cluster, own plan.Installation) *inspect.Inspector {
 	sets := &addonSets{client: r.live, namespace: r.addons.system}
 	values := &source.Sources{Client: c.Client, Namespace: r.addons.system, Charts: r.temporaryCharts()}
 	// The worker's Sources also knows the derived values of renders that an earlier version stored.

@@ -16,7 +16,6 @@ import (
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/plan"
-	"example.com/fairlead/internal/addons/plan/whole"
 )
 
 // inheritFields takes over the fields that an earlier tool, such as Helm or kubectl, set on the object (see
@@ -43,7 +42,7 @@ func rewrite(ctx context.Context, resource dynamic.ResourceInterface, fresh plan
 	if body.GetResourceVersion() == "" {
 		body, err = resource.Create(ctx, body, metav1.CreateOptions{FieldManager: addons.FieldManager})
 	} else {
-		body, err = whole.Update(ctx, resource, body, fresh.Manager)
+		body, err = plan.UpdateWhole(ctx, resource, body, fresh.Manager)
 	}
 	if err != nil {
 		return "", err

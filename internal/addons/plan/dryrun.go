@@ -13,7 +13,6 @@ import (
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/manifest"
-	"example.com/fairlead/internal/addons/plan/missing"
 )
 
 // maxAttempts bounds how often an object is reread because it changed between the read and the dry run.
@@ -92,11 +91,11 @@ func (s *session) explainRejection(t *target, err error) error {
 	}
 
 	if apierrors.HasStatusCause(err, corev1.NamespaceTerminatingCause) {
-		return &missing.Error{Entry: missing.Terminating(t.id.Namespace), Err: fmt.Errorf("dry run: %w", err)}
+		return &MissingError{Entry: TerminatingEntry(t.id.Namespace), Err: fmt.Errorf("dry run: %w", err)}
 	}
 
 	if apierrors.IsNotFound(err) && isAboutResource(err, "namespaces") {
-		return &missing.Error{Entry: missing.Object(namespaceKind.Kind, "", t.id.Namespace), Err: fmt.Errorf("%w: set createNamespace, or create the namespace", err)}
+		return &MissingError{Entry: MissingObject(namespaceKind.Kind, "", t.id.Namespace), Err: fmt.Errorf("%w: set createNamespace, or create the namespace", err)}
 	}
 	return fmt.Errorf("dry run: %w", err)
 }

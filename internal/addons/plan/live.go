@@ -18,7 +18,6 @@ import (
 
 	"example.com/fairlead/internal/addons/manifest"
 	"example.com/fairlead/internal/addons/mask"
-	"example.com/fairlead/internal/addons/plan/missing"
 )
 
 // parallel is the number of concurrent API requests.
@@ -141,7 +140,7 @@ func (s *session) checkDefinitions(ctx context.Context) error {
 		t := s.targets[i]
 		definition, ok := s.index.definition(t.id.GroupKind)
 		if t.unservedReason != "" && ok && serves(s.index.byID[definition].live, t.GroupVersionKind().Version) {
-			return &missing.Error{Entry: missing.Kind(t.GroupVersionKind()), Err: ErrStale}
+			return &MissingError{Entry: MissingKind(t.GroupVersionKind()), Err: ErrStale}
 		}
 		return nil
 	})
@@ -262,11 +261,11 @@ func (p Planner) resource(mapping *meta.RESTMapping, id manifest.ID) (dynamic.Re
 	all := p.Client.Resource(mapping.Resource)
 	switch {
 	case mapping.Scope.Name() == meta.RESTScopeNameRoot && id.Namespace != "":
-		return nil, fmt.Errorf("%w %s: remove the namespace", missing.ErrExtraNamespace, id.Namespace)
+		return nil, fmt.Errorf("%w %s: remove the namespace", ErrExtraNamespace, id.Namespace)
 	case mapping.Scope.Name() == meta.RESTScopeNameRoot:
 		return all, nil
 	case id.Namespace == "":
-		return nil, missing.ErrNoNamespace
+		return nil, ErrNoNamespace
 	}
 	return all.Namespace(id.Namespace), nil
 }

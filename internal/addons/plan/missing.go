@@ -6,12 +6,11 @@ import (
 	"strings"
 
 	"example.com/fairlead/internal/addons/manifest"
-	"example.com/fairlead/internal/addons/plan/missing"
 )
 
-// missingOf returns the entry of a *missing.Error, or "". It omits an entry that contains a secret.
+// missingOf returns the entry of a *MissingError, or "". It omits an entry that contains a secret.
 func (m masker) missingOf(err error) string {
-	if entry := missing.Of(err); m.Text(entry) == entry {
+	if entry := MissingEntryOf(err); m.Text(entry) == entry {
 		return entry
 	}
 
@@ -25,7 +24,7 @@ func (s *session) unserved(t *target, err error) error {
 		remedy = "it is applied when its kind is served"
 	}
 
-	return &missing.Error{Entry: missing.Kind(t.GroupVersionKind()), Err: cmp.Or(s.unservedVersion(t, err), fmt.Errorf("%w; %s", explainUnserved(err), remedy))}
+	return &MissingError{Entry: MissingKind(t.GroupVersionKind()), Err: cmp.Or(s.unservedVersion(t, err), fmt.Errorf("%w; %s", explainUnserved(err), remedy))}
 }
 
 // unservedVersion returns the error for an object whose kind the cluster serves in other versions, or else nil.

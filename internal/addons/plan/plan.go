@@ -12,7 +12,6 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/harm"
 	"example.com/fairlead/internal/addons/manifest"
-	"example.com/fairlead/internal/addons/plan/self"
 )
 
 // Action is the operation that a plan performs on an object.
@@ -261,7 +260,7 @@ type Planner struct {
 	// Hash must be keyed, so that secret values cannot be brute-forced from a plan.
 	Hash func([]byte) string
 	// Self is what a plan must not take from the running Fairlead.
-	Self self.Installation
+	Self Installation
 }
 
 // Plan compares r with the live cluster. If some objects cannot be planned, it returns no plan and an error of

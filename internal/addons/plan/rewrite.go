@@ -14,7 +14,6 @@ import (
 	"sigs.k8s.io/structured-merge-diff/v6/fieldpath"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/addons/plan/whole"
 )
 
 // This file covers changes that server-side apply cannot express. For such a change, the plan stores the complete
@@ -146,7 +145,7 @@ func strategicMerge(current, desired *unstructured.Unstructured) (*unstructured.
 
 func (t *target) dryUpdate(ctx context.Context, next *unstructured.Unstructured) (*unstructured.Unstructured, error) {
 	next.SetResourceVersion(t.live.GetResourceVersion())
-	result, err := whole.Update(ctx, t.resource, next, t.manager, metav1.DryRunAll)
+	result, err := UpdateWhole(ctx, t.resource, next, t.manager, metav1.DryRunAll)
 	if err == nil {
 		t.rewrite = next
 	}

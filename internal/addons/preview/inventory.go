@@ -13,7 +13,6 @@ import (
 	"example.com/fairlead/internal/addons/manifest"
 	"example.com/fairlead/internal/addons/mask"
 	"example.com/fairlead/internal/addons/plan"
-	"example.com/fairlead/internal/addons/plan/prunes"
 	"example.com/fairlead/internal/addons/storage"
 )
 
@@ -148,8 +147,8 @@ func After(p *plan.Plan, written map[manifest.ID]types.UID) kept.Inventory {
 // owned returns the inventory entry for a completed item.
 func owned(item plan.Item, uid types.UID) plan.Owned {
 	leftover := item.Action == plan.Keep
-	retired := leftover && prunes.IsRetired(item)
-	onlyAwaitsPods := retired && !item.Undecided && !item.Waited && prunes.IsConfig(item.ID)
+	retired := leftover && plan.IsRetired(item)
+	onlyAwaitsPods := retired && !item.Undecided && !item.Waited && plan.IsConfig(item.ID)
 
 	return plan.Owned{
 		ID: item.ID, UID: uid, Content: item.Content, Retired: retired, Leftover: leftover && !onlyAwaitsPods,

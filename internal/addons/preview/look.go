@@ -15,8 +15,6 @@ import (
 	"example.com/fairlead/internal/addons/manifest"
 	"example.com/fairlead/internal/addons/mask"
 	"example.com/fairlead/internal/addons/plan"
-	"example.com/fairlead/internal/addons/plan/missing"
-	"example.com/fairlead/internal/addons/plan/self"
 	"example.com/fairlead/internal/addons/preview/neighbour"
 	"example.com/fairlead/internal/addons/source"
 	"example.com/fairlead/internal/addons/storage"
@@ -50,7 +48,7 @@ type Looker struct {
 	Neighbours *neighbour.Directory
 	Now        func() time.Time
 	// Self is the running Fairlead, which an add-on may contain.
-	Self self.Installation
+	Self plan.Installation
 }
 
 // Look is the observed state of an add-on. Render and Hooks hold unmasked manifests, and so may contain
@@ -116,7 +114,7 @@ func (l *Looker) Look(ctx context.Context, a *addons.Addon) (*Look, error) {
 	out, err := l.look(ctx, a, l.desired)
 
 	// A kind may have appeared between the render and the plan.
-	if errors.Is(err, missing.ErrNoNamespace) || errors.Is(err, missing.ErrExtraNamespace) {
+	if errors.Is(err, plan.ErrNoNamespace) || errors.Is(err, plan.ErrExtraNamespace) {
 		return l.look(ctx, a, l.desired)
 	}
 

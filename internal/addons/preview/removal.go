@@ -14,7 +14,6 @@ import (
 	"example.com/fairlead/internal/addons/account"
 	"example.com/fairlead/internal/addons/manifest"
 	"example.com/fairlead/internal/addons/plan"
-	"example.com/fairlead/internal/addons/plan/prunes"
 	"example.com/fairlead/internal/addons/source"
 	"example.com/fairlead/internal/addons/storage"
 	"example.com/fairlead/internal/addons/storage/setstore"
@@ -63,7 +62,7 @@ func (l *Looker) Removal(ctx context.Context, a *addons.Addon, inventory kept.In
 		return out, err
 	}
 
-	pruned := prunes.Planned(out.Plan)
+	pruned := plan.PlannedPrunes(out.Plan)
 
 	for _, id := range generatedSecrets(a, applied, out.Plan) {
 		live, err := l.Metadata(ctx, id)
@@ -88,7 +87,7 @@ func (l *Looker) Removal(ctx context.Context, a *addons.Addon, inventory kept.In
 // never deletes a hook, but the next install would replace it.
 func generatedSecrets(a *addons.Addon, applied kept.Render, p *plan.Plan) []manifest.ID {
 	// An object that the render lacks, perhaps because the render is lost, may have any values.
-	generated := prunes.Select(p, func(plan.Item) bool { return true })
+	generated := plan.SelectObjects(p, func(plan.Item) bool { return true })
 
 	// Releases up to 0.12.0 recorded at most the recipes of an install, and a kustomization's charts have no record.
 	isChart := applied.Release.Revision > 0 || a.Spec.Source.Helm != nil

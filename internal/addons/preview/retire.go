@@ -8,14 +8,13 @@ import (
 	"example.com/fairlead/internal/addons/health"
 	"example.com/fairlead/internal/addons/manifest"
 	"example.com/fairlead/internal/addons/plan"
-	"example.com/fairlead/internal/addons/plan/prunes"
 	"example.com/fairlead/internal/addons/storage"
 	"example.com/fairlead/internal/addons/storage/setstore"
 )
 
 // Retire postpones the prune of the ConfigMaps and Secrets that the previous render's workloads refer to, because
 // old pods cannot restart without them. References from a workload that is itself being pruned do not count.
-func Retire(p *plan.Plan, previous manifest.Set) { postpone(p, prunes.Referenced(p, previous)) }
+func Retire(p *plan.Plan, previous manifest.Set) { postpone(p, plan.ReferencedConfigs(p, previous)) }
 
 // HasRetired reports whether some prunes are postponed.
 func HasRetired(inventory kept.Inventory) bool {
@@ -37,16 +36,16 @@ func showUndecided(p *plan.Plan) {
 // retireAgain postpones the prunes that applying the stored plan postpones. A prune that it lacks has not been approved.
 func (p *planning) retireAgain(ctx context.Context) error {
 	begun := &p.before.plan.Plan
-	used := prunes.Referenced(begun, p.before.applied.Set)
+	used := plan.ReferencedConfigs(begun, p.before.applied.Set)
 
-	postpone(p.out.Plan, prunes.Select(begun, func(item plan.Item) bool {
+	postpone(p.out.Plan, plan.SelectObjects(begun, func(item plan.Item) bool {
 		waits := used[item.ID] || item.Undecided
 
-		return prunes.IsRetired(item) || item.Action == plan.Prune && waits
+		return plan.IsRetired(item) || item.Action == plan.Prune && waits
 	}))
-	markWaited(p.out.Plan, prunes.Select(begun, func(item plan.Item) bool { return item.Undecided || item.Waited }))
+	markWaited(p.out.Plan, plan.SelectObjects(begun, func(item plan.Item) bool { return item.Undecided || item.Waited }))
 
-	return prunes.PostponeNeeded(ctx, p.pods(), p.out.Plan, prunes.Planned(begun))
+	return plan.PostponeNeededPrunes(ctx, p.pods(), p.out.Plan, plan.PlannedPrunes(begun))
 }
 
 // markWaited records that the prunes of the given objects were postponed for another add-on. Once that add-on can be
@@ -75,7 +74,7 @@ func (p *planning) pruneDue(ctx context.Context) error {
 		postpone(p.out.Plan, p.neededUntilHealthy(ctx))
 	}
 
-	err = prunes.PostponeNeeded(ctx, p.pods(), p.out.Plan, prunes.Planned(p.out.Plan))
+	err = plan.PostponeNeededPrunes(ctx, p.pods(), p.out.Plan, plan.PlannedPrunes(p.out.Plan))
 	if p.out.Plan.Counts.Prune > 0 {
 		p.out.Lifecycle = Prune
 	}
@@ -89,10 +88,10 @@ func (p *planning) pruneDue(ctx context.Context) error {
 func (p *planning) neededUntilHealthy(ctx context.Context) map[manifest.ID]bool {
 	release, _ := p.addon.Status.FindRelease(p.addon.Status.LastHealthy())
 	healthy, err := p.Store.Render(ctx, p.addon.Name, setstore.Digest(release.Render))
-	needed := prunes.Referenced(p.out.Plan, healthy.Set)
+	needed := plan.ReferencedConfigs(p.out.Plan, healthy.Set)
 
 	for _, o := range p.before.inventory {
-		if prunes.IsConfig(o.ID) && (!o.Leftover || err != nil) {
+		if plan.IsConfig(o.ID) && (!o.Leftover || err != nil) {
 			needed[o.ID] = true
 		}
 	}
@@ -100,8 +99,8 @@ func (p *planning) neededUntilHealthy(ctx context.Context) map[manifest.ID]bool 
 	return needed
 }
 
-func (l *Looker) pods() prunes.Pods {
-	return prunes.Pods{Client: l.Cluster.Dynamic, Metadata: l.Metadata}
+func (l *Looker) pods() plan.PodReader {
+	return plan.PodReader{Client: l.Cluster.Dynamic, Metadata: l.Metadata}
 }
 
 // retired returns the objects of inventory whose prune is postponed.
@@ -124,9 +123,9 @@ func prunesOnly(p *plan.Plan, ids map[manifest.ID]bool) bool {
 
 // postpone retires the given objects, except those that block a write and that no pod can use.
 func postpone(p *plan.Plan, ids map[manifest.ID]bool) {
-	prunes.Postpone(p, func(item plan.Item) bool {
+	plan.PostponePrunes(p, func(item plan.Item) bool {
 		blocked := func(other plan.Item) bool { return slices.Contains(other.After, item.ID) }
 
-		return ids[item.ID] && (prunes.IsConfig(item.ID) || !slices.ContainsFunc(p.Items, blocked))
+		return ids[item.ID] && (plan.IsConfig(item.ID) || !slices.ContainsFunc(p.Items, blocked))
 	})
 }

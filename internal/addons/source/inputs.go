@@ -20,7 +20,7 @@ import (
 	"example.com/fairlead/internal/addons/account"
 	"example.com/fairlead/internal/addons/git"
 	"example.com/fairlead/internal/addons/manifest"
-	"example.com/fairlead/internal/addons/plan/missing"
+	"example.com/fairlead/internal/addons/plan"
 	"example.com/fairlead/internal/addons/render"
 	"example.com/fairlead/internal/addons/render/trial"
 	"example.com/fairlead/internal/addons/sops"
@@ -269,7 +269,7 @@ func (s *Sources) readData(ctx context.Context, kind string, ref addons.DataRef,
 	}
 	switch {
 	case apierrors.IsNotFound(err) || err == nil && object.Object == nil:
-		return what, nil, &missing.Error{Entry: missing.Object(kind, key.Namespace, key.Name), Err: &missingError{what + " does not exist", remedy}}
+		return what, nil, &plan.MissingError{Entry: plan.MissingObject(kind, key.Namespace, key.Name), Err: &missingError{what + " does not exist", remedy}}
 	case confined && apierrors.IsForbidden(err):
 		return what, nil, refusedError{fmt.Errorf("read %s: %w", what, err)}
 	case err != nil:

@@ -1,6 +1,6 @@
 // Package self describes the objects that the running installation cannot work without, so that an add-on which
 // contains Fairlead does not delete them.
-package self
+package plan
 
 import (
 	"strings"
@@ -18,9 +18,9 @@ type Installation struct {
 	Temporal types.NamespacedName
 }
 
-// New returns the installation that acts as the given Kubernetes users. It ignores those that are not ServiceAccounts.
+// NewInstallation returns the installation that acts as the given Kubernetes users. It ignores those that are not ServiceAccounts.
 // namespace completes a Temporal address that has none.
-func New(namespace, temporalAddress string, users ...string) Installation {
+func NewInstallation(namespace, temporalAddress string, users ...string) Installation {
 	out := Installation{Temporal: serviceOf(temporalAddress, namespace)}
 
 	for _, user := range users {

@@ -1,4 +1,4 @@
-package prunes
+package plan
 
 import (
 	"context"
@@ -23,33 +23,33 @@ const (
 	maxOwners = 8
 )
 
-// Pods reads live pods and their owners.
-type Pods struct {
+// PodReader reads live pods and their owners.
+type PodReader struct {
 	Client dynamic.Interface
 	// Metadata returns zero for an object that does not exist.
 	Metadata func(context.Context, manifest.ID) (metav1.ObjectMeta, error)
 }
 
-// User is a version of a pod that refers to an object.
-type User struct {
+// PodVersion is a version of a pod that refers to an object.
+type PodVersion struct {
 	Pod             manifest.ID
 	ResourceVersion string
 }
 
 // Users returns one user for each ConfigMap and Secret among objects that an unfinished pod of the owners refers to. It
 // finds none in a namespace whose pods the add-on may not list.
-func (p Pods) Users(ctx context.Context, objects, owners map[manifest.ID]bool) (map[manifest.ID]User, error) {
-	users := map[manifest.ID]User{}
+func (p PodReader) Users(ctx context.Context, objects, owners map[manifest.ID]bool) (map[manifest.ID]PodVersion, error) {
+	users := map[manifest.ID]PodVersion{}
 	visit := func(o runtime.Object) error {
 		pod := o.(*unstructured.Unstructured)
 
-		ids := slices.DeleteFunc(configOf(pod), func(id manifest.ID) bool { return !objects[id] || users[id] != User{} })
+		ids := slices.DeleteFunc(configOf(pod), func(id manifest.ID) bool { return !objects[id] || users[id] != PodVersion{} })
 		if len(ids) == 0 || !p.belongsTo(ctx, pod, owners) {
 			return nil
 		}
 
 		for _, id := range ids {
-			users[id] = User{Pod: manifest.IDOf(pod), ResourceVersion: pod.GetResourceVersion()}
+			users[id] = PodVersion{Pod: manifest.IDOf(pod), ResourceVersion: pod.GetResourceVersion()}
 		}
 
 		return nil
@@ -77,7 +77,7 @@ func (p Pods) Users(ctx context.Context, objects, owners map[manifest.ID]bool) (
 
 // belongsTo reports whether a pod, or one of the controllers above it, is among the owners. A selector would miss the pods
 // of a CronJob or an operator. If a controller cannot be read, the pod counts.
-func (p Pods) belongsTo(ctx context.Context, pod *unstructured.Unstructured, owners map[manifest.ID]bool) bool {
+func (p PodReader) belongsTo(ctx context.Context, pod *unstructured.Unstructured, owners map[manifest.ID]bool) bool {
 	controller := metav1.GetControllerOf(pod)
 
 	for depth := 0; controller != nil && depth < maxOwners; depth++ {

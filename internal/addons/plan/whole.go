@@ -1,5 +1,5 @@
 // Package whole writes complete objects, for changes that server-side apply cannot express.
-package whole
+package plan
 
 import (
 	"cmp"
@@ -15,11 +15,11 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
-// Update replaces an object, provided that it still has o's resourceVersion. The default manager is that of add-ons.
+// UpdateWhole replaces an object, provided that it still has o's resourceVersion. The default manager is that of add-ons.
 //
 // Helm, kubectl and Flux need only the patch verb, so a role that was written for them may lack update. Update then
 // sends a patch that replaces the whole object.
-func Update(ctx context.Context, resource dynamic.ResourceInterface, o *unstructured.Unstructured, manager string, dryRun ...string) (*unstructured.Unstructured, error) {
+func UpdateWhole(ctx context.Context, resource dynamic.ResourceInterface, o *unstructured.Unstructured, manager string, dryRun ...string) (*unstructured.Unstructured, error) {
 	manager = cmp.Or(manager, addons.FieldManager)
 	result, err := resource.Update(ctx, o, metav1.UpdateOptions{FieldManager: manager, DryRun: dryRun})
 	if !apierrors.IsForbidden(err) {

@@ -1,6 +1,6 @@
 // Package prunes decides which prunes of a plan must wait. Such an object is retired: a later sync deletes it without
 // passing the gates again. A prune may therefore be postponed only after a plan that shows it has passed them.
-package prunes
+package plan
 
 import (
 	"cmp"
@@ -8,7 +8,6 @@ import (
 	"slices"
 
 	"example.com/fairlead/internal/addons/manifest"
-	"example.com/fairlead/internal/addons/plan"
 )
 
 const (
@@ -18,15 +17,15 @@ const (
 )
 
 // IsRetired reports whether item is a postponed prune.
-func IsRetired(item plan.Item) bool { return item.Retired || item.Note == legacyNote }
+func IsRetired(item Item) bool { return item.Retired || item.Note == legacyNote }
 
-// Planned returns the objects that p prunes.
-func Planned(p *plan.Plan) map[manifest.ID]bool {
-	return Select(p, func(item plan.Item) bool { return item.Action == plan.Prune })
+// PlannedPrunes returns the objects that p prunes.
+func PlannedPrunes(p *Plan) map[manifest.ID]bool {
+	return SelectObjects(p, func(item Item) bool { return item.Action == Prune })
 }
 
-// Select returns the objects of the items that match.
-func Select(p *plan.Plan, match func(plan.Item) bool) map[manifest.ID]bool {
+// SelectObjects returns the objects of the items that match.
+func SelectObjects(p *Plan, match func(Item) bool) map[manifest.ID]bool {
 	ids := map[manifest.ID]bool{}
 
 	for _, item := range p.Items {
@@ -38,20 +37,20 @@ func Select(p *plan.Plan, match func(plan.Item) bool) map[manifest.ID]bool {
 	return ids
 }
 
-// PostponeNeeded postpones those of the approved prunes whose object another add-on or a live pod may need.
-func PostponeNeeded(ctx context.Context, pods Pods, p *plan.Plan, approved map[manifest.ID]bool) error {
+// PostponeNeededPrunes postpones those of the approved prunes whose object another add-on or a live pod may need.
+func PostponeNeededPrunes(ctx context.Context, pods PodReader, p *Plan, approved map[manifest.ID]bool) error {
 	// These come first, because the pods of a workload that is retained still count.
-	Postpone(p, func(item plan.Item) bool { return approved[item.ID] && item.Undecided })
+	PostponePrunes(p, func(item Item) bool { return approved[item.ID] && item.Undecided })
 
-	pruned := Select(p, func(item plan.Item) bool { return approved[item.ID] && item.Action == plan.Prune })
+	pruned := SelectObjects(p, func(item Item) bool { return approved[item.ID] && item.Action == Prune })
 	users, err := pods.Users(ctx, pruned, survivors(p))
-	Postpone(p, func(item plan.Item) bool { return users[item.ID] != User{} })
+	PostponePrunes(p, func(item Item) bool { return users[item.ID] != PodVersion{} })
 
 	return err
 }
 
-// Referenced returns the ConfigMaps and Secrets that the workloads of a render refer to, unless p prunes those workloads.
-func Referenced(p *plan.Plan, render manifest.Set) map[manifest.ID]bool {
+// ReferencedConfigs returns the ConfigMaps and Secrets that the workloads of a render refer to, unless p prunes those workloads.
+func ReferencedConfigs(p *Plan, render manifest.Set) map[manifest.ID]bool {
 	remains := survivors(p)
 	used := map[manifest.ID]bool{}
 
@@ -64,10 +63,10 @@ func Referenced(p *plan.Plan, render manifest.Set) map[manifest.ID]bool {
 	return used
 }
 
-// Postpone retires the prunes that match. The plan's hash does not change.
-func Postpone(p *plan.Plan, match func(plan.Item) bool) {
+// PostponePrunes retires the prunes that match. The plan's hash does not change.
+func PostponePrunes(p *Plan, match func(Item) bool) {
 	for i, item := range p.Items {
-		if item.Action == plan.Prune && match(item) {
+		if item.Action == Prune && match(item) {
 			item.Retired = true
 			item.Note = cmp.Or(item.Note, retiredNote)
 			retain(p, i, item)
@@ -77,13 +76,13 @@ func Postpone(p *plan.Plan, match func(plan.Item) bool) {
 
 // RetainRechecked updates the prunes of p whose recheck retains the object in the add-on, and reports whether there were
 // any. The plan then only does less than what was approved.
-func RetainRechecked(p *plan.Plan, rechecked []plan.Item) bool {
+func RetainRechecked(p *Plan, rechecked []Item) bool {
 	before := p.Counts.Prune
 
 	for _, fresh := range rechecked {
-		if fresh.Action == plan.Keep && !fresh.Foreign {
+		if fresh.Action == Keep && !fresh.Foreign {
 			fresh.Retired = fresh.Undecided
-			retain(p, slices.IndexFunc(p.Items, func(item plan.Item) bool { return item.ID == fresh.ID }), fresh)
+			retain(p, slices.IndexFunc(p.Items, func(item Item) bool { return item.ID == fresh.ID }), fresh)
 		}
 	}
 
@@ -91,8 +90,8 @@ func RetainRechecked(p *plan.Plan, rechecked []plan.Item) bool {
 }
 
 // retain replaces the prune at index i with item, as a retained object.
-func retain(p *plan.Plan, i int, item plan.Item) {
-	item.Action = plan.Keep
+func retain(p *Plan, i int, item Item) {
+	item.Action = Keep
 	item.Diff = ""
 	p.Items[i] = item
 	p.Counts.Prune--
@@ -100,6 +99,6 @@ func retain(p *plan.Plan, i int, item plan.Item) {
 }
 
 // survivors returns the objects that p does not prune.
-func survivors(p *plan.Plan) map[manifest.ID]bool {
-	return Select(p, func(item plan.Item) bool { return item.Action != plan.Prune })
+func survivors(p *Plan) map[manifest.ID]bool {
+	return SelectObjects(p, func(item Item) bool { return item.Action != Prune })
 }

@@ -1,5 +1,5 @@
 // Package missing formats and parses the entries of an Addon's status.missing.
-package missing
+package plan
 
 import (
 	"errors"
@@ -24,45 +24,45 @@ var (
 	ErrExtraNamespace = errors.New("it is cluster-scoped and has the namespace")
 )
 
-// Error is a failure that ends when the kind or object in Entry appears, or when its Namespace has terminated.
-type Error struct {
+// MissingError is a failure that ends when the kind or object in Entry appears, or when its Namespace has terminated.
+type MissingError struct {
 	Entry string
 	Err   error
 }
 
-func (e *Error) Error() string { return e.Err.Error() }
-func (e *Error) Unwrap() error { return e.Err }
+func (e *MissingError) Error() string { return e.Err.Error() }
+func (e *MissingError) Unwrap() error { return e.Err }
 
-// Of returns the entry of an *Error, or "".
-func Of(err error) string {
-	if e, ok := errors.AsType[*Error](err); ok {
+// MissingEntryOf returns the entry of an *Error, or "".
+func MissingEntryOf(err error) string {
+	if e, ok := errors.AsType[*MissingError](err); ok {
 		return e.Entry
 	}
 
 	return ""
 }
 
-// Kind returns the entry for a kind, such as Certificate.v1.cert-manager.io.
-func Kind(k schema.GroupVersionKind) string { return k.Kind + "." + k.Version + "." + k.Group }
+// MissingKind returns the entry for a kind, such as Certificate.v1.cert-manager.io.
+func MissingKind(k schema.GroupVersionKind) string { return k.Kind + "." + k.Version + "." + k.Group }
 
-// Object returns the entry for a Namespace, ConfigMap or Secret, such as namespace/shop or secret/shop/login.
-func Object(kind, namespace, name string) string {
+// MissingObject returns the entry for a Namespace, ConfigMap or Secret, such as namespace/shop or secret/shop/login.
+func MissingObject(kind, namespace, name string) string {
 	return path.Join(strings.ToLower(kind), namespace, name)
 }
 
 // terminatingPrefix marks the entry of a Namespace whose deletion must end.
 const terminatingPrefix = "terminating-"
 
-// Terminating returns the entry for a Namespace that is being deleted, such as terminating-namespace/shop.
-func Terminating(namespace string) string {
-	return terminatingPrefix + Object("Namespace", "", namespace)
+// TerminatingEntry returns the entry for a Namespace that is being deleted, such as terminating-namespace/shop.
+func TerminatingEntry(namespace string) string {
+	return terminatingPrefix + MissingObject("Namespace", "", namespace)
 }
 
-// CutTerminating returns the entry of the Namespace itself, and whether entry came from Terminating.
+// CutTerminating returns the entry of the Namespace itself, and whether entry came from TerminatingEntry.
 func CutTerminating(entry string) (string, bool) { return strings.CutPrefix(entry, terminatingPrefix) }
 
-// Parse returns the kind that an entry names, or else its object.
-func Parse(entry string) (kind *schema.GroupVersionKind, object manifest.ID) {
+// ParseMissing returns the kind that an entry names, or else its object.
+func ParseMissing(entry string) (kind *schema.GroupVersionKind, object manifest.ID) {
 	prefix, key, isObject := strings.Cut(entry, "/")
 	if !isObject {
 		kind, _ = schema.ParseKindArg(entry)
@@ -76,9 +76,9 @@ func Parse(entry string) (kind *schema.GroupVersionKind, object manifest.ID) {
 	return nil, object
 }
 
-// Join separates the first distinct entries with spaces. It returns "" if an entry is empty or malformed, because
+// JoinMissing separates the first distinct entries with spaces. It returns "" if an entry is empty or malformed, because
 // waiting does not resolve that failure.
-func Join(entries []string) string {
+func JoinMissing(entries []string) string {
 	if slices.ContainsFunc(entries, func(e string) bool { return len(e) > maxLength || len(strings.Fields(e)) != 1 }) {
 		return ""
 	}

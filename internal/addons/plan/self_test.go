@@ -1,4 +1,4 @@
-package self_test
+package plan_test
 
 import (
 	"testing"
@@ -6,11 +6,11 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/addons/plan/self"
+	"example.com/fairlead/internal/addons/plan"
 )
 
 func TestOnlyServiceAccountsAreAccounts(t *testing.T) {
-	got := self.New("system", "", "admin", "", "system:serviceaccount:egress:fairlead-worker").Accounts
+	got := plan.NewInstallation("system", "", "admin", "", "system:serviceaccount:egress:fairlead-worker").Accounts
 
 	if diff := cmp.Diff([]addons.ServiceAccountRef{{Namespace: "egress", Name: "fairlead-worker"}}, got); diff != "" {
 		t.Errorf("accounts (-want +got):\n%s", diff)
@@ -26,7 +26,7 @@ func TestTemporalsAddressNamesAService(t *testing.T) {
 		"prod.a1b2c.tmprl.cloud:7233":              "/",
 		"127.0.0.1:7233":                           "/",
 	} {
-		if got := self.New("system", address).Temporal.String(); got != want {
+		if got := plan.NewInstallation("system", address).Temporal.String(); got != want {
 			t.Errorf("Service of %s = %s, want %s", address, got, want)
 		}
 	}
