@@ -28,7 +28,6 @@ import (
 	"example.com/fairlead/internal/addons/cluster"
 	"example.com/fairlead/internal/addons/manifest"
 	"example.com/fairlead/internal/addons/preview"
-	"example.com/fairlead/internal/addons/preview/neighbour"
 	"example.com/fairlead/internal/addons/preview/previewtest"
 	"example.com/fairlead/internal/addons/source"
 	"example.com/fairlead/internal/addons/storage"
@@ -70,8 +69,8 @@ func newAddonWorld(t *testing.T, edits ...func(*temporalclient.Options)) *addonW
 	target, err := cluster.Open(watched, "")
 	w.must(err)
 	store := kept.Store{Store: sets}
-	neighbours := &neighbour.Directory{Live: w.live, Cache: w.live, Store: store, Sources: w.source}
-	looker := &look.Looker{Sources: w.source, Cluster: target, Store: store, Neighbours: neighbours, Now: time.Now}
+	neighbours := &preview.Directory{Live: w.live, Cache: w.live, Store: store, Sources: w.source}
+	looker := &preview.Previewer{Sources: w.source, Cluster: target, Store: store, Neighbours: neighbours, Now: time.Now}
 	w.options = worker.AddonOptions{
 		Activities: addon.Activities{
 			Client: w.live, Look: looker, Store: store, System: w.system, Workflows: w.signaller, Log: localtest.Quiet(), Now: time.Now,

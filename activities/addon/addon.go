@@ -32,7 +32,7 @@ type Activities struct {
 	// may lag behind a workflow's writes.
 	Client client.Client
 	// Look renders and plans add-ons. It reads the cluster as the add-on service account.
-	Look *look.Looker
+	Look *preview.Previewer
 	// Store holds the renders, plans and inventories.
 	Store kept.Store
 	// System is the namespace that Fairlead runs in.

@@ -112,7 +112,7 @@ func (a *Activities) prune(ctx context.Context, applier *apply.Applier, p *loade
 		if err != nil && !setstore.IsLost(err) {
 			return err
 		}
-		look.Retire(&p.Plan.Plan, previous.Set)
+		preview.Retire(&p.Plan.Plan, previous.Set)
 	}
 
 	// Each further round has fewer prunes.
@@ -172,7 +172,7 @@ func (a *Activities) loadPlan(ctx context.Context, in wire.AddonApplyInput) (*lo
 		return nil, err
 	}
 	p.render = render
-	p.secrets = look.Mask(render.Set, secrets)
+	p.secrets = preview.Mask(render.Set, secrets)
 	p.request = a.Look.Request(o, render, previous, secrets)
 	p.request.ReplaceAllowed = p.request.ReplaceAllowed && in.Approved
 	return p, nil
@@ -261,7 +261,7 @@ func (a *Activities) finishApply(ctx context.Context, p *loadedPlan, done []appl
 		}
 		uids[o.ID()] = uid
 	}
-	inventory := health.RecordChanges(look.After(&p.Plan.Plan, uids), p.request.Previous, &p.Plan.Plan, p.addon.Status.Sync.Hash, a.Now())
+	inventory := health.RecordChanges(preview.InventoryAfter(&p.Plan.Plan, uids), p.request.Previous, &p.Plan.Plan, p.addon.Status.Sync.Hash, a.Now())
 	a.recordSkipped(ctx, p, inventory)
 
 	d, err := a.Store.PutInventory(ctx, p.addon.Name, inventory)
@@ -275,7 +275,7 @@ func (a *Activities) finishApply(ctx context.Context, p *loadedPlan, done []appl
 	}
 
 	a.Drift.rememberHealth(healthKeyOf(p.addon, inventory, healthOf(state), fresh.Version))
-	out.Inventory, out.Health, out.Retired = string(d), healthOf(state), look.HasRetired(inventory)
+	out.Inventory, out.Health, out.Retired = string(d), healthOf(state), preview.HasRetired(inventory)
 	return nil
 }
 

@@ -90,10 +90,10 @@ func (a *Activities) healthChange(
 func (a *Activities) secretsOf(ctx context.Context, o *addons.Addon) (mask.Mask, error) {
 	values, err := a.Look.Sources.Secrets(ctx, o)
 	if err != nil || o.Status.Sets == nil || o.Status.Sets.Render == "" {
-		return look.Mask(manifest.Set{}, values), err
+		return preview.Mask(manifest.Set{}, values), err
 	}
 	applied, err := a.Store.Render(ctx, o.Name, setstore.Digest(o.Status.Sets.Render))
-	return look.Mask(applied.Set, values), classifyLost(err)
+	return preview.Mask(applied.Set, values), classifyLost(err)
 }
 
 // maskError returns err with the add-on's secrets masked. If the secrets cannot be read, it drops err and

@@ -123,7 +123,7 @@ func (a *Activities) claimUnfinished(ctx context.Context, o *addons.Addon, claim
 
 	if o.Status.Rollback != nil {
 		inventory, _ := a.Store.Inventory(ctx, o.Name, setstore.Digest(claim.Stored.Sets.Inventory)) // the preview reports an error
-		claim.Retired = look.HasRetired(inventory)
+		claim.Retired = preview.HasRetired(inventory)
 	}
 
 	if o.Status.Sync != nil {
@@ -231,8 +231,8 @@ func (a *Activities) uninstallHooks(ctx context.Context, o *addons.Addon) (list 
 			list = append(list, wireHook(event, h))
 		}
 	}
-	if len(list) > look.MaxHooks {
-		return nil, fmt.Sprintf("an uninstall would run %d hooks, but the limit is %d: set spec.skipHooks to continue without them", len(list), look.MaxHooks), nil
+	if len(list) > preview.MaxHooks {
+		return nil, fmt.Sprintf("an uninstall would run %d hooks, but the limit is %d: set spec.skipHooks to continue without them", len(list), preview.MaxHooks), nil
 	}
 	return list, "", nil
 }

@@ -196,7 +196,7 @@ func TestHooksOfAnUninstall(t *testing.T) {
 	})
 	t.Run("too many", func(t *testing.T) {
 		many := map[string]manifest.Event{}
-		for i := range look.MaxHooks + 1 {
+		for i := range preview.MaxHooks + 1 {
 			many[fmt.Sprint("hook-", i)] = manifest.PreDelete
 		}
 		ref, _ := uninstalling(t, "many", many, func(*addons.Addon) {})

@@ -34,9 +34,9 @@ type change struct {
 }
 
 // attributePlan chooses the commit of the plan that was made for o.
-func (a *Activities) attributePlan(ctx context.Context, o *addons.Addon, observed *look.Look) addons.Attribution {
+func (a *Activities) attributePlan(ctx context.Context, o *addons.Addon, observed *preview.Preview) addons.Attribution {
 	planned := change{commit: observed.Commit, rollbackTo: observed.Rollback.Revision}
-	planned.maintains = observed.Render.Content == o.Status.AppliedHash && observed.Lifecycle != look.Upgrade
+	planned.maintains = observed.Render.Content == o.Status.AppliedHash && observed.Lifecycle != preview.Upgrade
 
 	// A resumed sync retains its commit, whichever commits have arrived since.
 	if sync := o.Status.Sync; sync != nil && sync.Hash == observed.Render.Content && sync.RollbackTo == planned.rollbackTo {

@@ -45,7 +45,7 @@ func showsSync(a *addons.Addon) bool {
 
 // sourceMoved reports whether the source has content that the workflow of an unfinished sync has not seen. observed and
 // checkErr are the result of the add-on's check. An outage of the source is not a change.
-func sourceMoved(sync *addons.SyncProgress, observed *look.Look, checkErr error) bool {
+func sourceMoved(sync *addons.SyncProgress, observed *preview.Preview, checkErr error) bool {
 	broken, isBroken := errors.AsType[*unplanned.Error](checkErr)
 	seenBroken := sync.Next != "" && sync.NextHash == ""
 
@@ -65,12 +65,12 @@ func sourceMoved(sync *addons.SyncProgress, observed *look.Look, checkErr error)
 // mayRecover reports whether to retry a failed add-on before its backoff ends. It is called when the add-on's
 // source renders without error. It returns true if the failure came before any sync started, or if the rendered
 // content is new to the failed sync.
-func mayRecover(a *addons.Addon, observed *look.Look) bool {
+func mayRecover(a *addons.Addon, observed *preview.Preview) bool {
 	return a.Status.Sync == nil || sourceMoved(a.Status.Sync, observed, nil)
 }
 
 // differs reports whether the observed state differs from the add-on's status.
-func differs(a *addons.Addon, observed *look.Look) bool {
+func differs(a *addons.Addon, observed *preview.Preview) bool {
 	preview := previewOf(observed)
 	now := addons.AddonStatus{
 		Revision: preview.Revision,
@@ -123,7 +123,7 @@ func warningChanged(s *addons.AddonStatus, preview wire.AddonPreview) bool {
 
 // findingsChanged reports whether the findings or matching patches of the running release are not recorded yet, or whether a
 // waiting plan has gained its first risk or lost its last. Neither changes a plan's hash.
-func findingsChanged(s *addons.AddonStatus, observed *look.Look) bool {
+func findingsChanged(s *addons.AddonStatus, observed *preview.Preview) bool {
 	if s.Phase == addons.PhaseSynced {
 		return observed.RenderDigest == "" && len(observed.Render.Findings)+len(observed.Render.Patches) > 0
 	}
@@ -136,7 +136,7 @@ func findingsChanged(s *addons.AddonStatus, observed *look.Look) bool {
 //
 // observed.Adopts describes the changes that adopting existing objects would make. Such changes can also cause
 // the Blocked phase, so the plan counts as unblocked only if there are none.
-func blockedChanged(phase addons.Phase, observed *look.Look) bool {
+func blockedChanged(phase addons.Phase, observed *preview.Preview) bool {
 	if phase == addons.PhaseBlocked {
 		return observed.Blocked == "" && observed.Adopts == ""
 	}

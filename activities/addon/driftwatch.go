@@ -46,7 +46,7 @@ const (
 type DriftWatcher struct {
 	// Cache holds the Addons; Live reads them from the API server.
 	Cache, Live client.Reader
-	Look        *look.Looker
+	Look        *preview.Previewer
 	// Signal sends the drifted objects to the add-on's workflow. A signal without objects requests a full
 	// reconcile.
 	Signal func(context.Context, wire.AddonDrift) error
@@ -150,7 +150,7 @@ func (w *DriftWatcher) updateWatches(ctx context.Context, kinds *watch.Kinds, be
 }
 
 func (w *DriftWatcher) inventory(ctx context.Context, a *addons.Addon, cached cachedInventory) cachedInventory {
-	if !look.Settled(a) || a.Status.Sets.Inventory == cached.digest {
+	if !preview.IsSettled(a) || a.Status.Sets.Inventory == cached.digest {
 		return cached
 	}
 	owned, err := w.Look.Store.Inventory(ctx, a.Name, setstore.Digest(a.Status.Sets.Inventory))
@@ -237,7 +237,7 @@ func (w *DriftWatcher) check(ctx context.Context, name string, objects, delayed 
 			return nil
 		}
 	}
-	if !look.Settled(a) {
+	if !preview.IsSettled(a) {
 		return nil
 	}
 	ctx = account.With(ctx, a)

@@ -22,7 +22,6 @@ import (
 	"example.com/fairlead/internal/addons/manifest"
 	"example.com/fairlead/internal/addons/plan"
 	"example.com/fairlead/internal/addons/preview"
-	"example.com/fairlead/internal/addons/preview/neighbour"
 	"example.com/fairlead/internal/addons/storage"
 	"example.com/fairlead/internal/addons/storage/setstore"
 	"example.com/fairlead/temporal/wire"
@@ -53,7 +52,7 @@ func newAddonFixture(t *testing.T) *addonFixture {
 	return &addonFixture{
 		Activities: &addon.Activities{
 			Client: c, Store: store, System: system, Workflows: &fakeWorkflows{}, Log: localtest.Quiet(), Now: now.Now,
-			Look: &look.Looker{Sources: &fakeSource{}, Neighbours: &neighbour.Directory{Live: c, Cache: c, Store: store}},
+			Look: &preview.Previewer{Sources: &fakeSource{}, Neighbours: &preview.Directory{Live: c, Cache: c, Store: store}},
 		},
 		T: t, now: now,
 	}

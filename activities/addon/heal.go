@@ -67,7 +67,7 @@ func (a *Activities) Heal(ctx context.Context, in wire.AddonDrift) (wire.AddonHe
 
 // heal makes the repairs. The parameter interrupted describes the repairs that an earlier attempt of the activity
 // had started, or is "".
-func (a *Activities) heal(ctx context.Context, o *addons.Addon, d *look.Drift, interrupted string) (wire.AddonHealed, error) {
+func (a *Activities) heal(ctx context.Context, o *addons.Addon, d *preview.Drift, interrupted string) (wire.AddonHealed, error) {
 	restored := a.restore(ctx, o, d)
 	summary := describeRepairs(restored)
 	if len(restorable(o, d)) == 0 {
@@ -130,7 +130,7 @@ func uncorrectableChanged(stored string, p *plan.Plan) bool {
 
 // restore writes the restorable objects and records their UIDs in d.Inventory. It continues past an object that
 // fails; the reconcile that follows retries that object and reports the error.
-func (a *Activities) restore(ctx context.Context, addon *addons.Addon, d *look.Drift) (restored []plan.Item) {
+func (a *Activities) restore(ctx context.Context, addon *addons.Addon, d *preview.Drift) (restored []plan.Item) {
 	items := map[manifest.ID]plan.Item{}
 	for _, item := range restorable(addon, d) {
 		items[item.ID] = item
@@ -156,7 +156,7 @@ func (a *Activities) restore(ctx context.Context, addon *addons.Addon, d *look.D
 func healsAutomatically(a *addons.Addon) bool {
 	allowed := !a.Spec.ManualSync || finishesRollback(a)
 
-	return look.Settled(a) && allowed && (a.Status.Phase == addons.PhaseSynced || a.Status.Phase == addons.PhaseError || planWaits(a))
+	return preview.IsSettled(a) && allowed && (a.Status.Phase == addons.PhaseSynced || a.Status.Phase == addons.PhaseError || planWaits(a))
 }
 
 // planWaits reports whether a change to a running add-on is held back, for whatever reason. An Addon that is being
@@ -175,7 +175,7 @@ func objectMatcher(names []string) func(manifest.ID) bool {
 // restorable returns the drifted items that can be restored without approval. It excludes an item that is blocked,
 // needs approval, would be adopted or belongs to another add-on. It also excludes an item that a user may be
 // replacing by hand. With spec.manualSync, every write needs approval, except one that a rollback has skipped.
-func restorable(a *addons.Addon, d *look.Drift) []plan.Item {
+func restorable(a *addons.Addon, d *preview.Drift) []plan.Item {
 	return slices.DeleteFunc(slices.Clone(d.Changed), func(item plan.Item) bool {
 		needsApproval := item.Approval != "" || (a.Spec.ManualSync && !d.Skipped[item.ID])
 
@@ -187,7 +187,7 @@ func restorable(a *addons.Addon, d *look.Drift) []plan.Item {
 // the way to unblock that plan, so it must not be restored.
 func replacedByHand(a *addons.Addon, item plan.Item) bool {
 	p := a.Status.Plan
-	if a.Status.Phase != addons.PhaseBlocked || p == nil || p.Replace == 0 || item.Action != plan.Create || look.Held(a) {
+	if a.Status.Phase != addons.PhaseBlocked || p == nil || p.Replace == 0 || item.Action != plan.Create || preview.IsHeld(a) {
 		return false
 	}
 	listed := slices.DeleteFunc(slices.Clone(p.Items), func(i addons.PlanItem) bool { return i.Action != addons.ActionReplace })

@@ -123,7 +123,7 @@ func (a *Activities) watchHealth(ctx context.Context) {
 // pods, which are not watched, so its full check is due whenever the period has grown by half.
 func (a *Activities) dueHealthCheck(o *addons.Addon, p *healthPoll, messages *rate.Limiter) func(context.Context) error {
 	if isHealthy(&o.Status) {
-		if look.HasRetired(p.inventory) && time.Since(p.retired.checked) >= checkRetiredEvery {
+		if preview.HasRetired(p.inventory) && time.Since(p.retired.checked) >= checkRetiredEvery {
 			return func(ctx context.Context) error { return a.checkRetired(ctx, o, p.inventory, &p.retired) }
 		}
 
@@ -165,7 +165,7 @@ func awaitsHealth(o *addons.Addon) bool {
 		return false
 	}
 
-	return s.Phase == addons.PhaseError && s.NextTry != nil || s.Sync != nil || look.Settled(o)
+	return s.Phase == addons.PhaseError && s.NextTry != nil || s.Sync != nil || preview.IsSettled(o)
 }
 
 func healthPeriodOf(o *addons.Addon) healthPeriod {

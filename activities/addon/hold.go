@@ -89,12 +89,12 @@ func (a *Activities) compareHolds(ctx context.Context, was wire.AddonHolds, sinc
 }
 
 // holdsOfPlan returns what holds back a plan that has work to do.
-func (a *Activities) holdsOfPlan(ctx context.Context, o *addons.Addon, observed *look.Look) (wire.AddonHolds, error) {
+func (a *Activities) holdsOfPlan(ctx context.Context, o *addons.Addon, observed *preview.Preview) (wire.AddonHolds, error) {
 	subject := wire.AddonHolds{Addon: addonRef(o)}
 	switch counts := observed.Plan.Counts; {
 	case observed.Rollback.Revision > 0 && !observed.Rollback.Automatic:
 		return wire.AddonHolds{}, nil // a person's rollback waits for nothing
-	case observed.Rollback.Revision > 0, observed.Lifecycle == look.Prune, onlyChecksLeft(o, observed): // these complete an earlier sync
+	case observed.Rollback.Revision > 0, observed.Lifecycle == preview.Prune, onlyChecksLeft(o, observed): // these complete an earlier sync
 	case isNewContent(o, observed):
 		subject.Scheduled = true
 		subject.Revision = observed.Render.Revision
@@ -106,12 +106,12 @@ func (a *Activities) holdsOfPlan(ctx context.Context, o *addons.Addon, observed 
 	return a.holdsOf(ctx, o, subject)
 }
 
-func isNewContent(o *addons.Addon, observed *look.Look) bool {
+func isNewContent(o *addons.Addon, observed *preview.Preview) bool {
 	return !o.Status.Adopted || observed.Render.Content != o.Status.AppliedHash
 }
 
 // onlyChecksLeft reports whether the content is applied, and its health or its tests must still decide about a rollback.
-func onlyChecksLeft(o *addons.Addon, observed *look.Look) bool {
+func onlyChecksLeft(o *addons.Addon, observed *preview.Preview) bool {
 	sync := o.Status.Sync
 	if sync == nil {
 		return !observed.ToDo()

@@ -214,7 +214,7 @@ func (a *Activities) newHookEvent(ctx context.Context, o *addons.Addon, set mani
 	if err != nil {
 		return nil, err
 	}
-	secrets := look.Mask(set, values)
+	secrets := preview.Mask(set, values)
 	runner := &hooks.Runner{Client: a.Look.Cluster.Client, Logs: a.Look.Cluster.Logs, Mask: secrets.Text, Addon: o.Name, Event: run}
 	return &hookEvent{name: name, hooks: run, runner: runner, secrets: secrets}, nil
 }

@@ -93,7 +93,7 @@ func TestAnAddonIsRetriedOnceItsNamespaceHasTerminated(t *testing.T) {
 
 // lateScope leaves the objects of its first render without a namespace, as if their kind were not served yet.
 type lateScope struct {
-	look.Sources
+	preview.Sources
 
 	served bool
 }

@@ -51,7 +51,7 @@ func (a *Activities) Preview(ctx context.Context, in wire.AddonPreviewInput) (wi
 
 	// A pinned render has passed these gates, whereas the dependencies' newest commit concerns a newer change.
 	appliesSource := observed.ToDo() && observed.Rollback.Revision == 0 && !in.Pinned
-	if appliesSource && observed.Lifecycle != look.None {
+	if appliesSource && observed.Lifecycle != preview.None {
 		if out.Waits, err = a.signalLaggingDependencies(ctx, o); err != nil {
 			return wire.AddonPreview{}, classify(err)
 		}
@@ -77,7 +77,7 @@ func (a *Activities) Preview(ctx context.Context, in wire.AddonPreviewInput) (wi
 }
 
 // observe plans the source, or else the pinned render.
-func (a *Activities) observe(ctx context.Context, o *addons.Addon, pinned bool) (*look.Look, error) {
+func (a *Activities) observe(ctx context.Context, o *addons.Addon, pinned bool) (*preview.Preview, error) {
 	if pinned {
 		observed, err := a.Look.Pinned(ctx, o)
 
@@ -108,7 +108,7 @@ func withRejectionFirst(p wire.AddonPreview) wire.AddonPreview {
 
 // mayBeHeld reports whether there is work for a hold to stop. A sync in progress may have only hooks or its health
 // check left, and a freeze stops those too. It also stops tests that could start a rollback.
-func mayBeHeld(o *addons.Addon, observed *look.Look) bool {
+func mayBeHeld(o *addons.Addon, observed *preview.Preview) bool {
 	return observed.ToDo() || o.Status.Sync != nil || testsMayRollBack(o)
 }
 
@@ -139,12 +139,12 @@ func (a *Activities) signalLaggingDependencies(ctx context.Context, o *addons.Ad
 	return "waits for " + behind[0].Name + ", which has not applied this commit yet", nil
 }
 
-func previewOf(observed *look.Look) wire.AddonPreview {
+func previewOf(observed *preview.Preview) wire.AddonPreview {
 	out := wire.AddonPreview{
 		Revision: observed.Render.Revision, Version: observed.Render.Version, Digest: observed.Render.Digest, Hash: observed.Render.Content,
 		Commit: observed.Commit, Render: string(observed.RenderDigest), Counts: countsOf(observed.Plan.Counts), Writes: observed.Writes, Summary: observed.Summary,
 		Blocked: observed.Blocked, Adopts: observed.Adopts, Mass: observed.Mass, Warning: observed.Warning,
-		Risk: observed.Risk, Harmful: observed.Harmful, Rollback: wire.AddonRollback(observed.Rollback), Held: observed.Held, Retired: look.HasRetired(observed.Inventory),
+		Risk: observed.Risk, Harmful: observed.Harmful, Rollback: wire.AddonRollback(observed.Rollback), Held: observed.Held, Retired: preview.HasRetired(observed.Inventory),
 		Definition: observed.Definition, Uncorrectable: uncorrectableIn(observed.Plan),
 		Lifecycle: observed.Lifecycle, Health: healthOf(observed.Health), ReleaseRevision: toInt32(observed.Render.Release.Revision),
 	}
@@ -195,7 +195,7 @@ func wireHook(event manifest.Event, h manifest.Hook) wire.AddonHook {
 
 // storeSets stores the render, inventory and plan that are not stored yet, and records their digests in out. A
 // plan is stored only if it has work to do.
-func (a *Activities) storeSets(ctx context.Context, o *addons.Addon, observed *look.Look, out *wire.AddonPreview) error {
+func (a *Activities) storeSets(ctx context.Context, o *addons.Addon, observed *preview.Preview, out *wire.AddonPreview) error {
 	name := o.Name
 	if observed.RenderDigest == "" {
 		d, err := a.Store.PutRender(ctx, name, observed.Render)

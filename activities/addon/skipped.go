@@ -64,7 +64,7 @@ func finishesRollback(a *addons.Addon) bool {
 	// An edit that the status does not reflect yet may end the rollback.
 	current := s.ObservedGeneration == a.Generation && s.Phase != addons.PhaseError
 
-	return look.Held(a) && s.Rollback.Unrestored != "" && current && !approved
+	return preview.IsHeld(a) && s.Rollback.Unrestored != "" && current && !approved
 }
 
 // stillUnrestored returns what the status must say of a rollback's skipped objects, once those in matching match the
@@ -72,7 +72,7 @@ func finishesRollback(a *addons.Addon) bool {
 func (a *Activities) stillUnrestored(ctx context.Context, o *addons.Addon, matching []plan.Item) *wire.AddonUnrestored {
 	const separator = ", "
 
-	if !look.Held(o) || o.Status.Rollback.Unrestored == "" {
+	if !preview.IsHeld(o) || o.Status.Rollback.Unrestored == "" {
 		return nil
 	}
 

@@ -40,7 +40,7 @@ type Workflows interface {
 
 // Looker renders and plans one add-on without writing anything.
 type Looker interface {
-	Look(ctx context.Context, a *addons.Addon) (*look.Look, error)
+	Look(ctx context.Context, a *addons.Addon) (*preview.Preview, error)
 }
 
 // Sweep holds the periodic activity that detects what watches miss: changed sources, drift, health changes, and
@@ -58,7 +58,7 @@ type Sweep struct {
 	CheckDrift func(addon string)
 	// Unchanged, if set, renders each add-on first. The sweep then skips the dry runs and health checks of one that
 	// matched its status before, if its Addon, its render and the versions of its objects are unchanged.
-	Unchanged *look.Looker
+	Unchanged *preview.Previewer
 	// Parallel is how many add-ons are checked concurrently.
 	Parallel int
 	Log      *slog.Logger
@@ -150,7 +150,7 @@ func (s *Sweep) visit(ctx context.Context, a *addons.Addon, listed bool, fingerp
 
 // signalFor decides what to do with the result of an add-on's check. It returns the function that signals the
 // add-on's workflow, or nil if no signal is needed. It also returns the error to include in the sweep's result.
-func (s *Sweep) signalFor(a *addons.Addon, observed *look.Look, checkErr error) (signal func(context.Context, wire.AddonRef) error, problem error) {
+func (s *Sweep) signalFor(a *addons.Addon, observed *preview.Preview, checkErr error) (signal func(context.Context, wire.AddonRef) error, problem error) {
 	if showsSync(a) {
 		if sourceMoved(a.Status.Sync, observed, checkErr) {
 			return s.Workflows.AddonChanged, nil
@@ -176,7 +176,7 @@ func (s *Sweep) signalFor(a *addons.Addon, observed *look.Look, checkErr error) 
 	return nil, nil
 }
 
-func (s *Sweep) check(ctx context.Context, a *addons.Addon) (*look.Look, error) {
+func (s *Sweep) check(ctx context.Context, a *addons.Addon) (*preview.Preview, error) {
 	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
 	observed, err := s.Look.Look(ctx, a.DeepCopy()) // copy the Addon, because it may be shared with the cache

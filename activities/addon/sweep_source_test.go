@@ -22,7 +22,6 @@ import (
 	"example.com/fairlead/internal/addons/charts"
 	"example.com/fairlead/internal/addons/cluster"
 	"example.com/fairlead/internal/addons/preview"
-	"example.com/fairlead/internal/addons/preview/neighbour"
 	"example.com/fairlead/internal/addons/render/rendertest"
 	"example.com/fairlead/internal/addons/source"
 	"example.com/fairlead/internal/addons/storage"
@@ -91,7 +90,7 @@ func (r *repository) drain() []string {
 }
 
 // looker returns a real Looker and a new namespace. now is the chart fetcher's clock.
-func looker(t *testing.T, now func() time.Time) (l *look.Looker, namespace string) {
+func looker(t *testing.T, now func() time.Time) (l *preview.Previewer, namespace string) {
 	t.Helper()
 	config := localtest.ControlPlane(t)
 	live := localtest.Client(t, config)
@@ -109,14 +108,14 @@ func looker(t *testing.T, now func() time.Time) (l *look.Looker, namespace strin
 		Charts: &charts.Fetcher{Dir: t.TempDir(), Now: now}, Renderer: rendertest.InProcess{},
 		Cluster: c, Client: live, Namespace: namespace, Hash: sets.Hash,
 	}
-	return &look.Looker{
+	return &preview.Previewer{
 		Sources: sources, Cluster: c, Store: store, Now: time.Now,
-		Neighbours: &neighbour.Directory{Live: live, Cache: live, Store: store, Sources: sources},
+		Neighbours: &preview.Directory{Live: live, Cache: live, Store: store, Sources: sources},
 	}, namespace
 }
 
 // recordObserved stores an add-on's render and sets its status to the observed state.
-func recordObserved(t *testing.T, l *look.Looker, a *addons.Addon) {
+func recordObserved(t *testing.T, l *preview.Previewer, a *addons.Addon) {
 	t.Helper()
 	now, err := l.Look(t.Context(), a)
 	if err != nil {

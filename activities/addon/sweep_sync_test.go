@@ -41,7 +41,7 @@ func TestSweepSignalsAnUnfinishedSyncOnlyForNewContent(t *testing.T) {
 		for _, phase := range []addons.Phase{addons.PhaseSyncing, addons.PhasePending} {
 			l := &fakeLooker{fail: map[string]error{"web": test.err}}
 			if test.err == nil {
-				l.results = map[string]*look.Look{"web": observed(func(l *look.Look) { l.Render.Content = test.content })}
+				l.results = map[string]*preview.Preview{"web": observed(func(l *preview.Preview) { l.Render.Content = test.content })}
 			}
 
 			s, w := sweepOf(t, l, []*addons.Addon{syncedAddon("web", inPhase(phase), func(a *addons.Addon) { a.Status.Sync = &test.sync })})

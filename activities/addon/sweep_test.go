@@ -75,10 +75,10 @@ type fakeLooker struct {
 	mu      sync.Mutex
 	checked []string
 	fail    map[string]error
-	results map[string]*look.Look
+	results map[string]*preview.Preview
 }
 
-func (l *fakeLooker) Look(_ context.Context, a *addons.Addon) (*look.Look, error) {
+func (l *fakeLooker) Look(_ context.Context, a *addons.Addon) (*preview.Preview, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.checked = append(l.checked, a.Name)
@@ -89,8 +89,8 @@ func (l *fakeLooker) Look(_ context.Context, a *addons.Addon) (*look.Look, error
 }
 
 // observed returns the Look of an add-on with nothing to do.
-func observed(change ...func(*look.Look)) *look.Look {
-	l := &look.Look{
+func observed(change ...func(*preview.Preview)) *preview.Preview {
+	l := &preview.Preview{
 		Render: kept.Render{Revision: "web-1.0.0", Version: "1.0.0", Digest: "sha256:1", Content: "c1"},
 		Plan:   &plan.Plan{Hash: "h1"},
 		Health: addons.Health{Status: addons.HealthHealthy, Message: "all are"},
@@ -186,35 +186,35 @@ func TestSweepChecksOnlySweepableAddons(t *testing.T) {
 }
 
 func TestSweepSignalsAddonsWhoseStatusIsOutdated(t *testing.T) {
-	toDo := func(l *look.Look) { l.Writes = 1 }
-	blocked := func(l *look.Look) { l.Blocked = "it is Helm's" }
-	warned := func(l *look.Look) { l.Warning = "ConfigMap a is not deleted yet" }
+	toDo := func(l *preview.Preview) { l.Writes = 1 }
+	blocked := func(l *preview.Preview) { l.Blocked = "it is Helm's" }
+	warned := func(l *preview.Preview) { l.Warning = "ConfigMap a is not deleted yet" }
 	warns := func(a *addons.Addon) { a.Status.Warning = " ConfigMap a is not deleted yet" }
 	planned := func(a *addons.Addon) { a.Status.Phase, a.Status.Plan.Hash = addons.PhaseOutOfSync, "h1" }
 	for name, test := range map[string]struct {
 		status   func(*addons.Addon)
-		observed *look.Look
+		observed *preview.Preview
 		woken    bool
 	}{
 		"nothing moved":                        {observed: observed()},
 		"a warning appeared":                   {observed: observed(warned), woken: true},
 		"the warning persists":                 {status: warns, observed: observed(warned)},
 		"the warning was resolved":             {status: warns, observed: observed(), woken: true},
-		"only the health message changed":      {observed: observed(func(l *look.Look) { l.Health.Message = "as ever" })},
+		"only the health message changed":      {observed: observed(func(l *preview.Preview) { l.Health.Message = "as ever" })},
 		"there is something to do":             {observed: observed(toDo), woken: true},
 		"the pending plan is unchanged":        {status: planned, observed: observed(toDo)},
-		"the pending plan changed":             {status: planned, observed: observed(toDo, func(l *look.Look) { l.Plan.Hash = "h2" }), woken: true},
+		"the pending plan changed":             {status: planned, observed: observed(toDo, func(l *preview.Preview) { l.Plan.Hash = "h2" }), woken: true},
 		"the pending plan is no longer needed": {status: planned, observed: observed(), woken: true},
-		"the source has another revision":      {observed: observed(func(l *look.Look) { l.Render.Revision = "web-1.0.1" }), woken: true},
-		"a version has another archive":        {observed: observed(func(l *look.Look) { l.Render.Digest = "sha256:2" }), woken: true},
-		"other content needs no write":         {observed: observed(func(l *look.Look) { l.Render.Content = "c2" }), woken: true},
-		"other content waits with its plan":    {status: planned, observed: observed(toDo, func(l *look.Look) { l.Render.Content = "c2" })},
-		"health moved":                         {observed: observed(func(l *look.Look) { l.Health.Status = addons.HealthDegraded }), woken: true},
+		"the source has another revision":      {observed: observed(func(l *preview.Preview) { l.Render.Revision = "web-1.0.1" }), woken: true},
+		"a version has another archive":        {observed: observed(func(l *preview.Preview) { l.Render.Digest = "sha256:2" }), woken: true},
+		"other content needs no write":         {observed: observed(func(l *preview.Preview) { l.Render.Content = "c2" }), woken: true},
+		"other content waits with its plan":    {status: planned, observed: observed(toDo, func(l *preview.Preview) { l.Render.Content = "c2" })},
+		"health moved":                         {observed: observed(func(l *preview.Preview) { l.Health.Status = addons.HealthDegraded }), woken: true},
 		"an object has another owner now":      {status: planned, observed: observed(toDo, blocked), woken: true},
 		"it is still blocked":                  {status: func(a *addons.Addon) { planned(a); inPhase(addons.PhaseBlocked)(a) }, observed: observed(toDo, blocked)},
 		"it still waits for its adoption": {
 			status:   func(a *addons.Addon) { planned(a); inPhase(addons.PhaseBlocked)(a) },
-			observed: observed(toDo, func(l *look.Look) { l.Adopts = "it changes one" }),
+			observed: observed(toDo, func(l *preview.Preview) { l.Adopts = "it changes one" }),
 		},
 		"nothing blocks it any more": {status: func(a *addons.Addon) { planned(a); inPhase(addons.PhaseBlocked)(a) }, observed: observed(toDo), woken: true},
 		"a revision longer than a status holds": {
@@ -222,7 +222,7 @@ func TestSweepSignalsAddonsWhoseStatusIsOutdated(t *testing.T) {
 				a.Status.Revision = strings.Repeat("r", 1000)
 				a.Status.Fit()
 			},
-			observed: observed(func(l *look.Look) { l.Render.Revision = strings.Repeat("r", 1000) }),
+			observed: observed(func(l *preview.Preview) { l.Render.Revision = strings.Repeat("r", 1000) }),
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -230,7 +230,7 @@ func TestSweepSignalsAddonsWhoseStatusIsOutdated(t *testing.T) {
 			if test.status != nil {
 				test.status(a)
 			}
-			s, w := sweepOf(t, &fakeLooker{results: map[string]*look.Look{"web": test.observed}}, []*addons.Addon{a})
+			s, w := sweepOf(t, &fakeLooker{results: map[string]*preview.Preview{"web": test.observed}}, []*addons.Addon{a})
 			got := run(t, s)
 			if woken := len(w.drain()) == 1; woken != test.woken || got.Woken == 1 != test.woken {
 				t.Errorf("woken: %v, result %+v, want woken: %v", woken, got, test.woken)
@@ -242,7 +242,7 @@ func TestSweepSignalsAddonsWhoseStatusIsOutdated(t *testing.T) {
 func TestFailedCheckSignalsTheAddonAndSweepContinues(t *testing.T) {
 	l := &fakeLooker{
 		fail:    map[string]error{"a": errors.New("its repository is https://user:secret@charts.example.com"), "b": errors.New("no")},
-		results: map[string]*look.Look{"d": observed(func(l *look.Look) { l.Writes = 1 })},
+		results: map[string]*preview.Preview{"d": observed(func(l *preview.Preview) { l.Writes = 1 })},
 	}
 	s, w := sweepOf(t, l, []*addons.Addon{syncedAddon("a"), syncedAddon("b"), syncedAddon("c"), syncedAddon("d")})
 	s.Parallel = 1
@@ -269,10 +269,10 @@ func TestSweepSignalsAddonsInADependencyCycle(t *testing.T) {
 func TestSweepRetriesFailedAddonsThatMayRecover(t *testing.T) {
 	l := &fakeLooker{
 		fail: map[string]error{"unseen": errors.New("the chart has no version 9"), "begun-unseen": errors.New("file x, line 3")},
-		results: map[string]*look.Look{
-			"committed": observed(func(l *look.Look) { l.Render.Content = "c2" }),
-			"reworded":  observed(func(l *look.Look) { l.Render.Revision, l.Render.Digest = "web-1.0.1", "sha256:2" }),
-			"half-done": observed(func(l *look.Look) { l.Writes = 2 }),
+		results: map[string]*preview.Preview{
+			"committed": observed(func(l *preview.Preview) { l.Render.Content = "c2" }),
+			"reworded":  observed(func(l *preview.Preview) { l.Render.Revision, l.Render.Digest = "web-1.0.1", "sha256:2" }),
+			"half-done": observed(func(l *preview.Preview) { l.Writes = 2 }),
 		},
 	}
 	s, w := sweepOf(t, l, []*addons.Addon{

@@ -26,7 +26,6 @@ import (
 	"example.com/fairlead/internal/addons/cluster"
 	"example.com/fairlead/internal/addons/manifest"
 	"example.com/fairlead/internal/addons/preview"
-	"example.com/fairlead/internal/addons/preview/neighbour"
 	"example.com/fairlead/internal/addons/preview/previewtest"
 	"example.com/fairlead/internal/addons/source"
 	"example.com/fairlead/internal/addons/storage"
@@ -71,9 +70,9 @@ func newWorld(t *testing.T, spec addons.AddonSpec, rendered ...string) *world {
 	store := kept.Store{Store: sets}
 	w.Activities = &addon.Activities{
 		Client: component, Store: store, System: w.ns, Now: time.Now,
-		Look: &look.Looker{
+		Look: &preview.Previewer{
 			Sources: w.source, Cluster: addonCluster, Store: store, Now: time.Now,
-			Neighbours: &neighbour.Directory{Live: component, Cache: component, Store: store, Sources: w.source},
+			Neighbours: &preview.Directory{Live: component, Cache: component, Store: store, Sources: w.source},
 		},
 	}
 	if spec.Namespace == "" {

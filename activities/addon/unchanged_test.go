@@ -29,7 +29,7 @@ func (w *sweptWorld) List(_ context.Context, list client.ObjectList, _ ...client
 	return nil
 }
 
-func (w *sweptWorld) Look(ctx context.Context, a *addons.Addon) (*look.Look, error) {
+func (w *sweptWorld) Look(ctx context.Context, a *addons.Addon) (*preview.Preview, error) {
 	w.comparisons++
 	return w.world.Look.Look(ctx, a)
 }

@@ -15,7 +15,6 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/deploy/local/localtest"
 	"example.com/fairlead/internal/addons/preview"
-	"example.com/fairlead/internal/addons/preview/neighbour"
 	"example.com/fairlead/internal/addons/promotion/rollout"
 	"example.com/fairlead/internal/pkg/kube"
 )
@@ -47,7 +46,7 @@ func TestWatchWaitsSignalsByFieldsAndIgnoresStatusMessages(t *testing.T) {
 		w := &fakeWorkflows{}
 		a := &addon.Activities{
 			Client: cluster, System: "system", Workflows: w, Log: localtest.Quiet(), Now: time.Now,
-			Look: &look.Looker{Neighbours: &neighbour.Directory{Cache: cluster}},
+			Look: &preview.Previewer{Neighbours: &preview.Directory{Cache: cluster}},
 		}
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()

@@ -29,7 +29,6 @@ import (
 	"example.com/fairlead/internal/addons/isolate"
 	"example.com/fairlead/internal/addons/plan"
 	"example.com/fairlead/internal/addons/preview"
-	"example.com/fairlead/internal/addons/preview/neighbour"
 	"example.com/fairlead/internal/addons/render/chartjob"
 	"example.com/fairlead/internal/addons/source"
 	"example.com/fairlead/internal/addons/storage"
@@ -129,8 +128,8 @@ func (r *runner) addonOptions(ctx context.Context, workflows *starter.Signaller)
 	r.sources.Store(sources)
 
 	cached := &watch.SnapshotReader{Reader: r.mgr.GetClient(), Informers: r.mgr.GetCache()}
-	neighbours := &neighbour.Directory{Live: r.live, Cache: cached, Store: store, Sources: sources}
-	looker := &look.Looker{Sources: sources, Cluster: c, Store: store, Neighbours: neighbours, Now: time.Now, Self: own}
+	neighbours := &preview.Directory{Live: r.live, Cache: cached, Store: store, Sources: sources}
+	looker := &preview.Previewer{Sources: sources, Cluster: c, Store: store, Neighbours: neighbours, Now: time.Now, Self: own}
 
 	drift := &addon.DriftWatcher{Cache: cached, Live: r.live, Look: looker, Signal: workflows.AddonDrifted, Log: r.log}
 	if err := r.mgr.Add(anyReplica(func(ctx context.Context) error {

@@ -21,7 +21,6 @@ import (
 	"example.com/fairlead/internal/addons/inspect"
 	"example.com/fairlead/internal/addons/plan"
 	"example.com/fairlead/internal/addons/preview"
-	"example.com/fairlead/internal/addons/preview/neighbour"
 	"example.com/fairlead/internal/addons/source"
 	"example.com/fairlead/internal/addons/storage"
 )
@@ -75,13 +74,13 @@ func (r *runner) inspector(c *cluster.Cluster, own plan.Installation) *inspect.I
 	versions := func(ctx context.Context, a *addons.Addon) (outdated.Newest, error) {
 		return cmp.Or(r.sources.Load(), values).Newest(ctx, a)
 	}
-	looker := func(store kept.Store) *look.Looker {
-		neighbours := &neighbour.Directory{Live: r.live, Cache: r.mgr.GetClient(), Store: store}
+	looker := func(store kept.Store) *preview.Previewer {
+		neighbours := &preview.Directory{Live: r.live, Cache: r.mgr.GetClient(), Store: store}
 		if sources := r.sources.Load(); sources != nil {
 			neighbours.Sources = sources
 		}
 
-		return &look.Looker{Cluster: c, Store: store, Neighbours: neighbours, Self: own}
+		return &preview.Previewer{Cluster: c, Store: store, Neighbours: neighbours, Self: own}
 	}
 	return inspect.New(inspect.Options{
 		Addons: r.mgr.GetClient(), Cluster: c.Client, Mapper: c.Mapper, OpenStore: sets.open, Values: secrets, Versions: versions, Looker: looker,

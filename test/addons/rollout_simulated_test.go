@@ -32,7 +32,6 @@ import (
 	"example.com/fairlead/internal/addons/git"
 	"example.com/fairlead/internal/addons/manifest"
 	"example.com/fairlead/internal/addons/preview"
-	"example.com/fairlead/internal/addons/preview/neighbour"
 	"example.com/fairlead/internal/addons/promotion/rollout"
 	"example.com/fairlead/internal/addons/source"
 	"example.com/fairlead/internal/addons/storage"
@@ -230,7 +229,7 @@ func newSimulated(t *testing.T, clock *clocktesting.FakePassiveClock, g *addons.
 	}
 	c.Activities = &addon.Activities{
 		Client: objects, Store: store, System: "system", Log: localtest.Quiet(), Now: clock.Now, Workflows: noSignals{},
-		Look: &look.Looker{Sources: sources, Cluster: &cluster.Cluster{Client: objects}, Neighbours: &neighbour.Directory{Live: objects, Cache: objects, Store: store}},
+		Look: &preview.Previewer{Sources: sources, Cluster: &cluster.Cluster{Client: objects}, Neighbours: &preview.Directory{Live: objects, Cache: objects, Store: store}},
 	}
 	c.syncer = gitsync.New(objects, &checkout.Source{Git: sources.Git, Secrets: objects})
 	c.syncer.Clock = clock

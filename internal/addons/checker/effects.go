@@ -131,7 +131,7 @@ func (a *addon) isUnchanged(o manifest.Object, before, after map[string]any) boo
 }
 
 func (c *comparison) listHooks(old, a *addon, next source.Rendered) {
-	steps, err := look.HooksOf(a.Definition.Addon(), c.running, next.Render)
+	steps, err := preview.HooksOf(a.Definition.Addon(), c.running, next.Render)
 	if err != nil {
 		c.destructive += entry("refuse", "the whole change: %v", err)
 	}

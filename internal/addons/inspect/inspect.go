@@ -51,7 +51,7 @@ type Options struct {
 	// Versions queries the repository of an Addon's chart.
 	Versions func(context.Context, *addons.Addon) (outdated.Newest, error)
 	// Looker returns the planner of uninstalls for a store.
-	Looker func(kept.Store) *look.Looker
+	Looker func(kept.Store) *preview.Previewer
 }
 
 // Inspector is safe for concurrent use.

@@ -36,7 +36,7 @@ func TestAnImmutableFieldThatCouldNotGoBackStillBlocks(t *testing.T) {
 			// The inventory has no UID after a partly failed sync, and an outdated one after a restore from a backup.
 			for _, uid := range []types.UID{live.UID, "", "outdated"} {
 				drift := c.upgrade(deployment, deployment)
-				drift.Previous = look.After(skipped, map[manifest.ID]types.UID{live.ID: uid})
+				drift.Previous = preview.InventoryAfter(skipped, map[manifest.ID]types.UID{live.ID: uid})
 
 				if i := c.onlyItem(drift); i.Blocked == "" || !slices.Contains(i.Immutable, "spec.selector") {
 					t.Errorf("with the UID %q, item = %+v, want it blocked by spec.selector", uid, i)

@@ -1,4 +1,4 @@
-package look
+package preview
 
 import (
 	"context"
@@ -33,7 +33,7 @@ func unsynced(a *addons.Addon) bool { return !a.Status.Adopted && a.Status.Sync 
 
 // helmRelease reads the records of the Helm release that a first sync adopts. It reads from the newest revision
 // back to the last deployed one, because a failed upgrade leaves objects of both.
-func (l *Looker) helmRelease(ctx context.Context, a *addons.Addon, render kept.Render) (out helmRelease, err error) {
+func (l *Previewer) helmRelease(ctx context.Context, a *addons.Addon, render kept.Render) (out helmRelease, err error) {
 	if !unsynced(a) || render.Release.Adopts == 0 {
 		return out, nil
 	}
@@ -62,7 +62,7 @@ func (l *Looker) helmRelease(ctx context.Context, a *addons.Addon, render kept.R
 
 // appendLive appends an inventory entry for each object in `set` whose live Helm annotations still name the Helm
 // release `of`. It skips the IDs in `seen`, and adds the others to `seen`.
-func (l *Looker) appendLive(ctx context.Context, to kept.Inventory, set manifest.Set, of kept.Release, seen map[manifest.ID]bool) (kept.Inventory, error) {
+func (l *Previewer) appendLive(ctx context.Context, to kept.Inventory, set manifest.Set, of kept.Release, seen map[manifest.ID]bool) (kept.Inventory, error) {
 	for _, o := range set.Objects {
 		if seen[o.ID()] {
 			continue
@@ -80,7 +80,7 @@ func (l *Looker) appendLive(ctx context.Context, to kept.Inventory, set manifest
 }
 
 // Metadata reads a live object's metadata. It is zero if the object or its kind does not exist.
-func (l *Looker) Metadata(ctx context.Context, id manifest.ID) (metav1.ObjectMeta, error) {
+func (l *Previewer) Metadata(ctx context.Context, id manifest.ID) (metav1.ObjectMeta, error) {
 	var live metav1.PartialObjectMetadata
 	mapping, err := l.Cluster.Mapper.RESTMapping(id.GroupKind)
 	if err == nil {
@@ -95,7 +95,7 @@ func (l *Looker) Metadata(ctx context.Context, id manifest.ID) (metav1.ObjectMet
 
 // report adds the findings to out. An unfinished revision and objects that would be pruned go into out.Adopts,
 // which blocks the sync unless spec.allowAdoptChanges is set. Objects that are retained go into out.Warning.
-func (h helmRelease) report(out *Look) {
+func (h helmRelease) report(out *Preview) {
 	var pruned, retained []string
 	for _, item := range out.Plan.Items {
 		switch {
@@ -120,7 +120,7 @@ func (h helmRelease) report(out *Look) {
 
 // runsWithoutHistory reports whether the Addon's status records no sync, yet objects with the add-on's label
 // already exist. Objects that survive an uninstall do not count.
-func runsWithoutHistory(a *addons.Addon, l *Look) bool {
+func runsWithoutHistory(a *addons.Addon, l *Preview) bool {
 	return unsynced(a) && running(l, labelled)
 }
 
@@ -133,7 +133,7 @@ func labelled(item plan.Item) bool {
 
 // running reports whether the plan item of any rendered object satisfies the predicate. It ignores objects that
 // survive an uninstall, because they do not show that the add-on is installed.
-func running(l *Look, matches func(plan.Item) bool) bool {
+func running(l *Preview, matches func(plan.Item) bool) bool {
 	found := map[manifest.ID]bool{}
 	for _, item := range l.Plan.Items {
 		found[item.ID] = matches(item) && !item.Reinstalls
@@ -158,7 +158,7 @@ func adoptLabelled(p *plan.Plan) {
 //   - none of the plan's objects exist, or
 //   - some are missing, and only objects that survive an uninstall, such as CRDs, exist. An earlier installation
 //     may have left them behind. If it left a Secret, none has to be missing.
-func adoptsNothing(a *addons.Addon, l *Look) bool {
+func adoptsNothing(a *addons.Addon, l *Preview) bool {
 	if a.Status.Adopted || l.Lifecycle != None {
 		return false
 	}

@@ -1,4 +1,4 @@
-package look
+package preview
 
 import (
 	"context"
@@ -27,7 +27,7 @@ const definitionTimeout = 3 * time.Second
 
 // definitionToHold identifies the source as it is during a requested rollback, with any change that is waiting. If the
 // result is not a Rendered.Definition, the first render after the rollback supplies that.
-func (l *Looker) definitionToHold(ctx context.Context, a *addons.Addon, before *stored) string {
+func (l *Previewer) definitionToHold(ctx context.Context, a *addons.Addon, before *stored) string {
 	if a.Annotations[addons.AnnotationNewerWaits] != "" {
 		return nextDefinition
 	}
@@ -43,7 +43,7 @@ func (l *Looker) definitionToHold(ctx context.Context, a *addons.Addon, before *
 }
 
 // specHash identifies the fields of the spec that shape the render.
-func (l *Looker) specHash(a *addons.Addon) string {
+func (l *Previewer) specHash(a *addons.Addon) string {
 	fields, _ := json.Marshal(follow.WithContent(addons.AddonSpec{}, *a.Spec.WithoutWaivers())) // a spec was decoded from JSON, so encoding cannot fail
 	return l.Store.Hash(fields)
 }
@@ -57,7 +57,7 @@ func awaitsNewest(a *addons.Addon) bool {
 // rejected reports whether the source still has the revision that a rollback undid, or the one that was waiting at
 // that time. New content alone does not make a new revision, because a referenced Secret or ConfigMap may have
 // changed for an unrelated reason.
-func (l *Looker) rejected(a *addons.Addon, rendered source.Rendered) bool {
+func (l *Previewer) rejected(a *addons.Addon, rendered source.Rendered) bool {
 	s := &a.Status
 	if s.Rollback == nil {
 		return false

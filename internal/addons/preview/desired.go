@@ -1,4 +1,4 @@
-package look
+package preview
 
 import (
 	"context"
@@ -19,15 +19,15 @@ import (
 // sourceTimeout bounds the render in sourceChanged, so that an unavailable source cannot hold up a rollback.
 const sourceTimeout = 15 * time.Second
 
-// Held reports whether a finished rollback pins the add-on to a release older than its source.
-func Held(a *addons.Addon) bool {
+// IsHeld reports whether a finished rollback pins the add-on to a release older than its source.
+func IsHeld(a *addons.Addon) bool {
 	_, requested := a.RollbackRequest()
 	return a.Status.Rollback != nil && a.Status.Sync == nil && !requested
 }
 
 // desired returns the render that the cluster should match: that of the source or, during a rollback, the
 // stored render of the target revision. It sets out.Rollback, out.Held and out.Definition.
-func (l *Looker) desired(ctx context.Context, a *addons.Addon, before *stored, out *Look) (source.Rendered, error) {
+func (l *Previewer) desired(ctx context.Context, a *addons.Addon, before *stored, out *Preview) (source.Rendered, error) {
 	s := &a.Status
 	if number, requested := a.RollbackRequest(); requested {
 		out.Rollback = addons.RollbackStatus{Revision: number, SourceHash: sourceHash(s)}
@@ -67,7 +67,7 @@ func remediating(s *addons.AddonStatus) bool {
 
 // sourceChanged reports whether the source has a new revision, which may supersede an automatic rollback.
 // It returns false while the rollback is syncing without a pin to resume from, and if the source is unavailable.
-func (l *Looker) sourceChanged(ctx context.Context, a *addons.Addon, before *stored) bool {
+func (l *Previewer) sourceChanged(ctx context.Context, a *addons.Addon, before *stored) bool {
 	if a.Status.Phase == addons.PhaseSyncing && a.Status.Sync.Render == "" {
 		return false
 	}
@@ -84,7 +84,7 @@ func (l *Looker) sourceChanged(ctx context.Context, a *addons.Addon, before *sto
 }
 
 // rollbackRender reads the stored render of the revision that a rollback restores.
-func (l *Looker) rollbackRender(ctx context.Context, a *addons.Addon, before *stored, to addons.RollbackStatus) (source.Rendered, error) {
+func (l *Previewer) rollbackRender(ctx context.Context, a *addons.Addon, before *stored, to addons.RollbackStatus) (source.Rendered, error) {
 	const remedy = "`fairlead addon releases` lists the revisions; remove the annotation " + addons.AnnotationRollbackTo + " to cancel"
 	record, ok := a.Status.FindRelease(to.Revision)
 	if !ok {

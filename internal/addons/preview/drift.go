@@ -1,4 +1,4 @@
-package look
+package preview
 
 import (
 	"context"
@@ -34,10 +34,10 @@ type Drift struct {
 	applied kept.Render
 }
 
-// Settled reports whether the add-on is idle and has a stored render to compare the cluster with. Idle means that
+// IsSettled reports whether the add-on is idle and has a stored render to compare the cluster with. Idle means that
 // its last sync completed, no sync is in progress, and the add-on is neither suspended nor being deleted. A sync
 // that is not running does not count as in progress if the stored render says what runs.
-func Settled(a *addons.Addon) bool {
+func IsSettled(a *addons.Addon) bool {
 	s := &a.Status
 	idle := s.Sync == nil || (s.Phase != addons.PhaseSyncing && leftStoredRender(s))
 	return s.Adopted && idle && s.Sets != nil && s.Sets.Render != "" && !a.Suspended() && a.DeletionTimestamp.IsZero() && !unreadable.Is(a)
@@ -52,8 +52,8 @@ func leftStoredRender(s *addons.AddonStatus) bool {
 }
 
 // Drift compares the selected objects of the add-on's applied render with the cluster. It uses the stored render,
-// and does not contact the chart or git repository. Call it only if Settled(a) is true.
-func (l *Looker) Drift(ctx context.Context, a *addons.Addon, selected func(manifest.ID) bool) (*Drift, error) {
+// and does not contact the chart or git repository. Call it only if IsSettled(a) is true.
+func (l *Previewer) Drift(ctx context.Context, a *addons.Addon, selected func(manifest.ID) bool) (*Drift, error) {
 	applied, err := l.Store.Render(ctx, a.Name, setstore.Digest(a.Status.Sets.Render))
 	if err != nil {
 		return nil, err
@@ -64,7 +64,7 @@ func (l *Looker) Drift(ctx context.Context, a *addons.Addon, selected func(manif
 // FollowDrift checks whether correcting the drift d would revert live values that `helm upgrade` preserves,
 // such as a rotated password. If so, it updates the render with those values and returns a new Drift that
 // covers all objects and has Followed set. Otherwise it returns d.
-func (l *Looker) FollowDrift(ctx context.Context, a *addons.Addon, d *Drift) (*Drift, error) {
+func (l *Previewer) FollowDrift(ctx context.Context, a *addons.Addon, d *Drift) (*Drift, error) {
 	rendered := source.Rendered{Render: d.applied}
 	if updated, err := l.follow(ctx, a, &rendered, d.Plan); !updated {
 		return d, err
@@ -76,7 +76,7 @@ func (l *Looker) FollowDrift(ctx context.Context, a *addons.Addon, d *Drift) (*D
 	return d, err
 }
 
-func (l *Looker) drift(ctx context.Context, a *addons.Addon, applied kept.Render, selected func(manifest.ID) bool) (_ *Drift, err error) {
+func (l *Previewer) drift(ctx context.Context, a *addons.Addon, applied kept.Render, selected func(manifest.ID) bool) (_ *Drift, err error) {
 	d := &Drift{Revision: applied.Revision, applied: applied}
 	if d.Inventory, err = l.Inventory(ctx, a.Name, setstore.Digest(a.Status.Sets.Inventory)); err != nil {
 		return nil, err

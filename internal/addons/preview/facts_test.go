@@ -1,4 +1,4 @@
-package look
+package preview
 
 import (
 	"fmt"
@@ -142,7 +142,7 @@ func TestInventories(t *testing.T) {
 	want = kept.Inventory{
 		{ID: id("ConfigMap", "ours"), UID: "9"}, {ID: id("ConfigMap", "stays"), UID: "5", Leftover: true}, {ID: id("Job", "once"), UID: "7", Content: "new"},
 	}
-	if diff := cmp.Diff(want, After(p, map[manifest.ID]types.UID{id("ConfigMap", "ours"): "9", id("Job", "once"): "7"})); diff != "" {
+	if diff := cmp.Diff(want, InventoryAfter(p, map[manifest.ID]types.UID{id("ConfigMap", "ours"): "9", id("Job", "once"): "7"})); diff != "" {
 		t.Errorf("inventory after the sync (-want +got):\n%s", diff)
 	}
 }

@@ -1,4 +1,4 @@
-package look
+package preview
 
 import (
 	"context"
@@ -81,6 +81,6 @@ func (p *planning) runHooksAgainIfEmptied(ctx context.Context) error {
 }
 
 // skips reports whether the sync runs h for none of its events.
-func (l *Look) skips(h manifest.Hook) bool {
+func (l *Preview) skips(h manifest.Hook) bool {
 	return !slices.ContainsFunc(l.Hooks, func(s Step) bool { return !s.Done && s.Unstructured == h.Unstructured })
 }

@@ -1,4 +1,4 @@
-package look
+package preview
 
 import (
 	"context"
@@ -12,9 +12,9 @@ import (
 
 // Rotated reports whether a value that the chart reads from the cluster, such as a password, has changed in one of
 // the selected objects. A chart reads such values with Helm's lookup function. Rotated renders the chart only if a
-// looked-up object differs from the stored render. Call it only if Settled(a) is true, which means that the add-on
+// looked-up object differs from the stored render. Call it only if IsSettled(a) is true, which means that the add-on
 // is idle and has a stored render.
-func (l *Looker) Rotated(ctx context.Context, a *addons.Addon, selected func(manifest.ID) bool) (bool, error) {
+func (l *Previewer) Rotated(ctx context.Context, a *addons.Addon, selected func(manifest.ID) bool) (bool, error) {
 	applied, err := l.Store.Render(ctx, a.Name, setstore.Digest(a.Status.Sets.Render))
 	if err != nil {
 		return false, err
@@ -32,7 +32,7 @@ func (l *Looker) Rotated(ctx context.Context, a *addons.Addon, selected func(man
 // follow checks whether the plan p would revert live values that `helm upgrade` would preserve, such as a password
 // that the chart reads back from its Secret. If so, it copies those values into rendered.Render and returns true.
 // The caller must then plan again.
-func (l *Looker) follow(ctx context.Context, a *addons.Addon, rendered *source.Rendered, p *plan.Plan) (bool, error) {
+func (l *Previewer) follow(ctx context.Context, a *addons.Addon, rendered *source.Rendered, p *plan.Plan) (bool, error) {
 	var changed []manifest.ID
 	for _, item := range p.Items {
 		// A Secret may have been changed just before it was deleted.

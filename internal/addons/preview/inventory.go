@@ -1,4 +1,4 @@
-package look
+package preview
 
 import (
 	"cmp"
@@ -18,7 +18,7 @@ import (
 
 // setInventory sets out.Inventory, the list of the add-on's objects that is to be stored next. It also sets that
 // list's digest, and the health of the objects that are already applied.
-func (l *Looker) setInventory(ctx context.Context, a *addons.Addon, out *Look, previous kept.Inventory, secrets mask.Mask) error {
+func (l *Previewer) setInventory(ctx context.Context, a *addons.Addon, out *Preview, previous kept.Inventory, secrets mask.Mask) error {
 	applied := previous
 	if applyPending(a, out) {
 		out.Inventory = pendingInventory(previous, out.Plan, out.Render.Content)
@@ -45,19 +45,19 @@ func (l *Looker) setInventory(ctx context.Context, a *addons.Addon, out *Look, p
 
 // applyPending reports whether the sync still has to apply the objects. It is false if there is nothing to do,
 // or if an unfinished sync has only hooks left.
-func applyPending(a *addons.Addon, l *Look) bool {
+func applyPending(a *addons.Addon, l *Preview) bool {
 	return l.Writes > 0 || l.Blocked != "" || l.ToDo() && a.Status.Sync == nil
 }
 
 // Health returns the combined health of an inventory's objects, with secrets masked.
-func (l *Looker) Health(ctx context.Context, inventory kept.Inventory, secrets mask.Mask, opts health.Options) (addons.Health, error) {
+func (l *Previewer) Health(ctx context.Context, inventory kept.Inventory, secrets mask.Mask, opts health.Options) (addons.Health, error) {
 	h, err := l.RawHealth(ctx, inventory, opts)
 	return health.Brief(h, secrets.Leaf), secrets.Error(err, func(s string) string { return s })
 }
 
 // RawHealth is like Health, but does not mask secrets. An empty inventory is healthy. The result is zero if the
 // inventory has entries, but none whose health counts; see inService.
-func (l *Looker) RawHealth(ctx context.Context, inventory kept.Inventory, opts health.Options) (addons.Health, error) {
+func (l *Previewer) RawHealth(ctx context.Context, inventory kept.Inventory, opts health.Options) (addons.Health, error) {
 	objects := inService(inventory)
 	if len(objects) == 0 && len(inventory) > 0 {
 		return addons.Health{}, nil
@@ -67,12 +67,12 @@ func (l *Looker) RawHealth(ctx context.Context, inventory kept.Inventory, opts h
 }
 
 // Progress is a cheaper health check for polls. See health.Progress.
-func (l *Looker) Progress(ctx context.Context, inventory kept.Inventory) (addons.HealthStatus, error) {
+func (l *Previewer) Progress(ctx context.Context, inventory kept.Inventory) (addons.HealthStatus, error) {
 	return health.Progress(ctx, l.Cluster.Client, l.Cluster.Mapper, inService(inventory))
 }
 
 // Poll is Progress with the other fields of the health. Its message may contain secrets.
-func (l *Looker) Poll(ctx context.Context, inventory kept.Inventory) (addons.Health, error) {
+func (l *Previewer) Poll(ctx context.Context, inventory kept.Inventory) (addons.Health, error) {
 	return health.Poll(ctx, l.Cluster.Client, l.Cluster.Mapper, inService(inventory))
 }
 
@@ -128,9 +128,9 @@ func exactInventory(p *plan.Plan) kept.Inventory {
 	return sorted(all)
 }
 
-// After returns the inventory after p was applied: the written objects, and those that are retained although
+// InventoryAfter returns the inventory after p was applied: the written objects, and those that are retained although
 // they are no longer rendered.
-func After(p *plan.Plan, written map[manifest.ID]types.UID) kept.Inventory {
+func InventoryAfter(p *plan.Plan, written map[manifest.ID]types.UID) kept.Inventory {
 	all := map[manifest.ID]plan.Owned{}
 	for _, item := range p.Items {
 		uid, ok := written[item.ID]

@@ -1,4 +1,4 @@
-package look
+package preview
 
 import (
 	"context"
@@ -14,7 +14,7 @@ import (
 // NamespaceLost reports whether the add-on's namespace was deleted since the last sync, and none of the planned
 // objects in it has been recreated. The objects that hooks created are then gone too, so restoring the add-on is
 // an install and not drift correction.
-func (l *Looker) NamespaceLost(ctx context.Context, a *addons.Addon, p *plan.Plan, inventory kept.Inventory) (bool, error) {
+func (l *Previewer) NamespaceLost(ctx context.Context, a *addons.Addon, p *plan.Plan, inventory kept.Inventory) (bool, error) {
 	namespace := manifest.ID{Name: a.Spec.Namespace}
 	namespace.Kind = "Namespace"
 	if a.Status.LastSynced == nil || !emptied(namespace, p, inventory) {

@@ -1,4 +1,4 @@
-package look
+package preview
 
 import (
 	"cmp"
@@ -10,7 +10,7 @@ import (
 )
 
 // Pinned is Look for a stored render instead of the source's: that of the unfinished sync, or else the applied one.
-func (l *Looker) Pinned(ctx context.Context, a *addons.Addon) (*Look, error) {
+func (l *Previewer) Pinned(ctx context.Context, a *addons.Addon) (*Preview, error) {
 	// status.sets may have the plan of a newer change.
 	a = a.DeepCopy()
 	a.Status.Sets = cmp.Or(a.Status.Sets, &addons.Sets{})
@@ -20,7 +20,7 @@ func (l *Looker) Pinned(ctx context.Context, a *addons.Addon) (*Look, error) {
 }
 
 // pinned is the counterpart of desired for Pinned.
-func (l *Looker) pinned(ctx context.Context, a *addons.Addon, before *stored, out *Look) (source.Rendered, error) {
+func (l *Previewer) pinned(ctx context.Context, a *addons.Addon, before *stored, out *Preview) (source.Rendered, error) {
 	s := &a.Status
 	if remediating(s) {
 		out.Rollback = *s.Rollback

@@ -1,4 +1,4 @@
-package look
+package preview
 
 import (
 	"cmp"
@@ -16,15 +16,15 @@ import (
 	"example.com/fairlead/internal/addons/window"
 )
 
-// planning holds the state of one call of Looker.Look, which compares an add-on with the cluster and plans a sync.
+// planning holds the state of one call of Previewer.Look, which compares an add-on with the cluster and plans a sync.
 // That call runs these methods in order: `inherit`, `plan`, `reconsider`, `awaitRollout` and `summarize`.
 type planning struct {
-	*Looker
+	*Previewer
 	addon    *addons.Addon
 	before   *stored
 	rendered source.Rendered
 	helm     helmRelease
-	out      *Look
+	out      *Preview
 	// hooksLost is true if the hooks that an unfinished install has run must run again.
 	hooksLost bool
 	// droppedValues is a message if the plan drops a generated value that may still be needed.
@@ -160,7 +160,7 @@ func (p *planning) summarize(ctx context.Context) (err error) {
 }
 
 // describeRollback names the objects that a rollback skips, and describes a rejected revision that writes nothing.
-func (l *Look) describeRollback() {
+func (l *Preview) describeRollback() {
 	if l.Rollback.Revision > 0 {
 		l.Rollback.Unrestored = l.Plan.Skipped()
 	}

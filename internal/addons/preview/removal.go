@@ -1,4 +1,4 @@
-package look
+package preview
 
 import (
 	"cmp"
@@ -21,7 +21,7 @@ import (
 
 // RemovalRefusal returns why an add-on with this inventory must not be uninstalled, or "". The uninstall would delete
 // the worker or its permissions halfway. It need not look for their Namespace, which is never deleted.
-func (l *Looker) RemovalRefusal(addon string, inventory kept.Inventory) string {
+func (l *Previewer) RemovalRefusal(addon string, inventory kept.Inventory) string {
 	for _, o := range inventory {
 		ref := addons.ServiceAccountRef{Namespace: o.ID.Namespace, Name: o.ID.Name}
 		if o.ID.GroupKind == (schema.GroupKind{Kind: "ServiceAccount"}) && slices.Contains(l.Self.Accounts, ref) {
@@ -43,7 +43,7 @@ type Removal struct {
 }
 
 // Removal plans the uninstall of the objects in an add-on's inventory, both for its preview and to execute it.
-func (l *Looker) Removal(ctx context.Context, a *addons.Addon, inventory kept.Inventory) (out Removal, err error) {
+func (l *Previewer) Removal(ctx context.Context, a *addons.Addon, inventory kept.Inventory) (out Removal, err error) {
 	ctx = account.With(ctx, a)
 	out.Request = plan.Request{Addon: a.Name, Previous: inventory, Prune: true, Others: l.Neighbours.Of(a)}
 
@@ -118,6 +118,6 @@ func (p *planning) protectClaims(ctx context.Context) error {
 	return p.claims().Protect(ctx, p.out.Plan, !p.out.Rollback.Automatic)
 }
 
-func (l *Looker) claims() plan.Claims {
+func (l *Previewer) claims() plan.Claims {
 	return plan.Claims{Planner: l.Planner(), Metadata: l.Cluster.Metadata}
 }

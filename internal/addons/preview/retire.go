@@ -1,4 +1,4 @@
-package look
+package preview
 
 import (
 	"context"
@@ -99,7 +99,7 @@ func (p *planning) neededUntilHealthy(ctx context.Context) map[manifest.ID]bool 
 	return needed
 }
 
-func (l *Looker) pods() plan.PodReader {
+func (l *Previewer) pods() plan.PodReader {
 	return plan.PodReader{Client: l.Cluster.Dynamic, Metadata: l.Metadata}
 }
 

@@ -1,4 +1,4 @@
-package look
+package preview
 
 import (
 	"context"
@@ -22,7 +22,7 @@ import (
 const absent = "absent"
 
 // RecordSkipped sets Owned.Skipped for the given objects, which a rollback has just skipped.
-func (l *Looker) RecordSkipped(ctx context.Context, inventory kept.Inventory, skipped []manifest.Object) {
+func (l *Previewer) RecordSkipped(ctx context.Context, inventory kept.Inventory, skipped []manifest.Object) {
 	for _, o := range skipped {
 		if i := indexOf(inventory, o.ID()); i >= 0 {
 			inventory[i].Skipped = l.liveHash(ctx, o)
@@ -32,7 +32,7 @@ func (l *Looker) RecordSkipped(ctx context.Context, inventory kept.Inventory, sk
 
 // stillSkipped returns the objects of d that are as a rollback left them. Call it after planning: a write is refused
 // if its object changes after the plan, so no edit can fall between this check and the write.
-func (l *Looker) stillSkipped(ctx context.Context, d *Drift) map[manifest.ID]bool {
+func (l *Previewer) stillSkipped(ctx context.Context, d *Drift) map[manifest.ID]bool {
 	ids := map[manifest.ID]bool{}
 
 	for _, o := range d.Request.Set.Objects {
@@ -46,7 +46,7 @@ func (l *Looker) stillSkipped(ctx context.Context, d *Drift) map[manifest.ID]boo
 
 // liveHash identifies the live state of an object, apart from its status. It is "" if the object cannot be read, as
 // when the release that was undone serves its conversion webhook. That must not fail a rollback.
-func (l *Looker) liveHash(ctx context.Context, o manifest.Object) string {
+func (l *Previewer) liveHash(ctx context.Context, o manifest.Object) string {
 	live := &unstructured.Unstructured{}
 	live.SetGroupVersionKind(o.GroupVersionKind())
 

@@ -1,4 +1,4 @@
-package look
+package preview
 
 import (
 	"context"
@@ -36,7 +36,7 @@ type stored struct {
 	inventoryDigest setstore.Digest
 }
 
-func (l *Looker) stored(ctx context.Context, a *addons.Addon) (*stored, error) {
+func (l *Previewer) stored(ctx context.Context, a *addons.Addon) (*stored, error) {
 	s := &stored{}
 	if a.Status.Sets == nil {
 		return s, nil
@@ -90,7 +90,7 @@ func (s *stored) read(ctx context.Context, store kept.Store, addon string, wante
 
 // Inventory reads an inventory of the add-on. If it is lost, the error is ErrNoInventory, which is permanent:
 // nothing can be pruned or uninstalled without it.
-func (l *Looker) Inventory(ctx context.Context, addon string, d setstore.Digest) (kept.Inventory, error) {
+func (l *Previewer) Inventory(ctx context.Context, addon string, d setstore.Digest) (kept.Inventory, error) {
 	i, err := l.Store.Inventory(ctx, addon, d)
 	if setstore.IsLost(err) {
 		return nil, fmt.Errorf("add-on %s: %w (%w)", addon, ErrNoInventory, err)
@@ -107,7 +107,7 @@ func ignoreLost(err error) error {
 }
 
 // knownDigest returns the render's digest if the render is already stored, and otherwise "".
-func (l *Looker) knownDigest(a *addons.Addon, before *stored, rendered source.Rendered) (setstore.Digest, error) {
+func (l *Previewer) knownDigest(a *addons.Addon, before *stored, rendered source.Rendered) (setstore.Digest, error) {
 	if rendered.Known >= 0 {
 		return before.digests[rendered.Known], nil
 	}
@@ -124,7 +124,7 @@ func (l *Looker) knownDigest(a *addons.Addon, before *stored, rendered source.Re
 }
 
 // samePlan returns the stored plan's digest if that plan equals l.Plan, and otherwise "".
-func (s *stored) samePlan(l *Look) setstore.Digest {
+func (s *stored) samePlan(l *Preview) setstore.Digest {
 	if s.planDigest != "" && s.plan.Hash == l.Plan.Hash && s.plan.Render == l.RenderDigest && s.plan.Previous == l.Previous &&
 		slices.Equal(s.plan.Findings, l.Plan.Findings) && slices.EqualFunc(s.plan.Items, l.Plan.Items, sameReasons) {
 		return s.planDigest

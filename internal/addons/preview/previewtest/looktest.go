@@ -1,4 +1,4 @@
-// Package looktest helps tests to fake look.Sources.
+// Package looktest helps tests to fake preview.Sources.
 package looktest
 
 import (
@@ -13,7 +13,7 @@ import (
 	"example.com/fairlead/internal/addons/storage"
 )
 
-// Plain has the methods of look.Sources for fixed manifests, which have no lookups, chart or repository. A fake embeds
+// Plain has the methods of preview.Sources for fixed manifests, which have no lookups, chart or repository. A fake embeds
 // it, and adds Render and Secrets.
 type Plain struct{}
 

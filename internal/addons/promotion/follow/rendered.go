@@ -24,7 +24,7 @@ const predictionTTL = 10 * time.Minute
 
 // Reader reads the sources and renders of add-ons.
 type Reader struct {
-	// Sources is nil only in tests that fake look.Sources.
+	// Sources is nil only in tests that fake preview.Sources.
 	Sources *source.Sources
 	Store   kept.Store
 }

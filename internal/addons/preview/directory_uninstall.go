@@ -1,4 +1,4 @@
-package neighbour
+package preview
 
 import (
 	"context"
@@ -133,5 +133,5 @@ func (d *Directory) leaving(ctx context.Context, a *addons.Addon, syncs map[stri
 }
 
 func listNames(names []string) string {
-	return text.Head(strings.Join(slices.Sorted(slices.Values(names)), ", "), maxReason, "…")
+	return text.Head(strings.Join(slices.Sorted(slices.Values(names)), ", "), maxDirectoryReason, "…")
 }

@@ -1,6 +1,6 @@
 // Package neighbour answers an add-on's questions about the other add-ons: which of them owns an object that
 // moves between add-ons, and which of them wait for each other.
-package neighbour
+package preview
 
 import (
 	"context"
@@ -19,8 +19,8 @@ import (
 	"example.com/fairlead/internal/addons/storage/setstore"
 )
 
-// Sources renders add-ons.
-type Sources interface {
+// Renderer renders add-ons.
+type Renderer interface {
 	RenderUnmarked(ctx context.Context, a *addons.Addon) (source.Rendered, error)
 }
 
@@ -30,7 +30,7 @@ type Directory struct {
 	Live, Cache client.Reader
 	Store       kept.Store
 	// Sources is nil in an API without a worker. Only stored plans then show who takes over an object.
-	Sources Sources
+	Sources Renderer
 
 	mu sync.Mutex
 	// summaries caches a summary of the plan, render and inventory that were last read for each add-on.

@@ -1,4 +1,4 @@
-package look
+package preview
 
 import (
 	"context"
@@ -15,7 +15,6 @@ import (
 	"example.com/fairlead/internal/addons/manifest"
 	"example.com/fairlead/internal/addons/mask"
 	"example.com/fairlead/internal/addons/plan"
-	"example.com/fairlead/internal/addons/preview/neighbour"
 	"example.com/fairlead/internal/addons/source"
 	"example.com/fairlead/internal/addons/storage"
 	"example.com/fairlead/internal/addons/storage/setstore"
@@ -40,20 +39,20 @@ type Sources interface {
 	Repository(ctx context.Context, a *addons.Addon) (*git.Repo, error)
 }
 
-// Looker renders and plans add-ons and checks their health. It is safe for concurrent use.
-type Looker struct {
+// Previewer renders and plans add-ons and checks their health. It is safe for concurrent use.
+type Previewer struct {
 	Sources    Sources
 	Cluster    *cluster.Cluster
 	Store      kept.Store
-	Neighbours *neighbour.Directory
+	Neighbours *Directory
 	Now        func() time.Time
 	// Self is the running Fairlead, which an add-on may contain.
 	Self plan.Installation
 }
 
-// Look is the observed state of an add-on. Render and Hooks hold unmasked manifests, and so may contain
+// Preview is the observed state of an add-on. Render and Hooks hold unmasked manifests, and so may contain
 // secrets.
-type Look struct {
+type Preview struct {
 	Render kept.Render
 	// Commit is the commit of source.git that was read. It can be newer than that of a reused Render.
 	Commit string
@@ -104,13 +103,13 @@ type Look struct {
 }
 
 // ToDo reports whether a sync has work to do or is blocked.
-func (l *Look) ToDo() bool {
+func (l *Preview) ToDo() bool {
 	return l.Writes > 0 || len(l.Hooks) > 0 || l.Blocked != "" || l.Rollback.Revision > 0 || l.Held
 }
 
 // Look renders an add-on and plans its sync. During a rollback, it uses the stored render of the target revision
 // instead of rendering the source.
-func (l *Looker) Look(ctx context.Context, a *addons.Addon) (*Look, error) {
+func (l *Previewer) Look(ctx context.Context, a *addons.Addon) (*Preview, error) {
 	out, err := l.look(ctx, a, l.desired)
 
 	// A kind may have appeared between the render and the plan.
@@ -122,16 +121,16 @@ func (l *Looker) Look(ctx context.Context, a *addons.Addon) (*Look, error) {
 }
 
 // chooser returns the render that the cluster should match.
-type chooser func(ctx context.Context, a *addons.Addon, before *stored, out *Look) (source.Rendered, error)
+type chooser func(ctx context.Context, a *addons.Addon, before *stored, out *Preview) (source.Rendered, error)
 
-func (l *Looker) look(ctx context.Context, a *addons.Addon, choose chooser) (*Look, error) {
+func (l *Previewer) look(ctx context.Context, a *addons.Addon, choose chooser) (*Preview, error) {
 	ctx = account.With(ctx, a)
 	before, err := l.stored(ctx, a)
 	if err != nil {
 		return nil, err
 	}
-	out := &Look{Previous: before.inventoryDigest, Made: l.Now()}
-	p := &planning{Looker: l, addon: a, before: before, out: out}
+	out := &Preview{Previous: before.inventoryDigest, Made: l.Now()}
+	p := &planning{Previewer: l, addon: a, before: before, out: out}
 
 	p.rendered, err = choose(ctx, a, before, out)
 	if err != nil {
@@ -166,13 +165,13 @@ func (p *planning) failed(err error) error {
 
 // Inputs renders an add-on as Look does, but reads none of its objects. It returns a text that changes with the render
 // and the stored sets, and the objects that Look would compare.
-func (l *Looker) Inputs(ctx context.Context, a *addons.Addon) (inputs string, objects []manifest.ID, err error) {
+func (l *Previewer) Inputs(ctx context.Context, a *addons.Addon) (inputs string, objects []manifest.ID, err error) {
 	ctx = account.With(ctx, a)
 	before, err := l.stored(ctx, a)
 	if err != nil {
 		return "", nil, err
 	}
-	rendered, err := l.desired(ctx, a, before, &Look{})
+	rendered, err := l.desired(ctx, a, before, &Preview{})
 	if err != nil {
 		return "", nil, err
 	}
@@ -187,13 +186,13 @@ func (l *Looker) Inputs(ctx context.Context, a *addons.Addon) (inputs string, ob
 }
 
 // Planner returns a planner for the cluster.
-func (l *Looker) Planner() plan.Planner {
+func (l *Previewer) Planner() plan.Planner {
 	return plan.Planner{Client: l.Cluster.Dynamic, Mapper: l.Cluster.Mapper, Hash: l.Store.Hash, Self: l.Self}
 }
 
 // Request builds the plan.Request for an add-on. Planning and applying must both use it, so that the reviewed
 // plan is the one that is applied.
-func (l *Looker) Request(a *addons.Addon, render kept.Render, previous kept.Inventory, secrets [][]byte) plan.Request {
+func (l *Previewer) Request(a *addons.Addon, render kept.Render, previous kept.Inventory, secrets [][]byte) plan.Request {
 	r := plan.Request{
 		Addon: a.Name, Set: render.Set, Previous: previous, Secrets: secrets, Others: l.Neighbours.Of(a), Wants: l.Neighbours.Wants,
 		Adopt: a.Spec.Adopt, ProtectFrom: a.Spec.ProtectFrom, Prune: a.Spec.Prune, Ignore: a.Spec.IgnoreDifferences,

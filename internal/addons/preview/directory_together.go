@@ -1,4 +1,4 @@
-package neighbour
+package preview
 
 import (
 	"cmp"
@@ -30,7 +30,7 @@ func unappliedDefinitions(a *addons.Addon) plan.Taking {
 	}
 	return plan.Taking{Doubt: true, Note: fmt.Sprintf(
 		"it may be moving to %s, which changed with this add-on and which GitSync %s cannot apply; fix or delete the definition, or remove the annotation %s to prune now",
-		text.Head(strings.ReplaceAll(files, "\n", ", "), maxReason, "…"), a.Labels[addons.LabelGitSync], addons.AnnotationPruneWaitsFor)}
+		text.Head(strings.ReplaceAll(files, "\n", ", "), maxDirectoryReason, "…"), a.Labels[addons.LabelGitSync], addons.AnnotationPruneWaitsFor)}
 }
 
 // postponed reports whether an earlier sync already dropped the object from v.a and retained it. The time of that

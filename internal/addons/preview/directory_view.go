@@ -1,4 +1,4 @@
-package neighbour
+package preview
 
 import (
 	"cmp"
@@ -27,8 +27,8 @@ import (
 )
 
 const (
-	// maxReason bounds an error quoted in a note, in bytes.
-	maxReason = 256
+	// maxDirectoryReason bounds an error quoted in a note, in bytes.
+	maxDirectoryReason = 256
 	// renderBudget is the total time that one plan or sync may spend rendering other add-ons.
 	renderBudget = 10 * time.Second
 	// parallelRenders is the number of concurrent renders.
@@ -224,7 +224,7 @@ func (v *view) findTaker(ctx context.Context, all []*addons.Addon, id manifest.I
 		} else if objects.renderErr != nil {
 			doubt.Doubt, doubt.Slow = true, false
 			doubt.Note = fmt.Sprintf("the add-on %s may take it over, and cannot be rendered (fix, suspend or delete that add-on): %s",
-				b.Name, text.Head(objects.renderErr.Error(), maxReason, "…"))
+				b.Name, text.Head(objects.renderErr.Error(), maxDirectoryReason, "…"))
 		}
 	}
 	return doubt, nil

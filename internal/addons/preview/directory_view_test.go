@@ -1,4 +1,4 @@
-package neighbour_test
+package preview_test
 
 import (
 	"context"
@@ -16,7 +16,7 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/manifest"
 	"example.com/fairlead/internal/addons/plan"
-	"example.com/fairlead/internal/addons/preview/neighbour"
+	"example.com/fairlead/internal/addons/preview"
 	"example.com/fairlead/internal/addons/source"
 	"example.com/fairlead/internal/pkg/kube"
 )
@@ -49,13 +49,13 @@ func addonOf(name, branch string, change ...func(*addons.Addon)) *addons.Addon {
 	return a
 }
 
-func others(t *testing.T, s neighbour.Sources, others ...*addons.Addon) plan.Others {
+func others(t *testing.T, s preview.Renderer, others ...*addons.Addon) plan.Others {
 	t.Helper()
 	return othersOf(t, addonOf("shop", "main"), s, others...)
 }
 
 // othersOf returns the other add-ons as seen from me.
-func othersOf(t *testing.T, me *addons.Addon, s neighbour.Sources, others ...*addons.Addon) plan.Others {
+func othersOf(t *testing.T, me *addons.Addon, s preview.Renderer, others ...*addons.Addon) plan.Others {
 	t.Helper()
 	scheme, err := kube.Scheme()
 	if err != nil {
@@ -66,7 +66,7 @@ func othersOf(t *testing.T, me *addons.Addon, s neighbour.Sources, others ...*ad
 		b = b.WithObjects(o)
 	}
 	c := b.Build()
-	d := &neighbour.Directory{Live: c, Cache: c, Sources: s}
+	d := &preview.Directory{Live: c, Cache: c, Sources: s}
 	cached := me.DeepCopy()
 	cached.ManagedFields = nil
 	return d.Of(cached)

@@ -1,4 +1,4 @@
-package neighbour_test
+package preview_test
 
 import (
 	"errors"
