@@ -228,7 +228,7 @@ func (w *addonWorld) must(err error) {
 
 // fakeSources holds the manifests of each add-on by name. NS stands for the add-on's namespace.
 type fakeSources struct {
-	looktest.Plain
+	previewtest.Plain
 
 	mu     sync.Mutex
 	byName map[string]string

@@ -118,7 +118,7 @@ func (c *writeCounter) RoundTrip(r *http.Request) (*http.Response, error) {
 
 // fakeSource renders fixed manifests. NS stands for the test's namespace.
 type fakeSource struct {
-	looktest.Plain
+	previewtest.Plain
 
 	addon, ns string
 	manifests []string

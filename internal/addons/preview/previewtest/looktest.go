@@ -1,5 +1,5 @@
-// Package looktest helps tests to fake preview.Sources.
-package looktest
+// Package previewtest helps tests to fake preview.Sources.
+package previewtest
 
 import (
 	"context"
