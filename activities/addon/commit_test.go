@@ -12,7 +12,7 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/git"
 	"example.com/fairlead/internal/addons/preview"
-	"example.com/fairlead/internal/addons/promotion/rollout"
+	"example.com/fairlead/internal/addons/promotion"
 	"example.com/fairlead/internal/addons/source"
 	"example.com/fairlead/internal/pkg/testutil/gittest"
 	"example.com/fairlead/temporal/wire"
@@ -75,7 +75,7 @@ func (a *syncedAddon) sync(revision, outcome string, rollbackTo int32) {
 
 	a.activities.recordCommit(a.t.Context(), &a.Addon, old, now, in)
 	showCommit(&a.Addon, now)
-	rollout.RecordProvenance(&a.Addon, now, in.Ended.At)
+	promotion.RecordProvenance(&a.Addon, now, in.Ended.At)
 	a.Status = *now
 }
 

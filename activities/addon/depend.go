@@ -11,7 +11,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/addons/promotion/rollout"
+	"example.com/fairlead/internal/addons/promotion"
 	"example.com/fairlead/internal/pkg/text"
 	"example.com/fairlead/temporal/wire"
 )
@@ -119,7 +119,7 @@ func (a *Activities) awaitDependencyChanges(ctx context.Context, o *addons.Addon
 		message := "waits for " + d.Name + ", which has a change that is not applied yet"
 		if next {
 			out.Waits = cmp.Or(out.Waits, message)
-		} else if sync == nil || rollout.MayNeed(o, other, len(sync.Spec.Follow) > 0) {
+		} else if sync == nil || promotion.MayNeed(o, other, len(sync.Spec.Follow) > 0) {
 			out.WaitsForChange = cmp.Or(out.WaitsForChange, message+"; proceed without it with `fairlead addon sync "+o.Name+"`")
 		}
 	}

@@ -13,8 +13,8 @@ import (
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/git"
+	"example.com/fairlead/internal/addons/promotion"
 	"example.com/fairlead/internal/addons/promotion/follow"
-	"example.com/fairlead/internal/addons/promotion/rollout"
 	"example.com/fairlead/internal/addons/render/rendertest"
 	"example.com/fairlead/internal/addons/source"
 )
@@ -141,7 +141,7 @@ func TestRendersThatDifferOnlyInASecretGiveTheSameReport(t *testing.T) {
 			got.Render = want.Render // a keyed hash
 
 			if !cmp.Equal(want, got) {
-				differing := rollout.Decode(want.Records[0].Digests).SymmetricDifference(rollout.Decode(got.Records[0].Digests))
+				differing := promotion.Decode(want.Records[0].Digests).SymmetricDifference(promotion.Decode(got.Records[0].Digests))
 				t.Errorf("%s: the report for %q differs in %d digests, want none", name, password, len(differing))
 			}
 		}
@@ -158,11 +158,11 @@ func TestUpgradeRemovesOnlyTheDigestsThatSecretsInfluenced(t *testing.T) {
 
 	// Release 0.6.0 recorded the field as it does without a secret input.
 	w.useChart("plain", strings.ReplaceAll(template, "INPUT", ".Values.password"), false)
-	old := rollout.Decode(w.report("").Records[0].Digests)
+	old := promotion.Decode(w.report("").Records[0].Digests)
 
 	w.useChart("secret", strings.ReplaceAll(template, "INPUT", ".Values.db.password"), true)
 	current := w.report("pass/word")
-	clean := rollout.Decode(current.Records[0].Digests)
+	clean := promotion.Decode(current.Records[0].Digests)
 
 	leaked := sets.List(old.Difference(clean))
 	if len(leaked) != 1 {
@@ -170,12 +170,12 @@ func TestUpgradeRemovesOnlyTheDigestsThatSecretsInfluenced(t *testing.T) {
 	}
 
 	// An earlier version had another password, and a public value that failed.
-	const failed, dropped = rollout.Digest(1), rollout.Digest(2)
+	const failed, dropped = promotion.Digest(1), promotion.Digest(2)
 
-	history := func(earlier, latest, rejected rollout.Content) *addons.ContentHistory {
-		h := &addons.ContentHistory{Render: current.Render, ObservedGeneration: current.ObservedGeneration, Rejected: rollout.Encode(rejected)}
-		rollout.Append(h, earlier, time.Unix(1000, 0))
-		rollout.Append(h, latest, time.Unix(2000, 0))
+	history := func(earlier, latest, rejected promotion.Content) *addons.ContentHistory {
+		h := &addons.ContentHistory{Render: current.Render, ObservedGeneration: current.ObservedGeneration, Rejected: promotion.Encode(rejected)}
+		promotion.Append(h, earlier, time.Unix(1000, 0))
+		promotion.Append(h, latest, time.Unix(2000, 0))
 		h.Records[0].Failed = true
 		h.Records[1].HealthySeconds = 60
 

@@ -12,9 +12,9 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/attribution"
 	"example.com/fairlead/internal/addons/preview"
+	"example.com/fairlead/internal/addons/promotion"
 	"example.com/fairlead/internal/addons/promotion/follow"
 	"example.com/fairlead/internal/addons/promotion/follow/gate"
-	"example.com/fairlead/internal/addons/promotion/rollout"
 	"example.com/fairlead/internal/addons/source"
 	"example.com/fairlead/internal/pkg/kube"
 	"example.com/fairlead/internal/pkg/text"
@@ -135,12 +135,12 @@ func (a *Activities) holdsOf(ctx context.Context, o *addons.Addon, subject wire.
 // recordImposed records on o the holds of its GitSync, which can change without a write of the definition.
 func (a *Activities) recordImposed(ctx context.Context, o *addons.Addon) error {
 	sync, err := a.gate().GitSync(ctx, o)
-	if sync == nil || rollout.ImposedHoldsRecorded(o, sync) {
+	if sync == nil || promotion.ImposedHoldsRecorded(o, sync) {
 		return err
 	}
 	marked := o.DeepCopy()
 
-	return a.patch(ctx, marked, "record the holds of", func() { rollout.RecordImposedHolds(marked, sync) })
+	return a.patch(ctx, marked, "record the holds of", func() { promotion.RecordImposedHolds(marked, sync) })
 }
 
 // checkHolds fills in the current holds of the plan that subject describes. poll is when to check again.
@@ -179,7 +179,7 @@ func (a *Activities) checkHolds(ctx context.Context, o *addons.Addon, subject wi
 
 	// o may come from a cache that lacks the newest rejections.
 	o = o.DeepCopy()
-	rollout.RejectionsOf(latest).Record(o)
+	promotion.RejectionsOf(latest).Record(o)
 
 	followed := g.Follow(ctx, o, sync, follow.Plan{Revision: subject.Revision, Commit: subject.Commit, Render: subject.Render})
 	holds.Follow = wireHold(followed.Hold)
@@ -190,7 +190,7 @@ func (a *Activities) checkHolds(ctx context.Context, o *addons.Addon, subject wi
 }
 
 // recordRejections stores on o what the followed clusters have rejected.
-func (a *Activities) recordRejections(ctx context.Context, o *addons.Addon, rejections rollout.Rejections) error {
+func (a *Activities) recordRejections(ctx context.Context, o *addons.Addon, rejections promotion.Rejections) error {
 	if rejections.RecordedOn(o) {
 		return nil
 	}
@@ -209,11 +209,11 @@ func (a *Activities) recordRejections(ctx context.Context, o *addons.Addon, reje
 // endRejections removes the rejections of an add-on that has no pending edit, because each was reverted or applied. No hold
 // is checked then, so they would otherwise count against the same edit in a later commit.
 func (a *Activities) endRejections(ctx context.Context, o *addons.Addon, phase string) error {
-	if phase != wire.AddonSynced || o.Annotations[rollout.AnnotationRejections] == "" {
+	if phase != wire.AddonSynced || o.Annotations[promotion.AnnotationRejections] == "" {
 		return nil
 	}
 
-	return a.patch(ctx, o, "end the rejections of", func() { delete(o.Annotations, rollout.AnnotationRejections) })
+	return a.patch(ctx, o, "end the rejections of", func() { delete(o.Annotations, promotion.AnnotationRejections) })
 }
 
 // noteNewer adds to the holds of a plan that it is not for the newest commit, if so.
@@ -234,7 +234,7 @@ func noteNewer(holds *wire.AddonHolds, o *addons.Addon) {
 // freeze returns the hold of a freeze. It trusts a watch that shows none, because every step that writes calls
 // refuseIfFrozen.
 func (a *Activities) freeze(ctx context.Context) (gate.Hold, error) {
-	if version, known := a.Values.version("configmaps", rollout.FreezeName); known && version == "" {
+	if version, known := a.Values.version("configmaps", promotion.FreezeName); known && version == "" {
 		return gate.Hold{}, nil
 	}
 	return a.gate().Freeze(ctx)

@@ -12,7 +12,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/addons/promotion/rollout"
+	"example.com/fairlead/internal/addons/promotion"
 	"example.com/fairlead/internal/addons/state/contested"
 	"example.com/fairlead/internal/pkg/kube"
 	"example.com/fairlead/internal/pkg/kube/unreadable"
@@ -85,7 +85,7 @@ func (a *Activities) publish(ctx context.Context, o *addons.Addon, in wire.Addon
 		a.recordCommit(ctx, o, old, &status, in)
 	}
 	showCommit(o, &status)
-	rollout.RecordProvenance(o, &status, a.Now())
+	promotion.RecordProvenance(o, &status, a.Now())
 	a.recordForFollowers(ctx, o, &status, in.Render)
 
 	if err := a.recordUnrun(ctx, o, &status); err != nil {

@@ -15,7 +15,7 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/deploy/local/localtest"
 	"example.com/fairlead/internal/addons/preview"
-	"example.com/fairlead/internal/addons/promotion/rollout"
+	"example.com/fairlead/internal/addons/promotion"
 	"example.com/fairlead/internal/pkg/kube"
 )
 
@@ -38,7 +38,7 @@ func TestWatchWaitsSignalsByFieldsAndIgnoresStatusMessages(t *testing.T) {
 			a.Status.Hold = &addons.Hold{Reason: addons.HoldWindow, Message: "other words", Until: &opens}
 		})
 		cluster := fake.NewClientBuilder().WithScheme(scheme).WithObjects(nightly).Build()
-		freeze := rollout.FreezeSwitch{Client: cluster, Namespace: "system"}
+		freeze := promotion.FreezeSwitch{Client: cluster, Namespace: "system"}
 		setFreeze := func(reason string) {
 			_, err := freeze.Set(t.Context(), reason, "ann")
 			must(err)

@@ -13,7 +13,7 @@ import (
 	"example.com/fairlead/activities/addon"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/deploy/local/localtest"
-	"example.com/fairlead/internal/addons/promotion/rollout"
+	"example.com/fairlead/internal/addons/promotion"
 	"example.com/fairlead/internal/addons/storage/setstore"
 	"example.com/fairlead/internal/pkg/testutil/eventually"
 	"example.com/fairlead/temporal/outcome"
@@ -128,7 +128,7 @@ func TestFreezeThatTheWatchMissedStopsTheApply(t *testing.T) {
 	stop()
 	running.Wait()
 
-	_, err := rollout.FreezeSwitch{Client: w.admin, Namespace: w.ns}.Set(t.Context(), "incident", "ann")
+	_, err := promotion.FreezeSwitch{Client: w.admin, Namespace: w.ns}.Set(t.Context(), "incident", "ann")
 	w.must(err)
 	p := w.preview()
 	w.beginSync(p)
@@ -141,7 +141,7 @@ func TestFreezeThatTheWatchMissedStopsTheApply(t *testing.T) {
 type noConfigMaps struct{ client.Client }
 
 func (c noConfigMaps) Get(ctx context.Context, key client.ObjectKey, o client.Object, options ...client.GetOption) error {
-	if key.Name == rollout.FreezeName {
+	if key.Name == promotion.FreezeName {
 		return errors.New("unavailable")
 	}
 	return c.Client.Get(ctx, key, o, options...)

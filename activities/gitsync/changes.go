@@ -13,8 +13,8 @@ import (
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/git"
+	"example.com/fairlead/internal/addons/promotion"
 	"example.com/fairlead/internal/addons/promotion/follow"
-	"example.com/fairlead/internal/addons/promotion/rollout"
 )
 
 // maxChanges is how far back an add-on's changes are read. maxSkipped bounds addons.AnnotationSkipped.
@@ -56,7 +56,7 @@ func sourceBranch(repo *git.Repo, tip string, spec addons.AddonSpec) branch {
 }
 
 // content returns the content in a commit, or nil if its definition is not valid. resolved is as for follow.ChartOf.
-func (b branch) content(ctx context.Context, files fs.FS, resolved string) rollout.Content {
+func (b branch) content(ctx context.Context, files fs.FS, resolved string) promotion.Content {
 	spec, source, valid := b.read(files)
 	if !valid {
 		return nil
@@ -73,7 +73,7 @@ func (p *plan) changes(ctx context.Context, b branch, visit func(change) bool) e
 		cached, _ := p.digests.Get(key)
 		sum, ok := cached.(string)
 		if !ok {
-			sum = fmt.Sprintf("%x", sha256.Sum256([]byte(rollout.Encode(b.content(ctx, files, "")))))
+			sum = fmt.Sprintf("%x", sha256.Sum256([]byte(promotion.Encode(b.content(ctx, files, "")))))
 		}
 		if ctx.Err() == nil {
 			p.digests.Add(key, sum)
@@ -120,8 +120,8 @@ func (p *plan) noteSkipped(ctx context.Context) {
 
 func (p *plan) skippedInputs(ctx context.Context, a *addons.Addon) string {
 	h, b := a.Status.Content, p.definitions(a)
-	previous := rollout.Decode(h.Records[len(h.Records)-1].Digests)
-	var between rollout.Content
+	previous := promotion.Decode(h.Records[len(h.Records)-1].Digests)
+	var between promotion.Content
 	reached := false
 	_ = p.changes(ctx, b, func(c change) bool { // after an error, reached is false
 		content := b.content(ctx, c.files, h.Chart)
@@ -132,5 +132,5 @@ func (p *plan) skippedInputs(ctx context.Context, a *addons.Addon) string {
 	if !reached || len(skipped) > maxSkipped {
 		return ""
 	}
-	return rollout.Encode(skipped)
+	return promotion.Encode(skipped)
 }

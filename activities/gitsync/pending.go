@@ -14,8 +14,8 @@ import (
 	"example.com/fairlead/internal/addons/attribution"
 	"example.com/fairlead/internal/addons/checkout"
 	"example.com/fairlead/internal/addons/git"
+	"example.com/fairlead/internal/addons/promotion"
 	"example.com/fairlead/internal/addons/promotion/follow"
-	"example.com/fairlead/internal/addons/promotion/rollout"
 )
 
 // This file keeps a GitSync from releasing a change that waits.
@@ -35,7 +35,7 @@ func (p *plan) postponeMove(r removal) (bool, error) {
 			continue
 		}
 
-		if g := p.otherReader(u.Path); g != nil && rollout.BypassesHolds(g, r.addon) {
+		if g := p.otherReader(u.Path); g != nil && promotion.BypassesHolds(g, r.addon) {
 			p.retained = append(p.retained, addons.InvalidFile{File: u.Path, Addon: u.Name, Message: bypassError(u.Path, r.addon, g).Error()})
 			return true, nil
 		}
@@ -61,7 +61,7 @@ func rolledBackByPerson(a *addons.Addon) bool {
 	return false
 }
 
-// changesOnlyVariables returns the value of rollout.AnnotationVariablesOnly for an Addon that gets the definition f.
+// changesOnlyVariables returns the value of promotion.AnnotationVariablesOnly for an Addon that gets the definition f.
 func (p *plan) changesOnlyVariables(ctx context.Context, f *checkout.File, a *addons.Addon) (string, error) {
 	if !f.NeedsCluster() || !rolledBackByPerson(a) {
 		return "", nil
@@ -83,7 +83,7 @@ func (p *plan) changesOnlyVariables(ctx context.Context, f *checkout.File, a *ad
 		from, _ := follow.Inputs(ctx, &spec, "", p.source.OwnFiles(p.sync, &spec, files)) // the caller notices if ctx has ended
 		source, _ := json.Marshal(spec.Source)                                            // the spec was decoded from JSON
 
-		return string(source) + rollout.Encode(sets.KeySet(from.Inputs))
+		return string(source) + promotion.Encode(sets.KeySet(from.Inputs))
 	}
 
 	spec, _ := follow.Definition(files, a, p.sync)
@@ -92,7 +92,7 @@ func (p *plan) changesOnlyVariables(ctx context.Context, f *checkout.File, a *ad
 	// The new text with the earlier variables shows what the definition and its files have changed.
 	switch edited := f.In(p.tip.Clusters(files), p.tip.Cluster); {
 	case identify(f.Definition.Spec, p.tip.FS) == was: // as for a suspension
-		return a.Annotations[rollout.AnnotationVariablesOnly], ctx.Err()
+		return a.Annotations[promotion.AnnotationVariablesOnly], ctx.Err()
 	case edited.Err == nil && identify(edited.Definition.Spec, p.tip.FS) == was:
 		return "true", ctx.Err()
 	}

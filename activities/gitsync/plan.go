@@ -17,8 +17,8 @@ import (
 	"example.com/fairlead/internal/addons/checkout"
 	"example.com/fairlead/internal/addons/definition"
 	"example.com/fairlead/internal/addons/git"
+	"example.com/fairlead/internal/addons/promotion"
 	"example.com/fairlead/internal/addons/promotion/follow"
-	"example.com/fairlead/internal/addons/promotion/rollout"
 	"example.com/fairlead/internal/pkg/fetch"
 	"example.com/fairlead/internal/pkg/kube/unreadable"
 )
@@ -46,7 +46,7 @@ type plan struct {
 	// It searches the whole commit on first use.
 	findUnread func() ([]checkout.Unread, error)
 	// followed returns the reports of the followed clusters. It asks them on first use.
-	followed func() ([]rollout.Report, error)
+	followed func() ([]promotion.Report, error)
 	// predictor renders the commits that wait for those clusters.
 	predictor follow.Predictor
 
@@ -65,8 +65,8 @@ type plan struct {
 	// reverts are the Addons that are being uninstalled although their definition has been restored. Their
 	// uninstall must be stopped.
 	reverts []*addons.Addon
-	// unsoaked has the new values of rollout.AnnotationUnsoaked, by the name of the Addon.
-	unsoaked map[string]rollout.Rejections
+	// unsoaked has the new values of promotion.AnnotationUnsoaked, by the name of the Addon.
+	unsoaked map[string]promotion.Rejections
 
 	// applied, removed and reverted name the writes, removals and reverts that succeeded.
 	applied, removed, reverted []string
@@ -99,7 +99,7 @@ type write struct {
 	superseded string
 	// suspension is the value of attribution.SuspensionAnnotation. If it is "", the annotation is left as it is.
 	suspension string
-	// variablesOnly is the value of rollout.AnnotationVariablesOnly, or "".
+	// variablesOnly is the value of promotion.AnnotationVariablesOnly, or "".
 	variablesOnly string
 	// tips is the value of annotationTips. If it is "", the annotation is left as it is.
 	tips string
@@ -111,7 +111,7 @@ func (a *Activities) planFrom(ctx context.Context, g *addons.GitSync, all []addo
 	p := &plan{sync: g, source: a.source, digests: a.digests, now: a.Clock.Now(), clusterName: a.ClusterName}
 	p.existing, p.syncs, p.revisions = map[string]*addons.Addon{}, map[string]*addons.GitSync{}, map[string]string{}
 	p.followed = a.followedReports(ctx, p)
-	p.unsoaked = map[string]rollout.Rejections{}
+	p.unsoaked = map[string]promotion.Rejections{}
 	p.predictor = follow.Predictor{Reader: follow.Reader{Sources: a.Sources, Store: a.Store}, Cache: a.predictions}
 	var syncs addons.GitSyncList
 	if err := a.client.List(ctx, &syncs); err != nil {
@@ -211,7 +211,7 @@ func (p *plan) admit(f *checkout.File, current *addons.Addon) error {
 			return fmt.Errorf("%s: Addon %s exists and was not created from git; to hand it over, label it %s=true", f.Path, f.Name, addons.LabelGitOps)
 		case owner != p.sync.Name && p.syncs[owner] != nil:
 			return fmt.Errorf("%s: Addon %s is managed by GitSync %s", f.Path, f.Name, owner)
-		case owner != p.sync.Name && rollout.BypassesHolds(p.sync, current):
+		case owner != p.sync.Name && promotion.BypassesHolds(p.sync, current):
 			return bypassError(f.Path, current, p.sync)
 		case unreadable.Is(current) && current.DeletionTimestamp.IsZero():
 			return fmt.Errorf("%s: Addon %s: %w", f.Path, f.Name, unreadable.Err(current))
@@ -277,13 +277,13 @@ func (p *plan) merge(w write, base *addons.Addon) *addons.Addon {
 	metav1.SetMetaDataLabel(&a.ObjectMeta, addons.LabelGitSync, p.sync.Name)
 	metav1.SetMetaDataAnnotation(&a.ObjectMeta, addons.AnnotationSource, w.file+"@"+w.commit)
 	if _, first := base.DefinedIn(); first != "" && p.owns(base) {
-		a.Annotations[addons.AnnotationPrevious] = first + ".." + rollout.LastCommit(p.sync, base)
+		a.Annotations[addons.AnnotationPrevious] = first + ".." + promotion.LastCommit(p.sync, base)
 	}
 	a.Annotations[addons.AnnotationCommitAuthor], a.Annotations[addons.AnnotationCommitSubject] = truncateLine(w.summary.Author), truncateLine(w.summary.Subject)
 	for key, value := range map[string]string{
 		annotationPin: w.pin, attribution.Annotation: w.changedBy, addons.AnnotationUnchangedSince: w.unchangedSince,
 		addons.AnnotationNewerWaits: w.newerWaits, addons.AnnotationSkipped: w.skipped, attribution.SupersededAnnotation: w.superseded,
-		rollout.AnnotationVariablesOnly: w.variablesOnly,
+		promotion.AnnotationVariablesOnly: w.variablesOnly,
 	} {
 		a.Annotations[key] = value
 		if value == "" {
@@ -300,8 +300,8 @@ func (p *plan) merge(w write, base *addons.Addon) *addons.Addon {
 		a.Annotations[follow.AnnotationRenamedFrom] = was
 	}
 
-	rollout.RecordImposedHolds(a, p.sync)
-	rollout.RecordDroppedDependencies(a, base)
+	promotion.RecordImposedHolds(a, p.sync)
+	promotion.RecordDroppedDependencies(a, base)
 	if w.suspension != "" {
 		a.Annotations[attribution.SuspensionAnnotation] = w.suspension
 	}

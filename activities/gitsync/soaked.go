@@ -12,8 +12,8 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/checkout"
 	"example.com/fairlead/internal/addons/git"
+	"example.com/fairlead/internal/addons/promotion"
 	"example.com/fairlead/internal/addons/promotion/follow"
-	"example.com/fairlead/internal/addons/promotion/rollout"
 	pipeline "example.com/fairlead/internal/addons/source"
 )
 
@@ -27,7 +27,7 @@ var (
 type candidate struct {
 	write
 
-	change rollout.Change
+	change promotion.Change
 	source follow.Source
 	// wasTip is false if the content may have existed only inside a push.
 	wasTip bool
@@ -43,9 +43,9 @@ type search struct {
 
 	newest  write
 	sources *pipeline.Sources
-	reports []rollout.Report
+	reports []promotion.Report
 	// state describes the Addon. floor is the index in state.Seen of the last content that it attempted, or -1.
-	state rollout.Change
+	state promotion.Change
 	floor int
 	// tips has the abbreviated commits that a cluster has seen as a branch's tip. passedTips is annotationTips.
 	tips       sets.Set[string]
@@ -142,7 +142,7 @@ func (s *search) run(ctx context.Context) (write, error) {
 }
 
 // earlier searches the branch that the source follows, if it does, and then that of the definitions.
-func (s *search) earlier(ctx context.Context, tip rollout.Change) (*write, error) {
+func (s *search) earlier(ctx context.Context, tip promotion.Change) (*write, error) {
 	if tip.SourceCommit != "" && !tip.Pinned {
 		repo, err := s.sources.Repository(ctx, &addons.Addon{Spec: s.newest.spec})
 		if err != nil {
@@ -157,13 +157,13 @@ func (s *search) earlier(ctx context.Context, tip rollout.Change) (*write, error
 }
 
 // newestOn returns the write for the newest change on a branch that may go ahead, or nil.
-func (s *search) newestOn(ctx context.Context, b branch, tip rollout.Change, at func(context.Context, change) (write, error)) (*write, error) {
+func (s *search) newestOn(ctx context.Context, b branch, tip promotion.Change, at func(context.Context, change) (write, error)) (*write, error) {
 	candidates, reached, err := s.candidates(ctx, b, at)
-	newer := []rollout.Content{sets.KeySet(tip.Inputs)}
+	newer := []promotion.Content{sets.KeySet(tip.Inputs)}
 	for _, c := range candidates {
 		content := sets.KeySet(c.change.Inputs)
 		// If the floor is not on the branch, as after a force push, only the Addon's own history shows what is later.
-		later := reached || slices.ContainsFunc(s.state.Seen[s.floor+1:], func(v rollout.Version) bool { return v.Content.Equal(content) })
+		later := reached || slices.ContainsFunc(s.state.Seen[s.floor+1:], func(v promotion.Version) bool { return v.Content.Equal(content) })
 		if later && c.wasTip && !content.Equal(newer[0]) {
 			c.change.Newer = newer
 			c.change.Newest = tip.Rendered
@@ -281,21 +281,21 @@ func (s *search) mayRead(spec *addons.AddonSpec) bool {
 }
 
 // isCurrent reports whether the Addon already has the content of a change.
-func (s *search) isCurrent(c rollout.Change) bool {
+func (s *search) isCurrent(c promotion.Change) bool {
 	return len(c.Seen) > 0 && c.Seen[len(c.Seen)-1].Content.Equal(sets.KeySet(c.Inputs))
 }
 
 // rendered returns a candidate's change with its rendered fields, so that the Addon's hold comes to the same verdict.
-func (s *search) rendered(ctx context.Context, c candidate) rollout.Change {
+func (s *search) rendered(ctx context.Context, c candidate) promotion.Change {
 	c.change.Rendered = s.predictor.Predict(ctx, c.current, c.spec, c.source)
 	return c.change
 }
 
 // waits returns what a change waits for in the first cluster that holds it, or "".
-func (s *search) waits(ctx context.Context, c rollout.Change) (string, error) {
+func (s *search) waits(ctx context.Context, c promotion.Change) (string, error) {
 	repos := follow.Git(s.sources, &addons.Addon{Spec: s.newest.spec}, s.sync, c)
 	for i, cluster := range s.sync.Spec.Follow {
-		v, err := rollout.NewJudge(s.sync, cluster.Name, s.reports[i], repos).Verdict(ctx, c)
+		v, err := promotion.NewJudge(s.sync, cluster.Name, s.reports[i], repos).Verdict(ctx, c)
 		if v.Waits != "" || err != nil {
 			return v.Waits, err
 		}

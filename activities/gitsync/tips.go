@@ -9,7 +9,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/addons/promotion/rollout"
+	"example.com/fairlead/internal/addons/promotion"
 )
 
 // This file finds the commits that a cluster has seen as the tip of a branch. Git does not record them, and any other
@@ -62,9 +62,9 @@ func (s *search) firstTip(ctx context.Context, b branch, c change) (first string
 
 // wasGiven reports whether the Addon got this content from a tip. That tip is unknown if it was on the source's branch,
 // and is gone after a force push.
-func (s *search) wasGiven(content rollout.Content) bool {
+func (s *search) wasGiven(content promotion.Content) bool {
 	// A record without a commit stands for commits that were skipped.
-	return slices.ContainsFunc(s.state.Seen, func(v rollout.Version) bool { return v.Commit != "" && v.Content.Equal(content) })
+	return slices.ContainsFunc(s.state.Seen, func(v promotion.Version) bool { return v.Commit != "" && v.Content.Equal(content) })
 }
 
 // recordsTip reports whether w must be written even if it changes nothing else.

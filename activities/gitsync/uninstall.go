@@ -9,8 +9,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/addons/promotion"
 	"example.com/fairlead/internal/addons/promotion/follow"
-	"example.com/fairlead/internal/addons/promotion/rollout"
 	"example.com/fairlead/internal/addons/request/remove"
 )
 
@@ -29,7 +29,7 @@ func (p *plan) holdUninstalls(ctx context.Context) {
 	var ready []removal
 
 	for _, r := range p.removals {
-		approved := r.uninstalls() && r.addon.Annotations[rollout.UninstallApprovedAnnotation] == r.commit
+		approved := r.uninstalls() && r.addon.Annotations[promotion.UninstallApprovedAnnotation] == r.commit
 		if approved {
 			r.author = cmp.Or(r.addon.Annotations[remove.AnnotationBy], r.author)
 		}
@@ -82,20 +82,20 @@ func (p *plan) heldUninstall(r removal) addons.HeldUninstall {
 }
 
 // judgeUninstall returns the first reason to wait, or else what the followed clusters could not vouch for.
-func (p *plan) judgeUninstall(ctx context.Context, a *addons.Addon, held addons.HeldUninstall) rollout.Verdict {
+func (p *plan) judgeUninstall(ctx context.Context, a *addons.Addon, held addons.HeldUninstall) promotion.Verdict {
 	// On a protected branch, a pause is the only quick way to stop an uninstall.
 	if a.Annotations[addons.AnnotationPaused] == "true" {
-		return rollout.Verdict{Waits: "the add-on is paused in this cluster"}
+		return promotion.Verdict{Waits: "the add-on is paused in this cluster"}
 	}
 
 	reports, err := p.followed()
 	if err != nil {
-		return rollout.Verdict{Waits: "a followed cluster is unreachable: " + err.Error()}
+		return promotion.Verdict{Waits: "a followed cluster is unreachable: " + err.Error()}
 	}
 
-	c := rollout.Change{
+	c := promotion.Change{
 		Addon: a.Name, FirstCommit: held.Commit, LastCommit: p.tip.Commit, Branch: p.tip.Branch, Now: p.now,
-		Seen: []rollout.Version{{ContentRecord: addons.ContentRecord{At: held.Since}}},
+		Seen: []promotion.Version{{ContentRecord: addons.ContentRecord{At: held.Since}}},
 	}
 	repos := follow.Git(p.openSources(), a, p.sync, c)
 	successors := slices.DeleteFunc(slices.Clone(held.With), func(name string) bool {
@@ -106,7 +106,7 @@ func (p *plan) judgeUninstall(ctx context.Context, a *addons.Addon, held addons.
 
 	for i, cluster := range p.sync.Spec.Follow {
 		// An error leaves a verdict that waits, and the next poll tries again.
-		v, _ := rollout.NewJudge(p.sync, cluster.Name, reports[i], repos).Uninstall(ctx, c, successors)
+		v, _ := promotion.NewJudge(p.sync, cluster.Name, reports[i], repos).Uninstall(ctx, c, successors)
 		if v.Waits != "" {
 			return v
 		}
@@ -118,11 +118,11 @@ func (p *plan) judgeUninstall(ctx context.Context, a *addons.Addon, held addons.
 
 	for _, name := range held.With {
 		if p.awaitsFollowed(name, held.Since) {
-			return rollout.Verdict{Waits: "the change of " + name + ", which arrived with it, has not been released"}
+			return promotion.Verdict{Waits: "the change of " + name + ", which arrived with it, has not been released"}
 		}
 	}
 
-	return rollout.Verdict{Note: strings.Join(notes, "; ")}
+	return promotion.Verdict{Note: strings.Join(notes, "; ")}
 }
 
 // awaitsFollowed reports whether the followed clusters may still hold the change that an add-on got at the given time.

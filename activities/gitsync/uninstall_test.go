@@ -6,7 +6,7 @@ import (
 	"net/http/httptest"
 	"testing"
 
-	"example.com/fairlead/internal/addons/promotion/rollout"
+	"example.com/fairlead/internal/addons/promotion"
 )
 
 // newFollower returns a fixture with the add-ons a, b and c, whose followed cluster releases nothing.
@@ -77,7 +77,7 @@ func TestAPauseHoldsAnUninstallUnlessAPersonApprovesIt(t *testing.T) {
 	held := w.sync("Synced").HeldUninstalls[0]
 	contains(t, held.Message, "paused in this cluster")
 
-	w.patch(w.addon("a"), fmt.Sprintf(`{"metadata":{"annotations":{%q:%q}}}`, rollout.UninstallApprovedAnnotation, held.Commit))
+	w.patch(w.addon("a"), fmt.Sprintf(`{"metadata":{"annotations":{%q:%q}}}`, promotion.UninstallApprovedAnnotation, held.Commit))
 	w.sync("Synced")
 	equal(t, w.deletionState("a"), "uninstalled")
 }

@@ -11,15 +11,15 @@ import (
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/checkout"
+	"example.com/fairlead/internal/addons/promotion"
 	"example.com/fairlead/internal/addons/promotion/follow"
-	"example.com/fairlead/internal/addons/promotion/rollout"
 	"example.com/fairlead/internal/pkg/kube"
 )
 
 // followedReports returns a function that asks the followed clusters for their reports on its first call.
-func (a *Activities) followedReports(ctx context.Context, p *plan) func() ([]rollout.Report, error) {
-	return sync.OnceValues(func() (reports []rollout.Report, _ error) {
-		remote := rollout.Remote{Secrets: a.source.Secrets, Namespace: a.source.Namespace}
+func (a *Activities) followedReports(ctx context.Context, p *plan) func() ([]promotion.Report, error) {
+	return sync.OnceValues(func() (reports []promotion.Report, _ error) {
+		remote := promotion.Remote{Secrets: a.source.Secrets, Namespace: a.source.Namespace}
 		for _, cluster := range p.sync.Spec.Follow {
 			report, err := remote.Report(ctx, cluster, "")
 			if err != nil {
@@ -37,14 +37,14 @@ func (a *Activities) followedReports(ctx context.Context, p *plan) func() ([]rol
 // Pinning only chooses the version. The Addon's hold decides whether it may be applied, even if the range remains.
 func (p *plan) pinVersion(w *write) {
 	helm := w.spec.Source.Helm
-	versions, isRange := rollout.RangeOf(helm)
+	versions, isRange := promotion.RangeOf(helm)
 	if !isRange || len(p.sync.Spec.Follow) == 0 {
 		return
 	}
 	var running, pinned string
 	if w.current != nil && w.current.Spec.Source.Helm != nil {
 		running = w.current.Status.Summarize().Running
-		if _, unpinned := rollout.RangeOf(w.current.Spec.Source.Helm); !unpinned {
+		if _, unpinned := promotion.RangeOf(w.current.Spec.Source.Helm); !unpinned {
 			pinned = w.current.Spec.Source.Helm.Version
 		}
 	}
@@ -66,10 +66,10 @@ func (p *plan) planUnsoaked(ctx context.Context, f *checkout.File, current *addo
 		return
 	}
 
-	recorded := rollout.UnsoakedOf(current)
-	next := rollout.Rejections{}
+	recorded := promotion.UnsoakedOf(current)
+	next := promotion.Rejections{}
 
-	if _, isRange := rollout.RangeOf(f.Definition.Spec.Source.Helm); isRange && f.NeedsCluster() {
+	if _, isRange := promotion.RangeOf(f.Definition.Spec.Source.Helm); isRange && f.NeedsCluster() {
 		reports, err := p.followed()
 		if err != nil {
 			return
@@ -78,7 +78,7 @@ func (p *plan) planUnsoaked(ctx context.Context, f *checkout.File, current *addo
 		from, _ := follow.Inputs(ctx, &f.Definition.Spec, "", nil) // it reads no files
 
 		for i, cluster := range p.sync.Spec.Follow {
-			versions, known := rollout.NewJudge(p.sync, cluster.Name, reports[i], nil).UnsoakedVersions(f.Name, from.Inputs)
+			versions, known := promotion.NewJudge(p.sync, cluster.Name, reports[i], nil).UnsoakedVersions(f.Name, from.Inputs)
 			if !known {
 				versions = recorded[cluster.Name]
 			}
@@ -87,12 +87,12 @@ func (p *plan) planUnsoaked(ctx context.Context, f *checkout.File, current *addo
 		}
 	}
 
-	if !maps.EqualFunc(next, recorded, rollout.Content.Equal) {
+	if !maps.EqualFunc(next, recorded, promotion.Content.Equal) {
 		p.unsoaked[f.Name] = next
 	}
 }
 
-// recordUnsoaked maintains rollout.AnnotationUnsoaked. It is not part of a write, which would move the Addon to a new commit.
+// recordUnsoaked maintains promotion.AnnotationUnsoaked. It is not part of a write, which would move the Addon to a new commit.
 func (a *Activities) recordUnsoaked(ctx context.Context, p *plan) {
 	for name, versions := range p.unsoaked {
 		next := p.existing[name].DeepCopy()
@@ -100,7 +100,7 @@ func (a *Activities) recordUnsoaked(ctx context.Context, p *plan) {
 
 		if err := a.client.Patch(ctx, next, client.MergeFrom(p.existing[name]), kube.FieldOwner); client.IgnoreNotFound(err) != nil {
 			p.reason = reasonApplyFailed
-			p.err = fmt.Errorf("update the annotation %s of Addon %s: %w", rollout.AnnotationUnsoaked, name, err)
+			p.err = fmt.Errorf("update the annotation %s of Addon %s: %w", promotion.AnnotationUnsoaked, name, err)
 		}
 	}
 }

@@ -11,7 +11,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/addons/promotion/rollout"
+	"example.com/fairlead/internal/addons/promotion"
 	"example.com/fairlead/internal/addons/storage/setstore"
 	"example.com/fairlead/internal/pkg/kube"
 	"example.com/fairlead/internal/pkg/kube/origin"
@@ -31,7 +31,7 @@ func collect(ctx context.Context, c client.Reader, system string) (f *file, dang
 		return nil, nil, err
 	}
 	referenced := references(f.Objects, system)
-	referenced[id{kindConfigMap, system, rollout.FreezeName}] = true // a restore must not end a freeze
+	referenced[id{kindConfigMap, system, promotion.FreezeName}] = true // a restore must not end a freeze
 
 	if err := addSettings(ctx, c, referenced); err != nil {
 		return nil, nil, err

@@ -13,7 +13,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/addons/promotion/rollout"
+	"example.com/fairlead/internal/addons/promotion"
 	"example.com/fairlead/internal/addons/storage/setstore"
 	"example.com/fairlead/internal/pkg/kube"
 	"example.com/fairlead/internal/pkg/kube/origin"
@@ -164,7 +164,7 @@ func (p *plan) compare() {
 		switch {
 		case p.replacedByPool(o):
 			p.superseded = append(p.superseded, o)
-		case idOf(o) == id{kindConfigMap, p.SystemNamespace, rollout.FreezeName}:
+		case idOf(o) == id{kindConfigMap, p.SystemNamespace, promotion.FreezeName}:
 			p.restoreFreeze(o, live)
 		case live == nil:
 			p.create = append(p.create, o)

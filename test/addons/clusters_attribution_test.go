@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/addons/promotion/rollout"
+	"example.com/fairlead/internal/addons/promotion"
 )
 
 // breakStagingAndEditSupplier pushes one commit that fails in staging, and that replaces a text in a file of the supplier.
@@ -24,7 +24,7 @@ func (m *month) breakStagingAndEditSupplier(file, old, replacement string) {
 // whileFrozen lets eu's add-on wait during some commits, while its supplier goes ahead.
 func (m *month) whileFrozen(commits func()) {
 	eu, _ := m.clusters["eu"].(*simulatedCluster)
-	freeze := rollout.FreezeSwitch{Client: eu.app.Client, Namespace: eu.app.System}
+	freeze := promotion.FreezeSwitch{Client: eu.app.Client, Namespace: eu.app.System}
 
 	_, err := freeze.Set(m.Context(), "incident", "olga")
 	eu.app.must(err)

@@ -16,7 +16,7 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	api "example.com/fairlead/api/client"
 	"example.com/fairlead/internal/addons/manifest"
-	"example.com/fairlead/internal/addons/promotion/rollout"
+	"example.com/fairlead/internal/addons/promotion"
 	"example.com/fairlead/internal/status/attention"
 	"example.com/fairlead/temporal/wire"
 )
@@ -181,8 +181,8 @@ func (c *simulatedCluster) releases() (tags []string) {
 	return tags
 }
 
-func (c *simulatedCluster) report() rollout.Report {
-	report, err := rollout.Read(c.app.Context(), c.app.Client, "", c.app.Now())
+func (c *simulatedCluster) report() promotion.Report {
+	report, err := promotion.Read(c.app.Context(), c.app.Client, "", c.app.Now())
 	c.app.must(err)
 
 	return report

@@ -20,7 +20,7 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	api "example.com/fairlead/api/client"
 	"example.com/fairlead/deploy/local/localtest"
-	"example.com/fairlead/internal/addons/promotion/rollout"
+	"example.com/fairlead/internal/addons/promotion"
 	"example.com/fairlead/internal/pkg/testutil/testsize"
 )
 
@@ -114,8 +114,8 @@ func (c realCluster) releases() (tags []string) {
 	return tags
 }
 
-func (c realCluster) report() rollout.Report {
-	report, err := rollout.Read(c.Context(), c.client, "", time.Now())
+func (c realCluster) report() promotion.Report {
+	report, err := promotion.Read(c.Context(), c.client, "", time.Now())
 	c.must(err)
 
 	return report

@@ -12,7 +12,7 @@ import (
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	api "example.com/fairlead/api/client"
-	"example.com/fairlead/internal/addons/promotion/rollout"
+	"example.com/fairlead/internal/addons/promotion"
 	"example.com/fairlead/internal/pkg/testutil/gittest"
 )
 
@@ -27,7 +27,7 @@ type monthCluster interface {
 	commit() string
 	// releases returns the tag of each release of the add-on app, as tagOf does.
 	releases() []string
-	report() rollout.Report
+	report() promotion.Report
 	setDown(down bool)
 	approve(name string)
 	rollBack(revision int32)

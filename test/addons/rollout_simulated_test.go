@@ -32,7 +32,7 @@ import (
 	"example.com/fairlead/internal/addons/git"
 	"example.com/fairlead/internal/addons/manifest"
 	"example.com/fairlead/internal/addons/preview"
-	"example.com/fairlead/internal/addons/promotion/rollout"
+	"example.com/fairlead/internal/addons/promotion"
 	"example.com/fairlead/internal/addons/source"
 	"example.com/fairlead/internal/addons/storage"
 	"example.com/fairlead/internal/addons/storage/setstore"
@@ -160,7 +160,7 @@ func (p *simulatedPair) setWindow(open bool) {
 
 func (p *simulatedPair) setFrozen(production, frozen bool) {
 	c := map[bool]*simulated{false: p.staging, true: p.production}[production]
-	freeze := rollout.FreezeSwitch{Client: c.Client, Namespace: c.System}
+	freeze := promotion.FreezeSwitch{Client: c.Client, Namespace: c.System}
 	_, err := freeze.Clear(c.Context())
 	if frozen {
 		_, err = freeze.Set(c.Context(), "incident", "olga")
@@ -241,7 +241,7 @@ func newSimulated(t *testing.T, clock *clocktesting.FakePassiveClock, g *addons.
 
 func (c *simulated) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	// The report also serves as a list of objects, none of which is unhealthy.
-	report, _ := rollout.Read(r.Context(), c.Client, "", c.Now()) // reading memory cannot fail
+	report, _ := promotion.Read(r.Context(), c.Client, "", c.Now()) // reading memory cannot fail
 	if a := report.Find("app"); a != nil && c.sourcesOnly {
 		a.Rendered = nil
 	}
@@ -343,7 +343,7 @@ func (c *simulated) step(poll bool) {
 
 // staysRolledBack reports whether the source still has the definition that a rollback undid.
 func (c *simulated) staysRolledBack(a *addons.Addon) bool {
-	sameDefinition := c.planned.Definition == c.status.Definition || rollout.OnlyVariablesChanged(a)
+	sameDefinition := c.planned.Definition == c.status.Definition || promotion.OnlyVariablesChanged(a)
 	return c.status.Rollback.SourceHash == c.planned.Content || sameDefinition && c.planned.Content != c.status.AppliedHash
 }
 

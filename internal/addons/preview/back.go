@@ -10,8 +10,8 @@ import (
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/manifest"
+	"example.com/fairlead/internal/addons/promotion"
 	"example.com/fairlead/internal/addons/promotion/follow"
-	"example.com/fairlead/internal/addons/promotion/rollout"
 	"example.com/fairlead/internal/addons/source"
 	"example.com/fairlead/internal/addons/storage/setstore"
 )
@@ -74,7 +74,7 @@ func (l *Previewer) rejected(a *addons.Addon, rendered source.Rendered) bool {
 		return true
 	}
 
-	if awaitsNewest(a) || rollout.OnlyVariablesChanged(a) || s.DefinitionHash == nextDefinition || s.DefinitionHash == l.specHash(a) {
+	if awaitsNewest(a) || promotion.OnlyVariablesChanged(a) || s.DefinitionHash == nextDefinition || s.DefinitionHash == l.specHash(a) {
 		return true
 	}
 	return s.DefinitionHash != "" && s.DefinitionHash == rendered.Definition && !replacesRejectedChart(s, target, rendered)

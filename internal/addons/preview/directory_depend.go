@@ -8,7 +8,7 @@ import (
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/account"
-	"example.com/fairlead/internal/addons/promotion/rollout"
+	"example.com/fairlead/internal/addons/promotion"
 )
 
 // processStart has the precision of the times in a status.
@@ -53,7 +53,7 @@ func (d *Directory) Behind(ctx context.Context, a *addons.Addon) ([]*addons.Addo
 
 func (d *Directory) behind(ctx context.Context, a, b *addons.Addon) (bool, error) {
 	switch {
-	case waitedForUndone(a, b) && rollout.MayNeed(a, b, slices.Contains(rollout.ImposedHolds(b), string(addons.HoldFollow))):
+	case waitedForUndone(a, b) && promotion.MayNeed(a, b, slices.Contains(promotion.ImposedHolds(b), string(addons.HoldFollow))):
 		return true, nil
 	case !sameBranch(a, b), b.ChangeWaits() && !b.RolledBack(): // the caller decides about a change that waits
 		return false, nil

@@ -9,7 +9,7 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/account"
 	"example.com/fairlead/internal/addons/manifest"
-	"example.com/fairlead/internal/addons/promotion/rollout"
+	"example.com/fairlead/internal/addons/promotion"
 )
 
 // sameRemoval is the time within which the deletions of add-ons count as one removal. kubectl and scripts delete
@@ -88,7 +88,7 @@ func (g uninstallGraph) declaredNeeds(user string) map[string]bool { return reac
 // droppedNeeds returns the dependencies of the running release that a waiting change has removed from dependsOn.
 func (g uninstallGraph) droppedNeeds(user string) map[string]bool {
 	needs := map[string]bool{}
-	for _, name := range rollout.DroppedDependencies(g.Addons[user]) {
+	for _, name := range promotion.DroppedDependencies(g.Addons[user]) {
 		if g.Addons[name] != nil {
 			needs[name] = true
 		}

@@ -14,7 +14,7 @@ import (
 	"example.com/fairlead/internal/addons/account"
 	"example.com/fairlead/internal/addons/manifest"
 	"example.com/fairlead/internal/addons/plan"
-	"example.com/fairlead/internal/addons/promotion/rollout"
+	"example.com/fairlead/internal/addons/promotion"
 	"example.com/fairlead/internal/pkg/text"
 )
 
@@ -35,7 +35,7 @@ func (d *Directory) DeletionWaits(ctx context.Context, all []addons.Addon, now t
 			waits[name] = "waits for the uninstall of " + listNames(users[name])
 		case a.Uninstalls() && len(g.Lagging(name)) > 0:
 			waits[name] = fmt.Sprintf("waits for the change of %s, whose running release depends on this add-on; approve that change, or remove the annotation %s there",
-				listNames(g.Lagging(name)), rollout.AnnotationDroppedDependencies)
+				listNames(g.Lagging(name)), promotion.AnnotationDroppedDependencies)
 		case a.Uninstalls() && now.Sub(a.DeletionTimestamp.Time).Abs() < sameRemoval:
 			waits[name] = mayFollow(g, name)
 		}

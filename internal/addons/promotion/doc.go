@@ -9,10 +9,10 @@
 //	follow.Reader.Record                        follow.Reader.Pending
 //	  | digests in the Addon's status             | the digests of the planned change
 //	  v                                           v
-//	rollout.NewReport --- GET /v1/rollouts ---> rollout.Judge
+//	NewReport --- GET /v1/rollouts ---> Judge
 //	                                              | whether that cluster has run the change
 //	                                              v
-//	          window, rollout.FreezeSwitch ---> gate.Gate
+//	          window, FreezeSwitch ---> gate.Gate
 //	                                              |
 //	                                              v
 //	                                            a hold, or the sync

@@ -8,7 +8,7 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	api "example.com/fairlead/api/client"
 	"example.com/fairlead/internal/addons/git/giturl"
-	"example.com/fairlead/internal/addons/promotion/rollout"
+	"example.com/fairlead/internal/addons/promotion"
 )
 
 const (
@@ -19,7 +19,7 @@ const (
 )
 
 // skipped applies if a GitSync skips the add-on's definition.
-func skipped(report *rollout.Report, name string) verdict {
+func skipped(report *promotion.Report, name string) verdict {
 	for _, g := range report.GitSyncs {
 		if slices.Contains(g.Skipped, name) {
 			return verdict{state: api.StateInvalidDefinition, concern: Problem, message: g.SkipReasons[name]}
@@ -30,7 +30,7 @@ func skipped(report *rollout.Report, name string) verdict {
 }
 
 // absent explains why the cluster has no Addon of that name.
-func absent(report *rollout.Report, name string, now time.Time, others []*rollout.Report) verdict {
+func absent(report *promotion.Report, name string, now time.Time, others []*promotion.Report) verdict {
 	var doubt verdict
 
 	for _, g := range report.GitSyncs {
@@ -47,7 +47,7 @@ func absent(report *rollout.Report, name string, now time.Time, others []*rollou
 }
 
 // broken applies if the add-on has stopped, because of a failure or a person.
-func broken(a *rollout.Addon) verdict {
+func broken(a *promotion.Addon) verdict {
 	switch {
 	case a.Unreadable, a.Phase == addons.PhaseError, a.Phase == addons.PhaseBlocked:
 		return verdict{state: api.StateFailed, concern: Problem, message: a.Message}
@@ -65,7 +65,7 @@ func broken(a *rollout.Addon) verdict {
 }
 
 // leaving applies if git no longer defines the add-on, but its GitSync has not deleted the Addon yet.
-func leaving(a *rollout.Addon, g rollout.GitSync) verdict {
+func leaving(a *promotion.Addon, g promotion.GitSync) verdict {
 	if i := slices.IndexFunc(g.HeldUninstalls, func(h addons.HeldUninstall) bool { return h.Addon == a.Name }); i >= 0 {
 		uninstall := g.HeldUninstalls[i]
 		v := held(uninstall.Cause, uninstall.Message)
@@ -86,7 +86,7 @@ func leaving(a *rollout.Addon, g rollout.GitSync) verdict {
 }
 
 // changing applies if the Addon has a change that it has not finished.
-func changing(a *rollout.Addon) verdict {
+func changing(a *promotion.Addon) verdict {
 	running := a.Phase == addons.PhaseSyncing || a.Phase == addons.PhaseUninstalling
 	unreconciled := a.Outdated || a.Phase == addons.PhasePending && a.WaitingFor == ""
 
@@ -119,7 +119,7 @@ func held(cause addons.HoldCause, message string) verdict {
 }
 
 // leftBehind applies if the GitSync has left the Addon at an earlier commit.
-func leftBehind(a *rollout.Addon, g rollout.GitSync) verdict {
+func leftBehind(a *promotion.Addon, g promotion.GitSync) verdict {
 	if a.NewerWaits != "" {
 		return verdict{state: api.StateWaiting, concern: Behind, waitingFor: string(addons.HoldFollow), commit: g.Commit, message: a.NewerWaits}
 	}
@@ -128,7 +128,7 @@ func leftBehind(a *rollout.Addon, g rollout.GitSync) verdict {
 }
 
 // unread applies if the GitSync may not have applied the tip of its branch.
-func unread(g rollout.GitSync, now time.Time, others []*rollout.Report) verdict {
+func unread(g promotion.GitSync, now time.Time, others []*promotion.Report) verdict {
 	switch {
 	case g.Name == "":
 		return verdict{}
@@ -159,11 +159,11 @@ func unread(g rollout.GitSync, now time.Time, others []*rollout.Report) verdict 
 
 // newestOnBranch returns the GitSync that was the last to find a new commit on g's branch, which may be g. A poll reads
 // the tip, so that commit is the newest one known, even after a force push.
-func newestOnBranch(g rollout.GitSync, reports []*rollout.Report) rollout.GitSync {
+func newestOnBranch(g promotion.GitSync, reports []*promotion.Report) promotion.GitSync {
 	newest := g
 
 	for _, report := range reports {
-		for _, other := range cmp.Or(report, &rollout.Report{}).GitSyncs {
+		for _, other := range cmp.Or(report, &promotion.Report{}).GitSyncs {
 			if other.Branch == g.Branch && other.SyncedAt.After(newest.SyncedAt) && sameRepository(other.Repo, g.Repo) {
 				newest = other
 			}
@@ -176,7 +176,7 @@ func newestOnBranch(g rollout.GitSync, reports []*rollout.Report) rollout.GitSyn
 func sameRepository(a, b string) bool { return a == b || giturl.Identity(a) == giturl.Identity(b) }
 
 // settled is the verdict for an add-on that has everything that git gives its cluster.
-func settled(a *rollout.Addon, g rollout.GitSync) verdict {
+func settled(a *promotion.Addon, g promotion.GitSync) verdict {
 	if Pin(g.Pins, a.Name) != "" {
 		return verdict{state: api.StatePinned}
 	}

@@ -10,7 +10,7 @@ import (
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	api "example.com/fairlead/api/client"
-	"example.com/fairlead/internal/addons/promotion/rollout"
+	"example.com/fairlead/internal/addons/promotion"
 	"example.com/fairlead/internal/pkg/text"
 )
 
@@ -60,7 +60,7 @@ type verdict struct {
 // clusters, which show whether this one has read the tip of its branch. They may include report and nil.
 //
 // It is a pure function.
-func Of(report *rollout.Report, name string, now time.Time, others ...*rollout.Report) Result {
+func Of(report *promotion.Report, name string, now time.Time, others ...*promotion.Report) Result {
 	if report == nil {
 		return Result{AddonState: api.AddonState{State: api.StateUnknown, Phase: api.PhaseUnknown}}
 	}
@@ -115,16 +115,16 @@ func Pin(pins []addons.Pin, name string) string {
 }
 
 // gitSyncOf returns an add-on's GitSync. It has no name if the add-on is not from git, and no commit if it was deleted.
-func gitSyncOf(report *rollout.Report, a *rollout.Addon) rollout.GitSync {
-	if i := slices.IndexFunc(report.GitSyncs, func(g rollout.GitSync) bool { return g.Name == a.GitSync }); i >= 0 {
+func gitSyncOf(report *promotion.Report, a *promotion.Addon) promotion.GitSync {
+	if i := slices.IndexFunc(report.GitSyncs, func(g promotion.GitSync) bool { return g.Name == a.GitSync }); i >= 0 {
 		return report.GitSyncs[i]
 	}
 
-	return rollout.GitSync{Name: a.GitSync}
+	return promotion.GitSync{Name: a.GitSync}
 }
 
 // describe returns the facts that are shown in any state.
-func describe(a *rollout.Addon, g rollout.GitSync) (r Result) {
+func describe(a *promotion.Addon, g promotion.GitSync) (r Result) {
 	r.AddonState = api.AddonState{
 		Version: Name(cmp.Or(a.Version, a.Running)), Commit: Name(a.Commit), CommitUnknown: a.Commit == "" && a.Running != "" && a.GitSync != "",
 		Phase: Name(string(a.Phase)), Health: Name(string(a.Health)), Tests: Name(string(a.Tests)), RolledBack: a.RolledBack,

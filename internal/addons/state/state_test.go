@@ -11,7 +11,7 @@ import (
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/attribution"
-	"example.com/fairlead/internal/addons/promotion/rollout"
+	"example.com/fairlead/internal/addons/promotion"
 	"example.com/fairlead/internal/addons/state"
 )
 
@@ -49,13 +49,13 @@ func newCluster(edits ...func(*cluster)) *cluster {
 }
 
 // report returns the cluster's report as another cluster receives it.
-func (c *cluster) report(t *testing.T) *rollout.Report {
+func (c *cluster) report(t *testing.T) *promotion.Report {
 	var all []addons.Addon
 	if c.web.Name != "" {
 		all = append(all, c.web)
 	}
 
-	encoded, err := json.Marshal(rollout.NewReport([]addons.GitSync{c.sync}, all, now))
+	encoded, err := json.Marshal(promotion.NewReport([]addons.GitSync{c.sync}, all, now))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -63,7 +63,7 @@ func (c *cluster) report(t *testing.T) *rollout.Report {
 	return decode(t, string(encoded))
 }
 
-func decode(t *testing.T, text string) (report *rollout.Report) {
+func decode(t *testing.T, text string) (report *promotion.Report) {
 	if err := json.Unmarshal([]byte(text), &report); err != nil {
 		t.Fatal(err)
 	}
@@ -230,7 +230,7 @@ func TestASparseReportGivesWhatItCan(t *testing.T) {
 
 func TestAReportsTextIsBoundedAndRetainsItsEnd(t *testing.T) {
 	long := "\x1b[31m" + strings.Repeat("x", 100_000) + ": out of memory"
-	report := &rollout.Report{Addons: []rollout.Addon{{
+	report := &promotion.Report{Addons: []promotion.Addon{{
 		Name: "web", Phase: addons.PhaseError, Message: long, PendingCommit: long, PendingVersion: long, Health: addons.HealthStatus(long),
 		Summary: addons.Summary{Running: long, Pending: "other", Commit: long, WaitingFor: long},
 	}}}

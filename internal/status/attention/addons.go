@@ -13,7 +13,7 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/account"
 	"example.com/fairlead/internal/addons/attribution"
-	"example.com/fairlead/internal/addons/promotion/rollout"
+	"example.com/fairlead/internal/addons/promotion"
 	"example.com/fairlead/internal/addons/state/contested"
 	"example.com/fairlead/internal/pkg/text"
 	"example.com/fairlead/temporal/temporalui"
@@ -46,7 +46,7 @@ func addonFindings(a *addons.Addon, repos attribution.Repos, missingGrace time.D
 func syncFindings(a *addons.Addon, repos attribution.Repos, missingGrace time.Duration) []Finding {
 	s := &a.Status
 	switch {
-	case rollout.AwaitsUninstall(a, repos.Syncs[a.Labels[addons.LabelGitSync]]), s.IsInterrupted():
+	case promotion.AwaitsUninstall(a, repos.Syncs[a.Labels[addons.LabelGitSync]]), s.IsInterrupted():
 		return nil
 	case awaitsPrerequisite(s):
 		f := failedFinding(a, repos)

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	api "example.com/fairlead/api/client"
-	"example.com/fairlead/internal/addons/promotion/rollout"
+	"example.com/fairlead/internal/addons/promotion"
 	"example.com/fairlead/internal/addons/state"
 )
 
@@ -22,7 +22,7 @@ var commitInVersion = regexp.MustCompile(`^[0-9a-f]{40}$|@[0-9a-f]{7}$`)
 // compareClusters returns a row for each add-on: first those with a problem, then those that differ, then the others.
 // The last view is this cluster.
 func compareClusters(views []clusterView, now time.Time) []api.ClusterRow {
-	var reports []*rollout.Report
+	var reports []*promotion.Report
 	for _, view := range views {
 		reports = append(reports, view.report)
 	}
@@ -55,7 +55,7 @@ func compareClusters(views []clusterView, now time.Time) []api.ClusterRow {
 }
 
 // addonNames returns the sorted names of the add-ons that any cluster has, skips or is not selected for.
-func addonNames(reports []*rollout.Report) []string {
+func addonNames(reports []*promotion.Report) []string {
 	var names []string
 
 	for _, report := range reports {

@@ -15,7 +15,7 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	api "example.com/fairlead/api/client"
 	"example.com/fairlead/api/server/internal/httpapi"
-	"example.com/fairlead/internal/addons/promotion/rollout"
+	"example.com/fairlead/internal/addons/promotion"
 	"example.com/fairlead/internal/addons/state"
 	"example.com/fairlead/internal/pkg/text"
 )
@@ -37,10 +37,10 @@ const (
 type clusterView struct {
 	api.Cluster
 
-	Addons []rollout.Addon `json:"addons"`
+	Addons []promotion.Addon `json:"addons"`
 
 	// report is nil if the cluster is unreachable.
-	report *rollout.Report
+	report *promotion.Report
 	// checkedAt is when the last request to the cluster ended.
 	checkedAt time.Time
 
@@ -76,7 +76,7 @@ func (h rollouts) listClusters(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 
-	report := rollout.NewReport(syncs, all, h.clock.Now())
+	report := promotion.NewReport(syncs, all, h.clock.Now())
 	h.describe(r.Context(), &report)
 
 	followed, peers := otherClusters(syncs, report.ClusterName)
@@ -156,11 +156,11 @@ func (h rollouts) readCluster(ctx context.Context, cluster addons.FollowedCluste
 	// The result is shared, so it must not depend on this caller staying connected.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), timeout)
 	defer cancel()
-	report, err := rollout.Remote{Secrets: h.syncs.live, Namespace: h.namespace}.Report(ctx, cluster, "")
+	report, err := promotion.Remote{Secrets: h.syncs.live, Namespace: h.namespace}.Report(ctx, cluster, "")
 
 	view := viewOfReport(report, h.clock.Now())
 	if err != nil {
-		view = clusterView{Addons: []rollout.Addon{}, clusterIdentity: last.clusterIdentity}
+		view = clusterView{Addons: []promotion.Addon{}, clusterIdentity: last.clusterIdentity}
 		view.Cluster = api.Cluster{Error: err.Error(), ClusterName: last.ClusterName, ConsoleURL: last.ConsoleURL, ReportedAt: last.ReportedAt}
 	}
 
@@ -179,8 +179,8 @@ func (h rollouts) readCluster(ctx context.Context, cluster addons.FollowedCluste
 }
 
 // viewOfReport returns a report without the details that only a hold needs. It modifies the report's add-ons.
-func viewOfReport(report rollout.Report, received time.Time) clusterView {
-	view := clusterView{Addons: []rollout.Addon{}, report: &report}
+func viewOfReport(report promotion.Report, received time.Time) clusterView {
+	view := clusterView{Addons: []promotion.Addon{}, report: &report}
 	view.Cluster = api.Cluster{
 		ClusterName: addonstate.Name(report.ClusterName), ConsoleURL: webURL(report.ConsoleURL), Freeze: report.Freeze,
 		ReportedAt: received.UTC().Truncate(time.Second), Warnings: warningsOf(report),
@@ -221,7 +221,7 @@ func viewOfReport(report rollout.Report, received time.Time) clusterView {
 }
 
 // warningsOf says why a cluster may not run what git asks for.
-func warningsOf(report rollout.Report) (warnings []string) {
+func warningsOf(report promotion.Report) (warnings []string) {
 	add := func(what, why string) {
 		if len(warnings) < maxWarnings {
 			warnings = append(warnings, addonstate.Message(text.Joined(what, why)))

@@ -6,7 +6,7 @@ import (
 
 	"k8s.io/apimachinery/pkg/util/wait"
 
-	"example.com/fairlead/internal/addons/promotion/rollout"
+	"example.com/fairlead/internal/addons/promotion"
 )
 
 const (
@@ -25,7 +25,7 @@ func (a *Routes) ProbeFollowed(ctx context.Context) {
 func (a *Routes) probeFollowed(ctx context.Context) {
 	syncs, _ := a.syncs.list(ctx) // without Kubernetes, there is no report either
 	followed, _ := otherClusters(syncs, "")
-	remote := rollout.Remote{Secrets: a.syncs.live, Namespace: a.options.Namespace}
+	remote := promotion.Remote{Secrets: a.syncs.live, Namespace: a.options.Namespace}
 	reasons := map[string]string{}
 
 	for _, cluster := range followed {

@@ -11,7 +11,7 @@ import (
 
 	api "example.com/fairlead/api/client"
 	"example.com/fairlead/api/server/internal/httpapi"
-	"example.com/fairlead/internal/addons/promotion/rollout"
+	"example.com/fairlead/internal/addons/promotion"
 )
 
 // maxFreezeReason limits the reason of a freeze, in bytes. It appears in the status of every waiting add-on.
@@ -32,13 +32,13 @@ type freezes struct {
 }
 
 // withFreezeSwitch calls use with a timeout, and responds with the state that it returns.
-func (h freezes) withFreezeSwitch(w http.ResponseWriter, r *http.Request, use func(context.Context, rollout.FreezeSwitch) (api.Freeze, error)) error {
+func (h freezes) withFreezeSwitch(w http.ResponseWriter, r *http.Request, use func(context.Context, promotion.FreezeSwitch) (api.Freeze, error)) error {
 	if h.client == nil {
 		return errNoLiveClient
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), httpapi.KubeWriteTimeout)
 	defer cancel()
-	state, err := use(ctx, rollout.FreezeSwitch{Client: h.client, Namespace: h.namespace})
+	state, err := use(ctx, promotion.FreezeSwitch{Client: h.client, Namespace: h.namespace})
 	if err == nil {
 		httpapi.Respond(w, http.StatusOK, state)
 	}
@@ -46,7 +46,7 @@ func (h freezes) withFreezeSwitch(w http.ResponseWriter, r *http.Request, use fu
 }
 
 func (h freezes) getFreeze(w http.ResponseWriter, r *http.Request) error {
-	return h.withFreezeSwitch(w, r, func(ctx context.Context, s rollout.FreezeSwitch) (api.Freeze, error) { return s.Get(ctx) })
+	return h.withFreezeSwitch(w, r, func(ctx context.Context, s promotion.FreezeSwitch) (api.Freeze, error) { return s.Get(ctx) })
 }
 
 func (h freezes) freeze(w http.ResponseWriter, r *http.Request) error {
@@ -59,7 +59,7 @@ func (h freezes) freeze(w http.ResponseWriter, r *http.Request) error {
 	if reason == "" || len(reason) > maxFreezeReason {
 		return httpapi.BadRequest("invalid_request", "reason is required, and must be at most %d bytes", maxFreezeReason)
 	}
-	return h.withFreezeSwitch(w, r, func(ctx context.Context, freeze rollout.FreezeSwitch) (api.Freeze, error) {
+	return h.withFreezeSwitch(w, r, func(ctx context.Context, freeze promotion.FreezeSwitch) (api.Freeze, error) {
 		state, err := freeze.Set(ctx, reason, httpapi.CallerOf(r).Name)
 		if err == nil {
 			h.recordFreeze(r, "froze all add-ons: "+reason)
@@ -73,7 +73,7 @@ func (h freezes) unfreeze(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	return h.withFreezeSwitch(w, r, func(ctx context.Context, freeze rollout.FreezeSwitch) (api.Freeze, error) {
+	return h.withFreezeSwitch(w, r, func(ctx context.Context, freeze promotion.FreezeSwitch) (api.Freeze, error) {
 		ended, err := freeze.Clear(ctx)
 		if ended {
 			h.recordFreeze(r, "ended the freeze")

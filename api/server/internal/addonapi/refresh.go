@@ -12,7 +12,7 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	api "example.com/fairlead/api/client"
 	"example.com/fairlead/api/server/internal/httpapi"
-	"example.com/fairlead/internal/addons/promotion/rollout"
+	"example.com/fairlead/internal/addons/promotion"
 	"example.com/fairlead/internal/addons/request/gitops"
 )
 
@@ -50,7 +50,7 @@ func (s store) refreshAddon(w http.ResponseWriter, r *http.Request) error {
 // continue through an outage that a follower has seen, unless a sweep sees it too.
 func (s store) recordOutage(r *http.Request, objects []api.ObjectHealth) {
 	addon, err := s.cachedAddon(r)
-	if err != nil || !slices.ContainsFunc(objects, rollout.Unhealthy) {
+	if err != nil || !slices.ContainsFunc(objects, promotion.Unhealthy) {
 		return
 	}
 	if health := addon.Status.Health; health != nil && health.Status == addons.HealthHealthy && addon.Status.Sync == nil && s.statusIsCurrent(r.Context(), addon) {

@@ -12,7 +12,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"example.com/fairlead/api/server/internal/httpapi"
-	"example.com/fairlead/internal/addons/promotion/rollout"
+	"example.com/fairlead/internal/addons/promotion"
 )
 
 // describeTimeout is well below reportTimeout, so that a slow read does not make this cluster look unreachable.
@@ -47,7 +47,7 @@ func (h rollouts) getRollouts(w http.ResponseWriter, r *http.Request) error {
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), httpapi.KubeReadTimeout)
 	defer cancel()
-	report, err := rollout.Read(ctx, h.syncs.live, name, h.clock.Now())
+	report, err := promotion.Read(ctx, h.syncs.live, name, h.clock.Now())
 	if err != nil {
 		return err
 	}
@@ -63,7 +63,7 @@ func (h rollouts) getRollouts(w http.ResponseWriter, r *http.Request) error {
 }
 
 // describe adds what other clusters only display. It omits what it cannot read, because their holds need the rest.
-func (h rollouts) describe(ctx context.Context, report *rollout.Report) {
+func (h rollouts) describe(ctx context.Context, report *promotion.Report) {
 	ctx, cancel := context.WithTimeout(ctx, describeTimeout)
 	defer cancel()
 
@@ -83,7 +83,7 @@ func (h rollouts) describe(ctx context.Context, report *rollout.Report) {
 		return
 	}
 
-	if freeze, err := (rollout.FreezeSwitch{Client: h.freeze, Namespace: h.namespace}).Get(ctx); err == nil {
+	if freeze, err := (promotion.FreezeSwitch{Client: h.freeze, Namespace: h.namespace}).Get(ctx); err == nil {
 		report.Freeze = &freeze
 	}
 }

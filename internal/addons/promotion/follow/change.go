@@ -14,7 +14,7 @@ import (
 	"example.com/fairlead/internal/addons/account"
 	"example.com/fairlead/internal/addons/attribution"
 	"example.com/fairlead/internal/addons/checkout"
-	"example.com/fairlead/internal/addons/promotion/rollout"
+	"example.com/fairlead/internal/addons/promotion"
 	"example.com/fairlead/internal/addons/source"
 	"example.com/fairlead/internal/addons/storage/setstore"
 )
@@ -49,14 +49,14 @@ type Plan struct {
 }
 
 // Pending describes the plan of an add-on. a must have been read after sync.
-func (r Reader) Pending(ctx context.Context, a *addons.Addon, sync *addons.GitSync, plan Plan, now time.Time) (rollout.Change, error) {
+func (r Reader) Pending(ctx context.Context, a *addons.Addon, sync *addons.GitSync, plan Plan, now time.Time) (promotion.Change, error) {
 	c, err := Change(ctx, r.Sources, a, sync, now)
 	if err != nil {
 		return c, err
 	}
 	_, c.FirstCommit = a.DefinedIn()
 	c.ChangedBy = attribution.Of(a).ID
-	c.LastCommit = rollout.LastCommit(sync, a)
+	c.LastCommit = promotion.LastCommit(sync, a)
 	c.Pinned = a.SourcePinned()
 	c.Chosen = a.Annotations[addons.AnnotationNewerWaits] != ""
 	if a.Spec.Source.Helm != nil {
@@ -73,7 +73,7 @@ func (r Reader) Pending(ctx context.Context, a *addons.Addon, sync *addons.GitSy
 	c.Inputs = from.Inputs
 	c.SourceCommit = from.Commit
 	if len(c.Seen) == 0 {
-		c.Seen = []rollout.Version{{ContentRecord: addons.ContentRecord{At: metav1.NewTime(arrival(a, now))}, Content: sets.KeySet(c.Inputs)}}
+		c.Seen = []promotion.Version{{ContentRecord: addons.ContentRecord{At: metav1.NewTime(arrival(a, now))}, Content: sets.KeySet(c.Inputs)}}
 	}
 
 	c.Suppliers, err = r.suppliers(ctx, a, c, plan)
@@ -95,12 +95,12 @@ func (r Reader) Pending(ctx context.Context, a *addons.Addon, sync *addons.GitSy
 }
 
 // Change describes the state of an add-on. The caller adds what is proposed for it.
-func Change(ctx context.Context, s *source.Sources, a *addons.Addon, sync *addons.GitSync, now time.Time) (c rollout.Change, err error) {
-	c = rollout.Change{Addon: a.Name, Branch: sync.Status.Branch, Seen: rollout.Versions(a.Status.Content), Now: now}
+func Change(ctx context.Context, s *source.Sources, a *addons.Addon, sync *addons.GitSync, now time.Time) (c promotion.Change, err error) {
+	c = promotion.Change{Addon: a.Name, Branch: sync.Status.Branch, Seen: promotion.Versions(a.Status.Content), Now: now}
 	c.File, _ = a.DefinedIn()
 	c.RunningCommit, c.RunningSourceCommit = runningCommits(a, a.Status.AppliedHash)
-	c.Rejections = rollout.RejectionsOf(a)
-	c.Unsoaked = rollout.UnsoakedOf(a)
+	c.Rejections = promotion.RejectionsOf(a)
+	c.Unsoaked = promotion.UnsoakedOf(a)
 	c.ConfigMaps = ConfigMaps(&a.Spec, s.Namespace)
 
 	for _, v := range slices.Backward(c.Seen) {
@@ -115,7 +115,7 @@ func Change(ctx context.Context, s *source.Sources, a *addons.Addon, sync *addon
 
 // runningInGit returns the content of a release that has no record, because an earlier version of Fairlead applied it.
 // It returns nil if git no longer has that content.
-func runningInGit(ctx context.Context, s *source.Sources, a *addons.Addon, sync *addons.GitSync) (rollout.Content, error) {
+func runningInGit(ctx context.Context, s *source.Sources, a *addons.Addon, sync *addons.GitSync) (promotion.Content, error) {
 	release := a.Status.CurrentRelease()
 	if release == nil || release.Provenance.FirstCommit == "" {
 		return nil, nil

@@ -17,7 +17,7 @@ import (
 	"example.com/fairlead/internal/addons/checkout"
 	"example.com/fairlead/internal/addons/definition"
 	"example.com/fairlead/internal/addons/git"
-	"example.com/fairlead/internal/addons/promotion/rollout"
+	"example.com/fairlead/internal/addons/promotion"
 )
 
 // AnnotationAbsentAt on an Addon is the commit that its GitSync had synced before it created the Addon.
@@ -61,7 +61,7 @@ func (r *repositories) open(ctx context.Context, id string) (commit, error) {
 }
 
 // definition returns a definition of the commit. The caller must not modify it.
-func (c commit) definition(of rollout.Placement) checkout.File {
+func (c commit) definition(of promotion.Placement) checkout.File {
 	f := c.read(of)
 	if file, _ := c.addon.DefinedIn(); of.File != file || !errors.Is(f.Err, fs.ErrNotExist) {
 		return f
@@ -76,7 +76,7 @@ func (c commit) definition(of rollout.Placement) checkout.File {
 	return f
 }
 
-func (c commit) read(of rollout.Placement) checkout.File {
+func (c commit) read(of promotion.Placement) checkout.File {
 	if c.files == nil || of.File == "" {
 		return checkout.File{Err: fs.ErrNotExist}
 	}
@@ -101,13 +101,13 @@ func (c commit) read(of rollout.Placement) checkout.File {
 	return f
 }
 
-func scopeOf(p rollout.Placement) checkout.Scope {
+func scopeOf(p promotion.Placement) checkout.Scope {
 	return checkout.ScopeOf(&addons.GitSync{Spec: addons.GitSyncSpec{Cluster: p.GitSync.Cluster, ClustersFile: p.GitSync.ClustersFile}})
 }
 
 // content returns the inputs of a definition in the commit, or nil if d is nil. source has the files of its source, unless
 // they are the commit's own.
-func (c commit) content(ctx context.Context, d *definition.Definition, source fs.FS) rollout.Content {
+func (c commit) content(ctx context.Context, d *definition.Definition, source fs.FS) promotion.Content {
 	if d == nil {
 		return nil
 	}
@@ -115,8 +115,8 @@ func (c commit) content(ctx context.Context, d *definition.Definition, source fs
 	from, _ := Inputs(ctx, &d.Spec, "", cmp.Or(c.checkout.OwnFiles(c.sync, &d.Spec, c.files), source)) // the caller notices if ctx has ended
 
 	// Git does not show what a version range resolves to.
-	if _, isRange := rollout.RangeOf(d.Spec.Source.Helm); isRange {
-		maps.DeleteFunc(from.Inputs, func(_ rollout.Digest, name string) bool { return strings.HasPrefix(name, rollout.ChartInput) })
+	if _, isRange := promotion.RangeOf(d.Spec.Source.Helm); isRange {
+		maps.DeleteFunc(from.Inputs, func(_ promotion.Digest, name string) bool { return strings.HasPrefix(name, promotion.ChartInput) })
 	}
 
 	return sets.KeySet(from.Inputs)

@@ -24,7 +24,7 @@ import (
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/folder"
-	"example.com/fairlead/internal/addons/promotion/rollout"
+	"example.com/fairlead/internal/addons/promotion"
 )
 
 // The digests are stored, and compared between clusters. The same inputs must give the same digests in every version.
@@ -64,7 +64,7 @@ func ChartOf(spec *addons.AddonSpec, resolved string) string {
 	if helm == nil {
 		return ""
 	}
-	if _, isRange := rollout.RangeOf(helm); isRange && resolved != "" {
+	if _, isRange := promotion.RangeOf(helm); isRange && resolved != "" {
 		return resolved
 	}
 	return path.Base(helm.Chart) + "-" + helm.Version
@@ -72,13 +72,13 @@ func ChartOf(spec *addons.AddonSpec, resolved string) string {
 
 // Source is an add-on's definition and files.
 type Source struct {
-	Inputs rollout.Inputs
+	Inputs promotion.Inputs
 	// Commit is the commit of source.git, if there is one.
 	Commit string
 	// Credentials has the values and variables that look like credentials. A template may put them into any field.
 	Credentials []string
 	// Values has the text of each other value and variable that is a scalar.
-	Values map[rollout.Digest]string
+	Values map[promotion.Digest]string
 }
 
 // Inputs returns the digests of an add-on's definition and, unless files is nil, of its files in source.git. resolved is
@@ -88,8 +88,8 @@ type Source struct {
 // does not render, decrypt or substitute. It therefore works for content that is broken, and never sees the plain text
 // of a SOPS file or a referenced Secret. It fails only if ctx ends.
 func Inputs(ctx context.Context, spec *addons.AddonSpec, resolved string, files fs.FS) (Source, error) {
-	d := &digester{ctx: ctx, files: files, Source: Source{Inputs: rollout.Inputs{}}, visited: map[string]bool{}, layers: map[string][]string{}}
-	d.Values = map[rollout.Digest]string{}
+	d := &digester{ctx: ctx, files: files, Source: Source{Inputs: promotion.Inputs{}}, visited: map[string]bool{}, layers: map[string][]string{}}
+	d.Values = map[promotion.Digest]string{}
 
 	// Values are read in Helm's order, in which the last one wins.
 	if source := spec.Source.Git; source != nil && files != nil {
@@ -121,7 +121,7 @@ type digester struct {
 func (d *digester) definition(spec *addons.AddonSpec, resolved string) {
 	if helm := spec.Source.Helm; helm != nil {
 		name := path.Base(helm.Chart)
-		d.add(rollout.ChartInput+name, strings.TrimPrefix(strings.TrimPrefix(ChartOf(spec, resolved), name+"-"), "v"))
+		d.add(promotion.ChartInput+name, strings.TrimPrefix(strings.TrimPrefix(ChartOf(spec, resolved), name+"-"), "v"))
 		d.add("helm.repo", helm.Repo)
 		d.add("helm.digest", helm.Digest+helm.VersionMetadata)
 	}
@@ -153,7 +153,7 @@ func (d *digester) source(spec *addons.AddonSpec) {
 		d.values(chart["values.yaml"])
 		delete(chart, "values.yaml")
 		for name, data := range chart {
-			d.add(rollout.ChartFileInput+name, string(data))
+			d.add(promotion.ChartFileInput+name, string(data))
 		}
 		dir = spec.Source.Git.Manifests
 	}
@@ -240,11 +240,11 @@ func (d *digester) tree(root string, document any) {
 		text, _ := json.Marshal(value) // the value was decoded from JSON
 		d.add(name, string(text))
 
-		if strings.HasPrefix(name, rollout.ValuesInput) {
+		if strings.HasPrefix(name, promotion.ValuesInput) {
 			values[name] = string(text)
 		}
 
-		templated := strings.HasPrefix(name, rollout.ValuesInput) || strings.HasPrefix(name, "spec.substitute.")
+		templated := strings.HasPrefix(name, promotion.ValuesInput) || strings.HasPrefix(name, "spec.substitute.")
 		if templated && looksLikeCredential(name, string(text)) && value != "" {
 			d.Credentials = append(d.Credentials, fmt.Sprint(value))
 		} else if isScalar := !bytes.HasPrefix(text, []byte("[")) && !bytes.HasPrefix(text, []byte("{")); templated && isScalar {
@@ -269,10 +269,10 @@ func (d *digester) add(name, value string) {
 	d.Inputs[digest] = name
 }
 
-func digestOf(name, value string) rollout.Digest {
+func digestOf(name, value string) promotion.Digest {
 	nameSum := sha256.Sum256([]byte(name))
 	valueSum := sha256.Sum256([]byte(name + "\x00" + value))
-	return rollout.Digest(binary.BigEndian.Uint64(append(nameSum[:4], valueSum[:4]...)))
+	return promotion.Digest(binary.BigEndian.Uint64(append(nameSum[:4], valueSum[:4]...)))
 }
 
 // looksLikeCredential reports whether a value may be a password that a full digest would let a reader guess.

@@ -13,7 +13,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"example.com/fairlead/internal/addons/definition"
-	"example.com/fairlead/internal/addons/promotion/rollout"
+	"example.com/fairlead/internal/addons/promotion"
 )
 
 const web = "{apiVersion: apps/v1, kind: Deployment, metadata: {name: web}, spec: {replicas: 1, containers: [{name: app, image: 'web:TAG'}]}}"
@@ -37,7 +37,7 @@ var repository = map[string]string{
 	"values/staging.yaml":           "{image: {tag: TAG}, host: staging}",
 }
 
-func inputsOf(t *testing.T, text string, files map[string]string, tag string) rollout.Inputs {
+func inputsOf(t *testing.T, text string, files map[string]string, tag string) promotion.Inputs {
 	t.Helper()
 	d, err := definition.Parse("web.yaml", []byte("name: web\nnamespace: web\n"+strings.ReplaceAll(text, "TAG", tag)))
 	if err != nil {
@@ -55,10 +55,10 @@ func inputsOf(t *testing.T, text string, files map[string]string, tag string) ro
 }
 
 // edits returns the inputs that a new tag adds.
-func edits(t *testing.T, text string) rollout.Inputs {
+func edits(t *testing.T, text string) promotion.Inputs {
 	t.Helper()
 	before, after := inputsOf(t, text, repository, "one"), inputsOf(t, text, repository, "two")
-	maps.DeleteFunc(after, func(d rollout.Digest, _ string) bool { return before[d] != "" })
+	maps.DeleteFunc(after, func(d promotion.Digest, _ string) bool { return before[d] != "" })
 	return after
 }
 
@@ -115,7 +115,7 @@ func TestDigestsDoNotConfirmAGuessedPassword(t *testing.T) {
 		seen := sets.New[string]()
 		for i := range guesses {
 			inputs := inputsOf(t, "git: {path: app}", map[string]string{"app/a.yaml": text}, fmt.Sprint("guess", i))
-			seen.Insert(rollout.Encode(sets.KeySet(inputs)))
+			seen.Insert(promotion.Encode(sets.KeySet(inputs)))
 		}
 		if got := len(seen) == guesses; got != distinct {
 			t.Errorf("%s: %d guesses have %d digests, want distinct ones: %t", text, guesses, len(seen), distinct)
@@ -126,7 +126,7 @@ func TestDigestsDoNotConfirmAGuessedPassword(t *testing.T) {
 // Clusters that run different versions of Fairlead compare these digests.
 func TestDigestsAreStable(t *testing.T) {
 	// printf 'values.tag' | sha256sum; printf 'values.tag\0"one"' | sha256sum
-	const want rollout.Digest = 0x937624d11d681483
+	const want promotion.Digest = 0x937624d11d681483
 	if got := inputsOf(t, helm+"values: {tag: TAG}", nil, "one"); got[want] != "values.tag" {
 		t.Errorf("the inputs are %v, want %d among them", got, want)
 	}

@@ -15,7 +15,7 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/manifest"
 	"example.com/fairlead/internal/addons/mask"
-	"example.com/fairlead/internal/addons/promotion/rollout"
+	"example.com/fairlead/internal/addons/promotion"
 )
 
 // A longer text, such as a dashboard, is one field instead of one for each line.
@@ -34,7 +34,7 @@ var (
 
 // fieldsOf returns the fields of a render. credentials has the values that the source sets as credentials in plain
 // text, and hash must be keyed. The digests are compared between clusters, so they must be the same in every version.
-func fieldsOf(set manifest.Set, credentials []string, hash func([]byte) string) []rollout.Field {
+func fieldsOf(set manifest.Set, credentials []string, hash func([]byte) string) []promotion.Field {
 	var generated []string
 	for _, o := range set.Objects {
 		if name := o.GetName(); mask.GeneratedSuffix.MatchString(name) {
@@ -68,7 +68,7 @@ type fieldReader struct {
 	hash        func([]byte) string
 	// names removes the hashes from generated names.
 	names  *strings.Replacer
-	fields []rollout.Field
+	fields []promotion.Field
 }
 
 // part is an object or a container. Clusters may name it differently, so its name is not in its fields' paths.
@@ -89,7 +89,7 @@ func (r *fieldReader) object(p part, object map[string]any, secretName bool) {
 		p.name = ""
 	}
 
-	p.object = rollout.PartID(p.kind + "/" + p.name)
+	p.object = promotion.PartID(p.kind + "/" + p.name)
 	r.name(p)
 	for key, value := range object {
 		switch {
@@ -110,7 +110,7 @@ func (r *fieldReader) object(p part, object map[string]any, secretName bool) {
 
 func (r *fieldReader) name(p part) {
 	for word := range strings.FieldsFuncSeq(p.name, func(c rune) bool { return strings.ContainsRune("-./: ", c) }) {
-		r.fields = append(r.fields, p.field(rollout.NameField, "name", "", word))
+		r.fields = append(r.fields, p.field(promotion.NameField, "name", "", word))
 	}
 }
 
@@ -164,7 +164,7 @@ func (r *fieldReader) scalar(p part, at string, value any) {
 	text := p.secrets.Leaf(r.names.Replace(original))
 	if strings.Contains(text, mask.DerivedPlaceholder) {
 		// A mask.Hidden prints its real value only in this form.
-		r.fields = append(r.fields, p.field(rollout.SecretField, at, "secret", fmt.Sprintf("%#v", value)))
+		r.fields = append(r.fields, p.field(promotion.SecretField, at, "secret", fmt.Sprintf("%#v", value)))
 	}
 	lines := strings.Split(text, "\n")
 
@@ -183,8 +183,8 @@ func (r *fieldReader) scalar(p part, at string, value any) {
 	added := r.fields[start:]
 
 	splitText := len(lines) > 1 && len(added) > 1
-	if splitText || isQuoted(value) && added[0].Kind == rollout.PlainField {
-		r.whole(p, at, [][]rollout.Field{added})
+	if splitText || isQuoted(value) && added[0].Kind == promotion.PlainField {
+		r.whole(p, at, [][]promotion.Field{added})
 	}
 }
 
@@ -204,8 +204,8 @@ func (r *fieldReader) image(p part, at, reference string) {
 		if !p.public(at, version) {
 			continue
 		}
-		anywhere := rollout.Field{Digest: digestOf("image "+name, version), Kind: rollout.VersionField, Name: "image " + version, Text: version}
-		here := p.field(rollout.TagField, at, "version", strings.TrimPrefix(version, name))
+		anywhere := promotion.Field{Digest: digestOf("image "+name, version), Kind: promotion.VersionField, Name: "image " + version, Text: version}
+		here := p.field(promotion.TagField, at, "version", strings.TrimPrefix(version, name))
 		here.Name = anywhere.Name
 		here.Text = version
 		r.fields = append(r.fields, anywhere, here)
@@ -214,14 +214,14 @@ func (r *fieldReader) image(p part, at, reference string) {
 
 // leaf adds one value, or one line of it. key distinguishes the lines.
 func (r *fieldReader) leaf(p part, at, key, value string) {
-	f := p.field(rollout.PlainField, at, key, value)
+	f := p.field(promotion.PlainField, at, key, value)
 	switch {
 	case !p.public(at, value) || p.unmarked:
-		f.Kind = rollout.SecretField
+		f.Kind = promotion.SecretField
 	case p.kind == "Secret" && at != "apiVersion", r.isCredential(at+strings.TrimRight(key, `=:"' `), value):
 		keyed := sha256.Sum256([]byte(r.hash([]byte(value))))
-		f.Digest = f.Digest.Narrowed() | rollout.Digest(binary.BigEndian.Uint32(keyed[:])>>8)
-		f.Kind = rollout.CredentialField
+		f.Digest = f.Digest.Narrowed() | promotion.Digest(binary.BigEndian.Uint32(keyed[:])>>8)
+		f.Kind = promotion.CredentialField
 	default:
 		f.Text = value
 	}
@@ -241,11 +241,11 @@ func (p part) public(at, value string) bool {
 	return !strings.Contains(p.secrets.Leaf(at)+value, mask.DerivedPlaceholder)
 }
 
-func (p part) field(kind rollout.FieldKind, at, key, value string) rollout.Field {
-	id := rollout.PartID(p.kind + "/" + p.name)
-	digest := digestOf(p.kind+"."+at+"\x00"+key, value) ^ rollout.Digest(id)<<32
+func (p part) field(kind promotion.FieldKind, at, key, value string) promotion.Field {
+	id := promotion.PartID(p.kind + "/" + p.name)
+	digest := digestOf(p.kind+"."+at+"\x00"+key, value) ^ promotion.Digest(id)<<32
 
-	f := rollout.Field{Digest: digest, Part: id, Kind: kind, Name: p.shown + " " + p.secrets.Leaf(at)}
+	f := promotion.Field{Digest: digest, Part: id, Kind: kind, Name: p.shown + " " + p.secrets.Leaf(at)}
 	if podInput.MatchString(p.kind + " " + at) {
 		f.InputOf = p.object
 	}

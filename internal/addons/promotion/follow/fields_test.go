@@ -10,7 +10,7 @@ import (
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/definition"
-	"example.com/fairlead/internal/addons/promotion/rollout"
+	"example.com/fairlead/internal/addons/promotion"
 	"example.com/fairlead/internal/addons/source"
 )
 
@@ -19,7 +19,7 @@ var noon = time.Date(2026, 1, 5, 12, 0, 0, 0, time.UTC)
 // rendered is one version of an add-on in one cluster.
 type rendered struct {
 	source Source
-	fields []rollout.Field
+	fields []promotion.Field
 }
 
 // renderChart renders a chart with one template.
@@ -50,16 +50,16 @@ func renderChart(t *testing.T, cluster, template, values string) rendered {
 // and the last has failed. Its sources have nothing in common with production's.
 func verdict(t *testing.T, staging []rendered, running, proposed rendered) string {
 	t.Helper()
-	theirs := rollout.Addon{Name: "web", Content: &rollout.ContentReport{Current: true}, Rendered: &addons.ContentHistory{}}
-	rollout.Append(&theirs.Content.ContentHistory, rollout.Content{1: {}}, noon)
+	theirs := promotion.Addon{Name: "web", Content: &promotion.ContentReport{Current: true}, Rendered: &addons.ContentHistory{}}
+	promotion.Append(&theirs.Content.ContentHistory, promotion.Content{1: {}}, noon)
 	for i, r := range staging {
-		rollout.AppendFields(theirs.Rendered, r.fields, staging[max(i-1, 0)].fields, noon)
+		promotion.AppendFields(theirs.Rendered, r.fields, staging[max(i-1, 0)].fields, noon)
 		if i < len(staging)-1 {
 			theirs.Rendered.Records[len(theirs.Rendered.Records)-1].HealthySeconds = 1
 		}
 	}
 	(&addons.AddonStatus{Rendered: theirs.Rendered}).Fit()
-	change := rollout.Change{Addon: "web", FirstCommit: "m", Rendered: &rollout.Rendering{Running: running.fields, Proposed: proposed.fields}}
+	change := promotion.Change{Addon: "web", FirstCommit: "m", Rendered: &promotion.Rendering{Running: running.fields, Proposed: proposed.fields}}
 
 	v, err := judgeOf(theirs).Verdict(t.Context(), change)
 	if err != nil {
@@ -124,15 +124,15 @@ func TestRenderedDigestsConfirmNoGuessAndMissNoChange(t *testing.T) {
 	template := configMap("c", "v: '{{ .Values.adminPw }}'") + "---\n{apiVersion: v1, kind: ServiceAccount, metadata: {name: s, annotations: {checksum/c: '{{ sha256sum .Values.adminPw }}'}}}"
 	// A reader lacks the key, so it can compare only the bytes that another cluster has too.
 	common := func(password string) string {
-		var digests []rollout.Digest
+		var digests []promotion.Digest
 		theirs := renderChart(t, "web", template, "adminPw: "+password)
 		for _, f := range theirs.fields {
-			if f.Kind == rollout.CredentialField {
+			if f.Kind == promotion.CredentialField {
 				f.Digest = f.Digest.Narrowed()
 			}
 			digests = append(digests, f.Digest)
 		}
-		return rollout.Encode(rollout.Content{}.Insert(digests...))
+		return promotion.Encode(promotion.Content{}.Insert(digests...))
 	}
 	twin, first := "", common("first")
 	for i := 0; twin == "" && i < 3000; i++ {
@@ -153,7 +153,7 @@ func TestRenderedDigestsConfirmNoGuessAndMissNoChange(t *testing.T) {
 }
 
 // judgeOf returns the judge for a staging with one add-on. The GitSync names no cluster, so git is not read.
-func judgeOf(theirs rollout.Addon) rollout.Judge {
-	report := rollout.Report{Time: noon, Addons: []rollout.Addon{theirs}}
-	return rollout.Judge{Cluster: "staging", Report: report, Git: &repositories{sync: &addons.GitSync{}}}
+func judgeOf(theirs promotion.Addon) promotion.Judge {
+	report := promotion.Report{Time: noon, Addons: []promotion.Addon{theirs}}
+	return promotion.Judge{Cluster: "staging", Report: report, Git: &repositories{sync: &addons.GitSync{}}}
 }

@@ -10,23 +10,23 @@ import (
 	"example.com/fairlead/internal/addons/checkout"
 	"example.com/fairlead/internal/addons/git"
 	"example.com/fairlead/internal/addons/git/giturl"
-	"example.com/fairlead/internal/addons/promotion/rollout"
+	"example.com/fairlead/internal/addons/promotion"
 	"example.com/fairlead/internal/addons/source"
 )
 
-// repositories implements rollout.Git for one change. It contacts a git server only when commits differ.
+// repositories implements promotion.Git for one change. It contacts a git server only when commits differ.
 type repositories struct {
 	sources  *source.Sources
 	checkout *checkout.Source
 	addon    *addons.Addon
 	sync     *addons.GitSync
-	change   rollout.Change
+	change   promotion.Change
 	// opened has the commits of the GitSync's branch that have been read.
 	opened map[string]commit
 }
 
 // Git returns the repositories of an add-on and its GitSync, for judging a change.
-func Git(s *source.Sources, a *addons.Addon, sync *addons.GitSync, change rollout.Change) rollout.Git {
+func Git(s *source.Sources, a *addons.Addon, sync *addons.GitSync, change promotion.Change) promotion.Git {
 	return &repositories{s, checkoutOf(s), a, sync, change, map[string]commit{}}
 }
 
@@ -34,8 +34,8 @@ func checkoutOf(s *source.Sources) *checkout.Source {
 	return &checkout.Source{Git: s.Git, Secrets: s.Client, Namespace: s.Namespace, BaseURL: s.GitBase}
 }
 
-// Tip implements rollout.Git.
-func (r *repositories) Tip(ctx context.Context, theirs rollout.GitSync) (string, error) {
+// Tip implements promotion.Git.
+func (r *repositories) Tip(ctx context.Context, theirs promotion.GitSync) (string, error) {
 	if !r.sameRepository(theirs.Repo, r.sync.Spec.Repo) {
 		return "", nil
 	}
@@ -47,7 +47,7 @@ func (r *repositories) Tip(ctx context.Context, theirs rollout.GitSync) (string,
 	return tip.Commit, err
 }
 
-// SourcesCurrent implements rollout.Git.
+// SourcesCurrent implements promotion.Git.
 func (r *repositories) SourcesCurrent(ctx context.Context, theirs *addons.AddonSpec, commit string) (bool, error) {
 	if commit == r.change.SourceCommit {
 		return true, nil
@@ -69,8 +69,8 @@ func (r *repositories) SourcesCurrent(ctx context.Context, theirs *addons.AddonS
 	return true, nil
 }
 
-// Shares implements rollout.Git.
-func (r *repositories) Shares(ctx context.Context, theirs rollout.GitSync, commit string) (bool, error) {
+// Shares implements promotion.Git.
+func (r *repositories) Shares(ctx context.Context, theirs promotion.GitSync, commit string) (bool, error) {
 	same := r.sameRepository(theirs.Repo, r.sync.Spec.Repo)
 	if theirs.Commit == r.change.LastCommit || same && (theirs.Branch == r.sync.Status.Branch || theirs.Branch == "") {
 		return true, nil
@@ -92,7 +92,7 @@ func (r *repositories) Shares(ctx context.Context, theirs rollout.GitSync, commi
 	return repo.IsAncestor(ctx, commit, tip.Commit)
 }
 
-// IsAncestor implements rollout.Git.
+// IsAncestor implements promotion.Git.
 func (r *repositories) IsAncestor(ctx context.Context, ancestor, commit string) (bool, error) {
 	repo, err := r.checkout.OpenRepository(ctx, r.sync)
 	if err != nil {
@@ -102,12 +102,12 @@ func (r *repositories) IsAncestor(ctx context.Context, ancestor, commit string) 
 	return is, ignoreNotFound(err)
 }
 
-// SharesSource implements rollout.Git.
+// SharesSource implements promotion.Git.
 func (r *repositories) SharesSource(theirs *addons.AddonSpec) bool {
 	return theirs.Source.Git != nil && r.sameRepository(theirs.Source.Git.Repo, r.addon.Spec.Source.Git.Repo)
 }
 
-// CoversSource implements rollout.Git. A cluster records a source's commit only when it reconciles, so two clusters
+// CoversSource implements promotion.Git. A cluster records a source's commit only when it reconciles, so two clusters
 // rarely record the same one. The files decide instead.
 func (r *repositories) CoversSource(ctx context.Context, theirs *addons.AddonSpec, commit string) (bool, error) {
 	ours := r.change.SourceCommit

@@ -12,7 +12,7 @@ import (
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/attribution"
-	"example.com/fairlead/internal/addons/promotion/rollout"
+	"example.com/fairlead/internal/addons/promotion"
 )
 
 // Record waits longer for git if the add-on is Synced, because that status may be the last one for a long time.
@@ -37,7 +37,7 @@ func (r Reader) Record(ctx context.Context, a *addons.Addon, next *addons.AddonS
 		if err != nil && next.Phase == addons.PhaseSynced {
 			h.ObservedGeneration = 0 // the release may not have the content of the last record
 		}
-		rollout.RecordOutcome(a, next, h)
+		promotion.RecordOutcome(a, next, h)
 	}
 	return err
 }
@@ -81,8 +81,8 @@ func (r Reader) migrate(ctx context.Context, a *addons.Addon, next *addons.Addon
 		return err
 	}
 	credentials := sets.KeySet(from.Inputs)
-	maps.DeleteFunc(credentials, func(d rollout.Digest, _ sets.Empty) bool { return d != d.Narrowed() })
-	rollout.Narrow(next.Content, credentials, sets.KeySet(from.Inputs))
+	maps.DeleteFunc(credentials, func(d promotion.Digest, _ sets.Empty) bool { return d != d.Narrowed() })
+	promotion.Narrow(next.Content, credentials, sets.KeySet(from.Inputs))
 	history, err := r.historyOfReleases(ctx, a, from, now)
 	if err == nil {
 		next.Rendered = history
@@ -94,12 +94,12 @@ func appendContent(a *addons.Addon, next *addons.AddonStatus, from Source, now t
 	h := next.Content
 	content := sets.KeySet(from.Inputs)
 	unchanged := isLast(h, content)
-	if skipped := rollout.Decode(a.Annotations[addons.AnnotationSkipped]); len(skipped) > 0 && h.ObservedGeneration < a.Generation && !unchanged {
-		rollout.Append(h, content.Union(skipped), now)
+	if skipped := promotion.Decode(a.Annotations[addons.AnnotationSkipped]); len(skipped) > 0 && h.ObservedGeneration < a.Generation && !unchanged {
+		promotion.Append(h, content.Union(skipped), now)
 	}
-	rollout.Append(h, content, arrival(a, now))
+	promotion.Append(h, content, arrival(a, now))
 	if !unchanged {
-		h.Records[len(h.Records)-1].Commit = rollout.ShortCommit(a)
+		h.Records[len(h.Records)-1].Commit = promotion.ShortCommit(a)
 		h.Records[len(h.Records)-1].ChangedBy = fmt.Sprintf("%.12s", a.Annotations[attribution.Annotation])
 	}
 
@@ -135,8 +135,8 @@ func sourceOf(a *addons.Addon, s *addons.AddonStatus) (chart, commit string) {
 	return chart, commit
 }
 
-func isLast(h *addons.ContentHistory, content rollout.Content) bool {
-	return len(h.Records) > 0 && h.Records[len(h.Records)-1].Digests == rollout.Encode(content)
+func isLast(h *addons.ContentHistory, content promotion.Content) bool {
+	return len(h.Records) > 0 && h.Records[len(h.Records)-1].Digests == promotion.Encode(content)
 }
 
 // arrival returns when the add-on was given its content. That is now, unless 0.4.0 has already held it.

@@ -13,7 +13,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/cache"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/addons/promotion/rollout"
+	"example.com/fairlead/internal/addons/promotion"
 	"example.com/fairlead/internal/addons/source"
 	"example.com/fairlead/internal/addons/storage"
 	"example.com/fairlead/internal/addons/storage/setstore"
@@ -30,10 +30,10 @@ type Reader struct {
 }
 
 // rendering compares the applied render of a with another one.
-func (r Reader) rendering(a *addons.Addon, applied, proposed kept.Render, from Source) *rollout.Rendering {
-	return &rollout.Rendering{
+func (r Reader) rendering(a *addons.Addon, applied, proposed kept.Render, from Source) *promotion.Rendering {
+	return &promotion.Rendering{
 		Running: fieldsOf(applied.Set, from.Credentials, r.Store.Hash), Proposed: fieldsOf(proposed.Set, from.Credentials, r.Store.Hash),
-		Seen: rollout.Versions(a.Status.Rendered), Values: from.Values,
+		Seen: promotion.Versions(a.Status.Rendered), Values: from.Values,
 	}
 }
 
@@ -71,7 +71,7 @@ type Predictor struct {
 
 // Predict returns what would change if a had the given spec. from is its source. It returns nil if that
 // spec cannot be rendered.
-func (r Predictor) Predict(ctx context.Context, a *addons.Addon, spec addons.AddonSpec, from Source) *rollout.Rendering {
+func (r Predictor) Predict(ctx context.Context, a *addons.Addon, spec addons.AddonSpec, from Source) *promotion.Rendering {
 	if r.Sources == nil {
 		return nil
 	}
@@ -82,7 +82,7 @@ func (r Predictor) Predict(ctx context.Context, a *addons.Addon, spec addons.Add
 	content, _ := json.Marshal(then.Spec) // the spec was decoded from JSON
 	key := sha256.Sum256(append(content, a.Name+" "+a.Status.AppliedHash...))
 	cached, found := r.Cache.Get(key)
-	if out, _ := cached.(*rollout.Rendering); found {
+	if out, _ := cached.(*promotion.Rendering); found {
 		return out
 	}
 	applied, err := r.applied(ctx, a)
@@ -125,32 +125,32 @@ func (r Reader) appendRender(ctx context.Context, a *addons.Addon, h *addons.Con
 	fields := fieldsOf(render.Set, from.Credentials, r.Store.Hash)
 	var earlier kept.Render
 	for _, recorded := range []string{h.Render, cmp.Or(a.Status.Sets, &addons.Sets{}).Render} {
-		if earlier.Content != "" || len(h.Records) == 0 || !rollout.LargeRender(fields) && h.Format >= rollout.WholeFormat {
+		if earlier.Content != "" || len(h.Records) == 0 || !promotion.LargeRender(fields) && h.Format >= promotion.WholeFormat {
 			break
 		}
 		if earlier, err = r.stored(ctx, a, recorded); err != nil {
 			return err
 		}
 	}
-	change := rollout.Rendering{Running: fieldsOf(earlier.Set, from.Credentials, r.Store.Hash), Proposed: fields}
+	change := promotion.Rendering{Running: fieldsOf(earlier.Set, from.Credentials, r.Store.Hash), Proposed: fields}
 	h.Render = digest
 
 	// The same render is not a new version, although 0.6.0 recorded fewer of its fields.
-	if h.Format < rollout.WholeFormat && earlier.Content != "" && !change.ChangesPublicFields() {
+	if h.Format < promotion.WholeFormat && earlier.Content != "" && !change.ChangesPublicFields() {
 		return nil
 	}
 
-	rollout.AppendFields(h, fields, change.Running, at)
+	promotion.AppendFields(h, fields, change.Running, at)
 
 	if !NeedsScrub(h) {
-		h.Format = rollout.WholeFormat
+		h.Format = promotion.WholeFormat
 	}
 	return nil
 }
 
 // historyOfReleases returns the rendered history of an add-on that has none, from its stored releases.
 func (r Reader) historyOfReleases(ctx context.Context, a *addons.Addon, from Source, now time.Time) (*addons.ContentHistory, error) {
-	h := &addons.ContentHistory{Format: rollout.WholeFormat}
+	h := &addons.ContentHistory{Format: promotion.WholeFormat}
 	for _, release := range a.Status.ReleaseHistory() {
 		if err := r.appendRender(ctx, a, h, release.Render, from, cmp.Or(release.At, &metav1.Time{Time: now}).Time); err != nil {
 			return nil, err
@@ -164,7 +164,7 @@ func (r Reader) historyOfReleases(ctx context.Context, a *addons.Addon, from Sou
 	// The source names only the present credentials. Earlier ones were in the same fields.
 	applied, err := r.applied(ctx, a)
 	fields := fieldsOf(applied.Set, from.Credentials, r.Store.Hash)
-	credentials := slices.DeleteFunc(slices.Clone(fields), func(f rollout.Field) bool { return f.Kind != rollout.CredentialField })
-	rollout.Narrow(h, rollout.PublicContent(credentials), rollout.PublicContent(fields))
+	credentials := slices.DeleteFunc(slices.Clone(fields), func(f promotion.Field) bool { return f.Kind != promotion.CredentialField })
+	promotion.Narrow(h, promotion.PublicContent(credentials), promotion.PublicContent(fields))
 	return h, err
 }

@@ -8,7 +8,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/addons/promotion/rollout"
+	"example.com/fairlead/internal/addons/promotion"
 )
 
 // scrubbedFormat is the first Format of status.rendered that no secret input influences.
@@ -29,8 +29,8 @@ func (r Reader) Scrub(ctx context.Context, a *addons.Addon) error {
 		renders.Insert(release.Render)
 	}
 
-	secret := rollout.Content{}
-	public := rollout.Content{}
+	secret := promotion.Content{}
+	public := promotion.Content{}
 
 	for digest := range renders {
 		render, err := r.stored(ctx, a, digest)
@@ -39,7 +39,7 @@ func (r Reader) Scrub(ctx context.Context, a *addons.Addon) error {
 		}
 
 		for _, f := range fieldsOf(render.Set, nil, r.Store.Hash) {
-			if f.Kind != rollout.SecretField {
+			if f.Kind != promotion.SecretField {
 				public.Insert(f.Digest)
 			} else if strings.HasPrefix(f.Name, "Secret/") {
 				secret.Insert(f.Digest)
@@ -47,7 +47,7 @@ func (r Reader) Scrub(ctx context.Context, a *addons.Addon) error {
 		}
 	}
 
-	rollout.Forget(h, secret, public)
+	promotion.Forget(h, secret, public)
 	h.Format = scrubbedFormat
 
 	return nil

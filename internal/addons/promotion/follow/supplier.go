@@ -16,7 +16,7 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/account"
 	"example.com/fairlead/internal/addons/attribution"
-	"example.com/fairlead/internal/addons/promotion/rollout"
+	"example.com/fairlead/internal/addons/promotion"
 	"example.com/fairlead/internal/addons/render"
 )
 
@@ -44,7 +44,7 @@ func ConfigMaps(spec *addons.AddonSpec, system string) (all []client.ObjectKey) 
 }
 
 // suppliers returns the add-ons from git that deploy the ConfigMaps of a change.
-func (r Reader) suppliers(ctx context.Context, a *addons.Addon, c rollout.Change, plan Plan) (all []rollout.Supplier, _ error) {
+func (r Reader) suppliers(ctx context.Context, a *addons.Addon, c promotion.Change, plan Plan) (all []promotion.Supplier, _ error) {
 	running := a.Status.CurrentRelease()
 	if running == nil {
 		return nil, nil
@@ -125,11 +125,11 @@ func changedSince(a *addons.Addon, since *metav1.Time) bool {
 
 // unaffectedUntil returns the time up to which a supplier's releases are part of an add-on's running render, or have left
 // that render as it was. The pending change does not come from them.
-func unaffectedUntil(a, supplier *addons.Addon, c rollout.Change) *metav1.Time {
+func unaffectedUntil(a, supplier *addons.Addon, c promotion.Change) *metav1.Time {
 	running := a.Status.CurrentRelease()
 
 	// The render is long before the release if that is a rollback.
-	rendered, renderChanged := periodOf(rollout.Versions(a.Status.Rendered), running.Hash, c.Now)
+	rendered, renderChanged := periodOf(promotion.Versions(a.Status.Rendered), running.Hash, c.Now)
 	if rendered.IsZero() {
 		return cmp.Or(running.At, &metav1.Time{})
 	}
@@ -138,9 +138,9 @@ func unaffectedUntil(a, supplier *addons.Addon, c rollout.Change) *metav1.Time {
 	_, edited := periodOf(c.Seen, running.Hash, c.Now)
 	byEdit := !c.Running.Equal(sets.KeySet(c.Inputs)) && !edited.After(renderChanged)
 
-	quiet := renderChanged.Add(-rollout.SettleTime)
+	quiet := renderChanged.Add(-promotion.SettleTime)
 	if byEdit {
-		quiet = edited.Add(-rollout.SettleTime)
+		quiet = edited.Add(-promotion.SettleTime)
 	}
 
 	// A render without a recent cause was late, as after a suspension, so any of the releases may have changed it.
@@ -154,7 +154,7 @@ func unaffectedUntil(a, supplier *addons.Addon, c rollout.Change) *metav1.Time {
 
 // periodOf returns when the last version with a release's hash came, and when the next one did, or else now. Both are zero
 // if there is no such version.
-func periodOf(versions []rollout.Version, hash string, now time.Time) (from, to time.Time) {
+func periodOf(versions []promotion.Version, hash string, now time.Time) (from, to time.Time) {
 	to = now
 
 	for _, v := range slices.Backward(versions) {
@@ -169,10 +169,10 @@ func periodOf(versions []rollout.Version, hash string, now time.Time) (from, to 
 }
 
 // appliedSince returns the change that an add-on has applied since the given time. newest describes its definition.
-func appliedSince(a *addons.Addon, newest rollout.Change, since *metav1.Time) rollout.Change {
+func appliedSince(a *addons.Addon, newest promotion.Change, since *metav1.Time) promotion.Change {
 	c := newest
 	c.File, _ = a.DefinedIn()
-	c.Inputs = rollout.Inputs{}
+	c.Inputs = promotion.Inputs{}
 
 	var earlier string
 
@@ -187,7 +187,7 @@ func appliedSince(a *addons.Addon, newest rollout.Change, since *metav1.Time) ro
 	}
 
 	// A change that waits has not reached the ConfigMap, but one whose sync has begun may have.
-	var applied rollout.Content
+	var applied promotion.Content
 
 	for _, v := range c.Seen {
 		if earlier != "" && v.Hash == earlier || earlier == "" && v.Attempted && !since.Before(&v.At) {
@@ -211,17 +211,17 @@ func appliedSince(a *addons.Addon, newest rollout.Change, since *metav1.Time) ro
 	return c
 }
 
-func (r Reader) supplier(a *addons.Addon, sync *addons.GitSync, reader rollout.Change) rollout.Supplier {
-	c := rollout.Change{Addon: a.Name, Branch: sync.Status.Branch, Seen: rollout.Versions(a.Status.Content), Now: reader.Now}
+func (r Reader) supplier(a *addons.Addon, sync *addons.GitSync, reader promotion.Change) promotion.Supplier {
+	c := promotion.Change{Addon: a.Name, Branch: sync.Status.Branch, Seen: promotion.Versions(a.Status.Content), Now: reader.Now}
 	_, c.FirstCommit = a.DefinedIn()
-	c.LastCommit = rollout.LastCommit(sync, a)
+	c.LastCommit = promotion.LastCommit(sync, a)
 	c.ChangedBy = attribution.Of(a).ID
 	c.Pinned = a.SourcePinned()
 
 	if n := len(c.Seen); n > 0 {
-		c.Newer = []rollout.Content{c.Seen[n-1].Content}
+		c.Newer = []promotion.Content{c.Seen[n-1].Content}
 		c.SourceCommit = a.Status.Content.SourceCommit
 	}
 
-	return rollout.Supplier{Change: c, Git: Git(r.Sources, a, sync, c)}
+	return promotion.Supplier{Change: c, Git: Git(r.Sources, a, sync, c)}
 }

@@ -11,7 +11,7 @@ import (
 
 	"example.com/fairlead/internal/addons/definition"
 	"example.com/fairlead/internal/addons/git"
-	"example.com/fairlead/internal/addons/promotion/rollout"
+	"example.com/fairlead/internal/addons/promotion"
 )
 
 // maxCommits bounds the commits of one timeline.
@@ -23,8 +23,8 @@ var timelines = lru.New(256)
 // point is a commit of the GitSync's branch, and one of a source that follows its own branch or tag.
 type point struct{ definition, source string }
 
-// HasClusters implements rollout.Git.
-func (r *repositories) HasClusters(ctx context.Context, c rollout.Change) (bool, error) {
+// HasClusters implements promotion.Git.
+func (r *repositories) HasClusters(ctx context.Context, c promotion.Change) (bool, error) {
 	if r.sync.Spec.Cluster == "" {
 		return false, nil
 	}
@@ -35,8 +35,8 @@ func (r *repositories) HasClusters(ctx context.Context, c rollout.Change) (bool,
 	return f.NeedsCluster(), err
 }
 
-// Timeline implements rollout.Git.
-func (r *repositories) Timeline(ctx context.Context, c rollout.Change, theirs []rollout.Placement, subject int) (*rollout.Timeline, error) {
+// Timeline implements promotion.Git.
+func (r *repositories) Timeline(ctx context.Context, c promotion.Change, theirs []promotion.Placement, subject int) (*promotion.Timeline, error) {
 	head, err := r.open(ctx, c.FirstCommit)
 	if err != nil || head.files == nil {
 		return nil, err
@@ -59,26 +59,26 @@ func (r *repositories) Timeline(ctx context.Context, c rollout.Change, theirs []
 	return &t, err
 }
 
-func (r *repositories) placement(c rollout.Change) rollout.Placement {
-	return rollout.Placement{File: c.File, GitSync: rollout.GitSync{Cluster: r.sync.Spec.Cluster, ClustersFile: r.sync.Spec.ClustersFile}}
+func (r *repositories) placement(c promotion.Change) promotion.Placement {
+	return promotion.Placement{File: c.File, GitSync: promotion.GitSync{Cluster: r.sync.Spec.Cluster, ClustersFile: r.sync.Spec.ClustersFile}}
 }
 
 // timelineReader resolves the commits of one change.
 type timelineReader struct {
 	*repositories
 
-	change  rollout.Change
-	theirs  []rollout.Placement
+	change  promotion.Change
+	theirs  []promotion.Placement
 	subject int
 	// base has the running content, head has the change, and tip is the newest commit that still has it.
 	base, head, tip commit
 }
 
-func (w timelineReader) cached(ctx context.Context) (rollout.Timeline, error) {
+func (w timelineReader) cached(ctx context.Context) (promotion.Timeline, error) {
 	c := w.change
 	key := []string{w.sync.Spec.Repo, c.RunningCommit, c.RunningSourceCommit, c.FirstCommit, c.SourceCommit, fmt.Sprint(w.subject)}
 
-	for _, p := range append([]rollout.Placement{w.placement(c)}, w.theirs...) {
+	for _, p := range append([]promotion.Placement{w.placement(c)}, w.theirs...) {
 		key = append(key, p.File, p.GitSync.Cluster, p.GitSync.ClustersFile)
 
 		if f := w.head.definition(p); f.Invalid() {
@@ -89,7 +89,7 @@ func (w timelineReader) cached(ctx context.Context) (rollout.Timeline, error) {
 	id := fmt.Sprintf("%q", key)
 
 	stored, _ := timelines.Get(id)
-	if t, found := stored.(rollout.Timeline); found {
+	if t, found := stored.(promotion.Timeline); found {
 		return t, nil
 	}
 
@@ -101,7 +101,7 @@ func (w timelineReader) cached(ctx context.Context) (rollout.Timeline, error) {
 	return t, err
 }
 
-func (w timelineReader) read(ctx context.Context) (t rollout.Timeline, err error) {
+func (w timelineReader) read(ctx context.Context) (t promotion.Timeline, err error) {
 	w.base, err = w.open(ctx, w.change.RunningCommit)
 	if err != nil {
 		return t, err
@@ -195,7 +195,7 @@ func commitsBetween(ctx context.Context, repo *git.Repo, base, head string) (com
 }
 
 // snapshot resolves one point. valid is false if a definition has a mistake there.
-func (w timelineReader) snapshot(ctx context.Context, p point, isLast bool) (s rollout.Snapshot, valid bool, err error) {
+func (w timelineReader) snapshot(ctx context.Context, p point, isLast bool) (s promotion.Snapshot, valid bool, err error) {
 	at, err := w.open(ctx, p.definition)
 	if err != nil {
 		return s, false, err
@@ -207,7 +207,7 @@ func (w timelineReader) snapshot(ctx context.Context, p point, isLast bool) (s r
 	}
 
 	ours := at.definition(w.placement(w.change))
-	s = rollout.Snapshot{Commit: p.definition, Ours: at.content(ctx, ours.Definition, source)}
+	s = promotion.Snapshot{Commit: p.definition, Ours: at.content(ctx, ours.Definition, source)}
 	valid = !ours.Invalid()
 
 	for i, placement := range w.theirs {
@@ -231,7 +231,7 @@ func (w timelineReader) snapshot(ctx context.Context, p point, isLast bool) (s r
 }
 
 // addIngredients sets s.Text and s.Variables. One that cannot be resolved is s.Ours.
-func (w timelineReader) addIngredients(ctx context.Context, s *rollout.Snapshot, p point) error {
+func (w timelineReader) addIngredients(ctx context.Context, s *promotion.Snapshot, p point) error {
 	ours := w.placement(w.change)
 
 	at, err := w.open(ctx, p.definition)
@@ -243,7 +243,7 @@ func (w timelineReader) addIngredients(ctx context.Context, s *rollout.Snapshot,
 	headSource, headErr := w.sourceAt(ctx, w.head, point{w.change.FirstCommit, w.change.SourceCommit})
 
 	// resolve returns the definition of one commit with the variables of another.
-	resolve := func(text, variables commit, source fs.FS) rollout.Content {
+	resolve := func(text, variables commit, source fs.FS) promotion.Content {
 		f := text.definition(ours)
 		if f.Template == nil || variables.files == nil {
 			return s.Ours
@@ -263,12 +263,12 @@ func (w timelineReader) addIngredients(ctx context.Context, s *rollout.Snapshot,
 }
 
 // sharing returns s with the last snapshot's content in place of an equal one. Most commits change other add-ons.
-func sharing(s rollout.Snapshot, earlier []rollout.Snapshot) rollout.Snapshot {
+func sharing(s promotion.Snapshot, earlier []promotion.Snapshot) promotion.Snapshot {
 	if len(earlier) == 0 {
 		return s
 	}
 
-	share := func(content *rollout.Content, last rollout.Content) {
+	share := func(content *promotion.Content, last promotion.Content) {
 		if content.Equal(last) {
 			*content = last
 		}
@@ -299,7 +299,7 @@ func (w timelineReader) isExpected(ctx context.Context) (bool, error) {
 
 // adopted names the inputs for which this cluster now has the other cluster's text, as when a pin is removed. A change of
 // only this cluster's variables does not count.
-func (w timelineReader) adopted(ctx context.Context) (rollout.Names, error) {
+func (w timelineReader) adopted(ctx context.Context) (promotion.Names, error) {
 	ours := w.placement(w.change)
 	theirs := w.theirs[w.subject]
 
@@ -326,7 +326,7 @@ func (w timelineReader) adopted(ctx context.Context) (rollout.Names, error) {
 	theirText, _ := other.Template.Resolve(scopeOf(theirs).Clusters(w.head.files), theirs.GitSync.Cluster, variables)
 
 	proposed := w.head.content(ctx, mine.Definition, source)
-	rewritten := rollout.Differing(proposed, w.head.content(ctx, oldText, source))
+	rewritten := promotion.Differing(proposed, w.head.content(ctx, oldText, source))
 
-	return rewritten.Difference(rollout.Differing(proposed, w.head.content(ctx, theirText, source))), err
+	return rewritten.Difference(promotion.Differing(proposed, w.head.content(ctx, theirText, source))), err
 }

@@ -11,7 +11,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/addons/promotion/rollout"
+	"example.com/fairlead/internal/addons/promotion"
 )
 
 // usage shows which of a supplier's releases an add-on has used.
@@ -20,13 +20,13 @@ type usage struct {
 
 	addon, supplier *addons.Addon
 	// sources is the add-on's content history, and renders has the times at which its render changed, oldest first.
-	sources []rollout.Version
+	sources []promotion.Version
 	renders []time.Time
 }
 
-func (r Reader) usageOf(a, supplier *addons.Addon, c rollout.Change, plan Plan) usage {
+func (r Reader) usageOf(a, supplier *addons.Addon, c promotion.Change, plan Plan) usage {
 	u := usage{Reader: r, addon: a, supplier: supplier, sources: c.Seen}
-	for _, v := range rollout.Versions(a.Status.Rendered) {
+	for _, v := range promotion.Versions(a.Status.Rendered) {
 		u.renders = append(u.renders, v.At.Time)
 	}
 
@@ -40,13 +40,13 @@ func (r Reader) usageOf(a, supplier *addons.Addon, c rollout.Change, plan Plan) 
 
 // unusedInputs names the supplier's inputs that have changed only in releases which left the add-on's render as it was.
 // applied is the supplier's change.
-func (u usage) unusedInputs(ctx context.Context, applied rollout.Change) rollout.Names {
-	versions := slices.DeleteFunc(slices.Clone(applied.Seen), func(v rollout.Version) bool { return !v.Attempted })
+func (u usage) unusedInputs(ctx context.Context, applied promotion.Change) promotion.Names {
+	versions := slices.DeleteFunc(slices.Clone(applied.Seen), func(v promotion.Version) bool { return !v.Attempted })
 
-	var used, unused rollout.Names
+	var used, unused promotion.Names
 
 	for i := len(versions) - 1; i > 0 && !versions[i].Content.Equal(applied.Running); i-- {
-		names := rollout.Differing(versions[i-1].Content, versions[i].Content)
+		names := promotion.Differing(versions[i-1].Content, versions[i].Content)
 
 		if u.causedNoRender(versions[i]) || u.readsSameData(ctx, versions[i-1], versions[i]) {
 			unused = unused.Union(names)
@@ -59,14 +59,14 @@ func (u usage) unusedInputs(ctx context.Context, applied rollout.Change) rollout
 }
 
 // causedNoRender reports whether the add-on's render remained the same when the supplier applied a version.
-func (u usage) causedNoRender(v rollout.Version) bool {
+func (u usage) causedNoRender(v promotion.Version) bool {
 	release, found := u.releaseOf(v)
 	if !found {
 		return false
 	}
 
 	// If git is slow, the supplier records a version only after it has written the ConfigMap.
-	earliest := v.At.Add(-rollout.SettleTime)
+	earliest := v.At.Add(-promotion.SettleTime)
 
 	next := slices.IndexFunc(u.renders, func(at time.Time) bool { return !at.Before(earliest) })
 	if next < 0 {
@@ -75,13 +75,13 @@ func (u usage) causedNoRender(v rollout.Version) bool {
 
 	// A render without an edit as its cause was late, as after a suspension, so the version may have changed it.
 	rendered := u.renders[next]
-	byEdit := slices.ContainsFunc(u.sources, func(edit rollout.Version) bool { return rendered.Sub(edit.At.Time).Abs() < rollout.SettleTime })
+	byEdit := slices.ContainsFunc(u.sources, func(edit promotion.Version) bool { return rendered.Sub(edit.At.Time).Abs() < promotion.SettleTime })
 
-	return next > 0 && byEdit && rendered.Sub(release.At.Time) > rollout.SettleTime
+	return next > 0 && byEdit && rendered.Sub(release.At.Time) > promotion.SettleTime
 }
 
 // readsSameData reports whether two versions of the supplier agree in each ConfigMap key that the add-on reads.
-func (u usage) readsSameData(ctx context.Context, before, after rollout.Version) bool {
+func (u usage) readsSameData(ctx context.Context, before, after promotion.Version) bool {
 	old := u.dataOf(ctx, before)
 	if len(old) == 0 {
 		return false
@@ -91,7 +91,7 @@ func (u usage) readsSameData(ctx context.Context, before, after rollout.Version)
 }
 
 // dataOf returns the keys that the add-on reads from each ConfigMap of a version. It is empty if that render is unavailable.
-func (u usage) dataOf(ctx context.Context, v rollout.Version) map[client.ObjectKey]map[string]string {
+func (u usage) dataOf(ctx context.Context, v promotion.Version) map[client.ObjectKey]map[string]string {
 	release, _ := u.releaseOf(v)
 	render, _ := u.stored(ctx, u.supplier, release.Render) // without the render, the version counts as used
 
@@ -130,7 +130,7 @@ func (u usage) reads(name, key string) bool {
 }
 
 // releaseOf returns the supplier's last successful release of a version.
-func (u usage) releaseOf(v rollout.Version) (release addons.ReleaseRecord, found bool) {
+func (u usage) releaseOf(v promotion.Version) (release addons.ReleaseRecord, found bool) {
 	for _, release := range slices.Backward(u.supplier.Status.Releases) {
 		if release.Hash == v.Hash && release.Outcome == addons.OutcomeSucceeded && release.At != nil {
 			return release, true

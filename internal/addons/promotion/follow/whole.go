@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"example.com/fairlead/internal/addons/promotion/rollout"
+	"example.com/fairlead/internal/addons/promotion"
 )
 
 // This file adds the fields for what the digests of single values do not show: order, repetition, grouping and type.
@@ -18,7 +18,7 @@ func (r *fieldReader) list(p part, at string, elements []any) {
 		count[nameOf(element)]++
 	}
 
-	var entries [][]rollout.Field
+	var entries [][]promotion.Field
 	for _, element := range elements {
 		start := len(r.fields)
 		r.element(p, at, element)
@@ -26,11 +26,11 @@ func (r *fieldReader) list(p part, at string, elements []any) {
 
 		// The fields of an element with a unique name say which element they belong to. Only its position is missing.
 		if name := nameOf(element); name != "" && count[name] == 1 {
-			position := p.field(rollout.PlainField, at+"."+r.names.Replace(name), "position", "")
+			position := p.field(promotion.PlainField, at+"."+r.names.Replace(name), "position", "")
 			if !p.public(at+"."+name, "") || p.unmarked {
-				position.Kind = rollout.SecretField
+				position.Kind = promotion.SecretField
 			}
-			entry = []rollout.Field{position}
+			entry = []promotion.Field{position}
 		}
 		entries = append(entries, entry)
 	}
@@ -52,31 +52,31 @@ func isQuoted(value any) bool {
 
 // whole adds the field for a text or a list. Its digest follows from what the report shows of the entries anyway, so that
 // no secret influences it. If there are secret entries, a second field has them too.
-func (r *fieldReader) whole(p part, at string, entries [][]rollout.Field) {
-	public := p.join(rollout.WholeField, at, entries)
+func (r *fieldReader) whole(p part, at string, entries [][]promotion.Field) {
+	public := p.join(promotion.WholeField, at, entries)
 	if len(public.Entries) > 0 {
 		r.fields = append(r.fields, public)
 	}
 
-	if all := p.join(rollout.SecretField, at, entries); len(all.Entries) > len(public.Entries) {
+	if all := p.join(promotion.SecretField, at, entries); len(all.Entries) > len(public.Entries) {
 		r.fields = append(r.fields, all)
 	}
 }
 
 // join returns a field that consists of entries. It has their secret fields only if it is secret itself.
-func (p part) join(kind rollout.FieldKind, at string, entries [][]rollout.Field) rollout.Field {
-	omitted := func(f rollout.Field) bool {
-		return f.Kind == rollout.NameField || f.Kind == rollout.SecretField && kind != rollout.SecretField
+func (p part) join(kind promotion.FieldKind, at string, entries [][]promotion.Field) promotion.Field {
+	omitted := func(f promotion.Field) bool {
+		return f.Kind == promotion.NameField || f.Kind == promotion.SecretField && kind != promotion.SecretField
 	}
 
-	var included [][]rollout.Field
+	var included [][]promotion.Field
 	for _, entry := range entries {
 		if entry = slices.DeleteFunc(slices.Clone(entry), omitted); len(entry) > 0 {
 			included = append(included, entry)
 		}
 	}
 
-	var digests []rollout.Digest
+	var digests []promotion.Digest
 	var text strings.Builder
 
 	for _, entry := range included {
@@ -88,7 +88,7 @@ func (p part) join(kind rollout.FieldKind, at string, entries [][]rollout.Field)
 			}
 
 			digests = append(digests, f.Digest)
-			if f.Kind == rollout.CredentialField {
+			if f.Kind == promotion.CredentialField {
 				f.Digest = f.Digest.Narrowed()
 			}
 
@@ -98,7 +98,7 @@ func (p part) join(kind rollout.FieldKind, at string, entries [][]rollout.Field)
 	}
 
 	key := "whole"
-	if kind == rollout.SecretField {
+	if kind == promotion.SecretField {
 		key = "whole with secrets"
 	}
 

@@ -13,7 +13,7 @@ import (
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/manifest"
-	"example.com/fairlead/internal/addons/promotion/rollout"
+	"example.com/fairlead/internal/addons/promotion"
 )
 
 // randomValue returns a value with so few different words that lines and entries repeat.
@@ -91,28 +91,28 @@ func rearrange[T any](r *rand.Rand, list []T) []T {
 	return list
 }
 
-func fieldsWith(workers string, value any) []rollout.Field {
+func fieldsWith(workers string, value any) []promotion.Field {
 	object := map[string]any{"apiVersion": "v1", "kind": "Thing", "metadata": map[string]any{"name": "t"}, "workers": workers, "spec": value}
 	return fieldsOf(manifest.Set{Objects: []manifest.Object{{Unstructured: &unstructured.Unstructured{Object: object}}}}, nil, nil)
 }
 
 // judgeAfter returns the verdict on a change, after staging has soaked two renders. If failed is not nil, staging then
 // tried and rejected that render.
-func judgeAfter(t *testing.T, running, soaked, failed, proposed []rollout.Field) rollout.Verdict {
+func judgeAfter(t *testing.T, running, soaked, failed, proposed []promotion.Field) promotion.Verdict {
 	t.Helper()
-	theirs := rollout.Addon{Name: "web", Content: &rollout.ContentReport{Current: true}, Rendered: &addons.ContentHistory{Format: rollout.WholeFormat}}
-	rollout.Append(&theirs.Content.ContentHistory, rollout.Content{1: {}}, noon)
+	theirs := promotion.Addon{Name: "web", Content: &promotion.ContentReport{Current: true}, Rendered: &addons.ContentHistory{Format: promotion.WholeFormat}}
+	promotion.Append(&theirs.Content.ContentHistory, promotion.Content{1: {}}, noon)
 
-	for _, fields := range [][]rollout.Field{running, soaked} {
-		rollout.AppendFields(theirs.Rendered, fields, nil, noon)
+	for _, fields := range [][]promotion.Field{running, soaked} {
+		promotion.AppendFields(theirs.Rendered, fields, nil, noon)
 		theirs.Rendered.Records[len(theirs.Rendered.Records)-1].HealthySeconds = 1
 	}
 
 	if failed != nil {
-		rollout.AppendFields(theirs.Rendered, failed, nil, noon)
+		promotion.AppendFields(theirs.Rendered, failed, nil, noon)
 	}
 
-	change := rollout.Change{Addon: "web", FirstCommit: "m", Rendered: &rollout.Rendering{Running: running, Proposed: proposed}}
+	change := promotion.Change{Addon: "web", FirstCommit: "m", Rendered: &promotion.Rendering{Running: running, Proposed: proposed}}
 
 	v, err := judgeOf(theirs).Verdict(t.Context(), change)
 	if err != nil {
@@ -160,19 +160,19 @@ func TestEveryDifferenceBetweenTwoRendersIsJudged(t *testing.T) {
 func TestARevertToWhatSoakedBeforeTheUpgradeDoesNotWait(t *testing.T) {
 	good := fieldsWith("two", "size = 1\nlevel = info")
 	bad := fieldsWith("two", "size = 2\nlevel = info")
-	recorded := slices.DeleteFunc(slices.Clone(good), func(f rollout.Field) bool { return f.Kind == rollout.WholeField })
+	recorded := slices.DeleteFunc(slices.Clone(good), func(f promotion.Field) bool { return f.Kind == promotion.WholeField })
 
-	theirs := rollout.Addon{Name: "web", Content: &rollout.ContentReport{Current: true}, Rendered: &addons.ContentHistory{Format: rollout.WholeFormat}}
-	rollout.Append(&theirs.Content.ContentHistory, rollout.Content{1: {}}, noon)
+	theirs := promotion.Addon{Name: "web", Content: &promotion.ContentReport{Current: true}, Rendered: &addons.ContentHistory{Format: promotion.WholeFormat}}
+	promotion.Append(&theirs.Content.ContentHistory, promotion.Content{1: {}}, noon)
 
-	for _, fields := range [][]rollout.Field{recorded, bad, good} {
-		rollout.AppendFields(theirs.Rendered, fields, nil, noon)
+	for _, fields := range [][]promotion.Field{recorded, bad, good} {
+		promotion.AppendFields(theirs.Rendered, fields, nil, noon)
 	}
 
 	theirs.Rendered.Records[0].HealthySeconds = 1
 	theirs.Rendered.Records[1].HealthySeconds = 1
 
-	change := rollout.Change{Addon: "web", FirstCommit: "m", Rendered: &rollout.Rendering{Running: bad, Proposed: good}}
+	change := promotion.Change{Addon: "web", FirstCommit: "m", Rendered: &promotion.Rendering{Running: bad, Proposed: good}}
 
 	v, err := judgeOf(theirs).Verdict(t.Context(), change)
 	if err != nil || !isZero(v) {
@@ -181,7 +181,7 @@ func TestARevertToWhatSoakedBeforeTheUpgradeDoesNotWait(t *testing.T) {
 }
 
 // isZero reports whether a verdict lets a change go ahead and says nothing else.
-func isZero(v rollout.Verdict) bool {
+func isZero(v promotion.Verdict) bool {
 	rejects := len(v.Rejected) > 0
 	v.Rejected = nil
 

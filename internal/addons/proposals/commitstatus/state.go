@@ -8,7 +8,7 @@ import (
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/attribution"
-	"example.com/fairlead/internal/addons/promotion/rollout"
+	"example.com/fairlead/internal/addons/promotion"
 )
 
 // The states of a commit. They quote no message from the cluster, because the repository may be public.
@@ -161,7 +161,7 @@ func stateOf(a *addons.Addon, g *addons.GitSync, commit string, now time.Time) s
 		return stateOfRunning(s, now)
 	case s.Phase == addons.PhaseSyncing, s.IsInterrupted():
 		return waiting
-	case rollout.AwaitsUninstall(a, g) && cmp.Or(outcome, failed) == failed: // its files are gone, so it cannot be rendered
+	case promotion.AwaitsUninstall(a, g) && cmp.Or(outcome, failed) == failed: // its files are gone, so it cannot be rendered
 		return waiting + waitsFor[string(addons.HoldFollow)]
 	case outcome != "":
 		return outcome

@@ -9,7 +9,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/addons/promotion/rollout"
+	"example.com/fairlead/internal/addons/promotion"
 	"example.com/fairlead/internal/addons/request/gitops"
 	"example.com/fairlead/internal/addons/request/remove"
 	"example.com/fairlead/internal/pkg/kube"
@@ -28,7 +28,7 @@ func (e *Editor) skipSoak(ctx context.Context, g *addons.GitSync, r gitops.Reque
 
 	a := &addons.Addon{ObjectMeta: metav1.ObjectMeta{Name: r.Name}}
 	patch := client.MergeFrom(a.DeepCopy())
-	a.Annotations = map[string]string{rollout.UninstallApprovedAnnotation: commit, remove.AnnotationBy: r.Who}
+	a.Annotations = map[string]string{promotion.UninstallApprovedAnnotation: commit, remove.AnnotationBy: r.Who}
 
 	if err := e.Client.Patch(ctx, a, patch, kube.FieldOwner); client.IgnoreNotFound(err) != nil {
 		return fmt.Errorf("the uninstall of %s is committed, but still waits for the followed clusters; repeat it: %w", r.Name, err)

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/addons/promotion"
 	"example.com/fairlead/internal/addons/promotion/follow"
-	"example.com/fairlead/internal/addons/promotion/rollout"
 )
 
 // Followed is what the followed clusters say about a plan.
@@ -19,14 +19,14 @@ type Followed struct {
 	// Note says what they could not vouch for, if there is no hold.
 	Note string
 	// Rejections are those to record on the Addon.
-	Rejections rollout.Rejections
+	Rejections promotion.Rejections
 }
 
 // Follow judges a plan of a by the clusters that sync follows. a must have been read after sync.
 func (g Gate) Follow(ctx context.Context, a *addons.Addon, sync *addons.GitSync, plan follow.Plan) Followed {
 	// A rejection stands until its cluster is judged again, or is no longer followed.
-	out := Followed{Rejections: rollout.Rejections{}}
-	recorded := rollout.RejectionsOf(a)
+	out := Followed{Rejections: promotion.Rejections{}}
+	recorded := promotion.RejectionsOf(a)
 
 	for _, cluster := range sync.Spec.Follow {
 		out.Rejections.Set(cluster.Name, recorded[cluster.Name])
@@ -38,7 +38,7 @@ func (g Gate) Follow(ctx context.Context, a *addons.Addon, sync *addons.GitSync,
 }
 
 // follow returns the hold or the note, and updates the rejections.
-func (g Gate) follow(ctx context.Context, a *addons.Addon, sync *addons.GitSync, plan follow.Plan, rejections rollout.Rejections) (hold Hold, note string) {
+func (g Gate) follow(ctx context.Context, a *addons.Addon, sync *addons.GitSync, plan follow.Plan, rejections promotion.Rejections) (hold Hold, note string) {
 	if g.Reader.Sources == nil {
 		return Hold{Reason: addons.HoldFollow, Message: "this worker cannot compare commits with followed clusters: its Sources is not a *source.Sources"}, ""
 	}
@@ -91,8 +91,8 @@ func (g Gate) follow(ctx context.Context, a *addons.Addon, sync *addons.GitSync,
 }
 
 // ask returns one cluster's verdict. Whatever cannot be found out makes the change wait.
-func (g Gate) ask(ctx context.Context, cluster addons.FollowedCluster, sync *addons.GitSync, change rollout.Change, repos rollout.Git) rollout.Verdict {
-	remote := rollout.Remote{Secrets: g.Client, Namespace: g.Namespace}
+func (g Gate) ask(ctx context.Context, cluster addons.FollowedCluster, sync *addons.GitSync, change promotion.Change, repos promotion.Git) promotion.Verdict {
+	remote := promotion.Remote{Secrets: g.Client, Namespace: g.Namespace}
 
 	// Any add-on there may be the one that deploys a ConfigMap.
 	only := change.Addon
@@ -102,12 +102,12 @@ func (g Gate) ask(ctx context.Context, cluster addons.FollowedCluster, sync *add
 
 	report, err := remote.Report(ctx, cluster, only)
 	if err != nil {
-		return rollout.Verdict{Waits: fmt.Sprintf("%s is unreachable: %s", cluster.Name, err)}
+		return promotion.Verdict{Waits: fmt.Sprintf("%s is unreachable: %s", cluster.Name, err)}
 	}
-	v, err := rollout.NewJudge(sync, cluster.Name, report, repos).Verdict(ctx, change)
+	v, err := promotion.NewJudge(sync, cluster.Name, report, repos).Verdict(ctx, change)
 	if err != nil {
 		g.Log.WarnContext(ctx, "cannot compare commits with a followed cluster", "addon", change.Addon, "cluster", cluster.Name, "error", err)
-		return rollout.Verdict{Waits: "cannot compare commits with " + cluster.Name + " because git is unavailable; the worker's log has the error"}
+		return promotion.Verdict{Waits: "cannot compare commits with " + cluster.Name + " because git is unavailable; the worker's log has the error"}
 	}
 	if v.Waits != "" || !v.Running {
 		return v
@@ -115,11 +115,11 @@ func (g Gate) ask(ctx context.Context, cluster addons.FollowedCluster, sync *add
 	// The report is only as fresh as that cluster's last sweep, and does not change at all while its worker is down.
 	objects, err := remote.Objects(ctx, cluster, change.Addon)
 	if err != nil {
-		return rollout.Verdict{Waits: fmt.Sprintf("%s cannot confirm that its objects are healthy: %s", cluster.Name, err)}
+		return promotion.Verdict{Waits: fmt.Sprintf("%s cannot confirm that its objects are healthy: %s", cluster.Name, err)}
 	}
 	for _, o := range objects {
-		if rollout.Unhealthy(o) {
-			return rollout.Verdict{Waits: fmt.Sprintf("%s %s is not healthy in %s", o.Kind, o.Name, cluster.Name)}
+		if promotion.Unhealthy(o) {
+			return promotion.Verdict{Waits: fmt.Sprintf("%s %s is not healthy in %s", o.Kind, o.Name, cluster.Name)}
 		}
 	}
 	return v

@@ -15,8 +15,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/addons/promotion"
 	"example.com/fairlead/internal/addons/promotion/follow"
-	"example.com/fairlead/internal/addons/promotion/rollout"
 	"example.com/fairlead/internal/addons/window"
 	"example.com/fairlead/internal/pkg/kube/unreadable"
 	"example.com/fairlead/internal/pkg/text"
@@ -61,16 +61,16 @@ func (g Gate) GitSync(ctx context.Context, a *addons.Addon) (*addons.GitSync, er
 // Orphaned returns the hold of a change whose GitSync imposed holds and is gone, or is no longer named by the add-on's
 // label. It counts as a hold of followed clusters, so that an approval overrides it.
 func Orphaned(a *addons.Addon) Hold {
-	if len(rollout.ImposedHolds(a)) == 0 {
+	if len(promotion.ImposedHolds(a)) == 0 {
 		return Hold{}
 	}
 	return Hold{Reason: addons.HoldFollow, Message: fmt.Sprintf("the GitSync that held this add-on's changes no longer manages it: restore the GitSync, "+
-		"or approve with `fairlead addon sync %s`; later changes need approval until you remove the annotation %s", a.Name, rollout.AnnotationImposedHolds)}
+		"or approve with `fairlead addon sync %s`; later changes need approval until you remove the annotation %s", a.Name, promotion.AnnotationImposedHolds)}
 }
 
 // Freeze returns the hold of a freeze.
 func (g Gate) Freeze(ctx context.Context) (Hold, error) {
-	freeze, err := rollout.FreezeSwitch{Client: g.Client, Namespace: g.Namespace}.Get(ctx)
+	freeze, err := promotion.FreezeSwitch{Client: g.Client, Namespace: g.Namespace}.Get(ctx)
 	if !freeze.Frozen {
 		return Hold{}, err
 	}
@@ -111,5 +111,5 @@ func (g Gate) Window(a *addons.Addon, sync *addons.GitSync) Hold {
 // uninstallAwaitedGitSync reports whether an uninstall was already waiting, and is subject to the windows of a GitSync.
 func uninstallAwaitedGitSync(a *addons.Addon) bool {
 	waiting := !a.DeletionTimestamp.IsZero() && a.Status.Hold != nil && a.Status.Hold.Reason != addons.HoldFollow
-	return waiting && a.Labels[addons.LabelGitSync] != "" && slices.Contains(rollout.ImposedHolds(a), string(addons.HoldWindow))
+	return waiting && a.Labels[addons.LabelGitSync] != "" && slices.Contains(promotion.ImposedHolds(a), string(addons.HoldWindow))
 }

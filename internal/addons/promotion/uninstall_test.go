@@ -1,0 +1,43 @@
+package promotion
+
+import (
+	"testing"
+
+	addons "example.com/fairlead/api/addons/v1alpha1"
+)
+
+func TestASuccessorThatNeedsAPersonStallsTheUninstall(t *testing.T) {
+	for phase, want := range map[addons.Phase]addons.HoldCause{
+		addons.PhaseSyncing: "", addons.PhaseOutOfSync: addons.HoldStalled, addons.PhaseError: addons.HoldStalled,
+	} {
+		j := Judge{Report: Report{Addons: []Addon{{Name: "new", Phase: phase}}}}
+		if v := j.decideUninstall("old", []string{"new"}); v.Waits == "" || v.Cause != want {
+			t.Errorf("%s: verdict = %+v, want a wait with the cause %q", phase, v, want)
+		}
+	}
+}
+
+func TestAHeldUninstallExplainsOnlyItsOwnEffects(t *testing.T) {
+	g := &addons.GitSync{}
+	g.Spec.Follow = []addons.FollowedCluster{{Name: "staging"}}
+	g.Status.HeldUninstalls = []addons.HeldUninstall{{Addon: "old", With: []string{"new"}}}
+
+	for _, tt := range []struct {
+		name  string
+		phase addons.Phase
+		want  bool
+	}{
+		{"old", addons.PhaseError, true},
+		{"old", addons.PhaseSynced, false},
+		{"new", addons.PhaseBlocked, true},
+		{"new", addons.PhaseError, false},
+		{"other", addons.PhaseBlocked, false},
+	} {
+		a := &addons.Addon{Status: addons.AddonStatus{Phase: tt.phase}}
+		a.Name = tt.name
+
+		if got := AwaitsUninstall(a, g); got != tt.want {
+			t.Errorf("%s, %s: AwaitsUninstall = %t, want %t", tt.name, tt.phase, got, tt.want)
+		}
+	}
+}

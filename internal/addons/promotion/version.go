@@ -1,0 +1,109 @@
+package promotion
+
+import (
+	"path"
+	"strings"
+	"time"
+
+	"github.com/Masterminds/semver/v3"
+
+	addons "example.com/fairlead/api/addons/v1alpha1"
+)
+
+// VersionRange resolves a chart's version range against what the followed clusters have run.
+type VersionRange struct {
+	allowed *semver.Constraints
+	// prefix precedes the version in a release's revision.
+	prefix string
+}
+
+// RangeOf returns the version range of a source. ok is false if the source names an exact version.
+func RangeOf(source *addons.HelmSource) (r VersionRange, ok bool) {
+	if source == nil {
+		return r, false
+	}
+
+	allowed, err := semver.NewConstraint(source.Version)
+	isRange := err == nil && !isExactVersion(source.Version)
+
+	return VersionRange{allowed: allowed, prefix: path.Base(source.Chart) + "-"}, isRange
+}
+
+func isExactVersion(version string) bool {
+	_, err := semver.StrictNewVersion(strings.TrimPrefix(version, "v"))
+
+	return err == nil
+}
+
+// Allows reports whether an exact version is in the range.
+func (r VersionRange) Allows(version string) bool { return r.parse(r.prefix+version) != nil }
+
+// Pin returns the newest version in the range that every cluster has reached, and never one below the running
+// revision. It returns "" if no cluster defines the add-on, or if one has run no version in the range.
+func (r VersionRange) Pin(addon, running string, soak time.Duration, reports []Report) string {
+	floor := r.parse(running)
+	var lowest *semver.Version
+	for _, report := range reports {
+		theirs := report.Find(addon)
+		if theirs == nil {
+			continue
+		}
+		// Prefer a version that may be applied now to a newer one that is still soaking.
+		next := r.newest(floor, theirs.Runs, func(run Run) bool { return report.soaked(run, soak) })
+		if next == floor {
+			next = r.newest(floor, theirs.Runs, func(run Run) bool { return !run.HealthySince.IsZero() })
+		}
+		if next == nil {
+			return ""
+		}
+		if lowest == nil || next.LessThan(lowest) {
+			lowest = next
+		}
+	}
+	if lowest == nil {
+		return ""
+	}
+	return lowest.Original()
+}
+
+// UnsoakedVersions returns the versions of a chart that the followed cluster's add-on has had, but has not soaked. inputs
+// has any version of that chart. known is false if the report has no history of the add-on.
+func (j Judge) UnsoakedVersions(addon string, inputs Inputs) (versions Content, known bool) {
+	theirs := j.Report.Find(addon)
+	if theirs == nil || !theirs.HasContent() {
+		return nil, false
+	}
+
+	chart := namesOf(Change{Inputs: inputs}.inputsNamed(ChartInput))
+	history := newEvidence(j, theirs, &theirs.Content.ContentHistory, Rendering{}, nil)
+	versions = withNames(history.known, chart)
+
+	for i, v := range history.versions {
+		if history.outcome(i).hasSoaked() {
+			versions = versions.Difference(v.Content)
+		}
+	}
+
+	return versions, true
+}
+
+// newest returns the newest version in the range among the selected runs, or floor if none is above it.
+func (r VersionRange) newest(floor *semver.Version, runs []Run, selected func(Run) bool) *semver.Version {
+	for _, run := range runs {
+		v := r.parse(run.Revision)
+		if v != nil && selected(run) && (floor == nil || v.GreaterThan(floor)) {
+			floor = v
+		}
+	}
+	return floor
+}
+
+// parse returns the version of a revision, or nil if it is not in the range.
+func (r VersionRange) parse(revision string) *semver.Version {
+	text, sameChart := strings.CutPrefix(revision, r.prefix)
+	v, err := semver.NewVersion(text)
+	if !sameChart || err != nil || !r.allowed.Check(v) {
+		return nil
+	}
+	return v
+}
