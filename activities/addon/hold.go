@@ -14,7 +14,6 @@ import (
 	"example.com/fairlead/internal/addons/preview"
 	"example.com/fairlead/internal/addons/promotion"
 	"example.com/fairlead/internal/addons/promotion/follow"
-	"example.com/fairlead/internal/addons/promotion/follow/gate"
 	"example.com/fairlead/internal/addons/source"
 	"example.com/fairlead/internal/pkg/kube"
 	"example.com/fairlead/internal/pkg/text"
@@ -162,7 +161,7 @@ func (a *Activities) checkHolds(ctx context.Context, o *addons.Addon, subject wi
 		poll = min(cmp.Or(sync, &addons.GitSync{}).PollInterval(), maxHoldPoll)
 	}
 	if sync == nil && o.DeletionTimestamp.IsZero() {
-		holds.Follow = wireHold(gate.Orphaned(o))
+		holds.Follow = wireHold(follow.Orphaned(o))
 	}
 
 	if sync == nil || len(sync.Spec.Follow) == 0 || subject.Revision == "" {
@@ -233,9 +232,9 @@ func noteNewer(holds *wire.AddonHolds, o *addons.Addon) {
 
 // freeze returns the hold of a freeze. It trusts a watch that shows none, because every step that writes calls
 // refuseIfFrozen.
-func (a *Activities) freeze(ctx context.Context) (gate.Hold, error) {
+func (a *Activities) freeze(ctx context.Context) (follow.Hold, error) {
 	if version, known := a.Values.version("configmaps", promotion.FreezeName); known && version == "" {
-		return gate.Hold{}, nil
+		return follow.Hold{}, nil
 	}
 	return a.gate().Freeze(ctx)
 }
@@ -253,12 +252,12 @@ func (a *Activities) refuseIfFrozen(ctx context.Context, o *addons.Addon) error 
 	return err
 }
 
-func (a *Activities) gate() gate.Gate {
+func (a *Activities) gate() follow.Gate {
 	sources, _ := a.Look.Sources.(*source.Sources) // without them, Gate.Follow holds the change and says why
-	return gate.Gate{Client: a.Client, Namespace: a.System, Reader: follow.Reader{Sources: sources, Store: a.Store}, Now: a.Now(), Log: a.Log}
+	return follow.Gate{Client: a.Client, Namespace: a.System, Reader: follow.Reader{Sources: sources, Store: a.Store}, Now: a.Now(), Log: a.Log}
 }
 
-func wireHold(h gate.Hold) wire.AddonHold {
+func wireHold(h follow.Hold) wire.AddonHold {
 	out := wire.AddonHold{Reason: string(h.Reason), Cause: string(h.Cause), Message: text.Head(h.Message, maxHoldBytes, "…")}
 	if !h.Until.IsZero() {
 		out.Until = h.Until.Unix()

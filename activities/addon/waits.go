@@ -14,7 +14,7 @@ import (
 
 	"example.com/fairlead/activities/addon/watch"
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/addons/promotion/follow/gate"
+	"example.com/fairlead/internal/addons/promotion/follow"
 	"example.com/fairlead/internal/pkg/kube/unreadable"
 )
 
@@ -110,7 +110,7 @@ func (a *Activities) checkDeletions(ctx context.Context, all []addons.Addon) (du
 
 // checkSchedules returns the add-ons whose status shows a freeze or a window that has ended or may have changed.
 func (a *Activities) checkSchedules(ctx context.Context, all []addons.Addon) (due []dueSignal, err error) {
-	freeze := sync.OnceValues(func() (gate.Hold, error) { return a.freeze(ctx) })
+	freeze := sync.OnceValues(func() (follow.Hold, error) { return a.freeze(ctx) })
 	g, syncs := a.gate(), map[string]*addons.GitSync{}
 	for i := range all {
 		o := &all[i]

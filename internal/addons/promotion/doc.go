@@ -12,7 +12,7 @@
 //	NewReport --- GET /v1/rollouts ---> Judge
 //	                                              | whether that cluster has run the change
 //	                                              v
-//	          window, FreezeSwitch ---> gate.Gate
+//	          window, FreezeSwitch ---> follow.Gate
 //	                                              |
 //	                                              v
 //	                                            a hold, or the sync

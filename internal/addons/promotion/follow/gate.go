@@ -1,5 +1,5 @@
 // Package gate finds what holds back an add-on's plan: a followed cluster, a window or a freeze.
-package gate
+package follow
 
 import (
 	"cmp"
@@ -16,7 +16,6 @@ import (
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/promotion"
-	"example.com/fairlead/internal/addons/promotion/follow"
 	"example.com/fairlead/internal/addons/window"
 	"example.com/fairlead/internal/pkg/kube/unreadable"
 	"example.com/fairlead/internal/pkg/text"
@@ -28,7 +27,7 @@ type Gate struct {
 	Client    client.Client
 	Namespace string
 	// Reader is needed only if a GitSync follows another cluster.
-	Reader follow.Reader
+	Reader Reader
 	Now    time.Time
 	Log    *slog.Logger
 }

@@ -1,4 +1,4 @@
-package gate
+package follow
 
 import (
 	"cmp"
@@ -10,7 +10,6 @@ import (
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/promotion"
-	"example.com/fairlead/internal/addons/promotion/follow"
 )
 
 // Followed is what the followed clusters say about a plan.
@@ -23,7 +22,7 @@ type Followed struct {
 }
 
 // Follow judges a plan of a by the clusters that sync follows. a must have been read after sync.
-func (g Gate) Follow(ctx context.Context, a *addons.Addon, sync *addons.GitSync, plan follow.Plan) Followed {
+func (g Gate) Follow(ctx context.Context, a *addons.Addon, sync *addons.GitSync, plan Plan) Followed {
 	// A rejection stands until its cluster is judged again, or is no longer followed.
 	out := Followed{Rejections: promotion.Rejections{}}
 	recorded := promotion.RejectionsOf(a)
@@ -38,7 +37,7 @@ func (g Gate) Follow(ctx context.Context, a *addons.Addon, sync *addons.GitSync,
 }
 
 // follow returns the hold or the note, and updates the rejections.
-func (g Gate) follow(ctx context.Context, a *addons.Addon, sync *addons.GitSync, plan follow.Plan, rejections promotion.Rejections) (hold Hold, note string) {
+func (g Gate) follow(ctx context.Context, a *addons.Addon, sync *addons.GitSync, plan Plan, rejections promotion.Rejections) (hold Hold, note string) {
 	if g.Reader.Sources == nil {
 		return Hold{Reason: addons.HoldFollow, Message: "this worker cannot compare commits with followed clusters: its Sources is not a *source.Sources"}, ""
 	}
@@ -57,7 +56,7 @@ func (g Gate) follow(ctx context.Context, a *addons.Addon, sync *addons.GitSync,
 		return Hold{Reason: addons.HoldFollow, Message: "a later commit uninstalls this add-on"}, ""
 	}
 
-	repos := follow.Git(g.Reader.Sources, a, sync, change)
+	repos := Git(g.Reader.Sources, a, sync, change)
 	var waits, notes []string
 	var ends []time.Time
 	var cause addons.HoldCause
