@@ -20,7 +20,7 @@ import (
 	"example.com/fairlead/api/client"
 	"example.com/fairlead/api/server"
 	"example.com/fairlead/deploy/local/localtest"
-	"example.com/fairlead/internal/addons/proposals/editor"
+	"example.com/fairlead/internal/addons/proposals"
 	"example.com/fairlead/internal/pkg/testutil/tokentest"
 	"example.com/fairlead/internal/proxies/lease/leader"
 	"example.com/fairlead/internal/proxies/lease/leasetest"
@@ -42,7 +42,7 @@ func (w *fixture) api() replica {
 	api, err := server.New(server.Options{
 		Tokens: tokens,
 		Desk:   desk.New(desk.Options{Place: desktest.NewPlace(), Log: log}), Secrets: w.client, Objects: w.client, Workflows: &starter.Signaller{}, Log: log,
-		Addons: &server.Addons{Cache: w.client, Objects: w.client, Live: w.client, Sets: intactSets{}, Namespace: "default", Git: &editor.Editor{Client: w.client, Source: w.source, Log: log}},
+		Addons: &server.Addons{Cache: w.client, Objects: w.client, Live: w.client, Sets: intactSets{}, Namespace: "default", Git: &proposals.Editor{Client: w.client, Source: w.source, Log: log}},
 	})
 	w.must(err)
 	s := httptest.NewServer(api)

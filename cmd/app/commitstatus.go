@@ -4,14 +4,14 @@ import (
 	"context"
 	"time"
 
-	"example.com/fairlead/internal/addons/proposals/commitstatus"
+	"example.com/fairlead/internal/addons/proposals"
 	"example.com/fairlead/internal/proxies/lease/leader"
 )
 
 // reportCommits posts commit statuses from the API's leader, which has the Addons in its cache and already reaches the
 // git hosts.
 func (r *runner) reportCommits(d *desk.Desk) anyReplica {
-	reporter := &commitstatus.Reporter{
+	reporter := &proposals.StatusReporter{
 		Live: r.live, Addons: r.mgr.GetClient(), Source: r.gitSource(r.temporaryGitReader()), Now: time.Now, Log: r.log,
 		Leads: leads(d),
 		ConsoleURL: func(ctx context.Context) (string, error) {

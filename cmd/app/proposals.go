@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"example.com/fairlead/internal/addons/cluster"
-	"example.com/fairlead/internal/addons/proposals/editor"
+	"example.com/fairlead/internal/addons/proposals"
 	"example.com/fairlead/internal/addons/render/chartjob"
 	"example.com/fairlead/internal/addons/source"
 	"example.com/fairlead/internal/proxies/lease/leader"
@@ -35,13 +35,13 @@ func (r *runner) previewSources() (*source.Sources, error) {
 	}, nil
 }
 
-func (r *runner) definitionEditor(previews *source.Sources) *editor.Editor {
-	return &editor.Editor{Client: r.live, Source: r.gitSource(r.temporaryGitReader()), Sources: previews, Cluster: r.console.ClusterName, Log: r.log}
+func (r *runner) definitionEditor(previews *source.Sources) *proposals.Editor {
+	return &proposals.Editor{Client: r.live, Source: r.gitSource(r.temporaryGitReader()), Sources: previews, Cluster: r.console.ClusterName, Log: r.log}
 }
 
 // refreshProposals keeps the descriptions of pull requests up to date, from the API's leader.
 func (r *runner) refreshProposals(d *desk.Desk, previews *source.Sources) anyReplica {
-	refresher := &editor.Refresher{Editor: r.definitionEditor(previews), Addons: r.mgr.GetClient(), Now: time.Now}
+	refresher := &proposals.Refresher{Editor: r.definitionEditor(previews), Addons: r.mgr.GetClient(), Now: time.Now}
 
 	return func(ctx context.Context) error {
 		refresher.Run(ctx, leads(d))

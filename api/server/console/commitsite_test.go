@@ -24,7 +24,7 @@ import (
 	"example.com/fairlead/cmd/addoncli"
 	"example.com/fairlead/internal/addons/checkout"
 	"example.com/fairlead/internal/addons/git"
-	"example.com/fairlead/internal/addons/proposals/editor"
+	"example.com/fairlead/internal/addons/proposals"
 	"example.com/fairlead/internal/addons/request/gitops"
 	"example.com/fairlead/internal/pkg/kube"
 	"example.com/fairlead/internal/pkg/testutil/eventually"
@@ -79,7 +79,7 @@ func newCommitSite(t *testing.T, selector string) *commitSite {
 	cluster := fake.NewClientBuilder().WithScheme(scheme).WithObjects(web, sync).Build()
 	log := slog.New(slog.DiscardHandler)
 
-	commits := &editor.Editor{Client: cluster, Source: &checkout.Source{Git: &git.Reader{Dir: t.TempDir()}}, Log: log}
+	commits := &proposals.Editor{Client: cluster, Source: &checkout.Source{Git: &git.Reader{Dir: t.TempDir()}}, Log: log}
 	commits.Committed = func(_ gitops.Request, _, verb string) {
 		_, _ = io.WriteString(s.pushes, pushMark)
 

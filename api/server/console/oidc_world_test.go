@@ -29,7 +29,7 @@ import (
 	"example.com/fairlead/deploy/local/localtest"
 	"example.com/fairlead/internal/addons/checkout"
 	"example.com/fairlead/internal/addons/git"
-	"example.com/fairlead/internal/addons/proposals/editor"
+	"example.com/fairlead/internal/addons/proposals"
 	"example.com/fairlead/internal/proxies/lease/leader"
 	"example.com/fairlead/internal/proxies/lease/leasetest"
 	"example.com/fairlead/temporal/wire"
@@ -105,7 +105,7 @@ func (w *world) replica(t *testing.T, flags ...string) *replica {
 	r.signIn = signIn
 	tokens, err := server.OpenTokens(*tokensFile, "", log, clock.RealClock{})
 	must(t, err)
-	commits := &editor.Editor{Client: w.client, Source: &checkout.Source{Git: &git.Reader{Dir: t.TempDir()}}, Log: log}
+	commits := &proposals.Editor{Client: w.client, Source: &checkout.Source{Git: &git.Reader{Dir: t.TempDir()}}, Log: log}
 	api, err := server.New(server.Options{
 		Desk: desk.New(desk.Options{Place: desktest.NewPlace(), Log: log}), Secrets: w.client, Objects: w.client, Workflows: r, Log: log,
 		Tokens: server.WithSessions(tokens, signIn), Addons: &server.Addons{Cache: w.client, Objects: w.client, Live: w.client, Sets: r, Git: commits},

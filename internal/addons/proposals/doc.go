@@ -4,19 +4,19 @@
 //	edit through the HTTP API
 //	  |
 //	  v                the push is refused
-//	editor.Editor ---------------------------> a branch fairlead-NAME-SUFFIX
+//	Editor ---------------------------> a branch fairlead-NAME-SUFFIX
 //	  | push                                     |
 //	  v                 a person merges          v
-//	the GitSync's branch <-------------------- commitstatus.PullRequests
+//	the GitSync's branch <-------------------- PullRequests
 //	  |
 //	  v
 //	activities/gitsync       updates the Addons, which then sync
 //	  |
 //	  v
-//	commitstatus.Reporter    posts each add-on's outcome on the commit
+//	StatusReporter    posts each add-on's outcome on the commit
 //
 // An annotation on the GitSync stores each open proposal, and the same person's later edits add commits to its branch.
-// editor.Refresher keeps its description up to date, and records its merge for the history.
+// Refresher keeps its description up to date, and records its merge for the history.
 //
 // # Elsewhere
 //

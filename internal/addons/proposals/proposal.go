@@ -1,4 +1,4 @@
-package editor
+package proposals
 
 import (
 	"context"
@@ -18,7 +18,6 @@ import (
 	"example.com/fairlead/internal/addons/attribution"
 	"example.com/fairlead/internal/addons/git"
 	"example.com/fairlead/internal/addons/git/giturl"
-	"example.com/fairlead/internal/addons/proposals/commitstatus"
 	"example.com/fairlead/internal/addons/request/gitops"
 	"example.com/fairlead/internal/pkg/kube"
 )
@@ -238,8 +237,8 @@ func (e *Editor) annotate(ctx context.Context, g *addons.GitSync, change func(la
 	})
 }
 
-func (e *Editor) pullRequests(g *addons.GitSync, repo *git.Repo, provider string) commitstatus.PullRequests {
-	return commitstatus.PullRequests{Repo: repo, Address: giturl.Expand(g.Spec.Repo, e.Source.BaseURL), Settings: g.Spec.CommitStatus, Provider: provider}
+func (e *Editor) pullRequests(g *addons.GitSync, repo *git.Repo, provider string) PullRequests {
+	return PullRequests{Repo: repo, Address: giturl.Expand(g.Spec.Repo, e.Source.BaseURL), Settings: g.Spec.CommitStatus, Provider: provider}
 }
 
 // stored returns the add-on's proposals, some of which may have ended.

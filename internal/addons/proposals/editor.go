@@ -1,5 +1,5 @@
 // Package editor turns changes to add-on definitions into git commits.
-package editor
+package proposals
 
 import (
 	"bytes"

@@ -1,4 +1,4 @@
-package commitstatus
+package proposals
 
 import (
 	"cmp"

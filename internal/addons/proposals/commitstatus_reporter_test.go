@@ -1,4 +1,4 @@
-package commitstatus
+package proposals
 
 import (
 	"context"
@@ -177,14 +177,14 @@ func (w *world) set(commit string, phase addons.Phase, syncs ...addons.HistoryEn
 	}
 }
 
-// wantPosts lets time pass. Each check is made by a new Reporter, as if the API had restarted.
+// wantPosts lets time pass. Each check is made by a new StatusReporter, as if the API had restarted.
 func (w *world) wantPosts(during time.Duration, want ...string) {
 	w.t.Helper()
 	w.posts, w.requests = nil, 0
 	for end := w.now.Add(during); w.now.Before(end); {
 		w.now = w.now.Add(20 * time.Second)
 		now := func() time.Time { return w.now }
-		r := &Reporter{
+		r := &StatusReporter{
 			Live: w.cluster, Addons: w.cluster, Source: &checkout.Source{Git: &git.Reader{Now: now, Dir: w.t.TempDir()}, Secrets: w.cluster, Namespace: "system"},
 			ConsoleURL: func(context.Context) (string, error) { return "https://console/", nil }, Now: now, Log: slog.New(slog.DiscardHandler),
 		}

@@ -1,4 +1,4 @@
-package editor
+package proposals
 
 import (
 	"cmp"
@@ -14,7 +14,6 @@ import (
 	api "example.com/fairlead/api/client"
 	"example.com/fairlead/internal/addons/checkout"
 	"example.com/fairlead/internal/addons/git"
-	"example.com/fairlead/internal/addons/proposals/commitstatus"
 	"example.com/fairlead/internal/addons/request/gitops"
 	"example.com/fairlead/internal/pkg/text"
 )
@@ -109,7 +108,7 @@ func (e *Editor) publish(ctx context.Context, base *target, p *gitops.StoredProp
 	}
 
 	title := subjectOf(p.Verb, p.Addon, text.Head(p.Author, maxTitleAuthor, "…")) + titleMark(p.Verb, p.Addon)
-	content := commitstatus.Content{Head: p.Branch, Base: base.tip.Branch, Title: title, Description: report.placeIn("")}
+	content := PullRequestContent{Head: p.Branch, Base: base.tip.Branch, Title: title, Description: report.placeIn("")}
 
 	pr, err := e.pullRequests(base.sync, base.tip.Repo, p.Provider).Create(ctx, content)
 	p.Number = pr.Number

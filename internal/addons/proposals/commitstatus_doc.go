@@ -19,4 +19,4 @@
 // What is posted and what is due is in the GitSync's annotation fairlead.rendimiento.ai/commit-statuses, so a restart
 // loses nothing. A crash can repeat up to four statuses. After an outage, each add-on's latest commit gets its status,
 // and so do up to 200 earlier ones.
-package commitstatus
+package proposals

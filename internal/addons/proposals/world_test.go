@@ -1,4 +1,4 @@
-package editor_test
+package proposals_test
 
 import (
 	"cmp"
@@ -34,7 +34,7 @@ import (
 	"example.com/fairlead/internal/addons/checkout"
 	"example.com/fairlead/internal/addons/git"
 	"example.com/fairlead/internal/addons/manifest"
-	"example.com/fairlead/internal/addons/proposals/editor"
+	"example.com/fairlead/internal/addons/proposals"
 	"example.com/fairlead/internal/addons/render"
 	"example.com/fairlead/internal/addons/render/rendertest"
 	"example.com/fairlead/internal/addons/request/gitops"
@@ -87,12 +87,12 @@ type failure struct {
 // world is a repository whose branch main is protected.
 type world struct {
 	*gittest.Repo
-	*editor.Editor
+	*proposals.Editor
 	t     *testing.T
 	forge forge
 	// host is the URL of the server that has the repository.
 	host      string
-	refresher *editor.Refresher
+	refresher *proposals.Refresher
 
 	mu  sync.Mutex
 	now time.Time
@@ -159,14 +159,14 @@ func newWorld(t *testing.T, f forge, local bool) *world {
 		&corev1.Secret{ObjectMeta: metav1.ObjectMeta{Name: "values"}, Data: map[string][]byte{"values.yaml": []byte("word: canary")}},
 	).Build()
 
-	w.Editor = &editor.Editor{
+	w.Editor = &proposals.Editor{
 		Client: c, Source: &checkout.Source{Git: &git.Reader{Dir: t.TempDir()}, Secrets: c}, Cluster: "production", Log: slog.New(slog.DiscardHandler),
 		Sources: &source.Sources{
 			Charts: &charts.Fetcher{Dir: t.TempDir()}, Git: &git.Reader{Dir: t.TempDir()}, Renderer: rendertest.InProcess{}, Cluster: cluster{t}, Client: c,
 			RemoteHosts: []string{"127.0.0.1"},
 		},
 	}
-	w.refresher = &editor.Refresher{Editor: w.Editor, Addons: c, Now: func() time.Time { return w.now }}
+	w.refresher = &proposals.Refresher{Editor: w.Editor, Addons: c, Now: func() time.Time { return w.now }}
 
 	return w
 }

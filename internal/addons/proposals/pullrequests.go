@@ -1,4 +1,4 @@
-package commitstatus
+package proposals
 
 import (
 	"bytes"
@@ -50,8 +50,8 @@ type PullRequest struct {
 	isMerged bool
 }
 
-// Content is what a pull request proposes: to merge the branch Head into Base.
-type Content struct{ Head, Base, Title, Description string }
+// PullRequestContent is what a pull request proposes: to merge the branch Head into Base.
+type PullRequestContent struct{ Head, Base, Title, Description string }
 
 // dialects holds what differs between the hosts: a path, a method, three field names and a permission.
 var dialects = map[string]struct{ path, update, head, base, description, permission string }{
@@ -91,7 +91,7 @@ type issueEvent struct {
 func (e issueEvent) isMerge() bool { return e.Event == "merged" }
 
 // Create opens a pull request. It waits until the host sees the branch, or until ctx is done.
-func (p PullRequests) Create(ctx context.Context, c Content) (PullRequest, error) {
+func (p PullRequests) Create(ctx context.Context, c PullRequestContent) (PullRequest, error) {
 	d := dialects[p.Provider]
 
 	for {

@@ -1,4 +1,4 @@
-package commitstatus
+package proposals
 
 import (
 	"cmp"
@@ -27,17 +27,17 @@ import (
 )
 
 const (
-	// A GitSync posts at most postsPerCheck statuses, in sequence, and then waits for checkInterval. GitHub allows 80
+	// A GitSync posts at most postsPerCheck statuses, in sequence, and then waits for statusCheckInterval. GitHub allows 80
 	// such requests a minute.
-	checkInterval = 4 * time.Second
-	postsPerCheck = 4
-	postTimeout   = 10 * time.Second
-	maxBackoff    = 2 * time.Minute
-	maxMessage    = 512
+	statusCheckInterval = 4 * time.Second
+	postsPerCheck       = 4
+	postTimeout         = 10 * time.Second
+	maxBackoff          = 2 * time.Minute
+	maxMessage          = 512
 )
 
-// Reporter posts the commit statuses of all GitSyncs that have spec.commitStatus.
-type Reporter struct {
+// StatusReporter posts the commit statuses of all GitSyncs that have spec.commitStatus.
+type StatusReporter struct {
 	// Live is an uncached client, and Addons a cached reader.
 	Live   client.Client
 	Addons client.Reader
@@ -53,7 +53,7 @@ type Reporter struct {
 }
 
 // Run checks periodically until ctx is canceled.
-func (r *Reporter) Run(ctx context.Context) {
+func (r *StatusReporter) Run(ctx context.Context) {
 	wait.UntilWithContext(ctx, func(ctx context.Context) {
 		if !r.Leads() {
 			r.unsaved.Clear()
@@ -65,11 +65,11 @@ func (r *Reporter) Run(ctx context.Context) {
 		if err := r.Check(ctx); err != nil {
 			r.Log.DebugContext(ctx, "cannot check for commit statuses", "error", err)
 		}
-	}, checkInterval)
+	}, statusCheckInterval)
 }
 
 // Check posts the statuses that are due.
-func (r *Reporter) Check(ctx context.Context) error {
+func (r *StatusReporter) Check(ctx context.Context) error {
 	var syncs addons.GitSyncList
 	if err := r.Live.List(ctx, &syncs); err != nil {
 		return err
@@ -96,7 +96,7 @@ func (r *Reporter) Check(ctx context.Context) error {
 	return nil
 }
 
-func (r *Reporter) report(ctx context.Context, g *addons.GitSync, managed []*addons.Addon, consoleURL string) {
+func (r *StatusReporter) report(ctx context.Context, g *addons.GitSync, managed []*addons.Addon, consoleURL string) {
 	ledger := attribution.LedgerOf(g)
 	stored, wasUnsaved := r.unsaved.LoadAndDelete(g.UID)
 	if unsaved, ok := stored.(attribution.Ledger); ok {
@@ -117,7 +117,7 @@ func (r *Reporter) report(ctx context.Context, g *addons.GitSync, managed []*add
 }
 
 // blame returns the commit that made a definition file invalid, or "" if git cannot be read.
-func (r *Reporter) blame(ctx context.Context, g *addons.GitSync, file string) string {
+func (r *StatusReporter) blame(ctx context.Context, g *addons.GitSync, file string) string {
 	ctx, cancel := context.WithTimeout(ctx, postTimeout)
 	defer cancel()
 	repo, err := r.Source.OpenRepository(ctx, g)
@@ -142,7 +142,7 @@ func (r *Reporter) blame(ctx context.Context, g *addons.GitSync, file string) st
 }
 
 // post sends statuses until one fails. A failure pauses all of them, so an outage costs one request per backoff.
-func (r *Reporter) post(ctx context.Context, g *addons.GitSync, l *attribution.Ledger, consoleURL string) {
+func (r *StatusReporter) post(ctx context.Context, g *addons.GitSync, l *attribution.Ledger, consoleURL string) {
 	for range postsPerCheck {
 		s := nextOf(l)
 		if s == nil {
@@ -168,7 +168,7 @@ func (r *Reporter) post(ctx context.Context, g *addons.GitSync, l *attribution.L
 		s.Attempts++
 		s.Refused = errors.Is(err, errRefused)
 		l.Failure.Message = text.Middle(err.Error(), maxMessage)
-		l.Failure.RetryAt = now.Add(max(min(now.Sub(l.Failure.Since), maxBackoff), 2*checkInterval, limitedUntil.Sub(now)))
+		l.Failure.RetryAt = now.Add(max(min(now.Sub(l.Failure.Since), maxBackoff), 2*statusCheckInterval, limitedUntil.Sub(now)))
 		return
 	}
 }
@@ -183,7 +183,7 @@ func nextOf(l *attribution.Ledger) (next *attribution.Status) {
 	return next
 }
 
-func (r *Reporter) postOne(ctx context.Context, g *addons.GitSync, s *attribution.Status, consoleURL string) (time.Time, error) {
+func (r *StatusReporter) postOne(ctx context.Context, g *addons.GitSync, s *attribution.Status, consoleURL string) (time.Time, error) {
 	ctx, cancel := context.WithTimeout(ctx, postTimeout)
 	defer cancel()
 	repo, err := r.Source.OpenRepository(ctx, g)
@@ -199,7 +199,7 @@ func (r *Reporter) postOne(ctx context.Context, g *addons.GitSync, s *attributio
 	return h.post(ctx, s)
 }
 
-func (r *Reporter) save(ctx context.Context, g *addons.GitSync, l attribution.Ledger) error {
+func (r *StatusReporter) save(ctx context.Context, g *addons.GitSync, l attribution.Ledger) error {
 	value, err := json.Marshal(l)
 	if err != nil || string(value) == g.Annotations[attribution.LedgerAnnotation] {
 		return err

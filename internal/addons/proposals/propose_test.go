@@ -1,4 +1,4 @@
-package editor_test
+package proposals_test
 
 import (
 	"errors"
