@@ -14,7 +14,6 @@ import (
 	"example.com/fairlead/internal/addons/importer"
 	"example.com/fairlead/internal/addons/isolate"
 	"example.com/fairlead/internal/addons/render"
-	"example.com/fairlead/internal/addons/render/helmvalues"
 )
 
 const (
@@ -170,7 +169,7 @@ func (r *renderOptions) request(errs io.Writer) (render.Request, error) {
 		if err != nil {
 			return render.Request{}, fmt.Errorf("--%s: %w", flagValues, err)
 		}
-		documents, ignored := helmvalues.Documents(text, helmvalues.IsHelm4(r.helmVersion))
+		documents, ignored := render.ValuesDocuments(text, render.IsHelm4(r.helmVersion))
 		for _, document := range documents {
 			values, err := render.HelmValues(document)
 			if err != nil {
@@ -179,7 +178,7 @@ func (r *renderOptions) request(errs io.Writer) (render.Request, error) {
 			req.Values = render.Merge(req.Values, values)
 		}
 		if ignored {
-			_, _ = fmt.Fprintf(errs, "warning: "+helmvalues.IgnoredFormat+"\n", file)
+			_, _ = fmt.Fprintf(errs, "warning: "+render.IgnoredDocumentsFormat+"\n", file)
 		}
 	}
 	return req, nil

@@ -29,7 +29,7 @@ import (
 	"example.com/fairlead/internal/addons/isolate"
 	"example.com/fairlead/internal/addons/plan"
 	"example.com/fairlead/internal/addons/preview"
-	"example.com/fairlead/internal/addons/render/chartjob"
+	"example.com/fairlead/internal/addons/render"
 	"example.com/fairlead/internal/addons/source"
 	"example.com/fairlead/internal/addons/storage"
 	"example.com/fairlead/internal/addons/storage/setstore"
@@ -200,7 +200,7 @@ func (r *runner) addonSources(c *cluster.Cluster, store kept.Store) (*source.Sou
 	return &source.Sources{
 		Charts:    &charts.Fetcher{Dir: filepath.Join(dir, "charts")},
 		Git:       &git.Reader{Dir: filepath.Join(dir, "git")},
-		Renderer:  chartjob.Renderer{},
+		Renderer:  render.IsolatedRenderer{},
 		Cluster:   c,
 		Client:    r.live,
 		Namespace: r.addons.system,

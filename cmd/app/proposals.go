@@ -6,7 +6,7 @@ import (
 
 	"example.com/fairlead/internal/addons/cluster"
 	"example.com/fairlead/internal/addons/proposals"
-	"example.com/fairlead/internal/addons/render/chartjob"
+	"example.com/fairlead/internal/addons/render"
 	"example.com/fairlead/internal/addons/source"
 	"example.com/fairlead/internal/proxies/lease/leader"
 )
@@ -30,7 +30,7 @@ func (r *runner) previewSources() (*source.Sources, error) {
 	}
 
 	return &source.Sources{
-		Charts: r.temporaryCharts(), Git: r.temporaryGitReader(), Renderer: chartjob.Renderer{}, Cluster: c, Client: r.live,
+		Charts: r.temporaryCharts(), Git: r.temporaryGitReader(), Renderer: render.IsolatedRenderer{}, Cluster: c, Client: r.live,
 		Namespace: r.addons.system, GitBase: r.addons.gitBaseURL, RemoteHosts: r.addons.remoteHosts,
 	}, nil
 }

@@ -20,7 +20,7 @@ import (
 	"helm.sh/helm/v3/pkg/ignore"
 	"sigs.k8s.io/yaml"
 
-	"example.com/fairlead/internal/addons/render/trial"
+	"example.com/fairlead/internal/addons/render"
 )
 
 // maxChartDepth bounds nested folders and local dependencies, which may form a cycle.
@@ -136,7 +136,7 @@ func (t *tree) chart(dir string, depth int) (ChartFiles, error) {
 		return nil, err
 	}
 
-	if err := trial.Dependencies(t.ctx, w.found); err != nil {
+	if err := render.TryDependencies(t.ctx, w.found); err != nil {
 		return nil, err
 	}
 

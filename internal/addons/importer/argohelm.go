@@ -11,7 +11,6 @@ import (
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/render"
-	"example.com/fairlead/internal/addons/render/helmvalues"
 )
 
 type argoHelm struct {
@@ -164,7 +163,7 @@ func (a *app) readValues(file location) (map[string]any, error) {
 }
 
 func (a *app) parseValues(name string, text []byte) (map[string]any, error) {
-	if _, ignored := helmvalues.Documents(text, false); ignored {
+	if _, ignored := render.ValuesDocuments(text, false); ignored {
 		a.note("only the first YAML document of %s is copied, as Helm 3 reads no others", name)
 	}
 	return render.Values(text)

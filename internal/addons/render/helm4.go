@@ -7,8 +7,6 @@ import (
 
 	"helm.sh/helm/v3/pkg/chart"
 	"helm.sh/helm/v3/pkg/chartutil"
-
-	"example.com/fairlead/internal/addons/render/helmvalues"
 )
 
 // helm4Function matches the error for a template function that Helm 4 added.
@@ -33,7 +31,7 @@ var (
 // mergeDocuments adds the later documents of values.yaml to the defaults of c and its subcharts, as Helm 4 does.
 func mergeDocuments(c *chart.Chart) error {
 	if i := slices.IndexFunc(c.Raw, func(f *chart.File) bool { return f.Name == chartutil.ValuesfileName }); i >= 0 {
-		documents, _ := helmvalues.Documents(c.Raw[i].Data, true)
+		documents, _ := ValuesDocuments(c.Raw[i].Data, true)
 		c.Values = nil
 		for _, document := range documents {
 			values, err := HelmValues(document)

@@ -12,7 +12,6 @@ import (
 	"helm.sh/helm/v3/pkg/releaseutil"
 
 	"example.com/fairlead/internal/addons/mask"
-	"example.com/fairlead/internal/addons/render/helmvalues"
 )
 
 // ErrPanic means that Helm panicked while rendering.
@@ -107,7 +106,7 @@ func renderWith(ctx context.Context, source *Source, req Request) (*Result, erro
 
 // prepareValues removes the disabled dependencies of c, and prepares its default values for merging with `values`.
 func prepareValues(c *chart.Chart, values map[string]any, req Request) error {
-	helm4 := helmvalues.IsHelm4(req.HelmVersion) && !req.Helm3Values
+	helm4 := IsHelm4(req.HelmVersion) && !req.Helm3Values
 	if helm4 {
 		if err := mergeDocuments(c); err != nil {
 			return err

@@ -10,14 +10,14 @@ import (
 	"example.com/fairlead/internal/addons/git"
 	"example.com/fairlead/internal/addons/isolate"
 	"example.com/fairlead/internal/addons/manifest"
-	"example.com/fairlead/internal/addons/render/chartjob"
+	"example.com/fairlead/internal/addons/render"
 	"example.com/fairlead/internal/addons/sops"
 )
 
 // buildJob runs folder.Build. Files, keys, credentials and the network stay in the parent, which the child queries.
 var buildJob = isolate.Register(isolate.Job[buildInput, buildOutput, buildQuestion, buildAnswer]{
 	Name: "build the folder", Run: runBuild,
-	Classes: append([]error{fs.ErrNotExist, git.ErrSubmodule, folder.ErrEmpty, ErrNoNetwork}, chartjob.Classes...),
+	Classes: append([]error{fs.ErrNotExist, git.ErrSubmodule, folder.ErrEmpty, ErrNoNetwork}, render.ErrorClasses...),
 	Cheap:   func(q buildQuestion) bool { return q.Op == opReadFile },
 })
 

@@ -14,7 +14,6 @@ import (
 	"example.com/fairlead/internal/addons/folder"
 	"example.com/fairlead/internal/addons/manifest"
 	"example.com/fairlead/internal/addons/render"
-	"example.com/fairlead/internal/addons/render/trial"
 	"example.com/fairlead/internal/addons/storage"
 	"example.com/fairlead/internal/pkg/fetch"
 )
@@ -49,7 +48,7 @@ func FetchChart(ctx context.Context, fetcher *charts.Fetcher, in *addons.HelmSou
 
 	// Both options load the chart in this process.
 	if in.Digest != "" || in.VersionMetadata != "" {
-		err = trial.Chart(ctx, in.Chart, data)
+		err = render.TryChart(ctx, in.Chart, data)
 	}
 
 	if err == nil && in.Digest != "" {
@@ -71,7 +70,7 @@ func checkVersion(archive []byte, want string) error {
 }
 
 func pack(ctx context.Context, fetcher *charts.Fetcher, logins chartLogins, files folder.ChartFiles) (Package, error) {
-	if err := trial.Dependencies(ctx, files); err != nil {
+	if err := render.TryDependencies(ctx, files); err != nil {
 		return Package{}, err
 	}
 

@@ -13,7 +13,6 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/manifest"
 	"example.com/fairlead/internal/addons/render"
-	"example.com/fairlead/internal/addons/render/helmvalues"
 	"example.com/fairlead/internal/addons/storage"
 	"example.com/fairlead/internal/pkg/fetch"
 )
@@ -42,7 +41,7 @@ type ruleSet struct {
 
 func ruleSetOf(a *addons.Addon, rules int) ruleSet {
 	file, _ := a.DefinedIn()
-	if a.Spec.Substitute == nil && a.Spec.Decryption == nil && !helmvalues.IsHelm4(a.Spec.HelmVersion) {
+	if a.Spec.Substitute == nil && a.Spec.Decryption == nil && !render.IsHelm4(a.Spec.HelmVersion) {
 		return ruleSet{} // all rules agree
 	}
 	return ruleSet{legacy: rules == rulesLegacy, unquoted: rules < rulesCurrent && file != "" && a.Spec.Substitute != nil}

@@ -18,8 +18,6 @@ import (
 	"example.com/fairlead/internal/addons/folder"
 	"example.com/fairlead/internal/addons/manifest"
 	"example.com/fairlead/internal/addons/render"
-	"example.com/fairlead/internal/addons/render/helmvalues"
-	"example.com/fairlead/internal/addons/render/trial"
 )
 
 // inflater renders the helmCharts of kustomizations. It implements folder.Helm.
@@ -152,7 +150,7 @@ func (inf *inflater) request(ctx context.Context, values [][]byte, options types
 		req.KubeVersion = "v" + strings.TrimPrefix(options.KubeVersion, "v")
 	}
 	for i, text := range values {
-		if err := trial.YAML(ctx, fmt.Sprint("values file ", i+1), text); err != nil {
+		if err := render.TryYAML(ctx, fmt.Sprint("values file ", i+1), text); err != nil {
 			return req, err
 		}
 
@@ -160,7 +158,7 @@ func (inf *inflater) request(ctx context.Context, values [][]byte, options types
 		if err != nil { // the error is dropped because it may quote a secret
 			return req, fmt.Errorf("values file %d is not a valid YAML map", i+1)
 		}
-		if _, ignored := helmvalues.Documents(text, false); ignored {
+		if _, ignored := render.ValuesDocuments(text, false); ignored {
 			inf.warn("values file %d of the helmCharts entry %s has several YAML documents, and only the first is read: merge them", i+1, options.Name)
 		}
 		req.Values = render.Merge(req.Values, file)

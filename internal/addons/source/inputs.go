@@ -22,7 +22,6 @@ import (
 	"example.com/fairlead/internal/addons/manifest"
 	"example.com/fairlead/internal/addons/plan"
 	"example.com/fairlead/internal/addons/render"
-	"example.com/fairlead/internal/addons/render/trial"
 	"example.com/fairlead/internal/addons/sops"
 	"example.com/fairlead/internal/pkg/fetch"
 )
@@ -181,7 +180,7 @@ func (in *inputs) readValues(ctx context.Context, index int, from addons.ValuesS
 	}
 	t.from, t.text, t.missing = fmt.Sprintf("%s, key %s", what, t.ref.Key), content, err
 
-	if err := trial.YAML(ctx, t.from, content); errors.Is(err, fetch.ErrPermanent) {
+	if err := render.TryYAML(ctx, t.from, content); errors.Is(err, fetch.ErrPermanent) {
 		return refusedError{err}
 	} else if err != nil {
 		return err

@@ -23,7 +23,6 @@ import (
 	"example.com/fairlead/internal/addons/manifest"
 	"example.com/fairlead/internal/addons/mask"
 	"example.com/fairlead/internal/addons/render"
-	"example.com/fairlead/internal/addons/render/chartjob"
 	"example.com/fairlead/internal/addons/sops/keyservice"
 )
 
@@ -198,15 +197,15 @@ func (o *Offline) complete(ctx context.Context, a *addons.Addon, in *inputs, p *
 }
 
 // template runs a chart's templates. A test's Renderer provides only the objects.
-func (o *Offline) template(ctx context.Context, archive []byte, req render.Request) (chartjob.Result, error) {
+func (o *Offline) template(ctx context.Context, archive []byte, req render.Request) (render.IsolatedResult, error) {
 	if o.Renderer == nil {
-		return chartjob.Renderer{WithText: true}.Render(ctx, archive, req)
+		return render.IsolatedRenderer{WithText: true}.Render(ctx, archive, req)
 	}
 
 	req.Hash = unkeyedHash
 	set, _, _, err := o.Renderer.Chart(ctx, archive, req)
 
-	return chartjob.Result{Set: set}, err
+	return render.IsolatedResult{Set: set}, err
 }
 
 // printsVerbatim reports whether the chart's output can be printed exactly as Helm rendered it. That is the case
@@ -322,7 +321,7 @@ func unkeyedHash(data []byte) string { return fmt.Sprintf("%x", sha256.Sum256(da
 type jobRenderer struct{ in *inputs }
 
 func (r jobRenderer) Chart(ctx context.Context, archive []byte, req render.Request) (manifest.Set, []render.Answer, render.Digest, error) {
-	result, err := chartjob.Renderer{}.Render(ctx, archive, req)
+	result, err := render.IsolatedRenderer{}.Render(ctx, archive, req)
 	r.in.missingAPIs = append(r.in.missingAPIs, result.MissingAPIs...)
 
 	return result.Set, nil, render.Digest{}, err

@@ -18,8 +18,6 @@ import (
 	"example.com/fairlead/internal/addons/harm"
 	"example.com/fairlead/internal/addons/manifest"
 	"example.com/fairlead/internal/addons/render"
-	"example.com/fairlead/internal/addons/render/helmvalues"
-	"example.com/fairlead/internal/addons/render/trial"
 	"example.com/fairlead/internal/pkg/fetch"
 )
 
@@ -80,7 +78,7 @@ type pipelineOutput struct {
 // run executes the stages for the named add-on. It adds the secrets that it finds to p.in.secrets.
 func (p *pipeline) run(ctx context.Context, name string) error {
 	p.rerun = p.rerunner(name)
-	p.helm4 = helmvalues.IsHelm4(p.spec.HelmVersion) && !p.in.legacy
+	p.helm4 = render.IsHelm4(p.spec.HelmVersion) && !p.in.legacy
 	chartDir, dir, err := layout(p.spec.Source, p.repository)
 	if err != nil {
 		return err
@@ -158,7 +156,7 @@ func (p *pipeline) packChart(ctx context.Context, dir string) (Package, error) {
 			return Package{}, err
 		}
 
-		if err := trial.YAML(ctx, path.Join(dir, "values.yaml"), files["values.yaml"]); err != nil {
+		if err := render.TryYAML(ctx, path.Join(dir, "values.yaml"), files["values.yaml"]); err != nil {
 			return Package{}, err
 		}
 

@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"example.com/fairlead/internal/addons/render"
-	"example.com/fairlead/internal/addons/render/helmvalues"
 )
 
 // minSecretLength is the length below which a value is not masked, because it would match many ordinary words.
@@ -28,7 +27,7 @@ func secretsIn(text []byte) [][]byte {
 			all = append(all, []byte(s))
 		}
 	}
-	documents, _ := helmvalues.Documents(text, true)
+	documents, _ := render.ValuesDocuments(text, true)
 	for _, document := range documents {
 		if values, err := render.Values(document); err == nil {
 			walkLeaves(values, add)

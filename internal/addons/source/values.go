@@ -18,8 +18,6 @@ import (
 	"example.com/fairlead/internal/addons/manifest"
 	"example.com/fairlead/internal/addons/mask"
 	"example.com/fairlead/internal/addons/render"
-	"example.com/fairlead/internal/addons/render/helmvalues"
-	"example.com/fairlead/internal/addons/render/trial"
 	"example.com/fairlead/internal/pkg/fetch"
 )
 
@@ -44,7 +42,7 @@ func (p *pipeline) mergeValues(ctx context.Context) error {
 	}
 
 	for _, t := range append([]valuesText{{from: "spec.values", text: []byte(spec.Values)}}, files...) {
-		if err := trial.YAML(ctx, t.from, t.text); err != nil {
+		if err := render.TryYAML(ctx, t.from, t.text); err != nil {
 			return err
 		}
 	}
@@ -139,7 +137,7 @@ func (p *pipeline) valuesFrom(ctx context.Context) (texts []valuesText, _ error)
 				t.missing = &missingError{fmt.Sprintf("%s in the folder has no key %s", o.ID(), t.ref.Key), createOrSkip}
 			}
 
-			if err := trial.YAML(ctx, t.from, t.text); err != nil {
+			if err := render.TryYAML(ctx, t.from, t.text); err != nil {
 				return nil, err
 			}
 
@@ -244,7 +242,7 @@ func (p *pipeline) mergeTexts(texts []valuesText) error {
 // parseValues parses the documents of a values file that the add-on's Helm version reads, and warns if there are
 // others. The error may quote the text.
 func (p *pipelineOutput) parseValues(from string, text []byte) (merged map[string]any, _ error) {
-	documents, ignored := helmvalues.Documents(text, p.helm4)
+	documents, ignored := render.ValuesDocuments(text, p.helm4)
 	for _, document := range documents {
 		values, err := render.Values(document)
 		if err != nil {
@@ -253,7 +251,7 @@ func (p *pipelineOutput) parseValues(from string, text []byte) (merged map[strin
 		merged = render.Merge(merged, values)
 	}
 	if ignored {
-		p.warn(helmvalues.IgnoredFormat, from)
+		p.warn(render.IgnoredDocumentsFormat, from)
 	}
 	return merged, nil
 }

@@ -1,4 +1,4 @@
-package chartjob_test
+package render_test
 
 import (
 	"cmp"
@@ -16,7 +16,6 @@ import (
 
 	"example.com/fairlead/internal/addons/isolate"
 	"example.com/fairlead/internal/addons/render"
-	"example.com/fairlead/internal/addons/render/chartjob"
 	"example.com/fairlead/internal/addons/render/rendertest"
 	"example.com/fairlead/internal/pkg/testutil/eventually"
 )
@@ -35,7 +34,7 @@ func TestMain(m *testing.M) {
 // renderer renders charts in a Pool of its own. Timeout and MaxMemory, if set, replace the default limits.
 type renderer struct {
 	*isolate.Pool
-	chartjob.Renderer
+	render.IsolatedRenderer
 
 	Timeout   time.Duration
 	MaxMemory int64
@@ -55,7 +54,7 @@ func newRenderer(t *testing.T, change func(*renderer)) *renderer {
 
 	r := &renderer{}
 	r.Pool = &isolate.Pool{Command: []string{os.Args[0], isolate.ChildName}, Limits: r.limits}
-	r.Renderer = chartjob.Renderer{Pool: r.Pool}
+	r.IsolatedRenderer = render.IsolatedRenderer{Pool: r.Pool}
 
 	if change != nil {
 		change(r)
@@ -113,15 +112,15 @@ func request(t *testing.T, change func(*render.Request)) render.Request {
 	if err != nil {
 		t.Fatal(err)
 	}
-	req := render.Request{Release: "shop", Namespace: "trade", Capabilities: caps, Hash: hash}
+	req := render.Request{Release: "shop", Namespace: "trade", Capabilities: caps, Hash: hashOfBytes}
 	if change != nil {
 		change(&req)
 	}
 	return req
 }
 
-// hash is an unkeyed Request.Hash.
-func hash(b []byte) string { return fmt.Sprintf("%x", sha256.Sum256(b)) }
+// hashOfBytes is an unkeyed Request.Hash.
+func hashOfBytes(b []byte) string { return fmt.Sprintf("%x", sha256.Sum256(b)) }
 
 // chartOf packages a chart with one template.
 func chartOf(t *testing.T, template string) []byte {

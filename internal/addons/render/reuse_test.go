@@ -1,4 +1,4 @@
-package chartjob_test
+package render_test
 
 import (
 	"fmt"

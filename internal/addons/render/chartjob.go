@@ -1,5 +1,5 @@
 // Package chartjob runs the templates of a chart as an isolate.Job, whose questions are their lookups.
-package chartjob
+package render
 
 import (
 	"cmp"
@@ -8,32 +8,31 @@ import (
 
 	"example.com/fairlead/internal/addons/isolate"
 	"example.com/fairlead/internal/addons/manifest"
-	"example.com/fairlead/internal/addons/render"
 )
 
-// Classes are the sentinel errors of package render that a child preserves.
-var Classes = []error{render.ErrPanic, render.ErrMissing, render.ErrTooLarge}
+// ErrorClasses are the sentinel errors of package render that a child preserves.
+var ErrorClasses = []error{ErrPanic, ErrMissing, ErrTooLarge}
 
-var job = isolate.Register(isolate.Job[input, Result, render.Question, isolate.Values]{
-	Name: "render the chart", Chart: true, Classes: Classes, Run: run,
+var chartJob = isolate.Register(isolate.Job[input, IsolatedResult, Question, isolate.Values]{
+	Name: "render the chart", Chart: true, Classes: ErrorClasses, Run: run,
 })
 
-// Renderer renders packaged charts. Its zero value uses the children that isolate.Enable has configured.
-type Renderer struct {
+// IsolatedRenderer renders packaged charts. Its zero value uses the children that isolate.Enable has configured.
+type IsolatedRenderer struct {
 	Pool *isolate.Pool
-	// WithText fills Result.Text.
+	// WithText fills IsolatedResult.Text.
 	WithText bool
 }
 
-// Result is a rendered chart.
-type Result struct {
+// IsolatedResult is a rendered chart.
+type IsolatedResult struct {
 	Set manifest.Set `json:"-"`
 	// Encoded carries Set from the child.
 	Encoded json.RawMessage `json:",omitempty"`
 	// Answers are the lookups that Set depends on.
-	Answers     []render.Answer
+	Answers     []Answer
 	MissingAPIs []string
-	Draws       render.Draws `json:",omitempty"`
+	Draws       Draws `json:",omitempty"`
 	// Text is what Helm prints with hooks, and its first BeforeHooks bytes are what it prints without. With an error,
 	// Text is set only if the templates ran and their output has an invalid object.
 	Text        []byte
@@ -41,7 +40,7 @@ type Result struct {
 }
 
 // Printed returns what Helm prints.
-func (r Result) Printed(withHooks bool) string {
+func (r IsolatedResult) Printed(withHooks bool) string {
 	if withHooks {
 		return string(r.Text)
 	}
@@ -50,15 +49,15 @@ func (r Result) Printed(withHooks bool) string {
 }
 
 // Chart implements source.Renderer.
-func (r Renderer) Chart(ctx context.Context, archive []byte, req render.Request) (manifest.Set, []render.Answer, render.Digest, error) {
-	digest, err := req.Digest(render.ArchiveDigest(archive))
+func (r IsolatedRenderer) Chart(ctx context.Context, archive []byte, req Request) (manifest.Set, []Answer, Digest, error) {
+	digest, err := req.Digest(ArchiveDigest(archive))
 	if err != nil {
-		return manifest.Set{}, nil, render.Digest{}, err
+		return manifest.Set{}, nil, Digest{}, err
 	}
 
 	result, err := r.Render(ctx, archive, req)
 	if err != nil {
-		return manifest.Set{}, nil, render.Digest{}, err
+		return manifest.Set{}, nil, Digest{}, err
 	}
 
 	if req.Replay != nil {
@@ -69,16 +68,16 @@ func (r Renderer) Chart(ctx context.Context, archive []byte, req render.Request)
 }
 
 // Render runs the templates. It computes digests in this process, so the child never receives the key of req.Hash.
-func (r Renderer) Render(ctx context.Context, archive []byte, req render.Request) (Result, error) {
-	answers := map[render.Question]render.Answer{}
+func (r IsolatedRenderer) Render(ctx context.Context, archive []byte, req Request) (IsolatedResult, error) {
+	answers := map[Question]Answer{}
 
-	lookup := func(ctx context.Context, q render.Question) (isolate.Values, error) {
+	lookup := func(ctx context.Context, q Question) (isolate.Values, error) {
 		object, err := req.Lookup(ctx, q)
 		if err != nil {
 			return nil, err
 		}
 
-		answered := render.Request{Hash: req.Hash, Lookup: func(context.Context, render.Question) (map[string]any, error) { return object, nil }}
+		answered := Request{Hash: req.Hash, Lookup: func(context.Context, Question) (map[string]any, error) { return object, nil }}
 		answers[q], err = answered.Ask(ctx, q)
 
 		return object, err
@@ -86,7 +85,7 @@ func (r Renderer) Render(ctx context.Context, archive []byte, req render.Request
 
 	in := input{Request: req, Archive: archive, WithText: r.WithText, Values: req.Values, Lookup: req.Lookup != nil}
 
-	result, err := job.CallIn(ctx, r.Pool, job.Name+" for release "+req.Release, in, lookup)
+	result, err := chartJob.CallIn(ctx, r.Pool, chartJob.Name+" for release "+req.Release, in, lookup)
 	if err != nil {
 		return result, err
 	}
@@ -103,7 +102,7 @@ func (r Renderer) Render(ctx context.Context, archive []byte, req render.Request
 }
 
 type input struct {
-	render.Request
+	Request
 
 	Archive  []byte
 	WithText bool
@@ -113,25 +112,25 @@ type input struct {
 	Hash   isolate.None
 }
 
-func run(ctx context.Context, in input, ask isolate.Ask[render.Question, isolate.Values]) (Result, error) {
-	chart, err := render.Archive(in.Archive)
+func run(ctx context.Context, in input, ask isolate.Ask[Question, isolate.Values]) (IsolatedResult, error) {
+	chart, err := Archive(in.Archive)
 	if err != nil {
-		return Result{}, err
+		return IsolatedResult{}, err
 	}
 
 	in.Request.Values = in.Values
 
 	if in.Lookup {
-		in.Request.Lookup = func(_ context.Context, q render.Question) (map[string]any, error) { return ask(q) }
+		in.Request.Lookup = func(_ context.Context, q Question) (map[string]any, error) { return ask(q) }
 		in.Request.Hash = func([]byte) string { return "" }
 	}
 
-	rendered, err := render.Chart(ctx, chart, in.Request)
+	rendered, err := Chart(ctx, chart, in.Request)
 	if err != nil {
-		return Result{}, err
+		return IsolatedResult{}, err
 	}
 
-	result := Result{Answers: rendered.Answers, MissingAPIs: rendered.MissingAPIs, Draws: rendered.Draws}
+	result := IsolatedResult{Answers: rendered.Answers, MissingAPIs: rendered.MissingAPIs, Draws: rendered.Draws}
 	if in.WithText {
 		result.Text = []byte(rendered.Text(true))
 		result.BeforeHooks = len(rendered.Text(false))

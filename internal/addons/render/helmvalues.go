@@ -1,5 +1,5 @@
 // Package helmvalues splits values files into the documents that Helm 3 or Helm 4 would read.
-package helmvalues
+package render
 
 import (
 	"bufio"
@@ -14,8 +14,8 @@ import (
 	"example.com/fairlead/internal/pkg/fileutil/yamldoc"
 )
 
-// IgnoredFormat is the warning for a file whose later documents are ignored. Its argument names the file.
-const IgnoredFormat = "%s has several YAML documents, and Helm 3 reads only the first: merge them, or set the Helm version to v4.0.0 or later"
+// IgnoredDocumentsFormat is the warning for a file whose later documents are ignored. Its argument names the file.
+const IgnoredDocumentsFormat = "%s has several YAML documents, and Helm 3 reads only the first: merge them, or set the Helm version to v4.0.0 or later"
 
 // IsHelm4 reports whether a version, such as v4.2.0, is that of Helm 4 or later.
 func IsHelm4(version string) bool {
@@ -24,9 +24,9 @@ func IsHelm4(version string) bool {
 	return err == nil && major >= 4
 }
 
-// Documents returns the texts to parse and merge, in order. Helm 3 reads only the first document of a file, and
+// ValuesDocuments returns the texts to parse and merge, in order. Helm 3 reads only the first document of a file, and
 // `ignored` reports whether there are others. Invalid YAML is returned for the caller's parser to reject.
-func Documents(text []byte, helm4 bool) (documents [][]byte, ignored bool) {
+func ValuesDocuments(text []byte, helm4 bool) (documents [][]byte, ignored bool) {
 	several := yamldoc.Single(text) != nil
 	if !several || !helm4 {
 		return [][]byte{text}, several

@@ -1,6 +1,6 @@
 // Package trial parses a doubtful input in a limited child process, before the caller parses it itself. Values and
 // chart metadata are read in every sweep, so an input that has passed is not tried again.
-package trial
+package render
 
 import (
 	"bytes"
@@ -13,8 +13,6 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"example.com/fairlead/internal/addons/isolate"
-	"example.com/fairlead/internal/addons/render"
-	"example.com/fairlead/internal/addons/render/helmvalues"
 	"example.com/fairlead/internal/pkg/fetch"
 )
 
@@ -27,19 +25,19 @@ const (
 )
 
 type (
-	job   = isolate.Job[[]byte, isolate.None, isolate.None, isolate.None]
-	noAsk = isolate.Ask[isolate.None, isolate.None]
+	trialJob = isolate.Job[[]byte, isolate.None, isolate.None, isolate.None]
+	noAsk    = isolate.Ask[isolate.None, isolate.None]
 )
 
 var (
-	yamlJob  = isolate.Register(job{Name: "parse YAML", Run: parseYAML})
-	chartJob = isolate.Register(job{Name: "load the chart", Chart: true, Run: loadChart})
+	yamlJob      = isolate.Register(trialJob{Name: "parse YAML", Run: parseYAML})
+	loadChartJob = isolate.Register(trialJob{Name: "load the chart", Chart: true, Run: loadChart})
 
 	passed = lru.New(maxPassed)
 )
 
-// YAML returns an error if parsing text exceeds a limit. It leaves syntax errors to the caller.
-func YAML(ctx context.Context, name string, text []byte) error {
+// TryYAML returns an error if parsing text exceeds a limit. It leaves syntax errors to the caller.
+func TryYAML(ctx context.Context, name string, text []byte) error {
 	mayHaveAliases := bytes.ContainsRune(text, '&') && bytes.ContainsRune(text, '*')
 	if len(text) <= maxHarmless && !mayHaveAliases {
 		return nil
@@ -48,21 +46,21 @@ func YAML(ctx context.Context, name string, text []byte) error {
 	return try(ctx, yamlJob, name, text)
 }
 
-// Dependencies is YAML for the files in which a chart lists its dependencies.
-func Dependencies(ctx context.Context, files map[string][]byte) (err error) {
+// TryDependencies is YAML for the files in which a chart lists its dependencies.
+func TryDependencies(ctx context.Context, files map[string][]byte) (err error) {
 	for _, name := range []string{"Chart.yaml", "Chart.lock", "requirements.yaml", "requirements.lock"} {
-		err = errors.Join(err, YAML(ctx, name, files[name]))
+		err = errors.Join(err, TryYAML(ctx, name, files[name]))
 	}
 
 	return err
 }
 
-// Chart returns an error if loading a packaged chart exceeds a limit. It leaves other errors to the caller.
-func Chart(ctx context.Context, name string, archive []byte) error {
-	return try(ctx, chartJob, name, archive)
+// TryChart returns an error if loading a packaged chart exceeds a limit. It leaves other errors to the caller.
+func TryChart(ctx context.Context, name string, archive []byte) error {
+	return try(ctx, loadChartJob, name, archive)
 }
 
-func try(ctx context.Context, j job, name string, data []byte) error {
+func try(ctx context.Context, j trialJob, name string, data []byte) error {
 	key := fmt.Sprint(j.Name, sha256.Sum256(data))
 	if _, ok := passed.Get(key); ok {
 		return nil
@@ -78,7 +76,7 @@ func try(ctx context.Context, j job, name string, data []byte) error {
 }
 
 func parseYAML(_ context.Context, text []byte, _ noAsk) (isolate.None, error) {
-	documents, _ := helmvalues.Documents(text, true)
+	documents, _ := ValuesDocuments(text, true)
 	size := 0
 
 	for _, document := range documents {
@@ -94,6 +92,6 @@ func parseYAML(_ context.Context, text []byte, _ noAsk) (isolate.None, error) {
 }
 
 func loadChart(_ context.Context, archive []byte, _ noAsk) (isolate.None, error) {
-	_, _ = render.ArchiveVersion(archive)
+	_, _ = ArchiveVersion(archive)
 	return isolate.None{}, nil
 }

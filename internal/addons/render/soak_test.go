@@ -1,6 +1,6 @@
 //go:build soak
 
-package chartjob_test
+package render_test
 
 import (
 	"errors"
