@@ -14,7 +14,7 @@ import (
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/deploy/local/localtest"
-	"example.com/fairlead/internal/addons/request/approve"
+	"example.com/fairlead/internal/addons/request"
 )
 
 var planA, planB = strings.Repeat("a", 52), strings.Repeat("b", 52)
@@ -73,7 +73,7 @@ type approver struct {
 }
 
 func approverOf(a *addons.Addon) approver {
-	who, verified := approve.Approver(a, signerWith("right"))
+	who, verified := request.Approver(a, signerWith("right"))
 	return approver{who, verified}
 }
 
@@ -88,11 +88,11 @@ func editAs(t *testing.T, c client.Client, a *addons.Addon, who string, change f
 
 func TestAsk(t *testing.T) {
 	c := localtest.Client(t, localtest.ControlPlane(t))
-	ask := func(t *testing.T, a *addons.Addon, r approve.Request) (*addons.Addon, error) {
+	ask := func(t *testing.T, a *addons.Addon, r request.Approval) (*addons.Addon, error) {
 		t.Helper()
-		return approve.Ask(t.Context(), c, a.Name, string(a.UID), r)
+		return request.Approve(t.Context(), c, a.Name, string(a.UID), r)
 	}
-	must := func(t *testing.T, a *addons.Addon, r approve.Request) *addons.Addon {
+	must := func(t *testing.T, a *addons.Addon, r request.Approval) *addons.Addon {
 		t.Helper()
 		got, err := ask(t, a, r)
 		if err != nil {
@@ -100,7 +100,7 @@ func TestAsk(t *testing.T) {
 		}
 		return got
 	}
-	signed := func(who string) approve.Request { return approve.Request{Who: who, Sign: signerWith("right")} }
+	signed := func(who string) request.Approval { return request.Approval{Who: who, Sign: signerWith("right")} }
 
 	t.Run("the plan that the status shows", func(t *testing.T) {
 		got := must(t, createAddon(t, c, "shown", planA), signed("alice"))
@@ -112,7 +112,7 @@ func TestAsk(t *testing.T) {
 		}
 	})
 	t.Run("an unsigned approval is not verified", func(t *testing.T) {
-		got := must(t, createAddon(t, c, "unproved", planA), approve.Request{Plan: planA, Who: "bob"})
+		got := must(t, createAddon(t, c, "unproved", planA), request.Approval{Plan: planA, Who: "bob"})
 		if diff := cmp.Diff(approver{"bob", false}, approverOf(got)); diff != "" {
 			t.Errorf("who (-want +got):\n%s", diff)
 		}
@@ -120,13 +120,13 @@ func TestAsk(t *testing.T) {
 	t.Run("approving twice writes once and retains the first approver", func(t *testing.T) {
 		first := must(t, createAddon(t, c, "twice", planA), signed("alice"))
 		second := must(t, first, signed("bob"))
-		third := must(t, first, approve.Request{Who: "carol"})
+		third := must(t, first, request.Approval{Who: "carol"})
 		if first.ResourceVersion != second.ResourceVersion || first.ResourceVersion != third.ResourceVersion {
 			t.Error("the object was written again")
 		}
 	})
 	t.Run("a signed approval replaces an unsigned one", func(t *testing.T) {
-		first := must(t, createAddon(t, c, "proved-later", planA), approve.Request{Who: "bob"})
+		first := must(t, createAddon(t, c, "proved-later", planA), request.Approval{Who: "bob"})
 		if diff := cmp.Diff(approver{"alice", true}, approverOf(must(t, first, signed("alice")))); diff != "" {
 			t.Errorf("who (-want +got):\n%s", diff)
 		}
@@ -134,8 +134,8 @@ func TestAsk(t *testing.T) {
 	t.Run("a repeated call after the plan was applied", func(t *testing.T) {
 		a := must(t, createAddon(t, c, "applied", planA), signed("alice"))
 		setPlan(t, c, a, "")
-		must(t, a, approve.Request{Plan: planA, Who: "alice"})
-		if _, err := ask(t, a, signed("alice")); !errors.Is(err, approve.ErrNothing) || !strings.Contains(err.Error(), "Synced") {
+		must(t, a, request.Approval{Plan: planA, Who: "alice"})
+		if _, err := ask(t, a, signed("alice")); !errors.Is(err, request.ErrNoPlan) || !strings.Contains(err.Error(), "Synced") {
 			t.Errorf("the plan that is shown: %v", err)
 		}
 	})
@@ -145,7 +145,7 @@ func TestAsk(t *testing.T) {
 		if err := c.Status().Update(t.Context(), a); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := ask(t, a, signed("alice")); !errors.Is(err, approve.ErrNothing) || !strings.Contains(err.Error(), "Blocked: set adopt; approving the plan does not unblock it") {
+		if _, err := ask(t, a, signed("alice")); !errors.Is(err, request.ErrNoPlan) || !strings.Contains(err.Error(), "Blocked: set adopt; approving the plan does not unblock it") {
 			t.Errorf("error: %v", err)
 		}
 	})
@@ -155,14 +155,14 @@ func TestAsk(t *testing.T) {
 		if err := c.Status().Update(t.Context(), a); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := ask(t, a, signed("alice")); !errors.Is(err, approve.ErrNothing) || !strings.HasSuffix(err.Error(), "a cycle; approving the plan does not unblock it") {
+		if _, err := ask(t, a, signed("alice")); !errors.Is(err, request.ErrNoPlan) || !strings.HasSuffix(err.Error(), "a cycle; approving the plan does not unblock it") {
 			t.Errorf("error: %v", err)
 		}
 	})
 	t.Run("a failed sync is retried once", func(t *testing.T) {
 		a := must(t, createAddon(t, c, "failed", planA), signed("alice"))
 		setFailed(t, c, a, "a webhook refuses")
-		again := must(t, a, approve.Request{Who: "bob"})
+		again := must(t, a, request.Approval{Who: "bob"})
 		if again.Generation <= a.Generation || again.Spec.Approve != planA {
 			t.Errorf("generation %d after %d, approved %q", again.Generation, a.Generation, again.Spec.Approve)
 		}
@@ -179,26 +179,26 @@ func TestAsk(t *testing.T) {
 
 		for _, plan := range []string{"", "none"} {
 			before := a
-			a = must(t, a, approve.Request{Plan: plan})
+			a = must(t, a, request.Approval{Plan: plan})
 
 			if a.Inputs(nil) == before.Inputs(nil) || a.Generation != before.Generation {
 				t.Errorf("plan %q: annotations = %v, spec = %+v, want new inputs and the same spec", plan, a.Annotations, a.Spec)
 			}
 		}
 
-		_, err := ask(t, a, approve.Request{Plan: planA})
-		if !errors.Is(err, approve.ErrNothing) || !strings.Contains(err.Error(), "no version 9; to retry now") {
+		_, err := ask(t, a, request.Approval{Plan: planA})
+		if !errors.Is(err, request.ErrNoPlan) || !strings.Contains(err.Error(), "no version 9; to retry now") {
 			t.Errorf("error: %v", err)
 		}
 	})
 	t.Run("a retry that arrives after the new plan is refused", func(t *testing.T) {
-		if _, err := ask(t, createAddon(t, c, "recovered", planA), approve.Request{Plan: "none"}); !errors.Is(err, approve.ErrOther) {
+		if _, err := ask(t, createAddon(t, c, "recovered", planA), request.Approval{Plan: "none"}); !errors.Is(err, request.ErrOtherPlan) {
 			t.Errorf("error: %v", err)
 		}
 	})
 	t.Run("another plan is refused, and both are named", func(t *testing.T) {
-		_, err := ask(t, createAddon(t, c, "moved", planB), approve.Request{Plan: planA})
-		if !errors.Is(err, approve.ErrOther) {
+		_, err := ask(t, createAddon(t, c, "moved", planB), request.Approval{Plan: planA})
+		if !errors.Is(err, request.ErrOtherPlan) {
 			t.Fatalf("error: %v", err)
 		}
 		for _, words := range []string{planA, planB, "fairlead addon diff moved"} {
@@ -210,24 +210,24 @@ func TestAsk(t *testing.T) {
 	t.Run("a suspended add-on is refused", func(t *testing.T) {
 		a := createAddon(t, c, "suspended", planA)
 		editAs(t, c, a, "someone", func(a *addons.Addon) { a.Spec.Suspend = true })
-		if _, err := ask(t, a, signed("alice")); !errors.Is(err, approve.ErrSuspended) {
+		if _, err := ask(t, a, signed("alice")); !errors.Is(err, request.ErrSuspended) {
 			t.Errorf("error: %v", err)
 		}
 	})
 	t.Run("a recreated, deleting or missing Addon is refused", func(t *testing.T) {
 		a := createAddon(t, c, "going", planA)
 		editAs(t, c, a, "someone", func(a *addons.Addon) { a.Finalizers = []string{"example.com/other"} })
-		if _, err := approve.Ask(t.Context(), c, a.Name, "another", signed("alice")); !errors.Is(err, approve.ErrGone) {
+		if _, err := request.Approve(t.Context(), c, a.Name, "another", signed("alice")); !errors.Is(err, request.ErrGone) {
 			t.Errorf("another: %v", err)
 		}
 		if err := c.Delete(t.Context(), a); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := ask(t, a, signed("alice")); !errors.Is(err, approve.ErrDeleting) {
+		if _, err := ask(t, a, signed("alice")); !errors.Is(err, request.ErrDeleting) {
 			t.Errorf("deleting: %v", err)
 		}
 		a.Name = "no-such"
-		if _, err := ask(t, a, signed("alice")); !errors.Is(err, approve.ErrGone) {
+		if _, err := ask(t, a, signed("alice")); !errors.Is(err, request.ErrGone) {
 			t.Errorf("gone: %v", err)
 		}
 	})
@@ -251,13 +251,13 @@ func TestPlanChangedConcurrentlyIsNotApproved(t *testing.T) {
 	c := localtest.Client(t, localtest.ControlPlane(t))
 	a := createAddon(t, c, "racing", planA)
 	racing := &racingClient{Client: c, beforePatch: func() { setPlan(t, c, a, planB) }}
-	if _, err := approve.Ask(t.Context(), racing, "racing", "", approve.Request{Plan: planA}); !errors.Is(err, approve.ErrOther) {
+	if _, err := request.Approve(t.Context(), racing, "racing", "", request.Approval{Plan: planA}); !errors.Is(err, request.ErrOtherPlan) {
 		t.Errorf("error: %v", err)
 	}
 	racing.beforePatch = func() {
 		editAs(t, c, a, "someone", func(a *addons.Addon) { a.Labels = map[string]string{"example.com/other": "kept"} })
 	}
-	got, err := approve.Ask(t.Context(), racing, "racing", "", approve.Request{Who: "alice"})
+	got, err := request.Approve(t.Context(), racing, "racing", "", request.Approval{Who: "alice"})
 	if err != nil || got.Spec.Approve != planB || got.Labels["example.com/other"] != "kept" {
 		t.Errorf("after a concurrent write: %+v, %v", got, err)
 	}
@@ -268,7 +268,7 @@ func TestApprover(t *testing.T) {
 	signedBy := func(t *testing.T, name string, key string) *addons.Addon {
 		t.Helper()
 		a := createAddon(t, c, name, planA)
-		got, err := approve.Ask(t.Context(), c, a.Name, "", approve.Request{Who: "alice", Sign: signerWith(key)})
+		got, err := request.Approve(t.Context(), c, a.Name, "", request.Approval{Who: "alice", Sign: signerWith(key)})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -338,7 +338,7 @@ func TestApprover(t *testing.T) {
 func TestLongApproverNameIsTruncated(t *testing.T) {
 	c := localtest.Client(t, localtest.ControlPlane(t))
 	a := createAddon(t, c, "long-name", planA)
-	got, err := approve.Ask(t.Context(), c, a.Name, "", approve.Request{Who: strings.Repeat("ä", 1000), Sign: signerWith("right")})
+	got, err := request.Approve(t.Context(), c, a.Name, "", request.Approval{Who: strings.Repeat("ä", 1000), Sign: signerWith("right")})
 	if err != nil {
 		t.Fatal(err)
 	}

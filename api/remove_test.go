@@ -13,7 +13,7 @@ import (
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/deploy/local/localtest"
-	"example.com/fairlead/internal/addons/request/remove"
+	"example.com/fairlead/internal/addons/request"
 )
 
 // cluster is a real API server with one Addon, which has a finalizer.
@@ -120,7 +120,7 @@ func TestDeletionUsesTheRequestedUninstallSetting(t *testing.T) {
 				c.beforeDelete = func() { c.patch(test.between) }
 			}
 			for range 2 { // the request is idempotent
-				a, err := remove.Ask(t.Context(), c, "demo", test.uninstall, "")
+				a, err := request.Remove(t.Context(), c, "demo", test.uninstall, "")
 				if err != nil || a.Name != "demo" {
 					t.Fatalf("%v, %v", a, err)
 				}
@@ -134,12 +134,12 @@ func TestDeletionInProgressKeepsItsUninstallSetting(t *testing.T) {
 	for name, first := range map[string]bool{"that keeps the objects": false, "that removes them": true} {
 		t.Run(name, func(t *testing.T) {
 			c := newCluster(t)
-			if _, err := remove.Ask(t.Context(), c, "demo", first, ""); err != nil {
+			if _, err := request.Remove(t.Context(), c, "demo", first, ""); err != nil {
 				t.Fatal(err)
 			}
 
-			a, err := remove.Ask(t.Context(), c, "demo", !first, "")
-			if !errors.Is(err, remove.ErrDeleting) || a == nil || a.Uninstalls() != first {
+			a, err := request.Remove(t.Context(), c, "demo", !first, "")
+			if !errors.Is(err, request.ErrAlreadyDeleting) || a == nil || a.Uninstalls() != first {
 				t.Errorf("%+v, %v", a, err)
 			}
 			c.wantState(true, first)
@@ -154,15 +154,15 @@ func TestAskRejectsGitManagedAndMissingAddons(t *testing.T) {
 	})
 	before := c.read().ResourceVersion
 
-	a, err := remove.Ask(t.Context(), c, "demo", true, "")
-	if !errors.Is(err, remove.ErrGit) || a == nil || a.Annotations[addons.AnnotationSource] != "addons/demo.yaml@1234" {
+	a, err := request.Remove(t.Context(), c, "demo", true, "")
+	if !errors.Is(err, request.ErrDefinedInGit) || a == nil || a.Annotations[addons.AnnotationSource] != "addons/demo.yaml@1234" {
 		t.Errorf("defined in git: %+v, %v", a, err)
 	}
 	if after := c.read().ResourceVersion; after != before {
 		t.Error("the Addon was modified")
 	}
 
-	if _, err := remove.Ask(t.Context(), c, "none", true, ""); !errors.Is(err, remove.ErrGone) {
+	if _, err := request.Remove(t.Context(), c, "none", true, ""); !errors.Is(err, request.ErrGone) {
 		t.Errorf("unknown name: %v", err)
 	}
 }
@@ -181,7 +181,7 @@ func TestFailedDeletionRemovesItsUninstallAnnotation(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			c := newCluster(t, test.edits...)
 			c.del = func(client.Object, ...client.DeleteOption) error { return broken }
-			if _, err := remove.Ask(t.Context(), c, "demo", test.uninstall, ""); !errors.Is(err, broken) {
+			if _, err := request.Remove(t.Context(), c, "demo", test.uninstall, ""); !errors.Is(err, broken) {
 				t.Errorf("error = %v", err)
 			}
 			c.wantState(false, test.staysMarked)
@@ -191,7 +191,7 @@ func TestFailedDeletionRemovesItsUninstallAnnotation(t *testing.T) {
 		c := newCluster(t)
 		ctx, cancel := context.WithCancel(t.Context())
 		c.del = func(client.Object, ...client.DeleteOption) error { cancel(); return ctx.Err() }
-		if _, err := remove.Ask(ctx, c, "demo", true, ""); !errors.Is(err, context.Canceled) {
+		if _, err := request.Remove(ctx, c, "demo", true, ""); !errors.Is(err, context.Canceled) {
 			t.Errorf("error = %v", err)
 		}
 		c.wantState(false, false)
@@ -205,7 +205,7 @@ func TestDeletionWithALostResponse(t *testing.T) {
 		c.del = func(obj client.Object, opts ...client.DeleteOption) error {
 			return errors.Join(lost, c.Client.Delete(t.Context(), obj, opts...))
 		}
-		if _, err := remove.Ask(t.Context(), c, "demo", true, ""); !errors.Is(err, lost) {
+		if _, err := request.Remove(t.Context(), c, "demo", true, ""); !errors.Is(err, lost) {
 			t.Errorf("error = %v", err)
 		}
 		c.wantState(true, true)
@@ -217,7 +217,7 @@ func TestDeletionWithALostResponse(t *testing.T) {
 			late = func() error { return c.Client.Delete(t.Context(), obj, opts...) }
 			return lost
 		}
-		if _, err := remove.Ask(t.Context(), c, "demo", true, ""); !errors.Is(err, lost) {
+		if _, err := request.Remove(t.Context(), c, "demo", true, ""); !errors.Is(err, lost) {
 			t.Errorf("error = %v", err)
 		}
 		if err := late(); !apierrors.IsConflict(err) {
@@ -238,7 +238,7 @@ func TestRecreatedAddonIsNotDeleted(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if _, err := remove.Ask(t.Context(), c, "demo", true, ""); !errors.Is(err, remove.ErrGone) {
+	if _, err := request.Remove(t.Context(), c, "demo", true, ""); !errors.Is(err, request.ErrGone) {
 		t.Errorf("error = %v", err)
 	}
 	c.wantState(false, false)
@@ -254,7 +254,7 @@ func TestConcurrentDeletionsWithOppositeSettings(t *testing.T) {
 		var mu sync.Mutex
 		for _, uninstall := range []bool{true, false} {
 			all.Go(func() {
-				_, err := remove.Ask(t.Context(), c, "demo", uninstall, "")
+				_, err := request.Remove(t.Context(), c, "demo", uninstall, "")
 				mu.Lock()
 				defer mu.Unlock()
 				errs[uninstall] = err
@@ -262,7 +262,7 @@ func TestConcurrentDeletionsWithOppositeSettings(t *testing.T) {
 		}
 		all.Wait()
 		won := errs[true] == nil
-		if (errs[false] == nil) == won || !errors.Is(errs[!won], remove.ErrDeleting) || !strings.Contains(errs[!won].Error(), "delete Addon demo") {
+		if (errs[false] == nil) == won || !errors.Is(errs[!won], request.ErrAlreadyDeleting) || !strings.Contains(errs[!won].Error(), "delete Addon demo") {
 			t.Fatalf("uninstalling: %v, keeping: %v", errs[true], errs[false])
 		}
 		c.wantState(true, won)

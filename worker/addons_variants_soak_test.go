@@ -14,7 +14,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/addons/request/approve"
+	"example.com/fairlead/internal/addons/request"
 	"example.com/fairlead/internal/addons/storage/setstore"
 )
 
@@ -99,7 +99,7 @@ func TestSoakFailedSyncIsRetriedWhenApprovedAgain(t *testing.T) {
 	w.await(o, "a plan is pending", awaitingApproval)
 	want := "hook 1 of 1, pre-install Job first; then create ConfigMap " + o.Name + "/shop"
 	for try := range 2 {
-		_, err := approve.Ask(t.Context(), w.live, o.Name, "", approve.Request{Who: "ann"})
+		_, err := request.Approve(t.Context(), w.live, o.Name, "", request.Approval{Who: "ann"})
 		w.must(err)
 		w.wake(o)
 		st := w.await(o, "it is being synced", func(o *addons.Addon) bool { return o.Status.Phase == addons.PhaseSyncing }).Status

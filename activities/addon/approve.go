@@ -16,7 +16,7 @@ import (
 
 	"example.com/fairlead/activities/events"
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/addons/request/approve"
+	"example.com/fairlead/internal/addons/request"
 	"example.com/fairlead/temporal/outcome"
 	"example.com/fairlead/temporal/wire"
 )
@@ -43,7 +43,7 @@ func (a *Activities) AskForSync(ctx context.Context, in wire.SyncInput) error {
 	}
 
 	err := a.approvePlan(ctx, in)
-	if errors.Is(err, outcome.ErrPermanent) || errors.Is(err, approve.ErrDeleting) {
+	if errors.Is(err, outcome.ErrPermanent) || errors.Is(err, request.ErrDeleting) {
 		a.Events.Tell("", o, events.Warning(eventSyncRefused, err.Error()))
 	}
 
@@ -60,12 +60,12 @@ func (a *Activities) approvePlan(ctx context.Context, in wire.SyncInput) error {
 		return fmt.Errorf("request a sync of add-on %s: %w", in.Addon, err)
 	}
 
-	_, err = approve.Ask(ctx, a.Client, in.Addon.Name, in.Addon.UID, approve.Request{Plan: in.Plan, Unnamed: in.Unnamed, Who: cmp.Or(in.Who, sender, defaultRequester)})
+	_, err = request.Approve(ctx, a.Client, in.Addon.Name, in.Addon.UID, request.Approval{Plan: in.Plan, Unnamed: in.Unnamed, Who: cmp.Or(in.Who, sender, defaultRequester)})
 
 	switch {
-	case errors.Is(err, approve.ErrGone), errors.Is(err, approve.ErrDeleting):
+	case errors.Is(err, request.ErrGone), errors.Is(err, request.ErrDeleting):
 		return fmt.Errorf("%w: %w", outcome.ErrSuperseded, err)
-	case errors.Is(err, approve.ErrNothing), errors.Is(err, approve.ErrOther), errors.Is(err, approve.ErrSuspended), errors.Is(err, approve.ErrHashRequired): // the request is invalid
+	case errors.Is(err, request.ErrNoPlan), errors.Is(err, request.ErrOtherPlan), errors.Is(err, request.ErrSuspended), errors.Is(err, request.ErrHashRequired): // the request is invalid
 		return permanent{err}
 	}
 	return err

@@ -14,7 +14,7 @@ import (
 	"example.com/fairlead/internal/addons/health"
 	"example.com/fairlead/internal/addons/hooks"
 	"example.com/fairlead/internal/addons/preview"
-	"example.com/fairlead/internal/addons/request/approve"
+	"example.com/fairlead/internal/addons/request"
 	"example.com/fairlead/internal/addons/storage/setstore"
 	"example.com/fairlead/internal/pkg/kube/unreadable"
 	"example.com/fairlead/internal/pkg/text"
@@ -82,7 +82,7 @@ func (a *Activities) Claim(ctx context.Context, ref wire.AddonRef) (wire.AddonCl
 	claim.AllowAdoptChanges = o.Spec.AllowAdoptChanges
 	claim.Approve = o.Spec.Approve
 	claim.SyncRequest = o.Spec.SyncRequest
-	claim.Approver.Name, claim.Approver.Verified = approve.Approver(o, a.Store.Hash)
+	claim.Approver.Name, claim.Approver.Verified = request.Approver(o, a.Store.Hash)
 	claim.Spec = a.specHash(o.Spec)
 	claim.Test = o.Spec.Test
 	claim.HookTimeout = o.Spec.HookLimit()

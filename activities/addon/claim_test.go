@@ -13,7 +13,7 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/manifest"
 	"example.com/fairlead/internal/addons/preview"
-	"example.com/fairlead/internal/addons/request/approve"
+	"example.com/fairlead/internal/addons/request"
 	"example.com/fairlead/temporal/wire"
 )
 
@@ -80,7 +80,7 @@ func TestClaim(t *testing.T) {
 	t.Run("who approved, with the signature of the HTTP API", func(t *testing.T) {
 		ref := o.create("signed")
 		o.publish(wire.AddonPublishInput{Addon: ref, Status: wire.AddonStatus{Sequence: 1, Phase: "OutOfSync", PlanHash: strings.Repeat("b", 52)}})
-		if _, err := approve.Ask(t.Context(), o.Client, ref.Name, ref.UID, approve.Request{Who: "alice", Sign: o.Store.Hash}); err != nil {
+		if _, err := request.Approve(t.Context(), o.Client, ref.Name, ref.UID, request.Approval{Who: "alice", Sign: o.Store.Hash}); err != nil {
 			t.Fatal(err)
 		}
 		if diff := cmp.Diff(wire.Approver{Name: "alice", Verified: true}, o.claim(ref).Approver); diff != "" {

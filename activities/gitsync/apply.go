@@ -15,7 +15,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/addons/request/remove"
+	"example.com/fairlead/internal/addons/request"
 	"example.com/fairlead/internal/pkg/kube"
 )
 
@@ -116,7 +116,7 @@ func (a *Activities) remove(ctx context.Context, r removal) error {
 		if r.uninstalls() {
 			metav1.SetMetaDataAnnotation(&live.ObjectMeta, addons.AnnotationUninstall, "true")
 		}
-		metav1.SetMetaDataAnnotation(&live.ObjectMeta, remove.AnnotationBy, truncateLine(r.author))
+		metav1.SetMetaDataAnnotation(&live.ObjectMeta, request.AnnotationRemovedBy, truncateLine(r.author))
 
 		if err := a.client.Patch(ctx, live, patch, kube.FieldOwner); err != nil {
 			return err

@@ -11,7 +11,7 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/promotion"
 	"example.com/fairlead/internal/addons/promotion/follow"
-	"example.com/fairlead/internal/addons/request/remove"
+	"example.com/fairlead/internal/addons/request"
 )
 
 // This file makes an uninstall wait for the followed clusters, and records uninstalls for the clusters that follow this
@@ -31,7 +31,7 @@ func (p *plan) holdUninstalls(ctx context.Context) {
 	for _, r := range p.removals {
 		approved := r.uninstalls() && r.addon.Annotations[promotion.UninstallApprovedAnnotation] == r.commit
 		if approved {
-			r.author = cmp.Or(r.addon.Annotations[remove.AnnotationBy], r.author)
+			r.author = cmp.Or(r.addon.Annotations[request.AnnotationRemovedBy], r.author)
 		}
 
 		if approved || !r.uninstalls() {

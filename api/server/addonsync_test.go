@@ -15,7 +15,7 @@ import (
 	api "example.com/fairlead/api/client"
 	"example.com/fairlead/api/server"
 	"example.com/fairlead/deploy/local/localtest"
-	"example.com/fairlead/internal/addons/request/approve"
+	"example.com/fairlead/internal/addons/request"
 	"example.com/fairlead/temporal/wire"
 )
 
@@ -84,7 +84,7 @@ func TestSync(t *testing.T) {
 			t.Errorf("%d (-want +got):\n%s", r.code, diff)
 		}
 		sign, _ := l.sets.Signer(t.Context())
-		if who, verified := approve.Approver(a, sign); a.Spec.Approve != planHash || who != "tester" || !verified {
+		if who, verified := request.Approver(a, sign); a.Spec.Approve != planHash || who != "tester" || !verified {
 			t.Errorf("approve %q by %q, verified %t", a.Spec.Approve, who, verified)
 		}
 	})

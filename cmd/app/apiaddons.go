@@ -16,7 +16,7 @@ import (
 	api "example.com/fairlead/api/client"
 	"example.com/fairlead/api/server"
 	"example.com/fairlead/internal/addons/plan"
-	"example.com/fairlead/internal/addons/request/gitops"
+	"example.com/fairlead/internal/addons/request"
 	"example.com/fairlead/internal/addons/source"
 	"example.com/fairlead/internal/addons/storage"
 	"example.com/fairlead/internal/addons/storage/setstore"
@@ -30,7 +30,7 @@ func (r *runner) servedAddons(sources *source.Sources, record func(api.Activity)
 	sets := &addonSets{client: r.live, namespace: r.addons.system, temporal: r.temporal}
 	inspector := r.apiInspector(sets)
 	// A commit may cause no sync, as when it suspends an add-on, so it needs its own entry in the timeline.
-	committed := func(req gitops.Request, commit, verb string) {
+	committed := func(req request.Edit, commit, verb string) {
 		record(api.Activity{Action: api.ActionEdit, Kind: "Addon", Name: req.Name, Who: req.Who, Commit: commit, Subject: verb + " " + req.Name})
 	}
 

@@ -25,7 +25,7 @@ import (
 	"example.com/fairlead/internal/addons/checkout"
 	"example.com/fairlead/internal/addons/git"
 	"example.com/fairlead/internal/addons/proposals"
-	"example.com/fairlead/internal/addons/request/gitops"
+	"example.com/fairlead/internal/addons/request"
 	"example.com/fairlead/internal/pkg/kube"
 	"example.com/fairlead/internal/pkg/testutil/eventually"
 	"example.com/fairlead/internal/pkg/testutil/gittest"
@@ -80,7 +80,7 @@ func newCommitSite(t *testing.T, selector string) *commitSite {
 	log := slog.New(slog.DiscardHandler)
 
 	commits := &proposals.Editor{Client: cluster, Source: &checkout.Source{Git: &git.Reader{Dir: t.TempDir()}}, Log: log}
-	commits.Committed = func(_ gitops.Request, _, verb string) {
+	commits.Committed = func(_ request.Edit, _, verb string) {
 		_, _ = io.WriteString(s.pushes, pushMark)
 
 		if verb == "remove" { // an eject waits for the GitSync to do this
@@ -109,7 +109,7 @@ func newCommitSite(t *testing.T, selector string) *commitSite {
 
 // delayedEditor lets a test stand in for a slow git host.
 type delayedEditor struct {
-	gitops.Editor
+	request.Editor
 
 	site *commitSite
 }

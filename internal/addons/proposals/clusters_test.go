@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/addons/request/gitops"
+	"example.com/fairlead/internal/addons/request"
 )
 
 const (
@@ -34,10 +34,10 @@ func (w *world) define(text string) string {
 	return w.Pull().Push("Define", map[string]string{"addons/web.yaml": text})
 }
 
-func (w *world) consent(value bool) gitops.Commit {
+func (w *world) consent(value bool) request.Commit {
 	w.t.Helper()
 
-	done, err := w.Patch(w.t.Context(), request, gitops.Flags{AllowAdoptChanges: &value})
+	done, err := w.Patch(w.t.Context(), editWeb, request.Flags{AllowAdoptChanges: &value})
 	w.must(err)
 
 	return done
@@ -74,11 +74,11 @@ func TestOnlyOtherClustersNeedAConsent(t *testing.T) {
 		w := newClusterWorld(t)
 		w.Push("Change the clusters", map[string]string{"clusters.yaml": clustersFile, "README.md": "text"})
 
-		_, installErr := w.Put(t.Context(), gitops.Request{Name: "db", Who: "ann"}, "name: db\nnamespace: default\ngit: {path: v1}\n")
-		_, removeErr := w.Remove(t.Context(), request, true)
+		_, installErr := w.Put(t.Context(), request.Edit{Name: "db", Who: "ann"}, "name: db\nnamespace: default\ngit: {path: v1}\n")
+		_, removeErr := w.Remove(t.Context(), editWeb, true)
 
 		for _, err := range []error{installErr, removeErr} {
-			if errors.Is(err, gitops.ErrOtherClusters) != refused || !refused && err != nil {
+			if errors.Is(err, request.ErrOtherClusters) != refused || !refused && err != nil {
 				t.Errorf("with the clusters file %q, got %v, want a refusal: %t", clustersFile, err, refused)
 			}
 		}
@@ -95,13 +95,13 @@ func TestAnEditDropsNoInheritedEntry(t *testing.T) {
 	w.must(err)
 
 	for _, cluster := range []string{"eu", "us"} {
-		_, err = w.Put(t.Context(), gitops.Request{Name: "web", Who: "ann", Version: current.Version}, dropIn(cluster))
+		_, err = w.Put(t.Context(), request.Edit{Name: "web", Who: "ann", Version: current.Version}, dropIn(cluster))
 		w.contains(fmt.Sprint(err), "in cluster "+cluster+", this override drops")
 	}
 
 	// An earlier drop must not block a suspension.
 	w.define(dropIn("us"))
-	_, err = w.Patch(t.Context(), request, gitops.Flags{Suspend: new(true)})
+	_, err = w.Patch(t.Context(), editWeb, request.Flags{Suspend: new(true)})
 	w.must(err)
 }
 
@@ -129,7 +129,7 @@ func TestAnInstallCanBeLimitedToThisCluster(t *testing.T) {
 	} {
 		w.become(test.cluster)
 
-		done, err := w.Put(t.Context(), gitops.Request{Name: "app", ThisCluster: true, DryRun: true}, test.text)
+		done, err := w.Put(t.Context(), request.Edit{Name: "app", ThisCluster: true, DryRun: true}, test.text)
 		if test.refusal != "" {
 			w.contains(fmt.Sprint(err), test.refusal)
 			continue
@@ -185,7 +185,7 @@ func TestAConsentCanBeRepeatedAndWithdrawn(t *testing.T) {
 	}
 
 	w.define(web + "clusters: [us]\n")
-	_, err := w.Patch(t.Context(), request, gitops.Flags{AllowAdoptChanges: new(true)})
+	_, err := w.Patch(t.Context(), editWeb, request.Flags{AllowAdoptChanges: new(true)})
 	w.contains(fmt.Sprint(err), "does not select eu")
 }
 
@@ -212,7 +212,7 @@ func TestARollbackRestoresNoConsent(t *testing.T) {
 		earlier := w.define(sharedWeb + test.earlier)
 		w.define(sharedWeb + "prune: true\n" + test.current)
 
-		done, err := w.Rollback(t.Context(), request, earlier)
+		done, err := w.Rollback(t.Context(), editWeb, earlier)
 		w.must(err)
 		w.equal(done.YAML, sharedWeb+test.want)
 		w.define(web) // so that the next row changes the file

@@ -14,7 +14,7 @@ import (
 
 	api "example.com/fairlead/api/client"
 	"example.com/fairlead/internal/addons/checkout"
-	"example.com/fairlead/internal/addons/request/gitops"
+	"example.com/fairlead/internal/addons/request"
 )
 
 // This file edits allowAdoptChanges in a definition with the field clusters. The flag is a person's consent to one
@@ -33,9 +33,9 @@ var (
 )
 
 // setFlagsWithConsent is like setFlags, but sets flags.AllowAdoptChanges for this cluster alone.
-func (t *target) setFlagsWithConsent(flags gitops.Flags) (edit, error) {
+func (t *target) setFlagsWithConsent(flags request.Flags) (edit, error) {
 	if !t.isHere() {
-		return edit{}, fmt.Errorf("%w: %s does not select %s; set %s in the cluster that adopts the add-on", gitops.ErrInvalid, t.file, t.tip.Cluster, fieldConsent)
+		return edit{}, fmt.Errorf("%w: %s does not select %s; set %s in the cluster that adopts the add-on", request.ErrInvalid, t.file, t.tip.Cluster, fieldConsent)
 	}
 
 	shared := flags
@@ -50,7 +50,7 @@ func (t *target) setFlagsWithConsent(flags gitops.Flags) (edit, error) {
 
 	next.text, err = t.setConsent(next.text, t.tip.Cluster, *flags.AllowAdoptChanges)
 	if err != nil {
-		return edit{}, fmt.Errorf("%w: %w", gitops.ErrInvalid, err)
+		return edit{}, fmt.Errorf("%w: %w", request.ErrInvalid, err)
 	}
 
 	return next, nil
@@ -68,7 +68,7 @@ func (t *target) restore(rev api.Revision) (edit, error) {
 
 	next.text, err = t.withoutNewConsent(next.text)
 	if err != nil {
-		return edit{}, fmt.Errorf("%w: %w", gitops.ErrInvalid, err)
+		return edit{}, fmt.Errorf("%w: %w", request.ErrInvalid, err)
 	}
 
 	if string(next.text) != rev.YAML {

@@ -13,7 +13,7 @@ import (
 	"example.com/fairlead/internal/addons/checker"
 	"example.com/fairlead/internal/addons/checkout"
 	"example.com/fairlead/internal/addons/git"
-	"example.com/fairlead/internal/addons/request/gitops"
+	"example.com/fairlead/internal/addons/request"
 	"example.com/fairlead/internal/addons/source"
 	"example.com/fairlead/internal/pkg/fetch"
 	"example.com/fairlead/internal/pkg/text"
@@ -23,7 +23,7 @@ import (
 const maxFileList = 300
 
 // merge merges a proposal into the tip of the GitSync's branch, in memory. It updates p.Conflict.
-func (e *Editor) merge(ctx context.Context, base *target, p *gitops.StoredProposal) (git.Merged, error) {
+func (e *Editor) merge(ctx context.Context, base *target, p *request.StoredProposal) (git.Merged, error) {
 	merged, err := base.tip.Repo.Merge(ctx, base.tip.Commit, p.Head)
 	if err == nil {
 		p.Conflict = fileList(merged.Conflicts)
@@ -33,7 +33,7 @@ func (e *Editor) merge(ctx context.Context, base *target, p *gitops.StoredPropos
 }
 
 // describe returns what merging a proposal would do in this cluster. merged and mergeErr are the results of merge.
-func (e *Editor) describe(ctx context.Context, base *target, p *gitops.StoredProposal, merged git.Merged, mergeErr error) report {
+func (e *Editor) describe(ctx context.Context, base *target, p *request.StoredProposal, merged git.Merged, mergeErr error) report {
 	var result *checkout.Checkout
 
 	caps, _, err := e.Sources.Cluster.Capabilities(ctx)

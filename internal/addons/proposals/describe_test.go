@@ -70,10 +70,10 @@ func TestDescriptionLeadsWithDeletionsAndHooks(t *testing.T) {
 	w.edit("ann", chartDefinition+"# a comment\n")
 	w.contains(w.pull(1).description, noChanges)
 
-	w.proposed(w.Remove(t.Context(), request, true))
+	w.proposed(w.Remove(t.Context(), editWeb, true))
 	w.equal(w.actions(2), "delete ConfigMap default/web, delete Ingress default/storefront, delete RoleBinding default/web, hook Job default/pre-delete")
 
-	w.proposed(w.Remove(t.Context(), request, false))
+	w.proposed(w.Remove(t.Context(), editWeb, false))
 	w.equal(w.actions(3), "")
 }
 

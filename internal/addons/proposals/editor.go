@@ -18,7 +18,7 @@ import (
 	api "example.com/fairlead/api/client"
 	"example.com/fairlead/internal/addons/checkout"
 	"example.com/fairlead/internal/addons/git"
-	"example.com/fairlead/internal/addons/request/gitops"
+	"example.com/fairlead/internal/addons/request"
 	"example.com/fairlead/internal/addons/source"
 )
 
@@ -34,7 +34,7 @@ const (
 	verbUninstall = "uninstall"
 )
 
-// Editor implements gitops.Editor.
+// Editor implements request.Editor.
 type Editor struct {
 	// Client must not read from a cache.
 	Client client.Client
@@ -45,7 +45,7 @@ type Editor struct {
 	// Cluster is this cluster's name, or empty.
 	Cluster string
 	// Committed, if set, is called after each push to a GitSync's branch, with the verb of the commit's subject. It must not block.
-	Committed func(r gitops.Request, commit, verb string)
+	Committed func(r request.Edit, commit, verb string)
 
 	// locks holds a semaphore per GitSync. It serializes this process's commits, whose pushes would otherwise
 	// conflict with each other.
@@ -61,10 +61,10 @@ type edit struct {
 	text       []byte
 	verb, body string
 	// flags are those that the edit sets.
-	flags gitops.Flags
+	flags request.Flags
 }
 
-// Definition implements gitops.Editor.
+// Definition implements request.Editor.
 func (e *Editor) Definition(ctx context.Context, name string) (api.Definition, error) {
 	t, err := e.read(ctx, name)
 	if err != nil {
@@ -73,13 +73,13 @@ func (e *Editor) Definition(ctx context.Context, name string) (api.Definition, e
 
 	d := t.definitionWith(t.text)
 	if t.isHere() {
-		d = gitops.WithReach(d, t.reach(t.text, nil))
+		d = request.WithReach(d, t.reach(t.text, nil))
 	}
 
 	return d, t.mustExist()
 }
 
-// Revisions implements gitops.Editor.
+// Revisions implements request.Editor.
 func (e *Editor) Revisions(ctx context.Context, name string) ([]api.Revision, error) {
 	t, err := e.read(ctx, name)
 	if err != nil {
@@ -92,8 +92,8 @@ func (e *Editor) Revisions(ctx context.Context, name string) ([]api.Revision, er
 	return revisions, err
 }
 
-// Put implements gitops.Editor.
-func (e *Editor) Put(ctx context.Context, r gitops.Request, text string) (gitops.Commit, error) {
+// Put implements request.Editor.
+func (e *Editor) Put(ctx context.Context, r request.Edit, text string) (request.Commit, error) {
 	return e.commit(ctx, r, func(t *target) (_ edit, err error) {
 		text := text // a retry starts from the caller's text again
 
@@ -109,7 +109,7 @@ func (e *Editor) Put(ctx context.Context, r gitops.Request, text string) (gitops
 		case t.text == nil:
 			return edit{text: []byte(text), verb: verbInstall}, nil
 		case r.Version == "" && text != string(t.text):
-			return edit{}, &gitops.ConflictError{Current: t.definitionWith(t.text)}
+			return edit{}, &request.ConflictError{Current: t.definitionWith(t.text)}
 		case bytes.Contains(t.text, []byte("\r\n")) && !strings.Contains(text, "\r"):
 			return edit{text: []byte(strings.ReplaceAll(text, "\n", "\r\n")), verb: verbUpdate}, nil
 		}
@@ -118,8 +118,8 @@ func (e *Editor) Put(ctx context.Context, r gitops.Request, text string) (gitops
 	})
 }
 
-// Patch implements gitops.Editor.
-func (e *Editor) Patch(ctx context.Context, r gitops.Request, flags gitops.Flags) (gitops.Commit, error) {
+// Patch implements request.Editor.
+func (e *Editor) Patch(ctx context.Context, r request.Edit, flags request.Flags) (request.Commit, error) {
 	// A suspension cannot wait for a review, and a later merge would suspend the add-on again after the emergency.
 	r.Direct = flags.Suspend != nil && *flags.Suspend
 
@@ -136,8 +136,8 @@ func (e *Editor) Patch(ctx context.Context, r gitops.Request, flags gitops.Flags
 	})
 }
 
-// Rollback implements gitops.Editor.
-func (e *Editor) Rollback(ctx context.Context, r gitops.Request, commit string) (gitops.Commit, error) {
+// Rollback implements request.Editor.
+func (e *Editor) Rollback(ctx context.Context, r request.Edit, commit string) (request.Commit, error) {
 	return e.commit(ctx, r, func(t *target) (edit, error) {
 		// The commits to choose from are those of the GitSync's branch, also if the rollback joins a proposal.
 		revisions, err := cmp.Or(t.base, t).revisions(ctx)
@@ -147,12 +147,12 @@ func (e *Editor) Rollback(ctx context.Context, r gitops.Request, commit string) 
 			}
 		}
 		return edit{}, cmp.Or(err, fmt.Errorf("%w: %q is not one of the last %d commits that changed %s (give at least %d digits)",
-			gitops.ErrNotFound, commit, maxRevisions, t.file, minCommitDigits))
+			request.ErrNotFound, commit, maxRevisions, t.file, minCommitDigits))
 	})
 }
 
-// Remove implements gitops.Editor.
-func (e *Editor) Remove(ctx context.Context, r gitops.Request, uninstall bool) (gitops.Commit, error) {
+// Remove implements request.Editor.
+func (e *Editor) Remove(ctx context.Context, r request.Edit, uninstall bool) (request.Commit, error) {
 	var g *addons.GitSync
 
 	done, err := e.commit(ctx, r, func(t *target) (edit, error) {
@@ -165,7 +165,7 @@ func (e *Editor) Remove(ctx context.Context, r gitops.Request, uninstall bool) (
 
 		for _, f := range t.tip.Files {
 			if f.Name == t.name && f.Path != t.file {
-				return edit{}, fmt.Errorf("%w: %s also defines %s and would take over from %s; delete that file or change its name field first", gitops.ErrDuplicate, f.Path, t.name, t.file)
+				return edit{}, fmt.Errorf("%w: %s also defines %s and would take over from %s; delete that file or change its name field first", request.ErrDuplicate, f.Path, t.name, t.file)
 			}
 		}
 
@@ -178,7 +178,7 @@ func (e *Editor) Remove(ctx context.Context, r gitops.Request, uninstall bool) (
 		}
 
 		if t.text == nil && g.Status.HeldUninstall(t.name) != nil {
-			return edit{}, fmt.Errorf("%w: the uninstall of %s is committed, and waits; to retain its objects here, run kubectl delete radd %[2]s", gitops.ErrNotFound, t.name)
+			return edit{}, fmt.Errorf("%w: the uninstall of %s is committed, and waits; to retain its objects here, run kubectl delete radd %[2]s", request.ErrNotFound, t.name)
 		}
 
 		return edit{verb: verbRemove, body: "Its objects keep running.\n"}, t.mustExist()
@@ -191,14 +191,14 @@ func (e *Editor) Remove(ctx context.Context, r gitops.Request, uninstall bool) (
 }
 
 func (e *Editor) read(ctx context.Context, name string) (*target, error) {
-	t, err := e.locate(ctx, gitops.Request{Name: name})
+	t, err := e.locate(ctx, request.Edit{Name: name})
 	if err != nil {
 		return nil, err
 	}
 	return t, t.fetch(ctx, e.Source)
 }
 
-func (e *Editor) commit(ctx context.Context, r gitops.Request, change func(*target) (edit, error)) (done gitops.Commit, err error) {
+func (e *Editor) commit(ctx context.Context, r request.Edit, change func(*target) (edit, error)) (done request.Commit, err error) {
 	t, err := e.locate(ctx, r)
 	if err != nil {
 		return done, err
@@ -222,7 +222,7 @@ func (e *Editor) commit(ctx context.Context, r gitops.Request, change func(*targ
 			e.Committed(r, done.Commit, verb)
 		}
 		e.Log.InfoContext(ctx, "committed a definition", "addon", r.Name, "commit", done.Commit, "client", r.Who)
-		if err := gitops.Refresh(ctx, e.Client, t.sync); err != nil {
+		if err := request.Refresh(ctx, e.Client, t.sync); err != nil {
 			e.Log.WarnContext(ctx, "cannot request a sync; the next poll applies the commit", "gitSync", t.sync.Name, "error", err)
 		}
 	}
@@ -237,12 +237,12 @@ func (e *Editor) lock(ctx context.Context, key string) (unlock func(), err error
 	case lock <- struct{}{}:
 		return func() { <-lock }, nil
 	case <-ctx.Done():
-		return nil, fmt.Errorf("%w: wait for earlier commits: %w", gitops.ErrGit, ctx.Err())
+		return nil, fmt.Errorf("%w: wait for earlier commits: %w", request.ErrGit, ctx.Err())
 	}
 }
 
 // attempt commits a change to the GitSync's branch, or else proposes it.
-func (e *Editor) attempt(ctx context.Context, t *target, r gitops.Request, change func(*target) (edit, error)) (done gitops.Commit, verb string, err error) {
+func (e *Editor) attempt(ctx context.Context, t *target, r request.Edit, change func(*target) (edit, error)) (done request.Commit, verb string, err error) {
 	if err := t.fetch(ctx, e.Source); err != nil {
 		return done, "", err
 	}
@@ -273,7 +273,7 @@ func (e *Editor) attempt(ctx context.Context, t *target, r gitops.Request, chang
 }
 
 // apply validates a change to a fetched target, and pushes it.
-func (e *Editor) apply(ctx context.Context, t *target, r gitops.Request, change func(*target) (edit, error)) (done gitops.Commit, next edit, err error) {
+func (e *Editor) apply(ctx context.Context, t *target, r request.Edit, change func(*target) (edit, error)) (done request.Commit, next edit, err error) {
 	next, err = change(t)
 	err = cmp.Or(err, e.validate(t, next.text))
 	if err != nil {
@@ -291,12 +291,12 @@ func (e *Editor) apply(ctx context.Context, t *target, r gitops.Request, change 
 	switch current := t.definitionWith(t.text); {
 	case current == done.Definition:
 	case r.Version != "" && r.Version != current.Version:
-		err = &gitops.ConflictError{Current: current}
+		err = &request.ConflictError{Current: current}
 	case !r.DryRun:
 		done.Commit, err = t.push(ctx, r.Who, next)
 	}
 
-	done.Definition = gitops.WithReach(done.Definition, t.reach(t.text, next.text))
+	done.Definition = request.WithReach(done.Definition, t.reach(t.text, next.text))
 	if done.Reach != nil && t.overridesFlags(next.text, next.flags) {
 		done.Reach.Overridden = true
 	}
@@ -316,9 +316,9 @@ func (e *Editor) validate(t *target, text []byte) error {
 
 	switch {
 	case f.Invalid():
-		return fmt.Errorf("%w: %w", gitops.ErrInvalid, f.Err)
+		return fmt.Errorf("%w: %w", request.ErrInvalid, f.Err)
 	case f.Template.Name != t.name:
-		return fmt.Errorf("%w: name is %q but must be %q", gitops.ErrInvalid, f.Template.Name, t.name)
+		return fmt.Errorf("%w: name is %q but must be %q", request.ErrInvalid, f.Template.Name, t.name)
 	}
 
 	return t.checkOthers(text)
@@ -329,7 +329,7 @@ func (t *target) push(ctx context.Context, who string, next edit) (string, error
 	if t.proposal != nil {
 		subject += titleMark(next.verb, t.name) // the subject is the default title of a pull request that a person opens
 	} else if t.sync.Spec.RequirePullRequest {
-		return "", fmt.Errorf("%w: %w: GitSync %s has requirePullRequest", gitops.ErrRejected, git.ErrRefused, t.sync.Name)
+		return "", fmt.Errorf("%w: %w: GitSync %s has requirePullRequest", request.ErrRejected, git.ErrRefused, t.sync.Name)
 	}
 
 	change := git.Change{
@@ -348,9 +348,9 @@ func (t *target) push(ctx context.Context, who string, next edit) (string, error
 	commit, err := t.tip.Repo.Commit(ctx, t.tip.Tip, change)
 	switch {
 	case errors.Is(err, git.ErrRejected), errors.Is(err, git.ErrMoved):
-		return "", fmt.Errorf("%w: %w", gitops.ErrRejected, err)
+		return "", fmt.Errorf("%w: %w", request.ErrRejected, err)
 	case err != nil:
-		return "", fmt.Errorf("%w: %w", gitops.ErrGit, err)
+		return "", fmt.Errorf("%w: %w", request.ErrGit, err)
 	}
 	return commit, nil
 }

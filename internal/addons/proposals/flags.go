@@ -12,10 +12,10 @@ import (
 	yaml3 "go.yaml.in/yaml/v3"
 	"sigs.k8s.io/yaml"
 
-	"example.com/fairlead/internal/addons/request/gitops"
+	"example.com/fairlead/internal/addons/request"
 )
 
-func setFlags(text []byte, flags gitops.Flags) (next edit, err error) {
+func setFlags(text []byte, flags request.Flags) (next edit, err error) {
 	next = edit{text: text, verb: verbUpdate, flags: flags}
 	for _, f := range []struct {
 		key   string
@@ -28,7 +28,7 @@ func setFlags(text []byte, flags gitops.Flags) (next edit, err error) {
 			continue
 		}
 		if next.text, err = setFlag(next.text, f.key, *f.value); err != nil {
-			return edit{}, fmt.Errorf("%w: %w", gitops.ErrInvalid, err)
+			return edit{}, fmt.Errorf("%w: %w", request.ErrInvalid, err)
 		}
 		next.body += fmt.Sprintf("Set %s to %t.\n", f.key, *f.value)
 	}

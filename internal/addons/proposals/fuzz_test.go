@@ -7,7 +7,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"example.com/fairlead/internal/addons/definition"
-	"example.com/fairlead/internal/addons/request/gitops"
+	"example.com/fairlead/internal/addons/request"
 )
 
 // FuzzSetFlags checks that an edited definition parses, differs only in the requested field, has
@@ -37,7 +37,7 @@ func checkSuspendEdit(t *testing.T, text []byte, suspend bool) {
 	if err != nil {
 		return
 	}
-	flags := gitops.Flags{Suspend: &suspend}
+	flags := request.Flags{Suspend: &suspend}
 	next, err := setFlags(bytes.Clone(text), flags)
 	if err != nil {
 		return // the editor may refuse, for example to change an anchored value

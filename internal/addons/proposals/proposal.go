@@ -18,7 +18,7 @@ import (
 	"example.com/fairlead/internal/addons/attribution"
 	"example.com/fairlead/internal/addons/git"
 	"example.com/fairlead/internal/addons/git/giturl"
-	"example.com/fairlead/internal/addons/request/gitops"
+	"example.com/fairlead/internal/addons/request"
 	"example.com/fairlead/internal/pkg/kube"
 )
 
@@ -30,9 +30,9 @@ const (
 	storeTimeout = 10 * time.Second
 )
 
-// Proposal implements gitops.Editor.
-func (e *Editor) Proposal(ctx context.Context, r gitops.Request) (found api.Proposal, err error) {
-	t, err := e.locate(ctx, gitops.Request{Name: r.Name})
+// Proposal implements request.Editor.
+func (e *Editor) Proposal(ctx context.Context, r request.Edit) (found api.Proposal, err error) {
+	t, err := e.locate(ctx, request.Edit{Name: r.Name})
 	if err != nil {
 		return found, err
 	}
@@ -52,8 +52,8 @@ func (e *Editor) Proposal(ctx context.Context, r gitops.Request) (found api.Prop
 	return found, nil
 }
 
-// Draft implements gitops.Editor.
-func (e *Editor) Draft(ctx context.Context, r gitops.Request) (api.Definition, error) {
+// Draft implements request.Editor.
+func (e *Editor) Draft(ctx context.Context, r request.Edit) (api.Definition, error) {
 	t, err := e.read(ctx, r.Name)
 	if err != nil {
 		return api.Definition{}, err
@@ -118,7 +118,7 @@ func (e *Editor) draft(ctx context.Context, base *target, who, verb string) (*ta
 
 // open returns the definition on the branch of a proposal. If the proposal has ended, it records that and returns
 // nil. base must be fetched.
-func (e *Editor) open(ctx context.Context, base *target, p gitops.StoredProposal) (*target, error) {
+func (e *Editor) open(ctx context.Context, base *target, p request.StoredProposal) (*target, error) {
 	// Without a pull request, the only sign of a merge is that the definition has changed.
 	if p.Number == 0 && p.Version != base.version() {
 		return nil, e.forget(ctx, base.sync, p, nil)
@@ -150,7 +150,7 @@ func (e *Editor) open(ctx context.Context, base *target, p gitops.StoredProposal
 func (t *target) lastRequester(ctx context.Context) (string, error) {
 	h, err := t.tip.Repo.History(ctx, t.tip.Commit)
 	if err != nil {
-		return "", fmt.Errorf("%w: %w", gitops.ErrGit, err)
+		return "", fmt.Errorf("%w: %w", request.ErrGit, err)
 	}
 
 	log, err := h.Log(t.file, maxRevisions)
@@ -164,14 +164,14 @@ func (t *target) lastRequester(ctx context.Context) (string, error) {
 }
 
 // hasEnded reports whether a proposal's pull request is merged or closed. It updates p and its record.
-func (e *Editor) hasEnded(ctx context.Context, g *addons.GitSync, repo *git.Repo, p *gitops.StoredProposal) (bool, error) {
+func (e *Editor) hasEnded(ctx context.Context, g *addons.GitSync, repo *git.Repo, p *request.StoredProposal) (bool, error) {
 	if p.Number == 0 {
 		return false, nil
 	}
 
 	pr, err := e.pullRequests(g, repo, p.Provider).Get(ctx, p.Number)
 	if err != nil {
-		return false, fmt.Errorf("%w: read %s: %w", gitops.ErrRejected, p.URL, err)
+		return false, fmt.Errorf("%w: read %s: %w", request.ErrRejected, p.URL, err)
 	}
 
 	was := *p
@@ -189,20 +189,20 @@ func (e *Editor) hasEnded(ctx context.Context, g *addons.GitSync, repo *git.Repo
 }
 
 // replace updates the record of a proposal, unless another request has changed it meanwhile.
-func (e *Editor) replace(ctx context.Context, g *addons.GitSync, was, now gitops.StoredProposal) error {
+func (e *Editor) replace(ctx context.Context, g *addons.GitSync, was, now request.StoredProposal) error {
 	if was == now {
 		return nil
 	}
 
 	return e.annotate(ctx, g, func(latest *addons.GitSync) {
-		if slices.Contains(gitops.Proposals(latest), was) {
+		if slices.Contains(request.Proposals(latest), was) {
 			store(latest, &now)
 		}
 	})
 }
 
 // forget deletes the record of a proposal that has ended, and notes the commits that have merged it.
-func (e *Editor) forget(ctx context.Context, g *addons.GitSync, p gitops.StoredProposal, merged []string) error {
+func (e *Editor) forget(ctx context.Context, g *addons.GitSync, p request.StoredProposal, merged []string) error {
 	return e.annotate(ctx, g, func(latest *addons.GitSync) {
 		if latest.Annotations[p.Key] != "" && len(merged) > 0 {
 			attribution.Merge{Commits: merged, Author: p.Author, URL: p.URL}.Record(latest)
@@ -212,7 +212,7 @@ func (e *Editor) forget(ctx context.Context, g *addons.GitSync, p gitops.StoredP
 	})
 }
 
-func store(g *addons.GitSync, p *gitops.StoredProposal) {
+func store(g *addons.GitSync, p *request.StoredProposal) {
 	value, _ := json.Marshal(p) // strings and numbers always encode
 	metav1.SetMetaDataAnnotation(&g.ObjectMeta, p.Key, string(value))
 }
@@ -242,13 +242,13 @@ func (e *Editor) pullRequests(g *addons.GitSync, repo *git.Repo, provider string
 }
 
 // stored returns the add-on's proposals, some of which may have ended.
-func (t *target) stored() []gitops.StoredProposal {
-	return slices.DeleteFunc(gitops.Proposals(t.sync), func(p gitops.StoredProposal) bool { return p.Addon != t.name })
+func (t *target) stored() []request.StoredProposal {
+	return slices.DeleteFunc(request.Proposals(t.sync), func(p request.StoredProposal) bool { return p.Addon != t.name })
 }
 
 // proposals returns the add-on's open proposals.
 func (t *target) proposals() []api.Proposal {
-	return slices.DeleteFunc(gitops.OpenProposals(t.sync), func(p api.Proposal) bool { return p.Addon != t.name })
+	return slices.DeleteFunc(request.OpenProposals(t.sync), func(p api.Proposal) bool { return p.Addon != t.name })
 }
 
 // action returns the verb of a proposal that begins with a commit of the given verb.

@@ -14,7 +14,7 @@ import (
 	api "example.com/fairlead/api/client"
 	"example.com/fairlead/internal/addons/checkout"
 	"example.com/fairlead/internal/addons/git"
-	"example.com/fairlead/internal/addons/request/gitops"
+	"example.com/fairlead/internal/addons/request"
 	"example.com/fairlead/internal/pkg/text"
 )
 
@@ -27,35 +27,35 @@ const (
 	maxTitleAuthor = 64
 )
 
-// propose commits a change to the branch of t, or to a new branch if t is nil. Its success is a *gitops.ProposedError,
+// propose commits a change to the branch of t, or to a new branch if t is nil. Its success is a *request.ProposedError,
 // except in a dry run, so that no caller can mistake a proposal for a deployed change. verb is what the change would do to base.
-func (e *Editor) propose(ctx context.Context, base, t *target, r gitops.Request, change func(*target) (edit, error), verb string) (api.Definition, error) {
-	result := &gitops.ProposedError{Joined: t != nil}
+func (e *Editor) propose(ctx context.Context, base, t *target, r request.Edit, change func(*target) (edit, error), verb string) (api.Definition, error) {
+	result := &request.ProposedError{Joined: t != nil}
 	prefix := cmp.Or(base.sync.Spec.BranchPrefix, defaultBranchPrefix)
 
 	if t == nil {
 		id := strings.ToLower(rand.Text()[:6])
 		t = new(*base)
-		t.proposal = &gitops.StoredProposal{
+		t.proposal = &request.StoredProposal{
 			Proposal: api.Proposal{Branch: prefix + t.name + "-" + id, Addon: t.name, Verb: base.action(verb), Author: r.Who},
-			Key:      gitops.ProposalPrefix + "id." + id, Origin: gitops.OriginOf(t.sync), Version: t.version(),
+			Key:      request.ProposalPrefix + "id." + id, Origin: request.ProposalOrigin(t.sync), Version: t.version(),
 		}
 	}
 
 	p := t.proposal
 	if p.Author != r.Who {
-		return api.Definition{}, fmt.Errorf("%w: %s; merge or close that first", gitops.ErrRejected, p.Summary())
+		return api.Definition{}, fmt.Errorf("%w: %s; merge or close that first", request.ErrRejected, p.Summary())
 	}
 
 	done, next, err := e.apply(ctx, t, r, change)
-	sameRemoval := t.text == nil && next.text == nil && next.verb == p.Verb && errors.Is(err, gitops.ErrNotFound)
+	sameRemoval := t.text == nil && next.text == nil && next.verb == p.Verb && errors.Is(err, request.ErrNotFound)
 	// Reading the definition again would not resolve this conflict, so it is not reported as one.
-	ignoresProposal := r.Version == base.version() && errors.As(err, new(*gitops.ConflictError))
+	ignoresProposal := r.Version == base.version() && errors.As(err, new(*request.ConflictError))
 
 	switch {
 	case sameRemoval:
 	case ignoresProposal:
-		return done.Definition, fmt.Errorf("%w: %s already proposes to %s %s; edit that version, or merge or discard it first", gitops.ErrRejected, p.Place(), p.Verb, t.name)
+		return done.Definition, fmt.Errorf("%w: %s already proposes to %s %s; edit that version, or merge or discard it first", request.ErrRejected, p.Place(), p.Verb, t.name)
 	case errors.Is(err, git.ErrRefused):
 		return done.Definition, fmt.Errorf("%w; to propose a change, the host must accept an unsigned commit on the branches %s*: check the credentials' "+
 			"permissions, and set the GitSync's branchPrefix or committerEmail if the host has rules for those", err, prefix)
@@ -68,7 +68,7 @@ func (e *Editor) propose(ctx context.Context, base, t *target, r gitops.Request,
 	err = e.publish(ctx, base, p)
 
 	if err := errors.Join(err, e.annotate(ctx, base.sync, func(g *addons.GitSync) { store(g, p) })); err != nil {
-		return done.Definition, fmt.Errorf("%w to %s: the change is on branch %s, but its pull request cannot be saved: %w", gitops.ErrRejected, base.tip.Branch, p.Branch, err)
+		return done.Definition, fmt.Errorf("%w to %s: the change is on branch %s, but its pull request cannot be saved: %w", request.ErrRejected, base.tip.Branch, p.Branch, err)
 	}
 
 	e.Log.InfoContext(ctx, "proposed a definition", "addon", r.Name, "branch", p.Branch, "client", r.Who)
@@ -81,7 +81,7 @@ func (e *Editor) propose(ctx context.Context, base, t *target, r gitops.Request,
 }
 
 // publish opens or updates the pull request of a proposal, if the host is of a known kind. It updates p.
-func (e *Editor) publish(ctx context.Context, base *target, p *gitops.StoredProposal) (err error) {
+func (e *Editor) publish(ctx context.Context, base *target, p *request.StoredProposal) (err error) {
 	p.Warning = ""
 
 	if p.Provider == "" {
@@ -118,7 +118,7 @@ func (e *Editor) publish(ctx context.Context, base *target, p *gitops.StoredProp
 }
 
 // redescribe puts a report into the description of an open pull request.
-func (e *Editor) redescribe(ctx context.Context, base *target, p *gitops.StoredProposal, r report) error {
+func (e *Editor) redescribe(ctx context.Context, base *target, p *request.StoredProposal, r report) error {
 	// Read the description only now, because a person may have changed it during the render.
 	host := e.pullRequests(base.sync, base.tip.Repo, p.Provider)
 	pr, err := host.Get(ctx, p.Number)

@@ -13,7 +13,7 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	api "example.com/fairlead/api/client"
 	"example.com/fairlead/internal/addons/checkout"
-	"example.com/fairlead/internal/addons/request/gitops"
+	"example.com/fairlead/internal/addons/request"
 )
 
 func TestPullRequestLifecycle(t *testing.T) {
@@ -40,7 +40,7 @@ func TestPullRequestLifecycle(t *testing.T) {
 			squash := w.Push("Tidy up", map[string]string{"addons/web.yaml": text})
 			w.locked(func() { w.pulls[0].state = fmt.Sprintf(f.merged, squash) })
 
-			open, err := w.Proposal(t.Context(), request)
+			open, err := w.Proposal(t.Context(), editWeb)
 			w.must(err)
 			w.equal(open, api.Proposal{})
 
@@ -60,22 +60,22 @@ func TestOnlyTheSamePersonAndActionJoinAProposal(t *testing.T) {
 	anns := w.edit("ann", web+"title: Ann's\n")
 	before := w.pull(1)
 
-	draft, err := w.Draft(t.Context(), gitops.Request{Name: "web", Who: "bob"})
+	draft, err := w.Draft(t.Context(), request.Edit{Name: "web", Who: "bob"})
 	w.must(err)
 	w.equal(draft.Proposal == nil && draft.YAML == web+"title: Web\n", true)
 
 	_, err = w.Put(t.Context(), w.requestOf("bob"), web+"title: Bob's\n")
 	w.contains(err.Error(), "merge https://host.example/2\nalso open: ann proposes to update web in https://host.example/1")
-	w.equal(w.proposed(w.Remove(t.Context(), request, true)).URL, "https://host.example/3")
+	w.equal(w.proposed(w.Remove(t.Context(), editWeb, true)).URL, "https://host.example/3")
 	w.equal(w.pull(3).title, "addons: uninstall web (by ann via fairlead) [Fairlead-Uninstall: web]")
-	w.equal(w.proposed(w.Rollback(t.Context(), request, oldest)).URL, "https://host.example/4")
+	w.equal(w.proposed(w.Rollback(t.Context(), editWeb, oldest)).URL, "https://host.example/4")
 
 	// The branch of the rollback lacks this commit.
 	newer := w.Push("Rename", map[string]string{"addons/web.yaml": web + "title: Newer\n"})
 	w.Push("Rename again", map[string]string{"addons/web.yaml": web + "title: Newest\n"})
-	w.equal(w.proposed(w.Rollback(t.Context(), request, newer)).URL, "https://host.example/4")
+	w.equal(w.proposed(w.Rollback(t.Context(), editWeb, newer)).URL, "https://host.example/4")
 
-	draft, err = w.Draft(t.Context(), request)
+	draft, err = w.Draft(t.Context(), editWeb)
 	w.must(err)
 	w.equal(draft.YAML, web+"title: Ann's\n")
 	w.equal(draft.Proposal.URL, anns.URL)
@@ -85,13 +85,13 @@ func TestOnlyTheSamePersonAndActionJoinAProposal(t *testing.T) {
 func TestSecondInstallNamesTheFirst(t *testing.T) {
 	w := newWorld(t, forges["github"], false)
 	text := strings.Replace(web, "web", "shop", 1)
-	w.equal(w.proposed(w.Put(t.Context(), gitops.Request{Name: "shop", Who: "ann"}, text)).Verb, "install")
+	w.equal(w.proposed(w.Put(t.Context(), request.Edit{Name: "shop", Who: "ann"}, text)).Verb, "install")
 
-	draft, err := w.Draft(t.Context(), gitops.Request{Name: "shop", Who: "bob"})
+	draft, err := w.Draft(t.Context(), request.Edit{Name: "shop", Who: "bob"})
 	w.must(err)
 
 	for _, version := range []string{"", draft.Version} {
-		refusal := w.rejected(w.Put(t.Context(), gitops.Request{Name: "shop", Who: "bob", Version: version}, text+"prune: true\n"))
+		refusal := w.rejected(w.Put(t.Context(), request.Edit{Name: "shop", Who: "bob", Version: version}, text+"prune: true\n"))
 		w.contains(refusal, "ann proposes to install shop in https://host.example/1")
 	}
 }
@@ -109,7 +109,7 @@ func TestProposalOfRelease080IsJoinedOnlyByItsAuthor(t *testing.T) {
 
 	w.locked(func() { w.pulls[0].description = "### Add-on check\n\nReviewed." })
 	w.gitSync(func(g *addons.GitSync) {
-		g.Annotations = map[string]string{gitops.ProposalPrefix + "web": fmt.Sprintf(
+		g.Annotations = map[string]string{request.ProposalPrefix + "web": fmt.Sprintf(
 			`{"provider":"github","number":1,"url":%q,"branch":%q,"verb":"update","origin":"%s ","version":"x"}`, first.URL, first.Branch, g.Spec.Repo)}
 	})
 
@@ -125,7 +125,7 @@ func TestMergeRequestWaitsUntilGitLabSeesTheBranch(t *testing.T) {
 	w.equal(w.edit("ann", web+"# one\n").URL, "https://host.example/1")
 
 	w.locked(func() { w.failures = []failure{{http.StatusBadRequest, `{"message":{"title":["is too long"]}}`}} })
-	w.contains(w.rejected(w.Remove(t.Context(), request, true)), "HTTP 400")
+	w.contains(w.rejected(w.Remove(t.Context(), editWeb, true)), "HTTP 400")
 }
 
 func TestFailedDetectionIsReportedAndRepeated(t *testing.T) {
@@ -144,15 +144,15 @@ func TestSettingsMeetTheCommitRulesOfAHost(t *testing.T) {
 	w.must(os.WriteFile(filepath.Join(w.Remote, "hooks", "update"), []byte(rules), 0o700))
 
 	w.gitSync(func(g *addons.GitSync) { g.Spec.BranchPrefix = "ops/" })
-	w.contains(w.rejected(w.Remove(t.Context(), request, true)), "branchPrefix or committerEmail")
+	w.contains(w.rejected(w.Remove(t.Context(), editWeb, true)), "branchPrefix or committerEmail")
 
 	w.gitSync(func(g *addons.GitSync) { g.Spec.CommitterEmail = "bot@example.com" })
-	w.contains(w.proposed(w.Remove(t.Context(), request, true)).Branch, "ops/web-")
+	w.contains(w.proposed(w.Remove(t.Context(), editWeb, true)).Branch, "ops/web-")
 }
 
 func TestANameThatQuotesAnAddressIsNotTheCommitsEmail(t *testing.T) {
 	w := newWorld(t, forge{}, false)
-	r := request
+	r := editWeb
 	r.Who = "operator (Kubernetes user ada@example.com, unverified)"
 
 	proposal := w.proposed(w.Remove(t.Context(), r, true))
@@ -174,9 +174,9 @@ func TestProposalRetainsThePushesOfOthers(t *testing.T) {
 
 	w.contains(w.rejected(w.Put(t.Context(), fromMain, web+"adopt: true\n")), "already proposes")
 	_, err := w.Put(t.Context(), stale, web+"adopt: true\n")
-	w.equal(errors.As(err, new(*gitops.ConflictError)), true)
+	w.equal(errors.As(err, new(*request.ConflictError)), true)
 
-	w.equal(w.proposed(w.Patch(t.Context(), request, gitops.Flags{Adopt: new(true)})), first)
+	w.equal(w.proposed(w.Patch(t.Context(), editWeb, request.Flags{Adopt: new(true)})), first)
 	w.Git("pull", "--ff-only")
 	w.equal(w.Git("rev-parse", "HEAD^"), own)
 	w.equal(w.Git("show", "HEAD:addons/web.yaml"), web+"# reviewed\nadopt: true")
@@ -184,20 +184,20 @@ func TestProposalRetainsThePushesOfOthers(t *testing.T) {
 
 func TestProposedUninstallServesNoOtherRemoval(t *testing.T) {
 	w := newWorld(t, forge{}, true)
-	first := w.proposed(w.Remove(t.Context(), request, true))
-	w.equal(w.proposed(w.Remove(t.Context(), request, true)), first)
+	first := w.proposed(w.Remove(t.Context(), editWeb, true))
+	w.equal(w.proposed(w.Remove(t.Context(), editWeb, true)), first)
 
-	second := w.proposed(w.Remove(t.Context(), request, false))
+	second := w.proposed(w.Remove(t.Context(), editWeb, false))
 	w.Git("fetch")
 	w.equal(strings.Contains(w.Git("log", "origin/"+second.Branch), checkout.UninstallTrailer), false)
 }
 
 func TestSuspensionAndLostRaceAreNotProposed(t *testing.T) {
 	w := newWorld(t, forge{}, false)
-	w.rejected(w.Patch(t.Context(), request, gitops.Flags{Suspend: new(true)}))
+	w.rejected(w.Patch(t.Context(), editWeb, request.Flags{Suspend: new(true)}))
 
 	w.must(os.Remove(filepath.Join(w.Remote, "hooks", "update")))
 	w.must(os.WriteFile(filepath.Join(w.Remote, "refs", "heads", "main.lock"), nil, 0o600))
-	w.rejected(w.Remove(t.Context(), request, true))
+	w.rejected(w.Remove(t.Context(), editWeb, true))
 	w.equal(w.branches(), "")
 }

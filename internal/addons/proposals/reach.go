@@ -13,12 +13,12 @@ import (
 	api "example.com/fairlead/api/client"
 	"example.com/fairlead/internal/addons/checkout"
 	"example.com/fairlead/internal/addons/definition"
-	"example.com/fairlead/internal/addons/request/gitops"
+	"example.com/fairlead/internal/addons/request"
 )
 
 // This file finds out what an edit means for each cluster of the clusters file.
 
-// InstallReach implements gitops.Editor.
+// InstallReach implements request.Editor.
 func (e *Editor) InstallReach(ctx context.Context, gitSync string) (*api.Reach, error) {
 	g, err := e.gitSync(ctx, gitSync, "")
 	if err != nil {
@@ -27,7 +27,7 @@ func (e *Editor) InstallReach(ctx context.Context, gitSync string) (*api.Reach, 
 
 	tip, err := e.Source.Open(ctx, g)
 	if err != nil {
-		return nil, fmt.Errorf("%w: %w", gitops.ErrGit, err)
+		return nil, fmt.Errorf("%w: %w", request.ErrGit, err)
 	}
 
 	// Every new definition without the field clusters has the same reach.
@@ -85,7 +85,7 @@ func (t *target) reach(before, after []byte) *api.Reach {
 }
 
 // overridesFlags reports whether this cluster's version of a text lacks one of the flags.
-func (t *target) overridesFlags(text []byte, flags gitops.Flags) bool {
+func (t *target) overridesFlags(text []byte, flags request.Flags) bool {
 	f := t.resolved(text)
 	if f.Err != nil {
 		return false
@@ -113,7 +113,7 @@ func (t *target) checkOthers(text []byte) error {
 	for _, c := range all.All {
 		old := was.In(all, c.Name)
 		if next := is.In(all, c.Name); c.Err == nil && next.Invalid() && !old.Invalid() {
-			return fmt.Errorf("%w in cluster %s: %w", gitops.ErrInvalid, c.Name, next.Err)
+			return fmt.Errorf("%w in cluster %s: %w", request.ErrInvalid, c.Name, next.Err)
 		}
 	}
 
@@ -131,7 +131,7 @@ func (t *target) checkLists(text []byte) error {
 	all := checkout.ReadClusters(t.tip.FS, t.tip.ClustersFile)
 	for _, c := range all.All {
 		if err := f.Template.CheckLists(all, c.Name, nil); err != nil {
-			return fmt.Errorf("%w: %w", gitops.ErrInvalid, err)
+			return fmt.Errorf("%w: %w", request.ErrInvalid, err)
 		}
 	}
 
@@ -144,12 +144,12 @@ func (t *target) checkOnlyHere() error {
 
 	unparsable := f.Template == nil && t.tip.Cluster != ""
 	if f.Invalid() && (unparsable || f.NeedsCluster()) {
-		return fmt.Errorf("%w: %s is invalid, so it may select other clusters; fix it, or pass --all-clusters (allClusters=true in the API)", gitops.ErrOtherClusters, t.file)
+		return fmt.Errorf("%w: %s is invalid, so it may select other clusters; fix it, or pass --all-clusters (allClusters=true in the API)", request.ErrOtherClusters, t.file)
 	}
 
 	reach := t.reach(t.text, nil)
 	if refusal := reach.RemovalRefusal(t.file); refusal != "" {
-		return fmt.Errorf("%w: %s", gitops.ErrOtherClusters, refusal)
+		return fmt.Errorf("%w: %s", request.ErrOtherClusters, refusal)
 	}
 
 	return t.checkClustersKnown(reach)
@@ -160,7 +160,7 @@ func (t *target) checkInstallChosen(text []byte) error {
 	reach := t.reach(nil, text)
 	if others := reach.Others(); len(others) > 0 && reach.Possible {
 		return fmt.Errorf("%w: %s has no field clusters, so it may also reach %s; pass --this-cluster to install it only in %s, or --all-clusters "+
-			"(thisCluster or allClusters in the API; a command of 0.12.0 or earlier cannot send the latter)", gitops.ErrOtherClusters, t.file, strings.Join(others, ", "), reach.Here)
+			"(thisCluster or allClusters in the API; a command of 0.12.0 or earlier cannot send the latter)", request.ErrOtherClusters, t.file, strings.Join(others, ", "), reach.Here)
 	}
 
 	return t.checkClustersKnown(reach)
@@ -176,7 +176,7 @@ func (t *target) checkClustersKnown(reach *api.Reach) error {
 
 	if err := checkout.ReadClusters(t.tip.FS, t.tip.ClustersFile).Err; err != nil {
 		return fmt.Errorf("%w: %s may reach other clusters, because the clusters file is unusable; fix it, or pass --all-clusters (allClusters in the API): %w",
-			gitops.ErrOtherClusters, t.file, err)
+			request.ErrOtherClusters, t.file, err)
 	}
 
 	return nil
@@ -190,7 +190,7 @@ func (t *target) checkSameTargets(restored []byte) error {
 	earlier, err := definition.ParseTemplate(t.file, restored)
 	if errors.Join(currentErr, err) == nil && !current.SameTargets(earlier) {
 		return fmt.Errorf("%w: that version has other clusters, exceptClusters or overrides, so restoring it could change any cluster; "+
-			"edit the definition instead, or roll back only this cluster with --to-revision", gitops.ErrInvalid)
+			"edit the definition instead, or roll back only this cluster with --to-revision", request.ErrInvalid)
 	}
 
 	return nil

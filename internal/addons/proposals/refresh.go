@@ -12,7 +12,7 @@ import (
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/git"
-	"example.com/fairlead/internal/addons/request/gitops"
+	"example.com/fairlead/internal/addons/request"
 	"example.com/fairlead/internal/pkg/text"
 )
 
@@ -79,7 +79,7 @@ func (r *Refresher) Start(ctx context.Context) error {
 	states := map[string]*refreshState{}
 
 	for _, g := range syncs.Items {
-		for _, p := range gitops.Proposals(&g) {
+		for _, p := range request.Proposals(&g) {
 			s := r.states[p.Branch]
 			if s == nil {
 				s = &refreshState{}
@@ -98,7 +98,7 @@ func (r *Refresher) Start(ctx context.Context) error {
 // Wait waits for the running checks.
 func (r *Refresher) Wait() { _ = r.running.Wait() }
 
-func (r *Refresher) startIfDue(ctx context.Context, g *addons.GitSync, p gitops.StoredProposal, s *refreshState) {
+func (r *Refresher) startIfDue(ctx context.Context, g *addons.GitSync, p request.StoredProposal, s *refreshState) {
 	var a addons.Addon
 	if s.busy.Load() || client.IgnoreNotFound(r.Addons.Get(ctx, client.ObjectKey{Name: p.Addon}, &a)) != nil {
 		return
@@ -130,7 +130,7 @@ func (r *Refresher) startIfDue(ctx context.Context, g *addons.GitSync, p gitops.
 }
 
 // check refreshes a proposal, and stores what has changed. A failure becomes the proposal's warning.
-func (r *Refresher) check(ctx context.Context, base *target, stored gitops.StoredProposal, s *refreshState) {
+func (r *Refresher) check(ctx context.Context, base *target, stored request.StoredProposal, s *refreshState) {
 	limited, cancel := context.WithTimeout(ctx, refreshTimeout)
 	defer cancel()
 
@@ -152,7 +152,7 @@ func (r *Refresher) check(ctx context.Context, base *target, stored gitops.Store
 	}
 }
 
-func (r *Refresher) refresh(ctx context.Context, base *target, p *gitops.StoredProposal, s *refreshState) error {
+func (r *Refresher) refresh(ctx context.Context, base *target, p *request.StoredProposal, s *refreshState) error {
 	e := r.Editor
 	if p.ClosedAt != 0 && r.Now().Sub(time.Unix(p.ClosedAt, 0)) > reopenPeriod {
 		return e.forget(ctx, base.sync, *p, nil)
@@ -191,7 +191,7 @@ func (r *Refresher) refresh(ctx context.Context, base *target, p *gitops.StoredP
 }
 
 // mergeIfOpen fetches both branches of a proposal and merges them. It updates p.
-func (r *Refresher) mergeIfOpen(ctx context.Context, base *target, p *gitops.StoredProposal) (merged git.Merged, isOpen bool, err error) {
+func (r *Refresher) mergeIfOpen(ctx context.Context, base *target, p *request.StoredProposal) (merged git.Merged, isOpen bool, err error) {
 	if err := base.fetch(ctx, r.Editor.Source); err != nil {
 		return merged, false, err
 	}

@@ -19,7 +19,7 @@ import (
 	api "example.com/fairlead/api/client"
 	"example.com/fairlead/internal/addons/attribution"
 	"example.com/fairlead/internal/addons/checkout"
-	"example.com/fairlead/internal/addons/request/gitops"
+	"example.com/fairlead/internal/addons/request"
 )
 
 // target is the file that defines an add-on, or would define it.
@@ -37,25 +37,25 @@ type target struct {
 	// text is nil if the file does not exist.
 	text []byte
 	// proposal is set if commits go to its branch instead of the GitSync's.
-	proposal *gitops.StoredProposal
+	proposal *request.StoredProposal
 	// base is the definition on the GitSync's branch, if tip is that of the proposal's.
 	base *target
 }
 
 // locate finds the GitSync that is responsible for an add-on.
-func (e *Editor) locate(ctx context.Context, r gitops.Request) (*target, error) {
+func (e *Editor) locate(ctx context.Context, r request.Edit) (*target, error) {
 	var a addons.Addon
 	err := e.Client.Get(ctx, client.ObjectKey{Name: r.Name}, &a)
 	if client.IgnoreNotFound(err) != nil {
 		return nil, err
 	}
 	if err == nil && a.Labels[addons.LabelGitOps] != "true" {
-		return nil, fmt.Errorf("add-on %s is %w: change it with kubectl, or label it %s=true to let a GitSync manage it", r.Name, gitops.ErrNotInGit, addons.LabelGitOps)
+		return nil, fmt.Errorf("add-on %s is %w: change it with kubectl, or label it %s=true to let a GitSync manage it", r.Name, request.ErrNotInGit, addons.LabelGitOps)
 	}
 	t := targetOf(r.Name, &a)
 
 	t.sync, err = e.gitSync(ctx, cmp.Or(a.Labels[addons.LabelGitSync], r.GitSync), r.Name)
-	if errors.Is(err, gitops.ErrNoGitSync) && r.GitSync != "" { // the Addon's label may name a GitSync that was deleted
+	if errors.Is(err, request.ErrNoGitSync) && r.GitSync != "" { // the Addon's label may name a GitSync that was deleted
 		t.sync, err = e.gitSync(ctx, r.GitSync, r.Name)
 	}
 	return t, err
@@ -78,9 +78,9 @@ func (e *Editor) gitSync(ctx context.Context, name, addon string) (*addons.GitSy
 	case len(matches) == 1:
 		return &matches[0], nil
 	case name != "":
-		return nil, fmt.Errorf("%w named %s", gitops.ErrNoGitSync, name)
+		return nil, fmt.Errorf("%w named %s", request.ErrNoGitSync, name)
 	case len(matches) == 0:
-		return nil, fmt.Errorf("%w exists: create one for the repository to commit to", gitops.ErrNoGitSync)
+		return nil, fmt.Errorf("%w exists: create one for the repository to commit to", request.ErrNoGitSync)
 	}
 	var names []string
 	for _, g := range matches {
@@ -90,12 +90,12 @@ func (e *Editor) gitSync(ctx context.Context, name, addon string) (*addons.GitSy
 
 		names = append(names, g.Name)
 	}
-	return nil, fmt.Errorf("%w selected: the add-on is not synced yet; to install it, choose one of %s with --git-sync or the field gitSync", gitops.ErrNoGitSync, strings.Join(names, ", "))
+	return nil, fmt.Errorf("%w selected: the add-on is not synced yet; to install it, choose one of %s with --git-sync or the field gitSync", request.ErrNoGitSync, strings.Join(names, ", "))
 }
 
 func (t *target) fetch(ctx context.Context, source *checkout.Source) (err error) {
 	if t.tip, err = source.Open(ctx, t.sync); err != nil {
-		return fmt.Errorf("%w: %w", gitops.ErrGit, err)
+		return fmt.Errorf("%w: %w", request.ErrGit, err)
 	}
 
 	if f := findAnywhere(t.tip, t.name, t.syncedFile); f != nil {
@@ -104,7 +104,7 @@ func (t *target) fetch(ctx context.Context, source *checkout.Source) (err error)
 	}
 	t.file, t.text = path.Join(t.sync.Folder(), t.name+".yaml"), nil
 	if _, err := fs.Lstat(t.tip.FS, t.file); err == nil {
-		return fmt.Errorf("%w: %s defines a different add-on", gitops.ErrInvalid, t.file)
+		return fmt.Errorf("%w: %s defines a different add-on", request.ErrInvalid, t.file)
 	}
 	return nil
 }
@@ -137,10 +137,10 @@ func (t *target) mustExist() error {
 	}
 	for _, unread := range t.sync.Status.Unread {
 		if unread.Addon == t.name {
-			return fmt.Errorf("%w: %s: %s", gitops.ErrNotFound, unread.File, unread.Message)
+			return fmt.Errorf("%w: %s: %s", request.ErrNotFound, unread.File, unread.Message)
 		}
 	}
-	return fmt.Errorf("%w: no file in %s on branch %s defines %s", gitops.ErrNotFound, t.sync.Folder(), t.tip.Branch, t.name)
+	return fmt.Errorf("%w: no file in %s on branch %s defines %s", request.ErrNotFound, t.sync.Folder(), t.tip.Branch, t.name)
 }
 
 func (t *target) version() string { return t.definitionWith(t.text).Version }
@@ -158,7 +158,7 @@ func (t *target) definitionWith(text []byte) api.Definition {
 func (t *target) revisions(ctx context.Context) ([]api.Revision, error) {
 	h, err := t.tip.Repo.History(ctx, t.tip.Commit)
 	if err != nil {
-		return nil, fmt.Errorf("%w: %w", gitops.ErrGit, err)
+		return nil, fmt.Errorf("%w: %w", request.ErrGit, err)
 	}
 	log, err := h.Log(t.file, maxRevisions)
 	merges := attribution.MergesOf(t.sync)

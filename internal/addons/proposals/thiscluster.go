@@ -9,7 +9,7 @@ import (
 
 	"sigs.k8s.io/yaml"
 
-	"example.com/fairlead/internal/addons/request/gitops"
+	"example.com/fairlead/internal/addons/request"
 )
 
 const fieldClusters = "clusters"
@@ -21,14 +21,14 @@ var placeholderStart = regexp.MustCompile(`\$\{\{\s*cluster\.`)
 func (t *target) limitedToThisCluster(written string) (string, error) {
 	here := t.tip.Cluster
 	if here == "" {
-		return "", fmt.Errorf("%w: GitSync %s does not name its cluster, so an install cannot be limited to it; set the GitSync's spec.cluster", gitops.ErrInvalid, t.sync.Name)
+		return "", fmt.Errorf("%w: GitSync %s does not name its cluster, so an install cannot be limited to it; set the GitSync's spec.cluster", request.ErrInvalid, t.sync.Name)
 	}
 
 	text := []byte(written)
 	before := t.resolved(text)
 
 	if before.NeedsCluster() && !before.Invalid() && !slices.Equal(t.reach(nil, text).Clusters, []string{here}) {
-		return "", fmt.Errorf("%w: its field clusters does not select %s alone; change or delete that field, or do not limit the install to this cluster", gitops.ErrInvalid, here)
+		return "", fmt.Errorf("%w: its field clusters does not select %s alone; change or delete that field, or do not limit the install to this cluster", request.ErrInvalid, here)
 	}
 
 	// Text such as $${{ cluster.name }} is literal without a selector, and must remain so. A real placeholder makes
@@ -50,7 +50,7 @@ func (t *target) limitedToThisCluster(written string) (string, error) {
 	after := t.resolved(text)
 
 	if altered := wasValid && after.Err == nil && !reflect.DeepEqual(before.Definition, after.Definition); err != nil || altered {
-		return "", fmt.Errorf("%w: cannot add `clusters: %s` without changing other values; add it to the file yourself", gitops.ErrInvalid, selectorOf(here))
+		return "", fmt.Errorf("%w: cannot add `clusters: %s` without changing other values; add it to the file yourself", request.ErrInvalid, selectorOf(here))
 	}
 
 	return string(text), nil

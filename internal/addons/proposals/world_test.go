@@ -37,14 +37,14 @@ import (
 	"example.com/fairlead/internal/addons/proposals"
 	"example.com/fairlead/internal/addons/render"
 	"example.com/fairlead/internal/addons/render/rendertest"
-	"example.com/fairlead/internal/addons/request/gitops"
+	"example.com/fairlead/internal/addons/request"
 	"example.com/fairlead/internal/addons/source"
 	"example.com/fairlead/internal/pkg/testutil/gittest"
 )
 
 const web = "name: web\nnamespace: default\ngit: {path: v1}\n"
 
-var request = gitops.Request{Name: "web", Who: "ann"}
+var editWeb = request.Edit{Name: "web", Who: "ann"}
 
 // forge has the paths and the response shapes of a host's API reference.
 type forge struct {
@@ -258,10 +258,10 @@ func (w *world) edit(who, text string) api.Proposal {
 	return w.proposed(w.Put(w.t.Context(), w.requestOf(who), text))
 }
 
-func (w *world) editRequest() gitops.Request { return w.requestOf("ann") }
+func (w *world) editRequest() request.Edit { return w.requestOf("ann") }
 
-func (w *world) requestOf(who string) gitops.Request {
-	r := gitops.Request{Name: "web", Who: who}
+func (w *world) requestOf(who string) request.Edit {
+	r := request.Edit{Name: "web", Who: who}
 
 	draft, err := w.Draft(w.t.Context(), r)
 	w.must(err)
@@ -276,7 +276,7 @@ func (w *world) poll() []api.Proposal {
 	w.must(w.refresher.Start(w.t.Context()))
 	w.refresher.Wait()
 
-	return gitops.OpenProposals(w.gitSync(nil))
+	return request.OpenProposals(w.gitSync(nil))
 }
 
 // gitSync returns the GitSync, after storing a change to it if there is one.
@@ -304,10 +304,10 @@ func (w *world) locked(f func()) {
 	f()
 }
 
-func (w *world) proposed(done gitops.Commit, err error) api.Proposal {
+func (w *world) proposed(done request.Commit, err error) api.Proposal {
 	w.t.Helper()
 
-	proposed, ok := errors.AsType[*gitops.ProposedError](err)
+	proposed, ok := errors.AsType[*request.ProposedError](err)
 	if !ok || done.Commit != "" {
 		w.t.Fatalf("got commit %q and error %v, want a proposal", done.Commit, err)
 	}
@@ -315,10 +315,10 @@ func (w *world) proposed(done gitops.Commit, err error) api.Proposal {
 	return proposed.Proposal
 }
 
-func (w *world) rejected(_ gitops.Commit, err error) string {
+func (w *world) rejected(_ request.Commit, err error) string {
 	w.t.Helper()
 
-	if !errors.Is(err, gitops.ErrRejected) || strings.Contains(err.Error(), "t0ken") {
+	if !errors.Is(err, request.ErrRejected) || strings.Contains(err.Error(), "t0ken") {
 		w.t.Fatalf("error = %v, want a rejection without the token", err)
 	}
 

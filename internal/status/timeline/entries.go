@@ -12,7 +12,7 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	api "example.com/fairlead/api/client"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/internal/addons/request/remove"
+	"example.com/fairlead/internal/addons/request"
 	"example.com/fairlead/internal/addons/state/contested"
 	"example.com/fairlead/internal/pkg/text"
 	"example.com/fairlead/internal/proxies/replace"
@@ -101,7 +101,7 @@ func addonChanges(old, a *addons.Addon, now time.Time) []api.Activity {
 // addonRemoval returns the entry for the deletion of an Addon. Pass the Addon as it was when the deletion began,
 // because the message depends on annotations that are removed during the deletion.
 func addonRemoval(a *addons.Addon, at time.Time) api.Activity {
-	e := api.Activity{Time: at, Action: api.ActionRemoval, Kind: "Addon", Name: a.Name, Who: cmp.Or(a.Annotations[remove.AnnotationBy], directUser)}
+	e := api.Activity{Time: at, Action: api.ActionRemoval, Kind: "Addon", Name: a.Name, Who: cmp.Or(a.Annotations[request.AnnotationRemovedBy], directUser)}
 	switch {
 	case a.Uninstalls():
 		e.Message = "uninstall requested"

@@ -21,7 +21,7 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	api "example.com/fairlead/api/client"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/internal/addons/request/remove"
+	"example.com/fairlead/internal/addons/request"
 	"example.com/fairlead/internal/proxies/pools/poolimport"
 	"example.com/fairlead/internal/status/timeline"
 )
@@ -124,7 +124,7 @@ func TestSyncsAndHealsOutliveTheAddon(t *testing.T) {
 	}
 	w.want("") // heals displace no sync
 
-	a.Annotations = map[string]string{remove.AnnotationBy: "bo", addons.AnnotationUninstall: "true"}
+	a.Annotations = map[string]string{request.AnnotationRemovedBy: "bo", addons.AnnotationUninstall: "true"}
 	before := a.DeepCopy()
 	a.DeletionTimestamp = new(metav1.NewTime(now))
 	w.OnUpdate(before, a)

@@ -12,7 +12,7 @@ import (
 	api "example.com/fairlead/api/client"
 	"example.com/fairlead/api/server/internal/httpapi"
 	"example.com/fairlead/internal/addons/definition"
-	"example.com/fairlead/internal/addons/request/gitops"
+	"example.com/fairlead/internal/addons/request"
 )
 
 const (
@@ -35,7 +35,7 @@ type putRequest struct {
 }
 
 type patchRequest struct {
-	gitops.Flags
+	request.Flags
 	Version string `json:"version"`
 }
 
@@ -46,12 +46,12 @@ type rollbackRequest struct {
 
 // definitions reads and commits the files that define add-ons, and serves the catalog. git may be nil.
 type definitions struct {
-	git         gitops.Editor
+	git         request.Editor
 	catalogFile string
 }
 
 // withGitRequest adapts a handler that reads or commits the definition named in the path.
-func withGitRequest[T any](git gitops.Editor, h func(*http.Request, gitops.Request) (T, error)) httpapi.Handler {
+func withGitRequest[T any](git request.Editor, h func(*http.Request, request.Edit) (T, error)) httpapi.Handler {
 	return func(w http.ResponseWriter, r *http.Request) error {
 		err := httpapi.NoParameters(r.URL.Query(), "this route")
 		if r.Method != http.MethodGet && r.Method != http.MethodHead {
@@ -62,14 +62,14 @@ func withGitRequest[T any](git gitops.Editor, h func(*http.Request, gitops.Reque
 		case err != nil:
 			return err
 		case nameErr != nil:
-			return fmt.Errorf("%w: the name must consist of lowercase letters, digits and dashes", gitops.ErrInvalid)
+			return fmt.Errorf("%w: the name must consist of lowercase letters, digits and dashes", request.ErrInvalid)
 		case git == nil:
-			return gitops.ErrNoGitSync
+			return request.ErrNoGitSync
 		}
 		httpapi.ExtendDeadline(w, gitTimeout)
 		ctx, cancel := context.WithTimeout(r.Context(), gitTimeout)
 		defer cancel()
-		result, err := h(r.WithContext(ctx), gitops.Request{Name: name, Who: httpapi.CallerOf(r).Name})
+		result, err := h(r.WithContext(ctx), request.Edit{Name: name, Who: httpapi.CallerOf(r).Name})
 		if err == nil {
 			httpapi.Respond(w, http.StatusOK, result)
 		}
@@ -77,30 +77,30 @@ func withGitRequest[T any](git gitops.Editor, h func(*http.Request, gitops.Reque
 	}
 }
 
-func (h definitions) getDefinition(r *http.Request, req gitops.Request) (api.Definition, error) {
+func (h definitions) getDefinition(r *http.Request, req request.Edit) (api.Definition, error) {
 	return h.git.Definition(r.Context(), req.Name)
 }
 
 // getInstallReach serves a path whose name is that of a GitSync.
-func (h definitions) getInstallReach(r *http.Request, req gitops.Request) (map[string]*api.Reach, error) {
+func (h definitions) getInstallReach(r *http.Request, req request.Edit) (map[string]*api.Reach, error) {
 	reach, err := h.git.InstallReach(r.Context(), req.Name)
 	return map[string]*api.Reach{"possibleReach": reach}, err
 }
 
-func (h definitions) getDraft(r *http.Request, req gitops.Request) (api.Definition, error) {
+func (h definitions) getDraft(r *http.Request, req request.Edit) (api.Definition, error) {
 	return h.git.Draft(r.Context(), req)
 }
 
-func (h definitions) getProposal(r *http.Request, req gitops.Request) (api.Proposal, error) {
+func (h definitions) getProposal(r *http.Request, req request.Edit) (api.Proposal, error) {
 	return h.git.Proposal(r.Context(), req)
 }
 
-func (h definitions) getRevisions(r *http.Request, req gitops.Request) (map[string][]api.Revision, error) {
+func (h definitions) getRevisions(r *http.Request, req request.Edit) (map[string][]api.Revision, error) {
 	revisions, err := h.git.Revisions(r.Context(), req.Name)
 	return map[string][]api.Revision{"revisions": httpapi.OrEmpty(revisions)}, err
 }
 
-func (h definitions) putAddon(r *http.Request, req gitops.Request) (done gitops.Commit, err error) {
+func (h definitions) putAddon(r *http.Request, req request.Edit) (done request.Commit, err error) {
 	var body putRequest
 	if err := httpapi.Decode(r, &body); err != nil {
 		return done, err
@@ -124,10 +124,10 @@ func (h definitions) putAddon(r *http.Request, req gitops.Request) (done gitops.
 		}
 		entry := definition.FindInCatalog(entries, body.Catalog.ID)
 		if entry == nil {
-			return done, fmt.Errorf("%w: the catalog has no entry %q", gitops.ErrInvalid, body.Catalog.ID)
+			return done, fmt.Errorf("%w: the catalog has no entry %q", request.ErrInvalid, body.Catalog.ID)
 		}
 		if body.YAML, err = entry.Definition(req.Name, *body.Catalog); err != nil {
-			return done, fmt.Errorf("%w: %w", gitops.ErrInvalid, err)
+			return done, fmt.Errorf("%w: %w", request.ErrInvalid, err)
 		}
 	}
 	req.Version, req.GitSync, req.DryRun = body.Version, body.GitSync, body.DryRun
@@ -137,23 +137,23 @@ func (h definitions) putAddon(r *http.Request, req gitops.Request) (done gitops.
 	return h.git.Put(r.Context(), req, body.YAML)
 }
 
-func (h definitions) patchAddon(r *http.Request, req gitops.Request) (gitops.Commit, error) {
+func (h definitions) patchAddon(r *http.Request, req request.Edit) (request.Commit, error) {
 	var body patchRequest
 	if err := httpapi.Decode(r, &body); err != nil {
-		return gitops.Commit{}, err
+		return request.Commit{}, err
 	}
-	if body.Flags == (gitops.Flags{}) {
-		return gitops.Commit{}, httpapi.BadRequest("invalid_body", "set at least one of suspend, allowAdoptChanges, manualSync, prune and adopt; "+
+	if body.Flags == (request.Flags{}) {
+		return request.Commit{}, httpapi.BadRequest("invalid_body", "set at least one of suspend, allowAdoptChanges, manualSync, prune and adopt; "+
 			"version only guards against concurrent edits, so use PUT to change the chart version")
 	}
 	req.Version = body.Version
 	return h.git.Patch(r.Context(), req, body.Flags)
 }
 
-func (h definitions) rollbackAddon(r *http.Request, req gitops.Request) (gitops.Commit, error) {
+func (h definitions) rollbackAddon(r *http.Request, req request.Edit) (request.Commit, error) {
 	var body rollbackRequest
 	if err := httpapi.Decode(r, &body); err != nil {
-		return gitops.Commit{}, err
+		return request.Commit{}, err
 	}
 	req.Version = body.Version
 	return h.git.Rollback(r.Context(), req, body.Commit)
@@ -178,7 +178,7 @@ func (h definitions) catalog() ([]definition.CatalogEntry, error) {
 // respondGitError writes the response for an error of the gitops package. It returns false, and writes nothing,
 // for any other error.
 func respondGitError(w http.ResponseWriter, r *http.Request, err error) bool {
-	if conflict := new(gitops.ConflictError); errors.As(err, &conflict) {
+	if conflict := new(request.ConflictError); errors.As(err, &conflict) {
 		httpapi.Respond(w, http.StatusConflict, struct {
 			httpapi.Problem
 			Current api.Definition `json:"current"`
@@ -187,7 +187,7 @@ func respondGitError(w http.ResponseWriter, r *http.Request, err error) bool {
 	}
 
 	// A proposal has the status and code of a rejected push, so that no client takes it for a commit.
-	if proposed, ok := errors.AsType[*gitops.ProposedError](err); ok {
+	if proposed, ok := errors.AsType[*request.ProposedError](err); ok {
 		httpapi.Respond(w, http.StatusFailedDependency, struct {
 			httpapi.Problem
 			Proposal api.Proposal `json:"proposal"`
@@ -201,16 +201,16 @@ func respondGitError(w http.ResponseWriter, r *http.Request, err error) bool {
 		status int
 		code   string
 	}{
-		{gitops.ErrNotFound, http.StatusNotFound, "unknown_definition"},
-		{gitops.ErrNotInGit, http.StatusConflict, "not_in_git"},
-		{gitops.ErrNoGitSync, http.StatusConflict, "no_gitsync"},
-		{gitops.ErrDuplicate, http.StatusConflict, "duplicate_definition"},
-		{gitops.ErrOtherClusters, http.StatusConflict, "other_clusters"},
-		{gitops.ErrInvalid, http.StatusUnprocessableEntity, "invalid_definition"},
+		{request.ErrNotFound, http.StatusNotFound, "unknown_definition"},
+		{request.ErrNotInGit, http.StatusConflict, "not_in_git"},
+		{request.ErrNoGitSync, http.StatusConflict, "no_gitsync"},
+		{request.ErrDuplicate, http.StatusConflict, "duplicate_definition"},
+		{request.ErrOtherClusters, http.StatusConflict, "other_clusters"},
+		{request.ErrInvalid, http.StatusUnprocessableEntity, "invalid_definition"},
 		// A rejected push is not reported as 502, because clients retry a 502 and the git server would reject
 		// the push again.
-		{gitops.ErrRejected, http.StatusFailedDependency, "push_rejected"},
-		{gitops.ErrGit, http.StatusBadGateway, "git_unavailable"},
+		{request.ErrRejected, http.StatusFailedDependency, "push_rejected"},
+		{request.ErrGit, http.StatusBadGateway, "git_unavailable"},
 	} {
 		if errors.Is(err, class.err) {
 			// If the message starts with the words of the error code, remove them. Clients already print the code.

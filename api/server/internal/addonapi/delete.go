@@ -10,8 +10,7 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	api "example.com/fairlead/api/client"
 	"example.com/fairlead/api/server/internal/httpapi"
-	"example.com/fairlead/internal/addons/request/gitops"
-	"example.com/fairlead/internal/addons/request/remove"
+	"example.com/fairlead/internal/addons/request"
 )
 
 // allClusters is the parameter that allows the removal of a definition which other clusters get too.
@@ -20,7 +19,7 @@ const allClusters = "allClusters"
 // removals deletes and ejects add-ons. git and inspector may be nil.
 type removals struct {
 	store     store
-	git       gitops.Editor
+	git       request.Editor
 	sets      Sets
 	inspector Inspector
 	log       *slog.Logger
@@ -49,7 +48,7 @@ func (h removals) deleteAddon(w http.ResponseWriter, r *http.Request) error {
 		}
 	}
 
-	return h.removeAddon(w, r, gitops.Request{Name: name, AllClusters: everywhere}, uninstall)
+	return h.removeAddon(w, r, request.Edit{Name: name, AllClusters: everywhere}, uninstall)
 }
 
 // lacksInventory reports whether the inventory of the add-on in the URL path is known to be lost. It ignores read
@@ -66,23 +65,23 @@ func (h removals) lacksInventory(r *http.Request) bool {
 }
 
 // removeAddon deletes the Addon, or its definition in git.
-func (h removals) removeAddon(w http.ResponseWriter, r *http.Request, req gitops.Request, uninstall bool) error {
+func (h removals) removeAddon(w http.ResponseWriter, r *http.Request, req request.Edit, uninstall bool) error {
 	name := req.Name
 
 	ctx, cancel := context.WithTimeout(r.Context(), httpapi.KubeWriteTimeout)
 	defer cancel()
 
-	addon, err := remove.Ask(ctx, h.store.objects, name, uninstall, httpapi.CallerOf(r).Name)
+	addon, err := request.Remove(ctx, h.store.objects, name, uninstall, httpapi.CallerOf(r).Name)
 	switch {
 	case err == nil:
 		h.log.InfoContext(r.Context(), "deleting an add-on", slog.String("addon", addon.Name), slog.Bool("uninstall", uninstall),
 			slog.String("client", httpapi.CallerOf(r).Name), slog.String("requestID", httpapi.RequestID(r.Context())))
-		httpapi.Respond(w, http.StatusAccepted, removalOf(addon, uninstall, gitops.Commit{}))
-	case errors.Is(err, remove.ErrGone):
+		httpapi.Respond(w, http.StatusAccepted, removalOf(addon, uninstall, request.Commit{}))
+	case errors.Is(err, request.ErrGone):
 		return errUnknownAddon
-	case errors.Is(err, remove.ErrGit):
+	case errors.Is(err, request.ErrDefinedInGit):
 		return h.removeFromGit(w, r, addon, req, uninstall)
-	case errors.Is(err, remove.ErrDeleting):
+	case errors.Is(err, request.ErrAlreadyDeleting):
 		httpapi.RespondError(w, r, http.StatusConflict, "being_deleted", "add-on "+name+" is already being deleted, and "+describeDeletion(addon))
 	default:
 		return err
@@ -92,7 +91,7 @@ func (h removals) removeAddon(w http.ResponseWriter, r *http.Request, req gitops
 
 // removeFromGit commits the deletion of the add-on's definition. An uninstall is requested in that commit, not by
 // annotating the Addon, because a failed push would leave the annotation behind.
-func (h removals) removeFromGit(w http.ResponseWriter, r *http.Request, addon *addons.Addon, req gitops.Request, uninstall bool) error {
+func (h removals) removeFromGit(w http.ResponseWriter, r *http.Request, addon *addons.Addon, req request.Edit, uninstall bool) error {
 	if h.git == nil || addon.Labels[addons.LabelGitSync] == "" {
 		return httpapi.NewError(http.StatusConflict, "managed_in_git", "add-on "+addon.Name+" is defined in git ("+
 			cmp.Or(addon.Annotations[addons.AnnotationSource], "unknown file")+", annotation "+addons.AnnotationSource+
@@ -113,7 +112,7 @@ func (h removals) removeFromGit(w http.ResponseWriter, r *http.Request, addon *a
 	return err
 }
 
-func removalOf(a *addons.Addon, uninstall bool, done gitops.Commit) api.Removal {
+func removalOf(a *addons.Addon, uninstall bool, done request.Commit) api.Removal {
 	return api.Removal{Name: a.Name, Uninstall: uninstall, ObjectsTotal: int(a.Status.ObjectsTotal), UID: string(a.UID), Commit: done.Commit, Reach: done.KnownReach()}
 }
 

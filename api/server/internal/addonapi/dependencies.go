@@ -8,8 +8,7 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	api "example.com/fairlead/api/client"
 	"example.com/fairlead/internal/addons/charts/outdated"
-	"example.com/fairlead/internal/addons/request/gitops"
-	"example.com/fairlead/internal/addons/request/remove"
+	"example.com/fairlead/internal/addons/request"
 )
 
 // Addons holds the dependencies of the add-on routes. Cache, Objects and Sets are required.
@@ -17,7 +16,7 @@ type Addons struct {
 	// Cache reads Addon objects.
 	Cache client.Reader
 	// Objects reads and writes Addons, and patches GitSyncs, without a cache.
-	Objects remove.Client
+	Objects request.RemovalClient
 	// Sets reads stored plans and signs approvals.
 	Sets Sets
 	// Inspector reads the live objects of add-ons. Without it, their routes answer 503.
@@ -26,7 +25,7 @@ type Addons struct {
 	Charts *outdated.Tracker
 
 	// Git commits changes to the files that define add-ons. If it is nil, add-ons defined in git cannot be changed.
-	Git gitops.Editor
+	Git request.Editor
 	// Live is an uncached client for GitSyncs, and for the webhook Secrets and the freeze's ConfigMap in Namespace.
 	Live      client.Client
 	Namespace string

@@ -10,7 +10,7 @@ import (
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/api/server/internal/httpapi"
-	"example.com/fairlead/internal/addons/request/gitops"
+	"example.com/fairlead/internal/addons/request"
 )
 
 // ejectWaits is how many times an eject waits refreshTimeout for its dry run, which may download the chart.
@@ -41,7 +41,7 @@ func (h removals) ejectAddon(w http.ResponseWriter, r *http.Request) error {
 	httpapi.ExtendDeadline(w, gitTimeout)
 	err = h.checkEject(r, addon)
 	if err == nil {
-		err = h.removeAddon(w, r, gitops.Request{Name: addon.Name, AllClusters: everywhere}, false)
+		err = h.removeAddon(w, r, request.Edit{Name: addon.Name, AllClusters: everywhere}, false)
 	}
 	if err != nil {
 		return errors.Join(err, client.IgnoreNotFound(h.store.annotate(context.WithoutCancel(r.Context()), addon, addons.AnnotationEject, nil)))

@@ -17,8 +17,7 @@ import (
 	api "example.com/fairlead/api/client"
 	"example.com/fairlead/api/server/internal/httpapi"
 	"example.com/fairlead/internal/addons/git/giturl"
-	"example.com/fairlead/internal/addons/request/gitops"
-	"example.com/fairlead/internal/addons/request/remove"
+	"example.com/fairlead/internal/addons/request"
 	"example.com/fairlead/internal/pkg/kube"
 	"example.com/fairlead/internal/pkg/kube/unreadable"
 	"example.com/fairlead/internal/status/attention"
@@ -42,7 +41,7 @@ type gitSyncRequest struct {
 // gitSyncs serves the GitSyncs. live may be nil.
 type gitSyncs struct {
 	live    client.Reader
-	objects remove.Client
+	objects request.RemovalClient
 	log     *slog.Logger
 	gitBase string
 }
@@ -68,7 +67,7 @@ func (h gitSyncs) listGitSyncs(w http.ResponseWriter, r *http.Request) error {
 	}
 	views := make([]gitSyncView, len(all))
 	for i, g := range all {
-		views[i] = gitSyncView{Name: g.Name, UID: string(g.UID), Spec: g.Spec, Status: g.Status, Proposals: gitops.OpenProposals(&g)}
+		views[i] = gitSyncView{Name: g.Name, UID: string(g.UID), Spec: g.Spec, Status: g.Status, Proposals: request.OpenProposals(&g)}
 		if g.Status.Commit != "" {
 			views[i].CommitURL = giturl.CommitPage(giturl.Expand(g.Spec.Repo, h.gitBase), g.Status.Commit)
 		}
@@ -92,7 +91,7 @@ func (h gitSyncs) syncGit(w http.ResponseWriter, r *http.Request) error {
 	g := all[i].DeepCopy()
 	switch pending := g.Status.PendingRemoval; {
 	case body.ApproveRemoval == "":
-		err = gitops.Refresh(ctx, h.objects, g)
+		err = request.Refresh(ctx, h.objects, g)
 	case pending == nil || pending.Hash != body.ApproveRemoval:
 		err = httpapi.NewError(http.StatusConflict, "other_removal", "that removal is not pending; review status.pendingRemoval again")
 	default:
@@ -153,7 +152,7 @@ func gitSyncState(g *addons.GitSync, stalled bool) api.Component {
 		c.Message += fmt.Sprintf("; unread files: %d, such as %s: %s", len(unread), unread[0].File, unread[0].Message)
 	}
 
-	for _, p := range gitops.OpenProposals(g) {
+	for _, p := range request.OpenProposals(g) {
 		c.Message += "; " + p.Summary()
 	}
 

@@ -13,7 +13,7 @@ import (
 	api "example.com/fairlead/api/client"
 	"example.com/fairlead/api/server/internal/httpapi"
 	"example.com/fairlead/internal/addons/promotion"
-	"example.com/fairlead/internal/addons/request/gitops"
+	"example.com/fairlead/internal/addons/request"
 )
 
 const refreshTimeout = 10 * time.Second
@@ -35,7 +35,7 @@ func (s store) refreshAddon(w http.ResponseWriter, r *http.Request) error {
 	if !pending {
 		ctx, cancel := context.WithTimeout(r.Context(), httpapi.KubeWriteTimeout)
 		defer cancel()
-		if err := gitops.Refresh(ctx, s.objects, before); err != nil {
+		if err := request.Refresh(ctx, s.objects, before); err != nil {
 			return err
 		}
 	}
@@ -56,7 +56,7 @@ func (s store) recordOutage(r *http.Request, objects []api.ObjectHealth) {
 	if health := addon.Status.Health; health != nil && health.Status == addons.HealthHealthy && addon.Status.Sync == nil && s.statusIsCurrent(r.Context(), addon) {
 		ctx, cancel := context.WithTimeout(r.Context(), httpapi.KubeWriteTimeout)
 		defer cancel()
-		_ = gitops.Refresh(ctx, s.objects, addon) // the follower's next check tries again
+		_ = request.Refresh(ctx, s.objects, addon) // the follower's next check tries again
 	}
 }
 

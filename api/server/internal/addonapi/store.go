@@ -19,7 +19,7 @@ import (
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/api/server/internal/httpapi"
-	"example.com/fairlead/internal/addons/request/remove"
+	"example.com/fairlead/internal/addons/request"
 	"example.com/fairlead/internal/pkg/kube"
 )
 
@@ -33,7 +33,7 @@ const catchUpTimeout = 2 * time.Second
 type store struct {
 	cache client.Reader
 	// objects has no cache.
-	objects remove.Client
+	objects request.RemovalClient
 }
 
 // list returns all Addons, sorted by name. They share memory with the cache and must not be modified.

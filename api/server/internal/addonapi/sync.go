@@ -11,8 +11,7 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	api "example.com/fairlead/api/client"
 	"example.com/fairlead/api/server/internal/httpapi"
-	"example.com/fairlead/internal/addons/request/approve"
-	"example.com/fairlead/internal/addons/request/remove"
+	"example.com/fairlead/internal/addons/request"
 	"example.com/fairlead/temporal/wire"
 )
 
@@ -34,7 +33,7 @@ func (b syncRequest) validate() error {
 
 // approvals approves plans.
 type approvals struct {
-	objects remove.Client
+	objects request.RemovalClient
 	sets    Sets
 	log     *slog.Logger
 }
@@ -51,17 +50,17 @@ func (h approvals) syncAddon(w http.ResponseWriter, r *http.Request) error {
 		workflow := wire.AddonID(wire.AddonRef{Name: addon.Name, UID: string(addon.UID)})
 		httpapi.Respond(w, http.StatusAccepted, api.Approval{Plan: addon.Spec.Approve, Generation: addon.Generation, WorkflowID: workflow})
 		return nil
-	case errors.Is(err, approve.ErrGone):
+	case errors.Is(err, request.ErrGone):
 		return errUnknownAddon
-	case errors.Is(err, approve.ErrDeleting):
+	case errors.Is(err, request.ErrDeleting):
 		return httpapi.NewError(http.StatusConflict, "being_deleted", "add-on "+httpapi.PathParam(r, "name")+" is being deleted and cannot be synced")
-	case errors.Is(err, approve.ErrSuspended):
+	case errors.Is(err, request.ErrSuspended):
 		return httpapi.NewError(http.StatusConflict, "suspended", "add-on "+httpapi.PathParam(r, "name")+" is suspended: set spec.suspend to false and remove the annotation "+
 			addons.AnnotationPaused+", then retry")
-	case errors.Is(err, approve.ErrHashRequired):
+	case errors.Is(err, request.ErrHashRequired):
 		return httpapi.NewError(http.StatusConflict, "hash_required", err.Error())
-	case errors.Is(err, approve.ErrNothing), errors.Is(err, approve.ErrOther):
-		return h.refuseApproval(r, requested, errors.Is(err, approve.ErrOther))
+	case errors.Is(err, request.ErrNoPlan), errors.Is(err, request.ErrOtherPlan):
+		return h.refuseApproval(r, requested, errors.Is(err, request.ErrOtherPlan))
 	}
 	return err
 }
@@ -77,7 +76,7 @@ func (h approvals) refuseApproval(r *http.Request, requested string, other bool)
 		return httpapi.NewError(http.StatusConflict, "other_plan", "plan "+requested+" of add-on "+latest.Name+" is not pending; the pending plan is "+p.Hash+
 			": review it with `fairlead addon diff "+latest.Name+"` or GET "+path+"/plan before approving")
 	}
-	return httpapi.NewError(http.StatusConflict, "no_plan", "add-on "+latest.Name+" has no plan to approve: it is "+describePhase(latest)+cmp.Or(approve.Remedy(latest), ": GET "+path+" has details"))
+	return httpapi.NewError(http.StatusConflict, "no_plan", "add-on "+latest.Name+" has no plan to approve: it is "+describePhase(latest)+cmp.Or(request.NoPlanRemedy(latest), ": GET "+path+" has details"))
 }
 
 // approvePlan validates the request and records the approval on the Addon. It also returns the plan hash that
@@ -107,6 +106,6 @@ func (h approvals) approvePlan(r *http.Request) (*addons.Addon, string, error) {
 	if err != nil {
 		return nil, "", err
 	}
-	addon, err := approve.Ask(ctx, h.objects, name, "", approve.Request{Plan: body.Plan, Who: httpapi.CallerOf(r).Name, Sign: sign})
+	addon, err := request.Approve(ctx, h.objects, name, "", request.Approval{Plan: body.Plan, Who: httpapi.CallerOf(r).Name, Sign: sign})
 	return addon, body.Plan, err
 }

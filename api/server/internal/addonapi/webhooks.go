@@ -20,7 +20,7 @@ import (
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/api/server/internal/httpapi"
-	"example.com/fairlead/internal/addons/request/gitops"
+	"example.com/fairlead/internal/addons/request"
 )
 
 const (
@@ -77,7 +77,7 @@ func (h *webhooks) deliver(w http.ResponseWriter, r *http.Request) error {
 	defer cancel()
 	for _, name := range names {
 		g := &addons.GitSync{ObjectMeta: metav1.ObjectMeta{Name: name}}
-		err = errors.Join(err, client.IgnoreNotFound(gitops.Refresh(ctx, h.syncs.objects, g)))
+		err = errors.Join(err, client.IgnoreNotFound(request.Refresh(ctx, h.syncs.objects, g)))
 	}
 	switch {
 	case err != nil:

@@ -1,6 +1,6 @@
 // Package gitops is the contract between the HTTP API and the code that commits definitions. A definition is the
 // YAML file in git that describes one add-on.
-package gitops
+package request
 
 import (
 	"context"
@@ -18,19 +18,19 @@ type Editor interface {
 	InstallReach(ctx context.Context, gitSync string) (*api.Reach, error)
 	// Proposal returns one of the add-on's open proposals, preferably the requester's, or the zero Proposal. It may be
 	// some seconds out of date.
-	Proposal(ctx context.Context, r Request) (api.Proposal, error)
+	Proposal(ctx context.Context, r Edit) (api.Proposal, error)
 	// Draft returns the definition in the requester's proposed edit or in a proposed install, or else the same as Definition.
-	Draft(ctx context.Context, r Request) (api.Definition, error)
+	Draft(ctx context.Context, r Edit) (api.Definition, error)
 	// Revisions returns recent versions of a definition, newest first.
 	Revisions(ctx context.Context, name string) ([]api.Revision, error)
 	// Put creates a definition if r.Version is empty, and replaces it otherwise. If r.Version is empty and the
 	// definition already exists with a different text, the error is a *ConflictError.
-	Put(ctx context.Context, r Request, text string) (Commit, error)
-	Patch(ctx context.Context, r Request, flags Flags) (Commit, error)
+	Put(ctx context.Context, r Edit, text string) (Commit, error)
+	Patch(ctx context.Context, r Edit, flags Flags) (Commit, error)
 	// Rollback restores the text that the definition had at one of the commits that Revisions returns. The
 	// commit ID may be abbreviated to seven or more digits.
-	Rollback(ctx context.Context, r Request, commit string) (Commit, error)
-	Remove(ctx context.Context, r Request, uninstall bool) (Commit, error)
+	Rollback(ctx context.Context, r Edit, commit string) (Commit, error)
+	Remove(ctx context.Context, r Edit, uninstall bool) (Commit, error)
 }
 
 // Error classes of an Editor, besides *ConflictError.
@@ -41,13 +41,13 @@ var (
 	ErrInvalid   = errors.New("invalid definition")
 	ErrDuplicate = errors.New("duplicate definition")
 	ErrRejected  = errors.New("nothing was committed")
-	// ErrOtherClusters refuses an install or a removal without Request.AllClusters.
+	// ErrOtherClusters refuses an install or a removal without Edit.AllClusters.
 	ErrOtherClusters = errors.New("other clusters")
 	ErrGit           = errors.New("git request failed")
 )
 
-// Request identifies the definition to change and the requester.
-type Request struct {
+// Edit identifies the definition to change and the requester.
+type Edit struct {
 	Name, Who string
 	// GitSync names the GitSync object whose repository receives a new add-on. It may be empty if only one GitSync
 	// exists.

@@ -3,7 +3,7 @@
 // An uninstall takes two writes: one sets the uninstall annotation, and one deletes the Addon. After a crash
 // between them the annotation remains, so a later kubectl delete of the Addon also deletes its objects. To finish
 // the uninstall, repeat the request. To cancel it, run "kubectl annotate addon NAME rendimiento.ai/uninstall-".
-package remove
+package request
 
 import (
 	"context"
@@ -22,17 +22,15 @@ import (
 	"example.com/fairlead/internal/pkg/kube"
 )
 
-// AnnotationBy names who requested an Addon's deletion, for the activity timeline.
-const AnnotationBy = "rendimiento.ai/removed-by"
+// AnnotationRemovedBy names who requested an Addon's deletion, for the activity timeline.
+const AnnotationRemovedBy = "rendimiento.ai/removed-by"
 
 // Reasons why an Addon cannot be deleted.
 var (
-	// ErrGone means that the Addon does not exist.
-	ErrGone = errors.New("the add-on does not exist")
-	// ErrDeleting means that the Addon is already being deleted with the opposite uninstall setting.
-	ErrDeleting = errors.New("the add-on is already being deleted")
-	// ErrGit means that the Addon is defined in git, so the next sync would recreate it.
-	ErrGit = errors.New("the add-on is defined in git")
+	// ErrAlreadyDeleting means that the Addon is already being deleted with the opposite uninstall setting.
+	ErrAlreadyDeleting = errors.New("the add-on is already being deleted")
+	// ErrDefinedInGit means that the Addon is defined in git, so the next sync would recreate it.
+	ErrDefinedInGit = errors.New("the add-on is defined in git")
 )
 
 // unmarkTimeout bounds the removal of the uninstall annotation after a failed deletion.
@@ -44,18 +42,18 @@ func conflictBackoff() wait.Backoff {
 	return wait.Backoff{Steps: 9, Duration: 10 * time.Millisecond, Factor: 2, Jitter: 0.1}
 }
 
-// Client reads, patches and deletes Addons. It must bypass the cache.
-type Client interface {
+// RemovalClient reads, patches and deletes Addons. It must bypass the cache.
+type RemovalClient interface {
 	Get(ctx context.Context, key client.ObjectKey, obj client.Object, opts ...client.GetOption) error
 	Patch(ctx context.Context, obj client.Object, patch client.Patch, opts ...client.PatchOption) error
 	Delete(ctx context.Context, obj client.Object, opts ...client.DeleteOption) error
 }
 
-// Ask deletes the named Addon and, if uninstall is true, its objects. It returns the Addon as it was when
-// deleted, and succeeds if the same kind of deletion is already in progress. If the error is ErrDeleting or
-// ErrGit, the Addon is returned too.
-// It records the requester in AnnotationBy.
-func Ask(ctx context.Context, c Client, name string, uninstall bool, requester string) (*addons.Addon, error) {
+// Remove deletes the named Addon and, if uninstall is true, its objects. It returns the Addon as it was when
+// deleted, and succeeds if the same kind of deletion is already in progress. If the error is ErrAlreadyDeleting or
+// ErrDefinedInGit, the Addon is returned too.
+// It records the requester in AnnotationRemovedBy.
+func Remove(ctx context.Context, c RemovalClient, name string, uninstall bool, requester string) (*addons.Addon, error) {
 	r := removal{client: c, name: name, uninstall: uninstall, requester: requester}
 	err := retry.RetryOnConflict(conflictBackoff(), func() error { return r.attempt(ctx) })
 	if apierrors.IsNotFound(err) {
@@ -68,14 +66,14 @@ func Ask(ctx context.Context, c Client, name string, uninstall bool, requester s
 		err = errors.Join(err, r.unmark(context.WithoutCancel(ctx)))
 	}
 	err = fmt.Errorf("delete Addon %s: %w", name, err)
-	if errors.Is(err, ErrDeleting) || errors.Is(err, ErrGit) {
+	if errors.Is(err, ErrAlreadyDeleting) || errors.Is(err, ErrDefinedInGit) {
 		return &r.addon, err
 	}
 	return nil, err
 }
 
 type removal struct {
-	client    Client
+	client    RemovalClient
 	name      string
 	uninstall bool
 	requester string
@@ -102,9 +100,9 @@ func (r *removal) attempt(ctx context.Context) error {
 	case !r.addon.DeletionTimestamp.IsZero() && r.addon.Uninstalls() == r.uninstall:
 		return nil
 	case !r.addon.DeletionTimestamp.IsZero():
-		return ErrDeleting
+		return ErrAlreadyDeleting
 	case r.addon.Labels[addons.LabelGitOps] == "true":
-		return ErrGit
+		return ErrDefinedInGit
 	}
 	if err := r.mark(ctx); err != nil {
 		return err
@@ -117,12 +115,12 @@ func (r *removal) attempt(ctx context.Context) error {
 
 // mark annotates the Addon with the requester, and with whether its deletion uninstalls.
 func (r *removal) mark(ctx context.Context) error {
-	if r.addon.Uninstalls() == r.uninstall && (r.requester == "" || r.addon.Annotations[AnnotationBy] == r.requester) {
+	if r.addon.Uninstalls() == r.uninstall && (r.requester == "" || r.addon.Annotations[AnnotationRemovedBy] == r.requester) {
 		return nil
 	}
 	before := r.addon.DeepCopy()
 	if r.requester != "" {
-		metav1.SetMetaDataAnnotation(&r.addon.ObjectMeta, AnnotationBy, r.requester)
+		metav1.SetMetaDataAnnotation(&r.addon.ObjectMeta, AnnotationRemovedBy, r.requester)
 	}
 	if r.uninstall {
 		metav1.SetMetaDataAnnotation(&r.addon.ObjectMeta, addons.AnnotationUninstall, "true")
@@ -152,7 +150,7 @@ func (r *removal) unmark(ctx context.Context) error {
 		}
 		before := a.DeepCopy()
 		delete(a.Annotations, addons.AnnotationUninstall)
-		delete(a.Annotations, AnnotationBy)
+		delete(a.Annotations, AnnotationRemovedBy)
 		return r.client.Patch(ctx, &a, client.MergeFromWithOptions(before, client.MergeFromWithOptimisticLock{}), kube.FieldOwner)
 	})
 	if client.IgnoreNotFound(err) != nil {

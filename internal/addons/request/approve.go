@@ -1,5 +1,5 @@
 // Package approve records and verifies the approval of an Addon's pending plan.
-package approve
+package request
 
 import (
 	"cmp"
@@ -27,22 +27,22 @@ var (
 	ErrDeleting = errors.New("the add-on is being deleted")
 	// ErrSuspended means that the Addon is suspended or paused.
 	ErrSuspended = errors.New("the add-on is suspended")
-	// ErrNothing means that no plan is waiting for approval, or that the plan is blocked.
-	ErrNothing = errors.New("no plan is waiting for approval")
-	// ErrOther means that the pending plan differs from the requested one.
-	ErrOther = errors.New("a different plan is pending")
+	// ErrNoPlan means that no plan is waiting for approval, or that the plan is blocked.
+	ErrNoPlan = errors.New("no plan is waiting for approval")
+	// ErrOtherPlan means that the pending plan differs from the requested one.
+	ErrOtherPlan = errors.New("a different plan is pending")
 	// ErrHashRequired means that the request names no plan, and the pending one could lose data.
 	ErrHashRequired = api.ErrHashRequired
 )
 
-// Client reads and patches Addons. It must bypass the cache.
-type Client interface {
+// ApprovalClient reads and patches Addons. It must bypass the cache.
+type ApprovalClient interface {
 	Get(ctx context.Context, key client.ObjectKey, obj client.Object, opts ...client.GetOption) error
 	Patch(ctx context.Context, obj client.Object, patch client.Patch, opts ...client.PatchOption) error
 }
 
-// Request identifies the plan to approve and the approver.
-type Request struct {
+// Approval identifies the plan to approve and the approver.
+type Approval struct {
 	// Plan is the hash of the plan. Empty means the plan in the status, and "none" that the request may only retry.
 	Plan string
 	// Unnamed is true if the requester named no plan, and Plan is the one that was pending when the request arrived.
@@ -54,10 +54,10 @@ type Request struct {
 	Sign func([]byte) string
 }
 
-// Ask records the approval on the Addon, unless it is already recorded, and returns the Addon. Approving a
+// Approve records the approval on the Addon, unless it is already recorded, and returns the Addon. Approving a
 // failed plan again triggers an immediate retry. If the add-on or its tests have failed and no plan is pending, a request
 // without a plan retries them. If uid is set, an Addon with a different UID yields ErrGone.
-func Ask(ctx context.Context, c Client, name, uid string, r Request) (*addons.Addon, error) {
+func Approve(ctx context.Context, c ApprovalClient, name, uid string, r Approval) (*addons.Addon, error) {
 	var a addons.Addon
 	err := retry.RetryOnConflict(retry.DefaultBackoff, func() error {
 		a = addons.Addon{}
@@ -65,7 +65,7 @@ func Ask(ctx context.Context, c Client, name, uid string, r Request) (*addons.Ad
 			return err
 		}
 		plan, err := planToApprove(&a, uid, r.Plan)
-		retries := errors.Is(err, ErrNothing) && (r.Plan == "" || r.Plan == api.NoPlan)
+		retries := errors.Is(err, ErrNoPlan) && (r.Plan == "" || r.Plan == api.NoPlan)
 
 		switch {
 		case retries && awaitsRetry(&a):
@@ -111,16 +111,16 @@ func planToApprove(a *addons.Addon, uid, requested string) (string, error) {
 		return requested, nil // the plan was already approved and applied, so a repeated call succeeds
 	case pending == "", halted(a):
 		state := strings.TrimSuffix(string(cmp.Or(a.Status.Phase, addons.PhasePending))+": "+a.Status.Message, ": ")
-		return "", fmt.Errorf("%w: it is %s%s", ErrNothing, state, Remedy(a))
+		return "", fmt.Errorf("%w: it is %s%s", ErrNoPlan, state, NoPlanRemedy(a))
 	case requested != "" && requested != pending:
-		return "", fmt.Errorf("%w: the pending plan is %s, not %s: review it with `fairlead addon diff %s` and approve that plan", ErrOther, pending, requested, a.Name)
+		return "", fmt.Errorf("%w: the pending plan is %s, not %s: review it with `fairlead addon diff %s` and approve that plan", ErrOtherPlan, pending, requested, a.Name)
 	}
 	return pending, nil
 }
 
-// Remedy returns a message suffix with advice for an add-on that has no plan to approve, or "" if there is no
+// NoPlanRemedy returns a message suffix with advice for an add-on that has no plan to approve, or "" if there is no
 // advice.
-func Remedy(a *addons.Addon) string {
+func NoPlanRemedy(a *addons.Addon) string {
 	switch {
 	case halted(a):
 		return "; approving the plan does not unblock it"
@@ -147,7 +147,7 @@ func halted(a *addons.Addon) bool {
 
 // alreadyApproved reports whether plan has an approval that r must not overwrite. The first approver is
 // retained, except that a verified approval replaces an unverified one.
-func alreadyApproved(a *addons.Addon, plan string, r Request) bool {
+func alreadyApproved(a *addons.Addon, plan string, r Approval) bool {
 	if a.Spec.Approve != plan {
 		return false
 	}
@@ -158,7 +158,7 @@ func alreadyApproved(a *addons.Addon, plan string, r Request) bool {
 	return recorded.Plan == plan && recorded.verified(a, r.Sign)
 }
 
-func write(ctx context.Context, c Client, a *addons.Addon, plan string, r Request) error {
+func write(ctx context.Context, c ApprovalClient, a *addons.Addon, plan string, r Approval) error {
 	before := a.DeepCopy()
 	if a.Spec.Approve == plan && failed(a) {
 		a.Spec.SyncRequest++ // the spec must change to trigger a retry

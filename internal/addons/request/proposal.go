@@ -1,4 +1,4 @@
-package gitops
+package request
 
 import (
 	"cmp"
@@ -39,7 +39,7 @@ func Proposals(g *addons.GitSync) (all []StoredProposal) {
 		p := StoredProposal{Key: key}
 
 		name, isProposal := strings.CutPrefix(key, ProposalPrefix)
-		if isProposal && json.Unmarshal([]byte(value), &p) == nil && p.Origin == OriginOf(g) {
+		if isProposal && json.Unmarshal([]byte(value), &p) == nil && p.Origin == ProposalOrigin(g) {
 			p.Addon = cmp.Or(p.Addon, name) // 0.8.0 stored one proposal under each add-on's name, and no author
 			all = append(all, p)
 		}
@@ -63,8 +63,8 @@ func OpenProposals(g *addons.GitSync) (open []api.Proposal) {
 	return open
 }
 
-// OriginOf returns StoredProposal.Origin for a new proposal.
-func OriginOf(g *addons.GitSync) string { return g.Spec.Repo + " " + g.Spec.Branch }
+// ProposalOrigin returns StoredProposal.Origin for a new proposal.
+func ProposalOrigin(g *addons.GitSync) string { return g.Spec.Repo + " " + g.Spec.Branch }
 
 // ProposedError reports that a change was proposed. It is an error so that no caller takes the change for applied.
 type ProposedError struct {

@@ -1,4 +1,4 @@
-package approve
+package request
 
 import (
 	"crypto/hmac"
@@ -30,7 +30,7 @@ type record struct {
 	MAC  string `json:"mac,omitempty"`
 }
 
-func newRecord(a *addons.Addon, plan string, r Request) (string, error) {
+func newRecord(a *addons.Addon, plan string, r Approval) (string, error) {
 	rec := record{Plan: plan, Who: text.Head(strings.ToValidUTF8(r.Who, ""), maxWho, "")}
 	if r.Sign != nil {
 		rec.MAC = rec.sign(a, r.Sign)
