@@ -21,7 +21,7 @@ import (
 	"example.com/fairlead/internal/addons/git/giturl"
 	"example.com/fairlead/internal/addons/isolate"
 	"example.com/fairlead/internal/addons/render"
-	"example.com/fairlead/internal/addons/sops/keyservice"
+	"example.com/fairlead/internal/addons/sops"
 	"example.com/fairlead/internal/addons/source"
 	"example.com/fairlead/internal/pkg/text"
 )
@@ -54,9 +54,9 @@ func (s *sourceFlags) offline(cacheDir string, caps render.Capabilities) (_ *sou
 		}
 		keys = append(append(keys, '\n'), text...)
 	}
-	var keyService *keyservice.Client
+	var keyService *sops.ServiceClient
 	if s.keyService != "" {
-		if keyService, err = keyservice.New(s.keyService); err != nil {
+		if keyService, err = sops.NewServiceClient(s.keyService); err != nil {
 			return nil, nil, fmt.Errorf("--sops-key-service: %w", err)
 		}
 	}

@@ -3,19 +3,19 @@ package app
 import (
 	"github.com/spf13/pflag"
 
-	"example.com/fairlead/internal/addons/sops/keyservice"
+	"example.com/fairlead/internal/addons/sops"
 )
 
 // sopsSettings configure the SOPS key service.
 type sopsSettings struct {
 	// client is nil without a key service.
-	client     *keyservice.Client
+	client     *sops.ServiceClient
 	namespaces []string
 }
 
 func (s *sopsSettings) addFlags(f *pflag.FlagSet) {
 	f.Func("sops-key-service", "`address` of a sops keyservice for add-ons with decryption.keyService: unix:///path or tcp://127.0.0.1:port", func(address string) (err error) {
-		s.client, err = keyservice.New(address)
+		s.client, err = sops.NewServiceClient(address)
 		return err
 	})
 	f.StringSliceVar(&s.namespaces, "sops-key-service-namespaces", nil,

@@ -15,7 +15,6 @@ import (
 	"filippo.io/age"
 	"filippo.io/age/armor"
 
-	"example.com/fairlead/internal/addons/sops/keyservice"
 	"example.com/fairlead/internal/pkg/fetch"
 )
 
@@ -29,18 +28,18 @@ type Keys []Key
 // Key is a set of age identities, or a key service.
 type Key interface {
 	// unwrap returns the secret of a key group: the file's data key, or one share of it.
-	unwrap(group []keyservice.Key) ([]byte, error)
+	unwrap(group []MasterKey) ([]byte, error)
 }
 
 // Service returns a Key that sends requests to a key service until ctx ends.
-func Service(ctx context.Context, client *keyservice.Client) Key { return service{ctx, client} }
+func Service(ctx context.Context, client *ServiceClient) Key { return service{ctx, client} }
 
 type service struct {
 	ctx    context.Context
-	client *keyservice.Client
+	client *ServiceClient
 }
 
-func (s service) unwrap(group []keyservice.Key) ([]byte, error) {
+func (s service) unwrap(group []MasterKey) ([]byte, error) {
 	secret, err := s.client.Decrypt(s.ctx, group)
 	if err != nil {
 		// The protocol reports a provider's outage and a missing permission alike. Neither needs a new commit.
@@ -51,7 +50,7 @@ func (s service) unwrap(group []keyservice.Key) ([]byte, error) {
 
 type identities []age.Identity
 
-func (ids identities) unwrap(group []keyservice.Key) ([]byte, error) {
+func (ids identities) unwrap(group []MasterKey) ([]byte, error) {
 	var recipients, providers []string
 	for _, key := range group {
 		if key.Type != typeAge {
@@ -95,7 +94,7 @@ func (k Keys) dataKey(meta metadata) ([]byte, error) {
 
 // shares decrypts the required number of groups. It tries each Key on all groups before the next Key, so that a key
 // service receives only the requests that are needed.
-func (k Keys) shares(groups [][]keyservice.Key, required int) (shares [][]byte, _ error) {
+func (k Keys) shares(groups [][]MasterKey, required int) (shares [][]byte, _ error) {
 	failures := make([]error, len(groups))
 	for i, key := range k {
 		for j, group := range groups {
@@ -117,8 +116,8 @@ func (k Keys) shares(groups [][]keyservice.Key, required int) (shares [][]byte, 
 
 // keyGroups returns the master keys by group. A file without key_groups has one group. As in sops, age and PGP keys
 // come first, because they need no network.
-func (m metadata) keyGroups() (groups [][]keyservice.Key) {
-	byGroup, entries := map[string][]keyservice.Key{}, map[string]map[string]string{}
+func (m metadata) keyGroups() (groups [][]MasterKey) {
+	byGroup, entries := map[string][]MasterKey{}, map[string]map[string]string{}
 	for _, name := range slices.Sorted(maps.Keys(m)) {
 		match := keyEntry.FindStringSubmatch(name)
 		if match == nil {
@@ -127,7 +126,7 @@ func (m metadata) keyGroups() (groups [][]keyservice.Key) {
 		entry, group, field := match[1], match[2], match[4]
 		if entries[entry] == nil {
 			entries[entry] = map[string]string{}
-			if key := (keyservice.Key{Type: match[3], Fields: entries[entry]}); key.Provider() != "" {
+			if key := (MasterKey{Type: match[3], Fields: entries[entry]}); key.Provider() != "" {
 				byGroup[group] = append(byGroup[group], key)
 			}
 		}
@@ -135,7 +134,7 @@ func (m metadata) keyGroups() (groups [][]keyservice.Key) {
 	}
 	priority := map[string]int{typeAge: -2, "pgp": -1}
 	for _, name := range slices.Sorted(maps.Keys(byGroup)) {
-		slices.SortStableFunc(byGroup[name], func(a, b keyservice.Key) int { return priority[a.Type] - priority[b.Type] })
+		slices.SortStableFunc(byGroup[name], func(a, b MasterKey) int { return priority[a.Type] - priority[b.Type] })
 		groups = append(groups, byGroup[name])
 	}
 	return groups

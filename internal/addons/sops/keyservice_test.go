@@ -23,7 +23,6 @@ import (
 
 	"example.com/fairlead/deploy/local/localtest"
 	"example.com/fairlead/internal/addons/sops"
-	"example.com/fairlead/internal/addons/sops/keyservice"
 	"example.com/fairlead/internal/addons/sops/sopstest"
 	"example.com/fairlead/internal/pkg/fetch"
 )
@@ -37,7 +36,7 @@ func must(t *testing.T, err error) {
 
 func serviceAt(t *testing.T, address string) sops.Keys {
 	t.Helper()
-	client, err := keyservice.New(address)
+	client, err := sops.NewServiceClient(address)
 	must(t, err)
 	return sops.Keys{sops.Service(t.Context(), client)}
 }
@@ -161,7 +160,7 @@ func TestKeyServiceMustBeLocal(t *testing.T) {
 		"unix:///run/s": true, "tcp://localhost:5000": true, "tcp://[::1]:5000": true,
 		"tcp://sops.example:5000": false, "tcp://192.0.2.1:5000": false, "tcp://127.0.0.1": false, "unix://run/s": false, "localhost:5000": false,
 	} {
-		if _, err := keyservice.New(address); (err == nil) != valid {
+		if _, err := sops.NewServiceClient(address); (err == nil) != valid {
 			t.Errorf("%s: error %v, want valid = %t", address, err, valid)
 		}
 	}

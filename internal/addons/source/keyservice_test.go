@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/addons/sops/keyservice"
+	"example.com/fairlead/internal/addons/sops"
 	"example.com/fairlead/internal/addons/sops/sopstest"
 	"example.com/fairlead/internal/addons/source"
 	"example.com/fairlead/internal/pkg/fetch"
@@ -22,12 +22,12 @@ func TestTheKeyServiceIsUsedOnlyOnRequestAndWithPermission(t *testing.T) {
 
 	address := sopstest.StartService(t, "SOPS_AGE_KEY="+key.Identity)
 	var err error
-	w.KeyService, err = keyservice.New(address + "-missing")
+	w.KeyService, err = sops.NewServiceClient(address + "-missing")
 	w.must(err)
 	if err := w.renderError(a, []string{"is unavailable"}); errors.Is(err, fetch.ErrPermanent) {
 		t.Errorf("an outage is permanent: %v", err)
 	}
-	w.KeyService, err = keyservice.New(address)
+	w.KeyService, err = sops.NewServiceClient(address)
 	w.must(err)
 	if got := value(t, w.mustRender(a), "ConfigMap trade/a", "data", "p"); got != canary {
 		t.Errorf("the value is %v, want the plaintext", got)

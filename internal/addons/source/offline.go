@@ -23,7 +23,7 @@ import (
 	"example.com/fairlead/internal/addons/manifest"
 	"example.com/fairlead/internal/addons/mask"
 	"example.com/fairlead/internal/addons/render"
-	"example.com/fairlead/internal/addons/sops/keyservice"
+	"example.com/fairlead/internal/addons/sops"
 )
 
 // ErrNoNetwork means that a render needs a download, but the client for it (Offline.Charts or Offline.Git) is nil.
@@ -49,7 +49,7 @@ type Offline struct {
 	// placeholders.
 	AgeKeys []byte
 	// KeyService serves spec.decryption.keyService. It may be nil.
-	KeyService *keyservice.Client
+	KeyService *sops.ServiceClient
 	// ShowSecrets leaves decrypted values, and values from the Secrets in Objects, unmasked.
 	ShowSecrets bool
 	// ShowWarnings repeats what Helm and kustomize write to the standard logger and to os.Stderr in the child processes

@@ -24,7 +24,7 @@ import (
 	"example.com/fairlead/internal/addons/mask"
 	"example.com/fairlead/internal/addons/plan"
 	"example.com/fairlead/internal/addons/render"
-	"example.com/fairlead/internal/addons/sops/keyservice"
+	"example.com/fairlead/internal/addons/sops"
 	"example.com/fairlead/internal/addons/storage"
 	"example.com/fairlead/internal/pkg/fetch"
 	"example.com/fairlead/internal/pkg/text"
@@ -57,7 +57,7 @@ type Sources struct {
 	RemoteHosts []string
 	// KeyService serves spec.decryption.keyService, and may be nil. A confined add-on may use it only if
 	// KeyServiceNamespaces holds the namespace of its ServiceAccount, or *.
-	KeyService           *keyservice.Client
+	KeyService           *sops.ServiceClient
 	KeyServiceNamespaces []string
 	// Identity logs in to the registries of sources that name a provider, and may be nil. A Preview does not use it.
 	Identity *registrylogin.Logins

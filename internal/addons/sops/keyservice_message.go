@@ -1,4 +1,4 @@
-package keyservice
+package sops
 
 import (
 	"errors"
@@ -9,8 +9,8 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 )
 
-// Key is an entry in the metadata of a SOPS file: a master key, and the data key that is encrypted with it.
-type Key struct {
+// MasterKey is an entry in the metadata of a SOPS file: a master key, and the data key that is encrypted with it.
+type MasterKey struct {
 	// Type is the name of the list that holds the entry, such as kms or pgp.
 	Type string
 	// Fields are those of the entry, such as arn and enc. The encryption context of AWS KMS is flattened, as in
@@ -18,7 +18,7 @@ type Key struct {
 	Fields map[string]string
 }
 
-// keyType describes a member of the message Key in sops's keyservice/keyservice.proto.
+// keyType describes a member of the message MasterKey in sops's keyservice/keyservice.proto.
 type keyType struct {
 	name   string
 	number protowire.Number
@@ -39,10 +39,10 @@ var keyTypes = map[string]keyType{
 }
 
 // Provider returns a name such as "AWS KMS", or "" if the type is unknown.
-func (k Key) Provider() string { return keyTypes[k.Type].name }
+func (k MasterKey) Provider() string { return keyTypes[k.Type].name }
 
 // String identifies the master key.
-func (k Key) String() string {
+func (k MasterKey) String() string {
 	words := []string{k.Provider(), "key"}
 	for _, field := range keyTypes[k.Type].fields {
 		if k.Fields[field] != "" {
@@ -53,7 +53,7 @@ func (k Key) String() string {
 }
 
 // request encodes the DecryptRequest for a key of a known type.
-func (k Key) request() []byte {
+func (k MasterKey) request() []byte {
 	var member []byte
 	var number protowire.Number
 	for _, field := range keyTypes[k.Type].fields {

@@ -1,6 +1,6 @@
 // Package keyservice is a client for `sops keyservice`, which decrypts the data keys of SOPS files with cloud KMS,
 // Vault, PGP and age keys.
-package keyservice
+package sops
 
 import (
 	"context"
@@ -32,16 +32,16 @@ const (
 	maxReason  = 400
 )
 
-// Client is safe for concurrent use. It holds no connection between requests.
-type Client struct {
+// ServiceClient is safe for concurrent use. It holds no connection between requests.
+type ServiceClient struct {
 	network, address string
 	dataKeys         *cache.LRUExpireCache
 }
 
-// New returns a client for an address in the syntax of sops: unix:///path or tcp://host:port. The protocol has no
+// NewServiceClient returns a client for an address in the syntax of sops: unix:///path or tcp://host:port. The protocol has no
 // encryption, so the host must be a loopback address.
-func New(address string) (*Client, error) {
-	c := &Client{dataKeys: cache.NewLRUExpireCache(cachedKeys)}
+func NewServiceClient(address string) (*ServiceClient, error) {
+	c := &ServiceClient{dataKeys: cache.NewLRUExpireCache(cachedKeys)}
 	u, err := url.Parse(address)
 	switch {
 	case err == nil && u.Scheme == "unix" && u.Host == "" && u.Path != "":
@@ -58,7 +58,7 @@ func New(address string) (*Client, error) {
 
 // Decrypt returns the secret that each of the keys wraps, using the first key that works. The error gives the
 // service's reason for every key.
-func (c *Client) Decrypt(ctx context.Context, keys []Key) ([]byte, error) {
+func (c *ServiceClient) Decrypt(ctx context.Context, keys []MasterKey) ([]byte, error) {
 	requests := make([][]byte, len(keys))
 	for i, key := range keys {
 		requests[i] = key.request()
@@ -87,7 +87,7 @@ func (c *Client) Decrypt(ctx context.Context, keys []Key) ([]byte, error) {
 	return nil, fmt.Errorf("the key service cannot decrypt with %s", strings.Join(reasons, "; nor with "))
 }
 
-func (c *Client) dial(ctx context.Context, _ string) (net.Conn, error) {
+func (c *ServiceClient) dial(ctx context.Context, _ string) (net.Conn, error) {
 	return new(net.Dialer).DialContext(ctx, c.network, c.address)
 }
 
