@@ -7,7 +7,7 @@ import (
 
 	"example.com/fairlead/internal/addons/hooks"
 	"example.com/fairlead/internal/addons/manifest"
-	"example.com/fairlead/internal/addons/source/install"
+	"example.com/fairlead/internal/addons/source"
 )
 
 // skipSucceededHooks sets Step.Done in an install that fixes an unfinished one.
@@ -21,7 +21,7 @@ func (p *planning) skipSucceededHooks(ctx context.Context) error {
 			continue
 		}
 
-		done := p.rendered.SucceededHooks[install.Key(p.rendered.Set, step.Hook, p.Store.Hash)] != ""
+		done := p.rendered.SucceededHooks[source.HookKey(p.rendered.Set, step.Hook, p.Store.Hash)] != ""
 
 		// Any other hook than a Job or Pod is applied again if its object is needed and gone. So is a leftover, for the
 		// cleanup to delete it.
@@ -48,11 +48,11 @@ func (p *planning) skipSucceededHooks(ctx context.Context) error {
 // while its own sync is unfinished, so a later install of that render runs every hook.
 func (p *planning) recordSucceededHooks() {
 	sync := p.addon.Status.Sync
-	pinned, unfinished := install.Unfinished(sync, p.before.renders)
+	pinned, unfinished := source.UnfinishedInstall(sync, p.before.renders)
 
 	succeeded := pinned.SucceededHooks
 	if unfinished && pinned.Content != p.rendered.Content {
-		succeeded = install.Succeeded(sync, pinned, p.Store.Hash)
+		succeeded = source.SucceededInstallHooks(sync, pinned, p.Store.Hash)
 	}
 
 	if p.hooksLost {

@@ -8,7 +8,7 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/hooks"
 	"example.com/fairlead/internal/addons/manifest"
-	"example.com/fairlead/internal/addons/source/install"
+	"example.com/fairlead/internal/addons/source"
 	"example.com/fairlead/internal/addons/storage"
 )
 
@@ -16,7 +16,7 @@ import (
 // drift correction or an adoption, runs no hooks.
 const (
 	None     = ""
-	Install  = install.Lifecycle
+	Install  = source.InstallLifecycle
 	Upgrade  = "upgrade"
 	Rollback = "rollback"
 	// Prune is a sync that only deletes the objects whose approved prune was postponed until a rollout

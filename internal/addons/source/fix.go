@@ -9,7 +9,6 @@ import (
 	"example.com/fairlead/internal/addons/hooks"
 	"example.com/fairlead/internal/addons/manifest"
 	"example.com/fairlead/internal/addons/render"
-	"example.com/fairlead/internal/addons/source/install"
 	"example.com/fairlead/internal/addons/storage"
 )
 
@@ -20,7 +19,7 @@ var timeFunction = regexp.MustCompile(`\bnow\b`)
 
 // installToFix returns the render of the unfinished install of this release, if there is one.
 func (r *rendering) installToFix(known []kept.Render) (_ kept.Render, ok bool) {
-	pinned, ok := install.Unfinished(r.addon.Status.Sync, known)
+	pinned, ok := UnfinishedInstall(r.addon.Status.Sync, known)
 
 	// An install also restores a lost namespace. That release has run before, and only an upgrade recalls its Secrets.
 	restores := slices.ContainsFunc(known, func(k kept.Render) bool {
@@ -73,11 +72,11 @@ func (r *rendering) fixInstall(ctx context.Context, pinned kept.Render) (kept.Re
 // preservable returns stored, the objects of pinned, without the Jobs and Pods that must get a new random name. Only
 // a hook that has succeeded keeps its name. Any other may still exist, and cannot be changed.
 func (r *rendering) preservable(stored, fresh manifest.Set, pinned kept.Render) manifest.Set {
-	succeeded := install.Succeeded(r.addon.Status.Sync, pinned, r.Hash)
+	succeeded := SucceededInstallHooks(r.addon.Status.Sync, pinned, r.Hash)
 	named := idsOf(fresh)
 
 	for _, h := range pinned.Set.Hooks {
-		named[h.ID()] = named[h.ID()] || succeeded[install.Key(pinned.Set, h, r.Hash)] != ""
+		named[h.ID()] = named[h.ID()] || succeeded[HookKey(pinned.Set, h, r.Hash)] != ""
 	}
 
 	needsNewName := func(h manifest.Hook) bool { return hooks.Works(h) && !named[h.ID()] }

@@ -9,7 +9,6 @@ import (
 	"example.com/fairlead/internal/addons/harm"
 	"example.com/fairlead/internal/addons/manifest"
 	"example.com/fairlead/internal/addons/render"
-	"example.com/fairlead/internal/addons/source/install"
 	"example.com/fairlead/internal/addons/storage"
 	"example.com/fairlead/internal/pkg/text"
 )
@@ -55,7 +54,7 @@ func (r *rendering) losses(out Rendered, known []kept.Render) (losses []harm.Fin
 			losses = append(losses, lossOf(place, "the running value of "+place+" cannot be retained, and the chart would generate another; "+
 				"set the running value in the values, or check that nothing depends on it and approve")...)
 		}
-	case install.HasWritten(r.addon.Status.Sync, pinned): // pods may have started with the first values
+	case InstallHasWritten(r.addon.Status.Sync, pinned): // pods may have started with the first values
 		places := cmp.Or(text.Head(strings.Join(out.Lost, ", "), maxWarning/2, "…"), out.Uncertain)
 		losses = lossOf(places, "this fix generates a new random value for "+places+
 			", and the unfinished install has already written its objects; before you approve, check that nothing has stored the first value, such as a database that has it as its password")

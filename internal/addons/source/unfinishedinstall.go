@@ -1,6 +1,6 @@
 // Package install finds the pre-install hooks that have succeeded in an unfinished install, so that a fix of the
 // install does not repeat them.
-package install
+package source
 
 import (
 	"bytes"
@@ -15,14 +15,14 @@ import (
 	"example.com/fairlead/internal/addons/storage"
 )
 
-// Lifecycle is that of an install in status.sync.
-const Lifecycle = "install"
+// InstallLifecycle is that of an install in status.sync.
+const InstallLifecycle = "install"
 
-// Unfinished returns the render of sync, which may be nil. ok is false unless sync is an install, and known has its
+// UnfinishedInstall returns the render of sync, which may be nil. ok is false unless sync is an install, and known has its
 // render. It matches the content, because the sync of a recreated Addon has no digest.
-func Unfinished(sync *addons.SyncProgress, known []kept.Render) (_ kept.Render, ok bool) {
+func UnfinishedInstall(sync *addons.SyncProgress, known []kept.Render) (_ kept.Render, ok bool) {
 	for _, k := range known {
-		if sync != nil && sync.Lifecycle == Lifecycle && sync.Hash == k.Content {
+		if sync != nil && sync.Lifecycle == InstallLifecycle && sync.Hash == k.Content {
 			return k, true
 		}
 	}
@@ -30,15 +30,15 @@ func Unfinished(sync *addons.SyncProgress, known []kept.Render) (_ kept.Render, 
 	return kept.Render{}, false
 }
 
-// HasWritten reports whether the unfinished install sync, whose render is pinned, or one that it fixes has begun to write.
-func HasWritten(sync *addons.SyncProgress, pinned kept.Render) bool {
+// InstallHasWritten reports whether the unfinished install sync, whose render is pinned, or one that it fixes has begun to write.
+func InstallHasWritten(sync *addons.SyncProgress, pinned kept.Render) bool {
 	return sync.Writing || sync.Applied || len(pinned.SucceededHooks) > 0
 }
 
-// Succeeded returns kept.Render.SucceededHooks for a fix of the unfinished install sync, whose render is pinned.
-func Succeeded(sync *addons.SyncProgress, pinned kept.Render, hash func([]byte) string) map[string]string {
+// SucceededInstallHooks returns kept.Render.SucceededHooks for a fix of the unfinished install sync, whose render is pinned.
+func SucceededInstallHooks(sync *addons.SyncProgress, pinned kept.Render, hash func([]byte) string) map[string]string {
 	// Until an install or one that it fixes has begun to write, a fix starts from the beginning.
-	if !HasWritten(sync, pinned) {
+	if !InstallHasWritten(sync, pinned) {
 		return nil
 	}
 
@@ -54,17 +54,17 @@ func Succeeded(sync *addons.SyncProgress, pinned kept.Render, hash func([]byte) 
 	})
 
 	for _, h := range ran {
-		out[Key(pinned.Set, h, hash)] = h.ID().String()
+		out[HookKey(pinned.Set, h, hash)] = h.ID().String()
 	}
 
 	return out
 }
 
-// Key identifies a hook of set in kept.Render.SucceededHooks. hash must be keyed, because a hook may hold a password.
+// HookKey identifies a hook of set in kept.Render.SucceededHooks. hash must be keyed, because a hook may hold a password.
 //
 // The key of a Job or Pod covers the data of the Secrets and ConfigMaps that it names, because a new password or script
 // changes what it does.
-func Key(set manifest.Set, h manifest.Hook, hash func([]byte) string) string {
+func HookKey(set manifest.Set, h manifest.Hook, hash func([]byte) string) string {
 	body, _ := json.Marshal(h.Object.Object) // cannot fail: the object was decoded from JSON
 	inputs := slices.Clone(body)
 
