@@ -7,7 +7,7 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/preview"
 	"example.com/fairlead/internal/addons/promotion/follow"
-	"example.com/fairlead/internal/addons/state/contested"
+	"example.com/fairlead/internal/addons/state"
 	"example.com/fairlead/internal/pkg/kube/unreadable"
 	"example.com/fairlead/temporal/outcome/unplanned"
 	"example.com/fairlead/temporal/wire"
@@ -80,7 +80,7 @@ func differs(a *addons.Addon, observed *preview.Preview) bool {
 	}
 	now.Fit() // truncate like the stored status
 	return summarizeStatus(&a.Status) != summarizeStatus(&now) || contentChanged(&a.Status, preview) || blockedChanged(a.Status.Phase, observed) ||
-		warningChanged(&a.Status, preview) || findingsChanged(&a.Status, observed) || lacksRendered(a) || follow.NeedsScrub(a.Status.Rendered) || contested.Ended(a, observed.Made)
+		warningChanged(&a.Status, preview) || findingsChanged(&a.Status, observed) || lacksRendered(a) || follow.NeedsScrub(a.Status.Rendered) || state.ContestEnded(a, observed.Made)
 }
 
 // statusSummary holds the status fields that can change without a sync.
@@ -116,7 +116,7 @@ func contentChanged(s *addons.AddonStatus, preview wire.AddonPreview) bool {
 // warningChanged reports whether a warning appeared on a Synced add-on, or disappeared from it. It ignores
 // changes of the warning's text, unless other objects have become uncorrectable.
 func warningChanged(s *addons.AddonStatus, preview wire.AddonPreview) bool {
-	toggled := (contested.OtherWarnings(s) != "") != (preview.Warning != "")
+	toggled := (state.OtherWarnings(s) != "") != (preview.Warning != "")
 
 	return s.Phase == addons.PhaseSynced && (toggled || s.Uncorrectable != preview.Uncorrectable)
 }

@@ -7,7 +7,7 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/manifest"
 	"example.com/fairlead/internal/addons/plan"
-	"example.com/fairlead/internal/addons/state/contested"
+	"example.com/fairlead/internal/addons/state"
 	"example.com/fairlead/internal/addons/storage/setstore"
 	"example.com/fairlead/internal/pkg/text"
 	"example.com/fairlead/temporal/wire"
@@ -108,13 +108,13 @@ func driftedFields(items []plan.Item) (fields []wire.AddonField) {
 // endContests removes the warnings of fields that are no longer contested. The workflow does not carry them, so it may
 // have no status to publish.
 func (a *Activities) endContests(ctx context.Context, o *addons.Addon) error {
-	if !contested.Ended(o, a.Now()) {
+	if !state.ContestEnded(o, a.Now()) {
 		return nil
 	}
 
-	o.Status.Warning = contested.OtherWarnings(&o.Status)
-	o.Status.Corrections = contested.Current(o, a.Now())
-	contested.AddWarning(&o.Status)
+	o.Status.Warning = state.OtherWarnings(&o.Status)
+	o.Status.Corrections = state.CurrentCorrections(o, a.Now())
+	state.AddContestedWarning(&o.Status)
 
 	return a.write(ctx, o, addonRef(o))
 }

@@ -13,7 +13,7 @@ import (
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/promotion"
-	"example.com/fairlead/internal/addons/state/contested"
+	"example.com/fairlead/internal/addons/state"
 	"example.com/fairlead/internal/pkg/kube"
 	"example.com/fairlead/internal/pkg/kube/unreadable"
 	"example.com/fairlead/temporal/heartbeat/caller"
@@ -77,10 +77,10 @@ func (a *Activities) publish(ctx context.Context, o *addons.Addon, in wire.Addon
 	status.Interrupted = isInterrupted(old, &status, in.Ended)
 	nameWorkflows(ctx, old, &status, in.Ended)
 	pinDefinition(o, old, &status)
-	status.Corrections = contested.Count(o, a.correctedFields(ctx, o, &status, in.Ended), a.Now())
+	status.Corrections = state.CountCorrections(o, a.correctedFields(ctx, o, &status, in.Ended), a.Now())
 	a.nameCorrections(ctx, o, &status, in.Ended)
 	status.Fit()
-	contested.AddWarning(&status)
+	state.AddContestedWarning(&status)
 	if in.Ended != nil {
 		a.recordCommit(ctx, o, old, &status, in)
 	}

@@ -10,7 +10,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/addons/state/contested"
+	"example.com/fairlead/internal/addons/state"
 	"example.com/fairlead/temporal/wire"
 )
 
@@ -98,7 +98,7 @@ func fromStatus(s *addons.AddonStatus) wire.AddonStatus {
 		Sequence:           s.Sequence,
 		Phase:              string(s.Phase),
 		Message:            s.Message,
-		Warning:            contested.OtherWarnings(s),
+		Warning:            state.OtherWarnings(s),
 		Uncorrectable:      s.Uncorrectable,
 		Missing:            strings.Join(s.Missing, " "),
 		ReleaseRevision:    s.ReleaseRevision,

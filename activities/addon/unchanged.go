@@ -11,7 +11,7 @@ import (
 	"example.com/fairlead/activities/addon/watch"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/account"
-	"example.com/fairlead/internal/addons/state/contested"
+	"example.com/fairlead/internal/addons/state"
 )
 
 // compareAtLeastEvery bounds how long a fingerprint replaces a comparison. An admission webhook can change the
@@ -44,7 +44,7 @@ func (s *Sweep) newFingerprinter(ctx context.Context) fingerprinter {
 			return fingerprint{}
 		}
 
-		text := fmt.Appendln(nil, a.ResourceVersion, inputs, contested.Ended(a, s.Unchanged.Now()))
+		text := fmt.Appendln(nil, a.ResourceVersion, inputs, state.ContestEnded(a, s.Unchanged.Now()))
 		for _, id := range objects {
 			v := version(id)
 			if v == "" {

@@ -13,7 +13,7 @@ import (
 	"example.com/fairlead/api/client"
 	"example.com/fairlead/cmd/cli"
 	"example.com/fairlead/cmd/contexts"
-	"example.com/fairlead/internal/addons/state/plantext"
+	"example.com/fairlead/internal/addons/state"
 )
 
 // clusterPlan is an add-on's state in one of several clusters.
@@ -116,7 +116,7 @@ func (c commands) printDistinct(cmd *cobra.Command, plans []clusterPlan) error {
 			continue
 		}
 
-		diff := plantext.Counts(p.Plan.Counts) + "\n" + plantext.Changes(p.Plan)
+		diff := state.FormatCounts(p.Plan.Counts) + "\n" + state.FormatChanges(p.Plan)
 		if clustersOf[diff] == nil {
 			diffs = append(diffs, diff)
 		}

@@ -14,7 +14,7 @@ import (
 func (m *month) checkView(cluster string) {
 	c := m.clusters[cluster]
 	report := c.report()
-	shown := addonstate.Of(&report, "app", report.Time)
+	shown := state.Of(&report, "app", report.Time)
 
 	if want := m.possibleStates(cluster); !slices.Contains(want, shown.State) {
 		m.Fatalf("%s shows %+v, want one of the states %q", cluster, shown, want)

@@ -1,4 +1,4 @@
-package addonstate
+package state
 
 import (
 	"cmp"
@@ -177,7 +177,7 @@ func sameRepository(a, b string) bool { return a == b || giturl.Identity(a) == g
 
 // settled is the verdict for an add-on that has everything that git gives its cluster.
 func settled(a *promotion.Addon, g promotion.GitSync) verdict {
-	if Pin(g.Pins, a.Name) != "" {
+	if DescribePins(g.Pins, a.Name) != "" {
 		return verdict{state: api.StatePinned}
 	}
 

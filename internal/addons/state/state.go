@@ -1,6 +1,6 @@
-// Package addonstate gives the state of an add-on in a cluster, from that cluster's rollout report. The Clusters page,
+// Package state gives the state of an add-on in a cluster, from that cluster's rollout report. The Clusters page,
 // `fairlead clusters` and `fairlead status` all show its answer.
-package addonstate
+package state
 
 import (
 	"cmp"
@@ -86,23 +86,23 @@ func Of(report *promotion.Report, name string, now time.Time, others ...*promoti
 	}
 
 	r.State = v.state
-	r.Message = Message(v.message)
+	r.Message = BoundMessage(v.message)
 	r.WaitingFor = cmp.Or(v.waitingFor, r.WaitingFor)
-	r.PendingCommit = Name(cmp.Or(v.commit, r.PendingCommit))
+	r.PendingCommit = BoundName(cmp.Or(v.commit, r.PendingCommit))
 	r.Until = cmp.Or(v.until, r.Until).UTC()
 	r.Concern = max(r.Concern, v.concern)
 
 	return r
 }
 
-// Name bounds a name or a version from a report, and replaces its control characters.
-func Name(s string) string { return text.Head(text.Printable(s), maxName, "…") }
+// BoundName bounds a name or a version from a report, and replaces its control characters.
+func BoundName(s string) string { return text.Head(text.Printable(s), maxName, "…") }
 
-// Message does the same for a message. It retains the end, which has the cause.
-func Message(s string) string { return text.Middle(text.Printable(s), maxMessage) }
+// BoundMessage does the same for a message. It retains the end, which has the cause.
+func BoundMessage(s string) string { return text.Middle(text.Printable(s), maxMessage) }
 
-// Pin describes the pins of the named add-on, such as "helm.version 6.7.0". It returns "" if there are none.
-func Pin(pins []addons.Pin, name string) string {
+// DescribePins describes the pins of the named add-on, such as "helm.version 6.7.0". It returns "" if there are none.
+func DescribePins(pins []addons.Pin, name string) string {
 	var fields []string
 
 	for _, pin := range pins {
@@ -111,7 +111,7 @@ func Pin(pins []addons.Pin, name string) string {
 		}
 	}
 
-	return Name(strings.Join(fields, ", "))
+	return BoundName(strings.Join(fields, ", "))
 }
 
 // gitSyncOf returns an add-on's GitSync. It has no name if the add-on is not from git, and no commit if it was deleted.
@@ -126,13 +126,13 @@ func gitSyncOf(report *promotion.Report, a *promotion.Addon) promotion.GitSync {
 // describe returns the facts that are shown in any state.
 func describe(a *promotion.Addon, g promotion.GitSync) (r Result) {
 	r.AddonState = api.AddonState{
-		Version: Name(cmp.Or(a.Version, a.Running)), Commit: Name(a.Commit), CommitUnknown: a.Commit == "" && a.Running != "" && a.GitSync != "",
-		Phase: Name(string(a.Phase)), Health: Name(string(a.Health)), Tests: Name(string(a.Tests)), RolledBack: a.RolledBack,
-		WaitingFor: Name(a.WaitingFor), PendingCommit: a.PendingCommit, Pin: Pin(g.Pins, a.Name),
+		Version: BoundName(cmp.Or(a.Version, a.Running)), Commit: BoundName(a.Commit), CommitUnknown: a.Commit == "" && a.Running != "" && a.GitSync != "",
+		Phase: BoundName(string(a.Phase)), Health: BoundName(string(a.Health)), Tests: BoundName(string(a.Tests)), RolledBack: a.RolledBack,
+		WaitingFor: BoundName(a.WaitingFor), PendingCommit: a.PendingCommit, Pin: DescribePins(g.Pins, a.Name),
 	}
 
 	if a.Pending != a.Running {
-		r.Pending = Name(cmp.Or(a.PendingVersion, a.Pending))
+		r.Pending = BoundName(cmp.Or(a.PendingVersion, a.Pending))
 	}
 
 	if a.Until != nil {

@@ -1,4 +1,4 @@
-package addonstate_test
+package state_test
 
 import (
 	"encoding/json"
@@ -121,7 +121,7 @@ func readNext(ago time.Duration) func(*cluster) {
 	}
 }
 
-func describe(r addonstate.Result) string {
+func describe(r state.Result) string {
 	line := fmt.Sprintf("%s [%s] %s", r.StateText(), strings.TrimPrefix(r.Notes(), "commit unknown"), r.Message)
 	line = strings.NewReplacer("[, ", "[", " []", "", next, "next").Replace(line)
 
@@ -177,16 +177,16 @@ func TestEachStateHasItsReason(t *testing.T) {
 		"unknown GitSync old has synced no commit, or was deleted":              newCluster(func(c *cluster) { c.web.Labels[addons.LabelGitSync] = "old" }),
 		"unknown GitSync main skips more files than it can list (behind)":       newCluster(func(c *cluster) { c.sync.Status.Invalid = make([]addons.InvalidFile, 100) }),
 	} {
-		if got := describe(addonstate.Of(c.report(t), "web", now)); got != want {
+		if got := describe(state.Of(c.report(t), "web", now)); got != want {
 			t.Errorf("state = %s\n\twant %s", got, want)
 		}
 	}
 
-	if got := describe(addonstate.Of(nil, "web", now)); got != "unknown" {
+	if got := describe(state.Of(nil, "web", now)); got != "unknown" {
 		t.Errorf("without a report, state = %s, want unknown", got)
 	}
 
-	if got, want := describe(addonstate.Of(newCluster(absent, skipped).report(t), "web", now)), "invalid definition line 3 (problem)"; got != want {
+	if got, want := describe(state.Of(newCluster(absent, skipped).report(t), "web", now)), "invalid definition line 3 (problem)"; got != want {
 		t.Errorf("without an Addon, state = %s, want %s", got, want)
 	}
 }
@@ -203,7 +203,7 @@ func TestAClusterThatHasNotReadTheTipWaitsForItsPoll(t *testing.T) {
 		{newCluster(readNext(0), func(c *cluster) { c.sync.Status.Branch = "staging" }), "up to date"},
 		{newCluster(readNext(0), func(c *cluster) { c.sync.Spec.Repo += "-other" }), "up to date"},
 	} {
-		if got := describe(addonstate.Of(newCluster().report(t), "web", now, nil, test.other.report(t))); got != test.want {
+		if got := describe(state.Of(newCluster().report(t), "web", now, nil, test.other.report(t))); got != test.want {
 			t.Errorf("beside %+v, state = %s, want %s", test.other.sync.Status, got, test.want)
 		}
 	}
@@ -222,7 +222,7 @@ func TestASparseReportGivesWhatItCan(t *testing.T) {
 		report := decode(t, fmt.Sprintf(`{"gitSyncs":[{"name":"main","repo":"https://git.example/ops/gitops","branch":"main","commit":%q%s}],
 "addons":[{"name":"web","gitSync":"main",%s}]}`, good, test.sync, test.addon))
 
-		if got := describe(addonstate.Of(report, "web", now, newCluster().report(t))); got != test.want {
+		if got := describe(state.Of(report, "web", now, newCluster().report(t))); got != test.want {
 			t.Errorf("with %s %s, state = %s, want %s", test.sync, test.addon, got, test.want)
 		}
 	}
@@ -235,7 +235,7 @@ func TestAReportsTextIsBoundedAndRetainsItsEnd(t *testing.T) {
 		Summary: addons.Summary{Running: long, Pending: "other", Commit: long, WaitingFor: long},
 	}}}
 
-	r := addonstate.Of(report, "web", now)
+	r := state.Of(report, "web", now)
 	if all := fmt.Sprint(r); len(all) > 4000 || strings.Contains(all, "\x1b") || !strings.HasSuffix(r.Message, ": out of memory") {
 		t.Errorf("state = %.5000q, want less than 4,000 printable bytes with the cause", all)
 	}

@@ -14,7 +14,7 @@ import (
 	"example.com/fairlead/internal/addons/account"
 	"example.com/fairlead/internal/addons/attribution"
 	"example.com/fairlead/internal/addons/promotion"
-	"example.com/fairlead/internal/addons/state/contested"
+	"example.com/fairlead/internal/addons/state"
 	"example.com/fairlead/internal/pkg/text"
 	"example.com/fairlead/temporal/temporalui"
 	"example.com/fairlead/temporal/wire"
@@ -268,7 +268,7 @@ func recreatedFinding(a *addons.Addon) Finding {
 
 // contestedFinding lists the fields that another writer keeps changing. The message has the remedy for each.
 func contestedFinding(a *addons.Addon, now time.Time) Finding {
-	warning := contested.Warning(contested.Current(a, now))
+	warning := state.ContestedWarning(state.CurrentCorrections(a, now))
 
 	return Finding{Type: FieldContested, Title: "Conflict with another writer", Active: warning != "", Warning: true, Silent: true, Message: warning}
 }

@@ -13,7 +13,7 @@ import (
 	api "example.com/fairlead/api/client"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/internal/addons/request"
-	"example.com/fairlead/internal/addons/state/contested"
+	"example.com/fairlead/internal/addons/state"
 	"example.com/fairlead/internal/pkg/text"
 	"example.com/fairlead/internal/proxies/replace"
 	"example.com/fairlead/temporal/temporalui"
@@ -117,7 +117,7 @@ func addonRemoval(a *addons.Addon, at time.Time) api.Activity {
 // they would displace the rest of the timeline. The warning has an entry instead.
 func evictedSyncs(old, a *addons.Addon) []api.Activity {
 	current := Syncs(a)
-	isContested := contested.Warning(a.Status.Corrections) != ""
+	isContested := state.ContestedWarning(a.Status.Corrections) != ""
 
 	return slices.DeleteFunc(Syncs(old), func(e api.Activity) bool {
 		return slices.Contains(current, e) || (isContested && e.Action == api.ActionHeal)

@@ -28,14 +28,14 @@ func compareClusters(views []clusterView, now time.Time) []api.ClusterRow {
 	}
 
 	rows := []api.ClusterRow{}
-	concerns := map[string]addonstate.Concern{}
+	concerns := map[string]state.Concern{}
 
 	for _, name := range addonNames(reports) {
-		row := api.ClusterRow{Addon: addonstate.Name(name), Local: reports[len(reports)-1].Find(name) != nil}
+		row := api.ClusterRow{Addon: state.BoundName(name), Local: reports[len(reports)-1].Find(name) != nil}
 
-		var states []addonstate.Result
+		var states []state.Result
 		for _, report := range reports {
-			states = append(states, addonstate.Of(report, name, now, reports...))
+			states = append(states, state.Of(report, name, now, reports...))
 		}
 
 		markOtherCharts(states)
@@ -44,7 +44,7 @@ func compareClusters(views []clusterView, now time.Time) []api.ClusterRow {
 			concerns[row.Addon] = max(concerns[row.Addon], state.Concern)
 		}
 
-		row.Differs = concerns[row.Addon] != addonstate.None
+		row.Differs = concerns[row.Addon] != state.None
 		row.Groups = groupClusters(states, views)
 		rows = append(rows, row)
 	}
@@ -79,9 +79,9 @@ func addonNames(reports []*promotion.Report) []string {
 
 // markOtherCharts raises the concern of the clusters that run another chart version than the usual one. That is the most
 // common version among those that are up to date, so that the first wave does not stand out for being ahead.
-func markOtherCharts(states []addonstate.Result) {
+func markOtherCharts(states []state.Result) {
 	// The revision of a git source depends on when it was polled, so it does not count.
-	chartOf := func(s addonstate.Result) string { return commitInVersion.ReplaceAllString(s.Version, "") }
+	chartOf := func(s state.Result) string { return commitInVersion.ReplaceAllString(s.Version, "") }
 
 	var usual string
 
@@ -105,18 +105,18 @@ func markOtherCharts(states []addonstate.Result) {
 
 	for i, s := range states {
 		if s.Version != "" && chartOf(s) != usual {
-			states[i].Concern = max(s.Concern, addonstate.Behind)
+			states[i].Concern = max(s.Concern, state.Behind)
 		}
 	}
 }
 
 // groupClusters merges the clusters whose states are equal. states has an element for each view.
-func groupClusters(states []addonstate.Result, views []clusterView) (groups []api.ClusterGroup) {
-	for i, state := range states {
-		j := slices.IndexFunc(groups, func(g api.ClusterGroup) bool { return states[g.Members[0]] == state })
+func groupClusters(states []state.Result, views []clusterView) (groups []api.ClusterGroup) {
+	for i, current := range states {
+		j := slices.IndexFunc(groups, func(g api.ClusterGroup) bool { return states[g.Members[0]] == current })
 		if j < 0 {
 			j = len(groups)
-			groups = append(groups, api.ClusterGroup{AddonState: state.AddonState, Until: state.Until, Differs: state.Concern != addonstate.None})
+			groups = append(groups, api.ClusterGroup{AddonState: current.AddonState, Until: current.Until, Differs: current.Concern != state.None})
 		}
 
 		g := &groups[j]

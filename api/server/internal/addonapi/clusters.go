@@ -182,13 +182,13 @@ func (h rollouts) readCluster(ctx context.Context, cluster addons.FollowedCluste
 func viewOfReport(report promotion.Report, received time.Time) clusterView {
 	view := clusterView{Addons: []promotion.Addon{}, report: &report}
 	view.Cluster = api.Cluster{
-		ClusterName: addonstate.Name(report.ClusterName), ConsoleURL: webURL(report.ConsoleURL), Freeze: report.Freeze,
+		ClusterName: state.BoundName(report.ClusterName), ConsoleURL: webURL(report.ConsoleURL), Freeze: report.Freeze,
 		ReportedAt: received.UTC().Truncate(time.Second), Warnings: warningsOf(report),
 	}
 
 	if f := view.Freeze; f != nil {
-		f.Who = addonstate.Name(f.Who)
-		f.Reason = addonstate.Message(f.Reason)
+		f.Who = state.BoundName(f.Who)
+		f.Reason = state.BoundMessage(f.Reason)
 	}
 
 	for i := range report.Addons {
@@ -208,12 +208,12 @@ func viewOfReport(report promotion.Report, received time.Time) clusterView {
 		view.follows = append(view.follows, g.Follows...)
 		view.reportsFollows = true
 
-		if commit := addonstate.Name(g.Commit); commit != "" && !slices.Contains(view.Commits, commit) {
+		if commit := state.BoundName(g.Commit); commit != "" && !slices.Contains(view.Commits, commit) {
 			view.Commits = append(view.Commits, commit)
 		}
 
 		if g.Failing {
-			view.FailingGitSyncs = append(view.FailingGitSyncs, addonstate.Name(g.Name))
+			view.FailingGitSyncs = append(view.FailingGitSyncs, state.BoundName(g.Name))
 		}
 	}
 
@@ -224,7 +224,7 @@ func viewOfReport(report promotion.Report, received time.Time) clusterView {
 func warningsOf(report promotion.Report) (warnings []string) {
 	add := func(what, why string) {
 		if len(warnings) < maxWarnings {
-			warnings = append(warnings, addonstate.Message(text.Joined(what, why)))
+			warnings = append(warnings, state.BoundMessage(text.Joined(what, why)))
 		}
 	}
 

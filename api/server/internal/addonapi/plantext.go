@@ -6,14 +6,14 @@ import (
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	api "example.com/fairlead/api/client"
-	"example.com/fairlead/internal/addons/state/plantext"
+	"example.com/fairlead/internal/addons/state"
 )
 
 // writePlanText writes the plan in human-readable form: a summary, each object with its diff, the hooks, and the
 // next step.
 func writePlanText(out *bufio.Writer, p *api.Plan, a *addons.Addon) error {
-	_, _ = fmt.Fprintf(out, "add-on %s is %s\nplan %s: %s\n", a.Name, describePhase(a), p.Hash, plantext.Counts(p.Counts))
-	_, err := fmt.Fprintf(out, "%s\n%s\n", plantext.Changes(p), nextStep(a, p.Hash))
+	_, _ = fmt.Fprintf(out, "add-on %s is %s\nplan %s: %s\n", a.Name, describePhase(a), p.Hash, state.FormatCounts(p.Counts))
+	_, err := fmt.Fprintf(out, "%s\n%s\n", state.FormatChanges(p), nextStep(a, p.Hash))
 	return err // a bufio.Writer's first error is sticky, so err also covers the earlier writes
 }
 

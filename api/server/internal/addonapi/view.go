@@ -268,7 +268,7 @@ func (v *addonView) addGitState(g *addons.GitSync) {
 		return
 	}
 
-	v.Pin = addonstate.Pin(g.Status.Pins, v.Name)
+	v.Pin = state.DescribePins(g.Status.Pins, v.Name)
 
 	if i := slices.IndexFunc(g.Status.Invalid, func(f addons.InvalidFile) bool { return f.Addon == v.Name }); i >= 0 {
 		v.Skipped = g.Status.Invalid[i].Message

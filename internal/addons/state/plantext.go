@@ -1,5 +1,5 @@
 // Package plantext formats an add-on's plan for a terminal. The API uses it for one cluster, and the CLI for several.
-package plantext
+package state
 
 import (
 	"fmt"
@@ -8,8 +8,8 @@ import (
 	api "example.com/fairlead/api/client"
 )
 
-// Changes returns each object with its diff, the hooks and the findings. It omits the hash, so equal changes have equal text.
-func Changes(p *api.Plan) string {
+// FormatChanges returns each object with its diff, the hooks and the findings. It omits the hash, so equal changes have equal text.
+func FormatChanges(p *api.Plan) string {
 	out := &strings.Builder{}
 	for i := range p.Items {
 		writeItem(out, &p.Items[i])
@@ -34,8 +34,8 @@ func Changes(p *api.Plan) string {
 	return out.String()
 }
 
-// Counts lists the non-zero counts.
-func Counts(c api.PlanCounts) string {
+// FormatCounts lists the non-zero counts.
+func FormatCounts(c api.PlanCounts) string {
 	var parts []string
 	for _, n := range []struct {
 		count int

@@ -1,6 +1,6 @@
 // Package contested finds the fields that another writer keeps changing, from the drift corrections that an Addon's
 // status.corrections counts.
-package contested
+package state
 
 import (
 	"cmp"
@@ -26,10 +26,10 @@ const (
 	maxWarningBytes = 2500
 )
 
-// Count returns the current corrections of a, with those that have just been made. A new field goes last, so a full list
+// CountCorrections returns the current corrections of a, with those that have just been made. A new field goes last, so a full list
 // drops that one. Otherwise a writer that edits many objects in turn would reset every count.
-func Count(a *addons.Addon, made []wire.AddonField, now time.Time) []addons.Correction {
-	all := Current(a, now)
+func CountCorrections(a *addons.Addon, made []wire.AddonField, now time.Time) []addons.Correction {
+	all := CurrentCorrections(a, now)
 
 	for _, f := range made {
 		c := addons.Correction{ObjectRef: addons.ObjectRef(f.Object), Pointer: f.Pointer, Manager: f.Manager, Count: 1, At: metav1.NewTime(now)}
@@ -50,8 +50,8 @@ func Count(a *addons.Addon, made []wire.AddonField, now time.Time) []addons.Corr
 	return all
 }
 
-// Current returns the corrections of a that are recent, and whose field is not in spec.ignoreDifferences.
-func Current(a *addons.Addon, now time.Time) []addons.Correction {
+// CurrentCorrections returns the corrections of a that are recent, and whose field is not in spec.ignoreDifferences.
+func CurrentCorrections(a *addons.Addon, now time.Time) []addons.Correction {
 	return slices.DeleteFunc(slices.Clone(a.Status.Corrections), func(c addons.Correction) bool {
 		ignored := slices.ContainsFunc(a.Spec.IgnoreDifferences, func(rule addons.IgnoredDifference) bool { return covers(rule, c) })
 
@@ -59,38 +59,38 @@ func Current(a *addons.Addon, now time.Time) []addons.Correction {
 	})
 }
 
-// Ended reports whether the status of a warns of a field that is no longer contested.
-func Ended(a *addons.Addon, now time.Time) bool {
-	return Warning(a.Status.Corrections) != Warning(Current(a, now))
+// ContestEnded reports whether the status of a warns of a field that is no longer contested.
+func ContestEnded(a *addons.Addon, now time.Time) bool {
+	return ContestedWarning(a.Status.Corrections) != ContestedWarning(CurrentCorrections(a, now))
 }
 
-// Warning describes the contested fields among the corrections, with their remedies, or returns "". The text does not
+// ContestedWarning describes the contested fields among the corrections, with their remedies, or returns "". The text does not
 // change while a conflict lasts, because each new warning is an Event.
-func Warning(corrections []addons.Correction) string {
+func ContestedWarning(corrections []addons.Correction) string {
 	var clauses []string
 
 	for _, c := range corrections {
 		if c.Count >= threshold {
-			clauses = append(clauses, describe(c))
+			clauses = append(clauses, describeContested(c))
 		}
 	}
 
 	return text.Head(strings.Join(clauses, "; "), maxWarningBytes, "…")
 }
 
-// AddWarning puts the Warning of s.Corrections at the start of s.Warning.
-func AddWarning(s *addons.AddonStatus) {
-	if warning := Warning(s.Corrections); warning != "" {
+// AddContestedWarning puts the ContestedWarning of s.Corrections at the start of s.Warning.
+func AddContestedWarning(s *addons.AddonStatus) {
+	if warning := ContestedWarning(s.Corrections); warning != "" {
 		s.Warning = strings.TrimSuffix(warning+"; "+s.Warning, "; ")
 	}
 }
 
-// OtherWarnings returns s.Warning as it was before AddWarning.
+// OtherWarnings returns s.Warning as it was before AddContestedWarning.
 func OtherWarnings(s *addons.AddonStatus) string {
-	return strings.TrimPrefix(strings.TrimPrefix(s.Warning, Warning(s.Corrections)), "; ")
+	return strings.TrimPrefix(strings.TrimPrefix(s.Warning, ContestedWarning(s.Corrections)), "; ")
 }
 
-func describe(c addons.Correction) string {
+func describeContested(c addons.Correction) string {
 	object := schema.GroupKind{Group: c.Group, Kind: c.Kind}.String() + " " + strings.TrimPrefix(c.Namespace+"/"+c.Name, "/")
 	if c.Pointer == "" {
 		return object + ": another writer keeps deleting it or its ownership labels; stop that writer, or remove the object from the source"
