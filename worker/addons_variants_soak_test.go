@@ -15,7 +15,7 @@ import (
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/request"
-	"example.com/fairlead/internal/addons/storage/setstore"
+	"example.com/fairlead/internal/addons/storage"
 )
 
 const notePatch = `{"metadata":{"annotations":{"rendimiento.ai/note":"looked at"}}}`
@@ -199,7 +199,7 @@ func TestSoakLostRenderAndPlanAreRecomputed(t *testing.T) {
 	w := newAddonWorld(t)
 	w.run()
 	var group sync.WaitGroup
-	for _, kind := range []setstore.Kind{setstore.Render, setstore.Plan} { // a lost render or plan is recomputed, and the approval still applies
+	for _, kind := range []storage.Kind{storage.KindRender, storage.KindPlan} { // a lost render or plan is recomputed, and the approval still applies
 		r := racer{w, nil, w.create(configMapManifest("shop", "blue"), func(o *addons.Addon) { o.Spec.ManualSync = true })}
 		group.Go(func() {
 			pending := r.await(r.o, "a plan is pending", awaitingApproval)
@@ -214,7 +214,7 @@ func TestSoakLostRenderAndPlanAreRecomputed(t *testing.T) {
 	o := w.create(configMapManifest("shop", "blue") + job("bye", "pre-delete"))
 	group.Go(func() {
 		w.await(o, "it is Synced", synced)
-		w.deleteSets(o, setstore.Render)
+		w.deleteSets(o, storage.KindRender)
 		w.patchAndReconcile(o, notePatch)
 		w.uninstall(o)
 		w.completeJob(o, "bye") // the new render has restored the hook
@@ -282,7 +282,7 @@ func failed(o *addons.Addon) bool {
 }
 
 // deleteSets deletes the Secrets that store an add-on's sets of one kind, and returns them.
-func (w *addonWorld) deleteSets(o *addons.Addon, kind setstore.Kind) []corev1.Secret {
+func (w *addonWorld) deleteSets(o *addons.Addon, kind storage.Kind) []corev1.Secret {
 	w.t.Helper()
 	var stored corev1.SecretList
 	w.must(w.live.List(w.t.Context(), &stored, client.InNamespace(w.system),

@@ -31,7 +31,6 @@ import (
 	"example.com/fairlead/internal/addons/preview/previewtest"
 	"example.com/fairlead/internal/addons/source"
 	"example.com/fairlead/internal/addons/storage"
-	"example.com/fairlead/internal/addons/storage/setstore"
 	"example.com/fairlead/internal/pkg/testutil/eventually"
 	"example.com/fairlead/starter"
 	"example.com/fairlead/temporal/wire"
@@ -62,13 +61,13 @@ func newAddonWorld(t *testing.T, edits ...func(*temporalclient.Options)) *addonW
 	w.signaller = &starter.Signaller{Temporal: w.temporal}
 	w.system = localtest.Namespace(t, w.live, "system")
 	w.live = ownAddons{w.live, w.labels()}
-	sets, err := setstore.Open(t.Context(), setstore.Options{Client: w.live, Namespace: w.system, Clock: clock.RealClock{}, Random: rand.Reader})
+	sets, err := storage.OpenBlobs(t.Context(), storage.BlobOptions{Client: w.live, Namespace: w.system, Clock: clock.RealClock{}, Random: rand.Reader})
 	w.must(err)
 	watched := rest.CopyConfig(config)
 	watched.Wrap(func(next http.RoundTripper) http.RoundTripper { return &hookedTransport{next, w} })
 	target, err := cluster.Open(watched, "")
 	w.must(err)
-	store := kept.Store{Store: sets}
+	store := storage.Store{Blobs: sets}
 	neighbours := &preview.Directory{Live: w.live, Cache: w.live, Store: store, Sources: w.source}
 	looker := &preview.Previewer{Sources: w.source, Cluster: target, Store: store, Neighbours: neighbours, Now: time.Now}
 	w.options = worker.AddonOptions{
@@ -258,7 +257,7 @@ func (s *fakeSources) get(name string) (text, commit string) {
 
 func (*fakeSources) Secrets(context.Context, *addons.Addon) ([][]byte, error) { return nil, nil }
 
-func (s *fakeSources) Render(_ context.Context, o *addons.Addon, known ...kept.Render) (source.Rendered, error) {
+func (s *fakeSources) Render(_ context.Context, o *addons.Addon, known ...storage.Render) (source.Rendered, error) {
 	text, commit := s.get(o.Name)
 	text = strings.ReplaceAll(text, "NS", o.Spec.Namespace)
 	sum := sha256.Sum256([]byte(text))

@@ -34,7 +34,7 @@ type Activities struct {
 	// Look renders and plans add-ons. It reads the cluster as the add-on service account.
 	Look *preview.Previewer
 	// Store holds the renders, plans and inventories.
-	Store kept.Store
+	Store storage.Store
 	// System is the namespace that Fairlead runs in.
 	System string
 	// Workflows signals the workflows of other add-ons, for example one that is waiting to take over objects from

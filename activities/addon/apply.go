@@ -23,7 +23,6 @@ import (
 	"example.com/fairlead/internal/addons/preview"
 	"example.com/fairlead/internal/addons/source"
 	"example.com/fairlead/internal/addons/storage"
-	"example.com/fairlead/internal/addons/storage/setstore"
 	"example.com/fairlead/temporal/outcome"
 	"example.com/fairlead/temporal/wire"
 )
@@ -108,8 +107,8 @@ func (a *Activities) prune(ctx context.Context, applier *apply.Applier, p *loade
 	approved := plan.SelectObjects(&p.Plan.Plan, func(item plan.Item) bool { return item.Action == plan.Prune && p.request.Prune })
 
 	if sets := p.addon.Status.Sets; len(approved) > 0 && sets != nil && p.addon.Status.Sync.Lifecycle != wire.LifecyclePrune {
-		previous, err := a.Store.Render(ctx, p.addon.Name, setstore.Digest(sets.Render))
-		if err != nil && !setstore.IsLost(err) {
+		previous, err := a.Store.Render(ctx, p.addon.Name, storage.Digest(sets.Render))
+		if err != nil && !storage.IsLost(err) {
 			return err
 		}
 		preview.Retire(&p.Plan.Plan, previous.Set)
@@ -134,10 +133,10 @@ func (a *Activities) pods() plan.PodReader {
 
 // loadedPlan is a stored plan together with the inputs needed to apply it.
 type loadedPlan struct {
-	kept.Plan
+	storage.Plan
 
 	addon   *addons.Addon
-	render  kept.Render
+	render  storage.Render
 	request plan.Request
 	secrets mask.Mask
 	// refused lists the objects that skipFailed has taken out of the plan.
@@ -153,7 +152,7 @@ func (a *Activities) loadPlan(ctx context.Context, in wire.AddonApplyInput) (*lo
 		return nil, err
 	}
 	p := &loadedPlan{addon: o}
-	if p.Plan, err = a.Store.Plan(ctx, o.Name, setstore.Digest(in.Plan)); err != nil {
+	if p.Plan, err = a.Store.Plan(ctx, o.Name, storage.Digest(in.Plan)); err != nil {
 		return nil, classifyLost(err)
 	}
 	if err := checkCurrentPlan(o, p.Hash); err != nil {
@@ -194,7 +193,7 @@ func checkCurrentPlan(o *addons.Addon, hash string) error {
 // classifyLost marks the error for a missing plan or render as outcome.ErrLost, so that the workflow plans
 // again.
 func classifyLost(err error) error {
-	if setstore.IsLost(err) {
+	if storage.IsLost(err) {
 		return fmt.Errorf("%w: %w", outcome.ErrLost, err)
 	}
 	return err
@@ -281,7 +280,7 @@ func (a *Activities) finishApply(ctx context.Context, p *loadedPlan, done []appl
 
 // needingHealthCheck returns the inventory without the objects that are known to be healthy: those that the
 // plan has just created and whose kind has no status.
-func (p *loadedPlan) needingHealthCheck(inventory kept.Inventory) kept.Inventory {
+func (p *loadedPlan) needingHealthCheck(inventory storage.Inventory) storage.Inventory {
 	healthy := map[manifest.ID]bool{}
 	for _, i := range p.Items {
 		healthy[i.ID] = i.Action == plan.Create && health.Static(i.ID.GroupKind) && len(p.addon.Spec.HealthChecks) == 0

@@ -11,7 +11,6 @@ import (
 	"example.com/fairlead/internal/addons/mask"
 	"example.com/fairlead/internal/addons/preview"
 	"example.com/fairlead/internal/addons/storage"
-	"example.com/fairlead/internal/addons/storage/setstore"
 	"example.com/fairlead/temporal/wire"
 )
 
@@ -29,7 +28,7 @@ func (a *Activities) AwaitHealth(ctx context.Context, in wire.AddonSettleInput) 
 
 	ctx = account.With(ctx, o)
 
-	inventory, err := a.Look.Inventory(ctx, o.Name, setstore.Digest(in.Inventory))
+	inventory, err := a.Look.Inventory(ctx, o.Name, storage.Digest(in.Inventory))
 	if err != nil {
 		return wire.AddonHealth{}, classify(err)
 	}
@@ -44,7 +43,7 @@ func (a *Activities) AwaitHealth(ctx context.Context, in wire.AddonSettleInput) 
 // reports the error.
 //
 // It reads nothing if the watches show no change since the last check. A later poll sees what they have missed.
-func (a *Activities) hasHealthStatus(ctx context.Context, o *addons.Addon, inventory kept.Inventory, published wire.AddonHealth) bool {
+func (a *Activities) hasHealthStatus(ctx context.Context, o *addons.Addon, inventory storage.Inventory, published wire.AddonHealth) bool {
 	key := healthKeyOf(o, inventory, published, a.Drift.version)
 	if a.Drift.remembersHealth(key) {
 		return true
@@ -64,7 +63,7 @@ func (a *Activities) hasHealthStatus(ctx context.Context, o *addons.Addon, inven
 // Masking requires reading the add-on's secrets. To save those requests, healthChange first compares the unmasked
 // health and stops if that shows no change.
 func (a *Activities) healthChange(
-	ctx context.Context, o *addons.Addon, inventory kept.Inventory, published wire.AddonHealth, withMessage bool,
+	ctx context.Context, o *addons.Addon, inventory storage.Inventory, published wire.AddonHealth, withMessage bool,
 ) (now wire.AddonHealth, changed bool, err error) {
 	differs := func(now wire.AddonHealth) bool {
 		return now.Status != published.Status || now.Advisory != published.Advisory || now.Pods != published.Pods || withMessage && now.Message != published.Message
@@ -92,7 +91,7 @@ func (a *Activities) secretsOf(ctx context.Context, o *addons.Addon) (mask.Mask,
 	if err != nil || o.Status.Sets == nil || o.Status.Sets.Render == "" {
 		return preview.Mask(manifest.Set{}, values), err
 	}
-	applied, err := a.Store.Render(ctx, o.Name, setstore.Digest(o.Status.Sets.Render))
+	applied, err := a.Store.Render(ctx, o.Name, storage.Digest(o.Status.Sets.Render))
 	return preview.Mask(applied.Set, values), classifyLost(err)
 }
 

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/addons/storage/setstore"
+	"example.com/fairlead/internal/addons/storage"
 	"example.com/fairlead/temporal/wire"
 )
 
@@ -20,7 +20,7 @@ stringData: {password: ` + canary + `}
 func TestSecretsAppearOnlyInTheRender(t *testing.T) {
 	w := newWorld(t, addons.AddonSpec{Prune: true}, secret, configMap("a", "blue-"+canary))
 	p := w.preview()
-	stored, err := w.Store.Plan(t.Context(), w.ref.Name, setstore.Digest(p.Plan))
+	stored, err := w.Store.Plan(t.Context(), w.ref.Name, storage.Digest(p.Plan))
 	w.must(err)
 	w.assertNoSecret(stored)
 	w.syncOnce()

@@ -10,7 +10,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/addons/storage/setstore"
+	"example.com/fairlead/internal/addons/storage"
 	"example.com/fairlead/temporal/wire"
 )
 
@@ -37,7 +37,7 @@ func (a *Activities) composeStatus(ctx context.Context, old *addons.AddonStatus,
 		return s, nil, fmt.Errorf("read the sets of Addon %s: %w", in.Addon, err)
 	}
 	for _, r := range s.Releases {
-		l.needed = append(l.needed, setstore.Digest(r.Render))
+		l.needed = append(l.needed, storage.Digest(r.Render))
 	}
 	l.needed = append(l.needed, a.pinnedSets(ctx, in.Addon.Name, &s)...)
 	s.Fit()
@@ -46,14 +46,14 @@ func (a *Activities) composeStatus(ctx context.Context, old *addons.AddonStatus,
 }
 
 // pinnedSets returns the sets that the unfinished sync needs, if status.sets has another plan.
-func (a *Activities) pinnedSets(ctx context.Context, name string, s *addons.AddonStatus) []setstore.Digest {
+func (a *Activities) pinnedSets(ctx context.Context, name string, s *addons.AddonStatus) []storage.Digest {
 	if s.Sync == nil || s.Sets == nil || s.Sync.Plan == s.Sets.Plan {
 		return nil
 	}
 
-	pinned, _ := a.Store.Plan(ctx, name, setstore.Digest(s.Sync.Plan)) // a lost plan is computed again
+	pinned, _ := a.Store.Plan(ctx, name, storage.Digest(s.Sync.Plan)) // a lost plan is computed again
 
-	return []setstore.Digest{setstore.Digest(s.Sync.Plan), setstore.Digest(s.Sync.Render), pinned.Previous}
+	return []storage.Digest{storage.Digest(s.Sync.Plan), storage.Digest(s.Sync.Render), pinned.Previous}
 }
 
 // setReady sets the Ready condition, which is true if the add-on is Synced and Healthy, and no tests are pending.

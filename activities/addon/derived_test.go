@@ -32,7 +32,6 @@ import (
 	"example.com/fairlead/internal/addons/sops/sopstest"
 	"example.com/fairlead/internal/addons/source"
 	"example.com/fairlead/internal/addons/storage"
-	"example.com/fairlead/internal/addons/storage/setstore"
 	"example.com/fairlead/temporal/wire"
 )
 
@@ -78,7 +77,7 @@ func checkDerivedValues(t *testing.T, seed uint64, changes int) {
 	w.Look.Sources = sources
 	w.pages = inspect.Options{
 		Addons: w.admin, Cluster: w.admin, Mapper: w.Look.Cluster.Mapper, Values: sources.Secrets,
-		OpenStore: func(context.Context) (kept.Store, error) { return w.Store, nil },
+		OpenStore: func(context.Context) (storage.Store, error) { return w.Store, nil },
 	}
 	w.git("init", "--quiet", "--initial-branch=main")
 	w.must(w.admin.Create(t.Context(), w.secret("")))
@@ -218,7 +217,7 @@ func (w *leakWorld) sync(n int) (applied bool) {
 		return false
 	}
 	readable := fmt.Sprint("Plain: visible-", n)
-	stored, err := w.Store.Plan(ctx, w.ref.Name, setstore.Digest(p.Plan))
+	stored, err := w.Store.Plan(ctx, w.ref.Name, storage.Digest(p.Plan))
 	w.must(err)
 	for i := range stored.Items {
 		stored.Items[i].Drops = "" // field names for the apply, which the API does not serve

@@ -26,7 +26,7 @@ import (
 	"example.com/fairlead/internal/addons/manifest"
 	"example.com/fairlead/internal/addons/plan"
 	"example.com/fairlead/internal/addons/preview"
-	"example.com/fairlead/internal/addons/storage/setstore"
+	"example.com/fairlead/internal/addons/storage"
 	"example.com/fairlead/temporal/wire"
 )
 
@@ -153,10 +153,10 @@ func (w *DriftWatcher) inventory(ctx context.Context, a *addons.Addon, cached ca
 	if !preview.IsSettled(a) || a.Status.Sets.Inventory == cached.digest {
 		return cached
 	}
-	owned, err := w.Look.Store.Inventory(ctx, a.Name, setstore.Digest(a.Status.Sets.Inventory))
+	owned, err := w.Look.Store.Inventory(ctx, a.Name, storage.Digest(a.Status.Sets.Inventory))
 	// A lost (missing or damaged) inventory is cached as empty below, so that it is not read again. After any other
 	// error, the old entry is retained and the next poll retries.
-	if err != nil && !setstore.IsLost(err) {
+	if err != nil && !storage.IsLost(err) {
 		return cached
 	}
 	out := cachedInventory{a.Status.Sets.Inventory, map[schema.GroupKind][]string{}}

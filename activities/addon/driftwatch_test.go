@@ -61,13 +61,13 @@ type lookupSource struct {
 	rotated atomic.Bool
 }
 
-func (s *lookupSource) Render(ctx context.Context, a *addons.Addon, known ...kept.Render) (source.Rendered, error) {
+func (s *lookupSource) Render(ctx context.Context, a *addons.Addon, known ...storage.Render) (source.Rendered, error) {
 	out, err := s.fakeSource.Render(ctx, a, known...)
 	out.Answers = []render.Answer{{Question: render.Question{APIVersion: "v1", Kind: "ConfigMap"}}}
 	return out, err
 }
 
-func (s *lookupSource) Follow(_ context.Context, _ *addons.Addon, k kept.Render, changed []manifest.ID) (kept.Render, bool, error) {
+func (s *lookupSource) Follow(_ context.Context, _ *addons.Addon, k storage.Render, changed []manifest.ID) (storage.Render, bool, error) {
 	return k, len(changed) > 0 && s.rotated.Load(), nil
 }
 

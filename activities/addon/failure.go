@@ -17,7 +17,7 @@ import (
 	"example.com/fairlead/internal/addons/mask"
 	"example.com/fairlead/internal/addons/plan"
 	"example.com/fairlead/internal/addons/preview"
-	"example.com/fairlead/internal/addons/storage/setstore"
+	"example.com/fairlead/internal/addons/storage"
 	"example.com/fairlead/internal/pkg/fetch"
 	"example.com/fairlead/internal/pkg/text"
 	"example.com/fairlead/temporal/outcome"
@@ -42,7 +42,7 @@ func (p permanent) Unwrap() error        { return p.error }
 func classify(err error) error {
 	var objectErrs plan.Errors
 	isPermanent := errors.Is(err, plan.ErrEmpty) || errors.Is(err, preview.ErrNoInventory) ||
-		errors.Is(err, preview.ErrTooManyHooks) || errors.Is(err, setstore.ErrTooLarge) || errors.Is(err, fetch.ErrPermanent) ||
+		errors.Is(err, preview.ErrTooManyHooks) || errors.Is(err, storage.ErrTooLarge) || errors.Is(err, fetch.ErrPermanent) ||
 		errors.As(err, &objectErrs) && !allTransient(objectErrs)
 	if err = safeError(mask.Mask{}, err); isPermanent {
 		return permanent{err}

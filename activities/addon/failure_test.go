@@ -18,7 +18,7 @@ import (
 	"example.com/fairlead/internal/addons/manifest"
 	"example.com/fairlead/internal/addons/mask"
 	"example.com/fairlead/internal/addons/plan"
-	"example.com/fairlead/internal/addons/storage/setstore"
+	"example.com/fairlead/internal/addons/storage"
 	"example.com/fairlead/internal/pkg/fetch"
 	"example.com/fairlead/temporal/outcome"
 )
@@ -111,7 +111,7 @@ func TestClassify(t *testing.T) {
 		"a permanent source error": {fmt.Errorf("chart: %w", fetch.ErrPermanent), true},
 		"a temporary source error": {fmt.Errorf("chart: %w", fetch.ErrTemporary), false},
 		"an empty source":          {plan.ErrEmpty, true},
-		"a set too large":          {fmt.Errorf("store the render: %w", setstore.ErrTooLarge), true},
+		"a set too large":          {fmt.Errorf("store the render: %w", storage.ErrTooLarge), true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			got := classify(c.err)

@@ -22,7 +22,7 @@ import (
 	"example.com/fairlead/internal/addons/manifest"
 	"example.com/fairlead/internal/addons/render/rendertest"
 	"example.com/fairlead/internal/addons/source"
-	"example.com/fairlead/internal/addons/storage/setstore"
+	"example.com/fairlead/internal/addons/storage"
 	"example.com/fairlead/temporal/wire"
 )
 
@@ -334,7 +334,7 @@ func (w *world) wantHooks(p wire.AddonPreview, want string) {
 		w.t.Fatalf("%s runs %q of %d hooks, want an install that runs %q", p.Lifecycle, got, len(p.Hooks), want)
 	}
 
-	plan, err := w.Store.Plan(w.t.Context(), w.ref.Name, setstore.Digest(p.Plan))
+	plan, err := w.Store.Plan(w.t.Context(), w.ref.Name, storage.Digest(p.Plan))
 	if err != nil || len(plan.Hooks) != len(runs) {
 		w.t.Errorf("the plan lists %+v (%v), want only %q", plan.Hooks, err, want)
 	}
@@ -356,7 +356,7 @@ func (w *world) password(p wire.AddonPreview) string {
 func (w *world) secretValue(p wire.AddonPreview, name, key string) string {
 	w.t.Helper()
 
-	r, err := w.Store.Render(w.t.Context(), w.ref.Name, setstore.Digest(p.Render))
+	r, err := w.Store.Render(w.t.Context(), w.ref.Name, storage.Digest(p.Render))
 	w.must(err)
 
 	objects := r.Set.Objects

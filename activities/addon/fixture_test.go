@@ -23,7 +23,6 @@ import (
 	"example.com/fairlead/internal/addons/plan"
 	"example.com/fairlead/internal/addons/preview"
 	"example.com/fairlead/internal/addons/storage"
-	"example.com/fairlead/internal/addons/storage/setstore"
 	"example.com/fairlead/temporal/wire"
 )
 
@@ -44,11 +43,11 @@ func newAddonFixture(t *testing.T) *addonFixture {
 	c := localtest.Client(t, config)
 	now := clocktesting.NewFakePassiveClock(time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC))
 	system := localtest.Namespace(t, c, "office")
-	sets, err := setstore.Open(t.Context(), setstore.Options{Client: c, Namespace: system, Clock: now, Random: rand.Reader})
+	sets, err := storage.OpenBlobs(t.Context(), storage.BlobOptions{Client: c, Namespace: system, Clock: now, Random: rand.Reader})
 	if err != nil {
 		t.Fatal(err)
 	}
-	store := kept.Store{Store: sets}
+	store := storage.Store{Blobs: sets}
 	return &addonFixture{
 		Activities: &addon.Activities{
 			Client: c, Store: store, System: system, Workflows: &fakeWorkflows{}, Log: localtest.Quiet(), Now: now.Now,
@@ -117,7 +116,7 @@ func (o *addonFixture) publish(in wire.AddonPublishInput) {
 // putRender stores a render with the given YAML objects and one Job for each hook, and returns its digest.
 func (o *addonFixture) putRender(ref wire.AddonRef, objects string, hooks map[string]manifest.Event) string {
 	o.Helper()
-	r := kept.Render{Revision: "demo-1.0.0", Content: "content"}
+	r := storage.Render{Revision: "demo-1.0.0", Content: "content"}
 	var err error
 	if objects != "" {
 		r.Set.Objects, err = manifest.Parse("demo/templates/all.yaml", []byte(objects))
@@ -140,7 +139,7 @@ func (o *addonFixture) putRender(ref wire.AddonRef, objects string, hooks map[st
 // putInventory stores an inventory of count ConfigMaps with long names, and returns its digest.
 func (o *addonFixture) putInventory(ref wire.AddonRef, count int) string {
 	o.Helper()
-	var all kept.Inventory
+	var all storage.Inventory
 	for i := range count {
 		owned := plan.Owned{UID: "u"}
 		owned.ID.Kind, owned.ID.Namespace = "ConfigMap", "default"
@@ -155,13 +154,13 @@ func (o *addonFixture) putInventory(ref wire.AddonRef, count int) string {
 // putPlan stores a plan and returns its digest.
 func (o *addonFixture) putPlan(ref wire.AddonRef, render string, items ...plan.Item) string {
 	o.Helper()
-	p := kept.Plan{Plan: plan.Plan{Hash: "plan", Items: items}, Render: setstore.Digest(render)}
+	p := storage.Plan{Plan: plan.Plan{Hash: "plan", Items: items}, Render: storage.Digest(render)}
 	d, err := o.Store.PutPlan(o.Context(), ref.Name, p)
 	o.must(err)
 	return string(d)
 }
 
-// loseSet deletes the first chunk of a set, so that reading the set fails with setstore.ErrNotFound.
+// loseSet deletes the first chunk of a set, so that reading the set fails with storage.ErrNotFound.
 func (o *addonFixture) loseSet(digest string) {
 	o.Helper()
 	first := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: o.System, Name: "addon-set-" + digest + "-0"}}

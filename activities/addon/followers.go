@@ -6,7 +6,7 @@ import (
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/promotion/follow"
-	"example.com/fairlead/internal/addons/storage/setstore"
+	"example.com/fairlead/internal/addons/storage"
 )
 
 // recordForFollowers adds to a new status what the clusters that follow this one judge a change by. previewed is the
@@ -37,7 +37,7 @@ func (a *Activities) addRendered(ctx context.Context, o *addons.Addon) error {
 	case o.Status.Phase == addons.PhaseSynced:
 		previewed = sets.Render
 	case sets.Plan != "":
-		plan, _ := a.Store.Plan(ctx, o.Name, setstore.Digest(sets.Plan)) // without it, the next status adds the pending render
+		plan, _ := a.Store.Plan(ctx, o.Name, storage.Digest(sets.Plan)) // without it, the next status adds the pending render
 		previewed = string(plan.Render)
 	}
 	status := o.Status.DeepCopy()

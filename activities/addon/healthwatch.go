@@ -20,7 +20,6 @@ import (
 	"example.com/fairlead/internal/addons/plan"
 	"example.com/fairlead/internal/addons/preview"
 	"example.com/fairlead/internal/addons/storage"
-	"example.com/fairlead/internal/addons/storage/setstore"
 	"example.com/fairlead/temporal/wire"
 )
 
@@ -47,7 +46,7 @@ type healthPoll struct {
 	started, due time.Time
 	// changed is when the watches last reported a change of a Progressing add-on, or zero.
 	changed   time.Time
-	inventory kept.Inventory
+	inventory storage.Inventory
 	// checked holds the versions that the watches had before the last check. It is zero if they lacked one, or the
 	// check failed.
 	checked healthKey
@@ -176,7 +175,7 @@ func healthPeriodOf(o *addons.Addon) healthPeriod {
 	return period
 }
 
-func (a *Activities) watchedHealthKey(o *addons.Addon, inventory kept.Inventory) healthKey {
+func (a *Activities) watchedHealthKey(o *addons.Addon, inventory storage.Inventory) healthKey {
 	return healthKeyOf(o, inventory, healthOf(*o.Status.Health), a.Drift.version)
 }
 
@@ -216,7 +215,7 @@ func (a *Activities) checkHealth(ctx context.Context, o *addons.Addon, p *health
 
 func (a *Activities) loadInventory(ctx context.Context, o *addons.Addon, p *healthPoll) (err error) {
 	if p.inventory == nil {
-		p.inventory, err = a.Look.Inventory(ctx, o.Name, setstore.Digest(o.Status.Sets.Inventory))
+		p.inventory, err = a.Look.Inventory(ctx, o.Name, storage.Digest(o.Status.Sets.Inventory))
 	}
 
 	return err

@@ -76,7 +76,7 @@ func (a *Activities) checkHealthy(ctx context.Context, o *addons.Addon, p *healt
 
 // takeDueObjects returns the objects that are due, and records them as checked. The caller reads them afterwards, so a
 // change during the check makes the object due again.
-func (a *Activities) takeDueObjects(p *healthPoll) (due kept.Inventory) {
+func (a *Activities) takeDueObjects(p *healthPoll) (due storage.Inventory) {
 	if p.objects == nil {
 		p.objects = map[manifest.ID]objectCheck{}
 	}

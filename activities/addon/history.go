@@ -14,7 +14,7 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/account"
 	"example.com/fairlead/internal/addons/manifest"
-	"example.com/fairlead/internal/addons/storage/setstore"
+	"example.com/fairlead/internal/addons/storage"
 	"example.com/fairlead/temporal/wire"
 )
 
@@ -50,8 +50,8 @@ func hasInventory(s *addons.AddonStatus) bool { return s.Sets != nil && s.Sets.I
 // objects exists, and Helm has not taken the release over. Namespaces and CRDs are not checked. If the inventory
 // contains nothing else, the release is assumed to be installed.
 func (a *Activities) stillInstalled(ctx context.Context, o *addons.Addon, s *addons.AddonStatus) (bool, error) {
-	inventory, err := a.Store.Inventory(ctx, o.Name, setstore.Digest(s.Sets.Inventory))
-	if setstore.IsLost(err) {
+	inventory, err := a.Store.Inventory(ctx, o.Name, storage.Digest(s.Sets.Inventory))
+	if storage.IsLost(err) {
 		// The stored inventory is missing or damaged, perhaps because a backup is still being restored. Resume
 		// the history anyway; the Addon's status will report what is missing.
 		return true, nil

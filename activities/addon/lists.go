@@ -9,7 +9,6 @@ import (
 	"example.com/fairlead/internal/addons/manifest"
 	"example.com/fairlead/internal/addons/plan"
 	"example.com/fairlead/internal/addons/storage"
-	"example.com/fairlead/internal/addons/storage/setstore"
 	"example.com/fairlead/temporal/wire"
 )
 
@@ -17,25 +16,25 @@ import (
 // stored render, plan and inventory. Each of those three is called a set. The workflow carries only the digest of
 // each set, so statusLists reads the content from the set store.
 type statusLists struct {
-	store kept.Store
+	store storage.Store
 	addon string
 	old   *addons.AddonStatus
 	// versions holds each object's API version, which an inventory does not record.
 	versions map[manifest.ID]string
 	// needed are the sets that the new status refers to. They must not be evicted from the set store.
-	needed []setstore.Digest
+	needed []storage.Digest
 	// warnings are the Events for Secrets that the plan regenerates. There are none if the old status had the
 	// same plan.
 	warnings []events.Event
 	// lastRender caches the render with the digest lastDigest.
-	lastRender kept.Render
-	lastDigest setstore.Digest
+	lastRender storage.Render
+	lastDigest storage.Digest
 }
 
 // fill fills in the lists of s. It reuses the old status's objects and plan items if the digests are unchanged and
 // the old status reports no missing set.
 func (l *statusLists) fill(ctx context.Context, s *addons.AddonStatus, in wire.AddonPublishInput) error {
-	if err := l.fillHooks(ctx, s, setstore.Digest(in.Render)); err != nil {
+	if err := l.fillHooks(ctx, s, storage.Digest(in.Render)); err != nil {
 		return err
 	}
 
@@ -54,21 +53,21 @@ func (l *statusLists) fill(ctx context.Context, s *addons.AddonStatus, in wire.A
 		return nil
 	}
 	for _, d := range []string{digests.Plan, digests.Render, digests.Inventory, in.Render} {
-		l.needed = append(l.needed, setstore.Digest(d))
+		l.needed = append(l.needed, storage.Digest(d))
 	}
 	l.versions = map[manifest.ID]string{}
 	for _, o := range l.old.Objects {
 		l.versions[idOf(o)] = o.Version
 	}
-	if err := l.fillPlan(ctx, s, setstore.Digest(digests.Plan)); err != nil {
+	if err := l.fillPlan(ctx, s, storage.Digest(digests.Plan)); err != nil {
 		return err
 	}
 	if digests.Plan == "" && digests.Render != "" {
-		if err := l.loadVersions(ctx, setstore.Digest(digests.Render)); err != nil {
+		if err := l.loadVersions(ctx, storage.Digest(digests.Render)); err != nil {
 			return err
 		}
 	}
-	return l.fillObjects(ctx, s, setstore.Digest(digests.Inventory))
+	return l.fillObjects(ctx, s, storage.Digest(digests.Inventory))
 }
 
 // reuseOld copies the lists from the old status.
@@ -85,14 +84,14 @@ func (l *statusLists) reuseOld(s *addons.AddonStatus) {
 }
 
 // fillHooks lists the hooks of render d. If d is empty or not in the store, the old list is retained.
-func (l *statusLists) fillHooks(ctx context.Context, s *addons.AddonStatus, d setstore.Digest) error {
+func (l *statusLists) fillHooks(ctx context.Context, s *addons.AddonStatus, d storage.Digest) error {
 	s.Hooks = l.old.Hooks
 	if d == "" {
 		return nil
 	}
 	r, err := l.render(ctx, d)
 	switch {
-	case setstore.IsLost(err): // the old list still applies
+	case storage.IsLost(err): // the old list still applies
 		return nil
 	case err != nil:
 		return err
@@ -109,7 +108,7 @@ func (l *statusLists) fillHooks(ctx context.Context, s *addons.AddonStatus, d se
 }
 
 // render reads a stored render, unless the previous call read the same one.
-func (l *statusLists) render(ctx context.Context, d setstore.Digest) (kept.Render, error) {
+func (l *statusLists) render(ctx context.Context, d storage.Digest) (storage.Render, error) {
 	if d != l.lastDigest {
 		r, err := l.store.Render(ctx, l.addon, d)
 		if err != nil {
@@ -121,7 +120,7 @@ func (l *statusLists) render(ctx context.Context, d setstore.Digest) (kept.Rende
 }
 
 // fillPlan lists the changes of plan d, with their diffs.
-func (l *statusLists) fillPlan(ctx context.Context, s *addons.AddonStatus, d setstore.Digest) error {
+func (l *statusLists) fillPlan(ctx context.Context, s *addons.AddonStatus, d storage.Digest) error {
 	if s.Plan != nil {
 		s.Preview = newPreview(s.Plan)
 	}
@@ -130,8 +129,8 @@ func (l *statusLists) fillPlan(ctx context.Context, s *addons.AddonStatus, d set
 	}
 	p, err := l.store.Plan(ctx, l.addon, d)
 	switch {
-	case setstore.IsLost(err):
-		s.MissingSets = append(s.MissingSets, string(setstore.Plan))
+	case storage.IsLost(err):
+		s.MissingSets = append(s.MissingSets, string(storage.KindPlan))
 		return nil
 	case err != nil:
 		return err
@@ -161,10 +160,10 @@ func newPreview(p *addons.Plan) *addons.Preview {
 }
 
 // loadVersions records the API versions of the objects in the applied render.
-func (l *statusLists) loadVersions(ctx context.Context, d setstore.Digest) error {
+func (l *statusLists) loadVersions(ctx context.Context, d storage.Digest) error {
 	r, err := l.render(ctx, d)
 	switch {
-	case setstore.IsLost(err): // the versions from the old status still apply
+	case storage.IsLost(err): // the versions from the old status still apply
 		return nil
 	case err != nil:
 		return err
@@ -176,11 +175,11 @@ func (l *statusLists) loadVersions(ctx context.Context, d setstore.Digest) error
 }
 
 // fillObjects lists the objects of inventory d.
-func (l *statusLists) fillObjects(ctx context.Context, s *addons.AddonStatus, d setstore.Digest) error {
+func (l *statusLists) fillObjects(ctx context.Context, s *addons.AddonStatus, d storage.Digest) error {
 	inventory, err := l.store.Inventory(ctx, l.addon, d)
 	switch {
-	case setstore.IsLost(err):
-		s.MissingSets = append(s.MissingSets, string(setstore.Inventory))
+	case storage.IsLost(err):
+		s.MissingSets = append(s.MissingSets, string(storage.KindInventory))
 		return nil
 	case err != nil:
 		return err

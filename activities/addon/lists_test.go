@@ -12,7 +12,6 @@ import (
 	"example.com/fairlead/internal/addons/manifest"
 	"example.com/fairlead/internal/addons/plan"
 	"example.com/fairlead/internal/addons/storage"
-	"example.com/fairlead/internal/addons/storage/setstore"
 	"example.com/fairlead/temporal/wire"
 )
 
@@ -116,7 +115,7 @@ func TestStatusListsTheObjects(t *testing.T) {
 	render := o.putRender(ref, "apiVersion: apps/v1\nkind: Deployment\nmetadata: {name: web, namespace: default}\n", nil)
 	var one plan.Owned
 	one.ID = item(plan.Create, "web", "", "").ID
-	d, err := o.Store.PutInventory(t.Context(), ref.Name, kept.Inventory{one})
+	d, err := o.Store.PutInventory(t.Context(), ref.Name, storage.Inventory{one})
 	o.must(err)
 	publish := func(sequence int64, inventory string) addons.AddonStatus {
 		t.Helper()
@@ -176,7 +175,7 @@ func TestPublishEvictsOldSetsWhenSetsChange(t *testing.T) {
 	o.now.SetTime(o.Now().Add(time.Hour))
 	left := func() (left int) {
 		for _, d := range old {
-			if _, err := o.Store.Inventory(t.Context(), ref.Name, setstore.Digest(d)); err == nil {
+			if _, err := o.Store.Inventory(t.Context(), ref.Name, storage.Digest(d)); err == nil {
 				left++
 			}
 		}
@@ -191,14 +190,14 @@ func TestPublishEvictsOldSetsWhenSetsChange(t *testing.T) {
 		t.Errorf("%d old sets are left, want 6", got)
 	}
 	for _, render := range []string{applied, planned} {
-		if _, err := o.Store.Render(t.Context(), ref.Name, setstore.Digest(render)); err != nil {
+		if _, err := o.Store.Render(t.Context(), ref.Name, storage.Digest(render)); err != nil {
 			t.Error(err)
 		}
 	}
-	if _, err := o.Store.Plan(t.Context(), ref.Name, setstore.Digest(sets.Plan)); err != nil {
+	if _, err := o.Store.Plan(t.Context(), ref.Name, storage.Digest(sets.Plan)); err != nil {
 		t.Error(err)
 	}
-	if _, err := o.Store.Inventory(t.Context(), ref.Name, setstore.Digest(sets.Inventory)); err != nil {
+	if _, err := o.Store.Inventory(t.Context(), ref.Name, storage.Digest(sets.Inventory)); err != nil {
 		t.Error(err)
 	}
 }

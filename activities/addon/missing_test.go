@@ -98,7 +98,7 @@ type lateScope struct {
 	served bool
 }
 
-func (s *lateScope) Render(ctx context.Context, a *addons.Addon, known ...kept.Render) (source.Rendered, error) {
+func (s *lateScope) Render(ctx context.Context, a *addons.Addon, known ...storage.Render) (source.Rendered, error) {
 	r, err := s.Sources.Render(ctx, a, known...)
 	if !s.served {
 		r.Set.Objects[0].SetNamespace("")

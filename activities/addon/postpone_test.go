@@ -21,7 +21,7 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/deploy/local/localtest"
 	"example.com/fairlead/internal/addons/plan"
-	"example.com/fairlead/internal/addons/storage/setstore"
+	"example.com/fairlead/internal/addons/storage"
 	"example.com/fairlead/internal/pkg/testutil/eventually"
 	"example.com/fairlead/temporal/wire"
 )
@@ -143,7 +143,7 @@ func TestStoredPlanRetiresOnlyWhatItPruned(t *testing.T) {
 
 		w.source.manifests = []string{configMap("a", "blue")}
 		p := w.preview()
-		stored, err := w.Store.Plan(t.Context(), w.ref.Name, setstore.Digest(p.Plan))
+		stored, err := w.Store.Plan(t.Context(), w.ref.Name, storage.Digest(p.Plan))
 		w.must(err)
 
 		stored.Items[1].Action = plan.Keep

@@ -224,7 +224,7 @@ func (a *Activities) storeSets(ctx context.Context, o *addons.Addon, observed *p
 	if out.Plan != "" {
 		return nil
 	}
-	d, err := a.Store.PutPlan(ctx, name, kept.Plan{
+	d, err := a.Store.PutPlan(ctx, name, storage.Plan{
 		Plan: *observed.Plan, Render: observed.RenderDigest, Previous: observed.Previous, Made: observed.Made, HealthChecks: a.validHealthChecks(ctx, o),
 	})
 	out.Plan = string(d)

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/addons/storage/setstore"
+	"example.com/fairlead/internal/addons/storage"
 	"example.com/fairlead/temporal/wire"
 )
 
@@ -131,7 +131,7 @@ func TestFixOfAnInstallNeedsApprovalForNewValuesOnlyAfterTheWrites(t *testing.T)
 func (w *world) removeRecipes(p wire.AddonPreview) {
 	w.t.Helper()
 
-	r, err := w.Store.Render(w.t.Context(), w.ref.Name, setstore.Digest(p.Render))
+	r, err := w.Store.Render(w.t.Context(), w.ref.Name, storage.Digest(p.Render))
 	w.must(err)
 
 	r.Patterns = nil

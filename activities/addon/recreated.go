@@ -14,7 +14,6 @@ import (
 	"example.com/fairlead/internal/addons/manifest"
 	"example.com/fairlead/internal/addons/plan"
 	"example.com/fairlead/internal/addons/storage"
-	"example.com/fairlead/internal/addons/storage/setstore"
 )
 
 // listRecreated returns the next value of status.recreated for Addon o, whose status is about to refer to the given
@@ -28,12 +27,12 @@ func (a *Activities) listRecreated(ctx context.Context, o *addons.Addon, invento
 	if previous == inventory || !o.Status.Adopted || o.Status.ObservedInputs == "" {
 		return earlier, nil
 	}
-	before, err := a.Store.Inventory(ctx, o.Name, setstore.Digest(previous))
-	var after kept.Inventory
+	before, err := a.Store.Inventory(ctx, o.Name, storage.Digest(previous))
+	var after storage.Inventory
 	if err == nil {
-		after, err = a.Store.Inventory(ctx, o.Name, setstore.Digest(inventory))
+		after, err = a.Store.Inventory(ctx, o.Name, storage.Digest(inventory))
 	}
-	if err != nil && !setstore.IsLost(err) {
+	if err != nil && !storage.IsLost(err) {
 		return nil, fmt.Errorf("read an inventory of Addon %s: %w", o.Name, err)
 	}
 
@@ -57,7 +56,7 @@ func (a *Activities) listRecreated(ctx context.Context, o *addons.Addon, invento
 
 // recreated returns the objects that have a new UID, except those that the applied plan replaced, and Jobs that the
 // cluster deletes when they finish.
-func recreated(before, after kept.Inventory, applied *addons.Plan, at time.Time) (out []addons.RecreatedObject) {
+func recreated(before, after storage.Inventory, applied *addons.Plan, at time.Time) (out []addons.RecreatedObject) {
 	existed := map[manifest.ID]plan.Owned{}
 	for _, o := range before {
 		if !o.New && !o.Leftover && o.Content == "" {

@@ -12,7 +12,7 @@ import (
 	"example.com/fairlead/activities/events"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/account"
-	"example.com/fairlead/internal/addons/storage/setstore"
+	"example.com/fairlead/internal/addons/storage"
 	"example.com/fairlead/internal/pkg/kube"
 	"example.com/fairlead/internal/pkg/kube/unreadable"
 	"example.com/fairlead/temporal/outcome"
@@ -87,8 +87,8 @@ func (a *Activities) keepHistory(ctx context.Context, o *addons.Addon) error {
 	if !hasInventory(&o.Status) {
 		return a.dropOwn(ctx, o)
 	}
-	switch _, err := a.Store.Inventory(ctx, o.Name, setstore.Digest(o.Status.Sets.Inventory)); {
-	case setstore.IsLost(err):
+	switch _, err := a.Store.Inventory(ctx, o.Name, storage.Digest(o.Status.Sets.Inventory)); {
+	case storage.IsLost(err):
 		return a.Store.Drop(ctx, o.Name)
 	case err != nil:
 		return err

@@ -13,7 +13,7 @@ import (
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/manifest"
-	"example.com/fairlead/internal/addons/storage/setstore"
+	"example.com/fairlead/internal/addons/storage"
 	"example.com/fairlead/temporal/outcome"
 	"example.com/fairlead/temporal/wire"
 )
@@ -49,7 +49,7 @@ func TestRelease(t *testing.T) {
 	}
 	release := func(ref wire.AddonRef) error { return o.Release(t.Context(), wire.AddonReleaseInput{Addon: ref}) }
 	has := func(ref wire.AddonRef, render string) bool {
-		_, err := o.Store.Render(t.Context(), ref.Name, setstore.Digest(render))
+		_, err := o.Store.Render(t.Context(), ref.Name, storage.Digest(render))
 		return err == nil
 	}
 	gone := func(ref wire.AddonRef) bool {
@@ -123,7 +123,7 @@ func TestRelease(t *testing.T) {
 		}
 		var secrets corev1.SecretList
 		o.must(o.Client.List(t.Context(), &secrets, client.InNamespace(o.System)))
-		if len(secrets.Items) != 1 || secrets.Items[0].Name != setstore.KeySecret {
+		if len(secrets.Items) != 1 || secrets.Items[0].Name != storage.KeySecret {
 			t.Errorf("left: %d", len(secrets.Items))
 		}
 	})

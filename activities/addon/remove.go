@@ -19,7 +19,7 @@ import (
 	"example.com/fairlead/internal/addons/manifest"
 	"example.com/fairlead/internal/addons/mask"
 	"example.com/fairlead/internal/addons/plan"
-	"example.com/fairlead/internal/addons/storage/setstore"
+	"example.com/fairlead/internal/addons/storage"
 	"example.com/fairlead/internal/pkg/text"
 	"example.com/fairlead/temporal/outcome"
 	"example.com/fairlead/temporal/wire"
@@ -42,7 +42,7 @@ func (a *Activities) RemoveObjects(ctx context.Context, in wire.AddonRemoveInput
 		return wire.AddonRemoved{}, err
 	}
 	ctx = account.With(ctx, o)
-	inventory, err := a.Look.Inventory(ctx, o.Name, setstore.Digest(in.Inventory))
+	inventory, err := a.Look.Inventory(ctx, o.Name, storage.Digest(in.Inventory))
 	if err != nil {
 		return wire.AddonRemoved{}, classify(err)
 	}
@@ -152,14 +152,14 @@ func (a *Activities) startedHooks(ctx context.Context, o *addons.Addon) ([]manif
 	if o.Status.Sets == nil {
 		return nil, nil
 	}
-	p, err := a.Store.Plan(ctx, o.Name, setstore.Digest(o.Status.Sets.Plan))
-	if err != nil && !setstore.IsLost(err) {
+	p, err := a.Store.Plan(ctx, o.Name, storage.Digest(o.Status.Sets.Plan))
+	if err != nil && !storage.IsLost(err) {
 		return nil, err
 	}
 	var all []manifest.Hook
-	for _, d := range []setstore.Digest{setstore.Digest(o.Status.Sets.Render), p.Render} {
+	for _, d := range []storage.Digest{storage.Digest(o.Status.Sets.Render), p.Render} {
 		r, err := a.Store.Render(ctx, o.Name, d)
-		if err != nil && !setstore.IsLost(err) {
+		if err != nil && !storage.IsLost(err) {
 			return nil, err
 		}
 		all = append(all, r.Set.Hooks...)

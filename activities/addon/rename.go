@@ -17,7 +17,7 @@ import (
 	"example.com/fairlead/internal/addons/account"
 	"example.com/fairlead/internal/addons/manifest"
 	"example.com/fairlead/internal/addons/plan"
-	"example.com/fairlead/internal/addons/storage/setstore"
+	"example.com/fairlead/internal/addons/storage"
 	"example.com/fairlead/temporal/outcome"
 	"example.com/fairlead/temporal/wire"
 )
@@ -97,7 +97,7 @@ func (a *Activities) moveRelease(ctx context.Context, o *addons.Addon, former st
 // remains lost. It returns the objects and hooks that may have the former label.
 func (a *Activities) copySets(ctx context.Context, from, to string, s *addons.AddonStatus) (map[manifest.ID]bool, error) {
 	objects := map[manifest.ID]bool{}
-	inventory, err := a.Look.Inventory(ctx, from, setstore.Digest(s.Sets.Inventory))
+	inventory, err := a.Look.Inventory(ctx, from, storage.Digest(s.Sets.Inventory))
 	if err != nil {
 		return nil, err
 	}
@@ -116,8 +116,8 @@ func (a *Activities) copySets(ctx context.Context, from, to string, s *addons.Ad
 		renders = append(renders, &s.Releases[i].Render)
 	}
 	for _, stored := range renders {
-		render, err := a.Store.Render(ctx, from, setstore.Digest(*stored))
-		if setstore.IsLost(err) {
+		render, err := a.Store.Render(ctx, from, storage.Digest(*stored))
+		if storage.IsLost(err) {
 			continue
 		}
 		if err != nil {

@@ -13,7 +13,6 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/account"
 	"example.com/fairlead/internal/addons/storage"
-	"example.com/fairlead/internal/addons/storage/setstore"
 	"example.com/fairlead/internal/pkg/kube"
 	"example.com/fairlead/internal/pkg/kube/origin"
 	"example.com/fairlead/temporal/outcome"
@@ -54,7 +53,7 @@ func (a *Activities) addFinalizer(ctx context.Context, o *addons.Addon) error {
 
 // keyIsUnchanged reports whether the watch shows that the key's Secret still holds the key in use.
 func (a *Activities) keyIsUnchanged() bool {
-	version, _ := a.Values.version("secrets", setstore.KeySecret)
+	version, _ := a.Values.version("secrets", storage.KeySecret)
 	return version != "" && version == a.Store.KeyVersion()
 }
 
@@ -129,20 +128,20 @@ func (a *Activities) awaitRestore(ctx context.Context, o *addons.Addon, restored
 // missingPart describes the first missing part of a release: its stored inventory or render, or one of its objects
 // in the cluster. It returns "" if the release is complete.
 func (a *Activities) missingPart(ctx context.Context, addon string, sets *addons.Sets) (string, error) {
-	inventory, err := a.Store.Inventory(ctx, addon, setstore.Digest(sets.Inventory))
+	inventory, err := a.Store.Inventory(ctx, addon, storage.Digest(sets.Inventory))
 	if err == nil && sets.Render != "" {
-		_, err = a.Store.Render(ctx, addon, setstore.Digest(sets.Render))
+		_, err = a.Store.Render(ctx, addon, storage.Digest(sets.Render))
 	}
 	switch {
-	case setstore.IsLost(err):
-		return "its Secrets addon-set-… and their key; replace a generated " + setstore.KeySecret + " with `kubectl replace --force`", nil
+	case storage.IsLost(err):
+		return "its Secrets addon-set-… and their key; replace a generated " + storage.KeySecret + " with `kubectl replace --force`", nil
 	case err != nil:
 		return "", err
 	}
 	return a.missingObject(ctx, inventory)
 }
 
-func (a *Activities) missingObject(ctx context.Context, inventory kept.Inventory) (string, error) {
+func (a *Activities) missingObject(ctx context.Context, inventory storage.Inventory) (string, error) {
 	for _, owned := range inventory {
 		// Skip the objects that need not exist. New marks an object that was never written, and Retired one that
 		// is about to be pruned. Content is set only for a Job with a TTL, which the cluster deletes after it

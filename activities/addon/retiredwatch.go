@@ -28,7 +28,7 @@ type retiredPoll struct {
 
 // checkRetired signals the workflow once when a retired object has lost its last user. Pods are not watched, and one user
 // is enough to retain an object, so it polls that pod, and lists the others only after it has changed.
-func (a *Activities) checkRetired(ctx context.Context, o *addons.Addon, inventory kept.Inventory, p *retiredPoll) error {
+func (a *Activities) checkRetired(ctx context.Context, o *addons.Addon, inventory storage.Inventory, p *retiredPoll) error {
 	defer func() { p.checked = time.Now() }()
 
 	changed := func(user plan.PodVersion) bool {

@@ -10,7 +10,7 @@ import (
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/plan"
-	"example.com/fairlead/internal/addons/storage/setstore"
+	"example.com/fairlead/internal/addons/storage"
 	"example.com/fairlead/temporal/outcome"
 	"example.com/fairlead/temporal/wire"
 )
@@ -35,7 +35,7 @@ func (w *world) runsIn(namespace string) {
 func (w *world) planned(p wire.AddonPreview, describe func(plan.Item) string) map[string]string {
 	w.t.Helper()
 
-	stored, err := w.Store.Plan(w.t.Context(), w.ref.Name, setstore.Digest(p.Plan))
+	stored, err := w.Store.Plan(w.t.Context(), w.ref.Name, storage.Digest(p.Plan))
 	w.must(err)
 
 	items := map[string]string{}

@@ -26,7 +26,7 @@ const (
 
 // recordSkipped records in inventory which objects a rollback has yet to write. An automatic rollback may write any
 // object. A requested one may write only those that its approved plan did not skip.
-func (a *Activities) recordSkipped(ctx context.Context, p *loadedPlan, inventory kept.Inventory) {
+func (a *Activities) recordSkipped(ctx context.Context, p *loadedPlan, inventory storage.Inventory) {
 	s := &p.addon.Status
 
 	// Without manualSync, drift correction needs no record, and setting it afterwards must stop every write.

@@ -6,7 +6,6 @@ import (
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/storage"
-	"example.com/fairlead/internal/addons/storage/setstore"
 	"example.com/fairlead/temporal/outcome"
 	"example.com/fairlead/temporal/wire"
 )
@@ -28,7 +27,7 @@ func (a *Activities) previewSuspended(ctx context.Context, ref wire.AddonRef) (w
 	if !observed.ToDo() {
 		return wire.AddonPreview{}, nil
 	}
-	digest, err := a.Store.PutPlan(ctx, o.Name, kept.Plan{Plan: *observed.Plan, Made: observed.Made})
+	digest, err := a.Store.PutPlan(ctx, o.Name, storage.Plan{Plan: *observed.Plan, Made: observed.Made})
 	if err == nil && o.Status.Phase == addons.PhaseSuspended { // until then, the status may lack sets that are in use
 		err = a.evictUnused(ctx, o)
 	}
@@ -38,13 +37,13 @@ func (a *Activities) previewSuspended(ctx context.Context, ref wire.AddonRef) (w
 // evictUnused bounds the plans of a suspended add-on, for which no Publish does that.
 func (a *Activities) evictUnused(ctx context.Context, o *addons.Addon) error {
 	sets := fromStatus(&o.Status).Sets
-	pending, err := a.Store.Plan(ctx, o.Name, setstore.Digest(sets.Plan))
-	if err != nil && !setstore.IsLost(err) {
+	pending, err := a.Store.Plan(ctx, o.Name, storage.Digest(sets.Plan))
+	if err != nil && !storage.IsLost(err) {
 		return err
 	}
-	needed := []setstore.Digest{setstore.Digest(sets.Plan), setstore.Digest(sets.Render), setstore.Digest(sets.Inventory), pending.Render, pending.Previous}
+	needed := []storage.Digest{storage.Digest(sets.Plan), storage.Digest(sets.Render), storage.Digest(sets.Inventory), pending.Render, pending.Previous}
 	for _, r := range o.Status.Releases {
-		needed = append(needed, setstore.Digest(r.Render))
+		needed = append(needed, storage.Digest(r.Render))
 	}
 
 	return a.Store.Evict(ctx, o.Name, append(needed, a.pinnedSets(ctx, o.Name, &o.Status)...))

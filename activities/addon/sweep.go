@@ -50,7 +50,7 @@ type Sweep struct {
 	Client    client.Reader
 	Look      Looker
 	Workflows Workflows
-	// KeepKey recreates the Secret named setstore.KeySecret if it was deleted. That Secret holds the key that
+	// KeepKey recreates the Secret named storage.KeySecret if it was deleted. That Secret holds the key that
 	// verifies the stored renders, plans and inventories of all add-ons. Without the key, they become invalid.
 	KeepKey func(context.Context) error
 	// CheckDrift, if set, is called for an add-on that cannot be rendered or planned, or whose plan waits, so that

@@ -25,7 +25,6 @@ import (
 	"example.com/fairlead/internal/addons/render/rendertest"
 	"example.com/fairlead/internal/addons/source"
 	"example.com/fairlead/internal/addons/storage"
-	"example.com/fairlead/internal/addons/storage/setstore"
 )
 
 // repository serves versions of one chart and records the requests.
@@ -95,7 +94,7 @@ func looker(t *testing.T, now func() time.Time) (l *preview.Previewer, namespace
 	config := localtest.ControlPlane(t)
 	live := localtest.Client(t, config)
 	namespace = localtest.Namespace(t, live, "sweep")
-	sets, err := setstore.Open(t.Context(), setstore.Options{Client: live, Namespace: namespace, Clock: clock.RealClock{}, Random: rand.Reader})
+	sets, err := storage.OpenBlobs(t.Context(), storage.BlobOptions{Client: live, Namespace: namespace, Clock: clock.RealClock{}, Random: rand.Reader})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -103,7 +102,7 @@ func looker(t *testing.T, now func() time.Time) (l *preview.Previewer, namespace
 	if err != nil {
 		t.Fatal(err)
 	}
-	store := kept.Store{Store: sets}
+	store := storage.Store{Blobs: sets}
 	sources := &source.Sources{
 		Charts: &charts.Fetcher{Dir: t.TempDir(), Now: now}, Renderer: rendertest.InProcess{},
 		Cluster: c, Client: live, Namespace: namespace, Hash: sets.Hash,

@@ -91,7 +91,7 @@ func (l *fakeLooker) Look(_ context.Context, a *addons.Addon) (*preview.Preview,
 // observed returns the Look of an add-on with nothing to do.
 func observed(change ...func(*preview.Preview)) *preview.Preview {
 	l := &preview.Preview{
-		Render: kept.Render{Revision: "web-1.0.0", Version: "1.0.0", Digest: "sha256:1", Content: "c1"},
+		Render: storage.Render{Revision: "web-1.0.0", Version: "1.0.0", Digest: "sha256:1", Content: "c1"},
 		Plan:   &plan.Plan{Hash: "h1"},
 		Health: addons.Health{Status: addons.HealthHealthy, Message: "all are"},
 	}

@@ -12,7 +12,7 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/addons/storage/setstore"
+	"example.com/fairlead/internal/addons/storage"
 	"example.com/fairlead/temporal/outcome"
 	"example.com/fairlead/temporal/wire"
 )
@@ -80,7 +80,7 @@ func TestObjectTakenByAnotherAddonIsNotDeleted(t *testing.T) {
 	if p.Writes != 0 || p.Inventory == "" {
 		t.Fatalf("preview %+v", p)
 	}
-	inventory, err := w.Store.Inventory(t.Context(), w.ref.Name, setstore.Digest(p.Inventory))
+	inventory, err := w.Store.Inventory(t.Context(), w.ref.Name, storage.Digest(p.Inventory))
 	w.must(err)
 	if len(inventory) != 1 || inventory[0].ID.Name != "a" || w.live(configMap("b", "")) == nil {
 		t.Errorf("the inventory is %v", inventory)
@@ -251,13 +251,13 @@ func TestLostSets(t *testing.T) {
 func TestInventoryUnderALostKeyBlocksThePreview(t *testing.T) {
 	w := newWorld(t, addons.AddonSpec{Prune: true}, configMap("a", "blue"))
 	w.syncOnce()
-	w.must(w.admin.Delete(t.Context(), &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: w.ns, Name: setstore.KeySecret}}))
-	restarted, err := setstore.Open(t.Context(), w.Store.Options)
+	w.must(w.admin.Delete(t.Context(), &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: w.ns, Name: storage.KeySecret}}))
+	restarted, err := storage.OpenBlobs(t.Context(), w.Store.BlobOptions)
 	w.must(err)
-	*w.Store.Store = *restarted
+	*w.Store.Blobs = *restarted
 	w.source.manifests = []string{configMap("b", "blue")}
 
-	want := "or the key in Secret " + setstore.KeySecret + " changed"
+	want := "or the key in Secret " + storage.KeySecret + " changed"
 	if got := w.failedSync(); !strings.Contains(got, want) || strings.Contains(got, "delete secret") {
 		t.Errorf("failure = %q, want %q and no advice to delete", got, want)
 	}
@@ -282,7 +282,7 @@ func TestNewRenderOfUnchangedObjectsIsStored(t *testing.T) {
 	if second.Render == first.Render || second.Hash == first.Hash || second.Plan != "" || second.Writes != 0 {
 		t.Errorf("first %+v, second %+v", first, second)
 	}
-	if r, err := w.Store.Render(t.Context(), w.ref.Name, setstore.Digest(second.Render)); err != nil || r.Content != second.Hash {
+	if r, err := w.Store.Render(t.Context(), w.ref.Name, storage.Digest(second.Render)); err != nil || r.Content != second.Hash {
 		t.Errorf("the render is %+v, %v", r, err)
 	}
 }

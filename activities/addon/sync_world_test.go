@@ -29,7 +29,6 @@ import (
 	"example.com/fairlead/internal/addons/preview/previewtest"
 	"example.com/fairlead/internal/addons/source"
 	"example.com/fairlead/internal/addons/storage"
-	"example.com/fairlead/internal/addons/storage/setstore"
 	"example.com/fairlead/temporal/outcome"
 	"example.com/fairlead/temporal/wire"
 )
@@ -62,12 +61,12 @@ func newWorld(t *testing.T, spec addons.AddonSpec, rendered ...string) *world {
 	w.ns = localtest.Namespace(t, w.admin, "sync")
 	config.Wrap(func(next http.RoundTripper) http.RoundTripper { return &writeCounter{next, w} })
 	component := localtest.Client(t, config)
-	sets, err := setstore.Open(t.Context(), setstore.Options{Client: component, Namespace: w.ns, Clock: clock.RealClock{}, Random: rand.Reader})
+	sets, err := storage.OpenBlobs(t.Context(), storage.BlobOptions{Client: component, Namespace: w.ns, Clock: clock.RealClock{}, Random: rand.Reader})
 	w.must(err)
 	addonCluster, err := cluster.Open(config, "")
 	w.must(err)
 	w.source = &fakeSource{ns: w.ns, manifests: rendered}
-	store := kept.Store{Store: sets}
+	store := storage.Store{Blobs: sets}
 	w.Activities = &addon.Activities{
 		Client: component, Store: store, System: w.ns, Now: time.Now,
 		Look: &preview.Previewer{
@@ -130,7 +129,7 @@ type fakeSource struct {
 
 func (s *fakeSource) Secrets(context.Context, *addons.Addon) ([][]byte, error) { return s.secrets, nil }
 
-func (s *fakeSource) Render(_ context.Context, a *addons.Addon, known ...kept.Render) (source.Rendered, error) {
+func (s *fakeSource) Render(_ context.Context, a *addons.Addon, known ...storage.Render) (source.Rendered, error) {
 	switch a.Name {
 	case s.addon:
 	case s.broken:

@@ -17,7 +17,6 @@ import (
 	"example.com/fairlead/internal/addons/hooks"
 	"example.com/fairlead/internal/addons/manifest"
 	"example.com/fairlead/internal/addons/storage"
-	"example.com/fairlead/internal/addons/storage/setstore"
 	"example.com/fairlead/internal/pkg/text"
 	"example.com/fairlead/temporal/outcome"
 	"example.com/fairlead/temporal/outcome/handover"
@@ -124,7 +123,7 @@ func (a *Activities) resumeTest(ctx context.Context, o *addons.Addon, h hooks.Ra
 }
 
 func (a *Activities) loadTests(ctx context.Context, o *addons.Addon) (*hookEvent, error) {
-	applied, err := a.Store.Render(ctx, o.Name, setstore.Digest(fromStatus(&o.Status).Sets.Render))
+	applied, err := a.Store.Render(ctx, o.Name, storage.Digest(fromStatus(&o.Status).Sets.Render))
 	if err != nil {
 		return nil, classifyLost(err)
 	}
@@ -145,8 +144,8 @@ func (a *Activities) loadTests(ctx context.Context, o *addons.Addon) (*hookEvent
 	return a.newHookEvent(ctx, o, applied.Set, eventTest, tests)
 }
 
-// renderTests returns kept.Render.Tests for a new render. An error is reported when the tests are due.
-func (a *Activities) renderTests(ctx context.Context, o *addons.Addon, render kept.Render) []byte {
+// renderTests returns storage.Render.Tests for a new render. An error is reported when the tests are due.
+func (a *Activities) renderTests(ctx context.Context, o *addons.Addon, render storage.Render) []byte {
 	if !o.Spec.Test || render.Release.Revision == 0 { // a folder's render has its tests already
 		return nil
 	}
@@ -168,7 +167,7 @@ func (a *Activities) testable(ctx context.Context, o *addons.Addon) string {
 		return ""
 	}
 
-	applied, err := a.Store.Render(ctx, o.Name, setstore.Digest(current.Render))
+	applied, err := a.Store.Render(ctx, o.Name, storage.Digest(current.Render))
 	needsSource := applied.Tests == nil && applied.Release.Revision > 0
 
 	if err != nil || needsSource || (testsMayRollBack(o) && a.refuseIfFrozen(ctx, o) != nil) {

@@ -13,7 +13,7 @@ import (
 	"example.com/fairlead/internal/addons/account"
 	"example.com/fairlead/internal/addons/hooks"
 	"example.com/fairlead/internal/addons/manifest"
-	"example.com/fairlead/internal/addons/storage/setstore"
+	"example.com/fairlead/internal/addons/storage"
 	"example.com/fairlead/temporal/outcome"
 	"example.com/fairlead/temporal/wire"
 )
@@ -130,10 +130,10 @@ func (a *Activities) nextHook(ctx context.Context, o *addons.Addon) (*hooks.Ran,
 	}
 
 	// Releases up to 0.9.0 and recreated Addons have no pin.
-	digest := setstore.Digest(sync.Render)
+	digest := storage.Digest(sync.Render)
 	if digest == "" {
-		p, err := a.Store.Plan(ctx, o.Name, setstore.Digest(fromStatus(&o.Status).Sets.Plan))
-		if err != nil && !setstore.IsLost(err) {
+		p, err := a.Store.Plan(ctx, o.Name, storage.Digest(fromStatus(&o.Status).Sets.Plan))
+		if err != nil && !storage.IsLost(err) {
 			return nil, err
 		}
 
@@ -141,7 +141,7 @@ func (a *Activities) nextHook(ctx context.Context, o *addons.Addon) (*hooks.Ran,
 	}
 
 	render, err := a.Store.Render(ctx, o.Name, digest)
-	if err != nil && !setstore.IsLost(err) {
+	if err != nil && !storage.IsLost(err) {
 		return nil, err
 	}
 

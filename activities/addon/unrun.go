@@ -13,7 +13,7 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/account"
 	"example.com/fairlead/internal/addons/manifest"
-	"example.com/fairlead/internal/addons/storage/setstore"
+	"example.com/fairlead/internal/addons/storage"
 	"example.com/fairlead/internal/addons/workload"
 )
 
@@ -127,8 +127,8 @@ func (a *Activities) objectsOf(ctx context.Context, o *addons.Addon, digest stri
 		return nil, nil
 	}
 
-	render, err := a.Store.Render(ctx, o.Name, setstore.Digest(digest))
-	if setstore.IsLost(err) {
+	render, err := a.Store.Render(ctx, o.Name, storage.Digest(digest))
+	if storage.IsLost(err) {
 		return nil, nil
 	}
 

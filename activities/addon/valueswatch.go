@@ -19,13 +19,13 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/internal/addons/account"
-	"example.com/fairlead/internal/addons/storage/setstore"
+	"example.com/fairlead/internal/addons/storage"
 )
 
 // valuesSelector is the label selector of the watches. It excludes Secrets that hold no values and can number in
 // the thousands: Fairlead's own storage (package setstore), Helm's release records and the credentials of proxy
 // pools.
-const valuesSelector = setstore.NotStored + ",owner!=helm,!" + crawl.LabelPool
+const valuesSelector = storage.NotStored + ",owner!=helm,!" + crawl.LabelPool
 
 // ValuesWatcher triggers a reconcile when an add-on's values, variables or decryption key change in a Secret or
 // ConfigMap. It reads only metadata. If the watcher misses a change, the next periodic sweep finds it.

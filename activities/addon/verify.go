@@ -19,7 +19,6 @@ import (
 	"example.com/fairlead/internal/addons/mask"
 	"example.com/fairlead/internal/addons/plan"
 	"example.com/fairlead/internal/addons/storage"
-	"example.com/fairlead/internal/addons/storage/setstore"
 	"example.com/fairlead/internal/addons/workload"
 	"example.com/fairlead/internal/pkg/text"
 	"example.com/fairlead/temporal/heartbeat/skew"
@@ -53,7 +52,7 @@ func (a *Activities) VerifyUpgrade(ctx context.Context, in wire.AddonVerifyInput
 	}
 	o.Spec.HealthChecks = a.validHealthChecks(ctx, o)
 	ctx = account.With(ctx, o)
-	inventory, err := a.Look.Inventory(ctx, o.Name, setstore.Digest(in.Inventory))
+	inventory, err := a.Look.Inventory(ctx, o.Name, storage.Digest(in.Inventory))
 	if err != nil {
 		return wire.AddonHealth{}, classify(err)
 	}
@@ -103,7 +102,7 @@ func (a *Activities) validHealthChecks(ctx context.Context, o *addons.Addon) []a
 		return o.Spec.HealthChecks
 	}
 
-	pinned, _ := a.Store.Plan(ctx, o.Name, setstore.Digest(o.Status.Sync.Plan)) // without it, the built-in rules apply
+	pinned, _ := a.Store.Plan(ctx, o.Name, storage.Digest(o.Status.Sync.Plan)) // without it, the built-in rules apply
 
 	return pinned.HealthChecks
 }
@@ -132,7 +131,7 @@ type verification struct {
 	*Activities
 
 	in        wire.AddonVerifyInput
-	inventory kept.Inventory
+	inventory storage.Inventory
 	changed   map[manifest.ID]bool
 	secrets   mask.Mask
 	timeout   time.Duration
@@ -177,7 +176,7 @@ func (v *verification) poll(ctx context.Context) (done bool, err error) {
 }
 
 // check returns the health of objects, as far as it counts for the purpose.
-func (v *verification) check(ctx context.Context, objects kept.Inventory, purpose health.Purpose) (addons.Health, error) {
+func (v *verification) check(ctx context.Context, objects storage.Inventory, purpose health.Purpose) (addons.Health, error) {
 	return v.Look.Health(ctx, objects, v.secrets, health.Options{Purpose: purpose, Changed: v.changed})
 }
 
@@ -222,7 +221,7 @@ func (v *verification) pollAfterDeadline(ctx context.Context) (done bool, err er
 	var (
 		deadlines []time.Time
 		blocked   error
-		others    kept.Inventory
+		others    storage.Inventory
 	)
 
 	// Kubernetes dates the pods, and its clock is likelier to agree with Temporal's than with a skewed worker's.
@@ -263,7 +262,7 @@ func (v *verification) pollAfterDeadline(ctx context.Context) (done bool, err er
 }
 
 // unfinished returns an error that names the object which the upgrade waits for, or nil if the last one has just finished.
-func (v *verification) unfinished(ctx context.Context, objects kept.Inventory) error {
+func (v *verification) unfinished(ctx context.Context, objects storage.Inventory) error {
 	state, err := v.check(ctx, objects, health.Completion)
 	if err != nil || state.Status == addons.HealthHealthy {
 		return err
@@ -288,6 +287,6 @@ func (v *verification) unfinishedRollout(ctx context.Context, o plan.Owned) (wor
 	return workload.Count(live, all, v.Now()), nil
 }
 
-func hasWorkloads(inventory kept.Inventory) bool {
+func hasWorkloads(inventory storage.Inventory) bool {
 	return slices.ContainsFunc(inventory, func(o plan.Owned) bool { return o.ID.Group == "apps" || o.ID.Kind == "Pod" })
 }

@@ -11,7 +11,7 @@ import (
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/harm"
-	"example.com/fairlead/internal/addons/storage/setstore"
+	"example.com/fairlead/internal/addons/storage"
 	"example.com/fairlead/temporal/wire"
 )
 
@@ -22,7 +22,7 @@ func frozen(color string) string { return configMap("frozen", color) + "immutabl
 func (w *world) ownedClaims(p wire.AddonPreview) (all []string) {
 	w.t.Helper()
 
-	stored, err := w.Store.Plan(w.t.Context(), w.ref.Name, setstore.Digest(p.Plan))
+	stored, err := w.Store.Plan(w.t.Context(), w.ref.Name, storage.Digest(p.Plan))
 	w.must(err)
 
 	for _, item := range stored.Items {

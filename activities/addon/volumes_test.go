@@ -10,7 +10,6 @@ import (
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/storage"
-	"example.com/fairlead/internal/addons/storage/setstore"
 )
 
 const (
@@ -52,10 +51,10 @@ func (w *world) createOwned(text string, owners ...string) {
 }
 
 // editRender changes the applied render, in which the first object is keySecret.
-func (w *world) editRender(change func(*kept.Render)) {
+func (w *world) editRender(change func(*storage.Render)) {
 	w.t.Helper()
 
-	r, err := w.Store.Render(w.t.Context(), w.ref.Name, setstore.Digest(w.object().Status.Sets.Render))
+	r, err := w.Store.Render(w.t.Context(), w.ref.Name, storage.Digest(w.object().Status.Sets.Render))
 	w.must(err)
 	change(&r)
 
@@ -64,7 +63,7 @@ func (w *world) editRender(change func(*kept.Render)) {
 	w.status(func(s *addons.AddonStatus) { s.Sets.Render = string(digest) })
 }
 
-func markKeyGenerated(r *kept.Render) { r.Set.Objects[0].Generated = "key" }
+func markKeyGenerated(r *storage.Render) { r.Set.Objects[0].Generated = "key" }
 
 // wantRetained uninstalls the add-on, and checks the result and whether keySecret is retained with its value.
 func (w *world) wantRetained(want string) {
@@ -140,15 +139,15 @@ func TestUninstallDeletesOnlyTheSecretsThatAreKnownNotToBeGenerated(t *testing.T
 	t.Parallel()
 
 	for name, test := range map[string]struct {
-		render   kept.Render
+		render   storage.Render
 		lost     bool
 		retained bool
 	}{
 		"a folder":                      {},
-		"a chart without random values": {render: kept.Render{Release: kept.Release{Revision: 1}, Patterns: map[string]string{}}},
-		"an install by 0.12.0":          {render: kept.Render{Release: kept.Release{Revision: 1}, Recipes: map[string]string{"false 0 Secret NS/other .data.key": "a"}}},
-		"a recipe of 0.12.0":            {render: kept.Render{Release: kept.Release{Revision: 1}, Recipes: map[string]string{"false 0 Secret NS/key .data.key": "a"}}, retained: true},
-		"a chart without a record":      {render: kept.Render{Release: kept.Release{Revision: 1}}, retained: true},
+		"a chart without random values": {render: storage.Render{Release: storage.Release{Revision: 1}, Patterns: map[string]string{}}},
+		"an install by 0.12.0":          {render: storage.Render{Release: storage.Release{Revision: 1}, Recipes: map[string]string{"false 0 Secret NS/other .data.key": "a"}}},
+		"a recipe of 0.12.0":            {render: storage.Render{Release: storage.Release{Revision: 1}, Recipes: map[string]string{"false 0 Secret NS/key .data.key": "a"}}, retained: true},
+		"a chart without a record":      {render: storage.Render{Release: storage.Release{Revision: 1}}, retained: true},
 		"a lost render":                 {lost: true, retained: true},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -157,7 +156,7 @@ func TestUninstallDeletesOnlyTheSecretsThatAreKnownNotToBeGenerated(t *testing.T
 			w := newWorld(t, addons.AddonSpec{}, keySecret, database)
 			w.syncOnce()
 			w.create(volumeClaim("data-db-0"))
-			w.editRender(func(r *kept.Render) {
+			w.editRender(func(r *storage.Render) {
 				r.Release = test.render.Release
 				r.Patterns = test.render.Patterns
 

@@ -63,7 +63,7 @@ func (w *ValuesWatcher) version(resource, name string) (version string, known bo
 type healthKey [sha256.Size]byte
 
 // healthKeyOf covers the objects that preview.Previewer.Progress reads. It returns the zero value if a version is unknown.
-func healthKeyOf(o *addons.Addon, inventory kept.Inventory, state wire.AddonHealth, version func(manifest.ID) string) healthKey {
+func healthKeyOf(o *addons.Addon, inventory storage.Inventory, state wire.AddonHealth, version func(manifest.ID) string) healthKey {
 	text := fmt.Appendln(nil, o.UID, o.Generation, state.Status, state.Advisory)
 	for _, owned := range inventory {
 		if health.Static(owned.ID.GroupKind) && len(o.Spec.HealthChecks) == 0 {

@@ -14,7 +14,7 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/deploy/local/localtest"
 	"example.com/fairlead/internal/addons/promotion"
-	"example.com/fairlead/internal/addons/storage/setstore"
+	"example.com/fairlead/internal/addons/storage"
 	"example.com/fairlead/internal/pkg/testutil/eventually"
 	"example.com/fairlead/temporal/outcome"
 	"example.com/fairlead/temporal/wire"
@@ -94,7 +94,7 @@ func TestHealthIsReadOnlyAfterAChange(t *testing.T) {
 	var running sync.WaitGroup
 	t.Cleanup(running.Wait)
 	running.Go(func() { w.Drift.Run(t.Context()) })
-	inventory, err := w.Look.Inventory(t.Context(), w.ref.Name, setstore.Digest(done.Inventory))
+	inventory, err := w.Look.Inventory(t.Context(), w.ref.Name, storage.Digest(done.Inventory))
 	w.must(err)
 
 	unchanged := func() bool {

@@ -42,7 +42,7 @@ type Activities struct {
 	Clock clock.PassiveClock
 	// Sources and Store render add-ons. Without them, the search for a commit that has soaked compares only sources.
 	Sources *pipeline.Sources
-	Store   kept.Store
+	Store   storage.Store
 	// Cache holds the Addons. Without it, every plan lists them from the API server.
 	Cache client.Reader
 	// ClusterName is the value of --cluster-name, or "".

@@ -32,7 +32,6 @@ import (
 	"example.com/fairlead/internal/addons/render"
 	"example.com/fairlead/internal/addons/source"
 	"example.com/fairlead/internal/addons/storage"
-	"example.com/fairlead/internal/addons/storage/setstore"
 	"example.com/fairlead/starter"
 	"example.com/fairlead/worker"
 )
@@ -111,13 +110,13 @@ func (r *runner) addonOptions(ctx context.Context, workflows *starter.Signaller)
 		return nil, err
 	}
 
-	sets, err := setstore.Open(ctx, setstore.Options{
+	sets, err := storage.OpenBlobs(ctx, storage.BlobOptions{
 		Client: r.live, Namespace: s.system, Clock: clock.RealClock{}, Random: rand.Reader, CacheFor: setCacheTTL,
 	})
 	if err != nil {
 		return nil, err
 	}
-	store := kept.Store{Store: sets}
+	store := storage.Store{Blobs: sets}
 	if err := r.serveInspector(c, own, store.Hash); err != nil {
 		return nil, err
 	}
@@ -191,7 +190,7 @@ const setCacheTTL = 30 * time.Second
 const sweepConcurrency = 8
 
 // addonSources sets up fetching and rendering.
-func (r *runner) addonSources(c *cluster.Cluster, store kept.Store) (*source.Sources, error) {
+func (r *runner) addonSources(c *cluster.Cluster, store storage.Store) (*source.Sources, error) {
 	dir, err := r.openCache()
 	if err != nil {
 		return nil, err

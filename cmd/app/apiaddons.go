@@ -19,7 +19,6 @@ import (
 	"example.com/fairlead/internal/addons/request"
 	"example.com/fairlead/internal/addons/source"
 	"example.com/fairlead/internal/addons/storage"
-	"example.com/fairlead/internal/addons/storage/setstore"
 )
 
 // servedAddons returns the dependencies of the API's add-on routes, or nil if add-ons are disabled.
@@ -77,9 +76,9 @@ type addonSets struct {
 	temporal  temporalclient.Client
 }
 
-func (s *addonSets) open(ctx context.Context) (kept.Store, error) {
-	store, err := setstore.Open(ctx, setstore.Options{Client: s.client, Namespace: s.namespace, Clock: clock.RealClock{}, Random: rand.Reader})
-	return kept.Store{Store: store}, err
+func (s *addonSets) open(ctx context.Context) (storage.Store, error) {
+	store, err := storage.OpenBlobs(ctx, storage.BlobOptions{Client: s.client, Namespace: s.namespace, Clock: clock.RealClock{}, Random: rand.Reader})
+	return storage.Store{Blobs: store}, err
 }
 
 // Signer implements server.Sets.
@@ -100,8 +99,8 @@ func (s *addonSets) Plan(ctx context.Context, a *addons.Addon) (api.Plan, error)
 	if err != nil {
 		return api.Plan{}, err
 	}
-	stored, err := store.Plan(ctx, a.Name, setstore.Digest(a.Status.Sets.Plan))
-	if errors.Is(err, setstore.ErrNotFound) {
+	stored, err := store.Plan(ctx, a.Name, storage.Digest(a.Status.Sets.Plan))
+	if errors.Is(err, storage.ErrNotFound) {
 		err = errors.Join(api.ErrNoPlan, err)
 	}
 	if err != nil {
@@ -119,15 +118,15 @@ func (s *addonSets) InventoryLost(ctx context.Context, a *addons.Addon) (bool, e
 	if err != nil {
 		return false, err
 	}
-	_, err = store.Inventory(ctx, a.Name, setstore.Digest(a.Status.Sets.Inventory))
-	if setstore.IsLost(err) {
+	_, err = store.Inventory(ctx, a.Name, storage.Digest(a.Status.Sets.Inventory))
+	if storage.IsLost(err) {
 		return true, nil
 	}
 	return false, err
 }
 
 // apiPlan converts a stored plan to its API form, omitting the data that only a sync needs.
-func apiPlan(stored kept.Plan) api.Plan {
+func apiPlan(stored storage.Plan) api.Plan {
 	out := api.Plan{Hash: stored.Hash, Made: stored.Made, Counts: api.PlanCounts(stored.Counts), Items: make([]api.PlanItem, len(stored.Items))}
 	for i := range stored.Items {
 		item := &stored.Items[i]

@@ -17,7 +17,6 @@ import (
 	"example.com/fairlead/internal/addons/manifest"
 	"example.com/fairlead/internal/addons/plan"
 	"example.com/fairlead/internal/addons/storage"
-	"example.com/fairlead/internal/addons/storage/setstore"
 )
 
 // TestTheAPIReadsThePlansOfTheSetStore also covers a system namespace that is created after the API starts.
@@ -41,12 +40,12 @@ func TestTheAPIReadsThePlansOfTheSetStore(t *testing.T) {
 		t.Errorf("without a digest: %v", err)
 	}
 
-	worker, err := setstore.Open(t.Context(), setstore.Options{Client: c, Namespace: namespace, Clock: clock.RealClock{}, Random: rand.Reader})
+	worker, err := storage.OpenBlobs(t.Context(), storage.BlobOptions{Client: c, Namespace: namespace, Clock: clock.RealClock{}, Random: rand.Reader})
 	if err != nil {
 		t.Fatal(err)
 	}
 	job := manifest.ID{GroupKind: schema.GroupKind{Group: "batch", Kind: "Job"}, Namespace: "ns", Name: "check"}
-	digest, err := kept.Store{Store: worker}.PutPlan(t.Context(), "demo", kept.Plan{Plan: plan.Plan{
+	digest, err := storage.Store{Blobs: worker}.PutPlan(t.Context(), "demo", storage.Plan{Plan: plan.Plan{
 		Hash: "hash", Counts: plan.Counts{Update: 1, Blocked: 1},
 		Items: []plan.Item{{ID: job, Version: "v1", Action: plan.Update, UID: "uid", Hash: "item", Diff: "+1", Blocked: "no", Owner: "Helm", Adopts: true}},
 		Hooks: []plan.Hook{{ID: job, Events: []manifest.Event{"pre-install"}, Weight: 3, Hash: "hook"}},

@@ -92,7 +92,7 @@ func (r *runner) withConsole(api http.Handler) (http.Handler, error) {
 
 // gitSyncQueue returns the task queue for GitSyncs. It shares the add-ons' git reader, so that a commit is
 // fetched only once.
-func (r *runner) gitSyncQueue(sources *source.Sources, store kept.Store) worker.Queue {
+func (r *runner) gitSyncQueue(sources *source.Sources, store storage.Store) worker.Queue {
 	return worker.Queue{Name: wire.QueueGitSync, Register: func(registry sdkworker.Registry, recorder *events.Recorder) {
 		acts := gitsync.New(r.live, r.gitSource(sources.Git))
 		acts.Events = recorder

@@ -74,7 +74,7 @@ func (r *runner) inspector(c *cluster.Cluster, own plan.Installation) *inspect.I
 	versions := func(ctx context.Context, a *addons.Addon) (outdated.Newest, error) {
 		return cmp.Or(r.sources.Load(), values).Newest(ctx, a)
 	}
-	looker := func(store kept.Store) *preview.Previewer {
+	looker := func(store storage.Store) *preview.Previewer {
 		neighbours := &preview.Directory{Live: r.live, Cache: r.mgr.GetClient(), Store: store}
 		if sources := r.sources.Load(); sources != nil {
 			neighbours.Sources = sources

@@ -118,7 +118,7 @@ func (p *plan) write(ctx context.Context, c client.Client, o *object) error {
 
 // create creates o. If `replace` is set, it first deletes the existing object, and retries if a worker recreates
 // the object in between. Updating the object instead would not always work: the Secret that holds the key of the
-// add-ons' manifest store (setstore.KeySecret) is immutable.
+// add-ons' manifest store (storage.KeySecret) is immutable.
 func create(ctx context.Context, c client.Client, o *object, replace bool) error {
 	return retry.OnError(conflictBackoff, func(err error) bool { return replace && apierrors.IsAlreadyExists(err) }, func() error {
 		if replace {

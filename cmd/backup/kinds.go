@@ -25,7 +25,7 @@ const (
 	pageSize = 500
 	parallel = 8
 	// storeType is the type of the Secrets in which Fairlead stores add-on data: release histories, renders, plans
-	// and inventories. The key Secret (setstore.KeySecret) has this type too.
+	// and inventories. The key Secret (storage.KeySecret) has this type too.
 	storeType = "rendimiento.ai/addon-set"
 )
 

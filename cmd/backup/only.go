@@ -10,7 +10,7 @@ import (
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/internal/addons/storage/setstore"
+	"example.com/fairlead/internal/addons/storage"
 )
 
 // The values of --only that select something other than objects.
@@ -105,9 +105,9 @@ func (f *file) withDependencies(named map[id]bool) map[id]bool {
 	}
 	for _, o := range ofKind(f.Objects, kindSecret) {
 		labels := o.GetLabels()
-		if needed[id{kind: kindAddon, name: labels[labelSetOwner]}] || needed[id{kind: kindAddon, name: labels[setstore.LabelHistory]}] {
+		if needed[id{kind: kindAddon, name: labels[labelSetOwner]}] || needed[id{kind: kindAddon, name: labels[storage.LabelHistory]}] {
 			needed[idOf(o)] = true
-			needed[id{kindSecret, f.SystemNamespace, setstore.KeySecret}] = true
+			needed[id{kindSecret, f.SystemNamespace, storage.KeySecret}] = true
 		}
 	}
 	return needed

@@ -14,7 +14,7 @@ import (
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/promotion"
-	"example.com/fairlead/internal/addons/storage/setstore"
+	"example.com/fairlead/internal/addons/storage"
 	"example.com/fairlead/internal/pkg/kube"
 	"example.com/fairlead/internal/pkg/kube/origin"
 	"example.com/fairlead/internal/pkg/kube/unreadable"
@@ -192,7 +192,7 @@ func (p *plan) resolve(o, live *object, referenced bool) {
 			"To restore the saved ones, delete it, and restore again; tokens that were revoked since the backup then work again", idOf(o), difference)
 	case p.expendable(live):
 		p.replace = append(p.replace, o)
-	case o.GetName() == setstore.KeySecret:
+	case o.GetName() == storage.KeySecret:
 		p.conflict(o, difference)
 	case p.only != nil && !p.only[idOf(o)]:
 		p.retain = append(p.retain, o)
@@ -202,7 +202,7 @@ func (p *plan) resolve(o, live *object, referenced bool) {
 		// it is either configuration of the new installation, or a newer release history of an Addon that exists
 		// in the cluster.
 		p.retain = append(p.retain, o)
-		if addon := o.GetLabels()[setstore.LabelHistory]; addon != "" {
+		if addon := o.GetLabels()[storage.LabelHistory]; addon != "" {
 			p.warn("the release history of Addon %s (%s) differs from the backup and is retained. "+
 				"To restore the saved one, delete the Addon without uninstalling it, and restore again", addon, idOf(o))
 		}
@@ -218,8 +218,8 @@ func (p *plan) expendable(live *object) bool {
 	switch kind := live.GroupVersionKind(); {
 	case kind == kindGitSync:
 		return !slices.Contains(p.own, live)
-	case live.GetLabels()[setstore.LabelHistory] != "":
-		return p.live[id{kind: kindAddon, name: live.GetLabels()[setstore.LabelHistory]}] == nil
+	case live.GetLabels()[storage.LabelHistory] != "":
+		return p.live[id{kind: kindAddon, name: live.GetLabels()[storage.LabelHistory]}] == nil
 	case secretType(live) == storeType:
 		return len(ofKind(p.own, kindAddon)) == 0
 	}

@@ -18,7 +18,7 @@ import (
 
 	apiclient "example.com/fairlead/api/client"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/internal/addons/storage/setstore"
+	"example.com/fairlead/internal/addons/storage"
 	"example.com/fairlead/internal/pkg/kube"
 )
 
@@ -255,13 +255,13 @@ func (o *restoreOptions) read(path string) (*file, error) {
 	return f, err
 }
 
-// dropUnusedKey removes the Secret setstore.KeySecret from the backup if the backup has no set (a release history
+// dropUnusedKey removes the Secret storage.KeySecret from the backup if the backup has no set (a release history
 // is not one). A running worker switches to a restored key only after that key has verified a stored render, plan or
 // inventory. With nothing to verify, the worker would keep its own key and report the restored one as wrong.
 func (f *file) dropUnusedKey() {
-	isKey := func(o *object) bool { return secretType(o) == storeType && o.GetName() == setstore.KeySecret }
+	isKey := func(o *object) bool { return secretType(o) == storeType && o.GetName() == storage.KeySecret }
 	isSet := func(o *object) bool {
-		return secretType(o) == storeType && !isKey(o) && o.GetLabels()[setstore.LabelHistory] == ""
+		return secretType(o) == storeType && !isKey(o) && o.GetLabels()[storage.LabelHistory] == ""
 	}
 	if !slices.ContainsFunc(f.Objects, isSet) {
 		f.Objects = slices.DeleteFunc(f.Objects, isKey)

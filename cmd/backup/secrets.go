@@ -12,7 +12,6 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"example.com/fairlead/internal/addons/storage"
-	"example.com/fairlead/internal/addons/storage/setstore"
 )
 
 // checkSecrets compares the Secrets that each add-on deploys with the add-on's rendered manifests (its render) in
@@ -26,15 +25,15 @@ func (p *plan) checkSecrets(ctx context.Context, c client.Reader) {
 }
 
 func (p *plan) checkSecretsOf(ctx context.Context, c client.Reader, addon *object) error {
-	digest := setstore.Digest(stringAt(addon, "status", "sets", "render"))
+	digest := storage.Digest(stringAt(addon, "status", "sets", "render"))
 	if digest == "" {
 		return nil
 	}
-	store, err := setstore.Open(ctx, setstore.Options{Client: savedSecrets{objects: p.Objects}, Namespace: p.SystemNamespace})
+	store, err := storage.OpenBlobs(ctx, storage.BlobOptions{Client: savedSecrets{objects: p.Objects}, Namespace: p.SystemNamespace})
 	if err != nil {
 		return err
 	}
-	render, err := kept.Store{Store: store}.Render(ctx, addon.GetName(), digest)
+	render, err := storage.Store{Blobs: store}.Render(ctx, addon.GetName(), digest)
 	if err != nil {
 		return err
 	}
@@ -80,7 +79,7 @@ type savedSecrets struct {
 }
 
 // Get returns a Secret from the backup. The error for a missing Secret is deliberately not a NotFound error. On
-// NotFound, setstore.Open would try to create a new encryption key.
+// NotFound, storage.OpenBlobs would try to create a new encryption key.
 func (s savedSecrets) Get(_ context.Context, key client.ObjectKey, into client.Object, _ ...client.GetOption) error {
 	for _, o := range s.objects {
 		if idOf(o) == (id{kindSecret, key.Namespace, key.Name}) {

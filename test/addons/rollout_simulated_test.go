@@ -35,7 +35,6 @@ import (
 	"example.com/fairlead/internal/addons/promotion"
 	"example.com/fairlead/internal/addons/source"
 	"example.com/fairlead/internal/addons/storage"
-	"example.com/fairlead/internal/addons/storage/setstore"
 	"example.com/fairlead/temporal/outcome"
 	"example.com/fairlead/temporal/wire"
 )
@@ -220,9 +219,9 @@ func newSimulated(t *testing.T, clock *clocktesting.FakePassiveClock, g *addons.
 	objects := &memory{objects: map[string]client.Object{}}
 	c := &simulated{env: env{T: t}, addon: "app"}
 	c.describe = c.deploymentOf
-	sets, err := setstore.Open(t.Context(), setstore.Options{Client: objects, Namespace: "system", Clock: clock, Random: rand.Reader})
+	sets, err := storage.OpenBlobs(t.Context(), storage.BlobOptions{Client: objects, Namespace: "system", Clock: clock, Random: rand.Reader})
 	c.must(err)
-	store := kept.Store{Store: sets}
+	store := storage.Store{Blobs: sets}
 	sources := &source.Sources{
 		Git: &git.Reader{Dir: t.TempDir()}, Charts: &charts.Fetcher{Dir: t.TempDir()}, Client: objects, Renderer: emptyCluster{}, Cluster: emptyCluster{},
 		Namespace: "system", Hash: store.Hash,
@@ -384,7 +383,7 @@ func (c *simulated) upgrade(s wire.AddonStatus, rollsBack bool, note string) {
 
 func (c *simulated) rollBack(to wire.AddonRollback) {
 	target, _ := c.app().Status.FindRelease(to.Revision)
-	restored, err := c.Store.Render(c.Context(), c.addon, setstore.Digest(target.Render))
+	restored, err := c.Store.Render(c.Context(), c.addon, storage.Digest(target.Render))
 	c.must(err)
 	s := c.status
 	s.Rollback = to

@@ -19,7 +19,7 @@ import (
 	"example.com/fairlead/deploy"
 	"example.com/fairlead/deploy/local/controlplane"
 	"example.com/fairlead/deploy/local/localtest"
-	"example.com/fairlead/internal/addons/storage/setstore"
+	"example.com/fairlead/internal/addons/storage"
 	"example.com/fairlead/internal/pkg/testutil/eventually"
 )
 
@@ -151,16 +151,16 @@ func TestTheWorkerManagesAddons(t *testing.T) {
 func TestWorkerCanStoreSetsAndReadValues(t *testing.T) {
 	live := localtest.Client(t, localtest.ControlPlane(t))
 	worker := localtest.Client(t, account(t, "fairlead"))
-	sets, err := setstore.Open(t.Context(), setstore.Options{Client: worker, Namespace: system, Clock: clock.RealClock{}, Random: rand.Reader})
+	sets, err := storage.OpenBlobs(t.Context(), storage.BlobOptions{Client: worker, Namespace: system, Clock: clock.RealClock{}, Random: rand.Reader})
 	if err != nil {
 		t.Fatal(err)
 	}
 	data := []byte("a plan")
-	digest, err := sets.Put(t.Context(), "web", setstore.Plan, data)
+	digest, err := sets.Put(t.Context(), "web", storage.KindPlan, data)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got, err := sets.Get(t.Context(), "web", setstore.Plan, digest); err != nil || string(got) != string(data) {
+	if got, err := sets.Get(t.Context(), "web", storage.KindPlan, digest); err != nil || string(got) != string(data) {
 		t.Errorf("the stored plan is %q, %v", got, err)
 	}
 	if err := sets.Drop(t.Context(), "web"); err != nil {

@@ -74,7 +74,7 @@ type comparison struct {
 	preview *source.Preview
 	tree    *tree
 	// running is the render of Before, or nil.
-	running *kept.Render
+	running *storage.Render
 }
 
 func (c *comparison) compare(ctx context.Context) {

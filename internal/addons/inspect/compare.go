@@ -8,7 +8,7 @@ import (
 	api "example.com/fairlead/api/client"
 	"example.com/fairlead/internal/addons/manifest"
 	"example.com/fairlead/internal/addons/plan"
-	"example.com/fairlead/internal/addons/storage/setstore"
+	"example.com/fairlead/internal/addons/storage"
 )
 
 // Compare returns the objects and hooks that differ between the stored renders of two revisions of an add-on.
@@ -46,7 +46,7 @@ func (i *Inspector) renderOf(ctx context.Context, r *release, revision int32) (m
 	if record.Render == "" {
 		return manifest.Set{}, fmt.Errorf("revision %d is not stored", revision)
 	}
-	render, err := r.store.Render(ctx, r.addon.Name, setstore.Digest(record.Render))
+	render, err := r.store.Render(ctx, r.addon.Name, storage.Digest(record.Render))
 	if err != nil {
 		return manifest.Set{}, fmt.Errorf("read revision %d: %w", revision, err)
 	}

@@ -16,7 +16,7 @@ import (
 	api "example.com/fairlead/api/client"
 	"example.com/fairlead/internal/addons/manifest"
 	"example.com/fairlead/internal/addons/mask"
-	"example.com/fairlead/internal/addons/storage/setstore"
+	"example.com/fairlead/internal/addons/storage"
 )
 
 // imageForm tells an image from a pattern, such as the "!*:latest" of an admission policy.
@@ -29,7 +29,7 @@ func (i *Inspector) Images(ctx context.Context, addon string) ([]api.Image, erro
 		if status.Sets == nil || status.Sets.Render == "" || status.Summarize().Running == "" && !status.Adopted {
 			return nil, 0, nil
 		}
-		render, err := r.store.Render(ctx, addon, setstore.Digest(status.Sets.Render))
+		render, err := r.store.Render(ctx, addon, storage.Digest(status.Sets.Render))
 		if err != nil {
 			return nil, 0, fmt.Errorf("read the applied render: %w", err)
 		}

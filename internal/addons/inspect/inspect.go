@@ -23,7 +23,6 @@ import (
 	"example.com/fairlead/internal/addons/mask"
 	"example.com/fairlead/internal/addons/preview"
 	"example.com/fairlead/internal/addons/storage"
-	"example.com/fairlead/internal/addons/storage/setstore"
 	"example.com/fairlead/internal/pkg/text"
 )
 
@@ -45,13 +44,13 @@ type Options struct {
 	Mapper  meta.RESTMapper
 	// OpenStore returns the store that holds each add-on's renders (its rendered manifests) and its inventory (the
 	// list of objects that it owns).
-	OpenStore func(context.Context) (kept.Store, error)
+	OpenStore func(context.Context) (storage.Store, error)
 	// Values returns the secret values that an Addon's spec references, so that they can be masked.
 	Values func(context.Context, *addons.Addon) ([][]byte, error)
 	// Versions queries the repository of an Addon's chart.
 	Versions func(context.Context, *addons.Addon) (outdated.Newest, error)
 	// Looker returns the planner of uninstalls for a store.
-	Looker func(kept.Store) *preview.Previewer
+	Looker func(storage.Store) *preview.Previewer
 }
 
 // Inspector is safe for concurrent use.
@@ -74,7 +73,7 @@ type member struct {
 // release holds the stored inventory and renders of an add-on.
 type release struct {
 	addon   *addons.Addon
-	store   kept.Store
+	store   storage.Store
 	members []member
 	// rendered holds the add-on's recent renders. Most objects are reduced to their metadata; see outline.
 	rendered []manifest.Set
@@ -180,7 +179,7 @@ func (i *Inspector) release(ctx context.Context, a *addons.Addon) (*release, err
 		return nil, err
 	}
 	r, sets := &release{addon: a, store: store}, cmp.Or(a.Status.Sets, &addons.Sets{})
-	inventory, err := store.Inventory(ctx, a.Name, setstore.Digest(sets.Inventory))
+	inventory, err := store.Inventory(ctx, a.Name, storage.Digest(sets.Inventory))
 	if err != nil {
 		return nil, fmt.Errorf("read the inventory: %w", err)
 	}

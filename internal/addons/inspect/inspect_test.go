@@ -24,7 +24,6 @@ import (
 	"example.com/fairlead/internal/addons/manifest"
 	"example.com/fairlead/internal/addons/plan"
 	"example.com/fairlead/internal/addons/storage"
-	"example.com/fairlead/internal/addons/storage/setstore"
 )
 
 func TestMain(m *testing.M) { os.Exit(localtest.Main(m)) }
@@ -64,7 +63,7 @@ func (w world) create(text string, args ...any) *unstructured.Unstructured {
 
 // installCrashingAddon installs an add-on whose pod crashes. Each value that starts with "c4nary" is a secret
 // from a different source, and must be masked.
-func (w world) installCrashingAddon() (store kept.Store) {
+func (w world) installCrashingAddon() (store storage.Store) {
 	const spec = `{containers: [{name: app, image: app, args: [c4nary-values, c4nary-rendered, c4nary-rotated, c4nary-decrypted, visible]}]}`
 	const workload = `selector: {matchLabels: {app: web}}, template: {metadata: {labels: {app: web}}, spec: ` + spec + `}`
 	secret := w.create(`{apiVersion: v1, kind: Secret, stringData: {password: c4nary-rotated, pin: "12"},
@@ -82,15 +81,15 @@ func (w world) installCrashingAddon() (store kept.Store) {
   involvedObject: {kind: Pod, namespace: %s, name: %[1]s, uid: deleted, fieldPath: "spec.containers{app}"}}`, pod, w.namespace)
 	}
 
-	sets, err := setstore.Open(w.t.Context(), setstore.Options{Client: w.cluster, Namespace: w.namespace, Clock: clock.RealClock{}, Random: rand.Reader})
+	sets, err := storage.OpenBlobs(w.t.Context(), storage.BlobOptions{Client: w.cluster, Namespace: w.namespace, Clock: clock.RealClock{}, Random: rand.Reader})
 	w.must(err)
-	store = kept.Store{Store: sets}
+	store = storage.Store{Blobs: sets}
 	rendered := w.parse(`{apiVersion: v1, kind: Secret, metadata: {name: login}, stringData: {password: c4nary-rendered}}`)
-	render, renderErr := store.PutRender(w.t.Context(), "web", kept.Render{Set: manifest.Set{
+	render, renderErr := store.PutRender(w.t.Context(), "web", storage.Render{Set: manifest.Set{
 		Objects: []manifest.Object{{Unstructured: rendered}}, Sensitive: [][]byte{[]byte("c4nary-decrypted")},
 	}})
 	missing := w.parse(`{apiVersion: v1, kind: ConfigMap, metadata: {name: gone}}`)
-	inventory, err := store.PutInventory(w.t.Context(), "web", kept.Inventory{
+	inventory, err := store.PutInventory(w.t.Context(), "web", storage.Inventory{
 		plan.Owned{ID: manifest.IDOf(secret)}, plan.Owned{ID: manifest.IDOf(deployment)}, plan.Owned{ID: manifest.IDOf(missing)},
 	})
 	a := &addons.Addon{ObjectMeta: metav1.ObjectMeta{Name: "web"}, Spec: addons.AddonSpec{
@@ -108,7 +107,7 @@ func TestTheAPISeesMaskedObjectsThroughAWorker(t *testing.T) {
 	w.create(`{apiVersion: v1, kind: ServiceAccount, metadata: {name: default}}`)
 	store := w.installCrashingAddon()
 	worker := httptest.NewServer(inspect.New(inspect.Options{
-		Addons: c, Cluster: c, Mapper: c.RESTMapper(), OpenStore: func(context.Context) (kept.Store, error) { return store, nil },
+		Addons: c, Cluster: c, Mapper: c.RESTMapper(), OpenStore: func(context.Context) (storage.Store, error) { return store, nil },
 		Values: func(context.Context, *addons.Addon) ([][]byte, error) { return [][]byte{[]byte("c4nary-values")}, nil },
 	}).Handler(store.Hash))
 	defer worker.Close()

@@ -17,7 +17,6 @@ import (
 	"example.com/fairlead/internal/addons/manifest"
 	"example.com/fairlead/internal/addons/mask"
 	"example.com/fairlead/internal/addons/storage"
-	"example.com/fairlead/internal/addons/storage/setstore"
 	"example.com/fairlead/internal/pkg/text"
 )
 
@@ -33,7 +32,7 @@ var secretKind = schema.GroupKind{Kind: "Secret"}
 
 // recentRenders returns the add-on's renders (its stored sets of rendered manifests) whose objects may be in the
 // cluster. The currently applied render comes first.
-func (i *Inspector) recentRenders(ctx context.Context, store kept.Store, a *addons.Addon) (sets []manifest.Set, err error) {
+func (i *Inspector) recentRenders(ctx context.Context, store storage.Store, a *addons.Addon) (sets []manifest.Set, err error) {
 	var digests []string
 	if a.Status.Sets != nil {
 		digests = append(digests, a.Status.Sets.Render)
@@ -47,8 +46,8 @@ func (i *Inspector) recentRenders(ctx context.Context, store kept.Store, a *addo
 	}
 
 	if a.Status.Sync != nil && a.Status.Sets != nil && a.Status.Sets.Plan != "" { // during a sync, some or all of the plan's render may already be applied
-		plan, err := store.Plan(ctx, a.Name, setstore.Digest(a.Status.Sets.Plan))
-		if err != nil && !setstore.IsLost(err) {
+		plan, err := store.Plan(ctx, a.Name, storage.Digest(a.Status.Sets.Plan))
+		if err != nil && !storage.IsLost(err) {
 			return nil, fmt.Errorf("read the plan: %w", err)
 		}
 		digests = append(digests, string(plan.Render))
@@ -68,14 +67,14 @@ func (i *Inspector) recentRenders(ctx context.Context, store kept.Store, a *addo
 
 // outline returns a stored render in which all objects are reduced to their metadata, except Secrets, hooks and
 // objects with values that depend on a secret. It returns an empty set if the render is missing from the store or damaged.
-func (i *Inspector) outline(ctx context.Context, store kept.Store, addon, digest string) (manifest.Set, error) {
+func (i *Inspector) outline(ctx context.Context, store storage.Store, addon, digest string) (manifest.Set, error) {
 	key := addon + "/" + digest
 	hit, _ := i.renders.Get(key)
 	if set, ok := hit.(manifest.Set); ok {
 		return set, nil
 	}
-	render, err := store.Render(ctx, addon, setstore.Digest(digest))
-	if setstore.IsLost(err) {
+	render, err := store.Render(ctx, addon, storage.Digest(digest))
+	if storage.IsLost(err) {
 		return manifest.Set{}, nil
 	} else if err != nil {
 		return manifest.Set{}, fmt.Errorf("read the render: %w", err)
@@ -96,7 +95,7 @@ func (i *Inspector) outline(ctx context.Context, store kept.Store, addon, digest
 
 // withLookedUp returns the render's secret values. Fairlead 0.3.0 and earlier did not store those of the Secrets
 // that a chart looked up, so for such a render it adds their current values.
-func (i *Inspector) withLookedUp(ctx context.Context, render kept.Render) ([][]byte, error) {
+func (i *Inspector) withLookedUp(ctx context.Context, render storage.Render) ([][]byte, error) {
 	secrets := render.Set.Sensitive
 	if slices.ContainsFunc(render.Set.Objects, func(o manifest.Object) bool { return o.Derived != "" }) {
 		return secrets, nil

@@ -29,7 +29,7 @@ const (
 
 // Remote is the client with which Fairlead's HTTP API calls the Inspector in a worker. The worker reads the
 // add-ons' objects, so the API needs no Kubernetes permissions on them. Requests are signed with a key from a
-// Secret (setstore.KeySecret) that both the API and the worker can read.
+// Secret (storage.KeySecret) that both the API and the worker can read.
 type Remote struct {
 	// URL is the address of the worker's metrics server, which also serves Path.
 	URL    string

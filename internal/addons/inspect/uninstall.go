@@ -14,7 +14,7 @@ import (
 	"example.com/fairlead/internal/addons/account"
 	"example.com/fairlead/internal/addons/manifest"
 	"example.com/fairlead/internal/addons/plan"
-	"example.com/fairlead/internal/addons/storage/setstore"
+	"example.com/fairlead/internal/addons/storage"
 	"example.com/fairlead/internal/pkg/text"
 )
 
@@ -73,7 +73,7 @@ func (i *Inspector) removal(ctx context.Context, r *release) (*plan.Plan, error)
 	if r.addon.Status.Sets == nil {
 		return &plan.Plan{}, nil
 	}
-	inventory, err := r.store.Inventory(ctx, r.addon.Name, setstore.Digest(r.addon.Status.Sets.Inventory))
+	inventory, err := r.store.Inventory(ctx, r.addon.Name, storage.Digest(r.addon.Status.Sets.Inventory))
 	if err != nil {
 		return nil, err
 	}

@@ -24,7 +24,7 @@ type helmRelease struct {
 	// unfinished is a message if the last revision's status is not "deployed", such as after a failed upgrade.
 	unfinished string
 	// extra are the release's live objects that the add-on does not render.
-	extra kept.Inventory
+	extra storage.Inventory
 }
 
 // unsynced reports whether Fairlead has never started a sync of a. Status.Adopted is set by the first completed
@@ -33,7 +33,7 @@ func unsynced(a *addons.Addon) bool { return !a.Status.Adopted && a.Status.Sync 
 
 // helmRelease reads the records of the Helm release that a first sync adopts. It reads from the newest revision
 // back to the last deployed one, because a failed upgrade leaves objects of both.
-func (l *Previewer) helmRelease(ctx context.Context, a *addons.Addon, render kept.Render) (out helmRelease, err error) {
+func (l *Previewer) helmRelease(ctx context.Context, a *addons.Addon, render storage.Render) (out helmRelease, err error) {
 	if !unsynced(a) || render.Release.Adopts == 0 {
 		return out, nil
 	}
@@ -62,7 +62,7 @@ func (l *Previewer) helmRelease(ctx context.Context, a *addons.Addon, render kep
 
 // appendLive appends an inventory entry for each object in `set` whose live Helm annotations still name the Helm
 // release `of`. It skips the IDs in `seen`, and adds the others to `seen`.
-func (l *Previewer) appendLive(ctx context.Context, to kept.Inventory, set manifest.Set, of kept.Release, seen map[manifest.ID]bool) (kept.Inventory, error) {
+func (l *Previewer) appendLive(ctx context.Context, to storage.Inventory, set manifest.Set, of storage.Release, seen map[manifest.ID]bool) (storage.Inventory, error) {
 	for _, o := range set.Objects {
 		if seen[o.ID()] {
 			continue

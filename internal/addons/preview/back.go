@@ -13,7 +13,7 @@ import (
 	"example.com/fairlead/internal/addons/promotion"
 	"example.com/fairlead/internal/addons/promotion/follow"
 	"example.com/fairlead/internal/addons/source"
-	"example.com/fairlead/internal/addons/storage/setstore"
+	"example.com/fairlead/internal/addons/storage"
 )
 
 // This file compares the source with earlier releases: the one that a rollback undid, and those that a revert
@@ -107,7 +107,7 @@ func (p *planning) reverts(ctx context.Context) func(manifest.Object) bool {
 	earlier := sync.OnceValue(func() (all []manifest.Object) {
 		for _, r := range releases {
 			// An unreadable render has no objects, so the refusal then fails the plan.
-			render, _ := p.Store.Render(ctx, p.addon.Name, setstore.Digest(r.Render))
+			render, _ := p.Store.Render(ctx, p.addon.Name, storage.Digest(r.Render))
 			all = append(all, render.Set.Objects...)
 		}
 		return all

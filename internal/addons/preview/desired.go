@@ -11,7 +11,6 @@ import (
 	"example.com/fairlead/internal/addons/manifest"
 	"example.com/fairlead/internal/addons/source"
 	"example.com/fairlead/internal/addons/storage"
-	"example.com/fairlead/internal/addons/storage/setstore"
 	"example.com/fairlead/internal/pkg/fetch"
 	"example.com/fairlead/temporal/outcome/unplanned"
 )
@@ -90,8 +89,8 @@ func (l *Previewer) rollbackRender(ctx context.Context, a *addons.Addon, before 
 	if !ok {
 		return source.Rendered{}, fetch.Permanent("cannot roll back: there is no revision %.20q; %s", a.Annotations[addons.AnnotationRollbackTo], remedy)
 	}
-	render, err := l.Store.Render(ctx, a.Name, setstore.Digest(record.Render))
-	if setstore.IsLost(err) {
+	render, err := l.Store.Render(ctx, a.Name, storage.Digest(record.Render))
+	if storage.IsLost(err) {
 		err = fetch.Permanent("cannot roll back: the render of revision %d is lost; %s: %w", to.Revision, remedy, err)
 	}
 	if err != nil {
@@ -145,14 +144,14 @@ func (s *stored) dropSuperseded(a *addons.Addon) {
 	if !interrupted(&a.Status) || s.applied.Content != a.Status.AppliedHash {
 		return
 	}
-	if i := slices.Index(s.digests, setstore.Digest(a.Status.Sets.Render)); i >= 0 && s.digests[i] != s.plan.Render {
+	if i := slices.Index(s.digests, storage.Digest(a.Status.Sets.Render)); i >= 0 && s.digests[i] != s.plan.Render {
 		s.renders, s.digests = slices.Delete(s.renders, i, i+1), slices.Delete(s.digests, i, i+1)
 	}
 }
 
 // renamed reports whether the two renders differ in their Helm release name or namespace. It is false if either
 // render has no Helm release (Revision is 0), as for a folder of manifests.
-func renamed(applied, next kept.Render) bool {
+func renamed(applied, next storage.Render) bool {
 	a, b := applied.Release, next.Release
 	return a.Revision > 0 && b.Revision > 0 && (a.Name != b.Name || a.Namespace != b.Namespace)
 }

@@ -16,7 +16,6 @@ import (
 	"example.com/fairlead/internal/addons/plan"
 	"example.com/fairlead/internal/addons/source"
 	"example.com/fairlead/internal/addons/storage"
-	"example.com/fairlead/internal/addons/storage/setstore"
 )
 
 // Renderer renders add-ons.
@@ -28,7 +27,7 @@ type Renderer interface {
 type Directory struct {
 	// Live reads Addons from the API server; Cache may be slightly stale.
 	Live, Cache client.Reader
-	Store       kept.Store
+	Store       storage.Store
 	// Sources is nil in an API without a worker. Only stored plans then show who takes over an object.
 	Sources Renderer
 
@@ -40,13 +39,13 @@ type Directory struct {
 // setKey identifies an add-on and a kind of set. A set is a stored plan, render or inventory.
 type setKey struct {
 	addon string
-	kind  setstore.Kind
+	kind  storage.Kind
 }
 
 // cachedSummary is the summary of the set that digest identifies. Sets are immutable, so the summary is valid
 // as long as the digest matches.
 type cachedSummary struct {
-	digest  setstore.Digest
+	digest  storage.Digest
 	summary setSummary
 }
 
@@ -139,7 +138,7 @@ func (d *Directory) planned(ctx context.Context, a *addons.Addon) (summary setSu
 	if !hasPendingPlan(a) {
 		return setSummary{}, false, nil
 	}
-	return d.summarize(ctx, a.Name, setstore.Plan, a.Status.Sets.Plan, d.summarizePlan)
+	return d.summarize(ctx, a.Name, storage.KindPlan, a.Status.Sets.Plan, d.summarizePlan)
 }
 
 // applied summarizes the add-on's last applied render.
@@ -147,7 +146,7 @@ func (d *Directory) applied(ctx context.Context, a *addons.Addon) (summary setSu
 	if !a.Status.Adopted || a.Status.Sets == nil || a.Status.Sets.Render == "" {
 		return setSummary{}, false, nil
 	}
-	return d.summarize(ctx, a.Name, setstore.Render, a.Status.Sets.Render, d.summarizeRender)
+	return d.summarize(ctx, a.Name, storage.KindRender, a.Status.Sets.Render, d.summarizeRender)
 }
 
 // inventory summarizes the stored inventory that the add-on's status refers to.
@@ -155,11 +154,11 @@ func (d *Directory) inventory(ctx context.Context, a *addons.Addon) (summary set
 	if a.Status.Sets == nil || a.Status.Sets.Inventory == "" {
 		return setSummary{}, false, nil
 	}
-	return d.summarize(ctx, a.Name, setstore.Inventory, a.Status.Sets.Inventory, d.summarizeInventory)
+	return d.summarize(ctx, a.Name, storage.KindInventory, a.Status.Sets.Inventory, d.summarizeInventory)
 }
 
-func (d *Directory) summarize(ctx context.Context, addon string, kind setstore.Kind, stored string, read summaryReader) (setSummary, bool, error) {
-	key, digest := setKey{addon, kind}, setstore.Digest(stored)
+func (d *Directory) summarize(ctx context.Context, addon string, kind storage.Kind, stored string, read summaryReader) (setSummary, bool, error) {
+	key, digest := setKey{addon, kind}, storage.Digest(stored)
 	d.mu.Lock()
 	last, known := d.summaries[key]
 	d.mu.Unlock()
@@ -168,7 +167,7 @@ func (d *Directory) summarize(ctx context.Context, addon string, kind setstore.K
 	}
 	summary, err := read(ctx, addon, digest)
 	switch {
-	case setstore.IsLost(err):
+	case storage.IsLost(err):
 		return setSummary{}, false, nil
 	case err != nil:
 		return setSummary{}, false, err
@@ -183,9 +182,9 @@ func (d *Directory) summarize(ctx context.Context, addon string, kind setstore.K
 }
 
 // summaryReader reads and summarizes one set of an add-on.
-type summaryReader func(ctx context.Context, addon string, digest setstore.Digest) (setSummary, error)
+type summaryReader func(ctx context.Context, addon string, digest storage.Digest) (setSummary, error)
 
-func (d *Directory) summarizePlan(ctx context.Context, addon string, digest setstore.Digest) (setSummary, error) {
+func (d *Directory) summarizePlan(ctx context.Context, addon string, digest storage.Digest) (setSummary, error) {
 	p, err := d.Store.Plan(ctx, addon, digest)
 	summary := setSummary{owns: map[manifest.ID]bool{}, shares: map[manifest.ID]bool{}, bundles: map[manifest.ID]bool{}, prunes: map[manifest.ID]bool{}, owners: map[string]bool{}}
 
@@ -209,12 +208,12 @@ func (d *Directory) summarizePlan(ctx context.Context, addon string, digest sets
 	return summary, err
 }
 
-func (d *Directory) summarizeRender(ctx context.Context, addon string, digest setstore.Digest) (setSummary, error) {
+func (d *Directory) summarizeRender(ctx context.Context, addon string, digest storage.Digest) (setSummary, error) {
 	r, err := d.Store.Render(ctx, addon, digest)
 	return summarizeSet(r.Set), err
 }
 
-func (d *Directory) summarizeInventory(ctx context.Context, addon string, digest setstore.Digest) (setSummary, error) {
+func (d *Directory) summarizeInventory(ctx context.Context, addon string, digest storage.Digest) (setSummary, error) {
 	i, err := d.Store.Inventory(ctx, addon, digest)
 
 	summary := setSummary{uids: map[manifest.ID]types.UID{}, retired: map[manifest.ID]bool{}, waited: map[manifest.ID]bool{}}

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"example.com/fairlead/internal/addons/manifest"
-	"example.com/fairlead/internal/addons/storage/setstore"
+	"example.com/fairlead/internal/addons/storage"
 )
 
 // Wants implements plan.Request.Wants. It prefers the pending plan, so that two add-ons can change a field together.
@@ -13,15 +13,15 @@ func (d *Directory) Wants(ctx context.Context, addon string, id manifest.ID) (ma
 	if err != nil || a == nil || a.Status.Sets == nil {
 		return nil, err
 	}
-	digest := setstore.Digest(a.Status.Sets.Render)
-	switch p, err := d.Store.Plan(ctx, addon, setstore.Digest(a.Status.Sets.Plan)); {
+	digest := storage.Digest(a.Status.Sets.Render)
+	switch p, err := d.Store.Plan(ctx, addon, storage.Digest(a.Status.Sets.Plan)); {
 	case err == nil:
 		digest = p.Render
-	case !setstore.IsLost(err):
+	case !storage.IsLost(err):
 		return nil, err
 	}
 	render, err := d.Store.Render(ctx, addon, digest)
-	if err != nil && !setstore.IsLost(err) {
+	if err != nil && !storage.IsLost(err) {
 		return nil, err
 	}
 	for _, o := range render.Set.Objects {

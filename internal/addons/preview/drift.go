@@ -10,7 +10,6 @@ import (
 	"example.com/fairlead/internal/addons/plan"
 	"example.com/fairlead/internal/addons/source"
 	"example.com/fairlead/internal/addons/storage"
-	"example.com/fairlead/internal/addons/storage/setstore"
 	"example.com/fairlead/internal/pkg/kube/unreadable"
 )
 
@@ -24,14 +23,14 @@ type Drift struct {
 	// Skipped marks the objects that a rollback has yet to write, and that nobody has changed since.
 	Skipped map[manifest.ID]bool
 	// Inventory is the add-on's whole inventory.
-	Inventory kept.Inventory
+	Inventory storage.Inventory
 	Revision  string
 	Secrets   mask.Mask
 	// Followed is nil unless FollowDrift copied live values, such as a rotated password, into the applied render.
 	// It is then the updated render, which the caller must store in place of the applied one.
-	Followed *kept.Render
+	Followed *storage.Render
 
-	applied kept.Render
+	applied storage.Render
 }
 
 // IsSettled reports whether the add-on is idle and has a stored render to compare the cluster with. Idle means that
@@ -54,7 +53,7 @@ func leftStoredRender(s *addons.AddonStatus) bool {
 // Drift compares the selected objects of the add-on's applied render with the cluster. It uses the stored render,
 // and does not contact the chart or git repository. Call it only if IsSettled(a) is true.
 func (l *Previewer) Drift(ctx context.Context, a *addons.Addon, selected func(manifest.ID) bool) (*Drift, error) {
-	applied, err := l.Store.Render(ctx, a.Name, setstore.Digest(a.Status.Sets.Render))
+	applied, err := l.Store.Render(ctx, a.Name, storage.Digest(a.Status.Sets.Render))
 	if err != nil {
 		return nil, err
 	}
@@ -76,9 +75,9 @@ func (l *Previewer) FollowDrift(ctx context.Context, a *addons.Addon, d *Drift) 
 	return d, err
 }
 
-func (l *Previewer) drift(ctx context.Context, a *addons.Addon, applied kept.Render, selected func(manifest.ID) bool) (_ *Drift, err error) {
+func (l *Previewer) drift(ctx context.Context, a *addons.Addon, applied storage.Render, selected func(manifest.ID) bool) (_ *Drift, err error) {
 	d := &Drift{Revision: applied.Revision, applied: applied}
-	if d.Inventory, err = l.Inventory(ctx, a.Name, setstore.Digest(a.Status.Sets.Inventory)); err != nil {
+	if d.Inventory, err = l.Inventory(ctx, a.Name, storage.Digest(a.Status.Sets.Inventory)); err != nil {
 		return nil, err
 	}
 	secrets, err := l.Sources.Secrets(ctx, a)

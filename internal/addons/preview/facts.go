@@ -37,7 +37,7 @@ type Facts struct {
 	Warning string
 }
 
-func factsOf(p *plan.Plan, previous kept.Inventory, rendered source.Rendered, secrets mask.Mask) Facts {
+func factsOf(p *plan.Plan, previous storage.Inventory, rendered source.Rendered, secrets mask.Mask) Facts {
 	var writes, blocked, prunes []string
 	for _, item := range p.Items {
 		if word := writeVerb(item); word != "" {
@@ -149,7 +149,7 @@ func writeVerb(item plan.Item) string {
 
 // massDeletion returns a message if `prunes`, the number of objects that a sync would delete, is at least massPrune
 // and is more than half of the prunable objects in the previous inventory.
-func massDeletion(prunes int, previous kept.Inventory) string {
+func massDeletion(prunes int, previous storage.Inventory) string {
 	prunable := 0
 	for _, o := range previous {
 		if !plan.NeverDeleted(o.ID.GroupKind) {

@@ -29,8 +29,8 @@ func items(action plan.Action, from rune, n int) []plan.Item {
 	return out
 }
 
-func inventory(kind string, n int) kept.Inventory {
-	var out kept.Inventory
+func inventory(kind string, n int) storage.Inventory {
+	var out storage.Inventory
 	for i := range n {
 		out = append(out, plan.Owned{ID: id(kind, fmt.Sprint(i)), UID: "u"})
 	}
@@ -41,7 +41,7 @@ func TestFacts(t *testing.T) {
 	foreign := plan.Item{ID: id("Secret", "s"), Action: plan.Unchanged, Unmarked: true, Blocked: "it belongs to the add-on other"}
 	for name, c := range map[string]struct {
 		items    []plan.Item
-		previous kept.Inventory
+		previous storage.Inventory
 		rendered source.Rendered
 		want     Facts
 	}{
@@ -125,13 +125,13 @@ func TestInventories(t *testing.T) {
 		{ID: id("ConfigMap", "lost"), Action: plan.Keep, UID: "6", Foreign: true},
 		{ID: id("Job", "once"), Action: plan.Update, UID: "7", Content: "new"},
 	}}
-	previous := kept.Inventory{
+	previous := storage.Inventory{
 		{ID: id("ConfigMap", "deleted"), UID: "8"},
 		{ID: id("ConfigMap", "lost"), UID: "0"}, {ID: id("ConfigMap", "ours"), UID: "0"},
 		{ID: id("ConfigMap", "pruned"), UID: "4"}, {ID: id("ConfigMap", "stays"), UID: "5"},
 		{ID: id("Job", "once"), UID: "7", Content: "old"},
 	}
-	want := kept.Inventory{
+	want := storage.Inventory{
 		{ID: id("ConfigMap", "adoptee"), New: true}, {ID: id("ConfigMap", "blocked"), New: true}, {ID: id("ConfigMap", "deleted")},
 		{ID: id("ConfigMap", "lost"), UID: "0"}, {ID: id("ConfigMap", "new"), New: true}, {ID: id("ConfigMap", "ours"), UID: "1"}, {ID: id("ConfigMap", "pruned"), UID: "4"},
 		{ID: id("ConfigMap", "stays"), UID: "5"}, {ID: id("Job", "once"), UID: "7", Content: "old"},
@@ -139,7 +139,7 @@ func TestInventories(t *testing.T) {
 	if diff := cmp.Diff(want, pendingInventory(previous, p, "v2")); diff != "" {
 		t.Errorf("inventory before the sync (-want +got):\n%s", diff)
 	}
-	want = kept.Inventory{
+	want = storage.Inventory{
 		{ID: id("ConfigMap", "ours"), UID: "9"}, {ID: id("ConfigMap", "stays"), UID: "5", Leftover: true}, {ID: id("Job", "once"), UID: "7", Content: "new"},
 	}
 	if diff := cmp.Diff(want, InventoryAfter(p, map[manifest.ID]types.UID{id("ConfigMap", "ours"): "9", id("Job", "once"): "7"})); diff != "" {

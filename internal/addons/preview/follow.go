@@ -7,7 +7,7 @@ import (
 	"example.com/fairlead/internal/addons/manifest"
 	"example.com/fairlead/internal/addons/plan"
 	"example.com/fairlead/internal/addons/source"
-	"example.com/fairlead/internal/addons/storage/setstore"
+	"example.com/fairlead/internal/addons/storage"
 )
 
 // Rotated reports whether a value that the chart reads from the cluster, such as a password, has changed in one of
@@ -15,7 +15,7 @@ import (
 // looked-up object differs from the stored render. Call it only if IsSettled(a) is true, which means that the add-on
 // is idle and has a stored render.
 func (l *Previewer) Rotated(ctx context.Context, a *addons.Addon, selected func(manifest.ID) bool) (bool, error) {
-	applied, err := l.Store.Render(ctx, a.Name, setstore.Digest(a.Status.Sets.Render))
+	applied, err := l.Store.Render(ctx, a.Name, storage.Digest(a.Status.Sets.Render))
 	if err != nil {
 		return false, err
 	}

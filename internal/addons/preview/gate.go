@@ -70,22 +70,22 @@ func (p *planning) newInputFindings() []harm.Finding {
 	}
 
 	return slices.DeleteFunc(slices.Clone(next.Findings), func(f harm.Finding) bool {
-		accepted := slices.ContainsFunc(running, func(r kept.Render) bool { return f.In(r.Findings) })
-		neverMatched := f.Kind == harm.UnmatchedPatch && !slices.ContainsFunc(running, func(r kept.Render) bool { return losesPatch(r, next, f) })
+		accepted := slices.ContainsFunc(running, func(r storage.Render) bool { return f.In(r.Findings) })
+		neverMatched := f.Kind == harm.UnmatchedPatch && !slices.ContainsFunc(running, func(r storage.Render) bool { return losesPatch(r, next, f) })
 
 		return accepted || neverMatched
 	})
 }
 
-func (p *planning) isRunning(render kept.Render) bool {
-	return slices.ContainsFunc(p.runningRenders(), func(r kept.Render) bool { return r.Content == render.Content })
+func (p *planning) isRunning(render storage.Render) bool {
+	return slices.ContainsFunc(p.runningRenders(), func(r storage.Render) bool { return r.Content == render.Content })
 }
 
 // runningRenders returns the applied render, and that of an unfinished sync which has passed the gates.
-func (p *planning) runningRenders() []kept.Render {
+func (p *planning) runningRenders() []storage.Render {
 	s := &p.addon.Status
 
-	return slices.DeleteFunc(append(slices.Clone(p.before.renders), p.before.applied), func(r kept.Render) bool {
+	return slices.DeleteFunc(append(slices.Clone(p.before.renders), p.before.applied), func(r storage.Render) bool {
 		begun := s.Sync != nil && s.Sync.PlanHash != "" && s.Sync.Hash == r.Content
 
 		return r.Content == "" || (r.Content != s.AppliedHash && !begun)
@@ -94,7 +94,7 @@ func (p *planning) runningRenders() []kept.Render {
 
 // losesPatch reports whether a patch that matched in running may match nothing in next. An edit gives a patch another hash,
 // so one that is gone counts too: it may be the unmatched one, with a mistyped target.
-func losesPatch(running, next kept.Render, unmatched harm.Finding) bool {
+func losesPatch(running, next storage.Render, unmatched harm.Finding) bool {
 	// The only record in a render of 0.12.0 is its warning about each patch that matched nothing.
 	if running.Patches == nil {
 		return !slices.ContainsFunc(running.Warnings, func(warning string) bool { return strings.HasPrefix(unmatched.Message, warning) })

@@ -12,7 +12,7 @@ import (
 	"example.com/fairlead/internal/addons/manifest"
 	"example.com/fairlead/internal/addons/plan"
 	"example.com/fairlead/internal/addons/render"
-	"example.com/fairlead/internal/addons/storage/setstore"
+	"example.com/fairlead/internal/addons/storage"
 )
 
 // This file finds the generated values, such as passwords, that a plan would lose although its render retains what it can.
@@ -154,7 +154,7 @@ func (p *planning) undoneValues(ctx context.Context, added []string, values map[
 		return nil
 	}
 
-	undone, _ := p.Store.Render(ctx, p.addon.Name, setstore.Digest(failed.Render)) // an unreadable render has no objects
+	undone, _ := p.Store.Render(ctx, p.addon.Name, storage.Digest(failed.Render)) // an unreadable render has no objects
 	old := secretValues(undone.Set.Objects)
 
 	return slices.DeleteFunc(slices.Clone(added), func(place string) bool { return !old[place].generated || old[place].data == values[place].data })

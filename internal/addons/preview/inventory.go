@@ -18,7 +18,7 @@ import (
 
 // setInventory sets out.Inventory, the list of the add-on's objects that is to be stored next. It also sets that
 // list's digest, and the health of the objects that are already applied.
-func (l *Previewer) setInventory(ctx context.Context, a *addons.Addon, out *Preview, previous kept.Inventory, secrets mask.Mask) error {
+func (l *Previewer) setInventory(ctx context.Context, a *addons.Addon, out *Preview, previous storage.Inventory, secrets mask.Mask) error {
 	applied := previous
 	if applyPending(a, out) {
 		out.Inventory = pendingInventory(previous, out.Plan, out.Render.Content)
@@ -50,14 +50,14 @@ func applyPending(a *addons.Addon, l *Preview) bool {
 }
 
 // Health returns the combined health of an inventory's objects, with secrets masked.
-func (l *Previewer) Health(ctx context.Context, inventory kept.Inventory, secrets mask.Mask, opts health.Options) (addons.Health, error) {
+func (l *Previewer) Health(ctx context.Context, inventory storage.Inventory, secrets mask.Mask, opts health.Options) (addons.Health, error) {
 	h, err := l.RawHealth(ctx, inventory, opts)
 	return health.Brief(h, secrets.Leaf), secrets.Error(err, func(s string) string { return s })
 }
 
 // RawHealth is like Health, but does not mask secrets. An empty inventory is healthy. The result is zero if the
 // inventory has entries, but none whose health counts; see inService.
-func (l *Previewer) RawHealth(ctx context.Context, inventory kept.Inventory, opts health.Options) (addons.Health, error) {
+func (l *Previewer) RawHealth(ctx context.Context, inventory storage.Inventory, opts health.Options) (addons.Health, error) {
 	objects := inService(inventory)
 	if len(objects) == 0 && len(inventory) > 0 {
 		return addons.Health{}, nil
@@ -67,18 +67,18 @@ func (l *Previewer) RawHealth(ctx context.Context, inventory kept.Inventory, opt
 }
 
 // Progress is a cheaper health check for polls. See health.Progress.
-func (l *Previewer) Progress(ctx context.Context, inventory kept.Inventory) (addons.HealthStatus, error) {
+func (l *Previewer) Progress(ctx context.Context, inventory storage.Inventory) (addons.HealthStatus, error) {
 	return health.Progress(ctx, l.Cluster.Client, l.Cluster.Mapper, inService(inventory))
 }
 
 // Poll is Progress with the other fields of the health. Its message may contain secrets.
-func (l *Previewer) Poll(ctx context.Context, inventory kept.Inventory) (addons.Health, error) {
+func (l *Previewer) Poll(ctx context.Context, inventory storage.Inventory) (addons.Health, error) {
 	return health.Poll(ctx, l.Cluster.Client, l.Cluster.Mapper, inService(inventory))
 }
 
 // inService returns the objects whose health counts. It leaves out objects that have not been written yet (New),
 // and those that are no longer rendered (Leftover and Retired).
-func inService(inventory kept.Inventory) (objects []health.Owned) {
+func inService(inventory storage.Inventory) (objects []health.Owned) {
 	for _, o := range inventory {
 		if !o.New && !o.Retired && !o.Leftover {
 			objects = append(objects, health.Owned{ID: o.ID, UID: o.UID, Ends: o.Content != "", Changed: o.Changed})
@@ -90,7 +90,7 @@ func inService(inventory kept.Inventory) (objects []health.Owned) {
 // pendingInventory returns the inventory to store before p is applied: previous plus the objects that p may
 // write. An object that is yet to be adopted gets no UID, because the next plan would otherwise treat it as
 // already owned.
-func pendingInventory(previous kept.Inventory, p *plan.Plan, content string) kept.Inventory {
+func pendingInventory(previous storage.Inventory, p *plan.Plan, content string) storage.Inventory {
 	all := map[manifest.ID]plan.Owned{}
 	for _, o := range previous {
 		all[o.ID] = o
@@ -118,7 +118,7 @@ func pendingInventory(previous kept.Inventory, p *plan.Plan, content string) kep
 }
 
 // exactInventory returns the inventory for a plan that has nothing left to write.
-func exactInventory(p *plan.Plan) kept.Inventory {
+func exactInventory(p *plan.Plan) storage.Inventory {
 	all := map[manifest.ID]plan.Owned{}
 	for _, item := range p.Items {
 		if item.Action == plan.Unchanged || item.Action == plan.Keep && !item.Foreign {
@@ -130,7 +130,7 @@ func exactInventory(p *plan.Plan) kept.Inventory {
 
 // InventoryAfter returns the inventory after p was applied: the written objects, and those that are retained although
 // they are no longer rendered.
-func InventoryAfter(p *plan.Plan, written map[manifest.ID]types.UID) kept.Inventory {
+func InventoryAfter(p *plan.Plan, written map[manifest.ID]types.UID) storage.Inventory {
 	all := map[manifest.ID]plan.Owned{}
 	for _, item := range p.Items {
 		uid, ok := written[item.ID]
@@ -157,8 +157,8 @@ func owned(item plan.Item, uid types.UID) plan.Owned {
 }
 
 // sorted returns the entries ordered by ID, so that equal inventories have equal digests.
-func sorted(all map[manifest.ID]plan.Owned) kept.Inventory {
-	out := slices.AppendSeq(make(kept.Inventory, 0, len(all)), maps.Values(all))
+func sorted(all map[manifest.ID]plan.Owned) storage.Inventory {
+	out := slices.AppendSeq(make(storage.Inventory, 0, len(all)), maps.Values(all))
 	slices.SortFunc(out, func(a, b plan.Owned) int { return cmp.Compare(a.ID.String(), b.ID.String()) })
 	return out
 }

@@ -74,7 +74,7 @@ func firstLifecycle(a *addons.Addon) string {
 // The lifecycle remains Upgrade in two cases:
 //   - The sync resumes an unfinished sync of the same content.
 //   - The chart, values, release name and namespace match the applied render, and no install is in progress.
-func (s *stored) lifecycleFor(a *addons.Addon, next kept.Render) string {
+func (s *stored) lifecycleFor(a *addons.Addon, next storage.Render) string {
 	out := lifecycle(a, next.Content)
 	resumed := a.Status.Sync != nil && a.Status.Sync.Hash == next.Content
 	rerendered := s.applied.Input.Content == next.Input.Content && (a.Status.Sync == nil || a.Status.Sync.Lifecycle != Install)
@@ -111,7 +111,7 @@ func steps(a *addons.Addon, set manifest.Set, lifecycle string) ([]Step, error) 
 
 // HooksOf returns the hooks that a sync of next would run after a successful sync of `running`, in execution order.
 // running is nil for the first sync. It assumes that the live objects are as `running` left them.
-func HooksOf(a *addons.Addon, running *kept.Render, next kept.Render) ([]Step, error) {
+func HooksOf(a *addons.Addon, running *storage.Render, next storage.Render) ([]Step, error) {
 	var before stored
 
 	a = &addons.Addon{Spec: a.Spec}

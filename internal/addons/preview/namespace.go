@@ -14,7 +14,7 @@ import (
 // NamespaceLost reports whether the add-on's namespace was deleted since the last sync, and none of the planned
 // objects in it has been recreated. The objects that hooks created are then gone too, so restoring the add-on is
 // an install and not drift correction.
-func (l *Previewer) NamespaceLost(ctx context.Context, a *addons.Addon, p *plan.Plan, inventory kept.Inventory) (bool, error) {
+func (l *Previewer) NamespaceLost(ctx context.Context, a *addons.Addon, p *plan.Plan, inventory storage.Inventory) (bool, error) {
 	namespace := manifest.ID{Name: a.Spec.Namespace}
 	namespace.Kind = "Namespace"
 	if a.Status.LastSynced == nil || !emptied(namespace, p, inventory) {
@@ -32,7 +32,7 @@ func (l *Previewer) NamespaceLost(ctx context.Context, a *addons.Addon, p *plan.
 //   - No planned object exists in the namespace, except the default ServiceAccount and objects that the add-on
 //     needs but does not have to own (Item.Shared).
 //   - The plan recreates something that was applied before: either the namespace or an object in it.
-func emptied(namespace manifest.ID, p *plan.Plan, inventory kept.Inventory) bool {
+func emptied(namespace manifest.ID, p *plan.Plan, inventory storage.Inventory) bool {
 	applied := map[manifest.ID]bool{}
 	for _, o := range inventory {
 		applied[o.ID] = !o.New

@@ -6,7 +6,7 @@ import (
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/source"
-	"example.com/fairlead/internal/addons/storage/setstore"
+	"example.com/fairlead/internal/addons/storage"
 )
 
 // Pinned is Look for a stored render instead of the source's: that of the unfinished sync, or else the applied one.
@@ -30,7 +30,7 @@ func (l *Previewer) pinned(ctx context.Context, a *addons.Addon, before *stored,
 
 	pin := cmp.Or(s.Sync, &addons.SyncProgress{Render: s.Sets.Render})
 
-	render, err := l.Store.Render(ctx, a.Name, setstore.Digest(pin.Render))
+	render, err := l.Store.Render(ctx, a.Name, storage.Digest(pin.Render))
 	if err != nil {
 		return source.Rendered{}, err
 	}

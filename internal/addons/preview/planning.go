@@ -12,7 +12,7 @@ import (
 	"example.com/fairlead/internal/addons/health"
 	"example.com/fairlead/internal/addons/manifest"
 	"example.com/fairlead/internal/addons/source"
-	"example.com/fairlead/internal/addons/storage/setstore"
+	"example.com/fairlead/internal/addons/storage"
 	"example.com/fairlead/internal/addons/window"
 )
 
@@ -231,7 +231,7 @@ func (p *planning) interruptedRenders(ctx context.Context) (sets []manifest.Set)
 		}
 
 		if r.Render != "" {
-			render, _ := p.Store.Render(ctx, p.addon.Name, setstore.Digest(r.Render))
+			render, _ := p.Store.Render(ctx, p.addon.Name, storage.Digest(r.Render))
 			sets = append(sets, render.Set)
 		}
 	}

@@ -17,7 +17,6 @@ import (
 	"example.com/fairlead/internal/addons/plan"
 	"example.com/fairlead/internal/addons/source"
 	"example.com/fairlead/internal/addons/storage"
-	"example.com/fairlead/internal/addons/storage/setstore"
 	"example.com/fairlead/temporal/outcome/unplanned"
 )
 
@@ -25,15 +24,15 @@ import (
 type Sources interface {
 	// Render renders the add-on's source. `known` holds earlier renders. If one of them has the same inputs, Render
 	// reuses it.
-	Render(ctx context.Context, a *addons.Addon, known ...kept.Render) (source.Rendered, error)
+	Render(ctx context.Context, a *addons.Addon, known ...storage.Render) (source.Rendered, error)
 	// Secrets returns the add-on's secret values, for masking. Missing ones are skipped.
 	Secrets(ctx context.Context, a *addons.Addon) ([][]byte, error)
 	// Follow updates a render with values from the changed live objects, and reports whether any differed.
-	Follow(ctx context.Context, a *addons.Addon, k kept.Render, changed []manifest.ID) (kept.Render, bool, error)
+	Follow(ctx context.Context, a *addons.Addon, k storage.Render, changed []manifest.ID) (storage.Render, bool, error)
 	// Export converts an applied render to a Helm release record.
-	Export(ctx context.Context, a *addons.Addon, applied kept.Render) (*release.Release, error)
+	Export(ctx context.Context, a *addons.Addon, applied storage.Render) (*release.Release, error)
 	// Tests returns the test hooks of an applied render.
-	Tests(ctx context.Context, a *addons.Addon, applied kept.Render) ([]manifest.Hook, error)
+	Tests(ctx context.Context, a *addons.Addon, applied storage.Render) ([]manifest.Hook, error)
 	// DescribeCommit and Repository read the history of the add-on's repository.
 	DescribeCommit(ctx context.Context, a *addons.Addon, commit string) (git.Summary, error)
 	Repository(ctx context.Context, a *addons.Addon) (*git.Repo, error)
@@ -43,7 +42,7 @@ type Sources interface {
 type Previewer struct {
 	Sources    Sources
 	Cluster    *cluster.Cluster
-	Store      kept.Store
+	Store      storage.Store
 	Neighbours *Directory
 	Now        func() time.Time
 	// Self is the running Fairlead, which an add-on may contain.
@@ -53,31 +52,31 @@ type Previewer struct {
 // Preview is the observed state of an add-on. Render and Hooks hold unmasked manifests, and so may contain
 // secrets.
 type Preview struct {
-	Render kept.Render
+	Render storage.Render
 	// Commit is the commit of source.git that was read. It can be newer than that of a reused Render.
 	Commit string
 	// RenderDigest identifies Render in the set store, which holds renders, plans and inventories in Secrets. It is
 	// empty if Render is not stored yet.
-	RenderDigest setstore.Digest
+	RenderDigest storage.Digest
 
 	Plan *plan.Plan
 	// PlanDigest is the digest of the previously stored plan, if Plan is equal to that plan. Otherwise it is empty.
-	PlanDigest setstore.Digest
+	PlanDigest storage.Digest
 	// Made is when the plan was computed.
 	Made time.Time
 
 	// Previous is the digest of the inventory that the plan is based on. An inventory lists the objects that the
 	// add-on owns.
-	Previous setstore.Digest
+	Previous storage.Digest
 	// Inherited is set only while adopting a Helm release. It lists the release's live objects that the add-on
 	// does not render, and serves as the previous inventory.
 	// The caller must store it, because Previous already holds its digest.
-	Inherited kept.Inventory
+	Inherited storage.Inventory
 	// Inventory is the inventory to store. While the sync has objects to apply, it lists both the previous
 	// objects and the planned ones. Otherwise it lists exactly the objects that the add-on owns.
-	Inventory kept.Inventory
+	Inventory storage.Inventory
 	// InventoryDigest identifies Inventory, and may equal Previous. It is empty if the add-on has no inventory.
-	InventoryDigest setstore.Digest
+	InventoryDigest storage.Digest
 
 	// Lifecycle is the kind of sync that is needed, such as Install or Upgrade. Hooks are the Helm hooks that this
 	// sync runs.
@@ -192,7 +191,7 @@ func (l *Previewer) Planner() plan.Planner {
 
 // Request builds the plan.Request for an add-on. Planning and applying must both use it, so that the reviewed
 // plan is the one that is applied.
-func (l *Previewer) Request(a *addons.Addon, render kept.Render, previous kept.Inventory, secrets [][]byte) plan.Request {
+func (l *Previewer) Request(a *addons.Addon, render storage.Render, previous storage.Inventory, secrets [][]byte) plan.Request {
 	r := plan.Request{
 		Addon: a.Name, Set: render.Set, Previous: previous, Secrets: secrets, Others: l.Neighbours.Of(a), Wants: l.Neighbours.Wants,
 		Adopt: a.Spec.Adopt, ProtectFrom: a.Spec.ProtectFrom, Prune: a.Spec.Prune, Ignore: a.Spec.IgnoreDifferences,

@@ -16,12 +16,11 @@ import (
 	"example.com/fairlead/internal/addons/plan"
 	"example.com/fairlead/internal/addons/source"
 	"example.com/fairlead/internal/addons/storage"
-	"example.com/fairlead/internal/addons/storage/setstore"
 )
 
 // RemovalRefusal returns why an add-on with this inventory must not be uninstalled, or "". The uninstall would delete
 // the worker or its permissions halfway. It need not look for their Namespace, which is never deleted.
-func (l *Previewer) RemovalRefusal(addon string, inventory kept.Inventory) string {
+func (l *Previewer) RemovalRefusal(addon string, inventory storage.Inventory) string {
 	for _, o := range inventory {
 		ref := addons.ServiceAccountRef{Namespace: o.ID.Namespace, Name: o.ID.Name}
 		if o.ID.GroupKind == (schema.GroupKind{Kind: "ServiceAccount"}) && slices.Contains(l.Self.Accounts, ref) {
@@ -43,7 +42,7 @@ type Removal struct {
 }
 
 // Removal plans the uninstall of the objects in an add-on's inventory, both for its preview and to execute it.
-func (l *Previewer) Removal(ctx context.Context, a *addons.Addon, inventory kept.Inventory) (out Removal, err error) {
+func (l *Previewer) Removal(ctx context.Context, a *addons.Addon, inventory storage.Inventory) (out Removal, err error) {
 	ctx = account.With(ctx, a)
 	out.Request = plan.Request{Addon: a.Name, Previous: inventory, Prune: true, Others: l.Neighbours.Of(a)}
 
@@ -52,7 +51,7 @@ func (l *Previewer) Removal(ctx context.Context, a *addons.Addon, inventory kept
 		return out, err
 	}
 
-	applied, err := l.Store.Render(ctx, a.Name, setstore.Digest(cmp.Or(a.Status.Sets, &addons.Sets{}).Render))
+	applied, err := l.Store.Render(ctx, a.Name, storage.Digest(cmp.Or(a.Status.Sets, &addons.Sets{}).Render))
 	if ignoreLost(err) != nil {
 		return out, err
 	}
@@ -85,7 +84,7 @@ func (l *Previewer) Removal(ctx context.Context, a *addons.Addon, inventory kept
 
 // generatedSecrets returns the Secrets that may have generated values, among the objects of p and the hooks. An uninstall
 // never deletes a hook, but the next install would replace it.
-func generatedSecrets(a *addons.Addon, applied kept.Render, p *plan.Plan) []manifest.ID {
+func generatedSecrets(a *addons.Addon, applied storage.Render, p *plan.Plan) []manifest.ID {
 	// An object that the render lacks, perhaps because the render is lost, may have any values.
 	generated := plan.SelectObjects(p, func(plan.Item) bool { return true })
 

@@ -9,7 +9,6 @@ import (
 	"example.com/fairlead/internal/addons/manifest"
 	"example.com/fairlead/internal/addons/plan"
 	"example.com/fairlead/internal/addons/storage"
-	"example.com/fairlead/internal/addons/storage/setstore"
 )
 
 // Retire postpones the prune of the ConfigMaps and Secrets that the previous render's workloads refer to, because
@@ -17,7 +16,7 @@ import (
 func Retire(p *plan.Plan, previous manifest.Set) { postpone(p, plan.ReferencedConfigs(p, previous)) }
 
 // HasRetired reports whether some prunes are postponed.
-func HasRetired(inventory kept.Inventory) bool {
+func HasRetired(inventory storage.Inventory) bool {
 	return slices.ContainsFunc(inventory, func(o plan.Owned) bool { return o.Retired })
 }
 
@@ -59,7 +58,7 @@ func markWaited(p *plan.Plan, ids map[manifest.ID]bool) {
 }
 
 // waited returns the objects of inventory whose prune is postponed for another add-on.
-func waited(inventory kept.Inventory) map[manifest.ID]bool {
+func waited(inventory storage.Inventory) map[manifest.ID]bool {
 	return retired(slices.DeleteFunc(slices.Clone(inventory), func(o plan.Owned) bool { return !o.Leftover }))
 }
 
@@ -87,7 +86,7 @@ func (p *planning) pruneDue(ctx context.Context) error {
 // ConfigMaps and Secrets never are, because health may depend on their deletion, as when a workload occupies a volume.
 func (p *planning) neededUntilHealthy(ctx context.Context) map[manifest.ID]bool {
 	release, _ := p.addon.Status.FindRelease(p.addon.Status.LastHealthy())
-	healthy, err := p.Store.Render(ctx, p.addon.Name, setstore.Digest(release.Render))
+	healthy, err := p.Store.Render(ctx, p.addon.Name, storage.Digest(release.Render))
 	needed := plan.ReferencedConfigs(p.out.Plan, healthy.Set)
 
 	for _, o := range p.before.inventory {
@@ -104,7 +103,7 @@ func (l *Previewer) pods() plan.PodReader {
 }
 
 // retired returns the objects of inventory whose prune is postponed.
-func retired(inventory kept.Inventory) map[manifest.ID]bool {
+func retired(inventory storage.Inventory) map[manifest.ID]bool {
 	ids := map[manifest.ID]bool{}
 	for _, o := range inventory {
 		if o.Retired {

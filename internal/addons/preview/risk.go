@@ -19,7 +19,7 @@ import (
 
 // downgrade returns a message if the chart's version range now resolves to a lower version, although the range
 // still allows the applied one. The user did not request such a downgrade, so it needs approval.
-func downgrade(a *addons.Addon, applied kept.Render, l *Preview) string {
+func downgrade(a *addons.Addon, applied storage.Render, l *Preview) string {
 	helm, next := a.Spec.Source.Helm, l.Render
 	if helm == nil || l.Rollback.Revision > 0 || strings.TrimSuffix(applied.Revision, applied.Version) != strings.TrimSuffix(next.Revision, next.Version) {
 		return ""
@@ -35,7 +35,7 @@ func downgrade(a *addons.Addon, applied kept.Render, l *Preview) string {
 
 // abandonedSecrets returns a message if the plan changes the Helm release's name or namespace and also prunes
 // Secrets. The message lists those Secrets.
-func abandonedSecrets(applied kept.Render, l *Preview) string {
+func abandonedSecrets(applied storage.Render, l *Preview) string {
 	var secrets []string
 	for _, item := range l.Plan.Items {
 		if item.Action == plan.Prune && item.ID.Group == "" && item.ID.Kind == "Secret" {
@@ -52,7 +52,7 @@ func abandonedSecrets(applied kept.Render, l *Preview) string {
 // revertedSecrets returns a message if a manual rollback would replace values in Secrets that the chart generates,
 // or reads back with Helm's lookup function, such as a database password. Such a rollback needs approval: the current
 // password cannot be restored from the source, and the database may accept no other.
-func revertedSecrets(applied kept.Render, l *Preview) string {
+func revertedSecrets(applied storage.Render, l *Preview) string {
 	if l.Rollback.Revision == 0 || l.Rollback.Automatic {
 		return ""
 	}

@@ -22,7 +22,7 @@ import (
 const absent = "absent"
 
 // RecordSkipped sets Owned.Skipped for the given objects, which a rollback has just skipped.
-func (l *Previewer) RecordSkipped(ctx context.Context, inventory kept.Inventory, skipped []manifest.Object) {
+func (l *Previewer) RecordSkipped(ctx context.Context, inventory storage.Inventory, skipped []manifest.Object) {
 	for _, o := range skipped {
 		if i := indexOf(inventory, o.ID()); i >= 0 {
 			inventory[i].Skipped = l.liveHash(ctx, o)
@@ -68,6 +68,6 @@ func (l *Previewer) liveHash(ctx context.Context, o manifest.Object) string {
 	return l.Store.Hash(content)
 }
 
-func indexOf(inventory kept.Inventory, id manifest.ID) int {
+func indexOf(inventory storage.Inventory, id manifest.ID) int {
 	return slices.IndexFunc(inventory, func(o plan.Owned) bool { return o.ID == id })
 }

@@ -11,7 +11,6 @@ import (
 	"example.com/fairlead/internal/addons/plan"
 	"example.com/fairlead/internal/addons/source"
 	"example.com/fairlead/internal/addons/storage"
-	"example.com/fairlead/internal/addons/storage/setstore"
 )
 
 // ErrNoInventory is returned if the stored inventory is missing or corrupt.
@@ -22,18 +21,18 @@ var ErrNoInventory = errors.New("the inventory is lost, so nothing can be pruned
 // stored holds an add-on's plan, its renders and its inventory (the list of objects that it owns). Package
 // setstore saves each of these under a digest and calls it a "set". A set is "lost" if it is missing or corrupt.
 type stored struct {
-	plan       kept.Plan
-	planDigest setstore.Digest
+	plan       storage.Plan
+	planDigest storage.Digest
 
 	// renders are the planned, the pinned and the applied render, in that order; digests has their digests. A render is
 	// left out if it is lost. The applied one may also be left out after an interrupted sync (see dropSuperseded).
-	renders []kept.Render
-	digests []setstore.Digest
+	renders []storage.Render
+	digests []storage.Digest
 	// applied is the render in status.sets.render. It is zero if there is none, or if it is lost.
-	applied kept.Render
+	applied storage.Render
 
-	inventory       kept.Inventory
-	inventoryDigest setstore.Digest
+	inventory       storage.Inventory
+	inventoryDigest storage.Digest
 }
 
 func (l *Previewer) stored(ctx context.Context, a *addons.Addon) (*stored, error) {
@@ -43,29 +42,29 @@ func (l *Previewer) stored(ctx context.Context, a *addons.Addon) (*stored, error
 	}
 	sets := *a.Status.Sets
 	var err error
-	s.inventoryDigest = setstore.Digest(sets.Inventory)
+	s.inventoryDigest = storage.Digest(sets.Inventory)
 	if s.inventory, err = l.Inventory(ctx, a.Name, s.inventoryDigest); err != nil {
 		return nil, err
 	}
-	wanted := []setstore.Digest{setstore.Digest(sets.Render)}
+	wanted := []storage.Digest{storage.Digest(sets.Render)}
 
 	// The source may return to the content of the unfinished sync, which must then keep its random values.
 	if sync := a.Status.Sync; sync != nil && sync.RollbackTo == 0 {
-		wanted = slices.Insert(wanted, 0, setstore.Digest(sync.Render))
+		wanted = slices.Insert(wanted, 0, storage.Digest(sync.Render))
 	}
 
 	if sets.Plan != "" {
-		s.plan, err = l.Store.Plan(ctx, a.Name, setstore.Digest(sets.Plan))
+		s.plan, err = l.Store.Plan(ctx, a.Name, storage.Digest(sets.Plan))
 		if err := ignoreLost(err); err != nil {
 			return nil, err
 		}
 		if err == nil {
-			s.planDigest = setstore.Digest(sets.Plan)
+			s.planDigest = storage.Digest(sets.Plan)
 			wanted = slices.Insert(wanted, 0, s.plan.Render)
 		}
 	}
 	err = s.read(ctx, l.Store, a.Name, wanted)
-	if i := slices.Index(s.digests, setstore.Digest(sets.Render)); i >= 0 {
+	if i := slices.Index(s.digests, storage.Digest(sets.Render)); i >= 0 {
 		s.applied = s.renders[i]
 	}
 	s.dropSuperseded(a)
@@ -73,7 +72,7 @@ func (l *Previewer) stored(ctx context.Context, a *addons.Addon) (*stored, error
 }
 
 // read loads the wanted renders, skipping duplicates and lost ones.
-func (s *stored) read(ctx context.Context, store kept.Store, addon string, wanted []setstore.Digest) error {
+func (s *stored) read(ctx context.Context, store storage.Store, addon string, wanted []storage.Digest) error {
 	for i, d := range wanted {
 		if d == "" || slices.Contains(wanted[i+1:], d) {
 			continue
@@ -90,9 +89,9 @@ func (s *stored) read(ctx context.Context, store kept.Store, addon string, wante
 
 // Inventory reads an inventory of the add-on. If it is lost, the error is ErrNoInventory, which is permanent:
 // nothing can be pruned or uninstalled without it.
-func (l *Previewer) Inventory(ctx context.Context, addon string, d setstore.Digest) (kept.Inventory, error) {
+func (l *Previewer) Inventory(ctx context.Context, addon string, d storage.Digest) (storage.Inventory, error) {
 	i, err := l.Store.Inventory(ctx, addon, d)
-	if setstore.IsLost(err) {
+	if storage.IsLost(err) {
 		return nil, fmt.Errorf("add-on %s: %w (%w)", addon, ErrNoInventory, err)
 	}
 	return i, err
@@ -100,14 +99,14 @@ func (l *Previewer) Inventory(ctx context.Context, addon string, d setstore.Dige
 
 // ignoreLost returns nil if err reports a missing or corrupt set, and otherwise err.
 func ignoreLost(err error) error {
-	if setstore.IsLost(err) {
+	if storage.IsLost(err) {
 		return nil
 	}
 	return err
 }
 
 // knownDigest returns the render's digest if the render is already stored, and otherwise "".
-func (l *Previewer) knownDigest(a *addons.Addon, before *stored, rendered source.Rendered) (setstore.Digest, error) {
+func (l *Previewer) knownDigest(a *addons.Addon, before *stored, rendered source.Rendered) (storage.Digest, error) {
 	if rendered.Known >= 0 {
 		return before.digests[rendered.Known], nil
 	}
@@ -124,7 +123,7 @@ func (l *Previewer) knownDigest(a *addons.Addon, before *stored, rendered source
 }
 
 // samePlan returns the stored plan's digest if that plan equals l.Plan, and otherwise "".
-func (s *stored) samePlan(l *Preview) setstore.Digest {
+func (s *stored) samePlan(l *Preview) storage.Digest {
 	if s.planDigest != "" && s.plan.Hash == l.Plan.Hash && s.plan.Render == l.RenderDigest && s.plan.Previous == l.Previous &&
 		slices.Equal(s.plan.Findings, l.Plan.Findings) && slices.EqualFunc(s.plan.Items, l.Plan.Items, sameReasons) {
 		return s.planDigest

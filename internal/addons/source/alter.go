@@ -37,7 +37,7 @@ type secretUse struct {
 
 // execution is one run of a chart's templates.
 type execution struct {
-	release kept.Release
+	release storage.Release
 	view    *view
 }
 

@@ -123,7 +123,7 @@ type rendering struct {
 	stored []manifest.Object
 }
 
-func (s *Sources) chartRelease(ctx context.Context, a *addons.Addon, in *inputs, p *pipelineOutput, known []kept.Render) (Rendered, error) {
+func (s *Sources) chartRelease(ctx context.Context, a *addons.Addon, in *inputs, p *pipelineOutput, known []storage.Render) (Rendered, error) {
 	unavailable, err := s.unavailableAPIs(ctx, in)
 	if err != nil {
 		return Rendered{}, err
@@ -161,17 +161,17 @@ func (s *Sources) newRendering(a *addons.Addon, in *inputs, p *pipelineOutput) (
 
 // execute runs the chart's templates. It returns two forms of the output: the finished render, to which the spec's
 // options (such as patches) are applied, and the chart's raw output without them.
-func (r *rendering) execute(ctx context.Context, release kept.Release, view *view) (kept.Render, manifest.Set, error) {
+func (r *rendering) execute(ctx context.Context, release storage.Release, view *view) (storage.Render, manifest.Set, error) {
 	r.last = &execution{release, view}
 	req := r.req
 	req.Revision, req.Upgrade = release.Revision, release.Upgrade
 	req.Lookup, req.APIVersions = r.watch(view.lookup), visibleAPIs(req.APIVersions, view.base.Own.APIs)
 	output, answers, _, err := r.Renderer.Chart(ctx, r.chart.Archive, req)
 	if err != nil {
-		return kept.Render{}, output, err
+		return storage.Render{}, output, err
 	}
 	output = r.place(r.addon, output)
-	out := kept.Render{Revision: r.chart.revision, Version: r.chart.version, Digest: r.chart.digest, Release: release}
+	out := storage.Render{Revision: r.chart.revision, Version: r.chart.version, Digest: r.chart.digest, Release: release}
 	if err := r.finish(ctx, &out, output); err != nil {
 		return out, output, err
 	}
@@ -186,7 +186,7 @@ func (r *rendering) execute(ctx context.Context, release kept.Release, view *vie
 // digest hashes the release's inputs, the Kubernetes version and the APIs that the cluster serves. An API that the
 // release itself defines, for example with a CRD, counts as served only if own.APIs says so. That map was recorded
 // at the release's first render, so installing the CRD does not change the digest.
-func (r *rendering) digest(own kept.Own) (render.Digest, error) {
+func (r *rendering) digest(own storage.Own) (render.Digest, error) {
 	req := r.req
 	req.APIVersions = visibleAPIs(req.APIVersions, own.APIs)
 	return req.Digest(r.chart.content)

@@ -21,7 +21,7 @@ import (
 // stored render records the rules that it was made under. While the running one has earlier rules, a new render is
 // compared with what those rules yield from the same inputs, and a difference needs approval.
 
-// The values of kept.Render.Rules.
+// The values of storage.Render.Rules.
 const (
 	// rulesLegacy are those of Fairlead 0.3.0 and earlier.
 	rulesLegacy = iota
@@ -48,7 +48,7 @@ func ruleSetOf(a *addons.Addon, rules int) ruleSet {
 }
 
 // runningRules returns the rules under which the add-on's objects in the cluster were rendered.
-func runningRules(a *addons.Addon, known []kept.Render) int {
+func runningRules(a *addons.Addon, known []storage.Render) int {
 	switch last := len(known) - 1; {
 	case !a.Status.Adopted && a.Status.Sync == nil:
 		return rulesCurrent
@@ -60,7 +60,7 @@ func runningRules(a *addons.Addon, known []kept.Render) int {
 }
 
 // awaitsApproval reports whether the stored render with index i has corrections that are not applied yet.
-func awaitsApproval(a *addons.Addon, known []kept.Render, i int) bool {
+func awaitsApproval(a *addons.Addon, known []storage.Render, i int) bool {
 	// The applied render is the last one. A single one may be either applied or planned.
 	planned := i < len(known)-1 || len(known) == 1 && !(&rendering{addon: a}).applied(known[i])
 	return planned && known[i].Corrects != ""
@@ -71,7 +71,7 @@ type comparison struct {
 	*Sources
 	addon *addons.Addon
 	in    *inputs
-	known []kept.Render
+	known []storage.Render
 	rules int
 	// now is the run under the current rules. `before` is the other, and is nil if it failed.
 	now, before *pipelineOutput
@@ -82,7 +82,7 @@ type comparison struct {
 
 // renderUnderRules renders the result of the pipeline, and records the rules and the corrections in a new render.
 // It returns the run of the pipeline that it used.
-func (s *Sources) renderUnderRules(ctx context.Context, a *addons.Addon, in *inputs, p *pipelineOutput, from checkout, known []kept.Render) (r Rendered, _ *pipelineOutput, err error) {
+func (s *Sources) renderUnderRules(ctx context.Context, a *addons.Addon, in *inputs, p *pipelineOutput, from checkout, known []storage.Render) (r Rendered, _ *pipelineOutput, err error) {
 	c := &comparison{Sources: s, addon: a, in: in, known: known, rules: runningRules(a, known), now: p}
 	c.compared = ruleSetOf(a, c.rules) == ruleSet{}
 	if p.chart == nil {
@@ -116,7 +116,7 @@ func (c *comparison) release(ctx context.Context) (*pipelineOutput, error) {
 // isStored reports whether a stored render has the chart and values of p.
 func (c *comparison) isStored(p *pipelineOutput) bool {
 	r, err := c.newRendering(c.addon, c.in, p)
-	return err == nil && slices.ContainsFunc(c.known, func(k kept.Render) bool { return k.Input.Content == r.inputDigest })
+	return err == nil && slices.ContainsFunc(c.known, func(k storage.Render) bool { return k.Input.Content == r.inputDigest })
 }
 
 // record sets the rules and the corrections of a new render, which was made from the run p.
@@ -183,7 +183,7 @@ func (c *comparison) objectsOf(ctx context.Context, p pipelineOutput) (manifest.
 		return manifest.Set{}, err
 	}
 	// The real render is an upgrade too, and sees the release's live objects.
-	e := execution{release: r.release(max(int(c.addon.Status.ReleaseRevision), 1)+1, true), view: r.newView(kept.Render{})}
+	e := execution{release: r.release(max(int(c.addon.Status.ReleaseRevision), 1)+1, true), view: r.newView(storage.Render{})}
 	return e.repeat(ctx, &p)
 }
 

@@ -10,20 +10,20 @@ import (
 )
 
 // asLegacy renders an add-on whose inputs all versions read alike, and marks it as installed by Fairlead 0.3.0.
-func (w *fixture) asLegacy(a *addons.Addon) kept.Render {
+func (w *fixture) asLegacy(a *addons.Addon) storage.Render {
 	w.t.Helper()
 	k := w.apply(a, w.mustRender(a))
 	k.Rules = 0
 	return k
 }
 
-func (w *fixture) apply(a *addons.Addon, r source.Rendered) kept.Render {
+func (w *fixture) apply(a *addons.Addon, r source.Rendered) storage.Render {
 	a.Status.Adopted, a.Status.AppliedHash = true, r.Content
 	return r.Render
 }
 
 // wantWait renders the add-on, and checks which field the approval names. An empty field means no approval.
-func (w *fixture) wantWait(step, field string, a *addons.Addon, known ...kept.Render) source.Rendered {
+func (w *fixture) wantWait(step, field string, a *addons.Addon, known ...storage.Render) source.Rendered {
 	w.t.Helper()
 	r := w.mustRender(a, known...)
 	if reasons := r.Correction; !strings.Contains(reasons, field) || (reasons == "") != (field == "") {

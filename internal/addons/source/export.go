@@ -21,7 +21,7 @@ const sourceHeader = "---\n# Source: "
 
 // Export returns the applied render as a Helm release. The caller must set its revision number and status.
 // Export fetches the chart, because Helm needs it for --reuse-values. The result contains secrets.
-func (s *Sources) Export(ctx context.Context, a *addons.Addon, applied kept.Render) (*release.Release, error) {
+func (s *Sources) Export(ctx context.Context, a *addons.Addon, applied storage.Render) (*release.Release, error) {
 	in, err := s.read(ctx, a)
 	if err == nil {
 		var out *release.Release
@@ -32,7 +32,7 @@ func (s *Sources) Export(ctx context.Context, a *addons.Addon, applied kept.Rend
 	return nil, redactError(fmt.Errorf("%s: %w", describeSource(a), err), in.secrets)
 }
 
-func (s *Sources) export(ctx context.Context, a *addons.Addon, in *inputs, applied kept.Render) (*release.Release, error) {
+func (s *Sources) export(ctx context.Context, a *addons.Addon, in *inputs, applied storage.Render) (*release.Release, error) {
 	p, err := s.reproduce(ctx, a, in, applied)
 	if err != nil {
 		return nil, err

@@ -87,7 +87,7 @@ func (p *pipeline) lacksVariables() bool {
 
 // recordFindings sets the findings of r, which was made from p or reused. A reused render with other findings must be stored
 // again. That is how the findings of a release are recorded if no plan has asked for them.
-func (s *Sources) recordFindings(a *addons.Addon, p *pipelineOutput, r *Rendered, known []kept.Render) {
+func (s *Sources) recordFindings(a *addons.Addon, p *pipelineOutput, r *Rendered, known []storage.Render) {
 	targets, lost := s.checkTargets(&a.Status, p.folder.Selections, known)
 	findings := slices.Concat(p.findings, lost)
 	matched := append([]string{}, targets...)

@@ -18,11 +18,11 @@ const otherTime = 25*time.Hour + time.Second
 var timeFunction = regexp.MustCompile(`\bnow\b`)
 
 // installToFix returns the render of the unfinished install of this release, if there is one.
-func (r *rendering) installToFix(known []kept.Render) (_ kept.Render, ok bool) {
+func (r *rendering) installToFix(known []storage.Render) (_ storage.Render, ok bool) {
 	pinned, ok := UnfinishedInstall(r.addon.Status.Sync, known)
 
 	// An install also restores a lost namespace. That release has run before, and only an upgrade recalls its Secrets.
-	restores := slices.ContainsFunc(known, func(k kept.Render) bool {
+	restores := slices.ContainsFunc(known, func(k storage.Render) bool {
 		return k.Content == r.addon.Status.AppliedHash && !r.appliedUnderOtherName(k)
 	})
 
@@ -33,8 +33,8 @@ func (r *rendering) installToFix(known []kept.Render) (_ kept.Render, ok bool) {
 // so that a password remains, and a hook that the fix does not change is equal to the earlier one.
 //
 // It does so even before the install has written, because a fix that waits for approval is not rendered again.
-func (r *rendering) fixInstall(ctx context.Context, pinned kept.Render) (kept.Render, error) {
-	t := retainer{rendering: r, release: pinned.Release, earlier: []kept.Render{pinned}, fixes: true}
+func (r *rendering) fixInstall(ctx context.Context, pinned storage.Render) (storage.Render, error) {
+	t := retainer{rendering: r, release: pinned.Release, earlier: []storage.Render{pinned}, fixes: true}
 
 	out, output, err := t.run(ctx)
 	if err != nil || !r.mayCall(timeFunction) {
@@ -71,7 +71,7 @@ func (r *rendering) fixInstall(ctx context.Context, pinned kept.Render) (kept.Re
 
 // preservable returns stored, the objects of pinned, without the Jobs and Pods that must get a new random name. Only
 // a hook that has succeeded keeps its name. Any other may still exist, and cannot be changed.
-func (r *rendering) preservable(stored, fresh manifest.Set, pinned kept.Render) manifest.Set {
+func (r *rendering) preservable(stored, fresh manifest.Set, pinned storage.Render) manifest.Set {
 	succeeded := SucceededInstallHooks(r.addon.Status.Sync, pinned, r.Hash)
 	named := idsOf(fresh)
 

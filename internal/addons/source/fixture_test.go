@@ -142,7 +142,7 @@ func (w *fixture) shop(edits ...func(*addons.AddonSpec)) *addons.Addon {
 	return a
 }
 
-func (w *fixture) mustRender(a *addons.Addon, known ...kept.Render) source.Rendered {
+func (w *fixture) mustRender(a *addons.Addon, known ...storage.Render) source.Rendered {
 	w.t.Helper()
 	r, err := w.Render(w.t.Context(), a, known...)
 	w.must(err)

@@ -52,7 +52,7 @@ func openCheckout(ctx context.Context, reader *git.Reader, url, revision string,
 
 // renderFolder builds the render of an add-on that has no chart, only a kustomization or a folder of plain
 // manifests. p holds the objects that were read from that folder, and `known` lists the add-on's stored renders.
-func (s *Sources) renderFolder(ctx context.Context, a *addons.Addon, p *pipelineOutput, c checkout, known []kept.Render) (Rendered, error) {
+func (s *Sources) renderFolder(ctx context.Context, a *addons.Addon, p *pipelineOutput, c checkout, known []storage.Render) (Rendered, error) {
 	from := a.Spec.Source.Git
 	all, warnings, err := s.prepare(ctx, a, p, manifest.Set{})
 	if err != nil {
@@ -67,20 +67,20 @@ func (s *Sources) renderFolder(ctx context.Context, a *addons.Addon, p *pipeline
 	if err != nil {
 		return Rendered{}, err
 	}
-	r := Rendered{Render: kept.Render{
+	r := Rendered{Render: storage.Render{
 		Revision: c.commit, Version: c.commit, Digest: c.commit, Content: s.Hash(encoded),
 		Set: p.withStoredFields(manifest.SplitHooks(all.Objects)), Warnings: append(warnings, manifest.UnsupportedAnnotations(all.Objects)...),
 		Input: render.Digest{Content: s.Hash(fmt.Appendf(nil, "folder %q of %q at %q beside %q", from.Path, c.url, from.Revision, p.folder.Ignored))},
 	}}
 	// Reuse a stored render if it has the same content and inputs. A commit that changes only other folders then
 	// does not change the add-on's revision.
-	if r.Known = slices.IndexFunc(known, func(k kept.Render) bool { return sameFolder(k, r.Render) }); r.Known >= 0 {
+	if r.Known = slices.IndexFunc(known, func(k storage.Render) bool { return sameFolder(k, r.Render) }); r.Known >= 0 {
 		r.Render = known[r.Known]
 	}
 	return r, manifest.Check(r.Set)
 }
 
-func sameFolder(a, b kept.Render) bool {
+func sameFolder(a, b storage.Render) bool {
 	return a.Content == b.Content && a.Input == b.Input && slices.Equal(a.Warnings, b.Warnings) && maps.Equal(a.Set.Inflated, b.Set.Inflated) &&
 		slices.EqualFunc(a.Set.Objects, b.Set.Objects, func(x, y manifest.Object) bool { return x.Shared == y.Shared })
 }

@@ -34,12 +34,12 @@ var errOtherRelease = errors.New("the spec describes another release")
 // been applied, Follow provisionally accepts the live data of the Secrets that the chart looks up. That is the
 // safer mistake: a password that is wrongly reverted is lost, whereas a value that is wrongly accepted is
 // corrected later.
-func (s *Sources) Follow(ctx context.Context, a *addons.Addon, k kept.Render, changed []manifest.ID) (kept.Render, bool, error) {
+func (s *Sources) Follow(ctx context.Context, a *addons.Addon, k storage.Render, changed []manifest.ID) (storage.Render, bool, error) {
 	drift, err := s.drift(ctx, a, k, changed)
 	if err != nil || len(drift) == 0 {
 		return k, false, err
 	}
-	var out kept.Render
+	var out storage.Render
 
 	// A sync may have made its writes, and then failed.
 	sync := a.Status.Sync
@@ -61,7 +61,7 @@ func (s *Sources) Follow(ctx context.Context, a *addons.Addon, k kept.Render, ch
 
 // finishFollow completes `out`, which is k with live values adopted. `rendered` is false if they were accepted
 // provisionally, and r may then be nil.
-func (r *rendering) finishFollow(ctx context.Context, k, out kept.Render, rendered bool) (_ kept.Render, _ bool, err error) {
+func (r *rendering) finishFollow(ctx context.Context, k, out storage.Render, rendered bool) (_ storage.Render, _ bool, err error) {
 	if rendered && (r.hasSecrets || readsSecrets(out)) {
 		if out.Set, err = r.tracerOf(out).mark(ctx, out.Set); err != nil {
 			return k, false, err
@@ -84,7 +84,7 @@ func (r *rendering) finishFollow(ctx context.Context, k, out kept.Render, render
 //
 // Objects from the chart's crds folder are always skipped. If k is not applied yet, an object is also skipped if
 // it has not changed since the chart looked it up.
-func (s *Sources) drift(ctx context.Context, a *addons.Addon, k kept.Render, changed []manifest.ID) ([]render.Field, error) {
+func (s *Sources) drift(ctx context.Context, a *addons.Addon, k storage.Render, changed []manifest.ID) ([]render.Field, error) {
 	applied := a.Status.AppliedHash == k.Content
 	installed := applied && k.Release.Revision > 0 && !k.Release.Upgrade
 	var out []render.Field
@@ -114,27 +114,27 @@ func (s *Sources) lastState(ctx context.Context, o manifest.Object, applied bool
 }
 
 // LookedUp reports whether the templates of k looked up the object.
-func LookedUp(k kept.Render, id manifest.ID) bool {
+func LookedUp(k storage.Render, id manifest.ID) bool {
 	return slices.ContainsFunc(k.Answers, func(a render.Answer) bool { return selects(a.Question, id) })
 }
 
 // sawVersion reports whether the templates of k looked up the live object at its current resourceVersion.
-func sawVersion(k kept.Render, live *unstructured.Unstructured) bool {
-	return slices.ContainsFunc(k.Own.Lookups, func(l kept.OwnLookup) bool {
+func sawVersion(k storage.Render, live *unstructured.Unstructured) bool {
+	return slices.ContainsFunc(k.Own.Lookups, func(l storage.OwnLookup) bool {
 		return slices.ContainsFunc(l.Objects, func(o *unstructured.Unstructured) bool {
 			return o.GetUID() == live.GetUID() && o.GetResourceVersion() == live.GetResourceVersion()
 		})
 	})
 }
 
-func isLookedUpData(k kept.Render, f render.Field) bool {
+func isLookedUpData(k storage.Render, f render.Field) bool {
 	return f.Path.Object.Kind == "Secret" && len(f.Path.Fields) == 2 && f.Path.Fields[0] == "data" && f.Value != nil && LookedUp(k, f.Path.Object)
 }
 
 // acceptProvisionally sets fields in k to their live values without checking that the chart would preserve them.
 // It also clears k.Input.Cluster, a digest of some of the render's inputs. k then looks out of date, which forces
 // a new render that does check the values.
-func acceptProvisionally(k kept.Render, fields []render.Field) kept.Render {
+func acceptProvisionally(k storage.Render, fields []render.Field) storage.Render {
 	k.Set, k.Followed, k.Input.Cluster = render.WithFields(k.Set, fields), mergeFields(k.Followed, fields), ""
 	return k
 }
@@ -146,7 +146,7 @@ func mergeFields(old, updated []render.Field) []render.Field {
 }
 
 // renderingOf prepares to render the chart and values of k again, from the cache if possible.
-func (s *Sources) renderingOf(ctx context.Context, a *addons.Addon, k kept.Render) (*rendering, error) {
+func (s *Sources) renderingOf(ctx context.Context, a *addons.Addon, k storage.Render) (*rendering, error) {
 	in, err := s.read(ctx, a)
 	if err != nil {
 		return nil, err
@@ -167,7 +167,7 @@ func (s *Sources) renderingOf(ctx context.Context, a *addons.Addon, k kept.Rende
 // reapplyFollowed carries over to k the live values that Follow adopted in the release's previous render. It
 // renders an upgrade to check which of them the chart still preserves, and sets only those. If the check fails to
 // render, it accepts all of them provisionally.
-func (r *rendering) reapplyFollowed(ctx context.Context, k kept.Render, fields []render.Field) (_ kept.Render, err error) {
+func (r *rendering) reapplyFollowed(ctx context.Context, k storage.Render, fields []render.Field) (_ storage.Render, err error) {
 	if k.Followed = nil; len(fields) == 0 {
 		return k, nil
 	}
@@ -187,7 +187,7 @@ func (r *rendering) reapplyFollowed(ctx context.Context, k kept.Render, fields [
 // follow copies into k each of the given live values that `helm upgrade` would leave unchanged. A value qualifies
 // if the upgrade renders the same value. It also qualifies if the upgrade renders the object without that field,
 // but only if k has already been applied to the cluster (the parameter `applied`).
-func (r *rendering) follow(ctx context.Context, k kept.Render, fields []render.Field, applied bool) (kept.Render, error) {
+func (r *rendering) follow(ctx context.Context, k storage.Render, fields []render.Field, applied bool) (storage.Render, error) {
 	// Simulate an upgrade on a cluster that holds k's objects with the live values. A field that was removed from
 	// a live object (nil Value) keeps its value from k in this simulation. Otherwise the chart's lookup would find
 	// the field missing, and the chart would generate a new value or fail.
@@ -218,7 +218,7 @@ func (r *rendering) follow(ctx context.Context, k kept.Render, fields []render.F
 
 // asUpgrade renders what `helm upgrade` would apply over k if the cluster held the given objects. `output` is the
 // chart's raw output. `set` is the result of applying the Addon's options, such as patches, to that output.
-func (r *rendering) asUpgrade(ctx context.Context, k kept.Render, objects manifest.Set) (set, output manifest.Set, err error) {
+func (r *rendering) asUpgrade(ctx context.Context, k storage.Render, objects manifest.Set) (set, output manifest.Set, err error) {
 	v := r.newView(k)
 	v.assumed = objects.Objects
 	out, output, err := r.execute(ctx, r.release(max(k.Release.Revision, 2), true), v)

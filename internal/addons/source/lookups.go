@@ -22,7 +22,7 @@ import (
 // render. All other objects are read from the cluster.
 type view struct {
 	*rendering
-	base    kept.Render
+	base    storage.Render
 	own     map[manifest.ID]bool
 	results map[render.Question]map[string]any
 	// assumed, if set, lists objects to treat as if they had already been applied. A lookup returns each of them
@@ -30,7 +30,7 @@ type view struct {
 	assumed []manifest.Object
 }
 
-func (r *rendering) newView(base kept.Render) *view {
+func (r *rendering) newView(base storage.Render) *view {
 	return &view{rendering: r, base: base, own: idsOf(base.Set), results: map[render.Question]map[string]any{}}
 }
 
@@ -52,7 +52,7 @@ func (v *view) lookup(ctx context.Context, q render.Question) (map[string]any, e
 		return nil, err
 	}
 	own, others := v.partition(q, live)
-	i := slices.IndexFunc(v.base.Own.Lookups, func(l kept.OwnLookup) bool { return l.Question == q })
+	i := slices.IndexFunc(v.base.Own.Lookups, func(l storage.OwnLookup) bool { return l.Question == q })
 	switch {
 	case v.assumed != nil:
 		own = v.assume(q, own)
@@ -90,7 +90,7 @@ func selects(q render.Question, id manifest.ID) bool {
 
 // record stores the results of the templates' lookups in out: the add-on's own objects in full, and all others
 // as a digest.
-func (v *view) record(ctx context.Context, out *kept.Render, answers []render.Answer) error {
+func (v *view) record(ctx context.Context, out *storage.Render, answers []render.Answer) error {
 	v.own = idsOf(out.Set)
 	for _, a := range answers {
 		q := a.Question
@@ -100,7 +100,7 @@ func (v *view) record(ctx context.Context, out *kept.Render, answers []render.An
 		}
 		own, _ := v.partition(q, v.results[q])
 		out.Answers = append(out.Answers, answer)
-		out.Own.Lookups = append(out.Own.Lookups, kept.OwnLookup{Question: q, Objects: own})
+		out.Own.Lookups = append(out.Own.Lookups, storage.OwnLookup{Question: q, Objects: own})
 	}
 	return nil
 }

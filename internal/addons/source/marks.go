@@ -25,7 +25,7 @@ type remembered struct {
 
 // markDerived marks the values of r that depend on a secret. It renders nothing if r has no secret inputs, or was
 // stored with its marks.
-func (s *Sources) markDerived(ctx context.Context, a *addons.Addon, in *inputs, p *pipelineOutput, r *Rendered, known []kept.Render) error {
+func (s *Sources) markDerived(ctx context.Context, a *addons.Addon, in *inputs, p *pipelineOutput, r *Rendered, known []storage.Render) error {
 	if r.Known >= 0 && isMarked(r.Set) {
 		s.legacy.Delete(a.Name)
 		return nil
@@ -76,7 +76,7 @@ func isMarked(set manifest.Set) bool {
 }
 
 // readsSecrets reports whether the chart's lookups returned a Secret, or whether k follows the live values of one.
-func readsSecrets(k kept.Render) bool {
+func readsSecrets(k storage.Render) bool {
 	return slices.ContainsFunc(k.Answers, func(a render.Answer) bool { return a.Kind == kindSecret && a.Digest != "" }) ||
 		slices.ContainsFunc(lookedUpObjects(k), isSecret) ||
 		slices.ContainsFunc(k.Followed, func(f render.Field) bool { return f.Path.Object.Kind == kindSecret })
@@ -84,9 +84,9 @@ func readsSecrets(k kept.Render) bool {
 
 // trace marks the objects of k. If an earlier render has the same chart objects, trace copies their marks instead
 // of running the templates.
-func (s *Sources) trace(ctx context.Context, a *addons.Addon, in *inputs, p *pipelineOutput, k *kept.Render, known []kept.Render) (err error) {
+func (s *Sources) trace(ctx context.Context, a *addons.Addon, in *inputs, p *pipelineOutput, k *storage.Render, known []storage.Render) (err error) {
 	t := s.tracer(a, in, p, nil)
-	same := slices.IndexFunc(known, func(earlier kept.Render) bool { return sameChartObjects(earlier, *k) })
+	same := slices.IndexFunc(known, func(earlier storage.Render) bool { return sameChartObjects(earlier, *k) })
 	if p.chart != nil && same < 0 {
 		r, err := s.newRendering(a, in, p)
 		if err != nil {
@@ -120,7 +120,7 @@ func (s *Sources) tracer(a *addons.Addon, in *inputs, p *pipelineOutput, e *exec
 }
 
 // tracerOf returns a tracer that reproduces k. Values that k follows come from an upgrade over its own objects.
-func (r *rendering) tracerOf(k kept.Render) tracer {
+func (r *rendering) tracerOf(k storage.Render) tracer {
 	e := &execution{release: k.Release, view: r.newView(k)}
 	if len(k.Followed) > 0 {
 		e.release, e.view.assumed = r.release(max(k.Release.Revision, 2), true), k.Set.Objects
@@ -130,7 +130,7 @@ func (r *rendering) tracerOf(k kept.Render) tracer {
 	return t
 }
 
-func sameChartObjects(earlier, k kept.Render) bool {
+func sameChartObjects(earlier, k storage.Render) bool {
 	return k.Release.Revision > 0 && isMarked(earlier.Set) && earlier.Input == k.Input && slices.Equal(earlier.Answers, k.Answers) &&
 		slices.EqualFunc(chartObjects(earlier.Set), chartObjects(k.Set), func(a, b *manifest.Object) bool { return reflect.DeepEqual(a.Object, b.Object) })
 }

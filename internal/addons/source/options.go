@@ -57,12 +57,12 @@ func (r *rendering) contentHashWith(spec *addons.AddonSpec, additions string) st
 
 // unmodified reports whether k was rendered without any option that changes or removes the chart's objects. In that
 // case, k's content hash equals the hash for a spec with no options, or with only createNamespace.
-func (r *rendering) unmodified(k kept.Render) bool {
+func (r *rendering) unmodified(k storage.Render) bool {
 	return k.Content == r.contentHashWith(&addons.AddonSpec{}, "") || k.Content == r.contentHashWith(&addons.AddonSpec{CreateNamespace: true}, "")
 }
 
 // finish applies the spec's options to the chart's output, and stores the result in out.
-func (r *rendering) finish(ctx context.Context, out *kept.Render, output manifest.Set) (err error) {
+func (r *rendering) finish(ctx context.Context, out *storage.Render, output manifest.Set) (err error) {
 	out.Content, out.Unpatched = r.contentHash(), nil
 	// Store the raw output if it cannot be recovered from out.Set. That is the case if an option changed it, or
 	// if it has stringData: out.Set folds stringData into data, but a later patch may address the original
@@ -88,7 +88,7 @@ func (r *rendering) finish(ctx context.Context, out *kept.Render, output manifes
 // markOwnership adds Helm's ownership label and annotations to the chart's objects. An add-on may have a folder of
 // manifests in addition to its chart. The folder's objects are not part of the Helm release, so they are not
 // marked. Their hook and skip annotations are interpreted here, and so are those of a chart's Argo CD delete hooks.
-func (r *rendering) markOwnership(out *kept.Render) {
+func (r *rendering) markOwnership(out *storage.Render) {
 	var chart, fromFolder []manifest.Object
 	for _, o := range out.Set.Objects {
 		switch {
@@ -123,7 +123,7 @@ func (r *rendering) checkStandIns(set manifest.Set) error {
 
 // outputOf returns the chart's raw output that k was built from. It returns exact=false if the raw output cannot
 // be recovered, because an earlier version of Fairlead stored only the patched form.
-func (r *rendering) outputOf(k kept.Render) (_ manifest.Set, exact bool, err error) {
+func (r *rendering) outputOf(k storage.Render) (_ manifest.Set, exact bool, err error) {
 	if k.Unpatched != nil {
 		set, err := manifest.Decode(k.Unpatched)
 		return set, true, err
@@ -192,7 +192,7 @@ func withStringData(stored, shape manifest.Set) manifest.Set {
 // repatch applies the spec's current options to the chart output stored in base, without running the templates.
 // It returns false if that output was not stored or the options fail on it. The caller then renders again,
 // which reports any error.
-func (r *rendering) repatch(ctx context.Context, base kept.Render) (kept.Render, bool, error) {
+func (r *rendering) repatch(ctx context.Context, base storage.Render) (storage.Render, bool, error) {
 	out := base
 	// Report the current revision instead of the stored one if the add-on also has a folder of manifests. The
 	// folder's objects come from the current commit, not from base.
@@ -216,7 +216,7 @@ func (r *rendering) repatch(ctx context.Context, base kept.Render) (kept.Render,
 
 // notePatchedSecrets describes out, in which an option has changed the Secrets of base. If a patch used to set a password,
 // the chart's own random value now replaces it.
-func (r *rendering) notePatchedSecrets(ctx context.Context, out *kept.Render, base kept.Render) error {
+func (r *rendering) notePatchedSecrets(ctx context.Context, out *storage.Render, base storage.Render) error {
 	t := retainer{rendering: r, release: out.Release, view: r.newView(base)}
 	fields, _, err := t.survey(ctx, out)
 

@@ -53,12 +53,12 @@ func (p *Preview) Running(ctx context.Context, a *addons.Addon, files fs.FS, rev
 }
 
 // Next renders an unmerged definition as the sync after `running` would. running is nil for an install.
-func (p *Preview) Next(ctx context.Context, a *addons.Addon, files fs.FS, running *kept.Render) (Rendered, error) {
+func (p *Preview) Next(ctx context.Context, a *addons.Addon, files fs.FS, running *storage.Render) (Rendered, error) {
 	return p.render(ctx, a, files, running, false)
 }
 
-func (p *Preview) render(ctx context.Context, a *addons.Addon, files fs.FS, running *kept.Render, merged bool) (Rendered, error) {
-	var known []kept.Render
+func (p *Preview) render(ctx context.Context, a *addons.Addon, files fs.FS, running *storage.Render, merged bool) (Rendered, error) {
+	var known []storage.Render
 
 	a = a.DeepCopy()
 	if running != nil {

@@ -25,8 +25,8 @@ type helmRecord struct {
 	sameInputs bool
 }
 
-func (r *rendering) release(revision int, upgrade bool) kept.Release {
-	return kept.Release{Name: r.req.Release, Namespace: r.req.Namespace, Revision: revision, Upgrade: upgrade}
+func (r *rendering) release(revision int, upgrade bool) storage.Release {
+	return storage.Release{Name: r.req.Release, Namespace: r.req.Namespace, Revision: revision, Upgrade: upgrade}
 }
 
 // firstRender renders a release that has no stored render yet, using nextRelease.
@@ -35,7 +35,7 @@ func (r *rendering) release(revision int, upgrade bool) kept.Release {
 // the cluster already serves (out.Own.APIs). All later renders reuse that record, so it must not come from a stale
 // discovery cache. If the release defines any API, firstRender therefore refreshes the cache after rendering, and
 // renders again if the cache was wrong about those APIs.
-func (r *rendering) firstRender(ctx context.Context, known []kept.Render, record helmRecord) (kept.Render, error) {
+func (r *rendering) firstRender(ctx context.Context, known []storage.Render, record helmRecord) (storage.Render, error) {
 	out, err := r.nextRelease(ctx, known, record)
 	if err != nil || len(out.Own.APIs) == 0 {
 		return out, err
@@ -52,13 +52,13 @@ func (r *rendering) firstRender(ctx context.Context, known []kept.Render, record
 
 // nextRelease renders a chart and values for which there is no stored render. It decides between adopting a
 // Helm release, installing and upgrading.
-func (r *rendering) nextRelease(ctx context.Context, known []kept.Render, record helmRecord) (kept.Render, error) {
+func (r *rendering) nextRelease(ctx context.Context, known []storage.Render, record helmRecord) (storage.Render, error) {
 	status := &r.addon.Status
 	pinned, fixes := r.installToFix(known)
 
 	switch {
 	case record.sameInputs: // adoption reproduces Helm's last revision, including its random values
-		base := kept.Render{Release: r.release(record.revision, record.revision > 1), Set: record.set}
+		base := storage.Render{Release: r.release(record.revision, record.revision > 1), Set: record.set}
 		base.Release.Adopts = record.revision
 		if !base.Release.Upgrade {
 			base.Own.APIs = definedAPIs(record.set, nil)
@@ -82,7 +82,7 @@ func (r *rendering) nextRelease(ctx context.Context, known []kept.Render, record
 }
 
 // adopt renders the revision that Helm deployed, and records how its random values were made.
-func (r *rendering) adopt(ctx context.Context, base kept.Render) (kept.Render, error) {
+func (r *rendering) adopt(ctx context.Context, base storage.Render) (storage.Render, error) {
 	out, err := r.rerender(ctx, base)
 	if err == nil {
 		t := retainer{rendering: r, release: out.Release, view: r.newView(out)}
@@ -93,7 +93,7 @@ func (r *rendering) adopt(ctx context.Context, base kept.Render) (kept.Render, e
 }
 
 // appliedUnderOtherName reports whether k was applied under another release name or namespace.
-func (r *rendering) appliedUnderOtherName(k kept.Render) bool {
+func (r *rendering) appliedUnderOtherName(k storage.Render) bool {
 	return k.Content == r.addon.Status.AppliedHash && k.Release.Revision > 0 &&
 		(k.Release.Name != r.req.Release || k.Release.Namespace != r.req.Namespace)
 }
@@ -101,7 +101,7 @@ func (r *rendering) appliedUnderOtherName(k kept.Render) bool {
 // install renders revision 1. The release's Secrets may already exist, for example if the Addon was recreated or
 // Helm's release record was deleted. In that case install renders an upgrade instead, so that the chart preserves
 // them. Secrets that an uninstall has retained do not make an upgrade, but supply the generated values.
-func (r *rendering) install(ctx context.Context) (kept.Render, error) {
+func (r *rendering) install(ctx context.Context) (storage.Render, error) {
 	t := retainer{rendering: r, release: r.release(1, false)}
 	out, _, err := t.run(ctx)
 
@@ -120,7 +120,7 @@ func (r *rendering) install(ctx context.Context) (kept.Render, error) {
 
 // upgrade renders the next revision of a running release, and retains the generated values in its Secrets. previous has the
 // objects that were last applied, and known the stored renders.
-func (r *rendering) upgrade(ctx context.Context, next kept.Release, known []kept.Render, previous manifest.Set) (kept.Render, error) {
+func (r *rendering) upgrade(ctx context.Context, next storage.Release, known []storage.Render, previous manifest.Set) (storage.Render, error) {
 	t := retainer{rendering: r, release: next, earlier: known, previous: previous}
 	out, _, err := t.run(ctx)
 
@@ -163,7 +163,7 @@ func (r *rendering) deployedBy(last *release.Release) bool {
 // running reports whether any of the objects exists in the cluster as part of this release. Objects that survive
 // an uninstall do not count.
 func (r *rendering) running(ctx context.Context, objects []manifest.Object) (bool, error) {
-	view := r.newView(kept.Render{})
+	view := r.newView(storage.Render{})
 	for _, o := range objects {
 		if plan.NeverDeleted(o.ID().GroupKind) || manifest.RetainedBy(o, true) != "" {
 			continue

@@ -21,7 +21,7 @@ import (
 // Random values may depend on each other. So if any one of them cannot safely be preserved, all are regenerated,
 // and the result's Uncertain field names the unsafe ones. The exception is a value that the chart reads back from
 // the cluster with Helm's lookup function: that value is still preserved.
-func (r *rendering) rerender(ctx context.Context, base kept.Render) (kept.Render, error) {
+func (r *rendering) rerender(ctx context.Context, base storage.Render) (storage.Render, error) {
 	out, first, err := r.execute(ctx, cmp.Or(base.Release, r.release(1, false)), r.newView(base))
 	out.Recipes = base.Recipes
 	out.Patterns = base.Patterns
@@ -68,8 +68,8 @@ func waitForNextSecond(ctx context.Context) error {
 // carrier copies the random values of a stored chart output into a new one.
 type carrier struct {
 	*rendering
-	base    kept.Render
-	out     *kept.Render
+	base    storage.Render
+	out     *storage.Render
 	stored  manifest.Set
 	samples []manifest.Set
 }

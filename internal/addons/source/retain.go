@@ -24,9 +24,9 @@ import (
 type retainer struct {
 	*rendering
 
-	release kept.Release
+	release storage.Release
 	// earlier are the renders that may have written the running values, and previous has the objects of the latest.
-	earlier  []kept.Render
+	earlier  []storage.Render
 	previous manifest.Set
 	// fixes is set for the fix of the unfinished install earlier[0], which also retains certificates and the values outside Secrets.
 	fixes bool
@@ -47,8 +47,8 @@ type randomField struct {
 }
 
 // run returns the finished render, whose Lost field names the values that could not be retained, and the raw output.
-func (t *retainer) run(ctx context.Context) (kept.Render, manifest.Set, error) {
-	t.view = t.newView(kept.Render{})
+func (t *retainer) run(ctx context.Context) (storage.Render, manifest.Set, error) {
+	t.view = t.newView(storage.Render{})
 	t.replay = render.Replay{Now: time.Now()}
 
 	out, output, err := t.execute(ctx, t.release, t.view)
@@ -98,7 +98,7 @@ func (t *retainer) run(ctx context.Context) (kept.Render, manifest.Set, error) {
 
 // executeWith renders with a replay. If the templates fail with it, the result is a plain render with new values, which
 // then count as lost.
-func (t *retainer) executeWith(ctx context.Context, replay *render.Replay) (kept.Render, manifest.Set, error) {
+func (t *retainer) executeWith(ctx context.Context, replay *render.Replay) (storage.Render, manifest.Set, error) {
 	t.req.Replay = replay
 	out, output, err := t.execute(ctx, t.release, t.view)
 	t.req.Replay = nil
@@ -111,7 +111,7 @@ func (t *retainer) executeWith(ctx context.Context, replay *render.Replay) (kept
 }
 
 // survey returns the random fields of out with their running values. It sets out.Patterns, and Generated in its Secrets.
-func (t *retainer) survey(ctx context.Context, out *kept.Render) (fields []randomField, _ render.Draws, _ error) {
+func (t *retainer) survey(ctx context.Context, out *storage.Render) (fields []randomField, _ render.Draws, _ error) {
 	out.Patterns = map[string]string{}
 
 	objects := objectsAndHooks(out.Set)
@@ -240,7 +240,7 @@ func (t *retainer) secretsFrom(template string) int {
 }
 
 // generatedKeys returns the value of o.Generated in the render k. It includes the keys that the chart may have read back.
-func generatedKeys(k kept.Render, o manifest.Object, shown, live map[string]any) string {
+func generatedKeys(k storage.Render, o manifest.Object, shown, live map[string]any) string {
 	data, _ := o.Object["data"].(map[string]any)
 
 	return strings.Join(slices.DeleteFunc(slices.Sorted(maps.Keys(data)), func(key string) bool {

@@ -18,7 +18,7 @@ import (
 //   - Apply the Addon's changed options, such as patches, to a stored render.
 //   - Render the same Helm revision again.
 //   - Render the next Helm revision.
-func (r *rendering) reuse(ctx context.Context, known []kept.Render) (Rendered, error) {
+func (r *rendering) reuse(ctx context.Context, known []storage.Render) (Rendered, error) {
 	record, err := r.helmRecord(ctx)
 	if err != nil {
 		return Rendered{}, err
@@ -33,7 +33,7 @@ func (r *rendering) reuse(ctx context.Context, known []kept.Render) (Rendered, e
 }
 
 // losses returns the generated values that applying out would replace.
-func (r *rendering) losses(out Rendered, known []kept.Render) (losses []harm.Finding) {
+func (r *rendering) losses(out Rendered, known []storage.Render) (losses []harm.Finding) {
 	// The same revision was rendered again after a change in the cluster. The applied render is last in known.
 	for i, k := range known {
 		if i > out.Known && r.applied(k) && k.Input.Content == r.inputDigest {
@@ -72,8 +72,8 @@ func lossOf(place, message string) []harm.Finding {
 	return []harm.Finding{{Kind: harm.LostGeneratedValue, Place: place, Message: message}}
 }
 
-func (r *rendering) choose(ctx context.Context, known []kept.Render, record helmRecord) (out Rendered, err error) {
-	var base *kept.Render
+func (r *rendering) choose(ctx context.Context, known []storage.Render, record helmRecord) (out Rendered, err error) {
+	var base *storage.Render
 	var unchanged bool
 	for i, k := range known {
 		if !r.sameRelease(k, record) {
@@ -95,7 +95,7 @@ func (r *rendering) choose(ctx context.Context, known []kept.Render, record helm
 	}
 
 	// A release that is still pending can start again from the running values, instead of regenerating them.
-	isPending := !slices.ContainsFunc(known, func(k kept.Render) bool { return r.applied(k) && k.Input.Content == r.inputDigest })
+	isPending := !slices.ContainsFunc(known, func(k storage.Render) bool { return r.applied(k) && k.Input.Content == r.inputDigest })
 	if base == nil || err == nil && out.Uncertain != "" && isPending {
 		out.Render, err = r.firstRender(ctx, known, record)
 	}
@@ -104,7 +104,7 @@ func (r *rendering) choose(ctx context.Context, known []kept.Render, record helm
 }
 
 // update brings an earlier render of the wanted release (see sameRelease) up to date.
-func (r *rendering) update(ctx context.Context, base kept.Render, clusterUnchanged bool) (kept.Render, error) {
+func (r *rendering) update(ctx context.Context, base storage.Render, clusterUnchanged bool) (storage.Render, error) {
 	// The new values of a render that still waits remain to be approved.
 	if r.applied(base) {
 		base.Uncertain = ""
@@ -126,7 +126,7 @@ func (r *rendering) update(ctx context.Context, base kept.Render, clusterUnchang
 // legacyIndex returns the index in `known` of a render that Fairlead 0.1.0 applied and that still matches the spec,
 // or -1. Such a render has a Release.Revision of 0. It did not record the chart's lookups of the add-on's own
 // objects, so it cannot be checked for staleness. It remains the desired state until the spec or chart changes.
-func (r *rendering) legacyIndex(known []kept.Render) int {
+func (r *rendering) legacyIndex(known []storage.Render) int {
 	for i, k := range slices.Backward(known) { // the applied render is last
 		if k.Release.Revision == 0 && k.Content == r.contentHash() && r.applied(k) {
 			return i
@@ -136,7 +136,7 @@ func (r *rendering) legacyIndex(known []kept.Render) int {
 }
 
 // applied reports whether k has reached the cluster, fully or in part.
-func (r *rendering) applied(k kept.Render) bool {
+func (r *rendering) applied(k storage.Render) bool {
 	s := &r.addon.Status
 	return k.Content != "" && (s.AppliedHash == k.Content || s.Sync != nil && s.Sync.Hash == k.Content)
 }
@@ -146,13 +146,13 @@ func (r *rendering) applied(k kept.Render) bool {
 //
 // Until the add-on's first sync completes (status.adopted), someone may still upgrade the release with Helm. If
 // that happens, a render that was not yet applied no longer matches.
-func (r *rendering) sameRelease(k kept.Render, record helmRecord) bool {
+func (r *rendering) sameRelease(k storage.Render, record helmRecord) bool {
 	return k.Input.Content == r.inputDigest && (r.applied(k) || k.Release.Revision > 0 && (r.addon.Status.Adopted || k.Release.Adopts == record.revision))
 }
 
 // isCurrent reports whether the cluster's version, its APIs and the looked-up objects are the same as when k
 // was rendered. The add-on's own objects and APIs are ignored.
-func (r *rendering) isCurrent(ctx context.Context, k kept.Render) (bool, error) {
+func (r *rendering) isCurrent(ctx context.Context, k storage.Render) (bool, error) {
 	input, err := r.digest(k.Own)
 	if err != nil || k.Input != input {
 		return false, err

@@ -88,7 +88,7 @@ type Cluster interface {
 
 // Rendered is the desired state of an add-on.
 type Rendered struct {
-	kept.Render
+	storage.Render
 
 	// Secrets are the values to mask in addition to those of the Secrets in Set.
 	Secrets [][]byte
@@ -119,7 +119,7 @@ type Rendered struct {
 
 // MaskReplaced adds the secrets of earlier renders to r.Secrets. They must be masked too, because a plan shows the
 // old values next to the new ones.
-func (r *Rendered) MaskReplaced(known []kept.Render) {
+func (r *Rendered) MaskReplaced(known []storage.Render) {
 	for _, k := range known {
 		r.Secrets = append(r.Secrets, secretsOf(k.Set)...)
 	}
@@ -133,7 +133,7 @@ func (r *Rendered) MaskReplaced(known []kept.Render) {
 // the cluster makes that impossible, Rendered.Losses names the affected random values.
 //
 // Errors have secrets redacted, and wrap fetch.ErrPermanent if the source must be changed.
-func (s *Sources) Render(ctx context.Context, a *addons.Addon, known ...kept.Render) (Rendered, error) {
+func (s *Sources) Render(ctx context.Context, a *addons.Addon, known ...storage.Render) (Rendered, error) {
 	return s.readAndRender(ctx, a, known, false)
 }
 
@@ -143,7 +143,7 @@ func (s *Sources) RenderUnmarked(ctx context.Context, a *addons.Addon) (Rendered
 	return s.readAndRender(ctx, a, nil, true)
 }
 
-func (s *Sources) readAndRender(ctx context.Context, a *addons.Addon, known []kept.Render, skipMarks bool) (Rendered, error) {
+func (s *Sources) readAndRender(ctx context.Context, a *addons.Addon, known []storage.Render, skipMarks bool) (Rendered, error) {
 	// The status, unlike this process, still knows after a restart that the last render may have exceeded a limit.
 	if a.Status.Phase == addons.PhaseError && a.Status.ObservedGeneration == a.Generation {
 		ctx = isolate.Failing(ctx)
@@ -175,7 +175,7 @@ func (s *Sources) Secrets(ctx context.Context, a *addons.Addon) ([][]byte, error
 	return slices.Concat(in.secrets, s.remembered(a.Name).secrets), nil
 }
 
-func (s *Sources) render(ctx context.Context, a *addons.Addon, in *inputs, known []kept.Render) (r Rendered, err error) {
+func (s *Sources) render(ctx context.Context, a *addons.Addon, in *inputs, known []storage.Render) (r Rendered, err error) {
 	if in.capabilities, in.partial, err = s.Cluster.Capabilities(ctx); err != nil {
 		return r, err
 	}
@@ -212,7 +212,7 @@ func (s *Sources) render(ctx context.Context, a *addons.Addon, in *inputs, known
 // runPipeline checks out the git source, if any, and runs the stages that precede the rendering of a chart: fetch,
 // decrypt, build the folder, substitute variables and merge values. If the parameter `chart` is not nil, that
 // chart is used and source.helm is not fetched.
-func (s *Sources) runPipeline(ctx context.Context, a *addons.Addon, in *inputs, chart *Package, known []kept.Render) (_ *pipelineOutput, c checkout, err error) {
+func (s *Sources) runPipeline(ctx context.Context, a *addons.Addon, in *inputs, chart *Package, known []storage.Render) (_ *pipelineOutput, c checkout, err error) {
 	if from := a.Spec.Source.Git; in.files != nil {
 		c = checkout{url: giturl.Expand(from.Repo, s.GitBase), files: in.files}
 	} else if from != nil {
@@ -239,7 +239,7 @@ func (s *Sources) runPipeline(ctx context.Context, a *addons.Addon, in *inputs, 
 
 // reproduce runs the pipeline for the exact chart version that the stored render k used, even if the spec's
 // version range or branch now resolves to a newer one.
-func (s *Sources) reproduce(ctx context.Context, a *addons.Addon, in *inputs, k kept.Render) (_ *pipelineOutput, err error) {
+func (s *Sources) reproduce(ctx context.Context, a *addons.Addon, in *inputs, k storage.Render) (_ *pipelineOutput, err error) {
 	if in.capabilities, _, err = s.Cluster.Capabilities(ctx); err != nil {
 		return nil, err
 	}
@@ -253,7 +253,7 @@ func (s *Sources) reproduce(ctx context.Context, a *addons.Addon, in *inputs, k 
 	} else if from.Git != nil {
 		from.Git.Revision = k.Version
 	}
-	p, _, err := s.runPipeline(ctx, a, in, cached, []kept.Render{k})
+	p, _, err := s.runPipeline(ctx, a, in, cached, []storage.Render{k})
 	if err == nil && p.chart == nil {
 		err = fetch.Permanent("it is not a Helm chart")
 	}

@@ -15,7 +15,7 @@ import (
 // or ConfigMaps and the cluster lacks it, the lookup returns a copy from the add-on's stored renders (`known`).
 // Without this fallback, the chart would generate a new password for a Secret that was deleted and has not been
 // restored yet.
-func (r *rendering) upgradeStored(ctx context.Context, next kept.Release, known []kept.Render) (kept.Render, error) {
+func (r *rendering) upgradeStored(ctx context.Context, next storage.Release, known []storage.Render) (storage.Render, error) {
 	r.stored = r.lastKnown(known)
 
 	var previous manifest.Set
@@ -46,7 +46,7 @@ func (r *rendering) upgradeStored(ctx context.Context, next kept.Release, known 
 //
 // A render that has not been applied does not show what was in the cluster, but its lookups do. For such a render,
 // lastKnown uses the looked-up objects, plus the edits made in the cluster that Render.Followed records.
-func (r *rendering) lastKnown(known []kept.Render) []manifest.Object {
+func (r *rendering) lastKnown(known []storage.Render) []manifest.Object {
 	var out []manifest.Object
 	found := map[manifest.ID]bool{}
 	for _, k := range known {
@@ -67,7 +67,7 @@ func (r *rendering) lastKnown(known []kept.Render) []manifest.Object {
 	return out
 }
 
-func lookedUpObjects(k kept.Render) []manifest.Object {
+func lookedUpObjects(k storage.Render) []manifest.Object {
 	var out []manifest.Object
 	for _, l := range k.Own.Lookups {
 		for _, o := range l.Objects {

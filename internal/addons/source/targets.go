@@ -14,10 +14,10 @@ import (
 
 // This file finds the patches in kustomizations whose targets have stopped matching.
 
-// checkTargets returns the IDs of the patches that match, for kept.Render.Patches, and a finding for each patch that
+// checkTargets returns the IDs of the patches that match, for storage.Render.Patches, and a finding for each patch that
 // matched in a running render and now matches nothing. Shared components often have patches that never match, so those
 // are not reported.
-func (s *Sources) checkTargets(status *addons.AddonStatus, selections []folder.Selection, known []kept.Render) (matched []string, findings []harm.Finding) {
+func (s *Sources) checkTargets(status *addons.AddonStatus, selections []folder.Selection, known []storage.Render) (matched []string, findings []harm.Finding) {
 	var before, unmatchedTexts []string
 
 	for _, k := range known {

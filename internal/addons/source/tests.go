@@ -17,7 +17,7 @@ import (
 
 // Tests returns the hooks that `helm test` would run for the applied render, in order. A chart's stored render
 // has no test hooks, so Tests renders them. It fails if the source no longer describes that release.
-func (s *Sources) Tests(ctx context.Context, a *addons.Addon, applied kept.Render) ([]manifest.Hook, error) {
+func (s *Sources) Tests(ctx context.Context, a *addons.Addon, applied storage.Render) ([]manifest.Hook, error) {
 	set := applied.Set
 	if applied.Release.Revision > 0 || a.Spec.Source.Helm != nil {
 		ctx = account.With(ctx, a)
@@ -32,11 +32,11 @@ func (s *Sources) Tests(ctx context.Context, a *addons.Addon, applied kept.Rende
 	return slices.DeleteFunc(slices.Clone(set.Hooks), func(h manifest.Hook) bool { return !isTest(h) }), nil
 }
 
-func (s *Sources) renderAllHooks(ctx context.Context, a *addons.Addon, in *inputs, applied kept.Render) (_ manifest.Set, err error) {
+func (s *Sources) renderAllHooks(ctx context.Context, a *addons.Addon, in *inputs, applied storage.Render) (_ manifest.Set, err error) {
 	if in.capabilities, _, err = s.Cluster.Capabilities(ctx); err != nil {
 		return manifest.Set{}, err
 	}
-	p, _, err := s.runPipeline(ctx, a, in, nil, []kept.Render{applied})
+	p, _, err := s.runPipeline(ctx, a, in, nil, []storage.Render{applied})
 	if err != nil {
 		return manifest.Set{}, err
 	}
@@ -72,7 +72,7 @@ func isTest(h manifest.Hook) bool {
 
 // warningsWithTests returns the warnings that the new render k would have with the chart's tests, which a patch may be
 // meant for. It renders only if a patch may have matched nothing.
-func (r *rendering) warningsWithTests(ctx context.Context, k kept.Render) []string {
+func (r *rendering) warningsWithTests(ctx context.Context, k storage.Render) []string {
 	if len(k.Warnings) == 0 || len(r.spec.Patches) == 0 {
 		return k.Warnings
 	}

@@ -20,23 +20,23 @@ const InstallLifecycle = "install"
 
 // UnfinishedInstall returns the render of sync, which may be nil. ok is false unless sync is an install, and known has its
 // render. It matches the content, because the sync of a recreated Addon has no digest.
-func UnfinishedInstall(sync *addons.SyncProgress, known []kept.Render) (_ kept.Render, ok bool) {
+func UnfinishedInstall(sync *addons.SyncProgress, known []storage.Render) (_ storage.Render, ok bool) {
 	for _, k := range known {
 		if sync != nil && sync.Lifecycle == InstallLifecycle && sync.Hash == k.Content {
 			return k, true
 		}
 	}
 
-	return kept.Render{}, false
+	return storage.Render{}, false
 }
 
 // InstallHasWritten reports whether the unfinished install sync, whose render is pinned, or one that it fixes has begun to write.
-func InstallHasWritten(sync *addons.SyncProgress, pinned kept.Render) bool {
+func InstallHasWritten(sync *addons.SyncProgress, pinned storage.Render) bool {
 	return sync.Writing || sync.Applied || len(pinned.SucceededHooks) > 0
 }
 
-// SucceededInstallHooks returns kept.Render.SucceededHooks for a fix of the unfinished install sync, whose render is pinned.
-func SucceededInstallHooks(sync *addons.SyncProgress, pinned kept.Render, hash func([]byte) string) map[string]string {
+// SucceededInstallHooks returns storage.Render.SucceededHooks for a fix of the unfinished install sync, whose render is pinned.
+func SucceededInstallHooks(sync *addons.SyncProgress, pinned storage.Render, hash func([]byte) string) map[string]string {
 	// Until an install or one that it fixes has begun to write, a fix starts from the beginning.
 	if !InstallHasWritten(sync, pinned) {
 		return nil
@@ -60,7 +60,7 @@ func SucceededInstallHooks(sync *addons.SyncProgress, pinned kept.Render, hash f
 	return out
 }
 
-// HookKey identifies a hook of set in kept.Render.SucceededHooks. hash must be keyed, because a hook may hold a password.
+// HookKey identifies a hook of set in storage.Render.SucceededHooks. hash must be keyed, because a hook may hold a password.
 //
 // The key of a Job or Pod covers the data of the Secrets and ConfigMaps that it names, because a new password or script
 // changes what it does.

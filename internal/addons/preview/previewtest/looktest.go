@@ -18,17 +18,17 @@ import (
 type Plain struct{}
 
 // Follow returns k unchanged.
-func (Plain) Follow(_ context.Context, _ *addons.Addon, k kept.Render, _ []manifest.ID) (kept.Render, bool, error) {
+func (Plain) Follow(_ context.Context, _ *addons.Addon, k storage.Render, _ []manifest.ID) (storage.Render, bool, error) {
 	return k, false, nil
 }
 
 // Export fails.
-func (Plain) Export(context.Context, *addons.Addon, kept.Render) (*release.Release, error) {
+func (Plain) Export(context.Context, *addons.Addon, storage.Render) (*release.Release, error) {
 	return nil, errors.ErrUnsupported
 }
 
 // Tests fails.
-func (Plain) Tests(context.Context, *addons.Addon, kept.Render) ([]manifest.Hook, error) {
+func (Plain) Tests(context.Context, *addons.Addon, storage.Render) ([]manifest.Hook, error) {
 	return nil, errors.ErrUnsupported
 }
 

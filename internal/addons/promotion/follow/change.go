@@ -16,7 +16,7 @@ import (
 	"example.com/fairlead/internal/addons/checkout"
 	"example.com/fairlead/internal/addons/promotion"
 	"example.com/fairlead/internal/addons/source"
-	"example.com/fairlead/internal/addons/storage/setstore"
+	"example.com/fairlead/internal/addons/storage"
 )
 
 // Read returns the source of an add-on at a commit of its source.git. An empty commit means the one
@@ -85,7 +85,7 @@ func (r Reader) Pending(ctx context.Context, a *addons.Addon, sync *addons.GitSy
 	if plan.Render == "" {
 		return c, nil
 	}
-	proposed, err := r.Store.Render(ctx, a.Name, setstore.Digest(plan.Render))
+	proposed, err := r.Store.Render(ctx, a.Name, storage.Digest(plan.Render))
 	if err != nil {
 		return c, err
 	}

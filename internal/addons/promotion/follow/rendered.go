@@ -16,7 +16,6 @@ import (
 	"example.com/fairlead/internal/addons/promotion"
 	"example.com/fairlead/internal/addons/source"
 	"example.com/fairlead/internal/addons/storage"
-	"example.com/fairlead/internal/addons/storage/setstore"
 )
 
 // predictionTTL is how long a predicted render is reused. A referenced ConfigMap or Secret may change meanwhile.
@@ -26,11 +25,11 @@ const predictionTTL = 10 * time.Minute
 type Reader struct {
 	// Sources is nil only in tests that fake preview.Sources.
 	Sources *source.Sources
-	Store   kept.Store
+	Store   storage.Store
 }
 
 // rendering compares the applied render of a with another one.
-func (r Reader) rendering(a *addons.Addon, applied, proposed kept.Render, from Source) *promotion.Rendering {
+func (r Reader) rendering(a *addons.Addon, applied, proposed storage.Render, from Source) *promotion.Rendering {
 	return &promotion.Rendering{
 		Running: fieldsOf(applied.Set, from.Credentials, r.Store.Hash), Proposed: fieldsOf(proposed.Set, from.Credentials, r.Store.Hash),
 		Seen: promotion.Versions(a.Status.Rendered), Values: from.Values,
@@ -38,9 +37,9 @@ func (r Reader) rendering(a *addons.Addon, applied, proposed kept.Render, from S
 }
 
 // applied returns the render that a runs. It is empty if there is none, or if it is lost; every field then counts as new.
-func (r Reader) applied(ctx context.Context, a *addons.Addon) (kept.Render, error) {
+func (r Reader) applied(ctx context.Context, a *addons.Addon) (storage.Render, error) {
 	if !a.Status.Adopted || a.Status.Sets == nil {
-		return kept.Render{}, nil
+		return storage.Render{}, nil
 	}
 	digest := a.Status.Sets.Render
 	// After a failed sync, status.sets has the render that failed.
@@ -51,13 +50,13 @@ func (r Reader) applied(ctx context.Context, a *addons.Addon) (kept.Render, erro
 }
 
 // stored returns a stored render. It is empty if it is lost.
-func (r Reader) stored(ctx context.Context, a *addons.Addon, digest string) (kept.Render, error) {
+func (r Reader) stored(ctx context.Context, a *addons.Addon, digest string) (storage.Render, error) {
 	if digest == "" {
-		return kept.Render{}, nil
+		return storage.Render{}, nil
 	}
-	render, err := r.Store.Render(ctx, a.Name, setstore.Digest(digest))
-	if setstore.IsLost(err) {
-		return kept.Render{}, nil
+	render, err := r.Store.Render(ctx, a.Name, storage.Digest(digest))
+	if storage.IsLost(err) {
+		return storage.Render{}, nil
 	}
 	return render, err
 }
@@ -86,7 +85,7 @@ func (r Predictor) Predict(ctx context.Context, a *addons.Addon, spec addons.Add
 		return out
 	}
 	applied, err := r.applied(ctx, a)
-	var known []kept.Render
+	var known []storage.Render
 	if applied.Content != "" {
 		known = append(known, applied)
 	}
@@ -123,7 +122,7 @@ func (r Reader) appendRender(ctx context.Context, a *addons.Addon, h *addons.Con
 		return err
 	}
 	fields := fieldsOf(render.Set, from.Credentials, r.Store.Hash)
-	var earlier kept.Render
+	var earlier storage.Render
 	for _, recorded := range []string{h.Render, cmp.Or(a.Status.Sets, &addons.Sets{}).Render} {
 		if earlier.Content != "" || len(h.Records) == 0 || !promotion.LargeRender(fields) && h.Format >= promotion.WholeFormat {
 			break

@@ -1,4 +1,4 @@
-package setstore
+package storage
 
 import (
 	"bytes"
@@ -32,7 +32,7 @@ const (
 
 // ensureKey returns the key in the Secret, and creates the Secret if it is missing. If several processes race,
 // the first Create wins and all of them use that key.
-func ensureKey(ctx context.Context, o Options) ([]byte, error) {
+func ensureKey(ctx context.Context, o BlobOptions) ([]byte, error) {
 	name := client.ObjectKey{Namespace: o.Namespace, Name: KeySecret}
 	var s corev1.Secret
 	err := o.Client.Get(ctx, name, &s)
@@ -52,7 +52,7 @@ func ensureKey(ctx context.Context, o Options) ([]byte, error) {
 	return s.Data[keyField], nil
 }
 
-func createKey(ctx context.Context, o Options) error {
+func createKey(ctx context.Context, o BlobOptions) error {
 	key := make([]byte, keyBytes)
 	if _, err := io.ReadFull(o.Random, key); err != nil {
 		return fmt.Errorf("generate the key of add-on sets: %w", err)
@@ -74,8 +74,8 @@ func createKey(ctx context.Context, o Options) error {
 //
 // If the Secret holds a different key, such as one restored from a backup, KeepKey returns an error. The error
 // persists until the Secret is changed back or the store switches to the Secret's key; see verify.
-func (s *Store) KeepKey(ctx context.Context) error {
-	o, key := s.Options, s.keys.Load().root
+func (s *Blobs) KeepKey(ctx context.Context) error {
+	o, key := s.BlobOptions, s.keys.Load().root
 	o.Random = bytes.NewReader(key)
 	stored, err := ensureKey(ctx, o)
 	if err == nil && !hmac.Equal(stored, key) {
@@ -87,7 +87,7 @@ func (s *Store) KeepKey(ctx context.Context) error {
 // verify reports whether d is the digest of the given set. It computes the digest with the key in memory, and
 // if that differs from d, with the key in the Secret. If only the second matches, the Secret was restored from a
 // backup, so the store switches to the Secret's key.
-func (s *Store) verify(ctx context.Context, d Digest, addon string, kind Kind, data []byte) (bool, error) {
+func (s *Blobs) verify(ctx context.Context, d Digest, addon string, kind Kind, data []byte) (bool, error) {
 	if s.Digest(addon, kind, data) == d {
 		return true, nil
 	}
@@ -123,11 +123,11 @@ func (k *keys) digest(addon string, kind Kind, data []byte) Digest {
 }
 
 // Hash returns a keyed hash of b, which allows comparing secret values without revealing them.
-func (s *Store) Hash(b []byte) string { return mac(s.keys.Load().value, b) }
+func (s *Blobs) Hash(b []byte) string { return mac(s.keys.Load().value, b) }
 
 // Digest returns the digest that Put would return, without storing the set. The digest covers the add-on's name
 // and the kind of set as well as the data, so that one set cannot be substituted for another.
-func (s *Store) Digest(addon string, kind Kind, data []byte) Digest {
+func (s *Blobs) Digest(addon string, kind Kind, data []byte) Digest {
 	return s.keys.Load().digest(addon, kind, data)
 }
 

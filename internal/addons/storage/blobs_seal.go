@@ -1,4 +1,4 @@
-package setstore
+package storage
 
 import (
 	"bytes"
@@ -31,7 +31,7 @@ var sensitiveField, derivedField = []byte(`"sensitive":[`), []byte(`"derived":[`
 //
 // The nonce is derived from the content instead of being random. A set is stored in chunks, one per Secret, and
 // concurrent writers of the same set must produce identical chunks.
-func (s *Store) seal(data, packed []byte) ([]byte, error) {
+func (s *Blobs) seal(data, packed []byte) ([]byte, error) {
 	if !bytes.Contains(data, sensitiveField) && !bytes.Contains(data, derivedField) {
 		return packed, nil
 	}
@@ -47,7 +47,7 @@ func (s *Store) seal(data, packed []byte) ([]byte, error) {
 
 // unseal reverses seal. If the key in memory cannot decrypt the set, unseal rereads the key from its Secret
 // (KeySecret) and tries again. That Secret may have been restored from a backup after the store loaded the key.
-func (s *Store) unseal(ctx context.Context, d Digest, stored []byte) ([]byte, error) {
+func (s *Blobs) unseal(ctx context.Context, d Digest, stored []byte) ([]byte, error) {
 	sealed, ok := bytes.CutPrefix(stored, []byte(sealedPrefix))
 	if !ok || len(sealed) < nonceBytes {
 		return stored, nil

@@ -1,4 +1,4 @@
-package setstore
+package storage
 
 import (
 	"context"
@@ -26,7 +26,7 @@ const (
 // PutHistory replaces the release history of an add-on. Unlike a set, which is found by a digest in the Addon's
 // status, the history is found by the add-on's name alone. It is therefore still usable after the Addon is
 // deleted, or after a restore into another cluster.
-func (s *Store) PutHistory(ctx context.Context, addon string, data []byte) error {
+func (s *Blobs) PutHistory(ctx context.Context, addon string, data []byte) error {
 	secret := s.historySecret(addon)
 	secret.APIVersion, secret.Kind = "v1", "Secret"
 	secret.Labels, secret.Type, secret.Data = map[string]string{LabelHistory: addon}, secretType, map[string][]byte{historyField: data}
@@ -41,7 +41,7 @@ func (s *Store) PutHistory(ctx context.Context, addon string, data []byte) error
 }
 
 // History returns what PutHistory stored, or nil.
-func (s *Store) History(ctx context.Context, addon string) ([]byte, error) {
+func (s *Blobs) History(ctx context.Context, addon string) ([]byte, error) {
 	secret := s.historySecret(addon)
 	if err := s.Client.Get(ctx, client.ObjectKeyFromObject(secret), secret); client.IgnoreNotFound(err) != nil {
 		return nil, fmt.Errorf("read the release history of add-on %s: %w", addon, err)
@@ -49,6 +49,6 @@ func (s *Store) History(ctx context.Context, addon string) ([]byte, error) {
 	return secret.Data[historyField], nil
 }
 
-func (s *Store) historySecret(addon string) *corev1.Secret {
+func (s *Blobs) historySecret(addon string) *corev1.Secret {
 	return &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: s.Namespace, Name: "addon-history-" + addon}}
 }

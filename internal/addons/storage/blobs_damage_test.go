@@ -1,4 +1,4 @@
-package setstore_test
+package storage_test
 
 import (
 	"bytes"
@@ -13,7 +13,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
 
-	"example.com/fairlead/internal/addons/storage/setstore"
+	"example.com/fairlead/internal/addons/storage"
 )
 
 // replace recreates the immutable Secret s with an edit.
@@ -56,10 +56,10 @@ func TestDamageIsReportedAndRepairedByPut(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := newStore(t)
-			d := f.put(web, setstore.Render, test.data)
+			d := f.put(web, storage.KindRender, test.data)
 			f.replace(f.chunks()[test.chunk], test.edit)
 			f.wantDamaged(d, test.wantMessage)
-			if again := f.put(web, setstore.Render, test.data); again != d {
+			if again := f.put(web, storage.KindRender, test.data); again != d {
 				t.Errorf("it is %s, and then %s", d, again)
 			}
 			f.wantSet(d, test.data)
@@ -85,10 +85,10 @@ func packed(t *testing.T, text string) []byte {
 }
 
 // wantDamaged asserts that reading d fails with ErrDamaged, and that the message has the cause and the remedy.
-func (f *fixture) wantDamaged(d setstore.Digest, wantMessage string) {
+func (f *fixture) wantDamaged(d storage.Digest, wantMessage string) {
 	f.Helper()
 	_, err := f.get(d)
-	if !errors.Is(err, setstore.ErrDamaged) {
+	if !errors.Is(err, storage.ErrDamaged) {
 		f.Fatalf("it is read with %v", err)
 	}
 	for _, want := range []string{wantMessage, f.store.Namespace, "restore it (kubectl get secret -n " + f.store.Namespace + " -l sets.rendimiento.ai/digest=" + string(d) + ")"} {
@@ -101,21 +101,21 @@ func (f *fixture) wantDamaged(d setstore.Digest, wantMessage string) {
 func TestAMissingChunkIsNamed(t *testing.T) {
 	f := newStore(t)
 	data := random(t, 2*mib)
-	d := f.put(web, setstore.Render, data)
+	d := f.put(web, storage.KindRender, data)
 	middle := f.chunks()[1]
 	if err := f.client.Delete(t.Context(), &middle); err != nil {
 		t.Fatal(err)
 	}
 	f.wantDamaged(d, "Secret "+f.store.Namespace+"/"+middle.Name+" is missing")
-	f.put(web, setstore.Render, data)
+	f.put(web, storage.KindRender, data)
 	f.wantSet(d, data)
 }
 
 func TestUnknownDigestIsNotFound(t *testing.T) {
 	f := newStore(t)
-	other := newStore(t).put(web, setstore.Render, nil)
-	for _, d := range []setstore.Digest{"", "x", "../../secrets/other", other, other + "0", setstore.Digest(strings.Repeat("z", 52))} {
-		if _, err := f.get(d); !errors.Is(err, setstore.ErrNotFound) {
+	other := newStore(t).put(web, storage.KindRender, nil)
+	for _, d := range []storage.Digest{"", "x", "../../secrets/other", other, other + "0", storage.Digest(strings.Repeat("z", 52))} {
+		if _, err := f.get(d); !errors.Is(err, storage.ErrNotFound) {
 			t.Errorf("%q is read with %v", d, err)
 		}
 	}
@@ -137,7 +137,7 @@ func TestChunksOfAnInterruptedPutAreEvicted(t *testing.T) {
 				return c.Create(ctx, o, opts...)
 			},
 		}), f.store.Namespace)
-		if _, err := dying.Put(t.Context(), web, setstore.Render, data); !errors.Is(err, errKilled) {
+		if _, err := dying.Put(t.Context(), web, storage.KindRender, data); !errors.Is(err, errKilled) {
 			t.Fatalf("after %d chunks: %v", written, err)
 		}
 		garbage := len(f.chunks())
@@ -160,16 +160,16 @@ func TestChunksOfAnInterruptedPutAreEvicted(t *testing.T) {
 func TestPutReusesChunksOfAnInterruptedPut(t *testing.T) {
 	f := newStore(t)
 	data := random(t, 2*mib)
-	d := f.put(web, setstore.Render, data)
+	d := f.put(web, storage.KindRender, data)
 	first := f.chunks()[0]
 	if err := f.client.Delete(t.Context(), &first); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := f.get(d); !errors.Is(err, setstore.ErrNotFound) {
+	if _, err := f.get(d); !errors.Is(err, storage.ErrNotFound) {
 		t.Errorf("a set without its first chunk is read with %v", err)
 	}
 	before := f.chunks()
-	f.put(web, setstore.Render, data)
+	f.put(web, storage.KindRender, data)
 	f.wantSet(d, data)
 	if after := f.chunks(); after[1].UID != before[0].UID || after[2].UID != before[1].UID {
 		t.Error("the chunks that were there are written again")
@@ -178,10 +178,10 @@ func TestPutReusesChunksOfAnInterruptedPut(t *testing.T) {
 
 func TestLostKeyIsReportedUntilItIsRestored(t *testing.T) {
 	f := newStore(t)
-	d := f.put(web, setstore.Inventory, []byte("a"))
+	d := f.put(web, storage.KindInventory, []byte("a"))
 
 	var backup corev1.Secret
-	if err := f.client.Get(t.Context(), client.ObjectKey{Namespace: f.store.Namespace, Name: setstore.KeySecret}, &backup); err != nil {
+	if err := f.client.Get(t.Context(), client.ObjectKey{Namespace: f.store.Namespace, Name: storage.KeySecret}, &backup); err != nil {
 		t.Fatal(err)
 	}
 
@@ -190,7 +190,7 @@ func TestLostKeyIsReportedUntilItIsRestored(t *testing.T) {
 	}
 
 	f.store = f.open(f.client, f.store.Namespace) // generates another key
-	f.wantDamaged(d, "or the key in Secret "+setstore.KeySecret+" changed")
+	f.wantDamaged(d, "or the key in Secret "+storage.KeySecret+" changed")
 
 	// The store switches to the restored key without a restart.
 	f.replace(backup, func(*corev1.Secret) {})

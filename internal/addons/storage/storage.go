@@ -1,6 +1,6 @@
-// Package kept defines the data that is stored for each add-on (its renders, plans, inventories and release
+// Package storage defines the data that is stored for each add-on (its renders, plans, inventories and release
 // history) and serializes it for package setstore.
-package kept
+package storage
 
 import (
 	"context"
@@ -15,7 +15,6 @@ import (
 	"example.com/fairlead/internal/addons/manifest"
 	"example.com/fairlead/internal/addons/plan"
 	"example.com/fairlead/internal/addons/render"
-	"example.com/fairlead/internal/addons/storage/setstore"
 )
 
 // Render is the output of rendering an add-on's source once.
@@ -104,9 +103,9 @@ type Plan struct {
 	plan.Plan
 
 	// Render is the digest of the planned render.
-	Render setstore.Digest `json:"render"`
+	Render Digest `json:"render"`
 	// Previous is the digest of the inventory that the plan is based on.
-	Previous setstore.Digest `json:"previous,omitempty"`
+	Previous Digest `json:"previous,omitempty"`
 	// Made is when the plan was computed.
 	Made time.Time `json:"made,omitzero"`
 	// HealthChecks judge the upgrade if an edit makes those of the spec invalid.
@@ -118,7 +117,7 @@ type Plan struct {
 type Inventory []plan.Owned
 
 // Store reads and writes the renders, plans and inventories of add-ons.
-type Store struct{ *setstore.Store }
+type Store struct{ *Blobs }
 
 // storedRender is the serialized form of a Render.
 type storedRender struct {
@@ -150,21 +149,21 @@ type storedRender struct {
 }
 
 // PutRender stores a render and returns its digest.
-func (s Store) PutRender(ctx context.Context, addon string, r Render) (setstore.Digest, error) {
+func (s Store) PutRender(ctx context.Context, addon string, r Render) (Digest, error) {
 	stored, err := r.stored()
 	if err != nil {
 		return "", err
 	}
-	return s.put(ctx, addon, setstore.Render, stored)
+	return s.put(ctx, addon, KindRender, stored)
 }
 
 // RenderDigest returns the digest that PutRender would return, without storing r.
-func (s Store) RenderDigest(addon string, r Render) (setstore.Digest, error) {
+func (s Store) RenderDigest(addon string, r Render) (Digest, error) {
 	stored, err := r.stored()
 	if err != nil {
 		return "", err
 	}
-	return s.digest(addon, setstore.Render, stored)
+	return s.digest(addon, KindRender, stored)
 }
 
 func (r Render) stored() (storedRender, error) {
@@ -178,9 +177,9 @@ func (r Render) stored() (storedRender, error) {
 }
 
 // Render reads a stored render.
-func (s Store) Render(ctx context.Context, addon string, d setstore.Digest) (Render, error) {
+func (s Store) Render(ctx context.Context, addon string, d Digest) (Render, error) {
 	var stored storedRender
-	if err := s.get(ctx, addon, setstore.Render, d, &stored); err != nil {
+	if err := s.get(ctx, addon, KindRender, d, &stored); err != nil {
 		return Render{}, err
 	}
 	set, err := manifest.Decode(stored.Set)
@@ -197,36 +196,36 @@ func (s Store) Render(ctx context.Context, addon string, d setstore.Digest) (Ren
 }
 
 // PutPlan stores a plan and returns its digest.
-func (s Store) PutPlan(ctx context.Context, addon string, p Plan) (setstore.Digest, error) {
-	return s.put(ctx, addon, setstore.Plan, p)
+func (s Store) PutPlan(ctx context.Context, addon string, p Plan) (Digest, error) {
+	return s.put(ctx, addon, KindPlan, p)
 }
 
 // Plan reads a stored plan.
-func (s Store) Plan(ctx context.Context, addon string, d setstore.Digest) (p Plan, err error) {
-	err = s.get(ctx, addon, setstore.Plan, d, &p)
+func (s Store) Plan(ctx context.Context, addon string, d Digest) (p Plan, err error) {
+	err = s.get(ctx, addon, KindPlan, d, &p)
 	return p, err
 }
 
 // PutInventory stores an inventory and returns its digest.
-func (s Store) PutInventory(ctx context.Context, addon string, i Inventory) (setstore.Digest, error) {
-	return s.put(ctx, addon, setstore.Inventory, i)
+func (s Store) PutInventory(ctx context.Context, addon string, i Inventory) (Digest, error) {
+	return s.put(ctx, addon, KindInventory, i)
 }
 
 // InventoryDigest returns the digest that PutInventory would return, without storing i.
-func (s Store) InventoryDigest(addon string, i Inventory) (setstore.Digest, error) {
-	return s.digest(addon, setstore.Inventory, i)
+func (s Store) InventoryDigest(addon string, i Inventory) (Digest, error) {
+	return s.digest(addon, KindInventory, i)
 }
 
 // Inventory reads a stored inventory. An empty digest yields an empty inventory.
-func (s Store) Inventory(ctx context.Context, addon string, d setstore.Digest) (i Inventory, err error) {
+func (s Store) Inventory(ctx context.Context, addon string, d Digest) (i Inventory, err error) {
 	if d == "" {
 		return nil, nil
 	}
-	err = s.get(ctx, addon, setstore.Inventory, d, &i)
+	err = s.get(ctx, addon, KindInventory, d, &i)
 	return i, err
 }
 
-func (s Store) put(ctx context.Context, addon string, kind setstore.Kind, v any) (setstore.Digest, error) {
+func (s Store) put(ctx context.Context, addon string, kind Kind, v any) (Digest, error) {
 	data, err := encode(addon, kind, v)
 	if err != nil {
 		return "", err
@@ -234,7 +233,7 @@ func (s Store) put(ctx context.Context, addon string, kind setstore.Kind, v any)
 	return s.Put(ctx, addon, kind, data)
 }
 
-func (s Store) digest(addon string, kind setstore.Kind, v any) (setstore.Digest, error) {
+func (s Store) digest(addon string, kind Kind, v any) (Digest, error) {
 	data, err := encode(addon, kind, v)
 	if err != nil {
 		return "", err
@@ -242,7 +241,7 @@ func (s Store) digest(addon string, kind setstore.Kind, v any) (setstore.Digest,
 	return s.Digest(addon, kind, data), nil
 }
 
-func encode(addon string, kind setstore.Kind, v any) ([]byte, error) {
+func encode(addon string, kind Kind, v any) ([]byte, error) {
 	data, err := json.Marshal(v)
 	if err != nil {
 		return nil, fmt.Errorf("encode the %s of add-on %s: %w", kind, addon, err)
@@ -250,7 +249,7 @@ func encode(addon string, kind setstore.Kind, v any) ([]byte, error) {
 	return data, nil
 }
 
-func (s Store) get(ctx context.Context, addon string, kind setstore.Kind, d setstore.Digest, into any) error {
+func (s Store) get(ctx context.Context, addon string, kind Kind, d Digest, into any) error {
 	data, err := s.Get(ctx, addon, kind, d)
 	if err != nil {
 		return err

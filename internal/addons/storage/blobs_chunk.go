@@ -1,4 +1,4 @@
-package setstore
+package storage
 
 import (
 	"bytes"
@@ -76,7 +76,7 @@ func (s *storedSet) chunk(namespace string, i int, now time.Time) *corev1.Secret
 
 func chunkName(d Digest, i int) string { return fmt.Sprintf("addon-set-%s-%d", d, i) }
 
-func (s *Store) compress(data []byte) ([]byte, error) {
+func (s *Blobs) compress(data []byte) ([]byte, error) {
 	if len(data) > s.sizes.plain {
 		return nil, fmt.Errorf("%w: %d MiB uncompressed, but the limit is %d MiB", ErrTooLarge, len(data)>>20, s.sizes.plain>>20)
 	}
@@ -100,7 +100,7 @@ func (s *Store) compress(data []byte) ([]byte, error) {
 }
 
 // decompress gunzips data. It fails above MaxBytes, because a small Secret can expand to any size.
-func (s *Store) decompress(data []byte) ([]byte, error) {
+func (s *Blobs) decompress(data []byte) ([]byte, error) {
 	r, err := gzip.NewReader(bytes.NewReader(data))
 	if err != nil {
 		return nil, fmt.Errorf("gunzip: %w", err)

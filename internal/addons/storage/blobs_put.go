@@ -1,4 +1,4 @@
-package setstore
+package storage
 
 import (
 	"bytes"
@@ -23,7 +23,7 @@ const maxTries = 8
 // Put stores a set (an add-on's render, plan or inventory) and returns its digest. The set is split into chunks,
 // one per Secret. Equal sets of the same add-on and kind have equal digests and are stored once. If Put fails or
 // is interrupted, a partly written set is not readable, and Evict removes its chunks.
-func (s *Store) Put(ctx context.Context, addon string, kind Kind, data []byte) (Digest, error) {
+func (s *Blobs) Put(ctx context.Context, addon string, kind Kind, data []byte) (Digest, error) {
 	packed, err := s.compress(data)
 	if err == nil {
 		packed, err = s.seal(data, packed)
@@ -42,7 +42,7 @@ func (s *Store) Put(ctx context.Context, addon string, kind Kind, data []byte) (
 	return whole.digest, nil
 }
 
-func (s *Store) put(ctx context.Context, whole *storedSet) error {
+func (s *Blobs) put(ctx context.Context, whole *storedSet) error {
 	if whole.chunks() > maxChunks {
 		return fmt.Errorf("%w: %d KiB compressed, but the limit is %d KiB", ErrTooLarge, (len(whole.packed)+1023)>>10, maxChunks*s.sizes.chunk>>10)
 	}
@@ -65,7 +65,7 @@ func (s *Store) put(ctx context.Context, whole *storedSet) error {
 }
 
 // reuse reports whether the set is already stored and intact. If so, it marks the set as recently used.
-func (s *Store) reuse(ctx context.Context, addon string, kind Kind, d Digest) (stored bool, err error) {
+func (s *Blobs) reuse(ctx context.Context, addon string, kind Kind, d Digest) (stored bool, err error) {
 	_, err = s.get(ctx, addon, kind, d)
 	if err == nil {
 		err = s.touch(ctx, chunkName(d, 0))
@@ -79,7 +79,7 @@ func (s *Store) reuse(ctx context.Context, addon string, kind Kind, d Digest) (s
 
 // ensureChunk stores a chunk. It tolerates leftovers of an interrupted Put, and a concurrent Put or Evict in another
 // process.
-func (s *Store) ensureChunk(ctx context.Context, chunk *corev1.Secret) error {
+func (s *Blobs) ensureChunk(ctx context.Context, chunk *corev1.Secret) error {
 	var err error
 	for range maxTries {
 		err = s.create(ctx, chunk.DeepCopy())
@@ -96,12 +96,12 @@ func (s *Store) ensureChunk(ctx context.Context, chunk *corev1.Secret) error {
 	return nil
 }
 
-func (s *Store) create(ctx context.Context, chunk *corev1.Secret) error {
+func (s *Blobs) create(ctx context.Context, chunk *corev1.Secret) error {
 	defer s.recordWrite(chunk)
 	return s.Client.Create(ctx, chunk, kube.FieldOwner)
 }
 
-func (s *Store) recordWrite(chunk client.Object) {
+func (s *Blobs) recordWrite(chunk client.Object) {
 	if version := chunk.GetResourceVersion(); version != "" {
 		s.lastWrite.Store(&version)
 	}
@@ -109,7 +109,7 @@ func (s *Store) recordWrite(chunk client.Object) {
 
 // reuseOrDelete reuses the existing chunk if it is identical, and otherwise deletes it. It returns NotFound if the
 // chunk must be created again.
-func (s *Store) reuseOrDelete(ctx context.Context, chunk *corev1.Secret) error {
+func (s *Blobs) reuseOrDelete(ctx context.Context, chunk *corev1.Secret) error {
 	var existing corev1.Secret
 	if err := s.Client.Get(ctx, client.ObjectKeyFromObject(chunk), &existing); err != nil {
 		return err
@@ -124,7 +124,7 @@ func (s *Store) reuseOrDelete(ctx context.Context, chunk *corev1.Secret) error {
 }
 
 // touch records the current time as the chunk's last use. Evict does not delete a recently used set.
-func (s *Store) touch(ctx context.Context, name string) error {
+func (s *Blobs) touch(ctx context.Context, name string) error {
 	o := &metav1.PartialObjectMetadata{ObjectMeta: metav1.ObjectMeta{Namespace: s.Namespace, Name: name}}
 	o.SetGroupVersionKind(corev1.SchemeGroupVersion.WithKind("Secret"))
 	patch := fmt.Appendf(nil, `{"metadata":{"annotations":{%q:%q}}}`, annotationUsed, s.Clock.Now().UTC().Format(time.RFC3339Nano))
@@ -133,7 +133,7 @@ func (s *Store) touch(ctx context.Context, name string) error {
 }
 
 // remove deletes a chunk.
-func (s *Store) remove(ctx context.Context, chunk *metav1.ObjectMeta, conditions ...client.DeleteOption) error {
+func (s *Blobs) remove(ctx context.Context, chunk *metav1.ObjectMeta, conditions ...client.DeleteOption) error {
 	s.recent.Delete(Digest(chunk.Labels[labelDigest]))
 	o := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: chunk.Namespace, Name: chunk.Name}}
 	return s.Client.Delete(ctx, o, conditions...)

@@ -1,4 +1,4 @@
-package setstore_test
+package storage_test
 
 import (
 	"bytes"
@@ -11,7 +11,7 @@ import (
 
 	"example.com/fairlead/internal/addons/manifest"
 	"example.com/fairlead/internal/addons/mask"
-	"example.com/fairlead/internal/addons/storage/setstore"
+	"example.com/fairlead/internal/addons/storage"
 )
 
 func TestRenderWithOnlyShortSecretsIsEncrypted(t *testing.T) {
@@ -26,7 +26,7 @@ func TestRenderWithOnlyShortSecretsIsEncrypted(t *testing.T) {
 		t.Fatal(err)
 	}
 	var chunk corev1.Secret
-	key := client.ObjectKey{Namespace: f.store.Namespace, Name: "addon-set-" + string(f.put(web, setstore.Render, data)) + "-0"}
+	key := client.ObjectKey{Namespace: f.store.Namespace, Name: "addon-set-" + string(f.put(web, storage.KindRender, data)) + "-0"}
 	if err := f.client.Get(t.Context(), key, &chunk); err != nil {
 		t.Fatal(err)
 	}
@@ -41,8 +41,8 @@ func TestRenderWithDecryptedSecretsIsEncrypted(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	d := f.put(web, setstore.Render, data)
-	if got, err := f.open(f.client, f.store.Namespace).Get(t.Context(), web, setstore.Render, d); err != nil || !bytes.Equal(got, data) {
+	d := f.put(web, storage.KindRender, data)
+	if got, err := f.open(f.client, f.store.Namespace).Get(t.Context(), web, storage.KindRender, d); err != nil || !bytes.Equal(got, data) {
 		t.Fatalf("another process reads %q, %v", got, err)
 	}
 	var chunk corev1.Secret
@@ -57,7 +57,7 @@ func TestRenderWithDecryptedSecretsIsEncrypted(t *testing.T) {
 	if err := f.client.Create(t.Context(), &chunk); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := other.store.Get(t.Context(), web, setstore.Render, d); !errors.Is(err, setstore.ErrDamaged) {
+	if _, err := other.store.Get(t.Context(), web, storage.KindRender, d); !errors.Is(err, storage.ErrDamaged) {
 		t.Errorf("with another key, got %v", err)
 	}
 }

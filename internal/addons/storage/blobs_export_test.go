@@ -1,6 +1,6 @@
-package setstore
+package storage
 
 // Shrink divides the store's size limits by factor.
-func (s *Store) Shrink(factor int) {
+func (s *Blobs) Shrink(factor int) {
 	s.sizes = sizes{chunk: s.sizes.chunk / factor, keep: s.sizes.keep / factor, plain: s.sizes.plain / factor}
 }

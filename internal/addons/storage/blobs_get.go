@@ -1,4 +1,4 @@
-package setstore
+package storage
 
 import (
 	"context"
@@ -19,7 +19,7 @@ const digestLen = 52
 //
 // It also returns ErrNotFound if the set belongs to another add-on or is of another kind. Digests come from an
 // Addon's status, which users can edit, so a digest alone must not give access to a set.
-func (s *Store) Get(ctx context.Context, addon string, kind Kind, d Digest) ([]byte, error) {
+func (s *Blobs) Get(ctx context.Context, addon string, kind Kind, d Digest) ([]byte, error) {
 	if !d.valid() {
 		return nil, fmt.Errorf("read set %q: %w: invalid digest", d, ErrNotFound)
 	}
@@ -36,7 +36,7 @@ func (s *Store) Get(ctx context.Context, addon string, kind Kind, d Digest) ([]b
 }
 
 // get bypasses the cache.
-func (s *Store) get(ctx context.Context, addon string, kind Kind, d Digest) ([]byte, error) {
+func (s *Blobs) get(ctx context.Context, addon string, kind Kind, d Digest) ([]byte, error) {
 	first, n, err := s.firstChunk(ctx, d)
 	if err != nil {
 		return nil, err
@@ -67,7 +67,7 @@ func (s *Store) get(ctx context.Context, addon string, kind Kind, d Digest) ([]b
 }
 
 // firstChunk reads chunk 0 and returns it with the number of chunks.
-func (s *Store) firstChunk(ctx context.Context, d Digest) (chunk *corev1.Secret, n int, err error) {
+func (s *Blobs) firstChunk(ctx context.Context, d Digest) (chunk *corev1.Secret, n int, err error) {
 	chunk, err = s.read(ctx, d, 0)
 	if apierrors.IsNotFound(err) {
 		return nil, 0, fmt.Errorf("read Secret %s/%s: %w: it was never stored, or was evicted", s.Namespace, chunkName(d, 0), ErrNotFound)
@@ -82,7 +82,7 @@ func (s *Store) firstChunk(ctx context.Context, d Digest) (chunk *corev1.Secret,
 	return chunk, n, nil
 }
 
-func (s *Store) readChunks(ctx context.Context, d Digest, first *corev1.Secret, n int) ([]byte, error) {
+func (s *Blobs) readChunks(ctx context.Context, d Digest, first *corev1.Secret, n int) ([]byte, error) {
 	packed := first.Data[dataField]
 	for i := 1; i < n; i++ {
 		next, err := s.read(ctx, d, i)
@@ -97,7 +97,7 @@ func (s *Store) readChunks(ctx context.Context, d Digest, first *corev1.Secret, 
 	return s.unseal(ctx, d, packed)
 }
 
-func (s *Store) read(ctx context.Context, d Digest, i int) (*corev1.Secret, error) {
+func (s *Blobs) read(ctx context.Context, d Digest, i int) (*corev1.Secret, error) {
 	var chunk corev1.Secret
 	if err := s.Client.Get(ctx, client.ObjectKey{Namespace: s.Namespace, Name: chunkName(d, i)}, &chunk); err != nil {
 		return nil, fmt.Errorf("read Secret %s/%s: %w", s.Namespace, chunkName(d, i), err)
@@ -108,7 +108,7 @@ func (s *Store) read(ctx context.Context, d Digest, i int) (*corev1.Secret, erro
 // damaged builds an ErrDamaged. The message suggests restoring the set and never deleting it. The set may be
 // intact and fail verification only because the key in KeySecret changed. It may also be the only copy of an
 // inventory.
-func (s *Store) damaged(d Digest, why string) error {
+func (s *Blobs) damaged(d Digest, why string) error {
 	return fmt.Errorf("%w: %s: restore it (kubectl get secret -n %s -l %s=%s)", ErrDamaged, why, s.Namespace, labelDigest, d)
 }
 

@@ -1,4 +1,4 @@
-package setstore_test
+package storage_test
 
 import (
 	"bytes"
@@ -24,7 +24,7 @@ import (
 
 	"example.com/fairlead/deploy/local/localtest"
 	"example.com/fairlead/deploy/local/testcluster"
-	"example.com/fairlead/internal/addons/storage/setstore"
+	"example.com/fairlead/internal/addons/storage"
 )
 
 func TestMain(m *testing.M) {
@@ -46,28 +46,28 @@ type fixture struct {
 	*testing.T
 
 	client client.WithWatch
-	store  *setstore.Store
+	store  *storage.Blobs
 	clock  *clocktesting.FakePassiveClock
 	mu     sync.Mutex
 	// owners records the add-on and kind of each stored set.
-	owners map[setstore.Digest]owner
+	owners map[storage.Digest]owner
 }
 
 type owner struct {
 	addon string
-	kind  setstore.Kind
+	kind  storage.Kind
 }
 
 func newStore(t *testing.T) *fixture {
 	t.Helper()
-	f := &fixture{T: t, client: localtest.Client(t, localtest.ControlPlane(t)), clock: clocktesting.NewFakePassiveClock(time.Now()), owners: map[setstore.Digest]owner{}}
+	f := &fixture{T: t, client: localtest.Client(t, localtest.ControlPlane(t)), clock: clocktesting.NewFakePassiveClock(time.Now()), owners: map[storage.Digest]owner{}}
 	f.store = f.open(f.client, localtest.Namespace(t, f.client, "sets"))
 	return f
 }
 
-func (f *fixture) open(c client.Client, namespace string) *setstore.Store {
+func (f *fixture) open(c client.Client, namespace string) *storage.Blobs {
 	f.Helper()
-	s, err := setstore.Open(f.Context(), setstore.Options{Client: c, Namespace: namespace, Clock: f.clock, Random: rand.Reader})
+	s, err := storage.OpenBlobs(f.Context(), storage.BlobOptions{Client: c, Namespace: namespace, Clock: f.clock, Random: rand.Reader})
 	if err != nil {
 		f.Fatal(err)
 	}
@@ -77,7 +77,7 @@ func (f *fixture) open(c client.Client, namespace string) *setstore.Store {
 	return s
 }
 
-func (f *fixture) put(addon string, kind setstore.Kind, data []byte) setstore.Digest {
+func (f *fixture) put(addon string, kind storage.Kind, data []byte) storage.Digest {
 	f.Helper()
 	d, err := f.store.Put(f.Context(), addon, kind, data)
 	if err != nil {
@@ -89,7 +89,7 @@ func (f *fixture) put(addon string, kind setstore.Kind, data []byte) setstore.Di
 	return d
 }
 
-func (f *fixture) get(d setstore.Digest) ([]byte, error) {
+func (f *fixture) get(d storage.Digest) ([]byte, error) {
 	f.mu.Lock()
 	of := f.owners[d]
 	f.mu.Unlock()
@@ -99,7 +99,7 @@ func (f *fixture) get(d setstore.Digest) ([]byte, error) {
 func (f *fixture) advance(d time.Duration) { f.clock.SetTime(f.clock.Now().Add(d)) }
 
 // wantSet asserts that the set d contains data.
-func (f *fixture) wantSet(d setstore.Digest, data []byte) {
+func (f *fixture) wantSet(d storage.Digest, data []byte) {
 	f.Helper()
 	got, err := f.get(d)
 	if err != nil || !bytes.Equal(got, data) {
@@ -114,7 +114,7 @@ func (f *fixture) chunks() []corev1.Secret {
 	if err := f.client.List(f.Context(), &secrets, client.InNamespace(f.store.Namespace)); err != nil {
 		f.Fatal(err)
 	}
-	return slices.DeleteFunc(secrets.Items, func(s corev1.Secret) bool { return s.Name == setstore.KeySecret })
+	return slices.DeleteFunc(secrets.Items, func(s corev1.Secret) bool { return s.Name == storage.KeySecret })
 }
 
 // random returns incompressible data.
@@ -140,7 +140,7 @@ func TestASetIsReadAsItWasStored(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := newStore(t)
-			d := f.put(web, setstore.Render, test.data)
+			d := f.put(web, storage.KindRender, test.data)
 			f.wantSet(d, test.data)
 			chunks := f.chunks()
 			if len(chunks) != test.chunks {
@@ -161,14 +161,14 @@ func TestASetIsReadAsItWasStored(t *testing.T) {
 func TestAChunkOfTheRealSizeFitsInASecret(t *testing.T) {
 	f := newStore(t)
 
-	unscaled, err := setstore.Open(t.Context(), f.store.Options)
+	unscaled, err := storage.OpenBlobs(t.Context(), f.store.BlobOptions)
 	if err != nil {
 		t.Fatal(err)
 	}
 
 	f.store = unscaled
 	data := random(t, 1<<20)
-	f.wantSet(f.put(web, setstore.Render, data), data)
+	f.wantSet(f.put(web, storage.KindRender, data), data)
 }
 
 // sensitiveAtLimit returns a sensitive set that fits in 32 chunks when compressed, but not when it is also encrypted.
@@ -189,9 +189,9 @@ func sensitiveAtLimit(t *testing.T) []byte {
 func TestOversizedSetIsRejected(t *testing.T) {
 	f := newStore(t)
 	for name, data := range map[string][]byte{
-		"plain": make([]byte, setstore.MaxBytes/scale+1), "gzipped": random(t, 30*mib), "encrypted": sensitiveAtLimit(t),
+		"plain": make([]byte, storage.MaxBytes/scale+1), "gzipped": random(t, 30*mib), "encrypted": sensitiveAtLimit(t),
 	} {
-		if _, err := f.store.Put(t.Context(), web, setstore.Render, data); !errors.Is(err, setstore.ErrTooLarge) || !strings.Contains(err.Error(), "add-on web") {
+		if _, err := f.store.Put(t.Context(), web, storage.KindRender, data); !errors.Is(err, storage.ErrTooLarge) || !strings.Contains(err.Error(), "add-on web") {
 			t.Errorf("too large %s gave %v", name, err)
 		}
 	}
@@ -203,7 +203,7 @@ func TestOversizedSetIsRejected(t *testing.T) {
 func TestTheSameSetIsStoredOnce(t *testing.T) {
 	f := newStore(t)
 	data := random(t, 2*mib)
-	first := f.put(web, setstore.Render, data)
+	first := f.put(web, storage.KindRender, data)
 	names := func() (names []string) {
 		for _, s := range f.chunks() {
 			names = append(names, s.Name+" "+string(s.UID))
@@ -211,14 +211,14 @@ func TestTheSameSetIsStoredOnce(t *testing.T) {
 		return names
 	}
 	before := names()
-	if again := f.put(web, setstore.Render, data); again != first {
+	if again := f.put(web, storage.KindRender, data); again != first {
 		t.Errorf("it is %s, and then %s", first, again)
 	}
 	if diff := cmp.Diff(before, names()); diff != "" {
 		t.Errorf("it was stored again (- before, + after):\n%s", diff)
 	}
-	for what, other := range map[string]setstore.Digest{
-		"another add-on's": f.put("db", setstore.Render, data), "another kind's": f.put(web, setstore.Plan, data),
+	for what, other := range map[string]storage.Digest{
+		"another add-on's": f.put("db", storage.KindRender, data), "another kind's": f.put(web, storage.KindPlan, data),
 	} {
 		if other == first {
 			t.Errorf("%s is taken for the same", what)
@@ -229,11 +229,11 @@ func TestTheSameSetIsStoredOnce(t *testing.T) {
 
 func TestGetRejectsAnotherAddonOrKind(t *testing.T) {
 	f := newStore(t)
-	d := f.put(web, setstore.Plan, random(t, 10))
-	for _, other := range []owner{{"db", setstore.Plan}, {web, setstore.Inventory}} {
+	d := f.put(web, storage.KindPlan, random(t, 10))
+	for _, other := range []owner{{"db", storage.KindPlan}, {web, storage.KindInventory}} {
 		_, err := f.store.Get(t.Context(), other.addon, other.kind, d)
 		want := "it has the plan of add-on web, not the " + string(other.kind) + " of " + other.addon
-		if !errors.Is(err, setstore.ErrNotFound) || !strings.Contains(err.Error(), want) {
+		if !errors.Is(err, storage.ErrNotFound) || !strings.Contains(err.Error(), want) {
 			t.Errorf("as %v it is read with %v, want one that says %q", other, err, want)
 		}
 	}
@@ -246,7 +246,7 @@ func TestProcessesThatStartTogetherHaveOneKey(t *testing.T) {
 	var all sync.WaitGroup
 	for i := range hashes {
 		all.Go(func() {
-			s, err := setstore.Open(t.Context(), setstore.Options{Client: f.client, Namespace: namespace, Clock: f.clock, Random: rand.Reader})
+			s, err := storage.OpenBlobs(t.Context(), storage.BlobOptions{Client: f.client, Namespace: namespace, Clock: f.clock, Random: rand.Reader})
 			if err != nil {
 				t.Error(err)
 				return
@@ -267,14 +267,14 @@ func TestConcurrentPuts(t *testing.T) {
 	for i := range 6 {
 		all.Go(func() {
 			for _, each := range [][]byte{data, {byte(i)}} {
-				if _, err := f.store.Put(t.Context(), web, setstore.Render, each); err != nil {
+				if _, err := f.store.Put(t.Context(), web, storage.KindRender, each); err != nil {
 					t.Error(err)
 				}
 			}
 		})
 	}
 	all.Wait()
-	f.wantSet(f.put(web, setstore.Render, data), data)
+	f.wantSet(f.put(web, storage.KindRender, data), data)
 	if n := len(f.chunks()); n != 3+6 {
 		t.Errorf("there are %d Secrets, want 3 and 6", n)
 	}
@@ -282,10 +282,10 @@ func TestConcurrentPuts(t *testing.T) {
 
 func TestKeepKeyRestoresADeletedKey(t *testing.T) {
 	f := newStore(t)
-	digest := f.put(web, setstore.Render, []byte("a"))
+	digest := f.put(web, storage.KindRender, []byte("a"))
 	key := &corev1.Secret{}
 	read := func() error {
-		return f.client.Get(t.Context(), client.ObjectKey{Namespace: f.store.Namespace, Name: setstore.KeySecret}, key)
+		return f.client.Get(t.Context(), client.ObjectKey{Namespace: f.store.Namespace, Name: storage.KeySecret}, key)
 	}
 	for range 2 { // the first call has nothing to restore
 		if err := f.store.KeepKey(t.Context()); err != nil || read() != nil {
@@ -298,28 +298,28 @@ func TestKeepKeyRestoresADeletedKey(t *testing.T) {
 	if err := f.store.KeepKey(t.Context()); err != nil || read() != nil {
 		t.Fatal(err)
 	}
-	next, err := setstore.Open(t.Context(), f.store.Options)
+	next, err := storage.OpenBlobs(t.Context(), f.store.BlobOptions)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got, err := next.Get(t.Context(), web, setstore.Render, digest); string(got) != "a" || err != nil {
+	if got, err := next.Get(t.Context(), web, storage.KindRender, digest); string(got) != "a" || err != nil {
 		t.Errorf("the next process reads %q, %v", got, err)
 	}
 
 	if err := f.client.Delete(t.Context(), key); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := setstore.Open(t.Context(), f.store.Options); err != nil { // generates a different key
+	if _, err := storage.OpenBlobs(t.Context(), f.store.BlobOptions); err != nil { // generates a different key
 		t.Fatal(err)
 	}
-	if err := f.store.KeepKey(t.Context()); err == nil || !strings.Contains(err.Error(), f.store.Namespace+"/"+setstore.KeySecret+" differs from the one in use") {
+	if err := f.store.KeepKey(t.Context()); err == nil || !strings.Contains(err.Error(), f.store.Namespace+"/"+storage.KeySecret+" differs from the one in use") {
 		t.Errorf("beside another key: %v", err)
 	}
 }
 
 func TestOpenRejectsAMalformedKey(t *testing.T) {
 	f := newStore(t)
-	key := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: f.store.Namespace, Name: setstore.KeySecret}}
+	key := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: f.store.Namespace, Name: storage.KeySecret}}
 	if err := f.client.Delete(t.Context(), key); err != nil {
 		t.Fatal(err)
 	}
@@ -327,8 +327,8 @@ func TestOpenRejectsAMalformedKey(t *testing.T) {
 	if err := f.client.Create(t.Context(), key); err != nil {
 		t.Fatal(err)
 	}
-	_, err := setstore.Open(context.WithoutCancel(t.Context()), f.store.Options)
-	if err == nil || !strings.Contains(err.Error(), f.store.Namespace+"/"+setstore.KeySecret) || strings.Contains(err.Error(), "canary") {
+	_, err := storage.OpenBlobs(context.WithoutCancel(t.Context()), f.store.BlobOptions)
+	if err == nil || !strings.Contains(err.Error(), f.store.Namespace+"/"+storage.KeySecret) || strings.Contains(err.Error(), "canary") {
 		t.Errorf("a key of six bytes gives %v", err)
 	}
 }
@@ -336,7 +336,7 @@ func TestOpenRejectsAMalformedKey(t *testing.T) {
 func TestMetadataAndHashesRevealNoSecret(t *testing.T) {
 	f := newStore(t)
 	const canary = "canary-7f3a9b"
-	d := f.put(web, setstore.Plan, []byte(canary))
+	d := f.put(web, storage.KindPlan, []byte(canary))
 	hash := f.store.Hash([]byte(canary))
 	for _, s := range f.chunks() {
 		s.Data, s.ManagedFields = nil, nil
@@ -354,7 +354,7 @@ func TestMetadataAndHashesRevealNoSecret(t *testing.T) {
 		t.Errorf("the hash is %s, and the digest %s", hash, d)
 	}
 	other := newStore(t)
-	if hash == other.store.Hash([]byte(canary)) || d == other.put(web, setstore.Plan, []byte(canary)) {
+	if hash == other.store.Hash([]byte(canary)) || d == other.put(web, storage.KindPlan, []byte(canary)) {
 		t.Error("another installation has the same key")
 	}
 }

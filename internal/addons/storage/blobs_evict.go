@@ -1,4 +1,4 @@
-package setstore
+package storage
 
 import (
 	"cmp"
@@ -28,7 +28,7 @@ const (
 // Evict deletes an add-on's oldest sets until at most 10 sets and 4 MiB remain. It also deletes incomplete sets
 // that an interrupted Put left behind. It never deletes the sets listed in `keep`, or those stored in the last 10
 // minutes.
-func (s *Store) Evict(ctx context.Context, addon string, keep []Digest) error {
+func (s *Blobs) Evict(ctx context.Context, addon string, keep []Digest) error {
 	// With a resourceVersion, the API server answers from its cache instead of reading every Secret from etcd. A stale
 	// answer is harmless, because each deletion has a precondition.
 	var from metav1.ListOptions
@@ -51,7 +51,7 @@ func (s *Store) Evict(ctx context.Context, addon string, keep []Digest) error {
 }
 
 // Drop deletes the release history and all sets of an add-on.
-func (s *Store) Drop(ctx context.Context, addon string) error {
+func (s *Blobs) Drop(ctx context.Context, addon string) error {
 	if err := s.Client.Delete(ctx, s.historySecret(addon)); client.IgnoreNotFound(err) != nil {
 		return fmt.Errorf("delete the release history of add-on %s: %w", addon, err)
 	}
@@ -83,7 +83,7 @@ type listedSet struct {
 func (l *listedSet) complete() bool { return l.chunks[0].Labels[labelChunk] == "0" }
 
 // list returns an add-on's sets. It reads only metadata, because sets are large.
-func (s *Store) list(ctx context.Context, addon string, from metav1.ListOptions) ([]*listedSet, error) {
+func (s *Blobs) list(ctx context.Context, addon string, from metav1.ListOptions) ([]*listedSet, error) {
 	var secrets metav1.PartialObjectMetadataList
 	secrets.SetGroupVersionKind(corev1.SchemeGroupVersion.WithKind("SecretList"))
 	if err := s.Client.List(ctx, &secrets, &client.ListOptions{Namespace: s.Namespace, Raw: &from}, client.MatchingLabels{labelAddon: addon}); err != nil {
@@ -127,7 +127,7 @@ func chunkIndex(chunk metav1.ObjectMeta) int {
 
 // evictable returns the sets to delete. The sets in keep and those within gracePeriod are always retained, and
 // count against the limits first. The newest of the others are retained as far as the limits allow.
-func (s *Store) evictable(sets []*listedSet, keep []Digest, now time.Time) []*listedSet {
+func (s *Blobs) evictable(sets []*listedSet, keep []Digest, now time.Time) []*listedSet {
 	slices.SortFunc(sets, func(a, b *listedSet) int {
 		return cmp.Or(b.used.Compare(a.used), cmp.Compare(a.digest, b.digest))
 	})
@@ -154,7 +154,7 @@ func (s *Store) evictable(sets []*listedSet, keep []Digest, now time.Time) []*li
 
 // evict deletes the chunks of a set, chunk 0 first. It stops at a chunk that has changed since it was listed,
 // because that means that Put has stored the set again.
-func (s *Store) evict(ctx context.Context, old *listedSet) error {
+func (s *Blobs) evict(ctx context.Context, old *listedSet) error {
 	for i := range old.chunks {
 		err := s.remove(ctx, &old.chunks[i], ifUnchanged(&old.chunks[i]))
 		if apierrors.IsConflict(err) {

@@ -1,7 +1,7 @@
 // Package setstore stores content-addressed blobs, called sets, in Secrets. A set is an add-on's render, plan or
 // inventory, which is too large or too sensitive for a status or a workflow history. Each set is split into one or
 // more chunks, and each chunk is one Secret.
-package setstore
+package storage
 
 import (
 	"context"
@@ -38,16 +38,16 @@ type Kind string
 
 // The kinds of sets.
 const (
-	Render    Kind = "render"
-	Inventory Kind = "inventory"
-	Plan      Kind = "plan"
+	KindRender    Kind = "render"
+	KindInventory Kind = "inventory"
+	KindPlan      Kind = "plan"
 )
 
 // Digest identifies a set. It is a keyed hash, so it reveals nothing about the secrets in the set.
 type Digest string
 
-// Options configures a Store.
-type Options struct {
+// BlobOptions configures a Blobs.
+type BlobOptions struct {
 	// Client uses Fairlead's own identity, not the add-on service account. It must be uncached: an informer
 	// would hold every set in memory, and a Get could miss a preceding Put.
 	Client client.Client
@@ -61,9 +61,9 @@ type Options struct {
 	CacheFor time.Duration
 }
 
-// Store stores sets in Secrets. It is safe for concurrent use, also by several processes.
-type Store struct {
-	Options
+// Blobs stores sets in Secrets. It is safe for concurrent use, also by several processes.
+type Blobs struct {
+	BlobOptions
 
 	sizes sizes
 	// keys holds the secret keys for digests and hashes. They are replaced when the store finds that its key Secret
@@ -79,8 +79,8 @@ type Store struct {
 	lastWrite *atomic.Pointer[string]
 }
 
-// Open returns a Store that uses the namespace's key, which it generates on first use.
-func Open(ctx context.Context, o Options) (*Store, error) {
+// OpenBlobs returns a Blobs that uses the namespace's key, which it generates on first use.
+func OpenBlobs(ctx context.Context, o BlobOptions) (*Blobs, error) {
 	key, err := ensureKey(ctx, o)
 	if err != nil {
 		return nil, fmt.Errorf("open the store of add-on sets: %w", err)
@@ -89,8 +89,8 @@ func Open(ctx context.Context, o Options) (*Store, error) {
 	if err != nil {
 		return nil, fmt.Errorf("open the store of add-on sets: %w", err)
 	}
-	s := &Store{
-		Options:     o,
+	s := &Blobs{
+		BlobOptions: o,
 		sizes:       sizes{chunk: chunkBytes, keep: keepBytes, plain: MaxBytes},
 		keys:        &atomic.Pointer[keys]{},
 		keyVersion:  &atomic.Pointer[string]{},

@@ -1,4 +1,4 @@
-package setstore_test
+package storage_test
 
 import (
 	"context"
@@ -11,10 +11,10 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
 
-	"example.com/fairlead/internal/addons/storage/setstore"
+	"example.com/fairlead/internal/addons/storage"
 )
 
-func (f *fixture) evict(keep ...setstore.Digest) {
+func (f *fixture) evict(keep ...storage.Digest) {
 	f.Helper()
 	if err := f.store.Evict(f.Context(), web, keep); err != nil {
 		f.Fatal(err)
@@ -22,25 +22,25 @@ func (f *fixture) evict(keep ...setstore.Digest) {
 }
 
 // putSets stores n sets of the given size, one second apart.
-func (f *fixture) putSets(n, bytes int) []setstore.Digest {
+func (f *fixture) putSets(n, bytes int) []storage.Digest {
 	f.Helper()
-	var all []setstore.Digest
+	var all []storage.Digest
 	for range n {
-		all = append(all, f.put(web, setstore.Plan, random(f.T, bytes)))
+		all = append(all, f.put(web, storage.KindPlan, random(f.T, bytes)))
 		f.advance(time.Second)
 	}
 	return all
 }
 
 // remaining returns the indexes of the sets that still exist.
-func (f *fixture) remaining(sets []setstore.Digest) (there []int) {
+func (f *fixture) remaining(sets []storage.Digest) (there []int) {
 	f.Helper()
 	for i, d := range sets {
 		_, err := f.get(d)
 		switch {
 		case err == nil:
 			there = append(there, i)
-		case !errors.Is(err, setstore.ErrNotFound):
+		case !errors.Is(err, storage.ErrNotFound):
 			f.Errorf("set %d: %v", i, err)
 		}
 	}
@@ -63,9 +63,9 @@ func TestEvictRetainsNewestAndProtectedSets(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := newStore(t)
-			others := f.put("db", setstore.Plan, []byte("of another add-on"))
+			others := f.put("db", storage.KindPlan, []byte("of another add-on"))
 			sets := f.putSets(test.sets, test.bytes)
-			var keep []setstore.Digest
+			var keep []storage.Digest
 			for _, i := range test.keep {
 				keep = append(keep, sets[i])
 			}
@@ -85,11 +85,11 @@ func TestEvictRetainsNewestAndProtectedSets(t *testing.T) {
 func TestEvictRetainsRecentlyStoredSets(t *testing.T) {
 	f := newStore(t)
 	again := []byte("stored long ago, and again")
-	d := f.put(web, setstore.Plan, again)
+	d := f.put(web, storage.KindPlan, again)
 	old := f.putSets(11, 100)
 	f.advance(time.Hour)
 	young := f.putSets(12, 100)
-	f.put(web, setstore.Plan, again)
+	f.put(web, storage.KindPlan, again)
 	f.evict()
 	if n := len(f.remaining(young)); n != 12 {
 		t.Errorf("of the 12 that were just stored, %d are left", n)
@@ -106,14 +106,14 @@ func TestSetStoredDuringItsEvictionSurvives(t *testing.T) {
 	for nth := range 3 {
 		t.Run(fmt.Sprint("before deletion ", nth), func(t *testing.T) {
 			f := newStore(t)
-			d := f.put(web, setstore.Render, data)
+			d := f.put(web, storage.KindRender, data)
 			f.putSets(11, 100)
 			f.advance(time.Hour)
 			deletions := 0
 			racing := f.open(interceptor.NewClient(f.client, interceptor.Funcs{
 				Delete: func(ctx context.Context, c client.WithWatch, o client.Object, opts ...client.DeleteOption) error {
 					if deletions == nth {
-						f.put(web, setstore.Render, data)
+						f.put(web, storage.KindRender, data)
 					}
 					deletions++
 					return c.Delete(ctx, o, opts...)
@@ -132,15 +132,15 @@ func TestSetStoredDuringItsEvictionSurvives(t *testing.T) {
 
 func TestDropDeletesAllSetsOfAnAddon(t *testing.T) {
 	f := newStore(t)
-	others := f.put("db", setstore.Render, []byte("of another add-on"))
-	d := f.put(web, setstore.Render, random(t, 2*mib))
-	f.put(web, setstore.Inventory, []byte("a"))
+	others := f.put("db", storage.KindRender, []byte("of another add-on"))
+	d := f.put(web, storage.KindRender, random(t, 2*mib))
+	f.put(web, storage.KindInventory, []byte("a"))
 	for range 2 { // Drop is idempotent
 		if err := f.store.Drop(t.Context(), web); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if _, err := f.get(d); !errors.Is(err, setstore.ErrNotFound) {
+	if _, err := f.get(d); !errors.Is(err, storage.ErrNotFound) {
 		t.Errorf("a dropped set is read with %v", err)
 	}
 	if n := len(f.chunks()); n != 1 {

@@ -1,4 +1,4 @@
-package setstore
+package storage
 
 import (
 	"context"
@@ -19,7 +19,7 @@ import (
 //
 // Call AdoptRestoredKey before an add-on stores its first set. Otherwise the store may switch later, when it reads
 // a restored set, and the sets stored with the old key become unreadable.
-func (s *Store) AdoptRestoredKey(ctx context.Context) error {
+func (s *Blobs) AdoptRestoredKey(ctx context.Context) error {
 	var secret corev1.Secret
 	if err := s.Client.Get(ctx, client.ObjectKey{Namespace: s.Namespace, Name: KeySecret}, &secret); err != nil {
 		return client.IgnoreNotFound(err)
@@ -46,4 +46,4 @@ func (s *Store) AdoptRestoredKey(ctx context.Context) error {
 }
 
 // KeyVersion returns the last resourceVersion at which AdoptRestoredKey found the key in use in KeySecret, or "".
-func (s *Store) KeyVersion() string { return ptr.Deref(s.keyVersion.Load(), "") }
+func (s *Blobs) KeyVersion() string { return ptr.Deref(s.keyVersion.Load(), "") }
