@@ -11,8 +11,6 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"example.com/fairlead/internal/addons/workload"
-	"example.com/fairlead/internal/addons/workload/pods"
-	"example.com/fairlead/internal/addons/workload/probes"
 )
 
 // recentRestart is how long after a restart the preceding crash can still explain an unhealthy workload.
@@ -47,7 +45,7 @@ func problemOf(all []corev1.Pod) string {
 	var starting string
 
 	for i := range all {
-		problem := cmp.Or(pods.Waiting(all[i:i+1]), probes.Failing(&all[i], now))
+		problem := cmp.Or(workload.ExplainWaiting(all[i:i+1]), workload.FailingProbe(&all[i], now))
 		if strings.HasSuffix(problem, "ContainerCreating") {
 			starting = cmp.Or(starting, problem)
 		} else if problem != "" {
@@ -56,7 +54,7 @@ func problemOf(all []corev1.Pod) string {
 	}
 
 	// A crashed container is ready again as soon as it restarts, which the workload's status reflects only later.
-	return cmp.Or(pods.Failure(restartedSince(all, now.Add(-recentRestart))), starting)
+	return cmp.Or(workload.ExplainFailure(restartedSince(all, now.Add(-recentRestart))), starting)
 }
 
 // restartedSince returns the pods with a container that has restarted since t.

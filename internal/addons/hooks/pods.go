@@ -14,8 +14,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"example.com/fairlead/internal/addons/manifest"
-	"example.com/fairlead/internal/addons/workload/pods"
-	"example.com/fairlead/internal/addons/workload/probes"
+	"example.com/fairlead/internal/addons/workload"
 )
 
 // pollInterval is the interval between checks for stuck pods.
@@ -73,7 +72,7 @@ func (r *Runner) stuck(ctx context.Context, o *unstructured.Unstructured) string
 		if len(all) == 0 {
 			return r.creationFailure(ctx, o)
 		}
-		return pods.Waiting(all)
+		return workload.ExplainWaiting(all)
 	})
 }
 
@@ -81,7 +80,7 @@ func (r *Runner) stuck(ctx context.Context, o *unstructured.Unstructured) string
 // Such a pod may still be working, so only a timeout reports it.
 func failingProbe(all []corev1.Pod) (message string) {
 	for i := range all {
-		message = cmp.Or(message, probes.Failing(&all[i], time.Now()))
+		message = cmp.Or(message, workload.FailingProbe(&all[i], time.Now()))
 	}
 
 	return message
@@ -100,7 +99,7 @@ func (r *Runner) creationFailure(ctx context.Context, job *unstructured.Unstruct
 
 // isWorking reports whether a pod has not ended, and is not stuck.
 func isWorking(pod corev1.Pod) bool {
-	return pod.Status.Phase != corev1.PodSucceeded && pod.Status.Phase != corev1.PodFailed && pods.Waiting([]corev1.Pod{pod}) == ""
+	return pod.Status.Phase != corev1.PodSucceeded && pod.Status.Phase != corev1.PodFailed && workload.ExplainWaiting([]corev1.Pod{pod}) == ""
 }
 
 // failureCause returns a message suffix that explains why the pods of a Job failed.
@@ -108,7 +107,7 @@ func (r *Runner) failureCause(ctx context.Context, o *unstructured.Unstructured)
 	if !isJob(o) {
 		return ""
 	}
-	return r.explainPods(ctx, o, pods.Failure)
+	return r.explainPods(ctx, o, workload.ExplainFailure)
 }
 
 func (r *Runner) explainPods(ctx context.Context, o *unstructured.Unstructured, explain func([]corev1.Pod) string) string {

@@ -20,7 +20,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"example.com/fairlead/internal/addons/manifest"
-	"example.com/fairlead/internal/addons/workload/pods"
+	"example.com/fairlead/internal/addons/workload"
 	"example.com/fairlead/internal/pkg/text"
 	"example.com/fairlead/temporal/outcome/handover"
 )
@@ -129,7 +129,7 @@ func podCompletion(live *unstructured.Unstructured) (done bool, message string, 
 	case corev1.PodSucceeded:
 		return true, "", nil
 	case corev1.PodFailed:
-		return false, "", &runFailure{text.Joined("failed", text.Joined(pod.Status.Reason, pods.Failure([]corev1.Pod{pod})))}
+		return false, "", &runFailure{text.Joined("failed", text.Joined(pod.Status.Reason, workload.ExplainFailure([]corev1.Pod{pod})))}
 	}
 	return false, "pod is " + string(pod.Status.Phase), nil
 }

@@ -1,7 +1,7 @@
 // Package pods explains why pods are pending or failed. Messages omit pod names so that they
 // stay the same when a pod is replaced. They never quote a log, a termination message or a probe's response, which may
 // contain secrets. text.Shorten recognizes their wording.
-package pods
+package workload
 
 import (
 	"cmp"
@@ -11,17 +11,16 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
-	"example.com/fairlead/internal/addons/workload/probes"
 	"example.com/fairlead/internal/pkg/text"
 )
 
-// Waiting explains the first pod that is unschedulable or has a waiting or crashed container. It returns "" if
+// ExplainWaiting explains the first pod that is unschedulable or has a waiting or crashed container. It returns "" if
 // there is none.
-func Waiting(all []corev1.Pod) string { return first(all, waitingReason) }
+func ExplainWaiting(all []corev1.Pod) string { return first(all, waitingReason) }
 
-// Failure explains the first pod that has a failed container or a status message. It returns "" if there is
+// ExplainFailure explains the first pod that has a failed container or a status message. It returns "" if there is
 // none.
-func Failure(all []corev1.Pod) string { return first(all, failureReason) }
+func ExplainFailure(all []corev1.Pod) string { return first(all, failureReason) }
 
 func first(all []corev1.Pod, explain func(*corev1.Pod) string) string {
 	for i := range all {
@@ -75,7 +74,7 @@ func crashed(pod *corev1.Pod, c corev1.ContainerStatus) string {
 
 	message := fmt.Sprintf("container %s exited with code %d", c.Name, t.ExitCode)
 
-	switch probe := probes.Killing(pod, c, t); {
+	switch probe := KillingProbes(pod, c, t); {
 	case !slices.Contains([]string{"", "Error", "Completed"}, t.Reason): // these only repeat the code
 		return message + " (" + t.Reason + ")"
 	case probe != "":

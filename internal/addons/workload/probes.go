@@ -1,6 +1,6 @@
 // Package probes derives from a pod's spec and status which of its probes fails. Only Events state that, but they
 // quote the probe's response, which may contain secrets.
-package probes
+package workload
 
 import (
 	"cmp"
@@ -24,8 +24,8 @@ const (
 // stopCodes are the exit codes of a container that the kubelet has stopped: on its own, by SIGKILL, or by SIGTERM.
 var stopCodes = []int32{0, 137, 143}
 
-// Failing describes the first running container that has not passed its startup or readiness probe, or returns "".
-func Failing(pod *corev1.Pod, now time.Time) string {
+// FailingProbe describes the first running container that has not passed its startup or readiness probe, or returns "".
+func FailingProbe(pod *corev1.Pod, now time.Time) string {
 	for _, c := range slices.Concat(pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses) {
 		spec := specOf(pod, c.Name)
 		kind := "readiness"
@@ -48,9 +48,9 @@ func Failing(pod *corev1.Pod, now time.Time) string {
 	return ""
 }
 
-// Killing returns the probes for which the kubelet may have stopped a container: "startup", "liveness", both or "". The
+// KillingProbes returns the probes for which the kubelet may have stopped a container: "startup", "liveness", both or "". The
 // status does not record that, so the result rests on the exit code and on how long the container ran.
-func Killing(pod *corev1.Pod, c corev1.ContainerStatus, t *corev1.ContainerStateTerminated) string {
+func KillingProbes(pod *corev1.Pod, c corev1.ContainerStatus, t *corev1.ContainerStateTerminated) string {
 	spec := specOf(pod, c.Name)
 
 	// The kubelet also stops the containers of a pod that is deleted or evicted, and a sidecar when its pod has finished.

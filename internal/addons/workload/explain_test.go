@@ -1,4 +1,4 @@
-package pods_test
+package workload_test
 
 import (
 	"testing"
@@ -7,7 +7,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/yaml"
 
-	"example.com/fairlead/internal/addons/workload/pods"
+	"example.com/fairlead/internal/addons/workload"
 )
 
 func TestWaitingAndFailureMessages(t *testing.T) {
@@ -68,10 +68,10 @@ func TestWaitingAndFailureMessages(t *testing.T) {
 				}
 				all = append(all, pod)
 			}
-			if got := pods.Waiting(all); got != c.waiting {
+			if got := workload.ExplainWaiting(all); got != c.waiting {
 				t.Errorf("waiting: %q, want %q", got, c.waiting)
 			}
-			if got := pods.Failure(all); got != c.failures {
+			if got := workload.ExplainFailure(all); got != c.failures {
 				t.Errorf("failure: %q, want %q", got, c.failures)
 			}
 		})
