@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"example.com/fairlead/api/server/internal/httpapi"
-	"example.com/fairlead/internal/pkg/access/team"
+	"example.com/fairlead/internal/pkg/access"
 	"example.com/fairlead/internal/proxies/lease"
 	"example.com/fairlead/internal/proxies/secrets"
 	"example.com/fairlead/internal/proxies/selector"
@@ -65,7 +65,7 @@ func (s *server) acquire(w http.ResponseWriter, r *http.Request, e *lease.Engine
 	if req.Wait > 0 {
 		httpapi.ExtendDeadline(w, req.Wait)
 	}
-	g, err := s.acquireInOrder(r.Context(), e, req, orderOfPools(body.terms(), httpapi.CallerOf(r).Namespaces(team.ScopeCrawler), 0, req.Wait/2))
+	g, err := s.acquireInOrder(r.Context(), e, req, orderOfPools(body.terms(), httpapi.CallerOf(r).Namespaces(access.ScopeCrawler), 0, req.Wait/2))
 	s.metrics.count(err)
 	if err != nil {
 		s.fail(w, r, err)
@@ -110,7 +110,7 @@ func (s *server) acquireRequest(r *http.Request) (req lease.Request, body acquir
 	}
 	who := httpapi.CallerOf(r)
 	req = lease.Request{
-		Selector: selector.Confine(body.terms().Selector(), who.Namespaces(team.ScopeCrawler)), Target: body.Target, TTL: ttl, Client: who.Client, Quota: who.Quota,
+		Selector: selector.Confine(body.terms().Selector(), who.Namespaces(access.ScopeCrawler)), Target: body.Target, TTL: ttl, Client: who.Client, Quota: who.Quota,
 		Exclusive: body.Exclusive, Session: body.Session, Strategy: body.Strategy, Schemes: body.Schemes,
 		Wait: time.Duration(body.WaitSeconds) * time.Second, Priority: body.Priority,
 	}

@@ -9,7 +9,7 @@ import (
 	api "example.com/fairlead/api/client"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/api/server/internal/httpapi"
-	"example.com/fairlead/internal/pkg/access/team"
+	"example.com/fairlead/internal/pkg/access"
 	"example.com/fairlead/internal/status/timeline"
 )
 
@@ -41,7 +41,7 @@ func (s *server) listActivity(w http.ResponseWriter, r *http.Request) {
 		stored, storeErr := s.Activity.Entries(ctx)
 		all, err = append(all, stored...), errors.Join(err, storeErr)
 	}
-	if namespaces := httpapi.CallerOf(r).Namespaces(team.ScopeRead); namespaces != nil {
+	if namespaces := httpapi.CallerOf(r).Namespaces(access.ScopeRead); namespaces != nil {
 		// Only proxies and pools have a namespace. Notifications describe the installation's receivers.
 		all = slices.DeleteFunc(all, func(e *api.Activity) bool { return !namespaces.Has(e.Namespace) || e.Action == api.ActionNotification })
 		if err != nil {

@@ -8,7 +8,7 @@ import (
 
 	api "example.com/fairlead/api/client"
 	"example.com/fairlead/api/server/internal/httpapi"
-	"example.com/fairlead/internal/pkg/access/team"
+	"example.com/fairlead/internal/pkg/access"
 	"example.com/fairlead/internal/proxies/lease/leader"
 	"example.com/fairlead/internal/status/attention"
 )
@@ -62,7 +62,7 @@ func (s *server) listAttention(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	who := httpapi.CallerOf(r)
-	readable := who.Namespaces(team.ScopeRead)
+	readable := who.Namespaces(access.ScopeRead)
 	var objects attention.Observation
 	if s.Findings != nil {
 		objects = s.Findings(r.Context())
@@ -88,7 +88,7 @@ func confineAttention(items []api.Attention, who *httpapi.Caller) []api.Attentio
 		case a.Kind == attention.KindToken:
 			return !who.Owns(a.Name)
 		}
-		return a.Namespace == "" || !who.Namespaces(team.ScopeRead).Has(a.Namespace)
+		return a.Namespace == "" || !who.Namespaces(access.ScopeRead).Has(a.Namespace)
 	})
 	for i := range items {
 		if items[i].Kind == attention.KindComponent {

@@ -8,9 +8,7 @@ import (
 	"time"
 
 	"example.com/fairlead/api/server/internal/httpapi"
-	"example.com/fairlead/internal/pkg/access/kubeuser"
-	"example.com/fairlead/internal/pkg/access/serviceproxy"
-	"example.com/fairlead/internal/pkg/access/team"
+	"example.com/fairlead/internal/pkg/access"
 )
 
 // Scope is a set of permissions granted to a token.
@@ -27,7 +25,7 @@ const (
 	ScopeRead Scope = "read"
 )
 
-var scopes = []team.Scope{team.ScopeCrawler, team.ScopeOperator, team.ScopeRead}
+var scopes = []access.Scope{access.ScopeCrawler, access.ScopeOperator, access.ScopeRead}
 
 // crawlerPaths are the URL path prefixes under which a token with the crawler scope may make changes.
 var crawlerPaths = []string{leasesPath, "/v1/sessions/", "/v1/gateway/"}
@@ -38,15 +36,15 @@ func (s *server) authenticate(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		who := httpapi.CallerOf(r)
 		if s.Tokens == nil {
-			*who = httpapi.Caller{Name: "anonymous", Client: "anonymous", Scopes: []team.Scope{team.ScopeOperator}}
+			*who = httpapi.Caller{Name: "anonymous", Client: "anonymous", Scopes: []access.Scope{access.ScopeOperator}}
 			next.ServeHTTP(w, r)
 			return
 		}
 
 		// Later steps read only Authorization, and so does a leader of 0.12.0 to which this replica forwards the request.
-		if token := r.Header.Get(serviceproxy.TokenHeader); token != "" {
+		if token := r.Header.Get(access.TokenHeader); token != "" {
 			r.Header.Set("Authorization", "Bearer "+token)
-			w.Header().Set("Vary", serviceproxy.TokenHeader)
+			w.Header().Set("Vary", access.TokenHeader)
 		}
 
 		scheme, token, _ := strings.Cut(r.Header.Get("Authorization"), " ")
@@ -58,8 +56,8 @@ func (s *server) authenticate(next http.Handler) http.Handler {
 		}
 		*who = found
 
-		who.Name = kubeuser.Beside(who.Name, r.Header.Get(kubeuser.Header))
-		if r.Method != http.MethodGet && r.Method != http.MethodHead && !who.Has(team.ScopeOperator) && !who.Has(team.ScopeCrawler) {
+		who.Name = access.WithKubeUser(who.Name, r.Header.Get(access.KubeUserHeader))
+		if r.Method != http.MethodGet && r.Method != http.MethodHead && !who.Has(access.ScopeOperator) && !who.Has(access.ScopeCrawler) {
 			httpapi.RespondError(w, r, http.StatusForbidden, "forbidden", who.Subject()+" is read-only: requires scope "+writingScopes(r))
 			return
 		}

@@ -11,7 +11,7 @@ import (
 
 	api "example.com/fairlead/api/client"
 	"example.com/fairlead/api/server/internal/httpapi"
-	"example.com/fairlead/internal/pkg/access/team"
+	"example.com/fairlead/internal/pkg/access"
 	"example.com/fairlead/internal/pkg/settingstore/entryfile"
 	"example.com/fairlead/internal/status/attention"
 )
@@ -104,7 +104,7 @@ func (s *server) recordChange(r *http.Request, action, kind, name, message strin
 
 func mayViewConfiguration(r *http.Request) error {
 	const what = "view the configuration"
-	return cmp.Or(httpapi.ReaderOnly(r, what), httpapi.AllNamespacesOnly(r, httpapi.CallerOf(r).Namespaces(team.ScopeRead), what))
+	return cmp.Or(httpapi.ReaderOnly(r, what), httpapi.AllNamespacesOnly(r, httpapi.CallerOf(r).Namespaces(access.ScopeRead), what))
 }
 
 func listing[Item any](s *server, plural string, list func(context.Context) ([]Item, error)) http.HandlerFunc {

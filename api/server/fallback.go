@@ -5,7 +5,7 @@ import (
 	"errors"
 	"time"
 
-	"example.com/fairlead/internal/pkg/access/team"
+	"example.com/fairlead/internal/pkg/access"
 	"example.com/fairlead/internal/proxies/lease"
 	"example.com/fairlead/internal/proxies/selector"
 )
@@ -22,7 +22,7 @@ type poolOrder struct {
 	skipAllAfter time.Duration
 }
 
-func orderOfPools(terms selector.Terms, namespaces team.Namespaces, skipBusy int, skipAllAfter time.Duration) poolOrder {
+func orderOfPools(terms selector.Terms, namespaces access.Namespaces, skipBusy int, skipAllAfter time.Duration) poolOrder {
 	o := poolOrder{skipBusy: skipBusy, skipAllAfter: skipAllAfter}
 	for _, pool := range terms.ByPool() {
 		o.selectors = append(o.selectors, selector.Confine(pool.Selector(), namespaces))

@@ -9,7 +9,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	api "example.com/fairlead/api/client"
-	"example.com/fairlead/internal/pkg/access/team"
+	"example.com/fairlead/internal/pkg/access"
 	"example.com/fairlead/internal/pkg/settingstore"
 	"example.com/fairlead/internal/pkg/settingstore/entryfile"
 )
@@ -30,7 +30,7 @@ func withTokensFromValues(content, values []byte) ([]byte, error) {
 		return nil, err
 	}
 
-	generated := slices.DeleteFunc(all.Tokens, func(e tokenEntry) bool { return !slices.Contains(scopes, team.Scope(e.Name)) })
+	generated := slices.DeleteFunc(all.Tokens, func(e tokenEntry) bool { return !slices.Contains(scopes, access.Scope(e.Name)) })
 
 	return yaml.Marshal(tokensFile{Tokens: slices.Concat(listed.Tokens, generated)})
 }
@@ -42,12 +42,12 @@ func (s *server) ownsToken(name string) bool {
 
 // isGenerated reports whether the chart has generated the token. It names those after their scopes.
 func (s *server) isGenerated(name string) bool {
-	return s.GeneratedTokens.Name != "" && slices.Contains(scopes, team.Scope(name)) && settingstore.Has(s.Tokens.view().Fixed, name)
+	return s.GeneratedTokens.Name != "" && slices.Contains(scopes, access.Scope(name)) && settingstore.Has(s.Tokens.view().Fixed, name)
 }
 
 // mayRevokeGenerated excludes the read token, which the worker uses, and the operator token, which may be the only one.
 func (s *server) mayRevokeGenerated(name string) bool {
-	return name == string(team.ScopeCrawler) && s.Settings.Writable() && s.isGenerated(name)
+	return name == string(access.ScopeCrawler) && s.Settings.Writable() && s.isGenerated(name)
 }
 
 // revokeGenerated stores the token's hash, so that `helm rollback` cannot bring the token back.

@@ -15,7 +15,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/internal/pkg/access/team"
+	"example.com/fairlead/internal/pkg/access"
 	"example.com/fairlead/internal/pkg/recent"
 	"example.com/fairlead/internal/proxies/lease"
 	"example.com/fairlead/internal/proxies/probe/probestate"
@@ -162,7 +162,7 @@ func (f *fleet) PoolKey(proxy string) string {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	pool, _ := f.formerPools.Get(proxy)
-	return cmp.Or(pool, team.NamespaceOf(proxy)+"/")
+	return cmp.Or(pool, access.NamespaceOf(proxy)+"/")
 }
 
 // poolKeyOf returns the namespace/name of p's pool. The name is empty if p is not in a pool.
@@ -214,7 +214,7 @@ func (f *fleet) All() []*crawl.Proxy {
 }
 
 // inNamespaces returns the proxies that are in the given namespaces. It modifies the slice.
-func inNamespaces(namespaces team.Namespaces, proxies []*crawl.Proxy) []*crawl.Proxy {
+func inNamespaces(namespaces access.Namespaces, proxies []*crawl.Proxy) []*crawl.Proxy {
 	return slices.DeleteFunc(proxies, func(p *crawl.Proxy) bool { return !namespaces.Has(p.Namespace) })
 }
 

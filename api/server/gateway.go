@@ -16,7 +16,7 @@ import (
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/api/server/internal/httpapi"
-	"example.com/fairlead/internal/pkg/access/team"
+	"example.com/fairlead/internal/pkg/access"
 	"example.com/fairlead/internal/pkg/expiry"
 	"example.com/fairlead/internal/proxies/lease"
 	"example.com/fairlead/internal/proxies/pacing/shares"
@@ -95,7 +95,7 @@ func (s *server) reserve(w http.ResponseWriter, r *http.Request, e *lease.Engine
 
 // reserveWithinLimits acquires a lease for an order, from a pool that has not reached its byte limit.
 func (s *server) reserveWithinLimits(r *http.Request, e *lease.Engine, order reservation.Order, req lease.Request) (granted, error) {
-	namespaces := httpapi.CallerOf(r).Namespaces(team.ScopeCrawler)
+	namespaces := httpapi.CallerOf(r).Namespaces(access.ScopeCrawler)
 	var limits reservation.Synced
 	if err := s.usage.AddByteLimits(r.Context(), e, httpapi.CallerOf(r), &limits); err != nil {
 		return granted{}, err
@@ -154,7 +154,7 @@ func (s *server) refuseOrder(w http.ResponseWriter, r *http.Request, order reser
 		return
 	}
 
-	namespaces := httpapi.CallerOf(r).Namespaces(team.ScopeCrawler)
+	namespaces := httpapi.CallerOf(r).Namespaces(access.ScopeCrawler)
 
 	var final string
 
@@ -186,7 +186,7 @@ func (s *server) grantOf(ctx context.Context, g granted) reservation.Grant {
 		ID: l.ID, Proxy: state, Endpoint: reservation.Endpoint{Scheme: l.Proxy.Scheme, Address: state.Address},
 		SessionMoved: g.Moved, Exit: l.Exit, Trial: l.Trial, ExitIP: s.exitIP(l.Proxy),
 	}
-	grant.Autoscaled = l.Proxy.Managed && slices.ContainsFunc(s.fleet.Pools(team.Namespaces{team.NamespaceOf(l.Proxy.Key)}), func(pool *crawl.ProxyPool) bool {
+	grant.Autoscaled = l.Proxy.Managed && slices.ContainsFunc(s.fleet.Pools(access.Namespaces{access.NamespaceOf(l.Proxy.Key)}), func(pool *crawl.ProxyPool) bool {
 		return pool.Name == l.Proxy.Attributes[poolAttribute] && pool.Spec.Autoscale != nil
 	})
 	if c := g.credentials[0]; c != nil {
@@ -272,7 +272,7 @@ func (s *server) awaitTurn(w http.ResponseWriter, r *http.Request, e *lease.Engi
 
 func gatewayCaller(r *http.Request) reservation.Caller {
 	who := httpapi.CallerOf(r)
-	return reservation.Caller{Client: who.Client, Quota: who.Quota.Leases, Namespaces: who.Namespaces(team.ScopeCrawler)}
+	return reservation.Caller{Client: who.Client, Quota: who.Quota.Leases, Namespaces: who.Namespaces(access.ScopeCrawler)}
 }
 
 func (s *server) heartbeat(w http.ResponseWriter, r *http.Request, e *lease.Engine) {
@@ -323,12 +323,12 @@ func (s *server) feed(w http.ResponseWriter, r *http.Request, e *lease.Engine) {
 		update.Bans, update.Rules = s.Targets.gatewayRules()
 		update.Budgeted = append(update.Budgeted, s.Targets.spendParents()...)
 	}
-	s.confineUpdate(&update, httpapi.CallerOf(r).Namespaces(team.ScopeCrawler))
+	s.confineUpdate(&update, httpapi.CallerOf(r).Namespaces(access.ScopeCrawler))
 	httpapi.Respond(w, http.StatusOK, update)
 }
 
 // confineUpdate removes the proxies of other namespaces from u. The UIDs in u.Removed reveal nothing about them.
-func (s *server) confineUpdate(u *reservation.Update, namespaces team.Namespaces) {
+func (s *server) confineUpdate(u *reservation.Update, namespaces access.Namespaces) {
 	if namespaces == nil {
 		return
 	}

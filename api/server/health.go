@@ -11,7 +11,7 @@ import (
 
 	api "example.com/fairlead/api/client"
 	"example.com/fairlead/api/server/internal/httpapi"
-	"example.com/fairlead/internal/pkg/access/team"
+	"example.com/fairlead/internal/pkg/access"
 	"example.com/fairlead/internal/pkg/fileutil/reload"
 	"example.com/fairlead/internal/proxies/lease/leader"
 	"example.com/fairlead/internal/status/attention/health"
@@ -66,7 +66,7 @@ func (s *server) getHealth(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	h.Stalled = health.Stalled(h.Components)
-	if httpapi.ReaderOnly(r, "") == nil && httpapi.CallerOf(r).Namespaces(team.ScopeRead) == nil {
+	if httpapi.ReaderOnly(r, "") == nil && httpapi.CallerOf(r).Namespaces(access.ScopeRead) == nil {
 		h.GitSyncs = s.addons.GitSyncStates(r.Context(), h.Stalled != "")
 	} else {
 		for i := range h.Components {

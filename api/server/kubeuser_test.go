@@ -5,13 +5,13 @@ import (
 	"strings"
 	"testing"
 
-	"example.com/fairlead/internal/pkg/access/kubeuser"
+	"example.com/fairlead/internal/pkg/access"
 )
 
 func TestAKubernetesUserIsRecordedButGrantsNothing(t *testing.T) {
 	w, _, as := withTokens(t, "read")
 	claiming := func(user string) func(*http.Request) {
-		return func(r *http.Request) { r.Header.Set(kubeuser.Header, user) }
+		return func(r *http.Request) { r.Header.Set(access.KubeUserHeader, user) }
 	}
 
 	for user, want := range map[string]string{

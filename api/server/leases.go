@@ -10,7 +10,7 @@ import (
 
 	api "example.com/fairlead/api/client"
 	"example.com/fairlead/api/server/internal/httpapi"
-	"example.com/fairlead/internal/pkg/access/team"
+	"example.com/fairlead/internal/pkg/access"
 	"example.com/fairlead/internal/proxies/lease"
 )
 
@@ -98,11 +98,11 @@ func responseOf(l lease.Lease) leaseResponse {
 func (s *server) listLeases(w http.ResponseWriter, r *http.Request, e *lease.Engine) {
 	err := httpapi.NoParameters(r.URL.Query(), "GET "+leasesPath)
 	who := httpapi.CallerOf(r)
-	readable, visible := who.Namespaces(team.ScopeRead), who.Visible()
+	readable, visible := who.Namespaces(access.ScopeRead), who.Visible()
 	var leases []lease.Lease
 	if err == nil {
 		leases, err = e.List(r.Context(), func(client string) bool {
-			return who.Has(team.ScopeOperator) || who.Has(team.ScopeRead) || who.Owns(client)
+			return who.Has(access.ScopeOperator) || who.Has(access.ScopeRead) || who.Owns(client)
 		})
 	}
 	if err != nil {

@@ -9,7 +9,7 @@ import (
 	api "example.com/fairlead/api/client"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/api/server/internal/httpapi"
-	"example.com/fairlead/internal/pkg/access/team"
+	"example.com/fairlead/internal/pkg/access"
 	"example.com/fairlead/internal/proxies/hostname"
 	"example.com/fairlead/internal/proxies/lease"
 	"example.com/fairlead/internal/proxies/selector"
@@ -23,10 +23,10 @@ func (s *server) locateGateway(w http.ResponseWriter, r *http.Request, _ *lease.
 		return p.Err
 	}
 	who := httpapi.CallerOf(r)
-	if !who.Has(team.ScopeCrawler) && !who.Has(team.ScopeOperator) {
+	if !who.Has(access.ScopeCrawler) && !who.Has(access.ScopeOperator) {
 		return httpapi.NewError(http.StatusForbidden, "forbidden", who.Subject()+" cannot crawl; that requires the crawler scope")
 	}
-	namespaces := who.Namespaces(team.ScopeCrawler)
+	namespaces := who.Namespaces(access.ScopeCrawler)
 	all := inNamespaces(namespaces, s.fleet.All())
 
 	var chosen []*crawl.Proxy

@@ -15,7 +15,7 @@ import (
 
 	"sigs.k8s.io/yaml"
 
-	"example.com/fairlead/internal/pkg/access/team"
+	"example.com/fairlead/internal/pkg/access"
 	"example.com/fairlead/internal/pkg/fileutil/atomicfile"
 )
 
@@ -55,7 +55,7 @@ func EnsureOperatorToken(tokensPath, plainPath string) error {
 	if err != nil {
 		return fmt.Errorf("tokens file %s: %w", tokensPath, err)
 	}
-	own := tokenEntry{Name: "operator", SHA256: hashToken(token), Scopes: []team.Scope{team.ScopeOperator}}
+	own := tokenEntry{Name: "operator", SHA256: hashToken(token), Scopes: []access.Scope{access.ScopeOperator}}
 	if slices.ContainsFunc(f.Tokens, func(e tokenEntry) bool { return strings.EqualFold(e.SHA256, own.SHA256) }) {
 		return nil
 	}

@@ -13,7 +13,7 @@ import (
 
 	apiclient "example.com/fairlead/api/client"
 	"example.com/fairlead/api/server/internal/httpapi"
-	"example.com/fairlead/internal/pkg/access/team"
+	"example.com/fairlead/internal/pkg/access"
 	"example.com/fairlead/internal/pkg/recent"
 	"example.com/fairlead/internal/proxies/hostname"
 	"example.com/fairlead/internal/proxies/lease"
@@ -237,7 +237,7 @@ func (s *paceRoutes) record(f wait.HostFinding) (stored bool) {
 }
 
 // Findings returns the current findings for a host, in the given namespaces.
-func (s *paceRoutes) Findings(host string, namespaces team.Namespaces) (visible []apiclient.SiteFinding) {
+func (s *paceRoutes) Findings(host string, namespaces access.Namespaces) (visible []apiclient.SiteFinding) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
@@ -269,7 +269,7 @@ func (s *paceRoutes) InfersPause(host string, p lease.Candidate) bool {
 	defer s.mu.Unlock()
 
 	return slices.ContainsFunc(s.findings.Peek(host), func(f finding) bool {
-		ofPool := f.Namespace == team.NamespaceOf(p.Key) && f.Name == p.Attributes["pool"]
+		ofPool := f.Namespace == access.NamespaceOf(p.Key) && f.Name == p.Attributes["pool"]
 
 		return ofPool && f.Inferred && coversSite(f.HostFinding) && s.isCurrent(f)
 	})
@@ -310,7 +310,7 @@ func check(r *http.Request, host string, pool wait.Pool) error {
 	}
 
 	// One team must not slow down the crawl of another.
-	if !httpapi.CallerOf(r).Namespaces(team.ScopeCrawler).Has(pool.Namespace) {
+	if !httpapi.CallerOf(r).Namespaces(access.ScopeCrawler).Has(pool.Namespace) {
 		return httpapi.NewError(http.StatusForbidden, "forbidden", "the token does not cover the namespace of the proxies")
 	}
 

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"example.com/fairlead/api/server/internal/httpapi"
-	"example.com/fairlead/internal/pkg/access/team"
+	"example.com/fairlead/internal/pkg/access"
 )
 
 // personPrefix begins the client name of a person who signed in. A token's name cannot contain a colon, so a person
@@ -18,7 +18,7 @@ func (t *Tokens) findPerson(token string) (httpapi.Caller, bool) {
 	name, scopes, ok := t.sessions.Session(token)
 	who := httpapi.Caller{Name: name, Client: personPrefix + name, Person: true}
 	for _, scope := range scopes {
-		who.Scopes = append(who.Scopes, team.Scope(scope))
+		who.Scopes = append(who.Scopes, access.Scope(scope))
 	}
 
 	if ok {

@@ -16,7 +16,7 @@ import (
 	api "example.com/fairlead/api/client"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/api/server/internal/poolapi"
-	"example.com/fairlead/internal/pkg/access/team"
+	"example.com/fairlead/internal/pkg/access"
 	"example.com/fairlead/internal/pkg/kube/unreadable"
 	"example.com/fairlead/internal/proxies/lease"
 	"example.com/fairlead/internal/proxies/probe/probestate"
@@ -117,7 +117,7 @@ func (s *server) setPool(pool *crawl.ProxyPool, exists bool) {
 	before := s.fleet.pools.in(nil)
 	s.fleet.pools.set(pool, exists)
 	known := slices.ContainsFunc(before, func(p *crawl.ProxyPool) bool { return p.UID == pool.UID })
-	if warning := team.SharedPoolName(pool.Namespace, pool.Name, before); warning != "" && exists && !known && pool.DeletionTimestamp.IsZero() {
+	if warning := access.SharedPoolName(pool.Namespace, pool.Name, before); warning != "" && exists && !known && pool.DeletionTimestamp.IsZero() {
 		s.Log.Warn(warning, "pool", client.ObjectKeyFromObject(pool).String())
 	}
 }
@@ -154,7 +154,7 @@ func (p *pools) takeAutoscaled(lost []string) (autoscaled []knownPool) {
 }
 
 // in returns the pools of the given namespaces, including those that have no members. They must not be modified.
-func (p *pools) in(namespaces team.Namespaces) (all []*crawl.ProxyPool) {
+func (p *pools) in(namespaces access.Namespaces) (all []*crawl.ProxyPool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for _, pool := range p.byUID {
@@ -198,7 +198,7 @@ func (p *knownPool) couldServe(req lease.Request) bool {
 
 // isStarting reports whether terms select a pool that runs its own proxies, and can be expected to have one soon. With
 // conceal, that proxy must not reveal its client's address.
-func (f *fleet) isStarting(terms selector.Terms, namespaces team.Namespaces, conceal bool) bool {
+func (f *fleet) isStarting(terms selector.Terms, namespaces access.Namespaces, conceal bool) bool {
 	suits := func(p *crawl.Proxy) bool { return mayServeSoon(p) && (!conceal || !probestate.RevealsClient(p)) }
 
 	return slices.ContainsFunc(f.pools.in(namespaces), func(pool *crawl.ProxyPool) bool {
@@ -261,11 +261,11 @@ func verdictsKey(p *crawl.Proxy) client.ObjectKey {
 }
 
 // Pools returns the pools of the given namespaces. They must not be modified.
-func (f *fleet) Pools(namespaces team.Namespaces) []*crawl.ProxyPool { return f.pools.in(namespaces) }
+func (f *fleet) Pools(namespaces access.Namespaces) []*crawl.ProxyPool { return f.pools.in(namespaces) }
 
 // PoolsMatching returns the sorted pools that terms select, or that have a proxy that they select. Each is
 // namespace/name, where the name is empty for proxies without a pool.
-func (f *fleet) PoolsMatching(terms selector.Terms, namespaces team.Namespaces) []string {
+func (f *fleet) PoolsMatching(terms selector.Terms, namespaces access.Namespaces) []string {
 	selected, pools := terms.Selector(), map[string]bool{}
 	for _, p := range inNamespaces(namespaces, f.All()) {
 		pool := p.Namespace + "/" + p.Spec.Attributes[poolAttribute]

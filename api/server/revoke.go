@@ -10,7 +10,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/wait"
 
 	"example.com/fairlead/api/server/internal/httpapi"
-	"example.com/fairlead/internal/pkg/access/team"
+	"example.com/fairlead/internal/pkg/access"
 	"example.com/fairlead/internal/pkg/fileutil/reload"
 	"example.com/fairlead/internal/proxies/lease"
 )
@@ -30,7 +30,7 @@ type revocation struct {
 	// listed omits the stored tokens, whose changes the routes record.
 	listed *tokenSet
 	// people holds the namespaces that were last applied to each person's leases, by client name.
-	people map[string]team.Namespaces
+	people map[string]access.Namespaces
 }
 
 // RevokeLeases ends the leases of removed tokens until ctx is canceled. Every lease request does that too, so this
@@ -67,17 +67,17 @@ func (s *server) revoke(ctx context.Context, e *lease.Engine) {
 		}
 
 		done.listed = view.Base
-		done.engine, done.tokens, done.people = e, set, map[string]team.Namespaces{}
+		done.engine, done.tokens, done.people = e, set, map[string]access.Namespaces{}
 	}
 }
 
 // revokeOfPerson ends a person's leases and sessions outside their namespaces. A person's groups are known only
 // from their requests, so this happens at their first request after a change.
 func (s *server) revokeOfPerson(ctx context.Context, e *lease.Engine, who *httpapi.Caller) {
-	if !who.Person || !who.Has(team.ScopeCrawler) {
+	if !who.Person || !who.Has(access.ScopeCrawler) {
 		return
 	}
-	done, namespaces := &s.revocation, who.Namespaces(team.ScopeCrawler)
+	done, namespaces := &s.revocation, who.Namespaces(access.ScopeCrawler)
 	done.mu.Lock()
 	defer done.mu.Unlock()
 	if done.people[who.Client].Equal(namespaces) {
@@ -122,7 +122,7 @@ func (s *server) checkGrant(leases []lease.Lease) error {
 // mayHold reports whether a client may have a lease on the proxy with the key namespace/name.
 func (t *Tokens) mayHold(set *tokenSet, client, proxy string) bool {
 	if who := set.byName[client]; who != nil {
-		return who.Namespaces(team.ScopeCrawler).HasKey(proxy)
+		return who.Namespaces(access.ScopeCrawler).HasKey(proxy)
 	}
 	if strings.HasPrefix(client, personPrefix) {
 		return t.sessions != nil

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"example.com/fairlead/api/server/internal/httpapi"
-	"example.com/fairlead/internal/pkg/access/team"
+	"example.com/fairlead/internal/pkg/access"
 	"example.com/fairlead/internal/proxies/selector"
 	"example.com/fairlead/internal/proxies/selector/placeholder"
 )
@@ -60,7 +60,7 @@ func checkLists(field string, lists map[string][]string) error {
 // explainSelector returns the error message for a selector that matches no proxy. The message lists the attributes
 // and values that exist in the given namespaces. If the selector matches a pool that has no members yet, matching proxies may still
 // appear, so explainSelector returns "".
-func (s *server) explainSelector(terms selector.Terms, namespaces team.Namespaces) string {
+func (s *server) explainSelector(terms selector.Terms, namespaces access.Namespaces) string {
 	var existing attributeValues
 	proxies := inNamespaces(namespaces, s.fleet.All())
 	populated := map[string]bool{}

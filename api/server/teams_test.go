@@ -15,7 +15,7 @@ import (
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/api/server"
-	"example.com/fairlead/internal/pkg/access/team"
+	"example.com/fairlead/internal/pkg/access"
 	"example.com/fairlead/internal/proxies/lease"
 	"example.com/fairlead/internal/proxies/traffic/accesslog"
 )
@@ -61,7 +61,9 @@ func (namedSessions) Session(token string) (string, []server.Scope, bool) {
 	return name, []server.Scope{server.ScopeCrawler}, ok
 }
 
-func (namedSessions) Limits(string) (string, team.Limits, bool) { return "1", team.LimitTo(nil), true }
+func (namedSessions) Limits(string) (string, access.Limits, bool) {
+	return "1", access.LimitTo(nil), true
+}
 
 // holders lists the active leases as "client proxy".
 func (w teams) holders() (all []string) {
@@ -186,14 +188,14 @@ type limitedSessions struct {
 	subject, namespace string
 }
 
-func (s limitedSessions) Limits(string) (string, team.Limits, bool) {
-	return s.subject, team.Limits{team.ScopeCrawler: {s.namespace}}, true
+func (s limitedSessions) Limits(string) (string, access.Limits, bool) {
+	return s.subject, access.Limits{access.ScopeCrawler: {s.namespace}}, true
 }
 
 // limitlessSessions is namedSessions whose limits have no entry for its scope.
 type limitlessSessions struct{ namedSessions }
 
-func (limitlessSessions) Limits(string) (string, team.Limits, bool) { return "1", nil, true }
+func (limitlessSessions) Limits(string) (string, access.Limits, bool) { return "1", nil, true }
 
 func TestMissingLimitGrantsNothing(t *testing.T) {
 	w, ada := newTeams(t), withBearer("session.ada")

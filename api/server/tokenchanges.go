@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	api "example.com/fairlead/api/client"
-	"example.com/fairlead/internal/pkg/access/team"
+	"example.com/fairlead/internal/pkg/access"
 )
 
 // tokenChange identifies a change by the token's name and the message of its timeline entry.
@@ -46,7 +46,7 @@ func (e *entry) changeFrom(old *entry) string {
 		return "replaced; the previous token is revoked"
 	case !slices.Equal(slices.Sorted(slices.Values(e.Scopes)), slices.Sorted(slices.Values(old.Scopes))):
 		return "scopes changed"
-	case !e.Namespaces(team.ScopeCrawler).Equal(old.Namespaces(team.ScopeCrawler)):
+	case !e.Namespaces(access.ScopeCrawler).Equal(old.Namespaces(access.ScopeCrawler)):
 		return "namespaces changed"
 	}
 	return ""

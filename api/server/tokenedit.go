@@ -11,7 +11,7 @@ import (
 
 	api "example.com/fairlead/api/client"
 	"example.com/fairlead/api/server/internal/httpapi"
-	"example.com/fairlead/internal/pkg/access/team"
+	"example.com/fairlead/internal/pkg/access"
 	"example.com/fairlead/internal/pkg/settingstore/entryfile"
 )
 
@@ -43,7 +43,7 @@ func (s *server) setToken(r *http.Request, settings api.TokenSettings) (change a
 			return entryfile.Invalid("%v", err)
 		}
 
-		if slices.Contains(old.Scopes, team.ScopeOperator) && !slices.Contains(e.Scopes, team.ScopeOperator) {
+		if slices.Contains(old.Scopes, access.ScopeOperator) && !slices.Contains(e.Scopes, access.ScopeOperator) {
 			if err := s.checkRevocable(old, f.Tokens); err != nil {
 				return err
 			}

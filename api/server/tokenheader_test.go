@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"example.com/fairlead/api/server"
-	"example.com/fairlead/internal/pkg/access/serviceproxy"
+	"example.com/fairlead/internal/pkg/access"
 )
 
 func TestATokenInItsOwnHeaderReachesTheLeaderAndNoLog(t *testing.T) {
@@ -19,7 +19,7 @@ func TestATokenInItsOwnHeaderReachesTheLeaderAndNoLog(t *testing.T) {
 
 	// Like a leader of 0.12.0, this one reads only Authorization.
 	leader := httptest.NewServer(http.HandlerFunc(func(reply http.ResponseWriter, r *http.Request) {
-		r.Header.Del(serviceproxy.TokenHeader)
+		r.Header.Del(access.TokenHeader)
 		w.handler.ServeHTTP(reply, r)
 	}))
 	defer leader.Close()
@@ -27,9 +27,9 @@ func TestATokenInItsOwnHeaderReachesTheLeaderAndNoLog(t *testing.T) {
 	f, s := follower(t, leader.URL, w.openTokens(path))
 
 	for sent, want := range map[string]int{token: http.StatusOK, token + "x": http.StatusUnauthorized} {
-		got := f.overHTTP(s, http.MethodGet, "/v1/leases", http.NoBody, withBearer("of-a-gateway"), func(r *http.Request) { r.Header.Set(serviceproxy.TokenHeader, sent) })
-		if got.code != want || got.header.Get("Vary") != serviceproxy.TokenHeader {
-			t.Errorf("status = %d and Vary = %q, want %d and %s", got.code, got.header.Get("Vary"), want, serviceproxy.TokenHeader)
+		got := f.overHTTP(s, http.MethodGet, "/v1/leases", http.NoBody, withBearer("of-a-gateway"), func(r *http.Request) { r.Header.Set(access.TokenHeader, sent) })
+		if got.code != want || got.header.Get("Vary") != access.TokenHeader {
+			t.Errorf("status = %d and Vary = %q, want %d and %s", got.code, got.header.Get("Vary"), want, access.TokenHeader)
 		}
 	}
 

@@ -13,7 +13,7 @@ import (
 	api "example.com/fairlead/api/client"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/api/server/internal/httpapi"
-	"example.com/fairlead/internal/pkg/access/team"
+	"example.com/fairlead/internal/pkg/access"
 	"example.com/fairlead/internal/pkg/settingstore"
 	"example.com/fairlead/internal/pkg/settingstore/entryfile"
 	"example.com/fairlead/internal/proxies/lease"
@@ -114,9 +114,9 @@ func (s *server) checkRevocable(e tokenEntry, all []tokenEntry) error {
 		return nil
 	}
 
-	isOperator := slices.Contains(e.Scopes, team.ScopeOperator)
+	isOperator := slices.Contains(e.Scopes, access.ScopeOperator)
 	otherOperator := func(other tokenEntry) bool {
-		return other.Name != e.Name && slices.Contains(other.Scopes, team.ScopeOperator)
+		return other.Name != e.Name && slices.Contains(other.Scopes, access.ScopeOperator)
 	}
 
 	own, _ := os.ReadFile(filepath.Clean(s.OwnTokenFile)) // without the file, the next start replaces the token
@@ -172,10 +172,10 @@ func (s *server) applyTokens(r *http.Request, name, message string) {
 func entryOf(spec api.TokenSpec, hash string) tokenEntry {
 	e := tokenEntry{Name: spec.Name, SHA256: hash, Namespaces: spec.Namespaces}
 	for _, scope := range spec.Scopes {
-		e.Scopes = append(e.Scopes, team.Scope(scope))
+		e.Scopes = append(e.Scopes, access.Scope(scope))
 	}
 	if spec.Scopes == nil {
-		e.Scopes = []team.Scope{team.ScopeCrawler}
+		e.Scopes = []access.Scope{access.ScopeCrawler}
 	}
 	e.Quota = unlessZero(tokenQuota{Leases: unlessZero(spec.MaxLeases), Waiting: unlessZero(spec.MaxWaiting)})
 	e.ByteLimit = unlessZero(crawl.ByteLimit{

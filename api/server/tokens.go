@@ -23,7 +23,7 @@ import (
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/api/server/internal/httpapi"
 	"example.com/fairlead/api/server/internal/trafficapi"
-	"example.com/fairlead/internal/pkg/access/team"
+	"example.com/fairlead/internal/pkg/access"
 	"example.com/fairlead/internal/pkg/fileutil/reload"
 	"example.com/fairlead/internal/pkg/fileutil/yamldoc"
 	"example.com/fairlead/internal/pkg/settingstore"
@@ -44,9 +44,9 @@ type tokenEntry struct {
 	// SHA256 is the hash of the token, in hexadecimal.
 	SHA256 string `json:"sha256"`
 	// Scopes has any of `crawler` (its own leases, and the gateway), `read` (GET and HEAD) and `operator` (everything).
-	Scopes []team.Scope `json:"scopes"`
+	Scopes []access.Scope `json:"scopes"`
 	// Namespaces limits the token to the proxies and pools of these namespaces.
-	Namespaces team.Namespaces `json:"namespaces,omitzero"`
+	Namespaces access.Namespaces `json:"namespaces,omitzero"`
 	// Quota limits concurrent use, as in `{leases: 100, waiting: 20}`. Beyond it, the API responds with 429
 	// `quota_exceeded`.
 	Quota *tokenQuota `json:"quota,omitempty"`
@@ -92,7 +92,7 @@ type tokenSet struct {
 type Sessions interface {
 	Session(token string) (name string, scopes []Scope, ok bool)
 	// Limits returns the provider's unique ID of the person behind a session, and the namespaces of their scopes.
-	Limits(token string) (subject string, limits team.Limits, ok bool)
+	Limits(token string) (subject string, limits access.Limits, ok bool)
 }
 
 type entry struct {
@@ -121,7 +121,7 @@ func OpenTokens(path, discoveryToken string, log *slog.Logger, c clock.PassiveCl
 		if token == "" {
 			return nil, errors.New(DiscoveryTokenEnv + " contains only whitespace: set a token or unset the variable")
 		}
-		who := httpapi.Caller{Name: DiscoveryTokenEnv, Client: DiscoveryTokenEnv, Scopes: []team.Scope{team.ScopeCrawler}, Limits: team.LimitTo(nil)}
+		who := httpapi.Caller{Name: DiscoveryTokenEnv, Client: DiscoveryTokenEnv, Scopes: []access.Scope{access.ScopeCrawler}, Limits: access.LimitTo(nil)}
 		t.discovery = &entry{who, sha256.Sum256([]byte(token))}
 	}
 	if path != "" {
@@ -217,7 +217,7 @@ func (t *Tokens) read(data []byte) (*tokenSet, error) {
 	for i, p := range parsed.Tokens {
 		set.entries[i].Caller = httpapi.Caller{
 			Name: p.Name, Client: p.Name, Scopes: p.Scopes, Quota: p.Quota.quota(),
-			Limits: team.LimitTo(p.Namespaces.Union(team.Namespaces{})),
+			Limits: access.LimitTo(p.Namespaces.Union(access.Namespaces{})),
 		}
 		copy(set.entries[i].hash[:], p.hash())
 		set.byName[p.Name] = &set.entries[i].Caller
@@ -295,7 +295,7 @@ func (e tokenEntry) validate() error {
 		return fmt.Errorf("sha256 of %s must be the 64 hexadecimal digits of the token's SHA-256", e.Name)
 	case slices.ContainsFunc([]string{"", "\n", "\r\n"}, func(empty string) bool { return strings.EqualFold(e.SHA256, hashToken(empty)) }):
 		return fmt.Errorf("sha256 of %s is the hash of an empty token; was the variable unset when it was computed?", e.Name)
-	case e.Namespaces != nil && slices.Contains(e.Scopes, team.ScopeOperator):
+	case e.Namespaces != nil && slices.Contains(e.Scopes, access.ScopeOperator):
 		return fmt.Errorf("namespaces of %s: the operator scope cannot be limited; use crawler or read", e.Name)
 	case len(e.Scopes) == 0:
 		return fmt.Errorf("scopes of %s: must include at least one of %v", e.Name, scopes)

@@ -8,7 +8,7 @@ import (
 
 	"k8s.io/utils/clock"
 
-	"example.com/fairlead/internal/pkg/access/team"
+	"example.com/fairlead/internal/pkg/access"
 )
 
 func TestDiscoveryTokenBesideTokensFile(t *testing.T) {
@@ -33,7 +33,7 @@ func TestDiscoveryTokenBesideTokensFile(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if got, ok := tokens.find(tt.sent); got.Name != tt.want || ok != (tt.want != "") || got.Has(team.ScopeOperator) != (tt.want == "ops") {
+			if got, ok := tokens.find(tt.sent); got.Name != tt.want || ok != (tt.want != "") || got.Has(access.ScopeOperator) != (tt.want == "ops") {
 				t.Errorf("got %+v, %t; want %q", got, ok, tt.want)
 			}
 		})

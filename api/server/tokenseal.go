@@ -11,13 +11,13 @@ import (
 	"strings"
 	"time"
 
-	"example.com/fairlead/internal/pkg/access/sessioncookie"
+	"example.com/fairlead/internal/pkg/access"
 )
 
 // sealedToken starts a value of the form sealedToken + CIPHERTEXT + "." + NAME. The plaintext is the expiry, in
 // expirySize bytes, and then the token.
 const (
-	sealedToken = sessioncookie.Sealed + "token."
+	sealedToken = access.SealedSession + "token."
 	expirySize  = 8
 )
 

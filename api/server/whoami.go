@@ -5,7 +5,7 @@ import (
 	"net/http"
 
 	"example.com/fairlead/api/server/internal/httpapi"
-	"example.com/fairlead/internal/pkg/access/team"
+	"example.com/fairlead/internal/pkg/access"
 )
 
 // The console runs in the API's process and shows Events.
@@ -27,15 +27,15 @@ func isQuiet(r *http.Request, code int) bool {
 func whoami(w http.ResponseWriter, r *http.Request) {
 	who := httpapi.CallerOf(r)
 	identity := struct {
-		Name   string       `json:"name"`
-		Scopes []team.Scope `json:"scopes"`
+		Name   string         `json:"name"`
+		Scopes []access.Scope `json:"scopes"`
 		// Namespaces limits the proxies that the caller sees. ReadNamespaces limits its read scope, which is
 		// narrower if a person's groups grant the crawler scope elsewhere.
-		Namespaces     team.Namespaces `json:"namespaces,omitzero"`
-		ReadNamespaces team.Namespaces `json:"readNamespaces,omitzero"`
+		Namespaces     access.Namespaces `json:"namespaces,omitzero"`
+		ReadNamespaces access.Namespaces `json:"readNamespaces,omitzero"`
 	}{Name: who.Name, Scopes: who.Scopes, Namespaces: who.Visible()}
-	if who.Has(team.ScopeRead) {
-		identity.ReadNamespaces = who.Namespaces(team.ScopeRead)
+	if who.Has(access.ScopeRead) {
+		identity.ReadNamespaces = who.Namespaces(access.ScopeRead)
 	}
 	httpapi.Respond(w, http.StatusOK, identity)
 }

@@ -11,8 +11,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"example.com/fairlead/internal/pkg/access/serviceproxy"
-	"example.com/fairlead/internal/pkg/access/sessioncookie"
+	"example.com/fairlead/internal/pkg/access"
 )
 
 // signInPrefix starts the path of every sign-in link. The console has no such page.
@@ -56,7 +55,7 @@ func (p *browserProxy) rewrite(r *httputil.ProxyRequest) {
 	r.Out.Header.Del("Cookie")
 
 	for _, cookie := range r.In.Cookies() {
-		if !strings.HasPrefix(cookie.Name, sessioncookie.Shared) {
+		if !strings.HasPrefix(cookie.Name, access.SharedSession) {
 			r.Out.AddCookie(cookie)
 		}
 	}
@@ -67,10 +66,10 @@ func (p *browserProxy) rewrite(r *httputil.ProxyRequest) {
 		return
 	}
 
-	r.Out.AddCookie(sessioncookie.New(sessioncookie.Name(r.In.Host), s.cookie, 0, false))
+	r.Out.AddCookie(access.NewSessionCookie(access.SessionCookieName(r.In.Host), s.cookie, 0, false))
 
 	if s.token != "" {
-		r.Out.Header.Set(serviceproxy.TokenHeader, s.token)
+		r.Out.Header.Set(access.TokenHeader, s.token)
 	}
 }
 
@@ -90,7 +89,7 @@ func (p *browserProxy) sessionOf(r *http.Request) (session, bool) {
 
 // handleIn returns the value of the request's session cookie, or "".
 func handleIn(r *http.Request) string {
-	cookie, err := r.Cookie(sessioncookie.Name(r.Host))
+	cookie, err := r.Cookie(access.SessionCookieName(r.Host))
 	if err != nil {
 		return ""
 	}
@@ -105,7 +104,7 @@ func (p *browserProxy) adoptCookies(response *http.Response) error {
 	response.Header.Del("Set-Cookie")
 
 	for _, cookie := range cookies { // #nosec G124 -- see above
-		if strings.HasPrefix(cookie.Name, sessioncookie.Shared) && cookie.Value != "" {
+		if strings.HasPrefix(cookie.Name, access.SharedSession) && cookie.Value != "" {
 			cookie.Value = p.newHandle(session{cookie: cookie.Value})
 		}
 
@@ -142,7 +141,7 @@ func (p *consoleProxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 // signOut ends the session here, because the pod does not know the handle, and a reader's Role allows no POST.
 func (p *consoleProxy) signOut(w http.ResponseWriter, r *http.Request) {
 	p.sessions.Delete(handleIn(r))
-	http.SetCookie(w, sessioncookie.New(sessioncookie.Name(r.Host), "", -1, false))
+	http.SetCookie(w, access.NewSessionCookie(access.SessionCookieName(r.Host), "", -1, false))
 	http.Redirect(w, r, "/login", http.StatusSeeOther)
 }
 
@@ -156,7 +155,7 @@ func (p *consoleProxy) signIn(w http.ResponseWriter, r *http.Request) {
 	case isLink && !p.used.Swap(true):
 		// A pod of 0.12.0 reads only the cookie.
 		handle := p.newHandle(session{token: p.token, cookie: url.QueryEscape(p.token)})
-		http.SetCookie(w, sessioncookie.New(sessioncookie.Name(r.Host), handle, sessioncookie.Seconds, false))
+		http.SetCookie(w, access.NewSessionCookie(access.SessionCookieName(r.Host), handle, access.SessionSeconds, false))
 	case !isSignedIn:
 		http.Error(w, "This sign-in link is invalid or was already used. Restart `fairlead console` for a new one.", http.StatusUnauthorized)
 

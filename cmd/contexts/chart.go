@@ -19,7 +19,7 @@ import (
 	"k8s.io/client-go/tools/clientcmd"
 
 	"example.com/fairlead/api/client"
-	"example.com/fairlead/internal/pkg/access/kubeuser"
+	"example.com/fairlead/internal/pkg/access"
 )
 
 // What the chart sets, in deploy/charts/fairlead/templates.
@@ -252,7 +252,7 @@ func (r *release) user(ctx context.Context) string {
 		return ""
 	}
 
-	return kubeuser.Clean(review.Status.UserInfo.Username)
+	return access.CleanKubeUser(review.Status.UserInfo.Username)
 }
 
 // userTransport adds the Kubernetes user to each request.
@@ -263,7 +263,7 @@ type userTransport struct {
 
 func (t userTransport) RoundTrip(request *http.Request) (*http.Response, error) {
 	request = request.Clone(request.Context())
-	request.Header.Set(kubeuser.Header, t.user)
+	request.Header.Set(access.KubeUserHeader, t.user)
 
 	return t.next.RoundTrip(request)
 }

@@ -30,7 +30,7 @@ import (
 	"example.com/fairlead/cmd/contexts"
 	"example.com/fairlead/deploy/local/localtest"
 	"example.com/fairlead/deploy/local/testcluster"
-	"example.com/fairlead/internal/pkg/access/kubeuser"
+	"example.com/fairlead/internal/pkg/access"
 	"example.com/fairlead/internal/pkg/testutil/eventually"
 )
 
@@ -176,7 +176,7 @@ func (c *cluster) addSecret(name string, tokens map[string]string) {
 // addPod starts a ready API pod. It gives its name, the token and the user as the reason of a freeze.
 func (c *cluster) addPod(release, name string, args ...string) (stop func()) {
 	return c.startPod(c.newPod(release, "api", name, args...), map[string]http.HandlerFunc{"8090": func(w http.ResponseWriter, r *http.Request) {
-		_, _ = fmt.Fprintf(w, `{"reason":"%s %s %s","who":"%s"}`, name, r.Header.Get("Authorization"), r.Header.Get(kubeuser.Header), strings.Repeat("x", 100_000))
+		_, _ = fmt.Fprintf(w, `{"reason":"%s %s %s","who":"%s"}`, name, r.Header.Get("Authorization"), r.Header.Get(access.KubeUserHeader), strings.Repeat("x", 100_000))
 	}})
 }
 

@@ -18,8 +18,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"example.com/fairlead/cmd/contexts"
-	"example.com/fairlead/internal/pkg/access/serviceproxy"
-	"example.com/fairlead/internal/pkg/access/sessioncookie"
+	"example.com/fairlead/internal/pkg/access"
 )
 
 var freePorts = contexts.Ports{Console: "0", TemporalUI: "0", Temporal: "0"}
@@ -33,10 +32,10 @@ type reply struct {
 // showRequest is a page that shows a request's host and credentials. With ?token=, it signs in as the console of 0.12.0 does.
 func showRequest(w http.ResponseWriter, r *http.Request) {
 	if token := r.FormValue("token"); token != "" {
-		http.SetCookie(w, sessioncookie.New(sessioncookie.Name(r.Host), token, 60, r.TLS != nil))
+		http.SetCookie(w, access.NewSessionCookie(access.SessionCookieName(r.Host), token, 60, r.TLS != nil))
 	}
 
-	_, _ = fmt.Fprintf(w, "%s [%s] [%s]", r.Host, r.Header.Get("Cookie"), r.Header.Get("Authorization")+r.Header.Get(serviceproxy.TokenHeader))
+	_, _ = fmt.Fprintf(w, "%s [%s] [%s]", r.Host, r.Header.Get("Cookie"), r.Header.Get("Authorization")+r.Header.Get(access.TokenHeader))
 }
 
 // newOperator returns a cluster whose user may get the operator token, which needs escaping in a cookie.
@@ -135,10 +134,10 @@ func TestTheLinkSignsInOneBrowser(t *testing.T) {
 	c.wantReply("POST", links.SignIn, "", refused)
 	cookie := c.signIn(links.SignIn)
 	c.wantReply("GET", links.SignIn, "", refused)
-	c.wantReply("GET", links.SignIn, sessioncookie.Name(host)+"=stale", refused)
+	c.wantReply("GET", links.SignIn, access.SessionCookieName(host)+"=stale", refused)
 	c.wantReply("GET", links.SignIn, cookie, reply{Status: 303, Location: "/", Body: redirect})
 
-	name := sessioncookie.Name(host)
+	name := access.SessionCookieName(host)
 	anonymous := reply{Status: 200, Body: host + " [] []"}
 	signedIn := reply{Status: 200, Body: host + " [" + name + "=o%2Fp] [o/p]"}
 
@@ -149,7 +148,7 @@ func TestTheLinkSignsInOneBrowser(t *testing.T) {
 
 	// The handle means nothing to the next command.
 	_, next, _ := c.serveConsole(freePorts)
-	c.wantReply("GET", "http://"+next, strings.Replace(cookie, name, sessioncookie.Name(next), 1), reply{Status: 200, Body: next + " [] []"})
+	c.wantReply("GET", "http://"+next, strings.Replace(cookie, name, access.SessionCookieName(next), 1), reply{Status: 200, Body: next + " [] []"})
 
 	request, err := http.NewRequestWithContext(t.Context(), http.MethodPost, "http://"+host+"/logout", http.NoBody)
 	c.check(err)
@@ -176,9 +175,9 @@ func TestAPodGetsOnlyItsOwnSessionCookie(t *testing.T) {
 	c.startPod(c.newPod("main", "temporal", "temporal-1"), map[string]http.HandlerFunc{"8233": showRequest})
 	links, host, _ := c.serveConsole(freePorts)
 
-	name := sessioncookie.Name(host)
+	name := access.SessionCookieName(host)
 	cookie := c.signIn(links.SignIn)
-	ui := sessioncookie.Name(strings.TrimPrefix(links.TemporalUI, "http://"))
+	ui := access.SessionCookieName(strings.TrimPrefix(links.TemporalUI, "http://"))
 	all := "fairlead_session=a; fairlead_session_1=o%2Fp; _csrf=x; " + cookie + "; " + strings.Replace(cookie, name, ui, 1)
 	c.wantReply("GET", "http://"+host, all, reply{Status: 200, Body: host + " [_csrf=x; " + name + "=o%2Fp] [o/p]"})
 	c.wantReply("GET", links.TemporalUI, all, reply{Status: 200, Body: strings.TrimPrefix(links.TemporalUI, "http://") + " [_csrf=x] []"})

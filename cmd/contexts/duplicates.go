@@ -16,11 +16,11 @@ type route struct {
 	login [2]string
 }
 
-// access is what a context can do with its installation, from most to least.
-type access int
+// accessLevel is what a context can do with its installation, from most to least.
+type accessLevel int
 
 const (
-	canOperate access = iota
+	canOperate accessLevel = iota
 	canRead
 	hasFailed
 )
@@ -29,7 +29,7 @@ const (
 type outcome struct {
 	// apiPod identifies the installation, if it is known. A release's name does not, because most clusters have the same.
 	apiPod  string
-	access  access
+	access  accessLevel
 	failure string
 }
 

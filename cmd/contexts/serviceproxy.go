@@ -15,7 +15,7 @@ import (
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"example.com/fairlead/internal/pkg/access/serviceproxy"
+	"example.com/fairlead/internal/pkg/access"
 )
 
 // apiPortName names the port of the API's Service, also if the API has TLS.
@@ -56,7 +56,7 @@ func (p serviceProxy) check(ctx context.Context, token string, isReady bool) err
 		return err
 	}
 
-	request.Header.Set(serviceproxy.TokenHeader, token)
+	request.Header.Set(access.TokenHeader, token)
 
 	response, err := p.RoundTrip(request)
 	if err != nil {
@@ -95,10 +95,10 @@ func (p serviceProxy) RoundTrip(request *http.Request) (*http.Response, error) {
 	out := request.Clone(request.Context())
 	out.URL = &target
 	out.Host = ""
-	out.Header.Set(serviceproxy.HostHeader, request.Host)
+	out.Header.Set(access.HostHeader, request.Host)
 
 	if token, ok := strings.CutPrefix(out.Header.Get("Authorization"), "Bearer "); ok {
-		out.Header.Set(serviceproxy.TokenHeader, token)
+		out.Header.Set(access.TokenHeader, token)
 	}
 
 	out.Header.Del("Authorization")   // client-go would not replace it
@@ -150,8 +150,8 @@ func explainProxyFailure(response *http.Response, body []byte) (apiError, bool) 
 	var status metav1.Status
 
 	isFromKubernetes := json.Unmarshal(body, &status) == nil && status.Kind == "Status"
-	hasReadToken := strings.Contains(strings.Join(response.Header.Values("Vary"), ","), serviceproxy.TokenHeader)
-	ignoresToken := response.Request.Header.Get(serviceproxy.TokenHeader) != "" && !hasReadToken
+	hasReadToken := strings.Contains(strings.Join(response.Header.Values("Vary"), ","), access.TokenHeader)
+	ignoresToken := response.Request.Header.Get(access.TokenHeader) != "" && !hasReadToken
 
 	switch {
 	case isFromKubernetes && response.StatusCode == http.StatusForbidden:

@@ -18,8 +18,7 @@ import (
 
 	fairlead "example.com/fairlead/api/client"
 	"example.com/fairlead/deploy/local/netnstest"
-	"example.com/fairlead/internal/pkg/access/kubeuser"
-	"example.com/fairlead/internal/pkg/access/serviceproxy"
+	"example.com/fairlead/internal/pkg/access"
 )
 
 // newReader returns a cluster whose user has the reader's Role of the manual, and its release's API pod.
@@ -78,7 +77,7 @@ const pageWithLinks = `<link href="/static/a.css"><a href="/">a</a><form action=
 
 // serveReader stands for the API and its console.
 func serveReader(w http.ResponseWriter, r *http.Request) {
-	seen := r.Header.Get("Authorization") + r.Header.Get(serviceproxy.TokenHeader) + " " + r.Header.Get(kubeuser.Header)
+	seen := r.Header.Get("Authorization") + r.Header.Get(access.TokenHeader) + " " + r.Header.Get(access.KubeUserHeader)
 
 	switch r.URL.Path {
 	case "/v1/whoami", "/v1/freeze":
@@ -89,7 +88,7 @@ func serveReader(w http.ResponseWriter, r *http.Request) {
 	case "/old":
 		http.Redirect(w, r, "/new?next=%2Fold", http.StatusSeeOther)
 	default:
-		_, _ = fmt.Fprint(w, r.Header.Get(serviceproxy.HostHeader), r.URL.RequestURI(), " ", seen)
+		_, _ = fmt.Fprint(w, r.Header.Get(access.HostHeader), r.URL.RequestURI(), " ", seen)
 	}
 }
 
@@ -161,7 +160,7 @@ func olderAPIIsNotAWrongToken(t *testing.T) {
 
 	c, pod := newReader(t)
 
-	for vary, want := range map[string]string{"": "upgrade the release, or use the Role of 0.12.0", serviceproxy.TokenHeader: "invalid token"} {
+	for vary, want := range map[string]string{"": "upgrade the release, or use the Role of 0.12.0", access.TokenHeader: "invalid token"} {
 		c.serveEndpoint(pod, func(w http.ResponseWriter, _ *http.Request) {
 			w.Header().Set("Vary", vary)
 			http.Error(w, `{"error":"unauthorized","message":"invalid token"}`, http.StatusUnauthorized)

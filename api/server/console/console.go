@@ -15,7 +15,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"example.com/fairlead/api/server"
-	"example.com/fairlead/internal/pkg/access/serviceproxy"
+	"example.com/fairlead/internal/pkg/access"
 	"example.com/fairlead/temporal/temporalui"
 )
 
@@ -86,7 +86,7 @@ func New(o Options) (http.Handler, error) {
 		}
 
 		// The cookie's name and the commands on a page depend on the host. A website cannot make a browser send this header.
-		r.Host = cmp.Or(r.Header.Get(serviceproxy.HostHeader), r.Host)
+		r.Host = cmp.Or(r.Header.Get(access.HostHeader), r.Host)
 
 		h := w.Header()
 		h.Set("Content-Security-Policy", contentSecurityPolicy)

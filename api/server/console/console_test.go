@@ -25,7 +25,7 @@ import (
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/api/server"
 	"example.com/fairlead/api/server/console"
-	"example.com/fairlead/internal/pkg/access/serviceproxy"
+	"example.com/fairlead/internal/pkg/access"
 	"example.com/fairlead/internal/pkg/kube"
 	"example.com/fairlead/internal/proxies/lease/leader"
 	"example.com/fairlead/internal/proxies/lease/leasetest"
@@ -90,7 +90,7 @@ func (s site) do(token, request string, headers ...string) *httptest.ResponseRec
 	parts := append(strings.Fields(request), "")
 	r, w := httptest.NewRequest(parts[0], parts[1], strings.NewReader(parts[2])), httptest.NewRecorder()
 	r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
-	r.Header.Set(serviceproxy.TokenHeader, token)
+	r.Header.Set(access.TokenHeader, token)
 	for i := 0; i < len(headers); i += 2 {
 		r.Header.Set(headers[i], headers[i+1])
 	}

@@ -10,14 +10,14 @@ import (
 	"strings"
 	"time"
 
-	"example.com/fairlead/internal/pkg/access/sessioncookie"
+	"example.com/fairlead/internal/pkg/access"
 )
 
 // A sealed (encrypted) value starts with a prefix that names its purpose: a sign-in attempt in progress, a session's
 // cookie, or its bearer token. The prefix is authenticated, so a value cannot be used for another purpose.
 const (
 	purposeAttempt = "attempt."
-	purposeCookie  = sessioncookie.Sealed + "person."
+	purposeCookie  = access.SealedSession + "person."
 	purposeSession = "session."
 )
 

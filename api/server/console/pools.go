@@ -13,7 +13,7 @@ import (
 
 	apiclient "example.com/fairlead/api/client"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/internal/pkg/access/team"
+	"example.com/fairlead/internal/pkg/access"
 	"example.com/fairlead/internal/proxies/pools/poollist"
 	"example.com/fairlead/internal/status/attention"
 	"example.com/fairlead/temporal/wire"
@@ -65,7 +65,7 @@ func (r *request) pools() ([]pool, error) {
 
 	items := r.attention()
 	for _, p := range visible {
-		pools = append(pools, pool{*p, team.SharedPoolName(p.Namespace, p.Name, visible), problem(items, attention.KindPool, p.Namespace, p.Name)})
+		pools = append(pools, pool{*p, access.SharedPoolName(p.Namespace, p.Name, visible), problem(items, attention.KindPool, p.Namespace, p.Name)})
 	}
 	return pools, nil
 }

@@ -12,7 +12,7 @@ import (
 
 	"example.com/fairlead/api/client"
 	"example.com/fairlead/api/server"
-	"example.com/fairlead/internal/pkg/access/kubeuser"
+	"example.com/fairlead/internal/pkg/access"
 )
 
 // request is one page request.
@@ -106,7 +106,7 @@ func (r *request) call(method, path string, body, result any) error {
 	req.RemoteAddr = r.RemoteAddr // the API rate-limits failed authentications by address
 	req.Header.Set("Content-Type", "application/json")
 	req.Header.Set("Authorization", "Bearer "+r.token)
-	req.Header.Set(kubeuser.Header, r.Header.Get(kubeuser.Header)) // from `fairlead console`
+	req.Header.Set(access.KubeUserHeader, r.Header.Get(access.KubeUserHeader)) // from `fairlead console`
 	reply := &recorder{header: http.Header{}, status: http.StatusOK, outer: http.NewResponseController(r.w)}
 	r.console.API.ServeHTTP(reply, req)
 	if reply.status >= http.StatusBadRequest {

@@ -11,10 +11,7 @@ import (
 	"time"
 
 	"example.com/fairlead/api/server"
-	"example.com/fairlead/internal/pkg/access/kubeuser"
-	"example.com/fairlead/internal/pkg/access/serviceproxy"
-	"example.com/fairlead/internal/pkg/access/sessioncookie"
-	"example.com/fairlead/internal/pkg/access/team"
+	"example.com/fairlead/internal/pkg/access"
 )
 
 // localPath matches redirect targets that cannot leave this site.
@@ -25,8 +22,8 @@ type user struct {
 	Name   string         `json:"name"`
 	Scopes []server.Scope `json:"scopes"`
 	// Namespaces limits the proxies that the user sees, and ReadNamespaces limits the read scope.
-	Namespaces     team.Namespaces `json:"namespaces"`
-	ReadNamespaces team.Namespaces `json:"readNamespaces"`
+	Namespaces     access.Namespaces `json:"namespaces"`
+	ReadNamespaces access.Namespaces `json:"readNamespaces"`
 }
 
 // Operator reports whether the user has the operator scope. The console uses it to choose the actions and forms
@@ -110,12 +107,12 @@ func login(r *request) error {
 
 // startSession signs the browser in with an API token, and opens the page next.
 func (r *request) startSession(token, next string) error {
-	sealed, err := r.console.Tokens.Seal(token, sessioncookie.Seconds*time.Second)
+	sealed, err := r.console.Tokens.Seal(token, access.SessionSeconds*time.Second)
 	if err != nil {
 		return fmt.Errorf("seal the session cookie: %w", err)
 	}
 
-	r.setCookie(sealed, sessioncookie.Seconds)
+	r.setCookie(sealed, access.SessionSeconds)
 
 	return r.redirect(next)
 }
@@ -140,17 +137,17 @@ func logout(r *request) error {
 
 // sessionToken returns the token with which the request calls the API, or "".
 func (r *request) sessionToken() string {
-	if token := r.Header.Get(serviceproxy.TokenHeader); token != "" {
+	if token := r.Header.Get(access.TokenHeader); token != "" {
 		return token
 	}
 
 	// `fairlead console` of 0.12.0 sends its token as the cookie. A browser never sends this header.
-	_, isFromCommand := r.Header[kubeuser.Header]
+	_, isFromCommand := r.Header[access.KubeUserHeader]
 	if !isFromCommand {
 		r.deleteTokenCookies()
 	}
 
-	cookie, err := r.Cookie(sessioncookie.Name(r.Host))
+	cookie, err := r.Cookie(access.SessionCookieName(r.Host))
 	if err != nil {
 		return ""
 	}
@@ -173,17 +170,17 @@ func (r *request) sessionToken() string {
 // retained, because an older console may still use them.
 func (r *request) deleteTokenCookies() {
 	for _, cookie := range r.Cookies() {
-		isOwn := cookie.Name == sessioncookie.Name(r.Host) || cookie.Name == sessioncookie.Shared
+		isOwn := cookie.Name == access.SessionCookieName(r.Host) || cookie.Name == access.SharedSession
 		if isOwn && !isSealed(cookie) {
-			http.SetCookie(r.w, sessioncookie.New(cookie.Name, "", -1, r.overTLS()))
+			http.SetCookie(r.w, access.NewSessionCookie(cookie.Name, "", -1, r.overTLS()))
 		}
 	}
 }
 
-func isSealed(cookie *http.Cookie) bool { return strings.HasPrefix(cookie.Value, sessioncookie.Sealed) }
+func isSealed(cookie *http.Cookie) bool { return strings.HasPrefix(cookie.Value, access.SealedSession) }
 
 func (r *request) setCookie(value string, maxAge int) {
-	http.SetCookie(r.w, sessioncookie.New(sessioncookie.Name(r.Host), value, maxAge, r.overTLS()))
+	http.SetCookie(r.w, access.NewSessionCookie(access.SessionCookieName(r.Host), value, maxAge, r.overTLS()))
 }
 
 // overTLS reports whether the browser uses HTTPS, which an ingress may have terminated.

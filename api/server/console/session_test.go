@@ -20,8 +20,7 @@ import (
 
 	"example.com/fairlead/api/server"
 	"example.com/fairlead/api/server/console"
-	"example.com/fairlead/internal/pkg/access/kubeuser"
-	"example.com/fairlead/internal/pkg/access/serviceproxy"
+	"example.com/fairlead/internal/pkg/access"
 	"example.com/fairlead/internal/proxies/lease/leader"
 	"example.com/fairlead/internal/proxies/lease/leasetest"
 )
@@ -120,7 +119,7 @@ func TestASessionCookieIsNotAToken(t *testing.T) {
 		want("an altered cookie", signedOut, other, page, "Cookie", strings.Replace(cookie, "token.", "token.AAAA", 1))
 		want("the cookie at the API", 401, other, "/v1/whoami", "Cookie", cookie)
 		want("the cookie as a bearer token", 401, other, "/v1/whoami", "Authorization", "Bearer "+value)
-		want("the cookie in the token's header", signedOut, other, page, serviceproxy.TokenHeader, value)
+		want("the cookie in the token's header", signedOut, other, page, access.TokenHeader, value)
 
 		if !strings.HasSuffix(request, "shared") {
 			want("a rotated token", signedOut, replica("next"), page, "Cookie", cookie)
@@ -147,14 +146,14 @@ func TestATokenInACookieIsDeletedUnlessAnOlderCommandSendsIt(t *testing.T) {
 	}
 
 	// The header is empty if Kubernetes does not name the user.
-	got = s.do("", page, "Cookie", cookies, kubeuser.Header, "")
+	got = s.do("", page, "Cookie", cookies, access.KubeUserHeader, "")
 	if got.Code != http.StatusOK || got.Header().Get("Set-Cookie") != "" {
 		t.Errorf("the command of 0.12.0 gets %d and %q, want 200 and no cookie", got.Code, got.Header()["Set-Cookie"])
 	}
 }
 
 func TestTheBrowsersHostCanComeInAHeader(t *testing.T) {
-	got := newSite(t).do("", "POST /login token=read", serviceproxy.HostHeader, "127.0.0.1:8090", "Origin", "http://127.0.0.1:8090")
+	got := newSite(t).do("", "POST /login token=read", access.HostHeader, "127.0.0.1:8090", "Origin", "http://127.0.0.1:8090")
 
 	if cookie := got.Header().Get("Set-Cookie"); !strings.HasPrefix(cookie, "fairlead_session_8090=") {
 		t.Errorf("status = %d and cookie = %q, want the cookie of port 8090", got.Code, cookie)

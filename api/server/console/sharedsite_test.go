@@ -27,7 +27,7 @@ import (
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/api/server"
 	"example.com/fairlead/api/server/console"
-	"example.com/fairlead/internal/pkg/access/serviceproxy"
+	"example.com/fairlead/internal/pkg/access"
 	"example.com/fairlead/internal/pkg/kube"
 	"example.com/fairlead/internal/proxies/lease"
 	"example.com/fairlead/internal/proxies/lease/leader"
@@ -175,7 +175,7 @@ func (s *sharedSite) send(token string, toConsole bool, rt route, leaseID string
 	s.sent++
 	if toConsole {
 		r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
-		r.Header.Set(serviceproxy.TokenHeader, token)
+		r.Header.Set(access.TokenHeader, token)
 	} else if token != "" {
 		r.Header.Set("Authorization", "Bearer "+token)
 	}

@@ -16,7 +16,7 @@ import (
 	"golang.org/x/oauth2"
 
 	"example.com/fairlead/api/server"
-	"example.com/fairlead/internal/pkg/access/team"
+	"example.com/fairlead/internal/pkg/access"
 )
 
 const (
@@ -57,7 +57,7 @@ type SignInConfig struct {
 // Grant is an API scope in some namespaces, or in all.
 type Grant struct {
 	Scope      server.Scope
-	Namespaces team.Namespaces
+	Namespaces access.Namespaces
 }
 
 // SignInClient runs the flow. It is safe for concurrent use.
@@ -185,12 +185,12 @@ func (c *SignInClient) Session(token string) (name string, scopes []server.Scope
 // Limits returns the provider's ID of the person that a token belongs to, and the namespaces of each of their
 // scopes. Scopes are kept apart, so that a group that reads everywhere does not widen another that crawls in one
 // namespace.
-func (c *SignInClient) Limits(token string) (subject string, limits team.Limits, ok bool) {
+func (c *SignInClient) Limits(token string) (subject string, limits access.Limits, ok bool) {
 	who, ok := unseal[person](c.sealer(), purposeSession, token)
-	limits = team.Limits{}
+	limits = access.Limits{}
 	for _, group := range who.Groups {
 		for _, grant := range c.config.Groups[group] {
-			scope := team.Scope(grant.Scope)
+			scope := access.Scope(grant.Scope)
 			limits[scope] = limits.Of(scope).Union(grant.Namespaces)
 		}
 	}

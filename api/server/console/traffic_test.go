@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"example.com/fairlead/internal/pkg/access/serviceproxy"
+	"example.com/fairlead/internal/pkg/access"
 	"example.com/fairlead/internal/proxies/lease"
 )
 
@@ -76,7 +76,7 @@ func TestAnUnknownURLIsAPageForBrowsersOnly(t *testing.T) {
 	} {
 		r, w := httptest.NewRequestWithContext(t.Context(), http.MethodGet, test.path, nil), httptest.NewRecorder()
 		r.Header.Set("Accept", test.accept)
-		r.Header.Set(serviceproxy.TokenHeader, "read")
+		r.Header.Set(access.TokenHeader, "read")
 		s.handler.ServeHTTP(w, r)
 		if got := w.Header().Get("Content-Type"); w.Code != test.status || !strings.HasPrefix(got, test.contentType) {
 			t.Errorf("%+v: got %d %s", test, w.Code, got)

@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"example.com/fairlead/internal/pkg/access/team"
+	"example.com/fairlead/internal/pkg/access"
 	"example.com/fairlead/internal/proxies/gateway/slots"
 	"example.com/fairlead/internal/proxies/gateway/upstream"
 	"example.com/fairlead/internal/proxies/selector"
@@ -118,7 +118,7 @@ func (p *peer) countRefusal(r traffic.Refused, f *failover) {
 	}
 	// A failure at or beyond a proxy concerns its pool, and not every pool that the request could use.
 	if f != nil && f.latest.Slot != nil {
-		pool := team.NamespaceOf(f.latest.Proxy.Name) + "/" + f.latest.Proxy.Attributes["pool"]
+		pool := access.NamespaceOf(f.latest.Proxy.Name) + "/" + f.latest.Proxy.Attributes["pool"]
 		selection = slots.NewSelection(selector.Terms{Exact: map[string]string{"pool": pool}})
 	}
 	p.slots.CountRefusal(r, selection)

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"example.com/fairlead/internal/pkg/access/team"
+	"example.com/fairlead/internal/pkg/access"
 	"example.com/fairlead/internal/proxies/reservation"
 	"example.com/fairlead/internal/proxies/selector"
 )
@@ -110,7 +110,7 @@ func (c Candidate) matches(s map[string]string) bool {
 		case uidKey:
 			ok = c.UID == v
 		default:
-			ok = selector.MatchesEntry(team.NamespaceOf(c.Key), k, v, c.Attributes, c.Placeholders)
+			ok = selector.MatchesEntry(access.NamespaceOf(c.Key), k, v, c.Attributes, c.Placeholders)
 		}
 		if !ok {
 			return false

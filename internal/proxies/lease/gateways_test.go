@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"example.com/fairlead/internal/pkg/access/team"
+	"example.com/fairlead/internal/pkg/access"
 	"example.com/fairlead/internal/proxies/lease"
 	"example.com/fairlead/internal/proxies/pacing/shares"
 	"example.com/fairlead/internal/proxies/reservation"
@@ -188,7 +188,7 @@ func TestShareIsWithheldOnlyAsFarAsItsTokenCouldLease(t *testing.T) {
 		grants int
 	}{
 		"quota":           {reservation.Caller{Client: "another", Quota: 1}, lease.Budget{Target: "shop", MaxConcurrent: 20}, 19},
-		"other namespace": {reservation.Caller{Client: "another", Namespaces: team.Namespaces{"elsewhere"}}, lease.Budget{Target: "shop", PerProxyPerMinute: 20}, 2 * 20},
+		"other namespace": {reservation.Caller{Client: "another", Namespaces: access.Namespaces{"elsewhere"}}, lease.Budget{Target: "shop", PerProxyPerMinute: 20}, 2 * 20},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := newWithLimits(t, tt.budget)

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"example.com/fairlead/internal/pkg/access/team"
+	"example.com/fairlead/internal/pkg/access"
 	"example.com/fairlead/internal/proxies/reservation"
 )
 
@@ -133,7 +133,7 @@ func (e *Engine) slowdownFor(host string, p *proxy, fromGateway bool) (covering 
 }
 
 func (s *slowdown) covers(p *proxy) bool {
-	return team.NamespaceOf(p.Key) == s.namespace && s.coversPool(p.Attributes["pool"])
+	return access.NamespaceOf(p.Key) == s.namespace && s.coversPool(p.Attributes["pool"])
 }
 
 func (s *slowdown) coversPool(name string) bool { return s.allPools || s.pool == name }

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"example.com/fairlead/internal/pkg/access/team"
+	"example.com/fairlead/internal/pkg/access"
 )
 
 // staleViewGrace is how long a new engine keeps a proxy that it loaded from the journal, if Engine.Sync omits the
@@ -47,7 +47,7 @@ func (e *Engine) beginGrace(u *unconfirmed, now instant) {
 // over the journal. fire applies the stored Candidate, or removes the proxy if none was received.
 func (u *unconfirmed) fire(e *Engine, now instant) {
 	// The cache cannot catch up with a namespace that it cannot read.
-	if e.LostNamespaces != nil && slices.Contains(e.LostNamespaces(), team.NamespaceOf(u.proxy.Key)) {
+	if e.LostNamespaces != nil && slices.Contains(e.LostNamespaces(), access.NamespaceOf(u.proxy.Key)) {
 		e.beginGrace(u, now)
 
 		return

@@ -4,7 +4,7 @@ import (
 	"maps"
 	"math"
 
-	"example.com/fairlead/internal/pkg/access/team"
+	"example.com/fairlead/internal/pkg/access"
 	"example.com/fairlead/internal/proxies/selector"
 )
 
@@ -66,7 +66,7 @@ func (e *Engine) rateLimitedGroups(namespace, attribute string) map[string]bool 
 			case !w.awaitsRatePerProxy():
 			case w.tunnel == nil:
 				classes[w.class] = true
-			case namespace == "" || team.NamespaceOf(w.tunnel.proxy.Key) == namespace:
+			case namespace == "" || access.NamespaceOf(w.tunnel.proxy.Key) == namespace:
 				names[w.tunnel.proxy.Attributes[attribute]] = true
 			}
 		}
@@ -104,7 +104,7 @@ func (u Usage) plus(p *proxy) Usage {
 }
 
 func (p *proxy) in(namespace string) bool {
-	return namespace == "" || team.NamespaceOf(p.Key) == namespace
+	return namespace == "" || access.NamespaceOf(p.Key) == namespace
 }
 
 func (f *fleet) groupsOf(s selector.Selector, namespace, attribute string) map[string]bool {

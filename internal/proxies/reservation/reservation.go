@@ -10,7 +10,7 @@ import (
 	"strconv"
 	"strings"
 
-	"example.com/fairlead/internal/pkg/access/team"
+	"example.com/fairlead/internal/pkg/access"
 	"example.com/fairlead/internal/proxies/pacing/shares"
 	"example.com/fairlead/internal/proxies/selector"
 	"example.com/fairlead/internal/proxies/selector/placeholder"
@@ -187,7 +187,7 @@ type Caller struct {
 	Client string `json:"client"`
 	Quota  int    `json:"quota,omitempty"`
 	// Namespaces limits the proxies that the token may lease.
-	Namespaces team.Namespaces `json:"namespaces,omitzero"`
+	Namespaces access.Namespaces `json:"namespaces,omitzero"`
 }
 
 // Synced is the response to a Sync.
@@ -232,7 +232,7 @@ type Poll struct {
 type Update struct {
 	Cursor Cursor `json:"cursor"`
 	// Namespaces are those of the polling token. The update covers only their proxies.
-	Namespaces team.Namespaces `json:"namespaces,omitzero"`
+	Namespaces access.Namespaces `json:"namespaces,omitzero"`
 	// Snapshot means that Proxies is complete. Only a snapshot has Budgeted, Bans and Rules, which name their
 	// targets by pattern (see hostname.Match).
 	Snapshot bool     `json:"snapshot,omitempty"`

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"example.com/fairlead/internal/pkg/access/team"
+	"example.com/fairlead/internal/pkg/access"
 )
 
 const (
@@ -17,7 +17,7 @@ const (
 )
 
 // Confine returns a selector that matches only the proxies of s that are in the given namespaces.
-func Confine(s Selector, namespaces team.Namespaces) Selector {
+func Confine(s Selector, namespaces access.Namespaces) Selector {
 	if namespaces == nil {
 		return s
 	}

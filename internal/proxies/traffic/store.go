@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"example.com/fairlead/api/client"
-	"example.com/fairlead/internal/pkg/access/team"
+	"example.com/fairlead/internal/pkg/access"
 	"example.com/fairlead/internal/pkg/recent"
 )
 
@@ -18,7 +18,7 @@ type Store struct {
 	*shared
 
 	// namespaces limits what the queries cover.
-	namespaces team.Namespaces
+	namespaces access.Namespaces
 }
 
 // shared is the state that a Store has in common with the results of Store.In.
@@ -59,7 +59,7 @@ func NewStore(now time.Time, poolOf func(proxy string) (pool string, known bool)
 }
 
 // In returns a view of s whose queries cover only the proxies of the given namespaces.
-func (s *Store) In(namespaces team.Namespaces) *Store { return &Store{s.shared, namespaces} }
+func (s *Store) In(namespaces access.Namespaces) *Store { return &Store{s.shared, namespaces} }
 
 // AddBatch counts the samples of a batch as traffic that occurred at time `now`. It ignores the batch if one with
 // the same ID was added recently, so that a retry is not counted twice.
@@ -74,7 +74,7 @@ func (s *Store) AddBatch(id string, b Batch, now time.Time) {
 		sample := &b.Samples[i]
 		s.add(sample.Key, b.Client, &sample.counts, sample.shifted(now.UnixNano()-b.Now, now.UnixNano()), now)
 
-		t := s.shardOf(team.NamespaceOf(sample.Proxy), now)
+		t := s.shardOf(access.NamespaceOf(sample.Proxy), now)
 		t.addRun(sample, b.Client, now)
 		t.addRedirects(sample, now)
 	}
@@ -96,7 +96,7 @@ func (s *Store) Add(e *Event) {
 }
 
 func (s *Store) add(key Key, clientName string, c *counts, update streak, now time.Time) {
-	t := s.shardOf(team.NamespaceOf(key.Proxy), now)
+	t := s.shardOf(access.NamespaceOf(key.Proxy), now)
 	t.add(key.Host, clientName, c, now)
 	if site := t.sites.entries[key.Host]; site != nil {
 		site.recordService(c, update, now)

@@ -17,7 +17,7 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	api "example.com/fairlead/api/client"
 	"example.com/fairlead/api/server/internal/httpapi"
-	"example.com/fairlead/internal/pkg/access/team"
+	"example.com/fairlead/internal/pkg/access"
 	"example.com/fairlead/internal/status/timeline"
 	"example.com/fairlead/temporal/temporalui"
 )
@@ -143,7 +143,7 @@ func (a *Routes) RecentSyncs(ctx context.Context) (entries []*api.Activity, err 
 // guard checks that the caller may view add-ons and that they are enabled, and converts the errors of next.
 func (a *Routes) guard(next httpapi.Handler) httpapi.Handler {
 	return func(w http.ResponseWriter, r *http.Request) error {
-		if err := cmp.Or(httpapi.ReaderOnly(r, "view add-ons"), httpapi.AllNamespacesOnly(r, httpapi.CallerOf(r).Namespaces(team.ScopeRead), "view add-ons")); err != nil {
+		if err := cmp.Or(httpapi.ReaderOnly(r, "view add-ons"), httpapi.AllNamespacesOnly(r, httpapi.CallerOf(r).Namespaces(access.ScopeRead), "view add-ons")); err != nil {
 			return err
 		}
 		if a.store.cache == nil {

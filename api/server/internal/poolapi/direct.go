@@ -15,7 +15,7 @@ import (
 	apiclient "example.com/fairlead/api/client"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/api/server/internal/httpapi"
-	"example.com/fairlead/internal/pkg/access/team"
+	"example.com/fairlead/internal/pkg/access"
 )
 
 // direct is both the transport to routes in this process, and their Fleet.
@@ -47,7 +47,7 @@ func (s Routes) Direct(ctx context.Context) (*apiclient.Client, error) {
 // serveAsOperator leaves authorization to Kubernetes. It hides no error, because the credentials are the caller's own.
 func serveAsOperator(h httpapi.Handler) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
-		*httpapi.CallerOf(r) = httpapi.Caller{Name: "kubeconfig", Scopes: []team.Scope{team.ScopeOperator}}
+		*httpapi.CallerOf(r) = httpapi.Caller{Name: "kubeconfig", Scopes: []access.Scope{access.ScopeOperator}}
 
 		err := h(w, r)
 		if refusal, ok := errors.AsType[*httpapi.Error](err); ok {
@@ -67,4 +67,4 @@ func (d *direct) RoundTrip(r *http.Request) (*http.Response, error) {
 
 func (d *direct) All() []*crawl.Proxy { return d.members }
 
-func (*direct) Pools(team.Namespaces) []*crawl.ProxyPool { return nil }
+func (*direct) Pools(access.Namespaces) []*crawl.ProxyPool { return nil }

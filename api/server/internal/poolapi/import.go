@@ -13,7 +13,7 @@ import (
 	apiclient "example.com/fairlead/api/client"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/api/server/internal/httpapi"
-	"example.com/fairlead/internal/pkg/access/team"
+	"example.com/fairlead/internal/pkg/access"
 	"example.com/fairlead/internal/proxies/pools/poolimport"
 	"example.com/fairlead/internal/proxies/pools/proxylist"
 )
@@ -94,7 +94,7 @@ func (s Routes) previewImport(i *poolimport.Import, pool *crawl.ProxyPool, list 
 	}
 	change := i.Compare(pool, list, members)
 
-	warnings := []string{list.Warning(), i.JoinWarning(), team.SharedPoolName(i.Namespace, i.Name, s.Fleet.Pools(nil)), poolimport.OwnerWarning(pool)}
+	warnings := []string{list.Warning(), i.JoinWarning(), access.SharedPoolName(i.Namespace, i.Name, s.Fleet.Pools(nil)), poolimport.OwnerWarning(pool)}
 	if pool.DownloadsList() {
 		warnings = append(warnings, poolimport.WarningEndsDownloads)
 	}

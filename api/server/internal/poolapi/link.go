@@ -6,7 +6,7 @@ import (
 
 	apiclient "example.com/fairlead/api/client"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/internal/pkg/access/team"
+	"example.com/fairlead/internal/pkg/access"
 	"example.com/fairlead/internal/proxies/pools/poolimport"
 )
 
@@ -21,7 +21,7 @@ func (s Routes) importLink(r *http.Request, i *poolimport.Import, pool *crawl.Pr
 		return result, err
 	}
 
-	warnings := []string{team.SharedPoolName(i.Namespace, i.Name, s.Fleet.Pools(nil)), poolimport.OwnerWarning(pool)}
+	warnings := []string{access.SharedPoolName(i.Namespace, i.Name, s.Fleet.Pools(nil)), poolimport.OwnerWarning(pool)}
 	if s.LinkKeyFile == "" {
 		warnings = append(warnings, "the worker's --pool-list-hosts must allow "+host+" (with the chart, in worker.extraArgs)")
 	}

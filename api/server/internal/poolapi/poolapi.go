@@ -25,7 +25,7 @@ import (
 	apiclient "example.com/fairlead/api/client"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/api/server/internal/httpapi"
-	"example.com/fairlead/internal/pkg/access/team"
+	"example.com/fairlead/internal/pkg/access"
 	"example.com/fairlead/internal/pkg/kube/unreadable"
 	"example.com/fairlead/internal/pkg/text/userinput"
 	"example.com/fairlead/internal/proxies/pools/poolimport"
@@ -46,7 +46,7 @@ type poolList struct {
 // Fleet lists the cached proxies and pools, which must not be modified.
 type Fleet interface {
 	All() []*crawl.Proxy
-	Pools(team.Namespaces) []*crawl.ProxyPool
+	Pools(access.Namespaces) []*crawl.ProxyPool
 }
 
 // Routes serves the pool routes; server.Pools describes its first fields. If Client is nil, pools are disabled.
@@ -150,17 +150,17 @@ func poolError(err error) error {
 func (s Routes) listPools(r *http.Request) (poolList, error) {
 	result := poolList{Pools: []apiclient.Pool{}, ImportNamespace: s.ImportNamespace}
 
-	visible, err := poollist.Visible(r.Context(), s.Client, s.Namespaces, httpapi.CallerOf(r).Namespaces(team.ScopeRead).Has)
+	visible, err := poollist.Visible(r.Context(), s.Client, s.Namespaces, httpapi.CallerOf(r).Namespaces(access.ScopeRead).Has)
 	if err != nil {
 		return result, err
 	}
 
 	for _, p := range visible {
 		view := poolViewOf(p)
-		view.Warning = team.SharedPoolName(p.Namespace, p.Name, visible)
+		view.Warning = access.SharedPoolName(p.Namespace, p.Name, visible)
 		result.Pools = append(result.Pools, view)
 	}
-	if !httpapi.CallerOf(r).Namespaces(team.ScopeRead).Has(result.ImportNamespace) {
+	if !httpapi.CallerOf(r).Namespaces(access.ScopeRead).Has(result.ImportNamespace) {
 		result.ImportNamespace = ""
 	}
 	slices.SortFunc(result.Pools, func(a, b apiclient.Pool) int {

@@ -11,7 +11,7 @@ import (
 	apiclient "example.com/fairlead/api/client"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/api/server/internal/httpapi"
-	"example.com/fairlead/internal/pkg/access/team"
+	"example.com/fairlead/internal/pkg/access"
 	"example.com/fairlead/internal/pkg/text"
 	"example.com/fairlead/internal/proxies/lease"
 	"example.com/fairlead/internal/proxies/reservation"
@@ -33,7 +33,7 @@ func (u *Usage) Limits(ctx context.Context, e *lease.Engine) ([]apiclient.ByteLi
 // AddByteLimits sets the fields of synced that describe the byte limits of who's token, and of the pools in who's
 // namespaces.
 func (u *Usage) AddByteLimits(ctx context.Context, e *lease.Engine, who *httpapi.Caller, synced *reservation.Synced) error {
-	limits, err := u.currentLimits(ctx, e, who.Namespaces(team.ScopeCrawler), func(client string) bool { return client == who.Client })
+	limits, err := u.currentLimits(ctx, e, who.Namespaces(access.ScopeCrawler), func(client string) bool { return client == who.Client })
 	synced.PoolLimits = map[string]string{}
 	// A monthly limit overwrites the daily one, because it resets later.
 	for _, l := range limits {
@@ -49,7 +49,7 @@ func (u *Usage) AddByteLimits(ctx context.Context, e *lease.Engine, who *httpapi
 	return err
 }
 
-func (u *Usage) currentLimits(ctx context.Context, e *lease.Engine, namespaces team.Namespaces, ofClient func(string) bool) ([]apiclient.ByteLimit, error) {
+func (u *Usage) currentLimits(ctx context.Context, e *lease.Engine, namespaces access.Namespaces, ofClient func(string) bool) ([]apiclient.ByteLimit, error) {
 	limits := u.configuredLimits(namespaces, ofClient)
 	// Without limits, a gateway need not wait for a new leader to load the totals.
 	if len(limits) == 0 {
@@ -63,7 +63,7 @@ func (u *Usage) currentLimits(ctx context.Context, e *lease.Engine, namespaces t
 }
 
 // configuredLimits returns the sorted limits of some pools and tokens, without their state.
-func (u *Usage) configuredLimits(namespaces team.Namespaces, ofClient func(string) bool) (limits []apiclient.ByteLimit) {
+func (u *Usage) configuredLimits(namespaces access.Namespaces, ofClient func(string) bool) (limits []apiclient.ByteLimit) {
 	for _, pool := range u.Fleet.Pools(namespaces) {
 		if pool.Spec.ByteLimit != nil {
 			// The CRD refuses an invalid size. If one were stored anyway, its limit would be 0.

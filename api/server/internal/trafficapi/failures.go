@@ -6,7 +6,7 @@ import (
 
 	apiclient "example.com/fairlead/api/client"
 	"example.com/fairlead/api/server/internal/httpapi"
-	"example.com/fairlead/internal/pkg/access/team"
+	"example.com/fairlead/internal/pkg/access"
 	"example.com/fairlead/internal/proxies/lease"
 	"example.com/fairlead/internal/proxies/traffic"
 )
@@ -17,19 +17,19 @@ func (t *Traffic) acceptFailures(who *httpapi.Caller, e *lease.Engine, failures 
 	outcomes, proxies := make([]traffic.Refused, len(failures)), []string{}
 	for i, f := range failures {
 		outcomes[i] = f.Refused
-		if f.Proxy != "" && !who.Has(team.ScopeOperator) {
+		if f.Proxy != "" && !who.Has(access.ScopeOperator) {
 			proxies = append(proxies, f.Proxy)
 		}
 	}
 	if len(failures) == 0 || !validRefusals(outcomes) {
 		return nil
 	}
-	t.attributeRefusals(outcomes, who.Namespaces(team.ScopeCrawler))
+	t.attributeRefusals(outcomes, who.Namespaces(access.ScopeCrawler))
 	refused := e.NotLeased(who.Client, proxies)
 	for i, f := range failures {
 		f.Refused = outcomes[i]
 		if f.Proxy != "" {
-			f.Namespace = team.NamespaceOf(f.Proxy)
+			f.Namespace = access.NamespaceOf(f.Proxy)
 		}
 		if exit, err := netip.ParseAddr(f.ExitIP); err != nil || exit.Zone() != "" {
 			f.ExitIP = ""
@@ -42,7 +42,7 @@ func (t *Traffic) acceptFailures(who *httpapi.Caller, e *lease.Engine, failures 
 }
 
 // bansOf returns the bans by a host that were reported on proxies in the given namespaces, newest first.
-func bansOf(all []lease.AddressBan, host string, namespaces team.Namespaces) (bans []apiclient.AddressBan) {
+func bansOf(all []lease.AddressBan, host string, namespaces access.Namespaces) (bans []apiclient.AddressBan) {
 	for _, b := range all {
 		if b.Target == host && namespaces.HasKey(b.Proxy) {
 			bans = append(bans, apiclient.AddressBan(b))

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	apiclient "example.com/fairlead/api/client"
-	"example.com/fairlead/internal/pkg/access/team"
+	"example.com/fairlead/internal/pkg/access"
 	"example.com/fairlead/internal/pkg/recent"
 )
 
@@ -31,7 +31,7 @@ func (m *Moves) Add(host string, move apiclient.SessionMove) {
 	moves, _ := m.byHost.Get(host)
 	inNamespace := 0
 	m.byHost.Set(host, slices.DeleteFunc(slices.Insert(moves, 0, move), func(other apiclient.SessionMove) bool {
-		if team.NamespaceOf(other.To) != team.NamespaceOf(move.To) {
+		if access.NamespaceOf(other.To) != access.NamespaceOf(move.To) {
 			return false
 		}
 		inNamespace++
@@ -40,7 +40,7 @@ func (m *Moves) Add(host string, move apiclient.SessionMove) {
 }
 
 // list returns a host's moves to the proxies of some namespaces.
-func (m *Moves) list(host string, since time.Time, namespaces team.Namespaces) (visible []apiclient.SessionMove) {
+func (m *Moves) list(host string, since time.Time, namespaces access.Namespaces) (visible []apiclient.SessionMove) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	moves, _ := m.byHost.Get(host)

@@ -9,7 +9,7 @@ import (
 	"unicode"
 
 	apiclient "example.com/fairlead/api/client"
-	"example.com/fairlead/internal/pkg/access/team"
+	"example.com/fairlead/internal/pkg/access"
 	"example.com/fairlead/internal/proxies/hostname"
 	"example.com/fairlead/internal/proxies/reservation"
 	"example.com/fairlead/internal/proxies/traffic"
@@ -59,7 +59,7 @@ func validRefusals(refusals []traffic.Refused) bool {
 }
 
 // attributeRefusals sets the pools and the namespace of refusals that a client with the given namespaces reported.
-func (t *Traffic) attributeRefusals(refusals []traffic.Refused, namespaces team.Namespaces) {
+func (t *Traffic) attributeRefusals(refusals []traffic.Refused, namespaces access.Namespaces) {
 	matching := map[string][]string{}
 	for i := range refusals {
 		r := &refusals[i]
@@ -84,12 +84,12 @@ func (t *Traffic) attributeRefusals(refusals []traffic.Refused, namespaces team.
 
 // soleNamespace returns the only namespace of the client or else of the sorted pools, or "". Only readers of all
 // namespaces see the refusals without one, because their pools and messages may describe other teams' proxies.
-func soleNamespace(pools []string, ofClient team.Namespaces) string {
+func soleNamespace(pools []string, ofClient access.Namespaces) string {
 	switch {
 	case len(ofClient) == 1:
 		return ofClient[0]
-	case len(pools) > 0 && team.NamespaceOf(pools[0]) == team.NamespaceOf(pools[len(pools)-1]):
-		return team.NamespaceOf(pools[0])
+	case len(pools) > 0 && access.NamespaceOf(pools[0]) == access.NamespaceOf(pools[len(pools)-1]):
+		return access.NamespaceOf(pools[0])
 	}
 	return ""
 }

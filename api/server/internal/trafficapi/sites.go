@@ -10,7 +10,7 @@ import (
 	apiclient "example.com/fairlead/api/client"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/api/server/internal/httpapi"
-	"example.com/fairlead/internal/pkg/access/team"
+	"example.com/fairlead/internal/pkg/access"
 	"example.com/fairlead/internal/proxies/lease"
 	"example.com/fairlead/internal/proxies/reservation"
 	"example.com/fairlead/internal/proxies/traffic"
@@ -68,16 +68,16 @@ func (t *Traffic) getSite(r *http.Request, e *lease.Engine) (apiclient.SiteDetai
 		return apiclient.SiteDetails{}, err
 	}
 	site := t.readableTraffic(r, e).Site(host, window, t.Clock.Now())
-	bans := bansOf(allBans, host, httpapi.CallerOf(r).Namespaces(team.ScopeRead))
+	bans := bansOf(allBans, host, httpapi.CallerOf(r).Namespaces(access.ScopeRead))
 	bans = slices.DeleteFunc(bans, func(b apiclient.AddressBan) bool { return !search.Matches(b.Proxy + " " + b.ExitIP) })
 	site.BanMatches, site.Bans = len(bans), bans[:min(len(bans), page.Limit)]
 	addCooldowns(&site, cooldowns, t.readableTraffic(r, e))
 	addRemedies(site.Refusals)
-	site.Limits, site.Slowdowns = t.SiteLimits(host), slowdownsOf(e, host, httpapi.CallerOf(r).Namespaces(team.ScopeRead))
+	site.Limits, site.Slowdowns = t.SiteLimits(host), slowdownsOf(e, host, httpapi.CallerOf(r).Namespaces(access.ScopeRead))
 	site.Entry = t.SiteEntry(host)
 	site.Advice = t.advise(t.readableTraffic(r, e).AdviceCounts(host, window, t.Clock.Now()))
-	site.Findings = t.Findings(host, httpapi.CallerOf(r).Namespaces(team.ScopeRead))
-	site.Moves = t.Moves.list(host, site.From, httpapi.CallerOf(r).Namespaces(team.ScopeRead))
+	site.Findings = t.Findings(host, httpapi.CallerOf(r).Namespaces(access.ScopeRead))
+	site.Moves = t.Moves.list(host, site.From, httpapi.CallerOf(r).Namespaces(access.ScopeRead))
 	for i := range site.Proxies {
 		row := &site.Proxies[i]
 		_, cooling := cooldowns[traffic.Key{Host: lease.AllTargets, Proxy: row.Proxy}]
@@ -119,7 +119,7 @@ func (t *Traffic) siteCooldowns(r *http.Request, e *lease.Engine) (map[traffic.K
 	byKey := map[traffic.Key]lease.Cooldown{}
 	for uid, cooldowns := range active {
 		p := t.Fleet.Get(uid)
-		if p == nil || !httpapi.CallerOf(r).Namespaces(team.ScopeRead).Has(p.Namespace) {
+		if p == nil || !httpapi.CallerOf(r).Namespaces(access.ScopeRead).Has(p.Namespace) {
 			continue
 		}
 		for _, c := range cooldowns {
@@ -189,7 +189,7 @@ func busiestFirst(a, b *apiclient.TrafficCounts) int {
 	return cmp.Compare(b.Requests+b.Tunnels+b.TunnelsFailed+b.Refused, a.Requests+a.Tunnels+a.TunnelsFailed+a.Refused)
 }
 
-func slowdownsOf(e *lease.Engine, host string, namespaces team.Namespaces) (visible []apiclient.SiteSlowdown) {
+func slowdownsOf(e *lease.Engine, host string, namespaces access.Namespaces) (visible []apiclient.SiteSlowdown) {
 	all := e.Slowdowns(host)
 	for _, namespace := range slices.Sorted(maps.Keys(all)) {
 		if s := all[namespace]; namespaces.Has(namespace) {

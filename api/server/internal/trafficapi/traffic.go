@@ -15,7 +15,7 @@ import (
 	apiclient "example.com/fairlead/api/client"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/api/server/internal/httpapi"
-	"example.com/fairlead/internal/pkg/access/team"
+	"example.com/fairlead/internal/pkg/access"
 	"example.com/fairlead/internal/proxies/hostname"
 	"example.com/fairlead/internal/proxies/lease"
 	"example.com/fairlead/internal/proxies/selector"
@@ -28,7 +28,7 @@ type Fleet interface {
 	Get(uid string) *crawl.Proxy
 	ByKey(proxy string) *crawl.Proxy
 	PoolOf(proxy string) (pool string, known bool)
-	PoolsMatching(selector.Terms, team.Namespaces) []string
+	PoolsMatching(selector.Terms, access.Namespaces) []string
 	// Unavailable returns why a proxy accepts no leases, or "" if it does.
 	Unavailable(*crawl.Proxy) string
 	// Address returns the host:port that gateways connect to.
@@ -47,7 +47,7 @@ type Traffic struct {
 	// SiteEntry returns the other settings of a host, or nil.
 	SiteEntry func(host string) *apiclient.SiteEntry
 	// Findings returns what the gateways have learned of a host's limits.
-	Findings func(host string, namespaces team.Namespaces) []apiclient.SiteFinding
+	Findings func(host string, namespaces access.Namespaces) []apiclient.SiteFinding
 	Moves    Moves
 	// Access returns the Access and Message of a client's Standing.
 	Access func(client string) (access, message string)
@@ -84,7 +84,7 @@ func (t *Traffic) addTraffic(w http.ResponseWriter, r *http.Request, e *lease.En
 	who := httpapi.CallerOf(r)
 	refused := dropNotLeased(who, e, &batch)
 	batch.Client, batch.Failures = who.Client, t.acceptFailures(who, e, batch.Failures)
-	t.attributeRefusals(batch.Refusals, who.Namespaces(team.ScopeCrawler))
+	t.attributeRefusals(batch.Refusals, who.Namespaces(access.ScopeCrawler))
 	t.Store(e).AddBatch(who.Client+" "+id, batch, t.Clock.Now())
 	if err := t.Usage.add(r.Context(), e, who.Client, id, batch.OnWire()); err != nil {
 		return err
@@ -100,7 +100,7 @@ func (t *Traffic) addTraffic(w http.ResponseWriter, r *http.Request, e *lease.En
 // dropNotLeased removes the samples of the proxies that `who` has not leased, and returns those proxies. An
 // operator may report on any lease, and so on any proxy.
 func dropNotLeased(who *httpapi.Caller, e *lease.Engine, batch *traffic.Batch) map[string]bool {
-	if who.Has(team.ScopeOperator) {
+	if who.Has(access.ScopeOperator) {
 		return nil
 	}
 	proxies := make([]string, len(batch.Samples))
@@ -120,7 +120,7 @@ func invalidSample(sample traffic.Sample) bool {
 
 // readableTraffic returns the traffic that the caller may view.
 func (t *Traffic) readableTraffic(r *http.Request, e *lease.Engine) *traffic.Store {
-	return t.Store(e).In(httpapi.CallerOf(r).Namespaces(team.ScopeRead))
+	return t.Store(e).In(httpapi.CallerOf(r).Namespaces(access.ScopeRead))
 }
 
 func windowOf(p *httpapi.Parameters) apiclient.Window {
@@ -155,7 +155,7 @@ func (t *Traffic) getTraffic(r *http.Request, e *lease.Engine) (apiclient.Traffi
 	result := t.readableTraffic(r, e).Traffic(q, t.Clock.Now())
 	addRemedies(result.Refusals)
 	var err error
-	if q.Client != "" && httpapi.CallerOf(r).Namespaces(team.ScopeRead) == nil {
+	if q.Client != "" && httpapi.CallerOf(r).Namespaces(access.ScopeRead) == nil {
 		result.Client, err = t.clientState(r.Context(), e, q.Client)
 	}
 	return result, err

@@ -16,7 +16,7 @@ import (
 	apiclient "example.com/fairlead/api/client"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/api/server/internal/httpapi"
-	"example.com/fairlead/internal/pkg/access/team"
+	"example.com/fairlead/internal/pkg/access"
 	"example.com/fairlead/internal/proxies/lease"
 	"example.com/fairlead/internal/proxies/providertype"
 	"example.com/fairlead/internal/proxies/traffic"
@@ -31,7 +31,7 @@ const (
 // Pools describes the pools and their members, which must not be modified.
 type Pools interface {
 	All() []*crawl.Proxy
-	Pools(team.Namespaces) []*crawl.ProxyPool
+	Pools(access.Namespaces) []*crawl.ProxyPool
 	// PoolKey returns the namespace/name of a proxy's pool, even if the proxy was recently deleted. The name is empty
 	// if it has no pool.
 	PoolKey(proxy string) string
@@ -161,7 +161,7 @@ func (u *Usage) getUsage(w http.ResponseWriter, r *http.Request, e *lease.Engine
 	if err = cmp.Or(p.Err, err); err != nil {
 		return err
 	}
-	readable := who.Namespaces(team.ScopeRead)
+	readable := who.Namespaces(access.ScopeRead)
 	result, err := l.Query(q, func(k ledger.Key) bool { return readable.HasKey(k.Pool) || who.Owns(k.Client) }, u.prices(readable), u.Clock.Now())
 	if err != nil {
 		return httpapi.BadRequest("invalid_query", "%v", err)
@@ -177,7 +177,7 @@ func (u *Usage) getUsage(w http.ResponseWriter, r *http.Request, e *lease.Engine
 }
 
 // prices returns the prices of the pools in the given namespaces.
-func (u *Usage) prices(namespaces team.Namespaces) map[string]ledger.Price {
+func (u *Usage) prices(namespaces access.Namespaces) map[string]ledger.Price {
 	// The CRD admits only decimals, so an amount that cannot be parsed is unset.
 	amount := func(decimal string) *big.Rat {
 		if r, ok := new(big.Rat).SetString(decimal); ok {

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"example.com/fairlead/internal/pkg/access/team"
+	"example.com/fairlead/internal/pkg/access"
 	"example.com/fairlead/internal/proxies/pacing/wait"
 	"example.com/fairlead/internal/proxies/reservation"
 )
@@ -22,7 +22,7 @@ func (r Request) On(uid string) Request {
 
 // CandidateOf describes a proxy to a pacer.
 func CandidateOf(p *reservation.Proxy) wait.Candidate {
-	pool := wait.Pool{Namespace: team.NamespaceOf(p.Name), Name: p.Attributes["pool"], Rotating: p.Rotating}
+	pool := wait.Pool{Namespace: access.NamespaceOf(p.Name), Name: p.Attributes["pool"], Rotating: p.Rotating}
 
 	return wait.Candidate{Pool: pool, Proxy: p.UID, Address: p.Address, Capacity: p.MaxLeases}
 }

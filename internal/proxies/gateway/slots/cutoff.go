@@ -7,7 +7,7 @@ import (
 	"slices"
 	"sync/atomic"
 
-	"example.com/fairlead/internal/pkg/access/team"
+	"example.com/fairlead/internal/pkg/access"
 	"example.com/fairlead/internal/pkg/recent"
 	"example.com/fairlead/internal/proxies/reservation"
 )
@@ -47,7 +47,7 @@ func (c *byteCounts) of(p *proxy) *atomic.Int64 {
 	return c.byPool[pool]
 }
 
-func (p *proxy) pool() string { return team.NamespaceOf(p.Name) + "/" + p.Attributes["pool"] }
+func (p *proxy) pool() string { return access.NamespaceOf(p.Name) + "/" + p.Attributes["pool"] }
 
 // applyByteLimits stores the state of the byte limits, and starts counting from there.
 func (b *Broker) applyByteLimits(a *account, synced *reservation.Synced) {

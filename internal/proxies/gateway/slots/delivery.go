@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"example.com/fairlead/internal/pkg/access/team"
+	"example.com/fairlead/internal/pkg/access"
 )
 
 const (
@@ -50,7 +50,7 @@ type typical struct {
 }
 
 func (f *fleet) typicalOf(host string, p *proxy) *typical {
-	key := typicalKey{host, team.NamespaceOf(p.Name)}
+	key := typicalKey{host, access.NamespaceOf(p.Name)}
 
 	t, _ := f.typical.Get(key)
 	if t == nil {

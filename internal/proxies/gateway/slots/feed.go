@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"example.com/fairlead/internal/pkg/access/team"
+	"example.com/fairlead/internal/pkg/access"
 	"example.com/fairlead/internal/proxies/reservation"
 )
 
@@ -17,7 +17,7 @@ const minPoll = 5 * time.Millisecond
 // feed is the broker's subscription to the API's updates about the proxies of some namespaces. All feeds update the
 // same fleet.
 type feed struct {
-	namespaces team.Namespaces
+	namespaces access.Namespaces
 	// known is true, and synced is closed, once the feed has delivered a snapshot.
 	known  bool
 	synced chan struct{}

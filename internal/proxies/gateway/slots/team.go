@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"example.com/fairlead/internal/pkg/access/team"
+	"example.com/fairlead/internal/pkg/access"
 	"example.com/fairlead/internal/pkg/recent"
 	"example.com/fairlead/internal/proxies/selector"
 )
@@ -13,7 +13,7 @@ import (
 
 // setNamespaces records the namespaces that the API reported for an account's token. If they changed, it moves the
 // account to their feed and drops its slots on other proxies.
-func (b *Broker) setNamespaces(a *account, namespaces team.Namespaces) {
+func (b *Broker) setNamespaces(a *account, namespaces access.Namespaces) {
 	if a.feed != nil && a.feed.namespaces.Equal(namespaces) {
 		return
 	}
@@ -27,7 +27,7 @@ func (b *Broker) setNamespaces(a *account, namespaces team.Namespaces) {
 }
 
 // followFeed returns the feed of the given namespaces, and starts it unless it is running.
-func (b *Broker) followFeed(namespaces team.Namespaces) *feed {
+func (b *Broker) followFeed(namespaces access.Namespaces) *feed {
 	if i := slices.IndexFunc(b.feeds, func(f *feed) bool { return f.namespaces.Equal(namespaces) }); i >= 0 {
 		return b.feeds[i]
 	}
@@ -54,5 +54,5 @@ func (a *account) confine(s *Selection) *Selection {
 }
 
 func (s *Selection) matches(p *proxy) bool {
-	return selector.Matches(team.NamespaceOf(p.Name), s.selector, p.Attributes, p.Placeholders)
+	return selector.Matches(access.NamespaceOf(p.Name), s.selector, p.Attributes, p.Placeholders)
 }

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"example.com/fairlead/internal/pkg/access/team"
+	"example.com/fairlead/internal/pkg/access"
 	"example.com/fairlead/internal/pkg/recent"
 )
 
@@ -50,7 +50,7 @@ type Dealer struct {
 type Token struct {
 	Client     string
 	Quota      int
-	Namespaces team.Namespaces
+	Namespaces access.Namespaces
 }
 
 // Record is what must be stored of a gateway.

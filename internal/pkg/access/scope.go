@@ -1,4 +1,4 @@
-package team
+package access
 
 // Scope is a set of permissions. server.Scope describes each.
 type Scope string

@@ -1,5 +1,5 @@
 // Package team limits a caller to the proxies and pools of some namespaces.
-package team
+package access
 
 import (
 	"encoding/json"
