@@ -12,7 +12,7 @@ import (
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/window"
-	"example.com/fairlead/internal/pkg/fetch/ratelimit"
+	"example.com/fairlead/internal/pkg/fetch"
 	"example.com/fairlead/internal/pkg/text"
 )
 
@@ -117,7 +117,7 @@ func (p *plan) ready() metav1.Condition {
 func (p *plan) skipped() []addons.InvalidFile { return slices.Concat(p.retained, p.invalid) }
 
 func (p *plan) pollAfter() time.Duration {
-	_, limited := errors.AsType[*ratelimit.Error](p.err)
+	_, limited := errors.AsType[*fetch.RateLimitError](p.err)
 	switch interval := p.sync.PollInterval(); {
 	case limited: // if the server gave a later time, the git client sends no request until then
 		return max(interval, time.Minute)

@@ -15,7 +15,6 @@ import (
 	"k8s.io/utils/lru"
 
 	"example.com/fairlead/internal/pkg/fetch"
-	"example.com/fairlead/internal/pkg/fetch/ratelimit"
 )
 
 // Source identifies a chart in a repository.
@@ -58,7 +57,7 @@ type Fetcher struct {
 
 	once       sync.Once
 	files      *store
-	waits      ratelimit.Waits
+	waits      fetch.RateLimits
 	flights    fetch.Flights[request, string]
 	tocFlights fetch.Flights[string, map[string]*block]
 
@@ -197,7 +196,7 @@ func (f *Fetcher) sessionFor(repo *url.URL, creds *fetch.Credentials) *session {
 		repo = registryURL(repo, creds.OrNone())
 	}
 	s := &session{origin: fetch.OriginOf(repo), creds: creds.OrNone()}
-	limited := ratelimit.Transport{Next: f.transport(s.creds.CA), Waits: &f.waits, Login: s.creds.Header(), Now: f.Now}
+	limited := fetch.RateLimitTransport{Next: f.transport(s.creds.CA), Waits: &f.waits, Login: s.creds.Header(), Now: f.Now}
 	s.client = &http.Client{Transport: fetch.Listener{Transport: limited, Silence: f.Limits.Silence}, CheckRedirect: s.redirect}
 	return s
 }

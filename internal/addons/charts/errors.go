@@ -7,7 +7,6 @@ import (
 	"net/url"
 
 	"example.com/fairlead/internal/pkg/fetch"
-	"example.com/fairlead/internal/pkg/fetch/ratelimit"
 )
 
 // Every error that a Fetcher returns wraps one of these, unless it comes from the caller's context.
@@ -45,7 +44,7 @@ func withURL(u *url.URL, err error) error {
 		return err
 	}
 	failure := &Error{URL: fetch.Shown(u), err: err}
-	if limit, ok := errors.AsType[*ratelimit.Error](err); ok {
+	if limit, ok := errors.AsType[*fetch.RateLimitError](err); ok {
 		failure.Status = limit.Status
 	}
 	return failure

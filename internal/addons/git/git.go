@@ -16,7 +16,6 @@ import (
 	"github.com/go-git/go-git/v5/plumbing/storer"
 
 	"example.com/fairlead/internal/pkg/fetch"
-	"example.com/fairlead/internal/pkg/fetch/ratelimit"
 )
 
 // Reader fetches commits, transferring only the objects that it has not cached.
@@ -52,9 +51,9 @@ type Reader struct {
 	key      [32]byte
 	flights  fetch.Flights[string, *tree]
 	listings fetch.Flights[string, listing]
-	waits    ratelimit.Waits
+	waits    fetch.RateLimits
 	// apiWaits are separate, so that a limit of a host's API delays no fetch.
-	apiWaits ratelimit.Waits
+	apiWaits fetch.RateLimits
 
 	mu             sync.Mutex
 	cachedListings map[string]listing

@@ -15,7 +15,6 @@ import (
 	"github.com/golang-jwt/jwt/v4"
 
 	"example.com/fairlead/internal/pkg/fetch"
-	"example.com/fairlead/internal/pkg/fetch/ratelimit"
 )
 
 // githubApp identifies a GitHub App and one of its installations. If the installation ID is zero, the installation
@@ -89,7 +88,7 @@ func (r *Reader) installation(ctx context.Context, a Access) (*ghinstallation.Tr
 	if err != nil {
 		return nil, err
 	}
-	base = ratelimit.Transport{Next: base, Waits: &r.waits, Login: a.app.key, Now: r.Now}
+	base = fetch.RateLimitTransport{Next: base, Waits: &r.waits, Login: a.app.key, Now: r.Now}
 
 	asApp, err := a.app.transport(fetch.Listener{Transport: base, Silence: r.Silence})
 	if err != nil {

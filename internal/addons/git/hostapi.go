@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"example.com/fairlead/internal/pkg/fetch"
-	"example.com/fairlead/internal/pkg/fetch/ratelimit"
 )
 
 const (
@@ -52,8 +51,8 @@ func (r *Repo) CallAPI(ctx context.Context, method string, to *url.URL, body []b
 	// A GitHub App is identified by its key, because its limit outlasts a token.
 	login := r.location.access.basic.Header() + r.location.access.app.key
 
-	resp, err := sendToAPI(ctx, ratelimit.Transport{Next: next, Waits: &r.reader.apiWaits, Login: login, Now: r.reader.Now}, method, to, body, c)
-	if limit, ok := errors.AsType[*ratelimit.Error](err); ok {
+	resp, err := sendToAPI(ctx, fetch.RateLimitTransport{Next: next, Waits: &r.reader.apiWaits, Login: login, Now: r.reader.Now}, method, to, body, c)
+	if limit, ok := errors.AsType[*fetch.RateLimitError](err); ok {
 		retryAt = limit.Until
 	}
 	if err != nil {

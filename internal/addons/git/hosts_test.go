@@ -16,7 +16,6 @@ import (
 
 	"example.com/fairlead/internal/addons/git"
 	"example.com/fairlead/internal/pkg/fetch"
-	"example.com/fairlead/internal/pkg/fetch/ratelimit"
 	"example.com/fairlead/internal/pkg/testutil/gittest"
 )
 
@@ -96,7 +95,7 @@ func TestNoRequestIsSentBeforeARateLimitEnds(t *testing.T) {
 		for i, now := range []time.Time{start, end.Add(-time.Second), end} {
 			reader.Now = func() time.Time { return now }
 			_, err := reader.Resolve(t.Context(), "https://git.example/a", "main", nil)
-			if want := int32(1 + i/2); !errors.Is(err, fetch.ErrTemporary) || !errors.As(err, new(*ratelimit.Error)) || requests.Load() != want {
+			if want := int32(1 + i/2); !errors.Is(err, fetch.ErrTemporary) || !errors.As(err, new(*fetch.RateLimitError)) || requests.Load() != want {
 				t.Errorf("%s, at %s: %v after %d requests, want a temporary error after %d", name, now, err, requests.Load(), want)
 			}
 			if _, err := reader.Resolve(t.Context(), "https://git.example/a", "main", &other); err != nil {

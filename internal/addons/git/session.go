@@ -13,7 +13,6 @@ import (
 	githttp "github.com/go-git/go-git/v5/plumbing/transport/http"
 
 	"example.com/fairlead/internal/pkg/fetch"
-	"example.com/fairlead/internal/pkg/fetch/ratelimit"
 )
 
 func init() {
@@ -73,7 +72,7 @@ func (r *Reader) connectHTTP(ctx context.Context, at location, auth transport.Au
 	if err != nil {
 		return nil, err
 	}
-	base = ratelimit.Transport{Next: signInTransport{base}, Waits: &r.waits, Login: at.access.basic.Header() + at.access.app.key, Now: r.Now}
+	base = fetch.RateLimitTransport{Next: signInTransport{base}, Waits: &r.waits, Login: at.access.basic.Header() + at.access.app.key, Now: r.Now}
 	h := &http.Client{Transport: fetch.Listener{Transport: limitedTransport{base}, Silence: r.Silence}}
 	client := githttp.NewClientWithOptions(h, &githttp.ClientOptions{})
 	if service == transport.ReceivePackServiceName {

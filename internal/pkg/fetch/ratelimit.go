@@ -1,5 +1,5 @@
 // Package ratelimit makes the git and chart clients wait for as long as a server requests.
-package ratelimit
+package fetch
 
 import (
 	"math"
@@ -7,24 +7,22 @@ import (
 	"strconv"
 	"sync"
 	"time"
-
-	"example.com/fairlead/internal/pkg/fetch"
 )
 
 // maxWait limits the effect of a wrong header.
 const maxWait = time.Hour
 
-// Waits records when servers accept requests again. The zero value is ready for concurrent use.
-type Waits struct{ errors sync.Map }
+// RateLimits records when servers accept requests again. The zero value is ready for concurrent use.
+type RateLimits struct{ errors sync.Map }
 
-// Error reports a rate limit. It is temporary.
-type Error struct {
+// RateLimitError reports a rate limit. It is temporary.
+type RateLimitError struct {
 	Status int
 	// Until is zero if the server did not say how long to wait.
 	Until time.Time
 }
 
-func (e *Error) Error() string {
+func (e *RateLimitError) Error() string {
 	message := "HTTP " + strconv.Itoa(e.Status) + ": the server limits the rate of requests; will retry"
 	if e.Until.IsZero() {
 		return message
@@ -32,31 +30,31 @@ func (e *Error) Error() string {
 	return message + " after " + e.Until.UTC().Format(time.RFC3339)
 }
 
-func (e *Error) Unwrap() error { return fetch.ErrTemporary }
+func (e *RateLimitError) Unwrap() error { return ErrTemporary }
 
-// Transport turns a response that reports a rate limit into an Error. Until the time that the response gives,
+// RateLimitTransport turns a response that reports a rate limit into an Error. Until the time that the response gives,
 // requests to the same origin with the same Login fail without being sent.
-type Transport struct {
+type RateLimitTransport struct {
 	Next  http.RoundTripper
-	Waits *Waits
+	Waits *RateLimits
 	// Login identifies the account, because servers limit each account separately.
 	Login string
 	Now   func() time.Time
 }
 
 type account struct {
-	origin fetch.Origin
+	origin Origin
 	login  string
 }
 
 // RoundTrip implements http.RoundTripper.
-func (t Transport) RoundTrip(req *http.Request) (*http.Response, error) {
-	key := account{fetch.OriginOf(req.URL), t.Login}
-	if last, ok := t.Waits.errors.Load(key); ok && t.Now().Before(last.(*Error).Until) {
+func (t RateLimitTransport) RoundTrip(req *http.Request) (*http.Response, error) {
+	key := account{OriginOf(req.URL), t.Login}
+	if last, ok := t.Waits.errors.Load(key); ok && t.Now().Before(last.(*RateLimitError).Until) {
 		if req.Body != nil {
 			_ = req.Body.Close()
 		}
-		return nil, last.(*Error)
+		return nil, last.(*RateLimitError)
 	}
 	t.Waits.errors.Delete(key)
 	resp, err := t.Next.RoundTrip(req)
@@ -64,7 +62,7 @@ func (t Transport) RoundTrip(req *http.Request) (*http.Response, error) {
 		return resp, err
 	}
 	_ = resp.Body.Close()
-	limit := &Error{Status: resp.StatusCode, Until: until(resp.Header, t.Now())}
+	limit := &RateLimitError{Status: resp.StatusCode, Until: until(resp.Header, t.Now())}
 	t.Waits.errors.Store(key, limit)
 	return nil, limit
 }
