@@ -15,7 +15,7 @@ import (
 	kjson "sigs.k8s.io/json"
 	"sigs.k8s.io/yaml"
 
-	"example.com/fairlead/internal/pkg/fileutil/yamldoc"
+	"example.com/fairlead/internal/pkg/fileutil"
 )
 
 // reservedNames cannot be provider names. Each provider has a sweep (a periodic check), whose Temporal Schedule
@@ -47,13 +47,13 @@ func (e entry) same(other entry) bool {
 // parseFile parses a providers file. Unknown fields are errors, so that a misspelled setting does not silently
 // get its default.
 func parseFile(data []byte, types []string) (_ []entry, err error) {
-	defer func() { err = yamldoc.Explain(data, err) }()
+	defer func() { err = fileutil.ExplainYAMLError(data, err) }()
 
 	asJSON, err := yaml.YAMLToJSONStrict(data)
 	if err != nil {
 		return nil, err
 	}
-	if err := yamldoc.Single(data); err != nil {
+	if err := fileutil.RequireSingleDocument(data); err != nil {
 		return nil, err
 	}
 	var file struct {

@@ -18,7 +18,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	api "example.com/fairlead/api/client"
-	"example.com/fairlead/internal/pkg/fileutil/atomicfile"
+	"example.com/fairlead/internal/pkg/fileutil"
 	"example.com/fairlead/internal/pkg/settingstore/entryfile"
 )
 
@@ -113,7 +113,7 @@ func store(file, credential string) error {
 	if credential == "" {
 		return nil
 	}
-	if err := cmp.Or(os.MkdirAll(filepath.Dir(file), 0o700), atomicfile.Write(file, []byte(credential), 0o600)); err != nil {
+	if err := cmp.Or(os.MkdirAll(filepath.Dir(file), 0o700), fileutil.WriteAtomic(file, []byte(credential), 0o600)); err != nil {
 		return entryfile.Conflict("unusable_file", "store the credential: %v", err)
 	}
 	return nil

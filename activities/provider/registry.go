@@ -15,7 +15,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/intstr"
 	"k8s.io/utils/clock"
 
-	"example.com/fairlead/internal/pkg/fileutil/reload"
+	"example.com/fairlead/internal/pkg/fileutil"
 )
 
 // ErrUnknownProvider is returned for a name that is not in the providers file.
@@ -42,7 +42,7 @@ type nameOnly struct {
 
 // Registry holds the providers of the providers file.
 type Registry struct {
-	file           reload.File[struct{}]
+	file           fileutil.Reloaded[struct{}]
 	log            *slog.Logger
 	reloadInterval time.Duration
 
@@ -61,8 +61,8 @@ type registered struct {
 
 // Load reads the providers file at path. builders maps each provider type to its Builder.
 func Load(path string, builders map[string]Builder, log *slog.Logger) (*Registry, error) {
-	r := &Registry{builders: builders, log: log, reloadInterval: reload.Interval}
-	r.file = reload.File[struct{}]{
+	r := &Registry{builders: builders, log: log, reloadInterval: fileutil.ReloadInterval}
+	r.file = fileutil.Reloaded[struct{}]{
 		Kind: "providers file", Path: path, Log: log, Clock: clock.RealClock{}, Settle: true,
 		Parse: func(content []byte) (struct{}, error) { return struct{}{}, r.apply(string(content)) },
 	}

@@ -9,7 +9,7 @@ import (
 	"net/url"
 	"time"
 
-	"example.com/fairlead/internal/pkg/fileutil/reload"
+	"example.com/fairlead/internal/pkg/fileutil"
 	"example.com/fairlead/temporal/heartbeat"
 	"example.com/fairlead/temporal/outcome"
 	"example.com/fairlead/temporal/wire"
@@ -60,7 +60,7 @@ type Drains struct {
 func NewDrains(o DrainOptions) *Drains {
 	transport := http.DefaultTransport
 	if standard, ok := transport.(*http.Transport); ok {
-		transport = reload.APITransport(standard)
+		transport = fileutil.APITransport(standard)
 	}
 
 	return &Drains{options: o, client: &http.Client{

@@ -19,7 +19,7 @@ import (
 	"go.opentelemetry.io/otel/propagation"
 
 	"example.com/fairlead/api/server/internal/httpapi"
-	"example.com/fairlead/internal/pkg/fileutil/reload"
+	"example.com/fairlead/internal/pkg/fileutil"
 	"example.com/fairlead/internal/proxies/lease"
 	"example.com/fairlead/internal/proxies/lease/leader"
 )
@@ -55,7 +55,7 @@ func (s *server) newForwarder() forwarder {
 	peers := &tls.Config{MinVersion: tls.VersionTLS12}
 	proxy := &httputil.ReverseProxy{
 		Rewrite: rewrite,
-		Transport: reload.APITransport(&http.Transport{
+		Transport: fileutil.APITransport(&http.Transport{
 			DialContext:         (&net.Dialer{Timeout: dialTimeout}).DialContext,
 			TLSClientConfig:     peers,
 			TLSHandshakeTimeout: dialTimeout,

@@ -12,7 +12,7 @@ import (
 	api "example.com/fairlead/api/client"
 	"example.com/fairlead/api/server/internal/httpapi"
 	"example.com/fairlead/internal/pkg/access"
-	"example.com/fairlead/internal/pkg/fileutil/reload"
+	"example.com/fairlead/internal/pkg/fileutil"
 	"example.com/fairlead/internal/proxies/lease/leader"
 	"example.com/fairlead/internal/status/attention/health"
 )
@@ -83,10 +83,10 @@ func (s *server) components(ctx context.Context) (all []api.Component) {
 	}
 	all = append(all, s.leaseStoreState())
 	if s.hasTokensFile() {
-		all = append(all, fileState(health.TokensFile, &s.Tokens.file.File))
+		all = append(all, fileState(health.TokensFile, &s.Tokens.file.Reloaded))
 	}
 	if s.Targets != nil {
-		all = append(all, fileState(health.TargetsFile, &s.Targets.file.File))
+		all = append(all, fileState(health.TargetsFile, &s.Targets.file.Reloaded))
 	}
 
 	if s.Settings != nil {
@@ -108,7 +108,7 @@ func (s *server) leaseStoreState() api.Component {
 	return health.Down(health.LeaseStore, publicMessage(err))
 }
 
-func fileState[T any](name string, f *reload.File[T]) api.Component {
+func fileState[T any](name string, f *fileutil.Reloaded[T]) api.Component {
 	f.Current() // checks the file, if that is due
 	if err := f.Err(); err != nil {
 		return health.Down(name, err.Error())

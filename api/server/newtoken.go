@@ -16,7 +16,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"example.com/fairlead/internal/pkg/access"
-	"example.com/fairlead/internal/pkg/fileutil/atomicfile"
+	"example.com/fairlead/internal/pkg/fileutil"
 )
 
 // NewToken returns a random token and the hash to list in a tokens file.
@@ -43,7 +43,7 @@ func EnsureOperatorToken(tokensPath, plainPath string) error {
 	}
 	if token == "" {
 		token, _ = NewToken()
-		if err := atomicfile.Write(plainPath, []byte(token+"\n"), 0o600); err != nil {
+		if err := fileutil.WriteAtomic(plainPath, []byte(token+"\n"), 0o600); err != nil {
 			return fmt.Errorf("write the operator's token: %w", err)
 		}
 	}
@@ -63,7 +63,7 @@ func EnsureOperatorToken(tokensPath, plainPath string) error {
 	if data, err = yaml.Marshal(f); err != nil {
 		return fmt.Errorf("write tokens file: %w", err)
 	}
-	if err := atomicfile.Write(tokensPath, data, 0o600); err != nil {
+	if err := fileutil.WriteAtomic(tokensPath, data, 0o600); err != nil {
 		return fmt.Errorf("write tokens file: %w", err)
 	}
 	return nil

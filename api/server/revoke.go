@@ -11,7 +11,7 @@ import (
 
 	"example.com/fairlead/api/server/internal/httpapi"
 	"example.com/fairlead/internal/pkg/access"
-	"example.com/fairlead/internal/pkg/fileutil/reload"
+	"example.com/fairlead/internal/pkg/fileutil"
 	"example.com/fairlead/internal/proxies/lease"
 )
 
@@ -40,7 +40,7 @@ func (a *API) RevokeLeases(ctx context.Context) {
 		if e, err := a.server.Desk.Engine(); err == nil {
 			a.server.revoke(ctx, e)
 		}
-	}, reload.Interval)
+	}, fileutil.ReloadInterval)
 }
 
 // revoke ends the leases and sessions that the tokens file no longer allows. It does nothing unless the file or the

@@ -14,7 +14,7 @@ import (
 
 	api "example.com/fairlead/api/client"
 	"example.com/fairlead/api/server"
-	"example.com/fairlead/internal/pkg/fileutil/reload"
+	"example.com/fairlead/internal/pkg/fileutil"
 	"example.com/fairlead/internal/pkg/settingstore"
 )
 
@@ -57,7 +57,7 @@ func (c *charted) restart() {
 // upgrade replaces one of the chart's files.
 func (c *charted) upgrade(path, content string) {
 	c.must(os.WriteFile(path, []byte(content), 0o600))
-	c.clock.Step(reload.Interval)
+	c.clock.Step(fileutil.ReloadInterval)
 }
 
 func (c *charted) create(name string) func(*http.Request) {

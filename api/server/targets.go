@@ -19,8 +19,7 @@ import (
 
 	apiclient "example.com/fairlead/api/client"
 	"example.com/fairlead/api/server/internal/httpapi"
-	"example.com/fairlead/internal/pkg/fileutil/reload"
-	"example.com/fairlead/internal/pkg/fileutil/yamldoc"
+	"example.com/fairlead/internal/pkg/fileutil"
 	"example.com/fairlead/internal/pkg/settingstore"
 	"example.com/fairlead/internal/proxies/hostname"
 	"example.com/fairlead/internal/proxies/lease"
@@ -197,8 +196,8 @@ func OpenTargets(path string, log *slog.Logger, c clock.PassiveClock) (*Targets,
 		return parseTargets(data)
 	}
 	t := &Targets{settingstore.Overlay[*targetPolicies]{
-		File: reload.File[*targetPolicies]{Kind: "targets file", Path: path, Parse: parse, Log: log, Clock: c},
-		List: "targets", Key: "target", Entries: targetEntries,
+		Reloaded: fileutil.Reloaded[*targetPolicies]{Kind: "targets file", Path: path, Parse: parse, Log: log, Clock: c},
+		List:     "targets", Key: "target", Entries: targetEntries,
 	}}
 
 	err := t.file.Open()
@@ -212,7 +211,7 @@ func OpenTargets(path string, log *slog.Logger, c clock.PassiveClock) (*Targets,
 
 // Follow calls apply with the budgets, and again after each change to the file, until ctx is done.
 func (t *Targets) Follow(ctx context.Context, apply func([]lease.Budget)) {
-	poll := time.NewTicker(reload.Interval)
+	poll := time.NewTicker(fileutil.ReloadInterval)
 	defer poll.Stop()
 	var reported *targetPolicies
 	for {
@@ -253,7 +252,7 @@ func (t *Targets) spendParents() []string {
 }
 
 func parseTargets(data []byte) (_ *targetPolicies, err error) {
-	defer func() { err = yamldoc.Explain(data, err) }()
+	defer func() { err = fileutil.ExplainYAMLError(data, err) }()
 
 	var f targetsFile
 	if err := yaml.Unmarshal(data, &f); err != nil {
@@ -263,7 +262,7 @@ func parseTargets(data []byte) (_ *targetPolicies, err error) {
 		}
 		return nil, fmt.Errorf("it must be YAML of the form targets: [{target, perMinute, bans: [{status, header, body}]}]%s: %w", hint, err)
 	}
-	if err := yamldoc.Single(data); err != nil {
+	if err := fileutil.RequireSingleDocument(data); err != nil {
 		return nil, err
 	}
 

@@ -24,8 +24,7 @@ import (
 	"example.com/fairlead/api/server/internal/httpapi"
 	"example.com/fairlead/api/server/internal/trafficapi"
 	"example.com/fairlead/internal/pkg/access"
-	"example.com/fairlead/internal/pkg/fileutil/reload"
-	"example.com/fairlead/internal/pkg/fileutil/yamldoc"
+	"example.com/fairlead/internal/pkg/fileutil"
 	"example.com/fairlead/internal/pkg/settingstore"
 	"example.com/fairlead/internal/proxies/lease"
 )
@@ -112,8 +111,8 @@ func OpenTokens(path, discoveryToken string, log *slog.Logger, c clock.PassiveCl
 	}
 	t := &Tokens{uses: tokenUses{since: c.Now()}}
 	t.file = settingstore.Overlay[*tokenSet]{
-		File: reload.File[*tokenSet]{Kind: "tokens file", Path: path, Parse: t.read, Log: log, Clock: c},
-		List: "tokens", Key: "name", Entries: t.entries,
+		Reloaded: fileutil.Reloaded[*tokenSet]{Kind: "tokens file", Path: path, Parse: t.read, Log: log, Clock: c},
+		List:     "tokens", Key: "name", Entries: t.entries,
 	}
 
 	if discoveryToken != "" {
@@ -238,7 +237,7 @@ func (t *Tokens) read(data []byte) (*tokenSet, error) {
 // parse is parseTokens with the checks that depend on the API's settings.
 func (t *Tokens) parse(data []byte) (tokensFile, error) {
 	f, err := parseTokens(data)
-	err = yamldoc.Explain(data, err)
+	err = fileutil.ExplainYAMLError(data, err)
 
 	i := slices.IndexFunc(f.Tokens, func(e tokenEntry) bool { return t.discovery != nil && e.Name == t.discovery.Name })
 	if err == nil && i >= 0 {
@@ -258,7 +257,7 @@ func parseTokens(data []byte) (tokensFile, error) {
 		}
 		return f, fmt.Errorf("it must be YAML of the form tokens: [{name, sha256, scopes, namespaces, quota: {leases, waiting}, byteLimit: {daily, monthly, resetDay}}]: %w", err)
 	}
-	if err := yamldoc.Single(data); err != nil {
+	if err := fileutil.RequireSingleDocument(data); err != nil {
 		return f, err
 	}
 	names, hashes := map[string]bool{}, map[string]bool{}

@@ -10,7 +10,7 @@ import (
 	"k8s.io/utils/clock"
 	"sigs.k8s.io/controller-runtime/pkg/certwatcher/metrics"
 
-	"example.com/fairlead/internal/pkg/fileutil/reload"
+	"example.com/fairlead/internal/pkg/fileutil"
 )
 
 // tlsSettings configure HTTPS on the API listener.
@@ -43,7 +43,7 @@ func (r *runner) apiTLS() (*tls.Config, error) {
 
 // reloadingTLS returns a server configuration whose certificate is reloaded during handshakes, so it needs no goroutine.
 func reloadingTLS(certFile, keyFile string, log *slog.Logger, c clock.PassiveClock) (*tls.Config, error) {
-	f, err := reload.OpenFiles("certificate", certFile, keyFile, loadCertificate, log, c)
+	f, err := fileutil.OpenReloaded("certificate", certFile, keyFile, loadCertificate, log, c)
 	if err != nil {
 		return nil, err
 	}

@@ -16,7 +16,7 @@ import (
 	clocktesting "k8s.io/utils/clock/testing"
 	"sigs.k8s.io/controller-runtime/pkg/metrics"
 
-	"example.com/fairlead/internal/pkg/fileutil/reload"
+	"example.com/fairlead/internal/pkg/fileutil"
 )
 
 func TestCertificateChangesOnceItsKeyHasToo(t *testing.T) {
@@ -51,7 +51,7 @@ func TestCertificateChangesOnceItsKeyHasToo(t *testing.T) {
 
 	for _, step := range []struct{ path, content, want string }{{certFile, cert, "a"}, {keyFile, key, "b"}} {
 		writePEM(t, step.path, step.content)
-		clock.Step(reload.Interval)
+		clock.Step(fileutil.ReloadInterval)
 
 		served, err := config.GetCertificate(nil)
 		if err != nil {

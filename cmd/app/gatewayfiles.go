@@ -12,7 +12,7 @@ import (
 	"github.com/spf13/pflag"
 	"k8s.io/utils/clock"
 
-	"example.com/fairlead/internal/pkg/fileutil/reload"
+	"example.com/fairlead/internal/pkg/fileutil"
 	"example.com/fairlead/internal/proxies/gateway"
 	"example.com/fairlead/internal/proxies/gateway/authority"
 )
@@ -74,7 +74,7 @@ func (s *gatewayFiles) load(o *gateway.Options) (err error) {
 }
 
 func (s *gatewayFiles) openTargetCA() (func() *x509.CertPool, error) {
-	f := &reload.File[*x509.CertPool]{Kind: "target CA", Path: s.targetCA, Parse: reload.SystemRootsWith, Log: slog.Default(), Clock: clock.RealClock{}}
+	f := &fileutil.Reloaded[*x509.CertPool]{Kind: "target CA", Path: s.targetCA, Parse: fileutil.SystemRootsWith, Log: slog.Default(), Clock: clock.RealClock{}}
 
 	return f.Current, f.Open()
 }
@@ -82,7 +82,7 @@ func (s *gatewayFiles) openTargetCA() (func() *x509.CertPool, error) {
 func (s *gatewayFiles) openClients() (func() gateway.Networks, error) {
 	started := false
 
-	f, err := reload.OpenFiles("clients file", s.clients, "", func(path, _ string) (gateway.Networks, error) {
+	f, err := fileutil.OpenReloaded("clients file", s.clients, "", func(path, _ string) (gateway.Networks, error) {
 		if started && isBeingRewritten(path) {
 			return nil, errors.New("it is empty; to remove all clients at once, write clients: []")
 		}
@@ -92,7 +92,7 @@ func (s *gatewayFiles) openClients() (func() gateway.Networks, error) {
 
 	started = true
 
-	return reload.Reparsing(f), err
+	return fileutil.Reparsing(f), err
 }
 
 // loadClients starts with no network of the stored version, because the invalid edit may have removed one.

@@ -10,7 +10,7 @@ import (
 
 	"k8s.io/utils/clock"
 
-	"example.com/fairlead/internal/pkg/fileutil/reload"
+	"example.com/fairlead/internal/pkg/fileutil"
 	"example.com/fairlead/internal/proxies/gateway"
 )
 
@@ -35,7 +35,7 @@ type gatewayReadiness struct {
 func newGatewayReadiness(o gateway.Options) *gatewayReadiness {
 	return &gatewayReadiness{
 		url:      strings.TrimRight(o.APIURL, "/") + "/readyz",
-		client:   &http.Client{Transport: reload.APITransport(&http.Transport{DisableKeepAlives: true}), Timeout: apiCheckTimeout},
+		client:   &http.Client{Transport: fileutil.APITransport(&http.Transport{DisableKeepAlives: true}), Timeout: apiCheckTimeout},
 		clock:    o.Clock,
 		deadline: o.Clock.Now().Add(o.Grace),
 	}

@@ -19,7 +19,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	apiclient "example.com/fairlead/api/client"
-	"example.com/fairlead/internal/pkg/fileutil/reload"
+	"example.com/fairlead/internal/pkg/fileutil"
 	"example.com/fairlead/internal/proxies/probe"
 	"example.com/fairlead/internal/proxies/probe/probeusage"
 	"example.com/fairlead/internal/status/attention/health"
@@ -81,7 +81,7 @@ func (r *runner) addProber(workflows *starter.Signaller) error {
 
 // leaseClient returns a client with which the worker calls the API. It does not retry.
 func (r *runner) leaseClient() (*apiclient.Client, error) {
-	transport := reload.APITransport(&http.Transport{TLSHandshakeTimeout: 10 * time.Second, IdleConnTimeout: time.Minute})
+	transport := fileutil.APITransport(&http.Transport{TLSHandshakeTimeout: 10 * time.Second, IdleConnTimeout: time.Minute})
 
 	return apiclient.New(apiclient.Options{URL: r.leaseAPI.URL, TokenFile: r.leaseAPI.TokenFile, Patience: -1, HTTPClient: &http.Client{Transport: transport}})
 }

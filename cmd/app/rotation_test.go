@@ -20,7 +20,7 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
-	"example.com/fairlead/internal/pkg/fileutil/reload"
+	"example.com/fairlead/internal/pkg/fileutil"
 	"example.com/fairlead/internal/pkg/localcert"
 	"example.com/fairlead/internal/pkg/testutil/eventually"
 	"example.com/fairlead/internal/proxies/gateway"
@@ -78,7 +78,7 @@ func TestAPICAIsReloaded(t *testing.T) {
 	mount(t, dir, "ca.crt", oldCA)
 	t.Setenv("SSL_CERT_DIR", t.TempDir()+":"+dir)
 
-	c := http.Client{Transport: reload.APITransport(&http.Transport{})}
+	c := http.Client{Transport: fileutil.APITransport(&http.Transport{})}
 	get := func(address string) error {
 		resp, err := c.Get("https://" + address)
 		if err != nil {

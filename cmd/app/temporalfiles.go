@@ -17,7 +17,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials"
 
-	"example.com/fairlead/internal/pkg/fileutil/reload"
+	"example.com/fairlead/internal/pkg/fileutil"
 )
 
 // reloadTemporalKey authenticates each call with the current content of $TEMPORAL_API_KEY_FILE, unless
@@ -33,7 +33,7 @@ func reloadTemporalKey(options *temporalclient.Options) error {
 		return nil
 	}
 
-	key, err := reload.Credential("Temporal API key", path, func(content []byte) (string, error) {
+	key, err := fileutil.OpenCredential("Temporal API key", path, func(content []byte) (string, error) {
 		key := strings.TrimSpace(strings.TrimPrefix(string(content), "\ufeff"))
 		if key == "" || strings.ContainsFunc(key, unicode.IsControl) {
 			return "", errors.New("it must contain only the key, on one line")
@@ -72,8 +72,8 @@ func reloadTemporalTLS(options *temporalclient.ConnectionOptions, files *envconf
 		return nil
 	}
 
-	roots, err := reload.Credential("Temporal CA", files.ServerCACertPath, func(bundle []byte) (*x509.CertPool, error) {
-		return reload.RootsWith(nil, bundle)
+	roots, err := fileutil.OpenCredential("Temporal CA", files.ServerCACertPath, func(bundle []byte) (*x509.CertPool, error) {
+		return fileutil.RootsWith(nil, bundle)
 	})
 	options.DialOptions = append(options.DialOptions, grpc.WithTransportCredentials(currentRoots{credentials.NewTLS(config), config, roots}))
 

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"example.com/fairlead/cmd/cli"
-	"example.com/fairlead/internal/pkg/fileutil/reload"
+	"example.com/fairlead/internal/pkg/fileutil"
 )
 
 const (
@@ -27,7 +27,7 @@ const (
 var (
 	// notConfiguration matches the paths in a state directory that are data, logs, or valid only on this machine.
 	notConfiguration = regexp.MustCompile(`^((etcd|temporal)(\.[a-z]+)?|addons|backups|bin|log|pki|run|lost\+found|\.cache|\.config/fairlead|\.kube/cache)(/|$)` +
-		`|^(lock|kubeconfig|(servers?|versions|generated)\.json)$|^leases\.db|^` + reload.StoreDir + `/%2F|\.(backup|log)($|[.-])`)
+		`|^(lock|kubeconfig|(servers?|versions|generated)\.json)$|^leases\.db|^` + fileutil.StoreDir + `/%2F|\.(backup|log)($|[.-])`)
 	// fileSetting matches a setting such as tokenFile with an absolute path.
 	fileSetting = regexp.MustCompile(`(?:File|kubeconfig)"?:\s*["']?(/[^\s"',}]+)`)
 	yamlComment = regexp.MustCompile(`(?m)#.*$`)
@@ -167,7 +167,7 @@ func (s *serverState) describe() string {
 func names(files []stateFile) string {
 	var all []string
 	for _, f := range files {
-		if path.Dir(f.Name) != reload.StoreDir {
+		if path.Dir(f.Name) != fileutil.StoreDir {
 			all = append(all, f.Name)
 		}
 	}

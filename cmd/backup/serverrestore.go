@@ -21,7 +21,7 @@ import (
 
 	apiclient "example.com/fairlead/api/client"
 	"example.com/fairlead/cmd/cli"
-	"example.com/fairlead/internal/pkg/fileutil/reload"
+	"example.com/fairlead/internal/pkg/fileutil"
 )
 
 const (
@@ -125,7 +125,7 @@ func newFilePlan(saved *serverState, server cli.LocalServer) (*filePlan, error) 
 		}
 		different = append(different, f)
 		info, err := root.Lstat(f.Name)
-		if err == nil && info.ModTime().After(f.Modified) && !info.ModTime().Equal(generated[f.Name]) && path.Dir(f.Name) != reload.StoreDir {
+		if err == nil && info.ModTime().After(f.Modified) && !info.ModTime().Equal(generated[f.Name]) && path.Dir(f.Name) != fileutil.StoreDir {
 			newer[fileGroup(f.Name)] = true
 		}
 	}
@@ -150,7 +150,7 @@ func readGenerated(stateDir fs.FS) (generated map[string]time.Time) {
 
 // fileGroup returns the same name for files that work only together.
 func fileGroup(name string) string {
-	name = strings.TrimPrefix(name, reload.StoreDir+"/")
+	name = strings.TrimPrefix(name, fileutil.StoreDir+"/")
 	return cmp.Or(map[string]string{"operator.token": "tokens.yaml", "gateway-ca.key": "gateway-ca.crt"}[name], name)
 }
 
@@ -217,7 +217,7 @@ func (o *restoreOptions) restoreFiles(cmd *cobra.Command, p *filePlan) error {
 
 	printLine(cmd, "Restored %s. Restart the server when this command ends, so that the receivers take effect.", names(p.write))
 	// An unusable API does not stop the restore of the objects. The steps that need it report it.
-	_ = wait.PollUntilContextTimeout(cmd.Context(), reload.Interval/4, 5*reload.Interval, true, func(context.Context) (bool, error) {
+	_ = wait.PollUntilContextTimeout(cmd.Context(), fileutil.ReloadInterval/4, 5*fileutil.ReloadInterval, true, func(context.Context) (bool, error) {
 		return nil == o.withAPI(cmd, func(ctx context.Context, api *apiclient.Client) error {
 			_, err := api.Proxies(ctx)
 			return err

@@ -11,8 +11,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"example.com/fairlead/api/client"
-	"example.com/fairlead/internal/pkg/fileutil/atomicfile"
-	"example.com/fairlead/internal/pkg/fileutil/yamldoc"
+	"example.com/fairlead/internal/pkg/fileutil"
 )
 
 // Stored is a context that `fairlead context add` has stored. It holds no secret, and its paths are absolute.
@@ -63,7 +62,7 @@ func (s *Store) Save() error {
 		return err
 	}
 
-	return atomicfile.Write(s.path, data, 0o600)
+	return fileutil.WriteAtomic(s.path, data, 0o600)
 }
 
 func (s *Store) read() error {
@@ -73,14 +72,14 @@ func (s *Store) read() error {
 	}
 
 	if err := yaml.UnmarshalStrict(data, s); err != nil {
-		return yamldoc.Explain(data, err)
+		return fileutil.ExplainYAMLError(data, err)
 	}
 
 	if s.Contexts == nil { // someone has deleted the last entry by hand
 		s.Contexts = map[string]Stored{}
 	}
 
-	return errors.Join(yamldoc.Single(data), s.check())
+	return errors.Join(fileutil.RequireSingleDocument(data), s.check())
 }
 
 func (s *Store) check() error {

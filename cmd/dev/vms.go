@@ -14,7 +14,7 @@ import (
 	"example.com/fairlead/cmd/server"
 	"example.com/fairlead/deploy/local/fakes/gce"
 	"example.com/fairlead/deploy/local/fakes/kvmhost"
-	"example.com/fairlead/internal/pkg/fileutil/atomicfile"
+	"example.com/fairlead/internal/pkg/fileutil"
 )
 
 // generatedMark is the suffix of the lines in the providers file that are rewritten at each start.
@@ -105,5 +105,5 @@ func setGeneratedProviders(file string, entries []string, hasNode bool) error {
 		return nil
 	}
 
-	return atomicfile.Write(file, []byte(text), 0o600)
+	return fileutil.WriteAtomic(file, []byte(text), 0o600)
 }

@@ -20,8 +20,7 @@ import (
 
 	"example.com/fairlead/api/client"
 	"example.com/fairlead/cmd/cli"
-	"example.com/fairlead/internal/pkg/fileutil/atomicfile"
-	"example.com/fairlead/internal/pkg/fileutil/reload"
+	"example.com/fairlead/internal/pkg/fileutil"
 	"example.com/fairlead/internal/status/attention/health"
 )
 
@@ -44,7 +43,7 @@ var (
 //     --check fails until that file is renamed or deleted.
 //   - With an invalid --gateway-clients, every client needs a login.
 func (o *serverOptions) prepareConfiguration() error {
-	lastValid := filepath.Join(o.StateDir, reload.StoreDir)
+	lastValid := filepath.Join(o.StateDir, fileutil.StoreDir)
 	// A file that a later start creates, such as a new operator token, replaces a revoked one.
 	if !exists(filepath.Join(lastValid, "tokens.yaml")) && !exists(filepath.Join(o.StateDir, "tokens.yaml")) {
 		o.generated = slices.DeleteFunc([]string{"operator.token", "tokens.yaml", "targets.yaml", "providers.yaml", "gateway-ca.crt", "gateway-ca.key"},
@@ -74,7 +73,7 @@ func (o *serverOptions) recordGenerated() error {
 	if err != nil {
 		return err
 	}
-	return atomicfile.Write(filepath.Join(o.StateDir, cli.GeneratedFile), data, 0o600)
+	return fileutil.WriteAtomic(filepath.Join(o.StateDir, cli.GeneratedFile), data, 0o600)
 }
 
 // settings returns the fields Settings and Files of cli.LocalServer.
@@ -132,7 +131,7 @@ func setAsideLostTokens(tokensFile, lastValid string) error {
 	if err != nil {
 		return fmt.Errorf("read the last valid tokens: %w", err)
 	}
-	return atomicfile.Write(tokensFile+lostSuffix, saved, 0o600)
+	return fileutil.WriteAtomic(tokensFile+lostSuffix, saved, 0o600)
 }
 
 // salvageTokens prepares the last valid version of a tokens file for a start with an invalid one. The invalid edit
@@ -160,7 +159,7 @@ func salvageTokens(tokensFile, lastValid, operatorFile string) error {
 	if data, err = yaml.Marshal(saved); err != nil {
 		return err
 	}
-	return atomicfile.Write(lastValid, data, 0o600)
+	return fileutil.WriteAtomic(lastValid, data, 0o600)
 }
 
 func exists(path string) bool {

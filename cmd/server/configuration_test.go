@@ -15,7 +15,7 @@ import (
 
 	apiserver "example.com/fairlead/api/server"
 	"example.com/fairlead/deploy/local"
-	"example.com/fairlead/internal/pkg/fileutil/reload"
+	"example.com/fairlead/internal/pkg/fileutil"
 )
 
 // configured is a state directory whose tokens and targets files are opened as at a start.
@@ -27,10 +27,10 @@ type configured struct {
 func newConfigured(t *testing.T) *configured {
 	c := &configured{t: t}
 	c.StateDir = t.TempDir()
-	store, stop := reload.UseStore(c.StateDir)
+	store, stop := fileutil.UseStore(c.StateDir)
 	t.Cleanup(stop)
 	c.lastValid = store
-	c.check(os.Mkdir(c.path(reload.StoreDir), 0o700))
+	c.check(os.Mkdir(c.path(fileutil.StoreDir), 0o700))
 	c.check(c.start())
 	return c
 }

@@ -14,7 +14,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/version"
 
 	"example.com/fairlead/deploy/local/controlplane"
-	"example.com/fairlead/internal/pkg/fileutil/atomicfile"
+	"example.com/fairlead/internal/pkg/fileutil"
 )
 
 // retainedProgram is the name, in etcd's data directory, of a copy of the etcd that writes the data. An upgrade
@@ -136,5 +136,5 @@ func retain(program, number, dir string) error {
 		return err
 	}
 
-	return atomicfile.Write(file+versionSuffix, []byte(number), 0o600)
+	return fileutil.WriteAtomic(file+versionSuffix, []byte(number), 0o600)
 }

@@ -1,6 +1,6 @@
 package server
 
-import "example.com/fairlead/internal/pkg/fileutil/atomicfile"
+import "example.com/fairlead/internal/pkg/fileutil"
 
 // serverProviders is the initial providers file of `fairlead server`. It has no provider, because a process proxy
 // without addresses of its own would let crawlers reach the services on this machine's loopback interface.
@@ -31,5 +31,5 @@ func (o StackOptions) createIfMissing(file, text string) error {
 	if exists(file) || o.lastValid != nil && exists(o.lastValid.Copy(file)) {
 		return nil
 	}
-	return atomicfile.Write(file, []byte(text), 0o600)
+	return fileutil.WriteAtomic(file, []byte(text), 0o600)
 }

@@ -28,7 +28,7 @@ import (
 	"example.com/fairlead/cmd/cli"
 	"example.com/fairlead/deploy/local"
 	"example.com/fairlead/deploy/local/child"
-	"example.com/fairlead/internal/pkg/fileutil/reload"
+	"example.com/fairlead/internal/pkg/fileutil"
 	"example.com/fairlead/internal/pkg/ports"
 	"example.com/fairlead/internal/proxies/hostname"
 )
@@ -116,7 +116,7 @@ func (o *serverOptions) runServer(ctx context.Context, out io.Writer) error {
 		o.StateDir = filepath.Join(home, ".local", "state", "fairlead")
 	}
 	var stopStoring func()
-	o.lastValid, stopStoring = reload.UseStore(Absolute(o.StateDir))
+	o.lastValid, stopStoring = fileutil.UseStore(Absolute(o.StateDir))
 	defer stopStoring()
 	if err := o.complete(); err != nil {
 		return err
@@ -179,7 +179,7 @@ func (o *serverOptions) clientURL(addressFlag, certFlag, keyFlag string) (string
 		return "", fmt.Errorf("--%s: %w", addressFlag, err)
 	}
 	if o.flag(certFlag) != "" {
-		pair, err := reload.OpenFiles("certificate", o.flag(certFlag), o.flag(keyFlag), tls.LoadX509KeyPair, slog.Default(), clock.RealClock{})
+		pair, err := fileutil.OpenReloaded("certificate", o.flag(certFlag), o.flag(keyFlag), tls.LoadX509KeyPair, slog.Default(), clock.RealClock{})
 		if errors.Is(err, fs.ErrNotExist) {
 			err = fmt.Errorf("%w\nIf it was lost with the state directory, run: fairlead restore BACKUP --files-only --state-dir %s", err, o.StateDir)
 		}

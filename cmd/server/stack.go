@@ -18,7 +18,7 @@ import (
 	apiserver "example.com/fairlead/api/server"
 	"example.com/fairlead/cmd/app"
 	"example.com/fairlead/deploy/local"
-	"example.com/fairlead/internal/pkg/fileutil/reload"
+	"example.com/fairlead/internal/pkg/fileutil"
 )
 
 const (
@@ -38,7 +38,7 @@ type StackOptions struct {
 	Components        *app.Combined
 	Console           app.ConsoleSettings
 	// lastValid is nil for `fairlead dev`, which refuses to start with an invalid file.
-	lastValid *reload.Store
+	lastValid *fileutil.Store
 }
 
 // ServeFunc runs Fairlead's components on a stack until ctx is canceled.

@@ -22,7 +22,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/version"
 
 	"example.com/fairlead/deploy/local/temporal"
-	"example.com/fairlead/internal/pkg/fileutil/atomicfile"
+	"example.com/fairlead/internal/pkg/fileutil"
 )
 
 const (
@@ -165,7 +165,7 @@ func record(stateDir string, v Versions) error {
 	if err != nil {
 		return err
 	}
-	return atomicfile.Write(filepath.Join(stateDir, versionsFile), data, 0o600)
+	return fileutil.WriteAtomic(filepath.Join(stateDir, versionsFile), data, 0o600)
 }
 
 func checkNoDowngrade(stateDir string, previous, next Versions) error {

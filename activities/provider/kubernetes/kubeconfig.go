@@ -10,7 +10,7 @@ import (
 	"k8s.io/client-go/rest"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"example.com/fairlead/internal/pkg/fileutil/reload"
+	"example.com/fairlead/internal/pkg/fileutil"
 	"example.com/fairlead/internal/pkg/kube"
 )
 
@@ -20,7 +20,7 @@ func openForeign(path string) (*cluster, error) {
 
 	c := &cluster{foreign: true}
 
-	transport, err := reload.Credential("kubeconfig", path, func([]byte) (http.RoundTripper, error) {
+	transport, err := fileutil.OpenCredential("kubeconfig", path, func([]byte) (http.RoundTripper, error) {
 		config, err := kube.Load(path)
 		first = cmp.Or(first, config)
 

@@ -14,7 +14,7 @@ import (
 
 	"example.com/fairlead/activities/provider"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/internal/pkg/fileutil/reload"
+	"example.com/fairlead/internal/pkg/fileutil"
 	"example.com/fairlead/internal/pkg/kube"
 )
 
@@ -36,7 +36,7 @@ type cluster struct {
 	// discovery is nil if the provider was given only a client.
 	discovery *discovery.DiscoveryClient
 	// transport, if set, reloads the kubeconfig, and resets uid if that has changed.
-	transport reload.CurrentTransport
+	transport fileutil.CurrentTransport
 
 	uid atomic.Pointer[string]
 }

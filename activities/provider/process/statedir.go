@@ -11,7 +11,7 @@ import (
 
 	"example.com/fairlead/activities/provider"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/internal/pkg/fileutil/atomicfile"
+	"example.com/fairlead/internal/pkg/fileutil"
 )
 
 // identityFile holds the identity of a state directory: a random ID that is written when the directory is created.
@@ -100,7 +100,7 @@ func (p *Provider) identityCopyPath() string { return p.stateDir + identityCopyS
 
 // saveIdentityCopy is best effort, because the parent of the state directory may not be writable.
 func (p *Provider) saveIdentityCopy(id string) {
-	_ = atomicfile.Write(p.identityCopyPath(), []byte(id+"\n"), 0o600)
+	_ = fileutil.WriteAtomic(p.identityCopyPath(), []byte(id+"\n"), 0o600)
 }
 
 // createStateDir creates the state directory and its identity.

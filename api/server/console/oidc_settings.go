@@ -15,7 +15,7 @@ import (
 
 	"example.com/fairlead/api/server"
 	"example.com/fairlead/internal/pkg/fetch"
-	"example.com/fairlead/internal/pkg/fileutil/reload"
+	"example.com/fairlead/internal/pkg/fileutil"
 )
 
 const (
@@ -159,8 +159,8 @@ func (s *SignInSettings) openCA(c *SignInConfig) error {
 		return nil
 	}
 
-	roots, err := openFile("--oidc-ca-file", s.caFile, reload.SystemRootsWith)
-	c.HTTP.Transport = reload.Transport(&http.Transport{Proxy: http.ProxyFromEnvironment, IdleConnTimeout: time.Minute}, roots)
+	roots, err := openFile("--oidc-ca-file", s.caFile, fileutil.SystemRootsWith)
+	c.HTTP.Transport = fileutil.ReloadingTransport(&http.Transport{Proxy: http.ProxyFromEnvironment, IdleConnTimeout: time.Minute}, roots)
 
 	return err
 }
@@ -168,7 +168,7 @@ func (s *SignInSettings) openCA(c *SignInConfig) error {
 // openFile opens the file of a flag. It passes each version to parse, without a byte order mark or surrounding
 // whitespace.
 func openFile[T any](flag, path string, parse func([]byte) (T, error)) (func() T, error) {
-	current, err := reload.Credential("sign-in file", path, func(content []byte) (T, error) {
+	current, err := fileutil.OpenCredential("sign-in file", path, func(content []byte) (T, error) {
 		return parse(bytes.TrimSpace(bytes.TrimPrefix(content, []byte("\ufeff"))))
 	})
 	if err != nil {

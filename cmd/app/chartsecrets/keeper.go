@@ -13,7 +13,7 @@ import (
 	corev1client "k8s.io/client-go/kubernetes/typed/core/v1"
 	"k8s.io/client-go/tools/cache"
 
-	"example.com/fairlead/internal/pkg/fileutil/atomicfile"
+	"example.com/fairlead/internal/pkg/fileutil"
 	"example.com/fairlead/internal/pkg/settingstore"
 )
 
@@ -122,7 +122,7 @@ func (k *Keeper) reconcile(ctx context.Context, component string) error {
 	case component == componentTokens:
 		return k.publishTokens(ctx, s, state(recorded.Data).retired(component))
 	case component == componentTemporal && k.TemporalFile != "":
-		return atomicfile.Write(k.TemporalFile, s.Data[keyTemporal], 0o600)
+		return fileutil.WriteAtomic(k.TemporalFile, s.Data[keyTemporal], 0o600)
 	}
 
 	return nil

@@ -7,7 +7,7 @@ import (
 	"k8s.io/client-go/tools/clientcmd"
 	clientcmdapi "k8s.io/client-go/tools/clientcmd/api"
 
-	"example.com/fairlead/internal/pkg/fileutil/atomicfile"
+	"example.com/fairlead/internal/pkg/fileutil"
 )
 
 // contextName names the cluster, the user and the context in every kubeconfig.
@@ -20,7 +20,7 @@ func (c *ControlPlane) WriteKubeconfig(path string, who Identity) error {
 	if err != nil {
 		return fmt.Errorf("write kubeconfig of %s: %w", who, err)
 	}
-	return atomicfile.Write(path, data, 0o600)
+	return fileutil.WriteAtomic(path, data, 0o600)
 }
 
 func (c *ControlPlane) kubeconfig(who Identity) ([]byte, error) {

@@ -10,7 +10,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"example.com/fairlead/internal/pkg/fileutil/atomicfile"
+	"example.com/fairlead/internal/pkg/fileutil"
 	"example.com/fairlead/internal/pkg/localcert"
 )
 
@@ -62,7 +62,7 @@ func issue(dir, name string, issuer *localcert.Pair, template x509.Certificate) 
 	if err != nil {
 		return nil, err
 	}
-	return pair, errors.Join(atomicfile.Write(keyFile(dir, name), pair.KeyPEM, 0o600), atomicfile.Write(certFile(dir, name), pair.CertPEM, 0o600))
+	return pair, errors.Join(fileutil.WriteAtomic(keyFile(dir, name), pair.KeyPEM, 0o600), fileutil.WriteAtomic(certFile(dir, name), pair.CertPEM, 0o600))
 }
 
 func certFile(dir, name string) string { return filepath.Join(dir, name+".crt") }

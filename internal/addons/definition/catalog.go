@@ -15,7 +15,7 @@ import (
 	yaml "go.yaml.in/yaml/v3"
 	"k8s.io/apimachinery/pkg/util/validation"
 
-	"example.com/fairlead/internal/pkg/fileutil/yamldoc"
+	"example.com/fairlead/internal/pkg/fileutil"
 )
 
 //go:embed catalog.yaml
@@ -98,7 +98,7 @@ func parse(data []byte) (entries []CatalogEntry, err error) {
 		if err := decoder.Decode(&doc); errors.Is(err, io.EOF) {
 			return entries, nil
 		} else if err != nil {
-			return nil, yamldoc.Explain(data, err)
+			return nil, fileutil.ExplainYAMLError(data, err)
 		}
 		for _, e := range doc.Entries {
 			if FindInCatalog(entries, e.ID) != nil {

@@ -13,7 +13,7 @@ import (
 	yaml "go.yaml.in/yaml/v3"
 	"k8s.io/utils/ptr"
 
-	"example.com/fairlead/internal/pkg/fileutil/yamldoc"
+	"example.com/fairlead/internal/pkg/fileutil"
 )
 
 // CatalogInstall is a filled-in catalog form. Namespace, ManualSync and the fields of Helm take the entry's defaults
@@ -103,7 +103,7 @@ func (e *CatalogEntry) Definition(name string, in CatalogInstall) (string, error
 func (e *CatalogEntry) values(in CatalogInstall) (*yaml.Node, error) {
 	values, err := parseValues(in.ValuesYAML)
 	if err != nil {
-		return nil, fmt.Errorf("values: %w", yamldoc.Explain([]byte(in.ValuesYAML), err))
+		return nil, fmt.Errorf("values: %w", fileutil.ExplainYAMLError([]byte(in.ValuesYAML), err))
 	}
 	for key := range in.Fields {
 		if !slices.ContainsFunc(e.Fields, func(f CatalogField) bool { return f.Key == key }) {

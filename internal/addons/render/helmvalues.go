@@ -11,7 +11,7 @@ import (
 
 	"k8s.io/apimachinery/pkg/util/yaml"
 
-	"example.com/fairlead/internal/pkg/fileutil/yamldoc"
+	"example.com/fairlead/internal/pkg/fileutil"
 )
 
 // IgnoredDocumentsFormat is the warning for a file whose later documents are ignored. Its argument names the file.
@@ -27,7 +27,7 @@ func IsHelm4(version string) bool {
 // ValuesDocuments returns the texts to parse and merge, in order. Helm 3 reads only the first document of a file, and
 // `ignored` reports whether there are others. Invalid YAML is returned for the caller's parser to reject.
 func ValuesDocuments(text []byte, helm4 bool) (documents [][]byte, ignored bool) {
-	several := yamldoc.Single(text) != nil
+	several := fileutil.RequireSingleDocument(text) != nil
 	if !several || !helm4 {
 		return [][]byte{text}, several
 	}

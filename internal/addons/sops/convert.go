@@ -7,7 +7,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"example.com/fairlead/internal/pkg/fileutil/yamldoc"
+	"example.com/fairlead/internal/pkg/fileutil"
 )
 
 // formats maps the extensions of file names and Secret keys to formats, as Flux does.
@@ -21,7 +21,7 @@ func ForKey(key string, ciphertext, plain []byte) (_ []byte, ok bool) {
 		return plain, true
 	}
 	var document yaml.Node
-	if from != "YAML" || to != "JSON" || yamldoc.Single(plain) != nil || yaml.Unmarshal(plain, &document) != nil || len(document.Content) == 0 {
+	if from != "YAML" || to != "JSON" || fileutil.RequireSingleDocument(plain) != nil || yaml.Unmarshal(plain, &document) != nil || len(document.Content) == 0 {
 		return plain, false
 	}
 	var out bytes.Buffer

@@ -10,7 +10,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"example.com/fairlead/internal/pkg/fileutil/reload"
+	"example.com/fairlead/internal/pkg/fileutil"
 	"example.com/fairlead/internal/pkg/settingstore/entryfile"
 )
 
@@ -24,7 +24,7 @@ type Entry struct {
 // Overlay is a configuration file with the entries that a Store adds to it. The file's entries take precedence. If
 // either source becomes invalid, its last valid version stays in effect, and changes to the other still apply.
 type Overlay[T comparable] struct {
-	reload.File[T]
+	fileutil.Reloaded[T]
 	// Store may be nil. Set it before the first use.
 	Store *Store
 	// List is the file's only field, and Key the field that names an entry.
@@ -57,7 +57,7 @@ func (o *Overlay[T]) Current() T { return o.View().Value }
 // View returns the current state.
 func (o *Overlay[T]) View() View[T] {
 	if o.Store == nil {
-		base := o.File.Current()
+		base := o.Reloaded.Current()
 
 		return View[T]{Value: base, Base: base}
 	}
@@ -65,7 +65,7 @@ func (o *Overlay[T]) View() View[T] {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 
-	base := o.File.Current()
+	base := o.Reloaded.Current()
 	if version := o.Store.Latest(); base != o.view.Base || version != o.view.version {
 		o.view = o.merge(base, version)
 	}

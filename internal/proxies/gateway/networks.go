@@ -13,7 +13,7 @@ import (
 
 	"sigs.k8s.io/yaml"
 
-	"example.com/fairlead/internal/pkg/fileutil/yamldoc"
+	"example.com/fairlead/internal/pkg/fileutil"
 )
 
 // Networks maps source addresses to logins, for clients that cannot send a proxy password.
@@ -47,9 +47,9 @@ func LoadNetworks(path string) (Networks, error) {
 		Clients []networkEntry `json:"clients"`
 	}
 	if err := yaml.UnmarshalStrict(data, &file); err != nil {
-		return nil, fmt.Errorf("%s must be YAML of the form clients: [{cidr, token or tokenFile, options}]: %w", path, yamldoc.Explain(data, err))
+		return nil, fmt.Errorf("%s must be YAML of the form clients: [{cidr, token or tokenFile, options}]: %w", path, fileutil.ExplainYAMLError(data, err))
 	}
-	if err := yamldoc.Single(data); err != nil {
+	if err := fileutil.RequireSingleDocument(data); err != nil {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}
 	var networks Networks

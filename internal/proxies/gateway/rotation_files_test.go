@@ -15,7 +15,7 @@ import (
 
 	clocktesting "k8s.io/utils/clock/testing"
 
-	"example.com/fairlead/internal/pkg/fileutil/reload"
+	"example.com/fairlead/internal/pkg/fileutil"
 	"example.com/fairlead/internal/pkg/localcert"
 	"example.com/fairlead/internal/proxies/gateway/authority"
 )
@@ -42,11 +42,11 @@ func TestClientsOfEveryCAWorkAfterARotation(t *testing.T) {
 
 	replace := func(path string, content []byte, trusted []*localcert.Pair) {
 		check(os.WriteFile(path, content, 0o600))
-		clock.Step(reload.Interval)
+		clock.Step(fileutil.ReloadInterval)
 		equal(t, "the served CA", reloading.Chain(), trusted[len(trusted)-1].Certificate.Certificate)
 
 		for _, ca := range trusted {
-			s.trust = &tls.Config{RootCAs: must(reload.RootsWith(nil, ca.CertPEM))}
+			s.trust = &tls.Config{RootCAs: must(fileutil.RootsWith(nil, ca.CertPEM))}
 			equal(t, "Go", fetch(s.client("http", "intercept,name=a"), "GET", secureShop, 1), []string{"200 ns/a"})
 
 			out, err := exec.CommandContext(t.Context(), "curl", "-fsS", "--noproxy", "", "-x", "http://intercept:crawler-token@"+s.address,

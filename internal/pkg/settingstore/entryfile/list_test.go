@@ -7,11 +7,11 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"go.yaml.in/yaml/v3"
 
-	"example.com/fairlead/internal/pkg/fileutil/yamldoc"
+	"example.com/fairlead/internal/pkg/fileutil"
 	"example.com/fairlead/internal/pkg/settingstore/entryfile"
 )
 
-var items = entryfile.File{List: "items", Key: "name", Validate: yamldoc.Single}
+var items = entryfile.File{List: "items", Key: "name", Validate: fileutil.RequireSingleDocument}
 
 type edit = func(*entryfile.List) error
 

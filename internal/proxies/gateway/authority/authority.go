@@ -16,7 +16,7 @@ import (
 	"sync"
 	"time"
 
-	"example.com/fairlead/internal/pkg/fileutil/atomicfile"
+	"example.com/fairlead/internal/pkg/fileutil"
 	"example.com/fairlead/internal/pkg/localcert"
 	"example.com/fairlead/internal/pkg/recent"
 )
@@ -86,10 +86,10 @@ func Ensure(certFile, keyFile string) error {
 		return err
 	}
 	// Write the key first, because the next call treats the CA as complete if certFile exists.
-	if err := atomicfile.Write(keyFile, ca.KeyPEM, 0o600); err != nil {
+	if err := fileutil.WriteAtomic(keyFile, ca.KeyPEM, 0o600); err != nil {
 		return err
 	}
-	return atomicfile.Write(certFile, ca.CertPEM, 0o644)
+	return fileutil.WriteAtomic(certFile, ca.CertPEM, 0o644)
 }
 
 // Certificate returns a certificate for a host name or IP address.

@@ -9,14 +9,14 @@ import (
 
 	"k8s.io/utils/clock"
 
-	"example.com/fairlead/internal/pkg/fileutil/reload"
+	"example.com/fairlead/internal/pkg/fileutil"
 )
 
 // Open is like Load, but reloads the files when they change.
 func Open(certFile, keyFile string, log *slog.Logger, c clock.PassiveClock) (*Authority, error) {
 	var previous *Authority
 
-	files, err := reload.OpenFiles("gateway CA", certFile, keyFile, func(certFile, keyFile string) (*Authority, error) {
+	files, err := fileutil.OpenReloaded("gateway CA", certFile, keyFile, func(certFile, keyFile string) (*Authority, error) {
 		next, err := Load(certFile, keyFile)
 		if err != nil {
 			return nil, err

@@ -17,7 +17,7 @@ import (
 
 	"example.com/fairlead/api/client"
 	"example.com/fairlead/internal/pkg/expiry"
-	"example.com/fairlead/internal/pkg/fileutil/reload"
+	"example.com/fairlead/internal/pkg/fileutil"
 	"example.com/fairlead/internal/proxies/reservation"
 	"example.com/fairlead/internal/proxies/traffic"
 )
@@ -117,7 +117,7 @@ func newAPI(o Options) (*api, error) {
 	}
 	transport := o.Transport
 	if transport == nil {
-		transport = reload.APITransport(&http.Transport{DialContext: new(net.Dialer).DialContext, MaxIdleConnsPerHost: 256, IdleConnTimeout: 30 * time.Second})
+		transport = fileutil.APITransport(&http.Transport{DialContext: new(net.Dialer).DialContext, MaxIdleConnsPerHost: 256, IdleConnTimeout: 30 * time.Second})
 	}
 
 	logOldAPI := sync.OnceFunc(func() { o.Log.Error(errOldAPI.Message) })

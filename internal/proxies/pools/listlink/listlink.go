@@ -15,7 +15,7 @@ import (
 	"path/filepath"
 	"sync"
 
-	"example.com/fairlead/internal/pkg/fileutil/atomicfile"
+	"example.com/fairlead/internal/pkg/fileutil"
 )
 
 // Annotation holds the approval on the Secret of a link.
@@ -32,7 +32,7 @@ func Approve(keyFile, namespace, pool, link string) (string, error) {
 	key, err := os.ReadFile(filepath.Clean(keyFile))
 	if errors.Is(err, os.ErrNotExist) || err == nil && len(key) == 0 {
 		key = []byte(rand.Text())
-		err = atomicfile.Write(keyFile, key, 0o600)
+		err = fileutil.WriteAtomic(keyFile, key, 0o600)
 	}
 
 	if err != nil {

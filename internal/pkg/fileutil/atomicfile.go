@@ -1,5 +1,5 @@
 // Package atomicfile writes files so that a crash, a power failure or a full disk never leaves a partial one.
-package atomicfile
+package fileutil
 
 import (
 	"crypto/rand"
@@ -10,8 +10,8 @@ import (
 	"path/filepath"
 )
 
-// Write creates or replaces the file at path, with mode less the umask. If it fails, the previous content is retained.
-func Write(path string, data []byte, mode fs.FileMode) error {
+// WriteAtomic creates or replaces the file at path, with mode less the umask. If it fails, the previous content is retained.
+func WriteAtomic(path string, data []byte, mode fs.FileMode) error {
 	temporary := filepath.Join(filepath.Dir(path), "."+filepath.Base(path)+"-"+rand.Text()[:10])
 	f, err := os.OpenFile(temporary, os.O_WRONLY|os.O_CREATE|os.O_EXCL, mode) // #nosec G304 -- the caller chooses the directory
 	if err != nil {

@@ -1,6 +1,6 @@
 // Package yamldoc finds the mistakes in a configuration file that YAML parsers ignore or report badly. They read only
 // the first document, so the settings in another would be ignored without notice.
-package yamldoc
+package fileutil
 
 import (
 	"bytes"
@@ -11,9 +11,9 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// Single returns an error if data is invalid YAML or has content after its first document. A leading "---" and
+// RequireSingleDocument returns an error if data is invalid YAML or has content after its first document. A leading "---" and
 // trailing empty documents are allowed.
-func Single(data []byte) error {
+func RequireSingleDocument(data []byte) error {
 	decoder := yaml.NewDecoder(bytes.NewReader(data))
 	for first := true; ; first = false {
 		var document yaml.Node

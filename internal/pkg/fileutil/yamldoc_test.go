@@ -1,4 +1,4 @@
-package yamldoc
+package fileutil
 
 import (
 	"fmt"
@@ -23,7 +23,7 @@ func TestSingle(t *testing.T) {
 		"a: 1\n...\nb: 2\n":             "yaml: line",
 		"{\"a\": 1}\n{\"b\": 2}\n":      "yaml: line",
 	} {
-		if got := fmt.Sprint(Single([]byte(text))); !strings.HasPrefix(got, want) {
+		if got := fmt.Sprint(RequireSingleDocument([]byte(text))); !strings.HasPrefix(got, want) {
 			t.Errorf("Single(%q) = %s, want %s", text, got, want)
 		}
 	}

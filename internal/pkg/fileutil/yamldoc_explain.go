@@ -1,4 +1,4 @@
-package yamldoc
+package fileutil
 
 import (
 	"bytes"
@@ -10,9 +10,9 @@ import (
 // come with text pasted from web pages and chat. A comment may have either.
 var invisible = regexp.MustCompile(`(?m)^(?:[ -]*\t|[^#\n]*[\x{a0}\x{2000}-\x{200b}\x{202f}\x{3000}])`)
 
-// Explain adds to the error of a file the first line that has an invisible character, because the parser names
+// ExplainYAMLError adds to the error of a file the first line that has an invisible character, because the parser names
 // neither the character nor reliably its line. It returns nil if err is nil.
-func Explain(data []byte, err error) error {
+func ExplainYAMLError(data []byte, err error) error {
 	at := invisible.FindIndex(data)
 	if err == nil || at == nil {
 		return err

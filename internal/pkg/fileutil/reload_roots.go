@@ -1,4 +1,4 @@
-package reload
+package fileutil
 
 import (
 	"cmp"
@@ -37,7 +37,7 @@ func APITransport(base *http.Transport) http.RoundTripper {
 	for _, dir := range slices.Backward(filepath.SplitList(os.Getenv("SSL_CERT_DIR"))) {
 		trusted, _ := x509.SystemCertPool()
 
-		roots, err := Credential("API CA", filepath.Join(dir, "ca.crt"), func(bundle []byte) (*x509.CertPool, error) {
+		roots, err := OpenCredential("API CA", filepath.Join(dir, "ca.crt"), func(bundle []byte) (*x509.CertPool, error) {
 			next, err := RootsWith(trusted, bundle)
 			trusted = cmp.Or(next, trusted)
 
@@ -46,16 +46,16 @@ func APITransport(base *http.Transport) http.RoundTripper {
 
 		// For Go, an empty entry does not mean the working directory.
 		if err == nil && dir != "" {
-			return Transport(base, roots)
+			return ReloadingTransport(base, roots)
 		}
 	}
 
 	return base
 }
 
-// Transport sends requests through a copy of base that trusts the current roots. When they change, it abandons the
+// ReloadingTransport sends requests through a copy of base that trusts the current roots. When they change, it abandons the
 // copy, so base needs an IdleConnTimeout.
-func Transport(base *http.Transport, roots func() *x509.CertPool) http.RoundTripper {
+func ReloadingTransport(base *http.Transport, roots func() *x509.CertPool) http.RoundTripper {
 	var (
 		mu      sync.Mutex
 		current *http.Transport

@@ -1,4 +1,4 @@
-package reload
+package fileutil
 
 import (
 	"errors"
@@ -11,8 +11,6 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
-
-	"example.com/fairlead/internal/pkg/fileutil/atomicfile"
 )
 
 // StoreDir is the subdirectory of a state directory that holds the last valid versions.
@@ -23,7 +21,7 @@ const StoreDir = "last-valid"
 // without the store would keep the server from starting after a bad edit.
 var defaultStore atomic.Pointer[Store]
 
-// Store retains the last valid version of each File across restarts. It saves nothing until StoreDir exists.
+// Store retains the last valid version of each Reloaded across restarts. It saves nothing until StoreDir exists.
 type Store struct {
 	stateDir string
 
@@ -33,7 +31,7 @@ type Store struct {
 
 type tracked struct{ kind, path string }
 
-// UseStore makes every File that is opened before the call of stop use a Store in stateDir, which is an absolute path.
+// UseStore makes every Reloaded that is opened before the call of stop use a Store in stateDir, which is an absolute path.
 func UseStore(stateDir string) (s *Store, stop func()) {
 	s = &Store{stateDir: stateDir, checks: map[tracked]func() error{}}
 	defaultStore.Store(s)
@@ -76,7 +74,7 @@ func (s *Store) save(path, content string) error {
 	if saved, err := os.ReadFile(s.Copy(path)); err == nil && string(saved) == content {
 		return nil
 	}
-	if err := atomicfile.Write(s.Copy(path), []byte(content), 0o600); !errors.Is(err, fs.ErrNotExist) {
+	if err := WriteAtomic(s.Copy(path), []byte(content), 0o600); !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
 	return nil

@@ -1,5 +1,5 @@
 // Package reload holds the parsed content of configuration files, and reloads it when they change.
-package reload
+package fileutil
 
 import (
 	"errors"
@@ -14,18 +14,18 @@ import (
 	"k8s.io/utils/clock"
 )
 
-// Interval is the minimum time between two reads of a file by Current.
-const Interval = time.Second
+// ReloadInterval is the minimum time between two reads of a file by Current.
+const ReloadInterval = time.Second
 
-// File holds the parsed content of a file. If the file becomes invalid or is deleted, the last valid content stays in
+// Reloaded holds the parsed content of a file. If the file becomes invalid or is deleted, the last valid content stays in
 // effect and the error is logged once. A change is detected by the content, because Kubernetes updates a mounted
 // volume by swapping symbolic links, and a replacement can have the same size and time.
 //
 // Set the exported fields and call Open. The other methods are then safe for concurrent use.
-type File[T any] struct {
+type Reloaded[T any] struct {
 	// Kind names the file in messages, such as "tokens file".
 	Kind, Path string
-	// Parse is called once for each version of the file. It must not call the File's methods.
+	// Parse is called once for each version of the file. It must not call the Reloaded's methods.
 	Parse func([]byte) (T, error)
 	Log   *slog.Logger
 	Clock clock.PassiveClock
@@ -52,22 +52,22 @@ type File[T any] struct {
 // version is the result of reading the files.
 type version struct{ content, related, failure string }
 
-// OpenFiles opens a file that load reads by its path, together with a related file unless that is "".
-func OpenFiles[T any](kind, path, related string, load func(path, related string) (T, error), log *slog.Logger, c clock.PassiveClock) (*File[T], error) {
-	f := &File[T]{Kind: kind, Path: path, related: related, loadFiles: load, Log: log, Clock: c}
+// OpenReloaded opens a file that load reads by its path, together with a related file unless that is "".
+func OpenReloaded[T any](kind, path, related string, load func(path, related string) (T, error), log *slog.Logger, c clock.PassiveClock) (*Reloaded[T], error) {
+	f := &Reloaded[T]{Kind: kind, Path: path, related: related, loadFiles: load, Log: log, Clock: c}
 	return f, f.Open()
 }
 
 // Combine makes the file's content the result of combine, which also gets the content of a related file. Call it
 // before Open.
-func (f *File[T]) Combine(related string, combine func(content, related []byte) ([]byte, error)) {
+func (f *Reloaded[T]) Combine(related string, combine func(content, related []byte) ([]byte, error)) {
 	f.related = related
 	f.combine = combine
 }
 
 // Open loads the file for the first time. A missing file is an error, so that a mistyped path is noticed. If the
 // process has a Store with a valid version of the file, Open uses that instead of failing, and Err reports the error.
-func (f *File[T]) Open() error {
+func (f *Reloaded[T]) Open() error {
 	f.store = defaultStore.Load()
 	f.load(f.read())
 	if f.err != nil && !f.loadLastValid() {
@@ -80,18 +80,18 @@ func (f *File[T]) Open() error {
 	return nil
 }
 
-// Current returns the last valid content. It first checks the file, unless that was done within Interval.
-func (f *File[T]) Current() T {
+// Current returns the last valid content. It first checks the file, unless that was done within ReloadInterval.
+func (f *Reloaded[T]) Current() T {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if f.Clock.Since(f.checked) >= Interval {
+	if f.Clock.Since(f.checked) >= ReloadInterval {
 		f.check()
 	}
 	return f.value
 }
 
 // Content returns the text that was last loaded from Path without an error.
-func (f *File[T]) Content() []byte {
+func (f *Reloaded[T]) Content() []byte {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 
@@ -99,20 +99,20 @@ func (f *File[T]) Content() []byte {
 }
 
 // Check reloads the file now if it has changed.
-func (f *File[T]) Check() {
+func (f *Reloaded[T]) Check() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.check()
 }
 
 // Err returns why the version at the last check is not in effect, or nil if it is.
-func (f *File[T]) Err() error {
+func (f *Reloaded[T]) Err() error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return f.err
 }
 
-func (f *File[T]) check() {
+func (f *Reloaded[T]) check() {
 	found, err := f.read()
 	unsettled := f.Settle && err == nil && found != f.pending
 	f.pending = found
@@ -127,7 +127,7 @@ func (f *File[T]) check() {
 	f.Log.Info(f.Kind+" reloaded", "file", f.Path)
 }
 
-func (f *File[T]) read() (version, error) {
+func (f *Reloaded[T]) read() (version, error) {
 	f.checked = f.Clock.Now()
 	var related []byte
 	content, err := os.ReadFile(filepath.Clean(f.Path))
@@ -143,7 +143,7 @@ func (f *File[T]) read() (version, error) {
 	return version{content: string(content), related: string(related)}, nil
 }
 
-func (f *File[T]) load(found version, readErr error) {
+func (f *Reloaded[T]) load(found version, readErr error) {
 	f.loaded, f.err = found, readErr
 	if readErr != nil {
 		return
@@ -170,7 +170,7 @@ func (f *File[T]) load(found version, readErr error) {
 	}
 }
 
-func (f *File[T]) combined(found version) ([]byte, error) {
+func (f *Reloaded[T]) combined(found version) ([]byte, error) {
 	if f.combine == nil {
 		return []byte(found.content), nil
 	}
@@ -178,7 +178,7 @@ func (f *File[T]) combined(found version) ([]byte, error) {
 	return f.combine([]byte(found.content), []byte(found.related))
 }
 
-func (f *File[T]) parse(path, related string, content []byte) (T, error) {
+func (f *Reloaded[T]) parse(path, related string, content []byte) (T, error) {
 	if f.loadFiles != nil {
 		return f.loadFiles(path, related)
 	}
@@ -186,7 +186,7 @@ func (f *File[T]) parse(path, related string, content []byte) (T, error) {
 }
 
 // loadLastValid puts the store's version into effect, and reports whether there is one.
-func (f *File[T]) loadLastValid() bool {
+func (f *Reloaded[T]) loadLastValid() bool {
 	if f.store == nil {
 		return false
 	}

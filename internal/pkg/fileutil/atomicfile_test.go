@@ -1,6 +1,6 @@
 //go:build unix
 
-package atomicfile
+package fileutil
 
 import (
 	"io/fs"
@@ -14,7 +14,7 @@ func TestWriteAppliesTheUmask(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "ca.crt")
 	for umask, want := range map[int]fs.FileMode{0o022: 0o644, 0o077: 0o600} {
 		previous := syscall.Umask(umask)
-		err := Write(path, []byte("text"), 0o644)
+		err := WriteAtomic(path, []byte("text"), 0o644)
 		syscall.Umask(previous)
 		if err != nil {
 			t.Fatal(err)

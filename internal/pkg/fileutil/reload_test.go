@@ -1,4 +1,4 @@
-package reload
+package fileutil
 
 import (
 	"bytes"
@@ -25,7 +25,7 @@ func write(t *testing.T, path, content string) {
 func TestLastValidContentStaysInEffect(t *testing.T) {
 	var log bytes.Buffer
 	clock := clocktesting.NewFakeClock(time.Unix(0, 0))
-	f := &File[int]{
+	f := &Reloaded[int]{
 		Kind: "number", Path: filepath.Join(t.TempDir(), "n"), Log: slog.New(slog.NewTextHandler(&log, nil)), Clock: clock,
 		Parse: func(data []byte) (int, error) { return strconv.Atoi(string(data)) },
 	}
@@ -43,15 +43,15 @@ func TestLastValidContentStaysInEffect(t *testing.T) {
 		want, errors  int
 		invalid       bool
 	}{
-		{name: "too early", content: "2", after: Interval - 1, want: 1},
+		{name: "too early", content: "2", after: ReloadInterval - 1, want: 1},
 		{name: "changed", content: "2", after: 1, want: 2},
-		{name: "invalid", content: "x", after: Interval, want: 2, errors: 1, invalid: true},
-		{name: "still invalid", content: "x", after: Interval, want: 2, errors: 1, invalid: true},
-		{name: "deleted", after: Interval, want: 2, errors: 2, invalid: true},
-		{name: "restored", content: "2", after: Interval, want: 2, errors: 2},
-		{name: "half written", content: "3", after: Interval, settle: true, want: 2, errors: 2},
-		{name: "written", content: "34", after: Interval, settle: true, want: 2, errors: 2},
-		{name: "settled", content: "34", after: Interval, settle: true, want: 34, errors: 2},
+		{name: "invalid", content: "x", after: ReloadInterval, want: 2, errors: 1, invalid: true},
+		{name: "still invalid", content: "x", after: ReloadInterval, want: 2, errors: 1, invalid: true},
+		{name: "deleted", after: ReloadInterval, want: 2, errors: 2, invalid: true},
+		{name: "restored", content: "2", after: ReloadInterval, want: 2, errors: 2},
+		{name: "half written", content: "3", after: ReloadInterval, settle: true, want: 2, errors: 2},
+		{name: "written", content: "34", after: ReloadInterval, settle: true, want: 2, errors: 2},
+		{name: "settled", content: "34", after: ReloadInterval, settle: true, want: 34, errors: 2},
 	} {
 		if step.content != "" {
 			write(t, f.Path, step.content)

@@ -1,4 +1,4 @@
-package reload
+package fileutil
 
 import (
 	"errors"
@@ -18,8 +18,8 @@ func TestRestartUsesTheLastValidVersion(t *testing.T) {
 	}
 	store, stop := UseStore(dir)
 	defer stop()
-	open := func(path string) (*File[int], error) {
-		f := &File[int]{
+	open := func(path string) (*Reloaded[int], error) {
+		f := &Reloaded[int]{
 			Kind: "number", Path: path, Log: slog.New(slog.DiscardHandler), Clock: clock.RealClock{},
 			Parse: func(data []byte) (int, error) { return strconv.Atoi(string(data)) },
 		}
