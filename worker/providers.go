@@ -13,7 +13,7 @@ import (
 
 	"example.com/fairlead/activities/provider"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/internal/pkg/kube/origin"
+	"example.com/fairlead/internal/pkg/kube"
 	"example.com/fairlead/internal/proxies/ref"
 	"example.com/fairlead/internal/proxies/secrets"
 	"example.com/fairlead/temporal/wire"
@@ -126,7 +126,7 @@ func (o WakeOptions) affected(ctx context.Context, p *crawl.Proxy, pass scan) bo
 		// Another worker, with the wrong cluster ID, may have suspended the Proxy. Retry on the first scan, and
 		// whenever this worker's cluster ID matches the one recorded on the Proxy.
 		id := o.Providers.ClusterID()
-		return pass.first || id != "" && origin.Of(p).Cluster == id
+		return pass.first || id != "" && kube.OriginOf(p).Cluster == id
 	case p.Paused(), !p.DeletionTimestamp.IsZero():
 		return false // the workflow would ignore the change
 	}

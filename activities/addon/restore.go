@@ -14,7 +14,6 @@ import (
 	"example.com/fairlead/internal/addons/account"
 	"example.com/fairlead/internal/addons/storage"
 	"example.com/fairlead/internal/pkg/kube"
-	"example.com/fairlead/internal/pkg/kube/origin"
 	"example.com/fairlead/temporal/outcome"
 )
 
@@ -25,7 +24,7 @@ import (
 // would be a fresh install, which runs hooks and generates new passwords.
 func (a *Activities) addFinalizer(ctx context.Context, o *addons.Addon) error {
 	finalized := slices.Contains(o.Finalizers, addons.Finalizer)
-	if finalized && origin.Of(o).UID == o.UID {
+	if finalized && kube.OriginOf(o).UID == o.UID {
 		return nil
 	}
 	restored, err := a.restoredWith(ctx, o)
@@ -45,7 +44,7 @@ func (a *Activities) addFinalizer(ctx context.Context, o *addons.Addon) error {
 	}
 	// The patch has an optimistic lock, so it fails if the Addon's deletion began in the meantime.
 	return a.patch(ctx, o, "add the finalizer to", func() {
-		if origin.Set(o, o.UID, ""); !finalized {
+		if kube.SetOrigin(o, o.UID, ""); !finalized {
 			o.Finalizers = append(o.Finalizers, addons.Finalizer)
 		}
 	})
@@ -63,14 +62,14 @@ func (a *Activities) keyIsUnchanged() bool {
 func (a *Activities) restoredWith(ctx context.Context, o *addons.Addon) (metav1.Object, error) {
 	// An Addon from a backup of an earlier Fairlead version has no origin annotation. It is recognized by
 	// having the finalizer but no status.
-	if o.Annotations[origin.Annotation] == "" && o.Status.Sequence == 0 && slices.Contains(o.Finalizers, addons.Finalizer) {
-		if err := a.patch(ctx, o, "record the origin of", func() { origin.Set(o, origin.UnknownUID, "") }); err != nil {
+	if o.Annotations[kube.AnnotationOrigin] == "" && o.Status.Sequence == 0 && slices.Contains(o.Finalizers, addons.Finalizer) {
+		if err := a.patch(ctx, o, "record the origin of", func() { kube.SetOrigin(o, kube.UnknownUID, "") }); err != nil {
 			return nil, err
 		}
 	}
 	name := o.Labels[addons.LabelGitSync]
 	switch {
-	case origin.IsCopy(o):
+	case kube.IsRestored(o):
 		return o, nil
 	case name == "":
 		return nil, nil
@@ -79,10 +78,10 @@ func (a *Activities) restoredWith(ctx context.Context, o *addons.Addon) (metav1.
 	if err := a.Client.Get(ctx, client.ObjectKey{Name: name}, &g); err != nil {
 		return nil, client.IgnoreNotFound(err)
 	}
-	if origin.IsCopy(&g) && !hasInventory(&o.Status) && o.CreationTimestamp.Time.Before(origin.WaitEnd(&g)) {
+	if kube.IsRestored(&g) && !hasInventory(&o.Status) && o.CreationTimestamp.Time.Before(kube.RestoreWaitEnd(&g)) {
 		return &g, nil
 	}
-	if patch := client.MergeFrom(g.DeepCopy()); origin.Set(&g, g.UID, "") {
+	if patch := client.MergeFrom(g.DeepCopy()); kube.SetOrigin(&g, g.UID, "") {
 		// Record the GitSync's UID in its origin annotation, so that a restored copy can be recognized. Errors are
 		// ignored, because the RBAC rules of earlier Fairlead versions forbid this patch. It is tried again for
 		// the GitSync's next Addon.
@@ -113,12 +112,12 @@ func (a *Activities) awaitRestore(ctx context.Context, o *addons.Addon, restored
 	// Use the real clock instead of a.Now, because the wait is measured from creation timestamps that the API
 	// server set.
 	switch now := time.Now(); {
-	case origin.MayWait(o, now) && origin.MayWait(restored, now):
-		message := fmt.Sprintf("restored from a backup, and waiting for %s; %s", missing, origin.WaitRemedy(restored))
+	case kube.MayWaitForRestore(o, now) && kube.MayWaitForRestore(restored, now):
+		message := fmt.Sprintf("restored from a backup, and waiting for %s; %s", missing, kube.RestoreWaitRemedy(restored))
 		if err := a.writePending(ctx, o, o.Status, message); err != nil {
 			return err
 		}
-		return &outcome.NotYet{After: origin.Poll, What: message}
+		return &outcome.NotYet{After: kube.RestorePollInterval, What: message}
 	case found && !hasInventory(&o.Status):
 		return a.writePending(ctx, o, status, "resuming the release history")
 	}

@@ -10,7 +10,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/controller/controllerutil"
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/internal/pkg/kube/origin"
+	"example.com/fairlead/internal/pkg/kube"
 	"example.com/fairlead/internal/proxies/pools/poolmembers"
 )
 
@@ -34,12 +34,12 @@ func ensureMetadata(pool *crawl.ProxyPool) (changed bool) {
 func ensureFinalizer(pool *crawl.ProxyPool) (changed bool) {
 	changed = controllerutil.AddFinalizer(pool, crawl.PoolFinalizer)
 	switch {
-	case origin.Of(pool).UID != "":
+	case kube.OriginOf(pool).UID != "":
 		return changed
 	case !changed && pool.Status.ObservedGeneration == 0:
-		return origin.Set(pool, origin.UnknownUID, "")
+		return kube.SetOrigin(pool, kube.UnknownUID, "")
 	}
-	return origin.Set(pool, pool.UID, "")
+	return kube.SetOrigin(pool, pool.UID, "")
 }
 
 // awaitRestore sets s.restoring while a restored pool waits for its member Proxies to be restored too. Creating
@@ -48,14 +48,14 @@ func ensureFinalizer(pool *crawl.ProxyPool) (changed bool) {
 // When the wait ends, awaitRestore writes the pool's own UID to the origin annotation, so that the pool no longer
 // counts as restored.
 func (a *Activities) awaitRestore(ctx context.Context, s *snapshot) error {
-	if !origin.IsCopy(s.pool) || deleting(s.pool) {
+	if !kube.IsRestored(s.pool) || deleting(s.pool) {
 		return nil
 	}
 	arrived := s.count(func(m *crawl.Proxy) bool { return !deleting(m) && s.owns(m) })
-	if s.restoring = s.pool.Spec.List == nil && arrived < s.pool.Size() && origin.MayWait(s.pool, s.now); s.restoring {
+	if s.restoring = s.pool.Spec.List == nil && arrived < s.pool.Size() && kube.MayWaitForRestore(s.pool, s.now); s.restoring {
 		return nil
 	}
-	return a.patch(ctx, s.pool, func(pool *crawl.ProxyPool) bool { return origin.Set(pool, pool.UID, "") })
+	return a.patch(ctx, s.pool, func(pool *crawl.ProxyPool) bool { return kube.SetOrigin(pool, pool.UID, "") })
 }
 
 // expectsMembers reports whether the pool should wait for its missing members instead of creating new ones. They

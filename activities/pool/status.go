@@ -12,7 +12,7 @@ import (
 
 	"example.com/fairlead/activities/events"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/internal/pkg/kube/origin"
+	"example.com/fairlead/internal/pkg/kube"
 	"example.com/fairlead/internal/pkg/kube/unreadable"
 	"example.com/fairlead/internal/pkg/text"
 	"example.com/fairlead/internal/proxies/pools/proxylist"
@@ -185,7 +185,7 @@ func (s *snapshot) readiness(status crawl.ProxyPoolStatus, p *plan, applyErr err
 	case deleting(s.pool):
 		return reasonDeleting, fmt.Sprintf("members left to delete: %d", len(s.members))
 	case s.restoring:
-		return reasonScaling, message + "; restored from a backup, and waiting for its members; " + origin.WaitRemedy(s.pool)
+		return reasonScaling, message + "; restored from a backup, and waiting for its members; " + kube.RestoreWaitRemedy(s.pool)
 	case s.source.err != nil && status.Replicas == 0:
 		return reasonListUnavailable, s.source.err.Error()
 	}

@@ -12,7 +12,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/internal/pkg/kube/origin"
+	"example.com/fairlead/internal/pkg/kube"
 	"example.com/fairlead/temporal/heartbeat"
 	"example.com/fairlead/temporal/outcome"
 	"example.com/fairlead/temporal/wire"
@@ -216,7 +216,7 @@ func (s *snapshot) nextPoll() (next *outcome.NotYet) {
 		}
 	}
 	if s.restoring {
-		consider(origin.Poll, "waiting for restored members")
+		consider(kube.RestorePollInterval, "waiting for restored members")
 	}
 	if !s.source.expires.IsZero() {
 		consider(max(time.Second, s.source.expires.Sub(s.now)), "waiting to read the list again")

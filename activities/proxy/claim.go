@@ -16,7 +16,6 @@ import (
 	"example.com/fairlead/activities/provider"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/internal/pkg/kube"
-	"example.com/fairlead/internal/pkg/kube/origin"
 	"example.com/fairlead/internal/pkg/kube/unreadable"
 	"example.com/fairlead/internal/proxies/replace"
 	"example.com/fairlead/internal/proxies/secrets"
@@ -72,7 +71,7 @@ func (a *Objects) Claim(ctx context.Context, ref wire.ProxyRef) (wire.Claim, err
 			return wire.Claim{}, err
 		}
 	}
-	claim.Origin = origin.Of(p).Cluster
+	claim.Origin = kube.OriginOf(p).Cluster
 	claim.Generation = p.Generation
 	claim.Inputs = p.Inputs(versions)
 	claim.Paused = p.Paused()

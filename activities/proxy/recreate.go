@@ -17,7 +17,6 @@ import (
 	"example.com/fairlead/activities/events"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/internal/pkg/kube"
-	"example.com/fairlead/internal/pkg/kube/origin"
 	"example.com/fairlead/temporal/outcome"
 	"example.com/fairlead/temporal/wire"
 )
@@ -37,7 +36,7 @@ var recreateBackoff = wait.Backoff{Steps: 10, Duration: 100 * time.Millisecond, 
 //     from before the restore. spareInstance recreates p, unless p has the skip-cleanup annotation.
 //   - p is a copy of another cluster's Proxy. spareInstance only removes the finalizer.
 func (a *Objects) spareInstance(ctx context.Context, p *crawl.Proxy, r restoration) (bool, error) {
-	restored := origin.IsCopy(p) || p.Status.InstanceUID != "" || r.problem != nil
+	restored := kube.IsRestored(p) || p.Status.InstanceUID != "" || r.problem != nil
 	if !restored || p.DeletionTimestamp.IsZero() || p.Released() {
 		return false, nil
 	}

@@ -12,7 +12,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/internal/pkg/kube/origin"
+	"example.com/fairlead/internal/pkg/kube"
 )
 
 // losingReplies applies a patch and then fails, as if the worker had stopped.
@@ -28,7 +28,7 @@ func TestARestoredMemberSurvivesACrashWhileItIsRecreated(t *testing.T) {
 	p := managed(ns, "member")
 	p.Finalizers = []string{crawl.Finalizer}
 	p.OwnerReferences = []metav1.OwnerReference{{APIVersion: crawl.GroupVersion.String(), Kind: "ProxyPool", Name: "pool", UID: "before-the-restore", Controller: new(true)}}
-	origin.Set(p, "original", "here")
+	kube.SetOrigin(p, "original", "here")
 	ref := create(t, a, p)
 	p.Status.InstanceUID = "original"
 	if err := errors.Join(a.Client.Status().Update(t.Context(), p), a.Client.Delete(t.Context(), p)); err != nil {
@@ -59,7 +59,7 @@ func TestARestoredMemberSurvivesACrashWhileItIsRecreated(t *testing.T) {
 	if err := errors.Join(attempt(admin), admin.Get(t.Context(), client.ObjectKeyFromObject(p), &next)); err != nil {
 		t.Fatal(err)
 	}
-	if next.UID == p.UID || len(next.OwnerReferences) > 0 || origin.Of(&next).UID != "original" {
+	if next.UID == p.UID || len(next.OwnerReferences) > 0 || kube.OriginOf(&next).UID != "original" {
 		t.Errorf("the copy is %+v, want a new Proxy without an owner that refers to the original instance", next.ObjectMeta)
 	}
 }

@@ -12,7 +12,7 @@ import (
 
 	"example.com/fairlead/activities/provider"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/internal/pkg/kube/origin"
+	"example.com/fairlead/internal/pkg/kube"
 	"example.com/fairlead/temporal/wire"
 )
 
@@ -36,13 +36,13 @@ type restoration struct {
 //
 // record does nothing if the cluster is unknown or foreign, or if the instance lookup failed.
 func (r restoration) record(dst, p *crawl.Proxy) (changed bool) {
-	return r.cluster != "" && !r.foreign && r.problem == nil && origin.Set(dst, types.UID(p.InstanceUID()), r.cluster)
+	return r.cluster != "" && !r.foreign && r.problem == nil && kube.SetOrigin(dst, types.UID(p.InstanceUID()), r.cluster)
 }
 
 // restore checks whether p was restored from a backup under a new UID. If so, p inherits the original Proxy's
 // instance: restore records that instance in p.Status, in memory only.
 func (a *Objects) restore(ctx context.Context, p *crawl.Proxy, clusterID string) restoration {
-	r := restoration{cluster: origin.Of(p).Cluster}
+	r := restoration{cluster: kube.OriginOf(p).Cluster}
 	if r.foreign = r.cluster != "" && r.cluster != clusterID; r.foreign {
 		return r
 	}
@@ -91,8 +91,8 @@ func (a *Objects) restoreCandidates(ctx context.Context, p *crawl.Proxy) ([]prov
 		return a.lookUp(ctx, p, current.Provider, current.Name, current.Place)
 	case current != nil, p.Status.InstanceUID != "", p.Spec.Mode == crawl.ModeExternal:
 		return nil, nil
-	case origin.IsCopy(p):
-		return a.lookUp(ctx, p, p.Spec.Provider, provider.InstanceName(string(origin.Of(p).UID)))
+	case kube.IsRestored(p):
+		return a.lookUp(ctx, p, p.Spec.Provider, provider.InstanceName(string(kube.OriginOf(p).UID)))
 	case copiedWithoutOrigin(p):
 		// Ignore an error from List, because p may not be a restored Proxy at all. Returning the error would
 		// block the creation of its instance.
@@ -108,7 +108,7 @@ func (a *Objects) restoreCandidates(ctx context.Context, p *crawl.Proxy) ([]prov
 // annotation. Older Fairlead releases did not set that annotation. The sign of such a restore is that p already
 // has Fairlead's finalizer, but no workflow has written its status yet.
 func copiedWithoutOrigin(p *crawl.Proxy) bool {
-	return p.Status.Sequence == 0 && !p.Foreign() && origin.Of(p).UID == "" && slices.Contains(p.Finalizers, crawl.Finalizer)
+	return p.Status.Sequence == 0 && !p.Foreign() && kube.OriginOf(p).UID == "" && slices.Contains(p.Finalizers, crawl.Finalizer)
 }
 
 // lookUp searches the given places (zones or hosts) for the named instance. If none are given, it searches every

@@ -10,7 +10,6 @@ import (
 
 	"example.com/fairlead/activities/provider"
 	"example.com/fairlead/internal/pkg/kube"
-	"example.com/fairlead/internal/pkg/kube/origin"
 )
 
 // maxOrigins limits the origin annotations that one sweep writes.
@@ -24,7 +23,7 @@ func (p *Provider) recordOrigins(ctx context.Context, v view) error {
 	instances, written := v.instances(), 0
 	for _, proxy := range v.managed() {
 		entry := v.current(proxy)
-		if entry == nil || origin.Of(proxy).UID != "" || written == maxOrigins {
+		if entry == nil || kube.OriginOf(proxy).UID != "" || written == maxOrigins {
 			continue
 		}
 		inst := instances[provider.ID{Place: entry.Place, Name: entry.Name}]
@@ -32,7 +31,7 @@ func (p *Provider) recordOrigins(ctx context.Context, v view) error {
 			continue
 		}
 		annotated := proxy.DeepCopy()
-		origin.Set(annotated, types.UID(inst.Owner.UID), inst.Owner.ClusterID)
+		kube.SetOrigin(annotated, types.UID(inst.Owner.UID), inst.Owner.ClusterID)
 		err := p.Live.Patch(ctx, annotated, client.MergeFromWithOptions(proxy, client.MergeFromWithOptimisticLock{}), kube.FieldOwner)
 		if client.IgnoreNotFound(err) != nil && !apierrors.IsConflict(err) {
 			return fmt.Errorf("record the origin of Proxy %s/%s: %w", proxy.Namespace, proxy.Name, err)

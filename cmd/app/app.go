@@ -23,7 +23,6 @@ import (
 	"example.com/fairlead/internal/addons/source"
 	"example.com/fairlead/internal/pkg/kube"
 	"example.com/fairlead/internal/pkg/kube/unreadable"
-	"example.com/fairlead/internal/pkg/kube/watches"
 	"example.com/fairlead/internal/pkg/settingstore"
 	"example.com/fairlead/internal/proxies/gateway"
 	"example.com/fairlead/temporal/conn"
@@ -116,7 +115,7 @@ type runner struct {
 	settings
 	mgr manager.Manager
 	// watches tracks the cache of mgr.
-	watches *watches.Tracker
+	watches *kube.WatchTracker
 	// live is a client that bypasses the cache.
 	live      client.Client
 	clusterID string
@@ -152,7 +151,7 @@ func run(ctx context.Context, s settings, add ...adder) error {
 		return fmt.Errorf("create the Kubernetes client: %w", err)
 	}
 
-	r.watches = watches.New(r.live, watches.Interval, r.log)
+	r.watches = kube.NewWatchTracker(r.live, kube.WatchCheckInterval, r.log)
 
 	if err := r.openStore(); err != nil {
 		return err

@@ -32,7 +32,7 @@ import (
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/internal/pkg/kube/watches"
+	"example.com/fairlead/internal/pkg/kube"
 	"example.com/fairlead/internal/pkg/ports"
 	"example.com/fairlead/starter"
 )
@@ -175,7 +175,7 @@ func (s *managerSettings) addElectionNamespaceFlag(f *pflag.FlagSet) {
 
 // newManager creates the manager. To save memory, its cache drops managedFields and holds only the Secrets that
 // have the cloud-init label.
-func newManager(ctx context.Context, s settings, scheme *runtime.Scheme, live client.Reader, tracker *watches.Tracker) (manager.Manager, error) {
+func newManager(ctx context.Context, s settings, scheme *runtime.Scheme, live client.Reader, tracker *kube.WatchTracker) (manager.Manager, error) {
 	byObject := starter.CacheByObject()
 	byObject[&corev1.Secret{}] = cache.ByObject{Label: labels.SelectorFromSet(labels.Set{crawl.LabelCloudInit: "true"})}
 	grace := 30 * time.Second

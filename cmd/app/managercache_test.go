@@ -11,7 +11,6 @@ import (
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/deploy/local/localtest"
 	"example.com/fairlead/internal/pkg/kube"
-	"example.com/fairlead/internal/pkg/kube/watches"
 	"example.com/fairlead/internal/pkg/testutil/eventually"
 )
 
@@ -23,7 +22,7 @@ func TestCacheDropsManagedFields(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	mgr, err := newManager(t.Context(), settings{rest: config}, scheme, live, watches.New(live, watches.Interval, localtest.Quiet()))
+	mgr, err := newManager(t.Context(), settings{rest: config}, scheme, live, kube.NewWatchTracker(live, kube.WatchCheckInterval, localtest.Quiet()))
 	if err != nil {
 		t.Fatal(err)
 	}

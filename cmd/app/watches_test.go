@@ -18,7 +18,7 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/deploy/local/localtest"
-	"example.com/fairlead/internal/pkg/kube/watches"
+	"example.com/fairlead/internal/pkg/kube"
 	"example.com/fairlead/internal/pkg/testutil/eventually"
 	"example.com/fairlead/internal/proxies/pools/poollist"
 	"example.com/fairlead/internal/status/attention"
@@ -55,7 +55,7 @@ func newTwoTeams(t *testing.T) *twoTeams {
 	w.allow(w.staying, "*")
 	w.rest = localtest.AsServiceAccount(t, admin, config, account)
 	w.live = localtest.Client(t, w.rest)
-	w.watches = watches.New(w.live, 20*time.Millisecond, localtest.Quiet())
+	w.watches = kube.NewWatchTracker(w.live, 20*time.Millisecond, localtest.Quiet())
 
 	mgr, err := newManager(t.Context(), w.settings, admin.Scheme(), w.live, w.watches)
 	w.must(err)

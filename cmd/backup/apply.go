@@ -20,7 +20,6 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/internal/pkg/kube"
-	"example.com/fairlead/internal/pkg/kube/origin"
 )
 
 // annotationUnfinished marks an Addon that the restore has paused, as opposed to one that a user paused. The
@@ -108,7 +107,7 @@ func (p *plan) write(ctx context.Context, c client.Client, o *object) error {
 			return err
 		}
 	}
-	if patch := client.MergeFrom(live.DeepCopy()); o.GroupVersionKind() == kindGitSync && origin.Set(live, live.GetUID(), "") {
+	if patch := client.MergeFrom(live.DeepCopy()); o.GroupVersionKind() == kindGitSync && kube.SetOrigin(live, live.GetUID(), "") {
 		if err := c.Patch(ctx, live, patch, kube.FieldOwner); err != nil {
 			return err
 		}
@@ -147,15 +146,15 @@ func (p *plan) prepare(o *object) *object {
 	// a worker treats the object as a restored copy and waits for the rest of the backup. Remove the annotation to
 	// skip the wait, since restoreOrder creates dependencies first. A Managed Proxy gets the annotation back
 	// below, because the old UID identifies its instance.
-	delete(annotations, origin.Annotation)
+	delete(annotations, kube.AnnotationOrigin)
 	if o.GroupVersionKind() == kindAddon && annotations[addons.AnnotationPaused] != "true" {
 		annotations[addons.AnnotationPaused], annotations[annotationUnfinished] = "true", "true"
 	}
 	out.SetAnnotations(annotations)
 	if o.GroupVersionKind() == kindProxy && stringAt(o, "spec", "mode") != string(crawl.ModeExternal) && o.GetUID() != "" {
-		recorded := origin.Of(o)
+		recorded := kube.OriginOf(o)
 		uid := cmp.Or(recorded.UID, types.UID(stringAt(o, "status", "instanceUID")), o.GetUID())
-		origin.Set(out, uid, cmp.Or(recorded.Cluster, p.ClusterID))
+		kube.SetOrigin(out, uid, cmp.Or(recorded.Cluster, p.ClusterID))
 		out.SetFinalizers([]string{crawl.Finalizer})
 	}
 	return out
@@ -207,8 +206,8 @@ func lacksStatus(live, o *object) bool {
 	// A worker may already have written a Proxy's status, without the saved instances. Overwrite that status, unless
 	// the worker has looked up the instance at its provider. The lookup leaves one of two marks:
 	//   - If the instance exists, status.instanceUID is set.
-	//   - If the instance is gone, the origin annotation holds the Proxy's own UID, so origin.IsCopy is false.
-	return len(written) == 0 || hasInstances(o) && !hasInstances(live) && origin.IsCopy(live) && stringAt(live, "status", "instanceUID") == ""
+	//   - If the instance is gone, the origin annotation holds the Proxy's own UID, so kube.IsRestored is false.
+	return len(written) == 0 || hasInstances(o) && !hasInstances(live) && kube.IsRestored(live) && stringAt(live, "status", "instanceUID") == ""
 }
 
 // restoreWorkflows names the creating workflow in the instances that a worker has already adopted, and reports whether

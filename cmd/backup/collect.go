@@ -14,7 +14,6 @@ import (
 	"example.com/fairlead/internal/addons/promotion"
 	"example.com/fairlead/internal/addons/storage"
 	"example.com/fairlead/internal/pkg/kube"
-	"example.com/fairlead/internal/pkg/kube/origin"
 	"example.com/fairlead/internal/pkg/settingstore"
 )
 
@@ -86,7 +85,7 @@ func clusterID(ctx context.Context, c client.Reader, proxies []*object) (string,
 	own, _, err := kube.ClusterID(ctx, c)
 	best := own
 	for _, p := range proxies {
-		switch recorded := origin.Of(p).Cluster; recorded {
+		switch recorded := kube.OriginOf(p).Cluster; recorded {
 		case own:
 			return own, err
 		case "":

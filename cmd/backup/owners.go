@@ -14,7 +14,6 @@ import (
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/internal/pkg/kube"
-	"example.com/fairlead/internal/pkg/kube/origin"
 )
 
 // restoreOwners makes each restored pool the controller of its saved Proxies and Secrets again. A worker would adopt them
@@ -74,7 +73,7 @@ func holdDeletion(ctx context.Context, c client.Client, pool *object) error {
 			return nil
 		}
 
-		origin.Set(pool, pool.GetUID(), "")
+		kube.SetOrigin(pool, pool.GetUID(), "")
 
 		return c.Patch(ctx, pool, patch, kube.FieldOwner)
 	})

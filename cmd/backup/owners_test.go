@@ -13,7 +13,7 @@ import (
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/deploy/local/localtest"
 	"example.com/fairlead/deploy/local/testcluster"
-	"example.com/fairlead/internal/pkg/kube/origin"
+	"example.com/fairlead/internal/pkg/kube"
 )
 
 func TestMain(m *testing.M) {
@@ -69,7 +69,7 @@ func TestARestoredPoolOwnsItsMembersAtOnce(t *testing.T) {
 	}
 
 	// With any other origin, a pool waits for further members.
-	if got := origin.Of(restored).UID; got != restored.UID {
+	if got := kube.OriginOf(restored).UID; got != restored.UID {
 		t.Errorf("the pool's origin is %q, want its own UID", got)
 	}
 

@@ -16,7 +16,6 @@ import (
 	"example.com/fairlead/internal/addons/promotion"
 	"example.com/fairlead/internal/addons/storage"
 	"example.com/fairlead/internal/pkg/kube"
-	"example.com/fairlead/internal/pkg/kube/origin"
 	"example.com/fairlead/internal/pkg/kube/unreadable"
 	"example.com/fairlead/internal/pkg/settingstore"
 )
@@ -234,7 +233,7 @@ func (p *plan) expendable(live *object) bool {
 // workers may have created more objects since then.
 func (p *plan) checkLive(inBackup map[id]bool, resumed bool) {
 	for _, live := range p.own {
-		switch cluster := origin.Of(live).Cluster; {
+		switch cluster := kube.OriginOf(live).Cluster; {
 		case !inBackup[idOf(live)] && !resumed && !p.poolContinues(live):
 			p.conflict(live, "is not in the backup")
 		case cluster == p.liveID && p.liveID != p.ClusterID:

@@ -7,7 +7,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"example.com/fairlead/internal/pkg/kube"
-	"example.com/fairlead/internal/pkg/kube/origin"
 )
 
 const (
@@ -70,7 +69,7 @@ func (o *restoreOptions) setClusterID(cmd *cobra.Command) error {
 
 	byCluster := map[string]int{}
 	for _, p := range ofKind(own, kindProxy) {
-		byCluster[origin.Of(p).Cluster]++
+		byCluster[kube.OriginOf(p).Cluster]++
 	}
 
 	if n := byCluster[current]; n > 0 && current != o.clusterID {

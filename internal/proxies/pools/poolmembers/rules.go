@@ -8,7 +8,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/internal/pkg/kube/origin"
+	"example.com/fairlead/internal/pkg/kube"
 	"example.com/fairlead/internal/proxies/pools/proxylist"
 )
 
@@ -37,7 +37,7 @@ func RulesOf(pool *crawl.ProxyPool, secret *corev1.Secret) Rules {
 	spec, _ := json.Marshal(list) // cannot fail for this type
 	legacy := "1/" + Hash(append(spec, pool.Name...))
 
-	restored := origin.IsCopy(pool) || pool.Annotations[annotationRestored] != ""
+	restored := kube.IsRestored(pool) || pool.Annotations[annotationRestored] != ""
 	reconciled := restored || pool.Status.ObservedGeneration > 0 || slices.Contains(pool.Finalizers, crawl.PoolFinalizer)
 	imported := secret != nil && secret.Annotations[AnnotationCurrentRules] == pool.Name
 	records := []string{pool.Annotations[crawl.AnnotationListRules], cmp.Or(pool.Status.List, &crawl.PoolListStatus{}).Rules}

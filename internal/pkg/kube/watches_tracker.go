@@ -3,7 +3,7 @@
 // A namespace from --namespace is lost while Kubernetes forbids one of its watches, as it does once the namespace and
 // its Roles are deleted. The objects of a lost namespace are unknown, never absent: the cache syncs without them, no
 // handler sees a deletion, and reads of that namespace fail. An outage of the API server loses no namespace.
-package watches
+package kube
 
 import (
 	"context"
@@ -20,8 +20,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 )
 
-// Interval is the time between checks, which the counts below assume.
-const Interval = 10 * time.Second
+// WatchCheckInterval is the time between checks, which the counts below assume.
+const WatchCheckInterval = 10 * time.Second
 
 const (
 	// confirmations is the number of consecutive checks that lose or regain a namespace. One is not enough: an API
@@ -35,8 +35,8 @@ const (
 	requestTimeout = 5 * time.Second
 )
 
-// Tracker observes the informers of one cache. It is safe for concurrent use.
-type Tracker struct {
+// WatchTracker observes the informers of one cache. It is safe for concurrent use.
+type WatchTracker struct {
 	live     client.Reader
 	interval time.Duration
 	log      *slog.Logger
@@ -49,26 +49,26 @@ type Tracker struct {
 	lost map[string]error
 }
 
-// New returns a Tracker, which needs Install and Run. live must bypass the cache.
-func New(live client.Reader, interval time.Duration, log *slog.Logger) *Tracker {
-	return &Tracker{live: live, interval: interval, log: log, changed: make(chan struct{}, 1)}
+// NewWatchTracker returns a WatchTracker, which needs Install and Run. live must bypass the cache.
+func NewWatchTracker(live client.Reader, interval time.Duration, log *slog.Logger) *WatchTracker {
+	return &WatchTracker{live: live, interval: interval, log: log, changed: make(chan struct{}, 1)}
 }
 
 // Run checks the watches until ctx is canceled.
-func (t *Tracker) Run(ctx context.Context) error {
+func (t *WatchTracker) Run(ctx context.Context) error {
 	wait.UntilWithContext(ctx, t.Check, t.interval)
 
 	return nil
 }
 
 // Lost returns the sorted names of the lost namespaces.
-func (t *Tracker) Lost() []string { return slices.Sorted(maps.Keys(t.denials())) }
+func (t *WatchTracker) Lost() []string { return slices.Sorted(maps.Keys(t.denials())) }
 
 // Changed signals to a single receiver that Lost may have changed.
-func (t *Tracker) Changed() <-chan struct{} { return t.changed }
+func (t *WatchTracker) Changed() <-chan struct{} { return t.changed }
 
 // Stopped returns the error of a watch that has stopped delivering, unless its namespace is lost.
-func (t *Tracker) Stopped() error {
+func (t *WatchTracker) Stopped() error {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
 
@@ -82,7 +82,7 @@ func (t *Tracker) Stopped() error {
 }
 
 // Check judges each watch once.
-func (t *Tracker) Check(ctx context.Context) {
+func (t *WatchTracker) Check(ctx context.Context) {
 	t.mu.RLock()
 	sources := t.sources
 	t.mu.RUnlock()
@@ -94,7 +94,7 @@ func (t *Tracker) Check(ctx context.Context) {
 }
 
 // isAvailable reports whether the API server can answer a read. With --cluster-id, the answer may be a denial.
-func (t *Tracker) isAvailable(ctx context.Context) bool {
+func (t *WatchTracker) isAvailable(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 
@@ -103,7 +103,7 @@ func (t *Tracker) isAvailable(ctx context.Context) bool {
 	return err == nil || apierrors.IsForbidden(err)
 }
 
-func (t *Tracker) denials() map[string]error {
+func (t *WatchTracker) denials() map[string]error {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
 
@@ -111,7 +111,7 @@ func (t *Tracker) denials() map[string]error {
 }
 
 // setDenial stores why s is forbidden, or nil, and updates the lost namespaces. The caller holds t.mu.
-func (t *Tracker) setDenial(s *source, denial error) {
+func (t *WatchTracker) setDenial(s *source, denial error) {
 	if denial != nil {
 		t.log.Warn("a watched namespace is gone or forbidden; serving the others", "namespace", s.namespace, "error", denial)
 	}

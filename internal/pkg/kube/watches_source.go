@@ -1,4 +1,4 @@
-package watches
+package kube
 
 import (
 	"context"
@@ -14,7 +14,7 @@ import (
 
 // source lists and watches for one informer, which has one kind in one namespace or in all.
 type source struct {
-	tracker  *Tracker
+	tracker  *WatchTracker
 	server   toolscache.ListerWatcherWithContext
 	informer toolscache.SharedIndexInformer
 

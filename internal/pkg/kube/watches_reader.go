@@ -1,4 +1,4 @@
-package watches
+package kube
 
 import (
 	"context"
@@ -14,7 +14,7 @@ import (
 // omits the lost ones, so a caller that acts on an object's absence must read its namespace too.
 type reader struct {
 	cache   client.Reader
-	tracker *Tracker
+	tracker *WatchTracker
 }
 
 func (r reader) Get(ctx context.Context, key client.ObjectKey, o client.Object, options ...client.GetOption) error {

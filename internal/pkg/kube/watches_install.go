@@ -1,4 +1,4 @@
-package watches
+package kube
 
 import (
 	"cmp"
@@ -15,7 +15,7 @@ import (
 )
 
 // Install connects t to the cache and the client of the manager that o describes.
-func (t *Tracker) Install(config *rest.Config, o *manager.Options) error {
+func (t *WatchTracker) Install(config *rest.Config, o *manager.Options) error {
 	config = rest.CopyConfig(config)
 	config.UserAgent = cmp.Or(config.UserAgent, rest.DefaultKubernetesUserAgent())
 	transport, err := rest.TransportFor(config)
@@ -31,7 +31,7 @@ func (t *Tracker) Install(config *rest.Config, o *manager.Options) error {
 	return err
 }
 
-func (t *Tracker) newInformer(server toolscache.ListerWatcher, kind runtime.Object, resync time.Duration, indexers toolscache.Indexers) toolscache.SharedIndexInformer {
+func (t *WatchTracker) newInformer(server toolscache.ListerWatcher, kind runtime.Object, resync time.Duration, indexers toolscache.Indexers) toolscache.SharedIndexInformer {
 	s := &source{tracker: t, server: toolscache.ToListerWatcherWithContext(server)}
 	s.informer = toolscache.NewSharedIndexInformer(&toolscache.ListWatch{ListWithContextFunc: s.list, WatchFuncWithContext: s.watch}, kind, resync, indexers)
 
