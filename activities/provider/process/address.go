@@ -11,7 +11,7 @@ import (
 	"syscall"
 
 	"example.com/fairlead/activities/provider"
-	"example.com/fairlead/internal/pkg/ports/holder"
+	"example.com/fairlead/internal/pkg/ports"
 )
 
 // maxProbes bounds how many addresses are tried for one instance.
@@ -102,7 +102,7 @@ func tryAddress(ctx context.Context, at netip.AddrPort) error {
 // takenError extends err with the PID and command of the process that listens on the address, if that process can
 // be found.
 func takenError(at netip.AddrPort, err error) error {
-	listener, findErr := holder.Find(at.String())
+	listener, findErr := ports.FindHolder(at.String())
 	if findErr != nil || listener == nil {
 		return err
 	}

@@ -10,8 +10,6 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
-
-	"example.com/fairlead/internal/pkg/ports/holder"
 )
 
 // TakenError reports that an address is already in use.
@@ -21,7 +19,7 @@ type TakenError struct {
 	// Flag is the flag that selects a different address.
 	Flag string
 	// Holder is the listening process, or nil if it cannot be identified.
-	Holder *holder.Holder
+	Holder *Holder
 }
 
 // Error names the address, the listening process and the flag to change.
@@ -70,7 +68,7 @@ func check(address, flag string) error {
 }
 
 // findHolder returns the process that listens on address, whose host may be a name or empty.
-func findHolder(address string) (*holder.Holder, error) {
+func findHolder(address string) (*Holder, error) {
 	a, err := net.ResolveTCPAddr("tcp", address)
 	if err != nil {
 		return nil, fmt.Errorf("find the process listening on %q: %w", address, err)
@@ -78,7 +76,7 @@ func findHolder(address string) (*holder.Holder, error) {
 	if a.IP == nil {
 		a.IP = net.IPv6unspecified
 	}
-	return holder.Find(a.AddrPort().String())
+	return FindHolder(a.AddrPort().String())
 }
 
 // Reserve picks ports from this range. It lies below the kernel's ephemeral ports, so that an outgoing

@@ -1,6 +1,6 @@
 //go:build node
 
-package holder_test
+package ports_test
 
 import (
 	"net"
@@ -10,7 +10,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"example.com/fairlead/internal/pkg/ports/holder"
+	"example.com/fairlead/internal/pkg/ports"
 )
 
 func TestNodeFindUsesThreadNamespace(t *testing.T) {
@@ -21,7 +21,7 @@ func TestNodeFindUsesThreadNamespace(t *testing.T) {
 			return
 		}
 		defer func() { _ = l.Close() }()
-		if who, err := holder.Find(l.Addr().String()); err != nil || who == nil || who.PID != os.Getpid() {
+		if who, err := ports.FindHolder(l.Addr().String()); err != nil || who == nil || who.PID != os.Getpid() {
 			t.Errorf("find in a network of its own gave %+v, %v", who, err)
 		}
 	})

@@ -1,5 +1,5 @@
 // Package holder finds the process that listens on a TCP address.
-package holder
+package ports
 
 import (
 	"bufio"
@@ -22,9 +22,9 @@ type Holder struct {
 	Command string
 }
 
-// Find returns the process that listens on an address, or nil if none is visible. A process of another user or
+// FindHolder returns the process that listens on an address, or nil if none is visible. A process of another user or
 // PID namespace is not visible.
-func Find(address string) (*Holder, error) {
+func FindHolder(address string) (*Holder, error) {
 	want, err := netip.ParseAddrPort(address)
 	if err != nil {
 		return nil, fmt.Errorf("find the listener on %q: %w", address, err)
