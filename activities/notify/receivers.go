@@ -16,7 +16,6 @@ import (
 
 	api "example.com/fairlead/api/client"
 	"example.com/fairlead/internal/pkg/settingstore"
-	"example.com/fairlead/internal/pkg/settingstore/entryfile"
 )
 
 // receiverLabels mark a Secret as a receiver, so that one write adds or removes it with its URL.
@@ -79,7 +78,7 @@ func (rs *Receivers) List(ctx context.Context) (all []api.Receiver, err error) {
 // Add creates a receiver. Its errors never quote spec, in any field of which a user may have put the URL.
 func (rs *Receivers) Add(ctx context.Context, spec api.ReceiverSpec) (added api.AddedReceiver, err error) {
 	if len(validation.IsDNS1123Label(spec.Name)) > 0 {
-		return added, entryfile.Wrong("name", "the name must have up to 63 lowercase letters, digits and hyphens, such as ops-slack")
+		return added, settingstore.FieldError("name", "the name must have up to 63 lowercase letters, digits and hyphens, such as ops-slack")
 	}
 	key := spec.SigningKey
 	if key == "" {
@@ -91,11 +90,11 @@ func (rs *Receivers) Add(ctx context.Context, spec api.ReceiverSpec) (added api.
 	r, err := parseReceiver(data)
 	switch {
 	case err != nil:
-		return added, entryfile.Invalid("%s", strings.TrimPrefix(err.Error(), "its key "))
+		return added, settingstore.InvalidError("%s", strings.TrimPrefix(err.Error(), "its key "))
 	case r.format == formatSlack && spec.SigningKey != "":
-		return added, entryfile.Invalid("Slack messages are not signed: omit the signing key")
+		return added, settingstore.InvalidError("Slack messages are not signed: omit the signing key")
 	case !rs.Editable && !rs.Store.Writable():
-		return added, entryfile.ChartOwned("create the Secret "+spec.Name+" as in docs/operations/notifications.md, and add it to this list",
+		return added, settingstore.ChartOwnedError("create the Secret "+spec.Name+" as in docs/operations/notifications.md, and add it to this list",
 			fmt.Sprintf("notifications:\n  secrets: [%q]\n", spec.Name))
 	case r.format == formatSlack:
 		delete(data, "signingKey")
@@ -118,7 +117,7 @@ func (rs *Receivers) create(ctx context.Context, name string, data map[string][]
 
 	err := rs.Live.Create(ctx, &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: rs.Namespace, Name: name, Labels: receiverLabels}, Data: data})
 	if apierrors.IsAlreadyExists(err) {
-		return entryfile.Conflict("entry_exists", "a receiver or another Secret is named %s: remove it, or choose another name", name)
+		return settingstore.ConflictError("entry_exists", "a receiver or another Secret is named %s: remove it, or choose another name", name)
 	}
 
 	return err
@@ -132,15 +131,15 @@ func (rs *Receivers) Remove(ctx context.Context, name string, dryRun bool) (chan
 	case err != nil:
 		return change, err
 	case i < 0:
-		return change, entryfile.Unknown("no receiver has that name; `fairlead notify ls` lists them")
+		return change, settingstore.UnknownError("no receiver has that name; `fairlead notify ls` lists them")
 	case !all[i].Fixed && rs.Store != nil && rs.Store.ReadOnly:
-		return change, entryfile.ChartOwned("receiver "+name+" is retained; "+settingstore.ReadOnlyRemedy, "")
+		return change, settingstore.ChartOwnedError("receiver "+name+" is retained; "+settingstore.ReadOnlyRemedy, "")
 	case all[i].Fixed && !rs.Editable:
-		return change, entryfile.ChartOwned("remove "+name+" from notifications.secrets", "")
+		return change, settingstore.ChartOwnedError("remove "+name+" from notifications.secrets", "")
 	case all[i].Fixed:
-		return change, entryfile.Conflict("entry_in_use", "remove %s from --notify, or from the file receivers in the state directory, and restart", name)
+		return change, settingstore.ConflictError("entry_in_use", "remove %s from --notify, or from the file receivers in the state directory, and restart", name)
 	}
-	change.Message = entryfile.Removed(dryRun) + " receiver " + name + ", with its URL, its key and its undelivered notifications"
+	change.Message = settingstore.RemovedVerb(dryRun) + " receiver " + name + ", with its URL, its key and its undelivered notifications"
 	if len(all) == 1 {
 		change.Warnings = []string{"there is no other receiver, so no notifications are sent"}
 	}

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"example.com/fairlead/internal/pkg/settingstore/entryfile"
+	"example.com/fairlead/internal/pkg/settingstore"
 )
 
 // storedPrefix starts a receiver's key in the settings store. The value has the keys of a receiver's Secret, as JSON.
@@ -75,7 +75,7 @@ func (rs *Receivers) addStored(ctx context.Context, name string, keys map[string
 
 	return rs.Store.Update(ctx, false, func(data map[string]string) error {
 		if data[storedPrefix+name] != "" || slices.Contains(named, name) {
-			return entryfile.Conflict("entry_exists", "receiver %s exists: remove it, or choose another name", name)
+			return settingstore.ConflictError("entry_exists", "receiver %s exists: remove it, or choose another name", name)
 		}
 
 		text, err := json.Marshal(keys)

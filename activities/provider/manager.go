@@ -19,7 +19,7 @@ import (
 
 	api "example.com/fairlead/api/client"
 	"example.com/fairlead/internal/pkg/fileutil"
-	"example.com/fairlead/internal/pkg/settingstore/entryfile"
+	"example.com/fairlead/internal/pkg/settingstore"
 )
 
 const (
@@ -30,10 +30,10 @@ const (
 )
 
 var (
-	errDisabled = entryfile.Conflict("not_managed", "this installation manages no proxies; see --only")
-	errUnknown  = entryfile.Unknown("the providers file has no provider of that name; `fairlead provider ls` lists them")
+	errDisabled = settingstore.ConflictError("not_managed", "this installation manages no proxies; see --only")
+	errUnknown  = settingstore.UnknownError("the providers file has no provider of that name; `fairlead provider ls` lists them")
 	// Without addresses, the proxies would reach the services on this machine's loopback interface.
-	errNoAddresses = entryfile.Invalid("addresses is required, such as 203.0.113.10-203.0.113.14")
+	errNoAddresses = settingstore.InvalidError("addresses is required, such as 203.0.113.10-203.0.113.14")
 )
 
 // fieldOfReason has the failed checks that one field of the request causes.
@@ -73,9 +73,9 @@ func (m *FileManager) Add(ctx context.Context, spec api.ProviderSpec) (change ap
 		return change, chartValues(spec, entry, credential != "")
 	}
 	var candidate []byte
-	add := func(l *entryfile.List) error {
+	add := func(l *settingstore.EntryList) error {
 		if l.Index(func(name string) bool { return name == spec.Name }) >= 0 {
-			return entryfile.Conflict("entry_exists", "provider %s exists: choose another name, change it with `fairlead provider set`, or replace its credential (--replace-credential)", spec.Name)
+			return settingstore.ConflictError("entry_exists", "provider %s exists: choose another name, change it with `fairlead provider set`, or replace its credential (--replace-credential)", spec.Name)
 		}
 		l.Add(entry)
 		candidate = l.Text()
@@ -114,7 +114,7 @@ func store(file, credential string) error {
 		return nil
 	}
 	if err := cmp.Or(os.MkdirAll(filepath.Dir(file), 0o700), fileutil.WriteAtomic(file, []byte(credential), 0o600)); err != nil {
-		return entryfile.Conflict("unusable_file", "store the credential: %v", err)
+		return settingstore.ConflictError("unusable_file", "store the credential: %v", err)
 	}
 	return nil
 }
@@ -123,7 +123,7 @@ func store(file, credential string) error {
 func (m *FileManager) check(ctx context.Context, candidate []byte, spec api.ProviderSpec) (change api.Change, err error) {
 	providers, err := m.Registry.Preview(candidate)
 	if err != nil {
-		return change, entryfile.Invalid("%v", err)
+		return change, settingstore.InvalidError("%v", err)
 	}
 	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
@@ -135,7 +135,7 @@ func (m *FileManager) check(ctx context.Context, candidate []byte, spec api.Prov
 		switch {
 		case status.Ready:
 		case i == 0:
-			return change, entryfile.Wrong(fieldOfReason[status.Reason], "provider %s failed its check, and nothing was changed: %s", spec.Name, problem)
+			return change, settingstore.FieldError(fieldOfReason[status.Reason], "provider %s failed its check, and nothing was changed: %s", spec.Name, problem)
 		default:
 			change.Warnings = append(change.Warnings, problem)
 		}
@@ -153,10 +153,10 @@ func (m *FileManager) Remove(ctx context.Context, name string, dryRun bool) (cha
 		return change, err
 	}
 	if m.Registry == nil {
-		return change, entryfile.ChartOwned("remove "+name+" from providers", "")
+		return change, settingstore.ChartOwnedError("remove "+name+" from providers", "")
 	}
 	var credentialFile string
-	err = m.file().Edit(dryRun, func(l *entryfile.List) error {
+	err = m.file().Edit(dryRun, func(l *settingstore.EntryList) error {
 		i := l.Index(func(other string) bool { return other == name })
 		if i < 0 {
 			return errUnknown
@@ -166,7 +166,7 @@ func (m *FileManager) Remove(ctx context.Context, name string, dryRun bool) (cha
 		credentialFile = m.disposable(credentialFile, l)
 		return nil
 	})
-	change.Message = entryfile.Removed(dryRun) + " provider " + name
+	change.Message = settingstore.RemovedVerb(dryRun) + " provider " + name
 	if credentialFile != "" {
 		change.Message += " and its credential " + credentialFile
 	}
@@ -181,7 +181,7 @@ func (m *FileManager) Remove(ctx context.Context, name string, dryRun bool) (cha
 }
 
 // disposable returns a credential's file, or "" if the file is the user's own or an entry still has it.
-func (m *FileManager) disposable(file string, l *entryfile.List) string {
+func (m *FileManager) disposable(file string, l *settingstore.EntryList) string {
 	if filepath.Dir(file) != filepath.Join(m.StateDir, credentialsDir) || bytes.Contains(l.Text(), []byte(file)) {
 		return ""
 	}
@@ -189,15 +189,15 @@ func (m *FileManager) disposable(file string, l *entryfile.List) string {
 }
 
 func credentialFileOf(entry *yaml.Node) string {
-	settings := entryfile.Field(entry, entryfile.Field(entry, "type").Value)
-	if file := cmp.Or(entryfile.Field(settings, "tokenFile"), entryfile.Field(settings, "credentialsFile")); file != nil {
+	settings := settingstore.YAMLField(entry, settingstore.YAMLField(entry, "type").Value)
+	if file := cmp.Or(settingstore.YAMLField(settings, "tokenFile"), settingstore.YAMLField(settings, "credentialsFile")); file != nil {
 		return file.Value
 	}
 	return ""
 }
 
-func (m *FileManager) file() entryfile.File {
-	return entryfile.File{Path: m.Path, List: "providers", Key: "name", Validate: func(data []byte) error {
+func (m *FileManager) file() settingstore.EntryFile {
+	return settingstore.EntryFile{Path: m.Path, List: "providers", Key: "name", Validate: func(data []byte) error {
 		_, err := m.Registry.Preview(data)
 		return err
 	}}
@@ -205,13 +205,13 @@ func (m *FileManager) file() entryfile.File {
 
 func chartValues(spec api.ProviderSpec, entry *yaml.Node, hasCredential bool) error {
 	if spec.Type == api.ProviderOwn {
-		return entryfile.Invalid("own addresses require `fairlead server`, because their proxies listen on loopback")
+		return settingstore.InvalidError("own addresses require `fairlead server`, because their proxies listen on loopback")
 	}
 	remedy := []string{"add this entry to providers"}
-	values := "providers:\n  - " + entryfile.Block(entry, 4) + "\n"
+	values := "providers:\n  - " + settingstore.YAMLBlock(entry, 4) + "\n"
 	if hasCredential {
 		remedy = slices.Insert(remedy, 0, "put the credential file into the key credential of a Secret named "+spec.Name)
 		values += fmt.Sprintf("worker:\n  volumes: [{name: %[1]q, secret: {secretName: %[1]q}}]\n  volumeMounts: [{name: %[1]q, mountPath: /mnt/%[1]s}]\n", spec.Name)
 	}
-	return entryfile.ChartOwned(strings.Join(remedy, ", and "), values)
+	return settingstore.ChartOwnedError(strings.Join(remedy, ", and "), values)
 }

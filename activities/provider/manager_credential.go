@@ -7,7 +7,7 @@ import (
 	"reflect"
 
 	api "example.com/fairlead/api/client"
-	"example.com/fairlead/internal/pkg/settingstore/entryfile"
+	"example.com/fairlead/internal/pkg/settingstore"
 )
 
 // replaceCredential checks a provider's new credential, and only then stores it in file and deletes the old one.
@@ -15,30 +15,30 @@ func (m *FileManager) replaceCredential(ctx context.Context, spec api.ProviderSp
 	bare := api.ProviderSpec{Name: spec.Name, Type: spec.Type, Credential: spec.Credential, AccessKeyID: spec.AccessKeyID}
 	spec.ReplaceCredential = false
 	if !reflect.DeepEqual(spec, bare) {
-		return change, entryfile.Invalid("replacing a credential changes no other setting, so give only the name, the type and the credential")
+		return change, settingstore.InvalidError("replacing a credential changes no other setting, so give only the name, the type and the credential")
 	}
 	_, credential, err := entryOf(spec, file, "")
 	if err != nil {
 		return change, err
 	}
 	if m.Registry == nil {
-		return change, entryfile.ChartOwned("update the Secret that holds the credential of "+spec.Name, "")
+		return change, settingstore.ChartOwnedError("update the Secret that holds the credential of "+spec.Name, "")
 	}
 	var candidate []byte
 	var old string
-	replace := func(l *entryfile.List) error {
+	replace := func(l *settingstore.EntryList) error {
 		i := l.Index(func(name string) bool { return name == spec.Name })
-		if i < 0 || entryfile.Field(l.Entries()[i], spec.Type) == nil {
-			return entryfile.Unknown("the providers file has no provider of that name and type; `fairlead provider ls` lists them")
+		if i < 0 || settingstore.YAMLField(l.Entries()[i], spec.Type) == nil {
+			return settingstore.UnknownError("the providers file has no provider of that name and type; `fairlead provider ls` lists them")
 		}
 		key := "credentialsFile"
 		if spec.Type == api.ProviderHetzner {
 			key = "tokenFile"
 		}
 		old = credentialFileOf(l.Entries()[i])
-		value, err := entryfile.Node(file)
+		value, err := settingstore.YAMLNode(file)
 		if err == nil {
-			l.SetIn(entryfile.Field(l.Entries()[i], spec.Type), key, value)
+			l.SetIn(settingstore.YAMLField(l.Entries()[i], spec.Type), key, value)
 		}
 		old = m.disposable(old, l)
 		candidate = l.Text()
@@ -76,7 +76,7 @@ func (m *FileManager) checkSameAccount(ctx context.Context, candidate []byte, na
 	}
 	listing, err := providers[name].List(ctx)
 	if err != nil || len(listing.Instances) == 0 {
-		return entryfile.Invalid("the credential lists none of the instances of provider %s, and nothing was changed: it must be for the same account or project", name)
+		return settingstore.InvalidError("the credential lists none of the instances of provider %s, and nothing was changed: it must be for the same account or project", name)
 	}
 	return nil
 }

@@ -13,7 +13,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/validation"
 
 	api "example.com/fairlead/api/client"
-	"example.com/fairlead/internal/pkg/settingstore/entryfile"
+	"example.com/fairlead/internal/pkg/settingstore"
 )
 
 // fields lists the fields of a ProviderSpec that each type uses, besides name and type.
@@ -69,7 +69,7 @@ func entryOf(spec api.ProviderSpec, credentialFile, stateDir string) (entry *yam
 			s.Locations = []string{"fsn1", "nbg1", "hel1"}
 		}
 		if !hetznerToken.MatchString(credential) {
-			err = entryfile.Wrong("credential", "the credential must be only the API token")
+			err = settingstore.FieldError("credential", "the credential must be only the API token")
 		}
 	case kind == api.ProviderEC2:
 		s.CredentialsFile = credentialFile
@@ -83,8 +83,8 @@ func entryOf(spec api.ProviderSpec, credentialFile, stateDir string) (entry *yam
 	if err != nil {
 		return nil, "", err
 	}
-	entry, err = entryfile.Node(map[string]string{"name": spec.Name, "type": kind})
-	block, blockErr := entryfile.Node(map[string]settings{kind: s})
+	entry, err = settingstore.YAMLNode(map[string]string{"name": spec.Name, "type": kind})
+	block, blockErr := settingstore.YAMLNode(map[string]settings{kind: s})
 	if err := cmp.Or(err, blockErr); err != nil {
 		return nil, "", err
 	}
@@ -95,9 +95,9 @@ func entryOf(spec api.ProviderSpec, credentialFile, stateDir string) (entry *yam
 func checkFields(spec api.ProviderSpec) error {
 	switch {
 	case len(validation.IsDNS1123Label(spec.Name)) > 0:
-		return entryfile.Wrong("name", "the name must have up to 63 lowercase letters, digits and hyphens")
+		return settingstore.FieldError("name", "the name must have up to 63 lowercase letters, digits and hyphens")
 	case fields[spec.Type] == nil:
-		return entryfile.Invalid("the type must be hetzner, ec2, gcp or own; add other types to the providers file")
+		return settingstore.InvalidError("the type must be hetzner, ec2, gcp or own; add other types to the providers file")
 	case spec.Type == api.ProviderOwn && len(spec.Addresses) == 0:
 		return errNoAddresses
 	}
@@ -106,7 +106,7 @@ func checkFields(spec api.ProviderSpec) error {
 	_ = json.Unmarshal(text, &given)
 	for field := range given {
 		if field != "name" && field != "type" && !slices.Contains(fields[spec.Type], field) {
-			return entryfile.Invalid("the type %s has no setting %s; it has %s", spec.Type, field, strings.Join(fields[spec.Type], ", "))
+			return settingstore.InvalidError("the type %s has no setting %s; it has %s", spec.Type, field, strings.Join(fields[spec.Type], ", "))
 		}
 	}
 	return nil
@@ -116,9 +116,9 @@ func checkFields(spec api.ProviderSpec) error {
 func checkIdentity(spec api.ProviderSpec, hasCredential bool) error {
 	switch {
 	case spec.MachineCredentials && (hasCredential || spec.AccessKeyID != "" || spec.Endpoint != ""):
-		return entryfile.Invalid("machineCredentials excludes a credential, an access key and an endpoint")
+		return settingstore.InvalidError("machineCredentials excludes a credential, an access key and an endpoint")
 	case !spec.MachineCredentials && !hasCredential && spec.Type != api.ProviderOwn:
-		return entryfile.Wrong("credential", "the credential is missing or empty")
+		return settingstore.FieldError("credential", "the credential is missing or empty")
 	}
 	return nil
 }
@@ -140,7 +140,7 @@ func awsCredentials(keyID, credential string) (string, error) {
 		case line[0] == '[' && profiles == 0:
 			profiles++
 		default:
-			return "", entryfile.Invalid("give accessKeyID (--access-key-id) and its secret, or a credentials file with one profile " +
+			return "", settingstore.InvalidError("give accessKeyID (--access-key-id) and its secret, or a credentials file with one profile " +
 				"that has only aws_access_key_id, aws_secret_access_key and aws_session_token")
 		}
 	}
@@ -155,7 +155,7 @@ func projectOfKey(credential string) (string, error) {
 		Project string `json:"project_id"`
 	}
 	if json.Unmarshal([]byte(credential), &key) != nil || key.Type != "service_account" {
-		return "", entryfile.Wrong("credential", "the credential must be the JSON key of a service account; for another type, set credentialsFile in the providers file")
+		return "", settingstore.FieldError("credential", "the credential must be the JSON key of a service account; for another type, set credentialsFile in the providers file")
 	}
 	return key.Project, nil
 }

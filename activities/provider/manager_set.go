@@ -8,7 +8,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	api "example.com/fairlead/api/client"
-	"example.com/fairlead/internal/pkg/settingstore/entryfile"
+	"example.com/fairlead/internal/pkg/settingstore"
 )
 
 // typeProcess is the type of api.ProviderOwn in the providers file.
@@ -20,22 +20,22 @@ func (m *FileManager) Set(ctx context.Context, name string, s api.ProviderSettin
 		s.AllowedClients = asCIDRs(s.AllowedClients)
 	}
 
-	given, err := entryfile.Node(s)
+	given, err := settingstore.YAMLNode(s)
 
 	switch {
 	case err != nil || len(given.Content) == 0:
-		return change, cmp.Or(err, entryfile.Invalid("give at least one setting to change"))
+		return change, cmp.Or(err, settingstore.InvalidError("give at least one setting to change"))
 	case m.Disabled:
 		return change, errDisabled
 	case s.Addresses != nil && len(s.Addresses) == 0:
 		return change, errNoAddresses
 	case m.Registry == nil:
-		return change, entryfile.ChartOwned("set these in the entry of "+name+" in providers", entryfile.Block(given, 0)+"\n")
+		return change, settingstore.ChartOwnedError("set these in the entry of "+name+" in providers", settingstore.YAMLBlock(given, 0)+"\n")
 	}
 
 	var candidate []byte
 
-	set := func(l *entryfile.List) error {
+	set := func(l *settingstore.EntryList) error {
 		err := setFields(l, name, given)
 		candidate = l.Text()
 
@@ -56,7 +56,7 @@ func (m *FileManager) Set(ctx context.Context, name string, s api.ProviderSettin
 	}
 
 	m.Registry.Reload()
-	change.Message = "provider " + name + " passed its check, and now has " + entryfile.Line(given.Content...) +
+	change.Message = "provider " + name + " passed its check, and now has " + settingstore.YAMLLine(given.Content...) +
 		"; running proxies retain their settings, but a Squid that permits a client or destination which you removed is replaced"
 
 	if s.Locations != nil || s.Subnets != nil {
@@ -66,13 +66,13 @@ func (m *FileManager) Set(ctx context.Context, name string, s api.ProviderSettin
 	return change, nil
 }
 
-func setFields(l *entryfile.List, name string, given *yaml.Node) error {
+func setFields(l *settingstore.EntryList, name string, given *yaml.Node) error {
 	i := l.Index(func(other string) bool { return other == name })
 	if i < 0 {
 		return errUnknown
 	}
 
-	kind := entryfile.Field(l.Entries()[i], "type").Value
+	kind := settingstore.YAMLField(l.Entries()[i], "type").Value
 	known := fields[kind]
 
 	switch {
@@ -82,25 +82,25 @@ func setFields(l *entryfile.List, name string, given *yaml.Node) error {
 		known = []string{"allowDestinations"}
 	}
 
-	switch block := entryfile.Field(l.Entries()[i], kind); {
+	switch block := settingstore.YAMLField(l.Entries()[i], kind); {
 	case block == nil:
 		l.SetIn(l.Entries()[i], kind, &yaml.Node{Kind: yaml.MappingNode})
 	case block.Kind != yaml.MappingNode:
-		return entryfile.Invalid("the block %s of provider %s is empty or an alias; edit the providers file", kind, name)
+		return settingstore.InvalidError("the block %s of provider %s is empty or an alias; edit the providers file", kind, name)
 	}
 
 	for pair := range slices.Chunk(given.Content, 2) {
 		key := pair[0].Value
 
 		if !slices.Contains(known, key) {
-			return entryfile.Invalid("provider %s has no setting %s", name, key)
+			return settingstore.InvalidError("provider %s has no setting %s", name, key)
 		}
 
 		if key == "addresses" {
 			key = "exits"
 		}
 
-		l.SetIn(entryfile.Field(l.Entries()[i], kind), key, entryfile.Copy(pair[1]))
+		l.SetIn(settingstore.YAMLField(l.Entries()[i], kind), key, settingstore.CopyYAML(pair[1]))
 	}
 
 	return nil
@@ -118,7 +118,7 @@ func settingsIn(text []byte) map[string]api.ProviderSettings {
 
 		_ = entry.Decode(&id)
 		list := func(key string) (items []string) {
-			if value := entryfile.Field(entryfile.Field(&entry, id.Type), key); value != nil {
+			if value := settingstore.YAMLField(settingstore.YAMLField(&entry, id.Type), key); value != nil {
 				_ = value.Decode(&items)
 			}
 

@@ -14,7 +14,7 @@ import (
 
 	api "example.com/fairlead/api/client"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/internal/pkg/settingstore/entryfile"
+	"example.com/fairlead/internal/pkg/settingstore"
 )
 
 // List describes the providers. Without a Registry, it knows those that a worker has checked.
@@ -122,7 +122,7 @@ func (m *FileManager) checkUnused(ctx context.Context, name string) (warnings []
 	}
 	pools := strings.Join(use.pools[name], ", ")
 	if count := use.instances[name]; count > 0 {
-		return nil, entryfile.Conflict("entry_in_use", "provider %s has instances (%d): delete its pools (%s) and proxies, and wait until they are gone",
+		return nil, settingstore.ConflictError("entry_in_use", "provider %s has instances (%d): delete its pools (%s) and proxies, and wait until they are gone",
 			name, count, cmp.Or(pools, "none"))
 	}
 	if pools != "" {
@@ -139,7 +139,7 @@ func (m *FileManager) checkUnused(ctx context.Context, name string) (warnings []
 	defer cancel()
 	listing, err := p.List(ctx)
 	if len(listing.Instances) > 0 {
-		return nil, entryfile.Conflict("entry_in_use", "provider %s has instances without a proxy (%d), such as %s: wait for the orphan sweep, or delete them",
+		return nil, settingstore.ConflictError("entry_in_use", "provider %s has instances without a proxy (%d), such as %s: wait for the orphan sweep, or delete them",
 			name, len(listing.Instances), listing.Instances[0].Name)
 	}
 	// A provider whose credential was revoked must still be removable.

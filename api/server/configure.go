@@ -12,14 +12,14 @@ import (
 	api "example.com/fairlead/api/client"
 	"example.com/fairlead/api/server/internal/httpapi"
 	"example.com/fairlead/internal/pkg/access"
-	"example.com/fairlead/internal/pkg/settingstore/entryfile"
+	"example.com/fairlead/internal/pkg/settingstore"
 	"example.com/fairlead/internal/status/attention"
 )
 
 // configureTimeout allows for the check of a provider. It is shorter than the client's timeout.
 const configureTimeout = 50 * time.Second
 
-var errNotManaged = entryfile.Conflict("not_managed", "this API does not manage that configuration")
+var errNotManaged = settingstore.ConflictError("not_managed", "this API does not manage that configuration")
 
 func (s *server) configurationRoutes(r chi.Router) {
 	r.Get("/v1/configuration", listing(s, "readOnly", s.listReadOnly))
@@ -46,7 +46,7 @@ func (s *server) configurationRoutes(r chi.Router) {
 
 // Providers lists, adds, changes and removes providers.
 type Providers interface {
-	entryfile.Collection[api.ProviderSpec, api.Provider, api.Change]
+	settingstore.Collection[api.ProviderSpec, api.Provider, api.Change]
 	Set(ctx context.Context, name string, s api.ProviderSettings) (api.Change, error)
 }
 
@@ -67,7 +67,7 @@ func (s *server) setProvider(r *http.Request, settings api.ProviderSettings) (ap
 
 // collectionRoutes adds the routes of c, which may be nil.
 func collectionRoutes[Spec, Item, Added any](
-	s *server, r chi.Router, plural, kind string, c entryfile.Collection[Spec, Item, Added], describe func(Spec) (name, action string),
+	s *server, r chi.Router, plural, kind string, c settingstore.Collection[Spec, Item, Added], describe func(Spec) (name, action string),
 ) {
 	r.Get("/v1/"+plural, listing(s, plural, func(ctx context.Context) ([]Item, error) {
 		if c == nil {

@@ -11,7 +11,6 @@ import (
 	api "example.com/fairlead/api/client"
 	"example.com/fairlead/internal/pkg/access"
 	"example.com/fairlead/internal/pkg/settingstore"
-	"example.com/fairlead/internal/pkg/settingstore/entryfile"
 )
 
 // This file handles the tokens that the chart defines.
@@ -75,7 +74,7 @@ func (s *server) revokeHidden(r *http.Request, name string, dryRun bool) (api.Ch
 		return change, err
 	}
 
-	return change, entryfile.Conflict("entry_in_use", "%s, but the chart's token of the same name or hash still works", change.Message)
+	return change, settingstore.ConflictError("entry_in_use", "%s, but the chart's token of the same name or hash still works", change.Message)
 }
 
 // tokenOwnedByChart explains why a token cannot be changed. state and verb describe the change that was refused.
@@ -93,7 +92,7 @@ func (s *server) tokenOwnedByChart(name, state, verb string) error {
 		remedy = settingstore.ReadOnlyRemedy
 	}
 
-	return entryfile.ChartOwned("token "+name+" "+state+"; "+remedy, "")
+	return settingstore.ChartOwnedError("token "+name+" "+state+"; "+remedy, "")
 }
 
 func (s *server) regeneration(name string) string {

@@ -22,7 +22,6 @@ import (
 	"example.com/fairlead/api/server/internal/trafficapi"
 	"example.com/fairlead/internal/pkg/expiry"
 	"example.com/fairlead/internal/pkg/settingstore"
-	"example.com/fairlead/internal/pkg/settingstore/entryfile"
 	"example.com/fairlead/internal/proxies/lease/leader"
 	"example.com/fairlead/internal/proxies/traffic/accesslog"
 	"example.com/fairlead/internal/status/attention"
@@ -99,7 +98,7 @@ type Options struct {
 	GeneratedTokens types.NamespacedName
 	// Providers and Receivers manage the providers and the receivers of notifications. They may be nil.
 	Providers Providers
-	Receivers entryfile.Collection[api.ReceiverSpec, api.Receiver, api.AddedReceiver]
+	Receivers settingstore.Collection[api.ReceiverSpec, api.Receiver, api.AddedReceiver]
 	// Identity returns the cluster's name and the URL of its console, for other clusters. Either may be "", and it may be nil.
 	Identity func(context.Context) (name, consoleURL string)
 	// TemporalUI links workflows. Its zero value links none.

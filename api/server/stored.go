@@ -13,7 +13,6 @@ import (
 
 	api "example.com/fairlead/api/client"
 	"example.com/fairlead/internal/pkg/settingstore"
-	"example.com/fairlead/internal/pkg/settingstore/entryfile"
 	"example.com/fairlead/internal/status/attention/health"
 )
 
@@ -77,7 +76,7 @@ func (s *server) settingsState() api.Component {
 // removeHidden removes a stored entry that the chart's values override.
 func removeHidden[T comparable](s *server, r *http.Request, file *settingstore.Overlay[T], kind, name string, dryRun bool) (api.Change, error) {
 	change := api.Change{
-		Message:  fmt.Sprintf("%s the stored entry of %s, which is not in effect", entryfile.Removed(dryRun), name),
+		Message:  fmt.Sprintf("%s the stored entry of %s, which is not in effect", settingstore.RemovedVerb(dryRun), name),
 		Warnings: []string{"the entry in the chart's values still applies"},
 	}
 
@@ -94,7 +93,7 @@ func (t *Tokens) entries(data []byte) (entries []settingstore.Entry, err error) 
 	f, err := t.parse(data)
 
 	for _, e := range f.Tokens {
-		node, nodeErr := entryfile.Node(e)
+		node, nodeErr := settingstore.YAMLNode(e)
 		err = cmp.Or(err, nodeErr)
 
 		entries = append(entries, settingstore.Entry{Keys: []string{e.Name, strings.ToLower(e.SHA256)}, Node: node})
@@ -123,7 +122,7 @@ func targetNodes(data []byte) []yaml.Node {
 
 	_ = yaml.Unmarshal(data, &f)
 
-	return slices.DeleteFunc(f.Targets, func(entry yaml.Node) bool { return entryfile.Field(&entry, "target") == nil })
+	return slices.DeleteFunc(f.Targets, func(entry yaml.Node) bool { return settingstore.YAMLField(&entry, "target") == nil })
 }
 
 // view returns the state of the entries. t may be nil.

@@ -14,7 +14,6 @@ import (
 	api "example.com/fairlead/api/client"
 	"example.com/fairlead/api/server/internal/httpapi"
 	"example.com/fairlead/internal/pkg/settingstore"
-	"example.com/fairlead/internal/pkg/settingstore/entryfile"
 	"example.com/fairlead/internal/proxies/hostname"
 	"example.com/fairlead/internal/status/attention"
 )
@@ -44,7 +43,7 @@ func (s *server) listTargets(context.Context) ([]api.ConfiguredSite, error) {
 // listingOf describes the entries of a valid targets file.
 func listingOf(data []byte) (sites []api.ConfiguredSite) {
 	for _, entry := range targetNodes(data) {
-		sites = append(sites, api.ConfiguredSite{Target: entryfile.Field(&entry, "target").Value, Settings: entryfile.Line(settingsOf(&entry, "target")...)})
+		sites = append(sites, api.ConfiguredSite{Target: settingstore.YAMLField(&entry, "target").Value, Settings: settingstore.YAMLLine(settingsOf(&entry, "target")...)})
 	}
 
 	return sites
@@ -63,14 +62,14 @@ func (p *targetPolicies) describe(site *api.ConfiguredSite, e *targetEntry) {
 }
 
 func (s *server) setTarget(r *http.Request, c api.SiteChange) (api.Change, error) {
-	settings, err := entryfile.Node(c.SiteSettings)
-	rule, ruleErr := entryfile.Node(banRule{c.BanStatus, c.BanHeader, c.BanBody})
+	settings, err := settingstore.YAMLNode(c.SiteSettings)
+	rule, ruleErr := settingstore.YAMLNode(banRule{c.BanStatus, c.BanHeader, c.BanBody})
 	if err := cmp.Or(err, ruleErr); err != nil {
 		return api.Change{}, err
 	}
 	adds := len(settings.Content)+len(rule.Content) > 0
 	if !adds && len(c.Unset) == 0 {
-		return api.Change{}, entryfile.Invalid("give a limit, a ban rule or another setting")
+		return api.Change{}, settingstore.InvalidError("give a limit, a ban rule or another setting")
 	}
 	rule.Style = yaml.FlowStyle
 	return s.editTarget(r, c.DryRun, func(e *targetEdit) error {
@@ -103,7 +102,7 @@ func (s *server) removeTarget(r *http.Request, name string, dryRun bool) (api.Ch
 		if e.index < 0 {
 			return e.unknown()
 		}
-		e.Message = fmt.Sprintf("%s the entry of %s (%s)", entryfile.Removed(dryRun), e.target, entryfile.Line(settingsOf(e.entry(), "target")...))
+		e.Message = fmt.Sprintf("%s the entry of %s (%s)", settingstore.RemovedVerb(dryRun), e.target, settingstore.YAMLLine(settingsOf(e.entry(), "target")...))
 		e.remove()
 		return nil
 	})
@@ -113,10 +112,10 @@ func (s *server) removeTarget(r *http.Request, name string, dryRun bool) (api.Ch
 func (s *server) editTarget(r *http.Request, dryRun bool, edit func(*targetEdit) error) (api.Change, error) {
 	target, err := hostname.NormalizePattern(httpapi.PathParam(r, "name"))
 	if err != nil {
-		return api.Change{}, entryfile.Wrong("target", "%v", err)
+		return api.Change{}, settingstore.FieldError("target", "%v", err)
 	}
 	var e targetEdit
-	change := func(l *entryfile.List) error {
+	change := func(l *settingstore.EntryList) error {
 		e = targetEdit{list: l, target: target, index: indexOfTarget(l, target)}
 		return edit(&e)
 	}
@@ -127,10 +126,10 @@ func (s *server) editTarget(r *http.Request, dryRun bool, edit func(*targetEdit)
 
 	current := &s.Targets.file
 
-	err = current.Edit(r.Context(), dryRun, func(l *entryfile.List) error {
+	err = current.Edit(r.Context(), dryRun, func(l *settingstore.EntryList) error {
 		// The reader has retained the entries of a file that was emptied, and they would now be lost.
 		if len(l.Text()) == 0 && len(current.Current().entries) > 0 {
-			return entryfile.Conflict("unusable_file", "%s was not changed: %v", current.Path, errEmptyTargets)
+			return settingstore.ConflictError("unusable_file", "%s was not changed: %v", current.Path, errEmptyTargets)
 		}
 		return change(l)
 	})
@@ -144,12 +143,12 @@ func (s *server) editTarget(r *http.Request, dryRun bool, edit func(*targetEdit)
 }
 
 // targetValues returns the chart's values after a change. They have every entry, because Helm replaces a list whole.
-func (s *server) targetValues(target string, change func(*entryfile.List) error) (err error) {
+func (s *server) targetValues(target string, change func(*settingstore.EntryList) error) (err error) {
 	if v := s.Targets.view(); v.Value != v.Base && v.Value.tree[target] != nil && v.Base.tree[target] == nil {
-		return entryfile.ChartOwned("the entry of "+target+" is unchanged; "+settingstore.ReadOnlyRemedy, "")
+		return settingstore.ChartOwnedError("the entry of "+target+" is unchanged; "+settingstore.ReadOnlyRemedy, "")
 	}
 
-	file := entryfile.File{Path: "the targets file", List: "targets", Key: "target", Validate: func(data []byte) error {
+	file := settingstore.EntryFile{Path: "the targets file", List: "targets", Key: "target", Validate: func(data []byte) error {
 		_, err := parseTargets(data)
 		return err
 	}}
@@ -167,13 +166,13 @@ func (s *server) targetValues(target string, change func(*entryfile.List) error)
 	if err := yaml.Unmarshal(text, &values); err != nil {
 		return err
 	}
-	return entryfile.ChartOwned("set these values, or the same list in the targets file", "api:\n  "+entryfile.Block(values.Content[0], 2)+"\n")
+	return settingstore.ChartOwnedError("set these values, or the same list in the targets file", "api:\n  "+settingstore.YAMLBlock(values.Content[0], 2)+"\n")
 }
 
 // targetEdit is the change of one entry. index is -1 if there is no entry.
 type targetEdit struct {
 	api.Change
-	list   *entryfile.List
+	list   *settingstore.EntryList
 	target string
 	index  int
 }
@@ -181,7 +180,7 @@ type targetEdit struct {
 func (e *targetEdit) entry() *yaml.Node { return e.list.Entries()[e.index] }
 
 func (e *targetEdit) unknown() error {
-	return entryfile.Unknown("the targets file has no entry for %s; `fairlead sites ls` lists the entries", e.target)
+	return settingstore.UnknownError("the targets file has no entry for %s; `fairlead sites ls` lists the entries", e.target)
 }
 
 // tree returns the entries after the changes so far.
@@ -196,7 +195,7 @@ func (e *targetEdit) tree() targetTree {
 
 // create adds the entry. It inherits, so that a ban rule does not lift the limits of "*", whenever those are set.
 func (e *targetEdit) create() {
-	entry, _ := entryfile.Node(struct { // a normalized pattern is ASCII
+	entry, _ := settingstore.YAMLNode(struct { // a normalized pattern is ASCII
 		Target  string `json:"target"`
 		Inherit bool   `json:"inherit,omitempty"`
 	}{e.target, e.target != hostname.Any})
@@ -207,15 +206,15 @@ func (e *targetEdit) create() {
 func (e *targetEdit) unset(keys []string, dryRun bool) error {
 	var removed []*yaml.Node
 	for _, key := range keys {
-		value := entryfile.Field(e.entry(), key)
+		value := settingstore.YAMLField(e.entry(), key)
 		if value == nil || key == "target" {
-			return entryfile.Invalid("%s has no setting %q of its own; it has %s; `fairlead sites set --inherit=false` lifts what an entry inherits",
-				e.target, key, entryfile.Line(settingsOf(e.entry(), "target")...))
+			return settingstore.InvalidError("%s has no setting %q of its own; it has %s; `fairlead sites set --inherit=false` lifts what an entry inherits",
+				e.target, key, settingstore.YAMLLine(settingsOf(e.entry(), "target")...))
 		}
 		removed = append(removed, &yaml.Node{Kind: yaml.ScalarNode, Value: key}, value)
 		e.list.Unset(e.index, key)
 	}
-	e.Message = fmt.Sprintf("%s %s from %s", entryfile.Removed(dryRun), entryfile.Line(removed...), e.target)
+	e.Message = fmt.Sprintf("%s %s from %s", settingstore.RemovedVerb(dryRun), settingstore.YAMLLine(removed...), e.target)
 	return nil
 }
 
@@ -229,7 +228,7 @@ func (e *targetEdit) set(settings, rule *yaml.Node) {
 	if len(rule.Content) > 0 && !e.hasRule(rule) {
 		e.list.Push(e.index, "bans", rule)
 	}
-	e.Message = e.target + " now has " + cmp.Or(entryfile.Line(settingsOf(e.entry(), "target", "inherit")...), "no settings of its own")
+	e.Message = e.target + " now has " + cmp.Or(settingstore.YAMLLine(settingsOf(e.entry(), "target", "inherit")...), "no settings of its own")
 	e.explain(settings)
 }
 
@@ -249,7 +248,7 @@ func (e *targetEdit) remove() {
 	}
 }
 
-func indexOfTarget(l *entryfile.List, target string) int {
+func indexOfTarget(l *settingstore.EntryList, target string) int {
 	return l.Index(func(name string) bool {
 		normalized, _ := hostname.NormalizePattern(name)
 		return normalized == target
@@ -258,7 +257,7 @@ func indexOfTarget(l *entryfile.List, target string) int {
 
 // settingsOf returns copies of the keys and values of an entry, in turn.
 func settingsOf(entry *yaml.Node, omit ...string) (nodes []*yaml.Node) {
-	for pair := range slices.Chunk(entryfile.Copy(entry).Content, 2) {
+	for pair := range slices.Chunk(settingstore.CopyYAML(entry).Content, 2) {
 		if !slices.Contains(omit, pair[0].Value) {
 			nodes = append(nodes, pair...)
 		}

@@ -12,23 +12,23 @@ import (
 	api "example.com/fairlead/api/client"
 	"example.com/fairlead/api/server/internal/httpapi"
 	"example.com/fairlead/internal/pkg/access"
-	"example.com/fairlead/internal/pkg/settingstore/entryfile"
+	"example.com/fairlead/internal/pkg/settingstore"
 )
 
 // setToken changes a token's settings, and retains its secret.
 func (s *server) setToken(r *http.Request, settings api.TokenSettings) (change api.Change, err error) {
 	name := httpapi.PathParam(r, "name")
 
-	given, err := entryfile.Node(settings)
+	given, err := settingstore.YAMLNode(settings)
 	if err != nil || len(given.Content) == 0 {
-		return change, cmp.Or(err, entryfile.Invalid("give at least one setting to change"))
+		return change, cmp.Or(err, settingstore.InvalidError("give at least one setting to change"))
 	}
 
 	if !s.ownsToken(name) {
 		return change, s.tokenOwnedByChart(name, "is unchanged", "change")
 	}
 
-	err = s.editTokens(r, tokenChange{name, tokenChanged}, " "+entryfile.Line(given.Content...), false, func(l *entryfile.List) error {
+	err = s.editTokens(r, tokenChange{name, tokenChanged}, " "+settingstore.YAMLLine(given.Content...), false, func(l *settingstore.EntryList) error {
 		f, _ := parseTokens(l.Text()) // the edit has validated it
 
 		i := slices.IndexFunc(f.Tokens, func(e tokenEntry) bool { return e.Name == name })
@@ -40,7 +40,7 @@ func (s *server) setToken(r *http.Request, settings api.TokenSettings) (change a
 
 		e := old.with(settings)
 		if err := e.validate(); err != nil {
-			return entryfile.Invalid("%v", err)
+			return settingstore.InvalidError("%v", err)
 		}
 
 		if slices.Contains(old.Scopes, access.ScopeOperator) && !slices.Contains(e.Scopes, access.ScopeOperator) {
@@ -49,13 +49,13 @@ func (s *server) setToken(r *http.Request, settings api.TokenSettings) (change a
 			}
 		}
 
-		node, err := entryfile.Node(e)
+		node, err := settingstore.YAMLNode(e)
 		if err != nil {
 			return err
 		}
 
 		replaceTokenFields(l, i, node)
-		change.Message = "token " + name + " now has " + entryfile.Line(settingsOf(node, "name", "sha256")...)
+		change.Message = "token " + name + " now has " + settingstore.YAMLLine(settingsOf(node, "name", "sha256")...)
 
 		return nil
 	})
@@ -89,7 +89,7 @@ func (e tokenEntry) with(s api.TokenSettings) tokenEntry {
 }
 
 // replaceTokenFields gives entry i the fields of wanted. It leaves those alone that are equal, with their comments.
-func replaceTokenFields(l *entryfile.List, i int, wanted *yaml.Node) {
+func replaceTokenFields(l *settingstore.EntryList, i int, wanted *yaml.Node) {
 	var before, after map[string]any
 
 	_ = cmp.Or(l.Entries()[i].Decode(&before), wanted.Decode(&after)) // both are valid entries
@@ -100,11 +100,11 @@ func replaceTokenFields(l *entryfile.List, i int, wanted *yaml.Node) {
 		}
 
 		// Set cannot replace a value on several lines.
-		if entryfile.Field(l.Entries()[i], key) != nil {
+		if settingstore.YAMLField(l.Entries()[i], key) != nil {
 			l.Unset(i, key)
 		}
 
-		if value := entryfile.Field(wanted, key); value != nil {
+		if value := settingstore.YAMLField(wanted, key); value != nil {
 			l.Set(i, key, value)
 		}
 	}

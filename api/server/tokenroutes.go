@@ -15,11 +15,10 @@ import (
 	"example.com/fairlead/api/server/internal/httpapi"
 	"example.com/fairlead/internal/pkg/access"
 	"example.com/fairlead/internal/pkg/settingstore"
-	"example.com/fairlead/internal/pkg/settingstore/entryfile"
 	"example.com/fairlead/internal/proxies/lease"
 )
 
-var errUnknownToken = entryfile.Unknown("the tokens file has no token of that name; `fairlead token ls` lists them")
+var errUnknownToken = settingstore.UnknownError("the tokens file has no token of that name; `fairlead token ls` lists them")
 
 // listTokens runs on the leader, which sees every use of a token for crawling.
 func (s *server) listTokens(w http.ResponseWriter, r *http.Request, _ *lease.Engine) error {
@@ -43,26 +42,26 @@ func (s *server) createToken(r *http.Request, spec api.TokenSpec) (api.CreatedTo
 	secret, hash := NewToken()
 	e := entryOf(spec, hash)
 	if err := e.validate(); err != nil {
-		return api.CreatedToken{}, entryfile.Invalid("%v", err)
+		return api.CreatedToken{}, settingstore.InvalidError("%v", err)
 	}
-	node, err := entryfile.Node(e)
+	node, err := settingstore.YAMLNode(e)
 	if err != nil {
 		return api.CreatedToken{}, err
 	}
 
 	if !s.canSave() || !s.hasTokensFile() {
-		owned := entryfile.ChartOwned("add this entry to auth.tokens, or to the tokens file", "auth:\n  tokens:\n    - "+entryfile.Block(node, 6)+"\n")
+		owned := settingstore.ChartOwnedError("add this entry to auth.tokens, or to the tokens file", "auth:\n  tokens:\n    - "+settingstore.YAMLBlock(node, 6)+"\n")
 		owned.Secret = secret
 		return api.CreatedToken{}, owned
 	}
 
 	if !s.ownsToken(e.Name) {
-		return api.CreatedToken{}, entryfile.Conflict("entry_exists", "the chart defines token %s: choose another name", e.Name)
+		return api.CreatedToken{}, settingstore.ConflictError("entry_exists", "the chart defines token %s: choose another name", e.Name)
 	}
 
-	err = s.editTokens(r, tokenChange{e.Name, tokenAdded}, "", false, func(l *entryfile.List) error {
+	err = s.editTokens(r, tokenChange{e.Name, tokenAdded}, "", false, func(l *settingstore.EntryList) error {
 		if l.Index(func(name string) bool { return name == e.Name }) >= 0 {
-			return entryfile.Conflict("entry_exists", "token %s exists: change it with `fairlead token set`, revoke it first, or choose another name", e.Name)
+			return settingstore.ConflictError("entry_exists", "token %s exists: change it with `fairlead token set`, revoke it first, or choose another name", e.Name)
 		}
 		l.Add(node)
 		return nil
@@ -81,7 +80,7 @@ func (s *server) revokeToken(r *http.Request, name string, dryRun bool) (api.Cha
 		return api.Change{}, s.tokenOwnedByChart(name, "still works", "remove")
 	}
 
-	change := api.Change{Message: entryfile.Removed(dryRun) + " token " + name + ", and with it its sessions, tunnels and leases"}
+	change := api.Change{Message: settingstore.RemovedVerb(dryRun) + " token " + name + ", and with it its sessions, tunnels and leases"}
 	if e, err := s.Desk.Engine(); err == nil {
 		if leases, err := e.List(r.Context(), func(client string) bool { return client == name }); err == nil {
 			change.Message += fmt.Sprintf(" (%d active)", len(leases))
@@ -97,7 +96,7 @@ func (s *server) revokeToken(r *http.Request, name string, dryRun bool) (api.Cha
 		return change, s.revokeGenerated(r, name, dryRun)
 	}
 
-	return change, s.editTokens(r, tokenChange{name, tokenRevoked}, "", dryRun, func(l *entryfile.List) error {
+	return change, s.editTokens(r, tokenChange{name, tokenRevoked}, "", dryRun, func(l *settingstore.EntryList) error {
 		f, _ := parseTokens(l.Text()) // the edit has validated it
 		i := slices.IndexFunc(f.Tokens, func(e tokenEntry) bool { return e.Name == name })
 		if i < 0 {
@@ -122,21 +121,21 @@ func (s *server) checkRevocable(e tokenEntry, all []tokenEntry) error {
 	own, _ := os.ReadFile(filepath.Clean(s.OwnTokenFile)) // without the file, the next start replaces the token
 	switch {
 	case isOperator && !slices.ContainsFunc(all, otherOperator):
-		return entryfile.Conflict("entry_in_use", "%s is the last operator token; to replace the server's own, delete %s and restart", e.Name, s.OwnTokenFile)
+		return settingstore.ConflictError("entry_in_use", "%s is the last operator token; to replace the server's own, delete %s and restart", e.Name, s.OwnTokenFile)
 	case strings.EqualFold(e.SHA256, hashToken(trimToken(string(own)))):
 		// The worker and the backups would fail, and the next start would list the token again.
-		return entryfile.Conflict("entry_in_use", "the server itself uses token %s; to replace it, delete %s and restart", e.Name, s.OwnTokenFile)
+		return settingstore.ConflictError("entry_in_use", "the server itself uses token %s; to replace it, delete %s and restart", e.Name, s.OwnTokenFile)
 	}
 	return nil
 }
 
 // editTokens changes the tokens file, puts it into effect, and records the change in the caller's name. The timeline's
 // entry ends with details.
-func (s *server) editTokens(r *http.Request, change tokenChange, details string, dryRun bool, edit func(*entryfile.List) error) error {
+func (s *server) editTokens(r *http.Request, change tokenChange, details string, dryRun bool, edit func(*settingstore.EntryList) error) error {
 	t := s.Tokens
 	marked := false
 
-	err := t.file.Edit(r.Context(), dryRun, func(l *entryfile.List) error {
+	err := t.file.Edit(r.Context(), dryRun, func(l *settingstore.EntryList) error {
 		err := edit(l)
 		// Another request may load the new file before this one does, and must not record it as an edit by hand.
 		marked = err == nil && !dryRun && t.file.Store == nil

@@ -11,7 +11,6 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"example.com/fairlead/internal/pkg/fileutil"
-	"example.com/fairlead/internal/pkg/settingstore/entryfile"
 )
 
 // Entry is an item of a configuration file's list.
@@ -75,8 +74,8 @@ func (o *Overlay[T]) View() View[T] {
 
 // Edit changes the stored entries, or the file if there is no Store. change sees all entries that are in effect, so
 // that it can validate and explain the result. It must not change a fixed one.
-func (o *Overlay[T]) Edit(ctx context.Context, dryRun bool, change func(*entryfile.List) error) error {
-	file := entryfile.File{Path: o.Path, List: o.List, Key: o.Key, Validate: func(data []byte) error {
+func (o *Overlay[T]) Edit(ctx context.Context, dryRun bool, change func(*EntryList) error) error {
+	file := EntryFile{Path: o.Path, List: o.List, Key: o.Key, Validate: func(data []byte) error {
 		_, err := o.Entries(data)
 
 		return err
@@ -94,7 +93,7 @@ func (o *Overlay[T]) Edit(ctx context.Context, dryRun bool, change func(*entryfi
 
 		// The file may have gained the entry since the caller checked.
 		if len(v.Fixed) > 0 && !strings.HasPrefix(string(text), string(o.render(v.Fixed))) {
-			return nil, entryfile.ChartOwned("change the entry in the "+o.Kind, "")
+			return nil, ChartOwnedError("change the entry in the "+o.Kind, "")
 		}
 
 		all, _ := o.Entries(text) // Apply has validated it
@@ -134,7 +133,7 @@ func (o *Overlay[T]) update(ctx context.Context, dryRun bool, change func(View[T
 	return o.Store.Update(ctx, dryRun, func(data map[string]string) error {
 		v := o.View()
 		if v.Err != nil {
-			return entryfile.Conflict("unusable_file", "nothing was changed: %v", v.Err)
+			return ConflictError("unusable_file", "nothing was changed: %v", v.Err)
 		}
 
 		entries, err := change(v)
@@ -144,7 +143,7 @@ func (o *Overlay[T]) update(ctx context.Context, dryRun bool, change func(View[T
 
 		text := o.render(entries)
 		if _, err := o.Entries(text); err != nil {
-			return entryfile.Conflict("entry_exists", "a stored entry that is not in effect conflicts with this one; `fairlead status` names it")
+			return ConflictError("entry_exists", "a stored entry that is not in effect conflicts with this one; `fairlead status` names it")
 		}
 
 		data[o.entriesKey()] = string(text)
@@ -205,12 +204,12 @@ func (e Entry) overlaps(other Entry) bool {
 func (o *Overlay[T]) render(entries ...[]Entry) []byte {
 	list := &yaml.Node{Kind: yaml.SequenceNode}
 	for _, e := range slices.Concat(entries...) {
-		list.Content = append(list.Content, entryfile.Copy(e.Node))
+		list.Content = append(list.Content, CopyYAML(e.Node))
 	}
 
 	root := &yaml.Node{Kind: yaml.MappingNode, Content: []*yaml.Node{{Kind: yaml.ScalarNode, Value: o.List}, list}}
 
-	return []byte(entryfile.Block(root, 0) + "\n")
+	return []byte(YAMLBlock(root, 0) + "\n")
 }
 
 func (o *Overlay[T]) entriesKey() string { return o.List + ".yaml" }

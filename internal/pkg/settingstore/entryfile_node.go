@@ -1,4 +1,4 @@
-package entryfile
+package settingstore
 
 import (
 	"encoding/json"
@@ -7,15 +7,15 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// Node converts a value to YAML by its JSON tags, with the fields in their order and each list on one line.
-func Node[T any](value T) (*yaml.Node, error) {
+// YAMLNode converts a value to YAML by its JSON tags, with the fields in their order and each list on one line.
+func YAMLNode[T any](value T) (*yaml.Node, error) {
 	text, err := json.Marshal(value)
 	if err != nil {
-		return nil, Invalid("%v", err)
+		return nil, InvalidError("%v", err)
 	}
 	var document yaml.Node
 	if err := yaml.Unmarshal(text, &document); err != nil {
-		return nil, Invalid("%v", err)
+		return nil, InvalidError("%v", err)
 	}
 	restyle(document.Content[0])
 	return document.Content[0], nil
@@ -34,8 +34,8 @@ func restyle(n *yaml.Node) {
 	}
 }
 
-// Field returns the value of a key in a mapping, or nil.
-func Field(mapping *yaml.Node, key string) *yaml.Node {
+// YAMLField returns the value of a key in a mapping, or nil.
+func YAMLField(mapping *yaml.Node, key string) *yaml.Node {
 	if i := keyIndex(mapping, key); i >= 0 {
 		return mapping.Content[i+1]
 	}
@@ -51,8 +51,8 @@ func keyIndex(mapping *yaml.Node, key string) int {
 	return -1
 }
 
-// Block renders n as YAML without a final line break, with each line after the first indented.
-func Block(n *yaml.Node, indent int) string {
+// YAMLBlock renders n as YAML without a final line break, with each line after the first indented.
+func YAMLBlock(n *yaml.Node, indent int) string {
 	var text strings.Builder
 	encoder := yaml.NewEncoder(&text)
 	encoder.SetIndent(2)
@@ -60,24 +60,24 @@ func Block(n *yaml.Node, indent int) string {
 	return strings.ReplaceAll(strings.TrimSuffix(text.String(), "\n"), "\n", "\n"+strings.Repeat(" ", indent))
 }
 
-// Line renders nodes on one line, without their comments: a value, or keys and values in turn.
-func Line(nodes ...*yaml.Node) string {
+// YAMLLine renders nodes on one line, without their comments: a value, or keys and values in turn.
+func YAMLLine(nodes ...*yaml.Node) string {
 	wrapper := &yaml.Node{Kind: yaml.MappingNode, Style: yaml.FlowStyle, Content: nodes}
 	if len(nodes) == 1 {
 		wrapper.Kind = yaml.SequenceNode
 	}
-	text := Block(Copy(wrapper), 0)
+	text := YAMLBlock(CopyYAML(wrapper), 0)
 	return text[1 : len(text)-1]
 }
 
-// Copy returns a deep copy of n without comments and positions.
-func Copy(n *yaml.Node) *yaml.Node {
+// CopyYAML returns a deep copy of n without comments and positions.
+func CopyYAML(n *yaml.Node) *yaml.Node {
 	if n.Alias != nil {
-		return Copy(n.Alias)
+		return CopyYAML(n.Alias)
 	}
 	c := &yaml.Node{Kind: n.Kind, Style: n.Style, Tag: n.Tag, Value: n.Value}
 	for _, child := range n.Content {
-		c.Content = append(c.Content, Copy(child))
+		c.Content = append(c.Content, CopyYAML(child))
 	}
 	return c
 }

@@ -1,4 +1,4 @@
-package entryfile_test
+package settingstore_test
 
 import (
 	"strings"
@@ -8,38 +8,38 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"example.com/fairlead/internal/pkg/fileutil"
-	"example.com/fairlead/internal/pkg/settingstore/entryfile"
+	"example.com/fairlead/internal/pkg/settingstore"
 )
 
-var items = entryfile.File{List: "items", Key: "name", Validate: fileutil.RequireSingleDocument}
+var items = settingstore.EntryFile{List: "items", Key: "name", Validate: fileutil.RequireSingleDocument}
 
-type edit = func(*entryfile.List) error
+type edit = func(*settingstore.EntryList) error
 
 func node[T any](value T) *yaml.Node {
-	n, err := entryfile.Node(value)
+	n, err := settingstore.YAMLNode(value)
 	if err != nil {
 		panic(err)
 	}
 	return n
 }
 
-func on(name string, change func(l *entryfile.List, i int)) edit {
-	return func(l *entryfile.List) error {
+func on(name string, change func(l *settingstore.EntryList, i int)) edit {
+	return func(l *settingstore.EntryList) error {
 		change(l, l.Index(func(other string) bool { return other == name }))
 		return nil
 	}
 }
 
 func add(name string) edit {
-	return on("", func(l *entryfile.List, _ int) { l.Add(node(map[string]string{"name": name, "x": "y1"})) })
+	return on("", func(l *settingstore.EntryList, _ int) { l.Add(node(map[string]string{"name": name, "x": "y1"})) })
 }
 
-func remove(name string) edit { return on(name, (*entryfile.List).Remove) }
+func remove(name string) edit { return on(name, (*settingstore.EntryList).Remove) }
 
 var (
-	set   = on("a", func(l *entryfile.List, i int) { l.Set(i, "rate", node(7)) })
-	unset = on("a", func(l *entryfile.List, i int) { l.Unset(i, "rate") })
-	push  = on("a", func(l *entryfile.List, i int) { l.Push(i, "bans", node("p, q")) })
+	set   = on("a", func(l *settingstore.EntryList, i int) { l.Set(i, "rate", node(7)) })
+	unset = on("a", func(l *settingstore.EntryList, i int) { l.Unset(i, "rate") })
+	push  = on("a", func(l *settingstore.EntryList, i int) { l.Push(i, "bans", node("p, q")) })
 )
 
 var layouts = []struct {
@@ -133,7 +133,7 @@ func FuzzAdd(f *testing.F) {
 		if yaml.Unmarshal([]byte(text), &before) != nil {
 			return
 		}
-		_, _ = items.Apply([]byte(text), func(l *entryfile.List) error {
+		_, _ = items.Apply([]byte(text), func(l *settingstore.EntryList) error {
 			if len(l.Entries()) > 0 {
 				l.Remove(0)
 			}

@@ -1,6 +1,6 @@
 // Package entryfile edits a YAML file that holds a list of named entries, such as the tokens file. An edit changes
 // only the bytes of one entry, so the file's comments and layout survive.
-package entryfile
+package settingstore
 
 import (
 	"bytes"
@@ -22,8 +22,8 @@ var (
 	position = regexp.MustCompile(`^(.*?: )?line \d+: `)
 )
 
-// File describes a file of the form `List: [{Key: name, …}, …]`.
-type File struct {
+// EntryFile describes a file of the form `List: [{Key: name, …}, …]`.
+type EntryFile struct {
 	Path, List, Key string
 	// Validate is the check of the file's reader.
 	Validate func([]byte) error
@@ -31,7 +31,7 @@ type File struct {
 
 // Edit calls change with the file's current content, and replaces the file with the result unless dryRun is set. It
 // calls change again if the file has changed meanwhile. After an error, the file is as it was.
-func (f File) Edit(dryRun bool, change func(*List) error) error {
+func (f EntryFile) Edit(dryRun bool, change func(*EntryList) error) error {
 	path, err := filepath.EvalSymlinks(f.Path)
 	if err != nil {
 		return f.unusable(err)
@@ -67,8 +67,8 @@ func (f File) Edit(dryRun bool, change func(*List) error) error {
 }
 
 // Apply returns text after a change. It validates both versions, and does not access the file.
-func (f File) Apply(text []byte, change func(*List) error) ([]byte, error) {
-	l := &List{name: f.List, key: f.Key}
+func (f EntryFile) Apply(text []byte, change func(*EntryList) error) ([]byte, error) {
+	l := &EntryList{name: f.List, key: f.Key}
 	if err := cmp.Or(f.Validate(text), l.parse(text)); err != nil {
 		return nil, f.unusable(err)
 	}
@@ -80,13 +80,13 @@ func (f File) Apply(text []byte, change func(*List) error) ([]byte, error) {
 		return nil, err
 	}
 	if err := f.Validate(l.text); err != nil {
-		return nil, Invalid("%s", position.ReplaceAllString(err.Error(), ""))
+		return nil, InvalidError("%s", position.ReplaceAllString(err.Error(), ""))
 	}
 	return l.text, nil
 }
 
-func (f File) unusable(err error) error {
-	return Conflict("unusable_file", "%s was not changed: %v", f.Path, err)
+func (f EntryFile) unusable(err error) error {
+	return ConflictError("unusable_file", "%s was not changed: %v", f.Path, err)
 }
 
 // replace writes after to path with the same mode and owner, or returns errChanged if path no longer holds before.

@@ -1,4 +1,4 @@
-package entryfile
+package settingstore
 
 import (
 	"bytes"
@@ -13,9 +13,9 @@ import (
 
 var errLayout = errors.New("its layout cannot be edited safely; make the change in an editor")
 
-// List is the text of a file during an edit. Each change invalidates the nodes that were returned before it. If a
+// EntryList is the text of a file during an edit. Each change invalidates the nodes that were returned before it. If a
 // change is not safe, the later ones do nothing, and the edit fails.
-type List struct {
+type EntryList struct {
 	name, key string
 	text      source
 	// root is an empty mapping without a position if the text has no content.
@@ -24,30 +24,30 @@ type List struct {
 }
 
 // Text returns the content of the file, with the changes so far.
-func (l *List) Text() []byte { return l.text }
+func (l *EntryList) Text() []byte { return l.text }
 
 // Entries returns the entries.
-func (l *List) Entries() []*yaml.Node {
-	if list := Field(l.root, l.name); list != nil {
+func (l *EntryList) Entries() []*yaml.Node {
+	if list := YAMLField(l.root, l.name); list != nil {
 		return list.Content
 	}
 	return nil
 }
 
 // Index returns the index of the first entry whose name matches, or -1.
-func (l *List) Index(matches func(name string) bool) int {
+func (l *EntryList) Index(matches func(name string) bool) int {
 	return slices.IndexFunc(l.Entries(), func(entry *yaml.Node) bool {
-		name := Field(entry, l.key)
+		name := YAMLField(entry, l.key)
 		return name != nil && matches(name.Value)
 	})
 }
 
 // Add appends an entry.
-func (l *List) Add(entry *yaml.Node) { l.push(l.root, l.name, entry) }
+func (l *EntryList) Add(entry *yaml.Node) { l.push(l.root, l.name, entry) }
 
 // Remove removes entry i, with the comments inside it.
-func (l *List) Remove(i int) {
-	list := Field(l.root, l.name)
+func (l *EntryList) Remove(i int) {
+	list := YAMLField(l.root, l.name)
 	from, to := l.text.cut(list, list.Content[i], list.Content[i])
 	list.Content = slices.Delete(list.Content, i, i+1)
 	if len(list.Content) > 0 || isFlow(list) {
@@ -60,16 +60,18 @@ func (l *List) Remove(i int) {
 }
 
 // Set adds a field to entry i, or replaces the field's value, which must be on one line.
-func (l *List) Set(i int, key string, value *yaml.Node) { l.set(l.Entries()[i], key, value) }
+func (l *EntryList) Set(i int, key string, value *yaml.Node) { l.set(l.Entries()[i], key, value) }
 
 // SetIn is like Set, for a mapping inside an entry.
-func (l *List) SetIn(mapping *yaml.Node, key string, value *yaml.Node) { l.set(mapping, key, value) }
+func (l *EntryList) SetIn(mapping *yaml.Node, key string, value *yaml.Node) {
+	l.set(mapping, key, value)
+}
 
 // Push appends an item to the list in a field of entry i, which it adds if necessary.
-func (l *List) Push(i int, key string, item *yaml.Node) { l.push(l.Entries()[i], key, item) }
+func (l *EntryList) Push(i int, key string, item *yaml.Node) { l.push(l.Entries()[i], key, item) }
 
 // Unset removes a field that entry i has.
-func (l *List) Unset(i int, key string) {
+func (l *EntryList) Unset(i int, key string) {
 	entry := l.Entries()[i]
 	k := keyIndex(entry, key)
 	from, to := l.text.cut(entry, entry.Content[k], entry.Content[k+1])
@@ -77,7 +79,7 @@ func (l *List) Unset(i int, key string) {
 	l.splice(from, to, "")
 }
 
-func (l *List) set(mapping *yaml.Node, key string, value *yaml.Node) {
+func (l *EntryList) set(mapping *yaml.Node, key string, value *yaml.Node) {
 	k := keyIndex(mapping, key)
 	if k < 0 {
 		l.extend(mapping, &yaml.Node{Kind: yaml.ScalarNode, Value: key}, value)
@@ -85,10 +87,10 @@ func (l *List) set(mapping *yaml.Node, key string, value *yaml.Node) {
 	}
 	from, to := l.text.value(mapping.Content[k], mapping.Content[k+1])
 	mapping.Content[k+1] = value
-	l.splice(from, to, " "+Line(value))
+	l.splice(from, to, " "+YAMLLine(value))
 }
 
-func (l *List) push(mapping *yaml.Node, key string, item *yaml.Node) {
+func (l *EntryList) push(mapping *yaml.Node, key string, item *yaml.Node) {
 	list := &yaml.Node{Kind: yaml.SequenceNode, Content: []*yaml.Node{item}}
 	k := keyIndex(mapping, key)
 	switch {
@@ -106,13 +108,13 @@ func (l *List) push(mapping *yaml.Node, key string, item *yaml.Node) {
 }
 
 // retainsShape reports whether a list has items, or brackets on several lines, between which comments may be.
-func (l *List) retainsShape(list *yaml.Node) bool {
+func (l *EntryList) retainsShape(list *yaml.Node) bool {
 	start := l.text.start(list)
 	return len(list.Content) > 0 || isFlow(list) && l.text.flowEnd(start) > l.text.lineEnd(start)
 }
 
 // extend appends an item to a list, or a key and its value to a mapping.
-func (l *List) extend(parent *yaml.Node, added ...*yaml.Node) {
+func (l *EntryList) extend(parent *yaml.Node, added ...*yaml.Node) {
 	var at int
 	var text string
 	last := len(parent.Content) - len(added)
@@ -129,10 +131,10 @@ func (l *List) extend(parent *yaml.Node, added ...*yaml.Node) {
 		text = l.text.newLine(at, parent.Column-1, block)
 	case last < 0:
 		at = l.text.start(parent) + 1
-		text = Line(added...)
+		text = YAMLLine(added...)
 	default:
 		at = l.text.flowEnd(l.text.start(parent.Content[len(parent.Content)-1]))
-		text = ", " + Line(added...)
+		text = ", " + YAMLLine(added...)
 	}
 	parent.Content = append(parent.Content, added...)
 	l.splice(at, at, text)
@@ -140,7 +142,7 @@ func (l *List) extend(parent *yaml.Node, added ...*yaml.Node) {
 
 // splice replaces a range of the text. The caller has made the same change in the nodes, and the new text must mean
 // exactly what they do. That check catches every layout for which the range is wrong.
-func (l *List) splice(from, to int, text string) {
+func (l *EntryList) splice(from, to int, text string) {
 	var want, got any
 	if l.err != nil || from > to || to > len(l.text) || l.root.Decode(&want) != nil {
 		l.err = errLayout
@@ -155,7 +157,7 @@ func (l *List) splice(from, to int, text string) {
 	*l = next
 }
 
-func (l *List) parse(text []byte) error {
+func (l *EntryList) parse(text []byte) error {
 	if !utf8.Valid(text) || bytes.Contains(text, []byte{0}) {
 		return errors.New("it is not UTF-8; save it as UTF-8")
 	}

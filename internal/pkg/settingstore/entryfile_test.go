@@ -1,4 +1,4 @@
-package entryfile_test
+package settingstore_test
 
 import (
 	"errors"
@@ -9,10 +9,10 @@ import (
 	"sync"
 	"testing"
 
-	"example.com/fairlead/internal/pkg/settingstore/entryfile"
+	"example.com/fairlead/internal/pkg/settingstore"
 )
 
-func newFile(t *testing.T, text string) entryfile.File {
+func newFile(t *testing.T, text string) settingstore.EntryFile {
 	t.Helper()
 	f := items
 	f.Path = filepath.Join(t.TempDir(), "items.yaml")
@@ -50,7 +50,7 @@ func TestEditFollowsALinkAndRetainsTheMode(t *testing.T) {
 func TestEditRetainsAConcurrentEditByHand(t *testing.T) {
 	f := newFile(t, "items: [{name: a}]\n")
 	var once sync.Once
-	check(t, f.Edit(false, func(l *entryfile.List) error {
+	check(t, f.Edit(false, func(l *settingstore.EntryList) error {
 		once.Do(func() { check(t, os.WriteFile(f.Path, []byte("items: [{name: a}, {name: hand}] # mine\n"), 0o600)) })
 		return remove("a")(l)
 	}))

@@ -1,4 +1,4 @@
-package entryfile
+package settingstore
 
 import (
 	"bytes"
@@ -69,7 +69,7 @@ func (s source) lineBreak(end int) string {
 
 // newLine renders n to follow the end of a line.
 func (s source) newLine(end, indent int, n *yaml.Node) string {
-	return strings.ReplaceAll("\n"+strings.Repeat(" ", indent)+Block(n, indent), "\n", s.lineBreak(end))
+	return strings.ReplaceAll("\n"+strings.Repeat(" ", indent)+YAMLBlock(n, indent), "\n", s.lineBreak(end))
 }
 
 // value returns the range of a scalar or flow value, with the blanks before it.

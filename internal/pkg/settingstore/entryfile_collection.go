@@ -1,4 +1,4 @@
-package entryfile
+package settingstore
 
 import (
 	"context"
