@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"example.com/fairlead/internal/pkg/testutil/gittest"
+	"example.com/fairlead/internal/pkg/testutil"
 )
 
 // BenchmarkAddonCheckClusters checks a change of one chart among 100 add-ons, for 50 clusters and for one. Every cluster
@@ -62,7 +62,7 @@ data: {host: {{ .Values.host }}}
 			"values: {host: 'app.${{ cluster.domain }}', replicas: '${{ cluster.replicas }}'}\n"
 	}
 
-	repo := gittest.New(b, files)
+	repo := testutil.NewGitRepo(b, files)
 	repo.Push("Scale", map[string]string{"clusters.yaml": "defaults: {replicas: 2}\nclusters:\n" + entries.String()})
 	repo.Push("Upgrade", map[string]string{"charts/a7/templates/all.yaml": fmt.Sprintf(template, 2)})
 

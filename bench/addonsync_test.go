@@ -6,7 +6,7 @@ import (
 	"time"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/pkg/testutil/gittest"
+	"example.com/fairlead/internal/pkg/testutil"
 )
 
 const (
@@ -107,7 +107,7 @@ func BenchmarkKustomizations100(b *testing.B) {
 		files[numbered("overlay", i)+"/kustomization.yaml"] = fmt.Sprintf("resources: [../base]\nnamePrefix: o%d-\nimages: [{name: web, newTag: v2}]\n", i)
 	}
 
-	server, _ := gittest.New(b, files).ServeCounting()
+	server, _ := testutil.NewGitRepo(b, files).ServeCounting()
 
 	for b.Loop() {
 		f := newWorld(b).newAddonFleet(nil)

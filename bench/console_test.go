@@ -21,8 +21,8 @@ import (
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/deploy/local/localtest"
+	"example.com/fairlead/internal/pkg/testutil"
 	"example.com/fairlead/internal/pkg/testutil/eventually"
-	"example.com/fairlead/internal/pkg/testutil/tokentest"
 	"example.com/fairlead/internal/proxies/traffic"
 )
 
@@ -47,7 +47,7 @@ func BenchmarkConsole(b *testing.B) {
 	api, base := w.start("api", []string{
 		fairlead(b), "api", "--kubeconfig", localtest.Kubeconfig(b, w.rest), "--namespace", w.namespace, "--log-level=warn", "--http-address", address,
 		"--temporal-address", w.temporalAddress, "--temporal-namespace", w.temporalNamespace, "--leases", filepath.Join(b.TempDir(), "leases.db"),
-		"--tokens", tokentest.Tokens(b),
+		"--tokens", testutil.TokensFile(b),
 	}), "http://"+address
 	w.awaitListener(address)
 	eventually.Within(b, "the API is ready", waitTimeout, func() bool {
@@ -164,7 +164,7 @@ func callAPI(method, url string, body []byte) (string, error) {
 		return "", err
 	}
 	req.Header.Set("Content-Type", "application/json")
-	req.Header.Set("Authorization", "Bearer "+tokentest.Operator)
+	req.Header.Set("Authorization", "Bearer "+testutil.OperatorToken)
 
 	resp, err := browser.Do(req)
 	if err != nil {
@@ -185,7 +185,7 @@ func (w *world) signIn(base string) {
 
 	browser.Jar = jar
 
-	resp, err := browser.PostForm(base+"/login", url.Values{"token": {tokentest.Operator}})
+	resp, err := browser.PostForm(base+"/login", url.Values{"token": {testutil.OperatorToken}})
 	w.must("sign in", err)
 	w.must("close the page", resp.Body.Close())
 }

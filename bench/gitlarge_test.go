@@ -16,7 +16,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/pkg/testutil/gittest"
+	"example.com/fairlead/internal/pkg/testutil"
 )
 
 var repositoryFiles = flag.Int("repository-files", 12_000, "number of files in BenchmarkGitLargeRepository")
@@ -32,7 +32,7 @@ func BenchmarkGitLargeRepository(b *testing.B) {
 	manifest := func(version int) map[string]string {
 		return map[string]string{"apps/web/cm.yaml": fmt.Sprintf("apiVersion: v1\nkind: ConfigMap\nmetadata: {name: web}\ndata: {key: v%d}\n", version)}
 	}
-	repo := gittest.New(b, largeRepository(*repositoryFiles))
+	repo := testutil.NewGitRepo(b, largeRepository(*repositoryFiles))
 	repo.Push("Define", map[string]string{"addons/web.yaml": fmt.Sprintf("name: %s\nnamespace: %[1]s\ngit: {path: apps/web}\n", w.namespace)})
 	commit := repo.Push("Add", manifest(0))
 	server, sent := repo.ServeCounting()

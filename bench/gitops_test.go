@@ -17,9 +17,8 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/deploy/local/localtest"
 	"example.com/fairlead/internal/pkg/ports"
+	"example.com/fairlead/internal/pkg/testutil"
 	"example.com/fairlead/internal/pkg/testutil/eventually"
-	"example.com/fairlead/internal/pkg/testutil/gittest"
-	"example.com/fairlead/internal/pkg/testutil/tokentest"
 )
 
 var definitionCount = flag.Int("definitions", 500, "number of definitions in BenchmarkGitSync")
@@ -41,7 +40,7 @@ func BenchmarkGitSync(b *testing.B) {
 		files[name+"/cm.yaml"] = "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: " + name + "}\n"
 		f.objects = append(f.objects, &addons.Addon{ObjectMeta: metav1.ObjectMeta{Name: name}})
 	}
-	repo := gittest.New(b, files)
+	repo := testutil.NewGitRepo(b, files)
 	g := w.createGitSync(repo.Serve().URL)
 	for _, a := range f.objects {
 		w.awaitObject(a, func() bool { return a.Status.Phase == addons.PhaseSuspended })
@@ -128,7 +127,7 @@ func (w *world) startConsole() string {
 	w.tb.Cleanup(free.Release)
 	address := fmt.Sprintf("127.0.0.1:%d", free.Ports[0])
 	w.start("api", []string{
-		fairlead(w.tb), "api", "--http-address", address, "--tokens", tokentest.Tokens(w.tb), "--leases", filepath.Join(w.tb.TempDir(), "leases.db"),
+		fairlead(w.tb), "api", "--http-address", address, "--tokens", testutil.TokensFile(w.tb), "--leases", filepath.Join(w.tb.TempDir(), "leases.db"),
 		"--kubeconfig", localtest.Kubeconfig(w.tb, w.rest), "--temporal-address", w.temporalAddress, "--temporal-namespace", w.temporalNamespace,
 	})
 	eventually.Until(w.tb, "the API is ready", func() bool {

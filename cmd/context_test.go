@@ -23,8 +23,7 @@ import (
 	"example.com/fairlead/cmd/contexts"
 	"example.com/fairlead/deploy/local/localtest"
 	"example.com/fairlead/internal/pkg/kube"
-	"example.com/fairlead/internal/pkg/testutil/porttest"
-	"example.com/fairlead/internal/pkg/testutil/tokentest"
+	"example.com/fairlead/internal/pkg/testutil"
 	"example.com/fairlead/internal/proxies/lease/leader"
 	"example.com/fairlead/internal/proxies/lease/leasetest"
 )
@@ -38,7 +37,7 @@ func newTerminal(t *testing.T) terminal {
 	t.Setenv("KUBECONFIG", filepath.Join(t.TempDir(), "kubeconfig"))
 
 	// A context must ignore these.
-	t.Setenv(cli.EnvURL, "http://"+porttest.Address(t))
+	t.Setenv(cli.EnvURL, "http://"+testutil.ReserveAddress(t))
 	t.Setenv(cli.EnvTokenFile, "missing.token")
 
 	return terminal{t}
@@ -117,7 +116,7 @@ func emptyAPI(t *testing.T) http.HandlerFunc {
 	cluster := fake.NewClientBuilder().WithScheme(scheme).Build()
 	log := localtest.Quiet()
 
-	tokens, err := server.OpenTokens(tokentest.Tokens(t), "", log, clock.RealClock{})
+	tokens, err := server.OpenTokens(testutil.TokensFile(t), "", log, clock.RealClock{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -136,7 +135,7 @@ func emptyAPI(t *testing.T) http.HandlerFunc {
 		if r.URL.Path == "/v1/proxies" {
 			_, _ = io.WriteString(w, `{"proxies":[{"name":"a","lendable":true},{"name":"b"}]}`)
 		} else {
-			tokentest.AsOperator(api).ServeHTTP(w, r)
+			testutil.AsOperator(api).ServeHTTP(w, r)
 		}
 	}
 }
@@ -175,7 +174,7 @@ func TestContextsAreAddedListedAndRemoved(t *testing.T) {
 func TestContextRefusals(t *testing.T) {
 	s := newTerminal(t)
 	s.addContext("prod", func(_ http.ResponseWriter, r *http.Request) { t.Errorf("a refused command has sent %s", r.URL) })
-	s.writeKubeconfig(map[string]string{"current": "http://" + porttest.Address(t)})
+	s.writeKubeconfig(map[string]string{"current": "http://" + testutil.ReserveAddress(t)})
 
 	for line, want := range map[string]string{
 		"--context prod status --api-url http://a.invalid": "supplies the URL and the token",
@@ -201,7 +200,7 @@ func TestSeveralClustersAreFrozenAndShownWithOneCommand(t *testing.T) {
 	s.addContext("prod-eu", emptyAPI(t))
 	s.addContext("prod-us", emptyAPI(t))
 	s.addContext("staging", emptyAPI(t))
-	s.writeKubeconfig(map[string]string{"arn:cluster/prod-down": "http://" + porttest.Address(t)})
+	s.writeKubeconfig(map[string]string{"arn:cluster/prod-down": "http://" + testutil.ReserveAddress(t)})
 
 	const frozen = "Add-ons are frozen. fairlead addon list shows the changes that wait.\n"
 

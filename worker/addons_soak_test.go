@@ -7,8 +7,8 @@ import (
 	"time"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/pkg/testutil"
 	"example.com/fairlead/internal/pkg/testutil/eventually"
-	"example.com/fairlead/internal/pkg/testutil/testsize"
 	"example.com/fairlead/temporal/wire"
 )
 
@@ -40,11 +40,11 @@ func TestSoakHangingHookIsCancelledPromptly(t *testing.T) {
 
 func TestSoakRacesWithApprovals(t *testing.T) {
 	t.Parallel()
-	raceApprovals(t, testsize.Pick(2, 10), testsize.Pick(len(writeTimes)*len(foreignPatches), 20))
+	raceApprovals(t, testutil.PickSize(2, 10), testutil.PickSize(len(writeTimes)*len(foreignPatches), 20))
 }
 
 func TestSoakSignalFloodChangesNothing(t *testing.T) {
-	sendBadMessages(t, testsize.Pick(4, 20), testsize.Pick(25, 50))
+	sendBadMessages(t, testutil.PickSize(4, 20), testutil.PickSize(25, 50))
 }
 
 func TestSoakEveryStatusEditIsRepaired(t *testing.T) { editStatuses(t) }

@@ -29,7 +29,7 @@ import (
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/deploy"
 	"example.com/fairlead/internal/addons/window"
-	"example.com/fairlead/internal/pkg/testutil/testsize"
+	"example.com/fairlead/internal/pkg/testutil"
 	"example.com/fairlead/internal/proxies/ref"
 	"example.com/fairlead/temporal/wire"
 	proxyflow "example.com/fairlead/workflows/proxy"
@@ -74,7 +74,7 @@ func TestEveryAdmittedObjectIsDecodedAndPlanned(t *testing.T) {
 
 			combined := 0
 
-			for range testsize.Pick(30, 1000) {
+			for range testutil.PickSize(30, 1000) {
 				patches := make([]string, 5)
 				for i := range patches {
 					patches[i] = admitted[random.IntN(len(admitted))]

@@ -14,7 +14,7 @@ import (
 	"example.com/fairlead/internal/addons/preview"
 	"example.com/fairlead/internal/addons/promotion"
 	"example.com/fairlead/internal/addons/source"
-	"example.com/fairlead/internal/pkg/testutil/gittest"
+	"example.com/fairlead/internal/pkg/testutil"
 	"example.com/fairlead/temporal/wire"
 )
 
@@ -175,7 +175,7 @@ func TestTheCommitDoesNotDependOnWhenTheSourceWasPolled(t *testing.T) {
 	manifest := func(name string) map[string]string {
 		return map[string]string{"web/all.yaml": "{apiVersion: v1, kind: ConfigMap, metadata: {name: " + name + "}}"}
 	}
-	repo := gittest.New(t, manifest("a"))
+	repo := testutil.NewGitRepo(t, manifest("a"))
 	unrelated := func(text string) string { return repo.Push("Edit the README", map[string]string{"README": text}) }
 
 	a := &syncedAddon{t: t}

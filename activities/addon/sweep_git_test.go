@@ -12,13 +12,13 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/git"
 	"example.com/fairlead/internal/addons/source"
-	"example.com/fairlead/internal/pkg/testutil/shorttest"
+	"example.com/fairlead/internal/pkg/testutil"
 )
 
 // push commits a file to the repository in dir, which it initializes if necessary.
 func push(t *testing.T, dir, name, content string) {
 	t.Helper()
-	shorttest.Needs(t, "git")
+	testutil.NeedsPrograms(t, "git")
 
 	file := filepath.Join(dir, name)
 	if err := os.MkdirAll(filepath.Dir(file), 0o750); err != nil {

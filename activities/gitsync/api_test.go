@@ -21,7 +21,7 @@ import (
 	"example.com/fairlead/api/server"
 	"example.com/fairlead/deploy/local/localtest"
 	"example.com/fairlead/internal/addons/proposals"
-	"example.com/fairlead/internal/pkg/testutil/tokentest"
+	"example.com/fairlead/internal/pkg/testutil"
 	"example.com/fairlead/internal/proxies/lease/leader"
 	"example.com/fairlead/internal/proxies/lease/leasetest"
 	"example.com/fairlead/starter"
@@ -36,7 +36,7 @@ type replica struct {
 
 func (w *fixture) api() replica {
 	log := localtest.Quiet()
-	tokens, err := server.OpenTokens(tokentest.Tokens(w.t), "", log, clock.RealClock{})
+	tokens, err := server.OpenTokens(testutil.TokensFile(w.t), "", log, clock.RealClock{})
 	w.must(err)
 
 	api, err := server.New(server.Options{
@@ -48,10 +48,10 @@ func (w *fixture) api() replica {
 	s := httptest.NewServer(api)
 	w.t.Cleanup(s.Close)
 
-	c, err := client.New(client.Options{URL: s.URL, Token: tokentest.Operator})
+	c, err := client.New(client.Options{URL: s.URL, Token: testutil.OperatorToken})
 	w.must(err)
 
-	return replica{c, tokentest.AsOperator(api)}
+	return replica{c, testutil.AsOperator(api)}
 }
 
 func (r replica) post(path, body string, header ...string) int {

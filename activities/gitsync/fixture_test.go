@@ -18,7 +18,7 @@ import (
 	"example.com/fairlead/deploy/local/localtest"
 	"example.com/fairlead/internal/addons/checkout"
 	"example.com/fairlead/internal/addons/git"
-	"example.com/fairlead/internal/pkg/testutil/gittest"
+	"example.com/fairlead/internal/pkg/testutil"
 	"example.com/fairlead/temporal/wire"
 )
 
@@ -31,7 +31,7 @@ var fixtureCount atomic.Int32
 // fixture is a GitSync on a real API server, with a repository served by git http-backend. Addons are
 // cluster-scoped, so tests that use it cannot run in parallel.
 type fixture struct {
-	*gittest.Repo
+	*testutil.GitRepo
 	t      *testing.T
 	client client.Client
 	server *httptest.Server
@@ -40,7 +40,7 @@ type fixture struct {
 }
 
 func newFixture(t *testing.T, initial files) *fixture {
-	w := &fixture{t: t, Repo: gittest.New(t, initial), client: localtest.Client(t, localtest.ControlPlane(t))}
+	w := &fixture{t: t, GitRepo: testutil.NewGitRepo(t, initial), client: localtest.Client(t, localtest.ControlPlane(t))}
 	w.server = w.Serve()
 	w.source = &checkout.Source{Git: &git.Reader{Dir: t.TempDir()}, Secrets: w.client, Namespace: "default"}
 	w.object = &addons.GitSync{ObjectMeta: metav1.ObjectMeta{Name: fmt.Sprint("sync", fixtureCount.Add(1))}, Spec: addons.GitSyncSpec{Repo: w.server.URL}}

@@ -25,7 +25,7 @@ import (
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/api/server"
 	"example.com/fairlead/internal/pkg/kube"
-	"example.com/fairlead/internal/pkg/testutil/tokentest"
+	"example.com/fairlead/internal/pkg/testutil"
 	"example.com/fairlead/internal/proxies/lease"
 	"example.com/fairlead/internal/proxies/lease/leader"
 	"example.com/fairlead/internal/proxies/lease/leasetest"
@@ -59,7 +59,7 @@ type worldAPI struct {
 
 func (a worldAPI) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if a.asOperator {
-		tokentest.AsOperator(a.API).ServeHTTP(w, r)
+		testutil.AsOperator(a.API).ServeHTTP(w, r)
 	} else {
 		a.API.ServeHTTP(w, r)
 	}
@@ -92,7 +92,7 @@ func newIdleWorld(t testing.TB, objects ...client.Object) *world {
 		}),
 		Secrets: w.cluster, Objects: w.cluster, Workflows: &signalRecorder{}, Log: log, Clock: w.clock,
 	}
-	w.testerTokens = w.openTokens(tokentest.Tokens(t))
+	w.testerTokens = w.openTokens(testutil.TokensFile(t))
 	w.options.Tokens = w.testerTokens
 	w.build()
 	return w

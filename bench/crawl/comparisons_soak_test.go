@@ -6,7 +6,7 @@ import (
 	"net/http"
 	"slices"
 
-	"example.com/fairlead/internal/pkg/testutil/testsize"
+	"example.com/fairlead/internal/pkg/testutil"
 )
 
 const limiterPython = "python-limiters/python"
@@ -107,7 +107,7 @@ var defaultComparisons = []string{"nginx", "login", "credit", "cursor"}
 // the requests that are waiting when it first expires. NAME-stated passes --client-timeout, and may lose nothing.
 func comparisons() (all []comparison) {
 	for _, c := range slices.Concat(limiterComparisons, refusalComparisons) {
-		if !testsize.Long() && !slices.Contains(defaultComparisons, c.name) {
+		if !testutil.IsLongRun() && !slices.Contains(defaultComparisons, c.name) {
 			continue
 		}
 

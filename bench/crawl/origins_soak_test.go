@@ -20,8 +20,8 @@ import (
 
 	"example.com/fairlead/deploy/local/child"
 	"example.com/fairlead/deploy/local/localtest"
+	"example.com/fairlead/internal/pkg/testutil"
 	"example.com/fairlead/internal/pkg/testutil/eventually"
-	"example.com/fairlead/internal/pkg/testutil/porttest"
 )
 
 const (
@@ -41,7 +41,7 @@ type origin func(*testing.T) http.Handler
 func realLimiter(program, script string, args ...string) origin {
 	return func(t *testing.T) http.Handler {
 		dir := t.TempDir()
-		target := &url.URL{Scheme: "http", Host: porttest.Address(t)}
+		target := &url.URL{Scheme: "http", Host: testutil.ReserveAddress(t)}
 
 		group := must(child.NewGroup(dir))
 		process := must(group.Start(child.Spec{

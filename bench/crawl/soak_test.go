@@ -18,7 +18,7 @@ import (
 	"text/tabwriter"
 	"time"
 
-	"example.com/fairlead/internal/pkg/testutil/testsize"
+	"example.com/fairlead/internal/pkg/testutil"
 )
 
 const (
@@ -52,7 +52,7 @@ func TestSoakCasesTimed(t *testing.T) {
 				continue
 			}
 
-			if !testsize.Long() && !slices.Contains(defaultTrials, c.name+"/"+cl.name) {
+			if !testutil.IsLongRun() && !slices.Contains(defaultTrials, c.name+"/"+cl.name) {
 				continue
 			}
 

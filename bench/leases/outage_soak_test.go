@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"example.com/fairlead/deploy/local/localtest"
-	"example.com/fairlead/internal/pkg/testutil/testsize"
+	"example.com/fairlead/internal/pkg/testutil"
 )
 
 // Two gateways carry 20 requests a second while the API is suspended, and later killed and started again. Even the
@@ -66,8 +66,8 @@ func TestSoakCrawlOutlivesTheAPITimed(t *testing.T) {
 		pause := func(seconds time.Duration) error { return sleep(ctx, seconds*time.Second) }
 		serving := func() error { _, err := p.waitServing(ctx, api.url); return err }
 		kill := func() error { api.Kill(); return nil }
-		suspended := testsize.Pick[time.Duration](15, 90)
-		brief := testsize.Pick[time.Duration](3, 10)
+		suspended := testutil.PickSize[time.Duration](15, 90)
+		brief := testutil.PickSize[time.Duration](3, 10)
 
 		return errors.Join(
 			pause(10), api.Pause(ctx), pause(suspended), api.Resume(), recovered(crawlerName(0)),

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"example.com/fairlead/bench/internal/harness"
-	"example.com/fairlead/internal/pkg/testutil/porttest"
+	"example.com/fairlead/internal/pkg/testutil"
 )
 
 func TestReplyClassifiesTheOutcome(t *testing.T) {
@@ -45,7 +45,7 @@ func testCaller(urls ...string) *caller {
 }
 
 func TestDialErrorMeansNoEffect(t *testing.T) {
-	r := testCaller("http://"+porttest.Address(t)).send(t.Context(), request{method: http.MethodPost, path: "/", body: renewBody{}})
+	r := testCaller("http://"+testutil.ReserveAddress(t)).send(t.Context(), request{method: http.MethodPost, path: "/", body: renewBody{}})
 	if r.known() || !r.noEffect || r.inDoubt() {
 		t.Errorf("got %s, want one that was not sent", r)
 	}
@@ -88,7 +88,7 @@ func TestRetryUsesAnotherReplica(t *testing.T) {
 func TestRetryStopsWithItsContext(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 	defer cancel()
-	if r := testCaller("http://"+porttest.Address(t)).retry(ctx, request{method: http.MethodGet, path: "/"}); r.known() {
+	if r := testCaller("http://"+testutil.ReserveAddress(t)).retry(ctx, request{method: http.MethodGet, path: "/"}); r.known() {
 		t.Errorf("got %s from a closed port", r)
 	}
 }

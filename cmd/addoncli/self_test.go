@@ -13,7 +13,7 @@ import (
 	"example.com/fairlead/api/server"
 	"example.com/fairlead/cmd/cli"
 	"example.com/fairlead/deploy/local/localtest"
-	"example.com/fairlead/internal/pkg/testutil/tokentest"
+	"example.com/fairlead/internal/pkg/testutil"
 	"example.com/fairlead/internal/proxies/lease/leader"
 	"example.com/fairlead/internal/proxies/lease/leasetest"
 )
@@ -41,7 +41,7 @@ func TestARefusedUninstallNeitherPromptsNorDeletes(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	served := httptest.NewServer(tokentest.AsOperator(handler))
+	served := httptest.NewServer(testutil.AsOperator(handler))
 	t.Cleanup(served.Close)
 	t.Setenv(cli.EnvURL, served.URL)
 

@@ -22,7 +22,7 @@ import (
 	"example.com/fairlead/cmd/addoncli"
 	"example.com/fairlead/cmd/cli"
 	"example.com/fairlead/cmd/contexts"
-	"example.com/fairlead/internal/pkg/testutil/porttest"
+	"example.com/fairlead/internal/pkg/testutil"
 )
 
 // newClusters stores a context for each cluster: prod-a and prod-b wait for approval of one diff, and prod-c of another.
@@ -38,7 +38,7 @@ func newClusters(t *testing.T) map[string]*shell {
 	}
 
 	shells := map[string]*shell{}
-	store.Contexts["down"] = contexts.Stored{URL: "http://" + porttest.Address(t), TokenFile: os.DevNull}
+	store.Contexts["down"] = contexts.Stored{URL: "http://" + testutil.ReserveAddress(t), TokenFile: os.DevNull}
 
 	for name, diff := range map[string]string{"prod-a": "+two", "prod-b": "+two", "prod-c": "+three", "prod-soak": "+four", "prod-none": "", "prod-done": ""} {
 		a := addon("demo", withPendingPlan)

@@ -26,7 +26,7 @@ import (
 	"example.com/fairlead/deploy/local/localtest"
 	"example.com/fairlead/internal/addons/charts/outdated"
 	"example.com/fairlead/internal/pkg/kube"
-	"example.com/fairlead/internal/pkg/testutil/tokentest"
+	"example.com/fairlead/internal/pkg/testutil"
 	"example.com/fairlead/internal/proxies/lease/leader"
 	"example.com/fairlead/internal/proxies/lease/leasetest"
 	"example.com/fairlead/temporal/temporalui"
@@ -89,7 +89,7 @@ func newShell(t *testing.T, objects ...client.Object) *shell {
 	}
 	h := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		s.beforeRequest(r)
-		tokentest.AsOperator(api).ServeHTTP(w, r)
+		testutil.AsOperator(api).ServeHTTP(w, r)
 	}))
 	t.Cleanup(h.Close)
 	t.Chdir(t.TempDir())
@@ -201,7 +201,7 @@ func withPendingPlan(a *addons.Addon) {
 func operatorTokens(t *testing.T) *server.Tokens {
 	t.Helper()
 
-	tokens, err := server.OpenTokens(tokentest.Tokens(t), "", localtest.Quiet(), clock.RealClock{})
+	tokens, err := server.OpenTokens(testutil.TokensFile(t), "", localtest.Quiet(), clock.RealClock{})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -21,7 +21,7 @@ import (
 	"example.com/fairlead/deploy/local/localtest"
 	"example.com/fairlead/deploy/local/testcluster"
 	"example.com/fairlead/internal/pkg/kube"
-	"example.com/fairlead/internal/pkg/testutil/ptytest"
+	"example.com/fairlead/internal/pkg/testutil"
 )
 
 // The backup is of release "old" in namespace "old", and the restores go to release "new" in namespace "new".
@@ -148,7 +148,7 @@ func (c *ownCluster) run(cmd *cobra.Command, typed string, args ...string) strin
 	cmd.SetIn(input)
 
 	if typed != "" {
-		keyboard, terminal := ptytest.Open(c.t)
+		keyboard, terminal := testutil.OpenPTY(c.t)
 		_, err := keyboard.WriteString(typed)
 		c.check(err)
 		cmd.SetIn(terminal)

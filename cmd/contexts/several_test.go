@@ -22,7 +22,7 @@ import (
 	"k8s.io/client-go/tools/clientcmd"
 	clientcmdapi "k8s.io/client-go/tools/clientcmd/api"
 
-	"example.com/fairlead/internal/pkg/testutil/porttest"
+	"example.com/fairlead/internal/pkg/testutil"
 )
 
 // gateway stands for clusters behind one address. It chooses the cluster by a token of the form CLUSTER.ROLE, as Teleport
@@ -243,7 +243,7 @@ func TestContextsThatMayLeadToDifferentInstallationsAreAllSelected(t *testing.T)
 	w.add("f-tls-name", "eu.operator", "team-1")
 	w.server.Server += "-2"
 	w.add("g-path", "eu.operator", "team-1")
-	w.server.ProxyURL = "http://" + porttest.Address(t)
+	w.server.ProxyURL = "http://" + testutil.ReserveAddress(t)
 	w.add("h-proxy", "eu.operator", "shop")
 
 	w.want("a", "b-release", "b-without-permission: missing permission", "c-credentials", "d-expired: credentials", "e-unknown: missing permission", "f-tls-name", "g-path", "h-proxy: proxyconnect")
@@ -251,7 +251,7 @@ func TestContextsThatMayLeadToDifferentInstallationsAreAllSelected(t *testing.T)
 
 func TestAnUnreachableServerIsReportedOnce(t *testing.T) {
 	w := newWorkstation(t)
-	w.server.Server = "https://" + porttest.Address(t)
+	w.server.Server = "https://" + testutil.ReserveAddress(t)
 
 	for i := range 30 {
 		w.add(fmt.Sprintf("project-%02d", i), "eu.operator", fmt.Sprint("team-", i))

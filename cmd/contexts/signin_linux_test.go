@@ -8,13 +8,13 @@ import (
 	"testing"
 	"time"
 
+	"example.com/fairlead/internal/pkg/testutil"
 	"example.com/fairlead/internal/pkg/testutil/eventually"
-	"example.com/fairlead/internal/pkg/testutil/ptytest"
 )
 
 // useTerminal makes a pseudoterminal the process's input, and returns its keyboard.
 func useTerminal(t *testing.T) *os.File {
-	keyboard, terminal := ptytest.Open(t)
+	keyboard, terminal := testutil.OpenPTY(t)
 
 	original := os.Stdin
 	os.Stdin = terminal

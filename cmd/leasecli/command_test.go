@@ -17,7 +17,7 @@ import (
 
 	"example.com/fairlead/api/client/clienttest"
 	"example.com/fairlead/cmd/leasecli"
-	"example.com/fairlead/internal/pkg/testutil/porttest"
+	"example.com/fairlead/internal/pkg/testutil"
 )
 
 // output is a buffer that is safe for concurrent use.
@@ -244,7 +244,7 @@ func TestInvalidArgumentsAreRejected(t *testing.T) {
 }
 
 func TestErrorsNameTheRemedy(t *testing.T) {
-	closed := "http://" + porttest.Address(t)
+	closed := "http://" + testutil.ReserveAddress(t)
 	for name, test := range map[string]struct {
 		arrange     func(*shell)
 		args        []string

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"example.com/fairlead/internal/pkg/testutil/porttest"
+	"example.com/fairlead/internal/pkg/testutil"
 )
 
 func TestCommandsRetryDuringAnOutage(t *testing.T) {
@@ -23,7 +23,7 @@ func TestCommandsRetryDuringAnOutage(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			s := newShell(t)
 			s.retryTimeout = test.retryTimeout
-			address := porttest.Address(t)
+			address := testutil.ReserveAddress(t)
 			t.Setenv("FAIRLEAD_API_URL", "http://"+address)
 			s.runAndTrigger("the outage is reported", func() bool { return s.err.String() != "" }, func() {
 				l, err := net.Listen("tcp", address)

@@ -22,17 +22,17 @@ import (
 	watchtools "k8s.io/client-go/tools/watch"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"example.com/fairlead/internal/pkg/testutil/testsize"
+	"example.com/fairlead/internal/pkg/testutil"
 )
 
 var (
 	// comparedSamples is the number of apps whose median gives a latency.
-	comparedSamples = testsize.Pick(1, 9)
+	comparedSamples = testutil.PickSize(1, 9)
 	// In a long run, comparedIdleTime covers one of Fairlead's sweeps of every add-on, and on average two of Argo CD's
 	// comparisons of every app.
-	comparedIdleTime = testsize.Pick(2*time.Second, 5*time.Minute)
+	comparedIdleTime = testutil.PickSize(2*time.Second, 5*time.Minute)
 	// comparedTimeout ends a measurement whose change never arrives.
-	comparedTimeout = testsize.Pick(timeout, time.Hour)
+	comparedTimeout = testutil.PickSize(timeout, time.Hour)
 )
 
 // maxFailureSeconds is how soon each failure must show in Fairlead's status.
@@ -70,9 +70,9 @@ func TestSoakArgoCDComparisonTimed(t *testing.T) {
 	// make soak raises GOGC to save time. Both tools would inherit it instead of using their own defaults.
 	t.Setenv("GOGC", "")
 
-	count := numberInEnv(t, "APPS", testsize.Pick("3", "100"))
+	count := numberInEnv(t, "APPS", testutil.PickSize("3", "100"))
 	runs := numberInEnv(t, "RUNS", "1")
-	setups := testsize.Pick([]setup{defaults}, []setup{tuned, defaults})
+	setups := testutil.PickSize([]setup{defaults}, []setup{tuned, defaults})
 
 	if one := setup(os.Getenv("SETUP")); one != "" {
 		if one != tuned && one != defaults {

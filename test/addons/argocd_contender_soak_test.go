@@ -21,7 +21,7 @@ import (
 	"example.com/fairlead/deploy/local/child"
 	"example.com/fairlead/deploy/local/localtest"
 	"example.com/fairlead/deploy/local/temporal"
-	"example.com/fairlead/internal/pkg/testutil/gittest"
+	"example.com/fairlead/internal/pkg/testutil"
 )
 
 const comparedTemplate = `
@@ -77,7 +77,7 @@ func newContender(t *testing.T, title string, count int) *contender {
 		files["charts/"+name+"/templates/all.yaml"] = comparedTemplate
 		files["addons/"+name+".yaml"] = fmt.Sprintf("{name: %s, namespace: %s, git: {path: charts/%[1]s}, prune: true}", name, e.name)
 	}
-	repo := gittest.New(e, files)
+	repo := testutil.NewGitRepo(e, files)
 	c.migration = &migration{operator: operator{env: e}, repo: repo, url: repo.Serve().URL}
 	return c
 }

@@ -18,8 +18,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/pkg/testutil"
 	"example.com/fairlead/internal/pkg/testutil/eventually"
-	"example.com/fairlead/internal/pkg/testutil/gittest"
 )
 
 // fleetObjects are the objects of each app of the fleet.
@@ -82,7 +82,7 @@ func newFleet(o operator) *migration {
 	for _, name := range fleetApps {
 		files[name+"/all.yaml"] = strings.ReplaceAll(fleetObjects, "APP", name)
 	}
-	repo := gittest.New(o, files)
+	repo := testutil.NewGitRepo(o, files)
 	m := &migration{operator: o, repo: repo, url: repo.Serve().URL}
 	repo.Push("Add the apps", map[string]string{"apps/db.yaml": m.leaf("db"), "apps/web.yaml": m.leaf("web"), "apps/set.yaml": m.set("set")})
 	m.run("kubectl", "apply", "-f", m.write("root.yaml", m.app("root", "argocd", m.folder("apps"))))

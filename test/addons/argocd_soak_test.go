@@ -15,9 +15,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/pkg/testutil"
 	"example.com/fairlead/internal/pkg/testutil/eventually"
-	"example.com/fairlead/internal/pkg/testutil/gittest"
-	"example.com/fairlead/internal/pkg/testutil/testsize"
 )
 
 // databaseObjects are the objects of the app that is handed over. Argo CD overwrites the Secret's sync options.
@@ -41,7 +40,7 @@ func TestSoakArgoCDHandOver(t *testing.T) {
 			scenario(newMigration(operator{env: cluster.subtest(t, name)}))
 		})
 	}
-	for round := range testsize.Pick(1, 3) {
+	for round := range testutil.PickSize(1, 3) {
 		run(fmt.Sprint("after-push-", round), resumesAfterThePush)
 		run(fmt.Sprint("before-push-", round), resumesBeforeThePush)
 		run(fmt.Sprint("revert-", round), revertsAndRemovesAgain)
@@ -135,7 +134,7 @@ func resumesApplicationSet(m *migration) {
 // migration is a git repository with the apps db and web, of which db moves to Fairlead.
 type migration struct {
 	operator
-	repo        *gittest.Repo
+	repo        *testutil.GitRepo
 	url         string
 	steps       map[string]string
 	before      string
@@ -143,7 +142,7 @@ type migration struct {
 }
 
 func newMigration(o operator) *migration {
-	repo := gittest.New(o, map[string]string{"db/all.yaml": databaseObjects, "web/all.yaml": configMapWith("web", "")})
+	repo := testutil.NewGitRepo(o, map[string]string{"db/all.yaml": databaseObjects, "web/all.yaml": configMapWith("web", "")})
 	return &migration{operator: o, repo: repo, url: repo.Serve().URL}
 }
 

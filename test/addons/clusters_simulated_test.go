@@ -15,7 +15,7 @@ import (
 	clocktesting "k8s.io/utils/clock/testing"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/pkg/testutil/gittest"
+	"example.com/fairlead/internal/pkg/testutil"
 )
 
 // sharedDefinition is the add-on app in every cluster. Its release is described as tag_version_value_own, and fails if
@@ -48,14 +48,14 @@ type sharedRun struct {
 	*testing.T
 	*simulatedPair
 
-	repo       *gittest.Repo
+	repo       *testutil.GitRepo
 	definition sharedDefinition
 }
 
 // newSharedRun returns a pair whose first release has soaked. prepare may change the definition and the clusters first.
 func newSharedRun(t *testing.T, charts string, prepare func(*sharedRun)) *sharedRun {
 	s := &sharedRun{T: t, definition: sharedDefinition{charts: charts, version: "1.0.0", tag: "t0", value: "shop.${{ cluster.domain }}", ownValue: "own: same"}}
-	s.repo = gittest.New(t, map[string]string{"clusters.yaml": clustersWith("staging", "s0", "production", "p0")})
+	s.repo = testutil.NewGitRepo(t, map[string]string{"clusters.yaml": clustersWith("staging", "s0", "production", "p0")})
 	s.simulatedPair = &simulatedPair{clock: clocktesting.NewFakePassiveClock(time.Date(2026, 1, 5, 12, 0, 0, 0, time.UTC))}
 
 	sync := func(cluster string) *addons.GitSync {
@@ -319,7 +319,7 @@ func TestSimulatedPromotionOfValuesFilesInAnotherRepository(t *testing.T) {
 	files := func(own string) map[string]string {
 		return map[string]string{"staging.yaml": "own: " + own + ".s", "production.yaml": "own: " + own + ".p"}
 	}
-	values := gittest.New(t, files("shop"))
+	values := testutil.NewGitRepo(t, files("shop"))
 	pin := func(commit string) string {
 		return fmt.Sprintf("git: {repo: %q, revision: %q}\nvaluesFiles: ['${{ cluster.name }}.yaml']\n", values.Remote, commit)
 	}

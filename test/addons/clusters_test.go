@@ -13,7 +13,7 @@ import (
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/deploy/local/localtest"
-	"example.com/fairlead/internal/pkg/testutil/gittest"
+	"example.com/fairlead/internal/pkg/testutil"
 )
 
 // waves are clusters that read one repository. Each follows all that joined before it.
@@ -21,7 +21,7 @@ type waves struct {
 	*testing.T
 
 	binary     string
-	repo       *gittest.Repo
+	repo       *testutil.GitRepo
 	soak       time.Duration
 	definition sharedDefinition
 	names      []string
@@ -31,7 +31,7 @@ type waves struct {
 func newWaves(t *testing.T, soak time.Duration, clusters string) *waves {
 	w := &waves{T: t, binary: localtest.Fairlead(t), soak: soak, stages: map[string]*stage{}}
 	w.definition = sharedDefinition{charts: serveParts(t, 2), version: "1.0.0", tag: "t0", value: "shop.${{ cluster.domain }}"}
-	w.repo = gittest.New(t, map[string]string{"clusters.yaml": clusters, "addons/app.yaml": w.definition.String()})
+	w.repo = testutil.NewGitRepo(t, map[string]string{"clusters.yaml": clusters, "addons/app.yaml": w.definition.String()})
 
 	return w
 }

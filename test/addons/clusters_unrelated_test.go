@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/pkg/testutil/gittest"
+	"example.com/fairlead/internal/pkg/testutil"
 )
 
 // editSupplier changes the supplier in every cluster, in a way that the add-on does not use.
@@ -97,7 +97,7 @@ func TestSimulatedPromotionOfRewrittenDefinitions(t *testing.T) {
 func TestSimulatedPromotionOfATypoInAFollowedBranch(t *testing.T) {
 	t.Parallel()
 
-	values := gittest.New(t, map[string]string{"staging.yaml": "own: s0", "production.yaml": "own: p0"})
+	values := testutil.NewGitRepo(t, map[string]string{"staging.yaml": "own: s0", "production.yaml": "own: p0"})
 	s := newSharedRun(t, serveParts(t, 0), func(s *sharedRun) {
 		s.definition.ownValue = ""
 		s.definition.more = fmt.Sprintf("git: {repo: %q, revision: main}\nvaluesFiles: ['${{ cluster.name }}.yaml']\n", values.Remote)

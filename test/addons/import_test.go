@@ -13,8 +13,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/pkg/testutil"
 	"example.com/fairlead/internal/pkg/testutil/eventually"
-	"example.com/fairlead/internal/pkg/testutil/gittest"
 )
 
 // importedChart has a generated password, a password from its values, and a checksum of both in its pod
@@ -112,7 +112,7 @@ func importsRunningApps(o operator) {
 	}
 	before := state()
 
-	repo := gittest.New(o, map[string]string{"addons/.gitkeep": "\n"})
+	repo := testutil.NewGitRepo(o, map[string]string{"addons/.gitkeep": "\n"})
 	out := filepath.Join(repo.Git("rev-parse", "--show-toplevel"), "addons")
 	report := o.shell(fmt.Sprintf("fairlead addon import --out %s %[2]s/plain %[2]s/private %[2]s/apps %[2]s/argo", out, o.name))
 	_, script, _ := strings.Cut(report, "# Hand-over")

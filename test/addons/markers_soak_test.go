@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"testing"
 
-	"example.com/fairlead/internal/pkg/testutil/testsize"
+	"example.com/fairlead/internal/pkg/testutil"
 )
 
 // TestSoakViewsNameTheRunningCommit plays every step of markers_test.go in a random order, for each place of a
@@ -28,7 +28,7 @@ func TestSoakViewsNameTheRunningCommit(t *testing.T) {
 			m := newMarkedAddon(o, seed+uint64(i), where)
 			steps := m.steps()
 
-			for range testsize.Pick(2, 10) {
+			for range testutil.PickSize(2, 10) {
 				for _, n := range m.random.Perm(len(steps)) {
 					steps[n]()
 				}

@@ -18,8 +18,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/pkg/testutil"
 	"example.com/fairlead/internal/pkg/testutil/eventually"
-	"example.com/fairlead/internal/pkg/testutil/gittest"
 )
 
 // Each commit in this file puts a marker into a deployed ConfigMap. After every step, each view must name a commit that
@@ -57,7 +57,7 @@ type markedCommit struct {
 
 // markedSource is a repository with a chart in each of markedFolders.
 type markedSource struct {
-	*gittest.Repo
+	*testutil.GitRepo
 
 	commits []markedCommit
 }
@@ -67,7 +67,7 @@ type markedAddon struct {
 
 	random *rand.Rand
 	// definitions is the GitSync's repository, or nil.
-	definitions *gittest.Repo
+	definitions *testutil.GitRepo
 	source      *markedSource
 	folder      string
 	// pinned is the commit in source.git.revision, or nil.
@@ -89,9 +89,9 @@ func newMarkedAddon(o operator, seed uint64, where definedIn) *markedAddon {
 		values := []addons.ValuesSource{{ConfigMapRef: &addons.ValuesRef{Name: m.name}}}
 		m.create(addons.AddonSpec{Source: addons.AddonSource{Git: &addons.GitSource{Repo: m.source.Remote, Path: m.folder}}, ValuesFrom: values})
 	case definedBesideSource:
-		m.startGitSync(m.source.Repo)
+		m.startGitSync(m.source.GitRepo)
 	case definedInAnotherPlace:
-		m.startGitSync(gittest.New(m, nil))
+		m.startGitSync(testutil.NewGitRepo(m, nil))
 	}
 
 	m.expectSynced("the install")
@@ -99,7 +99,7 @@ func newMarkedAddon(o operator, seed uint64, where definedIn) *markedAddon {
 	return m
 }
 
-func (m *markedAddon) startGitSync(repo *gittest.Repo) {
+func (m *markedAddon) startGitSync(repo *testutil.GitRepo) {
 	m.definitions = repo
 	m.define()
 
@@ -216,7 +216,7 @@ func (m *markedAddon) newSource() *markedSource {
 		files[folder+"/templates/all.yaml"] = markedTemplate(first.markers[folder], "")
 	}
 
-	source := &markedSource{Repo: gittest.New(m, files)}
+	source := &markedSource{GitRepo: testutil.NewGitRepo(m, files)}
 	first.id = source.Git("rev-parse", "HEAD")
 	m.record(source, first)
 
@@ -311,7 +311,7 @@ func (m *markedAddon) define() {
 	id := m.definitions.Push("Define the add-on", map[string]string{"addons/" + m.name + ".yaml": file})
 	m.markers[id] = append(m.markers[id], m.wanted())
 
-	if m.definitions == m.source.Repo {
+	if m.definitions == m.source.GitRepo {
 		c := m.tip()
 		c.id = id
 		m.record(m.source, c)

@@ -21,7 +21,7 @@ import (
 	api "example.com/fairlead/api/client"
 	"example.com/fairlead/deploy/local/localtest"
 	"example.com/fairlead/internal/addons/promotion"
-	"example.com/fairlead/internal/pkg/testutil/testsize"
+	"example.com/fairlead/internal/pkg/testutil"
 )
 
 // TestSoakSimulatedMonths draws a month for three or four clusters: good and bad edits, variables, overrides, values files,
@@ -38,13 +38,13 @@ import (
 func TestSoakSimulatedMonths(t *testing.T) {
 	parallelUnlessLong(t)
 
-	for _, seed := range monthSeeds(t, testsize.Pick(30, 1000)) {
+	for _, seed := range monthSeeds(t, testutil.PickSize(30, 1000)) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) { newMonth(t, seed, "system").simulate().play() })
 	}
 }
 
 func TestSoakMonthsOnRealStacks(t *testing.T) {
-	for _, seed := range monthSeeds(t, testsize.Pick(1, 3)) {
+	for _, seed := range monthSeeds(t, testutil.PickSize(1, 3)) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) { newMonth(t, seed, "fairlead-system").startStacks().play() })
 	}
 }

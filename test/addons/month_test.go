@@ -13,7 +13,7 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	api "example.com/fairlead/api/client"
 	"example.com/fairlead/internal/addons/promotion"
-	"example.com/fairlead/internal/pkg/testutil/gittest"
+	"example.com/fairlead/internal/pkg/testutil"
 )
 
 // monthEvents is the length of a month.
@@ -40,7 +40,7 @@ type monthCluster interface {
 type month struct {
 	*testing.T
 
-	repo     *gittest.Repo
+	repo     *testutil.GitRepo
 	system   string
 	names    []string
 	clusters map[string]monthCluster
@@ -62,7 +62,7 @@ func newMonth(t *testing.T, seed uint64, system string) *month {
 	m.approveUntested = m.random.IntN(3) == 0
 
 	tree := newMonthTree(m.names)
-	m.repo = gittest.New(t, tree.files(system))
+	m.repo = testutil.NewGitRepo(t, tree.files(system))
 	m.oracle = newMonthOracle(m.repo.Git("rev-parse", "HEAD"), tree)
 
 	t.Cleanup(func() {

@@ -8,12 +8,12 @@ import (
 	"example.com/fairlead/deploy"
 	"example.com/fairlead/deploy/local/controlplane"
 	"example.com/fairlead/deploy/local/localtest"
-	"example.com/fairlead/internal/pkg/testutil/testsize"
+	"example.com/fairlead/internal/pkg/testutil"
 )
 
 // parallelUnlessLong lets a test run beside others. At its long size, one test can keep a small machine busy.
 func parallelUnlessLong(t *testing.T) {
-	if !testsize.Long() {
+	if !testutil.IsLongRun() {
 		t.Parallel()
 	}
 }

@@ -18,8 +18,8 @@ import (
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/deploy/local/localtest"
+	"example.com/fairlead/internal/pkg/testutil"
 	"example.com/fairlead/internal/pkg/testutil/eventually"
-	"example.com/fairlead/internal/pkg/testutil/testsize"
 )
 
 // These tests run Kubernetes' own workload controllers and scheduler. Only the kubelets are stand-ins.
@@ -38,7 +38,7 @@ func TestSoakPodsMoveQuietlyAndFailLoudlyTimed(t *testing.T) {
 	s.run("git", "init", "-b", "main", p.repo)
 
 	kinds := map[string]string{"ci": "StatefulSet", "cni": "DaemonSet", "logs": "StatefulSet"}
-	for i := range testsize.Pick(3, 13) {
+	for i := range testutil.PickSize(3, 13) {
 		kinds[fmt.Sprint("app-", i)] = []string{"Deployment", "Deployment", "StatefulSet"}[i%3]
 	}
 

@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/pkg/testutil"
 	"example.com/fairlead/internal/pkg/testutil/eventually"
-	"example.com/fairlead/internal/pkg/testutil/gittest"
 )
 
 const (
@@ -24,7 +24,7 @@ func configMapWith(name, annotations string) string {
 // protectsFromTheOldToolOnly checks that spec.protectFrom annotates the objects, and that Fairlead prunes and
 // uninstalls as it would without it. TestSoakArgoCDHandOver checks the effect on Argo CD.
 func protectsFromTheOldToolOnly(o operator) {
-	repo := gittest.New(o, map[string]string{
+	repo := testutil.NewGitRepo(o, map[string]string{
 		"a.yaml": configMapWith("plain", ""), "b.yaml": configMapWith("options", syncOptions+": ServerSideApply=true"),
 		"c.yaml": configMapWith("retained", syncOptions+": 'Prune=false,Delete=false'"), "d.yaml": configMapWith("by-hand", ""),
 		"e.yaml": configMapWith("last", ""),
@@ -58,7 +58,7 @@ func protectsFromTheOldToolOnly(o operator) {
 
 // reportsRecreatedObjects deletes adopted objects, with and without drift correction.
 func reportsRecreatedObjects(o operator) {
-	repo := gittest.New(o, map[string]string{"a.yaml": configMapWith("settings", ""), "b.yaml": "{apiVersion: v1, kind: Secret, metadata: {name: login}}"})
+	repo := testutil.NewGitRepo(o, map[string]string{"a.yaml": configMapWith("settings", ""), "b.yaml": "{apiVersion: v1, kind: Secret, metadata: {name: login}}"})
 	o.install(addons.AddonSpec{Source: addons.AddonSource{Git: &addons.GitSource{Repo: repo.Remote, Path: "."}}})
 	dir := o.TempDir()
 	definition := "# Imported from Application argocd/gone.\n{name: " + o.name + ", namespace: " + o.name + ", git: {path: a}}"

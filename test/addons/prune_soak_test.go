@@ -15,8 +15,8 @@ import (
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/deploy/local/localtest"
+	"example.com/fairlead/internal/pkg/testutil"
 	"example.com/fairlead/internal/pkg/testutil/eventually"
-	"example.com/fairlead/internal/pkg/testutil/gittest"
 )
 
 func TestSoakNothingIsLostInAMoveOrADeletion(t *testing.T) {
@@ -44,7 +44,7 @@ func retainsAnObjectThatMovesToATypo(e env) {
 			return ok(s), fmt.Sprintf("%s: %s; warning: %s; %v", s.Phase, s.Message, s.Warning, s.History)
 		})
 	}
-	repo := gittest.New(e.T, map[string]string{
+	repo := testutil.NewGitRepo(e.T, map[string]string{
 		"addons/web.yaml": definition("web"), "apps/web/web.yaml": object("web"), "apps/web/db.yaml": object("db"), "apps/web/old.yaml": object("old"),
 	})
 	source := &addons.GitSync{
@@ -86,7 +86,7 @@ func retainsAnObjectThatMovesToATypo(e env) {
 }
 
 func restoresAPasswordRotatedBeforeADeletion(e env) {
-	repo := gittest.New(e.T, map[string]string{
+	repo := testutil.NewGitRepo(e.T, map[string]string{
 		"Chart.yaml": "{apiVersion: v2, name: db, version: 1.0.0}",
 		"templates/a.yaml": `{{ $p := dig "data" "p" (randAlpha 9 | b64enc) (lookup "v1" "Secret" .Release.Namespace "db") }}` +
 			"\n{apiVersion: v1, kind: Secret, metadata: {name: db}, data: {p: {{ $p }} }}",

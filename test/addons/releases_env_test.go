@@ -23,8 +23,8 @@ import (
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/deploy/local/localtest"
+	"example.com/fairlead/internal/pkg/testutil"
 	"example.com/fairlead/internal/pkg/testutil/eventually"
-	"example.com/fairlead/internal/pkg/testutil/tokentest"
 )
 
 // operator is an env with the HTTP API and the CLI.
@@ -39,7 +39,7 @@ func (e env) withAPI() operator {
 	e.must(err)
 	address := listener.Addr().String()
 	e.must(listener.Close())
-	args := append([]string{"api", "--http-address", address, "--tokens", tokentest.Tokens(e), "--leases", filepath.Join(e.TempDir(), "leases.db")}, e.flags...)
+	args := append([]string{"api", "--http-address", address, "--tokens", testutil.TokensFile(e), "--leases", filepath.Join(e.TempDir(), "leases.db")}, e.flags...)
 	cmd := exec.Command(localtest.Fairlead(e), args...)
 	cmd.Stderr = e.Output()
 	e.must(cmd.Start())
@@ -58,7 +58,7 @@ func (e env) withAPI() operator {
 // try runs `fairlead addon ARGS` without a terminal.
 func (o operator) try(args ...string) (string, error) {
 	cmd := exec.CommandContext(o.Context(), localtest.Fairlead(o), append([]string{"addon"}, args...)...)
-	cmd.Env = []string{"HOME=" + o.home, "FAIRLEAD_API_URL=" + o.apiURL, "FAIRLEAD_TOKEN_FILE=" + tokentest.File(o)}
+	cmd.Env = []string{"HOME=" + o.home, "FAIRLEAD_API_URL=" + o.apiURL, "FAIRLEAD_TOKEN_FILE=" + testutil.OperatorTokenFile(o)}
 	out, err := cmd.CombinedOutput()
 	return string(out), err
 }

@@ -7,7 +7,7 @@ import (
 	"os"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/pkg/testutil/gittest"
+	"example.com/fairlead/internal/pkg/testutil"
 )
 
 // continuesRenamedRelease renames an add-on in both orders of events, and back.
@@ -63,7 +63,7 @@ func renamesInGit(o operator) {
 		o.must(err)
 		files["c/"+name] = string(text)
 	}
-	g := o.gitSync(gittest.New(o.T, files), addons.GitSyncSpec{})
+	g := o.gitSync(testutil.NewGitRepo(o.T, files), addons.GitSyncSpec{})
 	g.awaitAddon(o.env, "1 install Succeeded")
 	password := o.field("Secret.v1.", "pw", "data", "p")
 	hook := o.field("ConfigMap.v1.", "init", "metadata", "uid")

@@ -21,19 +21,18 @@ import (
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	api "example.com/fairlead/api/client"
+	"example.com/fairlead/internal/pkg/testutil"
 	"example.com/fairlead/internal/pkg/testutil/eventually"
-	"example.com/fairlead/internal/pkg/testutil/gittest"
-	"example.com/fairlead/internal/pkg/testutil/tokentest"
 )
 
 // syncedRepo is a repository with a GitSync.
 type syncedRepo struct {
-	*gittest.Repo
+	*testutil.GitRepo
 	o    operator
 	sync *addons.GitSync
 }
 
-func (o operator) gitSync(repo *gittest.Repo, spec addons.GitSyncSpec) syncedRepo {
+func (o operator) gitSync(repo *testutil.GitRepo, spec addons.GitSyncSpec) syncedRepo {
 	spec.Repo = cmp.Or(spec.Repo, repo.Remote)
 	g := syncedRepo{repo, o, &addons.GitSync{ObjectMeta: metav1.ObjectMeta{Name: o.name}, Spec: spec}}
 	o.must(o.client.Create(o.Context(), g.sync))
@@ -64,7 +63,7 @@ func (g syncedRepo) awaitAddon(e env, wantReleases string) {
 }
 
 // withCommitStatuses serves a repository with a GitSync, and returns a function that lists the statuses of a commit.
-func (o operator) withCommitStatuses(repo *gittest.Repo) (syncedRepo, func(commit string) string) {
+func (o operator) withCommitStatuses(repo *testutil.GitRepo) (syncedRepo, func(commit string) string) {
 	var mu sync.Mutex
 	posted := map[string]string{}
 	mux := http.NewServeMux()
@@ -97,7 +96,7 @@ func (o operator) withCommitStatuses(repo *gittest.Repo) (syncedRepo, func(commi
 // reportsOnCommits breaks an add-on by its health, and then by its kustomization.
 func reportsOnCommits(o operator) {
 	const resources = "resources: [web.yaml]"
-	g, statuses := o.withCommitStatuses(gittest.New(o.T, map[string]string{
+	g, statuses := o.withCommitStatuses(testutil.NewGitRepo(o.T, map[string]string{
 		"addons/a.yaml": fmt.Sprintf("{name: %[1]s, namespace: %[1]s, git: {path: a}}", o.name), "a/kustomization.yaml": resources,
 		"a/web.yaml": `{apiVersion: apps/v1, kind: Deployment, metadata: {name: web},
   spec: {selector: {matchLabels: {app: web}}, template: {metadata: {labels: {app: web}}, spec: {containers: [{name: web, image: web}]}}}}`,
@@ -139,7 +138,7 @@ func answersOnCall(o operator) {
 	const app = "{apiVersion: v1, kind: ConfigMap, metadata: {name: app}, data: {v: %s}}"
 	files := define("")
 	files["a/app.yaml"] = fmt.Sprintf(app, "a")
-	g := o.gitSync(gittest.New(o.T, files), addons.GitSyncSpec{})
+	g := o.gitSync(testutil.NewGitRepo(o.T, files), addons.GitSyncSpec{})
 	g.awaitAddon(o.env, "1 install Succeeded")
 
 	o.edit(`{"metadata":{"annotations":{"rendimiento.ai/paused":"true"}}}`, addons.PhaseSuspended)
@@ -168,7 +167,7 @@ func answersOnCall(o operator) {
 }
 
 func (o operator) apiClient() *api.Client {
-	c, err := api.New(api.Options{URL: o.apiURL, Token: tokentest.Operator})
+	c, err := api.New(api.Options{URL: o.apiURL, Token: testutil.OperatorToken})
 	o.must(err)
 	return c
 }

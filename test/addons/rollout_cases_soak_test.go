@@ -17,8 +17,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/pkg/testutil"
 	"example.com/fairlead/internal/pkg/testutil/eventually"
-	"example.com/fairlead/internal/pkg/testutil/gittest"
 )
 
 const caseSoak = 10 * time.Second
@@ -123,7 +123,7 @@ type promotedCase struct {
 	*pipeline
 
 	name  string
-	git   *gittest.Repo
+	git   *testutil.GitRepo
 	files map[string]string
 }
 
@@ -151,7 +151,7 @@ func readCase(t *testing.T, input, name string) map[string]string {
 
 // install installs the named add-on in both clusters, and then sets approveUntested.
 func (p *pipeline) install(t *testing.T, name string, files map[string]string) promotedCase {
-	c := promotedCase{&pipeline{T: t, staging: p.staging, production: p.production, soak: caseSoak}, name, gittest.New(t, files), files}
+	c := promotedCase{&pipeline{T: t, staging: p.staging, production: p.production, soak: caseSoak}, name, testutil.NewGitRepo(t, files), files}
 
 	spec := addons.GitSyncSpec{Repo: c.git.Remote, Path: "staging", Interval: &metav1.Duration{Duration: time.Second}}
 	p.staging.must(p.staging.client.Create(t.Context(), &addons.GitSync{ObjectMeta: metav1.ObjectMeta{Name: name}, Spec: spec}))

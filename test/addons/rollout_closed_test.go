@@ -11,7 +11,7 @@ import (
 	"time"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/pkg/testutil/gittest"
+	"example.com/fairlead/internal/pkg/testutil"
 	"example.com/fairlead/temporal/wire"
 )
 
@@ -70,7 +70,7 @@ type settingsRun struct {
 	// asked has the contents that a person was asked about, and whether they were approved.
 	asked map[string]bool
 	// commits has the last commit that was pushed to each repository.
-	commits map[*gittest.Repo]string
+	commits map[*testutil.GitRepo]string
 	// undone has the contents that a person has rolled back in staging.
 	undone []string
 }
@@ -81,7 +81,7 @@ func newSettingsRun(t *testing.T, seed uint64, sum *tally) *settingsRun {
 	s := &settingsRun{
 		stagedRun:   &stagedRun{T: t, site: site{name: "app"}, soak: simulatedSoak, layout: oneBranch, random: random},
 		remediation: random.IntN(2) == 0, approveUntested: random.IntN(4) > 0, tally: sum, asked: map[string]bool{},
-		commits: map[*gittest.Repo]string{},
+		commits: map[*testutil.GitRepo]string{},
 		values:  valuesFiles{"common": {}, "staging": {"host": "staging.example"}, "production": {"host": "production.example"}},
 	}
 
@@ -92,12 +92,12 @@ func newSettingsRun(t *testing.T, seed uint64, sum *tally) *settingsRun {
 	}
 
 	s.promoted = s.values
-	s.main = gittest.New(t, s.values.files(s.remediation))
+	s.main = testutil.NewGitRepo(t, s.values.files(s.remediation))
 
 	s.release = s.main
 	if random.IntN(3) == 0 {
 		s.layout = separate
-		s.release = gittest.New(t, s.values.files(s.remediation))
+		s.release = testutil.NewGitRepo(t, s.values.files(s.remediation))
 	}
 
 	s.pair = s.connect()

@@ -12,9 +12,9 @@ import (
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/deploy/local/localtest"
+	"example.com/fairlead/internal/pkg/testutil"
 	"example.com/fairlead/internal/pkg/testutil/compat"
 	"example.com/fairlead/internal/pkg/testutil/eventually"
-	"example.com/fairlead/internal/pkg/testutil/testsize"
 )
 
 // oldClusterHold is part of the hold's message while the followed cluster is more than one release older.
@@ -34,7 +34,7 @@ func TestSoakCompatFollowAcrossVersions(t *testing.T) {
 			byDefault = "both"
 		}
 
-		for _, upgraded := range testsize.Pick([]string{byDefault}, []string{"staging", "production", "both"}) {
+		for _, upgraded := range testutil.PickSize([]string{byDefault}, []string{"staging", "production", "both"}) {
 			t.Run(upgraded, func(t *testing.T) { checkFollowAcrossVersions(t, release, upgraded) })
 		}
 	})

@@ -19,15 +19,15 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/pkg/testutil"
 	"example.com/fairlead/internal/pkg/testutil/eventually"
-	"example.com/fairlead/internal/pkg/testutil/testsize"
 )
 
 // By default, this runs the layouts that TestSimulatedSequences omits, and the recorded score.
 func TestSoakSimulatedSequences(t *testing.T) {
 	parallelUnlessLong(t)
 
-	simulateSequences(t, testsize.Pick([]uint64{3, 4, 5, undecidableSeed}, seedsFrom(0, 100)))
+	simulateSequences(t, testutil.PickSize([]uint64{3, 4, 5, undecidableSeed}, seedsFrom(0, 100)))
 }
 
 // With this seed, both clusters have the same texts and lists.
@@ -64,7 +64,7 @@ func TestSoakPromotionNeedsARun(t *testing.T) {
 // settingsSeeds returns the given seeds. In a long run, or if $FIRST_SEED is set, it returns 300 from that seed on.
 func settingsSeeds(t *testing.T, small ...uint64) []uint64 {
 	text := os.Getenv("FIRST_SEED")
-	if text == "" && !testsize.Long() {
+	if text == "" && !testutil.IsLongRun() {
 		return small
 	}
 
@@ -86,7 +86,7 @@ func seedsFrom(first, count uint64) (seeds []uint64) {
 func TestSoakSequencesDefeatSources(t *testing.T) {
 	parallelUnlessLong(t)
 
-	sequences := testsize.Pick(8, 32)
+	sequences := testutil.PickSize(8, 32)
 	repository := serveParts(t, 5*sequenceSteps)
 	faults := 0
 	for seed := range uint64(sequences) {
@@ -119,7 +119,7 @@ func TestSoakPromotionOnRealClusters(t *testing.T) {
 	}
 	// The default cases end in a hold, however slow the clusters are. Like seed 5, they have a kustomization, whose
 	// soak is short.
-	cases := testsize.Pick([]string{"moved-into-base", "patch"}, slices.Sorted(maps.Keys(renderedCases)))
+	cases := testutil.PickSize([]string{"moved-into-base", "patch"}, slices.Sorted(maps.Keys(renderedCases)))
 	for names := range slices.Chunk(cases, 4) {
 		for _, name := range names {
 			start(name, "", renderedCases[name].seed(), renderedCases[name].checkOnRealClusters)
@@ -127,9 +127,9 @@ func TestSoakPromotionOnRealClusters(t *testing.T) {
 		running.Wait() // more at once would slow the clusters by a soak
 	}
 
-	for _, seed := range testsize.Pick([]uint64{5}, seedsFrom(0, 2*uint64(len(layouts)))) {
+	for _, seed := range testutil.PickSize([]uint64{5}, seedsFrom(0, 2*uint64(len(layouts)))) {
 		start(fmt.Sprint("sequence-", seed), "d0", seed, func(s *stagedRun) {
-			s.play(testsize.Pick(3, sequenceSteps))
+			s.play(testutil.PickSize(3, sequenceSteps))
 			want := s.fix()
 			s.clusterPair.(*realPair).production.awaitTag(s.name, want.tag())
 			s.check(s.unsafe())

@@ -29,8 +29,8 @@ import (
 	"example.com/fairlead/deploy/local/localtest"
 	"example.com/fairlead/deploy/local/testcluster"
 	"example.com/fairlead/internal/addons/manifest"
+	"example.com/fairlead/internal/pkg/testutil"
 	"example.com/fairlead/internal/pkg/testutil/eventually"
-	"example.com/fairlead/internal/pkg/testutil/porttest"
 )
 
 // A release of the staged chart never becomes ready if its tag starts with crashTag, and fails its test if it
@@ -139,7 +139,7 @@ func (p *pipeline) checkSoaked(name string) {
 func newStage(t *testing.T, binary, sweep string) *stage {
 	dir := t.TempDir()
 	plane := ownControlPlane(t)
-	address := porttest.Address(t)
+	address := testutil.ReserveAddress(t)
 	tokens := filepath.Join(dir, "tokens.yaml")
 	s := &stage{
 		env: envOf(t, plane.Config), apiURL: "http://" + address, binary: binary,

@@ -10,7 +10,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"example.com/fairlead/internal/pkg/testutil/gittest"
+	"example.com/fairlead/internal/pkg/testutil"
 )
 
 // promotionCase is a history that the random sequences do not produce, or produce only by chance.
@@ -211,7 +211,7 @@ var historyCases = map[string]promotionCase{
 		s.promote(false)
 	}, "", "(values.value) before the end of its soak", ""},
 	"the source follows a branch of another repository": {oneBranch, false, func(s *stagedRun) {
-		values := gittest.New(s, map[string]string{"values/shared.yaml": "value: v0\n"})
+		values := testutil.NewGitRepo(s, map[string]string{"values/shared.yaml": "value: v0\n"})
 		s.source = fmt.Sprintf("repo: %q, revision: main", values.Remote)
 		s.main.Push("Move the values", s.files(tip(s.staging)))
 		s.pass(1)

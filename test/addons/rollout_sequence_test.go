@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"example.com/fairlead/internal/pkg/testutil/gittest"
+	"example.com/fairlead/internal/pkg/testutil"
 )
 
 // The ways in which a change reaches production.
@@ -46,7 +46,7 @@ type stagedRun struct {
 	soak   time.Duration
 	random *rand.Rand
 	// main is read by staging. release is production's branch or repository, and equals main for oneBranch.
-	main, release *gittest.Repo
+	main, release *testutil.GitRepo
 	// staging and production have each commit that the clusters' branches have had at their tips.
 	staging, production []tree
 	// unpromoted has the changes that production's branch lacks.
@@ -72,14 +72,14 @@ func newStagedRun(t *testing.T, at site, dependency string, seed uint64, soak ti
 	}
 	s.staging = []tree{first}
 	s.production = []tree{first}
-	s.main = gittest.New(t, s.files(first))
+	s.main = testutil.NewGitRepo(t, s.files(first))
 	switch s.layout {
 	case oneBranch:
 		s.release = s.main
 	case separate:
-		s.release = gittest.New(t, s.files(first))
+		s.release = testutil.NewGitRepo(t, s.files(first))
 	default:
-		s.release = gittest.Clone(t, s.main.Remote)
+		s.release = testutil.CloneGitRepo(t, s.main.Remote)
 		s.release.Git("switch", "-c", "production")
 		s.release.Git("push", "origin", "HEAD")
 	}

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/pkg/testutil/testsize"
+	"example.com/fairlead/internal/pkg/testutil"
 )
 
 // TestSoakStagedSequences runs random sequences, one per add-on, in batches that share two clusters and their
@@ -18,9 +18,9 @@ func TestSoakStagedSequences(t *testing.T) {
 	parallelUnlessLong(t)
 
 	// In two rounds, batch 1 draws every kind of action, and a kill in each cluster.
-	batches := testsize.Pick([]uint64{1}, seedsFrom(0, 4))
-	perBatch := testsize.Pick(5, 25)
-	rounds := testsize.Pick(2, 7)
+	batches := testutil.PickSize([]uint64{1}, seedsFrom(0, 4))
+	perBatch := testutil.PickSize(5, 25)
+	rounds := testutil.PickSize(2, 7)
 
 	for _, batch := range batches {
 		t.Run(fmt.Sprint(batch), func(t *testing.T) {

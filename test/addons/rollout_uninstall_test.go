@@ -10,7 +10,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/pkg/testutil/gittest"
+	"example.com/fairlead/internal/pkg/testutil"
 )
 
 // A simulated cluster does not reconcile the add-on old. Only its GitSync creates and deletes it.
@@ -21,8 +21,8 @@ const (
 
 // pushOld gives the clusters' own branches a definition of old. An empty one deletes the file.
 func (s *stagedRun) pushOld(message, definition string, clusters ...string) {
-	files := map[*gittest.Repo]map[string]string{s.main: {}, s.release: {}}
-	repos := map[string]*gittest.Repo{"staging": s.main, "production": s.release}
+	files := map[*testutil.GitRepo]map[string]string{s.main: {}, s.release: {}}
+	repos := map[string]*testutil.GitRepo{"staging": s.main, "production": s.release}
 
 	for _, cluster := range clusters {
 		files[repos[cluster]][cluster+"/old.yaml"] = definition

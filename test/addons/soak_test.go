@@ -16,8 +16,8 @@ import (
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/deploy/local/localtest"
+	"example.com/fairlead/internal/pkg/testutil"
 	"example.com/fairlead/internal/pkg/testutil/compat"
-	"example.com/fairlead/internal/pkg/testutil/testsize"
 )
 
 // defaultCharts have custom resources, a generated Secret and a lookup. A long run compares every chart in testdata.
@@ -33,7 +33,7 @@ func TestSoakChartsMatchHelm(t *testing.T) {
 	e.kinds = nil
 	e.start(localtest.Fairlead(t))
 
-	charts := testsize.Pick(defaultCharts, e.charts("testdata/charts"))
+	charts := testutil.PickSize(defaultCharts, e.charts("testdata/charts"))
 	if dir := os.Getenv("CHARTS"); dir != "" {
 		charts = e.charts(dir)
 	}
@@ -56,7 +56,7 @@ func TestSoakSequencesMatchHelm(t *testing.T) {
 	e := newEnv(t)
 	e.start(localtest.Fairlead(t))
 	charts := []string{"testdata/charts/shop"}
-	count := testsize.Pick(3, 200) // three seeds have each kind of one-way change
+	count := testutil.PickSize(3, 200) // three seeds have each kind of one-way change
 
 	if dir := os.Getenv("CHARTS"); dir != "" {
 		charts, count = e.charts(dir), 6

@@ -9,13 +9,13 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/pkg/testutil/gittest"
+	"example.com/fairlead/internal/pkg/testutil"
 )
 
 // namesUncorrectableObject edits a ConfigMap and makes it immutable. No sweep runs, so the drift watch must find the
 // edit, and also the remedy.
 func namesUncorrectableObject(e env) {
-	repo := gittest.New(e, map[string]string{"app/all.yaml": "{apiVersion: v1, kind: ConfigMap, metadata: {name: conf}, data: {v: git}}"})
+	repo := testutil.NewGitRepo(e, map[string]string{"app/all.yaml": "{apiVersion: v1, kind: ConfigMap, metadata: {name: conf}, data: {v: git}}"})
 	e.install(addons.AddonSpec{Source: addons.AddonSource{Git: &addons.GitSource{Repo: repo.Remote, Path: "app"}}})
 
 	conf := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: e.name, Name: "conf"}}

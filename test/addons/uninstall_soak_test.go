@@ -25,8 +25,8 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	api "example.com/fairlead/api/client"
 	"example.com/fairlead/deploy/local/localtest"
+	"example.com/fairlead/internal/pkg/testutil"
 	"example.com/fairlead/internal/pkg/testutil/eventually"
-	"example.com/fairlead/internal/pkg/testutil/testsize"
 )
 
 // TestSoakUninstallRandomGraphs removes random dependency graphs in one commit each. A finalizer is removed only while
@@ -37,7 +37,7 @@ func TestSoakUninstallRandomGraphs(t *testing.T) {
 	s := newStage(t, localtest.Fairlead(t), "24h")
 
 	seeds := map[string]uint64{}
-	for seed := range testsize.Pick[uint64](2, 8) {
+	for seed := range testutil.PickSize[uint64](2, 8) {
 		seeds[fmt.Sprint(seed)] = seed
 	}
 

@@ -25,8 +25,8 @@ import (
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/deploy/local/localtest"
+	"example.com/fairlead/internal/pkg/testutil"
 	"example.com/fairlead/internal/pkg/testutil/eventually"
-	"example.com/fairlead/internal/pkg/testutil/testsize"
 )
 
 // The versions of the chart.
@@ -45,7 +45,7 @@ func TestMain(m *testing.M) { os.Exit(localtest.Main(m)) }
 // CROWDED_SEED is the first seed, CROWDED_RUNS the number of seeds, and CROWDED_PARALLEL (12) how many run at once.
 func TestSoakCrowdedCluster(t *testing.T) {
 	first := setting(t, "CROWDED_SEED", rand.IntN(1_000_000))
-	count := setting(t, "CROWDED_RUNS", testsize.Pick(20, 100))
+	count := setting(t, "CROWDED_RUNS", testutil.PickSize(20, 100))
 	t.Logf("CROWDED_SEED=%d CROWDED_RUNS=%d", first, count)
 
 	var runs errgroup.Group

@@ -17,15 +17,15 @@ import (
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/deploy/local/localtest"
+	"example.com/fairlead/internal/pkg/testutil"
 	"example.com/fairlead/internal/pkg/testutil/eventually"
-	"example.com/fairlead/internal/pkg/testutil/testsize"
 )
 
 // TestSoakTwoWorkersDoNothingTwice kills a worker while a commit is rolled out. Addons are cluster-scoped, so it is the
 // only soak test that may use the shared control plane, and it must not run beside TestComponents.
 func TestSoakTwoWorkersDoNothingTwice(t *testing.T) {
 	t.Parallel()
-	size := testsize.Pick(6, 20)
+	size := testutil.PickSize(6, 20)
 	config := localtest.ControlPlane(t)
 	live := localtest.Client(t, config)
 	limited := serviceAccountConfig(t, live, config)

@@ -12,14 +12,14 @@ import (
 	"time"
 
 	"example.com/fairlead/deploy/local/localtest"
+	"example.com/fairlead/internal/pkg/testutil"
 	"example.com/fairlead/internal/pkg/testutil/eventually"
-	"example.com/fairlead/internal/pkg/testutil/porttest"
 	"example.com/fairlead/internal/proxies/lease"
 	"example.com/fairlead/internal/proxies/lease/bolt"
 )
 
 func testAPIServesItsJournalWithoutKubernetes(t *testing.T) {
-	config, free := localtest.ControlPlane(t), porttest.Addresses(t, 3)
+	config, free := localtest.ControlPlane(t), testutil.ReserveAddresses(t, 3)
 	server, err := url.Parse(config.Host)
 	if err != nil {
 		t.Fatal(err)

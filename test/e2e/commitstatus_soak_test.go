@@ -15,8 +15,8 @@ import (
 	"testing"
 	"time"
 
+	"example.com/fairlead/internal/pkg/testutil"
 	"example.com/fairlead/internal/pkg/testutil/eventually"
-	"example.com/fairlead/internal/pkg/testutil/gittest"
 )
 
 type giteaStatus struct {
@@ -90,7 +90,7 @@ func TestSoakCommitStatuses(t *testing.T) {
 	config := func(value string) map[string]string {
 		return map[string]string{"web/cm.yaml": "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: web}\ndata: {a: " + value + "}\n"}
 	}
-	repo := gittest.Clone(t, authenticated+"/ops/gitops.git")
+	repo := testutil.CloneGitRepo(t, authenticated+"/ops/gitops.git")
 	repo.Push("Add the manifests", config("one"))
 	manual := repo.Push("Add web", map[string]string{"addons/web.yaml": definition + "manualSync: true\n"})
 	unrelated := repo.Push("Add notes", map[string]string{"NOTES": "x"})

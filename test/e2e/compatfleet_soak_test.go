@@ -13,8 +13,8 @@ import (
 
 	"example.com/fairlead/deploy/local/fakes/gce"
 	"example.com/fairlead/deploy/local/localtest"
+	"example.com/fairlead/internal/pkg/testutil"
 	"example.com/fairlead/internal/pkg/testutil/compat"
-	"example.com/fairlead/internal/pkg/testutil/gittest"
 )
 
 // TestSoakCompatUpgradeOfPoolsVMsAndGitSync is the upgrade test for the features that release 775fbc1
@@ -35,7 +35,7 @@ func upgradeFleetFrom(t *testing.T, release compat.Release) {
 	s.kubectl("apply", "-f", "test/e2e/testdata/compat-fleet.yaml", "-f", s.example("proxy-gcp.yaml"))
 	vendor := startProxy(t).Host
 	s.importWithRelease("vendor", vendor+":first:s3cret", vendor+":second:s3cret", startProxy(t).Host)
-	repo := gittest.Clone(t, s.example("gitops.git"))
+	repo := testutil.CloneGitRepo(t, s.example("gitops.git"))
 	s.syncCommit(repo, map[string]string{
 		"addons/chart.yaml":  fmt.Sprintf("name: chart\nnamespace: synced\ncreateNamespace: true\nprune: true\nhelm: {repo: %q, chart: generated, version: 1.0.0}\n", serveCompatChart(t)),
 		"addons/folder.yaml": "name: folder\nnamespace: default\nprune: true\ngit: {path: folder}\n",
@@ -103,7 +103,7 @@ func (s *stack) importWithRelease(pool string, list ...string) {
 }
 
 // syncCommit pushes the files and waits until the stack's GitSync has applied them.
-func (s *stack) syncCommit(repo *gittest.Repo, files map[string]string) {
+func (s *stack) syncCommit(repo *testutil.GitRepo, files map[string]string) {
 	s.t.Helper()
 	commit := repo.Push("Edit files", files)
 	s.kubectl("wait", "--for=jsonpath={.status.commit}="+commit, "--timeout=2m", "gitsync/local")

@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"example.com/fairlead/deploy/local/localtest"
+	"example.com/fairlead/internal/pkg/testutil"
 	"example.com/fairlead/internal/pkg/testutil/compat"
-	"example.com/fairlead/internal/pkg/testutil/porttest"
 )
 
 // The limits of the sites in checkGatewayWithAPI, and the size of its pool.
@@ -121,7 +121,7 @@ func checkGatewayWithAPI(t *testing.T, gatewayProgram, apiProgram string) {
 // startGateway runs a further gateway for the stack's API until the test ends, and returns its address.
 func (s *stack) startGateway(binary, apiURL, targetCA string) string {
 	s.t.Helper()
-	free := porttest.Addresses(s.t, 2)
+	free := testutil.ReserveAddresses(s.t, 2)
 	cmd := exec.CommandContext(s.t.Context(), binary, "gateway", "--api-url", apiURL, // #nosec G204 -- the program under test
 		"--gateway-address", free[0], "--health-address", free[1], "--gateway-wait=5s", "--gateway-target-ca", targetCA,
 		"--gateway-ca-cert", filepath.Join(s.dir, "gateway-ca.crt"), "--gateway-ca-key", filepath.Join(s.dir, "gateway-ca.key"))

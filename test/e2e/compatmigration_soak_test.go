@@ -15,9 +15,9 @@ import (
 
 	"example.com/fairlead/api/client"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
+	"example.com/fairlead/internal/pkg/testutil"
 	"example.com/fairlead/internal/pkg/testutil/compat"
 	"example.com/fairlead/internal/pkg/testutil/eventually"
-	"example.com/fairlead/internal/pkg/testutil/testsize"
 	"example.com/fairlead/temporal/wire"
 )
 
@@ -39,7 +39,7 @@ func TestSoakCompatLeasesContinueDuringMigration(t *testing.T) {
 }
 
 func migrateFleetFrom(t *testing.T, release compat.Release) {
-	size := testsize.Pick(200, 1000)
+	size := testutil.PickSize(200, 1000)
 	s := newStackFor(t, release)
 	s.start()
 	s.createParkedFleet(size)

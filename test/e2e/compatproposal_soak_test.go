@@ -7,9 +7,9 @@ import (
 	"strings"
 
 	"example.com/fairlead/api/client"
+	"example.com/fairlead/internal/pkg/testutil"
 	"example.com/fairlead/internal/pkg/testutil/compat"
 	"example.com/fairlead/internal/pkg/testutil/eventually"
-	"example.com/fairlead/internal/pkg/testutil/gittest"
 )
 
 // beginProposal leaves an edit in an open pull request in Gitea. finish checks that the upgraded API finds the pull
@@ -24,7 +24,7 @@ func (s *stack) beginProposal(release compat.Release) (finish func()) {
 	address, token := startGitea(s.t)
 	p := protectedStack{stack: s, gitea: "http://ops:" + token + "@" + address}
 	p.host("POST", "/user/repos", `{"name": "gitops", "private": true, "auto_init": true, "default_branch": "main"}`)
-	gittest.Clone(s.t, p.gitea+"/ops/gitops.git").Push("Add a chart", map[string]string{
+	testutil.CloneGitRepo(s.t, p.gitea+"/ops/gitops.git").Push("Add a chart", map[string]string{
 		"addons/proposed.yaml":  "name: proposed\nnamespace: default\ngit: {path: web}\nvalues: {word: one}\n",
 		"web/Chart.yaml":        "{apiVersion: v2, name: web, version: 1.0.0}",
 		"web/templates/cm.yaml": "apiVersion: v1\nkind: ConfigMap\nmetadata:\n  name: {{.Release.Name}}\ndata:\n  word: {{.Values.word}}\n",

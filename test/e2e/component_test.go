@@ -17,8 +17,8 @@ import (
 	"k8s.io/client-go/rest"
 
 	"example.com/fairlead/deploy/local/localtest"
+	"example.com/fairlead/internal/pkg/testutil"
 	"example.com/fairlead/internal/pkg/testutil/eventually"
-	"example.com/fairlead/internal/pkg/testutil/porttest"
 )
 
 // TestComponents runs the components as separate processes. Its subtests share a control plane, in which Addons and
@@ -45,7 +45,7 @@ type component struct {
 
 func startComponent(t *testing.T, name string, config *rest.Config, temporal, namespace string, args ...string) component {
 	t.Helper()
-	free := porttest.Addresses(t, 2)
+	free := testutil.ReserveAddresses(t, 2)
 	p := component{metrics: free[0], health: free[1]}
 	p.out = launchComponent(t, name, config, temporal, namespace, append([]string{"--metrics-address", p.metrics, "--health-address", p.health}, args...)...)
 	return p

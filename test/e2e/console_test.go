@@ -14,8 +14,8 @@ import (
 	"github.com/chromedp/chromedp"
 	"github.com/google/go-cmp/cmp"
 
+	"example.com/fairlead/internal/pkg/testutil"
 	"example.com/fairlead/internal/pkg/testutil/eventually"
-	"example.com/fairlead/internal/pkg/testutil/gittest"
 )
 
 // TestConsole visits every page of one stack. Each step builds on the one before.
@@ -23,7 +23,7 @@ func TestConsole(t *testing.T) {
 	t.Parallel()
 	s := newStack(t)
 	receivers := s.startWithReceivers()
-	b, repo := newBrowser(t), gittest.Clone(t, s.example("gitops.git"))
+	b, repo := newBrowser(t), testutil.CloneGitRepo(t, s.example("gitops.git"))
 	signInToConsole(t, s, b)
 
 	s.createObject(`{apiVersion: crawl.example.com/v1alpha1, kind: ProxyPool, metadata: {name: eu, namespace: default},
@@ -65,7 +65,7 @@ func signInToConsole(t *testing.T, s *stack, b *browser) {
 	b.checkLayout("empty")
 }
 
-func manageAddonInConsole(t *testing.T, s *stack, b *browser, repo *gittest.Repo) {
+func manageAddonInConsole(t *testing.T, s *stack, b *browser, repo *testutil.GitRepo) {
 	greets := func(want string) {
 		t.Helper()
 		eventually.Until(t, "the greeting is "+want, func() bool { return s.greeting("greeter") == want })
@@ -167,7 +167,7 @@ func manageProxiesInConsole(s *stack, b *browser) {
 	s.release(lease)
 }
 
-func reviewPushesInConsole(t *testing.T, s *stack, b *browser, repo *gittest.Repo) {
+func reviewPushesInConsole(t *testing.T, s *stack, b *browser, repo *testutil.GitRepo) {
 	repo.Pull().Push("Add a typo", map[string]string{"addons/garage.yaml": "name: garage\ngit:\n\tpath: garage\n"})
 	b.open(s.http+"/addons/umami", "Blocked", "<script>track()</script>")
 	b.click("#allow", "Synced")
@@ -194,7 +194,7 @@ func reviewPushesInConsole(t *testing.T, s *stack, b *browser, repo *gittest.Rep
 
 // holdChangesInConsole freezes the add-ons, and follows two clusters. The stack stands in for both, and the token of
 // the second is missing.
-func holdChangesInConsole(t *testing.T, s *stack, b *browser, repo *gittest.Repo) {
+func holdChangesInConsole(t *testing.T, s *stack, b *browser, repo *testutil.GitRepo) {
 	b.open(s.http+"/addons", "Freeze all add-ons")
 	b.fill("reason", "incident 4711: <b>storage</b> is degraded")
 	b.click("#start-freeze", "Add-ons are frozen by operator", "<b>storage</b>")

@@ -18,8 +18,8 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"example.com/fairlead/deploy/local/fakes/hetzner"
+	"example.com/fairlead/internal/pkg/testutil"
 	"example.com/fairlead/internal/pkg/testutil/eventually"
-	"example.com/fairlead/internal/pkg/testutil/porttest"
 )
 
 // TestFormsManageAServer does each ordinary job in a browser, starting with an empty `fairlead server`.
@@ -93,7 +93,7 @@ func (s *stack) asServer(probeURL string) {
 	s.flags = slices.DeleteFunc(s.flags, func(flag string) bool {
 		return strings.HasPrefix(flag, "--echo-port=") || strings.HasPrefix(flag, "--temporal-ui-port=")
 	})
-	s.flags = append(s.flags, "--default-probe-url", probeURL, "--gateway-address", porttest.Address(s.t))
+	s.flags = append(s.flags, "--default-probe-url", probeURL, "--gateway-address", testutil.ReserveAddress(s.t))
 
 	// The server announces itself in XDG_CONFIG_HOME, and the commands of other tests must not find it.
 	s.env = append(s.env, "XDG_CONFIG_HOME="+s.t.TempDir())

@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"example.com/fairlead/deploy/local/localtest"
-	"example.com/fairlead/internal/pkg/testutil/porttest"
+	"example.com/fairlead/internal/pkg/testutil"
 )
 
 // testDevUsesAnExistingClusterAndTemporal uses an existing control plane, Temporal server and external proxy.
@@ -53,7 +53,7 @@ func testDevUsesAnExistingClusterAndTemporal(t *testing.T) {
 // startProxy runs an unmanaged forward proxy until the test ends.
 func startProxy(t *testing.T) *url.URL {
 	t.Helper()
-	address := porttest.Address(t)
+	address := testutil.ReserveAddress(t)
 	cmd := exec.Command(program, "proxy", "--listen", address) // #nosec G204 -- the program under test
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)

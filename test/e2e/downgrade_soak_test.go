@@ -15,8 +15,8 @@ import (
 	"go.temporal.io/api/workflowservice/v1"
 
 	"example.com/fairlead/deploy/local/fakes/gce"
+	"example.com/fairlead/internal/pkg/testutil"
 	"example.com/fairlead/internal/pkg/testutil/eventually"
-	"example.com/fairlead/internal/pkg/testutil/gittest"
 	"example.com/fairlead/workflows/addon"
 	"example.com/fairlead/workflows/proxy"
 )
@@ -43,7 +43,7 @@ func TestSoakDowngrade(t *testing.T) {
 	s.program = buildNextRelease(t)
 	s.start()
 
-	repo := gittest.New(t, map[string]string{
+	repo := testutil.NewGitRepo(t, map[string]string{
 		"hooked/Chart.yaml":          "{apiVersion: v2, name: hooked, version: 1.0.0}",
 		"hooked/templates/hook.yaml": downgradeHook,
 		"hooked/templates/app.yaml":  "{apiVersion: v1, kind: ConfigMap, metadata: {name: hooked}}",

@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"example.com/fairlead/deploy/local"
+	"example.com/fairlead/internal/pkg/testutil"
 	"example.com/fairlead/internal/pkg/testutil/eventually"
-	"example.com/fairlead/internal/pkg/testutil/porttest"
 )
 
 func TestSoakTerminatedPoolWorkflowFinishesItsDrain(t *testing.T) {
@@ -127,7 +127,7 @@ func TestSoakKilledGatewayReleasesItsCapacityTimed(t *testing.T) {
 		{name: "killed, the capacity in use", grace: "5s", busy: capacity, wanted: capacity, bound: 17 * time.Second},
 		{name: "killed, the other capacity", grace: "2m", busy: 3, wanted: capacity - 3, bound: 2 * time.Second},
 	} {
-		address := porttest.Address(t)
+		address := testutil.ReserveAddress(t)
 		gateway := start(address, tt.grace)
 		release := occupy(address, tt.busy)
 		if tt.terminated {
@@ -142,7 +142,7 @@ func TestSoakKilledGatewayReleasesItsCapacityTimed(t *testing.T) {
 		release()
 
 		if !tt.sameAddress {
-			address = porttest.Address(t)
+			address = testutil.ReserveAddress(t)
 		}
 		successor := start(address, tt.grace)
 		release = occupy(address, tt.wanted)

@@ -14,9 +14,8 @@ import (
 	"time"
 
 	"example.com/fairlead/deploy/local/localtest"
+	"example.com/fairlead/internal/pkg/testutil"
 	"example.com/fairlead/internal/pkg/testutil/eventually"
-	"example.com/fairlead/internal/pkg/testutil/porttest"
-	"example.com/fairlead/internal/pkg/testutil/testsize"
 )
 
 func TestSoakRealCrawlsFinish(t *testing.T) {
@@ -25,7 +24,7 @@ func TestSoakRealCrawlsFinish(t *testing.T) {
 	w := newWeb(t)
 	s := newCrawlStack(t, w)
 	s.start()
-	checkRealCrawls(t, s, w, testsize.Pick(
+	checkRealCrawls(t, s, w, testutil.PickSize(
 		crawlSize{proxies: 5, pages: 50, pagesPerAddress: 15, variants: true},
 		crawlSize{proxies: 20, pages: 1000, pagesPerAddress: 60, variants: true},
 	))
@@ -36,18 +35,18 @@ func TestSoakRealCrawlsFinish(t *testing.T) {
 func TestSoakBroadCrawlFinishes(t *testing.T) {
 	t.Parallel()
 
-	pages := testsize.Pick(200, 1000)
+	pages := testutil.PickSize(200, 1000)
 	w := newWeb(t)
 	s := startCrawlStack(t, w, 5)
 	proxies := [2]string{s.gatewayURL("any").String(), startSquidFront(t, s.members("demo", "{.status.ip}:{.status.port}"))}
 	var shops []string
-	for range testsize.Pick(100, 200) {
+	for range testutil.PickSize(100, 200) {
 		shops = append(shops, w.serve(t, &shop{limit: pages}))
 	}
 
 	// One crawl's time varies, so a long run gives each front several. Their order cancels out a steady change in
 	// background load.
-	order := testsize.Pick([]int{0, 1}, slices.Repeat([]int{0, 1, 1, 0}, 3))
+	order := testutil.PickSize([]int{0, 1}, slices.Repeat([]int{0, 1, 1, 0}, 3))
 	crawls := time.Duration(len(order) / 2)
 
 	var took [2]time.Duration
@@ -63,7 +62,7 @@ func TestSoakBroadCrawlFinishes(t *testing.T) {
 
 // startSquidFront returns the URL of a Squid that rotates over the upstream proxies.
 func startSquidFront(t *testing.T, upstreams []string) string {
-	address, dir := porttest.Address(t), t.TempDir()
+	address, dir := testutil.ReserveAddress(t), t.TempDir()
 	config := "http_port " + address + `
 http_access allow all
 never_direct allow all

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"example.com/fairlead/internal/pkg/testutil/testsize"
+	"example.com/fairlead/internal/pkg/testutil"
 )
 
 // rateLimitedShop serves 60 requests per address and minute, and refuses the others with status.
@@ -55,13 +55,13 @@ func TestSoakCrawlAdaptsToASitesRateLimit(t *testing.T) {
 	project := scrapyProject{s.gatewayURL("any,intercept").String(), recipe(t, "RETRY_HTTP_CODES")}
 	var crawls sync.WaitGroup
 	// The five proxies get 300 pages a minute.
-	total := testsize.Pick(400, 1000)
+	total := testutil.PickSize(400, 1000)
 	sites := []*rateLimitedShop{
 		{status: http.StatusTooManyRequests}, {status: http.StatusForbidden, sliding: true},
 		{status: http.StatusForbidden}, {status: http.StatusTooManyRequests, sliding: true},
 	}
 
-	for _, site := range testsize.Pick(sites[:2], sites) {
+	for _, site := range testutil.PickSize(sites[:2], sites) {
 		site.served = map[string][]time.Time{}
 		base := w.serve(t, site)
 		var urls []string

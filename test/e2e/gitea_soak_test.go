@@ -16,8 +16,8 @@ import (
 
 	"example.com/fairlead/deploy/local/localtest"
 	"example.com/fairlead/internal/pkg/ports"
+	"example.com/fairlead/internal/pkg/testutil"
 	"example.com/fairlead/internal/pkg/testutil/eventually"
-	"example.com/fairlead/internal/pkg/testutil/gittest"
 )
 
 const giteaConfig = `WORK_PATH = %[1]s
@@ -113,7 +113,7 @@ func TestSoakGitea(t *testing.T) {
 	s.start()
 	post("/repos/ops/gitops/hooks", `{"type": "gitea", "active": true, "events": ["push"],
 		"config": {"url": "`+s.http+`/v1/webhooks/gitea", "content_type": "json", "secret": "s3cret"}}`)
-	repo := gittest.Clone(t, authenticated+"/ops/gitops.git")
+	repo := testutil.CloneGitRepo(t, authenticated+"/ops/gitops.git")
 	first := repo.Push("Add the folder", map[string]string{"addons/README.md": "x"})
 	for name, value := range map[string]string{"gitea": token, "webhook": "s3cret"} {
 		s.createObject("{apiVersion: v1, kind: Secret, metadata: {name: %s, namespace: fairlead-system}, stringData: {token: %q}}", name, value)

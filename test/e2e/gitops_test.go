@@ -17,15 +17,15 @@ import (
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/render/rendertest"
+	"example.com/fairlead/internal/pkg/testutil"
 	"example.com/fairlead/internal/pkg/testutil/eventually"
-	"example.com/fairlead/internal/pkg/testutil/gittest"
 	"example.com/fairlead/temporal/wire"
 )
 
 // pushPredecessorDefinitions pushes two add-on definitions written for the add-on engine that Fairlead
 // replaces, with only the chart URL changed. It first creates Umami's ConfigMap with different content, so that
 // add-on has to adopt it.
-func pushPredecessorDefinitions(t *testing.T, s *stack, repo *gittest.Repo) {
+func pushPredecessorDefinitions(t *testing.T, s *stack, repo *testutil.GitRepo) {
 	archive := rendertest.Pack(t, "longhorn", map[string]string{
 		"Chart.yaml":             "{apiVersion: v2, name: longhorn, version: 1.10.2}",
 		"templates/setting.yaml": "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: settings}\ndata:\n  check: '{{ .Values.preUpgradeChecker.jobEnabled }}'\n",
@@ -54,7 +54,7 @@ func pushPredecessorDefinitions(t *testing.T, s *stack, repo *gittest.Repo) {
 	repo.Pull().Push("Add Longhorn and umami", files)
 }
 
-func editFromTheCommandLine(t *testing.T, s *stack, repo *gittest.Repo) {
+func editFromTheCommandLine(t *testing.T, s *stack, repo *testutil.GitRepo) {
 	prints := func(want string, args ...string) {
 		t.Helper()
 		if got := s.fairlead(append([]string{"addon"}, args...)...); !strings.Contains(got, want) {

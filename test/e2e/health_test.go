@@ -25,9 +25,8 @@ import (
 	apiclient "example.com/fairlead/api/client"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/deploy/local/localtest"
+	"example.com/fairlead/internal/pkg/testutil"
 	"example.com/fairlead/internal/pkg/testutil/eventually"
-	"example.com/fairlead/internal/pkg/testutil/porttest"
-	"example.com/fairlead/internal/pkg/testutil/tokentest"
 	"example.com/fairlead/internal/proxies/probe/probestate"
 )
 
@@ -36,17 +35,17 @@ func testDeadProxiesAreWithdrawnWhileTemporalIsDown(t *testing.T) {
 	live := localtest.Client(t, config)
 	ns := localtest.Namespace(t, live, "health")
 	temporal, namespace := localtest.Temporal(t)
-	addresses, providers := porttest.Addresses(t, 2), providersFile(t)
+	addresses, providers := testutil.ReserveAddresses(t, 2), providersFile(t)
 	viaRelay, api := addresses[0], addresses[1]
 	link := newRelay(t, viaRelay, temporal)
 	launchComponent(t, "api", config, viaRelay, namespace, "--namespace", ns, "--http-address", api, "--leases", filepath.Join(t.TempDir(), "leases.db"),
-		"--tokens", tokentest.Tokens(t))
+		"--tokens", testutil.TokensFile(t))
 	awaitStatus(t, "http://"+api+"/readyz", http.StatusOK)
 	var workers []component
 	for range 2 {
 		workers = append(workers, startComponent(t, "worker", config, viaRelay, namespace, "--namespace", ns, "--providers", providers, "--default-probe-url", "http://"+api+"/healthz"))
 	}
-	tokenFile := tokentest.File(t)
+	tokenFile := testutil.OperatorTokenFile(t)
 	fairlead := func(args ...string) string {
 		t.Helper()
 		cmd := exec.Command(program, args...)
@@ -58,7 +57,7 @@ func testDeadProxiesAreWithdrawnWhileTemporalIsDown(t *testing.T) {
 		return string(out)
 	}
 
-	operator, err := apiclient.New(apiclient.Options{URL: "http://" + api, Token: tokentest.Operator, Patience: -1})
+	operator, err := apiclient.New(apiclient.Options{URL: "http://" + api, Token: testutil.OperatorToken, Patience: -1})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"example.com/fairlead/deploy/local/localtest"
-	"example.com/fairlead/internal/pkg/testutil/testinput"
+	"example.com/fairlead/internal/pkg/testutil"
 )
 
 // program is the fairlead binary under test, which is built with buildFlags.
@@ -56,8 +56,8 @@ func declareProgram(t *testing.T) {
 	t.Helper()
 
 	if program == os.Getenv("FAIRLEAD_BINARY") {
-		testinput.Declare(t, program)
+		testutil.DeclareInput(t, program)
 	} else {
-		testinput.DeclareSources(t, "example.com/fairlead")
+		testutil.DeclareSources(t, "example.com/fairlead")
 	}
 }

@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"example.com/fairlead/deploy/local/node"
+	"example.com/fairlead/internal/pkg/testutil"
 	"example.com/fairlead/internal/pkg/testutil/eventually"
-	"example.com/fairlead/internal/pkg/testutil/gittest"
 )
 
 // TestSoakNodeRendersFitTheContainer gives the worker a memory limit of the size of the chart's request.
@@ -23,7 +23,7 @@ func TestSoakNodeRendersFitTheContainer(t *testing.T) {
 
 	n := newNeighbourhood(t)
 	container := newMemoryCgroup(t, 512<<20)
-	repo := gittest.New(t, map[string]string{
+	repo := testutil.NewGitRepo(t, map[string]string{
 		"large/kustomization.yaml": "resources: [crds.yaml, a.yaml]",
 		"large/crds.yaml":          largeCRDs(),
 		"large/a.yaml":             "{apiVersion: v1, kind: ConfigMap, metadata: {name: a}}",

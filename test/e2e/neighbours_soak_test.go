@@ -21,9 +21,9 @@ import (
 	"example.com/fairlead/deploy/local/child"
 	"example.com/fairlead/deploy/local/localtest"
 	"example.com/fairlead/deploy/local/testcluster"
+	"example.com/fairlead/internal/pkg/testutil"
 	"example.com/fairlead/internal/pkg/testutil/compat"
 	"example.com/fairlead/internal/pkg/testutil/eventually"
-	"example.com/fairlead/internal/pkg/testutil/gittest"
 )
 
 const (
@@ -164,7 +164,7 @@ func newNeighbourhood(t *testing.T) *neighbourhood {
 		n.kubectl("-n", namespace, "create", "rolebinding", "fairlead", "--clusterrole=cluster-admin", "--user=fairlead")
 	}
 
-	n.repo = gittest.New(t, map[string]string{
+	n.repo = testutil.NewGitRepo(t, map[string]string{
 		"chart/Chart.yaml":          "{apiVersion: v2, name: chart, version: 1.0.0}",
 		"chart/templates/a.yaml":    `{apiVersion: v1, kind: ConfigMap, metadata: {name: "{{ .Release.Name }}"}}`,
 		"loop/Chart.yaml":           "{apiVersion: v2, name: loop, version: 1.0.0}",

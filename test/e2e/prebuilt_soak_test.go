@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"example.com/fairlead/deploy/local/localtest"
-	"example.com/fairlead/internal/pkg/testutil/testsize"
+	"example.com/fairlead/internal/pkg/testutil"
 )
 
 func TestSoakTourOnOldestKubernetes(t *testing.T) {
@@ -42,7 +42,7 @@ func TestSoakTourWithPrebuiltServers(t *testing.T) {
 	s.start()
 
 	// TestTour already follows the tutorial on these servers.
-	testsize.Pick(s.followFirstCrawl, s.followTutorial)()
+	testutil.PickSize(s.followFirstCrawl, s.followTutorial)()
 	s.stop()
 	s.start()
 	checkExamples(t, s)

@@ -18,9 +18,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"example.com/fairlead/internal/pkg/testutil"
 	"example.com/fairlead/internal/pkg/testutil/eventually"
-	"example.com/fairlead/internal/pkg/testutil/gittest"
-	"example.com/fairlead/internal/pkg/testutil/testsize"
 )
 
 const protectedRepo = "/repos/ops/gitops"
@@ -47,7 +46,7 @@ func TestSoakPullRequests(t *testing.T) {
 	s := protectedStack{stack: newStack(t), gitea: "http://ops:" + token + "@" + address}
 
 	s.host("POST", "/user/repos", `{"name": "gitops", "private": true, "auto_init": true, "default_branch": "main"}`)
-	gittest.Clone(t, s.gitea+"/ops/gitops.git").Push("Add a chart", map[string]string{
+	testutil.CloneGitRepo(t, s.gitea+"/ops/gitops.git").Push("Add a chart", map[string]string{
 		"addons/README.md":          "x",
 		"web/Chart.yaml":            "{apiVersion: v2, name: web, version: 1.0.0}",
 		"web/templates/cm.yaml":     "apiVersion: v1\nkind: ConfigMap\nmetadata:\n  name: {{.Release.Name}}\ndata:\n  word: {{.Values.word}}\n",
@@ -75,7 +74,7 @@ func TestSoakPullRequests(t *testing.T) {
 	for _, style := range []string{"merge", "squash", "rebase"} {
 		s.useCommands("cli-"+style, style)
 
-		if style == "squash" || testsize.Long() {
+		if style == "squash" || testutil.IsLongRun() {
 			s.useConsole("web-"+style, style)
 		}
 	}

@@ -17,8 +17,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"example.com/fairlead/api/client"
+	"example.com/fairlead/internal/pkg/testutil"
 	"example.com/fairlead/internal/pkg/testutil/eventually"
-	"example.com/fairlead/internal/pkg/testutil/gittest"
 )
 
 // reviewedChart has conditions on APIs and on the revision, hooks, immutable fields, and a lookup.
@@ -74,7 +74,7 @@ roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: {{ . }}}
 type reviewStack struct {
 	protectedStack
 
-	repo             *gittest.Repo
+	repo             *testutil.GitRepo
 	token, readToken string
 }
 
@@ -83,7 +83,7 @@ func newReviewStack(t *testing.T, definitions map[string]string) reviewStack {
 	s := reviewStack{protectedStack: protectedStack{stack: newStack(t), gitea: "http://ops:" + token + "@" + address}, token: token, readToken: readToken}
 
 	s.host("POST", "/user/repos", `{"name": "gitops", "private": true, "auto_init": true, "default_branch": "main"}`)
-	s.repo = gittest.Clone(t, s.gitea+"/ops/gitops.git")
+	s.repo = testutil.CloneGitRepo(t, s.gitea+"/ops/gitops.git")
 	s.repo.Push("Add a chart", map[string]string{"web/Chart.yaml": "{apiVersion: v2, name: web, version: 1.0.0}", "web/templates/all.yaml": reviewedChart})
 	s.repo.Push("Add definitions", definitions)
 
@@ -171,7 +171,7 @@ func TestSoakReviewerCanTrustAPullRequest(t *testing.T) {
 
 func (s reviewStack) checkSecretsStayHidden() {
 	s.host("POST", "/user/repos", `{"name": "private", "private": true, "auto_init": true, "default_branch": "main"}`)
-	gittest.Clone(s.t, s.gitea+"/ops/private.git").Push("Add a manifest", map[string]string{"a/a.yaml": "{apiVersion: v1, kind: ConfigMap, metadata: {name: canary}}"})
+	testutil.CloneGitRepo(s.t, s.gitea+"/ops/private.git").Push("Add a manifest", map[string]string{"a/a.yaml": "{apiVersion: v1, kind: ConfigMap, metadata: {name: canary}}"})
 	private := strings.Replace(s.gitea, "ops:"+s.token+"@", "", 1) + "/ops/private.git"
 
 	for want, source := range map[string]string{

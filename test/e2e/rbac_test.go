@@ -23,8 +23,8 @@ import (
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/api/server"
 	"example.com/fairlead/deploy/local/localtest"
+	"example.com/fairlead/internal/pkg/testutil"
 	"example.com/fairlead/internal/pkg/testutil/eventually"
-	"example.com/fairlead/internal/pkg/testutil/porttest"
 )
 
 // testComponentsWorkWithShippedRBAC runs every component with only the permissions in
@@ -40,7 +40,7 @@ func testComponentsWorkWithShippedRBAC(t *testing.T) {
 	limited := rest.CopyConfig(config)
 	limited.Impersonate.UserName = "system:serviceaccount:fairlead-system:fairlead"
 	temporal, namespace := localtest.Temporal(t)
-	providers, address := providersFile(t), porttest.Address(t)
+	providers, address := providersFile(t), testutil.ReserveAddress(t)
 	tokens, token := filepath.Join(t.TempDir(), "tokens.yaml"), filepath.Join(t.TempDir(), "token")
 	if err := server.EnsureOperatorToken(tokens, token); err != nil {
 		t.Fatal(err)

@@ -19,8 +19,8 @@ import (
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/deploy/local/localtest"
+	"example.com/fairlead/internal/pkg/testutil"
 	"example.com/fairlead/internal/pkg/testutil/eventually"
-	"example.com/fairlead/internal/pkg/testutil/testsize"
 )
 
 // TestSoakRestore restores one installation into a series of new clusters.
@@ -54,7 +54,7 @@ func TestSoakRestore(t *testing.T) {
 		{"cluster ID first", "id sweeps app values addons proxies key histories pools logins gitsync"},
 	}
 
-	for _, order := range testsize.Pick(orders[:1], orders) {
+	for _, order := range testutil.PickSize(orders[:1], orders) {
 		t.Run("kubectl, "+order.name, func(t *testing.T) { w.restoreInOrder(t, old, strings.Fields(order.steps)) })
 	}
 	t.Run("an Addon of an earlier release without its objects", w.restoreAddonAlone)

@@ -28,9 +28,8 @@ import (
 	"example.com/fairlead/deploy/local/fakes/gce"
 	"example.com/fairlead/deploy/local/localtest"
 	"example.com/fairlead/internal/addons/render/rendertest"
+	"example.com/fairlead/internal/pkg/testutil"
 	"example.com/fairlead/internal/pkg/testutil/eventually"
-	"example.com/fairlead/internal/pkg/testutil/gittest"
-	"example.com/fairlead/internal/pkg/testutil/ptytest"
 )
 
 const (
@@ -109,7 +108,7 @@ func databaseRepository(t *testing.T) string {
 		_, _ = w.Write(archive)
 	}))
 	t.Cleanup(charts.Close)
-	return gittest.New(t, map[string]string{"addons/db.yaml": fmt.Sprintf(`name: db
+	return testutil.NewGitRepo(t, map[string]string{"addons/db.yaml": fmt.Sprintf(`name: db
 namespace: db
 createNamespace: true
 helm: {repo: %q, chart: db, version: 1.0.0}
@@ -248,7 +247,7 @@ func (w *site) runDocumented(s *stack, text string) string {
 func terminalWith(t *testing.T, input string) *os.File {
 	t.Helper()
 
-	keyboard, terminal := ptytest.Open(t)
+	keyboard, terminal := testutil.OpenPTY(t)
 	if _, err := keyboard.WriteString(input); err != nil {
 		t.Fatal(err)
 	}

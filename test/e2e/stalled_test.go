@@ -10,8 +10,8 @@ import (
 	enumspb "go.temporal.io/api/enums/v1"
 	temporalclient "go.temporal.io/sdk/client"
 
+	"example.com/fairlead/internal/pkg/testutil"
 	"example.com/fairlead/internal/pkg/testutil/eventually"
-	"example.com/fairlead/internal/pkg/testutil/gittest"
 	"example.com/fairlead/temporal/wire"
 )
 
@@ -23,7 +23,7 @@ func TestLostFinalizersAndStalledWorkflows(t *testing.T) {
 	s.flags = append(s.flags, "--sweep-interval=1h", "--addon-sweep-interval=1h")
 	notified := s.startWithReceivers()
 
-	repo := gittest.New(t, map[string]string{"addons/README.md": "none", "app/a.yaml": "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: app}\n"}).Serve().URL
+	repo := testutil.NewGitRepo(t, map[string]string{"addons/README.md": "none", "app/a.yaml": "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: app}\n"}).Serve().URL
 	s.createObject(crawlObject, "Proxy", "default", "app", "provider: process")
 	s.createObject(crawlObject, "ProxyPool", "default", "app", "replicas: 1, template: {spec: {provider: process}}")
 	s.createObject(`{apiVersion: rendimiento.ai/v1alpha1, kind: GitSync, metadata: {name: app}, spec: {repo: %q}}`, repo)

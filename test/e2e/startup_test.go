@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"example.com/fairlead/deploy/local/localtest"
-	"example.com/fairlead/internal/pkg/testutil/porttest"
+	"example.com/fairlead/internal/pkg/testutil"
 )
 
 func testComponentsWaitForKubernetesAndTemporalAtStartup(t *testing.T) {
@@ -21,7 +21,7 @@ func testComponentsWaitForKubernetesAndTemporalAtStartup(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			free := porttest.Addresses(t, 2)
+			free := testutil.ReserveAddresses(t, 2)
 			config.Host = "https://" + free[0]
 			p := startComponent(t, name, config, free[1], namespace, "--providers", providersFile(t), "--only", "proxies")
 			dependencies := []struct{ name, listen, target string }{

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"example.com/fairlead/deploy/local/localtest"
+	"example.com/fairlead/internal/pkg/testutil"
 	"example.com/fairlead/internal/pkg/testutil/eventually"
-	"example.com/fairlead/internal/pkg/testutil/gittest"
 )
 
 const crawlObject = `{apiVersion: crawl.example.com/v1alpha1, kind: %s, metadata: {namespace: %s, name: %s}, spec: {%s}}`
@@ -48,7 +48,7 @@ func (s *stack) createObjectsToDamage() {
 
 	s.createObject(crawlObject, "ProxyPool", "default", "damaged", "replicas: 1, template: {spec: {provider: process}}")
 
-	repo := gittest.New(s.t, map[string]string{"app/a.yaml": "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: damaged}\n"}).Serve().URL
+	repo := testutil.NewGitRepo(s.t, map[string]string{"app/a.yaml": "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: damaged}\n"}).Serve().URL
 	s.createObject(`{apiVersion: rendimiento.ai/v1alpha1, kind: GitSync, metadata: {name: damaged}, spec: {repo: %q}}`, repo)
 	s.createObject(`{apiVersion: rendimiento.ai/v1alpha1, kind: Addon, metadata: {name: damaged}, spec: {namespace: default, source: {git: {repo: %q, path: app}}}}`, repo)
 	s.kubectl("wait", "--for=condition=Ready", "--timeout=2m", "proxy/fixed", "proxy/deleted", "proxy/bad-status", "proxypool/damaged", "radd/damaged")

@@ -17,8 +17,8 @@ import (
 	"example.com/fairlead/activities/provider/process"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/deploy/local/localtest"
+	"example.com/fairlead/internal/pkg/testutil"
 	"example.com/fairlead/internal/pkg/testutil/eventually"
-	"example.com/fairlead/internal/pkg/testutil/porttest"
 )
 
 const (
@@ -75,7 +75,7 @@ func (in *installation) launch(name string, args ...string) *daemon {
 
 // controller starts a starter or a worker.
 func (in *installation) controller(name string, args ...string) component {
-	health, metrics := porttest.Address(in.t), porttest.Address(in.t)
+	health, metrics := testutil.ReserveAddress(in.t), testutil.ReserveAddress(in.t)
 	args = append(args, "--providers", in.providers, "--health-address", health, "--metrics-address", metrics, "--leader-election-namespace=default")
 	return component{in.launch(name, args...), "http://" + health + "/readyz", "http://" + metrics + "/metrics"}
 }

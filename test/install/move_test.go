@@ -11,8 +11,8 @@ import (
 	"testing"
 
 	"example.com/fairlead/deploy/local/localtest"
+	"example.com/fairlead/internal/pkg/testutil"
 	"example.com/fairlead/internal/pkg/testutil/eventually"
-	"example.com/fairlead/internal/pkg/testutil/porttest"
 )
 
 // The test follows "Move to a cluster" in docs/operations/server.md. Squid pods take the place of virtual machines,
@@ -20,10 +20,10 @@ import (
 func TestSoakNodeServerBackupMovesToTheChart(t *testing.T) {
 	r, program, state := newRelease(t), localtest.Fairlead(t), t.TempDir()
 	const provider = `providers: [{name: squid, type: kubernetes, kubernetes: {image: "localhost/squid:dev", allowDestinations: [10.200.0.0/16], kubeconfig: %q}}]`
-	api := porttest.Address(t)
+	api := testutil.ReserveAddress(t)
 	server := startDaemon(t, "server", []string{"XDG_CONFIG_HOME=" + t.TempDir()}, program, "server", "--state-dir", state, "--bin-dir", localtest.Dir(t),
-		"--providers", tempFile(t, fmt.Sprintf(provider, r.kubeconfig)), "--default-probe-url", r.vars["TARGET"], "--http-address", api, "--gateway-address", porttest.Address(t),
-		"--kubernetes-port", porttest.Port(t), "--etcd-port", porttest.Port(t), "--temporal-port", porttest.Port(t))
+		"--providers", tempFile(t, fmt.Sprintf(provider, r.kubeconfig)), "--default-probe-url", r.vars["TARGET"], "--http-address", api, "--gateway-address", testutil.ReserveAddress(t),
+		"--kubernetes-port", testutil.ReservePort(t), "--etcd-port", testutil.ReservePort(t), "--temporal-port", testutil.ReservePort(t))
 	awaitOK(t, http.DefaultClient, "http://"+api+"/readyz")
 	oldCluster := "--kubeconfig=" + filepath.Join(state, "kubeconfig")
 	oldAPI := []string{"--api-url=http://" + api, "--token-file=" + filepath.Join(state, "operator.token")}

@@ -19,9 +19,8 @@ import (
 	"time"
 
 	"example.com/fairlead/deploy/local/localtest"
+	"example.com/fairlead/internal/pkg/testutil"
 	"example.com/fairlead/internal/pkg/testutil/eventually"
-	"example.com/fairlead/internal/pkg/testutil/porttest"
-	"example.com/fairlead/internal/pkg/testutil/testsize"
 )
 
 // goCrawlerMain precedes the Go block of leases.md. Its arguments are the site's host and the pages.
@@ -51,8 +50,8 @@ func main() {
 func TestSoakCrawlersOutlastAnOutage(t *testing.T) {
 	temporal, namespace := localtest.Temporal(t)
 	in := newInstallation(t, "TEMPORAL_ADDRESS="+temporal, "TEMPORAL_NAMESPACE="+namespace)
-	apiAddress := porttest.Address(t)
-	gatewayAddress := porttest.Address(t)
+	apiAddress := testutil.ReserveAddress(t)
+	gatewayAddress := testutil.ReserveAddress(t)
 	apiURL := "http://" + apiAddress
 	ca := issue(t, t.TempDir(), "gateway.test")
 
@@ -72,11 +71,11 @@ func TestSoakCrawlersOutlastAnOutage(t *testing.T) {
 	crawlThroughOutage(t, site, apiURL, "http://"+gatewayAddress, apiToken, func() {
 		gateway.stop()
 		api.stop()
-		time.Sleep(time.Duration(testsize.Pick(10, 70)) * time.Second)
+		time.Sleep(time.Duration(testutil.PickSize(10, 70)) * time.Second)
 
 		// Until the API follows, the gateway accepts connections, but cannot serve them.
 		gateway.start()
-		time.Sleep(time.Duration(testsize.Pick(2, 15)) * time.Second)
+		time.Sleep(time.Duration(testutil.PickSize(2, 15)) * time.Second)
 		api.start()
 	})
 }

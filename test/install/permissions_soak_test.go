@@ -17,7 +17,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"example.com/fairlead/deploy/local/localtest"
-	"example.com/fairlead/internal/pkg/testutil/porttest"
+	"example.com/fairlead/internal/pkg/testutil"
 )
 
 // The API and the gateway run as processes, with the chart's RBAC rules and Secrets.
@@ -58,7 +58,7 @@ func TestSoakCommandsWorkWithTheChartsPermissions(t *testing.T) {
 
 	api, gateway := adjacentAddresses(t)
 	startDaemon(t, "api", nil, localtest.Fairlead(t), "api", "--only=proxies", "--kubeconfig", kubeconfigOf("fairlead-api"), "--http-address", api,
-		"--temporal-address", porttest.Address(t), "--system-namespace", namespace, "--import-namespace", namespace,
+		"--temporal-address", testutil.ReserveAddress(t), "--system-namespace", namespace, "--import-namespace", namespace,
 		"--leases", filepath.Join(t.TempDir(), "leases.db"), "--tokens", tempFile(t, secret("tokens", "tokens.yaml")),
 		"--gateway-url=http://fairlead-gateway."+namespace+".svc:8091")
 	startDaemon(t, "gateway", nil, localtest.Fairlead(t), "gateway", "--api-url=http://"+api, "--gateway-address", gateway,
@@ -113,7 +113,7 @@ func adjacentAddresses(t *testing.T) (first, second string) {
 	reserved := map[uint16]string{}
 
 	for {
-		address := porttest.Address(t)
+		address := testutil.ReserveAddress(t)
 		port := netip.MustParseAddrPort(address).Port()
 		reserved[port] = address
 

@@ -9,8 +9,8 @@ import (
 	"strings"
 
 	"example.com/fairlead/deploy/local/localtest"
+	"example.com/fairlead/internal/pkg/testutil"
 	"example.com/fairlead/internal/pkg/testutil/eventually"
-	"example.com/fairlead/internal/pkg/testutil/porttest"
 )
 
 // restartAll restarts every Deployment under each kind of client.
@@ -50,7 +50,7 @@ func (r *release) awaitRollout() {
 
 // startConnect returns the URL of a local proxy that leads to the gateway's Service.
 func (p *production) startConnect() *url.URL {
-	port := porttest.Port(p.t)
+	port := testutil.ReservePort(p.t)
 	connect := startDaemon(p.t, "connect", nil, localtest.Fairlead(p.t), "connect", "--api-url", p.apiURL(), "--token-file", p.operatorFile,
 		"--gateway=http://"+p.vars["GATEWAY"]+":8091", "--allow-plaintext", "--proxy-private", "--pool=first", "--no-password", "--port", port)
 	eventually.Within(p.t, "connect listens", promptly, func() bool { return strings.Contains(connect.log(), loopback(port)) })

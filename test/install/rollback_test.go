@@ -16,8 +16,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"example.com/fairlead/deploy/local/localtest"
+	"example.com/fairlead/internal/pkg/testutil"
 	"example.com/fairlead/internal/pkg/testutil/eventually"
-	"example.com/fairlead/internal/pkg/testutil/porttest"
 )
 
 // podless is a release in a cluster without a node.
@@ -65,7 +65,7 @@ func (p *podless) startStarter() *daemon {
 	config := localtest.AsServiceAccount(p.t, p.kube, localtest.ControlPlane(p.t), &account)
 	command := append([]string{localtest.Fairlead(p.t)}, deployment.Spec.Template.Spec.Containers[0].Args...)
 	command = append(command, "--kubeconfig", localtest.Kubeconfig(p.t, config),
-		"--temporal-address", porttest.Address(p.t), "--temporal-credential-file", tempFile(p.t, ""))
+		"--temporal-address", testutil.ReserveAddress(p.t), "--temporal-credential-file", tempFile(p.t, ""))
 
 	starter := startDaemon(p.t, "starter", nil, command...)
 

@@ -15,8 +15,8 @@ import (
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/deploy/local/localtest"
+	"example.com/fairlead/internal/pkg/testutil"
 	"example.com/fairlead/internal/pkg/testutil/eventually"
-	"example.com/fairlead/internal/pkg/testutil/gittest"
 )
 
 const (
@@ -49,7 +49,7 @@ func TestSoakNodeManagesItself(t *testing.T) {
 type selfManaged struct {
 	*production
 
-	repo *gittest.Repo
+	repo *testutil.GitRepo
 	// values are those of the Helm release.
 	values string
 }
@@ -62,7 +62,7 @@ func (s *selfManaged) adopt(chart, tag string) {
 	// A GitSync removes no Addon if its folder is missing.
 	files := packagedChart(s.t, chart)
 	files["addons/README.md"] = "Definitions"
-	s.repo = gittest.New(s.t, files)
+	s.repo = testutil.NewGitRepo(s.t, files)
 	commit := s.push(tag, "remediation: {rollback: true, timeout: 3m}", "{}")
 
 	url := serve(s.t, listenOnNode(s.t, 0), s.repo.Handler())

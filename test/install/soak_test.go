@@ -25,16 +25,15 @@ import (
 	"example.com/fairlead/deploy/local/localtest"
 	"example.com/fairlead/deploy/local/postgres"
 	"example.com/fairlead/deploy/local/postgres/postgrestest"
+	"example.com/fairlead/internal/pkg/testutil"
 	"example.com/fairlead/internal/pkg/testutil/eventually"
-	"example.com/fairlead/internal/pkg/testutil/porttest"
-	"example.com/fairlead/internal/pkg/testutil/testsize"
 )
 
 // Each round creates a batch of Proxies and deletes the previous batch. While both are in
 // progress it restarts the next replica. One leased Proxy per round lives until the end.
 func TestSoakRollingRestartLosesNothing(t *testing.T) {
-	rounds := testsize.Pick(6, 10) // there are six replicas
-	batch := testsize.Pick(3, 10)
+	rounds := testutil.PickSize(6, 10) // there are six replicas
+	batch := testutil.PickSize(3, 10)
 	in, replicas, api := startReplicated(t)
 	var previous, retained []*crawl.Proxy
 	var held []*fairlead.Lease
@@ -116,7 +115,7 @@ func startReplicated(t *testing.T) (in *installation, restarts []func(), api *fa
 	dsn, token := tempFile(t, database.DSN("postgres")), tempFile(t, apiToken)
 	var apiURL string
 	for range 2 {
-		port := porttest.Port(t)
+		port := testutil.ReservePort(t)
 		apiURL = "https://localhost:" + port
 		for _, c := range []component{
 			in.api(loopback(port), cert, "--leases-postgres", dsn, "--leases-leader-lease=10s",
@@ -144,10 +143,10 @@ func startSecureTemporal(t *testing.T, database *postgrestest.Own) []string {
 	createTemporalSchema(t, database, "visibility", "VisibilityVersion")
 	pg, err := pgx.ParseConfig(database.DSN("postgres"))
 	check(t, err)
-	cert, port := issue(t, t.TempDir(), "temporal.test"), porttest.Port(t)
+	cert, port := issue(t, t.TempDir(), "temporal.test"), testutil.ReservePort(t)
 	config := os.Expand(readFile(t, "testdata/temporal.yaml"), func(name string) string {
 		if name == "PORT" {
-			return porttest.Port(t)
+			return testutil.ReservePort(t)
 		}
 		return map[string]string{
 			"CERT": cert.certFile(), "KEY": cert.keyFile(), "FRONTEND": port,

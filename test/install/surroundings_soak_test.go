@@ -21,7 +21,7 @@ import (
 
 	"example.com/fairlead/deploy/local"
 	"example.com/fairlead/deploy/local/localtest"
-	"example.com/fairlead/internal/pkg/testutil/porttest"
+	"example.com/fairlead/internal/pkg/testutil"
 )
 
 // This file provides the servers that a production release depends on.
@@ -37,7 +37,7 @@ func (p *production) serveSite() {
 
 // serveTemporal runs Temporal behind mTLS, at the address that the production values name.
 func (p *production) serveTemporal() {
-	port := porttest.Port(p.t)
+	port := testutil.ReservePort(p.t)
 	startDaemon(p.t, "temporal", nil, localtest.Program(p.t, "temporal"), "server", "start-dev", "--headless", "--ip=127.0.0.1", "--port", port,
 		"--namespace=fairlead", "--dynamic-config-value=frontend.enableServerVersionCheck=false")
 

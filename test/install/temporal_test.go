@@ -22,8 +22,8 @@ import (
 	"google.golang.org/grpc/status"
 
 	"example.com/fairlead/deploy/local/localtest"
+	"example.com/fairlead/internal/pkg/testutil"
 	"example.com/fairlead/internal/pkg/testutil/eventually"
-	"example.com/fairlead/internal/pkg/testutil/porttest"
 	"example.com/fairlead/temporal/conn"
 	"example.com/fairlead/temporal/wire"
 )
@@ -56,7 +56,7 @@ func TestRunsWithoutTheOperatorService(t *testing.T) {
 // startEmptyTemporal starts an in-memory server that has no search attributes.
 func startEmptyTemporal(t *testing.T) (*daemon, string) {
 	t.Helper()
-	port := porttest.Port(t)
+	port := testutil.ReservePort(t)
 	return startDaemon(t, "temporal", nil, localtest.Program(t, "temporal"), "server", "start-dev", "--headless", "--ip=127.0.0.1", "--port", port,
 		"--dynamic-config-value=frontend.enableServerVersionCheck=false"), loopback(port)
 }

@@ -16,13 +16,13 @@ import (
 	"testing"
 	"time"
 
-	"example.com/fairlead/internal/pkg/testutil/porttest"
+	"example.com/fairlead/internal/pkg/testutil"
 )
 
 func TestAPIRequiresDiscoveryTokenAndReloadsItsCertificate(t *testing.T) {
 	t.Parallel()
-	in := newInstallation(t, "TEMPORAL_ADDRESS="+porttest.Address(t))
-	cert, address := issue(t, t.TempDir(), "127.0.0.1"), porttest.Address(t)
+	in := newInstallation(t, "TEMPORAL_ADDRESS="+testutil.ReserveAddress(t))
+	cert, address := issue(t, t.TempDir(), "127.0.0.1"), testutil.ReserveAddress(t)
 	api := in.api(address, cert, "--leases", filepath.Join(t.TempDir(), "leases.db"))
 	awaitOK(t, cert.client(), api.readyURL)
 	for token, want := range map[string]int{"": 401, "wrong": 401, apiToken: 200} {

@@ -20,8 +20,8 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"example.com/fairlead/deploy/local/localtest"
+	"example.com/fairlead/internal/pkg/testutil"
 	"example.com/fairlead/internal/pkg/testutil/eventually"
-	"example.com/fairlead/internal/pkg/testutil/porttest"
 )
 
 func TestTracing(t *testing.T) {
@@ -32,7 +32,7 @@ func TestTracing(t *testing.T) {
 	temporal, namespace := localtest.Temporal(t)
 	in := newInstallation(t, "TEMPORAL_ADDRESS="+temporal, "TEMPORAL_NAMESPACE="+namespace,
 		"OTEL_EXPORTER_OTLP_ENDPOINT="+receiver.URL, "OTEL_BSP_SCHEDULE_DELAY=100")
-	cert, address := issue(t, t.TempDir(), "127.0.0.1"), porttest.Address(t)
+	cert, address := issue(t, t.TempDir(), "127.0.0.1"), testutil.ReserveAddress(t)
 	api := in.api(address, cert, "--leases", filepath.Join(t.TempDir(), "leases.db"))
 	worker := in.controller("worker", "--trace-health-probes")
 	starter := in.controller("starter", "--leader-elect")

@@ -12,7 +12,7 @@ import (
 	"testing"
 
 	"example.com/fairlead/deploy/local/localtest"
-	"example.com/fairlead/internal/pkg/testutil/testsize"
+	"example.com/fairlead/internal/pkg/testutil"
 )
 
 const (
@@ -38,7 +38,7 @@ func TestSoakNodeNoClientCrawlsFromItsOwnAddress(t *testing.T) {
 		clients       []string
 	}{
 		{"captured", "", all},
-		{"without pidfd_getfd", "tools/python-clients/bin/python no_getfd.py ", testsize.Pick([]string{"Go", "curl without proxy", "children and orphans"}, all)},
+		{"without pidfd_getfd", "tools/python-clients/bin/python no_getfd.py ", testutil.PickSize([]string{"Go", "curl without proxy", "children and orphans"}, all)},
 	} {
 		w.step(mode.name, func(t *testing.T) {
 			for _, client := range mode.clients {

@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
+	"example.com/fairlead/internal/pkg/testutil"
 	"example.com/fairlead/internal/pkg/testutil/eventually"
-	"example.com/fairlead/internal/pkg/testutil/testsize"
 )
 
 func TestSoakNodeCrawlOutlivesEveryFault(t *testing.T) {
@@ -124,7 +124,7 @@ func (m *machine) killServers(t *testing.T) {
 	defer m.write()()
 	servers := []string{"etcd", "kube-apiserver", "kube-controller-manager", "temporal"}
 
-	for range testsize.Pick(1, 5) {
+	for range testutil.PickSize(1, 5) {
 		for _, server := range servers {
 			pid := m.pid(server)
 			m.run("test %d -gt 0 && kill -KILL %[1]d", pid)

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"example.com/fairlead/internal/pkg/testutil/testsize"
+	"example.com/fairlead/internal/pkg/testutil"
 )
 
 const (
@@ -25,7 +25,7 @@ func TestSoakNodeCaptureOverheadTimed(t *testing.T) {
 	w := newWorkstation(t)
 
 	// Capture costs time for each connection, and aiohttp-close opens the most.
-	for _, client := range testsize.Pick([]string{"aiohttp-close"}, []string{"aiohttp", "aiohttp-close"}) {
+	for _, client := range testutil.PickSize([]string{"aiohttp-close"}, []string{"aiohttp", "aiohttp-close"}) {
 		ratios := make([]float64, 11)
 		for i := range ratios {
 			ratios[i] = w.measureOverhead(t, client)

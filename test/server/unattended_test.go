@@ -26,7 +26,7 @@ import (
 
 	"example.com/fairlead/api/client"
 	"example.com/fairlead/deploy/local/fakes/hetzner"
-	"example.com/fairlead/internal/pkg/testutil/testsize"
+	"example.com/fairlead/internal/pkg/testutil"
 	"example.com/fairlead/internal/proxies/probe/probeplan"
 )
 
@@ -41,7 +41,7 @@ func TestSoakNodeSmallMachineCanBeLeftAlone(t *testing.T) {
 	t.Run("large fleet", func(t *testing.T) {
 		m := newUnattended(t)
 		m.start()
-		vendor := m.startCountingVendor(10000, testsize.Pick(100, 1000))
+		vendor := m.startCountingVendor(10000, testutil.PickSize(100, 1000))
 		m.part("a further address is cheap", m.growOwnAddresses)
 		m.part("both pools serve a crawl", func(t *testing.T) { m.crawlLargeFleet(t, vendor) })
 		m.part("the own addresses are deleted", func(*testing.T) {
@@ -52,7 +52,7 @@ func TestSoakNodeSmallMachineCanBeLeftAlone(t *testing.T) {
 		})
 
 		// The next subtest restores a small fleet.
-		if testsize.Long() {
+		if testutil.IsLongRun() {
 			m.part("the newest backup restores everything", m.restoreFromNewestBackup)
 		}
 	})
@@ -76,7 +76,7 @@ func TestSoakNodeSmallMachineCanBeLeftAlone(t *testing.T) {
 			}
 
 			// Only a long run covers enough of that interval to extrapolate.
-			if testsize.Long() && month > 25e6 {
+			if testutil.IsLongRun() && month > 25e6 {
 				t.Error("want at most 25 MB a month")
 			}
 
@@ -152,7 +152,7 @@ func (m *smallMachine) crawlLargeFleet(t *testing.T, vendor *countingVendor) {
 	m.awaitReady("vendor", vendor.ports)
 	endCrawl := m.crawl()
 
-	for i := range testsize.Pick(2, 6) {
+	for i := range testutil.PickSize(2, 6) {
 		m.run("fairlead pool import vendor %s --yes --timeout 0", vendor.list(t, 10*i, vendor.ports))
 		<-time.After(15 * time.Second)
 	}
@@ -185,7 +185,7 @@ func (m *smallMachine) changeList(t *testing.T, vendor *countingVendor) {
 		bytesPerEntry = 74_000
 	)
 
-	rounds := testsize.Pick(6, 108)
+	rounds := testutil.PickSize(6, 108)
 	m.run("fairlead pool import vendor %s --timeout 2m", vendor.list(t, 0, 4*entries))
 	defer m.crawl()()
 	var sizes []int
@@ -199,7 +199,7 @@ func (m *smallMachine) changeList(t *testing.T, vendor *countingVendor) {
 	untrimmed := rounds / 3 * entries * bytesPerEntry
 	t.Logf("the state directory has %d MB, and grew by %d kB in the last third", sizes[rounds-1]/1e6, growth/1000)
 
-	if testsize.Long() && growth > untrimmed/8 {
+	if testutil.IsLongRun() && growth > untrimmed/8 {
 		t.Errorf("want less than an eighth of the %d kB that the history adds", untrimmed/1000)
 	}
 	// A slow machine adds less history, and would pass that check without deleting any.

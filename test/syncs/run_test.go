@@ -18,7 +18,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/pkg/testutil/gittest"
+	"example.com/fairlead/internal/pkg/testutil"
 )
 
 // run is one scenario in progress. Its methods require mu, and release it only while they wait.
@@ -48,7 +48,7 @@ type run struct {
 	idleEdits        int
 	timeoutEdited    bool
 	skipsHooks       bool
-	repository       *gittest.Repo
+	repository       *testutil.GitRepo
 	latest           string            // the revision of the last edit
 	versions         map[string]int    // by revision
 	commits          map[string]string // the values of each commit
@@ -126,7 +126,7 @@ func (s *stack) newRun(t *testing.T, sc scenario) *run {
 	}
 
 	if sc.tracksBranch {
-		r.repository = gittest.New(t, nil)
+		r.repository = testutil.NewGitRepo(t, nil)
 	}
 
 	r.ctx, r.stop = context.WithCancel(context.Background())

@@ -9,7 +9,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"example.com/fairlead/internal/pkg/testutil/testsize"
+	"example.com/fairlead/internal/pkg/testutil"
 )
 
 // TestSoakDisturbedSyncs installs and upgrades add-ons with Kubernetes' own Deployment, ReplicaSet and Job controllers,
@@ -37,7 +37,7 @@ import (
 // of the servers are retained.
 func TestSoakDisturbedSyncs(t *testing.T) {
 	first := setting(t, "SYNC_SEED", rand.IntN(1_000_000))
-	count := setting(t, "SYNC_RUNS", testsize.Pick(30, 200))
+	count := setting(t, "SYNC_RUNS", testutil.PickSize(30, 200))
 	t.Logf("SYNC_SEED=%d SYNC_RUNS=%d", first, count)
 
 	// The sweeps that find pushes would hide a missed change of any other add-on, so those seeds run afterwards.

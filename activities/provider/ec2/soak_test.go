@@ -13,7 +13,7 @@ import (
 	"example.com/fairlead/activities/provider"
 	"example.com/fairlead/activities/provider/providertest"
 	fake "example.com/fairlead/deploy/local/fakes/ec2"
-	"example.com/fairlead/internal/pkg/testutil/testsize"
+	"example.com/fairlead/internal/pkg/testutil"
 )
 
 func TestSoakContract(t *testing.T) {
@@ -53,7 +53,7 @@ func (a account) kill(t *testing.T, p provider.Provider, call providertest.Call,
 
 // TestSoakLargePoolIsNotThrottled creates and deletes many instances at once, with the default settings.
 func TestSoakLargePoolIsNotThrottled(t *testing.T) {
-	instances := testsize.Pick(30, 200)
+	instances := testutil.PickSize(30, 200)
 	a := newAccount(t, fake.Options{Boot: 5 * time.Second, Shutdown: 5 * time.Second, Throttle: true})
 	b := build(t, providertest.Cluster, a.Settings())
 	for _, call := range []providertest.Call{providertest.Create, providertest.Delete} {

@@ -20,7 +20,7 @@ import (
 
 	"example.com/fairlead/activities/provider"
 	"example.com/fairlead/deploy/local/fakes/kvmhost"
-	"example.com/fairlead/internal/pkg/testutil/testsize"
+	"example.com/fairlead/internal/pkg/testutil"
 )
 
 func TestSoakNodeHost(t *testing.T) {
@@ -42,7 +42,7 @@ func TestSoakNodeHost(t *testing.T) {
 	}
 
 	// An emulated Debian guest takes minutes to boot. TestSoakNodeTinyGuestServesTimed runs the same user data.
-	if testsize.Long() {
+	if testutil.IsLongRun() {
 		t.Run("a Debian guest runs the default user data", func(t *testing.T) { shared.with(t).testDefaultUserData(kvmhost.DebianImage) })
 	}
 }

@@ -13,8 +13,8 @@ import (
 
 	"example.com/fairlead/activities/provider"
 	"example.com/fairlead/deploy/local/fakes/kvmhost"
+	"example.com/fairlead/internal/pkg/testutil"
 	"example.com/fairlead/internal/pkg/testutil/eventually"
-	"example.com/fairlead/internal/pkg/testutil/testsize"
 )
 
 func TestSoakNodeTinyGuestServesTimed(t *testing.T) {
@@ -71,7 +71,7 @@ func TestSoakNodeUploadSurvivesFaultsTimed(t *testing.T) {
 
 func TestSoakNodeUploadIsStreamed(t *testing.T) {
 	l := newLab(t)
-	l.image = blankImage(t, testsize.Pick[int64](256<<20, 2<<30))
+	l.image = blankImage(t, testutil.PickSize[int64](256<<20, 2<<30))
 	var peak uint64
 	must(t, l.provider().Prepare(provider.WithProgress(t.Context(), func(string) {
 		var stats runtime.MemStats
@@ -91,7 +91,7 @@ func TestSoakNodeCreateSurvivesKilledLibvirtd(t *testing.T) {
 	const steps = 5 // define, overlay, seed, upload, start
 	interrupted := 0
 
-	for round := range testsize.Pick(1, 3) * steps {
+	for round := range testutil.PickSize(1, 3) * steps {
 		req.Incarnation++
 		delay := []time.Duration{0, 10 * time.Millisecond, 100 * time.Millisecond}[round/steps]
 		script := "kill -KILL $(cat libvirtd.pid)"

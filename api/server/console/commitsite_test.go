@@ -27,10 +27,8 @@ import (
 	"example.com/fairlead/internal/addons/proposals"
 	"example.com/fairlead/internal/addons/request"
 	"example.com/fairlead/internal/pkg/kube"
+	"example.com/fairlead/internal/pkg/testutil"
 	"example.com/fairlead/internal/pkg/testutil/eventually"
-	"example.com/fairlead/internal/pkg/testutil/gittest"
-	"example.com/fairlead/internal/pkg/testutil/ptytest"
-	"example.com/fairlead/internal/pkg/testutil/tokentest"
 	"example.com/fairlead/internal/proxies/lease/leader"
 	"example.com/fairlead/internal/proxies/lease/leasetest"
 )
@@ -44,7 +42,7 @@ const (
 // commitSite is the API and the console of the cluster staging, whose repository also serves prod-eu and prod-us. The
 // add-on web is suspended in git, by the second commit.
 type commitSite struct {
-	*gittest.Repo
+	*testutil.GitRepo
 
 	t       *testing.T
 	url     string
@@ -59,7 +57,7 @@ type commitSite struct {
 
 // newCommitSite returns a site whose definition of web ends with selector.
 func newCommitSite(t *testing.T, selector string) *commitSite {
-	s := &commitSite{t: t, pushes: io.Discard, beforeRead: func(context.Context) {}, Repo: gittest.New(t, map[string]string{
+	s := &commitSite{t: t, pushes: io.Discard, beforeRead: func(context.Context) {}, GitRepo: testutil.NewGitRepo(t, map[string]string{
 		"clusters.yaml": "clusters: [{name: staging}, {name: prod-eu}, {name: prod-us}]", "addons/web.yaml": webDefinition + selector,
 	})}
 	s.first = s.Git("rev-parse", "HEAD")
@@ -88,13 +86,13 @@ func newCommitSite(t *testing.T, selector string) *commitSite {
 		}
 	}
 
-	tokens, tokensErr := server.OpenTokens(tokentest.Tokens(t), "", log, clock.RealClock{})
+	tokens, tokensErr := server.OpenTokens(testutil.TokensFile(t), "", log, clock.RealClock{})
 	api, apiErr := server.New(server.Options{
 		Tokens: tokens,
 		Desk:   desk.New(desk.Options{Place: desktest.NewPlace(), Log: log}), Secrets: cluster, Objects: cluster, Workflows: site{}, Log: log,
 		Addons: &server.Addons{Cache: reconciledReader{cluster}, Objects: cluster, Live: cluster, Sets: site{}, Inspector: uninstallPlanner{}, Git: delayedEditor{commits, s}},
 	})
-	handler, consoleErr := console.New(console.Options{API: tokentest.AsOperator(api), Cluster: cluster, Log: log})
+	handler, consoleErr := console.New(console.Options{API: testutil.AsOperator(api), Cluster: cluster, Log: log})
 	jar, jarErr := cookiejar.New(nil)
 	check(t, errors.Join(schemeErr, tokensErr, apiErr, consoleErr, jarErr))
 
@@ -187,7 +185,7 @@ func (s *commitSite) inScript(line string) (string, error) {
 
 // atTerminal runs `fairlead addon` on a pseudo-terminal, and returns the screen.
 func (s *commitSite) atTerminal(line, typed string) (string, error) {
-	keyboard, terminal := ptytest.Open(s.t)
+	keyboard, terminal := testutil.OpenPTY(s.t)
 
 	// Ctrl-D answers an unexpected question, which would otherwise hang the test.
 	_, err := keyboard.WriteString(typed + "\x04")

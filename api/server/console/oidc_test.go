@@ -22,7 +22,7 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/api/server/console"
 	"example.com/fairlead/internal/addons/definition"
-	"example.com/fairlead/internal/pkg/testutil/gittest"
+	"example.com/fairlead/internal/pkg/testutil"
 )
 
 const stale = "has expired, was already used, or was started in another browser"
@@ -220,7 +220,7 @@ func (w *world) sessionExpiry(t *testing.T) {
 
 func (w *world) attributesChanges(t *testing.T) {
 	const text = "name: web\nnamespace: web\nhelm: {repo: 'https://charts.example', chart: web, version: 1.0.0}\n"
-	repo, plan := gittest.New(t, map[string]string{"addons/web.yaml": text}), strings.Repeat("a", 52)
+	repo, plan := testutil.NewGitRepo(t, map[string]string{"addons/web.yaml": text}), strings.Repeat("a", 52)
 	d, err := definition.Parse("web.yaml", []byte(text))
 	must(t, err)
 	a := d.Addon()

@@ -17,7 +17,7 @@ import (
 	"example.com/fairlead/api/server"
 	"example.com/fairlead/api/server/console"
 	"example.com/fairlead/internal/pkg/kube"
-	"example.com/fairlead/internal/pkg/testutil/tokentest"
+	"example.com/fairlead/internal/pkg/testutil"
 	"example.com/fairlead/internal/proxies/lease/leader"
 	"example.com/fairlead/internal/proxies/lease/leasetest"
 )
@@ -35,14 +35,14 @@ func TestRemovePageNamesDeletedAndRetainedObjects(t *testing.T) {
 	log := slog.New(slog.DiscardHandler)
 	scheme, schemeErr := kube.Scheme()
 	cluster := fake.NewClientBuilder().WithScheme(scheme).WithObjects(&addons.Addon{ObjectMeta: metav1.ObjectMeta{Name: "web"}}).Build()
-	tokens, tokensErr := server.OpenTokens(tokentest.Tokens(t), "", log, clock.RealClock{})
+	tokens, tokensErr := server.OpenTokens(testutil.TokensFile(t), "", log, clock.RealClock{})
 	backend, apiErr := server.New(server.Options{
 		Tokens: tokens,
 		Desk:   desk.New(desk.Options{Place: desktest.NewPlace(), Log: log}), Secrets: cluster, Objects: cluster, Workflows: site{}, Log: log,
 		Addons: &server.Addons{Cache: cluster, Objects: cluster, Live: cluster, Sets: site{}, Inspector: uninstallPlanner{}},
 	})
 
-	h, err := console.New(console.Options{API: tokentest.AsOperator(backend), Cluster: cluster, Log: log})
+	h, err := console.New(console.Options{API: testutil.AsOperator(backend), Cluster: cluster, Log: log})
 	if err := errors.Join(schemeErr, tokensErr, apiErr, err); err != nil {
 		t.Fatal(err)
 	}

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"example.com/fairlead/internal/pkg/testutil/testinput"
+	"example.com/fairlead/internal/pkg/testutil"
 )
 
 // installer installs programs when `go test` runs without make.
@@ -52,7 +52,7 @@ func (i installer) install(t testing.TB, name string) (string, error) {
 	}
 
 	// The script's folder pins the versions that it installs.
-	testinput.Declare(t, filepath.Dir(script))
+	testutil.DeclareInput(t, filepath.Dir(script))
 
 	var stderr bytes.Buffer
 

@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"example.com/fairlead/internal/pkg/testutil/testinput"
+	"example.com/fairlead/internal/pkg/testutil"
 )
 
 // Program returns the path of an executable in Dir or on PATH. It fails the test if there is none.
@@ -38,7 +38,7 @@ func Fairlead(t testing.TB) string {
 	skipIfShort(t)
 
 	if path := os.Getenv("FAIRLEAD_BINARY"); path != "" {
-		return testinput.Declare(t, path)
+		return testutil.DeclareInput(t, path)
 	}
 
 	return shared.fairlead.get(t, func() (string, error) {
@@ -46,7 +46,7 @@ func Fairlead(t testing.TB) string {
 			return "", errNoMain
 		}
 
-		testinput.DeclareSources(t, "example.com/fairlead")
+		testutil.DeclareSources(t, "example.com/fairlead")
 
 		path := filepath.Join(shared.dir, "fairlead")
 		build := exec.Command("go", "build", "-ldflags=-s -w", "-o", path, "example.com/fairlead") // #nosec G204 -- a temporary path

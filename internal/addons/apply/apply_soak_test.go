@@ -5,7 +5,7 @@ package apply_test
 import (
 	"testing"
 
-	"example.com/fairlead/internal/pkg/testutil/testsize"
+	"example.com/fairlead/internal/pkg/testutil"
 )
 
-func TestSoakRaces(t *testing.T) { checkRaces(t, testsize.Pick(24, 100)) }
+func TestSoakRaces(t *testing.T) { checkRaces(t, testutil.PickSize(24, 100)) }

@@ -11,7 +11,7 @@ import (
 	"example.com/fairlead/internal/addons/checker"
 	"example.com/fairlead/internal/addons/git"
 	"example.com/fairlead/internal/addons/source"
-	"example.com/fairlead/internal/pkg/testutil/gittest"
+	"example.com/fairlead/internal/pkg/testutil"
 )
 
 func configMap(name, data string) string {
@@ -22,7 +22,7 @@ func definition(name, more string) string {
 	return fmt.Sprintf("name: %s\nnamespace: shop\ngit: {path: %[1]s}\n%s", name, more)
 }
 
-func check(t *testing.T, repo *gittest.Repo, against string) string {
+func check(t *testing.T, repo *testutil.GitRepo, against string) string {
 	top := repo.Git("rev-parse", "--show-toplevel")
 	c := checker.Check{Dir: filepath.Join(top, "addons"), Repo: top, Against: against, Renderer: &source.Offline{Git: &git.Reader{Dir: t.TempDir()}}}
 	var out strings.Builder
@@ -31,7 +31,7 @@ func check(t *testing.T, repo *gittest.Repo, against string) string {
 }
 
 func TestEveryProblemIsReported(t *testing.T) {
-	repo := gittest.New(t, map[string]string{
+	repo := testutil.NewGitRepo(t, map[string]string{
 		"addons/a.yaml":        definition("a", "dependsOn: [{name: b}, {name: elsewhere}]"),
 		"addons/b.yaml":        definition("b", "dependsOn: [{name: a}]"),
 		"addons/copy.yaml":     definition("a", ""),
@@ -58,7 +58,7 @@ func TestEveryProblemIsReported(t *testing.T) {
 }
 
 func TestChangesShowNeitherSecretsNorRandomValues(t *testing.T) {
-	repo := gittest.New(t, map[string]string{
+	repo := testutil.NewGitRepo(t, map[string]string{
 		"addons/db.yaml":           definition("db", "values: {password: first-canary}"),
 		"addons/old.yaml":          definition("old", ""),
 		"addons/random.yaml":       definition("random", ""),
@@ -103,7 +103,7 @@ func TestDroppedObjectsAreListedAsDeletedOrRetained(t *testing.T) {
 {apiVersion: rbac.authorization.k8s.io/v1, kind: RoleBinding, metadata: {name: edit},
   roleRef: {kind: Role, name: edit}, subjects: [{kind: ServiceAccount, name: deployer}]}`
 	)
-	repo := gittest.New(t, map[string]string{
+	repo := testutil.NewGitRepo(t, map[string]string{
 		"addons/lax.yaml": definition("lax", ""), "lax/a.yaml": configMap("lax", "{}"), "lax/b.yaml": configMap("left", "{}"),
 		"addons/old.yaml": definition("old", "serviceAccountRef: {namespace: shop, name: deployer}"), "old/a.yaml": configMap("old", "{}"), "old/b.yaml": rbac,
 		"addons/web.yaml": definition("web", "prune: true"), "web/a.yaml": configMap("web", "{}"),
@@ -142,12 +142,12 @@ func TestDroppedObjectsAreListedAsDeletedOrRetained(t *testing.T) {
 }
 
 func TestObjectsOfContainedAddonsAreListed(t *testing.T) {
-	children := gittest.New(t, map[string]string{"loki/a.yaml": configMap("loki", "{}"), "graf/a.yaml": configMap("graf", "{}")})
+	children := testutil.NewGitRepo(t, map[string]string{"loki/a.yaml": configMap("loki", "{}"), "graf/a.yaml": configMap("graf", "{}")})
 	child := func(name, uninstall string) string {
 		return fmt.Sprintf(`{apiVersion: rendimiento.ai/v1alpha1, kind: Addon, metadata: {name: %s, annotations: {rendimiento.ai/uninstall: %q}},
   spec: {namespace: logs, source: {git: {repo: %q, path: %[1]s}}}}`, name, uninstall, children.Git("rev-parse", "--show-toplevel"))
 	}
-	repo := gittest.New(t, map[string]string{
+	repo := testutil.NewGitRepo(t, map[string]string{
 		"addons/infra.yaml": definition("infra", ""), "addons/web.yaml": definition("web", ""), "web/a.yaml": configMap("web", "{}"),
 		"infra/a.yaml": child("loki", "true"), "infra/b.yaml": child("graf", "false"), "infra/c.yaml": child("missing", "true"),
 	})
@@ -170,7 +170,7 @@ func TestAddonsMayShareANamespaceUnlessTheyDisagree(t *testing.T) {
 		files["addons/"+name+".yaml"] = definition(name, "")
 		files[name+"/ns.yaml"] = "{apiVersion: v1, kind: Namespace, metadata: {name: shop, labels: " + labels + "}}"
 	}
-	got := check(t, gittest.New(t, files), "")
+	got := check(t, testutil.NewGitRepo(t, files), "")
 	if strings.Count(got, "is also in") != 1 || !strings.Contains(got, "with another value for tier") {
 		t.Errorf("want one warning, about tier:\n%s", got)
 	}
@@ -183,7 +183,7 @@ func TestCheckWarnsAboutAPIsThatAChartWasNotGiven(t *testing.T) {
 {apiVersion: v1, kind: ConfigMap, metadata: {name: web}, data: {apps: "{{ .Capabilities.APIVersions.Has "apps/v1" }}"}}`
 	const warning = "with --api-versions: networking.k8s.io/v1/Ingress\n"
 
-	repo := gittest.New(t, map[string]string{
+	repo := testutil.NewGitRepo(t, map[string]string{
 		"addons/web.yaml": definition("web", "values: {ingress: true}"),
 		"web/Chart.yaml":  "{apiVersion: v2, name: web, version: 1.0.0}", "web/templates/a.yaml": template,
 	})
@@ -204,7 +204,7 @@ func TestCheckWarnsAboutAPIsThatAChartWasNotGiven(t *testing.T) {
 }
 
 func TestASubmoduleIsRefusedInTheWorkingCopyAsInACommit(t *testing.T) {
-	repo := gittest.New(t, map[string]string{
+	repo := testutil.NewGitRepo(t, map[string]string{
 		"addons/base.yaml":                   definition("base", ""),
 		"addons/committed.yaml":              "{name: committed, namespace: shop, git: {path: base, revision: HEAD}}",
 		"addons/deep.yaml":                   "{name: deep, namespace: shop, git: {path: vendor/lib/deep}}",

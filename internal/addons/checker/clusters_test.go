@@ -15,7 +15,7 @@ import (
 	"example.com/fairlead/internal/addons/render"
 	"example.com/fairlead/internal/addons/render/rendertest"
 	"example.com/fairlead/internal/addons/source"
-	"example.com/fairlead/internal/pkg/testutil/gittest"
+	"example.com/fairlead/internal/pkg/testutil"
 )
 
 const threeClusters = `clusters:
@@ -29,12 +29,12 @@ func sharedChart(name, selector, more string) string {
 	return fmt.Sprintf("name: %s\nnamespace: shop\ngit: {path: chart}\nclusters: %s\n%s\n", name, selector, more)
 }
 
-func clusterRepository(t *testing.T, files map[string]string) *gittest.Repo {
+func clusterRepository(t *testing.T, files map[string]string) *testutil.GitRepo {
 	files["clusters.yaml"] = threeClusters
 	files["chart/Chart.yaml"] = "{apiVersion: v2, name: chart, version: 1.0.0}"
 	files["chart/templates/all.yaml"] = configMap("'{{ .Release.Name }}'", "{{ toJson .Values }}")
 
-	return gittest.New(t, files)
+	return testutil.NewGitRepo(t, files)
 }
 
 // counter counts the renders of each release.
@@ -45,7 +45,7 @@ func (c counter) Chart(ctx context.Context, archive []byte, req render.Request) 
 	return rendertest.InProcess{}.Chart(ctx, archive, req)
 }
 
-func checkWith(t *testing.T, repo *gittest.Repo, c checker.Check) (string, counter) {
+func checkWith(t *testing.T, repo *testutil.GitRepo, c checker.Check) (string, counter) {
 	renders := counter{}
 	c.Repo = repo.Git("rev-parse", "--show-toplevel")
 	c.Dir = filepath.Join(c.Repo, "addons")

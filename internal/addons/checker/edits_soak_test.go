@@ -6,11 +6,11 @@ import (
 	"math/rand/v2"
 	"testing"
 
-	"example.com/fairlead/internal/pkg/testutil/testsize"
+	"example.com/fairlead/internal/pkg/testutil"
 )
 
 func TestSoakEveryEditIsListed(t *testing.T) {
-	for range testsize.Pick(20, 200) {
+	for range testutil.PickSize(20, 200) {
 		checkRandomEdits(t, rand.Uint64())
 	}
 }

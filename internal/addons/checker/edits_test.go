@@ -13,7 +13,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"example.com/fairlead/internal/addons/checker"
-	"example.com/fairlead/internal/pkg/testutil/gittest"
+	"example.com/fairlead/internal/pkg/testutil"
 )
 
 // This file edits a model of a repository at random. The model says what each cluster gets without parsing, resolving or
@@ -28,7 +28,7 @@ func TestEveryEditIsListed(t *testing.T) {
 func checkRandomEdits(t *testing.T, seed uint64) {
 	t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 		m := newModel(rand.New(rand.NewPCG(seed, 0)))
-		repo := gittest.New(t, m.files())
+		repo := testutil.NewGitRepo(t, m.files())
 
 		for range 15 {
 			before := m.facts()

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"example.com/fairlead/internal/pkg/testutil/gittest"
+	"example.com/fairlead/internal/pkg/testutil"
 )
 
 // In these manifests, NAME is the object's name and EDIT is the text that an edit replaces.
@@ -94,7 +94,7 @@ func checkEdits(t *testing.T, folder, options string, edits map[string]edit) str
 		before[folder+"/"+name+".yaml"] = e.text(name, e.from)
 		after[folder+"/"+name+".yaml"] = e.text(name, e.to)
 	}
-	repo := gittest.New(t, before)
+	repo := testutil.NewGitRepo(t, before)
 	repo.Push("Edit", after)
 
 	output := check(t, repo, "HEAD~1")

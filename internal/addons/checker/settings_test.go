@@ -8,7 +8,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"example.com/fairlead/internal/addons/checker"
-	"example.com/fairlead/internal/pkg/testutil/gittest"
+	"example.com/fairlead/internal/pkg/testutil"
 )
 
 // encrypted returns YAML in the form of a SOPS file, with `ciphertext` in place of the text's %s. No key opens it.
@@ -22,7 +22,7 @@ const secretText = "apiVersion: v1\nkind: Secret\nmetadata: {name: token}\nstrin
 func TestSettingsAndCiphertextsAreListed(t *testing.T) {
 	const decrypts = "decryption: {secretRef: {name: age}}\n"
 
-	repo := gittest.New(t, map[string]string{
+	repo := testutil.NewGitRepo(t, map[string]string{
 		"addons/web.yaml": definition("web", decrypts+"manualSync: true\ndescription: a\nhookTimeout: 700"),
 		"web/token.yaml":  encrypted(secretText, 1),
 	})
@@ -60,7 +60,7 @@ func TestValuesThatNoObjectShowsAreListed(t *testing.T) {
 	files["plain.yaml"] = "unused: 2"
 	files["a.yaml"] = encrypted("password: %s", 1)
 	files["b.yaml"] = encrypted("password: %s", 2)
-	repo := gittest.New(t, files)
+	repo := testutil.NewGitRepo(t, files)
 
 	for _, step := range []struct {
 		name  string

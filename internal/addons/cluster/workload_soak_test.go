@@ -18,8 +18,8 @@ import (
 	"example.com/fairlead/internal/addons/account"
 	"example.com/fairlead/internal/addons/health"
 	"example.com/fairlead/internal/addons/workload"
+	"example.com/fairlead/internal/pkg/testutil"
 	"example.com/fairlead/internal/pkg/testutil/eventually"
-	"example.com/fairlead/internal/pkg/testutil/testsize"
 )
 
 // Four workloads have the same selector. The expectations come from each pod's image, which names its workload and
@@ -27,7 +27,7 @@ import (
 func TestSoakVerdictsAgreeWithKubernetesControllers(t *testing.T) {
 	config := startWorkloadControllers(t)
 
-	for seed := range testsize.Pick[uint64](2, 20) {
+	for seed := range testutil.PickSize[uint64](2, 20) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			t.Parallel()
 

@@ -13,7 +13,7 @@ import (
 
 	"example.com/fairlead/internal/addons/git"
 	"example.com/fairlead/internal/pkg/fetch"
-	"example.com/fairlead/internal/pkg/testutil/shorttest"
+	"example.com/fairlead/internal/pkg/testutil"
 )
 
 // repo is a repository created and served with the git CLI.
@@ -31,7 +31,7 @@ func newRepo(t *testing.T) *repo {
 
 func (r *repo) git(args ...string) string {
 	r.t.Helper()
-	shorttest.Needs(r.t, "git")
+	testutil.NeedsPrograms(r.t, "git")
 
 	cmd := exec.Command("git", args...) // #nosec G204 -- of the test
 	cmd.Dir = r.dir

@@ -5,12 +5,12 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"example.com/fairlead/internal/pkg/testutil/gittest"
+	"example.com/fairlead/internal/pkg/testutil"
 )
 
 func TestLogMarksAFileThatIsOlderThanTheHistory(t *testing.T) {
 	t.Parallel()
-	remote := gittest.New(t, map[string]string{"a": "old"})
+	remote := testutil.NewGitRepo(t, map[string]string{"a": "old"})
 	truncated := func(commit string) (marks []bool) {
 		history, err := open(t, remote.Remote, nil).History(t.Context(), commit)
 		must(t, err)

@@ -16,7 +16,7 @@ import (
 
 	"example.com/fairlead/internal/addons/git"
 	"example.com/fairlead/internal/pkg/fetch"
-	"example.com/fairlead/internal/pkg/testutil/gittest"
+	"example.com/fairlead/internal/pkg/testutil"
 )
 
 // inProcess serves the requests for every host, without a network.
@@ -32,7 +32,7 @@ func (h inProcess) RoundTrip(req *http.Request) (*http.Response, error) {
 
 // host serves a repository at every path to requests with the given Authorization header, and calls refuse for others.
 func host(t *testing.T, authorization string, refuse func(http.ResponseWriter)) *git.Reader {
-	backend := gittest.New(t, map[string]string{"a": "a"}).Handler()
+	backend := testutil.NewGitRepo(t, map[string]string{"a": "a"}).Handler()
 	return &git.Reader{Dir: t.TempDir(), BaseURL: "https://bitbucket.org/", HTTP: inProcess(func(w http.ResponseWriter, r *http.Request) {
 		if r.Header.Get("Authorization") != authorization {
 			refuse(w)

@@ -13,7 +13,7 @@ import (
 	"testing"
 
 	"example.com/fairlead/internal/addons/git"
-	"example.com/fairlead/internal/pkg/testutil/gittest"
+	"example.com/fairlead/internal/pkg/testutil"
 )
 
 // noise returns random lines that are still at least size bytes long after compression.
@@ -37,7 +37,7 @@ func diskUsage(t *testing.T, dir string) (size int64) {
 }
 
 // matchesGit compares every file of a commit with git's own view of it.
-func matchesGit(t *testing.T, remote *gittest.Repo, repo *git.Repo, commit string) {
+func matchesGit(t *testing.T, remote *testutil.GitRepo, repo *git.Repo, commit string) {
 	t.Helper()
 	files, err := repo.Files(t.Context(), commit)
 	must(t, err)
@@ -53,7 +53,7 @@ func TestOnlyNewObjectsAreTransferred(t *testing.T) {
 	t.Parallel()
 	const large, small = 256 << 10, 8 << 10
 	bundle := noise(1, large)
-	remote := gittest.New(t, map[string]string{"bundle": bundle, "data/other": noise(2, large), "a": "0"})
+	remote := testutil.NewGitRepo(t, map[string]string{"bundle": bundle, "data/other": noise(2, large), "a": "0"})
 	first := remote.Git("rev-parse", "HEAD")
 	server, sent := remote.ServeCounting()
 	dir := t.TempDir()
@@ -116,7 +116,7 @@ func TestOnlyNewObjectsAreTransferred(t *testing.T) {
 
 func TestServerThatRefusesHavesGetsAFullFetch(t *testing.T) {
 	t.Parallel()
-	remote := gittest.New(t, map[string]string{"a": "0"})
+	remote := testutil.NewGitRepo(t, map[string]string{"a": "0"})
 	url, data := serveTLS(t, remote.Handler(), secret{}, func(r *http.Request) bool {
 		body, _ := io.ReadAll(r.Body)
 		r.Body = io.NopCloser(bytes.NewReader(body))

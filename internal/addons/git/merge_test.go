@@ -12,7 +12,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"example.com/fairlead/internal/addons/git"
-	"example.com/fairlead/internal/pkg/testutil/gittest"
+	"example.com/fairlead/internal/pkg/testutil"
 )
 
 // Each file is one case, so that a single merge by git judges them all.
@@ -44,7 +44,7 @@ func TestMergeAgreesWithGit(t *testing.T) {
 		}
 	}
 
-	repo := gittest.New(t, base)
+	repo := testutil.NewGitRepo(t, base)
 	repo.Git("switch", "--quiet", "--create", "change")
 	head := repo.Push("Change", sides[1])
 	repo.Git("switch", "--quiet", "main")

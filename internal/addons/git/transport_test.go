@@ -19,7 +19,7 @@ import (
 
 	"example.com/fairlead/internal/addons/git"
 	"example.com/fairlead/internal/pkg/fetch"
-	"example.com/fairlead/internal/pkg/testutil/gittest"
+	"example.com/fairlead/internal/pkg/testutil"
 )
 
 type secret = map[string][]byte
@@ -59,8 +59,8 @@ func basicToken(r *http.Request) bool {
 // serveGitHubApp returns a function that serves a repository and a fake GitHub API, whose tokens expire
 // immediately. account is where the App is installed, such as orgs/acme. selector holds the Secret keys that
 // select the installation.
-func serveGitHubApp(account string, selector secret) func(*testing.T, *gittest.Repo) (string, secret) {
-	return func(t *testing.T, r *gittest.Repo) (string, secret) {
+func serveGitHubApp(account string, selector secret) func(*testing.T, *testutil.GitRepo) (string, secret) {
+	return func(t *testing.T, r *testutil.GitRepo) (string, secret) {
 		key, err := rsa.GenerateKey(rand.Reader, 2048)
 		must(t, err)
 		var issued atomic.Int32
@@ -84,7 +84,7 @@ func serveGitHubApp(account string, selector secret) func(*testing.T, *gittest.R
 
 func TestGitHubAppKeepsItsCloneAcrossTokens(t *testing.T) {
 	t.Parallel()
-	remote := gittest.New(t, nil)
+	remote := testutil.NewGitRepo(t, nil)
 	url, data := serveGitHubApp("users/ada", secret{"githubAppInstallationOwner": []byte("ada")})(t, remote)
 	reader := &git.Reader{Dir: t.TempDir()}
 	openApp := func() (*git.Repo, error) {

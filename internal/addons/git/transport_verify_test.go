@@ -24,7 +24,7 @@ import (
 
 	"example.com/fairlead/internal/addons/git"
 	"example.com/fairlead/internal/pkg/fetch"
-	"example.com/fairlead/internal/pkg/testutil/gittest"
+	"example.com/fairlead/internal/pkg/testutil"
 )
 
 func keyPair(t *testing.T, kind string) (file string, private, public []byte) {
@@ -39,7 +39,7 @@ func keyPair(t *testing.T, kind string) (file string, private, public []byte) {
 
 // serveSSH runs OpenSSH's sshd for each connection. Like real hosts, it has more host keys than
 // known_hosts lists.
-func serveSSH(t *testing.T, r *gittest.Repo) (string, secret) {
+func serveSSH(t *testing.T, r *testutil.GitRepo) (string, secret) {
 	if os.Geteuid() == 0 {
 		must(t, os.MkdirAll("/run/sshd", 0o755))
 	}
@@ -74,7 +74,7 @@ func serveSSH(t *testing.T, r *gittest.Repo) (string, secret) {
 }
 
 // serveMutualTLS requires a client certificate, and returns a Secret with Flux's key names.
-func serveMutualTLS(t *testing.T, r *gittest.Repo) (string, secret) {
+func serveMutualTLS(t *testing.T, r *testutil.GitRepo) (string, secret) {
 	cert, key, err := certutil.GenerateSelfSignedCertKey("client", nil, nil)
 	must(t, err)
 	s := httptest.NewUnstartedServer(r.Handler())
@@ -85,8 +85,8 @@ func serveMutualTLS(t *testing.T, r *gittest.Repo) (string, secret) {
 }
 
 func TestEveryTransportFetchesAndPushes(t *testing.T) {
-	for name, serve := range map[string]func(*testing.T, *gittest.Repo) (string, secret){
-		"local": func(_ *testing.T, r *gittest.Repo) (string, secret) {
+	for name, serve := range map[string]func(*testing.T, *testutil.GitRepo) (string, secret){
+		"local": func(_ *testing.T, r *testutil.GitRepo) (string, secret) {
 			r.Git("-C", r.Remote, "gc", "-q")
 			return r.Remote, nil
 		},
@@ -94,13 +94,13 @@ func TestEveryTransportFetchesAndPushes(t *testing.T) {
 		"GitHub App":          serveGitHubApp("orgs/acme", secret{"githubAppInstallationID": []byte("2\n")}),
 		"GitHub App by owner": serveGitHubApp("orgs/acme", secret{"githubAppInstallationOwner": []byte("acme")}),
 		"client certificate":  serveMutualTLS,
-		"token as Basic": func(t *testing.T, r *gittest.Repo) (string, secret) {
+		"token as Basic": func(t *testing.T, r *testutil.GitRepo) (string, secret) {
 			return serveTLS(t, r.Handler(), secret{"token": []byte(password + "\n")}, basicToken)
 		},
-		"token as Bearer": func(t *testing.T, r *gittest.Repo) (string, secret) {
+		"token as Bearer": func(t *testing.T, r *testutil.GitRepo) (string, secret) {
 			return serveTLS(t, r.Handler(), secret{"token": []byte(password)}, func(r *http.Request) bool { return r.Header.Get("Authorization") == "Bearer "+password })
 		},
-		"multi_ack required": func(t *testing.T, r *gittest.Repo) (string, secret) {
+		"multi_ack required": func(t *testing.T, r *testutil.GitRepo) (string, secret) {
 			return serveTLS(t, r.Handler(), secret{}, func(r *http.Request) bool {
 				body, _ := io.ReadAll(r.Body)
 				r.Body = io.NopCloser(bytes.NewReader(body))
@@ -111,7 +111,7 @@ func TestEveryTransportFetchesAndPushes(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			// Git sorts the folder "a" after "a.txt".
-			remote := gittest.New(t, map[string]string{"a/one": "1", "a.txt": "x", "gone": "x"})
+			remote := testutil.NewGitRepo(t, map[string]string{"a/one": "1", "a.txt": "x", "gone": "x"})
 			url, data := serve(t, remote)
 			repo := open(t, url, data)
 			tip, err := repo.Tip(t.Context(), "")
@@ -145,7 +145,7 @@ func TestEveryTransportFetchesAndPushes(t *testing.T) {
 
 func TestSSHFailuresNameTheirCause(t *testing.T) {
 	t.Parallel()
-	url, good := serveSSH(t, gittest.New(t, nil))
+	url, good := serveSSH(t, testutil.NewGitRepo(t, nil))
 	_, private, public := keyPair(t, "ed25519")
 	host, _, _ := bytes.Cut(good["known_hosts"], []byte(" "))
 	for want, data := range map[string]secret{

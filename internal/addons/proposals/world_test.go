@@ -39,7 +39,7 @@ import (
 	"example.com/fairlead/internal/addons/render/rendertest"
 	"example.com/fairlead/internal/addons/request"
 	"example.com/fairlead/internal/addons/source"
-	"example.com/fairlead/internal/pkg/testutil/gittest"
+	"example.com/fairlead/internal/pkg/testutil"
 )
 
 const web = "name: web\nnamespace: default\ngit: {path: v1}\n"
@@ -86,7 +86,7 @@ type failure struct {
 
 // world is a repository whose branch main is protected.
 type world struct {
-	*gittest.Repo
+	*testutil.GitRepo
 	*proposals.Editor
 	t     *testing.T
 	forge forge
@@ -131,7 +131,7 @@ func (c cluster) Lookup(_ context.Context, q render.Question) (map[string]any, e
 func newWorld(t *testing.T, f forge, local bool) *world {
 	objects := "{apiVersion: v1, kind: Secret, metadata: {name: web, labels: {helm.sh/chart: %s}}, stringData: {key: canary%[1]s}}\n---\n" +
 		"{apiVersion: v1, kind: ConfigMap, metadata: {name: web, labels: {helm.sh/chart: %[1]s}}, data: {key: %q}}\n"
-	w := &world{t: t, forge: f, now: time.Now(), Repo: gittest.New(t, map[string]string{
+	w := &world{t: t, forge: f, now: time.Now(), GitRepo: testutil.NewGitRepo(t, map[string]string{
 		"addons/web.yaml": web, "v1/all.yaml": fmt.Sprintf(objects, "v1", "a"), "v2/all.yaml": fmt.Sprintf(objects, "v2", "```\n@all\n/merge"),
 	})}
 

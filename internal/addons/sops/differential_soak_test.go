@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"testing"
 
-	"example.com/fairlead/internal/pkg/testutil/testsize"
+	"example.com/fairlead/internal/pkg/testutil"
 )
 
 // TestSoakEditedFilesAreJudgedAsBySops draws a random seed. SOPS_SEED repeats one.
@@ -19,5 +19,5 @@ func TestSoakEditedFilesAreJudgedAsBySops(t *testing.T) {
 	}
 
 	t.Logf("SOPS_SEED=%d", seed)
-	compareWithSops(t, seed, testsize.Pick(100, 2000))
+	compareWithSops(t, seed, testutil.PickSize(100, 2000))
 }

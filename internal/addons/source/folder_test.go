@@ -14,7 +14,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/pkg/testutil/shorttest"
+	"example.com/fairlead/internal/pkg/testutil"
 )
 
 // repo is a repository created with the git CLI.
@@ -35,7 +35,7 @@ func newRepo(t *testing.T) *repo {
 
 func (r *repo) git(args ...string) string {
 	r.t.Helper()
-	shorttest.Needs(r.t, "git")
+	testutil.NeedsPrograms(r.t, "git")
 
 	cmd := exec.CommandContext(r.t.Context(), "git", args...)
 	cmd.Dir = r.dir

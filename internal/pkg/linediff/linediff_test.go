@@ -12,11 +12,11 @@ import (
 	"github.com/aymanbagabas/go-udiff"
 
 	"example.com/fairlead/internal/pkg/linediff"
-	"example.com/fairlead/internal/pkg/testutil/shorttest"
+	"example.com/fairlead/internal/pkg/testutil"
 )
 
 func TestDiffIsAsShortAsGits(t *testing.T) {
-	shorttest.Needs(t, "git")
+	testutil.NeedsPrograms(t, "git")
 
 	setting := func(i int) string { return fmt.Sprint("setting ", i) }
 	repeated := func(i int) string { return fmt.Sprint("type ", i%7) }

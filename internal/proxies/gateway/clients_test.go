@@ -14,7 +14,7 @@ import (
 	"syscall"
 	"testing"
 
-	"example.com/fairlead/internal/pkg/testutil/shorttest"
+	"example.com/fairlead/internal/pkg/testutil"
 )
 
 func TestMessagesPassAsSent(t *testing.T) {
@@ -36,7 +36,7 @@ func TestMessagesPassAsSent(t *testing.T) {
 }
 
 func TestTruncatedBodyIsAnError(t *testing.T) {
-	shorttest.Needs(t, "curl")
+	testutil.NeedsPrograms(t, "curl")
 
 	w := newTestEnv(t)
 	w.add("a", serveRaw(t, func(r rawRequest) string {
@@ -63,7 +63,7 @@ func TestConnectionClosedByTheProxyIsReplaced(t *testing.T) {
 }
 
 func TestSOCKSClientsLogIn(t *testing.T) {
-	shorttest.Needs(t, "curl")
+	testutil.NeedsPrograms(t, "curl")
 
 	w := newTestEnv(t)
 	w.add("a", tunnelTo(t, serve(t, echo).Listener.Addr().String(), "127.0.0.1", new(atomic.Int32)), 10)

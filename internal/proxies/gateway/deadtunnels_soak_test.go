@@ -13,7 +13,7 @@ import (
 	"k8s.io/utils/clock"
 
 	"example.com/fairlead/deploy/local/localtest"
-	"example.com/fairlead/internal/pkg/testutil/testsize"
+	"example.com/fairlead/internal/pkg/testutil"
 )
 
 const pageSpider = `import scrapy
@@ -27,7 +27,7 @@ class Pages(scrapy.Spider):
 
 // The site closes every connection, so each page needs a new tunnel.
 func TestSoakClientsWithoutRetriesGetEveryPagePastABrokenProxy(t *testing.T) {
-	count := testsize.Pick(100, 1000)
+	count := testutil.PickSize(100, 1000)
 	clients := map[string][]string{
 		"curl":   {"curl", "-k", "--no-progress-meter", "--max-time", "15", "--parallel", "--parallel-immediate", "--parallel-max", "8", fmt.Sprintf("https://example.com/[1-%d]", count)},
 		"scrapy": {"scrapy", "runspider", "--loglevel=ERROR", writeFile(t, "pages.py", fmt.Sprintln("PAGES =", count)+pageSpider)},

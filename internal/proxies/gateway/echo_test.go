@@ -10,11 +10,11 @@ import (
 	"strings"
 	"testing"
 
-	"example.com/fairlead/internal/pkg/testutil/shorttest"
+	"example.com/fairlead/internal/pkg/testutil"
 )
 
 func TestVendorsEchoOfItsLoginIsWithheld(t *testing.T) {
-	shorttest.Needs(t, "curl")
+	testutil.NeedsPrograms(t, "curl")
 
 	logFile := must(os.Create(writeFile(t, "log", "")))
 	t.Cleanup(func() { _ = logFile.Close() })

@@ -18,8 +18,8 @@ import (
 
 	"example.com/fairlead/api/client"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
+	"example.com/fairlead/internal/pkg/testutil"
 	"example.com/fairlead/internal/pkg/testutil/eventually"
-	"example.com/fairlead/internal/pkg/testutil/porttest"
 	engine "example.com/fairlead/internal/proxies/lease"
 	"example.com/fairlead/internal/proxies/reservation"
 )
@@ -56,7 +56,7 @@ func TestLoginSelectsProxies(t *testing.T) {
 }
 
 func TestUnreachableAPIIsReported(t *testing.T) {
-	w := newTestEnv(t, func(o *Options) { o.APIURL, o.Wait = "http://"+porttest.Address(t), 3*time.Second })
+	w := newTestEnv(t, func(o *Options) { o.APIURL, o.Wait = "http://"+testutil.ReserveAddress(t), 3*time.Second })
 	w.expect(anyProxy, shop, "503 api_unavailable")
 }
 

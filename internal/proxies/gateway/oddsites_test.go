@@ -26,8 +26,8 @@ import (
 
 	"github.com/elazarl/goproxy"
 
+	"example.com/fairlead/internal/pkg/testutil"
 	"example.com/fairlead/internal/pkg/testutil/eventually"
-	"example.com/fairlead/internal/pkg/testutil/porttest"
 	"example.com/fairlead/internal/proxies/gateway/authority"
 )
 
@@ -147,7 +147,7 @@ func (s *rawSite) takeRequests() (requests []string) {
 
 // startOpenSSL starts a TLS 1.2 site with features that Go's server lacks, and returns its port.
 func (s *oddSites) startOpenSSL(t *testing.T, options ...string) string {
-	c, port := s.rsaCertificate(), porttest.Port(t)
+	c, port := s.rsaCertificate(), testutil.ReservePort(t)
 	identity := writeFile(t, "site.pem", encodePEM("CERTIFICATE", c.Certificate[0])+encodePEM("PRIVATE KEY", must(x509.MarshalPKCS8PrivateKey(c.PrivateKey))))
 	cmd := exec.CommandContext(t.Context(), "openssl", append([]string{"s_server", "-tls1_2", "-accept", "127.0.0.1:" + port, "-cert", identity}, options...)...)
 	input, output := must(cmd.StdinPipe()), must(cmd.StdoutPipe())

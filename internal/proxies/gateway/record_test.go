@@ -14,7 +14,7 @@ import (
 
 	"example.com/fairlead/api/client"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/internal/pkg/testutil/porttest"
+	"example.com/fairlead/internal/pkg/testutil"
 	"example.com/fairlead/internal/proxies/traffic/accesslog"
 )
 
@@ -39,7 +39,7 @@ func TestStatisticsAndAccessLogOfTwoGateways(t *testing.T) {
 			_, _ = io.WriteString(rw, "page")
 		}
 	}).Listener.Addr().String(), 5, func(p *crawl.Proxy) { p.Status.ExitIP = "192.0.2.1" })
-	w.add("dead", "http://"+porttest.Address(t), 5)
+	w.add("dead", "http://"+testutil.ReserveAddress(t), 5)
 
 	const throughA = "name=a:crawler-token"
 	second := w.replica(func(*Options) {})

@@ -12,7 +12,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"example.com/fairlead/internal/pkg/testutil/porttest"
+	"example.com/fairlead/internal/pkg/testutil"
 	"example.com/fairlead/internal/proxies/gateway/http1"
 )
 
@@ -25,7 +25,7 @@ func echo(w http.ResponseWriter, r *http.Request) { _, _ = w.Write(must(io.ReadA
 
 func TestDeadProxyIsReportedAndNeverBypassed(t *testing.T) {
 	w := newTestEnv(t)
-	w.add("a", "http://"+porttest.Address(t), 10)
+	w.add("a", "http://"+testutil.ReserveAddress(t), 10)
 	target := serve(t, func(http.ResponseWriter, *http.Request) { t.Error("the target was contacted directly") })
 	w.expect(anyProxy, target.URL, "502 upstream_failed")
 	w.expectAfterWait(anyProxy, target.URL, "503 no_match")

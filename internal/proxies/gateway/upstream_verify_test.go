@@ -20,12 +20,12 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
+	"example.com/fairlead/internal/pkg/testutil"
 	"example.com/fairlead/internal/pkg/testutil/eventually"
-	"example.com/fairlead/internal/pkg/testutil/porttest"
 )
 
 func startMicrosocks(t *testing.T) (address string) {
-	port := porttest.Port(t)
+	port := testutil.ReservePort(t)
 	cmd := exec.CommandContext(t.Context(), "microsocks", "-i", "127.0.0.1", "-p", port, "-u", "user", "-P", "p@ss")
 	check(cmd.Start())
 	t.Cleanup(func() { _ = cmd.Wait() })
@@ -60,7 +60,7 @@ func TestEverySchemeCarriesHTTPAndTLS(t *testing.T) {
 		p.Spec.HealthCheck = &crawl.HealthCheck{CASecretRef: &crawl.LocalSecretRef{Name: "ca"}}
 	})
 	w.add("socks5", "socks5://user:p%40ss@"+startMicrosocks(t), 10)
-	body, deadTarget := strings.Repeat("0123456789", 100_000), porttest.Address(t)
+	body, deadTarget := strings.Repeat("0123456789", 100_000), testutil.ReserveAddress(t)
 	w.expect("name=socks5:crawler-token", "http://"+deadTarget, "502 upstream_failed")
 	for _, scheme := range []string{"http", "https", "socks5"} {
 		// A dead target must not sideline the proxy for the requests below.
@@ -81,7 +81,7 @@ func TestEverySchemeCarriesHTTPAndTLS(t *testing.T) {
 }
 
 func TestFailover(t *testing.T) {
-	refusing := func(t *testing.T) string { return "http://" + porttest.Address(t) }
+	refusing := func(t *testing.T) string { return "http://" + testutil.ReserveAddress(t) }
 	hangingUp := func(t *testing.T) string {
 		return serve(t, func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }).URL
 	}

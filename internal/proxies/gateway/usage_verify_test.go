@@ -20,8 +20,8 @@ import (
 	"testing"
 	"time"
 
+	"example.com/fairlead/internal/pkg/testutil"
 	"example.com/fairlead/internal/pkg/testutil/eventually"
-	"example.com/fairlead/internal/pkg/testutil/porttest"
 	"example.com/fairlead/internal/proxies/gateway/authority"
 )
 
@@ -31,7 +31,7 @@ func startSquid(t *testing.T) (address string, logged func(port string) int64) {
 	dir := must(os.MkdirTemp("", "gateway-squid-"))
 	t.Cleanup(func() { _ = os.RemoveAll(dir) })
 	check(os.Chmod(dir, 0o777)) // #nosec G302 -- for Squid's log
-	address = porttest.Address(t)
+	address = testutil.ReserveAddress(t)
 	config := filepath.Join(dir, "squid.conf")
 	check(os.WriteFile(config, fmt.Appendf(nil, `http_port %s
 pid_filename none

@@ -5,7 +5,7 @@ package lease_test
 import (
 	"testing"
 
-	"example.com/fairlead/internal/pkg/testutil/testsize"
+	"example.com/fairlead/internal/pkg/testutil"
 )
 
-func TestSoakRandomLives(t *testing.T) { simulateSeeds(t, 0, testsize.Pick[uint64](24, 64)) }
+func TestSoakRandomLives(t *testing.T) { simulateSeeds(t, 0, testutil.PickSize[uint64](24, 64)) }

@@ -14,8 +14,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"example.com/fairlead/internal/pkg/testutil"
 	"example.com/fairlead/internal/pkg/testutil/eventually"
-	"example.com/fairlead/internal/pkg/testutil/porttest"
 	"example.com/fairlead/internal/proxies/probe"
 )
 
@@ -67,7 +67,7 @@ func TestRedirectOr503ThroughTLSIsTheSitesBlock(t *testing.T) {
 }
 
 func TestBrokenProxiesAreBlamed(t *testing.T) {
-	up, down := serve(t, echo), "http://"+porttest.Address(t)
+	up, down := serve(t, echo), "http://"+testutil.ReserveAddress(t)
 	for status, want := range map[int]probe.Verdict{302: probe.Dead, 401: probe.Auth, 402: probe.Forbidden, 403: probe.Forbidden, 502: probe.Dead} {
 		proxy := serve(t, func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(status) })
 		diagnose(t, targetFor(t, endpoint(t, proxy), up), want)
@@ -169,7 +169,7 @@ func TestTargetOutageFlipsNoProxyAndIsAnnouncedOnce(t *testing.T) {
 
 func TestOtherProxiesVouchForATargetThatTheWorkerCannotReach(t *testing.T) {
 	broken := serve(t, func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusBadGateway) })
-	runEngine(t, "http://"+porttest.Address(t), nil, serve(t, echo), broken)("true healthy", "false dead")
+	runEngine(t, "http://"+testutil.ReserveAddress(t), nil, serve(t, echo), broken)("true healthy", "false dead")
 }
 
 func TestARejectedLoginNamesTheAccountAndTheVendorsCode(t *testing.T) {

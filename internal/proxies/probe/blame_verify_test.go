@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"example.com/fairlead/internal/pkg/testutil/porttest"
+	"example.com/fairlead/internal/pkg/testutil"
 	"example.com/fairlead/internal/proxies/probe"
 )
 
@@ -29,7 +29,7 @@ func startDaemon(t *testing.T, address, name string, args ...string) {
 }
 
 func startTinyproxy(t *testing.T, extra string) probe.Endpoint {
-	address, path := porttest.Address(t), filepath.Join(t.TempDir(), "tinyproxy.conf")
+	address, path := testutil.ReserveAddress(t), filepath.Join(t.TempDir(), "tinyproxy.conf")
 	e := endpoint(t, "http://"+address)
 	if err := os.WriteFile(path, fmt.Appendf(nil, "Listen %s\nPort %d\nBasicAuth robot s3cret\n%s\n", e.Host, e.Port, extra), 0o600); err != nil {
 		t.Fatal(err)
@@ -39,7 +39,7 @@ func startTinyproxy(t *testing.T, extra string) probe.Endpoint {
 }
 
 func startMicrosocks(t *testing.T) probe.Endpoint {
-	address := porttest.Address(t)
+	address := testutil.ReserveAddress(t)
 	e := endpoint(t, "socks5://"+address)
 	startDaemon(t, address, "microsocks", "-i", e.Host, "-p", fmt.Sprint(e.Port), "-u", "robot", "-P", "s3cret")
 	return e
@@ -47,7 +47,7 @@ func startMicrosocks(t *testing.T) probe.Endpoint {
 
 func TestBlameWithRealProxies(t *testing.T) {
 	t.Parallel()
-	plain, closed := serve(t, echo), porttest.Address(t)
+	plain, closed := serve(t, echo), testutil.ReserveAddress(t)
 	hung := serve(t, func(_ http.ResponseWriter, _ *http.Request) { <-t.Context().Done() })
 	headers := serve(t, func(w http.ResponseWriter, r *http.Request) {
 		_ = json.NewEncoder(w).Encode(map[string]any{"origin": r.RemoteAddr, "headers": r.Header})

@@ -12,7 +12,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/internal/pkg/testutil/porttest"
+	"example.com/fairlead/internal/pkg/testutil"
 	"example.com/fairlead/internal/proxies/probe"
 )
 
@@ -22,7 +22,7 @@ func TestProbe(t *testing.T) {
 	t.Cleanup(plain.Close)
 	secure := httptest.NewTLSServer(http.HandlerFunc(echo))
 	t.Cleanup(secure.Close)
-	closed := "http://" + porttest.Address(t)
+	closed := "http://" + testutil.ReserveAddress(t)
 	hung := serve(t, func(http.ResponseWriter, *http.Request) { <-t.Context().Done() })
 
 	tests := []struct {
@@ -99,7 +99,7 @@ func TestProbeOfBrokenProxies(t *testing.T) {
 		proxy, says string
 		timeout     *metav1.Duration
 	}{
-		"nothing listens":              {"http://" + porttest.Address(t), "cannot use the proxy", long},
+		"nothing listens":              {"http://" + testutil.ReserveAddress(t), "cannot use the proxy", long},
 		"it accepts and never answers": {"http://" + silent.Addr().String(), "no answer in time", short},
 		"it does not speak HTTP":       {garbage.URL, "malformed", long},
 		"it does not speak SOCKS":      {strings.Replace(garbage.URL, "http", "socks5", 1), "no answer in time", short},

@@ -16,8 +16,8 @@ import (
 	"testing"
 	"time"
 
+	"example.com/fairlead/internal/pkg/testutil"
 	"example.com/fairlead/internal/pkg/testutil/eventually"
-	"example.com/fairlead/internal/pkg/testutil/porttest"
 	"example.com/fairlead/internal/proxies/probe"
 )
 
@@ -53,7 +53,7 @@ func startSquid(t *testing.T) probe.Endpoint {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = os.RemoveAll(dir) })
-	address := porttest.Address(t)
+	address := testutil.ReserveAddress(t)
 	for name, text := range map[string]string{"squid.conf": fmt.Sprintf(squidConf, address, dir), "check-password": checkPassword} {
 		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o644); err != nil { // #nosec G306 -- Squid reads it as its own user
 			t.Fatal(err)
@@ -117,7 +117,7 @@ func TestSquid(t *testing.T) {
 	secure := httptest.NewTLSServer(http.HandlerFunc(echo))
 	t.Cleanup(secure.Close)
 	elsewhere := func(u string) string { return strings.Replace(u, "127.0.0.1", "127.0.0.2", 1) }
-	closed := porttest.Address(t)
+	closed := testutil.ReserveAddress(t)
 	good, bad := url.UserPassword("robot", "s3cret"), url.UserPassword("robot", "c4nary")
 
 	tests := []struct {

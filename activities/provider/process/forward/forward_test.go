@@ -21,8 +21,8 @@ import (
 	"github.com/spf13/pflag"
 
 	"example.com/fairlead/activities/provider/process/forward"
+	"example.com/fairlead/internal/pkg/testutil"
 	"example.com/fairlead/internal/pkg/testutil/eventually"
-	"example.com/fairlead/internal/pkg/testutil/porttest"
 )
 
 const exitAddress = "127.64.9.1"
@@ -55,7 +55,7 @@ type running struct {
 
 func start(t *testing.T, o forward.Options) *running {
 	t.Helper()
-	address := porttest.Address(t)
+	address := testutil.ReserveAddress(t)
 	ctx, cancel := context.WithCancel(t.Context())
 	r := &running{address: address, stop: cancel, done: make(chan error, 1), log: &output{}}
 	o.Listen, o.Out = address, r.log
@@ -196,7 +196,7 @@ func TestCredentialsAreRequired(t *testing.T) {
 }
 
 func TestErrorResponsesGiveTheCause(t *testing.T) {
-	closed := porttest.Address(t)
+	closed := testutil.ReserveAddress(t)
 	p := start(t, forward.Options{DialFrom: exitAddress})
 	for name, test := range map[string]struct {
 		request, says string
@@ -347,7 +347,7 @@ func TestStopLetsARequestFinish(t *testing.T) {
 
 // An exiting process releases its sockets shortly after its locks, so its successor must wait for the address.
 func TestRunWaitsForAnAddressInUse(t *testing.T) {
-	former, err := net.Listen("tcp", porttest.Address(t))
+	former, err := net.Listen("tcp", testutil.ReserveAddress(t))
 	if err != nil {
 		t.Fatal(err)
 	}

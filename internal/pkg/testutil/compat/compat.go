@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"example.com/fairlead/internal/pkg/testutil/testsize"
+	"example.com/fairlead/internal/pkg/testutil"
 )
 
 // Release is a released commit.
@@ -79,7 +79,7 @@ func (r Range) Run(t *testing.T, test func(*testing.T, Release)) {
 	}
 
 	if len(selected) == 0 {
-		selected = testsize.Pick(r.defaults, r.supported)
+		selected = testutil.PickSize(r.defaults, r.supported)
 	}
 
 	for _, release := range r.supported {

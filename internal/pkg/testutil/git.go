@@ -1,5 +1,5 @@
 // Package gittest provides git repositories for tests. They are created and served by the git binary.
-package gittest
+package testutil
 
 import (
 	"errors"
@@ -12,12 +12,10 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-
-	"example.com/fairlead/internal/pkg/testutil/shorttest"
 )
 
-// Repo is a remote repository and a clone of it.
-type Repo struct {
+// GitRepo is a remote repository and a clone of it.
+type GitRepo struct {
 	// Remote is a path or a URL.
 	Remote string
 
@@ -25,30 +23,30 @@ type Repo struct {
 	clone string
 }
 
-// New creates a bare repository whose branch main has one commit with the files.
-func New(t testing.TB, files map[string]string) *Repo {
+// NewGitRepo creates a bare repository whose branch main has one commit with the files.
+func NewGitRepo(t testing.TB, files map[string]string) *GitRepo {
 	t.Helper()
-	bare := &Repo{t: t, clone: t.TempDir()}
+	bare := &GitRepo{t: t, clone: t.TempDir()}
 	bare.Git("init", "--quiet", "--bare", "--initial-branch=main")
 	bare.Git("config", "http.receivepack", "true")
 	bare.Git("config", "receive.fsckObjects", "true")
-	r := Clone(t, bare.clone)
+	r := CloneGitRepo(t, bare.clone)
 	r.Push("Initial commit", files)
 	return r
 }
 
-// Clone clones an existing repository.
-func Clone(t testing.TB, remote string) *Repo {
+// CloneGitRepo clones an existing repository.
+func CloneGitRepo(t testing.TB, remote string) *GitRepo {
 	t.Helper()
-	r := &Repo{Remote: remote, t: t, clone: t.TempDir()}
+	r := &GitRepo{Remote: remote, t: t, clone: t.TempDir()}
 	r.Git("clone", "--quiet", remote, ".")
 	return r
 }
 
 // Git runs git in the clone and returns its trimmed output.
-func (r *Repo) Git(args ...string) string {
+func (r *GitRepo) Git(args ...string) string {
 	r.t.Helper()
-	shorttest.Needs(r.t, "git")
+	NeedsPrograms(r.t, "git")
 
 	cmd := exec.Command("git", args...) // #nosec G204 -- arguments of a test
 	cmd.Dir = r.clone
@@ -62,7 +60,7 @@ func (r *Repo) Git(args ...string) string {
 }
 
 // Pull updates the clone with commits that others have pushed.
-func (r *Repo) Pull() *Repo {
+func (r *GitRepo) Pull() *GitRepo {
 	r.t.Helper()
 	r.Git("pull", "--quiet", "--ff-only", "origin", "main")
 	return r
@@ -70,7 +68,7 @@ func (r *Repo) Pull() *Repo {
 
 // Push commits the files, pushes the current branch and returns the commit. Empty content
 // deletes a file.
-func (r *Repo) Push(message string, files map[string]string) string {
+func (r *GitRepo) Push(message string, files map[string]string) string {
 	r.t.Helper()
 	for name, text := range files {
 		if text == "" {
@@ -86,13 +84,13 @@ func (r *Repo) Push(message string, files map[string]string) string {
 }
 
 // RejectPushes installs a hook that refuses every push with "main is protected". Remote must be a path.
-func (r *Repo) RejectPushes() {
+func (r *GitRepo) RejectPushes() {
 	r.t.Helper()
 	r.write(filepath.Join(r.Remote, "hooks", "pre-receive"), "#!/bin/sh\necho main is protected >&2\nexit 1\n", 0o700)
 }
 
 // Handler runs git http-backend, which serves the repository at the URL path "/". Remote must be a path.
-func (r *Repo) Handler() http.Handler {
+func (r *GitRepo) Handler() http.Handler {
 	return &cgi.Handler{
 		Path: filepath.Join(r.Git("--exec-path"), "git-http-backend"),
 		Env:  []string{"GIT_PROJECT_ROOT=" + r.Remote, "GIT_HTTP_EXPORT_ALL=1"},
@@ -100,14 +98,14 @@ func (r *Repo) Handler() http.Handler {
 }
 
 // Serve serves Handler on loopback until the test ends.
-func (r *Repo) Serve() *httptest.Server {
+func (r *GitRepo) Serve() *httptest.Server {
 	s := httptest.NewServer(r.Handler())
 	r.t.Cleanup(s.Close)
 	return s
 }
 
 // ServeCounting is like Serve, and also returns a counter of the response bytes sent.
-func (r *Repo) ServeCounting() (*httptest.Server, *atomic.Int64) {
+func (r *GitRepo) ServeCounting() (*httptest.Server, *atomic.Int64) {
 	backend, sent := r.Handler(), new(atomic.Int64)
 	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
 		backend.ServeHTTP(countingWriter{w, sent}, req)
@@ -126,7 +124,7 @@ func (w countingWriter) Write(p []byte) (int, error) {
 	return w.ResponseWriter.Write(p)
 }
 
-func (r *Repo) write(path, text string, mode os.FileMode) {
+func (r *GitRepo) write(path, text string, mode os.FileMode) {
 	r.t.Helper()
 	if err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o750), os.WriteFile(path, []byte(text), mode)); err != nil {
 		r.t.Fatal(err)

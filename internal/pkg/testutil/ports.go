@@ -1,6 +1,6 @@
 // Package porttest reserves free loopback ports for tests. A reserved port refuses connections until the test
 // listens on it. The reservation lasts until the test ends, and applies to all tests on the machine.
-package porttest
+package testutil
 
 import (
 	"strconv"
@@ -9,8 +9,8 @@ import (
 	"example.com/fairlead/internal/pkg/ports"
 )
 
-// Port reserves a port and returns its number as a string.
-func Port(t testing.TB) string {
+// ReservePort reserves a port and returns its number as a string.
+func ReservePort(t testing.TB) string {
 	t.Helper()
 	reserved, err := ports.Reserve(1)
 	if err != nil {
@@ -20,18 +20,18 @@ func Port(t testing.TB) string {
 	return strconv.Itoa(reserved.Ports[0])
 }
 
-// Address reserves a port and returns it as 127.0.0.1:port.
-func Address(t testing.TB) string {
+// ReserveAddress reserves a port and returns it as 127.0.0.1:port.
+func ReserveAddress(t testing.TB) string {
 	t.Helper()
-	return "127.0.0.1:" + Port(t)
+	return "127.0.0.1:" + ReservePort(t)
 }
 
-// Addresses reserves n ports and returns each as 127.0.0.1:port.
-func Addresses(t testing.TB, n int) []string {
+// ReserveAddresses reserves n ports and returns each as 127.0.0.1:port.
+func ReserveAddresses(t testing.TB, n int) []string {
 	t.Helper()
 	addresses := make([]string, n)
 	for i := range addresses {
-		addresses[i] = Address(t)
+		addresses[i] = ReserveAddress(t)
 	}
 	return addresses
 }

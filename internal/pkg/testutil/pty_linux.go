@@ -1,5 +1,5 @@
 // Package ptytest opens pseudoterminals, for tests of commands that prompt.
-package ptytest
+package testutil
 
 import (
 	"errors"
@@ -10,9 +10,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Open returns both ends of a new pseudoterminal, which are closed when the test ends. A command uses terminal. The test
+// OpenPTY returns both ends of a new pseudoterminal, which are closed when the test ends. A command uses terminal. The test
 // writes its input to keyboard, and can read its output there.
-func Open(t testing.TB) (keyboard, terminal *os.File) {
+func OpenPTY(t testing.TB) (keyboard, terminal *os.File) {
 	t.Helper()
 
 	keyboard = open(t, "/dev/ptmx")

@@ -2,7 +2,7 @@
 //
 // The go command records the files in the module that a test opens, and reruns the test when one of them changes.
 // It sees neither what a subprocess reads, nor what is read before TestMain calls m.Run.
-package testinput
+package testutil
 
 import (
 	"io/fs"
@@ -13,8 +13,8 @@ import (
 	"testing"
 )
 
-// Declare makes a file, or a directory with all that it contains, an input of the package's tests. It returns path.
-func Declare(t testing.TB, path string) string {
+// DeclareInput makes a file, or a directory with all that it contains, an input of the package's tests. It returns path.
+func DeclareInput(t testing.TB, path string) string {
 	t.Helper()
 
 	// Listing a directory records the size and modification time of each entry. Stat adds the targets of links.

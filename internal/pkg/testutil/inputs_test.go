@@ -1,4 +1,4 @@
-package testinput_test
+package testutil_test
 
 import (
 	"os"

@@ -1,13 +1,13 @@
 // Package shorttest lets `go test -short` pass on a machine that has only Go.
-package shorttest
+package testutil
 
 import (
 	"os/exec"
 	"testing"
 )
 
-// Needs skips the test if -short is set and the program is not on PATH. Without -short, it does nothing.
-func Needs(t testing.TB, program string) {
+// NeedsPrograms skips the test if -short is set and the program is not on PATH. Without -short, it does nothing.
+func NeedsPrograms(t testing.TB, program string) {
 	t.Helper()
 
 	if !testing.Short() {
