@@ -21,7 +21,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	api "example.com/fairlead/api/client"
-	"example.com/fairlead/internal/pkg/text/foreign"
+	"example.com/fairlead/internal/pkg/text"
 	"example.com/fairlead/internal/status/attention"
 	"example.com/fairlead/temporal/outcome"
 	"example.com/fairlead/temporal/wire"
@@ -217,7 +217,7 @@ func retryAfter(header string, now time.Time) time.Duration {
 // withoutURL removes the receiver's URL from err, including the host, because some services put the token in a
 // subdomain.
 func withoutURL(err error, u *url.URL) error {
-	return errors.New(strings.ReplaceAll(foreign.HTTP(err).Error(), u.Hostname(), "<host>"))
+	return errors.New(strings.ReplaceAll(text.SafeHTTPError(err).Error(), u.Hostname(), "<host>"))
 }
 
 // record adds the result of a delivery to the activity timeline. If that write fails, the error is only logged:

@@ -12,7 +12,7 @@ import (
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/internal/pkg/fetch"
-	"example.com/fairlead/internal/pkg/text/foreign"
+	"example.com/fairlead/internal/pkg/text"
 	"example.com/fairlead/internal/proxies/pools/proxylist"
 )
 
@@ -73,7 +73,7 @@ func (a *Activities) download(ctx context.Context, from link, spec *crawl.PoolLi
 		return nil, fmt.Errorf("the server returned HTTP %d", resp.StatusCode)
 	}
 	d := &download{}
-	if d.body, err = proxylist.Read(foreign.Body(resp.Body)); err != nil {
+	if d.body, err = proxylist.Read(text.SafeBody(resp.Body)); err != nil {
 		return nil, err
 	}
 

@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"example.com/fairlead/activities/provider"
-	"example.com/fairlead/internal/pkg/text/foreign"
+	"example.com/fairlead/internal/pkg/text"
 )
 
 // stallTimeout cancels a download that has stopped making progress.
@@ -52,7 +52,7 @@ func (img image) download(ctx context.Context, to io.Writer) error {
 	resp, err := http.DefaultClient.Do(req)
 	// A signed URL is a secret, and the server may echo it, so errors have neither the URL nor the server's text.
 	if err != nil {
-		return cmp.Or(context.Cause(ctx), foreign.HTTP(err))
+		return cmp.Or(context.Cause(ctx), text.SafeHTTPError(err))
 	}
 	defer func() { _ = resp.Body.Close() }()
 	status := fmt.Sprint(resp.StatusCode, " ", http.StatusText(resp.StatusCode))

@@ -7,7 +7,7 @@ import (
 	"net/http"
 	"time"
 
-	"example.com/fairlead/internal/pkg/text/foreign"
+	"example.com/fairlead/internal/pkg/text"
 )
 
 var errIdleTimeout = Temporary("idle timeout: the server sent nothing for too long")
@@ -67,7 +67,7 @@ func bodyError(err error) error {
 	if HasClass(err) {
 		return err
 	}
-	return foreign.HTTP(err)
+	return text.SafeHTTPError(err)
 }
 
 func (b *idleTimeoutBody) Close() error {

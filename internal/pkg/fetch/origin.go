@@ -6,7 +6,7 @@ import (
 	"net/url"
 	"strings"
 
-	"example.com/fairlead/internal/pkg/text/foreign"
+	"example.com/fairlead/internal/pkg/text"
 )
 
 // Schemes of URLs.
@@ -52,5 +52,5 @@ func Bare(err error) error {
 	case wrapped.Op == "parse" || HasClass(wrapped.Err):
 		return wrapped.Err
 	}
-	return foreign.HTTP(wrapped)
+	return text.SafeHTTPError(wrapped)
 }

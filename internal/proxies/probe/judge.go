@@ -12,7 +12,6 @@ import (
 	"strings"
 
 	"example.com/fairlead/internal/pkg/text"
-	"example.com/fairlead/internal/pkg/text/foreign"
 	"example.com/fairlead/internal/proxies/tunnel/exitrefusal"
 	"example.com/fairlead/internal/proxies/tunnel/vendorerror"
 )
@@ -120,7 +119,7 @@ func (resp response) explain() string {
 	case strings.Contains(resp.err.Error(), `malformed HTTP response "\x05`):
 		return "the proxy replied in SOCKS5; set its scheme to socks5"
 	}
-	return foreign.HTTP(resp.err).Error()
+	return text.SafeHTTPError(resp.err).Error()
 }
 
 func failed(v Verdict, format string, args ...any) Result {

@@ -6,7 +6,7 @@ import (
 	"io"
 	"net/http"
 
-	"example.com/fairlead/internal/pkg/text/userinput"
+	"example.com/fairlead/internal/pkg/text"
 )
 
 // fieldOfCode has the errors that are always about the same field.
@@ -21,7 +21,7 @@ func TypedByPeople(h Handler) Handler {
 			return err
 		}
 
-		body = userinput.Normalize(body)
+		body = text.NormalizeInput(body)
 		r.Body = io.NopCloser(bytes.NewReader(body))
 		r.ContentLength = int64(len(body))
 		err = h(w, r)
@@ -31,11 +31,11 @@ func TypedByPeople(h Handler) Handler {
 			return err
 		}
 
-		mistake, found := userinput.Explain(body)
+		mistake, found := text.FindMistake(body)
 		isAboutBody := (refusal.Status == http.StatusBadRequest || refusal.Status == http.StatusUnprocessableEntity)
 
 		if !isAboutBody || !found {
-			mistake = userinput.Mistake{Field: fieldOfCode[refusal.Code], Message: refusal.Message}
+			mistake = text.Mistake{Field: fieldOfCode[refusal.Code], Message: refusal.Message}
 		}
 
 		return &Error{Status: refusal.Status, Code: refusal.Code, Message: mistake.Message, Field: mistake.Field}

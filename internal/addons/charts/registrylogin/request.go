@@ -9,7 +9,6 @@ import (
 	"example.com/fairlead/internal/addons/mask"
 	"example.com/fairlead/internal/pkg/fetch"
 	"example.com/fairlead/internal/pkg/text"
-	"example.com/fairlead/internal/pkg/text/foreign"
 )
 
 const (
@@ -27,7 +26,7 @@ func send[Response any](client *http.Client, req *http.Request, secret string) (
 	}
 	defer func() { _ = resp.Body.Close() }()
 
-	body, err := io.ReadAll(io.LimitReader(foreign.Body(resp.Body), maxResponse))
+	body, err := io.ReadAll(io.LimitReader(text.SafeBody(resp.Body), maxResponse))
 	if err != nil {
 		return out, fetch.Temporary("%s: %w", fetch.Shown(req.URL), err)
 	}

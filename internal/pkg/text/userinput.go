@@ -3,7 +3,7 @@
 // It refuses nothing itself. Kubernetes and the parsers of the configuration files decide what is valid, and their
 // errors name paths in an object or a file. This package replaces such an error with one about a field of the
 // request, which a command shows as its flag and a form beside its input.
-package userinput
+package text
 
 import (
 	"encoding/json"
@@ -38,8 +38,8 @@ type Mistake struct {
 	Field, Message string
 }
 
-// Normalize returns a JSON body with eur as EUR, and 1tb as 1TB. It returns any other body unchanged.
-func Normalize(body []byte) []byte {
+// NormalizeInput returns a JSON body with eur as EUR, and 1tb as 1TB. It returns any other body unchanged.
+func NormalizeInput(body []byte) []byte {
 	fields := fieldsOf(body)
 
 	for name, spell := range spellings {
@@ -53,8 +53,8 @@ func Normalize(body []byte) []byte {
 	return body
 }
 
-// Explain returns the first wrong value in a JSON body that was refused.
-func Explain(body []byte) (Mistake, bool) {
+// FindMistake returns the first wrong value in a JSON body that was refused.
+func FindMistake(body []byte) (Mistake, bool) {
 	fields := fieldsOf(body)
 
 	for _, name := range slices.Sorted(maps.Keys(fields)) {
@@ -66,8 +66,8 @@ func Explain(body []byte) (Mistake, bool) {
 	return Mistake{}, false
 }
 
-// FromKubernetes returns the wrong value for which Kubernetes refused a ProxyPool.
-func FromKubernetes(err error) (Mistake, bool) {
+// MistakeFromKubernetes returns the wrong value for which Kubernetes refused a ProxyPool.
+func MistakeFromKubernetes(err error) (Mistake, bool) {
 	refusal, ok := errors.AsType[*apierrors.StatusError](err)
 	if !ok || refusal.ErrStatus.Details == nil {
 		return Mistake{}, false

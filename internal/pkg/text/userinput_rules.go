@@ -1,4 +1,4 @@
-package userinput
+package text
 
 import (
 	"encoding/json"

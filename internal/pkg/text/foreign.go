@@ -1,6 +1,6 @@
 // Package foreign keeps a remote server's text out of errors. A server may echo the URL or the login of a request,
 // and net/http quotes whatever it cannot parse.
-package foreign
+package text
 
 import (
 	"context"
@@ -30,9 +30,9 @@ var kinds = []struct{ phrase, kind string }{
 	{"tls: ", "the TLS handshake failed"},
 }
 
-// HTTP returns an error of an HTTP client, or of reading a response body, without the URL and without any text that
+// SafeHTTPError returns an error of an HTTP client, or of reading a response body, without the URL and without any text that
 // the server sent. Network, timeout and certificate errors are unchanged. Any other error is reduced to its kind.
-func HTTP(err error) error {
+func SafeHTTPError(err error) error {
 	if request, ok := errors.AsType[*url.Error](err); ok {
 		err = request.Err
 	}
@@ -63,12 +63,12 @@ func isLocal(err error) bool {
 	return (isNetwork || ended) && !strings.ContainsRune(err.Error(), '"')
 }
 
-// Body wraps a response body so that its read errors pass through HTTP. They may quote a trailer.
-func Body(body io.Reader) io.Reader { return reader{body} }
+// SafeBody wraps a response body so that its read errors pass through HTTP. They may quote a trailer.
+func SafeBody(body io.Reader) io.Reader { return reader{body} }
 
 type reader struct{ io.Reader }
 
 func (r reader) Read(p []byte) (int, error) {
 	n, err := r.Reader.Read(p)
-	return n, HTTP(err)
+	return n, SafeHTTPError(err)
 }

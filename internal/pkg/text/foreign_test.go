@@ -1,4 +1,4 @@
-package foreign_test
+package text_test
 
 import (
 	"io"
@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"example.com/fairlead/internal/pkg/text/foreign"
+	"example.com/fairlead/internal/pkg/text"
 )
 
 func TestErrorsHaveTheKindOfFailureButNotTheServersText(t *testing.T) {
@@ -32,9 +32,9 @@ func TestErrorsHaveTheKindOfFailureButNotTheServersText(t *testing.T) {
 		}))
 		resp, err := server.Client().Get(server.URL + "/list?key=Marker")
 		if err != nil {
-			err = foreign.HTTP(err)
+			err = text.SafeHTTPError(err)
 		} else {
-			_, err = io.ReadAll(foreign.Body(resp.Body))
+			_, err = io.ReadAll(text.SafeBody(resp.Body))
 			_ = resp.Body.Close()
 		}
 		if err == nil || !strings.Contains(err.Error(), want) || strings.Contains(strings.ToLower(err.Error()), "marker") {
@@ -48,7 +48,7 @@ func TestNetworkErrorsNameTheHost(t *testing.T) {
 	server := httptest.NewServer(nil)
 	server.Close()
 	_, err := server.Client().Get(server.URL + "/Marker")
-	if got, want := foreign.HTTP(err).Error(), "dial tcp "+server.Listener.Addr().String()+": connect: connection refused"; got != want {
+	if got, want := text.SafeHTTPError(err).Error(), "dial tcp "+server.Listener.Addr().String()+": connect: connection refused"; got != want {
 		t.Errorf("error %q, want %q", got, want)
 	}
 }
