@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 	"slices"
 
-	"example.com/fairlead/internal/proxies/gateway/authority"
+	"example.com/fairlead/internal/proxies/gateway"
 )
 
 // rig owns the servers and files of one crawl. Crawls run outside their sub-benchmark's goroutine, so a failure to
@@ -45,10 +45,10 @@ func (r *rig) writeFile(name, text string) string {
 	return path
 }
 
-func (r *rig) newCA(name string) (ca *authority.Authority, certFile string) {
+func (r *rig) newCA(name string) (ca *gateway.Authority, certFile string) {
 	base := filepath.Join(r.dir, name)
-	check(authority.Ensure(base+".crt", base+".key"))
-	return must(authority.Load(base+".crt", base+".key")), base + ".crt"
+	check(gateway.EnsureAuthority(base+".crt", base+".key"))
+	return must(gateway.LoadAuthority(base+".crt", base+".key")), base + ".crt"
 }
 
 func listen(ip net.IP) *net.TCPListener {

@@ -16,7 +16,7 @@ import (
 	"example.com/fairlead/deploy/local/localtest"
 	"example.com/fairlead/internal/pkg/ports"
 	"example.com/fairlead/internal/pkg/testutil/eventually"
-	"example.com/fairlead/internal/proxies/gateway/authority"
+	"example.com/fairlead/internal/proxies/gateway"
 )
 
 // serverTimeout bounds the start of the server, its stop, and an import.
@@ -30,7 +30,7 @@ type installation struct {
 	// env directs the commands to this server.
 	env []string
 	// siteCA signs the certificates of the sites, and the gateway trusts it.
-	siteCA     *authority.Authority
+	siteCA     *gateway.Authority
 	siteCAFile string
 }
 

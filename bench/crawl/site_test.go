@@ -16,7 +16,7 @@ import (
 
 	"golang.org/x/time/rate"
 
-	"example.com/fairlead/internal/proxies/gateway/authority"
+	"example.com/fairlead/internal/proxies/gateway"
 )
 
 const (
@@ -63,7 +63,7 @@ func (r *rig) startSite(limited bool, seed uint64) *site {
 }
 
 // serveTLS serves every host name with a certificate of ca, and returns its address.
-func (r *rig) serveTLS(ca *authority.Authority, handler http.Handler) string {
+func (r *rig) serveTLS(ca *gateway.Authority, handler http.Handler) string {
 	l := listen(loopback())
 	certificate := func(hello *tls.ClientHelloInfo) (*tls.Certificate, error) { return ca.Certificate(hello.ServerName) }
 	server := &http.Server{

@@ -14,7 +14,6 @@ import (
 
 	"example.com/fairlead/internal/pkg/fileutil"
 	"example.com/fairlead/internal/proxies/gateway"
-	"example.com/fairlead/internal/proxies/gateway/authority"
 )
 
 // rewriteGrace is how long an emptied clients file retains its clients. A shell empties it before a generator starts.
@@ -41,7 +40,7 @@ func (s *gatewayFiles) defaultCA(stateDir string) error {
 		return nil
 	}
 	s.caCert, s.caKey = filepath.Join(stateDir, "gateway-ca.crt"), filepath.Join(stateDir, "gateway-ca.key")
-	if err := authority.Ensure(s.caCert, s.caKey); err != nil {
+	if err := gateway.EnsureAuthority(s.caCert, s.caKey); err != nil {
 		return fmt.Errorf("create the gateway's CA: %w", err)
 	}
 	return nil
@@ -58,7 +57,7 @@ func (s *gatewayFiles) load(o *gateway.Options) (err error) {
 		flag, path string
 		load       func()
 	}{
-		{"gateway-ca-cert", s.caCert, func() { o.Authority, err = authority.Open(s.caCert, s.caKey, slog.Default(), clock.RealClock{}) }},
+		{"gateway-ca-cert", s.caCert, func() { o.Authority, err = gateway.OpenAuthority(s.caCert, s.caKey, slog.Default(), clock.RealClock{}) }},
 		{"gateway-target-ca", s.targetCA, func() { o.CurrentTargetRoots, err = s.openTargetCA() }},
 		{"gateway-tls-cert", s.tlsCert, func() { o.TLS, err = reloadingTLS(s.tlsCert, s.tlsKey, slog.Default(), clock.RealClock{}) }},
 		{"gateway-clients", s.clients, func() { o.CurrentNetworks, err = s.openClients() }},

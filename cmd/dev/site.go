@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"example.com/fairlead/api/server"
-	"example.com/fairlead/internal/proxies/gateway/authority"
+	"example.com/fairlead/internal/proxies/gateway"
 )
 
 const (
@@ -33,10 +33,10 @@ type practiceSite struct {
 // openSite listens on the site's usual port, or on a free one if that is taken.
 func openSite(ctx context.Context, stateDir string) (*practiceSite, error) {
 	caFile, keyFile := filepath.Join(stateDir, "site-ca.crt"), filepath.Join(stateDir, "site-ca.key")
-	if err := authority.Ensure(caFile, keyFile); err != nil {
+	if err := gateway.EnsureAuthority(caFile, keyFile); err != nil {
 		return nil, err
 	}
-	ca, err := authority.Load(caFile, keyFile)
+	ca, err := gateway.LoadAuthority(caFile, keyFile)
 	if err != nil {
 		return nil, err
 	}

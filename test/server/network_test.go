@@ -28,7 +28,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"example.com/fairlead/internal/pkg/testutil/eventually"
-	"example.com/fairlead/internal/proxies/gateway/authority"
+	"example.com/fairlead/internal/proxies/gateway"
 )
 
 const (
@@ -103,7 +103,7 @@ func shell(t *testing.T, format string, args ...any) string {
 type network struct {
 	// dir is readable by every user.
 	dir    string
-	ca     *authority.Authority
+	ca     *gateway.Authority
 	caFile string
 	roots  *x509.CertPool
 
@@ -117,8 +117,8 @@ func newNetwork(t *testing.T) *network {
 	dir, err := os.MkdirTemp(scratch, "test-")
 	check(t, errors.Join(err, os.Chmod(dir, 0o755)))
 	n := &network{dir: dir, caFile: filepath.Join(dir, "ca.crt"), roots: x509.NewCertPool(), visitors: map[string]bool{}}
-	check(t, authority.Ensure(n.caFile, filepath.Join(dir, "ca.key")))
-	n.ca, err = authority.Load(n.caFile, filepath.Join(dir, "ca.key"))
+	check(t, gateway.EnsureAuthority(n.caFile, filepath.Join(dir, "ca.key")))
+	n.ca, err = gateway.LoadAuthority(n.caFile, filepath.Join(dir, "ca.key"))
 	check(t, err)
 	n.roots.AppendCertsFromPEM([]byte(shell(t, "cat %s", n.caFile)))
 
@@ -225,7 +225,7 @@ func (n *network) vendorList(t *testing.T, proxies int) string {
 
 // issue writes a new certificate and key for the machine to one file, and returns its path and the serial number.
 func (n *network) issue(t *testing.T) (file, serial string) {
-	ca, err := authority.Load(n.caFile, filepath.Join(n.dir, "ca.key")) // n.ca would return its cached certificate
+	ca, err := gateway.LoadAuthority(n.caFile, filepath.Join(n.dir, "ca.key")) // n.ca would return its cached certificate
 	check(t, err)
 	certificate, err := ca.Certificate(machineIP)
 	check(t, err)

@@ -17,7 +17,7 @@ import (
 
 	"example.com/fairlead/api/server"
 	"example.com/fairlead/internal/pkg/localcert"
-	"example.com/fairlead/internal/proxies/gateway/authority"
+	"example.com/fairlead/internal/proxies/gateway"
 )
 
 // The components. Each is the suffix of a Secret's name, and its component label.
@@ -73,7 +73,7 @@ func newToken() ([][]byte, error) {
 }
 
 func newCA() ([][]byte, error) {
-	ca, err := authority.Generate()
+	ca, err := gateway.GenerateAuthority()
 	if err != nil {
 		return nil, err
 	}

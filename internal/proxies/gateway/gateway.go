@@ -19,7 +19,6 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"k8s.io/utils/clock"
 
-	"example.com/fairlead/internal/proxies/gateway/authority"
 	"example.com/fairlead/internal/proxies/gateway/http1"
 	"example.com/fairlead/internal/proxies/gateway/slots"
 	"example.com/fairlead/internal/proxies/gateway/upstream"
@@ -70,7 +69,7 @@ type Options struct {
 	Loopback net.Listener
 	// Authority, if set, enables the interception of HTTPS. It issues the certificates that the gateway presents
 	// in place of the targets' own.
-	Authority *authority.Authority
+	Authority *Authority
 	// TargetRoots holds the CAs that verify the targets' certificates. Nil uses the system's roots.
 	TargetRoots *x509.CertPool
 	// Networks holds the logins, by source address, for clients that send no credentials.

@@ -21,8 +21,6 @@ import (
 	"github.com/andybalholm/brotli"
 	"github.com/klauspost/compress/zstd"
 	"golang.org/x/net/websocket"
-
-	"example.com/fairlead/internal/proxies/gateway/authority"
 )
 
 // site is an HTTPS site that is reached through the proxies a, b and c. It identifies the proxy by its source
@@ -46,10 +44,10 @@ func newSite(t *testing.T, targetsFile string, h func(w http.ResponseWriter, r *
 	}))
 	t.Cleanup(s.server.Close)
 	cert, key := filepath.Join(t.TempDir(), "ca.crt"), filepath.Join(t.TempDir(), "ca.key")
-	check(authority.Ensure(cert, key))
+	check(EnsureAuthority(cert, key))
 	s.trust.RootCAs.AppendCertsFromPEM(must(os.ReadFile(cert)))
 	s.testEnv = newTestEnvWith(t, targetsFile, func(o *Options) {
-		o.Authority, o.TargetRoots = must(authority.Load(cert, key)), x509.NewCertPool()
+		o.Authority, o.TargetRoots = must(LoadAuthority(cert, key)), x509.NewCertPool()
 		o.TargetRoots.AddCert(s.server.Certificate())
 	})
 	for source, name := range names {

@@ -28,7 +28,6 @@ import (
 
 	"example.com/fairlead/internal/pkg/testutil"
 	"example.com/fairlead/internal/pkg/testutil/eventually"
-	"example.com/fairlead/internal/proxies/gateway/authority"
 )
 
 // The hosts of every odd site. The targets file has a switch for the last two.
@@ -49,11 +48,11 @@ type oddSites struct {
 func newOddSites(t *testing.T) *oddSites {
 	s := &oddSites{root: issue(nil, &x509.Certificate{Subject: pkix.Name{CommonName: "root"}, IsCA: true})}
 	cert, key := filepath.Join(t.TempDir(), "ca.crt"), filepath.Join(t.TempDir(), "ca.key")
-	check(authority.Ensure(cert, key))
+	check(EnsureAuthority(cert, key))
 	s.bundle = writeFile(t, "bundle.pem", string(must(os.ReadFile(cert)))+encodePEM("CERTIFICATE", s.root.Leaf.Raw))
 	targets := "targets: [{target: " + unverifiedHost + ", insecureSkipVerify: true}, {target: " + tunneledHost + ", intercept: false}]"
 	s.testEnv = newTestEnvWith(t, targets, func(o *Options) {
-		o.Authority, o.TargetRoots = must(authority.Load(cert, key)), x509.NewCertPool()
+		o.Authority, o.TargetRoots = must(LoadAuthority(cert, key)), x509.NewCertPool()
 		o.TargetRoots.AddCert(s.root.Leaf)
 	})
 	dial := func(network, address string) (net.Conn, error) {

@@ -17,7 +17,6 @@ import (
 
 	"example.com/fairlead/internal/pkg/fileutil"
 	"example.com/fairlead/internal/pkg/localcert"
-	"example.com/fairlead/internal/proxies/gateway/authority"
 )
 
 func TestClientsOfEveryCAWorkAfterARotation(t *testing.T) {
@@ -30,7 +29,7 @@ func TestClientsOfEveryCAWorkAfterARotation(t *testing.T) {
 	cert := writeFile(t, "ca.crt", string(cas[0].CertPEM))
 	key := writeFile(t, "ca.key", string(cas[0].KeyPEM))
 	clock := clocktesting.NewFakeClock(time.Now())
-	reloading := must(authority.Open(cert, key, slog.New(slog.DiscardHandler), clock))
+	reloading := must(OpenAuthority(cert, key, slog.New(slog.DiscardHandler), clock))
 
 	roots := x509.NewCertPool()
 	roots.AddCert(s.server.Certificate())

@@ -22,7 +22,6 @@ import (
 
 	"example.com/fairlead/internal/pkg/testutil"
 	"example.com/fairlead/internal/pkg/testutil/eventually"
-	"example.com/fairlead/internal/proxies/gateway/authority"
 )
 
 // startSquid returns the address of a Squid, and a function that sums the bytes that it has logged for a port.
@@ -77,9 +76,9 @@ func TestUsageMatchesSquidAcrossARestart(t *testing.T) {
 	trust.RootCAs.AddCert(sites["tunnels"].Certificate())
 	w := newBillingEnv(t, func(o *Options) {
 		cert, key := filepath.Join(t.TempDir(), "ca.crt"), filepath.Join(t.TempDir(), "ca.key")
-		check(authority.Ensure(cert, key))
+		check(EnsureAuthority(cert, key))
 		trust.RootCAs.AppendCertsFromPEM(must(os.ReadFile(cert)))
-		o.Authority, o.TargetRoots = must(authority.Load(cert, key)), trust.RootCAs
+		o.Authority, o.TargetRoots = must(LoadAuthority(cert, key)), trust.RootCAs
 	})
 	squid, logged := startSquid(t)
 	proxy := w.add("squid", "http://"+squid, 30)

@@ -1,4 +1,4 @@
-package authority
+package gateway
 
 import (
 	"bytes"
@@ -12,12 +12,12 @@ import (
 	"example.com/fairlead/internal/pkg/fileutil"
 )
 
-// Open is like Load, but reloads the files when they change.
-func Open(certFile, keyFile string, log *slog.Logger, c clock.PassiveClock) (*Authority, error) {
+// OpenAuthority is like LoadAuthority, but reloads the files when they change.
+func OpenAuthority(certFile, keyFile string, log *slog.Logger, c clock.PassiveClock) (*Authority, error) {
 	var previous *Authority
 
 	files, err := fileutil.OpenReloaded("gateway CA", certFile, keyFile, func(certFile, keyFile string) (*Authority, error) {
-		next, err := Load(certFile, keyFile)
+		next, err := LoadAuthority(certFile, keyFile)
 		if err != nil {
 			return nil, err
 		}

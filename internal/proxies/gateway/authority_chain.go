@@ -1,4 +1,4 @@
-package authority
+package gateway
 
 // Chain returns the CA's certificate and those of its issuers, in DER. The caller must not modify them.
 func (a *Authority) Chain() [][]byte {

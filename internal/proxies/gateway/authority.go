@@ -1,5 +1,5 @@
 // Package authority issues the certificates with which the gateway intercepts TLS.
-package authority
+package gateway
 
 import (
 	"crypto/ecdsa"
@@ -51,8 +51,8 @@ type leaf struct {
 	issued      time.Time
 }
 
-// Load reads a CA from PEM files. In certFile, the CA's certificate may be followed by those of its issuers.
-func Load(certFile, keyFile string) (*Authority, error) {
+// LoadAuthority reads a CA from PEM files. In certFile, the CA's certificate may be followed by those of its issuers.
+func LoadAuthority(certFile, keyFile string) (*Authority, error) {
 	ca, err := tls.LoadX509KeyPair(certFile, keyFile)
 	switch {
 	case err != nil:
@@ -67,21 +67,21 @@ func Load(certFile, keyFile string) (*Authority, error) {
 	return &Authority{ca: ca, presented: ca.Certificate, key: key, leaves: recent.Map[string, leaf]{Limit: maxLeaves}}, err
 }
 
-// Generate returns a new self-signed CA that does not expire.
-func Generate() (*localcert.Pair, error) {
+// GenerateAuthority returns a new self-signed CA that does not expire.
+func GenerateAuthority() (*localcert.Pair, error) {
 	return localcert.Issue(x509.Certificate{
 		Subject: pkix.Name{CommonName: "Fairlead gateway CA " + rand.Text()[:8]},
 		IsCA:    true, BasicConstraintsValid: true, MaxPathLenZero: true, KeyUsage: x509.KeyUsageCertSign | x509.KeyUsageCRLSign,
 	}, nil, nil)
 }
 
-// Ensure generates a CA, unless certFile exists.
-func Ensure(certFile, keyFile string) error {
+// EnsureAuthority generates a CA, unless certFile exists.
+func EnsureAuthority(certFile, keyFile string) error {
 	if _, err := os.Stat(certFile); !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
 
-	ca, err := Generate()
+	ca, err := GenerateAuthority()
 	if err != nil {
 		return err
 	}

@@ -1,4 +1,4 @@
-package authority
+package gateway
 
 import (
 	"crypto/x509"
@@ -9,10 +9,10 @@ import (
 
 func TestInterceptionSurvivesAChangeOfTheClock(t *testing.T) {
 	cert, key := filepath.Join(t.TempDir(), "ca.crt"), filepath.Join(t.TempDir(), "ca.key")
-	if err := Ensure(cert, key); err != nil {
+	if err := EnsureAuthority(cert, key); err != nil {
 		t.Fatal(err)
 	}
-	a, err := Load(cert, key)
+	a, err := LoadAuthority(cert, key)
 	if err != nil {
 		t.Fatal(err)
 	}
