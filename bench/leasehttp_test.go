@@ -79,7 +79,7 @@ func (w *world) serveLeases(b *testing.B) (url, token string) {
 	f.seed(pairProxies, func(int) string { return "" })
 	dir := b.TempDir()
 	log := slog.New(slog.NewJSONHandler(io.Discard, nil))
-	d := desk.New(desk.Options{Place: bolt.New(filepath.Join(dir, "leases.db"), log), Log: log})
+	d := leader.New(leader.Options{Place: bolt.New(filepath.Join(dir, "leases.db"), log), Log: log})
 	tokens, token := w.tokensFile(filepath.Join(dir, "tokens.yaml"), log)
 	api, err := server.New(server.Options{
 		Desk: d, Secrets: w.client, Objects: w.client, Workflows: noWorkflows{}, Tokens: tokens, Log: log,

@@ -25,7 +25,7 @@ func (a *API) Findings(ctx context.Context) (seen attention.Observation, reporte
 // leaderURL returns "" unless another replica is the leader.
 func (s *server) leaderURL() string {
 	_, err := s.Desk.Engine()
-	if follower, ok := errors.AsType[*desk.NotLeadingError](err); ok {
+	if follower, ok := errors.AsType[*leader.NotLeadingError](err); ok {
 		return follower.URL
 	}
 	return ""

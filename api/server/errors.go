@@ -52,7 +52,7 @@ func (s *server) serve(h httpapi.Handler) http.HandlerFunc {
 func (s *server) fail(w http.ResponseWriter, r *http.Request, err error) {
 	var bad *httpapi.Error
 	var credErr *credentialsError
-	var notLeading *desk.NotLeadingError
+	var notLeading *leader.NotLeadingError
 	var public interface{ Public() string }
 	switch {
 	case errors.As(err, &bad):

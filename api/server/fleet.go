@@ -37,7 +37,7 @@ type candidateSink interface {
 	Synced()
 }
 
-// fleet indexes the Proxies from an informer and passes their changes to the desk (desk.Desk), which runs the
+// fleet indexes the Proxies from an informer and passes their changes to the desk (leader.Elector), which runs the
 // lease engine. The Proxy objects belong to the informer's cache and must not be modified.
 type fleet struct {
 	desk candidateSink

@@ -43,7 +43,7 @@ const (
 // forwarder proxies requests to the leader. It never repeats a request that the leader may have processed.
 type forwarder struct {
 	proxy *httputil.ReverseProxy
-	desk  *desk.Desk
+	desk  *leader.Elector
 	tls   *tls.Config
 }
 

@@ -98,7 +98,7 @@ func (s *server) components(ctx context.Context) (all []api.Component) {
 
 func (s *server) leaseStoreState() api.Component {
 	_, err := s.Desk.Engine()
-	follower, follows := errors.AsType[*desk.NotLeadingError](err)
+	follower, follows := errors.AsType[*leader.NotLeadingError](err)
 	switch {
 	case err == nil, follows && follower.URL != "":
 		return api.Component{Name: health.LeaseStore, State: api.ComponentUp}

@@ -37,7 +37,7 @@ func (s *server) onLeader(h func(http.ResponseWriter, *http.Request, *lease.Engi
 // unprocessed because the leader is changing.
 func (s *server) tryLeader(w http.ResponseWriter, r *http.Request, h func(http.ResponseWriter, *http.Request, *lease.Engine), mayWait bool) bool {
 	e, err := s.Desk.Engine()
-	notLeading, follows := errors.AsType[*desk.NotLeadingError](err)
+	notLeading, follows := errors.AsType[*leader.NotLeadingError](err)
 
 	switch {
 	// A replica can win the election as soon as it starts.
@@ -51,7 +51,7 @@ func (s *server) tryLeader(w http.ResponseWriter, r *http.Request, h func(http.R
 	// would forward it in a loop.
 	case follows && notLeading.URL != "" && r.Header.Get(forwardedHeader) == "":
 		return s.forward.to(notLeading.URL, w, r, mayWait)
-	case mayWait && (follows || errors.Is(err, desk.ErrLoading)):
+	case mayWait && (follows || errors.Is(err, leader.ErrLoading)):
 		return false
 	default:
 		s.fail(w, r, err)

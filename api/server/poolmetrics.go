@@ -22,7 +22,7 @@ func poolDesc(name, help string, labels ...string) *prometheus.Desc {
 }
 
 // poolCollector exports the demand on each pool, for autoscalers. Only the leader has values.
-type poolCollector struct{ desk *desk.Desk }
+type poolCollector struct{ desk *leader.Elector }
 
 // Describe implements prometheus.Collector.
 func (poolCollector) Describe(ch chan<- *prometheus.Desc) {

@@ -37,7 +37,7 @@ const (
 // Options configures the API.
 type Options struct {
 	// Desk provides the lease engine on the leader, and the leader's URL on other replicas. Required.
-	Desk *desk.Desk
+	Desk *leader.Elector
 	// Secrets reads proxy credentials when a response needs them. Required.
 	Secrets client.Reader
 	// Objects writes replacement and probe requests to Proxies. Required.
@@ -255,7 +255,7 @@ func (s *server) ready() error {
 		return errors.New("the object cache has not synced yet")
 	}
 	_, err := s.Desk.Engine()
-	var notLeading *desk.NotLeadingError
+	var notLeading *leader.NotLeadingError
 	switch {
 	case errors.As(err, &notLeading) && notLeading.URL != "":
 		return nil

@@ -77,7 +77,7 @@ func TestReadyzReportsALockedLeaseFile(t *testing.T) {
 		t.Fatal(err)
 	}
 	w := newIdleWorld(t)
-	w.options.Desk = desk.New(desk.Options{Place: bolt.New(path, w.options.Log), Log: w.options.Log})
+	w.options.Desk = leader.New(leader.Options{Place: bolt.New(path, w.options.Log), Log: w.options.Log})
 	w.build()
 	desktest.Start(t, w.options.Desk)
 	ready := func(code int, says string) func() bool {

@@ -86,7 +86,7 @@ func newIdleWorld(t testing.TB, objects ...client.Object) *world {
 	w.cluster = fake.NewClientBuilder().WithScheme(scheme).WithObjectTracker(tracker).WithObjects(objects...).WithStatusSubresource(&crawl.Proxy{}).Build()
 	log := slog.New(slog.NewJSONHandler(w.log, &slog.HandlerOptions{Level: slog.LevelDebug}))
 	w.options = server.Options{
-		Desk: desk.New(desk.Options{
+		Desk: leader.New(leader.Options{
 			Place: w.place, Log: log, Engine: lease.Options{Clock: w.clock, Jitter: func() float64 { return 0 }},
 			Notify: func(ctx context.Context, n lease.Notice) error { return w.handler.Notify(ctx, n) },
 		}),

@@ -127,7 +127,7 @@ listen front
 // startAPI wires the API as internal/app does, with the exits as its Proxies. It returns the API's URL.
 func (r *rig) startAPI(targetsFile string, exits []*exit) string {
 	log := newLog()
-	d := desk.New(desk.Options{
+	d := leader.New(leader.Options{
 		Place:  bolt.New(filepath.Join(r.dir, "leases.db"), log),
 		Notify: func(context.Context, lease.Notice) error { return nil },
 		Log:    log,

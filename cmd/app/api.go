@@ -150,7 +150,7 @@ func (r *runner) addAPI(context.Context) error {
 
 // newAPI fills in the options that do not depend on the controller-runtime manager. It creates the API and the
 // desk, which runs the lease engine on the lease store.
-func (r *runner) newAPI(o server.Options) (api *server.API, d *desk.Desk, err error) {
+func (r *runner) newAPI(o server.Options) (api *server.API, d *leader.Elector, err error) {
 	if err := r.api.check(); err != nil {
 		return nil, nil, err
 	}
@@ -161,7 +161,7 @@ func (r *runner) newAPI(o server.Options) (api *server.API, d *desk.Desk, err er
 	if o.Tokens, err = r.openTokens(); err != nil {
 		return nil, nil, err
 	}
-	o.Desk = desk.New(desk.Options{
+	o.Desk = leader.New(leader.Options{
 		Place:  store,
 		Engine: lease.Options{Ban: r.api.cooldown, SessionIdle: r.api.sessionIdle, LostNamespaces: r.watches.Lost},
 		Notify: func(ctx context.Context, n lease.Notice) error { return api.Notify(ctx, n) },
@@ -222,7 +222,7 @@ func (r *runner) listen(ctx context.Context, api *server.API, handler http.Handl
 }
 
 // watchProxies feeds the cached Proxies to the API.
-func (r *runner) watchProxies(api *server.API, d *desk.Desk) anyReplica {
+func (r *runner) watchProxies(api *server.API, d *leader.Elector) anyReplica {
 	return func(ctx context.Context) error {
 		err := api.Watch(ctx, r.mgr.GetCache())
 		switch {

@@ -10,7 +10,7 @@ import (
 
 // reportCommits posts commit statuses from the API's leader, which has the Addons in its cache and already reaches the
 // git hosts.
-func (r *runner) reportCommits(d *desk.Desk) anyReplica {
+func (r *runner) reportCommits(d *leader.Elector) anyReplica {
 	reporter := &proposals.StatusReporter{
 		Live: r.live, Addons: r.mgr.GetClient(), Source: r.gitSource(r.temporaryGitReader()), Now: time.Now, Log: r.log,
 		Leads: leads(d),
@@ -26,7 +26,7 @@ func (r *runner) reportCommits(d *desk.Desk) anyReplica {
 }
 
 // leads returns a function that reports whether this replica of the API is the leader.
-func leads(d *desk.Desk) func() bool {
+func leads(d *leader.Elector) func() bool {
 	return func() bool {
 		_, err := d.Engine()
 		return err == nil

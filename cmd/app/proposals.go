@@ -40,7 +40,7 @@ func (r *runner) definitionEditor(previews *source.Sources) *proposals.Editor {
 }
 
 // refreshProposals keeps the descriptions of pull requests up to date, from the API's leader.
-func (r *runner) refreshProposals(d *desk.Desk, previews *source.Sources) anyReplica {
+func (r *runner) refreshProposals(d *leader.Elector, previews *source.Sources) anyReplica {
 	refresher := &proposals.Refresher{Editor: r.definitionEditor(previews), Addons: r.mgr.GetClient(), Now: time.Now}
 
 	return func(ctx context.Context) error {

@@ -58,7 +58,7 @@ type testEnv struct {
 	address     string
 	api         *client.Client
 	server      *server.API
-	desk        *desk.Desk
+	desk        *leader.Elector
 	secrets     kubeclient.Client
 	proxies     informer
 	clock       *clocktesting.FakeClock
@@ -96,7 +96,7 @@ func newTestEnvOn(t *testing.T, network *memoryNetwork, targetsFile string, edit
 - {name: operator, sha256: "%x", scopes: [operator]}
 `, sha256.Sum256([]byte("crawler-token")), sha256.Sum256([]byte("limited-token")), sha256.Sum256([]byte("roomy-token")),
 		sha256.Sum256([]byte("operator-token"))), 0o600))
-	w.desk = desk.New(desk.Options{Place: desktest.NewPlace(), Log: log, Notify: ignoreNotice})
+	w.desk = leader.New(leader.Options{Place: desktest.NewPlace(), Log: log, Notify: ignoreNotice})
 	w.targetsFile = writeFile(t, "targets.yaml", targetsFile)
 	targets := must(server.OpenTargets(w.targetsFile, log, clock.RealClock{}))
 	done, cancel := context.WithCancel(t.Context())

@@ -80,7 +80,7 @@ func newBillingEnv(t *testing.T, edit func(*Options)) *billingEnv {
 
 func (w *billingEnv) startAPI(proxies ...*crawl.Proxy) {
 	log := slog.New(slog.DiscardHandler)
-	w.desk = desk.New(desk.Options{Place: bolt.New(w.leases, log), Log: log, Notify: ignoreNotice})
+	w.desk = leader.New(leader.Options{Place: bolt.New(w.leases, log), Log: log, Notify: ignoreNotice})
 	api := must(server.New(server.Options{
 		Desk: w.desk, Secrets: w.secrets, Objects: w.secrets, Workflows: struct{ server.Teller }{}, Log: log, Clock: w.clock,
 		Tokens: must(server.OpenTokens(w.tokens, "", log, clock.RealClock{})),

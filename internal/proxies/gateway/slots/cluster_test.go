@@ -59,7 +59,7 @@ type cluster struct {
 
 type apiProcess struct {
 	http.Handler
-	desk *desk.Desk
+	desk *leader.Elector
 	stop func()
 }
 
@@ -73,7 +73,7 @@ func newCluster(t *testing.T, seed uint64, proxies int, targets string) *cluster
 }
 
 func (c *cluster) startAPI() {
-	d := desk.New(desk.Options{Place: c.place, Log: quiet, Notify: func(context.Context, lease.Notice) error { return nil }})
+	d := leader.New(leader.Options{Place: c.place, Log: quiet, Notify: func(context.Context, lease.Notice) error { return nil }})
 	targets := must(server.OpenTargets(filepath.Join(c.dir, "targets.yaml"), quiet, clock.RealClock{}))
 	done, cancel := context.WithCancel(c.t.Context())
 	cancel()

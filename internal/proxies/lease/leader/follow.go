@@ -1,4 +1,4 @@
-package desk
+package leader
 
 import (
 	"context"
@@ -18,7 +18,7 @@ var ErrMoved = errors.New("another replica is now the leader")
 // process cancels the request when Follow returns. Follow returns ErrMoved when another process becomes the
 // leader, lease.ErrStopped when this process shuts down, or the error of ctx. It keeps waiting while no leader is
 // known: this replica may merely be unable to reach the lease store, while the leader is still working.
-func (d *Desk) Follow(ctx context.Context, url string) error {
+func (d *Elector) Follow(ctx context.Context, url string) error {
 	ticker := time.NewTicker(leaderPollInterval)
 	defer ticker.Stop()
 	for {
@@ -36,7 +36,7 @@ func (d *Desk) Follow(ctx context.Context, url string) error {
 }
 
 // checkLeader returns the reason to stop following url, or nil.
-func (d *Desk) checkLeader(url string) error {
+func (d *Elector) checkLeader(url string) error {
 	s := d.current.Load()
 	if errors.Is(s.why, lease.ErrStopped) {
 		return lease.ErrStopped

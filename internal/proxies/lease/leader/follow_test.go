@@ -1,4 +1,4 @@
-package desk_test
+package leader_test
 
 import (
 	"context"
@@ -16,14 +16,14 @@ func TestFollowReturnsOnLeaderChangeOrShutdown(t *testing.T) {
 		change func(*fixture, func())
 		want   error
 	}{
-		"another URL":        {func(w *fixture, _ func()) { w.place.Take("http://other.test") }, desk.ErrMoved},
-		"this process":       {func(w *fixture, _ func()) { w.place.GiveBack() }, desk.ErrMoved},
+		"another URL":        {func(w *fixture, _ func()) { w.place.Take("http://other.test") }, leader.ErrMoved},
+		"this process":       {func(w *fixture, _ func()) { w.place.GiveBack() }, leader.ErrMoved},
 		"this process stops": {func(_ *fixture, stop func()) { stop() }, lease.ErrStopped},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := newFixture(t)
 			w.place.Take("http://leader.test")
-			stop := desktest.Start(t, w.Desk)
+			stop := desktest.Start(t, w.Elector)
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 			defer cancel()
 			followed := make(chan error, 1)

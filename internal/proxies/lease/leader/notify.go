@@ -1,4 +1,4 @@
-package desk
+package leader
 
 import (
 	"context"
@@ -31,7 +31,7 @@ type noticeKey struct {
 // informs a proxy's workflow that the proxy has reached its limit of ban reports, or is draining and has no leases
 // left. Failed deliveries are retried, because the workflow has no other way to learn that the limit was reached.
 // Lease requests never wait for a delivery.
-func (d *Desk) deliverNotices(ctx context.Context, e *lease.Engine) {
+func (d *Elector) deliverNotices(ctx context.Context, e *lease.Engine) {
 	if d.Notify == nil {
 		return
 	}
@@ -66,7 +66,7 @@ func (d *Desk) deliverNotices(ctx context.Context, e *lease.Engine) {
 
 // dropRemoved discards the notices of proxies that are no longer in d.fleet, so that `pending` cannot grow without
 // limit.
-func (d *Desk) dropRemoved(pending map[noticeKey]lease.Notice) {
+func (d *Elector) dropRemoved(pending map[noticeKey]lease.Notice) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	for k := range pending {
@@ -77,7 +77,7 @@ func (d *Desk) dropRemoved(pending map[noticeKey]lease.Notice) {
 }
 
 // deliverPending sends all pending notices and deletes the delivered ones. It returns the first error.
-func (d *Desk) deliverPending(ctx context.Context, pending map[noticeKey]lease.Notice) error {
+func (d *Elector) deliverPending(ctx context.Context, pending map[noticeKey]lease.Notice) error {
 	var mu sync.Mutex
 	var delivered []noticeKey
 	var g errgroup.Group

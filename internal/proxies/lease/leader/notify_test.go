@@ -1,4 +1,4 @@
-package desk_test
+package leader_test
 
 import (
 	"errors"
@@ -18,14 +18,14 @@ func TestNoticesAreDelivered(t *testing.T) {
 	w := newFixture(t)
 	w.Put(candidate("a", withBanLimit))
 	w.Synced()
-	desktest.Run(t, w.Desk)
-	l := acquire(t, w.Desk, lease.Request{})
-	if err := mustEngine(t, w.Desk).Report(t.Context(), l.ID, anyClient, lease.Report{Result: lease.ResultBanned}); err != nil {
+	desktest.Run(t, w.Elector)
+	l := acquire(t, w.Elector, lease.Request{})
+	if err := mustEngine(t, w.Elector).Report(t.Context(), l.ID, anyClient, lease.Report{Result: lease.ResultBanned}); err != nil {
 		t.Fatal(err)
 	}
 	w.notices.await(t, "crawl/a banned=true")
 	w.Put(candidate("a", withBanLimit, draining))
-	if err := mustEngine(t, w.Desk).Release(t.Context(), l.ID, anyClient); err != nil {
+	if err := mustEngine(t, w.Elector).Release(t.Context(), l.ID, anyClient); err != nil {
 		t.Fatal(err)
 	}
 	w.notices.await(t, "crawl/a banned=true", "crawl/a banned=false")
@@ -40,10 +40,10 @@ func failedNoticesAreRetried(t *testing.T) {
 	w.Put(candidate("a", withBanLimit))
 	w.Put(candidate("deleted", withBanLimit))
 	w.Synced()
-	desktest.Run(t, w.Desk)
+	desktest.Run(t, w.Elector)
 	for range 2 {
-		l := acquire(t, w.Desk, lease.Request{})
-		if err := mustEngine(t, w.Desk).Report(t.Context(), l.ID, anyClient, lease.Report{Result: lease.ResultBanned}); err != nil {
+		l := acquire(t, w.Elector, lease.Request{})
+		if err := mustEngine(t, w.Elector).Report(t.Context(), l.ID, anyClient, lease.Report{Result: lease.ResultBanned}); err != nil {
 			t.Fatal(err)
 		}
 	}

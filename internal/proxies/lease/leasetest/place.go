@@ -154,7 +154,7 @@ func (*journal) CommitUsage(context.Context, []lease.Change) error { return nil 
 
 // Start runs d in the background until the test ends or stop is called. A Desk runs a lease engine while its
 // process is the leader.
-func Start(t testing.TB, d *desk.Desk) (stop func()) {
+func Start(t testing.TB, d *leader.Elector) (stop func()) {
 	t.Helper()
 	ctx, cancel := context.WithCancel(context.Background())
 	ended := make(chan struct{})
@@ -166,10 +166,10 @@ func Start(t testing.TB, d *desk.Desk) (stop func()) {
 
 // Run is like Start, but also waits until d has become the leader and opened its lease engine. It does not wait
 // if another process is the leader.
-func Run(t testing.TB, d *desk.Desk) (stop func()) {
+func Run(t testing.TB, d *leader.Elector) (stop func()) {
 	t.Helper()
 	stop = Start(t, d)
-	var notLeading *desk.NotLeadingError
+	var notLeading *leader.NotLeadingError
 	if _, err := d.Engine(); errors.As(err, &notLeading) && notLeading.URL != "" {
 		return stop
 	}

@@ -1,6 +1,6 @@
-// Package desk runs a lease engine while this process is the leader. It becomes the only writer of the lease
+// Package leader runs a lease engine while this process is the leader. It becomes the only writer of the lease
 // journal, opens an engine on that journal, passes the proxies to the engine, and starts over if the engine stops.
-package desk
+package leader
 
 import (
 	"context"
@@ -39,11 +39,11 @@ func (e *NotLeadingError) Error() string {
 	return "the leader is at " + e.URL
 }
 
-// Options configures a Desk. Place and Log are required.
+// Options configures a Elector. Place and Log are required.
 type Options struct {
 	// Place stores the journal and elects the leader.
 	Place lease.Place
-	// Engine configures each engine that the Desk opens.
+	// Engine configures each engine that the Elector opens.
 	Engine lease.Options
 	// Notify signals a proxy's workflow that the proxy has reached its ban limit or has finished draining. It may
 	// be nil.
@@ -51,8 +51,8 @@ type Options struct {
 	Log    *slog.Logger
 }
 
-// Desk runs a lease engine while this process is the leader. It is safe for concurrent use.
-type Desk struct {
+// Elector runs a lease engine while this process is the leader. It is safe for concurrent use.
+type Elector struct {
 	Options
 
 	// current is read by every request, without locking.
@@ -69,27 +69,27 @@ type Desk struct {
 	budgets []lease.Budget
 }
 
-// state is the Desk's status as requests see it.
+// state is the Elector's status as requests see it.
 type state struct {
 	engine *lease.Engine
 	// why is the reason that there is no engine.
 	why error
 	// leads is true while this process has won the election but is still loading its engine. It is also true after
-	// Run has returned. In both cases, Desk.Engine returns lease.ErrUnavailable instead of directing requests to
+	// Run has returned. In both cases, Elector.Engine returns lease.ErrUnavailable instead of directing requests to
 	// another leader.
 	leads bool
 }
 
-// New returns a Desk. Call Run to start it.
-func New(o Options) *Desk {
-	d := &Desk{Options: o, opened: make(chan struct{}), stopping: make(chan struct{}), fleet: map[string]lease.Candidate{}}
+// New returns a Elector. Call Run to start it.
+func New(o Options) *Elector {
+	d := &Elector{Options: o, opened: make(chan struct{}), stopping: make(chan struct{}), fleet: map[string]lease.Candidate{}}
 	d.current.Store(&state{})
 	return d
 }
 
 // Engine returns the open engine. If there is none, the error is a *NotLeadingError, or wraps
 // lease.ErrUnavailable with the cause.
-func (d *Desk) Engine() (*lease.Engine, error) {
+func (d *Elector) Engine() (*lease.Engine, error) {
 	s := d.current.Load()
 	if s.engine != nil {
 		return s.engine, nil
@@ -106,10 +106,10 @@ func (d *Desk) Engine() (*lease.Engine, error) {
 }
 
 // Opened is closed once the first engine is open.
-func (d *Desk) Opened() <-chan struct{} { return d.opened }
+func (d *Elector) Opened() <-chan struct{} { return d.opened }
 
 // Put adds or updates a proxy.
-func (d *Desk) Put(c lease.Candidate) {
+func (d *Elector) Put(c lease.Candidate) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.fleet[c.UID] = c
@@ -119,7 +119,7 @@ func (d *Desk) Put(c lease.Candidate) {
 }
 
 // Remove removes a deleted proxy.
-func (d *Desk) Remove(uid string) {
+func (d *Elector) Remove(uid string) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	delete(d.fleet, uid)
@@ -131,7 +131,7 @@ func (d *Desk) Remove(uid string) {
 // Synced declares that Put has been called for every existing proxy. The engine grants nothing before this call.
 // If the journal mentions a proxy that was not passed to Put, the engine drops that proxy's state after a grace
 // period.
-func (d *Desk) Synced() {
+func (d *Elector) Synced() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.synced = true
@@ -141,7 +141,7 @@ func (d *Desk) Synced() {
 }
 
 // SetBudgets replaces all budgets. A budget limits the grants for one target.
-func (d *Desk) SetBudgets(budgets []lease.Budget) {
+func (d *Elector) SetBudgets(budgets []lease.Budget) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.budgets = budgets
@@ -152,7 +152,7 @@ func (d *Desk) SetBudgets(budgets []lease.Budget) {
 
 // Run competes for leadership and serves leases until ctx is done. Waiting requests then fail with
 // lease.ErrStopped. Call Run only once.
-func (d *Desk) Run(ctx context.Context) {
+func (d *Elector) Run(ctx context.Context) {
 	defer func() { d.current.Store(&state{why: lease.ErrStopped, leads: true}) }()
 	context.AfterFunc(ctx, func() { close(d.stopping) })
 	pause, lastLogged := minBackoff, ""
@@ -178,7 +178,7 @@ func (d *Desk) Run(ctx context.Context) {
 }
 
 // serve runs one term as the leader. It returns how long the engine ran and why it stopped.
-func (d *Desk) serve(ctx context.Context) (lasted time.Duration, err error) {
+func (d *Elector) serve(ctx context.Context) (lasted time.Duration, err error) {
 	j, err := d.Place.Lead(ctx)
 	if err != nil {
 		return 0, fmt.Errorf("become the leader: %w", err)
@@ -208,8 +208,8 @@ func (d *Desk) serve(ctx context.Context) (lasted time.Duration, err error) {
 	return time.Since(start), err
 }
 
-// open passes the budgets and the fleet to e, and then makes e available through Desk.Engine.
-func (d *Desk) open(e *lease.Engine) {
+// open passes the budgets and the fleet to e, and then makes e available through Elector.Engine.
+func (d *Elector) open(e *lease.Engine) {
 	d.mu.Lock()
 	d.engine = e
 	e.SetBudgets(d.budgets)
@@ -227,8 +227,8 @@ func (d *Desk) open(e *lease.Engine) {
 	}
 }
 
-// close stops Desk.Engine from returning the engine. Requests that already have it fail once it stops.
-func (d *Desk) close(why error) {
+// close stops Elector.Engine from returning the engine. Requests that already have it fail once it stops.
+func (d *Elector) close(why error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.engine = nil

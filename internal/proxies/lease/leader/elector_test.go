@@ -1,4 +1,4 @@
-package desk_test
+package leader_test
 
 import (
 	"context"
@@ -33,7 +33,7 @@ func draining(c *lease.Candidate) { c.Draining = true }
 
 // fixture is a Desk on an in-memory Place.
 type fixture struct {
-	*desk.Desk
+	*leader.Elector
 	t       *testing.T
 	place   *desktest.Place
 	log     *desktest.Log
@@ -43,7 +43,7 @@ type fixture struct {
 func newFixture(t *testing.T) *fixture {
 	t.Helper()
 	w := &fixture{t: t, place: desktest.NewPlace(), log: &desktest.Log{}, notices: &notifyRecorder{}}
-	w.Desk = w.newDesk()
+	w.Elector = w.newDesk()
 	return w
 }
 
@@ -54,8 +54,8 @@ func (w *fixture) leads() bool {
 }
 
 // newDesk returns a Desk on the same Place, as another process would have.
-func (w *fixture) newDesk() *desk.Desk {
-	return desk.New(desk.Options{Place: w.place, Notify: w.notices.notify, Log: slog.New(slog.NewTextHandler(w.log, nil))})
+func (w *fixture) newDesk() *leader.Elector {
+	return leader.New(leader.Options{Place: w.place, Notify: w.notices.notify, Log: slog.New(slog.NewTextHandler(w.log, nil))})
 }
 
 // notifyRecorder records delivered notices, or fails deliveries on demand.
@@ -104,7 +104,7 @@ func (d *notifyRecorder) await(t *testing.T, want ...string) {
 	}
 }
 
-func mustEngine(t *testing.T, d *desk.Desk) *lease.Engine {
+func mustEngine(t *testing.T, d *leader.Elector) *lease.Engine {
 	t.Helper()
 	e, err := d.Engine()
 	if err != nil {
@@ -113,7 +113,7 @@ func mustEngine(t *testing.T, d *desk.Desk) *lease.Engine {
 	return e
 }
 
-func acquire(t *testing.T, d *desk.Desk, r lease.Request) lease.Lease {
+func acquire(t *testing.T, d *leader.Elector, r lease.Request) lease.Lease {
 	t.Helper()
 	r.TTL, r.Client = time.Minute, "crawler"
 	g, err := mustEngine(t, d).Acquire(t.Context(), r)
@@ -125,13 +125,13 @@ func acquire(t *testing.T, d *desk.Desk, r lease.Request) lease.Lease {
 
 func TestNothingIsGrantedBeforeTheFleetIsKnown(t *testing.T) {
 	w := newFixture(t)
-	desktest.Run(t, w.Desk)
+	desktest.Run(t, w.Elector)
 	w.Put(candidate("a"))
-	if _, err := mustEngine(t, w.Desk).Acquire(t.Context(), lease.Request{TTL: time.Minute}); !errors.Is(err, lease.ErrUnavailable) {
+	if _, err := mustEngine(t, w.Elector).Acquire(t.Context(), lease.Request{TTL: time.Minute}); !errors.Is(err, lease.ErrUnavailable) {
 		t.Errorf("before: %v", err)
 	}
 	w.Synced()
-	acquire(t, w.Desk, lease.Request{})
+	acquire(t, w.Elector, lease.Request{})
 }
 
 func TestFleetAndBudgetsReachTheEngine(t *testing.T) {
@@ -148,15 +148,15 @@ func TestFleetAndBudgetsReachTheEngine(t *testing.T) {
 			if before {
 				configure()
 			}
-			desktest.Run(t, w.Desk)
+			desktest.Run(t, w.Elector)
 			if !before {
 				configure()
 			}
-			if l := acquire(t, w.Desk, lease.Request{Target: "shop.example"}); l.Proxy.UID != "uid-a" {
+			if l := acquire(t, w.Elector, lease.Request{Target: "shop.example"}); l.Proxy.UID != "uid-a" {
 				t.Errorf("granted: %+v", l.Proxy)
 			}
 			var budget *lease.BudgetError
-			if _, err := mustEngine(t, w.Desk).Acquire(t.Context(), lease.Request{TTL: time.Minute, Target: "shop.example"}); !errors.As(err, &budget) {
+			if _, err := mustEngine(t, w.Elector).Acquire(t.Context(), lease.Request{TTL: time.Minute, Target: "shop.example"}); !errors.As(err, &budget) {
 				t.Errorf("beyond the budget: %v", err)
 			}
 		})
@@ -167,9 +167,9 @@ func TestFailedEngineIsReplaced(t *testing.T) {
 	w := newFixture(t)
 	w.Put(candidate("a"))
 	w.Synced()
-	desktest.Run(t, w.Desk)
-	l := acquire(t, w.Desk, lease.Request{})
-	first := mustEngine(t, w.Desk)
+	desktest.Run(t, w.Elector)
+	l := acquire(t, w.Elector, lease.Request{})
+	first := mustEngine(t, w.Elector)
 
 	full := errors.New("the disk is full")
 	w.place.Fail(full)
@@ -188,7 +188,7 @@ func TestFailedEngineIsReplaced(t *testing.T) {
 
 	w.place.Fail(nil)
 	eventually.Until(t, "another engine is open", w.leads)
-	second := mustEngine(t, w.Desk)
+	second := mustEngine(t, w.Elector)
 	if second == first {
 		t.Error("the engine that failed is used again")
 	}
@@ -201,18 +201,18 @@ func TestFollowerReportsTheLeader(t *testing.T) {
 	w := newFixture(t)
 	w.place.Take("http://127.0.0.1:1")
 	w.Synced()
-	desktest.Run(t, w.Desk)
+	desktest.Run(t, w.Elector)
 	where := func(want string) func() bool {
 		return func() bool {
 			_, err := w.Engine()
-			var notLeading *desk.NotLeadingError
+			var notLeading *leader.NotLeadingError
 			return errors.As(err, &notLeading) && notLeading.URL == want
 		}
 	}
 	eventually.Until(t, "the leader is reported", where("http://127.0.0.1:1"))
 	w.place.GiveBack()
 	eventually.Until(t, "this one leads", w.leads)
-	e := mustEngine(t, w.Desk)
+	e := mustEngine(t, w.Elector)
 	w.place.Take("http://127.0.0.1:2")
 	if _, err := e.Counts(t.Context()); !errors.Is(err, lease.ErrUnavailable) {
 		t.Errorf("a deposed leader answers from memory: %v", err)
@@ -227,8 +227,8 @@ func TestFollowerReportsTheLeader(t *testing.T) {
 func TestShutdownFailsWaitingRequests(t *testing.T) {
 	w := newFixture(t)
 	w.Synced()
-	stop := desktest.Run(t, w.Desk)
-	e := mustEngine(t, w.Desk)
+	stop := desktest.Run(t, w.Elector)
+	e := mustEngine(t, w.Elector)
 	ended := make(chan error, 1)
 	go func() {
 		_, err := e.Acquire(context.Background(), lease.Request{TTL: time.Minute, Wait: time.Minute})
