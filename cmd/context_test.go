@@ -123,7 +123,7 @@ func emptyAPI(t *testing.T) http.HandlerFunc {
 
 	api, err := server.New(server.Options{
 		Tokens: tokens,
-		Desk:   leader.New(leader.Options{Place: desktest.NewPlace(), Log: log}), Secrets: cluster, Objects: cluster, Log: log, Workflows: noWorkflows{},
+		Desk:   leader.New(leader.Options{Place: leasetest.NewPlace(), Log: log}), Secrets: cluster, Objects: cluster, Log: log, Workflows: noWorkflows{},
 		Addons: &server.Addons{Cache: cluster, Objects: cluster, Sets: noSets{}, Live: cluster, Namespace: "fairlead-system"},
 	})
 	if err != nil {

@@ -40,7 +40,7 @@ func waitingFollower(t *testing.T, leader string, timeout time.Duration) (*world
 
 	place := &watchedPlace{Place: w.place}
 	w.options.Desk.Place = place
-	desktest.Start(t, w.options.Desk)
+	leasetest.Start(t, w.options.Desk)
 
 	return w, place
 }

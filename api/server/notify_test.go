@@ -95,7 +95,7 @@ func withSignals(t *testing.T, d *signalRecorder, objects ...client.Object) *wor
 	w := newIdleWorld(t, objects...)
 	w.options.Workflows = d
 	w.build()
-	desktest.Run(t, w.options.Desk)
+	leasetest.Run(t, w.options.Desk)
 	return w
 }
 

@@ -79,7 +79,7 @@ func TestReadyzReportsALockedLeaseFile(t *testing.T) {
 	w := newIdleWorld(t)
 	w.options.Desk = leader.New(leader.Options{Place: bolt.New(path, w.options.Log), Log: w.options.Log})
 	w.build()
-	desktest.Start(t, w.options.Desk)
+	leasetest.Start(t, w.options.Desk)
 	ready := func(code int, says string) func() bool {
 		return func() bool {
 			r := w.do(http.MethodGet, "/readyz", "")
@@ -117,7 +117,7 @@ func TestReadyz(t *testing.T) {
 	wantReadyz(http.StatusOK, "ready") // a follower is ready because it forwards
 	w.place.GiveBack()
 	w.place.Fail(errors.New("the disk at /var/leases is full"))
-	stop := desktest.Start(t, w.options.Desk)
+	stop := leasetest.Start(t, w.options.Desk)
 	eventually.Until(t, "the failure is logged", func() bool { return w.logs("the disk at /var/leases is full") })
 	wantReadyz(http.StatusServiceUnavailable, "lease store unavailable: see the API log")
 	w.place.Fail(nil)

@@ -38,8 +38,8 @@ type world struct {
 	t       testing.TB
 	cluster client.Client
 	clock   *clocktesting.FakeClock
-	log     *desktest.Log
-	place   *desktest.Place
+	log     *leasetest.Log
+	place   *leasetest.Place
 	stop    func()
 	options server.Options
 	handler worldAPI
@@ -68,7 +68,7 @@ func (a worldAPI) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 func newWorld(t testing.TB, objects ...client.Object) *world {
 	t.Helper()
 	w := newIdleWorld(t, objects...)
-	w.stop = desktest.Run(t, w.options.Desk)
+	w.stop = leasetest.Run(t, w.options.Desk)
 	return w
 }
 
@@ -79,7 +79,7 @@ func newIdleWorld(t testing.TB, objects ...client.Object) *world {
 	if err != nil {
 		t.Fatal(err)
 	}
-	w := &world{t: t, clock: clocktesting.NewFakeClock(start), log: &desktest.Log{}, place: desktest.NewPlace()}
+	w := &world{t: t, clock: clocktesting.NewFakeClock(start), log: &leasetest.Log{}, place: leasetest.NewPlace()}
 
 	// The default tracker records managed fields, which takes milliseconds for each write.
 	tracker := clienttesting.NewObjectTracker(scheme, serializer.NewCodecFactory(scheme).UniversalDecoder())

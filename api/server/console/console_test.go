@@ -74,7 +74,7 @@ func newSite(t *testing.T, others ...client.Object) site {
 		&crawl.ProviderHealth{ObjectMeta: web, Status: crawl.ProviderHealthStatus{Targets: []crawl.TargetHealth{{Message: markup}}}},
 	).WithObjects(others...).Build()
 	api, apiErr := server.New(server.Options{
-		Desk: leader.New(leader.Options{Place: desktest.NewPlace(), Log: log}), Secrets: cluster, Objects: cluster, Workflows: site{}, Log: log,
+		Desk: leader.New(leader.Options{Place: leasetest.NewPlace(), Log: log}), Secrets: cluster, Objects: cluster, Workflows: site{}, Log: log,
 		Tokens: tokens, Findings: observing(cluster), Pools: &server.Pools{Client: cluster}, Addons: &server.Addons{Cache: cluster, Objects: cluster, Live: cluster, Sets: site{}},
 	})
 

@@ -38,7 +38,7 @@ func TestRemovePageNamesDeletedAndRetainedObjects(t *testing.T) {
 	tokens, tokensErr := server.OpenTokens(testutil.TokensFile(t), "", log, clock.RealClock{})
 	backend, apiErr := server.New(server.Options{
 		Tokens: tokens,
-		Desk:   leader.New(leader.Options{Place: desktest.NewPlace(), Log: log}), Secrets: cluster, Objects: cluster, Workflows: site{}, Log: log,
+		Desk:   leader.New(leader.Options{Place: leasetest.NewPlace(), Log: log}), Secrets: cluster, Objects: cluster, Workflows: site{}, Log: log,
 		Addons: &server.Addons{Cache: cluster, Objects: cluster, Live: cluster, Sets: site{}, Inspector: uninstallPlanner{}},
 	})
 

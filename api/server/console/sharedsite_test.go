@@ -70,14 +70,14 @@ func newSharedSiteOf(t *testing.T, proxies []*crawl.Proxy) *sharedSite {
 		}},
 		&crawl.ProviderHealth{ObjectMeta: metav1.ObjectMeta{Name: private}, Status: crawl.ProviderHealthStatus{Ready: metav1.ConditionFalse}},
 	).WithIndex(&corev1.Event{}, "involvedObject.uid", func(client.Object) []string { return nil }).Build()}
-	d := leader.New(leader.Options{Place: desktest.NewPlace(), Log: log, Notify: func(context.Context, lease.Notice) error { return nil }})
+	d := leader.New(leader.Options{Place: leasetest.NewPlace(), Log: log, Notify: func(context.Context, lease.Notice) error { return nil }})
 	s.api, err = server.New(server.Options{
 		Desk: d, Secrets: s.cluster, Objects: s.cluster, Workflows: site{}, Log: log, Tokens: sharedTokens(t, log), Activity: s, Findings: observing(s.cluster),
 		Pools: &server.Pools{Client: s.cluster}, Addons: &server.Addons{Cache: s.cluster, Objects: s.cluster, Live: s.cluster, Sets: site{}},
 	})
 	check(t, err)
 	check(t, s.api.Watch(t.Context(), fixedProxies{proxies: proxies}))
-	desktest.Run(t, d)
+	leasetest.Run(t, d)
 	s.engine, err = d.Engine()
 	check(t, err)
 	s.handler, err = console.New(console.Options{API: s.api, Cluster: s.cluster, Log: log})

@@ -96,7 +96,7 @@ func newTestEnvOn(t *testing.T, network *memoryNetwork, targetsFile string, edit
 - {name: operator, sha256: "%x", scopes: [operator]}
 `, sha256.Sum256([]byte("crawler-token")), sha256.Sum256([]byte("limited-token")), sha256.Sum256([]byte("roomy-token")),
 		sha256.Sum256([]byte("operator-token"))), 0o600))
-	w.desk = leader.New(leader.Options{Place: desktest.NewPlace(), Log: log, Notify: ignoreNotice})
+	w.desk = leader.New(leader.Options{Place: leasetest.NewPlace(), Log: log, Notify: ignoreNotice})
 	w.targetsFile = writeFile(t, "targets.yaml", targetsFile)
 	targets := must(server.OpenTargets(w.targetsFile, log, clock.RealClock{}))
 	done, cancel := context.WithCancel(t.Context())
@@ -109,7 +109,7 @@ func newTestEnvOn(t *testing.T, network *memoryNetwork, targetsFile string, edit
 	}))
 	w.server = api
 	check(api.Watch(t.Context(), &w.proxies))
-	desktest.Run(t, w.desk)
+	leasetest.Run(t, w.desk)
 	apiURL := w.serve(func(rw http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == reservation.PathReserve {
 			w.calls.Add(1)

@@ -90,7 +90,7 @@ func (w *billingEnv) startAPI(proxies ...*crawl.Proxy) {
 	for _, p := range proxies {
 		w.proxies.handler.OnAdd(p, true)
 	}
-	w.stopDesk = desktest.Run(w.t, w.desk)
+	w.stopDesk = leasetest.Run(w.t, w.desk)
 	w.handler.Store(api)
 }
 

@@ -94,7 +94,7 @@ func (st *stack) startAPI(t *testing.T) (stop func()) {
 	check(os.WriteFile(filepath.Join(dir, "tokens.yaml"), []byte(tokens), 0o600))
 	check(os.WriteFile(filepath.Join(dir, "targets.yaml"), []byte(st.site.targetsFile()), 0o600))
 
-	d := leader.New(leader.Options{Place: desktest.NewPlace(), Log: quiet, Notify: func(context.Context, lease.Notice) error { return nil }})
+	d := leader.New(leader.Options{Place: leasetest.NewPlace(), Log: quiet, Notify: func(context.Context, lease.Notice) error { return nil }})
 	targets := must(server.OpenTargets(filepath.Join(dir, "targets.yaml"), quiet, clock.RealClock{}))
 	done, cancel := context.WithCancel(t.Context())
 	cancel()
@@ -108,7 +108,7 @@ func (st *stack) startAPI(t *testing.T) (stop func()) {
 	check(api.Watch(t.Context(), &informer{proxies: len(st.site.exits)}))
 	st.api = api
 
-	return desktest.Run(t, d)
+	return leasetest.Run(t, d)
 }
 
 // RoundTrip carries a gateway's call to the API.

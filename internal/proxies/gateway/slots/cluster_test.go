@@ -49,7 +49,7 @@ type cluster struct {
 	t       *testing.T
 	dir     string
 	proxies int
-	place   *desktest.Place
+	place   *leasetest.Place
 	// api is nil while the API is stopped.
 	api atomic.Pointer[apiProcess]
 
@@ -64,7 +64,7 @@ type apiProcess struct {
 }
 
 func newCluster(t *testing.T, seed uint64, proxies int, targets string) *cluster {
-	c := &cluster{t: t, dir: t.TempDir(), proxies: proxies, place: desktest.NewPlace(), random: rand.New(rand.NewPCG(seed, 0))}
+	c := &cluster{t: t, dir: t.TempDir(), proxies: proxies, place: leasetest.NewPlace(), random: rand.New(rand.NewPCG(seed, 0))}
 	tokens := fmt.Sprintf(`tokens: [{name: crawler, sha256: "%x", scopes: [crawler]}]`, sha256.Sum256([]byte(token)))
 	check(os.WriteFile(filepath.Join(c.dir, "tokens.yaml"), []byte(tokens), 0o600))
 	check(os.WriteFile(filepath.Join(c.dir, "targets.yaml"), []byte(targets), 0o600))
@@ -84,7 +84,7 @@ func (c *cluster) startAPI() {
 		Tokens: must(server.OpenTokens(filepath.Join(c.dir, "tokens.yaml"), "", quiet, clock.RealClock{})),
 	}))
 	check(api.Watch(c.t.Context(), &informer{proxies: c.proxies}))
-	c.api.Store(&apiProcess{api, d, desktest.Run(c.t, d)})
+	c.api.Store(&apiProcess{api, d, leasetest.Run(c.t, d)})
 }
 
 func (c *cluster) stopAPI() { c.api.Swap(nil).stop() }

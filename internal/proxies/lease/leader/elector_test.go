@@ -35,14 +35,14 @@ func draining(c *lease.Candidate) { c.Draining = true }
 type fixture struct {
 	*leader.Elector
 	t       *testing.T
-	place   *desktest.Place
-	log     *desktest.Log
+	place   *leasetest.Place
+	log     *leasetest.Log
 	notices *notifyRecorder
 }
 
 func newFixture(t *testing.T) *fixture {
 	t.Helper()
-	w := &fixture{t: t, place: desktest.NewPlace(), log: &desktest.Log{}, notices: &notifyRecorder{}}
+	w := &fixture{t: t, place: leasetest.NewPlace(), log: &leasetest.Log{}, notices: &notifyRecorder{}}
 	w.Elector = w.newDesk()
 	return w
 }
@@ -125,7 +125,7 @@ func acquire(t *testing.T, d *leader.Elector, r lease.Request) lease.Lease {
 
 func TestNothingIsGrantedBeforeTheFleetIsKnown(t *testing.T) {
 	w := newFixture(t)
-	desktest.Run(t, w.Elector)
+	leasetest.Run(t, w.Elector)
 	w.Put(candidate("a"))
 	if _, err := mustEngine(t, w.Elector).Acquire(t.Context(), lease.Request{TTL: time.Minute}); !errors.Is(err, lease.ErrUnavailable) {
 		t.Errorf("before: %v", err)
@@ -148,7 +148,7 @@ func TestFleetAndBudgetsReachTheEngine(t *testing.T) {
 			if before {
 				configure()
 			}
-			desktest.Run(t, w.Elector)
+			leasetest.Run(t, w.Elector)
 			if !before {
 				configure()
 			}
@@ -167,7 +167,7 @@ func TestFailedEngineIsReplaced(t *testing.T) {
 	w := newFixture(t)
 	w.Put(candidate("a"))
 	w.Synced()
-	desktest.Run(t, w.Elector)
+	leasetest.Run(t, w.Elector)
 	l := acquire(t, w.Elector, lease.Request{})
 	first := mustEngine(t, w.Elector)
 
@@ -201,7 +201,7 @@ func TestFollowerReportsTheLeader(t *testing.T) {
 	w := newFixture(t)
 	w.place.Take("http://127.0.0.1:1")
 	w.Synced()
-	desktest.Run(t, w.Elector)
+	leasetest.Run(t, w.Elector)
 	where := func(want string) func() bool {
 		return func() bool {
 			_, err := w.Engine()
@@ -227,7 +227,7 @@ func TestFollowerReportsTheLeader(t *testing.T) {
 func TestShutdownFailsWaitingRequests(t *testing.T) {
 	w := newFixture(t)
 	w.Synced()
-	stop := desktest.Run(t, w.Elector)
+	stop := leasetest.Run(t, w.Elector)
 	e := mustEngine(t, w.Elector)
 	ended := make(chan error, 1)
 	go func() {

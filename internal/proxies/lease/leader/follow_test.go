@@ -23,7 +23,7 @@ func TestFollowReturnsOnLeaderChangeOrShutdown(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			w := newFixture(t)
 			w.place.Take("http://leader.test")
-			stop := desktest.Start(t, w.Elector)
+			stop := leasetest.Start(t, w.Elector)
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 			defer cancel()
 			followed := make(chan error, 1)

@@ -18,7 +18,7 @@ func TestNoticesAreDelivered(t *testing.T) {
 	w := newFixture(t)
 	w.Put(candidate("a", withBanLimit))
 	w.Synced()
-	desktest.Run(t, w.Elector)
+	leasetest.Run(t, w.Elector)
 	l := acquire(t, w.Elector, lease.Request{})
 	if err := mustEngine(t, w.Elector).Report(t.Context(), l.ID, anyClient, lease.Report{Result: lease.ResultBanned}); err != nil {
 		t.Fatal(err)
@@ -40,7 +40,7 @@ func failedNoticesAreRetried(t *testing.T) {
 	w.Put(candidate("a", withBanLimit))
 	w.Put(candidate("deleted", withBanLimit))
 	w.Synced()
-	desktest.Run(t, w.Elector)
+	leasetest.Run(t, w.Elector)
 	for range 2 {
 		l := acquire(t, w.Elector, lease.Request{})
 		if err := mustEngine(t, w.Elector).Report(t.Context(), l.ID, anyClient, lease.Report{Result: lease.ResultBanned}); err != nil {

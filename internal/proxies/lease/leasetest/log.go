@@ -1,4 +1,4 @@
-package desktest
+package leasetest
 
 import (
 	"bytes"

@@ -1,5 +1,5 @@
-// Package desktest provides an in-memory lease store with fault injection, for tests.
-package desktest
+// Package leasetest provides an in-memory lease store with fault injection, for tests.
+package leasetest
 
 import (
 	"context"
