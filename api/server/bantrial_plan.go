@@ -8,12 +8,12 @@ import (
 	"time"
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/internal/proxies/pacing/classify"
+	"example.com/fairlead/internal/proxies/pacing"
 	"example.com/fairlead/internal/proxies/traffic"
 )
 
 const (
-	// A pool counts as refused once the site has served no member for classify.BanAfter, and has refused
+	// A pool counts as refused once the site has served no member for pacing.BanAfter, and has refused
 	// refusedMembers of them, or all of a smaller pool. A slowdown tests too few members to wait for all of a large pool.
 	refusedMembers = 3
 	// A site is still being crawled if its latest request is at most crawledWithin old.
@@ -94,7 +94,7 @@ func (p *pool) oldestRefused(host string, now time.Time) *crawl.Proxy {
 		}
 	}
 
-	banned := last.Sub(later(first, served)) >= classify.BanAfter
+	banned := last.Sub(later(first, served)) >= pacing.BanAfter
 	crawled := now.Sub(later(last, p.sites[host].Last)) <= crawledWithin
 
 	if len(refused) == 0 || len(refused) < min(refusedMembers, len(p.members)) || !banned || !crawled {

@@ -17,8 +17,7 @@ import (
 	"example.com/fairlead/internal/pkg/recent"
 	"example.com/fairlead/internal/proxies/hostname"
 	"example.com/fairlead/internal/proxies/lease"
-	"example.com/fairlead/internal/proxies/pacing/classify"
-	"example.com/fairlead/internal/proxies/pacing/wait"
+	"example.com/fairlead/internal/proxies/pacing"
 	"example.com/fairlead/internal/proxies/reservation"
 )
 
@@ -38,7 +37,7 @@ const (
 // paceRoutes holds the state of the routes, which is not journaled: a site that still limits shows that again.
 type paceRoutes struct {
 	clock clock.PassiveClock
-	pacer *wait.Pacer
+	pacer *pacing.Pacer
 	rules func(host string) reservation.Rules
 
 	mu       sync.Mutex
@@ -49,13 +48,13 @@ type paceRoutes struct {
 }
 
 type openTurn struct {
-	wait.ProxyTurn
+	pacing.ProxyTurn
 
 	abandon *time.Timer
 }
 
 type finding struct {
-	wait.HostFinding
+	pacing.HostFinding
 
 	at time.Time
 }
@@ -63,14 +62,14 @@ type finding struct {
 // newPaceRoutes returns the routes. rules returns a host's settings.
 func newPaceRoutes(c clock.PassiveClock, rules func(host string) reservation.Rules) *paceRoutes {
 	return &paceRoutes{
-		clock: c, rules: rules, pacer: wait.NewPacer(true), turns: map[string]openTurn{},
+		clock: c, rules: rules, pacer: pacing.NewPacer(true), turns: map[string]openTurn{},
 		findings: recent.Map[string, []finding]{Limit: maxHosts}, limitedAt: recent.Map[string, time.Time]{Limit: maxHosts},
 	}
 }
 
 // Wait serves reservation.PathPaceWait.
 func (s *paceRoutes) Wait(w http.ResponseWriter, r *http.Request, _ *lease.Engine) error {
-	var request wait.Request
+	var request pacing.TurnRequest
 
 	err := httpapi.Decode(r, &request)
 	err = cmp.Or(err, httpapi.CheckName("run", request.Run))
@@ -96,27 +95,27 @@ func (s *paceRoutes) Wait(w http.ResponseWriter, r *http.Request, _ *lease.Engin
 }
 
 // open returns the ID of a turn. It is random, so only the turn's holder can end it.
-func (s *paceRoutes) open(turn wait.ProxyTurn) string {
+func (s *paceRoutes) open(turn pacing.ProxyTurn) string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
 	id := rand.Text()
 	if len(s.turns) >= maxTurns {
-		turn.Observe(classify.Attempt{})
+		turn.Observe(pacing.Attempt{})
 
 		return id
 	}
 
 	s.turns[id] = openTurn{turn, time.AfterFunc(abandonAfter, func() {
 		if s.close(id).Valid() {
-			turn.Observe(classify.Attempt{})
+			turn.Observe(pacing.Attempt{})
 		}
 	})}
 
 	return id
 }
 
-func (s *paceRoutes) close(id string) wait.ProxyTurn {
+func (s *paceRoutes) close(id string) pacing.ProxyTurn {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
@@ -131,13 +130,13 @@ func (s *paceRoutes) close(id string) wait.ProxyTurn {
 
 // Observe serves reservation.PathPaceObserve.
 func (s *paceRoutes) Observe(w http.ResponseWriter, r *http.Request, e *lease.Engine) error {
-	var o wait.Observation
+	var o pacing.Observation
 
 	if err := httpapi.Decode(r, &o); err != nil {
 		return err
 	}
 
-	verdict := wait.Reply{Verdict: classify.Verdict{Action: classify.Retry, Inquiry: o.Inquiry}, Limited: true}
+	verdict := pacing.ObservationReply{Verdict: pacing.Verdict{Action: pacing.Retry, Inquiry: o.Inquiry}, Limited: true}
 	o.Wait = min(o.Wait, maxPaceWait)
 
 	if turn := s.close(o.ID); turn.Valid() {
@@ -152,7 +151,7 @@ func (s *paceRoutes) Observe(w http.ResponseWriter, r *http.Request, e *lease.En
 
 // Publish serves reservation.PathFindings.
 func (s *paceRoutes) Publish(w http.ResponseWriter, r *http.Request, e *lease.Engine) error {
-	var message wait.Findings
+	var message pacing.Findings
 
 	err := httpapi.Decode(r, &message)
 	for _, f := range message.Findings {
@@ -170,7 +169,7 @@ func (s *paceRoutes) Publish(w http.ResponseWriter, r *http.Request, e *lease.En
 }
 
 // store records findings, and makes the direct leases of their pools follow announced pauses and learned rates.
-func (s *paceRoutes) store(r *http.Request, e *lease.Engine, findings []wait.HostFinding) {
+func (s *paceRoutes) store(r *http.Request, e *lease.Engine, findings []pacing.HostFinding) {
 	var sync reservation.Sync
 
 	for _, f := range findings {
@@ -200,25 +199,25 @@ func (s *paceRoutes) store(r *http.Request, e *lease.Engine, findings []wait.Hos
 }
 
 // coversSite is false for a finding about one key or path, because a lease may be for another.
-func coversSite(f wait.HostFinding) bool {
-	return f.Scope == classify.ScopeSite && f.Key == "" && !f.Spares
+func coversSite(f pacing.HostFinding) bool {
+	return f.Scope == pacing.ScopeSite && f.Key == "" && !f.Spares
 }
 
 // pausesLeases is false for an inferred pause, because the site may refuse only the gateway's crawler.
-func pausesLeases(f wait.HostFinding) bool { return coversSite(f) && f.Paused && !f.Inferred }
+func pausesLeases(f pacing.HostFinding) bool { return coversSite(f) && f.Paused && !f.Inferred }
 
 // disprovesWait reports whether the site serves the pool, although it may have asked all of it to wait.
-func disprovesWait(f wait.HostFinding) bool { return f.Resumed || f.Spares }
+func disprovesWait(f pacing.HostFinding) bool { return f.Resumed || f.Spares }
 
 // record stores f, unless it merely repeats what has just been stored.
-func (s *paceRoutes) record(f wait.HostFinding) (stored bool) {
+func (s *paceRoutes) record(f pacing.HostFinding) (stored bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
 	now := s.clock.Now()
 	all, _ := s.findings.Get(f.Host)
 
-	if f.Scope == classify.ScopeAddress {
+	if f.Scope == pacing.ScopeAddress {
 		s.limitedAt.Set(f.Namespace+"/"+f.Name, now)
 	}
 
@@ -304,7 +303,7 @@ func (s *paceRoutes) Forget(host string) (pauses int) {
 	return pauses
 }
 
-func check(r *http.Request, host string, pool wait.Pool) error {
+func check(r *http.Request, host string, pool pacing.Pool) error {
 	if normalized, err := hostname.Normalize(host); err != nil || normalized != host {
 		return httpapi.BadRequest("invalid_body", "host must be a normalized host name")
 	}
@@ -317,8 +316,8 @@ func check(r *http.Request, host string, pool wait.Pool) error {
 	return cmp.Or(httpapi.CheckName("namespace", pool.Namespace), httpapi.CheckName("pool", pool.Name))
 }
 
-func checkRanges(f wait.HostFinding) error {
-	knownScope := f.Scope == "" || f.Scope == classify.ScopeAddress || f.Scope == classify.ScopeSite
+func checkRanges(f pacing.HostFinding) error {
+	knownScope := f.Scope == "" || f.Scope == pacing.ScopeAddress || f.Scope == pacing.ScopeSite
 	negative := f.PerMinute < 0 || f.Next < 0 || min(f.Concurrent, f.Refusals, f.Status, f.Pages) < 0
 
 	if !knownScope || negative || f.Next > maxPaceWait || !f.Valid() {

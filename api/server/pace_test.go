@@ -11,8 +11,7 @@ import (
 
 	api "example.com/fairlead/api/client"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/internal/proxies/pacing/classify"
-	"example.com/fairlead/internal/proxies/pacing/wait"
+	"example.com/fairlead/internal/proxies/pacing"
 	"example.com/fairlead/internal/proxies/reservation"
 )
 
@@ -77,16 +76,16 @@ func TestOnlyAnOpenTurnTeachesTheSharedPacer(t *testing.T) {
 	observe := func(id string) {
 		t.Helper()
 
-		var v wait.Reply
+		var v pacing.ObservationReply
 
 		w.do(http.MethodPost, reservation.PathPaceObserve, fmt.Sprintf(`{"id":%q,"status":429}`, id)).into(t, &v)
 
-		if v.Action != classify.Retry {
+		if v.Action != pacing.Retry {
 			t.Errorf("action for the turn %q = %q, want a retry", id, v.Action)
 		}
 	}
 
-	var turn wait.Result
+	var turn pacing.TurnResult
 
 	w.do(http.MethodPost, reservation.PathPaceWait, turnIn("crawl")).into(t, &turn)
 

@@ -34,7 +34,7 @@ import (
 	"example.com/fairlead/cmd/leasecli"
 	"example.com/fairlead/internal/pkg/plaintext"
 	"example.com/fairlead/internal/proxies/hostname"
-	"example.com/fairlead/internal/proxies/pacing/hold"
+	"example.com/fairlead/internal/proxies/pacing"
 	"example.com/fairlead/internal/proxies/traffic"
 )
 
@@ -250,7 +250,7 @@ func (o *options) run(ctx context.Context, cmd *cobra.Command, args []string) er
 	r.routes.sites = o.sites
 
 	if o.clientTimeout > 0 {
-		r.maxWait = min(r.maxWait, hold.LastStart(o.clientTimeout, 0))
+		r.maxWait = min(r.maxWait, pacing.LastStart(o.clientTimeout, 0))
 	}
 
 	proxy := "http://" + l.Addr().String()

@@ -10,7 +10,7 @@ import (
 	"example.com/fairlead/api/client"
 	"example.com/fairlead/internal/proxies/gateway/slots"
 	"example.com/fairlead/internal/proxies/gateway/upstream"
-	"example.com/fairlead/internal/proxies/pacing/pace"
+	"example.com/fairlead/internal/proxies/pacing"
 	"example.com/fairlead/internal/proxies/reservation"
 )
 
@@ -92,7 +92,7 @@ func (f *failover) awaitCapacity(ctx context.Context, a attempt, err error) bool
 	f.err = &proxyError{a.Proxy.Name, err}
 
 	// The vendor may limit the rate of new connections instead.
-	waits := f.rest(ctx, pace.Backoff(time.Since(f.arrived))/4)
+	waits := f.rest(ctx, pacing.Backoff(time.Since(f.arrived))/4)
 	f.waited = time.Since(f.arrived)
 	f.saturated = f.waited
 

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"example.com/fairlead/internal/proxies/gateway/http1"
-	"example.com/fairlead/internal/proxies/pacing/classify"
+	"example.com/fairlead/internal/proxies/pacing"
 )
 
 // A control repeats a GET that the site has just served, through an address that has just refused another page. If the
@@ -140,7 +140,7 @@ func (x *exchange) usableControl() *control {
 }
 
 // sendControl sends c through the proxy that has refused r, and returns the verdict on the client's request.
-func (x *exchange) sendControl(ctx context.Context, c *control, r *response) classify.Verdict {
+func (x *exchange) sendControl(ctx context.Context, c *control, r *response) pacing.Verdict {
 	// An exchange takes its request from the connection.
 	request := x.request
 	x.request = *c.request
@@ -151,7 +151,7 @@ func (x *exchange) sendControl(ctx context.Context, c *control, r *response) cla
 	test.describe()
 	test.sections = x.sections // it tests the request's own lanes
 	test.held.FirstSent = x.held.FirstSent
-	test.verdict = classify.Verdict{Action: classify.Retry, Inquiry: x.inquiry}
+	test.verdict = pacing.Verdict{Action: pacing.Retry, Inquiry: x.inquiry}
 	defer test.cleanUp(ctx)
 
 	on := test.slotRequest()
@@ -176,13 +176,13 @@ func (x *exchange) sendControl(ctx context.Context, c *control, r *response) cla
 }
 
 // endControl applies the response to a control.
-func (x *exchange) endControl(ctx context.Context, r *response, o classify.Outcome) {
+func (x *exchange) endControl(ctx context.Context, r *response, o pacing.Outcome) {
 	if !o.Refused() {
 		x.recordServed(r)
 	}
 
 	o.Wait = x.credibleWait(o)
-	x.verdict = x.observe(ctx, r, classify.Attempt{Outcome: o})
+	x.verdict = x.observe(ctx, r, pacing.Attempt{Outcome: o})
 	x.final = r
 	r.body.Peek(maxSetAside, setAsideWait) // lets the connection be reused
 }

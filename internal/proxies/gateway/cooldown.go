@@ -6,7 +6,7 @@ import (
 
 	"example.com/fairlead/api/client"
 	"example.com/fairlead/internal/proxies/gateway/slots"
-	"example.com/fairlead/internal/proxies/pacing/classify"
+	"example.com/fairlead/internal/proxies/pacing"
 	"example.com/fairlead/internal/proxies/traffic"
 )
 
@@ -22,19 +22,19 @@ type cooldown struct {
 
 // reportAddress starts a cooldown if a refusal has shown that its address is banned, or must wait for long. If the
 // request's key or path may explain the refusal, another address must first be served.
-func (x *exchange) reportAddress(ctx context.Context, r *response, o classify.Outcome, concern classify.Concern, earlyTrial bool) {
+func (x *exchange) reportAddress(ctx context.Context, r *response, o pacing.Outcome, concern pacing.Concern, earlyTrial bool) {
 	// A cooldown moves a session, whose next request would take its login to a second address. Only a lasting ban page is
 	// worth that.
-	keepsSession := x.tiedToAddress() && (concern != classify.Ban || !o.Rule)
+	keepsSession := x.tiedToAddress() && (concern != pacing.Ban || !o.Rule)
 	c := cooldown{slot: r.Slot, rule: r.rule}
 	general := x.held.Key == 0 && x.held.Cookie == 0 && endpointOf(x.target.path) == "/"
 
 	switch {
 	case keepsSession || r.Proxy.Rotating || earlyTrial:
 		return
-	case concern == classify.Ban, r.Trial && concern != classify.Page && r.result == traffic.Banned:
+	case concern == pacing.Ban, r.Trial && concern != pacing.Page && r.result == traffic.Banned:
 		general = r.Trial || x.control || x.tiedToAddress()
-	case o.Wait >= minReportedWait && concern == classify.Limit:
+	case o.Wait >= minReportedWait && concern == pacing.Limit:
 		// A wait that the client cannot sit out may concern only some pages. With every address closed, no trial could show that.
 		general = general && (x.rules.PauseSite || o.Wait <= x.maxWait())
 		c.until = time.Now().Add(o.Wait)

@@ -41,7 +41,7 @@
 // pacer chooses, and the broker only supplies the slot. The pacer's chooser and queue are not part of the broker, because
 // the API runs them too.
 //
-// hold, classify, pace and the queue of wait have no I/O, lock or clock. Each gateway has a wait.Pacer. Gateways that
+// hold, classify, pace and the queue of wait have no I/O, lock or clock. Each gateway has a pacing.Pacer. Gateways that
 // learned a limit separately would each take the other's requests for a lower limit, so they hand a limited host to
 // the API's pacer, through /v1/gateway/pace/* (api/server/internal/paceapi). The engine's slowdown.go makes direct
 // leases follow a pool's announced pause or learned rate.

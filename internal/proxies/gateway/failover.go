@@ -10,8 +10,7 @@ import (
 	"example.com/fairlead/internal/proxies/gateway/http1"
 	"example.com/fairlead/internal/proxies/gateway/slots"
 	"example.com/fairlead/internal/proxies/gateway/upstream"
-	"example.com/fairlead/internal/proxies/pacing/hold"
-	"example.com/fairlead/internal/proxies/pacing/wait"
+	"example.com/fairlead/internal/proxies/pacing"
 	"example.com/fairlead/internal/proxies/reservation"
 	"example.com/fairlead/internal/proxies/selector/placeholder"
 	"example.com/fairlead/internal/proxies/traffic"
@@ -51,8 +50,8 @@ type failover struct {
 	control   bool
 	refusedBy string
 	// sections and held describe the request to the pacer and to package hold. They are zero for a tunnel.
-	sections wait.Sections
-	held     hold.ClientRequest
+	sections pacing.Sections
+	held     pacing.ClientRequest
 	// testsWait is true if the first attempt is sent during a wait that the site has asked for.
 	testsWait bool
 	// site is nil until lockSite.

@@ -16,7 +16,7 @@ import (
 	"example.com/fairlead/api/client"
 	"example.com/fairlead/internal/proxies/gateway/http1"
 	"example.com/fairlead/internal/proxies/gateway/slots"
-	"example.com/fairlead/internal/proxies/pacing/classify"
+	"example.com/fairlead/internal/proxies/pacing"
 	"example.com/fairlead/internal/proxies/traffic"
 )
 
@@ -66,8 +66,8 @@ type exchange struct {
 	lastProgress atomic.Int64
 
 	// inquiry is the evidence about the request's refusals, and verdict the latest one's, or the result of a control.
-	inquiry classify.Inquiry
-	verdict classify.Verdict
+	inquiry pacing.Inquiry
+	verdict pacing.Verdict
 	// poolsLeft counts the pools that were refused the page. After lastTry, any refusal goes to the client.
 	poolsLeft int
 	lastTry   bool

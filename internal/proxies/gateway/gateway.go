@@ -22,7 +22,7 @@ import (
 	"example.com/fairlead/internal/proxies/gateway/http1"
 	"example.com/fairlead/internal/proxies/gateway/slots"
 	"example.com/fairlead/internal/proxies/gateway/upstream"
-	"example.com/fairlead/internal/proxies/pacing/wait"
+	"example.com/fairlead/internal/proxies/pacing"
 	"example.com/fairlead/internal/proxies/traffic"
 	"example.com/fairlead/internal/proxies/traffic/accesslog"
 	"example.com/fairlead/internal/proxies/tunnel/warm"
@@ -98,7 +98,7 @@ type Gateway struct {
 	goroutines *warm.Pool
 	slow       slowHosts
 	redirects  redirects
-	pacing     pacing
+	pacing     pacers
 	holding    holding
 	runs       runs
 
@@ -119,7 +119,7 @@ func New(o Options) (*Gateway, error) {
 		meter = &traffic.Meter{}
 	}
 	o.TurnWait = max(o.TurnWait, o.Wait)
-	pacer := wait.NewPacer(false)
+	pacer := pacing.NewPacer(false)
 	broker, err := slots.New(slots.Options{
 		APIURL: o.APIURL, Wait: o.Wait, TTL: o.LeaseTTL, Grace: o.Grace, Clock: o.Clock, Waiting: m.waiting, Traffic: meter, Certificates: o.Certificates, Log: o.Log,
 		Transport: o.APITransport, TurnWait: o.TurnWait, Forget: pacer.Forget,

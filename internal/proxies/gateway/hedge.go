@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"example.com/fairlead/internal/pkg/recent"
-	"example.com/fairlead/internal/proxies/pacing/classify"
+	"example.com/fairlead/internal/proxies/pacing"
 )
 
 // A hung proxy and a slow target look the same. So an attempt that takes too long continues, while the gateway
@@ -85,7 +85,7 @@ func (x *exchange) mayHedgeEarly() bool {
 }
 
 // mustKeepBack reports whether r is an error, while another attempt has sent the request and is still running.
-func (x *exchange) mustKeepBack(r *response, o classify.Outcome) bool {
+func (x *exchange) mustKeepBack(r *response, o pacing.Outcome) bool {
 	isError := o.Refused() || r.head.Status >= http.StatusBadRequest
 
 	return isError && slices.ContainsFunc(x.pending, func(other *response) bool { return other.dialed == nil })
@@ -93,7 +93,7 @@ func (x *exchange) mustKeepBack(r *response, o classify.Outcome) bool {
 
 // keepBack sets an error response aside while another attempt is running. The error may be due to that attempt, as when a
 // link works only once, so the client gets it only if no other response arrives.
-func (x *exchange) keepBack(ctx context.Context, r *response, o classify.Outcome) {
+func (x *exchange) keepBack(ctx context.Context, r *response, o pacing.Outcome) {
 	// Only a refusal may be cured by a further address.
 	x.keptBack = !o.Refused()
 

@@ -13,9 +13,7 @@ import (
 
 	"example.com/fairlead/internal/pkg/recent"
 	"example.com/fairlead/internal/proxies/gateway/slots"
-	"example.com/fairlead/internal/proxies/pacing/classify"
-	"example.com/fairlead/internal/proxies/pacing/hold"
-	"example.com/fairlead/internal/proxies/pacing/wait"
+	"example.com/fairlead/internal/proxies/pacing"
 )
 
 const (
@@ -31,14 +29,14 @@ type holding struct {
 
 	mu      sync.Mutex
 	sites   recent.Map[uint64, *siteRecord]
-	clients recent.Map[uint64, *hold.Client]
+	clients recent.Map[uint64, *pacing.Client]
 	// answers is keyed by host, because all tokens wait for the same pauses.
 	answers recent.Map[string, siteAnswer]
 }
 
 // siteRecord is what one host has shown to one token. A request looks it up once.
 type siteRecord struct {
-	hold.Memory
+	pacing.HoldMemory
 
 	mu sync.Mutex
 	// controls has one for each of the directories that were served last, oldest first.
@@ -59,9 +57,9 @@ type clientKey struct{ token, run, address, agent string }
 // describe sets f.sections and f.held from the request.
 func (f *failover) describe() {
 	f.sections = sectionsOf(&f.request, f.target.path)
-	f.held = hold.ClientRequest{
-		Key: f.sections[wait.SectionKey], Cookie: f.sections[wait.SectionCookie], Page: crc32.ChecksumIEEE([]byte(f.target.path)),
-		Directory: f.sections[wait.SectionPath], Reads: f.request.Method == http.MethodGet || f.request.Method == http.MethodHead,
+	f.held = pacing.ClientRequest{
+		Key: f.sections[pacing.SectionKey], Cookie: f.sections[pacing.SectionCookie], Page: crc32.ChecksumIEEE([]byte(f.target.path)),
+		Directory: f.sections[pacing.SectionPath], Reads: f.request.Method == http.MethodGet || f.request.Method == http.MethodHead,
 	}
 }
 
@@ -81,7 +79,7 @@ func (f *failover) lockSite() *siteRecord {
 }
 
 // lockClient returns the record of the request's client. The caller must unlock f.holding.mu.
-func (f *failover) lockClient() *hold.Client {
+func (f *failover) lockClient() *pacing.Client {
 	address, _, _ := net.SplitHostPort(f.tcp.RemoteAddr().String()) // without one, the rest must do
 	key := maphash.Comparable(f.holding.seed, clientKey{f.login.token, f.crawl.idOrEmpty(), address, f.request.Get("User-Agent")})
 	f.holding.mu.Lock()
@@ -89,7 +87,7 @@ func (f *failover) lockClient() *hold.Client {
 	return entryOf(&f.holding.clients, key)
 }
 
-func entryOf[V siteRecord | hold.Client](all *recent.Map[uint64, *V], key uint64) *V {
+func entryOf[V siteRecord | pacing.Client](all *recent.Map[uint64, *V], key uint64) *V {
 	entry, _ := all.Get(key)
 	if entry == nil {
 		entry = new(V)
@@ -126,28 +124,28 @@ func (x *exchange) recordServed(r *response) {
 	}
 }
 
-// credibleWait is hold.Memory.CredibleWait.
-func (f *failover) credibleWait(o classify.Outcome) time.Duration {
+// credibleWait is pacing.HoldMemory.CredibleWait.
+func (f *failover) credibleWait(o pacing.Outcome) time.Duration {
 	s := f.lockSite()
 	defer s.mu.Unlock()
 
-	return s.CredibleWait(hold.Refusal{Outcome: o, At: time.Now()})
+	return s.CredibleWait(pacing.Refusal{Outcome: o, At: time.Now()})
 }
 
 // recordRefusal returns the decision on a refusal, and what that tells the pacer.
-func (f *failover) recordRefusal(r *response, o classify.Outcome) (d hold.Decision, e classify.Evidence) {
-	e.Path = wait.ShowablePath(endpointOf(f.target.path))
+func (f *failover) recordRefusal(r *response, o pacing.Outcome) (d pacing.HoldDecision, e pacing.Evidence) {
+	e.Path = pacing.ShowablePath(endpointOf(f.target.path))
 
 	s := f.lockSite()
 	defer s.mu.Unlock()
 
 	now := time.Now()
-	e.Overtaken = s.Refused(&f.held, hold.Refusal{
+	e.Overtaken = s.Refused(&f.held, pacing.Refusal{
 		Outcome: o, At: now, SetsCookie: r.head.Get("Set-Cookie") != "", Banned: r.turn.banned, Rotating: r.Proxy.Rotating,
 	})
 	d = s.Decide(&f.held, now)
-	e.Block = d.Reason == hold.Block
-	e.Excused = r.turn.banned || r.turn.outcast || d.Reason == hold.Personal && d.For > hold.Prompt
+	e.Block = d.Reason == pacing.HoldBlock
+	e.Excused = r.turn.banned || r.turn.outcast || d.Reason == pacing.HoldPersonal && d.For > pacing.HoldPrompt
 
 	// The refusal of an address that has never been served says nothing about the page.
 	e.Final = d.IsOver(&f.held, now) && !r.turn.outcast
@@ -171,14 +169,14 @@ func (x *exchange) recordEnd(ctx context.Context, canceled bool) {
 		x.holding.hungUp.Store(true)
 		x.countTimeout()
 	case !canceled && x.held.Refusals > 0:
-		x.lockSite().Delivered(x.held, x.verdict.Concern == classify.Page, time.Now())
+		x.lockSite().Delivered(x.held, x.verdict.Concern == pacing.Page, time.Now())
 		x.site.mu.Unlock()
 		x.countHold(func(h *RunHolds) { h.Refused++ })
 	}
 }
 
-// decide is hold.Memory.Decide.
-func (f *failover) decide() hold.Decision {
+// decide is pacing.HoldMemory.Decide.
+func (f *failover) decide() pacing.HoldDecision {
 	s := f.lockSite()
 	defer s.mu.Unlock()
 
@@ -234,10 +232,10 @@ func (f *failover) maxWait() time.Duration {
 
 	// A browser's timeout covers a page with all its images, so those do not wait out a long block.
 	if f.request.Get("Sec-Fetch-Dest") == "image" && s.RefusedFor(&f.held, time.Now()) > timeout/2 {
-		timeout = min(timeout, hold.Prompt)
+		timeout = min(timeout, pacing.HoldPrompt)
 	}
 
-	return min(hold.LastStart(timeout, s.Latency), f.options.TurnWait)
+	return min(pacing.LastStart(timeout, s.Latency), f.options.TurnWait)
 }
 
 func (f *failover) learnedTimeout() time.Duration {

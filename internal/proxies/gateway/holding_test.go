@@ -11,11 +11,11 @@ import (
 	"testing"
 	"time"
 
-	"example.com/fairlead/internal/proxies/pacing/hold"
+	"example.com/fairlead/internal/proxies/pacing"
 )
 
 // promptly is how soon a client gets a refusal that there is no reason to hold.
-const promptly = hold.Prompt + time.Second
+const promptly = pacing.HoldPrompt + time.Second
 
 var tenProxies = []string{"a", "b", "c", "d", "e", "f", "g", "h", "i", "j"}
 

@@ -8,8 +8,7 @@ import (
 
 	"example.com/fairlead/internal/pkg/recent"
 	"example.com/fairlead/internal/proxies/gateway/slots"
-	"example.com/fairlead/internal/proxies/pacing/classify"
-	"example.com/fairlead/internal/proxies/pacing/wait"
+	"example.com/fairlead/internal/proxies/pacing"
 )
 
 const (
@@ -19,17 +18,17 @@ const (
 	maxSharedHosts = 1 << 12
 )
 
-// pacing chooses between the gateway's own pacer and that of the API. Gateways that learned a limit separately would
+// pacers chooses between the gateway's own pacer and that of the API. Gateways that learned a limit separately would
 // each take the other's requests for a lower limit, so they share the API's pacer for a host that has shown one. Without
 // the API, each continues with its own.
-type pacing struct {
-	own    *wait.Pacer
+type pacers struct {
+	own    *pacing.Pacer
 	broker *slots.Broker
 
 	mu     sync.Mutex
 	shared recent.Map[string, sharedHost]
 	// disproved has a finding for each wait that a trial has disproved since the last publication.
-	disproved []wait.HostFinding
+	disproved []pacing.HostFinding
 }
 
 type sharedHost struct {
@@ -42,18 +41,18 @@ type grantedTurn struct {
 	// proxy is a UID. banned is true if that proxy is still in a ban's cooldown.
 	proxy  string
 	banned bool
-	// outcast is wait.Result.Outcast.
+	// outcast is pacing.TurnResult.Outcast.
 	outcast bool
-	own     wait.ProxyTurn
+	own     pacing.ProxyTurn
 	// id is set if the turn is the API's.
 	id, token, host string
 }
 
-func (p *pacing) isShared(host string) bool {
+func (p *pacers) isShared(host string) bool {
 	return !p.limitedAt(host).IsZero() && p.broker.SharesPacer()
 }
 
-func (p *pacing) limitedAt(host string) time.Time {
+func (p *pacers) limitedAt(host string) time.Time {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 
@@ -63,7 +62,7 @@ func (p *pacing) limitedAt(host string) time.Time {
 }
 
 // noteLimit records whether a response through the API's pacer has shown a limit.
-func (p *pacing) noteLimit(host string, limited bool) {
+func (p *pacers) noteLimit(host string, limited bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 
@@ -79,18 +78,18 @@ func (p *pacing) noteLimit(host string, limited bool) {
 
 // endPauses ends a host's pauses, which have proved mistaken. Those of the API's pacer last until the given time, so the
 // gateway paces the host by itself until then. The direct leases of the pool that was served resume too.
-func (p *pacing) endPauses(host string, served wait.Pool, until time.Time) {
+func (p *pacers) endPauses(host string, served pacing.Pool, until time.Time) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 
-	p.disproved = append(p.disproved, wait.HostFinding{Host: host, Pool: served, Finding: classify.Finding{Resumed: true}})
+	p.disproved = append(p.disproved, pacing.HostFinding{Host: host, Pool: served, Finding: pacing.Finding{Resumed: true}})
 	p.shared.Set(host, sharedHost{notBefore: until})
 	p.own.ForgetHost(host)
 }
 
 // troubled reports whether a request must get its turn before its slot. An opaque tunnel cannot show that a limit is over,
 // so it follows only a recent one.
-func (p *pacing) troubled(host string, opaque bool) bool {
+func (p *pacers) troubled(host string, opaque bool) bool {
 	if p.own.Troubled(host) {
 		return true
 	}
@@ -99,7 +98,7 @@ func (p *pacing) troubled(host string, opaque bool) bool {
 }
 
 // tryTake returns a turn for a slot, if that is due now. A trial is always due.
-func (p *pacing) tryTake(r *wait.Request, use slots.Use) (_ grantedTurn, ok bool) {
+func (p *pacers) tryTake(r *pacing.TurnRequest, use slots.Use) (_ grantedTurn, ok bool) {
 	if !use.Trial && p.isShared(r.Host) {
 		return grantedTurn{}, false
 	}
@@ -110,13 +109,13 @@ func (p *pacing) tryTake(r *wait.Request, use slots.Use) (_ grantedTurn, ok bool
 	return grantedTurn{proxy: use.Proxy.UID, own: own}, ok
 }
 
-// await is wait.Pacer.Wait. It returns a turn, or else Result.Due.
-func (p *pacing) await(ctx context.Context, token string, r *wait.Request) (t grantedTurn, due time.Duration) {
+// await is pacing.Pacer.Wait. It returns a turn, or else Result.Due.
+func (p *pacers) await(ctx context.Context, token string, r *pacing.TurnRequest) (t grantedTurn, due time.Duration) {
 	if len(r.Candidates) == 0 {
 		return grantedTurn{}, 0
 	}
 
-	var result wait.Result
+	var result pacing.TurnResult
 
 	shared := p.isShared(r.Host)
 	if shared {
@@ -131,24 +130,24 @@ func (p *pacing) await(ctx context.Context, token string, r *wait.Request) (t gr
 		t.own, result = p.own.Wait(ctx, *r)
 	}
 
-	banned := slices.ContainsFunc(r.Candidates, func(c wait.Candidate) bool { return c.Banned && c.Proxy == result.Proxy })
+	banned := slices.ContainsFunc(r.Candidates, func(c pacing.Candidate) bool { return c.Banned && c.Proxy == result.Proxy })
 
 	return grantedTurn{proxy: result.Proxy, banned: banned, outcast: result.Outcast, own: t.own, id: result.ID, token: token, host: r.Host}, result.Due
 }
 
 // observe ends a turn, and returns what follows from its attempt.
-func (p *pacing) observe(ctx context.Context, t grantedTurn, attempt classify.Attempt) wait.Reply {
+func (p *pacers) observe(ctx context.Context, t grantedTurn, attempt pacing.Attempt) pacing.ObservationReply {
 	if t.own.Valid() {
 		return t.own.Observe(attempt)
 	}
 
 	if t.id == "" { // the request was sent out of turn
-		return wait.Reply{}
+		return pacing.ObservationReply{}
 	}
 
-	v, err := p.broker.ObserveSharedTurn(ctx, t.token, wait.Observation{ID: t.id, Attempt: attempt})
+	v, err := p.broker.ObserveSharedTurn(ctx, t.token, pacing.Observation{ID: t.id, Attempt: attempt})
 	if err != nil {
-		v.Action = classify.Retry
+		v.Action = pacing.Retry
 		v.Inquiry = attempt.Inquiry
 
 		return v
@@ -162,7 +161,7 @@ func (p *pacing) observe(ctx context.Context, t grantedTurn, attempt classify.At
 }
 
 // end is like observe for a caller that needs no verdict. t may be none.
-func (p *pacing) end(ctx context.Context, t grantedTurn, attempt classify.Attempt) {
+func (p *pacers) end(ctx context.Context, t grantedTurn, attempt pacing.Attempt) {
 	switch {
 	case t.own.Valid():
 		t.own.Observe(attempt)
@@ -171,10 +170,10 @@ func (p *pacing) end(ctx context.Context, t grantedTurn, attempt classify.Attemp
 	}
 }
 
-func (p *pacing) cancel(ctx context.Context, t grantedTurn) { p.end(ctx, t, classify.Attempt{}) }
+func (p *pacers) cancel(ctx context.Context, t grantedTurn) { p.end(ctx, t, pacing.Attempt{}) }
 
 // share hands a host over to the API's pacer if other gateways crawl too, and repeats the refusal that has shown its limit.
-func (p *pacing) share(ctx context.Context, token string, r *wait.Request, attempt classify.Attempt) {
+func (p *pacers) share(ctx context.Context, token string, r *pacing.TurnRequest, attempt pacing.Attempt) {
 	if !p.broker.SharesPacer() {
 		return
 	}
@@ -195,7 +194,7 @@ func (p *pacing) share(ctx context.Context, token string, r *wait.Request, attem
 }
 
 // publish sends the gateway's own findings to the API until ctx is canceled.
-func (p *pacing) publish(ctx context.Context) {
+func (p *pacers) publish(ctx context.Context) {
 	ticker := time.NewTicker(publishEvery)
 	defer ticker.Stop()
 
@@ -211,7 +210,7 @@ func (p *pacing) publish(ctx context.Context) {
 		p.disproved = nil
 		p.mu.Unlock()
 
-		current := slices.DeleteFunc(p.own.Findings(), func(f wait.HostFinding) bool { return p.isShared(f.Host) })
+		current := slices.DeleteFunc(p.own.Findings(), func(f pacing.HostFinding) bool { return p.isShared(f.Host) })
 		p.broker.PublishFindings(ctx, append(disproved, current...))
 	}
 }

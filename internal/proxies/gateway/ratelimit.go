@@ -11,7 +11,7 @@ import (
 
 	"example.com/fairlead/api/client"
 	"example.com/fairlead/internal/proxies/gateway/http1"
-	"example.com/fairlead/internal/proxies/pacing/classify"
+	"example.com/fairlead/internal/proxies/pacing"
 )
 
 const (
@@ -26,8 +26,8 @@ var rateLimitItem = regexp.MustCompile(`\b(r|remaining|t|reset)=(\d+)`)
 
 // outcomeOf returns what a response of the site says about its limits. The reset of a rate limit header counts if no
 // request remains: for up to an hour on a refusal, and 2 minutes on a served response.
-func outcomeOf(h *http1.Head, matchesRule bool) classify.Outcome {
-	o := classify.Outcome{Status: h.Status, Rule: matchesRule}
+func outcomeOf(h *http1.Head, matchesRule bool) pacing.Outcome {
+	o := pacing.Outcome{Status: h.Status, Rule: matchesRule}
 	o.Remaining, o.Reset = allowanceOf(h)
 
 	if !o.Refused() {

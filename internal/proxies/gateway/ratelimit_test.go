@@ -8,19 +8,19 @@ import (
 	"time"
 
 	"example.com/fairlead/internal/proxies/gateway/http1"
-	"example.com/fairlead/internal/proxies/pacing/classify"
+	"example.com/fairlead/internal/proxies/pacing"
 )
 
 func TestRateLimitHeadersAreRead(t *testing.T) {
 	const date = "Date: Tue, 14 Nov 2023 22:13:20 GMT\n" // 1700000000
 
-	allowance := func(remaining int, reset time.Duration) classify.Outcome {
-		return classify.Outcome{Status: http.StatusOK, Remaining: remaining, Reset: reset}
+	allowance := func(remaining int, reset time.Duration) pacing.Outcome {
+		return pacing.Outcome{Status: http.StatusOK, Remaining: remaining, Reset: reset}
 	}
-	usedUp := classify.Outcome{Status: http.StatusForbidden, Wait: 30 * time.Second, Reset: 30 * time.Second}
-	nothing := classify.Outcome{Status: http.StatusOK}
+	usedUp := pacing.Outcome{Status: http.StatusForbidden, Wait: 30 * time.Second, Reset: 30 * time.Second}
+	nothing := pacing.Outcome{Status: http.StatusOK}
 
-	for fields, want := range map[string]classify.Outcome{
+	for fields, want := range map[string]pacing.Outcome{
 		"Retry-After: 7": {Status: http.StatusTooManyRequests, Wait: 7 * time.Second},
 		date + "Retry-After: Tue, 14 Nov 2023 22:13:50 GMT":           {Status: http.StatusServiceUnavailable, Wait: 30 * time.Second},
 		"Retry-After: 7\nRateLimit-Remaining: 0\nRateLimit-Reset: 30": {Status: http.StatusTooManyRequests, Wait: 7 * time.Second, Reset: 30 * time.Second},

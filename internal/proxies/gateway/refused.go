@@ -11,8 +11,7 @@ import (
 	"example.com/fairlead/internal/proxies/gateway/http1"
 	"example.com/fairlead/internal/proxies/gateway/slots"
 	"example.com/fairlead/internal/proxies/gateway/upstream"
-	"example.com/fairlead/internal/proxies/pacing/classify"
-	"example.com/fairlead/internal/proxies/pacing/hold"
+	"example.com/fairlead/internal/proxies/pacing"
 	"example.com/fairlead/internal/proxies/traffic"
 )
 
@@ -20,7 +19,7 @@ import (
 const maxAccountWait = 4 * time.Second
 
 // handleRefusal has the pacer judge a refusal, and carries out the verdict.
-func (x *exchange) handleRefusal(ctx context.Context, r *response, o classify.Outcome) {
+func (x *exchange) handleRefusal(ctx context.Context, r *response, o pacing.Outcome) {
 	o.Wait = x.credibleWait(o)
 	c := x.usableControl()
 	v := x.judgeRefusal(ctx, r, o, c)
@@ -31,7 +30,7 @@ func (x *exchange) handleRefusal(ctx context.Context, r *response, o classify.Ou
 	r.poolable = r.poolable && !r.Proxy.Rotating
 
 	// The next attempt may need the response's slot. One that is too large to set aside is requested again if need be.
-	x.needsAttempt = v.Action != classify.Deliver || x.fallsBack(r, v)
+	x.needsAttempt = v.Action != pacing.Deliver || x.fallsBack(r, v)
 
 	if r.head.Status == 0 {
 		x.finish(ctx, r)
@@ -43,7 +42,7 @@ func (x *exchange) handleRefusal(ctx context.Context, r *response, o classify.Ou
 		x.dropFallback(ctx)
 	}
 
-	if v.Action == classify.Control {
+	if v.Action == pacing.Control {
 		x.dropPending(ctx)
 		v = x.sendControl(ctx, c, r)
 		x.inquiry = v.Inquiry
@@ -60,39 +59,39 @@ func (x *exchange) handleRefusal(ctx context.Context, r *response, o classify.Ou
 }
 
 // judgeRefusal combines the decision of package hold with the pacer's verdict. c may be nil.
-func (x *exchange) judgeRefusal(ctx context.Context, r *response, o classify.Outcome, c *control) classify.Verdict {
+func (x *exchange) judgeRefusal(ctx context.Context, r *response, o pacing.Outcome, c *control) pacing.Verdict {
 	x.held.Comparable = c != nil
 	x.held.Redirected = x.afterRedirect
 
 	d, evidence := x.recordRefusal(r, o)
 	noRetry := evidence.Final || x.lastTry || !x.mayRepeatRefused(o)
 
-	if d.Reason != hold.Closed {
-		return x.observe(ctx, r, classify.Attempt{Outcome: o, NoControl: c == nil, NoRetry: noRetry, Evidence: evidence})
+	if d.Reason != pacing.HoldClosed {
+		return x.observe(ctx, r, pacing.Attempt{Outcome: o, NoControl: c == nil, NoRetry: noRetry, Evidence: evidence})
 	}
 
-	x.pacing.end(ctx, r.turn, classify.Attempt{Evidence: classify.Evidence{Closed: o}})
+	x.pacing.end(ctx, r.turn, pacing.Attempt{Evidence: pacing.Evidence{Closed: o}})
 	r.turn = grantedTurn{}
 	r.result = traffic.HTTPError
 
 	if d.Attempts == 1 || noRetry {
-		return classify.Verdict{Concern: classify.Page}
+		return pacing.Verdict{Concern: pacing.Page}
 	}
 
-	return classify.Verdict{Action: classify.Retry, After: d.For}
+	return pacing.Verdict{Action: pacing.Retry, After: d.For}
 }
 
 // handleClose treats a connection that closed without a response, or that a proxy could not open, as a refusal. It reports
 // whether it did. One such connection is probably its proxy's fault. Several, to a site that has worked, may pass.
 func (x *exchange) handleClose(ctx context.Context, r *response) bool {
-	o := classify.Outcome{Status: classify.StatusClosed}
+	o := pacing.Outcome{Status: pacing.StatusClosed}
 	x.drops++
 
 	switch {
 	case x.inPlainMode():
 		return false
 	case x.control:
-		x.verdict = x.observe(ctx, r, classify.Attempt{Outcome: o})
+		x.verdict = x.observe(ctx, r, pacing.Attempt{Outcome: o})
 		x.finish(ctx, r)
 	case x.opaque || x.drops < maxAttempts-1 && x.held.Refusals == 0 || x.lastTry || !x.movable() || !x.siteWorks():
 		return false
@@ -116,7 +115,7 @@ func couldNotConnect(err error) bool {
 }
 
 // planRetry sets x.needsAttempt, and returns once that attempt may wait for its turn.
-func (x *exchange) planRetry(ctx context.Context, r *response, o classify.Outcome, v classify.Verdict) {
+func (x *exchange) planRetry(ctx context.Context, r *response, o pacing.Outcome, v pacing.Verdict) {
 	if x.tiedToAddress() {
 		v.After = max(v.After, o.Wait)
 	}
@@ -129,15 +128,15 @@ func (x *exchange) planRetry(ctx context.Context, r *response, o classify.Outcom
 	case x.fallsBack(r, v):
 		x.markTried(r.attempt, client.MovedCooldown)
 		x.markTried(r.attempt, client.MovedCooldown) // a pool is left after two attempts
-		x.inquiry = classify.Inquiry{}
+		x.inquiry = pacing.Inquiry{}
 		x.poolsLeft++
 		x.needsAttempt = true
-	case v.Action != classify.Deliver && time.Since(x.arrived)+v.After < x.maxWait():
+	case v.Action != pacing.Deliver && time.Since(x.arrived)+v.After < x.maxWait():
 		x.chooseAddress(ctx, r, o, v)
 		x.needsAttempt = x.rest(ctx, v.After)
 		x.countWait(WaitSite, v.After)
 	default:
-		if v.Action != classify.Deliver {
+		if v.Action != pacing.Deliver {
 			x.retryAfter = max(v.After, time.Second)
 		}
 
@@ -168,17 +167,17 @@ func (x *exchange) leavesAddress(ctx context.Context, a attempt) bool {
 
 // mayRepeatRefused reports whether the request may be sent again after the refusal o. A 429, or a 403 that asks for
 // a wait, says that the site has not carried it out.
-func (x *exchange) mayRepeatRefused(o classify.Outcome) bool {
+func (x *exchange) mayRepeatRefused(o pacing.Outcome) bool {
 	return x.repeatable() || x.stream == nil && o.Explicit() && o.Status/100 == 4
 }
 
 // fallsBack reports whether a page that one pool is refused should be tried through the next.
-func (x *exchange) fallsBack(r *response, v classify.Verdict) bool {
-	return v.Concern == classify.Page && x.poolsLeft+1 < len(x.login.selection.Pools) && x.movable() && x.slots.CanFallBack(x.slotRequest(), r.Slot)
+func (x *exchange) fallsBack(r *response, v pacing.Verdict) bool {
+	return v.Concern == pacing.Page && x.poolsLeft+1 < len(x.login.selection.Pools) && x.movable() && x.slots.CanFallBack(x.slotRequest(), r.Slot)
 }
 
 // observe ends the turn of a refusal or of a control, reports what it has shown about the address, and returns the verdict.
-func (x *exchange) observe(ctx context.Context, r *response, attempt classify.Attempt) classify.Verdict {
+func (x *exchange) observe(ctx context.Context, r *response, attempt pacing.Attempt) pacing.Verdict {
 	attempt.Control = x.control
 	attempt.Inquiry = x.inquiry
 	attempt.Elapsed = time.Since(x.held.FirstSent)
@@ -196,15 +195,15 @@ func (x *exchange) observe(ctx context.Context, r *response, attempt classify.At
 
 	// A pacer that has lost the turn says to retry any request.
 	if attempt.NoRetry {
-		v.Action = classify.Deliver
+		v.Action = pacing.Deliver
 	}
 
 	if !attempt.Refused() {
 		return v.Verdict
 	}
 
-	if v.Limited && v.Concern != classify.Page && !t.outcast && !t.banned {
-		x.recordSiteAnswer(attempt.Outcome, v.Concern == classify.Limit)
+	if v.Limited && v.Concern != pacing.Page && !t.outcast && !t.banned {
+		x.recordSiteAnswer(attempt.Outcome, v.Concern == pacing.Limit)
 	}
 
 	if v.Limited && t.own.Valid() {
@@ -221,13 +220,13 @@ func (x *exchange) observe(ctx context.Context, r *response, attempt classify.At
 }
 
 // resultOfRefusal returns how the statistics count a refusal.
-func resultOfRefusal(o classify.Outcome, concern classify.Concern) traffic.Result {
+func resultOfRefusal(o pacing.Outcome, concern pacing.Concern) traffic.Result {
 	switch {
-	case o.Status == classify.StatusClosed:
+	case o.Status == pacing.StatusClosed:
 		return traffic.Failed
-	case o.Explicit() || concern == classify.Limit:
+	case o.Explicit() || concern == pacing.Limit:
 		return traffic.RateLimited
-	case concern == classify.Page || !o.Rule && o.Status != http.StatusForbidden:
+	case concern == pacing.Page || !o.Rule && o.Status != http.StatusForbidden:
 		return traffic.HTTPError
 	}
 
@@ -236,7 +235,7 @@ func resultOfRefusal(o classify.Outcome, concern classify.Concern) traffic.Resul
 
 // chooseAddress decides whether a session leaves its address for the next attempt. Any other request takes the first turn
 // on any proxy.
-func (x *exchange) chooseAddress(ctx context.Context, r *response, o classify.Outcome, v classify.Verdict) {
+func (x *exchange) chooseAddress(ctx context.Context, r *response, o pacing.Outcome, v pacing.Verdict) {
 	switch {
 	case x.login.session == "" && x.pinned:
 		x.sameProxy = true
@@ -260,7 +259,7 @@ func (x *exchange) chooseAddress(ctx context.Context, r *response, o classify.Ou
 	}
 }
 
-func resultToReport(o classify.Outcome) client.Result {
+func resultToReport(o pacing.Outcome) client.Result {
 	if o.Rule {
 		return client.Banned
 	}

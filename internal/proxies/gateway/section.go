@@ -7,20 +7,20 @@ import (
 	"strings"
 
 	"example.com/fairlead/internal/proxies/gateway/http1"
-	"example.com/fairlead/internal/proxies/pacing/wait"
+	"example.com/fairlead/internal/proxies/pacing"
 )
 
 // sectionsOf returns the parts of a host that a limit may single out, and that a request belongs to.
-func sectionsOf(request *http1.Head, target string) (hashes wait.Sections) {
+func sectionsOf(request *http1.Head, target string) (hashes pacing.Sections) {
 	for _, field := range request.Fields {
 		switch {
 		case !isCredential(field):
 		case field.Is("Cookie"):
-			hashes[wait.SectionCookie] ^= crc32.ChecksumIEEE([]byte(field.Value))
+			hashes[pacing.SectionCookie] ^= crc32.ChecksumIEEE([]byte(field.Value))
 		default:
 			// A finding shows the start of this hash, which the key's owner can compute.
 			sum := sha256.Sum256([]byte(field.Value))
-			hashes[wait.SectionKey] += binary.BigEndian.Uint32(sum[:])
+			hashes[pacing.SectionKey] += binary.BigEndian.Uint32(sum[:])
 		}
 	}
 
@@ -28,7 +28,7 @@ func sectionsOf(request *http1.Head, target string) (hashes wait.Sections) {
 	end := 0
 
 	// A short path repeats at the deeper levels.
-	for level := wait.SectionPath; level < wait.SectionCookie; level++ {
+	for level := pacing.SectionPath; level < pacing.SectionCookie; level++ {
 		end = min(end+1, len(path))
 		for end < len(path) && path[end] != '/' {
 			end++

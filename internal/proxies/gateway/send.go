@@ -15,7 +15,7 @@ import (
 	"example.com/fairlead/internal/proxies/gateway/http1"
 	"example.com/fairlead/internal/proxies/gateway/slots"
 	"example.com/fairlead/internal/proxies/gateway/upstream"
-	"example.com/fairlead/internal/proxies/pacing/classify"
+	"example.com/fairlead/internal/proxies/pacing"
 )
 
 // uploadGrace is how long the gateway waits for the upload goroutine's result before it treats the upload as
@@ -52,7 +52,7 @@ type response struct {
 	poolable bool
 	finished bool
 	// served is what the pacer learns when the attempt ends. It is zero unless the site has served the request.
-	served classify.Outcome
+	served pacing.Outcome
 	// rule is the number of the ban rule that the response matches, or 0.
 	rule int
 }

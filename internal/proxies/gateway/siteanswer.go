@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"example.com/fairlead/internal/proxies/gateway/slots"
-	"example.com/fairlead/internal/proxies/pacing/classify"
+	"example.com/fairlead/internal/proxies/pacing"
 	"example.com/fairlead/internal/proxies/reservation"
 )
 
@@ -25,7 +25,7 @@ type siteAnswer struct {
 }
 
 // recordSiteAnswer records a refusal that keeps other requests waiting.
-func (f *failover) recordSiteAnswer(o classify.Outcome, isLimit bool) {
+func (f *failover) recordSiteAnswer(o pacing.Outcome, isLimit bool) {
 	f.holding.mu.Lock()
 	defer f.holding.mu.Unlock()
 

@@ -7,8 +7,7 @@ import (
 	"time"
 
 	"example.com/fairlead/internal/proxies/gateway/slots"
-	"example.com/fairlead/internal/proxies/pacing/classify"
-	"example.com/fairlead/internal/proxies/pacing/wait"
+	"example.com/fairlead/internal/proxies/pacing"
 )
 
 // An attempt needs a turn at its site (see package wait), and a slot on a proxy. Usually it gets the slot first, and the
@@ -122,8 +121,8 @@ func (f *failover) slotFor(ctx context.Context, r slots.Request, t grantedTurn) 
 	return f.slots.Get(ctx, r)
 }
 
-func (f *failover) turnRequest(r slots.Request) *wait.Request {
-	return &wait.Request{
+func (f *failover) turnRequest(r slots.Request) *pacing.TurnRequest {
+	return &pacing.TurnRequest{
 		Host: r.Host, NoSlowDown: f.rules.NoSlowDown, PauseSite: f.rules.PauseSite, Control: f.control, RefusedBy: f.refusedBy,
 		Waited: r.Waited, Refusals: f.held.Refusals, Sections: f.sections, Run: r.Run,
 	}
@@ -226,5 +225,5 @@ func (x *exchange) endTurn(ctx context.Context, r *response) {
 	t := r.turn
 	r.turn = grantedTurn{}
 
-	x.pacing.end(ctx, t, classify.Attempt{Outcome: r.served, Inquiry: x.inquiry})
+	x.pacing.end(ctx, t, pacing.Attempt{Outcome: r.served, Inquiry: x.inquiry})
 }

@@ -20,8 +20,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/internal/proxies/pacing/classify"
-	"example.com/fairlead/internal/proxies/pacing/wait"
+	"example.com/fairlead/internal/proxies/pacing"
 	"example.com/fairlead/internal/proxies/reservation"
 )
 
@@ -191,14 +190,14 @@ func TestWaitingForTheRateOfEachAddressGrowsAPoolThatOptedIn(t *testing.T) {
 }
 
 func TestALearnedLimitOfEachAddressGrowsAPool(t *testing.T) {
-	for scope, want := range map[string]int32{classify.ScopeAddress: 4, classify.ScopeSite: 2} {
+	for scope, want := range map[string]int32{pacing.ScopeAddress: 4, pacing.ScopeSite: 2} {
 		t.Run(scope, func(t *testing.T) {
 			inVirtualTime(t, "", func(t *testing.T, s *virtualSite) {
 				p := s.autoscale(crawl.PoolAutoscale{Max: 20, WakeTo: 2})
 				s.get(anyProxy, "")
 
-				finding := wait.HostFinding{Host: "shop.example", Pool: wait.Pool{Namespace: "ns", Name: "test"}, Finding: classify.Finding{Scope: scope, PerMinute: 30}}
-				body := must(json.Marshal(wait.Findings{Findings: []wait.HostFinding{finding}}))
+				finding := pacing.HostFinding{Host: "shop.example", Pool: pacing.Pool{Namespace: "ns", Name: "test"}, Finding: pacing.Finding{Scope: scope, PerMinute: 30}}
+				body := must(json.Marshal(pacing.Findings{Findings: []pacing.HostFinding{finding}}))
 				r := httptest.NewRequestWithContext(t.Context(), http.MethodPost, reservation.PathFindings, bytes.NewReader(body))
 				r.Header = http.Header{"Authorization": {"Bearer crawler-token"}, "Content-Type": {"application/json"}}
 				response := httptest.NewRecorder()

@@ -6,7 +6,7 @@
 //	request at the gateway
 //	  |
 //	  v
-//	wait.Pacer <---------+   grants a turn on one proxy, when the lanes of package pace allow it
+//	Pacer <---------+   grants a turn on one proxy, when the lanes of package pace allow it
 //	  |                  |
 //	  v                  |
 //	shares.Spender       |   charges the gateway's share of the set limits, which the API's shares.Dealer grants
@@ -15,10 +15,10 @@
 //	the site responds    |
 //	  |                  |
 //	  v                  |
-//	hold.Memory          |   decides how long a refusal may be withheld from the client
+//	HoldMemory          |   decides how long a refusal may be withheld from the client
 //	  |                  |
 //	  v            retry |
-//	classify.Ticket -----+   blames the page, the address or the site; pace.Controller pauses the lane
+//	Ticket -----+   blames the page, the address or the site; Controller pauses the lane
 //	  |
 //	  v
 //	response to the client

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"example.com/fairlead/internal/pkg/access"
-	"example.com/fairlead/internal/proxies/pacing/wait"
+	"example.com/fairlead/internal/proxies/pacing"
 	"example.com/fairlead/internal/proxies/reservation"
 )
 
@@ -21,15 +21,15 @@ func (r Request) On(uid string) Request {
 }
 
 // CandidateOf describes a proxy to a pacer.
-func CandidateOf(p *reservation.Proxy) wait.Candidate {
-	pool := wait.Pool{Namespace: access.NamespaceOf(p.Name), Name: p.Attributes["pool"], Rotating: p.Rotating}
+func CandidateOf(p *reservation.Proxy) pacing.Candidate {
+	pool := pacing.Pool{Namespace: access.NamespaceOf(p.Name), Name: p.Attributes["pool"], Rotating: p.Rotating}
 
-	return wait.Candidate{Pool: pool, Proxy: p.UID, Address: p.Address, Capacity: p.MaxLeases}
+	return pacing.Candidate{Pool: pool, Proxy: p.UID, Address: p.Address, Capacity: p.MaxLeases}
 }
 
 // AddCandidates fills in the proxies on which r may wait for a turn. There are none if only Get can tell which proxy r
 // uses, as for a new session, or why it has none.
-func (b *Broker) AddCandidates(to *wait.Request, r Request) {
+func (b *Broker) AddCandidates(to *pacing.TurnRequest, r Request) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 
@@ -64,7 +64,7 @@ func (b *Broker) AddCandidates(to *wait.Request, r Request) {
 	}
 }
 
-func (w *waiter) candidateOf(p *proxy, now time.Time) wait.Candidate {
+func (w *waiter) candidateOf(p *proxy, now time.Time) pacing.Candidate {
 	c := CandidateOf(&p.Proxy)
 	c.Banned = p.Cooldowns[w.Host] == reservation.Banned
 	c.Rank = max(slices.IndexFunc(w.Selection.pools, func(pool *Selection) bool { return pool.matches(p) }), 0)
@@ -93,19 +93,19 @@ func (b *Broker) SharesPacer() bool {
 	return b.share.Portion() < 1 && b.hasPacer()
 }
 
-// AwaitSharedTurn is wait.Pacer.Wait at the API.
-func (b *Broker) AwaitSharedTurn(ctx context.Context, token string, r wait.Request) (wait.Result, error) {
-	return callPacer[wait.Result](ctx, b, token, reservation.PathPaceWait, r)
+// AwaitSharedTurn is pacing.Pacer.Wait at the API.
+func (b *Broker) AwaitSharedTurn(ctx context.Context, token string, r pacing.TurnRequest) (pacing.TurnResult, error) {
+	return callPacer[pacing.TurnResult](ctx, b, token, reservation.PathPaceWait, r)
 }
 
-// ObserveSharedTurn is wait.ProxyTurn.Observe at the API.
-func (b *Broker) ObserveSharedTurn(ctx context.Context, token string, o wait.Observation) (wait.Reply, error) {
-	return callPacer[wait.Reply](ctx, b, token, reservation.PathPaceObserve, o)
+// ObserveSharedTurn is pacing.ProxyTurn.Observe at the API.
+func (b *Broker) ObserveSharedTurn(ctx context.Context, token string, o pacing.Observation) (pacing.ObservationReply, error) {
+	return callPacer[pacing.ObservationReply](ctx, b, token, reservation.PathPaceObserve, o)
 }
 
 // PublishFindings sends findings to the API, each with a token that covers its namespace.
-func (b *Broker) PublishFindings(ctx context.Context, findings []wait.HostFinding) {
-	byToken := map[string][]wait.HostFinding{}
+func (b *Broker) PublishFindings(ctx context.Context, findings []pacing.HostFinding) {
+	byToken := map[string][]pacing.HostFinding{}
 
 	b.mu.Lock()
 	for _, f := range findings {
@@ -121,7 +121,7 @@ func (b *Broker) PublishFindings(ctx context.Context, findings []wait.HostFindin
 
 	for token, own := range byToken {
 		// The next call repeats them.
-		_, _ = callPacer[struct{}](ctx, b, token, reservation.PathFindings, wait.Findings{Findings: own})
+		_, _ = callPacer[struct{}](ctx, b, token, reservation.PathFindings, pacing.Findings{Findings: own})
 	}
 }
 
@@ -130,7 +130,7 @@ func (b *Broker) hasPacer() bool { return !b.link.down && b.clock.Now().After(b.
 
 func callPacer[Out, In any](ctx context.Context, b *Broker, token, path string, in In) (Out, error) {
 	// A canceled call could leave a turn open at the API.
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), wait.Longest+probeTimeout)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), pacing.LongestWait+probeTimeout)
 	defer cancel()
 
 	out, err := post[Out](ctx, b.api, token, path, in)

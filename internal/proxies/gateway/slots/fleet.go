@@ -8,7 +8,7 @@ import (
 
 	"example.com/fairlead/internal/pkg/recent"
 	"example.com/fairlead/internal/proxies/hostname"
-	"example.com/fairlead/internal/proxies/pacing/pace"
+	"example.com/fairlead/internal/proxies/pacing"
 	"example.com/fairlead/internal/proxies/reservation"
 )
 
@@ -86,7 +86,7 @@ type proxy struct {
 	failing  bool
 	delivery delivery
 	// capacity bounds the connections once the vendor has refused one too many. capacityUsed is the time of the latest.
-	capacity     pace.LearnedLimit
+	capacity     pacing.LearnedLimit
 	capacityUsed time.Time
 	// capacityHost, if set, is the only host that the capacity applies to.
 	capacityHost string

@@ -1,4 +1,4 @@
-package hold
+package pacing
 
 import (
 	"math"
@@ -7,8 +7,8 @@ import (
 )
 
 const (
-	// Prompt bounds the attempts of a request that has no reason to wait.
-	Prompt = 2500 * time.Millisecond
+	// HoldPrompt bounds the attempts of a request that has no reason to wait.
+	HoldPrompt = 2500 * time.Millisecond
 	// Unbounded leaves the decision to the pacer, the budget and the client's timeout.
 	Unbounded time.Duration = math.MaxInt64
 	// reactWithin is how long other requests wait to see what the client does about the first refusal that it gets.
@@ -31,35 +31,35 @@ const (
 	forbiddenFrom = 2
 )
 
-// Reason explains a Decision.
-type Reason string
+// HoldReason explains a HoldDecision.
+type HoldReason string
 
 // The reasons.
 const (
-	// Closed refusals say nothing about an address or a limit.
-	Closed      Reason = "the page or its directory is closed"
-	Personal    Reason = "the client may be able to cure it"
-	Spent       Reason = "the budget is spent"
-	Unexplained Reason = "nothing suggests that it passes"
-	Block       Reason = "several pages in a row are refused"
-	Funded      Reason = "it may pass within the budget"
+	// HoldClosed refusals say nothing about an address or a limit.
+	HoldClosed   HoldReason = "the page or its directory is closed"
+	HoldPersonal HoldReason = "the client may be able to cure it"
+	Spent        HoldReason = "the budget is spent"
+	Unexplained  HoldReason = "nothing suggests that it passes"
+	HoldBlock    HoldReason = "several pages in a row are refused"
+	Funded       HoldReason = "it may pass within the budget"
 )
 
-// Decision says how long a request may be held.
-type Decision struct {
+// HoldDecision says how long a request may be held.
+type HoldDecision struct {
 	// For is the time since the first attempt, and Attempts their number. The refusal is delivered once both are reached.
 	For      time.Duration
 	Attempts int
-	Reason   Reason
+	Reason   HoldReason
 }
 
 // IsOver reports whether r has had all the attempts and the time that d allows.
-func (d Decision) IsOver(r *ClientRequest, now time.Time) bool {
+func (d HoldDecision) IsOver(r *ClientRequest, now time.Time) bool {
 	return now.Sub(r.FirstSent) >= d.For && r.Refusals >= d.Attempts
 }
 
 // Decide returns the current decision for a request that has been refused.
-func (s *Memory) Decide(r *ClientRequest, now time.Time) Decision {
+func (s *HoldMemory) Decide(r *ClientRequest, now time.Time) HoldDecision {
 	d := s.decide(r, now)
 
 	// Each attempt through a rotating proxy has another address, which has helped before.
@@ -70,7 +70,7 @@ func (s *Memory) Decide(r *ClientRequest, now time.Time) Decision {
 	return d
 }
 
-func (s *Memory) decide(r *ClientRequest, now time.Time) Decision {
+func (s *HoldMemory) decide(r *ClientRequest, now time.Time) HoldDecision {
 	o := r.Refusal
 	k := s.longestStreak(r)
 	personal := s.isPersonal(r)
@@ -84,63 +84,63 @@ func (s *Memory) decide(r *ClientRequest, now time.Time) Decision {
 	case s.isClosed(r, o):
 		return s.decideClosed(r)
 	case o.Banned:
-		return Decision{For: Unbounded, Attempts: leastAttempts, Reason: Funded}
+		return HoldDecision{For: Unbounded, Attempts: leastAttempts, Reason: Funded}
 	case personal && s.renews == o.Status, unpaid && k.delivered.IsZero() && o.Wait == 0:
-		return Decision{Attempts: 2, Reason: Personal}
+		return HoldDecision{Attempts: 2, Reason: HoldPersonal}
 	case o.Wait > 0:
-		return Decision{For: Unbounded, Attempts: leastAttempts, Reason: Funded}
+		return HoldDecision{For: Unbounded, Attempts: leastAttempts, Reason: Funded}
 	case unpaid && k.ignored, s.isSpent(r, now):
-		return Decision{Attempts: 1, Reason: Spent}
+		return HoldDecision{Attempts: 1, Reason: Spent}
 	case unproven && !k.ignored:
-		return Decision{For: max(k.delivered.Add(reactWithin).Sub(r.FirstSent), Prompt), Attempts: leastAttempts, Reason: Personal}
+		return HoldDecision{For: max(k.delivered.Add(reactWithin).Sub(r.FirstSent), HoldPrompt), Attempts: leastAttempts, Reason: HoldPersonal}
 	case !personal && (r.Comparable || !s.Works()): // the pacer tells a limit from a forbidden page
-		return Decision{For: Unbounded, Attempts: leastAttempts, Reason: Funded}
+		return HoldDecision{For: Unbounded, Attempts: leastAttempts, Reason: Funded}
 	}
 
 	return s.decideWithoutControl(r)
 }
 
 // decideClosed lets further attempts show a mistake: the refusal may concern an address, or its wait may be overstated.
-func (s *Memory) decideClosed(r *ClientRequest) Decision {
+func (s *HoldMemory) decideClosed(r *ClientRequest) HoldDecision {
 	confirmed := s.forbidden.Peek(closure{r.Directory, r.Refusal.Status}) >= closedFrom
 	waits := r.Refusal.Wait > 0
 
 	switch {
 	case waits && !confirmed:
-		return Decision{For: recheckAfter, Attempts: 2, Reason: Closed}
+		return HoldDecision{For: recheckAfter, Attempts: 2, Reason: HoldClosed}
 	case !waits && confirmed:
-		return Decision{Attempts: 1, Reason: Closed}
+		return HoldDecision{Attempts: 1, Reason: HoldClosed}
 	}
 
-	return Decision{Attempts: 2, Reason: Closed}
+	return HoldDecision{Attempts: 2, Reason: HoldClosed}
 }
 
 // decideWithoutControl compares a refusal with the client's other requests.
-func (s *Memory) decideWithoutControl(r *ClientRequest) Decision {
+func (s *HoldMemory) decideWithoutControl(r *ClientRequest) HoldDecision {
 	block := s.isBlocked(r)
 
-	least := Prompt
+	least := HoldPrompt
 	if s.passedStatus == r.Refusal.Status {
-		least = max(2*s.passed, Prompt)
+		least = max(2*s.passed, HoldPrompt)
 	}
 
 	switch {
 	case r.Redirected: // every visitor gets such a page
-		return Decision{For: Prompt, Attempts: leastAttempts, Reason: Unexplained}
+		return HoldDecision{For: HoldPrompt, Attempts: leastAttempts, Reason: Unexplained}
 	case block && s.mayBeForbidden(r) && !r.Refusal.Explicit():
-		return Decision{For: max(least, Prompt<<min(s.longestStreak(r).pages-blockFrom, 6)), Attempts: leastAttempts, Reason: Block}
+		return HoldDecision{For: max(least, HoldPrompt<<min(s.longestStreak(r).pages-blockFrom, 6)), Attempts: leastAttempts, Reason: HoldBlock}
 	case block:
-		return Decision{For: Unbounded, Attempts: leastAttempts, Reason: Block}
+		return HoldDecision{For: Unbounded, Attempts: leastAttempts, Reason: HoldBlock}
 	case s.isTemporary(r):
-		return Decision{For: Unbounded, Attempts: leastAttempts, Reason: Funded}
+		return HoldDecision{For: Unbounded, Attempts: leastAttempts, Reason: Funded}
 	}
 
-	return Decision{For: least, Attempts: leastAttempts, Reason: Unexplained}
+	return HoldDecision{For: least, Attempts: leastAttempts, Reason: Unexplained}
 }
 
 // isSpent reports whether refusals like r's have gone on for longer than the site's budget. All requests share that, so a
 // site that refuses for ever costs a crawl one wait, and not one for each page.
-func (s *Memory) isSpent(r *ClientRequest, now time.Time) bool {
+func (s *HoldMemory) isSpent(r *ClientRequest, now time.Time) bool {
 	o := r.Refusal
 	budget := fullBudget
 
@@ -159,7 +159,7 @@ func (s *Memory) isSpent(r *ClientRequest, now time.Time) bool {
 }
 
 // isClosed reports whether the refusal o seems due to r's directory, or asks for a wait that concerns only its page.
-func (s *Memory) isClosed(r *ClientRequest, o Refusal) bool {
+func (s *HoldMemory) isClosed(r *ClientRequest, o Refusal) bool {
 	if !s.Works() || s.ServesDirectory(r) || o.Explicit() {
 		return s.asked.concernsPage(o)
 	}
@@ -172,7 +172,7 @@ func (s *Memory) isClosed(r *ClientRequest, o Refusal) bool {
 
 // isPersonal reports whether the client may be able to cure r's refusal with another key, login or cookie. A ban rule
 // says that the refusal concerns the address.
-func (s *Memory) isPersonal(r *ClientRequest) bool {
+func (s *HoldMemory) isPersonal(r *ClientRequest) bool {
 	o := r.Refusal
 	challenges := o.SetsCookie && !s.setsCookies
 	refusesLogin := o.Status == http.StatusForbidden && (r.Key != 0 || r.Cookie != 0)
@@ -183,22 +183,22 @@ func (s *Memory) isPersonal(r *ClientRequest) bool {
 
 // isForbidden reports whether r's page is refused again and again while others are served, or another page has been so
 // with the same status.
-func (s *Memory) isForbidden(r *ClientRequest) bool {
+func (s *HoldMemory) isForbidden(r *ClientRequest) bool {
 	return s.forbids == r.Refusal.Status || r.overtaken >= forbiddenFrom && s.passedStatus != r.Refusal.Status
 }
 
 // isTemporary reports whether the status says that r's refusal passes, and nothing contradicts that.
-func (s *Memory) isTemporary(r *ClientRequest) bool {
+func (s *HoldMemory) isTemporary(r *ClientRequest) bool {
 	return (r.Refusal.Rule || r.Refusal.Status != http.StatusForbidden) && !s.isForbidden(r)
 }
 
 // mayBeForbidden reports whether a row of forbidden pages is likely: in a new directory, and at a site that has others.
-func (s *Memory) mayBeForbidden(r *ClientRequest) bool {
+func (s *HoldMemory) mayBeForbidden(r *ClientRequest) bool {
 	return s.isForbidden(r) || !s.isTemporary(r) && !s.ServesDirectory(r)
 }
 
 // isBlocked reports whether several pages in a row are refused, in a directory or at a site that has been served.
-func (s *Memory) isBlocked(r *ClientRequest) bool {
+func (s *HoldMemory) isBlocked(r *ClientRequest) bool {
 	directory := s.longestStreak(r).pages >= blockFrom && s.ServesDirectory(r)
 	site := s.streaksOf(r)[onSite].pages >= blockFrom && s.Works() && !s.isBypassed(r)
 
@@ -206,13 +206,13 @@ func (s *Memory) isBlocked(r *ClientRequest) bool {
 }
 
 // isBypassed reports whether the site has refused several pages in r's directory and served none, while it served others.
-func (s *Memory) isBypassed(r *ClientRequest) bool {
+func (s *HoldMemory) isBypassed(r *ClientRequest) bool {
 	streaks := s.streaksOf(r)
 
 	return !s.ServesDirectory(r) && streaks[inDirectory].pages > 1 && streaks[onSite].served.After(streaks[inDirectory].first)
 }
 
-func (s *Memory) longestStreak(r *ClientRequest) *streak {
+func (s *HoldMemory) longestStreak(r *ClientRequest) *pageRefusals {
 	streaks := s.streaksOf(r)
 	if streaks[inDirectory].pages > streaks[onSite].pages {
 		return streaks[inDirectory]
@@ -221,25 +221,25 @@ func (s *Memory) longestStreak(r *ClientRequest) *streak {
 	return streaks[onSite]
 }
 
-func (k *streak) outlasts(d time.Duration, now time.Time) bool {
+func (k *pageRefusals) outlasts(d time.Duration, now time.Time) bool {
 	return k.pages > 0 && now.Sub(k.first) > d
 }
 
 // AwaitsRenewal reports whether the client changes its key at a refusal, and r has a key that is being refused.
-func (s *Memory) AwaitsRenewal(r *ClientRequest) bool {
+func (s *HoldMemory) AwaitsRenewal(r *ClientRequest) bool {
 	return s.renews != 0 && r.Key != 0 && !s.streaksOf(r)[onSite].delivered.IsZero()
 }
 
 // IsUntested reports whether the site has not recently refused a request with r's credentials in r's directory.
-func (s *Memory) IsUntested(r *ClientRequest, now time.Time) bool {
+func (s *HoldMemory) IsUntested(r *ClientRequest, now time.Time) bool {
 	k := s.streaks.Peek(streakKey{r.Key, r.Directory})
 
-	return k == nil || now.Sub(k.latest) > forgetAfter || k.cookie != r.Cookie
+	return k == nil || now.Sub(k.latest) > forgetRefusalsAfter || k.cookie != r.Cookie
 }
 
 // FirstAttemptBy returns the age at which a request is sent despite a pause, if it may wait for maxWait. A pause that may be
 // due to forbidden pages must not cost the client another page.
-func (s *Memory) FirstAttemptBy(maxWait time.Duration) time.Duration {
+func (s *HoldMemory) FirstAttemptBy(maxWait time.Duration) time.Duration {
 	if s.unexplained {
 		return maxWait * 3 / 4
 	}
@@ -248,7 +248,7 @@ func (s *Memory) FirstAttemptBy(maxWait time.Duration) time.Duration {
 }
 
 // RefusedFor returns for how long the site has refused every request with r's key.
-func (s *Memory) RefusedFor(r *ClientRequest, now time.Time) time.Duration {
+func (s *HoldMemory) RefusedFor(r *ClientRequest, now time.Time) time.Duration {
 	if k := s.streaks.Peek(streakKey{key: r.Key}); k != nil && k.pages > 0 {
 		return now.Sub(k.first)
 	}

@@ -1,9 +1,7 @@
-package classify
+package pacing
 
 import (
 	"time"
-
-	"example.com/fairlead/internal/proxies/pacing/pace"
 )
 
 // currentFor is how long after its latest request a limit or a refusal still describes a crawl.
@@ -80,10 +78,10 @@ func (s *Site) pauseFinding(next time.Duration, now time.Time) Finding {
 }
 
 // WaitEnd returns the end of the wait that the site has asked of all addresses.
-func (s *Site) WaitEnd() time.Time { return pace.Later(s.askedUntil, s.all.Announced()) }
+func (s *Site) WaitEnd() time.Time { return Later(s.askedUntil, s.all.Announced()) }
 
 // recordBinding records the limit that a turn was held to, if any.
-func (s *Site) recordBinding(scope string, c *pace.Controller, turn pace.LaneTurn) {
+func (s *Site) recordBinding(scope string, c *Controller, turn LaneTurn) {
 	if perMinute, concurrent := c.Binding(turn); perMinute > 0 || concurrent > 0 {
 		s.found.limit = Finding{Scope: scope, PerMinute: perMinute, Concurrent: concurrent}
 		s.found.bound = turn.Sent

@@ -1,4 +1,4 @@
-package pace
+package pacing
 
 import (
 	"time"
@@ -7,7 +7,7 @@ import (
 )
 
 // learn applies the run of l, whose pause the probe has just ended.
-func (c *Controller) learn(l *Lane, probe LaneTurn, cause Cause, now time.Time) {
+func (c *Controller) learn(l *Lane, probe LaneTurn, cause PauseCause, now time.Time) {
 	p := l.pause
 	r := run{served: l.served, took: probe.Sent.Sub(l.since), paused: probe.Sent.Sub(p.first.Sent)}
 

@@ -1,4 +1,4 @@
-package classify
+package pacing
 
 import (
 	"net/http"

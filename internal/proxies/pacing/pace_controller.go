@@ -7,7 +7,7 @@
 //
 // One pause thus measures nothing, and an outage leaves the rate as it was. Package classify decides which refusals
 // belong to which controller.
-package pace
+package pacing
 
 import (
 	"time"
@@ -141,13 +141,13 @@ func (c *Controller) Refused(l *Lane, t LaneTurn, spread int, now time.Time) {
 	l.pause.until = now.Add(max(step, firstPause))
 }
 
-// Cause says what a lane's pause was due to.
-type Cause int
+// PauseCause says what a lane's pause was due to.
+type PauseCause int
 
 // The causes.
 const (
 	// NoLimit means that the refusals may have concerned their pages.
-	NoLimit Cause = iota
+	NoLimit PauseCause = iota
 	// AnyLimit means that the site refused the lane, but perhaps not for this controller's limit.
 	AnyLimit
 	// OwnLimit makes the run a measurement.
@@ -155,7 +155,7 @@ const (
 )
 
 // Served counts a response. If its request was a probe, the lane's pause ends, and cause says what that was due to.
-func (c *Controller) Served(l *Lane, t LaneTurn, cause Cause, now time.Time) {
+func (c *Controller) Served(l *Lane, t LaneTurn, cause PauseCause, now time.Time) {
 	if l.IsProbe(t) {
 		if cause != NoLimit {
 			c.learn(l, t, cause, now)

@@ -1,11 +1,9 @@
-package classify
+package pacing
 
 import (
 	"net/http"
 	"slices"
 	"time"
-
-	"example.com/fairlead/internal/proxies/pacing/pace"
 )
 
 // Each refusal adds its weight to the excess of its address and of the site, and each response takes some off. A lane
@@ -30,7 +28,7 @@ const (
 
 // stream is a lane with the evidence for its pause.
 type stream struct {
-	pace.Lane
+	Lane
 
 	excess float64
 	// lastServed is when the latest request that was served had been sent.
@@ -137,15 +135,15 @@ func (s *Site) pausedWithSite(a *Address, now time.Time) bool {
 	return s.all.Paused() || s.wakeUntil.After(now.Add(-a.PausedFor(now)))
 }
 
-func (s *Site) causeOf(m *stream, retried, own bool) pace.Cause {
+func (s *Site) causeOf(m *stream, retried, own bool) PauseCause {
 	switch {
 	case s.NoSlowDown, !m.proven && !retried:
-		return pace.NoLimit
+		return NoLimit
 	case m.explained, !own:
-		return pace.AnyLimit
+		return AnyLimit
 	}
 
-	return pace.OwnLimit
+	return OwnLimit
 }
 
 func (s *Site) countChance() {
@@ -171,7 +169,7 @@ func (s *Site) countChance() {
 
 func (m *stream) countServed(sent time.Time, credit float64) {
 	m.excess = max(m.excess-credit, 0)
-	m.lastServed = pace.Later(m.lastServed, sent)
+	m.lastServed = Later(m.lastServed, sent)
 }
 
 // believe applies the allowance that a served response has announced.
@@ -197,7 +195,7 @@ func (s *Site) refused(t Ticket, attempt *Attempt, weight float64, proven bool, 
 	threshold, _ := s.tolerance()
 
 	if a.IsProbe(t.own) && !s.all.Paused() {
-		s.nextProbe = now.Add(pace.Backoff(a.PausedFor(now)) / time.Duration(s.spread()))
+		s.nextProbe = now.Add(Backoff(a.PausedFor(now)) / time.Duration(s.spread()))
 	}
 
 	own, whole := s.apportion(t, o, weight, proven)
@@ -225,7 +223,7 @@ func (s *Site) refused(t Ticket, attempt *Attempt, weight float64, proven bool, 
 		// If only the address went beyond its limit, that explains the refusal.
 		s.pause(&s.all, o, proven, s.each.Exceeds(t.own) && !s.whole.Exceeds(t.whole))
 		s.whole.Refused(&s.all.Lane, t.whole, s.spread(), now)
-		s.askedUntil = pace.Later(s.askedUntil, now.Add(o.Wait))
+		s.askedUntil = Later(s.askedUntil, now.Add(o.Wait))
 	}
 }
 

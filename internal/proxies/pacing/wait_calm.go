@@ -1,11 +1,9 @@
-package wait
+package pacing
 
 import (
 	"slices"
 	"time"
 	"unique"
-
-	"example.com/fairlead/internal/proxies/pacing/classify"
 )
 
 // maxCalmAddresses keeps the search of calm.served short.
@@ -30,12 +28,12 @@ type servedAddress struct {
 // The methods below require the pacer's mutex.
 
 // takeCalm returns a turn without lanes, or nil if the host needs them.
-func (h *host) takeCalm(r *Request, c Candidate, now time.Time) *turnState {
-	if h.busy != nil || len(h.open) >= classify.FirstWidth || len(h.served) >= maxCalmAddresses {
+func (h *host) takeCalm(r *TurnRequest, c Candidate, now time.Time) *turnState {
+	if h.busy != nil || len(h.open) >= FirstWidth || len(h.served) >= maxCalmAddresses {
 		return nil
 	}
 
-	if len(h.open) == 0 && now.Sub(h.used) > classify.IdleAfter {
+	if len(h.open) == 0 && now.Sub(h.used) > IdleAfter {
 		h.since = now
 
 		for i := range h.served {
@@ -50,7 +48,7 @@ func (h *host) takeCalm(r *Request, c Candidate, now time.Time) *turnState {
 }
 
 // endCalm ends a turn without lanes. It returns false, and does nothing, if the outcome needs them.
-func (h *host) endCalm(t *turnState, o classify.Outcome, now time.Time) bool {
+func (h *host) endCalm(t *turnState, o Outcome, now time.Time) bool {
 	if h.busy != nil || o.Refused() || o.Reset > 0 {
 		return false
 	}
@@ -81,7 +79,7 @@ func (h *host) openLanes(now time.Time) {
 	h.lastTurn.Limit = maxCrawlers
 
 	for _, served := range h.served {
-		a := h.addressOf(mainLanes, classify.Policy{}, served.candidate.Value(), now)
+		a := h.addressOf(mainLanes, Policy{}, served.candidate.Value(), now)
 		a.site.Recall(&a.Address, served.responses, h.since, h.used)
 	}
 

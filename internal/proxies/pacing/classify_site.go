@@ -8,13 +8,11 @@
 // out to mean.
 //
 // Start reading at Ticket.Observe in inquiry.go.
-package classify
+package pacing
 
 import (
 	"math"
 	"time"
-
-	"example.com/fairlead/internal/proxies/pacing/pace"
 )
 
 const (
@@ -48,7 +46,7 @@ type Site struct {
 	Shared bool
 
 	// each paces every address, and whole paces the lane `all`.
-	each, whole pace.Controller
+	each, whole Controller
 	all         stream
 
 	// used is when a request last waited, began or ended. restarted is when idle time last ended.
@@ -85,7 +83,7 @@ type Address struct {
 type Ticket struct {
 	site       *Site
 	address    *Address
-	own, whole pace.LaneTurn
+	own, whole LaneTurn
 }
 
 // Next returns the time of the next turn on an address. A request that ends can bring it forward.
@@ -104,19 +102,19 @@ func (s *Site) Next(a *Address, now time.Time) time.Time {
 	case s.all.Paused() && s.IsOutcast(a): // any other address is a better probe
 		next = next.Add(outcastDelay)
 	case !s.all.Paused() && a.Probes() > 0:
-		next = pace.Later(next, s.nextProbe)
+		next = Later(next, s.nextProbe)
 	}
 
-	return pace.Later(next, s.each.Next(&a.Lane, now))
+	return Later(next, s.each.Next(&a.Lane, now))
 }
 
 // NextControl is like Next for a request that tests an address now, and so skips any back-off.
 func (s *Site) NextControl(a *Address) time.Time {
-	return pace.Later(a.NextSpaced(), s.all.NextSpaced())
+	return Later(a.NextSpaced(), s.all.NextSpaced())
 }
 
 // Announced returns the end of the wait that the site has asked of an address, or of all.
-func (s *Site) Announced(a *Address) time.Time { return pace.Later(a.Announced(), s.all.Announced()) }
+func (s *Site) Announced(a *Address) time.Time { return Later(a.Announced(), s.all.Announced()) }
 
 // Take starts an attempt. The caller must end it with Observe.
 func (s *Site) Take(a *Address, now time.Time) Ticket {
@@ -148,7 +146,7 @@ func (s *Site) Vouch(a *Address, now time.Time) {
 	if !a.Known() {
 		s.working++
 		a.lastServed = now.Add(-rememberFor)
-		s.all.lastServed = pace.Later(s.all.lastServed, a.lastServed)
+		s.all.lastServed = Later(s.all.lastServed, a.lastServed)
 	}
 }
 
@@ -160,7 +158,7 @@ func (s *Site) Recall(a *Address, responses int, since, until time.Time) {
 	a.Recall(responses, since, until)
 	s.all.Recall(responses, since, until)
 	s.all.lastServed = until
-	s.used = pace.Later(since, until)
+	s.used = Later(since, until)
 }
 
 // Known reports whether the site has ever served the address.

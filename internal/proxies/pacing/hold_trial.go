@@ -1,4 +1,4 @@
-package hold
+package pacing
 
 import "time"
 
@@ -48,23 +48,23 @@ type askedWait struct {
 }
 
 // HungUp records that a client has abandoned a request that was held.
-func (s *Memory) HungUp(now time.Time) { s.hungUp = now }
+func (s *HoldMemory) HungUp(now time.Time) { s.hungUp = now }
 
 // TakeTrial reports whether an untried request may be sent now, although the site has asked for a wait beyond maxWait.
-func (s *Memory) TakeTrial(r *ClientRequest, maxWait time.Duration, arrived, now time.Time) bool {
+func (s *HoldMemory) TakeTrial(r *ClientRequest, maxWait time.Duration, arrived, now time.Time) bool {
 	w := &s.asked
 
 	granted := w.mayTest(r, maxWait) && !s.missedWait(arrived) && !now.Before(w.nextTrial)
 	if granted {
 		w.trials++
-		w.nextTrial = now.Add(max(w.gap(), Prompt)) // the trial's refusal brings this forward
+		w.nextTrial = now.Add(max(w.gap(), HoldPrompt)) // the trial's refusal brings this forward
 	}
 
 	return granted
 }
 
 // UntilTrial returns when an untried request should next call TakeTrial.
-func (s *Memory) UntilTrial(r *ClientRequest, maxWait time.Duration, arrived, now time.Time) time.Duration {
+func (s *HoldMemory) UntilTrial(r *ClientRequest, maxWait time.Duration, arrived, now time.Time) time.Duration {
 	w := &s.asked
 
 	// If no request has taken a trial that was due, the pacer has turns for them.
@@ -77,14 +77,14 @@ func (s *Memory) UntilTrial(r *ClientRequest, maxWait time.Duration, arrived, no
 
 // DisproveWait records that a trial was served. It returns the end of the wait, up to which like waits are taken to
 // concern only their pages.
-func (s *Memory) DisproveWait() time.Time {
+func (s *HoldMemory) DisproveWait() time.Time {
 	s.asked.verdict = pagesOnly
 
 	return s.asked.until
 }
 
 // CredibleWait returns the wait that o asks for, or 0 if the site overstates such waits. The pacer then finds the real limit.
-func (s *Memory) CredibleWait(o Refusal) time.Duration {
+func (s *HoldMemory) CredibleWait(o Refusal) time.Duration {
 	if s.asked.verdict == overstated && s.asked.covers(o) {
 		return 0
 	}
@@ -97,7 +97,7 @@ func (s *Memory) CredibleWait(o Refusal) time.Duration {
 //
 // No request sits out a long wait, so the client has seen that one. Its requests time out while they wait for their trials,
 // and without trials they would keep timing out.
-func (s *Memory) missedWait(arrived time.Time) bool {
+func (s *HoldMemory) missedWait(arrived time.Time) bool {
 	return s.asked.length <= shortWait && arrived.Sub(s.hungUp) < returnWithin
 }
 
@@ -118,7 +118,7 @@ func (w *askedWait) record(r *ClientRequest, o Refusal) {
 	switch {
 	case misled:
 		w.trials = fewTrials
-	case w.verdict != believed, o.At.Sub(w.until) > forgetAfter:
+	case w.verdict != believed, o.At.Sub(w.until) > forgetRefusalsAfter:
 		w.trials = 0
 	}
 

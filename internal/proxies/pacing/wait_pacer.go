@@ -2,7 +2,7 @@
 //
 // A Pacer holds what package classify has learned about each host, and adds the lock, the clock and the timers. Each
 // gateway has one. So has the API, for the sites at which several gateways have met a limit.
-package wait
+package pacing
 
 import (
 	"context"
@@ -11,8 +11,6 @@ import (
 	"time"
 
 	"example.com/fairlead/internal/pkg/recent"
-	"example.com/fairlead/internal/proxies/pacing/classify"
-	"example.com/fairlead/internal/proxies/pacing/pace"
 	"example.com/fairlead/internal/proxies/pacing/shares"
 )
 
@@ -66,7 +64,7 @@ type busy struct {
 }
 
 type poolSite struct {
-	classify.Site
+	Site
 
 	host  *host
 	pool  Pool
@@ -82,11 +80,11 @@ type addressKey struct {
 }
 
 type proxyAddress struct {
-	classify.Address
+	Address
 	addressKey
 
 	lastTurn int
-	// banned is true from a verdict of classify.Ban until the address is served.
+	// banned is true from a verdict of Ban until the address is served.
 	banned bool
 }
 
@@ -96,12 +94,12 @@ type ProxyTurn struct{ *turnState }
 type turnState struct {
 	host     *host
 	sections Sections
-	ticket   classify.Ticket
+	ticket   Ticket
 	address  *proxyAddress
 
 	// At a calm host, these stand in for the ticket and the address.
 	candidate Candidate
-	policy    classify.Policy
+	policy    Policy
 	sent      time.Time
 }
 
@@ -130,7 +128,7 @@ func (p *Pacer) Troubled(name string) bool {
 }
 
 // TryTake returns a turn on c, if that is due now. It does not use r.Candidates.
-func (p *Pacer) TryTake(r *Request, c Candidate) (_ ProxyTurn, ok bool) {
+func (p *Pacer) TryTake(r *TurnRequest, c Candidate) (_ ProxyTurn, ok bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 
@@ -151,14 +149,14 @@ func (p *Pacer) TryTake(r *Request, c Candidate) (_ ProxyTurn, ok bool) {
 	return a.take(r.Sections, now), true
 }
 
-// Wait waits for a turn, for at most r.Timeout and Longest. r must have a candidate. The caller must end a turn with Observe.
-func (p *Pacer) Wait(ctx context.Context, r Request) (ProxyTurn, Result) {
+// Wait waits for a turn, for at most r.Timeout and LongestWait. r must have a candidate. The caller must end a turn with Observe.
+func (p *Pacer) Wait(ctx context.Context, r TurnRequest) (ProxyTurn, TurnResult) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 
 	now := time.Now()
 	h := p.hostOf(r.Host)
-	w := &waiter{Request: r, since: now.Add(-r.Waited), done: make(chan struct{}), options: make([]option, len(r.Candidates))}
+	w := &waiter{TurnRequest: r, since: now.Add(-r.Waited), done: make(chan struct{}), options: make([]option, len(r.Candidates))}
 
 	h.openLanes(now)
 	h.place(w, h.lanesOf(r.Sections), now)
@@ -184,16 +182,16 @@ func (p *Pacer) Wait(ctx context.Context, r Request) (ProxyTurn, Result) {
 		a := w.turn.address
 		outcast := a.site.IsOutcast(&a.Address) && w.hasKnown()
 
-		return w.turn, Result{Proxy: a.proxy, Outcast: outcast}
+		return w.turn, TurnResult{Proxy: a.proxy, Outcast: outcast}
 	}
 
 	h.remove(w)
 
 	if w.due.IsZero() {
-		return ProxyTurn{}, Result{}
+		return ProxyTurn{}, TurnResult{}
 	}
 
-	return ProxyTurn{}, Result{Due: max(time.Until(w.due), 1)}
+	return ProxyTurn{}, TurnResult{Due: max(time.Until(w.due), 1)}
 }
 
 // await unlocks p.mu while it waits.
@@ -204,12 +202,12 @@ func (p *Pacer) await(ctx context.Context, w *waiter) {
 	select {
 	case <-w.done:
 	case <-ctx.Done():
-	case <-time.After(min(w.Timeout, Longest)):
+	case <-time.After(min(w.Timeout, LongestWait)):
 	}
 }
 
 // Vouch sets the field Served of r's candidates, for another pacer.
-func (p *Pacer) Vouch(r *Request) {
+func (p *Pacer) Vouch(r *TurnRequest) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 
@@ -255,7 +253,7 @@ func (p *Pacer) Findings() (all []HostFinding) {
 func (t ProxyTurn) Valid() bool { return t.turnState != nil }
 
 // Observe ends the turn. An attempt without a status says nothing about the site.
-func (t ProxyTurn) Observe(attempt classify.Attempt) Reply {
+func (t ProxyTurn) Observe(attempt Attempt) ObservationReply {
 	h := t.host
 
 	h.pacer.mu.Lock()
@@ -263,28 +261,28 @@ func (t ProxyTurn) Observe(attempt classify.Attempt) Reply {
 
 	now := time.Now()
 	if !attempt.Control && h.endCalm(t.turnState, attempt.Outcome, now) {
-		return Reply{}
+		return ObservationReply{}
 	}
 
 	h.openLanes(now)
 
 	a := t.address
-	v := Reply{Verdict: t.ticket.Observe(attempt, now), Limited: a.site.Limited() || a.Paused() || a.site.lanes != mainLanes}
+	v := ObservationReply{Verdict: t.ticket.Observe(attempt, now), Limited: a.site.Limited() || a.Paused() || a.site.lanes != mainLanes}
 	h.count(t, &attempt, now)
 
 	// A ban closes an address to the whole host, but a section's lanes do not know what the others were served.
-	if v.Concern == classify.Ban && (a.site.lanes.level > 0 || a.isServedElsewhere(now)) {
-		v.Concern = classify.Block
+	if v.Concern == Ban && (a.site.lanes.level > 0 || a.isServedElsewhere(now)) {
+		v.Concern = Block
 	}
 
-	a.banned = v.Concern == classify.Ban || a.banned && a.Paused()
+	a.banned = v.Concern == Ban || a.banned && a.Paused()
 
 	if attempt.Refused() && !attempt.Control {
 		a.site.widen(attempt.Evidence.Path, t.sections)
 	}
 
 	if attempt.Refused() || attempt.Status != 0 && (v.Limited || attempt.Reset > 0 && attempt.Remaining == 0) {
-		h.troubledUntil = pace.Later(h.troubledUntil, now.Add(troubledFor+attempt.Wait))
+		h.troubledUntil = Later(h.troubledUntil, now.Add(troubledFor+attempt.Wait))
 		h.pacer.markTroubled(h)
 	}
 
@@ -345,7 +343,7 @@ func (h *host) place(w *waiter, in lanes, now time.Time) {
 	}
 }
 
-func (h *host) addressOf(in lanes, policy classify.Policy, c Candidate, now time.Time) *proxyAddress {
+func (h *host) addressOf(in lanes, policy Policy, c Candidate, now time.Time) *proxyAddress {
 	s := h.siteOf(c.Pool, in)
 	s.Policy = policy
 	s.Rotating = c.Rotating

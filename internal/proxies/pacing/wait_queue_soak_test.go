@@ -1,6 +1,6 @@
 //go:build soak
 
-package wait
+package pacing
 
 import (
 	"context"
@@ -10,22 +10,20 @@ import (
 	"sync"
 	"testing"
 	"time"
-
-	"example.com/fairlead/internal/proxies/pacing/classify"
 )
 
 func TestSoakWaitingRequestsDelayNoOtherSiteTimed(t *testing.T) {
 	const waiting = 4000
 
 	p := NewPacer(false)
-	r := Request{Host: "paused.example", Client: "crawler", Group: "*", Timeout: time.Minute, PauseSite: true}
+	r := TurnRequest{Host: "paused.example", Client: "crawler", Group: "*", Timeout: time.Minute, PauseSite: true}
 
 	for i := range 10 {
 		r.Candidates = append(r.Candidates, Candidate{Proxy: fmt.Sprint(i), Capacity: 100})
 	}
 
 	turn, _ := p.TryTake(&r, r.Candidates[0])
-	turn.Observe(classify.Attempt{Outcome: classify.Outcome{Status: http.StatusTooManyRequests, Wait: 110 * time.Second}, NoControl: true})
+	turn.Observe(Attempt{Outcome: Outcome{Status: http.StatusTooManyRequests, Wait: 110 * time.Second}, NoControl: true})
 
 	var all sync.WaitGroup
 	defer all.Wait()

@@ -1,4 +1,4 @@
-package pace
+package pacing
 
 import (
 	"math"
@@ -40,7 +40,7 @@ func TestLimitFollowsACubicCurve(t *testing.T) {
 func TestRateIsLearnedFromTheRunBetweenTwoPauses(t *testing.T) {
 	for name, tt := range map[string]struct {
 		pauses []time.Duration
-		cause  Cause
+		cause  PauseCause
 		// perSecond is 0 for no limit.
 		perSecond float64
 	}{

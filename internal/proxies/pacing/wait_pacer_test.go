@@ -1,4 +1,4 @@
-package wait
+package pacing
 
 import (
 	"fmt"
@@ -7,15 +7,14 @@ import (
 	"testing/synctest"
 	"time"
 
-	"example.com/fairlead/internal/proxies/pacing/classify"
 	"example.com/fairlead/internal/proxies/pacing/shares"
 )
 
 // visit sends a request to a host through the only proxy, and reports whether its turn was due.
 func visit(p *Pacer, host string, status int, wait time.Duration) bool {
-	turn, due := p.TryTake(&Request{Host: host}, Candidate{Proxy: "proxy", Address: "192.0.2.1"})
+	turn, due := p.TryTake(&TurnRequest{Host: host}, Candidate{Proxy: "proxy", Address: "192.0.2.1"})
 	if due {
-		turn.Observe(classify.Attempt{Outcome: classify.Outcome{Status: status, Wait: wait}, NoControl: true})
+		turn.Observe(Attempt{Outcome: Outcome{Status: status, Wait: wait}, NoControl: true})
 	}
 
 	return due
@@ -63,7 +62,7 @@ func TestLanesStartAtTheFirstRefusalWithWhatCameBefore(t *testing.T) {
 	visit(p, name, http.StatusOK, 0)
 	visit(p, name, http.StatusOK, 0)
 
-	open, _ := p.TryTake(&Request{Host: name}, Candidate{Proxy: "proxy", Address: "192.0.2.1"})
+	open, _ := p.TryTake(&TurnRequest{Host: name}, Candidate{Proxy: "proxy", Address: "192.0.2.1"})
 	if p.hostOf(name).busy != nil {
 		t.Fatal("a host that has refused nothing has lanes, want none")
 	}

@@ -1,9 +1,7 @@
-package classify
+package pacing
 
 import (
 	"time"
-
-	"example.com/fairlead/internal/proxies/pacing/pace"
 )
 
 const (
@@ -318,9 +316,9 @@ func (s *Site) contradict(attempt *Attempt, now time.Time) Verdict {
 
 	switch {
 	case q.Contradictions >= needed:
-		after = pace.Backoff(attempt.Elapsed)
+		after = Backoff(attempt.Elapsed)
 	case !recently(h.lastOfPage, now):
-		after = max(after, pace.Backoff(attempt.Elapsed)/4)
+		after = max(after, Backoff(attempt.Elapsed)/4)
 	}
 
 	return Verdict{Action: Retry, After: after}
@@ -348,7 +346,7 @@ func (s *Site) withoutControl(attempt *Attempt, now time.Time) Verdict {
 
 	// A refusal that pauses no lane must not be repeated in a tight loop.
 	if tested && !s.all.Paused() {
-		return Verdict{Action: Retry, After: pace.Backoff(attempt.Elapsed) / 2}
+		return Verdict{Action: Retry, After: Backoff(attempt.Elapsed) / 2}
 	}
 
 	return Verdict{Action: Retry}

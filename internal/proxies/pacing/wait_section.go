@@ -1,10 +1,8 @@
-package wait
+package pacing
 
 import (
 	"slices"
 	"time"
-
-	"example.com/fairlead/internal/proxies/pacing/classify"
 )
 
 // A limit may cover only a section of a host, such as one endpoint or one API key. There are two ways to find that out:
@@ -128,7 +126,7 @@ func (h *host) trialFor(w *waiter, now time.Time) lanes {
 }
 
 // count applies a response to the sections of its request.
-func (h *host) count(t ProxyTurn, attempt *classify.Attempt, now time.Time) {
+func (h *host) count(t ProxyTurn, attempt *Attempt, now time.Time) {
 	used := t.address.site.lanes
 	refused := attempt.Refused()
 	exhausted := refused || attempt.Reset > 0 && attempt.Remaining == 0
@@ -173,19 +171,19 @@ func (h *host) count(t ProxyTurn, attempt *classify.Attempt, now time.Time) {
 }
 
 // concernsAddress reports whether the attempt was refused on an address that the site has never served.
-func (t ProxyTurn) concernsAddress(attempt *classify.Attempt) bool {
+func (t ProxyTurn) concernsAddress(attempt *Attempt) bool {
 	return attempt.Refused() && !attempt.Explicit() && t.address.site.IsOutcast(&t.address.Address)
 }
 
 // isCounted reports whether a refusal of the attempt enters the counts of its sections.
-func (t ProxyTurn) isCounted(attempt *classify.Attempt) bool {
+func (t ProxyTurn) isCounted(attempt *Attempt) bool {
 	first := !attempt.Control && !attempt.Inquiry.Refusal.Refused()
 
 	return first && (t.address.Known() || t.address.site.lanes != mainLanes)
 }
 
 // joinsMain applies a response in a section's own lanes, and reports whether the main lanes' refusals cover it after all.
-func (h *host) joinsMain(own lanes, o classify.Outcome, now time.Time) (joins bool) {
+func (h *host) joinsMain(own lanes, o Outcome, now time.Time) (joins bool) {
 	all := h.refusals
 	key := sectionKey{all, own}
 	s, _ := h.pacer.sections.Get(key)

@@ -1,4 +1,4 @@
-package wait
+package pacing
 
 import (
 	"cmp"
@@ -38,7 +38,7 @@ type crawler struct {
 }
 
 type waiter struct {
-	Request
+	TurnRequest
 
 	since   time.Time
 	options []option
@@ -196,7 +196,7 @@ func (o *option) next(control bool, now time.Time) time.Time {
 
 	switch {
 	case a.Pending() >= o.Capacity:
-		return now.Add(Longest) // the end of a request brings it forward
+		return now.Add(LongestWait) // the end of a request brings it forward
 	case control:
 		return a.site.NextControl(&a.Address)
 	}

@@ -1,9 +1,9 @@
 // Package hold decides how long the gateway may withhold a refusal from its client. It has no I/O, no lock and no clock.
 //
 // A refusal is the site's answer, and some can be resolved only by the client: it signs in again, or changes its key. A
-// request is therefore held only if waiting may cure it, and while the site's budget for waiting lasts (Memory.Decide). It
+// request is therefore held only if waiting may cure it, and while the site's budget for waiting lasts (HoldMemory.Decide). It
 // is also held only while its client is still there (Client). trial.go lets requests test a wait that is too long for that.
-package hold
+package pacing
 
 import (
 	"cmp"
@@ -11,17 +11,15 @@ import (
 	"time"
 
 	"example.com/fairlead/internal/pkg/recent"
-	"example.com/fairlead/internal/proxies/pacing/classify"
-	"example.com/fairlead/internal/proxies/pacing/pace"
 )
 
 const (
-	// maxStreaks bounds the keys and directories that a Memory follows.
+	// maxStreaks bounds the keys and directories that a HoldMemory follows.
 	maxStreaks = 64
 	// renewWithin is how soon a client must repeat a refused page for that to count as its reaction.
 	renewWithin = 10 * time.Second
-	// forgetAfter ends a streak that has had no further refusal.
-	forgetAfter = 5 * time.Minute
+	// forgetRefusalsAfter ends a streak that has had no further refusal.
+	forgetRefusalsAfter = 5 * time.Minute
 )
 
 // ClientRequest describes a client's request. The numbers are hashes, and 0 is none.
@@ -44,7 +42,7 @@ type ClientRequest struct {
 
 // Refusal is a response that refuses a request.
 type Refusal struct {
-	classify.Outcome
+	Outcome
 
 	At         time.Time
 	SetsCookie bool
@@ -54,8 +52,8 @@ type Refusal struct {
 	Rotating bool
 }
 
-// Memory is what one host has shown to one token. The zero value is ready for use.
-type Memory struct {
+// HoldMemory is what one host has shown to one token. The zero value is ready for use.
+type HoldMemory struct {
 	// directories is a Bloom filter of those in which a page was served.
 	directories [4]uint64
 	// setsCookies is true if the latest response that was served has set one.
@@ -64,9 +62,9 @@ type Memory struct {
 	Latency time.Duration
 
 	// streaks stays empty until the first refusal.
-	streaks recent.Map[streakKey, *streak]
+	streaks recent.Map[streakKey, *pageRefusals]
 	// all is the streak of every key, so that a client that keeps changing its key has one budget.
-	all streak
+	all pageRefusals
 	// forbidden counts the pages that were found to be refused for their own sake.
 	forbidden recent.Map[closure, int]
 	// forbids is the status of the latest.
@@ -98,8 +96,8 @@ type closure struct {
 	status    int
 }
 
-// streak is a subject's refusals since it was last served.
-type streak struct {
+// pageRefusals is a subject's refusals since it was last served.
+type pageRefusals struct {
 	served, first, latest time.Time
 	// delivered is when a client first got one of the refusals.
 	delivered time.Time
@@ -114,7 +112,7 @@ type streak struct {
 }
 
 // Served records a response that is not a refusal.
-func (s *Memory) Served(r *ClientRequest, setsCookie bool, took time.Duration, now time.Time) {
+func (s *HoldMemory) Served(r *ClientRequest, setsCookie bool, took time.Duration, now time.Time) {
 	s.setsCookies = setsCookie
 	s.Latency = max(took, s.Latency-s.Latency/32)
 	s.directories[r.Directory/64%4] |= 1 << (r.Directory % 64)
@@ -137,7 +135,7 @@ func (s *Memory) Served(r *ClientRequest, setsCookie bool, took time.Duration, n
 
 	// A refusal that another address has cured at once says nothing about waiting.
 	streaks := s.streaksOf(r)
-	waited := now.Sub(pace.Later(r.FirstSent, streaks[inDirectory].first)) - took
+	waited := now.Sub(Later(r.FirstSent, streaks[inDirectory].first)) - took
 
 	switch k := streaks[inDirectory]; {
 	case k.status == http.StatusTooManyRequests && k.outlasts(firstBudget, k.latest): // a larger budget would have paid
@@ -150,12 +148,12 @@ func (s *Memory) Served(r *ClientRequest, setsCookie bool, took time.Duration, n
 	}
 
 	for _, k := range streaks {
-		*k = streak{served: pace.Later(k.served, now.Add(-took)), latest: k.latest, cookie: k.cookie}
+		*k = pageRefusals{served: Later(k.served, now.Add(-took)), latest: k.latest, cookie: k.cookie}
 	}
 }
 
 // Refused adds a refusal to r and to the site. It reports whether a like request was served since r's previous one.
-func (s *Memory) Refused(r *ClientRequest, refusal Refusal) (overtaken bool) {
+func (s *HoldMemory) Refused(r *ClientRequest, refusal Refusal) (overtaken bool) {
 	s.streaks.Limit = maxStreaks
 	s.forbidden.Limit = maxStreaks
 	streaks := s.streaksOf(r)
@@ -196,7 +194,7 @@ func (s *Memory) Refused(r *ClientRequest, refusal Refusal) (overtaken bool) {
 }
 
 // Delivers records that r's client is about to get its refusal, so that other requests wait for its reaction.
-func (s *Memory) Delivers(r *ClientRequest, now time.Time) {
+func (s *HoldMemory) Delivers(r *ClientRequest, now time.Time) {
 	for _, k := range s.streaksOf(r) {
 		if k.delivered.IsZero() {
 			k.delivered = now
@@ -205,7 +203,7 @@ func (s *Memory) Delivers(r *ClientRequest, now time.Time) {
 }
 
 // Delivered records that the client gets r's refusal. forbidden is true if that seems to concern the page.
-func (s *Memory) Delivered(r ClientRequest, forbidden bool, now time.Time) {
+func (s *HoldMemory) Delivered(r ClientRequest, forbidden bool, now time.Time) {
 	r.Refusal.At = now
 	s.delivered = &r
 
@@ -219,7 +217,7 @@ func (s *Memory) Delivered(r ClientRequest, forbidden bool, now time.Time) {
 }
 
 // Arrived records that the client has sent r at the given time.
-func (s *Memory) Arrived(r *ClientRequest, at time.Time) {
+func (s *HoldMemory) Arrived(r *ClientRequest, at time.Time) {
 	if s.delivered == nil {
 		return
 	}
@@ -229,21 +227,21 @@ func (s *Memory) Arrived(r *ClientRequest, at time.Time) {
 	}
 }
 
-func (s *Memory) countForbidden() {
+func (s *HoldMemory) countForbidden() {
 	key := closure{s.delivered.Directory, s.delivered.Refusal.Status}
 	s.forbidden.Set(key, s.forbidden.Peek(key)+1)
 	s.forbids = key.status
 }
 
 // Works reports whether the site has served any request.
-func (s *Memory) Works() bool { return s.directories != [4]uint64{} }
+func (s *HoldMemory) Works() bool { return s.directories != [4]uint64{} }
 
 // ServesDirectory reports whether the site has served a page in r's top directory. It rarely errs, and only towards true.
-func (s *Memory) ServesDirectory(r *ClientRequest) bool {
+func (s *HoldMemory) ServesDirectory(r *ClientRequest) bool {
 	return s.directories[r.Directory/64%4]&(1<<(r.Directory%64)) != 0
 }
 
-func (s *Memory) repeatsDelivered(r *ClientRequest) bool {
+func (s *HoldMemory) repeatsDelivered(r *ClientRequest) bool {
 	return s.delivered != nil && s.delivered.Page == r.Page && r.FirstSent.Sub(s.delivered.Refusal.At) < renewWithin
 }
 
@@ -255,13 +253,13 @@ const (
 )
 
 // streaksOf returns the streaks of r's key on the whole site and in r's top directory, and that of all keys.
-func (s *Memory) streaksOf(r *ClientRequest) [3]*streak {
-	streaks := [3]*streak{ofAllKeys: &s.all}
+func (s *HoldMemory) streaksOf(r *ClientRequest) [3]*pageRefusals {
+	streaks := [3]*pageRefusals{ofAllKeys: &s.all}
 
 	for i, of := range []streakKey{onSite: {key: r.Key}, inDirectory: {r.Key, r.Directory}} {
 		streaks[i], _ = s.streaks.Get(of)
 		if streaks[i] == nil {
-			streaks[i] = &streak{}
+			streaks[i] = &pageRefusals{}
 			s.streaks.Set(of, streaks[i])
 		}
 	}
@@ -270,9 +268,9 @@ func (s *Memory) streaksOf(r *ClientRequest) [3]*streak {
 }
 
 // add records a refusal of r, which does not include it yet.
-func (k *streak) add(r *ClientRequest, status int, at time.Time) {
-	if k.pages == 0 || at.Sub(k.latest) > forgetAfter {
-		*k = streak{served: k.served, first: at}
+func (k *pageRefusals) add(r *ClientRequest, status int, at time.Time) {
+	if k.pages == 0 || at.Sub(k.latest) > forgetRefusalsAfter {
+		*k = pageRefusals{served: k.served, first: at}
 	}
 
 	// A page that was refused while others were served is no sign of a block. But a response that was already on its way

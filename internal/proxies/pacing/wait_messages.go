@@ -1,16 +1,14 @@
-package wait
+package pacing
 
 import (
 	"time"
-
-	"example.com/fairlead/internal/proxies/pacing/classify"
 )
 
-// Longest bounds one call of Pacer.Wait. A request that waits longer calls again, with its current candidates.
-const Longest = time.Second
+// LongestWait bounds one call of Pacer.Wait. A request that waits longer calls again, with its current candidates.
+const LongestWait = time.Second
 
-// Request asks for a turn on one of several proxies.
-type Request struct {
+// TurnRequest asks for a turn on one of several proxies.
+type TurnRequest struct {
 	Host       string      `json:"host"`
 	Candidates []Candidate `json:"candidates"`
 	// Client is the name of the token. Tokens take turns, so none gains from more connections.
@@ -71,8 +69,8 @@ type Pool struct {
 	Rotating  bool   `json:"rotating,omitempty"`
 }
 
-// Result is the answer to a Request.
-type Result struct {
+// TurnResult is the answer to a TurnRequest.
+type TurnResult struct {
 	// Proxy is the UID of the candidate that got the turn. If none did, Due is the time until the next turn, or 0 if no
 	// candidate is usable.
 	Proxy string        `json:"proxy,omitempty"`
@@ -85,14 +83,14 @@ type Result struct {
 
 // Observation ends a turn at the API.
 type Observation struct {
-	classify.Attempt
+	Attempt
 
 	ID string `json:"id"`
 }
 
-// Reply is the answer to an Observation.
-type Reply struct {
-	classify.Verdict
+// ObservationReply is the answer to an Observation.
+type ObservationReply struct {
+	Verdict
 
 	// Limited is true if the site has shown a limit, or refuses the turn's proxy.
 	Limited bool `json:"limited,omitempty"`
@@ -101,7 +99,7 @@ type Reply struct {
 // HostFinding says what limits the crawl of a host through one pool.
 type HostFinding struct {
 	Pool
-	classify.Finding
+	Finding
 	Subject
 
 	Host string `json:"host"`
@@ -112,6 +110,6 @@ type Findings struct {
 	Findings []HostFinding `json:"findings"`
 }
 
-func (r Request) policy() classify.Policy {
-	return classify.Policy{NoSlowDown: r.NoSlowDown, PauseSite: r.PauseSite}
+func (r TurnRequest) policy() Policy {
+	return Policy{NoSlowDown: r.NoSlowDown, PauseSite: r.PauseSite}
 }
