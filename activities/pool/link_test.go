@@ -16,7 +16,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/internal/proxies/pools/listlink"
+	"example.com/fairlead/internal/proxies/pools"
 )
 
 func TestOnlyAnApprovedLinkNeedsNoAllowedHost(t *testing.T) {
@@ -38,7 +38,7 @@ func TestOnlyAnApprovedLinkNeedsNoAllowedHost(t *testing.T) {
 	link := vendor.URL + "/s3cret"
 
 	approve := func(namespace, name, link string) string {
-		approval, err := listlink.Approve(key, namespace, name, link)
+		approval, err := pools.ApproveLink(key, namespace, name, link)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -57,7 +57,7 @@ func TestOnlyAnApprovedLinkNeedsNoAllowedHost(t *testing.T) {
 	} {
 		secret := &corev1.Secret{Data: map[string][]byte{"link": []byte(test.link)}, ObjectMeta: metav1.ObjectMeta{
 			Namespace: pool.Namespace, Name: "list",
-			Labels: map[string]string{crawl.LabelCloudInit: "true"}, Annotations: map[string]string{listlink.Annotation: test.approval},
+			Labels: map[string]string{crawl.LabelCloudInit: "true"}, Annotations: map[string]string{pools.AnnotationLinkApproval: test.approval},
 		}}
 		a := &Activities{Options: Options{Client: fake.NewFakeClient(secret), LinkKeyFile: test.keyFile, Clock: clock.RealClock{}}}
 

@@ -13,7 +13,7 @@ import (
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/internal/pkg/kube/unreadable"
-	"example.com/fairlead/internal/proxies/pools/poolmembers"
+	"example.com/fairlead/internal/proxies/pools"
 	"example.com/fairlead/internal/proxies/pools/proxylist"
 	"example.com/fairlead/internal/proxies/providertype"
 	"example.com/fairlead/temporal/wire"
@@ -66,7 +66,7 @@ func sameInstance(a, b crawl.ProxySpec) bool {
 // listMembers returns one member for each list entry that the pool does not exclude, keyed by the member's name.
 func listMembers(pool *crawl.ProxyPool, entries []proxylist.Entry) map[string]listedMember {
 	members := make(map[string]listedMember, len(entries))
-	for name, e := range poolmembers.Of(pool, entries) {
+	for name, e := range pools.Members(pool, entries) {
 		members[name] = listedMember{e, listMember(pool, name, *e, false).proxy.Labels[labelRevision]}
 	}
 	return members
@@ -121,7 +121,7 @@ func ownedBy(pool *crawl.ProxyPool) metav1.ObjectMeta {
 // revision returns a hash that is valid in labels. Changing how it is computed would update every member.
 func revision[T crawl.ProxyTemplate | crawl.ProxySpec | []proxylist.Entry](v T) string {
 	data, _ := json.Marshal(v) // cannot fail for these types
-	return poolmembers.Hash(data)
+	return pools.MemberHash(data)
 }
 
 func deleting(o metav1.Object) bool { return !o.GetDeletionTimestamp().IsZero() }

@@ -11,14 +11,14 @@ import (
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/internal/pkg/kube"
-	"example.com/fairlead/internal/proxies/pools/poolmembers"
+	"example.com/fairlead/internal/proxies/pools"
 )
 
 // ensureMetadata records the rules of a pool's list and adds the finalizer, in memory. The rules come first, because
 // a pool that has the finalizer and no record counts as one from an earlier release.
 func ensureMetadata(pool *crawl.ProxyPool) (changed bool) {
 	if pool.Spec.List != nil {
-		rules := string(poolmembers.RulesOf(pool, nil))
+		rules := string(pools.RulesOf(pool, nil))
 		changed = pool.Annotations[crawl.AnnotationListRules] != rules
 		metav1.SetMetaDataAnnotation(&pool.ObjectMeta, crawl.AnnotationListRules, rules)
 	}

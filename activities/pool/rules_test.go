@@ -17,7 +17,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/internal/proxies/pools/poolimport"
+	"example.com/fairlead/internal/proxies/pools"
 	"example.com/fairlead/temporal/wire"
 )
 
@@ -147,7 +147,7 @@ func TestImportMovesAPoolToTheCurrentRules(t *testing.T) {
 	p := storePool(t, false, fromEarlierRelease)
 	p.expect("before the import", byLegacyRules)
 
-	i := poolimport.Import{Name: "vendor"}
+	i := pools.Import{Name: "vendor"}
 	_, readErr := i.Read([]byte(labeledList))
 	_, err := i.Store(t.Context(), p, false)
 
@@ -161,7 +161,7 @@ func TestImportMovesAPoolToTheCurrentRules(t *testing.T) {
 func TestAddingRetainsTheSchemesOfAnEarlierRelease(t *testing.T) {
 	p := storePool(t, false, fromEarlierRelease)
 
-	i := poolimport.Import{Name: "vendor", Format: "host,port,scheme,rack"}
+	i := pools.Import{Name: "vendor", Format: "host,port,scheme,rack"}
 	_, readErr := i.Read([]byte("192.0.2.2,80,https,north"))
 	_, joinErr := i.Join(t.Context(), p)
 	_, err := i.Store(t.Context(), p, false)

@@ -11,7 +11,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/internal/proxies/pools/poolmembers"
+	"example.com/fairlead/internal/proxies/pools"
 	"example.com/fairlead/internal/proxies/pools/proxylist"
 	"example.com/fairlead/internal/proxies/secrets"
 )
@@ -36,7 +36,7 @@ var errSuperseded = errors.New("another worker has the current download of the l
 type source struct {
 	list *proxylist.List
 	// rules are those by which the list was parsed.
-	rules poolmembers.Rules
+	rules pools.Rules
 	// wanted describes the Proxies (members) that the pool should have for this list, by name. It is computed when
 	// the list is parsed, and cached with it.
 	wanted map[string]listedMember
@@ -170,7 +170,7 @@ func (a *Activities) loadSecret(ctx context.Context, pool *crawl.ProxyPool) sour
 		return last
 	}
 
-	s := source{revision: secret.ResourceVersion, secretVersion: secret.ResourceVersion, generation: pool.Generation, rules: poolmembers.RulesOf(pool, &secret)}
+	s := source{revision: secret.ResourceVersion, secretVersion: secret.ResourceVersion, generation: pool.Generation, rules: pools.RulesOf(pool, &secret)}
 	if data, ok := secret.Data[ref.Key]; !ok {
 		s.err = fmt.Errorf("the Secret %s has no key %q", ref.Name, ref.Key)
 	} else {

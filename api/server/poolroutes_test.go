@@ -21,7 +21,7 @@ import (
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/api/server"
-	"example.com/fairlead/internal/proxies/pools/poolmembers"
+	"example.com/fairlead/internal/proxies/pools"
 	"example.com/fairlead/internal/proxies/pools/proxylist"
 	"example.com/fairlead/internal/status/timeline"
 )
@@ -32,7 +32,7 @@ func TestPoolRoutes(t *testing.T) {
 	w, _, as := withTokens(t, "crawler", "read", "operator")
 	named := func(name string) metav1.ObjectMeta { return metav1.ObjectMeta{Namespace: "crawl", Name: name} }
 	entries := []proxylist.Entry{{Scheme: "socks5", Host: "192.0.2.9", Port: 80}}
-	member := slices.Collect(maps.Keys(poolmembers.Of(&crawl.ProxyPool{ObjectMeta: named("vendor")}, entries)))[0]
+	member := slices.Collect(maps.Keys(pools.Members(&crawl.ProxyPool{ObjectMeta: named("vendor")}, entries)))[0]
 	for _, o := range []client.Object{
 		&crawl.ProxyPool{ObjectMeta: named("auto"), Spec: crawl.ProxyPoolSpec{Autoscale: &crawl.PoolAutoscale{Max: 3}}},
 		&crawl.ProxyPool{

@@ -26,13 +26,13 @@ import (
 	"sync"
 	"testing"
 
-	"example.com/fairlead/internal/proxies/pools/poolimport"
+	"example.com/fairlead/internal/proxies/pools"
 )
 
 var (
 	pagesFlag = flag.Int("crawl.pages", 0, "pages of each crawl (default 2000, or 300 over HTTP/2)")
 	runs      = flag.Int("crawl.runs", 1, "crawls of each sub-benchmark, of which it reports the medians")
-	maxLeases = flag.Int("crawl.max-leases", poolimport.DefaultMaxLeases, "maxLeases of each exit")
+	maxLeases = flag.Int("crawl.max-leases", pools.DefaultMaxLeases, "maxLeases of each exit")
 	together  = flag.Int("crawl.together", 1, "how many crawls of one scenario run at the same time")
 )
 

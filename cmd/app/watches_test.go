@@ -20,7 +20,7 @@ import (
 	"example.com/fairlead/deploy/local/localtest"
 	"example.com/fairlead/internal/pkg/kube"
 	"example.com/fairlead/internal/pkg/testutil/eventually"
-	"example.com/fairlead/internal/proxies/pools/poollist"
+	"example.com/fairlead/internal/proxies/pools"
 	"example.com/fairlead/internal/status/attention"
 	"example.com/fairlead/internal/status/attention/health"
 )
@@ -138,10 +138,10 @@ func TestLiveListsSkipAForbiddenNamespace(t *testing.T) {
 	w := newTwoTeams(t)
 	w.must(w.checkListable(t.Context(), &crawl.ProxyPoolList{}))
 
-	_, err := poollist.Visible(t.Context(), w.live, w.manager.namespaces, func(string) bool { return true })
+	_, err := pools.Visible(t.Context(), w.live, w.manager.namespaces, func(string) bool { return true })
 	w.must(err)
 
-	_, err = poollist.Visible(t.Context(), w.live, w.manager.namespaces, func(namespace string) bool { return namespace == w.leaving })
+	_, err = pools.Visible(t.Context(), w.live, w.manager.namespaces, func(namespace string) bool { return namespace == w.leaving })
 	if !apierrors.IsForbidden(err) {
 		t.Errorf("the pools of the forbidden namespace alone: error %v, want Forbidden", err)
 	}

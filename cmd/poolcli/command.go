@@ -18,13 +18,13 @@ import (
 	apiclient "example.com/fairlead/api/client"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/cmd/cli"
-	"example.com/fairlead/internal/proxies/pools/poolimport"
+	"example.com/fairlead/internal/proxies/pools"
 	"example.com/fairlead/internal/proxies/pools/proxylist"
 	"example.com/fairlead/internal/proxies/probe/probeplan"
 )
 
 type importer struct {
-	poolimport.Import
+	pools.Import
 
 	flags      *pflag.FlagSet
 	kubeconfig string
@@ -49,7 +49,7 @@ func Command() *cobra.Command {
 }
 
 func importCommand() *cobra.Command {
-	i := importer{Import: poolimport.Import{RotatingRemedy: "pass --rotating"}}
+	i := importer{Import: pools.Import{RotatingRemedy: "pass --rotating"}}
 	connection := newAccess()
 	var rotating bool
 	cmd := &cobra.Command{
@@ -140,9 +140,9 @@ func (i *importer) read(source string, stdin io.Reader) (data []byte, list *prox
 	switch err := i.checkArguments(); {
 	case err != nil:
 		return nil, nil, err
-	case poolimport.IsLink(source) && i.kubeconfig != "":
+	case pools.IsLink(source) && i.kubeconfig != "":
 		return nil, nil, errors.New("a link is imported through the API; omit --kubeconfig")
-	case poolimport.IsLink(source):
+	case pools.IsLink(source):
 		i.link = source
 		return nil, nil, nil
 	case i.refresh != "":
@@ -176,7 +176,7 @@ func (i *importer) importThroughKubernetes(ctx context.Context, list *proxylist.
 		i.warn("Warning:", warning)
 	}
 
-	var change poolimport.Change
+	var change pools.Change
 	if err == nil {
 		change, err = i.describeChange(ctx)
 	}
@@ -206,7 +206,7 @@ func (i *importer) importThroughKubernetes(ctx context.Context, list *proxylist.
 }
 
 // describeChange prints how many members the list adds and removes.
-func (i *importer) describeChange(ctx context.Context) (change poolimport.Change, err error) {
+func (i *importer) describeChange(ctx context.Context) (change pools.Change, err error) {
 	pool := &crawl.ProxyPool{}
 
 	err = i.cluster.Get(ctx, client.ObjectKey{Namespace: i.Namespace, Name: i.Name}, pool)
@@ -217,12 +217,12 @@ func (i *importer) describeChange(ctx context.Context) (change poolimport.Change
 	if pool.Spec.List != nil {
 		scheme = cmp.Or(scheme, string(pool.Spec.List.Scheme))
 	}
-	if warning := poolimport.OwnerWarning(pool); warning != "" {
+	if warning := pools.OwnerWarning(pool); warning != "" {
 		i.warn("Warning:", warning)
 	}
 
 	if pool.DownloadsList() && pool.ListSecretName() != "" {
-		i.warn("Warning:", poolimport.WarningEndsDownloads)
+		i.warn("Warning:", pools.WarningEndsDownloads)
 	}
 
 	list, err := proxylist.Parse(i.Data(), scheme, i.Format)
@@ -244,12 +244,12 @@ func (i *importer) describeChange(ctx context.Context) (change poolimport.Change
 	return change, nil
 }
 
-func (i *importer) printChange(c poolimport.Change) {
+func (i *importer) printChange(c pools.Change) {
 	i.printf("members added: %d, removed: %d, excluded: %d", c.Added, c.Removed, c.Excluded)
 }
 
 // confirm requires --yes, or a person's answer, before much of a pool is removed.
-func (i *importer) confirm(c poolimport.Change) error {
+func (i *importer) confirm(c pools.Change) error {
 	if i.yes || i.add || !c.RemovesMuch() {
 		return nil
 	}
@@ -282,7 +282,7 @@ func (i *importer) checkArguments() error {
 	if _, err := proxylist.NormalizeScheme(i.Scheme); i.Scheme != "" && err != nil {
 		return errors.New("--scheme must be http, https or socks5")
 	}
-	return poolimport.CheckName(i.Name)
+	return pools.CheckName(i.Name)
 }
 
 func (i *importer) describe(list *proxylist.List) {

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"example.com/fairlead/internal/proxies/pools/poolimport"
+	"example.com/fairlead/internal/proxies/pools"
 )
 
 func TestPlaceholdersNeedRotating(t *testing.T) {
@@ -41,15 +41,15 @@ func TestErrorMessagesAreNotImported(t *testing.T) {
 }
 
 func TestScriptNeedsYesWhereverATerminalAsks(t *testing.T) {
-	much := poolimport.Change{Removed: 4, Retained: 6}
+	much := pools.Change{Removed: 4, Retained: 6}
 
 	for name, tt := range map[string]struct {
 		importer importer
-		change   poolimport.Change
+		change   pools.Change
 		// refusal is the error in a script, or "" if the import needs no confirmation.
 		refusal string
 	}{
-		"a little": {change: poolimport.Change{Removed: 3, Retained: 7}},
+		"a little": {change: pools.Change{Removed: 3, Retained: 7}},
 		"--yes":    {importer: importer{yes: true}, change: much},
 		"--add":    {importer: importer{add: true}, change: much},
 		"much":     {change: much, refusal: "removes 4 of the pool's 10 proxies, with their logins. To confirm that, pass --yes. To add to the pool instead, pass --add"},

@@ -17,7 +17,7 @@ import (
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/cmd/cli"
 	"example.com/fairlead/cmd/contexts"
-	"example.com/fairlead/internal/proxies/pools/poolimport"
+	"example.com/fairlead/internal/proxies/pools"
 )
 
 // reasonReady is the reason of a pool whose Ready condition is true.
@@ -60,7 +60,7 @@ func (i *importer) importThroughAPI(ctx context.Context, api *client.Client, dat
 		return err
 	}
 
-	change := poolimport.Change{Added: preview.Added, Removed: preview.Removed, Excluded: preview.Excluded, Retained: preview.Proxies - preview.Excluded - preview.Added}
+	change := pools.Change{Added: preview.Added, Removed: preview.Removed, Excluded: preview.Excluded, Retained: preview.Proxies - preview.Excluded - preview.Added}
 	if i.link == "" {
 		i.printChange(change)
 	} else {

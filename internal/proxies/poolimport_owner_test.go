@@ -7,7 +7,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/internal/proxies/pools/poolimport"
+	"example.com/fairlead/internal/proxies/pools"
 )
 
 func TestOwnerNamesTheManagingTool(t *testing.T) {
@@ -25,7 +25,7 @@ func TestOwnerNamesTheManagingTool(t *testing.T) {
 		if err := yaml.UnmarshalStrict([]byte(metadata), &pool.ObjectMeta); err != nil {
 			t.Fatal(err)
 		}
-		if got := poolimport.Owner(&pool); got != want {
+		if got := pools.Owner(&pool); got != want {
 			t.Errorf("%s: owner = %q, want %q", metadata, got, want)
 		}
 	}
@@ -48,7 +48,7 @@ func TestOnlyAnImportsOwnSecretIsDeleted(t *testing.T) {
 		if err := yaml.UnmarshalStrict([]byte(text), &secret); err != nil {
 			t.Fatal(err)
 		}
-		if got := poolimport.OnlyImported(pool, &secret); got != want {
+		if got := pools.OnlyImported(pool, &secret); got != want {
 			t.Errorf("%s: got %t, want %t", text, got, want)
 		}
 	}

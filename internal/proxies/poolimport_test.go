@@ -13,7 +13,7 @@ import (
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/internal/pkg/kube"
-	"example.com/fairlead/internal/proxies/pools/poolimport"
+	"example.com/fairlead/internal/proxies/pools"
 )
 
 var demo = metav1.ObjectMeta{Namespace: "crawl", Name: "demo"}
@@ -27,7 +27,7 @@ func cluster(t *testing.T, objects ...client.Object) *fake.ClientBuilder {
 }
 
 func TestRefusalIsNotReportedAsAWriteError(t *testing.T) {
-	i := poolimport.Import{Namespace: "crawl", Name: "demo"}
+	i := pools.Import{Namespace: "crawl", Name: "demo"}
 	_, err := i.Store(t.Context(), cluster(t, &crawl.ProxyPool{ObjectMeta: demo}).Build(), true)
 	if want := "the pool exists and does not read its list from a Secret; choose another name"; err == nil || err.Error() != want {
 		t.Errorf("got %v, want %s", err, want)
@@ -56,11 +56,11 @@ func TestImporterIsRecordedOnlyForAChangedList(t *testing.T) {
 				return test.outage
 			},
 		}).Build()
-		i := poolimport.Import{Namespace: "crawl", Name: "demo", Who: "ana"}
+		i := pools.Import{Namespace: "crawl", Name: "demo", Who: "ana"}
 		_, readErr := i.Read([]byte(test.list))
 		_, err := i.Store(t.Context(), c, test.dryRun)
 		err = errors.Join(readErr, err, c.Get(t.Context(), client.ObjectKeyFromObject(pool), pool))
-		if got := pool.Annotations[poolimport.AnnotationBy]; got != test.want || !errors.Is(err, test.outage) {
+		if got := pool.Annotations[pools.AnnotationImportedBy]; got != test.want || !errors.Is(err, test.outage) {
 			t.Errorf("%s: annotation %q, error %v", name, got, err)
 		}
 	}

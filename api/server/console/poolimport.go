@@ -14,7 +14,7 @@ import (
 	"strings"
 
 	"example.com/fairlead/api/client"
-	"example.com/fairlead/internal/proxies/pools/poolimport"
+	"example.com/fairlead/internal/proxies/pools"
 	"example.com/fairlead/internal/proxies/pools/proxylist"
 )
 
@@ -157,7 +157,7 @@ func (r *request) readSource() (i client.PoolImport, err error) {
 	if len(list) == 0 {
 		return i, errors.New("paste a list, or choose a file that is not empty, or give a link")
 	}
-	i.File, err = poolimport.Fit(list)
+	i.File, err = pools.FitList(list)
 
 	return i, err
 }

@@ -14,7 +14,7 @@ import (
 	apiclient "example.com/fairlead/api/client"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/internal/pkg/access"
-	"example.com/fairlead/internal/proxies/pools/poollist"
+	"example.com/fairlead/internal/proxies/pools"
 	"example.com/fairlead/internal/status/attention"
 	"example.com/fairlead/temporal/wire"
 )
@@ -56,7 +56,7 @@ func poolList(r *request) error {
 
 // pools returns the pools that the user may see.
 func (r *request) pools() ([]pool, error) {
-	visible, err := poollist.Visible(r.Context(), r.console.Cluster, r.console.Namespaces, r.user.Reads)
+	visible, err := pools.Visible(r.Context(), r.console.Cluster, r.console.Namespaces, r.user.Reads)
 	if err != nil {
 		return nil, err
 	}

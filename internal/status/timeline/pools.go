@@ -13,7 +13,7 @@ import (
 
 	api "example.com/fairlead/api/client"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/internal/proxies/pools/poolimport"
+	"example.com/fairlead/internal/proxies/pools"
 )
 
 // AnnotationScaledBy holds "<generation> <replicas> <caller>" on a ProxyPool. The API writes it in the same
@@ -66,7 +66,7 @@ func poolChanges(old, p *crawl.ProxyPool, now time.Time) []api.Activity {
 		}
 	case from != "" && listRevision(p) != "" && listRevision(p) != from:
 		e.Action, e.Message = api.ActionImport, "list replaced"+entries
-		who, credited = strings.CutPrefix(p.Annotations[poolimport.AnnotationBy], from+" ")
+		who, credited = strings.CutPrefix(p.Annotations[pools.AnnotationImportedBy], from+" ")
 	case old.Status.List != nil && p.Status.List != nil && p.Status.DesiredReplicas < old.Status.DesiredReplicas:
 		e.Action, e.Message, e.Who = api.ActionImport, "list shrank"+entries, ""
 	default:

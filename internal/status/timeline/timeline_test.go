@@ -22,7 +22,7 @@ import (
 	api "example.com/fairlead/api/client"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/internal/addons/request"
-	"example.com/fairlead/internal/proxies/pools/poolimport"
+	"example.com/fairlead/internal/proxies/pools"
 	"example.com/fairlead/internal/status/timeline"
 )
 
@@ -211,7 +211,7 @@ func TestPoolChangesAreAttributedToTheirCaller(t *testing.T) {
 		}
 	}
 	p.Spec = crawl.ProxyPoolSpec{List: &crawl.PoolListSource{SecretRef: &crawl.PoolListSecretRef{Name: "eu-list"}}}
-	p.Annotations[poolimport.AnnotationBy] = "1 bo"
+	p.Annotations[pools.AnnotationImportedBy] = "1 bo"
 	load("1", "1", "2", "3")
 	p.Name, p.Spec.List = "downloaded", &crawl.PoolListSource{URL: "https://vendor.example"}
 	load("4", "5")

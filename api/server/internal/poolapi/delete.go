@@ -13,7 +13,7 @@ import (
 	apiclient "example.com/fairlead/api/client"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/api/server/internal/httpapi"
-	"example.com/fairlead/internal/proxies/pools/poolimport"
+	"example.com/fairlead/internal/proxies/pools"
 	"example.com/fairlead/internal/status/timeline"
 )
 
@@ -65,7 +65,7 @@ func (s Routes) importedSecret(ctx context.Context, pool *crawl.ProxyPool) (*cor
 	}
 	secret := &corev1.Secret{}
 	err := s.Client.Get(ctx, client.ObjectKey{Namespace: pool.Namespace, Name: pool.ListSecretName()}, secret)
-	if err != nil || !poolimport.OnlyImported(pool, secret) {
+	if err != nil || !pools.OnlyImported(pool, secret) {
 		return nil, client.IgnoreNotFound(err)
 	}
 	var pools crawl.ProxyPoolList

@@ -18,7 +18,7 @@ import (
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/api/server/internal/httpapi"
 	"example.com/fairlead/internal/pkg/kube/unreadable"
-	"example.com/fairlead/internal/proxies/pools/poolimport"
+	"example.com/fairlead/internal/proxies/pools"
 	"example.com/fairlead/internal/status/timeline"
 )
 
@@ -34,7 +34,7 @@ func (s Routes) createPool(r *http.Request) (view apiclient.Pool, err error) {
 		return view, err
 	}
 	pool := &crawl.ProxyPool{ObjectMeta: metav1.ObjectMeta{Namespace: cmp.Or(body.Namespace, s.ImportNamespace), Name: body.Name}}
-	pool.Spec.Template.Spec.MaxLeases = poolimport.DefaultMaxLeases
+	pool.Spec.Template.Spec.MaxLeases = pools.DefaultMaxLeases
 	if body.Max == nil {
 		pool.Spec.Replicas = new(int32(1))
 	}
@@ -100,7 +100,7 @@ func (s Routes) getUnmanaged(ctx context.Context, key client.ObjectKey) (*crawl.
 	if err != nil {
 		return nil, err
 	}
-	if owner := poolimport.Owner(pool); owner != "" {
+	if owner := pools.Owner(pool); owner != "" {
 		return nil, httpapi.NewError(http.StatusConflict, "managed_elsewhere", owner+" manages pool "+key.String()+" and would undo the change; make it there")
 	}
 	return pool, nil

@@ -14,7 +14,7 @@ import (
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/api/server/internal/httpapi"
 	"example.com/fairlead/internal/pkg/access"
-	"example.com/fairlead/internal/proxies/pools/poolimport"
+	"example.com/fairlead/internal/proxies/pools"
 	"example.com/fairlead/internal/proxies/pools/proxylist"
 )
 
@@ -33,7 +33,7 @@ func (s Routes) importPool(r *http.Request) (result apiclient.PoolImportResult, 
 	if body.RefreshInterval != "" && body.Link == "" {
 		return result, &httpapi.Error{Status: http.StatusBadRequest, Code: "invalid_body", Message: "a refresh interval applies only to a link", Field: "refreshInterval"}
 	}
-	i := poolimport.Import{
+	i := pools.Import{
 		Namespace: httpapi.PathParam(r, "namespace"), Name: httpapi.PathParam(r, "name"), Scheme: body.Scheme, Format: body.Format,
 		ProbeURL: body.ProbeURL, Attributes: body.Attributes, MaxLeases: body.MaxLeases, Rotating: body.Rotating, Login: body.Login,
 		RotatingRemedy: "import it as a rotating pool", Who: httpapi.CallerOf(r).Name,
@@ -72,7 +72,7 @@ func (s Routes) importPool(r *http.Request) (result apiclient.PoolImportResult, 
 }
 
 // storeImport stores and records an import. source describes it, without a secret.
-func (s Routes) storeImport(r *http.Request, i *poolimport.Import, dryRun bool, source string) (created bool, err error) {
+func (s Routes) storeImport(r *http.Request, i *pools.Import, dryRun bool, source string) (created bool, err error) {
 	stored, err := i.Store(r.Context(), s.Client, dryRun)
 	if err != nil || dryRun {
 		return stored.Created, err
@@ -87,16 +87,16 @@ func (s Routes) storeImport(r *http.Request, i *poolimport.Import, dryRun bool, 
 	return stored.Created, nil
 }
 
-func (s Routes) previewImport(i *poolimport.Import, pool *crawl.ProxyPool, list *proxylist.List) apiclient.PoolImportResult {
+func (s Routes) previewImport(i *pools.Import, pool *crawl.ProxyPool, list *proxylist.List) apiclient.PoolImportResult {
 	var members []metav1.ObjectMeta
 	for _, p := range s.members(client.ObjectKey{Namespace: i.Namespace, Name: i.Name}) {
 		members = append(members, p.ObjectMeta)
 	}
 	change := i.Compare(pool, list, members)
 
-	warnings := []string{list.Warning(), i.JoinWarning(), access.SharedPoolName(i.Namespace, i.Name, s.Fleet.Pools(nil)), poolimport.OwnerWarning(pool)}
+	warnings := []string{list.Warning(), i.JoinWarning(), access.SharedPoolName(i.Namespace, i.Name, s.Fleet.Pools(nil)), pools.OwnerWarning(pool)}
 	if pool.DownloadsList() {
-		warnings = append(warnings, poolimport.WarningEndsDownloads)
+		warnings = append(warnings, pools.WarningEndsDownloads)
 	}
 
 	result := apiclient.PoolImportResult{

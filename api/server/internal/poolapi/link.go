@@ -7,13 +7,13 @@ import (
 	apiclient "example.com/fairlead/api/client"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/internal/pkg/access"
-	"example.com/fairlead/internal/proxies/pools/poolimport"
+	"example.com/fairlead/internal/proxies/pools"
 )
 
 // importLink stores a download link. It leaves the download to the pool, because vendors limit how often a list is fetched.
-func (s Routes) importLink(r *http.Request, i *poolimport.Import, pool *crawl.ProxyPool, body apiclient.PoolImport) (result apiclient.PoolImportResult, err error) {
+func (s Routes) importLink(r *http.Request, i *pools.Import, pool *crawl.ProxyPool, body apiclient.PoolImport) (result apiclient.PoolImportResult, err error) {
 	if body.Add {
-		return result, poolimport.ErrAddToLink
+		return result, pools.ErrAddToLink
 	}
 
 	host, err := i.ReadLink(body.Link, s.LinkKeyFile)
@@ -21,7 +21,7 @@ func (s Routes) importLink(r *http.Request, i *poolimport.Import, pool *crawl.Pr
 		return result, err
 	}
 
-	warnings := []string{access.SharedPoolName(i.Namespace, i.Name, s.Fleet.Pools(nil)), poolimport.OwnerWarning(pool)}
+	warnings := []string{access.SharedPoolName(i.Namespace, i.Name, s.Fleet.Pools(nil)), pools.OwnerWarning(pool)}
 	if s.LinkKeyFile == "" {
 		warnings = append(warnings, "the worker's --pool-list-hosts must allow "+host+" (with the chart, in worker.extraArgs)")
 	}

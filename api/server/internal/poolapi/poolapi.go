@@ -28,8 +28,7 @@ import (
 	"example.com/fairlead/internal/pkg/access"
 	"example.com/fairlead/internal/pkg/kube/unreadable"
 	"example.com/fairlead/internal/pkg/text"
-	"example.com/fairlead/internal/proxies/pools/poolimport"
-	"example.com/fairlead/internal/proxies/pools/poollist"
+	"example.com/fairlead/internal/proxies/pools"
 	"example.com/fairlead/internal/status/timeline"
 )
 
@@ -119,7 +118,7 @@ func (s Routes) checkKey(key client.ObjectKey) error {
 	case len(s.Namespaces) > 0 && !slices.Contains(s.Namespaces, namespace):
 		return badKey("namespace", "namespace %s is not watched; use one of %q", namespace, s.Namespaces)
 	}
-	if err := poolimport.CheckName(key.Name); err != nil {
+	if err := pools.CheckName(key.Name); err != nil {
 		return badKey("name", "%v", err)
 	}
 	return nil
@@ -131,7 +130,7 @@ func badKey(field, format string, args ...any) error {
 
 // poolError converts the Kubernetes errors that the caller can fix to 4xx responses.
 func poolError(err error) error {
-	_, refused := errors.AsType[poolimport.RefusedError](err)
+	_, refused := errors.AsType[pools.RefusedError](err)
 	mistake, isMistake := text.MistakeFromKubernetes(err)
 
 	switch {
@@ -150,7 +149,7 @@ func poolError(err error) error {
 func (s Routes) listPools(r *http.Request) (poolList, error) {
 	result := poolList{Pools: []apiclient.Pool{}, ImportNamespace: s.ImportNamespace}
 
-	visible, err := poollist.Visible(r.Context(), s.Client, s.Namespaces, httpapi.CallerOf(r).Namespaces(access.ScopeRead).Has)
+	visible, err := pools.Visible(r.Context(), s.Client, s.Namespaces, httpapi.CallerOf(r).Namespaces(access.ScopeRead).Has)
 	if err != nil {
 		return result, err
 	}
@@ -234,7 +233,7 @@ func (s Routes) scalePool(r *http.Request) (view apiclient.Pool, err error) {
 	s.Log.InfoContext(r.Context(), "scaled a pool", "pool", key.String(), "from", pool.Size(), "to", *body.Replicas, "client", httpapi.CallerOf(r).Name)
 	pool.Spec.Replicas = body.Replicas
 	view = poolViewOf(pool)
-	view.Warning = poolimport.OwnerWarning(pool)
+	view.Warning = pools.OwnerWarning(pool)
 	return view, nil
 }
 

@@ -10,7 +10,7 @@ import (
 
 	apiclient "example.com/fairlead/api/client"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/internal/proxies/pools/poolimport"
+	"example.com/fairlead/internal/proxies/pools"
 )
 
 // settingsOf returns the settings that spec has. Its result shares no memory with spec.
@@ -160,7 +160,7 @@ func setByteLimit(spec *crawl.ProxyPoolSpec, set apiclient.PoolSettings) error {
 }
 
 func refuse(format string, args ...any) error {
-	return poolimport.RefusedError(fmt.Sprintf(format, args...))
+	return pools.RefusedError(fmt.Sprintf(format, args...))
 }
 
 func assign[T string | int32](field, value *T) {

@@ -1,5 +1,5 @@
 // Package poollist lists the ProxyPools that the API and the console show.
-package poollist
+package pools
 
 import (
 	"context"

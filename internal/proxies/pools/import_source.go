@@ -1,4 +1,4 @@
-package poolimport
+package pools
 
 import (
 	"cmp"
@@ -16,8 +16,6 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/internal/proxies/pools/listlink"
-	"example.com/fairlead/internal/proxies/pools/poolmembers"
 	"example.com/fairlead/internal/proxies/pools/proxylist"
 )
 
@@ -58,7 +56,7 @@ func (i *Import) ReadLink(link, keyFile string) (host string, err error) {
 	i.isLink = true
 
 	if keyFile != "" {
-		i.approval, err = listlink.Approve(keyFile, i.Namespace, i.Name, link)
+		i.approval, err = ApproveLink(keyFile, i.Namespace, i.Name, link)
 	}
 
 	return u.Host, err
@@ -89,7 +87,7 @@ func (i *Import) Join(ctx context.Context, c client.Reader) (*proxylist.List, er
 	}
 
 	i.base = secret.Data[spec.SecretRef.Key]
-	old, oldErr := poolmembers.RulesOf(pool, secret).Parse(i.base, spec)
+	old, oldErr := RulesOf(pool, secret).Parse(i.base, spec)
 	added, err := proxylist.Parse(i.data, cmp.Or(i.Scheme, string(spec.Scheme)), i.Format)
 
 	if err := errors.Join(oldErr, err); err != nil {
@@ -136,7 +134,7 @@ func (i *Import) setSource(list *crawl.PoolListSource) {
 
 // fill writes the list or the link into its Secret.
 func (i *Import) fill(secret *corev1.Secret, key string) {
-	delete(secret.Annotations, listlink.Annotation)
+	delete(secret.Annotations, AnnotationLinkApproval)
 	delete(secret.Annotations, annotationImportedAt)
 
 	// A link may turn out to be wrong, so the list that it replaces is retained.
@@ -147,7 +145,7 @@ func (i *Import) fill(secret *corev1.Secret, key string) {
 	secret.Data[key] = i.data
 
 	if i.isLink {
-		metav1.SetMetaDataAnnotation(&secret.ObjectMeta, listlink.Annotation, i.approval)
+		metav1.SetMetaDataAnnotation(&secret.ObjectMeta, AnnotationLinkApproval, i.approval)
 		metav1.SetMetaDataAnnotation(&secret.ObjectMeta, annotationImportedAt, time.Now().UTC().Format(time.RFC3339Nano))
 	}
 }

@@ -3,7 +3,7 @@
 // A worker downloads a list only from the hosts that it is configured with, because anyone who may create a ProxyPool
 // and a Secret could otherwise make it call any address. An approval is a signature of one link for one pool, with a
 // key that is not in the cluster. It allows that download, and no other.
-package listlink
+package pools
 
 import (
 	"crypto/hmac"
@@ -18,14 +18,14 @@ import (
 	"example.com/fairlead/internal/pkg/fileutil"
 )
 
-// Annotation holds the approval on the Secret of a link.
-const Annotation = "crawl.example.com/link-approval"
+// AnnotationLinkApproval holds the approval on the Secret of a link.
+const AnnotationLinkApproval = "crawl.example.com/link-approval"
 
 // creating keeps two first imports from each creating a key.
 var creating sync.Mutex
 
-// Approve returns the approval of a link for a pool. It creates the key if there is none.
-func Approve(keyFile, namespace, pool, link string) (string, error) {
+// ApproveLink returns the approval of a link for a pool. It creates the key if there is none.
+func ApproveLink(keyFile, namespace, pool, link string) (string, error) {
 	creating.Lock()
 	defer creating.Unlock()
 
@@ -42,8 +42,8 @@ func Approve(keyFile, namespace, pool, link string) (string, error) {
 	return sign(key, namespace, pool, link), nil
 }
 
-// Approved reports whether approval is a result of Approve. It is false if the key cannot be read.
-func Approved(keyFile, namespace, pool, link, approval string) bool {
+// IsLinkApproved reports whether approval is a result of ApproveLink. It is false if the key cannot be read.
+func IsLinkApproved(keyFile, namespace, pool, link, approval string) bool {
 	key, err := os.ReadFile(filepath.Clean(keyFile))
 
 	return err == nil && len(key) > 0 && hmac.Equal([]byte(approval), []byte(sign(key, namespace, pool, link)))

@@ -1,6 +1,6 @@
 // Package poolimport stores a list of proxies in a Secret, and creates or updates the ProxyPool that
 // reads it. `fairlead pool import` and the HTTP API share it.
-package poolimport
+package pools
 
 import (
 	"bytes"
@@ -22,7 +22,6 @@ import (
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/internal/pkg/kube/unreadable"
-	"example.com/fairlead/internal/proxies/pools/poolmembers"
 	"example.com/fairlead/internal/proxies/pools/proxylist"
 	"example.com/fairlead/internal/proxies/secrets"
 	"example.com/fairlead/internal/proxies/selector/placeholder"
@@ -31,10 +30,10 @@ import (
 // maxNameLength is the limit in the ProxyPool CRD.
 const maxNameLength = 50
 
-// AnnotationBy records on a ProxyPool who replaced its list, as "<revision> <caller>". The revision is the
+// AnnotationImportedBy records on a ProxyPool who replaced its list, as "<revision> <caller>". The revision is the
 // status.list.revision of the old list. It ties the annotation to that one replacement, so that the activity
 // timeline does not credit later replacements to the same caller.
-const AnnotationBy = "crawl.example.com/list-replaced-by"
+const AnnotationImportedBy = "crawl.example.com/list-replaced-by"
 
 const (
 	annotateTimeout = 5 * time.Second
@@ -99,8 +98,8 @@ func CheckName(name string) error {
 	return nil
 }
 
-// Fit compresses a list that is too large for a Secret.
-func Fit(data []byte) ([]byte, error) {
+// FitList compresses a list that is too large for a Secret.
+func FitList(data []byte) ([]byte, error) {
 	if len(data) <= corev1.MaxSecretSize {
 		return data, nil
 	}
@@ -130,7 +129,7 @@ func (i *Import) Read(data []byte) (list *proxylist.List, err error) {
 			"if it names proxies, use their full DNS names or IP addresses")
 	}
 	i.placeholder = findPlaceholder(list)
-	i.data, err = Fit(data)
+	i.data, err = FitList(data)
 	return list, err
 }
 
@@ -186,7 +185,7 @@ func (i *Import) Store(ctx context.Context, c client.Client, dryRun bool) (Store
 		}
 		metav1.SetMetaDataLabel(&secret.ObjectMeta, crawl.LabelCloudInit, "true")
 		metav1.SetMetaDataAnnotation(&secret.ObjectMeta, annotationImportedFor, i.Name)
-		metav1.SetMetaDataAnnotation(&secret.ObjectMeta, poolmembers.AnnotationCurrentRules, i.Name)
+		metav1.SetMetaDataAnnotation(&secret.ObjectMeta, AnnotationCurrentRules, i.Name)
 
 		if secret.Data == nil {
 			secret.Data = map[string][]byte{}
@@ -215,13 +214,13 @@ func (i *Import) Store(ctx context.Context, c client.Client, dryRun bool) (Store
 	return Stored{Created: result == controllerutil.OperationResultCreated, Secret: ref.Name, Revision: secret.ResourceVersion, Pool: pool}, err
 }
 
-// annotate sets the pool's AnnotationBy, or removes it if value is nil. It ignores the cancellation of ctx, so
+// annotate sets the pool's AnnotationImportedBy, or removes it if value is nil. It ignores the cancellation of ctx, so
 // that Store can still remove the annotation after a canceled write.
 func (i *Import) annotate(ctx context.Context, c client.Client, value *string) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), annotateTimeout)
 	defer cancel()
 	quoted, _ := json.Marshal(value) // cannot fail for a string
-	patch := fmt.Appendf(nil, `{"metadata":{"annotations":{%q:%s}}}`, AnnotationBy, quoted)
+	patch := fmt.Appendf(nil, `{"metadata":{"annotations":{%q:%s}}}`, AnnotationImportedBy, quoted)
 	return c.Patch(ctx, &crawl.ProxyPool{ObjectMeta: metav1.ObjectMeta{Namespace: i.Namespace, Name: i.Name}}, client.RawPatch(types.MergePatchType, patch))
 }
 

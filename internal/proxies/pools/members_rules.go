@@ -1,4 +1,4 @@
-package poolmembers
+package pools
 
 import (
 	"cmp"
@@ -35,7 +35,7 @@ func RulesOf(pool *crawl.ProxyPool, secret *corev1.Secret) Rules {
 	list.Exclude = nil
 
 	spec, _ := json.Marshal(list) // cannot fail for this type
-	legacy := "1/" + Hash(append(spec, pool.Name...))
+	legacy := "1/" + MemberHash(append(spec, pool.Name...))
 
 	restored := kube.IsRestored(pool) || pool.Annotations[annotationRestored] != ""
 	reconciled := restored || pool.Status.ObservedGeneration > 0 || slices.Contains(pool.Finalizers, crawl.PoolFinalizer)

@@ -1,4 +1,4 @@
-package poolimport
+package pools
 
 import (
 	"slices"

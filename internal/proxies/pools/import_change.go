@@ -1,10 +1,9 @@
-package poolimport
+package pools
 
 import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/internal/proxies/pools/poolmembers"
 	"example.com/fairlead/internal/proxies/pools/proxylist"
 )
 
@@ -19,7 +18,7 @@ func (c Change) RemovesMuch() bool { return c.Removed*100 > (c.Removed+c.Retaine
 
 // Compare returns the effect of a list on a pool and its members. A pool that does not exist is the zero value.
 func (i *Import) Compare(pool *crawl.ProxyPool, list *proxylist.List, members []metav1.ObjectMeta) (c Change) {
-	wanted := poolmembers.Of(&crawl.ProxyPool{ObjectMeta: metav1.ObjectMeta{Name: i.Name}, Spec: pool.Spec}, list.Entries)
+	wanted := Members(&crawl.ProxyPool{ObjectMeta: metav1.ObjectMeta{Name: i.Name}, Spec: pool.Spec}, list.Entries)
 	c.Added = len(wanted)
 	c.Excluded = len(list.Entries) - len(wanted)
 	for _, m := range members {
