@@ -21,7 +21,6 @@ import (
 	"example.com/fairlead/internal/pkg/kube/unreadable"
 	"example.com/fairlead/internal/proxies/probe"
 	"example.com/fairlead/internal/proxies/probe/probestate"
-	"example.com/fairlead/internal/proxies/probe/probeusage"
 	"example.com/fairlead/internal/proxies/providertype"
 	"example.com/fairlead/internal/proxies/secrets"
 	"example.com/fairlead/temporal/wire"
@@ -60,7 +59,7 @@ type ProbeOptions struct {
 	// grace period.
 	Providers *provider.Registry
 	// Meter, if set, counts the bytes of probes, and has metered pools probed sparingly.
-	Meter *probeusage.Meter
+	Meter *probe.UsageMeter
 	// Observed, if set together with Kubernetes and Providers, has a proxy withdrawn as soon as its pod is
 	// terminating. It signals the Proxy's workflow to check the instance.
 	Observed func(context.Context, wire.ProxyRef) error

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/internal/proxies/probe/probeplan"
+	"example.com/fairlead/internal/proxies/probe"
 	"example.com/fairlead/internal/proxies/probe/probestate"
 	"example.com/fairlead/internal/proxies/traffic"
 )
@@ -21,7 +21,7 @@ func (s *server) probeFailing(ctx context.Context, samples []traffic.Sample) {
 	metered := map[string]bool{}
 	for _, pool := range s.fleet.Pools(nil) {
 		check := pool.Spec.Template.Spec.HealthCheck
-		metered[pool.Namespace+"/"+pool.Name] = probeplan.Metered(pool) && (check == nil || check.Interval == nil)
+		metered[pool.Namespace+"/"+pool.Name] = probe.IsMetered(pool) && (check == nil || check.Interval == nil)
 	}
 	for i := range samples {
 		if sample := &samples[i]; sample.Failed > 0 || sample.TunnelsFailed > 0 {

@@ -21,7 +21,6 @@ import (
 	apiclient "example.com/fairlead/api/client"
 	"example.com/fairlead/internal/pkg/fileutil"
 	"example.com/fairlead/internal/proxies/probe"
-	"example.com/fairlead/internal/proxies/probe/probeusage"
 	"example.com/fairlead/internal/status/attention/health"
 	"example.com/fairlead/starter"
 	"example.com/fairlead/worker"
@@ -46,7 +45,7 @@ func (r *runner) addProber(workflows *starter.Signaller) error {
 		Cache: r.mgr.GetClient(), Kubernetes: r.live, Tell: workflows, Observed: workflows.Observed,
 		DefaultURL: r.defaultProbeURL, Metrics: vectors, Log: r.log, Providers: r.registry,
 	}
-	options.Meter = &probeusage.Meter{Kubernetes: r.live, Totals: r.probeTotals(), Log: r.log}
+	options.Meter = &probe.UsageMeter{Kubernetes: r.live, Totals: r.probeTotals(), Log: r.log}
 	if r.leaseAPI.URL != "" {
 		api, err := r.leaseClient()
 		if err != nil {
@@ -92,7 +91,7 @@ func (r *runner) probeTotals() client.ObjectKey {
 }
 
 func (r *runner) probeUsage(ctx context.Context) ([]apiclient.UsageRow, error) {
-	return probeusage.Read(ctx, r.live, r.probeTotals())
+	return probe.ReadUsage(ctx, r.live, r.probeTotals())
 }
 
 func (r *runner) proberLock(ctx context.Context) (resourcelock.Interface, error) {

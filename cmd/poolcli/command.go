@@ -20,7 +20,7 @@ import (
 	"example.com/fairlead/cmd/cli"
 	"example.com/fairlead/internal/proxies/pools"
 	"example.com/fairlead/internal/proxies/pools/proxylist"
-	"example.com/fairlead/internal/proxies/probe/probeplan"
+	"example.com/fairlead/internal/proxies/probe"
 )
 
 type importer struct {
@@ -196,7 +196,7 @@ func (i *importer) importThroughKubernetes(ctx context.Context, list *proxylist.
 	}
 	i.printf("ProxyPool %s/%s reads the list from Secret %s", i.Namespace, i.Name, stored.Secret)
 	i.printf("%s", howToCrawl(i.Namespace, i.Name))
-	i.printf("%s", probeplan.Describe(stored.Pool, len(list.Entries)))
+	i.printf("%s", probe.DescribeUsage(stored.Pool, len(list.Entries)))
 
 	return i.finish(ctx, stored.Created, i.readinessOf(stored.Revision), func() error {
 		_, err := i.Store(ctx, i.cluster, false)

@@ -17,14 +17,13 @@ import (
 	api "example.com/fairlead/api/client"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/internal/pkg/kube"
-	"example.com/fairlead/internal/proxies/probe/probeplan"
-	"example.com/fairlead/internal/proxies/probe/probeusage"
+	"example.com/fairlead/internal/proxies/probe"
 )
 
 var errDown = errors.New("unavailable")
 
 // newMeter uses a fake cluster, because a real one cannot run on the clock of synctest. Reads fail while *down is set.
-func newMeter(t *testing.T, down *bool, objects ...client.Object) *probeusage.Meter {
+func newMeter(t *testing.T, down *bool, objects ...client.Object) *probe.UsageMeter {
 	t.Helper()
 	scheme, err := kube.Scheme()
 	if err != nil {
@@ -37,7 +36,7 @@ func newMeter(t *testing.T, down *bool, objects ...client.Object) *probeusage.Me
 		return c.Get(ctx, key, o, opts...)
 	}
 	cluster := fake.NewClientBuilder().WithScheme(scheme).WithObjects(objects...).WithInterceptorFuncs(interceptor.Funcs{Get: get}).Build()
-	return &probeusage.Meter{Kubernetes: cluster, Totals: client.ObjectKey{Namespace: "system", Name: "totals"}, Log: slog.New(slog.DiscardHandler)}
+	return &probe.UsageMeter{Kubernetes: cluster, Totals: client.ObjectKey{Namespace: "system", Name: "totals"}, Log: slog.New(slog.DiscardHandler)}
 }
 
 func TestTotalsSurviveOutagesAndRestartsAndExpire(t *testing.T) {
@@ -51,7 +50,7 @@ func TestTotalsSurviveOutagesAndRestartsAndExpire(t *testing.T) {
 		}
 		want := func(day string, sent, received int64) {
 			t.Helper()
-			got, err := probeusage.Read(t.Context(), m.Kubernetes, m.Totals)
+			got, err := probe.ReadUsage(t.Context(), m.Kubernetes, m.Totals)
 			rows := []api.UsageRow{{Day: day, Pool: "a/vendor", UsageCounts: api.UsageCounts{BytesSent: sent, BytesReceived: received}}}
 			if diff := cmp.Diff(rows, got); diff != "" || err != nil {
 				t.Errorf("error %v, totals (-want +got):\n%s", err, diff)
@@ -65,7 +64,7 @@ func TestTotalsSurviveOutagesAndRestartsAndExpire(t *testing.T) {
 		run(time.Second)
 		want("2000-01-01", 3, 30)
 
-		m = &probeusage.Meter{Kubernetes: m.Kubernetes, Totals: m.Totals, Log: m.Log}
+		m = &probe.UsageMeter{Kubernetes: m.Kubernetes, Totals: m.Totals, Log: m.Log}
 		m.Add("a/vendor", 4, 40)
 		run(time.Minute)
 		want("2000-01-01", 7, 70)
@@ -94,11 +93,11 @@ func TestPlanFollowsThePoolAndItsLimit(t *testing.T) {
 			resets := time.Now().Add(time.Hour)
 			return []api.ByteLimit{{Pool: "a/limited", Used: 1, Limit: 1, ResetsAt: resets}, {Pool: "a/priced", Limit: 1, ResetsAt: resets}}, nil
 		}
-		const every, sparing, reached = probeplan.EveryInterval, probeplan.Sparing, probeplan.LimitReached
+		const every, sparing, reached = probe.EveryInterval, probe.Sparing, probe.LimitReached
 		// Each pool has a member without an interval, and one with.
-		want := func(when string, plans ...probeplan.Plan) {
+		want := func(when string, plans ...probe.Plan) {
 			t.Helper()
-			var got []probeplan.Plan
+			var got []probe.Plan
 			for _, name := range []string{"", "flat", "priced", "limited"} {
 				p := &crawl.Proxy{ObjectMeta: metav1.ObjectMeta{Namespace: "a", Labels: map[string]string{crawl.LabelPool: name}}}
 				got = append(got, m.PlanOf(p))

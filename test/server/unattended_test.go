@@ -27,7 +27,7 @@ import (
 	"example.com/fairlead/api/client"
 	"example.com/fairlead/deploy/local/fakes/hetzner"
 	"example.com/fairlead/internal/pkg/testutil"
-	"example.com/fairlead/internal/proxies/probe/probeplan"
+	"example.com/fairlead/internal/proxies/probe"
 )
 
 const (
@@ -62,7 +62,7 @@ func TestSoakNodeSmallMachineCanBeLeftAlone(t *testing.T) {
 		vendor, metered := m.startCountingVendor(10000, 100), m.startCountingVendor(20000, 20)
 		m.run("fairlead pool import metered %s --timeout 2m", metered.list(t, 0, 20))
 		m.run(`kubectl patch proxypool metered --type merge -p '{"spec":{"price":{"currency":"USD","perGB":"3.50"}}}'`)
-		<-time.After(probeplan.DefaultInterval + 5*time.Second) // a probe may have been scheduled before the patch
+		<-time.After(probe.DefaultInterval + 5*time.Second) // a probe may have been scheduled before the patch
 		idleSince, idleBytes, idleProbes := time.Now(), metered.bytes.Load(), metered.tunnels.Load()
 		m.part("the list changes under a crawl", func(t *testing.T) { m.changeList(t, vendor) })
 		m.part("metered probes are rare and counted", func(t *testing.T) {

@@ -8,8 +8,6 @@ import (
 	"reflect"
 	"sync/atomic"
 	"time"
-
-	"example.com/fairlead/internal/proxies/probe/probeplan"
 )
 
 // A failing metered proxy gets extra probes, so that its recovery is noticed. It earns one byte for them every
@@ -45,13 +43,13 @@ func newSpending(t *Target, now time.Time) spending {
 func (s *state) needsFullProbe(now time.Time) bool {
 	t := &s.target
 	switch {
-	case t.Plan == probeplan.EveryInterval, t.Problem != nil, s.requested:
+	case t.Plan == EveryInterval, t.Problem != nil, s.requested:
 		return true
 	case !reflect.DeepEqual(t.Credentials, s.spending.login), !reflect.DeepEqual(t.Check, s.spending.check):
 		return true
 	case s.health.known && s.inconclusive == 0 && (s.health.healthy && s.spending.suspect || !s.health.healthy && s.successes > 0):
 		return true // the thresholds end this series after a few probes
-	case t.Plan == probeplan.Sparing && !s.period(now).Equal(s.period(s.spending.probedAt)):
+	case t.Plan == Sparing && !s.period(now).Equal(s.period(s.spending.probedAt)):
 		return true
 	}
 	return (!s.health.healthy || s.inconclusive > 0) && !now.Before(s.spending.retryAt)
@@ -61,7 +59,7 @@ func (s *state) needsFullProbe(now time.Time) bool {
 // neither add probes nor keep postponing them, and are offset by the UID to spread the probes.
 func (s *state) period(at time.Time) time.Time {
 	offset := time.Duration(crc32.ChecksumIEEE([]byte(s.target.UID))) * time.Millisecond
-	return at.Add(offset).Truncate(probeplan.SparingInterval)
+	return at.Add(offset).Truncate(SparingInterval)
 }
 
 // charge records that a full probe with the verdict v transferred n bytes.
@@ -70,7 +68,7 @@ func (s *spending) charge(v Verdict, n int64, now time.Time) {
 	if !v.OK() {
 		// The cap forgives the debt of the routine probes, which would otherwise grow for as long as the proxy fails.
 		debt := max(s.retryAt.Sub(now), -retryBurst*retryPerByte) + time.Duration(n)*retryPerByte
-		s.retryAt = now.Add(min(debt, probeplan.SparingInterval))
+		s.retryAt = now.Add(min(debt, SparingInterval))
 	}
 }
 

@@ -14,7 +14,6 @@ import (
 
 	"example.com/fairlead/internal/pkg/testutil/eventually"
 	"example.com/fairlead/internal/proxies/probe"
-	"example.com/fairlead/internal/proxies/probe/probeplan"
 )
 
 const (
@@ -33,7 +32,7 @@ type meteredProxy struct {
 	stop         func()
 }
 
-func withMeteredProxy(t *testing.T, plan probeplan.Plan, test func(*testing.T, *meteredProxy)) {
+func withMeteredProxy(t *testing.T, plan probe.Plan, test func(*testing.T, *meteredProxy)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		v := &meteredProxy{cost: httpsProbe}
@@ -85,7 +84,7 @@ func (v *meteredProxy) answer(r probe.Result, cost int64) {
 
 func TestIdleMeteredProxyIsProbedAtTheSameRateAcrossRestarts(t *testing.T) {
 	for _, uptime := range []time.Duration{4 * time.Hour, 10 * time.Minute} {
-		withMeteredProxy(t, probeplan.Sparing, func(t *testing.T, v *meteredProxy) {
+		withMeteredProxy(t, probe.Sparing, func(t *testing.T, v *meteredProxy) {
 			for range 4 * time.Hour / uptime {
 				after(uptime)
 				v.stop()
@@ -99,7 +98,7 @@ func TestIdleMeteredProxyIsProbedAtTheSameRateAcrossRestarts(t *testing.T) {
 }
 
 func TestMeteredProxyWithAClosedPortLeavesAndReturnsAsFastAsAnother(t *testing.T) {
-	for _, plan := range []probeplan.Plan{probeplan.Sparing, probeplan.LimitReached} {
+	for _, plan := range []probe.Plan{probe.Sparing, probe.LimitReached} {
 		withMeteredProxy(t, plan, func(t *testing.T, v *meteredProxy) {
 			v.answer(dead, 0)
 			after(92 * time.Second)
@@ -113,7 +112,7 @@ func TestMeteredProxyWithAClosedPortLeavesAndReturnsAsFastAsAnother(t *testing.T
 }
 
 func TestReportedFailureOfAMeteredProxyIsConfirmedAtOnce(t *testing.T) {
-	for _, plan := range []probeplan.Plan{probeplan.Sparing, probeplan.LimitReached} {
+	for _, plan := range []probe.Plan{probe.Sparing, probe.LimitReached} {
 		withMeteredProxy(t, plan, func(t *testing.T, v *meteredProxy) {
 			v.answer(probe.Result{Verdict: probe.Auth}, 200)
 			v.set(func() { v.targets[0].Requested = "now" })
@@ -130,9 +129,9 @@ func TestReportedFailureOfAMeteredProxyIsConfirmedAtOnce(t *testing.T) {
 
 func TestFailingMeteredProxyStaysWithinTheBudgetAndRecovers(t *testing.T) {
 	for _, failure := range []probe.Verdict{probe.Dead, probe.Blocked} {
-		withMeteredProxy(t, probeplan.Sparing, func(t *testing.T, v *meteredProxy) {
+		withMeteredProxy(t, probe.Sparing, func(t *testing.T, v *meteredProxy) {
 			v.answer(probe.Result{Verdict: failure}, httpsProbe)
-			after(probeplan.SparingInterval + 92*time.Second)
+			after(probe.SparingInterval + 92*time.Second)
 			want(t, &v.fleet, "without a report", failure)
 			after(day / 4)
 			v.set(func() {
@@ -141,14 +140,14 @@ func TestFailingMeteredProxyStaysWithinTheBudgetAndRecovers(t *testing.T) {
 				}
 			})
 			v.answer(good, httpsProbe)
-			after(probeplan.SparingInterval + time.Minute)
+			after(probe.SparingInterval + time.Minute)
 			want(t, &v.fleet, "after the failure", probe.Healthy)
 		})
 	}
 }
 
 func TestPortThatRefusesEveryOtherCheckCostsNothing(t *testing.T) {
-	withMeteredProxy(t, probeplan.LimitReached, func(t *testing.T, v *meteredProxy) {
+	withMeteredProxy(t, probe.LimitReached, func(t *testing.T, v *meteredProxy) {
 		for range 10 {
 			for _, cost := range []int64{0, httpsProbe} {
 				v.mu.Lock()
@@ -165,7 +164,7 @@ func TestPortThatRefusesEveryOtherCheckCostsNothing(t *testing.T) {
 }
 
 func TestPoolAtItsLimitIsProbedOnlyAfterAChange(t *testing.T) {
-	withMeteredProxy(t, probeplan.LimitReached, func(t *testing.T, v *meteredProxy) {
+	withMeteredProxy(t, probe.LimitReached, func(t *testing.T, v *meteredProxy) {
 		for probes, step := range []struct {
 			name   string
 			change func(*probe.Target)
@@ -173,7 +172,7 @@ func TestPoolAtItsLimitIsProbedOnlyAfterAChange(t *testing.T) {
 			{"no change", func(*probe.Target) {}},
 			{"a new login", func(t *probe.Target) { t.Credentials = url.UserPassword("bob", "new") }},
 			{"a new URL", func(t *probe.Target) { t.Check.URLs = []string{"https://probe.test"} }},
-			{"the limit resets", func(t *probe.Target) { t.Plan = probeplan.Sparing }},
+			{"the limit resets", func(t *probe.Target) { t.Plan = probe.Sparing }},
 		} {
 			after(time.Hour)
 			v.set(func() { step.change(&v.targets[0]) })
@@ -230,7 +229,7 @@ func TestBytesOfAProbeMatchTheVendorsCount(t *testing.T) {
 		a.Check.Roots = roots
 		a.Check.ProxyRoots = roots
 		a.Check.Exit.EchoURL = site.URL
-		a.Plan = probeplan.LimitReached
+		a.Plan = probe.LimitReached
 		var counted atomic.Int64
 		go probe.New(probe.Options{
 			Targets: func(context.Context) ([]probe.Target, error) { return []probe.Target{a}, nil },

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"example.com/fairlead/internal/proxies/probe"
-	"example.com/fairlead/internal/proxies/probe/probeplan"
 )
 
 func daily(t *probe.Target) { t.Check.Interval = day }
@@ -73,7 +72,7 @@ func TestRetriesComeWhenTheStatusSays(t *testing.T) {
 		for range 7 {
 			probes := f.probed("a")
 
-			after(time.Until(probeplan.NextRetry(since, time.Now(), day)) - time.Second)
+			after(time.Until(probe.NextRetry(since, time.Now(), day)) - time.Second)
 			early := f.probed("a") - probes
 
 			after(2 * time.Second)

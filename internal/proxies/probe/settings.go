@@ -14,13 +14,11 @@ import (
 	"k8s.io/utils/lru"
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/internal/proxies/probe/probeplan"
 	"example.com/fairlead/internal/proxies/selector/placeholder"
 )
 
-// Health check defaults. They match those of the CRD, which leaves the interval unset.
+// Health check defaults. They match those of the CRD.
 const (
-	DefaultInterval         = probeplan.DefaultInterval
 	DefaultTimeout          = 10 * time.Second
 	DefaultExpectedStatus   = 200
 	DefaultSuccessThreshold = 1
@@ -64,7 +62,7 @@ type Target struct {
 	// workflow and bypass that limit.
 	Deferred bool
 	// Plan says which checks fetch the probe URL. The others only open a TCP connection.
-	Plan probeplan.Plan
+	Plan Plan
 	// Pool is the name of the pool whose usage includes the proxy's, or "".
 	Pool string
 }

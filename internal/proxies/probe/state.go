@@ -5,8 +5,6 @@ import (
 	"time"
 
 	"golang.org/x/time/rate"
-
-	"example.com/fairlead/internal/proxies/probe/probeplan"
 )
 
 const (
@@ -172,7 +170,7 @@ func (s *state) retryInterval() time.Duration {
 	}
 
 	// A probe can start a fraction of a tick early, and must not be followed by another for the same scheduled time.
-	next := probeplan.NextRetry(since, s.lastProbe.Add(DefaultTick), s.target.Check.Interval)
+	next := NextRetry(since, s.lastProbe.Add(DefaultTick), s.target.Check.Interval)
 
 	// The limit matters if the clock that wrote the status is ahead.
 	return min(next.Sub(s.lastProbe), s.target.Check.Interval)

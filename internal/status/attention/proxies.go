@@ -11,7 +11,7 @@ import (
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/internal/pkg/text"
-	"example.com/fairlead/internal/proxies/probe/probeplan"
+	"example.com/fairlead/internal/proxies/probe"
 	"example.com/fairlead/internal/proxies/ref"
 	"example.com/fairlead/temporal/wire"
 )
@@ -62,7 +62,7 @@ func explainPool(f Finding, p *crawl.ProxyPool, reason string, stuck *crawl.Prox
 	f.Remedy = fmt.Sprintf("remove the cause; the console's page for pool %s/%s shows its events", p.Namespace, p.Name)
 	if ofMembers {
 		// The pool's own message is not rewritten when only its member's message changes, as it does with each attempt.
-		member := proxyFinding(stuck, probeplan.Metered(p), now)
+		member := proxyFinding(stuck, probe.IsMetered(p), now)
 		f.Message = fmt.Sprintf("%d of %d proxies are Ready; %s is %s", s.ReadyReplicas, s.DesiredReplicas, stuck.Name, member.Message)
 		f.Since, f.Retry, f.Workflow, f.Remedy = cmp.Or(f.Since, member.Since), member.Retry, member.Workflow, member.Remedy
 		f.NextAttempt = member.NextAttempt
@@ -128,13 +128,13 @@ func proxyFinding(p *crawl.Proxy, metered bool, now time.Time) Finding {
 // nextProbe returns when an unhealthy proxy is probed again. The time is zero if only the prober knows it.
 func nextProbe(p *crawl.Proxy, metered bool, now time.Time) (retry string, at time.Time) {
 	check := cmp.Or(p.Spec.HealthCheck, &crawl.HealthCheck{})
-	interval := crawl.DurationOr(check.Interval, probeplan.DefaultInterval)
+	interval := crawl.DurationOr(check.Interval, probe.DefaultInterval)
 
 	switch c := p.Status.Condition(crawl.ConditionHealthy); {
 	case metered && check.Interval == nil:
-		interval = probeplan.SparingInterval
-	case interval > probeplan.DefaultInterval && c != nil:
-		return "at the next probe", probeplan.NextRetry(c.LastTransitionTime.Time, now, interval)
+		interval = probe.SparingInterval
+	case interval > probe.DefaultInterval && c != nil:
+		return "at the next probe", probe.NextRetry(c.LastTransitionTime.Time, now, interval)
 	}
 
 	return "at the next probe, within " + interval.String(), time.Time{}

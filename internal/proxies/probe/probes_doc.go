@@ -1,7 +1,7 @@
 // Package probes groups the packages that the prober shares with the API and the pools. It has no code.
 // docs/proxies/health.md describes the feature for users.
 //
-//	probeusage.Meter         counts the probes' bytes, and chooses each proxy's probeplan.Plan
+//	UsageMeter         counts the probes' bytes, and chooses each proxy's Plan
 //	  |
 //	  v
 //	activities/probe         fetches the probe URLs through the proxy, and judges the responses
@@ -24,4 +24,4 @@
 //
 // The other components are in activities/probe, worker (probe.go, verdicts.go), workflows/proxy and api/server
 // (candidate.go, unreachable.go).
-package probes
+package probe

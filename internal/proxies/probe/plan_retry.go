@@ -1,4 +1,4 @@
-package probeplan
+package probe
 
 import "time"
 

@@ -1,4 +1,4 @@
-package probeplan_test
+package probe_test
 
 import (
 	"strings"
@@ -8,7 +8,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/internal/proxies/probe/probeplan"
+	"example.com/fairlead/internal/proxies/probe"
 )
 
 func TestDescribeEstimatesTheBytesAndNamesTheRemedy(t *testing.T) {
@@ -23,7 +23,7 @@ func TestDescribeEstimatesTheBytesAndNamesTheRemedy(t *testing.T) {
 	} {
 		pool := &crawl.ProxyPool{Spec: crawl.ProxyPoolSpec{Price: &crawl.PoolPrice{PerGB: c.price}}}
 		pool.Spec.Template.Spec.HealthCheck = c.check
-		if got := probeplan.Describe(pool, 100); !strings.Contains(got, c.use) || !strings.Contains(got, c.remedy) {
+		if got := probe.DescribeUsage(pool, 100); !strings.Contains(got, c.use) || !strings.Contains(got, c.remedy) {
 			t.Errorf("got %q, want %q and %q", got, c.use, c.remedy)
 		}
 	}

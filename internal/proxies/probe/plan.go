@@ -1,5 +1,5 @@
 // Package probeplan says how often proxies are probed, and estimates the bytes that this takes.
-package probeplan
+package probe
 
 import (
 	"cmp"
@@ -34,8 +34,8 @@ const (
 	month                 = 30 * 24 * time.Hour
 )
 
-// Describe estimates what the probes of a pool with this many proxies use, and says how to reduce that.
-func Describe(pool *crawl.ProxyPool, proxies int) string {
+// DescribeUsage estimates what the probes of a pool with this many proxies use, and says how to reduce that.
+func DescribeUsage(pool *crawl.ProxyPool, proxies int) string {
 	check := cmp.Or(pool.Spec.Template.Spec.HealthCheck, &crawl.HealthCheck{})
 	interval := crawl.DurationOr(check.Interval, DefaultInterval)
 	set := "fairlead pool set " + pool.Namespace + "/" + pool.Name
@@ -44,7 +44,7 @@ func Describe(pool *crawl.ProxyPool, proxies int) string {
 	case check.Interval != nil:
 		advice = "\nA pool with price.perGB or byteLimit is probed rarely, unless it sets healthCheck.interval. To remove that:\n  " +
 			set + " --probe-interval none"
-	case Metered(pool):
+	case IsMetered(pool):
 		interval, advice = SparingInterval, ", because the pool is metered"
 	default:
 		advice = "\nIf the vendor bills by the byte, mark the pool as metered with its price or a byte limit, and it is probed rarely:\n  " +
@@ -55,8 +55,8 @@ func Describe(pool *crawl.ProxyPool, proxies int) string {
 		text.Bytes(each*int64(proxies)), text.Bytes(each), interval, advice)
 }
 
-// Metered reports whether the bytes of a pool are billed or limited.
-func Metered(pool *crawl.ProxyPool) bool {
+// IsMetered reports whether the bytes of a pool are billed or limited.
+func IsMetered(pool *crawl.ProxyPool) bool {
 	price := pool.Spec.Price
 	return pool.Spec.ByteLimit != nil || price != nil && strings.ContainsAny(price.PerGB, "123456789")
 }

@@ -2,7 +2,7 @@
 //
 // The prober adds its bytes to daily totals in a ConfigMap, and the API's leader copies those totals to the usage
 // ledger. The prober cannot send them to the API, because the worker's token may only read.
-package probeusage
+package probe
 
 import (
 	"context"
@@ -23,7 +23,6 @@ import (
 
 	api "example.com/fairlead/api/client"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/internal/proxies/probe/probeplan"
 )
 
 const (
@@ -33,8 +32,8 @@ const (
 	dataKey      = "usage.json"
 )
 
-// Meter is the prober's side of the accounting. It is safe for concurrent use.
-type Meter struct {
+// UsageMeter is the prober's side of the accounting. It is safe for concurrent use.
+type UsageMeter struct {
 	// Kubernetes must not be cached, because the worker may not list or watch ProxyPools.
 	Kubernetes client.Client
 	// Totals names the ConfigMap.
@@ -52,7 +51,7 @@ type Meter struct {
 }
 
 // Add counts bytes for a pool, given as namespace/name.
-func (m *Meter) Add(pool string, sent, received int64) {
+func (m *UsageMeter) Add(pool string, sent, received int64) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.unsaved = add(m.unsaved, api.UsageRow{
@@ -61,10 +60,10 @@ func (m *Meter) Add(pool string, sent, received int64) {
 }
 
 // PlanOf returns the plan of p. Until the first Sync, every pool is probed sparingly, so that a restart costs no bytes.
-func (m *Meter) PlanOf(p *crawl.Proxy) probeplan.Plan {
+func (m *UsageMeter) PlanOf(p *crawl.Proxy) Plan {
 	pool := client.ObjectKey{Namespace: p.Namespace, Name: p.Labels[crawl.LabelPool]}
 	if pool.Name == "" {
-		return probeplan.EveryInterval
+		return EveryInterval
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -74,19 +73,19 @@ func (m *Meter) PlanOf(p *crawl.Proxy) probeplan.Plan {
 	m.wanted[pool] = true
 	switch {
 	case len(m.metered) == 0:
-		return probeplan.Sparing
+		return Sparing
 	case !m.metered[pool]:
-		return probeplan.EveryInterval
+		return EveryInterval
 	case slices.ContainsFunc(m.reached, func(l api.ByteLimit) bool { return l.Pool == pool.String() && time.Now().Before(l.ResetsAt) }):
-		return probeplan.LimitReached
+		return LimitReached
 	case p.Spec.HealthCheck != nil && p.Spec.HealthCheck.Interval != nil:
-		return probeplan.EveryInterval
+		return EveryInterval
 	}
-	return probeplan.Sparing
+	return Sparing
 }
 
 // Run calls Sync periodically until ctx is canceled, and then saves the remaining bytes.
-func (m *Meter) Run(ctx context.Context) {
+func (m *UsageMeter) Run(ctx context.Context) {
 	warning := rate.Sometimes{Interval: time.Minute}
 	for ctx.Err() == nil {
 		var err error
@@ -103,7 +102,7 @@ func (m *Meter) Run(ctx context.Context) {
 }
 
 // Sync saves the counted bytes, and reads the pools and their limits. A failed read retains the previous state.
-func (m *Meter) Sync(ctx context.Context) error {
+func (m *UsageMeter) Sync(ctx context.Context) error {
 	m.mu.Lock()
 	wanted, before, reached := m.wanted, m.metered, m.reached
 	m.wanted = nil
@@ -116,7 +115,7 @@ func (m *Meter) Sync(ctx context.Context) error {
 	for key := range wanted {
 		var pool crawl.ProxyPool
 		err := client.IgnoreNotFound(m.Kubernetes.Get(ctx, key, &pool))
-		metered[key] = probeplan.Metered(&pool) || err != nil && before[key]
+		metered[key] = IsMetered(&pool) || err != nil && before[key]
 		errs = append(errs, err)
 	}
 	if m.Limits != nil && slices.Contains(slices.Collect(maps.Values(metered)), true) {
@@ -133,8 +132,8 @@ func (m *Meter) Sync(ctx context.Context) error {
 	return errors.Join(errs...)
 }
 
-// Read returns the totals in the ConfigMap, by day and pool.
-func Read(ctx context.Context, c client.Reader, key client.ObjectKey) ([]api.UsageRow, error) {
+// ReadUsage returns the totals in the ConfigMap, by day and pool.
+func ReadUsage(ctx context.Context, c client.Reader, key client.ObjectKey) ([]api.UsageRow, error) {
 	var stored corev1.ConfigMap
 	if err := c.Get(ctx, key, &stored); client.IgnoreNotFound(err) != nil {
 		return nil, fmt.Errorf("read ConfigMap %s: %w", key, err)
@@ -142,7 +141,7 @@ func Read(ctx context.Context, c client.Reader, key client.ObjectKey) ([]api.Usa
 	return decode(&stored), nil
 }
 
-func (m *Meter) save(ctx context.Context) error {
+func (m *UsageMeter) save(ctx context.Context) error {
 	m.mu.Lock()
 	rows := m.unsaved
 	m.unsaved = nil
