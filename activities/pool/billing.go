@@ -4,7 +4,7 @@ import (
 	"time"
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/internal/proxies/providertype/billing"
+	"example.com/fairlead/internal/proxies/providertype"
 )
 
 const (
@@ -15,11 +15,11 @@ const (
 	unusedStep = 5 * time.Minute
 )
 
-func (s *snapshot) billingPeriod(provider string) billing.Period {
+func (s *snapshot) billingPeriod(provider string) providertype.BillingPeriod {
 	if s.providerType == nil {
 		return 0
 	}
-	return billing.Of(s.providerType(provider))
+	return providertype.BillingOf(s.providerType(provider))
 }
 
 // unusedTime returns the paid time that is lost if m is removed now, or 0 unless m is healthy. The status does not

@@ -16,7 +16,7 @@ import (
 	"example.com/fairlead/internal/pkg/kube/unreadable"
 	"example.com/fairlead/internal/pkg/text"
 	"example.com/fairlead/internal/proxies/pools/proxylist"
-	"example.com/fairlead/internal/proxies/providertype/billing"
+	"example.com/fairlead/internal/proxies/providertype"
 )
 
 // Reasons of a pool's conditions.
@@ -69,7 +69,7 @@ func (a *Activities) publish(ctx context.Context, s *snapshot, p *plan, applyErr
 		return fmt.Errorf("write the status of ProxyPool %s: %w", s.pool.Name, err)
 	}
 	if warning := s.billingWarning(); warning != "" && before.ObservedGeneration != s.pool.Generation {
-		a.Events.Tell("", s.pool, events.Warning(billing.EventReason, warning))
+		a.Events.Tell("", s.pool, events.Warning(providertype.BillingEventReason, warning))
 	}
 	for _, c := range s.pool.Status.Conditions {
 		old := meta.FindStatusCondition(before.Conditions, c.Type)

@@ -11,7 +11,7 @@ import (
 	"example.com/fairlead/activities/events"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/internal/pkg/text"
-	"example.com/fairlead/internal/proxies/providertype/billing"
+	"example.com/fairlead/internal/proxies/providertype"
 	"example.com/fairlead/temporal/wire"
 )
 
@@ -127,8 +127,8 @@ func (a *Objects) billingEvents(p *crawl.Proxy) []events.Event {
 		return nil
 	}
 
-	if warning := billing.Of(a.Providers.Type(p.Spec.Provider)).Warning(crawl.DurationOr(r.MaxAge, 0), 0); warning != "" {
-		return []events.Event{events.Warning(billing.EventReason, warning)}
+	if warning := providertype.BillingOf(a.Providers.Type(p.Spec.Provider)).Warning(crawl.DurationOr(r.MaxAge, 0), 0); warning != "" {
+		return []events.Event{events.Warning(providertype.BillingEventReason, warning)}
 	}
 	return nil
 }

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"example.com/fairlead/internal/proxies/providertype/billing"
+	"example.com/fairlead/internal/proxies/providertype"
 )
 
 func TestAgeTakesTheInstanceNearestTheEndOfItsHour(t *testing.T) {
@@ -15,7 +15,7 @@ func TestAgeTakesTheInstanceNearestTheEndOfItsHour(t *testing.T) {
 			pairs = append(pairs, aPair(text, maxAge(time.Hour), aged(age)))
 		}
 		v, got := viewOf(pairs...), ""
-		v.billing = billing.Of("hetzner")
+		v.billing = providertype.BillingOf("hetzner")
 		for _, p := range v.expired() {
 			got += p.Name
 		}

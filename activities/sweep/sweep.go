@@ -14,7 +14,7 @@ import (
 	"example.com/fairlead/activities/provider"
 	"example.com/fairlead/activities/proxy"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/internal/proxies/providertype/billing"
+	"example.com/fairlead/internal/proxies/providertype"
 	"example.com/fairlead/temporal/conn"
 	"example.com/fairlead/temporal/wire"
 )
@@ -104,7 +104,7 @@ func (p *Provider) Sweep(ctx context.Context, _ wire.SweepInput) (wire.Sweep, er
 // Unless Checks.Separate is set, gather also checks the provider's health while the instances are listed.
 // healthErr is the error from writing the outcome of that check to the ProviderHealth object.
 func (p *Provider) gather(ctx context.Context) (v view, healthErr, err error) {
-	v = view{provider: p.Name, now: p.now(), billing: billing.Of(p.Type), isConfigured: func(proxy *crawl.Proxy, place string) bool {
+	v = view{provider: p.Name, now: p.now(), billing: providertype.BillingOf(p.Type), isConfigured: func(proxy *crawl.Proxy, place string) bool {
 		places, err := p.Provider.Places(ctx, proxy.Namespace, &proxy.Spec)
 		return err == nil && slices.Contains(places, place)
 	}}

@@ -11,7 +11,7 @@ import (
 	"example.com/fairlead/activities/provider"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/internal/pkg/kube/unreadable"
-	"example.com/fairlead/internal/proxies/providertype/billing"
+	"example.com/fairlead/internal/proxies/providertype"
 )
 
 // view is a snapshot of a provider's instances and of all Proxies. A sweep makes its decisions from one view.
@@ -21,7 +21,7 @@ type view struct {
 	targets  []provider.TargetStatus
 	proxies  []crawl.Proxy
 	now      time.Time
-	billing  billing.Period
+	billing  providertype.BillingPeriod
 	// lost has the watched namespaces whose Proxies are unknown.
 	lost []string
 	// isConfigured reports whether the provider's current settings allow p to run in the given place, such as a

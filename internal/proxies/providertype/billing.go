@@ -1,16 +1,14 @@
 // Package billing times the deletion of instances on clouds that bill each started period, such as an hour, in full.
-package billing
+package providertype
 
 import (
 	"fmt"
 	"strings"
 	"time"
-
-	"example.com/fairlead/internal/proxies/providertype"
 )
 
-// EventReason is the reason of the Event that carries a Warning.
-const EventReason = "WastesPaidTime"
+// BillingEventReason is the reason of the Event that carries a Warning.
+const BillingEventReason = "WastesPaidTime"
 
 const (
 	// deletionMargin is the time that is allowed for deleting a drained instance.
@@ -21,15 +19,17 @@ const (
 	toleratedWaste = 0.1
 )
 
-// Period is a billing period. The zero value stands for billing by the second.
-type Period time.Duration
+// BillingPeriod is a billing period. The zero value stands for billing by the second.
+type BillingPeriod time.Duration
 
-// Of returns the billing period of a provider type.
-func Of(providerType string) Period { return Period(providertype.Named(providerType).BillingPeriod) }
+// BillingOf returns the billing period of a provider type.
+func BillingOf(providerType string) BillingPeriod {
+	return BillingPeriod(Named(providerType).BillingPeriod)
+}
 
 // Unused returns the paid time that is lost if an instance of the given age is removed now. If the drain and the
 // deletion could extend into the next period, that period is lost too.
-func (p Period) Unused(age, drain time.Duration) time.Duration {
+func (p BillingPeriod) Unused(age, drain time.Duration) time.Duration {
 	if p == 0 {
 		return 0
 	}
@@ -38,7 +38,7 @@ func (p Period) Unused(age, drain time.Duration) time.Duration {
 
 // ExpiryAge returns the age at which to start replacing an instance that is due between the ages earliest and maxAge.
 // That is shortly before the end of the period that contains earliest, unless maxAge comes first.
-func (p Period) ExpiryAge(earliest, maxAge, drain time.Duration) time.Duration {
+func (p BillingPeriod) ExpiryAge(earliest, maxAge, drain time.Duration) time.Duration {
 	if p == 0 {
 		return earliest
 	}
@@ -50,7 +50,7 @@ func (p Period) ExpiryAge(earliest, maxAge, drain time.Duration) time.Duration {
 
 // Warning describes how replacement.maxAge and autoscale.idleAfter waste paid time, or returns "". Pass 0 for a
 // setting that does not apply.
-func (p Period) Warning(maxAge, idleAfter time.Duration) string {
+func (p BillingPeriod) Warning(maxAge, idleAfter time.Duration) string {
 	if p == 0 {
 		return ""
 	}
@@ -70,12 +70,12 @@ func (p Period) Warning(maxAge, idleAfter time.Duration) string {
 }
 
 // billed rounds an age up to whole periods.
-func (p Period) billed(age time.Duration) time.Duration {
+func (p BillingPeriod) billed(age time.Duration) time.Duration {
 	return (age + time.Duration(p) - 1).Truncate(time.Duration(p))
 }
 
 // removalTime returns the time from the start of a drain to the deletion. Drains rarely last as long as a long timeout.
-func (p Period) removalTime(drain time.Duration) time.Duration {
+func (p BillingPeriod) removalTime(drain time.Duration) time.Duration {
 	return min(drain, time.Duration(p)/4) + deletionMargin
 }
 

@@ -1,4 +1,4 @@
-package billing
+package providertype
 
 import (
 	"testing"
@@ -8,12 +8,12 @@ import (
 const (
 	m      = time.Minute
 	h      = time.Hour
-	hourly = Period(h)
+	hourly = BillingPeriod(h)
 )
 
 func TestExpiryAgeIsShortlyBeforeTheEndOfAnHour(t *testing.T) {
 	for _, tt := range []struct {
-		period                        Period
+		period                        BillingPeriod
 		earliest, maxAge, drain, want time.Duration
 	}{
 		{0, 57 * m, h, 5 * m, 57 * m},
@@ -46,7 +46,7 @@ func TestWarning(t *testing.T) {
 		if got := hourly.Warning(tt.maxAge, tt.idleAfter); got != tt.want {
 			t.Errorf("Warning(%s, %s) = %q, want %q", tt.maxAge, tt.idleAfter, got, tt.want)
 		}
-		if got := Of("gcp").Warning(tt.maxAge, tt.idleAfter); got != "" {
+		if got := BillingOf("gcp").Warning(tt.maxAge, tt.idleAfter); got != "" {
 			t.Errorf("warning for billing by the second: %s", got)
 		}
 	}
