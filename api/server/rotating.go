@@ -9,7 +9,6 @@ import (
 	"example.com/fairlead/internal/proxies/reservation"
 	"example.com/fairlead/internal/proxies/secrets"
 	"example.com/fairlead/internal/proxies/selector"
-	"example.com/fairlead/internal/proxies/selector/placeholder"
 )
 
 // loginTimeout bounds a read from the Secret cache, which blocks until it has synced.
@@ -32,7 +31,7 @@ func (s *server) candidate(p *crawl.Proxy) lease.Candidate {
 	// The error is ignored, because a proxy with unreadable credentials cannot be leased anyway. Fixing the
 	// Secret changes the Proxy's status, which causes another call to this function.
 	if login, err := secrets.ForProxy(ctx, s.Secrets, p); err == nil && login != nil {
-		c.Placeholders = placeholder.Selectable(login.Username, login.Password)
+		c.Placeholders = selector.SelectablePlaceholders(login.Username, login.Password)
 	}
 	return c
 }
@@ -44,7 +43,7 @@ func (s *server) fillLogins(g granted, terms selector.Terms) {
 		// unset in a lease that was restored from the journal.
 		if p, c := s.fleet.Get(l.Proxy.UID), g.credentials[i]; p != nil && p.Spec.Rotating && c != nil {
 			values := terms.Values(l.Proxy.Attributes, reservation.SessionID(l.ID, l.Client, l.Session, l.Exit), c.Username, c.Password)
-			g.credentials[i] = &secrets.Credentials{Username: placeholder.Fill(c.Username, values), Password: placeholder.Fill(c.Password, values)}
+			g.credentials[i] = &secrets.Credentials{Username: selector.FillPlaceholders(c.Username, values), Password: selector.FillPlaceholders(c.Password, values)}
 		}
 	}
 }

@@ -8,7 +8,6 @@ import (
 	"example.com/fairlead/api/server/internal/httpapi"
 	"example.com/fairlead/internal/pkg/access"
 	"example.com/fairlead/internal/proxies/selector"
-	"example.com/fairlead/internal/proxies/selector/placeholder"
 )
 
 const (
@@ -100,7 +99,7 @@ func (v *attributeValues) add(attributes map[string]string, placeholders []strin
 	for name, value := range attributes {
 		v.addValue(name, value)
 	}
-	for name, accepted := range placeholder.Describe(placeholders) {
+	for name, accepted := range selector.DescribePlaceholders(placeholders) {
 		v.addValue(name, "("+accepted+"; cannot be excluded)")
 	}
 }

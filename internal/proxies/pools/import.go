@@ -24,7 +24,7 @@ import (
 	"example.com/fairlead/internal/pkg/kube/unreadable"
 	"example.com/fairlead/internal/proxies/pools/proxylist"
 	"example.com/fairlead/internal/proxies/secrets"
-	"example.com/fairlead/internal/proxies/selector/placeholder"
+	"example.com/fairlead/internal/proxies/selector"
 )
 
 // maxNameLength is the limit in the ProxyPool CRD.
@@ -148,8 +148,8 @@ func (i *Import) normalizeScheme() (err error) {
 
 func findPlaceholder(list *proxylist.List) string {
 	for _, e := range list.Entries {
-		for _, name := range placeholder.Names(e.Username, e.Password) {
-			if name == placeholder.Session || name == "country" { // any other {name} may be literal text in a password
+		for _, name := range selector.PlaceholderNames(e.Username, e.Password) {
+			if name == selector.SessionPlaceholder || name == "country" { // any other {name} may be literal text in a password
 				return fmt.Sprintf("the login of %s has the placeholder {%s}", e, name)
 			}
 		}

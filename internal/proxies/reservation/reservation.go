@@ -13,7 +13,6 @@ import (
 	"example.com/fairlead/internal/pkg/access"
 	"example.com/fairlead/internal/proxies/pacing/shares"
 	"example.com/fairlead/internal/proxies/selector"
-	"example.com/fairlead/internal/proxies/selector/placeholder"
 )
 
 // The routes, all POST.
@@ -309,9 +308,9 @@ type BanRule struct {
 // is derived from leaseID.
 func SessionID(leaseID, client, session string, exit int) string {
 	if session == "" {
-		return placeholder.SessionID(leaseID)
+		return selector.SessionID(leaseID)
 	}
-	return placeholder.SessionID(client, session, strconv.Itoa(exit))
+	return selector.SessionID(client, session, strconv.Itoa(exit))
 }
 
 // HandleSeparator joins a reservation's ID and a target in the Fairlead-Lease header.

@@ -6,8 +6,6 @@ import (
 	"maps"
 	"slices"
 	"strings"
-
-	"example.com/fairlead/internal/proxies/selector/placeholder"
 )
 
 // A Selector maps attribute names to required values. AnyOf and NoneOf terms are stored under the attribute name
@@ -76,7 +74,7 @@ func (t Terms) WithoutPools(pools []string) Terms {
 // term.
 func Exact(name string) bool { return name == "" || name[0] >= ' ' }
 
-// Matches reports whether a proxy in a namespace satisfies s. `placeholders` is placeholder.Selectable of the proxy's
+// Matches reports whether a proxy in a namespace satisfies s. `placeholders` is SelectablePlaceholders of the proxy's
 // credentials. For example, it contains "country" if the user name is "bob-country-{country}".
 func Matches(namespace string, s Selector, attributes map[string]string, placeholders []string) bool {
 	for name, value := range s {
@@ -90,7 +88,7 @@ func Matches(namespace string, s Selector, attributes map[string]string, placeho
 // MatchesEntry is Matches for one entry of a selector.
 //
 // If the proxy has a placeholder for the attribute, its vendor can be asked for any value. Two rules then apply:
-//   - An exact or AnyOf term matches if one of its values passes placeholder.Accepts.
+//   - An exact or AnyOf term matches if one of its values passes PlaceholderAccepts.
 //   - A NoneOf term matches only if the proxy also has the attribute, with a value that is not excluded. Without
 //     that value, the vendor might choose an excluded one.
 func MatchesEntry(namespace, name, value string, attributes map[string]string, placeholders []string) bool {
@@ -102,7 +100,7 @@ func MatchesEntry(namespace, name, value string, attributes map[string]string, p
 		if in, pool := Split(name, value); in != "" {
 			return ok && (in == namespace && have == pool || have == value)
 		}
-		return ok && have == value || placeholder.Accepts(placeholders, name, value)
+		return ok && have == value || PlaceholderAccepts(placeholders, name, value)
 	}
 	return matchesList(namespace, name, value, attributes, placeholders)
 }
@@ -113,7 +111,7 @@ func matchesList(namespace, name, value string, attributes map[string]string, pl
 	listed, fillable := false, false
 	for v := range strings.SplitSeq(value, separator) {
 		listed = listed || ok && refersTo(name[1:], v, namespace, have)
-		fillable = fillable || placeholder.Accepts(placeholders, name[1:], v)
+		fillable = fillable || PlaceholderAccepts(placeholders, name[1:], v)
 	}
 	if name[:1] == noneOfPrefix {
 		return !listed && (ok || !hasPlaceholder)
@@ -131,18 +129,18 @@ func (t Terms) Values(attributes map[string]string, sessionID string, login ...s
 	_, _ = hash.Write([]byte(sessionID)) // a hash cannot fail
 	var selectable []string
 	if len(t.AnyOf) > 0 {
-		selectable = placeholder.Selectable(login...)
+		selectable = SelectablePlaceholders(login...)
 	}
 	for name, choices := range t.AnyOf {
 		choices = slices.DeleteFunc(slices.Clone(choices), func(v string) bool {
-			return !placeholder.Accepts(selectable, name, v) || slices.ContainsFunc(t.NoneOf[name], func(no string) bool { return strings.EqualFold(no, v) })
+			return !PlaceholderAccepts(selectable, name, v) || slices.ContainsFunc(t.NoneOf[name], func(no string) bool { return strings.EqualFold(no, v) })
 		})
 		if len(choices) > 0 {
 			values[name] = choices[int(hash.Sum32()>>8)%len(choices)]
 		}
 	}
 	maps.Copy(values, t.Exact)
-	values[placeholder.Session] = sessionID
+	values[SessionPlaceholder] = sessionID
 	return values
 }
 

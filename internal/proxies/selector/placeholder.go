@@ -1,6 +1,6 @@
 // Package placeholder fills in the placeholders in the credentials of a rotating proxy, such as the user name
 // "bob-country-{country}-session-{session}".
-package placeholder
+package selector
 
 import (
 	"cmp"
@@ -12,16 +12,16 @@ import (
 	"strings"
 )
 
-// Session is the name of the placeholder that selects an exit address. Connections that fill it with the same
+// SessionPlaceholder is the name of the placeholder that selects an exit address. Connections that fill it with the same
 // value get the same exit address.
-const Session = "session"
+const SessionPlaceholder = "session"
 
 const (
 	// sessionBytes yields a session ID of eight hexadecimal characters, the only length that all common vendors
 	// accept.
 	sessionBytes = 4
 	maxValue     = 64
-	// underscoreMark starts an entry of Selectable that is not a name. No selector can refer to that entry, because
+	// underscoreMark starts an entry of SelectablePlaceholders that is not a name. No selector can refer to that entry, because
 	// attribute names have no control characters.
 	underscoreMark = "\x1f"
 )
@@ -32,8 +32,8 @@ var (
 	value   = regexp.MustCompile(`^[A-Za-z0-9]+(?:_[A-Za-z0-9]+)*$`)
 )
 
-// Names returns the sorted names of the placeholders in the texts.
-func Names(texts ...string) []string {
+// PlaceholderNames returns the sorted names of the placeholders in the texts.
+func PlaceholderNames(texts ...string) []string {
 	var names []string
 	for _, text := range texts {
 		for _, match := range pattern.FindAllStringSubmatch(text, -1) {
@@ -44,29 +44,31 @@ func Names(texts ...string) []string {
 	return slices.Compact(names)
 }
 
-// Selectable returns what a selector needs to know about a login, without the login itself. The result has the
+// SelectablePlaceholders returns what a selector needs to know about a login, without the login itself. The result has the
 // name of each placeholder except {session}, and a second, marked entry for each that accepts underscores.
-func Selectable(texts ...string) []string {
+func SelectablePlaceholders(texts ...string) []string {
 	var entries []string
-	for _, name := range Names(texts...) {
-		if name == Session {
+	for _, name := range PlaceholderNames(texts...) {
+		if name == SessionPlaceholder {
 			continue
 		}
 		entries = append(entries, name)
-		if !slices.ContainsFunc(texts, func(text string) bool { return separatesWithUnderscores(text) && slices.Contains(Names(text), name) }) {
+		if !slices.ContainsFunc(texts, func(text string) bool {
+			return separatesWithUnderscores(text) && slices.Contains(PlaceholderNames(text), name)
+		}) {
 			entries = append(entries, underscoreMark+name)
 		}
 	}
 	return entries
 }
 
-// Accepts reports whether v may fill the placeholder with the given name. selectable is a result of Selectable.
-func Accepts(selectable []string, name, v string) bool {
+// PlaceholderAccepts reports whether v may fill the placeholder with the given name. selectable is a result of SelectablePlaceholders.
+func PlaceholderAccepts(selectable []string, name, v string) bool {
 	return slices.Contains(selectable, name) && valid(v) && (!strings.Contains(v, "_") || slices.Contains(selectable, underscoreMark+name))
 }
 
-// Describe returns the values that each placeholder in a result of Selectable accepts, by name.
-func Describe(selectable []string) map[string]string {
+// DescribePlaceholders returns the values that each placeholder in a result of SelectablePlaceholders accepts, by name.
+func DescribePlaceholders(selectable []string) map[string]string {
 	descriptions := map[string]string{}
 	for _, entry := range selectable {
 		if name, marked := strings.CutPrefix(entry, underscoreMark); marked {
@@ -78,9 +80,9 @@ func Describe(selectable []string) map[string]string {
 	return descriptions
 }
 
-// Fill replaces the placeholders in text. A placeholder without a valid value takes its default. If it has no
+// FillPlaceholders replaces the placeholders in text. A placeholder without a valid value takes its default. If it has no
 // default either, it is removed along with its label, such as "-country-", so the vendor chooses the value.
-func Fill(text string, values map[string]string) string {
+func FillPlaceholders(text string, values map[string]string) string {
 	if !strings.Contains(text, "{") {
 		return text
 	}

@@ -1,10 +1,10 @@
-package placeholder_test
+package selector_test
 
 import (
 	"slices"
 	"testing"
 
-	"example.com/fairlead/internal/proxies/selector/placeholder"
+	"example.com/fairlead/internal/proxies/selector"
 )
 
 func TestFill(t *testing.T) {
@@ -26,7 +26,7 @@ func TestFill(t *testing.T) {
 		{"pa{ss}{", "", "pa{"},
 		{"plain", "de", "plain"},
 	} {
-		if got := placeholder.Fill(c.text, map[string]string{"country": c.country, "session": "s1"}); got != c.want {
+		if got := selector.FillPlaceholders(c.text, map[string]string{"country": c.country, "session": "s1"}); got != c.want {
 			t.Errorf("Fill(%q) with country %q = %q, want %q", c.text, c.country, got, c.want)
 		}
 	}
@@ -34,7 +34,7 @@ func TestFill(t *testing.T) {
 
 func TestNamesAreSortedAndDistinct(t *testing.T) {
 	t.Parallel()
-	got := placeholder.Names("bob-{session}-{country=us}", "pw_{session}")
+	got := selector.PlaceholderNames("bob-{session}-{country=us}", "pw_{session}")
 	if want := []string{"country", "session"}; !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
