@@ -6,7 +6,7 @@ import (
 	"example.com/fairlead/api/server/internal/httpapi"
 	"example.com/fairlead/internal/proxies/lease"
 	"example.com/fairlead/internal/proxies/reservation"
-	"example.com/fairlead/internal/proxies/traffic/accesslog"
+	"example.com/fairlead/internal/proxies/traffic"
 )
 
 // leaseHandler serves a request on the replica that grants leases.
@@ -88,8 +88,8 @@ func (s *server) logLeaseFrom(remote, event string, l lease.Lease, result lease.
 	if s.AccessLog == nil {
 		return
 	}
-	entry := accesslog.Entry{
-		Event: event, Start: accesslog.Time(l.GrantedAt), End: accesslog.Time(l.ExpiresAt), Client: l.Client, Session: l.Session, Lease: l.ID,
+	entry := traffic.AccessLogEntry{
+		Event: event, Start: traffic.AccessLogTime(l.GrantedAt), End: traffic.AccessLogTime(l.ExpiresAt), Client: l.Client, Session: l.Session, Lease: l.ID,
 		Proxy: l.Proxy.Key, Address: l.Proxy.State().Address, ExitIP: s.exitIP(l.Proxy), Host: l.Target, Result: string(result), Remote: remote,
 	}
 	s.AccessLog.Write(entry)

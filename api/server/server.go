@@ -23,7 +23,7 @@ import (
 	"example.com/fairlead/internal/pkg/expiry"
 	"example.com/fairlead/internal/pkg/settingstore"
 	"example.com/fairlead/internal/proxies/lease/leader"
-	"example.com/fairlead/internal/proxies/traffic/accesslog"
+	"example.com/fairlead/internal/proxies/traffic"
 	"example.com/fairlead/internal/status/attention"
 	"example.com/fairlead/temporal/temporalui"
 )
@@ -51,7 +51,7 @@ type Options struct {
 	// Pools enables the pool routes. It may be nil.
 	Pools *Pools
 	// AccessLog, if set, gets a line for each grant, renewal, release and report of a lease.
-	AccessLog *accesslog.Log
+	AccessLog *traffic.AccessLog
 	// Tokens authenticates and authorizes requests. If it is nil, anyone may lease, and all other routes are closed.
 	Tokens *Tokens
 	// Targets supplies the ban rules that gateways apply. It may be nil.

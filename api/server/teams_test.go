@@ -17,7 +17,7 @@ import (
 	"example.com/fairlead/api/server"
 	"example.com/fairlead/internal/pkg/access"
 	"example.com/fairlead/internal/proxies/lease"
-	"example.com/fairlead/internal/proxies/traffic/accesslog"
+	"example.com/fairlead/internal/proxies/traffic"
 )
 
 // teams is a world with one proxy of the pool vendor in each of the namespaces team-a and team-b. The value of each
@@ -246,7 +246,7 @@ func TestPersonKeepsALeaseOfAnEarlierVersion(t *testing.T) {
 
 func TestReservationsAreLoggedAndAllowTrafficReports(t *testing.T) {
 	w, path := newTeams(t, crawlerIn("c", "")), filepath.Join(t.TempDir(), "access.log")
-	log, err := accesslog.Open(path, w.options.Log)
+	log, err := traffic.OpenAccessLog(path, w.options.Log)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -14,7 +14,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	apiclient "example.com/fairlead/api/client"
-	"example.com/fairlead/internal/proxies/traffic/accesslog"
+	"example.com/fairlead/internal/proxies/traffic"
 )
 
 func TestLeaseReportsShowWhichProxyFailsSinceWhen(t *testing.T) {
@@ -129,7 +129,7 @@ func TestTrafficRoutesRejectBadRequests(t *testing.T) {
 
 func TestAccessLogRecordsTheLeaseLifecycle(t *testing.T) {
 	w, path := newWorld(t, proxy("demo", withCredentials), authSecret()), filepath.Join(t.TempDir(), "access.log")
-	log, err := accesslog.Open(path, w.options.Log)
+	log, err := traffic.OpenAccessLog(path, w.options.Log)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -5,7 +5,7 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"example.com/fairlead/internal/proxies/traffic/accesslog"
+	"example.com/fairlead/internal/proxies/traffic"
 )
 
 func addAccessLogFlag(f *pflag.FlagSet, path *string) {
@@ -13,7 +13,7 @@ func addAccessLogFlag(f *pflag.FlagSet, path *string) {
 }
 
 // closingAfter wraps serve so that log, which may be nil, is closed when serve returns.
-func closingAfter(serve anyReplica, log *accesslog.Log) anyReplica {
+func closingAfter(serve anyReplica, log *traffic.AccessLog) anyReplica {
 	return func(ctx context.Context) error {
 		defer log.Close()
 		return serve(ctx)

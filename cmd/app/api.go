@@ -16,7 +16,7 @@ import (
 	"example.com/fairlead/api/server"
 	"example.com/fairlead/internal/proxies/lease"
 	"example.com/fairlead/internal/proxies/lease/leader"
-	"example.com/fairlead/internal/proxies/traffic/accesslog"
+	"example.com/fairlead/internal/proxies/traffic"
 	"example.com/fairlead/internal/status/timeline"
 	"example.com/fairlead/starter"
 )
@@ -94,7 +94,7 @@ func (r *runner) addAPI(context.Context) error {
 	if err != nil {
 		return err
 	}
-	access, err := accesslog.Open(r.api.accessLog, r.log)
+	access, err := traffic.OpenAccessLog(r.api.accessLog, r.log)
 	if err != nil {
 		return err
 	}

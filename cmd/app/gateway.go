@@ -22,7 +22,7 @@ import (
 	"example.com/fairlead/internal/proxies/gateway"
 	"example.com/fairlead/internal/proxies/gateway/slots"
 	"example.com/fairlead/internal/proxies/pacing/shares"
-	"example.com/fairlead/internal/proxies/traffic/accesslog"
+	"example.com/fairlead/internal/proxies/traffic"
 )
 
 const (
@@ -179,7 +179,7 @@ func (s *gatewaySettings) open(ctx context.Context, fallback ...string) (*gatewa
 	if err := s.files.load(&s.options); err != nil {
 		return nil, nil, err
 	}
-	if s.options.AccessLog, err = accesslog.Open(s.accessLog, s.options.Log); err != nil {
+	if s.options.AccessLog, err = traffic.OpenAccessLog(s.accessLog, s.options.Log); err != nil {
 		return nil, nil, err
 	}
 	if s.listener == nil {

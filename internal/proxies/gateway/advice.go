@@ -11,7 +11,6 @@ import (
 
 	"example.com/fairlead/internal/proxies/gateway/slots"
 	"example.com/fairlead/internal/proxies/traffic"
-	"example.com/fairlead/internal/proxies/traffic/advice"
 )
 
 // This file gathers the counts from which package advice explains a bad crawl.
@@ -67,13 +66,13 @@ func (x *exchange) countRedirect(r *response, to link) {
 		path = to.host + path
 	}
 
-	place := advice.Place{
-		To:            strings.Clone(advice.Showable(path)),
+	place := traffic.RedirectTarget{
+		To:            strings.Clone(traffic.ShowableTarget(path)),
 		ID:            crc32.ChecksumIEEE([]byte(to.host + to.path)),
 		RotatedCookie: x.login.session == "" && x.request.Get("Cookie") != "",
 	}
 
-	x.addTraffic(r.Slot, &traffic.Event{Redirect: &advice.Redirect{Place: place, Count: count}})
+	x.addTraffic(r.Slot, &traffic.Event{Redirect: &traffic.Redirect{RedirectTarget: place, Count: count}})
 }
 
 // countPage records that a page redirects to a place, and returns how many redirects to count now. The first pages are
@@ -103,10 +102,10 @@ func (r *redirects) countPage(from, to link) uint32 {
 
 // countOutcome adds an event to the counts of a host that countHost has just admitted.
 func (r *run) countOutcome(host string, s *slots.Slot, e *traffic.Event) {
-	r.updateSite(host, func(site *advice.Site) {
+	r.updateSite(host, func(site *traffic.SiteCounts) {
 		exit := site.Exits[s.Proxy.Name]
 		if exit == nil {
-			exit = &advice.Exit{Address: s.Proxy.Address, Pool: s.Proxy.Attributes["pool"], Managed: s.Proxy.Managed}
+			exit = &traffic.ExitCounts{Address: s.Proxy.Address, Pool: s.Proxy.Attributes["pool"], Managed: s.Proxy.Managed}
 
 			if r.exits < maxRunExits {
 				r.exits++
@@ -127,7 +126,7 @@ func (r *run) countOutcome(host string, s *slots.Slot, e *traffic.Event) {
 }
 
 // updateSite changes the counts of a host, unless another has replaced that host in the run's table.
-func (r *run) updateSite(host string, change func(*advice.Site)) {
+func (r *run) updateSite(host string, change func(*traffic.SiteCounts)) {
 	r.update(func(*RunSummary) {
 		if site := r.sites[host]; site != nil {
 			change(site)

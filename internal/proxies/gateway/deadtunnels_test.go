@@ -21,7 +21,6 @@ import (
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/internal/pkg/testutil/eventually"
 	"example.com/fairlead/internal/proxies/traffic"
-	"example.com/fairlead/internal/proxies/traffic/accesslog"
 )
 
 // brokenProxies lists the ways in which a proxy fails to carry a tunnel.
@@ -97,7 +96,7 @@ func TestMovedTunnelIsLoggedAndCountedForTheProxyThatCarriedIt(t *testing.T) {
 	s := newSite(t, "", func(http.ResponseWriter, *http.Request, string) {})
 	s.addBroken("broken", brokenProxies["closes after CONNECT"])
 	path, registry := filepath.Join(t.TempDir(), "access.log"), prometheus.NewRegistry()
-	log := must(accesslog.Open(path, slog.New(slog.DiscardHandler)))
+	log := must(traffic.OpenAccessLog(path, slog.New(slog.DiscardHandler)))
 	g := s.replica(func(o *Options) { o.AccessLog, o.Metrics, o.ShutdownGrace = log, registry, time.Minute })
 	_, conn := g.send("pool=first>test:crawler-token", http.MethodConnect, "example.com:443", "\r\n")
 	check(tls.Client(conn, &tls.Config{InsecureSkipVerify: true}).Handshake())

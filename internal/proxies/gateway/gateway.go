@@ -24,7 +24,6 @@ import (
 	"example.com/fairlead/internal/proxies/gateway/upstream"
 	"example.com/fairlead/internal/proxies/pacing"
 	"example.com/fairlead/internal/proxies/traffic"
-	"example.com/fairlead/internal/proxies/traffic/accesslog"
 	"example.com/fairlead/internal/proxies/tunnel/warm"
 )
 
@@ -80,7 +79,7 @@ type Options struct {
 	// Statistics sends traffic counts to the API.
 	Statistics bool
 	// AccessLog, if set, gets a line for each tunnel and for each attempt to send a request through a proxy.
-	AccessLog *accesslog.Log
+	AccessLog *traffic.AccessLog
 	// Clock measures the age of leases, the idle time of tunnels and the durations that proxies are compared by.
 	Clock   clock.PassiveClock
 	Metrics prometheus.Registerer

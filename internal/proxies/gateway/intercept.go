@@ -14,7 +14,7 @@ import (
 	"example.com/fairlead/internal/proxies/gateway/slots"
 	"example.com/fairlead/internal/proxies/gateway/upstream"
 	"example.com/fairlead/internal/proxies/hostname"
-	"example.com/fairlead/internal/proxies/traffic/advice"
+	"example.com/fairlead/internal/proxies/traffic"
 )
 
 const codeInterceptRequired = "intercept_required"
@@ -85,7 +85,7 @@ func (p *peer) tunnelAdvice() string {
 // "" otherwise. f may be nil if no proxy was tried.
 func (p *peer) advice(err error, f *failover) string {
 	if _, invalid := errors.AsType[upstream.CertificateError](err); invalid {
-		return "if a private CA signed it, " + advice.ThisInstallation().HowToTrust() +
+		return "if a private CA signed it, " + traffic.ThisInstallation().HowToTrust() +
 			"; to accept any certificate, set `insecureSkipVerify: true` for " + f.target.host + " in the targets file"
 	}
 

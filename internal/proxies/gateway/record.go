@@ -11,8 +11,6 @@ import (
 	"example.com/fairlead/internal/proxies/gateway/upstream"
 	"example.com/fairlead/internal/proxies/selector"
 	"example.com/fairlead/internal/proxies/traffic"
-	"example.com/fairlead/internal/proxies/traffic/accesslog"
-	"example.com/fairlead/internal/proxies/traffic/advice"
 )
 
 // tunnelUnit is the granularity, in bytes, at which an open tunnel adds its traffic to the statistics.
@@ -137,7 +135,7 @@ func (f *failover) recordFailure(a attempt, status int, reason, message string) 
 	}
 
 	if reason == traffic.ReasonBadCertificate {
-		f.crawl.updateSite(f.target.host, func(s *advice.Site) { s.BadCertificates++ })
+		f.crawl.updateSite(f.target.host, func(s *traffic.SiteCounts) { s.BadCertificates++ })
 	}
 
 	if f.meter == nil || f.login == nil || f.target.host == "" {
@@ -185,8 +183,8 @@ func (f *failover) logAccess(event string, s *slots.Slot, u *usage, status int) 
 	if f.options.AccessLog == nil {
 		return
 	}
-	f.options.AccessLog.Write(accesslog.Entry{
-		Event: event, Start: accesslog.Time(u.started), End: accesslog.Time(time.Now()),
+	f.options.AccessLog.Write(traffic.AccessLogEntry{
+		Event: event, Start: traffic.AccessLogTime(u.started), End: traffic.AccessLogTime(time.Now()),
 		Client: s.Client, Remote: f.tcp.RemoteAddr().String(), Session: f.login.session,
 		Proxy: s.Proxy.Name, Address: s.Endpoint.Address, ExitIP: s.ExitIP, Host: f.target.host,
 		Status: status, Result: cmp.Or(string(u.result), "canceled"), BytesSent: u.sent.Load(), BytesReceived: u.received.Load(),

@@ -15,12 +15,12 @@ import (
 	"example.com/fairlead/api/client"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/internal/pkg/testutil"
-	"example.com/fairlead/internal/proxies/traffic/accesslog"
+	"example.com/fairlead/internal/proxies/traffic"
 )
 
 func TestStatisticsAndAccessLogOfTwoGateways(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "access.log")
-	log := must(accesslog.Open(path, slog.New(slog.DiscardHandler)))
+	log := must(traffic.OpenAccessLog(path, slog.New(slog.DiscardHandler)))
 	w := newTestEnv(t, func(o *Options) { o.Statistics, o.AccessLog = true, log })
 	const tunnelBytes = 2*tunnelUnit + 7
 	w.add("a", "http://user:c4nary@"+serve(t, func(rw http.ResponseWriter, r *http.Request) {

@@ -28,7 +28,6 @@ import (
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/internal/pkg/testutil/eventually"
 	"example.com/fairlead/internal/proxies/traffic"
-	"example.com/fairlead/internal/proxies/traffic/accesslog"
 )
 
 // opaqueTunnel is a keep-alive HTTPS connection that, like httpx's, never repeats a request.
@@ -134,7 +133,7 @@ func TestSiteThatClosesWhileARequestWaitsIsNotAFailureOfTheProxy(t *testing.T) {
 	t.Cleanup(timeOut)
 
 	path := filepath.Join(t.TempDir(), "access.log")
-	log := must(accesslog.Open(path, slog.New(slog.DiscardHandler)))
+	log := must(traffic.OpenAccessLog(path, slog.New(slog.DiscardHandler)))
 	registry := prometheus.NewRegistry()
 	g := s.replica(func(o *Options) {
 		o.AccessLog = log

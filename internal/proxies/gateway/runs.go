@@ -15,7 +15,6 @@ import (
 	"example.com/fairlead/internal/pkg/recent"
 	"example.com/fairlead/internal/proxies/gateway/http1"
 	"example.com/fairlead/internal/proxies/traffic"
-	"example.com/fairlead/internal/proxies/traffic/advice"
 )
 
 const (
@@ -105,13 +104,13 @@ type run struct {
 	summary   RunSummary
 	addresses map[string]struct{}
 	// sites has an entry for each of summary.Hosts. exits is the number of their Exits.
-	sites map[string]*advice.Site
+	sites map[string]*traffic.SiteCounts
 	exits int
 }
 
 func newRun(id, name string) *run {
 	return &run{
-		id: id, name: name, addresses: map[string]struct{}{}, sites: map[string]*advice.Site{},
+		id: id, name: name, addresses: map[string]struct{}{}, sites: map[string]*traffic.SiteCounts{},
 		summary: RunSummary{Refused: map[string]int{}, Waits: map[WaitCause]RunWait{}, Hosts: map[string]RunHost{}},
 	}
 }
@@ -153,7 +152,7 @@ func (p *peer) serveRun(ctx context.Context) bool {
 
 	p.crawl.update(func(s *RunSummary) {
 		for name, h := range s.Hosts {
-			h.Advice = advice.For(p.crawl.sites[name], advice.ThisInstallation())
+			h.Advice = traffic.Advise(p.crawl.sites[name], traffic.ThisInstallation())
 			s.Hosts[name] = h
 		}
 
@@ -224,7 +223,7 @@ func (r *run) countHost(name string, add RunHost) {
 
 		// As a substring, the name would retain the request's whole head.
 		if !known {
-			site := &advice.Site{Host: strings.Clone(name), Exits: map[string]*advice.Exit{}}
+			site := &traffic.SiteCounts{Host: strings.Clone(name), Exits: map[string]*traffic.ExitCounts{}}
 			r.sites[site.Host] = site
 		}
 

@@ -4,34 +4,33 @@ import (
 	"time"
 
 	"example.com/fairlead/api/client"
-	"example.com/fairlead/internal/proxies/traffic/advice"
 )
 
 // placeKey identifies the redirects of one host to one place.
 type placeKey struct {
 	host string
-	advice.Place
+	RedirectTarget
 }
 
-// AdviceCounts returns what advice.For needs to know about a host. The exits have only their counts.
-func (s *Store) AdviceCounts(host string, w client.Window, now time.Time) *advice.Site {
+// AdviceCounts returns what Advise needs to know about a host. The exits have only their counts.
+func (s *Store) AdviceCounts(host string, w client.Window, now time.Time) *SiteCounts {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
 	p := s.period(w, now)
-	site := &advice.Site{Host: host, Served: p.sum(s.find(client.TrafficQuery{Site: host})...).served(), Exits: map[string]*advice.Exit{}}
+	site := &SiteCounts{Host: host, Served: p.sum(s.find(client.TrafficQuery{Site: host})...).served(), Exits: map[string]*ExitCounts{}}
 
 	for t := range s.visible {
 		for key, e := range t.pairs.entries {
 			if key.Host == host {
 				total := p.sum(e)
-				site.Exits[key.Proxy] = &advice.Exit{Served: total.served(), Lost: total.lost}
+				site.Exits[key.Proxy] = &ExitCounts{Served: total.served(), Lost: total.lost}
 			}
 		}
 
 		for key, e := range t.places.entries {
 			if key.host == host {
-				site.Redirects.Add(advice.Redirect{Place: key.Place, Count: uint32(p.sum(e).Succeeded)}) // #nosec G115 -- a day's count
+				site.Redirects.Add(Redirect{RedirectTarget: key.RedirectTarget, Count: uint32(p.sum(e).Succeeded)}) // #nosec G115 -- a day's count
 			}
 		}
 
@@ -47,7 +46,7 @@ func (s *Store) AdviceCounts(host string, w client.Window, now time.Time) *advic
 
 func (t *shard) addRedirects(sample *Sample, now time.Time) {
 	for _, r := range sample.Redirects {
-		t.places.add(placeKey{sample.Host, r.Place}, now, &counts{OK: r.Count})
+		t.places.add(placeKey{sample.Host, r.RedirectTarget}, now, &counts{OK: r.Count})
 	}
 }
 

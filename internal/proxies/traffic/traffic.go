@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"example.com/fairlead/api/client"
-	"example.com/fairlead/internal/proxies/traffic/advice"
 )
 
 const (
@@ -58,9 +57,9 @@ type Event struct {
 	// Sent and Received count bodies and the contents of tunnels. WireSent and WireReceived count all bytes on the
 	// connection to the proxy.
 	Sent, Received, WireSent, WireReceived int64
-	// Lost and Redirect add to an attempt that another event counts. See advice.Exit and advice.Redirect.
+	// Lost and Redirect add to an attempt that another event counts. See ExitCounts and Redirect.
 	Lost     bool
-	Redirect *advice.Redirect
+	Redirect *Redirect
 }
 
 // Served reports whether the event is a successful response or an opened tunnel.
@@ -110,7 +109,7 @@ type Sample struct {
 	WireSent     int64  `json:"wireSent,omitempty"`
 	WireReceived int64  `json:"wireReceived,omitempty"`
 
-	Redirects advice.Redirects `json:"redirects,omitempty"`
+	Redirects Redirects `json:"redirects,omitempty"`
 	counts
 	streak
 }

@@ -13,7 +13,6 @@ import (
 	"example.com/fairlead/internal/proxies/hostname"
 	"example.com/fairlead/internal/proxies/reservation"
 	"example.com/fairlead/internal/proxies/traffic"
-	"example.com/fairlead/internal/proxies/traffic/advice"
 )
 
 // maxRefusalMessage is above the length at which gateways shorten a message.
@@ -39,7 +38,7 @@ var remedies = map[string]string{
 	"invalid_options":           "correct the crawler's user name; the response's body says how",
 	"invalid_request":           "correct the crawler's proxy settings or request; the response's body says how",
 	"upstream_failed":           "check the site and the proxies; `fairlead sites HOST` shows which proxies fail",
-	"bad_certificate":           "if a private CA signed the certificate, " + advice.ThisInstallation().HowToTrust() + "; to accept any certificate, run `fairlead sites set HOST --insecure-skip-verify`",
+	"bad_certificate":           "if a private CA signed the certificate, " + traffic.ThisInstallation().HowToTrust() + "; to accept any certificate, run `fairlead sites set HOST --insecure-skip-verify`",
 	"timeout":                   "check whether the site responds, or raise --gateway-idle-timeout (the chart's gateway.extraArgs)",
 }
 

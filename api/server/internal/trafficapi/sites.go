@@ -14,7 +14,6 @@ import (
 	"example.com/fairlead/internal/proxies/lease"
 	"example.com/fairlead/internal/proxies/reservation"
 	"example.com/fairlead/internal/proxies/traffic"
-	"example.com/fairlead/internal/proxies/traffic/advice"
 )
 
 const (
@@ -93,7 +92,7 @@ func (t *Traffic) getSite(r *http.Request, e *lease.Engine) (apiclient.SiteDetai
 }
 
 // advise describes the exits of a site, and returns its advice or nil.
-func (t *Traffic) advise(site *advice.Site) *apiclient.Advice {
+func (t *Traffic) advise(site *traffic.SiteCounts) *apiclient.Advice {
 	for name, exit := range site.Exits {
 		p := t.Fleet.ByKey(name)
 
@@ -109,7 +108,7 @@ func (t *Traffic) advise(site *advice.Site) *apiclient.Advice {
 		exit.Managed = p.Spec.Mode != crawl.ModeExternal
 	}
 
-	return advice.For(site, advice.ThisInstallation())
+	return traffic.Advise(site, traffic.ThisInstallation())
 }
 
 // siteCooldowns returns the active cooldowns, keyed by proxy and by host or lease.AllTargets. They come

@@ -1,6 +1,6 @@
 // Package advice explains a bad crawl. A gateway applies it to the counts of a run, for the summary of `fairlead connect`.
 // The API applies it to its statistics, for `fairlead sites HOST` and the console.
-package advice
+package traffic
 
 import (
 	"cmp"
@@ -32,8 +32,8 @@ const (
 // poolName matches what is safe in a command. A Proxy outside a pool may have any text as its attribute "pool".
 var poolName = regexp.MustCompile(`^[a-z0-9][a-z0-9.-]*$`)
 
-// Site holds the counts of the requests to one host.
-type Site struct {
+// SiteCounts holds the counts of the requests to one host.
+type SiteCounts struct {
 	Host string
 	// Served counts the successful responses, including redirects, and the opened tunnels.
 	Served int64
@@ -41,11 +41,11 @@ type Site struct {
 	BadCertificates int64
 	Redirects       Redirects
 	// Exits is indexed by the proxy's namespace/name. It may lack some proxies.
-	Exits map[string]*Exit
+	Exits map[string]*ExitCounts
 }
 
-// Exit is one proxy's part in the requests to a site.
-type Exit struct {
+// ExitCounts is one proxy's part in the requests to a site.
+type ExitCounts struct {
 	// Address is the proxy's host:port, and Pool its attribute "pool".
 	Address, Pool string
 	Managed       bool
@@ -74,12 +74,12 @@ func (i Installation) HowToTrust() string {
 	return "restart Fairlead with `--gateway-target-ca CA_FILE` (under systemd, add it to FAIRLEAD_FLAGS in /etc/default/fairlead)"
 }
 
-// For returns the cause of a bad crawl with its remedy. It returns nil if the crawl went well or the cause is unknown.
-func For(s *Site, in Installation) *client.Advice {
+// Advise returns the cause of a bad crawl with its remedy. It returns nil if the crawl went well or the cause is unknown.
+func Advise(s *SiteCounts, in Installation) *client.Advice {
 	return cmp.Or(s.aboutCertificate(in), s.aboutRedirects(), s.aboutExits())
 }
 
-func (s *Site) aboutCertificate(in Installation) *client.Advice {
+func (s *SiteCounts) aboutCertificate(in Installation) *client.Advice {
 	if float64(s.BadCertificates) <= manyShare*float64(s.Served) {
 		return nil
 	}
@@ -91,7 +91,7 @@ func (s *Site) aboutCertificate(in Installation) *client.Advice {
 	return &client.Advice{Cause: "certificate", Message: message}
 }
 
-func (s *Site) aboutRedirects() *client.Advice {
+func (s *SiteCounts) aboutRedirects() *client.Advice {
 	if len(s.Redirects) == 0 {
 		return nil
 	}
@@ -118,10 +118,10 @@ func (s *Site) aboutRedirects() *client.Advice {
 	return a
 }
 
-func (s *Site) aboutExits() *client.Advice {
+func (s *SiteCounts) aboutExits() *client.Advice {
 	var (
 		name       string
-		worst, all Exit
+		worst, all ExitCounts
 	)
 
 	for _, candidate := range slices.Sorted(maps.Keys(s.Exits)) {
@@ -136,7 +136,7 @@ func (s *Site) aboutExits() *client.Advice {
 	}
 
 	// One more loss is assumed, so that a few successes of the others prove nothing.
-	others := Exit{Served: all.Served - worst.Served, Lost: all.Lost - worst.Lost + 1}
+	others := ExitCounts{Served: all.Served - worst.Served, Lost: all.Lost - worst.Lost + 1}
 	if worst.Lost < minLost || worst.lostShare() < timesWorse*others.lostShare() {
 		return nil
 	}
@@ -157,4 +157,4 @@ func (s *Site) aboutExits() *client.Advice {
 	return a
 }
 
-func (e *Exit) lostShare() float64 { return float64(e.Lost) / float64(e.Lost+e.Served) }
+func (e *ExitCounts) lostShare() float64 { return float64(e.Lost) / float64(e.Lost+e.Served) }

@@ -1,6 +1,6 @@
 // Package accesslog writes who used which proxy for which host, as one JSON object per line. It
 // has no field for paths, headers or credentials.
-package accesslog
+package traffic
 
 import (
 	"bytes"
@@ -23,15 +23,15 @@ const (
 	maxWrite = 64 << 10
 )
 
-// Entry is one line.
-type Entry struct {
+// AccessLogEntry is one line.
+type AccessLogEntry struct {
 	// Event is "request" or "tunnel" for gateway traffic. For a lease, it is "acquire", "renew", "release" or
 	// "report".
 	Event string `json:"event"`
 	// Start and End are when the use of the proxy began and ended. For "acquire" and "renew", End is when the
 	// lease will expire.
-	Start Time `json:"start"`
-	End   Time `json:"end"`
+	Start AccessLogTime `json:"start"`
+	End   AccessLogTime `json:"end"`
 	// Client is the token's name, or oidc:NAME#ID for a person. Remote is the address that the client connected from.
 	// Remote is empty if another API replica forwarded the request.
 	Client  string `json:"client"`
@@ -51,33 +51,33 @@ type Entry struct {
 	BytesReceived int64  `json:"bytesReceived,omitempty"`
 }
 
-// Time is written in UTC with a fixed width, so that times compare as text.
-type Time time.Time
+// AccessLogTime is written in UTC with a fixed width, so that times compare as text.
+type AccessLogTime time.Time
 
 // MarshalText implements encoding.TextMarshaler.
-func (t Time) MarshalText() ([]byte, error) {
+func (t AccessLogTime) MarshalText() ([]byte, error) {
 	return time.Time(t).UTC().AppendFormat(nil, "2006-01-02T15:04:05.000Z"), nil
 }
 
-// Log writes entries in the background. It is safe for concurrent use.
-type Log struct {
+// AccessLog writes entries in the background. It is safe for concurrent use.
+type AccessLog struct {
 	path          string
 	file          *os.File
 	log           *slog.Logger
-	entries       chan Entry
+	entries       chan AccessLogEntry
 	stop, stopped chan struct{}
 	dropped       atomic.Int64
 	warning       rate.Sometimes
 }
 
-// Open appends to the file at path, or to standard output if path is "-". A file that is renamed
-// or deleted is created again. An empty path returns a nil Log, which only supports Close.
-func Open(path string, log *slog.Logger) (*Log, error) {
+// OpenAccessLog appends to the file at path, or to standard output if path is "-". A file that is renamed
+// or deleted is created again. An empty path returns a nil AccessLog, which only supports Close.
+func OpenAccessLog(path string, log *slog.Logger) (*AccessLog, error) {
 	if path == "" {
 		return nil, nil
 	}
-	l := &Log{
-		path: path, log: log, entries: make(chan Entry, queueSize),
+	l := &AccessLog{
+		path: path, log: log, entries: make(chan AccessLogEntry, queueSize),
 		stop: make(chan struct{}), stopped: make(chan struct{}), warning: rate.Sometimes{Interval: time.Minute},
 	}
 	if err := l.reopen(); err != nil {
@@ -89,7 +89,7 @@ func Open(path string, log *slog.Logger) (*Log, error) {
 
 // Write queues an entry and never blocks. If the file cannot keep up, the entry is dropped and a warning is
 // logged.
-func (l *Log) Write(e Entry) {
+func (l *AccessLog) Write(e AccessLogEntry) {
 	select {
 	case l.entries <- e:
 	default:
@@ -98,21 +98,21 @@ func (l *Log) Write(e Entry) {
 }
 
 // Close writes the queued entries. Call it once.
-func (l *Log) Close() {
+func (l *AccessLog) Close() {
 	if l != nil {
 		close(l.stop)
 		<-l.stopped
 	}
 }
 
-func (l *Log) run() {
+func (l *AccessLog) run() {
 	defer close(l.stopped)
 	var lines bytes.Buffer
 	encoder := json.NewEncoder(&lines)
 	for {
 		select {
 		case e := <-l.entries:
-			_ = encoder.Encode(&e) // an Entry always encodes
+			_ = encoder.Encode(&e) // an AccessLogEntry always encodes
 			if len(l.entries) == 0 || lines.Len() >= maxWrite {
 				l.flush(&lines)
 			}
@@ -128,7 +128,7 @@ func (l *Log) run() {
 	}
 }
 
-func (l *Log) flush(lines *bytes.Buffer) {
+func (l *AccessLog) flush(lines *bytes.Buffer) {
 	defer lines.Reset()
 	err := l.reopen()
 	if err == nil {
@@ -145,7 +145,7 @@ func (l *Log) flush(lines *bytes.Buffer) {
 }
 
 // reopen opens the file at l.path, unless that is the file that is already open.
-func (l *Log) reopen() error {
+func (l *AccessLog) reopen() error {
 	if l.path == "-" {
 		l.file = os.Stdout
 		return nil
