@@ -28,7 +28,7 @@ import (
 	"example.com/fairlead/activities/provider/process"
 	"example.com/fairlead/activities/provider/process/forward"
 	"example.com/fairlead/internal/pkg/testutil/eventually"
-	"example.com/fairlead/internal/proxies/tunnel/exitrefusal"
+	"example.com/fairlead/internal/proxies/tunnel"
 )
 
 const exitHosts = `
@@ -128,7 +128,7 @@ func serveSource(t *testing.T) error {
 		t.Cleanup(func() { _ = l.Close() })
 		go func() {
 			_ = http.Serve(l, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-				w.Header().Set(exitrefusal.HeaderUnroutable, "::1") // The proxy must not pass this on.
+				w.Header().Set(tunnel.HeaderUnroutable, "::1") // The proxy must not pass this on.
 				_, _ = io.WriteString(w, netip.MustParseAddrPort(r.RemoteAddr).Addr().String())
 			}))
 		}()
@@ -151,7 +151,7 @@ func (b *backend) withExits(exits string, allowDestinations ...string) provider.
 func visit(t *testing.T, inst provider.Instance, host string) string {
 	t.Helper()
 	var results []string
-	for _, tunnel := range []bool{false, true} {
+	for _, tun := range []bool{false, true} {
 		conn, err := net.Dial("tcp", net.JoinHostPort(inst.Host, strconv.Itoa(int(inst.Port))))
 		must(t, err)
 		t.Cleanup(func() { _ = conn.Close() })
@@ -164,18 +164,18 @@ func visit(t *testing.T, inst provider.Instance, host string) string {
 			return resp
 		}
 		var resp *http.Response
-		if !tunnel {
+		if !tun {
 			resp = send("GET", "http://"+host+"/")
 		} else if resp = send("CONNECT", host+":80"); resp.StatusCode == http.StatusOK {
 			resp = send("GET", "/")
-			resp.Header.Del(exitrefusal.HeaderUnroutable)
+			resp.Header.Del(tunnel.HeaderUnroutable)
 		}
 		body, err := io.ReadAll(resp.Body)
 		must(t, err)
 		switch {
-		case resp.Header.Get(exitrefusal.HeaderUnroutable) != "":
+		case resp.Header.Get(tunnel.HeaderUnroutable) != "":
 			body = []byte("unroutable")
-		case resp.Header.Get(exitrefusal.HeaderDenied) != "":
+		case resp.Header.Get(tunnel.HeaderDenied) != "":
 			body = []byte("denied")
 		}
 		results = append(results, string(body))

@@ -11,7 +11,7 @@ import (
 
 	"example.com/fairlead/internal/proxies/gateway/slots"
 	"example.com/fairlead/internal/proxies/gateway/upstream"
-	"example.com/fairlead/internal/proxies/tunnel/vendorerror"
+	"example.com/fairlead/internal/proxies/tunnel"
 )
 
 // minSearchedPassword is the length from which a password is unlikely to occur in a site's page by chance.
@@ -28,7 +28,7 @@ func withholdProxyPage(r *response) error {
 	}
 	return &slots.Refusal{
 		Status: r.head.Status, Code: "upstream_failed",
-		Message: fmt.Sprintf("proxy %s returned HTTP %d%s: %s", r.Proxy.Name, r.head.Status, vendorerror.Explain(r.head.Status, &r.head), upstream.Withheld),
+		Message: fmt.Sprintf("proxy %s returned HTTP %d%s: %s", r.Proxy.Name, r.head.Status, tunnel.ExplainVendorError(r.head.Status, &r.head), upstream.Withheld),
 	}
 }
 

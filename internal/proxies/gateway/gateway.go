@@ -24,7 +24,7 @@ import (
 	"example.com/fairlead/internal/proxies/gateway/upstream"
 	"example.com/fairlead/internal/proxies/pacing"
 	"example.com/fairlead/internal/proxies/traffic"
-	"example.com/fairlead/internal/proxies/tunnel/warm"
+	"example.com/fairlead/internal/proxies/tunnel"
 )
 
 const (
@@ -94,7 +94,7 @@ type Gateway struct {
 	metrics *metrics
 	// meter is nil without statistics.
 	meter      *traffic.Meter
-	goroutines *warm.Pool
+	goroutines *tunnel.GoroutinePool
 	slow       slowHosts
 	redirects  redirects
 	pacing     pacers
@@ -128,7 +128,7 @@ func New(o Options) (*Gateway, error) {
 	}
 	pool := upstream.NewPool(upstream.Options{IdleTimeout: o.IdleTimeout, TargetRoots: o.TargetRoots, CurrentTargetRoots: o.CurrentTargetRoots, Dial: o.Dial})
 	o.HedgeAfter = min(cmp.Or(o.HedgeAfter, defaultHedgeAfter), o.IdleTimeout/3)
-	g := &Gateway{options: o, slots: broker, pool: pool, metrics: m, meter: meter, goroutines: warm.NewPool(), peers: map[*peer]struct{}{}}
+	g := &Gateway{options: o, slots: broker, pool: pool, metrics: m, meter: meter, goroutines: tunnel.NewGoroutinePool(), peers: map[*peer]struct{}{}}
 	g.pacing.own = pacer
 	g.pacing.broker = broker
 	g.pacing.shared.Limit = maxSharedHosts

@@ -11,7 +11,7 @@ import (
 	"example.com/fairlead/api/client"
 	"example.com/fairlead/internal/proxies/gateway/http1"
 	"example.com/fairlead/internal/proxies/gateway/upstream"
-	"example.com/fairlead/internal/proxies/tunnel/vendorerror"
+	"example.com/fairlead/internal/proxies/tunnel"
 )
 
 const (
@@ -74,7 +74,7 @@ func (x *exchange) handleProxyError(ctx context.Context, r *response) {
 	err := fmt.Errorf("HTTP %d", r.head.Status)
 
 	switch {
-	case gaveUp && x.mayStillRun(r) && !vendorerror.NotSent(&r.head):
+	case gaveUp && x.mayStillRun(r) && !tunnel.VendorNotSent(&r.head):
 		x.failRequest(ctx, r, err)
 		x.storeFallback(ctx, r)
 	case gaveUp && x.handleClose(ctx, r):
@@ -91,7 +91,7 @@ func (x *exchange) handleProxyLogin(ctx context.Context, r *response) bool {
 		return false
 	}
 	unsent := !r.tunneled && x.stream == nil
-	err := fmt.Errorf("%w%s", upstream.ErrLogin, vendorerror.Explain(r.head.Status, &r.head))
+	err := fmt.Errorf("%w%s", upstream.ErrLogin, tunnel.ExplainVendorError(r.head.Status, &r.head))
 	x.needsAttempt = x.failRequest(ctx, r, err) && (unsent || x.movable())
 	x.finish(ctx, r)
 	return true

@@ -10,7 +10,7 @@ import (
 	"example.com/fairlead/api/client"
 	"example.com/fairlead/internal/proxies/gateway/http1"
 	"example.com/fairlead/internal/proxies/gateway/upstream"
-	"example.com/fairlead/internal/proxies/tunnel/exitrefusal"
+	"example.com/fairlead/internal/proxies/tunnel"
 )
 
 // missingVersion returns the IP version of a proxy's exit, if the proxy's response h says that the target has no address
@@ -19,7 +19,7 @@ func missingVersion(a attempt, h *http1.Head) string {
 	if !a.Proxy.Managed || !strings.HasPrefix(a.Endpoint.Address, "127.") {
 		return ""
 	}
-	return exitrefusal.Version(h.Get(exitrefusal.HeaderUnroutable))
+	return tunnel.IPVersion(h.Get(tunnel.HeaderUnroutable))
 }
 
 // handleUnroutable handles the response to a plain request if missingVersion applies, and reports whether it does.

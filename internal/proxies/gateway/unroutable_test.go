@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/internal/proxies/tunnel/exitrefusal"
+	"example.com/fairlead/internal/proxies/tunnel"
 )
 
 func asManaged(p *crawl.Proxy) {
@@ -22,7 +22,7 @@ func (w *testEnv) addIPv6Exits(n int, login string, edits ...func(*crawl.Proxy))
 	server := serve(w.t, func(rw http.ResponseWriter, r *http.Request) {
 		if r.Host != "dual.example" {
 			refusals.Add(1)
-			rw.Header().Set(exitrefusal.HeaderUnroutable, "2001:db8::1")
+			rw.Header().Set(tunnel.HeaderUnroutable, "2001:db8::1")
 			rw.WriteHeader(http.StatusBadGateway)
 		}
 		_, _ = io.WriteString(rw, "ipv6")

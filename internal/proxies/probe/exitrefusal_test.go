@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"example.com/fairlead/internal/proxies/probe"
-	"example.com/fairlead/internal/proxies/tunnel/exitrefusal"
+	"example.com/fairlead/internal/proxies/tunnel"
 )
 
 func TestDenialByOurOwnSquidBlamesNoProxy(t *testing.T) {
@@ -27,8 +27,8 @@ func TestDenialByOurOwnSquidBlamesNoProxy(t *testing.T) {
 
 func TestProbeURLThatAnExitCannotFetchBlamesNoProxy(t *testing.T) {
 	for header, says := range map[string]string{
-		exitrefusal.HeaderUnroutable: "has no IPv6 address",
-		exitrefusal.HeaderDenied:     "--allow-destinations",
+		tunnel.HeaderUnroutable: "has no IPv6 address",
+		tunnel.HeaderDenied:     "--allow-destinations",
 	} {
 		proxy := endpoint(t, serve(t, func(w http.ResponseWriter, _ *http.Request) {
 			w.Header().Set(header, "2001:db8::1")

@@ -12,8 +12,7 @@ import (
 	"strings"
 
 	"example.com/fairlead/internal/pkg/text"
-	"example.com/fairlead/internal/proxies/tunnel/exitrefusal"
-	"example.com/fairlead/internal/proxies/tunnel/vendorerror"
+	"example.com/fairlead/internal/proxies/tunnel"
 )
 
 const maxMessage = 512
@@ -52,10 +51,10 @@ func (resp response) judgeBlocked(c Check) Result {
 // judgeExitRefusal recognizes a probe URL that a proxy with one of the machine's own exit addresses can never fetch.
 // That says nothing about the proxy's health, and a replacement would not help.
 func (resp response) judgeExitRefusal() (r Result, refused bool) {
-	if version := exitrefusal.Version(resp.header.Get(exitrefusal.HeaderUnroutable)); version != "" {
+	if version := tunnel.IPVersion(resp.header.Get(tunnel.HeaderUnroutable)); version != "" {
 		return failed(Misconfigured, "%s has no %s address, which the proxy's exit needs; choose a probe URL (--probe-url, --default-probe-url, the chart's defaultProbeURL) that has one", origin(resp.url), version), true
 	}
-	if resp.header.Get(exitrefusal.HeaderDenied) != "" {
+	if resp.header.Get(tunnel.HeaderDenied) != "" {
 		return failed(Misconfigured, "the proxy denies %s, whose address is private or its machine's own; choose a public --default-probe-url, "+
 			"or allow the address with `fairlead provider set NAME --allow-destinations` (with the chart: defaultProbeURL, allowDestinations) and replace the proxy", origin(resp.url)), true
 	}
@@ -97,7 +96,7 @@ func (resp response) judgeError() Result {
 }
 
 func (resp response) judgeProxyResponse() Result {
-	status := strings.TrimSpace(fmt.Sprint(resp.status, " ", vendorerror.Code(resp.header)))
+	status := strings.TrimSpace(fmt.Sprint(resp.status, " ", tunnel.VendorCode(resp.header)))
 	switch {
 	case resp.status == http.StatusProxyAuthRequired, resp.status == http.StatusUnauthorized, resp.header.Get("Proxy-Authenticate") != "":
 		return failed(Auth, rejectedLogin, status)

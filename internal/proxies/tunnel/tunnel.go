@@ -12,8 +12,6 @@ import (
 	"sync/atomic"
 	"syscall"
 	"time"
-
-	"example.com/fairlead/internal/proxies/tunnel/warm"
 )
 
 const (
@@ -41,7 +39,7 @@ type Tunnel struct {
 	// Greeting holds the bytes that were already read from the target.
 	Greeting []byte
 	// Goroutines, if set, runs the direction from the target.
-	Goroutines *warm.Pool
+	Goroutines *GoroutinePool
 
 	client, target net.Conn
 	early          []byte       // sent by the client right after its request

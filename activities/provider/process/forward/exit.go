@@ -8,7 +8,7 @@ import (
 	"strings"
 	"syscall"
 
-	"example.com/fairlead/internal/proxies/tunnel/exitrefusal"
+	"example.com/fairlead/internal/proxies/tunnel"
 )
 
 var errUnroutable = errors.New("the target has no address in the IP version")
@@ -48,17 +48,17 @@ func (d *dialer) explain(h http.Header, err error) {
 	switch {
 	case errors.Is(err, errUnroutable):
 		cause = "destination_ip_unroutable"
-		h.Set(exitrefusal.HeaderUnroutable, d.from.String())
+		h.Set(tunnel.HeaderUnroutable, d.from.String())
 	case errors.Is(err, ErrDenied):
 		cause = "destination_ip_prohibited"
-		h.Set(exitrefusal.HeaderDenied, d.from.String())
+		h.Set(tunnel.HeaderDenied, d.from.String())
 	}
 	h.Set("Proxy-Status", "fairlead; error="+cause)
 }
 
 // removeRefusalHeaders keeps a target from imitating the proxy's refusals.
 func removeRefusalHeaders(r *http.Response) error {
-	r.Header.Del(exitrefusal.HeaderUnroutable)
-	r.Header.Del(exitrefusal.HeaderDenied)
+	r.Header.Del(tunnel.HeaderUnroutable)
+	r.Header.Del(tunnel.HeaderDenied)
 	return nil
 }

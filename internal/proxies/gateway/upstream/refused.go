@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"example.com/fairlead/internal/proxies/gateway/http1"
-	"example.com/fairlead/internal/proxies/tunnel/vendorerror"
+	"example.com/fairlead/internal/proxies/tunnel"
 )
 
 const (
@@ -36,7 +36,7 @@ type RefusedError struct {
 
 func (e *RefusedError) Error() string {
 	text := strings.TrimSpace(fmt.Sprintf("CONNECT returned HTTP %d %s", e.Head.Status, e.Head.Reason))
-	text += vendorerror.Explain(e.Head.Status, e.Head)
+	text += tunnel.ExplainVendorError(e.Head.Status, e.Head)
 
 	if e.Explanation != "" {
 		text += ": " + e.Explanation
@@ -70,7 +70,7 @@ func (c *Conn) refusal() *RefusedError {
 func (r *Route) withholdText(h *http1.Head) {
 	h.Reason = http.StatusText(h.Status)
 	h.Fields = slices.DeleteFunc(h.Fields, func(f http1.Field) bool {
-		harmless := len(f.Value) <= maxCode || isAddress(f.Value) || h.Status >= http.StatusBadRequest && vendorerror.IsCode(f.Value)
+		harmless := len(f.Value) <= maxCode || isAddress(f.Value) || h.Status >= http.StatusBadRequest && tunnel.IsVendorCode(f.Value)
 		return !harmless || f.Value == r.Username || f.Value == r.Password
 	})
 }

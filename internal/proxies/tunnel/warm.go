@@ -1,6 +1,6 @@
 // Package warm runs functions on reused goroutines. A new goroutine copies its stack several times as it grows, which
 // costs a short tunnel more than parsing its request.
-package warm
+package tunnel
 
 import (
 	"sync"
@@ -10,19 +10,19 @@ import (
 // linger is how long a goroutine waits for another function.
 const linger = time.Second
 
-// Pool holds the waiting goroutines. Its methods are safe for concurrent use.
-type Pool struct{ work chan job }
+// GoroutinePool holds the waiting goroutines. Its methods are safe for concurrent use.
+type GoroutinePool struct{ work chan job }
 
 type job struct {
 	run   func()
 	group *sync.WaitGroup
 }
 
-// NewPool returns an empty Pool. It needs no cleanup, because its goroutines exit by themselves.
-func NewPool() *Pool { return &Pool{work: make(chan job)} }
+// NewGoroutinePool returns an empty GoroutinePool. It needs no cleanup, because its goroutines exit by themselves.
+func NewGoroutinePool() *GoroutinePool { return &GoroutinePool{work: make(chan job)} }
 
-// Go is like group.Go(f). A nil Pool starts a new goroutine.
-func (p *Pool) Go(group *sync.WaitGroup, f func()) {
+// Go is like group.Go(f). A nil GoroutinePool starts a new goroutine.
+func (p *GoroutinePool) Go(group *sync.WaitGroup, f func()) {
 	if p == nil {
 		group.Go(f)
 		return
@@ -35,7 +35,7 @@ func (p *Pool) Go(group *sync.WaitGroup, f func()) {
 	}
 }
 
-func (p *Pool) serve(next job) {
+func (p *GoroutinePool) serve(next job) {
 	idle := time.NewTimer(linger)
 	for {
 		next.run()

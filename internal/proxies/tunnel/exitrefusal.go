@@ -1,6 +1,6 @@
 // Package exitrefusal defines how a proxy with one of the machine's own exit addresses says that it did not try to
 // connect to a target. The gateway and the prober do not blame the proxy for such a response.
-package exitrefusal
+package tunnel
 
 import "net/netip"
 
@@ -12,8 +12,8 @@ const (
 	HeaderDenied = "Fairlead-Denied-From"
 )
 
-// Version returns "IPv4" or "IPv6" for the value of a header, or "" if the value is not an address.
-func Version(value string) string {
+// IPVersion returns "IPv4" or "IPv6" for the value of a header, or "" if the value is not an address.
+func IPVersion(value string) string {
 	if value == "" { // the usual case; a parse error would allocate
 		return ""
 	}

@@ -1,5 +1,5 @@
 // Package vendorerror reads the refusals of proxy vendors, for the gateway and the prober.
-package vendorerror
+package tunnel
 
 import (
 	"cmp"
@@ -20,23 +20,23 @@ var causes = map[int]string{
 	http.StatusProxyAuthRequired: "the login may be wrong, or the vendor's plan used up or suspended",
 }
 
-// Header is the header of a response.
-type Header interface{ Get(name string) string }
+// VendorHeader is the header of a response.
+type VendorHeader interface{ Get(name string) string }
 
-// IsCode reports whether a header's value is a known error code, and so is safe to show.
-func IsCode(value string) bool { return knownCode.MatchString(value) }
+// IsVendorCode reports whether a header's value is a known error code, and so is safe to show.
+func IsVendorCode(value string) bool { return knownCode.MatchString(value) }
 
-// Code returns the known error code of a response, or "".
-func Code(h Header) string {
+// VendorCode returns the known error code of a response, or "".
+func VendorCode(h VendorHeader) string {
 	return knownCode.FindString(cmp.Or(h.Get("X-Brd-Err-Code"), h.Get("X-Webshare-Reason"), h.Get("X-Squid-Error")))
 }
 
-// NotSent reports whether a proxy's error says that the site has not received the request.
-func NotSent(h Header) bool { return notSentCode.MatchString(Code(h)) }
+// VendorNotSent reports whether a proxy's error says that the site has not received the request.
+func VendorNotSent(h VendorHeader) bool { return notSentCode.MatchString(VendorCode(h)) }
 
-// Explain returns a suffix for a message, with the code and the likely causes of a refusal. It may be "".
-func Explain(status int, h Header) string {
-	text := strings.Trim(Code(h)+"; "+causes[status], "; ")
+// ExplainVendorError returns a suffix for a message, with the code and the likely causes of a refusal. It may be "".
+func ExplainVendorError(status int, h VendorHeader) string {
+	text := strings.Trim(VendorCode(h)+"; "+causes[status], "; ")
 	if text == "" {
 		return ""
 	}
