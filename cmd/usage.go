@@ -13,7 +13,7 @@ import (
 	"example.com/fairlead/api/client"
 	"example.com/fairlead/cmd/cli"
 	"example.com/fairlead/internal/pkg/text"
-	"example.com/fairlead/internal/proxies/usage/usagetable"
+	"example.com/fairlead/internal/proxies/usage"
 )
 
 const (
@@ -30,7 +30,7 @@ func usageCommand() *cobra.Command {
 		Short: "Show stored daily totals of requests, bytes, instance hours and cost, and byte limits",
 		Long: `Totals are stored for 90 days, by pool, client and site. Bytes include headers and handshakes.
 A pool with spec.price also shows its cost, and a forecast for the month.
-` + usagetable.Note + `
+` + usage.TableNote + `
 
 A period is today, yesterday, month, last-month, all, a number of days such as 7d,
 a month such as 2026-03, a date, or a range such as 2026-03-01..2026-03-15.`,
@@ -60,7 +60,7 @@ a month such as 2026-03, a date, or a range such as 2026-03-01..2026-03-15.`,
 			case cli.JSON:
 				return cli.PrintJSON(cmd.OutOrStdout(), u)
 			case outputCSV:
-				return usagetable.WriteCSV(cmd.OutOrStdout(), u)
+				return usage.WriteCSV(cmd.OutOrStdout(), u)
 			}
 			return printUsage(cmd.OutOrStdout(), u)
 		}),
@@ -79,7 +79,7 @@ a month such as 2026-03, a date, or a range such as 2026-03-01..2026-03-15.`,
 }
 
 func printUsage(w io.Writer, u client.Usage) error {
-	headings := slices.Concat(u.By, usagetable.Headings(u))
+	headings := slices.Concat(u.By, usage.Headings(u))
 	for i := range headings {
 		headings[i] = strings.ToUpper(headings[i])
 	}
@@ -87,11 +87,11 @@ func printUsage(w io.Writer, u client.Usage) error {
 	for i, r := range u.Rows {
 		var keys []string
 		for _, name := range u.By {
-			keys = append(keys, usagetable.Label(r, name))
+			keys = append(keys, usage.RowLabel(r, name))
 		}
-		t.Row(slices.Concat(keys, usagetable.Counts(u, r), usagetable.RowCosts(u, i))...)
+		t.Row(slices.Concat(keys, usage.RowCounts(u, r), usage.RowCosts(u, i))...)
 	}
-	t.Row(slices.Concat([]string{"total"}, make([]string, len(u.By)-1), usagetable.Counts(u, u.Total), usagetable.RowCosts(u, -1))...)
+	t.Row(slices.Concat([]string{"total"}, make([]string, len(u.By)-1), usage.RowCounts(u, u.Total), usage.RowCosts(u, -1))...)
 	t.Row()
 	if hidden := u.Matches - len(u.Rows); hidden > 0 {
 		t.Row(fmt.Sprintf("The total includes %d more rows; raise --limit or add a filter.", hidden))
@@ -100,7 +100,7 @@ func printUsage(w io.Writer, u client.Usage) error {
 	if u.Compared.From != "" {
 		period += ", compared with " + u.Compared.String()
 	}
-	t.Row("Usage of " + period + ". " + usagetable.Note)
+	t.Row("Usage of " + period + ". " + usage.TableNote)
 	addCosts(t, u)
 	if len(u.Limits) > 0 {
 		t.Row()
@@ -111,13 +111,13 @@ func printUsage(w io.Writer, u client.Usage) error {
 		if l.Pool == "" {
 			owner = "token " + l.Client
 		}
-		t.Row(owner, l.Period, text.Bytes(l.Used), text.Bytes(l.Limit), usagetable.Share(l), l.ResetsAt.Format("2006-01-02 15:04Z"))
+		t.Row(owner, l.Period, text.Bytes(l.Used), text.Bytes(l.Limit), usage.FormatShare(l), l.ResetsAt.Format("2006-01-02 15:04Z"))
 	}
 	return t.Flush()
 }
 
 func addCosts(t cli.Table, u client.Usage) {
-	for _, note := range usagetable.CostNotes(u) {
+	for _, note := range usage.CostNotes(u) {
 		t.Row(note)
 	}
 	if u.Cost == nil || len(u.Cost.Month) == 0 {
@@ -130,6 +130,6 @@ func addCosts(t cli.Table, u client.Usage) {
 		if !f.RateSince.IsZero() {
 			since = f.RateSince.Format("2006-01-02 15:04Z")
 		}
-		t.Row(cmp.Or(f.Pool, "total"), usagetable.Money(f.SoFar, f.Currency), usagetable.Money(f.Forecast, f.Currency), since)
+		t.Row(cmp.Or(f.Pool, "total"), usage.FormatMoney(f.SoFar, f.Currency), usage.FormatMoney(f.Forecast, f.Currency), since)
 	}
 }

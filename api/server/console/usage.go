@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"example.com/fairlead/api/client"
-	"example.com/fairlead/internal/proxies/usage/usagetable"
+	"example.com/fairlead/internal/proxies/usage"
 )
 
 // usagePage is the data of the usage page.
@@ -40,13 +40,13 @@ type usagePeriod struct {
 	Current    bool
 }
 
-func (p usagePage) Note() string                         { return usagetable.Note }
-func (p usagePage) Headings() []string                   { return usagetable.Headings(p.Usage) }
-func (p usagePage) Counts(r client.UsageRow) []string    { return usagetable.Counts(p.Usage, r) }
-func (p usagePage) Share(l client.ByteLimit) string      { return usagetable.Share(l) }
-func (p usagePage) Costs(row int) [][]string             { return usagetable.CostLines(p.Usage, row) }
-func (p usagePage) CostNotes() []string                  { return usagetable.CostNotes(p.Usage) }
-func (p usagePage) Money(amount, currency string) string { return usagetable.Money(amount, currency) }
+func (p usagePage) Note() string                         { return usage.TableNote }
+func (p usagePage) Headings() []string                   { return usage.Headings(p.Usage) }
+func (p usagePage) Counts(r client.UsageRow) []string    { return usage.RowCounts(p.Usage, r) }
+func (p usagePage) Share(l client.ByteLimit) string      { return usage.FormatShare(l) }
+func (p usagePage) Costs(row int) [][]string             { return usage.CostLines(p.Usage, row) }
+func (p usagePage) CostNotes() []string                  { return usage.CostNotes(p.Usage) }
+func (p usagePage) Money(amount, currency string) string { return usage.FormatMoney(amount, currency) }
 func (p usagePage) Heading(grouping string) string {
 	return strings.ToUpper(grouping[:1]) + grouping[1:]
 }
@@ -57,7 +57,7 @@ func (p usagePage) Keys(r client.UsageRow) (cells []usageCell) {
 		if name == "day" {
 			parameter = "period"
 		}
-		cells = append(cells, usageCell{usagetable.Label(r, name), p.request.link(parameter, usagetable.Key(r, name)), name == "client"})
+		cells = append(cells, usageCell{usage.RowLabel(r, name), p.request.link(parameter, usage.RowKey(r, name)), name == "client"})
 	}
 	return cells
 }
@@ -122,7 +122,7 @@ func usageCSV(r *request) error {
 	}
 	r.w.Header().Set("Content-Type", "text/csv; charset=utf-8")
 	r.w.Header().Set("Content-Disposition", `attachment; filename="usage-`+u.Period.String()+`.csv"`)
-	_ = usagetable.WriteCSV(r.w, u) // the browser may have disconnected
+	_ = usage.WriteCSV(r.w, u) // the browser may have disconnected
 	return nil
 }
 

@@ -6,7 +6,7 @@ import (
 
 	"example.com/fairlead/api/client"
 	"example.com/fairlead/internal/pkg/text"
-	"example.com/fairlead/internal/proxies/usage/usagetable"
+	"example.com/fairlead/internal/proxies/usage"
 )
 
 // maxChartDays is the number of days that the API stores.
@@ -41,10 +41,10 @@ func chartsByDay(u client.Usage, now time.Time, withCost bool) *dayCharts {
 		return d
 	}
 	for _, total := range u.Cost.Total {
-		format := func(v float64) string { return usagetable.Money(strconv.FormatFloat(v, 'f', 6, 64), total.Currency) }
+		format := func(v float64) string { return usage.FormatMoney(strconv.FormatFloat(v, 'f', 6, 64), total.Currency) }
 		d.add("Cost", "warn", u, format, func(i int) float64 { return amountIn(u.Cost.Rows[i], total.Currency) })
 		// The sum of the rounded days may differ from the exact total.
-		d.Charts[len(d.Charts)-1].Figure = usagetable.Money(total.Amount, total.Currency)
+		d.Charts[len(d.Charts)-1].Figure = usage.FormatMoney(total.Amount, total.Currency)
 	}
 	return d
 }

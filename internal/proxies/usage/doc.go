@@ -1,4 +1,4 @@
-// Package ledger holds daily usage totals by pool, client and site, and stores them in the lease store. Only the
+// Package usage holds daily usage totals by pool, client and site, and stores them in the lease store. Only the
 // API's leader has a Ledger.
 //
 // The totals are in the lease store, so they survive restarts and failovers, and backups include them. The API stores
@@ -12,4 +12,4 @@
 // A day holds at most 2,000 combinations of pool, client and site. In a broader crawl, the smaller ones are added to
 // the site (other). The totals of pools and clients remain exact. A site with more than 0.1 % of a day's bytes is
 // retained, and at most that share of the day's bytes is missing from its row.
-package ledger
+package usage

@@ -1,4 +1,4 @@
-package ledger
+package usage
 
 import (
 	"context"
@@ -146,7 +146,7 @@ func TestImportNeitherLowersNorDoubles(t *testing.T) {
 	to.check(to.Add(t.Context(), "1", []Entry{entry("a/p", "x", client.OtherSites, 40), entry("a/p", "y", "t.test", 9)}, noon))
 	rows := append(from.query(client.UsageQuery{By: groupings}, noon).Rows, client.UsageRow{Day: "2020-01-01", Pool: "a/p", UsageCounts: client.UsageCounts{Requests: 1}})
 	for range 2 {
-		to.check(errors.Join(Check(rows, noon), to.Import(t.Context(), rows, noon)))
+		to.check(errors.Join(CheckRows(rows, noon), to.Import(t.Context(), rows, noon)))
 		if got := to.Bytes("a/p", "", noon, noon.AddDate(0, 0, 1)); got != 59 {
 			t.Errorf("the pool has %d bytes, want 59", got)
 		}
@@ -157,7 +157,7 @@ func TestImportNeitherLowersNorDoubles(t *testing.T) {
 		{Pool: "a/p"}, {Day: "2026-03-02", Pool: "a/p"}, {Day: "2026-03-01", Pool: "p"}, {Day: "2026-03-01", Pool: "a/p", Site: "a\x00b"},
 		{Day: "2026-03-01", Pool: "a/p", UsageCounts: client.UsageCounts{BytesSent: -1}},
 	} {
-		if Check([]client.UsageRow{bad}, noon) == nil {
+		if CheckRows([]client.UsageRow{bad}, noon) == nil {
 			t.Errorf("%+v was accepted", bad)
 		}
 	}

@@ -1,4 +1,4 @@
-package ledger
+package usage
 
 import (
 	"context"
@@ -14,8 +14,8 @@ import (
 // maxName keeps the key of a record within the journal's limit.
 const maxName = 320
 
-// Name returns s in a form that can be stored in a Key and printed on a terminal.
-func Name(s string) string {
+// CleanName returns s in a form that can be stored in a Key and printed on a terminal.
+func CleanName(s string) string {
 	return text.Head(strings.Map(func(r rune) rune {
 		if unicode.IsControl(r) {
 			return unicode.ReplacementChar
@@ -24,8 +24,8 @@ func Name(s string) string {
 	}, s), maxName, "")
 }
 
-// Check returns an error unless each of rows could have been exported.
-func Check(rows []client.UsageRow, now time.Time) error {
+// CheckRows returns an error unless each of rows could have been exported.
+func CheckRows(rows []client.UsageRow, now time.Time) error {
 	for i, r := range rows {
 		on, err := parseDate(r.Day)
 		switch {
@@ -33,7 +33,7 @@ func Check(rows []client.UsageRow, now time.Time) error {
 			return fmt.Errorf("rows[%d]: day %q must be a date such as 2026-03-01, and not in the future", i, r.Day)
 		case !strings.Contains(r.Pool, "/"):
 			return fmt.Errorf("rows[%d]: pool %q must be namespace/name", i, r.Pool)
-		case Name(r.Pool) != r.Pool || Name(r.Client) != r.Client || Name(r.Site) != r.Site:
+		case CleanName(r.Pool) != r.Pool || CleanName(r.Client) != r.Client || CleanName(r.Site) != r.Site:
 			return fmt.Errorf("rows[%d]: a name has control characters or more than %d bytes", i, maxName)
 		case min(r.Requests, r.Tunnels, r.BytesSent, r.BytesReceived, r.InstanceSeconds, r.Succeeded, r.Unsuccessful) < 0 || r.RoundingSeconds < -r.InstanceSeconds:
 			return fmt.Errorf("rows[%d]: a count is negative", i)
@@ -42,7 +42,7 @@ func Check(rows []client.UsageRow, now time.Time) error {
 	return nil
 }
 
-// Import stores rows that passed Check. It replaces the rows of a day, pool and client if the imported ones add up to
+// Import stores rows that passed CheckRows. It replaces the rows of a day, pool and client if the imported ones add up to
 // more. Merging site by site would count a site twice if only one side had added it to client.OtherSites.
 func (l *Ledger) Import(ctx context.Context, rows []client.UsageRow, now time.Time) error {
 	days := map[date][]Entry{}

@@ -130,7 +130,7 @@ func billingMonth(today time.Time, resetDay int) (from, until time.Time) {
 }
 
 // measure fills in the state of limits, and returns them.
-func (u *Usage) measure(totals *ledger.Ledger, limits []apiclient.ByteLimit) []apiclient.ByteLimit {
+func (u *Usage) measure(totals *usage.Ledger, limits []apiclient.ByteLimit) []apiclient.ByteLimit {
 	today := u.Clock.Now().UTC().Truncate(24 * time.Hour)
 	for i := range limits {
 		l, from := &limits[i], today

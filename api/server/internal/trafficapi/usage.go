@@ -49,7 +49,7 @@ type Usage struct {
 
 	mu     sync.Mutex
 	engine *lease.Engine
-	ledger *ledger.Ledger
+	ledger *usage.Ledger
 }
 
 // Maintain counts the time of managed instances since the last call, stores the prices, and deletes expired usage.
@@ -58,7 +58,7 @@ func (u *Usage) Maintain(ctx context.Context, e *lease.Engine) error {
 	if err != nil {
 		return err
 	}
-	var instances []ledger.Instance
+	var instances []usage.Instance
 	managed := false
 	for _, p := range u.Fleet.All() {
 		managed = managed || p.Spec.Mode != crawl.ModeExternal
@@ -67,8 +67,8 @@ func (u *Usage) Maintain(ctx context.Context, e *lease.Engine) error {
 			continue
 		}
 		for _, record := range p.Status.Instances {
-			instances = append(instances, ledger.Instance{
-				Pool: ledger.Name(u.Fleet.PoolKey(p.Namespace + "/" + p.Name)), Since: p.CreationTimestamp.Time,
+			instances = append(instances, usage.Instance{
+				Pool: usage.CleanName(u.Fleet.PoolKey(p.Namespace + "/" + p.Name)), Since: p.CreationTimestamp.Time,
 				BillingPeriod: providertype.BillingPeriodOf(p.Status.ProviderID), ID: fmt.Sprint(p.UID, "/", record.Incarnation),
 			})
 		}
@@ -101,9 +101,9 @@ func (u *Usage) CountProbes(ctx context.Context, e *lease.Engine, read func(cont
 	}
 	var rows []apiclient.UsageRow
 	for _, row := range totals {
-		row.Pool, row.Client = ledger.Name(row.Pool), apiclient.ProbeClient
+		row.Pool, row.Client = usage.CleanName(row.Pool), apiclient.ProbeClient
 		// If the worker's clock is ahead, its row is accepted once that day has begun here.
-		if ledger.Check([]apiclient.UsageRow{row}, u.Clock.Now()) == nil {
+		if usage.CheckRows([]apiclient.UsageRow{row}, u.Clock.Now()) == nil {
 			rows = append(rows, row)
 		}
 	}
@@ -112,11 +112,11 @@ func (u *Usage) CountProbes(ctx context.Context, e *lease.Engine, read func(cont
 
 // ledgerOf returns the usage totals in the journal of e. It loads them at the first call of each term, because another
 // leader may have added to them.
-func (u *Usage) ledgerOf(ctx context.Context, e *lease.Engine) (*ledger.Ledger, error) {
+func (u *Usage) ledgerOf(ctx context.Context, e *lease.Engine) (*usage.Ledger, error) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	if u.engine != e {
-		l, err := ledger.Open(ctx, e.UsageJournal(), u.Clock.Now())
+		l, err := usage.Open(ctx, e.UsageJournal(), u.Clock.Now())
 		if err != nil {
 			return nil, fmt.Errorf("load the stored usage: %w", err)
 		}
@@ -131,7 +131,7 @@ func (u *Usage) add(ctx context.Context, e *lease.Engine, client, batchID string
 	if err != nil {
 		return err
 	}
-	entries, name := make([]ledger.Entry, 0, len(samples)), ledger.Name(client)
+	entries, name := make([]usage.Entry, 0, len(samples)), usage.CleanName(client)
 	for i := range samples {
 		sample := &samples[i]
 		counts := apiclient.UsageCounts{
@@ -140,8 +140,8 @@ func (u *Usage) add(ctx context.Context, e *lease.Engine, client, batchID string
 		}
 		counts.Succeeded, counts.Unsuccessful = int64(sample.OK), counts.Requests-int64(sample.OK)
 		if sample.Proxy != "" && counts != (apiclient.UsageCounts{}) {
-			key := ledger.Key{Pool: ledger.Name(u.Fleet.PoolKey(sample.Proxy)), Client: name, Site: cmp.Or(sample.Host, apiclient.OtherSites)}
-			entries = append(entries, ledger.Entry{Key: key, UsageCounts: counts})
+			key := usage.Key{Pool: usage.CleanName(u.Fleet.PoolKey(sample.Proxy)), Client: name, Site: cmp.Or(sample.Host, apiclient.OtherSites)}
+			entries = append(entries, usage.Entry{Key: key, UsageCounts: counts})
 		}
 	}
 	return l.Add(ctx, client+" "+batchID, entries, u.Clock.Now())
@@ -162,7 +162,7 @@ func (u *Usage) getUsage(w http.ResponseWriter, r *http.Request, e *lease.Engine
 		return err
 	}
 	readable := who.Namespaces(access.ScopeRead)
-	result, err := l.Query(q, func(k ledger.Key) bool { return readable.HasKey(k.Pool) || who.Owns(k.Client) }, u.prices(readable), u.Clock.Now())
+	result, err := l.Query(q, func(k usage.Key) bool { return readable.HasKey(k.Pool) || who.Owns(k.Client) }, u.prices(readable), u.Clock.Now())
 	if err != nil {
 		return httpapi.BadRequest("invalid_query", "%v", err)
 	}
@@ -177,7 +177,7 @@ func (u *Usage) getUsage(w http.ResponseWriter, r *http.Request, e *lease.Engine
 }
 
 // prices returns the prices of the pools in the given namespaces.
-func (u *Usage) prices(namespaces access.Namespaces) map[string]ledger.Price {
+func (u *Usage) prices(namespaces access.Namespaces) map[string]usage.Price {
 	// The CRD admits only decimals, so an amount that cannot be parsed is unset.
 	amount := func(decimal string) *big.Rat {
 		if r, ok := new(big.Rat).SetString(decimal); ok {
@@ -185,10 +185,10 @@ func (u *Usage) prices(namespaces access.Namespaces) map[string]ledger.Price {
 		}
 		return new(big.Rat)
 	}
-	prices := map[string]ledger.Price{}
+	prices := map[string]usage.Price{}
 	for _, pool := range u.Fleet.Pools(namespaces) {
 		if p := pool.Spec.Price; p != nil {
-			prices[pool.Namespace+"/"+pool.Name] = ledger.Price{
+			prices[pool.Namespace+"/"+pool.Name] = usage.Price{
 				Currency: p.Currency, PerGB: amount(p.PerGB), PerHour: amount(p.PerInstanceHour), PerMonth: amount(p.PerMonth), Since: pool.CreationTimestamp.Time,
 			}
 		}
@@ -203,7 +203,7 @@ func (u *Usage) importUsage(w http.ResponseWriter, r *http.Request, e *lease.Eng
 	if err := cmp.Or(httpapi.OperatorOnly(r, "import usage"), httpapi.Decode(r, &body)); err != nil {
 		return err
 	}
-	if err := ledger.Check(body.Rows, u.Clock.Now()); err != nil {
+	if err := usage.CheckRows(body.Rows, u.Clock.Now()); err != nil {
 		return httpapi.BadRequest("invalid_body", "%v", err)
 	}
 	l, err := u.ledgerOf(r.Context(), e)

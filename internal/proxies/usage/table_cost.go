@@ -1,4 +1,4 @@
-package usagetable
+package usage
 
 import (
 	"math/big"
@@ -28,12 +28,12 @@ func CostLines(u client.Usage, i int) [][]string {
 	}
 	var amounts, perThousand []string
 	for _, c := range costs {
-		amounts = append(amounts, Money(c.Amount, c.Currency))
+		amounts = append(amounts, FormatMoney(c.Amount, c.Currency))
 		switch {
 		case c.PerThousand != "" && c.OutcomeHidden:
-			perThousand = append(perThousand, "at most "+Money(c.PerThousand, c.Currency))
+			perThousand = append(perThousand, "at most "+FormatMoney(c.PerThousand, c.Currency))
 		case c.PerThousand != "":
-			perThousand = append(perThousand, Money(c.PerThousand, c.Currency))
+			perThousand = append(perThousand, FormatMoney(c.PerThousand, c.Currency))
 		case c.OutcomeHidden:
 			perThousand = append(perThousand, "unknown")
 		}
@@ -57,15 +57,15 @@ func CostNotes(u client.Usage) (notes []string) {
 	if len(u.Cost.Unpriced) > 0 {
 		pools := make([]string, len(u.Cost.Unpriced))
 		for i, pool := range u.Cost.Unpriced {
-			pools[i] = Label(client.UsageRow{Pool: pool}, "pool")
+			pools[i] = RowLabel(client.UsageRow{Pool: pool}, "pool")
 		}
 		notes = append(notes, "Without a price, and so not included: "+strings.Join(pools, ", ")+".")
 	}
 	return notes
 }
 
-// Money formats a decimal amount. A small one gets more than two places, because a page costs less than a cent.
-func Money(amount, currency string) string {
+// FormatMoney formats a decimal amount. A small one gets more than two places, because a page costs less than a cent.
+func FormatMoney(amount, currency string) string {
 	value, ok := new(big.Rat).SetString(amount)
 	if ok && (value.Sign() == 0 || value.Cmp(big.NewRat(1, 1)) >= 0) {
 		amount = value.FloatString(2)

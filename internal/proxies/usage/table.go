@@ -1,5 +1,5 @@
 // Package usagetable formats a usage report for the command line and the console.
-package usagetable
+package usage
 
 import (
 	"encoding/csv"
@@ -13,23 +13,23 @@ import (
 	"example.com/fairlead/internal/pkg/text"
 )
 
-// Note says what the totals cover.
-const Note = "Days are in UTC. Gateway traffic and health probes are counted; direct leases are not."
+// TableNote says what the totals cover.
+const TableNote = "Days are in UTC. Gateway traffic and health probes are counted; direct leases are not."
 
-// Key returns the day, pool, client or site of a row.
-func Key(r client.UsageRow, name string) string {
+// RowKey returns the day, pool, client or site of a row.
+func RowKey(r client.UsageRow, name string) string {
 	return map[string]string{"day": r.Day, "pool": r.Pool, "client": r.Client, "site": r.Site}[name]
 }
 
-// Label is Key for people.
-func Label(r client.UsageRow, name string) string {
+// RowLabel is RowKey for people.
+func RowLabel(r client.UsageRow, name string) string {
 	if name == "pool" && strings.HasSuffix(r.Pool, "/") {
 		return r.Pool + "(no pool)"
 	}
-	return Key(r, name)
+	return RowKey(r, name)
 }
 
-// Headings names the cells that Counts and RowCosts return.
+// Headings names the cells that RowCounts and RowCosts return.
 func Headings(u client.Usage) []string {
 	headings := []string{"Requests", "Tunnels", "Data"}
 	if compares(u) {
@@ -44,8 +44,8 @@ func Headings(u client.Usage) []string {
 	return headings
 }
 
-// Counts formats a row of u for people.
-func Counts(u client.Usage, r client.UsageRow) []string {
+// RowCounts formats a row of u for people.
+func RowCounts(u client.Usage, r client.UsageRow) []string {
 	cells := []string{number(r.Requests), number(r.Tunnels), text.Bytes(r.Bytes())}
 	if compares(u) {
 		cells = append(cells, text.Bytes(r.Compared.Bytes()), change(r.Compared.Bytes(), r.Bytes()))
@@ -60,8 +60,8 @@ func Counts(u client.Usage, r client.UsageRow) []string {
 	return cells
 }
 
-// Share formats how much of a limit is used.
-func Share(l client.ByteLimit) string {
+// FormatShare formats how much of a limit is used.
+func FormatShare(l client.ByteLimit) string {
 	return text.Percent(float64(l.Used)/float64(l.Limit), l.Limit > 0)
 }
 
@@ -79,7 +79,7 @@ func WriteCSV(w io.Writer, u client.Usage) error {
 	for _, r := range u.Rows {
 		var record []string
 		for _, name := range u.By {
-			record = append(record, asText(Key(r, name)))
+			record = append(record, asText(RowKey(r, name)))
 		}
 		record = append(record, exact(r.UsageCounts)...)
 		if compares(u) {

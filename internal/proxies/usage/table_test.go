@@ -1,4 +1,4 @@
-package usagetable
+package usage
 
 import (
 	"strings"
