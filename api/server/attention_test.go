@@ -9,7 +9,6 @@ import (
 
 	api "example.com/fairlead/api/client"
 	"example.com/fairlead/internal/status/attention"
-	"example.com/fairlead/internal/status/attention/health"
 )
 
 func TestACrawlerSeesOnlyTheStatesOfComponentsInTheList(t *testing.T) {
@@ -18,7 +17,7 @@ func TestACrawlerSeesOnlyTheStatesOfComponentsInTheList(t *testing.T) {
 	objects.Add(attention.Subject{Kind: attention.KindAddon, Name: "web"}, attention.Finding{Active: true, Warning: true, Message: "waits"})
 	objects.Add(attention.Subject{Kind: attention.KindPool, Namespace: "crawl", Name: "eu"}, attention.Finding{Active: true, Warning: true, Message: "2 of 5"})
 	w.options.Components = func(context.Context) []api.Component {
-		return []api.Component{{Name: health.Temporal, State: api.ComponentDown, Message: "a host"}}
+		return []api.Component{{Name: attention.Temporal, State: api.ComponentDown, Message: "a host"}}
 	}
 	w.options.Findings = func(context.Context) attention.Observation { return objects }
 	w.build()

@@ -14,7 +14,7 @@ import (
 	"example.com/fairlead/internal/pkg/access"
 	"example.com/fairlead/internal/pkg/fileutil"
 	"example.com/fairlead/internal/proxies/lease/leader"
-	"example.com/fairlead/internal/status/attention/health"
+	"example.com/fairlead/internal/status/attention"
 )
 
 // carriedOutLater matches the paths at which a change is only stored, for a workflow to carry out.
@@ -38,7 +38,7 @@ func (s *server) warnIfStalled(next http.Handler) http.Handler {
 
 		// Every lease request passes here, so the cheap checks come first.
 		if s.Components != nil && !strings.HasPrefix(r.URL.Path, leasesPath) && !isGatewayCall(r) && waitsForWorkflow(r) {
-			if stalled := health.Stalled(s.Components(r.Context())); stalled != "" {
+			if stalled := attention.Stalled(s.Components(r.Context())); stalled != "" {
 				w.Header().Set(api.HeaderWarning, stalled)
 			}
 		}
@@ -65,7 +65,7 @@ func (s *server) getHealth(w http.ResponseWriter, r *http.Request) {
 		s.fail(w, r, httpapi.NewError(http.StatusServiceUnavailable, "component_down", err.Error()))
 		return
 	}
-	h.Stalled = health.Stalled(h.Components)
+	h.Stalled = attention.Stalled(h.Components)
 	if httpapi.ReaderOnly(r, "") == nil && httpapi.CallerOf(r).Namespaces(access.ScopeRead) == nil {
 		h.GitSyncs = s.addons.GitSyncStates(r.Context(), h.Stalled != "")
 	} else {
@@ -83,10 +83,10 @@ func (s *server) components(ctx context.Context) (all []api.Component) {
 	}
 	all = append(all, s.leaseStoreState())
 	if s.hasTokensFile() {
-		all = append(all, fileState(health.TokensFile, &s.Tokens.file.Reloaded))
+		all = append(all, fileState(attention.TokensFile, &s.Tokens.file.Reloaded))
 	}
 	if s.Targets != nil {
-		all = append(all, fileState(health.TargetsFile, &s.Targets.file.Reloaded))
+		all = append(all, fileState(attention.TargetsFile, &s.Targets.file.Reloaded))
 	}
 
 	if s.Settings != nil {
@@ -101,17 +101,17 @@ func (s *server) leaseStoreState() api.Component {
 	follower, follows := errors.AsType[*leader.NotLeadingError](err)
 	switch {
 	case err == nil, follows && follower.URL != "":
-		return api.Component{Name: health.LeaseStore, State: api.ComponentUp}
+		return api.Component{Name: attention.LeaseStore, State: api.ComponentUp}
 	case follows:
-		return health.Down(health.LeaseStore, "no API replica is the leader")
+		return attention.Down(attention.LeaseStore, "no API replica is the leader")
 	}
-	return health.Down(health.LeaseStore, publicMessage(err))
+	return attention.Down(attention.LeaseStore, publicMessage(err))
 }
 
 func fileState[T any](name string, f *fileutil.Reloaded[T]) api.Component {
 	f.Current() // checks the file, if that is due
 	if err := f.Err(); err != nil {
-		return health.Down(name, err.Error())
+		return attention.Down(name, err.Error())
 	}
 	return api.Component{Name: name, State: api.ComponentUp}
 }

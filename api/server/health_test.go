@@ -15,7 +15,7 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	api "example.com/fairlead/api/client"
 	"example.com/fairlead/api/server"
-	"example.com/fairlead/internal/status/attention/health"
+	"example.com/fairlead/internal/status/attention"
 )
 
 func TestAChangeThatCannotRunIsAcceptedWithAWarning(t *testing.T) {
@@ -27,7 +27,7 @@ func TestAChangeThatCannotRunIsAcceptedWithAWarning(t *testing.T) {
 	if err := errors.Join(w.cluster.Create(t.Context(), g), w.cluster.Create(t.Context(), proxy("demo"))); err != nil {
 		t.Fatal(err)
 	}
-	temporal := health.Down(health.Temporal, "refused")
+	temporal := attention.Down(attention.Temporal, "refused")
 	w.options.Components = func(context.Context) []api.Component { return []api.Component{temporal} }
 	w.options.Addons.Live, w.options.Addons.Objects = w.cluster, w.cluster
 	w.build()

@@ -13,7 +13,7 @@ import (
 
 	api "example.com/fairlead/api/client"
 	"example.com/fairlead/internal/pkg/settingstore"
-	"example.com/fairlead/internal/status/attention/health"
+	"example.com/fairlead/internal/status/attention"
 )
 
 // This file connects the tokens and targets to Options.Settings, which holds the entries that commands have added.
@@ -53,7 +53,7 @@ func (s *server) settingsState() api.Component {
 	targets := s.Targets.view()
 
 	if err := errors.Join(s.Settings.Err(), tokens.Err, targets.Err); err != nil {
-		return health.Down(health.StoredSettings, err.Error())
+		return attention.Down(attention.StoredSettings, err.Error())
 	}
 
 	var commands []string
@@ -65,7 +65,7 @@ func (s *server) settingsState() api.Component {
 		commands = append(commands, "`fairlead sites unset '"+e.Keys[0]+"'`")
 	}
 
-	state := api.Component{Name: health.StoredSettings, State: api.ComponentUp}
+	state := api.Component{Name: attention.StoredSettings, State: api.ComponentUp}
 	if len(commands) > 0 {
 		state.Message = "the chart's values override stored entries, which would apply again without them; to remove those, run " + strings.Join(commands, " and ")
 	}

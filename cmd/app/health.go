@@ -17,7 +17,7 @@ import (
 	"example.com/fairlead/api/server"
 	"example.com/fairlead/internal/addons/definition"
 	"example.com/fairlead/internal/proxies/hostname"
-	"example.com/fairlead/internal/status/attention/health"
+	"example.com/fairlead/internal/status/attention"
 )
 
 // The starter publishes its notification settings on its heartbeat. The API reads them there, so that they are
@@ -34,7 +34,7 @@ func (r *runner) heartbeatLeases(component string) (keys []client.ObjectKey) {
 	if r.manager.managesProxies() {
 		keys = append(keys, client.ObjectKey{Namespace: r.addons.system, Name: r.manager.scopedName(name + onlyProxies)})
 	}
-	if r.manager.managesAddons() && component != health.Prober {
+	if r.manager.managesAddons() && component != attention.Prober {
 		keys = append(keys, client.ObjectKey{Namespace: r.addons.system, Name: name + onlyAddons})
 	}
 	return keys
@@ -42,21 +42,21 @@ func (r *runner) heartbeatLeases(component string) (keys []client.ObjectKey) {
 
 // heartbeat returns a function that reports the component as running until ctx is canceled. warning may be nil.
 func (r *runner) heartbeat(component string, warning func() string) func(context.Context) error {
-	h := &health.Heartbeat{Client: r.live, Leases: r.heartbeatLeases(component), Identity: r.temporalOptions.Identity, Now: time.Now, Log: r.log}
+	h := &attention.Heartbeat{Client: r.live, Leases: r.heartbeatLeases(component), Identity: r.temporalOptions.Identity, Now: time.Now, Log: r.log}
 	h.Seldom = r.alone
 	h.Watches = r.watches
 	h.Warning = warning
 
-	if component != health.Prober && !r.alone { // alone, the API checks the same connection
+	if component != attention.Prober && !r.alone { // alone, the API checks the same connection
 		h.Temporal = r.checkTemporal
 	}
 
 	// `fairlead server` checks its files itself.
-	if component == health.Workers && r.registry != nil && r.stateDir == "" {
+	if component == attention.Workers && r.registry != nil && r.stateDir == "" {
 		h.Providers = r.registry.Err
 	}
 
-	if component == health.Starter {
+	if component == attention.Starter {
 		h.Annotations = map[string]string{annotationReceivers: strings.Join(r.notify.receivers, ","), annotationConsoleURL: r.consoleURL()}
 	}
 	return func(ctx context.Context) error {
@@ -77,10 +77,10 @@ func (r *runner) checkTemporal(ctx context.Context) error {
 
 // components returns the function that reports the state of the installation.
 func (r *runner) components() func(context.Context) []apiclient.Component {
-	c := &health.Checker{Client: r.live, Temporal: r.checkTemporal, GatewayAddress: *r.checkedGateway, Now: time.Now, Started: time.Now(), Leases: map[string][]client.ObjectKey{}}
+	c := &attention.ComponentChecker{Client: r.live, Temporal: r.checkTemporal, GatewayAddress: *r.checkedGateway, Now: time.Now, Started: time.Now(), Leases: map[string][]client.ObjectKey{}}
 	c.Watches = r.watches
 
-	for _, component := range []string{health.Workers, health.Starter, health.Prober} {
+	for _, component := range []string{attention.Workers, attention.Starter, attention.Prober} {
 		c.Leases[component] = r.heartbeatLeases(component)
 	}
 
@@ -98,10 +98,10 @@ func (r *runner) catalogState() []apiclient.Component {
 	}
 
 	if _, err := definition.LoadCatalog(r.console.CatalogFile); err != nil {
-		return []apiclient.Component{health.Down(health.CatalogFile, err.Error())}
+		return []apiclient.Component{attention.Down(attention.CatalogFile, err.Error())}
 	}
 
-	return []apiclient.Component{{Name: health.CatalogFile, State: apiclient.ComponentUp}}
+	return []apiclient.Component{{Name: attention.CatalogFile, State: apiclient.ComponentUp}}
 }
 
 // readNotifySettings returns the names of all receivers, and the URL for links.
@@ -121,7 +121,7 @@ func (r *runner) starterSettings(ctx context.Context) (receivers []string, conso
 		return r.notify.receivers, r.consoleURL(), nil
 	}
 
-	for _, key := range r.heartbeatLeases(health.Starter) {
+	for _, key := range r.heartbeatLeases(attention.Starter) {
 		var l coordination.Lease
 		if err := r.live.Get(ctx, key, &l); client.IgnoreNotFound(err) != nil {
 			return nil, "", fmt.Errorf("read the starter's notification settings: %w", err)

@@ -13,17 +13,16 @@ import (
 
 	api "example.com/fairlead/api/client"
 	"example.com/fairlead/internal/status/attention"
-	"example.com/fairlead/internal/status/attention/health"
 )
 
 func TestStatesFollowTheHeartbeats(t *testing.T) {
 	cluster, now := fake.NewClientBuilder().Build(), time.Unix(1_800_000_000, 0)
 	clock := func() time.Time { return now }
-	leases := map[string][]client.ObjectKey{health.Workers: {{Namespace: "system", Name: "w"}}, health.Starter: {{Namespace: "system", Name: "s"}}}
+	leases := map[string][]client.ObjectKey{attention.Workers: {{Namespace: "system", Name: "w"}}, attention.Starter: {{Namespace: "system", Name: "s"}}}
 	var temporalErr error
-	checker := &health.Checker{Client: cluster, Leases: leases, Now: clock, Started: now, Temporal: func(context.Context) error { return temporalErr }}
+	checker := &attention.ComponentChecker{Client: cluster, Leases: leases, Now: clock, Started: now, Temporal: func(context.Context) error { return temporalErr }}
 	beat := func(component, identity string, problem error) {
-		h := health.Heartbeat{Client: cluster, Leases: leases[component], Identity: identity, Now: clock, Temporal: func(context.Context) error { return problem }}
+		h := attention.Heartbeat{Client: cluster, Leases: leases[component], Identity: identity, Now: clock, Temporal: func(context.Context) error { return problem }}
 		if err := h.Beat(t.Context()); err != nil {
 			t.Fatal(err)
 		}
@@ -37,7 +36,7 @@ func TestStatesFollowTheHeartbeats(t *testing.T) {
 		for _, c := range components {
 			got = append(got, c.State)
 		}
-		reason, _, _ := strings.Cut(health.Stalled(components), ".")
+		reason, _, _ := strings.Cut(attention.Stalled(components), ".")
 		if strings.Join(got, " ") != states || reason != stalled {
 			t.Errorf("got %+v and %q, want %s and %q", components, reason, states, stalled)
 		}
@@ -46,21 +45,21 @@ func TestStatesFollowTheHeartbeats(t *testing.T) {
 	want("Up Unknown Unknown NotConfigured NotConfigured", "Changes may be stalled: the state of the starter is unknown")
 
 	refused := errors.New("connection refused")
-	beat(health.Starter, "s", nil)
-	beat(health.Workers, "a", nil)
-	beat(health.Workers, "b", refused)
+	beat(attention.Starter, "s", nil)
+	beat(attention.Workers, "a", nil)
+	beat(attention.Workers, "b", refused)
 	want("Up Up Up NotConfigured NotConfigured", "")
 
-	beat(health.Workers, "a", nil)
+	beat(attention.Workers, "a", nil)
 	want("Up Up Down NotConfigured NotConfigured", "Changes are stalled: the starter is down")
 
-	beat(health.Starter, "s", nil)
-	beat(health.Workers, "a", refused)
+	beat(attention.Starter, "s", nil)
+	beat(attention.Workers, "a", refused)
 	want("Up Down Up NotConfigured NotConfigured", "Changes are stalled: the workers are down")
 
 	temporalErr = refused
-	beat(health.Starter, "s", refused)
-	beat(health.Workers, "a", refused)
+	beat(attention.Starter, "s", refused)
+	beat(attention.Workers, "a", refused)
 	want("Down Up Up NotConfigured NotConfigured", "Changes are stalled: Temporal is unreachable")
 
 	gateway, err := new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.1:0")
@@ -75,7 +74,7 @@ func TestStatesFollowTheHeartbeats(t *testing.T) {
 	want("Down Down Down NotConfigured Down", "Changes are stalled: Temporal is unreachable")
 
 	temporalErr = nil
-	alone := health.Heartbeat{Client: cluster, Leases: leases[health.Workers], Identity: "a", Now: clock, Seldom: true}
+	alone := attention.Heartbeat{Client: cluster, Leases: leases[attention.Workers], Identity: "a", Now: clock, Seldom: true}
 	if err := alone.Beat(t.Context()); err != nil {
 		t.Fatal(err)
 	}
@@ -87,19 +86,19 @@ func TestStatesFollowTheHeartbeats(t *testing.T) {
 
 func TestTheWorkersHeartbeatReportsTheProvidersFile(t *testing.T) {
 	cluster := fake.NewClientBuilder().Build()
-	leases := map[string][]client.ObjectKey{health.Workers: {{Namespace: "system", Name: "w"}}}
+	leases := map[string][]client.ObjectKey{attention.Workers: {{Namespace: "system", Name: "w"}}}
 
 	for want, problem := range map[string]error{"Up": nil, "Down": errors.New(`unknown field "imag"`)} {
-		h := health.Heartbeat{Client: cluster, Leases: leases[health.Workers], Now: time.Now, Providers: func() error { return problem }}
+		h := attention.Heartbeat{Client: cluster, Leases: leases[attention.Workers], Now: time.Now, Providers: func() error { return problem }}
 		if err := h.Beat(t.Context()); err != nil {
 			t.Fatal(err)
 		}
 
-		checker := &health.Checker{Client: cluster, Leases: leases, Now: time.Now, Temporal: func(context.Context) error { return nil }}
+		checker := &attention.ComponentChecker{Client: cluster, Leases: leases, Now: time.Now, Temporal: func(context.Context) error { return nil }}
 		components := checker.Components(t.Context())
 
 		got := components[len(components)-1]
-		if got.Name != health.ProvidersFile || got.State != want || strings.Contains(got.Message, "imag") != (problem != nil) {
+		if got.Name != attention.ProvidersFile || got.State != want || strings.Contains(got.Message, "imag") != (problem != nil) {
 			t.Errorf("got %+v, want providers-file %s", got, want)
 		}
 	}
@@ -107,17 +106,17 @@ func TestTheWorkersHeartbeatReportsTheProvidersFile(t *testing.T) {
 
 func TestTheWarningOfOneWorkerOutlastsTheHeartbeatsOfOthers(t *testing.T) {
 	cluster := fake.NewClientBuilder().Build()
-	leases := map[string][]client.ObjectKey{health.Workers: {{Namespace: "system", Name: "w"}}}
+	leases := map[string][]client.ObjectKey{attention.Workers: {{Namespace: "system", Name: "w"}}}
 	now := time.Unix(1_800_000_000, 0)
 	clock := func() time.Time { return now }
 	warning := "its clock is 1h0m0s ahead"
 
-	skewed := &health.Heartbeat{Client: cluster, Leases: leases[health.Workers], Identity: "a", Now: func() time.Time { return now.Add(time.Hour) }, Warning: func() string { return warning }}
-	healthy := &health.Heartbeat{Client: cluster, Leases: leases[health.Workers], Identity: "b", Now: clock}
-	checker := &health.Checker{Client: cluster, Leases: leases, Now: clock, Temporal: func(context.Context) error { return nil }}
+	skewed := &attention.Heartbeat{Client: cluster, Leases: leases[attention.Workers], Identity: "a", Now: func() time.Time { return now.Add(time.Hour) }, Warning: func() string { return warning }}
+	healthy := &attention.Heartbeat{Client: cluster, Leases: leases[attention.Workers], Identity: "b", Now: clock}
+	checker := &attention.ComponentChecker{Client: cluster, Leases: leases, Now: clock, Temporal: func(context.Context) error { return nil }}
 
 	// expect runs 40 s of heartbeats, and checks what needs attention then.
-	expect := func(want string, replicas ...*health.Heartbeat) {
+	expect := func(want string, replicas ...*attention.Heartbeat) {
 		t.Helper()
 
 		for range 8 {

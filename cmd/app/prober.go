@@ -21,7 +21,7 @@ import (
 	apiclient "example.com/fairlead/api/client"
 	"example.com/fairlead/internal/pkg/fileutil"
 	"example.com/fairlead/internal/proxies/probe"
-	"example.com/fairlead/internal/status/attention/health"
+	"example.com/fairlead/internal/status/attention"
 	"example.com/fairlead/starter"
 	"example.com/fairlead/worker"
 )
@@ -58,7 +58,7 @@ func (r *runner) addProber(workflows *starter.Signaller) error {
 	}
 	run := func(ctx context.Context) {
 		var beating sync.WaitGroup
-		beating.Go(func() { _ = r.heartbeat(health.Prober, nil)(ctx) }) // it returns no error
+		beating.Go(func() { _ = r.heartbeat(attention.Prober, nil)(ctx) }) // it returns no error
 		worker.Probe(ctx, options)
 		beating.Wait()
 	}

@@ -7,7 +7,7 @@ import (
 
 	"sigs.k8s.io/controller-runtime/pkg/manager"
 
-	"example.com/fairlead/internal/status/attention/health"
+	"example.com/fairlead/internal/status/attention"
 	"example.com/fairlead/starter"
 	"example.com/fairlead/temporal/runs/runhistory"
 )
@@ -17,7 +17,7 @@ func (r *runner) addStarter(ctx context.Context) error {
 	signaller := &starter.Signaller{Temporal: r.temporal}
 	schedules := &starter.Schedules{Temporal: r.temporal, Every: r.sweeps.every, Log: r.log}
 
-	heartbeat := manager.RunnableFunc(r.heartbeat(health.Starter, schedules.Warning)) // only the leader runs it
+	heartbeat := manager.RunnableFunc(r.heartbeat(attention.Starter, schedules.Warning)) // only the leader runs it
 	if err := errors.Join(r.addTimeline(), r.addMonitor(signaller, r.notify), r.mgr.Add(heartbeat), r.addRetention()); err != nil {
 		return err
 	}

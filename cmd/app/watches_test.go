@@ -22,7 +22,6 @@ import (
 	"example.com/fairlead/internal/pkg/testutil/eventually"
 	"example.com/fairlead/internal/proxies/pools"
 	"example.com/fairlead/internal/status/attention"
-	"example.com/fairlead/internal/status/attention/health"
 )
 
 // twoTeams is a running cache of two namespaces with a Proxy each. At first, it has no access to `leaving`.
@@ -165,16 +164,16 @@ func TestStatusNamesLostNamespacesAndStoppedWatches(t *testing.T) {
 	})
 
 	leases := []client.ObjectKey{{Namespace: w.staying, Name: "workers"}}
-	w.must((&health.Heartbeat{Client: w.admin, Leases: leases, Watches: w.watches, Now: time.Now}).Beat(t.Context()))
+	w.must((&attention.Heartbeat{Client: w.admin, Leases: leases, Watches: w.watches, Now: time.Now}).Beat(t.Context()))
 
-	checker := health.Checker{
-		Client: w.admin, Leases: map[string][]client.ObjectKey{health.Workers: leases}, Watches: w.watches, Now: time.Now,
+	checker := attention.ComponentChecker{
+		Client: w.admin, Leases: map[string][]client.ObjectKey{attention.Workers: leases}, Watches: w.watches, Now: time.Now,
 		Temporal: func(context.Context) error { return nil },
 	}
 	seen := attention.NewObservation()
 	seen.AddComponents(checker.Components(t.Context()))
 
-	for name, want := range map[string]string{health.Workers: "watch addons", health.APIWatches: "watch addons", health.Namespaces: w.leaving} {
+	for name, want := range map[string]string{attention.Workers: "watch addons", attention.APIWatches: "watch addons", attention.Namespaces: w.leaving} {
 		if f := seen.Findings[attention.Subject{Kind: attention.KindComponent, Name: name}][0]; !f.Active || f.Silent || !strings.Contains(f.Message, want) {
 			t.Errorf("%s: %+v, want an alert that names %q", name, f, want)
 		}

@@ -8,7 +8,7 @@ import (
 
 	sdkworker "go.temporal.io/sdk/worker"
 
-	"example.com/fairlead/internal/status/attention/health"
+	"example.com/fairlead/internal/status/attention"
 	"example.com/fairlead/starter"
 	"example.com/fairlead/temporal/heartbeat/skew"
 	"example.com/fairlead/worker"
@@ -66,7 +66,7 @@ func (r *runner) addWorker(ctx context.Context) error {
 
 	warning := func() string { return cmp.Or(crds.warning(), work.Skew.Warning()) }
 
-	return errors.Join(r.mgr.Add(anyReplica(r.heartbeat(health.Workers, warning))), r.addWorkflowRepair(signaller, polling))
+	return errors.Join(r.mgr.Add(anyReplica(r.heartbeat(attention.Workers, warning))), r.addWorkflowRepair(signaller, polling))
 }
 
 // runWorker waits until the CRDs are recent enough and Temporal is available, and then polls for tasks. The wait does not

@@ -21,7 +21,7 @@ import (
 	"example.com/fairlead/api/client"
 	"example.com/fairlead/cmd/cli"
 	"example.com/fairlead/internal/pkg/fileutil"
-	"example.com/fairlead/internal/status/attention/health"
+	"example.com/fairlead/internal/status/attention"
 )
 
 // lostSuffix names the copy that setAsideLostTokens writes.
@@ -107,7 +107,7 @@ func (o *serverOptions) fileStates() (states []client.Component) {
 		if err := results[kind]; err != nil {
 			state.State, state.Message = client.ComponentDown, "the file is not in effect: "+err.Error()
 		}
-		if name != health.TokensFile && name != health.TargetsFile {
+		if name != attention.TokensFile && name != attention.TargetsFile {
 			states = append(states, state)
 		}
 	}

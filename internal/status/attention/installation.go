@@ -10,7 +10,6 @@ import (
 
 	api "example.com/fairlead/api/client"
 	"example.com/fairlead/internal/pkg/expiry"
-	"example.com/fairlead/internal/status/attention/health"
 )
 
 // componentGrace keeps a restart or a failover from notifying.
@@ -24,8 +23,8 @@ const (
 
 // componentWarnings has the finding for the warning of each component that can have one.
 var componentWarnings = map[string]Finding{
-	health.Workers: {Type: ClockSkew, Title: "Clocks differ", Remedy: "synchronize the clocks of the worker's and Temporal's machines, for example with NTP"},
-	health.Starter: {
+	Workers: {Type: ClockSkew, Title: "Clocks differ", Remedy: "synchronize the clocks of the worker's and Temporal's machines, for example with NTP"},
+	Starter: {
 		Type: SweepStopped, Title: "Sweep paused or deleted", Retry: "checked every 15 seconds",
 		Remedy: "resume a paused Schedule in the Temporal UI, or with `temporal schedule toggle --unpause --schedule-id ID`; the warning about a deleted one ends after 5 minutes",
 	},
@@ -45,9 +44,9 @@ func (o Observation) AddComponents(components []api.Component) {
 			f.Title, f.Silent = "Component state unknown", true
 		}
 
-		if c.Name == health.Namespaces {
+		if c.Name == Namespaces {
 			f.Title = "Namespace unavailable"
-			f.Remedy = health.NamespacesRemedy
+			f.Remedy = NamespacesRemedy
 			f.Episode = c.Message // a further namespace notifies again
 		}
 
@@ -61,7 +60,7 @@ func (o Observation) AddComponents(components []api.Component) {
 	}
 
 	// These are listed only while they are down, so their absence resolves them.
-	for _, name := range []string{health.Namespaces, health.APIWatches} {
+	for _, name := range []string{Namespaces, APIWatches} {
 		if s := (Subject{Kind: KindComponent, Name: name}); o.Findings[s] == nil {
 			o.Add(s, Finding{Type: ComponentDown})
 		}

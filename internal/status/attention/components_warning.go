@@ -1,4 +1,4 @@
-package health
+package attention
 
 import (
 	"maps"

@@ -1,4 +1,4 @@
-package health
+package attention
 
 import (
 	"slices"
@@ -21,7 +21,7 @@ type Watches interface {
 }
 
 // watchProblems returns the components APIWatches and Namespaces, each only while it is down.
-func (c *Checker) watchProblems(heartbeats []coordination.Lease) (down []api.Component) {
+func (c *ComponentChecker) watchProblems(heartbeats []coordination.Lease) (down []api.Component) {
 	if c.Watches == nil {
 		return nil
 	}

@@ -1,4 +1,4 @@
-package health
+package attention
 
 import (
 	"context"
@@ -62,8 +62,8 @@ var effects = map[string]string{
 	APIWatches: "the API leases and shows objects as it last saw them",
 }
 
-// Checker checks all components but the lease store and the files, which the API knows itself.
-type Checker struct {
+// ComponentChecker checks all components but the lease store and the files, which the API knows itself.
+type ComponentChecker struct {
 	// Client must bypass the cache.
 	Client client.Reader
 	// Leases has the heartbeats of the workers, the starter and the prober. A component without any is not
@@ -84,7 +84,7 @@ type Checker struct {
 }
 
 // Components returns the state of each component, as of at most two seconds ago. The caller owns the result.
-func (c *Checker) Components(ctx context.Context) []api.Component {
+func (c *ComponentChecker) Components(ctx context.Context) []api.Component {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.Now().Sub(c.checked) >= cacheAge {
@@ -115,7 +115,7 @@ func Stalled(components []api.Component) (reason string) {
 	return reason
 }
 
-func (c *Checker) check(ctx context.Context) []api.Component {
+func (c *ComponentChecker) check(ctx context.Context) []api.Component {
 	names := []string{Workers, Starter, Prober}
 	leases, errs := make([][]coordination.Lease, len(names)), make([]error, len(names))
 	temporal, gateways := api.Component{Name: Temporal, State: api.ComponentUp}, api.Component{}
@@ -156,7 +156,7 @@ func providersFile(workers []coordination.Lease) []api.Component {
 	return []api.Component{{Name: ProvidersFile, State: api.ComponentUp}}
 }
 
-func (c *Checker) read(ctx context.Context, name string) ([]coordination.Lease, error) {
+func (c *ComponentChecker) read(ctx context.Context, name string) ([]coordination.Lease, error) {
 	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
 	leases := make([]coordination.Lease, len(c.Leases[name]))
@@ -168,7 +168,7 @@ func (c *Checker) read(ctx context.Context, name string) ([]coordination.Lease, 
 	return leases, nil
 }
 
-func (c *Checker) stateOf(name string, leases []coordination.Lease, err error, temporalUp bool) api.Component {
+func (c *ComponentChecker) stateOf(name string, leases []coordination.Lease, err error, temporalUp bool) api.Component {
 	unknown := func(why string) api.Component {
 		return api.Component{Name: name, State: api.ComponentUnknown, Message: why}
 	}
@@ -205,7 +205,7 @@ func (c *Checker) stateOf(name string, leases []coordination.Lease, err error, t
 }
 
 // gateways connects to the gateways. They have no credentials, so they cannot send a heartbeat.
-func (c *Checker) gateways(ctx context.Context) api.Component {
+func (c *ComponentChecker) gateways(ctx context.Context) api.Component {
 	if c.GatewayAddress == "" {
 		return api.Component{Name: Gateways, State: api.ComponentNotConfigured, Message: "not installed, or not checked because the API has no --check-gateway"}
 	}

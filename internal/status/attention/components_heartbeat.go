@@ -1,6 +1,6 @@
 // Package health finds out whether the components of an installation work. The starter, the workers and the prober
 // renew Kubernetes Leases as heartbeats, and the API reads them, so their state is known without Temporal.
-package health
+package attention
 
 import (
 	"context"
