@@ -21,7 +21,7 @@ import (
 	"example.com/fairlead/activities/provider"
 	proxyactivities "example.com/fairlead/activities/proxy"
 	"example.com/fairlead/temporal/conn"
-	"example.com/fairlead/temporal/heartbeat/skew"
+	"example.com/fairlead/temporal/heartbeat"
 	"example.com/fairlead/temporal/wire"
 	"example.com/fairlead/worker/planversion"
 	"example.com/fairlead/workflows/proxy"
@@ -64,7 +64,7 @@ type Options struct {
 	// provider's worker failed to start; that worker is retried in the background.
 	OnPolling func()
 	// Skew measures the worker's clock against Temporal's. It may be nil.
-	Skew *skew.Meter
+	Skew *heartbeat.SkewMeter
 
 	onFatal func(queue string, err error)
 }
@@ -155,7 +155,7 @@ func workerOptions(o Options, name string) sdkworker.Options {
 		Identity:          planversion.Identity(name),
 		WorkerStopTimeout: stopTimeout,
 		OnFatalError:      func(err error) { o.onFatal(name, err) },
-		Interceptors:      []interceptor.WorkerInterceptor{cmp.Or(o.Skew, &skew.Meter{}), conn.Failures(classify), &stopRenders{}},
+		Interceptors:      []interceptor.WorkerInterceptor{cmp.Or(o.Skew, &heartbeat.SkewMeter{}), conn.Failures(classify), &stopRenders{}},
 		// The default of 1 s fails workflow tasks when the process is short of CPU.
 		DeadlockDetectionTimeout: 5 * time.Second,
 		// During and after a burst, the SDK's default pollers can all move to the sticky queue, which only has

@@ -18,7 +18,6 @@ import (
 	"example.com/fairlead/internal/pkg/kube"
 	"example.com/fairlead/internal/pkg/text"
 	"example.com/fairlead/temporal/heartbeat"
-	"example.com/fairlead/temporal/heartbeat/skew"
 	"example.com/fairlead/temporal/outcome"
 	"example.com/fairlead/temporal/wire"
 )
@@ -41,7 +40,7 @@ func (a *Activities) AwaitHold(ctx context.Context, was wire.AddonHolds) (now wi
 	was.WaitingSince = time.Time{}
 
 	err = heartbeat.Wait(ctx, since, func() error {
-		now, err = a.compareHolds(ctx, was, skew.Local(ctx, cmp.Or(since, scheduledTime(ctx), time.Now())))
+		now, err = a.compareHolds(ctx, was, heartbeat.LocalTime(ctx, cmp.Or(since, scheduledTime(ctx), time.Now())))
 
 		return err
 	})

@@ -21,8 +21,7 @@ import (
 	"example.com/fairlead/internal/addons/preview"
 	"example.com/fairlead/internal/addons/storage"
 	"example.com/fairlead/internal/pkg/text"
-	"example.com/fairlead/temporal/heartbeat/caller"
-	"example.com/fairlead/temporal/heartbeat/skew"
+	"example.com/fairlead/temporal/heartbeat"
 	"example.com/fairlead/temporal/outcome"
 	"example.com/fairlead/temporal/wire"
 )
@@ -70,7 +69,7 @@ func (a *Activities) RunHook(ctx context.Context, in wire.AddonHookInput) (wire.
 		return wire.AddonHookResult{}, err
 	}
 
-	h.Began = skew.Local(ctx, cmp.Or(in.Began, scheduledTime(ctx)))
+	h.Began = heartbeat.LocalTime(ctx, cmp.Or(in.Began, scheduledTime(ctx)))
 
 	ctx, stopWaiting := context.WithCancelCause(ctx)
 	defer stopWaiting(nil)
@@ -122,7 +121,9 @@ func (e stuckError) Error() string { return string(e) }
 
 // runHook runs h. A hook that fails is reported in the result, and an error means that the call should be retried.
 func (a *Activities) runHook(ctx context.Context, o *addons.Addon, e *hookEvent, h hooks.Ran, timeout time.Duration, report func(string)) (wire.AddonHookResult, error) {
-	e.runner.Stuck = func(why string) { a.Events.Tell(caller.Operation(ctx), o, events.Warning(eventHookWaits, why)) }
+	e.runner.Stuck = func(why string) {
+		a.Events.Tell(heartbeat.CallingOperation(ctx), o, events.Warning(eventHookWaits, why))
+	}
 	output, err := e.runner.Run(ctx, h, timeout, func(progress string) { report(e.secrets.Text(progress)) })
 	var failed *hooks.FailedError
 	switch {

@@ -16,7 +16,7 @@ import (
 	"example.com/fairlead/internal/addons/state"
 	"example.com/fairlead/internal/pkg/kube"
 	"example.com/fairlead/internal/pkg/kube/unreadable"
-	"example.com/fairlead/temporal/heartbeat/caller"
+	"example.com/fairlead/temporal/heartbeat"
 	"example.com/fairlead/temporal/outcome"
 	"example.com/fairlead/temporal/wire"
 )
@@ -135,7 +135,7 @@ func isInterrupted(old, now *addons.AddonStatus, end *wire.AddonSyncEnd) *bool {
 
 // nameWorkflows records the current operation in the status, and the workflow of the sync that has just ended, if any.
 func nameWorkflows(ctx context.Context, old, now *addons.AddonStatus, end *wire.AddonSyncEnd) {
-	operation := caller.Operation(ctx)
+	operation := heartbeat.CallingOperation(ctx)
 	now.Operation = cmp.Or(operation, old.Operation)
 
 	if end == nil {
@@ -146,7 +146,7 @@ func nameWorkflows(ctx context.Context, old, now *addons.AddonStatus, end *wire.
 	entry.Workflow = cmp.Or(end.Operation, operation)
 
 	if entry.Workflow == "" {
-		entry.Workflow, entry.RunID = caller.Workflow(ctx)
+		entry.Workflow, entry.RunID = heartbeat.CallingWorkflow(ctx)
 	}
 }
 
@@ -156,7 +156,7 @@ func operationOf(ctx context.Context, end *wire.AddonSyncEnd) string {
 		return end.Operation
 	}
 
-	return caller.Operation(ctx)
+	return heartbeat.CallingOperation(ctx)
 }
 
 // checkSequence reports whether the status in the input is already stored. It returns outcome.ErrSuperseded if

@@ -21,7 +21,7 @@ import (
 	"example.com/fairlead/internal/addons/storage"
 	"example.com/fairlead/internal/addons/workload"
 	"example.com/fairlead/internal/pkg/text"
-	"example.com/fairlead/temporal/heartbeat/skew"
+	"example.com/fairlead/temporal/heartbeat"
 	"example.com/fairlead/temporal/outcome/handover"
 	"example.com/fairlead/temporal/wire"
 )
@@ -66,7 +66,7 @@ func (a *Activities) VerifyUpgrade(ctx context.Context, in wire.AddonVerifyInput
 		return wire.AddonHealth{}, err
 	}
 
-	in.Deadline = skew.Local(ctx, in.Deadline)
+	in.Deadline = heartbeat.LocalTime(ctx, in.Deadline)
 
 	v := &verification{Activities: a, in: in, inventory: inventory, changed: changed, secrets: secrets, timeout: o.Spec.RollbackAfter(), report: report, unhealthyAt: a.Now()}
 	v.heldAt = v.unhealthyAt
@@ -81,7 +81,7 @@ func (a *Activities) VerifyUpgrade(ctx context.Context, in wire.AddonVerifyInput
 	switch {
 	case err != nil:
 	case v.pending:
-		out.PendingUntil = v.in.Deadline.Add(-skew.Of(ctx)).Unix()
+		out.PendingUntil = v.in.Deadline.Add(-heartbeat.Skew(ctx)).Unix()
 	case v.state.Status != addons.HealthHealthy:
 		// A freeze would delay the rollback, and the release may recover meanwhile. The check is repeated afterwards.
 		err = a.refuseIfFrozen(ctx, o)
@@ -225,7 +225,7 @@ func (v *verification) pollAfterDeadline(ctx context.Context) (done bool, err er
 	)
 
 	// Kubernetes dates the pods, and its clock is likelier to agree with Temporal's than with a skewed worker's.
-	waitBegan := v.in.Deadline.Add(-v.timeout - skew.Of(ctx))
+	waitBegan := v.in.Deadline.Add(-v.timeout - heartbeat.Skew(ctx))
 
 	for _, o := range v.inventory {
 		pods, err := v.unfinishedRollout(ctx, o)

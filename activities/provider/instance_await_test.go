@@ -13,7 +13,7 @@ import (
 
 	"example.com/fairlead/activities/provider"
 	"example.com/fairlead/activities/proxy"
-	"example.com/fairlead/temporal/heartbeat/skew"
+	"example.com/fairlead/temporal/heartbeat"
 	"example.com/fairlead/temporal/outcome"
 	"example.com/fairlead/temporal/wire"
 )
@@ -249,7 +249,7 @@ func TestVanishWaitsForTheFenceOnTemporalsClock(t *testing.T) {
 
 	a := &proxy.Instances{Provider: &scriptedProvider{answers: []getResult{{err: provider.ErrNotFound}}}}
 	vanish := func(ctx context.Context, in wire.InstanceInput) (wire.Instance, error) {
-		return a.Vanish(skew.With(ctx, ahead), in)
+		return a.Vanish(heartbeat.WithSkew(ctx, ahead), in)
 	}
 
 	// The fence has passed on the worker's clock, but a Create may still run for 5 minutes.
@@ -260,7 +260,7 @@ func TestVanishWaitsForTheFenceOnTemporalsClock(t *testing.T) {
 }
 
 func TestOnlyALastingSkewIsReported(t *testing.T) {
-	var meter skew.Meter
+	var meter heartbeat.SkewMeter
 
 	start := time.Unix(1_800_000_000, 0)
 

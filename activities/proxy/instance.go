@@ -23,7 +23,6 @@ import (
 	"example.com/fairlead/internal/pkg/kube/unreadable"
 	"example.com/fairlead/internal/proxies/secrets"
 	"example.com/fairlead/temporal/heartbeat"
-	"example.com/fairlead/temporal/heartbeat/skew"
 	"example.com/fairlead/temporal/outcome"
 	"example.com/fairlead/temporal/wire"
 )
@@ -79,7 +78,7 @@ func (a *Instances) Create(ctx context.Context, in wire.InstanceInput) (wire.Ins
 	defer heartbeat.Start(ctx, heartbeatEvery)()
 	// An interrupted Create leaves partial resources, so the call ignores cancellation and worker shutdown.
 	// Only the deadline of the attempt stops it.
-	call, cancel := context.WithDeadline(context.WithoutCancel(ctx), skew.Local(ctx, attemptDeadline(ctx, in.Entry)))
+	call, cancel := context.WithDeadline(context.WithoutCancel(ctx), heartbeat.LocalTime(ctx, attemptDeadline(ctx, in.Entry)))
 	defer cancel()
 	if !in.Prepared {
 		if err := a.Provider.Prepare(call, req); err != nil {
@@ -111,14 +110,14 @@ func (a *Instances) Create(ctx context.Context, in wire.InstanceInput) (wire.Ins
 // like clock skew, and would get a deadline after AttemptUntil. If Temporal accepts a heartbeat, the task has waited for
 // at most the heartbeat timeout, which wire.AttemptSlack covers.
 func confirmAttempt(ctx context.Context) error {
-	if skew.Of(ctx) == 0 {
+	if heartbeat.Skew(ctx) == 0 {
 		return nil
 	}
 
 	activity.RecordHeartbeat(ctx) // the first one is synchronous, and cancels ctx if it fails
 
 	if ctx.Err() != nil {
-		return fmt.Errorf("the attempt has ended; it arrived late, or the worker's clock differs from Temporal's by %s: %w", skew.Of(ctx).Abs().Round(time.Second), ctx.Err())
+		return fmt.Errorf("the attempt has ended; it arrived late, or the worker's clock differs from Temporal's by %s: %w", heartbeat.Skew(ctx).Abs().Round(time.Second), ctx.Err())
 	}
 
 	return nil

@@ -11,7 +11,6 @@ import (
 
 	"example.com/fairlead/activities/provider"
 	"example.com/fairlead/temporal/heartbeat"
-	"example.com/fairlead/temporal/heartbeat/skew"
 	"example.com/fairlead/temporal/outcome"
 	"example.com/fairlead/temporal/wire"
 )
@@ -39,7 +38,7 @@ func (a *Instances) Settle(ctx context.Context, in wire.InstanceInput) (wire.Ins
 			return seen, nil // Let the workflow publish the new message.
 		}
 
-		if !in.Until.IsZero() && skew.Since(ctx, in.Until) > 0 {
+		if !in.Until.IsZero() && heartbeat.Since(ctx, in.Until) > 0 {
 			return seen, nil
 		}
 
@@ -81,7 +80,7 @@ func (a *Instances) confirmGone(ctx context.Context, in wire.InstanceInput) (wir
 			return wire.Instance{}, retryable(fmt.Errorf("confirm the deletion of instance %s: %w", in.Entry.Name, err))
 		}
 
-		if remaining := time.Until(skew.Local(ctx, in.Entry.AttemptUntil)); remaining > 0 {
+		if remaining := time.Until(heartbeat.LocalTime(ctx, in.Entry.AttemptUntil)); remaining > 0 {
 			return unknown(ctx, ""), &outcome.NotYet{After: min(remaining, pollDelay(ctx, in)), What: "an attempt to create " + in.Entry.Name + " may still be running"}
 		}
 		select {
@@ -100,7 +99,7 @@ func (a *Instances) createPending(ctx context.Context, in wire.InstanceInput) (b
 	}
 	// AttemptUntil remains set only if the result of a Create was lost.
 	if late, ok := provider.As[provider.LateLister](a.Provider); ok && !in.Entry.AttemptUntil.IsZero() {
-		return skew.Since(ctx, in.Entry.AttemptUntil) < late.VisibilityDelay(), nil
+		return heartbeat.Since(ctx, in.Entry.AttemptUntil) < late.VisibilityDelay(), nil
 	}
 	return false, nil
 }
@@ -120,7 +119,7 @@ func unknown(ctx context.Context, message string) wire.Instance {
 
 // waited returns the time since the wait began, across all its activities and attempts.
 func waited(ctx context.Context, in wire.InstanceInput) time.Duration {
-	return skew.Since(ctx, cmp.Or(in.WaitingSince, activity.GetInfo(ctx).ScheduledTime))
+	return heartbeat.Since(ctx, cmp.Or(in.WaitingSince, activity.GetInfo(ctx).ScheduledTime))
 }
 
 // await polls with check for one attempt of the activity.

@@ -19,7 +19,7 @@ import (
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/internal/pkg/kube"
 	"example.com/fairlead/internal/pkg/kube/unreadable"
-	"example.com/fairlead/temporal/heartbeat/caller"
+	"example.com/fairlead/temporal/heartbeat"
 	"example.com/fairlead/temporal/outcome"
 	"example.com/fairlead/temporal/wire"
 )
@@ -57,7 +57,7 @@ func (a *Objects) Publish(ctx context.Context, in wire.PublishInput) error {
 	case err != nil: // After a conflict, the retry reads the Proxy and compares again.
 		return fmt.Errorf("write the status of Proxy %s: %w", in.Proxy, err)
 	}
-	a.Events.Tell(caller.Operation(ctx), p, append(a.specEvents(p, &before), statusEvents(&before, &status)...)...)
+	a.Events.Tell(heartbeat.CallingOperation(ctx), p, append(a.specEvents(p, &before), statusEvents(&before, &status)...)...)
 	a.passTurn(ctx, p, &before)
 	return nil
 }
@@ -65,7 +65,7 @@ func (a *Objects) Publish(ctx context.Context, in wire.PublishInput) error {
 // nameWorkflows records the current operation in the status, and in each instance that names none yet and may be
 // created by it.
 func nameWorkflows(ctx context.Context, old, now *crawl.ProxyStatus) {
-	operation := caller.Operation(ctx)
+	operation := heartbeat.CallingOperation(ctx)
 	now.Operation = cmp.Or(operation, old.Operation)
 
 	for i := range now.Instances {

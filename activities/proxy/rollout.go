@@ -22,7 +22,6 @@ import (
 	"example.com/fairlead/internal/pkg/kube/unreadable"
 	"example.com/fairlead/internal/proxies/ref"
 	"example.com/fairlead/temporal/heartbeat"
-	"example.com/fairlead/temporal/heartbeat/skew"
 	"example.com/fairlead/temporal/outcome"
 	"example.com/fairlead/temporal/wire"
 )
@@ -209,7 +208,7 @@ func awaitsTurn(p *crawl.Proxy) bool {
 func pollInterval(ctx context.Context, since time.Time) time.Duration {
 	// A check that follows a timer costs twice as much as a retry, so these grow faster, until the wait restarts after a day.
 	if !since.IsZero() {
-		return wait.Jitter(max(time.Second, 15*skew.Since(ctx, since)), 0.5)
+		return wait.Jitter(max(time.Second, 15*heartbeat.Since(ctx, since)), 0.5)
 	}
 
 	return wait.Jitter(time.Second<<(2*min(activity.GetInfo(ctx).Attempt-1, 6)), 0.5)

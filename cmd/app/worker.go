@@ -10,7 +10,7 @@ import (
 
 	"example.com/fairlead/internal/status/attention"
 	"example.com/fairlead/starter"
-	"example.com/fairlead/temporal/heartbeat/skew"
+	"example.com/fairlead/temporal/heartbeat"
 	"example.com/fairlead/worker"
 )
 
@@ -24,7 +24,7 @@ func (r *runner) addWorker(ctx context.Context) error {
 	if err := r.mgr.AddReadyzCheck("temporal", temporalReady(r.temporal, r.temporalOptions.Namespace)); err != nil {
 		return fmt.Errorf("add the Temporal readiness check: %w", err)
 	}
-	work := worker.Options{Temporal: r.temporal, Kubernetes: r.live, Log: r.log, Skew: &skew.Meter{}}
+	work := worker.Options{Temporal: r.temporal, Kubernetes: r.live, Log: r.log, Skew: &heartbeat.SkewMeter{}}
 	polling := make(chan struct{})
 	work.OnPolling = func() {
 		close(polling)

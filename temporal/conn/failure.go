@@ -13,7 +13,7 @@ import (
 	"go.temporal.io/sdk/interceptor"
 	"go.temporal.io/sdk/temporal"
 
-	"example.com/fairlead/temporal/heartbeat/skew"
+	"example.com/fairlead/temporal/heartbeat"
 	"example.com/fairlead/temporal/outcome/unplanned"
 	"example.com/fairlead/temporal/wire"
 )
@@ -71,7 +71,7 @@ func (a *activityFailures) ExecuteActivity(ctx context.Context, in *interceptor.
 
 	c, info := a.classify(err), activity.GetInfo(ctx)
 	if info.WorkflowType != nil && managesProxy(info.WorkflowType.Name) && !c.NonRetryable {
-		c.After = backOff(c.After, skew.Since(ctx, info.ScheduledTime))
+		c.After = backOff(c.After, heartbeat.Since(ctx, info.ScheduledTime))
 	}
 
 	detail := wire.FailureDetail{Attempt: info.Attempt, Run: info.WorkflowExecution.RunID}

@@ -9,7 +9,6 @@ import (
 
 	"go.temporal.io/sdk/activity"
 
-	"example.com/fairlead/temporal/heartbeat/skew"
 	"example.com/fairlead/temporal/outcome"
 	"example.com/fairlead/temporal/wire"
 )
@@ -28,7 +27,7 @@ var waiting atomic.Int32
 
 // Poll is Wait with a timeout for each check, and with longer delays as the wait goes on.
 func Poll(ctx context.Context, since time.Time, check func(context.Context) error) error {
-	since = skew.Local(ctx, since)
+	since = LocalTime(ctx, since)
 
 	return Wait(ctx, since, func() error {
 		limited, cancel := context.WithTimeout(ctx, checkTimeout)

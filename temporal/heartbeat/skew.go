@@ -4,7 +4,7 @@
 // Temporal stamps each attempt with its start, and the worker receives the attempt at once. The difference between the
 // two clocks at that moment is the skew. A task that arrives late, as after a freeze of the worker, adds its delay. The
 // result is therefore an upper bound: Temporal's clock is never earlier than Since assumes, apart from the tolerance.
-package skew
+package heartbeat
 
 import (
 	"context"
@@ -26,33 +26,33 @@ const (
 
 type contextKey struct{}
 
-// Of returns how far the worker's clock is ahead of Temporal's for the attempt of ctx, or 0 outside an attempt.
-func Of(ctx context.Context) time.Duration {
+// Skew returns how far the worker's clock is ahead of Temporal's for the attempt of ctx, or 0 outside an attempt.
+func Skew(ctx context.Context) time.Duration {
 	ahead, _ := ctx.Value(contextKey{}).(time.Duration)
 
 	return ahead
 }
 
-// With returns a context for which Of returns ahead.
-func With(ctx context.Context, ahead time.Duration) context.Context {
+// WithSkew returns a context for which Skew returns ahead.
+func WithSkew(ctx context.Context, ahead time.Duration) context.Context {
 	return context.WithValue(ctx, contextKey{}, ahead)
 }
 
 // Since is time.Since for a time on Temporal's clock.
-func Since(ctx context.Context, t time.Time) time.Duration { return time.Since(Local(ctx, t)) }
+func Since(ctx context.Context, t time.Time) time.Duration { return time.Since(LocalTime(ctx, t)) }
 
-// Local converts a time on Temporal's clock to the worker's. The zero time stays zero.
-func Local(ctx context.Context, t time.Time) time.Time {
+// LocalTime converts a time on Temporal's clock to the worker's. The zero time stays zero.
+func LocalTime(ctx context.Context, t time.Time) time.Time {
 	if t.IsZero() {
 		return t
 	}
 
-	return t.Add(Of(ctx))
+	return t.Add(Skew(ctx))
 }
 
-// Meter is the interceptor that measures the skew of each attempt. Its zero value is ready, and it is safe for
+// SkewMeter is the interceptor that measures the skew of each attempt. Its zero value is ready, and it is safe for
 // concurrent use.
-type Meter struct {
+type SkewMeter struct {
 	interceptor.WorkerInterceptorBase
 
 	mu sync.Mutex
@@ -63,7 +63,7 @@ type Meter struct {
 }
 
 // Warning describes a harmful skew, or returns "".
-func (m *Meter) Warning() string {
+func (m *SkewMeter) Warning() string {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 
@@ -80,12 +80,12 @@ func (m *Meter) Warning() string {
 }
 
 // InterceptActivity implements interceptor.WorkerInterceptor.
-func (m *Meter) InterceptActivity(_ context.Context, next interceptor.ActivityInboundInterceptor) interceptor.ActivityInboundInterceptor {
+func (m *SkewMeter) InterceptActivity(_ context.Context, next interceptor.ActivityInboundInterceptor) interceptor.ActivityInboundInterceptor {
 	return &measuring{ActivityInboundInterceptorBase: interceptor.ActivityInboundInterceptorBase{Next: next}, meter: m}
 }
 
 // Record stores that the worker's clock, which read now, was ahead of Temporal's.
-func (m *Meter) Record(now time.Time, ahead time.Duration) {
+func (m *SkewMeter) Record(now time.Time, ahead time.Duration) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 
@@ -105,7 +105,7 @@ func (m *Meter) Record(now time.Time, ahead time.Duration) {
 type measuring struct {
 	interceptor.ActivityInboundInterceptorBase
 
-	meter *Meter
+	meter *SkewMeter
 }
 
 func (m *measuring) ExecuteActivity(ctx context.Context, in *interceptor.ExecuteActivityInput) (any, error) {
@@ -119,7 +119,7 @@ func (m *measuring) ExecuteActivity(ctx context.Context, in *interceptor.Execute
 	m.meter.Record(now, ahead)
 
 	if ahead.Abs() >= tolerance {
-		ctx = With(ctx, ahead)
+		ctx = WithSkew(ctx, ahead)
 	}
 
 	return m.Next.ExecuteActivity(ctx, in)

@@ -1,5 +1,5 @@
 // Package caller identifies the workflow that called an activity.
-package caller
+package heartbeat
 
 import (
 	"context"
@@ -9,8 +9,8 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// Workflow returns the ID and the run ID of the calling workflow. Both are empty outside an activity.
-func Workflow(ctx context.Context) (id, runID string) {
+// CallingWorkflow returns the ID and the run ID of the calling workflow. Both are empty outside an activity.
+func CallingWorkflow(ctx context.Context) (id, runID string) {
 	if !activity.IsActivity(ctx) {
 		return "", ""
 	}
@@ -20,9 +20,9 @@ func Workflow(ctx context.Context) (id, runID string) {
 	return execution.ID, execution.RunID
 }
 
-// Operation returns the ID of the calling workflow if it is an operation, and otherwise "".
-func Operation(ctx context.Context) string {
-	id, _ := Workflow(ctx)
+// CallingOperation returns the ID of the calling workflow if it is an operation, and otherwise "".
+func CallingOperation(ctx context.Context) string {
+	id, _ := CallingWorkflow(ctx)
 	if id == "" {
 		return ""
 	}
