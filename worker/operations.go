@@ -17,7 +17,6 @@ import (
 	"example.com/fairlead/starter"
 	"example.com/fairlead/temporal/conn"
 	"example.com/fairlead/temporal/outcome"
-	"example.com/fairlead/temporal/outcome/handover"
 	"example.com/fairlead/temporal/runs/runhistory"
 	"example.com/fairlead/temporal/wire"
 	addonworkflows "example.com/fairlead/workflows/addon"
@@ -79,7 +78,7 @@ func andUnstarted[Result wire.ObjectSweepResult | wire.AddonSweepResult](
 // If the worker stops while the activity waits, another worker continues it. See package handover.
 func registerStep[In, Out any](w sdkworker.Worker, name string, run func(context.Context, In) (Out, error), failure func(Out) string) {
 	register(w, name, func(ctx context.Context, in In, resumed *wire.StillWaiting) (out Out, err error) {
-		err = handover.Run(ctx, activity.GetWorkerStopChannel(ctx), ptr.Deref(resumed, wire.StillWaiting{}), func(ctx context.Context) error {
+		err = outcome.RunWithHandover(ctx, activity.GetWorkerStopChannel(ctx), ptr.Deref(resumed, wire.StillWaiting{}), func(ctx context.Context) error {
 			out, err = run(ctx, in)
 
 			return err

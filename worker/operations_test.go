@@ -12,7 +12,7 @@ import (
 	sdkworker "go.temporal.io/sdk/worker"
 
 	"example.com/fairlead/temporal/conn"
-	"example.com/fairlead/temporal/outcome/handover"
+	"example.com/fairlead/temporal/outcome"
 	"example.com/fairlead/temporal/wire"
 )
 
@@ -39,7 +39,7 @@ func TestAWaitThatItsCallerCannotResumeIsHandedOverByARetry(t *testing.T) {
 	env.SetWorkerStopChannel(stopped)
 
 	registerStep(testWorker{env: env}, wire.ActivityAddonHook, func(ctx context.Context, _ wire.AddonHookInput) (wire.AddonHookResult, error) {
-		_, done := handover.Wait(ctx, "hook")
+		_, done := outcome.BeginWait(ctx, "hook")
 		defer done()
 
 		<-ctx.Done()

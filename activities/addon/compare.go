@@ -9,7 +9,7 @@ import (
 	"example.com/fairlead/internal/addons/promotion/follow"
 	"example.com/fairlead/internal/addons/state"
 	"example.com/fairlead/internal/pkg/kube/unreadable"
-	"example.com/fairlead/temporal/outcome/unplanned"
+	"example.com/fairlead/temporal/outcome"
 	"example.com/fairlead/temporal/wire"
 )
 
@@ -46,7 +46,7 @@ func showsSync(a *addons.Addon) bool {
 // sourceMoved reports whether the source has content that the workflow of an unfinished sync has not seen. observed and
 // checkErr are the result of the add-on's check. An outage of the source is not a change.
 func sourceMoved(sync *addons.SyncProgress, observed *preview.Preview, checkErr error) bool {
-	broken, isBroken := errors.AsType[*unplanned.Error](checkErr)
+	broken, isBroken := errors.AsType[*outcome.UnplannedError](checkErr)
 	seenBroken := sync.Next != "" && sync.NextHash == ""
 
 	switch {

@@ -20,7 +20,7 @@ import (
 	"example.com/fairlead/internal/addons/source"
 	"example.com/fairlead/internal/addons/storage"
 	"example.com/fairlead/internal/pkg/testutil/eventually"
-	"example.com/fairlead/temporal/outcome/unplanned"
+	"example.com/fairlead/temporal/outcome"
 	"example.com/fairlead/temporal/wire"
 )
 
@@ -44,7 +44,7 @@ spec:
 	_, err := w.Preview(t.Context(), wire.AddonPreviewInput{Addon: w.ref, Generation: w.object().Generation})
 
 	want := fmt.Sprintf("Late.v1.%s.test", w.ns)
-	if failure, ok := errors.AsType[*unplanned.Error](err); !ok || failure.Missing != want {
+	if failure, ok := errors.AsType[*outcome.UnplannedError](err); !ok || failure.Missing != want {
 		t.Errorf("error = %#v, want %s to be missing", err, want)
 	}
 }
@@ -59,7 +59,7 @@ func TestAnAddonIsRetriedOnceItsNamespaceHasTerminated(t *testing.T) {
 
 	eventually.Until(t, "the preview reports "+entry, func() bool {
 		_, err := w.Preview(t.Context(), wire.AddonPreviewInput{Addon: w.ref, Generation: w.object().Generation})
-		failure, ok := errors.AsType[*unplanned.Error](err)
+		failure, ok := errors.AsType[*outcome.UnplannedError](err)
 
 		return ok && failure.Missing == entry
 	})

@@ -13,7 +13,6 @@ import (
 	"example.com/fairlead/internal/addons/storage"
 	"example.com/fairlead/internal/pkg/text"
 	"example.com/fairlead/temporal/outcome"
-	"example.com/fairlead/temporal/outcome/unplanned"
 	"example.com/fairlead/temporal/wire"
 )
 
@@ -38,7 +37,7 @@ func (a *Activities) Preview(ctx context.Context, in wire.AddonPreviewInput) (wi
 
 	observed, err := a.observe(ctx, o, in.Pinned)
 	if err != nil {
-		return wire.AddonPreview{}, unplanned.WithMissing(unplanned.Retain(err, permanentIfRefusal(o, classify(err))), missingOf(o, err))
+		return wire.AddonPreview{}, outcome.WithMissing(outcome.RetainUnplanned(err, permanentIfRefusal(o, classify(err))), missingOf(o, err))
 	}
 	out := previewOf(observed)
 	attribution := a.attributePlan(ctx, o, observed)

@@ -6,7 +6,7 @@ import (
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/preview"
-	"example.com/fairlead/temporal/outcome/unplanned"
+	"example.com/fairlead/temporal/outcome"
 )
 
 func TestSweepSignalsAnUnfinishedSyncOnlyForNewContent(t *testing.T) {
@@ -16,7 +16,7 @@ func TestSweepSignalsAnUnfinishedSyncOnlyForNewContent(t *testing.T) {
 		besideTypo = addons.SyncProgress{Hash: "c1", Render: "r1", Next: "rev2"}
 
 		broken = func(hash, revision string) error {
-			return &unplanned.Error{Hash: hash, Revision: revision, Err: errors.New("typo")}
+			return &outcome.UnplannedError{Hash: hash, Revision: revision, Err: errors.New("typo")}
 		}
 	)
 

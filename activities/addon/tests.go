@@ -19,7 +19,6 @@ import (
 	"example.com/fairlead/internal/addons/storage"
 	"example.com/fairlead/internal/pkg/text"
 	"example.com/fairlead/temporal/outcome"
-	"example.com/fairlead/temporal/outcome/handover"
 	"example.com/fairlead/temporal/wire"
 )
 
@@ -67,7 +66,7 @@ func (a *Activities) RunTests(ctx context.Context, in wire.AddonTestInput) (wire
 	out.Ran = out.Ran[max(len(out.Ran)-maxTestRuns, 0):]
 
 	// Another worker would run a test again whose Pod has been deleted.
-	return out, a.finishTests(handover.Prevent(ctx), o, e, ran, out.Failed != "")
+	return out, a.finishTests(outcome.PreventHandover(ctx), o, e, ran, out.Failed != "")
 }
 
 func (a *Activities) runTest(ctx context.Context, o *addons.Addon, e *hookEvent, h hooks.Ran, report func(string)) (wire.AddonHookResult, error) {

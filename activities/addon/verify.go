@@ -22,7 +22,7 @@ import (
 	"example.com/fairlead/internal/addons/workload"
 	"example.com/fairlead/internal/pkg/text"
 	"example.com/fairlead/temporal/heartbeat"
-	"example.com/fairlead/temporal/outcome/handover"
+	"example.com/fairlead/temporal/outcome"
 	"example.com/fairlead/temporal/wire"
 )
 
@@ -72,7 +72,7 @@ func (a *Activities) VerifyUpgrade(ctx context.Context, in wire.AddonVerifyInput
 	v.heldAt = v.unhealthyAt
 	v.began = v.unhealthyAt
 
-	_, done := handover.Wait(ctx, "the upgrade's health")
+	_, done := outcome.BeginWait(ctx, "the upgrade's health")
 	defer done()
 
 	err = wait.PollUntilContextCancel(ctx, verifyEvery, true, v.poll)

@@ -14,7 +14,7 @@ import (
 	"go.temporal.io/sdk/temporal"
 
 	"example.com/fairlead/temporal/heartbeat"
-	"example.com/fairlead/temporal/outcome/unplanned"
+	"example.com/fairlead/temporal/outcome"
 	"example.com/fairlead/temporal/wire"
 )
 
@@ -75,7 +75,7 @@ func (a *activityFailures) ExecuteActivity(ctx context.Context, in *interceptor.
 	}
 
 	detail := wire.FailureDetail{Attempt: info.Attempt, Run: info.WorkflowExecution.RunID}
-	if failed, ok := errors.AsType[*unplanned.Error](err); ok {
+	if failed, ok := errors.AsType[*outcome.UnplannedError](err); ok {
 		detail.Change = wire.AddonChange{Hash: failed.Hash, Revision: failed.Revision, Missing: failed.Missing}
 	}
 

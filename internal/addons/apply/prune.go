@@ -11,7 +11,7 @@ import (
 
 	"example.com/fairlead/internal/addons/manifest"
 	"example.com/fairlead/internal/addons/plan"
-	"example.com/fairlead/temporal/outcome/handover"
+	"example.com/fairlead/temporal/outcome"
 )
 
 // Prune deletes the objects whose planned action is plan.Prune. It works in stages: custom resources first, then
@@ -43,7 +43,7 @@ func (a *Applier) pruneStage(ctx context.Context, rechecks *plan.Rechecks, items
 		return err
 	}
 
-	since, done := handover.Wait(ctx, "the deletion of "+stage[0].GetKind()+" objects")
+	since, done := outcome.BeginWait(ctx, "the deletion of "+stage[0].GetKind()+" objects")
 	defer done()
 
 	deadline := since.Add(a.deletionTimeout())

@@ -17,7 +17,7 @@ import (
 
 	"example.com/fairlead/internal/addons/manifest"
 	"example.com/fairlead/internal/addons/plan"
-	"example.com/fairlead/temporal/outcome/handover"
+	"example.com/fairlead/temporal/outcome"
 )
 
 const (
@@ -64,7 +64,7 @@ func (a *Applier) waitServed(ctx context.Context, kinds []schema.GroupVersionKin
 		interval = slowPollInterval
 	}
 
-	since, done := handover.Wait(ctx, "the discovery of "+kinds[0].String())
+	since, done := outcome.BeginWait(ctx, "the discovery of "+kinds[0].String())
 	defer done()
 
 	err := wait.PollUntilContextTimeout(ctx, interval, remaining(since.Add(timeout)), true, func(context.Context) (bool, error) {
@@ -108,7 +108,7 @@ func (a *Applier) waitEstablished(ctx context.Context, o manifest.Object) (live 
 	}
 	lastMessage := "it has no conditions yet"
 
-	since, done := handover.Wait(ctx, o.ID().String())
+	since, done := outcome.BeginWait(ctx, o.ID().String())
 	defer done()
 
 	err = wait.PollUntilContextTimeout(ctx, pollInterval, remaining(since.Add(servedTimeout)), true, func(ctx context.Context) (bool, error) {

@@ -22,7 +22,7 @@ import (
 	"example.com/fairlead/internal/addons/manifest"
 	"example.com/fairlead/internal/addons/workload"
 	"example.com/fairlead/internal/pkg/text"
-	"example.com/fairlead/temporal/outcome/handover"
+	"example.com/fairlead/temporal/outcome"
 )
 
 // deletionTimeout is the timeout for deleting a hook's object.
@@ -40,7 +40,7 @@ func (r *Runner) wait(ctx context.Context, o *unstructured.Unstructured, began t
 		return nil
 	}
 
-	since, stopWaiting := handover.Wait(ctx, "hook "+runOf(o))
+	since, stopWaiting := outcome.BeginWait(ctx, "hook "+runOf(o))
 	defer stopWaiting()
 
 	// A wait that another worker has handed over may be older than this activity.
@@ -230,7 +230,7 @@ func (c withValues) Value(key any) any { return c.values.Value(key) }
 
 // waitDeleted waits until o is deleted or replaced.
 func (r *Runner) waitDeleted(ctx context.Context, o *unstructured.Unstructured) error {
-	since, done := handover.Wait(ctx, "the deletion of hook "+manifest.IDOf(o).String())
+	since, done := outcome.BeginWait(ctx, "the deletion of hook "+manifest.IDOf(o).String())
 	defer done()
 
 	bounded, cancel := context.WithDeadline(ctx, since.Add(deletionTimeout))

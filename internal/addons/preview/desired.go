@@ -12,7 +12,7 @@ import (
 	"example.com/fairlead/internal/addons/source"
 	"example.com/fairlead/internal/addons/storage"
 	"example.com/fairlead/internal/pkg/fetch"
-	"example.com/fairlead/temporal/outcome/unplanned"
+	"example.com/fairlead/temporal/outcome"
 )
 
 // sourceTimeout bounds the render in sourceChanged, so that an unavailable source cannot hold up a rollback.
@@ -75,7 +75,7 @@ func (l *Previewer) sourceChanged(ctx context.Context, a *addons.Addon, before *
 	rendered, err := l.Sources.Render(ctx, withHelmState(a), before.renders...)
 
 	// A pinned rollback continues beside a revision that cannot be rendered, and its status reports the error.
-	if _, broken := errors.AsType[*unplanned.Error](err); broken {
+	if _, broken := errors.AsType[*outcome.UnplannedError](err); broken {
 		return a.Status.Sync.Render != ""
 	}
 

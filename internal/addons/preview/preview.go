@@ -17,7 +17,7 @@ import (
 	"example.com/fairlead/internal/addons/plan"
 	"example.com/fairlead/internal/addons/source"
 	"example.com/fairlead/internal/addons/storage"
-	"example.com/fairlead/temporal/outcome/unplanned"
+	"example.com/fairlead/temporal/outcome"
 )
 
 // Sources renders add-ons.
@@ -159,7 +159,7 @@ func (p *planning) failed(err error) error {
 		return err
 	}
 
-	return &unplanned.Error{Hash: p.rendered.Content, Revision: p.rendered.Revision, Err: err}
+	return &outcome.UnplannedError{Hash: p.rendered.Content, Revision: p.rendered.Revision, Err: err}
 }
 
 // Inputs renders an add-on as Look does, but reads none of its objects. It returns a text that changes with the render

@@ -12,10 +12,10 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
 	"example.com/fairlead/internal/pkg/fetch"
-	"example.com/fairlead/temporal/outcome/unplanned"
+	"example.com/fairlead/temporal/outcome"
 )
 
-// blameContent returns err as an *unplanned.Error if the source was fetched, and no outage explains why it cannot be
+// blameContent returns err as an *outcome.UnplannedError if the source was fetched, and no outage explains why it cannot be
 // rendered. p is nil if the checkout has failed, and definition is empty if any stage of the pipeline has.
 func (s *Sources) blameContent(ctx context.Context, p *pipelineOutput, c checkout, definition string, err error) error {
 	_, ofNetwork := errors.AsType[*net.OpError](err)
@@ -39,5 +39,5 @@ func (s *Sources) blameContent(ctx context.Context, p *pipelineOutput, c checkou
 	}
 
 	// The hash leaves out the commit, because later ones may change only other add-ons.
-	return &unplanned.Error{Hash: s.Hash([]byte(chart.content + inputs)), Revision: cmp.Or(chart.revision, c.commit), Err: err}
+	return &outcome.UnplannedError{Hash: s.Hash([]byte(chart.content + inputs)), Revision: cmp.Or(chart.revision, c.commit), Err: err}
 }

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/temporal/outcome/unplanned"
+	"example.com/fairlead/temporal/outcome"
 )
 
 func TestOnlyFetchedContentIsBlamed(t *testing.T) {
@@ -13,13 +13,13 @@ func TestOnlyFetchedContentIsBlamed(t *testing.T) {
 	w.charts.serve(t, "1.0.0", `{{ fail "no" }}`)
 
 	err := w.renderError(w.shop(), nil)
-	if failed, ok := errors.AsType[*unplanned.Error](err); !ok || failed.Revision != "shop-1.0.0" {
+	if failed, ok := errors.AsType[*outcome.UnplannedError](err); !ok || failed.Revision != "shop-1.0.0" {
 		t.Errorf("a broken template: %#v, want an error of revision shop-1.0.0", err)
 	}
 
 	w.charts = newSite(t)
 
-	if failed, ok := errors.AsType[*unplanned.Error](w.renderError(w.shop(), nil)); ok {
+	if failed, ok := errors.AsType[*outcome.UnplannedError](w.renderError(w.shop(), nil)); ok {
 		t.Errorf("a repository without an index counts as a change: %v", failed)
 	}
 }
@@ -30,7 +30,7 @@ func TestRetriesBlameTheSameContent(t *testing.T) {
 	hashWith := func(values string) string {
 		err := w.renderError(w.shop(func(s *addons.AddonSpec) { s.Values = values }), nil)
 
-		failed, ok := errors.AsType[*unplanned.Error](err)
+		failed, ok := errors.AsType[*outcome.UnplannedError](err)
 		if !ok {
 			t.Fatalf("no content is blamed for %v", err)
 		}

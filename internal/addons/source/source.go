@@ -28,7 +28,7 @@ import (
 	"example.com/fairlead/internal/addons/storage"
 	"example.com/fairlead/internal/pkg/fetch"
 	"example.com/fairlead/internal/pkg/text"
-	"example.com/fairlead/temporal/outcome/unplanned"
+	"example.com/fairlead/temporal/outcome"
 )
 
 const (
@@ -162,7 +162,7 @@ func (s *Sources) readAndRender(ctx context.Context, a *addons.Addon, known []st
 		}
 	}
 
-	return Rendered{}, unplanned.Retain(err, redactError(fmt.Errorf("%s: %w", describeSource(a), err), in.secrets))
+	return Rendered{}, outcome.RetainUnplanned(err, redactError(fmt.Errorf("%s: %w", describeSource(a), err), in.secrets))
 }
 
 // Secrets returns the values to mask from the Secrets that the Addon refers to, without rendering. A missing or

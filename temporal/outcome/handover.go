@@ -1,6 +1,6 @@
 // Package handover ends an activity that is waiting when its worker stops, so that another worker continues at once.
 // An activity that is working is left to finish.
-package handover
+package outcome
 
 import (
 	"context"
@@ -15,16 +15,16 @@ const grace = time.Second
 
 type key struct{}
 
-// attempt is one call of Run.
+// attempt is one call of RunWithHandover.
 type attempt struct {
 	stopping <-chan struct{}
 	resumed  wire.StillWaiting
 	cancel   context.CancelCauseFunc
 }
 
-// Run calls work, and cancels it if it is in a Wait after stopping is closed. The error is then a *wire.StillWaiting,
+// RunWithHandover calls work, and cancels it if it is in a BeginWait after stopping is closed. The error is then a *wire.StillWaiting,
 // which the next call takes as resumed. work must be safe to repeat from each of its waits.
-func Run(ctx context.Context, stopping <-chan struct{}, resumed wire.StillWaiting, work func(context.Context) error) error {
+func RunWithHandover(ctx context.Context, stopping <-chan struct{}, resumed wire.StillWaiting, work func(context.Context) error) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 
@@ -38,9 +38,9 @@ func Run(ctx context.Context, stopping <-chan struct{}, resumed wire.StillWaitin
 	return err
 }
 
-// Wait marks a wait until done is called. since is when the wait of that name began, possibly on another worker, and is
-// the time from which its timeout counts. Outside Run, the wait is never handed over.
-func Wait(ctx context.Context, name string) (since time.Time, done func()) {
+// BeginWait marks a wait until done is called. since is when the wait of that name began, possibly on another worker, and is
+// the time from which its timeout counts. Outside RunWithHandover, the wait is never handed over.
+func BeginWait(ctx context.Context, name string) (since time.Time, done func()) {
 	since = time.Now()
 
 	a, _ := ctx.Value(key{}).(*attempt)
@@ -67,8 +67,8 @@ func Wait(ctx context.Context, name string) (since time.Time, done func()) {
 	}
 }
 
-// Prevent returns a context for a step that is not safe to repeat. Its waits are not handed over.
-func Prevent(ctx context.Context) context.Context {
+// PreventHandover returns a context for a step that is not safe to repeat. Its waits are not handed over.
+func PreventHandover(ctx context.Context) context.Context {
 	return context.WithValue(ctx, key{}, (*attempt)(nil))
 }
 
