@@ -17,7 +17,7 @@ import (
 	"example.com/fairlead/starter"
 	"example.com/fairlead/temporal/conn"
 	"example.com/fairlead/temporal/outcome"
-	"example.com/fairlead/temporal/runs/runhistory"
+	"example.com/fairlead/temporal/runs"
 	"example.com/fairlead/temporal/wire"
 	addonworkflows "example.com/fairlead/workflows/addon"
 	"example.com/fairlead/workflows/proxy"
@@ -58,7 +58,7 @@ func registerAddonOperations(w sdkworker.Worker, o Options, acts *addon.Activiti
 func andUnstarted[Result wire.ObjectSweepResult | wire.AddonSweepResult](
 	o Options, types []string, sweep func(context.Context) (Result, error),
 ) func(context.Context) (Result, error) {
-	sweeper := &runhistory.UnstartedSweeper{Temporal: o.Temporal, Types: types}
+	sweeper := &runs.UnstartedSweeper{Temporal: o.Temporal, Types: types}
 
 	return func(ctx context.Context) (Result, error) {
 		limited, cancel := context.WithTimeout(ctx, 10*time.Second)

@@ -26,7 +26,7 @@ import (
 	"example.com/fairlead/internal/pkg/settingstore"
 	"example.com/fairlead/internal/proxies/gateway"
 	"example.com/fairlead/temporal/conn"
-	"example.com/fairlead/temporal/runs/stalled"
+	"example.com/fairlead/temporal/runs"
 )
 
 // settings are shared by the components of one process.
@@ -37,7 +37,7 @@ type settings struct {
 	log             *slog.Logger
 
 	// suspects is filled by the Temporal client, and temporalFlags select its namespace in the Temporal CLI.
-	suspects      *stalled.Suspects
+	suspects      *runs.StallSuspects
 	temporalFlags string
 
 	// stateDir is set if all components run in this process. The API can then change their configuration.
@@ -83,7 +83,7 @@ type settings struct {
 }
 
 func defaultSettings() settings {
-	return settings{api: defaultAPISettings(), sweeps: defaultSweepSettings(), addons: defaultAddonSettings(), checkedGateway: new(string), gatewayOptions: &gateway.Options{}, suspects: &stalled.Suspects{}}
+	return settings{api: defaultAPISettings(), sweeps: defaultSweepSettings(), addons: defaultAddonSettings(), checkedGateway: new(string), gatewayOptions: &gateway.Options{}, suspects: &runs.StallSuspects{}}
 }
 
 func (s *settings) addProvidersFile(f *pflag.FlagSet) {

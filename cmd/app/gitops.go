@@ -21,7 +21,7 @@ import (
 	"example.com/fairlead/internal/addons/git"
 	"example.com/fairlead/internal/addons/source"
 	"example.com/fairlead/internal/addons/storage"
-	"example.com/fairlead/temporal/runs/runhistory"
+	"example.com/fairlead/temporal/runs"
 	"example.com/fairlead/temporal/temporalui"
 	"example.com/fairlead/temporal/wire"
 	"example.com/fairlead/worker"
@@ -85,7 +85,7 @@ func (r *runner) withConsole(api http.Handler) (http.Handler, error) {
 		API: api, Cluster: r.live, Namespaces: r.manager.namespaces, Log: r.log,
 		Local: r.gatewayOptions.APIURL != "", GatewayCA: ca, NoProxies: !r.manager.managesProxies(),
 		TemporalUI: r.temporalUI(), ClusterName: s.ClusterName,
-		LastRun:   func(ctx context.Context, id string) (string, string) { return runhistory.LastRun(ctx, r.temporal, id) },
+		LastRun:   func(ctx context.Context, id string) (string, string) { return runs.LastRun(ctx, r.temporal, id) },
 		LoginCode: s.LoginCode, LoginToken: s.LoginToken, SignIn: s.signIn, Tokens: s.tokens,
 	})
 }

@@ -15,7 +15,7 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/status/timeline"
 	"example.com/fairlead/starter"
-	"example.com/fairlead/temporal/runs/stalled"
+	"example.com/fairlead/temporal/runs"
 	"example.com/fairlead/temporal/wire"
 	"example.com/fairlead/worker/planversion"
 )
@@ -33,7 +33,7 @@ func (r *runner) addWorkflowRepair(signaller *starter.Signaller, polling <-chan 
 	repairer := &planversion.Repairer{
 		Suspects: r.suspects, Temporal: r.temporal, Starter: signaller, Record: recorder.Record, RefuseSync: r.refuseSync, Alone: r.alone, Now: time.Now, Log: r.log,
 	}
-	detector := &stalled.Detector{
+	detector := &runs.StallDetector{
 		Suspects: r.suspects, Temporal: r.temporal, Namespace: r.temporalOptions.Namespace,
 		Kubernetes: r.live, Record: r.stalledRecord(), WillRestart: repairer.WillRestart, Log: r.log,
 	}

@@ -9,7 +9,7 @@ import (
 
 	"example.com/fairlead/internal/status/attention"
 	"example.com/fairlead/starter"
-	"example.com/fairlead/temporal/runs/runhistory"
+	"example.com/fairlead/temporal/runs"
 )
 
 func (r *runner) addStarter(ctx context.Context) error {
@@ -54,7 +54,7 @@ func (r *runner) addRetention() error {
 	}
 
 	return r.mgr.Add(manager.RunnableFunc(func(ctx context.Context) error {
-		runhistory.History{Temporal: r.temporal.WorkflowService(), Namespace: r.temporalOptions.Namespace}.Maintain(ctx, r.retention, r.log)
+		runs.History{Temporal: r.temporal.WorkflowService(), Namespace: r.temporalOptions.Namespace}.Maintain(ctx, r.retention, r.log)
 
 		return nil
 	}))

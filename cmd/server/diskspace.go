@@ -15,7 +15,7 @@ import (
 
 	"go.temporal.io/api/workflowservice/v1"
 
-	"example.com/fairlead/temporal/runs/runhistory"
+	"example.com/fairlead/temporal/runs"
 )
 
 const (
@@ -111,9 +111,9 @@ func (s *Space) trim(ctx context.Context, fraction float64) error {
 	ctx, cancel := context.WithTimeout(ctx, trimPause) // the next round continues
 	defer cancel()
 
-	history := runhistory.History{Temporal: s.Temporal, Namespace: s.Namespace}
+	history := runs.History{Temporal: s.Temporal, Namespace: s.Namespace}
 
-	return history.Trim(ctx, runhistory.ClosedRuns, func(count int) int { return int(fraction * float64(count)) })
+	return history.Trim(ctx, runs.ClosedRuns, func(count int) int { return int(fraction * float64(count)) })
 }
 
 // databaseSize returns the size of a SQLite file and of its pages in use, as of the last checkpoint. The offsets are

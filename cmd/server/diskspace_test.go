@@ -17,7 +17,7 @@ import (
 
 	"example.com/fairlead/deploy/local/localtest"
 	"example.com/fairlead/internal/pkg/testutil/eventually"
-	"example.com/fairlead/temporal/runs/runhistory"
+	"example.com/fairlead/temporal/runs"
 )
 
 func TestMain(m *testing.M) { os.Exit(localtest.Main(m)) }
@@ -59,7 +59,7 @@ func TestOldestClosedRunsAreDeletedAboveTheLimit(t *testing.T) {
 		}
 	}
 	eventually.Until(t, "the closed runs are listed", func() bool {
-		closed, err := c.CountWorkflow(t.Context(), &workflowservice.CountWorkflowExecutionsRequest{Query: runhistory.ClosedRuns})
+		closed, err := c.CountWorkflow(t.Context(), &workflowservice.CountWorkflowExecutionsRequest{Query: runs.ClosedRuns})
 		return err == nil && closed.GetCount() == 4
 	})
 	deleted := &deletions{WorkflowServiceClient: c.WorkflowService()}

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"example.com/fairlead/temporal/runs/stalled"
+	"example.com/fairlead/temporal/runs"
 )
 
 // Resumed reports whether s is known to have no stalled workflow. An inactive finding for each of a pool's 20,000
@@ -24,7 +24,7 @@ func (o Objects) observeStalled(ctx context.Context, seen Observation) error {
 		return nil
 	}
 
-	workflows, _, err := stalled.Read(ctx, o.Live, o.Stalled)
+	workflows, _, err := runs.ReadStalled(ctx, o.Live, o.Stalled)
 	seen.Listed[KindWorkflow] = err == nil
 
 	// An object's workflow and its operation can both be stalled.
@@ -38,7 +38,7 @@ func (o Objects) observeStalled(ctx context.Context, seen Observation) error {
 		}
 
 		bySubject[s] = append(bySubject[s], id)
-		perKind[stalled.Kind(id)]++
+		perKind[runs.WorkflowKind(id)]++
 	}
 
 	for s, ids := range bySubject {
@@ -51,8 +51,8 @@ func (o Objects) observeStalled(ctx context.Context, seen Observation) error {
 			Silent: s.Kind == KindWorkflow,
 		}
 
-		if perKind[stalled.Kind(ids[0])] >= stalled.MaxPerKind {
-			f.Remedy += fmt.Sprintf(". Only %d of this kind are listed; see docs/troubleshooting.md#stalled-workflows", stalled.MaxPerKind)
+		if perKind[runs.WorkflowKind(ids[0])] >= runs.MaxStalledPerKind {
+			f.Remedy += fmt.Sprintf(". Only %d of this kind are listed; see docs/troubleshooting.md#stalled-workflows", runs.MaxStalledPerKind)
 		}
 
 		seen.Add(s, f)

@@ -1,4 +1,4 @@
-package runhistory_test
+package runs_test
 
 import (
 	"context"
@@ -14,7 +14,7 @@ import (
 
 	"example.com/fairlead/deploy/local/localtest"
 	"example.com/fairlead/internal/pkg/testutil/eventually"
-	"example.com/fairlead/temporal/runs/runhistory"
+	"example.com/fairlead/temporal/runs"
 	"example.com/fairlead/temporal/wire"
 )
 
@@ -45,7 +45,7 @@ func TestOnlyAnOldOperationWithoutATaskIsTerminated(t *testing.T) {
 		return len(list.GetExecutions()) == len(want)
 	})
 
-	sweeper := &runhistory.UnstartedSweeper{Temporal: staleList{c}, Types: wire.ProxyOperations()}
+	sweeper := &runs.UnstartedSweeper{Temporal: staleList{c}, Types: wire.ProxyOperations()}
 	expectAfterSweep := func(now time.Time) {
 		if err := sweeper.Sweep(t.Context(), now); err != nil {
 			t.Fatal(err)

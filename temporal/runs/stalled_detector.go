@@ -1,4 +1,4 @@
-package stalled
+package runs
 
 import (
 	"context"
@@ -23,9 +23,9 @@ const (
 	minFailures = 3
 )
 
-// Detector maintains the record of stalled workflows. Every worker runs one, and all share the record.
-type Detector struct {
-	Suspects *Suspects
+// StallDetector maintains the record of stalled workflows. Every worker runs one, and all share the record.
+type StallDetector struct {
+	Suspects *StallSuspects
 	Temporal temporalclient.Client
 	// Namespace is Temporal's.
 	Namespace string
@@ -38,7 +38,7 @@ type Detector struct {
 }
 
 // Run checks periodically until ctx is canceled.
-func (d *Detector) Run(ctx context.Context) error {
+func (d *StallDetector) Run(ctx context.Context) error {
 	failing := false
 
 	wait.UntilWithContext(ctx, func(ctx context.Context) {
@@ -55,16 +55,16 @@ func (d *Detector) Run(ctx context.Context) error {
 
 // Check records the suspects that are stalled, and removes the workflows that have continued or closed. A workflow that
 // cannot be inspected keeps its state.
-func (d *Detector) Check(ctx context.Context) error {
+func (d *StallDetector) Check(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
 
-	recorded, record, problem := Read(ctx, d.Kubernetes, d.Record)
+	recorded, record, problem := ReadStalled(ctx, d.Kubernetes, d.Record)
 	if problem != nil {
 		return problem
 	}
 
-	next := map[string]Workflow{}
+	next := map[string]StalledWorkflow{}
 	maps.Copy(next, recorded)
 
 	inspected := map[string]int{}
@@ -76,8 +76,8 @@ func (d *Detector) Check(ctx context.Context) error {
 			continue
 		}
 
-		inspected[Kind(id)]++
-		if inspected[Kind(id)] > MaxPerKind {
+		inspected[WorkflowKind(id)]++
+		if inspected[WorkflowKind(id)] > MaxStalledPerKind {
 			continue
 		}
 

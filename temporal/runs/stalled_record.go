@@ -4,7 +4,7 @@
 // A worker notes which workflow tasks it receives again (suspects.go), checks only those workflows (inspect.go), and
 // records the stalled ones in a ConfigMap (detector.go). A task that waits in a queue is therefore never a suspect, and
 // a sound installation makes no request to Temporal. The search attribute TemporalReportedProblems would need server 1.30.
-package stalled
+package runs
 
 import (
 	"context"
@@ -18,32 +18,32 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 )
 
-// MaxPerKind limits the workflows of one kind that are checked and recorded, because a downgrade can stall a whole fleet.
-const MaxPerKind = 20
+// MaxStalledPerKind limits the workflows of one kind that are checked and recorded, because a downgrade can stall a whole fleet.
+const MaxStalledPerKind = 20
 
 const dataKey = "workflows.json"
 
-// Workflow describes a stalled workflow.
-type Workflow struct {
+// StalledWorkflow describes a stalled workflow.
+type StalledWorkflow struct {
 	Cause string    `json:"cause"`
 	Since time.Time `json:"since"`
 }
 
-// Kind returns the first segment of a workflow ID, which an operation shares with its object's workflow.
-func Kind(id string) string {
+// WorkflowKind returns the first segment of a workflow ID, which an operation shares with its object's workflow.
+func WorkflowKind(id string) string {
 	kind, _, _ := strings.Cut(id, "/")
 
 	return kind
 }
 
-// Read returns the recorded workflows by ID, and their ConfigMap, which has no resource version if it does not exist.
-func Read(ctx context.Context, c client.Reader, key client.ObjectKey) (map[string]Workflow, *corev1.ConfigMap, error) {
+// ReadStalled returns the recorded workflows by ID, and their ConfigMap, which has no resource version if it does not exist.
+func ReadStalled(ctx context.Context, c client.Reader, key client.ObjectKey) (map[string]StalledWorkflow, *corev1.ConfigMap, error) {
 	record := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: key.Namespace, Name: key.Name}}
 	if err := c.Get(ctx, key, record); client.IgnoreNotFound(err) != nil {
 		return nil, nil, fmt.Errorf("read ConfigMap %s: %w", key, err)
 	}
 
-	var workflows map[string]Workflow
+	var workflows map[string]StalledWorkflow
 
 	_ = json.Unmarshal([]byte(record.Data[dataKey]), &workflows) // the workers rebuild a damaged record
 
@@ -51,7 +51,7 @@ func Read(ctx context.Context, c client.Reader, key client.ObjectKey) (map[strin
 }
 
 // write fails if another worker has changed the record since it was read.
-func write(ctx context.Context, c client.Writer, record *corev1.ConfigMap, workflows map[string]Workflow) error {
+func write(ctx context.Context, c client.Writer, record *corev1.ConfigMap, workflows map[string]StalledWorkflow) error {
 	data, _ := json.Marshal(workflows) // strings and Temporal's times always encode
 	record.Data = map[string]string{dataKey: string(data)}
 

@@ -1,4 +1,4 @@
-package stalled
+package runs
 
 import (
 	"cmp"
@@ -18,7 +18,7 @@ const (
 )
 
 // inspect counts the failures of a workflow's pending task, and describes them.
-func (d *Detector) inspect(ctx context.Context, id string) (w Workflow, failures int, err error) {
+func (d *StallDetector) inspect(ctx context.Context, id string) (w StalledWorkflow, failures int, err error) {
 	described, err := d.Temporal.DescribeWorkflow(ctx, id, "")
 	if err != nil || described.Status != enumspb.WORKFLOW_EXECUTION_STATUS_RUNNING {
 		return w, 0, err

@@ -1,4 +1,4 @@
-package runhistory_test
+package runs_test
 
 import (
 	"context"
@@ -12,7 +12,7 @@ import (
 
 	"example.com/fairlead/deploy/local/localtest"
 	"example.com/fairlead/internal/pkg/testutil/eventually"
-	"example.com/fairlead/temporal/runs/runhistory"
+	"example.com/fairlead/temporal/runs"
 )
 
 func TestFindOpensTheLatestWork(t *testing.T) {
@@ -28,8 +28,8 @@ func TestFindOpensTheLatestWork(t *testing.T) {
 
 	defer w.Stop()
 
-	for runs, want := range map[string]string{"heal,sync rollback,": "rollback", "sync,heal,": "object"} {
-		run, err := c.ExecuteWorkflow(t.Context(), client.StartWorkflowOptions{ID: "object", TaskQueue: "queue"}, object, strings.Split(runs, ","))
+	for all, want := range map[string]string{"heal,sync rollback,": "rollback", "sync,heal,": "object"} {
+		run, err := c.ExecuteWorkflow(t.Context(), client.StartWorkflowOptions{ID: "object", TaskQueue: "queue"}, object, strings.Split(all, ","))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -39,8 +39,8 @@ func TestFindOpensTheLatestWork(t *testing.T) {
 		}
 
 		// Find has a timeout, which a stalled machine can exceed.
-		eventually.Sees(t, runs+" opens "+want, time.Minute, func() (bool, string) {
-			id, runID := runhistory.LastRun(t.Context(), c, "object")
+		eventually.Sees(t, all+" opens "+want, time.Minute, func() (bool, string) {
+			id, runID := runs.LastRun(t.Context(), c, "object")
 
 			return id == want && (runID != "") == (want == "object"), id + " " + runID
 		})

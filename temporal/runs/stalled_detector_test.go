@@ -1,4 +1,4 @@
-package stalled_test
+package runs_test
 
 import (
 	"context"
@@ -19,14 +19,14 @@ import (
 
 	"example.com/fairlead/deploy/local/localtest"
 	"example.com/fairlead/internal/pkg/testutil/eventually"
-	"example.com/fairlead/temporal/runs/stalled"
+	"example.com/fairlead/temporal/runs"
 )
 
 func TestMain(m *testing.M) { os.Exit(localtest.Main(m)) }
 
 // world has a worker whose workflow type Panics fails its tasks until `fixed` is set.
 type world struct {
-	stalled.Detector
+	runs.StallDetector
 
 	t     *testing.T
 	fixed atomic.Bool
@@ -36,8 +36,8 @@ func newWorld(t *testing.T) *world {
 	t.Parallel()
 
 	address, namespace := localtest.Temporal(t)
-	w := &world{t: t, Detector: stalled.Detector{
-		Suspects: &stalled.Suspects{}, Namespace: namespace, Kubernetes: fake.NewClientBuilder().Build(), Record: client.ObjectKey{Name: "record"},
+	w := &world{t: t, StallDetector: runs.StallDetector{
+		Suspects: &runs.StallSuspects{}, Namespace: namespace, Kubernetes: fake.NewClientBuilder().Build(), Record: client.ObjectKey{Name: "record"},
 	}}
 	w.Temporal = localtest.DialTemporal(t, address, namespace, func(o *temporalclient.Options) {
 		o.ConnectionOptions.DialOptions = []grpc.DialOption{grpc.WithChainUnaryInterceptor(w.Suspects.Intercept)}
@@ -76,7 +76,7 @@ func (w *world) signal(id, workflowType, queue string) {
 func (w *world) check() map[string]string {
 	w.must(w.Check(w.t.Context()))
 
-	workflows, _, err := stalled.Read(w.t.Context(), w.Kubernetes, w.Record)
+	workflows, _, err := runs.ReadStalled(w.t.Context(), w.Kubernetes, w.Record)
 	w.must(err)
 
 	causes := map[string]string{}
@@ -103,7 +103,7 @@ func TestAWorkflowIsRecordedWhileItsTaskFails(t *testing.T) {
 	})
 
 	// A restarted worker that cannot reach Temporal retains the record. The fake Kubernetes client ignores the context.
-	w.Suspects = &stalled.Suspects{}
+	w.Suspects = &runs.StallSuspects{}
 	canceled, cancel := context.WithCancel(t.Context())
 	cancel()
 
@@ -124,15 +124,15 @@ func TestAWorkflowIsRecordedWhileItsTaskFails(t *testing.T) {
 func TestAStalledFleetHidesNoOtherKind(t *testing.T) {
 	w := newWorld(t)
 
-	for i := range stalled.MaxPerKind + 2 {
+	for i := range runs.MaxStalledPerKind + 2 {
 		w.signal(fmt.Sprint("proxy/", i), "Panics", "served")
 	}
 
-	eventually.Until(t, "the proxies are recorded", func() bool { return len(w.check()) >= stalled.MaxPerKind })
+	eventually.Until(t, "the proxies are recorded", func() bool { return len(w.check()) >= runs.MaxStalledPerKind })
 	w.signal("addon/a", "Panics", "served")
 	eventually.Until(t, "the add-on is recorded", func() bool { return w.check()["addon/a"] != "" })
 
-	if got, want := len(w.check()), stalled.MaxPerKind+1; got != want {
+	if got, want := len(w.check()), runs.MaxStalledPerKind+1; got != want {
 		t.Errorf("%d workflows are recorded, want %d", got, want)
 	}
 }

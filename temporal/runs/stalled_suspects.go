@@ -1,4 +1,4 @@
-package stalled
+package runs
 
 import (
 	"context"
@@ -11,15 +11,15 @@ import (
 	"google.golang.org/grpc"
 )
 
-// Suspects are the workflows whose task Temporal has retried on this process. The zero value is ready for concurrent use.
-type Suspects struct {
+// StallSuspects are the workflows whose task Temporal has retried on this process. The zero value is ready for concurrent use.
+type StallSuspects struct {
 	// retried maps a workflow ID to the time of its latest retry.
 	retried sync.Map
 }
 
 // Intercept is a gRPC interceptor for the workers' client. Unlike an interceptor of workflows, it also sees the tasks
 // that fail in the SDK or on the server, such as those with a nondeterministic replay or an unknown workflow type.
-func (s *Suspects) Intercept(ctx context.Context, method string, request, reply any, cc *grpc.ClientConn, invoke grpc.UnaryInvoker, options ...grpc.CallOption) error {
+func (s *StallSuspects) Intercept(ctx context.Context, method string, request, reply any, cc *grpc.ClientConn, invoke grpc.UnaryInvoker, options ...grpc.CallOption) error {
 	err := invoke(ctx, method, request, reply, cc, options...)
 
 	if task, ok := reply.(*workflowservice.PollWorkflowTaskQueueResponse); ok && task.GetAttempt() > 1 {
@@ -30,14 +30,14 @@ func (s *Suspects) Intercept(ctx context.Context, method string, request, reply 
 }
 
 // IDs returns the workflow IDs of all suspects.
-func (s *Suspects) IDs() []string { return s.besides(nil) }
+func (s *StallSuspects) IDs() []string { return s.besides(nil) }
 
 // Forget removes a suspect, until its task is retried again.
-func (s *Suspects) Forget(id string) { s.retried.Delete(id) }
+func (s *StallSuspects) Forget(id string) { s.retried.Delete(id) }
 
 // besides returns the suspects that are not recorded. The latest come first, so that thousands which were just
 // terminated do not delay a new one.
-func (s *Suspects) besides(recorded map[string]Workflow) []string {
+func (s *StallSuspects) besides(recorded map[string]StalledWorkflow) []string {
 	retried := map[string]time.Time{}
 
 	for id, at := range s.retried.Range {

@@ -1,4 +1,4 @@
-package runhistory
+package runs
 
 import (
 	"context"
