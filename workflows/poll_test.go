@@ -11,7 +11,7 @@ import (
 	"go.temporal.io/sdk/workflow"
 
 	"example.com/fairlead/temporal/wire"
-	"example.com/fairlead/workflows/internal/loop/poll"
+	"example.com/fairlead/workflows/internal/loop"
 )
 
 func TestLongWaitNeitherRetriesNorTimesOut(t *testing.T) {
@@ -29,7 +29,7 @@ func TestLongWaitNeitherRetriesNorTimesOut(t *testing.T) {
 
 		began := workflow.Now(ctx)
 		ctx = workflow.WithActivityOptions(ctx, workflow.ActivityOptions{ScheduleToCloseTimeout: limit, HeartbeatTimeout: time.Minute})
-		err := poll.Execute[bool](ctx, "wait", "", began).Get(ctx, nil)
+		err := loop.Poll[bool](ctx, "wait", "", began).Get(ctx, nil)
 
 		if took := workflow.Now(ctx).Sub(began); !temporal.IsCanceledError(err) || took != limit {
 			t.Errorf("the wait ended after %s with %v, want a cancellation after %s", took, err, limit)

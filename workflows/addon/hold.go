@@ -7,7 +7,7 @@ import (
 	"go.temporal.io/sdk/workflow"
 
 	"example.com/fairlead/temporal/wire"
-	"example.com/fairlead/workflows/internal/loop/poll"
+	"example.com/fairlead/workflows/internal/loop"
 )
 
 // In the first attempt of a hold's poll, checks are up to 45 s apart, and each sends one heartbeat.
@@ -39,7 +39,7 @@ func (r *run) pollHolds(ctx workflow.Context, holds wire.AddonHolds) workflow.Fu
 	holds.WaitingSince = workflow.Now(ctx)
 	what := cmp.Or(r.state.Stored.Hold.Message, holds.Hook.Message, holds.Follow.Message, holds.Schedule.Message, "the hook has not started")
 
-	return poll.Execute[wire.AddonHolds](withHoldOptions(ctx, "wait: "+truncateSummary(what)), wire.ActivityAddonHold, holds, holds.WaitingSince)
+	return loop.Poll[wire.AddonHolds](withHoldOptions(ctx, "wait: "+truncateSummary(what)), wire.ActivityAddonHold, holds, holds.WaitingSince)
 }
 
 // withHoldOptions configures the poll of the holds, which has no deadline.

@@ -7,7 +7,6 @@ import (
 
 	"example.com/fairlead/temporal/wire"
 	"example.com/fairlead/workflows/internal/loop"
-	"example.com/fairlead/workflows/internal/loop/local"
 	"example.com/fairlead/workflows/internal/operation"
 )
 
@@ -153,5 +152,5 @@ func executeShort[In any](ctx workflow.Context, r *run, name string, in In) work
 	if r.overtaken {
 		return workflow.ExecuteActivity(ctx, name, in)
 	}
-	return local.Execute(ctx, name, in)
+	return loop.Local(ctx, name, in)
 }

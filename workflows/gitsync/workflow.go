@@ -12,7 +12,6 @@ import (
 
 	"example.com/fairlead/temporal/wire"
 	"example.com/fairlead/workflows/internal/loop"
-	"example.com/fairlead/workflows/internal/loop/poll"
 )
 
 // Version is the version of the workflow logic that new runs follow. A run records it in its history when it
@@ -43,7 +42,7 @@ func Workflow(ctx workflow.Context, ref wire.GitSyncRef) error {
 		state := report.Reason + ": " + report.Message
 		workflow.SetCurrentDetails(ctx, state)
 		// Polls add no history events. The activity only reads, so it is safe to abandon when a signal arrives first.
-		polling := poll.WithIdleOptions(withSummary(ctx, "poll while "+state), report.PollAfter)
+		polling := loop.WithIdleOptions(withSummary(ctx, "poll while "+state), report.PollAfter)
 		workflow.NewSelector(ctx).
 			AddFuture(workflow.ExecuteActivity(polling, wire.ActivityGitAwait, ref, report.PollAfter), func(workflow.Future) {}).
 			AddReceive(changed, func(c workflow.ReceiveChannel, _ bool) { c.ReceiveAsync(nil) }).

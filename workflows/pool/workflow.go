@@ -14,7 +14,6 @@ import (
 
 	"example.com/fairlead/temporal/wire"
 	"example.com/fairlead/workflows/internal/loop"
-	"example.com/fairlead/workflows/internal/loop/poll"
 )
 
 // Version is the version of the workflow logic that new runs follow. A run records it in its history when it
@@ -133,7 +132,7 @@ func (r *run) plan(ctx workflow.Context) (plan wire.PoolPlan, err error) {
 		summary = "poll while " + cmp.Or(r.state, r.request.Known)
 	}
 
-	activity, cancel := workflow.WithCancel(poll.WithIdleOptions(withOptions(ctx, summary, planTimeout), r.request.PollAfter))
+	activity, cancel := workflow.WithCancel(loop.WithIdleOptions(withOptions(ctx, summary, planTimeout), r.request.PollAfter))
 	future := workflow.ExecuteActivity(activity, wire.ActivityPlanPool, r.request)
 	if err := workflow.Await(ctx, func() bool { return future.IsReady() || r.request.Known != "" && r.changed.Len() > 0 }); err != nil {
 		return plan, err

@@ -10,7 +10,6 @@ import (
 
 	"example.com/fairlead/temporal/wire"
 	"example.com/fairlead/workflows/internal/loop"
-	"example.com/fairlead/workflows/internal/loop/poll"
 )
 
 const (
@@ -42,7 +41,7 @@ func (r *run) call(ctx workflow.Context, s Step, c providerCall, succeeded func(
 
 	if c.interruptible {
 		wait, cancel := workflow.WithCancel(ctx)
-		future := poll.Execute[wire.Instance](workflow.WithActivityOptions(wait, c.options), c.activity, c.input, c.input.WaitingSince)
+		future := loop.Poll[wire.Instance](workflow.WithActivityOptions(wait, c.options), c.activity, c.input, c.input.WaitingSince)
 		r.awaitOrCancel(wait, future, cancel)
 		err = future.Get(wait, &seen)
 	} else {

@@ -4,7 +4,7 @@ import (
 	"go.temporal.io/sdk/workflow"
 
 	"example.com/fairlead/temporal/wire"
-	"example.com/fairlead/workflows/internal/loop/local"
+	"example.com/fairlead/workflows/internal/loop"
 	"example.com/fairlead/workflows/internal/operation"
 )
 
@@ -16,7 +16,7 @@ func executeShort[In any](ctx workflow.Context, r *run, name string, in In) work
 	if r.overtaken {
 		return workflow.ExecuteActivity(ctx, name, in)
 	}
-	return local.Execute(ctx, name, in)
+	return loop.Local(ctx, name, in)
 }
 
 // merge updates the state from a claim. A status that is ahead of the state was usually published by a workflow task

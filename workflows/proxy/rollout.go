@@ -7,7 +7,7 @@ import (
 	"go.temporal.io/sdk/workflow"
 
 	"example.com/fairlead/temporal/wire"
-	"example.com/fairlead/workflows/internal/loop/poll"
+	"example.com/fairlead/workflows/internal/loop"
 )
 
 // turn is the result of the last AwaitTurn step: whether the provider's maxUnavailable allows this Proxy to
@@ -52,7 +52,7 @@ func (r *run) awaitTurn(ctx workflow.Context, s Step) error {
 	}
 
 	wait, cancel := workflow.WithCancel(ctx)
-	future := poll.Execute[bool](withObjectOptions(wait, "wait for maxUnavailable of provider "+in.Provider), wire.ActivityTurn, in, in.WaitingSince)
+	future := loop.Poll[bool](withObjectOptions(wait, "wait for maxUnavailable of provider "+in.Provider), wire.ActivityTurn, in, in.WaitingSince)
 	r.awaitOrCancel(wait, future, cancel)
 	var granted bool
 	err := future.Get(wait, &granted)

@@ -7,7 +7,7 @@ import (
 	"go.temporal.io/sdk/workflow"
 
 	"example.com/fairlead/temporal/wire"
-	"example.com/fairlead/workflows/internal/loop/poll"
+	"example.com/fairlead/workflows/internal/loop"
 )
 
 // drain waits until an instance has no more leases. If the leases cannot be queried, it waits for the drain
@@ -20,7 +20,7 @@ func (r *run) drain(ctx workflow.Context, s Step) error {
 	r.state.Drain = &DrainWait{Incarnation: s.Entry.Incarnation, Since: since, Until: s.Until}
 	in := wire.DrainInput{Proxy: r.proxy, Incarnation: s.Entry.Incarnation, WaitingSince: workflow.Now(ctx)}
 	wait, cancel := workflow.WithCancel(ctx)
-	future := poll.Execute[struct{}](withDrainOptions(wait, s.Until.Sub(workflow.Now(ctx))), wire.ActivityDrained, in, in.WaitingSince)
+	future := loop.Poll[struct{}](withDrainOptions(wait, s.Until.Sub(workflow.Now(ctx))), wire.ActivityDrained, in, in.WaitingSince)
 	r.awaitOrCancel(wait, future, cancel)
 	err := future.Get(wait, nil)
 	switch {

@@ -3,7 +3,7 @@
 // The activity polls within its first attempt, and a heartbeat costs Temporal Cloud as much as a retry. If the next
 // check is too far away, or the worker stops, it returns wire.StillWaiting. The workflow then waits on a timer, and runs
 // the activity again.
-package poll
+package loop
 
 import (
 	"cmp"
@@ -13,7 +13,6 @@ import (
 	"go.temporal.io/sdk/workflow"
 
 	"example.com/fairlead/temporal/wire"
-	"example.com/fairlead/workflows/internal/loop"
 )
 
 const (
@@ -24,10 +23,10 @@ const (
 	slowAttempt   = 30 * 24 * time.Hour
 )
 
-// Execute is workflow.ExecuteActivity for an input whose WaitingSince is `since`. If that is set, the
+// Poll is workflow.ExecuteActivity for an input whose WaitingSince is `since`. If that is set, the
 // ScheduleToCloseTimeout of ctx limits the whole wait. The future has a CanceledError once that has passed, or the history
 // is full.
-func Execute[Out, In any](ctx workflow.Context, name string, in In, since time.Time) workflow.Future {
+func Poll[Out, In any](ctx workflow.Context, name string, in In, since time.Time) workflow.Future {
 	if since.IsZero() {
 		return workflow.ExecuteActivity(ctx, name, in)
 	}
@@ -42,7 +41,7 @@ func repeat[Out, In any](ctx workflow.Context, name string, in In, since time.Ti
 	options := workflow.GetActivityOptions(ctx)
 	deadline := since.Add(cmp.Or(options.ScheduleToCloseTimeout, slowAttempt))
 
-	for workflow.Now(ctx).Before(deadline) && !loop.HistoryFull(ctx) {
+	for workflow.Now(ctx).Before(deadline) && !HistoryFull(ctx) {
 		options.ScheduleToCloseTimeout = max(deadline.Sub(workflow.Now(ctx)), time.Second)
 
 		if options.HeartbeatTimeout > 0 && workflow.Now(ctx).Sub(since) >= slowAfter {

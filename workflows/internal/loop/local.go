@@ -4,7 +4,7 @@
 // Temporal records a local activity only when its workflow task completes. If that task is lost, because the worker
 // dies or a signal races with the end of the run, the next task runs every step of it again. A step must therefore
 // be idempotent and fenced, and the workflow must cope with finding a status that it has no record of writing.
-package local
+package loop
 
 import (
 	"errors"
@@ -17,12 +17,12 @@ import (
 // timeout limits the local attempt. It is well below the 10 s that a workflow task may take.
 const timeout = 4 * time.Second
 
-// Execute is workflow.ExecuteActivity, except that it first makes one local attempt and waits for it. If that attempt
+// Local is workflow.ExecuteActivity, except that it first makes one local attempt and waits for it. If that attempt
 // times out or fails with a retryable error, the regular activity runs with the options of ctx. Temporal retries that
 // one without adding to the history.
 //
 // The activity must be registered on the workflow's worker. It receives in without a copy, and cannot heartbeat.
-func Execute[In any](ctx workflow.Context, name string, in In) workflow.Future {
+func Local[In any](ctx workflow.Context, name string, in In) workflow.Future {
 	if ctx.Err() != nil {
 		return workflow.ExecuteActivity(ctx, name, in)
 	}
