@@ -92,7 +92,7 @@ test-unit: ## run most of the gate: every Go test that needs no root, the concur
 
 test-ec2: ## run the provider tests in REGION of your real AWS account; this creates billable instances
 	$(if $(REGION),,$(error set REGION to an AWS region that has a default VPC))
-	go test -tags ec2 -count=1 -timeout 4h -v -run TestRealAccount ./activities/provider/internal/ec2 -args -region=$(REGION) $(ARGS)
+	go test -tags ec2 -count=1 -timeout 4h -v -run TestRealAccount ./activities/provider/ec2 -args -region=$(REGION) $(ARGS)
 
 ZONE ?= us-central1-a
 test-gcp: ## run the provider tests in the real GCP project PROJECT; this creates billable VMs
@@ -101,7 +101,7 @@ test-gcp: ## run the provider tests in the real GCP project PROJECT; this create
 
 test-hetzner: ## run the provider tests in LOCATION of the real Hetzner project of HCLOUD_TOKEN; this creates billable servers
 	$(if $(LOCATION),,$(error set LOCATION to a Hetzner location, such as fsn1))
-	go test -tags hetzner -count=1 -timeout 4h -v -run TestRealProject ./activities/provider/internal/hetzner -args -location=$(LOCATION) $(ARGS)
+	go test -tags hetzner -count=1 -timeout 4h -v -run TestRealProject ./activities/provider/hetzner -args -location=$(LOCATION) $(ARGS)
 
 soak compat: export FROM_SOURCE = 1
 soak: ## run the slow, random and timed tests on the newest servers; LONG=1 uses the full sizes; STAGES, PKG and RUN select

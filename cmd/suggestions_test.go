@@ -21,7 +21,7 @@ var (
 
 func TestSuggestedCommandsAndFlagsExist(t *testing.T) {
 	root := NewCommand("test")
-	source := os.DirFS("../..")
+	source := os.DirFS("..")
 	checked := 0
 
 	visit := func(file string, _ fs.DirEntry, err error) error {
@@ -48,7 +48,7 @@ func TestSuggestedCommandsAndFlagsExist(t *testing.T) {
 		return err
 	}
 
-	for _, dir := range []string{"activities", "api", "deploy/charts", "internal", "starter", "worker", "workflows"} {
+	for _, dir := range []string{"activities", "api", "cmd", "deploy/charts", "internal", "starter", "temporal", "worker", "workflows"} {
 		if err := fs.WalkDir(source, dir, visit); err != nil {
 			t.Fatal(err)
 		}

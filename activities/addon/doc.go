@@ -6,7 +6,7 @@ package addon
 //   - Claim: Adds the finalizer, and reads the Addon. See claim.go.
 //   - Preview: Gathers the render, the plan and the health. See look, which does the next four items.
 //   - Fetches and decrypts the source, or reuses the stored render. See source, charts, internal/sops, ../git.
-//   - Renders a chart in a subprocess, or builds a folder. See render, internal/addons/chartjob, folder.
+//   - Renders a chart in a subprocess, or builds a folder. See render, internal/addons/render, folder.
 //   - Compares each object by a dry run, and checks who owns it. See plan, neighbour.
 //   - Judges each object's health. See health, pods.
 //   - AwaitHold: Waits for a freeze, window or followed cluster. WatchWaits, a loop in each worker, signals when a
@@ -28,7 +28,7 @@ package addon
 //  1. Add it to AddonSpec in api/addons/v1alpha1/addon_types.go, with a doc comment. Its zero value must mean today's
 //     behaviour. Run make generate.
 //  2. Definition files now accept it, within the limits of its markers. Set it in the full fixture of
-//     api/addons/definition/definition_test.go. Explain a pattern in patternAdvice (limits.go), and repeat a CEL rule
+//     internal/addons/definition/definition_test.go. Explain a pattern in patternAdvice (limits.go), and repeat a CEL rule
 //     in rules.go.
 //  3. Read it where it takes effect; see the list below.
 //  4. If it changes the rendered objects, add it to definitionHash in source/definition.go, so that editing it ends a
@@ -41,7 +41,7 @@ package addon
 //
 //   - Fetching, values or folders: source/pipeline.go, which the worker and fairlead addon render share. Work whose
 //     cost a repository controls runs in a child process: see source/jobs.go.
-//   - How templates run: render.Request, and renderRequest in source/request.go. internal/addons/chartjob sends the
+//   - How templates run: render.Request, and renderRequest in source/request.go. internal/addons/render sends the
 //     request to a child process.
 //   - The plan or its gates: plan.Request, which look/look.go builds.
 //   - The order of steps: wire.AddonClaim, claim.go and SyncAddon. See "Changing a workflow" in CONTRIBUTING.md.

@@ -27,7 +27,7 @@
 //   - Call Overdue(ctx) immediately before you create a resource. A create that lands after its deadline can
 //     leak an instance.
 //   - The proxy must listen on the spec's port and require req.Credentials. For a VM, squid.UserData in
-//     internal/proxies/squid generates such user data and refuses an open proxy on a public address. It returns custom
+//     activities/provider/squid generates such user data and refuses an open proxy on a public address. It returns custom
 //     user data unchecked.
 //   - A ReportProgress during Create becomes an Event, which suits a choice such as the price.
 //   - Errors reach the status and Events, so they must not contain user data or credentials.
@@ -66,15 +66,15 @@
 //  1. Export a Type constant and a function that returns a Builder. The builder reads its block of the
 //     providers file, which is named after Type, with DecodeSettings. It returns a pointer, and must not
 //     contact the backend.
-//  2. Add it to Builders in activities/provider/clouds, and its type to deploy/charts/fairlead/values.schema.json.
+//  2. Add it to Builders in cmd/app, and its type to deploy/charts/fairlead/values.schema.json.
 //     Builders supplies the cluster ID, and is also called with an empty one.
 //  3. Append its description to All in internal/proxies/providertype.
 //  4. If it calls Kubernetes, add +kubebuilder:rbac markers, run make generate, and add the same rules to
 //     deploy/charts/fairlead/files/rbac.yaml.
 //  5. To support fairlead provider add, add the type and its fields to ProviderSpec in api/client and openapi.yaml, to
-//     internal/proxies/providerfile, to the command in internal/cli/configure/provider.go, and to the console's forms
-//     in internal/console/forms.go.
-//  6. Write a guide with its permissions, and add its settings struct to internal/tools/docgen/sections.go.
+//     activities/provider, to the command in cmd/configure_provider.go, and to the console's forms
+//     in api/server/console/forms.go.
+//  6. Write a guide with its permissions, and add its settings struct to cmd/tools/docgen/sections.go.
 //
 // If its settings differ per Proxy, add a block to ProxySpec and ProxyTemplateSpec in api/crawl/v1alpha1 with
 // omitempty, to the validation rules that name kvm, and to its description, as ec2 does. Editing the block replaces the

@@ -15,7 +15,7 @@
 //     api/server/internal. If it needs the lease engine, wrap it in serveOnLeader, so that other replicas forward it.
 //  3. Check the caller's scope and namespaces in the handler, as exportBans does with httpapi.OperatorOnly.
 //  4. Describe it in api/server/openapi.yaml, and add a row with each scope's status to
-//     internal/console/routes_test.go. Run make generate.
+//     api/server/console/routes_test.go. Run make generate.
 //  5. If a lease's holder, the worker or a gateway calls it, list it in api/server/tokenless.go and its test.
 //
 // # Adding a target setting
@@ -25,6 +25,6 @@
 //  2. If the engine enforces it, pass it on in budget. If gateways do, set it in rules and add it to reservation.Rules,
 //     which the feed delivers. A gateway of the previous release does not enforce it.
 //  3. Add it to SiteChange and to the listed entry in api/client, to api/server/openapi.yaml, and as a flag to
-//     internal/cli/configure/sites.go.
+//     cmd/configure_sites.go.
 //  4. Test it in targets_test.go, run make generate, and describe it in the changelog.
 package server

@@ -124,7 +124,7 @@ listen front
 	return l.Addr().String()
 }
 
-// startAPI wires the API as internal/app does, with the exits as its Proxies. It returns the API's URL.
+// startAPI wires the API as cmd/app does, with the exits as its Proxies. It returns the API's URL.
 func (r *rig) startAPI(targetsFile string, exits []*exit) string {
 	log := newLog()
 	d := leader.New(leader.Options{

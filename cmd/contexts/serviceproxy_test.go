@@ -25,7 +25,7 @@ import (
 func newReader(t *testing.T, args ...string) (*cluster, *corev1.Pod) {
 	c := newCluster(t)
 
-	page, err := os.ReadFile("../../../../docs/operations/contexts.md")
+	page, err := os.ReadFile("../../docs/operations/contexts.md")
 	c.check(err)
 
 	_, text, _ := strings.Cut(string(page), "\n---\n")

@@ -14,7 +14,7 @@ import (
 // These tests cover the choice of a source. test/e2e runs real servers from conda-forge.
 
 func TestTheGateTestsTheVersionsThatDevInstalls(t *testing.T) {
-	table, err := os.ReadFile("../../../deploy/tools/packages.txt")
+	table, err := os.ReadFile("../../deploy/tools/packages.txt")
 	if err != nil {
 		t.Fatal(err)
 	}

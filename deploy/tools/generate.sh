@@ -10,12 +10,12 @@ generate() (
   "$bin/controller-gen" object paths=./api/...
   "$bin/controller-gen" crd paths=./api/crawl/... paths=./api/addons/... output:crd:dir=deploy/crds
   "$bin/controller-gen" rbac:roleName=fairlead output:rbac:dir=deploy/rbac \
-    paths=./starter/... paths=./worker/... paths=./activities/... paths=./api/...
-  go run ./internal/tools/schemagen deploy/crds/rendimiento.ai_addons.yaml deploy/schema/addon-definition.json api/addons/definition/schema.json
+    paths=./starter/... paths=./worker/... paths=./activities/... paths=./api/... paths=./internal/...
+  go run ./cmd/tools/schemagen deploy/crds/rendimiento.ai_addons.yaml deploy/schema/addon-definition.json internal/addons/definition/schema.json
   # docgen links the whole program, which is faster without debug information.
-  go run -ldflags '-s -w' ./internal/tools/docgen docs/reference deploy/crds/*.yaml
+  go run -ldflags '-s -w' ./cmd/tools/docgen docs/reference deploy/crds/*.yaml
   # This comes last, because the range of each Go type would only clutter the reference.
-  go run ./internal/tools/crdbounds deploy/crds/*.yaml
+  go run ./cmd/tools/crdbounds deploy/crds/*.yaml
 )
 
 "$here/build.sh" controller-gen

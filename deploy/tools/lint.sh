@@ -80,7 +80,7 @@ dead_code() (
   local found
   cd "$root"
   found=$("$bin/deadcode" .) || exit
-  if grep -vE '^(api/client/|deploy/local/|internal/dev/|$)' <<< "$found"; then
+  if grep -vE '^(api/client/|deploy/local/|$)' <<< "$found"; then
     echo 'lint: delete these functions, or move them into a test file if only tests call them'
     exit 1
   fi
@@ -146,7 +146,7 @@ fi
 check 'the module' in_module .
 check 'the module temporal/devserver' in_module temporal/devserver
 check 'the style of new and changed lines' style
-check 'links to and within the manual' go -C "$root" run ./internal/tools/linklint
+check 'links to and within the manual' go -C "$root" run ./cmd/tools/linklint
 check 'determinism of workflows/' workflows
 check 'no function is unreachable from main.go' dead_code
 check 'GitHub workflows' github_workflows

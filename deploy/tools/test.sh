@@ -16,8 +16,8 @@ cores=$(nproc)
 
 # The gate also runs these concurrent packages under the race detector. Whatever their tests import is compiled a second
 # time, so those that import Helm or a cloud's SDK are left to make soak.
-raced_in_gate='^(internal/proxies/(gateway|gateway/slots|connect.*|pacing/wait)|api/(client|lease|lease/.*)|activities/(fetch|probe|provider/process/forward)|deploy/local/child)$'
-raced_in_soak='^(activities/addon|api/server|starter|worker)$'
+raced_in_gate='^(internal/proxies/(gateway|gateway/slots|pacing|probe|lease|lease/.*)|internal/pkg/fetch|cmd/connect.*|api/client|activities/provider/process/forward|deploy/local/child)$'
+raced_in_soak='^(activities/addon|activities/addon/watch|api/server|starter|worker)$'
 # go test starts packages in order, and each takes CPU time while its servers are idle. In the stages test and verify,
 # only the two longest therefore come first, and light packages fill their pauses.
 longest='./test/e2e ./test/addons'
@@ -49,7 +49,7 @@ stage_verify() {
 }
 
 stage_race() {
-  local tags=verify first='./internal/proxies/gateway ./api/lease/postgres'
+  local tags=verify first='./internal/proxies/gateway ./internal/proxies/lease/postgres'
   list_packages "$raced_in_gate" | CGO_ENABLED=1 go_test -race -p $((cores + 2)) -parallel 4
 }
 
@@ -126,7 +126,7 @@ stage_chaos-lease() {
   if grep -q 'linearizability undecided' "$reports/$stage.log"; then result=UNDECIDED; fi
 }
 
-# pick SMALL LONG: prints a size, as internal/testutil/testsize chooses it.
+# pick SMALL LONG: prints a size, as internal/pkg/testutil chooses it.
 pick() { if [ -z "$FAIRLEAD_LONG" ]; then echo "$1"; else echo "$2"; fi; }
 
 selected() { [[ " ${stages[*]} " == *" $1 "* ]]; }
@@ -165,7 +165,7 @@ test_named() {
 # waste CPU time waking a thread per core, so they inherit a lower GOMAXPROCS. The tests themselves use all cores.
 test_packages() {
   batch_scheduling
-  go build -ldflags=-s -o "$bin/sharedcluster" ./internal/testutil/testcluster/sharedcluster &&
+  go build -ldflags=-s -o "$bin/sharedcluster" ./deploy/local/testcluster/sharedcluster &&
     wrapper=$bin/sharedcluster GOMAXPROCS=$(((cores + 1) / 2)) go_test -p "${JOBS:-$((cores + 2))}" -cpu "$cores" -parallel "$cores"
 }
 

@@ -44,7 +44,7 @@ func reservePorts(n int) ([]int, error) {
 
 // markPort reserves a port and returns the descriptor that holds the lock, or -1 if the port is already
 // reserved. The lock is an abstract unix socket, which leaves no file and is released when its process exits.
-// deploy/local/ports uses the same lock.
+// internal/pkg/ports uses the same lock.
 //
 // markPort uses a raw descriptor and not a net.Listener, because the garbage collector would close an unreferenced
 // listener and so release the lock.

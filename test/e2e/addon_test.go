@@ -14,7 +14,7 @@ import (
 	"example.com/fairlead/deploy/local/localtest"
 )
 
-var renderData = filepath.Join("activities", "addon", "render", "testdata")
+var renderData = filepath.Join("internal", "addons", "render", "testdata")
 
 // stdout returns the standard output of a command that must succeed.
 func stdout(t *testing.T, name string, args ...string) string {

@@ -10,10 +10,10 @@ var configurationSections = []section{
 	{"Gateway clients file", "Each entry under `clients` has these fields. See [Clients without a login](../proxies/gateway.md#clients-without-a-login).",
 		[]string{"internal/proxies/gateway/networks.go:networkEntry"}},
 	{"Cloud settings", "An entry of the [providers file](../proxies/providers.md#the-providers-file) has its settings in a block that is named after its type. " +
-		"The blocks `ec2`, `gcp` and `hetzner` all have these.", []string{providerDir + "internal/cloud/settings.go:Settings"}},
-	{"EC2 settings", "The block `ec2` has these, and the [cloud settings](#cloud-settings).", []string{providerDir + "internal/ec2/ec2.go:settings"}},
+		"The blocks `ec2`, `gcp` and `hetzner` all have these.", []string{providerDir + "cloud/settings.go:Settings"}},
+	{"EC2 settings", "The block `ec2` has these, and the [cloud settings](#cloud-settings).", []string{providerDir + "ec2/ec2.go:settings"}},
 	{"Compute Engine settings", "The block `gcp` has these, and the [cloud settings](#cloud-settings).", []string{providerDir + "gcp/gcp.go:settings"}},
-	{"Hetzner settings", "The block `hetzner` has these, and the [cloud settings](#cloud-settings).", []string{providerDir + "internal/hetzner/hetzner.go:settings"}},
+	{"Hetzner settings", "The block `hetzner` has these, and the [cloud settings](#cloud-settings).", []string{providerDir + "hetzner/hetzner.go:settings"}},
 	{"KVM settings", "The block `kvm` has these.", []string{providerDir + "kvm/settings.go:settings"}},
 	{"KVM hosts", "Each entry of `kvm.hosts` has these.", []string{providerDir + "kvm/settings.go:hostSettings"}},
 	{"KVM images", "Each entry of `kvm.images` has these.", []string{providerDir + "kvm/settings.go:image"}},
@@ -38,7 +38,7 @@ var reasonSections = []section{
 // eventSections are those of events.md.
 var eventSections = []section{
 	{"Notification types", "A [notification](../operations/notifications.md) is sent when its problem starts, and again when it is resolved or its object is deleted.",
-		[]string{"internal/pkg/attention/attention.go:ApprovalNeeded..."}},
+		[]string{"internal/status/attention/attention.go:ApprovalNeeded..."}},
 	{"Timeline actions", "An entry of the [timeline](../operations/activity.md) has one of these actions.", []string{"api/client/activity.go:ActionSync..."}},
 	{"Events of an Addon", "`kubectl events --for radd/NAME` shows these reasons. The phases `OutOfSync`, `Blocked`, `Error`, `Suspended` and `Uninstalling` are reasons too.",
 		[]string{"activities/addon/statusevents.go:eventSynced...", "activities/addon/approve.go:eventSyncRefused...", "internal/pkg/kube/unreadable/unreadable.go:Reason"}},

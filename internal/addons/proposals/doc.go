@@ -25,7 +25,7 @@
 //
 // These components are in other folders:
 //
-//   - internal/addons/gitops is the contract between the API and the editor, and its package checkout reads the definitions.
-//   - activities/git fetches and pushes, and activities/gitsync applies the commits.
-//   - api/addons/definition parses a definition, and api/addoncli has the commands.
+//   - internal/addons/request is the contract between the API and the editor, and its package checkout reads the definitions.
+//   - internal/addons/git fetches and pushes, and activities/gitsync applies the commits.
+//   - internal/addons/definition parses a definition, and cmd/addoncli has the commands.
 package proposals

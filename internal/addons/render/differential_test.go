@@ -110,7 +110,7 @@ func compareWithInProcess(t *testing.T, withValues []string) {
 func charts(t *testing.T) []string {
 	t.Helper()
 
-	dirs, err := os.ReadDir("../../../activities/addon/render/testdata/charts")
+	dirs, err := os.ReadDir("testdata/charts")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -129,7 +129,7 @@ func charts(t *testing.T) []string {
 func valuesFiles(t *testing.T) []string {
 	t.Helper()
 
-	files, err := filepath.Glob("../../../activities/addon/render/testdata/values/*.yaml")
+	files, err := filepath.Glob("testdata/values/*.yaml")
 	if err != nil || len(files) < 5 {
 		t.Fatalf("files of values: %v, error %v", files, err)
 	}

@@ -134,7 +134,7 @@ const configMap = "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: a}\ndata: {
 func testChart(t *testing.T, name string) []byte {
 	t.Helper()
 	files := map[string]string{}
-	dir := os.DirFS(filepath.Join("..", "..", "..", "activities", "addon", "render", "testdata", "charts", name))
+	dir := os.DirFS(filepath.Join("testdata", "charts", name))
 	err := fs.WalkDir(dir, ".", func(file string, d fs.DirEntry, err error) error {
 		if err != nil || d.IsDir() {
 			return err

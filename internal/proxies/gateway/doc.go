@@ -43,7 +43,7 @@
 //
 // hold, classify, pace and the queue of wait have no I/O, lock or clock. Each gateway has a pacing.Pacer. Gateways that
 // learned a limit separately would each take the other's requests for a lower limit, so they hand a limited host to
-// the API's pacer, through /v1/gateway/pace/* (api/server/internal/paceapi). The engine's slowdown.go makes direct
+// the API's pacer, through /v1/gateway/pace/* (api/server). The engine's slowdown.go makes direct
 // leases follow a pool's announced pause or learned rate.
 //
 // Judge a change with the generated crawls of docs/benchmarks.md#generated-crawls, on seeds that you have not looked

@@ -28,11 +28,11 @@
 // # Elsewhere
 //
 // internal/proxies/gateway drives this flow in turn.go and refused.go, and its package slots has the Spender.
-// api/server/internal/paceapi serves the Pacer that gateways share.
+// api/server serves the Pacer that gateways share.
 //
 // These components are in other folders:
 //
-//   - api/lease has the Dealer, and applies limits and findings to direct leases.
+//   - internal/proxies/lease has the Dealer, and applies limits and findings to direct leases.
 //   - api/server reads the limits, in targets.go.
-//   - internal/pkg/reservation has the messages between the gateway and the API.
+//   - internal/proxies/reservation has the messages between the gateway and the API.
 package pacing

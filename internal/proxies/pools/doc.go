@@ -22,7 +22,7 @@
 //
 // # Elsewhere
 //
-// api/server/internal/poolapi has the routes, and api/server/internal/bantrial replaces members that a site refuses.
+// api/server/internal/poolapi has the routes, and api/server replaces members that a site refuses.
 //
 // The other components are workflows/pool, activities/pool, the ProxyPool type in api/crawl/v1alpha1, and
 // starter, which signals the workflow.

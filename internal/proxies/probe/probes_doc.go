@@ -4,7 +4,7 @@
 //	UsageMeter         counts the probes' bytes, and chooses each proxy's Plan
 //	  |
 //	  v
-//	activities/probe         fetches the probe URLs through the proxy, and judges the responses
+//	internal/proxies/probe         fetches the probe URLs through the proxy, and judges the responses
 //	  |
 //	  v
 //	worker.Probe -------------------+
@@ -20,8 +20,8 @@
 //
 // # Elsewhere
 //
-// internal/app wires the prober, in prober.go.
+// cmd/app wires the prober, in prober.go.
 //
-// The other components are in activities/probe, worker (probe.go, verdicts.go), workflows/proxy and api/server
+// The other components are in internal/proxies/probe, worker (probe.go, verdicts.go), workflows/proxy and api/server
 // (candidate.go, unreachable.go).
 package probe

@@ -10,7 +10,7 @@
 {{- end }}
 {{- end }}
 
-{{/* The components whose Secrets the starter generates, separated by commas. See internal/app/chartsecrets. */}}
+{{/* The components whose Secrets the starter generates, separated by commas. See cmd/app/chartsecrets. */}}
 {{- define "fairlead.generated" -}}
 {{- $all := list }}
 {{- if not .Values.auth.existingSecret }}{{ $all = append $all "tokens" }}{{ end }}

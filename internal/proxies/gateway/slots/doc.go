@@ -14,17 +14,17 @@
 // # Routes
 //
 // A lease for each request would cost two journal writes, so the gateway reuses its leases. The API calls a slot a
-// reservation. The broker uses these routes, whose messages are in internal/pkg/reservation:
+// reservation. The broker uses these routes, whose messages are in internal/proxies/reservation:
 //
-//   - /v1/gateway/reserve: orders one slot. See order.go; in api/lease, acquire.go.
+//   - /v1/gateway/reserve: orders one slot. See order.go; in internal/proxies/lease, acquire.go.
 //   - /v1/gateway/sync: renews and releases one token's slots in a batch, and verifies the token. See account.go; in
-//     api/lease, reservation.go.
+//     internal/proxies/lease, reservation.go.
 //   - /v1/gateway/turn: asks for the turn of a further request in a tunnel, without a lease. See turn.go; in
-//     api/lease, tunnelturn.go.
+//     internal/proxies/lease, tunnelturn.go.
 //   - /v1/gateway/feed: long-polls for changes to proxies, cooldowns and target rules, and for the proxies that queued
-//     requests want. See feed.go; in api/lease, feed.go.
+//     requests want. See feed.go; in internal/proxies/lease, feed.go.
 //   - /v1/gateway/heartbeat: renews its share of the site limits twice a second, and learns whether the API is
-//     available. See heartbeat.go; in api/lease, gateways.go.
+//     available. See heartbeat.go; in internal/proxies/lease, gateways.go.
 //
 // Broker.Get picks the next proxy from its copy of the fleet (pick.go, delivery.go). It takes an idle slot of the same
 // token there, or orders one. If every proxy is full, it evicts a tunnel or queues at the API. A trial, and a request
