@@ -90,7 +90,7 @@ func TestAskRetriesAfterAConflict(t *testing.T) {
 	racing := &racingProxyClient{Client: c, beforePatch: annotate("example.com/other", "kept")}
 	key := client.ObjectKey{Namespace: "crawlers", Name: "demo"}
 
-	p, err := replace.Ask(t.Context(), racing, key, "u1", "first", "")
+	p, err := replace.Request(t.Context(), racing, key, "u1", "first", "")
 	if err != nil || p.Annotations[crawl.AnnotationReplace] != "first" {
 		t.Fatalf("asked: %v, %v", p, err)
 	}
@@ -99,7 +99,7 @@ func TestAskRetriesAfterAConflict(t *testing.T) {
 		t.Errorf("stored: %v", got)
 	}
 
-	if _, err := replace.Ask(t.Context(), c, key, "another", "second", ""); !errors.Is(err, replace.ErrGone) {
+	if _, err := replace.Request(t.Context(), c, key, "another", "second", ""); !errors.Is(err, replace.ErrGone) {
 		t.Errorf("another object of that name: %v", err)
 	}
 }

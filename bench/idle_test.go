@@ -104,7 +104,7 @@ func (i *idle) becomeReady(cached client.Reader) {
 	ended := make(chan struct{})
 	go func() {
 		defer close(ended)
-		worker.Probe(ctx, worker.ProbeOptions{Cache: cached, Tell: i.signaller, DefaultURL: i.probeURL, Metrics: noMetrics{}, Log: localtest.Quiet()})
+		worker.Probe(ctx, worker.ProbeOptions{Cache: cached, Signaller: i.signaller, DefaultURL: i.probeURL, Metrics: noMetrics{}, Log: localtest.Quiet()})
 	}()
 	eventually.Within(i.tb, "the proxy is Ready", waitTimeout, func() bool { return i.get(i.proxy).Status.IsTrue(crawl.ConditionReady) })
 	cancel()

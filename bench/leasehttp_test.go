@@ -82,7 +82,7 @@ func (w *world) serveLeases(b *testing.B) (url, token string) {
 	d := leader.New(leader.Options{Place: bolt.New(filepath.Join(dir, "leases.db"), log), Log: log})
 	tokens, token := w.tokensFile(filepath.Join(dir, "tokens.yaml"), log)
 	api, err := server.New(server.Options{
-		Desk: d, Secrets: w.client, Objects: w.client, Workflows: noWorkflows{}, Tokens: tokens, Log: log,
+		Elector: d, Secrets: w.client, Objects: w.client, Workflows: noWorkflows{}, Tokens: tokens, Log: log,
 	})
 	w.must("create the API server", err)
 	api.Mount(floor)

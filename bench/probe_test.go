@@ -172,7 +172,7 @@ func startProbedFleet(b *testing.B, size int, interval time.Duration, url string
 	ctx, cancel := context.WithCancel(b.Context())
 	var wg sync.WaitGroup
 	wg.Go(func() {
-		worker.Probe(ctx, worker.ProbeOptions{Cache: f, Tell: f, Metrics: f, DefaultURL: url, Log: localtest.Quiet()})
+		worker.Probe(ctx, worker.ProbeOptions{Cache: f, Signaller: f, Metrics: f, DefaultURL: url, Log: localtest.Quiet()})
 	})
 	f.stop = func() { cancel(); wg.Wait() }
 	return f

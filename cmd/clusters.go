@@ -19,7 +19,7 @@ import (
 var longCommit = regexp.MustCompile(`\b([0-9a-f]{7})[0-9a-f]{33}\b`)
 
 func clustersCommand() *cobra.Command {
-	connection := &cli.Connection{Patience: 2 * time.Second}
+	connection := &cli.Connection{RetryTimeout: 2 * time.Second}
 	output := cli.Text
 
 	cmd := &cobra.Command{

@@ -22,7 +22,7 @@ func group(use, short string, commands ...*cobra.Command) *cobra.Command {
 
 // calling makes cmd run an action on the API. If the chart owns the setting, it prints the values to set, and fails.
 func calling(cmd *cobra.Command, action cli.Action) *cobra.Command {
-	c := &cli.Connection{Patience: cli.Outlast}
+	c := &cli.Connection{RetryTimeout: cli.DefaultRetryTimeout}
 	c.AddFlags(cmd.Flags())
 	cmd.RunE = c.Runs(func(ctx context.Context, api *client.Client, cmd *cobra.Command, args []string) error {
 		if err := rejectEmptyFlags(cmd.Flags()); err != nil {

@@ -122,8 +122,8 @@ func emptyAPI(t *testing.T) http.HandlerFunc {
 	}
 
 	api, err := server.New(server.Options{
-		Tokens: tokens,
-		Desk:   leader.New(leader.Options{Place: leasetest.NewPlace(), Log: log}), Secrets: cluster, Objects: cluster, Log: log, Workflows: noWorkflows{},
+		Tokens:  tokens,
+		Elector: leader.New(leader.Options{Place: leasetest.NewPlace(), Log: log}), Secrets: cluster, Objects: cluster, Log: log, Workflows: noWorkflows{},
 		Addons: &server.Addons{Cache: cluster, Objects: cluster, Sets: noSets{}, Live: cluster, Namespace: "fairlead-system"},
 	})
 	if err != nil {
@@ -141,7 +141,7 @@ func emptyAPI(t *testing.T) http.HandlerFunc {
 }
 
 type (
-	noWorkflows struct{ server.Teller }
+	noWorkflows struct{ server.Signaller }
 	noSets      struct{ server.Sets }
 )
 

@@ -64,7 +64,7 @@ func onEachCluster(cmd *cobra.Command, done string, change func(context.Context,
 }
 
 func withAPI(cmd *cobra.Command, action cli.Action) *cobra.Command {
-	connection := &cli.Connection{Patience: cli.Outlast}
+	connection := &cli.Connection{RetryTimeout: cli.DefaultRetryTimeout}
 	connection.AddFlags(cmd.Flags())
 	cmd.RunE = connection.Runs(action)
 	return cmd

@@ -46,7 +46,7 @@ func TestCommandsSendNoTokenInClearToAPublicAddress(t *testing.T) {
 		}
 
 		namesRemedy := err != nil && strings.Contains(out+err.Error(), "--allow-plaintext")
-		if took := time.Since(start); !want && (!namesRemedy || took >= cli.Outlast) {
+		if took := time.Since(start); !want && (!namesRemedy || took >= cli.DefaultRetryTimeout) {
 			t.Errorf("fairlead %s: error = %v after %s, want the remedy without retries; output:\n%s", line, err, took, out)
 		}
 	}

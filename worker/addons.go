@@ -47,7 +47,7 @@ func addonWorkers(o Options, recorder *events.Recorder) map[string]sdkworker.Wor
 	registerStep(w, wire.ActivityAddonApply, acts.Apply, func(r wire.AddonApplied) string { return r.Failed })
 	register(w, wire.ActivityAddonRelease, acts.Release)
 	register(w, wire.ActivityAddonEject, acts.EjectToHelm)
-	register(w, wire.ActivityAddonAsk, acts.AskForSync)
+	register(w, wire.ActivityAddonRequestSync, acts.AskForSync)
 	register(w, wire.ActivitySweepAddons, andUnstarted(o, wire.AddonOperations(), o.Addons.Sweep.SweepAddons))
 
 	waiting := wire.WaitsOf(wire.QueueAddons)
@@ -55,12 +55,12 @@ func addonWorkers(o Options, recorder *events.Recorder) map[string]sdkworker.Wor
 	register(waits, wire.ActivityAddonHold, acts.AwaitHold)
 	registerStep(waits, wire.ActivityAddonHook, acts.RunHook, func(r wire.AddonHookResult) string { return r.Failed })
 	registerStep(waits, wire.ActivityAddonVerify, acts.VerifyUpgrade, unhealthy)
-	register(waits, wire.ActivityAddonSettle, acts.AwaitHealth)
+	register(waits, wire.ActivityAddonAwaitHealth, acts.AwaitHealth)
 	registerStep(waits, wire.ActivityAddonTest, acts.RunTests, func(r wire.AddonTested) string { return r.Failed })
-	tidy := func(ctx context.Context, in wire.AddonTidyInput) (struct{}, error) {
-		return struct{}{}, acts.TidyHooks(ctx, in)
+	cleanUpHooks := func(ctx context.Context, in wire.AddonCleanUpHooksInput) (struct{}, error) {
+		return struct{}{}, acts.CleanUpHooks(ctx, in)
 	}
-	registerStep(waits, wire.ActivityAddonTidy, tidy, func(struct{}) string { return "" })
+	registerStep(waits, wire.ActivityAddonCleanUpHooks, cleanUpHooks, func(struct{}) string { return "" })
 	registerStep(waits, wire.ActivityAddonRemove, acts.RemoveObjects, func(r wire.AddonRemoved) string { return r.Failed })
 	// Heal corrects drift, and must work while an add-on's git or chart repository is unreachable. It runs on this
 	// queue, because previews that hang on such a repository can fill every slot of the main queue.

@@ -144,7 +144,7 @@ func TestSoakStaleCacheDoesNotPruneMovedObject(t *testing.T) {
 	cache := &staleCache{}
 	m := newHandover(t, func(w *addonWorld) {
 		cache.Reader = w.live
-		w.options.Activities.Look.Neighbours.Cache = cache
+		w.options.Activities.Previewer.Directory.Cache = cache
 	})
 	snapshot := &addons.AddonList{}
 	m.must(m.live.List(t.Context(), snapshot))

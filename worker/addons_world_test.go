@@ -68,13 +68,13 @@ func newAddonWorld(t *testing.T, edits ...func(*temporalclient.Options)) *addonW
 	target, err := cluster.Open(watched, "")
 	w.must(err)
 	store := storage.Store{Blobs: sets}
-	neighbours := &preview.Directory{Live: w.live, Cache: w.live, Store: store, Sources: w.source}
-	looker := &preview.Previewer{Sources: w.source, Cluster: target, Store: store, Neighbours: neighbours, Now: time.Now}
+	directory := &preview.Directory{Live: w.live, Cache: w.live, Store: store, Sources: w.source}
+	previewer := &preview.Previewer{Sources: w.source, Cluster: target, Store: store, Directory: directory, Now: time.Now}
 	w.options = worker.AddonOptions{
 		Activities: addon.Activities{
-			Client: w.live, Look: looker, Store: store, System: w.system, Workflows: w.signaller, Log: localtest.Quiet(), Now: time.Now,
+			Client: w.live, Previewer: previewer, Store: store, System: w.system, Workflows: w.signaller, Log: localtest.Quiet(), Now: time.Now,
 		},
-		Sweep: &addon.Sweep{Client: w.live, Look: looker, Workflows: w.signaller, KeepKey: store.KeepKey, Parallel: 2, Log: localtest.Quiet()},
+		Sweep: &addon.Sweep{Client: w.live, Previewer: previewer, Workflows: w.signaller, EnsureKey: store.EnsureKey, Parallel: 2, Log: localtest.Quiet()},
 	}
 	return w
 }

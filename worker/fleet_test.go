@@ -64,7 +64,7 @@ func newFleet(w *world, build provider.Builder, settings string) *fleet {
 		}
 	})
 	running.Go(func() {
-		worker.Probe(w.t.Context(), worker.ProbeOptions{Cache: w.live, Tell: w.signaller, DefaultURL: f.target, Log: localtest.Quiet()})
+		worker.Probe(w.t.Context(), worker.ProbeOptions{Cache: w.live, Signaller: w.signaller, DefaultURL: f.target, Log: localtest.Quiet()})
 	})
 	w.t.Cleanup(func() {
 		running.Wait()

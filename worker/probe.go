@@ -36,16 +36,16 @@ const (
 	maxOverrideWrites = 16
 )
 
-// Teller signals a probe result to the workflow of a Proxy.
-type Teller interface {
+// Signaller signals a probe result to the workflow of a Proxy.
+type Signaller interface {
 	Health(ctx context.Context, ref wire.ProxyRef, h wire.Health) error
 }
 
 // ProbeOptions configure Probe.
 type ProbeOptions struct {
 	// Cache holds the Proxies, and the Secrets that Proxies may use (those with the label crawl.LabelCloudInit).
-	Cache client.Reader
-	Tell  Teller
+	Cache     client.Reader
+	Signaller Signaller
 	// DefaultURL is the probe URL of proxies whose health check sets none.
 	DefaultURL string
 	Metrics    probe.Metrics
@@ -215,7 +215,7 @@ func (p *prober) signal(ctx context.Context, t probe.Transition) error {
 	call, cancel := context.WithTimeout(ctx, probeWriteTimeout)
 	defer cancel()
 	ref := wire.ProxyRef{Namespace: t.Namespace, Name: t.Name, UID: t.UID}
-	err := p.Tell.Health(call, ref, wire.Health{
+	err := p.Signaller.Health(call, ref, wire.Health{
 		Incarnation: t.Incarnation, Healthy: t.Healthy, Inconclusive: t.Inconclusive,
 		Verdict: string(t.Verdict), Message: t.Message,
 		LatencyMillis: t.Latency.Milliseconds(), ExitIP: t.ExitIP, ProbedAt: t.At,
@@ -240,7 +240,7 @@ func (p *prober) reportOutage(ctx context.Context, o probe.Outage) {
 	}
 	var proxy crawl.Proxy
 	if p.Cache.Get(ctx, client.ObjectKey{Namespace: o.Namespace, Name: o.Name}, &proxy) == nil {
-		p.events.Tell("", &proxy, event)
+		p.events.Record("", &proxy, event)
 	}
 }
 

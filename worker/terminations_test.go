@@ -178,7 +178,7 @@ func (w *podWorld) providers(own *rest.Config, more string) *provider.Registry {
 func (w *podWorld) probe(providers *provider.Registry, log *slog.Logger, observed func(context.Context, wire.ProxyRef) error) {
 	w.running.Go(func() {
 		worker.Probe(w.t.Context(), worker.ProbeOptions{
-			Cache: client.NewNamespacedClient(w.live, w.namespace), Kubernetes: w.live, Tell: w.signaller, Observed: observed,
+			Cache: client.NewNamespacedClient(w.live, w.namespace), Kubernetes: w.live, Signaller: w.signaller, Observed: observed,
 			DefaultURL: w.squid.URL, Providers: providers, Log: log,
 		})
 	})

@@ -238,9 +238,9 @@ func (q *queues) reconcile() {
 		register(w, wire.ActivityPrepare, acts.Prepare)
 		register(w, wire.ActivityCreate, acts.Create)
 		register(w, wire.ActivityGet, acts.Get)
-		register(w, wire.ActivitySettle, acts.Settle)
+		register(w, wire.ActivityAwaitInstance, acts.AwaitInstance)
 		register(w, wire.ActivityDelete, acts.Delete)
-		register(w, wire.ActivityVanished, acts.Vanish)
+		register(w, wire.ActivityAwaitDeletion, acts.AwaitDeletion)
 		monitor := registerProviderSweep(w, q.options, name, observed)
 		register(w, wire.ActivityDisown, acts.Disown)
 		if err := w.Start(); err != nil {

@@ -31,8 +31,8 @@ type Activities struct {
 	// Client uses Fairlead's own identity, not the add-on service account. It must be uncached, because a cache
 	// may lag behind a workflow's writes.
 	Client client.Client
-	// Look renders and plans add-ons. It reads the cluster as the add-on service account.
-	Look *preview.Previewer
+	// Previewer renders and plans add-ons. It reads the cluster as the add-on service account.
+	Previewer *preview.Previewer
 	// Store holds the renders, plans and inventories.
 	Store storage.Store
 	// System is the namespace that Fairlead runs in.

@@ -40,7 +40,7 @@ func (a *Activities) Apply(ctx context.Context, in wire.AddonApplyInput) (wire.A
 
 	ctx = account.With(ctx, p.addon)
 	objects, before := p.part(in.Part)
-	applier := &apply.Applier{Planner: a.Look.Planner(), Progress: report, Installs: p.addon.Status.Sync.Lifecycle == wire.LifecycleInstall}
+	applier := &apply.Applier{Planner: a.Previewer.Planner(), Progress: report, Installs: p.addon.Status.Sync.Lifecycle == wire.LifecycleInstall}
 	applier.Created = &manifest.CreatedObjects{}
 
 	// A failure rolls such an upgrade back, so a generated kind gets as much time as the upgrade's health does.
@@ -92,7 +92,7 @@ func outdatesWarning(item plan.Item) bool {
 func (a *Activities) execute(ctx context.Context, applier *apply.Applier, p *loadedPlan, objects []manifest.Object, part string) ([]apply.Done, error) {
 	done, err := applier.Apply(ctx, p.request, &p.Plan.Plan, objects)
 	if p.changesCRDs(objects) {
-		a.Look.Cluster.Refresh()
+		a.Previewer.Cluster.Refresh()
 	}
 	if err == nil && part != wire.PartEarly {
 		err = a.prune(ctx, applier, p)
@@ -128,7 +128,7 @@ func (a *Activities) prune(ctx context.Context, applier *apply.Applier, p *loade
 }
 
 func (a *Activities) pods() plan.PodReader {
-	return plan.PodReader{Client: a.Look.Cluster.Dynamic, Metadata: a.Look.Metadata}
+	return plan.PodReader{Client: a.Previewer.Cluster.Dynamic, Metadata: a.Previewer.Metadata}
 }
 
 // loadedPlan is a stored plan together with the inputs needed to apply it.
@@ -162,17 +162,17 @@ func (a *Activities) loadPlan(ctx context.Context, in wire.AddonApplyInput) (*lo
 	if err != nil {
 		return nil, classifyLost(err)
 	}
-	previous, err := a.Look.Inventory(ctx, o.Name, p.Previous)
+	previous, err := a.Previewer.Inventory(ctx, o.Name, p.Previous)
 	if err != nil {
 		return nil, classify(err)
 	}
-	secrets, err := a.Look.Sources.Secrets(ctx, o)
+	secrets, err := a.Previewer.Sources.Secrets(ctx, o)
 	if err != nil {
 		return nil, err
 	}
 	p.render = render
 	p.secrets = preview.Mask(render.Set, secrets)
-	p.request = a.Look.Request(o, render, previous, secrets)
+	p.request = a.Previewer.Request(o, render, previous, secrets)
 	p.request.ReplaceAllowed = p.request.ReplaceAllowed && in.Approved
 	return p, nil
 }
@@ -268,7 +268,7 @@ func (a *Activities) finishApply(ctx context.Context, p *loadedPlan, done []appl
 		return err
 	}
 
-	state, err := a.Look.Health(ctx, p.needingHealthCheck(inventory), p.secrets, health.Options{Created: fresh})
+	state, err := a.Previewer.Health(ctx, p.needingHealthCheck(inventory), p.secrets, health.Options{Created: fresh})
 	if err != nil {
 		return err
 	}
@@ -292,7 +292,7 @@ func (p *loadedPlan) needingHealthCheck(inventory storage.Inventory) storage.Inv
 func (a *Activities) liveUID(ctx context.Context, o manifest.Object) (types.UID, error) {
 	live := &metav1.PartialObjectMetadata{}
 	live.SetGroupVersionKind(o.GroupVersionKind())
-	err := a.Look.Cluster.Client.Get(ctx, client.ObjectKeyFromObject(o), live)
+	err := a.Previewer.Cluster.Client.Get(ctx, client.ObjectKeyFromObject(o), live)
 	if err != nil && !apierrors.IsNotFound(err) {
 		return "", fmt.Errorf("read %s: %w", o.ID(), err)
 	}

@@ -39,12 +39,12 @@ var errRepeated = errors.New("it was sent before the workflow was reset; review 
 func (a *Activities) AskForSync(ctx context.Context, in wire.SyncInput) error {
 	o := &addons.Addon{ObjectMeta: metav1.ObjectMeta{Name: in.Addon.Name, UID: types.UID(in.Addon.UID)}}
 	if in.Unknown != "" {
-		a.Events.Tell("", o, events.Warning(eventUnknownKeys, "a sync request has unknown keys: "+in.Unknown+"; the keys are plan, who, approve and dryRun"))
+		a.Events.Record("", o, events.Warning(eventUnknownKeys, "a sync request has unknown keys: "+in.Unknown+"; the keys are plan, who, approve and dryRun"))
 	}
 
 	err := a.approvePlan(ctx, in)
 	if errors.Is(err, outcome.ErrPermanent) || errors.Is(err, request.ErrDeleting) {
-		a.Events.Tell("", o, events.Warning(eventSyncRefused, err.Error()))
+		a.Events.Record("", o, events.Warning(eventSyncRefused, err.Error()))
 	}
 
 	return err

@@ -101,7 +101,7 @@ func (a *Activities) describeCommit(ctx context.Context, o *addons.Addon, id str
 	ctx, cancel := context.WithTimeout(ctx, historyTimeout)
 	defer cancel()
 
-	summary, _ := a.Look.Sources.DescribeCommit(ctx, o, id) // write the status even if git is unavailable
+	summary, _ := a.Previewer.Sources.DescribeCommit(ctx, o, id) // write the status even if git is unavailable
 
 	return attribution.Commit{ID: id, Author: summary.Author, Subject: summary.Subject}
 }

@@ -19,7 +19,7 @@ import (
 const messageDelay = 15 * time.Second
 
 // AwaitHealth returns the health of the applied objects. The workflow runs it after a signal from WatchWaits.
-func (a *Activities) AwaitHealth(ctx context.Context, in wire.AddonSettleInput) (wire.AddonHealth, error) {
+func (a *Activities) AwaitHealth(ctx context.Context, in wire.AddonAwaitHealthInput) (wire.AddonHealth, error) {
 	// A cached Addon could be stale, and a new release would then be judged as if it had rolled out.
 	o, err := a.getActive(ctx, in.Addon)
 	if err != nil {
@@ -28,12 +28,12 @@ func (a *Activities) AwaitHealth(ctx context.Context, in wire.AddonSettleInput) 
 
 	ctx = account.With(ctx, o)
 
-	inventory, err := a.Look.Inventory(ctx, o.Name, storage.Digest(in.Inventory))
+	inventory, err := a.Previewer.Inventory(ctx, o.Name, storage.Digest(in.Inventory))
 	if err != nil {
 		return wire.AddonHealth{}, classify(err)
 	}
 
-	now, _, err := a.healthChange(ctx, o, inventory, in.Told, true)
+	now, _, err := a.healthChange(ctx, o, inventory, in.Known, true)
 
 	return now, err
 }
@@ -49,7 +49,7 @@ func (a *Activities) hasHealthStatus(ctx context.Context, o *addons.Addon, inven
 		return true
 	}
 
-	now, err := a.Look.Poll(ctx, inventory)
+	now, err := a.Previewer.Poll(ctx, inventory)
 	if err != nil || string(now.Status) != published.Status || now.Advisory != published.Advisory {
 		return false
 	}
@@ -69,7 +69,7 @@ func (a *Activities) healthChange(
 		return now.Status != published.Status || now.Advisory != published.Advisory || now.Pods != published.Pods || withMessage && now.Message != published.Message
 	}
 
-	raw, err := a.Look.RawHealth(ctx, inventory, health.Options{})
+	raw, err := a.Previewer.RawHealth(ctx, inventory, health.Options{})
 	if err != nil {
 		return now, false, a.maskError(ctx, o, err)
 	}
@@ -87,7 +87,7 @@ func (a *Activities) healthChange(
 // secretsOf returns a mask for the secrets in an add-on's values and in its applied render. If that stored render
 // is missing or damaged, it returns outcome.ErrLost together with a mask for the values only.
 func (a *Activities) secretsOf(ctx context.Context, o *addons.Addon) (mask.Mask, error) {
-	values, err := a.Look.Sources.Secrets(ctx, o)
+	values, err := a.Previewer.Sources.Secrets(ctx, o)
 	if err != nil || o.Status.Sets == nil || o.Status.Sets.Render == "" {
 		return preview.Mask(manifest.Set{}, values), err
 	}

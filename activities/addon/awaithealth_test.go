@@ -13,7 +13,7 @@ import (
 func TestAwaitHealthReturnsTheCurrentHealth(t *testing.T) {
 	w := newWorld(t, addons.AddonSpec{}, operator)
 	_, done := w.syncOnce()
-	in := wire.AddonSettleInput{Addon: w.ref, Inventory: done.Inventory, Told: done.Health}
+	in := wire.AddonAwaitHealthInput{Addon: w.ref, Inventory: done.Inventory, Known: done.Health}
 
 	if got, err := w.AwaitHealth(t.Context(), in); err != nil || got.Status != "Progressing" {
 		t.Fatalf("health = %+v, %v; want Progressing", got, err)
@@ -37,7 +37,7 @@ func TestAwaitHealthReportsNewMessageWithSecretsMasked(t *testing.T) {
 		"type": "ReplicaFailure", "status": "True", "reason": "FailedCreate", "message": "no quota for " + canary,
 	}}}
 	w.must(w.admin.Status().Update(t.Context(), live))
-	in := wire.AddonSettleInput{Addon: w.ref, Inventory: done.Inventory, Told: done.Health}
+	in := wire.AddonAwaitHealthInput{Addon: w.ref, Inventory: done.Inventory, Known: done.Health}
 
 	now, err := w.AwaitHealth(t.Context(), in)
 	w.must(err)
@@ -46,7 +46,7 @@ func TestAwaitHealthReportsNewMessageWithSecretsMasked(t *testing.T) {
 		t.Errorf("health = %+v, want Progressing with the masked message", now)
 	}
 
-	in.Told = now
+	in.Known = now
 	if again, err := w.AwaitHealth(t.Context(), in); err != nil || again != now {
 		t.Errorf("unchanged health = %+v, %v; want %+v", again, err, now)
 	}

@@ -167,7 +167,7 @@ func (a *Activities) claimDeletion(ctx context.Context, o *addons.Addon, claim *
 	if err != nil {
 		return err
 	}
-	dependents, err := a.Look.Neighbours.Dependents(ctx, o.Name)
+	dependents, err := a.Previewer.Directory.Dependents(ctx, o.Name)
 	if err != nil {
 		return err
 	}
@@ -202,7 +202,7 @@ func (a *Activities) uninstallRefusal(ctx context.Context, o *addons.Addon) (str
 		return "", fmt.Errorf("read the inventory of Addon %s: %w", o.Name, err)
 	}
 
-	refusal := a.Look.RemovalRefusal(o.Name, inventory)
+	refusal := a.Previewer.RemovalRefusal(o.Name, inventory)
 	if refusal == "" {
 		return "", nil
 	}

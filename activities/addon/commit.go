@@ -94,7 +94,7 @@ func (a *Activities) lastFileChange(ctx context.Context, o *addons.Addon, runnin
 	ctx, cancel := context.WithTimeout(ctx, historyTimeout)
 	defer cancel()
 
-	repo, err := a.Look.Sources.Repository(ctx, o)
+	repo, err := a.Previewer.Sources.Repository(ctx, o)
 	if err != nil {
 		return tip
 	}

@@ -180,7 +180,7 @@ func TestTheCommitDoesNotDependOnWhenTheSourceWasPolled(t *testing.T) {
 
 	a := &syncedAddon{t: t}
 	a.Spec = addons.AddonSpec{Namespace: "web", Source: addons.AddonSource{Git: &addons.GitSource{Repo: repo.Serve().URL, Path: "web"}}}
-	a.activities.Look = &preview.Previewer{Sources: &source.Sources{Git: &git.Reader{Dir: t.TempDir()}}}
+	a.activities.Previewer = &preview.Previewer{Sources: &source.Sources{Git: &git.Reader{Dir: t.TempDir()}}}
 	a.define(1)
 
 	installed := unrelated("0")

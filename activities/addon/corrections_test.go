@@ -231,7 +231,7 @@ func TestDriftStopsNoAutomaticSync(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			w := newWorld(t, addons.AddonSpec{}, configMap("a", "blue"))
 			if tt.lookedUp {
-				w.Look.Sources = &lookupSource{fakeSource: w.source}
+				w.Previewer.Sources = &lookupSource{fakeSource: w.source}
 			}
 
 			w.syncOnce()

@@ -72,11 +72,11 @@ func TestNothingDerivedFromASecretIsShown(t *testing.T) { checkDerivedValues(t, 
 func checkDerivedValues(t *testing.T, seed uint64, changes int) {
 	w := &leakWorld{world: newWorld(t, addons.AddonSpec{Prune: true}), dice: rand.New(rand.NewPCG(seed, 0)), repo: t.TempDir(), key: sopstest.NewKey(t)}
 	sources := &source.Sources{
-		Git: &git.Reader{Dir: t.TempDir()}, Renderer: rendertest.InProcess{}, Cluster: w.Look.Cluster, Client: w.admin, Namespace: w.ns, Hash: w.Store.Hash,
+		Git: &git.Reader{Dir: t.TempDir()}, Renderer: rendertest.InProcess{}, Cluster: w.Previewer.Cluster, Client: w.admin, Namespace: w.ns, Hash: w.Store.Hash,
 	}
-	w.Look.Sources = sources
+	w.Previewer.Sources = sources
 	w.pages = inspect.Options{
-		Addons: w.admin, Cluster: w.admin, Mapper: w.Look.Cluster.Mapper, Values: sources.Secrets,
+		Addons: w.admin, Cluster: w.admin, Mapper: w.Previewer.Cluster.Mapper, Values: sources.Secrets,
 		OpenStore: func(context.Context) (storage.Store, error) { return w.Store, nil },
 	}
 	w.git("init", "--quiet", "--initial-branch=main")
@@ -237,7 +237,7 @@ func (w *leakWorld) sync(n int) (applied bool) {
 		live.Data[key] += "\nedited"
 	}
 	w.must(w.admin.Update(ctx, live))
-	drift, err := w.Look.Drift(account.Unconfined(ctx), w.object(), func(manifest.ID) bool { return true })
+	drift, err := w.Previewer.Drift(account.Unconfined(ctx), w.object(), func(manifest.ID) bool { return true })
 	w.must(err)
 	w.check("drift", drift.Plan, readable)
 	return true

@@ -46,7 +46,7 @@ const (
 type DriftWatcher struct {
 	// Cache holds the Addons; Live reads them from the API server.
 	Cache, Live client.Reader
-	Look        *preview.Previewer
+	Previewer   *preview.Previewer
 	// Signal sends the drifted objects to the add-on's workflow. A signal without objects requests a full
 	// reconcile.
 	Signal func(context.Context, wire.AddonDrift) error
@@ -85,7 +85,7 @@ func (w *DriftWatcher) Run(ctx context.Context) {
 	for range driftWorkers {
 		workers.Go(func() { w.work(ctx) })
 	}
-	kinds := &watch.Kinds{Client: w.Look.Cluster.Metadata, Mapper: w.Look.Cluster.Mapper, Secrets: w.Look.Cluster.WatchSecrets, Changed: w.changed}
+	kinds := &watch.Kinds{Client: w.Previewer.Cluster.Metadata, Mapper: w.Previewer.Cluster.Mapper, Secrets: w.Previewer.Cluster.WatchSecrets, Changed: w.changed}
 	w.health = cache.NewExpiring()
 	w.kinds.Store(kinds)
 	w.known.Store(&inventories{})
@@ -153,7 +153,7 @@ func (w *DriftWatcher) inventory(ctx context.Context, a *addons.Addon, cached ca
 	if !preview.IsSettled(a) || a.Status.Sets.Inventory == cached.digest {
 		return cached
 	}
-	owned, err := w.Look.Store.Inventory(ctx, a.Name, storage.Digest(a.Status.Sets.Inventory))
+	owned, err := w.Previewer.Store.Inventory(ctx, a.Name, storage.Digest(a.Status.Sets.Inventory))
 	// A lost (missing or damaged) inventory is cached as empty below, so that it is not read again. After any other
 	// error, the old entry is retained and the next poll retries.
 	if err != nil && !storage.IsLost(err) {
@@ -188,7 +188,7 @@ func (w *DriftWatcher) takeDue(addon string) (objects, delayed []string) {
 	delete(w.suspects, addon)
 	w.mu.Unlock()
 	for _, object := range all {
-		if delay := w.backoff.Wait(object, w.Look.Now()); delay > 0 {
+		if delay := w.backoff.Wait(object, w.Previewer.Now()); delay > 0 {
 			w.scheduleCheck(addon, delay, object)
 			delayed = append(delayed, object)
 		} else {
@@ -248,13 +248,13 @@ func (w *DriftWatcher) check(ctx context.Context, name string, objects, delayed 
 }
 
 // reportRotation signals the workflow if an object that is in backoff has a rotated value: a new live value, such
-// as a changed password, that the chart reads back with Helm's lookup function (see Looker.Rotated). This must
+// as a changed password, that the chart reads back with Helm's lookup function (see Previewer.Rotated). This must
 // not wait for the backoff, because the cluster has the only copy of the value until the workflow stores it.
 func (w *DriftWatcher) reportRotation(ctx context.Context, a *addons.Addon, delayed []string) error {
 	if len(delayed) == 0 {
 		return nil
 	}
-	if rotated, err := w.Look.Rotated(ctx, a, objectMatcher(delayed)); !rotated || err != nil {
+	if rotated, err := w.Previewer.Rotated(ctx, a, objectMatcher(delayed)); !rotated || err != nil {
 		return err
 	}
 	return w.Signal(ctx, wire.AddonDrift{Addon: addonRef(a), Objects: delayed})
@@ -265,7 +265,7 @@ func (w *DriftWatcher) compare(ctx context.Context, a *addons.Addon, objects []s
 	if waiting && !healsAutomatically(a) {
 		return w.checkPlan(ctx, a, objects)
 	}
-	d, err := w.Look.Drift(ctx, a, objectMatcher(objects))
+	d, err := w.Previewer.Drift(ctx, a, objectMatcher(objects))
 	if err != nil {
 		return w.reportRefusal(ctx, a, err)
 	}
@@ -305,11 +305,11 @@ func (w *DriftWatcher) checkPlan(ctx context.Context, a *addons.Addon, objects [
 	// and their backoff would be shared by all add-ons.
 	for _, object := range objects {
 		if object != wire.AllObjects {
-			w.backoff.Repaired(object, w.Look.Now())
+			w.backoff.Repaired(object, w.Previewer.Now())
 		}
 	}
 
-	observed, err := w.Look.Look(ctx, a)
+	observed, err := w.Previewer.Preview(ctx, a)
 	if err != nil || !differs(a, observed) {
 		return err
 	}
@@ -329,12 +329,12 @@ func (w *DriftWatcher) report(ctx context.Context, a *addons.Addon, changed []pl
 	}
 	// The workflow accepts a rotated value instead of reverting it, so a rotation does not count toward the
 	// backoff. If Rotated fails, the change counts as a repair.
-	if rotated, _ := w.Look.Rotated(ctx, a, objectMatcher(drift.Objects)); rotated {
+	if rotated, _ := w.Previewer.Rotated(ctx, a, objectMatcher(drift.Objects)); rotated {
 		return nil
 	}
 	for _, item := range changed {
-		if delay := w.backoff.Repaired(item.ID.String(), w.Look.Now()); delay > 0 && healsAutomatically(a) && !a.Spec.ManualSync {
-			w.Events.Tell("", a, events.Warning(eventConflict, fmt.Sprintf(
+		if delay := w.backoff.Repaired(item.ID.String(), w.Previewer.Now()); delay > 0 && healsAutomatically(a) && !a.Spec.ManualSync {
+			w.Events.Record("", a, events.Warning(eventConflict, fmt.Sprintf(
 				"%s keeps drifting (%s); backing off for %s. Stop the other controller or list the field in ignoreDifferences",
 				item.ID, cmp.Or(item.Drift, "deleted or unlabelled"), delay)))
 		}

@@ -29,7 +29,7 @@ func TestOnlyDriftSignalsTheWorkflow(t *testing.T) {
 	w.syncOnce()
 	w.status(func(s *addons.AddonStatus) { s.Phase = addons.PhaseSynced })
 	var signalled sync.Map
-	watcher := &addon.DriftWatcher{Cache: w.admin, Live: w.admin, Look: w.Look, Log: localtest.Quiet()}
+	watcher := &addon.DriftWatcher{Cache: w.admin, Live: w.admin, Previewer: w.Previewer, Log: localtest.Quiet()}
 	watcher.Signal = func(_ context.Context, d wire.AddonDrift) error {
 		if len(d.Objects) == 0 || strings.Contains(fmt.Sprint(d.Objects), "Service") {
 			t.Errorf("unexpected signal %v", d)
@@ -75,11 +75,11 @@ func TestARotationIsSignalledDuringABackoff(t *testing.T) {
 	object := configMap("first", "blue")
 	w := newWorld(t, addons.AddonSpec{}, object)
 	chart, now := &lookupSource{fakeSource: w.source}, time.Now()
-	w.Look.Sources, w.Look.Now = chart, func() time.Time { return now } // frozen, so that a backoff never expires
+	w.Previewer.Sources, w.Previewer.Now = chart, func() time.Time { return now } // frozen, so that a backoff never expires
 	w.syncOnce()
 	w.status(func(s *addons.AddonStatus) { s.Phase = addons.PhaseSynced })
 	var repairs, rotations atomic.Int32
-	watcher := &addon.DriftWatcher{Cache: w.admin, Live: w.admin, Look: w.Look, Log: localtest.Quiet()}
+	watcher := &addon.DriftWatcher{Cache: w.admin, Live: w.admin, Previewer: w.Previewer, Log: localtest.Quiet()}
 	watcher.Signal = func(_ context.Context, d wire.AddonDrift) error {
 		switch {
 		case d.Addon != w.ref:

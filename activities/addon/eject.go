@@ -49,7 +49,7 @@ func (a *Activities) eject(ctx context.Context, o *addons.Addon) error {
 		return err
 	}
 
-	return a.Look.Cluster.AddHelmRelease(ctx, record)
+	return a.Previewer.Cluster.AddHelmRelease(ctx, record)
 }
 
 // checkedRecord returns Helm's record of the applied release, after a dry run of its writes has succeeded.
@@ -63,7 +63,7 @@ func (a *Activities) checkedRecord(ctx context.Context, o *addons.Addon) (*relea
 		return nil, err
 	}
 
-	record, err := a.Look.Sources.Export(ctx, o, applied)
+	record, err := a.Previewer.Sources.Export(ctx, o, applied)
 	if err != nil {
 		return nil, err
 	}
@@ -73,5 +73,5 @@ func (a *Activities) checkedRecord(ctx context.Context, o *addons.Addon) (*relea
 		FirstDeployed: now, LastDeployed: now, Status: release.StatusDeployed,
 		Description: "Ejected from Fairlead add-on " + o.Name + " (" + string(o.UID) + ")",
 	}
-	return record, a.Look.Cluster.CheckHelmRelease(ctx, record)
+	return record, a.Previewer.Cluster.CheckHelmRelease(ctx, record)
 }

@@ -36,7 +36,7 @@ func TestEventsAreWritten(t *testing.T) {
 	o.edit(ref, func(a *addons.Addon) { metav1.SetMetaDataAnnotation(&a.ObjectMeta, addons.AnnotationUninstall, "true") })
 	o.delete(ref)
 	for range 2 {
-		o.must(o.Release(t.Context(), wire.AddonReleaseInput{Addon: ref, Kept: "Namespace demo"}))
+		o.must(o.Release(t.Context(), wire.AddonReleaseInput{Addon: ref, Retained: "Namespace demo"}))
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()

@@ -270,9 +270,9 @@ func newChartWorldWith(t *testing.T, templates map[string]string) *world {
 	t.Cleanup(site.Close)
 
 	w := newWorld(t, addons.AddonSpec{})
-	w.Look.Sources = &source.Sources{
+	w.Previewer.Sources = &source.Sources{
 		Charts: &charts.Fetcher{Dir: t.TempDir(), Transport: site.Client().Transport.(*http.Transport)}, Renderer: rendertest.InProcess{},
-		Cluster: w.Look.Cluster, Client: w.admin, Namespace: w.ns, Hash: w.Store.Hash,
+		Cluster: w.Previewer.Cluster, Client: w.admin, Namespace: w.ns, Hash: w.Store.Hash,
 	}
 	w.spec(func(s *addons.AddonSpec) {
 		s.Source = addons.AddonSource{Helm: &addons.HelmSource{Repo: site.URL, Chart: "shop", Version: "1.0.0"}}

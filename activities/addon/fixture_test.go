@@ -51,7 +51,7 @@ func newAddonFixture(t *testing.T) *addonFixture {
 	return &addonFixture{
 		Activities: &addon.Activities{
 			Client: c, Store: store, System: system, Workflows: &fakeWorkflows{}, Log: localtest.Quiet(), Now: now.Now,
-			Look: &preview.Previewer{Sources: &fakeSource{}, Neighbours: &preview.Directory{Live: c, Cache: c, Store: store}},
+			Previewer: &preview.Previewer{Sources: &fakeSource{}, Directory: &preview.Directory{Live: c, Cache: c, Store: store}},
 		},
 		T: t, now: now,
 	}

@@ -29,9 +29,9 @@ type reportWorld struct {
 func newReportWorld(t *testing.T) *reportWorld {
 	w := &reportWorld{leakWorld: &leakWorld{world: newWorld(t, addons.AddonSpec{}), repo: t.TempDir()}}
 	w.sources = &source.Sources{
-		Git: &git.Reader{Dir: t.TempDir()}, Renderer: rendertest.InProcess{}, Cluster: w.Look.Cluster, Client: w.admin, Namespace: w.ns, Hash: w.Store.Hash,
+		Git: &git.Reader{Dir: t.TempDir()}, Renderer: rendertest.InProcess{}, Cluster: w.Previewer.Cluster, Client: w.admin, Namespace: w.ns, Hash: w.Store.Hash,
 	}
-	w.Look.Sources = w.sources
+	w.Previewer.Sources = w.sources
 
 	w.git("init", "--quiet", "--initial-branch=main")
 	w.must(w.admin.Create(t.Context(), w.secret("")))

@@ -38,7 +38,7 @@ func (a *Activities) signalAffected(ctx context.Context, o *addons.Addon, old *a
 
 	switch {
 	case newlyBlocked:
-		waits, err = a.Look.Neighbours.Waits(ctx, o)
+		waits, err = a.Previewer.Directory.Waits(ctx, o)
 	case ended:
 		waits, err = a.pruneMayBeDue(ctx, o)
 	}
@@ -71,7 +71,7 @@ func (a *Activities) signalDependents(ctx context.Context, o *addons.Addon, old 
 	if !old.Adopted || old.AppliedHash == o.Status.AppliedHash && !rollbackEnded && !waitChanged {
 		return
 	}
-	dependents, err := a.Look.Neighbours.Dependents(ctx, o.Name)
+	dependents, err := a.Previewer.Directory.Dependents(ctx, o.Name)
 	for _, d := range dependents {
 		err = errors.Join(err, a.Workflows.AddonChanged(ctx, addonRef(d)))
 	}
@@ -90,7 +90,7 @@ func (a *Activities) handOver(ctx context.Context, name string) {
 }
 
 func (a *Activities) signalWaiting(ctx context.Context, name string) error {
-	waiting, err := a.Look.Neighbours.Waiting(ctx, name)
+	waiting, err := a.Previewer.Directory.Waiting(ctx, name)
 	if err != nil {
 		return fmt.Errorf("find the add-ons that wait for objects of %s: %w", name, err)
 	}
@@ -107,7 +107,7 @@ func (a *Activities) signalWaiting(ctx context.Context, name string) error {
 // while the uninstall of another add-on may need the object.
 func (a *Activities) resumePrunes(ctx context.Context) {
 	var all addons.AddonList
-	err := a.Look.Neighbours.Cache.List(ctx, &all, client.UnsafeDisableDeepCopy)
+	err := a.Previewer.Directory.Cache.List(ctx, &all, client.UnsafeDisableDeepCopy)
 	for i := range all.Items {
 		o := &all.Items[i]
 
@@ -133,7 +133,7 @@ func (a *Activities) pruneMayBeDue(ctx context.Context, o *addons.Addon) (bool, 
 		return false, nil
 	}
 
-	inventory, err := a.Look.Inventory(ctx, o.Name, storage.Digest(o.Status.Sets.Inventory))
+	inventory, err := a.Previewer.Inventory(ctx, o.Name, storage.Digest(o.Status.Sets.Inventory))
 	waited := func(item plan.Owned) bool { return item.Retired && item.Leftover }
 
 	return slices.ContainsFunc(inventory, waited), err

@@ -26,7 +26,7 @@ const maxSummaryBytes = 512
 
 // Heal restores drifted objects from the stored render, so it works while the source is unavailable. It does not
 // revert a live value that `helm upgrade` would preserve, such as a password that was rotated in the cluster. It
-// copies that value into the stored render instead (see Looker.FollowDrift). Heal runs no hooks and deletes
+// copies that value into the stored render instead (see Previewer.FollowDrift). Heal runs no hooks and deletes
 // nothing. Anything that needs a decision is left to a full reconcile.
 func (a *Activities) Heal(ctx context.Context, in wire.AddonDrift) (wire.AddonHealed, error) {
 	started := time.Now()
@@ -44,16 +44,16 @@ func (a *Activities) Heal(ctx context.Context, in wire.AddonDrift) (wire.AddonHe
 	if err != nil || freeze.Reason != "" || !healsAutomatically(o) {
 		return wire.AddonHealed{Reconcile: true}, err
 	}
-	d, err := a.Look.Drift(ctx, o, objectMatcher(in.Objects))
+	d, err := a.Previewer.Drift(ctx, o, objectMatcher(in.Objects))
 	if err == nil {
-		d, err = a.Look.FollowDrift(ctx, o, d)
+		d, err = a.Previewer.FollowDrift(ctx, o, d)
 	}
 	if err != nil {
 		return wire.AddonHealed{}, classify(err)
 	}
 	// A lost namespace needs an install, but that would install the held content, and wait with it.
 	held := o.Status.Hold != nil && o.Status.Hold.Reason != addons.HoldFreeze && o.Status.Summarize().Pending != ""
-	if lost, err := a.Look.NamespaceLost(ctx, o, d.Plan, d.Inventory); lost && !held || err != nil {
+	if lost, err := a.Previewer.NamespaceLost(ctx, o, d.Plan, d.Inventory); lost && !held || err != nil {
 		return wire.AddonHealed{Reconcile: true}, err
 	}
 	// Record the repairs in a heartbeat before making them. If the worker dies after the writes, the retry
@@ -108,7 +108,7 @@ func (a *Activities) heal(ctx context.Context, o *addons.Addon, d *preview.Drift
 		return out, err
 	}
 
-	state, err := a.Look.Health(ctx, d.Inventory, d.Secrets, health.Options{})
+	state, err := a.Previewer.Health(ctx, d.Inventory, d.Secrets, health.Options{})
 	out.Summary, out.Revision, out.PlanHash = summary, d.Revision, d.Plan.Hash
 	out.Corrected = new(driftedFields(restored))
 	out.Inventory = string(inventory)
@@ -136,7 +136,7 @@ func (a *Activities) restore(ctx context.Context, addon *addons.Addon, d *previe
 		items[item.ID] = item
 	}
 	objects := slices.DeleteFunc(slices.Clone(d.Request.Set.Objects), func(o manifest.Object) bool { return items[o.ID()].Action == "" })
-	applier := &apply.Applier{Planner: a.Look.Planner()}
+	applier := &apply.Applier{Planner: a.Previewer.Planner()}
 	for _, stage := range manifest.Stages(objects) {
 		done, _ := applier.Apply(ctx, d.Request, d.Plan, stage)
 		for _, one := range done {

@@ -72,7 +72,7 @@ func (a *Activities) watchHealth(ctx context.Context) {
 	messages := rate.NewLimiter(messageChecks, messageBurst)
 	wait.UntilWithContext(ctx, func(ctx context.Context) {
 		var all addons.AddonList
-		if err := a.Look.Neighbours.Cache.List(ctx, &all, watch.Shared); err != nil {
+		if err := a.Previewer.Directory.Cache.List(ctx, &all, watch.Shared); err != nil {
 			return // the cache is starting or stopping
 		}
 
@@ -215,7 +215,7 @@ func (a *Activities) checkHealth(ctx context.Context, o *addons.Addon, p *health
 
 func (a *Activities) loadInventory(ctx context.Context, o *addons.Addon, p *healthPoll) (err error) {
 	if p.inventory == nil {
-		p.inventory, err = a.Look.Inventory(ctx, o.Name, storage.Digest(o.Status.Sets.Inventory))
+		p.inventory, err = a.Previewer.Inventory(ctx, o.Name, storage.Digest(o.Status.Sets.Inventory))
 	}
 
 	return err

@@ -32,12 +32,12 @@ func (w *world) syncAndPublish() wire.AddonApplied {
 func TestChangeOfHealthIsSignalled(t *testing.T) {
 	w := newWorld(t, addons.AddonSpec{}, operator)
 	reads := &countedReads{WithWatch: localtest.Client(t, localtest.ControlPlane(t))}
-	w.Look.Cluster.Client = reads
+	w.Previewer.Cluster.Client = reads
 	done := w.syncAndPublish()
 	var signals atomic.Int64
 	w.Log = localtest.Quiet()
 	w.Workflows = &fakeWorkflows{}
-	w.Drift = &addon.DriftWatcher{Cache: w.admin, Live: w.admin, Look: w.Look, Log: w.Log, Signal: func(_ context.Context, d wire.AddonDrift) error {
+	w.Drift = &addon.DriftWatcher{Cache: w.admin, Live: w.admin, Previewer: w.Previewer, Log: w.Log, Signal: func(_ context.Context, d wire.AddonDrift) error {
 		if d.Addon == w.ref && d.Health {
 			signals.Add(1)
 		}
@@ -55,7 +55,7 @@ func TestChangeOfHealthIsSignalled(t *testing.T) {
 	w.must(w.admin.Status().Patch(t.Context(), w.live(operator), client.RawPatch(types.MergePatchType, []byte(stalledStatus))))
 	eventually.Until(t, "a signal", func() bool { return signals.Load() > 0 })
 
-	now, err := w.AwaitHealth(t.Context(), wire.AddonSettleInput{Addon: w.ref, Inventory: done.Inventory, Told: done.Health})
+	now, err := w.AwaitHealth(t.Context(), wire.AddonAwaitHealthInput{Addon: w.ref, Inventory: done.Inventory, Known: done.Health})
 	if err != nil || now.Status != string(addons.HealthDegraded) {
 		t.Errorf("health = %+v, %v; want Degraded", now, err)
 	}

@@ -50,7 +50,7 @@ func (a *Activities) checkHealthy(ctx context.Context, o *addons.Addon, p *healt
 
 	err := a.loadInventory(ctx, o, p)
 	if err == nil {
-		status, err = a.Look.Progress(ctx, a.takeDueObjects(p))
+		status, err = a.Previewer.Progress(ctx, a.takeDueObjects(p))
 	}
 
 	healthy := err == nil && status == addons.HealthHealthy

@@ -48,10 +48,10 @@ func TestBusyHealthyWorkloadCostsOneReadASecondAndNoSignal(t *testing.T) {
 	var signals atomic.Int64
 
 	reads := &objectReads{WithWatch: localtest.Client(t, localtest.ControlPlane(t)), namespace: w.ns}
-	w.Look.Cluster.Client = reads
+	w.Previewer.Cluster.Client = reads
 	w.Log = localtest.Quiet()
 	w.Workflows = &fakeWorkflows{}
-	w.Drift = &addon.DriftWatcher{Cache: w.admin, Live: w.admin, Look: w.Look, Log: w.Log, Signal: func(_ context.Context, d wire.AddonDrift) error {
+	w.Drift = &addon.DriftWatcher{Cache: w.admin, Live: w.admin, Previewer: w.Previewer, Log: w.Log, Signal: func(_ context.Context, d wire.AddonDrift) error {
 		if d.Addon == w.ref {
 			signals.Add(1)
 		}

@@ -40,7 +40,7 @@ func (a *Activities) resumeHistory(ctx context.Context, o *addons.Addon) error {
 	if err := a.write(ctx, o, addonRef(o)); err != nil {
 		return err
 	}
-	a.Events.Tell("", o, events.Normal(eventResumed, fmt.Sprintf("resumed the release history of %d objects", status.ObjectsTotal)))
+	a.Events.Record("", o, events.Normal(eventResumed, fmt.Sprintf("resumed the release history of %d objects", status.ObjectsTotal)))
 	return nil
 }
 
@@ -67,7 +67,7 @@ func (a *Activities) stillInstalled(ctx context.Context, o *addons.Addon, s *add
 		if owned.ID.Kind == "Namespace" || manifest.IsDefinition(owned.ID.GroupKind) {
 			continue // these survive an uninstall, so they prove nothing
 		}
-		live, err := a.Look.Metadata(ctx, owned.ID)
+		live, err := a.Previewer.Metadata(ctx, owned.ID)
 		if remains = live.UID != ""; remains || err != nil {
 			return remains, err
 		}
@@ -79,7 +79,7 @@ func (a *Activities) takenByHelm(ctx context.Context, o *addons.Addon, s *addons
 	if s.ReleaseRevision == 0 || s.LastSynced == nil {
 		return false, nil
 	}
-	last, err := a.Look.Cluster.HelmRelease(ctx, o.Spec.Namespace, o.Release())
+	last, err := a.Previewer.Cluster.HelmRelease(ctx, o.Spec.Namespace, o.Release())
 	// Helm has taken the release over if it deployed after Fairlead's last sync. Compare whole seconds, because
 	// LastSynced is truncated to seconds. A finer comparison would mistake a deployment just before the sync, in
 	// the same second, for a later one.

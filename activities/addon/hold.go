@@ -252,7 +252,7 @@ func (a *Activities) refuseIfFrozen(ctx context.Context, o *addons.Addon) error 
 }
 
 func (a *Activities) gate() follow.Gate {
-	sources, _ := a.Look.Sources.(*source.Sources) // without them, Gate.Follow holds the change and says why
+	sources, _ := a.Previewer.Sources.(*source.Sources) // without them, Gate.Follow holds the change and says why
 	return follow.Gate{Client: a.Client, Namespace: a.System, Reader: follow.Reader{Sources: sources, Store: a.Store}, Now: a.Now(), Log: a.Log}
 }
 

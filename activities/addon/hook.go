@@ -122,7 +122,7 @@ func (e stuckError) Error() string { return string(e) }
 // runHook runs h. A hook that fails is reported in the result, and an error means that the call should be retried.
 func (a *Activities) runHook(ctx context.Context, o *addons.Addon, e *hookEvent, h hooks.Ran, timeout time.Duration, report func(string)) (wire.AddonHookResult, error) {
 	e.runner.Stuck = func(why string) {
-		a.Events.Tell(heartbeat.CallingOperation(ctx), o, events.Warning(eventHookWaits, why))
+		a.Events.Record(heartbeat.CallingOperation(ctx), o, events.Warning(eventHookWaits, why))
 	}
 	output, err := e.runner.Run(ctx, h, timeout, func(progress string) { report(e.secrets.Text(progress)) })
 	var failed *hooks.FailedError
@@ -151,8 +151,8 @@ func scheduledTime(ctx context.Context) time.Time {
 	return activity.GetInfo(ctx).ScheduledTime
 }
 
-// TidyHooks deletes the hook objects of one hook event, such as pre-install, according to their delete policies.
-func (a *Activities) TidyHooks(ctx context.Context, in wire.AddonTidyInput) error {
+// CleanUpHooks deletes the hook objects of one hook event, such as pre-install, according to their delete policies.
+func (a *Activities) CleanUpHooks(ctx context.Context, in wire.AddonCleanUpHooksInput) error {
 	_, stop := startHeartbeat(ctx)
 	defer stop()
 	o, found, err := a.get(ctx, in.Addon)
@@ -180,11 +180,11 @@ func (a *Activities) TidyHooks(ctx context.Context, in wire.AddonTidyInput) erro
 		}
 		all = append(all, h)
 	}
-	return e.tidy(ctx, o, all, in.Failed)
+	return e.cleanUp(ctx, o, all, in.Failed)
 }
 
-// tidy applies the delete policies of the hooks that ran. If failed is true, the last of them failed.
-func (e *hookEvent) tidy(ctx context.Context, o *addons.Addon, ran []hooks.Ran, failed bool) (err error) {
+// cleanUp applies the delete policies of the hooks that ran. If failed is true, the last of them failed.
+func (e *hookEvent) cleanUp(ctx context.Context, o *addons.Addon, ran []hooks.Ran, failed bool) (err error) {
 	if last := len(ran) - 1; failed {
 		err = e.runner.Failed(ctx, ran[last], ran[:last])
 	} else {
@@ -211,12 +211,12 @@ func (a *Activities) loadHookEvent(ctx context.Context, o *addons.Addon, render,
 
 // newHookEvent prepares to run the given hooks, and to mask the secrets of set in their messages.
 func (a *Activities) newHookEvent(ctx context.Context, o *addons.Addon, set manifest.Set, name string, run []manifest.Hook) (*hookEvent, error) {
-	values, err := a.Look.Sources.Secrets(ctx, o)
+	values, err := a.Previewer.Sources.Secrets(ctx, o)
 	if err != nil {
 		return nil, err
 	}
 	secrets := preview.Mask(set, values)
-	runner := &hooks.Runner{Client: a.Look.Cluster.Client, Logs: a.Look.Cluster.Logs, Mask: secrets.Text, Addon: o.Name, Event: run}
+	runner := &hooks.Runner{Client: a.Previewer.Cluster.Client, Logs: a.Previewer.Cluster.Logs, Mask: secrets.Text, Addon: o.Name, Event: run}
 	return &hookEvent{name: name, hooks: run, runner: runner, secrets: secrets}, nil
 }
 

@@ -98,7 +98,7 @@ func TestSyncWithHooks(t *testing.T) {
 	if got := w.run(p, pre, "pre-install", "1/pre-install/0", completed); got != (wire.AddonHookResult{}) {
 		t.Errorf("the hook ended with %+v", got)
 	}
-	w.must(w.TidyHooks(t.Context(), wire.AddonTidyInput{Addon: w.ref, Render: p.Render, Event: "pre-install", Runs: []string{"1/pre-install/0"}}))
+	w.must(w.CleanUpHooks(t.Context(), wire.AddonCleanUpHooksInput{Addon: w.ref, Render: p.Render, Event: "pre-install", Runs: []string{"1/pre-install/0"}}))
 	if w.live(pre) != nil {
 		t.Error("the hook that succeeded is still there")
 	}
@@ -127,7 +127,7 @@ func TestFailedHookReportsMaskedCause(t *testing.T) {
 	if !strings.Contains(got.Failed, "BackoffLimitExceeded: it said <secret>") {
 		t.Errorf("the hook ended with %+v", got)
 	}
-	w.must(w.TidyHooks(t.Context(), wire.AddonTidyInput{Addon: w.ref, Render: p.Render, Event: "pre-install", Runs: []string{"1"}, Failed: true}))
+	w.must(w.CleanUpHooks(t.Context(), wire.AddonCleanUpHooksInput{Addon: w.ref, Render: p.Render, Event: "pre-install", Runs: []string{"1"}, Failed: true}))
 	if w.live(pre) == nil {
 		t.Error("the failed hook was deleted without a hook-failed policy")
 	}

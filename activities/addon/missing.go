@@ -54,12 +54,12 @@ func (a *Activities) exists(ctx context.Context, entry string) bool {
 
 	kind, object := plan.ParseMissing(entry)
 	if kind != nil {
-		_, err := a.Look.Cluster.Mapper.RESTMapping(kind.GroupKind(), kind.Version)
+		_, err := a.Previewer.Cluster.Mapper.RESTMapping(kind.GroupKind(), kind.Version)
 
 		return err == nil
 	}
 
-	live, err := a.Look.Metadata(account.Unconfined(ctx), object)
+	live, err := a.Previewer.Metadata(account.Unconfined(ctx), object)
 
 	// Once the old Namespace is gone, the add-on can create another, or report that it is missing.
 	if terminating {

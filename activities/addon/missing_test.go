@@ -39,7 +39,7 @@ spec:
 
 	stale := meta.NewDefaultRESTMapper(nil)
 	stale.Add(schema.GroupVersionKind{Group: "apiextensions.k8s.io", Version: "v1", Kind: "CustomResourceDefinition"}, meta.RESTScopeRoot)
-	w.Look.Cluster.Mapper = meta.MultiRESTMapper{stale}
+	w.Previewer.Cluster.Mapper = meta.MultiRESTMapper{stale}
 
 	_, err := w.Preview(t.Context(), wire.AddonPreviewInput{Addon: w.ref, Generation: w.object().Generation})
 
@@ -71,7 +71,7 @@ func TestAnAddonIsRetriedOnceItsNamespaceHasTerminated(t *testing.T) {
 	workflows := &fakeWorkflows{}
 	w.Workflows = workflows
 	w.Log = localtest.Quiet()
-	w.Look.Neighbours.Cache = fake.NewClientBuilder().WithScheme(w.admin.Scheme()).WithObjects(lacking("a", entry), lacking("b", entry+"-gone")).Build()
+	w.Previewer.Directory.Cache = fake.NewClientBuilder().WithScheme(w.admin.Scheme()).WithObjects(lacking("a", entry), lacking("b", entry+"-gone")).Build()
 
 	var watching sync.WaitGroup
 
@@ -111,7 +111,7 @@ func (s *lateScope) Render(ctx context.Context, a *addons.Addon, known ...storag
 
 func TestAKindThatAppearsDuringAPreviewDoesNotFailIt(t *testing.T) {
 	w := newWorld(t, addons.AddonSpec{}, operator)
-	w.Look.Sources = &lateScope{Sources: w.Look.Sources}
+	w.Previewer.Sources = &lateScope{Sources: w.Previewer.Sources}
 
 	if p := w.preview(); p.Counts.Create != 1 {
 		t.Errorf("counts = %+v, want 1 creation", p.Counts)

@@ -95,8 +95,8 @@ func TestPruneAsksOnceItHasWaitedAnHour(t *testing.T) {
 
 		return err
 	}})
-	w.Look.Neighbours.Live = aged
-	w.Look.Neighbours.Cache = aged
+	w.Previewer.Directory.Live = aged
+	w.Previewer.Directory.Cache = aged
 
 	if p := w.preview(); p.Lifecycle != wire.LifecyclePrune || !p.Harmful || !strings.Contains(p.Risk, other.Name+" may take it over") {
 		t.Errorf("plan = %+v, want a prune that waits for approval and names %s", p, other.Name)
@@ -264,7 +264,7 @@ func TestPostponedPruneChecksThePodsAgain(t *testing.T) {
 	// Without the permission to list pods, health decides.
 	config := localtest.ControlPlane(t)
 	config.Impersonate.UserName = "nobody"
-	w.Look.Cluster.Dynamic = &podClient{Interface: w.Look.Cluster.Dynamic, pods: dynamic.NewForConfigOrDie(config)}
+	w.Previewer.Cluster.Dynamic = &podClient{Interface: w.Previewer.Cluster.Dynamic, pods: dynamic.NewForConfigOrDie(config)}
 	w.wantPruned(1)
 }
 
@@ -293,14 +293,14 @@ func TestEndOfTheLastUserIsSignalledWhileRolledBack(t *testing.T) {
 		s.Rollback = &addons.RollbackStatus{Revision: 1}
 	})
 
-	lists := &podClient{Interface: w.Look.Cluster.Dynamic, pods: w.Look.Cluster.Dynamic}
-	reads := &podReads{WithWatch: w.Look.Cluster.Client}
+	lists := &podClient{Interface: w.Previewer.Cluster.Dynamic, pods: w.Previewer.Cluster.Dynamic}
+	reads := &podReads{WithWatch: w.Previewer.Cluster.Client}
 	workflows := &fakeWorkflows{}
-	w.Look.Cluster.Dynamic = lists
-	w.Look.Cluster.Client = reads
+	w.Previewer.Cluster.Dynamic = lists
+	w.Previewer.Cluster.Client = reads
 	w.Workflows = workflows
 	w.Log = localtest.Quiet()
-	w.Drift = &addon.DriftWatcher{Cache: w.admin, Live: w.admin, Look: w.Look, Log: w.Log, Signal: func(context.Context, wire.AddonDrift) error { return nil }}
+	w.Drift = &addon.DriftWatcher{Cache: w.admin, Live: w.admin, Previewer: w.Previewer, Log: w.Log, Signal: func(context.Context, wire.AddonDrift) error { return nil }}
 
 	var running sync.WaitGroup
 

@@ -78,12 +78,12 @@ func (a *Activities) Preview(ctx context.Context, in wire.AddonPreviewInput) (wi
 // observe plans the source, or else the pinned render.
 func (a *Activities) observe(ctx context.Context, o *addons.Addon, pinned bool) (*preview.Preview, error) {
 	if pinned {
-		observed, err := a.Look.Pinned(ctx, o)
+		observed, err := a.Previewer.Pinned(ctx, o)
 
 		return observed, classifyLost(err)
 	}
 
-	observed, err := a.Look.Look(ctx, o)
+	observed, err := a.Previewer.Preview(ctx, o)
 	if err != nil {
 		return nil, err
 	}
@@ -123,7 +123,7 @@ func (a *Activities) getClaimed(ctx context.Context, in wire.AddonPreviewInput) 
 // signalLaggingDependencies signals the dependencies of o that must apply the latest commit before o does. It
 // returns a status message that names the first of them, or "" if there are none.
 func (a *Activities) signalLaggingDependencies(ctx context.Context, o *addons.Addon) (string, error) {
-	behind, err := a.Look.Neighbours.Behind(ctx, o)
+	behind, err := a.Previewer.Directory.Behind(ctx, o)
 	if len(behind) == 0 {
 		return "", err
 	}

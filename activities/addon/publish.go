@@ -102,7 +102,7 @@ func (a *Activities) publish(ctx context.Context, o *addons.Addon, in wire.Addon
 		return err
 	}
 	// Record the Events only after the status is stored, so that a retry of Publish does not repeat them.
-	a.Events.Tell(operationOf(ctx, in.Ended), o, append(sets.warnings, statusEvents(old, &o.Status, in)...)...)
+	a.Events.Record(operationOf(ctx, in.Ended), o, append(sets.warnings, statusEvents(old, &o.Status, in)...)...)
 	a.warnOfDataLoss(o, old)
 	a.signalAffected(ctx, o, old, in.Ended != nil)
 	// Evicting old sets is expensive: the API server filters the Secrets of all add-ons. Evict only if the new

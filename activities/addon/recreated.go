@@ -81,7 +81,7 @@ func recreated(before, after storage.Inventory, applied *addons.Plan, at time.Ti
 // warnOfDataLoss records an Event if the newest recreated object with data is not in the old status.
 func (a *Activities) warnOfDataLoss(o *addons.Addon, old *addons.AddonStatus) {
 	if warning := o.DataLossWarning(); warning != "" && !slices.ContainsFunc(old.Recreated, o.Status.Recreated[0].Equal) {
-		a.Events.Tell("", o, events.Warning(eventRecreated, warning))
+		a.Events.Record("", o, events.Warning(eventRecreated, warning))
 	}
 }
 

@@ -31,7 +31,7 @@ func (a *Activities) Release(ctx context.Context, in wire.AddonReleaseInput) err
 	if o.DeletionTimestamp.IsZero() {
 		return fmt.Errorf("%w: Addon %s is not being deleted", outcome.ErrSuperseded, in.Addon)
 	}
-	event := removalEvent(in.Uninstalled || o.Uninstalls(), in.Kept)
+	event := removalEvent(in.Uninstalled || o.Uninstalls(), in.Retained)
 	if o.Ejects() {
 		event = events.Normal(eventEjected, "Helm manages release "+o.Spec.Namespace+"/"+o.Release()+" now")
 	}
@@ -111,7 +111,7 @@ func (a *Activities) removeFinalizer(ctx context.Context, o *addons.Addon, event
 	if err != nil {
 		return err
 	}
-	a.Events.Tell(temporalui.OperationIf(o.Status.Operation, "uninstall"), o, event)
+	a.Events.Record(temporalui.OperationIf(o.Status.Operation, "uninstall"), o, event)
 	a.handOver(ctx, o.Name)
 	a.resumePrunes(ctx)
 	return nil

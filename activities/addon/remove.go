@@ -42,7 +42,7 @@ func (a *Activities) RemoveObjects(ctx context.Context, in wire.AddonRemoveInput
 		return wire.AddonRemoved{}, err
 	}
 	ctx = account.With(ctx, o)
-	inventory, err := a.Look.Inventory(ctx, o.Name, storage.Digest(in.Inventory))
+	inventory, err := a.Previewer.Inventory(ctx, o.Name, storage.Digest(in.Inventory))
 	if err != nil {
 		return wire.AddonRemoved{}, classify(err)
 	}
@@ -53,11 +53,11 @@ func (a *Activities) RemoveObjects(ctx context.Context, in wire.AddonRemoveInput
 		return wire.AddonRemoved{}, err
 	}
 
-	removal, err := a.Look.Removal(ctx, o, inventory)
+	removal, err := a.Previewer.Removal(ctx, o, inventory)
 	if err != nil {
 		return removalFailure(ctx, wire.AddonRemoved{}, err, secrets)
 	}
-	out := wire.AddonRemoved{Kept: describeRetained(removal.Plan)}
+	out := wire.AddonRemoved{Retained: describeRetained(removal.Plan)}
 
 	for _, id := range removal.Generated {
 		err := retry.RetryOnConflict(retry.DefaultRetry, func() error { return a.markRetained(ctx, id, o.Name) })
@@ -69,7 +69,7 @@ func (a *Activities) RemoveObjects(ctx context.Context, in wire.AddonRemoveInput
 	if err := a.stopHooks(ctx, o, secrets); err != nil {
 		return removalFailure(ctx, out, err, secrets)
 	}
-	applier := &apply.Applier{Planner: a.Look.Planner(), Progress: func(s string) { report(secrets.Text(s)) }}
+	applier := &apply.Applier{Planner: a.Previewer.Planner(), Progress: func(s string) { report(secrets.Text(s)) }}
 	if err := applier.Prune(ctx, removal.Request, removal.Plan); err != nil {
 		return removalFailure(ctx, out, err, secrets)
 	}
@@ -81,7 +81,7 @@ func (a *Activities) RemoveObjects(ctx context.Context, in wire.AddonRemoveInput
 // that the next apply of the Secret removes it.
 func (a *Activities) markRetained(ctx context.Context, id manifest.ID, addon string) error {
 	var live corev1.Secret
-	if err := a.Look.Cluster.Client.Get(ctx, client.ObjectKey{Namespace: id.Namespace, Name: id.Name}, &live); err != nil {
+	if err := a.Previewer.Cluster.Client.Get(ctx, client.ObjectKey{Namespace: id.Namespace, Name: id.Name}, &live); err != nil {
 		return client.IgnoreNotFound(err)
 	}
 
@@ -92,7 +92,7 @@ func (a *Activities) markRetained(ctx context.Context, id manifest.ID, addon str
 
 	fields.WithResourceVersion(live.ResourceVersion).WithAnnotations(map[string]string{addons.AnnotationRetainedBy: addon})
 
-	return a.Look.Cluster.Client.Apply(ctx, fields, client.FieldOwner(addons.FieldManager), client.ForceOwnership)
+	return a.Previewer.Cluster.Client.Apply(ctx, fields, client.FieldOwner(addons.FieldManager), client.ForceOwnership)
 }
 
 // refuseIfWaiting stops a step that was scheduled before a freeze began, or before the uninstall of a dependent did.
@@ -113,7 +113,7 @@ func (a *Activities) deletionWaits(ctx context.Context, o *addons.Addon) (string
 		return "", nil
 	}
 	// The cache receives changes in order. Once it has this Addon, it has all that were deleted before.
-	reader := a.Look.Neighbours.Cache
+	reader := a.Previewer.Directory.Cache
 	if cached := a.cached(ctx, addonRef(o)); cached == nil || cached.ResourceVersion != o.ResourceVersion {
 		reader = a.Client
 	}
@@ -121,7 +121,7 @@ func (a *Activities) deletionWaits(ctx context.Context, o *addons.Addon) (string
 	if err := reader.List(ctx, &all, client.UnsafeDisableDeepCopy); err != nil {
 		return "", fmt.Errorf("list Addons: %w", err)
 	}
-	waits, err := a.Look.Neighbours.DeletionWaits(ctx, all.Items, a.Now())
+	waits, err := a.Previewer.Directory.DeletionWaits(ctx, all.Items, a.Now())
 	return waits[o.Name], err
 }
 
@@ -133,7 +133,7 @@ func (a *Activities) stopHooks(ctx context.Context, o *addons.Addon, secrets mas
 	if err != nil {
 		return err
 	}
-	runner := &hooks.Runner{Client: a.Look.Cluster.Client, Mask: secrets.Text, Addon: o.Name}
+	runner := &hooks.Runner{Client: a.Previewer.Cluster.Client, Mask: secrets.Text, Addon: o.Name}
 	ofUninstall := func(run string) bool {
 		sync, _, _ := strings.Cut(run, "/")
 		return o.Status.Sync != nil && o.Status.Sync.ID == sync

@@ -97,7 +97,7 @@ func (a *Activities) moveRelease(ctx context.Context, o *addons.Addon, former st
 // remains lost. It returns the objects and hooks that may have the former label.
 func (a *Activities) copySets(ctx context.Context, from, to string, s *addons.AddonStatus) (map[manifest.ID]bool, error) {
 	objects := map[manifest.ID]bool{}
-	inventory, err := a.Look.Inventory(ctx, from, storage.Digest(s.Sets.Inventory))
+	inventory, err := a.Previewer.Inventory(ctx, from, storage.Digest(s.Sets.Inventory))
 	if err != nil {
 		return nil, err
 	}
@@ -140,16 +140,16 @@ func (a *Activities) relabel(ctx context.Context, id manifest.ID, from, to strin
 	if id.Name == "" { // a hook with generateName
 		return nil
 	}
-	live, err := a.Look.Metadata(ctx, id)
+	live, err := a.Previewer.Metadata(ctx, id)
 	if err != nil || live.Labels[addons.LabelAddon] != from {
 		return err
 	}
-	mapping, err := a.Look.Cluster.Mapper.RESTMapping(id.GroupKind)
+	mapping, err := a.Previewer.Cluster.Mapper.RESTMapping(id.GroupKind)
 	if err != nil {
 		return err
 	}
 	object := &metav1.PartialObjectMetadata{ObjectMeta: live}
 	object.SetGroupVersionKind(mapping.GroupVersionKind)
 	patch := fmt.Appendf(nil, `{"metadata":{"labels":{%q:%q}}}`, addons.LabelAddon, to)
-	return a.Look.Cluster.Client.Patch(ctx, object, client.RawPatch(types.MergePatchType, patch), client.FieldOwner(addons.FieldManager))
+	return a.Previewer.Cluster.Client.Patch(ctx, object, client.RawPatch(types.MergePatchType, patch), client.FieldOwner(addons.FieldManager))
 }

@@ -148,7 +148,7 @@ func (a *Activities) missingObject(ctx context.Context, inventory storage.Invent
 		if owned.New || owned.Retired || owned.Content != "" {
 			continue
 		}
-		switch live, err := a.Look.Metadata(ctx, owned.ID); {
+		switch live, err := a.Previewer.Metadata(ctx, owned.ID); {
 		case account.From(ctx) != nil && apierrors.IsForbidden(err):
 			return "its ServiceAccount and permissions (" + err.Error() + ")", nil
 		case live.UID == "":

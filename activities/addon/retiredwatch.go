@@ -32,7 +32,7 @@ func (a *Activities) checkRetired(ctx context.Context, o *addons.Addon, inventor
 	defer func() { p.checked = time.Now() }()
 
 	changed := func(user plan.PodVersion) bool {
-		live, err := a.Look.Metadata(ctx, user.Pod)
+		live, err := a.Previewer.Metadata(ctx, user.Pod)
 
 		return err != nil || live.ResourceVersion != user.ResourceVersion
 	}

@@ -28,7 +28,7 @@ func roleBinding(name, role, account string) string {
 
 // runsIn makes the activities those of a Fairlead with the ServiceAccount "worker" and the Service "temporal".
 func (w *world) runsIn(namespace string) {
-	w.Look.Self = plan.NewInstallation(namespace, "temporal."+namespace+".svc:7233", "system:serviceaccount:"+namespace+":worker")
+	w.Previewer.Self = plan.NewInstallation(namespace, "temporal."+namespace+".svc:7233", "system:serviceaccount:"+namespace+":worker")
 }
 
 // planned returns the items of a preview that are not unchanged, by the object's name.

@@ -43,7 +43,7 @@ func (a *Activities) recordSkipped(ctx context.Context, p *loadedPlan, inventory
 		objects := slices.DeleteFunc(slices.Clone(p.render.Set.Objects), func(o manifest.Object) bool {
 			return !skipped[o.ID()] || source.LookedUp(p.render, o.ID())
 		})
-		a.Look.RecordSkipped(ctx, inventory, objects)
+		a.Previewer.RecordSkipped(ctx, inventory, objects)
 	case s.Sync.Lifecycle == wire.LifecyclePrune: // the rollback's postponed prunes write nothing
 		for _, before := range p.request.Previous {
 			if i := slices.IndexFunc(inventory, func(o plan.Owned) bool { return o.ID == before.ID }); i >= 0 {
@@ -90,7 +90,7 @@ func (a *Activities) stillUnrestored(ctx context.Context, o *addons.Addon, match
 
 	// After an error, the reconcile that follows reports the cause. A truncated list lacks names, so it is cleared only
 	// if the whole release matches.
-	applied, err := a.Look.Pinned(ctx, o)
+	applied, err := a.Previewer.Pinned(ctx, o)
 
 	switch {
 	case err != nil && !truncated:
@@ -116,7 +116,7 @@ func (w *DriftWatcher) retriesSkipped(a *addons.Addon) bool {
 	stored, _ := w.skipped.Get(key)
 	last, _ := stored.(skippedRetry)
 
-	now := w.Look.Now()
+	now := w.Previewer.Now()
 	if now.Before(last.next) {
 		return false
 	}

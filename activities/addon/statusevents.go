@@ -206,12 +206,12 @@ func healthEvents(old, now *addons.AddonStatus) []events.Event {
 }
 
 // removalEvent returns the Event for the removal of an Addon's finalizer.
-func removalEvent(uninstalled bool, kept string) events.Event {
+func removalEvent(uninstalled bool, retained string) events.Event {
 	switch {
 	case !uninstalled:
-		return events.Normal(eventReleased, text.Joined("no longer managed; all objects are retained", kept))
-	case kept == "":
+		return events.Normal(eventReleased, text.Joined("no longer managed; all objects are retained", retained))
+	case retained == "":
 		return events.Normal(eventUninstalled, "all objects were deleted")
 	}
-	return events.Normal(eventUninstalled, "retained: "+kept)
+	return events.Normal(eventUninstalled, "retained: "+retained)
 }

@@ -20,7 +20,7 @@ func (a *Activities) previewSuspended(ctx context.Context, ref wire.AddonRef) (w
 	if !found {
 		return wire.AddonPreview{}, fmt.Errorf("%w: Addon %s is gone", outcome.ErrSuperseded, ref)
 	}
-	observed, err := a.Look.Look(ctx, o)
+	observed, err := a.Previewer.Preview(ctx, o)
 	if err != nil {
 		return wire.AddonPreview{}, classify(err)
 	}

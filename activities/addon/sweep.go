@@ -38,9 +38,9 @@ type Workflows interface {
 	ListAddonsRunning(ctx context.Context) (map[string]bool, error)
 }
 
-// Looker renders and plans one add-on without writing anything.
-type Looker interface {
-	Look(ctx context.Context, a *addons.Addon) (*preview.Preview, error)
+// Previewer renders and plans one add-on without writing anything.
+type Previewer interface {
+	Preview(ctx context.Context, a *addons.Addon) (*preview.Preview, error)
 }
 
 // Sweep holds the periodic activity that detects what watches miss: changed sources, drift, health changes, and
@@ -48,11 +48,11 @@ type Looker interface {
 type Sweep struct {
 	// Client reads the Addons. It may be a cache.
 	Client    client.Reader
-	Look      Looker
+	Previewer Previewer
 	Workflows Workflows
-	// KeepKey recreates the Secret named storage.KeySecret if it was deleted. That Secret holds the key that
+	// EnsureKey recreates the Secret named storage.KeySecret if it was deleted. That Secret holds the key that
 	// verifies the stored renders, plans and inventories of all add-ons. Without the key, they become invalid.
-	KeepKey func(context.Context) error
+	EnsureKey func(context.Context) error
 	// CheckDrift, if set, is called for an add-on that cannot be rendered or planned, or whose plan waits, so that
 	// its objects are still compared with its stored render.
 	CheckDrift func(addon string)
@@ -82,7 +82,7 @@ func (s *Sweep) SweepAddons(ctx context.Context) (wire.AddonSweepResult, error) 
 		return wire.AddonSweepResult{}, err
 	}
 	var t tally
-	t.count(false, false, s.KeepKey(ctx))
+	t.count(false, false, s.EnsureKey(ctx))
 	s.once.Do(func() { s.matched = cache.NewExpiring() })
 
 	fingerprintOf := s.newFingerprinter(ctx)
@@ -179,7 +179,7 @@ func (s *Sweep) signalFor(a *addons.Addon, observed *preview.Preview, checkErr e
 func (s *Sweep) check(ctx context.Context, a *addons.Addon) (*preview.Preview, error) {
 	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
-	observed, err := s.Look.Look(ctx, a.DeepCopy()) // copy the Addon, because it may be shared with the cache
+	observed, err := s.Previewer.Preview(ctx, a.DeepCopy()) // copy the Addon, because it may be shared with the cache
 	if s.CheckDrift != nil && (err != nil || planWaits(a) && healsAutomatically(a)) {
 		s.CheckDrift(a.Name)
 	}

@@ -88,7 +88,7 @@ func (r *repository) drain() []string {
 	return requests
 }
 
-// looker returns a real Looker and a new namespace. now is the chart fetcher's clock.
+// looker returns a real Previewer and a new namespace. now is the chart fetcher's clock.
 func looker(t *testing.T, now func() time.Time) (l *preview.Previewer, namespace string) {
 	t.Helper()
 	config := localtest.ControlPlane(t)
@@ -109,14 +109,14 @@ func looker(t *testing.T, now func() time.Time) (l *preview.Previewer, namespace
 	}
 	return &preview.Previewer{
 		Sources: sources, Cluster: c, Store: store, Now: time.Now,
-		Neighbours: &preview.Directory{Live: live, Cache: live, Store: store, Sources: sources},
+		Directory: &preview.Directory{Live: live, Cache: live, Store: store, Sources: sources},
 	}, namespace
 }
 
 // recordObserved stores an add-on's render and sets its status to the observed state.
 func recordObserved(t *testing.T, l *preview.Previewer, a *addons.Addon) {
 	t.Helper()
-	now, err := l.Look(t.Context(), a)
+	now, err := l.Preview(t.Context(), a)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -39,7 +39,7 @@ func TestSweepSignalsAnUnfinishedSyncOnlyForNewContent(t *testing.T) {
 		"an error in the sync's plan": {sync: alone, err: broken("c1", "rev1")},
 	} {
 		for _, phase := range []addons.Phase{addons.PhaseSyncing, addons.PhasePending} {
-			l := &fakeLooker{fail: map[string]error{"web": test.err}}
+			l := &fakePreviewer{fail: map[string]error{"web": test.err}}
 			if test.err == nil {
 				l.results = map[string]*preview.Preview{"web": observed(func(l *preview.Preview) { l.Render.Content = test.content })}
 			}

@@ -69,16 +69,16 @@ func (w *fakeWorkflows) drain() []string {
 	return woken
 }
 
-// fakeLooker returns the result or error that is configured for an add-on's name, or else observed(). It
+// fakePreviewer returns the result or error that is configured for an add-on's name, or else observed(). It
 // records the names in checked.
-type fakeLooker struct {
+type fakePreviewer struct {
 	mu      sync.Mutex
 	checked []string
 	fail    map[string]error
 	results map[string]*preview.Preview
 }
 
-func (l *fakeLooker) Look(_ context.Context, a *addons.Addon) (*preview.Preview, error) {
+func (l *fakePreviewer) Preview(_ context.Context, a *addons.Addon) (*preview.Preview, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.checked = append(l.checked, a.Name)
@@ -130,7 +130,7 @@ func retryScheduled(a *addons.Addon) {
 func midSync(a *addons.Addon) { a.Status.Sync = &addons.SyncProgress{ID: "s", Hash: "c1"} }
 
 // sweepOf returns a Sweep over objects. Their workflows are listed as running, except those named in idle.
-func sweepOf(t *testing.T, l addon.Looker, objects []*addons.Addon, idle ...string) (*addon.Sweep, *fakeWorkflows) {
+func sweepOf(t *testing.T, l addon.Previewer, objects []*addons.Addon, idle ...string) (*addon.Sweep, *fakeWorkflows) {
 	t.Helper()
 	scheme, err := kube.Scheme()
 	if err != nil {
@@ -145,7 +145,7 @@ func sweepOf(t *testing.T, l addon.Looker, objects []*addons.Addon, idle ...stri
 		}
 	}
 	keepKey := func(context.Context) error { return nil }
-	return &addon.Sweep{Client: cluster.Build(), Look: l, Workflows: w, KeepKey: keepKey, Parallel: 8, Log: localtest.Quiet()}, w
+	return &addon.Sweep{Client: cluster.Build(), Previewer: l, Workflows: w, EnsureKey: keepKey, Parallel: 8, Log: localtest.Quiet()}, w
 }
 
 func run(t *testing.T, s *addon.Sweep) wire.AddonSweepResult {
@@ -159,7 +159,7 @@ func run(t *testing.T, s *addon.Sweep) wire.AddonSweepResult {
 
 func TestSweepChecksOnlySweepableAddons(t *testing.T) {
 	deleted := func(a *addons.Addon) { a.DeletionTimestamp = &metav1.Time{Time: metav1.Now().Time} }
-	l := &fakeLooker{}
+	l := &fakePreviewer{}
 	s, w := sweepOf(t, l, []*addons.Addon{
 		syncedAddon("synced"), syncedAddon("out-of-sync", inPhase(addons.PhaseOutOfSync)), syncedAddon("blocked", inPhase(addons.PhaseBlocked)),
 		syncedAddon("syncing", inPhase(addons.PhaseSyncing)), syncedAddon("uninstalling", inPhase(addons.PhaseUninstalling), deleted),
@@ -230,7 +230,7 @@ func TestSweepSignalsAddonsWhoseStatusIsOutdated(t *testing.T) {
 			if test.status != nil {
 				test.status(a)
 			}
-			s, w := sweepOf(t, &fakeLooker{results: map[string]*preview.Preview{"web": test.observed}}, []*addons.Addon{a})
+			s, w := sweepOf(t, &fakePreviewer{results: map[string]*preview.Preview{"web": test.observed}}, []*addons.Addon{a})
 			got := run(t, s)
 			if woken := len(w.drain()) == 1; woken != test.woken || got.Woken == 1 != test.woken {
 				t.Errorf("woken: %v, result %+v, want woken: %v", woken, got, test.woken)
@@ -240,7 +240,7 @@ func TestSweepSignalsAddonsWhoseStatusIsOutdated(t *testing.T) {
 }
 
 func TestFailedCheckSignalsTheAddonAndSweepContinues(t *testing.T) {
-	l := &fakeLooker{
+	l := &fakePreviewer{
 		fail:    map[string]error{"a": errors.New("its repository is https://user:secret@charts.example.com"), "b": errors.New("no")},
 		results: map[string]*preview.Preview{"d": observed(func(l *preview.Preview) { l.Writes = 1 })},
 	}
@@ -258,7 +258,7 @@ func TestFailedCheckSignalsTheAddonAndSweepContinues(t *testing.T) {
 
 func TestSweepSignalsAddonsInADependencyCycle(t *testing.T) {
 	inCycle := inPhase(addons.PhaseError) // no retry is scheduled
-	l := &fakeLooker{fail: map[string]error{"d": errors.New("no")}}
+	l := &fakePreviewer{fail: map[string]error{"d": errors.New("no")}}
 	s, w := sweepOf(t, l, []*addons.Addon{syncedAddon("a", retryScheduled, midSync), syncedAddon("b", inCycle, midSync), syncedAddon("c"), syncedAddon("d", inCycle)})
 	got := run(t, s)
 	if diff := cmp.Diff([]string{"b", "d"}, w.drain()); diff != "" || got.Problem != "" {
@@ -267,7 +267,7 @@ func TestSweepSignalsAddonsInADependencyCycle(t *testing.T) {
 }
 
 func TestSweepRetriesFailedAddonsThatMayRecover(t *testing.T) {
-	l := &fakeLooker{
+	l := &fakePreviewer{
 		fail: map[string]error{"unseen": errors.New("the chart has no version 9"), "begun-unseen": errors.New("file x, line 3")},
 		results: map[string]*preview.Preview{
 			"committed": observed(func(l *preview.Preview) { l.Render.Content = "c2" }),
@@ -291,15 +291,15 @@ func TestSweepRetriesFailedAddonsThatMayRecover(t *testing.T) {
 }
 
 func TestSweepReportsKeepKeyError(t *testing.T) {
-	s, _ := sweepOf(t, &fakeLooker{}, []*addons.Addon{syncedAddon("a")})
-	s.KeepKey = func(context.Context) error { return errors.New("it has another key") }
+	s, _ := sweepOf(t, &fakePreviewer{}, []*addons.Addon{syncedAddon("a")})
+	s.EnsureKey = func(context.Context) error { return errors.New("it has another key") }
 	if diff := cmp.Diff(wire.AddonSweepResult{Addons: 1, Problem: "it has another key"}, run(t, s)); diff != "" {
 		t.Errorf("the result (-want +got):\n%s", diff)
 	}
 }
 
 func TestCancelledSweepSendsNoSignal(t *testing.T) {
-	s, w := sweepOf(t, &fakeLooker{fail: map[string]error{"a": context.Canceled}}, []*addons.Addon{syncedAddon("a")})
+	s, w := sweepOf(t, &fakePreviewer{fail: map[string]error{"a": context.Canceled}}, []*addons.Addon{syncedAddon("a")})
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	s.Client = uncancellableReader{s.Client}
@@ -316,7 +316,7 @@ func (i uncancellableReader) List(ctx context.Context, list client.ObjectList, o
 }
 
 func TestSweepReportsAFailedSignal(t *testing.T) {
-	s, w := sweepOf(t, &fakeLooker{}, []*addons.Addon{syncedAddon("a")}, "a")
+	s, w := sweepOf(t, &fakePreviewer{}, []*addons.Addon{syncedAddon("a")}, "a")
 	w.fail = errors.New("not now")
 	if got := run(t, s); got.Started != 0 || !strings.Contains(got.Problem, "not now") {
 		t.Errorf("the result is %+v", got)

@@ -370,7 +370,7 @@ func TestLabelAloneDoesNotTransferOwnership(t *testing.T) {
 	w.patch(configMap("precious", ""), `{"metadata":{"labels":{"`+addons.LabelAddon+`":"`+w.ref.Name+`"}}}`)
 
 	taker := newWorld(t, addons.AddonSpec{Namespace: w.ns}, strings.ReplaceAll(configMap("precious", "blue"), "NS", w.ns))
-	taker.Look.Neighbours = w.Look.Neighbours
+	taker.Previewer.Directory = w.Previewer.Directory
 
 	if p := taker.preview(); !strings.Contains(p.Adopts, "allowAdoptChanges") || p.Blocked != "" {
 		t.Errorf("preview = %+v, want an adoption", p)

@@ -69,9 +69,9 @@ func newWorld(t *testing.T, spec addons.AddonSpec, rendered ...string) *world {
 	store := storage.Store{Blobs: sets}
 	w.Activities = &addon.Activities{
 		Client: component, Store: store, System: w.ns, Now: time.Now,
-		Look: &preview.Previewer{
+		Previewer: &preview.Previewer{
 			Sources: w.source, Cluster: addonCluster, Store: store, Now: time.Now,
-			Neighbours: &preview.Directory{Live: component, Cache: component, Store: store, Sources: w.source},
+			Directory: &preview.Directory{Live: component, Cache: component, Store: store, Sources: w.source},
 		},
 	}
 	if spec.Namespace == "" {

@@ -80,7 +80,7 @@ func (a *Activities) runTest(ctx context.Context, o *addons.Addon, e *hookEvent,
 // finishTests applies the delete policies. It discards a failure whose rollback a freeze would delay, because the
 // release may recover meanwhile. The tests then run again after the freeze.
 func (a *Activities) finishTests(ctx context.Context, o *addons.Addon, e *hookEvent, ran []hooks.Ran, failed bool) error {
-	if err := e.tidy(ctx, o, ran, failed); err != nil || !failed || !testsMayRollBack(o) {
+	if err := e.cleanUp(ctx, o, ran, failed); err != nil || !failed || !testsMayRollBack(o) {
 		return err
 	}
 	return a.refuseIfFrozen(ctx, o)
@@ -99,7 +99,7 @@ func (a *Activities) resumeTest(ctx context.Context, o *addons.Addon, h hooks.Ra
 	if !hooks.Works(h.Hook) || h.GetName() == "" {
 		return h, nil
 	}
-	c := a.Look.Cluster.Client
+	c := a.Previewer.Cluster.Client
 	var all metav1.PartialObjectMetadataList
 	all.SetGroupVersionKind(h.GroupVersionKind().GroupVersion().WithKind(h.GetKind() + "List"))
 	err := c.List(ctx, &all, client.InNamespace(h.GetNamespace()), client.MatchingLabels{addons.LabelAddon: o.Name})
@@ -128,7 +128,7 @@ func (a *Activities) loadTests(ctx context.Context, o *addons.Addon) (*hookEvent
 	}
 
 	// A new render sees the cluster as the release has left it, so the stored tests are only the fallback.
-	tests, err := a.Look.Sources.Tests(ctx, o, applied)
+	tests, err := a.Previewer.Sources.Tests(ctx, o, applied)
 	if err != nil && applied.Tests != nil {
 		var stored manifest.Set
 
@@ -149,7 +149,7 @@ func (a *Activities) renderTests(ctx context.Context, o *addons.Addon, render st
 		return nil
 	}
 
-	tests, err := a.Look.Sources.Tests(ctx, o, render)
+	tests, err := a.Previewer.Sources.Tests(ctx, o, render)
 	if err != nil {
 		return nil
 	}

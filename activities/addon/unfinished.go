@@ -119,7 +119,7 @@ func (a *Activities) unrecordedRuns(ctx context.Context, o *addons.Addon, in wir
 
 // observer returns a runner for calls that report nothing from the hook, and so need no mask.
 func (a *Activities) observer(o *addons.Addon) *hooks.Runner {
-	return &hooks.Runner{Client: a.Look.Cluster.Client, Addon: o.Name}
+	return &hooks.Runner{Client: a.Previewer.Cluster.Client, Addon: o.Name}
 }
 
 // nextHook returns the first hook of the unfinished sync that has not succeeded, if that is a Job or a Pod.

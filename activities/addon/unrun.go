@@ -118,7 +118,7 @@ func (a *Activities) endUnrun(all []addons.UnrunInput, ended func(addons.Workloa
 }
 
 func (a *Activities) hasRun(ctx context.Context, in addons.WorkloadInput) bool {
-	return workload.HasRun(ctx, a.Look.Cluster.Client, in, a.Now())
+	return workload.HasRun(ctx, a.Previewer.Cluster.Client, in, a.Now())
 }
 
 // objectsOf returns the objects of a stored render. It returns none if digest is "" or the render is lost.

@@ -52,7 +52,7 @@ func (a *Activities) VerifyUpgrade(ctx context.Context, in wire.AddonVerifyInput
 	}
 	o.Spec.HealthChecks = a.validHealthChecks(ctx, o)
 	ctx = account.With(ctx, o)
-	inventory, err := a.Look.Inventory(ctx, o.Name, storage.Digest(in.Inventory))
+	inventory, err := a.Previewer.Inventory(ctx, o.Name, storage.Digest(in.Inventory))
 	if err != nil {
 		return wire.AddonHealth{}, classify(err)
 	}
@@ -87,7 +87,7 @@ func (a *Activities) VerifyUpgrade(ctx context.Context, in wire.AddonVerifyInput
 		err = a.refuseIfFrozen(ctx, o)
 	case in.Shown != nil:
 		// The status also shows the failures that do not count against the upgrade.
-		v.state, err = a.Look.Health(ctx, inventory, secrets, health.Options{})
+		v.state, err = a.Previewer.Health(ctx, inventory, secrets, health.Options{})
 		out = healthOf(v.state)
 		out.Passed = true
 	}
@@ -177,7 +177,7 @@ func (v *verification) poll(ctx context.Context) (done bool, err error) {
 
 // check returns the health of objects, as far as it counts for the purpose.
 func (v *verification) check(ctx context.Context, objects storage.Inventory, purpose health.Purpose) (addons.Health, error) {
-	return v.Look.Health(ctx, objects, v.secrets, health.Options{Purpose: purpose, Changed: v.changed})
+	return v.Previewer.Health(ctx, objects, v.secrets, health.Options{Purpose: purpose, Changed: v.changed})
 }
 
 // hasNewCause reports whether the status should now say why the pods of a progressing rollout do not run.
@@ -277,7 +277,7 @@ func (v *verification) unfinishedRollout(ctx context.Context, o plan.Owned) (wor
 		return workload.Census{}, nil
 	}
 
-	live, all, err := workload.Read(ctx, v.Look.Cluster.Client, o.ID.Kind, o.ID.Namespace, o.ID.Name)
+	live, all, err := workload.Read(ctx, v.Previewer.Cluster.Client, o.ID.Kind, o.ID.Namespace, o.ID.Name)
 	if apierrors.IsNotFound(err) || apierrors.IsForbidden(err) {
 		return workload.Census{}, nil
 	} else if err != nil || health.Judge(live).Status != addons.HealthProgressing {

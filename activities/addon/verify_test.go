@@ -79,7 +79,7 @@ func TestUpgradeGetsMoreTimeOnlyIfEveryRolloutAdvances(t *testing.T) {
 			readings++
 			return minute(readings)
 		}
-		w.Look.Cluster.Client = podsByApp{w.Look.Cluster.Client, map[string]corev1.Pod{"operator": pod(-10, "True"), "web": c.web}}
+		w.Previewer.Cluster.Client = podsByApp{w.Previewer.Cluster.Client, map[string]corev1.Pod{"operator": pod(-10, "True"), "web": c.web}}
 
 		got, err := w.VerifyUpgrade(t.Context(), wire.AddonVerifyInput{Addon: w.ref, Inventory: applied.Inventory, Deadline: c.deadline, Shown: c.shown})
 		w.must(err)

@@ -129,7 +129,7 @@ func TestReinstallTakesBackTheRetainedSecretsAndRunsItsHooks(t *testing.T) {
 				want += ", " + strings.Replace(retainedKey, "key", name, 1)
 			}
 
-			if got := strings.ReplaceAll(w.remove().Kept, w.ns, "NS"); got != want {
+			if got := strings.ReplaceAll(w.remove().Retained, w.ns, "NS"); got != want {
 				t.Errorf("retained = %q, want %q", got, want)
 			}
 

@@ -73,7 +73,7 @@ func (w *world) wantRetained(want string) {
 	w.uninstall()
 
 	got := w.remove()
-	if diff := cmp.Diff(want, strings.ReplaceAll(got.Kept, w.ns, "NS")); diff != "" || got.Failed != "" {
+	if diff := cmp.Diff(want, strings.ReplaceAll(got.Retained, w.ns, "NS")); diff != "" || got.Failed != "" {
 		w.t.Errorf("failure = %q; retained (-want +got):\n%s", got.Failed, diff)
 	}
 

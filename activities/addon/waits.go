@@ -47,7 +47,7 @@ func (a *Activities) WatchWaits(ctx context.Context) {
 		wait.UntilWithContext(ctx, func(ctx context.Context) {
 			var all addons.AddonList
 
-			listErr := a.Look.Neighbours.Cache.List(ctx, &all, watch.Shared)
+			listErr := a.Previewer.Directory.Cache.List(ctx, &all, watch.Shared)
 
 			for _, check := range checks {
 				found, err := check(ctx, all.Items)
@@ -98,7 +98,7 @@ func (a *Activities) checkDeletions(ctx context.Context, all []addons.Addon) (du
 	if len(due) == 0 {
 		return nil, nil
 	}
-	waits, err := a.Look.Neighbours.DeletionWaits(ctx, all, a.Now())
+	waits, err := a.Previewer.Directory.DeletionWaits(ctx, all, a.Now())
 	if err != nil {
 		return nil, err
 	}

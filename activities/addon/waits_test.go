@@ -46,7 +46,7 @@ func TestWatchWaitsSignalsByFieldsAndIgnoresStatusMessages(t *testing.T) {
 		w := &fakeWorkflows{}
 		a := &addon.Activities{
 			Client: cluster, System: "system", Workflows: w, Log: localtest.Quiet(), Now: time.Now,
-			Look: &preview.Previewer{Neighbours: &preview.Directory{Cache: cluster}},
+			Previewer: &preview.Previewer{Directory: &preview.Directory{Cache: cluster}},
 		}
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()

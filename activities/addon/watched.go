@@ -24,7 +24,7 @@ import (
 // cached returns the Addon from the worker's cache, or nil if it is missing or unreadable.
 func (a *Activities) cached(ctx context.Context, ref wire.AddonRef) *addons.Addon {
 	o := &addons.Addon{}
-	err := a.Look.Neighbours.Cache.Get(ctx, client.ObjectKey{Name: ref.Name}, o)
+	err := a.Previewer.Directory.Cache.Get(ctx, client.ObjectKey{Name: ref.Name}, o)
 	if err != nil || string(o.UID) != ref.UID || unreadable.Is(o) {
 		return nil
 	}

@@ -34,7 +34,7 @@ func (c staleCache) Get(_ context.Context, _ client.ObjectKey, o client.Object, 
 func TestPublishWithAStaleCache(t *testing.T) {
 	o := newAddonFixture(t)
 	ref := o.create("stale-cache")
-	o.Look.Neighbours.Cache = staleCache{o.Client, o.read(ref)}
+	o.Previewer.Directory.Cache = staleCache{o.Client, o.read(ref)}
 	o.edit(ref, func(a *addons.Addon) { a.Spec.Description = "edited" })
 	o.publish(wire.AddonPublishInput{Addon: ref, Status: fullStatus(1)})
 	o.publish(wire.AddonPublishInput{Addon: ref, Status: fullStatus(2)})
@@ -61,7 +61,7 @@ func TestRepeatedPublishEndsTheRollbackRequest(t *testing.T) {
 
 func TestPreviewIgnoresACacheThatIsBehindTheClaim(t *testing.T) {
 	w := newWorld(t, addons.AddonSpec{}, configMap("first", "blue"))
-	w.Look.Neighbours.Cache = staleCache{w.admin, w.object()}
+	w.Previewer.Directory.Cache = staleCache{w.admin, w.object()}
 	w.syncOnce()
 	claimed := w.object()
 	p, err := w.Preview(t.Context(), wire.AddonPreviewInput{Addon: w.ref, Generation: claimed.Generation, ResourceVersion: claimed.ResourceVersion})
@@ -84,17 +84,17 @@ func (c *countedReads) Get(ctx context.Context, key client.ObjectKey, o client.O
 func TestHealthIsReadOnlyAfterAChange(t *testing.T) {
 	w := newWorld(t, addons.AddonSpec{}, operator)
 	reads := &countedReads{WithWatch: localtest.Client(t, localtest.ControlPlane(t))}
-	w.Look.Cluster.Client = reads
+	w.Previewer.Cluster.Client = reads
 	_, done := w.syncOnce()
 	if reads.n.Load() != 0 || done.Health.Status != "Progressing" {
 		t.Errorf("the apply read %d objects and found %+v, want none and Progressing", reads.n.Load(), done.Health)
 	}
 	w.status(func(s *addons.AddonStatus) { s.Phase = addons.PhaseSynced })
-	w.Drift = &addon.DriftWatcher{Cache: w.admin, Live: w.admin, Look: w.Look, Log: localtest.Quiet(), Signal: func(context.Context, wire.AddonDrift) error { return nil }}
+	w.Drift = &addon.DriftWatcher{Cache: w.admin, Live: w.admin, Previewer: w.Previewer, Log: localtest.Quiet(), Signal: func(context.Context, wire.AddonDrift) error { return nil }}
 	var running sync.WaitGroup
 	t.Cleanup(running.Wait)
 	running.Go(func() { w.Drift.Run(t.Context()) })
-	inventory, err := w.Look.Inventory(t.Context(), w.ref.Name, storage.Digest(done.Inventory))
+	inventory, err := w.Previewer.Inventory(t.Context(), w.ref.Name, storage.Digest(done.Inventory))
 	w.must(err)
 
 	unchanged := func() bool {
@@ -112,7 +112,7 @@ func TestHealthIsReadOnlyAfterAChange(t *testing.T) {
 
 func TestFreezeThatTheWatchMissedStopsTheApply(t *testing.T) {
 	w := newWorld(t, addons.AddonSpec{}, configMap("first", "blue"))
-	w.Values = &addon.ValuesWatcher{Metadata: w.Look.Cluster.Metadata, Namespace: w.ns, Cache: w.admin, Workflows: &fakeWorkflows{}, Log: localtest.Quiet()}
+	w.Values = &addon.ValuesWatcher{Metadata: w.Previewer.Cluster.Metadata, Namespace: w.ns, Cache: w.admin, Workflows: &fakeWorkflows{}, Log: localtest.Quiet()}
 	ctx, stop := context.WithCancel(t.Context())
 	defer stop()
 	var running sync.WaitGroup

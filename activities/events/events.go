@@ -46,7 +46,7 @@ func Warning(reason, message string) Event {
 }
 
 // Recorder writes Kubernetes Events in the background. Write errors are logged and not returned. A repeated
-// Event increments the count of the existing one. Tell does nothing on a nil Recorder.
+// Event increments the count of the existing one. Record does nothing on a nil Recorder.
 type Recorder struct {
 	recorder    record.EventRecorder
 	broadcaster record.EventBroadcaster
@@ -71,12 +71,12 @@ func spamKey(e *corev1.Event) string {
 	return string(e.InvolvedObject.UID) + "/" + e.Reason
 }
 
-// Tell queues events for o, in order, and returns without waiting for the writes. It truncates long messages.
+// Record queues events for o, in order, and returns without waiting for the writes. It truncates long messages.
 // Events are dropped if the queue is full or the rate limit is exceeded.
 //
 // operation is the workflow ID of the operation that the Events belong to, or "". Each Event has it in an annotation
 // and at the end of its message, even a truncated one. It names no run, so that the Events of retries aggregate.
-func (r *Recorder) Tell(operation string, o client.Object, events ...Event) {
+func (r *Recorder) Record(operation string, o client.Object, events ...Event) {
 	if r == nil {
 		return
 	}

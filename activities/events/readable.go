@@ -16,7 +16,7 @@ func RequireReadable(recorder *Recorder, o client.Object) error {
 		return nil
 	}
 
-	recorder.Tell("", o, Warning(unreadable.Reason, err.Error()))
+	recorder.Record("", o, Warning(unreadable.Reason, err.Error()))
 
 	return &outcome.NotYet{What: err.Error()}
 }

@@ -40,8 +40,8 @@ func (w *fixture) api() replica {
 	w.must(err)
 
 	api, err := server.New(server.Options{
-		Tokens: tokens,
-		Desk:   leader.New(leader.Options{Place: leasetest.NewPlace(), Log: log}), Secrets: w.client, Objects: w.client, Workflows: &starter.Signaller{}, Log: log,
+		Tokens:  tokens,
+		Elector: leader.New(leader.Options{Place: leasetest.NewPlace(), Log: log}), Secrets: w.client, Objects: w.client, Workflows: &starter.Signaller{}, Log: log,
 		Addons: &server.Addons{Cache: w.client, Objects: w.client, Live: w.client, Sets: intactSets{}, Namespace: "default", Git: &proposals.Editor{Client: w.client, Source: w.source, Log: log}},
 	})
 	w.must(err)

@@ -104,7 +104,7 @@ func (p *plan) changes(ctx context.Context, b branch, visit func(change) bool) e
 // noteSkipped sets addons.AnnotationSkipped in the planned writes, as far as time allows. Without it, a following
 // cluster that is given one of the skipped commits would take those inputs for its own.
 func (p *plan) noteSkipped(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, creditTimeout)
+	ctx, cancel := context.WithTimeout(ctx, attributionTimeout)
 	defer cancel()
 	for i, w := range p.writes {
 		unpinned := w.spec.Source.Git != nil && !strings.Contains(w.pin, "@")

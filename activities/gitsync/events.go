@@ -13,14 +13,14 @@ import (
 )
 
 func (a *Activities) recordChanges(p *plan, r wire.GitSyncReport) {
-	a.Events.Tell("", p.sync, events.Normal("AddonsChanged", fmt.Sprintf("commit %.7s by %s (%s): %s", p.tip.Commit, truncateLine(p.commit.Author), truncateLine(p.commit.Subject), r.Changes())))
+	a.Events.Record("", p.sync, events.Normal("AddonsChanged", fmt.Sprintf("commit %.7s by %s (%s): %s", p.tip.Commit, truncateLine(p.commit.Author), truncateLine(p.commit.Subject), r.Changes())))
 	for _, removal := range p.removals {
 		if removal.note != "" && slices.Contains(p.removed, removal.addon.Name) {
-			a.Events.Tell("", p.sync, events.Normal("UninstallUntested", "the uninstall of "+removal.addon.Name+" was "+removal.note))
+			a.Events.Record("", p.sync, events.Normal("UninstallUntested", "the uninstall of "+removal.addon.Name+" was "+removal.note))
 		}
 
 		if name := removal.addon.Name; removal.intent == intentUnclear && slices.Contains(p.removed, name) {
-			a.Events.Tell("", p.sync, events.Warning("UninstallUnclear", "the objects of "+name+" are retained: the squashed commit lists later commits "+
+			a.Events.Record("", p.sync, events.Warning("UninstallUnclear", "the objects of "+name+" are retained: the squashed commit lists later commits "+
 				"that may have withdrawn its uninstall trailer. To uninstall, restore the definition and delete it in a commit of its own"))
 		}
 	}
@@ -33,8 +33,8 @@ func (a *Activities) recordReadiness(g *addons.GitSync, before addons.GitSyncSta
 	changed := was == nil || was.Reason != is.Reason
 	switch normal := is.Status == metav1.ConditionTrue || is.Reason == reasonDeleting; {
 	case normal && changed:
-		a.Events.Tell("", g, events.Normal(is.Reason, is.Message))
+		a.Events.Record("", g, events.Normal(is.Reason, is.Message))
 	case !normal && (changed || before.Commit != g.Status.Commit):
-		a.Events.Tell("", g, events.Warning(is.Reason, is.Message))
+		a.Events.Record("", g, events.Warning(is.Reason, is.Message))
 	}
 }

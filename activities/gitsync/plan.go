@@ -172,8 +172,8 @@ func (p *plan) compare(ctx context.Context) (err error) {
 			}
 		}
 	}
-	p.creditWrites(ctx)
-	p.creditSuspensions(ctx)
+	p.attributeWrites(ctx)
+	p.attributeSuspensions(ctx)
 	p.noteSuperseded(ctx)
 	p.noteSkipped(ctx)
 	err = p.planRemovals()

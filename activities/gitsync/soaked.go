@@ -245,7 +245,7 @@ func (s *search) atDefinition(ctx context.Context, c change) (write, error) {
 	then.commit = c.summary
 
 	w, err := then.newWrite(ctx, s.newest.file, s.newest.name, follow.WithContent(s.newest.spec, spec), s.newest.current)
-	w.changedBy = creditOf(c.commit, c.summary)
+	w.changedBy = attributionOf(c.commit, c.summary)
 
 	return w, err
 }

@@ -145,7 +145,7 @@ func TestRetryAfterPausesEveryDeliveryToTheReceiver(t *testing.T) {
 		t.Fatal(err)
 	}
 	err = s.direct.Sender.send(t.Context(), "ops", r, wire.Notification{Name: "other"})
-	if later, ok := errors.AsType[*outcome.NotYet](err); !ok || later.After != 150*time.Second || isNews(err, true) || len(s.received) != 1 {
+	if later, ok := errors.AsType[*outcome.NotYet](err); !ok || later.After != 150*time.Second || belongsInTimeline(err, true) || len(s.received) != 1 {
 		t.Errorf("error %v after the requests %q, want an unrecorded pause of 150s and no new request", err, s.received)
 	}
 	s.wantRequests(http.StatusOK)

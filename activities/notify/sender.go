@@ -93,7 +93,7 @@ func (s *Sender) Deliver(ctx context.Context, d wire.Delivery) error {
 	}
 	// Heartbeat details mean that an earlier attempt failed: each failed post calls RecordHeartbeat below, and Temporal
 	// keeps the details across retries.
-	if isNews(err, !activity.HasHeartbeatDetails(ctx)) {
+	if belongsInTimeline(err, !activity.HasHeartbeatDetails(ctx)) {
 		s.record(ctx, d.Receiver, err, d.Notification)
 	}
 	if errors.Is(err, errPaused) {
@@ -106,9 +106,9 @@ func (s *Sender) Deliver(ctx context.Context, d wire.Delivery) error {
 	return nil
 }
 
-// isNews reports whether the result of an attempt belongs in the timeline: a success, a permanent failure, or the
+// belongsInTimeline reports whether the result of an attempt belongs in the timeline: a success, a permanent failure, or the
 // first failure that is retried.
-func isNews(err error, first bool) bool {
+func belongsInTimeline(err error, first bool) bool {
 	return err == nil || errors.Is(err, outcome.ErrPermanent) || first && !errors.Is(err, errPaused)
 }
 

@@ -90,7 +90,7 @@ func (a *Activities) apply(ctx context.Context, pool *crawl.ProxyPool, step wire
 	}
 	slices.Sort(result.Names)
 	if result.Count > 0 && step.Activity != wire.ActivityDeleteLogins {
-		a.Events.Tell("", pool, events.Normal("MembersChanged", step.Cause+": "+wire.NameList(result.Names, result.Count)))
+		a.Events.Record("", pool, events.Normal("MembersChanged", step.Cause+": "+wire.NameList(result.Names, result.Count)))
 	}
 	return result
 }

@@ -180,7 +180,7 @@ func (a *Activities) usage(ctx context.Context, pool *crawl.ProxyPool) map[strin
 	}
 	proxies, err := a.API.Proxies(ctx)
 	if err != nil {
-		a.Events.Tell("", pool, events.Warning("LeasesUnknown", "cannot count leases, so drains last until drainTimeout: "+err.Error()))
+		a.Events.Record("", pool, events.Warning("LeasesUnknown", "cannot count leases, so drains last until drainTimeout: "+err.Error()))
 		return nil
 	}
 	byName := map[string]usage{}

@@ -69,12 +69,12 @@ func (a *Activities) publish(ctx context.Context, s *snapshot, p *plan, applyErr
 		return fmt.Errorf("write the status of ProxyPool %s: %w", s.pool.Name, err)
 	}
 	if warning := s.billingWarning(); warning != "" && before.ObservedGeneration != s.pool.Generation {
-		a.Events.Tell("", s.pool, events.Warning(providertype.BillingEventReason, warning))
+		a.Events.Record("", s.pool, events.Warning(providertype.BillingEventReason, warning))
 	}
 	for _, c := range s.pool.Status.Conditions {
 		old := meta.FindStatusCondition(before.Conditions, c.Type)
 		if slices.Contains(warnings, c.Reason) && (old == nil || old.Reason != c.Reason) {
-			a.Events.Tell("", s.pool, events.Warning(c.Reason, c.Message))
+			a.Events.Record("", s.pool, events.Warning(c.Reason, c.Message))
 		}
 	}
 	return nil

@@ -44,7 +44,7 @@ func (l *scriptedProvider) Delete(context.Context, provider.ID) error {
 // call runs an activity once and returns its error as it was before Temporal converted it.
 func call(t *testing.T, fn func(context.Context, wire.InstanceInput) (wire.Instance, error), e wire.Entry) (seen wire.Instance, err error) {
 	t.Helper()
-	return callAfter(t, fn, wire.InstanceInput{Entry: e, Patience: time.Minute}, time.Time{})
+	return callAfter(t, fn, wire.InstanceInput{Entry: e, PollTimeout: time.Minute}, time.Time{})
 }
 
 // callAfter runs one attempt of an activity. If failingSince is not zero, earlier attempts have been failing
@@ -99,7 +99,7 @@ func TestVanish(t *testing.T) {
 			if tt.until > 0 {
 				e.AttemptUntil = time.Now().Add(tt.until)
 			}
-			seen, err := call(t, a.Vanish, e)
+			seen, err := call(t, a.AwaitDeletion, e)
 			if notYet := isNotYet(err); notYet != tt.notYet || seen.State != tt.want || p.calls != tt.gets {
 				t.Errorf("state %q, error %v, after %d calls; want %q, not yet %v, %d calls", seen.State, err, p.calls, tt.want, tt.notYet, tt.gets)
 			}
@@ -113,7 +113,7 @@ func TestSettle(t *testing.T) {
 	} {
 		t.Run(string(state), func(t *testing.T) {
 			a := &proxy.Instances{Provider: &scriptedProvider{answers: []getResult{{state: state}}}}
-			seen, err := call(t, a.Settle, wire.Entry{})
+			seen, err := call(t, a.AwaitInstance, wire.Entry{})
 			if settled && (err != nil || seen.State != string(state)) || !settled && !isNotYet(err) {
 				t.Errorf("state %q, error %v; want settled %v", seen.State, err, settled)
 			}
@@ -123,7 +123,7 @@ func TestSettle(t *testing.T) {
 
 func TestPermanentGetAndDeleteErrorsAreRetried(t *testing.T) {
 	a := &proxy.Instances{Provider: &scriptedProvider{answers: []getResult{{err: fmt.Errorf("forbidden: %w", provider.ErrPermanent)}}}}
-	for name, fn := range map[string]func(context.Context, wire.InstanceInput) (wire.Instance, error){"get": a.Get, "vanish": a.Vanish, "delete": a.Delete} {
+	for name, fn := range map[string]func(context.Context, wire.InstanceInput) (wire.Instance, error){"get": a.Get, "vanish": a.AwaitDeletion, "delete": a.Delete} {
 		t.Run(name, func(t *testing.T) {
 			if _, err := call(t, fn, wire.Entry{}); !errors.Is(provider.Class(err), provider.ErrTransient) {
 				t.Errorf("error = %v, want a transient one", err)
@@ -140,7 +140,7 @@ func TestEntryOfAnotherProxyCausesNoProviderCall(t *testing.T) {
 	for name, want := range map[string]struct {
 		call  func(context.Context, wire.InstanceInput) (wire.Instance, error)
 		state string
-	}{"get": {a.Get, wire.StateGone}, "vanish": {a.Vanish, wire.StateGone}, "delete": {a.Delete, ""}, "disown": {a.Disown, ""}} {
+	}{"get": {a.Get, wire.StateGone}, "vanish": {a.AwaitDeletion, wire.StateGone}, "delete": {a.Delete, ""}, "disown": {a.Disown, ""}} {
 		seen, err := callAfter(t, want.call, others, time.Time{})
 		if err != nil || seen.State != want.state || p.calls > 0 {
 			t.Errorf("%s: state %q, error %v, after %d calls of the provider", name, seen.State, err, p.calls)
@@ -170,11 +170,11 @@ func TestPollsReportPersistentFailures(t *testing.T) {
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			for what, fn := range map[string]func(*proxy.Instances, context.Context, wire.InstanceInput) (wire.Instance, error){
-				"settle": (*proxy.Instances).Settle, "vanish": (*proxy.Instances).Vanish,
+				"settle": (*proxy.Instances).AwaitInstance, "vanish": (*proxy.Instances).AwaitDeletion,
 			} {
 				a := &proxy.Instances{Provider: &scriptedProvider{answers: []getResult{tt.answer}}}
 				poll := func(ctx context.Context, in wire.InstanceInput) (wire.Instance, error) { return fn(a, ctx, in) }
-				_, err := callAfter(t, poll, wire.InstanceInput{Quiet: tt.quiet, Patience: time.Minute}, tt.failing)
+				_, err := callAfter(t, poll, wire.InstanceInput{Quiet: tt.quiet, PollTimeout: time.Minute}, tt.failing)
 				var failing *outcome.Failing
 				if reported := errors.As(err, &failing); reported != tt.reported || (err != nil && !reported) != tt.retried {
 					t.Errorf("%s: %v; want reported %v, retried %v", what, err, tt.reported, tt.retried)
@@ -194,12 +194,12 @@ func TestWaitReturnsCurrentStateAfterItsTimeout(t *testing.T) {
 		notYet   bool
 		want     wire.Instance
 	}{
-		"a new message is returned":        {"", a.Settle, false, wire.Instance{State: wire.StateProvisioning, Message: p.message, Attempt: 1}},
-		"a reported message keeps polling": {p.message, a.Settle, true, wire.Instance{State: wire.StateProvisioning, Message: p.message, Attempt: 1}},
-		"a slow deletion is reported":      {"", a.Vanish, false, wire.Instance{State: wire.StateUnknown, Message: p.message, Attempt: 1}},
+		"a new message is returned":        {"", a.AwaitInstance, false, wire.Instance{State: wire.StateProvisioning, Message: p.message, Attempt: 1}},
+		"a reported message keeps polling": {p.message, a.AwaitInstance, true, wire.Instance{State: wire.StateProvisioning, Message: p.message, Attempt: 1}},
+		"a slow deletion is reported":      {"", a.AwaitDeletion, false, wire.Instance{State: wire.StateUnknown, Message: p.message, Attempt: 1}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			seen, err := callAfter(t, tt.wait, wire.InstanceInput{Told: tt.reported, Patience: time.Nanosecond}, time.Time{})
+			seen, err := callAfter(t, tt.wait, wire.InstanceInput{LastMessage: tt.reported, PollTimeout: time.Nanosecond}, time.Time{})
 			if diff := cmp.Diff(tt.want, seen); diff != "" || isNotYet(err) != tt.notYet {
 				t.Errorf("error %v, seen (-want +got):\n%s", err, diff)
 			}
@@ -221,7 +221,7 @@ func TestVanishWaitsForPendingInsert(t *testing.T) {
 	for _, p := range []*asyncProvider{{pending: true}, {err: provider.ErrTransient}, {}} {
 		p.answers = []getResult{{err: provider.ErrNotFound}}
 
-		seen, err := call(t, (&proxy.Instances{Provider: p}).Vanish, wire.Entry{})
+		seen, err := call(t, (&proxy.Instances{Provider: p}).AwaitDeletion, wire.Entry{})
 		if gone, want := seen.State == wire.StateGone, !p.pending && p.err == nil; gone != want {
 			t.Errorf("pending %t, error %v: got %+v, %v", p.pending, p.err, seen, err)
 		}
@@ -237,7 +237,7 @@ func TestVanishWaitsForAHiddenInstanceOnlyAfterALostCreate(t *testing.T) {
 		p := &lateProvider{}
 		p.answers = []getResult{{err: provider.ErrNotFound}}
 
-		seen, err := call(t, (&proxy.Instances{Provider: p}).Vanish, wire.Entry{AttemptUntil: attemptUntil})
+		seen, err := call(t, (&proxy.Instances{Provider: p}).AwaitDeletion, wire.Entry{AttemptUntil: attemptUntil})
 		if gone := seen.State == wire.StateGone; gone != want {
 			t.Errorf("attempt until %s: gone = %t, %v, want %t", attemptUntil, gone, err, want)
 		}
@@ -249,7 +249,7 @@ func TestVanishWaitsForTheFenceOnTemporalsClock(t *testing.T) {
 
 	a := &proxy.Instances{Provider: &scriptedProvider{answers: []getResult{{err: provider.ErrNotFound}}}}
 	vanish := func(ctx context.Context, in wire.InstanceInput) (wire.Instance, error) {
-		return a.Vanish(heartbeat.WithSkew(ctx, ahead), in)
+		return a.AwaitDeletion(heartbeat.WithSkew(ctx, ahead), in)
 	}
 
 	// The fence has passed on the worker's clock, but a Create may still run for 5 minutes.

@@ -218,6 +218,6 @@ func (a *Objects) saveLogin(ctx context.Context, p *crawl.Proxy, req provider.Re
 		return
 	}
 	if err := secrets.SaveLogin(ctx, a.Client, p, req.Hash, req.Credentials); err != nil {
-		a.Events.Tell("", p, events.Warning(eventLoginNotSaved, "if its login changes, the proxy is unavailable until it is replaced: "+err.Error()))
+		a.Events.Record("", p, events.Warning(eventLoginNotSaved, "if its login changes, the proxy is unavailable until it is replaced: "+err.Error()))
 	}
 }

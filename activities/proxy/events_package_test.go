@@ -57,9 +57,9 @@ func TestEventsAreAggregatedAndTruncated(t *testing.T) {
 	c := localtest.Client(t, localtest.ControlPlane(t))
 	o := involvedObject(t, c)
 	r := events.NewRecorder(c, localtest.Quiet())
-	r.Tell("", o, events.Normal("Created", "it is up"), events.Warning("Failed", strings.Repeat("ä", 2000)))
-	r.Tell("", o, events.Normal("Created", "it is up"))
-	r.Tell("", o)
+	r.Record("", o, events.Normal("Created", "it is up"), events.Warning("Failed", strings.Repeat("ä", 2000)))
+	r.Record("", o, events.Normal("Created", "it is up"))
+	r.Record("", o)
 
 	want := []recordedEvent{
 		{"ConfigMap", "demo", string(o.UID), "Normal", "Created", "it is up", 2},
@@ -78,7 +78,7 @@ func TestEventsOfAnOperationNameItAndAggregate(t *testing.T) {
 	r := events.NewRecorder(c, localtest.Quiet())
 
 	for range 2 {
-		r.Tell("addon/web/sync/7-a", o, events.Warning("Failed", strings.Repeat("%", 2000)))
+		r.Record("addon/web/sync/7-a", o, events.Warning("Failed", strings.Repeat("%", 2000)))
 	}
 
 	want := []recordedEvent{{"ConfigMap", "demo", string(o.UID), "Warning", "Failed", strings.Repeat("%", 1024-len(suffix)) + suffix, 2}}
@@ -93,9 +93,9 @@ func TestFlappingDoesNotSuppressTheDeletedEvent(t *testing.T) {
 	o := involvedObject(t, c)
 	r := events.NewRecorder(c, localtest.Quiet())
 	for range 60 {
-		r.Tell("", o, events.Normal("Healthy", "probes get through"), events.Warning("Unhealthy", "probes fail"))
+		r.Record("", o, events.Normal("Healthy", "probes get through"), events.Warning("Unhealthy", "probes fail"))
 	}
-	r.Tell("", o, events.Normal("Deleted", "nothing is left of it"))
+	r.Record("", o, events.Normal("Deleted", "nothing is left of it"))
 
 	stored := flushRecorder(t, r, c, o.Namespace)
 	if !slices.ContainsFunc(stored, func(h recordedEvent) bool { return h.Reason == "Deleted" }) {
@@ -105,7 +105,7 @@ func TestFlappingDoesNotSuppressTheDeletedEvent(t *testing.T) {
 
 func TestNilRecorderDoesNotPanic(_ *testing.T) {
 	var r *events.Recorder
-	r.Tell("", &corev1.ConfigMap{}, events.Normal("Created", "it is up"))
+	r.Record("", &corev1.ConfigMap{}, events.Normal("Created", "it is up"))
 }
 
 // hangingClient blocks every Create until the test ends.
@@ -128,7 +128,7 @@ func TestHungEventWriteDoesNotBlockCallers(t *testing.T) {
 	c := localtest.Client(t, localtest.ControlPlane(t))
 	hanging := hangingClient{Client: c, called: make(chan struct{}), end: t.Context().Done()}
 	r := events.NewRecorder(hanging, localtest.Quiet())
-	r.Tell("", involvedObject(t, c), events.Warning("Failed", "no such image"))
+	r.Record("", involvedObject(t, c), events.Warning("Failed", "no such image"))
 	<-hanging.called
 	canceled, cancel := context.WithCancel(t.Context())
 	cancel()

@@ -95,7 +95,7 @@ func (a *Instances) Create(ctx context.Context, in wire.InstanceInput) (wire.Ins
 	}
 	call = provider.WithProgress(call, func(message string) {
 		p := metav1.ObjectMeta{Namespace: in.Proxy.Namespace, Name: in.Proxy.Name, UID: types.UID(in.Proxy.UID)}
-		a.Events.Tell("", &crawl.Proxy{ObjectMeta: p}, events.Normal("CreateProgress", message))
+		a.Events.Record("", &crawl.Proxy{ObjectMeta: p}, events.Normal("CreateProgress", message))
 	})
 	inst, err := a.Provider.Create(call, req)
 	if err != nil {

@@ -22,19 +22,19 @@ const (
 	reportAfter = time.Minute
 )
 
-// Settle polls until the instance is neither Provisioning nor Unknown. It returns earlier if:
+// AwaitInstance polls until the instance is neither Provisioning nor Unknown. It returns earlier if:
 //   - the deadline in.Until has passed;
-//   - the timeout in.Patience has passed, and the instance has a new message (one that differs from in.Told);
+//   - the timeout in.PollTimeout has passed, and the instance has a new message (one that differs from in.LastMessage);
 //   - provider calls have been failing for longer than reportAfter;
 //   - a provider call succeeds after the workflow has reported a failure (in.Quiet).
-func (a *Instances) Settle(ctx context.Context, in wire.InstanceInput) (wire.Instance, error) {
+func (a *Instances) AwaitInstance(ctx context.Context, in wire.InstanceInput) (wire.Instance, error) {
 	return await(ctx, in, func(ctx context.Context) (wire.Instance, error) {
 		seen, err := a.Get(ctx, in)
 		if err != nil || seen.State != wire.StateProvisioning && seen.State != wire.StateUnknown {
 			return seen, err
 		}
 
-		if in.Patience > 0 && seen.Message != in.Told && waited(ctx, in) > in.Patience {
+		if in.PollTimeout > 0 && seen.Message != in.LastMessage && waited(ctx, in) > in.PollTimeout {
 			return seen, nil // Let the workflow publish the new message.
 		}
 
@@ -46,12 +46,12 @@ func (a *Instances) Settle(ctx context.Context, in wire.InstanceInput) (wire.Ins
 	})
 }
 
-// Vanish waits for the deletion of an instance. It confirms the deletion once two lookups have not found the
+// AwaitDeletion waits for the deletion of an instance. It confirms the deletion once two lookups have not found the
 // instance, no Create call can still be running, and the provider has no insert operation pending.
 //
-// If the instance or a pending operation still exists after the timeout in.Patience, Vanish returns the state
+// If the instance or a pending operation still exists after the timeout in.PollTimeout, AwaitDeletion returns the state
 // Unknown.
-func (a *Instances) Vanish(ctx context.Context, in wire.InstanceInput) (wire.Instance, error) {
+func (a *Instances) AwaitDeletion(ctx context.Context, in wire.InstanceInput) (wire.Instance, error) {
 	return await(ctx, in, func(ctx context.Context) (wire.Instance, error) { return a.confirmGone(ctx, in) })
 }
 
@@ -69,7 +69,7 @@ func (a *Instances) confirmGone(ctx context.Context, in wire.InstanceInput) (wir
 		if pending, err := a.createPending(ctx, in); err != nil {
 			return wire.Instance{}, retryable(fmt.Errorf("check the operations of instance %s: %w", in.Entry.Name, err))
 		} else if pending {
-			in.Patience = max(in.Patience, reportAfter)
+			in.PollTimeout = max(in.PollTimeout, reportAfter)
 			return awaitDeletion(ctx, in, provider.Instance{Message: "an insert operation is still pending"})
 		}
 		inst, err := a.find(ctx, in)
@@ -106,7 +106,7 @@ func (a *Instances) createPending(ctx context.Context, in wire.InstanceInput) (b
 
 func awaitDeletion(ctx context.Context, in wire.InstanceInput, inst provider.Instance) (wire.Instance, error) {
 	what := cmp.Or(inst.Message, "it is "+string(inst.State))
-	if waited(ctx, in) > in.Patience {
+	if waited(ctx, in) > in.PollTimeout {
 		return unknown(ctx, what), nil
 	}
 

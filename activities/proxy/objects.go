@@ -94,6 +94,6 @@ func (a *Objects) Release(ctx context.Context, in wire.ReleaseInput) error {
 	if err != nil {
 		return fmt.Errorf("remove the finalizer from Proxy %s: %w", ref, err)
 	}
-	a.Events.Tell(temporalui.OperationIf(p.Status.Operation, "delete"), p, releaseEvent(in.Left))
+	a.Events.Record(temporalui.OperationIf(p.Status.Operation, "delete"), p, releaseEvent(in.Left))
 	return nil
 }

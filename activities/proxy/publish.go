@@ -57,7 +57,7 @@ func (a *Objects) Publish(ctx context.Context, in wire.PublishInput) error {
 	case err != nil: // After a conflict, the retry reads the Proxy and compares again.
 		return fmt.Errorf("write the status of Proxy %s: %w", in.Proxy, err)
 	}
-	a.Events.Tell(heartbeat.CallingOperation(ctx), p, append(a.specEvents(p, &before), statusEvents(&before, &status)...)...)
+	a.Events.Record(heartbeat.CallingOperation(ctx), p, append(a.specEvents(p, &before), statusEvents(&before, &status)...)...)
 	a.passTurn(ctx, p, &before)
 	return nil
 }

@@ -23,7 +23,7 @@ func (a *Objects) AskForReplacement(ctx context.Context, in wire.ReplaceInput) e
 		requester = ""
 	}
 
-	_, err := replace.Ask(ctx, a.Client, key, in.Proxy.UID, in.Value, requester)
+	_, err := replace.Request(ctx, a.Client, key, in.Proxy.UID, in.Value, requester)
 	switch {
 	case errors.Is(err, replace.ErrGone), errors.Is(err, replace.ErrDeleting):
 		return fmt.Errorf("%w: %w", outcome.ErrSuperseded, err)

@@ -37,7 +37,7 @@ func (p *Provider) replaceInterrupted(ctx context.Context, v view) error {
 		}
 		p.Log.Info("requesting replacement of an instance that has an interruption notice", "provider", p.Name, "proxy", ref.Of(proxy).String())
 
-		_, err := replace.Ask(ctx, p.Live, client.ObjectKeyFromObject(proxy), string(proxy.UID), request+reason, "provider "+p.Name)
+		_, err := replace.Request(ctx, p.Live, client.ObjectKeyFromObject(proxy), string(proxy.UID), request+reason, "provider "+p.Name)
 		if !errors.Is(err, replace.ErrGone) && !errors.Is(err, replace.ErrDeleting) {
 			problems = append(problems, err)
 		}

@@ -24,7 +24,7 @@ func (a *API) Findings(ctx context.Context) (seen attention.Observation, reporte
 
 // leaderURL returns "" unless another replica is the leader.
 func (s *server) leaderURL() string {
-	_, err := s.Desk.Engine()
+	_, err := s.Elector.Engine()
 	if follower, ok := errors.AsType[*leader.NotLeadingError](err); ok {
 		return follower.URL
 	}
@@ -40,7 +40,7 @@ func (s *server) findings(ctx context.Context) attention.Observation {
 	}
 	seen.AddCertificates(certificates, s.Clock.Now())
 	// The limits cannot be read while the lease store is down, which has its own finding.
-	if e, err := s.Desk.Engine(); err == nil {
+	if e, err := s.Elector.Engine(); err == nil {
 		s.traffic.AddSiteFindings(seen, e)
 		if limits, err := s.usage.Limits(ctx, e); err == nil {
 			seen.AddByteLimits(limits)
@@ -69,7 +69,7 @@ func (s *server) listAttention(w http.ResponseWriter, r *http.Request) {
 	}
 	// The traffic store limits itself to the caller's namespaces.
 	refusals := attention.NewObservation()
-	if e, err := s.Desk.Engine(); err == nil {
+	if e, err := s.Elector.Engine(); err == nil {
 		refusals.AddRefusals(s.traffic.Store(e).In(readable).Traffic(api.TrafficQuery{Window: api.LastHour}, s.Clock.Now()).Refusals, s.Clock.Now())
 	}
 	items := attention.List(s.findings(r.Context()), objects, refusals)

@@ -30,7 +30,7 @@ const (
 )
 
 // Autoscale sets spec.replicas of the pools that have spec.autoscale, until ctx is canceled. Only the leading API
-// replica scales pools; on the others, s.Desk.Engine returns an error. The loop runs in the API rather than in a
+// replica scales pools; on the others, s.Elector.Engine returns an error. The loop runs in the API rather than in a
 // workflow, because Temporal Cloud would bill every poll.
 func (a *API) Autoscale(ctx context.Context, c client.SubResourceClientConstructor) {
 	s, history, warning := a.server, map[types.UID]sizeHistory{}, rate.Sometimes{Interval: time.Minute}
@@ -43,7 +43,7 @@ func (a *API) Autoscale(ctx context.Context, c client.SubResourceClientConstruct
 		limitedBefore := limitedChecks
 		limitedChecks = map[types.UID]int{}
 
-		e, err := s.Desk.Engine()
+		e, err := s.Elector.Engine()
 		if err != nil || len(autoscaled) == 0 {
 			return
 		}

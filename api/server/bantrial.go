@@ -16,7 +16,7 @@ const banTrialInterval = 5 * time.Second
 func (a *API) ReplaceRefusedPools(ctx context.Context) {
 	s, warning := a.server, rate.Sometimes{Interval: time.Minute}
 	for {
-		if e, err := s.Desk.Engine(); err == nil && s.fleet.hasSynced() {
+		if e, err := s.Elector.Engine(); err == nil && s.fleet.hasSynced() {
 			bounded, cancel := context.WithTimeout(ctx, httpapi.KubeWriteTimeout)
 			err := checkBanTrials(bounded, s.Objects, s.fleet, s.traffic.Store(e), s.Clock.Now())
 			cancel()

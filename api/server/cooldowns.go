@@ -59,7 +59,7 @@ func (s *server) startCooldown(w http.ResponseWriter, r *http.Request, e *lease.
 	case body.Strikes > 0:
 		c, err = e.ResumeBan(r.Context(), s.uidOf(r), target, d, body.Strikes)
 	default:
-		c, err = e.Rest(r.Context(), s.uidOf(r), target, d)
+		c, err = e.StartCooldown(r.Context(), s.uidOf(r), target, d)
 	}
 	if err != nil {
 		s.fail(w, r, err)

@@ -37,14 +37,14 @@ type candidateSink interface {
 	Synced()
 }
 
-// fleet indexes the Proxies from an informer and passes their changes to the desk (leader.Elector), which runs the
+// fleet indexes the Proxies from an informer and passes their changes to the elector (leader.Elector), which runs the
 // lease engine. The Proxy objects belong to the informer's cache and must not be modified.
 type fleet struct {
-	desk candidateSink
+	elector candidateSink
 	// describe converts a Proxy to the lease engine's type.
 	describe func(*crawl.Proxy) lease.Candidate
 
-	// mu is held while the desk is updated, so that readers never see a Proxy that is newer than the engine's
+	// mu is held while the elector is updated, so that readers never see a Proxy that is newer than the engine's
 	// view. For example, a Proxy is not shown as Draining while the engine still grants leases on it.
 	mu     sync.RWMutex
 	byUID  map[string]*crawl.Proxy
@@ -66,7 +66,7 @@ type fleet struct {
 
 func newFleet(d candidateSink) *fleet {
 	return &fleet{
-		desk: d, describe: candidateOf, byUID: map[string]*crawl.Proxy{}, byName: map[client.ObjectKey]*crawl.Proxy{},
+		elector: d, describe: candidateOf, byUID: map[string]*crawl.Proxy{}, byName: map[client.ObjectKey]*crawl.Proxy{},
 		verdicts: map[client.ObjectKey]probestate.Verdicts{}, awaiting: map[types.UID]*crawl.Proxy{},
 		formerPools: recent.Map[string, string]{Limit: maxFormerPools}, lastKnown: map[types.UID]*crawl.Proxy{},
 	}
@@ -87,7 +87,7 @@ func (f *fleet) watch(ctx context.Context, proxies Informers) error {
 	case <-ctx.Done():
 		return fmt.Errorf("wait for the initial list: %w", ctx.Err())
 	}
-	f.desk.Synced()
+	f.elector.Synced()
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.synced = true
@@ -123,13 +123,13 @@ func (f *fleet) put(obj any) {
 	f.store(p)
 }
 
-// store passes p to the desk and to readers. The caller holds f.mu.
+// store passes p to the elector and to readers. The caller holds f.mu.
 func (f *fleet) store(p *crawl.Proxy) {
 	p = f.withdrawnIfLost(f.withVerdict(p))
 	if p.DeletionTimestamp.IsZero() {
-		f.desk.Put(f.describe(p))
-	} else { // the Proxy is being deleted; removing it from the desk ends its leases
-		f.desk.Remove(string(p.UID))
+		f.elector.Put(f.describe(p))
+	} else { // the Proxy is being deleted; removing it from the elector ends its leases
+		f.elector.Remove(string(p.UID))
 	}
 	f.byName[client.ObjectKeyFromObject(p)] = p
 	f.byUID[string(p.UID)] = p
@@ -141,9 +141,9 @@ func (f *fleet) remove(p *crawl.Proxy) {
 	f.removeLocked(p)
 }
 
-// removeLocked removes p from the desk and the indexes. The caller holds f.mu.
+// removeLocked removes p from the elector and the indexes. The caller holds f.mu.
 func (f *fleet) removeLocked(p *crawl.Proxy) {
-	f.desk.Remove(string(p.UID))
+	f.elector.Remove(string(p.UID))
 	delete(f.byUID, string(p.UID))
 	delete(f.awaiting, p.UID)
 	delete(f.lastKnown, p.UID)

@@ -10,20 +10,20 @@ import (
 	"example.com/fairlead/internal/proxies/lease"
 )
 
-// observingDesk is a fake candidateSink. During each call it records the phases that a reader of the fleet
+// observingElector is a fake candidateSink. During each call it records the phases that a reader of the fleet
 // would see, or "blocked" if the fleet is locked.
-type observingDesk struct {
+type observingElector struct {
 	fleet *fleet
 	seen  []crawl.Phase
 }
 
-func (d *observingDesk) Synced() {}
+func (d *observingElector) Synced() {}
 
-func (d *observingDesk) Put(lease.Candidate) { d.observe() }
+func (d *observingElector) Put(lease.Candidate) { d.observe() }
 
-func (d *observingDesk) Remove(string) { d.observe() }
+func (d *observingElector) Remove(string) { d.observe() }
 
-func (d *observingDesk) observe() {
+func (d *observingElector) observe() {
 	if !d.fleet.mu.TryRLock() {
 		d.seen = append(d.seen, "blocked")
 		return
@@ -35,7 +35,7 @@ func (d *observingDesk) observe() {
 }
 
 func TestFleetBlocksReadersWhileUpdatingTheDesk(t *testing.T) {
-	d := &observingDesk{}
+	d := &observingElector{}
 	d.fleet = newFleet(d)
 	draining := &crawl.Proxy{
 		ObjectMeta: metav1.ObjectMeta{Namespace: "crawl", Name: "demo", UID: "uid-demo"},
@@ -66,20 +66,20 @@ func TestCandidateVersionIsTheStatusSequence(t *testing.T) {
 }
 
 func TestAProxyOfALostNamespaceIsWithdrawnButNotRemoved(t *testing.T) {
-	desk := &lastCandidate{}
-	f := newFleet(desk)
+	elector := &lastCandidate{}
+	f := newFleet(elector)
 	f.put(&crawl.Proxy{
 		ObjectMeta: metav1.ObjectMeta{Namespace: "crawl", Name: "demo", UID: "uid-demo"},
 		Status:     crawl.ProxyStatus{IP: "10.0.0.1", Conditions: []metav1.Condition{{Type: crawl.ConditionReady, Status: metav1.ConditionTrue}}},
 	})
 
-	want := desk.Candidate
+	want := elector.Candidate
 
 	for _, lost := range [][]string{{"crawl"}, {"crawl", "other"}, nil} {
 		f.setLost(lost)
 
 		want.Healthy = lost == nil
-		if diff := cmp.Diff(want, desk.Candidate); diff != "" {
+		if diff := cmp.Diff(want, elector.Candidate); diff != "" {
 			t.Errorf("with %q lost (-want +got):\n%s", lost, diff)
 		}
 	}

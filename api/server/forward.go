@@ -42,9 +42,9 @@ const (
 
 // forwarder proxies requests to the leader. It never repeats a request that the leader may have processed.
 type forwarder struct {
-	proxy *httputil.ReverseProxy
-	desk  *leader.Elector
-	tls   *tls.Config
+	proxy   *httputil.ReverseProxy
+	elector *leader.Elector
+	tls     *tls.Config
 }
 
 // SetPeerName sets the DNS name expected in the certificates of other replicas, which are
@@ -78,7 +78,7 @@ func (s *server) newForwarder() forwarder {
 		ErrorHandler: s.forwardFailed,
 		ErrorLog:     log.New(io.Discard, "", 0), // the request log already shows truncated responses
 	}
-	return forwarder{proxy, s.Desk, peers}
+	return forwarder{proxy, s.Elector, peers}
 }
 
 // forwarding is the state of one request that is being forwarded to the leader.
@@ -117,7 +117,7 @@ func (f forwarder) to(leader string, w http.ResponseWriter, r *http.Request, may
 	defer cancel(nil)
 	defer stopWatch()
 	watch.Go(func() {
-		if err := f.desk.Follow(watched, leader); !errors.Is(err, context.Canceled) {
+		if err := f.elector.Follow(watched, leader); !errors.Is(err, context.Canceled) {
 			cancel(err)
 		}
 	})

@@ -43,7 +43,7 @@ func TestForwardedRequestFailsWhenTheLeaderIsLost(t *testing.T) {
 			t.Parallel()
 			leader, received := frozenLeader(t)
 			w, s := follower(t, leader.URL, nil)
-			stop := leasetest.Start(t, w.options.Desk)
+			stop := leasetest.Start(t, w.options.Elector)
 			replies := make(chan reply, 1)
 			begun := time.Now()
 			go func() {

@@ -133,7 +133,7 @@ func (s *server) readOrder(r *http.Request) (order reservation.Order, req lease.
 		Waited: time.Duration(order.WaitedMillis) * time.Millisecond, Conceal: order.Conceal,
 		EarlyTrial: r.Header.Get(reservation.HeaderEarlyTrial) != "",
 	}
-	req.Gateway, req.Prepaid = r.Header.Get(reservation.HeaderGateway), r.Header.Get(reservation.HeaderFromShare) != ""
+	req.Gateway, req.FromShare = r.Header.Get(reservation.HeaderGateway), r.Header.Get(reservation.HeaderFromShare) != ""
 	if grace, err := strconv.ParseUint(r.Header.Get(reservation.HeaderGrace), 10, 16); err == nil {
 		req.TTL = min(ttl+time.Duration(grace)*time.Second, s.MaxLeaseTTL.Truncate(time.Second))
 	}
@@ -277,7 +277,7 @@ func gatewayCaller(r *http.Request) reservation.Caller {
 
 func (s *server) heartbeat(w http.ResponseWriter, r *http.Request, e *lease.Engine) {
 	var h shares.Heartbeat
-	var allowance shares.Allowance
+	var allowance shares.HeartbeatReply
 	err := httpapi.Decode(r, &h)
 	if err = cmp.Or(err, checkHeartbeat(h)); err == nil {
 		allowance, err = e.Heartbeat(r.Context(), gatewayCaller(r), h)

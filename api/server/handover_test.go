@@ -39,8 +39,8 @@ func waitingFollower(t *testing.T, leader string, timeout time.Duration) (*world
 	w.build()
 
 	place := &watchedPlace{Place: w.place}
-	w.options.Desk.Place = place
-	leasetest.Start(t, w.options.Desk)
+	w.options.Elector.Place = place
+	leasetest.Start(t, w.options.Elector)
 
 	return w, place
 }

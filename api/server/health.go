@@ -97,7 +97,7 @@ func (s *server) components(ctx context.Context) (all []api.Component) {
 }
 
 func (s *server) leaseStoreState() api.Component {
-	_, err := s.Desk.Engine()
+	_, err := s.Elector.Engine()
 	follower, follows := errors.AsType[*leader.NotLeadingError](err)
 	switch {
 	case err == nil, follows && follower.URL != "":

@@ -36,7 +36,7 @@ func (s *server) onLeader(h func(http.ResponseWriter, *http.Request, *lease.Engi
 // tryLeader reports whether it has responded to r. If mayWait is true, it does not respond to a request that remains
 // unprocessed because the leader is changing.
 func (s *server) tryLeader(w http.ResponseWriter, r *http.Request, h func(http.ResponseWriter, *http.Request, *lease.Engine), mayWait bool) bool {
-	e, err := s.Desk.Engine()
+	e, err := s.Elector.Engine()
 	notLeading, follows := errors.AsType[*leader.NotLeadingError](err)
 
 	switch {

@@ -51,7 +51,7 @@ func newMetrics() metrics {
 
 func (s *server) registerMetrics() error {
 	m := s.metrics
-	for _, c := range []prometheus.Collector{m.requests, m.wait, m.grant, &collector{s}, poolCollector{s.Desk}} {
+	for _, c := range []prometheus.Collector{m.requests, m.wait, m.grant, &collector{s}, poolCollector{s.Elector}} {
 		if err := s.Metrics.Register(c); err != nil {
 			return fmt.Errorf("register the metrics of the API: %w", err)
 		}
@@ -110,7 +110,7 @@ func (c *collector) Collect(ch chan<- prometheus.Metric) {
 	for phase, n := range phases {
 		ch <- prometheus.MustNewConstMetric(proxiesDesc, prometheus.GaugeValue, float64(n), string(phase))
 	}
-	e, err := c.server.Desk.Engine()
+	e, err := c.server.Elector.Engine()
 	if err != nil {
 		return
 	}

@@ -7,9 +7,9 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// Teller is the interface through which the API signals a Proxy's workflow that the proxy's leases have
+// Signaller is the interface through which the API signals a Proxy's workflow that the proxy's leases have
 // changed.
-type Teller interface {
+type Signaller interface {
 	Lease(ctx context.Context, ref wire.ProxyRef) error
 }
 

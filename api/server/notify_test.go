@@ -46,7 +46,7 @@ func TestDrainingProxyGetsNoNewLeases(t *testing.T) {
 	}
 }
 
-// signalRecorder is a fake Teller that records the signaled workflows.
+// signalRecorder is a fake Signaller that records the signaled workflows.
 type signalRecorder struct {
 	mu   sync.Mutex
 	refs []wire.ProxyRef
@@ -95,7 +95,7 @@ func withSignals(t *testing.T, d *signalRecorder, objects ...client.Object) *wor
 	w := newIdleWorld(t, objects...)
 	w.options.Workflows = d
 	w.build()
-	leasetest.Run(t, w.options.Desk)
+	leasetest.Run(t, w.options.Elector)
 	return w
 }
 

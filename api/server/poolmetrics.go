@@ -22,7 +22,7 @@ func poolDesc(name, help string, labels ...string) *prometheus.Desc {
 }
 
 // poolCollector exports the demand on each pool, for autoscalers. Only the leader has values.
-type poolCollector struct{ desk *leader.Elector }
+type poolCollector struct{ elector *leader.Elector }
 
 // Describe implements prometheus.Collector.
 func (poolCollector) Describe(ch chan<- *prometheus.Desc) {
@@ -34,7 +34,7 @@ func (poolCollector) Describe(ch chan<- *prometheus.Desc) {
 
 // Collect implements prometheus.Collector.
 func (c poolCollector) Collect(ch chan<- prometheus.Metric) {
-	e, err := c.desk.Engine()
+	e, err := c.elector.Engine()
 	if err != nil {
 		return
 	}

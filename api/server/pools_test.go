@@ -18,8 +18,8 @@ func (l *lastCandidate) Remove(string)         { l.Candidate = lease.Candidate{}
 func (*lastCandidate) Synced()                 {}
 
 func TestBulkMemberFollowsTheProberUntilItsStatusHasAVerdict(t *testing.T) {
-	desk := &lastCandidate{}
-	f := newFleet(desk)
+	elector := &lastCandidate{}
+	f := newFleet(elector)
 	member := &crawl.Proxy{
 		ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "vendor-1", UID: "1", Labels: map[string]string{crawl.LabelPool: "vendor", crawl.LabelBulk: "true"}},
 		Spec:       crawl.ProxySpec{Mode: crawl.ModeExternal, Endpoint: &crawl.Endpoint{Host: "a.example", Port: 80}},
@@ -53,8 +53,8 @@ func TestBulkMemberFollowsTheProberUntilItsStatusHasAVerdict(t *testing.T) {
 		{"first status", func() { setHealthy(metav1.ConditionUnknown) }, true},
 		{"unhealthy status", func() { setHealthy(metav1.ConditionFalse) }, false},
 	} {
-		if step.do(); desk.Healthy != step.leasable || leasable(f.Get("1")) != step.leasable || step.leasable && desk.Host != "a.example" {
-			t.Errorf("%s: candidate %+v, want leasable=%t", step.name, desk.Candidate, step.leasable)
+		if step.do(); elector.Healthy != step.leasable || leasable(f.Get("1")) != step.leasable || step.leasable && elector.Host != "a.example" {
+			t.Errorf("%s: candidate %+v, want leasable=%t", step.name, elector.Candidate, step.leasable)
 		}
 	}
 }

@@ -90,7 +90,7 @@ func (s *server) requestReplacement(r *http.Request, namespace, name string) (*c
 	value := strings.TrimSpace(newReplaceValue(time.Now()) + " " + body.Reason)
 	ctx, cancel := context.WithTimeout(r.Context(), httpapi.KubeWriteTimeout)
 	defer cancel()
-	p, err := replace.Ask(ctx, s.Objects, client.ObjectKey{Namespace: namespace, Name: name}, "", value, "API client "+httpapi.CallerOf(r).Name)
+	p, err := replace.Request(ctx, s.Objects, client.ObjectKey{Namespace: namespace, Name: name}, "", value, "API client "+httpapi.CallerOf(r).Name)
 	return p, value, err
 }
 

@@ -37,7 +37,7 @@ type revocation struct {
 // loop matters while none arrives, as when the other clients are all waiting for a proxy.
 func (a *API) RevokeLeases(ctx context.Context) {
 	wait.UntilWithContext(ctx, func(ctx context.Context) {
-		if e, err := a.server.Desk.Engine(); err == nil {
+		if e, err := a.server.Elector.Engine(); err == nil {
 			a.server.revoke(ctx, e)
 		}
 	}, fileutil.ReloadInterval)

@@ -36,14 +36,14 @@ const (
 
 // Options configures the API.
 type Options struct {
-	// Desk provides the lease engine on the leader, and the leader's URL on other replicas. Required.
-	Desk *leader.Elector
+	// Elector provides the lease engine on the leader, and the leader's URL on other replicas. Required.
+	Elector *leader.Elector
 	// Secrets reads proxy credentials when a response needs them. Required.
 	Secrets client.Reader
 	// Objects writes replacement and probe requests to Proxies. Required.
 	Objects Objects
 	// Workflows signals a proxy's workflow about changes to its leases. Required.
-	Workflows Teller
+	Workflows Signaller
 	// Addons enables the add-on routes. It may be nil.
 	Addons *Addons
 	// Activity supplies the stored part of the activity timeline. It may be nil.
@@ -152,14 +152,14 @@ type API struct {
 
 // New returns the API. It has no proxies until Watch is called.
 func New(o Options) (*API, error) {
-	if o.Desk == nil || o.Secrets == nil || o.Objects == nil || o.Workflows == nil || o.Log == nil {
+	if o.Elector == nil || o.Secrets == nil || o.Objects == nil || o.Workflows == nil || o.Log == nil {
 		return nil, errors.New("the API needs a Desk, a Secrets reader, Objects, Workflows and a Log")
 	}
 	o = o.withDefaults()
 	if o.DefaultLeaseTTL > o.MaxLeaseTTL {
 		return nil, errors.New("the default lease TTL exceeds the maximum")
 	}
-	s := &server{Options: o, fleet: newFleet(o.Desk), skipped: &skippedProxies{clock: o.Clock}, authFailures: newAuthFailures(o.Clock), metrics: newMetrics()}
+	s := &server{Options: o, fleet: newFleet(o.Elector), skipped: &skippedProxies{clock: o.Clock}, authFailures: newAuthFailures(o.Clock), metrics: newMetrics()}
 	s.forward, s.fleet.describe = s.newForwarder(), s.candidate
 	s.oldGateways = lru.New(maxOldGateways)
 	s.attachSettings()
@@ -254,7 +254,7 @@ func (s *server) ready() error {
 	if !s.fleet.hasSynced() {
 		return errors.New("the object cache has not synced yet")
 	}
-	_, err := s.Desk.Engine()
+	_, err := s.Elector.Engine()
 	var notLeading *leader.NotLeadingError
 	switch {
 	case errors.As(err, &notLeading) && notLeading.URL != "":

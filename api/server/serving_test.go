@@ -77,9 +77,9 @@ func TestReadyzReportsALockedLeaseFile(t *testing.T) {
 		t.Fatal(err)
 	}
 	w := newIdleWorld(t)
-	w.options.Desk = leader.New(leader.Options{Place: bolt.New(path, w.options.Log), Log: w.options.Log})
+	w.options.Elector = leader.New(leader.Options{Place: bolt.New(path, w.options.Log), Log: w.options.Log})
 	w.build()
-	leasetest.Start(t, w.options.Desk)
+	leasetest.Start(t, w.options.Elector)
 	ready := func(code int, says string) func() bool {
 		return func() bool {
 			r := w.do(http.MethodGet, "/readyz", "")
@@ -104,7 +104,7 @@ func TestReadyz(t *testing.T) {
 			t.Errorf("%d %s, want %d with %q", r.code, r.text, code, message)
 		}
 	}
-	unsynced, err := server.New(server.Options{Desk: w.options.Desk, Secrets: w.cluster, Objects: w.cluster, Workflows: &signalRecorder{}, Log: w.options.Log})
+	unsynced, err := server.New(server.Options{Elector: w.options.Elector, Secrets: w.cluster, Objects: w.cluster, Workflows: &signalRecorder{}, Log: w.options.Log})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -117,11 +117,11 @@ func TestReadyz(t *testing.T) {
 	wantReadyz(http.StatusOK, "ready") // a follower is ready because it forwards
 	w.place.GiveBack()
 	w.place.Fail(errors.New("the disk at /var/leases is full"))
-	stop := leasetest.Start(t, w.options.Desk)
+	stop := leasetest.Start(t, w.options.Elector)
 	eventually.Until(t, "the failure is logged", func() bool { return w.logs("the disk at /var/leases is full") })
 	wantReadyz(http.StatusServiceUnavailable, "lease store unavailable: see the API log")
 	w.place.Fail(nil)
-	<-w.options.Desk.Opened()
+	<-w.options.Elector.Opened()
 	wantReadyz(http.StatusOK, "ready")
 	stop()
 	wantReadyz(http.StatusServiceUnavailable, "lease store unavailable")
@@ -155,7 +155,7 @@ func TestMetrics(t *testing.T) {
 func TestNewRejectsInvalidOptions(t *testing.T) {
 	complete := newWorld(t).options
 	for name, invalidate := range map[string]func(*server.Options){
-		"no desk":                         func(o *server.Options) { o.Desk = nil },
+		"no desk":                         func(o *server.Options) { o.Elector = nil },
 		"no objects":                      func(o *server.Options) { o.Objects = nil },
 		"metrics that are registered":     func(*server.Options) {},
 		"a default TTL above the maximum": func(o *server.Options) { o.DefaultLeaseTTL, o.MaxLeaseTTL = 2*time.Hour, time.Hour },

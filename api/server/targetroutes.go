@@ -137,7 +137,7 @@ func (s *server) editTarget(r *http.Request, dryRun bool, edit func(*targetEdit)
 		return e.Change, err
 	}
 	current.Check()
-	s.Desk.SetBudgets(current.Current().budgets)
+	s.Elector.SetBudgets(current.Current().budgets)
 	s.recordChange(r, api.ActionEdit, attention.KindSite, target, e.Message)
 	return e.Change, nil
 }

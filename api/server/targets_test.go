@@ -37,7 +37,7 @@ func (w *world) budgets(t *testing.T, content string) {
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	targets.Follow(ctx, w.options.Desk.SetBudgets)
+	targets.Follow(ctx, w.options.Elector.SetBudgets)
 }
 
 func TestTargetsFile(t *testing.T) {

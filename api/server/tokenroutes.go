@@ -81,7 +81,7 @@ func (s *server) revokeToken(r *http.Request, name string, dryRun bool) (api.Cha
 	}
 
 	change := api.Change{Message: settingstore.RemovedVerb(dryRun) + " token " + name + ", and with it its sessions, tunnels and leases"}
-	if e, err := s.Desk.Engine(); err == nil {
+	if e, err := s.Elector.Engine(); err == nil {
 		if leases, err := e.List(r.Context(), func(client string) bool { return client == name }); err == nil {
 			change.Message += fmt.Sprintf(" (%d active)", len(leases))
 		}
@@ -163,7 +163,7 @@ func (s *server) applyTokens(r *http.Request, name, message string) {
 	s.Tokens.file.Check()
 
 	// Without an engine there are no leases to end here. The leader or the next engine ends them.
-	if e, err := s.Desk.Engine(); err == nil {
+	if e, err := s.Elector.Engine(); err == nil {
 		s.revoke(r.Context(), e)
 	}
 }

@@ -18,7 +18,7 @@ func (a *API) MaintainUsage(ctx context.Context) {
 	s, warning := a.server, rate.Sometimes{Interval: time.Minute}
 	for {
 		pause := time.Second
-		if e, err := s.Desk.Engine(); err == nil && s.fleet.hasSynced() {
+		if e, err := s.Elector.Engine(); err == nil && s.fleet.hasSynced() {
 			pause = countInstancesEvery
 			// Statistics begin now, so that a quiet period after the start does not show as uncounted.
 			s.traffic.Store(e)

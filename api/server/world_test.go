@@ -68,7 +68,7 @@ func (a worldAPI) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 func newWorld(t testing.TB, objects ...client.Object) *world {
 	t.Helper()
 	w := newIdleWorld(t, objects...)
-	w.stop = leasetest.Run(t, w.options.Desk)
+	w.stop = leasetest.Run(t, w.options.Elector)
 	return w
 }
 
@@ -86,7 +86,7 @@ func newIdleWorld(t testing.TB, objects ...client.Object) *world {
 	w.cluster = fake.NewClientBuilder().WithScheme(scheme).WithObjectTracker(tracker).WithObjects(objects...).WithStatusSubresource(&crawl.Proxy{}).Build()
 	log := slog.New(slog.NewJSONHandler(w.log, &slog.HandlerOptions{Level: slog.LevelDebug}))
 	w.options = server.Options{
-		Desk: leader.New(leader.Options{
+		Elector: leader.New(leader.Options{
 			Place: w.place, Log: log, Engine: lease.Options{Clock: w.clock, Jitter: func() float64 { return 0 }},
 			Notify: func(ctx context.Context, n lease.Notice) error { return w.handler.Notify(ctx, n) },
 		}),
@@ -120,7 +120,7 @@ func (w *world) advance(d time.Duration) { w.clock.Step(d) }
 
 func (w *world) engine() *lease.Engine {
 	w.t.Helper()
-	e, err := w.options.Desk.Engine()
+	e, err := w.options.Elector.Engine()
 	if err != nil {
 		w.t.Fatal(err)
 	}

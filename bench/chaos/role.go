@@ -163,7 +163,7 @@ func addWorker(_ context.Context, c *component) error {
 		Temporal: c.temporal, Kubernetes: c.live, Providers: providers, Log: c.log,
 		Sweeps: &worker.SweepOptions{Cache: c.mgr.GetClient(), Workflows: c.signaller, Orphans: sweep.Orphans{Mode: sweep.Off}, Metrics: metrics},
 	}
-	probes := worker.ProbeOptions{Cache: c.mgr.GetClient(), Tell: c.signaller, DefaultURL: c.ProbeURL, Log: c.log}
+	probes := worker.ProbeOptions{Cache: c.mgr.GetClient(), Signaller: c.signaller, DefaultURL: c.ProbeURL, Log: c.log}
 	return errors.Join(
 		c.mgr.Add(manager.RunnableFunc(func(ctx context.Context) error { return worker.Run(ctx, work) })),
 		c.mgr.Add(manager.RunnableFunc(func(ctx context.Context) error {

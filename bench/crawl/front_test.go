@@ -139,7 +139,7 @@ func (r *rig) startAPI(targetsFile string, exits []*exit) string {
 	tokens := r.writeFile("tokens.yaml", fmt.Sprintf(`tokens: [{name: crawler, sha256: "%x", scopes: [crawler]}]`, sha256.Sum256([]byte(token))))
 	objects := fake.NewFakeClient()
 	api := must(server.New(server.Options{
-		Desk: d, Targets: targets, Secrets: objects, Objects: objects, Workflows: struct{ server.Teller }{}, Log: log,
+		Elector: d, Targets: targets, Secrets: objects, Objects: objects, Workflows: struct{ server.Signaller }{}, Log: log,
 		Tokens: must(server.OpenTokens(tokens, "", log, clock.RealClock{})),
 	}))
 	check(api.Watch(context.Background(), &informer{exits: exits}))

@@ -39,7 +39,7 @@ object, which may have been deleted. A pool's name includes its members.`,
 	f.StringVar(&filter.Until, "until", "", "only entries before this `time`")
 	f.IntVar(&filter.Limit, "limit", defaultActivityLimit, "maximum `number` of entries, up to 1000")
 	f.IntVar(&filter.Offset, "offset", 0, "`number` of newer entries to skip")
-	commands{retryTimeout: cli.Outlast}.withOutput(cmd, &o, func(ctx context.Context, api *client.Client, cmd *cobra.Command, args []string) error {
+	commands{retryTimeout: cli.DefaultRetryTimeout}.withOutput(cmd, &o, func(ctx context.Context, api *client.Client, cmd *cobra.Command, args []string) error {
 		filter.Name = strings.Join(args, "")
 		page, err := api.Activity(ctx, filter)
 		if err != nil {

@@ -28,7 +28,7 @@ type commands struct {
 
 // Commands returns the `fairlead addon` subcommands that use the HTTP API.
 func Commands() []*cobra.Command {
-	return commands{retryTimeout: cli.Outlast, poll: time.Second, reconcileWait: defaultReconcileWait, terminal: isTerminal}.all()
+	return commands{retryTimeout: cli.DefaultRetryTimeout, poll: time.Second, reconcileWait: defaultReconcileWait, terminal: isTerminal}.all()
 }
 
 func (c commands) all() []*cobra.Command {
@@ -37,7 +37,7 @@ func (c commands) all() []*cobra.Command {
 
 // withAPI adds the API connection flags to cmd, and sets the action that cmd runs.
 func (c commands) withAPI(cmd *cobra.Command, a cli.Action) *cobra.Command {
-	connection := &cli.Connection{Patience: c.retryTimeout}
+	connection := &cli.Connection{RetryTimeout: c.retryTimeout}
 	connection.AddFlags(cmd.Flags())
 	cmd.RunE = connection.Runs(a)
 	return cmd

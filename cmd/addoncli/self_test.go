@@ -33,8 +33,8 @@ func TestARefusedUninstallNeitherPromptsNorDeletes(t *testing.T) {
 	log := localtest.Quiet()
 
 	handler, err := server.New(server.Options{
-		Tokens: operatorTokens(t),
-		Desk:   leader.New(leader.Options{Place: leasetest.NewPlace(), Log: log}), Secrets: s.cluster, Objects: s.cluster, Log: log, Workflows: noWorkflows{},
+		Tokens:  operatorTokens(t),
+		Elector: leader.New(leader.Options{Place: leasetest.NewPlace(), Log: log}), Secrets: s.cluster, Objects: s.cluster, Log: log, Workflows: noWorkflows{},
 		Addons: &server.Addons{Cache: s.cluster, Objects: s.cluster, Live: s.cluster, Sets: s, Inspector: refusingWorker{}},
 	})
 	if err != nil {

@@ -76,8 +76,8 @@ func newShell(t *testing.T, objects ...client.Object) *shell {
 	log := localtest.Quiet()
 
 	api, err := server.New(server.Options{
-		Tokens: operatorTokens(t),
-		Desk:   leader.New(leader.Options{Place: leasetest.NewPlace(), Log: log}), Secrets: s.cluster, Objects: s.cluster, Log: log,
+		Tokens:  operatorTokens(t),
+		Elector: leader.New(leader.Options{Place: leasetest.NewPlace(), Log: log}), Secrets: s.cluster, Objects: s.cluster, Log: log,
 		TemporalUI: temporalui.UI{URL: "https://ui", Namespace: "prod"},
 		Workflows:  noWorkflows{}, Addons: &server.Addons{
 			Cache: reconciledReader{s.cluster}, Objects: s.cluster, Sets: s, Inspector: worker{}, Charts: outdated.New(nil, worker{}.newest, time.Now),

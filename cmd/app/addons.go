@@ -127,10 +127,10 @@ func (r *runner) addonOptions(ctx context.Context, workflows *starter.Signaller)
 	r.sources.Store(sources)
 
 	cached := &watch.SnapshotReader{Reader: r.mgr.GetClient(), Informers: r.mgr.GetCache()}
-	neighbours := &preview.Directory{Live: r.live, Cache: cached, Store: store, Sources: sources}
-	looker := &preview.Previewer{Sources: sources, Cluster: c, Store: store, Neighbours: neighbours, Now: time.Now, Self: own}
+	directory := &preview.Directory{Live: r.live, Cache: cached, Store: store, Sources: sources}
+	previewer := &preview.Previewer{Sources: sources, Cluster: c, Store: store, Directory: directory, Now: time.Now, Self: own}
 
-	drift := &addon.DriftWatcher{Cache: cached, Live: r.live, Look: looker, Signal: workflows.AddonDrifted, Log: r.log}
+	drift := &addon.DriftWatcher{Cache: cached, Live: r.live, Previewer: previewer, Signal: workflows.AddonDrifted, Log: r.log}
 	if err := r.mgr.Add(anyReplica(func(ctx context.Context) error {
 		drift.Events = events.NewRecorder(r.live, r.log)
 		defer drift.Events.Close(ctx)
@@ -150,12 +150,12 @@ func (r *runner) addonOptions(ctx context.Context, workflows *starter.Signaller)
 	}
 	return &worker.AddonOptions{
 		Activities: addon.Activities{
-			Client: r.live, Look: looker, Store: store, System: s.system, Workflows: workflows, Log: r.log, Now: time.Now,
+			Client: r.live, Previewer: previewer, Store: store, System: s.system, Workflows: workflows, Log: r.log, Now: time.Now,
 			Drift: drift, Values: values,
 		},
 		Sweep: &addon.Sweep{
-			Client: r.mgr.GetClient(), Look: looker, Workflows: workflows, KeepKey: store.KeepKey, CheckDrift: drift.Check,
-			Unchanged: looker, Parallel: sweepConcurrency, Log: r.log,
+			Client: r.mgr.GetClient(), Previewer: previewer, Workflows: workflows, EnsureKey: store.EnsureKey, CheckDrift: drift.Check,
+			Unchanged: previewer, Parallel: sweepConcurrency, Log: r.log,
 		},
 	}, nil
 }

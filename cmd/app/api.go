@@ -161,7 +161,7 @@ func (r *runner) newAPI(o server.Options) (api *server.API, d *leader.Elector, e
 	if o.Tokens, err = r.openTokens(); err != nil {
 		return nil, nil, err
 	}
-	o.Desk = leader.New(leader.Options{
+	o.Elector = leader.New(leader.Options{
 		Place:  store,
 		Engine: lease.Options{Ban: r.api.cooldown, SessionIdle: r.api.sessionIdle, LostNamespaces: r.watches.Lost},
 		Notify: func(ctx context.Context, n lease.Notice) error { return api.Notify(ctx, n) },
@@ -169,7 +169,7 @@ func (r *runner) newAPI(o server.Options) (api *server.API, d *leader.Elector, e
 	})
 	o.Objects, o.Workflows, o.Log, o.MaxLeaseTTL = r.live, &starter.Signaller{Temporal: r.temporal}, r.log, r.api.maxLeaseTTL
 	api, err = server.New(o)
-	return api, o.Desk, err
+	return api, o.Elector, err
 }
 
 // openTargets returns nil if there is no targets file.

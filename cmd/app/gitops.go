@@ -121,5 +121,5 @@ func (r *runner) temporaryGitReader() *git.Reader {
 		_ = os.RemoveAll(dir)
 		return nil
 	}))
-	return &git.Reader{Dir: dir, MaxKept: 64 << 20}
+	return &git.Reader{Dir: dir, MaxCacheBytes: 64 << 20}
 }

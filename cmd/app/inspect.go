@@ -74,16 +74,16 @@ func (r *runner) inspector(c *cluster.Cluster, own plan.Installation) *inspect.I
 	versions := func(ctx context.Context, a *addons.Addon) (outdated.Newest, error) {
 		return cmp.Or(r.sources.Load(), values).Newest(ctx, a)
 	}
-	looker := func(store storage.Store) *preview.Previewer {
-		neighbours := &preview.Directory{Live: r.live, Cache: r.mgr.GetClient(), Store: store}
+	previewer := func(store storage.Store) *preview.Previewer {
+		directory := &preview.Directory{Live: r.live, Cache: r.mgr.GetClient(), Store: store}
 		if sources := r.sources.Load(); sources != nil {
-			neighbours.Sources = sources
+			directory.Sources = sources
 		}
 
-		return &preview.Previewer{Cluster: c, Store: store, Neighbours: neighbours, Self: own}
+		return &preview.Previewer{Cluster: c, Store: store, Directory: directory, Self: own}
 	}
 	return inspect.New(inspect.Options{
-		Addons: r.mgr.GetClient(), Cluster: c.Client, Mapper: c.Mapper, OpenStore: sets.open, Values: secrets, Versions: versions, Looker: looker,
+		Addons: r.mgr.GetClient(), Cluster: c.Client, Mapper: c.Mapper, OpenStore: sets.open, Values: secrets, Versions: versions, Previewer: previewer,
 	})
 }
 

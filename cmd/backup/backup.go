@@ -43,7 +43,7 @@ func (s *servers) addFlags(f *pflag.FlagSet) {
 	f.StringVar(&s.kubeconfig, "kubeconfig", "", "kubeconfig `file` (default: $KUBECONFIG, that of a running fairlead server, ~/.kube/config or the in-cluster configuration)")
 	f.StringVar(&s.stateDir, "state-dir", "", "state `directory` of the fairlead server whose files are included (default: that of the running server with this kubeconfig)")
 	s.api.AddFlags(f)
-	s.api.Patience = apiRetries
+	s.api.RetryTimeout = apiRetries
 }
 
 // cluster returns a client and the address of the API server.

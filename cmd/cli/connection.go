@@ -40,9 +40,9 @@ const (
 )
 
 const (
-	// Outlast is the default time for which a command retries an unreachable API. It is longer than a restart
+	// DefaultRetryTimeout is the default time for which a command retries an unreachable API. It is longer than a restart
 	// or a failover takes.
-	Outlast = 15 * time.Second
+	DefaultRetryTimeout = 15 * time.Second
 	// Quiet is how long a command waits before it prints the reason for a delay.
 	Quiet = time.Second
 )
@@ -52,8 +52,8 @@ type Connection struct {
 	URL, TokenFile string
 	// AllowPlaintext permits sending the token to a public address without TLS.
 	AllowPlaintext bool
-	// Patience is how long to retry an unreachable API.
-	Patience time.Duration
+	// RetryTimeout is how long to retry an unreachable API.
+	RetryTimeout time.Duration
 	// Retrying, if set, is called with the backoff before each retry.
 	Retrying func(pause time.Duration)
 
@@ -149,7 +149,7 @@ func (c *Connection) client(cmd *cobra.Command) (*client.Client, error) {
 	}
 
 	warn := cmd.PrintErrln
-	o.Patience = c.Patience
+	o.Patience = c.RetryTimeout
 	o.Log = slog.Default()
 	o.Retrying = func(err error, pause time.Duration, until time.Time) {
 		if c.Retrying != nil {

@@ -48,16 +48,16 @@ func (c *connection) runEWithRequest(r *client.Request, a cli.Action) func(*cobr
 		if err := checkRequest(r); err != nil {
 			return err
 		}
-		c.Patience = max(c.Patience, r.Wait)
+		c.RetryTimeout = max(c.RetryTimeout, r.Wait)
 		return c.runE(a)(cmd, args)
 	}
 }
 
 // Command returns `fairlead lease`.
-func Command() *cobra.Command { return command(cli.Outlast) }
+func Command() *cobra.Command { return command(cli.DefaultRetryTimeout) }
 
 func command(retryTimeout time.Duration) *cobra.Command {
-	c := &connection{Connection: cli.Connection{Patience: retryTimeout}}
+	c := &connection{Connection: cli.Connection{RetryTimeout: retryTimeout}}
 	cmd := &cobra.Command{
 		Use:   "lease",
 		Short: "Acquire, renew, report on and release proxy leases",

@@ -99,7 +99,7 @@ func (e *execOptions) renewInBackground(cmd *cobra.Command, lease *client.Lease)
 	lease.Detach()
 
 	ctx, cancel := context.WithCancel(context.WithoutCancel(cmd.Context())) // the command may outlive a signal
-	e.Patience = -1                                                         // keepRenewing retries, and prints its own messages
+	e.RetryTimeout = -1                                                     // keepRenewing retries, and prints its own messages
 
 	var renewing sync.WaitGroup
 

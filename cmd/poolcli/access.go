@@ -29,7 +29,7 @@ type access struct {
 	kubeconfig string
 }
 
-func newAccess() *access { return &access{Connection: cli.Connection{Patience: apiRetry}} }
+func newAccess() *access { return &access{Connection: cli.Connection{RetryTimeout: apiRetry}} }
 
 func (a *access) addFlags(cmd *cobra.Command) {
 	a.AddFlags(cmd.Flags())

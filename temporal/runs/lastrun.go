@@ -21,7 +21,7 @@ const (
 // routine lists the activities that a reconcile runs even if it changes nothing but the status.
 var routine = []string{
 	wire.ActivityClaim, wire.ActivityPublish, wire.ActivityGet, wire.ActivityBans,
-	wire.ActivityAddonClaim, wire.ActivityAddonPreview, wire.ActivityAddonPublish, wire.ActivityAddonSettle,
+	wire.ActivityAddonClaim, wire.ActivityAddonPreview, wire.ActivityAddonPublish, wire.ActivityAddonAwaitHealth,
 	wire.ActivityPlanPool, wire.ActivityGitFetch, wire.ActivityGitAwait,
 }
 

@@ -248,9 +248,9 @@ type AddonHookResult struct {
 	Stuck *string `json:"stuck,omitempty"`
 }
 
-// AddonTidyInput is the input of ActivityAddonTidy, which deletes the hook objects of an event according to
+// AddonCleanUpHooksInput is the input of ActivityAddonCleanUpHooks, which deletes the hook objects of an event according to
 // their delete policies.
-type AddonTidyInput struct {
+type AddonCleanUpHooksInput struct {
 	Addon  AddonRef `json:"addon"`
 	Render string   `json:"render"`
 	Event  string   `json:"event"`
@@ -262,12 +262,12 @@ type AddonTidyInput struct {
 	Stalled bool `json:"stalled,omitempty"`
 }
 
-// AddonSettleInput is the input of ActivityAddonSettle, which returns the objects' health. Told is the health that the
+// AddonAwaitHealthInput is the input of ActivityAddonAwaitHealth, which returns the objects' health. Known is the health that the
 // status currently reports.
-type AddonSettleInput struct {
+type AddonAwaitHealthInput struct {
 	Addon     AddonRef    `json:"addon"`
 	Inventory string      `json:"inventory"`
-	Told      AddonHealth `json:"told"`
+	Known     AddonHealth `json:"told"`
 	// Once is always true. Only a worker of 0.12.0 reads it, and would otherwise poll until the health changes.
 	Once bool `json:"once,omitempty"`
 }
@@ -308,8 +308,8 @@ type AddonRemoveInput struct {
 // AddonRemoved is the result of ActivityAddonRemove.
 type AddonRemoved struct {
 	Deleted int `json:"deleted,omitempty"`
-	// Kept names the objects that were deliberately retained.
-	Kept string `json:"kept,omitempty"`
+	// Retained names the objects that were deliberately retained.
+	Retained string `json:"kept,omitempty"`
 	// Failed describes the deletions that failed, if any.
 	Failed string `json:"failed,omitempty"`
 }
@@ -320,11 +320,11 @@ type AddonReleaseInput struct {
 	Addon AddonRef `json:"addon"`
 	// Uninstalled is true if the add-on's objects were deleted.
 	Uninstalled bool `json:"uninstalled,omitempty"`
-	// Kept names the retained objects, for reporting to the user.
-	Kept string `json:"kept,omitempty"`
+	// Retained names the retained objects, for reporting to the user.
+	Retained string `json:"kept,omitempty"`
 }
 
-// SyncInput is the input of ActivityAddonAsk, which records the approval of a plan on the Addon. It is also the
+// SyncInput is the input of ActivityAddonRequestSync, which records the approval of a plan on the Addon. It is also the
 // payload of SignalSync and UpdateSync, where the Addon field is left empty.
 type SyncInput struct {
 	Addon AddonRef `json:"addon,omitzero"`

@@ -21,8 +21,8 @@
 //   - neighbour: Another add-on, which may own an object or be a dependency.
 //   - desk: The leader's lease engine, with its journal.
 //   - place: A provider's zone or host.
-//   - Prepaid: An order whose request the gateway pays from its share.
-//   - Allowance: The response to a heartbeat.
+//   - FromShare: An order whose request the gateway pays from its share.
+//   - HeartbeatReply: The response to a heartbeat.
 //   - Park: The step that waits for a signal.
 //   - Rest: The step that waits for a time or a signal; in lease, starting a cooldown.
 //   - Condemn: The step that requests the replacement of a banned instance.

@@ -43,12 +43,12 @@ const (
 	ActivityPublish = "PublishStatus"
 	ActivityRelease = "ReleaseProxy"
 
-	ActivityPrepare  = "PrepareInstance"
-	ActivityCreate   = "CreateInstance"
-	ActivityGet      = "GetInstance"
-	ActivityDelete   = "DeleteInstance"
-	ActivitySettle   = "AwaitInstance"
-	ActivityVanished = "AwaitInstanceGone"
+	ActivityPrepare       = "PrepareInstance"
+	ActivityCreate        = "CreateInstance"
+	ActivityGet           = "GetInstance"
+	ActivityDelete        = "DeleteInstance"
+	ActivityAwaitInstance = "AwaitInstance"
+	ActivityAwaitDeletion = "AwaitInstanceGone"
 
 	ActivityReplace = "AskForReplacement"
 	ActivityTurn    = "AwaitReplacementTurn"

@@ -240,18 +240,18 @@ type InstanceInput struct {
 	ClusterID string   `json:"clusterID"`
 	Entry     Entry    `json:"entry"`
 	// Quiet means that an earlier call failed, and that the Proxy's status already shows the error. The activity
-	// then keeps retrying for up to a day. ActivitySettle and ActivityVanished return as soon as a poll succeeds,
+	// then keeps retrying for up to a day. ActivityAwaitInstance and ActivityAwaitDeletion return as soon as a poll succeeds,
 	// even if the instance has not settled or vanished yet, so that the workflow can clear the error.
 	Quiet bool `json:"quiet,omitempty"`
-	// Patience is a timeout for polling. Once it has passed:
-	//   - ActivityVanished returns, even if the instance still exists.
-	//   - ActivitySettle returns if the instance's message differs from Told, the last message that the workflow
-	//     saw. A Patience of zero disables this check.
-	Patience time.Duration `json:"patience,omitempty"`
-	Told     string        `json:"told,omitempty"`
+	// PollTimeout is a timeout for polling. Once it has passed:
+	//   - ActivityAwaitDeletion returns, even if the instance still exists.
+	//   - ActivityAwaitInstance returns if the instance's message differs from LastMessage, the last message that the workflow
+	//     saw. A PollTimeout of zero disables this check.
+	PollTimeout time.Duration `json:"patience,omitempty"`
+	LastMessage string        `json:"told,omitempty"`
 	// InstanceUID is the original UID of a Proxy that was restored from a backup.
 	InstanceUID string `json:"instanceUID,omitempty"`
-	// Until, if set, is when ActivitySettle stops waiting.
+	// Until, if set, is when ActivityAwaitInstance stops waiting.
 	Until time.Time `json:"until,omitzero"`
 	// Prepared means that ActivityPrepare has run, so ActivityCreate skips that work.
 	Prepared bool `json:"prepared,omitempty"`

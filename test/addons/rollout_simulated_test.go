@@ -228,7 +228,7 @@ func newSimulated(t *testing.T, clock *clocktesting.FakePassiveClock, g *addons.
 	}
 	c.Activities = &addon.Activities{
 		Client: objects, Store: store, System: "system", Log: localtest.Quiet(), Now: clock.Now, Workflows: noSignals{},
-		Look: &preview.Previewer{Sources: sources, Cluster: &cluster.Cluster{Client: objects}, Neighbours: &preview.Directory{Live: objects, Cache: objects, Store: store}},
+		Previewer: &preview.Previewer{Sources: sources, Cluster: &cluster.Cluster{Client: objects}, Directory: &preview.Directory{Live: objects, Cache: objects, Store: store}},
 	}
 	c.syncer = gitsync.New(objects, &checkout.Source{Git: sources.Git, Secrets: objects})
 	c.syncer.Clock = clock
@@ -348,7 +348,7 @@ func (c *simulated) staysRolledBack(a *addons.Addon) bool {
 
 func (c *simulated) render(a *addons.Addon) {
 	var err error
-	c.planned, err = c.Look.Sources.Render(c.Context(), a)
+	c.planned, err = c.Previewer.Sources.Render(c.Context(), a)
 	c.must(err)
 	digest, err := c.Store.PutRender(c.Context(), a.Name, c.planned.Render)
 	c.must(err)

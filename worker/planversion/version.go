@@ -108,7 +108,7 @@ func (h *history) add(kind objectKind, e *historypb.HistoryEvent) {
 		h.unwritten = len(in.Asks)
 	case e.GetWorkflowExecutionSignaledEventAttributes().GetSignalName() == wire.SignalSync:
 		h.unwritten++
-	case activity.GetActivityType().GetName() == wire.ActivityAddonAsk:
+	case activity.GetActivityType().GetName() == wire.ActivityAddonRequestSync:
 		h.unwritten = max(h.unwritten-1, 0) // an update has this activity, but no signal
 	case activity != nil && len(h.versions) == 0: // the first version recorded no marker
 		h.versions = []int{0}

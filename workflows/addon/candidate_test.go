@@ -432,7 +432,7 @@ var candidateScenarios = map[string]func(p *player){
 
 		p.until("the approval", func(o *fake) bool {
 			approved := strings.HasPrefix(o.claim.Approve, "plan-v3")
-			if !approved && strings.Count(strings.Join(o.calls, " "), wire.ActivityAddonAsk) == sent {
+			if !approved && strings.Count(strings.Join(o.calls, " "), wire.ActivityAddonRequestSync) == sent {
 				p.Signal(wire.SignalSync, wire.SyncInput{Who: "ann"})
 				sent++
 			}

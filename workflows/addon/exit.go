@@ -187,7 +187,7 @@ func (r *run) supersede(ctx workflow.Context, p *wire.AddonPreview, successor st
 		options := withObjectOptions(ctx, "delete the hook that cannot start")
 		options = workflow.WithTaskQueue(options, wire.WaitsOf(workflow.GetInfo(ctx).TaskQueueName))
 
-		if err := workflow.ExecuteActivity(options, wire.ActivityAddonTidy, wire.AddonTidyInput{Addon: r.addon, Stalled: true}).Get(ctx, nil); err != nil {
+		if err := workflow.ExecuteActivity(options, wire.ActivityAddonCleanUpHooks, wire.AddonCleanUpHooksInput{Addon: r.addon, Stalled: true}).Get(ctx, nil); err != nil {
 			return err
 		}
 

@@ -234,7 +234,7 @@ func (o *fake) register(env registry) {
 		return o.holds, err
 	})
 	add(wire.ActivityAddonHook, o.runHook)
-	add(wire.ActivityAddonTidy, func(ctx context.Context, in wire.AddonTidyInput) error {
+	add(wire.ActivityAddonCleanUpHooks, func(ctx context.Context, in wire.AddonCleanUpHooksInput) error {
 		if in.Stalled {
 			o.mu.Lock()
 			o.claim.Hook.Reason = wire.HookNone
@@ -244,10 +244,10 @@ func (o *fake) register(env registry) {
 		}
 
 		if o.slow != nil {
-			o.slow(ctx, wire.ActivityAddonTidy)
+			o.slow(ctx, wire.ActivityAddonCleanUpHooks)
 		}
 
-		return o.do(wire.ActivityAddonTidy)
+		return o.do(wire.ActivityAddonCleanUpHooks)
 	})
 	add(wire.ActivityAddonEject, func(context.Context, wire.AddonRef) error { return o.do(wire.ActivityAddonEject) })
 	add(wire.ActivityAddonVerify, func(ctx context.Context, in wire.AddonVerifyInput) (wire.AddonHealth, error) {
@@ -271,10 +271,10 @@ func (o *fake) register(env registry) {
 		defer o.mu.Unlock()
 		return wire.AddonTested{Ran: []wire.AddonHookRun{{Event: "test", Kind: "Pod", Name: "check", At: now}}, Failed: o.testFails}, err
 	})
-	add(wire.ActivityAddonSettle, func(_ context.Context, in wire.AddonSettleInput) (wire.AddonHealth, error) {
+	add(wire.ActivityAddonAwaitHealth, func(_ context.Context, in wire.AddonAwaitHealthInput) (wire.AddonHealth, error) {
 		o.mu.Lock()
 		defer o.mu.Unlock()
-		if !in.Once && o.health.Status == in.Told.Status {
+		if !in.Once && o.health.Status == in.Known.Status {
 			return o.health, retryableFailure(wire.FailureNotYet)
 		}
 		return o.health, nil
@@ -291,16 +291,16 @@ func (o *fake) register(env registry) {
 		}
 
 		o.removed, o.live = true, ""
-		return wire.AddonRemoved{Deleted: 3, Kept: "Namespace demo"}, nil
+		return wire.AddonRemoved{Deleted: 3, Retained: "Namespace demo"}, nil
 	})
 	add(wire.ActivityAddonRelease, func(_ context.Context, in wire.AddonReleaseInput) error {
 		o.mu.Lock()
-		o.released, o.kept = true, in.Kept
+		o.released, o.kept = true, in.Retained
 		o.mu.Unlock()
 		return o.do(wire.ActivityAddonRelease)
 	})
-	add(wire.ActivityAddonAsk, func(_ context.Context, in wire.SyncInput) error {
-		err := o.do(wire.ActivityAddonAsk)
+	add(wire.ActivityAddonRequestSync, func(_ context.Context, in wire.SyncInput) error {
+		err := o.do(wire.ActivityAddonRequestSync)
 
 		if in.Refusal != "" {
 			return failure(wire.FailurePermanent)

@@ -44,7 +44,7 @@ func (o *execution) runHooks(ctx workflow.Context, hooks []wire.AddonHook, done 
 	}
 
 	// An uninstall pins no render of its own.
-	ran := wire.AddonTidyInput{Addon: o.addon, Render: cmp.Or(s.Sync.Render, s.Stored.Sets.Render), Event: hooks[0].Event}
+	ran := wire.AddonCleanUpHooksInput{Addon: o.addon, Render: cmp.Or(s.Sync.Render, s.Stored.Sets.Render), Event: hooks[0].Event}
 
 	for i, hook := range hooks {
 		ran.Runs = append(ran.Runs, fmt.Sprintf("%s/%s/%d/%d", s.Sync.ID, hook.Event, i, s.Sync.Attempt))
@@ -75,7 +75,7 @@ func (o *execution) runHooks(ctx workflow.Context, hooks []wire.AddonHook, done 
 
 		if failure != "" {
 			ran.Failed = true
-			if err := o.tidy(ctx, ran); err != nil {
+			if err := o.cleanUpHooks(ctx, ran); err != nil {
 				return err
 			}
 
@@ -83,7 +83,7 @@ func (o *execution) runHooks(ctx workflow.Context, hooks []wire.AddonHook, done 
 		}
 	}
 
-	return o.tidy(ctx, ran)
+	return o.cleanUpHooks(ctx, ran)
 }
 
 // runHook runs one hook, and notes its result for the next status. It returns the hook's failure, or "".
@@ -158,11 +158,11 @@ func (o *execution) describeStuckHook() string {
 	return fmt.Sprintf(" is not running (%s), and times out at %s", *in.Shown, in.Began.Add(o.claimed.HookTimeout).UTC().Format(time.RFC3339))
 }
 
-func (o *execution) tidy(ctx workflow.Context, in wire.AddonTidyInput) error {
+func (o *execution) cleanUpHooks(ctx workflow.Context, in wire.AddonCleanUpHooksInput) error {
 	summary := "clean up after the " + in.Event + " hooks"
 
 	_, err := execute[struct{}](ctx, o, step{kind: removing, summary: summary, start: func(ctx workflow.Context, resumed wire.StillWaiting) workflow.Future {
-		return workflow.ExecuteActivity(withWaitOptions(ctx, summary, applyWindow), wire.ActivityAddonTidy, in, resumed)
+		return workflow.ExecuteActivity(withWaitOptions(ctx, summary, applyWindow), wire.ActivityAddonCleanUpHooks, in, resumed)
 	}})
 	if err == nil && !in.Failed {
 		o.state.Sync.Tidied = in.Event

@@ -99,7 +99,7 @@ var operationScenarios = map[string]func(p *player){
 		p.hooks = jobs
 		p.hook = func(wire.AddonHookInput) wire.AddonHookResult { return wire.AddonHookResult{Failed: "no"} }
 		p.slow = func(ctx context.Context, name string) {
-			if name == wire.ActivityAddonTidy {
+			if name == wire.ActivityAddonCleanUpHooks {
 				p.must(p.Client.TerminateWorkflow(ctx, activity.GetInfo(ctx).WorkflowExecution.ID, "", "test"))
 			}
 		}

@@ -127,7 +127,7 @@ func (r *run) writeSyncRequests(ctx workflow.Context) error {
 	for _, req := range r.syncRequests {
 		req.Addon = r.addon
 
-		err := workflow.ExecuteActivity(withSyncRequestOptions(ctx), wire.ActivityAddonAsk, req).Get(ctx, nil)
+		err := workflow.ExecuteActivity(withSyncRequestOptions(ctx), wire.ActivityAddonRequestSync, req).Get(ctx, nil)
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
@@ -153,7 +153,7 @@ func (r *run) handleSync(ctx workflow.Context) error {
 			return temporal.NewNonRetryableApplicationError(refusal, wire.FailurePermanent, nil)
 		}
 
-		return workflow.ExecuteActivity(withSyncRequestOptions(ctx), wire.ActivityAddonAsk, r.pinned(req)).Get(ctx, nil)
+		return workflow.ExecuteActivity(withSyncRequestOptions(ctx), wire.ActivityAddonRequestSync, r.pinned(req)).Get(ctx, nil)
 	}
 	validate := func(payload wire.SyncPayload) error {
 		req := wire.ParseSync(payload)

@@ -68,7 +68,7 @@ func (o *execution) deleteObjects(ctx workflow.Context) error {
 		}
 
 		// A post-delete hook may fail, and its retry runs in another workflow.
-		s.Sync.Retained = clip(removed.Kept)
+		s.Sync.Retained = clip(removed.Retained)
 	}
 
 	s.Sync.Applied = true
@@ -130,7 +130,7 @@ func (r *run) release(ctx workflow.Context) (done bool, err error) {
 	}
 
 	// The starter signals when the finalizer is gone. That signal would fail the workflow task of a local activity.
-	in := wire.AddonReleaseInput{Addon: r.addon, Uninstalled: c.Uninstall, Kept: cmp.Or(s.Sync, &wire.AddonSync{}).Retained}
+	in := wire.AddonReleaseInput{Addon: r.addon, Uninstalled: c.Uninstall, Retained: cmp.Or(s.Sync, &wire.AddonSync{}).Retained}
 	err = workflow.ExecuteActivity(withObjectOptions(ctx, "remove the finalizer of "+r.addon.String()), wire.ActivityAddonRelease, in).Get(ctx, nil)
 
 	return err == nil, err

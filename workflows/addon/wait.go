@@ -83,8 +83,8 @@ func (r *run) publishHealth(ctx workflow.Context) error {
 
 	var health wire.AddonHealth
 
-	in := wire.AddonSettleInput{Addon: r.addon, Inventory: status.Sets.Inventory, Told: status.Health, Once: true}
-	if workflow.ExecuteActivity(withHealthOptions(ctx), wire.ActivityAddonSettle, in).Get(ctx, &health) != nil {
+	in := wire.AddonAwaitHealthInput{Addon: r.addon, Inventory: status.Sets.Inventory, Known: status.Health, Once: true}
+	if workflow.ExecuteActivity(withHealthOptions(ctx), wire.ActivityAddonAwaitHealth, in).Get(ctx, &health) != nil {
 		return ctx.Err() // the signal repeats while the status is outdated
 	}
 

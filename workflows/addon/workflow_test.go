@@ -129,7 +129,7 @@ const (
 	published = wire.ActivityAddonPublish
 	applied   = wire.ActivityAddonApply + "/"
 	hooked    = wire.ActivityAddonHook + "/"
-	tidied    = wire.ActivityAddonTidy
+	tidied    = wire.ActivityAddonCleanUpHooks
 
 	deletedStalled = tidied + "/stalled"
 )
@@ -356,6 +356,6 @@ func TestSignalledSyncRequestIsWrittenToAddon(t *testing.T) {
 	o.runOnce(t, state, func(env *testsuite.TestWorkflowEnvironment) {
 		env.RegisterDelayedCallback(func() { env.SignalWorkflow(wire.SignalSync, wire.SyncInput{Who: "ann"}) }, time.Second)
 	})
-	o.expectCalls(t, wire.ActivityAddonAsk, claimed, previewed, published, applied+wire.PartAll, published)
+	o.expectCalls(t, wire.ActivityAddonRequestSync, claimed, previewed, published, applied+wire.PartAll, published)
 	o.expectPhase(t, wire.AddonSynced)
 }

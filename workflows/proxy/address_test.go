@@ -23,7 +23,7 @@ func TestAddressStaysPublishedUntilInstanceIsGone(t *testing.T) {
 	}
 	paused := func(_ *State, c *wire.Claim) { c.Paused = true }
 	typo := func(_ *State, c *wire.Claim) { c.Provider = "typo" }
-	getRequested := func(s *State, _ *wire.Claim) { s.Look = true }
+	getRequested := func(s *State, _ *wire.Claim) { s.Recheck = true }
 	toExternal := func(_ *State, c *wire.Claim) { *c = external().claim; c.Inputs = "in2" }
 	ready := func() *world { return newProxyWorld().withInstance(wire.StateRunning).healthy(true).published() }
 	readyExternal := func() *world {
@@ -39,21 +39,21 @@ func TestAddressStaysPublishedUntilInstanceIsGone(t *testing.T) {
 		want []string
 		then StepKind
 	}{
-		{"kept while briefly not ready", ready().with(seen(wire.StateProvisioning)), []string{"Ready", address, "True", "Provisioning"}, Settle},
-		{"kept while the state is unknown", ready().with(seen(wire.StateUnknown)), []string{"Ready", address, "True", "Provisioning"}, Settle},
-		{"kept while unknown and unhealthy", ready().with(seen(wire.StateUnknown)).healthy(false), []string{"Unhealthy", address, "False", "Provisioning"}, Settle},
+		{"kept while briefly not ready", ready().with(seen(wire.StateProvisioning)), []string{"Ready", address, "True", "Provisioning"}, AwaitInstance},
+		{"kept while the state is unknown", ready().with(seen(wire.StateUnknown)), []string{"Ready", address, "True", "Provisioning"}, AwaitInstance},
+		{"kept while unknown and unhealthy", ready().with(seen(wire.StateUnknown)).healthy(false), []string{"Unhealthy", address, "False", "Provisioning"}, AwaitInstance},
 		{"withdrawn when stopped", ready().with(seen(wire.StateStopped)), []string{"Replacing", "", "False", "Replacing"}, Delete},
-		{"absent during the first boot", newProxyWorld().withInstance(wire.StateProvisioning), []string{"Provisioning", "", "False", "Provisioning"}, Settle},
-		{"kept with an unknown provider", ready().with(problem(wire.ReasonUnavailable)).with(typo), []string{"Waiting", address, "True", "ProviderUnavailable"}, Park},
-		{"kept with a missing Secret", ready().with(problem(wire.ReasonCloudInit)), []string{"Ready", address, "True", "CloudInitError"}, Park},
+		{"absent during the first boot", newProxyWorld().withInstance(wire.StateProvisioning), []string{"Provisioning", "", "False", "Provisioning"}, AwaitInstance},
+		{"kept with an unknown provider", ready().with(problem(wire.ReasonUnavailable)).with(typo), []string{"Waiting", address, "True", "ProviderUnavailable"}, AwaitSignal},
+		{"kept with a missing Secret", ready().with(problem(wire.ReasonCloudInit)), []string{"Ready", address, "True", "CloudInitError"}, AwaitSignal},
 		{"kept with a missing Secret during a Get", ready().with(problem(wire.ReasonCredentials)).with(getRequested), []string{"Ready", address, "True", "CredentialsError"}, Get},
-		{"withdrawn when stopped with a missing Secret", ready().with(problem(wire.ReasonCloudInit)).with(seen(wire.StateStopped)), []string{"Failed", "", "False", "CloudInitError"}, Park},
-		{"withdrawn when gone with a missing Secret", ready().with(problem(wire.ReasonCloudInit)).with(seen(wire.StateGone)), []string{"Failed", "", "False", "CloudInitError"}, Park},
-		{"kept while paused after a provider edit", ready().with(paused).with(moved), []string{"Ready", address, "True", "Paused"}, Park},
-		{"kept while paused after a placement edit", ready().with(paused).with(func(_ *State, c *wire.Claim) { c.Places = []string{"z2"} }), []string{"Ready", address, "True", "Paused"}, Park},
-		{"kept while paused after a switch to External", ready().with(toExternal).with(paused), []string{"Ready", address, "True", "Paused"}, Park},
-		{"kept while paused after a switch to Managed", readyExternal().with(func(_ *State, c *wire.Claim) { *c = newProxyWorld().claim }).with(paused), []string{"Ready", externalAddress, "True", "Paused"}, Park},
-		{"kept while paused after an endpoint edit", readyExternal().with(func(_ *State, c *wire.Claim) { c.Endpoint = &wire.Endpoint{Host: "10.0.0.10", Port: 1} }).with(paused), []string{"Ready", externalAddress, "True", "Paused"}, Park},
+		{"withdrawn when stopped with a missing Secret", ready().with(problem(wire.ReasonCloudInit)).with(seen(wire.StateStopped)), []string{"Failed", "", "False", "CloudInitError"}, AwaitSignal},
+		{"withdrawn when gone with a missing Secret", ready().with(problem(wire.ReasonCloudInit)).with(seen(wire.StateGone)), []string{"Failed", "", "False", "CloudInitError"}, AwaitSignal},
+		{"kept while paused after a provider edit", ready().with(paused).with(moved), []string{"Ready", address, "True", "Paused"}, AwaitSignal},
+		{"kept while paused after a placement edit", ready().with(paused).with(func(_ *State, c *wire.Claim) { c.Places = []string{"z2"} }), []string{"Ready", address, "True", "Paused"}, AwaitSignal},
+		{"kept while paused after a switch to External", ready().with(toExternal).with(paused), []string{"Ready", address, "True", "Paused"}, AwaitSignal},
+		{"kept while paused after a switch to Managed", readyExternal().with(func(_ *State, c *wire.Claim) { *c = newProxyWorld().claim }).with(paused), []string{"Ready", externalAddress, "True", "Paused"}, AwaitSignal},
+		{"kept while paused after an endpoint edit", readyExternal().with(func(_ *State, c *wire.Claim) { c.Endpoint = &wire.Endpoint{Host: "10.0.0.10", Port: 1} }).with(paused), []string{"Ready", externalAddress, "True", "Paused"}, AwaitSignal},
 		{"withdrawn when a paused proxy is deleted", ready().with(paused).with(beingDeleted), []string{"Deleting", "", "False", "Deleting"}, Delete},
 	}
 	for _, tt := range tests {

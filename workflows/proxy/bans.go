@@ -124,7 +124,7 @@ func (s *State) banSummary(want wire.Claim) string {
 
 // decideRunning keeps a running instance in service, unless its address was banned.
 func decideRunning(s State, want wire.Claim, cur *Record) decision {
-	v := decision{healthPhase(s.healthOf(cur.Incarnation)), wire.ReasonCreated, message{}, Step{Kind: Park}}
+	v := decision{healthPhase(s.healthOf(cur.Incarnation)), wire.ReasonCreated, message{}, Step{Kind: AwaitSignal}}
 	if want.Bans == nil {
 		return v
 	}
@@ -135,17 +135,17 @@ func decideRunning(s State, want wire.Claim, cur *Record) decision {
 		v.msg = newMessage(msgSameAddress, b.address, b.summary, strconv.Itoa(b.tries))
 	case again:
 		b.tries++
-		v.step = Step{Kind: Condemn, Entry: cur.Entry, Value: b.value()}
+		v.step = Step{Kind: RequestReplacement, Entry: cur.Entry, Value: b.value()}
 	case s.Suspicion == nil:
 	case s.Suspicion.Counted >= want.Bans.Count:
 		b = ban{1, s.exitAddress(cur), s.banSummary(want)}
-		v.step = Step{Kind: Condemn, Entry: cur.Entry, Value: b.value()}
+		v.step = Step{Kind: RequestReplacement, Entry: cur.Entry, Value: b.value()}
 	case s.Suspicion.Inherited:
 		if !banned {
 			b.tries = 0
 		}
 		b = ban{b.tries + 1, s.exitAddress(cur), newMessage(msgBanInherited, cmp.Or(s.Suspicion.Targets, "a target")).text}
-		v.step = Step{Kind: Condemn, Entry: cur.Entry, Value: b.value()}
+		v.step = Step{Kind: RequestReplacement, Entry: cur.Entry, Value: b.value()}
 	default:
 		v.step = Step{Kind: Count, Entry: cur.Entry}
 	}
@@ -170,7 +170,7 @@ func (s *State) hasAddress(cur *Record, address string) bool {
 // decideEndpoint handles an External proxy, which has no instance to replace. A ban is only reported in the
 // status, once per address.
 func decideEndpoint(s State, want wire.Claim, now time.Time) decision {
-	v := decision{healthPhase(s.healthOf(0)), wire.ReasonExternal, message{}, Step{Kind: Park}}
+	v := decision{healthPhase(s.healthOf(0)), wire.ReasonExternal, message{}, Step{Kind: AwaitSignal}}
 	if want.Bans == nil {
 		return v
 	}

@@ -60,39 +60,39 @@ func TestBans(t *testing.T) {
 		in            *world
 		want          StepKind
 		phase, reason string // expected in the status of a Publish step
-		value         string // expected in a Condemn step
+		value         string // expected in a RequestReplacement step
 	}{
-		{name: "no count without a lease signal", in: up().published(), want: Park},
+		{name: "no count without a lease signal", in: up().published(), want: AwaitSignal},
 		{name: "a lease signal triggers a count", in: up().published().with(counted(0)), want: Count},
 		{name: "an unhealthy proxy is counted too", in: up().healthy(false).published().with(counted(0)), want: Count},
-		{name: "an unknown state defers the count", in: up().published().with(counted(0)).with(func(s *State, _ *wire.Claim) { s.Ledger[0].Seen.State = wire.StateUnknown }).published(), want: Settle},
+		{name: "an unknown state defers the count", in: up().published().with(counted(0)).with(func(s *State, _ *wire.Claim) { s.Ledger[0].Seen.State = wire.StateUnknown }).published(), want: AwaitInstance},
 		{name: "a count below a raised limit is repeated", in: up().published().with(counted(4)), want: Count},
-		{name: "reaching the limit requests a new address", in: up().published().with(counted(5)), want: Condemn, value: firstBan},
-		{name: "the ban names the exit address if known", in: up().with(withExitIP("203.0.113.7")).published().with(counted(5)), want: Condemn, value: "bans/1/203.0.113.7 banned: 5 reports within 10m0s"},
+		{name: "reaching the limit requests a new address", in: up().published().with(counted(5)), want: RequestReplacement, value: firstBan},
+		{name: "the ban names the exit address if known", in: up().with(withExitIP("203.0.113.7")).published().with(counted(5)), want: RequestReplacement, value: "bans/1/203.0.113.7 banned: 5 reports within 10m0s"},
 		{name: "a banned healthy proxy drains", in: up().published().with(requested(firstBan)), want: Publish, phase: wire.PhaseDraining, reason: wire.ReasonBanned},
 		{name: "the drain waits for leases", in: up().with(requested(firstBan)).published(), want: Drain},
 		{name: "a drained proxy is replaced", in: up().with(requested(firstBan)).published().with(withDrainWait(time.Minute, true)), want: Publish, phase: wire.PhaseReplacing, reason: wire.ReasonBanned},
 		{name: "an unhealthy proxy is deleted without a drain", in: up().healthy(false).with(requested(firstBan)).published(), want: Delete},
-		{name: "the reason persists during the deletion", in: up().healthy(false).with(requested(firstBan)).published().with(func(s *State, _ *wire.Claim) { s.Ledger[0].Deleting = true }), want: Vanish},
+		{name: "the reason persists during the deletion", in: up().healthy(false).with(requested(firstBan)).published().with(func(s *State, _ *wire.Claim) { s.Ledger[0].Deleting = true }), want: AwaitDeletion},
 		{name: "a spec edit takes precedence as the reason", in: up().with(requested(firstBan)).with(edited), want: Publish, phase: wire.PhaseDraining, reason: wire.ReasonDraining},
 		{name: "a new address resolves the ban", in: up().with(handled(otherBan)), want: Publish, phase: wire.PhaseReady, reason: wire.ReasonCreated},
-		{name: "the same address is replaced again", in: newProxyWorld().withInstance(wire.StateRunning).with(withBanLimit).with(handled(firstBan)), want: Condemn, value: secondBan},
-		{name: "the same address is replaced a third time", in: newProxyWorld().withInstance(wire.StateRunning).with(withBanLimit).with(handled(secondBan)), want: Condemn, value: lastBan},
+		{name: "the same address is replaced again", in: newProxyWorld().withInstance(wire.StateRunning).with(withBanLimit).with(handled(firstBan)), want: RequestReplacement, value: secondBan},
+		{name: "the same address is replaced a third time", in: newProxyWorld().withInstance(wire.StateRunning).with(withBanLimit).with(handled(secondBan)), want: RequestReplacement, value: lastBan},
 		{name: "replacement stops after three tries", in: newProxyWorld().withInstance(wire.StateRunning).with(withBanLimit).with(handled(lastBan)), want: Publish, phase: wire.PhaseProvisioning, reason: wire.ReasonSameAddress},
 		{name: "the proxy serves with the same address", in: up().with(handled(lastBan)), want: Publish, phase: wire.PhaseReady, reason: wire.ReasonSameAddress},
-		{name: "the proxy then stays idle", in: up().with(handled(lastBan)).published(), want: Park},
+		{name: "the proxy then stays idle", in: up().with(handled(lastBan)).published(), want: AwaitSignal},
 		{name: "a manual request replaces it again", in: up().healthy(false).with(handled(lastBan)).with(requested("now")).published(), want: Delete},
-		{name: "the same exit behind a new host is replaced", in: up().with(withExitIP("127.64.0.9")).with(handled(otherBan)), want: Condemn, value: strings.Replace(otherBan, "/1/", "/2/", 1)},
-		{name: "without a limit the same address is accepted", in: up().with(handled(firstBan)).with(unlimited).published(), want: Park},
-		{name: "a request that is not a ban is ignored", in: up().with(handled("bans/many")).published(), want: Park},
-		{name: "a paused proxy is not counted", in: up().with(paused).published().with(counted(0)), want: Park},
-		{name: "a paused proxy is not replaced", in: up().with(paused).with(counted(5)).with(requested(firstBan)).published(), want: Park},
+		{name: "the same exit behind a new host is replaced", in: up().with(withExitIP("127.64.0.9")).with(handled(otherBan)), want: RequestReplacement, value: strings.Replace(otherBan, "/1/", "/2/", 1)},
+		{name: "without a limit the same address is accepted", in: up().with(handled(firstBan)).with(unlimited).published(), want: AwaitSignal},
+		{name: "a request that is not a ban is ignored", in: up().with(handled("bans/many")).published(), want: AwaitSignal},
+		{name: "a paused proxy is not counted", in: up().with(paused).published().with(counted(0)), want: AwaitSignal},
+		{name: "a paused proxy is not replaced", in: up().with(paused).with(counted(5)).with(requested(firstBan)).published(), want: AwaitSignal},
 		{name: "a deletion comes first", in: up().with(counted(0)).with(beingDeleted).published(), want: Delete},
 		{name: "an edit comes first", in: up().healthy(false).with(counted(0)).with(edited).published(), want: Delete},
-		{name: "a pending Get comes first", in: up().published().with(counted(0)).with(func(s *State, _ *wire.Claim) { s.Look = true }), want: Get},
+		{name: "a pending Get comes first", in: up().published().with(counted(0)).with(func(s *State, _ *wire.Claim) { s.Recheck = true }), want: Get},
 		{name: "an External proxy is counted", in: externalProxy().with(counted(0)), want: Count},
 		{name: "an External proxy reports its ban", in: externalProxy().with(counted(5)), want: Publish, phase: wire.PhaseReady, reason: wire.ReasonBanned},
-		{name: "an External ban is reported once", in: externalProxy().with(counted(5)).published().with(counted(0)), want: Park},
+		{name: "an External ban is reported once", in: externalProxy().with(counted(5)).published().with(counted(0)), want: AwaitSignal},
 		{name: "a new endpoint clears the ban", in: externalProxy().with(counted(5)).published().with(elsewhere).claimed(), want: Publish, phase: wire.PhaseProvisioning, reason: wire.ReasonExternal},
 		{name: "removing the limit clears the ban", in: externalProxy().with(counted(5)).published().with(unlimited), want: Publish, phase: wire.PhaseReady, reason: wire.ReasonExternal},
 	}
@@ -213,17 +213,17 @@ func TestRestartedWorkflowResumesBanReplacement(t *testing.T) {
 	}
 	answered := up().published().with(handled(secondBan))
 	answered.state.Stored.ObservedReplace = secondBan
-	if got := restarted(answered); got.Kind != Condemn || got.Value != lastBan {
+	if got := restarted(answered); got.Kind != RequestReplacement || got.Value != lastBan {
 		t.Errorf("step = %+v, want the last try", got)
 	}
-	if got := restarted(up().with(handled(lastBan)).published()); got.Kind != Park {
+	if got := restarted(up().with(handled(lastBan)).published()); got.Kind != AwaitSignal {
 		t.Errorf("step = %+v, want no more tries", got)
 	}
 	reported := external().with(withBanLimit).published().with(counted(7)).published()
 	reported.claim.Stored = reported.state.Stored
 	s := State{Version: Version}
 	s.merge(reported.claim, now)
-	if got := Next(s, reported.claim, now.Add(time.Hour)); got.Kind != Park || s.recordLeaseSignal() {
+	if got := Next(s, reported.claim, now.Add(time.Hour)); got.Kind != AwaitSignal || s.recordLeaseSignal() {
 		t.Errorf("step = %+v of an External proxy whose ban was published, want Park", got)
 	}
 }
@@ -243,7 +243,7 @@ func TestInheritedBanReplacesUpToTheLimitOfTries(t *testing.T) {
 		w.state.Suspicion = &Suspicion{Inherited: true, Targets: "shop"}
 		w.state.recordBans(tt.reports)
 		step := decideRunning(w.state, wire.Claim{Bans: w.state.Bans}, &w.state.Ledger[0]).step
-		if step.Value != tt.want || tt.want == "" && step.Kind != Park {
+		if step.Value != tt.want || tt.want == "" && step.Kind != AwaitSignal {
 			t.Errorf("%s: step = %+v, want the value %q", name, step, tt.want)
 		}
 	}

@@ -57,7 +57,7 @@ func TestABannedAddressIsReplaced(t *testing.T) {
 	o.expectCalls(t,
 		wire.ActivityClaim, wire.ActivityBans, wire.ActivityReplace, wire.ActivityClaim,
 		wire.ActivityPublish, wire.ActivityDrained,
-		wire.ActivityPublish, wire.ActivityDelete, wire.ActivityVanished,
+		wire.ActivityPublish, wire.ActivityDelete, wire.ActivityAwaitDeletion,
 		wire.ActivityPublish, wire.ActivityCreate, wire.ActivityPublish)
 	got := []string{o.claim.Replace, o.claim.Stored.ObservedReplace, o.claim.Stored.Host, o.provisionedReason()}
 	if diff := cmp.Diff([]string{firstBan, firstBan, "127.64.0.2", wire.ReasonCreated}, got); diff != "" {

@@ -55,7 +55,7 @@ func (r *run) call(ctx workflow.Context, s Step, c providerCall, succeeded func(
 		return r.handleFailure(ctx, s, err)
 	}
 
-	r.state.Trouble = nil
+	r.state.LastFailure = nil
 	succeeded(r.state.find(s.Entry), seen)
 
 	return nil
@@ -66,7 +66,7 @@ func (r *run) instanceInput(s Step) wire.InstanceInput {
 	in := wire.InstanceInput{Proxy: r.proxy, ClusterID: r.state.ClusterID, Entry: s.Entry, Quiet: s.Quiet, InstanceUID: r.claimed.InstanceUID, Retain: s.Retain, Until: s.Until}
 
 	if rec := r.state.find(s.Entry); rec != nil {
-		in.Told = rec.Seen.Message
+		in.LastMessage = rec.Seen.Message
 		in.Settled = rec.Tracked && rec.LostUntil.IsZero()
 
 		// A Quiet retry can run for up to a day, and the resources that Prepare set up may be gone by then. Leaving
@@ -85,7 +85,7 @@ func (r *run) waitInput(ctx workflow.Context, s Step, first, longest time.Durati
 
 	// If the provider did not find an instance that the workflow has not deleted, there is no deletion to wait for.
 	if rec := r.state.find(s.Entry); rec != nil && !r.state.unconfirmedGone(rec) {
-		in.Patience = min(first<<min(rec.Waits, 10), longest)
+		in.PollTimeout = min(first<<min(rec.Waits, 10), longest)
 	}
 
 	return in
@@ -138,7 +138,7 @@ func (r *run) handleFailure(ctx workflow.Context, s Step, err error) error {
 
 // recordFailure records a provider failure in the state, so that Next, the function that plans the workflow's next
 // step, reports it and decides whether to retry.
-func (r *run) recordFailure(ctx workflow.Context, s Step, t Trouble) error {
+func (r *run) recordFailure(ctx workflow.Context, s Step, t CallFailure) error {
 	t.Config = r.claimed.ProviderConfig
 
 	if (s.Kind == Prepare || s.Kind == Create) && r.state.recordRejection(s, &t, workflow.Now(ctx)) {
@@ -149,13 +149,13 @@ func (r *run) recordFailure(ctx workflow.Context, s Step, t Trouble) error {
 		r.dirty = r.dirty || s.Kind == Prepare
 		return nil
 	}
-	if s.Quiet && !r.dirty && r.state.Trouble.same(t) {
+	if s.Quiet && !r.dirty && r.state.LastFailure.same(t) {
 		// The Quiet retry ended with the same failure as before. Wait, to avoid a busy loop.
 		if err := workflow.Sleep(ctx, retryDelay); err != nil {
 			return err
 		}
 	}
-	r.state.Trouble = &t
+	r.state.LastFailure = &t
 	return nil
 }
 
@@ -186,7 +186,7 @@ func (r *run) boundLostAttempt(ctx workflow.Context, e wire.Entry) {
 	}
 }
 
-func classifyFailure(step Step, err error) Trouble {
+func classifyFailure(step Step, err error) CallFailure {
 	var timeout *temporal.TimeoutError
 	var app *temporal.ApplicationError
 	class, msg := wire.FailureTransient, message{text: err.Error()}
@@ -200,5 +200,5 @@ func classifyFailure(step Step, err error) Trouble {
 		class, msg.text = app.Type(), app.Message()
 	}
 
-	return Trouble{Type: class, Message: msg.text, Key: msg.key}
+	return CallFailure{Type: class, Message: msg.text, Key: msg.key}
 }

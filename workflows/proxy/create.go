@@ -12,7 +12,7 @@ import (
 const (
 	// prepareAttempt bounds one attempt of Prepare, which may upload an image.
 	prepareAttempt = 2 * time.Hour
-	// firstSettle and longestSettle bound how long Settle polls before it returns a new message for the status.
+	// firstSettle and longestSettle bound how long AwaitInstance polls before it returns a new message for the status.
 	firstSettle   = 10 * time.Second
 	longestSettle = 15 * time.Minute
 )
@@ -22,13 +22,13 @@ const (
 func CreateProxy(ctx workflow.Context, in operation.Handover[handover]) (operation.Handover[handover], error) {
 	return operate(ctx, in, outcomeOfCreation, func(ctx workflow.Context, r *run, step Step) error {
 		switch step.Kind {
-		case Enter:
+		case AddEntry:
 			return r.record(step)
 		case Prepare:
 			return r.prepare(ctx, step)
 		case Create:
 			return r.create(ctx, step)
-		case Settle:
+		case AwaitInstance:
 			return r.waitUntilRunning(ctx, step)
 		case Publish: // the record before the instance can exist, and its address once it runs
 			return r.publish(ctx, step)
@@ -40,7 +40,7 @@ func CreateProxy(ctx workflow.Context, in operation.Handover[handover]) (operati
 		// An instance is discarded if its zone or host refuses it, or if the spec changes meanwhile.
 		case Delete:
 			return r.deleteInstance(ctx, step)
-		case Vanish:
+		case AwaitDeletion:
 			return r.waitUntilGone(ctx, step)
 		}
 
@@ -88,7 +88,7 @@ func (r *run) create(ctx workflow.Context, step Step) error {
 // waitUntilRunning polls the provider until the instance has left the states Provisioning and Unknown.
 func (r *run) waitUntilRunning(ctx workflow.Context, step Step) error {
 	in := r.waitInput(ctx, step, firstSettle, longestSettle)
-	call := providerCall{activity: wire.ActivitySettle, input: in, options: waitOptions(step), interruptible: true}
+	call := providerCall{activity: wire.ActivityAwaitInstance, input: in, options: waitOptions(step), interruptible: true}
 
 	return r.call(ctx, step, call, func(rec *Record, seen wire.Instance) { r.state.recordObservation(rec, seen, workflow.Now(ctx)) })
 }
@@ -138,7 +138,7 @@ func decideCreate(s State, want wire.Claim, cur *Record, now time.Time) decision
 	}
 
 	if cur.AttemptUntil.Sub(now) < window(v.step.Quiet) {
-		return decision{step: Step{Kind: Enter, Entry: withAttemptDeadline(cur.Entry, v.step.Quiet, now)}}
+		return decision{step: Step{Kind: AddEntry, Entry: withAttemptDeadline(cur.Entry, v.step.Quiet, now)}}
 	}
 
 	return v

@@ -10,10 +10,10 @@ import (
 	"example.com/fairlead/workflows/internal/operation"
 )
 
-// firstVanish and longestVanish bound how long Vanish polls before it returns, so that the Delete is repeated.
+// firstDeletionWait and longestDeletionWait bound how long AwaitDeletion polls before it returns, so that the Delete is repeated.
 const (
-	firstVanish   = time.Minute
-	longestVanish = time.Hour
+	firstDeletionWait   = time.Minute
+	longestDeletionWait = time.Hour
 )
 
 // DeleteProxy is the workflow that removes all instances of a Proxy. Afterwards, Workflow removes the finalizer.
@@ -24,7 +24,7 @@ func DeleteProxy(ctx workflow.Context, in operation.Handover[handover]) (operati
 			return r.drain(ctx, step)
 		case Delete:
 			return r.deleteInstance(ctx, step)
-		case Vanish:
+		case AwaitDeletion:
 			return r.waitUntilGone(ctx, step)
 		case Publish:
 			return r.publish(ctx, step)
@@ -51,10 +51,10 @@ func (r *run) deleteInstance(ctx workflow.Context, step Step) error {
 
 // waitUntilGone polls the provider until the instance is gone, and no Create can still land.
 func (r *run) waitUntilGone(ctx workflow.Context, step Step) error {
-	in := r.waitInput(ctx, step, firstVanish, longestVanish)
-	call := providerCall{activity: wire.ActivityVanished, input: in, options: waitOptions(step), interruptible: true}
+	in := r.waitInput(ctx, step, firstDeletionWait, longestDeletionWait)
+	call := providerCall{activity: wire.ActivityAwaitDeletion, input: in, options: waitOptions(step), interruptible: true}
 
-	return r.call(ctx, step, call, func(rec *Record, seen wire.Instance) { r.state.recordVanish(rec, seen, workflow.Now(ctx)) })
+	return r.call(ctx, step, call, func(rec *Record, seen wire.Instance) { r.state.recordDeletionWait(rec, seen, workflow.Now(ctx)) })
 }
 
 // disown has the provider remove Fairlead's ownership metadata. It gives up early, because it is best effort and delays
@@ -89,7 +89,7 @@ func outcomeOfDeletion(op *operation.Record, s *State, want wire.Claim, next Ste
 	switch {
 	case len(s.Ledger) == 0:
 		result = "all instances were deleted"
-	case next.Kind == Release:
+	case next.Kind == RemoveFinalizer:
 		result = "the instances were abandoned, as the annotation " + wire.AnnotationSkipCleanup + " requests"
 	}
 
@@ -102,15 +102,15 @@ func decideDeleting(s State, want wire.Claim, now time.Time) decision {
 	}
 
 	if len(s.Ledger) == 0 {
-		return decision{wire.PhaseDeleting, wire.ReasonDeleting, message{}, Step{Kind: Release}}
+		return decision{wire.PhaseDeleting, wire.ReasonDeleting, message{}, Step{Kind: RemoveFinalizer}}
 	}
 	r := &s.Ledger[0]
 
 	v := decision{wire.PhaseDeleting, wire.ReasonDeleting, s.withDeletionWait(r, newMessage(msgDeleting, r.Name), now), removalStep(s, r)}
 	switch {
-	case s.Trouble != nil:
-		v.reason = reasonOf(s.Trouble)
-		v.msg = s.Trouble.message()
+	case s.LastFailure != nil:
+		v.reason = reasonOf(s.LastFailure)
+		v.msg = s.LastFailure.message()
 	case v.step.Kind == Delete && s.providerMissing(r, want):
 		// Report the missing provider only until Delete succeeds. The call can still succeed on another worker,
 		// whose providers file may have this provider.
@@ -125,7 +125,7 @@ func decideDeleting(s State, want wire.Claim, now time.Time) decision {
 // decideAbandon removes the finalizer without deleting the instances. It first tries to remove their ownership
 // metadata, so that a sweep does not delete them as orphans.
 func decideAbandon(s State, want wire.Claim) decision {
-	v := decision{wire.PhaseDeleting, wire.ReasonDeleting, newMessage(msgAbandoning), Step{Kind: Release}}
+	v := decision{wire.PhaseDeleting, wire.ReasonDeleting, newMessage(msgAbandoning), Step{Kind: RemoveFinalizer}}
 	for i := range s.Ledger {
 		if r := &s.Ledger[i]; !r.Disowned && !s.providerMissing(r, want) {
 			v.step = Step{Kind: Disown, Entry: r.Entry}
@@ -137,15 +137,15 @@ func decideAbandon(s State, want wire.Claim) decision {
 }
 
 // removalStep returns the next step to remove an instance. The first step is Delete. Once the provider has
-// accepted the deletion, the step is Vanish, which waits until the instance is gone. If no instance was ever
-// created for the record (r.Unused), the only step is Forget, which drops the record.
+// accepted the deletion, the step is AwaitDeletion, which waits until the instance is gone. If no instance was ever
+// created for the record (r.Unused), the only step is RemoveEntry, which drops the record.
 func removalStep(s State, r *Record) Step {
 	if r.Unused {
-		return step(s, Forget, r)
+		return step(s, RemoveEntry, r)
 	}
 
 	if r.Fresh {
-		// The Vanish step does not confirm a deletion before AttemptUntil, because a Create may be running until
+		// The AwaitDeletion step does not confirm a deletion before AttemptUntil, because a Create may be running until
 		// then. r.Fresh means that AttemptUntil was set for a Create that has not been sent, so there is no need
 		// to wait that long. Wait only until LostUntil, the deadline of earlier Create calls whose result never
 		// arrived.
@@ -155,7 +155,7 @@ func removalStep(s State, r *Record) Step {
 	}
 
 	if r.Deleting {
-		return step(s, Vanish, r)
+		return step(s, AwaitDeletion, r)
 	}
 
 	return step(s, Delete, r)

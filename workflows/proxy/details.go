@@ -60,7 +60,7 @@ func (r *run) setDetails(ctx workflow.Context, next Step) {
 		facts.Add("reason", strings.TrimSuffix(c.Reason+": "+c.Message, ": "))
 	}
 
-	if t := r.state.Trouble; t != nil {
+	if t := r.state.LastFailure; t != nil {
 		facts.Add("last error", t.Type+": "+t.Message)
 	}
 
@@ -83,15 +83,15 @@ func addressOf(st wire.ProxyStatus) string {
 
 func describeStep(s Step) string {
 	switch s.Kind {
-	case Park:
+	case AwaitSignal:
 		return "wait for a change"
 	case Publish:
 		return "publish " + headline(s.Status)
 	case Count:
 		return "count ban reports"
-	case Rest:
+	case AwaitTime:
 		return "wait until " + timeOfDay(s.Until) + " UTC"
-	case Condemn:
+	case RequestReplacement:
 		return "request a new address"
 	}
 	if verb, ok := stepVerbs[s.Kind]; ok {

@@ -152,8 +152,8 @@ func (o *fake) register(env registry) {
 	})
 	call(wire.ActivityPrepare, get)
 	call(wire.ActivityGet, get)
-	call(wire.ActivitySettle, get)
-	call(wire.ActivityVanished, get)
+	call(wire.ActivityAwaitInstance, get)
+	call(wire.ActivityAwaitDeletion, get)
 	call(wire.ActivityDisown, get)
 	call(wire.ActivityDelete, func(wire.InstanceInput) wire.Instance {
 		o.instance = nil

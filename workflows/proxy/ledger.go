@@ -20,8 +20,8 @@ type Record struct {
 	// receive, may still be running. The result of a later attempt does not shorten it.
 	LostUntil time.Time `json:"lostUntil,omitzero"`
 	// Waits counts consecutive unsuccessful checks of the instance; each one lengthens the next wait. A Get step
-	// or a Settle step (which waits for the instance to start) counts if it finds the instance Provisioning or
-	// Unknown. A Vanish step (which waits for the deletion) counts if it does not confirm the deletion.
+	// or an AwaitInstance step (which waits for the instance to start) counts if it finds the instance Provisioning or
+	// Unknown. An AwaitDeletion step (which waits for the deletion) counts if it does not confirm the deletion.
 	Waits int `json:"waits,omitempty"`
 	// Seen is the provider's last report. Its State is empty before the first one.
 	Seen wire.Instance `json:"seen"`
@@ -91,11 +91,11 @@ func (r *Record) observe(i wire.Instance) {
 	}
 }
 
-// recordObservation applies the result of a Get or a Settle step.
+// recordObservation applies the result of a Get or an AwaitInstance step.
 func (s *State) recordObservation(r *Record, seen wire.Instance, now time.Time) {
 	r.observe(seen)
 	r.trackBoot(now)
-	s.Look = false
+	s.Recheck = false
 
 	r.Waits++
 	if seen.State != wire.StateProvisioning && seen.State != wire.StateUnknown {
@@ -146,8 +146,8 @@ func (s *State) drop(e wire.Entry, now time.Time) {
 	s.Ledger = slices.DeleteFunc(s.Ledger, func(r Record) bool { return r.Same(e) })
 }
 
-// recordVanish applies the result of a Vanish step, which waits for r's deletion.
-func (s *State) recordVanish(r *Record, seen wire.Instance, now time.Time) {
+// recordDeletionWait applies the result of an AwaitDeletion step, which waits for r's deletion.
+func (s *State) recordDeletionWait(r *Record, seen wire.Instance, now time.Time) {
 	switch {
 	case seen.State == wire.StateGone:
 		entry := r.Entry
@@ -157,7 +157,7 @@ func (s *State) recordVanish(r *Record, seen wire.Instance, now time.Time) {
 			entry.AttemptUntil = time.Time{}
 			s.Ledger = append(s.Ledger, Record{Entry: entry, Seen: seen, Vacant: true, Tracked: true})
 		}
-	case s.unconfirmedGone(r): // An earlier check missed the instance, but Vanish found it. Clear Seen to trigger a Get.
+	case s.unconfirmedGone(r): // An earlier check missed the instance, but AwaitDeletion found it. Clear Seen to trigger a Get.
 		r.Seen = wire.Instance{}
 	default: // The instance still exists, or a late Create has recreated it, so delete it again.
 		r.Deleting = false

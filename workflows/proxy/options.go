@@ -106,7 +106,7 @@ func writeOptions(s Step) workflow.ActivityOptions {
 	return o
 }
 
-// waitOptions returns the options of Settle and Vanish, which always retry for up to a day.
+// waitOptions returns the options of AwaitInstance and AwaitDeletion, which always retry for up to a day.
 func waitOptions(s Step) workflow.ActivityOptions {
 	o := callOptions(s)
 	o.StartToCloseTimeout = pollAttempt
@@ -122,13 +122,13 @@ func quietRetry() *temporal.RetryPolicy {
 }
 
 var stepVerbs = map[StepKind]string{
-	Prepare:   "prepare",
-	AwaitTurn: "wait for a turn to replace",
-	Create:    "create",
-	Get:       "get",
-	Settle:    "wait for",
-	Delete:    "delete",
-	Vanish:    "wait for the deletion of",
-	Drain:     "drain",
-	Disown:    "abandon",
+	Prepare:       "prepare",
+	AwaitTurn:     "wait for a turn to replace",
+	Create:        "create",
+	Get:           "get",
+	AwaitInstance: "wait for",
+	Delete:        "delete",
+	AwaitDeletion: "wait for the deletion of",
+	Drain:         "drain",
+	Disown:        "abandon",
 }

@@ -23,7 +23,7 @@ const (
 
 // rejection records that creating the instance in a place failed, and when to try that place again.
 type rejection struct {
-	Trouble
+	CallFailure
 	Place   string    `json:"place,omitempty"`
 	RetryAt time.Time `json:"retryAt"`
 }
@@ -34,7 +34,7 @@ type rejection struct {
 //
 // FailureInsertPrefix in t.Type marks a failed insert operation. recordRejection always removes that prefix and
 // increments InsertNumber, so that the next Create starts a new operation.
-func (s *State) recordRejection(step Step, t *Trouble, now time.Time) bool {
+func (s *State) recordRejection(step Step, t *CallFailure, now time.Time) bool {
 	r := s.find(step.Entry)
 	delay := min(firstInsertRetry<<min(max(r.InsertNumber, 0), 6), placeRetry)
 	class, insertFailed := strings.CutPrefix(t.Type, wire.FailureInsertPrefix)
@@ -52,7 +52,7 @@ func (s *State) recordRejection(step Step, t *Trouble, now time.Time) bool {
 	}
 	s.Rejections = slices.DeleteFunc(s.Rejections, func(old rejection) bool { return old.Place == r.Place })
 	s.Rejections = append(s.Rejections, rejection{*t, r.Place, now.Add(delay)})
-	s.Trouble = nil
+	s.LastFailure = nil
 	return true
 }
 
@@ -105,7 +105,7 @@ func decideRejected(s State, want wire.Claim, cur *Record, now time.Time) (decis
 		v.step = removalStep(s, cur)
 	case retryAt.After(now):
 		v.msg = v.msg.join("; ", newMessage(msgRetryAt, timeOfDay(retryAt)))
-		v.step = Step{Kind: Rest, Until: retryAt}
+		v.step = Step{Kind: AwaitTime, Until: retryAt}
 	default:
 		return decision{}, false
 	}
@@ -126,5 +126,5 @@ func decideNew(s State, want wire.Claim, vacant *Record, now time.Time) decision
 	if vacant != nil {
 		e.Place = vacant.Place
 	}
-	return decision{step: Step{Kind: Enter, Entry: withAttemptDeadline(e, s.Trouble != nil, now)}}
+	return decision{step: Step{Kind: AddEntry, Entry: withAttemptDeadline(e, s.LastFailure != nil, now)}}
 }

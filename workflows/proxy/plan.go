@@ -12,7 +12,7 @@ const (
 	// createWindow applies to a first Create, Get or Delete.
 	createWindow = 3 * time.Minute
 	// quietWindow applies to a call that is repeated after the status has reported its failure (Step.Quiet).
-	// It also applies to the slow steps: Prepare, Settle and Vanish.
+	// It also applies to the slow steps: Prepare, AwaitInstance and AwaitDeletion.
 	quietWindow = 24 * time.Hour
 )
 
@@ -47,10 +47,10 @@ func Next(s State, want wire.Claim, now time.Time) Step {
 // its result.
 func (s *State) precedesStatus(step Step) bool {
 	switch step.Kind {
-	case Enter, Forget, Release, Condemn:
+	case AddEntry, RemoveEntry, RemoveFinalizer, RequestReplacement:
 		return true
 	case Get:
-		return s.Trouble == nil
+		return s.LastFailure == nil
 	case AwaitTurn:
 		return !step.Quiet
 	}
@@ -84,11 +84,11 @@ func decide(s State, want wire.Claim, now time.Time) decision {
 func nextInWrongCluster(s State, want wire.Claim, now time.Time) Step {
 	switch {
 	case want.Gone:
-		return Step{Kind: Park}
-	case want.Deleting && want.SkipCleanup: // Release only removes the finalizer, and deletes no instance
-		return Step{Kind: Release}
+		return Step{Kind: AwaitSignal}
+	case want.Deleting && want.SkipCleanup: // RemoveFinalizer only removes the finalizer, and deletes no instance
+		return Step{Kind: RemoveFinalizer}
 	}
-	v := decision{wire.PhaseWaiting, wire.ReasonWrongCluster, newMessage(msgWrongCluster, s.ClusterID, want.ClusterID), Step{Kind: Park}}
+	v := decision{wire.PhaseWaiting, wire.ReasonWrongCluster, newMessage(msgWrongCluster, s.ClusterID, want.ClusterID), Step{Kind: AwaitSignal}}
 	shown := s
 	if want.Origin != "" {
 		// The Proxy records that another cluster owns its instances, for example after a restore from a backup.
@@ -104,7 +104,7 @@ func nextInWrongCluster(s State, want wire.Claim, now time.Time) Step {
 
 // decidePaused takes no action, but still reports the proxy's health.
 func decidePaused(s State, want wire.Claim) decision {
-	v := decision{wire.PhasePending, wire.ReasonPaused, newMessage(msgPaused), Step{Kind: Park}}
+	v := decision{wire.PhasePending, wire.ReasonPaused, newMessage(msgPaused), Step{Kind: AwaitSignal}}
 	cur := s.statusRecord(want)
 	switch {
 	case s.endpoint(want, v, cur) != nil:

@@ -30,9 +30,11 @@ func TestEdits(t *testing.T) {
 	fresh := func(r *Record) { r.Fresh, r.AttemptUntil = true, now.Add(createWindow+wire.AttemptSlack) }
 	waiting := func(r *Record) { r.Fresh, r.AttemptUntil = true, now.Add(quietWindow+wire.AttemptSlack) }
 	deleting := func(r *Record) { r.Deleting = true }
-	quota := func(s *State, _ *wire.Claim) { s.Trouble = &Trouble{Type: wire.FailureQuota, Message: "5 of 5"} }
+	quota := func(s *State, _ *wire.Claim) {
+		s.LastFailure = &CallFailure{Type: wire.FailureQuota, Message: "5 of 5"}
+	}
 	unserved := func(s *State, _ *wire.Claim) {
-		s.Trouble = &Trouble{Type: wire.FailureProviderUnavailable, Message: "no worker"}
+		s.LastFailure = &CallFailure{Type: wire.FailureProviderUnavailable, Message: "no worker"}
 	}
 	notInFile := func(_ *State, c *wire.Claim) { c.Unserved = []string{"p"} }
 	second := func(r *Record) { r.Provider, r.Incarnation = "old", 2 }
@@ -46,34 +48,34 @@ func TestEdits(t *testing.T) {
 		{name: "an edit during Create publishes Replacing", in: newProxyWorld().withInstance("", fresh).published().with(edited).claimed(), want: Publish, phase: wire.PhaseReplacing, reason: wire.ReasonReplacing},
 		{name: "an edit during Create deletes the instance", in: newProxyWorld().withInstance("", fresh).published().with(edited).published(), want: Delete},
 		{name: "an edit during boot deletes the instance", in: newProxyWorld().withInstance(wire.StateProvisioning).published().with(edited).published(), want: Delete},
-		{name: "an edit during a replacement waits for the deletion", in: newProxyWorld().withInstance(wire.StateRunning, deleting).with(edited).published(), want: Vanish},
-		{name: "a reverted edit does not cancel the deletion", in: newProxyWorld().withInstance(wire.StateRunning, deleting).published(), want: Vanish},
+		{name: "an edit during a replacement waits for the deletion", in: newProxyWorld().withInstance(wire.StateRunning, deleting).with(edited).published(), want: AwaitDeletion},
+		{name: "a reverted edit does not cancel the deletion", in: newProxyWorld().withInstance(wire.StateRunning, deleting).published(), want: AwaitDeletion},
 		{name: "an edit during deletion creates nothing", in: newProxyWorld().withInstance(wire.StateRunning).with(edited).with(beingDeleted).published(), want: Delete},
-		{name: "an edit during deletion with an empty ledger releases", in: newProxyWorld().with(edited).with(beingDeleted), want: Release},
+		{name: "an edit during deletion with an empty ledger releases", in: newProxyWorld().with(edited).with(beingDeleted), want: RemoveFinalizer},
 		{name: "an edit ends a quota wait", in: newProxyWorld().withInstance("", waiting).with(quota).published().with(edited).claimed(), want: Publish, phase: wire.PhaseReplacing, reason: wire.ReasonReplacing},
 		{name: "an edit during a quota wait deletes the entry's instance", in: newProxyWorld().withInstance("", waiting).with(quota).published().with(edited).claimed().published(), want: Delete},
-		{name: "an edit during a quota wait then adds a new entry", in: newProxyWorld().withInstance("", waiting).with(quota).published().with(edited).claimed().gone(0), want: Enter},
+		{name: "an edit during a quota wait then adds a new entry", in: newProxyWorld().withInstance("", waiting).with(quota).published().with(edited).claimed().gone(0), want: AddEntry},
 		{name: "a provider edit during a quota wait deletes", in: newProxyWorld().withInstance("", waiting).with(quota).published().with(moved).claimed().published(), want: Delete},
 		{name: "deletion during a quota wait", in: newProxyWorld().withInstance("", waiting).with(quota).published().with(beingDeleted).claimed().published(), want: Delete},
-		{name: "a provider edit deletes the old instance first", in: newProxyWorld().withInstance(wire.StateRunning, deleting).with(moved).published(), want: Vanish},
-		{name: "a provider edit then uses the new place", in: newProxyWorld().withInstance(wire.StateRunning).with(moved).gone(0), want: Enter},
+		{name: "a provider edit deletes the old instance first", in: newProxyWorld().withInstance(wire.StateRunning, deleting).with(moved).published(), want: AwaitDeletion},
+		{name: "a provider edit then uses the new place", in: newProxyWorld().withInstance(wire.StateRunning).with(moved).gone(0), want: AddEntry},
 		{name: "a rotated Secret replaces the instance", in: newProxyWorld().withInstance(wire.StateRunning).healthy(true).published().with(edited).published(), want: Delete},
-		{name: "from External to Managed", in: external().healthy(true).published().with(func(_ *State, c *wire.Claim) { *c = newProxyWorld().claim; c.Inputs = "in2" }).claimed(), want: Enter},
+		{name: "from External to Managed", in: external().healthy(true).published().with(func(_ *State, c *wire.Claim) { *c = newProxyWorld().claim; c.Inputs = "in2" }).claimed(), want: AddEntry},
 		{name: "deletion of two instances takes the first", in: newProxyWorld().withInstance(wire.StateRunning).withInstance(wire.StateRunning, second).with(beingDeleted).published(), want: Delete},
-		{name: "deletion that was accepted is waited for", in: newProxyWorld().withInstance(wire.StateRunning, deleting).with(beingDeleted).published(), want: Vanish},
+		{name: "deletion that was accepted is waited for", in: newProxyWorld().withInstance(wire.StateRunning, deleting).with(beingDeleted).published(), want: AwaitDeletion},
 		{name: "deletion without a worker is reported", in: newProxyWorld().withInstance(wire.StateRunning).with(beingDeleted).with(unserved), want: Publish, phase: wire.PhaseDeleting, reason: wire.ReasonUnavailable},
 		{name: "deletion without a worker is retried quietly", in: newProxyWorld().withInstance(wire.StateRunning).with(beingDeleted).with(unserved).published(), want: Delete, quiet: true},
-		{name: "deletion with the creation budget used up", in: newProxyWorld().with(lostAt(1, 2, 3, 4, 5)).with(beingDeleted), want: Release},
+		{name: "deletion with the creation budget used up", in: newProxyWorld().with(lostAt(1, 2, 3, 4, 5)).with(beingDeleted), want: RemoveFinalizer},
 		{name: "deletion in the wrong cluster is reported", in: newProxyWorld().withInstance(wire.StateRunning).with(beingDeleted).with(func(_ *State, c *wire.Claim) { c.ClusterID = "c2" }), want: Publish, phase: wire.PhaseWaiting, reason: wire.ReasonWrongCluster},
-		{name: "deletion in the wrong cluster does nothing else", in: newProxyWorld().withInstance(wire.StateRunning).with(beingDeleted).with(func(_ *State, c *wire.Claim) { c.ClusterID = "c2" }).published(), want: Park},
-		{name: "skip-cleanup releases in the wrong cluster", in: newProxyWorld().withInstance(wire.StateRunning).with(beingDeleted).with(func(_ *State, c *wire.Claim) { c.ClusterID, c.SkipCleanup = "c2", true }), want: Release},
+		{name: "deletion in the wrong cluster does nothing else", in: newProxyWorld().withInstance(wire.StateRunning).with(beingDeleted).with(func(_ *State, c *wire.Claim) { c.ClusterID = "c2" }).published(), want: AwaitSignal},
+		{name: "skip-cleanup releases in the wrong cluster", in: newProxyWorld().withInstance(wire.StateRunning).with(beingDeleted).with(func(_ *State, c *wire.Claim) { c.ClusterID, c.SkipCleanup = "c2", true }), want: RemoveFinalizer},
 		{name: "deletion with an unknown provider is reported immediately", in: newProxyWorld().withInstance(wire.StateRunning).with(beingDeleted).with(notInFile), want: Publish, phase: wire.PhaseDeleting, reason: wire.ReasonUnavailable},
 		{name: "deletion with an unknown provider is retried quietly", in: newProxyWorld().withInstance(wire.StateRunning).with(beingDeleted).with(notInFile).published(), want: Delete, quiet: true},
-		{name: "an accepted deletion is awaited despite an unknown provider", in: newProxyWorld().withInstance(wire.StateRunning, deleting).with(beingDeleted).with(notInFile).published(), want: Vanish},
-		{name: "skip-cleanup does not call an unknown provider", in: newProxyWorld().withInstance(wire.StateRunning).with(beingDeleted).with(notInFile).with(func(_ *State, c *wire.Claim) { c.SkipCleanup = true }), want: Release},
+		{name: "an accepted deletion is awaited despite an unknown provider", in: newProxyWorld().withInstance(wire.StateRunning, deleting).with(beingDeleted).with(notInFile).published(), want: AwaitDeletion},
+		{name: "skip-cleanup does not call an unknown provider", in: newProxyWorld().withInstance(wire.StateRunning).with(beingDeleted).with(notInFile).with(func(_ *State, c *wire.Claim) { c.SkipCleanup = true }), want: RemoveFinalizer},
 		{name: "a switch to External drains the instance", in: newProxyWorld().withDrainTimeout().withInstance(wire.StateRunning).healthy(true).published().with(func(_ *State, c *wire.Claim) { *c = external().withDrainTimeout().claim; c.Inputs = "in2" }).claimed(), want: Publish, phase: wire.PhaseDraining, reason: wire.ReasonDraining},
 		{name: "a halted instance is started once its entry is published", in: newProxyWorld().withInstance(wire.StateHalted, fresh).published(), want: Create},
-		{name: "a busy provider is reported as a transient error", in: newProxyWorld().withInstance("", waiting).with(func(s *State, _ *wire.Claim) { s.Trouble = &Trouble{Type: wire.FailureBusy} }), want: Publish, phase: wire.PhaseProvisioning, reason: wire.ReasonTransient},
+		{name: "a busy provider is reported as a transient error", in: newProxyWorld().withInstance("", waiting).with(func(s *State, _ *wire.Claim) { s.LastFailure = &CallFailure{Type: wire.FailureBusy} }), want: Publish, phase: wire.PhaseProvisioning, reason: wire.ReasonTransient},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {

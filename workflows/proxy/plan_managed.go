@@ -11,8 +11,8 @@ func decideManaged(s State, want wire.Claim, now time.Time) decision {
 	switch {
 	case want.Problem != nil:
 		return decideProblem(s, s.statusRecord(want), want.Problem)
-	case s.Trouble != nil && s.Trouble.Type == wire.FailurePermanent:
-		return decision{wire.PhaseFailed, wire.ReasonPermanent, s.Trouble.message(), Step{Kind: Park}}
+	case s.LastFailure != nil && s.LastFailure.Type == wire.FailurePermanent:
+		return decision{wire.PhaseFailed, wire.ReasonPermanent, s.LastFailure.message(), Step{Kind: AwaitSignal}}
 	}
 	if r := s.otherRecord(cur); r != nil {
 		return withProviderError(s, retire(s, want, r, now, cause{msg: newMessage(msgPlacementChanged, r.Name, location(r.Entry))}))
@@ -33,13 +33,13 @@ func decideManaged(s State, want wire.Claim, now time.Time) decision {
 // decideProblem handles a problem that prevents acting on the Proxy's spec, such as a missing Secret. It creates
 // and deletes nothing, so a running instance stays in service.
 func decideProblem(s State, cur *Record, p *wire.Problem) decision {
-	v := decision{wire.PhaseFailed, p.Reason, verbatim(p.Message), Step{Kind: Park}}
+	v := decision{wire.PhaseFailed, p.Reason, verbatim(p.Message), Step{Kind: AwaitSignal}}
 	switch {
 	case p.Reason == wire.ReasonUnavailable:
 		v.phase = wire.PhaseWaiting
 	case cur != nil && cur.Seen.State == "" && !cur.Fresh:
 		v.step = step(s, Get, cur)
-	case cur != nil && s.Look:
+	case cur != nil && s.Recheck:
 		v.step = step(s, Get, cur)
 		if s.serving(cur) {
 			v.phase = healthPhase(s.healthOf(cur.Incarnation))
@@ -58,11 +58,11 @@ func decideCurrent(s State, want wire.Claim, cur *Record, now time.Time) decisio
 		return retire(s, want, cur, now, why)
 	case hashVersion(cur.Hash) != hashVersion(want.Hash):
 		// The two spec hashes were computed with different versions of the hash formula, so a mismatch does not
-		// mean that the spec changed. Keep the instance: the Enter step writes the new hash to the instance's
+		// mean that the spec changed. Keep the instance: the AddEntry step writes the new hash to the instance's
 		// record, and schedules a Create. That Create finds the existing instance and adopts it.
-		adopted := withAttemptDeadline(cur.Entry, s.Trouble != nil, now)
+		adopted := withAttemptDeadline(cur.Entry, s.LastFailure != nil, now)
 		adopted.Hash = want.Hash
-		return decision{step: Step{Kind: Enter, Entry: adopted}}
+		return decision{step: Step{Kind: AddEntry, Entry: adopted}}
 	case due:
 		return retire(s, want, cur, now, why)
 	case cur.Fresh:
@@ -76,25 +76,25 @@ func decideCurrent(s State, want wire.Claim, cur *Record, now time.Time) decisio
 func decideSeen(s State, want wire.Claim, cur *Record, now time.Time) decision {
 	switch cur.Seen.State {
 	case wire.StateRunning:
-		if s.Look {
+		if s.Recheck {
 			return decideRefresh(s, cur)
 		}
 		return decideRunning(s, want, cur)
 	case wire.StateStopped:
 		return decision{wire.PhaseReplacing, wire.ReasonReplacing, newMessage(msgStopped, cur.Seen.Message), removalStep(s, cur)}
 	case wire.StateHalted:
-		return decision{step: Step{Kind: Enter, Entry: withAttemptDeadline(cur.Entry, false, now)}}
+		return decision{step: Step{Kind: AddEntry, Entry: withAttemptDeadline(cur.Entry, false, now)}}
 	case wire.StateGone:
 		if cur.AttemptUntil.After(now) {
 			// The instance was not found, but an earlier Create whose result never arrived may still succeed.
-			// Schedule another Create with an Enter step. Both calls use the same name, so they yield the same
+			// Schedule another Create with an AddEntry step. Both calls use the same name, so they yield the same
 			// instance.
-			return decision{step: Step{Kind: Enter, Entry: withAttemptDeadline(cur.Entry, false, now)}}
+			return decision{step: Step{Kind: AddEntry, Entry: withAttemptDeadline(cur.Entry, false, now)}}
 		}
 
-		return decision{wire.PhaseReplacing, wire.ReasonReplacing, newMessage(msgVanished), step(s, Vanish, cur)}
+		return decision{wire.PhaseReplacing, wire.ReasonReplacing, newMessage(msgVanished), step(s, AwaitDeletion, cur)}
 	default:
-		v := decision{wire.PhaseProvisioning, wire.ReasonProvisioning, verbatim(cur.Seen.Message), step(s, Settle, cur)}
+		v := decision{wire.PhaseProvisioning, wire.ReasonProvisioning, verbatim(cur.Seen.Message), step(s, AwaitInstance, cur)}
 		if s.serving(cur) { // the instance may still be serving, so rely on its probes
 			v.phase = healthPhase(s.healthOf(cur.Incarnation))
 		}
@@ -113,18 +113,18 @@ func decideRefresh(s State, cur *Record) decision {
 }
 
 func step(s State, k StepKind, r *Record) Step {
-	return Step{Kind: k, Entry: r.Entry, Quiet: s.Trouble != nil}
+	return Step{Kind: k, Entry: r.Entry, Quiet: s.LastFailure != nil}
 }
 
-// withProviderError adds the last failed provider call (s.Trouble) to the decision, so that the status shows the
+// withProviderError adds the last failed provider call (s.LastFailure) to the decision, so that the status shows the
 // failure while the call is retried.
 func withProviderError(s State, v decision) decision {
 	switch v.step.Kind {
-	case Enter, Park, Drain, Rest, Count, Condemn, AwaitTurn: // These do not call the provider.
+	case AddEntry, AwaitSignal, Drain, AwaitTime, Count, RequestReplacement, AwaitTurn: // These do not call the provider.
 		return v
 	}
-	if s.Trouble == nil {
+	if s.LastFailure == nil {
 		return v
 	}
-	return s.Trouble.explain(v)
+	return s.LastFailure.explain(v)
 }

@@ -66,9 +66,9 @@ func resumes(op, last operation.Record) bool {
 // needsOperation reports whether a step is the work of creating or removing an instance.
 func (s *State) needsOperation(step Step) bool {
 	switch step.Kind {
-	case Prepare, Create, Drain, Delete, Vanish, Disown:
+	case Prepare, Create, Drain, Delete, AwaitDeletion, Disown:
 		return true
-	case Settle:
+	case AwaitInstance:
 		return !s.serving(s.find(step.Entry))
 	}
 
@@ -79,7 +79,7 @@ func (s *State) needsOperation(step Step) bool {
 func (s *State) withResumeDelay(v decision, now time.Time) decision {
 	if ops := s.Operations; ops.Interrupted != "" && ops.ResumeAt.After(now) && s.needsOperation(v.step) {
 		v.msg = newMessage(msgInterrupted, ops.Interrupted, timeOfDay(ops.ResumeAt))
-		v.step = Step{Kind: Rest, Entry: v.step.Entry, Until: ops.ResumeAt}
+		v.step = Step{Kind: AwaitTime, Entry: v.step.Entry, Until: ops.ResumeAt}
 	}
 
 	return v
@@ -146,7 +146,7 @@ func (s *State) continues(op *operation.Record, next Step) bool {
 func failureOf(s *State, next Step) string {
 	c := s.provisioned()
 	retries := next.Quiet && next.Kind != AwaitTurn
-	stopped := next.Kind == Park && (s.Stored.Phase == wire.PhaseFailed || c.Reason == wire.ReasonUnavailable)
+	stopped := next.Kind == AwaitSignal && (s.Stored.Phase == wire.PhaseFailed || c.Reason == wire.ReasonUnavailable)
 
 	if retries || stopped || s.waitsToCreate(next) || c.Reason == wire.ReasonNoAddress {
 		return cmp.Or(c.Message, c.Reason)
@@ -157,11 +157,11 @@ func failureOf(s *State, next Step) string {
 
 // waitsToCreate reports whether a step waits for the next attempt to create an instance. A proxy that has an address
 // only rests until its deadline to respond.
-func (s *State) waitsToCreate(step Step) bool { return step.Kind == Rest && s.Stored.Host == "" }
+func (s *State) waitsToCreate(step Step) bool { return step.Kind == AwaitTime && s.Stored.Host == "" }
 
 // isBookkeeping reports whether a step only records what other steps do.
 func isBookkeeping(step Step) bool {
-	return step.Kind == Publish || step.Kind == Enter || step.Kind == Forget
+	return step.Kind == Publish || step.Kind == AddEntry || step.Kind == RemoveEntry
 }
 
 // provisioned returns the published condition Provisioned, or the zero value.

@@ -128,9 +128,9 @@ func TestEditThatALostTaskPublishedStillTakesEffect(t *testing.T) {
 		return before
 	}
 	failed := newProxyWorld().withInstance(wire.StateRunning)
-	failed.state.Trouble = &Trouble{Type: wire.FailurePermanent, Message: "no such image"}
-	if s := afterLostTask(failed, func(*wire.Claim) {}); s.Trouble != nil {
-		t.Errorf("trouble = %+v, want none after an edit", s.Trouble)
+	failed.state.LastFailure = &CallFailure{Type: wire.FailurePermanent, Message: "no such image"}
+	if s := afterLostTask(failed, func(*wire.Claim) {}); s.LastFailure != nil {
+		t.Errorf("trouble = %+v, want none after an edit", s.LastFailure)
 	}
 	probed := external().healthy(true)
 	probed.state.Health.Incarnation = 0

@@ -31,16 +31,16 @@ func ReplaceProxy(ctx workflow.Context, in operation.Handover[handover]) (operat
 			return r.drain(ctx, step)
 		case Delete:
 			return r.deleteInstance(ctx, step)
-		case Vanish:
+		case AwaitDeletion:
 			return r.waitUntilGone(ctx, step)
 
-		case Enter:
+		case AddEntry:
 			return r.record(step)
 		case Prepare:
 			return r.prepare(ctx, step)
 		case Create:
 			return r.create(ctx, step)
-		case Settle:
+		case AwaitInstance:
 			return r.waitUntilRunning(ctx, step)
 		case Publish:
 			return r.publish(ctx, step)
@@ -56,7 +56,7 @@ func ReplaceProxy(ctx workflow.Context, in operation.Handover[handover]) (operat
 
 // startsReplacement reports whether a step works on an instance that has already been created and started.
 func startsReplacement(instance *Record, first Step) bool {
-	return !instance.Fresh && first.Kind != Settle
+	return !instance.Fresh && first.Kind != AwaitInstance
 }
 
 func describeReplacement(old *Record, v decision) (op operation.Record, reason string) {
@@ -182,5 +182,5 @@ func (s *State) budgetUntil(now time.Time) time.Time {
 
 func decideBudget(until time.Time) decision {
 	msg := newMessage(msgCreationBudget, strconv.Itoa(maxRecreations+1), timeOfDay(until))
-	return decision{wire.PhaseWaiting, wire.ReasonBudget, msg, Step{Kind: Rest, Until: until}}
+	return decision{wire.PhaseWaiting, wire.ReasonBudget, msg, Step{Kind: AwaitTime, Until: until}}
 }

@@ -122,7 +122,7 @@ func lostAt(minutes ...int) func(*State, *wire.Claim) {
 func TestCreationBudget(t *testing.T) {
 	t.Run("five recreations an hour are allowed", func(t *testing.T) {
 		w := newProxyWorld().with(lostAt(40, 30, 20, 10, 0))
-		if got := Next(w.state, w.claim, now); got.Kind != Enter {
+		if got := Next(w.state, w.claim, now); got.Kind != AddEntry {
 			t.Errorf("step = %+v, want a new entry", got)
 		}
 	})
@@ -134,10 +134,10 @@ func TestCreationBudget(t *testing.T) {
 			t.Fatalf("step = %+v, want Waiting/CreationBudget", next)
 		}
 		w.published()
-		if got := Next(w.state, w.claim, now); got.Kind != Rest || !got.Until.Equal(now.Add(10*time.Minute)) {
+		if got := Next(w.state, w.claim, now); got.Kind != AwaitTime || !got.Until.Equal(now.Add(10*time.Minute)) {
 			t.Errorf("step = %+v, want a Rest step of ten minutes", got)
 		}
-		if got := Next(w.state, w.claim, now.Add(10*time.Minute)); got.Kind != Enter {
+		if got := Next(w.state, w.claim, now.Add(10*time.Minute)); got.Kind != AddEntry {
 			t.Errorf("step = %+v after the wait, want a new entry", got)
 		}
 	})
@@ -147,7 +147,7 @@ func TestCreationBudget(t *testing.T) {
 		claim.Stored = w.state.Stored
 		s := State{Version: Version}
 		s.merge(claim, now)
-		if got := Next(s, claim, now); got.Kind != Rest {
+		if got := Next(s, claim, now); got.Kind != AwaitTime {
 			t.Errorf("step = %+v, want Rest", got)
 		}
 	})
@@ -156,7 +156,7 @@ func TestCreationBudget(t *testing.T) {
 		claim := w.claim
 		claim.Stored, claim.Inputs = w.state.Stored, "in2"
 		w.state.merge(claim, now)
-		if got := Next(w.state, claim, now); got.Kind != Enter {
+		if got := Next(w.state, claim, now); got.Kind != AddEntry {
 			t.Errorf("step = %+v, want a new entry", got)
 		}
 	})
@@ -176,7 +176,7 @@ func TestCreationBudget(t *testing.T) {
 func TestAdoption(t *testing.T) {
 	w := newProxyWorld().withInstance(wire.StateRunning, func(r *Record) { r.Hash = "" }).healthy(true)
 	step := Next(w.state, w.claim, now)
-	if step.Kind != Enter || step.Entry.Hash != "v1:aa" || step.Entry.AttemptUntil.IsZero() {
+	if step.Kind != AddEntry || step.Entry.Hash != "v1:aa" || step.Entry.AttemptUntil.IsZero() {
 		t.Fatalf("step = %+v, want an entry with the hash and a Create deadline", step)
 	}
 	w.state.enter(step.Entry, w.claim)

@@ -63,7 +63,7 @@ func TestReset(t *testing.T) {
 			}
 			env.SetOnActivityStartedListener(func(info *activity.Info, _ context.Context, args converter.EncodedValues) {
 				var in wire.InstanceInput
-				if info.ActivityType.Name == wire.ActivityVanished && args.Get(&in) == nil {
+				if info.ActivityType.Name == wire.ActivityAwaitDeletion && args.Get(&in) == nil {
 					waited = in.Entry.AttemptUntil.Sub(env.Now())
 				}
 			})

@@ -79,12 +79,12 @@ func (s *State) trackDead(now time.Time) {
 
 // unresponsive reports whether replacement.unhealthyAfter has expired for cur.
 //
-// Before a replacement starts, it also requires an up-to-date instance state from the provider (s.Look means that
+// Before a replacement starts, it also requires an up-to-date instance state from the provider (s.Recheck means that
 // the state is stale). The probes may be failing only because the instance's host is down. Such an instance needs
 // a restart, not a replacement that would count against maxUnavailable.
 func (s *State) unresponsive(want wire.Claim, cur *Record, now time.Time) bool {
 	deadline := s.unhealthyDeadline(want)
-	verified := !s.Look && cur.Seen.State != "" || s.Stored.Phase == wire.PhaseReplacing
+	verified := !s.Recheck && cur.Seen.State != "" || s.Stored.Phase == wire.PhaseReplacing
 	return verified && s.serving(cur) && !deadline.IsZero() && !deadline.After(now)
 }
 

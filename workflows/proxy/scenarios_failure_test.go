@@ -33,7 +33,7 @@ var failureScenarios = map[string]func(p *player){
 		there := p.instance
 		p.instance = nil
 		p.fail = func(activity string) error { // called with p.mu held
-			if activity == wire.ActivityVanished {
+			if activity == wire.ActivityAwaitDeletion {
 				p.instance = there
 			}
 			return nil

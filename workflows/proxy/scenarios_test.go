@@ -240,7 +240,7 @@ var scenarios = map[string]func(p *player){
 		polls := 0
 		p.instance = &wire.Instance{State: wire.StateProvisioning, Attempt: 1}
 		p.fail = func(a string) error {
-			if a != wire.ActivitySettle && a != wire.ActivityVanished {
+			if a != wire.ActivityAwaitInstance && a != wire.ActivityAwaitDeletion {
 				return nil
 			}
 			if polls++; polls%3 != 0 {

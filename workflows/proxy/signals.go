@@ -130,7 +130,7 @@ func (r *run) onLease() {
 }
 
 func (r *run) onObserved() {
-	r.state.Look = true
+	r.state.Recheck = true
 	r.dirty = true
 }
 

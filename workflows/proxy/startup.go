@@ -25,8 +25,8 @@ func (s *State) replacementFutile(want wire.Claim) bool {
 }
 
 // withDeadline adds a deadline to v.step if the instance is unresponsive or has no address. At the deadline, the
-// workflow wakes up and decides whether to replace the instance. Only Settle and Park steps get a deadline. A Park
-// step cannot time out, so withDeadline turns it into a Rest step.
+// workflow wakes up and decides whether to replace the instance. Only AwaitInstance and AwaitSignal steps get a deadline. An AwaitSignal
+// step cannot time out, so withDeadline turns it into an AwaitTime step.
 //
 // In two cases, withDeadline reports the problem in v's reason and message instead of setting a deadline:
 //   - The address is overdue.
@@ -37,15 +37,15 @@ func (s *State) withDeadline(v decision, want wire.Claim, cur *Record, now time.
 		deadline = s.addressDeadline(want, cur)
 	}
 	switch {
-	case deadline.IsZero(), v.step.Kind != Park && v.step.Kind != Settle:
+	case deadline.IsZero(), v.step.Kind != AwaitSignal && v.step.Kind != AwaitInstance:
 	case s.addressOverdue(want, cur, now):
 		v.phase, v.reason = wire.PhaseWaiting, wire.ReasonNoAddress
 		v.msg = newMessage(msgNoAddress, addressTimeout(want).String()).join(": ", v.msg)
 	case s.replacementFutile(want) && !deadline.After(now):
 		v.reason = wire.ReasonNeverHealthy
 		v.msg = newMessage(msgNeverHealthy)
-	case v.step.Kind == Park:
-		v.step = Step{Kind: Rest, Until: deadline, Deadline: true}
+	case v.step.Kind == AwaitSignal:
+		v.step = Step{Kind: AwaitTime, Until: deadline, Deadline: true}
 	default:
 		v.step.Until = deadline
 		v.step.Deadline = true

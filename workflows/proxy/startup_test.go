@@ -26,7 +26,7 @@ var startupScenarios = map[string]func(p *player){
 	"no-address": func(p *player) {
 		w := newProxyWorld().withInstance(wire.StateProvisioning, func(r *Record) { r.Provider, r.BootingSince = p.Name, now })
 		p.instance = &wire.Instance{State: wire.StateRunning, Host: "127.64.0.1", Port: 3128}
-		failActivities(map[string]error{wire.ActivitySettle: failure(wire.FailureNotYet, false)})(p.fake)
+		failActivities(map[string]error{wire.ActivityAwaitInstance: failure(wire.FailureNotYet, false)})(p.fake)
 		p.Start(wire.WorkflowProxy, Input{Proxy: p.ref(), Version: Version, State: &w.state, Dirty: true})
 		p.awaitStatus(wire.PhaseWaiting, wire.ReasonNoAddress)
 		p.change(failActivities(nil))
@@ -72,7 +72,7 @@ func TestInstanceWithoutAnAddressHasADeadline(t *testing.T) {
 		o.claim.UnhealthyAfter, o.booting = unhealthyAfter, true
 		o.runOnce(t, nil, func(env *testsuite.TestWorkflowEnvironment) {
 			o.fail = func(activity string) error {
-				if waits := o.inputs[wire.ActivitySettle]; activity == wire.ActivitySettle && o.booting {
+				if waits := o.inputs[wire.ActivityAwaitInstance]; activity == wire.ActivityAwaitInstance && o.booting {
 					if until := waits[len(waits)-1].Until; until.IsZero() || env.Now().Before(until) {
 						return temporal.NewApplicationErrorWithOptions("not yet", wire.FailureNotYet, temporal.ApplicationErrorOptions{NextRetryDelay: 5 * time.Minute})
 					}
@@ -127,7 +127,7 @@ func TestCreateIsSettledOnlyForTheWorkflowThatSentIt(t *testing.T) {
 			env.RegisterDelayedCallback(func() { env.SignalWorkflow(wire.SignalChanged, nil) }, time.Minute)
 		})
 		var got []bool
-		for _, in := range slices.Concat(o.inputs[wire.ActivityCreate], o.inputs[wire.ActivityDelete], o.inputs[wire.ActivityVanished]) {
+		for _, in := range slices.Concat(o.inputs[wire.ActivityCreate], o.inputs[wire.ActivityDelete], o.inputs[wire.ActivityAwaitDeletion]) {
 			got = append(got, in.Settled)
 		}
 		if diff := cmp.Diff([]bool{true, !terminated, !terminated}, got); diff != "" {

@@ -32,7 +32,7 @@ type State struct {
 	// Ledger. A different value requests a new instance.
 	ReplaceSeen string       `json:"replaceSeen,omitempty"`
 	Health      *wire.Health `json:"health,omitempty"`
-	Trouble     *Trouble     `json:"trouble,omitempty"`
+	LastFailure *CallFailure `json:"trouble,omitempty"`
 	// Drain is set when an instance is to be replaced, and tracks the wait for its last lease to end.
 	Drain *DrainWait `json:"drain,omitempty"`
 	// Recreations holds the most recent times at which an instance was lost unexpectedly.
@@ -46,9 +46,9 @@ type State struct {
 	Bans *wire.BanLimit `json:"bans,omitempty"`
 	// Suspicion tracks an unconfirmed ban of the proxy's IP address. It is nil if there is none.
 	Suspicion *Suspicion `json:"suspicion,omitempty"`
-	// Look means that the instance's state must be read from the provider with a Get, because a signal
+	// Recheck means that the instance's state must be read from the provider with a Get, because a signal
 	// suggested that it has changed.
-	Look bool `json:"look,omitempty"`
+	Recheck bool `json:"look,omitempty"`
 	// Rejections are the places, such as zones or hosts, in which creating the instance failed, oldest first.
 	Rejections []rejection `json:"rejections,omitempty"`
 	// DeadSince is when the instance stopped responding to probes, or zero.
@@ -71,8 +71,8 @@ type DrainWait struct {
 	Done bool `json:"done,omitempty"`
 }
 
-// Trouble describes the last failed provider call. Type is one of the wire.Failure constants.
-type Trouble struct {
+// CallFailure describes the last failed provider call. Type is one of the wire.Failure constants.
+type CallFailure struct {
 	Type    string `json:"type"`
 	Message string `json:"message,omitempty"`
 	// Config is the hash of the provider's settings at the time of the failure.
@@ -82,16 +82,16 @@ type Trouble struct {
 	Key string `json:"key,omitempty"`
 }
 
-func (t *Trouble) message() message { return message{t.Key, t.Message} }
+func (t *CallFailure) message() message { return message{t.Key, t.Message} }
 
 // same compares two failures, ignoring wording.
-func (t *Trouble) same(other Trouble) bool {
+func (t *CallFailure) same(other CallFailure) bool {
 	return t != nil && t.Type == other.Type && t.Config == other.Config && t.message().identity() == other.message().identity()
 }
 
 // explain returns v with the failure as its reason and message. If the provider is out of quota or unavailable,
 // it also sets the phase to Waiting.
-func (t *Trouble) explain(v decision) decision {
+func (t *CallFailure) explain(v decision) decision {
 	v.reason, v.msg = reasonOf(t), t.message()
 	if v.reason == wire.ReasonQuota || v.reason == wire.ReasonNoCapacity || v.reason == wire.ReasonUnavailable {
 		v.phase = wire.PhaseWaiting
@@ -164,8 +164,8 @@ func (s *State) noteEdits(c wire.Claim) {
 		// of cleared, because the current instance still counts if it has not passed a probe.
 		s.Recreations, s.Unproven = nil, min(s.Unproven, 1)
 	}
-	if edited || s.Trouble != nil && s.Trouble.Config != c.ProviderConfig {
-		s.Trouble = nil
+	if edited || s.LastFailure != nil && s.LastFailure.Config != c.ProviderConfig {
+		s.LastFailure = nil
 	}
 	if edited || len(s.Rejections) > 0 && s.Rejections[0].Config != c.ProviderConfig {
 		s.Rejections = nil
@@ -176,8 +176,8 @@ func (s *State) noteEdits(c wire.Claim) {
 // workflow or one restored from a backup.
 func (s *State) takeOver(c wire.Claim, now time.Time) {
 	stored := c.Stored
-	if p := condition(stored.Conditions, wire.ConditionProvisioned); s.Trouble == nil && p != nil && stored.Phase == wire.PhaseFailed && p.Reason == wire.ReasonPermanent {
-		s.Trouble = &Trouble{Type: wire.FailurePermanent, Message: p.Message, Config: c.ProviderConfig}
+	if p := condition(stored.Conditions, wire.ConditionProvisioned); s.LastFailure == nil && p != nil && stored.Phase == wire.PhaseFailed && p.Reason == wire.ReasonPermanent {
+		s.LastFailure = &CallFailure{Type: wire.FailurePermanent, Message: p.Message, Config: c.ProviderConfig}
 	}
 	for _, e := range stored.Ledger {
 		// AttemptUntil is the latest time at which a Create attempt may still be running. The status was written
@@ -240,7 +240,7 @@ func (s *State) healthOf(incarnation int64) *wire.Health {
 	return s.Health
 }
 
-// recordHealth stores a probe result. If the probe failed conclusively, it sets s.Look, so that the instance's
+// recordHealth stores a probe result. If the probe failed conclusively, it sets s.Recheck, so that the instance's
 // state is read from the provider. If the result is not for the newest instance, recordHealth ignores it and
 // returns false.
 func (s *State) recordHealth(h wire.Health) bool {
@@ -254,6 +254,6 @@ func (s *State) recordHealth(h wire.Health) bool {
 	if s.Health = &h; h.Healthy {
 		s.Unproven = 0
 	}
-	s.Look = s.Look || !h.Healthy && !h.Inconclusive
+	s.Recheck = s.Recheck || !h.Healthy && !h.Inconclusive
 	return true
 }

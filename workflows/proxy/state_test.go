@@ -103,28 +103,28 @@ func TestMerge(t *testing.T) {
 		}{{"in1", "a", false}, {"in2", "a", true}, {"in1", "b", true}} {
 			s := State{
 				Version: Version, ClusterID: "c1",
-				Trouble: &Trouble{Type: wire.FailurePermanent, Config: "a"}, Stored: wire.ProxyStatus{ObservedInputs: "in1"},
+				LastFailure: &CallFailure{Type: wire.FailurePermanent, Config: "a"}, Stored: wire.ProxyStatus{ObservedInputs: "in1"},
 			}
 			s.merge(wire.Claim{ClusterID: "c1", Inputs: tt.inputs, ProviderConfig: tt.config, Stored: s.Stored}, now)
-			if cleared := s.Trouble == nil; cleared != tt.cleared {
+			if cleared := s.LastFailure == nil; cleared != tt.cleared {
 				t.Errorf("inputs %s, config %s: failure cleared %v", tt.inputs, tt.config, cleared)
 			}
 		}
 	})
 	t.Run("a terminated workflow leaves a permanent failure as it is", func(t *testing.T) {
 		w := newProxyWorld().withInstance("", func(r *Record) { r.Fresh = true }).with(func(s *State, c *wire.Claim) {
-			s.Trouble, c.ProviderConfig = &Trouble{Type: wire.FailurePermanent, Message: "m"}, "a"
+			s.LastFailure, c.ProviderConfig = &CallFailure{Type: wire.FailurePermanent, Message: "m"}, "a"
 		}).published()
 		claim := w.claim
 		claim.Stored = w.state.Stored
 		var s State
 		s.merge(claim, now)
-		if got := Next(s, claim, now); got.Kind != Park {
+		if got := Next(s, claim, now); got.Kind != AwaitSignal {
 			t.Errorf("step = %+v, want to park", got)
 		}
 		claim.ProviderConfig = "b"
 		s.merge(claim, now)
-		if got := Next(s, claim, now); got.Kind == Park {
+		if got := Next(s, claim, now); got.Kind == AwaitSignal {
 			t.Errorf("step = %+v, want another try with another providers file", got)
 		}
 	})
@@ -133,13 +133,13 @@ func TestMerge(t *testing.T) {
 func TestMergeExternalChanges(t *testing.T) {
 	t.Run("new provider settings clear a failure whose status write was unconfirmed", func(t *testing.T) {
 		w := newProxyWorld().withInstance("", func(r *Record) { r.Fresh = true }).with(func(s *State, _ *wire.Claim) {
-			s.Trouble = &Trouble{Type: wire.FailurePermanent, Message: "m", Config: "a"}
+			s.LastFailure = &CallFailure{Type: wire.FailurePermanent, Message: "m", Config: "a"}
 		})
 		claim := w.claim
 		claim.Stored, claim.ProviderConfig = Next(w.state, w.claim, now).Status, "b"
 		w.state.merge(claim, now)
-		if w.state.Trouble != nil {
-			t.Errorf("trouble = %+v under other settings", w.state.Trouble)
+		if w.state.LastFailure != nil {
+			t.Errorf("trouble = %+v under other settings", w.state.LastFailure)
 		}
 	})
 	t.Run("a restored, older status is taken over with the larger sequence", func(t *testing.T) {
@@ -197,8 +197,8 @@ func TestRecordHealth(t *testing.T) {
 			s := base()
 			before := *s.Health
 			s.recordHealth(tt.h)
-			if taken := *s.Health != before; taken != tt.want || s.Look != tt.wantToCheck {
-				t.Errorf("stored %v, Get requested %v; want %v, %v", taken, s.Look, tt.want, tt.wantToCheck)
+			if taken := *s.Health != before; taken != tt.want || s.Recheck != tt.wantToCheck {
+				t.Errorf("stored %v, Get requested %v; want %v, %v", taken, s.Recheck, tt.want, tt.wantToCheck)
 			}
 		})
 	}

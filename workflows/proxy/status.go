@@ -240,7 +240,7 @@ func healthPhase(h *wire.Health) string {
 }
 
 // reasonOf returns the condition reason for a provider failure.
-func reasonOf(t *Trouble) string {
+func reasonOf(t *CallFailure) string {
 	switch t.Type {
 	case wire.FailureQuota:
 		return wire.ReasonQuota

@@ -27,7 +27,7 @@ func TestRetiredMemberIsDrainingAndKeepsItsAddress(t *testing.T) {
 			t.Errorf("%s: status = %+v, want Draining at 127.64.0.1", name, got)
 		}
 
-		if next := Next(w.published().state, w.claim, now); next.Kind != Park {
+		if next := Next(w.published().state, w.claim, now); next.Kind != AwaitSignal {
 			t.Errorf("%s: next step = %s, want Park", name, next.Kind)
 		}
 	}
@@ -71,7 +71,7 @@ func TestStatus(t *testing.T) {
 	})
 	t.Run("a message that the API server would reject is truncated", func(t *testing.T) {
 		w := newProxyWorld().withInstance(wire.StateProvisioning)
-		w.state.Trouble = &Trouble{Type: wire.FailureTransient, Message: strings.Repeat("é", 40_000) + "\xff"}
+		w.state.LastFailure = &CallFailure{Type: wire.FailureTransient, Message: strings.Repeat("é", 40_000) + "\xff"}
 		got := condition(Next(w.state, w.claim, now).Status.Conditions, wire.ConditionProvisioned).Message
 		if len(got) > 1024 || !utf8.ValidString(got) {
 			t.Errorf("message has %d bytes, valid UTF-8 %v", len(got), utf8.ValidString(got))
@@ -107,7 +107,7 @@ func TestStatus(t *testing.T) {
 	t.Run("the provider's exit address is published, but causes no write", func(t *testing.T) {
 		w := newProxyWorld().withInstance(wire.StateRunning).healthy(true).published()
 		w.state.Ledger[0].Seen.ExitIP = "203.0.113.7"
-		if step := Next(w.state, w.claim, now); step.Kind != Park {
+		if step := Next(w.state, w.claim, now); step.Kind != AwaitSignal {
 			t.Errorf("step = %v, want Park", step.Kind)
 		}
 		w.state.Health.LatencyMillis++

@@ -11,13 +11,13 @@ type StepKind string
 
 // Step kinds.
 const (
-	// Park waits for a signal.
-	Park StepKind = "Park"
-	// Enter adds or renews an entry in State.Ledger, the list of instances that exist or may exist. It runs no
+	// AwaitSignal waits for a signal.
+	AwaitSignal StepKind = "Park"
+	// AddEntry adds or renews an entry in State.Ledger, the list of instances that exist or may exist. It runs no
 	// activity.
-	Enter StepKind = "Enter"
-	// Forget removes a ledger entry for which no instance was ever created. It does not call the provider.
-	Forget StepKind = "Forget"
+	AddEntry StepKind = "Enter"
+	// RemoveEntry removes a ledger entry for which no instance was ever created. It does not call the provider.
+	RemoveEntry StepKind = "Forget"
 	// Publish writes the status.
 	Publish StepKind = "Publish"
 	// Prepare runs the provider's slow work before Create, such as an image upload.
@@ -29,27 +29,27 @@ const (
 	Create StepKind = "Create"
 	// Get reads the instance's state once.
 	Get StepKind = "Get"
-	// Settle waits until the instance is neither Provisioning nor Unknown, or until Step.Until if that is set. After
+	// AwaitInstance waits until the instance is neither Provisioning nor Unknown, or until Step.Until if that is set. After
 	// an interval (see waitInput), it also returns if the provider has a new message, so that the status can show the message.
-	Settle StepKind = "Settle"
+	AwaitInstance StepKind = "Settle"
 	// Delete asks the provider to delete the instance.
 	Delete StepKind = "Delete"
-	// Vanish waits until the provider confirms that the instance is gone. It gives up after an interval, so that
+	// AwaitDeletion waits until the provider confirms that the instance is gone. It gives up after an interval, so that
 	// the workflow can repeat the Delete.
-	Vanish StepKind = "Vanish"
+	AwaitDeletion StepKind = "Vanish"
 	// Drain waits for the instance's last lease to end, at most until Step.Until.
 	Drain StepKind = "Drain"
-	// Rest waits until Step.Until or the next relevant signal.
-	Rest StepKind = "Rest"
+	// AwaitTime waits until Step.Until or the next relevant signal.
+	AwaitTime StepKind = "Rest"
 	// Count queries the API for the number of ban reports.
 	Count StepKind = "Count"
-	// Condemn requests the replacement of an instance whose address is banned. It writes Step.Value to the replace
+	// RequestReplacement requests the replacement of an instance whose address is banned. It writes Step.Value to the replace
 	// annotation.
-	Condemn StepKind = "Condemn"
+	RequestReplacement StepKind = "Condemn"
 	// Disown removes Fairlead's ownership metadata from an instance that is retained after its Proxy is deleted.
 	Disown StepKind = "Disown"
-	// Release removes the Proxy's finalizer.
-	Release StepKind = "Release"
+	// RemoveFinalizer removes the Proxy's finalizer.
+	RemoveFinalizer StepKind = "Release"
 	// End completes the workflow, because the Proxy no longer exists.
 	End StepKind = "End"
 )
@@ -59,7 +59,7 @@ type Step struct {
 	Kind StepKind
 	// Entry identifies the instance that the step acts on.
 	Entry wire.Entry
-	// Until is when Drain, Rest and (if set) Settle end at the latest.
+	// Until is when Drain, AwaitTime and (if set) AwaitInstance end at the latest.
 	Until time.Time
 	// Deadline is true if Until is the instance's deadline to respond or get an address. After the deadline, the
 	// workflow reads a fresh wire.Claim before it decides whether to replace the instance. That decision depends on
@@ -69,7 +69,7 @@ type Step struct {
 	// once the status shows why the step is stuck: a provider error, or a denied AwaitTurn. A signal can interrupt
 	// any Quiet step except Disown.
 	Quiet bool
-	// Value is the replace annotation that Condemn writes.
+	// Value is the replace annotation that RequestReplacement writes.
 	Value string
 	// Status is the status to publish.
 	Status wire.ProxyStatus

@@ -17,7 +17,7 @@ func Workflow(ctx workflow.Context, in Input) error {
 		return err
 	}
 	if in.State != nil { // show the Proxy's status in the Temporal UI while the run is idle
-		r.setDetails(ctx, Step{Kind: Park})
+		r.setDetails(ctx, Step{Kind: AwaitSignal})
 	}
 	for {
 		if err := r.sleep(ctx); err != nil {
@@ -130,7 +130,7 @@ func (r *run) reconcile(ctx workflow.Context) (done bool, err error) {
 	return false, nil
 }
 
-// runSteps runs steps until Next returns Park or a signal requires a new claim. It reports whether the workflow
+// runSteps runs steps until Next returns AwaitSignal or a signal requires a new claim. It reports whether the workflow
 // is done.
 func (r *run) runSteps(ctx workflow.Context) (done bool, err error) {
 	for !r.dirty {
@@ -156,7 +156,7 @@ func (r *run) runSteps(ctx workflow.Context) (done bool, err error) {
 
 		r.setDetails(ctx, step)
 		switch step.Kind {
-		case Park:
+		case AwaitSignal:
 			r.state.Drain = nil
 			r.state.Operations = operations{Count: r.state.Operations.Count}
 
@@ -169,7 +169,7 @@ func (r *run) runSteps(ctx workflow.Context) (done bool, err error) {
 			return false, err
 		}
 
-		if step.Kind == Release && !r.dirty {
+		if step.Kind == RemoveFinalizer && !r.dirty {
 			return true, nil
 		}
 
@@ -183,9 +183,9 @@ func (r *run) runSteps(ctx workflow.Context) (done bool, err error) {
 // those bodies create, delete or disown an instance.
 func (r *run) runStep(ctx workflow.Context, step Step) error {
 	switch step.Kind {
-	case Enter:
+	case AddEntry:
 		return r.record(step)
-	case Forget:
+	case RemoveEntry:
 		r.state.drop(step.Entry, workflow.Now(ctx))
 	case Publish:
 		return r.publish(ctx, step)
@@ -193,17 +193,17 @@ func (r *run) runStep(ctx workflow.Context, step Step) error {
 		return r.awaitTurn(ctx, step)
 	case Drain:
 		return r.drain(ctx, step)
-	case Rest:
+	case AwaitTime:
 		return r.sleepUntil(ctx, step.Until, "wait before creating or replacing the instance")
 	case Count:
 		return r.countBans(ctx)
-	case Condemn:
+	case RequestReplacement:
 		return r.requestNewAddress(ctx, step)
-	case Release:
+	case RemoveFinalizer:
 		return r.release(ctx)
 	case Get:
 		return r.get(ctx, step)
-	case Settle:
+	case AwaitInstance:
 		return r.waitUntilRunning(ctx, step)
 	default:
 		panic("the step " + string(step.Kind) + " is due outside the operation that runs it")

@@ -97,7 +97,7 @@ func TestWorkflowLifecycle(t *testing.T) {
 	o.claim.Hash, o.claim.Inputs = "v1:bb", "in2"
 	first := state.Ledger[0].Incarnation
 	state = o.runOnce(t, state, wake)
-	check(wire.ActivityClaim, wire.ActivityPublish, wire.ActivityDelete, wire.ActivityVanished, wire.ActivityPublish, wire.ActivityCreate, wire.ActivityPublish)
+	check(wire.ActivityClaim, wire.ActivityPublish, wire.ActivityDelete, wire.ActivityAwaitDeletion, wire.ActivityPublish, wire.ActivityCreate, wire.ActivityPublish)
 	if len(state.Ledger) != 1 || state.Ledger[0].Incarnation <= first {
 		t.Errorf("ledger = %+v, want one entry after incarnation %d", state.Ledger, first)
 	}
@@ -179,7 +179,7 @@ func TestWorkflowOnFailures(t *testing.T) {
 		o.instance = &wire.Instance{State: wire.StateProvisioning, Attempt: 1}
 		polls := 0
 		o.fail = func(a string) error {
-			if a != wire.ActivitySettle {
+			if a != wire.ActivityAwaitInstance {
 				return nil
 			}
 			if polls++; polls < 8 {

@@ -88,8 +88,8 @@ func newCommitSite(t *testing.T, selector string) *commitSite {
 
 	tokens, tokensErr := server.OpenTokens(testutil.TokensFile(t), "", log, clock.RealClock{})
 	api, apiErr := server.New(server.Options{
-		Tokens: tokens,
-		Desk:   leader.New(leader.Options{Place: leasetest.NewPlace(), Log: log}), Secrets: cluster, Objects: cluster, Workflows: site{}, Log: log,
+		Tokens:  tokens,
+		Elector: leader.New(leader.Options{Place: leasetest.NewPlace(), Log: log}), Secrets: cluster, Objects: cluster, Workflows: site{}, Log: log,
 		Addons: &server.Addons{Cache: reconciledReader{cluster}, Objects: cluster, Live: cluster, Sets: site{}, Inspector: uninstallPlanner{}, Git: delayedEditor{commits, s}},
 	})
 	handler, consoleErr := console.New(console.Options{API: testutil.AsOperator(api), Cluster: cluster, Log: log})

@@ -37,7 +37,7 @@ const markup = `"><i>x</i>`
 var planHash = strings.Repeat("a", 52)
 
 // site is the console in front of the real API. For each scope, the API accepts a token whose value is the
-// scope's name. site also serves as a stub of server.Teller and server.Sets.
+// scope's name. site also serves as a stub of server.Signaller and server.Sets.
 type site struct{ http.Handler }
 
 func (site) Lease(context.Context, wire.ProxyRef) error { return nil }
@@ -74,7 +74,7 @@ func newSite(t *testing.T, others ...client.Object) site {
 		&crawl.ProviderHealth{ObjectMeta: web, Status: crawl.ProviderHealthStatus{Targets: []crawl.TargetHealth{{Message: markup}}}},
 	).WithObjects(others...).Build()
 	api, apiErr := server.New(server.Options{
-		Desk: leader.New(leader.Options{Place: leasetest.NewPlace(), Log: log}), Secrets: cluster, Objects: cluster, Workflows: site{}, Log: log,
+		Elector: leader.New(leader.Options{Place: leasetest.NewPlace(), Log: log}), Secrets: cluster, Objects: cluster, Workflows: site{}, Log: log,
 		Tokens: tokens, Findings: observing(cluster), Pools: &server.Pools{Client: cluster}, Addons: &server.Addons{Cache: cluster, Objects: cluster, Live: cluster, Sets: site{}},
 	})
 

@@ -107,7 +107,7 @@ func (w *world) replica(t *testing.T, flags ...string) *replica {
 	must(t, err)
 	commits := &proposals.Editor{Client: w.client, Source: &checkout.Source{Git: &git.Reader{Dir: t.TempDir()}}, Log: log}
 	api, err := server.New(server.Options{
-		Desk: leader.New(leader.Options{Place: leasetest.NewPlace(), Log: log}), Secrets: w.client, Objects: w.client, Workflows: r, Log: log,
+		Elector: leader.New(leader.Options{Place: leasetest.NewPlace(), Log: log}), Secrets: w.client, Objects: w.client, Workflows: r, Log: log,
 		Tokens: server.WithSessions(tokens, signIn), Addons: &server.Addons{Cache: w.client, Objects: w.client, Live: w.client, Sets: r, Git: commits},
 	})
 	must(t, err)

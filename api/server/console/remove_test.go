@@ -37,8 +37,8 @@ func TestRemovePageNamesDeletedAndRetainedObjects(t *testing.T) {
 	cluster := fake.NewClientBuilder().WithScheme(scheme).WithObjects(&addons.Addon{ObjectMeta: metav1.ObjectMeta{Name: "web"}}).Build()
 	tokens, tokensErr := server.OpenTokens(testutil.TokensFile(t), "", log, clock.RealClock{})
 	backend, apiErr := server.New(server.Options{
-		Tokens: tokens,
-		Desk:   leader.New(leader.Options{Place: leasetest.NewPlace(), Log: log}), Secrets: cluster, Objects: cluster, Workflows: site{}, Log: log,
+		Tokens:  tokens,
+		Elector: leader.New(leader.Options{Place: leasetest.NewPlace(), Log: log}), Secrets: cluster, Objects: cluster, Workflows: site{}, Log: log,
 		Addons: &server.Addons{Cache: cluster, Objects: cluster, Live: cluster, Sets: site{}, Inspector: uninstallPlanner{}},
 	})
 

@@ -88,7 +88,7 @@ func TestASessionCookieIsNotAToken(t *testing.T) {
 
 		cluster := fake.NewFakeClient()
 		api, err := server.New(server.Options{
-			Desk: leader.New(leader.Options{Place: leasetest.NewPlace(), Log: log}), Secrets: cluster, Objects: cluster, Workflows: site{}, Log: log, Tokens: tokens,
+			Elector: leader.New(leader.Options{Place: leasetest.NewPlace(), Log: log}), Secrets: cluster, Objects: cluster, Workflows: site{}, Log: log, Tokens: tokens,
 		})
 		check(t, err)
 

@@ -72,7 +72,7 @@ func newSharedSiteOf(t *testing.T, proxies []*crawl.Proxy) *sharedSite {
 	).WithIndex(&corev1.Event{}, "involvedObject.uid", func(client.Object) []string { return nil }).Build()}
 	d := leader.New(leader.Options{Place: leasetest.NewPlace(), Log: log, Notify: func(context.Context, lease.Notice) error { return nil }})
 	s.api, err = server.New(server.Options{
-		Desk: d, Secrets: s.cluster, Objects: s.cluster, Workflows: site{}, Log: log, Tokens: sharedTokens(t, log), Activity: s, Findings: observing(s.cluster),
+		Elector: d, Secrets: s.cluster, Objects: s.cluster, Workflows: site{}, Log: log, Tokens: sharedTokens(t, log), Activity: s, Findings: observing(s.cluster),
 		Pools: &server.Pools{Client: s.cluster}, Addons: &server.Addons{Cache: s.cluster, Objects: s.cluster, Live: s.cluster, Sets: site{}},
 	})
 	check(t, err)
@@ -82,7 +82,7 @@ func newSharedSiteOf(t *testing.T, proxies []*crawl.Proxy) *sharedSite {
 	check(t, err)
 	s.handler, err = console.New(console.Options{API: s.api, Cluster: s.cluster, Log: log})
 	check(t, err)
-	_, err = s.engine.Rest(t.Context(), "uid-a", private+".test", time.Hour)
+	_, err = s.engine.StartCooldown(t.Context(), "uid-a", private+".test", time.Hour)
 	check(t, err)
 	s.send("operator", false, route{pattern: "PUT /v1/gateway/traffic/first", body: `{"samples":[
 		{"host":"pr1vate.test","proxy":"team-a/vendor","ok":4},{"host":"vendor","proxy":"team-a/vendor","ok":1},{"host":"vendor","proxy":"team-b/vendor","ok":3}]}`}, "")

@@ -63,7 +63,7 @@ func statusCause(status int) error {
 		return fetch.Permanent("%s: access denied; check the credentials", text)
 	case status == http.StatusNotFound || status == http.StatusGone:
 		return fetch.Permanent("%s: check the repository, chart and version", text)
-	case fetch.IsTrouble(status):
+	case fetch.IsRetryableStatus(status):
 		return fetch.Temporary("%s: temporary server error, will retry", text)
 	}
 	return fetch.Permanent("%s: unexpected response from the chart repository", text)

@@ -169,8 +169,8 @@ func (s *store) evict(keep string) error {
 	return s.cacheDir().Make(func(name string) bool { return sha256Prefix+name == keep })
 }
 
-func (s *store) cacheDir() fetch.Room {
-	return fetch.Room{
+func (s *store) cacheDir() fetch.Cache {
+	return fetch.Cache{
 		Dir: s.dir, Max: s.max, Now: s.now,
 		Owns: func(name string) bool { return sha256Digest.MatchString(sha256Prefix + name) },
 	}

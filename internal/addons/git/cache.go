@@ -158,7 +158,7 @@ func (r *Reader) update(ctx context.Context, at location, want request, c *fetch
 	if want == s.oversized && s.oversizedErr != nil {
 		return nil, s.oversizedErr
 	}
-	if current.outgrown(r.MaxKept) {
+	if current.outgrown(r.MaxCacheBytes) {
 		current = r.emptyClone(key)
 	}
 	files, err := r.extend(ctx, s, current, at, want, c)
@@ -240,7 +240,7 @@ func (r *Reader) extend(ctx context.Context, s *slot, base *clone, at location, 
 	return r.checkout(next, at, want)
 }
 
-// evict calls Room.Make, which deletes the least recently used clones until the cache fits in r.MaxKept bytes.
+// evict calls Room.Make, which deletes the least recently used clones until the cache fits in r.MaxCacheBytes bytes.
 // Held clones are skipped. evict then drops the idle slots whose clone was deleted.
 func (r *Reader) evict() error {
 	r.mu.Lock() // prevents hold from acquiring a clone while it is being deleted
@@ -257,8 +257,8 @@ func (r *Reader) evict() error {
 	return err
 }
 
-func (r *Reader) cacheDir() fetch.Room {
-	return fetch.Room{Dir: r.Dir, Max: r.MaxKept, Now: r.Now, Owns: cloneName.MatchString}
+func (r *Reader) cacheDir() fetch.Cache {
+	return fetch.Cache{Dir: r.Dir, Max: r.MaxCacheBytes, Now: r.Now, Owns: cloneName.MatchString}
 }
 
 func newKey() (key [32]byte) {

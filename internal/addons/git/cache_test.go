@@ -46,7 +46,7 @@ func TestOnlyUnusedClonesAreEvicted(t *testing.T) {
 	commit := r.commit(map[string]string{"a": "1"})
 	s := r.serve(false)
 	reader := s.reader(t)
-	reader.MaxKept = 1
+	reader.MaxCacheBytes = 1
 	cloneAs := func(name string) fs.FS {
 		files, err := reader.Files(t.Context(), s.repoURL(), commit, &fetch.Credentials{Username: name, Password: password})
 		must(t, err)

@@ -61,7 +61,7 @@ func classify(err error) error {
 	}
 	if status := statusOf(err); status != 0 {
 		class := fetch.Permanent
-		if fetch.IsTrouble(status) {
+		if fetch.IsRetryableStatus(status) {
 			class = fetch.Temporary
 		}
 		return class("%d %s: unexpected response from the git server", status, http.StatusText(status))

@@ -35,9 +35,9 @@ type Reader struct {
 	MaxPack int64
 	// MaxFile limits the size of any file or directory listing in bytes; default 100 MiB.
 	MaxFile int64
-	// MaxKept limits the cache in bytes; default 1 GiB. The least recently used clones are evicted first.
+	// MaxCacheBytes limits the cache in bytes; default 1 GiB. The least recently used clones are evicted first.
 	// Clones in use count toward the limit but are never evicted, so the cache can exceed it.
-	MaxKept int64
+	MaxCacheBytes int64
 	// Silence is the idle timeout of a connection, default 1 minute. Total is the timeout of
 	// a fetch, default 10 minutes.
 	Silence, Total time.Duration
@@ -112,7 +112,7 @@ func (r *Reader) filesOf(store storer.EncodedObjectStorer, at location, commit s
 func (r *Reader) prepare() {
 	r.MaxPack = cmp.Or(r.MaxPack, 256<<20)
 	r.MaxFile = cmp.Or(r.MaxFile, 100<<20)
-	r.MaxKept = cmp.Or(r.MaxKept, 1<<30)
+	r.MaxCacheBytes = cmp.Or(r.MaxCacheBytes, 1<<30)
 	r.Silence = cmp.Or(r.Silence, time.Minute)
 	r.Total = cmp.Or(r.Total, 10*time.Minute)
 	if r.HTTP == nil {

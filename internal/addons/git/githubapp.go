@@ -70,7 +70,7 @@ func (r *Reader) appToken(ctx context.Context, a Access) (string, error) {
 	var refused *ghinstallation.HTTPError
 	if errors.As(err, &refused) && refused.Response != nil {
 		_ = refused.Response.Body.Close()
-		if !fetch.IsTrouble(refused.Response.StatusCode) {
+		if !fetch.IsRetryableStatus(refused.Response.StatusCode) {
 			return "", fetch.Permanent("request a GitHub App token: HTTP %d; check the app ID, installation ID and private key", refused.Response.StatusCode)
 		}
 	}
@@ -152,7 +152,7 @@ func findInstallation(ctx context.Context, asApp *ghinstallation.AppsTransport, 
 	switch {
 	case resp.StatusCode == http.StatusNotFound:
 		return 0, nil
-	case fetch.IsTrouble(resp.StatusCode):
+	case fetch.IsRetryableStatus(resp.StatusCode):
 		return 0, fetch.Temporary("find the GitHub App installation: HTTP %d", resp.StatusCode)
 	case resp.StatusCode != http.StatusOK:
 		return 0, fetch.Permanent("find the GitHub App installation: HTTP %d; check the app ID and private key", resp.StatusCode)

@@ -49,8 +49,8 @@ type Options struct {
 	Values func(context.Context, *addons.Addon) ([][]byte, error)
 	// Versions queries the repository of an Addon's chart.
 	Versions func(context.Context, *addons.Addon) (outdated.Newest, error)
-	// Looker returns the planner of uninstalls for a store.
-	Looker func(storage.Store) *preview.Previewer
+	// Previewer returns the planner of uninstalls for a store.
+	Previewer func(storage.Store) *preview.Previewer
 }
 
 // Inspector is safe for concurrent use.

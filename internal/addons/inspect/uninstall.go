@@ -78,8 +78,8 @@ func (i *Inspector) removal(ctx context.Context, r *release) (*plan.Plan, error)
 		return nil, err
 	}
 
-	looker := i.Looker(r.store)
-	if refusal := looker.RemovalRefusal(r.addon.Name, inventory); refusal != "" {
+	previewer := i.Previewer(r.store)
+	if refusal := previewer.RemovalRefusal(r.addon.Name, inventory); refusal != "" {
 		return &plan.Plan{Items: []plan.Item{{Action: plan.Keep, Note: refusal, Blocked: refusal}}}, nil
 	}
 
@@ -90,7 +90,7 @@ func (i *Inspector) removal(ctx context.Context, r *release) (*plan.Plan, error)
 	deleted := r.addon.DeepCopy()
 	deleted.DeletionTimestamp = new(metav1.Now())
 
-	removal, err := looker.Removal(ctx, deleted, inventory)
+	removal, err := previewer.Removal(ctx, deleted, inventory)
 	if err != nil {
 		return nil, secrets.Error(err, func(s string) string { return s })
 	}

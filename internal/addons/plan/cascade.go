@@ -36,8 +36,8 @@ type Claims struct {
 	Metadata metadata.Interface
 }
 
-// fate is what a plan does to an object through its owners.
-type fate struct {
+// ownerEffect is what a plan does to an object through its owners.
+type ownerEffect struct {
 	// deleted is set if the plan leaves the object none of its owners.
 	deleted bool
 	// deletedOwners are its direct and indirect owners that the plan deletes.
@@ -48,7 +48,7 @@ type fate struct {
 
 // claim is a live PersistentVolumeClaim.
 type claim struct {
-	fate
+	ownerEffect
 
 	id manifest.ID
 	// addon is the value of its add-on label.
@@ -63,11 +63,11 @@ type cascade struct {
 	namespaces sets.Set[string]
 	planned    map[types.UID]bool
 	// owners caches the results of owner.
-	owners map[types.UID]fate
+	owners map[types.UID]ownerEffect
 }
 
 func (c Claims) cascadeOf(p *Plan) *cascade {
-	out := &cascade{Claims: c, namespaces: sets.New[string](), planned: map[types.UID]bool{}, owners: map[types.UID]fate{}}
+	out := &cascade{Claims: c, namespaces: sets.New[string](), planned: map[types.UID]bool{}, owners: map[types.UID]ownerEffect{}}
 
 	for _, item := range p.Items {
 		out.planned[item.UID] = true
@@ -76,7 +76,7 @@ func (c Claims) cascadeOf(p *Plan) *cascade {
 			continue
 		}
 
-		out.owners[item.UID] = fate{deleted: true, deletedOwners: []manifest.ID{item.ID}, descends: true}
+		out.owners[item.UID] = ownerEffect{deleted: true, deletedOwners: []manifest.ID{item.ID}, descends: true}
 
 		// A cluster-scoped custom resource may own claims in any namespace. A ClusterRole is not worth that search.
 		if item.ID.Namespace != "" || !scheme.Scheme.IsGroupRegistered(item.ID.Group) {
@@ -111,13 +111,13 @@ func (c *cascade) claims(ctx context.Context) (all []claim, err error) {
 		}
 
 		for _, live := range slices.DeleteFunc(list.Items, isDisposable) {
-			fate, err := c.fateOf(ctx, &live)
+			effect, err := c.effectOn(ctx, &live)
 			if err != nil {
 				return nil, err
 			}
 
 			id := manifest.ID{GroupKind: claimKind, Namespace: live.Namespace, Name: live.Name}
-			all = append(all, claim{fate: fate, id: id, addon: live.Labels[addons.LabelAddon]})
+			all = append(all, claim{ownerEffect: effect, id: id, addon: live.Labels[addons.LabelAddon]})
 		}
 	}
 
@@ -131,14 +131,14 @@ func isDisposable(claim metav1.PartialObjectMetadata) bool {
 	return ephemeral || claim.DeletionTimestamp != nil
 }
 
-// fateOf combines the fates of an object's owners.
-func (c *cascade) fateOf(ctx context.Context, o metav1.Object) (fate, error) {
-	out := fate{deleted: len(o.GetOwnerReferences()) > 0}
+// effectOn combines the fates of an object's owners.
+func (c *cascade) effectOn(ctx context.Context, o metav1.Object) (ownerEffect, error) {
+	out := ownerEffect{deleted: len(o.GetOwnerReferences()) > 0}
 
 	for _, ref := range o.GetOwnerReferences() {
 		owner, err := c.owner(ctx, o.GetNamespace(), ref)
 		if err != nil {
-			return fate{}, err
+			return ownerEffect{}, err
 		}
 
 		out.deleted = out.deleted && owner.deleted
@@ -150,24 +150,24 @@ func (c *cascade) fateOf(ctx context.Context, o metav1.Object) (fate, error) {
 }
 
 // owner returns the fate of the owner of an object in the given namespace.
-func (c *cascade) owner(ctx context.Context, namespace string, ref metav1.OwnerReference) (fate, error) {
+func (c *cascade) owner(ctx context.Context, namespace string, ref metav1.OwnerReference) (ownerEffect, error) {
 	if known, ok := c.owners[ref.UID]; ok {
 		return known, nil
 	}
 
 	// Objects that own each other are never collected.
-	c.owners[ref.UID] = fate{}
+	c.owners[ref.UID] = ownerEffect{}
 
 	live, err := c.readOwner(ctx, namespace, ref)
 
 	switch {
 	case apierrors.IsNotFound(err), err == nil && live.UID != ref.UID:
-		c.owners[ref.UID] = fate{deleted: true}
+		c.owners[ref.UID] = ownerEffect{deleted: true}
 	case err == nil:
-		c.owners[ref.UID], err = c.fateOf(ctx, live)
+		c.owners[ref.UID], err = c.effectOn(ctx, live)
 		return c.owners[ref.UID], err
 	case !isUnserved(err):
-		return fate{}, fmt.Errorf("check whether a deletion reaches a PersistentVolumeClaim through a %s: %w", ref.Kind, err)
+		return ownerEffect{}, fmt.Errorf("check whether a deletion reaches a PersistentVolumeClaim through a %s: %w", ref.Kind, err)
 	}
 
 	return c.owners[ref.UID], nil

@@ -107,12 +107,12 @@ func (c *cascade) claimTemplates(ctx context.Context, rendered []manifest.Object
 		}
 
 		for _, live := range list.Items {
-			fate, err := c.fateOf(ctx, &live)
+			effect, err := c.effectOn(ctx, &live)
 			if err != nil {
 				return nil, err
 			}
 
-			if fate.descends || c.planned[live.GetUID()] {
+			if effect.descends || c.planned[live.GetUID()] {
 				workloads = append(workloads, manifest.Object{Unstructured: &live})
 			}
 		}

@@ -33,11 +33,11 @@ func unsynced(a *addons.Addon) bool { return !a.Status.Adopted && a.Status.Sync 
 
 // helmRelease reads the records of the Helm release that a first sync adopts. It reads from the newest revision
 // back to the last deployed one, because a failed upgrade leaves objects of both.
-func (l *Previewer) helmRelease(ctx context.Context, a *addons.Addon, render storage.Render) (out helmRelease, err error) {
+func (pv *Previewer) helmRelease(ctx context.Context, a *addons.Addon, render storage.Render) (out helmRelease, err error) {
 	if !unsynced(a) || render.Release.Adopts == 0 {
 		return out, nil
 	}
-	records, err := l.Cluster.HelmReleases(ctx, render.Release.Namespace, render.Release.Name)
+	records, err := pv.Cluster.HelmReleases(ctx, render.Release.Namespace, render.Release.Name)
 	if err != nil {
 		return out, err
 	}
@@ -49,11 +49,11 @@ func (l *Previewer) helmRelease(ctx context.Context, a *addons.Addon, render sto
 		if i == 0 && record.Info.Status != release.StatusDeployed {
 			out.unfinished = fmt.Sprintf("revision %d of Helm release %s is %s", record.Version, record.Name, record.Info.Status)
 		}
-		set, err := source.HelmObjects(record, l.Cluster.Scope())
+		set, err := source.HelmObjects(record, pv.Cluster.Scope())
 		if err != nil {
 			return out, err
 		}
-		if out.extra, err = l.appendLive(ctx, out.extra, set, render.Release, seen); err != nil {
+		if out.extra, err = pv.appendLive(ctx, out.extra, set, render.Release, seen); err != nil {
 			return out, err
 		}
 	}
@@ -62,13 +62,13 @@ func (l *Previewer) helmRelease(ctx context.Context, a *addons.Addon, render sto
 
 // appendLive appends an inventory entry for each object in `set` whose live Helm annotations still name the Helm
 // release `of`. It skips the IDs in `seen`, and adds the others to `seen`.
-func (l *Previewer) appendLive(ctx context.Context, to storage.Inventory, set manifest.Set, of storage.Release, seen map[manifest.ID]bool) (storage.Inventory, error) {
+func (pv *Previewer) appendLive(ctx context.Context, to storage.Inventory, set manifest.Set, of storage.Release, seen map[manifest.ID]bool) (storage.Inventory, error) {
 	for _, o := range set.Objects {
 		if seen[o.ID()] {
 			continue
 		}
 		seen[o.ID()] = true
-		live, err := l.Metadata(ctx, o.ID())
+		live, err := pv.Metadata(ctx, o.ID())
 		if err != nil {
 			return nil, err
 		}
@@ -80,12 +80,12 @@ func (l *Previewer) appendLive(ctx context.Context, to storage.Inventory, set ma
 }
 
 // Metadata reads a live object's metadata. It is zero if the object or its kind does not exist.
-func (l *Previewer) Metadata(ctx context.Context, id manifest.ID) (metav1.ObjectMeta, error) {
+func (pv *Previewer) Metadata(ctx context.Context, id manifest.ID) (metav1.ObjectMeta, error) {
 	var live metav1.PartialObjectMetadata
-	mapping, err := l.Cluster.Mapper.RESTMapping(id.GroupKind)
+	mapping, err := pv.Cluster.Mapper.RESTMapping(id.GroupKind)
 	if err == nil {
 		live.SetGroupVersionKind(mapping.GroupVersionKind)
-		err = l.Cluster.Client.Get(ctx, client.ObjectKey{Namespace: id.Namespace, Name: id.Name}, &live)
+		err = pv.Cluster.Client.Get(ctx, client.ObjectKey{Namespace: id.Namespace, Name: id.Name}, &live)
 	}
 	if client.IgnoreNotFound(err) != nil && !meta.IsNoMatchError(err) {
 		return metav1.ObjectMeta{}, fmt.Errorf("read %s: %w", id, err)
@@ -120,8 +120,8 @@ func (h helmRelease) report(out *Preview) {
 
 // runsWithoutHistory reports whether the Addon's status records no sync, yet objects with the add-on's label
 // already exist. Objects that survive an uninstall do not count.
-func runsWithoutHistory(a *addons.Addon, l *Preview) bool {
-	return unsynced(a) && running(l, labelled)
+func runsWithoutHistory(a *addons.Addon, pv *Preview) bool {
+	return unsynced(a) && running(pv, labelled)
 }
 
 // labelled reports whether the object exists and already belongs to this add-on, by its label or the inventory. A
@@ -133,12 +133,12 @@ func labelled(item plan.Item) bool {
 
 // running reports whether the plan item of any rendered object satisfies the predicate. It ignores objects that
 // survive an uninstall, because they do not show that the add-on is installed.
-func running(l *Preview, matches func(plan.Item) bool) bool {
+func running(pv *Preview, matches func(plan.Item) bool) bool {
 	found := map[manifest.ID]bool{}
-	for _, item := range l.Plan.Items {
+	for _, item := range pv.Plan.Items {
 		found[item.ID] = matches(item) && !item.Reinstalls
 	}
-	return slices.ContainsFunc(l.Render.Set.Objects, func(o manifest.Object) bool {
+	return slices.ContainsFunc(pv.Render.Set.Objects, func(o manifest.Object) bool {
 		return found[o.ID()] && !plan.NeverDeleted(o.ID().GroupKind) && manifest.RetainedBy(o, true) == ""
 	})
 }
@@ -158,14 +158,14 @@ func adoptLabelled(p *plan.Plan) {
 //   - none of the plan's objects exist, or
 //   - some are missing, and only objects that survive an uninstall, such as CRDs, exist. An earlier installation
 //     may have left them behind. If it left a Secret, none has to be missing.
-func adoptsNothing(a *addons.Addon, l *Preview) bool {
-	if a.Status.Adopted || l.Lifecycle != None {
+func adoptsNothing(a *addons.Addon, pv *Preview) bool {
+	if a.Status.Adopted || pv.Lifecycle != None {
 		return false
 	}
 	exists := func(item plan.Item) bool { return item.UID != "" && !item.Shared }
-	incomplete := l.Plan.Counts.Create > 0 || slices.ContainsFunc(l.Plan.Items, func(item plan.Item) bool { return item.Reinstalls })
+	incomplete := pv.Plan.Counts.Create > 0 || slices.ContainsFunc(pv.Plan.Items, func(item plan.Item) bool { return item.Reinstalls })
 
-	return !slices.ContainsFunc(l.Plan.Items, exists) || (incomplete && !running(l, exists))
+	return !slices.ContainsFunc(pv.Plan.Items, exists) || (incomplete && !running(pv, exists))
 }
 
 // join joins the messages that are not empty.

@@ -27,7 +27,7 @@ const definitionTimeout = 3 * time.Second
 
 // definitionToHold identifies the source as it is during a requested rollback, with any change that is waiting. If the
 // result is not a Rendered.Definition, the first render after the rollback supplies that.
-func (l *Previewer) definitionToHold(ctx context.Context, a *addons.Addon, before *stored) string {
+func (pv *Previewer) definitionToHold(ctx context.Context, a *addons.Addon, before *stored) string {
 	if a.Annotations[addons.AnnotationNewerWaits] != "" {
 		return nextDefinition
 	}
@@ -35,17 +35,17 @@ func (l *Previewer) definitionToHold(ctx context.Context, a *addons.Addon, befor
 	if a.Spec.Source.Helm == nil {
 		ctx, cancel := context.WithTimeout(ctx, definitionTimeout)
 		defer cancel()
-		if rendered, err := l.Sources.Render(ctx, withHelmState(a), before.renders...); err == nil {
+		if rendered, err := pv.Sources.Render(ctx, withHelmState(a), before.renders...); err == nil {
 			return rendered.Definition
 		}
 	}
-	return l.specHash(a)
+	return pv.specHash(a)
 }
 
 // specHash identifies the fields of the spec that shape the render.
-func (l *Previewer) specHash(a *addons.Addon) string {
+func (pv *Previewer) specHash(a *addons.Addon) string {
 	fields, _ := json.Marshal(follow.WithContent(addons.AddonSpec{}, *a.Spec.WithoutWaivers())) // a spec was decoded from JSON, so encoding cannot fail
-	return l.Store.Hash(fields)
+	return pv.Store.Hash(fields)
 }
 
 // awaitsNewest reports whether a person has rolled back an add-on whose spec is not from the newest commit. The GitSync
@@ -57,7 +57,7 @@ func awaitsNewest(a *addons.Addon) bool {
 // rejected reports whether the source still has the revision that a rollback undid, or the one that was waiting at
 // that time. New content alone does not make a new revision, because a referenced Secret or ConfigMap may have
 // changed for an unrelated reason.
-func (l *Previewer) rejected(a *addons.Addon, rendered source.Rendered) bool {
+func (pv *Previewer) rejected(a *addons.Addon, rendered source.Rendered) bool {
 	s := &a.Status
 	if s.Rollback == nil {
 		return false
@@ -74,7 +74,7 @@ func (l *Previewer) rejected(a *addons.Addon, rendered source.Rendered) bool {
 		return true
 	}
 
-	if awaitsNewest(a) || promotion.OnlyVariablesChanged(a) || s.DefinitionHash == nextDefinition || s.DefinitionHash == l.specHash(a) {
+	if awaitsNewest(a) || promotion.OnlyVariablesChanged(a) || s.DefinitionHash == nextDefinition || s.DefinitionHash == pv.specHash(a) {
 		return true
 	}
 	return s.DefinitionHash != "" && s.DefinitionHash == rendered.Definition && !replacesRejectedChart(s, target, rendered)

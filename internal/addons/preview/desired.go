@@ -26,22 +26,22 @@ func IsHeld(a *addons.Addon) bool {
 
 // desired returns the render that the cluster should match: that of the source or, during a rollback, the
 // stored render of the target revision. It sets out.Rollback, out.Held and out.Definition.
-func (l *Previewer) desired(ctx context.Context, a *addons.Addon, before *stored, out *Preview) (source.Rendered, error) {
+func (pv *Previewer) desired(ctx context.Context, a *addons.Addon, before *stored, out *Preview) (source.Rendered, error) {
 	s := &a.Status
 	if number, requested := a.RollbackRequest(); requested {
 		out.Rollback = addons.RollbackStatus{Revision: number, SourceHash: sourceHash(s)}
-		out.Definition = l.definitionToHold(ctx, a, before)
-		return l.rollbackRender(ctx, a, before, out.Rollback)
+		out.Definition = pv.definitionToHold(ctx, a, before)
+		return pv.rollbackRender(ctx, a, before, out.Rollback)
 	}
-	if remediating(s) && !l.sourceChanged(ctx, a, before) {
+	if remediating(s) && !pv.sourceChanged(ctx, a, before) {
 		out.Rollback = *s.Rollback
-		return l.rollbackRender(ctx, a, before, out.Rollback)
+		return pv.rollbackRender(ctx, a, before, out.Rollback)
 	}
 	if err := health.ValidateChecks(a.Spec.HealthChecks); err != nil { // checked here, so that it never blocks a rollback
 		return source.Rendered{}, fetch.Permanent("%w", err)
 	}
-	rendered, err := l.Sources.Render(ctx, withHelmState(a), before.renders...)
-	out.Held, out.Definition = l.rejected(a, rendered), rendered.Definition
+	rendered, err := pv.Sources.Render(ctx, withHelmState(a), before.renders...)
+	out.Held, out.Definition = pv.rejected(a, rendered), rendered.Definition
 	if out.Held && awaitsNewest(a) {
 		out.Definition = nextDefinition
 	}
@@ -66,30 +66,30 @@ func remediating(s *addons.AddonStatus) bool {
 
 // sourceChanged reports whether the source has a new revision, which may supersede an automatic rollback.
 // It returns false while the rollback is syncing without a pin to resume from, and if the source is unavailable.
-func (l *Previewer) sourceChanged(ctx context.Context, a *addons.Addon, before *stored) bool {
+func (pv *Previewer) sourceChanged(ctx context.Context, a *addons.Addon, before *stored) bool {
 	if a.Status.Phase == addons.PhaseSyncing && a.Status.Sync.Render == "" {
 		return false
 	}
 	ctx, cancel := context.WithTimeout(ctx, sourceTimeout)
 	defer cancel()
-	rendered, err := l.Sources.Render(ctx, withHelmState(a), before.renders...)
+	rendered, err := pv.Sources.Render(ctx, withHelmState(a), before.renders...)
 
 	// A pinned rollback continues beside a revision that cannot be rendered, and its status reports the error.
 	if _, broken := errors.AsType[*outcome.UnplannedError](err); broken {
 		return a.Status.Sync.Render != ""
 	}
 
-	return err == nil && !l.rejected(a, rendered)
+	return err == nil && !pv.rejected(a, rendered)
 }
 
 // rollbackRender reads the stored render of the revision that a rollback restores.
-func (l *Previewer) rollbackRender(ctx context.Context, a *addons.Addon, before *stored, to addons.RollbackStatus) (source.Rendered, error) {
+func (pv *Previewer) rollbackRender(ctx context.Context, a *addons.Addon, before *stored, to addons.RollbackStatus) (source.Rendered, error) {
 	const remedy = "`fairlead addon releases` lists the revisions; remove the annotation " + addons.AnnotationRollbackTo + " to cancel"
 	record, ok := a.Status.FindRelease(to.Revision)
 	if !ok {
 		return source.Rendered{}, fetch.Permanent("cannot roll back: there is no revision %.20q; %s", a.Annotations[addons.AnnotationRollbackTo], remedy)
 	}
-	render, err := l.Store.Render(ctx, a.Name, storage.Digest(record.Render))
+	render, err := pv.Store.Render(ctx, a.Name, storage.Digest(record.Render))
 	if storage.IsLost(err) {
 		err = fetch.Permanent("cannot roll back: the render of revision %d is lost; %s: %w", to.Revision, remedy, err)
 	}
@@ -104,7 +104,7 @@ func (l *Previewer) rollbackRender(ctx context.Context, a *addons.Addon, before 
 			render.Set.Objects[i].Shared = true
 		}
 	}
-	secrets, err := l.Sources.Secrets(ctx, a)
+	secrets, err := pv.Sources.Secrets(ctx, a)
 	out := source.Rendered{Render: render, Secrets: secrets, Known: -1}
 	out.MaskReplaced(before.renders)
 	return out, err

@@ -1,7 +1,7 @@
 // Package preview gathers the state of an add-on without writing anything: its render (the rendered manifests), the
 // plan (the changes that applying them would make), and the health of its objects.
 //
-// Start at Previewer.Look in look.go. It chooses the render that should run (desired.go), plans it (planning.go), and
+// Start at Previewer.Preview in look.go. It chooses the render that should run (desired.go), plans it (planning.go), and
 // reduces the result to the facts that the workflow decides on (facts.go). Drift correction starts at Previewer.Drift in
 // drift.go.
 package preview

@@ -52,35 +52,35 @@ func leftStoredRender(s *addons.AddonStatus) bool {
 
 // Drift compares the selected objects of the add-on's applied render with the cluster. It uses the stored render,
 // and does not contact the chart or git repository. Call it only if IsSettled(a) is true.
-func (l *Previewer) Drift(ctx context.Context, a *addons.Addon, selected func(manifest.ID) bool) (*Drift, error) {
-	applied, err := l.Store.Render(ctx, a.Name, storage.Digest(a.Status.Sets.Render))
+func (pv *Previewer) Drift(ctx context.Context, a *addons.Addon, selected func(manifest.ID) bool) (*Drift, error) {
+	applied, err := pv.Store.Render(ctx, a.Name, storage.Digest(a.Status.Sets.Render))
 	if err != nil {
 		return nil, err
 	}
-	return l.drift(ctx, a, applied, selected)
+	return pv.drift(ctx, a, applied, selected)
 }
 
 // FollowDrift checks whether correcting the drift d would revert live values that `helm upgrade` preserves,
 // such as a rotated password. If so, it updates the render with those values and returns a new Drift that
 // covers all objects and has Followed set. Otherwise it returns d.
-func (l *Previewer) FollowDrift(ctx context.Context, a *addons.Addon, d *Drift) (*Drift, error) {
+func (pv *Previewer) FollowDrift(ctx context.Context, a *addons.Addon, d *Drift) (*Drift, error) {
 	rendered := source.Rendered{Render: d.applied}
-	if updated, err := l.follow(ctx, a, &rendered, d.Plan); !updated {
+	if updated, err := pv.follow(ctx, a, &rendered, d.Plan); !updated {
 		return d, err
 	}
-	d, err := l.drift(ctx, a, rendered.Render, func(manifest.ID) bool { return true })
+	d, err := pv.drift(ctx, a, rendered.Render, func(manifest.ID) bool { return true })
 	if err == nil {
 		d.Followed = &rendered.Render
 	}
 	return d, err
 }
 
-func (l *Previewer) drift(ctx context.Context, a *addons.Addon, applied storage.Render, selected func(manifest.ID) bool) (_ *Drift, err error) {
+func (pv *Previewer) drift(ctx context.Context, a *addons.Addon, applied storage.Render, selected func(manifest.ID) bool) (_ *Drift, err error) {
 	d := &Drift{Revision: applied.Revision, applied: applied}
-	if d.Inventory, err = l.Inventory(ctx, a.Name, storage.Digest(a.Status.Sets.Inventory)); err != nil {
+	if d.Inventory, err = pv.Inventory(ctx, a.Name, storage.Digest(a.Status.Sets.Inventory)); err != nil {
 		return nil, err
 	}
-	secrets, err := l.Sources.Secrets(ctx, a)
+	secrets, err := pv.Sources.Secrets(ctx, a)
 	if err != nil {
 		return nil, err
 	}
@@ -94,14 +94,14 @@ func (l *Previewer) drift(ctx context.Context, a *addons.Addon, applied storage.
 		secrets = append(secrets, mask.SecretsOf(h.Unstructured)...)
 	}
 	secrets = append(secrets, applied.Set.Sensitive...)
-	d.Request = l.Request(a, applied, nil, secrets)
+	d.Request = pv.Request(a, applied, nil, secrets)
 	d.Request.Prune, d.Request.ReplaceAllowed = false, false
 	d.Request.Set = manifest.Set{Objects: slices.DeleteFunc(slices.Clone(applied.Set.Objects), func(o manifest.Object) bool { return !selected(o.ID()) })}
 	d.Request.Previous = slices.DeleteFunc(slices.Clone(d.Inventory), func(o plan.Owned) bool { return !selected(o.ID) })
-	if d.Plan, err = l.Planner().Plan(ctx, d.Request); err != nil {
+	if d.Plan, err = pv.Planner().Plan(ctx, d.Request); err != nil {
 		return nil, err
 	}
 	d.Changed = slices.DeleteFunc(slices.Clone(d.Plan.Items), func(item plan.Item) bool { return writeVerb(item) == "" })
-	d.Skipped = l.stillSkipped(ctx, d)
+	d.Skipped = pv.stillSkipped(ctx, d)
 	return d, nil
 }

@@ -81,6 +81,6 @@ func (p *planning) runHooksAgainIfEmptied(ctx context.Context) error {
 }
 
 // skips reports whether the sync runs h for none of its events.
-func (l *Preview) skips(h manifest.Hook) bool {
-	return !slices.ContainsFunc(l.Hooks, func(s Step) bool { return !s.Done && s.Unstructured == h.Unstructured })
+func (pv *Preview) skips(h manifest.Hook) bool {
+	return !slices.ContainsFunc(pv.Hooks, func(s Step) bool { return !s.Done && s.Unstructured == h.Unstructured })
 }

@@ -14,8 +14,8 @@ import (
 // the selected objects. A chart reads such values with Helm's lookup function. Rotated renders the chart only if a
 // looked-up object differs from the stored render. Call it only if IsSettled(a) is true, which means that the add-on
 // is idle and has a stored render.
-func (l *Previewer) Rotated(ctx context.Context, a *addons.Addon, selected func(manifest.ID) bool) (bool, error) {
-	applied, err := l.Store.Render(ctx, a.Name, storage.Digest(a.Status.Sets.Render))
+func (pv *Previewer) Rotated(ctx context.Context, a *addons.Addon, selected func(manifest.ID) bool) (bool, error) {
+	applied, err := pv.Store.Render(ctx, a.Name, storage.Digest(a.Status.Sets.Render))
 	if err != nil {
 		return false, err
 	}
@@ -25,14 +25,14 @@ func (l *Previewer) Rotated(ctx context.Context, a *addons.Addon, selected func(
 			ids = append(ids, o.ID())
 		}
 	}
-	_, updated, err := l.Sources.Follow(ctx, a, applied, ids)
+	_, updated, err := pv.Sources.Follow(ctx, a, applied, ids)
 	return updated, err
 }
 
 // follow checks whether the plan p would revert live values that `helm upgrade` would preserve, such as a password
 // that the chart reads back from its Secret. If so, it copies those values into rendered.Render and returns true.
 // The caller must then plan again.
-func (l *Previewer) follow(ctx context.Context, a *addons.Addon, rendered *source.Rendered, p *plan.Plan) (bool, error) {
+func (pv *Previewer) follow(ctx context.Context, a *addons.Addon, rendered *source.Rendered, p *plan.Plan) (bool, error) {
 	var changed []manifest.ID
 	for _, item := range p.Items {
 		// A Secret may have been changed just before it was deleted.
@@ -46,7 +46,7 @@ func (l *Previewer) follow(ctx context.Context, a *addons.Addon, rendered *sourc
 		return false, nil
 	}
 
-	followed, updated, err := l.Sources.Follow(ctx, a, rendered.Render, changed)
+	followed, updated, err := pv.Sources.Follow(ctx, a, rendered.Render, changed)
 	if updated {
 		rendered.Render, rendered.Known = followed, -1
 	}

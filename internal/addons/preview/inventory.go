@@ -18,19 +18,19 @@ import (
 
 // setInventory sets out.Inventory, the list of the add-on's objects that is to be stored next. It also sets that
 // list's digest, and the health of the objects that are already applied.
-func (l *Previewer) setInventory(ctx context.Context, a *addons.Addon, out *Preview, previous storage.Inventory, secrets mask.Mask) error {
+func (pv *Previewer) setInventory(ctx context.Context, a *addons.Addon, out *Preview, previous storage.Inventory, secrets mask.Mask) error {
 	applied := previous
 	if applyPending(a, out) {
 		out.Inventory = pendingInventory(previous, out.Plan, out.Render.Content)
 	} else {
-		out.Inventory = health.RecordChanges(exactInventory(out.Plan), previous, out.Plan, out.Render.Content, l.Now())
+		out.Inventory = health.RecordChanges(exactInventory(out.Plan), previous, out.Plan, out.Render.Content, pv.Now())
 		applied = out.Inventory
 	}
 	var err error
 	// An empty digest means that the add-on has no inventory. An add-on with only hooks gets a digest for its
 	// empty list, because an uninstall starts from the inventory.
 	if len(out.Inventory) > 0 || len(out.Hooks) > 0 || out.Previous != "" {
-		if out.InventoryDigest, err = l.Store.InventoryDigest(a.Name, out.Inventory); err != nil {
+		if out.InventoryDigest, err = pv.Store.InventoryDigest(a.Name, out.Inventory); err != nil {
 			return err
 		}
 	}
@@ -38,42 +38,42 @@ func (l *Previewer) setInventory(ctx context.Context, a *addons.Addon, out *Prev
 		return nil
 	}
 
-	out.Health, err = l.Health(ctx, applied, secrets, health.Options{})
+	out.Health, err = pv.Health(ctx, applied, secrets, health.Options{})
 
 	return err
 }
 
 // applyPending reports whether the sync still has to apply the objects. It is false if there is nothing to do,
 // or if an unfinished sync has only hooks left.
-func applyPending(a *addons.Addon, l *Preview) bool {
-	return l.Writes > 0 || l.Blocked != "" || l.ToDo() && a.Status.Sync == nil
+func applyPending(a *addons.Addon, pv *Preview) bool {
+	return pv.Writes > 0 || pv.Blocked != "" || pv.ToDo() && a.Status.Sync == nil
 }
 
 // Health returns the combined health of an inventory's objects, with secrets masked.
-func (l *Previewer) Health(ctx context.Context, inventory storage.Inventory, secrets mask.Mask, opts health.Options) (addons.Health, error) {
-	h, err := l.RawHealth(ctx, inventory, opts)
+func (pv *Previewer) Health(ctx context.Context, inventory storage.Inventory, secrets mask.Mask, opts health.Options) (addons.Health, error) {
+	h, err := pv.RawHealth(ctx, inventory, opts)
 	return health.Brief(h, secrets.Leaf), secrets.Error(err, func(s string) string { return s })
 }
 
 // RawHealth is like Health, but does not mask secrets. An empty inventory is healthy. The result is zero if the
 // inventory has entries, but none whose health counts; see inService.
-func (l *Previewer) RawHealth(ctx context.Context, inventory storage.Inventory, opts health.Options) (addons.Health, error) {
+func (pv *Previewer) RawHealth(ctx context.Context, inventory storage.Inventory, opts health.Options) (addons.Health, error) {
 	objects := inService(inventory)
 	if len(objects) == 0 && len(inventory) > 0 {
 		return addons.Health{}, nil
 	}
 
-	return health.Check(ctx, l.Cluster.Client, l.Cluster.Mapper, objects, opts)
+	return health.Check(ctx, pv.Cluster.Client, pv.Cluster.Mapper, objects, opts)
 }
 
 // Progress is a cheaper health check for polls. See health.Progress.
-func (l *Previewer) Progress(ctx context.Context, inventory storage.Inventory) (addons.HealthStatus, error) {
-	return health.Progress(ctx, l.Cluster.Client, l.Cluster.Mapper, inService(inventory))
+func (pv *Previewer) Progress(ctx context.Context, inventory storage.Inventory) (addons.HealthStatus, error) {
+	return health.Progress(ctx, pv.Cluster.Client, pv.Cluster.Mapper, inService(inventory))
 }
 
 // Poll is Progress with the other fields of the health. Its message may contain secrets.
-func (l *Previewer) Poll(ctx context.Context, inventory storage.Inventory) (addons.Health, error) {
-	return health.Poll(ctx, l.Cluster.Client, l.Cluster.Mapper, inService(inventory))
+func (pv *Previewer) Poll(ctx context.Context, inventory storage.Inventory) (addons.Health, error) {
+	return health.Poll(ctx, pv.Cluster.Client, pv.Cluster.Mapper, inService(inventory))
 }
 
 // inService returns the objects whose health counts. It leaves out objects that have not been written yet (New),

@@ -14,13 +14,13 @@ import (
 // NamespaceLost reports whether the add-on's namespace was deleted since the last sync, and none of the planned
 // objects in it has been recreated. The objects that hooks created are then gone too, so restoring the add-on is
 // an install and not drift correction.
-func (l *Previewer) NamespaceLost(ctx context.Context, a *addons.Addon, p *plan.Plan, inventory storage.Inventory) (bool, error) {
+func (pv *Previewer) NamespaceLost(ctx context.Context, a *addons.Addon, p *plan.Plan, inventory storage.Inventory) (bool, error) {
 	namespace := manifest.ID{Name: a.Spec.Namespace}
 	namespace.Kind = "Namespace"
 	if a.Status.LastSynced == nil || !emptied(namespace, p, inventory) {
 		return false, nil
 	}
-	live, err := l.Metadata(account.Unconfined(ctx), namespace) // a confined add-on need not be able to read Namespaces
+	live, err := pv.Metadata(account.Unconfined(ctx), namespace) // a confined add-on need not be able to read Namespaces
 	if err != nil {
 		return false, err
 	}

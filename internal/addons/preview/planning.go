@@ -16,7 +16,7 @@ import (
 	"example.com/fairlead/internal/addons/window"
 )
 
-// planning holds the state of one call of Previewer.Look, which compares an add-on with the cluster and plans a sync.
+// planning holds the state of one call of Previewer.Preview, which compares an add-on with the cluster and plans a sync.
 // That call runs these methods in order: `inherit`, `plan`, `reconsider`, `awaitRollout` and `summarize`.
 type planning struct {
 	*Previewer
@@ -160,12 +160,12 @@ func (p *planning) summarize(ctx context.Context) (err error) {
 }
 
 // describeRollback names the objects that a rollback skips, and describes a rejected revision that writes nothing.
-func (l *Preview) describeRollback() {
-	if l.Rollback.Revision > 0 {
-		l.Rollback.Unrestored = l.Plan.Skipped()
+func (pv *Preview) describeRollback() {
+	if pv.Rollback.Revision > 0 {
+		pv.Rollback.Unrestored = pv.Plan.Skipped()
 	}
-	if l.Held {
-		l.Summary = cmp.Or(l.Summary, "no object changes")
+	if pv.Held {
+		pv.Summary = cmp.Or(pv.Summary, "no object changes")
 	}
 }
 

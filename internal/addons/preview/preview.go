@@ -40,11 +40,11 @@ type Sources interface {
 
 // Previewer renders and plans add-ons and checks their health. It is safe for concurrent use.
 type Previewer struct {
-	Sources    Sources
-	Cluster    *cluster.Cluster
-	Store      storage.Store
-	Neighbours *Directory
-	Now        func() time.Time
+	Sources   Sources
+	Cluster   *cluster.Cluster
+	Store     storage.Store
+	Directory *Directory
+	Now       func() time.Time
 	// Self is the running Fairlead, which an add-on may contain.
 	Self plan.Installation
 }
@@ -102,18 +102,18 @@ type Preview struct {
 }
 
 // ToDo reports whether a sync has work to do or is blocked.
-func (l *Preview) ToDo() bool {
-	return l.Writes > 0 || len(l.Hooks) > 0 || l.Blocked != "" || l.Rollback.Revision > 0 || l.Held
+func (pv *Preview) ToDo() bool {
+	return pv.Writes > 0 || len(pv.Hooks) > 0 || pv.Blocked != "" || pv.Rollback.Revision > 0 || pv.Held
 }
 
-// Look renders an add-on and plans its sync. During a rollback, it uses the stored render of the target revision
+// Preview renders an add-on and plans its sync. During a rollback, it uses the stored render of the target revision
 // instead of rendering the source.
-func (l *Previewer) Look(ctx context.Context, a *addons.Addon) (*Preview, error) {
-	out, err := l.look(ctx, a, l.desired)
+func (pv *Previewer) Preview(ctx context.Context, a *addons.Addon) (*Preview, error) {
+	out, err := pv.preview(ctx, a, pv.desired)
 
 	// A kind may have appeared between the render and the plan.
 	if errors.Is(err, plan.ErrNoNamespace) || errors.Is(err, plan.ErrExtraNamespace) {
-		return l.look(ctx, a, l.desired)
+		return pv.preview(ctx, a, pv.desired)
 	}
 
 	return out, err
@@ -122,14 +122,14 @@ func (l *Previewer) Look(ctx context.Context, a *addons.Addon) (*Preview, error)
 // chooser returns the render that the cluster should match.
 type chooser func(ctx context.Context, a *addons.Addon, before *stored, out *Preview) (source.Rendered, error)
 
-func (l *Previewer) look(ctx context.Context, a *addons.Addon, choose chooser) (*Preview, error) {
+func (pv *Previewer) preview(ctx context.Context, a *addons.Addon, choose chooser) (*Preview, error) {
 	ctx = account.With(ctx, a)
-	before, err := l.stored(ctx, a)
+	before, err := pv.stored(ctx, a)
 	if err != nil {
 		return nil, err
 	}
-	out := &Preview{Previous: before.inventoryDigest, Made: l.Now()}
-	p := &planning{Previewer: l, addon: a, before: before, out: out}
+	out := &Preview{Previous: before.inventoryDigest, Made: pv.Now()}
+	p := &planning{Previewer: pv, addon: a, before: before, out: out}
 
 	p.rendered, err = choose(ctx, a, before, out)
 	if err != nil {
@@ -164,17 +164,17 @@ func (p *planning) failed(err error) error {
 
 // Inputs renders an add-on as Look does, but reads none of its objects. It returns a text that changes with the render
 // and the stored sets, and the objects that Look would compare.
-func (l *Previewer) Inputs(ctx context.Context, a *addons.Addon) (inputs string, objects []manifest.ID, err error) {
+func (pv *Previewer) Inputs(ctx context.Context, a *addons.Addon) (inputs string, objects []manifest.ID, err error) {
 	ctx = account.With(ctx, a)
-	before, err := l.stored(ctx, a)
+	before, err := pv.stored(ctx, a)
 	if err != nil {
 		return "", nil, err
 	}
-	rendered, err := l.desired(ctx, a, before, &Preview{})
+	rendered, err := pv.desired(ctx, a, before, &Preview{})
 	if err != nil {
 		return "", nil, err
 	}
-	digest, err := l.Store.RenderDigest(a.Name, rendered.Render)
+	digest, err := pv.Store.RenderDigest(a.Name, rendered.Render)
 	for _, o := range rendered.Set.Objects {
 		objects = append(objects, o.ID())
 	}
@@ -185,15 +185,15 @@ func (l *Previewer) Inputs(ctx context.Context, a *addons.Addon) (inputs string,
 }
 
 // Planner returns a planner for the cluster.
-func (l *Previewer) Planner() plan.Planner {
-	return plan.Planner{Client: l.Cluster.Dynamic, Mapper: l.Cluster.Mapper, Hash: l.Store.Hash, Self: l.Self}
+func (pv *Previewer) Planner() plan.Planner {
+	return plan.Planner{Client: pv.Cluster.Dynamic, Mapper: pv.Cluster.Mapper, Hash: pv.Store.Hash, Self: pv.Self}
 }
 
 // Request builds the plan.Request for an add-on. Planning and applying must both use it, so that the reviewed
 // plan is the one that is applied.
-func (l *Previewer) Request(a *addons.Addon, render storage.Render, previous storage.Inventory, secrets [][]byte) plan.Request {
+func (pv *Previewer) Request(a *addons.Addon, render storage.Render, previous storage.Inventory, secrets [][]byte) plan.Request {
 	r := plan.Request{
-		Addon: a.Name, Set: render.Set, Previous: previous, Secrets: secrets, Others: l.Neighbours.Of(a), Wants: l.Neighbours.Wants,
+		Addon: a.Name, Set: render.Set, Previous: previous, Secrets: secrets, Others: pv.Directory.Of(a), Wants: pv.Directory.Wants,
 		Adopt: a.Spec.Adopt, ProtectFrom: a.Spec.ProtectFrom, Prune: a.Spec.Prune, Ignore: a.Spec.IgnoreDifferences,
 		ReplaceAllowed: a.Spec.ReplacePolicy == addons.ReplaceOnApproval, After: lastSync(a, a.Status.Rollback != nil), RemoveKubectlFields: a.Spec.RemoveKubectlFields,
 		Chart: render.Release.Revision > 0, Applied: a.Status.Adopted && a.Status.AppliedHash == render.Content,

@@ -20,10 +20,10 @@ import (
 
 // RemovalRefusal returns why an add-on with this inventory must not be uninstalled, or "". The uninstall would delete
 // the worker or its permissions halfway. It need not look for their Namespace, which is never deleted.
-func (l *Previewer) RemovalRefusal(addon string, inventory storage.Inventory) string {
+func (pv *Previewer) RemovalRefusal(addon string, inventory storage.Inventory) string {
 	for _, o := range inventory {
 		ref := addons.ServiceAccountRef{Namespace: o.ID.Namespace, Name: o.ID.Name}
-		if o.ID.GroupKind == (schema.GroupKind{Kind: "ServiceAccount"}) && slices.Contains(l.Self.Accounts, ref) {
+		if o.ID.GroupKind == (schema.GroupKind{Kind: "ServiceAccount"}) && slices.Contains(pv.Self.Accounts, ref) {
 			return fmt.Sprintf("Fairlead cannot uninstall itself: add-on %s contains %s, which Fairlead acts as; "+
 				"to remove Fairlead, use fairlead addon eject and then helm uninstall", addon, o.ID)
 		}
@@ -42,21 +42,21 @@ type Removal struct {
 }
 
 // Removal plans the uninstall of the objects in an add-on's inventory, both for its preview and to execute it.
-func (l *Previewer) Removal(ctx context.Context, a *addons.Addon, inventory storage.Inventory) (out Removal, err error) {
+func (pv *Previewer) Removal(ctx context.Context, a *addons.Addon, inventory storage.Inventory) (out Removal, err error) {
 	ctx = account.With(ctx, a)
-	out.Request = plan.Request{Addon: a.Name, Previous: inventory, Prune: true, Others: l.Neighbours.Of(a)}
+	out.Request = plan.Request{Addon: a.Name, Previous: inventory, Prune: true, Others: pv.Directory.Of(a)}
 
-	out.Plan, err = l.Planner().Removal(ctx, out.Request)
+	out.Plan, err = pv.Planner().Removal(ctx, out.Request)
 	if err != nil {
 		return out, err
 	}
 
-	applied, err := l.Store.Render(ctx, a.Name, storage.Digest(cmp.Or(a.Status.Sets, &addons.Sets{}).Render))
+	applied, err := pv.Store.Render(ctx, a.Name, storage.Digest(cmp.Or(a.Status.Sets, &addons.Sets{}).Render))
 	if ignoreLost(err) != nil {
 		return out, err
 	}
 
-	claimRemains, err := l.claims().AddToRemoval(ctx, out.Plan, a.Name, objectsAndHooks(applied.Set))
+	claimRemains, err := pv.claims().AddToRemoval(ctx, out.Plan, a.Name, objectsAndHooks(applied.Set))
 	if err != nil {
 		return out, err
 	}
@@ -64,7 +64,7 @@ func (l *Previewer) Removal(ctx context.Context, a *addons.Addon, inventory stor
 	pruned := plan.PlannedPrunes(out.Plan)
 
 	for _, id := range generatedSecrets(a, applied, out.Plan) {
-		live, err := l.Metadata(ctx, id)
+		live, err := pv.Metadata(ctx, id)
 		if err != nil {
 			return out, err
 		}
@@ -117,6 +117,6 @@ func (p *planning) protectClaims(ctx context.Context) error {
 	return p.claims().Protect(ctx, p.out.Plan, !p.out.Rollback.Automatic)
 }
 
-func (l *Previewer) claims() plan.Claims {
-	return plan.Claims{Planner: l.Planner(), Metadata: l.Cluster.Metadata}
+func (pv *Previewer) claims() plan.Claims {
+	return plan.Claims{Planner: pv.Planner(), Metadata: pv.Cluster.Metadata}
 }

@@ -98,8 +98,8 @@ func (p *planning) neededUntilHealthy(ctx context.Context) map[manifest.ID]bool 
 	return needed
 }
 
-func (l *Previewer) pods() plan.PodReader {
-	return plan.PodReader{Client: l.Cluster.Dynamic, Metadata: l.Metadata}
+func (pv *Previewer) pods() plan.PodReader {
+	return plan.PodReader{Client: pv.Cluster.Dynamic, Metadata: pv.Metadata}
 }
 
 // retired returns the objects of inventory whose prune is postponed.

@@ -19,9 +19,9 @@ import (
 
 // downgrade returns a message if the chart's version range now resolves to a lower version, although the range
 // still allows the applied one. The user did not request such a downgrade, so it needs approval.
-func downgrade(a *addons.Addon, applied storage.Render, l *Preview) string {
-	helm, next := a.Spec.Source.Helm, l.Render
-	if helm == nil || l.Rollback.Revision > 0 || strings.TrimSuffix(applied.Revision, applied.Version) != strings.TrimSuffix(next.Revision, next.Version) {
+func downgrade(a *addons.Addon, applied storage.Render, pv *Preview) string {
+	helm, next := a.Spec.Source.Helm, pv.Render
+	if helm == nil || pv.Rollback.Revision > 0 || strings.TrimSuffix(applied.Revision, applied.Version) != strings.TrimSuffix(next.Revision, next.Version) {
 		return ""
 	}
 	allowed, err1 := semver.NewConstraint(helm.Version)
@@ -35,40 +35,40 @@ func downgrade(a *addons.Addon, applied storage.Render, l *Preview) string {
 
 // abandonedSecrets returns a message if the plan changes the Helm release's name or namespace and also prunes
 // Secrets. The message lists those Secrets.
-func abandonedSecrets(applied storage.Render, l *Preview) string {
+func abandonedSecrets(applied storage.Render, pv *Preview) string {
 	var secrets []string
-	for _, item := range l.Plan.Items {
+	for _, item := range pv.Plan.Items {
 		if item.Action == plan.Prune && item.ID.Group == "" && item.ID.Kind == "Secret" {
 			secrets = append(secrets, item.ID.String())
 		}
 	}
-	if len(secrets) == 0 || !renamed(applied, l.Render) {
+	if len(secrets) == 0 || !renamed(applied, pv.Render) {
 		return ""
 	}
-	from, to := applied.Release, l.Render.Release
+	from, to := applied.Release, pv.Render.Release
 	return fmt.Sprintf("changing the release from %s/%s to %s/%s deletes %s", from.Namespace, from.Name, to.Namespace, to.Name, joinLimited(secrets, ", ", maxSummary))
 }
 
 // revertedSecrets returns a message if a manual rollback would replace values in Secrets that the chart generates,
 // or reads back with Helm's lookup function, such as a database password. Such a rollback needs approval: the current
 // password cannot be restored from the source, and the database may accept no other.
-func revertedSecrets(applied storage.Render, l *Preview) string {
-	if l.Rollback.Revision == 0 || l.Rollback.Automatic {
+func revertedSecrets(applied storage.Render, pv *Preview) string {
+	if pv.Rollback.Revision == 0 || pv.Rollback.Automatic {
 		return ""
 	}
 
 	running := secretValues(applied.Set.Objects)
-	restored := secretValues(l.Render.Set.Objects)
+	restored := secretValues(pv.Render.Set.Objects)
 
 	var keys []string
 
 	for _, now := range applied.Set.Objects {
 		id := now.ID()
-		i := slices.IndexFunc(l.Render.Set.Objects, func(o manifest.Object) bool { return o.ID() == id })
+		i := slices.IndexFunc(pv.Render.Set.Objects, func(o manifest.Object) bool { return o.ID() == id })
 		if i < 0 || id.GroupKind.String() != "Secret" {
 			continue
 		}
-		for _, f := range render.Drifted(now, l.Render.Set.Objects[i].Object) {
+		for _, f := range render.Drifted(now, pv.Render.Set.Objects[i].Object) {
 			isGenerated := source.LookedUp(applied, id) || running[f.Path.String()].generated || restored[f.Path.String()].generated
 			if isGenerated && len(f.Path.Fields) == 2 && f.Path.Fields[0] == "data" && f.Value != nil {
 				keys = append(keys, f.Path.Fields[1]+" of "+id.String())
@@ -83,11 +83,11 @@ func revertedSecrets(applied storage.Render, l *Preview) string {
 
 // missingDependencies returns a warning that names the Addons in spec.dependsOn that do not exist or are being
 // deleted. It returns "" if there are none.
-func (l *Previewer) missingDependencies(ctx context.Context, a *addons.Addon) (string, error) {
+func (pv *Previewer) missingDependencies(ctx context.Context, a *addons.Addon) (string, error) {
 	var missing []string
 	for _, d := range a.Spec.DependsOn {
 		var other addons.Addon
-		err := l.Neighbours.Live.Get(ctx, client.ObjectKey{Name: d.Name}, &other)
+		err := pv.Directory.Live.Get(ctx, client.ObjectKey{Name: d.Name}, &other)
 		if client.IgnoreNotFound(err) != nil {
 			return "", fmt.Errorf("read Addon %s: %w", d.Name, err)
 		}

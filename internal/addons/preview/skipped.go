@@ -22,22 +22,22 @@ import (
 const absent = "absent"
 
 // RecordSkipped sets Owned.Skipped for the given objects, which a rollback has just skipped.
-func (l *Previewer) RecordSkipped(ctx context.Context, inventory storage.Inventory, skipped []manifest.Object) {
+func (pv *Previewer) RecordSkipped(ctx context.Context, inventory storage.Inventory, skipped []manifest.Object) {
 	for _, o := range skipped {
 		if i := indexOf(inventory, o.ID()); i >= 0 {
-			inventory[i].Skipped = l.liveHash(ctx, o)
+			inventory[i].Skipped = pv.liveHash(ctx, o)
 		}
 	}
 }
 
 // stillSkipped returns the objects of d that are as a rollback left them. Call it after planning: a write is refused
 // if its object changes after the plan, so no edit can fall between this check and the write.
-func (l *Previewer) stillSkipped(ctx context.Context, d *Drift) map[manifest.ID]bool {
+func (pv *Previewer) stillSkipped(ctx context.Context, d *Drift) map[manifest.ID]bool {
 	ids := map[manifest.ID]bool{}
 
 	for _, o := range d.Request.Set.Objects {
 		if i := indexOf(d.Inventory, o.ID()); i >= 0 && d.Inventory[i].Skipped != "" {
-			ids[o.ID()] = d.Inventory[i].Skipped == l.liveHash(ctx, o)
+			ids[o.ID()] = d.Inventory[i].Skipped == pv.liveHash(ctx, o)
 		}
 	}
 
@@ -46,11 +46,11 @@ func (l *Previewer) stillSkipped(ctx context.Context, d *Drift) map[manifest.ID]
 
 // liveHash identifies the live state of an object, apart from its status. It is "" if the object cannot be read, as
 // when the release that was undone serves its conversion webhook. That must not fail a rollback.
-func (l *Previewer) liveHash(ctx context.Context, o manifest.Object) string {
+func (pv *Previewer) liveHash(ctx context.Context, o manifest.Object) string {
 	live := &unstructured.Unstructured{}
 	live.SetGroupVersionKind(o.GroupVersionKind())
 
-	switch err := l.Cluster.Client.Get(ctx, client.ObjectKeyFromObject(o), live); {
+	switch err := pv.Cluster.Client.Get(ctx, client.ObjectKeyFromObject(o), live); {
 	case apierrors.IsNotFound(err):
 		return absent
 	case err != nil:
@@ -65,7 +65,7 @@ func (l *Previewer) liveHash(ctx context.Context, o manifest.Object) string {
 
 	content, _ := json.Marshal(live.Object) // the object was decoded from JSON, so encoding cannot fail
 
-	return l.Store.Hash(content)
+	return pv.Store.Hash(content)
 }
 
 func indexOf(inventory storage.Inventory, id manifest.ID) int {

@@ -35,7 +35,7 @@ type stored struct {
 	inventoryDigest storage.Digest
 }
 
-func (l *Previewer) stored(ctx context.Context, a *addons.Addon) (*stored, error) {
+func (pv *Previewer) stored(ctx context.Context, a *addons.Addon) (*stored, error) {
 	s := &stored{}
 	if a.Status.Sets == nil {
 		return s, nil
@@ -43,7 +43,7 @@ func (l *Previewer) stored(ctx context.Context, a *addons.Addon) (*stored, error
 	sets := *a.Status.Sets
 	var err error
 	s.inventoryDigest = storage.Digest(sets.Inventory)
-	if s.inventory, err = l.Inventory(ctx, a.Name, s.inventoryDigest); err != nil {
+	if s.inventory, err = pv.Inventory(ctx, a.Name, s.inventoryDigest); err != nil {
 		return nil, err
 	}
 	wanted := []storage.Digest{storage.Digest(sets.Render)}
@@ -54,7 +54,7 @@ func (l *Previewer) stored(ctx context.Context, a *addons.Addon) (*stored, error
 	}
 
 	if sets.Plan != "" {
-		s.plan, err = l.Store.Plan(ctx, a.Name, storage.Digest(sets.Plan))
+		s.plan, err = pv.Store.Plan(ctx, a.Name, storage.Digest(sets.Plan))
 		if err := ignoreLost(err); err != nil {
 			return nil, err
 		}
@@ -63,7 +63,7 @@ func (l *Previewer) stored(ctx context.Context, a *addons.Addon) (*stored, error
 			wanted = slices.Insert(wanted, 0, s.plan.Render)
 		}
 	}
-	err = s.read(ctx, l.Store, a.Name, wanted)
+	err = s.read(ctx, pv.Store, a.Name, wanted)
 	if i := slices.Index(s.digests, storage.Digest(sets.Render)); i >= 0 {
 		s.applied = s.renders[i]
 	}
@@ -89,8 +89,8 @@ func (s *stored) read(ctx context.Context, store storage.Store, addon string, wa
 
 // Inventory reads an inventory of the add-on. If it is lost, the error is ErrNoInventory, which is permanent:
 // nothing can be pruned or uninstalled without it.
-func (l *Previewer) Inventory(ctx context.Context, addon string, d storage.Digest) (storage.Inventory, error) {
-	i, err := l.Store.Inventory(ctx, addon, d)
+func (pv *Previewer) Inventory(ctx context.Context, addon string, d storage.Digest) (storage.Inventory, error) {
+	i, err := pv.Store.Inventory(ctx, addon, d)
 	if storage.IsLost(err) {
 		return nil, fmt.Errorf("add-on %s: %w (%w)", addon, ErrNoInventory, err)
 	}
@@ -106,11 +106,11 @@ func ignoreLost(err error) error {
 }
 
 // knownDigest returns the render's digest if the render is already stored, and otherwise "".
-func (l *Previewer) knownDigest(a *addons.Addon, before *stored, rendered source.Rendered) (storage.Digest, error) {
+func (pv *Previewer) knownDigest(a *addons.Addon, before *stored, rendered source.Rendered) (storage.Digest, error) {
 	if rendered.Known >= 0 {
 		return before.digests[rendered.Known], nil
 	}
-	d, err := l.Store.RenderDigest(a.Name, rendered.Render)
+	d, err := pv.Store.RenderDigest(a.Name, rendered.Render)
 	if err != nil {
 		return "", err
 	}
@@ -123,9 +123,9 @@ func (l *Previewer) knownDigest(a *addons.Addon, before *stored, rendered source
 }
 
 // samePlan returns the stored plan's digest if that plan equals l.Plan, and otherwise "".
-func (s *stored) samePlan(l *Preview) storage.Digest {
-	if s.planDigest != "" && s.plan.Hash == l.Plan.Hash && s.plan.Render == l.RenderDigest && s.plan.Previous == l.Previous &&
-		slices.Equal(s.plan.Findings, l.Plan.Findings) && slices.EqualFunc(s.plan.Items, l.Plan.Items, sameReasons) {
+func (s *stored) samePlan(pv *Preview) storage.Digest {
+	if s.planDigest != "" && s.plan.Hash == pv.Plan.Hash && s.plan.Render == pv.RenderDigest && s.plan.Previous == pv.Previous &&
+		slices.Equal(s.plan.Findings, pv.Plan.Findings) && slices.EqualFunc(s.plan.Items, pv.Plan.Items, sameReasons) {
 		return s.planDigest
 	}
 	return ""

@@ -13,7 +13,7 @@ func MayNeed(a, dependency *addons.Addon, follows bool) bool {
 	ours := pendingRecords(a)
 	theirs := pendingRecords(dependency)
 	// Without commits of one branch, nothing shows that the changes are unrelated.
-	if !commitsTell(a) || !commitsTell(dependency) || a.Labels[addons.LabelGitSync] != dependency.Labels[addons.LabelGitSync] || len(theirs) == 0 {
+	if !changesOnlyByCommit(a) || !changesOnlyByCommit(dependency) || a.Labels[addons.LabelGitSync] != dependency.Labels[addons.LabelGitSync] || len(theirs) == 0 {
 		return true
 	}
 	commits := []string{ShortCommit(a)}
@@ -39,8 +39,8 @@ func ShortCommit(a *addons.Addon) string {
 	return fmt.Sprintf("%.12s", commit)
 }
 
-// commitsTell reports whether an add-on's content changes only with a commit of its GitSync's branch.
-func commitsTell(a *addons.Addon) bool {
+// changesOnlyByCommit reports whether an add-on's content changes only with a commit of its GitSync's branch.
+func changesOnlyByCommit(a *addons.Addon) bool {
 	return ShortCommit(a) != "" && (a.Spec.Source.Git == nil || a.SourcePinned())
 }
 

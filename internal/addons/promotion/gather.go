@@ -10,8 +10,8 @@ import (
 
 // This file is the judge's first step. It gathers the evidence for each edit of a change.
 
-// dossier is the evidence for a change in one followed cluster.
-type dossier struct {
+// changeEvidence is the evidence for a change in one followed cluster.
+type changeEvidence struct {
 	Judge
 
 	change Change
@@ -46,13 +46,13 @@ type sourceEdit struct {
 	placement int
 	// shared is true if the commit gave the followed cluster the same edit, and mirrored if it changed the same input there.
 	shared, mirrored bool
-	// fate is the worst outcome of what the commit changed there.
-	fate fate
+	// outcome is the worst outcome of what the commit changed there.
+	outcome commitOutcome
 }
 
 // gather reads git, and collects the evidence.
-func (j Judge) gather(ctx context.Context, c Change, theirs *Addon) (*dossier, error) {
-	d := &dossier{Judge: j, change: c, theirs: theirs, records: map[int][]Version{}}
+func (j Judge) gather(ctx context.Context, c Change, theirs *Addon) (*changeEvidence, error) {
+	d := &changeEvidence{Judge: j, change: c, theirs: theirs, records: map[int][]Version{}}
 	if err := d.readTimelines(ctx); err != nil {
 		return nil, err
 	}
@@ -83,7 +83,7 @@ func (j Judge) gather(ctx context.Context, c Change, theirs *Addon) (*dossier, e
 }
 
 // subject returns the change of the add-on, or of one of its suppliers, and that add-on in the followed cluster.
-func (d *dossier) subject(placement int) (Change, Git, *Addon) {
+func (d *changeEvidence) subject(placement int) (Change, Git, *Addon) {
 	if placement == 0 {
 		return d.change, d.Git, d.theirs
 	}
@@ -93,7 +93,7 @@ func (d *dossier) subject(placement int) (Change, Git, *Addon) {
 	return s.Applied, s.Git, d.Report.Find(s.Applied.Addon)
 }
 
-func (d *dossier) readTimelines(ctx context.Context) (err error) {
+func (d *changeEvidence) readTimelines(ctx context.Context) (err error) {
 	hasClusters := make([]bool, len(d.change.Suppliers)+1)
 	placements := make([]Placement, len(hasClusters))
 
@@ -127,7 +127,7 @@ func (d *dossier) readTimelines(ctx context.Context) (err error) {
 
 // placementOf returns where the followed cluster reads an add-on. If it lacks the add-on, that is this cluster's file,
 // with a GitSync that could select it.
-func (d *dossier) placementOf(ctx context.Context, placement int) (Placement, error) {
+func (d *changeEvidence) placementOf(ctx context.Context, placement int) (Placement, error) {
 	c, git, theirs := d.subject(placement)
 	if theirs != nil {
 		return Placement{File: theirs.File, GitSync: d.Report.gitSyncOf(theirs)}, nil
@@ -147,7 +147,7 @@ func (d *dossier) placementOf(ctx context.Context, placement int) (Placement, er
 }
 
 // originsOf returns the commits that brought an edit of the add-on or of a supplier.
-func (d *dossier) originsOf(e edit, placement int) []origin {
+func (d *changeEvidence) originsOf(e edit, placement int) []origin {
 	if len(d.timelines) == 0 || d.timelines[placement] == nil {
 		return nil
 	}
@@ -158,7 +158,7 @@ func (d *dossier) originsOf(e edit, placement int) []origin {
 }
 
 // gatherValues finds what the followed cluster's history says about the value of each edit, or about its counterpart.
-func (d *dossier) gatherValues(inputs []edit) {
+func (d *changeEvidence) gatherValues(inputs []edit) {
 	c := d.change
 	if d.theirs == nil {
 		return
@@ -186,44 +186,44 @@ func (d *dossier) gatherValues(inputs []edit) {
 }
 
 // gatherCommits finds, for each edit, what its commit did in the followed cluster and how that has fared.
-func (d *dossier) gatherCommits() {
+func (d *changeEvidence) gatherCommits() {
 	type key struct {
 		placement int
 		commit    *Content
 	}
 
-	fates := map[key]fate{}
+	outcomes := map[key]commitOutcome{}
 
 	for i := range d.edits {
 		e := &d.edits[i]
 
 		for n, o := range d.originsOf(e.edit, e.placement) {
 			k := key{e.placement, &o.after[0]}
-			if _, known := fates[k]; !known {
-				fates[k] = d.fateOf(o, d.timelines[e.placement])
+			if _, known := outcomes[k]; !known {
+				outcomes[k] = d.outcomeOf(o, d.timelines[e.placement])
 			}
 
-			if n == 0 || fates[k].standing > e.fate.standing {
-				e.setOrigin(o, fates[k])
+			if n == 0 || outcomes[k].standing > e.outcome.standing {
+				e.setOrigin(o, outcomes[k])
 			}
 		}
 	}
 }
 
-func (e *sourceEdit) setOrigin(o origin, f fate) {
+func (e *sourceEdit) setOrigin(o origin, f commitOutcome) {
 	before := o.before[e.placement]
 	arrived := o.arrived[e.placement]
 	name := sets.New(e.Digest.name())
 
 	e.origin = o.commit
-	e.fate = f
+	e.outcome = f
 	e.mirrored = arrived != nil && !withNames(before, name).Equal(withNames(arrived, name))
 	e.shared = e.mirrored && e.in(arrived) && !e.in(before) && !e.counterpart.exists()
 }
 
-// fateOf returns the worst fate of what a commit changed in the followed cluster: the add-on's sources, or a supplier's.
-func (d *dossier) fateOf(o origin, t *Timeline) fate {
-	worst := fate{firstRender: -1}
+// outcomeOf returns the worst outcome of what a commit changed in the followed cluster: the add-on's sources, or a supplier's.
+func (d *changeEvidence) outcomeOf(o origin, t *Timeline) commitOutcome {
+	worst := commitOutcome{firstRender: -1}
 
 	// Without the commits in between, a deselection may have come after the edit.
 	if o.after[0] == nil {
@@ -239,25 +239,25 @@ func (d *dossier) fateOf(o origin, t *Timeline) fate {
 		retracted := d.timelines[placement].retracted(o)
 		_, _, theirs := d.subject(placement)
 
-		var f fate
+		var f commitOutcome
 
 		switch unknownBefore := !t.Complete && o.before[placement] == nil; {
 		case len(change.names) == 0:
 			continue
 		case d.theirs == nil:
-			f = fate{standing: unreported, firstRender: -1}
+			f = commitOutcome{standing: unreported, firstRender: -1}
 		case unknownBefore:
 			continue
 		case placement == 0:
-			f = d.sources.fateOfSources(change, retracted)
+			f = d.sources.outcomeOfSources(change, retracted)
 
 			// Git does not show a range's version, which may be the one that the range has replaced.
 			if f.standing == unreported {
 				ranges := namesOf(d.change.inputsNamed(ChartInput)).Difference(namesOf(change.after))
-				f = d.sources.fateOfSources(deltaOf(change.names.Difference(ranges), change.before, change.after), retracted)
+				f = d.sources.outcomeOfSources(deltaOf(change.names.Difference(ranges), change.before, change.after), retracted)
 			}
 		case d.fields != nil && theirs != nil && theirs.HasContent():
-			f = d.fields.fateOfSupplied(theirs, change, retracted)
+			f = d.fields.outcomeOfSupplied(theirs, change, retracted)
 		default:
 			continue
 		}

@@ -21,7 +21,7 @@ type sharedValue struct {
 // A changed field is attributed to an override of this cluster unless it contains a shared value. If it contains
 // neither, each shared value must have had an effect that both renders have in common. If a shared value is removed or
 // renamed, a field is attributed to the override only if it has exactly that value.
-func (d *dossier) effectsOfOtherChart() (findings []finding) {
+func (d *changeEvidence) effectsOfOtherChart() (findings []finding) {
 	if d.fields == nil || len(d.timelines) == 0 {
 		return nil
 	}
@@ -55,7 +55,7 @@ func (d *dossier) effectsOfOtherChart() (findings []finding) {
 	return findings
 }
 
-func (d *dossier) valuesOfOtherChart(chart Content) (values []sharedValue) {
+func (d *changeEvidence) valuesOfOtherChart(chart Content) (values []sharedValue) {
 	ranWithChart := func(has presence) bool {
 		for i, v := range d.sources.versions {
 			if has(i) && v.Content.IsSuperset(chart) && d.sources.outcome(i) != superseded {
@@ -72,15 +72,15 @@ func (d *dossier) valuesOfOtherChart(chart Content) (values []sharedValue) {
 		// A supplied value is in every version from its render on. If it changed no render there, only the newest counts.
 		since := len(d.sources.versions) - 1
 		has := presence(func(i int) bool { return i >= since })
-		applies := e.mirrored && (e.fate.firstRender >= 0 || len(d.sources.edits) == 0)
-		value.arrives = func(i int) bool { return i == e.fate.firstRender }
+		applies := e.mirrored && (e.outcome.firstRender >= 0 || len(d.sources.edits) == 0)
+		value.arrives = func(i int) bool { return i == e.outcome.firstRender }
 
 		if e.placement == 0 {
 			has = d.sources.has[k]
 			applies = e.found && !e.counterpart.renamed && !namesOf(chart).Has(e.Digest.name())
 			value.arrives = func(i int) bool { return d.trace.steps[i].brings(has) }
-		} else if e.fate.firstRender >= 0 {
-			since = d.trace.steps[e.fate.firstRender].to
+		} else if e.outcome.firstRender >= 0 {
+			since = d.trace.steps[e.outcome.firstRender].to
 		}
 
 		if applies && !ranWithChart(has) {
@@ -92,7 +92,7 @@ func (d *dossier) valuesOfOtherChart(chart Content) (values []sharedValue) {
 }
 
 // hasSameEffect reports whether the followed cluster's render got an edit together with some of the values.
-func (d *dossier) hasSameEffect(e edit, values []sharedValue, chart Names) bool {
+func (d *changeEvidence) hasSameEffect(e edit, values []sharedValue, chart Names) bool {
 	for i, v := range d.fields.versions {
 		arriving := slices.DeleteFunc(slices.Clone(values), func(value sharedValue) bool { return !value.arrives(i) })
 		removes := slices.ContainsFunc(arriving, func(value sharedValue) bool { return value.removes })
@@ -119,7 +119,7 @@ func (d *dossier) hasSameEffect(e edit, values []sharedValue, chart Names) bool 
 }
 
 // ownEdits returns the edits that the followed cluster did not get, apart from those of the chart.
-func (d *dossier) ownEdits(values []sharedValue, chart Names) []sourceEdit {
+func (d *changeEvidence) ownEdits(values []sharedValue, chart Names) []sourceEdit {
 	return slices.DeleteFunc(slices.Clone(d.edits), func(e sourceEdit) bool {
 		isValue := slices.ContainsFunc(values, func(value sharedValue) bool { return value.Digest == e.Digest })
 		return isValue || e.shared || chart.Has(e.Digest.name())
@@ -128,7 +128,7 @@ func (d *dossier) ownEdits(values []sharedValue, chart Names) []sourceEdit {
 
 // areAccountedFor reports whether each of the values has an effect on this cluster's render that it also had in the
 // followed cluster. A removal never is, because no field would show that the removal has changed it.
-func (d *dossier) areAccountedFor(values []sharedValue, chart Names) bool {
+func (d *changeEvidence) areAccountedFor(values []sharedValue, chart Names) bool {
 	return !slices.ContainsFunc(values, func(value sharedValue) bool {
 		hasEffect := slices.ContainsFunc(d.fields.edits, func(e edit) bool { return d.hasSameEffect(e, []sharedValue{value}, chart) })
 		return value.removes || !hasEffect
@@ -136,7 +136,7 @@ func (d *dossier) areAccountedFor(values []sharedValue, chart Names) bool {
 }
 
 // shows reports whether a rendered field has the value of an edit of the sources, as a word of its own.
-func (d *dossier) shows(field edit, value sourceEdit) bool {
+func (d *changeEvidence) shows(field edit, value sourceEdit) bool {
 	text := d.change.Rendered.Values[value.Digest]
 	if text == "" || field.removes {
 		return false

@@ -6,7 +6,7 @@
 //
 //  1. gather.go collects the evidence for each edit. Its value may have run in the followed cluster's sources (inputs.go)
 //     or renders (rendered.go, evidence.go). Otherwise a counterpart may have (counterpart.go, trace.go). timeline.go
-//     finds the edit's commit, and fate.go how that commit has fared there.
+//     finds the edit's commit, and outcome.go how that commit has fared there.
 //  2. rules.go adds the objections for definitions with the field clusters. rejections.go records the rejected edits.
 //  3. standing.go words the verdict from the worst finding.
 //

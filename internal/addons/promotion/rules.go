@@ -9,7 +9,7 @@ import "slices"
 const ChartFileInput = "chart/"
 
 // object returns the findings with the rules' objections, and the edits to record as rejected.
-func (d *dossier) object() (findings []finding, rejectedEdits Content) {
+func (d *changeEvidence) object() (findings []finding, rejectedEdits Content) {
 	findings = slices.Clone(d.findings)
 	rejectedEdits = Content{}
 
@@ -20,7 +20,7 @@ func (d *dossier) object() (findings []finding, rejectedEdits Content) {
 		}
 
 		inScope := len(d.timelines) > 0 || d.wasRejected(e)
-		if inScope && max(objection, e.standing, e.fate.standing) >= rejectedLongAgo {
+		if inScope && max(objection, e.standing, e.outcome.standing) >= rejectedLongAgo {
 			rejectedEdits.Insert(e.key())
 		}
 	}
@@ -39,7 +39,7 @@ func (d *dossier) object() (findings []finding, rejectedEdits Content) {
 }
 
 // hasSoaked reports whether any version with an edit has soaked in the followed cluster.
-func (d *dossier) hasSoaked(e edit) bool {
+func (d *changeEvidence) hasSoaked(e edit) bool {
 	history := d.fields
 	if e.isInput {
 		history = d.sources.evidence
@@ -55,17 +55,17 @@ func (d *dossier) hasSoaked(e edit) bool {
 }
 
 // failureOfCommit is the first rule: a failure counts for the whole commit. The followed cluster never runs this cluster's
-// own edits, so they share the fate of what their commit changed there.
-func (d *dossier) failureOfCommit(e sourceEdit) standing {
-	if !d.isOwn(e) || e.fate.standing == repairedInBoth && e.mirrored {
+// own edits, so they share the outcome of what their commit changed there.
+func (d *changeEvidence) failureOfCommit(e sourceEdit) standing {
+	if !d.isOwn(e) || e.outcome.standing == repairedInBoth && e.mirrored {
 		return implied
 	}
 
-	return e.fate.standing
+	return e.outcome.standing
 }
 
 // isOwn reports whether the followed cluster may never run an edit. What a supplier's edit does shows only in the render.
-func (d *dossier) isOwn(e sourceEdit) bool {
+func (d *changeEvidence) isOwn(e sourceEdit) bool {
 	if e.placement == 0 {
 		return !e.shared
 	}
@@ -74,7 +74,7 @@ func (d *dossier) isOwn(e sourceEdit) bool {
 }
 
 // lossOfEvidence is the second rule: evidence that disappears is not a pass.
-func (d *dossier) lossOfEvidence(e sourceEdit) standing {
+func (d *changeEvidence) lossOfEvidence(e sourceEdit) standing {
 	// The add-on may not use the supplier's edit. Its findings show that, unless the followed cluster lacks it.
 	if e.placement > 0 && d.theirs != nil && !d.isOwn(e) {
 		return implied
@@ -83,12 +83,12 @@ func (d *dossier) lossOfEvidence(e sourceEdit) standing {
 	inRecords := e.placement == 0 && slices.ContainsFunc(d.records[0], func(v Version) bool { return e.in(v.Content) })
 
 	// A history can have a shared value that another one overrides, so only a version in which it took effect counts.
-	hasEvidence := e.found || e.fate.reported && (e.placement > 0 || !e.shared)
+	hasEvidence := e.found || e.outcome.reported && (e.placement > 0 || !e.shared)
 
 	switch {
 	case d.wasRejected(e) && !hasEvidence:
 		return rejectedEarlier
-	case e.fate.standing == unreported && !inRecords:
+	case e.outcome.standing == unreported && !inRecords:
 		return unreported
 	case d.change.Unsoaked[d.Cluster].Has(e.key()) && !e.found:
 		return unsoaked
@@ -97,10 +97,12 @@ func (d *dossier) lossOfEvidence(e sourceEdit) standing {
 	return implied
 }
 
-func (d *dossier) wasRejected(e sourceEdit) bool { return d.change.Rejections[d.Cluster].Has(e.key()) }
+func (d *changeEvidence) wasRejected(e sourceEdit) bool {
+	return d.change.Rejections[d.Cluster].Has(e.key())
+}
 
 // findingsOn returns an objection to an edit. That to a supplier's edit names the fields that it may have changed.
-func (d *dossier) findingsOn(e sourceEdit, objection standing) (findings []finding) {
+func (d *changeEvidence) findingsOn(e sourceEdit, objection standing) (findings []finding) {
 	if e.placement == 0 {
 		return []finding{{edit: e.edit, standing: objection, commit: e.origin}}
 	}

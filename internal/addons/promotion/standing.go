@@ -138,7 +138,7 @@ type decision struct {
 }
 
 // word is the judge's last step.
-func (d *dossier) word(findings []finding) decision {
+func (d *changeEvidence) word(findings []finding) decision {
 	out := decision{Verdict: d.verdictOn(d.change, d.theirs, findings)}
 	out.final = !slices.ContainsFunc(findings, func(f finding) bool { return !f.exact })
 

@@ -23,7 +23,7 @@ import (
 const (
 	// KeySecret is the name of the Secret that holds the store's key. Losing the key invalidates all pending
 	// approvals and all sets (the add-ons' stored renders, plans and inventories). A running worker therefore
-	// recreates the Secret if it is deleted; see KeepKey.
+	// recreates the Secret if it is deleted; see EnsureKey.
 	KeySecret = "addon-sets-key" // #nosec G101 -- the name of a Secret
 
 	keyField = "key"
@@ -70,11 +70,11 @@ func createKey(ctx context.Context, o BlobOptions) error {
 	return nil
 }
 
-// KeepKey recreates the key Secret from memory if it was deleted, so that no other process generates a new key.
+// EnsureKey recreates the key Secret from memory if it was deleted, so that no other process generates a new key.
 //
-// If the Secret holds a different key, such as one restored from a backup, KeepKey returns an error. The error
+// If the Secret holds a different key, such as one restored from a backup, EnsureKey returns an error. The error
 // persists until the Secret is changed back or the store switches to the Secret's key; see verify.
-func (s *Blobs) KeepKey(ctx context.Context) error {
+func (s *Blobs) EnsureKey(ctx context.Context) error {
 	o, key := s.BlobOptions, s.keys.Load().root
 	o.Random = bytes.NewReader(key)
 	stored, err := ensureKey(ctx, o)

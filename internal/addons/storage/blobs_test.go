@@ -288,14 +288,14 @@ func TestKeepKeyRestoresADeletedKey(t *testing.T) {
 		return f.client.Get(t.Context(), client.ObjectKey{Namespace: f.store.Namespace, Name: storage.KeySecret}, key)
 	}
 	for range 2 { // the first call has nothing to restore
-		if err := f.store.KeepKey(t.Context()); err != nil || read() != nil {
+		if err := f.store.EnsureKey(t.Context()); err != nil || read() != nil {
 			t.Fatal(err)
 		}
 	}
 	if err := f.client.Delete(t.Context(), key); err != nil {
 		t.Fatal(err)
 	}
-	if err := f.store.KeepKey(t.Context()); err != nil || read() != nil {
+	if err := f.store.EnsureKey(t.Context()); err != nil || read() != nil {
 		t.Fatal(err)
 	}
 	next, err := storage.OpenBlobs(t.Context(), f.store.BlobOptions)
@@ -312,7 +312,7 @@ func TestKeepKeyRestoresADeletedKey(t *testing.T) {
 	if _, err := storage.OpenBlobs(t.Context(), f.store.BlobOptions); err != nil { // generates a different key
 		t.Fatal(err)
 	}
-	if err := f.store.KeepKey(t.Context()); err == nil || !strings.Contains(err.Error(), f.store.Namespace+"/"+storage.KeySecret+" differs from the one in use") {
+	if err := f.store.EnsureKey(t.Context()); err == nil || !strings.Contains(err.Error(), f.store.Namespace+"/"+storage.KeySecret+" differs from the one in use") {
 		t.Errorf("beside another key: %v", err)
 	}
 }

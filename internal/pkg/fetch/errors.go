@@ -39,8 +39,8 @@ func HasClass(err error) bool {
 	return errors.Is(err, ErrTemporary) || errors.Is(err, ErrPermanent)
 }
 
-// IsTrouble reports whether an HTTP status is retryable.
-func IsTrouble(status int) bool {
+// IsRetryableStatus reports whether an HTTP status is retryable.
+func IsRetryableStatus(status int) bool {
 	return status == http.StatusRequestTimeout || status == http.StatusTooEarly || status == http.StatusTooManyRequests || status >= 500
 }
 

@@ -17,8 +17,8 @@ const (
 	abandonedAfter = time.Hour
 )
 
-// Room is a cache directory with least-recently-used eviction.
-type Room struct {
+// Cache is a cache directory with least-recently-used eviction.
+type Cache struct {
 	Dir string
 	// Max is the capacity in bytes.
 	Max int64
@@ -28,15 +28,15 @@ type Room struct {
 	Owns func(name string) bool
 }
 
-// Kept describes one cache entry: a file or a directory in Room.Dir.
-type Kept struct {
+// CacheEntry describes one cache entry: a file or a directory in Cache.Dir.
+type CacheEntry struct {
 	Name string
 	Size int64
 	Used time.Time
 }
 
 // Use marks an entry as recently used.
-func (r Room) Use(name string) error {
+func (r Cache) Use(name string) error {
 	now := r.Now()
 	if err := os.Chtimes(filepath.Join(r.Dir, name), now, now); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return Temporary("mark a cache entry as used: %w", err)
@@ -46,7 +46,7 @@ func (r Room) Use(name string) error {
 
 // Make frees space in the cache. It evicts the least recently used entries until the total size is at most Max,
 // skipping those for which busy returns true. It also deletes unfinished entries that were abandoned.
-func (r Room) Make(busy func(name string) bool) error {
+func (r Cache) Make(busy func(name string) bool) error {
 	entries, err := r.List()
 	if err != nil {
 		return Temporary("evict from the cache: %w", err)
@@ -68,7 +68,7 @@ func (r Room) Make(busy func(name string) bool) error {
 	return failed
 }
 
-func (r Room) evictable(k Kept, full bool, busy func(name string) bool) bool {
+func (r Cache) evictable(k CacheEntry, full bool, busy func(name string) bool) bool {
 	if strings.HasPrefix(k.Name, Unfinished) {
 		return r.Now().Sub(k.Used) > abandonedAfter
 	}
@@ -76,12 +76,12 @@ func (r Room) evictable(k Kept, full bool, busy func(name string) bool) bool {
 }
 
 // List returns all entries, including unfinished ones, least recently used first.
-func (r Room) List() ([]Kept, error) {
+func (r Cache) List() ([]CacheEntry, error) {
 	entries, err := os.ReadDir(r.Dir)
 	if err != nil {
 		return nil, err
 	}
-	var all []Kept
+	var all []CacheEntry
 	for _, entry := range entries {
 		if !strings.HasPrefix(entry.Name(), Unfinished) && !r.Owns(entry.Name()) {
 			continue
@@ -93,9 +93,9 @@ func (r Room) List() ([]Kept, error) {
 		if err != nil {
 			return nil, err
 		}
-		all = append(all, Kept{Name: entry.Name(), Size: sizeOf(filepath.Join(r.Dir, entry.Name())), Used: info.ModTime()})
+		all = append(all, CacheEntry{Name: entry.Name(), Size: sizeOf(filepath.Join(r.Dir, entry.Name())), Used: info.ModTime()})
 	}
-	slices.SortFunc(all, func(a, b Kept) int { return a.Used.Compare(b.Used) })
+	slices.SortFunc(all, func(a, b CacheEntry) int { return a.Used.Compare(b.Used) })
 	return all, nil
 }
 

@@ -150,7 +150,7 @@ func TestListenerIdleTimeout(t *testing.T) {
 
 func TestCacheEviction(t *testing.T) {
 	now := time.Now()
-	room := fetch.Room{
+	room := fetch.Cache{
 		Dir: t.TempDir(), Max: 10,
 		Now:  func() time.Time { return now },
 		Owns: func(name string) bool { return len(name) == 1 },

@@ -92,7 +92,7 @@ func (f *failover) awaitCapacity(ctx context.Context, a attempt, err error) bool
 	f.err = &proxyError{a.Proxy.Name, err}
 
 	// The vendor may limit the rate of new connections instead.
-	waits := f.rest(ctx, pacing.Backoff(time.Since(f.arrived))/4)
+	waits := f.sleep(ctx, pacing.Backoff(time.Since(f.arrived))/4)
 	f.waited = time.Since(f.arrived)
 	f.saturated = f.waited
 

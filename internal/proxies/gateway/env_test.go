@@ -58,7 +58,7 @@ type testEnv struct {
 	address     string
 	api         *client.Client
 	server      *server.API
-	desk        *leader.Elector
+	elector     *leader.Elector
 	secrets     kubeclient.Client
 	proxies     informer
 	clock       *clocktesting.FakeClock
@@ -96,20 +96,20 @@ func newTestEnvOn(t *testing.T, network *memoryNetwork, targetsFile string, edit
 - {name: operator, sha256: "%x", scopes: [operator]}
 `, sha256.Sum256([]byte("crawler-token")), sha256.Sum256([]byte("limited-token")), sha256.Sum256([]byte("roomy-token")),
 		sha256.Sum256([]byte("operator-token"))), 0o600))
-	w.desk = leader.New(leader.Options{Place: leasetest.NewPlace(), Log: log, Notify: ignoreNotice})
+	w.elector = leader.New(leader.Options{Place: leasetest.NewPlace(), Log: log, Notify: ignoreNotice})
 	w.targetsFile = writeFile(t, "targets.yaml", targetsFile)
 	targets := must(server.OpenTargets(w.targetsFile, log, clock.RealClock{}))
 	done, cancel := context.WithCancel(t.Context())
 	cancel()
-	targets.Follow(done, w.desk.SetBudgets)
+	targets.Follow(done, w.elector.SetBudgets)
 	api := must(server.New(server.Options{
 		Targets: targets,
-		Desk:    w.desk, Secrets: w.secrets, Objects: w.secrets, Workflows: struct{ server.Teller }{}, Log: log,
+		Elector: w.elector, Secrets: w.secrets, Objects: w.secrets, Workflows: struct{ server.Signaller }{}, Log: log,
 		Tokens: must(server.OpenTokens(tokens, "", log, clock.RealClock{})),
 	}))
 	w.server = api
 	check(api.Watch(t.Context(), &w.proxies))
-	leasetest.Run(t, w.desk)
+	leasetest.Run(t, w.elector)
 	apiURL := w.serve(func(rw http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == reservation.PathReserve {
 			w.calls.Add(1)
@@ -301,7 +301,7 @@ func (w *testEnv) replica(edit func(*Options)) *testEnv {
 
 // queued counts the requests that wait at the API.
 func (w *testEnv) queued() int {
-	_, n := must(w.desk.Engine()).Totals()
+	_, n := must(w.elector.Engine()).Totals()
 	return n
 }
 

@@ -35,7 +35,7 @@ func (x *exchange) mustHedge(waited time.Duration) bool {
 	case x.isEarlyHedge(waited):
 		typical := x.slots.TypicalDuration(x.pending[0].Slot, x.target.host)
 
-		return typical > 0 && !x.pacing.troubled(x.target.host, true) && waited > slowConnect*typical
+		return typical > 0 && !x.pacing.isLimiting(x.target.host, true) && waited > slowConnect*typical
 	case x.opaque || x.pending[latest].dialed != nil:
 		return waited > x.options.HedgeAfter
 	default:

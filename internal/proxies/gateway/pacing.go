@@ -87,10 +87,10 @@ func (p *pacers) endPauses(host string, served pacing.Pool, until time.Time) {
 	p.own.ForgetHost(host)
 }
 
-// troubled reports whether a request must get its turn before its slot. An opaque tunnel cannot show that a limit is over,
+// isLimiting reports whether a request must get its turn before its slot. An opaque tunnel cannot show that a limit is over,
 // so it follows only a recent one.
-func (p *pacers) troubled(host string, opaque bool) bool {
-	if p.own.Troubled(host) {
+func (p *pacers) isLimiting(host string, opaque bool) bool {
+	if p.own.IsLimiting(host) {
 		return true
 	}
 

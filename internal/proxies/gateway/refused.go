@@ -133,7 +133,7 @@ func (x *exchange) planRetry(ctx context.Context, r *response, o pacing.Outcome,
 		x.needsAttempt = true
 	case v.Action != pacing.Deliver && time.Since(x.arrived)+v.After < x.maxWait():
 		x.chooseAddress(ctx, r, o, v)
-		x.needsAttempt = x.rest(ctx, v.After)
+		x.needsAttempt = x.sleep(ctx, v.After)
 		x.countWait(WaitSite, v.After)
 	default:
 		if v.Action != pacing.Deliver {

@@ -159,7 +159,7 @@ func (m *monitor) beforeRequest(seen observation, turns int) {
 // awaitPace makes a request in the tunnel follow what other requests have shown of the site's limit.
 func (m *monitor) awaitPace() (time.Duration, error) {
 	f := m.failover
-	if f.inPlainMode() || !f.pacing.troubled(f.target.host, true) {
+	if f.inPlainMode() || !f.pacing.isLimiting(f.target.host, true) {
 		return 0, nil
 	}
 

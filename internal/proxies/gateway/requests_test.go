@@ -228,7 +228,7 @@ func TestDrainEndsABusyTunnelAfterAWholeResponse(t *testing.T) {
 	draining.ResourceVersion = "2"
 	draining.Status.Phase = crawl.PhaseDraining
 	s.proxies.handler.OnUpdate(p, draining)
-	must(s.desk.Engine()).AwaitGateways(t.Context())
+	must(s.elector.Engine()).AwaitGateways(t.Context())
 	close(drained)
 	equal(t, "the page in progress", <-page, "a")
 	tunnel.expectEnd(t)

@@ -139,7 +139,7 @@ func TestANewBlockClosesOpenTunnels(t *testing.T) {
 	equal(t, "page", tunnel.get(), "a")
 	check(os.WriteFile(s.targetsFile, []byte("targets: [{target: example.com, block: true}]"), 0o600))
 	eventually.Until(t, "the tunnel is closed", func() bool {
-		s.desk.SetBudgets(nil) // as the API does after a reload
+		s.elector.SetBudgets(nil) // as the API does after a reload
 		return tunnel.get() == "closed"
 	})
 }

@@ -48,7 +48,7 @@ func newTeamEnvWith(t *testing.T, targetsFile string) teamEnv {
 	moveA("team-a")
 	api := must(server.New(server.Options{
 		Targets: must(server.OpenTargets(writeFile(t, "targets.yaml", targetsFile), log, now)),
-		Desk:    w.desk, Secrets: w.secrets, Objects: w.secrets, Workflows: struct{ server.Teller }{}, Log: log, Tokens: must(server.OpenTokens(path, "", log, now)),
+		Elector: w.elector, Secrets: w.secrets, Objects: w.secrets, Workflows: struct{ server.Signaller }{}, Log: log, Tokens: must(server.OpenTokens(path, "", log, now)),
 	}))
 	check(api.Watch(t.Context(), &w.proxies))
 	for _, name := range []string{"a1", "a2", "b1"} {

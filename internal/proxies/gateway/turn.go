@@ -28,7 +28,7 @@ func (f *failover) acquire(ctx context.Context, r slots.Request) (attempt, error
 
 	started := time.Now()
 	waitedBefore := r.Waited
-	mustQueue := f.pacing.troubled(r.Host, f.opaque) || f.control || f.refusedBy != ""
+	mustQueue := f.pacing.isLimiting(r.Host, f.opaque) || f.control || f.refusedBy != ""
 
 	// last is a proxy on which the request has had a slot, but no turn.
 	var last *slots.Slot
@@ -95,7 +95,7 @@ func (f *failover) pauseRound(ctx context.Context, round int, waited time.Durati
 	case round < 2:
 	case waited > f.maxWait():
 		return limitedBySite(f.target.host, 0)
-	case !f.rest(ctx, roundPause):
+	case !f.sleep(ctx, roundPause):
 		return context.Canceled
 	}
 
@@ -207,8 +207,8 @@ func limitedBySite(host string, due time.Duration) *slots.Refusal {
 	}
 }
 
-// rest waits for the given time, and reports whether the client is still there.
-func (f *failover) rest(ctx context.Context, d time.Duration) bool {
+// sleep waits for the given time, and reports whether the client is still there.
+func (f *failover) sleep(ctx context.Context, d time.Duration) bool {
 	for until := time.Now().Add(d); time.Now().Before(until) && !f.Gone(); {
 		select {
 		case <-ctx.Done():

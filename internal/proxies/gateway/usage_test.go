@@ -36,8 +36,8 @@ type billingEnv struct {
 	tokens, leases string
 	pools          informer
 	// handler is nil while the API is down.
-	handler  atomic.Pointer[server.API]
-	stopDesk func()
+	handler     atomic.Pointer[server.API]
+	stopElector func()
 	// dropReports makes reports of traffic fail, and lostReports counts them.
 	dropReports atomic.Bool
 	lostReports atomic.Int32
@@ -80,9 +80,9 @@ func newBillingEnv(t *testing.T, edit func(*Options)) *billingEnv {
 
 func (w *billingEnv) startAPI(proxies ...*crawl.Proxy) {
 	log := slog.New(slog.DiscardHandler)
-	w.desk = leader.New(leader.Options{Place: bolt.New(w.leases, log), Log: log, Notify: ignoreNotice})
+	w.elector = leader.New(leader.Options{Place: bolt.New(w.leases, log), Log: log, Notify: ignoreNotice})
 	api := must(server.New(server.Options{
-		Desk: w.desk, Secrets: w.secrets, Objects: w.secrets, Workflows: struct{ server.Teller }{}, Log: log, Clock: w.clock,
+		Elector: w.elector, Secrets: w.secrets, Objects: w.secrets, Workflows: struct{ server.Signaller }{}, Log: log, Clock: w.clock,
 		Tokens: must(server.OpenTokens(w.tokens, "", log, clock.RealClock{})),
 	}))
 	check(api.Watch(w.t.Context(), &w.proxies))
@@ -90,7 +90,7 @@ func (w *billingEnv) startAPI(proxies ...*crawl.Proxy) {
 	for _, p := range proxies {
 		w.proxies.handler.OnAdd(p, true)
 	}
-	w.stopDesk = leasetest.Run(w.t, w.desk)
+	w.stopElector = leasetest.Run(w.t, w.elector)
 	w.handler.Store(api)
 }
 

@@ -107,7 +107,7 @@ func TestUsageMatchesSquidAcrossARestart(t *testing.T) {
 	w.dropReports.Store(true)
 	crawlAll()
 	w.handler.Store(nil)
-	w.stopDesk()
+	w.stopElector()
 	eventually.Until(t, "a report has failed", func() bool { return w.lostReports.Load() > 0 })
 	w.dropReports.Store(false)
 	w.startAPI(proxy)

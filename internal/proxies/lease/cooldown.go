@@ -49,8 +49,8 @@ type cooldown struct {
 	alarm        alarm
 }
 
-// Rest starts or extends a cooldown of at least d on a proxy, for one target or for AllTargets.
-func (e *Engine) Rest(_ context.Context, uid, target string, d time.Duration) (Cooldown, error) {
+// StartCooldown starts or extends a cooldown of at least d on a proxy, for one target or for AllTargets.
+func (e *Engine) StartCooldown(_ context.Context, uid, target string, d time.Duration) (Cooldown, error) {
 	now, err := e.lock()
 	if err != nil {
 		return Cooldown{}, err

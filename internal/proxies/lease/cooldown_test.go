@@ -162,11 +162,11 @@ func TestReport(t *testing.T) {
 
 func TestManualCooldowns(t *testing.T) {
 	w := newFixture(t, candidate("a"))
-	got, err := w.Rest(t.Context(), "uid-a", "shop", time.Hour)
+	got, err := w.StartCooldown(t.Context(), "uid-a", "shop", time.Hour)
 	w.must(err)
 	want := lease.Cooldown{Target: "shop", Result: lease.ResultRateLimited, Until: start.Add(time.Hour)}
 	w.assertEqual("cooldown", want, got)
-	_, err = w.Rest(t.Context(), "uid-a", "", 2*time.Hour)
+	_, err = w.StartCooldown(t.Context(), "uid-a", "", 2*time.Hour)
 	w.must(err)
 	w.restart(0)
 	w.assertEqual("cooldowns", []lease.Cooldown{want, {Result: lease.ResultRateLimited, Until: start.Add(2 * time.Hour)}}, w.facts("a").Cooldowns)

@@ -20,23 +20,23 @@ type gateways struct {
 }
 
 // Heartbeat records a gateway's heartbeat, and returns what the gateway may spend. The share is durable.
-func (e *Engine) Heartbeat(_ context.Context, who reservation.Caller, h shares.Heartbeat) (shares.Allowance, error) {
+func (e *Engine) Heartbeat(_ context.Context, who reservation.Caller, h shares.Heartbeat) (shares.HeartbeatReply, error) {
 	now, err := e.lock()
 	if err != nil {
-		return shares.Allowance{}, err
+		return shares.HeartbeatReply{}, err
 	}
 	e.endRecalls(now)
 	first := e.gateways.Empty()
 	if !e.gateways.Admit(h.Gateway, who.Client) {
-		return shares.Allowance{}, e.finish()
+		return shares.HeartbeatReply{}, e.finish()
 	}
 	if first {
 		e.recallAll(now)
 	}
 
-	var response shares.Allowance
+	var response shares.HeartbeatReply
 	if share, ok := e.gateways.Heartbeat(h, shares.Token(who), now); ok {
-		response = shares.Allowance{Share: share, Recalled: map[shares.SiteID]bool{}}
+		response = shares.HeartbeatReply{Share: share, Recalled: map[shares.SiteID]bool{}}
 		for s := range e.recalled {
 			response.Recalled[s.recall.ID] = e.gateways.Keeps(h.Gateway, &s.recall) && float64(s.active) <= s.available("", nil).concurrent
 		}

@@ -21,7 +21,7 @@ var (
 type member struct {
 	w    *fixture
 	who  reservation.Caller
-	last shares.Allowance
+	last shares.HeartbeatReply
 	next shares.Heartbeat
 }
 

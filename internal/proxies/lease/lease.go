@@ -94,10 +94,10 @@ type Request struct {
 	// Reservation marks a lease for a gateway. The gateway reuses the lease for any target, and releases it
 	// when other requests are waiting for the proxy.
 	Reservation bool
-	// Gateway is the ID of the gateway that orders a reservation, if it has one. Prepaid means that the gateway counts
+	// Gateway is the ID of the gateway that orders a reservation, if it has one. FromShare means that the gateway counts
 	// its requests against its own share of the target's limits.
-	Gateway string
-	Prepaid bool
+	Gateway   string
+	FromShare bool
 	// From, if set, is the Candidate.Key of the proxy to try first. The other proxies are then tried in name
 	// order, wrapping around.
 	From string
@@ -123,7 +123,7 @@ type Strategy string
 const StrategyRotate Strategy = "rotate"
 
 // AllTargets is the target of a cooldown that applies to every request. Pass it only to the methods that start
-// or clear cooldowns directly, such as Engine.Rest. It is not valid in a Request or Report.
+// or clear cooldowns directly, such as Engine.StartCooldown. It is not valid in a Request or Report.
 const AllTargets = "*"
 
 // MaxPriority is the highest Request.Priority.
@@ -216,7 +216,7 @@ type Cooldown struct {
 	// Target is a host, AllTargets, or empty for leases without a target.
 	Target string
 	// Result is the cause. A ResultBanned cooldown is followed by a trial lease. A cooldown that was started
-	// directly with Engine.Rest, without a report, has ResultRateLimited.
+	// directly with Engine.StartCooldown, without a report, has ResultRateLimited.
 	Result Result
 	// Until is the end of the cooldown; for a ban, the earliest time of the next trial.
 	Until time.Time

@@ -95,7 +95,7 @@ func (e *Engine) createLease(p *proxy, req *Request, now instant) *record {
 		e.markReservation(r)
 	}
 	// Without a target, the lease counts against no site's limits after a restart either.
-	if req.Prepaid && !r.trial && r.session == "" {
+	if req.FromShare && !r.trial && r.session == "" {
 		r.target = ""
 	}
 	e.leases[r.id] = r

@@ -154,7 +154,7 @@ func (e *Engine) siteOf(host string) *site {
 
 // siteFor is like siteOf, but returns nil for a request that a gateway's share pays for.
 func (e *Engine) siteFor(req *Request) *site {
-	if req.Prepaid {
+	if req.FromShare {
 		return nil
 	}
 	return e.siteOf(req.Target)

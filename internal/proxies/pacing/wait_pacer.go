@@ -20,8 +20,8 @@ const (
 	maxPools     = 64
 	// sweepEvery is the number of new hosts after which the addresses of dropped hosts are deleted.
 	sweepEvery = maxHosts / 4
-	// troubledFor is how long a host counts as troubled after a refusal, or after a request under a limit.
-	troubledFor = 30 * time.Second
+	// limitingFor is how long a host counts as limiting after a refusal, or after a request under a limit.
+	limitingFor = 30 * time.Second
 )
 
 // Pacer hands out turns. It is safe for concurrent use.
@@ -33,8 +33,8 @@ type Pacer struct {
 	hosts     recent.Map[shares.SiteID, *host]
 	addresses recent.Map[addressKey, *proxyAddress]
 	sections  recent.Map[sectionKey, section]
-	// troubled holds the hosts that may have a finding. A crawl of many other hosts does not displace them.
-	troubled map[shares.SiteID]*host
+	// limiting holds the hosts that may have a finding. A crawl of many other hosts does not displace them.
+	limiting map[shares.SiteID]*host
 	// added counts the hosts that were new.
 	added int
 }
@@ -57,8 +57,8 @@ type busy struct {
 	// timer serves the queue at wakeAt.
 	timer  *time.Timer
 	wakeAt time.Time
-	// troubledUntil is extended only by responses, because the turns of opaque tunnels show nothing.
-	troubledUntil time.Time
+	// limitingUntil is extended only by responses, because the turns of opaque tunnels show nothing.
+	limitingUntil time.Time
 	// refusals is nil until the first refusal.
 	refusals *refusals
 }
@@ -105,7 +105,7 @@ type turnState struct {
 
 // NewPacer returns a Pacer. shared means that gateways also crawl without it.
 func NewPacer(shared bool) *Pacer {
-	p := &Pacer{shared: shared, troubled: map[shares.SiteID]*host{}}
+	p := &Pacer{shared: shared, limiting: map[shares.SiteID]*host{}}
 	p.hosts.Limit = maxHosts
 	p.addresses.Limit = maxAddresses
 	p.sections.Limit = maxSections
@@ -113,18 +113,18 @@ func NewPacer(shared bool) *Pacer {
 	return p
 }
 
-// Troubled reports whether a host has recently refused or limited requests.
-func (p *Pacer) Troubled(name string) bool {
+// IsLimiting reports whether a host has recently refused or limited requests.
+func (p *Pacer) IsLimiting(name string) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 
-	if len(p.troubled) == 0 {
+	if len(p.limiting) == 0 {
 		return false
 	}
 
-	h := p.troubled[shares.IDOf(name)]
+	h := p.limiting[shares.IDOf(name)]
 
-	return h != nil && time.Now().Before(h.troubledUntil)
+	return h != nil && time.Now().Before(h.limitingUntil)
 }
 
 // TryTake returns a turn on c, if that is due now. It does not use r.Candidates.
@@ -225,22 +225,22 @@ func (p *Pacer) Forget(id shares.SiteID) {
 	defer p.mu.Unlock()
 
 	p.hosts.Set(id, nil)
-	delete(p.troubled, id)
+	delete(p.limiting, id)
 }
 
 // ForgetHost is Forget for a host's name.
 func (p *Pacer) ForgetHost(name string) { p.Forget(shares.IDOf(name)) }
 
-// Findings returns what limits the troubled hosts.
+// Findings returns what limits the limiting hosts.
 func (p *Pacer) Findings() (all []HostFinding) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 
 	now := time.Now()
 
-	for id, h := range p.troubled {
-		if len(h.waiting) == 0 && now.After(h.troubledUntil) {
-			delete(p.troubled, id)
+	for id, h := range p.limiting {
+		if len(h.waiting) == 0 && now.After(h.limitingUntil) {
+			delete(p.limiting, id)
 		}
 
 		all = append(all, h.findings(now)...)
@@ -282,8 +282,8 @@ func (t ProxyTurn) Observe(attempt Attempt) ObservationReply {
 	}
 
 	if attempt.Refused() || attempt.Status != 0 && (v.Limited || attempt.Reset > 0 && attempt.Remaining == 0) {
-		h.troubledUntil = Later(h.troubledUntil, now.Add(troubledFor+attempt.Wait))
-		h.pacer.markTroubled(h)
+		h.limitingUntil = Later(h.limitingUntil, now.Add(limitingFor+attempt.Wait))
+		h.pacer.markLimiting(h)
 	}
 
 	h.advance(now)
@@ -311,7 +311,7 @@ func (p *Pacer) hostOf(name string) *host {
 		return h
 	}
 
-	h = p.troubled[id]
+	h = p.limiting[id]
 	if h == nil {
 		h = &host{pacer: p, id: id, name: name}
 		p.sweep()
@@ -332,7 +332,7 @@ func (p *Pacer) sweep() {
 
 	p.addresses.DeleteFunc(func(key addressKey) bool {
 		h := key.site.host
-		return p.hosts.Peek(h.id) != h && p.troubled[h.id] != h
+		return p.hosts.Peek(h.id) != h && p.limiting[h.id] != h
 	})
 }
 
@@ -362,17 +362,17 @@ func (h *host) addressOf(in lanes, policy Policy, c Candidate, now time.Time) *p
 	return a
 }
 
-func (p *Pacer) markTroubled(h *host) {
-	if current, _ := p.hosts.Get(h.id); current != h || p.troubled[h.id] == h { // it may have been forgotten
+func (p *Pacer) markLimiting(h *host) {
+	if current, _ := p.hosts.Get(h.id); current != h || p.limiting[h.id] == h { // it may have been forgotten
 		return
 	}
 
 	// Without room, the hosts are still paced, and their next response lists them again.
-	if len(p.troubled) >= maxHosts {
-		clear(p.troubled)
+	if len(p.limiting) >= maxHosts {
+		clear(p.limiting)
 	}
 
-	p.troubled[h.id] = h
+	p.limiting[h.id] = h
 }
 
 func (h *host) siteOf(pool Pool, in lanes) *poolSite {

@@ -31,10 +31,10 @@ type Client interface {
 	Patch(ctx context.Context, obj client.Object, patch client.Patch, opts ...client.PatchOption) error
 }
 
-// Ask requests a replacement by setting the replace annotation to value, and returns the updated Proxy. It
+// Request requests a replacement by setting the replace annotation to value, and returns the updated Proxy. It
 // writes nothing if the annotation already has that value. If uid is set, a Proxy with a different UID yields
 // ErrGone. It records the requester for the Proxy's status and Events.
-func Ask(ctx context.Context, c Client, key client.ObjectKey, uid, value, requester string) (*crawl.Proxy, error) {
+func Request(ctx context.Context, c Client, key client.ObjectKey, uid, value, requester string) (*crawl.Proxy, error) {
 	var p crawl.Proxy
 	err := retry.RetryOnConflict(retry.DefaultBackoff, func() error {
 		p = crawl.Proxy{}
@@ -55,7 +55,7 @@ func Ask(ctx context.Context, c Client, key client.ObjectKey, uid, value, reques
 	return &p, nil
 }
 
-// Write sets the replace annotation to value and updates p. It returns a conflict if p is stale. Unlike Ask, it
+// Write sets the replace annotation to value and updates p. It returns a conflict if p is stale. Unlike Request, it
 // does not check that p can be replaced.
 func Write(ctx context.Context, c Client, p *crawl.Proxy, value string) error {
 	return write(ctx, c, p, value, "")

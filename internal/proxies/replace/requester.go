@@ -14,7 +14,7 @@ import (
 // annotate, the digest stops matching and the stored name is ignored.
 const annotationRequester = "crawl.example.com/replace-requester"
 
-// Requester returns who last requested the replacement of p's instance: the name passed to Ask, or else the
+// Requester returns who last requested the replacement of p's instance: the name passed to Request, or else the
 // field manager that set the replace annotation. The result is empty if neither is known. Anyone who may edit p
 // can forge the result, so it is not an audit record.
 func Requester(p *crawl.Proxy) string {

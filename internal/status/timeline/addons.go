@@ -16,13 +16,13 @@ import (
 // maxRetainedNames bounds the names in a removal's message, in bytes, so that the rest fits in maxMessage.
 const maxRetainedNames = 800
 
-// annotationPauseCredit holds the Addon's resource version at the last pause or resume through the API, a space, and
+// annotationPausedBy holds the Addon's resource version at the last pause or resume through the API, a space, and
 // the caller. The version makes each value new, so that a later change with kubectl is not credited to that caller.
-const annotationPauseCredit = "fairlead.rendimiento.ai/pause-changed-by"
+const annotationPausedBy = "fairlead.rendimiento.ai/pause-changed-by"
 
-// CreditPause names who pauses or resumes an Addon. Write it in the same request as that change.
-func CreditPause(a *addons.Addon, who string) {
-	metav1.SetMetaDataAnnotation(&a.ObjectMeta, annotationPauseCredit, a.ResourceVersion+" "+who)
+// AttributePause names who pauses or resumes an Addon. Write it in the same request as that change.
+func AttributePause(a *addons.Addon, who string) {
+	metav1.SetMetaDataAnnotation(&a.ObjectMeta, annotationPausedBy, a.ResourceVersion+" "+who)
 }
 
 // addonHealthChange returns the entry for a change of an add-on's health. The first check is no change, unless it finds
@@ -66,7 +66,7 @@ func suspension(old, a *addons.Addon, now time.Time) []api.Activity {
 		e.Message = "suspended by the annotation " + addons.AnnotationPaused
 	}
 
-	if value := a.Annotations[annotationPauseCredit]; value != "" && value != old.Annotations[annotationPauseCredit] {
+	if value := a.Annotations[annotationPausedBy]; value != "" && value != old.Annotations[annotationPausedBy] {
 		_, e.Who, _ = strings.Cut(value, " ")
 	}
 

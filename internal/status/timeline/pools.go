@@ -33,8 +33,8 @@ const AnnotationChangedBy = "crawl.example.com/changed-by"
 // AnnotationDeletedBy names the caller for whom the API is deleting a ProxyPool.
 const AnnotationDeletedBy = "crawl.example.com/deleted-by"
 
-// CreditChange records on p who causes its next generation.
-func CreditChange(p *crawl.ProxyPool, who string) {
+// AttributeChange records on p who causes its next generation.
+func AttributeChange(p *crawl.ProxyPool, who string) {
 	metav1.SetMetaDataAnnotation(&p.ObjectMeta, AnnotationChangedBy, fmt.Sprintf("%d %s", p.Generation+1, who))
 }
 

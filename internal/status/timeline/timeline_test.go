@@ -330,7 +330,7 @@ func TestAPauseIsCreditedOnlyToItsCaller(t *testing.T) {
 		metav1.SetMetaDataAnnotation(&a.ObjectMeta, addons.AnnotationPaused, fmt.Sprint(i%2 == 0))
 
 		if who != "" {
-			timeline.CreditPause(a, who)
+			timeline.AttributePause(a, who)
 		}
 
 		w.OnUpdate(before, a.DeepCopy())

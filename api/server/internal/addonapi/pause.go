@@ -36,7 +36,7 @@ func (s store) pauseAddon(w http.ResponseWriter, r *http.Request) error {
 	}
 
 	if wasPaused != (addon.Annotations[addons.AnnotationPaused] == "true") {
-		timeline.CreditPause(addon, httpapi.CallerOf(r).Name)
+		timeline.AttributePause(addon, httpapi.CallerOf(r).Name)
 	}
 
 	ctx, cancel := context.WithTimeout(r.Context(), httpapi.KubeWriteTimeout)

@@ -85,7 +85,7 @@ func (s Routes) setPool(r *http.Request) (view apiclient.Pool, err error) {
 			return err
 		}
 		if !equality.Semantic.DeepEqual(before.Spec, pool.Spec) {
-			timeline.CreditChange(pool, httpapi.CallerOf(r).Name)
+			timeline.AttributeChange(pool, httpapi.CallerOf(r).Name)
 			err = s.Client.Patch(r.Context(), pool, client.MergeFromWithOptions(before, client.MergeFromWithOptimisticLock{}), strict)
 		}
 		view = poolViewOf(pool)

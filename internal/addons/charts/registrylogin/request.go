@@ -35,7 +35,7 @@ func send[Response any](client *http.Client, req *http.Request, secret string) (
 		reason := mask.New([][]byte{[]byte(secret)}).Text(string(body))
 		throttled := strings.Contains(reason, "ThrottlingException") // ECR sends it with status 400
 
-		return out, failure(fetch.IsTrouble(resp.StatusCode) || throttled)("%s: HTTP %d: %s", fetch.Shown(req.URL), resp.StatusCode, excerpt(reason))
+		return out, failure(fetch.IsRetryableStatus(resp.StatusCode) || throttled)("%s: HTTP %d: %s", fetch.Shown(req.URL), resp.StatusCode, excerpt(reason))
 	}
 
 	if json.Unmarshal(body, &out) != nil { // its error may quote a token

@@ -101,8 +101,8 @@ func (st *stack) startAPI(t *testing.T) (stop func()) {
 	targets.Follow(done, d.SetBudgets)
 
 	api := must(server.New(server.Options{
-		Targets: targets, Desk: d, Log: quiet,
-		Secrets: struct{ kubeclient.Client }{}, Objects: struct{ kubeclient.Client }{}, Workflows: struct{ server.Teller }{},
+		Targets: targets, Elector: d, Log: quiet,
+		Secrets: struct{ kubeclient.Client }{}, Objects: struct{ kubeclient.Client }{}, Workflows: struct{ server.Signaller }{},
 		Tokens: must(server.OpenTokens(filepath.Join(dir, "tokens.yaml"), "", quiet, clock.RealClock{})),
 	}))
 	check(api.Watch(t.Context(), &informer{proxies: len(st.site.exits)}))

@@ -78,7 +78,7 @@ func (w *waiter) candidateOf(p *proxy, now time.Time) pacing.Candidate {
 	}
 
 	// A pacer does not see the proxy's other hosts and tunnels, nor the age of its requests.
-	if !p.hasRoom(w.Host, now) || p.delivery.seemsHung {
+	if !p.canTakeRequest(w.Host, now) || p.delivery.seemsHung {
 		c.Slowness = float64(p.MaxLeases)
 	}
 

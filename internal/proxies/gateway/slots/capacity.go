@@ -43,8 +43,8 @@ func (p *proxy) saturated(host string, load int) bool {
 	return p.capacity.Active() && !p.capacity.Admits(load) && cmp.Or(p.capacityHost, host) == host
 }
 
-// hasRoom reports whether the proxy can probably take another request at once.
-func (p *proxy) hasRoom(host string, now time.Time) bool {
+// canTakeRequest reports whether the proxy can probably take another request at once.
+func (p *proxy) canTakeRequest(host string, now time.Time) bool {
 	return (len(p.idle) > 0 || p.hasCapacity(now)) && !p.saturated(host, p.load())
 }
 

@@ -59,8 +59,8 @@ type cluster struct {
 
 type apiProcess struct {
 	http.Handler
-	desk *leader.Elector
-	stop func()
+	elector *leader.Elector
+	stop    func()
 }
 
 func newCluster(t *testing.T, seed uint64, proxies int, targets string) *cluster {
@@ -79,8 +79,8 @@ func (c *cluster) startAPI() {
 	cancel()
 	targets.Follow(done, d.SetBudgets)
 	api := must(server.New(server.Options{
-		Targets: targets, Desk: d, Log: quiet,
-		Secrets: struct{ kubeclient.Client }{}, Objects: struct{ kubeclient.Client }{}, Workflows: struct{ server.Teller }{},
+		Targets: targets, Elector: d, Log: quiet,
+		Secrets: struct{ kubeclient.Client }{}, Objects: struct{ kubeclient.Client }{}, Workflows: struct{ server.Signaller }{},
 		Tokens: must(server.OpenTokens(filepath.Join(c.dir, "tokens.yaml"), "", quiet, clock.RealClock{})),
 	}))
 	check(api.Watch(c.t.Context(), &informer{proxies: c.proxies}))
@@ -95,7 +95,7 @@ func (c *cluster) engine() *lease.Engine {
 	if api == nil {
 		return nil
 	}
-	e, _ := api.desk.Engine()
+	e, _ := api.elector.Engine()
 	return e
 }
 

@@ -59,7 +59,7 @@ func (b *Broker) choosePool(w *waiter, now time.Time) {
 	}
 	overflow := w.Saturated+w.waited(now) > b.options.Wait/2
 	serves := func(p *proxy) bool {
-		atOnce := p.hasRoom(w.Host, now) && (len(p.idle) > 0 || !b.link.down)
+		atOnce := p.canTakeRequest(w.Host, now) && (len(p.idle) > 0 || !b.link.down)
 		return b.fleet.suits(w, p, now) && (!b.link.down || p.slotOf(w.account, nil)) && (!overflow || atOnce)
 	}
 	for i, pool := range w.Selection.pools {

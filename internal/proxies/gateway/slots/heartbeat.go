@@ -61,7 +61,7 @@ func (b *Broker) heartbeat(ctx context.Context, token string, leave bool) time.D
 
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
-	granted, err := send[shares.Allowance](ctx, b.api, http.MethodPut, token, reservation.PathHeartbeat, h)
+	granted, err := send[shares.HeartbeatReply](ctx, b.api, http.MethodPut, token, reservation.PathHeartbeat, h)
 
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -30,7 +30,7 @@ func (b *Broker) hungProxies(w *waiter, now time.Time) (uids []string) {
 
 	ring := b.fleet.ring(w.pool)
 	isFree := func(p *proxy) bool {
-		return !p.delivery.seemsHung && b.fleet.suits(w, p, now) && p.hasRoom(w.Host, now)
+		return !p.delivery.seemsHung && b.fleet.suits(w, p, now) && p.canTakeRequest(w.Host, now)
 	}
 
 	if !slices.ContainsFunc(ring, isFree) {

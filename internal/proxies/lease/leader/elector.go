@@ -82,20 +82,20 @@ type state struct {
 
 // New returns a Elector. Call Run to start it.
 func New(o Options) *Elector {
-	d := &Elector{Options: o, opened: make(chan struct{}), stopping: make(chan struct{}), fleet: map[string]lease.Candidate{}}
-	d.current.Store(&state{})
-	return d
+	el := &Elector{Options: o, opened: make(chan struct{}), stopping: make(chan struct{}), fleet: map[string]lease.Candidate{}}
+	el.current.Store(&state{})
+	return el
 }
 
 // Engine returns the open engine. If there is none, the error is a *NotLeadingError, or wraps
 // lease.ErrUnavailable with the cause.
-func (d *Elector) Engine() (*lease.Engine, error) {
-	s := d.current.Load()
+func (el *Elector) Engine() (*lease.Engine, error) {
+	s := el.current.Load()
 	if s.engine != nil {
 		return s.engine, nil
 	}
 	if !s.leads {
-		if url := d.Place.Leader(); url != "" {
+		if url := el.Place.Leader(); url != "" {
 			return nil, &NotLeadingError{URL: url}
 		}
 	}
@@ -106,68 +106,68 @@ func (d *Elector) Engine() (*lease.Engine, error) {
 }
 
 // Opened is closed once the first engine is open.
-func (d *Elector) Opened() <-chan struct{} { return d.opened }
+func (el *Elector) Opened() <-chan struct{} { return el.opened }
 
 // Put adds or updates a proxy.
-func (d *Elector) Put(c lease.Candidate) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	d.fleet[c.UID] = c
-	if d.engine != nil && d.synced {
-		d.engine.Put(c)
+func (el *Elector) Put(c lease.Candidate) {
+	el.mu.Lock()
+	defer el.mu.Unlock()
+	el.fleet[c.UID] = c
+	if el.engine != nil && el.synced {
+		el.engine.Put(c)
 	}
 }
 
 // Remove removes a deleted proxy.
-func (d *Elector) Remove(uid string) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	delete(d.fleet, uid)
-	if d.engine != nil && d.synced {
-		d.engine.Remove(uid)
+func (el *Elector) Remove(uid string) {
+	el.mu.Lock()
+	defer el.mu.Unlock()
+	delete(el.fleet, uid)
+	if el.engine != nil && el.synced {
+		el.engine.Remove(uid)
 	}
 }
 
 // Synced declares that Put has been called for every existing proxy. The engine grants nothing before this call.
 // If the journal mentions a proxy that was not passed to Put, the engine drops that proxy's state after a grace
 // period.
-func (d *Elector) Synced() {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	d.synced = true
-	if d.engine != nil {
-		d.engine.Sync(slices.Collect(maps.Values(d.fleet)))
+func (el *Elector) Synced() {
+	el.mu.Lock()
+	defer el.mu.Unlock()
+	el.synced = true
+	if el.engine != nil {
+		el.engine.Sync(slices.Collect(maps.Values(el.fleet)))
 	}
 }
 
 // SetBudgets replaces all budgets. A budget limits the grants for one target.
-func (d *Elector) SetBudgets(budgets []lease.Budget) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	d.budgets = budgets
-	if d.engine != nil {
-		d.engine.SetBudgets(budgets)
+func (el *Elector) SetBudgets(budgets []lease.Budget) {
+	el.mu.Lock()
+	defer el.mu.Unlock()
+	el.budgets = budgets
+	if el.engine != nil {
+		el.engine.SetBudgets(budgets)
 	}
 }
 
 // Run competes for leadership and serves leases until ctx is done. Waiting requests then fail with
 // lease.ErrStopped. Call Run only once.
-func (d *Elector) Run(ctx context.Context) {
-	defer func() { d.current.Store(&state{why: lease.ErrStopped, leads: true}) }()
-	context.AfterFunc(ctx, func() { close(d.stopping) })
+func (el *Elector) Run(ctx context.Context) {
+	defer func() { el.current.Store(&state{why: lease.ErrStopped, leads: true}) }()
+	context.AfterFunc(ctx, func() { close(el.stopping) })
 	pause, lastLogged := minBackoff, ""
 	for ctx.Err() == nil {
-		lasted, err := d.serve(ctx)
+		lasted, err := el.serve(ctx)
 		if ctx.Err() != nil {
 			return
 		}
 		if lasted > maxBackoff {
 			pause, lastLogged = minBackoff, ""
 		}
-		d.current.Store(&state{why: err})
+		el.current.Store(&state{why: err})
 		if message := err.Error(); message != lastLogged {
 			lastLogged = message
-			d.Log.ErrorContext(ctx, "lease store unavailable; not serving leases", "error", err)
+			el.Log.ErrorContext(ctx, "lease store unavailable; not serving leases", "error", err)
 		}
 		select {
 		case <-ctx.Done():
@@ -178,21 +178,21 @@ func (d *Elector) Run(ctx context.Context) {
 }
 
 // serve runs one term as the leader. It returns how long the engine ran and why it stopped.
-func (d *Elector) serve(ctx context.Context) (lasted time.Duration, err error) {
-	j, err := d.Place.Lead(ctx)
+func (el *Elector) serve(ctx context.Context) (lasted time.Duration, err error) {
+	j, err := el.Place.Lead(ctx)
 	if err != nil {
 		return 0, fmt.Errorf("become the leader: %w", err)
 	}
-	d.current.Store(&state{why: ErrLoading, leads: true})
-	e, err := lease.Open(ctx, j, d.Options.Engine)
+	el.current.Store(&state{why: ErrLoading, leads: true})
+	e, err := lease.Open(ctx, j, el.Options.Engine)
 	if err != nil {
 		return 0, err
 	}
-	d.open(e)
+	el.open(e)
 	start := time.Now()
 	notifyCtx, stop := context.WithCancel(ctx)
 	var notifier sync.WaitGroup
-	notifier.Go(func() { d.deliverNotices(notifyCtx, e) })
+	notifier.Go(func() { el.deliverNotices(notifyCtx, e) })
 	select {
 	case <-ctx.Done():
 	case <-e.Done():
@@ -201,7 +201,7 @@ func (d *Elector) serve(ctx context.Context) (lasted time.Duration, err error) {
 	if ctx.Err() != nil {
 		why = lease.ErrStopped
 	}
-	d.close(why)
+	el.close(why)
 	err = errors.Join(e.Close(), e.Err())
 	stop()
 	notifier.Wait()
@@ -209,28 +209,28 @@ func (d *Elector) serve(ctx context.Context) (lasted time.Duration, err error) {
 }
 
 // open passes the budgets and the fleet to e, and then makes e available through Elector.Engine.
-func (d *Elector) open(e *lease.Engine) {
-	d.mu.Lock()
-	d.engine = e
-	e.SetBudgets(d.budgets)
-	if d.synced {
-		e.Sync(slices.Collect(maps.Values(d.fleet)))
+func (el *Elector) open(e *lease.Engine) {
+	el.mu.Lock()
+	el.engine = e
+	e.SetBudgets(el.budgets)
+	if el.synced {
+		e.Sync(slices.Collect(maps.Values(el.fleet)))
 	}
-	n := len(d.fleet)
-	d.mu.Unlock()
-	d.current.Store(&state{engine: e})
-	d.Log.Info("became the leader; serving leases", "proxies", n)
+	n := len(el.fleet)
+	el.mu.Unlock()
+	el.current.Store(&state{engine: e})
+	el.Log.Info("became the leader; serving leases", "proxies", n)
 	select {
-	case <-d.opened:
+	case <-el.opened:
 	default:
-		close(d.opened)
+		close(el.opened)
 	}
 }
 
 // close stops Elector.Engine from returning the engine. Requests that already have it fail once it stops.
-func (d *Elector) close(why error) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	d.engine = nil
-	d.current.Store(&state{why: why})
+func (el *Elector) close(why error) {
+	el.mu.Lock()
+	defer el.mu.Unlock()
+	el.engine = nil
+	el.current.Store(&state{why: why})
 }

@@ -31,7 +31,7 @@ func candidate(name string, edits ...func(*lease.Candidate)) lease.Candidate {
 
 func draining(c *lease.Candidate) { c.Draining = true }
 
-// fixture is a Desk on an in-memory Place.
+// fixture is an Elector on an in-memory Place.
 type fixture struct {
 	*leader.Elector
 	t       *testing.T
@@ -43,18 +43,18 @@ type fixture struct {
 func newFixture(t *testing.T) *fixture {
 	t.Helper()
 	w := &fixture{t: t, place: leasetest.NewPlace(), log: &leasetest.Log{}, notices: &notifyRecorder{}}
-	w.Elector = w.newDesk()
+	w.Elector = w.newElector()
 	return w
 }
 
-// leads reports whether the desk has an open engine.
+// leads reports whether the elector has an open engine.
 func (w *fixture) leads() bool {
 	_, err := w.Engine()
 	return err == nil
 }
 
-// newDesk returns a Desk on the same Place, as another process would have.
-func (w *fixture) newDesk() *leader.Elector {
+// newElector returns an Elector on the same Place, as another process would have.
+func (w *fixture) newElector() *leader.Elector {
 	return leader.New(leader.Options{Place: w.place, Notify: w.notices.notify, Log: slog.New(slog.NewTextHandler(w.log, nil))})
 }
 

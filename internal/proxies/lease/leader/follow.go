@@ -18,17 +18,17 @@ var ErrMoved = errors.New("another replica is now the leader")
 // process cancels the request when Follow returns. Follow returns ErrMoved when another process becomes the
 // leader, lease.ErrStopped when this process shuts down, or the error of ctx. It keeps waiting while no leader is
 // known: this replica may merely be unable to reach the lease store, while the leader is still working.
-func (d *Elector) Follow(ctx context.Context, url string) error {
+func (el *Elector) Follow(ctx context.Context, url string) error {
 	ticker := time.NewTicker(leaderPollInterval)
 	defer ticker.Stop()
 	for {
 		select {
 		case <-ctx.Done():
 			return ctx.Err()
-		case <-d.stopping:
+		case <-el.stopping:
 			return lease.ErrStopped
 		case <-ticker.C:
-			if err := d.checkLeader(url); err != nil {
+			if err := el.checkLeader(url); err != nil {
 				return err
 			}
 		}
@@ -36,12 +36,12 @@ func (d *Elector) Follow(ctx context.Context, url string) error {
 }
 
 // checkLeader returns the reason to stop following url, or nil.
-func (d *Elector) checkLeader(url string) error {
-	s := d.current.Load()
+func (el *Elector) checkLeader(url string) error {
+	s := el.current.Load()
 	if errors.Is(s.why, lease.ErrStopped) {
 		return lease.ErrStopped
 	}
-	if leader := d.Place.Leader(); s.engine != nil || s.leads || leader != "" && leader != url {
+	if leader := el.Place.Leader(); s.engine != nil || s.leads || leader != "" && leader != url {
 		return ErrMoved
 	}
 	return nil

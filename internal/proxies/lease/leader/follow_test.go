@@ -35,7 +35,7 @@ func TestFollowReturnsOnLeaderChangeOrShutdown(t *testing.T) {
 		})
 	}
 	t.Run("an unknown leader does not end it", func(t *testing.T) {
-		w := newFixture(t) // the desk is not running, so there is no leader
+		w := newFixture(t) // the elector is not running, so there is no leader
 		ctx, cancel := context.WithTimeout(t.Context(), 1200*time.Millisecond)
 		defer cancel()
 		if err := w.Follow(ctx, "http://leader.test"); !errors.Is(err, context.DeadlineExceeded) {

@@ -31,8 +31,8 @@ type noticeKey struct {
 // informs a proxy's workflow that the proxy has reached its limit of ban reports, or is draining and has no leases
 // left. Failed deliveries are retried, because the workflow has no other way to learn that the limit was reached.
 // Lease requests never wait for a delivery.
-func (d *Elector) deliverNotices(ctx context.Context, e *lease.Engine) {
-	if d.Notify == nil {
+func (el *Elector) deliverNotices(ctx context.Context, e *lease.Engine) {
+	if el.Notify == nil {
 		return
 	}
 	pending, retry, lastLogged := map[noticeKey]lease.Notice{}, firstRetry, ""
@@ -40,15 +40,15 @@ func (d *Elector) deliverNotices(ctx context.Context, e *lease.Engine) {
 		for _, n := range e.Notices() {
 			pending[noticeKey{n.Proxy.UID, n.Banned}] = n
 		}
-		d.dropRemoved(pending)
-		err := d.deliverPending(ctx, pending)
+		el.dropRemoved(pending)
+		err := el.deliverPending(ctx, pending)
 		var again <-chan time.Time
 		if err == nil {
 			retry, lastLogged = firstRetry, ""
 		} else {
 			if err.Error() != lastLogged && ctx.Err() == nil {
 				lastLogged = err.Error()
-				d.Log.WarnContext(ctx, "cannot signal lease changes to workflows; retrying", "proxies", len(pending), "error", err)
+				el.Log.WarnContext(ctx, "cannot signal lease changes to workflows; retrying", "proxies", len(pending), "error", err)
 			}
 			again = time.After(retry)
 			retry = min(2*retry, maxRetry)
@@ -66,18 +66,18 @@ func (d *Elector) deliverNotices(ctx context.Context, e *lease.Engine) {
 
 // dropRemoved discards the notices of proxies that are no longer in d.fleet, so that `pending` cannot grow without
 // limit.
-func (d *Elector) dropRemoved(pending map[noticeKey]lease.Notice) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
+func (el *Elector) dropRemoved(pending map[noticeKey]lease.Notice) {
+	el.mu.Lock()
+	defer el.mu.Unlock()
 	for k := range pending {
-		if _, ok := d.fleet[k.uid]; !ok {
+		if _, ok := el.fleet[k.uid]; !ok {
 			delete(pending, k)
 		}
 	}
 }
 
 // deliverPending sends all pending notices and deletes the delivered ones. It returns the first error.
-func (d *Elector) deliverPending(ctx context.Context, pending map[noticeKey]lease.Notice) error {
+func (el *Elector) deliverPending(ctx context.Context, pending map[noticeKey]lease.Notice) error {
 	var mu sync.Mutex
 	var delivered []noticeKey
 	var g errgroup.Group
@@ -86,7 +86,7 @@ func (d *Elector) deliverPending(ctx context.Context, pending map[noticeKey]leas
 		g.Go(func() error {
 			ctx, cancel := context.WithTimeout(ctx, notifyTimeout)
 			defer cancel()
-			if err := d.Notify(ctx, n); err != nil {
+			if err := el.Notify(ctx, n); err != nil {
 				return err
 			}
 			mu.Lock()

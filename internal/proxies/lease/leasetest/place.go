@@ -152,7 +152,7 @@ func (*journal) LoadUsage(context.Context, func(lease.Change) error) error { ret
 
 func (*journal) CommitUsage(context.Context, []lease.Change) error { return nil }
 
-// Start runs d in the background until the test ends or stop is called. A Desk runs a lease engine while its
+// Start runs d in the background until the test ends or stop is called. An Elector runs a lease engine while its
 // process is the leader.
 func Start(t testing.TB, d *leader.Elector) (stop func()) {
 	t.Helper()

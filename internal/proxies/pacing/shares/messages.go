@@ -35,8 +35,8 @@ type SiteUse struct {
 	Keep bool `json:"keep,omitempty"`
 }
 
-// Allowance is the response to a Heartbeat.
-type Allowance struct {
+// HeartbeatReply is the response to a Heartbeat.
+type HeartbeatReply struct {
 	// Share is the fraction of each site limit that the gateway may use without calling the API.
 	Share Share `json:"share"`
 	// Recalled has an entry for each recalled site. The value is true if the API has made the reservation that

@@ -25,7 +25,7 @@ type Spender struct {
 	// Limits holds the limits by host pattern. It is nil if the API grants no shares.
 	Limits map[string]Limit
 
-	granted Allowance
+	granted HeartbeatReply
 	// holds is the granted share, with the bits of earlier ones that recent requests still occupy.
 	holds Share
 	// sequence counts the heartbeats, and answered is the latest one that got a response.
@@ -227,7 +227,7 @@ func (s *Spender) NewHeartbeat(leave, cutOff bool, now time.Time) Heartbeat {
 
 // Renew applies the response to the latest heartbeat. The share expires at the given time. Renew reports whether the
 // API now waits for a confirmation.
-func (s *Spender) Renew(a Allowance, until, now time.Time) (changed bool) {
+func (s *Spender) Renew(a HeartbeatReply, until, now time.Time) (changed bool) {
 	changed = a.Share != s.granted.Share || !maps.Equal(a.Recalled, s.granted.Recalled)
 	s.granted = a
 	s.holds |= a.Share

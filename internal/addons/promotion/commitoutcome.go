@@ -9,8 +9,8 @@ import (
 
 // This file finds how the changes that one commit made in the followed cluster have fared there.
 
-// fate is the outcome of a commit in the followed cluster.
-type fate struct {
+// commitOutcome is the outcome of a commit in the followed cluster.
+type commitOutcome struct {
 	// standing is what the outcome means for this cluster's own edits from that commit. It is implied if the commit has not
 	// failed there, and can no longer fail.
 	standing standing
@@ -33,12 +33,12 @@ type trial struct {
 	retracted Names
 }
 
-// fateOfSources returns the fate of a change to the add-on's own sources.
-func (d *evidence) fateOfSources(change delta, retracted Names) fate {
+// outcomeOfSources returns the outcome of a change to the add-on's own sources.
+func (d *evidence) outcomeOfSources(change delta, retracted Names) commitOutcome {
 	t := trial{evidence: d, delta: change.asTried(d.versions, retracted), retracted: retracted}
 	t.sources = func(i int) Content { return d.versions[i].Content }
 
-	return t.fate()
+	return t.result()
 }
 
 // asTried omits the retracted inputs if no version has the whole change. The followed cluster may have read their next
@@ -51,21 +51,21 @@ func (d delta) asTried(versions []Version, retracted Names) delta {
 	return deltaOf(d.names.Difference(retracted), d.before, d.after)
 }
 
-// fateOfSupplied returns the fate of a change to a supplier's sources, from the add-on's rendered history. No record says
+// outcomeOfSupplied returns the outcome of a change to a supplier's sources, from the add-on's rendered history. No record says
 // which ConfigMap a render has read, so the two histories are joined by their times.
-func (d *evidence) fateOfSupplied(supplier *Addon, change delta, retracted Names) fate {
+func (d *evidence) outcomeOfSupplied(supplier *Addon, change delta, retracted Names) commitOutcome {
 	all := Versions(&supplier.Content.ContentHistory)
 	change = change.asTried(all, retracted)
 	applied := slices.DeleteFunc(slices.Clone(all), func(v Version) bool { return !v.Attempted })
 
 	newest := all[len(all)-1]
 	if change.in(newest.Content) && !needsPerson(supplier) && (!newest.Attempted || d.isSettling(supplier)) {
-		return fate{standing: pending, reported: true, firstRender: -1}
+		return commitOutcome{standing: pending, reported: true, firstRender: -1}
 	}
 
 	first, end := lastRun(len(applied), func(i int) bool { return change.in(applied[i].Content) })
 	if first == end {
-		return fate{standing: unreported, firstRender: -1}
+		return commitOutcome{standing: unreported, firstRender: -1}
 	}
 
 	appliedAt := func(version int) int {
@@ -88,7 +88,7 @@ func (d *evidence) fateOfSupplied(supplier *Addon, change delta, retracted Names
 	}
 
 	if t.from >= 0 {
-		f := t.fate()
+		f := t.result()
 		f.firstRender = t.from
 
 		return f
@@ -97,10 +97,10 @@ func (d *evidence) fateOfSupplied(supplier *Addon, change delta, retracted Names
 	// The change has not altered the render, unless the add-on had no chance to read it.
 	brief := end < len(applied) && applied[end].At.Sub(applied[first].At.Time) < SettleTime
 	if brief || !d.couldRenderAt(applied[first].At.Time) {
-		return fate{standing: unreported, firstRender: -1}
+		return commitOutcome{standing: unreported, firstRender: -1}
 	}
 
-	return fate{reported: true, firstRender: -1}
+	return commitOutcome{reported: true, firstRender: -1}
 }
 
 // couldRenderAt reports whether the followed cluster's add-on would have tried a ConfigMap that changed at the given time.
@@ -127,15 +127,15 @@ func lastRun(n int, has presence) (first, end int) {
 
 func (t trial) has(i int) bool { return i >= t.from && t.in(t.sources(i)) }
 
-func (t trial) fate() fate {
+func (t trial) result() commitOutcome {
 	if len(t.names) == 0 {
-		return fate{firstRender: -1}
+		return commitOutcome{firstRender: -1}
 	}
 
 	first, end := lastRun(len(t.versions), t.has)
 	s := t.standingOfRun(first, end)
 
-	return fate{standing: s, reported: s != unreported, firstRender: -1}
+	return commitOutcome{standing: s, reported: s != unreported, firstRender: -1}
 }
 
 // standingOfRun judges the change by the last consecutive versions that have it.

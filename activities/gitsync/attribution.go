@@ -13,16 +13,16 @@ import (
 	"example.com/fairlead/internal/addons/git"
 )
 
-// creditTimeout limits the time that one sync spends on finding the commits that changed its Addons.
-const creditTimeout = 3 * time.Second
+// attributionTimeout limits the time that one sync spends on finding the commits that changed its Addons.
+const attributionTimeout = 3 * time.Second
 
-// creditWrites finds the commit that caused each planned write. A write stays credited to the tip if the search
+// attributeWrites finds the commit that caused each planned write. A write stays credited to the tip if the search
 // fails, because a name in the history is no reason to delay a deployment.
-func (p *plan) creditWrites(ctx context.Context) {
+func (p *plan) attributeWrites(ctx context.Context) {
 	if len(p.writes) == 0 {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, creditTimeout)
+	ctx, cancel := context.WithTimeout(ctx, attributionTimeout)
 	defer cancel()
 
 	single, _ := p.tip.Repo.IsParent(ctx, p.sync.Status.Commit, p.tip.Commit)
@@ -41,18 +41,18 @@ func (p *plan) creditWrites(ctx context.Context) {
 
 		id, summary, err := p.tip.Repo.Arrival(ctx, w.commit, p.fingerprint(ctx, w))
 		if err == nil && id != w.commit {
-			w.changedBy = creditOf(id, summary)
+			w.changedBy = attributionOf(id, summary)
 		}
 	}
 }
 
-func creditOf(commit string, summary git.Summary) string {
+func attributionOf(commit string, summary git.Summary) string {
 	return attribution.Commit{ID: commit, Author: truncateLine(summary.Author), Subject: truncateLine(summary.Subject)}.String()
 }
 
-// creditSuspensions finds the commit that suspends or resumes each add-on, which later commits must not hide.
-func (p *plan) creditSuspensions(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, creditTimeout)
+// attributeSuspensions finds the commit that suspends or resumes each add-on, which later commits must not hide.
+func (p *plan) attributeSuspensions(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, attributionTimeout)
 	defer cancel()
 	for i, w := range p.writes {
 		if w.spec.Suspend == (w.current != nil && w.current.Spec.Suspend) {
@@ -67,7 +67,7 @@ func (p *plan) creditSuspensions(ctx context.Context) {
 			id = p.tip.Commit
 			summary = p.commit
 		}
-		p.writes[i].suspension = creditOf(id, summary)
+		p.writes[i].suspension = attributionOf(id, summary)
 	}
 }
 
@@ -77,7 +77,7 @@ func (p *plan) noteSuperseded(ctx context.Context) {
 	if p.sync.Spec.CommitStatus == nil || p.sync.Status.Commit == "" {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, creditTimeout)
+	ctx, cancel := context.WithTimeout(ctx, attributionTimeout)
 	defer cancel()
 	for i, w := range p.writes {
 		if w.newerWaits != "" {
