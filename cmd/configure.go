@@ -1,4 +1,3 @@
-// Package configure has the commands that change tokens, sites, providers and notification receivers through the API.
 package cmd
 
 import (
@@ -13,6 +12,9 @@ import (
 	"example.com/fairlead/api/client"
 	"example.com/fairlead/cmd/cli"
 )
+
+// This file, with configure_*.go, has the commands that change tokens, sites, providers and notification receivers
+// through the API.
 
 func group(use, short string, commands ...*cobra.Command) *cobra.Command {
 	cmd := &cobra.Command{Use: use, Short: short}

@@ -1,4 +1,3 @@
-// Package cmd defines the fairlead command tree.
 package cmd
 
 import (

@@ -1,4 +1,3 @@
-// Package readable makes a workflow wait while its object is unreadable.
 package events
 
 import (
@@ -7,6 +6,8 @@ import (
 	"example.com/fairlead/internal/pkg/kube/unreadable"
 	"example.com/fairlead/temporal/outcome"
 )
+
+// This file makes a workflow wait while its object is unreadable.
 
 // RequireReadable returns nil if o is readable. Otherwise it records an Event and returns an *outcome.NotYet, so that Temporal
 // repeats the activity, without adding to the history, until o is corrected or deleted.

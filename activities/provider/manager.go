@@ -1,4 +1,3 @@
-// Package providerfile lists, adds, changes and removes the providers of the providers file for the API.
 package provider
 
 import (
@@ -21,6 +20,8 @@ import (
 	"example.com/fairlead/internal/pkg/fileutil"
 	"example.com/fairlead/internal/pkg/settingstore"
 )
+
+// This file, with manager_*.go, lists, adds, changes and removes the providers of the providers file for the API.
 
 const (
 	// credentialsDir and ownDir are in the state directory. They hold the credentials that Add stores, and the state

@@ -1,5 +1,3 @@
-// Package bounded enforces a timeout on read-only calls into client libraries that
-// may ignore their context.
 package proxy
 
 import (
@@ -7,6 +5,8 @@ import (
 	"fmt"
 	"time"
 )
+
+// This file enforces a timeout on read-only calls into client libraries that may ignore their context.
 
 // grace is the extra wait after the timeout, so that a call that honors its deadline can return its own, more
 // specific result.

@@ -1,5 +1,3 @@
-// Package desired builds the provider request that describes the instance a Proxy should have. It also supplies
-// the cluster ID that is recorded on instances.
 package proxy
 
 import (
@@ -12,6 +10,9 @@ import (
 	"example.com/fairlead/internal/pkg/kube"
 	"example.com/fairlead/internal/proxies/secrets"
 )
+
+// This file builds the provider request that describes the instance a Proxy should have. It also supplies the cluster
+// ID that is recorded on instances.
 
 // +kubebuilder:rbac:groups="",resources=secrets,verbs=get
 

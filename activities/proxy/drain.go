@@ -1,5 +1,3 @@
-// Package drain holds the activities that query the lease API for the active leases
-// and ban reports of a proxy.
 package proxy
 
 import (
@@ -14,6 +12,9 @@ import (
 	"example.com/fairlead/temporal/outcome"
 	"example.com/fairlead/temporal/wire"
 )
+
+// This file, with drain_*.go, holds the activities that query the lease API for the active leases and ban reports of a
+// proxy.
 
 const (
 	// leaseAPITimeout limits one API request. It is well under the timeout of an activity attempt.

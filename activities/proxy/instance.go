@@ -1,5 +1,3 @@
-// Package instance wraps provider calls as activities. It resolves references, sets
-// deadlines and converts results; the workflow makes the decisions.
 package proxy
 
 import (
@@ -26,6 +24,9 @@ import (
 	"example.com/fairlead/temporal/outcome"
 	"example.com/fairlead/temporal/wire"
 )
+
+// This file, with instance_*.go, wraps provider calls as activities. It resolves references, sets deadlines and
+// converts results; the workflow makes the decisions.
 
 // heartbeatEvery is well under the heartbeat timeout of Create and Delete.
 const heartbeatEvery = 5 * time.Second

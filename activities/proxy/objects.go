@@ -1,6 +1,3 @@
-// Package proxy holds the activities on Proxy objects: reading the desired state, writing status and Events,
-// granting replacement turns and removing the finalizer. A turn is the permission to replace an instance. Turns
-// limit how many proxies of a provider are replaced at once.
 package proxy
 
 import (
@@ -20,6 +17,10 @@ import (
 	"example.com/fairlead/temporal/temporalui"
 	"example.com/fairlead/temporal/wire"
 )
+
+// This file holds the activities on Proxy objects: reading the desired state, writing status and Events, granting
+// replacement turns and removing the finalizer. A turn is the permission to replace an instance. Turns limit how many
+// proxies of a provider are replaced at once.
 
 // +kubebuilder:rbac:groups=crawl.example.com,resources=proxies,verbs=get;list;watch;update;patch
 // +kubebuilder:rbac:groups=crawl.example.com,resources=proxies/status,verbs=get;update;patch

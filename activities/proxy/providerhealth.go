@@ -1,4 +1,3 @@
-// Package providerhealth creates the ProviderHealth object of a provider.
 package proxy
 
 import (
@@ -12,6 +11,8 @@ import (
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/internal/pkg/kube"
 )
+
+// This file creates the ProviderHealth object of a provider.
 
 // The label that marks an object as managed by Fairlead.
 const (

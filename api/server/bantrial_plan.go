@@ -1,6 +1,3 @@
-// Package bantrial replaces the members of a pool that a site refuses altogether. A gateway reports a 403 as a ban
-// only if another proxy is then served, so replacement.bans alone never replaces such a pool. One member is replaced
-// as a trial, and the others only if the site serves its new address.
 package server
 
 import (
@@ -11,6 +8,10 @@ import (
 	"example.com/fairlead/internal/proxies/pacing"
 	"example.com/fairlead/internal/proxies/traffic"
 )
+
+// This file, with bantrial_*.go, replaces the members of a pool that a site refuses altogether. A gateway reports a 403
+// as a ban only if another proxy is then served, so replacement.bans alone never replaces such a pool. One member is
+// replaced as a trial, and the others only if the site serves its new address.
 
 const (
 	// A pool counts as refused once the site has served no member for pacing.BanAfter, and has refused

@@ -1,4 +1,3 @@
-// Package paceapi serves the pacer that gateways share, and holds what they have found out about sites' limits.
 package server
 
 import (
@@ -20,6 +19,8 @@ import (
 	"example.com/fairlead/internal/proxies/pacing"
 	"example.com/fairlead/internal/proxies/reservation"
 )
+
+// This file serves the pacer that gateways share, and holds what they have found out about sites' limits.
 
 const (
 	// abandonAfter ends a turn whose gateway has not, as after a crash.

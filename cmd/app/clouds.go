@@ -1,4 +1,3 @@
-// Package clouds registers the providers for public clouds, some of whose packages are internal.
 package app
 
 import (

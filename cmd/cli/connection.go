@@ -1,5 +1,5 @@
-// Package cli holds the code shared by commands that call the HTTP API: connection flags, error
-// hints and output formats.
+// Package cli holds the code that commands share: connection flags, error hints, output formats, prompts, finding the
+// server on this machine, and running a user's program in the foreground.
 package cli
 
 import (

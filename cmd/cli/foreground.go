@@ -1,4 +1,3 @@
-// Package foreground runs a user's command as a shell would: with the same standard streams, signals and exit code.
 package cli
 
 import (
@@ -14,6 +13,9 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/sys/unix"
 )
+
+// This file, with foreground_*.go, runs a user's command as a shell would: with the same standard streams, signals and
+// exit code.
 
 // Shell exit codes for a program that cannot be run, and the offset added to a fatal signal's number.
 const (

@@ -1,4 +1,3 @@
-// Package localserver lets commands find the `fairlead server` that runs on this machine.
 package cli
 
 import (
@@ -8,6 +7,8 @@ import (
 	"path/filepath"
 	"syscall"
 )
+
+// This file, with localserver_*.go, lets commands find the `fairlead server` that runs on this machine.
 
 const (
 	// systemDir is the state directory of the systemd unit.

@@ -1,4 +1,3 @@
-// Package prompt asks the user of a command to confirm a change.
 package cli
 
 import (
@@ -14,6 +13,8 @@ import (
 
 	"example.com/fairlead/cmd/contexts"
 )
+
+// This file asks the user of a command to confirm a change.
 
 // Confirm is like Continue, but fails at once unless the input is a terminal. The command must have the flag --yes.
 func Confirm(cmd *cobra.Command) error {

@@ -1,5 +1,8 @@
-// Package upkeep keeps the state directory of `fairlead server` usable for years: it writes backups,
-// watches the disk, finds the server binaries that can open the data, and prepares that data for new versions.
+// Package server implements `fairlead server`, which runs the whole stack on one machine. `fairlead dev` builds on it.
+//
+// Start at Command in server.go. The package also keeps the state directory usable for years: it writes backups
+// (backups.go), watches the disk (diskspace.go), finds the server binaries that can open the data (binaries.go), and
+// prepares that data for new versions (upgrade.go).
 //
 // # Disk space
 //

@@ -1,4 +1,3 @@
-// Package server implements `fairlead server`, which runs the whole stack on one machine. `fairlead dev` builds on it.
 package server
 
 import (

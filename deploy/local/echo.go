@@ -1,5 +1,3 @@
-// Package echo is the local stack's probe target. It responds with the client's IP address,
-// which shows a proxy's exit address.
 package local
 
 import (
@@ -12,6 +10,9 @@ import (
 	"strings"
 	"time"
 )
+
+// This file is the local stack's probe target. It responds with the client's IP address, which shows a proxy's exit
+// address.
 
 const (
 	headerTimeout   = 5 * time.Second

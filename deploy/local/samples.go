@@ -1,5 +1,3 @@
-// Package samples creates the chart repository, git repositories, catalog and Addon manifests
-// that let `fairlead dev` demonstrate add-ons offline.
 package local
 
 import (
@@ -9,6 +7,9 @@ import (
 	"os"
 	"path/filepath"
 )
+
+// This file, with samples_*.go, creates the chart repository, git repositories, catalog and Addon manifests that let
+// `fairlead dev` demonstrate add-ons offline.
 
 // SampleChartsPath is the URL path of the chart repository.
 const SampleChartsPath = "/charts/"

@@ -1,4 +1,3 @@
-// Package caller identifies the workflow that called an activity.
 package heartbeat
 
 import (
@@ -8,6 +7,8 @@ import (
 
 	"example.com/fairlead/temporal/wire"
 )
+
+// This file identifies the workflow that called an activity.
 
 // CallingWorkflow returns the ID and the run ID of the calling workflow. Both are empty outside an activity.
 func CallingWorkflow(ctx context.Context) (id, runID string) {

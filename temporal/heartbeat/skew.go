@@ -1,9 +1,3 @@
-// Package skew measures how far a worker's clock is from Temporal's. The times in an activity's input and information
-// are on Temporal's clock, so the activity must convert them before it compares them with its own.
-//
-// Temporal stamps each attempt with its start, and the worker receives the attempt at once. The difference between the
-// two clocks at that moment is the skew. A task that arrives late, as after a freeze of the worker, adds its delay. The
-// result is therefore an upper bound: Temporal's clock is never earlier than Since assumes, apart from the tolerance.
 package heartbeat
 
 import (
@@ -15,6 +9,13 @@ import (
 	"go.temporal.io/sdk/activity"
 	"go.temporal.io/sdk/interceptor"
 )
+
+// This file measures how far a worker's clock is from Temporal's. The times in an activity's input and information are
+// on Temporal's clock, so the activity must convert them before it compares them with its own.
+//
+// Temporal stamps each attempt with its start, and the worker receives the attempt at once. The difference between the
+// two clocks at that moment is the skew. A task that arrives late, as after a freeze of the worker, adds its delay. The
+// result is therefore an upper bound: Temporal's clock is never earlier than Since assumes, apart from the tolerance.
 
 const (
 	// tolerance is the difference below which the clocks count as equal, because delivering a task takes time too.

@@ -1,5 +1,3 @@
-// Package handover ends an activity that is waiting when its worker stops, so that another worker continues at once.
-// An activity that is working is left to finish.
 package outcome
 
 import (
@@ -9,6 +7,9 @@ import (
 
 	"example.com/fairlead/temporal/wire"
 )
+
+// This file ends an activity that is waiting when its worker stops, so that another worker continues at once. An
+// activity that is working is left to finish.
 
 // grace lets a brief wait finish. Otherwise an object that is being replaced would be missing until a worker runs again.
 const grace = time.Second

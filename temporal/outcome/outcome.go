@@ -1,5 +1,5 @@
-// Package outcome defines the activity errors that control retries. Backend errors are
-// defined in activities/provider.
+// Package outcome defines the results of activities that control retries: error classes, a change that cannot be planned,
+// and a wait that is handed over to another worker. Backend errors are defined in activities/provider.
 package outcome
 
 import (

@@ -1,10 +1,11 @@
-// Package unplanned tells a change of an add-on that cannot be rendered or planned from an outage of its source.
 package outcome
 
 import (
 	"cmp"
 	"errors"
 )
+
+// This file tells a change of an add-on that cannot be rendered or planned from an outage of its source.
 
 // UnplannedError is a failure of content that was fetched, and is not applied. It reaches the workflow as
 // wire.FailureDetail.Change.

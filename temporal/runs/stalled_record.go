@@ -1,9 +1,3 @@
-// Package stalled finds the workflows whose task keeps failing, as after a panic or a downgrade. Temporal lists them as
-// running, and they cannot report the problem in their object's status.
-//
-// A worker notes which workflow tasks it receives again (suspects.go), checks only those workflows (inspect.go), and
-// records the stalled ones in a ConfigMap (detector.go). A task that waits in a queue is therefore never a suspect, and
-// a sound installation makes no request to Temporal. The search attribute TemporalReportedProblems would need server 1.30.
 package runs
 
 import (
@@ -17,6 +11,13 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 )
+
+// This file, with stalled_*.go, finds the workflows whose task keeps failing, as after a panic or a downgrade. Temporal
+// lists them as running, and they cannot report the problem in their object's status.
+//
+// A worker notes which workflow tasks it receives again (suspects.go), checks only those workflows (inspect.go), and
+// records the stalled ones in a ConfigMap (detector.go). A task that waits in a queue is therefore never a suspect, and
+// a sound installation makes no request to Temporal. The search attribute TemporalReportedProblems would need server 1.30.
 
 // MaxStalledPerKind limits the workflows of one kind that are checked and recorded, because a downgrade can stall a whole fleet.
 const MaxStalledPerKind = 20

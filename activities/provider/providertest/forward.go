@@ -1,4 +1,3 @@
-// Package forwardtest lets a test binary re-execute itself as a forward proxy.
 package providertest
 
 import (
@@ -15,6 +14,8 @@ import (
 
 	"example.com/fairlead/activities/provider/process/forward"
 )
+
+// This file lets a test binary re-execute itself as a forward proxy.
 
 // ForwardMain runs `fairlead proxy` until SIGTERM and returns the exit code.
 func ForwardMain(args []string) int {

@@ -1,93 +1,239 @@
 package console
 
 import (
-	"crypto/sha256"
+	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"net/http"
+	"net/url"
+	"slices"
 	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/coreos/go-oidc/v3/oidc"
+	"golang.org/x/oauth2"
+
+	"example.com/fairlead/api/server"
+	"example.com/fairlead/internal/pkg/access"
 )
 
-// maxNext limits the length of the post-login redirect path, which must fit in a cookie.
-const maxNext = 1024
+const (
+	// CallbackPath is the path of the redirect URL.
+	CallbackPath = "/login/callback"
+	// SignInAttemptTTL is how long a person has to complete the sign-in at the provider.
+	SignInAttemptTTL = 10 * time.Minute
+	// providerTimeout bounds the requests to the provider in one call of Start or Finish.
+	providerTimeout = 8 * time.Second
+)
 
-// startURL returns the URL that starts single sign-on, or "" if single sign-on is disabled. It uses the OAuth
-// callback's host, so that the callback can read the cookie that startSignIn sets.
-//
-// Open this URL with a link, not a form. The Content-Security-Policy does not let a form submission redirect to
-// the identity provider.
-func (c *console) startURL() string {
-	if c.SignIn == nil {
+// Error classes of Finish. Any other error is an outage of the provider or of Kubernetes.
+var (
+	ErrSignInStale    = errors.New("this sign-in has expired, was already used, or was started in another browser")
+	ErrSignInRejected = errors.New("sign-in failed")
+	ErrNoAccess       = errors.New("no access")
+)
+
+// SignInConfig describes the client that is registered at the provider.
+type SignInConfig struct {
+	Issuer, ClientID string
+	RedirectURL      string
+	// Scopes are requested besides openid. Nil selects profile and email, and groups if the
+	// provider supports it.
+	Scopes []string
+	// NameClaim and GroupsClaim name the claims that hold a person's name and groups. If NameClaim is empty, the
+	// name is the first of these claims that has a value: email, preferred_username, sub. An email address that
+	// the provider marks as unverified is skipped.
+	NameClaim, GroupsClaim string
+	// Groups maps a group to what its members may do.
+	Groups     map[string][]Grant
+	SessionTTL time.Duration
+	States     *SignInStates
+	HTTP       *http.Client
+	Now        func() time.Time
+}
+
+// Grant is an API scope in some namespaces, or in all.
+type Grant struct {
+	Scope      server.Scope
+	Namespaces access.Namespaces
+}
+
+// SignInClient runs the flow. It is safe for concurrent use.
+type SignInClient struct {
+	config SignInConfig
+	// sealer uses the current session key, which is the same on all replicas.
+	sealer func() sealer
+	// secret returns the current client secret, which is empty for a public client.
+	secret   func() string
+	provider atomic.Pointer[oidc.Provider]
+}
+
+// SignInAttempt is a sign-in that has been started.
+type SignInAttempt struct {
+	// URL is the provider's page to send the browser to.
+	URL string
+	// State is the OAuth state, which the provider returns in the callback's query. Sealed is the encrypted
+	// attempt, which the caller must store in a cookie and pass to Finish.
+	State, Sealed string
+}
+
+// SignInResult is a completed sign-in.
+type SignInResult struct {
+	Name string
+	// Cookie is the value of the session cookie, which is valid for TTL. The API does not accept it; see SignInClient.Token.
+	Cookie string
+	TTL    time.Duration
+	// Next is the value that was given to Start.
+	Next string
+	// Retry, if set, replaces all other fields: the sign-in continues with this attempt.
+	Retry *SignInAttempt
+}
+
+// pendingAttempt is the content of SignInAttempt.Sealed.
+type pendingAttempt struct {
+	State, Nonce, Verifier, Next string
+	// GuessedGroups is true if the scope "groups" was requested only because the provider lists it.
+	GuessedGroups bool
+}
+
+// RedirectURL returns the console URL to which the provider sends the browser after a sign-in.
+func (c *SignInClient) RedirectURL() string { return c.config.RedirectURL }
+
+// Start begins a sign-in. The parameter `next` is the page to open afterwards; Finish returns it as SignInResult.Next.
+func (c *SignInClient) Start(ctx context.Context, next string) (SignInAttempt, error) {
+	return c.start(ctx, next, true)
+}
+
+func (c *SignInClient) start(ctx context.Context, next string, guessGroups bool) (SignInAttempt, error) {
+	ctx, cancel := context.WithTimeout(oidc.ClientContext(ctx, c.config.HTTP), providerTimeout)
+	defer cancel()
+	provider, err := c.discover(ctx)
+	if err != nil {
+		return SignInAttempt{}, err
+	}
+	p := pendingAttempt{State: rand.Text(), Nonce: rand.Text(), Verifier: oauth2.GenerateVerifier(), Next: next}
+	config := c.oauth(provider)
+	p.GuessedGroups = guessGroups && c.config.Scopes == nil && listsGroupsScope(provider)
+	if p.GuessedGroups {
+		config.Scopes = append(config.Scopes, "groups")
+	}
+	sealed, err := seal(c.sealer(), purposeAttempt, p, SignInAttemptTTL)
+	return SignInAttempt{config.AuthCodeURL(p.State, oidc.Nonce(p.Nonce), oauth2.S256ChallengeOption(p.Verifier)), p.State, sealed}, err
+}
+
+// Finish completes an attempt with the query of the callback. It succeeds at most once per attempt.
+func (c *SignInClient) Finish(ctx context.Context, sealed string, query url.Values) (SignInResult, error) {
+	p, ok := unseal[pendingAttempt](c.sealer(), purposeAttempt, sealed)
+	if !ok || p.State != query.Get("state") {
+		return SignInResult{}, ErrSignInStale
+	}
+	// Keycloak lists the scopes of all its clients, and refuses one that this client does not have.
+	if query.Get("error") == "invalid_scope" && p.GuessedGroups {
+		retry, err := c.start(ctx, p.Next, false)
+		return SignInResult{Retry: &retry}, err
+	}
+	if code := query.Get("error"); code != "" {
+		return SignInResult{}, fmt.Errorf("%w: the provider answered %.100s %.300s", ErrSignInRejected, code, query.Get("error_description"))
+	}
+	ctx, cancel := context.WithTimeout(oidc.ClientContext(ctx, c.config.HTTP), providerTimeout)
+	defer cancel()
+	who, err := c.identify(ctx, p, query.Get("code"))
+	if err != nil {
+		return SignInResult{}, err
+	}
+	if err := c.admit(&who); err != nil {
+		return SignInResult{}, err
+	}
+	// Marking the OAuth state as used writes to Kubernetes. Do it after the checks above, so that only people with
+	// access can cause a write.
+	if err := c.config.States.use(ctx, p.State, c.config.Now()); err != nil {
+		return SignInResult{}, err
+	}
+	cookie, err := seal(c.sealer(), purposeCookie, who, c.config.SessionTTL)
+
+	return SignInResult{Name: who.Name, Cookie: cookie, TTL: c.config.SessionTTL, Next: p.Next}, err
+}
+
+// Token returns a bearer token for the API calls of one page request, or "" if cookie is not a valid SignInResult.Cookie.
+// The token must not reach the browser.
+func (c *SignInClient) Token(cookie string) string {
+	who, ok := unseal[person](c.sealer(), purposeCookie, cookie)
+	if !ok {
 		return ""
 	}
-	return strings.TrimSuffix(c.SignIn.RedirectURL(), CallbackPath) + "/login/start"
+
+	token, _ := seal(c.sealer(), purposeSession, who, tokenTTL) // a person can always be encoded
+
+	return token
 }
 
-func startSignIn(r *request) error {
-	if r.console.SignIn == nil {
-		return errNotFound
+// Session returns the person that a token belongs to, and their scopes under the current SignInConfig.Groups. ok is
+// false if the token is invalid or has expired, or if none of the person's groups has a scope.
+func (c *SignInClient) Session(token string) (name string, scopes []server.Scope, ok bool) {
+	who, _ := unseal[person](c.sealer(), purposeSession, token)
+	for _, group := range who.Groups {
+		for _, grant := range c.config.Groups[group] {
+			scopes = append(scopes, grant.Scope)
+		}
 	}
-	next := r.next()
-	if len(next) > maxNext {
-		next = "/"
+	slices.Sort(scopes)
+	return who.Name, slices.Compact(scopes), len(scopes) > 0
+}
+
+// Limits returns the provider's ID of the person that a token belongs to, and the namespaces of each of their
+// scopes. Scopes are kept apart, so that a group that reads everywhere does not widen another that crawls in one
+// namespace.
+func (c *SignInClient) Limits(token string) (subject string, limits access.Limits, ok bool) {
+	who, ok := unseal[person](c.sealer(), purposeSession, token)
+	limits = access.Limits{}
+	for _, group := range who.Groups {
+		for _, grant := range c.config.Groups[group] {
+			scope := access.Scope(grant.Scope)
+			limits[scope] = limits.Of(scope).Union(grant.Namespaces)
+		}
 	}
-	attempt, err := r.console.SignIn.Start(r.Context(), next)
+	return who.Subject, limits, ok
+}
+
+// discover returns the provider's metadata, which is cached after the first successful request. The provider's
+// signing keys are still reloaded on demand.
+func (c *SignInClient) discover(ctx context.Context) (*oidc.Provider, error) {
+	if provider := c.provider.Load(); provider != nil {
+		return provider, nil
+	}
+	provider, err := oidc.NewProvider(ctx, c.config.Issuer)
+	if err != nil && strings.Contains(err.Error(), "{tenantid}") {
+		return nil, fmt.Errorf("the issuer %s serves many tenants: set --oidc-issuer to https://login.microsoftonline.com/TENANT-ID/v2.0", c.config.Issuer)
+	}
 	if err != nil {
-		return r.refuseSignIn(err)
+		return nil, fmt.Errorf("read the configuration of the provider %s: %.300s", c.config.Issuer, err.Error())
 	}
-	return r.sendToProvider(attempt)
+	c.provider.Store(provider)
+	return provider, nil
 }
 
-func (r *request) sendToProvider(attempt SignInAttempt) error {
-	r.setAttemptCookie(attempt.State, attempt.Sealed, int(SignInAttemptTTL.Seconds()))
-	return r.redirect(attempt.URL)
+// listsGroupsScope reports whether the provider advertises the scope "groups". Google and Entra ID refuse it.
+func listsGroupsScope(provider *oidc.Provider) bool {
+	var supported struct {
+		Scopes []string `json:"scopes_supported"`
+	}
+	_ = provider.Claims(&supported) // the field is optional
+	return slices.Contains(supported.Scopes, "groups")
 }
 
-func finishSignIn(r *request) error {
-	if r.console.SignIn == nil {
-		return errNotFound
+func (c *SignInClient) oauth(provider *oidc.Provider) *oauth2.Config {
+	scopes := c.config.Scopes
+	if scopes == nil {
+		scopes = []string{"profile", "email"}
 	}
-	state, sealed := r.Form.Get("state"), ""
-	if cookie, err := r.Cookie(attemptCookie(state)); err == nil {
-		sealed = cookie.Value
+	endpoint := provider.Endpoint()
+	if c.secret() == "" {
+		endpoint.AuthStyle = oauth2.AuthStyleInParams
 	}
-	r.setAttemptCookie(state, "", -1)
-	done, err := r.console.SignIn.Finish(r.Context(), sealed, r.Form)
-	if err != nil {
-		return r.refuseSignIn(err)
+	return &oauth2.Config{
+		ClientID: c.config.ClientID, ClientSecret: c.secret(), Endpoint: endpoint, RedirectURL: c.config.RedirectURL,
+		Scopes: append([]string{oidc.ScopeOpenID}, slices.DeleteFunc(slices.Clone(scopes), func(s string) bool { return s == oidc.ScopeOpenID })...),
 	}
-	if done.Retry != nil {
-		return r.sendToProvider(*done.Retry)
-	}
-	r.console.Log.InfoContext(r.Context(), "signed in", "client", done.Name)
-	r.setCookie(done.Cookie, int(done.TTL.Seconds()))
-	return r.redirect(done.Next)
-}
-
-func (r *request) refuseSignIn(err error) error {
-	status := http.StatusServiceUnavailable
-	switch {
-	case errors.Is(err, ErrNoAccess):
-		status = http.StatusForbidden
-	case errors.Is(err, ErrSignInStale), errors.Is(err, ErrSignInRejected):
-		status = http.StatusUnauthorized
-	default:
-		err = fmt.Errorf("single sign-on is unavailable: %w", err)
-	}
-	r.console.Log.WarnContext(r.Context(), "single sign-on failed", "error", err)
-	message := err.Error()
-	return r.showLogin(&httpError{status: status, Message: strings.ToUpper(message[:1]) + strings.TrimSpace(message[1:]) + "."})
-}
-
-// attemptCookie returns the name of the cookie that holds a sign-in attempt. The name depends on the OAuth
-// state, so that several tabs can sign in at once.
-func attemptCookie(state string) string {
-	return fmt.Sprintf("fairlead_sign_in_%.6x", sha256.Sum256([]byte(state)))
-}
-
-func (r *request) setAttemptCookie(state, sealed string, maxAge int) {
-	http.SetCookie(r.w, &http.Cookie{ // #nosec G124 -- Secure is set only over TLS, so that a port-forward with plain HTTP works
-		Name: attemptCookie(state), Value: sealed, Path: CallbackPath, MaxAge: maxAge,
-		HttpOnly: true, SameSite: http.SameSiteLaxMode, Secure: r.overTLS(),
-	})
 }

@@ -1,4 +1,3 @@
-// Package dice provides seeded random streams, so that a chaos run can be repeated.
 package harness
 
 import (
@@ -7,6 +6,8 @@ import (
 	"fmt"
 	"time"
 )
+
+// This file provides seeded random streams, so that a chaos run can be repeated.
 
 // Dice is a deterministic random stream, identified by a seed and a path. The path is any list of values that
 // names the stream, such as ("script", 12). Streams are independent, so drawing from one never affects another.

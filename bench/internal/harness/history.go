@@ -1,5 +1,3 @@
-// Package history exports workflow histories and checks them for secrets, oversized
-// events and failed workflow tasks.
 package harness
 
 import (
@@ -18,6 +16,8 @@ import (
 	"go.temporal.io/sdk/client"
 	"google.golang.org/protobuf/proto"
 )
+
+// This file exports workflow histories and checks them for secrets, oversized events and failed workflow tasks.
 
 // maxEvent is the size limit of a history event, in bytes.
 const maxEvent = 64 << 10

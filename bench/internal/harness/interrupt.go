@@ -1,5 +1,3 @@
-// Package interrupt terminates or cancels an operation or its parent, as a user can in the Temporal UI. An operation
-// is a child of an object's workflow.
 package harness
 
 import (
@@ -19,6 +17,9 @@ import (
 	"go.temporal.io/api/workflowservice/v1"
 	"go.temporal.io/sdk/client"
 )
+
+// This file terminates or cancels an operation or its parent, as a user can in the Temporal UI. An operation is a child
+// of an object's workflow.
 
 // Interruption is a way to interrupt an operation. It is also the reason that the history records.
 type Interruption string

@@ -1,4 +1,3 @@
-// Package supervisor runs the processes that the chaos tests kill, pause and restart.
 package harness
 
 import (
@@ -13,6 +12,8 @@ import (
 	"syscall"
 	"time"
 )
+
+// This file runs the processes that the chaos tests kill, pause and restart.
 
 // Program is a command that runs as at most one process at a time. Its methods are safe for concurrent use.
 type Program struct {

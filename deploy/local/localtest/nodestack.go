@@ -1,4 +1,3 @@
-// Package testnode supports the tests that start a whole stack with a node.
 package localtest
 
 import (
@@ -15,6 +14,8 @@ import (
 	"example.com/fairlead/deploy/local/child"
 	"example.com/fairlead/deploy/local/node"
 )
+
+// This file supports the tests that start a whole stack with a node.
 
 // AloneWithStack calls Alone, and returns the path for the stack's state directory, which does not exist yet.
 //

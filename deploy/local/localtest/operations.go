@@ -1,4 +1,3 @@
-// Package operationtest lets tests check an object's operations as the Temporal UI lists them.
 package localtest
 
 import (
@@ -16,6 +15,8 @@ import (
 	"example.com/fairlead/internal/pkg/testutil/eventually"
 	"example.com/fairlead/temporal/wire"
 )
+
+// This file lets tests check an object's operations as the Temporal UI lists them.
 
 // ExpectOperations waits until the children of a workflow are as wanted, in the form "sync Failed, rollback Completed".
 func ExpectOperations(t *testing.T, c client.Client, parentID, want string) {

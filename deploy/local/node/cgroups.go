@@ -1,4 +1,3 @@
-// Package cgroups prepares the cgroup v2 hierarchy for child cgroups that have resource limits.
 package node
 
 import (
@@ -12,6 +11,8 @@ import (
 	"syscall"
 	"time"
 )
+
+// This file prepares the cgroup v2 hierarchy for child cgroups that have resource limits.
 
 const (
 	// cgroupRoot has a cgroup.controllers file only on a host that uses cgroup v2 alone.

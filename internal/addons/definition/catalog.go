@@ -1,4 +1,3 @@
-// Package catalog lists the add-ons offered for installation, and builds their definitions.
 package definition
 
 import (
@@ -17,6 +16,8 @@ import (
 
 	"example.com/fairlead/internal/pkg/fileutil"
 )
+
+// This file, with catalog_*.go, lists the add-ons offered for installation, and builds their definitions.
 
 //go:embed catalog.yaml
 var builtin []byte

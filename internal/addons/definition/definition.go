@@ -1,4 +1,5 @@
-// Package definition parses and validates add-on definition files, and resolves them for one cluster of a clusters file.
+// Package definition parses and validates add-on definition files, and resolves them for one cluster of a clusters
+// file. The catalog (catalog*.go) lists the add-ons offered for installation, and builds their definitions.
 package definition
 
 import (

@@ -1,5 +1,3 @@
-// Package standin recognizes stand-ins: text that git stores in place of a file's real content, namely SOPS
-// ciphertext and Git LFS pointers. Applying a stand-in would overwrite real data.
 package folder
 
 import (
@@ -11,6 +9,9 @@ import (
 	"example.com/fairlead/internal/addons/manifest"
 	"example.com/fairlead/internal/pkg/fetch"
 )
+
+// This file recognizes stand-ins: text that git stores in place of a file's real content, namely SOPS ciphertext and
+// Git LFS pointers. Applying a stand-in would overwrite real data.
 
 // StandInKind is one kind of stand-in.
 type StandInKind struct {

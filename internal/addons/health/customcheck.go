@@ -1,4 +1,3 @@
-// Package healthcheck evaluates an Addon's spec.healthChecks, with the meaning of Flux's healthCheckExprs.
 package health
 
 import (
@@ -15,6 +14,9 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/manifest"
 )
+
+// This file, with customcheck_*.go, evaluates an Addon's spec.healthChecks, with the meaning of Flux's
+// healthCheckExprs.
 
 // CustomCheck is one compiled entry of spec.healthChecks. It is safe for concurrent use.
 type CustomCheck struct {

@@ -1,4 +1,7 @@
 // Package health assesses whether the applied objects of an add-on are ready.
+//
+// Start at health.go. A custom resource is read by the Addon's spec.healthChecks (customcheck*.go), or else by the
+// conventions that operators share (inferred*.go).
 package health
 
 import (

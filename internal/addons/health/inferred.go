@@ -1,5 +1,3 @@
-// Package inferred reads the status of any custom resource by the conventions that operators share. A reading can be
-// wrong, so it must cause nothing that cannot be undone.
 package health
 
 import (
@@ -15,6 +13,9 @@ import (
 
 	"example.com/fairlead/internal/pkg/text"
 )
+
+// This file, with inferred_*.go, reads the status of any custom resource by the conventions that operators share. A
+// reading can be wrong, so it must cause nothing that cannot be undone.
 
 const (
 	// maxDepth is how far below the status a component may be.

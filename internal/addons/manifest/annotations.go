@@ -1,5 +1,3 @@
-// Package annotations interprets the Helm, Argo CD and Flux annotations that control how an
-// object is applied and deleted.
 package manifest
 
 import (
@@ -11,6 +9,9 @@ import (
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
+
+// This file, with annotations_*.go, interprets the Helm, Argo CD and Flux annotations that control how an object is
+// applied and deleted.
 
 const (
 	argo        = "argocd.argoproj.io/"

@@ -1,5 +1,3 @@
-// Package created passes the API server's responses from an apply to the health check that follows it, so that the
-// check need not read objects that were created a moment ago.
 package manifest
 
 import (
@@ -7,6 +5,9 @@ import (
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 )
+
+// This file passes the API server's responses from an apply to the health check that follows it, so that the check need
+// not read objects that were created a moment ago.
 
 // CreatedObjects holds the responses of one apply. It is safe for concurrent use. A nil *CreatedObjects stores nothing.
 type CreatedObjects struct{ responses sync.Map }

@@ -1,4 +1,5 @@
-// Package manifest parses, orders and serializes rendered Kubernetes objects and hooks.
+// Package manifest parses, orders and serializes rendered Kubernetes objects and hooks, and interprets their Helm,
+// Argo CD and Flux annotations.
 package manifest
 
 import "k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"

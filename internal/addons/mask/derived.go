@@ -1,8 +1,3 @@
-// Package derived finds and hides the parts of rendered objects and error messages that depend on a secret,
-// whatever a template did with that secret.
-//
-// The caller renders again with its secret inputs changed by each of the Alterations. A Comparison turns the
-// differences into marks, which are stored with the object. Hide and DerivedValues apply the marks later.
 package mask
 
 import (
@@ -11,6 +6,12 @@ import (
 	"slices"
 	"strconv"
 )
+
+// This file, with derived_*.go, finds and hides the parts of rendered objects and error messages that depend on a
+// secret, whatever a template did with that secret.
+//
+// The caller renders again with its secret inputs changed by each of the Alterations. A Comparison turns the
+// differences into marks, which are stored with the object. Hide and DerivedValues apply the marks later.
 
 const (
 	// DerivedPlaceholder replaces a derived value.

@@ -1,4 +1,3 @@
-// Package missing formats and parses the entries of an Addon's status.missing.
 package plan
 
 import (
@@ -12,6 +11,8 @@ import (
 
 	"example.com/fairlead/internal/addons/manifest"
 )
+
+// This file formats and parses the entries of an Addon's status.missing.
 
 // maxEntries and maxLength must match the CRD schema.
 const maxEntries, maxLength = 8, 128

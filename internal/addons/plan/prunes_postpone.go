@@ -1,5 +1,3 @@
-// Package prunes decides which prunes of a plan must wait. Such an object is retired: a later sync deletes it without
-// passing the gates again. A prune may therefore be postponed only after a plan that shows it has passed them.
 package plan
 
 import (
@@ -9,6 +7,10 @@ import (
 
 	"example.com/fairlead/internal/addons/manifest"
 )
+
+// This file, with prunes_*.go, decides which prunes of a plan must wait. Such an object is retired: a later sync
+// deletes it without passing the gates again. A prune may therefore be postponed only after a plan that shows it has
+// passed them.
 
 const (
 	retiredNote = "it is pruned once the add-on is healthy and no pod uses it"

@@ -1,5 +1,3 @@
-// Package self describes the objects that the running installation cannot work without, so that an add-on which
-// contains Fairlead does not delete them.
 package plan
 
 import (
@@ -9,6 +7,9 @@ import (
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
+
+// This file describes the objects that the running installation cannot work without, so that an add-on which contains
+// Fairlead does not delete them.
 
 // Installation is the running Fairlead. The zero value protects nothing.
 type Installation struct {

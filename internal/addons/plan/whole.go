@@ -1,4 +1,3 @@
-// Package whole writes complete objects, for changes that server-side apply cannot express.
 package plan
 
 import (
@@ -14,6 +13,8 @@ import (
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
+
+// This file writes complete objects, for changes that server-side apply cannot express.
 
 // UpdateWhole replaces an object, provided that it still has o's resourceVersion. The default manager is that of add-ons.
 //

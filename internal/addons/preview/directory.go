@@ -1,5 +1,3 @@
-// Package neighbour answers an add-on's questions about the other add-ons: which of them owns an object that
-// moves between add-ons, and which of them wait for each other.
 package preview
 
 import (
@@ -17,6 +15,9 @@ import (
 	"example.com/fairlead/internal/addons/source"
 	"example.com/fairlead/internal/addons/storage"
 )
+
+// This file, with directory_*.go, answers an add-on's questions about the other add-ons: which of them owns an object
+// that moves between add-ons, and which of them wait for each other.
 
 // Renderer renders add-ons.
 type Renderer interface {

@@ -1,4 +1,3 @@
-// Package editor turns changes to add-on definitions into git commits.
 package proposals
 
 import (
@@ -21,6 +20,8 @@ import (
 	"example.com/fairlead/internal/addons/request"
 	"example.com/fairlead/internal/addons/source"
 )
+
+// This file turns changes to add-on definitions into git commits.
 
 const (
 	// maxAttempts bounds the retries when other commits land between the fetch and the push.

@@ -1,4 +1,3 @@
-// Package chartjob runs the templates of a chart as an isolate.Job, whose questions are their lookups.
 package render
 
 import (
@@ -9,6 +8,8 @@ import (
 	"example.com/fairlead/internal/addons/isolate"
 	"example.com/fairlead/internal/addons/manifest"
 )
+
+// This file runs the templates of a chart as an isolate.Job, whose questions are their lookups.
 
 // ErrorClasses are the sentinel errors of package render that a child preserves.
 var ErrorClasses = []error{ErrPanic, ErrMissing, ErrTooLarge}

@@ -12,5 +12,6 @@
 // it gets the add-on's label. Duplicate list entries retain the chart's order, which helm upgrade can change.
 //
 // Start at Chart in render.go, and at Request in request.go. lookup.go records the chart's calls of lookup. random.go
-// and carry.go support rendering a revision again without changing its random values.
+// and carry.go support rendering a revision again without changing its random values. chartjob.go runs a render in a
+// limited child process.
 package render

@@ -1,4 +1,3 @@
-// Package helmvalues splits values files into the documents that Helm 3 or Helm 4 would read.
 package render
 
 import (
@@ -13,6 +12,8 @@ import (
 
 	"example.com/fairlead/internal/pkg/fileutil"
 )
+
+// This file splits values files into the documents that Helm 3 or Helm 4 would read.
 
 // IgnoredDocumentsFormat is the warning for a file whose later documents are ignored. Its argument names the file.
 const IgnoredDocumentsFormat = "%s has several YAML documents, and Helm 3 reads only the first: merge them, or set the Helm version to v4.0.0 or later"

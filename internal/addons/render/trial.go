@@ -1,5 +1,3 @@
-// Package trial parses a doubtful input in a limited child process, before the caller parses it itself. Values and
-// chart metadata are read in every sweep, so an input that has passed is not tried again.
 package render
 
 import (
@@ -15,6 +13,9 @@ import (
 	"example.com/fairlead/internal/addons/isolate"
 	"example.com/fairlead/internal/pkg/fetch"
 )
+
+// This file parses a doubtful input in a limited child process, before the caller parses it itself. Values and chart
+// metadata are read in every sweep, so an input that has passed is not tried again.
 
 const (
 	// maxHarmless is the size in bytes up to which YAML without aliases is always cheap to parse.

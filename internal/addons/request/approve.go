@@ -1,4 +1,3 @@
-// Package approve records and verifies the approval of an Addon's pending plan.
 package request
 
 import (
@@ -18,6 +17,8 @@ import (
 	api "example.com/fairlead/api/client"
 	"example.com/fairlead/internal/pkg/kube"
 )
+
+// This file, with approve_*.go, records and verifies the approval of an Addon's pending plan.
 
 // Reasons why a plan cannot be approved.
 var (

@@ -1,5 +1,3 @@
-// Package gitops is the contract between the HTTP API and the code that commits definitions. A definition is the
-// YAML file in git that describes one add-on.
 package request
 
 import (
@@ -8,6 +6,9 @@ import (
 
 	api "example.com/fairlead/api/client"
 )
+
+// This file is the contract between the HTTP API and the code that commits definitions. A definition is the YAML file
+// in git that describes one add-on.
 
 // Editor reads and changes definitions in git. Each change is at most one commit. If the branch requires a pull
 // request, the change is proposed, and the error is a *ProposedError.

@@ -1,8 +1,3 @@
-// Package remove deletes an Addon, with or without uninstalling its objects.
-//
-// An uninstall takes two writes: one sets the uninstall annotation, and one deletes the Addon. After a crash
-// between them the annotation remains, so a later kubectl delete of the Addon also deletes its objects. To finish
-// the uninstall, repeat the request. To cancel it, run "kubectl annotate addon NAME rendimiento.ai/uninstall-".
 package request
 
 import (
@@ -21,6 +16,12 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/pkg/kube"
 )
+
+// This file deletes an Addon, with or without uninstalling its objects.
+//
+// An uninstall takes two writes: one sets the uninstall annotation, and one deletes the Addon. After a crash
+// between them the annotation remains, so a later kubectl delete of the Addon also deletes its objects. To finish
+// the uninstall, repeat the request. To cancel it, run "kubectl annotate addon NAME rendimiento.ai/uninstall-".
 
 // AnnotationRemovedBy names who requested an Addon's deletion, for the activity timeline.
 const AnnotationRemovedBy = "rendimiento.ai/removed-by"

@@ -1,5 +1,3 @@
-// Package keyservice is a client for `sops keyservice`, which decrypts the data keys of SOPS files with cloud KMS,
-// Vault, PGP and age keys.
 package sops
 
 import (
@@ -21,6 +19,9 @@ import (
 
 	"example.com/fairlead/internal/pkg/text"
 )
+
+// This file, with keyservice_*.go, is a client for `sops keyservice`, which decrypts the data keys of SOPS files with
+// cloud KMS, Vault, PGP and age keys.
 
 const (
 	// requestTimeout limits the wait for one key, so that a provider that hangs leaves time to try the next.

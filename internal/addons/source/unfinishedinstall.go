@@ -1,5 +1,3 @@
-// Package install finds the pre-install hooks that have succeeded in an unfinished install, so that a fix of the
-// install does not repeat them.
 package source
 
 import (
@@ -14,6 +12,9 @@ import (
 	"example.com/fairlead/internal/addons/manifest"
 	"example.com/fairlead/internal/addons/storage"
 )
+
+// This file finds the pre-install hooks that have succeeded in an unfinished install, so that a fix of the install does
+// not repeat them.
 
 // InstallLifecycle is that of an install in status.sync.
 const InstallLifecycle = "install"

@@ -1,5 +1,3 @@
-// Package contested finds the fields that another writer keeps changing, from the drift corrections that an Addon's
-// status.corrections counts.
 package state
 
 import (
@@ -16,6 +14,9 @@ import (
 	"example.com/fairlead/internal/pkg/text"
 	"example.com/fairlead/temporal/wire"
 )
+
+// This file finds the fields that another writer keeps changing, from the drift corrections that an Addon's
+// status.corrections counts.
 
 const (
 	// threshold is the number of corrections that make a field contested. A person may repeat an edit once.

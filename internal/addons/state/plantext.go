@@ -1,4 +1,3 @@
-// Package plantext formats an add-on's plan for a terminal. The API uses it for one cluster, and the CLI for several.
 package state
 
 import (
@@ -7,6 +6,8 @@ import (
 
 	api "example.com/fairlead/api/client"
 )
+
+// This file formats an add-on's plan for a terminal. The API uses it for one cluster, and the CLI for several.
 
 // FormatChanges returns each object with its diff, the hooks and the findings. It omits the hash, so equal changes have equal text.
 func FormatChanges(p *api.Plan) string {

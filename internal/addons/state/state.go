@@ -1,5 +1,6 @@
 // Package state gives the state of an add-on in a cluster, from that cluster's rollout report. The Clusters page,
-// `fairlead clusters` and `fairlead status` all show its answer.
+// `fairlead clusters` and `fairlead status` all show its answer. The package also describes contested fields
+// (contested.go) and formats a plan for a terminal (plantext.go).
 package state
 
 import (

@@ -1,6 +1,3 @@
-// Package setstore stores content-addressed blobs, called sets, in Secrets. A set is an add-on's render, plan or
-// inventory, which is too large or too sensitive for a status or a workflow history. Each set is split into one or
-// more chunks, and each chunk is one Secret.
 package storage
 
 import (
@@ -16,6 +13,10 @@ import (
 	"k8s.io/utils/clock"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 )
+
+// This file, with blobs_*.go, stores content-addressed blobs, called sets, in Secrets. A set is an add-on's render,
+// plan or inventory, which is too large or too sensitive for a status or a workflow history. Each set is split into one
+// or more chunks, and each chunk is one Secret.
 
 // +kubebuilder:rbac:namespace=fairlead-system,groups="",resources=secrets,verbs=get;list;create;patch;delete
 

@@ -1,5 +1,3 @@
-// Package storage defines the data that is stored for each add-on (its renders, plans, inventories and release
-// history) and serializes it for package setstore.
 package storage
 
 import (

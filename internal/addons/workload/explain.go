@@ -1,6 +1,3 @@
-// Package pods explains why pods are pending or failed. Messages omit pod names so that they
-// stay the same when a pod is replaced. They never quote a log, a termination message or a probe's response, which may
-// contain secrets. text.Shorten recognizes their wording.
 package workload
 
 import (
@@ -13,6 +10,10 @@ import (
 
 	"example.com/fairlead/internal/pkg/text"
 )
+
+// This file explains why pods are pending or failed. Messages omit pod names so that they stay the same when a pod is
+// replaced. They never quote a log, a termination message or a probe's response, which may contain secrets.
+// text.Shorten recognizes their wording.
 
 // ExplainWaiting explains the first pod that is unschedulable or has a waiting or crashed container. It returns "" if
 // there is none.

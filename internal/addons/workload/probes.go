@@ -1,5 +1,3 @@
-// Package probes derives from a pod's spec and status which of its probes fails. Only Events state that, but they
-// quote the probe's response, which may contain secrets.
 package workload
 
 import (
@@ -11,6 +9,9 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 )
+
+// This file derives from a pod's spec and status which of its probes fails. Only Events state that, but they quote the
+// probe's response, which may contain secrets.
 
 // startGrace is how long after a probe's initial delay a container may be unready before the probe is named.
 const startGrace = 5 * time.Second

@@ -1,5 +1,6 @@
-// Package workload finds the pods that a workload owns, and classifies them by cause and revision. Health, automatic
-// rollback and promotion all use its result. docs/addons/reference.md describes the rules for users.
+// Package workload finds the pods that a workload owns, classifies them by cause and revision, and explains why they are
+// pending or have failed. Health, automatic rollback and promotion all use its result. docs/addons/reference.md
+// describes the rules for users.
 package workload
 
 import (

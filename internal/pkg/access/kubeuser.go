@@ -1,5 +1,3 @@
-// Package kubeuser carries the name of the Kubernetes user who has read a shared token from its Secret. The API cannot
-// verify that name, so it only records it.
 package access
 
 import (
@@ -7,6 +5,9 @@ import (
 
 	"example.com/fairlead/internal/pkg/text"
 )
+
+// This file carries the name of the Kubernetes user who has read a shared token from its Secret. The API cannot verify
+// that name, so it only records it.
 
 // KubeUserHeader is the request header with the user's name.
 const KubeUserHeader = "Fairlead-Kubernetes-User"

@@ -1,5 +1,6 @@
-// Package serviceproxy names the request headers that carry what Kubernetes' Service proxy does not pass on to the API.
 package access
+
+// This file names the request headers that carry what Kubernetes' Service proxy does not pass on to the API.
 
 const (
 	// TokenHeader holds a token. Kubernetes uses the Authorization header itself, and removes it. The API names

@@ -1,11 +1,12 @@
-// Package sessioncookie defines the cookie of a console's session. The console sets it, and so does `fairlead console`.
-// It never holds a token, because a browser sends it to every port of the host.
 package access
 
 import (
 	"net/http"
 	"net/url"
 )
+
+// This file defines the cookie of a console's session. The console sets it, and so does `fairlead console`. It never
+// holds a token, because a browser sends it to every port of the host.
 
 const (
 	// SharedSession is the name on the default port, and the prefix of the other names. Up to 0.10.0, every port used it.

@@ -1,4 +1,3 @@
-// Package team limits a caller to the proxies and pools of some namespaces.
 package access
 
 import (
@@ -10,6 +9,8 @@ import (
 
 	"k8s.io/apimachinery/pkg/util/validation"
 )
+
+// This file limits a caller to the proxies and pools of some namespaces.
 
 // Namespaces lists the namespaces that a caller may use. Nil means all, and an empty list means none. Tag a JSON
 // field of this type omitzero, because omitempty would turn none into all.

@@ -1,4 +1,3 @@
-// Package ratelimit makes the git and chart clients wait for as long as a server requests.
 package fetch
 
 import (
@@ -8,6 +7,8 @@ import (
 	"sync"
 	"time"
 )
+
+// This file makes the git and chart clients wait for as long as a server requests.
 
 // maxWait limits the effect of a wrong header.
 const maxWait = time.Hour

@@ -1,4 +1,3 @@
-// Package atomicfile writes files so that a crash, a power failure or a full disk never leaves a partial one.
 package fileutil
 
 import (
@@ -9,6 +8,8 @@ import (
 	"os"
 	"path/filepath"
 )
+
+// This file writes files so that a crash, a power failure or a full disk never leaves a partial one.
 
 // WriteAtomic creates or replaces the file at path, with mode less the umask. If it fails, the previous content is retained.
 func WriteAtomic(path string, data []byte, mode fs.FileMode) error {

@@ -1,4 +1,3 @@
-// Package reload holds the parsed content of configuration files, and reloads it when they change.
 package fileutil
 
 import (
@@ -13,6 +12,8 @@ import (
 
 	"k8s.io/utils/clock"
 )
+
+// This file, with reload_*.go, holds the parsed content of configuration files, and reloads it when they change.
 
 // ReloadInterval is the minimum time between two reads of a file by Current.
 const ReloadInterval = time.Second

@@ -1,5 +1,3 @@
-// Package yamldoc finds the mistakes in a configuration file that YAML parsers ignore or report badly. They read only
-// the first document, so the settings in another would be ignored without notice.
 package fileutil
 
 import (
@@ -10,6 +8,9 @@ import (
 
 	"go.yaml.in/yaml/v3"
 )
+
+// This file, with yamldoc_*.go, finds the mistakes in a configuration file that YAML parsers ignore or report badly.
+// They read only the first document, so the settings in another would be ignored without notice.
 
 // RequireSingleDocument returns an error if data is invalid YAML or has content after its first document. A leading "---" and
 // trailing empty documents are allowed.

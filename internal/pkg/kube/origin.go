@@ -1,6 +1,3 @@
-// Package origin records an object's original identity in an annotation, so that a restored copy can be
-// recognized. Kubernetes assigns a new UID when an object is restored, and most tools drop its status, but all
-// of them retain annotations.
 package kube
 
 import (
@@ -14,6 +11,10 @@ import (
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 )
+
+// This file records an object's original identity in an annotation, so that a restored copy can be recognized.
+// Kubernetes assigns a new UID when an object is restored, and most tools drop its status, but all of them retain
+// annotations.
 
 const (
 	// AnnotationOrigin holds an Origin as JSON.

@@ -1,8 +1,3 @@
-// Package watches tracks whether the watches behind a process's object cache deliver.
-//
-// A namespace from --namespace is lost while Kubernetes forbids one of its watches, as it does once the namespace and
-// its Roles are deleted. The objects of a lost namespace are unknown, never absent: the cache syncs without them, no
-// handler sees a deletion, and reads of that namespace fail. An outage of the API server loses no namespace.
 package kube
 
 import (
@@ -19,6 +14,12 @@ import (
 	"k8s.io/apimachinery/pkg/util/wait"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 )
+
+// This file, with watches_*.go, tracks whether the watches behind a process's object cache deliver.
+//
+// A namespace from --namespace is lost while Kubernetes forbids one of its watches, as it does once the namespace and
+// its Roles are deleted. The objects of a lost namespace are unknown, never absent: the cache syncs without them, no
+// handler sees a deletion, and reads of that namespace fail. An outage of the API server loses no namespace.
 
 // WatchCheckInterval is the time between checks, which the counts below assume.
 const WatchCheckInterval = 10 * time.Second

@@ -1,4 +1,3 @@
-// Package holder finds the process that listens on a TCP address.
 package ports
 
 import (
@@ -12,6 +11,8 @@ import (
 	"strconv"
 	"strings"
 )
+
+// This file finds the process that listens on a TCP address.
 
 // stateListen is TCP_LISTEN in /proc/net/tcp.
 const stateListen = "0A"

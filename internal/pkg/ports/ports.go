@@ -1,4 +1,4 @@
-// Package ports checks and finds TCP addresses to listen on.
+// Package ports checks and finds TCP addresses to listen on, and names the process that holds one.
 package ports
 
 import (

@@ -1,5 +1,3 @@
-// Package entryfile edits a YAML file that holds a list of named entries, such as the tokens file. An edit changes
-// only the bytes of one entry, so the file's comments and layout survive.
 package settingstore
 
 import (
@@ -12,6 +10,9 @@ import (
 	"regexp"
 	"syscall"
 )
+
+// This file, with entryfile_*.go, edits a YAML file that holds a list of named entries, such as the tokens file. An
+// edit changes only the bytes of one entry, so the file's comments and layout survive.
 
 // maxAttempts limits how often an edit starts again because someone else changed the file.
 const maxAttempts = 5

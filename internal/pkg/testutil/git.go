@@ -1,4 +1,3 @@
-// Package gittest provides git repositories for tests. They are created and served by the git binary.
 package testutil
 
 import (
@@ -13,6 +12,8 @@ import (
 	"sync/atomic"
 	"testing"
 )
+
+// This file provides git repositories for tests. They are created and served by the git binary.
 
 // GitRepo is a remote repository and a clone of it.
 type GitRepo struct {

@@ -1,7 +1,3 @@
-// Package testinput declares the inputs of a test that Go's result cache cannot see.
-//
-// The go command records the files in the module that a test opens, and reruns the test when one of them changes.
-// It sees neither what a subprocess reads, nor what is read before TestMain calls m.Run.
 package testutil
 
 import (
@@ -12,6 +8,11 @@ import (
 	"strings"
 	"testing"
 )
+
+// This file declares the inputs of a test that Go's result cache cannot see.
+//
+// The go command records the files in the module that a test opens, and reruns the test when one of them changes.
+// It sees neither what a subprocess reads, nor what is read before TestMain calls m.Run.
 
 // DeclareInput makes a file, or a directory with all that it contains, an input of the package's tests. It returns path.
 func DeclareInput(t testing.TB, path string) string {

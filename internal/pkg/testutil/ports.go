@@ -1,5 +1,3 @@
-// Package porttest reserves free loopback ports for tests. A reserved port refuses connections until the test
-// listens on it. The reservation lasts until the test ends, and applies to all tests on the machine.
 package testutil
 
 import (
@@ -8,6 +6,9 @@ import (
 
 	"example.com/fairlead/internal/pkg/ports"
 )
+
+// This file reserves free loopback ports for tests. A reserved port refuses connections until the test listens on it.
+// The reservation lasts until the test ends, and applies to all tests on the machine.
 
 // ReservePort reserves a port and returns its number as a string.
 func ReservePort(t testing.TB) string {

@@ -1,4 +1,3 @@
-// Package ptytest opens pseudoterminals, for tests of commands that prompt.
 package testutil
 
 import (
@@ -9,6 +8,8 @@ import (
 
 	"golang.org/x/sys/unix"
 )
+
+// This file opens pseudoterminals, for tests of commands that prompt.
 
 // OpenPTY returns both ends of a new pseudoterminal, which are closed when the test ends. A command uses terminal. The test
 // writes its input to keyboard, and can read its output there.

@@ -1,7 +1,8 @@
-// Package testsize chooses between the default sizes of `make soak` and those of `make soak LONG=1`.
 package testutil
 
 import "os"
+
+// This file chooses between the default sizes of `make soak` and those of `make soak LONG=1`.
 
 // IsLongRun reports whether the long runs were requested.
 func IsLongRun() bool { return os.Getenv("FAIRLEAD_LONG") != "" }

@@ -1,4 +1,3 @@
-// Package tokentest gives a test's API an operator token, without which it serves only the leasing routes.
 package testutil
 
 import (
@@ -9,6 +8,8 @@ import (
 	"path/filepath"
 	"testing"
 )
+
+// This file gives a test's API an operator token, without which it serves only the leasing routes.
 
 // OperatorToken is the token that TokensFile lists, under the name "tester".
 const OperatorToken = "fairlead_tester" // #nosec G101 -- only tests accept it

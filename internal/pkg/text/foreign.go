@@ -1,5 +1,3 @@
-// Package foreign keeps a remote server's text out of errors. A server may echo the URL or the login of a request,
-// and net/http quotes whatever it cannot parse.
 package text
 
 import (
@@ -12,6 +10,9 @@ import (
 	"net/url"
 	"strings"
 )
+
+// This file keeps a remote server's text out of errors. A server may echo the URL or the login of a request, and
+// net/http quotes whatever it cannot parse.
 
 // kinds maps phrases in the errors of net/http to the kind of failure that is reported instead.
 var kinds = []struct{ phrase, kind string }{

@@ -1,4 +1,5 @@
-// Package text truncates and joins messages without splitting UTF-8 characters.
+// Package text prepares text for messages. It truncates and joins them without splitting UTF-8 characters, keeps a
+// remote server's text out of errors, and words a refusal for the person who typed a setting.
 package text
 
 import (

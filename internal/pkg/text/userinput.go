@@ -1,8 +1,3 @@
-// Package userinput reads settings as people type them, and words a refusal for the person who typed the setting.
-//
-// It refuses nothing itself. Kubernetes and the parsers of the configuration files decide what is valid, and their
-// errors name paths in an object or a file. This package replaces such an error with one about a field of the
-// request, which a command shows as its flag and a form beside its input.
 package text
 
 import (
@@ -15,6 +10,13 @@ import (
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 )
+
+// This file, with userinput_*.go, reads settings as people type them, and words a refusal for the person who typed the
+// setting.
+//
+// It refuses nothing itself. Kubernetes and the parsers of the configuration files decide what is valid, and their
+// errors name paths in an object or a file. This package replaces such an error with one about a field of the
+// request, which a command shows as its flag and a form beside its input.
 
 var anyCaseSize = regexp.MustCompile(`(?i)^([0-9.]+) *([kmgt]?)(i?)(b?)$`)
 

@@ -1,4 +1,3 @@
-// Package authority issues the certificates with which the gateway intercepts TLS.
 package gateway
 
 import (
@@ -20,6 +19,8 @@ import (
 	"example.com/fairlead/internal/pkg/localcert"
 	"example.com/fairlead/internal/pkg/recent"
 )
+
+// This file, with authority_*.go, issues the certificates with which the gateway intercepts TLS.
 
 const (
 	// maxLeaves sizes the cache of leaf (per-host) certificates. The cache holds up to twice this number.

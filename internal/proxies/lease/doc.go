@@ -18,8 +18,9 @@
 //
 // Package api/server converts each Proxy to a Candidate, and each HTTP request to a Request.
 //
-// Only one API replica, the leader, has an engine; the others forward to it. desk wins the election, opens an engine
-// on the journal (bolt or postgres), and passes it the proxies. The engine grants nothing until it has that list.
+// Only one API replica, the leader, has an engine; the others forward to it. leader.Elector wins the election, opens
+// an engine on the journal (bolt or postgres), and passes it the proxies. The engine grants nothing until it has that
+// list.
 //
 // # One operation
 //
@@ -36,7 +37,7 @@
 //
 // Reads and refusals also wait for the commit, because they may have seen state that is not durable yet. With nothing
 // to commit, they call Journal.Held, so that a former leader cannot answer from stale memory. A failed commit is not
-// rolled back: the engine stops, and desk opens a new one from the journal.
+// rolled back: the engine stops, and the Elector opens a new one from the journal.
 //
 // Each concern has its files:
 //

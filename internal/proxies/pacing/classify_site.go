@@ -1,5 +1,12 @@
-// Package classify decides from evidence whether a refusal concerns its page, its address or the whole site. It has no
-// I/O, no lock and no clock.
+package pacing
+
+import (
+	"math"
+	"time"
+)
+
+// This file, with classify_*.go, decides from evidence whether a refusal concerns its page, its address or the whole
+// site. It has no I/O, no lock and no clock.
 //
 // A Site has a lane for each address and one for all of them, and a controller for each of the two scopes (see package
 // pace). Refusals that come close together pause the lanes that they fall into, and a lone one is taken for chance. An
@@ -8,12 +15,6 @@
 // out to mean.
 //
 // Start reading at Ticket.Observe in inquiry.go.
-package pacing
-
-import (
-	"math"
-	"time"
-)
 
 const (
 	// IdleAfter is how long a site must have had no request, waiting or in progress, for its runs to start again.

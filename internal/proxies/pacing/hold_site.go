@@ -1,8 +1,3 @@
-// Package hold decides how long the gateway may withhold a refusal from its client. It has no I/O, no lock and no clock.
-//
-// A refusal is the site's answer, and some can be resolved only by the client: it signs in again, or changes its key. A
-// request is therefore held only if waiting may cure it, and while the site's budget for waiting lasts (HoldMemory.Decide). It
-// is also held only while its client is still there (Client). trial.go lets requests test a wait that is too long for that.
 package pacing
 
 import (
@@ -12,6 +7,13 @@ import (
 
 	"example.com/fairlead/internal/pkg/recent"
 )
+
+// This file, with hold_*.go, decides how long the gateway may withhold a refusal from its client. It has no I/O, no
+// lock and no clock.
+//
+// A refusal is the site's answer, and some can be resolved only by the client: it signs in again, or changes its key. A
+// request is therefore held only if waiting may cure it, and while the site's budget for waiting lasts (HoldMemory.Decide). It
+// is also held only while its client is still there (Client). trial.go lets requests test a wait that is too long for that.
 
 const (
 	// maxStreaks bounds the keys and directories that a HoldMemory follows.

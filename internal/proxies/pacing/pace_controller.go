@@ -1,4 +1,13 @@
-// Package pace finds the rate and the concurrency that a site accepts. It has no I/O, no lock and no clock.
+package pacing
+
+import (
+	"time"
+
+	"example.com/fairlead/internal/proxies/pacing/shares"
+)
+
+// This file, with pace_*.go, finds the rate and the concurrency that a site accepts. It has no I/O, no lock and no
+// clock.
 //
 // A Lane is a stream of requests. A refusal pauses it, and single probes follow at growing intervals until one is
 // served. The time between the ends of two pauses is a run, and what the site served in a run is a measurement: the lane
@@ -7,13 +16,6 @@
 //
 // One pause thus measures nothing, and an outage leaves the rate as it was. Package classify decides which refusals
 // belong to which controller.
-package pacing
-
-import (
-	"time"
-
-	"example.com/fairlead/internal/proxies/pacing/shares"
-)
 
 const (
 	// margin keeps a rate below what was measured.

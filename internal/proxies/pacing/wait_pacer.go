@@ -1,7 +1,3 @@
-// Package wait queues requests for their turns at a site. A turn is the right to send one request through one proxy.
-//
-// A Pacer holds what package classify has learned about each host, and adds the lock, the clock and the timers. Each
-// gateway has one. So has the API, for the sites at which several gateways have met a limit.
 package pacing
 
 import (
@@ -13,6 +9,12 @@ import (
 	"example.com/fairlead/internal/pkg/recent"
 	"example.com/fairlead/internal/proxies/pacing/shares"
 )
+
+// This file, with wait_*.go, queues requests for their turns at a site. A turn is the right to send one request through
+// one proxy.
+//
+// A Pacer holds what package classify has learned about each host, and adds the lock, the clock and the timers. Each
+// gateway has one. So has the API, for the sites at which several gateways have met a limit.
 
 const (
 	maxHosts     = 1 << 13

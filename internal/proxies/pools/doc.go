@@ -1,11 +1,11 @@
-// Package pools groups the packages that turn a list of proxies into a pool. It has no code.
+// Package pools turns a list of proxies into a pool. Its package proxylist reads the formats of lists.
 // docs/proxies/pools.md describes the feature for users.
 //
-//	poolcli --> HTTP API <-- console
-//	  |            |
-//	  v            |
-//	poolimport <---+       checks a list with proxylist, and previews its members with poolmembers;
-//	  |                    listlink signs a download link
+//	cmd/poolcli --> HTTP API <-- console
+//	  |                |
+//	  v                |
+//	Import <-----------+   checks a list with proxylist, and previews its Members;
+//	  |                    ApproveLink signs a download link
 //	  v
 //	ProxyPool and Secret
 //	  |
@@ -13,17 +13,10 @@
 //	workflows/pool         plans and runs steps until no work remains
 //	  |
 //	  v
-//	activities/pool        reads the list with proxylist, and names its members with poolmembers;
-//	  |                    listlink verifies a download link
+//	activities/pool        reads the list with proxylist, and names its Members;
+//	  |                    IsLinkApproved verifies a download link
 //	  v
 //	one Proxy per member
 //
-// A pool of a provider's instances has no list, and starts at the ProxyPool. Package billing times their deletion.
-//
-// # Elsewhere
-//
-// api/server/internal/poolapi has the routes, and api/server replaces members that a site refuses.
-//
-// The other components are workflows/pool, activities/pool, the ProxyPool type in api/crawl/v1alpha1, and
-// starter, which signals the workflow.
+// A pool of a provider's instances has no list, and starts at the ProxyPool.
 package pools

@@ -1,5 +1,3 @@
-// Package poolimport stores a list of proxies in a Secret, and creates or updates the ProxyPool that
-// reads it. `fairlead pool import` and the HTTP API share it.
 package pools
 
 import (
@@ -26,6 +24,9 @@ import (
 	"example.com/fairlead/internal/proxies/secrets"
 	"example.com/fairlead/internal/proxies/selector"
 )
+
+// This file, with import_*.go, stores a list of proxies in a Secret, and creates or updates the ProxyPool that reads
+// it. `fairlead pool import` and the HTTP API share it.
 
 // maxNameLength is the limit in the ProxyPool CRD.
 const maxNameLength = 50

@@ -1,8 +1,3 @@
-// Package listlink approves the download links that operators import.
-//
-// A worker downloads a list only from the hosts that it is configured with, because anyone who may create a ProxyPool
-// and a Secret could otherwise make it call any address. An approval is a signature of one link for one pool, with a
-// key that is not in the cluster. It allows that download, and no other.
 package pools
 
 import (
@@ -17,6 +12,12 @@ import (
 
 	"example.com/fairlead/internal/pkg/fileutil"
 )
+
+// This file approves the download links that operators import.
+//
+// A worker downloads a list only from the hosts that it is configured with, because anyone who may create a ProxyPool
+// and a Secret could otherwise make it call any address. An approval is a signature of one link for one pool, with a
+// key that is not in the cluster. It allows that download, and no other.
 
 // AnnotationLinkApproval holds the approval on the Secret of a link.
 const AnnotationLinkApproval = "crawl.example.com/link-approval"

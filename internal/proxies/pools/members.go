@@ -1,5 +1,3 @@
-// Package poolmembers chooses the rules by which a pool reads its proxy list, and names its members. The pool's workflow
-// and the preview of an import share it.
 package pools
 
 import (
@@ -12,6 +10,9 @@ import (
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/internal/proxies/pools/proxylist"
 )
+
+// This file, with members_*.go, chooses the rules by which a pool reads its proxy list, and names its members. The
+// pool's workflow and the preview of an import share it.
 
 // Members returns the entries that the pool does not exclude, by the name of their member. The name is derived from the
 // entry's scheme, address and user name, so a new password updates a member in place. If several entries share

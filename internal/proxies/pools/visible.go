@@ -1,4 +1,3 @@
-// Package poollist lists the ProxyPools that the API and the console show.
 package pools
 
 import (
@@ -13,6 +12,8 @@ import (
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 )
+
+// This file lists the ProxyPools that the API and the console show.
 
 // Visible returns the pools that the caller may read in the watched namespaces, or in all if there are none. It skips a
 // namespace that Kubernetes forbids, unless the caller may read no other.

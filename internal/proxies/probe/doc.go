@@ -1,10 +1,27 @@
 // Package probe checks the health of proxies by fetching URLs through them. It distinguishes a failing proxy
-// from a failing probe URL, applies thresholds, and reports changes. It depends on neither Temporal nor a
-// Kubernetes client.
+// from a failing probe URL, applies thresholds, and reports changes. It does not depend on Temporal.
+// docs/proxies/health.md describes the feature for users.
 //
 // Start at Engine.Run in engine.go, which schedules the probes, or at attemptAll in probe.go, which runs one. fetch.go
 // sends the request, judge.go turns the response into a verdict, and arbiter.go decides whether the proxy or the probe
 // URL is at fault. metered.go limits the bytes that probes spend.
+//
+//	UsageMeter         counts the probes' bytes, and chooses each proxy's Plan
+//	  |
+//	  v
+//	Engine             fetches the probe URLs through the proxy, and judges the responses
+//	  |
+//	  v
+//	worker.Probe -------------------+
+//	  | signal                      | while the status lags
+//	  v                             v
+//	workflows/proxy              probestate
+//	  | the Proxy's status          | an annotation, or a pool's Verdicts
+//	  v                             |
+//	api/server <--------------------+
+//
+// The right branch needs no workflow, so the API stops leasing a dead proxy even while Temporal is unavailable. When a
+// client reports a proxy as unreachable, the API calls probestate.RequestProbe.
 //
 // # Reports
 //

@@ -1,4 +1,3 @@
-// Package probeplan says how often proxies are probed, and estimates the bytes that this takes.
 package probe
 
 import (
@@ -10,6 +9,8 @@ import (
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/internal/pkg/text"
 )
+
+// This file, with plan_*.go, says how often proxies are probed, and estimates the bytes that this takes.
 
 // Plan says how often a proxy gets a full probe, which fetches the probe URL.
 type Plan int

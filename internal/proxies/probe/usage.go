@@ -1,7 +1,3 @@
-// Package probeusage counts the bytes of health probes, and decides which proxies are probed sparingly.
-//
-// The prober adds its bytes to daily totals in a ConfigMap, and the API's leader copies those totals to the usage
-// ledger. The prober cannot send them to the API, because the worker's token may only read.
 package probe
 
 import (
@@ -24,6 +20,11 @@ import (
 	api "example.com/fairlead/api/client"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 )
+
+// This file counts the bytes of health probes, and decides which proxies are probed sparingly.
+//
+// The prober adds its bytes to daily totals in a ConfigMap, and the API's leader copies those totals to the usage
+// ledger. The prober cannot send them to the API, because the worker's token may only read.
 
 const (
 	syncEvery, syncTimeout = 10 * time.Second, 5 * time.Second

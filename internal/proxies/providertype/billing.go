@@ -1,4 +1,3 @@
-// Package billing times the deletion of instances on clouds that bill each started period, such as an hour, in full.
 package providertype
 
 import (
@@ -6,6 +5,8 @@ import (
 	"strings"
 	"time"
 )
+
+// This file times the deletion of instances on clouds that bill each started period, such as an hour, in full.
 
 // BillingEventReason is the reason of the Event that carries a Warning.
 const BillingEventReason = "WastesPaidTime"

@@ -1,5 +1,3 @@
-// Package placeholder fills in the placeholders in the credentials of a rotating proxy, such as the user name
-// "bob-country-{country}-session-{session}".
 package selector
 
 import (
@@ -11,6 +9,9 @@ import (
 	"slices"
 	"strings"
 )
+
+// This file fills in the placeholders in the credentials of a rotating proxy, such as the user name
+// "bob-country-{country}-session-{session}".
 
 // SessionPlaceholder is the name of the placeholder that selects an exit address. Connections that fill it with the same
 // value get the same exit address.

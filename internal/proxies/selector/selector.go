@@ -1,4 +1,5 @@
-// Package selector matches proxies by their attributes. The lease engine and the gateway share it.
+// Package selector matches proxies by their attributes, and fills in the placeholders of a rotating proxy's login. The
+// lease engine and the gateway share it.
 package selector
 
 import (

@@ -1,5 +1,3 @@
-// Package accesslog writes who used which proxy for which host, as one JSON object per line. It
-// has no field for paths, headers or credentials.
 package traffic
 
 import (
@@ -14,6 +12,9 @@ import (
 
 	"golang.org/x/time/rate"
 )
+
+// This file writes who used which proxy for which host, as one JSON object per line. It has no field for paths, headers
+// or credentials.
 
 const (
 	// queueSize is how many entries may wait for a slow disk before further ones are dropped.

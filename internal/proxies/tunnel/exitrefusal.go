@@ -1,8 +1,9 @@
-// Package exitrefusal defines how a proxy with one of the machine's own exit addresses says that it did not try to
-// connect to a target. The gateway and the prober do not blame the proxy for such a response.
 package tunnel
 
 import "net/netip"
+
+// This file defines how a proxy with one of the machine's own exit addresses says that it did not try to connect to a
+// target. The gateway and the prober do not blame the proxy for such a response.
 
 // Each header's value is the proxy's exit address. The proxy removes both headers from the responses of targets.
 const (

@@ -1,4 +1,4 @@
-// Package tunnel relays the bytes of HTTP CONNECT tunnels.
+// Package tunnel relays the bytes of HTTP CONNECT tunnels, and reads the responses with which proxies refuse them.
 package tunnel
 
 import (

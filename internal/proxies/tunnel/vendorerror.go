@@ -1,4 +1,3 @@
-// Package vendorerror reads the refusals of proxy vendors, for the gateway and the prober.
 package tunnel
 
 import (
@@ -7,6 +6,8 @@ import (
 	"regexp"
 	"strings"
 )
+
+// This file reads the refusals of proxy vendors, for the gateway and the prober.
 
 // knownCode matches codes of Bright Data, Webshare and Squid. Any other text may repeat the proxy's login.
 var knownCode = regexp.MustCompile(`^((client|policy|target)_\d{3,5}|bandwidthlimit|target_connect_resolve_failed|ERR_[A-Z_]+( \d{1,4})?)$`)

@@ -1,11 +1,12 @@
-// Package warm runs functions on reused goroutines. A new goroutine copies its stack several times as it grows, which
-// costs a short tunnel more than parsing its request.
 package tunnel
 
 import (
 	"sync"
 	"time"
 )
+
+// This file runs functions on reused goroutines. A new goroutine copies its stack several times as it grows, which
+// costs a short tunnel more than parsing its request.
 
 // linger is how long a goroutine waits for another function.
 const linger = time.Second

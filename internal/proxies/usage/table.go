@@ -1,4 +1,3 @@
-// Package usagetable formats a usage report for the command line and the console.
 package usage
 
 import (
@@ -12,6 +11,8 @@ import (
 	"example.com/fairlead/api/client"
 	"example.com/fairlead/internal/pkg/text"
 )
+
+// This file, with table_*.go, formats a usage report for the command line and the console.
 
 // TableNote says what the totals cover.
 const TableNote = "Days are in UTC. Gateway traffic and health probes are counted; direct leases are not."

@@ -1,5 +1,3 @@
-// Package health finds out whether the components of an installation work. The starter, the workers and the prober
-// renew Kubernetes Leases as heartbeats, and the API reads them, so their state is known without Temporal.
 package attention
 
 import (
@@ -16,6 +14,10 @@ import (
 	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 )
+
+// This file, with components_*.go, finds out whether the components of an installation work. The starter, the workers
+// and the prober renew Kubernetes Leases as heartbeats, and the API reads them, so their state is known without
+// Temporal.
 
 const (
 	beatInterval = 5 * time.Second

@@ -1,9 +1,3 @@
-// Package local runs short steps in the process that holds the workflow task, which saves two round trips through
-// Temporal for each.
-//
-// Temporal records a local activity only when its workflow task completes. If that task is lost, because the worker
-// dies or a signal races with the end of the run, the next task runs every step of it again. A step must therefore
-// be idempotent and fenced, and the workflow must cope with finding a status that it has no record of writing.
 package loop
 
 import (
@@ -13,6 +7,13 @@ import (
 	"go.temporal.io/sdk/temporal"
 	"go.temporal.io/sdk/workflow"
 )
+
+// This file runs short steps in the process that holds the workflow task, which saves two round trips through Temporal
+// for each.
+//
+// Temporal records a local activity only when its workflow task completes. If that task is lost, because the worker
+// dies or a signal races with the end of the run, the next task runs every step of it again. A step must therefore
+// be idempotent and fenced, and the workflow must cope with finding a status that it has no record of writing.
 
 // timeout limits the local attempt. It is well below the 10 s that a workflow task may take.
 const timeout = 4 * time.Second

@@ -1,4 +1,5 @@
-// Package loop has what the reconcile loops share, apart from their operations.
+// Package loop has what the reconcile loops share, apart from their operations: plan versions, failure types, and the
+// Local and Poll ways to run an activity.
 package loop
 
 import (

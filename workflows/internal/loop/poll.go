@@ -1,8 +1,3 @@
-// Package poll runs an activity that waits, without the retries that the Temporal UI draws red.
-//
-// The activity polls within its first attempt, and a heartbeat costs Temporal Cloud as much as a retry. If the next
-// check is too far away, or the worker stops, it returns wire.StillWaiting. The workflow then waits on a timer, and runs
-// the activity again.
 package loop
 
 import (
@@ -14,6 +9,12 @@ import (
 
 	"example.com/fairlead/temporal/wire"
 )
+
+// This file runs an activity that waits, without the retries that the Temporal UI draws red.
+//
+// The activity polls within its first attempt, and a heartbeat costs Temporal Cloud as much as a retry. If the next
+// check is too far away, or the worker stops, it returns wire.StillWaiting. The workflow then waits on a timer, and runs
+// the activity again.
 
 const (
 	// After slowAfter, checks may be 5 minutes apart. The heartbeat timeout must allow for that, at the price of

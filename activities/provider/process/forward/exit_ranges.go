@@ -1,5 +1,3 @@
-// Package exit manages the machine's own addresses as the exits of proxies: which addresses are configured, whether
-// they can be used, and which destinations a proxy may reach from them.
 package forward
 
 import (
@@ -11,6 +9,9 @@ import (
 	"net/netip"
 	"strings"
 )
+
+// This file, with exit_*.go, manages the machine's own addresses as the exits of proxies: which addresses are
+// configured, whether they can be used, and which destinations a proxy may reach from them.
 
 // maxCandidates bounds how many addresses of one range are considered for an instance.
 const maxCandidates = 1024

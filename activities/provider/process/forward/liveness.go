@@ -1,5 +1,3 @@
-// Package life detects whether a process is alive by its record locks on a file.
-// The kernel releases the locks when the process exits, so PID reuse is harmless.
 package forward
 
 import (
@@ -13,6 +11,9 @@ import (
 
 	"golang.org/x/sys/unix"
 )
+
+// This file detects whether a process is alive by its record locks on a file. The kernel releases the locks when the
+// process exits, so PID reuse is harmless.
 
 // ErrAlive means that the lock file is held by a running process or by a caller of SeizeLiveness.
 var ErrAlive = errors.New("a process holds the lock file")

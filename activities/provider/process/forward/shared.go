@@ -1,8 +1,3 @@
-// Package shared runs many proxies in one process, so that each costs little more than its listener.
-//
-// The process locks each proxy's lock file, as a separate process would (see package life). A proxy starts on a
-// Request over a unix socket. It stops when its lock file is truncated, which needs neither that socket nor disk space.
-// Later releases stop the proxies of a running process, so IsShared and StopShared must stay compatible with it.
 package forward
 
 import (
@@ -21,6 +16,12 @@ import (
 
 	"golang.org/x/sys/unix"
 )
+
+// This file runs many proxies in one process, so that each costs little more than its listener.
+//
+// The process locks each proxy's lock file, as a separate process would (see package life). A proxy starts on a
+// Request over a unix socket. It stops when its lock file is truncated, which needs neither that socket nor disk space.
+// Later releases stop the proxies of a running process, so IsShared and StopShared must stay compatible with it.
 
 const (
 	// SharedFlag makes the proxy program call ServeShared.

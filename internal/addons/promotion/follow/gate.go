@@ -1,4 +1,3 @@
-// Package gate finds what holds back an add-on's plan: a followed cluster, a window or a freeze.
 package follow
 
 import (
@@ -20,6 +19,8 @@ import (
 	"example.com/fairlead/internal/pkg/kube/unreadable"
 	"example.com/fairlead/internal/pkg/text"
 )
+
+// This file, with gate_*.go, finds what holds back an add-on's plan: a followed cluster, a window or a freeze.
 
 // Gate evaluates holds.
 type Gate struct {

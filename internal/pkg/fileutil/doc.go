@@ -1,0 +1,3 @@
+// Package fileutil writes files atomically, reloads configuration files when they change, and finds the mistakes in them
+// that YAML parsers ignore.
+package fileutil
