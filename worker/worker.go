@@ -17,6 +17,7 @@ import (
 	"go.temporal.io/sdk/workflow"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"example.com/fairlead/activities/addon/watch"
 	"example.com/fairlead/activities/events"
 	"example.com/fairlead/activities/provider"
 	proxyactivities "example.com/fairlead/activities/proxy"
@@ -86,7 +87,7 @@ func serve(ctx context.Context, o Options) error {
 	if o.Addons != nil {
 		watching, stop := context.WithCancel(ctx)
 		var watcher sync.WaitGroup
-		watcher.Go(func() { o.Addons.Activities.WatchWaits(watching) })
+		watcher.Go(func() { watch.Waits(watching, &o.Addons.Activities) })
 		defer watcher.Wait()
 		defer stop()
 		for name, w := range addonWorkers(o, recorder) {

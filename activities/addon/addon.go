@@ -41,8 +41,8 @@ type Activities struct {
 	// this add-on.
 	Workflows Workflows
 	// Drift and Values may be nil. If they are running, their watches save requests.
-	Drift  *DriftWatcher
-	Values *ValuesWatcher
+	Drift  ObjectWatch
+	Values ValuesWatch
 	// Events records Kubernetes Events. If nil, none are recorded.
 	Events *events.Recorder
 	Log    *slog.Logger

@@ -116,7 +116,7 @@ func (a *Activities) prune(ctx context.Context, applier *apply.Applier, p *loade
 
 	// Each further round has fewer prunes.
 	for {
-		if err := plan.PostponeNeededPrunes(ctx, a.pods(), &p.Plan.Plan, approved); err != nil {
+		if err := plan.PostponeNeededPrunes(ctx, a.Pods(), &p.Plan.Plan, approved); err != nil {
 			return err
 		}
 
@@ -127,7 +127,7 @@ func (a *Activities) prune(ctx context.Context, applier *apply.Applier, p *loade
 	}
 }
 
-func (a *Activities) pods() plan.PodReader {
+func (a *Activities) Pods() plan.PodReader {
 	return plan.PodReader{Client: a.Previewer.Cluster.Dynamic, Metadata: a.Previewer.Metadata}
 }
 
@@ -273,8 +273,8 @@ func (a *Activities) finishApply(ctx context.Context, p *loadedPlan, done []appl
 		return err
 	}
 
-	a.Drift.rememberHealth(healthKeyOf(p.addon, inventory, healthOf(state), fresh.Version))
-	out.Inventory, out.Health, out.Retired = string(d), healthOf(state), preview.HasRetired(inventory)
+	a.rememberHealth(HealthKeyOf(p.addon, inventory, HealthOf(state), fresh.Version))
+	out.Inventory, out.Health, out.Retired = string(d), HealthOf(state), preview.HasRetired(inventory)
 	return nil
 }
 

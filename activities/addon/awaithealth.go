@@ -14,11 +14,11 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// messageDelay is the period after a sync in which WatchWaits ignores changes of the health message. Changes
+// MessageDelay is the period after a sync in which watch.Waits ignores changes of the health message. Changes
 // of the health status are always reported.
-const messageDelay = 15 * time.Second
+const MessageDelay = 15 * time.Second
 
-// AwaitHealth returns the health of the applied objects. The workflow runs it after a signal from WatchWaits.
+// AwaitHealth returns the health of the applied objects. The workflow runs it after a signal from watch.Waits.
 func (a *Activities) AwaitHealth(ctx context.Context, in wire.AddonAwaitHealthInput) (wire.AddonHealth, error) {
 	// A cached Addon could be stale, and a new release would then be judged as if it had rolled out.
 	o, err := a.getActive(ctx, in.Addon)
@@ -33,19 +33,29 @@ func (a *Activities) AwaitHealth(ctx context.Context, in wire.AddonAwaitHealthIn
 		return wire.AddonHealth{}, classify(err)
 	}
 
-	now, _, err := a.healthChange(ctx, o, inventory, in.Known, true)
+	now, _, err := a.HealthChange(ctx, o, inventory, in.Known, true)
 
 	return now, err
 }
 
-// hasHealthStatus reports whether the objects still have the given health status. It uses Look.Poll, a cheaper
+// AwaitsHealth reports whether the add-on is idle or waits to retry a sync, so that its workflow does not update its health.
+func AwaitsHealth(o *addons.Addon) bool {
+	s := &o.Status
+	if s.Health == nil || s.Sets == nil || s.Sets.Inventory == "" || !IsIdle(o) {
+		return false
+	}
+
+	return s.Phase == addons.PhaseError && s.NextTry != nil || s.Sync != nil || preview.IsSettled(o)
+}
+
+// HasHealthStatus reports whether the objects still have the given health status. It uses Previewer.Poll, a cheaper
 // health check that reads fewer objects. It returns false on an error, so that the caller runs the full check and
 // reports the error.
 //
 // It reads nothing if the watches show no change since the last check. A later poll sees what they have missed.
-func (a *Activities) hasHealthStatus(ctx context.Context, o *addons.Addon, inventory storage.Inventory, published wire.AddonHealth) bool {
-	key := healthKeyOf(o, inventory, published, a.Drift.version)
-	if a.Drift.remembersHealth(key) {
+func (a *Activities) HasHealthStatus(ctx context.Context, o *addons.Addon, inventory storage.Inventory, published wire.AddonHealth) bool {
+	key := HealthKeyOf(o, inventory, published, a.WatchedVersion)
+	if a.Drift != nil && a.Drift.RemembersHealth(key) {
 		return true
 	}
 
@@ -53,16 +63,16 @@ func (a *Activities) hasHealthStatus(ctx context.Context, o *addons.Addon, inven
 	if err != nil || string(now.Status) != published.Status || now.Advisory != published.Advisory {
 		return false
 	}
-	a.Drift.rememberHealth(key)
+	a.rememberHealth(key)
 	return true
 }
 
-// healthChange checks the health of the inventory's objects, and returns it with secrets masked. It returns the
+// HealthChange checks the health of the inventory's objects, and returns it with secrets masked. It returns the
 // published health if the status is unchanged, and so is the message or withMessage is false.
 //
-// Masking requires reading the add-on's secrets. To save those requests, healthChange first compares the unmasked
+// Masking requires reading the add-on's secrets. To save those requests, HealthChange first compares the unmasked
 // health and stops if that shows no change.
-func (a *Activities) healthChange(
+func (a *Activities) HealthChange(
 	ctx context.Context, o *addons.Addon, inventory storage.Inventory, published wire.AddonHealth, withMessage bool,
 ) (now wire.AddonHealth, changed bool, err error) {
 	differs := func(now wire.AddonHealth) bool {
@@ -73,14 +83,14 @@ func (a *Activities) healthChange(
 	if err != nil {
 		return now, false, a.maskError(ctx, o, err)
 	}
-	if !differs(healthOf(health.Brief(raw, mask.Mask{}.Leaf))) {
+	if !differs(HealthOf(health.Brief(raw, mask.Mask{}.Leaf))) {
 		return published, false, nil
 	}
 	secrets, err := a.secretsOf(ctx, o)
 	if err != nil {
 		return now, false, err
 	}
-	now = healthOf(health.Brief(raw, secrets.Leaf))
+	now = HealthOf(health.Brief(raw, secrets.Leaf))
 	return now, differs(now), nil
 }
 

@@ -163,7 +163,7 @@ func (a *Activities) claimDeletion(ctx context.Context, o *addons.Addon, claim *
 		return err
 	}
 
-	claim.Holds, err = a.holdsOf(ctx, o, wire.AddonHolds{Addon: addonRef(o), Scheduled: true})
+	claim.Holds, err = a.holdsOf(ctx, o, wire.AddonHolds{Addon: Ref(o), Scheduled: true})
 	if err != nil {
 		return err
 	}

@@ -14,10 +14,10 @@ import (
 )
 
 // sweepable reports whether the periodic sweep should check the add-on.
-func sweepable(a *addons.Addon) bool { return isIdle(a) || (isActive(a) && showsSync(a)) }
+func sweepable(a *addons.Addon) bool { return IsIdle(a) || (isActive(a) && showsSync(a)) }
 
-// isIdle reports whether the add-on waits for a change. It is false if the add-on is being synced or waits for its first sync.
-func isIdle(a *addons.Addon) bool {
+// IsIdle reports whether the add-on waits for a change. It is false if the add-on is being synced or waits for its first sync.
+func IsIdle(a *addons.Addon) bool {
 	switch a.Status.Phase {
 	case addons.PhaseSyncing, addons.PhaseUninstalling:
 		return false
@@ -69,8 +69,8 @@ func mayRecover(a *addons.Addon, observed *preview.Preview) bool {
 	return a.Status.Sync == nil || sourceMoved(a.Status.Sync, observed, nil)
 }
 
-// differs reports whether the observed state differs from the add-on's status.
-func differs(a *addons.Addon, observed *preview.Preview) bool {
+// Differs reports whether the observed state differs from the add-on's status.
+func Differs(a *addons.Addon, observed *preview.Preview) bool {
 	preview := previewOf(observed)
 	now := addons.AddonStatus{
 		Revision: preview.Revision,
@@ -101,7 +101,7 @@ func summarizeStatus(s *addons.AddonStatus) statusSummary {
 	}
 	if s.Health != nil {
 		summary.health = s.Health.Status
-		summary.assumed = isHealthy(s) && s.Health.Message != ""
+		summary.assumed = IsHealthy(s) && s.Health.Message != ""
 	}
 	return summary
 }

@@ -13,7 +13,7 @@ func TestRunningSyncIsSweptButGetsNoHealthSignal(t *testing.T) {
 		Health: &addons.Health{Status: addons.HealthProgressing}, Sets: &addons.Sets{Inventory: "inventory"},
 	}}
 
-	if !sweepable(a) || awaitsHealth(a) {
-		t.Errorf("sweepable = %t, awaitsHealth = %t; want true and false", sweepable(a), awaitsHealth(a))
+	if !sweepable(a) || AwaitsHealth(a) {
+		t.Errorf("sweepable = %t, AwaitsHealth = %t; want true and false", sweepable(a), AwaitsHealth(a))
 	}
 }

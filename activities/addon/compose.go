@@ -81,7 +81,7 @@ func setReady(s *addons.AddonStatus, now metav1.Time) {
 // setUnhealthy records since when the objects are not healthy. Ready cannot say that, because it is also false while a
 // change waits.
 func setUnhealthy(s *addons.AddonStatus, now metav1.Time) {
-	if s.Health == nil || isHealthy(s) {
+	if s.Health == nil || IsHealthy(s) {
 		meta.RemoveStatusCondition(&s.Conditions, addons.ConditionUnhealthy)
 		return
 	}

@@ -98,7 +98,7 @@ func driftedFields(items []plan.Item) (fields []wire.AddonField) {
 	for _, item := range items {
 		written := item.Action == plan.Create || item.Action == plan.Update || item.Unmarked
 		if written && len(fields) < wire.MaxDrifted {
-			fields = append(fields, wire.AddonField{Object: wire.AddonObject(RefOf(item.ID, item.Version)), Pointer: item.DriftPointer, Manager: item.DriftManager})
+			fields = append(fields, wire.AddonField{Object: wire.AddonObject(ObjectRefOf(item.ID, item.Version)), Pointer: item.DriftPointer, Manager: item.DriftManager})
 		}
 	}
 
@@ -116,5 +116,5 @@ func (a *Activities) endContests(ctx context.Context, o *addons.Addon) error {
 	o.Status.Corrections = state.CurrentCorrections(o, a.Now())
 	state.AddContestedWarning(&o.Status)
 
-	return a.write(ctx, o, addonRef(o))
+	return a.write(ctx, o, Ref(o))
 }

@@ -112,7 +112,7 @@ func (a *Activities) awaitDependencyChanges(ctx context.Context, o *addons.Addon
 		if err != nil {
 			return err
 		}
-		sync, err := a.gate().GitSync(ctx, other)
+		sync, err := a.Gate().GitSync(ctx, other)
 		if err != nil {
 			return err
 		}
@@ -133,7 +133,7 @@ func (a *Activities) goesNext(ctx context.Context, o *addons.Addon) (bool, error
 	case addons.WaitingForDependencies:
 		return o.Spec.Approve == planHashOf(&o.Status), nil
 	case string(addons.HoldWindow), string(addons.HoldFreeze):
-		holds, _, err := a.checkHolds(ctx, o, wire.AddonHolds{Addon: addonRef(o), Scheduled: true})
+		holds, _, err := a.checkHolds(ctx, o, wire.AddonHolds{Addon: Ref(o), Scheduled: true})
 		return holds.Schedule.Reason == "", err
 	}
 	return false, nil

@@ -9,13 +9,13 @@ package addon
 //   - Renders a chart in a subprocess, or builds a folder. See render, internal/addons/render, folder.
 //   - Compares each object by a dry run, and checks who owns it. See plan, neighbour.
 //   - Judges each object's health. See health, pods.
-//   - AwaitHold: Waits for a freeze, window or followed cluster. WatchWaits, a loop in each worker, signals when a
+//   - AwaitHold: Waits for a freeze, window or followed cluster. watch.Waits, a loop in each worker, signals when a
 //     freeze, a window or the wait of an uninstall changes. See hold.go, neighbour/order.go, and
 //     internal/addons/promotion at the root of the repository.
 //   - RunHook, RunTests: Run hooks in Helm's order. See hooks.
 //   - Apply: Writes and prunes the objects that still match the plan. See apply, internal/whole.
 //   - VerifyUpgrade: Waits until an upgrade is healthy. See health.
-//   - AwaitHealth: Reads the health after WatchWaits has signalled a change. See healthwatch.go, health.
+//   - AwaitHealth: Reads the health after watch.Waits has signalled a change. See healthwatch.go, health.
 //   - Publish: Writes the status, the release history and Events. See publish.go.
 //   - Heal: Corrects the drift that a watch reports. See driftwatch.go, look, apply.
 //

@@ -12,7 +12,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"example.com/fairlead/activities/addon"
+	"example.com/fairlead/activities/addon/watch"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/deploy/local/localtest"
 	"example.com/fairlead/internal/addons/manifest"
@@ -29,7 +29,7 @@ func TestOnlyDriftSignalsTheWorkflow(t *testing.T) {
 	w.syncOnce()
 	w.status(func(s *addons.AddonStatus) { s.Phase = addons.PhaseSynced })
 	var signalled sync.Map
-	watcher := &addon.DriftWatcher{Cache: w.admin, Live: w.admin, Previewer: w.Previewer, Log: localtest.Quiet()}
+	watcher := &watch.Drift{Cache: w.admin, Live: w.admin, Previewer: w.Previewer, Log: localtest.Quiet()}
 	watcher.Signal = func(_ context.Context, d wire.AddonDrift) error {
 		if len(d.Objects) == 0 || strings.Contains(fmt.Sprint(d.Objects), "Service") {
 			t.Errorf("unexpected signal %v", d)
@@ -79,7 +79,7 @@ func TestARotationIsSignalledDuringABackoff(t *testing.T) {
 	w.syncOnce()
 	w.status(func(s *addons.AddonStatus) { s.Phase = addons.PhaseSynced })
 	var repairs, rotations atomic.Int32
-	watcher := &addon.DriftWatcher{Cache: w.admin, Live: w.admin, Previewer: w.Previewer, Log: localtest.Quiet()}
+	watcher := &watch.Drift{Cache: w.admin, Live: w.admin, Previewer: w.Previewer, Log: localtest.Quiet()}
 	watcher.Signal = func(_ context.Context, d wire.AddonDrift) error {
 		switch {
 		case d.Addon != w.ref:

@@ -50,15 +50,15 @@ func classify(err error) error {
 	return err
 }
 
-// isRefusal reports whether err says that the ServiceAccount of a confined add-on lacks a permission or does not
+// IsRefusal reports whether err says that the ServiceAccount of a confined add-on lacks a permission or does not
 // exist. Retrying the activity would only delay the message that names the cause.
-func isRefusal(o *addons.Addon, err error) bool {
+func IsRefusal(o *addons.Addon, err error) bool {
 	return o.Spec.ServiceAccountRef != nil && apierrors.IsForbidden(err)
 }
 
-// permanentIfRefusal marks err as permanent if isRefusal is true for it.
+// permanentIfRefusal marks err as permanent if IsRefusal is true for it.
 func permanentIfRefusal(o *addons.Addon, err error) error {
-	if isRefusal(o, err) {
+	if IsRefusal(o, err) {
 		return permanent{err}
 	}
 	return err

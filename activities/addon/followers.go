@@ -12,7 +12,7 @@ import (
 // recordForFollowers adds to a new status what the clusters that follow this one judge a change by. previewed is the
 // digest of the render that the status describes, or "".
 func (a *Activities) recordForFollowers(ctx context.Context, o *addons.Addon, status *addons.AddonStatus, previewed string) {
-	if err := a.gate().Reader.Record(ctx, o, status, previewed, a.Now()); err != nil {
+	if err := a.Gate().Reader.Record(ctx, o, status, previewed, a.Now()); err != nil {
 		// The status must be written even if git is unavailable. Followers wait until a later one has the digests.
 		a.Log.WarnContext(ctx, "cannot record the inputs of an add-on", slog.String("addon", o.Name), slog.Any("error", err))
 	}
@@ -46,7 +46,7 @@ func (a *Activities) addRendered(ctx context.Context, o *addons.Addon) error {
 		return nil
 	}
 	o.Status = *status
-	return a.write(ctx, o, addonRef(o))
+	return a.write(ctx, o, Ref(o))
 }
 
 // scrubRendered removes after an upgrade what status.rendered must not have. It does not wait for the next status, for
@@ -57,10 +57,10 @@ func (a *Activities) scrubRendered(ctx context.Context, o *addons.Addon) error {
 	}
 
 	// A failure must not stop the add-on. The next sweep tries again.
-	if err := a.gate().Reader.Scrub(ctx, o); err != nil {
+	if err := a.Gate().Reader.Scrub(ctx, o); err != nil {
 		a.Log.WarnContext(ctx, "cannot remove the digests of Secrets from status.rendered", slog.String("addon", o.Name), slog.Any("error", err))
 		return nil
 	}
 
-	return a.write(ctx, o, addonRef(o))
+	return a.write(ctx, o, Ref(o))
 }

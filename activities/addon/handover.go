@@ -44,7 +44,7 @@ func (a *Activities) signalAffected(ctx context.Context, o *addons.Addon, old *a
 	}
 
 	if waits {
-		err = a.Workflows.AddonChanged(ctx, addonRef(o))
+		err = a.Workflows.AddonChanged(ctx, Ref(o))
 	}
 	if err != nil {
 		a.Log.WarnContext(ctx, "failed to recheck a waiting add-on; the next sweep retries", slog.String("addon", o.Name), slog.Any("error", err))
@@ -73,7 +73,7 @@ func (a *Activities) signalDependents(ctx context.Context, o *addons.Addon, old 
 	}
 	dependents, err := a.Previewer.Directory.Dependents(ctx, o.Name)
 	for _, d := range dependents {
-		err = errors.Join(err, a.Workflows.AddonChanged(ctx, addonRef(d)))
+		err = errors.Join(err, a.Workflows.AddonChanged(ctx, Ref(d)))
 	}
 	if err != nil {
 		a.Log.WarnContext(ctx, "failed to signal dependent add-ons", slog.String("addon", o.Name), slog.Any("error", err))
@@ -95,7 +95,7 @@ func (a *Activities) signalWaiting(ctx context.Context, name string) error {
 		return fmt.Errorf("find the add-ons that wait for objects of %s: %w", name, err)
 	}
 	for _, o := range waiting {
-		if err := a.Workflows.AddonChanged(ctx, addonRef(o)); err != nil {
+		if err := a.Workflows.AddonChanged(ctx, Ref(o)); err != nil {
 			return err
 		}
 	}
@@ -114,7 +114,7 @@ func (a *Activities) resumePrunes(ctx context.Context) {
 		// A waiting plan may list a prune that is now a move. The status of a rolled-back add-on shows no prunes at all.
 		plansPrunes := planWaits(o) && o.Status.Plan != nil && o.Status.Plan.Prune > 0
 		if mayHavePostponedPrunes(o) || plansPrunes || (o.Spec.Prune && o.RolledBack()) {
-			err = errors.Join(err, a.Workflows.AddonChanged(ctx, addonRef(o)))
+			err = errors.Join(err, a.Workflows.AddonChanged(ctx, Ref(o)))
 		}
 	}
 	if err != nil {

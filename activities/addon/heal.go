@@ -40,11 +40,11 @@ func (a *Activities) Heal(ctx context.Context, in wire.AddonDrift) (wire.AddonHe
 		return wire.AddonHealed{}, err
 	}
 	ctx = account.With(ctx, o)
-	freeze, err := a.gate().Freeze(ctx)
-	if err != nil || freeze.Reason != "" || !healsAutomatically(o) {
+	freeze, err := a.Gate().Freeze(ctx)
+	if err != nil || freeze.Reason != "" || !HealsAutomatically(o) {
 		return wire.AddonHealed{Reconcile: true}, err
 	}
-	d, err := a.Previewer.Drift(ctx, o, objectMatcher(in.Objects))
+	d, err := a.Previewer.Drift(ctx, o, ObjectMatcher(in.Objects))
 	if err == nil {
 		d, err = a.Previewer.FollowDrift(ctx, o, d)
 	}
@@ -58,7 +58,7 @@ func (a *Activities) Heal(ctx context.Context, in wire.AddonDrift) (wire.AddonHe
 	}
 	// Record the repairs in a heartbeat before making them. If the worker dies after the writes, the retry
 	// finds no drift. It then reads the repairs from the heartbeat, so that they still reach the sync history.
-	if planned := describeRepairs(restorable(o, d)); planned != "" {
+	if planned := describeRepairs(Restorable(o, d)); planned != "" {
 		report(planned)
 		recordProgress(ctx, planned, started)
 	}
@@ -70,7 +70,7 @@ func (a *Activities) Heal(ctx context.Context, in wire.AddonDrift) (wire.AddonHe
 func (a *Activities) heal(ctx context.Context, o *addons.Addon, d *preview.Drift, interrupted string) (wire.AddonHealed, error) {
 	restored := a.restore(ctx, o, d)
 	summary := describeRepairs(restored)
-	if len(restorable(o, d)) == 0 {
+	if len(Restorable(o, d)) == 0 {
 		summary = interrupted
 	}
 	// Request a full reconcile if:
@@ -112,7 +112,7 @@ func (a *Activities) heal(ctx context.Context, o *addons.Addon, d *preview.Drift
 	out.Summary, out.Revision, out.PlanHash = summary, d.Revision, d.Plan.Hash
 	out.Corrected = new(driftedFields(restored))
 	out.Inventory = string(inventory)
-	out.Health = healthOf(state)
+	out.Health = HealthOf(state)
 
 	return out, err
 }
@@ -120,7 +120,7 @@ func (a *Activities) heal(ctx context.Context, o *addons.Addon, d *preview.Drift
 // uncorrectableChanged reports whether p, which may cover only some objects, contradicts status.uncorrectable.
 func uncorrectableChanged(stored string, p *plan.Plan) bool {
 	return slices.ContainsFunc(p.Items, func(item plan.Item) bool {
-		if now := uncorrectableIn(&plan.Plan{Items: []plan.Item{item}}); now != "" {
+		if now := UncorrectableIn(&plan.Plan{Items: []plan.Item{item}}); now != "" {
 			return !strings.Contains(stored, now)
 		}
 
@@ -132,7 +132,7 @@ func uncorrectableChanged(stored string, p *plan.Plan) bool {
 // fails; the reconcile that follows retries that object and reports the error.
 func (a *Activities) restore(ctx context.Context, addon *addons.Addon, d *preview.Drift) (restored []plan.Item) {
 	items := map[manifest.ID]plan.Item{}
-	for _, item := range restorable(addon, d) {
+	for _, item := range Restorable(addon, d) {
 		items[item.ID] = item
 	}
 	objects := slices.DeleteFunc(slices.Clone(d.Request.Set.Objects), func(o manifest.Object) bool { return items[o.ID()].Action == "" })
@@ -150,10 +150,10 @@ func (a *Activities) restore(ctx context.Context, addon *addons.Addon, d *previe
 	return restored
 }
 
-// healsAutomatically reports whether the add-on's drift is corrected without approval. Its last sync must have
+// HealsAutomatically reports whether the add-on's drift is corrected without approval. Its last sync must have
 // completed. The add-on need not be Synced: it also heals in the phase Error, and while a plan waits. With
-// spec.manualSync, it heals only to finish a rollback; see restorable.
-func healsAutomatically(a *addons.Addon) bool {
+// spec.manualSync, it heals only to finish a rollback; see Restorable.
+func HealsAutomatically(a *addons.Addon) bool {
 	allowed := !a.Spec.ManualSync || finishesRollback(a)
 
 	return preview.IsSettled(a) && allowed && (a.Status.Phase == addons.PhaseSynced || a.Status.Phase == addons.PhaseError || planWaits(a))
@@ -166,16 +166,16 @@ func planWaits(a *addons.Addon) bool {
 	return s.Phase == addons.PhaseBlocked || s.Phase == addons.PhaseOutOfSync || s.Phase == addons.PhasePending && s.Adopted && s.ObservedInputs != ""
 }
 
-// objectMatcher matches the objects that a wire.AddonDrift names.
-func objectMatcher(names []string) func(manifest.ID) bool {
+// ObjectMatcher matches the objects that a wire.AddonDrift names.
+func ObjectMatcher(names []string) func(manifest.ID) bool {
 	set := sets.New(names...)
 	return func(id manifest.ID) bool { return set.HasAny(wire.AllObjects, id.String()) }
 }
 
-// restorable returns the drifted items that can be restored without approval. It excludes an item that is blocked,
+// Restorable returns the drifted items that can be restored without approval. It excludes an item that is blocked,
 // needs approval, would be adopted or belongs to another add-on. It also excludes an item that a user may be
 // replacing by hand. With spec.manualSync, every write needs approval, except one that a rollback has skipped.
-func restorable(a *addons.Addon, d *preview.Drift) []plan.Item {
+func Restorable(a *addons.Addon, d *preview.Drift) []plan.Item {
 	return slices.DeleteFunc(slices.Clone(d.Changed), func(item plan.Item) bool {
 		needsApproval := item.Approval != "" || (a.Spec.ManualSync && !d.Skipped[item.ID])
 

@@ -9,7 +9,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"example.com/fairlead/activities/addon"
+	"example.com/fairlead/activities/addon/watch"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/deploy/local/localtest"
 	"example.com/fairlead/internal/pkg/testutil/eventually"
@@ -37,16 +37,17 @@ func TestChangeOfHealthIsSignalled(t *testing.T) {
 	var signals atomic.Int64
 	w.Log = localtest.Quiet()
 	w.Workflows = &fakeWorkflows{}
-	w.Drift = &addon.DriftWatcher{Cache: w.admin, Live: w.admin, Previewer: w.Previewer, Log: w.Log, Signal: func(_ context.Context, d wire.AddonDrift) error {
+	drift := &watch.Drift{Cache: w.admin, Live: w.admin, Previewer: w.Previewer, Log: w.Log, Signal: func(_ context.Context, d wire.AddonDrift) error {
 		if d.Addon == w.ref && d.Health {
 			signals.Add(1)
 		}
 		return nil
 	}}
+	w.Drift = drift
 	var running sync.WaitGroup
 	t.Cleanup(running.Wait)
-	running.Go(func() { w.Drift.Run(t.Context()) })
-	running.Go(func() { w.WatchWaits(t.Context()) })
+	running.Go(func() { drift.Run(t.Context()) })
+	running.Go(func() { watch.Waits(t.Context(), w.Activities) })
 	eventually.Until(t, "the first check", func() bool { return reads.n.Load() > 0 })
 	if signals.Load() != 0 {
 		t.Fatalf("%d signals before the health changed, want none", signals.Load())

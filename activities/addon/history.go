@@ -29,7 +29,7 @@ func (a *Activities) resumeHistory(ctx context.Context, o *addons.Addon) error {
 		return err
 	}
 	current, err := a.stillInstalled(ctx, o, &status)
-	if isRefusal(o, err) {
+	if IsRefusal(o, err) {
 		current, err = true, nil // the plan that follows reports the missing permission
 	}
 	if !current || err != nil {
@@ -37,7 +37,7 @@ func (a *Activities) resumeHistory(ctx context.Context, o *addons.Addon) error {
 	}
 	status.Sequence, status.Phase, status.Message = o.Status.Sequence+1, addons.PhasePending, "resuming the release history"
 	o.Status = status
-	if err := a.write(ctx, o, addonRef(o)); err != nil {
+	if err := a.write(ctx, o, Ref(o)); err != nil {
 		return err
 	}
 	a.Events.Record("", o, events.Normal(eventResumed, fmt.Sprintf("resumed the release history of %d objects", status.ObjectsTotal)))
@@ -154,7 +154,7 @@ func updateCurrentRelease(s *addons.AddonStatus) {
 	}
 	// The stored render can change without a new release, for example when a password is rotated.
 	current.Render = s.Sets.Render
-	if isHealthy(s) && (current.Tests == "" || current.Tests == addons.TestsPassed) {
+	if IsHealthy(s) && (current.Tests == "" || current.Tests == addons.TestsPassed) {
 		current.Healthy = true
 	}
 }
@@ -165,7 +165,7 @@ func isRunning(s *addons.AddonStatus, current *addons.ReleaseRecord) bool {
 	return s.Sets != nil && (current == &s.Releases[len(s.Releases)-1] || current.Render == s.Sets.Render || s.Phase == addons.PhaseSynced)
 }
 
-func isHealthy(s *addons.AddonStatus) bool {
+func IsHealthy(s *addons.AddonStatus) bool {
 	return s.Health != nil && s.Health.Status == addons.HealthHealthy
 }
 
@@ -175,13 +175,13 @@ func trackHealthySince(s *addons.AddonStatus, now time.Time) {
 	current := s.CurrentRelease()
 	replacing := s.Sync != nil && s.Sync.Lifecycle != "" && s.Sync.Lifecycle != wire.LifecyclePrune
 
-	soaks := isHealthy(s) || s.Health != nil && s.Health.Pods == addons.PodsStarting
+	soaks := IsHealthy(s) || s.Health != nil && s.Health.Pods == addons.PodsStarting
 
 	healthy := current != nil && isRunning(s, current) && soaks && !replacing && s.Phase != addons.PhaseSuspended
 	for i := range s.Releases {
 		if r := &s.Releases[i]; r != current || !healthy {
 			r.HealthySince = nil
-		} else if r.HealthySince == nil && isHealthy(s) {
+		} else if r.HealthySince == nil && IsHealthy(s) {
 			r.HealthySince = toTime(now)
 		}
 	}

@@ -68,7 +68,7 @@ func (a *Activities) compareHolds(ctx context.Context, was wire.AddonHolds, sinc
 	if err != nil || now != was {
 		return now, err
 	}
-	// Temporal Cloud bills each check. WatchWaits signals any change of a freeze or a window, so only followed
+	// Temporal Cloud bills each check. watch.Waits signals any change of a freeze or a window, so only followed
 	// clusters are polled, and less often as the wait goes on.
 	switch {
 	case now.Follow.Reason != "":
@@ -88,7 +88,7 @@ func (a *Activities) compareHolds(ctx context.Context, was wire.AddonHolds, sinc
 
 // holdsOfPlan returns what holds back a plan that has work to do.
 func (a *Activities) holdsOfPlan(ctx context.Context, o *addons.Addon, observed *preview.Preview) (wire.AddonHolds, error) {
-	subject := wire.AddonHolds{Addon: addonRef(o)}
+	subject := wire.AddonHolds{Addon: Ref(o)}
 	switch counts := observed.Plan.Counts; {
 	case observed.Rollback.Revision > 0 && !observed.Rollback.Automatic:
 		return wire.AddonHolds{}, nil // a person's rollback waits for nothing
@@ -132,7 +132,7 @@ func (a *Activities) holdsOf(ctx context.Context, o *addons.Addon, subject wire.
 
 // recordImposed records on o the holds of its GitSync, which can change without a write of the definition.
 func (a *Activities) recordImposed(ctx context.Context, o *addons.Addon) error {
-	sync, err := a.gate().GitSync(ctx, o)
+	sync, err := a.Gate().GitSync(ctx, o)
 	if sync == nil || promotion.ImposedHoldsRecorded(o, sync) {
 		return err
 	}
@@ -144,9 +144,9 @@ func (a *Activities) recordImposed(ctx context.Context, o *addons.Addon) error {
 // checkHolds fills in the current holds of the plan that subject describes. poll is when to check again.
 func (a *Activities) checkHolds(ctx context.Context, o *addons.Addon, subject wire.AddonHolds) (holds wire.AddonHolds, poll time.Duration, err error) {
 	holds = wire.AddonHolds{Addon: subject.Addon, Scheduled: subject.Scheduled, Revision: subject.Revision, Commit: subject.Commit, Render: subject.Render}
-	g := a.gate()
-	schedule, err := a.freeze(ctx)
-	holds.Schedule = wireHold(schedule)
+	g := a.Gate()
+	schedule, err := a.Freeze(ctx)
+	holds.Schedule = WireHold(schedule)
 	if err != nil || !subject.Scheduled {
 		return holds, freezePoll, err
 	}
@@ -156,11 +156,11 @@ func (a *Activities) checkHolds(ctx context.Context, o *addons.Addon, subject wi
 	}
 	poll = freezePoll
 	if schedule.Reason == "" {
-		holds.Schedule = wireHold(g.Window(o, sync))
+		holds.Schedule = WireHold(g.Window(o, sync))
 		poll = min(cmp.Or(sync, &addons.GitSync{}).PollInterval(), maxHoldPoll)
 	}
 	if sync == nil && o.DeletionTimestamp.IsZero() {
-		holds.Follow = wireHold(follow.Orphaned(o))
+		holds.Follow = WireHold(follow.Orphaned(o))
 	}
 
 	if sync == nil || len(sync.Spec.Follow) == 0 || subject.Revision == "" {
@@ -180,7 +180,7 @@ func (a *Activities) checkHolds(ctx context.Context, o *addons.Addon, subject wi
 	promotion.RejectionsOf(latest).Record(o)
 
 	followed := g.Follow(ctx, o, sync, follow.Plan{Revision: subject.Revision, Commit: subject.Commit, Render: subject.Render})
-	holds.Follow = wireHold(followed.Hold)
+	holds.Follow = WireHold(followed.Hold)
 	holds.Note = text.Head(followed.Note, maxHoldBytes, "…")
 	noteNewer(&holds, o)
 
@@ -229,13 +229,13 @@ func noteNewer(holds *wire.AddonHolds, o *addons.Addon) {
 	}
 }
 
-// freeze returns the hold of a freeze. It trusts a watch that shows none, because every step that writes calls
+// Freeze returns the hold of a freeze. It trusts a watch that shows none, because every step that writes calls
 // refuseIfFrozen.
-func (a *Activities) freeze(ctx context.Context) (follow.Hold, error) {
-	if version, known := a.Values.version("configmaps", promotion.FreezeName); known && version == "" {
+func (a *Activities) Freeze(ctx context.Context) (follow.Hold, error) {
+	if version, known := a.systemVersion("configmaps", promotion.FreezeName); known && version == "" {
 		return follow.Hold{}, nil
 	}
-	return a.gate().Freeze(ctx)
+	return a.Gate().Freeze(ctx)
 }
 
 // refuseIfFrozen stops a step that was scheduled before a freeze began, which can be long before if Temporal or
@@ -244,19 +244,19 @@ func (a *Activities) refuseIfFrozen(ctx context.Context, o *addons.Addon) error 
 	if s := &o.Status; o.DeletionTimestamp.IsZero() && s.Sync != nil && s.Sync.RollbackTo > 0 && s.Rollback != nil && !s.Rollback.Automatic {
 		return nil
 	}
-	hold, err := a.gate().Freeze(ctx)
+	hold, err := a.Gate().Freeze(ctx)
 	if hold.Reason != "" {
 		return fmt.Errorf("%w: add-ons are frozen", outcome.ErrSuperseded)
 	}
 	return err
 }
 
-func (a *Activities) gate() follow.Gate {
+func (a *Activities) Gate() follow.Gate {
 	sources, _ := a.Previewer.Sources.(*source.Sources) // without them, Gate.Follow holds the change and says why
 	return follow.Gate{Client: a.Client, Namespace: a.System, Reader: follow.Reader{Sources: sources, Store: a.Store}, Now: a.Now(), Log: a.Log}
 }
 
-func wireHold(h follow.Hold) wire.AddonHold {
+func WireHold(h follow.Hold) wire.AddonHold {
 	out := wire.AddonHold{Reason: string(h.Reason), Cause: string(h.Cause), Message: text.Head(h.Message, maxHoldBytes, "…")}
 	if !h.Until.IsZero() {
 		out.Until = h.Until.Unix()
@@ -275,7 +275,7 @@ func toHold(w wire.AddonHold) *addons.Hold {
 	return h
 }
 
-func fromHold(h *addons.Hold) (w wire.AddonHold) {
+func FromHold(h *addons.Hold) (w wire.AddonHold) {
 	if h == nil {
 		return w
 	}

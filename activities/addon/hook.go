@@ -130,7 +130,7 @@ func (a *Activities) runHook(ctx context.Context, o *addons.Addon, e *hookEvent,
 	case errors.As(err, &failed):
 		// The runner has already masked the error and the output.
 		return wire.AddonHookResult{Failed: text.Head(failed.Error(), maxHookText, "… (cut)"), Output: tail(failed.Output)}, nil
-	case isRefusal(o, err):
+	case IsRefusal(o, err):
 		return wire.AddonHookResult{Failed: text.Head(e.secrets.Text(err.Error()), maxHookText, "… (cut)")}, nil
 	case err != nil:
 		// The activity is retried until the hook's timeout, and the status does not show why.

@@ -141,7 +141,7 @@ func (l *statusLists) fillPlan(ctx context.Context, s *addons.AddonStatus, d sto
 		if s.Plan == nil || i.Action == plan.Unchanged || i.Action == plan.Keep {
 			continue
 		}
-		ref, action := RefOf(i.ID, i.Version), addons.Action(i.Action)
+		ref, action := ObjectRefOf(i.ID, i.Version), addons.Action(i.Action)
 		s.Plan.Items = append(s.Plan.Items, addons.PlanItem{ObjectRef: ref, Action: action, Unverified: i.Unverified, Warning: i.Warnings()})
 		if len(i.Regenerated) > 0 && p.Hash != planHashOf(l.old) {
 			l.warnings = append(l.warnings, regeneratedEvent(i))
@@ -186,13 +186,13 @@ func (l *statusLists) fillObjects(ctx context.Context, s *addons.AddonStatus, d 
 	}
 	s.ObjectsTotal = toInt32(len(inventory))
 	for _, o := range inventory {
-		s.Objects = append(s.Objects, RefOf(o.ID, l.versions[o.ID]))
+		s.Objects = append(s.Objects, ObjectRefOf(o.ID, l.versions[o.ID]))
 	}
 	return nil
 }
 
-// RefOf converts an object ID to the reference that an Addon's status uses.
-func RefOf(id manifest.ID, version string) addons.ObjectRef {
+// ObjectRefOf converts an object ID to the reference that an Addon's status uses.
+func ObjectRefOf(id manifest.ID, version string) addons.ObjectRef {
 	return addons.ObjectRef{Group: id.Group, Version: version, Kind: id.Kind, Namespace: id.Namespace, Name: id.Name}
 }
 

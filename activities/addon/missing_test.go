@@ -14,6 +14,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 
+	"example.com/fairlead/activities/addon/watch"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/deploy/local/localtest"
 	"example.com/fairlead/internal/addons/preview"
@@ -76,7 +77,7 @@ func TestAnAddonIsRetriedOnceItsNamespaceHasTerminated(t *testing.T) {
 	var watching sync.WaitGroup
 
 	ctx, cancel := context.WithCancel(t.Context())
-	watching.Go(func() { w.WatchWaits(ctx) })
+	watching.Go(func() { watch.Waits(ctx, w.Activities) })
 	eventually.Until(t, "an add-on is retried", func() bool {
 		workflows.mu.Lock()
 		defer workflows.mu.Unlock()

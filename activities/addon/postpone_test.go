@@ -17,7 +17,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
 
-	"example.com/fairlead/activities/addon"
+	"example.com/fairlead/activities/addon/watch"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/deploy/local/localtest"
 	"example.com/fairlead/internal/addons/plan"
@@ -300,12 +300,13 @@ func TestEndOfTheLastUserIsSignalledWhileRolledBack(t *testing.T) {
 	w.Previewer.Cluster.Client = reads
 	w.Workflows = workflows
 	w.Log = localtest.Quiet()
-	w.Drift = &addon.DriftWatcher{Cache: w.admin, Live: w.admin, Previewer: w.Previewer, Log: w.Log, Signal: func(context.Context, wire.AddonDrift) error { return nil }}
+	drift := &watch.Drift{Cache: w.admin, Live: w.admin, Previewer: w.Previewer, Log: w.Log, Signal: func(context.Context, wire.AddonDrift) error { return nil }}
+	w.Drift = drift
 
 	var running sync.WaitGroup
 
 	t.Cleanup(running.Wait)
-	running.Go(func() { w.WatchWaits(t.Context()) })
+	running.Go(func() { watch.Waits(t.Context(), w.Activities) })
 	eventually.Until(t, "the second check", func() bool { return reads.n.Load() > 0 })
 
 	if got := workflows.drain(); slices.Contains(got, w.ref.Name) || lists.n.Load() != 1 {

@@ -128,7 +128,7 @@ func (a *Activities) signalLaggingDependencies(ctx context.Context, o *addons.Ad
 		return "", err
 	}
 	for _, d := range behind {
-		if err := a.Workflows.AddonChanged(ctx, addonRef(d)); err != nil {
+		if err := a.Workflows.AddonChanged(ctx, Ref(d)); err != nil {
 			return "", err
 		}
 	}
@@ -144,8 +144,8 @@ func previewOf(observed *preview.Preview) wire.AddonPreview {
 		Commit: observed.Commit, Render: string(observed.RenderDigest), Counts: countsOf(observed.Plan.Counts), Writes: observed.Writes, Summary: observed.Summary,
 		Blocked: observed.Blocked, Adopts: observed.Adopts, Mass: observed.Mass, Warning: observed.Warning,
 		Risk: observed.Risk, Harmful: observed.Harmful, Rollback: wire.AddonRollback(observed.Rollback), Held: observed.Held, Retired: preview.HasRetired(observed.Inventory),
-		Definition: observed.Definition, Uncorrectable: uncorrectableIn(observed.Plan),
-		Lifecycle: observed.Lifecycle, Health: healthOf(observed.Health), ReleaseRevision: toInt32(observed.Render.Release.Revision),
+		Definition: observed.Definition, Uncorrectable: UncorrectableIn(observed.Plan),
+		Lifecycle: observed.Lifecycle, Health: HealthOf(observed.Health), ReleaseRevision: toInt32(observed.Render.Release.Revision),
 	}
 	for _, s := range observed.Hooks {
 		hook := wireHook(s.Event, s.Hook)
@@ -158,8 +158,8 @@ func previewOf(observed *preview.Preview) wire.AddonPreview {
 	return out
 }
 
-// uncorrectableIn names the objects whose immutable fields retain their live values, or returns "".
-func uncorrectableIn(p *plan.Plan) string {
+// UncorrectableIn names the objects whose immutable fields retain their live values, or returns "".
+func UncorrectableIn(p *plan.Plan) string {
 	var objects []string
 
 	for _, item := range p.Items {
@@ -180,7 +180,7 @@ func countsOf(c plan.Counts) wire.AddonCounts {
 	}
 }
 
-func healthOf(h addons.Health) wire.AddonHealth {
+func HealthOf(h addons.Health) wire.AddonHealth {
 	return wire.AddonHealth{Status: string(h.Status), Message: h.Message, Pods: string(h.Pods), Advisory: h.Advisory}
 }
 

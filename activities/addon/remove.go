@@ -114,7 +114,7 @@ func (a *Activities) deletionWaits(ctx context.Context, o *addons.Addon) (string
 	}
 	// The cache receives changes in order. Once it has this Addon, it has all that were deleted before.
 	reader := a.Previewer.Directory.Cache
-	if cached := a.cached(ctx, addonRef(o)); cached == nil || cached.ResourceVersion != o.ResourceVersion {
+	if cached := a.cached(ctx, Ref(o)); cached == nil || cached.ResourceVersion != o.ResourceVersion {
 		reader = a.Client
 	}
 	var all addons.AddonList

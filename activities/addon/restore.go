@@ -52,7 +52,7 @@ func (a *Activities) addFinalizer(ctx context.Context, o *addons.Addon) error {
 
 // keyIsUnchanged reports whether the watch shows that the key's Secret still holds the key in use.
 func (a *Activities) keyIsUnchanged() bool {
-	version, _ := a.Values.version("secrets", storage.KeySecret)
+	version, _ := a.systemVersion("secrets", storage.KeySecret)
 	return version != "" && version == a.Store.KeyVersion()
 }
 
@@ -167,5 +167,5 @@ func (a *Activities) writePending(ctx context.Context, o *addons.Addon, status a
 	status.Sequence, status.Phase, status.Message = o.Status.Sequence+1, addons.PhasePending, message
 	status.Conditions, status.ObservedInputs = nil, ""
 	o.Status = status
-	return a.write(ctx, o, addonRef(o))
+	return a.write(ctx, o, Ref(o))
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"slices"
 	"strings"
-	"time"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/manifest"
@@ -17,12 +16,6 @@ import (
 
 // This file finishes a rollback that has skipped objects. Drift correction restores them once the cluster accepts
 // them, and does so even with spec.manualSync.
-
-// The delay between two attempts to restore skipped objects doubles from firstSkippedDelay up to maxSkippedDelay.
-const (
-	firstSkippedDelay = time.Second
-	maxSkippedDelay   = 30 * time.Minute
-)
 
 // recordSkipped records in inventory which objects a rollback has yet to write. An automatic rollback may write any
 // object. A requested one may write only those that its approved plan did not skip.
@@ -100,29 +93,4 @@ func (a *Activities) stillUnrestored(ctx context.Context, o *addons.Addon, match
 	}
 
 	return &wire.AddonUnrestored{Warning: applied.Warning}
-}
-
-// skippedRetry is the backoff of one add-on's attempts to restore skipped objects.
-type skippedRetry struct {
-	next  time.Time
-	delay time.Duration
-}
-
-// retriesSkipped reports whether an attempt to restore the add-on's skipped objects is due, and counts it. Only a
-// write shows whether a refusal lasts, and each attempt adds to the workflow's history.
-func (w *DriftWatcher) retriesSkipped(a *addons.Addon) bool {
-	// The inventory changes with each object that is restored, which resets the backoff.
-	key := a.Name + " " + a.Status.Sets.Inventory
-	stored, _ := w.skipped.Get(key)
-	last, _ := stored.(skippedRetry)
-
-	now := w.Previewer.Now()
-	if now.Before(last.next) {
-		return false
-	}
-
-	delay := min(max(2*last.delay, firstSkippedDelay), maxSkippedDelay)
-	w.skipped.Set(key, skippedRetry{next: now.Add(delay), delay: delay}, 2*maxSkippedDelay)
-
-	return true
 }

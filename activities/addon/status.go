@@ -109,7 +109,7 @@ func fromStatus(s *addons.AddonStatus) wire.AddonStatus {
 		AppliedHash:        s.AppliedHash,
 		AppliedSyncRequest: s.AppliedSyncRequest,
 		Sync:               fromProgress(s.Sync),
-		Hold:               fromHold(s.Hold),
+		Hold:               FromHold(s.Hold),
 		Definition:         s.DefinitionHash,
 		EjectRefusal:       s.EjectRefusal,
 	}
@@ -138,7 +138,7 @@ func fromStatus(s *addons.AddonStatus) wire.AddonStatus {
 		w.Rollback = wire.AddonRollback(*s.Rollback)
 	}
 	if s.Health != nil {
-		w.Health = healthOf(*s.Health)
+		w.Health = HealthOf(*s.Health)
 	}
 	if s.NextTry != nil {
 		w.NextTry = s.NextTry.UTC()

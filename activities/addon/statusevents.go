@@ -45,8 +45,8 @@ const (
 	eventWarning = "SyncWarning"
 	// eventRegenerated means that an upgrade replaces a random value in a Secret.
 	eventRegenerated = "SecretRegenerated"
-	// eventConflict means that another controller keeps changing a field that the add-on sets.
-	eventConflict = "FieldConflict"
+	// EventConflict means that another controller keeps changing a field that the add-on sets.
+	EventConflict = "FieldConflict"
 	// eventRecreated means that a deleted object was created again, and may have lost its data.
 	eventRecreated = "ObjectRecreated"
 )

@@ -20,8 +20,8 @@ import (
 )
 
 const (
-	// checkTimeout bounds the check of one add-on, so that it cannot use up the whole sweep's time.
-	checkTimeout = 2 * time.Minute
+	// CheckTimeout bounds the check of one add-on, so that it cannot use up the whole sweep's time.
+	CheckTimeout = 2 * time.Minute
 	// maxProblemBytes bounds the error message in a sweep's result, in bytes.
 	maxProblemBytes = 500
 )
@@ -94,7 +94,7 @@ func (s *Sweep) SweepAddons(ctx context.Context) (wire.AddonSweepResult, error) 
 			continue // the Addon is being deleted and Fairlead's finalizer is gone, so it needs no workflow
 		}
 		group.Go(func() error {
-			t.count(s.visit(ctx, a, running[wire.AddonID(addonRef(a))], fingerprintOf))
+			t.count(s.visit(ctx, a, running[wire.AddonID(Ref(a))], fingerprintOf))
 			return nil
 		})
 	}
@@ -108,18 +108,18 @@ func (s *Sweep) SweepAddons(ctx context.Context) (wire.AddonSweepResult, error) 
 	return result, ctx.Err()
 }
 
-func addonRef(a *addons.Addon) wire.AddonRef { return wire.AddonRef{Name: a.Name, UID: string(a.UID)} }
+func Ref(a *addons.Addon) wire.AddonRef { return wire.AddonRef{Name: a.Name, UID: string(a.UID)} }
 
 // visit starts the Addon's workflow if it is not running. Otherwise it checks the add-on, and signals the workflow
 // if necessary. `listed` is true if ListAddonsRunning returned the workflow. That list may be stale.
 func (s *Sweep) visit(ctx context.Context, a *addons.Addon, listed bool, fingerprintOf fingerprinter) (started, woken bool, err error) {
 	if !listed {
-		running, err := s.Workflows.AddonRunning(ctx, addonRef(a))
+		running, err := s.Workflows.AddonRunning(ctx, Ref(a))
 		if err != nil {
 			return false, false, err
 		}
 		if !running {
-			if err := s.Workflows.AddonChanged(ctx, addonRef(a)); err != nil {
+			if err := s.Workflows.AddonChanged(ctx, Ref(a)); err != nil {
 				return false, false, err
 			}
 			s.Log.Info("started the missing workflow of an Addon", "addon", a.Name)
@@ -142,7 +142,7 @@ func (s *Sweep) visit(ctx context.Context, a *addons.Addon, listed bool, fingerp
 		s.recordMatch(a, inputs)
 		return false, false, nil
 	}
-	if err := signal(ctx, addonRef(a)); err != nil {
+	if err := signal(ctx, Ref(a)); err != nil {
 		return false, false, errors.Join(problem, err)
 	}
 	return false, true, problem
@@ -160,7 +160,7 @@ func (s *Sweep) signalFor(a *addons.Addon, observed *preview.Preview, checkErr e
 	}
 
 	if a.Status.Phase != addons.PhaseError || a.Status.FailedTests() {
-		if checkErr == nil && !differs(a, observed) {
+		if checkErr == nil && !Differs(a, observed) {
 			return nil, nil
 		}
 		return s.Workflows.AddonChanged, checkErr
@@ -177,10 +177,10 @@ func (s *Sweep) signalFor(a *addons.Addon, observed *preview.Preview, checkErr e
 }
 
 func (s *Sweep) check(ctx context.Context, a *addons.Addon) (*preview.Preview, error) {
-	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
+	ctx, cancel := context.WithTimeout(ctx, CheckTimeout)
 	defer cancel()
 	observed, err := s.Previewer.Preview(ctx, a.DeepCopy()) // copy the Addon, because it may be shared with the cache
-	if s.CheckDrift != nil && (err != nil || planWaits(a) && healsAutomatically(a)) {
+	if s.CheckDrift != nil && (err != nil || planWaits(a) && HealsAutomatically(a)) {
 		s.CheckDrift(a.Name)
 	}
 	if err != nil {

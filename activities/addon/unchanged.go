@@ -8,7 +8,6 @@ import (
 
 	"k8s.io/apimachinery/pkg/util/wait"
 
-	"example.com/fairlead/activities/addon/watch"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/account"
 	"example.com/fairlead/internal/addons/state"
@@ -31,13 +30,13 @@ func (s *Sweep) newFingerprinter(ctx context.Context) fingerprinter {
 		return func(context.Context, *addons.Addon) fingerprint { return fingerprint{} }
 	}
 
-	version := watch.ListVersions(account.Unconfined(ctx), s.Unchanged.Cluster.Metadata, s.Unchanged.Cluster.Mapper)
+	version := listVersions(account.Unconfined(ctx), s.Unchanged.Cluster.Metadata, s.Unchanged.Cluster.Mapper)
 	return func(ctx context.Context, a *addons.Addon) fingerprint {
 		// Only its own requests show that a confined add-on has lost a permission.
 		if a.Status.Phase != addons.PhaseSynced || a.Spec.ServiceAccountRef != nil {
 			return fingerprint{}
 		}
-		ctx, cancel := context.WithTimeout(ctx, checkTimeout)
+		ctx, cancel := context.WithTimeout(ctx, CheckTimeout)
 		defer cancel()
 		inputs, objects, err := s.Unchanged.Inputs(ctx, a.DeepCopy())
 		if err != nil { // the comparison reports it

@@ -75,15 +75,15 @@ func (a *Activities) recordUnrun(ctx context.Context, o *addons.Addon, next *add
 // updateUnrun writes the status if a pod now runs an input in status.unrun. That need not change anything that the
 // workflow publishes.
 func (a *Activities) updateUnrun(ctx context.Context, o *addons.Addon) error {
-	if !a.endUnrunThatRan(ctx, o, o.Status.Unrun) {
+	if !a.EndUnrunThatRan(ctx, o, o.Status.Unrun) {
 		return nil
 	}
 
-	return a.write(ctx, o, addonRef(o))
+	return a.write(ctx, o, Ref(o))
 }
 
-// endUnrunThatRan ignores the pods of a rollout, which may have other inputs than the running release.
-func (a *Activities) endUnrunThatRan(ctx context.Context, o *addons.Addon, all []addons.UnrunInput) (changed bool) {
+// EndUnrunThatRan ignores the pods of a rollout, which may have other inputs than the running release.
+func (a *Activities) EndUnrunThatRan(ctx context.Context, o *addons.Addon, all []addons.UnrunInput) (changed bool) {
 	return account.IsRolledOut(ctx) && a.endUnrun(all, func(in addons.WorkloadInput) bool {
 		if in.Input == addons.AnyInput {
 			return a.allHaveRun(ctx, o)

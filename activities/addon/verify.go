@@ -76,7 +76,7 @@ func (a *Activities) VerifyUpgrade(ctx context.Context, in wire.AddonVerifyInput
 	defer done()
 
 	err = wait.PollUntilContextCancel(ctx, verifyEvery, true, v.poll)
-	out := healthOf(v.state)
+	out := HealthOf(v.state)
 
 	switch {
 	case err != nil:
@@ -88,7 +88,7 @@ func (a *Activities) VerifyUpgrade(ctx context.Context, in wire.AddonVerifyInput
 	case in.Shown != nil:
 		// The status also shows the failures that do not count against the upgrade.
 		v.state, err = a.Previewer.Health(ctx, inventory, secrets, health.Options{})
-		out = healthOf(v.state)
+		out = HealthOf(v.state)
 		out.Passed = true
 	}
 

@@ -12,6 +12,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 
 	"example.com/fairlead/activities/addon"
+	"example.com/fairlead/activities/addon/watch"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/deploy/local/localtest"
 	"example.com/fairlead/internal/addons/preview"
@@ -50,7 +51,7 @@ func TestWatchWaitsSignalsByFieldsAndIgnoresStatusMessages(t *testing.T) {
 		}
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()
-		go a.WatchWaits(ctx)
+		go watch.Waits(ctx, a)
 		// Each wait ends between two checks.
 		time.Sleep(time.Second / 2)
 		wantSignals := func(when string, want ...string) {

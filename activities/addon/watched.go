@@ -6,8 +6,6 @@ import (
 	"fmt"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/client-go/tools/cache"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
@@ -20,6 +18,48 @@ import (
 
 // This file saves requests whose answer the worker's watches already have. A watch can lag, so each use says what
 // makes a stale answer harmless.
+
+// ObjectWatch is what the activities read from watch.Drift.
+type ObjectWatch interface {
+	// Version returns the resourceVersion of an add-on's object, or "" if the watch does not know the object.
+	Version(manifest.ID) string
+	// RememberHealth caches the outcome of a health check, and RemembersHealth reports whether it is cached.
+	RememberHealth(HealthKey)
+	RemembersHealth(HealthKey) bool
+	// SignalHealth reports to the add-on's workflow that its health has changed.
+	SignalHealth(context.Context, wire.AddonRef) error
+}
+
+// ValuesWatch is what the activities read from watch.Values.
+type ValuesWatch interface {
+	// Version returns the resourceVersion of one of the "secrets" or "configmaps" in the system namespace, or "" if
+	// there is no such object. known is false while the watch is not ready.
+	Version(resource, name string) (version string, known bool)
+}
+
+// WatchedVersion returns the resourceVersion of an add-on's object, or "" if no watch knows the object.
+func (a *Activities) WatchedVersion(id manifest.ID) string {
+	if a.Drift == nil {
+		return ""
+	}
+
+	return a.Drift.Version(id)
+}
+
+func (a *Activities) rememberHealth(k HealthKey) {
+	if a.Drift != nil {
+		a.Drift.RememberHealth(k)
+	}
+}
+
+// systemVersion is ValuesWatch.Version, also without a watch.
+func (a *Activities) systemVersion(resource, name string) (version string, known bool) {
+	if a.Values == nil {
+		return "", false
+	}
+
+	return a.Values.Version(resource, name)
+}
 
 // cached returns the Addon from the worker's cache, or nil if it is missing or unreadable.
 func (a *Activities) cached(ctx context.Context, ref wire.AddonRef) *addons.Addon {
@@ -43,27 +83,12 @@ func (a *Activities) getToClaim(ctx context.Context, ref wire.AddonRef) (o *addo
 	return a.get(ctx, ref)
 }
 
-// version returns the resourceVersion of one of the "secrets" or "configmaps" in the system namespace, or "" if there
-// is no such object. known is false if w is nil or its watch is not ready.
-func (w *ValuesWatcher) version(resource, name string) (version string, known bool) {
-	if w == nil || w.informers.Load() == nil {
-		return "", false
-	}
-	informer := (*w.informers.Load())[resource]
-	known = informer.HasSynced()
-	stored, _, _ := informer.GetStore().GetByKey(cache.NewObjectName(w.Namespace, name).String())
-	if o, ok := stored.(metav1.Object); ok {
-		version = o.GetResourceVersion()
-	}
-	return version, known
-}
-
-// healthKey says that an add-on's objects had a health status at certain resourceVersions. The zero value says
+// HealthKey says that an add-on's objects had a health status at certain resourceVersions. The zero value says
 // nothing.
-type healthKey [sha256.Size]byte
+type HealthKey [sha256.Size]byte
 
-// healthKeyOf covers the objects that preview.Previewer.Progress reads. It returns the zero value if a version is unknown.
-func healthKeyOf(o *addons.Addon, inventory storage.Inventory, state wire.AddonHealth, version func(manifest.ID) string) healthKey {
+// HealthKeyOf covers the objects that preview.Previewer.Progress reads. It returns the zero value if a version is unknown.
+func HealthKeyOf(o *addons.Addon, inventory storage.Inventory, state wire.AddonHealth, version func(manifest.ID) string) HealthKey {
 	text := fmt.Appendln(nil, o.UID, o.Generation, state.Status, state.Advisory)
 	for _, owned := range inventory {
 		if health.Static(owned.ID.GroupKind) && len(o.Spec.HealthChecks) == 0 {
@@ -71,34 +96,11 @@ func healthKeyOf(o *addons.Addon, inventory storage.Inventory, state wire.AddonH
 		}
 		v := version(owned.ID)
 		if v == "" {
-			return healthKey{}
+			return HealthKey{}
 		}
 
 		// No watch reports that a change has stopped being fresh, so the key does.
 		text = fmt.Appendln(text, owned.ID, v, health.IsFreshChange(owned.Changed))
 	}
 	return sha256.Sum256(text)
-}
-
-// version returns the resourceVersion of an add-on's object, or "" if w is nil or does not know the object.
-func (w *DriftWatcher) version(id manifest.ID) string {
-	if w == nil || w.kinds.Load() == nil {
-		return ""
-	}
-	return w.kinds.Load().Version(id)
-}
-
-// rememberHealth stores the outcome of a health check for as long as polls are frequent.
-func (w *DriftWatcher) rememberHealth(k healthKey) {
-	if w != nil && w.kinds.Load() != nil && k != (healthKey{}) {
-		w.health.Set(k, nil, messageDelay)
-	}
-}
-
-func (w *DriftWatcher) remembersHealth(k healthKey) bool {
-	if w == nil || w.kinds.Load() == nil {
-		return false
-	}
-	_, found := w.health.Get(k)
-	return found
 }

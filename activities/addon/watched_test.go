@@ -10,7 +10,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"example.com/fairlead/activities/addon"
+	"example.com/fairlead/activities/addon/watch"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/deploy/local/localtest"
 	"example.com/fairlead/internal/addons/promotion"
@@ -90,15 +90,16 @@ func TestHealthIsReadOnlyAfterAChange(t *testing.T) {
 		t.Errorf("the apply read %d objects and found %+v, want none and Progressing", reads.n.Load(), done.Health)
 	}
 	w.status(func(s *addons.AddonStatus) { s.Phase = addons.PhaseSynced })
-	w.Drift = &addon.DriftWatcher{Cache: w.admin, Live: w.admin, Previewer: w.Previewer, Log: localtest.Quiet(), Signal: func(context.Context, wire.AddonDrift) error { return nil }}
+	drift := &watch.Drift{Cache: w.admin, Live: w.admin, Previewer: w.Previewer, Log: localtest.Quiet(), Signal: func(context.Context, wire.AddonDrift) error { return nil }}
+	w.Drift = drift
 	var running sync.WaitGroup
 	t.Cleanup(running.Wait)
-	running.Go(func() { w.Drift.Run(t.Context()) })
+	running.Go(func() { drift.Run(t.Context()) })
 	inventory, err := w.Previewer.Inventory(t.Context(), w.ref.Name, storage.Digest(done.Inventory))
 	w.must(err)
 
 	unchanged := func() bool {
-		return addon.HasHealthStatus(w.Activities, t.Context(), w.object(), inventory, done.Health)
+		return w.HasHealthStatus(t.Context(), w.object(), inventory, done.Health)
 	}
 
 	eventually.Until(t, "a check reads nothing", func() bool {
@@ -112,11 +113,12 @@ func TestHealthIsReadOnlyAfterAChange(t *testing.T) {
 
 func TestFreezeThatTheWatchMissedStopsTheApply(t *testing.T) {
 	w := newWorld(t, addons.AddonSpec{}, configMap("first", "blue"))
-	w.Values = &addon.ValuesWatcher{Metadata: w.Previewer.Cluster.Metadata, Namespace: w.ns, Cache: w.admin, Workflows: &fakeWorkflows{}, Log: localtest.Quiet()}
+	values := &watch.Values{Metadata: w.Previewer.Cluster.Metadata, Namespace: w.ns, Cache: w.admin, Workflows: &fakeWorkflows{}, Log: localtest.Quiet()}
+	w.Values = values
 	ctx, stop := context.WithCancel(t.Context())
 	defer stop()
 	var running sync.WaitGroup
-	running.Go(func() { w.Values.Run(ctx) })
+	running.Go(func() { values.Run(ctx) })
 	// Only a preview that trusts the watch succeeds without reading the freeze.
 	live := w.Client
 	w.Client = noConfigMaps{live}

@@ -130,7 +130,7 @@ func (r *runner) addonOptions(ctx context.Context, workflows *starter.Signaller)
 	directory := &preview.Directory{Live: r.live, Cache: cached, Store: store, Sources: sources}
 	previewer := &preview.Previewer{Sources: sources, Cluster: c, Store: store, Directory: directory, Now: time.Now, Self: own}
 
-	drift := &addon.DriftWatcher{Cache: cached, Live: r.live, Previewer: previewer, Signal: workflows.AddonDrifted, Log: r.log}
+	drift := &watch.Drift{Cache: cached, Live: r.live, Previewer: previewer, Signal: workflows.AddonDrifted, Log: r.log}
 	if err := r.mgr.Add(anyReplica(func(ctx context.Context) error {
 		drift.Events = events.NewRecorder(r.live, r.log)
 		defer drift.Events.Close(ctx)
@@ -141,7 +141,7 @@ func (r *runner) addonOptions(ctx context.Context, workflows *starter.Signaller)
 	}
 	// The watcher uses c.Metadata, which impersonates the add-on service account. The worker's own account may not
 	// be allowed to watch Secrets and ConfigMaps.
-	values := &addon.ValuesWatcher{Metadata: c.Metadata, Namespace: s.system, Cache: r.mgr.GetClient(), Workflows: workflows, Log: r.log}
+	values := &watch.Values{Metadata: c.Metadata, Namespace: s.system, Cache: r.mgr.GetClient(), Workflows: workflows, Log: r.log}
 	if err := r.mgr.Add(anyReplica(func(ctx context.Context) error {
 		values.Run(ctx)
 		return nil

@@ -131,7 +131,7 @@ func apiPlan(stored storage.Plan) api.Plan {
 	for i := range stored.Items {
 		item := &stored.Items[i]
 		out.Items[i] = api.PlanItem{
-			Object: api.Object(addon.RefOf(item.ID, item.Version)), Action: string(item.Action), Diff: item.Diff, Immutable: item.Immutable,
+			Object: api.Object(addon.ObjectRefOf(item.ID, item.Version)), Action: string(item.Action), Diff: item.Diff, Immutable: item.Immutable,
 			Unverified: item.Unverified, Blocked: item.Blocked, Owner: item.Owner, Note: item.Note, Adopts: item.Adopts, Warning: item.Warnings(),
 		}
 	}
@@ -147,7 +147,7 @@ func apiPlan(stored storage.Plan) api.Plan {
 }
 
 func apiHook(h plan.Hook) api.PlanHook {
-	out := api.PlanHook{Object: api.Object(addon.RefOf(h.ID, "")), Weight: h.Weight}
+	out := api.PlanHook{Object: api.Object(addon.ObjectRefOf(h.ID, "")), Weight: h.Weight}
 	for _, e := range h.Events {
 		out.Events = append(out.Events, string(e))
 	}

@@ -1,4 +1,4 @@
-package watch
+package addon
 
 import (
 	"context"
@@ -19,9 +19,9 @@ const (
 	pageSize    = 500
 )
 
-// ListVersions returns a function that gives the resourceVersion of an add-on's object, or "" if the object is missing,
+// listVersions returns a function that gives the resourceVersion of an add-on's object, or "" if the object is missing,
 // has no add-on label or cannot be listed. The function lists each kind once, and is safe for concurrent use.
-func ListVersions(ctx context.Context, client metadata.Interface, mapper meta.RESTMapper) func(manifest.ID) string {
+func listVersions(ctx context.Context, client metadata.Interface, mapper meta.RESTMapper) func(manifest.ID) string {
 	var mu sync.Mutex
 	lists := map[schema.GroupKind]func() map[manifest.ID]string{}
 	return func(id manifest.ID) string {

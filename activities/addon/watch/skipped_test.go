@@ -1,4 +1,4 @@
-package addon
+package watch
 
 import (
 	"slices"
@@ -16,7 +16,7 @@ func TestALastingRefusalIsRetriedEverLessOften(t *testing.T) {
 
 	var minute int
 
-	w := &DriftWatcher{skipped: cache.NewExpiring(), Previewer: &preview.Previewer{Now: func() time.Time { return time.Unix(int64(minute)*60, 0) }}}
+	w := &Drift{skipped: cache.NewExpiring(), Previewer: &preview.Previewer{Now: func() time.Time { return time.Unix(int64(minute)*60, 0) }}}
 	a := &addons.Addon{Status: addons.AddonStatus{Sets: &addons.Sets{Inventory: "first"}}}
 
 	var attempts []int

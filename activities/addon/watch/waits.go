@@ -1,4 +1,4 @@
-package addon
+package watch
 
 import (
 	"cmp"
@@ -12,7 +12,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/cache"
 	"k8s.io/apimachinery/pkg/util/wait"
 
-	"example.com/fairlead/activities/addon/watch"
+	"example.com/fairlead/activities/addon"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/promotion/follow"
 	"example.com/fairlead/internal/pkg/kube/unreadable"
@@ -38,16 +38,20 @@ type dueSignal struct {
 // waitCheck finds the add-ons that are due for a signal.
 type waitCheck func(context.Context, []addons.Addon) ([]dueSignal, error)
 
-// WatchWaits signals the add-ons whose wait for a freeze, a window, other uninstalls, a kind, a Namespace or health has
+// waits repeats the activities' checks for the add-ons that wait.
+type waits struct{ *addon.Activities }
+
+// Waits signals the add-ons whose wait for a freeze, a window, other uninstalls, a kind, a Namespace or health has
 // changed, until ctx ends. A wait therefore costs no Temporal actions. It compares statuses with the facts, so an outage
 // loses no signal.
-func (a *Activities) WatchWaits(ctx context.Context) {
+func Waits(ctx context.Context, activities *addon.Activities) {
+	a := waits{activities}
 	signalled := cache.NewExpiring()
 	repeat := func(every time.Duration, checks ...waitCheck) {
 		wait.UntilWithContext(ctx, func(ctx context.Context) {
 			var all addons.AddonList
 
-			listErr := a.Previewer.Directory.Cache.List(ctx, &all, watch.Shared)
+			listErr := a.Previewer.Directory.Cache.List(ctx, &all, Shared)
 
 			for _, check := range checks {
 				found, err := check(ctx, all.Items)
@@ -66,7 +70,7 @@ func (a *Activities) WatchWaits(ctx context.Context) {
 }
 
 // signalDue sends the signals that `signalled` does not have yet, and records them there.
-func (a *Activities) signalDue(ctx context.Context, found []dueSignal, signalled *cache.Expiring) error {
+func (a waits) signalDue(ctx context.Context, found []dueSignal, signalled *cache.Expiring) error {
 	for _, due := range found {
 		signal := a.Workflows.AddonChanged
 		if due.retry {
@@ -75,7 +79,7 @@ func (a *Activities) signalDue(ctx context.Context, found []dueSignal, signalled
 
 		cause := cmp.Or(due.details, due.addon.ResourceVersion)
 		if last, _ := signalled.Get(due.addon.UID); last != cause {
-			if err := signal(ctx, addonRef(due.addon)); err != nil {
+			if err := signal(ctx, addon.Ref(due.addon)); err != nil {
 				return err
 			}
 		} else if due.details == "" {
@@ -89,7 +93,7 @@ func (a *Activities) signalDue(ctx context.Context, found []dueSignal, signalled
 }
 
 // checkDeletions returns the add-ons whose status shows a wait for other uninstalls.
-func (a *Activities) checkDeletions(ctx context.Context, all []addons.Addon) (due []dueSignal, err error) {
+func (a waits) checkDeletions(ctx context.Context, all []addons.Addon) (due []dueSignal, err error) {
 	for i := range all {
 		if s := all[i].Status.Summary; s != nil && s.WaitingFor == addons.WaitingForDependents && !all[i].Released() {
 			due = append(due, dueSignal{addon: &all[i]})
@@ -109,9 +113,9 @@ func (a *Activities) checkDeletions(ctx context.Context, all []addons.Addon) (du
 }
 
 // checkSchedules returns the add-ons whose status shows a freeze or a window that has ended or may have changed.
-func (a *Activities) checkSchedules(ctx context.Context, all []addons.Addon) (due []dueSignal, err error) {
-	freeze := sync.OnceValues(func() (follow.Hold, error) { return a.freeze(ctx) })
-	g, syncs := a.gate(), map[string]*addons.GitSync{}
+func (a waits) checkSchedules(ctx context.Context, all []addons.Addon) (due []dueSignal, err error) {
+	freeze := sync.OnceValues(func() (follow.Hold, error) { return a.Freeze(ctx) })
+	g, syncs := a.Gate(), map[string]*addons.GitSync{}
 	for i := range all {
 		o := &all[i]
 		if o.Status.Hold == nil || o.Status.Hold.Reason == addons.HoldFollow || o.Released() || unreadable.Is(o) {
@@ -128,7 +132,7 @@ func (a *Activities) checkSchedules(ctx context.Context, all []addons.Addon) (du
 		if hold.Reason == "" {
 			hold = g.Window(o, syncs[name])
 		}
-		switch now, shown := wireHold(hold), fromHold(o.Status.Hold); {
+		switch now, shown := addon.WireHold(hold), addon.FromHold(o.Status.Hold); {
 		case now.Reason != shown.Reason || now.Until != shown.Until:
 			due = append(due, dueSignal{addon: o})
 		case now.Until == 0: // a freeze, or a window that never opens

@@ -1,10 +1,11 @@
-package addon
+package watch
 
 import (
 	"context"
 	"slices"
 	"time"
 
+	"example.com/fairlead/activities/addon"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/manifest"
 	"example.com/fairlead/internal/addons/plan"
@@ -25,7 +26,7 @@ type objectCheck struct {
 	changed, at time.Time
 }
 
-func (a *Activities) healthyCheckDue(p *healthPoll) bool {
+func (a waits) healthyCheckDue(p *healthPoll) bool {
 	if time.Now().Before(p.due) {
 		return false
 	}
@@ -33,19 +34,19 @@ func (a *Activities) healthyCheckDue(p *healthPoll) bool {
 	return p.objects == nil || slices.ContainsFunc(p.inventory, func(o plan.Owned) bool { return a.objectDue(p, o.ID) })
 }
 
-func (a *Activities) objectDue(p *healthPoll, id manifest.ID) bool {
+func (a waits) objectDue(p *healthPoll, id manifest.ID) bool {
 	last, checked := p.objects[id]
 	passed := func(delay time.Duration) bool {
 		return last.at.Sub(last.changed) < delay && time.Since(last.changed) >= delay
 	}
 	expired := passed(recheckAfter) || id.Group == "apps" && passed(recheckPodsAfter)
 
-	return !checked || expired || last.version != a.Drift.version(id)
+	return !checked || expired || last.version != a.WatchedVersion(id)
 }
 
 // checkHealthy signals the workflow if an object that is due is not healthy, or a pod runs an input in status.unrun. After
 // a signal or an error, all objects are due again after a growing delay, so the signal repeats until the status changes.
-func (a *Activities) checkHealthy(ctx context.Context, o *addons.Addon, p *healthPoll) error {
+func (a waits) checkHealthy(ctx context.Context, o *addons.Addon, p *healthPoll) error {
 	var status addons.HealthStatus
 
 	err := a.loadInventory(ctx, o, p)
@@ -54,7 +55,7 @@ func (a *Activities) checkHealthy(ctx context.Context, o *addons.Addon, p *healt
 	}
 
 	healthy := err == nil && status == addons.HealthHealthy
-	if healthy && !a.endUnrunThatRan(ctx, o, slices.Clone(o.Status.Unrun)) {
+	if healthy && !a.EndUnrunThatRan(ctx, o, slices.Clone(o.Status.Unrun)) {
 		p.retryDelay = 0
 		return nil
 	}
@@ -68,7 +69,7 @@ func (a *Activities) checkHealthy(ctx context.Context, o *addons.Addon, p *healt
 	}
 
 	if healthy {
-		return a.Workflows.AddonChanged(ctx, addonRef(o)) // Claim updates status.unrun
+		return a.Workflows.AddonChanged(ctx, addon.Ref(o)) // Claim updates status.unrun
 	}
 
 	return a.signalHealth(ctx, o)
@@ -76,7 +77,7 @@ func (a *Activities) checkHealthy(ctx context.Context, o *addons.Addon, p *healt
 
 // takeDueObjects returns the objects that are due, and records them as checked. The caller reads them afterwards, so a
 // change during the check makes the object due again.
-func (a *Activities) takeDueObjects(p *healthPoll) (due storage.Inventory) {
+func (a waits) takeDueObjects(p *healthPoll) (due storage.Inventory) {
 	if p.objects == nil {
 		p.objects = map[manifest.ID]objectCheck{}
 	}
@@ -86,7 +87,7 @@ func (a *Activities) takeDueObjects(p *healthPoll) (due storage.Inventory) {
 			continue
 		}
 
-		check := objectCheck{version: a.Drift.version(o.ID), changed: p.objects[o.ID].changed, at: time.Now()}
+		check := objectCheck{version: a.WatchedVersion(o.ID), changed: p.objects[o.ID].changed, at: time.Now()}
 		if check.version != p.objects[o.ID].version {
 			check.changed = check.at
 		}

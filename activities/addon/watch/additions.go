@@ -1,4 +1,4 @@
-package addon
+package watch
 
 import (
 	"context"
@@ -7,6 +7,7 @@ import (
 
 	"k8s.io/apimachinery/pkg/types"
 
+	"example.com/fairlead/activities/addon"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/manifest"
 	"example.com/fairlead/internal/addons/plan"
@@ -24,7 +25,7 @@ type addedKey struct {
 
 // reportAdditions requests a full reconcile, which updates status.warning, if the fields that were added with kubectl
 // have changed. It compares them with the last check, because the status has only a truncated text.
-func (w *DriftWatcher) reportAdditions(ctx context.Context, a *addons.Addon, items []plan.Item) error {
+func (w *Drift) reportAdditions(ctx context.Context, a *addons.Addon, items []plan.Item) error {
 	changed := slices.DeleteFunc(slices.Clone(items), func(item plan.Item) bool {
 		last, found := w.added.Get(addedKey{a.UID, item.ID})
 		return last == item.Added || !found && item.Added == ""
@@ -32,7 +33,7 @@ func (w *DriftWatcher) reportAdditions(ctx context.Context, a *addons.Addon, ite
 
 	// In other phases, the reconcile that ends in Synced writes the warning.
 	if len(changed) > 0 && a.Status.Phase == addons.PhaseSynced {
-		if err := w.Signal(ctx, wire.AddonDrift{Addon: addonRef(a)}); err != nil {
+		if err := w.Signal(ctx, wire.AddonDrift{Addon: addon.Ref(a)}); err != nil {
 			return err
 		}
 	}

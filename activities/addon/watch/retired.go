@@ -1,4 +1,4 @@
-package addon
+package watch
 
 import (
 	"context"
@@ -8,6 +8,7 @@ import (
 
 	"k8s.io/apimachinery/pkg/util/sets"
 
+	"example.com/fairlead/activities/addon"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/manifest"
 	"example.com/fairlead/internal/addons/plan"
@@ -28,7 +29,7 @@ type retiredPoll struct {
 
 // checkRetired signals the workflow once when a retired object has lost its last user. Pods are not watched, and one user
 // is enough to retain an object, so it polls that pod, and lists the others only after it has changed.
-func (a *Activities) checkRetired(ctx context.Context, o *addons.Addon, inventory storage.Inventory, p *retiredPoll) error {
+func (a waits) checkRetired(ctx context.Context, o *addons.Addon, inventory storage.Inventory, p *retiredPoll) error {
 	defer func() { p.checked = time.Now() }()
 
 	changed := func(user plan.PodVersion) bool {
@@ -53,14 +54,14 @@ func (a *Activities) checkRetired(ctx context.Context, o *addons.Addon, inventor
 		}
 	}
 
-	users, err := a.pods().Users(ctx, retired, owners)
+	users, err := a.Pods().Users(ctx, retired, owners)
 	if err != nil {
 		return err
 	}
 
 	unused := len(retired) - len(users)
 	if unused > p.unused {
-		if err := a.Workflows.AddonChanged(ctx, addonRef(o)); err != nil {
+		if err := a.Workflows.AddonChanged(ctx, addon.Ref(o)); err != nil {
 			return err
 		}
 	}

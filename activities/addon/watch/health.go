@@ -1,4 +1,4 @@
-package addon
+package watch
 
 import (
 	"context"
@@ -12,7 +12,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/wait"
 
-	"example.com/fairlead/activities/addon/watch"
+	"example.com/fairlead/activities/addon"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/account"
 	"example.com/fairlead/internal/addons/health"
@@ -20,7 +20,6 @@ import (
 	"example.com/fairlead/internal/addons/plan"
 	"example.com/fairlead/internal/addons/preview"
 	"example.com/fairlead/internal/addons/storage"
-	"example.com/fairlead/temporal/wire"
 )
 
 const (
@@ -49,7 +48,7 @@ type healthPoll struct {
 	inventory storage.Inventory
 	// checked holds the versions that the watches had before the last check. It is zero if they lacked one, or the
 	// check failed.
-	checked healthKey
+	checked addon.HealthKey
 
 	// objects and retryDelay replace checked while the add-on is healthy. See checkHealthy.
 	objects    map[manifest.ID]objectCheck
@@ -60,26 +59,26 @@ type healthPoll struct {
 
 // watchedAndOld reports whether a check that is due can find only a new message.
 func (p *healthPoll) watchedAndOld() bool {
-	return p.checked != (healthKey{}) && time.Since(p.started) >= messageDelay
+	return p.checked != (addon.HealthKey{}) && time.Since(p.started) >= addon.MessageDelay
 }
 
 // watchHealth signals an add-on when its health changes, until ctx ends. It checks each add-on at most once in
 // checkHealthEvery, however often its objects change.
-func (a *Activities) watchHealth(ctx context.Context) {
+func (a waits) watchHealth(ctx context.Context) {
 	var checks errgroup.Group
 	checks.SetLimit(parallelHealthChecks)
 	polls := map[healthPeriod]*healthPoll{}
 	messages := rate.NewLimiter(messageChecks, messageBurst)
 	wait.UntilWithContext(ctx, func(ctx context.Context) {
 		var all addons.AddonList
-		if err := a.Previewer.Directory.Cache.List(ctx, &all, watch.Shared); err != nil {
+		if err := a.Previewer.Directory.Cache.List(ctx, &all, Shared); err != nil {
 			return // the cache is starting or stopping
 		}
 
 		current := make(map[healthPeriod]*healthPoll, len(polls))
 		for i := range all.Items {
 			o := &all.Items[i]
-			if !awaitsHealth(o) {
+			if !addon.AwaitsHealth(o) {
 				continue
 			}
 			period := healthPeriodOf(o)
@@ -101,7 +100,7 @@ func (a *Activities) watchHealth(ctx context.Context) {
 			checks.Go(func() error {
 				defer p.running.Store(false)
 
-				ctx, cancel := context.WithTimeout(account.With(ctx, o), checkTimeout)
+				ctx, cancel := context.WithTimeout(account.With(ctx, o), addon.CheckTimeout)
 				defer cancel()
 
 				if err := check(ctx); err != nil {
@@ -120,8 +119,8 @@ func (a *Activities) watchHealth(ctx context.Context) {
 //
 // The health status is checked when the watches report a change. The message of an unhealthy add-on also depends on
 // pods, which are not watched, so its full check is due whenever the period has grown by half.
-func (a *Activities) dueHealthCheck(o *addons.Addon, p *healthPoll, messages *rate.Limiter) func(context.Context) error {
-	if isHealthy(&o.Status) {
+func (a waits) dueHealthCheck(o *addons.Addon, p *healthPoll, messages *rate.Limiter) func(context.Context) error {
+	if addon.IsHealthy(&o.Status) {
 		if preview.HasRetired(p.inventory) && time.Since(p.retired.checked) >= checkRetiredEvery {
 			return func(ctx context.Context) error { return a.checkRetired(ctx, o, p.inventory, &p.retired) }
 		}
@@ -134,12 +133,12 @@ func (a *Activities) dueHealthCheck(o *addons.Addon, p *healthPoll, messages *ra
 	}
 
 	due := !time.Now().Before(p.due) && (!p.watchedAndOld() || messages.Allow())
-	changed := p.checked != (healthKey{}) && a.watchedHealthKey(o, p.inventory) != p.checked
+	changed := p.checked != (addon.HealthKey{}) && a.watchedHealthKey(o, p.inventory) != p.checked
 
 	// A change can bring new pods, which will fail without changing their workload again.
 	if changed && o.Status.Health.Status == addons.HealthProgressing {
 		p.changed = time.Now()
-		p.due = time.Now().Add(min(time.Until(p.due), messageDelay))
+		p.due = time.Now().Add(min(time.Until(p.due), addon.MessageDelay))
 	}
 
 	if !due && !changed {
@@ -149,22 +148,12 @@ func (a *Activities) dueHealthCheck(o *addons.Addon, p *healthPoll, messages *ra
 	return func(ctx context.Context) error {
 		err := a.checkHealth(ctx, o, p, due)
 		if err != nil {
-			p.checked = healthKey{}
+			p.checked = addon.HealthKey{}
 			p.due = time.Now().Add(min(time.Since(p.started)/2, time.Minute))
 		}
 
 		return err
 	}
-}
-
-// awaitsHealth reports whether the add-on is idle or waits to retry a sync, so that its workflow does not update its health.
-func awaitsHealth(o *addons.Addon) bool {
-	s := &o.Status
-	if s.Health == nil || s.Sets == nil || s.Sets.Inventory == "" || !isIdle(o) {
-		return false
-	}
-
-	return s.Phase == addons.PhaseError && s.NextTry != nil || s.Sync != nil || preview.IsSettled(o)
 }
 
 func healthPeriodOf(o *addons.Addon) healthPeriod {
@@ -175,13 +164,13 @@ func healthPeriodOf(o *addons.Addon) healthPeriod {
 	return period
 }
 
-func (a *Activities) watchedHealthKey(o *addons.Addon, inventory storage.Inventory) healthKey {
-	return healthKeyOf(o, inventory, healthOf(*o.Status.Health), a.Drift.version)
+func (a waits) watchedHealthKey(o *addons.Addon, inventory storage.Inventory) addon.HealthKey {
+	return addon.HealthKeyOf(o, inventory, addon.HealthOf(*o.Status.Health), a.WatchedVersion)
 }
 
 // checkHealth signals the workflow if the add-on's health differs from its status. If the check was due, and not caused
 // by a change, it schedules the next one.
-func (a *Activities) checkHealth(ctx context.Context, o *addons.Addon, p *healthPoll, due bool) (err error) {
+func (a waits) checkHealth(ctx context.Context, o *addons.Addon, p *healthPoll, due bool) (err error) {
 	err = a.loadInventory(ctx, o, p)
 	p.checked = a.watchedHealthKey(o, p.inventory)
 	if err != nil {
@@ -189,23 +178,23 @@ func (a *Activities) checkHealth(ctx context.Context, o *addons.Addon, p *health
 	}
 	age := time.Since(p.started)
 	if due {
-		delay := min(age/2, max(time.Since(p.changed)/2, messageDelay))
+		delay := min(age/2, max(time.Since(p.changed)/2, addon.MessageDelay))
 
 		// No watch reports that inferred progress has stopped counting, or a change to an object that is not watched.
 		mayExpire := slices.ContainsFunc(p.inventory, func(o plan.Owned) bool { return health.IsRecentChange(o.Changed) })
-		if mayExpire || p.checked == (healthKey{}) {
+		if mayExpire || p.checked == (addon.HealthKey{}) {
 			delay = min(delay, time.Minute)
 		}
 		p.due = time.Now().Add(delay)
 	}
-	published := healthOf(*o.Status.Health)
-	withMessage := due && age >= messageDelay
+	published := addon.HealthOf(*o.Status.Health)
+	withMessage := due && age >= addon.MessageDelay
 
 	// The cheap check does not show whether starting pods are still the only cause.
-	if !withMessage && o.Status.Health.Pods != addons.PodsStarting && a.hasHealthStatus(ctx, o, p.inventory, published) {
+	if !withMessage && o.Status.Health.Pods != addons.PodsStarting && a.HasHealthStatus(ctx, o, p.inventory, published) {
 		return nil
 	}
-	_, changed, err := a.healthChange(ctx, o, p.inventory, published, withMessage)
+	_, changed, err := a.HealthChange(ctx, o, p.inventory, published, withMessage)
 	if !changed || err != nil {
 		return err
 	}
@@ -213,7 +202,7 @@ func (a *Activities) checkHealth(ctx context.Context, o *addons.Addon, p *health
 	return a.signalHealth(ctx, o)
 }
 
-func (a *Activities) loadInventory(ctx context.Context, o *addons.Addon, p *healthPoll) (err error) {
+func (a waits) loadInventory(ctx context.Context, o *addons.Addon, p *healthPoll) (err error) {
 	if p.inventory == nil {
 		p.inventory, err = a.Previewer.Inventory(ctx, o.Name, storage.Digest(o.Status.Sets.Inventory))
 	}
@@ -221,9 +210,9 @@ func (a *Activities) loadInventory(ctx context.Context, o *addons.Addon, p *heal
 	return err
 }
 
-func (a *Activities) signalHealth(ctx context.Context, o *addons.Addon) error {
+func (a waits) signalHealth(ctx context.Context, o *addons.Addon) error {
 	if a.Drift == nil {
-		return a.Workflows.AddonChanged(ctx, addonRef(o))
+		return a.Workflows.AddonChanged(ctx, addon.Ref(o))
 	}
-	return a.Drift.Signal(ctx, wire.AddonDrift{Addon: addonRef(o), Health: true})
+	return a.Drift.SignalHealth(ctx, addon.Ref(o))
 }

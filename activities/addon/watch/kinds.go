@@ -1,5 +1,3 @@
-// Package watch lets a worker notice changes to add-ons cheaply. Kinds reports changes to their objects, using
-// metadata-only watches on the add-on label. SnapshotReader lists the Addons again only after one has changed.
 package watch
 
 import (

@@ -1,4 +1,4 @@
-package addon
+package watch
 
 import (
 	"cmp"
@@ -16,6 +16,7 @@ import (
 	"k8s.io/client-go/tools/cache"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"example.com/fairlead/activities/addon"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/internal/addons/account"
@@ -27,16 +28,16 @@ import (
 // pools.
 const valuesSelector = storage.NotStored + ",owner!=helm,!" + crawl.LabelPool
 
-// ValuesWatcher triggers a reconcile when an add-on's values, variables or decryption key change in a Secret or
+// Values triggers a reconcile when an add-on's values, variables or decryption key change in a Secret or
 // ConfigMap. It reads only metadata. If the watcher misses a change, the next periodic sweep finds it.
-type ValuesWatcher struct {
+type Values struct {
 	Metadata metadata.Interface
 	// Namespace is Fairlead's system namespace, the default for references without a namespace. If RBAC forbids
 	// watching all namespaces, only this one is watched.
 	Namespace string
 	// Cache holds the Addons.
 	Cache     client.Reader
-	Workflows Workflows
+	Workflows addon.Workflows
 	Log       *slog.Logger
 
 	// informers holds the watches by resource, once Run has created them.
@@ -44,7 +45,7 @@ type ValuesWatcher struct {
 }
 
 // Run watches until ctx ends.
-func (w *ValuesWatcher) Run(ctx context.Context) {
+func (w *Values) Run(ctx context.Context) {
 	ctx = account.Unconfined(ctx)
 	var running sync.WaitGroup
 	informers := map[string]cache.SharedIndexInformer{}
@@ -75,7 +76,7 @@ func onlyIdentity(object any) (any, error) {
 	return object, nil
 }
 
-func (w *ValuesWatcher) handler(ctx context.Context, resource string) cache.ResourceEventHandler {
+func (w *Values) handler(ctx context.Context, resource string) cache.ResourceEventHandler {
 	changed := func(o any) {
 		if name, err := cache.DeletionHandlingObjectToName(o); err == nil {
 			w.signal(ctx, resource == "secrets", name)
@@ -96,7 +97,7 @@ func (w *ValuesWatcher) handler(ctx context.Context, resource string) cache.Reso
 	}
 }
 
-func (w *ValuesWatcher) signal(ctx context.Context, secret bool, name cache.ObjectName) {
+func (w *Values) signal(ctx context.Context, secret bool, name cache.ObjectName) {
 	var all addons.AddonList
 	if err := w.Cache.List(ctx, &all, client.UnsafeDisableDeepCopy); err != nil {
 		return // the cache is starting or stopping
@@ -106,7 +107,7 @@ func (w *ValuesWatcher) signal(ctx context.Context, secret bool, name cache.Obje
 		if !a.DeletionTimestamp.IsZero() || !w.refersTo(&a.Spec, secret, name) {
 			continue
 		}
-		if err := w.Workflows.AddonMoved(ctx, addonRef(a)); err != nil && ctx.Err() == nil {
+		if err := w.Workflows.AddonMoved(ctx, addon.Ref(a)); err != nil && ctx.Err() == nil {
 			w.Log.WarnContext(ctx, "failed to signal changed values; the next sweep retries", "addon", a.Name, "error", err)
 		}
 	}
@@ -114,7 +115,7 @@ func (w *ValuesWatcher) signal(ctx context.Context, secret bool, name cache.Obje
 
 // refersTo reports whether spec names the Secret or ConfigMap in valuesFrom, substitute.from or decryption. It
 // ignores references to the credentials of a git or chart repository.
-func (w *ValuesWatcher) refersTo(spec *addons.AddonSpec, secret bool, object cache.ObjectName) bool {
+func (w *Values) refersTo(spec *addons.AddonSpec, secret bool, object cache.ObjectName) bool {
 	is := func(isSecret bool, namespace, name string) bool {
 		return isSecret == secret && object == cache.NewObjectName(cmp.Or(namespace, w.Namespace), name)
 	}

@@ -1,4 +1,4 @@
-package addon
+package watch
 
 import (
 	"cmp"
@@ -19,7 +19,7 @@ import (
 	"k8s.io/client-go/util/workqueue"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"example.com/fairlead/activities/addon/watch"
+	"example.com/fairlead/activities/addon"
 	"example.com/fairlead/activities/events"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/account"
@@ -39,11 +39,11 @@ const (
 	driftWorkers = 4
 )
 
-// DriftWatcher watches the objects of all add-ons, and signals an add-on's workflow when its objects differ from
+// Drift watches the objects of all add-ons, and signals an add-on's workflow when its objects differ from
 // its stored render. Every signal adds to the workflow's history, so the drift is first confirmed with a dry run.
-// That filters out status updates, and changes to fields that other controllers own. Several DriftWatchers can run
+// That filters out status updates, and changes to fields that other controllers own. Several Drifts can run
 // at once.
-type DriftWatcher struct {
+type Drift struct {
 	// Cache holds the Addons; Live reads them from the API server.
 	Cache, Live client.Reader
 	Previewer   *preview.Previewer
@@ -54,7 +54,7 @@ type DriftWatcher struct {
 	Log    *slog.Logger
 
 	// kinds is nil until Run has set it and health. health holds the healthKeys of recent checks.
-	kinds  atomic.Pointer[watch.Kinds]
+	kinds  atomic.Pointer[Kinds]
 	health *cache.Expiring
 	known  atomic.Pointer[inventories]
 	// added holds the last plan.Item.Added of each object that has one, by addedKey.
@@ -62,7 +62,7 @@ type DriftWatcher struct {
 	// skipped holds a skippedRetry for each add-on with spec.manualSync that is finishing a rollback.
 	skipped *cache.Expiring
 
-	backoff watch.Backoff
+	backoff Backoff
 	mu      sync.Mutex
 	// queue holds add-on names. It is nil until Run.
 	queue   workqueue.TypedDelayingInterface[string]
@@ -72,7 +72,7 @@ type DriftWatcher struct {
 }
 
 // Run watches until ctx ends.
-func (w *DriftWatcher) Run(ctx context.Context) {
+func (w *Drift) Run(ctx context.Context) {
 	ctx = account.Unconfined(ctx) // the watches serve all add-ons and report only metadata; a check is confined
 	w.mu.Lock()
 	w.queue = workqueue.NewTypedDelayingQueue[string]()
@@ -85,7 +85,7 @@ func (w *DriftWatcher) Run(ctx context.Context) {
 	for range driftWorkers {
 		workers.Go(func() { w.work(ctx) })
 	}
-	kinds := &watch.Kinds{Client: w.Previewer.Cluster.Metadata, Mapper: w.Previewer.Cluster.Mapper, Secrets: w.Previewer.Cluster.WatchSecrets, Changed: w.changed}
+	kinds := &Kinds{Client: w.Previewer.Cluster.Metadata, Mapper: w.Previewer.Cluster.Mapper, Secrets: w.Previewer.Cluster.WatchSecrets, Changed: w.changed}
 	w.health = cache.NewExpiring()
 	w.kinds.Store(kinds)
 	w.known.Store(&inventories{})
@@ -97,11 +97,11 @@ func (w *DriftWatcher) Run(ctx context.Context) {
 
 // Check schedules a comparison of all objects of an add-on with its stored render. It does nothing until Run
 // has started.
-func (w *DriftWatcher) Check(addon string) { w.scheduleCheck(addon, 0, wire.AllObjects) }
+func (w *Drift) Check(name string) { w.scheduleCheck(name, 0, wire.AllObjects) }
 
 // changed schedules the check of an object by the add-on in its label. Further add-ons may list a Namespace.
-func (w *DriftWatcher) changed(addon string, id manifest.ID) {
-	w.scheduleCheck(addon, driftDebounce, id.String())
+func (w *Drift) changed(name string, id manifest.ID) {
+	w.scheduleCheck(name, driftDebounce, id.String())
 	if id.Kind != "Namespace" {
 		return
 	}
@@ -125,9 +125,9 @@ type cachedInventory struct {
 // a watch becomes ready, updateWatches schedules a check of all objects of that kind, because they may have
 // changed before the watch started. It returns the current inventories. The caller passes them to the next call
 // as `before`, so that an unchanged inventory is not read again.
-func (w *DriftWatcher) updateWatches(ctx context.Context, kinds *watch.Kinds, before inventories) inventories {
+func (w *Drift) updateWatches(ctx context.Context, kinds *Kinds, before inventories) inventories {
 	var all addons.AddonList
-	if err := w.Cache.List(ctx, &all, watch.Shared); err != nil {
+	if err := w.Cache.List(ctx, &all, Shared); err != nil {
 		return before // the cache is starting or stopping
 	}
 
@@ -149,7 +149,7 @@ func (w *DriftWatcher) updateWatches(ctx context.Context, kinds *watch.Kinds, be
 	return now
 }
 
-func (w *DriftWatcher) inventory(ctx context.Context, a *addons.Addon, cached cachedInventory) cachedInventory {
+func (w *Drift) inventory(ctx context.Context, a *addons.Addon, cached cachedInventory) cachedInventory {
 	if !preview.IsSettled(a) || a.Status.Sets.Inventory == cached.digest {
 		return cached
 	}
@@ -167,29 +167,29 @@ func (w *DriftWatcher) inventory(ctx context.Context, a *addons.Addon, cached ca
 }
 
 // scheduleCheck schedules a drift check of the add-on's given objects after a delay.
-func (w *DriftWatcher) scheduleCheck(addon string, after time.Duration, objects ...string) {
+func (w *Drift) scheduleCheck(name string, after time.Duration, objects ...string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.queue == nil || addon == "" || len(objects) == 0 {
+	if w.queue == nil || name == "" || len(objects) == 0 {
 		return
 	}
-	if w.suspects[addon] == nil {
-		w.suspects[addon] = sets.New[string]()
+	if w.suspects[name] == nil {
+		w.suspects[name] = sets.New[string]()
 	}
-	w.suspects[addon].Insert(objects...)
-	w.queue.AddAfter(addon, after)
+	w.suspects[name].Insert(objects...)
+	w.queue.AddAfter(name, after)
 }
 
 // takeDue removes the add-on's objects from w.suspects, and returns those that can be checked now. Objects that
 // are in backoff after repeated repairs are returned as delayed, and are scheduled again.
-func (w *DriftWatcher) takeDue(addon string) (objects, delayed []string) {
+func (w *Drift) takeDue(name string) (objects, delayed []string) {
 	w.mu.Lock()
-	all := w.suspects[addon].UnsortedList()
-	delete(w.suspects, addon)
+	all := w.suspects[name].UnsortedList()
+	delete(w.suspects, name)
 	w.mu.Unlock()
 	for _, object := range all {
 		if delay := w.backoff.Wait(object, w.Previewer.Now()); delay > 0 {
-			w.scheduleCheck(addon, delay, object)
+			w.scheduleCheck(name, delay, object)
 			delayed = append(delayed, object)
 		} else {
 			objects = append(objects, object)
@@ -198,7 +198,7 @@ func (w *DriftWatcher) takeDue(addon string) (objects, delayed []string) {
 	return objects, delayed
 }
 
-func (w *DriftWatcher) work(ctx context.Context) {
+func (w *Drift) work(ctx context.Context) {
 	for {
 		name, stopped := w.queue.Get()
 		if stopped {
@@ -218,11 +218,11 @@ func (w *DriftWatcher) work(ctx context.Context) {
 // check signals the add-on's workflow if any of the given objects has drifted. The parameter delayed lists
 // further objects, which are in backoff after repeated repairs. Those are checked only for a rotated value, such
 // as a changed password; see reportRotation.
-func (w *DriftWatcher) check(ctx context.Context, name string, objects, delayed []string) error {
+func (w *Drift) check(ctx context.Context, name string, objects, delayed []string) error {
 	if len(objects)+len(delayed) == 0 {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
+	ctx, cancel := context.WithTimeout(ctx, addon.CheckTimeout)
 	defer cancel()
 	a := &addons.Addon{}
 	// Postpone the check while a sync is running, because the sync may have caused the changes. Read the cache
@@ -250,22 +250,22 @@ func (w *DriftWatcher) check(ctx context.Context, name string, objects, delayed 
 // reportRotation signals the workflow if an object that is in backoff has a rotated value: a new live value, such
 // as a changed password, that the chart reads back with Helm's lookup function (see Previewer.Rotated). This must
 // not wait for the backoff, because the cluster has the only copy of the value until the workflow stores it.
-func (w *DriftWatcher) reportRotation(ctx context.Context, a *addons.Addon, delayed []string) error {
+func (w *Drift) reportRotation(ctx context.Context, a *addons.Addon, delayed []string) error {
 	if len(delayed) == 0 {
 		return nil
 	}
-	if rotated, err := w.Previewer.Rotated(ctx, a, objectMatcher(delayed)); !rotated || err != nil {
+	if rotated, err := w.Previewer.Rotated(ctx, a, addon.ObjectMatcher(delayed)); !rotated || err != nil {
 		return err
 	}
-	return w.Signal(ctx, wire.AddonDrift{Addon: addonRef(a), Objects: delayed})
+	return w.Signal(ctx, wire.AddonDrift{Addon: addon.Ref(a), Objects: delayed})
 }
 
-func (w *DriftWatcher) compare(ctx context.Context, a *addons.Addon, objects []string) error {
+func (w *Drift) compare(ctx context.Context, a *addons.Addon, objects []string) error {
 	waiting := a.Status.Phase != addons.PhaseSynced && a.Status.Phase != addons.PhaseError
-	if waiting && !healsAutomatically(a) {
+	if waiting && !addon.HealsAutomatically(a) {
 		return w.checkPlan(ctx, a, objects)
 	}
-	d, err := w.Previewer.Drift(ctx, a, objectMatcher(objects))
+	d, err := w.Previewer.Drift(ctx, a, addon.ObjectMatcher(objects))
 	if err != nil {
 		return w.reportRefusal(ctx, a, err)
 	}
@@ -275,15 +275,15 @@ func (w *DriftWatcher) compare(ctx context.Context, a *addons.Addon, objects []s
 	}
 
 	switch {
-	case waiting && len(restorable(a, d)) == 0, waiting && a.Spec.ManualSync && !w.retriesSkipped(a):
+	case waiting && len(addon.Restorable(a, d)) == 0, waiting && a.Spec.ManualSync && !w.retriesSkipped(a):
 		return w.checkPlan(ctx, a, objects)
 	case len(d.Changed) > 0 && d.Plan.Err() != nil:
-		return errors.Join(w.report(ctx, a, d.Changed), w.Signal(ctx, wire.AddonDrift{Addon: addonRef(a)}))
+		return errors.Join(w.report(ctx, a, d.Changed), w.Signal(ctx, wire.AddonDrift{Addon: addon.Ref(a)}))
 	case len(d.Changed) > 0:
 		return w.report(ctx, a, d.Changed)
 	case d.Plan.Err() != nil && a.Status.Phase == addons.PhaseSynced: // an object could not be planned; a full reconcile reports its error
-		return w.Signal(ctx, wire.AddonDrift{Addon: addonRef(a)})
-	case !strings.Contains(a.Status.Uncorrectable, uncorrectableIn(d.Plan)): // no write can help, but the status must name the object
+		return w.Signal(ctx, wire.AddonDrift{Addon: addon.Ref(a)})
+	case !strings.Contains(a.Status.Uncorrectable, addon.UncorrectableIn(d.Plan)): // no write can help, but the status must name the object
 		return w.checkPlan(ctx, a, objects)
 	}
 	return nil
@@ -291,16 +291,16 @@ func (w *DriftWatcher) compare(ctx context.Context, a *addons.Addon, objects []s
 
 // reportRefusal requests a full reconcile if a check failed because the add-on's account can no longer read its
 // objects, and the status is still Synced. It always returns the check's error, so that the check is retried.
-func (w *DriftWatcher) reportRefusal(ctx context.Context, a *addons.Addon, err error) error {
-	if !isRefusal(a, err) || a.Status.Phase != addons.PhaseSynced {
+func (w *Drift) reportRefusal(ctx context.Context, a *addons.Addon, err error) error {
+	if !addon.IsRefusal(a, err) || a.Status.Phase != addons.PhaseSynced {
 		return err
 	}
-	return errors.Join(err, w.Signal(ctx, wire.AddonDrift{Addon: addonRef(a)}))
+	return errors.Join(err, w.Signal(ctx, wire.AddonDrift{Addon: addon.Ref(a)}))
 }
 
 // checkPlan plans the add-on again, because the given objects have changed. It requests a full reconcile if the
 // result differs from the add-on's status, which means that the pending plan is outdated.
-func (w *DriftWatcher) checkPlan(ctx context.Context, a *addons.Addon, objects []string) error {
+func (w *Drift) checkPlan(ctx context.Context, a *addons.Addon, objects []string) error {
 	// Planning is expensive, so count it as a repair, which leads to backoff. The sweep paces the checks of all objects,
 	// and their backoff would be shared by all add-ons.
 	for _, object := range objects {
@@ -310,14 +310,14 @@ func (w *DriftWatcher) checkPlan(ctx context.Context, a *addons.Addon, objects [
 	}
 
 	observed, err := w.Previewer.Preview(ctx, a)
-	if err != nil || !differs(a, observed) {
+	if err != nil || !addon.Differs(a, observed) {
 		return err
 	}
-	return w.Signal(ctx, wire.AddonDrift{Addon: addonRef(a)})
+	return w.Signal(ctx, wire.AddonDrift{Addon: addon.Ref(a)})
 }
 
-func (w *DriftWatcher) report(ctx context.Context, a *addons.Addon, changed []plan.Item) error {
-	drift := wire.AddonDrift{Addon: addonRef(a)}
+func (w *Drift) report(ctx context.Context, a *addons.Addon, changed []plan.Item) error {
+	drift := wire.AddonDrift{Addon: addon.Ref(a)}
 	for _, item := range changed {
 		drift.Objects = append(drift.Objects, item.ID.String())
 	}
@@ -329,12 +329,12 @@ func (w *DriftWatcher) report(ctx context.Context, a *addons.Addon, changed []pl
 	}
 	// The workflow accepts a rotated value instead of reverting it, so a rotation does not count toward the
 	// backoff. If Rotated fails, the change counts as a repair.
-	if rotated, _ := w.Previewer.Rotated(ctx, a, objectMatcher(drift.Objects)); rotated {
+	if rotated, _ := w.Previewer.Rotated(ctx, a, addon.ObjectMatcher(drift.Objects)); rotated {
 		return nil
 	}
 	for _, item := range changed {
-		if delay := w.backoff.Repaired(item.ID.String(), w.Previewer.Now()); delay > 0 && healsAutomatically(a) && !a.Spec.ManualSync {
-			w.Events.Record("", a, events.Warning(eventConflict, fmt.Sprintf(
+		if delay := w.backoff.Repaired(item.ID.String(), w.Previewer.Now()); delay > 0 && addon.HealsAutomatically(a) && !a.Spec.ManualSync {
+			w.Events.Record("", a, events.Warning(addon.EventConflict, fmt.Sprintf(
 				"%s keeps drifting (%s); backing off for %s. Stop the other controller or list the field in ignoreDifferences",
 				item.ID, cmp.Or(item.Drift, "deleted or unlabelled"), delay)))
 		}
