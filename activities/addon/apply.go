@@ -106,8 +106,8 @@ func (a *Activities) prune(ctx context.Context, applier *apply.Applier, p *loade
 	// Turning spec.prune off withdraws the approval, so the recheck retains the objects without retiring them.
 	approved := plan.SelectObjects(&p.Plan.Plan, func(item plan.Item) bool { return item.Action == plan.Prune && p.request.Prune })
 
-	if sets := p.addon.Status.Sets; len(approved) > 0 && sets != nil && p.addon.Status.Sync.Lifecycle != wire.LifecyclePrune {
-		previous, err := a.Store.Render(ctx, p.addon.Name, storage.Digest(sets.Render))
+	if len(approved) > 0 && p.addon.Status.Sets != nil && p.addon.Status.Sync.Lifecycle != wire.LifecyclePrune {
+		previous, err := a.Store.SetsOf(p.addon).Render(ctx)
 		if err != nil && !storage.IsLost(err) {
 			return err
 		}
@@ -152,17 +152,20 @@ func (a *Activities) loadPlan(ctx context.Context, in wire.AddonApplyInput) (*lo
 		return nil, err
 	}
 	p := &loadedPlan{addon: o}
-	if p.Plan, err = a.Store.Plan(ctx, o.Name, storage.Digest(in.Plan)); err != nil {
+	sets := a.Store.SetsOf(o).WithPlan(in.Plan)
+
+	p.Plan, err = sets.Plan(ctx)
+	if err != nil {
 		return nil, classifyLost(err)
 	}
 	if err := checkCurrentPlan(o, p.Hash); err != nil {
 		return nil, err
 	}
-	render, err := a.Store.Render(ctx, o.Name, p.Render)
+	render, err := sets.InputsOf(p.Plan).Render(ctx)
 	if err != nil {
 		return nil, classifyLost(err)
 	}
-	previous, err := a.Previewer.Inventory(ctx, o.Name, p.Previous)
+	previous, err := sets.InputsOf(p.Plan).RequireInventory(ctx)
 	if err != nil {
 		return nil, classify(err)
 	}

@@ -28,7 +28,7 @@ func (a *Activities) AwaitHealth(ctx context.Context, in wire.AddonAwaitHealthIn
 
 	ctx = account.With(ctx, o)
 
-	inventory, err := a.Previewer.Inventory(ctx, o.Name, storage.Digest(in.Inventory))
+	inventory, err := a.Store.SetsOf(o).WithInventory(in.Inventory).RequireInventory(ctx)
 	if err != nil {
 		return wire.AddonHealth{}, classify(err)
 	}
@@ -101,7 +101,7 @@ func (a *Activities) secretsOf(ctx context.Context, o *addons.Addon) (mask.Mask,
 	if err != nil || o.Status.Sets == nil || o.Status.Sets.Render == "" {
 		return preview.Mask(manifest.Set{}, values), err
 	}
-	applied, err := a.Store.Render(ctx, o.Name, storage.Digest(o.Status.Sets.Render))
+	applied, err := a.Store.SetsOf(o).Render(ctx)
 	return preview.Mask(applied.Set, values), classifyLost(err)
 }
 

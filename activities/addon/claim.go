@@ -122,7 +122,7 @@ func (a *Activities) claimUnfinished(ctx context.Context, o *addons.Addon, claim
 	}
 
 	if o.Status.Rollback != nil {
-		inventory, _ := a.Store.Inventory(ctx, o.Name, storage.Digest(claim.Stored.Sets.Inventory)) // the preview reports an error
+		inventory, _ := a.Store.SetsOf(o).Inventory(ctx) // the preview reports an error
 		claim.Retired = preview.HasRetired(inventory)
 	}
 
@@ -197,7 +197,7 @@ func missingInventory(o *addons.Addon) string {
 // uninstallRefusal returns why o must not be uninstalled and how to end its deletion, or "".
 func (a *Activities) uninstallRefusal(ctx context.Context, o *addons.Addon) (string, error) {
 	// RemoveObjects reports a lost inventory.
-	inventory, err := a.Store.Inventory(ctx, o.Name, storage.Digest(fromStatus(&o.Status).Sets.Inventory))
+	inventory, err := a.Store.SetsOf(o).Inventory(ctx)
 	if err != nil && !storage.IsLost(err) {
 		return "", fmt.Errorf("read the inventory of Addon %s: %w", o.Name, err)
 	}
@@ -218,7 +218,7 @@ func (a *Activities) uninstallHooks(ctx context.Context, o *addons.Addon) (list 
 	if !o.Uninstalls() || o.Spec.SkipHooks || o.Status.Sets == nil || o.Status.Sets.Render == "" {
 		return nil, "", nil
 	}
-	r, err := a.Store.Render(ctx, o.Name, storage.Digest(o.Status.Sets.Render))
+	r, err := a.Store.SetsOf(o).Render(ctx)
 	switch {
 	case storage.IsLost(err):
 		return nil, fmt.Sprintf("the stored render is lost, so the delete hooks cannot run: set spec.skipHooks to uninstall without them, "+

@@ -32,7 +32,7 @@ func (a *Activities) composeStatus(ctx context.Context, old *addons.AddonStatus,
 	s.Conditions = slices.Clone(old.Upgraded().Conditions)
 	setReady(&s, metav1.NewTime(a.Now()))
 	setUnhealthy(&s, metav1.NewTime(a.Now()))
-	l := &statusLists{store: a.Store, addon: in.Addon.Name, old: old}
+	l := &statusLists{sets: a.Store.SetsAt(in.Addon.Name, s.Sets), old: old}
 	if err := l.fill(ctx, &s, in); err != nil {
 		return s, nil, fmt.Errorf("read the sets of Addon %s: %w", in.Addon, err)
 	}
@@ -51,7 +51,7 @@ func (a *Activities) pinnedSets(ctx context.Context, name string, s *addons.Addo
 		return nil
 	}
 
-	pinned, _ := a.Store.Plan(ctx, name, storage.Digest(s.Sync.Plan)) // a lost plan is computed again
+	pinned, _ := a.Store.SetsAt(name, s.Sets).WithPlan(s.Sync.Plan).Plan(ctx) // a lost plan is computed again
 
 	return []storage.Digest{storage.Digest(s.Sync.Plan), storage.Digest(s.Sync.Render), pinned.Previous}
 }

@@ -8,7 +8,6 @@ import (
 	"example.com/fairlead/internal/addons/manifest"
 	"example.com/fairlead/internal/addons/plan"
 	"example.com/fairlead/internal/addons/state"
-	"example.com/fairlead/internal/addons/storage"
 	"example.com/fairlead/internal/pkg/text"
 	"example.com/fairlead/temporal/wire"
 )
@@ -58,7 +57,7 @@ func (a *Activities) correctedBySync(ctx context.Context, o *addons.Addon, now *
 		return nil
 	}
 
-	applied, _ := a.Store.Plan(ctx, o.Name, storage.Digest(sync.Plan)) // an unreadable plan only delays the warning
+	applied, _ := a.Store.SetsOf(o).WithPlan(sync.Plan).Plan(ctx) // an unreadable plan only delays the warning
 
 	return applied.Items
 }
@@ -74,8 +73,8 @@ func (a *Activities) outdatingFields(ctx context.Context, o *addons.Addon, now *
 	}
 
 	// An unreadable plan only delays the warning.
-	earlier, _ := a.Store.Plan(ctx, o.Name, storage.Digest(old.Sets.Plan))
-	latest, _ := a.Store.Plan(ctx, o.Name, storage.Digest(now.Sets.Plan))
+	earlier, _ := a.Store.SetsAt(o.Name, old.Sets).Plan(ctx)
+	latest, _ := a.Store.SetsAt(o.Name, now.Sets).Plan(ctx)
 
 	before := map[manifest.ID]plan.Item{}
 	for _, item := range earlier.Items {

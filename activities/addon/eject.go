@@ -10,7 +10,6 @@ import (
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/account"
-	"example.com/fairlead/internal/addons/storage"
 	"example.com/fairlead/temporal/outcome"
 	"example.com/fairlead/temporal/wire"
 )
@@ -58,7 +57,7 @@ func (a *Activities) checkedRecord(ctx context.Context, o *addons.Addon) (*relea
 	if len(history) == 0 || o.Status.Sync != nil || o.Status.Sets == nil {
 		return nil, permanent{errors.New("the add-on has no completed release")}
 	}
-	applied, err := a.Store.Render(ctx, o.Name, storage.Digest(o.Status.Sets.Render))
+	applied, err := a.Store.SetsOf(o).Render(ctx)
 	if err != nil {
 		return nil, err
 	}

@@ -6,7 +6,6 @@ import (
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/promotion/follow"
-	"example.com/fairlead/internal/addons/storage"
 )
 
 // recordForFollowers adds to a new status what the clusters that follow this one judge a change by. previewed is the
@@ -37,7 +36,7 @@ func (a *Activities) addRendered(ctx context.Context, o *addons.Addon) error {
 	case o.Status.Phase == addons.PhaseSynced:
 		previewed = sets.Render
 	case sets.Plan != "":
-		plan, _ := a.Store.Plan(ctx, o.Name, storage.Digest(sets.Plan)) // without it, the next status adds the pending render
+		plan, _ := a.Store.SetsOf(o).Plan(ctx) // without it, the next status adds the pending render
 		previewed = string(plan.Render)
 	}
 	status := o.Status.DeepCopy()

@@ -11,7 +11,6 @@ import (
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/plan"
-	"example.com/fairlead/internal/addons/storage"
 )
 
 // signalAffected signals the add-ons that the new status of o may unblock. ended is true if a sync of o has
@@ -133,7 +132,7 @@ func (a *Activities) pruneMayBeDue(ctx context.Context, o *addons.Addon) (bool, 
 		return false, nil
 	}
 
-	inventory, err := a.Previewer.Inventory(ctx, o.Name, storage.Digest(o.Status.Sets.Inventory))
+	inventory, err := a.Store.SetsOf(o).RequireInventory(ctx)
 	waited := func(item plan.Owned) bool { return item.Retired && item.Leftover }
 
 	return slices.ContainsFunc(inventory, waited), err

@@ -50,7 +50,7 @@ func hasInventory(s *addons.AddonStatus) bool { return s.Sets != nil && s.Sets.I
 // objects exists, and Helm has not taken the release over. Namespaces and CRDs are not checked. If the inventory
 // contains nothing else, the release is assumed to be installed.
 func (a *Activities) stillInstalled(ctx context.Context, o *addons.Addon, s *addons.AddonStatus) (bool, error) {
-	inventory, err := a.Store.Inventory(ctx, o.Name, storage.Digest(s.Sets.Inventory))
+	inventory, err := a.Store.SetsAt(o.Name, s.Sets).Inventory(ctx)
 	if storage.IsLost(err) {
 		// The stored inventory is missing or damaged, perhaps because a backup is still being restored. Resume
 		// the history anyway; the Addon's status will report what is missing.

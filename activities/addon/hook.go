@@ -19,7 +19,6 @@ import (
 	"example.com/fairlead/internal/addons/manifest"
 	"example.com/fairlead/internal/addons/mask"
 	"example.com/fairlead/internal/addons/preview"
-	"example.com/fairlead/internal/addons/storage"
 	"example.com/fairlead/internal/pkg/text"
 	"example.com/fairlead/temporal/heartbeat"
 	"example.com/fairlead/temporal/outcome"
@@ -202,7 +201,7 @@ type hookEvent struct {
 }
 
 func (a *Activities) loadHookEvent(ctx context.Context, o *addons.Addon, render, name string) (*hookEvent, error) {
-	r, err := a.Store.Render(ctx, o.Name, storage.Digest(render))
+	r, err := a.Store.SetsOf(o).WithRender(render).Render(ctx)
 	if err != nil {
 		return nil, classifyLost(err)
 	}

@@ -16,9 +16,8 @@ import (
 // stored render, plan and inventory. Each of those three is called a set. The workflow carries only the digest of
 // each set, so statusLists reads the content from the set store.
 type statusLists struct {
-	store storage.Store
-	addon string
-	old   *addons.AddonStatus
+	sets storage.Sets
+	old  *addons.AddonStatus
 	// versions holds each object's API version, which an inventory does not record.
 	versions map[manifest.ID]string
 	// needed are the sets that the new status refers to. They must not be evicted from the set store.
@@ -28,13 +27,13 @@ type statusLists struct {
 	warnings []events.Event
 	// lastRender caches the render with the digest lastDigest.
 	lastRender storage.Render
-	lastDigest storage.Digest
+	lastDigest string
 }
 
 // fill fills in the lists of s. It reuses the old status's objects and plan items if the digests are unchanged and
 // the old status reports no missing set.
 func (l *statusLists) fill(ctx context.Context, s *addons.AddonStatus, in wire.AddonPublishInput) error {
-	if err := l.fillHooks(ctx, s, storage.Digest(in.Render)); err != nil {
+	if err := l.fillHooks(ctx, s, in.Render); err != nil {
 		return err
 	}
 
@@ -59,15 +58,15 @@ func (l *statusLists) fill(ctx context.Context, s *addons.AddonStatus, in wire.A
 	for _, o := range l.old.Objects {
 		l.versions[idOf(o)] = o.Version
 	}
-	if err := l.fillPlan(ctx, s, storage.Digest(digests.Plan)); err != nil {
+	if err := l.fillPlan(ctx, s, digests.Plan); err != nil {
 		return err
 	}
 	if digests.Plan == "" && digests.Render != "" {
-		if err := l.loadVersions(ctx, storage.Digest(digests.Render)); err != nil {
+		if err := l.loadVersions(ctx, digests.Render); err != nil {
 			return err
 		}
 	}
-	return l.fillObjects(ctx, s, storage.Digest(digests.Inventory))
+	return l.fillObjects(ctx, s, digests.Inventory)
 }
 
 // reuseOld copies the lists from the old status.
@@ -84,7 +83,7 @@ func (l *statusLists) reuseOld(s *addons.AddonStatus) {
 }
 
 // fillHooks lists the hooks of render d. If d is empty or not in the store, the old list is retained.
-func (l *statusLists) fillHooks(ctx context.Context, s *addons.AddonStatus, d storage.Digest) error {
+func (l *statusLists) fillHooks(ctx context.Context, s *addons.AddonStatus, d string) error {
 	s.Hooks = l.old.Hooks
 	if d == "" {
 		return nil
@@ -108,9 +107,9 @@ func (l *statusLists) fillHooks(ctx context.Context, s *addons.AddonStatus, d st
 }
 
 // render reads a stored render, unless the previous call read the same one.
-func (l *statusLists) render(ctx context.Context, d storage.Digest) (storage.Render, error) {
+func (l *statusLists) render(ctx context.Context, d string) (storage.Render, error) {
 	if d != l.lastDigest {
-		r, err := l.store.Render(ctx, l.addon, d)
+		r, err := l.sets.WithRender(d).Render(ctx)
 		if err != nil {
 			return r, err
 		}
@@ -120,14 +119,14 @@ func (l *statusLists) render(ctx context.Context, d storage.Digest) (storage.Ren
 }
 
 // fillPlan lists the changes of plan d, with their diffs.
-func (l *statusLists) fillPlan(ctx context.Context, s *addons.AddonStatus, d storage.Digest) error {
+func (l *statusLists) fillPlan(ctx context.Context, s *addons.AddonStatus, d string) error {
 	if s.Plan != nil {
 		s.Preview = newPreview(s.Plan)
 	}
 	if d == "" {
 		return nil
 	}
-	p, err := l.store.Plan(ctx, l.addon, d)
+	p, err := l.sets.WithPlan(d).Plan(ctx)
 	switch {
 	case storage.IsLost(err):
 		s.MissingSets = append(s.MissingSets, string(storage.KindPlan))
@@ -160,7 +159,7 @@ func newPreview(p *addons.Plan) *addons.Preview {
 }
 
 // loadVersions records the API versions of the objects in the applied render.
-func (l *statusLists) loadVersions(ctx context.Context, d storage.Digest) error {
+func (l *statusLists) loadVersions(ctx context.Context, d string) error {
 	r, err := l.render(ctx, d)
 	switch {
 	case storage.IsLost(err): // the versions from the old status still apply
@@ -175,8 +174,8 @@ func (l *statusLists) loadVersions(ctx context.Context, d storage.Digest) error 
 }
 
 // fillObjects lists the objects of inventory d.
-func (l *statusLists) fillObjects(ctx context.Context, s *addons.AddonStatus, d storage.Digest) error {
-	inventory, err := l.store.Inventory(ctx, l.addon, d)
+func (l *statusLists) fillObjects(ctx context.Context, s *addons.AddonStatus, d string) error {
+	inventory, err := l.sets.WithInventory(d).Inventory(ctx)
 	switch {
 	case storage.IsLost(err):
 		s.MissingSets = append(s.MissingSets, string(storage.KindInventory))

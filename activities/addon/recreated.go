@@ -27,10 +27,10 @@ func (a *Activities) listRecreated(ctx context.Context, o *addons.Addon, invento
 	if previous == inventory || !o.Status.Adopted || o.Status.ObservedInputs == "" {
 		return earlier, nil
 	}
-	before, err := a.Store.Inventory(ctx, o.Name, storage.Digest(previous))
+	before, err := a.Store.SetsOf(o).Inventory(ctx)
 	var after storage.Inventory
 	if err == nil {
-		after, err = a.Store.Inventory(ctx, o.Name, storage.Digest(inventory))
+		after, err = a.Store.SetsOf(o).WithInventory(inventory).Inventory(ctx)
 	}
 	if err != nil && !storage.IsLost(err) {
 		return nil, fmt.Errorf("read an inventory of Addon %s: %w", o.Name, err)

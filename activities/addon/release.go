@@ -87,7 +87,7 @@ func (a *Activities) keepHistory(ctx context.Context, o *addons.Addon) error {
 	if !hasInventory(&o.Status) {
 		return a.dropOwn(ctx, o)
 	}
-	switch _, err := a.Store.Inventory(ctx, o.Name, storage.Digest(o.Status.Sets.Inventory)); {
+	switch _, err := a.Store.SetsOf(o).Inventory(ctx); {
 	case storage.IsLost(err):
 		return a.Store.Drop(ctx, o.Name)
 	case err != nil:

@@ -42,7 +42,7 @@ func (a *Activities) RemoveObjects(ctx context.Context, in wire.AddonRemoveInput
 		return wire.AddonRemoved{}, err
 	}
 	ctx = account.With(ctx, o)
-	inventory, err := a.Previewer.Inventory(ctx, o.Name, storage.Digest(in.Inventory))
+	inventory, err := a.Store.SetsOf(o).WithInventory(in.Inventory).RequireInventory(ctx)
 	if err != nil {
 		return wire.AddonRemoved{}, classify(err)
 	}
@@ -152,13 +152,16 @@ func (a *Activities) startedHooks(ctx context.Context, o *addons.Addon) ([]manif
 	if o.Status.Sets == nil {
 		return nil, nil
 	}
-	p, err := a.Store.Plan(ctx, o.Name, storage.Digest(o.Status.Sets.Plan))
+
+	applied := a.Store.SetsOf(o)
+
+	p, err := applied.Plan(ctx)
 	if err != nil && !storage.IsLost(err) {
 		return nil, err
 	}
 	var all []manifest.Hook
-	for _, d := range []storage.Digest{storage.Digest(o.Status.Sets.Render), p.Render} {
-		r, err := a.Store.Render(ctx, o.Name, d)
+	for _, sets := range []storage.Sets{applied, applied.InputsOf(p)} {
+		r, err := sets.Render(ctx)
 		if err != nil && !storage.IsLost(err) {
 			return nil, err
 		}

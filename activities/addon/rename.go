@@ -97,7 +97,9 @@ func (a *Activities) moveRelease(ctx context.Context, o *addons.Addon, former st
 // remains lost. It returns the objects and hooks that may have the former label.
 func (a *Activities) copySets(ctx context.Context, from, to string, s *addons.AddonStatus) (map[manifest.ID]bool, error) {
 	objects := map[manifest.ID]bool{}
-	inventory, err := a.Previewer.Inventory(ctx, from, storage.Digest(s.Sets.Inventory))
+	former := a.Store.SetsAt(from, s.Sets)
+
+	inventory, err := former.RequireInventory(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -116,7 +118,7 @@ func (a *Activities) copySets(ctx context.Context, from, to string, s *addons.Ad
 		renders = append(renders, &s.Releases[i].Render)
 	}
 	for _, stored := range renders {
-		render, err := a.Store.Render(ctx, from, storage.Digest(*stored))
+		render, err := former.WithRender(*stored).Render(ctx)
 		if storage.IsLost(err) {
 			continue
 		}

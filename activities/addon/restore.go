@@ -127,9 +127,11 @@ func (a *Activities) awaitRestore(ctx context.Context, o *addons.Addon, restored
 // missingPart describes the first missing part of a release: its stored inventory or render, or one of its objects
 // in the cluster. It returns "" if the release is complete.
 func (a *Activities) missingPart(ctx context.Context, addon string, sets *addons.Sets) (string, error) {
-	inventory, err := a.Store.Inventory(ctx, addon, storage.Digest(sets.Inventory))
+	stored := a.Store.SetsAt(addon, sets)
+
+	inventory, err := stored.Inventory(ctx)
 	if err == nil && sets.Render != "" {
-		_, err = a.Store.Render(ctx, addon, storage.Digest(sets.Render))
+		_, err = stored.Render(ctx)
 	}
 	switch {
 	case storage.IsLost(err):

@@ -37,7 +37,7 @@ func (a *Activities) previewSuspended(ctx context.Context, ref wire.AddonRef) (w
 // evictUnused bounds the plans of a suspended add-on, for which no Publish does that.
 func (a *Activities) evictUnused(ctx context.Context, o *addons.Addon) error {
 	sets := fromStatus(&o.Status).Sets
-	pending, err := a.Store.Plan(ctx, o.Name, storage.Digest(sets.Plan))
+	pending, err := a.Store.SetsOf(o).Plan(ctx)
 	if err != nil && !storage.IsLost(err) {
 		return err
 	}

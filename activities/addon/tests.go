@@ -122,7 +122,7 @@ func (a *Activities) resumeTest(ctx context.Context, o *addons.Addon, h hooks.Ra
 }
 
 func (a *Activities) loadTests(ctx context.Context, o *addons.Addon) (*hookEvent, error) {
-	applied, err := a.Store.Render(ctx, o.Name, storage.Digest(fromStatus(&o.Status).Sets.Render))
+	applied, err := a.Store.SetsOf(o).Render(ctx)
 	if err != nil {
 		return nil, classifyLost(err)
 	}
@@ -166,7 +166,7 @@ func (a *Activities) testable(ctx context.Context, o *addons.Addon) string {
 		return ""
 	}
 
-	applied, err := a.Store.Render(ctx, o.Name, storage.Digest(current.Render))
+	applied, err := a.Store.SetsOf(o).WithRender(current.Render).Render(ctx)
 	needsSource := applied.Tests == nil && applied.Release.Revision > 0
 
 	if err != nil || needsSource || (testsMayRollBack(o) && a.refuseIfFrozen(ctx, o) != nil) {

@@ -130,17 +130,17 @@ func (a *Activities) nextHook(ctx context.Context, o *addons.Addon) (*hooks.Ran,
 	}
 
 	// Releases up to 0.9.0 and recreated Addons have no pin.
-	digest := storage.Digest(sync.Render)
-	if digest == "" {
-		p, err := a.Store.Plan(ctx, o.Name, storage.Digest(fromStatus(&o.Status).Sets.Plan))
+	sets := a.Store.SetsOf(o).WithRender(sync.Render)
+	if sync.Render == "" {
+		p, err := sets.Plan(ctx)
 		if err != nil && !storage.IsLost(err) {
 			return nil, err
 		}
 
-		digest = p.Render
+		sets = sets.InputsOf(p)
 	}
 
-	render, err := a.Store.Render(ctx, o.Name, digest)
+	render, err := sets.Render(ctx)
 	if err != nil && !storage.IsLost(err) {
 		return nil, err
 	}

@@ -127,7 +127,7 @@ func (a *Activities) objectsOf(ctx context.Context, o *addons.Addon, digest stri
 		return nil, nil
 	}
 
-	render, err := a.Store.Render(ctx, o.Name, storage.Digest(digest))
+	render, err := a.Store.SetsOf(o).WithRender(digest).Render(ctx)
 	if storage.IsLost(err) {
 		return nil, nil
 	}

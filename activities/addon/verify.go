@@ -52,7 +52,7 @@ func (a *Activities) VerifyUpgrade(ctx context.Context, in wire.AddonVerifyInput
 	}
 	o.Spec.HealthChecks = a.validHealthChecks(ctx, o)
 	ctx = account.With(ctx, o)
-	inventory, err := a.Previewer.Inventory(ctx, o.Name, storage.Digest(in.Inventory))
+	inventory, err := a.Store.SetsOf(o).WithInventory(in.Inventory).RequireInventory(ctx)
 	if err != nil {
 		return wire.AddonHealth{}, classify(err)
 	}
@@ -102,7 +102,7 @@ func (a *Activities) validHealthChecks(ctx context.Context, o *addons.Addon) []a
 		return o.Spec.HealthChecks
 	}
 
-	pinned, _ := a.Store.Plan(ctx, o.Name, storage.Digest(o.Status.Sync.Plan)) // without it, the built-in rules apply
+	pinned, _ := a.Store.SetsOf(o).WithPlan(o.Status.Sync.Plan).Plan(ctx) // without it, the built-in rules apply
 
 	return pinned.HealthChecks
 }

@@ -95,7 +95,7 @@ func TestHealthIsReadOnlyAfterAChange(t *testing.T) {
 	var running sync.WaitGroup
 	t.Cleanup(running.Wait)
 	running.Go(func() { drift.Run(t.Context()) })
-	inventory, err := w.Previewer.Inventory(t.Context(), w.ref.Name, storage.Digest(done.Inventory))
+	inventory, err := w.Store.Inventory(t.Context(), w.ref.Name, storage.Digest(done.Inventory))
 	w.must(err)
 
 	unchanged := func() bool {

@@ -153,7 +153,7 @@ func (w *Drift) inventory(ctx context.Context, a *addons.Addon, cached cachedInv
 	if !preview.IsSettled(a) || a.Status.Sets.Inventory == cached.digest {
 		return cached
 	}
-	owned, err := w.Previewer.Store.Inventory(ctx, a.Name, storage.Digest(a.Status.Sets.Inventory))
+	owned, err := w.Previewer.Store.SetsOf(a).Inventory(ctx)
 	// A lost (missing or damaged) inventory is cached as empty below, so that it is not read again. After any other
 	// error, the old entry is retained and the next poll retries.
 	if err != nil && !storage.IsLost(err) {

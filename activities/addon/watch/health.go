@@ -204,7 +204,7 @@ func (a waits) checkHealth(ctx context.Context, o *addons.Addon, p *healthPoll, 
 
 func (a waits) loadInventory(ctx context.Context, o *addons.Addon, p *healthPoll) (err error) {
 	if p.inventory == nil {
-		p.inventory, err = a.Previewer.Inventory(ctx, o.Name, storage.Digest(o.Status.Sets.Inventory))
+		p.inventory, err = a.Store.SetsOf(o).RequireInventory(ctx)
 	}
 
 	return err

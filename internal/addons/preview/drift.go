@@ -77,7 +77,9 @@ func (pv *Previewer) FollowDrift(ctx context.Context, a *addons.Addon, d *Drift)
 
 func (pv *Previewer) drift(ctx context.Context, a *addons.Addon, applied storage.Render, selected func(manifest.ID) bool) (_ *Drift, err error) {
 	d := &Drift{Revision: applied.Revision, applied: applied}
-	if d.Inventory, err = pv.Inventory(ctx, a.Name, storage.Digest(a.Status.Sets.Inventory)); err != nil {
+
+	d.Inventory, err = pv.Store.SetsOf(a).RequireInventory(ctx)
+	if err != nil {
 		return nil, err
 	}
 	secrets, err := pv.Sources.Secrets(ctx, a)

@@ -2,8 +2,6 @@ package preview
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"maps"
 	"slices"
 
@@ -12,11 +10,6 @@ import (
 	"example.com/fairlead/internal/addons/source"
 	"example.com/fairlead/internal/addons/storage"
 )
-
-// ErrNoInventory is returned if the stored inventory is missing or corrupt.
-var ErrNoInventory = errors.New("the inventory is lost, so nothing can be pruned or uninstalled: " +
-	"restore its Secret; or remove any annotation " + addons.AnnotationUninstall +
-	" and delete the Addon, which leaves its objects running, and recreate it to adopt them")
 
 // stored holds an add-on's plan, its renders and its inventory (the list of objects that it owns). Package
 // setstore saves each of these under a digest and calls it a "set". A set is "lost" if it is missing or corrupt.
@@ -43,7 +36,9 @@ func (pv *Previewer) stored(ctx context.Context, a *addons.Addon) (*stored, erro
 	sets := *a.Status.Sets
 	var err error
 	s.inventoryDigest = storage.Digest(sets.Inventory)
-	if s.inventory, err = pv.Inventory(ctx, a.Name, s.inventoryDigest); err != nil {
+
+	s.inventory, err = pv.Store.SetsOf(a).RequireInventory(ctx)
+	if err != nil {
 		return nil, err
 	}
 	wanted := []storage.Digest{storage.Digest(sets.Render)}
@@ -85,16 +80,6 @@ func (s *stored) read(ctx context.Context, store storage.Store, addon string, wa
 		}
 	}
 	return nil
-}
-
-// Inventory reads an inventory of the add-on. If it is lost, the error is ErrNoInventory, which is permanent:
-// nothing can be pruned or uninstalled without it.
-func (pv *Previewer) Inventory(ctx context.Context, addon string, d storage.Digest) (storage.Inventory, error) {
-	i, err := pv.Store.Inventory(ctx, addon, d)
-	if storage.IsLost(err) {
-		return nil, fmt.Errorf("add-on %s: %w (%w)", addon, ErrNoInventory, err)
-	}
-	return i, err
 }
 
 // ignoreLost returns nil if err reports a missing or corrupt set, and otherwise err.
