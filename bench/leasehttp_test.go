@@ -25,6 +25,8 @@ import (
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/api/server"
+	"example.com/fairlead/api/server/tokenstore"
+	"example.com/fairlead/internal/pkg/access"
 	"example.com/fairlead/internal/proxies/lease/bolt"
 	"example.com/fairlead/internal/proxies/lease/leader"
 	"example.com/fairlead/temporal/wire"
@@ -106,15 +108,15 @@ func (w *world) serveLeases(b *testing.B) (url, token string) {
 }
 
 // tokensFile writes and opens a tokens file with one crawler token.
-func (w *world) tokensFile(path string, log *slog.Logger) (tokens *server.Tokens, token string) {
+func (w *world) tokensFile(path string, log *slog.Logger) (tokens *tokenstore.Store, token string) {
 	w.tb.Helper()
-	token, hash := server.NewToken()
+	token, hash := tokenstore.Generate()
 	data, err := yaml.Marshal(map[string]any{"tokens": []any{
-		map[string]any{"name": "crawler", "sha256": hash, "scopes": []string{string(server.ScopeCrawler)}},
+		map[string]any{"name": "crawler", "sha256": hash, "scopes": []string{string(access.ScopeCrawler)}},
 	}})
 	w.must("write the tokens file", err)
 	w.must("write the tokens file", os.WriteFile(path, data, 0o600))
-	tokens, err = server.OpenTokens(path, "", log, clock.RealClock{})
+	tokens, err = tokenstore.Open(path, "", log, clock.RealClock{})
 	w.must("read the tokens file", err)
 	return tokens, token
 }

@@ -18,6 +18,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 
 	"example.com/fairlead/api/server"
+	"example.com/fairlead/api/server/tokenstore"
 	"example.com/fairlead/cmd/backup"
 	"example.com/fairlead/cmd/cli"
 	"example.com/fairlead/cmd/contexts"
@@ -116,7 +117,7 @@ func emptyAPI(t *testing.T) http.HandlerFunc {
 	cluster := fake.NewClientBuilder().WithScheme(scheme).Build()
 	log := localtest.Quiet()
 
-	tokens, err := server.OpenTokens(testutil.TokensFile(t), "", log, clock.RealClock{})
+	tokens, err := tokenstore.Open(testutil.TokensFile(t), "", log, clock.RealClock{})
 	if err != nil {
 		t.Fatal(err)
 	}

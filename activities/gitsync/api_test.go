@@ -19,6 +19,7 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/api/client"
 	"example.com/fairlead/api/server"
+	"example.com/fairlead/api/server/tokenstore"
 	"example.com/fairlead/deploy/local/localtest"
 	"example.com/fairlead/internal/addons/proposals"
 	"example.com/fairlead/internal/pkg/testutil"
@@ -36,7 +37,7 @@ type replica struct {
 
 func (w *fixture) api() replica {
 	log := localtest.Quiet()
-	tokens, err := server.OpenTokens(testutil.TokensFile(w.t), "", log, clock.RealClock{})
+	tokens, err := tokenstore.Open(testutil.TokensFile(w.t), "", log, clock.RealClock{})
 	w.must(err)
 
 	api, err := server.New(server.Options{

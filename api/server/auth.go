@@ -11,22 +11,6 @@ import (
 	"example.com/fairlead/internal/pkg/access"
 )
 
-// Scope is a set of permissions granted to a token.
-type Scope string
-
-// The scopes that a token can have.
-const (
-	// ScopeCrawler allows viewing proxies and metrics, viewing and changing the token's own leases, and calling
-	// the gateway routes.
-	ScopeCrawler Scope = "crawler"
-	// ScopeOperator allows every request.
-	ScopeOperator Scope = "operator"
-	// ScopeRead allows viewing everything, but no changes.
-	ScopeRead Scope = "read"
-)
-
-var scopes = []access.Scope{access.ScopeCrawler, access.ScopeOperator, access.ScopeRead}
-
 // crawlerPaths are the URL path prefixes under which a token with the crawler scope may make changes.
 var crawlerPaths = []string{leasesPath, "/v1/sessions/", "/v1/gateway/"}
 
@@ -48,8 +32,8 @@ func (s *server) authenticate(next http.Handler) http.Handler {
 		}
 
 		scheme, token, _ := strings.Cut(r.Header.Get("Authorization"), " ")
-		found, ok := s.Tokens.find(strings.TrimSpace(token))
-		s.Tokens.uses.note(r, strings.TrimSpace(token), ok, s.Clock.Now())
+		found, ok := s.Tokens.Find(strings.TrimSpace(token))
+		s.Tokens.NoteUse(r, strings.TrimSpace(token), ok, s.Clock.Now())
 		if !strings.EqualFold(scheme, "Bearer") || !ok {
 			s.unauthorized(w, r)
 			return
@@ -77,7 +61,7 @@ func writingScopes(r *http.Request) string {
 // are never throttled.
 func (s *server) unauthorized(w http.ResponseWriter, r *http.Request) {
 	// The token may be valid. After a 401, a gateway would close its tunnels, and a client would give up its leases.
-	if s.Tokens.view().Incomplete {
+	if s.Tokens.View().Incomplete {
 		httpapi.RespondRetry(w, r, http.StatusServiceUnavailable, "unavailable", "the token cannot be verified, because the API has not been able to read the stored tokens", time.Second)
 
 		return

@@ -12,7 +12,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/api/server"
+	"example.com/fairlead/api/server/tokenstore"
 )
 
 // withTokens returns a world with one token per name. A token's scope is its name without trailing digits.
@@ -23,7 +23,7 @@ func withTokens(t *testing.T, names ...string) (w *world, path string, as map[st
 	as = map[string]func(*http.Request){}
 	var entries []string
 	for _, name := range names {
-		plain, hash := server.NewToken()
+		plain, hash := tokenstore.Generate()
 		as[name] = withBearer(plain)
 		entries = append(entries, entryFor(name, hash))
 	}
@@ -33,10 +33,10 @@ func withTokens(t *testing.T, names ...string) (w *world, path string, as map[st
 	return w, path, as
 }
 
-func (w *world) openTokens(path string) *server.Tokens {
+func (w *world) openTokens(path string) *tokenstore.Store {
 	w.t.Helper()
 
-	tokens, err := server.OpenTokens(path, "", w.options.Log, w.clock)
+	tokens, err := tokenstore.Open(path, "", w.options.Log, w.clock)
 	if err != nil {
 		w.t.Fatal(err)
 	}
@@ -56,7 +56,7 @@ func writeTokens(t *testing.T, path string, entries ...string) {
 
 func TestRoutesEnforceScopes(t *testing.T) {
 	w, _, as := withTokens(t, "crawler1", "crawler2", "operator", "read")
-	plain, _ := server.NewToken()
+	plain, _ := tokenstore.Generate()
 	as["a stranger"], as["nobody"] = withBearer(plain), func(*http.Request) {}
 	as["somebody with a password"] = func(r *http.Request) { r.SetBasicAuth("operator", "c4nary") }
 
@@ -139,8 +139,8 @@ func TestFailedAuthenticationsAreRateLimited(t *testing.T) {
 func TestTokenQuotaIsEnforced(t *testing.T) {
 	w := newWorld(t, proxy("demo", func(p *crawl.Proxy) { p.Spec.MaxLeases = 10 }), proxy("other", withOneLease, region("us")))
 	path := filepath.Join(t.TempDir(), "tokens.yaml")
-	bounded, hash := server.NewToken()
-	free, freeHash := server.NewToken()
+	bounded, hash := tokenstore.Generate()
+	free, freeHash := tokenstore.Generate()
 	entry := fmt.Sprintf("- {name: bounded, sha256: %s, scopes: [crawler], quota: {leases: 2, waiting: 1}}\n", hash)
 	writeTokens(t, path, entry, entryFor("crawler", freeHash))
 	w.options.Tokens = w.openTokens(path)
@@ -195,7 +195,7 @@ func TestTokensFileIsReloaded(t *testing.T) {
 		}
 		w.advance(time.Second)
 	}
-	plain, hash := server.NewToken()
+	plain, hash := tokenstore.Generate()
 
 	change("tokens: [{name: operator, sha256: short, scopes: [operator]}]")
 	if got := code(as["operator"]); got != http.StatusOK {
@@ -230,8 +230,8 @@ func TestTokensFileIsReloaded(t *testing.T) {
 }
 
 func TestTokensFile(t *testing.T) {
-	_, hash := server.NewToken()
-	_, other := server.NewToken()
+	_, hash := tokenstore.Generate()
+	_, other := tokenstore.Generate()
 	dir := t.TempDir()
 	w := newWorld(t)
 	for name, tt := range map[string]struct{ content, wantMsg string }{
@@ -268,7 +268,7 @@ func TestTokensFile(t *testing.T) {
 				t.Fatal(err)
 			}
 
-			_, err := server.OpenTokens(path, "", w.options.Log, w.clock)
+			_, err := tokenstore.Open(path, "", w.options.Log, w.clock)
 			if err == nil || !strings.Contains(err.Error(), tt.wantMsg) || !strings.Contains(err.Error(), path) {
 				t.Errorf("got %v, want an error with %q and the file", err, tt.wantMsg)
 			}
@@ -278,7 +278,7 @@ func TestTokensFile(t *testing.T) {
 		})
 	}
 	t.Run("a file that is missing is an error", func(t *testing.T) {
-		if _, err := server.OpenTokens(filepath.Join(dir, "none"), "", w.options.Log, w.clock); err == nil {
+		if _, err := tokenstore.Open(filepath.Join(dir, "none"), "", w.options.Log, w.clock); err == nil {
 			t.Error("no error")
 		}
 	})

@@ -22,16 +22,19 @@ const configureTimeout = 50 * time.Second
 var errNotManaged = settingstore.ConflictError("not_managed", "this API does not manage that configuration")
 
 func (s *server) configurationRoutes(r chi.Router) {
+	tokens := s.tokenEditor()
+	sites := s.siteEditor()
+
 	r.Get("/v1/configuration", listing(s, "readOnly", s.listReadOnly))
 
 	r.Get("/v1/tokens", s.serveOnLeader(s.listTokens))
-	r.Post("/v1/tokens", s.changing(http.StatusCreated, withBody(s.createToken)))
-	r.Patch("/v1/tokens/{name}", s.changing(http.StatusOK, withBody(s.setToken)))
-	r.Delete("/v1/tokens/{name}", s.changing(http.StatusOK, removing(s.revokeToken)))
+	r.Post("/v1/tokens", s.changing(http.StatusCreated, withBody(tokens.Create)))
+	r.Patch("/v1/tokens/{name}", s.changing(http.StatusOK, withBody(tokens.Set)))
+	r.Delete("/v1/tokens/{name}", s.changing(http.StatusOK, removing(tokens.Revoke)))
 
-	r.Get("/v1/targets", listing(s, "targets", s.listTargets))
-	r.Patch("/v1/targets/{name}", s.changing(http.StatusOK, withBody(s.setTarget)))
-	r.Delete("/v1/targets/{name}", s.changing(http.StatusOK, removing(s.removeTarget)))
+	r.Get("/v1/targets", listing(s, "targets", sites.List))
+	r.Patch("/v1/targets/{name}", s.changing(http.StatusOK, withBody(sites.Set)))
+	r.Delete("/v1/targets/{name}", s.changing(http.StatusOK, removing(sites.Remove)))
 
 	collectionRoutes(s, r, "providers", "Provider", s.Providers, func(spec api.ProviderSpec) (name, action string) {
 		if spec.ReplaceCredential {

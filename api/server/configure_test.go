@@ -10,7 +10,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	api "example.com/fairlead/api/client"
-	"example.com/fairlead/api/server"
+	"example.com/fairlead/api/server/sitestore"
 	"example.com/fairlead/internal/proxies/reservation"
 )
 
@@ -34,7 +34,7 @@ func newConfigurable(t *testing.T, targets string, operators ...string) *configu
 	if err != nil {
 		t.Fatal(err)
 	}
-	if c.options.Targets, err = server.OpenTargets(c.targets, c.options.Log, c.clock); err != nil {
+	if c.options.Targets, err = sitestore.Open(c.targets, c.options.Log, c.clock); err != nil {
 		t.Fatal(err)
 	}
 	c.options.OwnTokenFile = own

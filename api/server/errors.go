@@ -103,7 +103,7 @@ func refuseLease(w http.ResponseWriter, r *http.Request, err error) bool {
 	case errors.As(err, &none):
 		var why *unusableError
 		message := none.Error() + "; retry later"
-		if !isGatewayCall(r) { // a gateway's clients cannot set it
+		if !httpapi.IsGatewayCall(r) { // a gateway's clients cannot set it
 			message += " or set waitSeconds"
 		}
 		if none.Considered == 0 {

@@ -13,12 +13,12 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"example.com/fairlead/api/server"
+	"example.com/fairlead/api/server/tokenstore"
 	"example.com/fairlead/internal/pkg/testutil/eventually"
 )
 
 // follower returns a replica that forwards to the leader at the given URL.
-func follower(t *testing.T, leader string, tokens *server.Tokens) (*world, *httptest.Server) {
+func follower(t *testing.T, leader string, tokens *tokenstore.Store) (*world, *httptest.Server) {
 	t.Helper()
 	w := newIdleWorld(t, proxy("demo", withCredentials), authSecret())
 	w.place.Take(leader)

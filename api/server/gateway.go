@@ -9,7 +9,6 @@ import (
 	"net/http"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/go-chi/chi/v5"
@@ -59,9 +58,6 @@ func (s *server) paceRoute(serve func(http.ResponseWriter, *http.Request, *lease
 		}
 	})
 }
-
-// isGatewayCall reports whether r is one of a gateway's frequent calls, which are logged at debug level.
-func isGatewayCall(r *http.Request) bool { return strings.HasPrefix(r.URL.Path, "/v1/gateway/") }
 
 // awaitGateways waits up to propagationWait for the gateways to apply new cooldowns, so that they affect the
 // caller's next request.
@@ -320,8 +316,8 @@ func (s *server) feed(w http.ResponseWriter, r *http.Request, e *lease.Engine) {
 		// Send the ban rules only with a snapshot (an update that carries the full state). Gateways miss no change
 		// to the rules: they come from the targets file, and each reload of that file triggers a snapshot through
 		// Engine.SetBudgets.
-		update.Bans, update.Rules = s.Targets.gatewayRules()
-		update.Budgeted = append(update.Budgeted, s.Targets.spendParents()...)
+		update.Bans, update.Rules = s.Targets.GatewayRules()
+		update.Budgeted = append(update.Budgeted, s.Targets.SpendParents()...)
 	}
 	s.confineUpdate(&update, httpapi.CallerOf(r).Namespaces(access.ScopeCrawler))
 	httpapi.Respond(w, http.StatusOK, update)

@@ -37,7 +37,7 @@ func (s *server) warnIfStalled(next http.Handler) http.Handler {
 		s.warnIfIncomplete(w, r)
 
 		// Every lease request passes here, so the cheap checks come first.
-		if s.Components != nil && !strings.HasPrefix(r.URL.Path, leasesPath) && !isGatewayCall(r) && waitsForWorkflow(r) {
+		if s.Components != nil && !strings.HasPrefix(r.URL.Path, leasesPath) && !httpapi.IsGatewayCall(r) && waitsForWorkflow(r) {
 			if stalled := attention.Stalled(s.Components(r.Context())); stalled != "" {
 				w.Header().Set(api.HeaderWarning, stalled)
 			}
@@ -82,11 +82,11 @@ func (s *server) components(ctx context.Context) (all []api.Component) {
 		all = s.Components(ctx)
 	}
 	all = append(all, s.leaseStoreState())
-	if s.hasTokensFile() {
-		all = append(all, fileState(attention.TokensFile, &s.Tokens.file.Reloaded))
+	if s.Tokens.File() != nil {
+		all = append(all, fileState(attention.TokensFile, s.Tokens.File()))
 	}
 	if s.Targets != nil {
-		all = append(all, fileState(attention.TargetsFile, &s.Targets.file.Reloaded))
+		all = append(all, fileState(attention.TargetsFile, s.Targets.File()))
 	}
 
 	if s.Settings != nil {

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"example.com/fairlead/api/server"
+	"example.com/fairlead/api/server/tokenstore"
 )
 
 func TestEnsureOperatorToken(t *testing.T) {
@@ -17,7 +17,7 @@ func TestEnsureOperatorToken(t *testing.T) {
 	tokens, plain := filepath.Join(dir, "tokens.yaml"), filepath.Join(dir, "operator.token")
 	ensure := func(t *testing.T) (token string) {
 		t.Helper()
-		if err := server.EnsureOperatorToken(tokens, plain); err != nil {
+		if err := tokenstore.EnsureOperatorToken(tokens, plain); err != nil {
 			t.Fatal(err)
 		}
 		data, err := os.ReadFile(plain)
@@ -57,7 +57,7 @@ func TestEnsureOperatorToken(t *testing.T) {
 		}
 	})
 	t.Run("a lost token is replaced, others are kept", func(t *testing.T) {
-		other, hash := server.NewToken()
+		other, hash := tokenstore.Generate()
 		data, err := os.ReadFile(tokens)
 		if err != nil {
 			t.Fatal(err)
@@ -83,7 +83,7 @@ func TestEnsureOperatorToken(t *testing.T) {
 		}
 	})
 	t.Run("a folder that is missing is an error, and leaves nothing", func(t *testing.T) {
-		err := server.EnsureOperatorToken(filepath.Join(dir, "none", "t"), filepath.Join(dir, "none", "o"))
+		err := tokenstore.EnsureOperatorToken(filepath.Join(dir, "none", "t"), filepath.Join(dir, "none", "o"))
 		if !errors.Is(err, fs.ErrNotExist) {
 			t.Errorf("got %v", err)
 		}

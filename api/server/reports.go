@@ -71,7 +71,7 @@ func (s *server) reportSession(w http.ResponseWriter, r *http.Request, e *lease.
 // routedSession returns the name under which gateways have bound a session for a target. It differs from the client's
 // name if the targets file sends the target through another pool.
 func (s *server) routedSession(e *lease.Engine, client, name, target string) string {
-	if rules := s.Targets.rulesOf(target); rules.Pool != "" {
+	if rules := s.Targets.RulesOf(target); rules.Pool != "" {
 		routed := reservation.SessionInPool(name, rules.Pool)
 		if proxy, _ := e.SessionProxy(client, routed, target); proxy != "" {
 			return routed

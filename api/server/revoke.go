@@ -3,21 +3,16 @@ package server
 import (
 	"context"
 	"net/http"
-	"strings"
 	"sync"
-	"time"
 
 	"k8s.io/apimachinery/pkg/util/wait"
 
 	"example.com/fairlead/api/server/internal/httpapi"
+	"example.com/fairlead/api/server/tokenstore"
 	"example.com/fairlead/internal/pkg/access"
 	"example.com/fairlead/internal/pkg/fileutil"
 	"example.com/fairlead/internal/proxies/lease"
 )
-
-// blankGrace is how long the tokens file must stay blank before leases are revoked. A file that is rewritten in
-// place is blank for a moment. Its tokens are refused meanwhile, but their leases must survive.
-const blankGrace = 10 * time.Second
 
 // errRevoked is the response to a request whose token was removed or limited while it waited for a lease.
 var errRevoked = httpapi.NewError(http.StatusUnauthorized, "unauthorized", "the token was removed or no longer has access to this proxy")
@@ -26,9 +21,9 @@ var errRevoked = httpapi.NewError(http.StatusUnauthorized, "unauthorized", "the 
 type revocation struct {
 	mu     sync.Mutex
 	engine *lease.Engine
-	tokens *tokenSet
+	tokens *tokenstore.Set
 	// listed omits the stored tokens, whose changes the routes record.
-	listed *tokenSet
+	listed *tokenstore.Set
 	// people holds the namespaces that were last applied to each person's leases, by client name.
 	people map[string]access.Namespaces
 }
@@ -36,11 +31,14 @@ type revocation struct {
 // RevokeLeases ends the leases of removed tokens until ctx is canceled. Every lease request does that too, so this
 // loop matters while none arrives, as when the other clients are all waiting for a proxy.
 func (a *API) RevokeLeases(ctx context.Context) {
-	wait.UntilWithContext(ctx, func(ctx context.Context) {
-		if e, err := a.server.Elector.Engine(); err == nil {
-			a.server.revoke(ctx, e)
-		}
-	}, fileutil.ReloadInterval)
+	wait.UntilWithContext(ctx, a.server.revokeIfLeading, fileutil.ReloadInterval)
+}
+
+// revokeIfLeading does nothing without an engine. The leader or the next engine then ends the leases.
+func (s *server) revokeIfLeading(ctx context.Context) {
+	if e, err := s.Elector.Engine(); err == nil {
+		s.revoke(ctx, e)
+	}
 }
 
 // revoke ends the leases and sessions that the tokens file no longer allows. It does nothing unless the file or the
@@ -53,17 +51,17 @@ func (s *server) revoke(ctx context.Context, e *lease.Engine) {
 	done.mu.Lock()
 	defer done.mu.Unlock()
 
-	view := s.Tokens.view()
+	view := s.Tokens.View()
 	set := view.Value
 
 	applied := done.engine == e && done.tokens == set
-	if applied || view.Incomplete || s.Clock.Now().Before(view.Base.settled) {
+	if applied || view.Incomplete || s.Clock.Now().Before(view.Base.Settled) {
 		return
 	}
-	if s.endLeases(ctx, e, func(client, proxy string) bool { return s.Tokens.mayHold(set, client, proxy) }) {
+	if s.endLeases(ctx, e, func(client, proxy string) bool { return s.Tokens.MayHold(set, client, proxy) }) {
 		// A new leader cannot tell which changes the previous one has recorded.
 		if done.engine == e {
-			s.recordTokenChanges(done.listed, view.Base)
+			s.Tokens.RecordChanges(done.listed, view.Base, s.record)
 		}
 
 		done.listed = view.Base
@@ -110,22 +108,11 @@ func (s *server) checkGrant(leases []lease.Lease) error {
 	if s.Tokens == nil {
 		return nil
 	}
-	set := s.Tokens.current()
+	set := s.Tokens.Current()
 	for _, l := range leases {
-		if !s.Tokens.mayHold(set, l.Client, l.Proxy.Key) {
+		if !s.Tokens.MayHold(set, l.Client, l.Proxy.Key) {
 			return errRevoked
 		}
 	}
 	return nil
-}
-
-// mayHold reports whether a client may have a lease on the proxy with the key namespace/name.
-func (t *Tokens) mayHold(set *tokenSet, client, proxy string) bool {
-	if who := set.byName[client]; who != nil {
-		return who.Namespaces(access.ScopeCrawler).HasKey(proxy)
-	}
-	if strings.HasPrefix(client, personPrefix) {
-		return t.sessions != nil
-	}
-	return t.discovery != nil && client == t.discovery.Client || t.isFormerPerson(client)
 }

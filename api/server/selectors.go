@@ -10,12 +10,8 @@ import (
 	"example.com/fairlead/internal/proxies/selector"
 )
 
-const (
-	// maxValues is the limit on the values of one anyOf or noneOf entry.
-	maxValues = 256
-	// maxPools is the limit on an ordered list of pools.
-	maxPools = 8
-)
+// maxValues is the limit on the values of one anyOf or noneOf entry.
+const maxValues = 256
 
 func checkTerms(t selector.Terms) error {
 	for name, value := range t.Exact {
@@ -36,8 +32,8 @@ func checkPools(t selector.Terms) error {
 	if _, exact := t.Exact[poolAttribute]; exact || t.AnyOf[poolAttribute] != nil {
 		return httpapi.BadRequest("invalid_selector", "pools cannot be combined with pool in selector or anyOf")
 	}
-	if len(t.Pools) == 0 || len(t.Pools) > maxPools || slices.Contains(t.Pools, "") {
-		return httpapi.BadRequest("invalid_selector", "pools must list 1 to %d names", maxPools)
+	if len(t.Pools) == 0 || len(t.Pools) > httpapi.MaxPools || slices.Contains(t.Pools, "") {
+		return httpapi.BadRequest("invalid_selector", "pools must list 1 to %d names", httpapi.MaxPools)
 	}
 	return checkLists("pools", map[string][]string{poolAttribute: t.Pools})
 }

@@ -20,6 +20,8 @@ import (
 	"example.com/fairlead/api/server/internal/addonapi"
 	"example.com/fairlead/api/server/internal/httpapi"
 	"example.com/fairlead/api/server/internal/trafficapi"
+	"example.com/fairlead/api/server/sitestore"
+	"example.com/fairlead/api/server/tokenstore"
 	"example.com/fairlead/internal/pkg/expiry"
 	"example.com/fairlead/internal/pkg/settingstore"
 	"example.com/fairlead/internal/proxies/lease/leader"
@@ -53,9 +55,9 @@ type Options struct {
 	// AccessLog, if set, gets a line for each grant, renewal, release and report of a lease.
 	AccessLog *traffic.AccessLog
 	// Tokens authenticates and authorizes requests. If it is nil, anyone may lease, and all other routes are closed.
-	Tokens *Tokens
+	Tokens *tokenstore.Store
 	// Targets supplies the ban rules that gateways apply. It may be nil.
-	Targets *Targets
+	Targets *sitestore.Store
 	// Log is required.
 	Log *slog.Logger
 	// MaxLeaseTTL is the longest TTL that a client may request.
@@ -153,7 +155,7 @@ type API struct {
 // New returns the API. It has no proxies until Watch is called.
 func New(o Options) (*API, error) {
 	if o.Elector == nil || o.Secrets == nil || o.Objects == nil || o.Workflows == nil || o.Log == nil {
-		return nil, errors.New("the API needs a Desk, a Secrets reader, Objects, Workflows and a Log")
+		return nil, errors.New("the API needs an Elector, a Secrets reader, Objects, Workflows and a Log")
 	}
 	o = o.withDefaults()
 	if o.DefaultLeaseTTL > o.MaxLeaseTTL {
@@ -162,16 +164,17 @@ func New(o Options) (*API, error) {
 	s := &server{Options: o, fleet: newFleet(o.Elector), skipped: &skippedProxies{clock: o.Clock}, authFailures: newAuthFailures(o.Clock), metrics: newMetrics()}
 	s.forward, s.fleet.describe = s.newForwarder(), s.candidate
 	s.oldGateways = lru.New(maxOldGateways)
-	s.attachSettings()
+	o.Tokens.Attach(o.Settings)
+	o.Targets.Attach(o.Settings)
 	s.addons = s.addonRoutes()
-	s.usage = &trafficapi.Usage{Fleet: s.fleet, TokenLimits: o.Tokens.byteLimits, Record: s.record, Clock: o.Clock, Log: o.Log}
-	s.pace = newPaceRoutes(o.Clock, o.Targets.rulesOf)
-	s.traffic = &trafficapi.Traffic{Findings: s.pace.Findings, Fleet: s.fleet, Usage: s.usage, SiteLimits: o.Targets.limitsOf, SiteEntry: o.Targets.entryOf, Access: o.Tokens.accessOf, Clock: o.Clock}
+	s.usage = &trafficapi.Usage{Fleet: s.fleet, TokenLimits: o.Tokens.ByteLimits, Record: s.record, Clock: o.Clock, Log: o.Log}
+	s.pace = newPaceRoutes(o.Clock, o.Targets.RulesOf)
+	s.traffic = &trafficapi.Traffic{Findings: s.pace.Findings, Fleet: s.fleet, Usage: s.usage, SiteLimits: o.Targets.LimitsOf, SiteEntry: o.Targets.EntryOf, Access: o.Tokens.AccessOf, Clock: o.Clock}
 	s.traffic.ProbeFailing = s.probeFailing
 	if err := s.registerMetrics(); err != nil {
 		return nil, err
 	}
-	o.Tokens.warnIfOpen(o.Log)
+	o.Tokens.WarnIfOpen(o.Log)
 
 	if o.Tokens == nil {
 		o.Log.Warn("the API serves only leasing; the console, add-ons, pools and the configuration need --tokens")

@@ -1,34 +1,65 @@
 package server
 
 import (
-	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"net/http"
 	"slices"
 	"strings"
 
-	"go.yaml.in/yaml/v3"
-
 	api "example.com/fairlead/api/client"
-	"example.com/fairlead/internal/pkg/settingstore"
+	"example.com/fairlead/api/server/internal/httpapi"
+	"example.com/fairlead/api/server/sitestore"
+	"example.com/fairlead/api/server/tokenstore"
+	"example.com/fairlead/internal/proxies/lease"
+	"example.com/fairlead/internal/proxies/selector"
 	"example.com/fairlead/internal/status/attention"
 )
 
-// This file connects the tokens and targets to Options.Settings, which holds the entries that commands have added.
+// This file connects the stores of tokens and sites to the lease engine, the timeline and Options.Settings, which holds
+// the entries that commands have added.
 
-func (s *server) attachSettings() {
-	if s.hasTokensFile() {
-		s.Tokens.file.Store = s.Settings
-	}
-
-	if s.Targets != nil {
-		s.Targets.file.Store = s.Settings
+func (s *server) tokenEditor() *tokenstore.Editor {
+	return &tokenstore.Editor{
+		Store: s.Tokens, Settings: s.Settings, OwnTokenFile: s.OwnTokenFile, Generated: s.GeneratedTokens,
+		CanSave: s.canSave, ActiveLeases: s.countLeases, EndRevoked: s.revokeIfLeading,
+		Record: func(r *http.Request, name, message string) { s.recordChange(r, api.ActionEdit, "Token", name, message) },
 	}
 }
 
-func (s *server) hasTokensFile() bool { return s.Tokens != nil && s.Tokens.file.Path != "" }
+func (s *server) siteEditor() *sitestore.Editor {
+	return &sitestore.Editor{
+		Store: s.Targets, CanSave: s.canSave, SetBudgets: s.Elector.SetBudgets,
+		HasPool: func(name string) bool {
+			return len(s.fleet.PoolsMatching(selector.Terms{Exact: map[string]string{poolAttribute: name}}, nil)) > 0
+		},
+		Record: func(r *http.Request, target, message string) {
+			s.recordChange(r, api.ActionEdit, attention.KindSite, target, message)
+		},
+	}
+}
+
+// listTokens runs on the leader, which sees every use of a token for crawling.
+func (s *server) listTokens(w http.ResponseWriter, r *http.Request, _ *lease.Engine) error {
+	if err := mayViewConfiguration(r); err != nil {
+		return err
+	}
+
+	httpapi.Respond(w, http.StatusOK, s.tokenEditor().List())
+
+	return nil
+}
+
+func (s *server) countLeases(ctx context.Context, client string) (count int, known bool) {
+	e, err := s.Elector.Engine()
+	if err != nil {
+		return 0, false
+	}
+
+	leases, err := e.List(ctx, func(holder string) bool { return holder == client })
+
+	return len(leases), err == nil
+}
 
 // canSave reports whether the API may write its files or the settings store.
 func (s *server) canSave() bool {
@@ -41,7 +72,7 @@ func (s *server) listReadOnly(context.Context) ([]string, error) {
 		"providers": s.OwnTokenFile != "",
 		"receivers": s.canSave(),
 		"targets":   s.canSave() && s.Targets != nil,
-		"tokens":    s.canSave() && s.hasTokensFile(),
+		"tokens":    s.canSave() && s.Tokens.File() != nil,
 	}
 
 	return slices.DeleteFunc([]string{"providers", "receivers", "targets", "tokens"}, func(name string) bool { return writable[name] }), nil
@@ -49,8 +80,8 @@ func (s *server) listReadOnly(context.Context) ([]string, error) {
 
 // settingsState reports the store's errors, and the stored entries that the chart's values override.
 func (s *server) settingsState() api.Component {
-	tokens := s.Tokens.view()
-	targets := s.Targets.view()
+	tokens := s.Tokens.View()
+	targets := s.Targets.View()
 
 	if err := errors.Join(s.Settings.Err(), tokens.Err, targets.Err); err != nil {
 		return attention.Down(attention.StoredSettings, err.Error())
@@ -71,65 +102,4 @@ func (s *server) settingsState() api.Component {
 	}
 
 	return state
-}
-
-// removeHidden removes a stored entry that the chart's values override.
-func removeHidden[T comparable](s *server, r *http.Request, file *settingstore.Overlay[T], kind, name string, dryRun bool) (api.Change, error) {
-	change := api.Change{
-		Message:  fmt.Sprintf("%s the stored entry of %s, which is not in effect", settingstore.RemovedVerb(dryRun), name),
-		Warnings: []string{"the entry in the chart's values still applies"},
-	}
-
-	err := file.RemoveHidden(r.Context(), dryRun, name)
-	if err == nil && !dryRun {
-		s.recordChange(r, api.ActionEdit, kind, name, change.Message)
-	}
-
-	return change, err
-}
-
-// entries identifies each token by its name and its hash.
-func (t *Tokens) entries(data []byte) (entries []settingstore.Entry, err error) {
-	f, err := t.parse(data)
-
-	for _, e := range f.Tokens {
-		node, nodeErr := settingstore.YAMLNode(e)
-		err = cmp.Or(err, nodeErr)
-
-		entries = append(entries, settingstore.Entry{Keys: []string{e.Name, strings.ToLower(e.SHA256)}, Node: node})
-	}
-
-	return entries, err
-}
-
-// targetEntries identifies each entry by its normalized patterns.
-func targetEntries(data []byte) (entries []settingstore.Entry, err error) {
-	policies, err := parseTargets(data)
-	if err != nil {
-		return nil, err
-	}
-
-	for i, node := range targetNodes(data) {
-		entries = append(entries, settingstore.Entry{Keys: policies.written[i].patterns(), Node: &node})
-	}
-
-	return entries, nil
-}
-
-// targetNodes returns the entries of a valid targets file. Like its reader, it omits those that are null.
-func targetNodes(data []byte) []yaml.Node {
-	var f struct{ Targets []yaml.Node }
-
-	_ = yaml.Unmarshal(data, &f)
-
-	return slices.DeleteFunc(f.Targets, func(entry yaml.Node) bool { return settingstore.YAMLField(&entry, "target") == nil })
-}
-
-// view returns the state of the entries. t may be nil.
-func (t *Targets) view() settingstore.View[*targetPolicies] {
-	if t == nil {
-		return settingstore.View[*targetPolicies]{}
-	}
-
-	return t.file.View()
 }

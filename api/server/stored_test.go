@@ -13,7 +13,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 
 	api "example.com/fairlead/api/client"
-	"example.com/fairlead/api/server"
+	"example.com/fairlead/api/server/tokenstore"
 	"example.com/fairlead/internal/pkg/fileutil"
 	"example.com/fairlead/internal/pkg/settingstore"
 )
@@ -129,7 +129,7 @@ func TestTheChartsValuesOverrideStoredEntries(t *testing.T) {
 	stored := c.create("crawler3")
 	c.change("PATCH /v1/targets/shop.example", `{"perMinute":7}`, 200, "")
 
-	plain, hash := server.NewToken()
+	plain, hash := tokenstore.Generate()
 	c.upgrade(c.tokens, strings.TrimRight(tokens, "\n")+"\n"+entryFor("crawler3", hash))
 	c.upgrade(c.targets, "targets: [{target: SHOP.example, perMinute: 5}]\n")
 

@@ -14,7 +14,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/api/server"
+	"example.com/fairlead/api/server/tokenstore"
 	"example.com/fairlead/internal/pkg/access"
 	"example.com/fairlead/internal/proxies/lease"
 	"example.com/fairlead/internal/proxies/traffic"
@@ -42,7 +42,7 @@ func newTeams(t *testing.T, entries ...string) teams {
 }
 
 func (w teams) restart() {
-	w.options.Tokens = server.WithSessions(w.openTokens(w.tokens), namedSessions{})
+	w.options.Tokens = tokenstore.WithSessions(w.openTokens(w.tokens), namedSessions{})
 	w.build()
 }
 
@@ -56,9 +56,9 @@ func crawlerIn(name, namespaces string) string {
 // namedSessions accepts "session.NAME" as a person with that name and the crawler scope.
 type namedSessions struct{}
 
-func (namedSessions) Session(token string) (string, []server.Scope, bool) {
+func (namedSessions) Session(token string) (string, []access.Scope, bool) {
 	name, ok := strings.CutPrefix(token, "session.")
-	return name, []server.Scope{server.ScopeCrawler}, ok
+	return name, []access.Scope{access.ScopeCrawler}, ok
 }
 
 func (namedSessions) Limits(string) (string, access.Limits, bool) {
@@ -200,13 +200,13 @@ func (limitlessSessions) Limits(string) (string, access.Limits, bool) { return "
 func TestMissingLimitGrantsNothing(t *testing.T) {
 	w, ada := newTeams(t), withBearer("session.ada")
 	for _, tt := range []struct {
-		sessions server.Sessions
+		sessions tokenstore.Sessions
 		granted  bool
 	}{
 		{limitlessSessions{}, false},
 		{namedSessions{}, true},
 	} {
-		server.WithSessions(w.options.Tokens, tt.sessions)
+		tokenstore.WithSessions(w.options.Tokens, tt.sessions)
 		listed := w.do(http.MethodGet, "/v1/proxies", "", ada).field(t, "count")
 		leased := w.do(http.MethodPost, "/v1/leases", `{}`, ada)
 		if (listed != 0.0) != tt.granted || (leased.code == http.StatusCreated) != tt.granted {
@@ -218,7 +218,7 @@ func TestMissingLimitGrantsNothing(t *testing.T) {
 func TestPersonLosesALeaseWithItsNamespace(t *testing.T) {
 	w, ada := newTeams(t), withBearer("session.ada")
 	signIn := func(subject, namespace string) {
-		server.WithSessions(w.options.Tokens, limitedSessions{subject: subject, namespace: namespace})
+		tokenstore.WithSessions(w.options.Tokens, limitedSessions{subject: subject, namespace: namespace})
 	}
 	signIn("1", "team-a")
 	renew := "/v1/leases/" + w.lease(`{}`, ada) + "/renew"

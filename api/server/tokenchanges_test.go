@@ -11,13 +11,13 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	api "example.com/fairlead/api/client"
-	"example.com/fairlead/api/server"
+	"example.com/fairlead/api/server/tokenstore"
 )
 
 func TestTokenChangesAreRecorded(t *testing.T) {
-	plain, operatorHash := server.NewToken()
-	_, first := server.NewToken()
-	_, second := server.NewToken()
+	plain, operatorHash := tokenstore.Generate()
+	_, first := tokenstore.Generate()
+	_, second := tokenstore.Generate()
 	operator := "tokens:\n" + entryFor("operator", operatorHash)
 	withNews := func(hash, access string) string {
 		return operator + fmt.Sprintf("- {name: news, sha256: %s, %s}\n", hash, access)

@@ -6,13 +6,13 @@ import (
 	"strings"
 	"testing"
 
-	"example.com/fairlead/api/server"
+	"example.com/fairlead/api/server/tokenstore"
 	"example.com/fairlead/internal/pkg/access"
 )
 
 func TestATokenInItsOwnHeaderReachesTheLeaderAndNoLog(t *testing.T) {
 	w, path, _ := withTokens(t)
-	token, hash := server.NewToken()
+	token, hash := tokenstore.Generate()
 	writeTokens(t, path, entryFor("read", hash))
 	w.options.Tokens = w.openTokens(path)
 	w.build()

@@ -11,6 +11,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"example.com/fairlead/api/server"
+	"example.com/fairlead/api/server/tokenstore"
 )
 
 // servedWithoutTokens has the routes that an API without tokens serves. Every other route must refuse.
@@ -33,7 +34,7 @@ var pathParameter = regexp.MustCompile(`{\w+}`)
 func newTokenlessWorld(t *testing.T, discoveryToken string) *world {
 	w := newWorld(t, proxy("demo"), addon(privateAddon))
 
-	tokens, err := server.OpenTokens("", discoveryToken, w.options.Log, w.clock)
+	tokens, err := tokenstore.Open("", discoveryToken, w.options.Log, w.clock)
 	if err != nil {
 		t.Fatal(err)
 	}

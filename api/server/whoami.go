@@ -18,7 +18,7 @@ type quietKey struct{}
 func Quiet(ctx context.Context) context.Context { return context.WithValue(ctx, quietKey{}, true) }
 
 func isQuiet(r *http.Request, code int) bool {
-	if isGatewayCall(r) {
+	if httpapi.IsGatewayCall(r) {
 		return code != http.StatusUnauthorized
 	}
 	return code < http.StatusBadRequest && r.Context().Value(quietKey{}) != nil

@@ -24,6 +24,7 @@ import (
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/api/server"
+	"example.com/fairlead/api/server/tokenstore"
 	"example.com/fairlead/internal/pkg/kube"
 	"example.com/fairlead/internal/pkg/testutil"
 	"example.com/fairlead/internal/proxies/lease"
@@ -45,7 +46,7 @@ type world struct {
 	handler worldAPI
 	events  *events
 	// testerTokens is the initial options.Tokens. Until a test replaces it, every request is an operator's.
-	testerTokens *server.Tokens
+	testerTokens *tokenstore.Store
 	// skipOpenAPI disables the OpenAPI check, for requests that the document does not allow.
 	skipOpenAPI bool
 }

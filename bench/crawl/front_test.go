@@ -25,6 +25,8 @@ import (
 
 	crawlv1 "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/api/server"
+	"example.com/fairlead/api/server/sitestore"
+	"example.com/fairlead/api/server/tokenstore"
 	"example.com/fairlead/internal/proxies/gateway"
 	"example.com/fairlead/internal/proxies/gateway/slots"
 	"example.com/fairlead/internal/proxies/lease"
@@ -132,7 +134,7 @@ func (r *rig) startAPI(targetsFile string, exits []*exit) string {
 		Notify: func(context.Context, lease.Notice) error { return nil },
 		Log:    log,
 	})
-	targets := must(server.OpenTargets(r.writeFile("targets.yaml", targetsFile), log, clock.RealClock{}))
+	targets := must(sitestore.Open(r.writeFile("targets.yaml", targetsFile), log, clock.RealClock{}))
 	once, cancel := context.WithCancel(context.Background())
 	cancel()
 	targets.Follow(once, d.SetBudgets)
@@ -140,7 +142,7 @@ func (r *rig) startAPI(targetsFile string, exits []*exit) string {
 	objects := fake.NewFakeClient()
 	api := must(server.New(server.Options{
 		Elector: d, Targets: targets, Secrets: objects, Objects: objects, Workflows: struct{ server.Signaller }{}, Log: log,
-		Tokens: must(server.OpenTokens(tokens, "", log, clock.RealClock{})),
+		Tokens: must(tokenstore.Open(tokens, "", log, clock.RealClock{})),
 	}))
 	check(api.Watch(context.Background(), &informer{exits: exits}))
 	r.run(d.Run)

@@ -21,6 +21,7 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	api "example.com/fairlead/api/client"
 	"example.com/fairlead/api/server"
+	"example.com/fairlead/api/server/tokenstore"
 	"example.com/fairlead/cmd/addoncli"
 	"example.com/fairlead/cmd/cli"
 	"example.com/fairlead/deploy/local/localtest"
@@ -198,10 +199,10 @@ func withPendingPlan(a *addons.Addon) {
 	a.Status.Sets = &addons.Sets{Plan: "digest"}
 }
 
-func operatorTokens(t *testing.T) *server.Tokens {
+func operatorTokens(t *testing.T) *tokenstore.Store {
 	t.Helper()
 
-	tokens, err := server.OpenTokens(testutil.TokensFile(t), "", localtest.Quiet(), clock.RealClock{})
+	tokens, err := tokenstore.Open(testutil.TokensFile(t), "", localtest.Quiet(), clock.RealClock{})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -14,6 +14,7 @@ import (
 	"k8s.io/utils/clock"
 
 	"example.com/fairlead/api/server"
+	"example.com/fairlead/api/server/sitestore"
 	"example.com/fairlead/internal/proxies/lease"
 	"example.com/fairlead/internal/proxies/lease/leader"
 	"example.com/fairlead/internal/proxies/traffic"
@@ -173,11 +174,11 @@ func (r *runner) newAPI(o server.Options) (api *server.API, d *leader.Elector, e
 }
 
 // openTargets returns nil if there is no targets file.
-func (r *runner) openTargets() (*server.Targets, error) {
+func (r *runner) openTargets() (*sitestore.Store, error) {
 	if r.api.targetsFile == "" {
 		return nil, nil
 	}
-	return server.OpenTargets(r.api.targetsFile, r.log, clock.RealClock{})
+	return sitestore.Open(r.api.targetsFile, r.log, clock.RealClock{})
 }
 
 func (r *runner) serveAPI(api *server.API) anyReplica {

@@ -11,7 +11,8 @@ import (
 	"example.com/fairlead/activities/provider"
 	"example.com/fairlead/activities/provider/kubernetes"
 	"example.com/fairlead/activities/provider/squid"
-	"example.com/fairlead/api/server"
+	"example.com/fairlead/api/server/sitestore"
+	"example.com/fairlead/api/server/tokenstore"
 	"example.com/fairlead/internal/addons/definition"
 )
 
@@ -28,10 +29,10 @@ func (f Files) Check(log *slog.Logger) (warnings []string, err error) {
 	}
 
 	if f.Targets != "" {
-		_, targetsErr = server.OpenTargets(f.Targets, log, clock.RealClock{})
+		_, targetsErr = sitestore.Open(f.Targets, log, clock.RealClock{})
 	}
 
-	_, tokensErr := server.OpenTokens(f.Tokens, "", log, clock.RealClock{})
+	_, tokensErr := tokenstore.Open(f.Tokens, "", log, clock.RealClock{})
 	_, catalogErr := definition.LoadCatalog(f.Catalog)
 
 	return warnings, errors.Join(providersErr, targetsErr, tokensErr, catalogErr)

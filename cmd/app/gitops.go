@@ -14,8 +14,8 @@ import (
 
 	"example.com/fairlead/activities/events"
 	"example.com/fairlead/activities/gitsync"
-	"example.com/fairlead/api/server"
 	"example.com/fairlead/api/server/console"
+	"example.com/fairlead/api/server/tokenstore"
 	"example.com/fairlead/internal/addons/checkout"
 	"example.com/fairlead/internal/addons/definition"
 	"example.com/fairlead/internal/addons/git"
@@ -41,7 +41,7 @@ type ConsoleSettings struct {
 	// signIn is the single sign-on client, or nil if OIDC is not configured. openTokens sets it.
 	signIn *console.SignInClient
 	// tokens are the API's. openTokens sets them too.
-	tokens *server.Tokens
+	tokens *tokenstore.Store
 }
 
 // AddFlags registers the console's flags on f.

@@ -7,15 +7,15 @@ import (
 
 	"k8s.io/utils/clock"
 
-	"example.com/fairlead/api/server"
 	"example.com/fairlead/api/server/console"
+	"example.com/fairlead/api/server/tokenstore"
 )
 
 // openTokens returns the API's credentials: bearer tokens and, if configured, single sign-on sessions.
-func (r *runner) openTokens() (*server.Tokens, error) {
-	discovery, discoverySet := os.LookupEnv(server.DiscoveryTokenEnv)
+func (r *runner) openTokens() (*tokenstore.Store, error) {
+	discovery, discoverySet := os.LookupEnv(tokenstore.DiscoveryTokenEnv)
 
-	tokens, err := server.OpenTokens(r.api.tokensFile, discovery, r.log, clock.RealClock{})
+	tokens, err := tokenstore.Open(r.api.tokensFile, discovery, r.log, clock.RealClock{})
 	if err != nil {
 		return nil, err
 	}
@@ -27,9 +27,9 @@ func (r *runner) openTokens() (*server.Tokens, error) {
 	case err != nil:
 		return nil, err
 	case r.console.signIn != nil:
-		return server.WithSessions(tokens, r.console.signIn), nil
+		return tokenstore.WithSessions(tokens, r.console.signIn), nil
 	case tokens == nil && discoverySet:
-		return nil, errors.New(server.DiscoveryTokenEnv + " is empty: set a token, or unset the variable to disable authentication")
+		return nil, errors.New(tokenstore.DiscoveryTokenEnv + " is empty: set a token, or unset the variable to disable authentication")
 	case tokens == nil && r.api.tokensGiven != nil && r.api.tokensGiven():
 		return nil, errors.New("--tokens is empty: pass a file, or omit the flag to disable authentication")
 	}

@@ -8,7 +8,7 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"example.com/fairlead/api/server"
+	"example.com/fairlead/api/server/tokenstore"
 )
 
 func TestAnEmptySettingDoesNotDisableAuthentication(t *testing.T) {
@@ -22,11 +22,11 @@ func TestAnEmptySettingDoesNotDisableAuthentication(t *testing.T) {
 		_, err := r.openTokens()
 		return fmt.Sprint(err)
 	}
-	t.Setenv(server.DiscoveryTokenEnv, "")
+	t.Setenv(tokenstore.DiscoveryTokenEnv, "")
 	if got := open(); !strings.HasPrefix(got, "DISCOVERY_TOKEN is empty") {
 		t.Errorf("with an empty variable: %s", got)
 	}
-	if err := os.Unsetenv(server.DiscoveryTokenEnv); err != nil {
+	if err := os.Unsetenv(tokenstore.DiscoveryTokenEnv); err != nil {
 		t.Fatal(err)
 	}
 	if got := open("--tokens="); !strings.HasPrefix(got, "--tokens is empty") {

@@ -13,7 +13,8 @@ import (
 
 	"k8s.io/utils/clock"
 
-	apiserver "example.com/fairlead/api/server"
+	"example.com/fairlead/api/server/sitestore"
+	"example.com/fairlead/api/server/tokenstore"
 	"example.com/fairlead/deploy/local"
 	"example.com/fairlead/internal/pkg/fileutil"
 )
@@ -40,8 +41,8 @@ func (c *configured) start() error {
 	if err != nil {
 		return err
 	}
-	_, tokensErr := apiserver.OpenTokens(env.TokensFile, "", slog.New(slog.DiscardHandler), clock.RealClock{})
-	_, targetsErr := apiserver.OpenTargets(env.TargetsFile, slog.New(slog.DiscardHandler), clock.RealClock{})
+	_, tokensErr := tokenstore.Open(env.TokensFile, "", slog.New(slog.DiscardHandler), clock.RealClock{})
+	_, targetsErr := sitestore.Open(env.TargetsFile, slog.New(slog.DiscardHandler), clock.RealClock{})
 	return errors.Join(tokensErr, targetsErr)
 }
 

@@ -15,7 +15,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"example.com/fairlead/api/client"
-	apiserver "example.com/fairlead/api/server"
+	"example.com/fairlead/api/server/tokenstore"
 	"example.com/fairlead/cmd/app"
 	"example.com/fairlead/deploy/local"
 	"example.com/fairlead/internal/pkg/fileutil"
@@ -160,7 +160,7 @@ func (o StackOptions) Environment(stack *local.Stack, providers string) (app.Env
 			return env, err
 		}
 	}
-	err := apiserver.EnsureOperatorToken(env.TokensFile, env.APITokenFile)
+	err := tokenstore.EnsureOperatorToken(env.TokensFile, env.APITokenFile)
 	if o.lastValid == nil {
 		return env, err
 	}

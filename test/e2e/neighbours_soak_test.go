@@ -17,7 +17,7 @@ import (
 
 	"k8s.io/client-go/rest"
 
-	"example.com/fairlead/api/server"
+	"example.com/fairlead/api/server/tokenstore"
 	"example.com/fairlead/deploy/local/child"
 	"example.com/fairlead/deploy/local/localtest"
 	"example.com/fairlead/deploy/local/testcluster"
@@ -141,7 +141,7 @@ func newNeighbourhood(t *testing.T) *neighbourhood {
 	err = errors.Join(
 		os.MkdirAll(n.dir, 0o700),
 		os.WriteFile(n.providers, fmt.Appendf(nil, "providers: [{name: process, type: process, process: {stateDir: %q}}]", proxiesDir(n.dir)), 0o600),
-		server.EnsureOperatorToken(filepath.Join(n.dir, "tokens.yaml"), filepath.Join(n.dir, "operator.token")),
+		tokenstore.EnsureOperatorToken(filepath.Join(n.dir, "tokens.yaml"), filepath.Join(n.dir, "operator.token")),
 	)
 	if err != nil {
 		t.Fatal(err)

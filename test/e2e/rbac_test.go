@@ -21,7 +21,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/api/server"
+	"example.com/fairlead/api/server/tokenstore"
 	"example.com/fairlead/deploy/local/localtest"
 	"example.com/fairlead/internal/pkg/testutil"
 	"example.com/fairlead/internal/pkg/testutil/eventually"
@@ -42,7 +42,7 @@ func testComponentsWorkWithShippedRBAC(t *testing.T) {
 	temporal, namespace := localtest.Temporal(t)
 	providers, address := providersFile(t), testutil.ReserveAddress(t)
 	tokens, token := filepath.Join(t.TempDir(), "tokens.yaml"), filepath.Join(t.TempDir(), "token")
-	if err := server.EnsureOperatorToken(tokens, token); err != nil {
+	if err := tokenstore.EnsureOperatorToken(tokens, token); err != nil {
 		t.Fatal(err)
 	}
 	logs := map[string]*output{}

@@ -21,6 +21,7 @@ import (
 	api "example.com/fairlead/api/client"
 	"example.com/fairlead/api/server"
 	"example.com/fairlead/api/server/console"
+	"example.com/fairlead/api/server/tokenstore"
 	"example.com/fairlead/cmd/addoncli"
 	"example.com/fairlead/internal/addons/checkout"
 	"example.com/fairlead/internal/addons/git"
@@ -86,7 +87,7 @@ func newCommitSite(t *testing.T, selector string) *commitSite {
 		}
 	}
 
-	tokens, tokensErr := server.OpenTokens(testutil.TokensFile(t), "", log, clock.RealClock{})
+	tokens, tokensErr := tokenstore.Open(testutil.TokensFile(t), "", log, clock.RealClock{})
 	api, apiErr := server.New(server.Options{
 		Tokens:  tokens,
 		Elector: leader.New(leader.Options{Place: leasetest.NewPlace(), Log: log}), Secrets: cluster, Objects: cluster, Workflows: site{}, Log: log,

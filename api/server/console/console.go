@@ -14,7 +14,7 @@ import (
 	"k8s.io/utils/lru"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"example.com/fairlead/api/server"
+	"example.com/fairlead/api/server/tokenstore"
 	"example.com/fairlead/internal/pkg/access"
 	"example.com/fairlead/temporal/temporalui"
 )
@@ -37,7 +37,7 @@ type Options struct {
 	// not for a console page.
 	API http.Handler
 	// Tokens are those of the API. They seal the cookie of a sign-in with a token.
-	Tokens *server.Tokens
+	Tokens *tokenstore.Store
 	// Cluster reads ProxyPools, ProviderHealth objects, Events and the status of Proxies from Kubernetes. These
 	// reads bypass the API's authorization.
 	Cluster client.Reader

@@ -25,6 +25,7 @@ import (
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/api/server"
 	"example.com/fairlead/api/server/console"
+	"example.com/fairlead/api/server/tokenstore"
 	"example.com/fairlead/internal/pkg/access"
 	"example.com/fairlead/internal/pkg/kube"
 	"example.com/fairlead/internal/proxies/lease/leader"
@@ -59,7 +60,7 @@ func newSite(t *testing.T, others ...client.Object) site {
 		text += fmt.Sprintf("- {name: %s, sha256: '%x', scopes: [%[1]s]}\n", scope, sha256.Sum256([]byte(scope)))
 	}
 	writeErr := os.WriteFile(file, []byte(text), 0o600)
-	tokens, tokensErr := server.OpenTokens(file, "", log, clock.RealClock{})
+	tokens, tokensErr := tokenstore.Open(file, "", log, clock.RealClock{})
 	scheme, schemeErr := kube.Scheme()
 	web, now := metav1.ObjectMeta{Name: "web"}, metav1.Now()
 	cluster := fake.NewClientBuilder().WithScheme(scheme).WithObjects(

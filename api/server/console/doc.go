@@ -7,7 +7,7 @@
 //
 // # Security
 //
-//   - The token is sealed (server.Tokens.Seal) for 12 hours in an HttpOnly, SameSite=Lax cookie, which is Secure over
+//   - The token is sealed (tokenstore.Store.Seal) for 12 hours in an HttpOnly, SameSite=Lax cookie, which is Secure over
 //     HTTPS. It is checked on every request, so revoking it ends its sessions. /v1 accepts neither the cookie nor its
 //     value. The cookie's name includes the port, but a browser still sends it to every port of the host.
 //   - `fairlead console` sends the token in the header Fairlead-Token instead.

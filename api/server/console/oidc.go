@@ -15,7 +15,6 @@ import (
 	"github.com/coreos/go-oidc/v3/oidc"
 	"golang.org/x/oauth2"
 
-	"example.com/fairlead/api/server"
 	"example.com/fairlead/internal/pkg/access"
 )
 
@@ -56,7 +55,7 @@ type SignInConfig struct {
 
 // Grant is an API scope in some namespaces, or in all.
 type Grant struct {
-	Scope      server.Scope
+	Scope      access.Scope
 	Namespaces access.Namespaces
 }
 
@@ -171,7 +170,7 @@ func (c *SignInClient) Token(cookie string) string {
 
 // Session returns the person that a token belongs to, and their scopes under the current SignInConfig.Groups. ok is
 // false if the token is invalid or has expired, or if none of the person's groups has a scope.
-func (c *SignInClient) Session(token string) (name string, scopes []server.Scope, ok bool) {
+func (c *SignInClient) Session(token string) (name string, scopes []access.Scope, ok bool) {
 	who, _ := unseal[person](c.sealer(), purposeSession, token)
 	for _, group := range who.Groups {
 		for _, grant := range c.config.Groups[group] {
@@ -190,7 +189,7 @@ func (c *SignInClient) Limits(token string) (subject string, limits access.Limit
 	limits = access.Limits{}
 	for _, group := range who.Groups {
 		for _, grant := range c.config.Groups[group] {
-			scope := access.Scope(grant.Scope)
+			scope := grant.Scope
 			limits[scope] = limits.Of(scope).Union(grant.Namespaces)
 		}
 	}

@@ -13,7 +13,7 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"example.com/fairlead/api/server"
+	"example.com/fairlead/internal/pkg/access"
 	"example.com/fairlead/internal/pkg/fetch"
 	"example.com/fairlead/internal/pkg/fileutil"
 )
@@ -95,15 +95,15 @@ func (s *SignInSettings) readGroups(c *SignInConfig) error {
 	for _, mapping := range s.groups {
 		i := strings.LastIndex(mapping, "=") // an LDAP group name also contains "="
 		name, namespaces, limited := strings.Cut(mapping[i+1:], ":")
-		scope := server.Scope(name)
-		if i <= 0 || !slices.Contains([]server.Scope{server.ScopeOperator, server.ScopeRead, server.ScopeCrawler}, scope) {
+		scope := access.Scope(name)
+		if i <= 0 || !slices.Contains([]access.Scope{access.ScopeOperator, access.ScopeRead, access.ScopeCrawler}, scope) {
 			return fmt.Errorf("--oidc-group %q must be GROUP=SCOPE, with operator, read or crawler", mapping)
 		}
 		grant := Grant{Scope: scope}
 		if limited {
 			grant.Namespaces = strings.Split(namespaces, ",")
 		}
-		if limited && scope == server.ScopeOperator {
+		if limited && scope == access.ScopeOperator {
 			return fmt.Errorf("--oidc-group %q: the operator scope cannot be limited to namespaces; use crawler or read", mapping)
 		}
 		if err := grant.Namespaces.Validate(); err != nil {

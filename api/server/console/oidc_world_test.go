@@ -26,6 +26,7 @@ import (
 	api "example.com/fairlead/api/client"
 	"example.com/fairlead/api/server"
 	"example.com/fairlead/api/server/console"
+	"example.com/fairlead/api/server/tokenstore"
 	"example.com/fairlead/deploy/local/localtest"
 	"example.com/fairlead/internal/addons/checkout"
 	"example.com/fairlead/internal/addons/git"
@@ -103,12 +104,12 @@ func (w *world) replica(t *testing.T, flags ...string) *replica {
 	signIn, err := settings.Open(&console.SignInStates{Client: w.client, Namespace: "default"}, func() time.Time { return time.Now().Add(r.ahead) })
 	must(t, err)
 	r.signIn = signIn
-	tokens, err := server.OpenTokens(*tokensFile, "", log, clock.RealClock{})
+	tokens, err := tokenstore.Open(*tokensFile, "", log, clock.RealClock{})
 	must(t, err)
 	commits := &proposals.Editor{Client: w.client, Source: &checkout.Source{Git: &git.Reader{Dir: t.TempDir()}}, Log: log}
 	api, err := server.New(server.Options{
 		Elector: leader.New(leader.Options{Place: leasetest.NewPlace(), Log: log}), Secrets: w.client, Objects: w.client, Workflows: r, Log: log,
-		Tokens: server.WithSessions(tokens, signIn), Addons: &server.Addons{Cache: w.client, Objects: w.client, Live: w.client, Sets: r, Git: commits},
+		Tokens: tokenstore.WithSessions(tokens, signIn), Addons: &server.Addons{Cache: w.client, Objects: w.client, Live: w.client, Sets: r, Git: commits},
 	})
 	must(t, err)
 	r.Handler, err = console.New(console.Options{API: api, Tokens: tokens, Cluster: w.client, Log: log, SignIn: signIn})

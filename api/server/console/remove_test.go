@@ -16,6 +16,7 @@ import (
 	api "example.com/fairlead/api/client"
 	"example.com/fairlead/api/server"
 	"example.com/fairlead/api/server/console"
+	"example.com/fairlead/api/server/tokenstore"
 	"example.com/fairlead/internal/pkg/kube"
 	"example.com/fairlead/internal/pkg/testutil"
 	"example.com/fairlead/internal/proxies/lease/leader"
@@ -35,7 +36,7 @@ func TestRemovePageNamesDeletedAndRetainedObjects(t *testing.T) {
 	log := slog.New(slog.DiscardHandler)
 	scheme, schemeErr := kube.Scheme()
 	cluster := fake.NewClientBuilder().WithScheme(scheme).WithObjects(&addons.Addon{ObjectMeta: metav1.ObjectMeta{Name: "web"}}).Build()
-	tokens, tokensErr := server.OpenTokens(testutil.TokensFile(t), "", log, clock.RealClock{})
+	tokens, tokensErr := tokenstore.Open(testutil.TokensFile(t), "", log, clock.RealClock{})
 	backend, apiErr := server.New(server.Options{
 		Tokens:  tokens,
 		Elector: leader.New(leader.Options{Place: leasetest.NewPlace(), Log: log}), Secrets: cluster, Objects: cluster, Workflows: site{}, Log: log,

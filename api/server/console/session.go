@@ -10,7 +10,6 @@ import (
 	"strings"
 	"time"
 
-	"example.com/fairlead/api/server"
 	"example.com/fairlead/internal/pkg/access"
 )
 
@@ -20,7 +19,7 @@ var localPath = regexp.MustCompile(`^/[a-z][^\\\s]*$`)
 // user is the owner of a token, or a person who used single sign-on.
 type user struct {
 	Name   string         `json:"name"`
-	Scopes []server.Scope `json:"scopes"`
+	Scopes []access.Scope `json:"scopes"`
 	// Namespaces limits the proxies that the user sees, and ReadNamespaces limits the read scope.
 	Namespaces     access.Namespaces `json:"namespaces"`
 	ReadNamespaces access.Namespaces `json:"readNamespaces"`
@@ -28,14 +27,14 @@ type user struct {
 
 // Operator reports whether the user has the operator scope. The console uses it to choose the actions and forms
 // to show. The API enforces the scope on every change.
-func (u user) Operator() bool { return slices.Contains(u.Scopes, server.ScopeOperator) }
+func (u user) Operator() bool { return slices.Contains(u.Scopes, access.ScopeOperator) }
 
 // Reader reports whether the user has the read or operator scope. Other users see only the proxies and their
 // own leases.
-func (u user) Reader() bool { return u.Operator() || slices.Contains(u.Scopes, server.ScopeRead) }
+func (u user) Reader() bool { return u.Operator() || slices.Contains(u.Scopes, access.ScopeRead) }
 
 // Crawls reports whether the user may use the proxies.
-func (u user) Crawls() bool { return u.Operator() || slices.Contains(u.Scopes, server.ScopeCrawler) }
+func (u user) Crawls() bool { return u.Operator() || slices.Contains(u.Scopes, access.ScopeCrawler) }
 
 // Reads reports whether the user may see the pools, statuses, Events and traffic of a namespace.
 func (u user) Reads(namespace string) bool { return u.Reader() && u.ReadNamespaces.Has(namespace) }

@@ -20,6 +20,7 @@ import (
 
 	"example.com/fairlead/api/server"
 	"example.com/fairlead/api/server/console"
+	"example.com/fairlead/api/server/tokenstore"
 	"example.com/fairlead/internal/pkg/access"
 	"example.com/fairlead/internal/proxies/lease/leader"
 	"example.com/fairlead/internal/proxies/lease/leasetest"
@@ -83,7 +84,7 @@ func TestASessionCookieIsNotAToken(t *testing.T) {
 	// Each call starts another replica, which shares only the tokens file with the others.
 	replica := func(token string) site {
 		check(t, os.WriteFile(file, fmt.Appendf(nil, "tokens: [{name: a.b, sha256: '%x', scopes: [read]}]", sha256.Sum256([]byte(token))), 0o600))
-		tokens, err := server.OpenTokens(file, "c4nary-shared", log, now)
+		tokens, err := tokenstore.Open(file, "c4nary-shared", log, now)
 		check(t, err)
 
 		cluster := fake.NewFakeClient()

@@ -27,6 +27,7 @@ import (
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/api/server"
 	"example.com/fairlead/api/server/console"
+	"example.com/fairlead/api/server/tokenstore"
 	"example.com/fairlead/internal/pkg/access"
 	"example.com/fairlead/internal/pkg/kube"
 	"example.com/fairlead/internal/proxies/lease"
@@ -91,7 +92,7 @@ func newSharedSiteOf(t *testing.T, proxies []*crawl.Proxy) *sharedSite {
 	return s
 }
 
-func sharedTokens(t *testing.T, log *slog.Logger) *server.Tokens {
+func sharedTokens(t *testing.T, log *slog.Logger) *tokenstore.Store {
 	file, text := filepath.Join(t.TempDir(), "tokens.yaml"), "tokens:\n"
 	for _, name := range callers[1:] {
 		access := "scopes: [" + name + "]"
@@ -101,7 +102,7 @@ func sharedTokens(t *testing.T, log *slog.Logger) *server.Tokens {
 		text += fmt.Sprintf("- {name: %s, sha256: '%x', %s}\n", name, sha256.Sum256([]byte(name)), access)
 	}
 	check(t, os.WriteFile(file, []byte(text), 0o600))
-	tokens, err := server.OpenTokens(file, "", log, clock.RealClock{})
+	tokens, err := tokenstore.Open(file, "", log, clock.RealClock{})
 	check(t, err)
 	return tokens
 }

@@ -15,7 +15,8 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
-	"example.com/fairlead/api/server"
+	"example.com/fairlead/api/server/tokenstore"
+	"example.com/fairlead/internal/pkg/access"
 	"example.com/fairlead/internal/pkg/localcert"
 	"example.com/fairlead/internal/proxies/gateway"
 )
@@ -47,9 +48,9 @@ type layout struct {
 
 var layouts = map[string]layout{
 	componentTokens: {corev1.SecretTypeOpaque, []credential{
-		{[]string{string(server.ScopeOperator)}, newToken},
-		{[]string{string(server.ScopeCrawler)}, newToken},
-		{[]string{string(server.ScopeRead)}, newToken},
+		{[]string{string(access.ScopeOperator)}, newToken},
+		{[]string{string(access.ScopeCrawler)}, newToken},
+		{[]string{string(access.ScopeRead)}, newToken},
 	}},
 	componentCA:       {corev1.SecretTypeTLS, []credential{{[]string{corev1.TLSCertKey, corev1.TLSPrivateKeyKey}, newCA}}},
 	componentTemporal: {corev1.SecretTypeOpaque, []credential{{[]string{keyTemporal}, newTemporalCertificate}}},
@@ -67,7 +68,7 @@ func Check(components []string) error {
 }
 
 func newToken() ([][]byte, error) {
-	token, _ := server.NewToken()
+	token, _ := tokenstore.Generate()
 
 	return [][]byte{[]byte(token)}, nil
 }

@@ -9,7 +9,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"sigs.k8s.io/yaml"
 
-	"example.com/fairlead/api/server"
+	"example.com/fairlead/internal/pkg/access"
 )
 
 const keyTokensFile = "tokens.yaml"
@@ -67,7 +67,7 @@ func (k *Keeper) publishTokens(ctx context.Context, tokens *secret, retired []st
 		return nil
 	}
 
-	readers.Data[string(server.ScopeRead)] = tokens.Data[string(server.ScopeRead)]
+	readers.Data[string(access.ScopeRead)] = tokens.Data[string(access.ScopeRead)]
 
 	return k.write(ctx, readers)
 }

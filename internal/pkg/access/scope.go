@@ -1,13 +1,17 @@
 package access
 
-// Scope is a set of permissions. server.Scope describes each.
+// Scope is a set of permissions.
 type Scope string
 
 // The scopes that a caller can have.
 const (
-	ScopeCrawler  Scope = "crawler"
+	// ScopeCrawler allows viewing proxies and metrics, viewing and changing the token's own leases, and calling
+	// the gateway routes.
+	ScopeCrawler Scope = "crawler"
+	// ScopeOperator allows every request.
 	ScopeOperator Scope = "operator"
-	ScopeRead     Scope = "read"
+	// ScopeRead allows viewing everything, but no changes.
+	ScopeRead Scope = "read"
 )
 
 // Limits holds the namespaces to which each of a caller's scopes applies.

@@ -2,6 +2,7 @@ package settingstore
 
 import (
 	"encoding/json"
+	"slices"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
@@ -80,4 +81,15 @@ func CopyYAML(n *yaml.Node) *yaml.Node {
 		c.Content = append(c.Content, CopyYAML(child))
 	}
 	return c
+}
+
+// YAMLFields returns copies of the keys and values of an entry, in turn.
+func YAMLFields(entry *yaml.Node, omit ...string) (nodes []*yaml.Node) {
+	for pair := range slices.Chunk(CopyYAML(entry).Content, 2) {
+		if !slices.Contains(omit, pair[0].Value) {
+			nodes = append(nodes, pair...)
+		}
+	}
+
+	return nodes
 }

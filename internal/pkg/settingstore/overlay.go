@@ -10,6 +10,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	api "example.com/fairlead/api/client"
 	"example.com/fairlead/internal/pkg/fileutil"
 )
 
@@ -103,8 +104,13 @@ func (o *Overlay[T]) Edit(ctx context.Context, dryRun bool, change func(*EntryLi
 }
 
 // RemoveHidden removes a stored entry that the file overrides.
-func (o *Overlay[T]) RemoveHidden(ctx context.Context, dryRun bool, name string) error {
-	return o.update(ctx, dryRun, func(v View[T]) ([]Entry, error) {
+func (o *Overlay[T]) RemoveHidden(ctx context.Context, dryRun bool, name string) (api.Change, error) {
+	change := api.Change{
+		Message:  fmt.Sprintf("%s the stored entry of %s, which is not in effect", RemovedVerb(dryRun), name),
+		Warnings: []string{"the entry in the chart's values still applies"},
+	}
+
+	return change, o.update(ctx, dryRun, func(v View[T]) ([]Entry, error) {
 		return slices.DeleteFunc(slices.Concat(v.added, v.Hidden), func(e Entry) bool { return e.Keys[0] == name }), nil
 	})
 }

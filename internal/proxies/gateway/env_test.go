@@ -36,6 +36,8 @@ import (
 	"example.com/fairlead/api/client"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/api/server"
+	"example.com/fairlead/api/server/sitestore"
+	"example.com/fairlead/api/server/tokenstore"
 	"example.com/fairlead/internal/pkg/testutil/eventually"
 	"example.com/fairlead/internal/proxies/gateway/slots"
 	"example.com/fairlead/internal/proxies/lease/leader"
@@ -98,14 +100,14 @@ func newTestEnvOn(t *testing.T, network *memoryNetwork, targetsFile string, edit
 		sha256.Sum256([]byte("operator-token"))), 0o600))
 	w.elector = leader.New(leader.Options{Place: leasetest.NewPlace(), Log: log, Notify: ignoreNotice})
 	w.targetsFile = writeFile(t, "targets.yaml", targetsFile)
-	targets := must(server.OpenTargets(w.targetsFile, log, clock.RealClock{}))
+	targets := must(sitestore.Open(w.targetsFile, log, clock.RealClock{}))
 	done, cancel := context.WithCancel(t.Context())
 	cancel()
 	targets.Follow(done, w.elector.SetBudgets)
 	api := must(server.New(server.Options{
 		Targets: targets,
 		Elector: w.elector, Secrets: w.secrets, Objects: w.secrets, Workflows: struct{ server.Signaller }{}, Log: log,
-		Tokens: must(server.OpenTokens(tokens, "", log, clock.RealClock{})),
+		Tokens: must(tokenstore.Open(tokens, "", log, clock.RealClock{})),
 	}))
 	w.server = api
 	check(api.Watch(t.Context(), &w.proxies))

@@ -15,6 +15,8 @@ import (
 	"example.com/fairlead/api/client"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/api/server"
+	"example.com/fairlead/api/server/sitestore"
+	"example.com/fairlead/api/server/tokenstore"
 	"example.com/fairlead/internal/pkg/testutil/eventually"
 )
 
@@ -47,8 +49,8 @@ func newTeamEnvWith(t *testing.T, targetsFile string) teamEnv {
 	}
 	moveA("team-a")
 	api := must(server.New(server.Options{
-		Targets: must(server.OpenTargets(writeFile(t, "targets.yaml", targetsFile), log, now)),
-		Elector: w.elector, Secrets: w.secrets, Objects: w.secrets, Workflows: struct{ server.Signaller }{}, Log: log, Tokens: must(server.OpenTokens(path, "", log, now)),
+		Targets: must(sitestore.Open(writeFile(t, "targets.yaml", targetsFile), log, now)),
+		Elector: w.elector, Secrets: w.secrets, Objects: w.secrets, Workflows: struct{ server.Signaller }{}, Log: log, Tokens: must(tokenstore.Open(path, "", log, now)),
 	}))
 	check(api.Watch(t.Context(), &w.proxies))
 	for _, name := range []string{"a1", "a2", "b1"} {

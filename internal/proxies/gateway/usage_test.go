@@ -23,6 +23,7 @@ import (
 	"example.com/fairlead/api/client"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/api/server"
+	"example.com/fairlead/api/server/tokenstore"
 	"example.com/fairlead/internal/pkg/testutil/eventually"
 	"example.com/fairlead/internal/proxies/lease/bolt"
 	"example.com/fairlead/internal/proxies/lease/leader"
@@ -83,7 +84,7 @@ func (w *billingEnv) startAPI(proxies ...*crawl.Proxy) {
 	w.elector = leader.New(leader.Options{Place: bolt.New(w.leases, log), Log: log, Notify: ignoreNotice})
 	api := must(server.New(server.Options{
 		Elector: w.elector, Secrets: w.secrets, Objects: w.secrets, Workflows: struct{ server.Signaller }{}, Log: log, Clock: w.clock,
-		Tokens: must(server.OpenTokens(w.tokens, "", log, clock.RealClock{})),
+		Tokens: must(tokenstore.Open(w.tokens, "", log, clock.RealClock{})),
 	}))
 	check(api.Watch(w.t.Context(), &w.proxies))
 	check(api.WatchPools(w.t.Context(), &w.pools))

@@ -180,6 +180,12 @@ func PathParam(r *http.Request, name string) string {
 // MaxName is the longest name or ID that a client may choose, in bytes.
 const MaxName = 253
 
+// MaxPools is the limit on an ordered list of pools.
+const MaxPools = 8
+
+// IsGatewayCall reports whether r is one of a gateway's frequent calls, which are logged at debug level.
+func IsGatewayCall(r *http.Request) bool { return strings.HasPrefix(r.URL.Path, "/v1/gateway/") }
+
 // CheckName validates a name or ID that a client chooses, such as an attribute or session name. It accepts "".
 func CheckName(field, value string) error {
 	switch {

@@ -30,6 +30,8 @@ import (
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/api/server"
+	"example.com/fairlead/api/server/sitestore"
+	"example.com/fairlead/api/server/tokenstore"
 	"example.com/fairlead/internal/proxies/gateway"
 	"example.com/fairlead/internal/proxies/gateway/slots"
 	"example.com/fairlead/internal/proxies/lease"
@@ -95,7 +97,7 @@ func (st *stack) startAPI(t *testing.T) (stop func()) {
 	check(os.WriteFile(filepath.Join(dir, "targets.yaml"), []byte(st.site.targetsFile()), 0o600))
 
 	d := leader.New(leader.Options{Place: leasetest.NewPlace(), Log: quiet, Notify: func(context.Context, lease.Notice) error { return nil }})
-	targets := must(server.OpenTargets(filepath.Join(dir, "targets.yaml"), quiet, clock.RealClock{}))
+	targets := must(sitestore.Open(filepath.Join(dir, "targets.yaml"), quiet, clock.RealClock{}))
 	done, cancel := context.WithCancel(t.Context())
 	cancel()
 	targets.Follow(done, d.SetBudgets)
@@ -103,7 +105,7 @@ func (st *stack) startAPI(t *testing.T) (stop func()) {
 	api := must(server.New(server.Options{
 		Targets: targets, Elector: d, Log: quiet,
 		Secrets: struct{ kubeclient.Client }{}, Objects: struct{ kubeclient.Client }{}, Workflows: struct{ server.Signaller }{},
-		Tokens: must(server.OpenTokens(filepath.Join(dir, "tokens.yaml"), "", quiet, clock.RealClock{})),
+		Tokens: must(tokenstore.Open(filepath.Join(dir, "tokens.yaml"), "", quiet, clock.RealClock{})),
 	}))
 	check(api.Watch(t.Context(), &informer{proxies: len(st.site.exits)}))
 	st.api = api

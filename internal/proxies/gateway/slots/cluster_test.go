@@ -27,6 +27,8 @@ import (
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/api/server"
+	"example.com/fairlead/api/server/sitestore"
+	"example.com/fairlead/api/server/tokenstore"
 	"example.com/fairlead/internal/proxies/gateway/slots"
 	"example.com/fairlead/internal/proxies/lease"
 	"example.com/fairlead/internal/proxies/lease/leader"
@@ -74,14 +76,14 @@ func newCluster(t *testing.T, seed uint64, proxies int, targets string) *cluster
 
 func (c *cluster) startAPI() {
 	d := leader.New(leader.Options{Place: c.place, Log: quiet, Notify: func(context.Context, lease.Notice) error { return nil }})
-	targets := must(server.OpenTargets(filepath.Join(c.dir, "targets.yaml"), quiet, clock.RealClock{}))
+	targets := must(sitestore.Open(filepath.Join(c.dir, "targets.yaml"), quiet, clock.RealClock{}))
 	done, cancel := context.WithCancel(c.t.Context())
 	cancel()
 	targets.Follow(done, d.SetBudgets)
 	api := must(server.New(server.Options{
 		Targets: targets, Elector: d, Log: quiet,
 		Secrets: struct{ kubeclient.Client }{}, Objects: struct{ kubeclient.Client }{}, Workflows: struct{ server.Signaller }{},
-		Tokens: must(server.OpenTokens(filepath.Join(c.dir, "tokens.yaml"), "", quiet, clock.RealClock{})),
+		Tokens: must(tokenstore.Open(filepath.Join(c.dir, "tokens.yaml"), "", quiet, clock.RealClock{})),
 	}))
 	check(api.Watch(c.t.Context(), &informer{proxies: c.proxies}))
 	c.api.Store(&apiProcess{api, d, leasetest.Run(c.t, d)})

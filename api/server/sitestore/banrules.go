@@ -1,4 +1,4 @@
-package server
+package sitestore
 
 import (
 	"cmp"

@@ -1,4 +1,4 @@
-package server
+package tokenstore
 
 import (
 	"crypto/rand"
@@ -19,8 +19,8 @@ import (
 	"example.com/fairlead/internal/pkg/fileutil"
 )
 
-// NewToken returns a random token and the hash to list in a tokens file.
-func NewToken() (plain, sha256hex string) {
+// Generate returns a random token and the hash to list in a tokens file.
+func Generate() (plain, sha256hex string) {
 	random := make([]byte, 32)
 	_, _ = rand.Read(random) // it never fails
 	plain = "fairlead_" + base64.RawURLEncoding.EncodeToString(random)
@@ -42,7 +42,7 @@ func EnsureOperatorToken(tokensPath, plainPath string) error {
 		return fmt.Errorf("read the operator's token: %w", err)
 	}
 	if token == "" {
-		token, _ = NewToken()
+		token, _ = Generate()
 		if err := fileutil.WriteAtomic(plainPath, []byte(token+"\n"), 0o600); err != nil {
 			return fmt.Errorf("write the operator's token: %w", err)
 		}

@@ -1,4 +1,4 @@
-package server
+package tokenstore
 
 import (
 	"crypto/sha256"
@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"example.com/fairlead/api/server/internal/httpapi"
-	"example.com/fairlead/internal/pkg/access"
 )
 
 // personPrefix begins the client name of a person who signed in. A token's name cannot contain a colon, so a person
@@ -14,12 +13,9 @@ import (
 const personPrefix = "oidc:"
 
 // findPerson returns the person that a console session belongs to.
-func (t *Tokens) findPerson(token string) (httpapi.Caller, bool) {
+func (t *Store) findPerson(token string) (httpapi.Caller, bool) {
 	name, scopes, ok := t.sessions.Session(token)
-	who := httpapi.Caller{Name: name, Client: personPrefix + name, Person: true}
-	for _, scope := range scopes {
-		who.Scopes = append(who.Scopes, access.Scope(scope))
-	}
+	who := httpapi.Caller{Name: name, Client: personPrefix + name, Scopes: scopes, Person: true}
 
 	if ok {
 		var subject string
@@ -35,7 +31,7 @@ func (t *Tokens) findPerson(token string) (httpapi.Caller, bool) {
 
 // isFormerPerson reports whether client is a person's name as versions up to 0.3 stored it, without personPrefix.
 // The journal does not say, so this is assumed of an email address that is not known as the name of a token.
-func (t *Tokens) isFormerPerson(client string) bool {
+func (t *Store) isFormerPerson(client string) bool {
 	_, listed := t.listed.Load(client)
 	return t.sessions != nil && !listed && strings.Contains(client, "@") && !strings.HasPrefix(client, personPrefix)
 }

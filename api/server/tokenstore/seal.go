@@ -1,4 +1,4 @@
-package server
+package tokenstore
 
 import (
 	"crypto/aes"
@@ -25,7 +25,7 @@ const (
 //
 // The key is derived from the token's stored hash. So every replica can unseal the value, also after a restart, until
 // the token is revoked. The hash alone yields no session, because the unsealed token is authenticated as usual.
-func (t *Tokens) Seal(token string, ttl time.Duration) (string, error) {
+func (t *Store) Seal(token string, ttl time.Duration) (string, error) {
 	hash := sha256.Sum256([]byte(token))
 
 	e, ok := t.entryWhere(func(e entry) bool { return e.hash == hash })
@@ -45,7 +45,7 @@ func (t *Tokens) Seal(token string, ttl time.Duration) (string, error) {
 }
 
 // Unseal returns the token in a result of Seal, or "" if the value is invalid or has expired. t may be nil.
-func (t *Tokens) Unseal(value string) string {
+func (t *Store) Unseal(value string) string {
 	encoded, name, _ := strings.Cut(strings.TrimPrefix(value, sealedToken), ".")
 	sealed, _ := base64.RawURLEncoding.DecodeString(encoded) // Open refuses a partial result
 
@@ -68,8 +68,8 @@ func (t *Tokens) Unseal(value string) string {
 }
 
 // entryWhere returns a matching entry of the file, or else the discovery token's if that matches.
-func (t *Tokens) entryWhere(matches func(entry) bool) (entry, bool) {
-	entries := t.current().entries
+func (t *Store) entryWhere(matches func(entry) bool) (entry, bool) {
+	entries := t.Current().entries
 	if i := slices.IndexFunc(entries, matches); i >= 0 {
 		return entries[i], true
 	}

@@ -1,4 +1,4 @@
-package server
+package tokenstore
 
 import (
 	"crypto/sha256"
@@ -10,6 +10,7 @@ import (
 	"time"
 
 	api "example.com/fairlead/api/client"
+	"example.com/fairlead/api/server/internal/httpapi"
 	"example.com/fairlead/internal/proxies/reservation"
 	"example.com/fairlead/internal/proxies/traffic"
 )
@@ -37,11 +38,13 @@ func (u *tokenUses) track(hash [sha256.Size]byte, name string) {
 	u.byHash[hash].Name = name
 }
 
-// note records that a request presented a token.
-func (u *tokenUses) note(r *http.Request, token string, accepted bool, now time.Time) {
+// NoteUse records that a request presented a token.
+func (t *Store) NoteUse(r *http.Request, token string, accepted bool, now time.Time) {
+	u := &t.uses
+
 	// A gateway continues to renew and poll with a token after its crawler has left.
 	crawler := r.Header.Get(reservation.HeaderCrawler)
-	if isGatewayCall(r) && crawler == "" && r.URL.Path != reservation.PathReserve && !strings.HasPrefix(r.URL.Path, traffic.PathBatch) {
+	if httpapi.IsGatewayCall(r) && crawler == "" && r.URL.Path != reservation.PathReserve && !strings.HasPrefix(r.URL.Path, traffic.PathBatch) {
 		return
 	}
 	hash := sha256.Sum256([]byte(token))
@@ -51,7 +54,7 @@ func (u *tokenUses) note(r *http.Request, token string, accepted bool, now time.
 	case use == nil:
 	case accepted:
 		use.LastUsed = now
-	case crawler != "" || !isGatewayCall(r):
+	case crawler != "" || !httpapi.IsGatewayCall(r):
 		use.Attempts = withAttempt(use.Attempts, r, now)
 	}
 }
@@ -60,7 +63,7 @@ func (u *tokenUses) note(r *http.Request, token string, accepted bool, now time.
 func withAttempt(attempts []api.TokenAttempts, r *http.Request, now time.Time) []api.TokenAttempts {
 	remote, _ := netip.ParseAddrPort(r.RemoteAddr)
 	latest := api.TokenAttempts{From: remote.Addr().Unmap().String(), Count: 1, Last: now}
-	if crawler, err := netip.ParseAddr(r.Header.Get(reservation.HeaderCrawler)); err == nil && isGatewayCall(r) {
+	if crawler, err := netip.ParseAddr(r.Header.Get(reservation.HeaderCrawler)); err == nil && httpapi.IsGatewayCall(r) {
 		latest.From = crawler.WithZone("").String()
 		latest.Gateway = true
 	}
@@ -76,7 +79,7 @@ func withAttempt(attempts []api.TokenAttempts, r *http.Request, now time.Time) [
 }
 
 // list describes the tokens of set, and then the revoked ones.
-func (u *tokenUses) list(set *tokenSet) []api.Token {
+func (u *tokenUses) list(set *Set) []api.Token {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	var current, revoked []api.Token

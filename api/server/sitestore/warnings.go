@@ -1,4 +1,4 @@
-package server
+package sitestore
 
 import (
 	"fmt"
@@ -8,8 +8,8 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"example.com/fairlead/internal/pkg/settingstore"
 	"example.com/fairlead/internal/proxies/hostname"
-	"example.com/fairlead/internal/proxies/selector"
 )
 
 func (e *targetEdit) warn(format string, args ...any) {
@@ -58,7 +58,7 @@ func (e *targetEdit) warnOfTwin(tree targetTree) {
 
 	switch other := tree[twin]; {
 	case tree.aliasOf(tree[e.target]) == twin:
-		if len(settingsOf(e.entry(), "target", "inherit", "perMinute", "perProxyPerMinute", "maxConcurrent")) > 0 {
+		if len(settingstore.YAMLFields(e.entry(), "target", "inherit", "perMinute", "perProxyPerMinute", "maxConcurrent")) > 0 {
 			e.warn("%s shares only the limits"+remedy, twin, e.target)
 		}
 	case isName && !tree.covers(twin):
@@ -100,9 +100,9 @@ func (e *targetEdit) warnOfOwnBudgets(tree targetTree) {
 }
 
 // warnOfUnknownPools only warns, because a pool may be created later.
-func (s *server) warnOfUnknownPools(e *targetEdit, pools string) {
+func (ed *Editor) warnOfUnknownPools(e *targetEdit, pools string) {
 	for pool := range strings.FieldsFuncSeq(pools, func(c rune) bool { return c == '>' || c == '|' }) {
-		if len(s.fleet.PoolsMatching(selector.Terms{Exact: map[string]string{poolAttribute: pool}}, nil)) == 0 {
+		if !ed.HasPool(pool) {
 			e.warn("there is no pool %s, so it serves no request to %s; `fairlead pool ls` lists the pools", pool, e.target)
 		}
 	}

@@ -1,4 +1,4 @@
-package server
+package tokenstore
 
 import (
 	"slices"
@@ -12,13 +12,13 @@ type tokenChange struct{ name, message string }
 
 const tokenAdded, tokenChanged, tokenRevoked = "added", "changed", "revoked"
 
-// recordTokenChanges adds to the timeline how access differs between two versions of the tokens file.
-func (s *server) recordTokenChanges(before, after *tokenSet) {
+// RecordChanges adds to the timeline how access differs between two versions of the tokens file.
+func (t *Store) RecordChanges(before, after *Set, timeline func(api.Activity)) {
 	record := func(name, message string) {
-		if _, done := s.Tokens.recorded.LoadAndDelete(tokenChange{name, message}); done {
+		if _, done := t.recorded.LoadAndDelete(tokenChange{name, message}); done {
 			return
 		}
-		s.record(api.Activity{Action: api.ActionEdit, Kind: "Token", Name: name, Who: "tokens file", Message: message})
+		timeline(api.Activity{Action: api.ActionEdit, Kind: "Token", Name: name, Who: "tokens file", Message: message})
 	}
 	previous := make(map[string]*entry, len(before.entries))
 	for i := range before.entries {
@@ -31,7 +31,7 @@ func (s *server) recordTokenChanges(before, after *tokenSet) {
 	for i := range after.entries {
 		e := &after.entries[i]
 		message := e.changeFrom(previous[e.Name])
-		if _, byRoute := s.Tokens.recorded.Load(tokenChange{e.Name, tokenChanged}); message != "" && !byRoute {
+		if _, byRoute := t.recorded.Load(tokenChange{e.Name, tokenChanged}); message != "" && !byRoute {
 			record(e.Name, message)
 		}
 	}

@@ -1,26 +1,21 @@
-package server
+package sitestore
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"math"
 	"reflect"
 	"regexp"
 	"slices"
 	"strings"
-	"time"
 
 	"go.yaml.in/yaml/v3"
-	"k8s.io/utils/clock"
 	"k8s.io/utils/ptr"
 
 	apiclient "example.com/fairlead/api/client"
 	"example.com/fairlead/api/server/internal/httpapi"
 	"example.com/fairlead/internal/pkg/fileutil"
-	"example.com/fairlead/internal/pkg/settingstore"
 	"example.com/fairlead/internal/proxies/hostname"
 	"example.com/fairlead/internal/proxies/lease"
 	"example.com/fairlead/internal/proxies/reservation"
@@ -132,7 +127,7 @@ func checkValue(key, value *yaml.Node) error {
 		var pool string
 		if value.Decode(&pool) != nil || !validPoolOption(pool) {
 			return fmt.Errorf("line %d: pool must be a name such as cheap, alternatives such as a|b, or up to %d pools in order such as own>vendor, without spaces",
-				key.Line, maxPools)
+				key.Line, httpapi.MaxPools)
 		}
 	}
 	return nil
@@ -143,7 +138,7 @@ func validPoolOption(value string) bool {
 	names := strings.Split(value, "|")
 	if strings.Contains(value, ">") {
 		names = strings.Split(value, ">")
-		if len(names) > maxPools {
+		if len(names) > httpapi.MaxPools {
 			return false
 		}
 	}
@@ -164,94 +159,7 @@ func onlyFields(n *yaml.Node, what string, fields ...string) error {
 	return nil
 }
 
-// Targets holds the budgets, ban rules and gateway settings of a targets file, which is reloaded when it changes. A
-// budget limits the leases that are granted for a target host.
-type Targets struct {
-	file settingstore.Overlay[*targetPolicies]
-}
-
-type targetPolicies struct {
-	budgets []lease.Budget
-	bans    map[string][]reservation.BanRule
-	rules   map[string]reservation.Rules
-	entries map[string]*apiclient.SiteEntry
-	listing []apiclient.ConfiguredSite
-	tree    targetTree
-	// written has the entries in the order of the file.
-	written []targetEntry
-	// spendParents lists the patterns whose requests spend the budget of a less specific one.
-	spendParents []string
-}
-
-var errEmptyTargets = errors.New("it is empty; to remove all entries, write targets: []")
-
-// OpenTargets reads the targets file at path.
-func OpenTargets(path string, log *slog.Logger, c clock.PassiveClock) (*Targets, error) {
-	// A file that is rewritten in place is empty for a moment, or after a crash, which must not reset the limits.
-	acceptEmpty := false
-	parse := func(data []byte) (*targetPolicies, error) {
-		if len(data) == 0 && !acceptEmpty {
-			return nil, errEmptyTargets
-		}
-		return parseTargets(data)
-	}
-	t := &Targets{settingstore.Overlay[*targetPolicies]{
-		Reloaded: fileutil.Reloaded[*targetPolicies]{Kind: "targets file", Path: path, Parse: parse, Log: log, Clock: c},
-		List:     "targets", Key: "target", Entries: targetEntries,
-	}}
-
-	err := t.file.Open()
-	if errors.Is(err, errEmptyTargets) { // there is no earlier version, so no limit is lost
-		acceptEmpty = true
-		err = t.file.Open()
-		acceptEmpty = false
-	}
-	return t, err
-}
-
-// Follow calls apply with the budgets, and again after each change to the file, until ctx is done.
-func (t *Targets) Follow(ctx context.Context, apply func([]lease.Budget)) {
-	poll := time.NewTicker(fileutil.ReloadInterval)
-	defer poll.Stop()
-	var reported *targetPolicies
-	for {
-		if policies := t.file.Current(); policies != reported {
-			reported = policies
-			apply(policies.budgets)
-		}
-		select {
-		case <-ctx.Done():
-			return
-		case <-poll.C:
-		}
-	}
-}
-
-func (t *Targets) gatewayRules() (map[string][]reservation.BanRule, map[string]reservation.Rules) {
-	if t == nil {
-		return nil, nil
-	}
-	policies := t.file.Current()
-	return policies.bans, policies.rules
-}
-
-// rulesOf returns the settings of a host. t may be nil.
-func (t *Targets) rulesOf(host string) reservation.Rules {
-	_, all := t.gatewayRules()
-	rules, _ := hostname.Match(all, host)
-
-	return rules
-}
-
-// spendParents returns the patterns that are limited, but have no budget of their own. t may be nil.
-func (t *Targets) spendParents() []string {
-	if t == nil {
-		return nil
-	}
-	return t.file.Current().spendParents
-}
-
-func parseTargets(data []byte) (_ *targetPolicies, err error) {
+func parseTargets(data []byte) (_ *Policies, err error) {
 	defer func() { err = fileutil.ExplainYAMLError(data, err) }()
 
 	var f targetsFile
@@ -271,7 +179,7 @@ func parseTargets(data []byte) (_ *targetPolicies, err error) {
 		return nil, err
 	}
 
-	policies := &targetPolicies{
+	policies := &Policies{
 		bans: map[string][]reservation.BanRule{}, rules: map[string]reservation.Rules{}, entries: map[string]*apiclient.SiteEntry{},
 		listing: listingOf(data), tree: tree, written: f.Targets,
 	}
@@ -310,7 +218,7 @@ func treeOf(entries []targetEntry) (tree targetTree, err error) {
 	return tree, nil
 }
 
-func (p *targetPolicies) add(written *targetEntry) {
+func (p *Policies) add(written *targetEntry) {
 	e := p.tree.resolve(written)
 
 	if p.tree.budgetOwner(written) == written {
@@ -331,7 +239,7 @@ func (p *targetPolicies) add(written *targetEntry) {
 
 // addAliases lets the www. name of each limited host spend that host's budget. Its other settings remain those of "*",
 // which are copied because a gateway reads only the most specific pattern.
-func (p *targetPolicies) addAliases() {
+func (p *Policies) addAliases() {
 	for i, b := range p.budgets {
 		www := p.tree.aliasOf(p.tree[b.Target])
 		if www == "" {

@@ -1,9 +1,13 @@
-package server
+package sitestore
 
 import (
 	"math"
+	"strings"
 
+	api "example.com/fairlead/api/client"
 	apiclient "example.com/fairlead/api/client"
+	"example.com/fairlead/api/server/internal/httpapi"
+	"example.com/fairlead/internal/pkg/settingstore"
 	"example.com/fairlead/internal/proxies/hostname"
 	"example.com/fairlead/internal/proxies/lease"
 )
@@ -24,8 +28,8 @@ func (e targetEntry) describe(target string) *apiclient.SiteEntry {
 	return entry
 }
 
-// entryOf returns the entry that applies to a host, or nil. t may be nil.
-func (t *Targets) entryOf(host string) *apiclient.SiteEntry {
+// EntryOf returns the entry that applies to a host, or nil. t may be nil.
+func (t *Store) EntryOf(host string) *apiclient.SiteEntry {
 	if t == nil {
 		return nil
 	}
@@ -34,8 +38,8 @@ func (t *Targets) entryOf(host string) *apiclient.SiteEntry {
 	return entry
 }
 
-// limitsOf returns the configured limits of a host, or nil. t may be nil.
-func (t *Targets) limitsOf(host string) *apiclient.SiteLimits {
+// LimitsOf returns the configured limits of a host, or nil. t may be nil.
+func (t *Store) LimitsOf(host string) *apiclient.SiteLimits {
 	if t == nil {
 		return nil
 	}
@@ -64,4 +68,25 @@ func limitsIn(b lease.Budget) *apiclient.SiteLimits {
 	limits.IncludeSubdomains = b.IncludeSubdomains
 
 	return &limits
+}
+
+// listingOf describes the entries of a valid targets file.
+func listingOf(data []byte) (sites []api.ConfiguredSite) {
+	for _, entry := range targetNodes(data) {
+		sites = append(sites, api.ConfiguredSite{Target: settingstore.YAMLField(&entry, "target").Value, Settings: settingstore.YAMLLine(settingstore.YAMLFields(&entry, "target")...)})
+	}
+
+	return sites
+}
+
+// describe completes the listing of an entry that p has added.
+func (p *Policies) describe(site *api.ConfiguredSite, e *targetEntry) {
+	site.Own = api.SiteSettings{PerMinute: e.PerMinute, PerProxyPerMinute: e.PerProxyPerMinute, IncludeSubdomains: httpapi.UnlessZero(e.IncludeSubdomains)}
+	if e.MaxConcurrent != nil {
+		site.Own.MaxConcurrent = new(e.budget(e.Target).MaxConcurrent)
+	}
+
+	owner := p.tree.resolve(p.tree.budgetOwner(e))
+	applied := api.SiteDetails{Entry: p.entries[e.Target], Limits: limitsIn(owner.budget(owner.Target))}
+	site.Description = strings.Join(applied.Notes(), " ")
 }

@@ -1,4 +1,4 @@
-package server
+package tokenstore
 
 import (
 	"cmp"
@@ -15,8 +15,8 @@ import (
 	"example.com/fairlead/internal/pkg/settingstore"
 )
 
-// setToken changes a token's settings, and retains its secret.
-func (s *server) setToken(r *http.Request, settings api.TokenSettings) (change api.Change, err error) {
+// Set changes a token's settings, and retains its secret.
+func (ed *Editor) Set(r *http.Request, settings api.TokenSettings) (change api.Change, err error) {
 	name := httpapi.PathParam(r, "name")
 
 	given, err := settingstore.YAMLNode(settings)
@@ -24,11 +24,11 @@ func (s *server) setToken(r *http.Request, settings api.TokenSettings) (change a
 		return change, cmp.Or(err, settingstore.InvalidError("give at least one setting to change"))
 	}
 
-	if !s.ownsToken(name) {
-		return change, s.tokenOwnedByChart(name, "is unchanged", "change")
+	if !ed.ownsToken(name) {
+		return change, ed.tokenOwnedByChart(name, "is unchanged", "change")
 	}
 
-	err = s.editTokens(r, tokenChange{name, tokenChanged}, " "+settingstore.YAMLLine(given.Content...), false, func(l *settingstore.EntryList) error {
+	err = ed.editTokens(r, tokenChange{name, tokenChanged}, " "+settingstore.YAMLLine(given.Content...), false, func(l *settingstore.EntryList) error {
 		f, _ := parseTokens(l.Text()) // the edit has validated it
 
 		i := slices.IndexFunc(f.Tokens, func(e tokenEntry) bool { return e.Name == name })
@@ -44,7 +44,7 @@ func (s *server) setToken(r *http.Request, settings api.TokenSettings) (change a
 		}
 
 		if slices.Contains(old.Scopes, access.ScopeOperator) && !slices.Contains(e.Scopes, access.ScopeOperator) {
-			if err := s.checkRevocable(old, f.Tokens); err != nil {
+			if err := ed.checkRevocable(old, f.Tokens); err != nil {
 				return err
 			}
 		}
@@ -55,7 +55,7 @@ func (s *server) setToken(r *http.Request, settings api.TokenSettings) (change a
 		}
 
 		replaceTokenFields(l, i, node)
-		change.Message = "token " + name + " now has " + settingstore.YAMLLine(settingsOf(node, "name", "sha256")...)
+		change.Message = "token " + name + " now has " + settingstore.YAMLLine(settingstore.YAMLFields(node, "name", "sha256")...)
 
 		return nil
 	})

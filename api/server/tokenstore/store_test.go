@@ -1,4 +1,4 @@
-package server
+package tokenstore
 
 import (
 	"log/slog"
@@ -29,11 +29,11 @@ func TestDiscoveryTokenBesideTokensFile(t *testing.T) {
 				t.Fatal(err)
 			}
 
-			tokens, err := OpenTokens(path, tt.discovery, slog.New(slog.DiscardHandler), clock.RealClock{})
+			tokens, err := Open(path, tt.discovery, slog.New(slog.DiscardHandler), clock.RealClock{})
 			if err != nil {
 				t.Fatal(err)
 			}
-			if got, ok := tokens.find(tt.sent); got.Name != tt.want || ok != (tt.want != "") || got.Has(access.ScopeOperator) != (tt.want == "ops") {
+			if got, ok := tokens.Find(tt.sent); got.Name != tt.want || ok != (tt.want != "") || got.Has(access.ScopeOperator) != (tt.want == "ops") {
 				t.Errorf("got %+v, %t; want %q", got, ok, tt.want)
 			}
 		})
