@@ -10,8 +10,8 @@ import (
 	"github.com/spf13/pflag"
 
 	"example.com/fairlead/cmd/addoncli"
+	"example.com/fairlead/cmd/addonimport"
 	"example.com/fairlead/cmd/app"
-	"example.com/fairlead/internal/addons/importer"
 	"example.com/fairlead/internal/addons/isolate"
 	"example.com/fairlead/internal/addons/render"
 )
@@ -40,7 +40,7 @@ func addonCommand() *cobra.Command {
 		Long:  `Manage cluster add-ons, which are installed from a Helm chart or a git folder.`,
 	}
 
-	importing := importer.Command()
+	importing := addonimport.Command()
 	isolate.AddFlags(importing.PersistentFlags())
 	cmd.AddCommand(renderCommand(), checkCommand(), importing)
 	cmd.AddCommand(addoncli.Commands()...)

@@ -106,8 +106,8 @@ func (c *sourceConverter) convert() {
 // plugin accepts a source whose plugin the user has declared to be plain kustomize.
 func (c *sourceConverter) plugin(dir location) {
 	switch p := cmp.Or(c.source.Plugin, &argoPlugin{}); { // a plugin that Argo CD discovered is only in the status
-	case !slices.Contains(c.kustomizePlugins, p.Name):
-		c.app.refuse("config management plugins are not supported; if it only runs kustomize build, pass --%s '%s'", flagPlugin, p.Name)
+	case !slices.Contains(c.KustomizePlugins, p.Name):
+		c.app.refuse("config management plugins are not supported; if it only runs kustomize build, pass --%s '%s'", FlagPlugin, p.Name)
 	case dir.exists() && !hasKustomization(dir):
 		c.app.refuse("its plugin is declared to be kustomize, but %s has no kustomization", dir.path)
 	case len(p.Env)+len(p.Parameters) > 0:

@@ -105,7 +105,7 @@ func (h *handover) secrets(imported []*app) (commands []string) {
 		return h.kubectl(namespace, args...)
 	}
 	if slices.ContainsFunc(imported, (*app).hasPrivateValues) {
-		rerun := shell(append([]string{"fairlead", "addon", "import", "--" + flagPrintSecrets}, h.arguments...))
+		rerun := shell(append([]string{"fairlead", "addon", "import", "--" + FlagPrintSecrets}, h.arguments...))
 		commands = append(commands, rerun+" | "+target("", "apply", "--server-side", "-f", "-"))
 	}
 	var secrets []ref
@@ -119,14 +119,14 @@ func (h *handover) secrets(imported []*app) (commands []string) {
 		if secret.kind == kindToken || h.live.tokens[secret] {
 			commands = append(commands,
 				comment("%s needs a token that expires, so it is not copied. Have a job or an operator keep it current, and check that it exists:", name),
-				target(h.systemNamespace, "get", "secret", name))
+				target(h.SystemNamespace, "get", "secret", name))
 			continue
 		}
 		rename := fmt.Sprintf(`[{"op":"replace","path":"/metadata","value":{"name":%q}}]`, name)
 		commands = append(commands,
 			comment("The copy does not follow %s. Whatever rotates the original must also update %s.", secret, name),
 			h.kubectl(secret.namespace, "patch", "secret", secret.name, "--dry-run=client", "-o", "json", "--type=json", "-p", rename)+
-				" | "+target(h.systemNamespace, "create", "-f", "-"))
+				" | "+target(h.SystemNamespace, "create", "-f", "-"))
 	}
 	if h.cluster != "" && len(commands) > 0 {
 		commands = slices.Insert(commands, 0, comment("Set --context to your kubeconfig's name for the cluster %s.", h.cluster))

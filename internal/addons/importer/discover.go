@@ -18,7 +18,7 @@ const maxDepth = 16
 
 // importer holds the state of one import.
 type importer struct {
-	*options
+	*Options
 	// outputCopy is the root of the git working copy that contains the output directory (--out), or "".
 	outputCopy string
 	roots      []*app
@@ -160,7 +160,7 @@ func (im *importer) generate(set *app) {
 		Clusters: func() []appset.Cluster {
 			if im.clusters == nil {
 				set.gap("Argo CD's clusters are unknown; pass --%s with the output of: kubectl -n %s get secret -l %s=cluster -o yaml",
-					flagClusters, set.namespace, argoSecretType)
+					FlagClusters, set.namespace, argoSecretType)
 				set.skipped = "it only generates other apps, and its clusters are unknown"
 			}
 			return im.clusters

@@ -1,11 +1,11 @@
-// Package importer implements `fairlead addon import`, which converts Argo CD Applications, Flux
-// Kustomizations and HelmReleases, and Helm releases into add-on definitions.
+// Package importer converts Argo CD Applications, Flux Kustomizations and HelmReleases, and Helm releases into add-on
+// definitions, for `fairlead addon import`.
 //
 // An import discovers the apps, converts each one, names and links the add-ons, and writes them.
 // It never changes the cluster and, with files as its input, never uses the network. An import from files is a
 // preview; one from the cluster, or from its saved objects, is the migration.
 //
-// Start at run in run.go. An app is one unit that Argo CD, Flux or Helm deploys.
+// Start at Options.Run in run.go. An app is one unit that Argo CD, Flux or Helm deploys.
 //
 //   - Discover: Builds the tree of apps from files, the cluster or its saved objects. See discover.go, scan.go,
 //     live.go, saved.go.

@@ -5,8 +5,6 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-
-	"example.com/fairlead/cmd/contexts"
 )
 
 // resources maps app kinds to kubectl resource names. The names are fully qualified, because other operators
@@ -62,7 +60,7 @@ func (im *importer) handoverScript(dir string, apps []*app) string {
 		append(h.removals(), h.leftRunning(apps)...)...)
 	section("Resume: these parents are retained. Push all the edits first, then run each line whole. Let a parent sync before you resume the next.", h.resumptions()...)
 	section("Verify: the hand-over is complete when this succeeds. Run it again after resuming a parent.",
-		shell(append([]string{"fairlead", "addon", "import", "--verify", "--" + flagOut, dir}, im.clusterFlags()...)))
+		shell(append([]string{"fairlead", "addon", "import", "--verify", "--" + FlagOut, dir}, im.ClusterFlags...)))
 	return strings.Join(lines, "\n") + "\n"
 }
 
@@ -166,25 +164,12 @@ func (h *handover) leftRunning(apps []*app) (lines []string) {
 	return lines
 }
 
-func (o *options) kubectl(namespace string, args ...string) string {
-	words := append([]string{"kubectl"}, o.clusterFlags()...)
+func (o *Options) kubectl(namespace string, args ...string) string {
+	words := append([]string{"kubectl"}, o.ClusterFlags...)
 	if namespace != "" {
 		words = append(words, "-n", namespace)
 	}
 	return shell(append(words, args...))
-}
-
-// clusterFlags returns the flags that point a printed kubectl or fairlead command at the import's cluster.
-func (o *options) clusterFlags() (flags []string) {
-	if o.kubeconfig != "" {
-		flags = append(flags, "--kubeconfig", o.kubeconfig)
-	}
-
-	if name := contexts.Named(o.flags); name != "" {
-		flags = append(flags, "--"+contexts.Flag, name)
-	}
-
-	return flags
 }
 
 func shell(words []string) string {

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"example.com/fairlead/internal/addons/importer"
+	"example.com/fairlead/cmd/addonimport"
 )
 
 var fileHeader = regexp.MustCompile(`(?m)^-- (\S+) --\n`)
@@ -52,7 +52,7 @@ func (r repo) write(name, text string) {
 
 func (r repo) try(args ...string) (string, error) {
 	var out strings.Builder
-	cmd := importer.Command()
+	cmd := addonimport.Command()
 	cmd.SilenceUsage, cmd.SilenceErrors = true, true
 	cmd.SetArgs(append(args, "--out", "out"))
 	cmd.SetOut(&out)

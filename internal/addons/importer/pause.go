@@ -91,7 +91,7 @@ func (o object) valueAt(path ...string) any {
 }
 
 // patch returns the command that gives an app's object the settings.
-func (o *options) patch(a *app, settings []setting) string {
+func (o *Options) patch(a *app, settings []setting) string {
 	patch := map[string]any{}
 	for _, s := range settings {
 		node, last := patch, len(s.path)-1

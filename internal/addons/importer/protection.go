@@ -26,8 +26,8 @@ func (p resourcePattern) matchesAll() bool {
 // blockLostProtections refuses each app whose add-ons would lack a protection, unless the user accepts that.
 func (im *importer) blockLostProtections(apps []*app) {
 	for _, a := range apps {
-		if lost := a.lostProtections(); len(lost) > 0 && len(a.addons) > 0 && !im.acceptLoss {
-			a.refuse("%s; pass --%s to import it anyway", strings.Join(lost, "; "), flagAcceptLoss)
+		if lost := a.lostProtections(); len(lost) > 0 && len(a.addons) > 0 && !im.AcceptLoss {
+			a.refuse("%s; pass --%s to import it anyway", strings.Join(lost, "; "), FlagAcceptLoss)
 		}
 	}
 }

@@ -86,7 +86,7 @@ func (a *app) checkVariables(v *variables, objects ...object) {
 			a.note("some variables must come from %s, which is not in the input", missing[0])
 		case len(known) == 0: // without any variable, Flux substitutes nothing
 		case *v.spec.Strict:
-			a.refuse("${%s} in %s is not defined; define it, or pass --%s if Flux makes it empty", name, o.ref(), flagLenient)
+			a.refuse("${%s} in %s is not defined; define it, or pass --%s if Flux makes it empty", name, o.ref(), FlagLenient)
 		default:
 			a.note("${%s} in %s is not defined and becomes empty, as in Flux", name, o.ref())
 		}
@@ -120,7 +120,7 @@ func (a *app) checkParameters(spec *argoSpec) {
 		fields = append(fields, s.Helm.ValueFiles...)
 	}
 	if tag := unfilled.FindString(strings.Join(fields, "\n")); tag != "" && a.object.GetUID() == "" {
-		a.refuse("its generator has no value for %s; if a cluster's label or annotation has it, pass --%s", tag, flagClusters)
+		a.refuse("its generator has no value for %s; if a cluster's label or annotation has it, pass --%s", tag, FlagClusters)
 	}
 }
 

@@ -110,11 +110,11 @@ func (im *importer) chartSource(a *app, c *chart.Metadata) addons.AddonSource {
 	if url == "" {
 		found := im.helmRepositories(c)
 		if url = cmp.Or(append(found, im.chartRepos[""])...); len(found) > 1 {
-			a.refuse("%s %s is in several repositories (%s); pass --%s %s=URL", c.Name, c.Version, strings.Join(found, ", "), flagChartRepo, c.Name)
+			a.refuse("%s %s is in several repositories (%s); pass --%s %s=URL", c.Name, c.Version, strings.Join(found, ", "), FlagChartRepo, c.Name)
 		}
 	}
 	if url == "" {
-		a.refuse("Helm does not record where %s %s is from; pass --%s %s=URL, or run helm repo add", c.Name, c.Version, flagChartRepo, c.Name)
+		a.refuse("Helm does not record where %s %s is from; pass --%s %s=URL, or run helm repo add", c.Name, c.Version, FlagChartRepo, c.Name)
 	}
 	if url = strings.TrimSuffix(url, "/"); strings.HasPrefix(url, "oci://") && path.Base(url) == c.Name {
 		url = strings.TrimSuffix(url, "/"+c.Name) // the user gave the chart's URL, as for helm install; Repo must omit the name
@@ -128,7 +128,7 @@ func (im *importer) localChart(a *app, dir string) addons.AddonSource {
 	absolute, _ := filepath.Abs(dir) // on failure, the check below reports a missing chart
 	relative, err := filepath.Rel(im.outputCopy, absolute)
 	if _, missing := os.Stat(filepath.Join(absolute, chartFile)); missing != nil || err != nil || !filepath.IsLocal(relative) {
-		a.refuse("--%s: %s must be a URL, or an unpacked chart in the git working copy that contains --%s", flagChartRepo, dir, flagOut)
+		a.refuse("--%s: %s must be a URL, or an unpacked chart in the git working copy that contains --%s", FlagChartRepo, dir, FlagOut)
 	}
 	return addons.AddonSource{Git: &addons.GitSource{Path: filepath.ToSlash(relative)}}
 }

@@ -102,14 +102,14 @@ func (h *handover) protect(a *app, matches func(object) bool) (commands []string
 	return commands
 }
 
-func (o *options) keep(a *app, namespace string, objects ...string) string {
+func (o *Options) keep(a *app, namespace string, objects ...string) string {
 	return o.kubectl(namespace, slices.Concat([]string{"annotate", "--overwrite", handoverManager}, objects, []string{keepAnnotations[a.kind]})...)
 }
 
 // pin returns the command that leaves a suspended HelmRelease in place of a handed-over one. Helm's uninstall ignores
 // the annotations of live objects, so nothing else can protect them from a HelmRelease that a parent creates again.
 // The fields are applied under a manager of their own, because the Flux Operator would take over those of the pause.
-func (o *options) pin(a *app) string {
+func (o *Options) pin(a *app) string {
 	pins := map[string]string{fluxIgnore: "disabled"}
 	for _, parent := range a.deployers {
 		key, value, _ := strings.Cut(keepAnnotations[parent.kind], "=")

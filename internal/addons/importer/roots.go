@@ -19,7 +19,7 @@ const maxListed = 10
 // readRootValues reads the files of --root-values into im.rootValues.
 func (im *importer) readRootValues() error {
 	im.rootValues = map[location]map[string]any{}
-	for _, entry := range im.rootValuesFiles {
+	for _, entry := range im.RootValuesFiles {
 		dir, file, named := strings.Cut(entry, "=")
 		if !named {
 			dir, file = filepath.Dir(entry), entry

@@ -10,16 +10,16 @@ import (
 	"slices"
 	"strings"
 
-	"example.com/fairlead/cmd/contexts"
 	"example.com/fairlead/internal/addons/cluster"
 )
 
-func (o *options) run(ctx context.Context, stdin io.Reader, stdout io.Writer) error {
-	out, err := filepath.Abs(o.out)
+// Run imports the apps, and prints the report and the commands that hand them over.
+func (o *Options) Run(ctx context.Context, stdin io.Reader, stdout io.Writer) error {
+	out, err := filepath.Abs(o.Out)
 	if err != nil {
 		return err
 	}
-	im := &importer{options: o, outputCopy: workingCopy(out), catalog: newCatalog()}
+	im := &importer{Options: o, outputCopy: workingCopy(out), catalog: newCatalog()}
 	if top, err := filepath.EvalSymlinks(im.outputCopy); err == nil && im.outputCopy != "" {
 		im.outputCopy = top
 	}
@@ -40,7 +40,7 @@ func (o *options) run(ctx context.Context, stdin io.Reader, stdout io.Writer) er
 	for dir, apps := range clusters {
 		finish(dir, apps)
 	}
-	if o.printSecrets {
+	if o.PrintSecrets {
 		return printSecrets(stdout, apps)
 	}
 	for _, a := range slices.DeleteFunc(slices.Clone(apps), func(a *app) bool { return !a.imported() }) {
@@ -100,22 +100,22 @@ func (im *importer) readInput(stdin io.Reader) error {
 		return err
 	}
 	if err := im.readClusters(); err != nil {
-		return fmt.Errorf("--%s: %w", flagClusters, err)
+		return fmt.Errorf("--%s: %w", FlagClusters, err)
 	}
-	if len(im.rootValuesFiles) > 0 && (im.live != nil || len(im.files) == 0) {
-		return errors.New("--" + flagRootValues + " is for an import from files; the cluster has the rendered apps")
+	if len(im.RootValuesFiles) > 0 && (im.live != nil || len(im.Files) == 0) {
+		return errors.New("--" + FlagRootValues + " is for an import from files; the cluster has the rendered apps")
 	}
 	if err := im.readRootValues(); err != nil {
-		return fmt.Errorf("--%s: %w", flagRootValues, err)
+		return fmt.Errorf("--%s: %w", FlagRootValues, err)
 	}
-	if len(im.files) == 0 {
+	if len(im.Files) == 0 {
 		return im.connect()
 	}
 	return nil
 }
 
 func (im *importer) connect() error {
-	kubeconfig, err := contexts.Kubeconfig(im.flags, im.kubeconfig)
+	kubeconfig, err := im.Kubeconfig()
 	if err != nil {
 		return err
 	}
@@ -137,7 +137,7 @@ func (im *importer) selectNamed(apps []*app) {
 	}
 }
 
-func (o *options) named(r ref) bool { return len(o.names) == 0 || slices.ContainsFunc(o.names, r.is) }
+func (o *Options) named(r ref) bool { return len(o.names) == 0 || slices.ContainsFunc(o.names, r.is) }
 
 func (r ref) is(name string) bool { return name == r.name || name == r.namespace+"/"+r.name }
 
@@ -151,7 +151,7 @@ func (im *importer) byCluster(apps []*app) map[string][]*app {
 	}
 	clusters := map[string][]*app{}
 	for _, a := range apps {
-		dir := im.out
+		dir := im.Out
 		if len(selected) > 1 || !selected[a.cluster] {
 			dir = filepath.Join(dir, label(a.cluster))
 		}

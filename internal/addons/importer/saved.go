@@ -66,15 +66,15 @@ func parseLists(text []byte) (all []object, _ error) {
 
 // readClusters reads the file of --clusters. It leaves im.clusters nil without that flag.
 func (im *importer) readClusters() error {
-	if im.clustersFile == "" {
+	if im.ClustersFile == "" {
 		return nil
 	}
-	text, err := os.ReadFile(im.clustersFile)
+	text, err := os.ReadFile(im.ClustersFile)
 	if err != nil {
 		return err
 	}
 	if len(bytes.TrimSpace(text)) == 0 { // as a failed kubectl get leaves it
-		return fmt.Errorf("%s is empty", im.clustersFile)
+		return fmt.Errorf("%s is empty", im.ClustersFile)
 	}
 	objects, err := parseLists(text)
 	im.clusters = []appset.Cluster{}

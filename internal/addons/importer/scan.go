@@ -56,22 +56,22 @@ func (im *importer) readFiles(stdin io.Reader) error {
 		byFile: map[location][]object{}, includes: map[location][]location{},
 		appFiles: map[location]bool{}, appFolders: map[location]bool{}, unreadable: map[location]error{},
 	}
-	for _, name := range im.files {
+	for _, name := range im.Files {
 		if err := im.readArgument(name, stdin); err != nil {
 			return fmt.Errorf("-f %s: %w", name, err)
 		}
 	}
-	for _, dir := range im.checkoutDirs {
+	for _, dir := range im.CheckoutDirs {
 		if _, err := im.checkout(dir); err != nil {
-			return fmt.Errorf("--%s %s: %w", flagCheckout, dir, err)
+			return fmt.Errorf("--%s %s: %w", FlagCheckout, dir, err)
 		}
 	}
 	if im.live != nil && len(im.scan.objects) > 0 {
 		return fmt.Errorf("-f %s: its objects have no metadata.uid, so it cannot be combined with the output of kubectl get", im.scan.objects[0].file.path)
 	}
 	for _, c := range im.checkouts {
-		im.arguments = append(im.arguments, "--"+flagCheckout, c.dir)
-		if im.live != nil || len(im.files) == 0 {
+		im.arguments = append(im.arguments, "--"+FlagCheckout, c.dir)
+		if im.live != nil || len(im.Files) == 0 {
 			continue
 		}
 		if err := im.scanCheckout(c); err != nil {

@@ -64,7 +64,7 @@ func (s *settings) observeAccount(text []byte) {
 // The evidence is a kustomize-controller from before Flux 2.9, or its feature gate StrictPostBuildSubstitutions.
 func (im *importer) strict() bool {
 	s := im.settings
-	return !im.lenient && (s.strictOn || !s.strictOff && !s.oldFlux)
+	return !im.Lenient && (s.strictOn || !s.strictOff && !s.oldFlux)
 }
 
 // observeControllers reads the settings of Flux and Argo CD from the cluster.

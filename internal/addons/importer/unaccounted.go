@@ -43,7 +43,7 @@ func (im *importer) unaccounted(entries []*entry) (all []*app) {
 
 func (im *importer) checkRootValues(e *entry) {
 	if path.Base(e.file.path) == chartFile && im.rootValues[e.file] == nil && im.isWanted(e.file) && !e.undeployed {
-		im.gap("the chart %[1]s is rendered with its default values; pass --%[2]s %[1]s=FILE with one cluster's", e.file.dir().path, flagRootValues)
+		im.gap("the chart %[1]s is rendered with its default values; pass --%[2]s %[1]s=FILE with one cluster's", e.file.dir().path, FlagRootValues)
 	}
 }
 

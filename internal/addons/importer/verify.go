@@ -64,13 +64,13 @@ func (a *app) origin() string {
 	return strings.Join(lines, "\n") + "\n"
 }
 
-// verify reports for each app whether Argo CD, Flux or Helm can still sync or delete it. It fails unless all are safe,
+// Verify reports for each app whether Argo CD, Flux or Helm can still sync or delete it. It fails unless all are safe,
 // and no add-on has lost an object.
-func (o *options) verify(ctx context.Context, w io.Writer) error {
-	if len(o.files) > 0 {
+func (o *Options) Verify(ctx context.Context, w io.Writer) error {
+	if len(o.Files) > 0 {
 		return errors.New("--verify reads the running cluster; omit -f")
 	}
-	im := &importer{options: o}
+	im := &importer{Options: o}
 	if err := im.connect(); err != nil {
 		return err
 	}
@@ -125,16 +125,16 @@ func (im *importer) verifySubjects(ctx context.Context, w io.Writer, subjects []
 // subjects returns the apps whose definitions are in --out, or without that flag all apps that the cluster has or
 // that a parent lists. Names narrow them to those apps and their descendants.
 func (im *importer) subjects() (all []subject, err error) {
-	if im.out == "" {
+	if im.Out == "" {
 		all = im.live.subjects()
-	} else if all, err = definedSubjects(im.out); err != nil {
+	} else if all, err = definedSubjects(im.Out); err != nil {
 		return nil, err
 	}
 	for _, name := range im.names {
 		if !slices.ContainsFunc(all, func(s subject) bool {
 			return s.is(name) || slices.ContainsFunc(s.ancestors, func(r ref) bool { return r.is(name) })
 		}) {
-			return nil, fmt.Errorf("no app is named %s; for one that is already deleted, pass the directory of its definition as --%s", name, flagOut)
+			return nil, fmt.Errorf("no app is named %s; for one that is already deleted, pass the directory of its definition as --%s", name, FlagOut)
 		}
 	}
 	return slices.DeleteFunc(all, func(s subject) bool { return !im.named(s.ref) && !slices.ContainsFunc(s.ancestors, im.named) }), nil
@@ -175,7 +175,7 @@ func definedSubjects(dir string) (all []subject, err error) {
 		return err
 	})
 	if err == nil && len(all) == 0 {
-		err = fmt.Errorf("no definition in %s has the comment \"Imported from\"; omit --%s to verify every app in the cluster", dir, flagOut)
+		err = fmt.Errorf("no definition in %s has the comment \"Imported from\"; omit --%s to verify every app in the cluster", dir, FlagOut)
 	}
 	return all, err
 }
