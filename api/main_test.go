@@ -1,5 +1,4 @@
-// Package api_test tests several packages below this directory in one binary, because linking the Kubernetes
-// client is slow. Each file name starts with the package under test.
+// Package api_test tests the Addon types against a real API server, which the types themselves must not depend on.
 package api_test
 
 import (

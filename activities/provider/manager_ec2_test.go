@@ -1,6 +1,6 @@
 //go:build verify
 
-package proxies_test
+package provider_test
 
 import (
 	"testing"

@@ -1,4 +1,4 @@
-package proxies_test
+package probe_test
 
 import (
 	"context"

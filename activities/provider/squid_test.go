@@ -1,4 +1,4 @@
-package proxies_test
+package provider_test
 
 import (
 	"errors"

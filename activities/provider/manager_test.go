@@ -1,4 +1,4 @@
-package proxies_test
+package provider_test
 
 import (
 	"errors"
@@ -15,10 +15,11 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 
 	"example.com/fairlead/activities/provider"
+	"example.com/fairlead/activities/provider/ec2"
+	"example.com/fairlead/activities/provider/gcp"
 	"example.com/fairlead/activities/provider/process"
 	api "example.com/fairlead/api/client"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/cmd/app"
 	"example.com/fairlead/deploy/local/fakes/gce"
 	"example.com/fairlead/deploy/local/fakes/hetzner"
 	"example.com/fairlead/internal/pkg/kube"
@@ -49,8 +50,12 @@ func newManager(t *testing.T) *provider.FileManager {
 	m := &provider.FileManager{StateDir: t.TempDir(), Live: fake.NewClientBuilder().WithScheme(scheme).Build()}
 	m.Path = filepath.Join(m.StateDir, "providers.yaml")
 	check(t, os.WriteFile(m.Path, []byte(noProviders), 0o600))
-	builders := app.CloudBuilders("test")
-	builders[process.Type] = process.Builder(process.Options{ClusterID: "test"})
+	builders := map[string]provider.Builder{
+		ec2.Type:     ec2.Builder("test"),
+		gcp.Type:     gcp.Builder("test"),
+		hetzner.Type: hetzner.Builder("test"),
+		process.Type: process.Builder(process.Options{ClusterID: "test"}),
+	}
 	m.Registry, err = provider.Load(m.Path, builders, slog.New(slog.DiscardHandler))
 	check(t, err)
 	return m
