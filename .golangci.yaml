@@ -74,15 +74,61 @@ linters:
           pkg: ^log$
           msg: "library code must not exit or panic: return an error to main"
 
+    # The layers of docs/development/architecture.md, from the bottom up. An entry is a prefix, unless it ends with $, and
+    # the longest one that matches decides. Tests, and the helper packages whose name ends with "test", may import any layer.
     depguard:
       rules:
-        # A strict list allows only the packages that it names. Entries are prefixes,
-        # unless they end with $.
+        contracts:
+          list-mode: strict
+          files: ["**/api/*/v1alpha1/**", "!$test"]
+          allow: [$gostd, k8s.io/apimachinery, k8s.io/api/core/v1$]
+        client:
+          list-mode: strict
+          files: ["**/api/client/**", "!**/*test/**", "!$test"]
+          allow: [$gostd]
+        wire:
+          list-mode: strict
+          files: ["**/temporal/wire/**", "!$test"]
+          allow: [$gostd, go.temporal.io/sdk/converter$, go.temporal.io/sdk/temporal$]
+        helpers:
+          list-mode: lax
+          files: ["**/internal/pkg/**", "**/temporal/**", "!**/deploy/**", "!**/*test/**", "!$test"]
+          deny:
+            - {pkg: example.com/fairlead/internal/addons, desc: &helpers "the helpers are below the engines"}
+            - {pkg: example.com/fairlead/internal/proxies, desc: *helpers}
+            - {pkg: example.com/fairlead/internal/status, desc: *helpers}
+        engines:
+          list-mode: lax
+          files: ["**/internal/addons/**", "**/internal/proxies/**", "!**/*test/**", "!$test"]
+          deny:
+            - {pkg: example.com/fairlead/internal/status, desc: "the status reads the engines, not the reverse"}
+            - {pkg: go.temporal.io, desc: "an engine must not depend on Temporal: wrap it in an activity"}
+        proxy-job:
+          list-mode: lax
+          files: ["**/internal/proxies/**", "**/activities/{pool,provider,proxy}/**", "!$test"]
+          deny:
+            - {pkg: example.com/fairlead/internal/addons, desc: &jobs "the two jobs are independent: move shared code to internal/pkg"}
+            - {pkg: example.com/fairlead/activities/addon, desc: *jobs}
+            - {pkg: example.com/fairlead/api/addons, desc: *jobs}
+        addon-job:
+          list-mode: lax
+          files: ["**/internal/addons/**", "**/activities/{addon,gitsync}/**", "!$test"]
+          deny:
+            - {pkg: example.com/fairlead/internal/proxies, desc: *jobs}
+            - {pkg: example.com/fairlead/activities/provider, desc: *jobs}
+        below-shells:
+          list-mode: lax
+          files: ["**/internal/{addons,pkg,proxies,status}/**", "**/temporal/**", "!**/deploy/**", "!**/*test/**", "!$test"]
+          deny:
+            - {pkg: example.com/fairlead/activities, desc: &shells "only the worker, the starter and the commands join the shells: declare an interface"}
+            - {pkg: example.com/fairlead/api/server, desc: *shells}
+            - {pkg: example.com/fairlead/workflows, desc: *shells}
         workflows:
           list-mode: strict
           files: ["**/workflows/**", "!$test"]
           allow:
             - example.com/fairlead/temporal/wire
+            - example.com/fairlead/workflows/internal
             - go.temporal.io/sdk/workflow
             - go.temporal.io/sdk/temporal
             - go.temporal.io/api/enums/v1
@@ -109,201 +155,39 @@ linters:
             - {pkg: context, desc: "use workflow.Context"}
         activities:
           list-mode: lax
-          files: ["**/activities/**", "**/internal/addons/promotion/**", "**/internal/addons/watch/**", "!$test"]
+          files: ["**/activities/**", "!$test"]
           deny:
-            - {pkg: example.com/fairlead/workflows, desc: "workflows call activities, not the reverse"}
-            - {pkg: example.com/fairlead/starter, desc: "activities must not depend on the starter"}
-            - {pkg: example.com/fairlead/worker, desc: "the worker registers activities, so they must not depend on it"}
             - {pkg: example.com/fairlead/api/server, desc: "activities call the API over HTTP"}
-            - {pkg: example.com/fairlead/api/lease, desc: "the API owns the leases: call it over HTTP"}
-        independent-activities:
-          list-mode: lax
-          files: ["**/activities/drain/**", "**/activities/instance/**", "**/activities/object/**", "**/activities/probe/**", "**/activities/sweep/**", "!$test"]
-          deny:
-            - {pkg: example.com/fairlead/activities/drain, desc: "move shared code to activities/desired or activities/outcome"}
-            - {pkg: example.com/fairlead/activities/instance, desc: "move shared code to activities/desired or activities/outcome"}
-            - {pkg: example.com/fairlead/activities/object, desc: "move shared code to activities/desired or activities/outcome"}
-            - {pkg: example.com/fairlead/activities/probe, desc: "move shared code to activities/desired or activities/outcome"}
-            - {pkg: example.com/fairlead/activities/sweep, desc: "move shared code to activities/desired or activities/outcome"}
-        addon-libraries:
-          list-mode: lax
-          files: ["**/activities/addon/*/**", "**/activities/git/**", "**/internal/addons/promotion/gate/**", "**/internal/addons/watch/**", "!$test"]
-          deny:
-            - {pkg: go.temporal.io, desc: "these libraries must not depend on Temporal: wrap them in an activity"}
-            - {pkg: example.com/fairlead/temporal, desc: "these libraries must not depend on Temporal: wrap them in an activity"}
-        addon-manifest:
-          list-mode: lax
-          files: ["**/activities/addon/manifest/**", "!$test"]
-          deny:
-            - {pkg: helm.sh, desc: "the whole add-on engine imports manifest: use Helm in activities/addon/render"}
-            - {pkg: sigs.k8s.io/kustomize, desc: "the whole add-on engine imports manifest: use kustomize in activities/addon/folder"}
-            - {pkg: k8s.io/client-go, desc: "the whole add-on engine imports manifest, so it must not access a cluster"}
+            - {pkg: example.com/fairlead/workflows, desc: "workflows call activities, not the reverse"}
         providers:
           list-mode: lax
           files: ["**/activities/provider/**", "!$test"]
           deny:
-            - {pkg: go.temporal.io, desc: "providers must not depend on Temporal: activities/instance wraps them in activities"}
-            - {pkg: example.com/fairlead/temporal, desc: "providers must not depend on Temporal: activities/instance wraps them in activities"}
+            - {pkg: go.temporal.io, desc: &providers "providers must not depend on Temporal: activities/proxy wraps them"}
+            - {pkg: example.com/fairlead/temporal, desc: *providers}
         api-server:
           list-mode: lax
           files: ["**/api/server/**", "!$test"]
           deny:
-            - {pkg: example.com/fairlead/activities, desc: "declare an interface in api/server, and inject the implementation from internal/app"}
-            - {pkg: example.com/fairlead/workflows, desc: "HTTP requests must not wait for a workflow"}
-            - {pkg: go.temporal.io, desc: "the API must work without Temporal: declare an interface, and inject the implementation from internal/app"}
-        lease-packages:
+            - {pkg: example.com/fairlead/activities, desc: &api "the API must work without Temporal: declare an interface, and inject it in cmd/app"}
+            - {pkg: example.com/fairlead/workflows, desc: *api}
+            - {pkg: go.temporal.io, desc: *api}
+        below-processes:
           list-mode: lax
-          files: ["**/api/lease/**", "!$test"]
+          files: ["**/{activities,api,internal,temporal}/**", "!**/{bench,deploy}/**", "!**/*test/**", "!$test"]
           deny:
-            - {pkg: k8s.io/client-go, desc: "leasing must work without the Kubernetes API"}
-            - {pkg: sigs.k8s.io/controller-runtime, desc: "leasing must work without the Kubernetes API"}
-            - {pkg: github.com/go-chi, desc: "HTTP handling belongs in api/server"}
-            - {pkg: go.temporal.io, desc: "leasing must work without Temporal"}
-            - {pkg: example.com/fairlead/activities, desc: "the lease engine must not depend on its callers"}
-            - {pkg: example.com/fairlead/api/server, desc: "the lease engine must not depend on its callers"}
-            - {pkg: example.com/fairlead/temporal, desc: "the lease engine only emits notices: api/server delivers them"}
-        lease-engine:
+            - {pkg: example.com/fairlead/starter, desc: &processes "the worker and the starter are above the shells"}
+            - {pkg: example.com/fairlead/worker, desc: *processes}
+        below-deploy:
           list-mode: lax
-          files: ["**/api/lease/*.go", "!$test"]
+          files: ["**/{activities,api,internal,starter,temporal,worker}/**", "!**/{bench,deploy}/**", "!**/*test/**", "!$test"]
           deny:
-            - {pkg: net/http, desc: "HTTP handling belongs in api/server"}
-            - {pkg: database/sql, desc: "the engine uses lease.Journal: implement storage in a separate package"}
-            - {pkg: github.com/jackc/pgx, desc: "the engine uses lease.Journal: PostgreSQL code belongs in api/lease/postgres"}
-            - {pkg: go.etcd.io/bbolt, desc: "the engine uses lease.Journal: bbolt code belongs in api/lease/bolt"}
-            - {pkg: example.com/fairlead/api/lease/, desc: "api/lease must not import its subpackages, which depend on it"}
-        lease-journals:
+            - {pkg: example.com/fairlead/deploy, desc: "only the commands and tests may start the servers in deploy"}
+        below-commands:
           list-mode: lax
-          files: ["**/api/lease/bolt/**", "**/api/lease/postgres/**", "!$test"]
-          allow:
-            - example.com/fairlead/api/lease$
+          files: ["**/{activities,api,deploy,internal,starter,temporal,worker}/**", "!**/bench/**", "!**/*test/**", "!$test"]
           deny:
-            - {pkg: example.com/fairlead, desc: "a journal only stores the engine's records, so it may import only api/lease"}
-            - {pkg: net/http, desc: "HTTP handling belongs in api/server"}
-        lease-desk:
-          list-mode: lax
-          files: ["**/api/lease/desk/**", "!$test"]
-          deny:
-            - {pkg: net/http, desc: "HTTP handling belongs in api/server"}
-            - {pkg: example.com/fairlead/api/crawl, desc: "use lease.Candidate: api/server converts Proxy objects to candidates"}
-            - {pkg: example.com/fairlead/api/lease/bolt, desc: "use the lease.Place interface: internal/app injects the implementation"}
-            - {pkg: example.com/fairlead/api/lease/postgres, desc: "use the lease.Place interface: internal/app injects the implementation"}
-        api-client:
-          list-mode: strict
-          files: ["**/api/client/*.go", "!$test"]
-          allow:
-            - $gostd
-          deny:
-            - {pkg: example.com/fairlead, desc: "crawlers import the client, so it must not depend on the rest of Fairlead"}
-            - {pkg: k8s.io, desc: "every user of the client would inherit this dependency"}
-        api-commands:
-          list-mode: lax
-          files: ["**/api/addoncli/**", "**/api/cli/**", "**/api/leasecli/**", "!$test"]
-          allow:
-            - example.com/fairlead/internal/pkg/plaintext
-            - example.com/fairlead/internal/pkg/commands/foreground$
-            - example.com/fairlead/internal/pkg/commands/localserver$
-            - example.com/fairlead/api/cli$
-            - example.com/fairlead/api/client$
-            - example.com/fairlead/internal/pkg/commands/contexts$
-            - example.com/fairlead/internal/pkg/messages/plantext$
-            - example.com/fairlead/internal/pkg/commands/prompt$
-            - example.com/fairlead/internal/pkg/messages/text$
-          deny:
-            - {pkg: example.com/fairlead, desc: "these commands call the API over HTTP: use api/client"}
-        temporal-wire:
-          list-mode: strict
-          files: ["**/temporal/wire/**", "!$test"]
-          allow:
-            - $gostd
-            - go.temporal.io/sdk/converter$ # for payloads that people type
-            - go.temporal.io/sdk/temporal$
-          deny:
-            - {pkg: example.com/fairlead, desc: "a change in another package must not alter workflow histories: copy the type into temporal/wire"}
-        temporal-conn:
-          list-mode: lax
-          files: ["**/temporal/conn/**", "!$test"]
-          deny:
-            - {pkg: example.com/fairlead/activities, desc: "temporal/conn converts error classes without importing the packages that define them"}
-            - {pkg: example.com/fairlead/api, desc: "temporal/conn must not depend on API packages"}
-            - {pkg: example.com/fairlead/workflows, desc: "temporal/conn must not depend on workflows"}
-        activity-helpers:
-          list-mode: lax
-          files: ["**/activities/desired/**", "**/activities/outcome/**", "!$test"]
-          deny:
-            - {pkg: go.temporal.io, desc: "helpers shared by activities must not depend on Temporal"}
-        starter:
-          list-mode: lax
-          files: ["**/starter/**", "!$test"]
-          deny:
-            - {pkg: example.com/fairlead/activities, desc: "the starter only signals workflows: side effects belong in activities"}
-            - {pkg: example.com/fairlead/worker, desc: "the starter and the worker run as separate processes"}
-        production-code:
-          list-mode: lax
-          files: ["**/activities/**", "**/api/**", "**/internal/**", "**/starter/**", "**/temporal/conn/**", "**/temporal/wire/**", "**/worker/**", "**/workflows/**", "!**/internal/dev/**", "!**/internal/server/**", "!**/sopstest/**", "!$test"]
-          allow:
-            - example.com/fairlead/deploy/local/ports$ # names the process that holds a port
-          deny:
-            - {pkg: example.com/fairlead/bench, desc: "production code must not import benchmarks"}
-            - {pkg: example.com/fairlead/deploy, desc: "only internal/server, internal/dev and tests may start the servers in deploy"}
-            - {pkg: example.com/fairlead/activities/provider/process/forward/forwardtest, desc: "only tests may import this package"}
-            - {pkg: example.com/fairlead/activities/provider/providertest, desc: "only tests may import this package"}
-            - {pkg: example.com/fairlead/api/client/clienttest, desc: "only tests may import this package"}
-            - {pkg: example.com/fairlead/api/lease/desk/desktest, desc: "only tests may import this package"}
-            - {pkg: example.com/fairlead/temporal/historytest, desc: "only tests may import this package"}
-            - {pkg: example.com/fairlead/activities/addon/internal/sops/sopstest, desc: "only tests may import this package"}
-        test-helpers:
-          list-mode: lax
-          files: [$all, "!$test", "!**/internal/testutil/**", "!**/bench/**", "!**/historytest/**", "!**/localtest/**", "!**/providertest/**", "!**/sopstest/**"]
-          deny:
-            - {pkg: example.com/fairlead/internal/testutil, desc: "only tests and their helper packages may import this package"}
-        addon-definitions:
-          list-mode: strict
-          files: ["**/api/addons/definition/**", "!$test"]
-          allow:
-            - $gostd
-            - k8s.io/apimachinery
-            - go.yaml.in/yaml
-            - sigs.k8s.io/yaml
-            - example.com/fairlead/api/addons/v1alpha1
-          deny:
-            - {pkg: example.com/fairlead/activities, desc: "this package only handles definition files: fetching and rendering belong in activities"}
-        api-types:
-          list-mode: strict
-          files: ["**/api/addons/v1alpha1/*.go", "**/api/crawl/v1alpha1/*.go", "!$test"]
-          allow:
-            - $gostd
-            - k8s.io/apimachinery
-            - k8s.io/api/core/v1$
-          deny:
-            - {pkg: sigs.k8s.io/controller-runtime, desc: "every user of the API types would inherit this dependency"}
-            - {pkg: k8s.io/client-go, desc: "every user of the API types would inherit this dependency"}
-        app:
-          list-mode: lax
-          files: ["**/internal/app/**", "!$test"]
-          deny:
-            - {pkg: example.com/fairlead/internal/cli, desc: "the commands import internal/app, not the reverse"}
-            - {pkg: example.com/fairlead/internal/dev, desc: "the commands import internal/app, not the reverse"}
-            - {pkg: example.com/fairlead/internal/server, desc: "the commands import internal/app, not the reverse"}
-        server:
-          list-mode: lax
-          files: ["**/internal/server/**", "!$test"]
-          deny:
-            - {pkg: example.com/fairlead/internal/dev, desc: "internal/dev builds on internal/server, not the reverse"}
-        proxy-job:
-          list-mode: lax
-          files: ["**/internal/proxies/**", "**/activities/provider/**", "**/activities/pool/**", "**/activities/probe/**", "**/api/lease/**", "**/api/crawl/**", "!$test"]
-          deny:
-            - {pkg: example.com/fairlead/internal/addons, desc: "the two jobs are independent: move shared code to internal/pkg"}
-            - {pkg: example.com/fairlead/internal/pkg/keyservice, desc: "the two jobs are independent"}
-            - {pkg: example.com/fairlead/activities/addon, desc: "the two jobs are independent: move shared code to internal/pkg"}
-            - {pkg: example.com/fairlead/api/addons, desc: "the two jobs are independent: move shared code to internal/pkg"}
-        addon-job:
-          list-mode: lax
-          files: ["**/internal/addons/**", "**/internal/pkg/keyservice/**", "**/activities/addon/**", "**/activities/git/**", "**/activities/gitsync/**", "**/api/addons/**", "!$test"]
-          deny:
-            - {pkg: example.com/fairlead/internal/proxies, desc: "the two jobs are independent: move shared code to internal/pkg"}
-            - {pkg: example.com/fairlead/activities/provider, desc: "the two jobs are independent: move shared code to internal/pkg"}
-            - {pkg: example.com/fairlead/api/lease, desc: "the two jobs are independent: move shared code to internal/pkg"}
+            - {pkg: example.com/fairlead/cmd, desc: "the commands import the other layers, not the reverse"}
         superseded-packages:
           list-mode: lax
           files: [$all]
@@ -326,15 +210,6 @@ linters:
       - linters: [forbidigo] # commands and the local stack print to standard output
         path: ^([^/]+\.go|deploy/local/.*|temporal/devserver/main\.go)$
         text: standard output
-      - linters: [depguard] # test helpers are not production code
-        path: ^internal/testutil/
-        text: production-code
-      - linters: [depguard] # these only parse a field of a definition
-        path: ^api/addons/definition/
-        text: internal/addons/(giturl|promotion/window)'
-      - linters: [depguard] # the workflows' own helpers follow the same rules as they do
-        path: ^workflows/
-        text: import 'example.com/fairlead/workflows/internal/
       - linters: [gosec] # tests run programs, write files and listen on loopback
         path: _test\.go$
       - linters: [gocyclo] # all subtests of a test count as one function

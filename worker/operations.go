@@ -75,7 +75,7 @@ func andUnstarted[Result wire.ObjectSweepResult | wire.AddonSweepResult](
 // registerStep registers an activity whose result can describe a failure. In an operation, such a result fails the
 // activity, so that the Temporal UI draws it red. The workflow reads the result from the error.
 //
-// If the worker stops while the activity waits, another worker continues it. See package handover.
+// If the worker stops while the activity waits, another worker continues it. See outcome.RunWithHandover.
 func registerStep[In, Out any](w sdkworker.Worker, name string, run func(context.Context, In) (Out, error), failure func(Out) string) {
 	register(w, name, func(ctx context.Context, in In, resumed *wire.StillWaiting) (out Out, err error) {
 		err = outcome.RunWithHandover(ctx, activity.GetWorkerStopChannel(ctx), ptr.Deref(resumed, wire.StillWaiting{}), func(ctx context.Context) error {

@@ -1,9 +1,9 @@
-// Package addon implements the Temporal activities for Addon objects, the periodic sweep and the drift watcher.
+// Package addon implements the Temporal activities for Addon objects, and their periodic sweep.
 // Activities perform side effects; the workflow decides what runs next.
 //
 // An add-on's state is too large for its status, so it is stored in Secrets as three kinds of "set": a render
 // (the desired objects and hooks), a plan (the changes that a sync would make) and an inventory (the objects
-// that the add-on owns). The status and the workflow refer to sets by digest. See package setstore.
+// that the add-on owns). The status and the workflow refer to sets by digest. See storage.Sets.
 package addon
 
 import (

@@ -1,27 +1,27 @@
 package addon
 
 // Start at SyncAddon in workflows/addon/sync.go, which lists the steps of a sync. Each step calls one of these
-// activities, and the paths are under this directory.
+// activities. The files are in this directory, and the packages in internal/addons.
 //
 //   - Claim: Adds the finalizer, and reads the Addon. See claim.go.
-//   - Preview: Gathers the render, the plan and the health. See look, which does the next four items.
-//   - Fetches and decrypts the source, or reuses the stored render. See source, charts, internal/sops, ../git.
-//   - Renders a chart in a subprocess, or builds a folder. See render, internal/addons/render, folder.
-//   - Compares each object by a dry run, and checks who owns it. See plan, neighbour.
-//   - Judges each object's health. See health, pods.
-//   - AwaitHold: Waits for a freeze, window or followed cluster. watch.Waits, a loop in each worker, signals when a
-//     freeze, a window or the wait of an uninstall changes. See hold.go, neighbour/order.go, and
-//     internal/addons/promotion at the root of the repository.
+//   - Preview: Gathers the render, the plan and the health. See preview, which does the next four items.
+//   - Fetches and decrypts the source, or reuses the stored render. See source, charts, sops, git.
+//   - Renders a chart in a subprocess, or builds a folder. See render, folder.
+//   - Compares each object by a dry run, and checks who owns it. See plan, preview.Directory.
+//   - Judges each object's health. See health, workload.
+//   - AwaitHold: Waits for a freeze, window or followed cluster. See hold.go, promotion.
 //   - RunHook, RunTests: Run hooks in Helm's order. See hooks.
-//   - Apply: Writes and prunes the objects that still match the plan. See apply, internal/whole.
-//   - VerifyUpgrade: Waits until an upgrade is healthy. See health.
-//   - AwaitHealth: Reads the health after watch.Waits has signalled a change. See healthwatch.go, health.
+//   - Apply: Writes and prunes the objects that still match the plan. See apply.
+//   - VerifyUpgrade: Waits until an upgrade is healthy. See verify.go, health.
+//   - AwaitHealth: Reads the health after a signal that it has changed. See awaithealth.go, health.
 //   - Publish: Writes the status, the release history and Events. See publish.go.
-//   - Heal: Corrects the drift that a watch reports. See driftwatch.go, look, apply.
+//   - Heal: Corrects the drift that a watch reports. See heal.go, preview, apply.
 //
-// All of them use manifest for objects, cluster for impersonating clients, and mask to hide secrets. Renders, plans
-// and inventories are too large and too sensitive for a workflow history. kept defines them, setstore stores them in
-// Secrets, and activities pass their digests.
+// The subpackage watch sends the signals about drift, health, changed values and the end of a wait.
+//
+// All activities use manifest for objects, cluster for impersonating clients, and mask to hide secrets. Renders, plans
+// and inventories are too large and too sensitive for a workflow history. Package storage stores them in Secrets, and
+// activities pass their digests.
 
 // To add a field to Addon:
 //
@@ -41,7 +41,7 @@ package addon
 //
 //   - Fetching, values or folders: source/pipeline.go, which the worker and fairlead addon render share. Work whose
 //     cost a repository controls runs in a child process: see source/jobs.go.
-//   - How templates run: render.Request, and renderRequest in source/request.go. internal/addons/render sends the
+//   - How templates run: render.Request, and renderRequest in source/request.go. render/chartjob.go sends the
 //     request to a child process.
-//   - The plan or its gates: plan.Request, which look/look.go builds.
+//   - The plan or its gates: plan.Request, which preview/preview.go builds.
 //   - The order of steps: wire.AddonClaim, claim.go and SyncAddon. See "Changing a workflow" in CONTRIBUTING.md.

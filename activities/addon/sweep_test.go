@@ -88,7 +88,7 @@ func (l *fakePreviewer) Preview(_ context.Context, a *addons.Addon) (*preview.Pr
 	return observed(), l.fail[a.Name]
 }
 
-// observed returns the Look of an add-on with nothing to do.
+// observed returns the Preview of an add-on with nothing to do.
 func observed(change ...func(*preview.Preview)) *preview.Preview {
 	l := &preview.Preview{
 		Render: storage.Render{Revision: "web-1.0.0", Version: "1.0.0", Digest: "sha256:1", Content: "c1"},

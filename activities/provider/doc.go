@@ -51,8 +51,8 @@
 //
 // # Writing a provider
 //
-// Create activities/provider/internal/NAME. hetzner is a good model for a cloud, and gcp for one with long-running
-// operations. Clouds share the helpers in internal/cloud.
+// Create activities/provider/NAME. hetzner is a good model for a cloud, and gcp for one with long-running
+// operations. Clouds share the helpers in package cloud.
 //
 // Implement Provider in provider.go, by the contract above. A provider makes single, idempotent calls. The Proxy's
 // workflow does the retrying, replacing and draining, so a provider imports nothing from Temporal.
@@ -66,13 +66,13 @@
 //  1. Export a Type constant and a function that returns a Builder. The builder reads its block of the
 //     providers file, which is named after Type, with DecodeSettings. It returns a pointer, and must not
 //     contact the backend.
-//  2. Add it to Builders in cmd/app, and its type to deploy/charts/fairlead/values.schema.json.
-//     Builders supplies the cluster ID, and is also called with an empty one.
+//  2. Add it to CloudBuilders in cmd/app, and its type to deploy/charts/fairlead/values.schema.json.
+//     CloudBuilders supplies the cluster ID, and is also called with an empty one.
 //  3. Append its description to All in internal/proxies/providertype.
 //  4. If it calls Kubernetes, add +kubebuilder:rbac markers, run make generate, and add the same rules to
 //     deploy/charts/fairlead/files/rbac.yaml.
 //  5. To support fairlead provider add, add the type and its fields to ProviderSpec in api/client and openapi.yaml, to
-//     activities/provider, to the command in cmd/configure_provider.go, and to the console's forms
+//     manager_entry.go, to the command in cmd/configure_provider.go, and to the console's forms
 //     in api/server/console/forms.go.
 //  6. Write a guide with its permissions, and add its settings struct to cmd/tools/docgen/sections.go.
 //
@@ -86,9 +86,9 @@
 // real backend on loopback, or a strict emulator. activities/provider/kubernetes/contract_test.go is a complete
 // example. Eight concurrent Create calls must all succeed, without ErrBusy.
 //
-//	make test STAGES=test PKG=provider/internal/NAME
+//	make test STAGES=test PKG=provider/NAME
 //
-// Put a fake of the cloud in internal/fakes, and add it to cloudKinds in bench/chaos/cloud.go for a chaos run.
+// Put a fake of the cloud in deploy/local/fakes, and add it to cloudKinds in bench/chaos/cloud.go for a chaos run.
 //
 // To try the provider, run make dev and add it to .fairlead/providers.yaml.
 package provider

@@ -17,11 +17,12 @@ import (
 	"example.com/fairlead/activities/provider"
 	"example.com/fairlead/activities/provider/ec2"
 	"example.com/fairlead/activities/provider/gcp"
+	"example.com/fairlead/activities/provider/hetzner"
 	"example.com/fairlead/activities/provider/process"
 	api "example.com/fairlead/api/client"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/deploy/local/fakes/gce"
-	"example.com/fairlead/deploy/local/fakes/hetzner"
+	fakehetzner "example.com/fairlead/deploy/local/fakes/hetzner"
 	"example.com/fairlead/internal/pkg/kube"
 )
 
@@ -104,7 +105,7 @@ func wantRefused(t *testing.T, spec api.ProviderSpec, want string) {
 }
 
 func hetznerSpec(t *testing.T, token string) api.ProviderSpec {
-	cloud := hetzner.New(hetzner.Options{})
+	cloud := fakehetzner.New(fakehetzner.Options{})
 	t.Cleanup(cloud.Close)
 	server := httptest.NewServer(cloud)
 	t.Cleanup(server.Close)
@@ -113,9 +114,9 @@ func hetznerSpec(t *testing.T, token string) api.ProviderSpec {
 
 func TestHetznerIsCheckedFirst(t *testing.T) {
 	wantRefused(t, hetznerSpec(t, "wrong"), "InvalidCredentials")
-	wantRefused(t, hetznerSpec(t, hetzner.ReadOnlyToken), "failed its check")
+	wantRefused(t, hetznerSpec(t, fakehetzner.ReadOnlyToken), "failed its check")
 	wantRefused(t, hetznerSpec(t, "/var/lib/fairlead/hetzner.token"), "only the API token")
-	addAndRemove(t, hetznerSpec(t, "\ufeff"+hetzner.Token+"\r\n"))
+	addAndRemove(t, hetznerSpec(t, "\ufeff"+fakehetzner.Token+"\r\n"))
 }
 
 func TestComputeEngineTakesOnlyAServiceAccountKey(t *testing.T) {
@@ -159,7 +160,7 @@ func TestAnAddressThatTheMachineLacksIsRefused(t *testing.T) {
 
 func TestACredentialOfTheUserIsRetained(t *testing.T) {
 	m := newManager(t)
-	_, err := m.Add(t.Context(), hetznerSpec(t, hetzner.Token))
+	_, err := m.Add(t.Context(), hetznerSpec(t, fakehetzner.Token))
 	check(t, err)
 	own := filepath.Join(m.StateDir, "hetzner.token")
 	text := strings.Replace(read(t, m.Path), credentials(m)[0], own, 1)
@@ -190,16 +191,16 @@ worker:
 
 func TestARevokedCredentialIsReplaced(t *testing.T) {
 	m := newManager(t)
-	_, err := m.Add(t.Context(), hetznerSpec(t, hetzner.Token))
+	_, err := m.Add(t.Context(), hetznerSpec(t, fakehetzner.Token))
 	check(t, err)
 	revoked := credentials(m)[0]
 	check(t, os.WriteFile(revoked, []byte("revoked"), 0o600))
 	before := read(t, m.Path)
-	replacement := api.ProviderSpec{Name: "cloud", Type: api.ProviderHetzner, Credential: hetzner.Token, ReplaceCredential: true}
+	replacement := api.ProviderSpec{Name: "cloud", Type: api.ProviderHetzner, Credential: fakehetzner.Token, ReplaceCredential: true}
 	_, err = m.Add(t.Context(), replacement)
 	check(t, err)
 	stored := credentials(m)
-	if len(stored) != 1 || read(t, stored[0]) != hetzner.Token || read(t, m.Path) != strings.Replace(before, revoked, stored[0], 1) {
+	if len(stored) != 1 || read(t, stored[0]) != fakehetzner.Token || read(t, m.Path) != strings.Replace(before, revoked, stored[0], 1) {
 		t.Errorf("the credentials are %v, and the file is:\n%s", stored, read(t, m.Path))
 	}
 
@@ -214,7 +215,7 @@ func TestARevokedCredentialIsReplaced(t *testing.T) {
 
 func TestAProviderIsChangedInPlace(t *testing.T) {
 	m := newManager(t)
-	_, err := m.Add(t.Context(), hetznerSpec(t, hetzner.Token))
+	_, err := m.Add(t.Context(), hetznerSpec(t, fakehetzner.Token))
 	check(t, err)
 
 	before := read(t, m.Path)
@@ -244,7 +245,7 @@ func TestAProviderIsChangedInPlace(t *testing.T) {
 
 func TestACloudTakesAllowDestinationsButNotLoopback(t *testing.T) {
 	m := newManager(t)
-	spec := hetznerSpec(t, hetzner.Token)
+	spec := hetznerSpec(t, fakehetzner.Token)
 	spec.AllowDestinations = []string{"10.1.2.3"}
 	_, err := m.Add(t.Context(), spec)
 	check(t, err)

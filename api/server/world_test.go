@@ -73,7 +73,7 @@ func newWorld(t testing.TB, objects ...client.Object) *world {
 	return w
 }
 
-// newIdleWorld returns a world whose lease desk has not been started.
+// newIdleWorld returns a world whose elector has not been started.
 func newIdleWorld(t testing.TB, objects ...client.Object) *world {
 	t.Helper()
 	scheme, err := kube.Scheme()

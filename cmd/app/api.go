@@ -150,7 +150,7 @@ func (r *runner) addAPI(context.Context) error {
 }
 
 // newAPI fills in the options that do not depend on the controller-runtime manager. It creates the API and the
-// desk, which runs the lease engine on the lease store.
+// elector, which runs the lease engine on the lease store.
 func (r *runner) newAPI(o server.Options) (api *server.API, d *leader.Elector, err error) {
 	if err := r.api.check(); err != nil {
 		return nil, nil, err

@@ -71,7 +71,7 @@ func changedKeys(saved *object, live map[string][]byte) (keys []string) {
 	return keys
 }
 
-// savedSecrets is a client that serves the Secrets in a backup, so that setstore can read the add-ons' stored
+// savedSecrets is a client that serves the Secrets in a backup, so that storage.Blobs can read the add-ons' stored
 // renders from them. It implements only Get.
 type savedSecrets struct {
 	client.Client

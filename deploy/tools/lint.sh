@@ -86,6 +86,26 @@ dead_code() (
   fi
 )
 
+# never_reaches PACKAGES PATTERN: fails if the packages depend on one that matches. depguard sees only direct imports.
+never_reaches() {
+  local dependencies
+  dependencies=$(go -C "$root" list -deps $1) || return
+  if grep -E "$2" <<< "$dependencies"; then
+    echo "lint: $1 must not depend on these packages"
+    return 1
+  fi
+}
+
+# indirect_imports: leasing works without Kubernetes and Temporal, only the worker needs Helm, and the binary has
+# neither benchmarks nor test helpers.
+indirect_imports() {
+  local code=0
+  never_reaches ./internal/proxies/lease/... '^(k8s.io/client-go|sigs.k8s.io/controller-runtime|go.temporal.io|github.com/go-chi)' || code=1
+  never_reaches './api/server/... ./starter' '^helm.sh/' || code=1
+  never_reaches . '^example.com/fairlead/(bench|.*/(testutil|testcluster|[a-z]+test)(/|$))' || code=1
+  return $code
+}
+
 # github_workflows: shellcheck and pyflakes are disabled, so that the result does not depend on what is installed.
 github_workflows() (
   cd "$root"
@@ -148,6 +168,7 @@ check 'the module temporal/devserver' in_module temporal/devserver
 check 'the style of new and changed lines' style
 check 'links to and within the manual' go -C "$root" run ./cmd/tools/linklint
 check 'determinism of workflows/' workflows
+check 'indirect imports' indirect_imports
 check 'no function is unreachable from main.go' dead_code
 check 'GitHub workflows' github_workflows
 check 'shell scripts' scripts

@@ -17,7 +17,7 @@ cores=$(nproc)
 # The gate also runs these concurrent packages under the race detector. Whatever their tests import is compiled a second
 # time, so those that import Helm or a cloud's SDK are left to make soak.
 raced_in_gate='^(internal/proxies/(gateway|gateway/slots|pacing|probe|lease|lease/.*)|internal/pkg/fetch|cmd/connect.*|api/client|activities/provider/process/forward|deploy/local/child)$'
-raced_in_soak='^(activities/addon|activities/addon/watch|api/server|starter|worker)$'
+raced_in_soak='^(activities/addon|activities/addon/watch|api/server|api/server/tokenstore|starter|worker)$'
 # go test starts packages in order, and each takes CPU time while its servers are idle. In the stages test and verify,
 # only the two longest therefore come first, and light packages fill their pauses.
 longest='./test/e2e ./test/addons'

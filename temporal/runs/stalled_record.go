@@ -15,8 +15,8 @@ import (
 // This file, with stalled_*.go, finds the workflows whose task keeps failing, as after a panic or a downgrade. Temporal
 // lists them as running, and they cannot report the problem in their object's status.
 //
-// A worker notes which workflow tasks it receives again (suspects.go), checks only those workflows (inspect.go), and
-// records the stalled ones in a ConfigMap (detector.go). A task that waits in a queue is therefore never a suspect, and
+// A worker notes which workflow tasks it receives again (StallSuspects), checks only those workflows (stalled_inspect.go), and
+// records the stalled ones in a ConfigMap (StallDetector). A task that waits in a queue is therefore never a suspect, and
 // a sound installation makes no request to Temporal. The search attribute TemporalReportedProblems would need server 1.30.
 
 // MaxStalledPerKind limits the workflows of one kind that are checked and recorded, because a downgrade can stall a whole fleet.

@@ -9,25 +9,19 @@
 // Start at names.go. proxy.go, addon.go, pool.go and gitsync.go have the payloads of one workflow each, and failure.go
 // has the failure types.
 //
-// # Glossary of frozen names
+// # Glossary
 //
-// These names, here and in other packages, were released, so they stay.
+// Histories and statuses have these names, so they stay. A Go name that differs is in parentheses.
 //
 //   - claim: Add an object's finalizer, and read the object.
 //   - publish: Write an object's status.
-//   - look: Inspect an add-on without changing its objects.
-//   - kept: The data stored for an add-on.
 //   - set: One stored render, plan or inventory; manifest.Set is a list of objects and hooks.
-//   - neighbour: Another add-on, which may own an object or be a dependency.
-//   - desk: The leader's lease engine, with its journal.
 //   - place: A provider's zone or host.
-//   - FromShare: An order whose request the gateway pays from its share.
-//   - HeartbeatReply: The response to a heartbeat.
-//   - Park: The step that waits for a signal.
-//   - Rest: The step that waits for a time or a signal; in lease, starting a cooldown.
-//   - Condemn: The step that requests the replacement of a banned instance.
-//   - Vanish: The step that waits for an instance's deletion.
-//   - Tidy: The step that deletes hook objects by their delete policies.
-//   - Release: As a step or activity, removing the finalizer; in kept, a Helm release.
-//   - Patience: The Go client's retry timeout.
+//   - ReleaseAddon, ReleaseProxy: Remove the object's finalizer.
+//   - TidyHooks (ActivityAddonCleanUpHooks): Delete hook objects by their delete policies.
+//   - patience, told (InstanceInput.PollTimeout, LastMessage): The timeout of a poll, and the last message that it saw.
+//   - kept (Retained): The objects that an uninstall has retained.
+//   - look, trouble (proxy.State.Recheck, LastFailure): The instance must be read again; the last failed provider call.
+//
+// The User Metadata of a Proxy's workflow can show the strings of its steps. workflows/proxy/step.go explains them.
 package wire

@@ -10,7 +10,7 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// A wait polls within its first attempt for up to pollAttempt, and then as package poll describes.
+// A wait polls within its first attempt for up to pollAttempt, and then as loop.Poll describes.
 const (
 	pollAttempt   = 15 * time.Minute
 	pollHeartbeat = 30 * time.Second

@@ -9,7 +9,7 @@ import (
 // StepKind identifies the action of a Step.
 type StepKind string
 
-// Step kinds.
+// Step kinds. Their strings can enter User Metadata and the keys of messages, so they do not follow the Go names.
 const (
 	// AwaitSignal waits for a signal.
 	AwaitSignal StepKind = "Park"

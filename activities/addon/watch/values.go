@@ -24,7 +24,7 @@ import (
 )
 
 // valuesSelector is the label selector of the watches. It excludes Secrets that hold no values and can number in
-// the thousands: Fairlead's own storage (package setstore), Helm's release records and the credentials of proxy
+// the thousands: Fairlead's own storage (package storage), Helm's release records and the credentials of proxy
 // pools.
 const valuesSelector = storage.NotStored + ",owner!=helm,!" + crawl.LabelPool
 

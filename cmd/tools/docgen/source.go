@@ -137,7 +137,7 @@ func kindOf(t ast.Expr) string {
 	}
 
 	kinds := map[string]string{
-		"string": "string", "bool": "boolean", "int": "number", "float64": "number", "metav1.Duration": "duration", "team.Namespaces": "list",
+		"string": "string", "bool": "boolean", "int": "number", "float64": "number", "metav1.Duration": "duration", "access.Namespaces": "list",
 	}
 
 	return cmp.Or(kinds[name], "object")

@@ -131,7 +131,7 @@ func writeRecord(path string, pid int) error {
 		return fmt.Errorf("record process %d: %w", pid, err)
 	}
 
-	// Package atomicfile would wait for the disk, and a kill in that time would leave the process unrecorded.
+	// fileutil.WriteAtomic would wait for the disk, and a kill in that time would leave the process unrecorded.
 	tmp := path + ".tmp"
 	if err := os.WriteFile(tmp, data, 0o600); err != nil {
 		return fmt.Errorf("record process %d: %w", pid, err)

@@ -1,5 +1,5 @@
 // Package harm describes how a sync would lose data or alter a value. Renders and plans report findings, and one gate
-// in package look makes a plan wait for an approval that names its hash.
+// in package preview makes a plan wait for an approval that names its hash.
 package harm
 
 import (

@@ -37,7 +37,7 @@ type Plan struct {
 	Items  []Item `json:"items"`
 	Hooks  []Hook `json:"hooks,omitempty"`
 	Counts Counts `json:"counts"`
-	// Findings are the harm for which the plan waits, from its items and its render. Package look sets them.
+	// Findings are the harm for which the plan waits, from its items and its render. Package preview sets them.
 	Findings []harm.Finding `json:"findings,omitempty"`
 }
 

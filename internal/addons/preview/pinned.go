@@ -9,7 +9,7 @@ import (
 	"example.com/fairlead/internal/addons/storage"
 )
 
-// Pinned is Look for a stored render instead of the source's: that of the unfinished sync, or else the applied one.
+// Pinned is Preview for a stored render instead of the source's: that of the unfinished sync, or else the applied one.
 func (pv *Previewer) Pinned(ctx context.Context, a *addons.Addon) (*Preview, error) {
 	// status.sets may have the plan of a newer change.
 	a = a.DeepCopy()

@@ -102,7 +102,7 @@ func (p *planning) reconsider(ctx context.Context) error {
 	return p.planAs(ctx, Install)
 }
 
-// awaitRollout handles retired objects, whose prune an earlier sync postponed (see package prunes). If the plan has no
+// awaitRollout handles retired objects, whose prune an earlier sync postponed (see plan.PostponePrunes). If the plan has no
 // other changes, it leaves the deletions that are due in the plan, and sets the lifecycle to Prune.
 func (p *planning) awaitRollout(ctx context.Context) error {
 	showUndecided(p.out.Plan)

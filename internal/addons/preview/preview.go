@@ -162,8 +162,8 @@ func (p *planning) failed(err error) error {
 	return &outcome.UnplannedError{Hash: p.rendered.Content, Revision: p.rendered.Revision, Err: err}
 }
 
-// Inputs renders an add-on as Look does, but reads none of its objects. It returns a text that changes with the render
-// and the stored sets, and the objects that Look would compare.
+// Inputs renders an add-on as Preview does, but reads none of its objects. It returns a text that changes with the render
+// and the stored sets, and the objects that Preview would compare.
 func (pv *Previewer) Inputs(ctx context.Context, a *addons.Addon) (inputs string, objects []manifest.ID, err error) {
 	ctx = account.With(ctx, a)
 	before, err := pv.stored(ctx, a)

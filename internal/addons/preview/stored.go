@@ -12,7 +12,7 @@ import (
 )
 
 // stored holds an add-on's plan, its renders and its inventory (the list of objects that it owns). Package
-// setstore saves each of these under a digest and calls it a "set". A set is "lost" if it is missing or corrupt.
+// storage saves each of these under a digest and calls it a "set". A set is "lost" if it is missing or corrupt.
 type stored struct {
 	plan       storage.Plan
 	planDigest storage.Digest

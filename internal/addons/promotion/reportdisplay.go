@@ -10,7 +10,7 @@ import (
 	"example.com/fairlead/internal/pkg/kube/unreadable"
 )
 
-// This file fills the fields of a report that package addonstate reads, and that no hold depends on.
+// This file fills the fields of a report that package state reads, and that no hold depends on.
 
 func addGitSyncDisplayFields(out *GitSync, g *addons.GitSync) {
 	s := &g.Status

@@ -10,7 +10,7 @@ import (
 )
 
 // This file has the stages that run in a child process and need nothing from their parent. The others are in
-// buildjob.go, substitutejob.go and package chartjob.
+// buildjob.go, substitutejob.go and render/chartjob.go.
 
 type noAsk = isolate.Ask[isolate.None, isolate.None]
 

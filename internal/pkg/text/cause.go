@@ -9,7 +9,7 @@ import (
 // the image or the scheduler's first finding.
 const causeStart = 90
 
-// podCause matches the clauses of package pods from their verb on, because a container's name can be 63 bytes long.
+// podCause matches the clauses of workload/explain.go from their verb on, because a container's name can be 63 bytes long.
 // Messages wrap that clause in others, and add a remedy or a commit after it.
 var podCause = regexp.MustCompile(`(exited with code \d|waits: [A-Z]|fails its \w+ probe|not scheduled: |pod cannot be created: )[^;\n]*`)
 

@@ -13,7 +13,7 @@ import (
 	"example.com/fairlead/internal/proxies/traffic"
 )
 
-// This file gathers the counts from which package advice explains a bad crawl.
+// This file gathers the counts from which traffic.Advise explains a bad crawl.
 
 const (
 	// minPages is how many different pages must redirect to one place before their redirects count. One page often has

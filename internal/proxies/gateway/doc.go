@@ -28,16 +28,16 @@
 // One controller answers every refusal. turn.go gets an attempt's turn and slot, and refused.go carries out the
 // verdict. A request in plain mode bypasses it; see plain.go.
 //
-// These packages in internal/proxies/pacing decide:
+// These groups of files in internal/proxies/pacing decide:
 //
-//   - hold: how long a refusal may be withheld from the client, and what the client's timeout is. See hold/decide.go.
-//     It also lets untried requests test a wait that their client cannot sit out. See hold/trial.go.
+//   - hold: how long a refusal may be withheld from the client, and what the client's timeout is. See hold_decide.go.
+//     It also lets untried requests test a wait that their client cannot sit out. See hold_trial.go.
 //   - classify: whether a refusal concerns its page, its address or the site, and the request's next step. See
-//     classify/inquiry.go.
-//   - pace: when a lane of requests may send, and the limit that its pauses have measured. See pace/controller.go.
-//   - wait: which waiting request gets the next turn, and on which proxy. See wait/pacer.go.
+//     classify_inquiry.go.
+//   - pace: when a lane of requests may send, and the limit that its pauses have measured. See pace_controller.go.
+//   - wait: which waiting request gets the next turn, and on which proxy. See wait_pacer.go.
 //
-// The broker chooses the proxy for a calm host, which has no lanes (wait/calm.go). At a host that refuses requests, the
+// The broker chooses the proxy for a calm host, which has no lanes (wait_calm.go). At a host that refuses requests, the
 // pacer chooses, and the broker only supplies the slot. The pacer's chooser and queue are not part of the broker, because
 // the API runs them too.
 //

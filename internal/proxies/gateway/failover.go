@@ -49,7 +49,7 @@ type failover struct {
 	// the site has refused the request.
 	control   bool
 	refusedBy string
-	// sections and held describe the request to the pacer and to package hold. They are zero for a tunnel.
+	// sections and held describe the request to the pacer and to pacing.HoldMemory. They are zero for a tunnel.
 	sections pacing.Sections
 	held     pacing.ClientRequest
 	// testsWait is true if the first attempt is sent during a wait that the site has asked for.

@@ -58,7 +58,7 @@ func (x *exchange) handleRefusal(ctx context.Context, r *response, o pacing.Outc
 	}
 }
 
-// judgeRefusal combines the decision of package hold with the pacer's verdict. c may be nil.
+// judgeRefusal combines the decision of pacing.HoldMemory with the pacer's verdict. c may be nil.
 func (x *exchange) judgeRefusal(ctx context.Context, r *response, o pacing.Outcome, c *control) pacing.Verdict {
 	x.held.Comparable = c != nil
 	x.held.Redirected = x.afterRedirect

@@ -10,7 +10,7 @@ import (
 	"example.com/fairlead/internal/proxies/pacing"
 )
 
-// An attempt needs a turn at its site (see package wait), and a slot on a proxy. Usually it gets the slot first, and the
+// An attempt needs a turn at its site (see pacing.Pacer), and a slot on a proxy. Usually it gets the slot first, and the
 // turn is there for the taking. At a host that has refused or limited requests, the turn comes first and names the proxy.
 
 const roundPause = 20 * time.Millisecond

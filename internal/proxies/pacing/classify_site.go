@@ -8,13 +8,13 @@ import (
 // This file, with classify_*.go, decides from evidence whether a refusal concerns its page, its address or the whole
 // site. It has no I/O, no lock and no clock.
 //
-// A Site has a lane for each address and one for all of them, and a controller for each of the two scopes (see package
-// pace). Refusals that come close together pause the lanes that they fall into, and a lone one is taken for chance. An
+// A Site has a lane for each address and one for all of them, and a controller for each of the two scopes (see
+// pace_controller.go). Refusals that come close together pause the lanes that they fall into, and a lone one is taken for chance. An
 // Inquiry follows one request through its attempts. It blames the page only if the site serves another page where it
 // has just refused this one. The status decides nothing by itself: the site remembers what each kind of refusal turned
 // out to mean.
 //
-// Start reading at Ticket.Observe in inquiry.go.
+// Start reading at Ticket.Observe in classify_inquiry.go.
 
 const (
 	// IdleAfter is how long a site must have had no request, waiting or in progress, for its runs to start again.

@@ -13,7 +13,7 @@ import (
 //
 // A refusal is the site's answer, and some can be resolved only by the client: it signs in again, or changes its key. A
 // request is therefore held only if waiting may cure it, and while the site's budget for waiting lasts (HoldMemory.Decide). It
-// is also held only while its client is still there (Client). trial.go lets requests test a wait that is too long for that.
+// is also held only while its client is still there (Client). hold_trial.go lets requests test a wait that is too long for that.
 
 const (
 	// maxStreaks bounds the keys and directories that a HoldMemory follows.

@@ -14,7 +14,7 @@ import (
 // had no allowance at either end, whatever the kind of limiter. A Controller turns the measurements of its lanes into a
 // LearnedLimit, and spaces each lane's turns by it.
 //
-// One pause thus measures nothing, and an outage leaves the rate as it was. Package classify decides which refusals
+// One pause thus measures nothing, and an outage leaves the rate as it was. A Site decides which refusals
 // belong to which controller.
 
 const (

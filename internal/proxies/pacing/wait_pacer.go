@@ -13,7 +13,7 @@ import (
 // This file, with wait_*.go, queues requests for their turns at a site. A turn is the right to send one request through
 // one proxy.
 //
-// A Pacer holds what package classify has learned about each host, and adds the lock, the clock and the timers. Each
+// A Pacer holds a Site for each host, and adds the lock, the clock and the timers. Each
 // gateway has one. So has the API, for the sites at which several gateways have met a limit.
 
 const (

@@ -21,7 +21,7 @@ const (
 	PathSync    = "/v1/gateway/sync"
 	PathFeed    = "/v1/gateway/feed"
 	PathTurn    = "/v1/gateway/turn"
-	// These take the messages of package wait.
+	// These take the messages of pacing.Pacer.
 	PathPaceWait    = "/v1/gateway/pace/wait"
 	PathPaceObserve = "/v1/gateway/pace/observe"
 	PathFindings    = "/v1/gateway/pace/findings"

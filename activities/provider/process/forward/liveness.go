@@ -180,7 +180,7 @@ func SeizeLiveness(path string) (release func() error, err error) {
 		return nil, fmt.Errorf("open lock file: %w", err)
 	}
 	// Take an open file description lock. A POSIX record lock would be released as soon as this process called
-	// Look, which opens and closes the same file.
+	// ReadLiveness, which opens and closes the same file.
 	if err := lockError(TryLock(f, aliveByte)); err != nil {
 		return nil, errors.Join(fmt.Errorf("seize %s: %w", path, err), f.Close())
 	}

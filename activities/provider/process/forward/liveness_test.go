@@ -149,7 +149,7 @@ func TestBeginFailsOnASeizedFile(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if s := readSigns(t, path); s.PID != 0 { // Look must not release the lock either.
+	if s := readSigns(t, path); s.PID != 0 { // ReadLiveness must not release the lock either.
 		t.Errorf("a seized file shows process %d", s.PID)
 	}
 	if got := startHolder(t, path).readLine(t); got == "alive" {

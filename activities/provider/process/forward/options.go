@@ -27,7 +27,7 @@ type Options struct {
 	// AuthFile holds "username:password" in one line; empty disables authentication.
 	AuthFile string
 	// LockFile, if set, is an existing file that the process locks until it exits. The lock shows other processes
-	// that the proxy is still running; see package life.
+	// that the proxy is still running; see liveness.go.
 	LockFile string
 	// StopGrace is how long requests and tunnels may continue during shutdown.
 	StopGrace time.Duration

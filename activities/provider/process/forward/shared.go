@@ -19,7 +19,7 @@ import (
 
 // This file runs many proxies in one process, so that each costs little more than its listener.
 //
-// The process locks each proxy's lock file, as a separate process would (see package life). A proxy starts on a
+// The process locks each proxy's lock file, as a separate process would (see liveness.go). A proxy starts on a
 // Request over a unix socket. It stops when its lock file is truncated, which needs neither that socket nor disk space.
 // Later releases stop the proxies of a running process, so IsShared and StopShared must stay compatible with it.
 
@@ -28,7 +28,7 @@ const (
 	SharedFlag = "shared"
 	// listenerFD is where the process inherits its socket.
 	listenerFD = 3
-	// markByte is the byte of a lock file that only a shared process locks. Package life uses the two before it.
+	// markByte is the byte of a lock file that only a shared process locks. liveness.go uses the two before it.
 	markByte = 2
 	// stopSize is the size of a lock file whose proxy must stop. It is not 0, which is the size while a proxy starts.
 	stopSize = 1
