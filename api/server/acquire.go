@@ -13,9 +13,9 @@ import (
 
 	"example.com/fairlead/api/server/internal/httpapi"
 	"example.com/fairlead/internal/pkg/access"
+	"example.com/fairlead/internal/proxies/attributes"
 	"example.com/fairlead/internal/proxies/lease"
 	"example.com/fairlead/internal/proxies/secrets"
-	"example.com/fairlead/internal/proxies/selector"
 )
 
 const (
@@ -43,8 +43,8 @@ type acquireRequest struct {
 	Pools    []string            `json:"pools,omitempty"`
 }
 
-func (b acquireRequest) terms() selector.Terms {
-	return selector.Terms{Exact: b.Selector, AnyOf: b.AnyOf, NoneOf: b.NoneOf, Pools: b.Pools}
+func (b acquireRequest) terms() attributes.Terms {
+	return attributes.Terms{Exact: b.Selector, AnyOf: b.AnyOf, NoneOf: b.NoneOf, Pools: b.Pools}
 }
 
 // granted is a grant together with the proxy credentials for each of its leases.
@@ -110,7 +110,7 @@ func (s *server) acquireRequest(r *http.Request) (req lease.Request, body acquir
 	}
 	who := httpapi.CallerOf(r)
 	req = lease.Request{
-		Selector: selector.Confine(body.terms().Selector(), who.Namespaces(access.ScopeCrawler)), Target: body.Target, TTL: ttl, Client: who.Client, Quota: who.Quota,
+		Selector: attributes.Confine(body.terms().Selector(), who.Namespaces(access.ScopeCrawler)), Target: body.Target, TTL: ttl, Client: who.Client, Quota: who.Quota,
 		Exclusive: body.Exclusive, Session: body.Session, Strategy: body.Strategy, Schemes: body.Schemes,
 		Wait: time.Duration(body.WaitSeconds) * time.Second, Priority: body.Priority,
 	}
@@ -191,7 +191,7 @@ func (s *server) acquireWithCredentials(ctx context.Context, e *lease.Engine, re
 
 // explainUnusable explains why no proxy matched, if err is a NoMatchError and some proxies were skipped for
 // unusable credentials. It attaches the credentials error of one such proxy. It returns other errors unchanged.
-func (s *server) explainUnusable(err error, skipped *credentialsError, selected selector.Selector) error {
+func (s *server) explainUnusable(err error, skipped *credentialsError, selected attributes.Selector) error {
 	var none *lease.NoMatchError
 	if !errors.As(err, &none) || none.Unusable == 0 {
 		return err

@@ -23,7 +23,6 @@ var errNotManaged = settingstore.ConflictError("not_managed", "this API does not
 
 func (s *server) configurationRoutes(r chi.Router) {
 	tokens := s.tokenEditor()
-	sites := s.siteEditor()
 
 	r.Get("/v1/configuration", listing(s, "readOnly", s.listReadOnly))
 
@@ -32,9 +31,9 @@ func (s *server) configurationRoutes(r chi.Router) {
 	r.Patch("/v1/tokens/{name}", s.changing(http.StatusOK, withBody(tokens.Set)))
 	r.Delete("/v1/tokens/{name}", s.changing(http.StatusOK, removing(tokens.Revoke)))
 
-	r.Get("/v1/targets", listing(s, "targets", sites.List))
-	r.Patch("/v1/targets/{name}", s.changing(http.StatusOK, withBody(sites.Set)))
-	r.Delete("/v1/targets/{name}", s.changing(http.StatusOK, removing(sites.Remove)))
+	r.Get("/v1/targets", listing(s, "targets", s.siteEditor().List))
+	r.Patch("/v1/targets/{name}", s.changing(http.StatusOK, withBody(s.setSite)))
+	r.Delete("/v1/targets/{name}", s.changing(http.StatusOK, removing(s.removeSite)))
 
 	collectionRoutes(s, r, "providers", "Provider", s.Providers, func(spec api.ProviderSpec) (name, action string) {
 		if spec.ReplaceCredential {

@@ -10,8 +10,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	api "example.com/fairlead/api/client"
-	"example.com/fairlead/api/server/sitestore"
 	"example.com/fairlead/internal/proxies/reservation"
+	"example.com/fairlead/internal/proxies/sites"
 )
 
 // configurable is an API that owns its files, as that of `fairlead server` does. Its clock stands still, so no file
@@ -34,7 +34,7 @@ func newConfigurable(t *testing.T, targets string, operators ...string) *configu
 	if err != nil {
 		t.Fatal(err)
 	}
-	if c.options.Targets, err = sitestore.Open(c.targets, c.options.Log, c.clock); err != nil {
+	if c.options.Targets, err = sites.Open(c.targets, c.options.Log, c.clock); err != nil {
 		t.Fatal(err)
 	}
 	c.options.OwnTokenFile = own

@@ -6,8 +6,8 @@
 // leader.go serves it here or forwards it to the leader (forward.go), and acquire.go calls the engine. fleet.go
 // watches the Proxies, and candidate.go converts each for the engine. gateway.go has the routes that gateways call.
 //
-// The routes for add-ons, pools and traffic are in the packages under internal. tokenstore and sitestore hold the
-// tokens and the settings of sites, and console serves the web console.
+// The routes for add-ons, pools and traffic are in the packages under internal. tokenstore holds the tokens, and
+// console serves the web console.
 //
 // # Adding a route
 //

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"example.com/fairlead/internal/pkg/access"
+	"example.com/fairlead/internal/proxies/attributes"
 	"example.com/fairlead/internal/proxies/lease"
-	"example.com/fairlead/internal/proxies/selector"
 )
 
 // recheckPools is how long a request waits for one pool before it checks its pools again, in order.
@@ -15,17 +15,17 @@ const recheckPools = time.Second
 
 // poolOrder is a request's ordered list of pools. It is empty for a request without one.
 type poolOrder struct {
-	selectors []selector.Selector
+	selectors []attributes.Selector
 	// skipBusy is the number of leading pools that the request does not wait for if they are at capacity.
 	skipBusy int
 	// skipAllAfter is the waiting time after which that applies to every pool.
 	skipAllAfter time.Duration
 }
 
-func orderOfPools(terms selector.Terms, namespaces access.Namespaces, skipBusy int, skipAllAfter time.Duration) poolOrder {
+func orderOfPools(terms attributes.Terms, namespaces access.Namespaces, skipBusy int, skipAllAfter time.Duration) poolOrder {
 	o := poolOrder{skipBusy: skipBusy, skipAllAfter: skipAllAfter}
 	for _, pool := range terms.ByPool() {
-		o.selectors = append(o.selectors, selector.Confine(pool.Selector(), namespaces))
+		o.selectors = append(o.selectors, attributes.Confine(pool.Selector(), namespaces))
 	}
 	return o
 }
@@ -59,7 +59,7 @@ func (s *server) acquireInOrder(ctx context.Context, e *lease.Engine, req lease.
 }
 
 // tryPools tries each pool without waiting. If none decides the request, it returns the selector to wait for.
-func (s *server) tryPools(ctx context.Context, e *lease.Engine, req lease.Request, pools poolOrder, waited time.Duration) (granted, selector.Selector, error) {
+func (s *server) tryPools(ctx context.Context, e *lease.Engine, req lease.Request, pools poolOrder, waited time.Duration) (granted, attributes.Selector, error) {
 	all := req.Selector
 	for i, pool := range pools.selectors {
 		req.Selector = pool

@@ -17,11 +17,11 @@ import (
 	"example.com/fairlead/api/server/internal/httpapi"
 	"example.com/fairlead/internal/pkg/access"
 	"example.com/fairlead/internal/pkg/expiry"
+	"example.com/fairlead/internal/proxies/attributes"
 	"example.com/fairlead/internal/proxies/lease"
 	"example.com/fairlead/internal/proxies/pacing/shares"
 	"example.com/fairlead/internal/proxies/reservation"
 	"example.com/fairlead/internal/proxies/secrets"
-	"example.com/fairlead/internal/proxies/selector"
 )
 
 const (
@@ -101,7 +101,7 @@ func (s *server) reserveWithinLimits(r *http.Request, e *lease.Engine, order res
 		return granted{}, httpapi.NewError(http.StatusTooManyRequests, "byte_limit", tokenLimit)
 	}
 	terms := order.WithoutPools(slices.Sorted(maps.Keys(poolLimits)))
-	req.Selector = selector.Confine(terms.Selector(), namespaces)
+	req.Selector = attributes.Confine(terms.Selector(), namespaces)
 	g, err := s.acquireInOrder(r.Context(), e, req, orderOfPools(terms, namespaces, order.SkipBusy, time.Hour))
 	if none, ok := errors.AsType[*lease.NoMatchError](err); ok && none.Considered == 0 && len(poolLimits) > 0 {
 		for _, pool := range s.fleet.PoolsMatching(order.Terms, namespaces) {

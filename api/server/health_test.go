@@ -14,7 +14,7 @@ import (
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	api "example.com/fairlead/api/client"
-	"example.com/fairlead/api/server/sitestore"
+	"example.com/fairlead/internal/proxies/sites"
 	"example.com/fairlead/internal/status/attention"
 )
 
@@ -61,7 +61,7 @@ func TestAFileThatIsNotInEffectNeedsAttention(t *testing.T) {
 	w, tokens, as := withTokens(t, "read")
 	targets := targetsFile(t, "targets: []")
 	var err error
-	w.options.Targets, err = sitestore.Open(targets, w.options.Log, w.clock)
+	w.options.Targets, err = sites.Open(targets, w.options.Log, w.clock)
 	if err != nil {
 		t.Fatal(err)
 	}

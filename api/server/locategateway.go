@@ -10,9 +10,9 @@ import (
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/api/server/internal/httpapi"
 	"example.com/fairlead/internal/pkg/access"
+	"example.com/fairlead/internal/proxies/attributes"
 	"example.com/fairlead/internal/proxies/hostname"
 	"example.com/fairlead/internal/proxies/lease"
-	"example.com/fairlead/internal/proxies/selector"
 )
 
 // locateGateway returns the gateway's URL. It also checks the pools that the caller is about to use, because a
@@ -36,9 +36,9 @@ func (s *server) locateGateway(w http.ResponseWriter, r *http.Request, _ *lease.
 	}
 
 	for pool := range strings.FieldsFuncSeq(p.Get(poolAttribute), func(c rune) bool { return c == '>' || c == '|' }) {
-		terms := selector.Terms{Exact: map[string]string{poolAttribute: pool}}
+		terms := attributes.Terms{Exact: map[string]string{poolAttribute: pool}}
 		wanted := terms.Selector()
-		members := slices.DeleteFunc(slices.Clone(all), func(p *crawl.Proxy) bool { return !selector.Matches(p.Namespace, wanted, p.Spec.Attributes, nil) })
+		members := slices.DeleteFunc(slices.Clone(all), func(p *crawl.Proxy) bool { return !attributes.Matches(p.Namespace, wanted, p.Spec.Attributes, nil) })
 
 		chosen = append(chosen, members...)
 		if len(members) > 0 {

@@ -18,9 +18,9 @@ import (
 	"example.com/fairlead/api/server/internal/poolapi"
 	"example.com/fairlead/internal/pkg/access"
 	"example.com/fairlead/internal/pkg/kube/unreadable"
+	"example.com/fairlead/internal/proxies/attributes"
 	"example.com/fairlead/internal/proxies/lease"
 	"example.com/fairlead/internal/proxies/probe/probestate"
-	"example.com/fairlead/internal/proxies/selector"
 )
 
 // +kubebuilder:rbac:groups=crawl.example.com,resources=proxypools,verbs=get;list;create;patch;delete
@@ -193,17 +193,17 @@ func (p *knownPool) couldServe(req lease.Request) bool {
 	// A provider's instances are plain HTTP proxies.
 	usable := len(req.Schemes) == 0 || slices.Contains(req.Schemes, string(crawl.SchemeHTTP))
 
-	return usable && selector.Matches(p.object.Namespace, req.Selector, p.attributes, nil)
+	return usable && attributes.Matches(p.object.Namespace, req.Selector, p.attributes, nil)
 }
 
 // isStarting reports whether terms select a pool that runs its own proxies, and can be expected to have one soon. With
 // conceal, that proxy must not reveal its client's address.
-func (f *fleet) isStarting(terms selector.Terms, namespaces access.Namespaces, conceal bool) bool {
+func (f *fleet) isStarting(terms attributes.Terms, namespaces access.Namespaces, conceal bool) bool {
 	suits := func(p *crawl.Proxy) bool { return mayServeSoon(p) && (!conceal || !probestate.RevealsClient(p)) }
 
 	return slices.ContainsFunc(f.pools.in(namespaces), func(pool *crawl.ProxyPool) bool {
 		wantsMembers := pool.Spec.Autoscale != nil || pool.Size() > 0
-		if !wantsMembers || !selector.Matches(pool.Namespace, terms.Selector(), pool.MemberAttributes(), nil) {
+		if !wantsMembers || !attributes.Matches(pool.Namespace, terms.Selector(), pool.MemberAttributes(), nil) {
 			return false
 		}
 
@@ -265,7 +265,7 @@ func (f *fleet) Pools(namespaces access.Namespaces) []*crawl.ProxyPool { return 
 
 // PoolsMatching returns the sorted pools that terms select, or that have a proxy that they select. Each is
 // namespace/name, where the name is empty for proxies without a pool.
-func (f *fleet) PoolsMatching(terms selector.Terms, namespaces access.Namespaces) []string {
+func (f *fleet) PoolsMatching(terms attributes.Terms, namespaces access.Namespaces) []string {
 	selected, pools := terms.Selector(), map[string]bool{}
 	for _, p := range inNamespaces(namespaces, f.All()) {
 		pool := p.Namespace + "/" + p.Spec.Attributes[poolAttribute]
@@ -274,12 +274,12 @@ func (f *fleet) PoolsMatching(terms selector.Terms, namespaces access.Namespaces
 			placeholders = f.describe(p).Placeholders
 		}
 
-		if selector.Matches(p.Namespace, selected, p.Spec.Attributes, placeholders) {
+		if attributes.Matches(p.Namespace, selected, p.Spec.Attributes, placeholders) {
 			pools[pool] = true
 		}
 	}
 	for _, pool := range f.pools.in(namespaces) {
-		if selector.Matches(pool.Namespace, selected, pool.MemberAttributes(), nil) {
+		if attributes.Matches(pool.Namespace, selected, pool.MemberAttributes(), nil) {
 			pools[pool.Namespace+"/"+pool.Name] = true
 		}
 	}

@@ -12,8 +12,8 @@ import (
 	api "example.com/fairlead/api/client"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/api/server/internal/httpapi"
+	"example.com/fairlead/internal/proxies/attributes"
 	"example.com/fairlead/internal/proxies/lease"
-	"example.com/fairlead/internal/proxies/selector"
 )
 
 type proxyList struct {
@@ -125,7 +125,7 @@ func (f proxyFilter) list(proxies []*crawl.Proxy, counts map[string]int, cooldow
 
 func (f proxyFilter) inScope(p *crawl.Proxy) bool {
 	for k, v := range f.attributes {
-		namespace, want := selector.Split(k, v)
+		namespace, want := attributes.Split(k, v)
 		if have, ok := p.Spec.Attributes[k]; !ok || have != want || namespace != "" && namespace != p.Namespace {
 			return false
 		}

@@ -5,10 +5,10 @@ import (
 	"time"
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
+	"example.com/fairlead/internal/proxies/attributes"
 	"example.com/fairlead/internal/proxies/lease"
 	"example.com/fairlead/internal/proxies/reservation"
 	"example.com/fairlead/internal/proxies/secrets"
-	"example.com/fairlead/internal/proxies/selector"
 )
 
 // loginTimeout bounds a read from the Secret cache, which blocks until it has synced.
@@ -31,19 +31,19 @@ func (s *server) candidate(p *crawl.Proxy) lease.Candidate {
 	// The error is ignored, because a proxy with unreadable credentials cannot be leased anyway. Fixing the
 	// Secret changes the Proxy's status, which causes another call to this function.
 	if login, err := secrets.ForProxy(ctx, s.Secrets, p); err == nil && login != nil {
-		c.Placeholders = selector.SelectablePlaceholders(login.Username, login.Password)
+		c.Placeholders = attributes.SelectablePlaceholders(login.Username, login.Password)
 	}
 	return c
 }
 
 // fillLogins replaces the placeholders in the logins of rotating proxies.
-func (s *server) fillLogins(g granted, terms selector.Terms) {
+func (s *server) fillLogins(g granted, terms attributes.Terms) {
 	for i, l := range g.Leases {
 		// Read Rotating from the Proxy object. The lease journal does not store l.Proxy.Rotating, so that field is
 		// unset in a lease that was restored from the journal.
 		if p, c := s.fleet.Get(l.Proxy.UID), g.credentials[i]; p != nil && p.Spec.Rotating && c != nil {
 			values := terms.Values(l.Proxy.Attributes, reservation.SessionID(l.ID, l.Client, l.Session, l.Exit), c.Username, c.Password)
-			g.credentials[i] = &secrets.Credentials{Username: selector.FillPlaceholders(c.Username, values), Password: selector.FillPlaceholders(c.Password, values)}
+			g.credentials[i] = &secrets.Credentials{Username: attributes.FillPlaceholders(c.Username, values), Password: attributes.FillPlaceholders(c.Password, values)}
 		}
 	}
 }

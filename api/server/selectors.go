@@ -7,13 +7,14 @@ import (
 
 	"example.com/fairlead/api/server/internal/httpapi"
 	"example.com/fairlead/internal/pkg/access"
-	"example.com/fairlead/internal/proxies/selector"
+	"example.com/fairlead/internal/proxies/attributes"
+	"example.com/fairlead/internal/proxies/reservation"
 )
 
 // maxValues is the limit on the values of one anyOf or noneOf entry.
 const maxValues = 256
 
-func checkTerms(t selector.Terms) error {
+func checkTerms(t attributes.Terms) error {
 	for name, value := range t.Exact {
 		if err := checkAttribute(name, value); err != nil {
 			return err
@@ -25,15 +26,15 @@ func checkTerms(t selector.Terms) error {
 	return cmp.Or(checkLists("anyOf", t.AnyOf), checkLists("noneOf", t.NoneOf))
 }
 
-func checkPools(t selector.Terms) error {
+func checkPools(t attributes.Terms) error {
 	if t.Pools == nil {
 		return nil
 	}
 	if _, exact := t.Exact[poolAttribute]; exact || t.AnyOf[poolAttribute] != nil {
 		return httpapi.BadRequest("invalid_selector", "pools cannot be combined with pool in selector or anyOf")
 	}
-	if len(t.Pools) == 0 || len(t.Pools) > httpapi.MaxPools || slices.Contains(t.Pools, "") {
-		return httpapi.BadRequest("invalid_selector", "pools must list 1 to %d names", httpapi.MaxPools)
+	if len(t.Pools) == 0 || len(t.Pools) > reservation.MaxPools || slices.Contains(t.Pools, "") {
+		return httpapi.BadRequest("invalid_selector", "pools must list 1 to %d names", reservation.MaxPools)
 	}
 	return checkLists("pools", map[string][]string{poolAttribute: t.Pools})
 }
@@ -55,7 +56,7 @@ func checkLists(field string, lists map[string][]string) error {
 // explainSelector returns the error message for a selector that matches no proxy. The message lists the attributes
 // and values that exist in the given namespaces. If the selector matches a pool that has no members yet, matching proxies may still
 // appear, so explainSelector returns "".
-func (s *server) explainSelector(terms selector.Terms, namespaces access.Namespaces) string {
+func (s *server) explainSelector(terms attributes.Terms, namespaces access.Namespaces) string {
 	var existing attributeValues
 	proxies := inNamespaces(namespaces, s.fleet.All())
 	populated := map[string]bool{}
@@ -68,11 +69,11 @@ func (s *server) explainSelector(terms selector.Terms, namespaces access.Namespa
 		existing.add(p.Spec.Attributes, s.candidate(p).Placeholders)
 	}
 	for _, pool := range s.fleet.pools.in(namespaces) {
-		attributes := pool.MemberAttributes()
-		if !populated[pool.Namespace+"/"+pool.Name] && selector.Matches(pool.Namespace, terms.Selector(), attributes, nil) {
+		attrs := pool.MemberAttributes()
+		if !populated[pool.Namespace+"/"+pool.Name] && attributes.Matches(pool.Namespace, terms.Selector(), attrs, nil) {
 			return ""
 		}
-		existing.add(attributes, nil)
+		existing.add(attrs, nil)
 	}
 	if len(proxies)+len(existing) == 0 {
 		return "there are no proxies and no pools; create a Proxy or a ProxyPool"
@@ -91,11 +92,11 @@ func (s *server) explainSelector(terms selector.Terms, namespaces access.Namespa
 // attributeValues maps each attribute name to the set of its values.
 type attributeValues map[string]map[string]bool
 
-func (v *attributeValues) add(attributes map[string]string, placeholders []string) {
-	for name, value := range attributes {
+func (v *attributeValues) add(attrs map[string]string, placeholders []string) {
+	for name, value := range attrs {
 		v.addValue(name, value)
 	}
-	for name, accepted := range selector.DescribePlaceholders(placeholders) {
+	for name, accepted := range attributes.DescribePlaceholders(placeholders) {
 		v.addValue(name, "("+accepted+"; cannot be excluded)")
 	}
 }

@@ -20,11 +20,11 @@ import (
 	"example.com/fairlead/api/server/internal/addonapi"
 	"example.com/fairlead/api/server/internal/httpapi"
 	"example.com/fairlead/api/server/internal/trafficapi"
-	"example.com/fairlead/api/server/sitestore"
 	"example.com/fairlead/api/server/tokenstore"
 	"example.com/fairlead/internal/pkg/expiry"
 	"example.com/fairlead/internal/pkg/settingstore"
 	"example.com/fairlead/internal/proxies/lease/leader"
+	"example.com/fairlead/internal/proxies/sites"
 	"example.com/fairlead/internal/proxies/traffic"
 	"example.com/fairlead/internal/status/attention"
 	"example.com/fairlead/temporal/temporalui"
@@ -57,7 +57,7 @@ type Options struct {
 	// Tokens authenticates and authorizes requests. If it is nil, anyone may lease, and all other routes are closed.
 	Tokens *tokenstore.Store
 	// Targets supplies the ban rules that gateways apply. It may be nil.
-	Targets *sitestore.Store
+	Targets *sites.Store
 	// Log is required.
 	Log *slog.Logger
 	// MaxLeaseTTL is the longest TTL that a client may request.

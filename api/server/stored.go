@@ -9,10 +9,10 @@ import (
 
 	api "example.com/fairlead/api/client"
 	"example.com/fairlead/api/server/internal/httpapi"
-	"example.com/fairlead/api/server/sitestore"
 	"example.com/fairlead/api/server/tokenstore"
+	"example.com/fairlead/internal/proxies/attributes"
 	"example.com/fairlead/internal/proxies/lease"
-	"example.com/fairlead/internal/proxies/selector"
+	"example.com/fairlead/internal/proxies/sites"
 	"example.com/fairlead/internal/status/attention"
 )
 
@@ -27,16 +27,24 @@ func (s *server) tokenEditor() *tokenstore.Editor {
 	}
 }
 
-func (s *server) siteEditor() *sitestore.Editor {
-	return &sitestore.Editor{
+func (s *server) siteEditor() *sites.Editor {
+	return &sites.Editor{
 		Store: s.Targets, CanSave: s.canSave, SetBudgets: s.Elector.SetBudgets,
 		HasPool: func(name string) bool {
-			return len(s.fleet.PoolsMatching(selector.Terms{Exact: map[string]string{poolAttribute: name}}, nil)) > 0
+			return len(s.fleet.PoolsMatching(attributes.Terms{Exact: map[string]string{poolAttribute: name}}, nil)) > 0
 		},
-		Record: func(r *http.Request, target, message string) {
-			s.recordChange(r, api.ActionEdit, attention.KindSite, target, message)
+		Record: func(who, target, message string) {
+			s.record(api.Activity{Action: api.ActionEdit, Kind: attention.KindSite, Name: target, Who: who, Message: message})
 		},
 	}
+}
+
+func (s *server) setSite(r *http.Request, change api.SiteChange) (api.Change, error) {
+	return s.siteEditor().Set(r.Context(), httpapi.CallerOf(r).Name, httpapi.PathParam(r, "name"), change)
+}
+
+func (s *server) removeSite(r *http.Request, name string, dryRun bool) (api.Change, error) {
+	return s.siteEditor().Remove(r.Context(), httpapi.CallerOf(r).Name, name, dryRun)
 }
 
 // listTokens runs on the leader, which sees every use of a token for crawling.

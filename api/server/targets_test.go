@@ -12,9 +12,9 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"k8s.io/utils/clock"
 
-	"example.com/fairlead/api/server/sitestore"
 	"example.com/fairlead/internal/pkg/testutil/eventually"
 	"example.com/fairlead/internal/proxies/lease"
+	"example.com/fairlead/internal/proxies/sites"
 )
 
 func containsLine(text, line string) bool { return strings.Contains(text, line+"\n") }
@@ -31,7 +31,7 @@ func targetsFile(t *testing.T, content string) string {
 // budgets applies the budgets of a targets file with the given content.
 func (w *world) budgets(t *testing.T, content string) {
 	t.Helper()
-	targets, err := sitestore.Open(targetsFile(t, content), w.options.Log, w.clock)
+	targets, err := sites.Open(targetsFile(t, content), w.options.Log, w.clock)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -90,13 +90,13 @@ func TestTargetsFile(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			path := targetsFile(t, tt.content)
-			if _, err := sitestore.Open(path, w.options.Log, w.clock); err == nil || !strings.Contains(err.Error(), tt.wantMsg) || !strings.Contains(err.Error(), path) {
+			if _, err := sites.Open(path, w.options.Log, w.clock); err == nil || !strings.Contains(err.Error(), tt.wantMsg) || !strings.Contains(err.Error(), path) {
 				t.Errorf("got %v, want an error with %q and the file", err, tt.wantMsg)
 			}
 		})
 	}
 	t.Run("a file that is missing is an error", func(t *testing.T) {
-		if _, err := sitestore.Open(filepath.Join(t.TempDir(), "none"), w.options.Log, w.clock); err == nil {
+		if _, err := sites.Open(filepath.Join(t.TempDir(), "none"), w.options.Log, w.clock); err == nil {
 			t.Error("no error")
 		}
 	})
@@ -105,7 +105,7 @@ func TestTargetsFile(t *testing.T) {
 func TestTargetsFileIsReloaded(t *testing.T) {
 	w := newIdleWorld(t)
 	path := targetsFile(t, "targets: [{target: Shop.Example, perProxyPerMinute: 1.5}]")
-	targets, err := sitestore.Open(path, w.options.Log, clock.RealClock{})
+	targets, err := sites.Open(path, w.options.Log, clock.RealClock{})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -9,8 +9,8 @@ import (
 	"k8s.io/utils/clock"
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
+	"example.com/fairlead/internal/proxies/attributes"
 	"example.com/fairlead/internal/proxies/secrets"
-	"example.com/fairlead/internal/proxies/selector"
 )
 
 // skipDuration is how long a proxy with unusable credentials is excluded from leasing. Once its Secret is
@@ -82,12 +82,12 @@ func (s *skippedProxies) add(p *crawl.Proxy, err *credentialsError) {
 }
 
 // find returns the error of one skipped proxy that matches selected, or nil.
-func (s *skippedProxies) find(selected selector.Selector) *credentialsError {
+func (s *skippedProxies) find(selected attributes.Selector) *credentialsError {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.prune()
 	for _, n := range s.entries {
-		if selector.Matches(n.proxy.Namespace, selected, n.proxy.Spec.Attributes, nil) {
+		if attributes.Matches(n.proxy.Namespace, selected, n.proxy.Spec.Attributes, nil) {
 			return n.err
 		}
 	}

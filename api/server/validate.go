@@ -9,6 +9,7 @@ import (
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/api/server/internal/httpapi"
 	"example.com/fairlead/internal/proxies/lease"
+	"example.com/fairlead/internal/proxies/reservation"
 )
 
 func (b acquireRequest) validate() error {
@@ -32,8 +33,8 @@ func checkAttribute(name, value string) error {
 		return httpapi.BadRequest("invalid_selector", "selector has an attribute without a name")
 	case strings.HasPrefix(name, "attr."):
 		return httpapi.BadRequest("invalid_selector", "selector[%q]: omit the attr. prefix, which is only used in GET /v1/proxies", name)
-	case len(value) > httpapi.MaxName:
-		return httpapi.BadRequest("invalid_selector", "selector[%q] is longer than %d bytes", name, httpapi.MaxName)
+	case len(value) > reservation.MaxName:
+		return httpapi.BadRequest("invalid_selector", "selector[%q] is longer than %d bytes", name, reservation.MaxName)
 	case httpapi.CheckName("", name) != nil:
 		return httpapi.CheckName(fmt.Sprintf("the name of selector[%q]", name), name)
 	}

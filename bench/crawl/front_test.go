@@ -25,13 +25,13 @@ import (
 
 	crawlv1 "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/api/server"
-	"example.com/fairlead/api/server/sitestore"
 	"example.com/fairlead/api/server/tokenstore"
 	"example.com/fairlead/internal/proxies/gateway"
 	"example.com/fairlead/internal/proxies/gateway/slots"
 	"example.com/fairlead/internal/proxies/lease"
 	"example.com/fairlead/internal/proxies/lease/bolt"
 	"example.com/fairlead/internal/proxies/lease/leader"
+	"example.com/fairlead/internal/proxies/sites"
 )
 
 // front is the proxy that the client uses.
@@ -134,7 +134,7 @@ func (r *rig) startAPI(targetsFile string, exits []*exit) string {
 		Notify: func(context.Context, lease.Notice) error { return nil },
 		Log:    log,
 	})
-	targets := must(sitestore.Open(r.writeFile("targets.yaml", targetsFile), log, clock.RealClock{}))
+	targets := must(sites.Open(r.writeFile("targets.yaml", targetsFile), log, clock.RealClock{}))
 	once, cancel := context.WithCancel(context.Background())
 	cancel()
 	targets.Follow(once, d.SetBudgets)

@@ -14,9 +14,9 @@ import (
 	"k8s.io/utils/clock"
 
 	"example.com/fairlead/api/server"
-	"example.com/fairlead/api/server/sitestore"
 	"example.com/fairlead/internal/proxies/lease"
 	"example.com/fairlead/internal/proxies/lease/leader"
+	"example.com/fairlead/internal/proxies/sites"
 	"example.com/fairlead/internal/proxies/traffic"
 	"example.com/fairlead/internal/status/timeline"
 	"example.com/fairlead/starter"
@@ -174,11 +174,11 @@ func (r *runner) newAPI(o server.Options) (api *server.API, d *leader.Elector, e
 }
 
 // openTargets returns nil if there is no targets file.
-func (r *runner) openTargets() (*sitestore.Store, error) {
+func (r *runner) openTargets() (*sites.Store, error) {
 	if r.api.targetsFile == "" {
 		return nil, nil
 	}
-	return sitestore.Open(r.api.targetsFile, r.log, clock.RealClock{})
+	return sites.Open(r.api.targetsFile, r.log, clock.RealClock{})
 }
 
 func (r *runner) serveAPI(api *server.API) anyReplica {

@@ -11,9 +11,9 @@ import (
 	"example.com/fairlead/activities/provider"
 	"example.com/fairlead/activities/provider/kubernetes"
 	"example.com/fairlead/activities/provider/squid"
-	"example.com/fairlead/api/server/sitestore"
 	"example.com/fairlead/api/server/tokenstore"
 	"example.com/fairlead/internal/addons/definition"
+	"example.com/fairlead/internal/proxies/sites"
 )
 
 // Files has the paths of configuration files. An empty path is not checked.
@@ -29,7 +29,7 @@ func (f Files) Check(log *slog.Logger) (warnings []string, err error) {
 	}
 
 	if f.Targets != "" {
-		_, targetsErr = sitestore.Open(f.Targets, log, clock.RealClock{})
+		_, targetsErr = sites.Open(f.Targets, log, clock.RealClock{})
 	}
 
 	_, tokensErr := tokenstore.Open(f.Tokens, "", log, clock.RealClock{})

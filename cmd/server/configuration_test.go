@@ -13,10 +13,10 @@ import (
 
 	"k8s.io/utils/clock"
 
-	"example.com/fairlead/api/server/sitestore"
 	"example.com/fairlead/api/server/tokenstore"
 	"example.com/fairlead/deploy/local"
 	"example.com/fairlead/internal/pkg/fileutil"
+	"example.com/fairlead/internal/proxies/sites"
 )
 
 // configured is a state directory whose tokens and targets files are opened as at a start.
@@ -42,7 +42,7 @@ func (c *configured) start() error {
 		return err
 	}
 	_, tokensErr := tokenstore.Open(env.TokensFile, "", slog.New(slog.DiscardHandler), clock.RealClock{})
-	_, targetsErr := sitestore.Open(env.TargetsFile, slog.New(slog.DiscardHandler), clock.RealClock{})
+	_, targetsErr := sites.Open(env.TargetsFile, slog.New(slog.DiscardHandler), clock.RealClock{})
 	return errors.Join(tokensErr, targetsErr)
 }
 

@@ -1,6 +1,6 @@
 // Package addon implements the workflows of one Addon. Workflow decides, and an operation acts.
 //
-// Workflow claims (reads) the Addon, previews its source, and applies the gates of stop.go; see decide.go. It then
+// Workflow claims (reads) the Addon, previews its source, and applies the gates of gates.go; see decide.go. It then
 // publishes (writes the status with) what the add-on waits for, or starts one operation as a child workflow: SyncAddon,
 // RollBackAddon or UninstallAddon. Only the workflow that holds the State publishes. An idle add-on adds no history events.
 //
@@ -10,6 +10,6 @@
 // (unfinished.go), made from its stage (stage.go). watch.go asks for it while the sync runs, and resting.go otherwise. However
 // the steps end, the operation leaves through exit.go. docs/development/architecture.md#a-sync has a diagram.
 //
-// To add a reason why a plan waits, declare it in stop.go, and add a row to stopCases and to the table in
+// To add a reason why a plan waits, declare it in gates.go, and add a row to stopCases and to the table in
 // docs/addons/reference.md#why-a-plan-waits.
 package addon

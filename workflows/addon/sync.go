@@ -6,7 +6,7 @@ import (
 	"example.com/fairlead/workflows/internal/operation"
 )
 
-// SyncAddon is the workflow that applies one plan, which has passed the gates of stop.go. A resumed sync skips the
+// SyncAddon is the workflow that applies one plan, which has passed the gates of gates.go. A resumed sync skips the
 // steps that the status records as finished.
 //
 // A step returns an error if it fails, if a person intervenes, or if a newer change takes over at a safe point.

@@ -11,7 +11,7 @@ import (
 )
 
 // UninstallAddon is the workflow that deletes an add-on's objects. It starts when the Addon was deleted with the
-// annotation rendimiento.ai/uninstall, and has passed the gates of stop.go. Afterwards, Workflow removes the finalizer.
+// annotation rendimiento.ai/uninstall, and has passed the gates of gates.go. Afterwards, Workflow removes the finalizer.
 func UninstallAddon(ctx workflow.Context, in operation.Handover[handover]) (operation.Handover[handover], error) {
 	return operate(ctx, in, func(uninstall *execution) error {
 		if err := uninstall.beginUninstall(ctx); err != nil {

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"example.com/fairlead/internal/proxies/selector"
+	"example.com/fairlead/internal/proxies/attributes"
 )
 
 func (a *API) acquire(w http.ResponseWriter, r *http.Request) (int, any, error) {
@@ -113,10 +113,10 @@ func (a *API) grant(b acquireBody) []*lease {
 }
 
 func (a *API) matching(b acquireBody) []*Proxy {
-	selected := selector.Terms{Exact: b.Selector, AnyOf: b.AnyOf, NoneOf: b.NoneOf, Pools: b.Pools}.Selector()
+	selected := attributes.Terms{Exact: b.Selector, AnyOf: b.AnyOf, NoneOf: b.NoneOf, Pools: b.Pools}.Selector()
 	var matching []*Proxy
 	for _, p := range a.proxies {
-		if selector.Matches(p.Namespace, selected, p.Attributes, nil) && (len(b.Schemes) == 0 || slices.Contains(b.Schemes, p.Scheme)) {
+		if attributes.Matches(p.Namespace, selected, p.Attributes, nil) && (len(b.Schemes) == 0 || slices.Contains(b.Schemes, p.Scheme)) {
 			matching = append(matching, p)
 		}
 	}

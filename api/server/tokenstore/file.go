@@ -165,9 +165,9 @@ func entryOf(spec api.TokenSpec, hash string) tokenEntry {
 	if spec.Scopes == nil {
 		e.Scopes = []access.Scope{access.ScopeCrawler}
 	}
-	e.Quota = httpapi.UnlessZero(tokenQuota{Leases: httpapi.UnlessZero(spec.MaxLeases), Waiting: httpapi.UnlessZero(spec.MaxWaiting)})
-	e.ByteLimit = httpapi.UnlessZero(crawl.ByteLimit{
-		Daily: httpapi.UnlessZero(crawl.ByteSize(spec.DailyBytes)), Monthly: httpapi.UnlessZero(crawl.ByteSize(spec.MonthlyBytes)), ResetDay: httpapi.UnlessZero(spec.ResetDay),
+	e.Quota = unlessZero(tokenQuota{Leases: unlessZero(spec.MaxLeases), Waiting: unlessZero(spec.MaxWaiting)})
+	e.ByteLimit = unlessZero(crawl.ByteLimit{
+		Daily: unlessZero(crawl.ByteSize(spec.DailyBytes)), Monthly: unlessZero(crawl.ByteSize(spec.MonthlyBytes)), ResetDay: unlessZero(spec.ResetDay),
 	})
 	return e
 }
@@ -183,4 +183,13 @@ func (e tokenEntry) spec() api.TokenSpec {
 		spec.Scopes = append(spec.Scopes, string(scope))
 	}
 	return spec
+}
+
+// unlessZero returns a pointer to value, or nil if it is zero, so that JSON omits it.
+func unlessZero[T comparable](value T) *T {
+	if value == *new(T) {
+		return nil
+	}
+
+	return &value
 }

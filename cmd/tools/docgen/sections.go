@@ -5,7 +5,7 @@ const providerDir = "activities/provider/"
 // configurationSections are those of configuration.md.
 var configurationSections = []section{
 	{"Targets file", "Each entry under `targets` has these fields, and `fairlead sites set` has a flag for each. See [Site limits](../proxies/site-limits.md), and " +
-		"[where the files are](../concepts.md#three-ways-to-run-fairlead).", []string{"api/server/sitestore/file.go:targetEntry"}},
+		"[where the files are](../concepts.md#three-ways-to-run-fairlead).", []string{"internal/proxies/sites/file.go:targetEntry"}},
 	{"Tokens file", "Each entry under `tokens` has these fields. See [Tokens](../operations/api.md#tokens).", []string{"api/server/tokenstore/file.go:tokenEntry"}},
 	{"Gateway clients file", "Each entry under `clients` has these fields. See [Clients without a login](../proxies/gateway.md#clients-without-a-login).",
 		[]string{"internal/proxies/gateway/networks.go:networkEntry"}},

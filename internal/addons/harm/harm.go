@@ -1,5 +1,12 @@
 // Package harm describes how a sync would lose data or alter a value. Renders and plans report findings, and one gate
 // in package preview makes a plan wait for an approval that names its hash.
+//
+// # Adding a gate
+//
+// To make a plan wait for a person, add a Kind here, and report its Finding where the fact is known: on the render in
+// package source, or on a plan.Item. preview/gate.go collects the findings, so the workflow does not change.
+//
+// A plan that waits for something else, such as a window or a dependency, needs a gate in workflows/addon/gates.go.
 package harm
 
 import (

@@ -36,13 +36,13 @@ import (
 	"example.com/fairlead/api/client"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/api/server"
-	"example.com/fairlead/api/server/sitestore"
 	"example.com/fairlead/api/server/tokenstore"
 	"example.com/fairlead/internal/pkg/testutil/eventually"
 	"example.com/fairlead/internal/proxies/gateway/slots"
 	"example.com/fairlead/internal/proxies/lease/leader"
 	"example.com/fairlead/internal/proxies/lease/leasetest"
 	"example.com/fairlead/internal/proxies/reservation"
+	"example.com/fairlead/internal/proxies/sites"
 )
 
 const (
@@ -100,7 +100,7 @@ func newTestEnvOn(t *testing.T, network *memoryNetwork, targetsFile string, edit
 		sha256.Sum256([]byte("operator-token"))), 0o600))
 	w.elector = leader.New(leader.Options{Place: leasetest.NewPlace(), Log: log, Notify: ignoreNotice})
 	w.targetsFile = writeFile(t, "targets.yaml", targetsFile)
-	targets := must(sitestore.Open(w.targetsFile, log, clock.RealClock{}))
+	targets := must(sites.Open(w.targetsFile, log, clock.RealClock{}))
 	done, cancel := context.WithCancel(t.Context())
 	cancel()
 	targets.Follow(done, w.elector.SetBudgets)

@@ -7,12 +7,12 @@ import (
 	"slices"
 	"time"
 
+	"example.com/fairlead/internal/proxies/attributes"
 	"example.com/fairlead/internal/proxies/gateway/http1"
 	"example.com/fairlead/internal/proxies/gateway/slots"
 	"example.com/fairlead/internal/proxies/gateway/upstream"
 	"example.com/fairlead/internal/proxies/pacing"
 	"example.com/fairlead/internal/proxies/reservation"
-	"example.com/fairlead/internal/proxies/selector"
 	"example.com/fairlead/internal/proxies/traffic"
 )
 
@@ -188,7 +188,7 @@ func (f *failover) route(a attempt) upstream.Route {
 	if !a.Proxy.Rotating {
 		return r
 	}
-	id := selector.RandomSessionID()
+	id := attributes.RandomSessionID()
 	if exit := a.Exit; f.login.session != "" {
 		if a.nextExit {
 			exit++
@@ -197,7 +197,7 @@ func (f *failover) route(a attempt) upstream.Route {
 		r.Session = a.Client + " " + f.login.session + " " + id
 	}
 	values := f.login.selection.Values(a.Proxy.Attributes, id, r.Username, r.Password)
-	r.Username, r.Password = selector.FillPlaceholders(r.Username, values), selector.FillPlaceholders(r.Password, values)
+	r.Username, r.Password = attributes.FillPlaceholders(r.Username, values), attributes.FillPlaceholders(r.Password, values)
 	return r
 }
 
@@ -208,7 +208,7 @@ func (f *failover) appendOrigin(b []byte, a attempt) []byte {
 	if f.moved != "" {
 		b = http1.AppendField(b, headerMoved, f.moved)
 	}
-	if a.Proxy.Rotating && f.login.session != "" && !slices.Contains(selector.PlaceholderNames(a.Endpoint.Username, a.Endpoint.Password), selector.SessionPlaceholder) {
+	if a.Proxy.Rotating && f.login.session != "" && !slices.Contains(attributes.PlaceholderNames(a.Endpoint.Username, a.Endpoint.Password), attributes.SessionPlaceholder) {
 		b = http1.AppendField(b, headerWarning, "the login of this rotating proxy has no {session} placeholder, so each new connection has another address")
 	}
 	return b

@@ -9,16 +9,16 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"example.com/fairlead/internal/proxies/attributes"
 	"example.com/fairlead/internal/proxies/gateway/http1"
 	"example.com/fairlead/internal/proxies/gateway/slots"
-	"example.com/fairlead/internal/proxies/selector"
 )
 
 // parsedLogin is a login in a form that cmp can compare.
 type parsedLogin struct {
 	Token, Session string
 	Intercept      bool
-	Terms          selector.Terms
+	Terms          attributes.Terms
 }
 
 func basicLogin(user, token string) (parsedLogin, error) {
@@ -91,8 +91,8 @@ func FuzzLoginSelects(f *testing.F) {
 		if err != nil {
 			return
 		}
-		matches := func(l *login, attributes map[string]string) bool {
-			return selector.Matches("", l.selection.Selector(), attributes, nil)
+		matches := func(l *login, attrs map[string]string) bool {
+			return attributes.Matches("", l.selection.Selector(), attrs, nil)
 		}
 		with := map[string]string{name: value}
 		got := []bool{matches(selecting, with), matches(selecting, nil), matches(excluding, with), matches(excluding, nil)}

@@ -10,8 +10,8 @@ import (
 	"time"
 	"unicode"
 
+	"example.com/fairlead/internal/proxies/attributes"
 	"example.com/fairlead/internal/proxies/gateway/slots"
-	"example.com/fairlead/internal/proxies/selector"
 )
 
 const maxLoginBytes = 4096
@@ -93,7 +93,7 @@ func parseLogin(user, token string) (*login, error) {
 	if l.token == "" || strings.ContainsFunc(l.token, unicode.IsControl) {
 		return nil, slots.ErrLogin
 	}
-	var terms selector.Terms
+	var terms attributes.Terms
 	for option := range strings.SplitSeq(user, ",") {
 		if !l.addOption(&terms, strings.TrimSpace(option)) {
 			return nil, errOptions
@@ -117,7 +117,7 @@ func parseLogin(user, token string) (*login, error) {
 }
 
 // addOption applies one option from the user name to l or terms, and reports whether the option is valid.
-func (l *login) addOption(terms *selector.Terms, option string) bool {
+func (l *login) addOption(terms *attributes.Terms, option string) bool {
 	name, value, _ := strings.Cut(option, "=")
 	name, excluded := strings.CutSuffix(name, "!")
 

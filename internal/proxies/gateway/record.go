@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"example.com/fairlead/internal/pkg/access"
+	"example.com/fairlead/internal/proxies/attributes"
 	"example.com/fairlead/internal/proxies/gateway/slots"
 	"example.com/fairlead/internal/proxies/gateway/upstream"
-	"example.com/fairlead/internal/proxies/selector"
 	"example.com/fairlead/internal/proxies/traffic"
 )
 
@@ -117,7 +117,7 @@ func (p *peer) countRefusal(r traffic.Refused, f *failover) {
 	// A failure at or beyond a proxy concerns its pool, and not every pool that the request could use.
 	if f != nil && f.latest.Slot != nil {
 		pool := access.NamespaceOf(f.latest.Proxy.Name) + "/" + f.latest.Proxy.Attributes["pool"]
-		selection = slots.NewSelection(selector.Terms{Exact: map[string]string{"pool": pool}})
+		selection = slots.NewSelection(attributes.Terms{Exact: map[string]string{"pool": pool}})
 	}
 	p.slots.CountRefusal(r, selection)
 }

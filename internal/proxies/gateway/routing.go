@@ -7,10 +7,10 @@ import (
 	"path"
 	"slices"
 
+	"example.com/fairlead/internal/proxies/attributes"
 	"example.com/fairlead/internal/proxies/gateway/http1"
 	"example.com/fairlead/internal/proxies/gateway/slots"
 	"example.com/fairlead/internal/proxies/reservation"
-	"example.com/fairlead/internal/proxies/selector"
 )
 
 const poolOption = "pool"
@@ -87,7 +87,7 @@ func (l *login) inPool(pool string) (*login, error) {
 }
 
 // poolsOf returns the pools that a user name's terms select, if any.
-func poolsOf(t selector.Terms) []string {
+func poolsOf(t attributes.Terms) []string {
 	if pool, ok := t.Exact[poolOption]; ok {
 		return []string{pool}
 	}

@@ -15,9 +15,9 @@ import (
 	"example.com/fairlead/api/client"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/api/server"
-	"example.com/fairlead/api/server/sitestore"
 	"example.com/fairlead/api/server/tokenstore"
 	"example.com/fairlead/internal/pkg/testutil/eventually"
+	"example.com/fairlead/internal/proxies/sites"
 )
 
 // teamEnv is a gateway whose API has the tokens a, b and all. The proxies a1 and a2 are in the pool team-a/vendor,
@@ -49,7 +49,7 @@ func newTeamEnvWith(t *testing.T, targetsFile string) teamEnv {
 	}
 	moveA("team-a")
 	api := must(server.New(server.Options{
-		Targets: must(sitestore.Open(writeFile(t, "targets.yaml", targetsFile), log, now)),
+		Targets: must(sites.Open(writeFile(t, "targets.yaml", targetsFile), log, now)),
 		Elector: w.elector, Secrets: w.secrets, Objects: w.secrets, Workflows: struct{ server.Signaller }{}, Log: log, Tokens: must(tokenstore.Open(path, "", log, now)),
 	}))
 	check(api.Watch(t.Context(), &w.proxies))

@@ -9,7 +9,7 @@ import (
 
 	"github.com/tidwall/btree"
 
-	"example.com/fairlead/internal/proxies/selector"
+	"example.com/fairlead/internal/proxies/attributes"
 )
 
 const (
@@ -173,14 +173,14 @@ func (f *fleet) matching(selector map[string]string) func(yield func(*proxy) boo
 func (f *fleet) rarest(s map[string]string) (proxies map[*proxy]struct{}, ok bool) {
 	for k, v := range s {
 		// NAMESPACE/NAME names a pool, unless a proxy's attribute has that very value.
-		if _, name := selector.Split(k, v); name != v {
+		if _, name := attributes.Split(k, v); name != v {
 			if len(f.byAttribute[attribute{k, v}]) > 0 {
 				continue
 			}
 			v = name
 		}
 		have := f.byAttribute[attribute{k, v}]
-		if selector.Exact(k) && f.placeholders[k] == 0 && (!ok || len(have) < len(proxies)) {
+		if attributes.Exact(k) && f.placeholders[k] == 0 && (!ok || len(have) < len(proxies)) {
 			proxies, ok = have, true
 		}
 	}

@@ -5,8 +5,8 @@ import (
 	"strings"
 
 	"example.com/fairlead/internal/pkg/access"
+	"example.com/fairlead/internal/proxies/attributes"
 	"example.com/fairlead/internal/proxies/reservation"
-	"example.com/fairlead/internal/proxies/selector"
 )
 
 // fleet holds the proxies and their indexes.
@@ -110,7 +110,7 @@ func (c Candidate) matches(s map[string]string) bool {
 		case uidKey:
 			ok = c.UID == v
 		default:
-			ok = selector.MatchesEntry(access.NamespaceOf(c.Key), k, v, c.Attributes, c.Placeholders)
+			ok = attributes.MatchesEntry(access.NamespaceOf(c.Key), k, v, c.Attributes, c.Placeholders)
 		}
 		if !ok {
 			return false

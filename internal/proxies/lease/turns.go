@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"example.com/fairlead/internal/proxies/selector"
+	"example.com/fairlead/internal/proxies/attributes"
 )
 
 // fire grants leases to the queued requests until a limit is reached, or none of them finds a proxy.
@@ -97,7 +97,7 @@ func (w *waiter) paused() bool { return w.site != nil && !w.site.open(w, len(w.r
 // throttled reports whether the pace of w's target holds w back, rather than a limit of one proxy. w.site must be set.
 func (w *waiter) throttled() bool {
 	value, namesPool := w.req.Selector["pool"]
-	_, pool := selector.Split("pool", value)
+	_, pool := attributes.Split("pool", value)
 	applies := func(s *slowdown) bool { return !namesPool || s.coversPool(pool) }
 
 	return w.paused() || slices.ContainsFunc(w.site.engine.slowdowns[w.req.Target], applies)

@@ -5,7 +5,7 @@ import (
 	"math"
 
 	"example.com/fairlead/internal/pkg/access"
-	"example.com/fairlead/internal/proxies/selector"
+	"example.com/fairlead/internal/proxies/attributes"
 )
 
 // Usage is the demand on a group of proxies.
@@ -107,12 +107,12 @@ func (p *proxy) in(namespace string) bool {
 	return namespace == "" || access.NamespaceOf(p.Key) == namespace
 }
 
-func (f *fleet) groupsOf(s selector.Selector, namespace, attribute string) map[string]bool {
-	if namespace != "" && !selector.Admits(s, namespace) {
+func (f *fleet) groupsOf(s attributes.Selector, namespace, attribute string) map[string]bool {
+	if namespace != "" && !attributes.Admits(s, namespace) {
 		return nil
 	}
 	if value, ok := s[attribute]; ok {
-		_, name := selector.Split(attribute, value)
+		_, name := attributes.Split(attribute, value)
 		return map[string]bool{name: true}
 	}
 	names := map[string]bool{}

@@ -20,9 +20,9 @@ import (
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/internal/pkg/kube/unreadable"
+	"example.com/fairlead/internal/proxies/attributes"
 	"example.com/fairlead/internal/proxies/pools/proxylist"
 	"example.com/fairlead/internal/proxies/secrets"
-	"example.com/fairlead/internal/proxies/selector"
 )
 
 // This file, with import_*.go, stores a list of proxies in a Secret, and creates or updates the ProxyPool that reads
@@ -149,8 +149,8 @@ func (i *Import) normalizeScheme() (err error) {
 
 func findPlaceholder(list *proxylist.List) string {
 	for _, e := range list.Entries {
-		for _, name := range selector.PlaceholderNames(e.Username, e.Password) {
-			if name == selector.SessionPlaceholder || name == "country" { // any other {name} may be literal text in a password
+		for _, name := range attributes.PlaceholderNames(e.Username, e.Password) {
+			if name == attributes.SessionPlaceholder || name == "country" { // any other {name} may be literal text in a password
 				return fmt.Sprintf("the login of %s has the placeholder {%s}", e, name)
 			}
 		}

@@ -14,7 +14,7 @@ import (
 	"k8s.io/utils/lru"
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/internal/proxies/selector"
+	"example.com/fairlead/internal/proxies/attributes"
 )
 
 // Health check defaults. They match those of the CRD.
@@ -72,9 +72,9 @@ func (t Target) withSession() Target {
 	if !t.Rotating || t.Credentials == nil {
 		return t
 	}
-	values := map[string]string{selector.SessionPlaceholder: selector.RandomSessionID()}
+	values := map[string]string{attributes.SessionPlaceholder: attributes.RandomSessionID()}
 	password, _ := t.Credentials.Password()
-	t.Credentials = url.UserPassword(selector.FillPlaceholders(t.Credentials.Username(), values), selector.FillPlaceholders(password, values))
+	t.Credentials = url.UserPassword(attributes.FillPlaceholders(t.Credentials.Username(), values), attributes.FillPlaceholders(password, values))
 	return t
 }
 

@@ -11,8 +11,8 @@ import (
 	"strings"
 
 	"example.com/fairlead/internal/pkg/access"
+	"example.com/fairlead/internal/proxies/attributes"
 	"example.com/fairlead/internal/proxies/pacing/shares"
-	"example.com/fairlead/internal/proxies/selector"
 )
 
 // The routes, all POST.
@@ -50,7 +50,7 @@ const MaxIDs = 800
 
 // Order requests one reservation.
 type Order struct {
-	selector.Terms
+	attributes.Terms
 	Target  string `json:"target"`
 	Session string `json:"session,omitempty"`
 	// From is the namespace/name of the preferred proxy. If it cannot be granted, the proxies after it are
@@ -308,9 +308,9 @@ type BanRule struct {
 // is derived from leaseID.
 func SessionID(leaseID, client, session string, exit int) string {
 	if session == "" {
-		return selector.SessionID(leaseID)
+		return attributes.SessionID(leaseID)
 	}
-	return selector.SessionID(client, session, strconv.Itoa(exit))
+	return attributes.SessionID(client, session, strconv.Itoa(exit))
 }
 
 // HandleSeparator joins a reservation's ID and a target in the Fairlead-Lease header.
@@ -321,3 +321,9 @@ func SplitHandle(handle string) (id, target string) {
 	id, target, _ = strings.Cut(handle, HandleSeparator)
 	return id, target
 }
+
+// MaxName is the longest name or ID that a client may choose, in bytes.
+const MaxName = 253
+
+// MaxPools is the limit on an ordered list of pools.
+const MaxPools = 8

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"example.com/fairlead/api/client"
-	"example.com/fairlead/internal/proxies/selector"
+	"example.com/fairlead/internal/proxies/attributes"
 )
 
 const (
@@ -28,7 +28,7 @@ type Refused struct {
 	Anonymous bool   `json:"anonymous,omitempty"`
 	Host      string `json:"host,omitempty"`
 	// Terms select the proxies that the requests could use. They are nil if that is unknown.
-	Terms *selector.Terms `json:"terms,omitempty"`
+	Terms *attributes.Terms `json:"terms,omitempty"`
 	// See client.Refusal for Status, Reason, Cause and Message.
 	Status  int    `json:"status"`
 	Reason  string `json:"reason"`

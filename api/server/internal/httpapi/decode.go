@@ -19,6 +19,8 @@ import (
 
 	"github.com/go-chi/chi/v5"
 	kjson "sigs.k8s.io/json"
+
+	"example.com/fairlead/internal/proxies/reservation"
 )
 
 // Decode reads the JSON body of r into v. It rejects unknown fields, because ignoring a misspelled one would
@@ -177,20 +179,14 @@ func PathParam(r *http.Request, name string) string {
 	return raw
 }
 
-// MaxName is the longest name or ID that a client may choose, in bytes.
-const MaxName = 253
-
-// MaxPools is the limit on an ordered list of pools.
-const MaxPools = 8
-
 // IsGatewayCall reports whether r is one of a gateway's frequent calls, which are logged at debug level.
 func IsGatewayCall(r *http.Request) bool { return strings.HasPrefix(r.URL.Path, "/v1/gateway/") }
 
 // CheckName validates a name or ID that a client chooses, such as an attribute or session name. It accepts "".
 func CheckName(field, value string) error {
 	switch {
-	case len(value) > MaxName:
-		return BadRequest("invalid_body", "%s is longer than %d bytes", field, MaxName)
+	case len(value) > reservation.MaxName:
+		return BadRequest("invalid_body", "%s is longer than %d bytes", field, reservation.MaxName)
 	case strings.ContainsFunc(value, func(r rune) bool { return unicode.IsSpace(r) || !unicode.IsPrint(r) }):
 		return BadRequest("invalid_body", "%s must not contain spaces or control characters", field)
 	}

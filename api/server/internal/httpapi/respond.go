@@ -96,15 +96,6 @@ func MethodNotAllowed(routes chi.Routes) http.HandlerFunc {
 	}
 }
 
-// UnlessZero returns a pointer to value, or nil if it is zero, so that JSON omits it.
-func UnlessZero[T comparable](value T) *T {
-	if value == *new(T) {
-		return nil
-	}
-
-	return &value
-}
-
 // OrEmpty replaces a nil slice with an empty one, so that JSON has [] instead of null.
 func OrEmpty[T any](l []T) []T {
 	if l == nil {

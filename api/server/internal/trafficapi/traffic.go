@@ -16,9 +16,9 @@ import (
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/api/server/internal/httpapi"
 	"example.com/fairlead/internal/pkg/access"
+	"example.com/fairlead/internal/proxies/attributes"
 	"example.com/fairlead/internal/proxies/hostname"
 	"example.com/fairlead/internal/proxies/lease"
-	"example.com/fairlead/internal/proxies/selector"
 	"example.com/fairlead/internal/proxies/traffic"
 )
 
@@ -28,7 +28,7 @@ type Fleet interface {
 	Get(uid string) *crawl.Proxy
 	ByKey(proxy string) *crawl.Proxy
 	PoolOf(proxy string) (pool string, known bool)
-	PoolsMatching(selector.Terms, access.Namespaces) []string
+	PoolsMatching(attributes.Terms, access.Namespaces) []string
 	// Unavailable returns why a proxy accepts no leases, or "" if it does.
 	Unavailable(*crawl.Proxy) string
 	// Address returns the host:port that gateways connect to.

@@ -30,13 +30,13 @@ import (
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/api/server"
-	"example.com/fairlead/api/server/sitestore"
 	"example.com/fairlead/api/server/tokenstore"
 	"example.com/fairlead/internal/proxies/gateway"
 	"example.com/fairlead/internal/proxies/gateway/slots"
 	"example.com/fairlead/internal/proxies/lease"
 	"example.com/fairlead/internal/proxies/lease/leader"
 	"example.com/fairlead/internal/proxies/lease/leasetest"
+	"example.com/fairlead/internal/proxies/sites"
 )
 
 var (
@@ -97,7 +97,7 @@ func (st *stack) startAPI(t *testing.T) (stop func()) {
 	check(os.WriteFile(filepath.Join(dir, "targets.yaml"), []byte(st.site.targetsFile()), 0o600))
 
 	d := leader.New(leader.Options{Place: leasetest.NewPlace(), Log: quiet, Notify: func(context.Context, lease.Notice) error { return nil }})
-	targets := must(sitestore.Open(filepath.Join(dir, "targets.yaml"), quiet, clock.RealClock{}))
+	targets := must(sites.Open(filepath.Join(dir, "targets.yaml"), quiet, clock.RealClock{}))
 	done, cancel := context.WithCancel(t.Context())
 	cancel()
 	targets.Follow(done, d.SetBudgets)

@@ -27,13 +27,13 @@ import (
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/api/server"
-	"example.com/fairlead/api/server/sitestore"
 	"example.com/fairlead/api/server/tokenstore"
 	"example.com/fairlead/internal/proxies/gateway/slots"
 	"example.com/fairlead/internal/proxies/lease"
 	"example.com/fairlead/internal/proxies/lease/leader"
 	"example.com/fairlead/internal/proxies/lease/leasetest"
 	"example.com/fairlead/internal/proxies/reservation"
+	"example.com/fairlead/internal/proxies/sites"
 )
 
 const (
@@ -76,7 +76,7 @@ func newCluster(t *testing.T, seed uint64, proxies int, targets string) *cluster
 
 func (c *cluster) startAPI() {
 	d := leader.New(leader.Options{Place: c.place, Log: quiet, Notify: func(context.Context, lease.Notice) error { return nil }})
-	targets := must(sitestore.Open(filepath.Join(c.dir, "targets.yaml"), quiet, clock.RealClock{}))
+	targets := must(sites.Open(filepath.Join(c.dir, "targets.yaml"), quiet, clock.RealClock{}))
 	done, cancel := context.WithCancel(c.t.Context())
 	cancel()
 	targets.Follow(done, d.SetBudgets)

@@ -8,9 +8,9 @@ import (
 	"slices"
 	"time"
 
+	"example.com/fairlead/internal/proxies/attributes"
 	"example.com/fairlead/internal/proxies/pacing/shares"
 	"example.com/fairlead/internal/proxies/reservation"
-	"example.com/fairlead/internal/proxies/selector"
 )
 
 const (
@@ -25,16 +25,16 @@ const (
 
 // Selection is a prepared selector.
 type Selection struct {
-	selector.Terms
+	attributes.Terms
 
-	selector selector.Selector
+	selector attributes.Selector
 	key      string
 	// pools holds a selection for each of Terms.Pools.
 	pools []*Selection
 }
 
 // NewSelection prepares terms, which must not change afterwards.
-func NewSelection(terms selector.Terms) *Selection {
+func NewSelection(terms attributes.Terms) *Selection {
 	s := &Selection{Terms: terms, selector: terms.Selector()}
 	if len(s.selector) > 0 {
 		s.key = fmt.Sprintf("%q", s.selector) // fmt sorts the keys

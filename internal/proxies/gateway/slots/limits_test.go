@@ -9,11 +9,11 @@ import (
 	"testing/synctest"
 	"time"
 
+	"example.com/fairlead/internal/proxies/attributes"
 	"example.com/fairlead/internal/proxies/gateway/slots"
 	"example.com/fairlead/internal/proxies/lease"
 	"example.com/fairlead/internal/proxies/pacing/shares"
 	"example.com/fairlead/internal/proxies/reservation"
-	"example.com/fairlead/internal/proxies/selector"
 )
 
 const (
@@ -33,7 +33,7 @@ var (
 - {target: rationed.example, perProxyPerMinute: %d}
 - {target: narrow.example, maxConcurrent: %d}
 `, perMinute, rarely, perProxy, concurrent)
-	anyProxy = slots.NewSelection(selector.Terms{})
+	anyProxy = slots.NewSelection(attributes.Terms{})
 )
 
 // These seeds have one and two gateways. The soak adds seeds with three, which cost several times as much.
@@ -58,7 +58,7 @@ func simulate(t *testing.T, firstSeed, seeds uint64) {
 
 type simulation struct {
 	*cluster
-	sites    *sites
+	sites    *fakeSites
 	gateways []*crawledGateway
 	// stopLeasing stops the crawlers that use the lease API.
 	stopLeasing func()
@@ -70,7 +70,7 @@ type crawledGateway struct {
 }
 
 func newSimulation(t *testing.T, seed uint64) *simulation {
-	s := &simulation{cluster: newCluster(t, seed, proxies, targets), sites: &sites{}}
+	s := &simulation{cluster: newCluster(t, seed, proxies, targets), sites: &fakeSites{}}
 	for port := range int(seed%3) + 1 {
 		s.gateways = append(s.gateways, s.startCrawledGateway(port))
 	}
@@ -230,8 +230,8 @@ func (s *simulation) stop() {
 	s.stopAPI()
 }
 
-// sites records the requests as the sites see them, in the order of their arrival.
-type sites struct {
+// fakeSites records the requests as the sites see them, in the order of their arrival.
+type fakeSites struct {
 	mu     sync.Mutex
 	visits []visit
 }
@@ -245,14 +245,14 @@ func (v visit) String() string {
 	return fmt.Sprintf("\n%s to %s %s", v.start.Format(clockTime), v.end.Format(clockTime), v.sender)
 }
 
-func (s *sites) record(v visit) {
+func (s *fakeSites) record(v visit) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.visits = append(s.visits, v)
 }
 
 // since returns a host's requests through one proxy, or through all if proxy is "".
-func (s *sites) since(from time.Time, host, proxy string) []visit {
+func (s *fakeSites) since(from time.Time, host, proxy string) []visit {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return slices.DeleteFunc(slices.Clone(s.visits), func(v visit) bool {
@@ -263,7 +263,7 @@ func (s *sites) since(from time.Time, host, proxy string) []visit {
 // checkLimits checks the limits as docs/proxies/site-limits.md states them. Each of the senders spaces its own requests
 // evenly, but those of different senders can coincide when a fault moves the limit from one to another. A minute
 // may then have `coinciding` requests too many, for each gateway at a rate that gateways spend by themselves.
-func (s *sites) checkLimits(t *testing.T, from time.Time, gateways, coinciding int) {
+func (s *fakeSites) checkLimits(t *testing.T, from time.Time, gateways, coinciding int) {
 	within := func(window time.Duration, limit int, host, proxy string) {
 		visits := s.since(from, host, proxy)
 		for i := limit; i < len(visits); i++ {

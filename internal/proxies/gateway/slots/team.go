@@ -6,7 +6,7 @@ import (
 
 	"example.com/fairlead/internal/pkg/access"
 	"example.com/fairlead/internal/pkg/recent"
-	"example.com/fairlead/internal/proxies/selector"
+	"example.com/fairlead/internal/proxies/attributes"
 )
 
 // The methods below require b.mu.
@@ -46,7 +46,7 @@ func (a *account) confine(s *Selection) *Selection {
 	confined, ok := a.selections.Get(s.key)
 	if !ok {
 		confined = new(*s)
-		confined.selector = selector.Confine(s.WithoutPools(a.exhaustedPools).Selector(), a.feed.namespaces)
+		confined.selector = attributes.Confine(s.WithoutPools(a.exhaustedPools).Selector(), a.feed.namespaces)
 		confined.key = fmt.Sprintf("%s%q%q", s.key, a.feed.namespaces, a.exhaustedPools)
 		a.selections.Set(s.key, confined)
 	}
@@ -54,5 +54,5 @@ func (a *account) confine(s *Selection) *Selection {
 }
 
 func (s *Selection) matches(p *proxy) bool {
-	return selector.Matches(access.NamespaceOf(p.Name), s.selector, p.Attributes, p.Placeholders)
+	return attributes.Matches(access.NamespaceOf(p.Name), s.selector, p.Attributes, p.Placeholders)
 }

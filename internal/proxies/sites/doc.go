@@ -1,4 +1,4 @@
-// Package sitestore holds the limits, ban rules and gateway settings of sites: those of the targets file, and those that
+// Package sites holds the limits, ban rules and gateway settings of sites: those of the targets file, and those that
 // commands have stored. The file, the routes and the lease engine call a site a target.
 //
 // Start at targetEntry in file.go, which has the settings, or at Editor in editor.go, which is behind `fairlead sites
@@ -13,4 +13,4 @@
 //  3. Add it to SiteChange and to the listed entry in api/client, to api/server/openapi.yaml, and as a flag to
 //     cmd/configure_sites.go.
 //  4. Test it in api/server/targets_test.go, run make generate, and describe it in the changelog.
-package sitestore
+package sites

@@ -1,17 +1,15 @@
-package sitestore
+package sites
 
 import (
 	"cmp"
 	"context"
 	"fmt"
-	"net/http"
 	"os"
 	"slices"
 
 	"go.yaml.in/yaml/v3"
 
 	api "example.com/fairlead/api/client"
-	"example.com/fairlead/api/server/internal/httpapi"
 	"example.com/fairlead/internal/pkg/settingstore"
 	"example.com/fairlead/internal/proxies/hostname"
 	"example.com/fairlead/internal/proxies/lease"
@@ -24,7 +22,7 @@ type banRule struct {
 	Body   string `json:"body,omitempty"`
 }
 
-// Editor lists, changes and removes the entries of sites for a caller whose scope the API has checked.
+// Editor lists, changes and removes the entries of sites. The API must have checked the caller's scope.
 type Editor struct {
 	// Store is nil if there is no targets file.
 	Store *Store
@@ -34,8 +32,8 @@ type Editor struct {
 	HasPool func(name string) bool
 	// SetBudgets puts the limits into effect.
 	SetBudgets func([]lease.Budget)
-	// Record adds a change to the timeline, in the name of the request's caller.
-	Record func(r *http.Request, target, message string)
+	// Record adds a change to the timeline, in the name of the caller.
+	Record func(who, target, message string)
 }
 
 // List describes the entries.
@@ -54,8 +52,8 @@ func (ed *Editor) List(context.Context) ([]api.ConfiguredSite, error) {
 	return sites, nil
 }
 
-// Set adds or changes the entry that the request's path names.
-func (ed *Editor) Set(r *http.Request, c api.SiteChange) (api.Change, error) {
+// Set adds or changes an entry. who is the caller.
+func (ed *Editor) Set(ctx context.Context, who, name string, c api.SiteChange) (api.Change, error) {
 	settings, err := settingstore.YAMLNode(c.SiteSettings)
 	rule, ruleErr := settingstore.YAMLNode(banRule{c.BanStatus, c.BanHeader, c.BanBody})
 	if err := cmp.Or(err, ruleErr); err != nil {
@@ -66,7 +64,7 @@ func (ed *Editor) Set(r *http.Request, c api.SiteChange) (api.Change, error) {
 		return api.Change{}, settingstore.InvalidError("give a limit, a ban rule or another setting")
 	}
 	rule.Style = yaml.FlowStyle
-	return ed.editTarget(r, c.DryRun, func(e *targetEdit) error {
+	return ed.editTarget(ctx, who, name, c.DryRun, func(e *targetEdit) error {
 		if e.index < 0 && !adds {
 			return e.unknown()
 		}
@@ -88,17 +86,17 @@ func (ed *Editor) Set(r *http.Request, c api.SiteChange) (api.Change, error) {
 }
 
 // Remove removes an entry.
-func (ed *Editor) Remove(r *http.Request, name string, dryRun bool) (api.Change, error) {
+func (ed *Editor) Remove(ctx context.Context, who, name string, dryRun bool) (api.Change, error) {
 	if target, _ := hostname.NormalizePattern(name); ed.CanSave() && settingstore.Has(ed.Store.View().Hidden, target) {
-		change, err := ed.Store.file.RemoveHidden(r.Context(), dryRun, target)
+		change, err := ed.Store.file.RemoveHidden(ctx, dryRun, target)
 		if err == nil && !dryRun {
-			ed.Record(r, target, change.Message)
+			ed.Record(who, target, change.Message)
 		}
 
 		return change, err
 	}
 
-	return ed.editTarget(r, dryRun, func(e *targetEdit) error {
+	return ed.editTarget(ctx, who, name, dryRun, func(e *targetEdit) error {
 		if e.index < 0 {
 			return e.unknown()
 		}
@@ -108,9 +106,9 @@ func (ed *Editor) Remove(r *http.Request, name string, dryRun bool) (api.Change,
 	})
 }
 
-// editTarget changes the entry that the path names, puts the file into effect, and records the change.
-func (ed *Editor) editTarget(r *http.Request, dryRun bool, edit func(*targetEdit) error) (api.Change, error) {
-	target, err := hostname.NormalizePattern(httpapi.PathParam(r, "name"))
+// editTarget changes the named entry, puts the file into effect, and records the change.
+func (ed *Editor) editTarget(ctx context.Context, who, name string, dryRun bool, edit func(*targetEdit) error) (api.Change, error) {
+	target, err := hostname.NormalizePattern(name)
 	if err != nil {
 		return api.Change{}, settingstore.FieldError("target", "%v", err)
 	}
@@ -126,7 +124,7 @@ func (ed *Editor) editTarget(r *http.Request, dryRun bool, edit func(*targetEdit
 
 	current := &ed.Store.file
 
-	err = current.Edit(r.Context(), dryRun, func(l *settingstore.EntryList) error {
+	err = current.Edit(ctx, dryRun, func(l *settingstore.EntryList) error {
 		// The reader has retained the entries of a file that was emptied, and they would now be lost.
 		if len(l.Text()) == 0 && len(current.Current().entries) > 0 {
 			return settingstore.ConflictError("unusable_file", "%s was not changed: %v", current.Path, errEmptyTargets)
@@ -138,7 +136,7 @@ func (ed *Editor) editTarget(r *http.Request, dryRun bool, edit func(*targetEdit
 	}
 	current.Check()
 	ed.SetBudgets(current.Current().budgets)
-	ed.Record(r, target, e.Message)
+	ed.Record(who, target, e.Message)
 	return e.Change, nil
 }
 

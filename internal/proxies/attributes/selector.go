@@ -1,6 +1,6 @@
-// Package selector matches proxies by their attributes, and fills in the placeholders of a rotating proxy's login. The
-// lease engine and the gateway share it.
-package selector
+// Package attributes matches proxies by their attributes, and fills in the placeholders of a rotating proxy's login. The
+// lease engine and the gateway share it. Package lease chooses among the proxies that match.
+package attributes
 
 import (
 	"hash/fnv"

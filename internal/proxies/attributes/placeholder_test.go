@@ -1,10 +1,10 @@
-package selector_test
+package attributes_test
 
 import (
 	"slices"
 	"testing"
 
-	"example.com/fairlead/internal/proxies/selector"
+	"example.com/fairlead/internal/proxies/attributes"
 )
 
 func TestFill(t *testing.T) {
@@ -26,7 +26,7 @@ func TestFill(t *testing.T) {
 		{"pa{ss}{", "", "pa{"},
 		{"plain", "de", "plain"},
 	} {
-		if got := selector.FillPlaceholders(c.text, map[string]string{"country": c.country, "session": "s1"}); got != c.want {
+		if got := attributes.FillPlaceholders(c.text, map[string]string{"country": c.country, "session": "s1"}); got != c.want {
 			t.Errorf("Fill(%q) with country %q = %q, want %q", c.text, c.country, got, c.want)
 		}
 	}
@@ -34,7 +34,7 @@ func TestFill(t *testing.T) {
 
 func TestNamesAreSortedAndDistinct(t *testing.T) {
 	t.Parallel()
-	got := selector.PlaceholderNames("bob-{session}-{country=us}", "pw_{session}")
+	got := attributes.PlaceholderNames("bob-{session}-{country=us}", "pw_{session}")
 	if want := []string{"country", "session"}; !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}

@@ -1,4 +1,4 @@
-package sitestore
+package sites
 
 import (
 	"math"
@@ -6,7 +6,6 @@ import (
 
 	api "example.com/fairlead/api/client"
 	apiclient "example.com/fairlead/api/client"
-	"example.com/fairlead/api/server/internal/httpapi"
 	"example.com/fairlead/internal/pkg/settingstore"
 	"example.com/fairlead/internal/proxies/hostname"
 	"example.com/fairlead/internal/proxies/lease"
@@ -81,7 +80,11 @@ func listingOf(data []byte) (sites []api.ConfiguredSite) {
 
 // describe completes the listing of an entry that p has added.
 func (p *Policies) describe(site *api.ConfiguredSite, e *targetEntry) {
-	site.Own = api.SiteSettings{PerMinute: e.PerMinute, PerProxyPerMinute: e.PerProxyPerMinute, IncludeSubdomains: httpapi.UnlessZero(e.IncludeSubdomains)}
+	site.Own = api.SiteSettings{PerMinute: e.PerMinute, PerProxyPerMinute: e.PerProxyPerMinute}
+	if e.IncludeSubdomains {
+		site.Own.IncludeSubdomains = new(true)
+	}
+
 	if e.MaxConcurrent != nil {
 		site.Own.MaxConcurrent = new(e.budget(e.Target).MaxConcurrent)
 	}

@@ -1,4 +1,4 @@
-package sitestore
+package sites
 
 import (
 	"cmp"
@@ -14,7 +14,6 @@ import (
 	"k8s.io/utils/ptr"
 
 	apiclient "example.com/fairlead/api/client"
-	"example.com/fairlead/api/server/internal/httpapi"
 	"example.com/fairlead/internal/pkg/fileutil"
 	"example.com/fairlead/internal/proxies/hostname"
 	"example.com/fairlead/internal/proxies/lease"
@@ -127,7 +126,7 @@ func checkValue(key, value *yaml.Node) error {
 		var pool string
 		if value.Decode(&pool) != nil || !validPoolOption(pool) {
 			return fmt.Errorf("line %d: pool must be a name such as cheap, alternatives such as a|b, or up to %d pools in order such as own>vendor, without spaces",
-				key.Line, httpapi.MaxPools)
+				key.Line, reservation.MaxPools)
 		}
 	}
 	return nil
@@ -138,11 +137,11 @@ func validPoolOption(value string) bool {
 	names := strings.Split(value, "|")
 	if strings.Contains(value, ">") {
 		names = strings.Split(value, ">")
-		if len(names) > httpapi.MaxPools {
+		if len(names) > reservation.MaxPools {
 			return false
 		}
 	}
-	return len(value) <= httpapi.MaxName && !slices.ContainsFunc(names, func(name string) bool { return !poolName.MatchString(name) })
+	return len(value) <= reservation.MaxName && !slices.ContainsFunc(names, func(name string) bool { return !poolName.MatchString(name) })
 }
 
 // onlyFields returns an error unless n is a mapping whose keys are all among the given fields.
