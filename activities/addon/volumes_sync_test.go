@@ -10,7 +10,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/addons/harm"
+	"example.com/fairlead/internal/addons/harmgate"
 	"example.com/fairlead/internal/addons/storage"
 	"example.com/fairlead/temporal/wire"
 )
@@ -27,7 +27,7 @@ func (w *world) ownedClaims(p wire.AddonPreview) (all []string) {
 
 	for _, item := range stored.Items {
 		for _, f := range item.Findings {
-			if f.Kind == harm.OwnedClaim {
+			if f.Kind == harmgate.OwnedClaim {
 				all = append(all, item.ID.Name+": "+strings.TrimPrefix(f.Place, "PersistentVolumeClaim "+w.ns+"/"))
 			}
 		}

@@ -8,7 +8,7 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 
-	"example.com/fairlead/internal/addons/harm"
+	"example.com/fairlead/internal/addons/harmgate"
 )
 
 // Protect adds a finding to each item of p whose deletion takes a claim with it. If the plan is applied without a gate, as
@@ -36,14 +36,14 @@ func (c Claims) Protect(ctx context.Context, p *Plan, gated bool) error {
 	return nil
 }
 
-func ownedClaim(owner Item, c claim) harm.Finding {
+func ownedClaim(owner Item, c claim) harmgate.Finding {
 	message := "pruning %s deletes %s, which it owns: restore the owner in the source, annotate it with helm.sh/resource-policy=keep, " +
 		"remove the claim's ownerReference, or approve the plan"
 	if owner.Action == Replace {
 		message = "replacing %s deletes %s, which it owns: revert the change, remove the claim's ownerReference, or approve the plan"
 	}
 
-	return harm.Finding{Kind: harm.OwnedClaim, Place: c.id.String(), Message: fmt.Sprintf(message, owner.ID, c.id)}
+	return harmgate.Finding{Kind: harmgate.OwnedClaim, Place: c.id.String(), Message: fmt.Sprintf(message, owner.ID, c.id)}
 }
 
 // spared returns the item that retains a pruned owner, or skips a replaced one.

@@ -10,7 +10,7 @@ import (
 	"k8s.io/client-go/dynamic"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/addons/harm"
+	"example.com/fairlead/internal/addons/harmgate"
 	"example.com/fairlead/internal/addons/manifest"
 )
 
@@ -38,7 +38,7 @@ type Plan struct {
 	Hooks  []Hook `json:"hooks,omitempty"`
 	Counts Counts `json:"counts"`
 	// Findings are the harm for which the plan waits, from its items and its render. Package preview sets them.
-	Findings []harm.Finding `json:"findings,omitempty"`
+	Findings []harmgate.Finding `json:"findings,omitempty"`
 }
 
 // Item is the planned action for one object.
@@ -121,7 +121,7 @@ type Item struct {
 	// Approval is the reason why the action must wait for approval, if there is one.
 	Approval string `json:"approval,omitempty"`
 	// Findings are the harm that the action would do. They are not part of Hash.
-	Findings []harm.Finding `json:"findings,omitempty"`
+	Findings []harmgate.Finding `json:"findings,omitempty"`
 	// Failed is the error that caused the object to be skipped. The Action of a skipped object is Unchanged. An
 	// object is skipped if the cluster will not take a manifest that an earlier sync applied. See Plan.Err.
 	Failed string `json:"failed,omitempty"`

@@ -13,7 +13,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/addons/harm"
+	"example.com/fairlead/internal/addons/harmgate"
 	"example.com/fairlead/internal/addons/manifest"
 )
 
@@ -129,7 +129,7 @@ func (s *session) leftoverItem(l *leftover) Item {
 
 	if item.Action == Prune && l.taken.Overdue != "" {
 		message := l.ID.String() + " would be deleted, although " + l.taken.Overdue
-		item.Findings = append(item.Findings, harm.Finding{Kind: harm.UndecidedPrune, Place: l.ID.String(), Message: message})
+		item.Findings = append(item.Findings, harmgate.Finding{Kind: harmgate.UndecidedPrune, Place: l.ID.String(), Message: message})
 	}
 
 	hashed := item

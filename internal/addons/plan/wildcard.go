@@ -13,7 +13,7 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/addons/harm"
+	"example.com/fairlead/internal/addons/harmgate"
 )
 
 // This file expands the * of an ignoreDifferences pointer.
@@ -127,14 +127,14 @@ func (s *session) listsWith(t *target, pairing Pairing) string {
 }
 
 // lostValues returns the finding for the ignored values that writing t would reset, if there are any.
-func (s *session) lostValues(t *target) []harm.Finding {
+func (s *session) lostValues(t *target) []harmgate.Finding {
 	lists := s.listsWith(t, LosesValues)
 	if lists == "" {
 		return nil
 	}
 
-	return []harm.Finding{{
-		Kind:  harm.LostIgnoredValue,
+	return []harmgate.Finding{{
+		Kind:  harmgate.LostIgnoredValue,
 		Place: t.id.String() + " " + lists,
 		Message: fmt.Sprintf("%s: the items of %s cannot be paired with the live ones, so the values that ignoreDifferences retains there would be reset; "+
 			"copy the live values into the source, or approve to apply the source's values", t.id, lists),

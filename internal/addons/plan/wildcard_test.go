@@ -11,7 +11,7 @@ import (
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/apply"
-	"example.com/fairlead/internal/addons/harm"
+	"example.com/fairlead/internal/addons/harmgate"
 	"example.com/fairlead/internal/addons/manifest"
 	"example.com/fairlead/internal/addons/plan"
 )
@@ -116,7 +116,7 @@ func TestAWildcardInAListWithoutKeys(t *testing.T) {
 
 			p := c.mustPlan(r)
 			item := p.Items[0]
-			lost := harm.Finding{Kind: harm.LostIgnoredValue, Place: item.ID.String() + " " + tolerations}
+			lost := harmgate.Finding{Kind: harmgate.LostIgnoredValue, Place: item.ID.String() + " " + tolerations}
 
 			if lost.In(item.Findings) != (tt.reports == asks) || strings.Contains(item.Warning, tolerations+" is left") != (tt.reports == warns) {
 				t.Errorf("findings = %v and warning = %q, want that it %s", item.Findings, item.Warning, cmp.Or(tt.reports, "reports nothing"))

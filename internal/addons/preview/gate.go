@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"example.com/fairlead/internal/addons/harm"
+	"example.com/fairlead/internal/addons/harmgate"
 	"example.com/fairlead/internal/addons/mask"
 	"example.com/fairlead/internal/addons/plan"
 	"example.com/fairlead/internal/addons/storage"
@@ -32,7 +32,7 @@ func (p *planning) gate(secrets mask.Mask) {
 }
 
 // findings returns the harm that the plan would do, and that the running release has not done already.
-func (p *planning) findings() (found []harm.Finding) {
+func (p *planning) findings() (found []harmgate.Finding) {
 	out := p.out
 
 	// A plan that changes nothing, such as an adoption, only records the findings of its render.
@@ -42,25 +42,25 @@ func (p *planning) findings() (found []harm.Finding) {
 
 	for _, item := range out.Plan.Items {
 		if item.Action != plan.Keep {
-			found = harm.Add(found, item.Findings...)
+			found = harmgate.Add(found, item.Findings...)
 		}
 
-		found = harm.Add(found, p.unretainedValues(item)...)
+		found = harmgate.Add(found, p.unretainedValues(item)...)
 
 		if item.Approval != "" {
-			found = harm.Add(found, harm.Finding{Kind: harm.RemovedCRDField, Place: item.ID.String(), Message: item.ID.String() + ": " + item.Approval})
+			found = harmgate.Add(found, harmgate.Finding{Kind: harmgate.RemovedCRDField, Place: item.ID.String(), Message: item.ID.String() + ": " + item.Approval})
 		}
 	}
 
 	for _, message := range nonEmpty([]string{abandonedSecrets(p.before.applied, out), revertedSecrets(p.before.applied, out), p.droppedValues}) {
-		found = harm.Add(found, harm.Finding{Kind: harm.LostGeneratedValue, Place: message, Message: message})
+		found = harmgate.Add(found, harmgate.Finding{Kind: harmgate.LostGeneratedValue, Place: message, Message: message})
 	}
 
-	return harm.Add(found, slices.Concat(p.rendered.Losses, p.newInputFindings())...)
+	return harmgate.Add(found, slices.Concat(p.rendered.Losses, p.newInputFindings())...)
 }
 
 // newInputFindings returns the findings of the render that no release in the cluster has.
-func (p *planning) newInputFindings() []harm.Finding {
+func (p *planning) newInputFindings() []harmgate.Finding {
 	next := p.rendered.Render
 	running := p.runningRenders()
 
@@ -69,9 +69,9 @@ func (p *planning) newInputFindings() []harm.Finding {
 		return nil
 	}
 
-	return slices.DeleteFunc(slices.Clone(next.Findings), func(f harm.Finding) bool {
+	return slices.DeleteFunc(slices.Clone(next.Findings), func(f harmgate.Finding) bool {
 		accepted := slices.ContainsFunc(running, func(r storage.Render) bool { return f.In(r.Findings) })
-		neverMatched := f.Kind == harm.UnmatchedPatch && !slices.ContainsFunc(running, func(r storage.Render) bool { return losesPatch(r, next, f) })
+		neverMatched := f.Kind == harmgate.UnmatchedPatch && !slices.ContainsFunc(running, func(r storage.Render) bool { return losesPatch(r, next, f) })
 
 		return accepted || neverMatched
 	})
@@ -94,7 +94,7 @@ func (p *planning) runningRenders() []storage.Render {
 
 // losesPatch reports whether a patch that matched in running may match nothing in next. An edit gives a patch another hash,
 // so one that is gone counts too: it may be the unmatched one, with a mistyped target.
-func losesPatch(running, next storage.Render, unmatched harm.Finding) bool {
+func losesPatch(running, next storage.Render, unmatched harmgate.Finding) bool {
 	// The only record in a render of 0.12.0 is its warning about each patch that matched nothing.
 	if running.Patches == nil {
 		return !slices.ContainsFunc(running.Warnings, func(warning string) bool { return strings.HasPrefix(unmatched.Message, warning) })

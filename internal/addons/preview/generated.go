@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/addons/harm"
+	"example.com/fairlead/internal/addons/harmgate"
 	"example.com/fairlead/internal/addons/manifest"
 	"example.com/fairlead/internal/addons/plan"
 	"example.com/fairlead/internal/addons/render"
@@ -41,7 +41,7 @@ func (p *planning) dropRetainedKeys(context.Context) error {
 }
 
 // unretainedValues returns a finding if item replaces a generated value because its render made no attempt to retain it.
-func (p *planning) unretainedValues(item plan.Item) []harm.Finding {
+func (p *planning) unretainedValues(item plan.Item) []harmgate.Finding {
 	if len(item.Regenerated) == 0 {
 		return nil
 	}
@@ -63,7 +63,7 @@ func (p *planning) unretainedValues(item plan.Item) []harm.Finding {
 		return nil
 	}
 
-	return []harm.Finding{{Kind: harm.LostGeneratedValue, Place: place, Message: "the generated value of " + place + problem}}
+	return []harmgate.Finding{{Kind: harmgate.LostGeneratedValue, Place: place, Message: "the generated value of " + place + problem}}
 }
 
 // isInflated reports whether an object with generated values comes from the helmCharts of a kustomization, and not from the

@@ -9,7 +9,7 @@ import (
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/folder"
-	"example.com/fairlead/internal/addons/harm"
+	"example.com/fairlead/internal/addons/harmgate"
 	"example.com/fairlead/internal/addons/storage"
 )
 
@@ -25,7 +25,7 @@ var (
 // reportAltered reports a value that does not arrive unchanged at place.
 func (p *pipelineOutput) reportAltered(place, format string, args ...any) {
 	p.warn(format, args...)
-	p.addFinding(harm.AlteredValue, place, fmt.Sprintf(format, args...))
+	p.addFinding(harmgate.AlteredValue, place, fmt.Sprintf(format, args...))
 }
 
 // reportUndefined reports a variable in place that has no value and no default. outcome says what happens to it.
@@ -33,13 +33,13 @@ func (p *pipelineOutput) reportUndefined(place, name, outcome string) {
 	p.warn("variable %q is not defined and %s; write $${…} to keep it", name, outcome)
 
 	if strict := p.spec.Substitute.Strict; strict == nil || *strict {
-		p.addFinding(harm.UndefinedVariable, place+", ${"+name+"}", fmt.Sprintf(
+		p.addFinding(harmgate.UndefinedVariable, place+", ${"+name+"}", fmt.Sprintf(
 			"%s: variable %s is not defined and %s: define it, give it a default, write $${%[2]s} for the text, or set substitute.strict: false", place, name, outcome))
 	}
 }
 
-func (p *pipelineOutput) addFinding(kind harm.Kind, place, message string) {
-	p.findings = harm.Add(p.findings, harm.Finding{Kind: kind, Place: listIndex.ReplaceAllString(place, "[]"), Message: message})
+func (p *pipelineOutput) addFinding(kind harmgate.Kind, place, message string) {
+	p.findings = harmgate.Add(p.findings, harmgate.Finding{Kind: kind, Place: listIndex.ReplaceAllString(place, "[]"), Message: message})
 }
 
 // reportUnsubstitutedInputs applies reportUnsubstituted to the inputs that pipeline.substitute would have changed.
@@ -99,7 +99,7 @@ func (s *Sources) recordFindings(a *addons.Addon, p *pipelineOutput, r *Rendered
 
 		if warning := folder.Unmatched(i); slices.Contains(r.Warnings, warning) {
 			message := warning + ", so an object may be deployed without it: correct its target, or remove it"
-			findings = harm.Add(findings, harm.Finding{Kind: harm.UnmatchedPatch, Place: id, Message: message})
+			findings = harmgate.Add(findings, harmgate.Finding{Kind: harmgate.UnmatchedPatch, Place: id, Message: message})
 		} else {
 			matched = append(matched, id)
 		}

@@ -15,7 +15,7 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/charts"
 	"example.com/fairlead/internal/addons/folder"
-	"example.com/fairlead/internal/addons/harm"
+	"example.com/fairlead/internal/addons/harmgate"
 	"example.com/fairlead/internal/addons/manifest"
 	"example.com/fairlead/internal/addons/render"
 	"example.com/fairlead/internal/pkg/fetch"
@@ -62,7 +62,7 @@ type pipelineOutput struct {
 	folder   folder.Result
 	warnings []string
 	// findings are those of the warnings that describe harm. See findings.go.
-	findings []harm.Finding
+	findings []harmgate.Finding
 	// sensitive holds the secret values to mask. inflated caches the rendered helmCharts of a kustomization. Both
 	// are copied to the fields of the same names in the resulting manifest.Set.
 	sensitive [][]byte

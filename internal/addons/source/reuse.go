@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"example.com/fairlead/internal/addons/harm"
+	"example.com/fairlead/internal/addons/harmgate"
 	"example.com/fairlead/internal/addons/manifest"
 	"example.com/fairlead/internal/addons/render"
 	"example.com/fairlead/internal/addons/storage"
@@ -33,7 +33,7 @@ func (r *rendering) reuse(ctx context.Context, known []storage.Render) (Rendered
 }
 
 // losses returns the generated values that applying out would replace.
-func (r *rendering) losses(out Rendered, known []storage.Render) (losses []harm.Finding) {
+func (r *rendering) losses(out Rendered, known []storage.Render) (losses []harmgate.Finding) {
 	// The same revision was rendered again after a change in the cluster. The applied render is last in known.
 	for i, k := range known {
 		if i > out.Known && r.applied(k) && k.Input.Content == r.inputDigest {
@@ -64,12 +64,12 @@ func (r *rendering) losses(out Rendered, known []storage.Render) (losses []harm.
 }
 
 // lossOf returns the finding for the generated values at place, which may be empty.
-func lossOf(place, message string) []harm.Finding {
+func lossOf(place, message string) []harmgate.Finding {
 	if place == "" {
 		return nil
 	}
 
-	return []harm.Finding{{Kind: harm.LostGeneratedValue, Place: place, Message: message}}
+	return []harmgate.Finding{{Kind: harmgate.LostGeneratedValue, Place: place, Message: message}}
 }
 
 func (r *rendering) choose(ctx context.Context, known []storage.Render, record helmRecord) (out Rendered, err error) {

@@ -18,7 +18,7 @@ import (
 	"example.com/fairlead/internal/addons/charts/registrylogin"
 	"example.com/fairlead/internal/addons/git"
 	"example.com/fairlead/internal/addons/git/giturl"
-	"example.com/fairlead/internal/addons/harm"
+	"example.com/fairlead/internal/addons/harmgate"
 	"example.com/fairlead/internal/addons/isolate"
 	"example.com/fairlead/internal/addons/manifest"
 	"example.com/fairlead/internal/addons/mask"
@@ -103,7 +103,7 @@ type Rendered struct {
 	Unread string
 	// Losses name the generated values, such as passwords, that applying this render would replace with new ones. Unlike
 	// the embedded Uncertain field, it is empty once this render has been applied.
-	Losses []harm.Finding
+	Losses []harmgate.Finding
 	// Correction is the embedded Corrects field until this render has been applied, and then empty.
 	Correction string
 	// Definition is a hash of the inputs that people write: the spec and the files in git. It does not cover the

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/addons/harm"
+	"example.com/fairlead/internal/addons/harmgate"
 	"example.com/fairlead/internal/addons/isolate"
 	"example.com/fairlead/internal/pkg/fetch"
 )
@@ -40,7 +40,7 @@ type substituteOutput struct {
 	substitution
 
 	Warnings    []string
-	Findings    []harm.Finding
+	Findings    []harmgate.Finding
 	Substituted int
 }
 
@@ -74,7 +74,7 @@ func (p *pipeline) substituteIn(ctx context.Context, s substitution) (substituti
 		Decrypted: p.decrypted, Substituted: p.substituted,
 	}, p.useSecret)
 	p.substituted = out.Substituted
-	p.findings = harm.Add(p.findings, out.Findings...)
+	p.findings = harmgate.Add(p.findings, out.Findings...)
 
 	for _, warning := range out.Warnings {
 		p.warn("%s", warning)

@@ -8,7 +8,7 @@ import (
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/folder"
-	"example.com/fairlead/internal/addons/harm"
+	"example.com/fairlead/internal/addons/harmgate"
 	"example.com/fairlead/internal/addons/storage"
 )
 
@@ -17,7 +17,7 @@ import (
 // checkTargets returns the IDs of the patches that match, for storage.Render.Patches, and a finding for each patch that
 // matched in a running render and now matches nothing. Shared components often have patches that never match, so those
 // are not reported.
-func (s *Sources) checkTargets(status *addons.AddonStatus, selections []folder.Selection, known []storage.Render) (matched []string, findings []harm.Finding) {
+func (s *Sources) checkTargets(status *addons.AddonStatus, selections []folder.Selection, known []storage.Render) (matched []string, findings []harmgate.Finding) {
 	var before, unmatchedTexts []string
 
 	for _, k := range known {
@@ -49,7 +49,7 @@ func (s *Sources) checkTargets(status *addons.AddonStatus, selections []folder.S
 		isMistyped := slices.Contains(before, nextMatch(text)) && matches[target] == 0
 
 		if !selection.Matched && (slices.Contains(before, nextMatch(target)) || isMistyped) {
-			findings = harm.Add(findings, harm.Finding{Kind: harm.UnmatchedPatch, Place: nextMatch(target), Message: fmt.Sprintf(
+			findings = harmgate.Add(findings, harmgate.Finding{Kind: harmgate.UnmatchedPatch, Place: nextMatch(target), Message: fmt.Sprintf(
 				"%skustomization: the patch with the target %s matches no object, so an object may be deployed without it: correct its target, or remove it",
 				selection.Dir, targetOf(selection))})
 		}

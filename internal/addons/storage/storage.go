@@ -9,7 +9,7 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/addons/harm"
+	"example.com/fairlead/internal/addons/harmgate"
 	"example.com/fairlead/internal/addons/manifest"
 	"example.com/fairlead/internal/addons/plan"
 	"example.com/fairlead/internal/addons/render"
@@ -37,7 +37,7 @@ type Render struct {
 	Warnings []string
 	// Findings are the harm in the render's inputs, such as an undefined variable. Once the render is applied, a later
 	// one with the same findings needs no approval for them.
-	Findings []harm.Finding
+	Findings []harmgate.Finding
 	// Patches has a hash of each patch that matched an object. It is nil if they are unknown, as in a render of 0.12.0.
 	Patches []string
 	// Unpatched is the chart's raw output, encoded. It does not have the changes that the Addon's options make,
@@ -130,8 +130,8 @@ type storedRender struct {
 	Own      Own             `json:"own,omitzero"`
 	Warnings []string        `json:"warnings,omitempty"`
 
-	Findings []harm.Finding `json:"findings,omitempty"`
-	Patches  []string       `json:"patches,omitzero"`
+	Findings []harmgate.Finding `json:"findings,omitempty"`
+	Patches  []string           `json:"patches,omitzero"`
 
 	Unpatched json.RawMessage `json:"unpatched,omitempty"`
 	Followed  []render.Field  `json:"followed,omitempty"`

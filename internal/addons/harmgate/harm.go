@@ -1,4 +1,4 @@
-// Package harm describes how a sync would lose data or alter a value. Renders and plans report findings, and one gate
+// Package harmgate describes how a sync would lose data or alter a value. Renders and plans report findings, and one gate
 // in package preview makes a plan wait for an approval that names its hash.
 //
 // # Adding a gate
@@ -7,7 +7,7 @@
 // package source, or on a plan.Item. preview/gate.go collects the findings, so the workflow does not change.
 //
 // A plan that waits for something else, such as a window or a dependency, needs a gate in workflows/addon/gates.go.
-package harm
+package harmgate
 
 import (
 	"slices"
