@@ -118,6 +118,14 @@ rules:
   - update
 - apiGroups:
   - ""
+  resourceNames:
+  - fairlead-freeze
+  resources:
+  - configmaps
+  verbs:
+  - delete
+- apiGroups:
+  - ""
   resources:
   - secrets
   verbs:
