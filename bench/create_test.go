@@ -115,6 +115,7 @@ func (r *bareReconciler) Reconcile(ctx context.Context, in reconcile.Request) (r
 	if err != nil || p.Status.IsTrue(crawl.ConditionProvisioned) {
 		return reconcile.Result{}, client.IgnoreNotFound(err)
 	}
+
 	req, err := proxy.DesiredRequest(ctx, r.cache, &p)
 	if err != nil {
 		return reconcile.Result{}, err

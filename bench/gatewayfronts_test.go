@@ -199,6 +199,7 @@ func runProfiledGateway(ctx context.Context, args []string) error {
 	}
 	if err = pprof.StartCPUProfile(file); err == nil {
 		os.Args = append(os.Args[:1:1], args[1:]...)
+
 		if code := cmd.Run(ctx, "bench"); code != 0 {
 			err = fmt.Errorf("the gateway exited with code %d", code)
 		}

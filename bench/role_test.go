@@ -41,6 +41,7 @@ func runRole(args []string) (code int, isRole bool) {
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
 	defer stop()
+
 	err := providertest.FollowOwner(args[2])
 	switch {
 	case err != nil:
@@ -66,6 +67,7 @@ func runFleet(ctx context.Context, args []string) error {
 	if len(args) < 2 {
 		return errors.New("want port, lock file and state directories")
 	}
+
 	var locks []*forward.LivenessLock // keep the locks reachable, or the garbage collector closes their files
 	for _, dir := range args[2:] {
 		files, err := filepath.Glob(filepath.Join(dir, "*", lifeFile))

@@ -89,6 +89,7 @@ func (f *fleet) seedInstance(p *crawl.Proxy, at netip.Addr) error {
 	if p.Spec.Mode == crawl.ModeExternal {
 		return nil
 	}
+
 	req, err := proxyactivities.DesiredRequest(f.ctx, f.client, p)
 	if err != nil {
 		return err

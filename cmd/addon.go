@@ -169,6 +169,7 @@ func (r *renderOptions) request(errs io.Writer) (render.Request, error) {
 		if err != nil {
 			return render.Request{}, fmt.Errorf("--%s: %w", flagValues, err)
 		}
+
 		documents, ignored := render.ValuesDocuments(text, render.IsHelm4(r.helmVersion))
 		for _, document := range documents {
 			values, err := render.HelmValues(document)

@@ -54,6 +54,7 @@ func (s *sourceFlags) offline(cacheDir string, caps render.Capabilities) (_ *sou
 		}
 		keys = append(append(keys, '\n'), text...)
 	}
+
 	var keyService *sops.ServiceClient
 	if s.keyService != "" {
 		if keyService, err = sops.NewServiceClient(s.keyService); err != nil {

@@ -24,7 +24,9 @@ const (
 
 func usageCommand() *cobra.Command {
 	var q client.UsageQuery
-	c, output, formats := &cli.Connection{RetryTimeout: cli.DefaultRetryTimeout}, cli.Text, []cli.Output{cli.Text, cli.JSON, outputCSV}
+	c := &cli.Connection{RetryTimeout: cli.DefaultRetryTimeout}
+	output := cli.Text
+	formats := []cli.Output{cli.Text, cli.JSON, outputCSV}
 	cmd := &cobra.Command{
 		Use:   "usage",
 		Short: "Show stored daily totals of requests, bytes, instance hours and cost, and byte limits",

@@ -21,7 +21,8 @@ func TestSoakClockJumpDoesNotAffectSync(t *testing.T) {
 	w := newAddonWorld(t)
 	var step atomic.Int64
 	now := func() time.Time { return time.Now().Add(time.Duration(step.Load())) }
-	w.options.Activities.Now, w.options.Activities.Previewer.Now = now, now
+	w.options.Activities.Now = now
+	w.options.Activities.Previewer.Now = now
 	var refuse atomic.Bool
 	w.before = func(r *http.Request) {
 		if refuse.Load() && r.Method != http.MethodGet && r.URL.Query().Get("dryRun") == "" && strings.HasSuffix(r.URL.Path, "/configmaps/shop") {

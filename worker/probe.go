@@ -215,6 +215,7 @@ func (p *prober) signal(ctx context.Context, t probe.Transition) error {
 	call, cancel := context.WithTimeout(ctx, probeWriteTimeout)
 	defer cancel()
 	ref := wire.ProxyRef{Namespace: t.Namespace, Name: t.Name, UID: t.UID}
+
 	err := p.Signaller.Health(call, ref, wire.Health{
 		Incarnation: t.Incarnation, Healthy: t.Healthy, Inconclusive: t.Inconclusive,
 		Verdict: string(t.Verdict), Message: t.Message,

@@ -120,6 +120,7 @@ func serve(ctx context.Context, o Options) error {
 func newMainWorker(o Options, recorder *events.Recorder) sdkworker.Worker {
 	main := sdkworker.New(o.Temporal, wire.QueueMain, workerOptions(o, wire.QueueMain))
 	main.RegisterWorkflowWithOptions(proxy.Workflow, workflow.RegisterOptions{Name: wire.WorkflowProxy})
+
 	objects := &proxyactivities.Objects{Client: o.Kubernetes, Providers: o.Providers, Cluster: o.Cluster, LegacyFinalizer: o.LegacyFinalizer, Events: recorder}
 	if o.Sweeps != nil {
 		objects.Cache = o.Sweeps.Cache

@@ -127,6 +127,7 @@ func (a *Activities) prune(ctx context.Context, applier *apply.Applier, p *loade
 	}
 }
 
+// Pods returns a reader of pods that acts as the add-on's service account.
 func (a *Activities) Pods() plan.PodReader {
 	return plan.PodReader{Client: a.Previewer.Cluster.Dynamic, Metadata: a.Previewer.Metadata}
 }
@@ -161,14 +162,17 @@ func (a *Activities) loadPlan(ctx context.Context, in wire.AddonApplyInput) (*lo
 	if err := checkCurrentPlan(o, p.Hash); err != nil {
 		return nil, err
 	}
+
 	render, err := sets.InputsOf(p.Plan).Render(ctx)
 	if err != nil {
 		return nil, classifyLost(err)
 	}
+
 	previous, err := sets.InputsOf(p.Plan).RequireInventory(ctx)
 	if err != nil {
 		return nil, classify(err)
 	}
+
 	secrets, err := a.Previewer.Sources.Secrets(ctx, o)
 	if err != nil {
 		return nil, err
@@ -277,7 +281,9 @@ func (a *Activities) finishApply(ctx context.Context, p *loadedPlan, done []appl
 	}
 
 	a.rememberHealth(HealthKeyOf(p.addon, inventory, HealthOf(state), fresh.Version))
-	out.Inventory, out.Health, out.Retired = string(d), HealthOf(state), preview.HasRetired(inventory)
+	out.Inventory = string(d)
+	out.Health = HealthOf(state)
+	out.Retired = preview.HasRetired(inventory)
 	return nil
 }
 
@@ -295,6 +301,7 @@ func (p *loadedPlan) needingHealthCheck(inventory storage.Inventory) storage.Inv
 func (a *Activities) liveUID(ctx context.Context, o manifest.Object) (types.UID, error) {
 	live := &metav1.PartialObjectMetadata{}
 	live.SetGroupVersionKind(o.GroupVersionKind())
+
 	err := a.Previewer.Cluster.Client.Get(ctx, client.ObjectKeyFromObject(o), live)
 	if err != nil && !apierrors.IsNotFound(err) {
 		return "", fmt.Errorf("read %s: %w", o.ID(), err)

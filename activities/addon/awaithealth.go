@@ -83,6 +83,7 @@ func (a *Activities) HealthChange(
 	if err != nil {
 		return now, false, a.maskError(ctx, o, err)
 	}
+
 	if !differs(HealthOf(health.Brief(raw, mask.Mask{}.Leaf))) {
 		return published, false, nil
 	}
@@ -102,6 +103,7 @@ func (a *Activities) secretsOf(ctx context.Context, o *addons.Addon) (mask.Mask,
 		return preview.Mask(manifest.Set{}, values), err
 	}
 	applied, err := a.Store.SetsOf(o).Render(ctx)
+
 	return preview.Mask(applied.Set, values), classifyLost(err)
 }
 

@@ -167,6 +167,7 @@ func (a *Activities) claimDeletion(ctx context.Context, o *addons.Addon, claim *
 	if err != nil {
 		return err
 	}
+
 	dependents, err := a.Previewer.Directory.Dependents(ctx, o.Name)
 	if err != nil {
 		return err
@@ -218,6 +219,7 @@ func (a *Activities) uninstallHooks(ctx context.Context, o *addons.Addon) (list 
 	if !o.Uninstalls() || o.Spec.SkipHooks || o.Status.Sets == nil || o.Status.Sets.Render == "" {
 		return nil, "", nil
 	}
+
 	r, err := a.Store.SetsOf(o).Render(ctx)
 	switch {
 	case storage.IsLost(err):
@@ -231,6 +233,7 @@ func (a *Activities) uninstallHooks(ctx context.Context, o *addons.Addon) (list 
 			list = append(list, wireHook(event, h))
 		}
 	}
+
 	if len(list) > preview.MaxHooks {
 		return nil, fmt.Sprintf("an uninstall would run %d hooks, but the limit is %d: set spec.skipHooks to continue without them", len(list), preview.MaxHooks), nil
 	}

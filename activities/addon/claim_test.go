@@ -80,6 +80,7 @@ func TestClaim(t *testing.T) {
 	t.Run("who approved, with the signature of the HTTP API", func(t *testing.T) {
 		ref := o.create("signed")
 		o.publish(wire.AddonPublishInput{Addon: ref, Status: wire.AddonStatus{Sequence: 1, Phase: "OutOfSync", PlanHash: strings.Repeat("b", 52)}})
+
 		if _, err := request.Approve(t.Context(), o.Client, ref.Name, ref.UID, request.Approval{Who: "alice", Sign: o.Store.Hash}); err != nil {
 			t.Fatal(err)
 		}

@@ -32,6 +32,7 @@ func (a *Activities) composeStatus(ctx context.Context, old *addons.AddonStatus,
 	s.Conditions = slices.Clone(old.Upgraded().Conditions)
 	setReady(&s, metav1.NewTime(a.Now()))
 	setUnhealthy(&s, metav1.NewTime(a.Now()))
+
 	l := &statusLists{sets: a.Store.SetsAt(in.Addon.Name, s.Sets), old: old}
 	if err := l.fill(ctx, &s, in); err != nil {
 		return s, nil, fmt.Errorf("read the sets of Addon %s: %w", in.Addon, err)

@@ -112,6 +112,7 @@ func (a *Activities) awaitDependencyChanges(ctx context.Context, o *addons.Addon
 		if err != nil {
 			return err
 		}
+
 		sync, err := a.Gate().GitSync(ctx, other)
 		if err != nil {
 			return err

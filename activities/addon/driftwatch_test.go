@@ -75,7 +75,8 @@ func TestARotationIsSignalledDuringABackoff(t *testing.T) {
 	object := configMap("first", "blue")
 	w := newWorld(t, addons.AddonSpec{}, object)
 	chart, now := &lookupSource{fakeSource: w.source}, time.Now()
-	w.Previewer.Sources, w.Previewer.Now = chart, func() time.Time { return now } // frozen, so that a backoff never expires
+	w.Previewer.Sources = chart
+	w.Previewer.Now = func() time.Time { return now } // frozen, so that a backoff never expires
 	w.syncOnce()
 	w.status(func(s *addons.AddonStatus) { s.Phase = addons.PhaseSynced })
 	var repairs, rotations atomic.Int32

@@ -57,6 +57,7 @@ func (a *Activities) checkedRecord(ctx context.Context, o *addons.Addon) (*relea
 	if len(history) == 0 || o.Status.Sync != nil || o.Status.Sets == nil {
 		return nil, permanent{errors.New("the add-on has no completed release")}
 	}
+
 	applied, err := a.Store.SetsOf(o).Render(ctx)
 	if err != nil {
 		return nil, err
@@ -72,5 +73,6 @@ func (a *Activities) checkedRecord(ctx context.Context, o *addons.Addon) (*relea
 		FirstDeployed: now, LastDeployed: now, Status: release.StatusDeployed,
 		Description: "Ejected from Fairlead add-on " + o.Name + " (" + string(o.UID) + ")",
 	}
+
 	return record, a.Previewer.Cluster.CheckHelmRelease(ctx, record)
 }

@@ -41,6 +41,7 @@ func (p permanent) Unwrap() error        { return p.error }
 // classify truncates err for a workflow history, and marks it permanent if only the user can fix its cause.
 func classify(err error) error {
 	var objectErrs plan.Errors
+
 	isPermanent := errors.Is(err, plan.ErrEmpty) || errors.Is(err, storage.ErrNoInventory) ||
 		errors.Is(err, preview.ErrTooManyHooks) || errors.Is(err, storage.ErrTooLarge) || errors.Is(err, fetch.ErrPermanent) ||
 		errors.As(err, &objectErrs) && !allTransient(objectErrs)

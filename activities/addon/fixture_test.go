@@ -43,6 +43,7 @@ func newAddonFixture(t *testing.T) *addonFixture {
 	c := localtest.Client(t, config)
 	now := clocktesting.NewFakePassiveClock(time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC))
 	system := localtest.Namespace(t, c, "office")
+
 	sets, err := storage.OpenBlobs(t.Context(), storage.BlobOptions{Client: c, Namespace: system, Clock: now, Random: rand.Reader})
 	if err != nil {
 		t.Fatal(err)
@@ -139,6 +140,7 @@ func (o *addonFixture) putRender(ref wire.AddonRef, objects string, hooks map[st
 // putInventory stores an inventory of count ConfigMaps with long names, and returns its digest.
 func (o *addonFixture) putInventory(ref wire.AddonRef, count int) string {
 	o.Helper()
+
 	var all storage.Inventory
 	for i := range count {
 		owned := plan.Owned{UID: "u"}

@@ -45,6 +45,7 @@ func (a *Activities) addRendered(ctx context.Context, o *addons.Addon) error {
 		return nil
 	}
 	o.Status = *status
+
 	return a.write(ctx, o, Ref(o))
 }
 

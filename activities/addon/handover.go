@@ -70,6 +70,7 @@ func (a *Activities) signalDependents(ctx context.Context, o *addons.Addon, old 
 	if !old.Adopted || old.AppliedHash == o.Status.AppliedHash && !rollbackEnded && !waitChanged {
 		return
 	}
+
 	dependents, err := a.Previewer.Directory.Dependents(ctx, o.Name)
 	for _, d := range dependents {
 		err = errors.Join(err, a.Workflows.AddonChanged(ctx, Ref(d)))
@@ -106,6 +107,7 @@ func (a *Activities) signalWaiting(ctx context.Context, name string) error {
 // while the uninstall of another add-on may need the object.
 func (a *Activities) resumePrunes(ctx context.Context) {
 	var all addons.AddonList
+
 	err := a.Previewer.Directory.Cache.List(ctx, &all, client.UnsafeDisableDeepCopy)
 	for i := range all.Items {
 		o := &all.Items[i]

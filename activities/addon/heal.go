@@ -40,10 +40,12 @@ func (a *Activities) Heal(ctx context.Context, in wire.AddonDrift) (wire.AddonHe
 		return wire.AddonHealed{}, err
 	}
 	ctx = account.With(ctx, o)
+
 	freeze, err := a.Gate().Freeze(ctx)
 	if err != nil || freeze.Reason != "" || !HealsAutomatically(o) {
 		return wire.AddonHealed{Reconcile: true}, err
 	}
+
 	d, err := a.Previewer.Drift(ctx, o, ObjectMatcher(in.Objects))
 	if err == nil {
 		d, err = a.Previewer.FollowDrift(ctx, o, d)
@@ -136,6 +138,7 @@ func (a *Activities) restore(ctx context.Context, addon *addons.Addon, d *previe
 		items[item.ID] = item
 	}
 	objects := slices.DeleteFunc(slices.Clone(d.Request.Set.Objects), func(o manifest.Object) bool { return items[o.ID()].Action == "" })
+
 	applier := &apply.Applier{Planner: a.Previewer.Planner()}
 	for _, stage := range manifest.Stages(objects) {
 		done, _ := applier.Apply(ctx, d.Request, d.Plan, stage)

@@ -67,6 +67,7 @@ func (a *Activities) stillInstalled(ctx context.Context, o *addons.Addon, s *add
 		if owned.ID.Kind == "Namespace" || manifest.IsDefinition(owned.ID.GroupKind) {
 			continue // these survive an uninstall, so they prove nothing
 		}
+
 		live, err := a.Previewer.Metadata(ctx, owned.ID)
 		if remains = live.UID != ""; remains || err != nil {
 			return remains, err
@@ -165,6 +166,7 @@ func isRunning(s *addons.AddonStatus, current *addons.ReleaseRecord) bool {
 	return s.Sets != nil && (current == &s.Releases[len(s.Releases)-1] || current.Render == s.Sets.Render || s.Phase == addons.PhaseSynced)
 }
 
+// IsHealthy reports whether the status shows the objects as healthy.
 func IsHealthy(s *addons.AddonStatus) bool {
 	return s.Health != nil && s.Health.Status == addons.HealthHealthy
 }

@@ -146,6 +146,7 @@ func (a *Activities) checkHolds(ctx context.Context, o *addons.Addon, subject wi
 	holds = wire.AddonHolds{Addon: subject.Addon, Scheduled: subject.Scheduled, Revision: subject.Revision, Commit: subject.Commit, Render: subject.Render}
 	g := a.Gate()
 	schedule, err := a.Freeze(ctx)
+
 	holds.Schedule = WireHold(schedule)
 	if err != nil || !subject.Scheduled {
 		return holds, freezePoll, err
@@ -244,6 +245,7 @@ func (a *Activities) refuseIfFrozen(ctx context.Context, o *addons.Addon) error 
 	if s := &o.Status; o.DeletionTimestamp.IsZero() && s.Sync != nil && s.Sync.RollbackTo > 0 && s.Rollback != nil && !s.Rollback.Automatic {
 		return nil
 	}
+
 	hold, err := a.Gate().Freeze(ctx)
 	if hold.Reason != "" {
 		return fmt.Errorf("%w: add-ons are frozen", outcome.ErrSuperseded)
@@ -251,11 +253,13 @@ func (a *Activities) refuseIfFrozen(ctx context.Context, o *addons.Addon) error 
 	return err
 }
 
+// Gate returns the gate that holds changes for followed clusters and schedules, as of now.
 func (a *Activities) Gate() follow.Gate {
 	sources, _ := a.Previewer.Sources.(*source.Sources) // without them, Gate.Follow holds the change and says why
 	return follow.Gate{Client: a.Client, Namespace: a.System, Reader: follow.Reader{Sources: sources, Store: a.Store}, Now: a.Now(), Log: a.Log}
 }
 
+// WireHold converts a gate's hold to the workflow's type.
 func WireHold(h follow.Hold) wire.AddonHold {
 	out := wire.AddonHold{Reason: string(h.Reason), Cause: string(h.Cause), Message: text.Head(h.Message, maxHoldBytes, "…")}
 	if !h.Until.IsZero() {
@@ -275,6 +279,7 @@ func toHold(w wire.AddonHold) *addons.Hold {
 	return h
 }
 
+// FromHold converts status.hold, which may be nil, to the workflow's type.
 func FromHold(h *addons.Hold) (w wire.AddonHold) {
 	if h == nil {
 		return w

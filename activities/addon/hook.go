@@ -179,6 +179,7 @@ func (a *Activities) CleanUpHooks(ctx context.Context, in wire.AddonCleanUpHooks
 		}
 		all = append(all, h)
 	}
+
 	return e.cleanUp(ctx, o, all, in.Failed)
 }
 

@@ -58,6 +58,7 @@ func (l *statusLists) fill(ctx context.Context, s *addons.AddonStatus, in wire.A
 	for _, o := range l.old.Objects {
 		l.versions[idOf(o)] = o.Version
 	}
+
 	if err := l.fillPlan(ctx, s, digests.Plan); err != nil {
 		return err
 	}
@@ -66,6 +67,7 @@ func (l *statusLists) fill(ctx context.Context, s *addons.AddonStatus, in wire.A
 			return err
 		}
 	}
+
 	return l.fillObjects(ctx, s, digests.Inventory)
 }
 
@@ -126,6 +128,7 @@ func (l *statusLists) fillPlan(ctx context.Context, s *addons.AddonStatus, d str
 	if d == "" {
 		return nil
 	}
+
 	p, err := l.sets.WithPlan(d).Plan(ctx)
 	switch {
 	case storage.IsLost(err):
@@ -140,7 +143,8 @@ func (l *statusLists) fillPlan(ctx context.Context, s *addons.AddonStatus, d str
 		if s.Plan == nil || i.Action == plan.Unchanged || i.Action == plan.Keep {
 			continue
 		}
-		ref, action := ObjectRefOf(i.ID, i.Version), addons.Action(i.Action)
+		ref := ObjectRefOf(i.ID, i.Version)
+		action := addons.Action(i.Action)
 		s.Plan.Items = append(s.Plan.Items, addons.PlanItem{ObjectRef: ref, Action: action, Unverified: i.Unverified, Warning: i.Warnings()})
 		if len(i.Regenerated) > 0 && p.Hash != planHashOf(l.old) {
 			l.warnings = append(l.warnings, regeneratedEvent(i))

@@ -194,9 +194,11 @@ func TestPublishEvictsOldSetsWhenSetsChange(t *testing.T) {
 			t.Error(err)
 		}
 	}
+
 	if _, err := o.Store.Plan(t.Context(), ref.Name, storage.Digest(sets.Plan)); err != nil {
 		t.Error(err)
 	}
+
 	if _, err := o.Store.Inventory(t.Context(), ref.Name, storage.Digest(sets.Inventory)); err != nil {
 		t.Error(err)
 	}

@@ -180,6 +180,7 @@ func countsOf(c plan.Counts) wire.AddonCounts {
 	}
 }
 
+// HealthOf converts a health to the workflow's type.
 func HealthOf(h addons.Health) wire.AddonHealth {
 	return wire.AddonHealth{Status: string(h.Status), Message: h.Message, Pods: string(h.Pods), Advisory: h.Advisory}
 }

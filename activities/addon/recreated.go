@@ -28,10 +28,12 @@ func (a *Activities) listRecreated(ctx context.Context, o *addons.Addon, invento
 		return earlier, nil
 	}
 	before, err := a.Store.SetsOf(o).Inventory(ctx)
+
 	var after storage.Inventory
 	if err == nil {
 		after, err = a.Store.SetsOf(o).WithInventory(inventory).Inventory(ctx)
 	}
+
 	if err != nil && !storage.IsLost(err) {
 		return nil, fmt.Errorf("read an inventory of Addon %s: %w", o.Name, err)
 	}

@@ -31,6 +31,7 @@ func (a *Activities) Release(ctx context.Context, in wire.AddonReleaseInput) err
 	if o.DeletionTimestamp.IsZero() {
 		return fmt.Errorf("%w: Addon %s is not being deleted", outcome.ErrSuperseded, in.Addon)
 	}
+
 	event := removalEvent(in.Uninstalled || o.Uninstalls(), in.Retained)
 	if o.Ejects() {
 		event = events.Normal(eventEjected, "Helm manages release "+o.Spec.Namespace+"/"+o.Release()+" now")
@@ -87,6 +88,7 @@ func (a *Activities) keepHistory(ctx context.Context, o *addons.Addon) error {
 	if !hasInventory(&o.Status) {
 		return a.dropOwn(ctx, o)
 	}
+
 	switch _, err := a.Store.SetsOf(o).Inventory(ctx); {
 	case storage.IsLost(err):
 		return a.Store.Drop(ctx, o.Name)

@@ -123,6 +123,7 @@ func TestRelease(t *testing.T) {
 		}
 		var secrets corev1.SecretList
 		o.must(o.Client.List(t.Context(), &secrets, client.InNamespace(o.System)))
+
 		if len(secrets.Items) != 1 || secrets.Items[0].Name != storage.KeySecret {
 			t.Errorf("left: %d", len(secrets.Items))
 		}

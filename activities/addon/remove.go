@@ -42,6 +42,7 @@ func (a *Activities) RemoveObjects(ctx context.Context, in wire.AddonRemoveInput
 		return wire.AddonRemoved{}, err
 	}
 	ctx = account.With(ctx, o)
+
 	inventory, err := a.Store.SetsOf(o).WithInventory(in.Inventory).RequireInventory(ctx)
 	if err != nil {
 		return wire.AddonRemoved{}, classify(err)
@@ -69,6 +70,7 @@ func (a *Activities) RemoveObjects(ctx context.Context, in wire.AddonRemoveInput
 	if err := a.stopHooks(ctx, o, secrets); err != nil {
 		return removalFailure(ctx, out, err, secrets)
 	}
+
 	applier := &apply.Applier{Planner: a.Previewer.Planner(), Progress: func(s string) { report(secrets.Text(s)) }}
 	if err := applier.Prune(ctx, removal.Request, removal.Plan); err != nil {
 		return removalFailure(ctx, out, err, secrets)

@@ -93,6 +93,7 @@ metadata: {name: precious, namespace: NS, annotations: {helm.sh/resource-policy:
 	got := w.remove()
 	stop()
 	<-operating
+
 	want := wire.AddonRemoved{Deleted: 3, Retained: strings.NewReplacer("NS", w.ns).Replace(
 		"ConfigMap NS/moved (it now belongs to add-on other), ConfigMap NS/precious (helm.sh/resource-policy is keep), " +
 			"CustomResourceDefinition.apiextensions.k8s.io gizmos.NS.test (a CustomResourceDefinition is never pruned), " +
@@ -110,6 +111,7 @@ metadata: {name: precious, namespace: NS, annotations: {helm.sh/resource-policy:
 			t.Errorf("it is gone: %s", stays)
 		}
 	}
+
 	if again := w.remove(); again.Deleted != 0 || again.Retained != got.Retained {
 		t.Errorf("a second removal says %+v", again)
 	}

@@ -142,10 +142,12 @@ func (a *Activities) relabel(ctx context.Context, id manifest.ID, from, to strin
 	if id.Name == "" { // a hook with generateName
 		return nil
 	}
+
 	live, err := a.Previewer.Metadata(ctx, id)
 	if err != nil || live.Labels[addons.LabelAddon] != from {
 		return err
 	}
+
 	mapping, err := a.Previewer.Cluster.Mapper.RESTMapping(id.GroupKind)
 	if err != nil {
 		return err
@@ -153,5 +155,6 @@ func (a *Activities) relabel(ctx context.Context, id manifest.ID, from, to strin
 	object := &metav1.PartialObjectMetadata{ObjectMeta: live}
 	object.SetGroupVersionKind(mapping.GroupVersionKind)
 	patch := fmt.Appendf(nil, `{"metadata":{"labels":{%q:%q}}}`, addons.LabelAddon, to)
+
 	return a.Previewer.Cluster.Client.Patch(ctx, object, client.RawPatch(types.MergePatchType, patch), client.FieldOwner(addons.FieldManager))
 }

@@ -78,9 +78,11 @@ func (a *Activities) restoredWith(ctx context.Context, o *addons.Addon) (metav1.
 	if err := a.Client.Get(ctx, client.ObjectKey{Name: name}, &g); err != nil {
 		return nil, client.IgnoreNotFound(err)
 	}
+
 	if kube.IsRestored(&g) && !hasInventory(&o.Status) && o.CreationTimestamp.Time.Before(kube.RestoreWaitEnd(&g)) {
 		return &g, nil
 	}
+
 	if patch := client.MergeFrom(g.DeepCopy()); kube.SetOrigin(&g, g.UID, "") {
 		// Record the GitSync's UID in its origin annotation, so that a restored copy can be recognized. Errors are
 		// ignored, because the RBAC rules of earlier Fairlead versions forbid this patch. It is tried again for
@@ -117,6 +119,7 @@ func (a *Activities) awaitRestore(ctx context.Context, o *addons.Addon, restored
 		if err := a.writePending(ctx, o, o.Status, message); err != nil {
 			return err
 		}
+
 		return &outcome.NotYet{After: kube.RestorePollInterval, What: message}
 	case found && !hasInventory(&o.Status):
 		return a.writePending(ctx, o, status, "resuming the release history")
@@ -150,6 +153,7 @@ func (a *Activities) missingObject(ctx context.Context, inventory storage.Invent
 		if owned.New || owned.Retired || owned.Content != "" {
 			continue
 		}
+
 		switch live, err := a.Previewer.Metadata(ctx, owned.ID); {
 		case account.From(ctx) != nil && apierrors.IsForbidden(err):
 			return "its ServiceAccount and permissions (" + err.Error() + ")", nil
@@ -169,5 +173,6 @@ func (a *Activities) writePending(ctx context.Context, o *addons.Addon, status a
 	status.Sequence, status.Phase, status.Message = o.Status.Sequence+1, addons.PhasePending, message
 	status.Conditions, status.ObservedInputs = nil, ""
 	o.Status = status
+
 	return a.write(ctx, o, Ref(o))
 }

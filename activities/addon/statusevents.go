@@ -213,5 +213,6 @@ func removalEvent(uninstalled bool, retained string) events.Event {
 	case retained == "":
 		return events.Normal(eventUninstalled, "all objects were deleted")
 	}
+
 	return events.Normal(eventUninstalled, "retained: "+retained)
 }

@@ -20,6 +20,7 @@ func (a *Activities) previewSuspended(ctx context.Context, ref wire.AddonRef) (w
 	if !found {
 		return wire.AddonPreview{}, fmt.Errorf("%w: Addon %s is gone", outcome.ErrSuperseded, ref)
 	}
+
 	observed, err := a.Previewer.Preview(ctx, o)
 	if err != nil {
 		return wire.AddonPreview{}, classify(err)
@@ -27,6 +28,7 @@ func (a *Activities) previewSuspended(ctx context.Context, ref wire.AddonRef) (w
 	if !observed.ToDo() {
 		return wire.AddonPreview{}, nil
 	}
+
 	digest, err := a.Store.PutPlan(ctx, o.Name, storage.Plan{Plan: *observed.Plan, Made: observed.Made})
 	if err == nil && o.Status.Phase == addons.PhaseSuspended { // until then, the status may lack sets that are in use
 		err = a.evictUnused(ctx, o)
@@ -37,10 +39,12 @@ func (a *Activities) previewSuspended(ctx context.Context, ref wire.AddonRef) (w
 // evictUnused bounds the plans of a suspended add-on, for which no Publish does that.
 func (a *Activities) evictUnused(ctx context.Context, o *addons.Addon) error {
 	sets := fromStatus(&o.Status).Sets
+
 	pending, err := a.Store.SetsOf(o).Plan(ctx)
 	if err != nil && !storage.IsLost(err) {
 		return err
 	}
+
 	needed := []storage.Digest{storage.Digest(sets.Plan), storage.Digest(sets.Render), storage.Digest(sets.Inventory), pending.Render, pending.Previous}
 	for _, r := range o.Status.Releases {
 		needed = append(needed, storage.Digest(r.Render))

@@ -108,6 +108,7 @@ func (s *Sweep) SweepAddons(ctx context.Context) (wire.AddonSweepResult, error) 
 	return result, ctx.Err()
 }
 
+// Ref identifies an Addon to its workflow.
 func Ref(a *addons.Addon) wire.AddonRef { return wire.AddonRef{Name: a.Name, UID: string(a.UID)} }
 
 // visit starts the Addon's workflow if it is not running. Otherwise it checks the add-on, and signals the workflow
@@ -142,6 +143,7 @@ func (s *Sweep) visit(ctx context.Context, a *addons.Addon, listed bool, fingerp
 		s.recordMatch(a, inputs)
 		return false, false, nil
 	}
+
 	if err := signal(ctx, Ref(a)); err != nil {
 		return false, false, errors.Join(problem, err)
 	}
@@ -179,6 +181,7 @@ func (s *Sweep) signalFor(a *addons.Addon, observed *preview.Preview, checkErr e
 func (s *Sweep) check(ctx context.Context, a *addons.Addon) (*preview.Preview, error) {
 	ctx, cancel := context.WithTimeout(ctx, CheckTimeout)
 	defer cancel()
+
 	observed, err := s.Previewer.Preview(ctx, a.DeepCopy()) // copy the Addon, because it may be shared with the cache
 	if s.CheckDrift != nil && (err != nil || planWaits(a) && HealsAutomatically(a)) {
 		s.CheckDrift(a.Name)

@@ -94,6 +94,7 @@ func looker(t *testing.T, now func() time.Time) (l *preview.Previewer, namespace
 	config := localtest.ControlPlane(t)
 	live := localtest.Client(t, config)
 	namespace = localtest.Namespace(t, live, "sweep")
+
 	sets, err := storage.OpenBlobs(t.Context(), storage.BlobOptions{Client: live, Namespace: namespace, Clock: clock.RealClock{}, Random: rand.Reader})
 	if err != nil {
 		t.Fatal(err)
@@ -107,6 +108,7 @@ func looker(t *testing.T, now func() time.Time) (l *preview.Previewer, namespace
 		Charts: &charts.Fetcher{Dir: t.TempDir(), Now: now}, Renderer: rendertest.InProcess{},
 		Cluster: c, Client: live, Namespace: namespace, Hash: sets.Hash,
 	}
+
 	return &preview.Previewer{
 		Sources: sources, Cluster: c, Store: store, Now: time.Now,
 		Directory: &preview.Directory{Live: live, Cache: live, Store: store, Sources: sources},
@@ -116,6 +118,7 @@ func looker(t *testing.T, now func() time.Time) (l *preview.Previewer, namespace
 // recordObserved stores an add-on's render and sets its status to the observed state.
 func recordObserved(t *testing.T, l *preview.Previewer, a *addons.Addon) {
 	t.Helper()
+
 	now, err := l.Preview(t.Context(), a)
 	if err != nil {
 		t.Fatal(err)

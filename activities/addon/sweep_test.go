@@ -145,6 +145,7 @@ func sweepOf(t *testing.T, l addon.Previewer, objects []*addons.Addon, idle ...s
 		}
 	}
 	keepKey := func(context.Context) error { return nil }
+
 	return &addon.Sweep{Client: cluster.Build(), Previewer: l, Workflows: w, EnsureKey: keepKey, Parallel: 8, Log: localtest.Quiet()}, w
 }
 
@@ -292,6 +293,7 @@ func TestSweepRetriesFailedAddonsThatMayRecover(t *testing.T) {
 
 func TestSweepReportsKeepKeyError(t *testing.T) {
 	s, _ := sweepOf(t, &fakePreviewer{}, []*addons.Addon{syncedAddon("a")})
+
 	s.EnsureKey = func(context.Context) error { return errors.New("it has another key") }
 	if diff := cmp.Diff(wire.AddonSweepResult{Addons: 1, Problem: "it has another key"}, run(t, s)); diff != "" {
 		t.Errorf("the result (-want +got):\n%s", diff)

@@ -282,6 +282,7 @@ func TestNewRenderOfUnchangedObjectsIsStored(t *testing.T) {
 	if second.Render == first.Render || second.Hash == first.Hash || second.Plan != "" || second.Writes != 0 {
 		t.Errorf("first %+v, second %+v", first, second)
 	}
+
 	if r, err := w.Store.Render(t.Context(), w.ref.Name, storage.Digest(second.Render)); err != nil || r.Content != second.Hash {
 		t.Errorf("the render is %+v, %v", r, err)
 	}

@@ -31,7 +31,7 @@ func (w *sweptWorld) List(_ context.Context, list client.ObjectList, _ ...client
 
 func (w *sweptWorld) Preview(ctx context.Context, a *addons.Addon) (*preview.Preview, error) {
 	w.comparisons++
-	return w.world.Previewer.Preview(ctx, a)
+	return w.Previewer.Preview(ctx, a)
 }
 
 func (w *sweptWorld) sweepOnce() (compared, signalled bool) {
@@ -60,7 +60,7 @@ func TestSweepComparesOnlyAfterAChange(t *testing.T) {
 			w.syncAndPublish()
 			w.workflows = &fakeWorkflows{running: map[string]bool{w.ref.Name: true}}
 			w.sweep = &addon.Sweep{
-				Client: w, Previewer: w, Workflows: w.workflows, EnsureKey: w.Store.EnsureKey, Unchanged: w.world.Previewer,
+				Client: w, Previewer: w, Workflows: w.workflows, EnsureKey: w.Store.EnsureKey, Unchanged: w.Previewer,
 				Parallel: 1, Log: localtest.Quiet(),
 			}
 			for i, want := range []bool{true, false, false} {

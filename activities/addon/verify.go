@@ -52,6 +52,7 @@ func (a *Activities) VerifyUpgrade(ctx context.Context, in wire.AddonVerifyInput
 	}
 	o.Spec.HealthChecks = a.validHealthChecks(ctx, o)
 	ctx = account.With(ctx, o)
+
 	inventory, err := a.Store.SetsOf(o).WithInventory(in.Inventory).RequireInventory(ctx)
 	if err != nil {
 		return wire.AddonHealth{}, classify(err)

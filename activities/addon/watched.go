@@ -64,6 +64,7 @@ func (a *Activities) systemVersion(resource, name string) (version string, known
 // cached returns the Addon from the worker's cache, or nil if it is missing or unreadable.
 func (a *Activities) cached(ctx context.Context, ref wire.AddonRef) *addons.Addon {
 	o := &addons.Addon{}
+
 	err := a.Previewer.Directory.Cache.Get(ctx, client.ObjectKey{Name: ref.Name}, o)
 	if err != nil || string(o.UID) != ref.UID || unreadable.Is(o) {
 		return nil

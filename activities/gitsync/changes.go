@@ -132,5 +132,6 @@ func (p *plan) skippedInputs(ctx context.Context, a *addons.Addon) string {
 	if !reached || len(skipped) > maxSkipped {
 		return ""
 	}
+
 	return promotion.Encode(skipped)
 }

@@ -159,6 +159,7 @@ func (s *search) earlier(ctx context.Context, tip promotion.Change) (*write, err
 // newestOn returns the write for the newest change on a branch that may go ahead, or nil.
 func (s *search) newestOn(ctx context.Context, b branch, tip promotion.Change, at func(context.Context, change) (write, error)) (*write, error) {
 	candidates, reached, err := s.candidates(ctx, b, at)
+
 	newer := []promotion.Content{sets.KeySet(tip.Inputs)}
 	for _, c := range candidates {
 		content := sets.KeySet(c.change.Inputs)

@@ -37,6 +37,7 @@ func (a *Activities) followedReports(ctx context.Context, p *plan) func() ([]pro
 // Pinning only chooses the version. The Addon's hold decides whether it may be applied, even if the range remains.
 func (p *plan) pinVersion(w *write) {
 	helm := w.spec.Source.Helm
+
 	versions, isRange := promotion.RangeOf(helm)
 	if !isRange || len(p.sync.Spec.Follow) == 0 {
 		return

@@ -127,6 +127,7 @@ func (d *Direct) attempt(ctx context.Context, name string, queue []undelivered) 
 	if err == nil && len(wanted) > 0 {
 		err = s.send(ctx, name, r, wanted...)
 	}
+
 	if belongsInTimeline(err, queue[0].RetryAt.IsZero()) {
 		s.record(ctx, name, err, wanted...)
 	}

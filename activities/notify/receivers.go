@@ -139,6 +139,7 @@ func (rs *Receivers) Remove(ctx context.Context, name string, dryRun bool) (chan
 	case all[i].Fixed:
 		return change, settingstore.ConflictError("entry_in_use", "remove %s from --notify, or from the file receivers in the state directory, and restart", name)
 	}
+
 	change.Message = settingstore.RemovedVerb(dryRun) + " receiver " + name + ", with its URL, its key and its undelivered notifications"
 	if len(all) == 1 {
 		change.Warnings = []string{"there is no other receiver, so no notifications are sent"}

@@ -73,7 +73,9 @@ func (a *Activities) download(ctx context.Context, from link, spec *crawl.PoolLi
 		return nil, fmt.Errorf("the server returned HTTP %d", resp.StatusCode)
 	}
 	d := &download{}
-	if d.body, err = proxylist.Read(text.SafeBody(resp.Body)); err != nil {
+
+	d.body, err = proxylist.Read(text.SafeBody(resp.Body))
+	if err != nil {
 		return nil, err
 	}
 

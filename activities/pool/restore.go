@@ -39,6 +39,7 @@ func ensureFinalizer(pool *crawl.ProxyPool) (changed bool) {
 	case !changed && pool.Status.ObservedGeneration == 0:
 		return kube.SetOrigin(pool, kube.UnknownUID, "")
 	}
+
 	return kube.SetOrigin(pool, pool.UID, "")
 }
 
@@ -52,9 +53,12 @@ func (a *Activities) awaitRestore(ctx context.Context, s *snapshot) error {
 		return nil
 	}
 	arrived := s.count(func(m *crawl.Proxy) bool { return !deleting(m) && s.owns(m) })
-	if s.restoring = s.pool.Spec.List == nil && arrived < s.pool.Size() && kube.MayWaitForRestore(s.pool, s.now); s.restoring {
+
+	s.restoring = s.pool.Spec.List == nil && arrived < s.pool.Size() && kube.MayWaitForRestore(s.pool, s.now)
+	if s.restoring {
 		return nil
 	}
+
 	return a.patch(ctx, s.pool, func(pool *crawl.ProxyPool) bool { return kube.SetOrigin(pool, pool.UID, "") })
 }
 

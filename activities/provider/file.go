@@ -53,6 +53,7 @@ func parseFile(data []byte, types []string) (_ []entry, err error) {
 	if err != nil {
 		return nil, err
 	}
+
 	if err := fileutil.RequireSingleDocument(data); err != nil {
 		return nil, err
 	}

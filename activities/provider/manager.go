@@ -74,6 +74,7 @@ func (m *FileManager) Add(ctx context.Context, spec api.ProviderSpec) (change ap
 		return change, chartValues(spec, entry, credential != "")
 	}
 	var candidate []byte
+
 	add := func(l *settingstore.EntryList) error {
 		if l.Index(func(name string) bool { return name == spec.Name }) >= 0 {
 			return settingstore.ConflictError("entry_exists", "provider %s exists: choose another name, change it with `fairlead provider set`, or replace its credential (--replace-credential)", spec.Name)
@@ -114,6 +115,7 @@ func store(file, credential string) error {
 	if credential == "" {
 		return nil
 	}
+
 	if err := cmp.Or(os.MkdirAll(filepath.Dir(file), 0o700), fileutil.WriteAtomic(file, []byte(credential), 0o600)); err != nil {
 		return settingstore.ConflictError("unusable_file", "store the credential: %v", err)
 	}
@@ -167,6 +169,7 @@ func (m *FileManager) Remove(ctx context.Context, name string, dryRun bool) (cha
 		credentialFile = m.disposable(credentialFile, l)
 		return nil
 	})
+
 	change.Message = settingstore.RemovedVerb(dryRun) + " provider " + name
 	if credentialFile != "" {
 		change.Message += " and its credential " + credentialFile
@@ -209,10 +212,12 @@ func chartValues(spec api.ProviderSpec, entry *yaml.Node, hasCredential bool) er
 		return settingstore.InvalidError("own addresses require `fairlead server`, because their proxies listen on loopback")
 	}
 	remedy := []string{"add this entry to providers"}
+
 	values := "providers:\n  - " + settingstore.YAMLBlock(entry, 4) + "\n"
 	if hasCredential {
 		remedy = slices.Insert(remedy, 0, "put the credential file into the key credential of a Secret named "+spec.Name)
 		values += fmt.Sprintf("worker:\n  volumes: [{name: %[1]q, secret: {secretName: %[1]q}}]\n  volumeMounts: [{name: %[1]q, mountPath: /mnt/%[1]s}]\n", spec.Name)
 	}
+
 	return settingstore.ChartOwnedError(strings.Join(remedy, ", and "), values)
 }

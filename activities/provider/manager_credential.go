@@ -26,6 +26,7 @@ func (m *FileManager) replaceCredential(ctx context.Context, spec api.ProviderSp
 	}
 	var candidate []byte
 	var old string
+
 	replace := func(l *settingstore.EntryList) error {
 		i := l.Index(func(name string) bool { return name == spec.Name })
 		if i < 0 || settingstore.YAMLField(l.Entries()[i], spec.Type) == nil {
@@ -36,6 +37,7 @@ func (m *FileManager) replaceCredential(ctx context.Context, spec api.ProviderSp
 			key = "tokenFile"
 		}
 		old = credentialFileOf(l.Entries()[i])
+
 		value, err := settingstore.YAMLNode(file)
 		if err == nil {
 			l.SetIn(settingstore.YAMLField(l.Entries()[i], spec.Type), key, value)

@@ -84,6 +84,7 @@ func entryOf(spec api.ProviderSpec, credentialFile, stateDir string) (entry *yam
 		return nil, "", err
 	}
 	entry, err = settingstore.YAMLNode(map[string]string{"name": spec.Name, "type": kind})
+
 	block, blockErr := settingstore.YAMLNode(map[string]settings{kind: s})
 	if err := cmp.Or(err, blockErr); err != nil {
 		return nil, "", err

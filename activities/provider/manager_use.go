@@ -146,6 +146,7 @@ func (m *FileManager) checkUnused(ctx context.Context, name string) (warnings []
 	if err != nil || len(listing.Incomplete) > 0 {
 		return append(warnings, "the provider's instances cannot be listed; check in the account that none remain"), nil
 	}
+
 	if reclaimer, ok := As[Reclaimer](p); ok {
 		if leftovers, _ := reclaimer.Leftovers(ctx); len(leftovers) > 0 {
 			warnings = append(warnings, fmt.Sprintf("unused resources such as addresses remain in the account (%d), and may be billed", len(leftovers)))

@@ -62,6 +62,7 @@ type registered struct {
 // Load reads the providers file at path. builders maps each provider type to its Builder.
 func Load(path string, builders map[string]Builder, log *slog.Logger) (*Registry, error) {
 	r := &Registry{builders: builders, log: log, reloadInterval: fileutil.ReloadInterval}
+
 	r.file = fileutil.Reloaded[struct{}]{
 		Kind: "providers file", Path: path, Log: log, Clock: clock.RealClock{}, Settle: true,
 		Parse: func(content []byte) (struct{}, error) { return struct{}{}, r.apply(string(content)) },

@@ -191,6 +191,7 @@ func (a *Objects) fillDesired(ctx context.Context, p *crawl.Proxy, claim *wire.C
 		}
 		return nil
 	}
+
 	req, err := DesiredRequestFor(ctx, a.Client, p, prov)
 	switch {
 	case errors.Is(err, secrets.ErrCredentials):

@@ -48,6 +48,7 @@ func (o DrainOptions) Check() error {
 	if o.URL == "" || err == nil && (u.Scheme == "http" || u.Scheme == "https") && u.Host != "" {
 		return nil
 	}
+
 	return fmt.Errorf("--%s must be a URL such as http://127.0.0.1:8090", FlagAPIURL)
 }
 

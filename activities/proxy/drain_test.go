@@ -63,6 +63,7 @@ func TestAwaitDrained(t *testing.T) {
 				_, _ = io.WriteString(w, tt.body)
 			}))
 			defer api.Close()
+
 			after, why := pollOnce(t, NewDrains(DrainOptions{URL: api.URL + "/"}))
 			if after != tt.after || !strings.Contains(why, tt.wantMessage) {
 				t.Errorf("retry after %s, %q; want %s, %q", after, why, tt.after, tt.wantMessage)
@@ -74,6 +75,7 @@ func TestAwaitDrained(t *testing.T) {
 func TestAwaitDrainedWithoutAnAPI(t *testing.T) {
 	gone := httptest.NewServer(http.NotFoundHandler())
 	gone.Close()
+
 	for wantMessage, o := range map[string]DrainOptions{
 		"--api-url":                 {},
 		"connection refused":        {URL: gone.URL},
@@ -93,6 +95,7 @@ func TestTheTokenIsReadForEachCall(t *testing.T) {
 	}))
 	defer api.Close()
 	file := filepath.Join(t.TempDir(), "token")
+
 	a := NewDrains(DrainOptions{URL: api.URL, TokenFile: file})
 	for _, token := range []string{"first", "second"} {
 		if err := os.WriteFile(file, []byte(token+"\n"), 0o600); err != nil {

@@ -108,10 +108,13 @@ func (a *Objects) specEvents(p *crawl.Proxy, old *crawl.ProxyStatus) []events.Ev
 	if old.ObservedGeneration == p.Status.ObservedGeneration || !p.DeletionTimestamp.IsZero() {
 		return out
 	}
-	ignoredBy, ignored := "mode External", IgnoredByMode(p)
+	ignoredBy := "mode External"
+
+	ignored := IgnoredByMode(p)
 	if p.Spec.Mode != crawl.ModeExternal && a.Providers != nil {
 		if prov, err := a.Providers.Get(p.Spec.Provider); err == nil {
-			ignoredBy, ignored = "provider "+p.Spec.Provider, IgnoredByProvider(p, prov)
+			ignoredBy = "provider " + p.Spec.Provider
+			ignored = IgnoredByProvider(p, prov)
 		}
 	}
 	if len(ignored) > 0 {

@@ -166,6 +166,7 @@ func recorded(status *crawl.ProxyStatus, e wire.Entry) bool {
 
 func (a *Instances) resolve(ctx context.Context, p *crawl.Proxy, in wire.InstanceInput) (provider.Request, error) {
 	p.Status.InstanceUID = in.InstanceUID
+
 	req, err := DesiredRequestFor(ctx, a.Client, p, a.Provider)
 	if errors.Is(err, secrets.ErrUnusable) {
 		return provider.Request{}, fmt.Errorf("%w: %w", outcome.ErrSuperseded, err)

@@ -99,6 +99,7 @@ func TestVanish(t *testing.T) {
 			if tt.until > 0 {
 				e.AttemptUntil = time.Now().Add(tt.until)
 			}
+
 			seen, err := call(t, a.AwaitDeletion, e)
 			if notYet := isNotYet(err); notYet != tt.notYet || seen.State != tt.want || p.calls != tt.gets {
 				t.Errorf("state %q, error %v, after %d calls; want %q, not yet %v, %d calls", seen.State, err, p.calls, tt.want, tt.notYet, tt.gets)
@@ -113,6 +114,7 @@ func TestSettle(t *testing.T) {
 	} {
 		t.Run(string(state), func(t *testing.T) {
 			a := &proxy.Instances{Provider: &scriptedProvider{answers: []getResult{{state: state}}}}
+
 			seen, err := call(t, a.AwaitInstance, wire.Entry{})
 			if settled && (err != nil || seen.State != string(state)) || !settled && !isNotYet(err) {
 				t.Errorf("state %q, error %v; want settled %v", seen.State, err, settled)

@@ -59,6 +59,7 @@ func TestARestoredMemberSurvivesACrashWhileItIsRecreated(t *testing.T) {
 	if err := errors.Join(attempt(admin), admin.Get(t.Context(), client.ObjectKeyFromObject(p), &next)); err != nil {
 		t.Fatal(err)
 	}
+
 	if next.UID == p.UID || len(next.OwnerReferences) > 0 || kube.OriginOf(&next).UID != "original" {
 		t.Errorf("the copy is %+v, want a new Proxy without an owner that refers to the original instance", next.ObjectMeta)
 	}

@@ -92,6 +92,7 @@ func (a *Objects) OfferTurn(ctx context.Context, provider string) error {
 	if err != nil || len(newRollout(provider, &crawl.ProviderHealth{}, proxies).waiting) == 0 {
 		return err
 	}
+
 	health, err := EnsureProviderHealth(ctx, a.Client, provider)
 	if err != nil {
 		return fmt.Errorf("read the replacement turns of provider %s: %w", provider, err)

@@ -15,6 +15,7 @@ func TestAgeTakesTheInstanceNearestTheEndOfItsHour(t *testing.T) {
 			pairs = append(pairs, aPair(text, maxAge(time.Hour), aged(age)))
 		}
 		v, got := viewOf(pairs...), ""
+
 		v.billing = providertype.BillingOf("hetzner")
 		for _, p := range v.expired() {
 			got += p.Name

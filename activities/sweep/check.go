@@ -85,6 +85,7 @@ func (p *Provider) check(ctx context.Context) ([]provider.TargetStatus, error) {
 	ctx, span := p.startSpan(ctx, "providerhealth.check")
 	defer span.End()
 	start := p.now()
+
 	targets, err := proxy.CallBounded(ctx, p.Checks.timeout(), func(ctx context.Context) ([]provider.TargetStatus, error) {
 		return uniqueTargets(p.Provider.Check(ctx)), nil
 	})

@@ -90,6 +90,7 @@ func newMachine(t *testing.T, cluster string) *machine {
 
 func TestDeleteOrphan(t *testing.T) {
 	live, ns := apiServer(t)
+
 	id, err := proxy.Cluster("").ID(t.Context(), live)
 	if err != nil {
 		t.Fatal(err)

@@ -23,6 +23,7 @@ func (p *Provider) replaceInterrupted(ctx context.Context, v view) error {
 	if !ok || len(v.listing.Instances) == 0 {
 		return nil
 	}
+
 	notices, err := proxy.CallBounded(ctx, checkTimeout, backend.Interruptions)
 	if err != nil {
 		return fmt.Errorf("list interruption notices: %w", err)

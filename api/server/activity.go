@@ -41,6 +41,7 @@ func (s *server) listActivity(w http.ResponseWriter, r *http.Request) {
 		stored, storeErr := s.Activity.Entries(ctx)
 		all, err = append(all, stored...), errors.Join(err, storeErr)
 	}
+
 	if namespaces := httpapi.CallerOf(r).Namespaces(access.ScopeRead); namespaces != nil {
 		// Only proxies and pools have a namespace. Notifications describe the installation's receivers.
 		all = slices.DeleteFunc(all, func(e *api.Activity) bool { return !namespaces.Has(e.Namespace) || e.Action == api.ActionNotification })

@@ -88,6 +88,7 @@ func confineAttention(items []api.Attention, who *httpapi.Caller) []api.Attentio
 		case a.Kind == attention.KindToken:
 			return !who.Owns(a.Name)
 		}
+
 		return a.Namespace == "" || !who.Namespaces(access.ScopeRead).Has(a.Namespace)
 	})
 	for i := range items {

@@ -34,7 +34,9 @@ func newConfigurable(t *testing.T, targets string, operators ...string) *configu
 	if err != nil {
 		t.Fatal(err)
 	}
-	if c.options.Targets, err = sites.Open(c.targets, c.options.Log, c.clock); err != nil {
+
+	c.options.Targets, err = sites.Open(c.targets, c.options.Log, c.clock)
+	if err != nil {
 		t.Fatal(err)
 	}
 	c.options.OwnTokenFile = own

@@ -162,6 +162,7 @@ func (f *fleet) PoolKey(proxy string) string {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	pool, _ := f.formerPools.Get(proxy)
+
 	return cmp.Or(pool, access.NamespaceOf(proxy)+"/")
 }
 

@@ -78,6 +78,7 @@ func (s *server) newForwarder() forwarder {
 		ErrorHandler: s.forwardFailed,
 		ErrorLog:     log.New(io.Discard, "", 0), // the request log already shows truncated responses
 	}
+
 	return forwarder{proxy, s.Elector, peers}
 }
 

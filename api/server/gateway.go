@@ -129,7 +129,9 @@ func (s *server) readOrder(r *http.Request) (order reservation.Order, req lease.
 		Waited: time.Duration(order.WaitedMillis) * time.Millisecond, Conceal: order.Conceal,
 		EarlyTrial: r.Header.Get(reservation.HeaderEarlyTrial) != "",
 	}
-	req.Gateway, req.FromShare = r.Header.Get(reservation.HeaderGateway), r.Header.Get(reservation.HeaderFromShare) != ""
+	req.Gateway = r.Header.Get(reservation.HeaderGateway)
+
+	req.FromShare = r.Header.Get(reservation.HeaderFromShare) != ""
 	if grace, err := strconv.ParseUint(r.Header.Get(reservation.HeaderGrace), 10, 16); err == nil {
 		req.TTL = min(ttl+time.Duration(grace)*time.Second, s.MaxLeaseTTL.Truncate(time.Second))
 	}
@@ -182,6 +184,7 @@ func (s *server) grantOf(ctx context.Context, g granted) reservation.Grant {
 		ID: l.ID, Proxy: state, Endpoint: reservation.Endpoint{Scheme: l.Proxy.Scheme, Address: state.Address},
 		SessionMoved: g.Moved, Exit: l.Exit, Trial: l.Trial, ExitIP: s.exitIP(l.Proxy),
 	}
+
 	grant.Autoscaled = l.Proxy.Managed && slices.ContainsFunc(s.fleet.Pools(access.Namespaces{access.NamespaceOf(l.Proxy.Key)}), func(pool *crawl.ProxyPool) bool {
 		return pool.Name == l.Proxy.Attributes[poolAttribute] && pool.Spec.Autoscale != nil
 	})

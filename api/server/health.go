@@ -65,6 +65,7 @@ func (s *server) getHealth(w http.ResponseWriter, r *http.Request) {
 		s.fail(w, r, httpapi.NewError(http.StatusServiceUnavailable, "component_down", err.Error()))
 		return
 	}
+
 	h.Stalled = attention.Stalled(h.Components)
 	if httpapi.ReaderOnly(r, "") == nil && httpapi.CallerOf(r).Namespaces(access.ScopeRead) == nil {
 		h.GitSyncs = s.addons.GitSyncStates(r.Context(), h.Stalled != "")
@@ -98,6 +99,7 @@ func (s *server) components(ctx context.Context) (all []api.Component) {
 
 func (s *server) leaseStoreState() api.Component {
 	_, err := s.Elector.Engine()
+
 	follower, follows := errors.AsType[*leader.NotLeadingError](err)
 	switch {
 	case err == nil, follows && follower.URL != "":
@@ -105,6 +107,7 @@ func (s *server) leaseStoreState() api.Component {
 	case follows:
 		return attention.Down(attention.LeaseStore, "no API replica is the leader")
 	}
+
 	return attention.Down(attention.LeaseStore, publicMessage(err))
 }
 

@@ -61,6 +61,7 @@ func TestAFileThatIsNotInEffectNeedsAttention(t *testing.T) {
 	w, tokens, as := withTokens(t, "read")
 	targets := targetsFile(t, "targets: []")
 	var err error
+
 	w.options.Targets, err = sites.Open(targets, w.options.Log, w.clock)
 	if err != nil {
 		t.Fatal(err)

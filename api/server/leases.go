@@ -98,7 +98,8 @@ func responseOf(l lease.Lease) leaseResponse {
 func (s *server) listLeases(w http.ResponseWriter, r *http.Request, e *lease.Engine) {
 	err := httpapi.NoParameters(r.URL.Query(), "GET "+leasesPath)
 	who := httpapi.CallerOf(r)
-	readable, visible := who.Namespaces(access.ScopeRead), who.Visible()
+	readable := who.Namespaces(access.ScopeRead)
+	visible := who.Visible()
 	var leases []lease.Lease
 	if err == nil {
 		leases, err = e.List(r.Context(), func(client string) bool {

@@ -110,6 +110,7 @@ func (c *collector) Collect(ch chan<- prometheus.Metric) {
 	for phase, n := range phases {
 		ch <- prometheus.MustNewConstMetric(proxiesDesc, prometheus.GaugeValue, float64(n), string(phase))
 	}
+
 	e, err := c.server.Elector.Engine()
 	if err != nil {
 		return

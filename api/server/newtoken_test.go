@@ -17,6 +17,7 @@ func TestEnsureOperatorToken(t *testing.T) {
 	tokens, plain := filepath.Join(dir, "tokens.yaml"), filepath.Join(dir, "operator.token")
 	ensure := func(t *testing.T) (token string) {
 		t.Helper()
+
 		if err := tokenstore.EnsureOperatorToken(tokens, plain); err != nil {
 			t.Fatal(err)
 		}

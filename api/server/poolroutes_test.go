@@ -32,6 +32,7 @@ func TestPoolRoutes(t *testing.T) {
 	w, _, as := withTokens(t, "crawler", "read", "operator")
 	named := func(name string) metav1.ObjectMeta { return metav1.ObjectMeta{Namespace: "crawl", Name: name} }
 	entries := []proxylist.Entry{{Scheme: "socks5", Host: "192.0.2.9", Port: 80}}
+
 	member := slices.Collect(maps.Keys(pools.Members(&crawl.ProxyPool{ObjectMeta: named("vendor")}, entries)))[0]
 	for _, o := range []client.Object{
 		&crawl.ProxyPool{ObjectMeta: named("auto"), Spec: crawl.ProxyPoolSpec{Autoscale: &crawl.PoolAutoscale{Max: 3}}},

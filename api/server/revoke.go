@@ -58,6 +58,7 @@ func (s *server) revoke(ctx context.Context, e *lease.Engine) {
 	if applied || view.Incomplete || s.Clock.Now().Before(view.Base.Settled) {
 		return
 	}
+
 	if s.endLeases(ctx, e, func(client, proxy string) bool { return s.Tokens.MayHold(set, client, proxy) }) {
 		// A new leader cannot tell which changes the previous one has recorded.
 		if done.engine == e {
@@ -65,7 +66,9 @@ func (s *server) revoke(ctx context.Context, e *lease.Engine) {
 		}
 
 		done.listed = view.Base
-		done.engine, done.tokens, done.people = e, set, map[string]access.Namespaces{}
+		done.engine = e
+		done.tokens = set
+		done.people = map[string]access.Namespaces{}
 	}
 }
 
@@ -75,7 +78,8 @@ func (s *server) revokeOfPerson(ctx context.Context, e *lease.Engine, who *httpa
 	if !who.Person || !who.Has(access.ScopeCrawler) {
 		return
 	}
-	done, namespaces := &s.revocation, who.Namespaces(access.ScopeCrawler)
+	done := &s.revocation
+	namespaces := who.Namespaces(access.ScopeCrawler)
 	done.mu.Lock()
 	defer done.mu.Unlock()
 	if done.people[who.Client].Equal(namespaces) {
@@ -108,6 +112,7 @@ func (s *server) checkGrant(leases []lease.Lease) error {
 	if s.Tokens == nil {
 		return nil
 	}
+
 	set := s.Tokens.Current()
 	for _, l := range leases {
 		if !s.Tokens.MayHold(set, l.Client, l.Proxy.Key) {

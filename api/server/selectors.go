@@ -33,6 +33,7 @@ func checkPools(t attributes.Terms) error {
 	if _, exact := t.Exact[poolAttribute]; exact || t.AnyOf[poolAttribute] != nil {
 		return httpapi.BadRequest("invalid_selector", "pools cannot be combined with pool in selector or anyOf")
 	}
+
 	if len(t.Pools) == 0 || len(t.Pools) > reservation.MaxPools || slices.Contains(t.Pools, "") {
 		return httpapi.BadRequest("invalid_selector", "pools must list 1 to %d names", reservation.MaxPools)
 	}
@@ -96,6 +97,7 @@ func (v *attributeValues) add(attrs map[string]string, placeholders []string) {
 	for name, value := range attrs {
 		v.addValue(name, value)
 	}
+
 	for name, accepted := range attributes.DescribePlaceholders(placeholders) {
 		v.addValue(name, "("+accepted+"; cannot be excluded)")
 	}

@@ -258,6 +258,7 @@ func (s *server) ready() error {
 		return errors.New("the object cache has not synced yet")
 	}
 	_, err := s.Elector.Engine()
+
 	var notLeading *leader.NotLeadingError
 	switch {
 	case errors.As(err, &notLeading) && notLeading.URL != "":

@@ -104,6 +104,7 @@ func TestReadyz(t *testing.T) {
 			t.Errorf("%d %s, want %d with %q", r.code, r.text, code, message)
 		}
 	}
+
 	unsynced, err := server.New(server.Options{Elector: w.options.Elector, Secrets: w.cluster, Objects: w.cluster, Workflows: &signalRecorder{}, Log: w.options.Log})
 	if err != nil {
 		t.Fatal(err)

@@ -31,6 +31,7 @@ func targetsFile(t *testing.T, content string) string {
 // budgets applies the budgets of a targets file with the given content.
 func (w *world) budgets(t *testing.T, content string) {
 	t.Helper()
+
 	targets, err := sites.Open(targetsFile(t, content), w.options.Log, w.clock)
 	if err != nil {
 		t.Fatal(err)
@@ -105,6 +106,7 @@ func TestTargetsFile(t *testing.T) {
 func TestTargetsFileIsReloaded(t *testing.T) {
 	w := newIdleWorld(t)
 	path := targetsFile(t, "targets: [{target: Shop.Example, perProxyPerMinute: 1.5}]")
+
 	targets, err := sites.Open(path, w.options.Log, clock.RealClock{})
 	if err != nil {
 		t.Fatal(err)

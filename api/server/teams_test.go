@@ -246,6 +246,7 @@ func TestPersonKeepsALeaseOfAnEarlierVersion(t *testing.T) {
 
 func TestReservationsAreLoggedAndAllowTrafficReports(t *testing.T) {
 	w, path := newTeams(t, crawlerIn("c", "")), filepath.Join(t.TempDir(), "access.log")
+
 	log, err := traffic.OpenAccessLog(path, w.options.Log)
 	if err != nil {
 		t.Fatal(err)

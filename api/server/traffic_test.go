@@ -129,6 +129,7 @@ func TestTrafficRoutesRejectBadRequests(t *testing.T) {
 
 func TestAccessLogRecordsTheLeaseLifecycle(t *testing.T) {
 	w, path := newWorld(t, proxy("demo", withCredentials), authSecret()), filepath.Join(t.TempDir(), "access.log")
+
 	log, err := traffic.OpenAccessLog(path, w.options.Log)
 	if err != nil {
 		t.Fatal(err)

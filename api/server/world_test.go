@@ -121,6 +121,7 @@ func (w *world) advance(d time.Duration) { w.clock.Step(d) }
 
 func (w *world) engine() *lease.Engine {
 	w.t.Helper()
+
 	e, err := w.options.Elector.Engine()
 	if err != nil {
 		w.t.Fatal(err)

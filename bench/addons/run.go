@@ -210,6 +210,7 @@ func drawKillPoints(seed uint64, writes, n int) (points []killPoint) {
 	for i := range writes {
 		all = append(all, killPoint{i + 1, false}, killPoint{i + 1, true})
 	}
+
 	d := harness.NewDice(seed, "blows")
 	for i := len(all) - 1; i > 0; i-- {
 		j := d.Below(i + 1)

@@ -44,6 +44,7 @@ func (r *run) openSlot(ctx context.Context, i int) (*slot, error) {
 	if s.temporal, err = conn.Dial(ctx, conn.Options{Address: r.stack.address, Namespace: s.name, Log: r.log}); err != nil {
 		return nil, errors.Join(err, s.close())
 	}
+
 	for component, p := range map[string]*harness.Program{"worker": worker, "starter": starter} {
 		pauses := harness.NewDice(s.seed, s.name, component)
 		s.programs.Go(func() { p.Supervise(ctx, func() time.Duration { return pauses.Between(0, time.Second) }) })

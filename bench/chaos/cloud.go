@@ -87,6 +87,7 @@ func (r *run) startCloud(ctx context.Context, name, dir string) (fakeCloud, erro
 		mu.Lock()
 		defer mu.Unlock()
 		calls[method]++
+
 		f := draw(harness.NewDice(r.seed, "cloud", name, method, calls[method]), choices)
 		if f != "" {
 			r.progress.event(f)

@@ -73,6 +73,7 @@ func lostAttempt(seed uint64, lifecycle string) (scriptID string, n int, f fault
 	if n, err := strconv.Atoi(lifecycle); err == nil && n <= forcedLifecycles {
 		return lifecycle + ".1", 0, forcedFaults[n%len(forcedFaults)]
 	}
+
 	d := harness.NewDice(seed, "lost attempt", lifecycle)
 	if !d.Chance(45) {
 		return "", 0, faultNone

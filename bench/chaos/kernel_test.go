@@ -103,10 +103,12 @@ func TestReadProcesses(t *testing.T) {
 		t.Fatal(err)
 	}
 	_ = cmd.Wait() // reports the kill
+
 	boot, err := forward.BootID()
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	if s, err := forward.ReadLiveness(lockFile); err != nil || s.PID != 0 || s.BootID == "" || s.BootID == boot {
 		t.Errorf("after a simulated reboot the lock file shows %+v, %v", s, err)
 	}

@@ -191,7 +191,8 @@ func (c *component) faultyProviders() (*provider.Registry, error) {
 	inner := process.Builder(process.Options{ClusterID: c.cluster, Command: []string{self, roleProxy, strconv.Itoa(c.Owner)}})
 	kind := process.Type
 	if c.Cloud != "" {
-		kind, inner = c.Cloud, app.CloudBuilders(c.cluster)[c.Cloud]
+		kind = c.Cloud
+		inner = app.CloudBuilders(c.cluster)[c.Cloud]
 	}
 	build := func(name string, settings json.RawMessage) (provider.Provider, error) {
 		inside, err := inner(name, settings)

@@ -55,6 +55,7 @@ func nthFault(seed uint64, n int) (fault, time.Duration) {
 		j := d.Below(i + 1)
 		left[i], left[j] = left[j], left[i]
 	}
+
 	return left[n%len(leaderFaults)], harness.NewDice(seed, "blow", n).Between(3*time.Second, 8*time.Second)
 }
 

@@ -125,6 +125,7 @@ func (p *phase) strainGateways(ctx context.Context, all []*gateway) *violation {
 			})
 		}
 	}
+
 	d := harness.NewDice(p.seed, p.name, "cuts")
 	for sleep(ctx, d.Between(2*time.Second, 6*time.Second)) == nil {
 		g := all[d.Below(len(all))]

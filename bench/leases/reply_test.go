@@ -88,6 +88,7 @@ func TestRetryUsesAnotherReplica(t *testing.T) {
 func TestRetryStopsWithItsContext(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 	defer cancel()
+
 	if r := testCaller("http://"+testutil.ReserveAddress(t)).retry(ctx, request{method: http.MethodGet, path: "/"}); r.known() {
 		t.Errorf("got %s from a closed port", r)
 	}

@@ -116,6 +116,7 @@ func (r *runner) addonOptions(ctx context.Context, workflows *starter.Signaller)
 	if err != nil {
 		return nil, err
 	}
+
 	store := storage.Store{Blobs: sets}
 	if err := r.serveInspector(c, own, store.Hash); err != nil {
 		return nil, err

@@ -95,6 +95,7 @@ func (r *runner) addAPI(context.Context) error {
 	if err != nil {
 		return err
 	}
+
 	access, err := traffic.OpenAccessLog(r.api.accessLog, r.log)
 	if err != nil {
 		return err
@@ -170,6 +171,7 @@ func (r *runner) newAPI(o server.Options) (api *server.API, d *leader.Elector, e
 	})
 	o.Objects, o.Workflows, o.Log, o.MaxLeaseTTL = r.live, &starter.Signaller{Temporal: r.temporal}, r.log, r.api.maxLeaseTTL
 	api, err = server.New(o)
+
 	return api, o.Elector, err
 }
 

@@ -99,6 +99,7 @@ func (s *addonSets) Plan(ctx context.Context, a *addons.Addon) (api.Plan, error)
 	if err != nil {
 		return api.Plan{}, err
 	}
+
 	stored, err := store.Plan(ctx, a.Name, storage.Digest(a.Status.Sets.Plan))
 	if errors.Is(err, storage.ErrNotFound) {
 		err = errors.Join(api.ErrNoPlan, err)
@@ -118,6 +119,7 @@ func (s *addonSets) InventoryLost(ctx context.Context, a *addons.Addon) (bool, e
 	if err != nil {
 		return false, err
 	}
+
 	_, err = store.Inventory(ctx, a.Name, storage.Digest(a.Status.Sets.Inventory))
 	if storage.IsLost(err) {
 		return true, nil

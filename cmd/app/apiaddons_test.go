@@ -45,6 +45,7 @@ func TestTheAPIReadsThePlansOfTheSetStore(t *testing.T) {
 		t.Fatal(err)
 	}
 	job := manifest.ID{GroupKind: schema.GroupKind{Group: "batch", Kind: "Job"}, Namespace: "ns", Name: "check"}
+
 	digest, err := storage.Store{Blobs: worker}.PutPlan(t.Context(), "demo", storage.Plan{Plan: plan.Plan{
 		Hash: "hash", Counts: plan.Counts{Update: 1, Blocked: 1},
 		Items: []plan.Item{{ID: job, Version: "v1", Action: plan.Update, UID: "uid", Hash: "item", Diff: "+1", Blocked: "no", Owner: "Helm", Adopts: true}},

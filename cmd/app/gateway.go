@@ -179,7 +179,9 @@ func (s *gatewaySettings) open(ctx context.Context, fallback ...string) (*gatewa
 	if err := s.files.load(&s.options); err != nil {
 		return nil, nil, err
 	}
-	if s.options.AccessLog, err = traffic.OpenAccessLog(s.accessLog, s.options.Log); err != nil {
+
+	s.options.AccessLog, err = traffic.OpenAccessLog(s.accessLog, s.options.Log)
+	if err != nil {
 		return nil, nil, err
 	}
 	if s.listener == nil {

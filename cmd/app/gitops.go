@@ -72,6 +72,7 @@ func (r *runner) withConsole(api http.Handler) (http.Handler, error) {
 	if err := checkHTTPURL("temporal-ui-url", s.TemporalUI); err != nil {
 		return nil, err
 	}
+
 	if _, err := definition.LoadCatalog(s.CatalogFile); err != nil {
 		// A typo in the catalog must not stop leasing.
 		r.log.Error("the catalog is unavailable until --catalog is fixed", "error", err)
@@ -121,5 +122,6 @@ func (r *runner) temporaryGitReader() *git.Reader {
 		_ = os.RemoveAll(dir)
 		return nil
 	}))
+
 	return &git.Reader{Dir: dir, MaxCacheBytes: 64 << 20}
 }

@@ -34,6 +34,7 @@ func (r *runner) heartbeatLeases(component string) (keys []client.ObjectKey) {
 	if r.manager.managesProxies() {
 		keys = append(keys, client.ObjectKey{Namespace: r.addons.system, Name: r.manager.scopedName(name + onlyProxies)})
 	}
+
 	if r.manager.managesAddons() && component != attention.Prober {
 		keys = append(keys, client.ObjectKey{Namespace: r.addons.system, Name: name + onlyAddons})
 	}

@@ -36,6 +36,7 @@ func TestStatesFollowTheHeartbeats(t *testing.T) {
 		for _, c := range components {
 			got = append(got, c.State)
 		}
+
 		reason, _, _ := strings.Cut(attention.Stalled(components), ".")
 		if strings.Join(got, " ") != states || reason != stalled {
 			t.Errorf("got %+v and %q, want %s and %q", components, reason, states, stalled)
@@ -74,6 +75,7 @@ func TestStatesFollowTheHeartbeats(t *testing.T) {
 	want("Down Down Down NotConfigured Down", "Changes are stalled: Temporal is unreachable")
 
 	temporalErr = nil
+
 	alone := attention.Heartbeat{Client: cluster, Leases: leases[attention.Workers], Identity: "a", Now: clock, Seldom: true}
 	if err := alone.Beat(t.Context()); err != nil {
 		t.Fatal(err)

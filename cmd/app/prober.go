@@ -45,6 +45,7 @@ func (r *runner) addProber(workflows *starter.Signaller) error {
 		Cache: r.mgr.GetClient(), Kubernetes: r.live, Signaller: workflows, Observed: workflows.Observed,
 		DefaultURL: r.defaultProbeURL, Metrics: vectors, Log: r.log, Providers: r.registry,
 	}
+
 	options.Meter = &probe.UsageMeter{Kubernetes: r.live, Totals: r.probeTotals(), Log: r.log}
 	if r.leaseAPI.URL != "" {
 		api, err := r.leaseClient()

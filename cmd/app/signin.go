@@ -33,5 +33,6 @@ func (r *runner) openTokens() (*tokenstore.Store, error) {
 	case tokens == nil && r.api.tokensGiven != nil && r.api.tokensGiven():
 		return nil, errors.New("--tokens is empty: pass a file, or omit the flag to disable authentication")
 	}
+
 	return tokens, nil
 }

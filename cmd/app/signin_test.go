@@ -26,6 +26,7 @@ func TestAnEmptySettingDoesNotDisableAuthentication(t *testing.T) {
 	if got := open(); !strings.HasPrefix(got, "DISCOVERY_TOKEN is empty") {
 		t.Errorf("with an empty variable: %s", got)
 	}
+
 	if err := os.Unsetenv(tokenstore.DiscoveryTokenEnv); err != nil {
 		t.Fatal(err)
 	}

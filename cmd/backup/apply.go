@@ -107,6 +107,7 @@ func (p *plan) write(ctx context.Context, c client.Client, o *object) error {
 			return err
 		}
 	}
+
 	if patch := client.MergeFrom(live.DeepCopy()); o.GroupVersionKind() == kindGitSync && kube.SetOrigin(live, live.GetUID(), "") {
 		if err := c.Patch(ctx, live, patch, kube.FieldOwner); err != nil {
 			return err

@@ -100,6 +100,7 @@ func clusterID(ctx context.Context, c client.Reader, proxies []*object) (string,
 // renders and inventories. Such Addons cannot be restored. The usual cause is a wrong --system-namespace.
 func (f *file) checkKey() error {
 	synced := slices.ContainsFunc(f.Objects, func(o *object) bool { return stringAt(o, "status", "sets", "inventory") != "" })
+
 	key := id{kindSecret, f.SystemNamespace, storage.KeySecret}
 	if synced && !slices.ContainsFunc(f.Objects, func(o *object) bool { return idOf(o) == key }) {
 		return fmt.Errorf("%s, the key of the release histories, does not exist; check --system-namespace", key)

@@ -29,10 +29,12 @@ func (p *plan) checkSecretsOf(ctx context.Context, c client.Reader, addon *objec
 	if digest == "" {
 		return nil
 	}
+
 	store, err := storage.OpenBlobs(ctx, storage.BlobOptions{Client: savedSecrets{objects: p.Objects}, Namespace: p.SystemNamespace})
 	if err != nil {
 		return err
 	}
+
 	render, err := storage.Store{Blobs: store}.Render(ctx, addon.GetName(), digest)
 	if err != nil {
 		return err

@@ -21,12 +21,14 @@ func TestAChangedPasswordIsNamedWithoutItsValue(t *testing.T) {
 	saved := parse(t, fmt.Sprintf(secret, "login", `data: {password: b2xk, same: b2xk, filled: ""}, stringData: {plain: old}`), fmt.Sprintf(secret, "deleted", "data: {password: b2xk}"))
 	live := parse(t, fmt.Sprintf(secret, "login", "data: {password: bmV3, same: b2xk, filled: bmV3, plain: bmV3, added: bmV3}"))
 	ctx, c := t.Context(), fake.NewClientBuilder().WithObjects(live[0]).Build()
+
 	store, err := storage.OpenBlobs(ctx, storage.BlobOptions{Client: c, Namespace: "system", Clock: clock.RealClock{}, Random: bytes.NewReader(make([]byte, 32))})
 	if err != nil {
 		t.Fatal(err)
 	}
 	// A set with sensitive values is stored encrypted.
 	set := manifest.Set{Objects: []manifest.Object{{Unstructured: saved[0]}, {Unstructured: saved[1]}}, Sensitive: [][]byte{[]byte("old")}}
+
 	digest, err := storage.Store{Blobs: store}.PutRender(ctx, "db", storage.Render{Set: set})
 	if err != nil {
 		t.Fatal(err)

@@ -61,6 +61,7 @@ func (s *servers) localServer() (cli.LocalServer, error) {
 	}
 	server, _ := cli.FindServer()
 	own, ownErr := os.Stat(server.Kubeconfig)
+
 	used, err := os.Stat(cmp.Or(cli.ServerKubeconfig(s.kubeconfig), os.Getenv("KUBECONFIG"))) // #nosec G703 -- the user's own kubeconfig
 	if s.context != "" || ownErr != nil || err != nil || !os.SameFile(own, used) {
 		server = cli.LocalServer{}

@@ -38,6 +38,7 @@ func TestServerBackupHoldsTheConfigurationAndNamesTheRest(t *testing.T) {
 	if err := os.Symlink(filepath.Join(outside, "secret"), filepath.Join(dir, "link")); err != nil {
 		t.Fatal(err)
 	}
+
 	state, err := readServer(cli.LocalServer{StateDir: dir, Files: []string{"/etc/key.pem"}})
 	if err != nil {
 		t.Fatal(err)

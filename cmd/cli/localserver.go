@@ -63,6 +63,7 @@ func FindServer() (LocalServer, bool) {
 			return s, true
 		}
 	}
+
 	return LocalServer{}, false
 }
 

@@ -16,6 +16,7 @@ func announce(t *testing.T, pid int) (LocalServer, func()) {
 	t.Setenv("KUBECONFIG", "")
 	t.Chdir(t.TempDir())
 	s := LocalServer{PID: pid, URL: "http://127.0.0.1:9090", TokenFile: "/state/operator.token", Kubeconfig: "/state/kubeconfig"}
+
 	withdraw, err := AnnounceServer(t.TempDir(), s)
 	if err != nil {
 		t.Fatal(err)
@@ -29,6 +30,7 @@ func TestRunningServerIsFoundUntilItWithdraws(t *testing.T) {
 		t.Errorf("found %+v, want %+v", got, want)
 	}
 	withdraw()
+
 	if got, _ := FindServer(); reflect.DeepEqual(got, want) {
 		t.Error("found a server that has stopped")
 	}
@@ -50,6 +52,7 @@ func TestDevInTheWorkingDirectoryTakesPrecedence(t *testing.T) {
 	if err := errors.Join(os.Mkdir(filepath.Dir(devLock), 0o700), os.WriteFile(devLock, fmt.Appendf(nil, `{"pid":%d}`, os.Getppid()), 0o600)); err != nil {
 		t.Fatal(err)
 	}
+
 	if got, ok := FindServer(); ok {
 		t.Errorf("found %+v", got)
 	}
@@ -59,6 +62,7 @@ func TestChosenKubeconfigTakesPrecedence(t *testing.T) {
 	s, _ := announce(t, os.Getpid())
 	for _, tt := range []struct{ flag, variable, want string }{{"", "", s.Kubeconfig}, {"mine", "", "mine"}, {"", "mine", ""}} {
 		t.Setenv("KUBECONFIG", tt.variable)
+
 		if got := ServerKubeconfig(tt.flag); got != tt.want {
 			t.Errorf("flag %q, $KUBECONFIG %q: got %q, want %q", tt.flag, tt.variable, got, tt.want)
 		}

@@ -29,7 +29,8 @@ func (o *devOptions) setUpConsole(ctx context.Context, stack *local.Stack) error
 	}
 	c := &o.Console
 	c.LoginCode, c.LoginToken = rand.Text(), strings.TrimSpace(string(token))
-	c.CatalogFile, c.TemporalUI = cmp.Or(c.CatalogFile, o.example(local.SampleCatalogFile)), cmp.Or(c.TemporalUI, stack.UIAddress)
+	c.CatalogFile = cmp.Or(c.CatalogFile, o.example(local.SampleCatalogFile))
+	c.TemporalUI = cmp.Or(c.TemporalUI, stack.UIAddress)
 	if o.Kubeconfig != "" {
 		return nil
 	}

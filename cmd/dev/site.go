@@ -36,6 +36,7 @@ func openSite(ctx context.Context, stateDir string) (*practiceSite, error) {
 	if err := gateway.EnsureAuthority(caFile, keyFile); err != nil {
 		return nil, err
 	}
+
 	ca, err := gateway.LoadAuthority(caFile, keyFile)
 	if err != nil {
 		return nil, err

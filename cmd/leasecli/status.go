@@ -22,7 +22,8 @@ import (
 
 // StatusCommand returns `fairlead status`.
 func StatusCommand() *cobra.Command {
-	c, output := &cli.Connection{RetryTimeout: 2 * time.Second}, cli.Text
+	c := &cli.Connection{RetryTimeout: 2 * time.Second}
+	output := cli.Text
 	var coolingDown, check, strict bool
 	var site string
 	cmd := &cobra.Command{

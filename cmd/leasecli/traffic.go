@@ -90,7 +90,8 @@ func SitesCommand() *cobra.Command {
 }
 
 func statisticsCommand(window *client.Window, run func(context.Context, *client.Client, io.Writer, cli.Output, []string) error) *cobra.Command {
-	c, output := &cli.Connection{RetryTimeout: 2 * time.Second}, cli.Text
+	c := &cli.Connection{RetryTimeout: 2 * time.Second}
+	output := cli.Text
 	cmd := &cobra.Command{Long: countingRules, RunE: c.Runs(func(ctx context.Context, api *client.Client, cmd *cobra.Command, args []string) error {
 		if err := output.Check(cli.Text, cli.JSON); err != nil {
 			return err

@@ -217,6 +217,7 @@ func (i *importer) describeChange(ctx context.Context) (change pools.Change, err
 	if pool.Spec.List != nil {
 		scheme = cmp.Or(scheme, string(pool.Spec.List.Scheme))
 	}
+
 	if warning := pools.OwnerWarning(pool); warning != "" {
 		i.warn("Warning:", warning)
 	}
@@ -282,6 +283,7 @@ func (i *importer) checkArguments() error {
 	if _, err := proxylist.NormalizeScheme(i.Scheme); i.Scheme != "" && err != nil {
 		return errors.New("--scheme must be http, https or socks5")
 	}
+
 	return pools.CheckName(i.Name)
 }
 

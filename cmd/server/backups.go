@@ -17,6 +17,7 @@ const backupEvery = 30 * time.Minute
 // backUp writes today's backup if that is due, and only then deletes old ones. message is for `fairlead status`.
 func (m *Maintainer) backUp(ctx context.Context, now time.Time) (message string, firstOfDay bool, err error) {
 	file := filepath.Join(m.StateDir, backupsDir, dailyPrefix+now.UTC().Format(time.DateOnly)+dailySuffix)
+
 	existed := isPresent(file)
 	if existed && now.Before(m.nextBackup) {
 		return file, false, nil

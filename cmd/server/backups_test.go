@@ -25,6 +25,7 @@ func TestEmptiedInstallationRetainsItsBackupUntilItIsRestored(t *testing.T) {
 		return os.WriteFile(file, nil, 0o600)
 	}}
 	write(t, m.StateDir, "backups/fairlead-2026-03-04.backup", "")
+
 	for _, refusal = range []error{cli.ErrStateEmpty, cli.ErrRestoring} {
 		if _, _, err := m.backUp(t.Context(), start); err != nil {
 			t.Errorf("%v is reported as a failure: %v", refusal, err)

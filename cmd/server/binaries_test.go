@@ -119,6 +119,7 @@ func newFinder(t *testing.T) (BinaryFinder, string) {
 	t.Setenv("XDG_CACHE_HOME", t.TempDir())
 	t.Setenv("MAMBA_EXE", "")
 	t.Setenv("CONDA_EXE", "")
+
 	return BinaryFinder{StateDir: t.TempDir(), BinDir: t.TempDir(), Kubernetes: true, Temporal: true, Out: io.Discard}, path
 }
 

@@ -49,6 +49,7 @@ func (o *serverOptions) prepareConfiguration() error {
 		o.generated = slices.DeleteFunc([]string{"operator.token", "tokens.yaml", "targets.yaml", "providers.yaml", "gateway-ca.crt", "gateway-ca.key"},
 			func(name string) bool { return exists(filepath.Join(o.StateDir, name)) })
 	}
+
 	receivers, err := os.ReadFile(filepath.Join(o.StateDir, cli.ReceiversFile))
 	if names := strings.TrimSpace(string(receivers)); err == nil && names != "" && !o.flags.Changed("notify") {
 		if err := o.flags.Set("notify", names); err != nil {
@@ -73,6 +74,7 @@ func (o *serverOptions) recordGenerated() error {
 	if err != nil {
 		return err
 	}
+
 	return fileutil.WriteAtomic(filepath.Join(o.StateDir, cli.GeneratedFile), data, 0o600)
 }
 
@@ -107,6 +109,7 @@ func (o *serverOptions) fileStates() (states []client.Component) {
 		if err := results[kind]; err != nil {
 			state.State, state.Message = client.ComponentDown, "the file is not in effect: "+err.Error()
 		}
+
 		if name != attention.TokensFile && name != attention.TargetsFile {
 			states = append(states, state)
 		}
@@ -131,6 +134,7 @@ func setAsideLostTokens(tokensFile, lastValid string) error {
 	if err != nil {
 		return fmt.Errorf("read the last valid tokens: %w", err)
 	}
+
 	return fileutil.WriteAtomic(tokensFile+lostSuffix, saved, 0o600)
 }
 
@@ -159,6 +163,7 @@ func salvageTokens(tokensFile, lastValid, operatorFile string) error {
 	if data, err = yaml.Marshal(saved); err != nil {
 		return err
 	}
+
 	return fileutil.WriteAtomic(lastValid, data, 0o600)
 }
 

@@ -53,6 +53,7 @@ func TestDevUpgradesItsDataWhenPathHasNewerServers(t *testing.T) {
 	if got, err := readVersion(t.Context(), saved); got != "3.4.16" {
 		t.Errorf("the copy's etcd = %q (%v), want 3.4.16", got, err)
 	}
+
 	if !isPresent(filepath.Join(f.StateDir, "temporal/temporal.db")) {
 		t.Error("Temporal's database was deleted, although its version is the same")
 	}

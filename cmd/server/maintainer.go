@@ -67,8 +67,8 @@ func (m *Maintainer) States() []client.Component {
 	return slices.Clone(m.states)
 }
 
-// ServerStates describes supervised servers for `fairlead status`.
-func ServerStates(servers []child.Status) (states []client.Component) {
+// componentsOf describes supervised servers for `fairlead status`.
+func componentsOf(servers []child.Status) (states []client.Component) {
 	for _, s := range servers {
 		c := client.Component{Name: "server/" + s.Name, State: client.ComponentUp}
 		if s.Restarts > 0 {

@@ -222,6 +222,7 @@ func (o *serverOptions) openState(ctx context.Context, finder BinaryFinder) (str
 	if err := o.Components.ListenEarly(ctx); err != nil {
 		return "", err
 	}
+
 	if err := FreeSpace(ctx, o.StateDir, o.temporalSize.Value(), slog.Default()); err != nil {
 		return "", err
 	}
@@ -229,13 +230,16 @@ func (o *serverOptions) openState(ctx context.Context, finder BinaryFinder) (str
 	if err != nil {
 		return "", err
 	}
+
 	versions, err := ReadVersions(ctx, o.version, dir, finder.Kubernetes, finder.Temporal)
 	if err != nil {
 		return "", err
 	}
+
 	if err := UpgradeStateDir(o.StateDir, versions, finder.Out); err != nil || !finder.Kubernetes {
 		return dir, err
 	}
+
 	return dir, ConvertEtcd(ctx, o.StateDir, dir, finder.Out)
 }
 
@@ -262,6 +266,7 @@ func (o *serverOptions) serve(ctx context.Context, stack *local.Stack, report *P
 	self := cli.LocalServer{PID: os.Getpid(), URL: env.APIURL, TokenFile: env.APITokenFile, Kubeconfig: Absolute(stack.Kubeconfig), Gateway: o.gatewayURL}
 	self.StateDir = o.StateDir
 	self.Settings, self.Files = o.settings()
+
 	withdraw, err := cli.AnnounceServer(o.StateDir, self)
 	if err != nil {
 		return fmt.Errorf("record the server's address for local commands: %w", err)
@@ -273,7 +278,7 @@ func (o *serverOptions) serve(ctx context.Context, stack *local.Stack, report *P
 		Backup: func(ctx context.Context, file string) error { return o.backUp(ctx, self, file) },
 	}
 	env.Health = func() []client.Component {
-		return slices.Concat(ServerStates(stack.Servers()), o.temporalExposure(stack), keeper.States(), o.fileStates())
+		return slices.Concat(componentsOf(stack.Servers()), o.temporalExposure(stack), keeper.States(), o.fileStates())
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	var maintenance sync.WaitGroup

@@ -144,7 +144,7 @@ func (o StackOptions) Environment(stack *local.Stack, providers string) (app.Env
 		APIURL:            "http://" + DialAddress(o.HTTPAddress),
 		APITokenFile:      o.TokenFile(),
 		Console:           o.Console,
-		Health:            func() []client.Component { return ServerStates(stack.Servers()) },
+		Health:            func() []client.Component { return componentsOf(stack.Servers()) },
 	}
 	if env.ProvidersFile == "" {
 		env.ProvidersFile = filepath.Join(o.StateDir, "providers.yaml")
@@ -160,6 +160,7 @@ func (o StackOptions) Environment(stack *local.Stack, providers string) (app.Env
 			return env, err
 		}
 	}
+
 	err := tokenstore.EnsureOperatorToken(env.TokensFile, env.APITokenFile)
 	if o.lastValid == nil {
 		return env, err

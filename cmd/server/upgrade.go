@@ -88,6 +88,7 @@ func UpgradeStateDir(stateDir string, next Versions, out io.Writer) error {
 	if next["etcd"] != "" {
 		data = filepath.Join(stateDir, etcdDir, "member")
 	}
+
 	empty := !isPresent(data)
 	if !empty && !maps.Equal(previous, next) {
 		if err := checkNoDowngrade(stateDir, previous, next); err != nil {
@@ -165,6 +166,7 @@ func record(stateDir string, v Versions) error {
 	if err != nil {
 		return err
 	}
+
 	return fileutil.WriteAtomic(filepath.Join(stateDir, versionsFile), data, 0o600)
 }
 

@@ -118,6 +118,7 @@ func TestUpgrade(t *testing.T) {
 					t.Fatalf("error = %v, want %q", err, tt.refusal)
 				}
 			}
+
 			if isPresent(filepath.Join(dir, "temporal")) == tt.newTemporal {
 				t.Errorf("Temporal's database is deleted: %t, want %t", !tt.newTemporal, tt.newTemporal)
 			}
@@ -143,6 +144,7 @@ func TestConversionThatWasInterruptedBetweenItsRenamesIsFinished(t *testing.T) {
 	write(t, dir, "etcd.old/member/snap/db", "old")
 	write(t, dir, "etcd.new/member/snap/db", "converted")
 	write(t, dir, "etcd.new/"+retainedProgram, "")
+
 	if err := UpgradeStateDir(dir, Versions{"etcd": "3.7.0"}, io.Discard); err != nil {
 		t.Fatal(err)
 	}

@@ -43,6 +43,7 @@ func (s Samples) writeGitOps() error {
 	if err := os.WriteFile(filepath.Join(s.Dir, SampleCatalogFile), fmt.Appendf(nil, catalog, s.URL+SampleChartsPath), 0o600); err != nil {
 		return err
 	}
+
 	dir := filepath.Join(s.Dir, SampleGitOpsRepository)
 	if _, err := os.Stat(dir); !errors.Is(err, fs.ErrNotExist) {
 		return err

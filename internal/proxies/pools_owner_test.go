@@ -25,6 +25,7 @@ func TestOwnerNamesTheManagingTool(t *testing.T) {
 		if err := yaml.UnmarshalStrict([]byte(metadata), &pool.ObjectMeta); err != nil {
 			t.Fatal(err)
 		}
+
 		if got := pools.Owner(&pool); got != want {
 			t.Errorf("%s: owner = %q, want %q", metadata, got, want)
 		}
@@ -48,6 +49,7 @@ func TestOnlyAnImportsOwnSecretIsDeleted(t *testing.T) {
 		if err := yaml.UnmarshalStrict([]byte(text), &secret); err != nil {
 			t.Fatal(err)
 		}
+
 		if got := pools.OnlyImported(pool, &secret); got != want {
 			t.Errorf("%s: got %t, want %t", text, got, want)
 		}

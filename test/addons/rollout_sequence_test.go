@@ -72,6 +72,7 @@ func newStagedRun(t *testing.T, at site, dependency string, seed uint64, soak ti
 	}
 	s.staging = []tree{first}
 	s.production = []tree{first}
+
 	s.main = testutil.NewGitRepo(t, s.files(first))
 	switch s.layout {
 	case oneBranch:

@@ -19,7 +19,8 @@ import (
 )
 
 func testAPIServesItsJournalWithoutKubernetes(t *testing.T) {
-	config, free := localtest.ControlPlane(t), testutil.ReserveAddresses(t, 3)
+	config := localtest.ControlPlane(t)
+	free := testutil.ReserveAddresses(t, 3)
 	server, err := url.Parse(config.Host)
 	if err != nil {
 		t.Fatal(err)

@@ -23,7 +23,8 @@ func TestConsole(t *testing.T) {
 	t.Parallel()
 	s := newStack(t)
 	receivers := s.startWithReceivers()
-	b, repo := newBrowser(t), testutil.CloneGitRepo(t, s.example("gitops.git"))
+	b := newBrowser(t)
+	repo := testutil.CloneGitRepo(t, s.example("gitops.git"))
 	signInToConsole(t, s, b)
 
 	s.createObject(`{apiVersion: crawl.example.com/v1alpha1, kind: ProxyPool, metadata: {name: eu, namespace: default},

@@ -23,7 +23,8 @@ import (
 // checkGatewayClients fetches an HTTP and an HTTPS page with each real client. The pages show
 // the caller's address, which must be that of a member of the demo pool.
 func (s *stack) checkGatewayClients() {
-	exits, sites := s.members("demo", "{.status.ip}"), s.serveSites(local.EchoHandler())
+	exits := s.members("demo", "{.status.ip}")
+	sites := s.serveSites(local.EchoHandler())
 	scrapy, err := filepath.EvalSymlinks(localtest.Program(s.t, "scrapy"))
 	if err != nil {
 		s.t.Fatal(err)

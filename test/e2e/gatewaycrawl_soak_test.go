@@ -62,7 +62,8 @@ func TestSoakBroadCrawlFinishes(t *testing.T) {
 
 // startSquidFront returns the URL of a Squid that rotates over the upstream proxies.
 func startSquidFront(t *testing.T, upstreams []string) string {
-	address, dir := testutil.ReserveAddress(t), t.TempDir()
+	address := testutil.ReserveAddress(t)
+	dir := t.TempDir()
 	config := "http_port " + address + `
 http_access allow all
 never_direct allow all

@@ -35,7 +35,8 @@ func testDeadProxiesAreWithdrawnWhileTemporalIsDown(t *testing.T) {
 	live := localtest.Client(t, config)
 	ns := localtest.Namespace(t, live, "health")
 	temporal, namespace := localtest.Temporal(t)
-	addresses, providers := testutil.ReserveAddresses(t, 2), providersFile(t)
+	addresses := testutil.ReserveAddresses(t, 2)
+	providers := providersFile(t)
 	viaRelay, api := addresses[0], addresses[1]
 	link := newRelay(t, viaRelay, temporal)
 	launchComponent(t, "api", config, viaRelay, namespace, "--namespace", ns, "--http-address", api, "--leases", filepath.Join(t.TempDir(), "leases.db"),

@@ -40,7 +40,8 @@ func testComponentsWorkWithShippedRBAC(t *testing.T) {
 	limited := rest.CopyConfig(config)
 	limited.Impersonate.UserName = "system:serviceaccount:fairlead-system:fairlead"
 	temporal, namespace := localtest.Temporal(t)
-	providers, address := providersFile(t), testutil.ReserveAddress(t)
+	providers := providersFile(t)
+	address := testutil.ReserveAddress(t)
 	tokens, token := filepath.Join(t.TempDir(), "tokens.yaml"), filepath.Join(t.TempDir(), "token")
 	if err := tokenstore.EnsureOperatorToken(tokens, token); err != nil {
 		t.Fatal(err)

@@ -108,6 +108,7 @@ func databaseRepository(t *testing.T) string {
 		_, _ = w.Write(archive)
 	}))
 	t.Cleanup(charts.Close)
+
 	return testutil.NewGitRepo(t, map[string]string{"addons/db.yaml": fmt.Sprintf(`name: db
 namespace: db
 createNamespace: true

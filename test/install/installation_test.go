@@ -75,7 +75,8 @@ func (in *installation) launch(name string, args ...string) *daemon {
 
 // controller starts a starter or a worker.
 func (in *installation) controller(name string, args ...string) component {
-	health, metrics := testutil.ReserveAddress(in.t), testutil.ReserveAddress(in.t)
+	health := testutil.ReserveAddress(in.t)
+	metrics := testutil.ReserveAddress(in.t)
 	args = append(args, "--providers", in.providers, "--health-address", health, "--metrics-address", metrics, "--leader-election-namespace=default")
 	return component{in.launch(name, args...), "http://" + health + "/readyz", "http://" + metrics + "/metrics"}
 }

@@ -143,7 +143,8 @@ func startSecureTemporal(t *testing.T, database *postgrestest.Own) []string {
 	createTemporalSchema(t, database, "visibility", "VisibilityVersion")
 	pg, err := pgx.ParseConfig(database.DSN("postgres"))
 	check(t, err)
-	cert, port := issue(t, t.TempDir(), "temporal.test"), testutil.ReservePort(t)
+	cert := issue(t, t.TempDir(), "temporal.test")
+	port := testutil.ReservePort(t)
 	config := os.Expand(readFile(t, "testdata/temporal.yaml"), func(name string) string {
 		if name == "PORT" {
 			return testutil.ReservePort(t)

@@ -22,7 +22,8 @@ import (
 func TestAPIRequiresDiscoveryTokenAndReloadsItsCertificate(t *testing.T) {
 	t.Parallel()
 	in := newInstallation(t, "TEMPORAL_ADDRESS="+testutil.ReserveAddress(t))
-	cert, address := issue(t, t.TempDir(), "127.0.0.1"), testutil.ReserveAddress(t)
+	cert := issue(t, t.TempDir(), "127.0.0.1")
+	address := testutil.ReserveAddress(t)
 	api := in.api(address, cert, "--leases", filepath.Join(t.TempDir(), "leases.db"))
 	awaitOK(t, cert.client(), api.readyURL)
 	for token, want := range map[string]int{"": 401, "wrong": 401, apiToken: 200} {

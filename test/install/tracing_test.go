@@ -32,7 +32,8 @@ func TestTracing(t *testing.T) {
 	temporal, namespace := localtest.Temporal(t)
 	in := newInstallation(t, "TEMPORAL_ADDRESS="+temporal, "TEMPORAL_NAMESPACE="+namespace,
 		"OTEL_EXPORTER_OTLP_ENDPOINT="+receiver.URL, "OTEL_BSP_SCHEDULE_DELAY=100")
-	cert, address := issue(t, t.TempDir(), "127.0.0.1"), testutil.ReserveAddress(t)
+	cert := issue(t, t.TempDir(), "127.0.0.1")
+	address := testutil.ReserveAddress(t)
 	api := in.api(address, cert, "--leases", filepath.Join(t.TempDir(), "leases.db"))
 	worker := in.controller("worker", "--trace-health-probes")
 	starter := in.controller("starter", "--leader-elect")

@@ -274,6 +274,7 @@ func (o *fake) register(env registry) {
 	add(wire.ActivityAddonAwaitHealth, func(_ context.Context, in wire.AddonAwaitHealthInput) (wire.AddonHealth, error) {
 		o.mu.Lock()
 		defer o.mu.Unlock()
+
 		if !in.Once && o.health.Status == in.Known.Status {
 			return o.health, retryableFailure(wire.FailureNotYet)
 		}
@@ -291,11 +292,13 @@ func (o *fake) register(env registry) {
 		}
 
 		o.removed, o.live = true, ""
+
 		return wire.AddonRemoved{Deleted: 3, Retained: "Namespace demo"}, nil
 	})
 	add(wire.ActivityAddonRelease, func(_ context.Context, in wire.AddonReleaseInput) error {
 		o.mu.Lock()
-		o.released, o.kept = true, in.Retained
+		o.released = true
+		o.kept = in.Retained
 		o.mu.Unlock()
 		return o.do(wire.ActivityAddonRelease)
 	})

@@ -216,6 +216,7 @@ func TestRestartedWorkflowResumesBanReplacement(t *testing.T) {
 	if got := restarted(answered); got.Kind != RequestReplacement || got.Value != lastBan {
 		t.Errorf("step = %+v, want the last try", got)
 	}
+
 	if got := restarted(up().with(handled(lastBan)).published()); got.Kind != AwaitSignal {
 		t.Errorf("step = %+v, want no more tries", got)
 	}
@@ -223,6 +224,7 @@ func TestRestartedWorkflowResumesBanReplacement(t *testing.T) {
 	reported.claim.Stored = reported.state.Stored
 	s := State{Version: Version}
 	s.merge(reported.claim, now)
+
 	if got := Next(s, reported.claim, now.Add(time.Hour)); got.Kind != AwaitSignal || s.recordLeaseSignal() {
 		t.Errorf("step = %+v of an External proxy whose ban was published, want Park", got)
 	}

@@ -149,6 +149,7 @@ func (r *run) recordFailure(ctx workflow.Context, s Step, t CallFailure) error {
 		r.dirty = r.dirty || s.Kind == Prepare
 		return nil
 	}
+
 	if s.Quiet && !r.dirty && r.state.LastFailure.same(t) {
 		// The Quiet retry ended with the same failure as before. Wait, to avoid a busy loop.
 		if err := workflow.Sleep(ctx, retryDelay); err != nil {

@@ -126,5 +126,6 @@ func decideNew(s State, want wire.Claim, vacant *Record, now time.Time) decision
 	if vacant != nil {
 		e.Place = vacant.Place
 	}
+
 	return decision{step: Step{Kind: AddEntry, Entry: withAttemptDeadline(e, s.LastFailure != nil, now)}}
 }

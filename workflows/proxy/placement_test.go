@@ -104,7 +104,9 @@ func TestRestartPreparesAgainAfterASettingsChange(t *testing.T) {
 func TestUnhealthyAfterWaitsForAnUnreachableHost(t *testing.T) {
 	w := newProxyWorld().withInstance(wire.StateRunning).healthy(false).published().with(func(s *State, c *wire.Claim) {
 		c.UnhealthyAfter, c.Rolling = time.Minute, true
-		s.DeadSince, s.Recheck, s.LastFailure = now.Add(-time.Hour), true, &CallFailure{Type: wire.FailureTransient}
+		s.DeadSince = now.Add(-time.Hour)
+		s.Recheck = true
+		s.LastFailure = &CallFailure{Type: wire.FailureTransient}
 	}).published()
 	if next := Next(w.state, w.claim, now); next.Kind != Get {
 		t.Errorf("next step = %s, want Get", next.Kind)

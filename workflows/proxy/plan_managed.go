@@ -123,8 +123,10 @@ func withProviderError(s State, v decision) decision {
 	case AddEntry, AwaitSignal, Drain, AwaitTime, Count, RequestReplacement, AwaitTurn: // These do not call the provider.
 		return v
 	}
+
 	if s.LastFailure == nil {
 		return v
 	}
+
 	return s.LastFailure.explain(v)
 }

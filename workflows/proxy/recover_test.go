@@ -128,6 +128,7 @@ func TestEditThatALostTaskPublishedStillTakesEffect(t *testing.T) {
 		return before
 	}
 	failed := newProxyWorld().withInstance(wire.StateRunning)
+
 	failed.state.LastFailure = &CallFailure{Type: wire.FailurePermanent, Message: "no such image"}
 	if s := afterLostTask(failed, func(*wire.Claim) {}); s.LastFailure != nil {
 		t.Errorf("trouble = %+v, want none after an edit", s.LastFailure)

@@ -134,9 +134,11 @@ func TestCreationBudget(t *testing.T) {
 			t.Fatalf("step = %+v, want Waiting/CreationBudget", next)
 		}
 		w.published()
+
 		if got := Next(w.state, w.claim, now); got.Kind != AwaitTime || !got.Until.Equal(now.Add(10*time.Minute)) {
 			t.Errorf("step = %+v, want a Rest step of ten minutes", got)
 		}
+
 		if got := Next(w.state, w.claim, now.Add(10*time.Minute)); got.Kind != AddEntry {
 			t.Errorf("step = %+v after the wait, want a new entry", got)
 		}
@@ -147,6 +149,7 @@ func TestCreationBudget(t *testing.T) {
 		claim.Stored = w.state.Stored
 		s := State{Version: Version}
 		s.merge(claim, now)
+
 		if got := Next(s, claim, now); got.Kind != AwaitTime {
 			t.Errorf("step = %+v, want Rest", got)
 		}
@@ -156,6 +159,7 @@ func TestCreationBudget(t *testing.T) {
 		claim := w.claim
 		claim.Stored, claim.Inputs = w.state.Stored, "in2"
 		w.state.merge(claim, now)
+
 		if got := Next(w.state, claim, now); got.Kind != AddEntry {
 			t.Errorf("step = %+v, want a new entry", got)
 		}

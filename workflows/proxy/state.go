@@ -164,6 +164,7 @@ func (s *State) noteEdits(c wire.Claim) {
 		// of cleared, because the current instance still counts if it has not passed a probe.
 		s.Recreations, s.Unproven = nil, min(s.Unproven, 1)
 	}
+
 	if edited || s.LastFailure != nil && s.LastFailure.Config != c.ProviderConfig {
 		s.LastFailure = nil
 	}

@@ -106,6 +106,7 @@ func TestMerge(t *testing.T) {
 				LastFailure: &CallFailure{Type: wire.FailurePermanent, Config: "a"}, Stored: wire.ProxyStatus{ObservedInputs: "in1"},
 			}
 			s.merge(wire.Claim{ClusterID: "c1", Inputs: tt.inputs, ProviderConfig: tt.config, Stored: s.Stored}, now)
+
 			if cleared := s.LastFailure == nil; cleared != tt.cleared {
 				t.Errorf("inputs %s, config %s: failure cleared %v", tt.inputs, tt.config, cleared)
 			}
@@ -113,17 +114,20 @@ func TestMerge(t *testing.T) {
 	})
 	t.Run("a terminated workflow leaves a permanent failure as it is", func(t *testing.T) {
 		w := newProxyWorld().withInstance("", func(r *Record) { r.Fresh = true }).with(func(s *State, c *wire.Claim) {
-			s.LastFailure, c.ProviderConfig = &CallFailure{Type: wire.FailurePermanent, Message: "m"}, "a"
+			s.LastFailure = &CallFailure{Type: wire.FailurePermanent, Message: "m"}
+			c.ProviderConfig = "a"
 		}).published()
 		claim := w.claim
 		claim.Stored = w.state.Stored
 		var s State
 		s.merge(claim, now)
+
 		if got := Next(s, claim, now); got.Kind != AwaitSignal {
 			t.Errorf("step = %+v, want to park", got)
 		}
 		claim.ProviderConfig = "b"
 		s.merge(claim, now)
+
 		if got := Next(s, claim, now); got.Kind == AwaitSignal {
 			t.Errorf("step = %+v, want another try with another providers file", got)
 		}
@@ -138,6 +142,7 @@ func TestMergeExternalChanges(t *testing.T) {
 		claim := w.claim
 		claim.Stored, claim.ProviderConfig = Next(w.state, w.claim, now).Status, "b"
 		w.state.merge(claim, now)
+
 		if w.state.LastFailure != nil {
 			t.Errorf("trouble = %+v under other settings", w.state.LastFailure)
 		}
@@ -197,6 +202,7 @@ func TestRecordHealth(t *testing.T) {
 			s := base()
 			before := *s.Health
 			s.recordHealth(tt.h)
+
 			if taken := *s.Health != before; taken != tt.want || s.Recheck != tt.wantToCheck {
 				t.Errorf("stored %v, Get requested %v; want %v, %v", taken, s.Recheck, tt.want, tt.wantToCheck)
 			}

@@ -170,9 +170,11 @@ func (w *Drift) inventory(ctx context.Context, a *addons.Addon, cached cachedInv
 func (w *Drift) scheduleCheck(name string, after time.Duration, objects ...string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
+
 	if w.queue == nil || name == "" || len(objects) == 0 {
 		return
 	}
+
 	if w.suspects[name] == nil {
 		w.suspects[name] = sets.New[string]()
 	}
@@ -237,6 +239,7 @@ func (w *Drift) check(ctx context.Context, name string, objects, delayed []strin
 			return nil
 		}
 	}
+
 	if !preview.IsSettled(a) {
 		return nil
 	}
@@ -254,9 +257,11 @@ func (w *Drift) reportRotation(ctx context.Context, a *addons.Addon, delayed []s
 	if len(delayed) == 0 {
 		return nil
 	}
+
 	if rotated, err := w.Previewer.Rotated(ctx, a, addon.ObjectMatcher(delayed)); !rotated || err != nil {
 		return err
 	}
+
 	return w.Signal(ctx, wire.AddonDrift{Addon: addon.Ref(a), Objects: delayed})
 }
 
@@ -265,6 +270,7 @@ func (w *Drift) compare(ctx context.Context, a *addons.Addon, objects []string) 
 	if waiting && !addon.HealsAutomatically(a) {
 		return w.checkPlan(ctx, a, objects)
 	}
+
 	d, err := w.Previewer.Drift(ctx, a, addon.ObjectMatcher(objects))
 	if err != nil {
 		return w.reportRefusal(ctx, a, err)
@@ -313,6 +319,7 @@ func (w *Drift) checkPlan(ctx context.Context, a *addons.Addon, objects []string
 	if err != nil || !addon.Differs(a, observed) {
 		return err
 	}
+
 	return w.Signal(ctx, wire.AddonDrift{Addon: addon.Ref(a)})
 }
 

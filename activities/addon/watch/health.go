@@ -194,6 +194,7 @@ func (a waits) checkHealth(ctx context.Context, o *addons.Addon, p *healthPoll, 
 	if !withMessage && o.Status.Health.Pods != addons.PodsStarting && a.HasHealthStatus(ctx, o, p.inventory, published) {
 		return nil
 	}
+
 	_, changed, err := a.HealthChange(ctx, o, p.inventory, published, withMessage)
 	if !changed || err != nil {
 		return err

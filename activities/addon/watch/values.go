@@ -107,6 +107,7 @@ func (w *Values) signal(ctx context.Context, secret bool, name cache.ObjectName)
 		if !a.DeletionTimestamp.IsZero() || !w.refersTo(&a.Spec, secret, name) {
 			continue
 		}
+
 		if err := w.Workflows.AddonMoved(ctx, addon.Ref(a)); err != nil && ctx.Err() == nil {
 			w.Log.WarnContext(ctx, "failed to signal changed values; the next sweep retries", "addon", a.Name, "error", err)
 		}

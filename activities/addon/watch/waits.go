@@ -102,6 +102,7 @@ func (a waits) checkDeletions(ctx context.Context, all []addons.Addon) (due []du
 	if len(due) == 0 {
 		return nil, nil
 	}
+
 	waits, err := a.Previewer.Directory.DeletionWaits(ctx, all, a.Now())
 	if err != nil {
 		return nil, err
@@ -115,7 +116,9 @@ func (a waits) checkDeletions(ctx context.Context, all []addons.Addon) (due []du
 // checkSchedules returns the add-ons whose status shows a freeze or a window that has ended or may have changed.
 func (a waits) checkSchedules(ctx context.Context, all []addons.Addon) (due []dueSignal, err error) {
 	freeze := sync.OnceValues(func() (follow.Hold, error) { return a.Freeze(ctx) })
-	g, syncs := a.Gate(), map[string]*addons.GitSync{}
+	g := a.Gate()
+
+	syncs := map[string]*addons.GitSync{}
 	for i := range all {
 		o := &all[i]
 		if o.Status.Hold == nil || o.Status.Hold.Reason == addons.HoldFollow || o.Released() || unreadable.Is(o) {
@@ -132,7 +135,11 @@ func (a waits) checkSchedules(ctx context.Context, all []addons.Addon) (due []du
 		if hold.Reason == "" {
 			hold = g.Window(o, syncs[name])
 		}
-		switch now, shown := addon.WireHold(hold), addon.FromHold(o.Status.Hold); {
+
+		now := addon.WireHold(hold)
+		shown := addon.FromHold(o.Status.Hold)
+
+		switch {
 		case now.Reason != shown.Reason || now.Until != shown.Until:
 			due = append(due, dueSignal{addon: o})
 		case now.Until == 0: // a freeze, or a window that never opens

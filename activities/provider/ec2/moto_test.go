@@ -223,6 +223,7 @@ func TestTheGuideGrantsExactlyWhatIsChecked(t *testing.T) {
 			t.Errorf("Check without %s = %+v", action, got)
 		}
 	}
+
 	guide, err := os.ReadFile("../../../docs/proxies/ec2.md")
 	if err != nil {
 		t.Fatal(err)

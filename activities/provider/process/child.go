@@ -61,6 +61,7 @@ func (p *Provider) launch(ctx context.Context, dir string, r *record) error {
 		if err := p.exits.Verify(r.Exit); err != nil {
 			return err
 		}
+
 		if forward.IsExitClaimed(r.Exit) {
 			return fmt.Errorf("another proxy uses the exit address %s: %w", r.Exit, provider.ErrTransient)
 		}

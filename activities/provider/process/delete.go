@@ -181,6 +181,7 @@ func signalHolder(path string, sig os.Signal, lastSignaled int) (int, error) {
 	if err != nil || s.PID == 0 {
 		return lastSignaled, err
 	}
+
 	isShared, err := forward.IsShared(path)
 	if err != nil || !isShared && s.PID == lastSignaled {
 		return lastSignaled, err

@@ -38,9 +38,12 @@ func (p *Provider) setExits(s exitSettings) (err error) {
 	if len(s.Exits) == 0 && (s.Exits != nil || s.AllowDestinations != nil) {
 		return errors.New("process.exits is empty: list the machine's addresses, or remove exits and allowDestinations")
 	}
-	if p.exits, err = forward.ParseExitRanges(s.Exits); err != nil {
+
+	p.exits, err = forward.ParseExitRanges(s.Exits)
+	if err != nil {
 		return fmt.Errorf("process.exits: %w", err)
 	}
+
 	if _, err := forward.ParseAllowedDestinations(s.AllowDestinations); err != nil {
 		return fmt.Errorf("process.allowDestinations: %w", err)
 	}

@@ -124,6 +124,7 @@ func (b *backend) pid() int {
 	if len(paths) != 1 {
 		b.t.Fatalf("the lock files are %v", paths)
 	}
+
 	s, err := forward.ReadLiveness(paths[0])
 	if err != nil {
 		b.t.Fatal(err)

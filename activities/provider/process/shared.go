@@ -105,6 +105,7 @@ func (p *Provider) spawnShared(socket *net.UnixAddr) (net.Conn, error) {
 	if err != nil {
 		return nil, diskError("connect to the shared process", err)
 	}
+
 	cmd, err := p.spawn(filepath.Join(p.stateDir, sharedLog), 0, []string{"--" + forward.SharedFlag}, inherited)
 	if err != nil {
 		return nil, errors.Join(err, conn.Close())

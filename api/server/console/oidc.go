@@ -119,6 +119,7 @@ func (c *SignInClient) start(ctx context.Context, next string, guessGroups bool)
 		config.Scopes = append(config.Scopes, "groups")
 	}
 	sealed, err := seal(c.sealer(), purposeAttempt, p, SignInAttemptTTL)
+
 	return SignInAttempt{config.AuthCodeURL(p.State, oidc.Nonce(p.Nonce), oauth2.S256ChallengeOption(p.Verifier)), p.State, sealed}, err
 }
 
@@ -186,6 +187,7 @@ func (c *SignInClient) Session(token string) (name string, scopes []access.Scope
 // namespace.
 func (c *SignInClient) Limits(token string) (subject string, limits access.Limits, ok bool) {
 	who, ok := unseal[person](c.sealer(), purposeSession, token)
+
 	limits = access.Limits{}
 	for _, group := range who.Groups {
 		for _, grant := range c.config.Groups[group] {

@@ -102,6 +102,7 @@ func exchangeError(err error) error {
 	case refused.ErrorCode == "":
 		return fmt.Errorf("redeem the code: the provider answered %s", refused.Response.Status)
 	}
+
 	return fmt.Errorf("%w: the provider answered %.100s; check the client ID, the client secret and the redirect URL", ErrSignInRejected, refused.ErrorCode)
 }
 

@@ -95,6 +95,7 @@ func (s *SignInSettings) readGroups(c *SignInConfig) error {
 	for _, mapping := range s.groups {
 		i := strings.LastIndex(mapping, "=") // an LDAP group name also contains "="
 		name, namespaces, limited := strings.Cut(mapping[i+1:], ":")
+
 		scope := access.Scope(name)
 		if i <= 0 || !slices.Contains([]access.Scope{access.ScopeOperator, access.ScopeRead, access.ScopeCrawler}, scope) {
 			return fmt.Errorf("--oidc-group %q must be GROUP=SCOPE, with operator, read or crawler", mapping)
@@ -103,6 +104,7 @@ func (s *SignInSettings) readGroups(c *SignInConfig) error {
 		if limited {
 			grant.Namespaces = strings.Split(namespaces, ",")
 		}
+
 		if limited && scope == access.ScopeOperator {
 			return fmt.Errorf("--oidc-group %q: the operator scope cannot be limited to namespaces; use crawler or read", mapping)
 		}

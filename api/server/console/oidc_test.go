@@ -220,7 +220,8 @@ func (w *world) sessionExpiry(t *testing.T) {
 
 func (w *world) attributesChanges(t *testing.T) {
 	const text = "name: web\nnamespace: web\nhelm: {repo: 'https://charts.example', chart: web, version: 1.0.0}\n"
-	repo, plan := testutil.NewGitRepo(t, map[string]string{"addons/web.yaml": text}), strings.Repeat("a", 52)
+	repo := testutil.NewGitRepo(t, map[string]string{"addons/web.yaml": text})
+	plan := strings.Repeat("a", 52)
 	d, err := definition.Parse("web.yaml", []byte(text))
 	must(t, err)
 	a := d.Addon()

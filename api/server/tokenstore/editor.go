@@ -57,10 +57,12 @@ func (ed *Editor) List() api.TokenList {
 // Create adds a token, and returns its secret.
 func (ed *Editor) Create(r *http.Request, spec api.TokenSpec) (api.CreatedToken, error) {
 	secret, hash := Generate()
+
 	e := entryOf(spec, hash)
 	if err := e.validate(); err != nil {
 		return api.CreatedToken{}, settingstore.InvalidError("%v", err)
 	}
+
 	node, err := settingstore.YAMLNode(e)
 	if err != nil {
 		return api.CreatedToken{}, err
@@ -81,9 +83,11 @@ func (ed *Editor) Create(r *http.Request, spec api.TokenSpec) (api.CreatedToken,
 			return settingstore.ConflictError("entry_exists", "token %s exists: change it with `fairlead token set`, revoke it first, or choose another name", e.Name)
 		}
 		l.Add(node)
+
 		return nil
 	})
 	message := fmt.Sprintf("created token %s (%s); it is shown only this once", e.Name, strings.Join(e.spec().Scopes, ", "))
+
 	return api.CreatedToken{Change: api.Change{Message: message}, Secret: secret}, err
 }
 
@@ -115,11 +119,13 @@ func (ed *Editor) Revoke(r *http.Request, name string, dryRun bool) (api.Change,
 
 	return change, ed.editTokens(r, tokenChange{name, tokenRevoked}, "", dryRun, func(l *settingstore.EntryList) error {
 		f, _ := parseTokens(l.Text()) // the edit has validated it
+
 		i := slices.IndexFunc(f.Tokens, func(e tokenEntry) bool { return e.Name == name })
 		if i < 0 {
 			return errUnknownToken
 		}
 		l.Remove(i)
+
 		return ed.checkRevocable(f.Tokens[i], f.Tokens)
 	})
 }
@@ -143,6 +149,7 @@ func (ed *Editor) checkRevocable(e tokenEntry, all []tokenEntry) error {
 		// The worker and the backups would fail, and the next start would list the token again.
 		return settingstore.ConflictError("entry_in_use", "the server itself uses token %s; to replace it, delete %s and restart", e.Name, ed.OwnTokenFile)
 	}
+
 	return nil
 }
 
@@ -159,11 +166,13 @@ func (ed *Editor) editTokens(r *http.Request, change tokenChange, details string
 		if marked {
 			t.recorded.Store(change, true)
 		}
+
 		return err
 	})
 	if err != nil && marked {
 		t.recorded.Delete(change)
 	}
+
 	if err != nil || dryRun {
 		return err
 	}

@@ -59,25 +59,32 @@ func parseTokens(data []byte) (tokensFile, error) {
 	if len(bytes.TrimSpace(data)) == 0 {
 		return f, nil
 	}
+
 	if err := yaml.UnmarshalStrict(data, &f); err != nil {
 		if unknown := unknownFieldsIn(data, &f); unknown != nil {
 			err = unknown
 		}
 		return f, fmt.Errorf("it must be YAML of the form tokens: [{name, sha256, scopes, namespaces, quota: {leases, waiting}, byteLimit: {daily, monthly, resetDay}}]: %w", err)
 	}
+
 	if err := fileutil.RequireSingleDocument(data); err != nil {
 		return f, err
 	}
-	names, hashes := map[string]bool{}, map[string]bool{}
+	names := map[string]bool{}
+
+	hashes := map[string]bool{}
 	for i, e := range f.Tokens {
 		if err := e.validate(); err != nil {
 			return f, fmt.Errorf("tokens[%d]: %w", i, err)
 		}
+
 		if names[e.Name] || hashes[string(e.hash())] {
 			return f, fmt.Errorf("tokens[%d]: duplicate name %q or sha256", i, e.Name)
 		}
-		names[e.Name], hashes[string(e.hash())] = true, true
+		names[e.Name] = true
+		hashes[string(e.hash())] = true
 	}
+
 	return f, nil
 }
 
@@ -87,10 +94,12 @@ func unknownFieldsIn(data []byte, v any) error {
 	if err != nil {
 		return nil // the caller reports syntax errors
 	}
+
 	strict, err := kjson.UnmarshalStrict(text, v)
 	if err != nil || len(strict) == 0 {
 		return nil
 	}
+
 	return httpapi.ExplainUnknownFields(strict, v)
 }
 
@@ -107,20 +116,25 @@ func (e tokenEntry) validate() error {
 	case len(e.Scopes) == 0:
 		return fmt.Errorf("scopes of %s: must include at least one of %v", e.Name, scopes)
 	}
+
 	for _, s := range e.Scopes {
 		if !slices.Contains(scopes, s) {
 			return fmt.Errorf("scopes of %s: %q is not one of %v", e.Name, s, scopes)
 		}
 	}
+
 	if err := e.Namespaces.Validate(); err != nil {
 		return fmt.Errorf("namespaces of %s: %w", e.Name, err)
 	}
+
 	if err := e.Quota.validate(); err != nil {
 		return fmt.Errorf("quota of %s: %w", e.Name, err)
 	}
+
 	if _, err := trafficapi.LimitsOf(api.ByteLimit{}, e.ByteLimit); err != nil {
 		return fmt.Errorf("byteLimit of %s: %w", e.Name, err)
 	}
+
 	return nil
 }
 
@@ -130,6 +144,7 @@ func (e tokenEntry) hash() []byte {
 	if err != nil {
 		return nil
 	}
+
 	return h
 }
 
@@ -137,12 +152,15 @@ func (q *tokenQuota) validate() error {
 	if q == nil {
 		return nil
 	}
+
 	if q.Leases != nil && *q.Leases < 1 {
 		return fmt.Errorf("leases is %d: must be at least 1; omit it for no limit", *q.Leases)
 	}
+
 	if q.Waiting != nil && *q.Waiting < 1 {
 		return fmt.Errorf("waiting is %d: must be at least 1; omit it for no limit", *q.Waiting)
 	}
+
 	return nil
 }
 
@@ -151,9 +169,11 @@ func (q *tokenQuota) quota() lease.Quota {
 	if q != nil && q.Leases != nil {
 		bound.Leases = *q.Leases
 	}
+
 	if q != nil && q.Waiting != nil {
 		bound.Waiting = *q.Waiting
 	}
+
 	return bound
 }
 
@@ -162,6 +182,7 @@ func entryOf(spec api.TokenSpec, hash string) tokenEntry {
 	for _, scope := range spec.Scopes {
 		e.Scopes = append(e.Scopes, access.Scope(scope))
 	}
+
 	if spec.Scopes == nil {
 		e.Scopes = []access.Scope{access.ScopeCrawler}
 	}
@@ -169,12 +190,14 @@ func entryOf(spec api.TokenSpec, hash string) tokenEntry {
 	e.ByteLimit = unlessZero(crawl.ByteLimit{
 		Daily: unlessZero(crawl.ByteSize(spec.DailyBytes)), Monthly: unlessZero(crawl.ByteSize(spec.MonthlyBytes)), ResetDay: unlessZero(spec.ResetDay),
 	})
+
 	return e
 }
 
 func (e tokenEntry) spec() api.TokenSpec {
 	quota := e.Quota.quota()
 	limit := ptr.Deref(e.ByteLimit, crawl.ByteLimit{})
+
 	spec := api.TokenSpec{
 		Name: e.Name, Namespaces: e.Namespaces, MaxLeases: quota.Leases, MaxWaiting: quota.Waiting,
 		DailyBytes: string(ptr.Deref(limit.Daily, "")), MonthlyBytes: string(ptr.Deref(limit.Monthly, "")), ResetDay: ptr.Deref(limit.ResetDay, 0),
@@ -182,6 +205,7 @@ func (e tokenEntry) spec() api.TokenSpec {
 	for _, scope := range e.Scopes {
 		spec.Scopes = append(spec.Scopes, string(scope))
 	}
+
 	return spec
 }
 

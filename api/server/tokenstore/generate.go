@@ -55,6 +55,7 @@ func EnsureOperatorToken(tokensPath, plainPath string) error {
 	if err != nil {
 		return fmt.Errorf("tokens file %s: %w", tokensPath, err)
 	}
+
 	own := tokenEntry{Name: "operator", SHA256: hashToken(token), Scopes: []access.Scope{access.ScopeOperator}}
 	if slices.ContainsFunc(f.Tokens, func(e tokenEntry) bool { return strings.EqualFold(e.SHA256, own.SHA256) }) {
 		return nil
@@ -63,6 +64,7 @@ func EnsureOperatorToken(tokensPath, plainPath string) error {
 	if data, err = yaml.Marshal(f); err != nil {
 		return fmt.Errorf("write tokens file: %w", err)
 	}
+
 	if err := fileutil.WriteAtomic(tokensPath, data, 0o600); err != nil {
 		return fmt.Errorf("write tokens file: %w", err)
 	}

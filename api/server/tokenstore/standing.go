@@ -37,8 +37,10 @@ func (t *Store) MayHold(set *Set, client, proxy string) bool {
 	if who := set.byName[client]; who != nil {
 		return who.Namespaces(access.ScopeCrawler).HasKey(proxy)
 	}
+
 	if strings.HasPrefix(client, personPrefix) {
 		return t.sessions != nil
 	}
+
 	return t.discovery != nil && client == t.discovery.Client || t.isFormerPerson(client)
 }

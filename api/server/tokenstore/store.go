@@ -92,6 +92,7 @@ func Open(path, discoveryToken string, log *slog.Logger, c clock.PassiveClock) (
 		who := httpapi.Caller{Name: DiscoveryTokenEnv, Client: DiscoveryTokenEnv, Scopes: []access.Scope{access.ScopeCrawler}, Limits: access.LimitTo(nil)}
 		t.discovery = &entry{who, sha256.Sum256([]byte(token))}
 	}
+
 	if path != "" {
 		if _, err := os.Stat(path + valuesSuffix); err == nil {
 			t.file.Combine(path+valuesSuffix, withTokensFromValues)
@@ -101,6 +102,7 @@ func Open(path, discoveryToken string, log *slog.Logger, c clock.PassiveClock) (
 			return nil, err
 		}
 	}
+
 	return t, nil
 }
 
@@ -111,6 +113,7 @@ func WithSessions(t *Store, sessions Sessions) *Store {
 		t = &Store{}
 	}
 	t.sessions = sessions
+
 	return t
 }
 
@@ -129,22 +132,26 @@ func (t *Store) Find(token string) (httpapi.Caller, bool) {
 		return httpapi.Caller{}, false
 	}
 	hash := sha256.Sum256([]byte(token))
+
 	var found *entry
 	if t.discovery != nil && subtle.ConstantTimeCompare(hash[:], t.discovery.hash[:]) == 1 {
 		found = t.discovery
 	}
+
 	entries := t.Current().entries
 	for i := range entries {
 		if subtle.ConstantTimeCompare(hash[:], entries[i].hash[:]) == 1 {
 			found = &entries[i]
 		}
 	}
+
 	switch {
 	case found != nil:
 		return found.Caller, true
 	case t.sessions == nil:
 		return httpapi.Caller{}, false
 	}
+
 	return t.findPerson(token)
 }
 
@@ -198,6 +205,7 @@ func (t *Store) read(data []byte) (*Set, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	set := &Set{entries: make([]entry, len(parsed.Tokens)), listing: parsed.Tokens, byName: map[string]*httpapi.Caller{}}
 	for i, p := range parsed.Tokens {
 		set.entries[i].Caller = httpapi.Caller{
@@ -211,12 +219,15 @@ func (t *Store) read(data []byte) (*Set, error) {
 		limits, _ := trafficapi.LimitsOf(apiclient.ByteLimit{Client: p.Name}, p.ByteLimit) // parseTokens has validated them
 		set.byteLimits = append(set.byteLimits, limits...)
 	}
+
 	if len(set.entries) == 0 {
 		t.file.Log.Warn("the tokens file lists no tokens, so it grants no access", "file", t.file.Path)
 	}
+
 	if len(bytes.TrimSpace(data)) == 0 {
 		set.Settled = t.file.Clock.Now().Add(blankGrace)
 	}
+
 	return set, nil
 }
 
@@ -229,6 +240,7 @@ func (t *Store) parse(data []byte) (tokensFile, error) {
 	if err == nil && i >= 0 {
 		err = fmt.Errorf("tokens[%d]: the name %s belongs to the token in that environment variable: choose another", i, f.Tokens[i].Name)
 	}
+
 	return f, err
 }
 

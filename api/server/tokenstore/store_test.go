@@ -33,6 +33,7 @@ func TestDiscoveryTokenBesideTokensFile(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
+
 			if got, ok := tokens.Find(tt.sent); got.Name != tt.want || ok != (tt.want != "") || got.Has(access.ScopeOperator) != (tt.want == "ops") {
 				t.Errorf("got %+v, %t; want %q", got, ok, tt.want)
 			}

@@ -23,6 +23,7 @@ func TestSameSeedAndPathRepeat(t *testing.T) {
 	if diff := cmp.Diff(first, drawn(harness.NewDice(7, "a", 1))); diff != "" {
 		t.Errorf("the same seed and path draw something else (-first +second):\n%s", diff)
 	}
+
 	for _, other := range []*harness.Dice{harness.NewDice(8, "a", 1), harness.NewDice(7, "b", 1), harness.NewDice(7, "a", 2)} {
 		if cmp.Equal(first, drawn(other)) {
 			t.Error("another seed or path draws the same")

@@ -151,15 +151,18 @@ func TestTheWorkerManagesAddons(t *testing.T) {
 func TestWorkerCanStoreSetsAndReadValues(t *testing.T) {
 	live := localtest.Client(t, localtest.ControlPlane(t))
 	worker := localtest.Client(t, account(t, "fairlead"))
+
 	sets, err := storage.OpenBlobs(t.Context(), storage.BlobOptions{Client: worker, Namespace: system, Clock: clock.RealClock{}, Random: rand.Reader})
 	if err != nil {
 		t.Fatal(err)
 	}
 	data := []byte("a plan")
+
 	digest, err := sets.Put(t.Context(), "web", storage.KindPlan, data)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	if got, err := sets.Get(t.Context(), "web", storage.KindPlan, digest); err != nil || string(got) != string(data) {
 		t.Errorf("the stored plan is %q, %v", got, err)
 	}

@@ -20,6 +20,7 @@ func (c *ControlPlane) WriteKubeconfig(path string, who Identity) error {
 	if err != nil {
 		return fmt.Errorf("write kubeconfig of %s: %w", who, err)
 	}
+
 	return fileutil.WriteAtomic(path, data, 0o600)
 }
 

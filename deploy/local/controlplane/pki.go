@@ -62,6 +62,7 @@ func issue(dir, name string, issuer *localcert.Pair, template x509.Certificate) 
 	if err != nil {
 		return nil, err
 	}
+
 	return pair, errors.Join(fileutil.WriteAtomic(keyFile(dir, name), pair.KeyPEM, 0o600), fileutil.WriteAtomic(certFile(dir, name), pair.CertPEM, 0o600))
 }
 

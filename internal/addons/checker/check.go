@@ -201,6 +201,7 @@ func (t *tree) checkHealthChecks() {
 			continue
 		}
 		checks := a.Definition.Spec.HealthChecks
+
 		a.Err = health.ValidateChecks(checks)
 		if warning := health.UnmatchedChecks(checks, a.output.Set.Objects); warning != "" && a.Err == nil {
 			a.warn("%s", warning)

@@ -170,6 +170,7 @@ func TestAddonsMayShareANamespaceUnlessTheyDisagree(t *testing.T) {
 		files["addons/"+name+".yaml"] = definition(name, "")
 		files[name+"/ns.yaml"] = "{apiVersion: v1, kind: Namespace, metadata: {name: shop, labels: " + labels + "}}"
 	}
+
 	got := check(t, testutil.NewGitRepo(t, files), "")
 	if strings.Count(got, "is also in") != 1 || !strings.Contains(got, "with another value for tier") {
 		t.Errorf("want one warning, about tier:\n%s", got)

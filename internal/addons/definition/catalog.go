@@ -76,6 +76,7 @@ func LoadCatalog(file string) ([]CatalogEntry, error) {
 	if err != nil {
 		return nil, fmt.Errorf("catalog %s: %w", file, err)
 	}
+
 	return append(own, slices.DeleteFunc(entries, func(e CatalogEntry) bool { return FindInCatalog(own, e.ID) != nil })...), nil
 }
 
@@ -132,6 +133,7 @@ func (e *CatalogEntry) complete() error {
 			f.Default = Scalar(node.Value) // normalize booleans, so that yes and True become true
 		}
 	}
+
 	text, err := e.Definition(e.ID, CatalogInstall{})
 	if err == nil && e.Kind == kindHelm {
 		_, err = Parse("generated definition", []byte(text))

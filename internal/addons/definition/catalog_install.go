@@ -85,9 +85,11 @@ func (e *CatalogEntry) Definition(name string, in CatalogInstall) (string, error
 	if e.Kind == kindHelm {
 		f.Title, f.Category = e.Title, e.Category
 	}
+
 	if e.Kind == kindCustomGit || in.Git != (CatalogFolder{}) {
 		f.Git = &in.Git
 	}
+
 	if e.Kind != kindCustomGit || in.Helm != (CatalogChart{}) {
 		f.Helm = &CatalogChart{cmp.Or(in.Helm.Repo, e.Helm.Repo), cmp.Or(in.Helm.Chart, e.Helm.Chart), cmp.Or(in.Helm.Version, e.Helm.Version)}
 	}

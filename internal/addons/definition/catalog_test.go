@@ -18,15 +18,18 @@ func load(t *testing.T, text string) ([]definition.CatalogEntry, error) {
 	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
+
 	return definition.LoadCatalog(file)
 }
 
 func installLonghorn(t *testing.T, form string) (string, error) {
 	entries, err := definition.LoadCatalog("")
+
 	var in definition.CatalogInstall
 	if err != nil || json.Unmarshal([]byte(form), &in) != nil {
 		t.Fatal(err, form)
 	}
+
 	return definition.FindInCatalog(entries, "longhorn").Definition("storage", in)
 }
 

@@ -59,6 +59,7 @@ func (r *Result) read(t *tree, name string) error {
 	if err != nil || bytes.Contains(data, []byte(skipMarker)) || t.configuresAddon(name, data) {
 		return err
 	}
+
 	if err := RejectStandIns(name, data); err != nil {
 		return err
 	}

@@ -66,6 +66,7 @@ type Options struct {
 func Build(ctx context.Context, repository fs.FS, dir string, o Options) (Result, error) {
 	t := newTree(ctx, repository)
 	t.decrypt, t.valuesFiles = o.Decrypt, o.ValuesFiles
+
 	result, err := renderDir(t, path.Clean(dir), o)
 	if err != nil {
 		return Result{}, redactError(fmt.Errorf("render folder %s: %w", path.Clean(dir), err), t, slices.Concat(o.Secrets, t.decrypted))

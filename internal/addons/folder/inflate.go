@@ -128,6 +128,7 @@ func (e *expander) valuesFile(at location, name string) (data []byte, err error)
 	if err != nil {
 		return nil, err
 	}
+
 	return data, RejectStandIns(name, data)
 }
 

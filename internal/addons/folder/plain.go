@@ -52,6 +52,7 @@ func (t *tree) manifests(file string) ([]manifest.Object, error) {
 	if err != nil || t.configuresAddon(file, data) {
 		return nil, err
 	}
+
 	if err := RejectStandIns(file, data); err != nil {
 		return nil, err
 	}

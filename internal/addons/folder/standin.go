@@ -80,12 +80,14 @@ func FindStandIn(set manifest.Set) (holder manifest.Object, kind StandInKind, fo
 		if StaysEncrypted(o) || manifest.IsDefinition(o.ID().GroupKind) {
 			continue
 		}
+
 		for _, k := range []StandInKind{SOPS, LFS} {
 			if k.within(o.Object) {
 				return o, k, true
 			}
 		}
 	}
+
 	return manifest.Object{}, StandInKind{}, false
 }
 

@@ -158,6 +158,7 @@ func (r *Reader) update(ctx context.Context, at location, want request, c *fetch
 	if want == s.oversized && s.oversizedErr != nil {
 		return nil, s.oversizedErr
 	}
+
 	if current.outgrown(r.MaxCacheBytes) {
 		current = r.emptyClone(key)
 	}

@@ -133,12 +133,14 @@ func TestObsoleteObjectsLeaveTheCache(t *testing.T) {
 	r := newRepo(t)
 	s := r.serve(false)
 	reader := s.reader(t)
+
 	reader.MaxCacheBytes = 4 * size
 	for i := range 12 {
 		_, err := reader.Files(t.Context(), s.repoURL(), r.commit(map[string]string{"a": noise(byte(i), size)}), nil)
 		must(t, err)
 		awaitUnused(t, reader)
 	}
+
 	if used := diskUsage(t, reader.Dir); used > reader.MaxCacheBytes+2*size {
 		entries, _ := os.ReadDir(reader.Dir)
 		t.Errorf("the cache has %d bytes in %v", used, entries)

@@ -114,7 +114,8 @@ func kindOf(c addons.HealthCheck) schema.GroupKind {
 }
 
 func compile(checks []addons.HealthCheck, i int) *CustomCheck {
-	from, c := checks[i], &CustomCheck{name: fmt.Sprintf("healthChecks[%d]", i)}
+	from := checks[i]
+	c := &CustomCheck{name: fmt.Sprintf("healthChecks[%d]", i)}
 	// A group without a version would be read as a version of the core group.
 	if from.APIVersion != "v1" && kindOf(from).Group == "" {
 		c.err = fmt.Errorf("%s.apiVersion is %q: write a group and a version, such as cert-manager.io/v1", c.name, from.APIVersion)

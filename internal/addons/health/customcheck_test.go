@@ -104,6 +104,7 @@ func TestAnEntryForTheKindWinsOverOneForItsGroup(t *testing.T) {
 	}
 	gadget := live.DeepCopy()
 	gadget.SetKind("Gadget")
+
 	got := health.UnmatchedChecks(checks, []manifest.Object{{Unstructured: live}, {Unstructured: gadget}})
 	if want := "healthChecks[2] (v1 Widget) matches no object"; got != want {
 		t.Errorf("warning = %q, want %q", got, want)

@@ -46,7 +46,8 @@ func (o *Options) Select(names, chartRepos []string) {
 	for _, entry := range chartRepos {
 		name, url, named := strings.Cut(entry, "=")
 		if !named || strings.Contains(name, "://") {
-			name, url = "", entry
+			name = ""
+			url = entry
 		}
 		o.chartRepos[name] = url
 		o.arguments = append(o.arguments, "--"+FlagChartRepo, entry)
@@ -56,9 +57,11 @@ func (o *Options) Select(names, chartRepos []string) {
 	for _, name := range o.KustomizePlugins {
 		o.arguments = append(o.arguments, "--"+FlagPlugin+"="+name)
 	}
+
 	if o.ClustersFile != "" {
 		o.arguments = append(o.arguments, "--"+FlagClusters, o.ClustersFile)
 	}
+
 	if o.Lenient {
 		o.arguments = append(o.arguments, "--"+FlagLenient)
 	}

@@ -19,6 +19,7 @@ func (o *Options) Run(ctx context.Context, stdin io.Reader, stdout io.Writer) er
 	if err != nil {
 		return err
 	}
+
 	im := &importer{Options: o, outputCopy: workingCopy(out), catalog: newCatalog()}
 	if top, err := filepath.EvalSymlinks(im.outputCopy); err == nil && im.outputCopy != "" {
 		im.outputCopy = top
@@ -40,6 +41,7 @@ func (o *Options) Run(ctx context.Context, stdin io.Reader, stdout io.Writer) er
 	for dir, apps := range clusters {
 		finish(dir, apps)
 	}
+
 	if o.PrintSecrets {
 		return printSecrets(stdout, apps)
 	}
@@ -102,12 +104,14 @@ func (im *importer) readInput(stdin io.Reader) error {
 	if err := im.readClusters(); err != nil {
 		return fmt.Errorf("--%s: %w", FlagClusters, err)
 	}
+
 	if len(im.RootValuesFiles) > 0 && (im.live != nil || len(im.Files) == 0) {
 		return errors.New("--" + FlagRootValues + " is for an import from files; the cluster has the rendered apps")
 	}
 	if err := im.readRootValues(); err != nil {
 		return fmt.Errorf("--%s: %w", FlagRootValues, err)
 	}
+
 	if len(im.Files) == 0 {
 		return im.connect()
 	}

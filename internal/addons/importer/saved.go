@@ -69,6 +69,7 @@ func (im *importer) readClusters() error {
 	if im.ClustersFile == "" {
 		return nil
 	}
+
 	text, err := os.ReadFile(im.ClustersFile)
 	if err != nil {
 		return err

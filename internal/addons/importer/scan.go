@@ -61,6 +61,7 @@ func (im *importer) readFiles(stdin io.Reader) error {
 			return fmt.Errorf("-f %s: %w", name, err)
 		}
 	}
+
 	for _, dir := range im.CheckoutDirs {
 		if _, err := im.checkout(dir); err != nil {
 			return fmt.Errorf("--%s %s: %w", FlagCheckout, dir, err)

@@ -70,6 +70,7 @@ func (o *Options) Verify(ctx context.Context, w io.Writer) error {
 	if len(o.Files) > 0 {
 		return errors.New("--verify reads the running cluster; omit -f")
 	}
+
 	im := &importer{Options: o}
 	if err := im.connect(); err != nil {
 		return err

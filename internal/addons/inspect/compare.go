@@ -46,6 +46,7 @@ func (i *Inspector) renderOf(ctx context.Context, r *release, revision int32) (m
 	if record.Render == "" {
 		return manifest.Set{}, fmt.Errorf("revision %d is not stored", revision)
 	}
+
 	render, err := r.store.Render(ctx, r.addon.Name, storage.Digest(record.Render))
 	if err != nil {
 		return manifest.Set{}, fmt.Errorf("read revision %d: %w", revision, err)

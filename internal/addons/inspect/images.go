@@ -29,6 +29,7 @@ func (i *Inspector) Images(ctx context.Context, addon string) ([]api.Image, erro
 		if status.Sets == nil || status.Sets.Render == "" || status.Summarize().Running == "" && !status.Adopted {
 			return nil, 0, nil
 		}
+
 		render, err := r.store.Render(ctx, addon, storage.Digest(status.Sets.Render))
 		if err != nil {
 			return nil, 0, fmt.Errorf("read the applied render: %w", err)

@@ -179,6 +179,7 @@ func (i *Inspector) release(ctx context.Context, a *addons.Addon) (*release, err
 		return nil, err
 	}
 	r, sets := &release{addon: a, store: store}, cmp.Or(a.Status.Sets, &addons.Sets{})
+
 	inventory, err := store.Inventory(ctx, a.Name, storage.Digest(sets.Inventory))
 	if err != nil {
 		return nil, fmt.Errorf("read the inventory: %w", err)

@@ -73,6 +73,7 @@ func (i *Inspector) outline(ctx context.Context, store storage.Store, addon, dig
 	if set, ok := hit.(manifest.Set); ok {
 		return set, nil
 	}
+
 	render, err := store.Render(ctx, addon, storage.Digest(digest))
 	if storage.IsLost(err) {
 		return manifest.Set{}, nil
@@ -163,6 +164,7 @@ func maskedYAML(live *unstructured.Unstructured, rendered []manifest.Set, secret
 			data[key] = mask.Masked
 		}
 	}
+
 	var hider mask.Hider
 	for _, set := range rendered {
 		objects := slices.Clone(set.Objects)

@@ -73,6 +73,7 @@ func (i *Inspector) removal(ctx context.Context, r *release) (*plan.Plan, error)
 	if r.addon.Status.Sets == nil {
 		return &plan.Plan{}, nil
 	}
+
 	inventory, err := r.store.Inventory(ctx, r.addon.Name, storage.Digest(r.addon.Status.Sets.Inventory))
 	if err != nil {
 		return nil, err

@@ -45,6 +45,7 @@ func hookOf(o Object) (h Hook, isHook bool) {
 	if len(h.DeletePolicies) == 0 {
 		h.DeletePolicies = []DeletePolicy{BeforeHookCreation}
 	}
+
 	for _, p := range annotationValues(o, helmHook+"-output-log-policy") {
 		h.LogPolicies = append(h.LogPolicies, LogPolicy(p))
 	}

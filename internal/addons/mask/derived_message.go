@@ -41,6 +41,7 @@ func HideInMessage(message string, altered []string, w *PublicWords) string {
 			}
 		}
 	}
+
 	if !confirmed && !w.isPublic(strings.ReplaceAll(strings.Join(fields, " "), DerivedPlaceholder, "")) {
 		return strings.TrimRight(start, " ") + " " + DerivedPlaceholder
 	}

@@ -28,6 +28,7 @@ func normalize(object map[string]any, ignored []pointer) map[string]any {
 	for _, label := range markLabels {
 		pointer{"metadata", "labels", label}.remove(out)
 	}
+
 	if key := manifest.ProtectionKey((&unstructured.Unstructured{Object: out}).GetAnnotations()); key != "" {
 		pointer{"metadata", "annotations", key}.remove(out)
 	}

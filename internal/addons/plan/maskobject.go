@@ -38,6 +38,7 @@ func (m masker) objects(kind schema.GroupKind, live, planned map[string]any, ren
 		}
 		maskValues(before, after)
 	}
+
 	var hider mask.Hider
 	for _, o := range rendered {
 		if o.Unstructured != nil {

@@ -27,6 +27,7 @@ func (s *session) protectionDiffers(t *target) bool {
 		return manifest.ProtectionKey(live) != "" && ownedAt(t.live, pointer{"metadata", "annotations", addons.AnnotationProtection}) &&
 			t.GetAnnotations()[addons.AnnotationProtection] == ""
 	}
+
 	return live[addons.AnnotationProtection] != want || manifest.ProtectionKey(live) == ""
 }
 
@@ -35,5 +36,6 @@ func (s *session) protection(t *target) string {
 	if t.live != nil {
 		live = t.live.GetAnnotations()
 	}
+
 	return manifest.Protection(s.ProtectFrom, t, live)
 }

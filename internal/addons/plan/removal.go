@@ -21,11 +21,14 @@ const Cascade Action = "cascade"
 // Removal plans an uninstall, which deletes the objects of r.Previous. It ignores r.Set and r.Prune. Plan
 // cannot be used for this, because it rejects an empty render.
 func (p Planner) Removal(ctx context.Context, r Request) (*Plan, error) {
-	r.Set, r.Prune = manifest.Set{}, true
+	r.Set = manifest.Set{}
+	r.Prune = true
+
 	s := p.newSession(r)
 	if err := s.findLeftovers(ctx); err != nil {
 		return nil, err
 	}
+
 	if err := s.checkUndecided(); err != nil {
 		return nil, err
 	}
@@ -138,9 +141,11 @@ func (s *session) checkUndecided() error {
 		if l.taken.Slow {
 			return fmt.Errorf("%s: %s: %w", l.ID, l.taken.Note, context.DeadlineExceeded)
 		}
+
 		if l.taken.Doubt {
 			return fmt.Errorf("%s: %s", l.ID, l.taken.Note)
 		}
 	}
+
 	return nil
 }

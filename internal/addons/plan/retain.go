@@ -23,7 +23,10 @@ func Retained(dropped []*unstructured.Unstructured, prune, uninstall bool, as *a
 	}
 	reasons := map[manifest.ID]string{}
 	for _, o := range dropped {
-		switch id, annotation := manifest.IDOf(o), manifest.RetainedBy(o, uninstall); {
+		id := manifest.IDOf(o)
+		annotation := manifest.RetainedBy(o, uninstall)
+
+		switch {
 		case NeverDeleted(id.GroupKind):
 			reasons[id] = fmt.Sprintf("a %s is never pruned", id.Kind)
 		case annotation != "":

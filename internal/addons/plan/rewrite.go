@@ -145,6 +145,7 @@ func strategicMerge(current, desired *unstructured.Unstructured) (*unstructured.
 
 func (t *target) dryUpdate(ctx context.Context, next *unstructured.Unstructured) (*unstructured.Unstructured, error) {
 	next.SetResourceVersion(t.live.GetResourceVersion())
+
 	result, err := UpdateWhole(ctx, t.resource, next, t.manager, metav1.DryRunAll)
 	if err == nil {
 		t.rewrite = next

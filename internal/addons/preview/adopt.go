@@ -37,6 +37,7 @@ func (pv *Previewer) helmRelease(ctx context.Context, a *addons.Addon, render st
 	if !unsynced(a) || render.Release.Adopts == 0 {
 		return out, nil
 	}
+
 	records, err := pv.Cluster.HelmReleases(ctx, render.Release.Namespace, render.Release.Name)
 	if err != nil {
 		return out, err
@@ -49,11 +50,14 @@ func (pv *Previewer) helmRelease(ctx context.Context, a *addons.Addon, render st
 		if i == 0 && record.Info.Status != release.StatusDeployed {
 			out.unfinished = fmt.Sprintf("revision %d of Helm release %s is %s", record.Version, record.Name, record.Info.Status)
 		}
+
 		set, err := source.HelmObjects(record, pv.Cluster.Scope())
 		if err != nil {
 			return out, err
 		}
-		if out.extra, err = pv.appendLive(ctx, out.extra, set, render.Release, seen); err != nil {
+
+		out.extra, err = pv.appendLive(ctx, out.extra, set, render.Release, seen)
+		if err != nil {
 			return out, err
 		}
 	}
@@ -68,6 +72,7 @@ func (pv *Previewer) appendLive(ctx context.Context, to storage.Inventory, set m
 			continue
 		}
 		seen[o.ID()] = true
+
 		live, err := pv.Metadata(ctx, o.ID())
 		if err != nil {
 			return nil, err
@@ -82,6 +87,7 @@ func (pv *Previewer) appendLive(ctx context.Context, to storage.Inventory, set m
 // Metadata reads a live object's metadata. It is zero if the object or its kind does not exist.
 func (pv *Previewer) Metadata(ctx context.Context, id manifest.ID) (metav1.ObjectMeta, error) {
 	var live metav1.PartialObjectMetadata
+
 	mapping, err := pv.Cluster.Mapper.RESTMapping(id.GroupKind)
 	if err == nil {
 		live.SetGroupVersionKind(mapping.GroupVersionKind)
@@ -138,6 +144,7 @@ func running(pv *Preview, matches func(plan.Item) bool) bool {
 	for _, item := range pv.Plan.Items {
 		found[item.ID] = matches(item) && !item.Reinstalls
 	}
+
 	return slices.ContainsFunc(pv.Render.Set.Objects, func(o manifest.Object) bool {
 		return found[o.ID()] && !plan.NeverDeleted(o.ID().GroupKind) && manifest.RetainedBy(o, true) == ""
 	})

@@ -35,10 +35,12 @@ func (pv *Previewer) definitionToHold(ctx context.Context, a *addons.Addon, befo
 	if a.Spec.Source.Helm == nil {
 		ctx, cancel := context.WithTimeout(ctx, definitionTimeout)
 		defer cancel()
+
 		if rendered, err := pv.Sources.Render(ctx, withHelmState(a), before.renders...); err == nil {
 			return rendered.Definition
 		}
 	}
+
 	return pv.specHash(a)
 }
 

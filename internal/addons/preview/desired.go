@@ -33,15 +33,19 @@ func (pv *Previewer) desired(ctx context.Context, a *addons.Addon, before *store
 		out.Definition = pv.definitionToHold(ctx, a, before)
 		return pv.rollbackRender(ctx, a, before, out.Rollback)
 	}
+
 	if remediating(s) && !pv.sourceChanged(ctx, a, before) {
 		out.Rollback = *s.Rollback
 		return pv.rollbackRender(ctx, a, before, out.Rollback)
 	}
+
 	if err := health.ValidateChecks(a.Spec.HealthChecks); err != nil { // checked here, so that it never blocks a rollback
 		return source.Rendered{}, fetch.Permanent("%w", err)
 	}
 	rendered, err := pv.Sources.Render(ctx, withHelmState(a), before.renders...)
-	out.Held, out.Definition = pv.rejected(a, rendered), rendered.Definition
+	out.Held = pv.rejected(a, rendered)
+
+	out.Definition = rendered.Definition
 	if out.Held && awaitsNewest(a) {
 		out.Definition = nextDefinition
 	}
@@ -89,6 +93,7 @@ func (pv *Previewer) rollbackRender(ctx context.Context, a *addons.Addon, before
 	if !ok {
 		return source.Rendered{}, fetch.Permanent("cannot roll back: there is no revision %.20q; %s", a.Annotations[addons.AnnotationRollbackTo], remedy)
 	}
+
 	render, err := pv.Store.Render(ctx, a.Name, storage.Digest(record.Render))
 	if storage.IsLost(err) {
 		err = fetch.Permanent("cannot roll back: the render of revision %d is lost; %s: %w", to.Revision, remedy, err)
@@ -144,6 +149,7 @@ func (s *stored) dropSuperseded(a *addons.Addon) {
 	if !interrupted(&a.Status) || s.applied.Content != a.Status.AppliedHash {
 		return
 	}
+
 	if i := slices.Index(s.digests, storage.Digest(a.Status.Sets.Render)); i >= 0 && s.digests[i] != s.plan.Render {
 		s.renders, s.digests = slices.Delete(s.renders, i, i+1), slices.Delete(s.digests, i, i+1)
 	}

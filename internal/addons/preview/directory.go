@@ -159,7 +159,8 @@ func (d *Directory) inventory(ctx context.Context, a *addons.Addon) (summary set
 }
 
 func (d *Directory) summarize(ctx context.Context, addon string, kind storage.Kind, stored string, read summaryReader) (setSummary, bool, error) {
-	key, digest := setKey{addon, kind}, storage.Digest(stored)
+	key := setKey{addon, kind}
+	digest := storage.Digest(stored)
 	d.mu.Lock()
 	last, known := d.summaries[key]
 	d.mu.Unlock()

@@ -13,6 +13,7 @@ func (d *Directory) Wants(ctx context.Context, addon string, id manifest.ID) (ma
 	if err != nil || a == nil || a.Status.Sets == nil {
 		return nil, err
 	}
+
 	digest := storage.Digest(a.Status.Sets.Render)
 	switch p, err := d.Store.Plan(ctx, addon, storage.Digest(a.Status.Sets.Plan)); {
 	case err == nil:

@@ -57,6 +57,7 @@ func (pv *Previewer) Drift(ctx context.Context, a *addons.Addon, selected func(m
 	if err != nil {
 		return nil, err
 	}
+
 	return pv.drift(ctx, a, applied, selected)
 }
 
@@ -68,6 +69,7 @@ func (pv *Previewer) FollowDrift(ctx context.Context, a *addons.Addon, d *Drift)
 	if updated, err := pv.follow(ctx, a, &rendered, d.Plan); !updated {
 		return d, err
 	}
+
 	d, err := pv.drift(ctx, a, rendered.Render, func(manifest.ID) bool { return true })
 	if err == nil {
 		d.Followed = &rendered.Render
@@ -82,6 +84,7 @@ func (pv *Previewer) drift(ctx context.Context, a *addons.Addon, applied storage
 	if err != nil {
 		return nil, err
 	}
+
 	secrets, err := pv.Sources.Secrets(ctx, a)
 	if err != nil {
 		return nil, err
@@ -100,7 +103,9 @@ func (pv *Previewer) drift(ctx context.Context, a *addons.Addon, applied storage
 	d.Request.Prune, d.Request.ReplaceAllowed = false, false
 	d.Request.Set = manifest.Set{Objects: slices.DeleteFunc(slices.Clone(applied.Set.Objects), func(o manifest.Object) bool { return !selected(o.ID()) })}
 	d.Request.Previous = slices.DeleteFunc(slices.Clone(d.Inventory), func(o plan.Owned) bool { return !selected(o.ID) })
-	if d.Plan, err = pv.Planner().Plan(ctx, d.Request); err != nil {
+
+	d.Plan, err = pv.Planner().Plan(ctx, d.Request)
+	if err != nil {
 		return nil, err
 	}
 	d.Changed = slices.DeleteFunc(slices.Clone(d.Plan.Items), func(item plan.Item) bool { return writeVerb(item) == "" })

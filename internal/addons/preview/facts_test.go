@@ -131,6 +131,7 @@ func TestInventories(t *testing.T) {
 		{ID: id("ConfigMap", "pruned"), UID: "4"}, {ID: id("ConfigMap", "stays"), UID: "5"},
 		{ID: id("Job", "once"), UID: "7", Content: "old"},
 	}
+
 	want := storage.Inventory{
 		{ID: id("ConfigMap", "adoptee"), New: true}, {ID: id("ConfigMap", "blocked"), New: true}, {ID: id("ConfigMap", "deleted")},
 		{ID: id("ConfigMap", "lost"), UID: "0"}, {ID: id("ConfigMap", "new"), New: true}, {ID: id("ConfigMap", "ours"), UID: "1"}, {ID: id("ConfigMap", "pruned"), UID: "4"},
@@ -139,6 +140,7 @@ func TestInventories(t *testing.T) {
 	if diff := cmp.Diff(want, pendingInventory(previous, p, "v2")); diff != "" {
 		t.Errorf("inventory before the sync (-want +got):\n%s", diff)
 	}
+
 	want = storage.Inventory{
 		{ID: id("ConfigMap", "ours"), UID: "9"}, {ID: id("ConfigMap", "stays"), UID: "5", Leftover: true}, {ID: id("Job", "once"), UID: "7", Content: "new"},
 	}

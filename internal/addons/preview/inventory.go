@@ -30,7 +30,8 @@ func (pv *Previewer) setInventory(ctx context.Context, a *addons.Addon, out *Pre
 	// An empty digest means that the add-on has no inventory. An add-on with only hooks gets a digest for its
 	// empty list, because an uninstall starts from the inventory.
 	if len(out.Inventory) > 0 || len(out.Hooks) > 0 || out.Previous != "" {
-		if out.InventoryDigest, err = pv.Store.InventoryDigest(a.Name, out.Inventory); err != nil {
+		out.InventoryDigest, err = pv.Store.InventoryDigest(a.Name, out.Inventory)
+		if err != nil {
 			return err
 		}
 	}

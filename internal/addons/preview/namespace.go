@@ -20,6 +20,7 @@ func (pv *Previewer) NamespaceLost(ctx context.Context, a *addons.Addon, p *plan
 	if a.Status.LastSynced == nil || !emptied(namespace, p, inventory) {
 		return false, nil
 	}
+
 	live, err := pv.Metadata(account.Unconfined(ctx), namespace) // a confined add-on need not be able to read Namespaces
 	if err != nil {
 		return false, err

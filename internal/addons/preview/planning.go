@@ -149,6 +149,7 @@ func (p *planning) summarize(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
+
 	out.Warning = join(missing, out.Warning, health.UnmatchedChecks(a.Spec.HealthChecks, p.rendered.Set.Objects), window.Warning(a.Spec.Windows))
 	if out.ToDo() {
 		p.gate(secrets)
@@ -164,6 +165,7 @@ func (pv *Preview) describeRollback() {
 	if pv.Rollback.Revision > 0 {
 		pv.Rollback.Unrestored = pv.Plan.Skipped()
 	}
+
 	if pv.Held {
 		pv.Summary = cmp.Or(pv.Summary, "no object changes")
 	}

@@ -124,6 +124,7 @@ type chooser func(ctx context.Context, a *addons.Addon, before *stored, out *Pre
 
 func (pv *Previewer) preview(ctx context.Context, a *addons.Addon, choose chooser) (*Preview, error) {
 	ctx = account.With(ctx, a)
+
 	before, err := pv.stored(ctx, a)
 	if err != nil {
 		return nil, err
@@ -166,14 +167,17 @@ func (p *planning) failed(err error) error {
 // and the stored sets, and the objects that Preview would compare.
 func (pv *Previewer) Inputs(ctx context.Context, a *addons.Addon) (inputs string, objects []manifest.ID, err error) {
 	ctx = account.With(ctx, a)
+
 	before, err := pv.stored(ctx, a)
 	if err != nil {
 		return "", nil, err
 	}
+
 	rendered, err := pv.desired(ctx, a, before, &Preview{})
 	if err != nil {
 		return "", nil, err
 	}
+
 	digest, err := pv.Store.RenderDigest(a.Name, rendered.Render)
 	for _, o := range rendered.Set.Objects {
 		objects = append(objects, o.ID())

@@ -20,7 +20,9 @@ import (
 // downgrade returns a message if the chart's version range now resolves to a lower version, although the range
 // still allows the applied one. The user did not request such a downgrade, so it needs approval.
 func downgrade(a *addons.Addon, applied storage.Render, pv *Preview) string {
-	helm, next := a.Spec.Source.Helm, pv.Render
+	helm := a.Spec.Source.Helm
+
+	next := pv.Render
 	if helm == nil || pv.Rollback.Revision > 0 || strings.TrimSuffix(applied.Revision, applied.Version) != strings.TrimSuffix(next.Revision, next.Version) {
 		return ""
 	}
@@ -42,10 +44,12 @@ func abandonedSecrets(applied storage.Render, pv *Preview) string {
 			secrets = append(secrets, item.ID.String())
 		}
 	}
+
 	if len(secrets) == 0 || !renamed(applied, pv.Render) {
 		return ""
 	}
-	from, to := applied.Release, pv.Render.Release
+	from := applied.Release
+	to := pv.Render.Release
 	return fmt.Sprintf("changing the release from %s/%s to %s/%s deletes %s", from.Namespace, from.Name, to.Namespace, to.Name, joinLimited(secrets, ", ", maxSummary))
 }
 
@@ -64,10 +68,12 @@ func revertedSecrets(applied storage.Render, pv *Preview) string {
 
 	for _, now := range applied.Set.Objects {
 		id := now.ID()
+
 		i := slices.IndexFunc(pv.Render.Set.Objects, func(o manifest.Object) bool { return o.ID() == id })
 		if i < 0 || id.GroupKind.String() != "Secret" {
 			continue
 		}
+
 		for _, f := range render.Drifted(now, pv.Render.Set.Objects[i].Object) {
 			isGenerated := source.LookedUp(applied, id) || running[f.Path.String()].generated || restored[f.Path.String()].generated
 			if isGenerated && len(f.Path.Fields) == 2 && f.Path.Fields[0] == "data" && f.Value != nil {
@@ -87,6 +93,7 @@ func (pv *Previewer) missingDependencies(ctx context.Context, a *addons.Addon) (
 	var missing []string
 	for _, d := range a.Spec.DependsOn {
 		var other addons.Addon
+
 		err := pv.Directory.Live.Get(ctx, client.ObjectKey{Name: d.Name}, &other)
 		if client.IgnoreNotFound(err) != nil {
 			return "", fmt.Errorf("read Addon %s: %w", d.Name, err)

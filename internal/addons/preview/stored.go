@@ -53,16 +53,19 @@ func (pv *Previewer) stored(ctx context.Context, a *addons.Addon) (*stored, erro
 		if err := ignoreLost(err); err != nil {
 			return nil, err
 		}
+
 		if err == nil {
 			s.planDigest = storage.Digest(sets.Plan)
 			wanted = slices.Insert(wanted, 0, s.plan.Render)
 		}
 	}
+
 	err = s.read(ctx, pv.Store, a.Name, wanted)
 	if i := slices.Index(s.digests, storage.Digest(sets.Render)); i >= 0 {
 		s.applied = s.renders[i]
 	}
 	s.dropSuperseded(a)
+
 	return s, err
 }
 
@@ -72,13 +75,16 @@ func (s *stored) read(ctx context.Context, store storage.Store, addon string, wa
 		if d == "" || slices.Contains(wanted[i+1:], d) {
 			continue
 		}
+
 		r, err := store.Render(ctx, addon, d)
 		if err == nil {
-			s.renders, s.digests = append(s.renders, r), append(s.digests, d)
+			s.renders = append(s.renders, r)
+			s.digests = append(s.digests, d)
 		} else if err := ignoreLost(err); err != nil {
 			return err
 		}
 	}
+
 	return nil
 }
 
@@ -95,15 +101,18 @@ func (pv *Previewer) knownDigest(a *addons.Addon, before *stored, rendered sourc
 	if rendered.Known >= 0 {
 		return before.digests[rendered.Known], nil
 	}
+
 	d, err := pv.Store.RenderDigest(a.Name, rendered.Render)
 	if err != nil {
 		return "", err
 	}
+
 	for _, known := range before.digests {
 		if known == d {
 			return d, nil
 		}
 	}
+
 	return "", nil
 }
 
@@ -113,6 +122,7 @@ func (s *stored) samePlan(pv *Preview) storage.Digest {
 		slices.Equal(s.plan.Findings, pv.Plan.Findings) && slices.EqualFunc(s.plan.Items, pv.Plan.Items, sameReasons) {
 		return s.planDigest
 	}
+
 	return ""
 }
 

@@ -204,6 +204,7 @@ func (r *StatusReporter) save(ctx context.Context, g *addons.GitSync, l attribut
 	if err != nil || string(value) == g.Annotations[attribution.LedgerAnnotation] {
 		return err
 	}
+
 	annotations, err := json.Marshal(map[string]string{attribution.LedgerAnnotation: string(value)})
 	if err != nil {
 		return err

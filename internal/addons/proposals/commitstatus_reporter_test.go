@@ -184,6 +184,7 @@ func (w *world) wantPosts(during time.Duration, want ...string) {
 	for end := w.now.Add(during); w.now.Before(end); {
 		w.now = w.now.Add(20 * time.Second)
 		now := func() time.Time { return w.now }
+
 		r := &StatusReporter{
 			Live: w.cluster, Addons: w.cluster, Source: &checkout.Source{Git: &git.Reader{Now: now, Dir: w.t.TempDir()}, Secrets: w.cluster, Namespace: "system"},
 			ConsoleURL: func(context.Context) (string, error) { return "https://console/", nil }, Now: now, Log: slog.New(slog.DiscardHandler),
@@ -241,6 +242,7 @@ func TestOvertakenCommitsGetAFinalStatus(t *testing.T) {
 	w.set("c1", addons.PhaseSynced)
 	w.wantPosts(time.Minute, "c1 success: Applied")
 	w.set("c3", addons.PhaseOutOfSync)
+
 	w.addon.Annotations[attribution.SupersededAnnotation] = "c2 c1 c0"
 	if err := w.cluster.Update(t.Context(), w.addon); err != nil {
 		t.Fatal(err)
@@ -256,6 +258,7 @@ func TestGitLabsRefusalOfASecondPendingIsNoFailure(t *testing.T) {
 	w.wantPosts(time.Minute, "c1 pending: Waiting")
 	w.set("c1", addons.PhaseOutOfSync)
 	w.wantPosts(time.Minute)
+
 	if failure := attribution.LedgerOf(w.gitSync()).Failure; failure != nil || w.requests != 1 {
 		t.Errorf("failure %v after %d requests, want none after 1", failure, w.requests)
 	}
@@ -271,6 +274,7 @@ func TestAnOutageLosesNoStatusAndCausesFewRequests(t *testing.T) {
 		w.wantPosts(20 * time.Second)
 		w.set("c2", addons.PhaseSynced, succeeded("c2"))
 		w.wantPosts(10 * time.Minute)
+
 		if w.requests+1 > most || attribution.LedgerOf(w.gitSync()).Failure == nil {
 			t.Errorf("HTTP %d: %d requests in 10 minutes, want at most %d and a recorded failure", code, w.requests+1, most)
 		}
@@ -285,6 +289,7 @@ func TestACommitThatTheHostRefusesHoldsUpNoOther(t *testing.T) {
 	w.wantPosts(time.Minute)
 	w.set("c2", addons.PhaseSynced)
 	w.wantPosts(2*time.Minute, "c2 success: Applied")
+
 	if failure := attribution.LedgerOf(w.gitSync()).Failure; failure != nil {
 		t.Errorf("failure = %v, want none", failure)
 	}

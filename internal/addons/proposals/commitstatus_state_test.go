@@ -35,6 +35,7 @@ func TestGitHubsLimitWithoutAHeaderIsNoMissingPermission(t *testing.T) {
 	w.outage = http.StatusForbidden
 	w.set("c1", addons.PhaseSynced)
 	w.wantPosts(time.Minute)
+
 	if failure := attribution.LedgerOf(w.gitSync()).Failure; !strings.Contains(failure.Message, "limits the rate") || w.requests != 1 {
 		t.Errorf("%q after %d requests, want a rate limit after 1", failure.Message, w.requests)
 	}

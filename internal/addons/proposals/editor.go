@@ -223,6 +223,7 @@ func (e *Editor) commit(ctx context.Context, r request.Edit, change func(*target
 			e.Committed(r, done.Commit, verb)
 		}
 		e.Log.InfoContext(ctx, "committed a definition", "addon", r.Name, "commit", done.Commit, "client", r.Who)
+
 		if err := request.Refresh(ctx, e.Client, t.sync); err != nil {
 			e.Log.WarnContext(ctx, "cannot request a sync; the next poll applies the commit", "gitSync", t.sync.Name, "error", err)
 		}

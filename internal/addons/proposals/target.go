@@ -90,6 +90,7 @@ func (e *Editor) gitSync(ctx context.Context, name, addon string) (*addons.GitSy
 
 		names = append(names, g.Name)
 	}
+
 	return nil, fmt.Errorf("%w selected: the add-on is not synced yet; to install it, choose one of %s with --git-sync or the field gitSync", request.ErrNoGitSync, strings.Join(names, ", "))
 }
 
@@ -140,6 +141,7 @@ func (t *target) mustExist() error {
 			return fmt.Errorf("%w: %s: %s", request.ErrNotFound, unread.File, unread.Message)
 		}
 	}
+
 	return fmt.Errorf("%w: no file in %s on branch %s defines %s", request.ErrNotFound, t.sync.Folder(), t.tip.Branch, t.name)
 }
 

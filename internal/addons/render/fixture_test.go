@@ -112,6 +112,7 @@ func request(t *testing.T, change func(*render.Request)) render.Request {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	req := render.Request{Release: "shop", Namespace: "trade", Capabilities: caps, Hash: hashOfBytes}
 	if change != nil {
 		change(&req)

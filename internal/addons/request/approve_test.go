@@ -120,6 +120,7 @@ func TestAsk(t *testing.T) {
 	t.Run("approving twice writes once and retains the first approver", func(t *testing.T) {
 		first := must(t, createAddon(t, c, "twice", planA), signed("alice"))
 		second := must(t, first, signed("bob"))
+
 		third := must(t, first, request.Approval{Who: "carol"})
 		if first.ResourceVersion != second.ResourceVersion || first.ResourceVersion != third.ResourceVersion {
 			t.Error("the object was written again")
@@ -135,6 +136,7 @@ func TestAsk(t *testing.T) {
 		a := must(t, createAddon(t, c, "applied", planA), signed("alice"))
 		setPlan(t, c, a, "")
 		must(t, a, request.Approval{Plan: planA, Who: "alice"})
+
 		if _, err := ask(t, a, signed("alice")); !errors.Is(err, request.ErrNoPlan) || !strings.Contains(err.Error(), "Synced") {
 			t.Errorf("the plan that is shown: %v", err)
 		}
@@ -145,6 +147,7 @@ func TestAsk(t *testing.T) {
 		if err := c.Status().Update(t.Context(), a); err != nil {
 			t.Fatal(err)
 		}
+
 		if _, err := ask(t, a, signed("alice")); !errors.Is(err, request.ErrNoPlan) || !strings.Contains(err.Error(), "Blocked: set adopt; approving the plan does not unblock it") {
 			t.Errorf("error: %v", err)
 		}
@@ -155,6 +158,7 @@ func TestAsk(t *testing.T) {
 		if err := c.Status().Update(t.Context(), a); err != nil {
 			t.Fatal(err)
 		}
+
 		if _, err := ask(t, a, signed("alice")); !errors.Is(err, request.ErrNoPlan) || !strings.HasSuffix(err.Error(), "a cycle; approving the plan does not unblock it") {
 			t.Errorf("error: %v", err)
 		}
@@ -162,6 +166,7 @@ func TestAsk(t *testing.T) {
 	t.Run("a failed sync is retried once", func(t *testing.T) {
 		a := must(t, createAddon(t, c, "failed", planA), signed("alice"))
 		setFailed(t, c, a, "a webhook refuses")
+
 		again := must(t, a, request.Approval{Who: "bob"})
 		if again.Generation <= a.Generation || again.Spec.Approve != planA {
 			t.Errorf("generation %d after %d, approved %q", again.Generation, a.Generation, again.Spec.Approve)
@@ -210,6 +215,7 @@ func TestAsk(t *testing.T) {
 	t.Run("a suspended add-on is refused", func(t *testing.T) {
 		a := createAddon(t, c, "suspended", planA)
 		editAs(t, c, a, "someone", func(a *addons.Addon) { a.Spec.Suspend = true })
+
 		if _, err := ask(t, a, signed("alice")); !errors.Is(err, request.ErrSuspended) {
 			t.Errorf("error: %v", err)
 		}
@@ -217,12 +223,14 @@ func TestAsk(t *testing.T) {
 	t.Run("a recreated, deleting or missing Addon is refused", func(t *testing.T) {
 		a := createAddon(t, c, "going", planA)
 		editAs(t, c, a, "someone", func(a *addons.Addon) { a.Finalizers = []string{"example.com/other"} })
+
 		if _, err := request.Approve(t.Context(), c, a.Name, "another", signed("alice")); !errors.Is(err, request.ErrGone) {
 			t.Errorf("another: %v", err)
 		}
 		if err := c.Delete(t.Context(), a); err != nil {
 			t.Fatal(err)
 		}
+
 		if _, err := ask(t, a, signed("alice")); !errors.Is(err, request.ErrDeleting) {
 			t.Errorf("deleting: %v", err)
 		}
@@ -257,6 +265,7 @@ func TestPlanChangedConcurrentlyIsNotApproved(t *testing.T) {
 	racing.beforePatch = func() {
 		editAs(t, c, a, "someone", func(a *addons.Addon) { a.Labels = map[string]string{"example.com/other": "kept"} })
 	}
+
 	got, err := request.Approve(t.Context(), racing, "racing", "", request.Approval{Who: "alice"})
 	if err != nil || got.Spec.Approve != planB || got.Labels["example.com/other"] != "kept" {
 		t.Errorf("after a concurrent write: %+v, %v", got, err)
@@ -268,6 +277,7 @@ func TestApprover(t *testing.T) {
 	signedBy := func(t *testing.T, name string, key string) *addons.Addon {
 		t.Helper()
 		a := createAddon(t, c, name, planA)
+
 		got, err := request.Approve(t.Context(), c, a.Name, "", request.Approval{Who: "alice", Sign: signerWith(key)})
 		if err != nil {
 			t.Fatal(err)
@@ -338,6 +348,7 @@ func TestApprover(t *testing.T) {
 func TestLongApproverNameIsTruncated(t *testing.T) {
 	c := localtest.Client(t, localtest.ControlPlane(t))
 	a := createAddon(t, c, "long-name", planA)
+
 	got, err := request.Approve(t.Context(), c, a.Name, "", request.Approval{Who: strings.Repeat("ä", 1000), Sign: signerWith("right")})
 	if err != nil {
 		t.Fatal(err)

@@ -117,7 +117,9 @@ func (k Keys) shares(groups [][]MasterKey, required int) (shares [][]byte, _ err
 // keyGroups returns the master keys by group. A file without key_groups has one group. As in sops, age and PGP keys
 // come first, because they need no network.
 func (m metadata) keyGroups() (groups [][]MasterKey) {
-	byGroup, entries := map[string][]MasterKey{}, map[string]map[string]string{}
+	byGroup := map[string][]MasterKey{}
+
+	entries := map[string]map[string]string{}
 	for _, name := range slices.Sorted(maps.Keys(m)) {
 		match := keyEntry.FindStringSubmatch(name)
 		if match == nil {

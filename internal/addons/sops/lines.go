@@ -172,6 +172,7 @@ func (f lineFormat) unquote(value string) string {
 			return inner
 		}
 	}
+
 	return value
 }
 
@@ -186,5 +187,6 @@ func (f lineFormat) quote(value string) string {
 	case strings.TrimSpace(value) != value:
 		return `"` + value + `"`
 	}
+
 	return value
 }

@@ -48,10 +48,12 @@ port_unencrypted: 0x10
 
 func keysOf(t testing.TB, key sopstest.Key) sops.Keys {
 	t.Helper()
+
 	keys, err := sops.ParseKeys([]byte("# created: today\r\n" + sopstest.NewKey(t).Identity + "\r\n" + key.Identity))
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	return keys
 }
 
@@ -81,16 +83,20 @@ func TestDecryptMatchesTheSopsProgram(t *testing.T) {
 			if !sops.IsEncrypted([]byte(encrypted)) || sops.IsEncrypted([]byte(tt.text)) {
 				t.Fatal("IsEncrypted is wrong")
 			}
+
 			got, err := keysOf(t, key).Decrypt(name, []byte(encrypted))
 			if err != nil {
 				t.Fatalf("%v\n%s", err, encrypted)
 			}
+
 			if diff := cmp.Diff(key.Decrypt(t, name, encrypted), string(got.Data)); diff != "" {
 				t.Errorf("(-sops +got):\n%s", diff)
 			}
+
 			if !slices.ContainsFunc(got.Secrets, func(s []byte) bool { return strings.Contains(string(s), canary) }) {
 				t.Errorf("the secrets %q lack the password", got.Secrets)
 			}
+
 			if redacted, err := sops.Redact(name, []byte(encrypted)); err != nil || strings.Contains(string(redacted), "ENC[") {
 				t.Errorf("Redact returned %v:\n%s", err, redacted)
 			}
@@ -102,6 +108,7 @@ func TestDecryptRejectsWhatItCannotVerify(t *testing.T) {
 	key := sopstest.NewKey(t)
 	good := key.Encrypt(t, "a.yaml", secret, "--encrypted-regex", "^stringData$")
 	env := key.Encrypt(t, "a.env", "A=1\nB="+canary+"\n")
+
 	without := func(text, pattern string) string { return regexp.MustCompile(pattern).ReplaceAllString(text, "") }
 	for name, tt := range map[string]struct{ text, want string }{
 		"a changed plain value": {strings.Replace(good, "name: db", "name: other", 1), "MAC mismatch"},
@@ -120,6 +127,7 @@ func TestDecryptRejectsWhatItCannotVerify(t *testing.T) {
 			t.Errorf("%s: got %v, want %q", name, err, tt.want)
 		}
 	}
+
 	got, err := keysOf(t, key).Decrypt("a.yaml", []byte(good+"---\n"+key.Encrypt(t, "b.yaml", secret)))
 	if err != nil || strings.Count(string(got.Data), canary) != 2 {
 		t.Errorf("concatenated files: %v\n%s", err, got.Data)

@@ -62,19 +62,23 @@ func (d *decoder) documents(documents []*yaml.Node) ([]*yaml.Node, error) {
 		if d.redact && kind != nil && valueForm.MatchString(kind.Value) {
 			continue
 		}
+
 		if err := d.document(document); err != nil {
 			return nil, err
 		}
 		all = append(all, document)
 	}
+
 	if d.meta == nil {
 		return all, nil
 	}
+
 	return all, d.verify()
 }
 
 func (d *decoder) document(document *yaml.Node) error {
-	root, meta := document.Content[0], metadata{}
+	root := document.Content[0]
+	meta := metadata{}
 
 	// A "---" at the start or end of a concatenated file leaves an empty document.
 	if root.Kind == yaml.ScalarNode && root.Value == "" && root.Style == 0 {
@@ -98,14 +102,17 @@ func (d *decoder) document(document *yaml.Node) error {
 		}
 		root.Content = slices.Delete(root.Content, i, i+2)
 	}
+
 	if len(meta) > 0 && (d.meta == nil || meta["mac"] != d.meta["mac"]) {
 		if d.meta != nil && d.verify() != nil {
 			return errMAC
 		}
+
 		if err := d.begin(meta); err != nil {
 			return err
 		}
 	}
+
 	if d.meta == nil {
 		return fmt.Errorf("the document at line %d has no sops section, so no MAC covers it; move it to a file of its own", max(root.Line, 1))
 	}
@@ -151,6 +158,7 @@ func find(mapping *yaml.Node, key string) (int, *yaml.Node) {
 			return i, mapping.Content[i+1]
 		}
 	}
+
 	return 0, nil
 }
 
@@ -246,15 +254,18 @@ func (d *decoder) comments(node *yaml.Node, at []string) {
 // which foldComments turns back into a YAML comment.
 func foldComments(list *yaml.Node) {
 	var items []*yaml.Node
+
 	pending := ""
 	for _, item := range list.Content {
 		if item.Tag == typeComment {
 			pending += "#" + item.Value + "\n"
 			continue
 		}
-		item.HeadComment, pending = strings.TrimSuffix(pending+item.HeadComment, "\n"), ""
+		item.HeadComment = strings.TrimSuffix(pending+item.HeadComment, "\n")
+		pending = ""
 		items = append(items, item)
 	}
+
 	if len(items) > 0 {
 		items[len(items)-1].FootComment += strings.TrimSuffix(pending, "\n")
 	}
@@ -338,6 +349,7 @@ func emitYAML(documents []*yaml.Node) ([]byte, error) {
 		return nil, nil
 	}
 	var out bytes.Buffer
+
 	encoder := yaml.NewEncoder(&out) // its default indentation is that of sops
 	for _, document := range documents {
 		if encoder.Encode(document) != nil {
@@ -345,5 +357,6 @@ func emitYAML(documents []*yaml.Node) ([]byte, error) {
 		}
 	}
 	err := encoder.Close()
+
 	return out.Bytes(), err
 }

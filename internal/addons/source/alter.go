@@ -44,6 +44,7 @@ type execution struct {
 // rerunner returns the function for secretUse.rerun. Call it before p runs.
 func (p *pipeline) rerunner(name string) func(context.Context, *mask.Alteration) (*pipelineOutput, error) {
 	initial := *p
+
 	return func(ctx context.Context, alter *mask.Alteration) (*pipelineOutput, error) {
 		again, in := initial, *p.in
 		in.secrets = slices.Clone(in.secrets)

@@ -171,6 +171,7 @@ func (r *rendering) execute(ctx context.Context, release storage.Release, view *
 		return storage.Render{}, output, err
 	}
 	output = r.place(r.addon, output)
+
 	out := storage.Render{Revision: r.chart.revision, Version: r.chart.version, Digest: r.chart.digest, Release: release}
 	if err := r.finish(ctx, &out, output); err != nil {
 		return out, output, err

@@ -58,6 +58,7 @@ func (s *Sources) renderFolder(ctx context.Context, a *addons.Addon, p *pipeline
 	if err != nil {
 		return Rendered{}, err
 	}
+
 	if o, kind, found := folder.FindStandIn(all); found {
 		return Rendered{}, fmt.Errorf("%s: %w", o.ID(), kind.Err("a value in "+o.Source+" or spec.patches"))
 	}
@@ -74,7 +75,8 @@ func (s *Sources) renderFolder(ctx context.Context, a *addons.Addon, p *pipeline
 	}}
 	// Reuse a stored render if it has the same content and inputs. A commit that changes only other folders then
 	// does not change the add-on's revision.
-	if r.Known = slices.IndexFunc(known, func(k storage.Render) bool { return sameFolder(k, r.Render) }); r.Known >= 0 {
+	r.Known = slices.IndexFunc(known, func(k storage.Render) bool { return sameFolder(k, r.Render) })
+	if r.Known >= 0 {
 		r.Render = known[r.Known]
 	}
 	return r, manifest.Check(r.Set)

@@ -158,6 +158,7 @@ func (inf *inflater) request(ctx context.Context, values [][]byte, options types
 		if err != nil { // the error is dropped because it may quote a secret
 			return req, fmt.Errorf("values file %d is not a valid YAML map", i+1)
 		}
+
 		if _, ignored := render.ValuesDocuments(text, false); ignored {
 			inf.warn("values file %d of the helmCharts entry %s has several YAML documents, and only the first is read: merge them", i+1, options.Name)
 		}

@@ -52,6 +52,7 @@ func (v *view) lookup(ctx context.Context, q render.Question) (map[string]any, e
 		return nil, err
 	}
 	own, others := v.partition(q, live)
+
 	i := slices.IndexFunc(v.base.Own.Lookups, func(l storage.OwnLookup) bool { return l.Question == q })
 	switch {
 	case v.assumed != nil:

@@ -86,6 +86,7 @@ func readsSecrets(k storage.Render) bool {
 // of running the templates.
 func (s *Sources) trace(ctx context.Context, a *addons.Addon, in *inputs, p *pipelineOutput, k *storage.Render, known []storage.Render) (err error) {
 	t := s.tracer(a, in, p, nil)
+
 	same := slices.IndexFunc(known, func(earlier storage.Render) bool { return sameChartObjects(earlier, *k) })
 	if p.chart != nil && same < 0 {
 		r, err := s.newRendering(a, in, p)

@@ -68,6 +68,7 @@ func (r remote) get(req *http.Request, limit int64) (_ []byte, err error) {
 		return nil, fetch.Bare(err)
 	}
 	defer func() { err = errors.Join(err, resp.Body.Close()) }()
+
 	if fetch.IsRetryableStatus(resp.StatusCode) {
 		return nil, fetch.Temporary("HTTP status %d", resp.StatusCode)
 	}

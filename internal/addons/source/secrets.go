@@ -27,6 +27,7 @@ func secretsIn(text []byte) [][]byte {
 			all = append(all, []byte(s))
 		}
 	}
+
 	documents, _ := render.ValuesDocuments(text, true)
 	for _, document := range documents {
 		if values, err := render.Values(document); err == nil {

@@ -253,6 +253,7 @@ func (s *Sources) reproduce(ctx context.Context, a *addons.Addon, in *inputs, k 
 	} else if from.Git != nil {
 		from.Git.Revision = k.Version
 	}
+
 	p, _, err := s.runPipeline(ctx, a, in, cached, []storage.Render{k})
 	if err == nil && p.chart == nil {
 		err = fetch.Permanent("it is not a Helm chart")

@@ -36,6 +36,7 @@ func (s *Sources) renderAllHooks(ctx context.Context, a *addons.Addon, in *input
 	if in.capabilities, _, err = s.Cluster.Capabilities(ctx); err != nil {
 		return manifest.Set{}, err
 	}
+
 	p, _, err := s.runPipeline(ctx, a, in, nil, []storage.Render{applied})
 	if err != nil {
 		return manifest.Set{}, err

@@ -81,6 +81,7 @@ func (t tracer) hide(ctx context.Context, err error) error {
 		altered = append(altered, message)
 	}
 	t.in.secrets = append(t.in.secrets, t.real.lookedUp...)
+
 	return mask.Mask{}.Error(err, func(message string) string { return mask.HideInMessage(message, altered, words) })
 }
 
@@ -94,6 +95,7 @@ func (t tracer) alteredRenders(ctx context.Context, words *mask.PublicWords) []m
 			sets = append(sets, set)
 		}
 	}
+
 	alterations := mask.Alterations(words)
 	for _, alter := range alterations {
 		add(alter)

@@ -137,6 +137,7 @@ func TestValuesDerivedFromAFollowedPasswordAreMasked(t *testing.T) {
 	followed, updated, err := w.Follow(t.Context(), a, first.Render, []manifest.ID{first.Set.Objects[0].ID()})
 	w.must(err)
 	followed.Set.Objects = followed.Set.Objects[1:]
+
 	r := source.Rendered{Render: storage.Render{Set: followed.Set}}
 	if got := value(t, r, "ConfigMap "+w.Namespace+"/a", "data", "a"); !updated || got != strings.ToUpper(canary) || shownData(r)["a"] != "<secret>" {
 		t.Errorf("updated = %t, and %q is shown as %q", updated, got, shownData(r)["a"])

@@ -59,6 +59,7 @@ func TestDamageIsReportedAndRepairedByPut(t *testing.T) {
 			d := f.put(web, storage.KindRender, test.data)
 			f.replace(f.chunks()[test.chunk], test.edit)
 			f.wantDamaged(d, test.wantMessage)
+
 			if again := f.put(web, storage.KindRender, test.data); again != d {
 				t.Errorf("it is %s, and then %s", d, again)
 			}
@@ -113,6 +114,7 @@ func TestAMissingChunkIsNamed(t *testing.T) {
 
 func TestUnknownDigestIsNotFound(t *testing.T) {
 	f := newStore(t)
+
 	other := newStore(t).put(web, storage.KindRender, nil)
 	for _, d := range []storage.Digest{"", "x", "../../secrets/other", other, other + "0", storage.Digest(strings.Repeat("z", 52))} {
 		if _, err := f.get(d); !errors.Is(err, storage.ErrNotFound) {
@@ -165,6 +167,7 @@ func TestPutReusesChunksOfAnInterruptedPut(t *testing.T) {
 	if err := f.client.Delete(t.Context(), &first); err != nil {
 		t.Fatal(err)
 	}
+
 	if _, err := f.get(d); !errors.Is(err, storage.ErrNotFound) {
 		t.Errorf("a set without its first chunk is read with %v", err)
 	}

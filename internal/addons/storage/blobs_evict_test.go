@@ -24,6 +24,7 @@ func (f *fixture) evict(keep ...storage.Digest) {
 // putSets stores n sets of the given size, one second apart.
 func (f *fixture) putSets(n, bytes int) []storage.Digest {
 	f.Helper()
+
 	var all []storage.Digest
 	for range n {
 		all = append(all, f.put(web, storage.KindPlan, random(f.T, bytes)))
@@ -65,6 +66,7 @@ func TestEvictRetainsNewestAndProtectedSets(t *testing.T) {
 			f := newStore(t)
 			others := f.put("db", storage.KindPlan, []byte("of another add-on"))
 			sets := f.putSets(test.sets, test.bytes)
+
 			var keep []storage.Digest
 			for _, i := range test.keep {
 				keep = append(keep, sets[i])
@@ -140,6 +142,7 @@ func TestDropDeletesAllSetsOfAnAddon(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	if _, err := f.get(d); !errors.Is(err, storage.ErrNotFound) {
 		t.Errorf("a dropped set is read with %v", err)
 	}

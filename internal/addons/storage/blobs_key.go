@@ -75,7 +75,8 @@ func createKey(ctx context.Context, o BlobOptions) error {
 // If the Secret holds a different key, such as one restored from a backup, EnsureKey returns an error. The error
 // persists until the Secret is changed back or the store switches to the Secret's key; see verify.
 func (s *Blobs) EnsureKey(ctx context.Context) error {
-	o, key := s.BlobOptions, s.keys.Load().root
+	o := s.BlobOptions
+	key := s.keys.Load().root
 	o.Random = bytes.NewReader(key)
 	stored, err := ensureKey(ctx, o)
 	if err == nil && !hmac.Equal(stored, key) {

@@ -26,6 +26,7 @@ func TestRenderWithOnlyShortSecretsIsEncrypted(t *testing.T) {
 		t.Fatal(err)
 	}
 	var chunk corev1.Secret
+
 	key := client.ObjectKey{Namespace: f.store.Namespace, Name: "addon-set-" + string(f.put(web, storage.KindRender, data)) + "-0"}
 	if err := f.client.Get(t.Context(), key, &chunk); err != nil {
 		t.Fatal(err)
@@ -41,6 +42,7 @@ func TestRenderWithDecryptedSecretsIsEncrypted(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	d := f.put(web, storage.KindRender, data)
 	if got, err := f.open(f.client, f.store.Namespace).Get(t.Context(), web, storage.KindRender, d); err != nil || !bytes.Equal(got, data) {
 		t.Fatalf("another process reads %q, %v", got, err)
@@ -57,6 +59,7 @@ func TestRenderWithDecryptedSecretsIsEncrypted(t *testing.T) {
 	if err := f.client.Create(t.Context(), &chunk); err != nil {
 		t.Fatal(err)
 	}
+
 	if _, err := other.store.Get(t.Context(), web, storage.KindRender, d); !errors.Is(err, storage.ErrDamaged) {
 		t.Errorf("with another key, got %v", err)
 	}

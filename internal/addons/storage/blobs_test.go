@@ -67,6 +67,7 @@ func newStore(t *testing.T) *fixture {
 
 func (f *fixture) open(c client.Client, namespace string) *storage.Blobs {
 	f.Helper()
+
 	s, err := storage.OpenBlobs(f.Context(), storage.BlobOptions{Client: c, Namespace: namespace, Clock: f.clock, Random: rand.Reader})
 	if err != nil {
 		f.Fatal(err)
@@ -114,6 +115,7 @@ func (f *fixture) chunks() []corev1.Secret {
 	if err := f.client.List(f.Context(), &secrets, client.InNamespace(f.store.Namespace)); err != nil {
 		f.Fatal(err)
 	}
+
 	return slices.DeleteFunc(secrets.Items, func(s corev1.Secret) bool { return s.Name == storage.KeySecret })
 }
 
@@ -211,12 +213,14 @@ func TestTheSameSetIsStoredOnce(t *testing.T) {
 		return names
 	}
 	before := names()
+
 	if again := f.put(web, storage.KindRender, data); again != first {
 		t.Errorf("it is %s, and then %s", first, again)
 	}
 	if diff := cmp.Diff(before, names()); diff != "" {
 		t.Errorf("it was stored again (- before, + after):\n%s", diff)
 	}
+
 	for what, other := range map[string]storage.Digest{
 		"another add-on's": f.put("db", storage.KindRender, data), "another kind's": f.put(web, storage.KindPlan, data),
 	} {
@@ -229,6 +233,7 @@ func TestTheSameSetIsStoredOnce(t *testing.T) {
 
 func TestGetRejectsAnotherAddonOrKind(t *testing.T) {
 	f := newStore(t)
+
 	d := f.put(web, storage.KindPlan, random(t, 10))
 	for _, other := range []owner{{"db", storage.KindPlan}, {web, storage.KindInventory}} {
 		_, err := f.store.Get(t.Context(), other.addon, other.kind, d)
@@ -295,13 +300,16 @@ func TestKeepKeyRestoresADeletedKey(t *testing.T) {
 	if err := f.client.Delete(t.Context(), key); err != nil {
 		t.Fatal(err)
 	}
+
 	if err := f.store.EnsureKey(t.Context()); err != nil || read() != nil {
 		t.Fatal(err)
 	}
+
 	next, err := storage.OpenBlobs(t.Context(), f.store.BlobOptions)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	if got, err := next.Get(t.Context(), web, storage.KindRender, digest); string(got) != "a" || err != nil {
 		t.Errorf("the next process reads %q, %v", got, err)
 	}
@@ -309,9 +317,11 @@ func TestKeepKeyRestoresADeletedKey(t *testing.T) {
 	if err := f.client.Delete(t.Context(), key); err != nil {
 		t.Fatal(err)
 	}
+
 	if _, err := storage.OpenBlobs(t.Context(), f.store.BlobOptions); err != nil { // generates a different key
 		t.Fatal(err)
 	}
+
 	if err := f.store.EnsureKey(t.Context()); err == nil || !strings.Contains(err.Error(), f.store.Namespace+"/"+storage.KeySecret+" differs from the one in use") {
 		t.Errorf("beside another key: %v", err)
 	}
@@ -319,6 +329,7 @@ func TestKeepKeyRestoresADeletedKey(t *testing.T) {
 
 func TestOpenRejectsAMalformedKey(t *testing.T) {
 	f := newStore(t)
+
 	key := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: f.store.Namespace, Name: storage.KeySecret}}
 	if err := f.client.Delete(t.Context(), key); err != nil {
 		t.Fatal(err)
@@ -327,6 +338,7 @@ func TestOpenRejectsAMalformedKey(t *testing.T) {
 	if err := f.client.Create(t.Context(), key); err != nil {
 		t.Fatal(err)
 	}
+
 	_, err := storage.OpenBlobs(context.WithoutCancel(t.Context()), f.store.BlobOptions)
 	if err == nil || !strings.Contains(err.Error(), f.store.Namespace+"/"+storage.KeySecret) || strings.Contains(err.Error(), "canary") {
 		t.Errorf("a key of six bytes gives %v", err)

@@ -152,6 +152,7 @@ func (s Store) PutRender(ctx context.Context, addon string, r Render) (Digest, e
 	if err != nil {
 		return "", err
 	}
+
 	return s.put(ctx, addon, KindRender, stored)
 }
 
@@ -161,6 +162,7 @@ func (s Store) RenderDigest(addon string, r Render) (Digest, error) {
 	if err != nil {
 		return "", err
 	}
+
 	return s.digest(addon, KindRender, stored)
 }
 

@@ -68,9 +68,11 @@ func TestWaitingAndFailureMessages(t *testing.T) {
 				}
 				all = append(all, pod)
 			}
+
 			if got := workload.ExplainWaiting(all); got != c.waiting {
 				t.Errorf("waiting: %q, want %q", got, c.waiting)
 			}
+
 			if got := workload.ExplainFailure(all); got != c.failures {
 				t.Errorf("failure: %q, want %q", got, c.failures)
 			}

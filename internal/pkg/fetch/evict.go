@@ -81,6 +81,7 @@ func (r Cache) List() ([]CacheEntry, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	var all []CacheEntry
 	for _, entry := range entries {
 		if !strings.HasPrefix(entry.Name(), Unfinished) && !r.Owns(entry.Name()) {

@@ -52,5 +52,6 @@ func Bare(err error) error {
 	case wrapped.Op == "parse" || HasClass(wrapped.Err):
 		return wrapped.Err
 	}
+
 	return text.SafeHTTPError(wrapped)
 }

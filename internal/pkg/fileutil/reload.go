@@ -85,6 +85,7 @@ func (f *Reloaded[T]) Open() error {
 func (f *Reloaded[T]) Current() T {
 	f.mu.Lock()
 	defer f.mu.Unlock()
+
 	if f.Clock.Since(f.checked) >= ReloadInterval {
 		f.check()
 	}

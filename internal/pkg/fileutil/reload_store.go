@@ -74,6 +74,7 @@ func (s *Store) save(path, content string) error {
 	if saved, err := os.ReadFile(s.Copy(path)); err == nil && string(saved) == content {
 		return nil
 	}
+
 	if err := WriteAtomic(s.Copy(path), []byte(content), 0o600); !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}

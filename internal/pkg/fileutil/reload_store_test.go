@@ -18,6 +18,7 @@ func TestRestartUsesTheLastValidVersion(t *testing.T) {
 	}
 	store, stop := UseStore(dir)
 	defer stop()
+
 	open := func(path string) (*Reloaded[int], error) {
 		f := &Reloaded[int]{
 			Kind: "number", Path: path, Log: slog.New(slog.DiscardHandler), Clock: clock.RealClock{},

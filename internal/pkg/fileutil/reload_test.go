@@ -25,6 +25,7 @@ func write(t *testing.T, path, content string) {
 func TestLastValidContentStaysInEffect(t *testing.T) {
 	var log bytes.Buffer
 	clock := clocktesting.NewFakeClock(time.Unix(0, 0))
+
 	f := &Reloaded[int]{
 		Kind: "number", Path: filepath.Join(t.TempDir(), "n"), Log: slog.New(slog.NewTextHandler(&log, nil)), Clock: clock,
 		Parse: func(data []byte) (int, error) { return strconv.Atoi(string(data)) },

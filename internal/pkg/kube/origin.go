@@ -47,6 +47,7 @@ func OriginOf(o metav1.Object) Origin {
 	if json.Unmarshal([]byte(o.GetAnnotations()[AnnotationOrigin]), &recorded) != nil || recorded.Name != nameOf(o) {
 		return Origin{}
 	}
+
 	return recorded
 }
 
@@ -62,6 +63,7 @@ func SetOrigin(o metav1.Object, uid types.UID, cluster string) bool {
 	maps.Copy(annotations, o.GetAnnotations())
 	annotations[AnnotationOrigin] = string(data)
 	o.SetAnnotations(annotations)
+
 	return true
 }
 

@@ -21,6 +21,7 @@ func TestNodeFindUsesThreadNamespace(t *testing.T) {
 			return
 		}
 		defer func() { _ = l.Close() }()
+
 		if who, err := ports.FindHolder(l.Addr().String()); err != nil || who == nil || who.PID != os.Getpid() {
 			t.Errorf("find in a network of its own gave %+v, %v", who, err)
 		}

@@ -76,6 +76,7 @@ func findHolder(address string) (*Holder, error) {
 	if a.IP == nil {
 		a.IP = net.IPv6unspecified
 	}
+
 	return FindHolder(a.AddrPort().String())
 }
 

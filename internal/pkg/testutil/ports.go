@@ -13,11 +13,13 @@ import (
 // ReservePort reserves a port and returns its number as a string.
 func ReservePort(t testing.TB) string {
 	t.Helper()
+
 	reserved, err := ports.Reserve(1)
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(reserved.Release)
+
 	return strconv.Itoa(reserved.Ports[0])
 }
 
@@ -30,9 +32,11 @@ func ReserveAddress(t testing.TB) string {
 // ReserveAddresses reserves n ports and returns each as 127.0.0.1:port.
 func ReserveAddresses(t testing.TB, n int) []string {
 	t.Helper()
+
 	addresses := make([]string, n)
 	for i := range addresses {
 		addresses[i] = ReserveAddress(t)
 	}
+
 	return addresses
 }

@@ -34,6 +34,7 @@ func TestFill(t *testing.T) {
 
 func TestNamesAreSortedAndDistinct(t *testing.T) {
 	t.Parallel()
+
 	got := attributes.PlaceholderNames("bob-{session}-{country=us}", "pw_{session}")
 	if want := []string{"country", "session"}; !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)

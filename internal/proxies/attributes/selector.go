@@ -101,6 +101,7 @@ func MatchesEntry(namespace, name, value string, attributes map[string]string, p
 		if in, pool := Split(name, value); in != "" {
 			return ok && (in == namespace && have == pool || have == value)
 		}
+
 		return ok && have == value || PlaceholderAccepts(placeholders, name, value)
 	}
 	return matchesList(namespace, name, value, attributes, placeholders)

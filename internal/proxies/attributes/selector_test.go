@@ -9,7 +9,9 @@ import (
 func TestMatches(t *testing.T) {
 	type attrs = map[string]string
 	type lists = map[string][]string
-	de, country := attrs{"country": "de"}, []string{"country"}
+	de := attrs{"country": "de"}
+
+	country := []string{"country"}
 	for _, tc := range []struct {
 		name         string
 		terms        attributes.Terms

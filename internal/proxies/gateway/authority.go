@@ -90,6 +90,7 @@ func EnsureAuthority(certFile, keyFile string) error {
 	if err := fileutil.WriteAtomic(keyFile, ca.KeyPEM, 0o600); err != nil {
 		return err
 	}
+
 	return fileutil.WriteAtomic(certFile, ca.CertPEM, 0o644)
 }
 

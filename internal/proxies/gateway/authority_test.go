@@ -12,6 +12,7 @@ func TestInterceptionSurvivesAChangeOfTheClock(t *testing.T) {
 	if err := EnsureAuthority(cert, key); err != nil {
 		t.Fatal(err)
 	}
+
 	a, err := LoadAuthority(cert, key)
 	if err != nil {
 		t.Fatal(err)

@@ -188,6 +188,7 @@ func (f *failover) route(a attempt) upstream.Route {
 	if !a.Proxy.Rotating {
 		return r
 	}
+
 	id := attributes.RandomSessionID()
 	if exit := a.Exit; f.login.session != "" {
 		if a.nextExit {
@@ -197,7 +198,8 @@ func (f *failover) route(a attempt) upstream.Route {
 		r.Session = a.Client + " " + f.login.session + " " + id
 	}
 	values := f.login.selection.Values(a.Proxy.Attributes, id, r.Username, r.Password)
-	r.Username, r.Password = attributes.FillPlaceholders(r.Username, values), attributes.FillPlaceholders(r.Password, values)
+	r.Username = attributes.FillPlaceholders(r.Username, values)
+	r.Password = attributes.FillPlaceholders(r.Password, values)
 	return r
 }
 
@@ -208,6 +210,7 @@ func (f *failover) appendOrigin(b []byte, a attempt) []byte {
 	if f.moved != "" {
 		b = http1.AppendField(b, headerMoved, f.moved)
 	}
+
 	if a.Proxy.Rotating && f.login.session != "" && !slices.Contains(attributes.PlaceholderNames(a.Endpoint.Username, a.Endpoint.Password), attributes.SessionPlaceholder) {
 		b = http1.AppendField(b, headerWarning, "the login of this rotating proxy has no {session} placeholder, so each new connection has another address")
 	}

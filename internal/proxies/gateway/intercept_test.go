@@ -47,7 +47,8 @@ func newSite(t *testing.T, targetsFile string, h func(w http.ResponseWriter, r *
 	check(EnsureAuthority(cert, key))
 	s.trust.RootCAs.AppendCertsFromPEM(must(os.ReadFile(cert)))
 	s.testEnv = newTestEnvWith(t, targetsFile, func(o *Options) {
-		o.Authority, o.TargetRoots = must(LoadAuthority(cert, key)), x509.NewCertPool()
+		o.Authority = must(LoadAuthority(cert, key))
+		o.TargetRoots = x509.NewCertPool()
 		o.TargetRoots.AddCert(s.server.Certificate())
 	})
 	for source, name := range names {

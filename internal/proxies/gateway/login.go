@@ -93,6 +93,7 @@ func parseLogin(user, token string) (*login, error) {
 	if l.token == "" || strings.ContainsFunc(l.token, unicode.IsControl) {
 		return nil, slots.ErrLogin
 	}
+
 	var terms attributes.Terms
 	for option := range strings.SplitSeq(user, ",") {
 		if !l.addOption(&terms, strings.TrimSpace(option)) {

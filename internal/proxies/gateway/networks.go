@@ -49,6 +49,7 @@ func LoadNetworks(path string) (Networks, error) {
 	if err := yaml.UnmarshalStrict(data, &file); err != nil {
 		return nil, fmt.Errorf("%s must be YAML of the form clients: [{cidr, token or tokenFile, options}]: %w", path, fileutil.ExplainYAMLError(data, err))
 	}
+
 	if err := fileutil.RequireSingleDocument(data); err != nil {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}

@@ -52,7 +52,8 @@ func newOddSites(t *testing.T) *oddSites {
 	s.bundle = writeFile(t, "bundle.pem", string(must(os.ReadFile(cert)))+encodePEM("CERTIFICATE", s.root.Leaf.Raw))
 	targets := "targets: [{target: " + unverifiedHost + ", insecureSkipVerify: true}, {target: " + tunneledHost + ", intercept: false}]"
 	s.testEnv = newTestEnvWith(t, targets, func(o *Options) {
-		o.Authority, o.TargetRoots = must(LoadAuthority(cert, key)), x509.NewCertPool()
+		o.Authority = must(LoadAuthority(cert, key))
+		o.TargetRoots = x509.NewCertPool()
 		o.TargetRoots.AddCert(s.root.Leaf)
 	})
 	dial := func(network, address string) (net.Conn, error) {
@@ -146,7 +147,8 @@ func (s *rawSite) takeRequests() (requests []string) {
 
 // startOpenSSL starts a TLS 1.2 site with features that Go's server lacks, and returns its port.
 func (s *oddSites) startOpenSSL(t *testing.T, options ...string) string {
-	c, port := s.rsaCertificate(), testutil.ReservePort(t)
+	c := s.rsaCertificate()
+	port := testutil.ReservePort(t)
 	identity := writeFile(t, "site.pem", encodePEM("CERTIFICATE", c.Certificate[0])+encodePEM("PRIVATE KEY", must(x509.MarshalPKCS8PrivateKey(c.PrivateKey))))
 	cmd := exec.CommandContext(t.Context(), "openssl", append([]string{"s_server", "-tls1_2", "-accept", "127.0.0.1:" + port, "-cert", identity}, options...)...)
 	input, output := must(cmd.StdinPipe()), must(cmd.StdoutPipe())

@@ -60,7 +60,8 @@ func TestEverySchemeCarriesHTTPAndTLS(t *testing.T) {
 		p.Spec.HealthCheck = &crawl.HealthCheck{CASecretRef: &crawl.LocalSecretRef{Name: "ca"}}
 	})
 	w.add("socks5", "socks5://user:p%40ss@"+startMicrosocks(t), 10)
-	body, deadTarget := strings.Repeat("0123456789", 100_000), testutil.ReserveAddress(t)
+	body := strings.Repeat("0123456789", 100_000)
+	deadTarget := testutil.ReserveAddress(t)
 	w.expect("name=socks5:crawler-token", "http://"+deadTarget, "502 upstream_failed")
 	for _, scheme := range []string{"http", "https", "socks5"} {
 		// A dead target must not sideline the proxy for the requests below.

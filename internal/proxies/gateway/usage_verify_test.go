@@ -78,7 +78,8 @@ func TestUsageMatchesSquidAcrossARestart(t *testing.T) {
 		cert, key := filepath.Join(t.TempDir(), "ca.crt"), filepath.Join(t.TempDir(), "ca.key")
 		check(EnsureAuthority(cert, key))
 		trust.RootCAs.AppendCertsFromPEM(must(os.ReadFile(cert)))
-		o.Authority, o.TargetRoots = must(LoadAuthority(cert, key)), trust.RootCAs
+		o.Authority = must(LoadAuthority(cert, key))
+		o.TargetRoots = trust.RootCAs
 	})
 	squid, logged := startSquid(t)
 	proxy := w.add("squid", "http://"+squid, 30)

@@ -69,6 +69,7 @@ func TestProxyGone(t *testing.T) {
 		if _, err := w.Facts(t.Context(), "uid-a"); !errors.Is(err, lease.ErrUnknownProxy) {
 			t.Errorf("facts: %v", err)
 		}
+
 		if _, err := w.StartCooldown(t.Context(), "uid-a", "", time.Second); !errors.Is(err, lease.ErrUnknownProxy) {
 			t.Errorf("rest: %v", err)
 		}

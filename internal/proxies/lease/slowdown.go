@@ -52,7 +52,9 @@ type slowdownEnd struct {
 func (e *Engine) Slowdowns(host string) map[string]reservation.Slowdown {
 	e.mu.Lock()
 	defer e.unlock()
-	now, all := e.fireDueAlarms(), map[string]reservation.Slowdown{}
+	now := e.fireDueAlarms()
+
+	all := map[string]reservation.Slowdown{}
 	for _, s := range e.slowdowns[host] {
 		next := e.wallTime(max(now, s.turn.next))
 		if next.Before(all[s.namespace].Next) {
@@ -63,6 +65,7 @@ func (e *Engine) Slowdowns(host string) map[string]reservation.Slowdown {
 			Pace: s.pace, PerMinute: float64(time.Minute) / float64(s.interval(now)), Next: next,
 		}
 	}
+
 	return all
 }
 
@@ -147,6 +150,7 @@ func (s *slowdown) interval(now instant) time.Duration {
 		return pausedInterval
 	}
 	age := min(now-s.since, recoveryTime).Seconds() / growthTime.Seconds()
+
 	return max(1, interval(s.perMinute*math.Exp2(age*age)))
 }
 
@@ -171,6 +175,7 @@ func (end *slowdownEnd) fire(e *Engine, now instant) { e.endSlowdown(end.slowdow
 func (e *Engine) endSlowdown(s *slowdown, now instant) {
 	e.unschedule(&s.turn.alarm)
 	e.unschedule(&s.end.alarm)
+
 	e.slowdowns[s.host] = slices.DeleteFunc(e.slowdowns[s.host], func(o *slowdown) bool { return o == s })
 	if len(e.slowdowns[s.host]) == 0 {
 		delete(e.slowdowns, s.host)

@@ -67,7 +67,9 @@ func TestRedirectOr503ThroughTLSIsTheSitesBlock(t *testing.T) {
 }
 
 func TestBrokenProxiesAreBlamed(t *testing.T) {
-	up, down := serve(t, echo), "http://"+testutil.ReserveAddress(t)
+	up := serve(t, echo)
+
+	down := "http://" + testutil.ReserveAddress(t)
 	for status, want := range map[int]probe.Verdict{302: probe.Dead, 401: probe.Auth, 402: probe.Forbidden, 403: probe.Forbidden, 502: probe.Dead} {
 		proxy := serve(t, func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(status) })
 		diagnose(t, targetFor(t, endpoint(t, proxy), up), want)

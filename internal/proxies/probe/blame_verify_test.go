@@ -29,7 +29,8 @@ func startDaemon(t *testing.T, address, name string, args ...string) {
 }
 
 func startTinyproxy(t *testing.T, extra string) probe.Endpoint {
-	address, path := testutil.ReserveAddress(t), filepath.Join(t.TempDir(), "tinyproxy.conf")
+	address := testutil.ReserveAddress(t)
+	path := filepath.Join(t.TempDir(), "tinyproxy.conf")
 	e := endpoint(t, "http://"+address)
 	if err := os.WriteFile(path, fmt.Appendf(nil, "Listen %s\nPort %d\nBasicAuth robot s3cret\n%s\n", e.Host, e.Port, extra), 0o600); err != nil {
 		t.Fatal(err)
@@ -47,7 +48,8 @@ func startMicrosocks(t *testing.T) probe.Endpoint {
 
 func TestBlameWithRealProxies(t *testing.T) {
 	t.Parallel()
-	plain, closed := serve(t, echo), testutil.ReserveAddress(t)
+	plain := serve(t, echo)
+	closed := testutil.ReserveAddress(t)
 	hung := serve(t, func(_ http.ResponseWriter, _ *http.Request) { <-t.Context().Done() })
 	headers := serve(t, func(w http.ResponseWriter, r *http.Request) {
 		_ = json.NewEncoder(w).Encode(map[string]any{"origin": r.RemoteAddr, "headers": r.Header})

@@ -34,6 +34,7 @@ func TestProbeURLThatAnExitCannotFetchBlamesNoProxy(t *testing.T) {
 			w.Header().Set(header, "2001:db8::1")
 			w.WriteHeader(http.StatusBadGateway)
 		}))
+
 		up := serve(t, echo)
 		for _, u := range []string{up, strings.Replace(up, "http:", "https:", 1)} {
 			r := probe.New(probe.Options{}).Probe(t.Context(), targetFor(t, proxy, u))

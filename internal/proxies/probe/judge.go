@@ -54,6 +54,7 @@ func (resp response) judgeExitRefusal() (r Result, refused bool) {
 	if version := tunnel.IPVersion(resp.header.Get(tunnel.HeaderUnroutable)); version != "" {
 		return failed(Misconfigured, "%s has no %s address, which the proxy's exit needs; choose a probe URL (--probe-url, --default-probe-url, the chart's defaultProbeURL) that has one", origin(resp.url), version), true
 	}
+
 	if resp.header.Get(tunnel.HeaderDenied) != "" {
 		return failed(Misconfigured, "the proxy denies %s, whose address is private or its machine's own; choose a public --default-probe-url, "+
 			"or allow the address with `fairlead provider set NAME --allow-destinations` (with the chart: defaultProbeURL, allowDestinations) and replace the proxy", origin(resp.url)), true
@@ -118,6 +119,7 @@ func (resp response) explain() string {
 	case strings.Contains(resp.err.Error(), `malformed HTTP response "\x05`):
 		return "the proxy replied in SOCKS5; set its scheme to socks5"
 	}
+
 	return text.SafeHTTPError(resp.err).Error()
 }
 

@@ -53,6 +53,7 @@ func startSquid(t *testing.T) probe.Endpoint {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = os.RemoveAll(dir) })
+
 	address := testutil.ReserveAddress(t)
 	for name, text := range map[string]string{"squid.conf": fmt.Sprintf(squidConf, address, dir), "check-password": checkPassword} {
 		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o644); err != nil { // #nosec G306 -- Squid reads it as its own user

@@ -82,6 +82,7 @@ func (m *UsageMeter) PlanOf(p *crawl.Proxy) Plan {
 	case p.Spec.HealthCheck != nil && p.Spec.HealthCheck.Interval != nil:
 		return EveryInterval
 	}
+
 	return Sparing
 }
 

@@ -36,6 +36,7 @@ func newMeter(t *testing.T, down *bool, objects ...client.Object) *probe.UsageMe
 		return c.Get(ctx, key, o, opts...)
 	}
 	cluster := fake.NewClientBuilder().WithScheme(scheme).WithObjects(objects...).WithInterceptorFuncs(interceptor.Funcs{Get: get}).Build()
+
 	return &probe.UsageMeter{Kubernetes: cluster, Totals: client.ObjectKey{Namespace: "system", Name: "totals"}, Log: slog.New(slog.DiscardHandler)}
 }
 
@@ -97,6 +98,7 @@ func TestPlanFollowsThePoolAndItsLimit(t *testing.T) {
 		// Each pool has a member without an interval, and one with.
 		want := func(when string, plans ...probe.Plan) {
 			t.Helper()
+
 			var got []probe.Plan
 			for _, name := range []string{"", "flat", "priced", "limited"} {
 				p := &crawl.Proxy{ObjectMeta: metav1.ObjectMeta{Namespace: "a", Labels: map[string]string{crawl.LabelPool: name}}}

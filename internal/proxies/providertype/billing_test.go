@@ -46,6 +46,7 @@ func TestWarning(t *testing.T) {
 		if got := hourly.Warning(tt.maxAge, tt.idleAfter); got != tt.want {
 			t.Errorf("Warning(%s, %s) = %q, want %q", tt.maxAge, tt.idleAfter, got, tt.want)
 		}
+
 		if got := BillingOf("gcp").Warning(tt.maxAge, tt.idleAfter); got != "" {
 			t.Errorf("warning for billing by the second: %s", got)
 		}

@@ -58,6 +58,7 @@ func (e *targetEdit) unset(keys []string, dryRun bool) error {
 		e.list.Unset(e.index, key)
 	}
 	e.Message = fmt.Sprintf("%s %s from %s", settingstore.RemovedVerb(dryRun), settingstore.YAMLLine(removed...), e.target)
+
 	return nil
 }
 
@@ -65,9 +66,11 @@ func (e *targetEdit) set(settings, rule *yaml.Node) {
 	if len(settings.Content)+len(rule.Content) == 0 {
 		return
 	}
+
 	for pair := range slices.Chunk(settings.Content, 2) {
 		e.list.Set(e.index, pair[0].Value, pair[1])
 	}
+
 	if len(rule.Content) > 0 && !e.hasRule(rule) {
 		e.list.Push(e.index, "bans", rule)
 	}
@@ -78,6 +81,7 @@ func (e *targetEdit) set(settings, rule *yaml.Node) {
 func (e *targetEdit) hasRule(rule *yaml.Node) bool {
 	var wanted banEntry
 	var current targetEntry
+
 	return rule.Decode(&wanted) == nil && e.entry().Decode(&current) == nil && slices.ContainsFunc(current.Bans, func(b banEntry) bool {
 		return slices.Equal(b.Status, wanted.Status) && b.Header == wanted.Header && b.Value == wanted.Value && b.Body == wanted.Body
 	})

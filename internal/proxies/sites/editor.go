@@ -55,22 +55,27 @@ func (ed *Editor) List(context.Context) ([]api.ConfiguredSite, error) {
 // Set adds or changes an entry. who is the caller.
 func (ed *Editor) Set(ctx context.Context, who, name string, c api.SiteChange) (api.Change, error) {
 	settings, err := settingstore.YAMLNode(c.SiteSettings)
+
 	rule, ruleErr := settingstore.YAMLNode(banRule{c.BanStatus, c.BanHeader, c.BanBody})
 	if err := cmp.Or(err, ruleErr); err != nil {
 		return api.Change{}, err
 	}
+
 	adds := len(settings.Content)+len(rule.Content) > 0
 	if !adds && len(c.Unset) == 0 {
 		return api.Change{}, settingstore.InvalidError("give a limit, a ban rule or another setting")
 	}
 	rule.Style = yaml.FlowStyle
+
 	return ed.editTarget(ctx, who, name, c.DryRun, func(e *targetEdit) error {
 		if e.index < 0 && !adds {
 			return e.unknown()
 		}
+
 		if e.index < 0 {
 			e.create()
 		}
+
 		if err := e.unset(c.Unset, c.DryRun); err != nil {
 			return err
 		}
@@ -81,6 +86,7 @@ func (ed *Editor) Set(ctx context.Context, who, name string, c api.SiteChange) (
 			e.Message += ", and with that its entry"
 			e.remove()
 		}
+
 		return nil
 	})
 }
@@ -102,6 +108,7 @@ func (ed *Editor) Remove(ctx context.Context, who, name string, dryRun bool) (ap
 		}
 		e.Message = fmt.Sprintf("%s the entry of %s (%s)", settingstore.RemovedVerb(dryRun), e.target, settingstore.YAMLLine(settingstore.YAMLFields(e.entry(), "target")...))
 		e.remove()
+
 		return nil
 	})
 }
@@ -137,6 +144,7 @@ func (ed *Editor) editTarget(ctx context.Context, who, name string, dryRun bool,
 	current.Check()
 	ed.SetBudgets(current.Current().budgets)
 	ed.Record(who, target, e.Message)
+
 	return e.Change, nil
 }
 
@@ -157,12 +165,15 @@ func (ed *Editor) targetValues(target string, change func(*settingstore.EntryLis
 			return fmt.Errorf("read the targets file: %w", err)
 		}
 	}
+
 	if text, err = file.Apply(text, change); err != nil {
 		return err
 	}
+
 	var values yaml.Node
 	if err := yaml.Unmarshal(text, &values); err != nil {
 		return err
 	}
+
 	return settingstore.ChartOwnedError("set these values, or the same list in the targets file", "api:\n  "+settingstore.YAMLBlock(values.Content[0], 2)+"\n")
 }

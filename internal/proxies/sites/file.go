@@ -141,6 +141,7 @@ func validPoolOption(value string) bool {
 			return false
 		}
 	}
+
 	return len(value) <= reservation.MaxName && !slices.ContainsFunc(names, func(name string) bool { return !poolName.MatchString(name) })
 }
 
@@ -169,6 +170,7 @@ func parseTargets(data []byte) (_ *Policies, err error) {
 		}
 		return nil, fmt.Errorf("it must be YAML of the form targets: [{target, perMinute, bans: [{status, header, body}]}]%s: %w", hint, err)
 	}
+
 	if err := fileutil.RequireSingleDocument(data); err != nil {
 		return nil, err
 	}

@@ -61,6 +61,7 @@ func Open(path string, log *slog.Logger, c clock.PassiveClock) (*Store, error) {
 		err = t.file.Open()
 		acceptEmpty = false
 	}
+
 	return t, err
 }
 
@@ -78,12 +79,14 @@ func (t *Store) File() *fileutil.Reloaded[*Policies] { return &t.file.Reloaded }
 func (t *Store) Follow(ctx context.Context, apply func([]lease.Budget)) {
 	poll := time.NewTicker(fileutil.ReloadInterval)
 	defer poll.Stop()
+
 	var reported *Policies
 	for {
 		if policies := t.file.Current(); policies != reported {
 			reported = policies
 			apply(policies.budgets)
 		}
+
 		select {
 		case <-ctx.Done():
 			return
@@ -98,6 +101,7 @@ func (t *Store) GatewayRules() (map[string][]reservation.BanRule, map[string]res
 		return nil, nil
 	}
 	policies := t.file.Current()
+
 	return policies.bans, policies.rules
 }
 

@@ -5,7 +5,6 @@ import (
 	"strings"
 
 	api "example.com/fairlead/api/client"
-	apiclient "example.com/fairlead/api/client"
 	"example.com/fairlead/internal/pkg/settingstore"
 	"example.com/fairlead/internal/proxies/hostname"
 	"example.com/fairlead/internal/proxies/lease"
@@ -13,22 +12,22 @@ import (
 
 // This file shows the entries and limits of the targets file in responses.
 
-func (e targetEntry) describe(target string) *apiclient.SiteEntry {
-	entry := &apiclient.SiteEntry{
+func (e targetEntry) describe(target string) *api.SiteEntry {
+	entry := &api.SiteEntry{
 		Target: target, IncludeSubdomains: e.IncludeSubdomains, Block: e.Block, Pool: e.Pool, RequestsPerTunnel: e.rules().RequestsPerTunnel,
 		Plain:    e.Plain,
 		Replay:   e.Replay,
 		SlowDown: e.SlowDown, RetryAfter: e.RetryAfter, Intercept: e.Intercept, RequireIntercept: e.RequireIntercept, InsecureSkipVerify: e.SkipVerify,
 	}
 	for _, rule := range e.Bans {
-		entry.Bans = append(entry.Bans, apiclient.SiteBanRule{Status: rule.Status, Header: rule.Header, Value: rule.Value, Body: rule.Body})
+		entry.Bans = append(entry.Bans, api.SiteBanRule{Status: rule.Status, Header: rule.Header, Value: rule.Value, Body: rule.Body})
 	}
 
 	return entry
 }
 
 // EntryOf returns the entry that applies to a host, or nil. t may be nil.
-func (t *Store) EntryOf(host string) *apiclient.SiteEntry {
+func (t *Store) EntryOf(host string) *api.SiteEntry {
 	if t == nil {
 		return nil
 	}
@@ -38,7 +37,7 @@ func (t *Store) EntryOf(host string) *apiclient.SiteEntry {
 }
 
 // LimitsOf returns the configured limits of a host, or nil. t may be nil.
-func (t *Store) LimitsOf(host string) *apiclient.SiteLimits {
+func (t *Store) LimitsOf(host string) *api.SiteLimits {
 	if t == nil {
 		return nil
 	}
@@ -55,13 +54,13 @@ func (t *Store) LimitsOf(host string) *apiclient.SiteLimits {
 }
 
 // limitsIn returns nil if the budget limits nothing.
-func limitsIn(b lease.Budget) *apiclient.SiteLimits {
-	limits := apiclient.SiteLimits{Target: b.Target, PerMinute: b.PerMinute, MaxConcurrent: b.MaxConcurrent}
+func limitsIn(b lease.Budget) *api.SiteLimits {
+	limits := api.SiteLimits{Target: b.Target, PerMinute: b.PerMinute, MaxConcurrent: b.MaxConcurrent}
 	if !math.IsInf(b.PerProxyPerMinute, 1) {
 		limits.PerProxyPerMinute = b.PerProxyPerMinute
 	}
 
-	if limits == (apiclient.SiteLimits{Target: b.Target}) {
+	if limits == (api.SiteLimits{Target: b.Target}) {
 		return nil
 	}
 	limits.IncludeSubdomains = b.IncludeSubdomains

@@ -77,6 +77,7 @@ func OpenAccessLog(path string, log *slog.Logger) (*AccessLog, error) {
 	if path == "" {
 		return nil, nil
 	}
+
 	l := &AccessLog{
 		path: path, log: log, entries: make(chan AccessLogEntry, queueSize),
 		stop: make(chan struct{}), stopped: make(chan struct{}), warning: rate.Sometimes{Interval: time.Minute},

@@ -17,6 +17,7 @@ func TestLinesFollowARotatedFile(t *testing.T) {
 		data, _ := os.ReadFile(path)
 		return string(data)
 	}
+
 	l, err := OpenAccessLog(path, slog.New(slog.DiscardHandler))
 	if err != nil {
 		t.Fatal(err)

@@ -29,6 +29,7 @@ func (p *GoroutinePool) Go(group *sync.WaitGroup, f func()) {
 		return
 	}
 	group.Add(1)
+
 	select {
 	case p.work <- job{f, group}:
 	default:
@@ -42,6 +43,7 @@ func (p *GoroutinePool) serve(next job) {
 		next.run()
 		next.group.Done()
 		idle.Reset(linger)
+
 		select {
 		case next = <-p.work:
 		case <-idle.C:

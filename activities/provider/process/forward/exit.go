@@ -33,6 +33,7 @@ func (d *dialer) useExit(allowDestinations string) error {
 		if err := (ExitRanges{}).Verify(d.from); err != nil {
 			return err
 		}
+
 		return PrepareExitSocket(socket)
 	}
 	return nil

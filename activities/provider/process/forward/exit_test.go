@@ -14,6 +14,7 @@ import (
 
 func candidates(t *testing.T, entry, seed string) []netip.Addr {
 	t.Helper()
+
 	ranges, err := forward.ParseExitRanges([]string{entry})
 	if err != nil {
 		t.Fatal(err)
@@ -87,6 +88,7 @@ func TestDestinations(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		for text, want := range map[string]error{tt.reachable: nil, tt.denied: forward.ErrDenied} {
 			for addr := range strings.FieldsSeq(text) {
 				if err := allowed.Check(netip.MustParseAddr(addr)); !errors.Is(err, want) {

@@ -42,6 +42,7 @@ func LockLiveness(path string) (*LivenessLock, error) {
 	if err != nil {
 		return nil, fmt.Errorf("open lock file: %w", err)
 	}
+
 	l := &LivenessLock{file: f}
 	if err := l.begin(path); err != nil {
 		return nil, errors.Join(err, f.Close())

@@ -93,6 +93,7 @@ func lockFile(t *testing.T) string {
 
 func readSigns(t *testing.T, path string) forward.Liveness {
 	t.Helper()
+
 	s, err := forward.ReadLiveness(path)
 	if err != nil {
 		t.Fatal(err)
@@ -107,6 +108,7 @@ func TestLookReportsProcessState(t *testing.T) {
 	}
 	p := startHolder(t, path)
 	p.readLine(t)
+
 	boot, err := forward.BootID()
 	if err != nil {
 		t.Fatal(err)
@@ -135,9 +137,11 @@ func TestOnlyOneProcessHoldsTheLock(t *testing.T) {
 	path := lockFile(t)
 	first := startHolder(t, path)
 	first.readLine(t)
+
 	if got := startHolder(t, path).readLine(t); got == "alive" {
 		t.Error("two processes hold the lock")
 	}
+
 	if _, err := forward.SeizeLiveness(path); !errors.Is(err, forward.ErrAlive) {
 		t.Errorf("seizing the file of a living process gave %v", err)
 	}
@@ -145,19 +149,23 @@ func TestOnlyOneProcessHoldsTheLock(t *testing.T) {
 
 func TestBeginFailsOnASeizedFile(t *testing.T) {
 	path := lockFile(t)
+
 	release, err := forward.SeizeLiveness(path)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	if s := readSigns(t, path); s.PID != 0 { // ReadLiveness must not release the lock either.
 		t.Errorf("a seized file shows process %d", s.PID)
 	}
+
 	if got := startHolder(t, path).readLine(t); got == "alive" {
 		t.Error("a process locked a seized file")
 	}
 	if err := release(); err != nil {
 		t.Fatal(err)
 	}
+
 	if got := startHolder(t, path).readLine(t); got != "alive" {
 		t.Errorf("after the release a process says %q", got)
 	}
@@ -168,9 +176,11 @@ func TestMissingLockFileIsAnError(t *testing.T) {
 	if err := os.Remove(path); err != nil {
 		t.Fatal(err)
 	}
+
 	if got := startHolder(t, path).readLine(t); got == "alive" {
 		t.Error("a process started without a lock file")
 	}
+
 	if _, err := forward.ReadLiveness(path); !errors.Is(err, os.ErrNotExist) {
 		t.Errorf("Look on a missing file returned %v", err)
 	}

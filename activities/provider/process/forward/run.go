@@ -36,6 +36,7 @@ func Run(ctx context.Context, o Options) error {
 	if o.LockFile == "" {
 		return run(ctx, o, func() error { return nil })
 	}
+
 	alive, err := LockLiveness(o.LockFile)
 	if err != nil {
 		return err

@@ -69,6 +69,7 @@ func withGitRequest[T any](git request.Editor, h func(*http.Request, request.Edi
 		httpapi.ExtendDeadline(w, gitTimeout)
 		ctx, cancel := context.WithTimeout(r.Context(), gitTimeout)
 		defer cancel()
+
 		result, err := h(r.WithContext(ctx), request.Edit{Name: name, Who: httpapi.CallerOf(r).Name})
 		if err == nil {
 			httpapi.Respond(w, http.StatusOK, result)
@@ -122,6 +123,7 @@ func (h definitions) putAddon(r *http.Request, req request.Edit) (done request.C
 		if err != nil {
 			return done, err
 		}
+
 		entry := definition.FindInCatalog(entries, body.Catalog.ID)
 		if entry == nil {
 			return done, fmt.Errorf("%w: the catalog has no entry %q", request.ErrInvalid, body.Catalog.ID)
@@ -142,6 +144,7 @@ func (h definitions) patchAddon(r *http.Request, req request.Edit) (request.Comm
 	if err := httpapi.Decode(r, &body); err != nil {
 		return request.Commit{}, err
 	}
+
 	if body.Flags == (request.Flags{}) {
 		return request.Commit{}, httpapi.BadRequest("invalid_body", "set at least one of suspend, allowAdoptChanges, manualSync, prune and adopt; "+
 			"version only guards against concurrent edits, so use PUT to change the chart version")

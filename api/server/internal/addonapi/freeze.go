@@ -38,6 +38,7 @@ func (h freezes) withFreezeSwitch(w http.ResponseWriter, r *http.Request, use fu
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), httpapi.KubeWriteTimeout)
 	defer cancel()
+
 	state, err := use(ctx, promotion.FreezeSwitch{Client: h.client, Namespace: h.namespace})
 	if err == nil {
 		httpapi.Respond(w, http.StatusOK, state)
@@ -59,6 +60,7 @@ func (h freezes) freeze(w http.ResponseWriter, r *http.Request) error {
 	if reason == "" || len(reason) > maxFreezeReason {
 		return httpapi.BadRequest("invalid_request", "reason is required, and must be at most %d bytes", maxFreezeReason)
 	}
+
 	return h.withFreezeSwitch(w, r, func(ctx context.Context, freeze promotion.FreezeSwitch) (api.Freeze, error) {
 		state, err := freeze.Set(ctx, reason, httpapi.CallerOf(r).Name)
 		if err == nil {
@@ -73,6 +75,7 @@ func (h freezes) unfreeze(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
+
 	return h.withFreezeSwitch(w, r, func(ctx context.Context, freeze promotion.FreezeSwitch) (api.Freeze, error) {
 		ended, err := freeze.Clear(ctx)
 		if ended {

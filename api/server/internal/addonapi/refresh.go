@@ -35,6 +35,7 @@ func (s store) refreshAddon(w http.ResponseWriter, r *http.Request) error {
 	if !pending {
 		ctx, cancel := context.WithTimeout(r.Context(), httpapi.KubeWriteTimeout)
 		defer cancel()
+
 		if err := request.Refresh(ctx, s.objects, before); err != nil {
 			return err
 		}

@@ -76,6 +76,7 @@ func (h approvals) refuseApproval(r *http.Request, requested string, other bool)
 		return httpapi.NewError(http.StatusConflict, "other_plan", "plan "+requested+" of add-on "+latest.Name+" is not pending; the pending plan is "+p.Hash+
 			": review it with `fairlead addon diff "+latest.Name+"` or GET "+path+"/plan before approving")
 	}
+
 	return httpapi.NewError(http.StatusConflict, "no_plan", "add-on "+latest.Name+" has no plan to approve: it is "+describePhase(latest)+cmp.Or(request.NoPlanRemedy(latest), ": GET "+path+" has details"))
 }
 

@@ -44,6 +44,7 @@ func (c *Caller) Namespaces(s access.Scope) access.Namespaces {
 	case c.Has(s):
 		return c.Limits.Of(s)
 	}
+
 	return access.Namespaces{}
 }
 

@@ -34,6 +34,7 @@ func (s Routes) createPool(r *http.Request) (view apiclient.Pool, err error) {
 		return view, err
 	}
 	pool := &crawl.ProxyPool{ObjectMeta: metav1.ObjectMeta{Namespace: cmp.Or(body.Namespace, s.ImportNamespace), Name: body.Name}}
+
 	pool.Spec.Template.Spec.MaxLeases = pools.DefaultMaxLeases
 	if body.Max == nil {
 		pool.Spec.Replicas = new(int32(1))
@@ -100,6 +101,7 @@ func (s Routes) getUnmanaged(ctx context.Context, key client.ObjectKey) (*crawl.
 	if err != nil {
 		return nil, err
 	}
+
 	if owner := pools.Owner(pool); owner != "" {
 		return nil, httpapi.NewError(http.StatusConflict, "managed_elsewhere", owner+" manages pool "+key.String()+" and would undo the change; make it there")
 	}

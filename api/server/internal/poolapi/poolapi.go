@@ -118,6 +118,7 @@ func (s Routes) checkKey(key client.ObjectKey) error {
 	case len(s.Namespaces) > 0 && !slices.Contains(s.Namespaces, namespace):
 		return badKey("namespace", "namespace %s is not watched; use one of %q", namespace, s.Namespaces)
 	}
+
 	if err := pools.CheckName(key.Name); err != nil {
 		return badKey("name", "%v", err)
 	}
@@ -159,6 +160,7 @@ func (s Routes) listPools(r *http.Request) (poolList, error) {
 		view.Warning = access.SharedPoolName(p.Namespace, p.Name, visible)
 		result.Pools = append(result.Pools, view)
 	}
+
 	if !httpapi.CallerOf(r).Namespaces(access.ScopeRead).Has(result.ImportNamespace) {
 		result.ImportNamespace = ""
 	}

@@ -72,10 +72,12 @@ func (t *Traffic) getSite(r *http.Request, e *lease.Engine) (apiclient.SiteDetai
 	site.BanMatches, site.Bans = len(bans), bans[:min(len(bans), page.Limit)]
 	addCooldowns(&site, cooldowns, t.readableTraffic(r, e))
 	addRemedies(site.Refusals)
-	site.Limits, site.Slowdowns = t.SiteLimits(host), slowdownsOf(e, host, httpapi.CallerOf(r).Namespaces(access.ScopeRead))
+	site.Limits = t.SiteLimits(host)
+	site.Slowdowns = slowdownsOf(e, host, httpapi.CallerOf(r).Namespaces(access.ScopeRead))
 	site.Entry = t.SiteEntry(host)
 	site.Advice = t.advise(t.readableTraffic(r, e).AdviceCounts(host, window, t.Clock.Now()))
 	site.Findings = t.Findings(host, httpapi.CallerOf(r).Namespaces(access.ScopeRead))
+
 	site.Moves = t.Moves.list(host, site.From, httpapi.CallerOf(r).Namespaces(access.ScopeRead))
 	for i := range site.Proxies {
 		row := &site.Proxies[i]

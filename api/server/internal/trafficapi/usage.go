@@ -101,7 +101,8 @@ func (u *Usage) CountProbes(ctx context.Context, e *lease.Engine, read func(cont
 	}
 	var rows []apiclient.UsageRow
 	for _, row := range totals {
-		row.Pool, row.Client = usage.CleanName(row.Pool), apiclient.ProbeClient
+		row.Pool = usage.CleanName(row.Pool)
+		row.Client = apiclient.ProbeClient
 		// If the worker's clock is ahead, its row is accepted once that day has begun here.
 		if usage.CheckRows([]apiclient.UsageRow{row}, u.Clock.Now()) == nil {
 			rows = append(rows, row)
@@ -131,7 +132,9 @@ func (u *Usage) add(ctx context.Context, e *lease.Engine, client, batchID string
 	if err != nil {
 		return err
 	}
-	entries, name := make([]usage.Entry, 0, len(samples)), usage.CleanName(client)
+	entries := make([]usage.Entry, 0, len(samples))
+
+	name := usage.CleanName(client)
 	for i := range samples {
 		sample := &samples[i]
 		counts := apiclient.UsageCounts{
@@ -162,6 +165,7 @@ func (u *Usage) getUsage(w http.ResponseWriter, r *http.Request, e *lease.Engine
 		return err
 	}
 	readable := who.Namespaces(access.ScopeRead)
+
 	result, err := l.Query(q, func(k usage.Key) bool { return readable.HasKey(k.Pool) || who.Owns(k.Client) }, u.prices(readable), u.Clock.Now())
 	if err != nil {
 		return httpapi.BadRequest("invalid_query", "%v", err)
@@ -185,6 +189,7 @@ func (u *Usage) prices(namespaces access.Namespaces) map[string]usage.Price {
 		}
 		return new(big.Rat)
 	}
+
 	prices := map[string]usage.Price{}
 	for _, pool := range u.Fleet.Pools(namespaces) {
 		if p := pool.Spec.Price; p != nil {
@@ -203,6 +208,7 @@ func (u *Usage) importUsage(w http.ResponseWriter, r *http.Request, e *lease.Eng
 	if err := cmp.Or(httpapi.OperatorOnly(r, "import usage"), httpapi.Decode(r, &body)); err != nil {
 		return err
 	}
+
 	if err := usage.CheckRows(body.Rows, u.Clock.Now()); err != nil {
 		return httpapi.BadRequest("invalid_body", "%v", err)
 	}

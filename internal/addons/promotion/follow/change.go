@@ -85,6 +85,7 @@ func (r Reader) Pending(ctx context.Context, a *addons.Addon, sync *addons.GitSy
 	if plan.Render == "" {
 		return c, nil
 	}
+
 	proposed, err := r.Store.Render(ctx, a.Name, storage.Digest(plan.Render))
 	if err != nil {
 		return c, err

@@ -64,6 +64,7 @@ func ChartOf(spec *addons.AddonSpec, resolved string) string {
 	if helm == nil {
 		return ""
 	}
+
 	if _, isRange := promotion.RangeOf(helm); isRange && resolved != "" {
 		return resolved
 	}

@@ -132,6 +132,7 @@ func TestRenderedDigestsConfirmNoGuessAndMissNoChange(t *testing.T) {
 			}
 			digests = append(digests, f.Digest)
 		}
+
 		return promotion.Encode(promotion.Content{}.Insert(digests...))
 	}
 	twin, first := "", common("first")

@@ -103,6 +103,7 @@ func (g Gate) ask(ctx context.Context, cluster addons.FollowedCluster, sync *add
 	if err != nil {
 		return promotion.Verdict{Waits: fmt.Sprintf("%s is unreachable: %s", cluster.Name, err)}
 	}
+
 	v, err := promotion.NewJudge(sync, cluster.Name, report, repos).Verdict(ctx, change)
 	if err != nil {
 		g.Log.WarnContext(ctx, "cannot compare commits with a followed cluster", "addon", change.Addon, "cluster", cluster.Name, "error", err)

@@ -54,6 +54,7 @@ func (r Reader) stored(ctx context.Context, a *addons.Addon, digest string) (sto
 	if digest == "" {
 		return storage.Render{}, nil
 	}
+
 	render, err := r.Store.Render(ctx, a.Name, storage.Digest(digest))
 	if storage.IsLost(err) {
 		return storage.Render{}, nil
@@ -85,6 +86,7 @@ func (r Predictor) Predict(ctx context.Context, a *addons.Addon, spec addons.Add
 		return out
 	}
 	applied, err := r.applied(ctx, a)
+
 	var known []storage.Render
 	if applied.Content != "" {
 		known = append(known, applied)
@@ -122,6 +124,7 @@ func (r Reader) appendRender(ctx context.Context, a *addons.Addon, h *addons.Con
 		return err
 	}
 	fields := fieldsOf(render.Set, from.Credentials, r.Store.Hash)
+
 	var earlier storage.Render
 	for _, recorded := range []string{h.Render, cmp.Or(a.Status.Sets, &addons.Sets{}).Render} {
 		if earlier.Content != "" || len(h.Records) == 0 || !promotion.LargeRender(fields) && h.Format >= promotion.WholeFormat {

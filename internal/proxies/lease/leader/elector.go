@@ -112,6 +112,7 @@ func (el *Elector) Opened() <-chan struct{} { return el.opened }
 func (el *Elector) Put(c lease.Candidate) {
 	el.mu.Lock()
 	defer el.mu.Unlock()
+
 	el.fleet[c.UID] = c
 	if el.engine != nil && el.synced {
 		el.engine.Put(c)
@@ -123,6 +124,7 @@ func (el *Elector) Remove(uid string) {
 	el.mu.Lock()
 	defer el.mu.Unlock()
 	delete(el.fleet, uid)
+
 	if el.engine != nil && el.synced {
 		el.engine.Remove(uid)
 	}
@@ -134,6 +136,7 @@ func (el *Elector) Remove(uid string) {
 func (el *Elector) Synced() {
 	el.mu.Lock()
 	defer el.mu.Unlock()
+
 	el.synced = true
 	if el.engine != nil {
 		el.engine.Sync(slices.Collect(maps.Values(el.fleet)))
@@ -144,6 +147,7 @@ func (el *Elector) Synced() {
 func (el *Elector) SetBudgets(budgets []lease.Budget) {
 	el.mu.Lock()
 	defer el.mu.Unlock()
+
 	el.budgets = budgets
 	if el.engine != nil {
 		el.engine.SetBudgets(budgets)
@@ -184,6 +188,7 @@ func (el *Elector) serve(ctx context.Context) (lasted time.Duration, err error) 
 		return 0, fmt.Errorf("become the leader: %w", err)
 	}
 	el.current.Store(&state{why: ErrLoading, leads: true})
+
 	e, err := lease.Open(ctx, j, el.Options.Engine)
 	if err != nil {
 		return 0, err
@@ -213,6 +218,7 @@ func (el *Elector) open(e *lease.Engine) {
 	el.mu.Lock()
 	el.engine = e
 	e.SetBudgets(el.budgets)
+
 	if el.synced {
 		e.Sync(slices.Collect(maps.Values(el.fleet)))
 	}

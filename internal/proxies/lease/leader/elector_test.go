@@ -127,6 +127,7 @@ func TestNothingIsGrantedBeforeTheFleetIsKnown(t *testing.T) {
 	w := newFixture(t)
 	leasetest.Run(t, w.Elector)
 	w.Put(candidate("a"))
+
 	if _, err := mustEngine(t, w.Elector).Acquire(t.Context(), lease.Request{TTL: time.Minute}); !errors.Is(err, lease.ErrUnavailable) {
 		t.Errorf("before: %v", err)
 	}
@@ -152,6 +153,7 @@ func TestFleetAndBudgetsReachTheEngine(t *testing.T) {
 			if !before {
 				configure()
 			}
+
 			if l := acquire(t, w.Elector, lease.Request{Target: "shop.example"}); l.Proxy.UID != "uid-a" {
 				t.Errorf("granted: %+v", l.Proxy)
 			}
@@ -188,6 +190,7 @@ func TestFailedEngineIsReplaced(t *testing.T) {
 
 	w.place.Fail(nil)
 	eventually.Until(t, "another engine is open", w.leads)
+
 	second := mustEngine(t, w.Elector)
 	if second == first {
 		t.Error("the engine that failed is used again")

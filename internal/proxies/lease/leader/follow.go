@@ -41,6 +41,7 @@ func (el *Elector) checkLeader(url string) error {
 	if errors.Is(s.why, lease.ErrStopped) {
 		return lease.ErrStopped
 	}
+
 	if leader := el.Place.Leader(); s.engine != nil || s.leads || leader != "" && leader != url {
 		return ErrMoved
 	}

@@ -86,6 +86,7 @@ func (el *Elector) deliverPending(ctx context.Context, pending map[noticeKey]lea
 		g.Go(func() error {
 			ctx, cancel := context.WithTimeout(ctx, notifyTimeout)
 			defer cancel()
+
 			if err := el.Notify(ctx, n); err != nil {
 				return err
 			}

@@ -19,12 +19,14 @@ func TestNoticesAreDelivered(t *testing.T) {
 	w.Put(candidate("a", withBanLimit))
 	w.Synced()
 	leasetest.Run(t, w.Elector)
+
 	l := acquire(t, w.Elector, lease.Request{})
 	if err := mustEngine(t, w.Elector).Report(t.Context(), l.ID, anyClient, lease.Report{Result: lease.ResultBanned}); err != nil {
 		t.Fatal(err)
 	}
 	w.notices.await(t, "crawl/a banned=true")
 	w.Put(candidate("a", withBanLimit, draining))
+
 	if err := mustEngine(t, w.Elector).Release(t.Context(), l.ID, anyClient); err != nil {
 		t.Fatal(err)
 	}

@@ -169,6 +169,7 @@ func Start(t testing.TB, d *leader.Elector) (stop func()) {
 func Run(t testing.TB, d *leader.Elector) (stop func()) {
 	t.Helper()
 	stop = Start(t, d)
+
 	var notLeading *leader.NotLeadingError
 	if _, err := d.Engine(); errors.As(err, &notLeading) && notLeading.URL != "" {
 		return stop

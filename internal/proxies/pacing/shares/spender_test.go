@@ -26,6 +26,7 @@ func TestWhenAShareMayBeSpent(t *testing.T) {
 		"low rate, after the API notices":     {10, false, true, StandbyAfter + 1, true},
 	} {
 		s := Spender{Limits: map[string]Limit{"shop.example": {PerMinute: tt.perMinute, PerProxy: Unlimited, Concurrent: Unlimited}}}
+
 		granted := HeartbeatReply{Share: AllGateways}
 		if tt.recalled {
 			granted.Recalled = map[SiteID]bool{IDOf("shop.example"): false}
