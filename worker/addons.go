@@ -52,6 +52,7 @@ func addonWorkers(o Options, recorder *events.Recorder) map[string]sdkworker.Wor
 
 	waiting := wire.WaitsOf(wire.QueueAddons)
 	waits := newActivityWorker(o, waiting, addonWorkerOptions(o, waiting))
+	register(waits, wire.ActivityAddonRequestSync, acts.AskForSync)
 	register(waits, wire.ActivityAddonHold, acts.AwaitHold)
 	registerStep(waits, wire.ActivityAddonHook, acts.RunHook, func(r wire.AddonHookResult) string { return r.Failed })
 	registerStep(waits, wire.ActivityAddonVerify, acts.VerifyUpgrade, unhealthy)

@@ -28,47 +28,84 @@ const defaultRequester = "temporal"
 const (
 	// eventSyncRefused means that a sync signal, an update or spec.syncRequest approved nothing. The message gives the cause.
 	eventSyncRefused = "SyncRefused"
+	// eventSyncAnswered reports what a sync signal or update without a hash has found in git.
+	eventSyncAnswered = "SyncAnswered"
 	// eventUnknownKeys means that a sync signal or update has keys that Fairlead does not know.
 	eventUnknownKeys = "SyncUnknownKeys"
 )
 
 var errRepeated = errors.New("it was sent before the workflow was reset; review the plan, and send it again")
 
-// AskForSync approves the pending plan, or retries a failed add-on. The request is stored on the Addon, so it outlives
-// the workflow. A signal has no reply, so a refusal and unknown keys are reported in Events.
-func (a *Activities) AskForSync(ctx context.Context, in wire.SyncInput) error {
+// AskForSync reads git if in.Fetches is set, and approves the pending plan or retries a failed add-on. The request is
+// stored on the Addon, so it outlives the workflow. A signal has no reply, so Events report the answer to a fetch, a
+// refusal and unknown keys.
+func (a *Activities) AskForSync(ctx context.Context, in wire.SyncInput) (answer string, err error) {
 	o := &addons.Addon{ObjectMeta: metav1.ObjectMeta{Name: in.Addon.Name, UID: types.UID(in.Addon.UID)}}
 	if in.Unknown != "" {
 		a.Events.Record("", o, events.Warning(eventUnknownKeys, "a sync request has unknown keys: "+in.Unknown+"; the keys are plan, who, approve and dryRun"))
 	}
 
-	err := a.approvePlan(ctx, in)
+	answer, err = a.answerSync(ctx, in)
+
+	switch {
+	case errors.Is(err, request.ErrGone), errors.Is(err, request.ErrDeleting):
+		err = fmt.Errorf("%w: %w", outcome.ErrSuperseded, err)
+	case errors.Is(err, request.ErrNoPlan), errors.Is(err, request.ErrOtherPlan), errors.Is(err, request.ErrSuspended), errors.Is(err, request.ErrHashRequired): // the request is invalid
+		err = permanent{err}
+	case err == nil && in.Fetches:
+		a.Events.Record("", o, events.Normal(eventSyncAnswered, answer))
+	}
+
 	if errors.Is(err, outcome.ErrPermanent) || errors.Is(err, request.ErrDeleting) {
 		a.Events.Record("", o, events.Warning(eventSyncRefused, err.Error()))
 	}
 
-	return err
+	return answer, err
 }
 
-func (a *Activities) approvePlan(ctx context.Context, in wire.SyncInput) error {
+func (a *Activities) answerSync(ctx context.Context, in wire.SyncInput) (string, error) {
 	if in.Refusal != "" {
-		return permanent{fmt.Errorf("request a sync of add-on %s: %s", in.Addon, in.Refusal)}
+		return "", permanent{fmt.Errorf("request a sync of add-on %s: %s", in.Addon, in.Refusal)}
 	}
 
 	sender, err := senderOf(ctx, in)
 	if err != nil {
-		return fmt.Errorf("request a sync of add-on %s: %w", in.Addon, err)
+		return "", fmt.Errorf("request a sync of add-on %s: %w", in.Addon, err)
+	}
+
+	answer := "approved plan " + in.Plan + " of add-on " + in.Addon.Name
+
+	if in.Fetches {
+		found, err := request.Fetch(ctx, a.Client, in.Addon.Name, in.Addon.UID)
+		if err != nil {
+			return "", err
+		}
+
+		// Only the plan that waited when the request arrived may be approved.
+		if found.Plan() != in.Plan {
+			return answerOf(found)
+		}
+
+		if found.Problem != "" {
+			answer += ", which may not match git: " + found.Problem
+		}
 	}
 
 	_, err = request.Approve(ctx, a.Client, in.Addon.Name, in.Addon.UID, request.Approval{Plan: in.Plan, Unnamed: in.Unnamed, Who: cmp.Or(in.Who, sender, defaultRequester)})
-
-	switch {
-	case errors.Is(err, request.ErrGone), errors.Is(err, request.ErrDeleting):
-		return fmt.Errorf("%w: %w", outcome.ErrSuperseded, err)
-	case errors.Is(err, request.ErrNoPlan), errors.Is(err, request.ErrOtherPlan), errors.Is(err, request.ErrSuspended), errors.Is(err, request.ErrHashRequired): // the request is invalid
-		return permanent{err}
+	if in.Plan == wire.NoPlan {
+		answer = "requested a retry of add-on " + in.Addon.Name
 	}
-	return err
+
+	return answer, err
+}
+
+func answerOf(found request.Fetched) (string, error) {
+	answer, err := found.Answer()
+	if err != nil {
+		return "", permanent{err}
+	}
+
+	return answer, nil
 }
 
 // senderOf returns the identity of the Temporal client that sent a request to this activity's workflow. It returns "" if

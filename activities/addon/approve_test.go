@@ -16,7 +16,9 @@ func TestAskForSync(t *testing.T) {
 	planA, planB := strings.Repeat("a", 52), strings.Repeat("b", 52)
 	ref := o.create("asked")
 	ask := func(plan, who string) error {
-		return o.AskForSync(t.Context(), wire.SyncInput{Addon: ref, Plan: plan, Who: who})
+		_, err := o.AskForSync(t.Context(), wire.SyncInput{Addon: ref, Plan: plan, Who: who})
+
+		return err
 	}
 	if err := ask("", "alice"); !errors.Is(err, outcome.ErrPermanent) {
 		t.Errorf("without a pending plan: %v", err)

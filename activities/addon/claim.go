@@ -76,6 +76,7 @@ func (a *Activities) Claim(ctx context.Context, ref wire.AddonRef) (wire.AddonCl
 	claim.Generation, claim.ResourceVersion = o.Generation, o.ResourceVersion
 	claim.RollbackRequest, _ = o.RollbackRequest()
 	claim.RollbackAfter, claim.LastHealthy = o.Spec.RollbackAfter(), o.Status.LastHealthy()
+	claim.HealthTimeout = o.Spec.HealthTimeout()
 	claim.Uninstall = o.Uninstalls()
 	claim.Suspended = o.Suspended()
 	claim.ManualSync = o.Spec.ManualSync

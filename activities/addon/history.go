@@ -120,6 +120,11 @@ func releases(old, now *addons.AddonStatus, in wire.AddonPublishInput) []addons.
 	if finished, ok := finishedRelease(old, now, in); ok {
 		// An upgrade can pass its check beside a failure that it did not cause. The next rollback must not skip it.
 		finished.Healthy = in.Ended.Passed && now.Tests == nil
+
+		if in.Ended.Unhealthy {
+			finished.Health = addons.ReleaseUnhealthy
+		}
+
 		all = appendRelease(all, finished)
 	}
 	next := *now
@@ -137,10 +142,22 @@ func releases(old, now *addons.AddonStatus, in wire.AddonPublishInput) []addons.
 
 // updateCurrentRelease copies the result of the tests, the render and the health to the current release's record.
 func updateCurrentRelease(s *addons.AddonStatus) {
+	// Only the current release is waited for.
+	for i := range s.Releases {
+		if s.Releases[i].Health == addons.ReleasePending {
+			s.Releases[i].Health = ""
+		}
+	}
+
 	current := s.CurrentRelease()
 	if current == nil {
 		return
 	}
+
+	if s.ReleaseHealth != nil {
+		current.Health = s.ReleaseHealth.Result
+	}
+
 	if s.Tests != nil {
 		current.Tests = s.Tests.Result
 	} else if current.Tests != addons.TestsPassed {

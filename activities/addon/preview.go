@@ -35,7 +35,7 @@ func (a *Activities) Preview(ctx context.Context, in wire.AddonPreviewInput) (wi
 		return wire.AddonPreview{}, fmt.Errorf("%w: Addon %s has generation %d, not %d", outcome.ErrSuperseded, in.Addon, o.Generation, in.Generation)
 	}
 
-	observed, err := a.observe(ctx, o, in.Pinned)
+	observed, err := a.observe(a.Previewer.PastCaches(ctx, o), o, in.Pinned)
 	if err != nil {
 		return wire.AddonPreview{}, outcome.WithMissing(outcome.RetainUnplanned(err, permanentIfRefusal(o, classify(err))), missingOf(o, err))
 	}

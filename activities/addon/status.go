@@ -42,6 +42,11 @@ func toStatus(w wire.AddonStatus) addons.AddonStatus {
 	if t := w.Tests; t.Result != "" {
 		s.Tests = &addons.TestStatus{Result: addons.TestResult(t.Result), Message: t.Message, Run: t.Run, RollsBack: t.RollsBack}
 	}
+
+	if h := w.ReleaseHealth; h.Result != "" {
+		s.ReleaseHealth = &addons.ReleaseHealth{Result: addons.ReleaseHealthResult(h.Result), Message: h.Message, Deadline: fromUnix(h.Deadline)}
+	}
+
 	if w.WaitingFor != "" {
 		s.Summary = &addons.Summary{WaitingFor: w.WaitingFor}
 	}
@@ -75,12 +80,9 @@ func toProgress(w *wire.AddonSync) *addons.SyncProgress {
 	if w == nil {
 		return nil
 	}
-	var healthyBy time.Time
-	if w.HealthyBy != 0 {
-		healthyBy = time.Unix(w.HealthyBy, 0)
-	}
+
 	return &addons.SyncProgress{
-		RollbackTo: w.RollbackTo, HealthyBy: toTime(healthyBy),
+		RollbackTo: w.RollbackTo, HealthyBy: fromUnix(w.HealthyBy),
 		ID: w.ID, Lifecycle: w.Lifecycle, Hash: w.Hash, PlanHash: w.PlanHash,
 		Who: w.Approver.Name, Verified: w.Approver.Verified,
 		Pre: toInt32(w.Pre), Applied: w.Applied, Post: toInt32(w.Post), Tidied: w.Tidied, Attempt: toInt32(w.Attempt),
@@ -116,6 +118,11 @@ func fromStatus(s *addons.AddonStatus) wire.AddonStatus {
 	if t := s.Tests; t != nil {
 		w.Tests = wire.AddonTests{Result: string(t.Result), Message: t.Message, Run: t.Run, RollsBack: t.RollsBack}
 	}
+
+	if h := s.ReleaseHealth; h != nil {
+		w.ReleaseHealth = wire.AddonReleaseHealth{Result: string(h.Result), Message: h.Message, Deadline: toUnix(h.Deadline)}
+	}
+
 	if s.Summary != nil {
 		w.WaitingFor = s.Summary.WaitingFor
 	}
@@ -153,12 +160,9 @@ func fromProgress(s *addons.SyncProgress) *wire.AddonSync {
 	if s == nil {
 		return nil
 	}
-	var healthyBy int64
-	if s.HealthyBy != nil {
-		healthyBy = s.HealthyBy.Unix()
-	}
+
 	return &wire.AddonSync{
-		RollbackTo: s.RollbackTo, HealthyBy: healthyBy,
+		RollbackTo: s.RollbackTo, HealthyBy: toUnix(s.HealthyBy),
 		ID: s.ID, Lifecycle: s.Lifecycle, Hash: s.Hash, PlanHash: s.PlanHash,
 		Approver: wire.Approver{Name: s.Who, Verified: s.Verified},
 		Pre:      int(s.Pre), Applied: s.Applied, Post: int(s.Post), Tidied: s.Tidied, Attempt: int(s.Attempt),
@@ -186,7 +190,11 @@ func matchesStored(stored *addons.AddonStatus, w wire.AddonStatus) bool {
 	is.LastSynced = was.LastSynced // a workflow task that runs again has a later clock
 	is.Summary = was.Summary       // Summarize has completed the stored one
 
-	// The CRD of 0.12.0 drops this field.
+	// The CRD of 0.12.0 drops these fields.
+	if was.ReleaseHealth == nil {
+		is.ReleaseHealth = nil
+	}
+
 	if was.Plan != nil && is.Plan != nil {
 		is.Plan.Approval = was.Plan.Approval
 	}
@@ -201,6 +209,23 @@ func toTime(t time.Time) *metav1.Time {
 	// The API server stores whole seconds. Truncate, so that the time compares equal to the stored one.
 	m := metav1.NewTime(t.Truncate(time.Second))
 	return &m
+}
+
+// fromUnix and toUnix convert between the workflow's Unix times, where 0 means none, and those of the API.
+func fromUnix(seconds int64) *metav1.Time {
+	if seconds == 0 {
+		return nil
+	}
+
+	return new(metav1.Unix(seconds, 0))
+}
+
+func toUnix(t *metav1.Time) int64 {
+	if t == nil {
+		return 0
+	}
+
+	return t.Unix()
 }
 
 func toInt32(n int) int32 {

@@ -42,7 +42,7 @@ const (
 // has passed, and something other than an advancing rollout is known not to be healthy.
 //
 // If in.Shown is set, it returns early with PendingUntil when pods start to fail or have a new reason not to run, the
-// deadline moves, or Advisory changes.
+// deadline moves, or Advisory changes. With in.Observes, it returns after one check.
 func (a *Activities) VerifyUpgrade(ctx context.Context, in wire.AddonVerifyInput) (wire.AddonHealth, error) {
 	report, stop := startHeartbeat(ctx)
 	defer stop()
@@ -62,14 +62,17 @@ func (a *Activities) VerifyUpgrade(ctx context.Context, in wire.AddonVerifyInput
 		return wire.AddonHealth{}, err
 	}
 
-	changed, err := a.changedSpecs(ctx, o)
+	changed, err := a.changedSpecs(ctx, o, in.Observes)
 	if err != nil {
 		return wire.AddonHealth{}, err
 	}
 
 	in.Deadline = heartbeat.LocalTime(ctx, in.Deadline)
+	if in.Observes {
+		in.Deadline = a.Now()
+	}
 
-	v := &verification{Activities: a, in: in, inventory: inventory, changed: changed, secrets: secrets, timeout: o.Spec.RollbackAfter(), report: report, unhealthyAt: a.Now()}
+	v := &verification{Activities: a, in: in, inventory: inventory, changed: changed, secrets: secrets, timeout: o.Spec.HealthTimeout(), report: report, unhealthyAt: a.Now()}
 	v.heldAt = v.unhealthyAt
 	v.began = v.unhealthyAt
 
@@ -83,6 +86,7 @@ func (a *Activities) VerifyUpgrade(ctx context.Context, in wire.AddonVerifyInput
 	case err != nil:
 	case v.pending:
 		out.PendingUntil = v.in.Deadline.Add(-heartbeat.Skew(ctx)).Unix()
+	case v.state.Status != addons.HealthHealthy && in.Observes:
 	case v.state.Status != addons.HealthHealthy:
 		// A freeze would delay the rollback, and the release may recover meanwhile. The check is repeated afterwards.
 		err = a.refuseIfFrozen(ctx, o)
@@ -108,8 +112,9 @@ func (a *Activities) validHealthChecks(ctx context.Context, o *addons.Addon) []a
 	return pinned.HealthChecks
 }
 
-// changedSpecs returns the objects whose spec a rollback would change. It returns none if a render is lost.
-func (a *Activities) changedSpecs(ctx context.Context, o *addons.Addon) (map[manifest.ID]bool, error) {
+// changedSpecs returns the objects whose spec a rollback would change. Without a render to return to, that is all
+// of them if orAll is set, as for an install, and otherwise none.
+func (a *Activities) changedSpecs(ctx context.Context, o *addons.Addon, orAll bool) (map[manifest.ID]bool, error) {
 	target, _ := o.Status.FindRelease(o.Status.LastHealthy())
 	applied, err := a.objectsOf(ctx, o, cmp.Or(o.Status.Sets, &addons.Sets{}).Render)
 	before, beforeErr := a.objectsOf(ctx, o, target.Render)
@@ -121,7 +126,7 @@ func (a *Activities) changedSpecs(ctx context.Context, o *addons.Addon) (map[man
 
 	changed := map[manifest.ID]bool{}
 	for _, object := range applied {
-		changed[object.ID()] = before != nil && !reflect.DeepEqual(specs[object.ID()], object.Object["spec"])
+		changed[object.ID()] = (before != nil || orAll) && !reflect.DeepEqual(specs[object.ID()], object.Object["spec"])
 	}
 
 	return changed, cmp.Or(err, beforeErr)
@@ -159,7 +164,7 @@ func (v *verification) poll(ctx context.Context) (done bool, err error) {
 	v.report(string(v.state.Status) + " " + v.state.Message)
 
 	if v.state.Status == addons.HealthHealthy {
-		return !hasWorkloads(v.inventory) || v.Now().Sub(v.unhealthyAt) >= stableFor, nil
+		return v.in.Observes || !hasWorkloads(v.inventory) || v.Now().Sub(v.unhealthyAt) >= stableFor, nil
 	}
 
 	v.unhealthyAt = v.Now()
@@ -244,7 +249,13 @@ func (v *verification) pollAfterDeadline(ctx context.Context) (done bool, err er
 		}
 	}
 
-	switch state, err := v.check(ctx, others, health.Rollback); {
+	// A rollback needs better evidence than a record does.
+	purpose := health.Rollback
+	if v.in.Observes {
+		purpose = health.Completion
+	}
+
+	switch state, err := v.check(ctx, others, purpose); {
 	case err != nil:
 		return false, err
 	case state.Status != addons.HealthHealthy && state.Status != "", v.state.Status == "": // "" is that of leftovers only

@@ -23,10 +23,28 @@ type AddonRelease struct {
 	Outcome     string    `json:"outcome"`
 	Healthy     bool      `json:"healthy"`
 	At          time.Time `json:"at"`
+	// Health is ReleasePending, ReleaseHealthy or ReleaseUnhealthy, or empty if no wait for the release has ended.
+	Health string `json:"health,omitempty"`
 	// HealthySince is the time since which the release has been healthy. It is zero unless the release is running.
 	HealthySince time.Time `json:"healthySince,omitzero"`
 	// Tests is Pending, Passed or Failed, or empty if the chart's tests were not requested.
 	Tests string `json:"tests,omitempty"`
+}
+
+// The results of the wait for a release's health.
+const (
+	ReleasePending   = "Pending"
+	ReleaseHealthy   = "Healthy"
+	ReleaseUnhealthy = "Unhealthy"
+)
+
+// ReleaseHealth says whether an add-on's applied release has become healthy in time.
+type ReleaseHealth struct {
+	// Result is ReleasePending, ReleaseHealthy or ReleaseUnhealthy. Message gives the cause of the last.
+	Result  string `json:"result"`
+	Message string `json:"message,omitempty"`
+	// Deadline is when a pending release counts as unhealthy.
+	Deadline time.Time `json:"deadline,omitzero"`
 }
 
 // AddonRollback describes a rollback of an add-on to an earlier release. After such a rollback, the add-on differs

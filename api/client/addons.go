@@ -110,6 +110,8 @@ type AddonDetails struct {
 	LastSynced   *time.Time `json:"lastSynced"`
 	// Sync is the unfinished sync, or nil.
 	Sync *AddonProgress `json:"sync,omitempty"`
+	// ReleaseHealth is zero if an earlier version of Fairlead has applied the release.
+	ReleaseHealth ReleaseHealth `json:"releaseHealth,omitzero"`
 	// History has the last syncs, the newest last.
 	History []AddonSync `json:"history"`
 	// Operation is the workflow ID of the current or last sync, rollback or uninstall. OperationURL is its page in

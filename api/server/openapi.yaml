@@ -646,6 +646,28 @@ paths:
         "404": {$ref: "#/components/responses/UnknownAddon"}
         "409": {description: "`not_a_chart`, `not_synced`, `cannot_eject`, `being_deleted`, `managed_in_git`, `other_clusters`: the add-on cannot be ejected.", content: {application/json: {schema: {$ref: "#/components/schemas/Problem"}}}}
         default: {$ref: "#/components/responses/Problem"}
+  /v1/addons/{name}/fetch:
+    parameters:
+      - $ref: "#/components/parameters/AddonName"
+    post:
+      operationId: fetchAddon
+      summary: Read the add-on's definition and source past every cache, and wait up to a minute for the status. An automatic add-on applies what it finds, and a failed one is retried. It approves nothing. Requires the operator scope.
+      responses:
+        "200":
+          description: What the add-on has found.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [addon, message]
+                properties:
+                  addon: {$ref: "#/components/schemas/AddonDetails"}
+                  plan: {type: string, description: The hash of the plan that an approval would apply.}
+                  problem: {type: string, description: Why the add-on may not match git.}
+                  message: {type: string, description: The result in a sentence.}
+                  stopped: {type: boolean, description: "A person must act, for example by approving the plan."}
+        "409": {description: "`suspended` or `being_deleted`.", content: {application/json: {schema: {$ref: "#/components/schemas/Problem"}}}}
+        default: {$ref: "#/components/responses/Problem"}
   /v1/addons/{name}/refresh:
     parameters:
       - $ref: "#/components/parameters/AddonName"
@@ -2170,6 +2192,7 @@ components:
             requiresHash: {type: boolean, description: Only a request that names its hash can approve the pending plan.}
             rejected: {type: string, description: "The fields of the pending plan that a followed cluster has rejected, and its reason."}
             releases: {type: array, items: {type: object}, description: "The revisions that a rollback can restore, oldest first."}
+            releaseHealth: {type: object, description: "Whether the applied release has become healthy in time, as in the Addon's status.releaseHealth."}
             rollback: {type: object, description: The rollback that makes the add-on differ from its source.}
             rollbackRequest: {type: integer, description: The revision of a requested rollback that has not finished.}
             dependents: {type: array, items: {type: string}, description: The add-ons that list this one in dependsOn.}

@@ -31,6 +31,7 @@ func (c commands) diff() *cobra.Command {
 that would run, and the command that approves it. Secret values are masked.
 
 The comparison is a reconcile, so an add-on without manualSync also applies the changes it finds.
+It fetches no definition from git, because that would deploy it, and names the commit that it compares.
 For a suspended add-on, it shows what resuming would change, and applies nothing.
 If a newer change waits for a running sync, the command waits for that change's plan.
 If there is no plan and the comparison cannot be made, the command fails.
@@ -67,6 +68,10 @@ func (c commands) diffPending(ctx context.Context, api *client.Client, cmd *cobr
 
 	if err != nil {
 		return err
+	}
+
+	if before.Definition != "" {
+		cmd.PrintErrf("comparing the definition %s; `fairlead addon sync %s` reads a newer one from git\n", sanitize(before.Definition), name)
 	}
 
 	synced, err := comparePending(ctx, api, before, cmd.PrintErrln, func() error { return c.printPlan(ctx, api, cmd, name, asJSON) })

@@ -45,6 +45,8 @@ type syncWatcher struct {
 	last client.AddonSync
 	// retried is NextTry of the failure that the request retries, if it approves no plan. That changes no generation.
 	retried *time.Time
+	// awaitsHealth extends the wait until the release is healthy, or has missed its deadline.
+	awaitsHealth bool
 	// lastPrinted is the last progress line.
 	lastPrinted string
 	// afterTimeout says what happens to the sync when the command stops waiting, unless it just continues.
@@ -143,7 +145,7 @@ func (w *syncWatcher) ended(a client.AddonDetails) (bool, error) {
 	case last.Outcome != client.SyncSucceeded:
 		return true, fmt.Errorf("the sync of add-on %s %s: %s", w.name, describeOutcome(last.Outcome), sanitize(last.Message))
 	case a.Rollback != nil && !a.Rollback.Automatic: // the rollback succeeded; do not wait for Synced, because the add-on stays OutOfSync
-		return true, nil
+		return w.judgeRelease(a)
 	}
 	return w.stopped(a)
 }
@@ -176,7 +178,27 @@ func (w *syncWatcher) stopped(a client.AddonDetails) (bool, error) {
 	case a.Phase == phaseError, a.Phase == phaseBlocked, a.Phase == phaseSuspended:
 		return true, fmt.Errorf("add-on %s is %s", w.name, describePhase(a.Addon))
 	}
-	return a.Phase == phaseSynced && latestRelease(a).Tests != testsPending, nil
+
+	if a.Phase != phaseSynced {
+		return false, nil
+	}
+
+	return w.judgeRelease(a)
+}
+
+// judgeRelease reports whether the wait for an applied release has ended, and returns an error if it is not healthy.
+func (w *syncWatcher) judgeRelease(a client.AddonDetails) (bool, error) {
+	switch release := a.ReleaseHealth; {
+	case !w.awaitsHealth:
+	case release.Result == client.ReleasePending:
+		return false, nil
+	case release.Result == client.ReleaseUnhealthy:
+		return true, fmt.Errorf("the release of add-on %s is applied, but %s", w.name, sanitize(release.Message))
+	case a.Health == "Degraded": // it has passed, and has failed since
+		return true, fmt.Errorf("the release of add-on %s is applied, but Degraded: %s", w.name, sanitize(a.HealthMessage))
+	}
+
+	return latestRelease(a).Tests != testsPending, nil
 }
 
 // awaitsApproval reports whether an approval overrides the reason that stops the pending plan.

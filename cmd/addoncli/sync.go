@@ -15,9 +15,10 @@ import (
 )
 
 const (
-	flagPlan    = "plan"
-	flagWait    = "wait"
-	flagTimeout = "timeout"
+	flagPlan          = "plan"
+	flagWait          = "wait"
+	flagWaitForWrites = "wait-for-writes"
+	flagTimeout       = "timeout"
 )
 
 // hashLength is the length of a plan hash, and minHash its shortest accepted prefix.
@@ -29,29 +30,32 @@ const freezeTimeout = 5 * time.Second
 // syncOptions holds the flags of `sync`.
 type syncOptions struct {
 	commands
-	plan    string
-	wait    bool
-	yes     bool
-	timeout time.Duration
+	plan       string
+	wait       bool
+	writesOnly bool
+	yes        bool
+	timeout    time.Duration
 }
 
 func (c commands) sync() *cobra.Command {
 	s := syncOptions{commands: c}
 	cmd := &cobra.Command{
 		Use:   "sync NAME",
-		Short: "Approve an add-on's pending plan, or retry a failed add-on",
-		Long: `Approves one plan, and only that plan is applied. If the cluster has changed since the plan was
-computed, the sync stops and a new plan needs approval.
---plan takes the plan's hash, or at least its first 8 characters. Without it, the command shows the
-pending plan and asks on a terminal. In a script or with --yes, it approves the pending plan unless
-that plan could lose data, includes a rejected change, or applies what a rollback undid.
+		Short: "Read git and sync an add-on, or approve its pending plan",
+		Long: `Without --plan, the command first reads the add-on's definition and source from git. An automatic
+add-on applies what it finds, and a failed add-on or failed tests are retried.
+If a plan then waits for approval, the command shows it and asks on a terminal. In a script or with
+--yes, it approves only the plan that was waiting already, and not one that could lose data, includes
+a rejected change, or applies what a rollback undid. For any other, it prints the hash and fails.
+
+--plan approves the plan with that hash, or with its first 8 characters or more. Only that plan is
+applied. If the cluster has changed since it was computed, a new plan needs approval.
 If a newer change waits for a running sync, the command waits for that change's plan.
-If the add-on or its tests have failed and no plan is pending, they are retried at once.
-That approves nothing, so with manualSync the retry stops at the new plan.
 The command fails if the approved plan still waits for a dependency.
-With --wait, the command prints progress and succeeds only if the add-on becomes Synced and
-passes any tests, or if the approved plan must wait for a window or the end of a freeze.
-The wait outlasts a restart of the API.
+
+With --wait, the command prints progress and succeeds only if the release becomes healthy in time and
+passes any tests, or if the plan must wait for a window or the end of a freeze. --wait-for-writes
+ends once the add-on is Synced and has passed any tests. Either wait outlasts a restart of the API.
 
 With a list or a pattern in --context, it prints each distinct diff, asks once, and approves only
 the plans that wait for approval, so it never skips a soak. It lists the other clusters.`,
@@ -63,7 +67,9 @@ the plans that wait for approval, so it never skips a soak. It lists the other c
 	}
 	f := cmd.Flags()
 	f.StringVar(&s.plan, flagPlan, "", "`hash` of the plan to approve")
-	f.BoolVar(&s.wait, flagWait, false, "wait for the sync to finish")
+	f.BoolVar(&s.wait, flagWait, false, "wait until the release is applied and healthy")
+	f.BoolVar(&s.writesOnly, flagWaitForWrites, false, "wait until the release is applied, but not for its health")
+	cmd.MarkFlagsMutuallyExclusive(flagWait, flagWaitForWrites)
 	f.BoolVarP(&s.yes, flagYes, "y", false, "approve without asking, unless the plan requires its hash")
 	f.DurationVar(&s.timeout, flagTimeout, defaultSyncTimeout, "maximum `duration` of --wait, and of waiting for a running sync")
 
@@ -81,6 +87,17 @@ func (s *syncOptions) run(ctx context.Context, api *client.Client, cmd *cobra.Co
 	if err != nil {
 		return err
 	}
+
+	if s.plan != "" {
+		return s.approve(ctx, api, cmd, before)
+	}
+
+	return s.fetchAndSync(ctx, api, cmd, before)
+}
+
+// approve approves the plan that --plan names, or else the pending one.
+func (s *syncOptions) approve(ctx context.Context, api *client.Client, cmd *cobra.Command, before client.AddonDetails) error {
+	name := before.Name
 
 	plan, err := s.resolvePlan(before.Addon)
 	if err != nil {
@@ -102,16 +119,27 @@ func (s *syncOptions) run(ctx context.Context, api *client.Client, cmd *cobra.Co
 	if _, err := fmt.Fprintln(cmd.OutOrStdout(), describeApproval(before, approved)); err != nil {
 		return err
 	}
-	if !s.wait {
+	if !s.waits() {
 		warnIfFrozen(ctx, api, cmd.PrintErrln)
 		return s.checkReleased(ctx, api, before.Addon, cmd.PrintErrln)
 	}
-	f := syncWatcher{api: api, name: name, approved: approved, poll: s.poll, print: cmd.PrintErrln, uid: before.UID, last: latestSync(before.History)}
+
+	f := s.watcher(api, before, approved, cmd.PrintErrln)
 	if plan == client.NoPlan {
 		f.retried = before.NextTry
 	}
 
 	return f.follow(ctx, s.timeout)
+}
+
+func (s *syncOptions) waits() bool { return s.wait || s.writesOnly }
+
+// watcher returns the watcher of what follows the given state of an add-on.
+func (s *syncOptions) watcher(api *client.Client, before client.AddonDetails, approved client.Approval, progress func(...any)) *syncWatcher {
+	return &syncWatcher{
+		api: api, name: before.Name, approved: approved, poll: s.poll, print: progress, uid: before.UID, last: latestSync(before.History),
+		awaitsHealth: s.wait,
+	}
 }
 
 // awaitOwnChange is awaitNextPlan, but fails if the plan is for a later change. The wait can be long, and the caller has

@@ -21,8 +21,9 @@ func (s *syncOptions) runSeveral(cmd *cobra.Command, clusters []*contexts.Cluste
 	ctx := cmd.Context()
 
 	clusters, plans, err := s.readPlans(ctx, clusters, args[0], func(c *contexts.Cluster, a client.AddonDetails) (client.Plan, error) {
-		if a.WaitingFor != waitingForApproval {
-			return client.Plan{}, nil
+		a, err := s.fetchInOne(ctx, c, a)
+		if err != nil || a.WaitingFor != waitingForApproval {
+			return client.Plan{}, err
 		}
 
 		// Its plan would apply the change again that a person or a failure has undone there.
@@ -60,6 +61,28 @@ func (s *syncOptions) runSeveral(cmd *cobra.Command, clusters []*contexts.Cluste
 	}
 
 	return t.Flush()
+}
+
+// fetchInOne has the add-on read git in one of several clusters, and returns it afterwards.
+func (s *syncOptions) fetchInOne(ctx context.Context, c *contexts.Cluster, before client.AddonDetails) (client.AddonDetails, error) {
+	if before.Suspended || before.Deleting {
+		return before, nil
+	}
+
+	found, err := c.API.Fetch(ctx, before.Name)
+
+	switch {
+	case isUnsupported(err):
+		return before, nil
+	case err != nil:
+		return before, err
+	case s.yes && found.Addon.WaitingFor == waitingForApproval && found.Plan != before.Plan.Hash:
+		return before, fmt.Errorf("%s %s", sanitize(found.Message), contextFlag(c.Name))
+	case found.Problem != "":
+		c.Warn("warning: the add-on may not match git: " + sanitize(found.Problem))
+	}
+
+	return found.Addon, nil
 }
 
 // confirmSeveral asks once. It first names the clusters that are left out, which may change the answer.
@@ -109,13 +132,13 @@ func (s *syncOptions) approveShown(ctx context.Context, c *contexts.Cluster, nam
 
 	result := describeApproval(before, approved)
 
-	if !s.wait {
+	if !s.waits() {
 		warnIfFrozen(ctx, c.API, c.Warn)
 
 		return result, nil
 	}
 
-	f := syncWatcher{api: c.API, name: name, approved: approved, poll: s.poll, print: c.Warn, uid: before.UID, last: latestSync(before.History)}
+	f := s.watcher(c.API, before, approved, c.Warn)
 	if err := f.follow(ctx, s.timeout); err != nil {
 		return "", fmt.Errorf("%s, but %w", result, err)
 	}

@@ -35,8 +35,8 @@ const SignalMoved = "moved"
 // SignalSync requests a sync of an Addon. Its payload is an optional SyncInput.
 const SignalSync = "sync"
 
-// UpdateSync names the Temporal update that requests a sync. The update returns once the request is written to the
-// Addon.
+// UpdateSync names the Temporal update that requests a sync. It replies with a sentence, once the request is written
+// to the Addon.
 const UpdateSync = "sync"
 
 // Activities of add-ons, as the Temporal UI lists them.
@@ -117,6 +117,8 @@ type AddonClaim struct {
 	// LastHealthy is the revision that an automatic rollback restores, or zero if there is none.
 	RollbackAfter time.Duration `json:"rollbackAfter,omitempty"`
 	LastHealthy   int32         `json:"lastHealthy,omitempty"`
+	// HealthTimeout is how long a release may take to become healthy, with or without automatic rollback.
+	HealthTimeout time.Duration `json:"healthTimeout,omitempty"`
 	// Hooks lists the pre-delete and then the post-delete hooks of the applied render. It is set only during an
 	// uninstall.
 	Hooks []AddonHook `json:"hooks,omitempty"`
@@ -193,6 +195,8 @@ type AddonStatus struct {
 	Rollback AddonRollback `json:"rollback,omitzero"`
 	// Definition is the AddonPreview.Definition of the last sync of the source. A rollback does not change it.
 	Definition string `json:"definition,omitempty"`
+	// ReleaseHealth says whether the applied release has become healthy. Plan versions before 13 do not set it.
+	ReleaseHealth AddonReleaseHealth `json:"releaseHealth,omitzero"`
 	// Tests is the state of the applied release's tests.
 	Tests AddonTests `json:"tests,omitzero"`
 	// EjectRefusal explains why a requested eject would fail.
@@ -203,6 +207,22 @@ type AddonStatus struct {
 const (
 	ApprovalAny  = "Any"
 	ApprovalHash = "Hash"
+)
+
+// AddonReleaseHealth is the wait for the applied release to become healthy.
+type AddonReleaseHealth struct {
+	// Result is ReleasePending, ReleaseHealthy or ReleaseUnhealthy. Message gives the cause of the last.
+	Result  string `json:"result,omitempty"`
+	Message string `json:"message,omitempty"`
+	// Deadline is the Unix time at which a pending release is judged.
+	Deadline int64 `json:"deadline,omitempty"`
+}
+
+// Results of the wait for a release's health. They match those of the API type.
+const (
+	ReleasePending   = "Pending"
+	ReleaseHealthy   = "Healthy"
+	ReleaseUnhealthy = "Unhealthy"
 )
 
 // AddonTests is the state of a release's tests. The zero value means that none are requested.

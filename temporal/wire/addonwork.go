@@ -147,6 +147,10 @@ type AddonSyncEnd struct {
 	Passed bool `json:"passed,omitempty"`
 	// Corrected is AddonHealed.Corrected, if the entry is that of a heal.
 	Corrected *[]AddonField `json:"corrected,omitempty"`
+	// Unhealthy is true if the sync has failed its health check.
+	Unhealthy bool `json:"unhealthy,omitempty"`
+	// WrittenBy is the attribution of the sync's writes, if it has finished as the release of a later commit.
+	WrittenBy AddonAttribution `json:"writtenBy,omitzero"`
 }
 
 // AddonField is a field that has drifted. Pointer and Manager are those of an entry in status.corrections.
@@ -282,6 +286,8 @@ type AddonVerifyInput struct {
 	Shown *AddonHealth `json:"shown,omitempty"`
 	// ShowsAdvisory lets the activity also return early when Advisory changes. Plan versions before 10 drop that field.
 	ShowsAdvisory bool `json:"showsAdvisory,omitempty"`
+	// Observes is true if no rollback depends on the verdict. The activity then judges at once, with no settling time.
+	Observes bool `json:"observes,omitempty"`
 }
 
 // AddonTestInput is the input of ActivityAddonTest, which runs the test hooks of the applied release.
@@ -338,6 +344,8 @@ type SyncInput struct {
 	Refusal string `json:"refusal,omitempty"`
 	// Unnamed is true if the request named no plan, so that the workflow has taken Plan from the status.
 	Unnamed bool `json:"unnamed,omitempty"`
+	// Fetches makes the activity read git first, and wait for the add-on's reconcile.
+	Fetches bool `json:"fetches,omitempty"`
 }
 
 // AddonSweepResult is the result of WorkflowAddonSweep and ActivitySweepAddons.

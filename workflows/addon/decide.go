@@ -171,6 +171,10 @@ func (r *run) publishWait(ctx workflow.Context, j job) error {
 	s := &r.state
 	s.Holds = j.stop.holds
 
+	if j.Plan != nil && j.Plan.Held {
+		s.HeldPlan = j.Plan.PlanHash
+	}
+
 	// An unfinished correction or prune is planned again when it can run. Its record would only stop drift correction.
 	if j.Plan != nil && !s.syncs(j.Plan) && s.onlyMaintains() {
 		s.Sync = nil
@@ -205,6 +209,11 @@ func (r *run) publishMatch(ctx workflow.Context, p *wire.AddonPreview) error {
 
 	end := historyEntry(sync, wire.OutcomeSucceeded, s.withHoldNote(p.Holds, s.changesOf(p)), workflow.Now(ctx))
 	status.LastSynced = end.At
+
+	if !s.onlyMaintains() {
+		status = s.withNewRelease(status, r.claimed, false, workflow.Now(ctx))
+	}
+
 	err := r.publishEnd(ctx, status, p.Render, end)
 
 	if s.pruneDue() {

@@ -3,6 +3,7 @@ package addon
 import (
 	"cmp"
 	"fmt"
+	"strings"
 
 	"example.com/fairlead/temporal/wire"
 	"example.com/fairlead/workflows/internal/operation"
@@ -94,6 +95,11 @@ func describePlan(op *operation.Record, s *State, addon wire.AddonRef, c wire.Ad
 
 		if a.Verified {
 			approver = a.Name + " (verified by a token)"
+		}
+
+		// The API has put the name that a Kubernetes user claims behind that of the token.
+		if name, claimed := strings.CutSuffix(a.Name, ", unverified)"); claimed && a.Verified {
+			approver = name + "; the token is verified, the user's name is not)"
 		}
 	}
 

@@ -3,6 +3,7 @@ package addon
 import (
 	"fmt"
 	"strings"
+	"time"
 
 	"go.temporal.io/sdk/workflow"
 
@@ -59,10 +60,20 @@ func (r *run) approvalCommand(ctx workflow.Context) string {
 		return ""
 	}
 
-	const format = "\nReview the plan with `fairlead addon diff %s`. To approve it:\n\n" +
+	return r.commandFor(ctx, st.PlanHash, st.PlanHash == r.state.HeldPlan)
+}
+
+// commandFor returns the command that approves p.Plan, in Markdown.
+func (r *run) commandFor(ctx workflow.Context, plan string, reapplies bool) string {
+	warning := ""
+	if reapplies {
+		warning = "**Approving this plan reapplies the release that was rolled back.** To fix it instead, change its definition.\n\n"
+	}
+
+	const format = "\n%sReview the plan with `fairlead addon diff %s`. To approve it:\n\n" +
 		"```\ntemporal workflow signal -n %s -w %s --name %s -i '{\"plan\": \"%s\"}'\n```\n"
 
-	return fmt.Sprintf(format, r.addon, workflow.GetInfo(ctx).Namespace, wire.AddonID(r.addon), wire.SignalSync, st.PlanHash)
+	return fmt.Sprintf(format, warning, r.addon, workflow.GetInfo(ctx).Namespace, wire.AddonID(r.addon), wire.SignalSync, plan)
 }
 
 func describeCounts(c wire.AddonCounts) string {
@@ -70,11 +81,13 @@ func describeCounts(c wire.AddonCounts) string {
 }
 
 func (s *State) describeWait() string {
-	switch {
+	switch deadline, pending := s.verdictAt(); {
 	case s.Failure != nil:
 		return "retry at " + s.Failure.Until.UTC().Format("15:04:05") + " UTC, or at the next change"
 	case s.Stored.Hold.Reason != "":
 		return "wait: " + s.Stored.Hold.Message
+	case pending:
+		return "wait until the release is healthy, or record it as unhealthy at " + deadline.Format(time.TimeOnly) + " UTC"
 	}
 
 	return "wait for a change"

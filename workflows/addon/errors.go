@@ -24,6 +24,8 @@ type stepError struct {
 	inconclusive bool
 	// hook means that a hook ran and failed.
 	hook bool
+	// unhealthy means that the release has failed its health check.
+	unhealthy bool
 	// change is the content that a preview could not plan, or only what an apply has found missing.
 	change wire.AddonChange
 }

@@ -33,6 +33,10 @@ type execution struct {
 	hookInput *wire.AddonHookInput
 	// replans counts the plans of this attempt that changed objects have outdated.
 	replans int
+	// awaitedHealth is true once the operation has begun to wait for its release's health.
+	awaitedHealth bool
+	// writtenBy is the attribution of the writes, if a later commit has skipped the remaining hooks.
+	writtenBy wire.AddonAttribution
 }
 
 // operate runs the steps of an operation, and hands the state back to the Addon's workflow.
@@ -94,8 +98,13 @@ func (o *execution) attempt(ctx workflow.Context, steps func(*execution) error) 
 // awaitJob holds the operation open until it can continue, as for a retry or the tests. Meanwhile it does the work of the
 // Addon's workflow, such as correcting drift. It returns errNextJob, a stoppedError, or the error of a cancellation.
 func (o *execution) awaitJob(ctx workflow.Context) error {
-	for {
-		err := o.pollJob(ctx)
+	return o.awaitJobWhile(ctx, func() bool { return true })
+}
+
+// awaitJobWhile is awaitJob, but returns nil as soon as `waits` is false.
+func (o *execution) awaitJobWhile(ctx workflow.Context, waits func() bool) error {
+	for waits() {
+		err := o.pollJob(ctx, waits)
 		if _, stopped := errors.AsType[stoppedError](err); stopped || errors.Is(err, errNextJob) {
 			return err
 		}
@@ -104,17 +113,19 @@ func (o *execution) awaitJob(ctx workflow.Context) error {
 			return err
 		}
 	}
+
+	return nil
 }
 
-// pollJob handles one signal for awaitJob. It returns nil if the wait continues.
-func (o *execution) pollJob(ctx workflow.Context) error {
+// pollJob handles one signal for awaitJobWhile. It returns nil unless that has brought a job, or has stopped the operation.
+func (o *execution) pollJob(ctx workflow.Context, waits func() bool) error {
 	s := &o.state
 
 	if err := o.requireHistory(ctx); err != nil {
 		return err
 	}
 
-	if err := o.idle(ctx); err != nil || !o.dirty {
+	if err := o.idle(ctx); err != nil || !o.dirty || !waits() {
 		return err
 	}
 
@@ -145,12 +156,13 @@ func (o *execution) pollJob(ctx workflow.Context) error {
 	return errNextJob
 }
 
-// outlasts reports whether the operation stays open during a wait, because its retry or its tests follow.
+// outlasts reports whether the operation stays open during a wait, because its retry, its release's
+// verdict or its tests follow.
 func (o *execution) outlasts(wait job) bool {
 	s := &o.state
 	awaitsTests := s.Sync == nil && s.Stored.Tests.Result == wire.TestsPending && s.Stored.AppliedHash == o.op.Subject
 
-	return (wait.retries && o.op.Retry) || (awaitsTests && !o.claimed.Suspended && o.op.Failure == "")
+	return (wait.retries && o.op.Retry) || o.awaitsHealth() || (awaitsTests && !o.claimed.Suspended && o.op.Failure == "")
 }
 
 // requireHistory ends an operation whose history is full. The Addon's workflow resumes the work in a new one.

@@ -16,6 +16,7 @@ import (
 // exit handles the result of an operation's steps. It returns errNextJob if they run again.
 func (o *execution) exit(ctx workflow.Context, err error) error {
 	if finish, ok := errors.AsType[*finishAs](err); ok {
+		o.writtenBy = o.state.Sync.Attribution
 		o.state.Sync.Hash = finish.plan.Hash
 		o.op.Subject = finish.plan.Hash
 		o.take(job{Kind: jobApply, Plan: finish.plan})
@@ -51,14 +52,15 @@ func (o *execution) outcome(err error) operation.Outcome {
 	reason, stopped := errors.AsType[stoppedError](err)
 
 	// A workflow task that was lost may have published the result already.
-	applied := o.op.Subject == s.Stored.AppliedHash || o.op.Subject == subjectOfRollback(s.Stored.Rollback.Revision)
-	finished := applied && s.Sync == nil && s.Stored.Tests.Result != wire.TestsPending
+	finished := o.isApplied() && s.Stored.Tests.Result != wire.TestsPending && s.Stored.ReleaseHealth.Result != wire.ReleasePending
 
 	switch {
 	case err != nil && !stopped:
 		return operation.Outcome{}
 	case s.uninstalled(o.claimed):
 		return operation.Done("uninstalled; retained: " + cmp.Or(s.Sync.Retained, "nothing"))
+	case o.isUnhealthy():
+		return operation.Outcome{Status: operation.Failed, Message: s.Stored.ReleaseHealth.Message}
 	case o.op.Failure != "", stopped && !finished:
 		return o.op.Unfinished(string(reason))
 	}
@@ -66,11 +68,19 @@ func (o *execution) outcome(err error) operation.Outcome {
 	return operation.Done(s.Stored.Message)
 }
 
+// isApplied reports whether the status records the operation's subject as the applied release.
+func (o *execution) isApplied() bool {
+	s := &o.state
+
+	return s.Sync == nil && (o.op.Subject == s.Stored.AppliedHash || o.op.Subject == subjectOfRollback(s.Stored.Rollback.Revision))
+}
+
 // record publishes that the plan is applied.
 func (o *execution) record(ctx workflow.Context, applied wire.AddonApplied, health wire.AddonHealth) error {
 	s := &o.state
 	end := o.entry(ctx, wire.OutcomeSucceeded, asRollback(o.Plan, s.Sync.Changes))
 	end.Passed = health.Passed
+	end.WrittenBy = o.writtenBy
 
 	if s.onlyMaintains() && s.Sync.Lifecycle == "" && s.Sync.Approver == (wire.Approver{}) {
 		end.Message = "healed: " + end.Message
@@ -97,6 +107,10 @@ func (o *execution) appliedStatus(ctx workflow.Context, applied wire.AddonApplie
 	status := s.synced(o.observed(), o.Plan, health, applied.Inventory)
 	status.LastSynced = wholeSeconds(workflow.Now(ctx))
 	status.Warning = clip(clauses(applied.Refused, status.Warning))
+
+	if !s.onlyMaintains() {
+		status = s.withNewRelease(status, o.claimed, health.Passed, workflow.Now(ctx))
+	}
 
 	if rollback := s.Stored.Rollback; rollback.Revision > 0 {
 		rollback.Unrestored = cmp.Or(applied.Unrestored, rollback.Unrestored)
@@ -126,6 +140,7 @@ func (o *execution) recordFailure(ctx workflow.Context, cause *stepError) error 
 
 		if !repeated {
 			s.Ended = o.entry(ctx, wire.OutcomeFailed, cause.message)
+			s.Ended.Unhealthy = cause.unhealthy
 		}
 	}
 

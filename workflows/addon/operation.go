@@ -1,6 +1,8 @@
 package addon
 
 import (
+	"slices"
+
 	"go.temporal.io/sdk/workflow"
 
 	"example.com/fairlead/temporal/wire"
@@ -49,14 +51,23 @@ func (r *run) runOperation(ctx workflow.Context, j job) error {
 }
 
 func (r *run) runChild(ctx workflow.Context, in operation.Handover[handover]) error {
+	id := wire.OperationID(wire.AddonID(r.addon), in.Type, r.state.Operations)
 	child := &operation.Child[handover, signal]{
-		ID:     wire.OperationID(wire.AddonID(r.addon), in.Type, r.state.Operations),
+		ID:     id,
 		Listen: func(s workflow.Selector) { r.inbox.add(s, r) },
 		Brief:  r.state.isBrief(r.claimed, in.Run.Job),
 		Show: func(p operation.Progress) {
 			r.inbox.drainSyncs(r) // these may have arrived before the plan was shown
 			r.reportedPlan = p.Plan
 			_ = upsert(ctx, p) // the attributes are valid
+
+			// The operation may wait for its release's health while another plan waits for a signal to this workflow.
+			details := append(slices.Clip(in.Facts), "running: "+id).Markdown()
+			if p.Plan != "" && p.Plan != in.Reported.Plan {
+				details += r.commandFor(ctx, p.Plan, in.Type == wire.WorkflowAddonRollback && p.Phase == wire.AddonOutOfSync)
+			}
+
+			workflow.SetCurrentDetails(ctx, details)
 		},
 		AfterEvent: func() {
 			if len(r.syncRequests) > 0 && r.writeSyncRequests(ctx) == nil {

@@ -53,6 +53,17 @@ func withSyncRequestOptions(ctx workflow.Context) workflow.Context {
 	})
 }
 
+// withFetchOptions configures the same activity for a request that reads git first, which takes up to a minute.
+func withFetchOptions(ctx workflow.Context) workflow.Context {
+	options := workflow.GetActivityOptions(withSyncRequestOptions(ctx))
+	options.TaskQueue = wire.WaitsOf(workflow.GetInfo(ctx).TaskQueueName)
+	options.StartToCloseTimeout += time.Minute
+	options.ScheduleToCloseTimeout += 2 * time.Minute
+	options.Summary = "read git, and answer the sync request"
+
+	return workflow.WithActivityOptions(ctx, options)
+}
+
 // withPreviewOptions configures a preview or a similar short activity. It allows few attempts, so that a
 // failure reaches the status soon; the workflow retries later.
 func withPreviewOptions(ctx workflow.Context, summary string) workflow.Context {

@@ -33,7 +33,11 @@ func RollBackAddon(ctx workflow.Context, in operation.Handover[handover]) (opera
 		}
 
 		// The source is then held until it changes, or someone syncs.
-		return rollback.record(ctx, applied, applied.Health)
+		if err := rollback.record(ctx, applied, applied.Health); err != nil {
+			return err
+		}
+
+		return rollback.awaitHealth(ctx)
 	})
 }
 

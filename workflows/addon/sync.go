@@ -42,6 +42,11 @@ func SyncAddon(ctx workflow.Context, in operation.Handover[handover]) (operation
 			return err
 		}
 
+		// Any other release is only observed, and decides whether the operation completes or fails.
+		if err := sync.awaitHealth(ctx); err != nil || sync.isUnhealthy() {
+			return err
+		}
+
 		// The chart's tests, if requested, wait until the release is healthy.
 		return sync.test(ctx)
 	})

@@ -12,7 +12,10 @@ import (
 // maxRequestField limits the plan hash and the requester's name in a sync request, in bytes.
 const maxRequestField = 253
 
-const tooLongMessage = "plan and who must be at most 253 bytes each"
+const (
+	tooLongMessage = "plan and who must be at most 253 bytes each"
+	tooManyMessage = "too many requests arrived at once; send it again"
+)
 
 // maxPendingRequests limits the sync requests that wait to be written to the Addon.
 const maxPendingRequests = 10
@@ -42,9 +45,9 @@ func (r *run) queueSyncRequest(req wire.SyncInput) {
 	r.noteChange()
 	req = r.withRequestedPlan(req)
 
-	refusal := r.refusalOf(req)
-	if len(r.syncRequests) >= maxPendingRequests {
-		refusal = "too many requests arrived at once; send it again"
+	refusal := refusalOf(req)
+	if len(r.syncRequests)+r.fetches >= maxPendingRequests {
+		refusal = tooManyMessage
 	}
 
 	if refusal == "" {
@@ -54,25 +57,20 @@ func (r *run) queueSyncRequest(req wire.SyncInput) {
 	}
 }
 
-// refusalOf returns why a request approves nothing, or "". A request needs a plan to approve, or a failure to
-// retry. The activity decides that if this run does not know the current status.
-func (r *run) refusalOf(req wire.SyncInput) string {
-	switch {
-	case req.Refusal != "":
-		return req.Refusal
-	case tooLong(req):
+// refusalOf returns why a request is invalid, or "".
+func refusalOf(req wire.SyncInput) string {
+	if req.Refusal == "" && tooLong(req) {
 		return tooLongMessage
-	case req.Plan == "" && r.knowsStatus() && !r.hasFailureToRetry():
-		return "no plan is waiting for approval: the add-on is " + cmp.Or(r.state.Stored.Phase, wire.AddonPending)
 	}
 
-	return ""
+	return req.Refusal
 }
 
-func (r *run) knowsStatus() bool { return !r.neverClaimed && r.child == nil }
+// isKnownIdle reports whether the status is known to have neither a plan to approve nor a failure to retry.
+func (r *run) isKnownIdle() bool {
+	st := r.state.Stored
 
-func (r *run) hasFailureToRetry() bool {
-	return r.state.Stored.Tests.Result == wire.TestsFailed || !r.state.Stored.NextTry.IsZero()
+	return !r.neverClaimed && r.child == nil && st.PlanHash == "" && st.Tests.Result != wire.TestsFailed && st.NextTry.IsZero()
 }
 
 // pinned keeps a retry from approving a plan that is published before the request is written.
@@ -127,6 +125,15 @@ func (r *run) writeSyncRequests(ctx workflow.Context) error {
 	for _, req := range r.syncRequests {
 		req.Addon = r.addon
 
+		// A fetch waits for the reconcile that it causes, so it runs beside this workflow's other work.
+		if r.fetchesFor(req) {
+			r.fetches++
+
+			workflow.Go(ctx, func(ctx workflow.Context) { _, _ = r.fetch(ctx, req) }) // the activity records the answer in an Event
+
+			continue
+		}
+
 		err := workflow.ExecuteActivity(withSyncRequestOptions(ctx), wire.ActivityAddonRequestSync, req).Get(ctx, nil)
 		if ctx.Err() != nil {
 			return ctx.Err()
@@ -141,20 +148,30 @@ func (r *run) writeSyncRequests(ctx workflow.Context) error {
 	return nil
 }
 
+// fetchesFor reports whether a request reads git first.
+func (r *run) fetchesFor(req wire.SyncInput) bool {
+	return req.Unnamed && r.op == nil && r.state.has(fetchesFirst)
+}
+
+// fetch serves a request without a hash, which the caller has counted in r.fetches. It returns the answer.
+func (r *run) fetch(ctx workflow.Context, req wire.SyncInput) (answer string, err error) {
+	defer func() { r.fetches-- }()
+
+	// A new workflow learns from its first claim which plan was waiting.
+	if err := workflow.Await(ctx, func() bool { return !r.neverClaimed }); err != nil {
+		return "", err
+	}
+
+	req.Plan = cmp.Or(req.Plan, r.state.Stored.PlanHash, wire.NoPlan)
+	req.Fetches = true
+	err = workflow.ExecuteActivity(withFetchOptions(ctx), wire.ActivityAddonRequestSync, req).Get(ctx, &answer)
+
+	return answer, err
+}
+
 // handleSync registers the handler of the Temporal Update wire.UpdateSync, which is a sync request that gets a
 // reply. The handler writes the request to the Addon, and that change triggers the reconcile.
 func (r *run) handleSync(ctx workflow.Context) error {
-	handle := func(ctx workflow.Context, payload wire.SyncPayload) error {
-		req := wire.ParseSync(payload)
-		req.Addon = r.addon
-		req = r.withRequestedPlan(req)
-
-		if refusal := r.refusalOf(req); refusal != "" {
-			return temporal.NewNonRetryableApplicationError(refusal, wire.FailurePermanent, nil)
-		}
-
-		return workflow.ExecuteActivity(withSyncRequestOptions(ctx), wire.ActivityAddonRequestSync, r.pinned(req)).Get(ctx, nil)
-	}
 	validate := func(payload wire.SyncPayload) error {
 		req := wire.ParseSync(payload)
 		if objection := wire.SyncObjection(payload, req.Plan); objection != "" {
@@ -167,8 +184,38 @@ func (r *run) handleSync(ctx workflow.Context) error {
 		return nil
 	}
 
-	return workflow.SetUpdateHandlerWithOptions(ctx, wire.UpdateSync, handle, workflow.UpdateHandlerOptions{
+	return workflow.SetUpdateHandlerWithOptions(ctx, wire.UpdateSync, r.answerSync, workflow.UpdateHandlerOptions{
 		Validator:   validate,
-		Description: `Approves a plan, or retries a failed add-on. Takes {"plan": "<hash>", "who": "<your name>"}; the hash defaults to the plan in the status, unless that plan could lose data`,
+		Description: `Reads git and syncs, or approves a plan. Takes {"plan": "<hash>", "who": "<your name>"}; without a hash, it approves only the plan that is waiting already, unless that plan could lose data`,
 	})
+}
+
+// answerSync handles one wire.UpdateSync.
+func (r *run) answerSync(ctx workflow.Context, payload wire.SyncPayload) (answer string, err error) {
+	req := r.withRequestedPlan(wire.ParseSync(payload))
+	req.Addon = r.addon
+
+	if req.Unnamed {
+		r.upgrade(ctx)
+	}
+
+	refusal := refusalOf(req)
+
+	switch {
+	case refusal != "":
+	case r.fetchesFor(req) && r.fetches >= maxPendingRequests:
+		refusal = tooManyMessage
+	case r.fetchesFor(req):
+		r.fetches++
+
+		return r.fetch(ctx, r.pinned(req))
+	case req.Unnamed && r.isKnownIdle():
+		refusal = "no plan is waiting for approval: the add-on is " + cmp.Or(r.state.Stored.Phase, wire.AddonPending)
+	default:
+		err = workflow.ExecuteActivity(withSyncRequestOptions(ctx), wire.ActivityAddonRequestSync, r.pinned(req)).Get(ctx, &answer)
+
+		return answer, err
+	}
+
+	return "", temporal.NewNonRetryableApplicationError(refusal, wire.FailurePermanent, nil)
 }

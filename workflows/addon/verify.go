@@ -38,7 +38,9 @@ func (o *execution) verify(ctx workflow.Context, health wire.AddonHealth) (wire.
 		case latest.Status == wire.Healthy, latest.Passed:
 			return latest, nil
 		default:
-			return latest, &stepError{message: fmt.Sprintf("not healthy within %s: %s", o.claimed.RollbackAfter, joined(latest.Status, latest.Message))}
+			message := fmt.Sprintf("not healthy within %s: %s", o.claimed.RollbackAfter, joined(latest.Status, latest.Message))
+
+			return latest, &stepError{message: message, unhealthy: true}
 		}
 	}
 

@@ -24,6 +24,10 @@ const (
 	requiresHash behavior = 13
 	// repeatsPreview previews a candidate again if its preview has ended without a result, as in an outage.
 	repeatsPreview behavior = 13
+	// recordsReleaseHealth keeps an operation open until its release is healthy, or the timeout has passed.
+	recordsReleaseHealth behavior = 13
+	// fetchesFirst makes a sync request without a hash read git.
+	fetchesFirst behavior = 13
 )
 
 // has reports whether the run's plan version includes b.

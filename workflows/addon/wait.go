@@ -28,8 +28,8 @@ func (r *run) idle(ctx workflow.Context) error {
 	return r.heal(ctx)
 }
 
-// sleep waits for a signal, the next retry, or a change in the holds. It also returns when the workflow is canceled,
-// or its history has grown so long that it should continue as new.
+// sleep waits for a signal, the next retry, the release's deadline, or a change in the holds. It also returns when the
+// workflow is canceled, or its history has grown so long that it should continue as new.
 func (r *run) sleep(ctx workflow.Context) {
 	r.setDetails(ctx, r.state.describeWait())
 	r.report(ctx)
@@ -42,6 +42,11 @@ func (r *run) sleep(ctx workflow.Context) {
 
 	if f := r.state.Failure; f != nil {
 		selector.AddFuture(workflow.NewTimerWithOptions(wait, f.Until.Sub(workflow.Now(ctx)), workflow.TimerOptions{Summary: "wait before retrying"}), wake)
+	}
+
+	if deadline, ok := r.state.verdictAt(); ok {
+		timer := workflow.NewTimerWithOptions(wait, deadline.Sub(workflow.Now(ctx)), workflow.TimerOptions{Summary: "wait until the release is healthy"})
+		selector.AddFuture(timer, func(workflow.Future) { r.healthChanged = true })
 	}
 
 	if holds := r.state.Holds; holds != nil {
@@ -77,7 +82,12 @@ func (r *run) publishHealth(ctx workflow.Context) error {
 	signalled := r.healthChanged
 	r.healthChanged = false
 
-	if !signalled || r.dirty || status.Sets.Inventory == "" {
+	switch deadline, pending := r.state.verdictAt(); {
+	case !signalled, r.dirty:
+		return nil
+	case pending && !workflow.Now(ctx).Before(deadline):
+		return r.judgeRelease(ctx)
+	case status.Sets.Inventory == "":
 		return nil
 	}
 
@@ -89,6 +99,12 @@ func (r *run) publishHealth(ctx workflow.Context) error {
 	}
 
 	status.Health = healthOf(health)
+
+	return r.publishObserved(ctx, status)
+}
+
+// publishObserved publishes a status with a new health, and makes the work due that has waited for it.
+func (r *run) publishObserved(ctx workflow.Context, status wire.AddonStatus) error {
 	err := r.publish(ctx, status, "")
 
 	if r.state.pruneDue() || r.state.testsDue() {

@@ -25,7 +25,7 @@ func Workflow(ctx workflow.Context, in Input) error {
 			return err
 		}
 
-		if err := workflow.Await(ctx, func() bool { return workflow.AllHandlersFinished(ctx) }); err != nil {
+		if err := r.awaitRequests(ctx, done); err != nil {
 			return err
 		}
 
@@ -73,6 +73,8 @@ type run struct {
 	neverClaimed bool
 	// syncRequests are the sync requests that arrived as signals and are not written to the Addon yet.
 	syncRequests []wire.SyncInput
+	// fetches counts the sync requests that are reading git.
+	fetches int
 	// drifted names the objects that differ from what was applied. The heal method restores them.
 	drifted []string
 	// planDiscarded is true if a heal has outdated a plan of the last decision. defersHeals is then true for the next one.
@@ -136,10 +138,22 @@ func (r *run) reconcile(ctx workflow.Context) (done bool, err error) {
 	return r.release(ctx)
 }
 
+// awaitRequests waits until the sync requests in progress are answered. A fetch needs the next reconcile, so only a run
+// that must end waits for one.
+func (r *run) awaitRequests(ctx workflow.Context, done bool) error {
+	return workflow.Await(ctx, func() bool {
+		if r.fetches > 0 {
+			return !done && !loop.HistoryFull(ctx)
+		}
+
+		return workflow.AllHandlersFinished(ctx)
+	})
+}
+
 // finished reports whether the run should continue as new. A held plan stays in its run, so that the Temporal UI
 // shows the wait together with the sync that ends it.
 func (r *run) finished(ctx workflow.Context) bool {
-	return !r.dirty && !r.healthChanged && r.state.Holds == nil || loop.HistoryFull(ctx)
+	return !r.dirty && !r.healthChanged && r.state.Holds == nil && r.fetches == 0 || loop.HistoryFull(ctx)
 }
 
 // isShortFirstRun reports whether a run should also serve the next signal, which is usually the new add-on's health.

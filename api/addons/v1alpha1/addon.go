@@ -1,6 +1,7 @@
 package v1alpha1
 
 import (
+	"cmp"
 	"time"
 
 	"k8s.io/apimachinery/pkg/api/meta"
@@ -36,9 +37,16 @@ func (s *AddonSpec) RollbackAfter() time.Duration {
 	if s.Remediation == nil || !s.Remediation.Rollback {
 		return 0
 	}
-	if d, err := time.ParseDuration(s.Remediation.Timeout); err == nil && d > 0 {
+
+	return s.HealthTimeout()
+}
+
+// HealthTimeout returns how long a release may take to become healthy.
+func (s *AddonSpec) HealthTimeout() time.Duration {
+	if d, err := time.ParseDuration(cmp.Or(s.Remediation, &Remediation{}).Timeout); err == nil && d > 0 {
 		return d
 	}
+
 	return DefaultRemediationTimeout
 }
 

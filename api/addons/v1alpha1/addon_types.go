@@ -78,8 +78,8 @@ type Remediation struct {
 	// timeout. The failed upgrade is not retried until the definition changes or someone syncs.
 	// +optional
 	Rollback bool `json:"rollback,omitempty"`
-	// timeout is how long an applied upgrade may take to become healthy, such as 90s or 1h30m.
-	// Defaults to 5m.
+	// timeout is how long an install, upgrade or rollback may take to become healthy, such as 90s or 1h30m.
+	// It also applies without rollback. Defaults to 5m.
 	// +kubebuilder:validation:MaxLength=18
 	// +kubebuilder:validation:Pattern=`^([0-9]{1,5}h)?([0-9]{1,5}m)?([0-9]{1,5}s)?$`
 	// +optional

@@ -203,6 +203,11 @@ func (s *AddonStatus) fitReleases() {
 		s.Rollback.Reason = truncate(s.Rollback.Reason, messageBytes)
 		s.Rollback.Unrestored = truncate(s.Rollback.Unrestored, messageBytes)
 	}
+
+	if s.ReleaseHealth != nil {
+		s.ReleaseHealth.Message = truncate(s.ReleaseHealth.Message, reasonBytes)
+	}
+
 	if s.Tests != nil {
 		s.Tests.Message = truncate(s.Tests.Message, messageBytes)
 	}

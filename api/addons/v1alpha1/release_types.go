@@ -47,6 +47,10 @@ type ReleaseRecord struct {
 	// healthy is true if the revision's objects became healthy, and it passed any tests.
 	// +optional
 	Healthy bool `json:"healthy,omitempty"`
+	// health is the result of the wait for the revision's health. It is empty if a newer revision ended that wait, or
+	// the sync failed before it.
+	// +optional
+	Health ReleaseHealthResult `json:"health,omitempty"`
 	// provenance is what the clusters that follow this one judge the release by.
 	// +optional
 	Provenance Provenance `json:"provenance,omitzero"`
@@ -69,6 +73,33 @@ type ReleaseRecord struct {
 	// +kubebuilder:validation:MaxLength=64
 	// +optional
 	Render string `json:"render,omitempty"`
+}
+
+// ReleaseHealthResult says whether a release has become healthy.
+//
+// +kubebuilder:validation:Enum=Pending;Healthy;Unhealthy
+type ReleaseHealthResult string
+
+// The results of the wait for a release's health.
+const (
+	ReleasePending   ReleaseHealthResult = "Pending"
+	ReleaseHealthy   ReleaseHealthResult = "Healthy"
+	ReleaseUnhealthy ReleaseHealthResult = "Unhealthy"
+)
+
+// ReleaseHealth is the wait for the applied release to become healthy.
+type ReleaseHealth struct {
+	// result is Pending until the release is healthy, or the deadline has passed. An Unhealthy release can still
+	// become Healthy. A Healthy one remains so, whereas status.health follows the objects.
+	// +required
+	Result ReleaseHealthResult `json:"result"`
+	// deadline is when a Pending release counts as Unhealthy. It moves while a rollout advances.
+	// +optional
+	Deadline *metav1.Time `json:"deadline,omitempty"`
+	// message says why the release is Unhealthy.
+	// +kubebuilder:validation:MaxLength=512
+	// +optional
+	Message string `json:"message,omitempty"`
 }
 
 // TestResult is the result of a chart's tests. A chart without test hooks passes.

@@ -189,6 +189,9 @@ type AddonStatus struct {
 	// +kubebuilder:validation:MaxLength=128
 	// +optional
 	DefinitionHash string `json:"definitionHash,omitempty"`
+	// releaseHealth says whether the applied release has become healthy in time.
+	// +optional
+	ReleaseHealth *ReleaseHealth `json:"releaseHealth,omitempty"`
 	// tests is the state of the applied release's tests, if spec.test is set.
 	// +optional
 	Tests *TestStatus `json:"tests,omitempty"`

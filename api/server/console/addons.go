@@ -171,12 +171,11 @@ func approvePlan(r *request) error {
 		return &httpError{status: http.StatusBadRequest, Message: "The form does not name a plan."}
 	}
 
-	notice := "approved"
 	if plan == client.NoPlan {
-		notice = "sync"
+		return r.act(http.MethodPost, "/fetch", nil, "sync")
 	}
 
-	return r.act(http.MethodPost, "/sync", map[string]string{"plan": plan}, notice)
+	return r.act(http.MethodPost, "/sync", map[string]string{"plan": plan}, "approved")
 }
 
 func refreshAddon(r *request) error { return r.act(http.MethodPost, "/refresh", nil, "refreshed") }

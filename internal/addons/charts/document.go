@@ -30,6 +30,8 @@ type cachedResponse struct {
 // was validated less than Limits.Fresh ago. To force a request, call expireIfOlder first.
 func (f *Fetcher) fetchDocument(ctx context.Context, s *session, u *url.URL, limit int64, encoding string) (string, error) {
 	key := s.key(u)
+	f.expireIfOlder(key, fetch.NotBefore(ctx))
+
 	return f.flights.Join(ctx, key, f.Limits.Total, func(ctx context.Context) (string, error) {
 		last := f.lastResponse(key)
 		if last.digest != "" && f.Now().Sub(last.validated) < f.Limits.Fresh {

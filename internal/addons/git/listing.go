@@ -46,7 +46,13 @@ func (r *Reader) resolveName(ctx context.Context, at location, name string, c *f
 		return listing{names: names}.resolve(name), classify(err)
 	}
 	began := r.Now()
-	for _, since := range []time.Time{began.Add(-listingTTL), began} {
+	oldest := began.Add(-listingTTL)
+
+	if fetch.NotBefore(ctx).After(oldest) {
+		oldest = began
+	}
+
+	for _, since := range []time.Time{oldest, began} {
 		l, err := r.list(ctx, at, c, since)
 		if found := l.resolve(name); found.Commit != "" || err != nil {
 			return found, err

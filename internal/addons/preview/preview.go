@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 	"time"
 
 	"helm.sh/helm/v3/pkg/release"
@@ -47,6 +48,9 @@ type Previewer struct {
 	Now       func() time.Time
 	// Self is the running Fairlead, which an add-on may contain.
 	Self plan.Installation
+
+	// refreshes holds a refresh for each add-on's name.
+	refreshes sync.Map
 }
 
 // Preview is the observed state of an add-on. Render and Hooks hold unmasked manifests, and so may contain

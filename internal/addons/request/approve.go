@@ -38,8 +38,8 @@ var (
 
 // ApprovalClient reads and patches Addons. It must bypass the cache.
 type ApprovalClient interface {
-	Get(ctx context.Context, key client.ObjectKey, obj client.Object, opts ...client.GetOption) error
-	Patch(ctx context.Context, obj client.Object, patch client.Patch, opts ...client.PatchOption) error
+	Getter
+	Patcher
 }
 
 // Approval identifies the plan to approve and the approver.
@@ -101,13 +101,10 @@ func planToApprove(a *addons.Addon, uid, requested string) (string, error) {
 	if a.Status.Plan != nil {
 		pending = a.Status.Plan.Hash
 	}
-	switch {
-	case uid != "" && string(a.UID) != uid:
-		return "", ErrGone
-	case !a.DeletionTimestamp.IsZero():
-		return "", ErrDeleting
-	case a.Suspended():
-		return "", fmt.Errorf("%w: set spec.suspend to false, and remove the annotation %s", ErrSuspended, addons.AnnotationPaused)
+
+	switch err := requireActive(a, uid); {
+	case err != nil:
+		return "", err
 	case requested != "" && requested == a.Spec.Approve && pending == "":
 		return requested, nil // the plan was already approved and applied, so a repeated call succeeds
 	case pending == "", halted(a):
@@ -117,6 +114,20 @@ func planToApprove(a *addons.Addon, uid, requested string) (string, error) {
 		return "", fmt.Errorf("%w: the pending plan is %s, not %s: review it with `fairlead addon diff %s` and approve that plan", ErrOtherPlan, pending, requested, a.Name)
 	}
 	return pending, nil
+}
+
+// requireActive returns why a cannot be synced at all, or nil.
+func requireActive(a *addons.Addon, uid string) error {
+	switch {
+	case uid != "" && string(a.UID) != uid:
+		return ErrGone
+	case !a.DeletionTimestamp.IsZero():
+		return ErrDeleting
+	case a.Suspended():
+		return fmt.Errorf("%w: set spec.suspend to false, and remove the annotation %s", ErrSuspended, addons.AnnotationPaused)
+	}
+
+	return nil
 }
 
 // NoPlanRemedy returns a message suffix with advice for an add-on that has no plan to approve, or "" if there is no

@@ -102,7 +102,7 @@ func (h inspection) entriesOf(ctx context.Context, addon *addons.Addon) []api.Ac
 func originOf(r addons.ReleaseRecord, entries []api.Activity) api.ReleaseOrigin {
 	origin := api.ReleaseOrigin{AddonRelease: api.AddonRelease{
 		Number: int(r.Number), Revision: r.Revision, Description: r.Description, Outcome: string(r.Outcome), Healthy: r.Healthy, Tests: string(r.Tests),
-		Commit: r.Commit, Version: addons.VersionOf(r.Revision, r.Commit),
+		Health: string(r.Health), Commit: r.Commit, Version: addons.VersionOf(r.Revision, r.Commit),
 	}}
 	if r.At != nil {
 		origin.At = r.At.UTC()

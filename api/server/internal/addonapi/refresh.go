@@ -31,7 +31,7 @@ func (s store) refreshAddon(w http.ResponseWriter, r *http.Request) error {
 	// If an earlier refresh is still pending, wait for it instead of requesting another. Each refresh makes the
 	// status outdated again, so a client that keeps retrying would never see a slow add-on become current.
 	previous, refreshed := before.Annotations[addons.AnnotationRefresh]
-	pending := refreshed && !s.statusIsCurrent(r.Context(), before)
+	pending := refreshed && !request.StatusIsCurrent(r.Context(), s.cache, before)
 	if !pending {
 		ctx, cancel := context.WithTimeout(r.Context(), httpapi.KubeWriteTimeout)
 		defer cancel()
@@ -54,7 +54,7 @@ func (s store) recordOutage(r *http.Request, objects []api.ObjectHealth) {
 	if err != nil || !slices.ContainsFunc(objects, promotion.Unhealthy) {
 		return
 	}
-	if health := addon.Status.Health; health != nil && health.Status == addons.HealthHealthy && addon.Status.Sync == nil && s.statusIsCurrent(r.Context(), addon) {
+	if health := addon.Status.Health; health != nil && health.Status == addons.HealthHealthy && addon.Status.Sync == nil && request.StatusIsCurrent(r.Context(), s.cache, addon) {
 		ctx, cancel := context.WithTimeout(r.Context(), httpapi.KubeWriteTimeout)
 		defer cancel()
 		_ = request.Refresh(ctx, s.objects, addon) // the follower's next check tries again
@@ -67,19 +67,7 @@ func (s store) awaitReconcile(ctx context.Context, addon *addons.Addon, hasWrite
 	err := wait.PollUntilContextTimeout(ctx, 50*time.Millisecond, refreshTimeout, false, func(ctx context.Context) (bool, error) {
 		var latest addons.Addon
 		err := s.cache.Get(ctx, client.ObjectKeyFromObject(addon), &latest)
-		return err == nil && hasWrite(&latest) && s.statusIsCurrent(ctx, &latest), err
+		return err == nil && hasWrite(&latest) && request.StatusIsCurrent(ctx, s.cache, &latest), err
 	})
 	return err == nil
-}
-
-// statusIsCurrent reports whether the status reflects the Addon's current inputs.
-func (s store) statusIsCurrent(ctx context.Context, addon *addons.Addon) bool {
-	ready := map[string]bool{}
-	for _, d := range addon.Spec.DependsOn {
-		var dependency addons.Addon
-		if s.cache.Get(ctx, client.ObjectKey{Name: d.Name}, &dependency) == nil {
-			ready[d.Name] = dependency.ReadyForDependents()
-		}
-	}
-	return addon.Status.ObservedInputs == addon.Inputs(ready)
 }

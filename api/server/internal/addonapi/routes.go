@@ -78,6 +78,7 @@ func (a *Routes) Register(r chi.Router, serve func(httpapi.Handler) http.Handler
 
 	route("GET /v1/addons/{name}/plan", plans{a.store, o.Sets, make(chan struct{}, maxPlanDownloads)}.getPlan)
 	route("POST /v1/addons/{name}/sync", approvals{o.Objects, o.Sets, o.Log}.syncAddon)
+	route("POST /v1/addons/{name}/fetch", view.fetchAddon)
 	route("POST /v1/addons/{name}/refresh", a.store.refreshAddon)
 	route("PUT /v1/addons/{name}/pause", a.store.pauseAddon)
 	route("DELETE /v1/addons/{name}/pause", a.store.pauseAddon)

@@ -50,6 +50,16 @@ func (h approvals) syncAddon(w http.ResponseWriter, r *http.Request) error {
 		workflow := wire.AddonID(wire.AddonRef{Name: addon.Name, UID: string(addon.UID)})
 		httpapi.Respond(w, http.StatusAccepted, api.Approval{Plan: addon.Spec.Approve, Generation: addon.Generation, WorkflowID: workflow})
 		return nil
+	case errors.Is(err, request.ErrNoPlan), errors.Is(err, request.ErrOtherPlan):
+		return h.refuseApproval(r, requested, errors.Is(err, request.ErrOtherPlan))
+	}
+
+	return refusalOfSync(r, err)
+}
+
+// refusalOfSync returns the response for an error of request.Approve or request.Fetch.
+func refusalOfSync(r *http.Request, err error) error {
+	switch {
 	case errors.Is(err, request.ErrGone):
 		return errUnknownAddon
 	case errors.Is(err, request.ErrDeleting):
@@ -59,8 +69,6 @@ func (h approvals) syncAddon(w http.ResponseWriter, r *http.Request) error {
 			addons.AnnotationPaused+", then retry")
 	case errors.Is(err, request.ErrHashRequired):
 		return httpapi.NewError(http.StatusConflict, "hash_required", err.Error())
-	case errors.Is(err, request.ErrNoPlan), errors.Is(err, request.ErrOtherPlan):
-		return h.refuseApproval(r, requested, errors.Is(err, request.ErrOtherPlan))
 	}
 	return err
 }

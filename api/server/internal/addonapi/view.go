@@ -95,6 +95,8 @@ type addonDetails struct {
 	HookRuns     []addons.HookRun     `json:"hookRuns"`
 	LastSynced   *metav1.Time         `json:"lastSynced,omitempty"`
 	Sync         *addons.SyncProgress `json:"sync,omitempty"`
+	// ReleaseHealth says whether the applied release has become healthy in time.
+	ReleaseHealth *addons.ReleaseHealth `json:"releaseHealth,omitempty"`
 	// History has the newest sync last.
 	History    []syncView         `json:"history"`
 	Conditions []metav1.Condition `json:"conditions"`
@@ -187,17 +189,27 @@ func (h views) getAddon(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	details := detailsOfAddon(addon)
-	repos := h.syncs.repos(r.Context())
+
+	details, err := h.describe(r.Context(), addon)
+	if err != nil {
+		return err
+	}
+
+	httpapi.Respond(w, http.StatusOK, details)
+
+	return nil
+}
+
+func (h views) describe(ctx context.Context, addon *addons.Addon) (details addonDetails, err error) {
+	details = detailsOfAddon(addon)
+	repos := h.syncs.repos(ctx)
 	details.addCommits(addon, repos)
 	details.addGitState(repos.Syncs[details.GitSync])
 	details.addWorkflows(addon, h.ui)
 	details.NewerVersion = h.newerVersion(addon)
-	if details.Dependents, err = h.store.dependents(r.Context(), addon.Name); err != nil {
-		return err
-	}
-	httpapi.Respond(w, http.StatusOK, details)
-	return nil
+	details.Dependents, err = h.store.dependents(ctx, addon.Name)
+
+	return details, err
 }
 
 func (h views) listChartVersions(w http.ResponseWriter, r *http.Request) error {
@@ -284,7 +296,7 @@ func detailsOfAddon(a *addons.Addon) addonDetails {
 		Hooks: httpapi.OrEmpty(a.Status.Hooks), HookRuns: httpapi.OrEmpty(a.Status.HookRuns),
 		LastSynced: a.Status.LastSynced, Sync: a.Status.Sync,
 		Conditions: httpapi.OrEmpty(a.Status.Conditions),
-		Releases:   []releaseView{}, Rollback: a.Status.Rollback,
+		Releases:   []releaseView{}, Rollback: a.Status.Rollback, ReleaseHealth: a.Status.ReleaseHealth,
 	}
 	if a.Annotations[addons.AnnotationPaused] == "true" {
 		d.PausedBy = a.Annotations[annotationPausedBy]

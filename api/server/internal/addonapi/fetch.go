@@ -1,0 +1,57 @@
+package addonapi
+
+import (
+	"context"
+	"net/http"
+
+	"example.com/fairlead/api/server/internal/httpapi"
+	"example.com/fairlead/internal/addons/request"
+)
+
+// fetchResult is client.Fetched.
+type fetchResult struct {
+	Addon   addonDetails `json:"addon"`
+	Plan    string       `json:"plan,omitempty"`
+	Problem string       `json:"problem,omitempty"`
+	Message string       `json:"message"`
+	Stopped bool         `json:"stopped,omitempty"`
+}
+
+// fetchAddon reads an add-on's definition and source from git, and responds with what that has led to.
+func (h views) fetchAddon(w http.ResponseWriter, r *http.Request) error {
+	if err := httpapi.OperatorOnly(r, "sync add-ons"); err != nil {
+		return err
+	}
+
+	name, err := addonName(r)
+	if err != nil {
+		return err
+	}
+
+	httpapi.ExtendDeadline(w, request.FetchTimeout)
+
+	ctx, cancel := context.WithTimeout(r.Context(), request.FetchTimeout+httpapi.KubeWriteTimeout)
+	defer cancel()
+
+	found, err := request.Fetch(ctx, h.store.objects, name, "")
+	if err != nil {
+		return refusalOfSync(r, err)
+	}
+
+	result := fetchResult{Plan: found.Plan(), Problem: found.Problem}
+
+	result.Message, err = found.Answer()
+	if err != nil {
+		result.Message = err.Error()
+		result.Stopped = true
+	}
+
+	result.Addon, err = h.describe(r.Context(), found.After)
+	if err != nil {
+		return err
+	}
+
+	httpapi.Respond(w, http.StatusOK, result)
+
+	return nil
+}

@@ -1,0 +1,84 @@
+package addoncli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"example.com/fairlead/api/client"
+	"example.com/fairlead/cmd/contexts"
+)
+
+// fetchAndSync is `addon sync` without --plan. before is the add-on as the command found it.
+func (s *syncOptions) fetchAndSync(ctx context.Context, api *client.Client, cmd *cobra.Command, before client.AddonDetails) error {
+	attended := !s.yes && s.attended(cmd)
+
+	found, err := s.fetch(ctx, api, before.Name, attended || s.waits(), cmd.PrintErrln)
+	if isUnsupported(err) {
+		cmd.PrintErrln("warning: git was not read, because the API is older than this client")
+
+		return s.approve(ctx, api, cmd, before)
+	} else if err != nil {
+		return err
+	}
+
+	// Only a person who sees a plan may approve one that did not exist when the command began.
+	if found.Plan != "" && (found.Plan == before.Plan.Hash || (attended && awaitsApproval(found.Addon))) {
+		if found.Problem != "" {
+			cmd.PrintErrln("warning: this plan may not match git: " + sanitize(found.Problem))
+		}
+
+		return s.approve(ctx, api, cmd, found.Addon)
+	}
+
+	if found.Stopped {
+		return stoppedByFetch(cmd, found)
+	}
+
+	if _, err := fmt.Fprintln(cmd.OutOrStdout(), sanitize(found.Message+healthSuffix(found.Addon.Addon))); err != nil || !s.waits() {
+		return err
+	}
+
+	return s.followFetched(ctx, api, found.Addon, cmd.PrintErrln)
+}
+
+// fetch has the add-on read git. If patient is set, it also waits for the plan of a change that waits behind a sync.
+func (s *syncOptions) fetch(ctx context.Context, api *client.Client, name string, patient bool, warn func(...any)) (client.Fetched, error) {
+	found, err := api.Fetch(ctx, name)
+	if err != nil || !patient || !waitsBehindSync(found.Addon) {
+		return found, err
+	}
+
+	if _, _, err := s.awaitNextPlan(ctx, api, found.Addon, s.timeout, warn); err != nil {
+		return found, err
+	}
+
+	return api.Fetch(ctx, name)
+}
+
+// followFetched waits for the sync that needed no approval, if any, and for its release's health.
+func (s *syncOptions) followFetched(ctx context.Context, api *client.Client, a client.AddonDetails, progress func(...any)) error {
+	began := client.Approval{Generation: a.ObservedGeneration}
+	if a.Sync != nil {
+		began.Plan = a.Sync.PlanHash
+	}
+
+	return s.watcher(api, a, began, progress).follow(ctx, s.timeout)
+}
+
+// stoppedByFetch returns the result of a fetch as an error. A command in it acts on the same cluster as cmd.
+func stoppedByFetch(cmd *cobra.Command, found client.Fetched) error {
+	if name := contexts.Named(cmd.Flags()); name != "" && found.Plan != "" && found.Problem == "" && awaitsApproval(found.Addon) {
+		found.Message += " " + contextFlag(name)
+	}
+
+	return errors.New(sanitize(found.Message))
+}
+
+func isUnsupported(err error) bool {
+	refusal, responded := errors.AsType[*client.Error](err)
+
+	return responded && refusal.Unsupported()
+}

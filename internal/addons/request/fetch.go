@@ -1,0 +1,186 @@
+package request
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/util/wait"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	addons "example.com/fairlead/api/addons/v1alpha1"
+	api "example.com/fairlead/api/client"
+	"example.com/fairlead/internal/addons/attribution"
+)
+
+// FetchTimeout is the longest time that Fetch waits. The GitSync and the add-on each get half of it.
+const FetchTimeout = time.Minute
+
+const fetchPoll = 100 * time.Millisecond
+
+// Fetched is the result of Fetch.
+type Fetched struct {
+	// Before and After are the Addon as Fetch found it and left it.
+	Before, After *addons.Addon
+	// Problem says why After may not match git, or is empty.
+	Problem string
+}
+
+// Fetch runs the add-on's GitSync, has the add-on read its source, and waits until the status shows the result. That
+// also retries a failed sync or failed tests. It approves nothing. If uid is set, another Addon of the name yields ErrGone.
+func Fetch(ctx context.Context, c ApprovalClient, name, uid string) (Fetched, error) {
+	f := Fetched{Before: &addons.Addon{}}
+
+	err := c.Get(ctx, client.ObjectKey{Name: name}, f.Before)
+	if err == nil {
+		f.Problem, err = syncGit(ctx, c, f.Before)
+	}
+
+	if err == nil {
+		err = f.reconcile(ctx, c, cmp.Or(uid, string(f.Before.UID)))
+	}
+
+	if apierrors.IsNotFound(err) {
+		err = ErrGone
+	}
+
+	if err != nil {
+		return f, fmt.Errorf("request a sync of add-on %s: %w", name, err)
+	}
+
+	return f, nil
+}
+
+// syncGit runs the GitSync that defines a, if there is one. It returns why a may still differ from its definition.
+func syncGit(ctx context.Context, c ApprovalClient, a *addons.Addon) (problem string, err error) {
+	g := &addons.GitSync{Name: a.Labels[addons.LabelGitSync]}
+	if g.Name == "" {
+		return "", nil
+	}
+
+	var inTime bool
+
+	err = Refresh(ctx, c, g)
+	if err == nil {
+		inTime, err = poll(ctx, c, g, func() bool { return g.Status.ObservedInputs == g.Inputs() })
+	}
+
+	switch {
+	case err != nil:
+		return "", client.IgnoreNotFound(err)
+	case !inTime:
+		return fmt.Sprintf("GitSync %s has not read git within %s", g.Name, FetchTimeout/2), nil
+	}
+
+	return g.Status.ProblemOf(a.Name), nil
+}
+
+// reconcile sets f.After, once the add-on has read its source.
+func (f *Fetched) reconcile(ctx context.Context, c ApprovalClient, uid string) error {
+	// The definition may just have resumed or removed the add-on.
+	a := &addons.Addon{}
+	if err := cmp.Or(c.Get(ctx, client.ObjectKeyFromObject(f.Before), a), requireActive(a, uid)); err != nil {
+		return err
+	}
+
+	if a.Status.FailedTests() {
+		if _, err := Approve(ctx, c, a.Name, uid, Approval{Plan: api.NoPlan}); err != nil && !isOutdated(err) {
+			return err
+		}
+	}
+
+	f.After = a
+	if err := Refresh(ctx, c, a); err != nil {
+		return err
+	}
+
+	// The source is usually in the repository that has just failed, and the request should not wait for it twice.
+	if f.Problem != "" {
+		return nil
+	}
+
+	inTime, err := poll(ctx, c, a, func() bool {
+		sync := a.Status.Sync
+		waitsBehindSync := sync != nil && sync.Next != "" && sync.NextGeneration >= a.Generation
+
+		return waitsBehindSync || StatusIsCurrent(ctx, c, a)
+	})
+	if !inTime {
+		f.Problem = fmt.Sprintf("the add-on has not read its source within %s", FetchTimeout/2)
+	}
+
+	return err
+}
+
+func isOutdated(err error) bool { return errors.Is(err, ErrNoPlan) || errors.Is(err, ErrOtherPlan) }
+
+// poll reads o again and again until `done` is true. inTime is false if that takes too long.
+func poll[T any, P interface {
+	*T
+	client.Object
+}](ctx context.Context, c Getter, o P, done func() bool) (inTime bool, err error) {
+	err = wait.PollUntilContextTimeout(ctx, fetchPoll, FetchTimeout/2, false, func(context.Context) (bool, error) {
+		// Decoding into o would retain the fields that have since been cleared.
+		var latest T
+		if err := c.Get(ctx, client.ObjectKeyFromObject(o), P(&latest)); err != nil {
+			return false, err
+		}
+
+		*o = latest
+
+		return done(), nil
+	})
+	if wait.Interrupted(err) {
+		return false, ctx.Err()
+	}
+
+	return err == nil, err
+}
+
+// Plan returns the hash of the plan that an approval would apply, or "".
+func (f Fetched) Plan() string {
+	s := &f.After.Status
+	hash := cmp.Or(s.Plan, &addons.Plan{}).Hash
+	begun := s.Sync != nil && s.Sync.PlanHash == hash && s.Summarize().WaitingFor != addons.WaitingForApproval
+
+	// The status retains the last plan while a newer change does not render.
+	outdated := s.Phase == addons.PhaseError && len(s.History) > 0 && attribution.Unplanned(s.History[len(s.History)-1])
+
+	if begun || outdated || halted(f.After) {
+		return ""
+	}
+
+	return hash
+}
+
+// Answer describes the add-on to a requester who approves nothing. It is an error if the requester must act.
+func (f Fetched) Answer() (string, error) {
+	a := f.After
+	was := f.Before.Status
+	waitingFor := a.Status.Summarize().WaitingFor
+	stopped := a.Status.Phase == addons.PhaseError || a.Status.Phase == addons.PhaseBlocked
+	state := strings.TrimSuffix(fmt.Sprintf("add-on %s is %s: %s", a.Name, cmp.Or(a.Status.Phase, addons.PhasePending), a.Status.Message), ": ")
+
+	switch {
+	case f.Problem != "":
+		return "", fmt.Errorf("add-on %s may not match git: %s", a.Name, f.Problem)
+	case f.Plan() != "" && (waitingFor == addons.WaitingForApproval || waitingFor == string(addons.HoldFollow)):
+		const format = "nothing was approved, because add-on %s has a new plan: review it with `fairlead addon diff %[1]s`, then run: fairlead addon sync %[1]s --plan %s"
+
+		return "", fmt.Errorf(format, a.Name, f.Plan())
+	case was.FailedTests():
+		return "requested another run of the tests; " + state, nil
+	case awaitsRetry(f.Before) && f.Before.Generation == a.Generation:
+		return "requested a retry; " + state, nil
+	case stopped:
+		return "", errors.New(state)
+	case was.Phase == addons.PhaseSynced && a.Status.Phase == addons.PhaseSynced && was.LastSynced.Equal(a.Status.LastSynced) && was.AppliedHash == a.Status.AppliedHash:
+		return "add-on " + a.Name + " is already in sync, and nothing has changed", nil
+	}
+
+	return state, nil
+}

@@ -1,0 +1,103 @@
+package addon
+
+import (
+	"time"
+
+	"go.temporal.io/sdk/workflow"
+
+	"example.com/fairlead/temporal/wire"
+	"example.com/fairlead/workflows/internal/loop"
+)
+
+// This file records whether a release becomes healthy in time. The wait follows the record of the sync, so it delays
+// neither drift correction nor a newer change. It needs only a timer, because a change of health arrives as a signal.
+
+// verdictRetry is the delay after a check that could not judge the release, as in an outage.
+const verdictRetry = time.Minute
+
+// withNewRelease starts the wait for the release that status records. passed is true if it has passed a check already.
+func (s *State) withNewRelease(status wire.AddonStatus, c wire.AddonClaim, passed bool, now time.Time) wire.AddonStatus {
+	switch {
+	case !s.has(recordsReleaseHealth):
+	case passed, status.Sets.Inventory == "":
+		status.ReleaseHealth = wire.AddonReleaseHealth{Result: wire.ReleaseHealthy}
+	default:
+		status.ReleaseHealth = wire.AddonReleaseHealth{Result: wire.ReleasePending, Deadline: now.Add(c.HealthTimeout).Unix()}
+	}
+
+	return status
+}
+
+// settleRelease records the release as healthy if status shows that it is, even after the deadline.
+func settleRelease(status wire.AddonStatus) wire.AddonStatus {
+	if status.ReleaseHealth.Result != "" && status.Sync == nil && status.Health.Status == wire.Healthy {
+		status.ReleaseHealth = wire.AddonReleaseHealth{Result: wire.ReleaseHealthy}
+	}
+
+	return status
+}
+
+// verdictAt returns when the applied release is judged. ok is false if it needs no verdict, or cannot get one now.
+func (s *State) verdictAt() (_ time.Time, ok bool) {
+	st := s.Stored
+	observed := s.Sync == nil && st.Phase != wire.AddonSuspended && st.Phase != wire.AddonUninstalling
+
+	return time.Unix(st.ReleaseHealth.Deadline, 0).UTC(), observed && st.ReleaseHealth.Result == wire.ReleasePending
+}
+
+// judgeRelease checks a release whose deadline has passed, and publishes the verdict or a later deadline.
+func (r *run) judgeRelease(ctx workflow.Context) error {
+	status := r.state.Stored
+	in := wire.AddonVerifyInput{Addon: r.addon, Inventory: status.Sets.Inventory, Shown: new(status.Health), Observes: true}
+	check := workflow.ExecuteActivity(withHealthOptions(ctx), wire.ActivityAddonVerify, in, wire.StillWaiting{})
+
+	health, err := resultOf[wire.AddonHealth](ctx, check)
+	if ctx.Err() != nil {
+		return ctx.Err()
+	}
+
+	if health.Status != "" {
+		status.Health = healthOf(health)
+	}
+
+	// A permanent error, such as a missing permission, would keep the operation open forever.
+	permanent := loop.FailureType(check.Get(ctx, nil)) == wire.FailurePermanent
+
+	switch {
+	case permanent:
+		status.ReleaseHealth = unhealthyRelease(err.Error())
+	case err != nil, health == wire.AddonHealth{}:
+		status.ReleaseHealth.Deadline = workflow.Now(ctx).Add(verdictRetry).Unix()
+	case health.PendingUntil != 0:
+		status.ReleaseHealth.Deadline = max(health.PendingUntil, workflow.Now(ctx).Unix()+1)
+	case health.Passed:
+		status.ReleaseHealth = wire.AddonReleaseHealth{Result: wire.ReleaseHealthy}
+	default:
+		status.ReleaseHealth = unhealthyRelease(joined(health.Status, health.Message))
+	}
+
+	return r.publishObserved(ctx, status)
+}
+
+func unhealthyRelease(cause string) wire.AddonReleaseHealth {
+	return wire.AddonReleaseHealth{Result: wire.ReleaseUnhealthy, Message: quote(clip("not healthy in time: "+cause), maxSyncFailure)}
+}
+
+// awaitHealth holds the operation open until its release has a verdict.
+func (o *execution) awaitHealth(ctx workflow.Context) error {
+	o.awaitedHealth = o.awaitedHealth || o.awaitsHealth()
+
+	return o.awaitJobWhile(ctx, o.awaitsHealth)
+}
+
+// awaitsHealth reports whether the operation's release is applied, and has no verdict yet.
+func (o *execution) awaitsHealth() bool {
+	_, pending := o.state.verdictAt()
+
+	return pending && o.isApplied()
+}
+
+// isUnhealthy reports whether the release that the operation has waited for was not healthy in time.
+func (o *execution) isUnhealthy() bool {
+	return o.awaitedHealth && o.state.Stored.ReleaseHealth.Result == wire.ReleaseUnhealthy
+}
