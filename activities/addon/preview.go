@@ -46,6 +46,7 @@ func (a *Activities) Preview(ctx context.Context, in wire.AddonPreviewInput) (wi
 	if observed.ToDo() {
 		out.Previous = previousRevision(o.Status.History, observed.Rollback.Automatic)
 		out.Cause = describeCause(o, attribution)
+		out = withChangedValues(out, observed.ChangedValues)
 	}
 
 	// A pinned render has passed these gates, whereas the dependencies' newest commit concerns a newer change.
@@ -93,6 +94,22 @@ func (a *Activities) observe(ctx context.Context, o *addons.Addon, pinned bool) 
 	}
 
 	return observed, a.continueRelease(ctx, o, observed.Plan)
+}
+
+// withChangedValues adds the names of the changed values to an operation's trigger, and to its message in the history.
+func withChangedValues(p wire.AddonPreview, changed string) wire.AddonPreview {
+	if changed == "" {
+		return p
+	}
+
+	p.Cause = strings.TrimPrefix(p.Cause+"; "+changed, "; ")
+
+	// The summary of a plan that only runs hooks must stay empty, so that the workflow names the hooks instead.
+	if p.Summary != "" {
+		p.Summary = changed + "; " + p.Summary
+	}
+
+	return p
 }
 
 // withRejectionFirst drops the wait for a dependency's change from a plan that a followed cluster has rejected. The status

@@ -26,6 +26,8 @@ type Facts struct {
 	Writes int
 	// Summary lists those writes, as many as fit in maxSummary bytes.
 	Summary string
+	// ChangedValues names the keys in which the chart's values differ from those of the running release, or is empty.
+	ChangedValues string
 	// Blocked explains why the plan must not be applied, with the remedy. It is empty otherwise.
 	Blocked string
 	// Adopts is a message if the sync would change existing objects while it adopts them (becomes their owner).

@@ -143,6 +143,12 @@ func (p *planning) summarize(ctx context.Context) (err error) {
 	}
 	secrets := Mask(p.rendered.Set, p.rendered.Secrets)
 	out.Facts = factsOf(out.Plan, before.inventory, p.rendered, secrets)
+
+	// The render of an unfinished install is not a running release.
+	if a.Status.Adopted {
+		out.ChangedValues = changedValues(before.applied, out.Render)
+	}
+
 	p.helm.report(out)
 	out.describeRollback()
 	missing, err := p.missingDependencies(ctx, a)

@@ -137,6 +137,7 @@ func (s *Sources) chartRelease(ctx context.Context, a *addons.Addon, in *inputs,
 	// A stored render retains its warnings, because they are part of its digest.
 	if err == nil && out.Known < 0 {
 		out.Warnings = r.warningsWithTests(ctx, out.Render)
+		out.ValueKeys = r.valueKeys(known)
 	}
 
 	if len(unavailable) == 0 || r.dependsOn(unavailable) {

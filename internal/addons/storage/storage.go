@@ -65,6 +65,9 @@ type Render struct {
 	Patterns map[string]string
 	// Lost names the fields whose generated values this render does not retain from the running release.
 	Lost []string
+	// ValueKeys maps a keyed digest of each of the chart's merged values, with its path, to the name to show for it, such as
+	// image.tag. It is nil if that is unknown, as for a folder of manifests or a render of 0.12.0. Content does not cover it.
+	ValueKeys map[string]string
 	// Recipes is not used. It is retained so that a render of 0.12.0 keeps its digest.
 	Recipes map[string]string
 }
@@ -144,6 +147,7 @@ type storedRender struct {
 	Recipes        map[string]string `json:"recipes,omitzero"`
 	Patterns       map[string]string `json:"patterns,omitzero"`
 	Lost           []string          `json:"lost,omitempty"`
+	ValueKeys      map[string]string `json:"valueKeys,omitzero"`
 }
 
 // PutRender stores a render and returns its digest.
@@ -170,7 +174,7 @@ func (r Render) stored() (storedRender, error) {
 		Revision: r.Revision, Version: r.Version, Digest: r.Digest, Content: r.Content, Input: r.Input, Answers: r.Answers, Set: set,
 		Release: r.Release, Own: r.Own, Warnings: r.Warnings, Unpatched: r.Unpatched, Followed: r.Followed, Uncertain: r.Uncertain,
 		Rules: r.Rules, Corrects: r.Corrects, Tests: r.Tests, SucceededHooks: r.SucceededHooks, Recipes: r.Recipes,
-		Findings: r.Findings, Patches: r.Patches, Patterns: r.Patterns, Lost: r.Lost,
+		Findings: r.Findings, Patches: r.Patches, Patterns: r.Patterns, Lost: r.Lost, ValueKeys: r.ValueKeys,
 	}, err
 }
 
@@ -189,7 +193,7 @@ func (s Store) Render(ctx context.Context, addon string, d Digest) (Render, erro
 		Input: stored.Input, Answers: stored.Answers, Set: set, Release: stored.Release, Own: stored.Own, Warnings: stored.Warnings,
 		Unpatched: stored.Unpatched, Followed: stored.Followed, Uncertain: stored.Uncertain, Rules: stored.Rules, Corrects: stored.Corrects, Tests: stored.Tests,
 		SucceededHooks: stored.SucceededHooks, Recipes: stored.Recipes, Findings: stored.Findings, Patches: stored.Patches,
-		Patterns: stored.Patterns, Lost: stored.Lost,
+		Patterns: stored.Patterns, Lost: stored.Lost, ValueKeys: stored.ValueKeys,
 	}, nil
 }
 
