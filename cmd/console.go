@@ -63,7 +63,9 @@ With a stored context or --api-url, it prints the console's address and exits.`,
 func printLinks(w io.Writer, links contexts.Links) {
 	out := "Console:     " + links.SignIn + "\n"
 	if links.TemporalUI != "" {
-		out += "Temporal UI: " + temporalui.UI{URL: links.TemporalUI, Namespace: links.TemporalNamespace}.Operations() + "\n"
+		// Only the chart's own Temporal is forwarded, and it always has the search attributes.
+		ownTemporal := links.TemporalAddress != ""
+		out += "Temporal UI: " + temporalui.UI{URL: links.TemporalUI, Namespace: links.TemporalNamespace}.OperationsAndPlans(ownTemporal) + "\n"
 	}
 
 	if links.TemporalAddress != "" {

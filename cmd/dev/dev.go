@@ -101,11 +101,12 @@ func (o devOptions) runComponents(ctx context.Context, stack *local.Stack, site 
 	env.Console = o.Console
 	env.AnyGatewayPort = true
 
-	if o.TemporalAddress == "" {
+	ownTemporal := o.TemporalAddress == ""
+	if ownTemporal {
 		env.TemporalRetention = historyRetention
 	}
 
-	operations := temporalui.UI{URL: o.Console.TemporalUI, Namespace: env.TemporalNamespace}.Operations()
+	operations := temporalui.UI{URL: o.Console.TemporalUI, Namespace: env.TemporalNamespace}.OperationsAndPlans(ownTemporal)
 	env.OnReady = func() { report.PrintReady(o.consoleBanner() + o.banner(stack, site.url, operations)) }
 
 	return o.withVMs(ctx, env.ProvidersFile, report, func() error { return o.Components.Run(ctx, env) })

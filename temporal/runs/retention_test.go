@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"net/url"
-	"os"
 	"slices"
 	"testing"
 	"time"
@@ -18,8 +17,6 @@ import (
 	"example.com/fairlead/temporal/temporalui"
 	"example.com/fairlead/temporal/wire"
 )
-
-func TestMain(m *testing.M) { os.Exit(localtest.Main(m)) }
 
 func TestRetentionIsRaisedAndNeverLowered(t *testing.T) {
 	t.Parallel()

@@ -30,8 +30,18 @@ func (u UI) Workflow(id, runID string) string {
 func (u UI) Schedule(id string) string { return u.page("schedules/" + url.PathEscape(id)) }
 
 // Operations links the list of all operations, with one row for each. Its query needs no custom search attribute.
-func (u UI) Operations() string {
-	return u.page("workflows?query=" + url.QueryEscape("WorkflowType IN "+OperationTypes()+` AND ExecutionStatus!="ContinuedAsNew"`))
+func (u UI) Operations() string { return u.list(operationsQuery()) }
+
+// OperationsAndPlans is like Operations, but also lists the workflows of the add-ons whose plans wait, which take the sync
+// signal. Temporal rejects a query with an unregistered search attribute. So unless the namespace is known to have
+// Fairlead's, the list has the workflows of all add-ons.
+func (u UI) OperationsAndPlans(hasSearchAttributes bool) string {
+	addons := `WorkflowType="` + wire.WorkflowAddon + `" AND ExecutionStatus="Running"`
+	if hasSearchAttributes {
+		addons += " AND " + wire.KeyAddonPhase.GetName() + " IN " + List([]string{wire.AddonOutOfSync, wire.AddonPending, wire.AddonBlocked})
+	}
+
+	return u.list("(" + operationsQuery() + ") OR (" + addons + ")")
 }
 
 // OperationTypes returns the workflow types of operations, as a list in a visibility query.
@@ -39,7 +49,7 @@ func OperationTypes() string {
 	return List(slices.Concat(wire.AddonOperations(), wire.ProxyOperations()))
 }
 
-// List returns workflow types as a list in a visibility query.
+// List returns values, such as workflow types, as a list in a visibility query.
 func List(types []string) string { return `("` + strings.Join(types, `","`) + `")` }
 
 // OperationIf returns id if it is a wire.OperationID with the given verb, such as "delete", and otherwise "".
@@ -51,6 +61,12 @@ func OperationIf(id, verb string) string {
 
 	return id
 }
+
+func operationsQuery() string {
+	return "WorkflowType IN " + OperationTypes() + ` AND ExecutionStatus!="ContinuedAsNew"`
+}
+
+func (u UI) list(query string) string { return u.page("workflows?query=" + url.QueryEscape(query)) }
 
 func (u UI) page(relative string) string {
 	if u.URL == "" {

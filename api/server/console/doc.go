@@ -20,6 +20,7 @@
 //
 // Pages update every two seconds, except in a background tab or while text is selected. The Workflow button opens the
 // last of up to 200 runs that changed something or had a failed activity, or the operation that this run started.
+// While an add-on's plan waits, it opens the running workflow that takes the sync signal.
 //
 // # Single sign-on
 //

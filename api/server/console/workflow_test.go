@@ -54,3 +54,43 @@ func TestPagesLinkOperations(t *testing.T) {
 		t.Error("without a Temporal UI, the add-on's page does not name its operation")
 	}
 }
+
+func TestTheButtonOpensTheAddonsOwnWorkflowWhileAPlanWaits(t *testing.T) {
+	const (
+		own       = "https://ui/namespaces/prod/workflows/addon%2Fvendor%2F"
+		operation = "https://ui/namespaces/prod/workflows/sync%2F7"
+	)
+
+	s := newSharedSite(t)
+	linked, err := console.New(console.Options{
+		API: s.api, Cluster: s.cluster, Log: slog.New(slog.DiscardHandler), TemporalUI: temporalui.UI{URL: "https://ui", Namespace: "prod"},
+		LastRun: func(context.Context, string) (string, string) { return "sync/7", "" },
+	})
+	check(t, err)
+
+	plan := &addons.Plan{Hash: planHash}
+	approval := &addons.Summary{WaitingFor: addons.WaitingForApproval}
+	earlier := &addons.SyncProgress{PlanHash: "earlier", Next: "newer", Applied: true}
+
+	for name, test := range map[string]struct {
+		status addons.AddonStatus
+		want   string
+	}{
+		"approval":              {addons.AddonStatus{Phase: addons.PhaseOutOfSync, Plan: plan, Summary: approval}, own},
+		"a hold":                {addons.AddonStatus{Phase: addons.PhasePending, Plan: plan, Hold: &addons.Hold{Reason: addons.HoldFreeze}}, own},
+		"beside a health wait":  {addons.AddonStatus{Phase: addons.PhaseSyncing, Plan: plan, Summary: approval, Sync: earlier}, own},
+		"the plan is applied":   {addons.AddonStatus{Phase: addons.PhaseSyncing, Plan: plan, Sync: &addons.SyncProgress{PlanHash: planHash}}, operation},
+		"the plan's sync fails": {addons.AddonStatus{Phase: addons.PhaseError, Plan: plan, Sync: &addons.SyncProgress{PlanHash: planHash}}, operation},
+		"no plan":               {addons.AddonStatus{Phase: addons.PhaseSynced}, operation},
+	} {
+		var addon addons.Addon
+
+		check(t, s.cluster.Get(t.Context(), client.ObjectKey{Name: "vendor"}, &addon))
+		addon.Status = test.status
+		check(t, s.cluster.Update(t.Context(), &addon))
+
+		if got := (site{linked}).do("read", "GET /workflow?id=addon/vendor/").Header().Get("Location"); got != test.want {
+			t.Errorf("%s: the button opens %s, want %s", name, got, test.want)
+		}
+	}
+}
