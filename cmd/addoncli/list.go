@@ -12,6 +12,7 @@ import (
 
 	"example.com/fairlead/api/client"
 	"example.com/fairlead/cmd/cli"
+	"example.com/fairlead/internal/pkg/text"
 )
 
 var healthStatuses = []string{"healthy", "progressing", "degraded", "missing", "unknown"}
@@ -25,6 +26,7 @@ func (c commands) list() *cobra.Command {
 		Long: `Lists the add-ons, starting with those that are down. REVISION is the last commit that changed what runs, after the chart's
 version if it has one. PENDING is the change that is not applied yet, and WAITING is what it waits for.
 NEWER is the latest chart version, as of the last hourly check. MESSAGE also names a pin and a skipped definition.
+At a terminal, columns are omitted and MESSAGE is shortened to fit the window; a pipe gets whole rows.
 A second table, on standard error, lists the changes that wait in pull requests, including installs.`,
 		Example: `  fairlead addon list
   fairlead addon list --health degraded
@@ -57,7 +59,7 @@ A second table, on standard error, lists the changes that wait in pull requests,
 				Proposals []client.Proposal `json:"proposals,omitempty"`
 			}{all, len(all), proposals})
 		}
-		t := cli.NewTable(cmd.OutOrStdout(), "NAME", "PHASE", "NAMESPACE", "REVISION", "HEALTH", "PENDING", "WAITING", "NEWER", "MESSAGE")
+		t := newAddonTable(cmd.OutOrStdout())
 		for _, a := range all {
 			t.Row(addonCells(a)...)
 		}
@@ -69,6 +71,25 @@ A second table, on standard error, lists the changes that wait in pull requests,
 		// Scripts take each line of standard output for an add-on.
 		return printProposals(cmd.ErrOrStderr(), proposals)
 	})
+}
+
+// newAddonTable returns the table for the rows of addonCells, with the given columns before theirs.
+func newAddonTable(w io.Writer, first ...string) *cli.FittedTable {
+	t := cli.NewFittedTable(w, append(first, "NAME", "PHASE", "NAMESPACE", "REVISION", "HEALTH", "PENDING", "WAITING", "NEWER", "MESSAGE")...)
+	t.Dispensable = []string{"NEWER", "NAMESPACE", "PENDING", "REVISION", "WAITING"}
+	t.Shorten = shortenToCause
+
+	return t
+}
+
+// shortenToCause shortens a message, and drops what follows the cause of a failure.
+func shortenToCause(message string, width int) string {
+	if cause := text.Cause(message); cause != "" {
+		before, _, _ := strings.Cut(message, cause)
+		message = before + cause
+	}
+
+	return text.Shorten(message, width)
 }
 
 // addonCells returns an add-on's row in `addon list`.

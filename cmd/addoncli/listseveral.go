@@ -45,7 +45,7 @@ func listSeveral(cmd *cobra.Command, clusters []*contexts.Cluster, _ []string) e
 		}{rows, len(rows), contexts.Failures(clusters)})
 	}
 
-	t := cli.NewTable(cmd.OutOrStdout(), "CLUSTER", "NAME", "PHASE", "NAMESPACE", "REVISION", "HEALTH", "PENDING", "WAITING", "NEWER", "MESSAGE")
+	t := newAddonTable(cmd.OutOrStdout(), "CLUSTER")
 	for _, row := range rows {
 		t.Row(append([]string{row.Cluster}, addonCells(row.Addon)...)...)
 	}

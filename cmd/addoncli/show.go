@@ -56,10 +56,19 @@ func statusLine(a client.Addon) string {
 	message := a.Message
 	awaitsHealth := a.WaitingFor == "Health" && a.Health != healthy
 
-	if (a.Phase == phaseSynced || a.Health == "Degraded" || awaitsHealth) && a.HealthMessage != "" {
+	if (a.Phase == phaseSynced || a.Health == "Degraded" || awaitsHealth) && addsHealth(a) {
 		message += "; " + a.HealthMessage
 	}
 	return sanitize(strings.Join(strings.Fields(message), " "))
+}
+
+// addsHealth reports whether the health message says something that the status message does not.
+func addsHealth(a client.Addon) bool {
+	// A rollback quotes the health that caused it. The pod's state may have moved on since, as from ErrImagePull to
+	// ImagePullBackOff, so the texts can differ.
+	quotesCause := a.Phase == "Syncing" && text.Cause(a.Message) != ""
+
+	return !quotesCause && !strings.Contains(a.Message, a.HealthMessage)
 }
 
 // describePhase describes the add-on's phase and its cause.
