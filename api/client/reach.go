@@ -1,7 +1,9 @@
 package client
 
 import (
+	"context"
 	"fmt"
+	"net/http"
 	"slices"
 	"strings"
 )
@@ -76,4 +78,32 @@ func (r *Reach) RemovalRefusal(file string) string {
 	return fmt.Sprintf("%s %s %s; pass --all-clusters (allClusters=true in the API) to remove it from every cluster. "+
 		"To remove it only here, add %s`exceptClusters: [%s]` to the definition; that commit uninstalls the objects only if it has the trailer Fairlead-Uninstall",
 		file, reaches, strings.Join(others, ", "), selector, r.Here)
+}
+
+// GitSyncClusters is the part of the response to GET /v1/gitsyncs that concerns other clusters.
+type GitSyncClusters struct {
+	GitSyncs []struct {
+		Spec struct {
+			Cluster       string
+			Follow, Peers []struct{}
+		}
+	}
+}
+
+// IsSingle reports whether no GitSync names its cluster, or another one.
+func (l GitSyncClusters) IsSingle() bool {
+	for _, g := range l.GitSyncs {
+		if g.Spec.Cluster != "" || len(g.Spec.Follow)+len(g.Spec.Peers) > 0 {
+			return false
+		}
+	}
+
+	return true
+}
+
+// IsSingleCluster is GitSyncClusters.IsSingle for the installation. It is false if the GitSyncs cannot be listed.
+func (c *Client) IsSingleCluster(ctx context.Context) bool {
+	var list GitSyncClusters
+
+	return c.doInto(ctx, call{method: http.MethodGet, path: "/v1/gitsyncs"}, &list) == nil && list.IsSingle()
 }

@@ -101,3 +101,13 @@ func (p *commitPrinter) result(done client.Commit, err error) error {
 
 	return err
 }
+
+// warnOfUnnamedClusters describes a commit whose reach is not known. It prints nothing in a single cluster.
+func warnOfUnnamedClusters(ctx context.Context, api *client.Client, cmd *cobra.Command, hint string) {
+	ctx, cancel := context.WithTimeout(ctx, reachTimeout)
+	defer cancel()
+
+	if !api.IsSingleCluster(ctx) {
+		cmd.PrintErrln(reachesEveryCluster + hint)
+	}
+}

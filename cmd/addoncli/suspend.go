@@ -39,7 +39,7 @@ func (c commands) suspend() *cobra.Command {
 		_ = out.announceFile(ctx, api, args[0]) // the commit reports an error
 
 		if out.atTerminal && out.announced == "" {
-			cmd.PrintErrln(reachesEveryCluster + out.hint)
+			warnOfUnnamedClusters(ctx, api, cmd, out.hint)
 		}
 
 		if !*yes && out.atTerminal {
@@ -56,7 +56,7 @@ func (c commands) suspend() *cobra.Command {
 		}
 
 		if !out.atTerminal && done.KnownReach() == nil {
-			cmd.PrintErrln(reachesEveryCluster + out.hint)
+			warnOfUnnamedClusters(ctx, api, cmd, out.hint)
 		}
 
 		return out.result(done, err)

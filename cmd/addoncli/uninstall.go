@@ -1,7 +1,6 @@
 package addoncli
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -71,8 +70,10 @@ func (u *uninstallOptions) run(ctx context.Context, api *client.Client, cmd *cob
 		return err
 	}
 
-	if a.GitSync != "" {
-		cmd.PrintErrln(cmp.Or(sanitize(reach.Summary()), reachesEveryCluster))
+	if reach != nil {
+		cmd.PrintErrln(sanitize(reach.Summary()))
+	} else if a.GitSync != "" {
+		warnOfUnnamedClusters(ctx, api, cmd, "")
 	}
 
 	if !u.yes {

@@ -97,7 +97,7 @@ func (s protectedStack) useCommands(name, style string) {
 	s.fairlead("addon", "resume", name)
 	s.awaitWord(name, "two")
 
-	s.exits(3, "every cluster", "uninstall", name, "--yes")
+	s.exits(3, "/pulls/", "uninstall", name, "--yes")
 	s.merge(style, "delete  ConfigMap")
 	s.awaitWord(name, "")
 }
@@ -123,11 +123,11 @@ func (s protectedStack) useConsole(name, style string) {
 	s.awaitWord(name, "two")
 	s.awaitNoLink()
 
-	b.await("every cluster")
+	b.await("Pause here skips git")
 	b.click("#suspend", "could not be committed", "in this cluster only", "Suspended")
 	b.click("#pause", "has ended", "Synced")
 
-	b.click("#remove", "every cluster")
+	b.click("#remove", "Both choices delete the definition")
 	b.fill("confirm", name)
 	b.click("#uninstall", "Not applied yet", "/pulls/")
 	s.merge(style, "delete  ConfigMap")

@@ -28,6 +28,8 @@ type addon struct {
 	Inventory inventory `json:"-"`
 	// Reach is where a commit to the definition goes, or nil.
 	Reach *client.Reach `json:"-"`
+	// SingleCluster is true if the installation knows of no other cluster that a commit could reach.
+	SingleCluster bool `json:"-"`
 }
 
 // RolledBack reports whether the add-on stays at a restored revision, so that its plan would undo the rollback.
@@ -142,7 +144,7 @@ func (r *request) showAddon(problem error) error {
 
 // gitState returns the errors that prevent the add-on in the URL from syncing with git, keyed by GitSync name, and its
 // proposals. If the add-on does not exist yet (`a` is nil), its GitSync is unknown, so all GitSyncs are checked.
-// It sets a.Reach.
+// It sets a.Reach and a.SingleCluster.
 func (r *request) gitState(a *addon) (problems map[string]string, proposals []client.Proposal, err error) {
 	if a != nil && a.GitSync == "" {
 		return nil, nil, nil
@@ -157,6 +159,7 @@ func (r *request) gitState(a *addon) (problems map[string]string, proposals []cl
 
 		if a != nil && a.GitSync == g.Name {
 			a.Reach = r.reachAt("/v1"+r.objectPath()+"/definition", g, pageReachWait)
+			a.SingleCluster = a.Reach == nil && r.isSingleCluster()
 		}
 
 		proposals = append(proposals, g.Proposals...)

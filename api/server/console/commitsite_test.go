@@ -48,6 +48,7 @@ type commitSite struct {
 	t       *testing.T
 	url     string
 	browser *http.Client
+	cluster client.Client
 	// first and tip are the commits from before the test's request.
 	first, tip string
 	// pushes receives pushMark.
@@ -101,6 +102,7 @@ func newCommitSite(t *testing.T, selector string) *commitSite {
 	t.Cleanup(listener.Close)
 
 	s.url = listener.URL
+	s.cluster = cluster
 	s.browser = &http.Client{Jar: jar}
 
 	return s

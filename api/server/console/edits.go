@@ -177,6 +177,7 @@ func (r *request) showRemoveForm(problem error) error {
 	}
 
 	page.Reach = d.KnownReach()
+	a.SingleCluster = page.Reach == nil && r.isSingleCluster()
 	page.Shared = len(page.Reach.Others()) > 0 || httpErrorOf(problem).Code == "other_clusters"
 	a.PlanError = r.get("/v1"+r.objectPath()+"/uninstall", &page.Removal)
 	page.Refused = httpErrorOf(a.PlanError).Code == "cannot_uninstall"
