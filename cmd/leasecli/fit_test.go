@@ -12,7 +12,7 @@ func TestOnlyATerminalLosesColumns(t *testing.T) {
 	for width, want := range map[int]string{0: "SITE DATA BANNED", 30: "SITE DATA BANNED", 20: "SITE DATA", 10: "SITE"} {
 		var out strings.Builder
 		table := newFittedTable(&out, "SITE", "DATA", "BANNED")
-		table.width = width
+		table.Width = width
 		table.Row("shop.test", "12 kB", "0")
 		err := table.Flush()
 		header, _, _ := strings.Cut(out.String(), "\n")

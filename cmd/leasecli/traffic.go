@@ -204,7 +204,7 @@ func printRuns(w io.Writer, runs []client.Run) error {
 
 // addRemainder adds a row for the traffic that no listed row accounts for, and a note on the number of hidden
 // rows. blanks fills the columns between the name and the counts.
-func addRemainder(t *fittedTable, other client.TrafficCounts, hidden int, blanks ...string) {
+func addRemainder(t *cli.FittedTable, other client.TrafficCounts, hidden int, blanks ...string) {
 	if other != (client.TrafficCounts{}) {
 		t.Row(countRow(other, append([]string{"(other)"}, blanks...)...)...)
 	}
@@ -229,7 +229,7 @@ func countRow(c client.TrafficCounts, first ...string) []string {
 	})
 }
 
-func flushWithPeriod(t *fittedTable, p client.TrafficPeriod) error {
+func flushWithPeriod(t *cli.FittedTable, p client.TrafficPeriod) error {
 	since := clockTime(p.From)
 	if p.CountingSince.After(p.From) {
 		since = clockTime(p.CountingSince) + ", when the API began to count"
