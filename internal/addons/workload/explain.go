@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 
@@ -15,6 +16,9 @@ import (
 // replaced. They never quote a log, a termination message or a probe's response, which may contain secrets.
 // text.Shorten recognizes their wording.
 
+// exitRelevantFor is how long after a restart a single exit can explain why a container is not ready.
+const exitRelevantFor = time.Minute
+
 // ExplainWaiting explains the first pod that is unschedulable or has a waiting or crashed container. It returns "" if
 // there is none.
 func ExplainWaiting(all []corev1.Pod) string { return first(all, waitingReason) }
@@ -23,18 +27,20 @@ func ExplainWaiting(all []corev1.Pod) string { return first(all, waitingReason) 
 // none.
 func ExplainFailure(all []corev1.Pod) string { return first(all, failureReason) }
 
-func first(all []corev1.Pod, explain func(*corev1.Pod) string) string {
+func first(all []corev1.Pod, explain func(*corev1.Pod, time.Time) string) string {
+	now := time.Now()
+
 	for i := range all {
-		if message := explain(&all[i]); message != "" {
+		if message := explain(&all[i], now); message != "" {
 			return message
 		}
 	}
 	return ""
 }
 
-func waitingReason(pod *corev1.Pod) string {
+func waitingReason(pod *corev1.Pod, now time.Time) string {
 	for i, c := range containers(pod) {
-		if message := crashed(pod, c); message != "" && !c.Ready {
+		if message := crashed(pod, c, now); message != "" && !c.Ready {
 			return message
 		}
 
@@ -57,19 +63,19 @@ func waitingReason(pod *corev1.Pod) string {
 	return ""
 }
 
-func failureReason(pod *corev1.Pod) string {
+func failureReason(pod *corev1.Pod, now time.Time) string {
 	for _, c := range containers(pod) {
-		if message := crashed(pod, c); message != "" {
+		if message := crashed(pod, c, now); message != "" {
 			return message
 		}
 	}
 	return pod.Status.Message
 }
 
-// crashed describes a container's last termination, if it was a failure.
-func crashed(pod *corev1.Pod, c corev1.ContainerStatus) string {
+// crashed describes a container's last termination, if it was a failure that the container has not recovered from.
+func crashed(pod *corev1.Pod, c corev1.ContainerStatus, now time.Time) string {
 	t := cmp.Or(c.State.Terminated, c.LastTerminationState.Terminated)
-	if t == nil {
+	if t == nil || hasRecovered(pod, c, now) {
 		return ""
 	}
 
@@ -85,6 +91,26 @@ func crashed(pod *corev1.Pod, c corev1.ContainerStatus) string {
 	}
 
 	return message
+}
+
+// hasRecovered reports whether a container's last termination is too old to explain its present state. The kubelet retains
+// that termination for the life of the pod.
+func hasRecovered(pod *corev1.Pod, c corev1.ContainerStatus, now time.Time) bool {
+	if c.State.Running == nil || c.State.Running.StartedAt.IsZero() {
+		return false
+	}
+
+	started := c.State.Running.StartedAt.Time
+	ready := condition(pod, corev1.PodReady)
+	wasReadySince := ready.Status == corev1.ConditionFalse && ready.LastTransitionTime.Sub(started) > recoverAfter
+
+	// In a crash loop, each run may last until a probe ends it.
+	relevantFor := exitRelevantFor
+	if crashLoops(c) {
+		relevantFor = StartGrace
+	}
+
+	return wasReadySince || now.Sub(started) > relevantFor
 }
 
 // schedulerFindings shortens a message of the scheduler, such as "0/3 nodes are available: 1 node(s) had untolerated

@@ -2,6 +2,7 @@ package workload_test
 
 import (
 	"testing"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -75,5 +76,41 @@ func TestWaitingAndFailureMessages(t *testing.T) {
 				t.Errorf("failure: %q, want %q", got, c.failures)
 			}
 		})
+	}
+}
+
+func TestAnExitExplainsOnlyAContainerThatHasNotRecovered(t *testing.T) {
+	const exit = "container web exited with code 0, probably because its liveness probe fails"
+
+	ago := func(d time.Duration) metav1.Time { return metav1.NewTime(time.Now().Add(-d)) }
+
+	for name, c := range map[string]struct {
+		restarts         int32
+		running, unready time.Duration
+		want             string
+	}{
+		"it has just restarted":         {1, 20 * time.Second, 21 * time.Second, exit},
+		"it restarted days ago":         {1, 120 * time.Hour, 121 * time.Hour, ""},
+		"it has outlived a single exit": {1, 2 * time.Minute, time.Hour, ""},
+		"it is in a slow crash loop":    {3, 2 * time.Minute, time.Hour, exit},
+		"it was in one days ago":        {3, 120 * time.Hour, 121 * time.Hour, ""},
+		"it was ready after a loop":     {3, 2 * time.Minute, 10 * time.Second, ""},
+	} {
+		all := []corev1.Pod{{
+			Spec: corev1.PodSpec{Containers: []corev1.Container{{Name: "web", LivenessProbe: &corev1.Probe{}}}},
+			Status: corev1.PodStatus{
+				Conditions: []corev1.PodCondition{{Type: corev1.PodReady, Status: corev1.ConditionFalse, LastTransitionTime: ago(c.unready)}},
+				ContainerStatuses: []corev1.ContainerStatus{{
+					Name: "web", RestartCount: c.restarts, State: corev1.ContainerState{Running: &corev1.ContainerStateRunning{StartedAt: ago(c.running)}},
+					LastTerminationState: corev1.ContainerState{
+						Terminated: &corev1.ContainerStateTerminated{StartedAt: ago(c.running + 3*time.Minute), FinishedAt: ago(c.running)},
+					},
+				}},
+			},
+		}}
+
+		if waiting, failure := workload.ExplainWaiting(all), workload.ExplainFailure(all); waiting != c.want || failure != c.want {
+			t.Errorf("%s: waiting = %q and failure = %q, want %q", name, waiting, failure, c.want)
+		}
 	}
 }
