@@ -41,3 +41,39 @@ func TestShortenRetainsTheEndOfAnyOtherMessage(t *testing.T) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
+
+func TestShortenRetainsTheErrorThatFollowsARollback(t *testing.T) {
+	const (
+		start   = "rolled back to revision 1 after the upgrade failed (not healthy within 15s: Degraded: Deployment shop/web: 0 of 1 replicas are ready; container web "
+		current = "; build the folder clusters/production/app: parse clusters/production/app/typo.yaml: yaml: line 1: did not find expected node content"
+		staying = "; staying there until the definition changes or someone syncs"
+	)
+
+	for _, cause := range []string{
+		"exited with code 1", "exited with code 137 (OOMKilled); and 2 more", `waits: ImagePullBackOff: Back-off pulling image "example.com/web:typo": ` + strings.Repeat("ü", 99),
+	} {
+		past := start + cause + ")"
+
+		if got := text.Shorten(past+current, 180); !strings.HasPrefix(got, "rolled back") || !strings.HasSuffix(got, current) || !strings.Contains(got, "…") {
+			t.Errorf("got %q, want the start, a mark and the whole current error", got)
+		}
+
+		if got := text.Shorten(past+staying, 180); !strings.Contains(got, cause[:18]) {
+			t.Errorf("got %q, want the cause of the rollback", got)
+		}
+
+		for limit := range 300 {
+			if got := text.Shorten(past+current, limit); len(got) > max(limit, len(" … ")) || !utf8.ValidString(got) {
+				t.Errorf("limit %d: got %d bytes: %q", limit, len(got), got)
+			}
+		}
+	}
+}
+
+func TestShortenMarksARemovedEnd(t *testing.T) {
+	message := strings.Repeat("a", 200) + " exited with code 1; " + strings.Repeat("b", 200)
+
+	if got := text.Shorten(message, 120); !strings.HasSuffix(got, "exited with code 1; …") || text.Cause(got) != text.Cause(message) {
+		t.Errorf("got %q, want the same cause, and a mark after it", got)
+	}
+}
