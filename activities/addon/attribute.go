@@ -23,8 +23,8 @@ import (
 //   - If nothing from git differs, it is the running release's, even if that is a rollback.
 //   - If the plan is a rollback, it is the restored release's.
 //
-// If a GitSync pins the source, its commit covers the files too. If no commit is known, views show only the source's
-// revision.
+// If a GitSync pins the source, its commit covers the files too. If no commit is known, as after a search that has
+// timed out, views show only the source's revision.
 func (a *Activities) recordCommit(ctx context.Context, o *addons.Addon, old, now *addons.AddonStatus, in wire.AddonPublishInput) {
 	e := &now.History[len(now.History)-1]
 
@@ -89,6 +89,8 @@ func pinDefinition(o *addons.Addon, old, now *addons.AddonStatus) {
 		now.Sync.DefinedBy = old.Sync.DefinedBy
 	case commit.ID != "":
 		now.Sync.DefinedBy = commit.String()
+	case o.Annotations[attribution.Annotation] == attribution.Unknown: // or else a later commit would be credited
+		now.Sync.DefinedBy = attribution.Unknown
 	}
 }
 
@@ -120,7 +122,7 @@ func previousRevision(history []addons.HistoryEntry, orFailed bool) (revision st
 // describeCause describes the commit that causes a plan. It returns "" if there is none.
 func describeCause(o *addons.Addon, plan addons.Attribution) string {
 	switch defining := attribution.Of(o); {
-	case plan.Cause == "":
+	case plan.Cause == "", plan.Commit == "":
 		return ""
 	case plan.Commit == defining.ID:
 		return wire.Summary(fmt.Sprintf("commit %.12s by %s: %s", plan.Commit, defining.Author, defining.Subject))

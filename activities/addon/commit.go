@@ -75,7 +75,12 @@ func (a *Activities) attribute(ctx context.Context, o *addons.Addon, c change) a
 	case c.maintains:
 		return addons.Attribution{Commit: facts.Running.Commit}
 	case facts.SourceMoved() && !facts.SourceInGitSync:
-		facts.FilesChangedBy = a.lastFileChange(ctx, o, facts.Running.Source, c.commit)
+		changedBy, err := a.lastFileChange(ctx, o, facts.Running.Source, c.commit)
+		if err != nil { // a name in the history is no reason to delay a sync
+			return addons.Attribution{}
+		}
+
+		facts.FilesChangedBy = changedBy
 	}
 
 	return attribution.Choose(facts)
@@ -85,10 +90,10 @@ func (a *Activities) attribute(ctx context.Context, o *addons.Addon, c change) a
 // on when the source was polled. It returns "" if they are the same at the commit `running`, which may be empty.
 //
 // The result is tip if it does not descend from `running`, as for a first install, a return to an earlier commit or
-// another repository. So it is if the history cannot be read.
-func (a *Activities) lastFileChange(ctx context.Context, o *addons.Addon, running, tip string) string {
+// another repository. It returns an error if the history cannot be read in time.
+func (a *Activities) lastFileChange(ctx context.Context, o *addons.Addon, running, tip string) (string, error) {
 	if !commitID.MatchString(running) {
-		return tip
+		return tip, nil
 	}
 
 	ctx, cancel := context.WithTimeout(ctx, historyTimeout)
@@ -96,30 +101,38 @@ func (a *Activities) lastFileChange(ctx context.Context, o *addons.Addon, runnin
 
 	repo, err := a.Previewer.Sources.Repository(ctx, o)
 	if err != nil {
-		return tip
+		return "", err
 	}
 
 	fingerprint := func(files fs.FS) string { return attribution.Fingerprint(source.Content(ctx, &o.Spec, files)) }
 	before, beforeErr := repo.Files(ctx, running)
-	now, err := repo.Files(ctx, tip)
+	now, nowErr := repo.Files(ctx, tip)
 
-	if errors.Join(beforeErr, err) == nil && fingerprint(before) == fingerprint(now) {
-		return ""
+	readErr := errors.Join(beforeErr, nowErr)
+	if readErr == nil && fingerprint(before) == fingerprint(now) {
+		return "", nil
+	}
+
+	// An interrupted fingerprint looks like a change.
+	if err := ctx.Err(); err != nil {
+		return "", err
+	}
+
+	// A repository that lacks the running commit, as after a force push, is not a failure.
+	if descends, err := repo.IsAncestor(ctx, running, tip); !descends {
+		return tip, err
+	}
+
+	if readErr != nil {
+		return "", readErr
 	}
 
 	// The usual push has one commit, and needs no search.
 	if single, _ := repo.IsParent(ctx, running, tip); single {
-		return tip
-	}
-
-	if descends, _ := repo.IsAncestor(ctx, running, tip); !descends {
-		return tip
+		return tip, nil
 	}
 
 	id, _, err := repo.Arrival(ctx, tip, fingerprint)
-	if err != nil {
-		return tip
-	}
 
-	return id
+	return id, err
 }

@@ -10,6 +10,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/addons/attribution"
 	"example.com/fairlead/internal/addons/git"
 	"example.com/fairlead/internal/addons/preview"
 	"example.com/fairlead/internal/addons/promotion"
@@ -206,4 +207,43 @@ func TestTheCommitDoesNotDependOnWhenTheSourceWasPolled(t *testing.T) {
 
 	a.sync(installed, wire.OutcomeSucceeded, 0)
 	a.wantRunning("a return to the first commit", installed)
+}
+
+func TestNoCommitIsCreditedIfTheSourceCannotBeSearched(t *testing.T) {
+	repo := testutil.NewGitRepo(t, map[string]string{"web/all.yaml": "{apiVersion: v1, kind: ConfigMap, metadata: {name: a}}"})
+	server := repo.Serve()
+
+	a := &syncedAddon{t: t}
+	a.Spec = addons.AddonSpec{Namespace: "web", Source: addons.AddonSource{Git: &addons.GitSource{Repo: server.URL, Path: "web"}}}
+	a.activities.Previewer = &preview.Previewer{Sources: &source.Sources{Git: &git.Reader{Dir: t.TempDir()}}}
+	a.sync(repo.Git("rev-parse", "HEAD"), wire.OutcomeSucceeded, 0)
+
+	tip := repo.Push("Edit the README", map[string]string{"README": "text"})
+
+	server.Close()
+	a.sync(tip, wire.OutcomeSucceeded, 0)
+	a.wantRunning("a failed search", "")
+
+	if got := a.Status.History[1].Commit; got != "" {
+		t.Errorf("commit of the sync = %s, want none", got)
+	}
+}
+
+func TestNoCommitIsCreditedIfTheGitSyncFoundNone(t *testing.T) {
+	a := &syncedAddon{t: t}
+	a.define(1)
+	a.sync("web-1.0.0", wire.OutcomeSucceeded, 0)
+
+	a.define(2)
+	a.Annotations[attribution.Annotation] = attribution.Unknown
+	a.sync("web-1.0.0", wire.OutcomeSucceeded, 0)
+	a.wantRunning("a change by an unknown commit", "")
+
+	a.sync("web-1.0.0", wire.OutcomeSucceeded, 0)
+	a.wantRunning("a change of valuesFrom", "")
+
+	a.define(3)
+	delete(a.Annotations, attribution.Annotation)
+	a.sync("web-1.0.0", wire.OutcomeSucceeded, 0)
+	a.wantRunning("the next change", "web-1.0.0@0000003")
 }

@@ -221,7 +221,8 @@ func noteNewer(holds *wire.AddonHolds, o *addons.Addon) {
 		return
 	}
 
-	commit := attribution.Of(o).ID
+	_, read := o.DefinedIn()
+	commit := cmp.Or(attribution.Of(o).ID, read)
 	note := fmt.Sprintf("commit %.7s is the newest that has soaked, while %s", commit, text.Head(waits, maxHoldBytes, "…"))
 	holds.Note = strings.TrimSuffix(note+"; "+holds.Note, "; ")
 	if holds.Schedule.Reason != "" {

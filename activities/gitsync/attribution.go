@@ -16,8 +16,8 @@ import (
 // attributionTimeout limits the time that one sync spends on finding the commits that changed its Addons.
 const attributionTimeout = 3 * time.Second
 
-// attributeWrites finds the commit that caused each planned write. A write stays credited to the tip if the search
-// fails, because a name in the history is no reason to delay a deployment.
+// attributeWrites finds the commit that caused each planned write. A write is credited to no commit if the search
+// fails. It goes ahead, because a name in the history is no reason to delay a deployment.
 func (p *plan) attributeWrites(ctx context.Context) {
 	if len(p.writes) == 0 {
 		return
@@ -40,7 +40,9 @@ func (p *plan) attributeWrites(ctx context.Context) {
 		}
 
 		id, summary, err := p.tip.Repo.Arrival(ctx, w.commit, p.fingerprint(ctx, w))
-		if err == nil && id != w.commit {
+		if err != nil {
+			w.changedBy = attribution.Unknown
+		} else if id != w.commit {
 			w.changedBy = attributionOf(id, summary)
 		}
 	}
@@ -64,10 +66,10 @@ func (p *plan) attributeSuspensions(ctx context.Context) {
 			return strconv.FormatBool(f.Err == nil && f.Definition.Spec.Suspend)
 		})
 		if err != nil {
-			id = p.tip.Commit
-			summary = p.commit
+			p.writes[i].suspension = attribution.Unknown
+		} else {
+			p.writes[i].suspension = attributionOf(id, summary)
 		}
-		p.writes[i].suspension = attributionOf(id, summary)
 	}
 }
 
@@ -103,9 +105,14 @@ func (p *plan) unreadChanges(ctx context.Context, w *write) (commits []string) {
 	fingerprint := p.fingerprint(ctx, w)
 
 	at, _, _ := strings.Cut(w.changedBy, "\n")
+	if at == attribution.Unknown {
+		return nil
+	}
+
 	if at == "" {
 		at = p.tip.Commit
 	}
+
 	for len(commits) < maxChanges {
 		parent, err := repo.FirstParent(ctx, at)
 		if err != nil || parent == "" || parent == synced {

@@ -95,3 +95,28 @@ func TestANewAddonIsCreditedToTheCommitThatItRuns(t *testing.T) {
 	w.sync("Synced")
 	equal(t, attribution.Of(w.addon("web")).ID, defined)
 }
+
+func TestNoCommitIsCreditedIfTheSearchFails(t *testing.T) {
+	w := newFixture(t, files{"addons/a.yaml": chart("a")})
+	w.sync("Synced")
+	w.Push("Suspend a", files{"addons/a.yaml": chart("a") + "suspend: true\n"})
+
+	// The search gives up after 200 commits.
+	for range 202 {
+		w.Git("commit", "--allow-empty", "--message", "Change nothing")
+	}
+
+	tip := w.Push("Add a README", files{"README.md": "text"})
+	w.sync("Synced")
+
+	a := w.addon("a")
+	_, read := a.DefinedIn()
+	equal(t, read, tip)
+	equal(t, a.Spec.Suspend, true)
+	equal(t, attribution.Of(a), attribution.Commit{})
+	equal(t, attribution.Suspension(a), attribution.Commit{})
+
+	next := w.Push("Resume a", files{"addons/a.yaml": chart("a")})
+	w.sync("Synced")
+	equal(t, attribution.Of(w.addon("a")).ID, next)
+}

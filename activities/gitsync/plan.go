@@ -160,7 +160,7 @@ func (p *plan) compare(ctx context.Context) (err error) {
 		current := p.existing[f.Name]
 		switch err := p.admit(f, current); {
 		case err != nil:
-			p.invalid = append(p.invalid, addons.InvalidFile{File: f.Path, Addon: p.addonOf(f), Message: err.Error()})
+			p.invalid = append(p.invalid, p.describeSkipped(f, err))
 		case current != nil && !current.DeletionTimestamp.IsZero():
 			p.deleting = append(p.deleting, f.Name)
 			if current.Uninstalls() {
@@ -180,6 +180,19 @@ func (p *plan) compare(ctx context.Context) (err error) {
 	p.holdUninstalls(ctx)
 	p.listUnread()
 	return err
+}
+
+// describeSkipped returns the entry of status.invalid for a file. The file that an Addon records is its definition, unless
+// the definition has moved. Any other file with that add-on's name is a duplicate.
+func (p *plan) describeSkipped(f *checkout.File, cause error) addons.InvalidFile {
+	name := p.addonOf(f)
+
+	var recorded string
+	if a := p.existing[name]; a != nil {
+		recorded, _ = a.DefinedIn()
+	}
+
+	return addons.InvalidFile{File: f.Path, Addon: name, Message: cause.Error(), Duplicate: name != "" && p.tip.Find(name, recorded) != f}
 }
 
 // addonOf returns the name of the add-on that a skipped file defines. An invalid file may have no readable name,

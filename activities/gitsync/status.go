@@ -140,7 +140,9 @@ func truncateLine(s string) string { return text.Head(strings.ToValidUTF8(s, "?"
 
 func truncateFiles(files []addons.InvalidFile) (fitted []addons.InvalidFile) {
 	for _, f := range files[:min(len(files), maxInvalid)] {
-		fitted = append(fitted, addons.InvalidFile{File: truncateMessage(f.File), Message: truncateMessage(f.Message), Addon: truncateLine(f.Addon)})
+		fitted = append(fitted, addons.InvalidFile{
+			File: truncateMessage(f.File), Message: truncateMessage(f.Message), Addon: truncateLine(f.Addon), Duplicate: f.Duplicate,
+		})
 	}
 	return fitted
 }

@@ -184,3 +184,24 @@ func TestMassRemovalWaitsForApproval(t *testing.T) {
 	w.Push("Install again", files{"addons/a.yaml": chart("a")})
 	w.sync("WaitingForDeletion")
 }
+
+func TestOnlyItsOwnFileIsAProblemOfAnAddon(t *testing.T) {
+	w := newFixture(t, files{"addons/web.yaml": chart("web")})
+	w.sync("Synced")
+
+	problemAfter := func(change files) string {
+		w.Push("Edit", change)
+		status := w.sync("InvalidDefinitions")
+
+		return status.ProblemOf("web")
+	}
+	invalid := chart("web") + "prnue: true\n"
+
+	// The copy sorts before the original.
+	equal(t, problemAfter(files{"addons/copy.yaml": chart("web")}), "")
+	equal(t, problemAfter(files{"addons/copy.yaml": invalid}), "")
+	contains(t, problemAfter(files{"addons/web.yaml": invalid}), "addons/web.yaml:4")
+
+	// The Addon still records web.yaml, but its definition has moved.
+	contains(t, problemAfter(files{"addons/web.yaml": ""}), "addons/copy.yaml:4")
+}

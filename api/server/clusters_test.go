@@ -235,11 +235,14 @@ func TestAClusterWarnsOfWhatKeepsItFromGit(t *testing.T) {
 	eu.editGitSync(func(g *addons.GitSync) {
 		g.Spec.Cluster = "us"
 		g.Status.Warning = "the entry"
-		g.Status.Invalid = []addons.InvalidFile{{Addon: "new", Message: "line 2"}, {Addon: "web", Message: "line 3"}}
+		g.Status.Invalid = []addons.InvalidFile{{Addon: "new", Message: "line 2"}, {Addon: "web", Message: "a copy", Duplicate: true}, {Addon: "web", Message: "line 3"}}
 		g.Status.Pins = []addons.Pin{{Addon: "web", Field: "git.path", Value: "v1"}}
 	})
 
-	want := []string{"staging is unreachable, so changes wait: it answers 502 Bad Gateway", "GitSync main skips 2 of its files: line 2", "GitSync main: the entry"}
+	want := []string{
+		"staging is unreachable, so changes wait: it answers 502 Bad Gateway", "GitSync main skips 2 of its files: line 2",
+		"GitSync main skips a duplicate definition: a copy", "GitSync main: the entry",
+	}
 
 	own := eu.view("")
 	if diff := cmp.Diff(want, own.Clusters[1].Warnings); diff != "" {

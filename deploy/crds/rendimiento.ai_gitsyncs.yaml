@@ -520,6 +520,10 @@ spec:
                       description: addon is the add-on that the file defines, as far
                         as that can be determined.
                       type: string
+                    duplicate:
+                      description: duplicate is true if another file defines that
+                        add-on, so that skipping this one does not affect it.
+                      type: boolean
                     file:
                       description: file is the path in the repository.
                       type: string
@@ -650,6 +654,10 @@ spec:
                       description: addon is the add-on that the file defines, as far
                         as that can be determined.
                       type: string
+                    duplicate:
+                      description: duplicate is true if another file defines that
+                        add-on, so that skipping this one does not affect it.
+                      type: boolean
                     file:
                       description: file is the path in the repository.
                       type: string

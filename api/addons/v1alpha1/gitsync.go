@@ -84,12 +84,22 @@ func (s *GitSyncStatus) ProblemOf(addon string) string {
 	if s.Incomplete() || s.PendingRemoval != nil && slices.Contains(s.PendingRemoval.Addons, addon) {
 		return ready.Message
 	}
-	if i := slices.IndexFunc(s.Invalid, func(f InvalidFile) bool { return f.Addon == addon }); i >= 0 {
-		return s.Invalid[i].Message
+
+	if reason := s.SkipReason(addon); reason != "" {
+		return reason
 	}
 
 	if held := s.HeldUninstall(addon); held != nil {
 		return held.Message
+	}
+
+	return ""
+}
+
+// SkipReason returns why the file that defines the named add-on was skipped, or "". A skipped copy does not count.
+func (s *GitSyncStatus) SkipReason(addon string) string {
+	if i := slices.IndexFunc(s.Invalid, func(f InvalidFile) bool { return f.Addon == addon && !f.Duplicate }); i >= 0 {
+		return s.Invalid[i].Message
 	}
 
 	return ""

@@ -254,6 +254,9 @@ type InvalidFile struct {
 	// addon is the add-on that the file defines, as far as that can be determined.
 	// +optional
 	Addon string `json:"addon,omitempty"`
+	// duplicate is true if another file defines that add-on, so that skipping this one does not affect it.
+	// +optional
+	Duplicate bool `json:"duplicate,omitempty"`
 }
 
 // Pin is a field of an add-on's source that an override sets.

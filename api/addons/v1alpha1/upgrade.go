@@ -126,6 +126,7 @@ func (s *AddonStatus) withCommits(releases []ReleaseRecord) []ReleaseRecord {
 		switch {
 		case i > 0 && r.restores() == 0 && r.hasSourcesOf(&releases[i-1]): // its sync may be credited to an older definition
 			r.Commit = releases[i-1].Commit
+		case len(syncs) == 1 && syncs[0].Cause != "" && syncs[0].Commit == "": // a commit caused it, but was not found
 		case len(syncs) == 1:
 			r.Commit = r.CommitAfter(releases[:i], syncs[0].Commit)
 		}

@@ -12,7 +12,7 @@ import (
 	api "example.com/fairlead/api/client"
 )
 
-// Annotation holds a Commit. It is absent if the commit that the GitSync read made the change itself.
+// Annotation holds a Commit, or Unknown. It is absent if the commit that the GitSync read made the change itself.
 const Annotation = "rendimiento.ai/changed-by"
 
 // SupersededAnnotation lists the commits that changed an Addon since it was last synced, newest first and separated by
@@ -21,6 +21,9 @@ const SupersededAnnotation = "fairlead.rendimiento.ai/superseded-commits"
 
 // SuspensionAnnotation holds the Commit that last set or cleared spec.suspend.
 const SuspensionAnnotation = "fairlead.rendimiento.ai/suspension"
+
+// Unknown replaces a Commit in an annotation if the search for it has failed or timed out.
+const Unknown = "unknown"
 
 // Commit is a commit that changed an add-on. Author and Subject are single lines.
 type Commit struct{ ID, Author, Subject string }
@@ -37,9 +40,9 @@ func Fingerprint(content []byte, err error) string {
 	return fmt.Sprintf("%x", sha256.Sum256(content))
 }
 
-// Of returns the commit that last changed a. It is empty for an Addon that does not come from git.
+// Of returns the commit that last changed a. It is empty for an Addon that does not come from git, or if the commit is Unknown.
 func Of(a *addons.Addon) Commit {
-	if c := parse(a.Annotations[Annotation]); c.ID != "" {
+	if c := parse(a.Annotations[Annotation]); c.ID != "" || a.Annotations[Annotation] == Unknown {
 		return c
 	}
 	_, id := a.DefinedIn()

@@ -10,7 +10,7 @@ import (
 // Facts are what a plan has read from git, and what is recorded about the running release.
 type Facts struct {
 	// Definition is the commit that last changed the Addon, and DefinedAt is the commit at which its GitSync read it. Both
-	// are empty for an Addon without a GitSync.
+	// are empty for an Addon without a GitSync, and Definition is if it is Unknown.
 	Definition, DefinedAt string
 	// Source is the commit of source.git, or "".
 	Source string
@@ -34,18 +34,23 @@ type Running struct {
 
 // Choose returns the commit of a plan that applies the source. It is pure.
 func Choose(f Facts) addons.Attribution {
-	redefined := f.DefinedAt != f.Running.DefinedAt && f.Definition != f.Running.Commit
-
 	switch {
 	case f.FilesChangedBy != "":
 		return addons.Attribution{Commit: f.FilesChangedBy, Cause: addons.CauseSource}
-	case f.Definition == "" && f.Source == "": // nothing comes from git, even if the running release did
+	case f.DefinedAt == "" && f.Source == "": // nothing comes from git, even if the running release did
 		return addons.Attribution{}
-	case f.Definition != "" && redefined, f.SourceInGitSync && f.SourceMoved():
+	case f.redefined(), f.SourceInGitSync && f.SourceMoved():
 		return addons.Attribution{Commit: f.Definition, Cause: addons.CauseDefinition}
 	}
 
 	return addons.Attribution{Commit: f.Running.Commit}
+}
+
+// redefined reports whether the GitSync has changed the Addon since the running release.
+func (f Facts) redefined() bool {
+	runs := f.DefinedAt == f.Running.DefinedAt || (f.Definition != "" && f.Definition == f.Running.Commit)
+
+	return f.DefinedAt != "" && !runs
 }
 
 // SourceMoved reports whether the plan has read another commit of source.git than the running release.
@@ -57,10 +62,10 @@ func FactsOf(a *addons.Addon, source string) Facts {
 	_, f.DefinedAt = a.DefinedIn()
 
 	followsBranch := a.Annotations[addons.AnnotationPin] != "" && source == f.DefinedAt
-	f.SourceInGitSync = f.Definition != "" && (a.SourcePinned() || followsBranch)
+	f.SourceInGitSync = f.DefinedAt != "" && (a.SourcePinned() || followsBranch)
 
 	// Without a GitSync, an edit of the path has no commit. The release's commit remains true only if it has the new files.
-	if f.Definition == "" {
+	if f.DefinedAt == "" {
 		f.Running.Source = cmp.Or(f.Running.Commit, f.Running.Source)
 	}
 

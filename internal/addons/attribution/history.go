@@ -9,50 +9,90 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	api "example.com/fairlead/api/client"
 	"example.com/fairlead/internal/addons/git/giturl"
+	"example.com/fairlead/internal/pkg/text"
 )
 
 var commitID = regexp.MustCompile(`^[0-9a-f]{40}$`)
 
-// presumedCause returns the commit that causes a sync of a revision, for a status that records none: its change could
-// not be planned, or release 0.11.0 or earlier planned it. The candidates are the revision, if it is a commit ID, and then
-// the commit that last changed the definition. One that a successful sync has already applied is skipped.
-func presumedCause(a *addons.Addon, history []addons.HistoryEntry, revision string) string {
-	moved := movesSource(history, revision)
-	if moved && !readByGitSync(a, revision) {
-		return revision
-	}
-	commit := Of(a).ID
-	if moved || !slices.ContainsFunc(history, func(e addons.HistoryEntry) bool { return e.Outcome == addons.OutcomeSucceeded && e.Commit == commit }) {
-		return commit
-	}
-	return ""
-}
+// messageStart is a number of bytes that every shortened copy of a failure's message retains.
+const messageStart = 64
 
 // Origin returns what to show for the revision of a change that has no release yet. If that revision is only the last
 // commit of a push, Origin returns the commit that changed a.
 func Origin(a *addons.Addon, revision string) string {
-	planned := attributionOfPlan(&a.Status)
+	planned := attributionOfPlan(a)
 
 	switch {
 	case !commitID.MatchString(revision):
 	case revision == a.Status.Revision && planned.Commit != "":
 		return planned.Commit
 	case readByGitSync(a, revision):
-		return Of(a).ID
+		return cmp.Or(Of(a).ID, revision)
 	}
 
 	return revision
 }
 
-// attributionOfPlan returns that of the plan that waits, runs or has failed. It is zero if a later change could not be
-// planned, because status.plan is then outdated.
-func attributionOfPlan(s *addons.AddonStatus) addons.Attribution {
-	last := len(s.History) - 1
-	if s.Plan == nil || (s.Phase == addons.PhaseError && last >= 0 && Unplanned(s.History[last])) {
+// PlanOutdated reports whether a has a later change than that of status.plan, which has failed without a plan or arrived
+// during a suspension.
+func PlanOutdated(a *addons.Addon) bool {
+	s := &a.Status
+	if RedefinedWhileSuspended(a) {
+		return s.Plan != nil && s.Plan.Attribution.Commit != Of(a).ID
+	}
+
+	return failedUnplanned(s)
+}
+
+// RedefinedWhileSuspended reports whether a is suspended, and has a newer definition than its running release. A commit that
+// suspends or resumes it does not count.
+func RedefinedWhileSuspended(a *addons.Addon) bool {
+	_, suspendedInGit := a.Annotations[SuspensionAnnotation]
+	bySuspension := suspendedInGit && Suspension(a).ID == Of(a).ID
+
+	return a.Suspended() && !bySuspension && redefined(a)
+}
+
+// redefined reports whether a is known to have a newer definition than its running release.
+func redefined(a *addons.Addon) bool {
+	f := FactsOf(a, "")
+	recorded := f.Running.DefinedAt != "" || !a.Status.Adopted
+
+	return recorded && f.redefined()
+}
+
+// attributionOfPlan returns that of the plan that waits, runs or has failed. It is zero if the plan is outdated.
+func attributionOfPlan(a *addons.Addon) addons.Attribution {
+	if a.Status.Plan == nil || PlanOutdated(a) {
 		return addons.Attribution{}
 	}
 
-	return s.Plan.Attribution
+	return a.Status.Plan.Attribution
+}
+
+// lastAttempt returns the index of the last entry of the history that is not a drift correction, or -1.
+func lastAttempt(s *addons.AddonStatus) int {
+	for i, e := range slices.Backward(s.History) {
+		if e.Purpose != addons.PurposeHeal {
+			return i
+		}
+	}
+
+	return -1
+}
+
+func failedUnplanned(s *addons.AddonStatus) bool {
+	last := lastAttempt(s)
+
+	return s.Phase == addons.PhaseError && last >= 0 && Unplanned(s.History[last])
+}
+
+// isCurrentFailure reports whether entry i of the history, which may be -1, records the present error. An outage adds no
+// entry, so the last one may be of a change that was fixed long ago. Only their messages distinguish the two.
+func isCurrentFailure(s *addons.AddonStatus, i int) bool {
+	failed := s.Phase == addons.PhaseError && i >= 0 && s.History[i].Outcome == addons.OutcomeFailed
+
+	return failed && strings.Contains(s.Message, text.Head(s.History[i].Message, messageStart, ""))
 }
 
 // InMessage replaces the source's revision in a message about a's status, if it is a commit, with the commit that the
@@ -134,34 +174,32 @@ func (r Repos) URL(a *addons.Addon, commit string) string {
 		return r.page(a, commit, InGitSync(a, i))
 	case a.Spec.Source.Git == nil, a.SourcePinned(), commit == Of(a).ID:
 		return r.page(a, commit, true)
-	case commit == a.Status.Revision, commit == attributionOfPlan(&a.Status).Commit:
+	case commit == a.Status.Revision, commit == attributionOfPlan(a).Commit:
 		return r.page(a, commit, false)
 	}
 	return ""
 }
 
-// Pending returns the commit whose change is not applied yet, or nil.
+// Pending returns the commit whose change is not applied yet, or nil. That is the commit of the plan, or else of the failed
+// attempt, or else of a definition that is newer than the running release.
 func (r Repos) Pending(a *addons.Addon) *api.CommitRef {
-	history := a.Status.History
-	planned := attributionOfPlan(&a.Status)
+	s := &a.Status
+	planned := attributionOfPlan(a)
 
-	id := planned.Commit
-	if id == "" {
-		id = presumedCause(a, history, a.Status.Revision)
-	} else if planned.Cause == "" {
-		return nil
-	}
-
-	switch last := len(history) - 1; {
-	case id == "":
-		return nil
-	case id == Of(a).ID:
+	switch last := lastAttempt(s); {
+	case planned.Commit == "" && isCurrentFailure(s, last):
+		return r.ofSync(a, last)
+	case planned.Commit == "" && redefined(a) && !failedUnplanned(s):
 		return r.Defining(a)
-	case last >= 0 && history[last].Commit == id: // the failed sync has found the author
+	case planned.Commit == "", planned.Cause == "":
+		return nil
+	case planned.Commit == Of(a).ID:
+		return r.Defining(a)
+	case last >= 0 && s.History[last].Commit == planned.Commit: // the failed sync has found the author
 		return r.ofSync(a, last)
 	}
 
-	return r.describe(a, Commit{ID: id}, planned.Cause == addons.CauseDefinition)
+	return r.describe(a, Commit{ID: planned.Commit}, planned.Cause == addons.CauseDefinition)
 }
 
 // Undone returns the commit whose change the latest rollback undid, or nil.

@@ -63,6 +63,8 @@ type GitSync struct {
 	// Error says why the GitSync is failing, and SkipReasons why it skips each add-on in Skipped.
 	Error       string            `json:"error,omitempty"`
 	SkipReasons map[string]string `json:"skipReasons,omitempty"`
+	// Duplicates has a message for each file that is skipped although its add-on is defined in another.
+	Duplicates []string `json:"duplicates,omitempty"`
 	// Follows names the clusters in spec.follow.
 	Follows []string `json:"follows,omitempty"`
 	// PendingRemoval is status.pendingRemoval.addons. The others are the status fields of the same names.
@@ -111,6 +113,8 @@ type Addon struct {
 	Hold *addons.Hold `json:"hold,omitempty"`
 	// PendingCommit is the commit whose change is not applied yet, or was rolled back, if that is known.
 	PendingCommit string `json:"pendingCommit,omitempty"`
+	// LacksChange is true if a suspended add-on has a change that it does not run, even if PendingCommit is not known.
+	LacksChange bool `json:"lacksChange,omitempty"`
 	// Message says why the add-on was rolled back, or else why it is not Synced.
 	Message string `json:"message,omitempty"`
 	// NewerWaits is the value of addons.AnnotationNewerWaits.
@@ -251,7 +255,11 @@ func NewReport(syncs []addons.GitSync, all []addons.Addon, now time.Time) Report
 		entry.Recursive = g.Spec.Recursive
 
 		for _, f := range g.Status.Invalid {
-			entry.Skipped = append(entry.Skipped, f.Addon)
+			if f.Duplicate {
+				entry.Duplicates = append(entry.Duplicates, f.Message)
+			} else {
+				entry.Skipped = append(entry.Skipped, f.Addon)
+			}
 		}
 
 		addGitSyncDisplayFields(&entry, g)

@@ -2,6 +2,7 @@ package promotion
 
 import (
 	"cmp"
+	"slices"
 
 	"k8s.io/apimachinery/pkg/api/meta"
 
@@ -21,7 +22,9 @@ func addGitSyncDisplayFields(out *GitSync, g *addons.GitSync) {
 	out.SkipReasons = map[string]string{}
 
 	for _, f := range s.Invalid {
-		out.SkipReasons[f.Addon] = f.Message
+		if !f.Duplicate {
+			out.SkipReasons[f.Addon] = f.Message
+		}
 	}
 
 	for _, cluster := range g.Spec.Follow {
@@ -67,8 +70,36 @@ func addAddonDisplayFields(out *Addon, a *addons.Addon) {
 		commit = cmp.Or(attribution.Repos{}.Undone(a), commit)
 	}
 
-	// The commit that suspends an add-on is never synced, but has taken effect.
-	if commit != nil && (!a.Spec.Suspend || commit.ID != attribution.Suspension(a).ID) {
+	if attribution.PlanOutdated(a) {
+		out.Pending = ""
+		out.PendingVersion = ""
+	}
+
+	// A commit that suspends or resumes an add-on has taken effect without a sync, unless it brings other changes too.
+	newContent := a.Suspended() && hasNewContent(a)
+	onlySuspends := a.Suspended() && commit != nil && commit.ID == attribution.Suspension(a).ID && !newContent
+
+	if commit != nil && !onlySuspends {
 		out.PendingCommit = commit.ID
 	}
+
+	out.LacksChange = newContent || attribution.RedefinedWhileSuspended(a)
+}
+
+// hasNewContent reports whether status.content records other inputs for a's present definition than for its running release.
+func hasNewContent(a *addons.Addon) bool {
+	s := &a.Status
+	if s.Content == nil || s.Content.ObservedGeneration != a.Generation {
+		return false
+	}
+
+	versions := Versions(s.Content)
+
+	for _, v := range slices.Backward(versions) {
+		if v.Hash != "" && v.Hash == s.AppliedHash {
+			return !v.Content.Equal(versions[len(versions)-1].Content)
+		}
+	}
+
+	return false
 }

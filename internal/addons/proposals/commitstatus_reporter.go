@@ -116,13 +116,14 @@ func (r *StatusReporter) report(ctx context.Context, g *addons.GitSync, managed 
 	}
 }
 
-// blame returns the commit that made a definition file invalid, or "" if git cannot be read.
+// blame returns the commit that made a definition file invalid, or "" if the search times out. If git refuses the search, it
+// returns the last commit that was synced, at which the file is known to be invalid.
 func (r *StatusReporter) blame(ctx context.Context, g *addons.GitSync, file string) string {
 	ctx, cancel := context.WithTimeout(ctx, postTimeout)
 	defer cancel()
 	repo, err := r.Source.OpenRepository(ctx, g)
 	if err != nil {
-		return ""
+		return g.Status.Commit
 	}
 
 	commit, _, err := repo.Arrival(ctx, g.Status.Commit, func(files fs.FS) string {
@@ -135,9 +136,14 @@ func (r *StatusReporter) blame(ctx context.Context, g *addons.GitSync, file stri
 
 		return attribution.Fingerprint(scope.Identify(files, file))
 	})
-	if err != nil {
+
+	switch {
+	case ctx.Err() != nil:
 		return ""
+	case err != nil:
+		return g.Status.Commit
 	}
+
 	return commit
 }
 

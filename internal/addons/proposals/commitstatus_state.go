@@ -76,7 +76,7 @@ func update(l *attribution.Ledger, g *addons.GitSync, managed []*addons.Addon, n
 
 // unseenCommits returns the commits that an add-on's new commit overtook before they got a status.
 func unseenCommits(l *attribution.Ledger, a *addons.Addon, commit, state string) []string {
-	if state == "" || l.Find(a.Name, commit) != nil {
+	if state == "" || commit == "" || l.Find(a.Name, commit) != nil {
 		return nil
 	}
 	earlier := strings.Fields(a.Annotations[attribution.SupersededAnnotation])
@@ -87,13 +87,14 @@ func unseenCommits(l *attribution.Ledger, a *addons.Addon, commit, state string)
 	return earlier
 }
 
-// breakingCommit returns the commit to blame for an invalid file. It searches once, so later pushes are not blamed.
+// breakingCommit returns the commit to blame for an invalid file. It searches once, so later pushes are not blamed. If the
+// search times out, it returns "", and the next update searches again.
 func breakingCommit(l *attribution.Ledger, f addons.InvalidFile, tip string, blame func(file string) string) string {
 	if i := slices.IndexFunc(l.Statuses, func(s attribution.Status) bool { return s.Addon == f.Addon && s.State == invalid }); i >= 0 {
 		return l.Statuses[i].Commit
 	}
 	// A file can also become invalid without changing, as when its GitSync is confined.
-	if commit := blame(f.File); commit != "" && l.Find(f.Addon, commit) == nil {
+	if commit := blame(f.File); commit == "" || l.Find(f.Addon, commit) == nil {
 		return commit
 	}
 	return tip
@@ -178,7 +179,12 @@ var waitsFor = map[string]string{
 
 // outcomeOf returns the result of a commit's last sync, or "" if it has had none.
 func outcomeOf(s *addons.AddonStatus, commit string, now time.Time) (state string) {
+	if commit == "" {
+		return ""
+	}
+
 	latest := false
+
 	for _, e := range s.History {
 		switch {
 		case e.Purpose == addons.PurposeRollback && e.Outcome == addons.OutcomeSucceeded && latest:

@@ -2,6 +2,7 @@ package proposals
 
 import (
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -90,5 +91,30 @@ func TestACommitWithoutAPlanIsNotRolledBack(t *testing.T) {
 		if got := outcomeOf(s, commit, time.Now()); got != want {
 			t.Errorf("state of commit %s = %q, want %q", commit, got, want)
 		}
+	}
+}
+
+func TestAnUnknownCommitGetsNoStatusAndConcludesTheEarlierOne(t *testing.T) {
+	a := &addons.Addon{Status: addons.AddonStatus{Phase: addons.PhaseSynced}}
+	a.Name = "web"
+	a.Annotations = map[string]string{addons.AnnotationSource: "web.yaml@tip", attribution.Annotation: attribution.Unknown, attribution.SupersededAnnotation: "c1"}
+	g := &addons.GitSync{Status: addons.GitSyncStatus{Commit: "tip", Invalid: []addons.InvalidFile{{File: "dns.yaml", Addon: "dns"}}}}
+	ledger := attribution.Ledger{Statuses: []attribution.Status{{Addon: "web", Commit: "c1", State: waiting, Posted: true}}}
+	timedOut := func(string) string { return "" }
+
+	update(&ledger, g, []*addons.Addon{a}, time.Now(), timedOut)
+
+	if want := []attribution.Status{{Addon: "web", Commit: "c1", State: included}}; !slices.Equal(ledger.Statuses, want) {
+		t.Fatalf("statuses = %+v, want %+v", ledger.Statuses, want)
+	}
+
+	ledger.Statuses[0].Posted = true
+
+	for range 2 {
+		update(&ledger, g, []*addons.Addon{a}, time.Now(), timedOut)
+	}
+
+	if len(ledger.Statuses) > 0 {
+		t.Errorf("after the post, statuses = %+v, want none", ledger.Statuses)
 	}
 }

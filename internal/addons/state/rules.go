@@ -18,9 +18,9 @@ const (
 	pollGrace = time.Minute
 )
 
-// skipped applies if a GitSync skips the add-on's definition.
-func skipped(report *promotion.Report, name string) verdict {
-	for _, g := range report.GitSyncs {
+// skipped applies if one of the GitSyncs skips the add-on's definition.
+func skipped(name string, syncs ...promotion.GitSync) verdict {
+	for _, g := range syncs {
 		if slices.Contains(g.Skipped, name) {
 			return verdict{state: api.StateInvalidDefinition, concern: Problem, message: g.SkipReasons[name]}
 		}
@@ -48,10 +48,12 @@ func absent(report *promotion.Report, name string, now time.Time, others []*prom
 
 // broken applies if the add-on has stopped, because of a failure or a person.
 func broken(a *promotion.Addon) verdict {
+	behind := a.LacksChange || cmp.Or(a.Pending, a.PendingCommit, a.NewerWaits) != ""
+
 	switch {
 	case a.Unreadable, a.Phase == addons.PhaseError, a.Phase == addons.PhaseBlocked:
 		return verdict{state: api.StateFailed, concern: Problem, message: a.Message}
-	case a.Phase == addons.PhaseSuspended && cmp.Or(a.Pending, a.PendingCommit) != "":
+	case a.Phase == addons.PhaseSuspended && behind:
 		return verdict{state: api.StateSuspended, concern: Behind}
 	case a.Phase == addons.PhaseSuspended:
 		return verdict{state: api.StateSuspended}
@@ -136,7 +138,7 @@ func unread(g promotion.GitSync, now time.Time, others []*promotion.Report) verd
 		return verdict{state: api.StateUnknown, concern: Behind, message: "GitSync " + g.Name + " is failing"}
 	case g.Commit == "":
 		return verdict{state: api.StateUnknown, message: "GitSync " + g.Name + " has synced no commit, or was deleted"}
-	case len(g.Skipped) >= maxSkipped:
+	case len(g.Skipped)+len(g.Duplicates) >= maxSkipped:
 		return verdict{state: api.StateUnknown, concern: Behind, message: "GitSync " + g.Name + " skips more files than it can list"}
 	}
 

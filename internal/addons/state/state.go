@@ -74,11 +74,11 @@ func Of(report *promotion.Report, name string, now time.Time, others ...*promoti
 	// The first rule that applies decides. The phase, the health and the pin are shown beside its verdict.
 	if a := report.Find(name); a == nil {
 		r.Phase = api.PhaseNotDefined
-		v = cmp.Or(skipped(report, name), absent(report, name, now, others))
+		v = cmp.Or(skipped(name, report.GitSyncs...), absent(report, name, now, others))
 	} else {
 		g := gitSyncOf(report, a)
 		r = describe(a, g)
-		v = cmp.Or(skipped(report, name), broken(a), leaving(a, g), changing(a), leftBehind(a, g), unread(g, now, others), settled(a, g))
+		v = cmp.Or(skipped(name, g), broken(a), leaving(a, g), changing(a), leftBehind(a, g), unread(g, now, others), settled(a, g))
 	}
 
 	// The pending version belongs to the Addon's own commit.

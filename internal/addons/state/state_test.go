@@ -240,3 +240,91 @@ func TestAReportsTextIsBoundedAndRetainsItsEnd(t *testing.T) {
 		t.Errorf("state = %.5000q, want less than 4,000 printable bytes with the cause", all)
 	}
 }
+
+func TestACopyOfADefinitionDoesNotMakeItInvalid(t *testing.T) {
+	copied := func(c *cluster) {
+		c.sync.Status.Invalid = append(c.sync.Status.Invalid, addons.InvalidFile{Addon: "web", Message: "already defined", Duplicate: true})
+	}
+	byHand := func(c *cluster) { c.web.ObjectMeta = metav1.ObjectMeta{Name: "web"} }
+
+	for name, test := range map[string]struct {
+		*cluster
+
+		want string
+	}{
+		"a copy":                      {newCluster(copied), "up to date"},
+		"a copy of an invalid file":   {newCluster(skipped, copied), "invalid definition line 3 (problem)"},
+		"the same, without an Addon":  {newCluster(absent, skipped, copied), "invalid definition line 3 (problem)"},
+		"a file for an Addon by hand": {newCluster(skipped, byHand), "up to date"},
+	} {
+		if got := describe(state.Of(test.report(t), "web", now)); got != test.want {
+			t.Errorf("%s: state = %s, want %s", name, got, test.want)
+		}
+	}
+}
+
+func TestAPausedAddonIsBehindOnlyIfItLacksAChange(t *testing.T) {
+	source := strings.Repeat("c", 40)
+
+	// The source is in another repository, so no entry of the history has the definition's commit.
+	paused := func(c *cluster) {
+		c.web.Annotations[addons.AnnotationPaused] = "true"
+		c.web.Status = addons.AddonStatus{
+			Phase: addons.PhaseSuspended, Revision: source, Adopted: true, AppliedHash: "runs", Sets: &addons.Sets{Render: "runs"},
+			History: []addons.HistoryEntry{{Revision: source, Commit: source, Cause: addons.CauseSource, PlanHash: "first", Outcome: addons.OutcomeSucceeded}},
+			Releases: []addons.ReleaseRecord{{
+				Number: 1, Revision: source, Commit: source, Hash: "runs", Render: "runs", Outcome: addons.OutcomeSucceeded,
+				Provenance: addons.Provenance{FirstCommit: good, SourceCommit: source},
+			}},
+			Content: &addons.ContentHistory{},
+		}
+
+		promotion.Append(c.web.Status.Content, promotion.Content{1: {}}, now)
+		c.web.Status.Content.Records[0].Hash = "runs"
+	}
+	redefined := pushed(addons.PhaseSuspended)
+	newContent := func(c *cluster) { promotion.Append(c.web.Status.Content, promotion.Content{2: {}}, now) }
+	bySuspension := func(c *cluster) {
+		c.web.Spec.Suspend = true
+		c.web.Annotations[attribution.SuspensionAnnotation] = attribution.Commit{ID: next}.String()
+	}
+	resumedInGit := func(c *cluster) { c.web.Spec.Suspend = false }
+	uncredited := func(c *cluster) { c.web.Annotations[attribution.Annotation] = attribution.Unknown }
+	driftWaited := func(c *cluster) {
+		c.web.Status.Plan = &addons.Plan{Hash: "heal", Attribution: addons.Attribution{Commit: source}}
+	}
+
+	for name, test := range map[string]struct {
+		*cluster
+
+		want string
+	}{
+		"nothing was pushed":           {newCluster(paused), "suspended"},
+		"a commit only suspends":       {newCluster(paused, redefined, bySuspension), "suspended"},
+		"a commit only resumes":        {newCluster(paused, redefined, bySuspension, resumedInGit), "suspended"},
+		"a new definition":             {newCluster(paused, redefined), "suspended [pending: next] (behind)"},
+		"the same, after another plan": {newCluster(paused, driftWaited, redefined), "suspended [pending: next, waiting: Resume] (behind)"},
+		"the same, by an unknown one":  {newCluster(paused, redefined, uncredited), "suspended (behind)"},
+		"a commit suspends and edits":  {newCluster(paused, redefined, bySuspension, newContent), "suspended [pending: next] (behind)"},
+		"the source had moved":         {newCluster(paused, newContent), "suspended (behind)"},
+	} {
+		if got := describe(state.Of(test.report(t), "web", now)); got != test.want {
+			t.Errorf("%s: state = %s, want %s", name, got, test.want)
+		}
+	}
+}
+
+func TestAFixThatDoesNotRenderReplacesThePendingPlan(t *testing.T) {
+	c := newCluster(func(c *cluster) {
+		s := &c.web.Status
+		s.Phase = addons.PhaseError
+		s.Message = "typo"
+		s.Revision = "web-2.0.0"
+		s.Plan = &addons.Plan{Hash: "second"}
+		s.History = append(s.History, addons.HistoryEntry{Commit: next, Cause: addons.CauseSource, Outcome: addons.OutcomeFailed, Message: "typo"})
+	})
+
+	if got, want := describe(state.Of(c.report(t), "web", now)), "failed [pending: next] typo (problem)"; got != want {
+		t.Errorf("state = %s, want %s", got, want)
+	}
+}

@@ -70,7 +70,7 @@ func suspension(old, a *addons.Addon, now time.Time) []api.Activity {
 		_, e.Who, _ = strings.Cut(value, " ")
 	}
 
-	if c := attribution.Suspension(a); c != attribution.Suspension(old) {
+	if c := attribution.Suspension(a); a.Annotations[attribution.SuspensionAnnotation] != old.Annotations[attribution.SuspensionAnnotation] {
 		e.Who = c.Author
 		e.Commit = c.ID
 		e.Author = c.Author

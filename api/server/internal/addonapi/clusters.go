@@ -241,6 +241,10 @@ func warningsOf(report promotion.Report) (warnings []string) {
 			add(fmt.Sprintf("GitSync %s skips %d of its files", g.Name, len(g.Skipped)), g.SkipReasons[g.Skipped[0]])
 		}
 
+		for _, reason := range g.Duplicates {
+			add("GitSync "+g.Name+" skips a duplicate definition", reason)
+		}
+
 		if g.Warning != "" {
 			add("GitSync "+g.Name, g.Warning)
 		}

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"net/http"
-	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -269,10 +268,7 @@ func (v *addonView) addGitState(g *addons.GitSync) {
 	}
 
 	v.Pin = state.DescribePins(g.Status.Pins, v.Name)
-
-	if i := slices.IndexFunc(g.Status.Invalid, func(f addons.InvalidFile) bool { return f.Addon == v.Name }); i >= 0 {
-		v.Skipped = g.Status.Invalid[i].Message
-	}
+	v.Skipped = g.Status.SkipReason(v.Name)
 }
 
 func detailsOfAddon(a *addons.Addon) addonDetails {

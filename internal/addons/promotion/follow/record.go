@@ -100,7 +100,11 @@ func appendContent(a *addons.Addon, next *addons.AddonStatus, from Source, now t
 	promotion.Append(h, content, arrival(a, now))
 	if !unchanged {
 		h.Records[len(h.Records)-1].Commit = promotion.ShortCommit(a)
-		h.Records[len(h.Records)-1].ChangedBy = fmt.Sprintf("%.12s", a.Annotations[attribution.Annotation])
+
+		// Followers match records by this field, so it must not be the same for all unknown commits.
+		if changedBy := a.Annotations[attribution.Annotation]; changedBy != attribution.Unknown {
+			h.Records[len(h.Records)-1].ChangedBy = fmt.Sprintf("%.12s", changedBy)
+		}
 	}
 
 	// The last render still describes the add-on after an edit such as a suspension, but not after new content.
