@@ -60,6 +60,9 @@ func (a *Activities) recordCommit(ctx context.Context, o *addons.Addon, old, now
 		release.Commit = cmp.Or(release.Commit, attribution.Commit)
 	}
 
+	// A commit that only skips the remaining hooks has the release, but has not made the entry's changes.
+	attribution = cmp.Or(toAttribution(in.Ended.WrittenBy), attribution)
+
 	if hasCause && attribution.Cause != "" {
 		commit := a.describeCommit(ctx, o, attribution.Commit)
 		e.Commit = commit.ID

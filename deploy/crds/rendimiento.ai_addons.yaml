@@ -679,8 +679,8 @@ spec:
                     type: boolean
                   timeout:
                     description: |-
-                      timeout is how long an applied upgrade may take to become healthy, such as 90s or 1h30m.
-                      Defaults to 5m.
+                      timeout is how long an install, upgrade or rollback may take to become healthy, such as 90s or 1h30m.
+                      It also applies without rollback. Defaults to 5m.
                     maxLength: 18
                     pattern: ^([0-9]{1,5}h)?([0-9]{1,5}m)?([0-9]{1,5}s)?$
                     type: string
@@ -2007,6 +2007,32 @@ spec:
                 maxItems: 20
                 type: array
                 x-kubernetes-list-type: atomic
+              releaseHealth:
+                description: releaseHealth says whether the applied release has become
+                  healthy in time.
+                properties:
+                  deadline:
+                    description: deadline is when a Pending release counts as Unhealthy.
+                      It moves while a rollout advances.
+                    format: date-time
+                    pattern: ^[0-9-]{10}T[0-9:]{8}([.,][0-9]+)?(Z|[+-]([01][0-9]|2[0-4]):([0-5][0-9]|60))$
+                    type: string
+                  message:
+                    description: message says why the release is Unhealthy.
+                    maxLength: 512
+                    type: string
+                  result:
+                    description: |-
+                      result is Pending until the release is healthy, or the deadline has passed. An Unhealthy release can still
+                      become Healthy. A Healthy one remains so, whereas status.health follows the objects.
+                    enum:
+                    - Pending
+                    - Healthy
+                    - Unhealthy
+                    type: string
+                required:
+                - result
+                type: object
               releaseRevision:
                 description: releaseRevision is the Helm revision (.Release.Revision)
                   of the last completed sync.
@@ -2040,6 +2066,15 @@ spec:
                     hash:
                       description: hash identifies the content of the revision.
                       maxLength: 128
+                      type: string
+                    health:
+                      description: |-
+                        health is the result of the wait for the revision's health. It is empty if a newer revision ended that wait, or
+                        the sync failed before it.
+                      enum:
+                      - Pending
+                      - Healthy
+                      - Unhealthy
                       type: string
                     healthy:
                       description: healthy is true if the revision's objects became

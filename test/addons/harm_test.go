@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"strings"
 
-	temporalclient "go.temporal.io/sdk/client"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
@@ -51,16 +50,11 @@ func requiresHashForUndefinedVariable(o operator) {
 	_, err = o.apiClient().Sync(o.Context(), o.name, "")
 	o.contains(fmt.Sprint(err), api.ErrHashRequired.Error(), command)
 
-	id := wire.AddonID(wire.AddonRef{Name: o.name, UID: o.field(addonKind, o.name, "metadata", "uid")})
 	temporal := o.dialTemporal()
-	o.must(temporal.SignalWorkflow(o.Context(), id, "", wire.SignalSync, nil))
+	o.must(temporal.SignalWorkflow(o.Context(), o.workflowID(), "", wire.SignalSync, nil))
 	o.awaitEvent("SyncRefused", "request a sync of add-on "+o.name+": "+api.ErrHashRequired.Error())
 
-	update, err := temporal.UpdateWorkflow(o.Context(), temporalclient.UpdateWorkflowOptions{
-		WorkflowID: id, UpdateName: wire.UpdateSync, WaitForStage: temporalclient.WorkflowUpdateStageCompleted,
-	})
-	o.must(err)
-	o.contains(fmt.Sprint(update.Get(o.Context(), nil)), command)
+	o.contains(o.updateSync(temporal), "error: ", command)
 	o.wantEqual("before the approval", o.app(), "/data/tmp")
 
 	o.cli("sync", "--plan", waiting.Plan.Hash, "--wait")

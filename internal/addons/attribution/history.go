@@ -232,7 +232,7 @@ func (r Repos) describe(a *addons.Addon, c Commit, inGitSync bool) *api.CommitRe
 	ref := &api.CommitRef{ID: c.ID, Author: cmp.Or(r.Merges.Of(c.ID).Author, c.Author), Subject: c.Subject, URL: r.page(a, c.ID, inGitSync)}
 	if g := r.Syncs[a.Labels[addons.LabelGitSync]]; g != nil && inGitSync {
 		ref.Reported = describeReport(g, a.Name, c.ID)
-	} else if !inGitSync {
+	} else if !inGitSync && g != nil && g.Spec.CommitStatus != nil {
 		ref.Reported = "not reported to the author: the commit is not in a GitSync's branch"
 	}
 	return ref

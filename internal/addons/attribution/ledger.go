@@ -64,7 +64,7 @@ func (l *Ledger) Find(addon, commit string) *Status {
 // describeReport says what the author of an add-on's commit can see on it.
 func describeReport(g *addons.GitSync, addon, commit string) string {
 	if g.Spec.CommitStatus == nil {
-		return "not reported to the author: GitSync " + g.Name + " has no commitStatus"
+		return ""
 	}
 	ledger := LedgerOf(g)
 	switch s := ledger.Find(addon, commit); {
