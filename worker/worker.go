@@ -132,6 +132,7 @@ func newMainWorker(o Options, recorder *events.Recorder) sdkworker.Worker {
 	leases := proxyactivities.NewDrains(o.API)
 	register(main, wire.ActivityDrained, leases.AwaitDrained)
 	register(main, wire.ActivityBans, leases.CountBans)
+	register(main, wire.ActivityEndedLeases, leases.CountEndedLeases)
 	registerSweeps(main, o)
 	return main
 }

@@ -17,6 +17,8 @@ import (
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/internal/pkg/kube"
 	"example.com/fairlead/internal/pkg/kube/unreadable"
+	"example.com/fairlead/internal/proxies/probe"
+	"example.com/fairlead/internal/proxies/providertype"
 	"example.com/fairlead/internal/proxies/replace"
 	"example.com/fairlead/internal/proxies/secrets"
 	"example.com/fairlead/temporal/outcome"
@@ -90,7 +92,7 @@ func (a *Objects) Claim(ctx context.Context, ref wire.ProxyRef) (wire.Claim, err
 	if claim.PoolUnproven, err = a.poolUnproven(ctx, p); err != nil {
 		return wire.Claim{}, err
 	}
-	err = a.fillDesired(ctx, p, &claim)
+	err = a.fillDesired(ctx, p, versions, &claim)
 	return claim, err
 }
 
@@ -162,7 +164,7 @@ func banLimit(p *crawl.Proxy) *wire.BanLimit {
 }
 
 // fillDesired fills in the desired state, or the problem that prevents determining it.
-func (a *Objects) fillDesired(ctx context.Context, p *crawl.Proxy, claim *wire.Claim) error {
+func (a *Objects) fillDesired(ctx context.Context, p *crawl.Proxy, secretVersions map[string]string, claim *wire.Claim) error {
 	claim.DrainTimeout = p.DrainTimeout()
 	claim.Bans = banLimit(p)
 	if p.Spec.Mode == crawl.ModeExternal {
@@ -171,6 +173,7 @@ func (a *Objects) fillDesired(ctx context.Context, p *crawl.Proxy, claim *wire.C
 		return nil
 	}
 	claim.Provider, claim.UnhealthyAfter = p.Spec.Provider, p.UnhealthyAfter()
+	claim.VerdictWithin = probe.VerdictWithin(p, providertype.Named(a.Providers.Type(p.Spec.Provider)).VM)
 	claim.Prepare = true
 	// An instance that is about to be reclaimed cannot wait for maxUnavailable.
 	claim.Rolling = !p.ReplacePending() || !strings.HasPrefix(p.ReplaceAsked(), wire.InterruptedPrefix)
@@ -207,7 +210,23 @@ func (a *Objects) fillDesired(ctx context.Context, p *crawl.Proxy, claim *wire.C
 		claim.CredentialsVersion = req.Credentials.Version
 		a.saveLogin(ctx, p, req)
 	}
-	return nil
+
+	return fillChanges(p, prov, secretVersions, claim)
+}
+
+// fillChanges fills in the fingerprint of the desired instance, and what has changed since the current one was created.
+func fillChanges(p *crawl.Proxy, prov provider.Provider, secretVersions map[string]string, claim *wire.Claim) (err error) {
+	spec := p.Spec
+	clearIgnored(&spec, prov)
+
+	claim.Fingerprint, err = provider.Fingerprint(p.InstanceUID(), &spec, secretVersions)
+
+	if current := p.Status.Current(); current != nil && current.Hash != claim.Hash {
+		names := provider.ChangedInputs(current.Fingerprint, claim.Fingerprint)
+		claim.Changed = wire.NameList(names, len(names))
+	}
+
+	return err
 }
 
 // saveLogin copies the running instance's credentials to a separate Secret. If the original Secret changes, the

@@ -184,3 +184,27 @@ func TestAnInterruptedInstanceDoesNotWaitForMaxUnavailable(t *testing.T) {
 		}
 	}
 }
+
+func TestClaimNamesWhatChanged(t *testing.T) {
+	a, ns := newActivities(t)
+	p := managed(ns, "edited")
+	ref := create(t, a, p)
+
+	first, err := a.Claim(t.Context(), ref)
+	if err != nil || first.Changed != "" || first.VerdictWithin != 2*time.Minute {
+		t.Fatalf("claim = %+v, %v; want no change, and a verdict within 2m", first, err)
+	}
+
+	entry := wire.Entry{Provider: "known", Name: "proxy-x", Incarnation: 1, Hash: first.Hash, Fingerprint: first.Fingerprint}
+	if err := a.Publish(t.Context(), wire.PublishInput{Proxy: ref, Status: wire.ProxyStatus{Sequence: 1, Ledger: []wire.Entry{entry}}}); err != nil {
+		t.Fatal(err)
+	}
+
+	if err := a.Client.Patch(t.Context(), p, client.RawPatch("application/merge-patch+json", []byte(`{"spec":{"port":8080}}`))); err != nil {
+		t.Fatal(err)
+	}
+
+	if got, err := a.Claim(t.Context(), ref); err != nil || got.Changed != "spec.port" {
+		t.Errorf("changed = %q, %v; want spec.port", got.Changed, err)
+	}
+}

@@ -92,3 +92,13 @@ func (a *Drains) checkDrained(ctx context.Context, in wire.DrainInput) error {
 	}
 	return nil
 }
+
+// CountEndedLeases asks the API, once, how many leases the deletion of a Proxy has ended. It never fails, because the count
+// is only reported.
+func (a *Drains) CountEndedLeases(ctx context.Context, ref wire.ProxyRef) (ended wire.EndedLeases, _ error) {
+	if proxy, known, _ := a.query(ctx, ref); known && proxy.EndedLeases != nil {
+		ended = wire.EndedLeases{Count: *proxy.EndedLeases, Known: true}
+	}
+
+	return ended, nil
+}

@@ -21,6 +21,7 @@ type proxyResponse struct {
 	Host         string `json:"host"`
 	Port         int32  `json:"port"`
 	ActiveLeases *int   `json:"activeLeases"`
+	EndedLeases  *int   `json:"endedLeases"`
 	Bans         *int   `json:"bans"`
 	InheritedBan bool   `json:"inheritedBan"`
 	Error        string `json:"error"`

@@ -117,3 +117,19 @@ func TestCheck(t *testing.T) {
 		}
 	}
 }
+
+func TestCountEndedLeases(t *testing.T) {
+	for body, want := range map[string]wire.EndedLeases{
+		`{"activeLeases":0,"endedLeases":3}`: {Count: 3, Known: true},
+		`{"activeLeases":0,"endedLeases":0}`: {Known: true},
+		`{"activeLeases":0}`:                 {},
+		`nginx`:                              {},
+	} {
+		api := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, body) }))
+		t.Cleanup(api.Close)
+
+		if got, err := NewDrains(DrainOptions{URL: api.URL}).CountEndedLeases(t.Context(), demo.Proxy); got != want || err != nil {
+			t.Errorf("%s: got %+v, %v; want %+v", body, got, err, want)
+		}
+	}
+}

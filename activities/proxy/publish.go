@@ -40,7 +40,7 @@ func (a *Objects) Publish(ctx context.Context, in wire.PublishInput) error {
 		return fmt.Errorf("%w: Proxy %s is unreadable", outcome.ErrSuperseded, in.Proxy)
 	case p.Status.Sequence > status.Sequence:
 		return fmt.Errorf("%w: Proxy %s has status sequence %d, which is newer than %d", outcome.ErrSuperseded, in.Proxy, p.Status.Sequence, status.Sequence)
-	case p.Status.Sequence == status.Sequence && !equality.Semantic.DeepEqual(toStatus(fromStatus(&p.Status)), status):
+	case p.Status.Sequence == status.Sequence && !sameStatus(fromStatus(&p.Status), in.Status):
 		return fmt.Errorf("%w: a different status with sequence %d is stored for Proxy %s", outcome.ErrSuperseded, status.Sequence, in.Proxy)
 	case p.Status.Sequence == status.Sequence:
 		return nil
@@ -60,6 +60,19 @@ func (a *Objects) Publish(ctx context.Context, in wire.PublishInput) error {
 	a.Events.Record(heartbeat.CallingOperation(ctx), p, append(a.specEvents(p, &before), statusEvents(&before, &status)...)...)
 	a.passTurn(ctx, p, &before)
 	return nil
+}
+
+// sameStatus compares two statuses as the API server stores them. It ignores the fingerprints, which the CRD of an earlier
+// release drops.
+func sameStatus(a, b wire.ProxyStatus) bool {
+	x := toStatus(a)
+	y := toStatus(b)
+
+	for i := range min(len(x.Instances), len(y.Instances)) {
+		x.Instances[i].Fingerprint = y.Instances[i].Fingerprint
+	}
+
+	return equality.Semantic.DeepEqual(x, y)
 }
 
 // nameWorkflows records the current operation in the status, and in each instance that names none yet and may be
@@ -119,7 +132,7 @@ func toStatus(w wire.ProxyStatus) crawl.ProxyStatus {
 	for _, e := range w.Ledger {
 		s.Instances = append(s.Instances, crawl.InstanceRecord{
 			Provider: e.Provider, Place: e.Place, Name: e.Name, Incarnation: e.Incarnation,
-			Hash: e.Hash, InsertNumber: e.InsertNumber, AttemptUntil: toTime(e.AttemptUntil),
+			Hash: e.Hash, InsertNumber: e.InsertNumber, AttemptUntil: toTime(e.AttemptUntil), Fingerprint: e.Fingerprint,
 		})
 	}
 	for _, c := range w.Conditions {
@@ -168,7 +181,7 @@ func fromStatus(s *crawl.ProxyStatus) wire.ProxyStatus {
 func fromRecord(r crawl.InstanceRecord) wire.Entry {
 	return wire.Entry{
 		Provider: r.Provider, Place: r.Place, Name: r.Name, Incarnation: r.Incarnation,
-		Hash: r.Hash, InsertNumber: r.InsertNumber, AttemptUntil: fromTime(r.AttemptUntil),
+		Hash: r.Hash, InsertNumber: r.InsertNumber, AttemptUntil: fromTime(r.AttemptUntil), Fingerprint: r.Fingerprint,
 	}
 }
 

@@ -49,6 +49,9 @@ type ProxyDetails struct {
 	Bans int `json:"bans"`
 	// InheritedBan means that a Managed proxy with a ban limit is cooling down for a ban that came with its address.
 	InheritedBan bool `json:"inheritedBan"`
+	// EndedLeases counts the leases that the deletion of the Proxy has ended. It is nil if the Proxy is not being deleted,
+	// or if the API's leader has changed since.
+	EndedLeases *int `json:"endedLeases,omitempty"`
 }
 
 // Cooldown prevents a proxy from being leased for a target.

@@ -1510,6 +1510,7 @@ components:
             cooldowns: {type: array, items: {$ref: "#/components/schemas/Cooldown"}, description: Sorted by end time.}
             bans: {type: integer, description: Bans reported for this address within spec.replacement.bans.window. It stops at the limit; 0 if no limit is set.}
             inheritedBan: {type: boolean, description: A Managed proxy with that limit is cooling down for a ban that came with its address.}
+            endedLeases: {type: integer, description: "The leases that the deletion of the Proxy has ended. Absent if it is not being deleted, or if the API's leader has changed since."}
     Cooldown:
       type: object
       required: [target, result, until, strikes, trial]

@@ -116,6 +116,8 @@ func TestOpenAPIHasEveryField(t *testing.T) {
 	leaks := func(p *crawl.Proxy) { p.Status.Condition(crawl.ConditionHealthy).Reason = "LeaksClientAddress" }
 	leaking := newWorld(t, proxy("a", leaks)).do(http.MethodPost, "/v1/leases", "{}").field(t, "proxy")
 
+	deleting := newWorld(t, proxy("a")).startDeletion("a").object(t)
+
 	for name, answers := range map[string][]any{
 		"Lease":        {trial},
 		"GrantedLease": {trial, moved, batch["leases"].([]any)[0]},
@@ -123,7 +125,7 @@ func TestOpenAPIHasEveryField(t *testing.T) {
 		"LeasedProxy":  {plain["proxy"], leaking},
 		"ListedLease":  list,
 		"Proxy":        {w.do(http.MethodGet, "/v1/proxies", "").field(t, "proxies").([]any)[0], twin},
-		"ProxyDetails": {demo, twin},
+		"ProxyDetails": {demo, twin, deleting},
 		"Cooldown":     cooldowns,
 		"Replacement":  {w.do(http.MethodPost, "/v1/proxies/crawl/demo/replace", "").object(t)},
 		"Renewed":      {renewed},

@@ -135,6 +135,10 @@ func (s *server) getProxy(w http.ResponseWriter, r *http.Request, e *lease.Engin
 	view := api.ProxyDetails{ProxyStatus: viewOf(p, facts.Active), Cooldowns: []api.Cooldown{}, Bans: facts.Bans, InheritedBan: facts.InheritedBan}
 	view.SameExitAs = exitUsersOf(inNamespaces(httpapi.CallerOf(r).Visible(), s.fleet.sorted())).besides(p)
 
+	if ended, known := e.EndedByRemoval(string(p.UID)); known {
+		view.EndedLeases = &ended
+	}
+
 	for _, c := range facts.Cooldowns {
 		view.Cooldowns = append(view.Cooldowns, cooldownOf(c))
 	}

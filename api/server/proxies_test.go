@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
 func TestListProxies(t *testing.T) {
@@ -66,4 +67,26 @@ func TestProxyRoutesAre503WhenTheLeaseStoreFails(t *testing.T) {
 			t.Errorf("%s: %d %v %s", path, r.code, r.header, r.text)
 		}
 	}
+}
+
+func TestDeletedProxyCountsItsEndedLeases(t *testing.T) {
+	w := newWorld(t, proxy("a"))
+	w.lease(`{}`)
+	w.lease(`{}`)
+
+	// Each status that the deletion publishes is another update.
+	for range 2 {
+		if r := w.startDeletion("a"); r.field(t, "endedLeases") != 2.0 {
+			t.Errorf("response = %s, want endedLeases 2", r.text)
+		}
+	}
+}
+
+// startDeletion delivers an update in which a proxy is being deleted, and returns the API's view of it.
+func (w *world) startDeletion(name string) reply {
+	deleted := w.stored(name)
+	deleted.DeletionTimestamp = &metav1.Time{Time: start}
+	w.events.handler.OnUpdate(nil, deleted)
+
+	return w.do(http.MethodGet, "/v1/proxies/crawl/"+name, "")
 }

@@ -10,3 +10,10 @@ type DrainInput struct {
 	// WaitingSince allows the result StillWaiting.
 	WaitingSince time.Time `json:"waitingSince,omitzero"`
 }
+
+// EndedLeases is the result of ActivityEndedLeases, whose input is a ProxyRef.
+type EndedLeases struct {
+	// Count is the number of leases that the Proxy's deletion has ended. It is valid only if Known is true.
+	Count int  `json:"count"`
+	Known bool `json:"known"`
+}

@@ -56,6 +56,8 @@ const (
 	ActivityBans    = "CountBans"
 	ActivityDisown  = "DisownInstance"
 
+	ActivityEndedLeases = "CountEndedLeases"
+
 	ActivitySweep        = "SweepProvider"
 	ActivityDeleteOrphan = "DeleteOrphan"
 	ActivitySweepObjects = "SweepObjects"

@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
+	"slices"
 	"time"
 )
 
@@ -54,6 +55,13 @@ type Claim struct {
 	// InstanceName is the name of every instance of this Proxy.
 	InstanceName string `json:"instanceName,omitempty"`
 	Hash         string `json:"hash,omitempty"`
+	// Fingerprint describes the inputs of Hash one by one. The workflow only copies it to an Entry.
+	Fingerprint string `json:"fingerprint,omitempty"`
+	// Changed names the fields and Secrets that differ from the newest instance's Fingerprint, if that is known.
+	Changed string `json:"changed,omitempty"`
+	// VerdictWithin is how long the prober may take to find a new instance healthy or unhealthy. It includes the startup
+	// grace period.
+	VerdictWithin time.Duration `json:"verdictWithin,omitempty"`
 	// CredentialsVersion is the version of the Secret that holds the proxy's credentials.
 	CredentialsVersion string `json:"credentialsVersion,omitempty"`
 	// DrainTimeout is how long the replacement of an instance waits for the proxy's leases to end.
@@ -111,6 +119,8 @@ type Entry struct {
 	InsertNumber int64  `json:"insertNumber,omitempty"`
 	// AttemptUntil is the latest time at which a create attempt may still be running, or zero if none can be.
 	AttemptUntil time.Time `json:"attemptUntil,omitzero"`
+	// Fingerprint is the last Claim.Fingerprint that matched Hash, or empty.
+	Fingerprint string `json:"fingerprint,omitempty"`
 }
 
 // Same reports whether e and o identify the same instance.
@@ -232,6 +242,13 @@ func (h Health) Reason() string {
 		}
 	}
 	return ReasonNotProbed
+}
+
+// Undecidable reports whether the probes say nothing about a proxy whose health is unknown, as when the probe URL is down.
+// The other inconclusive results are failures that have not reached the failure threshold yet. An instance that is still
+// booting causes neither, because the prober does not report Dead before that threshold.
+func (h Health) Undecidable() bool {
+	return h.Inconclusive && slices.Contains([]string{"blocked", "target-down", "exit-unknown", "rate-limited", "misconfigured"}, h.Verdict)
 }
 
 // InstanceInput is the input of the activities on instances.

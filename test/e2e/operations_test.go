@@ -78,7 +78,7 @@ func checkOperationHistory(t *testing.T, s *stack, since time.Time) {
 	replaced := s.proxy("demo").Status
 	b.readOperation(list, "failed", syncs[1], "not healthy within 10s", "its load balancer has no address")
 	b.readOperation(list, "approved", syncs[3], "approved by on-call", "1 to update")
-	b.readOperation(list, "replaced", replaced.Current().Workflow, "requested by kubectl-annotate: blocked", "old address", "new address "+replaced.IP)
+	b.readOperation(list, "replaced", replaced.Current().Workflow, "requested by kubectl-annotate: blocked", "old address", "new address "+replaced.IP, "it passed a probe")
 	s.kubectl("delete", "proxy/demo", "--timeout=3m")
 	localtest.ExpectOperations(t, temporal, proxy, "create Completed, replace Completed, delete Completed")
 	s.kubectl("annotate", "radd/hello", "rendimiento.ai/uninstall=true")

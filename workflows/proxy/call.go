@@ -92,10 +92,15 @@ func (r *run) waitInput(ctx workflow.Context, s Step, first, longest time.Durati
 }
 
 // awaitOrCancel waits for future. It cancels future if a signal arrives that requires the workflow to read the
-// Proxy again (r.dirty).
+// Proxy again (r.dirty), or if r.probeTimer fires.
 func (r *run) awaitOrCancel(ctx workflow.Context, future workflow.Future, cancel workflow.CancelFunc) {
 	selector := workflow.NewSelector(ctx).AddFuture(future, func(workflow.Future) {})
 	r.inbox.add(selector, r)
+
+	if r.probeTimer != nil {
+		selector.AddFuture(r.probeTimer, func(workflow.Future) { r.dirty = true })
+	}
+
 	for !future.IsReady() && !r.dirty && ctx.Err() == nil {
 		selector.Select(ctx)
 	}

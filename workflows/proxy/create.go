@@ -18,7 +18,8 @@ const (
 )
 
 // CreateProxy is the workflow that gives a Managed proxy a running instance. It starts when the Proxy has none, or when
-// its instance is halted. Next chooses each step, so that a creation can resume after any of them.
+// its instance is halted. Next chooses each step, so that a creation can resume after any of them. It ends with the first
+// verdict of the instance's probes.
 func CreateProxy(ctx workflow.Context, in operation.Handover[handover]) (operation.Handover[handover], error) {
 	return operate(ctx, in, outcomeOfCreation, func(ctx workflow.Context, r *run, step Step) error {
 		switch step.Kind {
@@ -111,7 +112,7 @@ func describeCreation(instance *Record) (op operation.Record, reason string) {
 }
 
 // outcomeOfCreation completes a creation once the status has the address of a running instance, and no other instance is
-// left. It does not wait for the first probe.
+// left. With awaitsFirstProbe, the wait in firstprobe.go begins then.
 func outcomeOfCreation(op *operation.Record, s *State, want wire.Claim, next Step) operation.Outcome {
 	if len(s.Ledger) != 1 || s.Stored.Host == "" || s.Ledger[0].Fresh || !s.serving(&s.Ledger[0]) {
 		return outcomeOf(op, s, want, next, "")

@@ -2,11 +2,13 @@ package proxy
 
 import (
 	"cmp"
+	"fmt"
 	"time"
 
 	"go.temporal.io/sdk/workflow"
 
 	"example.com/fairlead/temporal/wire"
+	"example.com/fairlead/workflows/internal/loop"
 	"example.com/fairlead/workflows/internal/operation"
 )
 
@@ -15,6 +17,9 @@ const (
 	firstDeletionWait   = time.Minute
 	longestDeletionWait = time.Hour
 )
+
+// endedLeasesTimeout is the longest that an API which does not respond delays the removal of the finalizer.
+const endedLeasesTimeout = time.Second
 
 // DeleteProxy is the workflow that removes all instances of a Proxy. Afterwards, Workflow removes the finalizer.
 func DeleteProxy(ctx workflow.Context, in operation.Handover[handover]) (operation.Handover[handover], error) {
@@ -67,6 +72,26 @@ func (r *run) disown(ctx workflow.Context, step Step) error {
 	call := providerCall{activity: wire.ActivityDisown, input: r.instanceInput(step), options: options}
 
 	return r.call(ctx, step, call, func(rec *Record, _ wire.Instance) { rec.Disowned = true })
+}
+
+// endedLeases returns the part of a deletion's result that counts the leases it has ended, or "" if that is not known.
+func (r *run) endedLeases(ctx workflow.Context) string {
+	if !r.state.has(countsEndedLeases) || !r.claimed.Deleting {
+		return ""
+	}
+
+	var ended wire.EndedLeases
+
+	err := loop.Once(ctx, wire.ActivityEndedLeases, r.proxy, "count the ended leases", endedLeasesTimeout).Get(ctx, &ended)
+
+	switch {
+	case err != nil || !ended.Known:
+		return ""
+	case ended.Count == 1:
+		return "; 1 lease was ended"
+	}
+
+	return fmt.Sprintf("; %d leases were ended", ended.Count)
 }
 
 // startsDeletion reports whether the Proxy must have no instance.

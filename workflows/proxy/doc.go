@@ -7,7 +7,7 @@
 //
 // The lifecycle has three operations: CreateProxy in create.go, ReplaceProxy in replace.go and DeleteProxy in delete.go.
 // Each has the operation's provider calls, and decides when it starts and how it ends. Between operations, the workflow
-// waits for a signal (signals.go). The prober's first result makes the Proxy Ready.
+// waits for a signal (signals.go). The prober's first verdict ends a creation or replacement (firstprobe.go).
 //
 // An operation is a child workflow that runs the same loop; operation.go passes the state to it and back. In both, Next
 // in plan.go takes the state and a claim, and returns one of the steps in step.go.

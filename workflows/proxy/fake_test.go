@@ -25,6 +25,8 @@ type fake struct {
 	hosts []string
 	// bans is the API's count of ban reports.
 	bans int
+	// ended is the API's count of the leases that the deletion has ended.
+	ended wire.EndedLeases
 	// busy denies replacement turns.
 	busy bool
 	// inputs holds the inputs of the provider calls, by activity.
@@ -93,6 +95,14 @@ func (o *fake) register(env registry) {
 		return o.do(wire.ActivityRelease)
 	})
 	add(wire.ActivityDrained, func(context.Context, wire.DrainInput) error { return o.do(wire.ActivityDrained) })
+	add(wire.ActivityEndedLeases, func(context.Context, wire.ProxyRef) (wire.EndedLeases, error) {
+		err := o.do(wire.ActivityEndedLeases)
+
+		o.mu.Lock()
+		defer o.mu.Unlock()
+
+		return o.ended, err
+	})
 	add(wire.ActivityBans, func(_ context.Context, in wire.BansInput) (wire.Bans, error) {
 		if err := o.do(wire.ActivityBans); err != nil {
 			return wire.Bans{}, err

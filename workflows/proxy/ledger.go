@@ -76,6 +76,16 @@ func (s *State) mergeEntry(e wire.Entry) {
 	r.AttemptUntil = later(r.AttemptUntil, r.LostUntil)
 }
 
+// refreshFingerprints gives the claim's fingerprint to the instance that matches the spec. Otherwise a Secret that only
+// got a new label would be blamed for the next replacement.
+func (s *State) refreshFingerprints(c wire.Claim) {
+	for i := range s.Ledger {
+		if r := &s.Ledger[i]; c.Fingerprint != "" && r.Hash == c.Hash {
+			r.Fingerprint = c.Fingerprint
+		}
+	}
+}
+
 // lostAttemptEnds returns the time by which every Create attempt that has already begun must have ended.
 func lostAttemptEnds(now time.Time) time.Time {
 	return now.Add(wire.CreateAttempt + wire.AttemptSlack + time.Second).Truncate(time.Second)

@@ -25,6 +25,7 @@ const (
 	msgExternal         messageID = "external"
 	msgPlacementChanged messageID = "moved"
 	msgSpecChanged      messageID = "changed"
+	msgInputsChanged    messageID = "inputs-changed"
 	msgDeletingOld      messageID = "deleting-old"
 	msgCreateInFlight   messageID = "create-in-flight"
 	msgStillExists      messageID = "still-exists"
@@ -64,6 +65,7 @@ var wording = map[messageID]string{
 	msgExternal:         "the mode changed to External, so %s is no longer needed",
 	msgPlacementChanged: "the provider or placement changed, so %s cannot stay in %s",
 	msgSpecChanged:      "the spec or a Secret changed",
+	msgInputsChanged:    "%s changed",
 	msgDeletingOld:      "deleting the previous instance",
 	msgCreateInFlight:   "a create call may be in progress until %s UTC",
 	msgStillExists:      "waiting for the deletion to finish: %s",

@@ -24,6 +24,8 @@ type operations struct {
 	// Interrupted says why the last one ended without a result. The next starts at ResumeAt.
 	Interrupted string    `json:"interrupted,omitempty"`
 	ResumeAt    time.Time `json:"resumeAt,omitzero"`
+	// Probe is set while the running one waits for the verdict on its new instance.
+	Probe *probeWait `json:"probe,omitempty"`
 }
 
 // handover is the part of a run that passes to an operation and back.
@@ -59,7 +61,13 @@ func operate(ctx workflow.Context, in operation.Handover[handover], outcomeOf en
 	}
 
 	if err != nil && ctx.Err() == nil {
+		operation.ShowClosed(ctx, in.Facts)
+
 		return in, err
+	}
+
+	if in.Type == wire.WorkflowProxyDelete && r.outcome.Status == operation.Completed {
+		r.outcome.Message += r.endedLeases(ctx)
 	}
 
 	r.inbox.drain(r)
@@ -99,7 +107,7 @@ func (r *run) runOperation(ctx workflow.Context, op operation.Record) error {
 	if out == nil {
 		// The child may have created or deleted an instance. Start again from the status, as a new workflow does.
 		r.state = State{Version: r.state.Version, ClusterID: r.state.ClusterID}
-		r.state.Operations = operations{number, &op, child.Interrupted, workflow.Now(ctx).Add(resumeDelay)}
+		r.state.Operations = operations{Count: number, Unfinished: &op, Interrupted: child.Interrupted, ResumeAt: workflow.Now(ctx).Add(resumeDelay)}
 		r.dirty = true
 
 		return ctx.Err()
@@ -123,6 +131,12 @@ func (r *run) runOperation(ctx workflow.Context, op operation.Record) error {
 func (r *run) operationEnds(ctx workflow.Context, next Step) bool {
 	if r.op == nil {
 		return false
+	}
+
+	r.state.startProbeWait(r.op, r.claimed, next, r.outcomeOf, workflow.Now(ctx))
+
+	if r.state.Operations.Probe != nil {
+		return r.probeWaitEnds(ctx, next)
 	}
 
 	if !isBookkeeping(next) {

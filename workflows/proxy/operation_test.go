@@ -9,16 +9,21 @@ import (
 
 // wantOperations has the operations of some scenarios.
 var wantOperations = map[string]string{
-	"unhealthy-and-back":               "create Completed",
-	"silent-for-a-while":               "create Completed",
-	"not-found-though-it-is-there":     "create Completed, replace Canceled",
-	"without-its-secret":               "create Completed, replace Completed",
-	"failing-for-a-while":              "create Failed, create Completed",
-	"banned-during-the-first-publish":  "",
-	"replacement-fails-and-is-retried": "create Completed, replace Failed, replace Completed, delete Completed",
-	"deleted-during-a-drain":           "create Completed, replace Canceled, delete Completed",
-	"operation-canceled":               "create Completed, replace Canceled, replace Completed",
-	"parent-terminated":                "create Completed, replace Canceled, replace Completed",
+	"unhealthy-and-back":                   "create Completed",
+	"silent-for-a-while":                   "create Completed",
+	"not-found-though-it-is-there":         "create Completed, replace Canceled",
+	"without-its-secret":                   "create Completed, replace Completed",
+	"failing-for-a-while":                  "create Failed, create Completed",
+	"never-healthy":                        "create Failed",
+	"first-probe-passes":                   "create Completed, delete Completed",
+	"first-probe-fails":                    "create Failed, replace Completed",
+	"first-probe-is-late-and-inconclusive": "create Completed",
+	"first-probe-never-comes":              "create Completed",
+	"banned-during-the-first-publish":      "",
+	"replacement-fails-and-is-retried":     "create Completed, replace Failed, replace Completed, delete Completed",
+	"deleted-during-a-drain":               "create Completed, replace Canceled, delete Completed",
+	"operation-canceled":                   "create Completed, replace Canceled, replace Completed",
+	"parent-terminated":                    "create Completed, replace Canceled, replace Completed",
 }
 
 var operationScenarios = map[string]func(p *player){

@@ -127,6 +127,7 @@ var stepVerbs = map[StepKind]string{
 	Create:        "create",
 	Get:           "get",
 	AwaitInstance: "wait for",
+	AwaitProbe:    "wait for the first probe of",
 	Delete:        "delete",
 	AwaitDeletion: "wait for the deletion of",
 	Drain:         "drain",

@@ -123,6 +123,8 @@ func decideNew(s State, want wire.Claim, vacant *Record, now time.Time) decision
 	// Incarnation distinguishes successive instances with the same name. It is the sequence number of the status
 	// that first lists the entry, so it is unique.
 	e := wire.Entry{Provider: want.Provider, Place: s.bestPlace(want), Name: want.InstanceName, Incarnation: s.Stored.Sequence + 1, Hash: want.Hash}
+	e.Fingerprint = want.Fingerprint
+
 	if vacant != nil {
 		e.Place = vacant.Place
 	}

@@ -37,6 +37,7 @@ var soakScenarios = []string{
 	"banned-and-External",               // TestBans
 	"banned-and-given-the-same-address", // TestTheSameAddressIsReplacedThreeTimes
 	"banned-as-the-api-is-away",         // TestBanCountWithUnresponsiveAPI
+	"first-probe-never-comes",           // TestOperationEndsWithTheFirstVerdict
 	"hints-for-nothing",                 // TestIrrelevantLeaseSignalRunsNoActivity
 }
 
@@ -49,7 +50,7 @@ func TestRecord(t *testing.T) {
 func playScenarios(t *testing.T, chosen func(name string) bool) {
 	c := localtest.TemporalClient(t, func(o *client.Options) { o.Identity = "recorder" })
 
-	for _, some := range []map[string]func(*player){operationScenarios, recoveryScenarios, startupScenarios, rolloutScenarios, banScenarios, failureScenarios, scenarios} {
+	for _, some := range []map[string]func(*player){probeScenarios, operationScenarios, recoveryScenarios, startupScenarios, rolloutScenarios, banScenarios, failureScenarios, scenarios} {
 		for _, name := range slices.Sorted(maps.Keys(some)) {
 			if !chosen(name) {
 				continue

@@ -56,7 +56,7 @@ var failureScenarios = map[string]func(p *player){
 		p.setInstanceState(wire.StateStopped)
 		p.awaitStatus(wire.PhaseFailed, wire.ReasonCredentials)
 		p.change(func(o *fake) { o.claim.Problem, o.claim.Inputs = nil, "in4" })
-		p.awaitStatus(wire.PhaseProvisioning, wire.ReasonCreated)
+		p.makeReady()
 	},
 	"failing-for-a-while": func(p *player) {
 		failActivities(map[string]error{wire.ActivityCreate: failure(wire.FailureTransient, false)})(p.fake)
@@ -65,7 +65,7 @@ var failureScenarios = map[string]func(p *player){
 		p.mu.Lock()
 		p.fail = nil
 		p.mu.Unlock()
-		p.awaitStatus(wire.PhaseProvisioning, wire.ReasonCreated)
+		p.makeReady()
 	},
 	"of-an-unknown-provider-for-a-while": func(p *player) {
 		p.start(nil)

@@ -52,9 +52,13 @@ func (in inbox) drain(r *run) {
 	operation.Receive(r.op, in.forwarded, r.onSignal)
 }
 
-// wait blocks until a signal arrives or the workflow is cancelled.
+// wait blocks until a signal arrives, r.probeTimer fires or the workflow is cancelled.
 func (in inbox) wait(ctx workflow.Context, r *run) {
 	selector := workflow.NewSelector(ctx).AddReceive(ctx.Done(), func(workflow.ReceiveChannel, bool) {})
+	if r.probeTimer != nil {
+		selector.AddFuture(r.probeTimer, func(workflow.Future) {})
+	}
+
 	in.add(selector, r).Select(ctx)
 }
 

@@ -65,6 +65,9 @@ func (s *State) recordCreate(r *Record, seen wire.Instance, now time.Time) {
 	if r.Seen.State == "" && s.Health == nil {
 		s.Unproven++
 	}
+
+	s.HealthPredatesStart = s.Health != nil && s.Stored.Host == ""
+
 	r.observe(seen)
 	r.trackBoot(now)
 }

@@ -33,6 +33,8 @@ type State struct {
 	ReplaceSeen string       `json:"replaceSeen,omitempty"`
 	Health      *wire.Health `json:"health,omitempty"`
 	LastFailure *CallFailure `json:"trouble,omitempty"`
+	// HealthPredatesStart means that the instance was down and has been started again since Health arrived.
+	HealthPredatesStart bool `json:"healthPredatesStart,omitempty"`
 	// Drain is set when an instance is to be replaced, and tracks the wait for its last lease to end.
 	Drain *DrainWait `json:"drain,omitempty"`
 	// Recreations holds the most recent times at which an instance was lost unexpectedly.
@@ -128,6 +130,7 @@ func (s *State) merge(c wire.Claim, now time.Time) {
 		s.takeOver(c, now)
 	}
 	s.noteEdits(c)
+	s.refreshFingerprints(c)
 	s.setBanLimit(c.Bans)
 	s.trackDead(now)
 	if s.Health != nil && s.Health.Healthy {
@@ -251,7 +254,11 @@ func (s *State) recordHealth(h wire.Health) bool {
 	if h.Incarnation != incarnation {
 		return false
 	}
-	if s.Health = &h; h.Healthy {
+
+	s.Health = &h
+	s.HealthPredatesStart = false
+
+	if h.Healthy {
 		s.Unproven = 0
 	}
 	s.Recheck = s.Recheck || !h.Healthy && !h.Inconclusive

@@ -219,6 +219,10 @@ func withoutWording(s wire.ProxyStatus) []wire.Condition {
 func sameEntry(a, b wire.Entry) bool {
 	until := a.AttemptUntil.Equal(b.AttemptUntil)
 	a.AttemptUntil, b.AttemptUntil = time.Time{}, time.Time{}
+
+	// A fingerprint is written only along with another change, because the CRD of an earlier release drops it.
+	a.Fingerprint = b.Fingerprint
+
 	return a == b && until
 }
 

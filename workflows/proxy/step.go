@@ -32,6 +32,8 @@ const (
 	// AwaitInstance waits until the instance is neither Provisioning nor Unknown, or until Step.Until if that is set. After
 	// an interval (see waitInput), it also returns if the provider has a new message, so that the status can show the message.
 	AwaitInstance StepKind = "Settle"
+	// AwaitProbe is AwaitSignal in an operation that waits for the verdict on its new instance. Next never returns it.
+	AwaitProbe StepKind = "AwaitProbe"
 	// Delete asks the provider to delete the instance.
 	Delete StepKind = "Delete"
 	// AwaitDeletion waits until the provider confirms that the instance is gone. It gives up after an interval, so that

@@ -12,6 +12,13 @@ import (
 // Workflow manages one Proxy until its finalizer is removed. Each run waits for a
 // signal, reconciles, and continues as new.
 func Workflow(ctx workflow.Context, in Input) error {
+	err := manage(ctx, in)
+	operation.ShowClosed(ctx, operation.Facts{"Proxy: " + in.Proxy.String()})
+
+	return err
+}
+
+func manage(ctx workflow.Context, in Input) error {
 	r := newRun(ctx, in)
 	if err := r.handleReplace(ctx); err != nil {
 		return err
@@ -73,6 +80,8 @@ type run struct {
 	op        *operation.Record
 	outcomeOf ending
 	outcome   operation.Outcome
+	// probeTimer is set once the operation waits for a verdict. It ends or interrupts any wait.
+	probeTimer workflow.Future
 	// body runs each step.
 	body body
 }
@@ -154,6 +163,10 @@ func (r *run) runSteps(ctx workflow.Context) (done bool, err error) {
 			continue
 		}
 
+		if step.Kind == AwaitSignal && r.state.Operations.Probe != nil {
+			step = Step{Kind: AwaitProbe, Entry: r.state.Operations.Probe.Instance}
+		}
+
 		r.setDetails(ctx, step)
 		switch step.Kind {
 		case AwaitSignal:
@@ -195,6 +208,10 @@ func (r *run) runStep(ctx workflow.Context, step Step) error {
 		return r.drain(ctx, step)
 	case AwaitTime:
 		return r.sleepUntil(ctx, step.Until, "wait before creating or replacing the instance")
+	case AwaitProbe:
+		r.inbox.wait(ctx, r)
+
+		return ctx.Err()
 	case Count:
 		return r.countBans(ctx)
 	case RequestReplacement:

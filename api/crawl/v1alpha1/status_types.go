@@ -123,6 +123,11 @@ type InstanceRecord struct {
 	// hash is a hash of the instance's configuration.
 	// +optional
 	Hash string `json:"hash,omitempty"`
+	// fingerprint has a digest of each field, and the version of each Secret, that hash covers. It lets a replacement
+	// name what changed.
+	// +kubebuilder:validation:MaxLength=2048
+	// +optional
+	Fingerprint string `json:"fingerprint,omitempty"`
 	// insertNumber counts the create operations for this instance that the provider finished with an error. The
 	// count is part of the request ID, so that each retry gets a new ID.
 	// +optional

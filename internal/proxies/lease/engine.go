@@ -116,6 +116,8 @@ type Engine struct {
 
 	// rotations holds, for StrategyRotate, the proxy name at which each target's next selection starts.
 	rotations recent.Map[rotationKey, string]
+	// endedByRemoval holds how many leases Remove has ended, by the UID of a recently removed proxy.
+	endedByRemoval recent.Map[string, int]
 	// gatewayLeases counts the leases that gateways hold (see Request.Reservation), by proxy. A proxy without any
 	// has no entry.
 	gatewayLeases map[*proxy]int
@@ -135,6 +137,7 @@ func Open(ctx context.Context, j Journal, o Options) (*Engine, error) {
 		leases: map[string]*record{}, clients: map[string]*client{}, sessions: map[sessionID]*session{}, targets: map[string]*target{},
 		sites: map[string]*site{}, slowdowns: map[string][]*slowdown{}, gateways: gateways{Dealer: shares.NewDealer()}, recalled: map[*site]struct{}{},
 		notices: newNotices(), rotations: recent.Map[rotationKey, string]{Limit: maxRotations}, gatewayLeases: map[*proxy]int{},
+		endedByRemoval: recent.Map[string, int]{Limit: maxRemovals},
 	}
 	_, e.detectsFreezes = e.Clock.(clock.RealClock)
 	e.feed.reset()

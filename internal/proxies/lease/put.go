@@ -6,6 +6,9 @@ import (
 	"time"
 )
 
+// maxRemovals is the number of removed proxies for which EndedByRemoval has an answer. It is the largest size of a pool.
+const maxRemovals = 20_000
+
 // Sync replaces the fleet with the given proxies. The first call enables grants and starts engine time, the clock
 // by which leases expire.
 //
@@ -55,8 +58,19 @@ func (e *Engine) Remove(uid string) {
 	e.mu.Lock()
 	defer e.unlock()
 	if p := e.fleet.proxies[uid]; p != nil && e.err == nil {
-		e.removeProxy(p, e.fireDueAlarms())
+		now := e.fireDueAlarms()
+		e.endedByRemoval.Set(uid, len(p.leases))
+		e.removeProxy(p, now)
 	}
+}
+
+// EndedByRemoval returns how many leases Remove has ended for a proxy. The count is not in the journal, so known is false
+// unless this engine has removed the proxy.
+func (e *Engine) EndedByRemoval(uid string) (count int, known bool) {
+	e.mu.Lock()
+	defer e.unlock()
+
+	return e.endedByRemoval.Get(uid)
 }
 
 // SetAside excludes proxies from new leases for d, even if they are healthy.

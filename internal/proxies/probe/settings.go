@@ -1,6 +1,7 @@
 package probe
 
 import (
+	"cmp"
 	"crypto/x509"
 	"errors"
 	"fmt"
@@ -195,6 +196,23 @@ func GraceUntil(p *crawl.Proxy, fallback time.Duration) time.Time {
 		return time.Time{}
 	}
 	return up.LastTransitionTime.Add(fallback)
+}
+
+// VerdictWithin returns how long a new instance of p can take to become healthy or unhealthy, from when it gets its address:
+// its startup grace period, and the probes that reach a threshold. Those count for at most an hour, because an interval can
+// be a day. vm says whether the instance is a virtual machine.
+func VerdictWithin(p *crawl.Proxy, vm bool) time.Duration {
+	var grace time.Duration
+	if vm {
+		grace = VMStartupGracePeriod
+	}
+
+	h := cmp.Or(p.Spec.HealthCheck, &crawl.HealthCheck{})
+	probes := max(orInt(h.FailureThreshold, DefaultFailureThreshold), orInt(h.SuccessThreshold, DefaultSuccessThreshold))
+	each := crawl.DurationOr(h.Interval, DefaultInterval) + crawl.DurationOr(h.Timeout, DefaultTimeout)
+
+	// The inner limit prevents an overflow.
+	return crawl.DurationOr(h.StartupGracePeriod, grace) + min(time.Duration(min(probes, 3600))*each, time.Hour)
 }
 
 func problem(v Verdict, err error) *Result {

@@ -15,6 +15,8 @@ type Block interface {
 	Copy(spec *crawl.ProxySpec, from *crawl.ProxyTemplateSpec)
 	// AppendHashed appends the block's member of the JSON object that provider.Hash digests, with a trailing comma.
 	AppendHashed(object []byte, spec *crawl.ProxySpec) ([]byte, error)
+	// HashedFields returns the fields of that member, by their names in the spec.
+	HashedFields(spec *crawl.ProxySpec) (map[string]json.RawMessage, error)
 }
 
 type block[T any] struct {
@@ -40,15 +42,31 @@ func (b block[T]) Copy(spec *crawl.ProxySpec, from *crawl.ProxyTemplateSpec) {
 }
 
 func (b block[T]) AppendHashed(object []byte, spec *crawl.ProxySpec) ([]byte, error) {
-	settings := *b.inSpec(spec)
-	if settings != nil {
-		settings = new(*settings)
-		b.clearPlace(settings)
-	}
+	settings := b.hashed(spec)
 	value, err := json.Marshal(settings)
 	// A block that only chooses a place counts as unset, so that adding one replaces no instance.
 	if !b.hashedIfUnset && (settings == nil || string(value) == "{}") {
 		return object, nil
 	}
 	return fmt.Appendf(object, "%q:%s,", b.hashKey, value), err
+}
+
+func (b block[T]) HashedFields(spec *crawl.ProxySpec) (fields map[string]json.RawMessage, err error) {
+	value, err := json.Marshal(b.hashed(spec))
+	if err == nil {
+		err = json.Unmarshal(value, &fields)
+	}
+
+	return fields, err
+}
+
+// hashed returns a copy of the block without the fields that choose a place, or nil if it is unset.
+func (b block[T]) hashed(spec *crawl.ProxySpec) *T {
+	settings := *b.inSpec(spec)
+	if settings != nil {
+		settings = new(*settings)
+		b.clearPlace(settings)
+	}
+
+	return settings
 }

@@ -27,18 +27,26 @@ func Local[In any](ctx workflow.Context, name string, in In) workflow.Future {
 	if ctx.Err() != nil {
 		return workflow.ExecuteActivity(ctx, name, in)
 	}
-	// A cancellation can arrive only with the next workflow task, which waits for the attempt anyway.
-	detached, _ := workflow.NewDisconnectedContext(ctx)
-	detached = workflow.WithLocalActivityOptions(detached, workflow.LocalActivityOptions{
-		ScheduleToCloseTimeout: timeout,
-		RetryPolicy:            &temporal.RetryPolicy{MaximumAttempts: 1},
-		Summary:                workflow.GetActivityOptions(ctx).Summary,
-	})
-	attempt := workflow.ExecuteLocalActivity(detached, name, in) //nolint:forbidigo // the summary explains the marker
-	err := attempt.Get(detached, nil)
+
+	attempt := Once(ctx, name, in, workflow.GetActivityOptions(ctx).Summary, timeout)
+	err := attempt.Get(ctx, nil)
+
 	var app *temporal.ApplicationError
 	if err == nil || errors.As(err, &app) && app.NonRetryable() {
 		return attempt
 	}
 	return workflow.ExecuteActivity(ctx, name, in)
+}
+
+// Once starts the only attempt of a local activity. A cancellation of ctx does not interrupt it.
+func Once[In any](ctx workflow.Context, name string, in In, summary string, limit time.Duration) workflow.Future {
+	// A cancellation can arrive only with the next workflow task, which waits for the attempt anyway.
+	detached, _ := workflow.NewDisconnectedContext(ctx)
+	detached = workflow.WithLocalActivityOptions(detached, workflow.LocalActivityOptions{
+		ScheduleToCloseTimeout: limit,
+		RetryPolicy:            &temporal.RetryPolicy{MaximumAttempts: 1},
+		Summary:                summary,
+	})
+
+	return workflow.ExecuteLocalActivity(detached, name, in) //nolint:forbidigo // the summary explains the marker
 }

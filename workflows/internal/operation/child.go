@@ -74,6 +74,10 @@ func Close[Run any, Ref wire.AddonRef | wire.ProxyRef](ctx workflow.Context, obj
 	out.Facts.Add("result", outcome.Message)
 	workflow.SetCurrentDetails(ctx, out.Facts.Markdown())
 
+	if outcome.Status == "" {
+		ShowClosed(ctx, out.Facts)
+	}
+
 	// The parent may have closed, and would otherwise leave the work half done until the next sweep.
 	if ctx.Err() != nil {
 		detached, _ := workflow.NewDisconnectedContext(ctx)

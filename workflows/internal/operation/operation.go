@@ -14,6 +14,8 @@ package operation
 import (
 	"fmt"
 	"strings"
+
+	"go.temporal.io/sdk/workflow"
 )
 
 // The signals between a parent and its child.
@@ -86,6 +88,15 @@ func (f Facts) Markdown() string {
 	}
 
 	return b.String()
+}
+
+// ShowClosed replaces the current details of a run that is about to return or continue as new. The Temporal UI reads them
+// by replaying the run, and would otherwise show its last step as if that were still in progress. Pass the workflow
+// function's own context, and only facts that stay true.
+//
+// It adds no command, so it needs no plan version. A terminated run never gets to call it.
+func ShowClosed(ctx workflow.Context, facts Facts) {
+	workflow.SetCurrentDetails(ctx, facts.Markdown()+"\nThis run has closed. If the workflow has a later run, open **Latest Execution** to see its state or to send a signal.\n")
 }
 
 // escape makes Markdown show text literally. An approver's name or an error message must not become a link or an image.
