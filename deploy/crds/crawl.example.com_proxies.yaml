@@ -842,6 +842,12 @@ spec:
                       format: date-time
                       pattern: ^[0-9-]{10}T[0-9:]{8}([.,][0-9]+)?(Z|[+-]([01][0-9]|2[0-4]):([0-5][0-9]|60))$
                       type: string
+                    fingerprint:
+                      description: |-
+                        fingerprint has a digest of each field, and the version of each Secret, that hash covers. It lets a replacement
+                        name what changed.
+                      maxLength: 2048
+                      type: string
                     hash:
                       description: hash is a hash of the instance's configuration.
                       type: string

@@ -14,6 +14,13 @@ const shortRun = 25
 // Workflow manages one Addon until its finalizer is removed. Each run waits for a signal, reconciles, and
 // continues as new.
 func Workflow(ctx workflow.Context, in Input) error {
+	err := manage(ctx, in)
+	operation.ShowClosed(ctx, operation.Facts{"Add-on: " + in.Addon.String()})
+
+	return err
+}
+
+func manage(ctx workflow.Context, in Input) error {
 	r := newRun(ctx, in)
 	if err := r.handleSync(ctx); err != nil {
 		return err
