@@ -43,9 +43,9 @@ func (c commands) releases() *cobra.Command {
 		if o == cli.JSON {
 			return cli.PrintJSON(cmd.OutOrStdout(), map[string][]client.AddonRelease{"releases": a.Releases})
 		}
-		t := cli.NewTable(cmd.OutOrStdout(), "REVISION", "WHEN", "SOURCE", "OUTCOME", "HEALTH", "TESTS", "DESCRIPTION")
+		t := cli.NewTable(cmd.OutOrStdout(), "REVISION", "WHEN", "SOURCE", "OUTCOME", "HEALTHY", "TESTS", "DESCRIPTION")
 		for _, r := range a.Releases {
-			t.Row(strconv.Itoa(r.Number), formatTime(r.At), cell(cmp.Or(r.Version, a.Origin(r.Revision).ID)), r.Outcome, cell(healthOfRelease(r)), cell(r.Tests), cell(r.Description))
+			t.Row(strconv.Itoa(r.Number), formatTime(r.At), cell(cmp.Or(r.Version, a.Origin(r.Revision).ID)), r.Outcome, strconv.FormatBool(r.Healthy), cell(r.Tests), cell(describeRelease(r)))
 		}
 		err = t.Flush()
 		if len(a.Releases) > 1 {
@@ -55,13 +55,16 @@ func (c commands) releases() *cobra.Command {
 	})
 }
 
-// healthOfRelease returns the recorded health. Of a release of 0.12.0, only a success is known.
-func healthOfRelease(r client.AddonRelease) string {
-	if r.Health == "" && r.Healthy {
-		return client.ReleaseHealthy
+// describeRelease returns what created a release, and why it does not count as healthy if its wait says that.
+func describeRelease(r client.AddonRelease) string {
+	switch r.Health {
+	case client.ReleasePending:
+		return r.Description + " (not healthy yet)"
+	case client.ReleaseUnhealthy:
+		return r.Description + " (Unhealthy)"
 	}
 
-	return r.Health
+	return r.Description
 }
 
 func (c commands) rollback() *cobra.Command {

@@ -81,7 +81,7 @@ func newShell(t *testing.T, objects ...client.Object) *shell {
 		Elector: leader.New(leader.Options{Place: leasetest.NewPlace(), Log: log}), Secrets: s.cluster, Objects: s.cluster, Log: log,
 		TemporalUI: temporalui.UI{URL: "https://ui", Namespace: "prod"},
 		Workflows:  noWorkflows{}, Addons: &server.Addons{
-			Cache: reconciledReader{s.cluster}, Objects: s.cluster, Sets: s, Inspector: worker{}, Charts: outdated.New(nil, worker{}.newest, time.Now),
+			Cache: reconciledClient{s.cluster}, Objects: reconciledClient{s.cluster}, Sets: s, Inspector: worker{}, Charts: outdated.New(nil, worker{}.newest, time.Now),
 			Live: s.cluster, Namespace: "fairlead-system",
 		},
 	})
@@ -101,11 +101,11 @@ func newShell(t *testing.T, objects ...client.Object) *shell {
 	return s
 }
 
-// reconciledReader makes every Addon look as if its workflow had already handled the latest refresh.
-type reconciledReader struct{ client.Reader }
+// reconciledClient makes every Addon look as if its workflow had already handled the latest refresh.
+type reconciledClient struct{ client.Client }
 
-func (r reconciledReader) Get(ctx context.Context, key client.ObjectKey, o client.Object, _ ...client.GetOption) error {
-	err := r.Reader.Get(ctx, key, o)
+func (r reconciledClient) Get(ctx context.Context, key client.ObjectKey, o client.Object, _ ...client.GetOption) error {
+	err := r.Client.Get(ctx, key, o)
 	if a, ok := o.(*addons.Addon); ok {
 		a.Status.ObservedInputs = a.Inputs(nil)
 	}
@@ -120,7 +120,7 @@ func (noWorkflows) Lease(context.Context, wire.ProxyRef) error { return nil }
 func (s *shell) beforeRequest(r *http.Request) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if strings.HasSuffix(r.URL.Path, "/refresh") {
+	if strings.HasSuffix(r.URL.Path, "/refresh") || strings.HasSuffix(r.URL.Path, "/fetch") {
 		return
 	}
 	if r.Method != http.MethodGet {

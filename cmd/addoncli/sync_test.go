@@ -8,6 +8,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	ctrlclient "sigs.k8s.io/controller-runtime/pkg/client"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	api "example.com/fairlead/api/client"
@@ -46,13 +47,13 @@ func TestSyncApprovesThePlanWhoseHashItPrints(t *testing.T) {
 	})
 	t.Run("does nothing if in sync", func(t *testing.T) {
 		s := newShell(t, addon("demo"))
-		if got := s.mustRun("sync", "demo", "--wait"); got != "add-on demo is already in sync\n" || len(s.mutations) > 0 {
+		if got := s.mustRun("sync", "demo", "--wait"); got != "add-on demo is already in sync, and nothing has changed\n" || len(s.mutations) > 0 {
 			t.Errorf("stdout is %q, and asked %v", got, s.mutations)
 		}
 	})
 	t.Run("does nothing if in sync but unhealthy", func(t *testing.T) {
 		s := newShell(t, addon("demo", progressing))
-		if got := s.mustRun("sync", "demo", "--wait"); got != "add-on demo is already in sync; Progressing: pod web-1 waits for its image\n" {
+		if got := s.mustRun("sync", "demo", "--wait"); got != "add-on demo is already in sync, and nothing has changed; Progressing: pod web-1 waits for its image\n" {
 			t.Errorf("stdout is %q", got)
 		}
 	})
@@ -243,16 +244,20 @@ func TestUninstall(t *testing.T) {
 
 func TestSyncRetriesAFailureWithoutAPlan(t *testing.T) {
 	s := newShell(t, addon("demo", becomes(addons.PhaseError, "503", withoutPlan, retryScheduled)))
-	s.statusEdits = []func(*addons.Addon){
-		becomes(addons.PhaseError, "503"),
-		becomes(addons.PhaseSynced, "all is well", func(a *addons.Addon) { a.Status.NextTry = nil }),
-	}
 
-	if got := s.mustRun("sync", "demo", "--wait"); got != "requested a retry of add-on demo\n" {
+	if got := s.mustRun("sync", "demo"); !strings.HasPrefix(got, "requested a retry of add-on demo, which is Error: 503") {
 		t.Errorf("stdout is %q", got)
 	}
 
-	if diff := cmp.Diff([]string{`POST /v1/addons/demo/sync {"plan":"none"}`}, s.mutations); diff != "" {
-		t.Errorf("requests (-want +got):\n%s", diff)
+	var a addons.Addon
+	if err := s.cluster.Get(t.Context(), ctrlclient.ObjectKey{Name: "demo"}, &a); err != nil {
+		t.Fatal(err)
 	}
+
+	if a.Annotations[addons.AnnotationRefresh] == "" || a.Spec.Approve != "" || a.Spec.SyncRequest != 0 {
+		t.Errorf("the annotations are %v and the spec is %+v, want a refresh and no approval", a.Annotations, a.Spec)
+	}
+
+	// The retry has failed again.
+	s.mustFail("is Error: 503", "sync", "demo", "--wait")
 }

@@ -51,6 +51,7 @@ func TestReleases(t *testing.T) {
 		"fetch":          deploysACommitOnRequest,
 		"fetch-manual":   approvesOnlyThePlanThatWaited,
 		"unhealthy":      failsAnUnhealthyRelease,
+		"skip-hooks":     creditsNoCommitForSkippingHooks,
 		"altered":        asksForAlteredValue,
 		"unmatched":      asksForPatchThatStopsMatching,
 		"inflated":       asksBeforeHelmChartsRegenerate,

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"go.temporal.io/api/sdk/v1"
 	temporalclient "go.temporal.io/sdk/client"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
@@ -18,7 +19,7 @@ import (
 )
 
 // definedInGit serves a repository that is polled too rarely to matter, and returns a function that pushes a definition.
-func (o operator) definedInGit(fields string) (define func(fields string), stopGit func()) {
+func (o operator) definedInGit(fields string) (define func(fields string) (commit string), stopGit func()) {
 	definition := func(fields string) string {
 		return fmt.Sprintf("{name: %[1]s, namespace: %[1]s, git: {path: chart}, %s}", o.name, fields)
 	}
@@ -26,11 +27,17 @@ func (o operator) definedInGit(fields string) (define func(fields string), stopG
 		"addons/a.yaml":            definition(fields),
 		"chart/Chart.yaml":         "{apiVersion: v2, name: app, version: 1.0.0}",
 		"chart/templates/app.yaml": "{apiVersion: v1, kind: ConfigMap, metadata: {name: app}, data: {v: {{ required `v is required` .Values.v }} }}",
+		"chart/templates/hook.yaml": "{{ if .Values.hook }}{apiVersion: v1, kind: Pod, metadata: {name: hook, annotations: {helm.sh/hook: post-upgrade}}, " +
+			"spec: {restartPolicy: Never, containers: [{name: main, image: hook}]}}{{ end }}",
 	})
 	server := repo.Serve()
 	o.gitSync(repo, addons.GitSyncSpec{Repo: server.URL, Interval: &metav1.Duration{Duration: time.Hour}})
 
-	return func(fields string) { repo.Push("Change it", map[string]string{"addons/a.yaml": definition(fields)}) }, server.Close
+	define = func(fields string) string {
+		return repo.Push("Change it", map[string]string{"addons/a.yaml": definition(fields)})
+	}
+
+	return define, server.Close
 }
 
 func (o operator) workflowID() string {
@@ -119,6 +126,21 @@ func approvesOnlyThePlanThatWaited(o operator) {
 	o.contains(o.updateSync(temporal), "approved plan ", "may not match git")
 }
 
+func creditsNoCommitForSkippingHooks(o operator) {
+	define, _ := o.definedInGit("values: {v: a}")
+	o.awaitApp("a")
+
+	change := define("values: {v: b, hook: true}")
+	o.cli("sync")
+	eventually.Within(o, "the hook has started", timeout, func() bool { return o.version("Pod.v1.", "hook") != "absent" })
+
+	define("skipHooks: true, values: {v: b, hook: true}")
+	o.cli("sync", "--wait")
+
+	history := o.awaitPhase(addons.PhaseSynced).History
+	o.wantEqual("the commit of the update", history[len(history)-1].Commit, change)
+}
+
 // failsAnUnhealthyRelease upgrades to a value that a health check rejects, without automatic rollback.
 func failsAnUnhealthyRelease(o operator) {
 	temporal := o.dialTemporal()
@@ -144,5 +166,17 @@ func failsAnUnhealthyRelease(o operator) {
 	o.patchAddon(`{"spec":{"healthChecks":null}}`)
 	o.await("the release is recorded as healthy", func(s addons.AddonStatus) bool {
 		return len(s.Releases) == 2 && s.Releases[1].Health == addons.ReleaseHealthy
+	})
+
+	o.cli("rollback", "--to-revision", "1", "--yes")
+	eventually.Sees(o, "the hint says what an approval would do", timeout, func() (bool, string) {
+		var metadata sdkpb.WorkflowMetadata
+
+		answer, err := temporal.QueryWorkflow(o.Context(), o.workflowID(), "", "__temporal_workflow_metadata")
+		if err == nil {
+			err = answer.Get(&metadata)
+		}
+
+		return strings.Contains(metadata.GetCurrentDetails(), "reapplies the release that was rolled back"), fmt.Sprint(metadata.GetCurrentDetails(), err)
 	})
 }

@@ -37,6 +37,6 @@ func TestSyncRequestSurvivesContinueAsNew(t *testing.T) {
 	env = environment()
 	o.register(env)
 	env.ExecuteWorkflow(Workflow, next)
-	o.expectCalls(t, wire.ActivityAddonRequestSync, claimed, previewed, published, applied+wire.PartAll, published)
+	o.expectApprovedBy(t, "ann")
 	o.expectPhase(t, wire.AddonSynced)
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"testing"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
@@ -80,7 +81,7 @@ type fake struct {
 
 func newFake() *fake {
 	return &fake{
-		claim:   wire.AddonClaim{Generation: 1, Inputs: "in1", HookTimeout: time.Minute, Hook: wire.AddonHold{Reason: wire.HookNone}},
+		claim:   wire.AddonClaim{Generation: 1, Inputs: "in1", HookTimeout: time.Minute, HealthTimeout: 5 * time.Minute, Hook: wire.AddonHold{Reason: wire.HookNone}},
 		content: "v1", health: wire.AddonHealth{Status: wire.Healthy},
 	}
 }
@@ -314,9 +315,22 @@ func (o *fake) register(env registry) {
 		if in.Plan == "" {
 			in.Plan = o.claim.Stored.PlanHash
 		}
-		o.approve(in.Plan, in.Who)
+
+		if in.Plan != wire.NoPlan {
+			o.approve(in.Plan, in.Who)
+		}
+
 		return err
 	})
+}
+
+// expectApprovedBy checks that the only sync has applied the content once, with that approver.
+func (o *fake) expectApprovedBy(t *testing.T, who string) {
+	t.Helper()
+
+	if len(o.history) != 1 || o.history[0].Approver.Name != who || len(o.deployed) != 1 {
+		t.Errorf("the history is %+v after the applies %v, want one sync that %s approved", o.history, o.deployed, who)
+	}
 }
 
 func (o *fake) approve(plan, who string) {

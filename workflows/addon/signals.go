@@ -15,6 +15,8 @@ type inbox struct {
 	sourceChanges workflow.ReceiveChannel
 	syncRequests  workflow.ReceiveChannel
 	forwarded     workflow.ReceiveChannel
+	// fetched gets a value when a sync request that has read git is answered.
+	fetched workflow.Channel
 }
 
 func newInbox(ctx workflow.Context) inbox {
@@ -23,6 +25,7 @@ func newInbox(ctx workflow.Context) inbox {
 		sourceChanges: workflow.GetSignalChannel(ctx, wire.SignalMoved),
 		syncRequests:  workflow.GetSignalChannel(ctx, wire.SignalSync),
 		forwarded:     operation.Forwarded(ctx),
+		fetched:       workflow.NewBufferedChannel(ctx, 1),
 	}
 }
 
@@ -33,6 +36,10 @@ func (in inbox) drain(r *run) {
 	}
 	for in.sourceChanges.ReceiveAsync(nil) {
 		r.onSourceChanged()
+	}
+
+	if in.fetched.ReceiveAsync(nil) {
+		r.noteChange()
 	}
 
 	operation.Receive(r.op, in.forwarded, r.onSignal)
@@ -55,6 +62,10 @@ func (in inbox) add(s workflow.Selector, r *run) workflow.Selector {
 	})
 	s.AddReceive(in.syncRequests, func(c workflow.ReceiveChannel, _ bool) { r.receiveSyncRequest(c) })
 	s.AddReceive(in.forwarded, func(c workflow.ReceiveChannel, _ bool) { operation.Receive(r.op, c, r.onSignal) })
+	s.AddReceive(in.fetched, func(c workflow.ReceiveChannel, _ bool) {
+		c.ReceiveAsync(nil)
+		r.onSignal(signal{})
+	})
 
 	return s
 }

@@ -155,7 +155,11 @@ func (r *run) fetchesFor(req wire.SyncInput) bool {
 
 // fetch serves a request without a hash, which the caller has counted in r.fetches. It returns the answer.
 func (r *run) fetch(ctx workflow.Context, req wire.SyncInput) (answer string, err error) {
-	defer func() { r.fetches-- }()
+	// The request may have approved a plan, which must not wait for the starter's signal.
+	defer func() {
+		r.fetches--
+		r.inbox.fetched.SendAsync(nil)
+	}()
 
 	// A new workflow learns from its first claim which plan was waiting.
 	if err := workflow.Await(ctx, func() bool { return !r.neverClaimed }); err != nil {

@@ -323,12 +323,18 @@ func TestHealthSignalPublishesWithoutAPreview(t *testing.T) {
 	o := newFake()
 	o.health = wire.AddonHealth{Status: "Progressing", Message: "Deployment a: 0 of 1"}
 	state := o.runOnce(t, nil, nil)
-	o.expectCalls(t, claimed, previewed, published, applied+wire.PartAll, published)
+	o.expectCalls(t, claimed, previewed, published, applied+wire.PartAll, published, wire.ActivityAddonVerify, published)
+
+	if got := o.claim.Stored.ReleaseHealth; got.Result != wire.ReleaseUnhealthy || !strings.Contains(got.Message, "0 of 1") {
+		t.Errorf("after the deadline, the release's health = %+v, want Unhealthy with the cause", got)
+	}
+
 	o.health = wire.AddonHealth{Status: wire.Healthy}
 	state = o.runOnce(t, state, signalHealth)
 	o.expectCalls(t, published)
-	if got := o.claim.Stored.Health.Status; got != wire.Healthy || state == nil {
-		t.Errorf("health = %s, want Healthy", got)
+
+	if st := o.claim.Stored; st.Health.Status != wire.Healthy || st.ReleaseHealth.Result != wire.ReleaseHealthy || state == nil {
+		t.Errorf("health = %s and the release's = %s, want both Healthy", st.Health.Status, st.ReleaseHealth.Result)
 	}
 }
 
@@ -356,6 +362,6 @@ func TestSignalledSyncRequestIsWrittenToAddon(t *testing.T) {
 	o.runOnce(t, state, func(env *testsuite.TestWorkflowEnvironment) {
 		env.RegisterDelayedCallback(func() { env.SignalWorkflow(wire.SignalSync, wire.SyncInput{Who: "ann"}) }, time.Second)
 	})
-	o.expectCalls(t, wire.ActivityAddonRequestSync, claimed, previewed, published, applied+wire.PartAll, published)
+	o.expectApprovedBy(t, "ann")
 	o.expectPhase(t, wire.AddonSynced)
 }

@@ -12,6 +12,7 @@ import (
 
 	"example.com/fairlead/temporal/wire"
 	"example.com/fairlead/workflows/internal/loop"
+	"example.com/fairlead/workflows/internal/operation"
 )
 
 // Version is the version of the workflow logic that new runs follow. A run records it in its history when it
@@ -24,6 +25,13 @@ const Oldest = 1
 // Workflow runs until the GitSync is deleted. A run discards its unread signals when it continues as new. No
 // change is missed, because every run starts with a full sync.
 func Workflow(ctx workflow.Context, ref wire.GitSyncRef) error {
+	err := manage(ctx, ref)
+	operation.ShowClosed(ctx, operation.Facts{"GitSync: " + ref.Name})
+
+	return err
+}
+
+func manage(ctx workflow.Context, ref wire.GitSyncRef) error {
 	loop.RecordVersion(ctx, Oldest, Version)
 
 	changed := workflow.GetSignalChannel(ctx, wire.SignalChanged)

@@ -14,6 +14,7 @@ import (
 
 	"example.com/fairlead/temporal/wire"
 	"example.com/fairlead/workflows/internal/loop"
+	"example.com/fairlead/workflows/internal/operation"
 )
 
 // Version is the version of the workflow logic that new runs follow. A run records it in its history when it
@@ -50,6 +51,13 @@ type Input struct {
 // Workflow reconciles a pool until no work remains, and then continues as new. It ends when the pool is
 // deleted.
 func Workflow(ctx workflow.Context, in Input) error {
+	err := manage(ctx, in)
+	operation.ShowClosed(ctx, operation.Facts{"Pool: " + in.Pool.String()})
+
+	return err
+}
+
+func manage(ctx workflow.Context, in Input) error {
 	changed := workflow.GetSignalChannel(ctx, wire.SignalChanged)
 	if err := workflow.Await(ctx, func() bool { return !in.Idle || changed.Len() > 0 }); err != nil {
 		return err

@@ -163,7 +163,7 @@ func (f Fetched) Answer() (string, error) {
 	was := f.Before.Status
 	waitingFor := a.Status.Summarize().WaitingFor
 	stopped := a.Status.Phase == addons.PhaseError || a.Status.Phase == addons.PhaseBlocked
-	state := strings.TrimSuffix(fmt.Sprintf("add-on %s is %s: %s", a.Name, cmp.Or(a.Status.Phase, addons.PhasePending), a.Status.Message), ": ")
+	state := strings.TrimSuffix(fmt.Sprintf("%s: %s", cmp.Or(a.Status.Phase, addons.PhasePending), a.Status.Message), ": ")
 
 	switch {
 	case f.Problem != "":
@@ -173,14 +173,14 @@ func (f Fetched) Answer() (string, error) {
 
 		return "", fmt.Errorf(format, a.Name, f.Plan())
 	case was.FailedTests():
-		return "requested another run of the tests; " + state, nil
+		return "requested another run of the tests of add-on " + a.Name + ", which is " + state, nil
 	case awaitsRetry(f.Before) && f.Before.Generation == a.Generation:
-		return "requested a retry; " + state, nil
+		return "requested a retry of add-on " + a.Name + ", which is " + state, nil
 	case stopped:
-		return "", errors.New(state)
+		return "", fmt.Errorf("add-on %s is %s", a.Name, state)
 	case was.Phase == addons.PhaseSynced && a.Status.Phase == addons.PhaseSynced && was.LastSynced.Equal(a.Status.LastSynced) && was.AppliedHash == a.Status.AppliedHash:
 		return "add-on " + a.Name + " is already in sync, and nothing has changed", nil
 	}
 
-	return state, nil
+	return "add-on " + a.Name + " is " + state, nil
 }
