@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"go.temporal.io/api/sdk/v1"
+	sdkpb "go.temporal.io/api/sdk/v1"
 	temporalclient "go.temporal.io/sdk/client"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
