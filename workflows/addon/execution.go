@@ -97,14 +97,12 @@ func (o *execution) attempt(ctx workflow.Context, steps func(*execution) error) 
 
 // awaitJob holds the operation open until it can continue, as for a retry or the tests. Meanwhile it does the work of the
 // Addon's workflow, such as correcting drift. It returns errNextJob, a stoppedError, or the error of a cancellation.
+// It returns nil if the verdict on the release's health ends the operation.
 func (o *execution) awaitJob(ctx workflow.Context) error {
-	return o.awaitJobWhile(ctx, func() bool { return true })
-}
+	for !o.endsWithVerdict() {
+		o.awaitedHealth = o.awaitedHealth || o.awaitsHealth()
 
-// awaitJobWhile is awaitJob, but returns nil as soon as `waits` is false.
-func (o *execution) awaitJobWhile(ctx workflow.Context, waits func() bool) error {
-	for waits() {
-		err := o.pollJob(ctx, waits)
+		err := o.pollJob(ctx)
 		if _, stopped := errors.AsType[stoppedError](err); stopped || errors.Is(err, errNextJob) {
 			return err
 		}
@@ -117,15 +115,15 @@ func (o *execution) awaitJobWhile(ctx workflow.Context, waits func() bool) error
 	return nil
 }
 
-// pollJob handles one signal for awaitJobWhile. It returns nil unless that has brought a job, or has stopped the operation.
-func (o *execution) pollJob(ctx workflow.Context, waits func() bool) error {
+// pollJob handles one signal for awaitJob. It returns nil unless that has brought a job, or has stopped the operation.
+func (o *execution) pollJob(ctx workflow.Context) error {
 	s := &o.state
 
 	if err := o.requireHistory(ctx); err != nil {
 		return err
 	}
 
-	if err := o.idle(ctx); err != nil || !o.dirty || !waits() {
+	if err := o.idle(ctx); err != nil || !o.dirty || o.endsWithVerdict() {
 		return err
 	}
 

@@ -85,9 +85,11 @@ func unhealthyRelease(cause string) wire.AddonReleaseHealth {
 
 // awaitHealth holds the operation open until its release has a verdict.
 func (o *execution) awaitHealth(ctx workflow.Context) error {
-	o.awaitedHealth = o.awaitedHealth || o.awaitsHealth()
+	if !o.awaitsHealth() {
+		return nil
+	}
 
-	return o.awaitJobWhile(ctx, o.awaitsHealth)
+	return o.awaitJob(ctx)
 }
 
 // awaitsHealth reports whether the operation's release is applied, and has no verdict yet.
@@ -100,4 +102,12 @@ func (o *execution) awaitsHealth() bool {
 // isUnhealthy reports whether the release that the operation has waited for was not healthy in time.
 func (o *execution) isUnhealthy() bool {
 	return o.awaitedHealth && o.state.Stored.ReleaseHealth.Result == wire.ReleaseUnhealthy
+}
+
+// endsWithVerdict reports whether the operation has the verdict that it has waited for, and no tests follow.
+func (o *execution) endsWithVerdict() bool {
+	st := o.state.Stored
+	passed := o.awaitedHealth && st.ReleaseHealth.Result == wire.ReleaseHealthy && st.Tests.Result != wire.TestsPending
+
+	return o.isApplied() && (passed || o.isUnhealthy())
 }

@@ -43,7 +43,7 @@ func SyncAddon(ctx workflow.Context, in operation.Handover[handover]) (operation
 		}
 
 		// Any other release is only observed, and decides whether the operation completes or fails.
-		if err := sync.awaitHealth(ctx); err != nil || sync.isUnhealthy() {
+		if err := sync.awaitHealth(ctx); err != nil {
 			return err
 		}
 
