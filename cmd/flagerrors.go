@@ -10,7 +10,7 @@ import (
 	"k8s.io/client-go/tools/clientcmd"
 
 	"example.com/fairlead/api/client"
-	"example.com/fairlead/internal/pkg/text"
+	"example.com/fairlead/internal/pkg/userinput"
 )
 
 var errNoCluster = errors.New("found neither a running `fairlead server` nor a kubeconfig; on the server's machine, start it and use sudo; " +
@@ -22,9 +22,9 @@ func inFlags(cmd *cobra.Command, err error) error {
 		return errNoCluster
 	}
 
-	mistake, _ := text.MistakeFromKubernetes(err)
+	mistake, _ := userinput.FromKubernetes(err)
 	if refusal, ok := errors.AsType[*client.Error](err); ok {
-		mistake = text.Mistake{Field: refusal.Field, Message: refusal.Message}
+		mistake = userinput.Mistake{Field: refusal.Field, Message: refusal.Message}
 	}
 
 	cmd.Flags().VisitAll(func(f *pflag.Flag) {

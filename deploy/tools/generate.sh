@@ -29,7 +29,7 @@ tar -C "$root" --exclude=./.git --exclude=./.bin --exclude=./dist --exclude=./.f
 rm -f "$copy"/docs/reference/*.md # so that a page without a source is reported
 generate "$copy"
 stale=0
-for dir in api deploy/crds deploy/rbac deploy/schema docs/reference; do
+for dir in api deploy/crds deploy/rbac deploy/schema docs/reference internal/addons/definition; do
   diff -ru "$root/$dir" "$copy/$dir" || stale=1
 done
 if [ $stale = 1 ]; then

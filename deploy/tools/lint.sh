@@ -96,11 +96,12 @@ never_reaches() {
   fi
 }
 
-# indirect_imports: leasing works without Kubernetes and Temporal, only the worker needs Helm, and the binary has
-# neither benchmarks nor test helpers.
+# indirect_imports: leasing works without Kubernetes and Temporal, the Go client without Kubernetes' types, only the
+# worker needs Helm, and the binary has neither benchmarks nor test helpers.
 indirect_imports() {
   local code=0
   never_reaches ./internal/proxies/lease/... '^(k8s.io/client-go|sigs.k8s.io/controller-runtime|go.temporal.io|github.com/go-chi)' || code=1
+  never_reaches ./api/client/... '^k8s.io/api/' || code=1
   never_reaches './api/server/... ./starter' '^helm.sh/' || code=1
   never_reaches . '^example.com/fairlead/(bench|.*/(testutil|testcluster|[a-z]+test)(/|$))' || code=1
   return $code

@@ -1,5 +1,5 @@
-// Package text prepares text for messages. It truncates and joins them without splitting UTF-8 characters, keeps a
-// remote server's text out of errors, and words a refusal for the person who typed a setting.
+// Package text prepares text for messages. It truncates and joins them without splitting UTF-8 characters, and keeps a
+// remote server's text out of errors.
 package text
 
 import (

@@ -6,7 +6,7 @@ import (
 	"io"
 	"net/http"
 
-	"example.com/fairlead/internal/pkg/text"
+	"example.com/fairlead/internal/pkg/userinput"
 )
 
 // fieldOfCode has the errors that are always about the same field.
@@ -21,7 +21,7 @@ func TypedByPeople(h Handler) Handler {
 			return err
 		}
 
-		body = text.NormalizeInput(body)
+		body = userinput.Normalize(body)
 		r.Body = io.NopCloser(bytes.NewReader(body))
 		r.ContentLength = int64(len(body))
 		err = h(w, r)
@@ -31,11 +31,11 @@ func TypedByPeople(h Handler) Handler {
 			return err
 		}
 
-		mistake, found := text.FindMistake(body)
+		mistake, found := userinput.FindMistake(body)
 		isAboutBody := (refusal.Status == http.StatusBadRequest || refusal.Status == http.StatusUnprocessableEntity)
 
 		if !isAboutBody || !found {
-			mistake = text.Mistake{Field: fieldOfCode[refusal.Code], Message: refusal.Message}
+			mistake = userinput.Mistake{Field: fieldOfCode[refusal.Code], Message: refusal.Message}
 		}
 
 		return &Error{Status: refusal.Status, Code: refusal.Code, Message: mistake.Message, Field: mistake.Field}

@@ -27,7 +27,7 @@ import (
 	"example.com/fairlead/api/server/internal/httpapi"
 	"example.com/fairlead/internal/pkg/access"
 	"example.com/fairlead/internal/pkg/kube/unreadable"
-	"example.com/fairlead/internal/pkg/text"
+	"example.com/fairlead/internal/pkg/userinput"
 	"example.com/fairlead/internal/proxies/pools"
 	"example.com/fairlead/internal/status/timeline"
 )
@@ -132,7 +132,7 @@ func badKey(field, format string, args ...any) error {
 // poolError converts the Kubernetes errors that the caller can fix to 4xx responses.
 func poolError(err error) error {
 	_, refused := errors.AsType[pools.RefusedError](err)
-	mistake, isMistake := text.MistakeFromKubernetes(err)
+	mistake, isMistake := userinput.FromKubernetes(err)
 
 	switch {
 	case isMistake:

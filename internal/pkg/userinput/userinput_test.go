@@ -1,9 +1,9 @@
-package text_test
+package userinput_test
 
 import (
 	"testing"
 
-	"example.com/fairlead/internal/pkg/text"
+	"example.com/fairlead/internal/pkg/userinput"
 )
 
 func TestNormalizeRewritesOnlyOtherSpellings(t *testing.T) {
@@ -14,7 +14,7 @@ func TestNormalizeRewritesOnlyOtherSpellings(t *testing.T) {
 		`{"dailyLimit": "1,5gb", "monthlyLimit": null}`: `{"dailyLimit": "1,5gb", "monthlyLimit": null}`,
 		`["eur"]`: `["eur"]`,
 	} {
-		if got := string(text.NormalizeInput([]byte(body))); got != want {
+		if got := string(userinput.Normalize([]byte(body))); got != want {
 			t.Errorf("Normalize(%s) = %s, want %s", body, got, want)
 		}
 	}
@@ -23,12 +23,12 @@ func TestNormalizeRewritesOnlyOtherSpellings(t *testing.T) {
 func TestExplainBlamesOnlyAWrongValue(t *testing.T) {
 	const right = `"currency":"", "max":null, "scopes":["read"], "addresses":["192.0.2.1-192.0.2.5", "2001:db8::/64"], "resetDay":0, "idleAfter":"10m"`
 
-	if got, found := text.FindMistake([]byte("{" + right + "}")); found {
+	if got, found := userinput.FindMistake([]byte("{" + right + "}")); found {
 		t.Errorf("a right body has the mistake %+v", got)
 	}
 
-	got, _ := text.FindMistake([]byte("{" + right + `, "url":"hooks.example/c4nary"}`))
-	if want := (text.Mistake{Field: "url", Message: "the URL must start with http:// or https://"}); got != want {
+	got, _ := userinput.FindMistake([]byte("{" + right + `, "url":"hooks.example/c4nary"}`))
+	if want := (userinput.Mistake{Field: "url", Message: "the URL must start with http:// or https://"}); got != want {
 		t.Errorf("mistake = %+v, want %+v", got, want)
 	}
 }

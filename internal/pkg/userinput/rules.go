@@ -1,4 +1,4 @@
-package text
+package userinput
 
 import (
 	"encoding/json"

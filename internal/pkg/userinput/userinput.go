@@ -1,4 +1,9 @@
-package text
+// Package userinput reads settings as people type them, and words a refusal for the person who typed the setting.
+//
+// It refuses nothing itself. Kubernetes and the parsers of the configuration files decide what is valid, and their
+// errors name paths in an object or a file. This package replaces such an error with one about a field of the
+// request, which a command shows as its flag and a form beside its input.
+package userinput
 
 import (
 	"encoding/json"
@@ -10,13 +15,6 @@ import (
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 )
-
-// This file, with userinput_*.go, reads settings as people type them, and words a refusal for the person who typed the
-// setting.
-//
-// It refuses nothing itself. Kubernetes and the parsers of the configuration files decide what is valid, and their
-// errors name paths in an object or a file. This package replaces such an error with one about a field of the
-// request, which a command shows as its flag and a form beside its input.
 
 var anyCaseSize = regexp.MustCompile(`(?i)^([0-9.]+) *([kmgt]?)(i?)(b?)$`)
 
@@ -40,8 +38,8 @@ type Mistake struct {
 	Field, Message string
 }
 
-// NormalizeInput returns a JSON body with eur as EUR, and 1tb as 1TB. It returns any other body unchanged.
-func NormalizeInput(body []byte) []byte {
+// Normalize returns a JSON body with eur as EUR, and 1tb as 1TB. It returns any other body unchanged.
+func Normalize(body []byte) []byte {
 	fields := fieldsOf(body)
 
 	for name, spell := range spellings {
@@ -68,8 +66,8 @@ func FindMistake(body []byte) (Mistake, bool) {
 	return Mistake{}, false
 }
 
-// MistakeFromKubernetes returns the wrong value for which Kubernetes refused a ProxyPool.
-func MistakeFromKubernetes(err error) (Mistake, bool) {
+// FromKubernetes returns the wrong value for which Kubernetes refused a ProxyPool.
+func FromKubernetes(err error) (Mistake, bool) {
 	refusal, ok := errors.AsType[*apierrors.StatusError](err)
 	if !ok || refusal.ErrStatus.Details == nil {
 		return Mistake{}, false
