@@ -40,6 +40,7 @@ func TestClaim(t *testing.T) {
 		want := wire.AddonClaim{
 			Generation: 2, Suspended: true, ManualSync: true, AllowAdoptChanges: true, Approve: strings.Repeat("a", 52),
 			SyncRequest: 3, Approver: wire.Approver{Name: "owner"}, HookTimeout: 30 * time.Second, ResourceVersion: o.read(ref).ResourceVersion,
+			HealthTimeout: addons.DefaultRemediationTimeout,
 		}
 		if diff := cmp.Diff(want, c, cmpopts.IgnoreFields(wire.AddonClaim{}, "Inputs", "Spec")); diff != "" {
 			t.Errorf("claim (-want +got):\n%s", diff)

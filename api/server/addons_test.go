@@ -194,6 +194,7 @@ func TestGetAddonReturnsEveryField(t *testing.T) {
 		a.Status.History[0].Revision = strings.Repeat("5", 40)
 		a.Status.Hold = &addons.Hold{Cause: addons.HoldRejected, Message: "commit 1234 failed in staging", Until: a.Status.NextTry}
 		a.Status.Operation = "addon/demo/sync/1-3f9a1c2e"
+		a.Status.ReleaseHealth = &addons.ReleaseHealth{Result: addons.ReleaseHealthy}
 		a.Spec.Source = addons.AddonSource{Git: &addons.GitSource{Repo: "https://github.com/acme/platform"}}
 		a.Status.Revision = strings.Repeat("6", 40)
 		a.Status.Adopted = true

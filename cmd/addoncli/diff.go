@@ -71,7 +71,7 @@ func (c commands) diffPending(ctx context.Context, api *client.Client, cmd *cobr
 	}
 
 	if before.Definition != "" {
-		cmd.PrintErrf("comparing the definition %s; `fairlead addon sync %s` reads a newer one from git\n", sanitize(before.Definition), name)
+		defer cmd.PrintErrf("the compared definition is %s; `addon sync` reads newer commits\n", sanitize(before.Definition))
 	}
 
 	synced, err := comparePending(ctx, api, before, cmd.PrintErrln, func() error { return c.printPlan(ctx, api, cmd, name, asJSON) })

@@ -87,7 +87,7 @@ func deploysACommitOnRequest(o operator) {
 	define("values: {v: d}")
 
 	out, _ := o.try("diff", o.name) // it fails if no plan is pending
-	o.contains(out, "comparing the definition addons/a.yaml@")
+	o.contains(out, "the compared definition is addons/a.yaml@")
 	o.wantEqual("after a diff", o.app(), "c")
 
 	define("values: {}")

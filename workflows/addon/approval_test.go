@@ -108,8 +108,8 @@ func TestRetryOfAManualSyncStopsAtThePlan(t *testing.T) {
 	})
 	o.expectPhase(t, wire.AddonOutOfSync)
 
-	if o.claim.Approve != wire.NoPlan {
-		t.Errorf("the request names plan %q, want %q", o.claim.Approve, wire.NoPlan)
+	if o.requested != wire.NoPlan {
+		t.Errorf("the request names plan %q, want %q", o.requested, wire.NoPlan)
 	}
 }
 

@@ -48,6 +48,9 @@ type fake struct {
 	// removalFails is the failure of an uninstall's deletions, if any.
 	removalFails string
 
+	// requested is the plan of the last sync request.
+	requested string
+
 	calls []string
 	// deployed lists the content that syncs have applied.
 	deployed []string
@@ -316,7 +319,11 @@ func (o *fake) register(env registry) {
 			in.Plan = o.claim.Stored.PlanHash
 		}
 
-		if in.Plan != wire.NoPlan {
+		o.requested = in.Plan
+
+		if in.Plan == wire.NoPlan {
+			o.claim.Inputs += " refreshed"
+		} else {
 			o.approve(in.Plan, in.Who)
 		}
 

@@ -77,8 +77,8 @@ func (s *AddonStatus) Fit() {
 	}
 	s.Conditions = s.Conditions[:min(len(s.Conditions), maxConditions)]
 
-	// Heals and corrections take their space from the objects, which the inventory has in full.
-	s.Objects = first(s.Objects, maxObjects, objectsBytes-s.fitHistory()-s.fitCorrections())
+	// Heals, corrections and the release's health take their space from the objects, which the inventory has in full.
+	s.Objects = first(s.Objects, maxObjects, objectsBytes-s.fitHistory()-s.fitCorrections()-s.ReleaseHealth.fit())
 
 	for i := range s.Recreated {
 		s.Recreated[i].Object = truncate(s.Recreated[i].Object, reasonBytes)
@@ -91,6 +91,17 @@ func (s *AddonStatus) Fit() {
 	s.fitHooks()
 	s.fitReleases()
 	s.fitRollout()
+}
+
+// fit returns the JSON size of h, which may be nil, after it has shortened its message.
+func (h *ReleaseHealth) fit() int {
+	if h == nil {
+		return 0
+	}
+
+	h.Message = truncate(h.Message, reasonBytes)
+
+	return size(h)
 }
 
 // fitHistory bounds syncs and heals separately, so that a heal displaces no sync. It returns the JSON size that the list
@@ -203,11 +214,6 @@ func (s *AddonStatus) fitReleases() {
 		s.Rollback.Reason = truncate(s.Rollback.Reason, messageBytes)
 		s.Rollback.Unrestored = truncate(s.Rollback.Unrestored, messageBytes)
 	}
-
-	if s.ReleaseHealth != nil {
-		s.ReleaseHealth.Message = truncate(s.ReleaseHealth.Message, reasonBytes)
-	}
-
 	if s.Tests != nil {
 		s.Tests.Message = truncate(s.Tests.Message, messageBytes)
 	}

@@ -32,6 +32,11 @@ func Shorten(message string, limit int) string {
 	share := limit * 5 / 6
 
 	if end := endOfQuote(message, at[0]); end > 0 && limit >= causeStart {
+		// Where there is space for both, the error leaves enough for the quoted cause.
+		if limit >= 2*causeStart {
+			share = limit - causeStart
+		}
+
 		current := Shorten(message[end:], share)
 
 		// The quoted cause is shown only if it has the space to be understood.
