@@ -14,17 +14,17 @@ const sampleTest = `package sample
 import (
 	"testing"
 
-	"sample/testinput"
+	"sample/testutil"
 )
 
 func Test(t *testing.T) {
-	testinput.Declare(t, "../scripts")
-	testinput.DeclareSources(t, "sample/program")
+	testutil.DeclareInput(t, "../scripts")
+	testutil.DeclareSources(t, "sample/program")
 }
 `
 
 func TestOnlyADeclaredInputInvalidatesACachedResult(t *testing.T) {
-	source, err := os.ReadFile("testinput.go")
+	source, err := os.ReadFile("inputs.go")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -32,7 +32,7 @@ func TestOnlyADeclaredInputInvalidatesACachedResult(t *testing.T) {
 	module := t.TempDir()
 	files := map[string]string{
 		"go.mod":                  "module sample\ngo 1.26\n",
-		"testinput/testinput.go":  string(source),
+		"testutil/inputs.go":      string(source),
 		"test/sample_test.go":     sampleTest,
 		"scripts/nested/run.sh":   "true\n",
 		"program/main.go":         "package main\nimport _ \"sample/library\"\nfunc main() {}\n",
