@@ -245,9 +245,8 @@ func TestUninstall(t *testing.T) {
 func TestSyncRetriesAFailureWithoutAPlan(t *testing.T) {
 	s := newShell(t, addon("demo", becomes(addons.PhaseError, "503", withoutPlan, retryScheduled)))
 
-	if got := s.mustRun("sync", "demo"); !strings.HasPrefix(got, "requested a retry of add-on demo, which is Error: 503") {
-		t.Errorf("stdout is %q", got)
-	}
+	// The retry fails again.
+	s.mustFail("is Error: 503", "sync", "demo")
 
 	var a addons.Addon
 	if err := s.cluster.Get(t.Context(), ctrlclient.ObjectKey{Name: "demo"}, &a); err != nil {
@@ -257,7 +256,4 @@ func TestSyncRetriesAFailureWithoutAPlan(t *testing.T) {
 	if a.Annotations[addons.AnnotationRefresh] == "" || a.Spec.Approve != "" || a.Spec.SyncRequest != 0 {
 		t.Errorf("the annotations are %v and the spec is %+v, want a refresh and no approval", a.Annotations, a.Spec)
 	}
-
-	// The retry has failed again.
-	s.mustFail("is Error: 503", "sync", "demo", "--wait")
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -33,11 +34,12 @@ func (s *syncOptions) fetchAndSync(ctx context.Context, api *client.Client, cmd 
 		return s.approve(ctx, api, cmd, found.Addon)
 	}
 
-	if found.Stopped {
+	// As after an approval, only a wait outlasts a dependency.
+	if found.Stopped || (found.Addon.WaitingFor == waitingForDependencies && !s.waits()) {
 		return stoppedByFetch(cmd, found)
 	}
 
-	if _, err := fmt.Fprintln(cmd.OutOrStdout(), sanitize(found.Message+healthSuffix(found.Addon.Addon))); err != nil || !s.waits() {
+	if _, err := fmt.Fprintln(cmd.OutOrStdout(), sanitize(found.Message)); err != nil || !s.waits() {
 		return err
 	}
 
@@ -51,9 +53,13 @@ func (s *syncOptions) fetch(ctx context.Context, api *client.Client, name string
 		return found, err
 	}
 
+	began := time.Now()
+
 	if _, _, err := s.awaitNextPlan(ctx, api, found.Addon, s.timeout, warn); err != nil {
 		return found, err
 	}
+
+	s.timeout -= time.Since(began).Truncate(time.Second)
 
 	return api.Fetch(ctx, name)
 }
@@ -70,7 +76,7 @@ func (s *syncOptions) followFetched(ctx context.Context, api *client.Client, a c
 
 // stoppedByFetch returns the result of a fetch as an error. A command in it acts on the same cluster as cmd.
 func stoppedByFetch(cmd *cobra.Command, found client.Fetched) error {
-	if name := contexts.Named(cmd.Flags()); name != "" && found.Plan != "" && found.Problem == "" && awaitsApproval(found.Addon) {
+	if name := contexts.Named(cmd.Flags()); name != "" && found.Plan != "" && awaitsApproval(found.Addon) {
 		found.Message += " " + contextFlag(name)
 	}
 

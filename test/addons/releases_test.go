@@ -52,6 +52,7 @@ func TestReleases(t *testing.T) {
 		"fetch-manual":   approvesOnlyThePlanThatWaited,
 		"unhealthy":      failsAnUnhealthyRelease,
 		"skip-hooks":     creditsNoCommitForSkippingHooks,
+		"fetch-invalid":  readsTheSourceDespiteAnInvalidDefinition,
 		"altered":        asksForAlteredValue,
 		"unmatched":      asksForPatchThatStopsMatching,
 		"inflated":       asksBeforeHelmChartsRegenerate,

@@ -92,6 +92,9 @@ func deploysACommitOnRequest(o operator) {
 
 	define("values: {}")
 	o.contains(o.updateSync(temporal), "error: ", "v is required")
+
+	// A retry that fails again is no success either.
+	o.contains(o.updateSync(temporal), "error: ", "v is required")
 }
 
 func approvesOnlyThePlanThatWaited(o operator) {
@@ -124,6 +127,26 @@ func approvesOnlyThePlanThatWaited(o operator) {
 
 	stopGit()
 	o.contains(o.updateSync(temporal), "approved plan ", "may not match git")
+}
+
+// readsTheSourceDespiteAnInvalidDefinition has the source in a repository of its own.
+func readsTheSourceDespiteAnInvalidDefinition(o operator) {
+	source := testutil.NewGitRepo(o.T, map[string]string{"app.yaml": "{apiVersion: v1, kind: ConfigMap, metadata: {name: app}, data: {v: a}}"})
+	definition := fmt.Sprintf("{name: %[1]s, namespace: %[1]s, manualSync: true, git: {repo: %q, path: .}}", o.name, source.Serve().URL)
+	g := o.gitSync(testutil.NewGitRepo(o.T, map[string]string{"addons/a.yaml": definition}), addons.GitSyncSpec{Interval: &metav1.Duration{Duration: time.Hour}})
+
+	eventually.Within(o, "a plan waits", timeout, func() bool { return len(o.planHash()) > len("absent") })
+	first := o.planHash()
+
+	source.Push("Change it", map[string]string{"app.yaml": "{apiVersion: v1, kind: ConfigMap, metadata: {name: app}, data: {v: b}}"})
+	g.Push("Make a typo", map[string]string{"addons/a.yaml": definition + "["})
+
+	answer := o.updateSync(o.dialTemporal())
+	o.contains(answer, "error: ", "may not match git", "--plan "+o.planHash())
+
+	if strings.Contains(answer, first) {
+		o.Errorf("the answer names the replaced plan: %s", answer)
+	}
 }
 
 func creditsNoCommitForSkippingHooks(o operator) {
@@ -160,6 +183,7 @@ func failsAnUnhealthyRelease(o operator) {
 	s := o.awaitPhase(addons.PhaseSynced)
 	o.wantEqual("the releases", fmt.Sprint(s.Releases[0].Health, " ", s.Releases[1].Health, " ", s.Releases[1].Outcome), "Healthy Unhealthy Succeeded")
 	o.contains(o.cli("releases"), "Unhealthy")
+	o.contains(o.updateSync(temporal), "nothing has changed; Degraded")
 	o.cli("sync", "--wait-for-writes")
 
 	// The release recovers without another sync.

@@ -74,6 +74,11 @@ func (o *execution) take(j job) {
 	o.hooks = o.claimed.Hooks
 	o.previewDue = o.reclaimLater && j.Kind != jobUninstall // a signal arrived during the preview
 
+	// That signal may be a refresh, whose requester waits until the status shows its inputs.
+	if o.previewDue && o.state.has(fetchesFirst) {
+		o.outdateClaim()
+	}
+
 	if j.Plan != nil {
 		o.hooks = j.Plan.Hooks
 	}

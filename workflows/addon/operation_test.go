@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -79,6 +80,34 @@ var operationScenarios = map[string]func(p *player){
 		p.content = "v2"
 		p.mu.Unlock()
 		p.Signal(wire.SignalSync, nil)
+		p.awaitPhase(wire.AddonSynced)
+	},
+	"refreshed-during-the-preview": func(p *player) {
+		var once sync.Once
+
+		hookMayEnd := make(chan struct{})
+		p.hooks = jobs
+		p.fail = func(name string) error {
+			if name == previewed {
+				once.Do(func() {
+					p.mu.Lock()
+					p.claim.Inputs = "refreshed"
+					p.mu.Unlock()
+					p.Signal(wire.SignalChanged, nil)
+				})
+			}
+
+			return nil
+		}
+		p.slow = func(_ context.Context, name string) {
+			if name == hooked+"pre-install/2" {
+				<-hookMayEnd
+			}
+		}
+
+		p.start()
+		p.until("the running sync shows the refresh", func(o *fake) bool { return o.claim.Stored.ObservedInputs == "refreshed" })
+		close(hookMayEnd)
 		p.awaitPhase(wire.AddonSynced)
 	},
 	"tests-wait-for-health": func(p *player) {

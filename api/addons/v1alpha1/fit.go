@@ -77,8 +77,8 @@ func (s *AddonStatus) Fit() {
 	}
 	s.Conditions = s.Conditions[:min(len(s.Conditions), maxConditions)]
 
-	// Heals, corrections and the release's health take their space from the objects, which the inventory has in full.
-	s.Objects = first(s.Objects, maxObjects, objectsBytes-s.fitHistory()-s.fitCorrections()-s.ReleaseHealth.fit())
+	// Heals and corrections take their space from the objects, which the inventory has in full.
+	s.Objects = first(s.Objects, maxObjects, objectsBytes-s.fitHistory()-s.fitCorrections())
 
 	for i := range s.Recreated {
 		s.Recreated[i].Object = truncate(s.Recreated[i].Object, reasonBytes)
@@ -86,8 +86,9 @@ func (s *AddonStatus) Fit() {
 	s.Recreated = first(s.Recreated, maxRecreated, recreatedBytes)
 	s.Missing = first(s.Missing, maxMissing, missingBytes)
 
-	// The digests take their space from the diffs, and status.unrun, sync and missing from the plan. The API also serves those in full.
-	s.fitPlan(previewBytes-s.Content.fit(contentBytes)-s.Rendered.fit(renderedBytes), planBytes-s.fitUnrun()-s.Sync.fit()-size(s.Missing))
+	// The digests take their space from the diffs, and status.unrun, sync, missing and releaseHealth from the plan. The API
+	// also serves those in full.
+	s.fitPlan(previewBytes-s.Content.fit(contentBytes)-s.Rendered.fit(renderedBytes), planBytes-s.fitUnrun()-s.Sync.fit()-size(s.Missing)-s.ReleaseHealth.fit())
 	s.fitHooks()
 	s.fitReleases()
 	s.fitRollout()

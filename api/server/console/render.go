@@ -195,6 +195,11 @@ func podFailure(message string) string {
 		return ""
 	}
 
+	// After a rollback's quoted reason comes the present state, which may be another error.
+	if strings.Contains(message, "); ") {
+		return text.Shorten(message, 2*maxPodFailure)
+	}
+
 	return text.Shorten(message, maxPodFailure)
 }
 

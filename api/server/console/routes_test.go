@@ -125,7 +125,7 @@ var apiRoutes = []route{
 	{"DELETE /v1/freeze", "", operator(200)},
 	{"POST /v1/gitsyncs/{name}/sync", "", operator(202)},
 	{"POST /v1/addons/{name}/sync", `{"plan":"{plan}"}`, operator(202)},
-	{"POST /v1/addons/{name}/fetch", "", operator(200)},
+	{"POST /v1/addons/{name}/fetch", "", operator(503)}, // the request's deadline has expired
 	{"POST /v1/addons/{name}/refresh", "", operator(200)},
 	{"POST /v1/addons/{name}/releases/{number}/rollback", "", operator(404)},
 	{"DELETE /v1/addons/{name}/rollback", "", operator(200)},

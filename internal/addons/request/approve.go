@@ -1,12 +1,10 @@
 package request
 
 import (
-	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
 	"fmt"
-	"strings"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -108,8 +106,7 @@ func planToApprove(a *addons.Addon, uid, requested string) (string, error) {
 	case requested != "" && requested == a.Spec.Approve && pending == "":
 		return requested, nil // the plan was already approved and applied, so a repeated call succeeds
 	case pending == "", halted(a):
-		state := strings.TrimSuffix(string(cmp.Or(a.Status.Phase, addons.PhasePending))+": "+a.Status.Message, ": ")
-		return "", fmt.Errorf("%w: it is %s%s", ErrNoPlan, state, NoPlanRemedy(a))
+		return "", fmt.Errorf("%w: it is %s%s", ErrNoPlan, describePhase(a), NoPlanRemedy(a))
 	case requested != "" && requested != pending:
 		return "", fmt.Errorf("%w: the pending plan is %s, not %s: review it with `fairlead addon diff %s` and approve that plan", ErrOtherPlan, pending, requested, a.Name)
 	}

@@ -5,16 +5,17 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/apimachinery/pkg/util/wait"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	api "example.com/fairlead/api/client"
 	"example.com/fairlead/internal/addons/attribution"
+	"example.com/fairlead/internal/pkg/text"
 )
 
 // FetchTimeout is the longest time that Fetch waits. The GitSync and the add-on each get half of it.
@@ -28,6 +29,9 @@ type Fetched struct {
 	Before, After *addons.Addon
 	// Problem says why After may not match git, or is empty.
 	Problem string
+
+	// unreachable is true if the GitSync could not read git.
+	unreachable bool
 }
 
 // Fetch runs the add-on's GitSync, has the add-on read its source, and waits until the status shows the result. That
@@ -37,7 +41,7 @@ func Fetch(ctx context.Context, c ApprovalClient, name, uid string) (Fetched, er
 
 	err := c.Get(ctx, client.ObjectKey{Name: name}, f.Before)
 	if err == nil {
-		f.Problem, err = syncGit(ctx, c, f.Before)
+		err = f.syncGit(ctx, c)
 	}
 
 	if err == nil {
@@ -55,28 +59,32 @@ func Fetch(ctx context.Context, c ApprovalClient, name, uid string) (Fetched, er
 	return f, nil
 }
 
-// syncGit runs the GitSync that defines a, if there is one. It returns why a may still differ from its definition.
-func syncGit(ctx context.Context, c ApprovalClient, a *addons.Addon) (problem string, err error) {
-	g := &addons.GitSync{Name: a.Labels[addons.LabelGitSync]}
+// syncGit runs the GitSync that defines the add-on, if there is one.
+func (f *Fetched) syncGit(ctx context.Context, c ApprovalClient) error {
+	g := &addons.GitSync{Name: f.Before.Labels[addons.LabelGitSync]}
 	if g.Name == "" {
-		return "", nil
+		return nil
 	}
 
 	var inTime bool
 
-	err = Refresh(ctx, c, g)
+	err := Refresh(ctx, c, g)
 	if err == nil {
 		inTime, err = poll(ctx, c, g, func() bool { return g.Status.ObservedInputs == g.Inputs() })
 	}
 
-	switch {
+	switch ready := meta.FindStatusCondition(g.Status.Conditions, addons.ConditionReady); {
 	case err != nil:
-		return "", client.IgnoreNotFound(err)
+		return client.IgnoreNotFound(err)
 	case !inTime:
-		return fmt.Sprintf("GitSync %s has not read git within %s", g.Name, FetchTimeout/2), nil
+		f.Problem = fmt.Sprintf("GitSync %s has not read git within %s", g.Name, FetchTimeout/2)
+		f.unreachable = true
+	case ready != nil:
+		f.Problem = g.Status.ProblemOf(f.Before.Name)
+		f.unreachable = ready.Reason == addons.GitSyncFetchFailed
 	}
 
-	return g.Status.ProblemOf(a.Name), nil
+	return nil
 }
 
 // reconcile sets f.After, once the add-on has read its source.
@@ -99,7 +107,7 @@ func (f *Fetched) reconcile(ctx context.Context, c ApprovalClient, uid string) e
 	}
 
 	// The source is usually in the repository that has just failed, and the request should not wait for it twice.
-	if f.Problem != "" {
+	if f.unreachable {
 		return nil
 	}
 
@@ -109,8 +117,13 @@ func (f *Fetched) reconcile(ctx context.Context, c ApprovalClient, uid string) e
 
 		return waitsBehindSync || StatusIsCurrent(ctx, c, a)
 	})
-	if !inTime {
+
+	switch {
+	case f.Problem != "":
+	case !inTime:
 		f.Problem = fmt.Sprintf("the add-on has not read its source within %s", FetchTimeout/2)
+	case a.Status.Phase == addons.PhaseError && f.Plan() != "": // the source is unreachable, and the plan is an earlier one
+		f.Problem = a.Status.Message
 	}
 
 	return err
@@ -160,27 +173,49 @@ func (f Fetched) Plan() string {
 // Answer describes the add-on to a requester who approves nothing. It is an error if the requester must act.
 func (f Fetched) Answer() (string, error) {
 	a := f.After
-	was := f.Before.Status
 	waitingFor := a.Status.Summarize().WaitingFor
-	stopped := a.Status.Phase == addons.PhaseError || a.Status.Phase == addons.PhaseBlocked
-	state := strings.TrimSuffix(fmt.Sprintf("%s: %s", cmp.Or(a.Status.Phase, addons.PhasePending), a.Status.Message), ": ")
+
+	var problem error
+	if f.Problem != "" {
+		problem = fmt.Errorf("add-on %s may not match git: %s", a.Name, f.Problem)
+	}
 
 	switch {
-	case f.Problem != "":
-		return "", fmt.Errorf("add-on %s may not match git: %s", a.Name, f.Problem)
 	case f.Plan() != "" && (waitingFor == addons.WaitingForApproval || waitingFor == string(addons.HoldFollow)):
 		const format = "nothing was approved, because add-on %s has a new plan: review it with `fairlead addon diff %[1]s`, then run: fairlead addon sync %[1]s --plan %s"
 
-		return "", fmt.Errorf(format, a.Name, f.Plan())
-	case was.FailedTests():
-		return "requested another run of the tests of add-on " + a.Name + ", which is " + state, nil
-	case awaitsRetry(f.Before) && f.Before.Generation == a.Generation:
-		return "requested a retry of add-on " + a.Name + ", which is " + state, nil
-	case stopped:
-		return "", fmt.Errorf("add-on %s is %s", a.Name, state)
-	case was.Phase == addons.PhaseSynced && a.Status.Phase == addons.PhaseSynced && was.LastSynced.Equal(a.Status.LastSynced) && was.AppliedHash == a.Status.AppliedHash:
-		return "add-on " + a.Name + " is already in sync, and nothing has changed", nil
+		return "", errors.Join(problem, fmt.Errorf(format, a.Name, f.Plan()))
+	case problem != nil:
+		return "", problem
+	case a.Status.Phase == addons.PhaseError, a.Status.Phase == addons.PhaseBlocked:
+		return "", fmt.Errorf("add-on %s is %s", a.Name, describePhase(a))
 	}
 
-	return "add-on " + a.Name + " is " + state, nil
+	answer := f.describeProgress()
+	if health := a.Status.Health; health != nil && health.Status != addons.HealthHealthy {
+		answer += "; " + text.Joined(string(health.Status), health.Message)
+	}
+
+	return answer, nil
+}
+
+func (f Fetched) describeProgress() string {
+	a := f.After
+	was := f.Before.Status
+	synced := was.Phase == addons.PhaseSynced && a.Status.Phase == addons.PhaseSynced
+
+	switch {
+	case was.FailedTests():
+		return "requested another run of the tests of add-on " + a.Name + ", which is " + describePhase(a)
+	case awaitsRetry(f.Before) && f.Before.Generation == a.Generation:
+		return "requested a retry of add-on " + a.Name + ", which is " + describePhase(a)
+	case synced && was.LastSynced.Equal(a.Status.LastSynced) && was.AppliedHash == a.Status.AppliedHash:
+		return "add-on " + a.Name + " is already in sync, and nothing has changed"
+	}
+
+	return "add-on " + a.Name + " is " + describePhase(a)
+}
+
+func describePhase(a *addons.Addon) string {
+	return text.Joined(string(cmp.Or(a.Status.Phase, addons.PhasePending)), a.Status.Message)
 }

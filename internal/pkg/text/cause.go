@@ -32,8 +32,8 @@ func Shorten(message string, limit int) string {
 	share := limit * 5 / 6
 
 	if end := endOfQuote(message, at[0]); end > 0 && limit >= causeStart {
-		// Where there is space for both, the error leaves enough for the quoted cause.
-		if limit >= 2*causeStart {
+		// An error that must be shortened anyway leaves space for the quoted cause.
+		if limit >= 2*causeStart && len(message)-end > share {
 			share = limit - causeStart
 		}
 
