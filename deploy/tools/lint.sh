@@ -40,6 +40,9 @@ style() (
     shift
   fi
 
+  # Above its default limit, git finds no edited file that has moved, and each of its lines would count as new.
+  export GIT_CONFIG_COUNT=1 GIT_CONFIG_KEY_0=diff.renameLimit GIT_CONFIG_VALUE_0=0
+
   cd "$root"
   if ! git cat-file -e "$style_base" 2> /dev/null; then
     echo "lint: the style was not checked: $style_base is not in this clone; run git fetch --unshallow"

@@ -111,7 +111,10 @@ func TestAnExitExplainsOnlyAContainerThatHasNotRecovered(t *testing.T) {
 			},
 		}}
 
-		if waiting, failure := workload.ExplainWaiting(all), workload.ExplainFailure(all); waiting != c.want || failure != c.want {
+		waiting := workload.ExplainWaiting(all)
+		failure := workload.ExplainFailure(all)
+
+		if waiting != c.want || failure != c.want {
 			t.Errorf("%s: waiting = %q and failure = %q, want %q", name, waiting, failure, c.want)
 		}
 	}
