@@ -115,6 +115,7 @@ func TestARollbackNamesTheCommitThatItUndid(t *testing.T) {
 	}}
 	items := list(t, a, &addons.GitSync{ObjectMeta: metav1.ObjectMeta{Name: "main"}, Spec: addons.GitSyncSpec{Repo: "acme/infra"}})
 	wantLines(t, items, "Failure rolled-back Addon web for 30m0s: rolled back to revision 1: not healthy")
+
 	if diff := cmp.Diff(&api.CommitRef{ID: bad, Author: "Ana", Subject: "Raise the image", URL: "https://github.com/acme/infra/commit/" + bad}, items[0].Commit); diff != "" {
 		t.Error(diff)
 	}

@@ -59,6 +59,7 @@ A second table, on standard error, lists the changes that wait in pull requests,
 				Proposals []client.Proposal `json:"proposals,omitempty"`
 			}{all, len(all), proposals})
 		}
+
 		t := newAddonTable(cmd.OutOrStdout())
 		for _, a := range all {
 			t.Row(addonCells(a)...)

@@ -120,6 +120,7 @@ func (noWorkflows) Lease(context.Context, wire.ProxyRef) error { return nil }
 func (s *shell) beforeRequest(r *http.Request) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	if strings.HasSuffix(r.URL.Path, "/refresh") || strings.HasSuffix(r.URL.Path, "/fetch") {
 		return
 	}

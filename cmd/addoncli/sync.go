@@ -119,6 +119,7 @@ func (s *syncOptions) approve(ctx context.Context, api *client.Client, cmd *cobr
 	if _, err := fmt.Fprintln(cmd.OutOrStdout(), describeApproval(before, approved)); err != nil {
 		return err
 	}
+
 	if !s.waits() {
 		warnIfFrozen(ctx, api, cmd.PrintErrln)
 		return s.checkReleased(ctx, api, before.Addon, cmd.PrintErrln)

@@ -31,6 +31,7 @@ func (s store) refreshAddon(w http.ResponseWriter, r *http.Request) error {
 	// If an earlier refresh is still pending, wait for it instead of requesting another. Each refresh makes the
 	// status outdated again, so a client that keeps retrying would never see a slow add-on become current.
 	previous, refreshed := before.Annotations[addons.AnnotationRefresh]
+
 	pending := refreshed && !request.StatusIsCurrent(r.Context(), s.cache, before)
 	if !pending {
 		ctx, cancel := context.WithTimeout(r.Context(), httpapi.KubeWriteTimeout)
@@ -54,6 +55,7 @@ func (s store) recordOutage(r *http.Request, objects []api.ObjectHealth) {
 	if err != nil || !slices.ContainsFunc(objects, promotion.Unhealthy) {
 		return
 	}
+
 	if health := addon.Status.Health; health != nil && health.Status == addons.HealthHealthy && addon.Status.Sync == nil && request.StatusIsCurrent(r.Context(), s.cache, addon) {
 		ctx, cancel := context.WithTimeout(r.Context(), httpapi.KubeWriteTimeout)
 		defer cancel()
