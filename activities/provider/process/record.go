@@ -31,7 +31,7 @@ const (
 )
 
 // record is the stored state of an instance. It has no PID, because the kernel may reuse a PID for another
-// process. Instead, the process locks LifeFile, and the `life` package asks the kernel which PID holds the lock.
+// process. Instead, the process locks LifeFile, and package forward asks the kernel which PID holds the lock.
 type record struct {
 	Owner       provider.Owner `json:"owner"`
 	Incarnation int64          `json:"incarnation"`

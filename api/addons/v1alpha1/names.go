@@ -26,7 +26,7 @@ const (
 	AnnotationSource = "rendimiento.ai/source"
 	// AnnotationUninstall set to "true" makes deleting the Addon delete its objects too.
 	AnnotationUninstall = "rendimiento.ai/uninstall"
-	// AnnotationApprovedBy records who set spec.approve. The Go package `approve` defines the value's format.
+	// AnnotationApprovedBy records who set spec.approve. The Go package `request` defines the value's format.
 	AnnotationApprovedBy = "rendimiento.ai/approved-by"
 	// AnnotationHookRun on a hook's object identifies the hook run that created it.
 	AnnotationHookRun = "rendimiento.ai/hook-run"

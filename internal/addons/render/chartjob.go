@@ -11,7 +11,7 @@ import (
 
 // This file runs the templates of a chart as an isolate.Job, whose questions are their lookups.
 
-// ErrorClasses are the sentinel errors of package render that a child preserves.
+// ErrorClasses are the sentinel errors that a child preserves.
 var ErrorClasses = []error{ErrPanic, ErrMissing, ErrTooLarge}
 
 var chartJob = isolate.Register(isolate.Job[input, IsolatedResult, Question, isolate.Values]{

@@ -106,7 +106,7 @@ func compareWithInProcess(t *testing.T, withValues []string) {
 	})
 }
 
-// charts returns the test charts of package render that terminate and are deterministic.
+// charts returns the test charts that terminate and are deterministic.
 func charts(t *testing.T) []string {
 	t.Helper()
 

@@ -131,7 +131,7 @@ func chartOf(t *testing.T, template string) []byte {
 
 const configMap = "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: a}\ndata: {a: b}\n"
 
-// testChart packages a test chart of package render.
+// testChart packages a test chart.
 func testChart(t *testing.T, name string) []byte {
 	t.Helper()
 	files := map[string]string{}

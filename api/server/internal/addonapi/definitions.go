@@ -178,7 +178,7 @@ func (h definitions) catalog() ([]definition.CatalogEntry, error) {
 	return entries, nil
 }
 
-// respondGitError writes the response for an error of the gitops package. It returns false, and writes nothing,
+// respondGitError writes the response for an error of a request.Editor. It returns false, and writes nothing,
 // for any other error.
 func respondGitError(w http.ResponseWriter, r *http.Request, err error) bool {
 	if conflict := new(request.ConflictError); errors.As(err, &conflict) {
