@@ -45,7 +45,7 @@ type syncWatcher struct {
 	last client.AddonSync
 	// retried is NextTry of the failure that the request retries, if it approves no plan. That changes no generation.
 	retried *time.Time
-	// awaitsHealth extends the wait until the release is healthy, or has missed its deadline.
+	// awaitsHealth extends the wait until the release is healthy and tested, or has missed its deadline.
 	awaitsHealth bool
 	// lastPrinted is the last progress line.
 	lastPrinted string
@@ -190,6 +190,7 @@ func (w *syncWatcher) stopped(a client.AddonDetails) (bool, error) {
 func (w *syncWatcher) judgeRelease(a client.AddonDetails) (bool, error) {
 	switch release := a.ReleaseHealth; {
 	case !w.awaitsHealth:
+		return true, nil
 	case release.Result == client.ReleasePending:
 		return false, nil
 	case release.Result == client.ReleaseUnhealthy:

@@ -55,7 +55,7 @@ The command fails if the approved plan still waits for a dependency.
 
 With --wait, the command prints progress and succeeds only if the release becomes healthy in time and
 passes any tests, or if the plan must wait for a window or the end of a freeze. --wait-for-writes
-ends once the add-on is Synced and has passed any tests. Either wait outlasts a restart of the API.
+ends as soon as the add-on is Synced. Either wait outlasts a restart of the API.
 
 With a list or a pattern in --context, it prints each distinct diff, asks once, and approves only
 the plans that wait for approval, so it never skips a soak. It lists the other clusters.`,
@@ -68,7 +68,7 @@ the plans that wait for approval, so it never skips a soak. It lists the other c
 	f := cmd.Flags()
 	f.StringVar(&s.plan, flagPlan, "", "`hash` of the plan to approve")
 	f.BoolVar(&s.wait, flagWait, false, "wait until the release is applied and healthy")
-	f.BoolVar(&s.writesOnly, flagWaitForWrites, false, "wait until the release is applied, but not for its health")
+	f.BoolVar(&s.writesOnly, flagWaitForWrites, false, "wait until the release is applied, but not for its health or tests")
 	cmd.MarkFlagsMutuallyExclusive(flagWait, flagWaitForWrites)
 	f.BoolVarP(&s.yes, flagYes, "y", false, "approve without asking, unless the plan requires its hash")
 	f.DurationVar(&s.timeout, flagTimeout, defaultSyncTimeout, "maximum `duration` of --wait, and of waiting for a running sync")

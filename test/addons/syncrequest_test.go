@@ -72,8 +72,14 @@ func deploysACommitOnRequest(o operator) {
 	o.must(temporal.SignalWorkflow(o.Context(), o.workflowID(), "", wire.SignalSync, nil))
 	o.awaitApp("b")
 
-	define("values: {v: c}")
-	o.cli("sync", "--wait")
+	commit := define("values: {v: c}")
+	first, _, _ := strings.Cut(o.cli("sync", "--wait"), "\n")
+
+	// The chart has not changed, so the status still has the source's first revision.
+	if revision := o.field(addonKind, o.name, "status", "revision"); revision != commit && strings.Contains(first, revision) {
+		o.Errorf("the answer names another commit than %s: %s", commit, first)
+	}
+
 	o.wantEqual("after the command", o.app(), "c")
 
 	o.contains(o.updateSync(temporal), "nothing has changed")

@@ -131,3 +131,27 @@ func TestUpdateThatObjectsIsRejected(t *testing.T) {
 		t.Errorf("rejection = %v, want %q", rejection, want)
 	}
 }
+
+func TestARefreshDuringAnAttemptIsNoRetry(t *testing.T) {
+	var env *testsuite.TestWorkflowEnvironment
+
+	o := newFake()
+	o.hooks = jobs
+	o.hook = func(wire.AddonHookInput) wire.AddonHookResult { return wire.AddonHookResult{Failed: "no"} }
+	o.fail = func(name string) error {
+		if name == previewed {
+			o.fail = nil
+			o.claim.Inputs = "refreshed"
+			env.SignalWorkflow(wire.SignalChanged, nil)
+		}
+
+		return nil
+	}
+
+	o.runOnce(t, nil, func(e *testsuite.TestWorkflowEnvironment) { env = e })
+	o.expectPhase(t, wire.AddonError)
+
+	if len(o.ran) != 1 {
+		t.Errorf("the hook's runs are %v, want one", o.ran)
+	}
+}

@@ -131,8 +131,14 @@ func (o *execution) recordFailure(ctx workflow.Context, cause *stepError) error 
 	o.setFailure(cause.message)
 	o.replans = 0
 
+	// An edit during the attempt causes a retry at once. A refresh does not, because the attempt is what it has asked for.
+	inputs := o.decided.Inputs
+	if o.claimed.Generation == o.decided.Generation && s.has(fetchesFirst) {
+		inputs = o.claimed.Inputs
+	}
+
 	// The history lists only the first of several identical failures.
-	repeated := s.fail(cause.message, o.decided.Inputs, workflow.Now(ctx))
+	repeated := s.fail(cause.message, inputs, workflow.Now(ctx))
 	s.Failure.Missing = cause.change.Missing
 
 	if s.Sync != nil {

@@ -205,7 +205,7 @@ func (f Fetched) describeProgress() string {
 	synced := was.Phase == addons.PhaseSynced && a.Status.Phase == addons.PhaseSynced
 
 	switch {
-	case was.FailedTests():
+	case was.FailedTests() && a.Status.Sync == nil && was.AppliedHash == a.Status.AppliedHash:
 		return "requested another run of the tests of add-on " + a.Name + ", which is " + describePhase(a)
 	case awaitsRetry(f.Before) && f.Before.Generation == a.Generation:
 		return "requested a retry of add-on " + a.Name + ", which is " + describePhase(a)
@@ -217,5 +217,5 @@ func (f Fetched) describeProgress() string {
 }
 
 func describePhase(a *addons.Addon) string {
-	return text.Joined(string(cmp.Or(a.Status.Phase, addons.PhasePending)), a.Status.Message)
+	return text.Joined(string(cmp.Or(a.Status.Phase, addons.PhasePending)), attribution.InMessage(a, a.Status.Message))
 }
