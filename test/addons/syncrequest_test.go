@@ -9,6 +9,7 @@ import (
 
 	sdkpb "go.temporal.io/api/sdk/v1"
 	temporalclient "go.temporal.io/sdk/client"
+	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
@@ -156,12 +157,15 @@ func readsTheSourceDespiteAnInvalidDefinition(o operator) {
 }
 
 func creditsNoCommitForSkippingHooks(o operator) {
+	// No controller creates the account that the hook's pod needs.
+	o.must(o.client.Create(o.Context(), &corev1.ServiceAccount{Namespace: o.name, Name: "default"}))
+
 	define, _ := o.definedInGit("values: {v: a}")
 	o.awaitApp("a")
 
 	change := define("values: {v: b, hook: true}")
 	o.cli("sync")
-	eventually.Within(o, "the hook has started", timeout, func() bool { return o.version("Pod.v1.", "hook") != "absent" })
+	o.await("the hook has started", func(addons.AddonStatus) bool { return o.version("Pod.v1.", "hook") != "absent" })
 
 	define("skipHooks: true, values: {v: b, hook: true}")
 	o.cli("sync", "--wait")

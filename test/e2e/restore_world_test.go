@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -166,6 +167,9 @@ func (w *site) settled(s *stack) installation {
 			for i, instance := range p.Status.Instances {
 				state.Workflows += instance.Workflow
 				p.Status.Instances[i].Workflow = ""
+
+				// A Secret has another resourceVersion in each cluster, which the fingerprint must follow.
+				p.Status.Instances[i].Fingerprint = secretVersion.ReplaceAllString(instance.Fingerprint, "$1")
 			}
 
 			state.Proxies[p.Name] = fmt.Sprint(p.Status.IP, p.Status.Port, p.Status.Instances)
@@ -262,3 +266,5 @@ func (w *site) wantFailure(s *stack, script, text string) {
 		s.t.Errorf("%s: %v\n%s\nwant a failure with %q", script, err, out, text)
 	}
 }
+
+var secretVersion = regexp.MustCompile(`(Secret/\S+=)\d+`)
