@@ -167,7 +167,8 @@ func asksBeforePasswordIsLost(o operator) {
 	spec.ManualSync = true
 	o.reconciled(o.create(spec), addons.PhaseOutOfSync)
 
-	approve := func() { o.cli("sync", "--plan", o.planHash(), "--wait") }
+	// Nothing binds the claim, so the release never becomes healthy.
+	approve := func() { o.cli("sync", "--plan", o.planHash(), "--wait-for-writes") }
 	approve()
 
 	if message := o.values("user: b", addons.PhaseOutOfSync).Message; strings.Contains(message, "regenerates") {

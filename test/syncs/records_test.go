@@ -3,6 +3,7 @@
 package syncs_test
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -73,7 +74,7 @@ func (r *run) historyOf(version int) []addons.HistoryEntry {
 func (r *run) checkRows() {
 	for !r.rowsAreFinal(r.rows()) {
 		if r.stalled() {
-			r.report("record-rows", "an operation still runs, or the last one did not complete")
+			r.report("record-rows", "an operation still runs, or the last one has the wrong outcome")
 			return
 		}
 
@@ -82,13 +83,30 @@ func (r *run) checkRows() {
 }
 
 func (r *run) rowsAreFinal(rows []row) bool {
-	if len(rows) == 0 || slices.ContainsFunc(rows, func(o row) bool { return o.status == enumspb.WORKFLOW_EXECUTION_STATUS_RUNNING }) {
+	hasStatus := func(rows []row, status enumspb.WorkflowExecutionStatus) bool {
+		return slices.ContainsFunc(rows, func(o row) bool { return o.status == status })
+	}
+
+	if len(rows) == 0 || hasStatus(rows[:len(rows)-1], enumspb.WORKFLOW_EXECUTION_STATUS_RUNNING) {
 		return false
 	}
 
 	last := rows[len(rows)-1]
+	health := cmp.Or(r.addon.Status.ReleaseHealth, &addons.ReleaseHealth{}).Result
 
-	return last.status == enumspb.WORKFLOW_EXECUTION_STATUS_COMPLETED || last.id == r.interrupted && r.needsNoSuccessor(last.id)
+	// Only a release that the scenario keeps from becoming healthy may leave its operation running, or fail it.
+	switch last.status {
+	case enumspb.WORKFLOW_EXECUTION_STATUS_RUNNING:
+		return health == addons.ReleasePending && r.missesDeadline() && r.healthTimeout() == longTimeout
+	case enumspb.WORKFLOW_EXECUTION_STATUS_FAILED:
+		return health == addons.ReleaseUnhealthy && r.missesDeadline()
+	case enumspb.WORKFLOW_EXECUTION_STATUS_COMPLETED: // a postponed prune may follow the failed operation
+		return health == addons.ReleaseHealthy || hasStatus(rows, enumspb.WORKFLOW_EXECUTION_STATUS_FAILED)
+	case enumspb.WORKFLOW_EXECUTION_STATUS_CANCELED: // a suspension also ends the wait for the release's health
+		return r.needsNoSuccessor(last.id)
+	default:
+		return last.id == r.interrupted && r.needsNoSuccessor(last.id)
+	}
 }
 
 // needsNoSuccessor reports whether an interrupted operation has left no work. Either it had already recorded its success,
