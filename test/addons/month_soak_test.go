@@ -137,11 +137,11 @@ func (c realCluster) setDown(down bool) {
 
 // approve ignores a failure, because the approved change may be a bad one.
 func (c realCluster) approve(name string) {
-	out, _ := c.tryFairlead("addon", "sync", name, "--yes", "--wait")
+	out, _ := c.tryFairlead("addon", "sync", name, "--yes", "--wait-for-writes")
 
 	// The user follows the refusal of a plan that requires its hash.
 	if _, hash, refused := strings.Cut(out, "fairlead addon sync "+name+" --plan "); refused {
-		out, _ = c.tryFairlead("addon", "sync", name, "--plan", strings.TrimSpace(hash), "--wait")
+		out, _ = c.tryFairlead("addon", "sync", name, "--plan", strings.TrimSpace(hash), "--wait-for-writes")
 	}
 
 	c.Log(out)

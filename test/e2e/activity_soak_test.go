@@ -36,7 +36,7 @@ func TestSoakActivityAndNotificationsSurviveADeadReceiverAndARestart(t *testing.
 	s.createObject(`{apiVersion: rendimiento.ai/v1alpha1, kind: Addon, metadata: {name: web}, spec: {namespace: web, createNamespace: true,
   manualSync: true, source: {helm: {repo: %q, chart: crasher, version: 1.2.3}}}}`, url)
 	shows(`"Approval needed" was not delivered to json: the receiver answered 503`)
-	s.fairlead("addon", "sync", "web", "--wait")
+	s.fairlead("addon", "sync", "web", "--wait-for-writes")
 	s.kubectl("-n", "web", "delete", "deployment", "web")
 	s.kubectl("patch", "radd", "web", "--type=merge", `--patch={"spec":{"manualSync":false}}`)
 	shows("Addon web", "--action=heal")
