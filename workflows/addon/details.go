@@ -63,7 +63,7 @@ func (r *run) approvalCommand(ctx workflow.Context) string {
 	return r.commandFor(ctx, st.PlanHash, st.PlanHash == r.state.HeldPlan)
 }
 
-// commandFor returns the command that approves p.Plan, in Markdown.
+// commandFor returns the command that approves a plan, in Markdown.
 func (r *run) commandFor(ctx workflow.Context, plan string, reapplies bool) string {
 	warning := ""
 	if reapplies {
