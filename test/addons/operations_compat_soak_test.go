@@ -113,7 +113,12 @@ func (e env) beginApproval(temporal temporalclient.Client, release compat.Releas
 		e.equal("after the signal with the old hash", snapshot{}, e.versions(nil))
 
 		signal(pending)
-		e.wantSyncChild(temporal, e.await("the plan is applied", func(s addons.AddonStatus) bool { return s.Phase == addons.PhaseSynced }))
+
+		applied := e.await("the plan is applied", func(s addons.AddonStatus) bool { return s.Phase == addons.PhaseSynced })
+
+		// The operation completes once its release is healthy.
+		e.setPods("web", 1, 1)
+		e.wantSyncChild(temporal, applied)
 		e.wantFields(snapshot{"ConfigMap added .data.value": "unread"})
 		e.remove(false)
 	}
