@@ -56,7 +56,7 @@ type Record struct {
 // mergeEntry adds an entry from the stored status to the ledger. A provider identifies an instance by place and
 // name, so only one instance can exist for each such pair. If two entries share a place and name, the ledger
 // retains the newer entry, which has the higher Incarnation.
-func (s *State) mergeEntry(e wire.Entry) {
+func (s *State) mergeEntry(e wire.Entry, now time.Time) {
 	i := slices.IndexFunc(s.Ledger, func(r Record) bool {
 		return r.Provider == e.Provider && r.Place == e.Place && r.Name == e.Name
 	})
@@ -67,7 +67,13 @@ func (s *State) mergeEntry(e wire.Entry) {
 	}
 	r := &s.Ledger[i]
 	r.Unused, r.Tracked = false, false
+
 	if e.Incarnation > r.Incarnation {
+		// No further Create is sent for the older entry, although its deadline may allow a day of retries.
+		if s.has(capsOutdatedDeadline) {
+			r.AttemptUntil = earlier(r.AttemptUntil, lostAttemptEnds(now))
+		}
+
 		incoming.LostUntil = later(incoming.LostUntil, r.AttemptUntil)
 		*r = incoming
 	} else {

@@ -188,7 +188,7 @@ func (s *State) takeOver(c wire.Claim, now time.Time) {
 		// by a terminated workflow, or by this workflow before it was reset in Temporal. That writer starts no
 		// more attempts, so cap AttemptUntil at the time by which an attempt that has already begun must end.
 		e.AttemptUntil = earlier(e.AttemptUntil, lostAttemptEnds(now))
-		s.mergeEntry(e)
+		s.mergeEntry(e, now)
 	}
 	if stored.Sequence > s.Stored.Sequence {
 		s.ReplaceSeen, s.Unproven = stored.ObservedReplace, stored.Unproven

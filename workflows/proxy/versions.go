@@ -20,6 +20,8 @@ const (
 	namesChanges behavior = 11
 	// countsEndedLeases adds the number of leases that a deletion has ended to its result.
 	countsEndedLeases behavior = 11
+	// capsOutdatedDeadline keeps a reset to a failed creation from delaying the deletion of a later instance by a day.
+	capsOutdatedDeadline behavior = 11
 )
 
 // has reports whether the run's plan version includes b.
