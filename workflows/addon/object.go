@@ -82,8 +82,10 @@ func intervention(was, now wire.AddonClaim) string {
 // publish writes status with the unpublished results, unless that would change nothing. render is the digest of the
 // render that the status describes, or "".
 func (r *run) publish(ctx workflow.Context, status wire.AddonStatus, render string) error {
+	status = r.state.settleRelease(status, workflow.Now(ctx))
 	status.Sequence = r.state.Stored.Sequence
-	if equal(settleRelease(status), r.state.Stored) && len(r.state.Ran) == 0 && r.state.Ended == nil {
+
+	if equal(status, r.state.Stored) && len(r.state.Ran) == 0 && r.state.Ended == nil {
 		return nil
 	}
 
@@ -104,7 +106,7 @@ func (r *run) publishEnd(ctx workflow.Context, status wire.AddonStatus, render s
 
 func (r *run) write(ctx workflow.Context, status wire.AddonStatus, render string, end *wire.AddonSyncEnd) error {
 	s := &r.state
-	status = settleRelease(status)
+	status = s.settleRelease(status, workflow.Now(ctx))
 	status.Sequence = s.Stored.Sequence + 1
 
 	err := r.executePublish(ctx, wire.AddonPublishInput{Addon: r.addon, Status: status, Render: render, Ran: s.Ran, Ended: end}).Get(ctx, nil)

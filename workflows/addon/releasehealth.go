@@ -12,14 +12,19 @@ import (
 // This file records whether a release becomes healthy in time. The wait follows the record of the sync, so it delays
 // neither drift correction nor a newer change. It needs only a timer, because a change of health arrives as a signal.
 
-// verdictRetry is the delay after a check that could not judge the release, as in an outage.
-const verdictRetry = time.Minute
+const (
+	// verdictRetry is the delay after a check that could not judge the release, as in an outage.
+	verdictRetry = time.Minute
+	// confirmAfter is the time until a second check of a release that has become healthy. A crashing container without a
+	// readiness probe is ready for about a second after each start.
+	confirmAfter = 3 * time.Second
+)
 
 // withNewRelease starts the wait for the release that status records. passed is true if it has passed a check already.
 func (s *State) withNewRelease(status wire.AddonStatus, c wire.AddonClaim, passed bool, now time.Time) wire.AddonStatus {
 	switch {
 	case !s.has(recordsReleaseHealth):
-	case passed, status.Sets.Inventory == "":
+	case passed, status.Health.Status == wire.Healthy, status.Sets.Inventory == "":
 		status.ReleaseHealth = wire.AddonReleaseHealth{Result: wire.ReleaseHealthy}
 	default:
 		status.ReleaseHealth = wire.AddonReleaseHealth{Result: wire.ReleasePending, Deadline: now.Add(c.HealthTimeout).Unix()}
@@ -28,13 +33,30 @@ func (s *State) withNewRelease(status wire.AddonStatus, c wire.AddonClaim, passe
 	return status
 }
 
-// settleRelease records the release as healthy if status shows that it is, even after the deadline.
-func settleRelease(status wire.AddonStatus) wire.AddonStatus {
-	if status.ReleaseHealth.Result != "" && status.Sync == nil && status.Health.Status == wire.Healthy {
+// settleRelease records the release as healthy once a second check has confirmed that, even after the deadline.
+func (s *State) settleRelease(status wire.AddonStatus, now time.Time) wire.AddonStatus {
+	undecided := status.ReleaseHealth.Result == wire.ReleasePending || status.ReleaseHealth.Result == wire.ReleaseUnhealthy
+
+	switch {
+	case !undecided, status.Sync != nil, status.Health.Status != wire.Healthy:
+		s.ConfirmAt = time.Time{}
+	case s.ConfirmAt.IsZero():
+		s.ConfirmAt = now.Add(confirmAfter)
+	case !now.Before(s.ConfirmAt):
+		s.ConfirmAt = time.Time{}
 		status.ReleaseHealth = wire.AddonReleaseHealth{Result: wire.ReleaseHealthy}
 	}
 
 	return status
+}
+
+// nextCheck returns when the release's health must be read without a signal, or the zero time.
+func (s *State) nextCheck() time.Time {
+	if deadline, pending := s.verdictAt(); pending && s.ConfirmAt.IsZero() {
+		return deadline
+	}
+
+	return s.ConfirmAt
 }
 
 // verdictAt returns when the applied release is judged. ok is false if it needs no verdict, or cannot get one now.
@@ -70,6 +92,7 @@ func (r *run) judgeRelease(ctx workflow.Context) error {
 		status.ReleaseHealth.Deadline = workflow.Now(ctx).Add(verdictRetry).Unix()
 	case health.PendingUntil != 0:
 		status.ReleaseHealth.Deadline = max(health.PendingUntil, workflow.Now(ctx).Unix()+1)
+	case health.Status == wire.Healthy: // settleRelease has it confirmed
 	case health.Passed:
 		status.ReleaseHealth = wire.AddonReleaseHealth{Result: wire.ReleaseHealthy}
 	default:

@@ -42,6 +42,8 @@ type State struct {
 	// Operations is the number of the last operation. FailedSubject is its subject if it failed.
 	Operations    int    `json:"operations,omitempty"`
 	FailedSubject string `json:"failedSubject,omitempty"`
+	// ConfirmAt is when a release that has just become healthy is checked again, or zero.
+	ConfirmAt time.Time `json:"confirmAt,omitzero"`
 	// HeldPlan is the hash of the last waiting plan that would apply again what a rollback has undone.
 	HeldPlan string `json:"heldPlan,omitempty"`
 	// Known is the last change that got a plan, or a history entry for its failure.

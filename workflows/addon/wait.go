@@ -44,8 +44,8 @@ func (r *run) sleep(ctx workflow.Context) {
 		selector.AddFuture(workflow.NewTimerWithOptions(wait, f.Until.Sub(workflow.Now(ctx)), workflow.TimerOptions{Summary: "wait before retrying"}), wake)
 	}
 
-	if deadline, ok := r.state.verdictAt(); ok {
-		timer := workflow.NewTimerWithOptions(wait, deadline.Sub(workflow.Now(ctx)), workflow.TimerOptions{Summary: "wait until the release is healthy"})
+	if check := r.state.nextCheck(); !check.IsZero() {
+		timer := workflow.NewTimerWithOptions(wait, check.Sub(workflow.Now(ctx)), workflow.TimerOptions{Summary: "wait until the release is healthy"})
 		selector.AddFuture(timer, func(workflow.Future) { r.healthChanged = true })
 	}
 
@@ -85,7 +85,7 @@ func (r *run) publishHealth(ctx workflow.Context) error {
 	switch deadline, pending := r.state.verdictAt(); {
 	case !signalled, r.dirty:
 		return nil
-	case pending && !workflow.Now(ctx).Before(deadline):
+	case pending && r.state.ConfirmAt.IsZero() && !workflow.Now(ctx).Before(deadline):
 		return r.judgeRelease(ctx)
 	case status.Sets.Inventory == "":
 		return nil
@@ -95,6 +95,10 @@ func (r *run) publishHealth(ctx workflow.Context) error {
 
 	in := wire.AddonAwaitHealthInput{Addon: r.addon, Inventory: status.Sets.Inventory, Known: status.Health, Once: true}
 	if workflow.ExecuteActivity(withHealthOptions(ctx), wire.ActivityAddonAwaitHealth, in).Get(ctx, &health) != nil {
+		if !r.state.ConfirmAt.IsZero() {
+			r.state.ConfirmAt = workflow.Now(ctx).Add(verdictRetry)
+		}
+
 		return ctx.Err() // the signal repeats while the status is outdated
 	}
 

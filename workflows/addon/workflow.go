@@ -160,7 +160,7 @@ func (r *run) awaitRequests(ctx workflow.Context, done bool) error {
 // finished reports whether the run should continue as new. A held plan stays in its run, so that the Temporal UI
 // shows the wait together with the sync that ends it.
 func (r *run) finished(ctx workflow.Context) bool {
-	return !r.dirty && !r.healthChanged && r.state.Holds == nil && r.fetches == 0 || loop.HistoryFull(ctx)
+	return !r.dirty && !r.healthChanged && r.state.Holds == nil && r.fetches == 0 && r.state.ConfirmAt.IsZero() || loop.HistoryFull(ctx)
 }
 
 // isShortFirstRun reports whether a run should also serve the next signal, which is usually the new add-on's health.

@@ -331,7 +331,7 @@ func TestHealthSignalPublishesWithoutAPreview(t *testing.T) {
 
 	o.health = wire.AddonHealth{Status: wire.Healthy}
 	state = o.runOnce(t, state, signalHealth)
-	o.expectCalls(t, published)
+	o.expectCalls(t, published, published)
 
 	if st := o.claim.Stored; st.Health.Status != wire.Healthy || st.ReleaseHealth.Result != wire.ReleaseHealthy || state == nil {
 		t.Errorf("health = %s and the release's = %s, want both Healthy", st.Health.Status, st.ReleaseHealth.Result)
@@ -364,4 +364,26 @@ func TestSignalledSyncRequestIsWrittenToAddon(t *testing.T) {
 	})
 	o.expectApprovedBy(t, "ann")
 	o.expectPhase(t, wire.AddonSynced)
+}
+
+func TestAReleaseThatIsReadyBetweenCrashesIsUnhealthy(t *testing.T) {
+	crashing := wire.AddonHealth{Status: "Degraded", Message: "exited with code 3"}
+	o := newFake()
+	o.health = crashing
+	state := o.runOnce(t, nil, nil)
+
+	o.health = wire.AddonHealth{Status: wire.Healthy}
+	o.fail = func(name string) error {
+		if name == published {
+			o.health = crashing
+		}
+
+		return nil
+	}
+
+	o.runOnce(t, state, signalHealth)
+
+	if got := o.claim.Stored.ReleaseHealth.Result; got != wire.ReleaseUnhealthy {
+		t.Errorf("the release is %s, want Unhealthy", got)
+	}
 }
