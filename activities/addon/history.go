@@ -175,6 +175,11 @@ func updateCurrentRelease(s *addons.AddonStatus) {
 	if IsHealthy(s) && (current.Tests == "" || current.Tests == addons.TestsPassed) {
 		current.Healthy = true
 	}
+
+	// A release that was only ready between its crashes is no target for a rollback.
+	if current.Health == addons.ReleaseUnhealthy {
+		current.Healthy = false
+	}
 }
 
 // isRunning reports whether the applied render belongs to the current release. After a later sync has failed, the

@@ -127,7 +127,10 @@ func (r *run) decidePrune(ctx workflow.Context, j job) (job, error) {
 
 	// The prune would change the plan that a person has just approved.
 	staysRolledBack := j.Plan.Held && !s.approvedByUser(c, j.Plan)
-	if !staysRolledBack || !c.Retired || j.Plan.Health.Status != wire.Healthy {
+
+	// It would also cancel the rollback's operation, while that waits for its verdict.
+	healthy := j.Plan.Health.Status == wire.Healthy && s.Stored.ReleaseHealth.Result != wire.ReleasePending
+	if !staysRolledBack || !c.Retired || !healthy {
 		return j, nil
 	}
 

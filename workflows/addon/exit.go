@@ -133,7 +133,9 @@ func (o *execution) recordFailure(ctx workflow.Context, cause *stepError) error 
 
 	// An edit during the attempt causes a retry at once. A refresh does not, because the attempt is what it has asked for.
 	inputs := o.decided.Inputs
-	if o.claimed.Generation == o.decided.Generation && s.has(fetchesFirst) {
+	edited := o.claimed.Generation != o.decided.Generation || o.claimed.RollbackRequest != o.decided.RollbackRequest
+
+	if !edited && s.has(fetchesFirst) {
 		inputs = o.claimed.Inputs
 	}
 

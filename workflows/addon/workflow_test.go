@@ -370,6 +370,7 @@ func TestAReleaseThatIsReadyBetweenCrashesIsUnhealthy(t *testing.T) {
 	crashing := wire.AddonHealth{Status: "Degraded", Message: "exited with code 3"}
 	o := newFake()
 	o.health = crashing
+	o.claim.Test = true
 	state := o.runOnce(t, nil, nil)
 
 	o.health = wire.AddonHealth{Status: wire.Healthy}
@@ -386,4 +387,7 @@ func TestAReleaseThatIsReadyBetweenCrashesIsUnhealthy(t *testing.T) {
 	if got := o.claim.Stored.ReleaseHealth.Result; got != wire.ReleaseUnhealthy {
 		t.Errorf("the release is %s, want Unhealthy", got)
 	}
+
+	// A reconcile would have made the tests due.
+	o.expectCalls(t, published, published)
 }
