@@ -51,8 +51,11 @@ func (o *execution) outcome(err error) operation.Outcome {
 	s := &o.state
 	reason, stopped := errors.AsType[stoppedError](err)
 
+	// A change that follows as soon as the release is healthy cuts only its second check short.
+	unproven := s.Stored.ReleaseHealth.Result == wire.ReleasePending && s.Stored.Health.Status != wire.Healthy
+
 	// A workflow task that was lost may have published the result already.
-	finished := o.isApplied() && s.Stored.Tests.Result != wire.TestsPending && s.Stored.ReleaseHealth.Result != wire.ReleasePending
+	finished := o.isApplied() && s.Stored.Tests.Result != wire.TestsPending && !unproven
 
 	switch {
 	case err != nil && !stopped:
