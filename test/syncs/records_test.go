@@ -101,7 +101,7 @@ func (r *run) rowsAreFinal(rows []row) bool {
 	case enumspb.WORKFLOW_EXECUTION_STATUS_FAILED:
 		return health == addons.ReleaseUnhealthy && r.missesDeadline()
 	case enumspb.WORKFLOW_EXECUTION_STATUS_COMPLETED: // a postponed prune may follow the failed operation
-		return health == addons.ReleaseHealthy || hasStatus(rows, enumspb.WORKFLOW_EXECUTION_STATUS_FAILED)
+		return health == addons.ReleaseHealthy || strings.Contains(last.id, "/uninstall/") || hasStatus(rows, enumspb.WORKFLOW_EXECUTION_STATUS_FAILED)
 	case enumspb.WORKFLOW_EXECUTION_STATUS_CANCELED: // a suspension also ends the wait for the release's health
 		return r.needsNoSuccessor(last.id)
 	default:
