@@ -36,3 +36,22 @@ func TestASuccessorOfAnInstallIsNoAdoption(t *testing.T) {
 		t.Errorf("description = %q, want %q", got, wire.LifecycleInstall)
 	}
 }
+
+func TestAnUnhealthyReleaseIsNoRollbackTarget(t *testing.T) {
+	for verdict, want := range map[addons.ReleaseHealthResult]int32{addons.ReleaseHealthy: 2, addons.ReleaseUnhealthy: 1} {
+		// Revision 2 is ready at the moment, as it is between two crashes.
+		status := &addons.AddonStatus{
+			Adopted: true, AppliedHash: "new", ReleaseRevision: 2, Sets: &addons.Sets{Render: "new"},
+			Health: &addons.Health{Status: addons.HealthHealthy}, ReleaseHealth: &addons.ReleaseHealth{Result: verdict},
+			Releases: []addons.ReleaseRecord{
+				{Number: 1, Hash: "old", Render: "old", Outcome: addons.OutcomeSucceeded, Healthy: true},
+				{Number: 2, Hash: "new", Render: "new", Outcome: addons.OutcomeSucceeded, Healthy: true},
+			},
+		}
+
+		status.Releases = releases(status, status, wire.AddonPublishInput{})
+		if got := status.LastHealthy(); got != want {
+			t.Errorf("if revision 2 is %s, the last healthy revision is %d, want %d", verdict, got, want)
+		}
+	}
+}
