@@ -43,21 +43,6 @@ const maxRetryAfter = 24 * time.Hour
 
 func leasePath(id string) string { return "/v1/leases/" + url.PathEscape(id) }
 
-// List returns the active leases visible to the token, oldest first.
-func (c *Client) List(ctx context.Context) ([]Listed, error) {
-	var list struct {
-		Leases []Listed `json:"leases"`
-	}
-	r, err := c.do(ctx, call{method: http.MethodGet, path: "/v1/leases"})
-	if err == nil {
-		err = r.decode(&list)
-	}
-	if err != nil {
-		return nil, fmt.Errorf("list the leases: %w", err)
-	}
-	return list.Leases, nil
-}
-
 // Renew extends a lease so that it expires ttl from now. A ttl of 0 means the lease's current TTL. Renew never
 // shortens a lease. A Lease returned by Acquire renews itself.
 func (c *Client) Renew(ctx context.Context, id string, ttl time.Duration) (Renewal, error) {

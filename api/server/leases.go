@@ -4,13 +4,11 @@ import (
 	"cmp"
 	"net"
 	"net/http"
-	"slices"
 	"strconv"
 	"time"
 
 	api "example.com/fairlead/api/client"
 	"example.com/fairlead/api/server/internal/httpapi"
-	"example.com/fairlead/internal/pkg/access"
 	"example.com/fairlead/internal/proxies/lease"
 )
 
@@ -57,19 +55,6 @@ type batchResponse struct {
 	Count  int             `json:"count"`
 }
 
-type leaseView struct {
-	leaseResponse
-
-	Client    string    `json:"client"`
-	Target    string    `json:"target,omitempty"`
-	GrantedAt time.Time `json:"grantedAt"`
-}
-
-type leaseList struct {
-	Leases []leaseView `json:"leases"`
-	Count  int         `json:"count"`
-}
-
 // response builds the response for g.Leases[i], including the proxy's credentials.
 func (g granted) response(i int) leaseResponse {
 	a := responseOf(g.Leases[i])
@@ -93,31 +78,6 @@ func responseOf(l lease.Lease) leaseResponse {
 			URL: l.Proxy.Scheme + "://" + address, Attributes: attributesOf(l.Proxy.Attributes),
 		},
 	}
-}
-
-func (s *server) listLeases(w http.ResponseWriter, r *http.Request, e *lease.Engine) {
-	err := httpapi.NoParameters(r.URL.Query(), "GET "+leasesPath)
-	who := httpapi.CallerOf(r)
-	readable := who.Namespaces(access.ScopeRead)
-	visible := who.Visible()
-	var leases []lease.Lease
-	if err == nil {
-		leases, err = e.List(r.Context(), func(client string) bool {
-			return who.Has(access.ScopeOperator) || who.Has(access.ScopeRead) || who.Owns(client)
-		})
-	}
-	if err != nil {
-		s.fail(w, r, err)
-		return
-	}
-	leases = slices.DeleteFunc(leases, func(l lease.Lease) bool {
-		return !visible.HasKey(l.Proxy.Key) || !who.Owns(l.Client) && !readable.HasKey(l.Proxy.Key)
-	})
-	list := leaseList{Leases: make([]leaseView, len(leases)), Count: len(leases)}
-	for i, l := range leases {
-		list.Leases[i] = leaseView{leaseResponse: responseOf(l), Client: l.Client, Target: l.Target, GrantedAt: l.GrantedAt.UTC()}
-	}
-	httpapi.Respond(w, http.StatusOK, list)
 }
 
 // release ends a lease. It is idempotent: it responds with 204 even if the lease has already ended. If the caller

@@ -291,6 +291,15 @@ paths:
     get:
       operationId: listLeases
       summary: List active leases, oldest first. A crawler token sees only its own.
+      description: Each filter matches a whole value. An empty one matches every lease.
+      parameters:
+        - {name: client, in: query, allowEmptyValue: true, description: The name of the token that holds the lease., schema: {type: string}}
+        - {name: target, in: query, allowEmptyValue: true, description: A host., schema: {type: string}}
+        - {name: session, in: query, allowEmptyValue: true, schema: {type: string}}
+        - {name: proxy, in: query, allowEmptyValue: true, description: "A name, or namespace/name.", schema: {type: string}}
+        - {name: pool, in: query, allowEmptyValue: true, description: "A name, or namespace/name.", schema: {type: string}}
+        - {name: limit, in: query, description: "The page size. If set, the response includes `matches`, `reservation` and `canEnd`.", schema: {type: integer, minimum: 0}}
+        - $ref: "#/components/parameters/Offset"
       responses:
         "200": {description: The active leases., content: {application/json: {schema: {$ref: "#/components/schemas/LeaseList"}}}}
         default: {$ref: "#/components/responses/Problem"}
@@ -360,6 +369,9 @@ paths:
     post:
       operationId: expireLease
       summary: Free a lease's slot now, but accept reports on it for 10 more minutes. Idempotent.
+      description: The timeline records that an operator has ended another client's lease.
+      parameters:
+        - {name: manual, in: query, description: "A person ends the lease, so the timeline also records an operator's own.", schema: {type: boolean}}
       responses:
         "204": {description: "The lease has ended, or is unknown to this token."}
         default: {$ref: "#/components/responses/Problem"}
@@ -705,7 +717,7 @@ paths:
       operationId: listActivity
       summary: List syncs, approvals, rollbacks, heals, removals, replacements, pool changes and notifications, newest first. Requires scope read or operator.
       parameters:
-        - {name: action, in: query, schema: {enum: [sync, approval, rollback, heal, removal, replacement, health, cooldown, scale, edit, suspension, warning, import, notification, freeze]}}
+        - {name: action, in: query, schema: {enum: [sync, approval, rollback, heal, removal, replacement, health, cooldown, lease, scale, edit, suspension, warning, import, notification, freeze]}}
         - {name: kind, in: query, schema: {enum: [Addon, GitSync, Proxy, ProxyPool, Provider, Cluster, Component, Certificate, Token, Site, Receiver]}}
         - {name: name, in: query, description: An object's name. A pool includes its members., schema: {type: string}}
         - {name: who, in: query, description: A part of the person's or commit author's name., schema: {type: string}}
@@ -2058,8 +2070,17 @@ components:
       type: object
       required: [leases, count]
       properties:
-        leases: {type: array, items: {$ref: "#/components/schemas/ListedLease"}}
+        leases:
+          type: array
+          items:
+            allOf:
+              - $ref: "#/components/schemas/ListedLease"
+              - type: object
+                properties:
+                  reservation: {type: boolean, description: "A gateway holds the lease, so ending it may cut a tunnel. Set only with `limit`."}
+                  canEnd: {type: boolean, description: "The caller may end the lease. Set only with `limit`."}
         count: {type: integer}
+        matches: {type: integer, description: "The number of matching leases on all pages. Set only with `limit`."}
     RenewRequest:
       type: object
       additionalProperties: false
@@ -2231,7 +2252,7 @@ components:
       required: [time, action, kind]
       properties:
         time: {type: string, format: date-time}
-        action: {enum: [sync, approval, rollback, heal, removal, replacement, health, cooldown, scale, edit, suspension, warning, import, notification, freeze]}
+        action: {enum: [sync, approval, rollback, heal, removal, replacement, health, cooldown, lease, scale, edit, suspension, warning, import, notification, freeze]}
         outcome: {enum: [Succeeded, Failed, Stopped]}
         kind: {enum: [Addon, GitSync, Proxy, ProxyPool, Provider, Cluster, Component, Token, Site, Receiver]}
         namespace: {type: string}

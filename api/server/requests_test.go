@@ -22,7 +22,7 @@ func TestInvalidRequestsAreRejected(t *testing.T) {
 		{"attribute given twice", "GET", "/v1/proxies?attr.a=1&attr.a=2", "", 400, "invalid_query", "attr.a is given 2 times"},
 		{"healthy is neither", "GET", "/v1/proxies?healthy=maybe", "", 400, "invalid_query", "true or false"},
 		{"healthy without value", "GET", "/v1/proxies?healthy", "", 400, "invalid_query", "true or false"},
-		{"parameter of a list without any", "GET", "/v1/leases?client=me", "", 400, "invalid_query", `"client"`},
+		{"parameter of a list without any", "GET", "/v1/attention?client=me", "", 400, "invalid_query", `"client"`},
 		{"bad escape in a list of proxies", "GET", "/v1/proxies?attr.country=%zz", "", 400, "invalid_query", "%zz"},
 		{"half an escape", "GET", "/v1/proxies?attr.country=e%", "", 400, "invalid_query", "%"},
 		{"semicolons", "GET", "/v1/proxies?attr.a=1;attr.b=2", "", 400, "invalid_query", "with &"},

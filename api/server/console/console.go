@@ -100,7 +100,7 @@ func New(o Options) (http.Handler, error) {
 // isPage reports whether the console serves r. A browser gets the console's error page for an unknown URL.
 func isPage(r *http.Request) bool {
 	switch section(r) {
-	case "", "activity", "addons", "alerts", "catalog", "clients", "clusters", "connect", "forms", "freeze", "unfreeze", "git", "proxies", "pools", "sites", "usage", "providers", "login", "logout", "static", "workflow":
+	case "", "activity", "addons", "alerts", "catalog", "clients", "clusters", "connect", "forms", "freeze", "unfreeze", "git", "leases", "proxies", "pools", "sites", "usage", "providers", "login", "logout", "static", "workflow":
 		return true
 	case "v1", "healthz", "readyz", "metrics", "openapi.yaml":
 		return false
@@ -209,6 +209,9 @@ func signedInPages() map[string]handler {
 		"GET /usage/csv":                            usageCSV,
 		"GET /clients":                              needsRead(clientDetail),
 		"GET /providers":                            needsReadAll(providerList),
+
+		"GET /leases":  leaseList,
+		"POST /leases": endLease,
 
 		"GET /alerts":         needsReadAll(alertList),
 		"GET /connect":        connectPage,

@@ -153,6 +153,8 @@ var consoleRoutes = []route{
 	{"POST /proxies/{namespace}/{name}/replace", "", operator(303)},
 	{"POST /proxies/{namespace}/{name}/cooldown", "target=x.test&seconds=1", operator(303)},
 	{"POST /proxies/{namespace}/{name}/clear", "target=x.test", operator(303)},
+	{"GET /leases", "", page(anyToken)},
+	{"POST /leases", "proxy=team-a/vendor&lease=unknown", crawlers(303)}, // TestWhoMayEndALease names a lease
 	{"GET /pools", "", page(readers)},
 	{"GET /pools/{namespace}/{name}", "", statuses{303, 403, 200, 200, 200, 404}},
 	{"POST /pools/{namespace}/{name}/scale", "replicas=1", operator(303)},

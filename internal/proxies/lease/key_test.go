@@ -113,9 +113,12 @@ func TestKey(t *testing.T) {
 
 func TestKeyOfAnEndedLeaseIsRefused(t *testing.T) {
 	for name, end := range map[string]func(*fixture, lease.Lease){
-		"released":       func(w *fixture, l lease.Lease) { w.release(l.ID) },
-		"expired":        func(w *fixture, l lease.Lease) { w.advance(l.TTL) },
-		"expired early":  func(w *fixture, l lease.Lease) { w.must(w.Expire(t.Context(), l.ID, anyClient)) },
+		"released": func(w *fixture, l lease.Lease) { w.release(l.ID) },
+		"expired":  func(w *fixture, l lease.Lease) { w.advance(l.TTL) },
+		"expired early": func(w *fixture, l lease.Lease) {
+			_, err := w.Expire(t.Context(), l.ID, anyClient)
+			w.must(err)
+		},
 		"its proxy gone": func(w *fixture, l lease.Lease) { w.Remove(l.Proxy.UID) },
 		"revoked": func(w *fixture, _ lease.Lease) {
 			_, err := w.Revoke(t.Context(), func(string, string) bool { return false })

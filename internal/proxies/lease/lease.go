@@ -161,6 +161,9 @@ type Lease struct {
 	Exclusive bool
 	// Trial marks the single lease that tests whether a ban has been lifted.
 	Trial bool
+	// Reservation means that a gateway holds the lease. After a restart, it is false until the next renewal if the
+	// gateway has no ID.
+	Reservation bool
 	// Proxy is the proxy as it was at the time of the grant. If the lease was loaded from the journal, only
 	// Key, UID, Version, Scheme, Host, Port and Attributes are set.
 	Proxy Candidate

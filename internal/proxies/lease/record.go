@@ -67,14 +67,16 @@ func (r *record) older(o *record) int {
 	return cmp.Or(cmp.Compare(r.granted, o.granted), cmp.Compare(r.id, o.id))
 }
 
-func (e *Engine) leaseView(r *record) Lease { return r.lease(r.ttl, e.wallTime(r.expires)) }
+func (e *Engine) leaseView(r *record) Lease {
+	return r.lease(r.ttl, e.wallTime(r.expires), r.reservation)
+}
 
 // lease returns the public view of r. The caller passes in the fields that a renewal changes, so that this
 // method can be called without the lock.
-func (r *record) lease(ttl time.Duration, expiresAt time.Time) Lease {
+func (r *record) lease(ttl time.Duration, expiresAt time.Time, reservation bool) Lease {
 	return Lease{
 		ID: r.id, Client: r.client, Target: r.target, Session: sessionName(r.session), Exit: r.exit, Exclusive: r.exclusive, Trial: r.trial,
-		Proxy: r.proxy.Candidate, TTL: ttl, GrantedAt: r.grantedAt, ExpiresAt: expiresAt,
+		Proxy: r.proxy.Candidate, TTL: ttl, GrantedAt: r.grantedAt, ExpiresAt: expiresAt, Reservation: reservation || r.gateway != "",
 	}
 }
 

@@ -20,18 +20,19 @@ func (e *Engine) List(_ context.Context, mayAccess Holder) ([]Lease, error) {
 	slices.SortFunc(all, func(a, b listEntry) int { return a.older(b.record) })
 	leases := make([]Lease, len(all))
 	for i, l := range all {
-		leases[i] = l.lease(l.ttl, l.expiresAt)
+		leases[i] = l.lease(l.ttl, l.expiresAt, l.reserved)
 	}
 	return leases, nil
 }
 
-// listEntry is a lease's record with a copy of its TTL and expiry. List needs the copy because it builds its result
-// without the engine's lock, so a renewal could change the record at the same time.
+// listEntry is a lease's record with a copy of the fields that a renewal changes. List needs the copy because it builds
+// its result without the engine's lock.
 type listEntry struct {
 	*record
 
 	ttl       time.Duration
 	expiresAt time.Time
+	reserved  bool
 }
 
 // listEntries returns the active leases that the caller may access.
@@ -48,7 +49,7 @@ func (e *Engine) listEntries(mayAccess Holder) []listEntry {
 			break
 		}
 		if r.ended == nil && mayAccess(r.client) {
-			all = append(all, listEntry{r, r.ttl, begin.Add(r.expires)})
+			all = append(all, listEntry{r, r.ttl, begin.Add(r.expires), r.reservation})
 		}
 	}
 	return all

@@ -1,0 +1,92 @@
+package server
+
+import (
+	"math"
+	"net/http"
+	"slices"
+	"time"
+
+	api "example.com/fairlead/api/client"
+	"example.com/fairlead/api/server/internal/httpapi"
+	"example.com/fairlead/internal/pkg/access"
+	"example.com/fairlead/internal/proxies/lease"
+)
+
+type leaseView struct {
+	leaseResponse
+
+	Client    string    `json:"client"`
+	Target    string    `json:"target,omitempty"`
+	GrantedAt time.Time `json:"grantedAt"`
+	// Reservation is true if a gateway holds the lease, and CanEnd if the caller may end it. Both are set only if the
+	// request has a limit.
+	Reservation bool `json:"reservation,omitempty"`
+	CanEnd      bool `json:"canEnd,omitempty"`
+}
+
+type leaseList struct {
+	Leases []leaseView `json:"leases"`
+	Count  int         `json:"count"`
+	// Matches counts the leases that pass the filter, on all pages. It is set if the request has a limit.
+	Matches *int `json:"matches,omitempty"`
+}
+
+// listLeases serves the search of the API, of `fairlead lease ls` and of the console.
+func (s *server) listLeases(w http.ResponseWriter, r *http.Request, e *lease.Engine) {
+	p := httpapi.ParametersOf(r, "client", "target", "session", "proxy", "pool", "limit", "offset")
+	filter := api.LeaseFilter{
+		Client: p.Get("client"), Target: p.Host("target", p.Get("target")), Session: p.Get("session"), Proxy: p.Get("proxy"), Pool: p.Get("pool"),
+	}
+	paging := p.Paging(math.MaxInt32)
+
+	if p.Err != nil {
+		s.fail(w, r, p.Err)
+		return
+	}
+
+	who := httpapi.CallerOf(r)
+
+	leases, err := e.List(r.Context(), func(client string) bool {
+		return who.Has(access.ScopeOperator) || who.Has(access.ScopeRead) || who.Owns(client)
+	})
+	if err != nil {
+		s.fail(w, r, err)
+		return
+	}
+
+	readable := who.Namespaces(access.ScopeRead)
+	visible := who.Visible()
+	leases = slices.DeleteFunc(leases, func(l lease.Lease) bool {
+		mayRead := who.Owns(l.Client) || readable.HasKey(l.Proxy.Key)
+		return !visible.HasKey(l.Proxy.Key) || !mayRead || !matchesLease(filter, &l)
+	})
+
+	page := httpapi.PageOf(leases, paging)
+	list := leaseList{Leases: make([]leaseView, len(page)), Count: len(page)}
+
+	paged := p.Has("limit")
+	if paged {
+		list.Matches = new(len(leases))
+	}
+
+	for i, l := range page {
+		list.Leases[i] = leaseView{
+			leaseResponse: responseOf(l), Client: l.Client, Target: l.Target, GrantedAt: l.GrantedAt.UTC(),
+			Reservation: paged && l.Reservation, CanEnd: paged && who.CanModify(l.Client),
+		}
+	}
+
+	httpapi.Respond(w, http.StatusOK, list)
+}
+
+// matchesLease compares whole values, so that the link from the proxy eu-1 does not also list the leases of eu-10.
+func matchesLease(f api.LeaseFilter, l *lease.Lease) bool {
+	proxy := refOf(l.Proxy)
+	is := func(want, have string) bool { return want == "" || want == have }
+	names := func(want, name string) bool {
+		return is(want, name) || name != "" && want == proxy.Namespace+"/"+name
+	}
+
+	return is(f.Client, l.Client) && is(f.Target, l.Target) && is(f.Session, l.Session) &&
+		names(f.Proxy, proxy.Name) && names(f.Pool, l.Proxy.Attributes[poolAttribute])
+}
