@@ -37,7 +37,7 @@ func TestConsoleLeases(t *testing.T) {
 	}
 
 	b.fill("target", "shop.example")
-	b.click(".filter button", "1–1 of 1", "cart-17")
+	b.click(".lease-search button", "1–1 of 1", "cart-17")
 
 	b.open(s.http+"/proxies/default/demo", "2 of 10")
 	b.click("#replace", "The drain waits for 2 active leases")
