@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/intstr"
 
@@ -203,6 +204,18 @@ func TestExclusionAppliesWhileTheListIsUnavailable(t *testing.T) {
 	s.members[1].Spec.Endpoint = &crawl.Endpoint{Host: "2001:db8::1", Port: 80}
 	if p := s.plan(); len(p.retire) != 1 || p.retire[0] != &s.members[1] {
 		t.Errorf("drains %v, want only the excluded member", p.retire)
+	}
+}
+
+func TestAPoolSaysThatItExcludesItsWholeList(t *testing.T) {
+	s := managed(0, 0, 0, "")
+	s.pool.Spec = crawl.ProxyPoolSpec{List: &crawl.PoolListSource{Exclude: []crawl.PoolExclusion{{Address: "a.example:80"}}}}
+	s.source.list = &proxylist.List{Entries: []proxylist.Entry{{Scheme: "http", Host: "a.example", Port: 80}}}
+	s.source.wanted = listMembers(s.pool, s.source.list.Entries)
+
+	ready := meta.FindStatusCondition(s.status(s.plan(), nil).Conditions, crawl.ConditionReady)
+	if got, want := ready.Reason+": "+ready.Message, "AllExcluded: all proxies of the list are excluded (1)"; got != want {
+		t.Errorf("Ready = %q, want %q", got, want)
 	}
 }
 

@@ -188,8 +188,14 @@ func (s *snapshot) readiness(status crawl.ProxyPoolStatus, p *plan, applyErr err
 		return reasonScaling, message + "; restored from a backup, and waiting for its members; " + kube.RestoreWaitRemedy(s.pool)
 	case s.source.err != nil && status.Replicas == 0:
 		return reasonListUnavailable, s.source.err.Error()
+	case status.Replicas == 0 && s.excludesAll():
+		return crawl.ReasonAllExcluded, fmt.Sprintf("all proxies of the list are excluded (%d)", len(s.source.list.Entries))
 	}
 	return s.memberReason(status, p, failed), message
+}
+
+func (s *snapshot) excludesAll() bool {
+	return s.source.list != nil && len(s.source.list.Entries) > 0 && len(s.source.wanted) == 0
 }
 
 func (s *snapshot) memberReason(status crawl.ProxyPoolStatus, p *plan, failed *crawl.Proxy) string {

@@ -88,6 +88,10 @@ func (i *importer) wait(ctx context.Context, read readiness) (conditions []metav
 			i.printf("%s", last)
 		}
 
+		if ready.Reason == crawl.ReasonAllExcluded {
+			return false, errors.New("the list is imported, but the pool excludes all of its proxies")
+		}
+
 		failing := ready.Reason == crawl.ReasonProxiesFailing && (i.Login == "" || time.Since(started) > recoveryTime)
 		if failing || ready.Reason == crawl.ReasonInvalidHealthCheck {
 			return false, errors.New("the list is imported, but no proxy has passed its health check yet")

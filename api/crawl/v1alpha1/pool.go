@@ -33,6 +33,9 @@ const (
 	// ReasonProxiesFailing means that a pool is not Ready because members are unhealthy or failed. Describe the member
 	// that the message names.
 	ReasonProxiesFailing = "ProxiesFailing"
+	// ReasonAllExcluded means that a pool has no members, because it excludes every entry of its list. Include one, or
+	// import another list.
+	ReasonAllExcluded = "AllExcluded"
 	// ReasonRolloutStalled means that a new member fails, and the message names it. Fix or revert the template.
 	ReasonRolloutStalled = "RolloutStalled"
 	// ReasonWriteFailed means that Kubernetes rejected a change. Check the template, quotas and RBAC.

@@ -31,7 +31,7 @@ var reasonSections = []section{
 		[]string{"temporal/wire/status.go:ReasonProvisioning...", "temporal/wire/rollout.go:ReasonReplacementPending"}},
 	{"ProxyPool", "These are the reasons of a pool's `Ready` and `ListLoaded` conditions. While no member is Ready, a pool also reports its members' " +
 		"`NeverHealthy`, `NoAddress` or `InvalidHealthCheck`.", []string{"activities/pool/status.go:reasonReady...", "api/crawl/v1alpha1/pool.go:ReasonProxiesFailing",
-		"api/crawl/v1alpha1/pool.go:ReasonRolloutStalled", "api/crawl/v1alpha1/pool.go:ReasonWriteFailed"}},
+		"api/crawl/v1alpha1/pool.go:ReasonAllExcluded", "api/crawl/v1alpha1/pool.go:ReasonRolloutStalled", "api/crawl/v1alpha1/pool.go:ReasonWriteFailed"}},
 	{"GitSync", "These are the reasons of a GitSync's `Ready` condition.", []string{"activities/gitsync/status.go:reasonSynced...", "api/addons/v1alpha1/gitsync.go:GitSyncFetchFailed..."}},
 }
 

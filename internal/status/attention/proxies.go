@@ -60,6 +60,13 @@ func explainPool(f Finding, p *crawl.ProxyPool, reason string, stuck *crawl.Prox
 	f.Retry = "when the pool or a member changes"
 
 	f.Remedy = fmt.Sprintf("remove the cause; the console's page for pool %s/%s shows its events", p.Namespace, p.Name)
+
+	// An operator chose this, so it is not a failure.
+	if reason == crawl.ReasonAllExcluded {
+		f.Warning = true
+		f.Remedy = "include a proxy with `fairlead pool set " + p.Name + " --include`, import another list, or delete the pool"
+	}
+
 	if ofMembers {
 		// The pool's own message is not rewritten when only its member's message changes, as it does with each attempt.
 		member := proxyFinding(stuck, probe.IsMetered(p), now)
