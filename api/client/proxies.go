@@ -64,7 +64,12 @@ type Cooldown struct {
 	Strikes int `json:"strikes"`
 	// Trial is true while a trial lease tests whether the ban is over.
 	Trial bool `json:"trial"`
+	// SetBy is the operator who set Until. It is empty if a report did.
+	SetBy string `json:"setBy,omitempty"`
 }
+
+// ByOperator reports whether the cooldown is only an operator's decision, and so says nothing about the site.
+func (c Cooldown) ByOperator() bool { return c.SetBy != "" && c.Strikes == 0 }
 
 // Proxies lists all proxies, sorted by namespace and name.
 func (c *Client) Proxies(ctx context.Context) ([]ProxyStatus, error) { return c.listProxies(ctx, "") }

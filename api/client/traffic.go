@@ -138,7 +138,7 @@ type Site struct {
 	Host string `json:"host"`
 	TrafficCounts
 
-	// FailingProxies counts the proxies that are failing for the site or cooling down for it.
+	// FailingProxies counts the proxies that are failing for the site, or have a cooldown that it caused.
 	FailingProxies int `json:"failingProxies"`
 	// Failing lists the first three of those proxies in name order, as namespace/name.
 	Failing []string `json:"failing,omitempty"`
@@ -179,14 +179,16 @@ type SiteProxy struct {
 	Cooldown *Cooldown `json:"cooldown,omitempty"`
 }
 
-// Failing reports whether the proxy is failing for the site or cooling down for it.
-func (p SiteProxy) Failing() bool { return !p.FailingSince.IsZero() || p.Cooldown != nil }
+// Failing reports whether the proxy is failing for the site, or has a cooldown that the site caused.
+func (p SiteProxy) Failing() bool { return !p.FailingSince.IsZero() || p.hasCooldownFromSite() }
+
+func (p SiteProxy) hasCooldownFromSite() bool { return p.Cooldown != nil && !p.Cooldown.ByOperator() }
 
 // DescribeFailure returns the proxy's failure for people: banned, refused, rate_limited, failed, or "" for none. A proxy is
 // banned only while it has a ban's cooldown, because a 403 or a ban page may still turn out to be a limit.
 func (p SiteProxy) DescribeFailure() string {
 	switch {
-	case p.Cooldown != nil && (p.Failure == "" || p.Failure == string(Banned)):
+	case p.hasCooldownFromSite() && (p.Failure == "" || p.Failure == string(Banned)):
 		return string(p.Cooldown.Result)
 	case p.Failure == string(Banned):
 		return "refused"

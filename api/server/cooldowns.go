@@ -2,6 +2,7 @@ package server
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"maps"
 	"net/http"
@@ -13,6 +14,7 @@ import (
 	"example.com/fairlead/api/server/internal/httpapi"
 	"example.com/fairlead/internal/proxies/hostname"
 	"example.com/fairlead/internal/proxies/lease"
+	"example.com/fairlead/internal/proxies/traffic"
 )
 
 type cooldownRequest struct {
@@ -36,7 +38,7 @@ func (b cooldownRequest) validate() error {
 }
 
 func cooldownOf(c lease.Cooldown) api.Cooldown {
-	return api.Cooldown{Target: c.Target, Result: api.Result(c.Result), Until: c.Until.UTC(), Strikes: c.Strikes, Trial: c.Trial}
+	return api.Cooldown{Target: c.Target, Result: api.Result(c.Result), Until: c.Until.UTC(), Strikes: c.Strikes, Trial: c.Trial, SetBy: c.SetBy}
 }
 
 // startCooldown starts a cooldown on one proxy, for one target or for all.
@@ -59,8 +61,14 @@ func (s *server) startCooldown(w http.ResponseWriter, r *http.Request, e *lease.
 	case body.Strikes > 0:
 		c, err = e.ResumeBan(r.Context(), s.uidOf(r), target, d, body.Strikes)
 	default:
-		c, err = e.StartCooldown(r.Context(), s.uidOf(r), target, d)
+		c, err = e.StartCooldown(r.Context(), s.uidOf(r), target, d, httpapi.CallerOf(r).Name)
 	}
+
+	if errors.Is(err, lease.ErrLongerCooldown) {
+		err = httpapi.NewError(http.StatusConflict, "longer_cooldown",
+			"a longer cooldown is running, until "+c.Until.UTC().Format(time.DateTime)+" UTC; clear it first to set a shorter one")
+	}
+
 	if err != nil {
 		s.fail(w, r, err)
 		return
@@ -85,6 +93,10 @@ func (s *server) clearCooldowns(w http.ResponseWriter, r *http.Request, e *lease
 		s.fail(w, r, err)
 		return
 	}
+
+	proxy := httpapi.PathParam(r, "namespace") + "/" + httpapi.PathParam(r, "name")
+	s.traffic.Store(e).EndRejections(s.Clock.Now(), func(k traffic.Key) bool { return k.Proxy == proxy && (target == nil || k.Host == *target) })
+
 	message := "cleared all cooldowns"
 	if target != nil {
 		message = fmt.Sprintf("cleared the cooldown for %q", *target)
@@ -110,6 +122,8 @@ func (s *server) clearTarget(w http.ResponseWriter, r *http.Request, e *lease.En
 		s.fail(w, r, err)
 		return
 	}
+
+	s.traffic.Store(e).EndRejections(s.Clock.Now(), func(k traffic.Key) bool { return k.Host == *target })
 
 	result.Cleared += s.pace.Forget(*target)
 	s.recordCooldown(r, fmt.Sprintf("cleared the cooldowns for %q (cooldowns and pauses: %d)", *target, result.Cleared))

@@ -16,7 +16,7 @@ const cooldownsPath = "/v1/proxies/crawl/demo/cooldowns"
 func TestOperatorStartsACooldown(t *testing.T) {
 	w := newWorld(t, proxy("demo"))
 	r := w.do(http.MethodPost, cooldownsPath, `{"target":"Shop.Example","seconds":60}`)
-	want := map[string]any{"target": "shop.example", "result": "rate_limited", "until": "2026-03-01T12:01:00Z", "strikes": 0.0, "trial": false}
+	want := map[string]any{"target": "shop.example", "result": "rate_limited", "until": "2026-03-01T12:01:00Z", "strikes": 0.0, "trial": false, "setBy": "tester"}
 	if diff := cmp.Diff(want, r.object(t)); diff != "" || r.code != http.StatusCreated {
 		t.Errorf("%d\n%s", r.code, diff)
 	}
@@ -122,5 +122,59 @@ func TestARetiredMemberIsListedAsDraining(t *testing.T) {
 	}))
 	if phase := w.do(http.MethodGet, "/v1/proxies/crawl/demo", "").field(t, "phase"); phase != "Draining" {
 		t.Errorf("phase = %v, want Draining", phase)
+	}
+}
+
+func TestAShorterCooldownIsRefusedUntilTheLongerIsCleared(t *testing.T) {
+	w := newWorld(t, proxy("demo"))
+	w.do(http.MethodPost, cooldownsPath, `{"seconds":3600}`)
+	w.do(http.MethodPost, cooldownsPath, `{"seconds":60}`).wantText(t, http.StatusConflict, "until 2026-03-01 13:00:00 UTC; clear it first")
+	w.do(http.MethodDelete, cooldownsPath, "")
+	w.do(http.MethodPost, cooldownsPath, `{"seconds":60}`).wantText(t, http.StatusCreated, "12:01:00")
+}
+
+func TestAnOperatorsCooldownIsNotAFailure(t *testing.T) {
+	w := newWorld(t, proxy("demo"))
+	w.do(http.MethodPost, "/v1/leases/"+w.lease(`{"target":"shop.example"}`)+"/report", `{"result":"ok"}`)
+	w.do(http.MethodPost, cooldownsPath, `{"target":"shop.example","seconds":60}`)
+
+	var site api.SiteDetails
+
+	w.do(http.MethodGet, "/v1/sites/shop.example", "").into(t, &site)
+
+	if p := site.Proxies[0]; p.Cooldown.SetBy != "tester" || p.DescribeFailure() != "" || site.FailingProxies != 0 {
+		t.Errorf("cooldown %+v, failure %q and %d failing proxies; want only a cooldown by tester", p.Cooldown, p.DescribeFailure(), site.FailingProxies)
+	}
+
+	w.do(http.MethodGet, "/v1/sites", "").wantText(t, http.StatusOK, `"failingProxies":0`)
+}
+
+func TestClearingABanEndsItsFailure(t *testing.T) {
+	for path, want := range map[string]string{
+		cooldownsPath: "", cooldownsPath + "?target=shop.example": "", "/v1/cooldowns?target=shop.example": "", cooldownsPath + "?target=other.example": "banned",
+	} {
+		w := newWorld(t, proxy("demo"))
+		failure := func() string {
+			var site api.SiteDetails
+
+			w.do(http.MethodGet, "/v1/sites/shop.example", "").into(t, &site)
+
+			return site.Proxies[0].DescribeFailure()
+		}
+
+		report := "/v1/leases/" + w.lease(`{"target":"shop.example"}`) + "/report"
+		w.do(http.MethodPost, report, `{"result":"banned"}`)
+		w.do(http.MethodDelete, path, "")
+
+		if got := failure(); got != want {
+			t.Errorf("after DELETE %s, failure = %q, want %q", path, got, want)
+		}
+
+		w.advance(time.Second)
+		w.do(http.MethodPost, report, `{"result":"banned"}`)
+
+		if got := failure(); got != "banned" {
+			t.Errorf("after DELETE %s and another ban, failure = %q, want banned", path, got)
+		}
 	}
 }

@@ -115,6 +115,7 @@ paths:
         content: {application/json: {schema: {$ref: "#/components/schemas/RestRequest"}}}
       responses:
         "201": {description: The cooldown in effect., content: {application/json: {schema: {$ref: "#/components/schemas/Cooldown"}}}}
+        "409": {description: "`longer_cooldown`: the running cooldown ends later; clear it first. A request with `strikes` is merged into it instead.", content: {application/json: {schema: {$ref: "#/components/schemas/Problem"}}}}
         default: {$ref: "#/components/responses/Problem"}
     delete:
       operationId: clearCooldowns
@@ -1542,6 +1543,7 @@ components:
         until: {type: string, format: date-time, description: "When the cooldown ends. After a ban, a trial lease follows."}
         strikes: {type: integer, description: Consecutive bans.}
         trial: {type: boolean, description: A trial lease is testing whether the ban is over.}
+        setBy: {type: string, description: The operator who set `until`. Absent if a report did.}
     AddressBans:
       type: object
       additionalProperties: false

@@ -117,6 +117,7 @@ func TestOpenAPIHasEveryField(t *testing.T) {
 	leaking := newWorld(t, proxy("a", leaks)).do(http.MethodPost, "/v1/leases", "{}").field(t, "proxy")
 
 	deleting := newWorld(t, proxy("a")).startDeletion("a").object(t)
+	byOperator := newWorld(t, proxy("demo")).do(http.MethodPost, cooldownsPath, `{"seconds":1}`).object(t)
 
 	for name, answers := range map[string][]any{
 		"Lease":        {trial},
@@ -126,7 +127,7 @@ func TestOpenAPIHasEveryField(t *testing.T) {
 		"ListedLease":  list,
 		"Proxy":        {w.do(http.MethodGet, "/v1/proxies", "").field(t, "proxies").([]any)[0], twin},
 		"ProxyDetails": {demo, twin, deleting},
-		"Cooldown":     cooldowns,
+		"Cooldown":     append(cooldowns, byOperator),
 		"Replacement":  {w.do(http.MethodPost, "/v1/proxies/crawl/demo/replace", "").object(t)},
 		"Renewed":      {renewed},
 		"NoMatch":      {full},

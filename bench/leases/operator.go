@@ -43,7 +43,7 @@ func (o *operator) startCooldown(ctx context.Context, key pair) *violation {
 	entry := o.ledger.addCooldown(cooldown{pair: key, duration: secondsOf(seconds)})
 	r := o.send(ctx, request{method: http.MethodPost, path: cooldownsPath(key.proxy), body: cooldownBody{key.target, seconds}})
 	switch {
-	case r.is(http.StatusCreated):
+	case r.is(http.StatusCreated), r.is(http.StatusConflict): // a conflict means that a longer cooldown is running
 		o.ledger.answered(&entry.span, r)
 	case r.known():
 		return violated(otherViolation, "starting a cooldown of %s returned %s", key, r)

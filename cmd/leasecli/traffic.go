@@ -173,7 +173,7 @@ func showSite(ctx context.Context, api *client.Client, cmd *cobra.Command, outpu
 		ends := ""
 
 		if c := p.Cooldown; c != nil {
-			ends = fromNow(time.Until(c.Until))
+			ends = strings.TrimSuffix(fromNow(time.Until(c.Until))+", set by "+c.SetBy, ", set by ")
 		}
 		if p.Unavailable != "" {
 			failure = strings.TrimSuffix(p.Unavailable+", "+failure, ", ")

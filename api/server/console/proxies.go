@@ -38,21 +38,39 @@ type proxy struct {
 }
 
 type cooldown struct {
-	Target, Result string
-	Until          time.Time
-	Strikes        int
+	Target, Result, SetBy string
+	Until                 time.Time
+	Strikes               int
+}
+
+// Cause returns the report that started the cooldown, or the operator who set it, or both if an operator has extended
+// a ban.
+func (c cooldown) Cause() string {
+	switch {
+	case c.SetBy == "":
+		return c.Result
+	case c.Strikes > 0:
+		return c.Result + ", extended by " + c.SetBy
+	}
+
+	return "set by " + c.SetBy
 }
 
 // Site reports whether the cooldown is for a single host.
 func (c cooldown) Site() bool { return c.Target != "" && c.Target != "*" }
 
 // Label returns the kind of cooldown and its target. It shows the result rate_limited as "Cooling down" rather
-// than "Rate limited", because the API also uses that result for a cooldown that an operator started.
+// than "Rate limited", because the API also uses that result for a cooldown that an operator set.
 func (c cooldown) Label() string {
 	target := cmp.Or(c.Target, "no target")
 	if target == "*" {
 		target = "all targets"
 	}
+
+	if c.SetBy != "" {
+		target += ", set by " + c.SetBy
+	}
+
 	if c.Result == "banned" {
 		return "Banned: " + target
 	}

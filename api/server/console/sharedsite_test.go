@@ -83,7 +83,7 @@ func newSharedSiteOf(t *testing.T, proxies []*crawl.Proxy) *sharedSite {
 	check(t, err)
 	s.handler, err = console.New(console.Options{API: s.api, Cluster: s.cluster, Log: log})
 	check(t, err)
-	_, err = s.engine.StartCooldown(t.Context(), "uid-a", private+".test", time.Hour)
+	_, err = s.engine.StartCooldown(t.Context(), "uid-a", private+".test", time.Hour, "ann")
 	check(t, err)
 	s.send("operator", false, route{pattern: "PUT /v1/gateway/traffic/first", body: `{"samples":[
 		{"host":"pr1vate.test","proxy":"team-a/vendor","ok":4},{"host":"vendor","proxy":"team-a/vendor","ok":1},{"host":"vendor","proxy":"team-b/vendor","ok":3}]}`}, "")

@@ -57,7 +57,7 @@ func TestABannedOrUnavailableProxyIsNotShownAsFine(t *testing.T) {
 	s.expectPage("team-a", "/sites/vendor", ">OK<", "Cooling down")
 	s.send("operator", false, route{pattern: "POST /v1/leases/{id}/report", body: `{"result":"banned"}`}, s.leaseOfTeamA())
 	s.expectPage("team-a", "/proxies/team-a/vendor", "Active bans<dd>1<", "Recent bans")
-	_, err := s.engine.StartCooldown(t.Context(), "uid-a", lease.AllTargets, time.Hour)
+	_, err := s.engine.StartCooldown(t.Context(), "uid-a", lease.AllTargets, time.Hour, "ann")
 	check(t, err)
 	s.expectPage("team-a", "/sites/vendor", "Cooling down", ">OK<")
 }

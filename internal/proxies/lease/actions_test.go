@@ -32,7 +32,7 @@ var actions = []struct {
 		sim.SetAside([]string{sim.anyUID()}, time.Duration(1+sim.rand.IntN(60))*time.Second)
 	}},
 	{2, "rest", func(sim *simulation) {
-		_, _ = sim.StartCooldown(sim.t.Context(), sim.anyUID(), oneOf(sim, sim.anyTarget(), sim.anyTarget(), lease.AllTargets), time.Duration(1+sim.rand.IntN(60))*time.Second)
+		_, _ = sim.StartCooldown(sim.t.Context(), sim.anyUID(), oneOf(sim, sim.anyTarget(), sim.anyTarget(), lease.AllTargets), time.Duration(1+sim.rand.IntN(60))*time.Second, "ann")
 	}},
 	{2, "clear", func(sim *simulation) {
 		t := sim.anyTarget()

@@ -95,7 +95,7 @@ func TestBatchWaits(t *testing.T) {
 	t.Run("a batch overtakes one that cannot use the slots", func(t *testing.T) {
 		w, held := full(t, 2)
 		blocked := w.wait(count(2, 0), target("shop"))
-		_, err := w.StartCooldown(t.Context(), "uid-a", "shop", time.Hour)
+		_, err := w.StartCooldown(t.Context(), "uid-a", "shop", time.Hour, "ann")
 		w.must(err)
 		large, small := w.wait(count(3, 0), byClient("b")), w.wait(count(2, 0), byClient("b"))
 		w.release(held[0].ID)
@@ -109,7 +109,7 @@ func TestBatchWaits(t *testing.T) {
 		w, held := full(t, 1)
 		first := w.wait(count(2, 0))
 		blocked := w.wait(count(2, 0), target("shop"))
-		_, err := w.StartCooldown(t.Context(), "uid-a", "shop", time.Hour)
+		_, err := w.StartCooldown(t.Context(), "uid-a", "shop", time.Hour, "ann")
 		w.must(err)
 		last := w.wait(count(2, 1))
 		w.release(held[0].ID)

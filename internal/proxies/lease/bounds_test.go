@@ -12,7 +12,7 @@ import (
 func TestCooldownLimitPerProxy(t *testing.T) {
 	coolDown := func(w *fixture, n int) {
 		w.t.Helper()
-		_, err := w.StartCooldown(w.t.Context(), "uid-a", fmt.Sprint("host", n), time.Duration(n)*time.Minute)
+		_, err := w.StartCooldown(w.t.Context(), "uid-a", fmt.Sprint("host", n), time.Duration(n)*time.Minute, "ann")
 		w.must(err)
 	}
 	t.Run("beyond 1,000 the earliest to end is evicted, and active bans last", func(t *testing.T) {

@@ -35,7 +35,7 @@ func TestManySelectors(t *testing.T) {
 		w := newFixture(t, fleet...)
 		w.startMany(260)
 		for _, c := range fleet {
-			_, err := w.StartCooldown(t.Context(), c.UID, "shop", time.Hour)
+			_, err := w.StartCooldown(t.Context(), c.UID, "shop", time.Hour, "ann")
 			w.must(err)
 		}
 		single := w.wait(inRegion("eu"), target("shop"))

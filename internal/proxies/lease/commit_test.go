@@ -32,7 +32,7 @@ func TestOperationsWaitForTheCommit(t *testing.T) {
 			return w.Report(context.Background(), held.ID, anyClient, lease.Report{Result: lease.ResultOK})
 		},
 		"rest": func(w *fixture, _ lease.Lease) error {
-			_, err := w.StartCooldown(context.Background(), "uid-a", "", time.Minute)
+			_, err := w.StartCooldown(context.Background(), "uid-a", "", time.Minute, "ann")
 			return err
 		},
 		"clear":  func(w *fixture, _ lease.Lease) error { return w.Clear(context.Background(), "uid-a", nil) },

@@ -2,7 +2,9 @@ package lease
 
 import (
 	"context"
+	"errors"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -20,7 +22,13 @@ const (
 	// maxCooldowns limits the number of cooldowns per proxy. Each target has its own cooldown, and clients may
 	// report arbitrary targets.
 	maxCooldowns = 1000
+	// setBySeparator precedes an operator's name in the journaled result of a cooldown, because an older release could
+	// not read another field.
+	setBySeparator = "\x00"
 )
+
+// ErrLongerCooldown means that the proxy already has a cooldown for the target that ends later than the requested one.
+var ErrLongerCooldown = errors.New("a longer cooldown is running")
 
 // cooldown prevents a proxy from being leased for a target. After a ban, the entry remains beyond its deadline,
 // until a trial lease succeeds or strikeRetention elapses. Its strikes field counts the consecutive bans.
@@ -32,6 +40,8 @@ type cooldown struct {
 	since   instant
 	until   instant
 	strikes int
+	// setBy is the operator who set the deadline, or "" if a report did.
+	setBy string
 	// guessed is true if the latest report gave no length for the cooldown. It is not journaled.
 	guessed bool
 	// inherited is true if the latest ban came with the proxy's address. It is not journaled.
@@ -49,18 +59,25 @@ type cooldown struct {
 	alarm        alarm
 }
 
-// StartCooldown starts or extends a cooldown of at least d on a proxy, for one target or for AllTargets.
-func (e *Engine) StartCooldown(_ context.Context, uid, target string, d time.Duration) (Cooldown, error) {
+// StartCooldown starts or extends a cooldown of d on a proxy, for one target or for AllTargets, in the name of the
+// operator setBy. If the running cooldown ends later, StartCooldown returns it unchanged, with ErrLongerCooldown.
+func (e *Engine) StartCooldown(_ context.Context, uid, target string, d time.Duration, setBy string) (Cooldown, error) {
 	now, err := e.lock()
 	if err != nil {
 		return Cooldown{}, err
 	}
 	var result Cooldown
-	if p := e.fleet.proxies[uid]; p != nil {
-		result = e.cooldownView(e.coolDown(p, target, d, now))
-	} else {
+
+	switch p := e.fleet.proxies[uid]; {
+	case p == nil:
 		err = ErrUnknownProxy
+	case p.cooldowns[target] != nil && p.cooldowns[target].until > now+d:
+		result = e.cooldownView(p.cooldowns[target])
+		err = ErrLongerCooldown
+	default:
+		result = e.cooldownView(e.coolDown(p, target, d, setBy, now))
 	}
+
 	if commitErr := e.finish(); commitErr != nil {
 		return Cooldown{}, commitErr
 	}
@@ -125,7 +142,7 @@ func (e *Engine) ClearTarget(_ context.Context, target string) (cleared int, err
 }
 
 // coolDown starts or extends a cooldown. An existing ban retains its strikes.
-func (e *Engine) coolDown(p *proxy, target string, d time.Duration, now instant) *cooldown {
+func (e *Engine) coolDown(p *proxy, target string, d time.Duration, setBy string, now instant) *cooldown {
 	c := p.cooldowns[target]
 	if c == nil {
 		c = e.newCooldown(p, target)
@@ -133,7 +150,8 @@ func (e *Engine) coolDown(p *proxy, target string, d time.Duration, now instant)
 	}
 	c.guessed = false
 	c.early = false
-	e.coolDownUntil(p, c, max(c.until, now+d), now)
+	e.coolDownUntil(p, c, now+d, setBy, now)
+
 	return c
 }
 
@@ -178,7 +196,7 @@ func (e *Engine) ban(p *proxy, r *record, target string, now instant) {
 	}
 	c.result, c.since, c.trial, c.inherited = ResultBanned, now, "", false
 	c.strikes++
-	e.coolDownUntil(p, c, max(c.until, now+e.banTime(c.strikes)), now)
+	e.coolDownUntil(p, c, now+e.banTime(c.strikes), "", now)
 }
 
 // banTime returns the jittered cooldown after the given number of consecutive bans.
@@ -191,8 +209,13 @@ func (e *Engine) banTime(strikes int) time.Duration {
 	return d + time.Duration(banJitter*e.Jitter()*float64(d))
 }
 
-func (e *Engine) coolDownUntil(p *proxy, c *cooldown, until, now instant) {
-	e.setDeadline(p, c, until)
+// coolDownUntil extends c, and never shortens it.
+func (e *Engine) coolDownUntil(p *proxy, c *cooldown, until instant, setBy string, now instant) {
+	if until >= c.until {
+		c.setBy = setBy
+	}
+
+	e.setDeadline(p, c, max(c.until, until))
 	e.remember(c, now)
 	e.divertWaiters(p, c.target, now)
 }
@@ -268,14 +291,16 @@ func (e *Engine) forgetCooldown(c *cooldown) {
 }
 
 func (e *Engine) cooldownView(c *cooldown) Cooldown {
-	return Cooldown{Target: c.target, Result: c.result, Until: e.wallTime(c.until), Strikes: c.strikes, Trial: c.trial != ""}
+	return Cooldown{Target: c.target, Result: c.result, Until: e.wallTime(c.until), Strikes: c.strikes, Trial: c.trial != "", SetBy: c.setBy}
 }
 
 func cooldownKey(uid, target string) string { return uid + " " + target }
 
 func (c *cooldown) change() Change {
+	result := strings.TrimSuffix(string(c.result)+setBySeparator+c.setBy, setBySeparator)
+
 	b := append(newValue(), c.proxy.currentSnapshot().encoded...)
-	b = appendText(appendText(b, c.target), string(c.result))
+	b = appendText(appendText(b, c.target), result)
 	b = appendNumber(appendNumber(b, int64(c.since)), int64(c.until))
 	b = appendText(appendNumber(b, int64(c.strikes)), c.trial)
 	return Change{Kind: kindCooldown, Key: cooldownKey(c.proxy.UID, c.target), Value: b}
@@ -283,7 +308,10 @@ func (c *cooldown) change() Change {
 
 func readCooldown(d *decoder) (Candidate, *cooldown) {
 	candidate := readSnapshot(d).Candidate
-	c := &cooldown{target: d.text(), result: Result(d.text()), since: d.instant(), until: d.instant()}
+	target := d.text()
+	result, setBy, _ := strings.Cut(d.text(), setBySeparator)
+
+	c := &cooldown{target: target, result: Result(result), setBy: setBy, since: d.instant(), until: d.instant()}
 	c.strikes, c.trial = d.counter(), d.text()
 	c.alarm.handler = c
 	return candidate, c

@@ -162,14 +162,14 @@ func TestReport(t *testing.T) {
 
 func TestManualCooldowns(t *testing.T) {
 	w := newFixture(t, candidate("a"))
-	got, err := w.StartCooldown(t.Context(), "uid-a", "shop", time.Hour)
+	got, err := w.StartCooldown(t.Context(), "uid-a", "shop", time.Hour, "ann")
 	w.must(err)
-	want := lease.Cooldown{Target: "shop", Result: lease.ResultRateLimited, Until: start.Add(time.Hour)}
+	want := lease.Cooldown{Target: "shop", Result: lease.ResultRateLimited, Until: start.Add(time.Hour), SetBy: "ann"}
 	w.assertEqual("cooldown", want, got)
-	_, err = w.StartCooldown(t.Context(), "uid-a", "", 2*time.Hour)
+	_, err = w.StartCooldown(t.Context(), "uid-a", "", 2*time.Hour, "ann")
 	w.must(err)
 	w.restart(0)
-	w.assertEqual("cooldowns", []lease.Cooldown{want, {Result: lease.ResultRateLimited, Until: start.Add(2 * time.Hour)}}, w.facts("a").Cooldowns)
+	w.assertEqual("cooldowns", []lease.Cooldown{want, {Result: lease.ResultRateLimited, Until: start.Add(2 * time.Hour), SetBy: "ann"}}, w.facts("a").Cooldowns)
 	shop, other := "shop", "other"
 	w.must(w.Clear(t.Context(), "uid-a", &other))
 	w.refused(target("shop"))
@@ -181,4 +181,25 @@ func TestManualCooldowns(t *testing.T) {
 	w.acquire()
 	w.restart(0)
 	w.assertEqual("cooldowns", 0, len(w.facts("a").Cooldowns))
+}
+
+func TestACooldownNamesWhoSetItsEnd(t *testing.T) {
+	w := newFixture(t, candidate("a", exitIP(bannedIP)))
+	l := w.acquire(target("shop"))
+	byAnn, err := w.StartCooldown(t.Context(), "uid-a", "shop", time.Hour, "ann")
+	w.must(err)
+
+	running, err := w.StartCooldown(t.Context(), "uid-a", "shop", time.Minute, "bob")
+	w.assertEqual("refused", true, errors.Is(err, lease.ErrLongerCooldown))
+	w.assertEqual("running cooldown", byAnn, running)
+
+	w.report(l, lease.Report{Result: lease.ResultRateLimited, RetryAfter: time.Minute})
+	w.wantCooldowns("a", byAnn)
+
+	// The next proxy at the address inherits the name with the cooldown.
+	w.Put(candidate("b", exitIP(bannedIP)))
+	w.wantCooldowns("b", byAnn)
+
+	w.report(l, lease.Report{Result: lease.ResultRateLimited, RetryAfter: 2 * time.Hour})
+	w.wantCooldowns("a", lease.Cooldown{Target: "shop", Result: lease.ResultRateLimited, Until: start.Add(2 * time.Hour)})
 }

@@ -42,6 +42,8 @@ type exitRecord struct {
 	since, until instant
 	// strikes is 0 once the ban is lifted.
 	strikes int
+	// setBy is the operator who set until, or "". Only a proxy's own cooldown journals it.
+	setBy string
 }
 
 func newExits() exits {

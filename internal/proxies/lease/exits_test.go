@@ -121,7 +121,7 @@ func TestProxiesBehindOneNATShareABan(t *testing.T) {
 
 func TestCooldownForAllTargetsStaysWithItsProxy(t *testing.T) {
 	w := newFixture(t, candidate("a", exitIP(bannedIP)))
-	c, err := w.StartCooldown(t.Context(), "uid-a", lease.AllTargets, time.Hour)
+	c, err := w.StartCooldown(t.Context(), "uid-a", lease.AllTargets, time.Hour, "ann")
 	w.must(err)
 	w.Remove("uid-a")
 	w.sync(candidate("a", exitIP(bannedIP)), candidate("b", exitIP(bannedIP)))

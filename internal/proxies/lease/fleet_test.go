@@ -70,7 +70,7 @@ func TestProxyGone(t *testing.T) {
 			t.Errorf("facts: %v", err)
 		}
 
-		if _, err := w.StartCooldown(t.Context(), "uid-a", "", time.Second); !errors.Is(err, lease.ErrUnknownProxy) {
+		if _, err := w.StartCooldown(t.Context(), "uid-a", "", time.Second, "ann"); !errors.Is(err, lease.ErrUnknownProxy) {
 			t.Errorf("rest: %v", err)
 		}
 		if err := w.Clear(t.Context(), "uid-a", nil); !errors.Is(err, lease.ErrUnknownProxy) {

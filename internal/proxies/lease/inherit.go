@@ -111,7 +111,12 @@ func (e *Engine) remember(c *cooldown, now instant) {
 	if address == "" || !newBan && c.until <= max(r.until, now) {
 		return
 	}
-	r.until = max(r.until, c.until)
+
+	if c.until >= r.until {
+		r.until = c.until
+		r.setBy = c.setBy
+	}
+
 	if newBan {
 		r.source, r.bannedAt, r.since, r.strikes = c.proxy.identity(), e.wallTime(c.since), c.since, c.strikes
 	}
@@ -155,6 +160,11 @@ func (e *Engine) mergeCooldown(p *proxy, r *exitRecord, now instant) *cooldown {
 	if r.strikes >= max(1, c.strikes) {
 		c.result, c.since, c.strikes = ResultBanned, r.since, r.strikes
 	}
+
+	if r.until > c.until {
+		c.setBy = r.setBy
+	}
+
 	e.setDeadline(p, c, max(c.until, r.until, now))
 	return c
 }

@@ -224,6 +224,8 @@ type Cooldown struct {
 	Strikes int
 	// Trial reports whether a trial lease is active.
 	Trial bool
+	// SetBy is the operator who set Until with Engine.StartCooldown, or "".
+	SetBy string
 }
 
 // Facts is the lease state of one proxy.

@@ -74,12 +74,12 @@ func (e *Engine) reportOn(p *proxy, r *record, rep Report, countsAsNew bool, now
 
 func (e *Engine) rateLimit(p *proxy, rep Report, now instant) {
 	if rep.RetryAfter > 0 {
-		e.coolDown(p, rep.Target, rep.RetryAfter, now)
+		e.coolDown(p, rep.Target, rep.RetryAfter, "", now)
 		return
 	}
 	before := p.cooldowns[rep.Target]
 	guessed := before == nil || before.guessed
-	e.coolDown(p, rep.Target, defaultRateLimitCooldown, now).guessed = guessed
+	e.coolDown(p, rep.Target, defaultRateLimitCooldown, "", now).guessed = guessed
 }
 
 // banned reports whether p is still cooling down after a ban for target. A cooldown comes from a ban if

@@ -175,7 +175,7 @@ func TestWaitOrder(t *testing.T) {
 	t.Run("a slot skips the requests that cannot use it", func(t *testing.T) {
 		w, l := newFull(t)
 		blocked := w.wait(target("shop"), priority(9))
-		if _, err := w.StartCooldown(t.Context(), "uid-a", "shop", time.Minute); err != nil {
+		if _, err := w.StartCooldown(t.Context(), "uid-a", "shop", time.Minute, "ann"); err != nil {
 			t.Fatal(err)
 		}
 		other := w.wait(target("other"))

@@ -291,6 +291,21 @@ func (s *Store) FailingSince(key Key) time.Time {
 	return time.Time{}
 }
 
+// EndRejections ends the runs of bans and rate limits that match, as when an operator clears their cooldowns. A batch
+// that is still on its way does not restart them. The counts are retained.
+func (s *Store) EndRejections(now time.Time, matches func(Key) bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	for t := range s.visible {
+		for key, e := range t.pairs.entries {
+			if matches(key) && e.Failure != Failed {
+				e.merge(streak{cleared: now.UnixNano()})
+			}
+		}
+	}
+}
+
 // period is the time range that a window, such as the last hour, covers at the time of a query.
 type period struct {
 	client.TrafficPeriod

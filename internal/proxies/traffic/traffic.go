@@ -280,6 +280,8 @@ type streak struct {
 	FailingSince int64  `json:"failingSince,omitempty"`
 	LastFailure  int64  `json:"lastFailure,omitempty"`
 	Failure      Result `json:"failure,omitempty"`
+	// cleared is when an operator last ended the streak.
+	cleared int64
 }
 
 // merge combines o into s. Updates may arrive in any order, because batches and reports can overtake each
@@ -289,6 +291,8 @@ type streak struct {
 // streak of bans or rate limits, the tunnel must come more than banGracePeriod after the last failure.
 func (s *streak) merge(o streak) {
 	s.LastSuccess, s.LastTunnel = max(s.LastSuccess, o.LastSuccess), max(s.LastTunnel, o.LastTunnel)
+	s.cleared = max(s.cleared, o.cleared)
+
 	if s.FailingSince == 0 && o.FailingSince == 0 {
 		return
 	}
@@ -296,7 +300,7 @@ func (s *streak) merge(o streak) {
 	if o.LastFailure >= s.LastFailure {
 		s.LastFailure, s.Failure = o.LastFailure, o.Failure
 	}
-	recovered := max(s.LastSuccess, s.LastTunnel-int64(banGracePeriod), 1)
+	recovered := max(s.LastSuccess, s.LastTunnel-int64(banGracePeriod), s.cleared+1)
 	if s.Failure == Failed {
 		recovered = max(recovered, s.LastTunnel)
 	}

@@ -30,8 +30,9 @@ func (t *Traffic) listSites(r *http.Request, e *lease.Engine) (apiclient.SiteLis
 		return apiclient.SiteList{}, err
 	}
 	list, failing := store.Sites(window, t.Clock.Now())
-	for key := range cooldowns {
-		if key.Host != lease.AllTargets {
+
+	for key, c := range cooldowns {
+		if key.Host != lease.AllTargets && !c.ByOperator() {
 			failing[key] = store.FailingSince(key)
 		}
 	}
@@ -115,9 +116,9 @@ func (t *Traffic) advise(site *traffic.SiteCounts) *apiclient.Advice {
 
 // siteCooldowns returns the active cooldowns, keyed by proxy and by host or lease.AllTargets. They come
 // from the lease engine, so unlike the traffic statistics they survive a restart.
-func (t *Traffic) siteCooldowns(r *http.Request, e *lease.Engine) (map[traffic.Key]lease.Cooldown, error) {
+func (t *Traffic) siteCooldowns(r *http.Request, e *lease.Engine) (map[traffic.Key]apiclient.Cooldown, error) {
 	active, err := e.ActiveCooldowns(r.Context())
-	byKey := map[traffic.Key]lease.Cooldown{}
+	byKey := map[traffic.Key]apiclient.Cooldown{}
 	for uid, cooldowns := range active {
 		p := t.Fleet.Get(uid)
 		if p == nil || !httpapi.CallerOf(r).Namespaces(access.ScopeRead).Has(p.Namespace) {
@@ -125,7 +126,9 @@ func (t *Traffic) siteCooldowns(r *http.Request, e *lease.Engine) (map[traffic.K
 		}
 		for _, c := range cooldowns {
 			if c.Target != "" {
-				byKey[traffic.Key{Host: c.Target, Proxy: p.Namespace + "/" + p.Name}] = c
+				byKey[traffic.Key{Host: c.Target, Proxy: p.Namespace + "/" + p.Name}] = apiclient.Cooldown{
+					Target: c.Target, Result: apiclient.Result(c.Result), Until: c.Until.UTC(), Strikes: c.Strikes, Trial: c.Trial, SetBy: c.SetBy,
+				}
 			}
 		}
 	}
@@ -150,7 +153,7 @@ func (t *Traffic) describeProxy(row *apiclient.SiteProxy, cooling bool) {
 
 // addCooldowns sets the cooldown of each proxy in site. It adds a row for each proxy that is cooling down for
 // the site but had no traffic.
-func addCooldowns(site *apiclient.SiteDetails, cooldowns map[traffic.Key]lease.Cooldown, store *traffic.Store) {
+func addCooldowns(site *apiclient.SiteDetails, cooldowns map[traffic.Key]apiclient.Cooldown, store *traffic.Store) {
 	index := map[string]int{}
 	for i := range site.Proxies {
 		index[site.Proxies[i].Proxy] = i
@@ -163,7 +166,7 @@ func addCooldowns(site *apiclient.SiteDetails, cooldowns map[traffic.Key]lease.C
 		if !ok {
 			i, site.Proxies = len(site.Proxies), append(site.Proxies, apiclient.SiteProxy{Proxy: key.Proxy, FailingSince: store.FailingSince(key)})
 		}
-		site.Proxies[i].Cooldown = &apiclient.Cooldown{Target: c.Target, Result: apiclient.Result(c.Result), Until: c.Until.UTC(), Strikes: c.Strikes, Trial: c.Trial}
+		site.Proxies[i].Cooldown = &c
 	}
 }
 
