@@ -8,6 +8,7 @@ import (
 	"net/url"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"example.com/fairlead/api/client"
@@ -34,6 +35,8 @@ type field struct {
 	Name, Label, Hint string
 	Kind              fieldKind
 	Required          bool
+	// Unless names the fields that can take the place of this one. If one is filled, this one may be empty.
+	Unless []string
 	// Options, if set, returns the choices of a select.
 	Options func(*request) []string
 }
@@ -46,8 +49,9 @@ const (
 	// asSecret is never sent back to the browser.
 	asSecret   fieldKind = "password"
 	asCheckbox fieldKind = "checkbox"
-	asNumber   fieldKind = "number"
-	// asCount is a number that the API removes when it is 0.
+	// asNumber is a number that the API cannot remove, so it is required once it is set.
+	asNumber fieldKind = "number"
+	// asCount is a number that the API removes when it is 0. So an empty field is sent as 0, and a typed 0 is refused.
 	asCount fieldKind = "count"
 	// asLimit is a number of a site. If it is cleared, its name is sent in the list "unset".
 	asLimit fieldKind = "limit"
@@ -79,7 +83,10 @@ type formPage struct {
 	ReadOnly bool
 }
 
-var routeField = regexp.MustCompile(`\{\w+\}`)
+var (
+	routeField     = regexp.MustCompile(`\{\w+\}`)
+	errUnseenEntry = &httpError{status: http.StatusConflict, Message: "Nothing is saved yet. This site already has settings, which the form now shows. Review them, and save again."}
+)
 
 func showForm(r *request) error {
 	page, err := r.formPage()
@@ -90,16 +97,36 @@ func showForm(r *request) error {
 		err = page.send(r, "?dryRun=true")
 		page.Refused = err != nil
 	case page.current != nil:
-		values, err := page.current(r)
-		if err != nil {
+		if _, err := page.fill(r); err != nil {
 			return err
-		}
-		for name, value := range values {
-			r.Form.Set(name, asTyped(value))
-			r.Form.Set("was."+name, r.Form.Get(name))
 		}
 	}
 	return r.show("form", page.Title, page, err)
+}
+
+// fill puts the stored settings into the form, but retains what the user has submitted. It reports whether an input
+// has changed.
+func (f form) fill(r *request) (changed bool, err error) {
+	values, err := f.current(r)
+	if err != nil {
+		return false, err
+	}
+
+	for _, input := range f.Fields {
+		stored := asTyped(values[input.Name])
+		r.Form.Set("was."+input.Name, stored)
+
+		mayReplace := r.Method == http.MethodGet || r.Form.Get(input.Name) == ""
+		if stored != "" && mayReplace {
+			r.Form.Set(input.Name, stored)
+
+			changed = true
+		}
+	}
+
+	r.Form.Set("was.target", r.Form.Get("target"))
+
+	return changed, nil
 }
 
 // asTyped returns a string, a number or a list of strings as a user would type it.
@@ -124,6 +151,14 @@ func submitForm(r *request) error {
 	if err != nil {
 		return err
 	}
+
+	// The user has typed a site, so the form did not show its entry. An empty field may not remove a setting unseen.
+	if page.Edits() && r.Form.Get("target") != r.Form.Get("was.target") {
+		if changed, err := page.fill(r); changed || err != nil {
+			return r.show("form", page.Title, page, cmp.Or[error](err, errUnseenEntry))
+		}
+	}
+
 	err = page.send(r, "")
 	if o := page.Outcome; err == nil && o.Namespace != "" {
 		return r.redirect("/pools/" + o.Namespace + "/" + o.Name + "?done=saved")
@@ -182,13 +217,11 @@ func (p *formPage) send(r *request, query string) error {
 	var unset []string
 
 	for _, f := range p.Fields {
-		value := r.Form.Get(f.Name)
-		if f.Kind != asSecret {
-			value = strings.TrimSpace(value)
+		value := f.valueIn(r.Form)
+		if problem := p.problemOf(f, r.Form); problem != "" {
+			return &httpError{status: http.StatusBadRequest, Message: problem, Field: f.Name}
 		}
-		if value == "" && f.Required {
-			return &httpError{status: http.StatusBadRequest, Message: cmp.Or(f.Label, f.Name) + " is required.", Field: f.Name}
-		}
+
 		unchanged := value == r.Form.Get("was."+f.Name) || value == "" && f.Kind == asNumber
 		if unchanged || strings.Contains(p.route, "{"+f.Name+"}") {
 			continue
@@ -206,6 +239,13 @@ func (p *formPage) send(r *request, query string) error {
 			return f.notANumber(value)
 		}
 	}
+
+	if p.Edits() && len(body) == 0 {
+		p.Saved = "You changed no field, so the settings are as they were."
+
+		return nil
+	}
+
 	method, path, _ := strings.Cut(p.route, " ")
 	path = routeField.ReplaceAllStringFunc(path, func(name string) string {
 		return url.PathEscape(strings.TrimSpace(r.Form.Get(strings.Trim(name, "{}"))))
@@ -216,6 +256,47 @@ func (p *formPage) send(r *request, query string) error {
 		p.Outcome = outcome{Values: refusal.Values, Secret: refusal.Secret}
 	}
 	return err
+}
+
+// valueIn returns the input without the spaces around it. A list of only separators is empty.
+func (f field) valueIn(inputs url.Values) string {
+	switch value := inputs.Get(f.Name); f.Kind {
+	case asSecret:
+		return value
+	case asList, asNumbers:
+		return strings.Trim(strings.TrimSpace(value), ", \t")
+	default:
+		return strings.TrimSpace(value)
+	}
+}
+
+// problemOf returns why the API would not store an input as it is shown, or "".
+func (f form) problemOf(input field, inputs url.Values) string {
+	value := input.valueIn(inputs)
+	if n, err := strconv.ParseFloat(value, 64); err == nil && n == 0 && input.Kind == asCount {
+		return "Give a number above 0, or leave the field empty."
+	}
+
+	required := input.Required || input.Kind == asNumber && inputs.Get("was."+input.Name) != ""
+	if value != "" || !required {
+		return ""
+	}
+
+	labels := []string{cmp.Or(input.Label, input.Name)}
+
+	for _, other := range f.Fields {
+		if !slices.Contains(input.Unless, other.Name) {
+			continue
+		}
+
+		if other.valueIn(inputs) != "" {
+			return ""
+		}
+
+		labels = append(labels, other.Label)
+	}
+
+	return "“" + strings.Join(labels, "” or “") + "” is required."
 }
 
 func (f field) notANumber(value string) error {

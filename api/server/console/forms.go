@@ -1,11 +1,11 @@
 package console
 
 import (
-	"cmp"
 	"encoding/json"
 	"slices"
 
 	"example.com/fairlead/api/client"
+	"example.com/fairlead/internal/proxies/hostname"
 )
 
 const poolRoute = " /v1/pools/{namespace}/{name}"
@@ -16,19 +16,22 @@ var (
 	poolKey     = []field{{Name: "namespace", Kind: asHidden, Required: true}, hiddenName}
 	targetField = field{Name: "target", Label: "Site", Hint: "A host such as shop.example, *.shop.example, or * for all", Required: true}
 	subdomains  = field{Name: "includeSubdomains", Label: "Include its subdomains, such as www", Kind: asCheckbox}
+	siteLimits  = []field{
+		{Name: "perMinute", Label: "Requests per minute", Kind: asLimit},
+		{Name: "perProxyPerMinute", Label: "Requests per minute through each proxy", Kind: asLimit},
+		{Name: "maxConcurrent", Label: "Concurrent requests", Kind: asLimit},
+		subdomains,
+	}
 
 	allowedClients = field{Name: "allowedClients", Label: "Allowed clients", Hint: "The public addresses or CIDRs of this server, separated by commas", Kind: asList}
 	destinations   = field{Name: "allowDestinations", Label: "Private networks that the proxies may reach", Hint: "By default, none", Kind: asList}
 	cloudFields    = []field{allowedClients, destinations, {Name: "endpoint", Label: "API endpoint", Hint: "Only to replace the cloud's own"}}
-	ownFields      = []field{
-		{Name: "addresses", Label: "Addresses", Hint: "Addresses, ranges or CIDRs, separated by commas", Kind: asList, Required: true},
-		destinations,
-	}
+
 	sizeFields = []field{
-		{Name: "replicas", Label: "Fixed number of proxies", Hint: "Or let demand set the size with the next four fields", Kind: asNumber},
-		{Name: "min", Label: "Proxies when idle", Hint: "0 scales to zero", Kind: asNumber},
+		{Name: "replicas", Label: "Fixed number of proxies", Hint: "Or let demand set the size with the next four fields", Kind: asNumber, Unless: []string{"min", "max"}},
+		{Name: "min", Label: "Proxies when idle", Hint: "0 scales to zero", Kind: asNumber, Unless: []string{"replicas"}},
 		{Name: "wakeTo", Label: "Proxies when in use", Hint: "At least this many. When autoscaling starts, it defaults to the current size", Kind: asCount},
-		{Name: "max", Label: "Most proxies", Hint: "By default, the current size", Kind: asNumber},
+		{Name: "max", Label: "Most proxies", Hint: "When autoscaling starts, it defaults to the current size", Kind: asNumber, Unless: []string{"replicas"}},
 		{Name: "idleAfter", Label: "Idle after", Hint: "Such as 10m, or 55m for hourly billing"},
 		{Name: "replaceAfterBans", Label: "Replace a proxy after this many bans", Kind: asCount},
 		{Name: "banWindow", Label: "Count the bans within", Hint: "By default, 10m"},
@@ -52,7 +55,7 @@ var forms = map[string]form{
 		{Name: "resetDay", Label: "Day on which the month starts", Kind: asCount},
 	})},
 	"tune-pool": {Title: "Change the load and the health check", Back: "/pools", route: "PATCH" + poolRoute, current: poolSettings, Fields: slices.Concat(poolKey, []field{
-		{Name: "maxLeases", Label: "Concurrent requests through each proxy", Kind: asNumber},
+		{Name: "maxLeases", Label: "Concurrent requests through each proxy", Hint: "Empty means 10", Kind: asCount},
 		{Name: "probeInterval", Label: "Check each proxy every", Hint: "Such as 5m. By default 30s, and rarely if the pool has a price per GB or a byte limit"},
 	})},
 	"exclude-proxy": {
@@ -66,9 +69,9 @@ var forms = map[string]form{
 	"delete-pool": {Title: "Delete the pool", Back: "/pools", route: "DELETE" + poolRoute, Fields: poolKey},
 
 	"create-token": {Title: "Create a token", Back: "/clients", route: "POST /v1/tokens", Help: "Give each crawler a token of its own. The limits are optional.", Fields: []field{
-		nameField,
+		{Name: "name", Label: "Name", Hint: "If a revoked token had this name, its usage is retained, and counts toward the new token's byte limits", Required: true},
 		{Name: "scopes", Label: "Scope", Hint: "A crawler uses proxies, read views, and an operator does everything", Kind: asList, Options: choices("crawler", "read", "operator")},
-		{Name: "maxLeases", Label: "Most concurrent requests", Kind: asNumber},
+		{Name: "maxLeases", Label: "Most concurrent requests", Kind: asCount},
 		{Name: "dailyBytes", Label: "Daily limit", Hint: "Such as 5GB"},
 		{Name: "monthlyBytes", Label: "Monthly limit"},
 		{Name: "namespaces", Label: "Namespaces", Hint: "By default, all", Kind: asList},
@@ -83,24 +86,16 @@ var forms = map[string]form{
 	}},
 	"revoke-token": {Title: "Revoke the token", Back: "/clients", route: "DELETE /v1/tokens/{name}", Fields: []field{hiddenName}},
 
-	"limit-site": {Title: "Limit a site", Saved: "The limits are saved.", Back: "/sites", route: "PATCH /v1/targets/{target}", Help: "The limits apply to all crawlers together. An empty field retains its setting.", Fields: []field{
+	"limit-site": {
+		Title: "Limit a site", Saved: "The limits are saved.", Back: "/sites", route: "PATCH /v1/targets/{target}", current: siteSettings,
+		Help: "The limits apply to all crawlers together. Clear a limit to remove it.", Fields: slices.Concat([]field{targetField}, siteLimits),
+	},
+	"change-site": {Title: "Change the site", Saved: "The site is saved.", Back: "/sites", route: "PATCH /v1/targets/{target}", current: siteSettings, Help: "Clear a limit to remove it.", Fields: slices.Concat(
+		[]field{{Name: "target", Kind: asHidden, Required: true}}, siteLimits, []field{{Name: "bans", Label: "Remove its ban rules", Kind: asRemoval}},
+	)},
+	"ban-page": {Title: "Teach a ban page", Saved: "The ban rule is saved.", Back: "/sites", route: "PATCH /v1/targets/{target}", current: siteSettings, Help: "A response that matches every field that you fill counts as a ban, and its proxy cools down.", Fields: []field{
 		targetField,
-		{Name: "perMinute", Label: "Requests per minute", Kind: asNumber},
-		{Name: "perProxyPerMinute", Label: "Requests per minute through each proxy", Kind: asNumber},
-		{Name: "maxConcurrent", Label: "Concurrent requests", Kind: asNumber},
-		subdomains,
-	}},
-	"change-site": {Title: "Change the site", Saved: "The site is saved.", Back: "/sites", route: "PATCH /v1/targets/{target}", current: siteSettings, Help: "Clear a limit to remove it.", Fields: []field{
-		{Name: "target", Kind: asHidden, Required: true},
-		{Name: "perMinute", Label: "Requests per minute", Kind: asLimit},
-		{Name: "perProxyPerMinute", Label: "Requests per minute through each proxy", Kind: asLimit},
-		{Name: "maxConcurrent", Label: "Concurrent requests", Kind: asLimit},
-		subdomains,
-		{Name: "bans", Label: "Remove its ban rules", Kind: asRemoval},
-	}},
-	"ban-page": {Title: "Teach a ban page", Saved: "The ban rule is saved.", Back: "/sites", route: "PATCH /v1/targets/{target}", Help: "A response that matches every field that you fill counts as a ban, and its proxy cools down.", Fields: []field{
-		targetField,
-		{Name: "banBody", Label: "Text in the page", Hint: "Such as: Verify that you are human"},
+		{Name: "banBody", Label: "Text in the page", Hint: "Such as: Verify that you are human", Required: true, Unless: []string{"banStatus", "banHeader"}},
 		{Name: "banStatus", Label: "Status codes", Hint: "Such as 200, 503", Kind: asNumbers},
 		{Name: "banHeader", Label: "Header", Hint: "A name, or name: text"},
 		subdomains,
@@ -117,14 +112,15 @@ var forms = map[string]form{
 	"add-gcp": providerForm("Add Compute Engine", cloudFields,
 		field{Name: "credential", Label: "Key of a service account", Hint: "Paste the JSON file", Kind: asSecret, Required: true},
 		field{Name: "project", Label: "Project", Hint: "By default, that of the key"}),
-	"add-own": providerForm("Add this machine's addresses", nil, ownFields...),
+	"add-own": providerForm("Add this machine's addresses", nil,
+		field{Name: "addresses", Label: "Addresses", Hint: "Addresses, ranges or CIDRs, separated by commas", Kind: asList, Required: true}, destinations),
 	// These are named after the types of the providers file.
 	"change-hetzner":    changeProviderForm(field{Name: "locations", Label: "Locations", Hint: "In order of preference. Proxies in one that you remove are replaced", Kind: asList, Required: true}, allowedClients, destinations),
 	"change-ec2":        changeProviderForm(field{Name: "subnets", Label: "Subnets", Hint: "By default, those of the default VPC. Proxies in a zone that you remove are replaced", Kind: asList}, allowedClients, destinations),
 	"change-gcp":        changeProviderForm(allowedClients, destinations),
 	"change-kubernetes": changeProviderForm(destinations),
 	"change-kvm":        changeProviderForm(destinations),
-	"change-process":    changeProviderForm(ownFields...),
+	"change-process":    changeProviderForm(field{Name: "addresses", Label: "Addresses", Hint: "Addresses, ranges or CIDRs, separated by commas. Private networks can be allowed only with them", Kind: asList}, destinations),
 	"remove-provider":   {Title: "Remove the provider", Back: "/providers", route: "DELETE /v1/providers/{name}", Fields: []field{hiddenName}},
 
 	"add-alert": {Title: "Add an alert", Back: "/alerts", route: "POST /v1/receivers", Help: "Fairlead sends a message when something needs attention.", Fields: []field{
@@ -189,6 +185,7 @@ func tokenSettings(r *request) (map[string]json.RawMessage, error) {
 	return r.settingsAmong(tokens, err)
 }
 
+// siteSettings returns nothing for a site that has no entry of its own.
 func siteSettings(r *request) (map[string]json.RawMessage, error) {
 	var list struct {
 		Targets []struct {
@@ -198,14 +195,15 @@ func siteSettings(r *request) (map[string]json.RawMessage, error) {
 	}
 
 	err := r.get("/v1/targets", &list)
+	wanted, _ := hostname.NormalizePattern(targetField.valueIn(r.Form)) // saving reports an invalid one
 
 	for _, site := range list.Targets {
-		if site.Target == r.Form.Get("target") {
+		if target, _ := hostname.NormalizePattern(site.Target); target == wanted {
 			return site.Own, nil
 		}
 	}
 
-	return nil, cmp.Or[error](err, errNotFound)
+	return nil, err
 }
 
 // configured is an item of one of the API's lists.
