@@ -78,7 +78,7 @@ var (
 		bars("banned", "bad", func(c counts) int64 { return c.Banned }),
 		bars("rate-limited", "warn", func(c counts) int64 { return c.RateLimited }),
 	}}
-	dataChart = metric{title: "Data", format: func(v float64) string { return text.Bytes(int64(v)) }, layers: []layer{
+	dataChart = metric{title: "Body bytes", format: func(v float64) string { return text.Bytes(int64(v)) }, layers: []layer{
 		bars("received", "busy", func(c counts) int64 { return c.BytesReceived }),
 		bars("sent", "idle", func(c counts) int64 { return c.BytesSent }),
 	}}

@@ -12,7 +12,7 @@ func TestEachPageHasItsOwnCharts(t *testing.T) {
 	s := newSharedSite(t)
 
 	for path, want := range map[string]string{
-		"/": "Success rate", "/sites": "Bans and rate limits", "/sites/vendor": "Mean wait", "/pools/team-a/vendor": "Data", "/proxies/team-a/vendor": "Mean latency",
+		"/": "Success rate", "/sites": "Bans and rate limits", "/sites/vendor": "Mean wait", "/pools/team-a/vendor": "Body bytes", "/proxies/team-a/vendor": "Mean latency",
 	} {
 		page := s.send("operator", true, route{pattern: "GET " + path}, "").Body.String()
 		if n := strings.Count(page, "<figcaption>"); n != 2 || !strings.Contains(page, "<figcaption>"+want) {

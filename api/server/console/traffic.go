@@ -5,6 +5,7 @@ import (
 	"maps"
 	"net/http"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -162,7 +163,7 @@ func siteDetail(r *request) (err error) {
 	return r.show("site", data.Host, data, nil)
 }
 
-// clientDetail shows the traffic of the token in the parameter "name", and whether it is revoked. Without
+// clientDetail shows the settings and traffic of the token in the parameter "name", and whether it is revoked. Without
 // a name, it lists the tokens.
 func clientDetail(r *request) error {
 	var data struct {
@@ -171,11 +172,13 @@ func clientDetail(r *request) error {
 		Configured listing
 	}
 	data.Name = strings.TrimSpace(r.Form.Get("name"))
+	data.Configured = r.list("/v1/tokens")
+
 	if data.Name != "" {
 		data.Traffic = r.traffic("client", data.Name, requestsChart, dataChart)
-	} else {
-		data.Configured = r.list("/v1/tokens")
+		data.Configured.Tokens = slices.DeleteFunc(data.Configured.Tokens, func(t client.Token) bool { return t.Name != data.Name })
 	}
+
 	return r.show("client", cmp.Or(data.Name, "Clients"), data, nil)
 }
 

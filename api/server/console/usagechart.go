@@ -35,7 +35,7 @@ func chartsByDay(u client.Usage, now time.Time, withCost bool) *dayCharts {
 	if len(d.Days) < 2 || len(u.Rows) == 0 {
 		return nil
 	}
-	d.add("Data", "busy", u, func(v float64) string { return text.Bytes(int64(v)) }, func(i int) float64 { return float64(u.Rows[i].Bytes()) })
+	d.add("All bytes, with headers and TLS", "busy", u, func(v float64) string { return text.Bytes(int64(v)) }, func(i int) float64 { return float64(u.Rows[i].Bytes()) })
 	d.add("Requests and tunnels", "good", u, func(v float64) string { return number(int64(v)) }, func(i int) float64 { return float64(u.Rows[i].Requests + u.Rows[i].Tunnels) })
 	if u.Cost == nil || !withCost {
 		return d

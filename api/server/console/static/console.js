@@ -58,4 +58,11 @@ document.addEventListener("htmx:beforeSwap", () => {
 });
 document.addEventListener("htmx:afterSwap", () => restore());
 
+// The Scale box follows the pool. A browser shows a new default value only if the user has not typed in the box.
+document.addEventListener("htmx:afterSwap", () => {
+  const box = document.querySelector("#scale-form input");
+  const pool = document.querySelector("#live [data-replicas]");
+  if (box && pool) box.defaultValue = pool.dataset.replicas;
+});
+
 if (localStorage.theme) root.dataset.theme = localStorage.theme;
