@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"net/url"
 )
 
 // UninstallPlan lists the existing objects of an add-on, by what an uninstall would do with them.
@@ -11,6 +12,8 @@ type UninstallPlan struct {
 	Deleted []PlanItem `json:"deleted"`
 	// Retained has the reason in each item's Note.
 	Retained []PlanItem `json:"retained"`
+	// Digest identifies Deleted, for Client.Uninstall. Release 0.12.0 and earlier omit it.
+	Digest string `json:"digest,omitempty"`
 }
 
 // PlanUninstall returns what an uninstall of the add-on would delete now. It changes nothing.
@@ -19,4 +22,10 @@ func (c *Client) PlanUninstall(ctx context.Context, name string) (p UninstallPla
 		err = fmt.Errorf("plan the uninstall of add-on %s: %w", name, err)
 	}
 	return p, err
+}
+
+// Uninstall starts to delete an add-on and its objects. It fails with the code other_objects if that would delete more
+// than the plan with this digest lists. allClusters is as for DeleteAddonEverywhere.
+func (c *Client) Uninstall(ctx context.Context, name, digest string, allClusters bool) (Removal, error) {
+	return c.deleteAddon(ctx, name, fmt.Sprintf("?allClusters=%t&uninstall=true&digest=%s", allClusters, url.QueryEscape(digest)))
 }

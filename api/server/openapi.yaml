@@ -490,10 +490,16 @@ paths:
       parameters:
         - {name: uninstall, in: query, description: Also delete the add-on's objects. By default they are retained., schema: {type: boolean, default: false}}
         - {name: allClusters, in: query, description: Also remove a definition that selects other clusters or may reach them., schema: {type: boolean, default: false}}
+        - name: digest
+          in: query
+          description: |
+            The `digest` of `GET /v1/addons/{name}/uninstall`. The uninstall is then refused if it would delete an object that the list lacks,
+            or after any change to a list of more than 300 objects. If the objects cannot be listed, the response is 503 `objects_unavailable`.
+          schema: {type: string}
       responses:
         "202": {description: Deletion has started., content: {application/json: {schema: {$ref: "#/components/schemas/AddonRemoval"}}}}
         "404": {$ref: "#/components/responses/UnknownAddon"}
-        "409": {description: "`managed_in_git`: it is defined in git, but no GitSync manages it. `being_deleted`: a deletion with a different uninstall value is in progress. `no_inventory`: the list of objects to uninstall is lost. `other_clusters`: the definition selects other clusters too, or may reach them. `cannot_uninstall`: the add-on contains Fairlead itself.", content: {application/json: {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "409": {description: "`managed_in_git`: it is defined in git, but no GitSync manages it. `being_deleted`: a deletion with a different uninstall value is in progress. `no_inventory`: the list of objects to uninstall is lost. `other_clusters`: the definition selects other clusters too, or may reach them. `cannot_uninstall`: the add-on contains Fairlead itself. `other_objects`: more would be deleted than `digest` allows, and `plan` has the new list.", content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/Problem"}, {type: object, properties: {plan: {$ref: "#/components/schemas/UninstallPlan"}}}]}}}}
         "424": {$ref: "#/components/responses/PushRejected"}
         "503": {$ref: "#/components/responses/NoAddons"}
         default: {$ref: "#/components/responses/Problem"}
@@ -755,14 +761,7 @@ paths:
       responses:
         "200":
           description: The add-on's existing objects. A retained one has the reason in `note`.
-          content:
-            application/json:
-              schema:
-                type: object
-                required: [deleted, retained]
-                properties:
-                  deleted: {type: array, items: {$ref: "#/components/schemas/PlanItem"}}
-                  retained: {type: array, items: {$ref: "#/components/schemas/PlanItem"}}
+          content: {application/json: {schema: {$ref: "#/components/schemas/UninstallPlan"}}}
         "404": {$ref: "#/components/responses/UnknownAddon"}
         "409": {description: "`cannot_uninstall`: the add-on contains Fairlead itself.", content: {application/json: {schema: {$ref: "#/components/schemas/Problem"}}}}
         default: {$ref: "#/components/responses/Problem"}
@@ -2468,6 +2467,13 @@ components:
         fields:
           type: array
           items: {type: object, properties: {key: {type: string}, label: {type: string}, type: {enum: [string, number, boolean]}, default: {type: string}, description: {type: string}}}
+    UninstallPlan:
+      type: object
+      required: [deleted, retained, digest]
+      properties:
+        deleted: {type: array, items: {$ref: "#/components/schemas/PlanItem"}}
+        retained: {type: array, items: {$ref: "#/components/schemas/PlanItem"}}
+        digest: {type: string, description: "Identifies the objects in deleted, for `DELETE /v1/addons/{name}`."}
     AddonRemoval:
       type: object
       required: [name, uninstall, objectsTotal, uid]

@@ -203,6 +203,7 @@ func TestUninstall(t *testing.T) {
 		keepSummary   = "add-on demo will be deleted; its objects (5) keep running unmanaged\n"
 		prompt        = "Continue? [y/N] "
 		uninstalling  = "add-on demo is being uninstalled; fairlead addon list shows it until it is gone\n"
+		uninstall     = "DELETE /v1/addons/demo?allClusters=false&uninstall=true&digest=0fe11f518bd6.f9619453820f"
 	)
 	for name, test := range map[string]struct {
 		args    []string
@@ -211,11 +212,11 @@ func TestUninstall(t *testing.T) {
 		fails   string
 		request string
 	}{
-		"confirmed":              {in: "y\n", prints: deleteSummary + prompt + uninstalling, request: "DELETE /v1/addons/demo?uninstall=true"},
+		"confirmed":              {in: "y\n", prints: deleteSummary + prompt + uninstalling, request: uninstall},
 		"declined":               {in: "n\n", prints: deleteSummary + prompt, fails: "canceled"},
 		"empty answer":           {in: "\n", prints: deleteSummary + prompt, fails: "canceled"},
 		"the terminal is closed": {in: "", prints: deleteSummary + prompt, fails: "canceled"},
-		"with --yes":             {args: []string{"--yes"}, prints: deleteSummary + uninstalling, request: "DELETE /v1/addons/demo?uninstall=true"},
+		"with --yes":             {args: []string{"--yes"}, prints: deleteSummary + uninstalling, request: uninstall},
 		"with --keep-objects":    {args: []string{"--keep-objects"}, in: "yes\n", prints: keepSummary + prompt + "add-on demo is being deleted; its objects keep running\n", request: "DELETE /v1/addons/demo?uninstall=false"},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -55,7 +55,7 @@ func (u *uninstallOptions) run(ctx context.Context, api *client.Client, cmd *cob
 		return err
 	}
 
-	summary, err := u.summary(ctx, api, a)
+	summary, digest, err := u.summary(ctx, api, a)
 	if err != nil {
 		return err
 	}
@@ -84,16 +84,22 @@ func (u *uninstallOptions) run(ctx context.Context, api *client.Client, cmd *cob
 		u.allClusters = u.allClusters || len(reach.Others()) > 0 // the prompt has named them
 	}
 
-	return u.remove(ctx, api, out, a.Name)
+	return u.remove(ctx, api, out, a.Name, digest)
 }
 
-func (u *uninstallOptions) remove(ctx context.Context, api *client.Client, out io.Writer, name string) error {
-	deleteAddon := api.DeleteAddon
-	if u.allClusters {
-		deleteAddon = api.DeleteAddonEverywhere
+// remove deletes the add-on. digest is that of the printed list, or "" if none was printed.
+func (u *uninstallOptions) remove(ctx context.Context, api *client.Client, out io.Writer, name, digest string) (err error) {
+	var removal client.Removal
+
+	switch {
+	case digest != "":
+		removal, err = api.Uninstall(ctx, name, digest, u.allClusters)
+	case u.allClusters:
+		removal, err = api.DeleteAddonEverywhere(ctx, name, !u.keep)
+	default:
+		removal, err = api.DeleteAddon(ctx, name, !u.keep)
 	}
 
-	removal, err := deleteAddon(ctx, name, !u.keep)
 	switch {
 	case errors.Is(err, client.ErrUnknownAddon): // deleted concurrently
 		_, err = fmt.Fprintf(out, "add-on %s is gone\n", name)
@@ -140,19 +146,20 @@ func confirmRemoval(cmd *cobra.Command, reach *client.Reach) error {
 	return cli.Continue(cmd)
 }
 
-// summary names the objects that will be deleted and retained. It returns an error if the uninstall is refused.
-func (u *uninstallOptions) summary(ctx context.Context, api *client.Client, a client.AddonDetails) (string, error) {
+// summary names the objects that will be deleted and retained, and returns the digest of that list, if any. It returns an
+// error if the uninstall is refused.
+func (u *uninstallOptions) summary(ctx context.Context, api *client.Client, a client.AddonDetails) (summary, digest string, err error) {
 	name := sanitize(a.Name)
 	if u.keep {
-		return fmt.Sprintf("add-on %s will be deleted; its objects (%d) keep running unmanaged", name, a.ObjectsTotal), nil
+		return fmt.Sprintf("add-on %s will be deleted; its objects (%d) keep running unmanaged", name, a.ObjectsTotal), "", nil
 	}
 	plan, err := api.PlanUninstall(ctx, a.Name)
 	if refusal, ok := errors.AsType[*client.Error](err); ok && refusal.Code == "cannot_uninstall" {
-		return "", errors.New(sanitize(refusal.Message))
+		return "", "", errors.New(sanitize(refusal.Message))
 	}
 
 	if err != nil { // the worker may be down, and the uninstall can wait for it
-		return fmt.Sprintf("add-on %s will be deleted with up to %d objects\nwarning: %s", name, a.ObjectsTotal, sanitize(err.Error())), nil
+		return fmt.Sprintf("add-on %s will be deleted with up to %d objects\nwarning: %s", name, a.ObjectsTotal, sanitize(err.Error())), "", nil
 	}
 	lines := []string{fmt.Sprintf("add-on %s will be deleted with %d of its %d objects", name, len(plan.Deleted), len(plan.Deleted)+len(plan.Retained))}
 	for _, item := range plan.Deleted {
@@ -162,7 +169,7 @@ func (u *uninstallOptions) summary(ctx context.Context, api *client.Client, a cl
 		lines = append(lines, "  retain  "+describeItem(item))
 	}
 
-	return strings.Join(lines, "\n"), nil
+	return strings.Join(lines, "\n"), plan.Digest, nil
 }
 
 // describeItem formats an object as "Deployment.apps shop/web", followed by its note.

@@ -59,6 +59,11 @@ type commitSite struct {
 
 // newCommitSite returns a site whose definition of web ends with selector.
 func newCommitSite(t *testing.T, selector string) *commitSite {
+	return newInspectedSite(t, selector, uninstallPlanner{})
+}
+
+// newInspectedSite is like newCommitSite, with another stand-in for the worker.
+func newInspectedSite(t *testing.T, selector string, worker server.Inspector) *commitSite {
 	s := &commitSite{t: t, pushes: io.Discard, beforeRead: func(context.Context) {}, GitRepo: testutil.NewGitRepo(t, map[string]string{
 		"clusters.yaml": "clusters: [{name: staging}, {name: prod-eu}, {name: prod-us}]", "addons/web.yaml": webDefinition + selector,
 	})}
@@ -92,7 +97,7 @@ func newCommitSite(t *testing.T, selector string) *commitSite {
 	api, apiErr := server.New(server.Options{
 		Tokens:  tokens,
 		Elector: leader.New(leader.Options{Place: leasetest.NewPlace(), Log: log}), Secrets: cluster, Objects: cluster, Workflows: site{}, Log: log,
-		Addons: &server.Addons{Cache: reconciledReader{cluster}, Objects: cluster, Live: cluster, Sets: site{}, Inspector: uninstallPlanner{}, Git: delayedEditor{commits, s}},
+		Addons: &server.Addons{Cache: reconciledReader{cluster}, Objects: cluster, Live: cluster, Sets: site{}, Inspector: worker, Git: delayedEditor{commits, s}},
 	})
 	handler, consoleErr := console.New(console.Options{API: testutil.AsOperator(api), Cluster: cluster, Log: log})
 	jar, jarErr := cookiejar.New(nil)

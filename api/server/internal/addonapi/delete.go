@@ -26,9 +26,14 @@ type removals struct {
 }
 
 func (h removals) deleteAddon(w http.ResponseWriter, r *http.Request) error {
-	query := httpapi.ParametersOf(r, "uninstall", allClusters)
+	query := httpapi.ParametersOf(r, "uninstall", allClusters, "digest")
 	everywhere := *cmp.Or(query.Boolean(allClusters), new(false))
 	uninstall := *cmp.Or(query.Boolean("uninstall"), new(false))
+
+	if query.Has("digest") && !uninstall {
+		query.Reject("digest requires uninstall=true")
+	}
+
 	if err := cmp.Or(httpapi.OperatorOnly(r, "delete add-ons"), query.Err); err != nil {
 		return err
 	}
@@ -42,10 +47,17 @@ func (h removals) deleteAddon(w http.ResponseWriter, r *http.Request) error {
 			"restore its Secret, or delete the add-on and keep its objects")
 	}
 
-	if uninstall {
-		if err := h.checkUninstall(r.Context(), name); err != nil {
-			return err
-		}
+	if query.Has("digest") {
+		err = h.checkShown(w, r, query.Get("digest"))
+	} else if uninstall {
+		err = h.checkUninstall(r.Context(), name)
+	}
+
+	if refusal, ok := errors.AsType[*otherObjectsError](err); ok {
+		refusal.respond(w, r)
+		return nil
+	} else if err != nil {
+		return err
 	}
 
 	return h.removeAddon(w, r, request.Edit{Name: name, AllClusters: everywhere}, uninstall)

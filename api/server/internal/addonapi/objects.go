@@ -1,7 +1,6 @@
 package addonapi
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"net/http"
@@ -85,57 +84,6 @@ func (h inspection) getObject(w http.ResponseWriter, r *http.Request) error {
 	}
 	httpapi.Respond(w, http.StatusOK, live)
 	return nil
-}
-
-func (h inspection) planUninstall(w http.ResponseWriter, r *http.Request) error {
-	if err := httpapi.NoParameters(r.URL.Query(), "GET /v1/addons/{name}/uninstall"); err != nil {
-		return err
-	}
-	var items []api.PlanItem
-	err := h.inspect(w, r, func(ctx context.Context, addon string) (err error) {
-		items, err = h.inspector.PlanUninstall(ctx, addon)
-		return err
-	})
-	if err := cmp.Or(err, refusalOf(items)); err != nil {
-		return err
-	}
-	plan := api.UninstallPlan{Deleted: []api.PlanItem{}, Retained: []api.PlanItem{}}
-	for _, item := range items {
-		if item.Action == string(addons.ActionPrune) {
-			plan.Deleted = append(plan.Deleted, item)
-		} else {
-			plan.Retained = append(plan.Retained, item)
-		}
-	}
-	httpapi.Respond(w, http.StatusOK, plan)
-	return nil
-}
-
-// refusalOf returns the error for an uninstall plan that the worker would refuse, or nil.
-func refusalOf(plan []api.PlanItem) error {
-	for _, item := range plan {
-		if item.Blocked != "" {
-			return httpapi.NewError(http.StatusConflict, "cannot_uninstall", item.Blocked)
-		}
-	}
-
-	return nil
-}
-
-// checkUninstall returns an error if the worker is known to refuse an uninstall. A worker that does not respond in time
-// refuses it later.
-func (h removals) checkUninstall(ctx context.Context, addon string) error {
-	if h.inspector == nil {
-		return nil
-	}
-
-	// A refusal needs only the inventory, so it comes much sooner than a whole plan.
-	ctx, cancel := context.WithTimeout(ctx, time.Second)
-	defer cancel()
-
-	plan, _ := h.inspector.PlanUninstall(ctx, addon)
-
-	return refusalOf(plan)
 }
 
 // inspect checks that the add-on in the URL path exists, and then calls the read function with a timeout.
