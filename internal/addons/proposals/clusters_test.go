@@ -105,6 +105,31 @@ func TestAnEditDropsNoInheritedEntry(t *testing.T) {
 	w.must(err)
 }
 
+func TestAnEditHasNoHealthCheckThatFailsToCompile(t *testing.T) {
+	const broken = "healthChecks: [{apiVersion: v1, kind: ConfigMap, current: 'data.ready =='}]"
+
+	w := newClusterWorld(t)
+	current, err := w.Definition(t.Context(), "web")
+	w.must(err)
+
+	for text, want := range map[string]string{
+		web + broken: "healthChecks[0].current",
+		sharedWeb + "overrides: [{clusters: [us], " + broken + "}]": "in cluster us: healthChecks[0].current",
+	} {
+		_, err = w.Put(t.Context(), request.Edit{Name: "web", Who: "ann", Version: current.Version}, text)
+		if !errors.Is(err, request.ErrInvalid) {
+			t.Errorf("error = %v, want request.ErrInvalid for:\n%s", err, text)
+		}
+
+		w.contains(fmt.Sprint(err), want)
+	}
+
+	// An earlier mistake must not block a suspension.
+	w.define(web + broken + "\n")
+	_, err = w.Patch(t.Context(), editWeb, request.Flags{Suspend: new(true)})
+	w.must(err)
+}
+
 func TestAnInstallCanBeLimitedToThisCluster(t *testing.T) {
 	const app = "name: app\nnamespace: default\ngit: {path: v1}\n"
 

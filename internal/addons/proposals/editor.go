@@ -102,7 +102,7 @@ func (e *Editor) Put(ctx context.Context, r request.Edit, text string) (request.
 			text, err = t.limitedToThisCluster(text)
 		}
 
-		err = cmp.Or(err, t.checkLists([]byte(text)))
+		err = cmp.Or(err, t.checkLists([]byte(text)), t.checkHealthChecks([]byte(text)))
 
 		switch {
 		case err != nil:

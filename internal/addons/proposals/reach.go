@@ -13,6 +13,7 @@ import (
 	api "example.com/fairlead/api/client"
 	"example.com/fairlead/internal/addons/checkout"
 	"example.com/fairlead/internal/addons/definition"
+	"example.com/fairlead/internal/addons/health"
 	"example.com/fairlead/internal/addons/request"
 )
 
@@ -132,6 +133,28 @@ func (t *target) checkLists(text []byte) error {
 	for _, c := range all.All {
 		if err := f.Template.CheckLists(all, c.Name, nil); err != nil {
 			return fmt.Errorf("%w: %w", request.ErrInvalid, err)
+		}
+	}
+
+	return nil
+}
+
+// checkHealthChecks refuses a text that has an invalid health check in any cluster, as addon check does. Like checkLists,
+// it is only for a text that a person has written. Editor.validate reports the text's other mistakes.
+func (t *target) checkHealthChecks(text []byte) error {
+	f := t.resolved(text)
+	if f.Err == nil {
+		if err := health.ValidateChecks(f.Definition.Spec.HealthChecks); err != nil {
+			return fmt.Errorf("%w: %w", request.ErrInvalid, err)
+		}
+	}
+
+	all := checkout.ReadClusters(t.tip.FS, t.tip.ClustersFile)
+	for _, c := range all.All {
+		if there := f.In(all, c.Name); there.Err == nil {
+			if err := health.ValidateChecks(there.Definition.Spec.HealthChecks); err != nil {
+				return fmt.Errorf("%w in cluster %s: %w", request.ErrInvalid, c.Name, err)
+			}
 		}
 	}
 
