@@ -1,6 +1,7 @@
 package addon
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,6 +13,7 @@ import (
 	"example.com/fairlead/activities/events"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/account"
+	"example.com/fairlead/internal/addons/request"
 	"example.com/fairlead/internal/addons/storage"
 	"example.com/fairlead/internal/pkg/kube"
 	"example.com/fairlead/internal/pkg/kube/unreadable"
@@ -37,7 +39,7 @@ func (a *Activities) Release(ctx context.Context, in wire.AddonReleaseInput) err
 		event = events.Normal(eventEjected, "Helm manages release "+o.Spec.Namespace+"/"+o.Release()+" now")
 	}
 	if in.Uninstalled || o.Uninstalls() || o.Ejects() {
-		err = a.dropHistory(ctx, o)
+		err = a.dropHistory(ctx, o, in.Retained)
 	} else if !unreadable.Is(o) { // otherwise the history remains as the last Publish saved it
 		err = a.keepHistory(ctx, o)
 	}
@@ -50,10 +52,14 @@ func (a *Activities) Release(ctx context.Context, in wire.AddonReleaseInput) err
 // dropHistory deletes the release history of o and its sets (the stored renders, plans and inventories).
 //
 // It removes the uninstall and eject annotations first. Otherwise another reconcile could repeat the uninstall or
-// eject, which needs the deleted render.
-func (a *Activities) dropHistory(ctx context.Context, o *addons.Addon) error {
+// eject, which needs the deleted render. The same patch records which objects an uninstall has retained.
+func (a *Activities) dropHistory(ctx context.Context, o *addons.Addon, retained string) error {
 	if o.Uninstalls() || o.Ejects() {
 		err := a.patch(ctx, o, "finish the removal of", func() {
+			if !o.Ejects() {
+				o.Annotations[request.AnnotationRetainedObjects] = cmp.Or(retained, "nothing")
+			}
+
 			delete(o.Annotations, addons.AnnotationUninstall)
 			delete(o.Annotations, addons.AnnotationEject)
 		})

@@ -13,6 +13,7 @@ import (
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/manifest"
+	"example.com/fairlead/internal/addons/request"
 	"example.com/fairlead/internal/addons/storage"
 	"example.com/fairlead/temporal/outcome"
 	"example.com/fairlead/temporal/wire"
@@ -92,6 +93,19 @@ func TestRelease(t *testing.T) {
 		o.must(release(ref))
 		if diff := cmp.Diff([]string{"example.com/other"}, o.read(ref).Finalizers); diff != "" {
 			t.Errorf("finalizers (-want +got):\n%s", diff)
+		}
+	})
+	t.Run("an uninstall notes what it has retained, for the timeline", func(t *testing.T) {
+		for name, test := range map[string]struct{ retained, want string }{"some": {"Namespace shop", "Namespace shop"}, "none": {"", "nothing"}} {
+			ref, _ := claimed(name)
+			o.edit(ref, uninstall)
+			o.edit(ref, func(a *addons.Addon) { a.Finalizers = append(a.Finalizers, "example.com/other") })
+			o.delete(ref)
+			o.must(o.Release(t.Context(), wire.AddonReleaseInput{Addon: ref, Uninstalled: true, Retained: test.retained}))
+
+			if got := o.read(ref).Annotations[request.AnnotationRetainedObjects]; got != test.want {
+				t.Errorf("annotation = %q, want %q", got, test.want)
+			}
 		}
 	})
 	t.Run("an interrupted uninstall resumes at the next claim", func(t *testing.T) {

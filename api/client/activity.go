@@ -21,9 +21,9 @@ const (
 	ActionRollback = "rollback"
 	// ActionHeal means that drift was corrected.
 	ActionHeal = "heal"
-	// ActionRemoval means that an Addon's deletion began, with the objects that it leaves, or its uninstall failed; or
-	// that a GitSync, ProxyPool or Proxy is gone. It names the API's caller or the commit's author, and is automatic
-	// for a drained pool member.
+	// ActionRemoval means that an Addon's deletion began, with the objects that it leaves, or its uninstall failed or
+	// ended, with the objects that it retained; or that a GitSync, ProxyPool or Proxy is gone. It names the API's caller
+	// or the commit's author, and is automatic for a drained pool member.
 	ActionRemoval = "removal"
 	// ActionReplacement means that a proxy's instance started to be replaced. It gives the cause and any requester.
 	ActionReplacement = "replacement"

@@ -26,6 +26,10 @@ import (
 // AnnotationRemovedBy names who requested an Addon's deletion, for the activity timeline.
 const AnnotationRemovedBy = "rendimiento.ai/removed-by"
 
+// AnnotationRetainedObjects is set on an Addon whose uninstall has ended, just before the Addon is gone. It names the
+// objects that remain, for the activity timeline.
+const AnnotationRetainedObjects = "rendimiento.ai/retained-objects"
+
 // Reasons why an Addon cannot be deleted.
 var (
 	// ErrAlreadyDeleting means that the Addon is already being deleted with the opposite uninstall setting.

@@ -71,7 +71,7 @@ func entriesForDeletion(o client.Object, now time.Time) []api.Activity {
 	switch o := o.(type) {
 	case *addons.Addon:
 		if o.DeletionTimestamp != nil { // the removal was recorded when it began
-			return Syncs(o)
+			return append(Syncs(o), uninstallEnd(o, now)...)
 		}
 		return append(Syncs(o), addonRemoval(o, now))
 	case *addons.GitSync:
@@ -103,7 +103,7 @@ func addonChanges(old, a *addons.Addon, now time.Time) []api.Activity {
 func addonRemoval(a *addons.Addon, at time.Time) api.Activity {
 	e := api.Activity{Time: at, Action: api.ActionRemoval, Kind: "Addon", Name: a.Name, Who: cmp.Or(a.Annotations[request.AnnotationRemovedBy], directUser)}
 	switch {
-	case a.Uninstalls():
+	case a.Uninstalls(), a.Annotations[request.AnnotationRetainedObjects] != "":
 		e.Message = "uninstall requested"
 	case a.Ejects():
 		e.Message = "handover to Helm requested"
@@ -111,6 +111,19 @@ func addonRemoval(a *addons.Addon, at time.Time) api.Activity {
 		e.Message = text.Joined("no longer managed; its objects are retained", retainedObjects(a))
 	}
 	return e
+}
+
+// uninstallEnd returns the entry for an Addon that is gone, if it was uninstalled.
+func uninstallEnd(a *addons.Addon, now time.Time) []api.Activity {
+	retained := a.Annotations[request.AnnotationRetainedObjects]
+	if retained == "" {
+		return nil
+	}
+
+	return []api.Activity{{
+		Time: now, Action: api.ActionRemoval, Outcome: api.SyncSucceeded, Kind: "Addon", Name: a.Name, Message: "uninstalled; retained: " + retained,
+		Who: cmp.Or(a.Annotations[request.AnnotationRemovedBy], directUser), Workflow: temporalui.OperationIf(a.Status.Operation, "uninstall"),
+	}}
 }
 
 // evictedSyncs returns the entries that have left status.history. It omits heals while a field is contested, because

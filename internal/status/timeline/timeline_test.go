@@ -139,6 +139,17 @@ func TestSyncsAndHealsOutliveTheAddon(t *testing.T) {
 	w.want("who=ana&since=1d")
 }
 
+func TestTheEndOfAnUninstallNamesWhatWasRetained(t *testing.T) {
+	w := newTestEnv(t)
+	a := web()
+	a.DeletionTimestamp = new(metav1.NewTime(now))
+	a.Annotations = map[string]string{request.AnnotationRemovedBy: "bo", request.AnnotationRetainedObjects: "Namespace shop"}
+
+	w.OnAdd(a, true) // a restart after the objects were deleted
+	w.OnDelete(a)
+	w.want("", `removal /web by "bo": uninstalled; retained: Namespace shop`, `removal /web by "bo": uninstall requested`)
+}
+
 func TestAnApprovalIsRecordedOnce(t *testing.T) {
 	w, a := newTestEnv(t), web()
 	for range 2 {
