@@ -112,6 +112,7 @@ func TestStatusShowsTheFreezeAndTheFollowedClustersWithoutFailing(t *testing.T) 
 		"status --strict": {
 			"follow/canary Down unreachable, so changes wait: its host name does not resolve\nfollow/staging Up has read aaaaaaa\n",
 			"Add-ons are frozen by olga since", ": incident 2",
+			"NEEDS ATTENTION (1)", "Warning: Cluster canary: Followed cluster unreachable",
 		},
 		"status --strict --context a,b": {
 			"a Warning 0/0 yes: incident 2 follow/canary: unreachable, so changes wait: its host name does not resolve\n",

@@ -22,6 +22,9 @@ type addonState struct {
 	AddonsError string `json:"addonsError,omitempty"`
 	// Addons has the state of each add-on in the cluster that was asked.
 	Addons []localAddon `json:"addons,omitempty"`
+
+	// unreachable repeats the followed clusters that are not Up, for the text's list of what needs attention.
+	unreachable []client.Attention
 }
 
 // localAddon is the state of an add-on in the cluster that was asked.
@@ -38,6 +41,8 @@ func readAddonState(ctx context.Context, api *client.Client) (s addonState) {
 	if hasNoAddons(err) {
 		return s
 	}
+
+	s.unreachable = view.Unreachable()
 
 	for _, c := range view.Clusters {
 		if c.Name == "" {

@@ -73,13 +73,14 @@ func (i installation) print(w io.Writer) error {
 
 	t.Row()
 
-	if len(i.Attention) > 0 {
-		t.Row(fmt.Sprintf("NEEDS ATTENTION (%d)", len(i.Attention)))
+	items := slices.Concat(i.Attention, i.unreachable)
+	if len(items) > 0 {
+		t.Row(fmt.Sprintf("NEEDS ATTENTION (%d)", len(items)))
 	} else {
 		t.Row("Nothing needs attention.")
 	}
 
-	for _, a := range i.Attention {
+	for _, a := range items {
 		printAttention(t, a)
 	}
 	return t.Flush()

@@ -31,7 +31,7 @@ func (c component) Tone() string {
 	return map[string]string{client.ComponentUp: "good", client.ComponentDown: "bad", client.ComponentUnknown: "warn", client.ComponentNotConfigured: "idle", stateStarting: "idle"}[c.State]
 }
 
-func (r *request) installation() (i installation) {
+func (r *request) installation(syncs []gitSync) (i installation) {
 	var report client.Health
 	var list struct{ Items []client.Attention }
 	i.Err = cmp.Or(r.get("/v1/health", &report), r.get("/v1/attention", &list))
@@ -45,7 +45,14 @@ func (r *request) installation() (i installation) {
 			i.Healthy = append(i.Healthy, component{c})
 		}
 	}
-	i.Attention = list.Items
+
+	// The request goes to other clusters, and can take a second.
+	var followed client.ClusterView
+	if slices.ContainsFunc(syncs, func(g gitSync) bool { return len(g.Spec.Follow) > 0 }) {
+		i.Err = cmp.Or(i.Err, r.get("/v1/clusters?peers=false", &followed))
+	}
+
+	i.Attention = slices.Concat(list.Items, followed.Unreachable())
 	if !r.Form.Has("all") && len(i.Attention) > maxAttention {
 		i.Attention, i.More = i.Attention[:maxAttention], len(i.Attention)-maxAttention
 	}

@@ -73,7 +73,7 @@ func overview(r *request) error {
 		Problem            error
 	}{
 		ProxyBar: proxies.Bar, Leases: proxies.Summary.ActiveLeases, Capacity: proxies.Summary.Capacity, Proxies: proxies.Proxies,
-		AddonBar: addonBar(all), GitSyncs: syncs, Installation: r.installation(), Traffic: r.traffic("", "", requestsChart, successChart), NoAddons: noAddons, Problem: errors.Join(proxyErr, addonErr),
+		AddonBar: addonBar(all), GitSyncs: syncs, Installation: r.installation(syncs), Traffic: r.traffic("", "", requestsChart, successChart), NoAddons: noAddons, Problem: errors.Join(proxyErr, addonErr),
 	}
 	data.FirstSteps = r.user.Operator() && !r.console.NoProxies && data.Leases == 0 && data.Traffic.Idle() && r.neverCrawled()
 	return r.show("overview", "Overview", data, nil)
