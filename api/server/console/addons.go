@@ -32,6 +32,23 @@ type addon struct {
 	SingleCluster bool `json:"-"`
 }
 
+// addonPage is the data of an add-on's page.
+type addonPage struct {
+	// Addon is nil if the cluster has no such Addon.
+	Addon *addon
+	// GitProblems has the errors that prevent the add-on from syncing with git, keyed by GitSync name.
+	GitProblems map[string]string
+	Proposals   []client.Proposal
+	// UnselectedBy is a GitSync whose definition of the add-on does not select this cluster, or nil.
+	UnselectedBy *gitSync
+}
+
+// JustApproved reports whether the plan has an approval that the status does not reflect yet. The page then offers no
+// second approval, and so does not warn that the plan has changed when the next one appears, as after a rollback.
+func (a *addon) JustApproved() bool {
+	return a.Spec.Approve == a.Plan.Hash && a.ObservedGeneration < a.Generation
+}
+
 // RolledBack reports whether the add-on stays at a restored revision, so that its plan would undo the rollback.
 func (a *addon) RolledBack() bool {
 	return a.Rollback != nil && a.Sync == nil && a.RollbackRequest == 0
@@ -111,12 +128,11 @@ func addonList(r *request) error {
 
 func addonDetail(r *request) error { return r.showAddon(nil) }
 
+// showAddon shows the page of the add-on in the URL. After a refused action, a redirect would lose the problem.
 func (r *request) showAddon(problem error) error {
-	var data struct {
-		Addon       *addon
-		GitProblems map[string]string
-		Proposals   []client.Proposal
-	}
+	r.URL.Path = r.objectPath() // the page polls this path, which must not be the action's
+
+	var data addonPage
 	// unknown_addon is not an error here: an add-on that was just committed to git does not exist in the cluster
 	// yet. Its page polls until it does.
 	err := r.get("/v1"+r.objectPath(), &data.Addon)
@@ -134,27 +150,27 @@ func (r *request) showAddon(problem error) error {
 	// The request has the API check that the add-on's proposals are still open. It fails for one that is not in git.
 	_ = r.get("/v1"+r.objectPath()+"/proposal", new(client.Proposal))
 
-	data.GitProblems, data.Proposals, err = r.gitState(data.Addon)
-	if err != nil {
+	if err := r.addGitState(&data); err != nil {
 		return err
 	}
 
 	return r.show("addon", r.PathValue("name"), data, problem)
 }
 
-// gitState returns the errors that prevent the add-on in the URL from syncing with git, keyed by GitSync name, and its
-// proposals. If the add-on does not exist yet (`a` is nil), its GitSync is unknown, so all GitSyncs are checked.
-// It sets a.Reach and a.SingleCluster.
-func (r *request) gitState(a *addon) (problems map[string]string, proposals []client.Proposal, err error) {
+// addGitState adds what the GitSyncs have recorded about the add-on in the URL, and sets its Reach and SingleCluster. If
+// the add-on does not exist, its GitSync is unknown, so all GitSyncs are checked.
+func (r *request) addGitState(p *addonPage) error {
+	a := p.Addon
 	if a != nil && a.GitSync == "" {
-		return nil, nil, nil
+		return nil
 	}
-	syncs, err := r.gitSyncs()
 
-	problems = map[string]string{}
+	syncs, err := r.gitSyncs()
+	p.GitProblems = map[string]string{}
+
 	for _, g := range syncs {
 		if problem := g.Status.ProblemOf(r.PathValue("name")); problem != "" && (a == nil || a.GitSync == g.Name) {
-			problems[g.Name] = problem
+			p.GitProblems[g.Name] = problem
 		}
 
 		if a != nil && a.GitSync == g.Name {
@@ -162,10 +178,16 @@ func (r *request) gitState(a *addon) (problems map[string]string, proposals []cl
 			a.SingleCluster = a.Reach == nil && r.isSingleCluster()
 		}
 
-		proposals = append(proposals, g.Proposals...)
+		if slices.Contains(g.Status.Unselected, r.PathValue("name")) {
+			p.UnselectedBy = &g
+		}
+
+		p.Proposals = append(p.Proposals, g.Proposals...)
 	}
 
-	return problems, slices.DeleteFunc(proposals, func(p client.Proposal) bool { return p.Addon != r.PathValue("name") }), err
+	p.Proposals = slices.DeleteFunc(p.Proposals, func(other client.Proposal) bool { return other.Addon != r.PathValue("name") })
+
+	return err
 }
 
 func approvePlan(r *request) error {
@@ -178,7 +200,19 @@ func approvePlan(r *request) error {
 		return r.act(http.MethodPost, "/fetch", nil, "sync")
 	}
 
-	return r.act(http.MethodPost, "/sync", map[string]string{"plan": plan}, "approved")
+	err := r.act(http.MethodPost, "/sync", map[string]string{"plan": plan}, "approved")
+
+	refusal := httpErrorOf(err)
+	if refusal.Code == "other_plan" {
+		refusal.Message = "Nothing was approved, because another plan has replaced the one that you saw. Review the new plan below."
+	}
+
+	// The add-on has changed since the page was shown, so show its present state.
+	if refusal.status == http.StatusConflict {
+		return r.showAddon(refusal)
+	}
+
+	return err
 }
 
 func refreshAddon(r *request) error { return r.act(http.MethodPost, "/refresh", nil, "refreshed") }

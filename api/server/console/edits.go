@@ -56,9 +56,6 @@ func changeSetting(r *request) error {
 		return err
 	}
 
-	// A redirect would lose the cause, so show the add-on's page here, and let it poll its own path.
-	r.URL.Path = r.objectPath()
-
 	return r.showAddon(&httpError{status: httpErrorOf(err).status, Message: "The add-on is paused here instead, because the suspension could not be committed.\nCause: " + err.Error()})
 }
 
@@ -192,6 +189,11 @@ func removeAddon(r *request) error {
 	}
 
 	query := url.Values{"uninstall": {strconv.FormatBool(uninstall)}, "allClusters": {strconv.FormatBool(r.PostForm.Has("allClusters"))}}
+
+	// The form has no digest if the page could not list the objects.
+	if digest := r.PostForm.Get("digest"); digest != "" {
+		query.Set("digest", digest)
+	}
 
 	var done client.Removal
 	if err := r.call(http.MethodDelete, "/v1"+r.objectPath()+"?"+query.Encode(), nil, &done); httpErrorOf(err).Proposal != nil {
