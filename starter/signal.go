@@ -38,6 +38,15 @@ func (s *Signaller) Health(ctx context.Context, ref wire.ProxyRef, h wire.Health
 	return s.signalWithStart(ctx, proxyWorkflow(ref), wire.SignalHealth, h)
 }
 
+// OperationHealth sends a probe result to the operation with the given workflow ID. It fails if that has closed.
+func (s *Signaller) OperationHealth(ctx context.Context, id string, h wire.Health) error {
+	if err := s.Temporal.SignalWorkflow(ctx, id, "", wire.SignalHealth, h); err != nil {
+		return fmt.Errorf("signal %s to the operation %s: %w", wire.SignalHealth, id, err)
+	}
+
+	return nil
+}
+
 // Gone signals the workflow of a deleted Proxy, if it is still running.
 func (s *Signaller) Gone(ctx context.Context, ref wire.ProxyRef) error {
 	return s.signalIfRunning(ctx, proxyWorkflow(ref), wire.SignalChanged)

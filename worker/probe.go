@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net/url"
+	"strings"
 	"sync"
 	"time"
 
@@ -63,6 +64,9 @@ type ProbeOptions struct {
 	// Observed, if set together with Kubernetes and Providers, has a proxy withdrawn as soon as its pod is
 	// terminating. It signals the Proxy's workflow to check the instance.
 	Observed func(context.Context, wire.ProxyRef) error
+	// OperationHealth, if set, sends an instance's first result straight to the operation that waits for it. Passing it
+	// through the Proxy's workflow costs two more workflow tasks.
+	OperationHealth func(ctx context.Context, id string, h wire.Health) error
 }
 
 // Probe probes every Proxy and reports changes until ctx is canceled. Only one replica may run it at a time.
@@ -216,7 +220,7 @@ func (p *prober) signal(ctx context.Context, t probe.Transition) error {
 	defer cancel()
 	ref := wire.ProxyRef{Namespace: t.Namespace, Name: t.Name, UID: t.UID}
 
-	err := p.Signaller.Health(call, ref, wire.Health{
+	err := p.deliver(call, ref, wire.Health{
 		Incarnation: t.Incarnation, Healthy: t.Healthy, Inconclusive: t.Inconclusive,
 		Verdict: string(t.Verdict), Message: t.Message,
 		LatencyMillis: t.Latency.Milliseconds(), ExitIP: t.ExitIP, ProbedAt: t.At,
@@ -227,6 +231,33 @@ func (p *prober) signal(ctx context.Context, t probe.Transition) error {
 		})
 	}
 	return err
+}
+
+// deliver sends a result to the operation that waits for it, or else to the Proxy's workflow. The first verdict, good or
+// bad, must take the short way, so that a later one cannot overtake it.
+func (p *prober) deliver(ctx context.Context, ref wire.ProxyRef, h wire.Health) error {
+	if id := p.waitingOperation(ctx, ref); id != "" && p.OperationHealth(ctx, id, h) == nil {
+		return nil
+	}
+
+	return p.Signaller.Health(ctx, ref, h)
+}
+
+// waitingOperation returns the ID of the operation that has published an instance without a probe result, or "".
+func (p *prober) waitingOperation(ctx context.Context, ref wire.ProxyRef) string {
+	var proxy crawl.Proxy
+	if p.OperationHealth == nil || p.Cache.Get(ctx, client.ObjectKey{Namespace: ref.Namespace, Name: ref.Name}, &proxy) != nil {
+		return ""
+	}
+
+	// A restored status names another object's operation.
+	own := strings.HasSuffix(proxy.Status.Operation, fmt.Sprintf("-%.8s", ref.UID))
+
+	if ready := proxy.Status.Condition(crawl.ConditionReady); !own || ready == nil || ready.Reason != wire.ReasonNotProbed {
+		return ""
+	}
+
+	return proxy.Status.Operation
 }
 
 // reportOutage logs the start or end of an outage of a probe URL. It also records one Event, on the Proxy whose

@@ -42,7 +42,7 @@ func (r *runner) addProber(workflows *starter.Signaller) error {
 		return err
 	}
 	options := worker.ProbeOptions{
-		Cache: r.mgr.GetClient(), Kubernetes: r.live, Signaller: workflows, Observed: workflows.Observed,
+		Cache: r.mgr.GetClient(), Kubernetes: r.live, Signaller: workflows, Observed: workflows.Observed, OperationHealth: workflows.OperationHealth,
 		DefaultURL: r.defaultProbeURL, Metrics: vectors, Log: r.log, Providers: r.registry,
 	}
 
