@@ -44,6 +44,8 @@ const (
 	ActionEdit = "edit"
 	// ActionCooldown means that an operator started or cleared a cooldown.
 	ActionCooldown = "cooldown"
+	// ActionLease means that an operator ended a lease in the console, or another client's lease through the API.
+	ActionLease = "lease"
 	// ActionSuspension means that an add-on was suspended or resumed, also by the annotation `rendimiento.ai/paused`.
 	// It names the author of the commit that changed `suspend`, or `Kubernetes API`.
 	ActionSuspension = "suspension"

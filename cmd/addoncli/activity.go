@@ -31,7 +31,7 @@ object, which may have been deleted. A pool's name includes its members.`,
 		Args: cobra.MaximumNArgs(1),
 	}
 	f := cmd.Flags()
-	f.StringVar(&filter.Action, "action", "", "only this `action`: sync, approval, rollback, heal, removal, replacement, health, cooldown, scale, edit, suspension, warning, import, notification or freeze")
+	f.StringVar(&filter.Action, "action", "", "only this `action`: sync, approval, rollback, heal, removal, replacement, health, cooldown, lease, scale, edit, suspension, warning, import, notification or freeze")
 	f.StringVar(&filter.Kind, "kind", "", "only this `kind`: Addon, GitSync, Proxy, ProxyPool, Provider, Cluster, Component, Token, Site or Receiver")
 	f.StringVar(&filter.Who, "who", "", "only entries caused by someone whose name contains this `text`")
 	f.StringVar(&filter.Search, "search", "", "only entries that contain all these `words`")

@@ -13,7 +13,7 @@ import (
 var buttonForms = []string{
 	"delete-pool", "revoke-token", "unset-site", "remove-provider", "remove-alert",
 	"addon /addons/*/approve", "addon /addons/*/cancel", "addon /addons/*/restore", "addon /addons/*/settings",
-	"alerts /activity/test", "git /git/*/sync", "layout /logout", "layout /unfreeze",
+	"alerts /activity/test", "git /git/*/sync", "layout /logout", "layout /unfreeze", "leases *",
 	"proxy /proxies/*/*/clear", "revisions /addons/*/rollback",
 }
 

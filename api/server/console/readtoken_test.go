@@ -68,7 +68,7 @@ func TestNoStateOfAnAddonOffersAReadTokenAChange(t *testing.T) {
 		checkOffers(t, get, "/addons/web")
 	}
 
-	for _, path := range []string{"/addons", "/git", "/addons/web/edit", "/addons/web/revisions", "/addons/web/diff", "/addons/web/objects/Service/web"} {
+	for _, path := range []string{"/", "/addons", "/git", "/addons/web/edit", "/addons/web/revisions", "/addons/web/diff", "/addons/web/objects/Service/web"} {
 		if status, page := get(path); status != http.StatusOK {
 			t.Errorf("%s: status %d:\n%s", path, status, page)
 		}

@@ -17,7 +17,7 @@ const defaultLimit, maxLimit = 100, 1000
 
 // The valid values of the query parameters "action" and "kind".
 var (
-	Actions = []string{api.ActionSync, api.ActionApproval, api.ActionRollback, api.ActionHeal, api.ActionRemoval, api.ActionReplacement, api.ActionHealth, api.ActionCooldown, api.ActionScale, api.ActionEdit, api.ActionSuspension, api.ActionWarning, api.ActionImport, api.ActionNotification, api.ActionFreeze}
+	Actions = []string{api.ActionSync, api.ActionApproval, api.ActionRollback, api.ActionHeal, api.ActionRemoval, api.ActionReplacement, api.ActionHealth, api.ActionCooldown, api.ActionLease, api.ActionScale, api.ActionEdit, api.ActionSuspension, api.ActionWarning, api.ActionImport, api.ActionNotification, api.ActionFreeze}
 	Kinds   = []string{"Addon", "GitSync", "Proxy", "ProxyPool", "Provider", "Cluster", "Component", "Token", "Site", "Receiver"}
 )
 
