@@ -80,7 +80,7 @@ func Differs(a *addons.Addon, observed *preview.Preview) bool {
 	}
 	now.Fit() // truncate like the stored status
 	return summarizeStatus(&a.Status) != summarizeStatus(&now) || contentChanged(&a.Status, preview) || blockedChanged(a.Status.Phase, observed) ||
-		warningChanged(&a.Status, preview) || findingsChanged(&a.Status, observed) || lacksRendered(a) || follow.NeedsScrub(a.Status.Rendered) || state.ContestEnded(a, observed.Made)
+		warningChanged(&a.Status, preview) || findingsChanged(&a.Status, observed) || lacksRecords(a) || follow.NeedsScrub(a.Status.Rendered) || state.ContestEnded(a, observed.Made)
 }
 
 // statusSummary holds the status fields that can change without a sync.

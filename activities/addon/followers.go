@@ -18,16 +18,18 @@ func (a *Activities) recordForFollowers(ctx context.Context, o *addons.Addon, st
 	status.Fit()
 }
 
-// lacksRendered reports whether 0.5.0 wrote the status.
-func lacksRendered(o *addons.Addon) bool {
+// lacksRecords reports whether an earlier release wrote the status, so that it has no status.rendered or status.soaks.
+func lacksRecords(o *addons.Addon) bool {
 	s := &o.Status
-	return s.Content != nil && s.Rendered == nil && s.ObservedGeneration == o.Generation && o.DeletionTimestamp.IsZero()
+	lacks := s.Rendered == nil || len(s.Soaks) == 0 && s.CurrentRelease() != nil
+
+	return s.Content != nil && lacks && s.ObservedGeneration == o.Generation && o.DeletionTimestamp.IsZero()
 }
 
-// addRendered adds status.rendered after an upgrade. An idle add-on may not publish another status for months, and
-// until then its followers could compare only sources.
-func (a *Activities) addRendered(ctx context.Context, o *addons.Addon) error {
-	if !lacksRendered(o) {
+// addRecords adds them after an upgrade. An idle add-on may not publish another status for months, and until then its
+// followers would have no evidence.
+func (a *Activities) addRecords(ctx context.Context, o *addons.Addon) error {
+	if !lacksRecords(o) {
 		return nil
 	}
 	var previewed string
@@ -50,7 +52,7 @@ func (a *Activities) addRendered(ctx context.Context, o *addons.Addon) error {
 }
 
 // scrubRendered removes after an upgrade what status.rendered must not have. It does not wait for the next status, for
-// the same reason as addRendered.
+// the same reason as addRecords.
 func (a *Activities) scrubRendered(ctx context.Context, o *addons.Addon) error {
 	if !follow.NeedsScrub(o.Status.Rendered) {
 		return nil

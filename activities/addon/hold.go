@@ -101,6 +101,9 @@ func (a *Activities) holdsOfPlan(ctx context.Context, o *addons.Addon, observed 
 	case counts.Prune+counts.Replace > 0:
 		subject.Scheduled = true
 	}
+
+	subject.StartsPruning = subject.Scheduled && observed.Plan.Counts.Prune > 0 && o.Status.RunningSoak().Retains
+
 	return a.holdsOf(ctx, o, subject)
 }
 
@@ -144,6 +147,7 @@ func (a *Activities) recordImposed(ctx context.Context, o *addons.Addon) error {
 // checkHolds fills in the current holds of the plan that subject describes. poll is when to check again.
 func (a *Activities) checkHolds(ctx context.Context, o *addons.Addon, subject wire.AddonHolds) (holds wire.AddonHolds, poll time.Duration, err error) {
 	holds = wire.AddonHolds{Addon: subject.Addon, Scheduled: subject.Scheduled, Revision: subject.Revision, Commit: subject.Commit, Render: subject.Render}
+	holds.StartsPruning = subject.StartsPruning
 	g := a.Gate()
 	schedule, err := a.Freeze(ctx)
 
@@ -164,7 +168,7 @@ func (a *Activities) checkHolds(ctx context.Context, o *addons.Addon, subject wi
 		holds.Follow = WireHold(follow.Orphaned(o))
 	}
 
-	if sync == nil || len(sync.Spec.Follow) == 0 || subject.Revision == "" {
+	if sync == nil || len(sync.Spec.Follow) == 0 || subject.Revision == "" && !subject.StartsPruning {
 		return holds, poll, nil
 	}
 	// The GitSync's commit describes o only if o is still the latest version.
@@ -180,7 +184,7 @@ func (a *Activities) checkHolds(ctx context.Context, o *addons.Addon, subject wi
 	o = o.DeepCopy()
 	promotion.RejectionsOf(latest).Record(o)
 
-	followed := g.Follow(ctx, o, sync, follow.Plan{Revision: subject.Revision, Commit: subject.Commit, Render: subject.Render})
+	followed := g.Follow(ctx, o, sync, follow.Plan{Revision: subject.Revision, Commit: subject.Commit, Render: subject.Render, StartsPruning: subject.StartsPruning})
 	holds.Follow = WireHold(followed.Hold)
 	holds.Note = text.Head(followed.Note, maxHoldBytes, "…")
 	noteNewer(&holds, o)
@@ -203,16 +207,6 @@ func (a *Activities) recordRejections(ctx context.Context, o *addons.Addon, reje
 	}
 
 	return nil
-}
-
-// endRejections removes the rejections of an add-on that has no pending edit, because each was reverted or applied. No hold
-// is checked then, so they would otherwise count against the same edit in a later commit.
-func (a *Activities) endRejections(ctx context.Context, o *addons.Addon, phase string) error {
-	if phase != wire.AddonSynced || o.Annotations[promotion.AnnotationRejections] == "" {
-		return nil
-	}
-
-	return a.patch(ctx, o, "end the rejections of", func() { delete(o.Annotations, promotion.AnnotationRejections) })
 }
 
 // noteNewer adds to the holds of a plan that it is not for the newest commit, if so.
@@ -262,7 +256,7 @@ func (a *Activities) Gate() follow.Gate {
 
 // WireHold converts a gate's hold to the workflow's type.
 func WireHold(h follow.Hold) wire.AddonHold {
-	out := wire.AddonHold{Reason: string(h.Reason), Cause: string(h.Cause), Message: text.Head(h.Message, maxHoldBytes, "…")}
+	out := wire.AddonHold{Reason: string(h.Reason), Cause: string(h.Cause), AskedIn: h.AskedIn, Message: text.Head(h.Message, maxHoldBytes, "…")}
 	if !h.Until.IsZero() {
 		out.Until = h.Until.Unix()
 	}
@@ -273,7 +267,7 @@ func toHold(w wire.AddonHold) *addons.Hold {
 	if w.Reason == "" {
 		return nil
 	}
-	h := &addons.Hold{Reason: addons.HoldReason(w.Reason), Cause: addons.HoldCause(w.Cause), Message: w.Message, Since: toTime(time.Unix(w.Since, 0))}
+	h := &addons.Hold{Reason: addons.HoldReason(w.Reason), Cause: addons.HoldCause(w.Cause), AskedIn: w.AskedIn, Message: w.Message, Since: toTime(time.Unix(w.Since, 0))}
 	if w.Until != 0 {
 		h.Until = toTime(time.Unix(w.Until, 0))
 	}
@@ -285,7 +279,7 @@ func FromHold(h *addons.Hold) (w wire.AddonHold) {
 	if h == nil {
 		return w
 	}
-	w = wire.AddonHold{Reason: string(h.Reason), Cause: string(h.Cause), Message: h.Message}
+	w = wire.AddonHold{Reason: string(h.Reason), Cause: string(h.Cause), AskedIn: h.AskedIn, Message: h.Message}
 	if h.Since != nil {
 		w.Since = h.Since.Unix()
 	}

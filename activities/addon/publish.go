@@ -53,10 +53,6 @@ func (a *Activities) publishTo(ctx context.Context, o *addons.Addon, in wire.Add
 		return err
 	}
 
-	if err := a.endRejections(ctx, o, in.Status.Phase); err != nil {
-		return err
-	}
-
 	return a.endRollbackRequest(ctx, o, in)
 }
 

@@ -39,7 +39,6 @@ func (a *Activities) apply(ctx context.Context, p *plan) {
 		// The order of the uninstalls would be unknown, so they wait for the retry.
 		p.reason, p.err, p.removals = reasonApplyFailed, err, nil
 	}
-	a.recordUnsoaked(ctx, p)
 	a.holdPrunes(ctx, p)
 	graph, failed := p.dependencies(), map[string]bool{}
 	for _, wave := range graph.waves(p.writes) {

@@ -12,6 +12,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/addons/checkout"
 	"example.com/fairlead/internal/addons/git"
 	"example.com/fairlead/internal/addons/promotion"
 	"example.com/fairlead/internal/addons/promotion/follow"
@@ -42,11 +43,24 @@ type change struct {
 // definitions returns the GitSync's own branch, for an existing Addon.
 func (p *plan) definitions(a *addons.Addon) branch {
 	file, _ := a.DefinedIn()
-	key := fmt.Sprint(p.sync.UID, p.sync.Generation, file, a.Name)
+	scope := p.scopeOf(a)
+	key := fmt.Sprint(p.sync.UID, p.sync.Generation, file, a.Name, scope.Later != nil)
+
 	return branch{p.tip.Repo, p.tip.Commit, key, func(files fs.FS) (addons.AddonSpec, fs.FS, bool) {
-		spec, valid := follow.Definition(files, a, p.sync)
+		spec, valid := follow.Definition(files, a, scope)
 		return spec, p.source.OwnFiles(p.sync, &spec, files), valid
 	}}
+}
+
+// scopeOf returns how to resolve an Addon's earlier definitions. A new cluster may install one that is older than its entry
+// in the clusters file.
+func (p *plan) scopeOf(a *addons.Addon) checkout.Scope {
+	scope := p.tip.Scope
+	if !a.Status.Adopted {
+		scope.Later = scope.Clusters(p.tip.FS)
+	}
+
+	return scope
 }
 
 // sourceBranch returns the branch that a spec's source follows.

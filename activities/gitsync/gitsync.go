@@ -40,7 +40,7 @@ type Activities struct {
 	Events *events.Recorder
 	// Clock is the real one after New.
 	Clock clock.PassiveClock
-	// Sources and Store render add-ons. Without them, the search for a commit that has soaked compares only sources.
+	// Sources and Store render add-ons. Without them, no earlier commit is found to have soaked.
 	Sources *pipeline.Sources
 	Store   storage.Store
 	// Cache holds the Addons. Without it, every plan lists them from the API server.

@@ -86,7 +86,7 @@ func (p *plan) changesOnlyVariables(ctx context.Context, f *checkout.File, a *ad
 		return string(source) + promotion.Encode(sets.KeySet(from.Inputs))
 	}
 
-	spec, _ := follow.Definition(files, a, p.sync)
+	spec, _ := follow.Definition(files, a, p.tip.Scope)
 	was := identify(spec, files)
 
 	// The new text with the earlier variables shows what the definition and its files have changed.

@@ -65,8 +65,6 @@ type plan struct {
 	// reverts are the Addons that are being uninstalled although their definition has been restored. Their
 	// uninstall must be stopped.
 	reverts []*addons.Addon
-	// unsoaked has the new values of promotion.AnnotationUnsoaked, by the name of the Addon.
-	unsoaked map[string]promotion.Rejections
 
 	// applied, removed and reverted name the writes, removals and reverts that succeeded.
 	applied, removed, reverted []string
@@ -111,7 +109,6 @@ func (a *Activities) planFrom(ctx context.Context, g *addons.GitSync, all []addo
 	p := &plan{sync: g, source: a.source, digests: a.digests, now: a.Clock.Now(), clusterName: a.ClusterName}
 	p.existing, p.syncs, p.revisions = map[string]*addons.Addon{}, map[string]*addons.GitSync{}, map[string]string{}
 	p.followed = a.followedReports(ctx, p)
-	p.unsoaked = map[string]promotion.Rejections{}
 	p.predictor = follow.Predictor{Reader: follow.Reader{Sources: a.Sources, Store: a.Store}, Cache: a.predictions}
 	var syncs addons.GitSyncList
 	if err := a.client.List(ctx, &syncs); err != nil {
@@ -137,7 +134,7 @@ func (a *Activities) planFrom(ctx context.Context, g *addons.GitSync, all []addo
 }
 
 func (p *plan) hasWork() bool {
-	return len(p.writes)+len(p.removals)+len(p.reverts)+len(p.misannounced())+len(p.unsoaked) > 0 || p.releasesPrunes()
+	return len(p.writes)+len(p.removals)+len(p.reverts)+len(p.misannounced()) > 0 || p.releasesPrunes()
 }
 
 func (p *plan) compare(ctx context.Context) (err error) {
@@ -238,8 +235,6 @@ func (p *plan) admit(f *checkout.File, current *addons.Addon) error {
 }
 
 func (p *plan) planWrite(ctx context.Context, f *checkout.File, current *addons.Addon) error {
-	p.planUnsoaked(ctx, f, current)
-
 	w, err := p.newWrite(ctx, f.Path, f.Name, f.Definition.Addon().Spec, current)
 	if err != nil {
 		return err
@@ -302,10 +297,6 @@ func (p *plan) merge(w write, base *addons.Addon) *addons.Addon {
 		if value == "" {
 			delete(a.Annotations, key)
 		}
-	}
-
-	if w.current == nil && p.sync.Spec.Cluster != "" && len(p.sync.Spec.Follow) > 0 && p.sync.Status.Commit != "" {
-		a.Annotations[follow.AnnotationAbsentAt] = p.sync.Status.Commit
 	}
 
 	was, _ := base.DefinedIn()

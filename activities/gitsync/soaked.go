@@ -18,9 +18,8 @@ import (
 )
 
 var (
-	errConfined  = errors.New("only the add-on's ServiceAccount may open its repository")
-	errInvalid   = errors.New("the commit has no valid definition of the add-on")
-	errNoDigests = errors.New("a followed cluster reports no digests")
+	errConfined = errors.New("only the add-on's ServiceAccount may open its repository")
+	errInvalid  = errors.New("the commit has no valid definition of the add-on")
 )
 
 // candidate is a write, and the change that it would make.
@@ -91,11 +90,6 @@ func (s *search) load(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	for _, report := range s.reports {
-		if theirs := report.Find(a.Name); theirs != nil && !theirs.HasContent() {
-			return errNoDigests
-		}
-	}
 	if !s.mayRead(&a.Spec) {
 		return errConfined
 	}
@@ -127,17 +121,21 @@ func (s *search) run(ctx context.Context) (write, error) {
 
 		return false
 	})
-	tip := s.rendered(ctx, newest)
-	waits, err := s.waits(ctx, tip)
-	if waits == "" || err != nil {
+	tip, verdict, err := s.judge(ctx, newest)
+	if verdict.Waits == "" || err != nil {
 		return s.newest, err
+	}
+
+	// An earlier commit may lack what a new cluster needs, so it is installed only in place of a rejected one.
+	if tip.Installs && verdict.Cause != addons.HoldRejected {
+		return s.newest, nil
 	}
 
 	w, err := s.earlier(ctx, tip)
 	if w == nil {
 		return s.newest, err
 	}
-	w.newerWaits = waits
+	w.newerWaits = verdict.Waits
 	return *w, nil
 }
 
@@ -160,26 +158,29 @@ func (s *search) earlier(ctx context.Context, tip promotion.Change) (*write, err
 func (s *search) newestOn(ctx context.Context, b branch, tip promotion.Change, at func(context.Context, change) (write, error)) (*write, error) {
 	candidates, reached, err := s.candidates(ctx, b, at)
 
-	newer := []promotion.Content{sets.KeySet(tip.Inputs)}
 	for _, c := range candidates {
 		content := sets.KeySet(c.change.Inputs)
+
 		// If the floor is not on the branch, as after a force push, only the Addon's own history shows what is later.
 		later := reached || slices.ContainsFunc(s.state.Seen[s.floor+1:], func(v promotion.Version) bool { return v.Content.Equal(content) })
-		if later && c.wasTip && !content.Equal(newer[0]) {
-			c.change.Newer = newer
-			c.change.Newest = tip.Rendered
-			c.change.SourceCommit = tip.SourceCommit
-			c.change.Chosen = s.isCurrent(c.change) && c.current.Annotations[addons.AnnotationNewerWaits] != ""
-			waits, err := s.waits(ctx, s.rendered(ctx, c))
-			if err != nil {
-				return nil, err
-			}
-			if waits == "" {
-				return &c.write, nil
-			}
+		if !later || !c.wasTip || content.Equal(sets.KeySet(tip.Inputs)) {
+			continue
 		}
-		newer = append(newer, content)
+
+		c.change.Earlier = true
+		c.change.Newest = tip.Rendered
+
+		_, verdict, err := s.judge(ctx, c)
+		if err != nil {
+			return nil, err
+		}
+
+		// A first install is offered the newest commit that has soaked, even if that asks.
+		if verdict.Waits == "" || verdict.Soaked {
+			return &c.write, nil
+		}
 	}
+
 	return nil, err
 }
 
@@ -227,7 +228,9 @@ func (s *search) candidates(ctx context.Context, b branch, at func(context.Conte
 
 // atDefinition returns the write for the content of an earlier commit of the GitSync's branch.
 func (s *search) atDefinition(ctx context.Context, c change) (write, error) {
-	spec, valid := follow.Definition(c.files, s.newest.current, s.sync)
+	scope := s.scopeOf(s.newest.current)
+
+	spec, valid := follow.Definition(c.files, s.newest.current, scope)
 	if !valid {
 		return write{}, errInvalid
 	}
@@ -236,8 +239,8 @@ func (s *search) atDefinition(ctx context.Context, c change) (write, error) {
 	}
 
 	// A commit that was refused at the tip must not arrive because it has soaked in a cluster without that override.
-	f := s.tip.Read(c.files, s.newest.file)
-	if err := s.tip.CheckLists(c.files, &f, &s.newest.current.Spec); err != nil {
+	f := scope.Read(c.files, s.newest.file)
+	if err := scope.CheckLists(c.files, &f, &s.newest.current.Spec); err != nil {
 		return write{}, err
 	}
 
@@ -268,6 +271,7 @@ func (s *search) propose(ctx context.Context, w write) (candidate, error) {
 	c := s.state
 	c.FirstCommit = w.commit
 	c.LastCommit = s.tip.Commit
+	c.Tip = s.tip.Commit
 	c.Pinned = strings.Contains(w.pin, "@")
 	c.Chart = follow.ChartOf(&w.spec, "")
 	c.Inputs = source.Inputs
@@ -281,25 +285,30 @@ func (s *search) mayRead(spec *addons.AddonSpec) bool {
 	return spec.ServiceAccountRef == nil || spec.Source.Git == nil || spec.Source.Git.Repo == s.sync.Spec.Repo
 }
 
-// isCurrent reports whether the Addon already has the content of a change.
-func (s *search) isCurrent(c promotion.Change) bool {
-	return len(c.Seen) > 0 && c.Seen[len(c.Seen)-1].Content.Equal(sets.KeySet(c.Inputs))
-}
+// judge completes a candidate's change, so that the Addon's hold comes to the same verdict, and returns both.
+func (s *search) judge(ctx context.Context, c candidate) (promotion.Change, promotion.Verdict, error) {
+	change := c.change
+	then := &addons.Addon{ObjectMeta: c.current.ObjectMeta, Spec: c.spec}
 
-// rendered returns a candidate's change with its rendered fields, so that the Addon's hold comes to the same verdict.
-func (s *search) rendered(ctx context.Context, c candidate) promotion.Change {
-	c.change.Rendered = s.predictor.Predict(ctx, c.current, c.spec, c.source)
-	return c.change
-}
-
-// waits returns what a change waits for in the first cluster that holds it, or "".
-func (s *search) waits(ctx context.Context, c promotion.Change) (string, error) {
-	repos := follow.Git(s.sources, &addons.Addon{Spec: s.newest.spec}, s.sync, c)
-	for i, cluster := range s.sync.Spec.Follow {
-		v, err := promotion.NewJudge(s.sync, cluster.Name, s.reports[i], repos).Verdict(ctx, c)
-		if v.Waits != "" || err != nil {
-			return v.Waits, err
+	change.Rendered = s.predictor.Predict(ctx, c.current, c.spec, c.source)
+	if change.Rendered != nil {
+		if err := s.predictor.AddConfigMaps(ctx, &change, then); err != nil {
+			return change, promotion.Verdict{}, err
 		}
 	}
-	return "", nil
+
+	repos := follow.Git(s.sources, &addons.Addon{Spec: c.spec}, s.sync, change)
+
+	var all []promotion.Verdict
+
+	for i, cluster := range s.sync.Spec.Follow {
+		v, err := promotion.NewJudge(s.sync, cluster.Name, s.reports[i], repos).Verdict(ctx, change)
+		if err != nil {
+			return change, v, err
+		}
+
+		all = append(all, v)
+	}
+
+	return change, promotion.Combine(all), nil
 }

@@ -1263,6 +1263,11 @@ spec:
                       the last record describes.
                     maxLength: 512
                     type: string
+                  dropped:
+                    description: dropped counts the records that are no longer listed.
+                      The first listed record has the next number.
+                    format: int64
+                    type: integer
                   format:
                     description: |-
                       format is the version of the records in status.rendered. If format is unset, the records may have digests of Secret
@@ -1544,6 +1549,11 @@ spec:
                 description: hold is set while the plan or an uninstall waits for
                   a followed cluster, a window or the end of a freeze.
                 properties:
+                  askedIn:
+                    description: askedIn names a followed cluster in which the change
+                      waits for an approval too. An approval here skips its soak.
+                    maxLength: 63
+                    type: string
                   cause:
                     description: cause is set if a hold with the reason Follow needs
                       attention.
@@ -2164,6 +2174,11 @@ spec:
                       the last record describes.
                     maxLength: 512
                     type: string
+                  dropped:
+                    description: dropped counts the records that are no longer listed.
+                      The first listed record has the next number.
+                    format: int64
+                    type: integer
                   format:
                     description: |-
                       format is the version of the records in status.rendered. If format is unset, the records may have digests of Secret
@@ -2340,6 +2355,118 @@ spec:
                     maxLength: 64
                     type: string
                 type: object
+              soaks:
+                description: soaks says what the latest releases ran and how they
+                  fared, oldest first, for the clusters that follow this one.
+                items:
+                  description: |-
+                    SoakRecord says what a release ran, and how it fared. A cluster that follows this one judges its changes by these
+                    records. A new record starts with each sync of new content, each rollback, and each change of the add-on's inputs.
+                  properties:
+                    chart:
+                      description: chart is the name and version of source.helm.
+                      maxLength: 512
+                      type: string
+                    configMaps:
+                      description: configMaps has the keys that the add-on read from
+                        ConfigMaps, with one entry for each supplier.
+                      items:
+                        description: SuppliedKeys are the keys that an add-on read
+                          from the ConfigMaps of one supplier.
+                        properties:
+                          commit:
+                            description: commit gave the supplier the release that
+                              it was running.
+                            maxLength: 64
+                            type: string
+                          digests:
+                            description: digests has one digest for each key, in the
+                              format of status.content.
+                            maxLength: 12288
+                            type: string
+                          supplier:
+                            description: supplier is the add-on that deploys the ConfigMaps.
+                              It is empty if none does.
+                            maxLength: 253
+                            type: string
+                        type: object
+                      maxItems: 16
+                      type: array
+                      x-kubernetes-list-type: atomic
+                    content:
+                      description: content is the number of the release's record in
+                        status.content. It is unset until that is known.
+                      format: int64
+                      type: integer
+                    failedAt:
+                      description: failedAt is when the release first was Degraded,
+                        was rolled back, or failed a hook or a test.
+                      format: date-time
+                      pattern: ^[0-9-]{10}T[0-9:]{8}([.,][0-9]+)?(Z|[+-]([01][0-9]|2[0-4]):([0-5][0-9]|60))$
+                      type: string
+                    firstCommit:
+                      description: firstCommit is the first commit that the GitSync
+                        read at the tip of its branch, and that gave the release's
+                        inputs.
+                      maxLength: 64
+                      type: string
+                    hash:
+                      description: hash is the hash of the release in status.releases.
+                      maxLength: 128
+                      type: string
+                    healthyFrom:
+                      description: healthyFrom is the start of the longest healthy
+                        period that has ended.
+                      format: date-time
+                      pattern: ^[0-9-]{10}T[0-9:]{8}([.,][0-9]+)?(Z|[+-]([01][0-9]|2[0-4]):([0-5][0-9]|60))$
+                      type: string
+                    healthySince:
+                      description: healthySince is the time since which the running
+                        release has been healthy and tested.
+                      format: date-time
+                      pattern: ^[0-9-]{10}T[0-9:]{8}([.,][0-9]+)?(Z|[+-]([01][0-9]|2[0-4]):([0-5][0-9]|60))$
+                      type: string
+                    healthyTo:
+                      description: healthyTo is the end of that period.
+                      format: date-time
+                      pattern: ^[0-9-]{10}T[0-9:]{8}([.,][0-9]+)?(Z|[+-]([01][0-9]|2[0-4]):([0-5][0-9]|60))$
+                      type: string
+                    lastCommit:
+                      description: lastCommit is the last such commit that is recorded.
+                      maxLength: 64
+                      type: string
+                    rendered:
+                      description: rendered is the number of its record in status.rendered.
+                      format: int64
+                      type: integer
+                    retains:
+                      description: retains is true if the release ran without spec.prune.
+                      type: boolean
+                    rollback:
+                      description: rollback is true if a rollback brought the release.
+                        The record then has the commits of the restored one.
+                      type: boolean
+                    sourceCommit:
+                      description: sourceCommit is the commit of source.git, unless
+                        the GitSync has chosen it.
+                      maxLength: 64
+                      type: string
+                    startedAt:
+                      description: startedAt is when the record began. That is also
+                        when the release replaced the previous one.
+                      format: date-time
+                      pattern: ^[0-9-]{10}T[0-9:]{8}([.,][0-9]+)?(Z|[+-]([01][0-9]|2[0-4]):([0-5][0-9]|60))$
+                      type: string
+                    upgrade:
+                      description: upgrade is true if an upgrade brought the release,
+                        so that its upgrade hooks have run.
+                      type: boolean
+                  required:
+                  - startedAt
+                  type: object
+                maxItems: 30
+                type: array
+                x-kubernetes-list-type: atomic
               summary:
                 description: summary shows the running revision, the pending one,
                   and what that waits for.

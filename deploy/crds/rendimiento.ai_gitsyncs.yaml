@@ -73,7 +73,7 @@ spec:
               approveUntested:
                 description: |-
                   approveUntested makes a change wait for approval if a followed cluster cannot test it, because only this cluster
-                  has it. By default, such a change is applied with a note in the add-on's history.
+                  has it. If it is false, such a change is applied with a note in the add-on's history. Defaults to true.
                 type: boolean
               branch:
                 description: branch is the branch to follow and commit to. Defaults

@@ -33,6 +33,7 @@ const (
 type AddonHold struct {
 	Reason  string `json:"reason,omitempty"`
 	Cause   string `json:"cause,omitempty"`
+	AskedIn string `json:"askedIn,omitempty"`
 	Message string `json:"message,omitempty"`
 	// Since and Until are Unix times. Since is set only in a status, and Until only if the end is known.
 	Since int64 `json:"since,omitempty"`
@@ -49,12 +50,14 @@ type AddonHolds struct {
 	Revision string `json:"revision,omitempty"`
 	Commit   string `json:"commit,omitempty"`
 	Render   string `json:"render,omitempty"`
+	// StartsPruning is true if the plan deletes objects, and the running release has not pruned.
+	StartsPruning bool `json:"startsPruning,omitempty"`
 
 	// Follow is the wait for the followed clusters, which an approval overrides.
 	Follow AddonHold `json:"follow,omitzero"`
 	// Schedule is a freeze or the wait for a window, which no approval overrides.
 	Schedule AddonHold `json:"schedule,omitzero"`
-	// Note says what the followed clusters could not vouch for, if they do not hold the plan.
+	// Note names the followed clusters' evidence, or what they could not vouch for, if they do not hold the plan.
 	Note string `json:"note,omitempty"`
 
 	// Hook, in the input of ActivityAddonHold, is an AddonClaim.Hook. The activity then polls only that.

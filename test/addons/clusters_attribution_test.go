@@ -23,7 +23,7 @@ func (m *month) breakStagingAndEditSupplier(file, old, replacement string) {
 
 // whileFrozen lets eu's add-on wait during some commits, while its supplier goes ahead.
 func (m *month) whileFrozen(commits func()) {
-	eu, _ := m.clusters["eu"].(*simulatedCluster)
+	eu := m.simulated["eu"]
 	freeze := promotion.FreezeSwitch{Client: eu.app.Client, Namespace: eu.app.System}
 
 	_, err := freeze.Set(m.Context(), "incident", "olga")
@@ -51,7 +51,7 @@ func TestSimulatedPromotionBesideASupplier(t *testing.T) {
 			// The supplier's edit is eu's own, so it needs no soak.
 			m.set("eu", byFile, "own1")
 			m.breakStagingAndEditSupplier("addons/shared.yaml", "[eu], substitute: {values: {}}", "[eu], namespaceMetadata: {labels: {team: eu}}, createNamespace: true")
-			m.wantApplied()
+			m.wantHeld(addons.HoldRejected)
 		},
 		"an unused key arrives after the edit": func(m *month) {
 			m.whileFrozen(func() {
@@ -59,7 +59,7 @@ func TestSimulatedPromotionBesideASupplier(t *testing.T) {
 				m.pass(m.longestWait)
 				addKey(m)
 			})
-			m.wantApplied()
+			m.wantHeld(addons.HoldRejected)
 		},
 		"a used key arrives with the edit": func(m *month) {
 			m.set("eu", byFile, "own1")
@@ -91,17 +91,18 @@ func TestSimulatedPromotionWithAnotherChart(t *testing.T) {
 
 	s.definition.tag = "t1"
 	s.definition.more = fmt.Sprintf(overrides, "value: own")
-	s.soaks(s.define(), "t1_1.0.0_own")
-
-	// The field does not show a value that is removed.
-	s.definition.tag = "t2"
-	s.definition.more = fmt.Sprintf(overrides, "")
 	s.define()
 	s.pass(2)
-	s.wantRan("t1_1.0.0_own", "t2_1.0.0_shop.p0")
+	s.wantRan()
+	s.wantHold(addons.HoldStalled, "env.VALUE")
+
+	s.definition.more = fmt.Sprintf(overrides, "")
+	s.define()
+	s.pass(1)
+	s.wantRan("t1_1.0.0_shop.p0")
 }
 
-// TestSimulatedPromotionOfAValueThatStagingIgnores has a commit whose other values, shared and own, need no question.
+// TestSimulatedPromotionOfAValueThatStagingIgnores has a commit with another shared value, which staging does run.
 func TestSimulatedPromotionOfAValueThatStagingIgnores(t *testing.T) {
 	t.Parallel()
 
@@ -120,8 +121,8 @@ func TestSimulatedPromotionOfAValueThatStagingIgnores(t *testing.T) {
 	m.pass(2 * m.longestWait)
 
 	hold := m.clusters["eu"].addon("app").Status.Hold
-	if hold == nil || !strings.Contains(hold.Message, "env.TAG") || strings.Contains(hold.Message, "env.HOST") {
-		t.Fatalf("hold = %+v, want a question about TAG alone", hold)
+	if hold == nil || !strings.Contains(hold.Message, "env.TAG") || strings.Contains(hold.Message, "env.SIZE") {
+		t.Fatalf("hold = %+v, want a question about TAG, and not about SIZE", hold)
 	}
 }
 
@@ -154,8 +155,8 @@ func TestSimulatedPromotionOfALostValue(t *testing.T) {
 	push()
 
 	hold := m.clusters["eu"].addon("app").Status.Hold
-	if hold == nil || !strings.Contains(hold.Message, "env.TAG") || strings.Contains(hold.Message, "env.SIZE") {
-		t.Fatalf("hold = %+v, want a question about TAG alone", hold)
+	if hold == nil || !strings.Contains(hold.Message, "env.TAG") || !hold.Cause.Asks() {
+		t.Fatalf("hold = %+v, want a question about TAG", hold)
 	}
 }
 
@@ -171,11 +172,5 @@ func TestSimulatedPromotionOfARangeWithoutStaging(t *testing.T) {
 	s.define()
 	s.pass(2)
 	s.wantRan()
-	s.wantHold(addons.HoldStalled, "did not soak parts-1.0.1-bad")
-
-	// Staging never got this version, so it is like any edit after a deselection.
-	s.definition.version = "1.0.0 || 1.0.1-bad || 1.0.1"
-	s.define()
-	s.pass(1)
-	s.wantRan("t0_1.0.1_shop.p0")
+	s.wantHold(addons.HoldStalled, "was deselected before it soaked")
 }

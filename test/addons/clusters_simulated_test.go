@@ -68,6 +68,7 @@ func newSharedRun(t *testing.T, charts string, prepare func(*sharedRun)) *shared
 	following := sync("production")
 	following.Spec.Soak = simulatedSoak.String()
 	following.Spec.Follow = []addons.FollowedCluster{{Name: "the-first-wave", URL: server.URL}}
+	following.Spec.ApproveUntested = new(false)
 	s.production = newSimulated(t, s.clock, following)
 
 	prepare(s)
@@ -117,6 +118,14 @@ func (s *sharedRun) soaks(commit string, want ...string) {
 	s.wantRan(want...)
 }
 
+// asks checks that production gets nothing more, and asks once the last commit has soaked.
+func (s *sharedRun) asks() {
+	s.Helper()
+	s.pass(2)
+	s.wantRan()
+	s.wantHold(addons.HoldStalled, "waiting for approval")
+}
+
 func TestSimulatedPromotionOfDifferingValues(t *testing.T) {
 	t.Parallel()
 
@@ -136,7 +145,8 @@ func TestSimulatedPromotionOfDifferingValues(t *testing.T) {
 			commit := s.setDomains("bad-s1", "p1")
 			s.pass(3)
 			s.wantHold(addons.HoldRejected, commit[:7])
-			s.soaks(s.setDomains("s2", "p2"), "t0_1.0.0_shop.p2")
+			s.setDomains("s2", "p2")
+			s.asks()
 		},
 		"a later edit here does not lift a rejection": func(s *sharedRun) {
 			s.definition.value = "bad.${{ cluster.domain }}"
@@ -148,7 +158,8 @@ func TestSimulatedPromotionOfDifferingValues(t *testing.T) {
 			s.wantHold(addons.HoldRejected, commit[:7])
 		},
 		"a value that staging has had before": func(s *sharedRun) {
-			s.soaks(s.setDomains("s1", "s0"), "t0_1.0.0_shop.s0")
+			s.setDomains("s1", "s0")
+			s.asks()
 		},
 		"an edit whose first version was invalid": func(s *sharedRun) {
 			s.definition.value = "store.${{ cluster.domian }}"
@@ -203,13 +214,14 @@ func TestSimulatedPromotionOfDifferingValues(t *testing.T) {
 			s.wantRan()
 			s.wantHold(addons.HoldRejected, commit[:7])
 		},
-		"an override for only this cluster": func(s *sharedRun) {
+		"an override of a field that has failed in staging": func(s *sharedRun) {
 			s.setDomains("bad-s1", "p0")
 			s.pass(1)
 			s.definition.more = "overrides: [{clusters: [production], values: {value: own}}]"
 			s.define()
 			s.pass(1)
-			s.wantRan("t0_1.0.0_own")
+			s.wantRan()
+			s.wantHold(addons.HoldRejected, "env.VALUE")
 		},
 		"a commit that drops an entry here, and has soaked": func(s *sharedRun) {
 			const lists = "valuesFiles: [a.yaml]\noverrides: [{clusters: [production], %svaluesFiles: [b.yaml]}]"
@@ -239,17 +251,19 @@ func TestSimulatedPromotionOfDifferingValues(t *testing.T) {
 			s.wantRan()
 			s.setDomains("bad-s1", "p1")
 			s.pass(1)
-			s.wantRan("t0_1.0.0_shop.p1")
+			s.wantRan()
+			s.wantHold(addons.HoldRejected, "env.VALUE")
 		},
 		"an earlier commit has its own clusters file": func(s *sharedRun) {
-			s.setDomains("s1", "p1")
+			s.definition.value = "store.${{ cluster.domain }}"
+			s.define()
 			s.setWindow(false)
 			s.pass(2)
 			s.setDomains("bad-s2", "p2")
 			s.pass(1)
 			s.setWindow(true)
 			s.pass(1)
-			s.wantRan("t0_1.0.0_shop.p1")
+			s.wantRan("t0_1.0.0_store.p0")
 		},
 		"a pin during a soak, and its release": func(s *sharedRun) {
 			s.definition.version = "1.0.1"
@@ -336,8 +350,5 @@ func TestSimulatedPromotionOfValuesFilesInAnotherRepository(t *testing.T) {
 
 	s.definition.more = pin(values.Push("Repair both", files("store")))
 	s.define()
-	s.pass(1)
-	s.wantRan()
-	s.pass(1)
-	s.wantRan("t0_1.0.0_shop.p0_store.p")
+	s.asks()
 }

@@ -74,7 +74,7 @@ func TestSimulatedPromotionOfRewrittenDefinitions(t *testing.T) {
 			s.repo.Push("Rename", map[string]string{"addons/app.yaml": "", "addons/shop.yaml": s.definition.String()})
 			s.pass(1)
 			s.wantRan()
-			s.wantHold(addons.HoldRejected, "")
+			s.wantHold(addons.HoldStalled, "env.VALUE")
 		},
 		"a renamed file does not hide a failure of its commit": func(s *sharedRun) {
 			s.definition.more = "overrides: [{clusters: [staging], values: {tag: bad}}, " + own + "]"

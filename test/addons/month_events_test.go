@@ -65,7 +65,7 @@ func (m *month) isAllWell() bool {
 		c := m.clusters[name]
 		synced := c.addon("app").Status.Ready() && c.addon("shared").Status.Ready()
 
-		return !synced || !m.runs(name) || m.oracle.isBroken(name) || m.oracle.tip().isPinned(name)
+		return !synced || !m.runs(name) || slices.ContainsFunc(m.oracle.tip().words(name), isRiskyWord) || m.oracle.tip().isPinned(name)
 	})
 }
 
@@ -135,6 +135,21 @@ func (m *month) upgradeAndPin() {
 
 		m.editShared(t, byChart, m.random.IntN(4) == 0)
 	})
+}
+
+// renameAndPin makes a cluster lose a value. A failure of that value in staging, and its revert, must not vouch for that.
+func (m *month) renameAndPin() {
+	m.push("Rename a value, and pin eu", func(t *monthTree) {
+		t.values[slot{"eu", byChart}] = t.written("eu", byChart)
+
+		chart := m.word(false)
+		t.keys[chart] = "tag" + chart
+		t.values[slot{allClusters, byChart}] = chart
+	})
+	m.settle()
+	m.push("Break the renamed value", func(t *monthTree) { m.editShared(t, byValue, true) })
+	m.settle()
+	m.revert()
 }
 
 func (m *month) toggleSelection() {
@@ -225,7 +240,7 @@ func (m *month) fixAll() { m.push("Fix all", m.replaceBadValues) }
 
 func (m *month) replaceBadValues(t *monthTree) {
 	for _, setting := range monthSettings {
-		if isBadWord(t.values[slot{allClusters, setting}]) {
+		if isRiskyWord(t.values[slot{allClusters, setting}]) {
 			m.editShared(t, setting, false)
 		}
 

@@ -47,7 +47,7 @@ func (m *month) upgradeWithoutEU(key string) {
 	})
 }
 
-// TestRulesForSeveralClusters has the examples of docs/rules/promotion.md. The cluster eu follows staging.
+// TestRulesForSeveralClusters has what still holds a change if approveUntested is false. The cluster eu follows staging.
 func TestRulesForSeveralClusters(t *testing.T) {
 	t.Parallel()
 
@@ -64,21 +64,21 @@ func TestRulesForSeveralClusters(t *testing.T) {
 			m.set("staging", byVariable, "bad1", "eu", byVariable, "own1")
 			m.wantHeld(rejected)
 			m.set("staging", byVariable, "staginghost0")
-			m.wantHeld(rejected)
+			m.wantHeld(asks)
 		},
-		"the counterpart is fixed alone": func(m *month) {
+		"staging's own value is fixed alone": func(m *month) {
 			m.set("staging", byVariable, "bad1", "eu", byVariable, "own1")
 			m.wantHeld(rejected)
 			m.set("staging", byVariable, "good2")
 			m.wantHeld(asks)
 		},
-		"a fix in both leaves an edit whose counterpart has soaked": func(m *month) {
+		"a fix in both leaves an edit of a field that has failed": func(m *month) {
 			m.set("staging", byVariable, "bad1", "eu", byVariable, "bad2", "staging", byFile, "own3", "eu", byFile, "own4")
 			m.wantHeld(rejected)
 			m.set("staging", byVariable, "good5", "eu", byVariable, "good6")
-			m.wantApplied()
+			m.wantHeld(asks)
 		},
-		"a fix in both leaves an edit without a counterpart": func(m *month) {
+		"a fix in both leaves an own edit of the failed commit": func(m *month) {
 			m.set(allClusters, byValue, "bad1", "eu", byFile, "own2")
 			m.wantHeld(rejected)
 			m.set(allClusters, byValue, "good3")
@@ -89,11 +89,10 @@ func TestRulesForSeveralClusters(t *testing.T) {
 			m.wantHeld(rejected)
 			m.set("eu", byVariable, "own3")
 			m.wantHeld(rejected)
-			m.set("eu", byPrefix, "own4")
-			m.wantApplied()
 		},
-		"an edit from another commit is not affected": func(m *month) {
+		"an edit after the failure of another commit is not affected": func(m *month) {
 			m.set("staging", byValue, "bad1")
+			m.settle()
 			m.set("eu", byFile, "own2")
 			m.wantApplied()
 		},
@@ -105,7 +104,7 @@ func TestRulesForSeveralClusters(t *testing.T) {
 			m.approve("staging")
 			m.wantHeld(asks)
 			m.set("staging", bySuppliedVariable, "good4", "eu", bySuppliedVariable, "good5")
-			m.wantApplied()
+			m.wantHeld(asks)
 		},
 		"a supplied value fails beside an edit of the add-on itself": func(m *month) {
 			m.set("staging", bySuppliedVariable, "bad1", "eu", byFile, "own2")
@@ -119,7 +118,7 @@ func TestRulesForSeveralClusters(t *testing.T) {
 			m.set(allClusters, byFile, "good2")
 			m.wantHeld(rejected)
 			m.set(allClusters, byValue, "good3")
-			m.wantApplied()
+			m.wantHeld(asks)
 		},
 		"a rejection of a supplied value outlives staging's Addon": func(m *month) {
 			m.set(allClusters, bySupplier, "bad1")
@@ -151,6 +150,7 @@ func TestRulesForSeveralClusters(t *testing.T) {
 		},
 		"an edit after staging was deselected": func(m *month) {
 			m.deselectStaging()
+			m.settle()
 			m.set(allClusters, byValue, "good1")
 			m.wantApplied()
 		},
@@ -184,15 +184,13 @@ func TestRulesForSeveralClusters(t *testing.T) {
 			m.set("eu", byFile, "own1")
 			m.wantHeld(asks)
 		},
-		"a pinned cluster gets values with the same effect, and its own": func(m *month) {
+		"a pinned cluster gets the same values, but not the same edits": func(m *month) {
 			m.upgradeWithoutEU("tag0")
 			m.settle()
 			m.set(allClusters, byValue, "good1")
 			m.wantApplied()
 			m.set(allClusters, byPrefix, "good2")
-			m.wantApplied()
-			m.set("eu", byFile, "own3")
-			m.wantApplied()
+			m.wantHeld(asks)
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -42,20 +42,25 @@ func (m *month) simulate() *month {
 
 	for _, name := range m.names {
 		g := m.gitSync(name, soakSteps*tick, func(name string) addons.FollowedCluster { return addons.FollowedCluster{Name: name, URL: urls[name]} })
-		c := newSimulatedCluster(newSimulated(m.T, clock, g))
-		c.pollEvery = 1 + m.random.IntN(2)
-		c.app.idle = func() bool {
-			return c.commit() == m.oracle.tip().id && isAtRest(c.addon("app")) && isAtRest(c.addon("shared"))
+		c := &simulatedCluster{pollEvery: 1 + m.random.IntN(2)}
+		c.rebuild = func() {
+			c.install(newSimulated(m.T, clock, g.DeepCopy()))
+			c.app.idle = func() bool {
+				return c.commit() == m.oracle.tip().id && isAtRest(c.addon("app")) && isAtRest(c.addon("shared"))
+			}
 		}
+		c.rebuild()
 
 		server := httptest.NewServer(c)
 		m.Cleanup(server.Close)
 
 		urls[name] = server.URL
 		m.clusters[name] = c
+		m.simulated[name] = c
 		clusters = append(clusters, c)
 	}
 
+	m.soak = soakSteps * tick
 	m.longestWait = soakSteps + 2
 	m.advance = func() {
 		clock.SetTime(clock.Now().Add(tick))
@@ -76,7 +81,7 @@ func (m *month) inputsOf(name string) string {
 	inputs := fmt.Sprint(m.oracle.tip().id, m.oracle.stagingDown)
 
 	for _, name := range append(followedBy(name), name) {
-		c, _ := m.clusters[name].(*simulatedCluster)
+		c := m.simulated[name]
 		inputs += fmt.Sprint(" ", c.app.status.Sequence, c.shared.status.Sequence, c.app.gitSync().Status.Sequence)
 	}
 
@@ -106,18 +111,43 @@ type simulatedCluster struct {
 	// inputs has been the same for the last `unchanged` steps.
 	inputs    string
 	unchanged int
+	// rebuild replaces the cluster with an empty one. earlier has the runs of app before that.
+	rebuild func()
+	earlier []tagRun
 }
 
-func newSimulatedCluster(app *simulated) *simulatedCluster {
-	shared := &simulated{env: app.env, Activities: app.Activities, addon: "shared", syncer: app.syncer}
-	shared.describe = func(manifest.Set) (string, bool) { return "", true }
+// install makes the cluster an empty one, with app's GitSync.
+func (c *simulatedCluster) install(app *simulated) {
+	if c.app != nil {
+		c.earlier = c.runs()
+	}
+
+	c.app = app
+	c.supplied = ""
+	c.inputs = ""
+	c.shared = &simulated{env: app.env, Activities: app.Activities, addon: "shared", syncer: app.syncer}
+	c.shared.describe = func(manifest.Set) (string, bool) { return "", true }
 
 	app.describe = func(set manifest.Set) (string, bool) {
 		tag := app.tagOfDeployment(set)
-		return tag, !slices.ContainsFunc(wordsOf(tag), isBadWord)
+		isUpgrade := app.status.Adopted && app.status.Sync != nil && app.status.Sync.RollbackTo == 0
+
+		return tag, !isBroken(wordsOf(tag)) && (!isUpgrade || !runsFailingHook(tip(app.ran).tag, tag))
+	}
+}
+
+// runs returns all that app has run, up to now.
+func (c *simulatedCluster) runs() []tagRun {
+	runs := slices.Clone(c.app.ran)
+	for i := range runs {
+		runs[i].to = c.app.Now()
+
+		if i+1 < len(runs) {
+			runs[i].to = runs[i+1].from
+		}
 	}
 
-	return &simulatedCluster{app: app, shared: shared}
+	return slices.Concat(c.earlier, runs)
 }
 
 func (c *simulatedCluster) ServeHTTP(w http.ResponseWriter, r *http.Request) {

@@ -26,7 +26,9 @@ import (
 
 // TestSoakSimulatedMonths draws a month for three or four clusters: good and bad edits, variables, overrides, values files,
 // a supplied ConfigMap, pins, deselections, reverts, rollbacks and outages of staging. Its oracle knows which edits are
-// bad. It checks that:
+// bad. It also draws an edit that works only with another, a crash that ends by itself, a failing upgrade hook and a
+// rebuilt staging. It checks that:
+//   - with default settings, each automatic sync names a release that has really soaked, and has every new value;
 //   - no cluster applies a bad edit unasked, if a cluster that it follows got that edit, or a bad value of its own from the
 //     same commit;
 //   - each hold ends by itself, or fairlead status lists it with a remedy;

@@ -44,11 +44,15 @@ type month struct {
 	system   string
 	names    []string
 	clusters map[string]monthCluster
+	// simulated has the same clusters, unless they are real. soak is then their soak time.
+	simulated map[string]*simulatedCluster
+	soak      time.Duration
 	// advance lets one step of time pass. longestWait is the number of steps after which every wait has shown progress.
 	advance     func()
 	longestWait int
 
-	random          *rand.Rand
+	random *rand.Rand
+	// approveUntested is the default, so it is written only if it is false.
 	approveUntested bool
 	edits           int
 	log             []string
@@ -59,7 +63,8 @@ type month struct {
 func newMonth(t *testing.T, seed uint64, system string) *month {
 	m := &month{T: t, system: system, clusters: map[string]monthCluster{}, random: rand.New(rand.NewPCG(seed, 0))} // #nosec G404 -- a seeded test
 	m.names = []string{"staging", "eu", "us", "ap"}[:3+m.random.IntN(2)]
-	m.approveUntested = m.random.IntN(3) == 0
+	m.simulated = map[string]*simulatedCluster{}
+	m.approveUntested = m.random.IntN(4) > 0
 
 	tree := newMonthTree(m.names)
 	m.repo = testutil.NewGitRepo(t, tree.files(system))
@@ -91,7 +96,10 @@ func (m *month) gitSync(cluster string, soak time.Duration, followed func(name s
 	if len(follow) > 0 {
 		g.Spec.Follow = follow
 		g.Spec.Soak = soak.String()
-		g.Spec.ApproveUntested = m.approveUntested
+	}
+
+	if len(follow) > 0 && !m.approveUntested {
+		g.Spec.ApproveUntested = new(false)
 	}
 
 	return g
@@ -109,8 +117,12 @@ func (m *month) play() {
 
 	events := []func(){
 		m.goodSharedCommits, m.goodSharedCommits, m.badSharedEdit, m.ownValues, m.badOwnValues, m.badOwnValues, m.upgradeAndPin,
-		m.toggleSelection, m.toggleOutage, m.rollBackByHand, m.repairAll,
+		m.toggleSelection, m.toggleOutage, m.rollBackByHand, m.repairAll, m.renameAndPin,
 	}
+	if len(m.simulated) > 0 {
+		events = append(events, m.editThatNeedsAnother, m.crashAndRecover, m.failingUpgradeHook, m.rebuildStaging)
+	}
+
 	answers := []func(){m.fixStagingAlone, m.revertStagingAlone, m.revert, m.fixAll, m.deselectStaging, m.approveStaging}
 
 	for range monthEvents {
@@ -132,6 +144,10 @@ func (m *month) play() {
 	m.setDown(false)
 	m.settle()
 	m.checkSafety()
+
+	for name := range m.simulated {
+		m.checkUnaskedSyncs(name)
+	}
 }
 
 func pick[T any](random *rand.Rand, choices []T) T { return choices[random.IntN(len(choices))] }

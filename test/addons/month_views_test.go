@@ -54,7 +54,7 @@ func (m *month) possibleStates(cluster string) []string {
 	}
 
 	// A bad release that has nothing to go back to stays.
-	if releases := m.clusters[cluster].releases(); slices.ContainsFunc(wordsOf(releases[len(releases)-1]), isBadWord) {
+	if releases := m.clusters[cluster].releases(); isBroken(wordsOf(releases[len(releases)-1])) {
 		return []string{settled, api.StateFailed}
 	}
 
@@ -64,17 +64,6 @@ func (m *month) possibleStates(cluster string) []string {
 // runsDefinitionOf reports whether a cluster runs what a commit gives it, apart from the values of the supplier.
 func (m *month) runsDefinitionOf(cluster string, commit monthCommit) bool {
 	releases := m.clusters[cluster].releases()
-	if len(releases) == 0 || !commit.selects(cluster) {
-		return false
-	}
 
-	running := wordsOf(releases[len(releases)-1])[1:]
-
-	for i, word := range commit.words(cluster) {
-		if supplied := monthSettings[i] == bySupplier || monthSettings[i] == bySuppliedVariable; !supplied && word != running[i] {
-			return false
-		}
-	}
-
-	return true
+	return len(releases) > 0 && commit.gives(cluster, wordsOf(releases[len(releases)-1])[1:])
 }

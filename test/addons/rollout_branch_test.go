@@ -63,7 +63,7 @@ func TestProductionRunsNoHalfOfAPullRequest(t *testing.T) {
 	for _, style := range mergeStyles {
 		t.Run(style, func(t *testing.T) {
 			s, p := simulate(t, "", promotionCase{layout: oneBranch, kustomize: true}.seed())
-			merge := s.flagThenImage(style, "flag", "t1")
+			merge := s.pullRequest(style, func(t *tree) { t.setBase(valuePart, "flag") }, func(t *tree) { t.setBase(tagPart, "t1") })
 			s.main.Push("Add a README", map[string]string{"README.md": "text"})
 			s.pass(1)
 

@@ -63,7 +63,7 @@ func (c promotedCase) override() {
 
 	c.replace("values/common.yaml", "workers: 2", "workers: 4")
 	c.outlastSoak()
-	c.awaitCause(addons.HoldRejected, bad, "data.backend")
+	c.awaitCause(addons.HoldStalled, bad, "data.backend")
 	c.awaitData("backend", "db.production.example:5432")
 
 	c.replace("values/common.yaml", "port: 9", "port: 5432")
@@ -71,17 +71,17 @@ func (c promotedCase) override() {
 }
 
 func (c promotedCase) trial() {
-	tried := c.replace("values/staging.yaml", "host:", "workers: 4\nhost:")
+	c.replace("values/staging.yaml", "host:", "workers: 4\nhost:")
 	c.outlastSoak()
-	removed := c.replace("values/staging.yaml", "workers: 4\n", "")
+	c.replace("values/staging.yaml", "workers: 4\n", "")
 	c.outlastSoak()
 
 	c.replace("values/production.yaml", "host:", "workers: 4\nhost:")
-	c.awaitCause(addons.HoldStalled, "waiting for approval", tried, removed)
+	c.awaitCause(addons.HoldStalled, "waiting for approval", "data.workers")
 
 	c.replace("values/common.yaml", "port: 5432", "port: 5433")
 	c.outlastSoak()
-	c.awaitCause(addons.HoldStalled, "waiting for approval", tried, removed)
+	c.awaitCause(addons.HoldStalled, "waiting for approval", "data.workers")
 
 	status, _ := c.production.tryFairlead("status") // it fails while something needs attention
 	c.wantText(status, "fairlead addon sync "+c.name)
@@ -160,6 +160,7 @@ func (p *pipeline) install(t *testing.T, name string, files map[string]string) p
 	spec.Path = "production"
 	spec.Soak = caseSoak.String()
 	spec.Follow = []addons.FollowedCluster{{Name: "staging", URL: p.staging.apiURL, TokenSecretRef: &addons.SecretRef{Name: "staging-read"}}}
+	spec.ApproveUntested = new(false)
 	follower := &addons.GitSync{ObjectMeta: metav1.ObjectMeta{Name: name}, Spec: spec}
 	p.production.must(p.production.client.Create(t.Context(), follower))
 	p.production.awaitAddon(name, "Ready", (*addons.AddonStatus).Ready)

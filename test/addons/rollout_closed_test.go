@@ -106,7 +106,7 @@ func newSettingsRun(t *testing.T, seed uint64, sum *tally) *settingsRun {
 	s.pass(2)
 
 	g := s.pair.production.gitSync()
-	g.Spec.ApproveUntested = s.approveUntested
+	g.Spec.ApproveUntested = &s.approveUntested
 	s.pair.production.must(s.pair.production.Client.Update(t.Context(), g))
 	s.pair.production.approves = s.answer
 	s.pair.staging.idle = func() bool { return s.pair.staging.gitSync().Status.Commit == s.commits[s.main] }
@@ -123,7 +123,7 @@ func (s *settingsRun) idleWorkload(seed uint64) {
 	s.approveUntested = true
 
 	g := s.pair.production.gitSync()
-	g.Spec.ApproveUntested = true
+	g.Spec.ApproveUntested = nil
 	s.pair.production.must(s.pair.production.Client.Update(s.Context(), g))
 }
 

@@ -31,7 +31,7 @@ func TestSoakSimulatedSequences(t *testing.T) {
 }
 
 // With this seed, both clusters have the same texts and lists.
-func TestSoakTheMostSimilarReleaseDecides(t *testing.T) {
+func TestSoakAWorkaroundInStagingAsks(t *testing.T) {
 	parallelUnlessLong(t)
 
 	playLikeness(t, 257)
@@ -80,28 +80,6 @@ func seedsFrom(first, count uint64) (seeds []uint64) {
 	}
 
 	return seeds
-}
-
-// A report of 0.5.0 is judged by its sources. The sequences must be hard enough to make that fail often.
-func TestSoakSequencesDefeatSources(t *testing.T) {
-	parallelUnlessLong(t)
-
-	sequences := testutil.PickSize(8, 32)
-	repository := serveParts(t, 5*sequenceSteps)
-	faults := 0
-	for seed := range uint64(sequences) {
-		s, p := simulate(t, repository, seed)
-		p.staging.sourcesOnly = true
-		s.play(sequenceSteps)
-		s.pass(3)
-		if s.unsafe() != "" {
-			faults++
-		}
-	}
-	t.Logf("%d of %d sequences have a fault", faults, sequences)
-	if faults < sequences/8 {
-		t.Errorf("want at least %d", sequences/8)
-	}
 }
 
 // TestSoakPromotionOnRealClusters runs the cases about rendered fields, and then random sequences: in a long run, a

@@ -91,6 +91,7 @@ func connect(t *testing.T, staging, production *stage, soak, interval time.Durat
 	e.must(p.production.client.Create(t.Context(), token))
 	spec.Path, spec.Soak = "production", soak.String()
 	spec.Follow = []addons.FollowedCluster{{Name: "staging", URL: p.staging.apiURL, TokenSecretRef: &addons.SecretRef{Name: token.Name}}}
+	spec.ApproveUntested = new(false) // each cluster has its own values, so even a first install is untested
 	e.must(p.production.client.Create(t.Context(), &addons.GitSync{ObjectMeta: metav1.ObjectMeta{Name: "main"}, Spec: spec}))
 	return p
 }

@@ -111,7 +111,7 @@ var renderedCases = map[string]promotionCase{
 		s.inOverlay(false, tagPart, "")
 		s.pass(1)
 		s.inOverlay(true, tagPart, "t1")
-	}, "", "waiting for approval: staging has reverted image app:t1: it got the value with commit", ""},
+	}, "", "waiting for approval: staging has not run image app:t1 yet", ""},
 }
 
 var historyCases = map[string]promotionCase{
@@ -119,7 +119,7 @@ var historyCases = map[string]promotionCase{
 		s.inBase(tagPart, "bad")
 		s.pass(1)
 		s.inOverlay(true, tagPart, "t1")
-	}, "", "staging has not run image app:t1 yet", ""},
+	}, "", "(image app:t1), and is not healthy", ""},
 	"production reads a revert before staging does": {oneBranch, true, func(s *stagedRun) {
 		s.setWindow(false)
 		s.inBase(tagPart, "t1")
@@ -139,7 +139,7 @@ var historyCases = map[string]promotionCase{
 		s.inOverlay(false, tagPart, "t0")
 		s.pass(1)
 		s.inOverlay(true, tagPart, "t1")
-	}, "t1_1.0.0_v0_same t2_1.0.0_v0_same t1_1.0.0_v0_same", "", ""},
+	}, "t1_1.0.0_v0_same t2_1.0.0_v0_same", "waiting for approval: staging has not run image app:t1 yet", ""},
 	"a soaked tag moves into the base while staging tries a bad one": {oneBranch, true, func(s *stagedRun) {
 		s.inOverlay(false, tagPart, "t1")
 		s.pass(2)
@@ -147,7 +147,7 @@ var historyCases = map[string]promotionCase{
 			t.base[tagPart] = "t1"
 			t.staging.shared[tagPart] = "bad"
 		})
-	}, "t1_1.0.0_v0_same", "", ""},
+	}, "", "(image app:t1), and is not healthy", ""},
 	"a soaked value moves into the base while staging tries a bad one, beside a joined value": {oneBranch, true, func(s *stagedRun) {
 		s.setWindow(false)
 		s.inOverlay(false, valuePart, "v1")
@@ -158,7 +158,7 @@ var historyCases = map[string]promotionCase{
 			t.base[valuePart] = "v1"
 			t.staging.shared[valuePart] = "bad"
 		})
-	}, "t0_1.0.1_v0_same t0_1.0.1_v1_same", "", ""},
+	}, "t0_1.0.1_v0_same", "env.VALUE.value), and is not healthy", ""},
 	"another value enters the base while staging tries a bad one": {oneBranch, true, func(s *stagedRun) {
 		s.commit(func(t *tree) {
 			t.base[valuePart] = "v1"
@@ -209,7 +209,7 @@ var historyCases = map[string]promotionCase{
 		s.inBase(valuePart, "fixed")
 		s.unpromoted = s.unpromoted[1:2]
 		s.promote(false)
-	}, "", "(values.value) before the end of its soak", ""},
+	}, "", "waiting for approval: staging has not run this cluster's value", ""},
 	"the source follows a branch of another repository": {oneBranch, false, func(s *stagedRun) {
 		values := testutil.NewGitRepo(s, map[string]string{"values/shared.yaml": "value: v0\n"})
 		s.source = fmt.Sprintf("repo: %q, revision: main", values.Remote)
@@ -244,17 +244,16 @@ func TestPromotionThroughGitHistories(t *testing.T) {
 	}
 }
 
-// An add-on without a rendered history is judged by its sources, so the oracle must find the faults of that method.
-func TestTheOracleFindsWhatSourcesMiss(t *testing.T) {
+func TestAFollowerOfAClusterWithoutRecordsAsks(t *testing.T) {
 	t.Parallel()
 
-	repository := serveParts(t, 1)
-	for _, name := range []string{"patch", "overridden-tag", "reverted-in-its-own-folder"} {
-		s, p := simulate(t, repository, renderedCases[name].seed())
-		p.staging.sourcesOnly = true
-		renderedCases[name].run(s)
-		if s.unsafe() == "" {
-			t.Errorf("%s: the oracle found no fault; production ran %s", name, s.applied())
-		}
+	s, p := simulate(t, "", promotionCase{layout: oneBranch, kustomize: true}.seed())
+	p.staging.withoutSoaks = true
+	s.inBase(tagPart, "t1")
+	s.pass(2)
+
+	const want = "waiting for approval: staging has no record of its releases; if it runs Fairlead 0.12.0, upgrade it"
+	if got := p.production.status.Hold.Message; got != want || s.applied() != "" {
+		t.Errorf("production ran %q with the hold %q, want only the hold %q", s.applied(), got, want)
 	}
 }

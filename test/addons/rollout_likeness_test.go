@@ -14,7 +14,7 @@ import (
 type likenessCase struct {
 	// commits has the edits of each commit, as FILE.NAME=VALUE. An empty value removes the setting.
 	commits []string
-	// fatal, if it is set, is a combination of settings that fails. Production would get it, and so must wait.
+	// fatal, if it is set, is a combination of settings that fails. Production would get it, and so must ask.
 	fatal knobs
 	// slow lets the first commit be healthy despite that.
 	slow bool
@@ -69,7 +69,7 @@ var likenessCases = map[string]likenessCase{
 }
 
 // With this seed, the clusters share a branch, their texts and lists differ, and staging has no remediation.
-func TestTheMostSimilarReleaseDecides(t *testing.T) {
+func TestAWorkaroundInStagingAsks(t *testing.T) {
 	t.Parallel()
 	playLikeness(t, 230)
 }
@@ -83,6 +83,10 @@ func playLikeness(t *testing.T, seed uint64) {
 }
 
 func (c likenessCase) run(s *settingsRun) {
+	if c.fatal != nil {
+		s.pair.production.approves = nil
+	}
+
 	for i, edits := range c.commits {
 		if c.fatal != nil && (i > 0 || !c.slow) {
 			s.pair.staging.describe = c.describe
@@ -102,8 +106,8 @@ func (c likenessCase) run(s *settingsRun) {
 		s.Errorf("production runs %s, want %s: %s", got, want, hold.Message)
 	}
 
-	if c.fatal != nil && (len(production.ran) != 1 || hold.Cause != string(addons.HoldRejected)) {
-		s.Errorf("production runs %s with the hold %+v, want its first release and the cause Rejected", got, hold)
+	if c.fatal != nil && (len(production.ran) != 1 || hold.Cause != string(addons.HoldStalled)) {
+		s.Errorf("production runs %s with the hold %+v, want its first release and a question", got, hold)
 	}
 }
 

@@ -131,6 +131,9 @@ func (s *stagedRun) gitSync(production bool, interval time.Duration, staging str
 		g.Spec.Repo, g.Spec.Branch = s.release.Remote, s.release.Git("branch", "--show-current")
 		g.Spec.Soak = s.soak.String()
 		g.Spec.Follow = []addons.FollowedCluster{{Name: "staging", URL: staging}}
+
+		// Each cluster has its own namespace and registry, so even the first install is untested.
+		g.Spec.ApproveUntested = new(false)
 	}
 	return g
 }
@@ -203,8 +206,8 @@ type simulated struct {
 	// policy says when the pod gets the applied render. inPod is the render with which it started.
 	policy         podPolicy
 	applied, inPod manifest.Set
-	// sourcesOnly makes the report like that of 0.5.0.
-	sourcesOnly bool
+	// withoutSoaks makes the report like that of 0.12.0.
+	withoutSoaks bool
 	// autoscales makes the workload's status change in each step, so that the status is written again. It remains healthy.
 	autoscales bool
 	// idle, if it is set, reports whether a poll of git would find nothing to do. Skipping those only saves time.
@@ -213,6 +216,16 @@ type simulated struct {
 	describe func(manifest.Set) (tag string, healthy bool)
 	// approves, if it is set, is asked whether to override a hold of the render with the given tag.
 	approves func(hold wire.AddonHold, tag string) bool
+	// unasked has the syncs that went ahead without a hold or an approval.
+	unasked []unaskedSync
+	// paused stands for `addon suspend --local`.
+	paused bool
+}
+
+// unaskedSync is an automatic sync. from is the tag that it replaced, and is empty for an install.
+type unaskedSync struct {
+	from, tag, note string
+	at              time.Time
 }
 
 func newSimulated(t *testing.T, clock *clocktesting.FakePassiveClock, g *addons.GitSync) *simulated {
@@ -241,8 +254,8 @@ func newSimulated(t *testing.T, clock *clocktesting.FakePassiveClock, g *addons.
 func (c *simulated) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	// The report also serves as a list of objects, none of which is unhealthy.
 	report, _ := promotion.Read(r.Context(), c.Client, "", c.Now()) // reading memory cannot fail
-	if a := report.Find("app"); a != nil && c.sourcesOnly {
-		a.Rendered = nil
+	if a := report.Find("app"); a != nil && c.withoutSoaks {
+		a.Soaks = nil
 	}
 	_ = json.NewEncoder(w).Encode(report)
 }
@@ -289,6 +302,12 @@ func (c *simulated) step(poll bool) {
 		c.status = wire.AddonStatus{}
 		return
 	}
+
+	if c.paused {
+		c.publishPause(a)
+		return
+	}
+
 	if c.status.Sync != nil {
 		c.rollBack(wire.AddonRollback{Revision: a.Status.LastHealthy(), SourceHash: c.status.Sync.Hash, Automatic: true})
 	}
@@ -330,6 +349,10 @@ func (c *simulated) step(poll bool) {
 			s.Hold = holds.Schedule
 		}
 		if s.Hold.Reason == "" {
+			if holds.Follow.Reason == "" {
+				c.noteUnasked(holds.Note)
+			}
+
 			c.upgrade(s, a.Spec.Remediation != nil, holds.Note)
 			return
 		}
@@ -338,6 +361,39 @@ func (c *simulated) step(poll bool) {
 	if !reflect.DeepEqual(s, c.status) || c.autoscales {
 		c.publish(s, c.plannedDigest, nil)
 	}
+}
+
+func (c *simulated) noteUnasked(note string) {
+	sync := unaskedSync{note: note, at: c.Now()}
+	sync.tag, _ = c.describe(c.planned.Set)
+
+	if c.status.Adopted {
+		sync.from = tip(c.ran).tag
+	}
+
+	c.unasked = append(c.unasked, sync)
+}
+
+func (c *simulated) publishPause(a *addons.Addon) {
+	c.render(a)
+
+	s := c.status
+	s.ObservedGeneration = a.Generation
+	s.Phase = wire.AddonSuspended
+
+	if !reflect.DeepEqual(s, c.status) {
+		c.publish(s, "", nil)
+	}
+}
+
+// setHealth publishes a change of the running release's health.
+func (c *simulated) setHealth(health addons.HealthStatus) {
+	c.ran[len(c.ran)-1].to = c.Now()
+	c.ran = append(c.ran, tagRun{tag: tip(c.ran).tag, healthy: health == addons.HealthHealthy, from: c.Now(), to: c.Now()})
+
+	s := c.status
+	s.Health.Status = string(health)
+	c.publish(s, c.plannedDigest, nil)
 }
 
 // staysRolledBack reports whether the source still has the definition that a rollback undid.
@@ -360,6 +416,10 @@ func (c *simulated) upgrade(s wire.AddonStatus, rollsBack bool, note string) {
 	s.PlanHash = ""
 	s.Phase = wire.AddonSyncing
 	s.Sync = &wire.AddonSync{Lifecycle: wire.LifecycleUpgrade, Hash: c.planned.Content}
+
+	if !s.Adopted {
+		s.Sync.Lifecycle = wire.LifecycleInstall
+	}
 
 	chosen := attribution.Choose(attribution.FactsOf(c.app(), c.planned.Commit))
 	s.Sync.Attribution = wire.AddonAttribution{Commit: chosen.Commit, Cause: string(chosen.Cause)}

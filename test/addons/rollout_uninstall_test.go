@@ -98,7 +98,7 @@ func TestAnUninstallSoaks(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			s, p := simulate(t, "", promotionCase{layout: c.layout, kustomize: true}.seed())
 			g := p.production.gitSync()
-			g.Spec.ApproveUntested = c.approveUntested
+			g.Spec.ApproveUntested = &c.approveUntested
 			p.production.must(p.production.Client.Update(t.Context(), g))
 			s.pushOld("Add old", oldDefinition, both...)
 			s.pass(0.5)

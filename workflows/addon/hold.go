@@ -22,7 +22,7 @@ func waitsForSchedule(holds wire.AddonHolds, running bool) bool {
 	return holds.Schedule.Reason == wire.HoldFreeze || holds.Schedule.Reason != "" && !running
 }
 
-// withHoldNote prefixes the text of a finished sync with what the followed clusters did not vouch for.
+// withHoldNote prefixes the text of a finished sync with the followed clusters' evidence, or with the hold that a person overrode.
 func (s *State) withHoldNote(holds wire.AddonHolds, text string) string {
 	switch {
 	case holds.Follow.Reason != "" && s.Sync != nil && s.Sync.Approver.Name != "":

@@ -46,6 +46,9 @@ type ContentHistory struct {
 	// last record also has a digest for each whole text and list.
 	// +optional
 	Format int32 `json:"format,omitempty"`
+	// dropped counts the records that are no longer listed. The first listed record has the next number.
+	// +optional
+	Dropped int64 `json:"dropped,omitempty"`
 	// partial is true if the add-on had content before the first record.
 	// +optional
 	Partial bool `json:"partial,omitempty"`
@@ -106,6 +109,8 @@ func (h *ContentHistory) fit(bytes int) int {
 	rejected, _ := base64.StdEncoding.DecodeString(h.Rejected) // only Fairlead writes the digests
 	for _, dropped := range h.Records[:len(h.Records)-len(fitting)] {
 		h.Partial = true
+		h.Dropped++
+
 		if dropped.HealthySeconds == 0 {
 			digests, _ := base64.StdEncoding.DecodeString(dropped.Digests)
 			rejected = append(rejected, digests...)

@@ -77,8 +77,8 @@ func (s *AddonStatus) Fit() {
 	}
 	s.Conditions = s.Conditions[:min(len(s.Conditions), maxConditions)]
 
-	// Heals and corrections take their space from the objects, which the inventory has in full.
-	s.Objects = first(s.Objects, maxObjects, objectsBytes-s.fitHistory()-s.fitCorrections())
+	// Heals, corrections and soaks take their space from the objects, which the inventory has in full.
+	s.Objects = first(s.Objects, maxObjects, objectsBytes-s.fitHistory()-s.fitCorrections()-s.fitSoaks())
 
 	for i := range s.Recreated {
 		s.Recreated[i].Object = truncate(s.Recreated[i].Object, reasonBytes)

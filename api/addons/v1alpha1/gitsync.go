@@ -67,6 +67,11 @@ func (g *GitSync) SoakTime() time.Duration {
 	return soak
 }
 
+// ApprovesUntested returns spec.approveUntested, or its default.
+func (g *GitSync) ApprovesUntested() bool {
+	return g.Spec.ApproveUntested == nil || *g.Spec.ApproveUntested
+}
+
 // Incomplete reports whether the last sync failed before it had applied every valid definition.
 func (s *GitSyncStatus) Incomplete() bool {
 	ready := meta.FindStatusCondition(s.Conditions, ConditionReady)

@@ -137,9 +137,9 @@ type GitSyncSpec struct {
 	// +optional
 	Soak string `json:"soak,omitempty"`
 	// approveUntested makes a change wait for approval if a followed cluster cannot test it, because only this cluster
-	// has it. By default, such a change is applied with a note in the add-on's history.
+	// has it. If it is false, such a change is applied with a note in the add-on's history. Defaults to true.
 	// +optional
-	ApproveUntested bool `json:"approveUntested,omitempty"`
+	ApproveUntested *bool `json:"approveUntested,omitempty"`
 	// windows allow changes to this GitSync's add-ons only while one of them is open.
 	// +kubebuilder:validation:MaxItems=16
 	// +listType=atomic

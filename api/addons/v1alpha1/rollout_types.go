@@ -67,15 +67,18 @@ type HoldCause string
 
 // The causes of a hold.
 const (
-	// HoldUntested means that only this cluster has the change, and that the GitSync sets approveUntested.
+	// HoldUntested means that the followed cluster cannot test the change, for example because only this cluster has it.
 	HoldUntested HoldCause = "Untested"
 	// HoldBehind means that the followed cluster gets commits faster than they can soak.
 	HoldBehind HoldCause = "Behind"
-	// HoldStalled means that the followed cluster is not going to soak the change, for example because it has reverted it.
+	// HoldStalled means that no soaked release of the followed cluster covers the change, and that none is on its way.
 	HoldStalled HoldCause = "Stalled"
 	// HoldRejected means that a part of the change failed in the followed cluster, or was rolled back there.
 	HoldRejected HoldCause = "Rejected"
 )
+
+// Asks reports whether a hold with this cause waits for a person's approval.
+func (c HoldCause) Asks() bool { return c == HoldUntested || c == HoldStalled }
 
 // Hold describes why a plan or an uninstall is not executed yet.
 type Hold struct {
@@ -85,6 +88,10 @@ type Hold struct {
 	// cause is set if a hold with the reason Follow needs attention.
 	// +optional
 	Cause HoldCause `json:"cause,omitempty"`
+	// askedIn names a followed cluster in which the change waits for an approval too. An approval here skips its soak.
+	// +kubebuilder:validation:MaxLength=63
+	// +optional
+	AskedIn string `json:"askedIn,omitempty"`
 	// message gives the details.
 	// +kubebuilder:validation:MaxLength=1024
 	// +optional

@@ -174,6 +174,11 @@ type AddonStatus struct {
 	// of a value that comes from a Secret or from decryption.
 	// +optional
 	Rendered *ContentHistory `json:"rendered,omitempty"`
+	// soaks says what the latest releases ran and how they fared, oldest first, for the clusters that follow this one.
+	// +kubebuilder:validation:MaxItems=30
+	// +listType=atomic
+	// +optional
+	Soaks []SoakRecord `json:"soaks,omitempty"`
 	// unrun lists the changed inputs of workloads that no pod ran when their release became healthy. For the clusters
 	// that follow this one, such an input starts to soak when a pod does.
 	// +kubebuilder:validation:MaxItems=64

@@ -22,7 +22,11 @@ const DefaultClustersFile = "clusters.yaml"
 var parsedClusters = lru.New(16)
 
 // Scope says for which cluster definitions are resolved. Cluster is empty if none is named.
-type Scope struct{ Cluster, ClustersFile string }
+type Scope struct {
+	Cluster, ClustersFile string
+	// Later, if it is set, is used for a commit from before the cluster was added to the clusters file.
+	Later *definition.Clusters
+}
 
 // ScopeOf returns the scope of a GitSync.
 func ScopeOf(g *addons.GitSync) Scope {
@@ -66,7 +70,12 @@ func (s Scope) Clusters(files fs.FS) *definition.Clusters {
 		return nil
 	}
 
-	return ReadClusters(files, s.ClustersFile)
+	all := ReadClusters(files, s.ClustersFile)
+	if s.Later != nil && all.Err == nil && all.Find(s.Cluster) == nil {
+		return s.Later
+	}
+
+	return all
 }
 
 // Read returns a definition file of a commit, resolved with that commit's clusters file.

@@ -1,6 +1,7 @@
 package definition
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -52,6 +53,12 @@ type Cluster struct {
 
 	// variables has decoded JSON values. It includes the defaults and the name.
 	variables map[string]any
+}
+
+// Text returns the value of a variable as JSON. c may be nil, and then has no variables.
+func (c *Cluster) Text(variable string) string {
+	text, _ := json.Marshal(cmp.Or(c, &Cluster{}).variables[variable]) // the value was decoded from JSON
+	return string(text)
 }
 
 // clusterEntry is the schema of a Cluster.

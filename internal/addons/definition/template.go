@@ -91,6 +91,25 @@ func (t *Template) Resolve(all *Clusters, cluster string, variables *Cluster) (*
 	return build(doc, found)
 }
 
+// VariablesRead returns the names of the variables in the fields that a cluster gets, including overridden ones.
+func (t *Template) VariablesRead(c *Cluster) (names []string) {
+	shared := maps.Clone(t.fields)
+	delete(shared, fieldOverrides)
+
+	text := fmt.Sprint(shared)
+	for _, o := range matching(t.overrides, c) {
+		text += fmt.Sprint(o.fields)
+	}
+
+	for _, match := range placeholderForm.FindAllStringSubmatch(text, -1) {
+		if isPlaceholder(match) {
+			names = append(names, match[2])
+		}
+	}
+
+	return names
+}
+
 // Hides reports whether an override keeps the named cluster from getting a change that t makes to an earlier version.
 // `was` and `is` are the clusters files of the two versions.
 func (t *Template) Hides(before *Template, was, is *Clusters, cluster string) bool {

@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -13,8 +14,20 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
-// ChartInput prefixes the name of the input that holds a chart's version.
-const ChartInput = "the version of chart "
+// The names of some inputs, or their prefixes.
+const (
+	// ChartInput holds a chart's version, ChartDigestInput its digest, and ChartFileInput a file of a chart in git.
+	ChartInput       = "the version of chart "
+	ChartDigestInput = "helm.digest"
+	ChartFileInput   = "chart/"
+	// ValuesInput holds one of a chart's values. Of several with one name, only one is in effect.
+	ValuesInput = "values."
+)
+
+// IsChartInput reports whether the input with a name is the version or a file of a chart.
+func IsChartInput(name string) bool {
+	return strings.HasPrefix(name, ChartInput) || strings.HasPrefix(name, ChartFileInput)
+}
 
 // Digest identifies one input of an add-on, such as a value or a file. Its upper half is a hash of the input's name,
 // and its lower half a hash of the value.
@@ -32,8 +45,27 @@ func (d Digest) value() uint32 { return uint32(d & 0xffffffff) }
 // its base.
 type Content = sets.Set[Digest]
 
+// Names is a set of the upper halves of digests.
+type Names = sets.Set[uint32]
+
+// Differing returns the names of the inputs in which two contents differ.
+func Differing(a, b Content) Names { return namesOf(a.SymmetricDifference(b)) }
+
 // Inputs maps each digest of some content to the name of its input.
 type Inputs map[Digest]string
+
+// Named returns the sorted names of those inputs whose digests have one of the given upper halves.
+func (in Inputs) Named(names Names) []string {
+	found := sets.New[string]()
+
+	for digest, name := range in {
+		if names.Has(digest.name()) {
+			found.Insert(name)
+		}
+	}
+
+	return sets.List(found)
+}
 
 // Version is a record of a ContentHistory, with its content decoded.
 type Version struct {

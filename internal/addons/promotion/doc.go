@@ -1,17 +1,14 @@
 // Package promotion decides whether the followed clusters have run a change to an add-on, and stores the freeze. Its
-// package follow reads the digests of a change, and has the gate that holds it. docs/addons/follow.md and
-// docs/addons/rollouts.md describe the feature for users.
+// package follow reads git and the stored renders for it, and has the gate that holds a change. docs/rules/promotion.md
+// describes the rules for users.
 //
 //	followed cluster                     following cluster
 //
-//	workload                             attribution
-//	  | whether the pods run the change    | the commit that changed the Addon
-//	  v                                    v
 //	follow.Reader.Record                 follow.Reader.Pending
-//	  | digests in the Addon's status      | the digests of the planned change
+//	  | records in the Addon's status      | the digests of the planned change
 //	  v                                    v
 //	NewReport ---- GET /v1/rollouts ---> Judge
-//	                                       | whether that cluster has run the change
+//	                                       | whether a soaked release covers the change
 //	                                       v
 //	           window, FreezeSwitch ---> follow.Gate
 //	                                       |
@@ -19,23 +16,18 @@
 //	                                     a hold, or the sync
 //
 // activities/gitsync chooses the commit that each Addon gets, in version.go and soaked.go. activities/addon calls the
-// gate in hold.go, and records the digests in followers.go.
+// gate in hold.go, and writes the records in followers.go.
 //
 // # The judge
 //
-// Start at standing.go, whose table lists what a followed cluster's history can say about one edit. Judge.Verdict in
-// judge.go is the entry point. It splits a change into edits (edit.go), and takes three steps:
+// Start at the list in rules.go. The rules are pure functions of the facts, which facts.go takes from the report and
+// gather.go from git. cover.go says whether a release covers a change, and failure.go which edits a failure belongs to.
 //
-//  1. gather.go collects the evidence for each edit. Its value may have run in the followed cluster's sources (inputs.go)
-//     or renders (rendered.go, evidence.go). Otherwise a counterpart may have (counterpart.go, trace.go). timeline.go
-//     finds the edit's commit, and commitoutcome.go how that commit has fared there.
-//  2. rules.go adds the objections for definitions with the field clusters. rejections.go records the rejected edits.
-//  3. standing.go words the verdict from the worst finding.
+// # The records
 //
-// A verdict then waits until the followed cluster has read git as far as this one. supplier.go also waits for the add-ons
-// that deploy a change's ConfigMaps.
+// soak.go records what each release ran and how it fared. Its records refer to two histories of digests: that of the
+// inputs (content.go) and that of the rendered fields (fields.go). provenance.go adds to those the outcomes that a
+// follower of 0.12.0 reads. report.go builds what a cluster serves to its followers, and remote.go reads it.
 //
-// report.go builds what a cluster serves to its followers, and remote.go reads it. content.go and fields.go record the
-// histories in that report. commits.go has the rules for an add-on that has no such history.
-// imposed.go and dropped.go record on an Addon the holds and dependencies that outlast its GitSync or definition.
+// rejections.go, imposed.go and dropped.go record on an Addon what must outlast a followed cluster, a GitSync or a definition.
 package promotion

@@ -2,58 +2,60 @@ package promotion
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"strings"
 
 	"k8s.io/apimachinery/pkg/util/sets"
 )
 
-// edit is one difference between the running and the proposed content. Its digest is as the followed cluster has it.
+// edit is a rendered value that a change brings. The Digest of a removal is absent(name).
 type edit struct {
 	Field
 
-	removes bool
-	// isInput is true for an edit of the sources, and false for one of the render.
-	isInput bool
-	// replaces is the field that a TagField replaces, if its image remains the same.
-	replaces Field
-	// ranHere is true if this cluster has run content with the edit.
-	ranHere bool
+	// theirs is the digest that the value would have in the followed cluster.
+	theirs Digest
 	// explained is true for a whole text or list whose changed entries say all that there is to say about its change.
 	explained bool
-	// counterpart is set only for an edit of the sources.
-	counterpart counterpart
 }
 
-func (e edit) in(content Content) bool { return content.Has(e.Digest) != e.removes }
+// absent returns the value of a field that a render lacks.
+func absent(name uint32) Digest { return Digest(name)<<32 | 0xffffffff }
 
-// returns reports whether the edit sets a value that this cluster has run.
-func (e edit) returns() bool { return e.ranHere && !e.removes }
+// completed returns content with the value absent for each of the names that it lacks.
+func completed(content Content, names Names) Content {
+	out := content.Clone()
+	for name := range names.Difference(namesOf(content)) {
+		out.Insert(absent(name))
+	}
+
+	return out
+}
 
 // editsOf lists a change's edits by kind and name. Replacing a value is one edit, not also the removal of the old value.
 func editsOf(change Rendering) (edits []edit) {
-	removed := onlyIn(change.Running, change.Proposed)
-	common := digestsOf(change.Running).Intersection(digestsOf(change.Proposed))
-	set := sets.New[uint32]()
+	running := digestsOf(change.Running)
+	proposed := digestsOf(change.Proposed)
+	common := running.Intersection(proposed)
+	names := namesOf(proposed)
+	replaced := map[uint32][]Digest{}
 
-	for _, f := range onlyIn(change.Proposed, change.Running) {
-		var old Field
-
-		replaced := func(old Field) bool {
-			return old.Digest.name() == f.Digest.name() && (f.Kind != TagField || imageOf(old) == imageOf(f))
-		}
-		if i := slices.IndexFunc(removed, replaced); i >= 0 {
-			old = removed[i]
+	for _, f := range change.Running {
+		name := f.Digest.name()
+		if !common.Has(f.Digest) {
+			replaced[name] = f.Entries
 		}
 
-		edits = append(edits, edit{Field: f, replaces: old, explained: explains(old.Entries, f.Entries, common)})
-		set.Insert(f.Digest.name())
+		if !names.Has(name) && f.Kind != NameField {
+			f.Name = "a removal of " + f.Name
+			f.Digest = absent(name)
+			edits = append(edits, edit{Field: f, explained: explains(f.Entries, nil, common)})
+		}
 	}
 
-	for _, f := range removed {
-		if !set.Has(f.Digest.name()) {
-			f.Name = strings.TrimSuffix("a removal of "+f.Name, " of ")
-			edits = append(edits, edit{Field: f, removes: true, explained: explains(f.Entries, nil, common)})
+	for _, f := range change.Proposed {
+		if !common.Has(f.Digest) && f.Kind != NameField {
+			edits = append(edits, edit{Field: f, explained: explains(replaced[f.Digest.name()], f.Entries, common)})
 		}
 	}
 
@@ -64,10 +66,39 @@ func editsOf(change Rendering) (edits []edit) {
 	return edits
 }
 
-// onlyIn returns the fields that others lacks.
-func onlyIn(fields, others []Field) []Field {
-	seen := digestsOf(others)
-	return slices.DeleteFunc(slices.Clone(fields), func(f Field) bool { return f.Kind == NameField || seen.Has(f.Digest) })
+// those returns the edits that satisfy a condition.
+func those(edits []edit, is func(edit) bool) []edit {
+	return slices.DeleteFunc(slices.Clone(edits), func(e edit) bool { return !is(e) })
+}
+
+// fieldNames names the fields of the first few edits.
+func fieldNames(edits []edit) string {
+	var names []string
+	for _, e := range edits {
+		names = append(names, e.Name)
+	}
+
+	return firstNames(names)
+}
+
+func firstNames(all []string) string {
+	const shown = 3
+
+	var names []string
+
+	seen := sets.New[string]()
+	for _, name := range all {
+		if !seen.Has(name) {
+			seen.Insert(name)
+			names = append(names, name)
+		}
+	}
+
+	if len(names) > shown {
+		names = append(names[:shown], fmt.Sprintf("and %d more", len(names)-shown))
+	}
+
+	return strings.Join(names, ", ")
 }
 
 func digestsOf(fields []Field) Content {
@@ -77,12 +108,6 @@ func digestsOf(fields []Field) Content {
 	}
 
 	return content
-}
-
-// imageOf returns the Name of a TagField without the tag or digest.
-func imageOf(f Field) string {
-	name, _, _ := strings.Cut(strings.Replace(f.Name, "@", ":", 1), ":")
-	return name
 }
 
 // explains reports whether two texts or lists differ only in entries that their names identify. Each of those is an

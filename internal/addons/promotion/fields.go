@@ -2,6 +2,8 @@ package promotion
 
 import (
 	"cmp"
+	"crypto/sha256"
+	"encoding/binary"
 	"maps"
 	"slices"
 	"time"
@@ -14,6 +16,9 @@ import (
 // maxFields is how many rendered fields are always recorded. Of a larger render, only the images and the fields that
 // have changed are.
 const maxFields = 800
+
+// WholeFormat is the Format of a rendered history whose newest record has each WholeField.
+const WholeFormat = 2
 
 // FieldKind says how a rendered field is recorded and compared.
 type FieldKind int
@@ -50,19 +55,19 @@ type Field struct {
 	Kind    FieldKind
 	// Name is for messages.
 	Name string
-	// Text is the value of a PlainField or of an image's version. It is not recorded.
-	Text string
 	// Entries has the digests of a whole text or list, in order. They are not recorded.
 	Entries []Digest
+}
+
+// PartID returns the Field.Part of an object or container, given as kind/name.
+func PartID(name string) uint32 {
+	sum := sha256.Sum256([]byte(name))
+	return binary.BigEndian.Uint32(sum[:])
 }
 
 // Rendering is a change as the cluster will run it.
 type Rendering struct {
 	Running, Proposed []Field
-	// Seen is this cluster's own history of rendered fields.
-	Seen []Version
-	// Values has the text of each proposed input that is a scalar, unless it looks like a credential.
-	Values map[Digest]string
 }
 
 // ChangesPublicFields reports whether the change affects more than values from Secrets and decryption.

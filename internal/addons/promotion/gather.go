@@ -1,280 +1,290 @@
 package promotion
 
 import (
+	"cmp"
 	"context"
+	"fmt"
 	"slices"
-	"strings"
 
 	"k8s.io/apimachinery/pkg/util/sets"
+
+	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
-// This file is the judge's first step. It gathers the evidence for each edit of a change.
+// This file reads the facts that only git has.
 
-// changeEvidence is the evidence for a change in one followed cluster.
-type changeEvidence struct {
-	Judge
+// gitFacts relates the followed cluster's commits to the change.
+type gitFacts struct {
+	// sharesCommits is true if that cluster reads the change's commit, and upToDate if it has read git as far as this one.
+	sharesCommits, upToDate bool
+	// base is the index of the release that ran as of the newest commit that gives this cluster what it runs, or -1. If
+	// several did with the same inputs, as after a change to a ConfigMap, it is the first, and lastBase is the last.
+	base, lastBase int
 
-	change Change
-	// theirs is nil if the followed cluster lacks the add-on. sources and fields are then empty.
-	theirs *Addon
-	// timelines has that of the add-on, and then one for each supplier. It is empty unless one of their definitions has
-	// the field clusters. An entry is nil if git cannot show it.
-	timelines []*Timeline
-	// records has the followed cluster's versions of the same add-ons' sources.
-	records map[int][]Version
-	// hasCounterparts is true if the add-on's own definition has that field.
-	hasCounterparts bool
-
-	sources sourceEvidence
-	// fields is nil unless both clusters have a render.
-	fields *evidence
-	trace  trace
-
-	// findings has what the followed cluster's history says about the same values, or about their counterparts.
-	findings []finding
-	// edits has those of the add-on's sources, in the order of sources.edits, and then those of its suppliers.
-	edits []sourceEdit
+	// If that cluster lacks the add-on, mayDefine says why it may yet get it. wasSelected is true if it had the add-on at
+	// the commit that this cluster runs.
+	mayDefine   string
+	wasSelected bool
 }
 
-// sourceEdit is an edit of the sources, with the evidence that concerns its commit.
-type sourceEdit struct {
-	finding
-
-	// origin is the commit that brought the edit, if that is known.
-	origin string
-	// placement is 0 for an edit of the add-on, and otherwise identifies its supplier.
-	placement int
-	// shared is true if the commit gave the followed cluster the same edit, and mirrored if it changed the same input there.
-	shared, mirrored bool
-	// outcome is the worst outcome of what the commit changed there.
-	outcome commitOutcome
-}
-
-// gather reads git, and collects the evidence.
-func (j Judge) gather(ctx context.Context, c Change, theirs *Addon) (*changeEvidence, error) {
-	d := &changeEvidence{Judge: j, change: c, theirs: theirs, records: map[int][]Version{}}
-	if err := d.readTimelines(ctx); err != nil {
-		return nil, err
+func (f *facts) gather(ctx context.Context) (err error) {
+	if f.theirs == nil {
+		return f.gatherAbsence(ctx)
 	}
 
-	inputs := editsOf(c.sources())
-	d.gatherValues(inputs)
+	c := f.change
+	g := f.Report.gitSyncOf(f.theirs)
 
-	for i, e := range inputs {
-		f := finding{edit: e, standing: untested}
-		if theirs != nil {
-			f = d.sources.findings[i]
-		}
-
-		d.edits = append(d.edits, sourceEdit{finding: f})
+	if g.Name != "" {
+		f.sharesCommits, err = f.Git.Shares(ctx, g, c.FirstCommit)
 	}
 
-	for i, s := range c.Suppliers {
-		for _, e := range editsOf(s.Applied.sources()) {
-			if !s.Unused.Has(e.Digest.name()) {
-				d.edits = append(d.edits, sourceEdit{finding: finding{edit: e, standing: untested}, placement: i + 1})
-			}
-		}
+	// The GitSync chooses an earlier commit only after the followed cluster has moved past it.
+	f.upToDate = c.Earlier
+	if err == nil && !c.Earlier {
+		f.upToDate, err = f.hasRead(ctx, c, f.theirs)
 	}
 
-	d.gatherCommits()
-
-	return d, nil
-}
-
-// subject returns the change of the add-on, or of one of its suppliers, and that add-on in the followed cluster.
-func (d *changeEvidence) subject(placement int) (Change, Git, *Addon) {
-	if placement == 0 {
-		return d.change, d.Git, d.theirs
-	}
-
-	s := d.change.Suppliers[placement-1]
-
-	return s.Applied, s.Git, d.Report.Find(s.Applied.Addon)
-}
-
-func (d *changeEvidence) readTimelines(ctx context.Context) (err error) {
-	hasClusters := make([]bool, len(d.change.Suppliers)+1)
-	placements := make([]Placement, len(hasClusters))
-
-	for i := 0; i < len(hasClusters) && err == nil; i++ {
-		c, git, _ := d.subject(i)
-		hasClusters[i], err = git.HasClusters(ctx, c)
-	}
-
-	if !slices.Contains(hasClusters, true) {
+	if err != nil || !f.sharesCommits && !f.Git.SharesRepository(g) {
 		return err
 	}
 
-	for i := 0; i < len(placements) && err == nil; i++ {
-		placements[i], err = d.placementOf(ctx, i)
+	if err := f.findBase(ctx); err != nil {
+		return err
 	}
 
-	d.hasCounterparts = hasClusters[0] && placements[0].GitSync.Cluster != ""
-	d.timelines = make([]*Timeline, len(placements))
-
-	for i := 0; i < len(placements) && err == nil; i++ {
-		c, git, theirs := d.subject(i)
-		d.timelines[i], err = git.Timeline(ctx, c, placements, i)
-
-		if theirs != nil && theirs.HasContent() {
-			d.records[i] = Versions(&theirs.Content.ContentHistory)
-		}
+	for i := max(f.base, 0); i < len(f.releases) && err == nil; i++ {
+		err = f.compareRelease(ctx, i)
 	}
 
 	return err
 }
 
-// placementOf returns where the followed cluster reads an add-on. If it lacks the add-on, that is this cluster's file,
-// with a GitSync that could select it.
-func (d *changeEvidence) placementOf(ctx context.Context, placement int) (Placement, error) {
-	c, git, theirs := d.subject(placement)
-	if theirs != nil {
-		return Placement{File: theirs.File, GitSync: d.Report.gitSyncOf(theirs)}, nil
-	}
+func (r *release) at(commit string) Point {
+	return Point{Commit: commit, SourceCommit: r.SourceCommit, Chart: r.Chart}
+}
 
-	for _, g := range d.Report.GitSyncs {
-		if g.Cluster == "" || !g.mayRead(c.File) {
-			continue
-		}
+// commitGiving returns a commit that release i ran as of, and that gives this cluster the same inputs as ours, or "".
+func (f *facts) commitGiving(ctx context.Context, i int, ours Point) (string, error) {
+	r := &f.releases[i]
 
-		if shares, err := git.Shares(ctx, g, c.FirstCommit); shares || err != nil {
-			return Placement{File: c.File, GitSync: g, Absent: true}, err
+	for _, commit := range slices.Compact([]string{r.FirstCommit, r.LastCommit}) {
+		if gives, err := f.Git.Gives(ctx, f.theirs, r.at(commit), ours); gives || err != nil {
+			return commit, err
 		}
 	}
 
-	return Placement{Absent: true}, nil
+	return "", nil
 }
 
-// originsOf returns the commits that brought an edit of the add-on or of a supplier.
-func (d *changeEvidence) originsOf(e edit, placement int) []origin {
-	if len(d.timelines) == 0 || d.timelines[placement] == nil {
-		return nil
+func (f *facts) findBase(ctx context.Context) error {
+	running := f.change.RunningAt
+
+	gives := func(i int) (bool, error) {
+		commit, err := f.commitGiving(ctx, i, running)
+		return commit != "", err
 	}
 
-	c, _, _ := d.subject(placement)
-
-	return d.timelines[placement].originsOf(e, c, d.records, placement)
-}
-
-// gatherValues finds what the followed cluster's history says about the value of each edit, or about its counterpart.
-func (d *changeEvidence) gatherValues(inputs []edit) {
-	c := d.change
-	if d.theirs == nil {
-		return
+	// A record has only its first and last commit. This cluster may run an edit of its own that came in between.
+	contains := func(i int) (bool, error) {
+		return f.overlaps(ctx, Change{FirstCommit: running.Commit, LastCommit: running.Commit}, f.releases[i].FirstCommit, f.releases[i].LastCommit)
 	}
 
-	var counterparts []counterpart
-	if d.hasCounterparts {
-		counterparts = make([]counterpart, len(inputs))
-	}
-
-	for i, e := range inputs {
-		if origins := d.originsOf(e, 0); len(origins) > 0 && d.hasCounterparts {
-			counterparts[i] = d.timelines[0].counterpartOf(e, c, origins[0])
-		}
-	}
-
-	d.sources = newSourceEvidence(d.Judge, d.theirs, c, counterparts)
-	d.findings = d.sources.findings
-
-	if c.Rendered != nil && d.theirs.HasRendered() {
-		d.fields = newEvidence(d.Judge, d.theirs, d.theirs.Rendered, *c.Rendered, nil)
-		d.trace = newTrace(d.fields, d.sources)
-		d.findings = judgeFields(c, d.trace)
-	}
-}
-
-// gatherCommits finds, for each edit, what its commit did in the followed cluster and how that has fared.
-func (d *changeEvidence) gatherCommits() {
-	type key struct {
-		placement int
-		commit    *Content
-	}
-
-	outcomes := map[key]commitOutcome{}
-
-	for i := range d.edits {
-		e := &d.edits[i]
-
-		for n, o := range d.originsOf(e.edit, e.placement) {
-			k := key{e.placement, &o.after[0]}
-			if _, known := outcomes[k]; !known {
-				outcomes[k] = d.outcomeOf(o, d.timelines[e.placement])
+	for _, isBase := range []func(int) (bool, error){gives, contains} {
+		for i := f.newest(); i >= 0 && f.base < 0 && running.Commit != ""; i-- {
+			// A rollback repeats the commits of an earlier release, and would hide the one that it undid.
+			if f.releases[i].Rollback {
+				continue
 			}
 
-			if n == 0 || outcomes[k].standing > e.outcome.standing {
-				e.setOrigin(o, outcomes[k])
+			found, err := isBase(i)
+			if err != nil {
+				return err
+			}
+
+			if found {
+				f.base = i
+				f.lastBase = i
 			}
 		}
 	}
-}
 
-func (e *sourceEdit) setOrigin(o origin, f commitOutcome) {
-	before := o.before[e.placement]
-	arrived := o.arrived[e.placement]
-	name := sets.New(e.Digest.name())
-
-	e.origin = o.commit
-	e.outcome = f
-	e.mirrored = arrived != nil && !withNames(before, name).Equal(withNames(arrived, name))
-	e.shared = e.mirrored && e.in(arrived) && !e.in(before) && !e.counterpart.exists()
-}
-
-// outcomeOf returns the worst outcome of what a commit changed in the followed cluster: the add-on's sources, or a supplier's.
-func (d *changeEvidence) outcomeOf(o origin, t *Timeline) commitOutcome {
-	worst := commitOutcome{firstRender: -1}
-
-	// Without the commits in between, a deselection may have come after the edit.
-	if o.after[0] == nil {
-		if !t.Complete && t.Expected && o.before[0] != nil {
-			worst.standing = unreported
-		}
-
-		return worst
+	for f.base > 0 && f.releases[f.base-1].Content == f.releases[f.base].Content {
+		f.base--
 	}
 
-	for placement := range o.after {
-		change := o.effect(placement)
-		retracted := d.timelines[placement].retracted(o)
-		_, _, theirs := d.subject(placement)
+	return nil
+}
 
-		var f commitOutcome
+// compareRelease finds out whether release i ran as of the change's commit, and which edits it has had since each base.
+func (f *facts) compareRelease(ctx context.Context, i int) (err error) {
+	c := f.change
+	r := &f.releases[i]
 
-		switch unknownBefore := !t.Complete && o.before[placement] == nil; {
-		case len(change.names) == 0:
-			continue
-		case d.theirs == nil:
-			f = commitOutcome{standing: unreported, firstRender: -1}
-		case unknownBefore:
-			continue
-		case placement == 0:
-			f = d.sources.outcomeOfSources(change, retracted)
+	r.asOf, err = f.commitGiving(ctx, i, c.span().To)
 
-			// Git does not show a range's version, which may be the one that the range has replaced.
-			if f.standing == unreported {
-				ranges := namesOf(d.change.inputsNamed(ChartInput)).Difference(namesOf(change.after))
-				f = d.sources.outcomeOfSources(deltaOf(change.names.Difference(ranges), change.before, change.after), retracted)
+	// A commit of another repository that does not concern the followed cluster is not in its records.
+	if r.asOf == "" && f.sharesCommits && f.upToDate && !c.Earlier && f.isCurrent(i) {
+		r.asOf = r.LastCommit
+	}
+
+	if r.asOf == "" || err != nil || f.base < 0 && !c.Installs {
+		return err
+	}
+
+	for base := f.base; base == f.base || base <= min(f.lastBase, i) && !c.Installs; base++ {
+		var before release
+		if base >= 0 {
+			before = f.releases[base]
+		}
+
+		// The base's last commit is the closest to the change, unless the same release has run as of both.
+		from := before.at(before.LastCommit)
+		if base == i {
+			from = r.at(r.asOf)
+		}
+
+		edits, err := f.Git.Edits(ctx, f.theirs, f.Report.gitSyncOf(f.theirs), c.span(), Span{From: from, To: r.at(r.asOf)})
+		if err != nil || edits == nil {
+			return err
+		}
+
+		all := editsSince{Edits: *edits, base: base}
+		if err := f.addConfigMapEdits(ctx, &all.Edits, before.ConfigMaps, r.ConfigMaps); err != nil {
+			return err
+		}
+
+		r.since = append(r.since, all)
+	}
+
+	if c.Installs && c.Earlier {
+		return f.addOverridesOfTip(ctx, r)
+	}
+
+	return nil
+}
+
+// addOverridesOfTip keeps the first install of an earlier commit from going ahead without the overrides of a later one.
+func (f *facts) addOverridesOfTip(ctx context.Context, r *release) error {
+	tip := f.change.span()
+	tip.To.Commit = f.change.Tip
+
+	edits, err := f.Git.Edits(ctx, f.theirs, f.Report.gitSyncOf(f.theirs), tip, tip)
+	r.since[0].Unshared = slices.Concat(r.since[0].Unshared, cmp.Or(edits, &Edits{Unshared: []string{"those of the newest commit"}}).Unshared)
+
+	return err
+}
+
+// isCurrent reports whether release i has the newest inputs that the followed cluster has read.
+func (f *facts) isCurrent(i int) bool {
+	return f.releases[i].Content == newestNumber(&f.theirs.Content.ContentHistory) && f.theirs.NewerWaits == ""
+}
+
+// addConfigMapEdits adds the changes of the keys that the clusters read. Keys whose values differ count as shared if
+// their supplier has had the same edits in both.
+func (f *facts) addConfigMapEdits(ctx context.Context, edits *Edits, before, after []addons.SuppliedKeys) error {
+	all := [4][]addons.SuppliedKeys{f.change.RunningKeys, f.change.Keys, before, after}
+	suppliers := sets.New[string]()
+
+	for _, keys := range slices.Concat(all[:]...) {
+		suppliers.Insert(keys.Supplier)
+	}
+
+	for _, name := range sets.List(suppliers) {
+		var (
+			values [4]Content
+			points [4]Point
+		)
+
+		for side, list := range all {
+			if i := slices.IndexFunc(list, func(keys addons.SuppliedKeys) bool { return keys.Supplier == name }); i >= 0 {
+				values[side] = Decode(list[i].Digests)
+				points[side].Commit = list[i].Commit
 			}
-		case d.fields != nil && theirs != nil && theirs.HasContent():
-			f = d.fields.outcomeOfSupplied(theirs, change, retracted)
-		default:
+		}
+
+		changed := Differing(values[0], values[1]).Union(Differing(values[2], values[3]))
+		if len(changed) == 0 {
 			continue
 		}
 
-		if f.standing != unreported || t.Expected {
-			worst.standing = max(worst.standing, f.standing)
+		input := []string{"the ConfigMaps of " + cmp.Or(name, "no add-on")}
+		edits.Changed = slices.Concat(edits.Changed, input)
+
+		if len(changed.Intersection(Differing(values[1], values[3]))) == 0 {
+			continue
 		}
 
-		worst.reported = worst.reported || f.reported
-		worst.firstRender = max(worst.firstRender, f.firstRender)
+		same, err := f.supplierHasSameEdits(ctx, name, Span{From: points[0], To: points[1]}, Span{From: points[2], To: points[3]})
+		if err != nil {
+			return err
+		}
+
+		if !same {
+			edits.Unshared = slices.Concat(edits.Unshared, input)
+		}
 	}
 
-	return worst
+	return nil
 }
 
-// mayRead reports whether a file is in the GitSync's folder, as far as the report shows.
-func (g GitSync) mayRead(file string) bool {
-	below, contains := strings.CutPrefix(file, strings.TrimPrefix(g.Folder+"/", "./"))
-	return g.Folder == "" || contains && (g.Recursive || !strings.Contains(below, "/"))
+func (f *facts) supplierHasSameEdits(ctx context.Context, name string, ours, theirs Span) (bool, error) {
+	i := slices.IndexFunc(f.change.Suppliers, func(s Supplier) bool { return s.Name == name })
+
+	supplier := f.Report.Find(name)
+	if i < 0 || supplier == nil {
+		return false, nil
+	}
+
+	edits, err := f.change.Suppliers[i].Git.Edits(ctx, supplier, f.Report.gitSyncOf(supplier), ours, theirs)
+
+	return edits != nil && len(edits.Changed) > 0 && len(edits.Unshared) == 0 && edits.SameChart, err
+}
+
+// gatherAbsence finds out why the followed cluster lacks the add-on. It may be behind, or unable to read the definition.
+func (f *facts) gatherAbsence(ctx context.Context) (err error) {
+	if len(f.Report.GitSyncs) == 0 {
+		f.mayDefine = "it has no GitSync yet"
+	}
+
+	for _, g := range f.Report.GitSyncs {
+		f.mayDefine, err = f.mayDefineIn(ctx, g)
+		if f.mayDefine != "" || err != nil {
+			return err
+		}
+
+		if g.Cluster != "" && !f.wasSelected && slices.Contains(g.Unselected, f.change.Addon) {
+			f.wasSelected, err = f.Git.Selects(ctx, g, f.change.RunningAt.Commit)
+		}
+
+		if err != nil {
+			return err
+		}
+	}
+
+	return nil
+}
+
+// mayDefineIn says why a GitSync of the followed cluster may yet create the add-on, or returns "".
+func (f *facts) mayDefineIn(ctx context.Context, g GitSync) (string, error) {
+	c := f.change
+
+	if g.Failing || g.Commit == "" {
+		return "its GitSync " + g.Name + " has not synced", nil
+	}
+
+	if slices.Contains(g.Skipped, c.Addon) || slices.Contains(g.Skipped, "") {
+		return "its GitSync " + g.Name + " skipped an invalid definition", nil
+	}
+
+	shared, err := f.Git.Shares(ctx, g, c.FirstCommit)
+	if !shared || err != nil {
+		return "", err
+	}
+
+	if synced, err := f.overlaps(ctx, c, g.Commit, g.Commit); synced || err != nil {
+		return "", err
+	}
+
+	return fmt.Sprintf("it has not synced commit %.7s yet", c.FirstCommit), nil
 }

@@ -97,9 +97,12 @@ type Addon struct {
 	File string `json:"file,omitempty"`
 	// Files has only the fields of the spec that select files in source.git.
 	Files *addons.AddonSpec `json:"files,omitempty"`
-	// Runs lists the releases that were healthy and tested, and were not rolled back, oldest first.
+	// Runs lists the releases that were healthy and tested, and were not rolled back, oldest first. Version ranges and
+	// uninstalls are judged by them.
 	Runs []Run `json:"runs,omitempty"`
-	// Content decides if it has records, and Runs then only resolves version ranges.
+	// Soaks is status.soaks, which refers to the records of Content and Rendered.
+	Soaks []addons.SoakRecord `json:"soaks,omitempty"`
+	// Content is status.content.
 	Content *ContentReport `json:"content,omitempty"`
 	// Rendered is status.rendered.
 	Rendered *addons.ContentHistory `json:"rendered,omitempty"`
@@ -107,7 +110,7 @@ type Addon struct {
 	Unrun   []addons.UnrunInput `json:"unrun,omitempty"`
 	Assumed string              `json:"assumed,omitempty"`
 
-	// The remaining fields are only for display.
+	// The remaining fields say what the add-on waits for. Most are only for display.
 
 	// Hold is status.hold.
 	Hold *addons.Hold `json:"hold,omitempty"`
@@ -124,24 +127,38 @@ type Addon struct {
 	Unreadable bool `json:"unreadable,omitempty"`
 }
 
-// HasContent reports whether the add-on can be judged by its content.
+// HasContent reports whether the add-on's inputs are recorded.
 func (a *Addon) HasContent() bool { return a.Content != nil && len(a.Content.Records) > 0 }
-
-// HasRendered reports whether the add-on can be judged by its rendered fields.
-func (a *Addon) HasRendered() bool {
-	return a.HasContent() && a.Rendered != nil && len(a.Rendered.Records) > 0
-}
-
-// rendersLater reports whether the add-on has yet to render its newest content. Content that failed may never render.
-func (a *Addon) rendersLater() bool {
-	records := a.Content.Records
-	return a.HasRendered() && a.Rendered.ObservedGeneration != a.Content.ObservedGeneration && !records[len(records)-1].Failed
-}
 
 // hasFailed reports whether the add-on's newest content has failed, as opposed to not being healthy yet.
 func (a *Addon) hasFailed() bool {
 	degraded := a.Phase == addons.PhaseSynced && a.Health == addons.HealthDegraded
-	return degraded || a.RolledBack || a.Tests == addons.TestsFailed || a.Phase == addons.PhaseError || a.Phase == addons.PhaseBlocked
+	return degraded || a.Tests == addons.TestsFailed || a.hasStopped()
+}
+
+// hasStopped reports whether the add-on does not run its newest content, and will not without a fix.
+func (a *Addon) hasStopped() bool {
+	return a.RolledBack || a.Phase == addons.PhaseError || a.Phase == addons.PhaseBlocked
+}
+
+func (a *Addon) holdCause() addons.HoldCause { return cmp.Or(a.Hold, &addons.Hold{}).Cause }
+
+// describeState returns a clause that says why the add-on is not soaking, or "".
+func (a *Addon) describeState() string {
+	switch {
+	case a.RolledBack:
+		return ", and has rolled back"
+	case a.Tests == addons.TestsFailed:
+		return ", and its tests failed"
+	case a.Phase == addons.PhaseError, a.Phase == addons.PhaseBlocked, a.Phase == addons.PhaseSuspended:
+		return fmt.Sprintf(", and its phase is %s", a.Phase)
+	case a.Phase == addons.PhaseSynced && a.Health != addons.HealthHealthy:
+		return ", and is not healthy"
+	case a.Phase != addons.PhaseSyncing && a.WaitingFor != "":
+		return fmt.Sprintf(", and is waiting itself (%.20s)", a.WaitingFor)
+	}
+
+	return ""
 }
 
 // ContentReport is an add-on's content history, and the state of its running release.
@@ -153,6 +170,15 @@ type ContentReport struct {
 	// HealthyHash and HealthySince describe the running release, if it is healthy and tested.
 	HealthyHash  string    `json:"healthyHash,omitempty"`
 	HealthySince time.Time `json:"healthySince,omitzero"`
+}
+
+// soaked reports whether a run has been healthy for the given time.
+func (r *Report) soaked(run Run, soak time.Duration) bool {
+	if run.HealthySince.IsZero() {
+		return time.Duration(run.HealthySeconds)*time.Second >= soak
+	}
+
+	return r.Time.Sub(run.HealthySince) >= soak
 }
 
 // Run is a release that can count towards a soak.
@@ -207,6 +233,10 @@ func (r *Report) Tips(name, branch string, source *addons.GitSource) (commits []
 	if r.gitSyncOf(a).Branch == branch {
 		for _, record := range a.Content.Records {
 			commits = append(commits, record.Commit)
+		}
+
+		for _, record := range a.Soaks {
+			commits = append(commits, record.FirstCommit, record.LastCommit)
 		}
 	}
 
@@ -276,7 +306,7 @@ func reportAddon(a *addons.Addon, g *addons.GitSync) Addon {
 	s := &a.Status
 	out := Addon{
 		Summary: s.Summarize(), Name: a.Name, GitSync: a.Labels[addons.LabelGitSync], Phase: cmp.Or(s.Phase, addons.PhasePending),
-		RolledBack: s.Rollback != nil, Runs: runsOf(a, g), Content: contentOf(a), Rendered: s.Rendered, Unrun: s.Unrun,
+		RolledBack: s.Rollback != nil, Runs: runsOf(a, g), Content: contentOf(a), Rendered: s.Rendered, Unrun: s.Unrun, Soaks: soaksOf(a, g),
 		Leaving: !a.DeletionTimestamp.IsZero() || a.Annotations[addons.AnnotationUninstallPlanned] == "true",
 	}
 	out.PendingVersion = attribution.Origin(a, out.Pending)

@@ -11,7 +11,7 @@ import (
 	"example.com/fairlead/internal/pkg/kube/unreadable"
 )
 
-// This file fills the fields of a report that package state reads, and that no hold depends on.
+// This file fills the fields of a report that package state reads.
 
 func addGitSyncDisplayFields(out *GitSync, g *addons.GitSync) {
 	s := &g.Status

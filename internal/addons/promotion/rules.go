@@ -1,52 +1,238 @@
 package promotion
 
-import "slices"
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
 
-// This file is the judge's second step: the rules for definitions with the field clusters. They only add objections to
-// the findings about each value. docs/rules/promotion.md has an example of each.
+	"k8s.io/apimachinery/pkg/util/sets"
 
-// ChartFileInput prefixes the names of the inputs that hold the files of a chart in git.
-const ChartFileInput = "chart/"
+	addons "example.com/fairlead/api/addons/v1alpha1"
+)
 
-// object returns the findings with the rules' objections, and the edits to record as rejected.
-func (d *changeEvidence) object() (findings []finding, rejectedEdits Content) {
-	findings = slices.Clone(d.findings)
-	rejectedEdits = Content{}
-
-	for _, e := range d.edits {
-		objection := max(d.failureOfCommit(e), d.lossOfEvidence(e))
-		if objection > untested {
-			findings = append(findings, d.findingsOn(e, objection)...)
-		}
-
-		inScope := len(d.timelines) > 0 || d.wasRejected(e)
-		if inScope && max(objection, e.standing, e.outcome.standing) >= rejectedLongAgo {
-			rejectedEdits.Insert(e.key())
-		}
-	}
-
-	// A counterpart that has failed proves nothing more once the followed cluster has soaked another. Nor does the failure
-	// of a shared value beside it, if that value was part of the soak.
-	if slices.ContainsFunc(findings, func(f finding) bool { return f.standing == repairedAlone }) {
-		for i, f := range findings {
-			if f.standing == rejected && (f.indirect || f.commit == "" && d.hasSoaked(f.edit)) {
-				findings[i].standing = implied
-			}
-		}
-	}
-
-	return append(findings, d.effectsOfOtherChart()...), rejectedEdits
+// rules is the judge. The first rule that returns a verdict decides, and the last one always does. Each is a pure
+// function. docs/rules/promotion.md describes them for users.
+var rules = []func(*facts) *Verdict{
+	unrendered, rejected, lacksAddon, withdrawn,
+	covered,
+	unread, failing, asking, pending, soaking, supplying,
+	ownChange, uncovered,
 }
 
-// hasSoaked reports whether any version with an edit has soaked in the followed cluster.
-func (d *changeEvidence) hasSoaked(e edit) bool {
-	history := d.fields
-	if e.isInput {
-		history = d.sources.evidence
+// settleTime is how long a cluster may take to render an add-on again after its ConfigMap has changed. No report shows
+// that such a render is due.
+const settleTime = 30 * time.Second
+
+// waits returns a verdict that holds the change.
+func (f *facts) waits(cause addons.HoldCause, format string, args ...any) *Verdict {
+	return &Verdict{Cause: cause, Waits: fmt.Sprintf(format, args...)}
+}
+
+// unrendered applies to a commit that the GitSync could not render, so that it has no fields to compare.
+func unrendered(f *facts) *Verdict {
+	if f.change.Rendered != nil {
+		return nil
 	}
 
-	for i := 0; history != nil && i < len(history.versions); i++ {
-		if e.in(history.versions[i].Content) && history.outcome(i).hasSoaked() {
+	return f.waits("", "%s cannot be rendered", f.change.describe())
+}
+
+// rejected applies if a failure in the followed cluster belongs to one of the change's fields.
+func rejected(f *facts) *Verdict {
+	edits, culprit := f.rejectedEdits()
+	if len(edits) == 0 {
+		return nil
+	}
+
+	v := f.rejection(fmt.Sprintf("%s (%s)", culprit, fieldNames(edits)))
+	v.Rejected = Content{}
+
+	for _, e := range edits {
+		v.Rejected.Insert(e.Digest)
+	}
+
+	return v
+}
+
+// rejection returns the verdict on something that has failed. It asks once the followed cluster has soaked it after all.
+func (f *facts) rejection(what string) *Verdict {
+	if f.theirs == nil {
+		return f.waits(addons.HoldRejected, "%s failed in %s, which no longer reports it", what, f.Cluster)
+	}
+
+	if i := f.subject(); i >= 0 && i == f.newest() && !f.releases[i].Rollback {
+		if since := f.releases[i].HealthySince; since != nil && f.Report.Time.Sub(since.Time) > f.Soak {
+			return f.waits(addons.HoldStalled, "%s failed in %s, although it is healthy there now", what, f.Cluster)
+		}
+	}
+
+	if f.theirs.hasFailed() {
+		return f.waits(addons.HoldRejected, "%s has not accepted %s%s", f.Cluster, what, f.theirs.describeState())
+	}
+
+	return f.waits(addons.HoldRejected, "%s failed in %s, or was rolled back there", what, f.Cluster)
+}
+
+// lacksAddon applies if the followed cluster does not have the add-on.
+func lacksAddon(f *facts) *Verdict {
+	name := f.change.Addon
+
+	switch {
+	case f.theirs != nil:
+		return nil
+	case f.mayDefine != "":
+		return f.waits("", "%s may define %s: %s", f.Cluster, name, f.mayDefine)
+	case f.wasSelected:
+		return f.waits(addons.HoldStalled, "%s was deselected before it soaked %s", f.Cluster, f.change.describe())
+	}
+
+	return f.untested(f.Cluster + " does not define " + name)
+}
+
+// withdrawn applies to an earlier commit if the tip returns one of its fields to what this cluster runs.
+func withdrawn(f *facts) *Verdict {
+	if f.change.Newest == nil || f.change.Installs {
+		return nil
+	}
+
+	edited := sets.New[uint32](chartName)
+	for _, e := range editsOf(*f.change.Newest) {
+		edited.Insert(e.Digest.name())
+	}
+
+	if edits := those(f.edits, func(e edit) bool { return !edited.Has(e.Digest.name()) }); len(edits) > 0 {
+		return f.waits("", "a later commit reverts %s", fieldNames(edits))
+	}
+
+	return nil
+}
+
+// covered applies if a soaked release covers the change. It is the only rule that lets a change go ahead by default.
+func covered(f *facts) *Verdict {
+	var withoutPods *Verdict
+
+	for _, i := range f.candidates() {
+		if !f.hasSoaked(i) || f.gap(i) != "" {
+			continue
+		}
+
+		unrun, workload, ranSince := f.unrunEdits(i)
+
+		switch from, complete := f.soakOf(i, ranSince); {
+		case len(unrun) > 0:
+			note := fmt.Sprintf("not tested in %s, because no pod of %s has run it: %s", f.Cluster, workload, fieldNames(unrun))
+			withoutPods = cmp.Or(withoutPods, f.untested(note))
+		case complete:
+			r := f.releases[i]
+			return &Verdict{Running: f.isRunning(i), Note: fmt.Sprintf("soaked in %s as %s, from %s to %s",
+				f.Cluster, cmp.Or(fmt.Sprintf("%.7s", cmp.Or(r.asOf, r.FirstCommit)), r.Chart, "its Addon"), from.Format(time.RFC3339), from.Add(f.Soak).Format(time.RFC3339))}
+		case !from.IsZero():
+			withoutPods = f.soaksFrom(from)
+		}
+	}
+
+	return withoutPods
+}
+
+// unread applies if the followed cluster may be about to get the change.
+func unread(f *facts) *Verdict {
+	if slices.Contains(f.Report.gitSyncOf(f.theirs).Skipped, f.change.Addon) {
+		return f.waits("", "%s skips its invalid definition of %s", f.Cluster, f.change.Addon)
+	}
+
+	if !f.upToDate {
+		return f.waits("", "%s may not have read %s yet", f.Cluster, f.change.describe())
+	}
+
+	return nil
+}
+
+// failing applies if the change's commit has failed in the followed cluster, in other fields or before it had a release.
+func failing(f *facts) *Verdict {
+	neverRan := f.sharesCommits && !f.change.Earlier && f.subject() < 0
+
+	if f.changeHasFailed() || neverRan && (f.theirs.hasStopped() || f.theirs.holdCause() == addons.HoldRejected) {
+		return f.rejection(f.change.describe())
+	}
+
+	return nil
+}
+
+// asking applies if the followed cluster has the change, and asks about it itself.
+func asking(f *facts) *Verdict {
+	if !f.theirs.holdCause().Asks() {
+		return nil
+	}
+
+	v := f.waits(addons.HoldStalled, "%s has not run %s, and waits for an approval itself", f.Cluster, f.change.describe())
+	v.AskedIn = f.Cluster
+
+	return v
+}
+
+// pending applies if the followed cluster has yet to finish a change, which may be this one.
+func pending(f *facts) *Verdict {
+	a := f.theirs
+	busy := a.Phase == addons.PhasePending || a.Phase == addons.PhaseSyncing || a.NewerWaits != ""
+	needsPerson := a.Phase == addons.PhaseOutOfSync && !a.RolledBack || a.Phase == addons.PhaseSuspended && f.newest() >= 0 && !f.isCurrent(f.newest())
+
+	if !busy && !needsPerson {
+		return nil
+	}
+
+	v := f.waits("", "%s has not accepted %s%s", f.Cluster, f.change.describe(), a.describeState())
+	if a.Until != nil && a.Phase != addons.PhaseSyncing {
+		v.Until = a.Until.Add(f.Soak)
+	}
+
+	return v
+}
+
+// soaking applies if the followed cluster's release came with the change or would cover it, and may yet soak. So no
+// approval is requested that would skip a soak.
+func soaking(f *facts) *Verdict {
+	i := f.subject()
+	if i < 0 || i != f.newest() || f.releases[i].FailedAt != nil || f.hasSoaked(i) {
+		return nil
+	}
+
+	if isUnrelated := f.gotNothing(i) && len(f.lacking(i, f.edits)) > 0 && f.gap(i) != ""; isUnrelated {
+		return nil
+	}
+
+	from, _ := f.soakOf(i, time.Time{})
+	if from.IsZero() {
+		return f.waits("", "%s has not accepted %s%s", f.Cluster, f.change.describe(), f.theirs.describeState())
+	}
+
+	return f.soaksFrom(from)
+}
+
+func (f *facts) soaksFrom(from time.Time) *Verdict {
+	until := from.Add(f.Soak)
+
+	v := f.waits("", "%s is soaking in %s until %s", f.change.describe(), f.Cluster, until.Format(time.RFC3339))
+	v.Until = until
+
+	if f.isOutpaced() {
+		v.Cause = addons.HoldBehind
+	}
+
+	return v
+}
+
+// isOutpaced reports whether healthy releases have replaced each other before the end of their soak, for two soak times.
+func (f *facts) isOutpaced() bool {
+	replaced := 0
+
+	for i := f.newest() - 1; i >= 0 && !f.hasSoaked(i); i-- {
+		r := f.releases[i]
+		if r.HealthyTo != nil && r.FailedAt == nil {
+			replaced++
+		}
+
+		if replaced >= 2 && f.Report.Time.Sub(r.StartedAt.Time) >= 2*f.Soak {
 			return true
 		}
 	}
@@ -54,69 +240,57 @@ func (d *changeEvidence) hasSoaked(e edit) bool {
 	return false
 }
 
-// failureOfCommit is the first rule: a failure counts for the whole commit. The followed cluster never runs this cluster's
-// own edits, so they share the outcome of what their commit changed there.
-func (d *changeEvidence) failureOfCommit(e sourceEdit) standing {
-	if !d.isOwn(e) || e.outcome.standing == repairedInBoth && e.mirrored {
-		return implied
-	}
+// supplying applies if one of the change's ConfigMaps is about to change in either cluster, or has just done so there.
+func supplying(f *facts) *Verdict {
+	for _, s := range f.change.Suppliers {
+		theirs := cmp.Or(f.Report.Find(s.Name), &Addon{})
+		settling := theirs.Outdated || theirs.Phase == addons.PhaseSyncing || theirs.Phase == addons.PhasePending && theirs.holdCause() == ""
 
-	return e.outcome.standing
-}
+		if n := len(theirs.Soaks); n > 0 {
+			settling = settling || f.Report.Time.Sub(theirs.Soaks[n-1].StartedAt.Time) < settleTime
+		}
 
-// isOwn reports whether the followed cluster may never run an edit. What a supplier's edit does shows only in the render.
-func (d *changeEvidence) isOwn(e sourceEdit) bool {
-	if e.placement == 0 {
-		return !e.shared
-	}
-
-	return slices.ContainsFunc(d.findings, func(f finding) bool { return f.own })
-}
-
-// lossOfEvidence is the second rule: evidence that disappears is not a pass.
-func (d *changeEvidence) lossOfEvidence(e sourceEdit) standing {
-	// The add-on may not use the supplier's edit. Its findings show that, unless the followed cluster lacks it.
-	if e.placement > 0 && d.theirs != nil && !d.isOwn(e) {
-		return implied
-	}
-
-	inRecords := e.placement == 0 && slices.ContainsFunc(d.records[0], func(v Version) bool { return e.in(v.Content) })
-
-	// A history can have a shared value that another one overrides, so only a version in which it took effect counts.
-	hasEvidence := e.found || e.outcome.reported && (e.placement > 0 || !e.shared)
-
-	switch {
-	case d.wasRejected(e) && !hasEvidence:
-		return rejectedEarlier
-	case e.outcome.standing == unreported && !inRecords:
-		return unreported
-	case d.change.Unsoaked[d.Cluster].Has(e.key()) && !e.found:
-		return unsoaked
-	}
-
-	return implied
-}
-
-func (d *changeEvidence) wasRejected(e sourceEdit) bool {
-	return d.change.Rejections[d.Cluster].Has(e.key())
-}
-
-// findingsOn returns an objection to an edit. That to a supplier's edit names the fields that it may have changed.
-func (d *changeEvidence) findingsOn(e sourceEdit, objection standing) (findings []finding) {
-	if e.placement == 0 {
-		return []finding{{edit: e.edit, standing: objection, commit: e.origin}}
-	}
-
-	for _, f := range d.findings {
-		if f.own {
-			findings = append(findings, finding{edit: f.edit, standing: objection, commit: e.origin})
+		if s.Pending || settling {
+			return f.waits("", "the add-on %s, which deploys one of its ConfigMaps, is changing here or in %s", s.Name, f.Cluster)
 		}
 	}
 
-	if len(findings) == 0 {
-		e.Name = "the add-on " + d.change.Suppliers[e.placement-1].Applied.Addon
-		return []finding{{edit: e.edit, standing: objection, commit: e.origin}}
+	return nil
+}
+
+// ownChange applies to an edit for this cluster alone, and to a first install with overrides.
+func ownChange(f *facts) *Verdict {
+	i := f.subject()
+	if i < 0 || f.change.Earlier && !f.change.Installs {
+		return nil
 	}
 
-	return findings
+	own, is := f.isOwnChange(i)
+	if !is {
+		return nil
+	}
+
+	v := f.untested(fmt.Sprintf("not tested in %s, because only this cluster has it: %s", f.Cluster, cmp.Or(fieldNames(own), f.change.describe())))
+	v.Soaked = f.change.Installs
+
+	return v
+}
+
+// uncovered asks, and says what is missing.
+func uncovered(f *facts) *Verdict {
+	if len(f.theirs.Soaks) == 0 {
+		return f.waits(addons.HoldStalled, "%s has no record of its releases; if it runs Fairlead 0.12.0, upgrade it", f.Cluster)
+	}
+
+	gap := "has no soaked release of " + f.change.describe() + f.theirs.describeState()
+
+	i := f.subject()
+	if i >= 0 {
+		gap = cmp.Or(f.gap(i), gap)
+	}
+
+	v := f.waits(addons.HoldStalled, "%s %s", f.Cluster, gap)
+	v.Soaked = f.change.Installs && i >= 0 && f.hasSoaked(i)
+
+	return v
 }

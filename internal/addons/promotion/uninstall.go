@@ -30,11 +30,15 @@ func (j Judge) Uninstall(ctx context.Context, c Change, successors []string) (Ve
 
 		synced, err := j.hasSynced(ctx, c, g)
 		if !synced || g.Failing || err != nil {
-			return Verdict{Waits: fmt.Sprintf("%s may not have read %s yet", j.Cluster, c.describe(edit{}))}, err
+			return Verdict{Waits: fmt.Sprintf("%s may not have read %s yet", j.Cluster, c.describe())}, err
 		}
 	}
 
-	return j.askIfUntested(v), nil
+	if j.ApproveUntested && v.Waits == "" {
+		return Verdict{Waits: askPrefix + v.Note, Cause: addons.HoldUntested}, nil
+	}
+
+	return v, nil
 }
 
 // decideUninstall judges an uninstall by the report alone. It is a pure function.
@@ -53,7 +57,7 @@ func (j Judge) decideUninstall(name string, successors []string) Verdict {
 	case leaving, record != nil && record.InProgress():
 		return Verdict{Waits: fmt.Sprintf("%s has not uninstalled %s yet", j.Cluster, name)}
 	case record != nil && (record.Reverted || theirs != nil):
-		return Verdict{Waits: fmt.Sprintf("waiting for approval: %s has restored %s after its uninstall", j.Cluster, name), Cause: addons.HoldStalled}
+		return Verdict{Waits: askPrefix + fmt.Sprintf("%s has restored %s after its uninstall", j.Cluster, name), Cause: addons.HoldStalled}
 	case theirs != nil:
 		return Verdict{Note: fmt.Sprintf("not tested in %s, which retains %s", j.Cluster, name)}
 	case record == nil:

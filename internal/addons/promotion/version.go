@@ -66,27 +66,6 @@ func (r VersionRange) Pin(addon, running string, soak time.Duration, reports []R
 	return lowest.Original()
 }
 
-// UnsoakedVersions returns the versions of a chart that the followed cluster's add-on has had, but has not soaked. inputs
-// has any version of that chart. known is false if the report has no history of the add-on.
-func (j Judge) UnsoakedVersions(addon string, inputs Inputs) (versions Content, known bool) {
-	theirs := j.Report.Find(addon)
-	if theirs == nil || !theirs.HasContent() {
-		return nil, false
-	}
-
-	chart := namesOf(Change{Inputs: inputs}.inputsNamed(ChartInput))
-	history := newEvidence(j, theirs, &theirs.Content.ContentHistory, Rendering{}, nil)
-	versions = withNames(history.known, chart)
-
-	for i, v := range history.versions {
-		if history.outcome(i).hasSoaked() {
-			versions = versions.Difference(v.Content)
-		}
-	}
-
-	return versions, true
-}
-
 // newest returns the newest version in the range among the selected runs, or floor if none is above it.
 func (r VersionRange) newest(floor *semver.Version, runs []Run, selected func(Run) bool) *semver.Version {
 	for _, run := range runs {

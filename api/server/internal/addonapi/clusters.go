@@ -196,6 +196,7 @@ func viewOfReport(report promotion.Report, received time.Time) clusterView {
 		a.Files = nil
 		a.Content = nil
 		a.Rendered = nil
+		a.Soaks = nil
 
 		// The state needs the runs, but the response does not.
 		view.Addons = append(view.Addons, *a)

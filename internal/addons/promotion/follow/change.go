@@ -5,6 +5,7 @@ import (
 	"context"
 	"io/fs"
 	"slices"
+	"strings"
 	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -44,8 +45,10 @@ func Read(ctx context.Context, s *source.Sources, a *addons.Addon, resolved, com
 
 // Plan identifies the content that an add-on is about to apply.
 type Plan struct {
-	// Commit is that of source.git, and Render is the digest of the stored render.
+	// Commit is that of source.git, and Render is the digest of the stored render. All are empty if the content is not new.
 	Revision, Commit, Render string
+	// StartsPruning is true if the plan deletes objects, and the running release has not pruned.
+	StartsPruning bool
 }
 
 // Pending describes the plan of an add-on. a must have been read after sync.
@@ -58,13 +61,9 @@ func (r Reader) Pending(ctx context.Context, a *addons.Addon, sync *addons.GitSy
 	c.ChangedBy = attribution.Of(a).ID
 	c.LastCommit = promotion.LastCommit(sync, a)
 	c.Pinned = a.SourcePinned()
-	c.Chosen = a.Annotations[addons.AnnotationNewerWaits] != ""
+	c.Earlier = a.Annotations[addons.AnnotationNewerWaits] != ""
 	if a.Spec.Source.Helm != nil {
 		c.Chart = plan.Revision
-	}
-	if running := a.Status.CurrentRelease(); running != nil && c.FirstCommit != "" {
-		p := running.Provenance
-		c.SameSource = p.FirstCommit == c.FirstCommit && p.SourceCommit == plan.Commit && (c.Chart == "" || running.Revision == c.Chart)
 	}
 	from, err := Read(ctx, r.Sources, a, plan.Revision, plan.Commit)
 	if err != nil {
@@ -72,18 +71,15 @@ func (r Reader) Pending(ctx context.Context, a *addons.Addon, sync *addons.GitSy
 	}
 	c.Inputs = from.Inputs
 	c.SourceCommit = from.Commit
+	c.SameSource = !c.Installs && c.Running.Equal(sets.KeySet(c.Inputs))
+
+	// An add-on with too many inputs has no history of them.
 	if len(c.Seen) == 0 {
-		c.Seen = []promotion.Version{{ContentRecord: addons.ContentRecord{At: metav1.NewTime(arrival(a, now))}, Content: sets.KeySet(c.Inputs)}}
+		c.Seen = []promotion.Version{{ContentRecord: addons.ContentRecord{At: metav1.NewTime(now.Add(-c.HeldFor))}, Content: sets.KeySet(c.Inputs)}}
 	}
 
-	c.Suppliers, err = r.suppliers(ctx, a, c, plan)
-	if err != nil {
+	if err := r.AddConfigMaps(ctx, &c, a); err != nil {
 		return c, err
-	}
-
-	// A poll that an earlier release started names no render. If its hold ends, the workflow plans again.
-	if plan.Render == "" {
-		return c, nil
 	}
 
 	proposed, err := r.Store.Render(ctx, a.Name, storage.Digest(plan.Render))
@@ -91,18 +87,36 @@ func (r Reader) Pending(ctx context.Context, a *addons.Addon, sync *addons.GitSy
 		return c, err
 	}
 	applied, err := r.applied(ctx, a)
-	c.Rendered = r.rendering(a, applied, proposed, from)
+	c.Rendered = r.rendering(applied, proposed, from)
 	return c, err
 }
 
 // Change describes the state of an add-on. The caller adds what is proposed for it.
 func Change(ctx context.Context, s *source.Sources, a *addons.Addon, sync *addons.GitSync, now time.Time) (c promotion.Change, err error) {
-	c = promotion.Change{Addon: a.Name, Branch: sync.Status.Branch, Seen: promotion.Versions(a.Status.Content), Now: now}
-	c.File, _ = a.DefinedIn()
-	c.RunningCommit, c.RunningSourceCommit = runningCommits(a, a.Status.AppliedHash)
+	c = identify(a)
+	c.Branch = sync.Status.Branch
+	c.Tip = sync.Status.Commit
+	c.Seen = promotion.Versions(a.Status.Content)
+	c.Now = now
+	c.Installs = !a.Status.Adopted
 	c.Rejections = promotion.RejectionsOf(a)
-	c.Unsoaked = promotion.UnsoakedOf(a)
-	c.ConfigMaps = ConfigMaps(&a.Spec, s.Namespace)
+
+	if hold := a.Status.Hold; hold != nil && hold.Since != nil && hold.Reason == addons.HoldFollow {
+		c.HeldFor = now.Sub(hold.Since.Time)
+	}
+
+	if c.Installs {
+		return c, nil
+	}
+
+	running := a.Status.RunningSoak()
+	c.RunningKeys = running.ConfigMaps
+	c.RunningAt = promotion.Point{Commit: running.LastCommit, SourceCommit: running.SourceCommit, Chart: running.Chart}
+
+	// The status gets the last commit only after the first plan of the change.
+	if first, last, _ := strings.Cut(a.Annotations[addons.AnnotationPrevious], ".."); first == running.LastCommit {
+		c.RunningAt.Commit = last
+	}
 
 	for _, v := range slices.Backward(c.Seen) {
 		if v.Hash != "" && v.Hash == a.Status.AppliedHash {
@@ -112,6 +126,12 @@ func Change(ctx context.Context, s *source.Sources, a *addons.Addon, sync *addon
 	}
 	c.Running, err = runningInGit(ctx, s, a, sync)
 	return c, ignoreNotFound(err)
+}
+
+// identify returns a change that only says where an add-on is defined.
+func identify(a *addons.Addon) promotion.Change {
+	file, _ := a.DefinedIn()
+	return promotion.Change{Addon: a.Name, File: file, RenamedFrom: a.Annotations[AnnotationRenamedFrom]}
 }
 
 // runningInGit returns the content of a release that has no record, because an earlier version of Fairlead applied it.
@@ -130,7 +150,7 @@ func runningInGit(ctx context.Context, s *source.Sources, a *addons.Addon, sync 
 		return nil, err
 	}
 
-	spec, ok := Definition(files, a, sync)
+	spec, ok := Definition(files, a, checkout.ScopeOf(sync))
 	if !ok {
 		return nil, nil
 	}
@@ -146,11 +166,11 @@ func runningInGit(ctx context.Context, s *source.Sources, a *addons.Addon, sync 
 }
 
 // Definition returns the spec in an add-on's definition file, and whether that file validly defines it for the
-// cluster of sync.
-func Definition(files fs.FS, a *addons.Addon, sync *addons.GitSync) (addons.AddonSpec, bool) {
+// cluster of a scope.
+func Definition(files fs.FS, a *addons.Addon, scope checkout.Scope) (addons.AddonSpec, bool) {
 	file, _ := a.DefinedIn()
 
-	f := checkout.ScopeOf(sync).Read(files, file)
+	f := scope.Read(files, file)
 	if f.Err != nil || f.Name != a.Name {
 		return addons.AddonSpec{}, false
 	}

@@ -3,11 +3,9 @@ package follow
 import (
 	"cmp"
 	"context"
-	"errors"
+	"crypto/sha256"
+	"fmt"
 	"io/fs"
-	"maps"
-	"slices"
-	"strings"
 
 	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/utils/lru"
@@ -15,183 +13,212 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/account"
 	"example.com/fairlead/internal/addons/checkout"
-	"example.com/fairlead/internal/addons/definition"
-	"example.com/fairlead/internal/addons/git"
 	"example.com/fairlead/internal/addons/promotion"
 )
 
-// AnnotationAbsentAt on an Addon is the commit that its GitSync had synced before it created the Addon.
-const AnnotationAbsentAt = "fairlead.rendimiento.ai/absent-at"
+// This file reads what a commit gives this cluster and a followed one.
 
 // AnnotationRenamedFrom on an Addon is the path that its definition had before the last rename.
 const AnnotationRenamedFrom = "fairlead.rendimiento.ai/renamed-from"
 
-// definitions caches the results of commit.definition, because a hold is judged at every poll.
-var definitions = lru.New(1024)
+// answers caches the results of Gives and Edits, because a hold is judged at every poll.
+var answers = lru.New(4096)
 
-// commit has the files of a commit of the GitSync's branch. They are nil if there is none, or if a force push has removed it.
-type commit struct {
-	*repositories
-
-	id    string
-	files fs.FS
+// placement says which definition a cluster reads, and how it resolves it.
+type placement struct {
+	file  string
+	scope checkout.Scope
 }
 
-func (r *repositories) open(ctx context.Context, id string) (commit, error) {
-	c, known := r.opened[id]
-	if known || id == "" {
-		c.repositories = r
-		return c, nil
+func placementOf(file string, g promotion.GitSync) placement {
+	return placement{file: file, scope: checkout.ScopeOf(&addons.GitSync{Spec: addons.GitSyncSpec{Cluster: g.Cluster, ClustersFile: g.ClustersFile}})}
+}
+
+func (r *repositories) ours() placement {
+	return placement{file: r.change.File, scope: checkout.ScopeOf(r.sync)}
+}
+
+// cached returns the answer to a question about commits. compute returns nil if git lacks one, which may not last.
+func cached[T any](ctx context.Context, question string, compute func() (*T, error)) (*T, error) {
+	key := sha256.Sum256([]byte(question))
+
+	stored, _ := answers.Get(key)
+	if answer, found := stored.(*T); found {
+		return answer, nil
 	}
 
-	c = commit{repositories: r, id: id}
+	answer, err := compute()
+	if err := cmp.Or(err, ctx.Err()); err != nil || answer == nil {
+		return nil, err
+	}
+
+	answers.Add(key, answer)
+
+	return answer, nil
+}
+
+// Gives implements promotion.Git.
+func (r *repositories) Gives(ctx context.Context, theirs *promotion.Addon, at, ours promotion.Point) (bool, error) {
+	var theirRevision string
+	if r.SharesSource(theirs.Files) {
+		theirRevision = theirs.Files.Source.Git.Revision
+	}
+
+	gives, err := cached(ctx, fmt.Sprint("gives", r.change.Addon, r.ours(), theirRevision, at, ours), func() (*bool, error) {
+		here, spec, err := r.version(ctx, r.ours(), ours)
+		if spec == nil {
+			return nil, err
+		}
+
+		// The other cluster's commit of the source counts only if both follow the same branch.
+		revision := revisionOf(spec)
+		if revision != theirRevision {
+			at.SourceCommit = ours.SourceCommit
+		}
+
+		there, specThere, err := r.version(ctx, r.ours(), at)
+		if specThere == nil {
+			return nil, err
+		}
+
+		sameInputs := sets.KeySet(here.inputs(ctx, nil)).Equal(sets.KeySet(there.inputs(ctx, nil)))
+
+		return new(sameInputs && revisionOf(specThere) == revision), nil
+	})
+
+	return gives != nil && *gives, err
+}
+
+// Edits implements promotion.Git.
+func (r *repositories) Edits(ctx context.Context, theirs *promotion.Addon, g promotion.GitSync, ourSpan, theirSpan promotion.Span) (*promotion.Edits, error) {
+	theirPlace := placementOf(theirs.File, g)
+
+	return cached(ctx, fmt.Sprint("edits", r.change.Addon, r.ours(), theirPlace, ourSpan, theirSpan), func() (*promotion.Edits, error) {
+		ourEdit, err := r.edited(ctx, r.ours(), ourSpan)
+		if ourEdit == nil {
+			return nil, err
+		}
+
+		theirEdit, err := r.edited(ctx, theirPlace, theirSpan)
+		if theirEdit == nil {
+			return nil, err
+		}
+
+		return new(CompareEdits(ctx, *ourEdit, *theirEdit)), nil
+	})
+}
+
+// Selects implements promotion.Git.
+func (r *repositories) Selects(ctx context.Context, theirs promotion.GitSync, commit string) (bool, error) {
+	files, err := r.open(ctx, commit)
+
+	// After a force push, it may have.
+	if files == nil {
+		return commit != "", err
+	}
+
+	return r.definition(files, placementOf(r.change.File, theirs)).Err == nil, nil
+}
+
+// edited reads both ends of a span. It returns nil if git cannot show one.
+func (r *repositories) edited(ctx context.Context, p placement, span promotion.Span) (*Edited, error) {
+	after, spec, err := r.version(ctx, p, span.To)
+
+	var before Version
+	if spec != nil && span.From.Commit != "" {
+		before, spec, err = r.version(ctx, p, span.From)
+	}
+
+	if spec == nil {
+		return nil, err
+	}
+
+	return &Edited{Before: before, After: after}, nil
+}
+
+// version reads the add-on at a point. The spec is nil if git lacks a commit, or that gives the cluster no such add-on.
+func (r *repositories) version(ctx context.Context, p placement, at promotion.Point) (Version, *addons.AddonSpec, error) {
+	files, err := r.open(ctx, at.Commit)
+	if files == nil {
+		return Version{}, nil, err
+	}
+
+	// A new cluster may install a commit from before its own entry in the clusters file.
+	if all := p.scope.Clusters(files); all != nil && all.Find(p.scope.Cluster) == nil {
+		tip, err := r.open(ctx, r.change.Tip)
+		if tip == nil {
+			return Version{}, nil, err
+		}
+
+		p.scope.Later = p.scope.Clusters(tip)
+	}
+
+	f := r.definition(files, p)
+	if f.Err != nil {
+		return Version{}, nil, nil
+	}
+
+	spec := &f.Definition.Spec
+	v := Version{Template: f.Template, Clusters: p.scope.Clusters(files), Cluster: p.scope.Cluster, Chart: at.Chart}
+	v.Source = r.checkout.OwnFiles(r.sync, spec, files)
+
+	if spec.Source.Git == nil || v.Source != nil {
+		return v, spec, nil
+	}
+
+	// Only this cluster's own source has credentials here.
+	own := r.addon.Spec.Source.Git
+	if own == nil || at.SourceCommit == "" || !r.sameRepository(cmp.Or(spec.Source.Git.Repo, r.sync.Spec.Repo), own.Repo) {
+		return Version{}, nil, nil
+	}
+
+	repo, err := r.sources.Repository(account.With(ctx, r.addon), r.addon)
+	if err == nil {
+		v.Source, err = repo.Files(ctx, at.SourceCommit)
+	}
+
+	if err != nil {
+		return Version{}, nil, ignoreNotFound(err)
+	}
+
+	return v, spec, nil
+}
+
+// definition returns the add-on's definition in a commit. It also looks for it under the name before the last rename.
+func (r *repositories) definition(files fs.FS, p placement) checkout.File {
+	f := p.scope.Read(files, p.file)
+	if f.Text == nil && p.file == r.change.File && r.change.RenamedFrom != "" {
+		f = p.scope.Read(files, r.change.RenamedFrom)
+	}
+
+	if f.Err == nil && f.Name != r.change.Addon {
+		f.Err = fs.ErrNotExist
+	}
+
+	return f
+}
+
+// open returns the files of a commit of the GitSync's repository. They are nil if a force push has removed it.
+func (r *repositories) open(ctx context.Context, commit string) (fs.FS, error) {
+	if files, known := r.opened[commit]; known || commit == "" {
+		return files, nil
+	}
 
 	repo, err := r.checkout.OpenRepository(ctx, r.sync)
-	if err != nil {
-		return c, err
-	}
-
-	files, err := repo.Files(ctx, id)
-	if err == nil {
-		c.files = files
-		r.opened[id] = c
-	}
-
-	return c, ignoreNotFound(err)
-}
-
-// definition returns a definition of the commit. The caller must not modify it.
-func (c commit) definition(of promotion.Placement) checkout.File {
-	f := c.read(of)
-	if file, _ := c.addon.DefinedIn(); of.File != file || !errors.Is(f.Err, fs.ErrNotExist) {
-		return f
-	}
-
-	// Without its earlier file, a rename would seem to have brought every edit.
-	of.File = c.addon.Annotations[AnnotationRenamedFrom]
-	if earlier := c.read(of); earlier.Name == c.addon.Name {
-		return earlier
-	}
-
-	return f
-}
-
-func (c commit) read(of promotion.Placement) checkout.File {
-	if c.files == nil || of.File == "" {
-		return checkout.File{Err: fs.ErrNotExist}
-	}
-
-	key := [...]string{c.id, of.File, of.GitSync.Cluster, of.GitSync.ClustersFile}
-
-	stored, _ := definitions.Get(key)
-	if f, found := stored.(checkout.File); found {
-		return f
-	}
-
-	f := scopeOf(of).Read(c.files, of.File)
-	if f.Err != nil {
-		f.Definition = nil
-	}
-
-	// The other errors may come from reading the commit.
-	if !f.Invalid() {
-		definitions.Add(key, f)
-	}
-
-	return f
-}
-
-func scopeOf(p promotion.Placement) checkout.Scope {
-	return checkout.ScopeOf(&addons.GitSync{Spec: addons.GitSyncSpec{Cluster: p.GitSync.Cluster, ClustersFile: p.GitSync.ClustersFile}})
-}
-
-// content returns the inputs of a definition in the commit, or nil if d is nil. source has the files of its source, unless
-// they are the commit's own.
-func (c commit) content(ctx context.Context, d *definition.Definition, source fs.FS) promotion.Content {
-	if d == nil {
-		return nil
-	}
-
-	from, _ := Inputs(ctx, &d.Spec, "", cmp.Or(c.checkout.OwnFiles(c.sync, &d.Spec, c.files), source)) // the caller notices if ctx has ended
-
-	// Git does not show what a version range resolves to.
-	if _, isRange := promotion.RangeOf(d.Spec.Source.Helm); isRange {
-		maps.DeleteFunc(from.Inputs, func(_ promotion.Digest, name string) bool { return strings.HasPrefix(name, promotion.ChartInput) })
-	}
-
-	return sets.KeySet(from.Inputs)
-}
-
-// sourceAt returns the files of this cluster's source at a point, or nil if there are none besides the commit's own.
-func (w timelineReader) sourceAt(ctx context.Context, at commit, p point) (fs.FS, error) {
-	d := at.definition(w.placement(w.change)).Definition
-	if w.addon.Spec.Source.Git == nil || d == nil || d.Spec.Source.Git == nil || w.checkout.OwnFiles(w.sync, &d.Spec, at.files) != nil {
-		return nil, nil //nolint:nilnil // nil means none
-	}
-
-	repo, err := w.sourceRepository(ctx)
 	if err != nil {
 		return nil, err
 	}
 
-	// The status has the commits of the two ends. A branch or tag may have moved since then.
-	id := p.source
-
-	switch revision := revisionOf(d); revision {
-	case w.revisionAt(w.base):
-	case w.revisionAt(w.head):
-		id = w.change.SourceCommit
-	default:
-		id = revision
+	files, err := repo.Files(ctx, commit)
+	if err := ignoreNotFound(err); err != nil {
+		return nil, err
 	}
 
-	var files fs.FS
+	r.opened[commit] = files
 
-	if id, err = repo.Resolve(ctx, id); err == nil {
-		files, err = repo.Files(ctx, id)
-	}
-
-	return files, ignoreNotFound(err)
+	return files, nil
 }
 
-func (r *repositories) sourceRepository(ctx context.Context) (*git.Repo, error) {
-	return r.sources.Repository(account.With(ctx, r.addon), r.addon)
-}
-
-// revisionAt returns the revision of this cluster's source in a commit.
-func (w timelineReader) revisionAt(at commit) string {
-	return revisionOf(at.definition(w.placement(w.change)).Definition)
-}
-
-// revisionOf returns the git.revision of a definition, which may be nil.
-func revisionOf(d *definition.Definition) string {
-	if d == nil || d.Spec.Source.Git == nil {
-		return ""
-	}
-
-	return d.Spec.Source.Git.Revision
-}
-
-// runningCommits returns the last commits of the GitSync's branch and of the source that are known to have the running
-// content, which has the given hash. They are empty if none is known.
-func runningCommits(a *addons.Addon, hash string) (last, source string) {
-	if hash == "" {
-		return a.Annotations[AnnotationAbsentAt], ""
-	}
-
-	for _, release := range slices.Backward(a.Status.Releases) {
-		p := release.Provenance
-		if release.Hash != hash || p.FirstCommit == "" {
-			continue
-		}
-
-		// The status gets lastCommit only after the first plan of the change.
-		if first, last, _ := strings.Cut(a.Annotations[addons.AnnotationPrevious], ".."); first == p.FirstCommit {
-			p.LastCommit = last
-		}
-
-		return cmp.Or(p.LastCommit, p.FirstCommit), p.SourceCommit
-	}
-
-	return "", ""
+func revisionOf(spec *addons.AddonSpec) string {
+	return cmp.Or(spec.Source.Git, &addons.GitSource{}).Revision
 }

@@ -78,8 +78,6 @@ type Source struct {
 	Commit string
 	// Credentials has the values and variables that look like credentials. A template may put them into any field.
 	Credentials []string
-	// Values has the text of each other value and variable that is a scalar.
-	Values map[promotion.Digest]string
 }
 
 // Inputs returns the digests of an add-on's definition and, unless files is nil, of its files in source.git. resolved is
@@ -89,24 +87,15 @@ type Source struct {
 // does not render, decrypt or substitute. It therefore works for content that is broken, and never sees the plain text
 // of a SOPS file or a referenced Secret. It fails only if ctx ends.
 func Inputs(ctx context.Context, spec *addons.AddonSpec, resolved string, files fs.FS) (Source, error) {
-	d := &digester{ctx: ctx, files: files, Source: Source{Inputs: promotion.Inputs{}}, visited: map[string]bool{}, layers: map[string][]string{}}
-	d.Values = map[promotion.Digest]string{}
-
-	// Values are read in Helm's order, in which the last one wins.
-	if source := spec.Source.Git; source != nil && files != nil {
-		for _, name := range spec.ValuesFiles {
-			d.visited[path.Clean(name)] = true
-		}
-		d.source(spec)
-
-		for _, name := range spec.ValuesFiles {
-			data, _ := folder.ReadFile(ctx, files, name) // a missing file has no values
-			d.values(data)
-		}
-	}
+	d := newDigester(ctx, files)
+	d.sourceFiles(spec)
 	d.definition(spec, resolved)
 
 	return d.Source, ctx.Err()
+}
+
+func newDigester(ctx context.Context, files fs.FS) *digester {
+	return &digester{ctx: ctx, files: files, Source: Source{Inputs: promotion.Inputs{}}, visited: map[string]bool{}, layers: map[string][]string{}}
 }
 
 type digester struct {
@@ -117,6 +106,26 @@ type digester struct {
 	visited map[string]bool
 	// layers has what each values document has set a value to, in order.
 	layers map[string][]string
+	// exact is for a comparison within one process. No digest is then narrowed, and a chart's own values are one of its files.
+	exact bool
+}
+
+// sourceFiles adds the files in source.git. Values are read in Helm's order, in which the last one wins.
+func (d *digester) sourceFiles(spec *addons.AddonSpec) {
+	if spec.Source.Git == nil || d.files == nil {
+		return
+	}
+
+	for _, name := range spec.ValuesFiles {
+		d.visited[path.Clean(name)] = true
+	}
+
+	d.source(spec)
+
+	for _, name := range spec.ValuesFiles {
+		data, _ := folder.ReadFile(d.ctx, d.files, name) // a missing file has no values
+		d.values(data)
+	}
 }
 
 func (d *digester) definition(spec *addons.AddonSpec, resolved string) {
@@ -124,7 +133,7 @@ func (d *digester) definition(spec *addons.AddonSpec, resolved string) {
 		name := path.Base(helm.Chart)
 		d.add(promotion.ChartInput+name, strings.TrimPrefix(strings.TrimPrefix(ChartOf(spec, resolved), name+"-"), "v"))
 		d.add("helm.repo", helm.Repo)
-		d.add("helm.digest", helm.Digest+helm.VersionMetadata)
+		d.add(promotion.ChartDigestInput, helm.Digest+helm.VersionMetadata)
 	}
 	d.values([]byte(spec.Values))
 	for _, p := range spec.Parameters {
@@ -151,8 +160,11 @@ func (d *digester) source(spec *addons.AddonSpec) {
 	dir := spec.Source.Git.Path
 	if dir != "" && folder.IsChart(d.files, dir) {
 		chart, _ := folder.Chart(d.ctx, d.files, dir) // a chart that cannot be read has no files
-		d.values(chart["values.yaml"])
-		delete(chart, "values.yaml")
+		if !d.exact {
+			d.values(chart["values.yaml"])
+			delete(chart, "values.yaml")
+		}
+
 		for name, data := range chart {
 			d.add(promotion.ChartFileInput+name, string(data))
 		}
@@ -248,8 +260,6 @@ func (d *digester) tree(root string, document any) {
 		templated := strings.HasPrefix(name, promotion.ValuesInput) || strings.HasPrefix(name, "spec.substitute.")
 		if templated && looksLikeCredential(name, string(text)) && value != "" {
 			d.Credentials = append(d.Credentials, fmt.Sprint(value))
-		} else if isScalar := !bytes.HasPrefix(text, []byte("[")) && !bytes.HasPrefix(text, []byte("{")); templated && isScalar {
-			d.Values[digestOf(name, string(text))] = fmt.Sprint(value)
 		}
 	})
 
@@ -264,7 +274,7 @@ func (d *digester) tree(root string, document any) {
 
 func (d *digester) add(name, value string) {
 	digest := digestOf(name, value)
-	if looksLikeCredential(name, value) {
+	if !d.exact && looksLikeCredential(name, value) {
 		digest = digest.Narrowed()
 	}
 	d.Inputs[digest] = name

@@ -204,10 +204,9 @@ func (r *fieldReader) image(p part, at, reference string) {
 		if !p.public(at, version) {
 			continue
 		}
-		anywhere := promotion.Field{Digest: digestOf("image "+name, version), Kind: promotion.VersionField, Name: "image " + version, Text: version}
+		anywhere := promotion.Field{Digest: digestOf("image "+name, version), Kind: promotion.VersionField, Name: "image " + version}
 		here := p.field(promotion.TagField, at, "version", strings.TrimPrefix(version, name))
 		here.Name = anywhere.Name
-		here.Text = version
 		r.fields = append(r.fields, anywhere, here)
 	}
 }
@@ -222,8 +221,6 @@ func (r *fieldReader) leaf(p part, at, key, value string) {
 		keyed := sha256.Sum256([]byte(r.hash([]byte(value))))
 		f.Digest = f.Digest.Narrowed() | promotion.Digest(binary.BigEndian.Uint32(keyed[:])>>8)
 		f.Kind = promotion.CredentialField
-	default:
-		f.Text = value
 	}
 	r.fields = append(r.fields, f)
 }

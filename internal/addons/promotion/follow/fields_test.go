@@ -3,10 +3,12 @@ package follow
 import (
 	"crypto/sha256"
 	"fmt"
-	"strings"
 	"testing"
 	"testing/fstest"
 	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/sets"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/definition"
@@ -46,26 +48,42 @@ func renderChart(t *testing.T, cluster, template, values string) rendered {
 	return rendered{from, fieldsOf(out.Set, from.Credentials, keyed)}
 }
 
-// verdict judges production's change from one render to another. All but the last of staging's versions have soaked,
-// and the last has failed. Its sources have nothing in common with production's.
-func verdict(t *testing.T, staging []rendered, running, proposed rendered) string {
+// verdict judges production's change from one render to another, without common commits. Staging has soaked each of its
+// renders, except that the last has failed if lastFails is set.
+func verdict(t *testing.T, staging []rendered, lastFails bool, running, proposed rendered) promotion.Verdict {
 	t.Helper()
-	theirs := promotion.Addon{Name: "web", Content: &promotion.ContentReport{Current: true}, Rendered: &addons.ContentHistory{}}
-	promotion.Append(&theirs.Content.ContentHistory, promotion.Content{1: {}}, noon)
-	for i, r := range staging {
-		promotion.AppendFields(theirs.Rendered, r.fields, staging[max(i-1, 0)].fields, noon)
-		if i < len(staging)-1 {
-			theirs.Rendered.Records[len(theirs.Rendered.Records)-1].HealthySeconds = 1
-		}
-	}
-	(&addons.AddonStatus{Rendered: theirs.Rendered}).Fit()
-	change := promotion.Change{Addon: "web", FirstCommit: "m", Rendered: &promotion.Rendering{Running: running.fields, Proposed: proposed.fields}}
 
-	v, err := judgeOf(theirs).Verdict(t.Context(), change)
+	s := addons.AddonStatus{Content: &addons.ContentHistory{}, Rendered: &addons.ContentHistory{}}
+	start := metav1.NewTime(noon.Add(-time.Hour))
+
+	for i, r := range staging {
+		promotion.Append(s.Content, sets.KeySet(r.source.Inputs), noon)
+		promotion.AppendFields(s.Rendered, r.fields, staging[max(i-1, 0)].fields, noon)
+
+		record := addons.SoakRecord{Hash: fmt.Sprint(i), Upgrade: i > 0, StartedAt: start, HealthySince: &start}
+		record.Content = int64(len(s.Content.Records))
+		record.Rendered = int64(len(s.Rendered.Records))
+		s.Soaks = append(s.Soaks, record)
+	}
+
+	if lastFails {
+		s.Soaks[len(s.Soaks)-1].FailedAt = &start
+		s.Soaks[len(s.Soaks)-1].HealthySince = nil
+	}
+
+	s.Fit()
+
+	theirs := promotion.Addon{Name: "web", Content: &promotion.ContentReport{ContentHistory: *s.Content, Current: true}, Rendered: s.Rendered, Soaks: s.Soaks}
+	judge := promotion.Judge{Cluster: "staging", Report: promotion.Report{Time: noon, Addons: []promotion.Addon{theirs}}, Git: &repositories{}, ApproveUntested: true}
+	change := promotion.Change{Addon: "web", FirstCommit: "m", Inputs: proposed.source.Inputs, Running: sets.KeySet(running.source.Inputs)}
+	change.Rendered = &promotion.Rendering{Running: running.fields, Proposed: proposed.fields}
+
+	v, err := judge.Verdict(t.Context(), change)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return v.Waits
+
+	return v
 }
 
 func deployment(name, container string) string {
@@ -84,7 +102,6 @@ func TestARejectedFieldWaitsAndASoakedOneDoesNot(t *testing.T) {
 	}
 	for name, template := range map[string]string{
 		"an image in another registry":  deployment("web", "name: web, image: '"+cluster+".example:5000/mirror/shop:"+x+"'"),
-		"an image with another name":    deployment("web", "name: web, image: 'shop-"+cluster+":"+x+"'"),
 		"a digest":                      deployment("web", "name: web, image: 'shop:1@sha256:"+x+"'"),
 		"the image of external-secrets": deployment("web", "name: external-secrets, image: 'es:"+x+"'"),
 		"one of two containers of an image": deployment(cluster+"-web", "name: app, image: 'shop:bad'") +
@@ -99,10 +116,10 @@ func TestARejectedFieldWaitsAndASoakedOneDoesNot(t *testing.T) {
 		at := func(cluster, value string) rendered { return renderChart(t, cluster, template, "x: "+value) }
 		staging := []rendered{at("staging", "first"), at("staging", "good"), at("staging", "bad")}
 		running := at("production", "first")
-		if got := verdict(t, staging, running, at("production", "bad")); !strings.HasPrefix(got, "staging has not accepted commit m") {
-			t.Errorf("%s: the verdict on the rejected value is %q, want a wait", name, got)
+		if got := verdict(t, staging, true, running, at("production", "bad")); got.Cause != addons.HoldRejected {
+			t.Errorf("%s: the verdict on the rejected value is %+v, want a rejection", name, got)
 		}
-		if got := verdict(t, staging, running, at("production", "good")); got != "" {
+		if got := verdict(t, staging, true, running, at("production", "good")).Waits; got != "" {
 			t.Errorf("%s: the verdict on the soaked value is %q, want none", name, got)
 		}
 	}
@@ -112,9 +129,10 @@ func TestANewTagMustHaveRunEvenIfTheImageHasAnotherName(t *testing.T) {
 	at := func(cluster, image string) rendered {
 		return renderChart(t, cluster, deployment("web", "name: web, image: '{{ .Values.image }}'"), "image: '"+image+"'")
 	}
-	staging := []rendered{at("staging", "shop-preprod:v1"), at("staging", "shop-preprod:bad")}
-	got := verdict(t, staging, at("production", "shop-prod:v1"), at("production", "shop-prod:v9"))
-	if want := "waiting for approval: staging has not run image shop-prod:v9 yet"; got != want {
+	staging := []rendered{at("staging", "shop-preprod:v1"), at("staging", "shop-preprod:v2")}
+	got := verdict(t, staging, false, at("production", "shop-prod:v1"), at("production", "shop-prod:v9")).Waits
+
+	if want := "staging has not run image shop-prod:v9 yet"; got != want {
 		t.Errorf("verdict %q, want %q", got, want)
 	}
 }
@@ -148,13 +166,7 @@ func TestRenderedDigestsConfirmNoGuessAndMissNoChange(t *testing.T) {
 		return renderChart(t, cluster, template, "adminPw: "+password)
 	}
 	staging := []rendered{at("staging", "first"), at("staging", twin)}
-	if got := verdict(t, staging, at("production", "first"), at("production", twin)); !strings.HasPrefix(got, "staging has not accepted") {
-		t.Errorf("the verdict on a rejected password with the same byte is %q, want a wait", got)
+	if got := verdict(t, staging, true, at("production", "first"), at("production", twin)); got.Cause != addons.HoldRejected {
+		t.Errorf("the verdict on a rejected password with the same byte is %+v, want a rejection", got)
 	}
-}
-
-// judgeOf returns the judge for a staging with one add-on. The GitSync names no cluster, so git is not read.
-func judgeOf(theirs promotion.Addon) promotion.Judge {
-	report := promotion.Report{Time: noon, Addons: []promotion.Addon{theirs}}
-	return promotion.Judge{Cluster: "staging", Report: report, Git: &repositories{sync: &addons.GitSync{}}}
 }

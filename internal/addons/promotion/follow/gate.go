@@ -37,18 +37,23 @@ type Gate struct {
 type Hold struct {
 	Reason  addons.HoldReason
 	Cause   addons.HoldCause
+	AskedIn string
 	Message string
 	Until   time.Time
 }
 
 // GitSync returns the GitSync that manages the add-on, or nil.
 func (g Gate) GitSync(ctx context.Context, a *addons.Addon) (*addons.GitSync, error) {
+	return gitSyncOf(ctx, g.Client, a)
+}
+
+func gitSyncOf(ctx context.Context, reader client.Reader, a *addons.Addon) (*addons.GitSync, error) {
 	name := a.Labels[addons.LabelGitSync]
 	if name == "" {
 		return nil, nil //nolint:nilnil // nil means none
 	}
 	sync := &addons.GitSync{}
-	err := g.Client.Get(ctx, client.ObjectKey{Name: name}, sync)
+	err := reader.Get(ctx, client.ObjectKey{Name: name}, sync)
 	if apierrors.IsNotFound(err) || meta.IsNoMatchError(err) {
 		return nil, nil //nolint:nilnil // deleting a GitSync leaves its Addons on their own
 	}

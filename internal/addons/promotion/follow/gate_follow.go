@@ -1,12 +1,9 @@
 package follow
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
-	"strings"
-	"time"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/promotion"
@@ -15,7 +12,7 @@ import (
 // Followed is what the followed clusters say about a plan.
 type Followed struct {
 	Hold Hold
-	// Note says what they could not vouch for, if there is no hold.
+	// Note names their evidence, if there is no hold.
 	Note string
 	// Rejections are those to record on the Addon.
 	Rejections promotion.Rejections
@@ -23,104 +20,103 @@ type Followed struct {
 
 // Follow judges a plan of a by the clusters that sync follows. a must have been read after sync.
 func (g Gate) Follow(ctx context.Context, a *addons.Addon, sync *addons.GitSync, plan Plan) Followed {
-	// A rejection stands until its cluster is judged again, or is no longer followed.
+	// A rejection stands until its cluster is no longer followed.
 	out := Followed{Rejections: promotion.Rejections{}}
 	recorded := promotion.RejectionsOf(a)
 
 	for _, cluster := range sync.Spec.Follow {
-		out.Rejections.Set(cluster.Name, recorded[cluster.Name])
+		out.Rejections.Add(cluster.Name, recorded[cluster.Name])
 	}
 
-	out.Hold, out.Note = g.follow(ctx, a, sync, plan, out.Rejections)
+	verdicts := g.verdicts(ctx, a, sync, plan, out.Rejections)
+
+	// The objects that a release has retained were not part of any change that has soaked.
+	if plan.StartsPruning {
+		verdicts = append(verdicts, promotion.Verdict{Cause: addons.HoldStalled, Waits: "turning on prune deletes objects that this cluster has retained"})
+	}
+
+	v := promotion.Combine(verdicts)
+	out.Note = v.Note
+
+	if v.Waits != "" {
+		out.Hold = Hold{Reason: addons.HoldFollow, Cause: v.Cause, AskedIn: v.AskedIn, Message: v.Waits, Until: v.Until}
+	}
 
 	return out
 }
 
-// follow returns the hold or the note, and updates the rejections.
-func (g Gate) follow(ctx context.Context, a *addons.Addon, sync *addons.GitSync, plan Plan, rejections promotion.Rejections) (hold Hold, note string) {
-	if g.Reader.Sources == nil {
-		return Hold{Reason: addons.HoldFollow, Message: "this worker cannot compare commits with followed clusters: its Sources is not a *source.Sources"}, ""
+// verdicts returns what each followed cluster says about new content, and updates the rejections.
+func (g Gate) verdicts(ctx context.Context, a *addons.Addon, sync *addons.GitSync, plan Plan, rejections promotion.Rejections) (all []promotion.Verdict) {
+	if plan.Revision == "" {
+		return nil
 	}
+
+	if g.Reader.Sources == nil {
+		return []promotion.Verdict{{Waits: "this worker cannot compare commits with followed clusters: its Sources is not a *source.Sources"}}
+	}
+
 	change, err := g.Reader.Pending(ctx, a, sync, plan, g.Now)
 	if err != nil {
 		g.Log.WarnContext(ctx, "cannot read the change to an add-on", "addon", a.Name, "error", err)
-		return Hold{Reason: addons.HoldFollow, Message: "cannot read the change because git or the stored render is unavailable; the worker's log has the error"}, ""
+		return []promotion.Verdict{{Waits: "cannot read the change because git, a ConfigMap or the stored render is unavailable; the worker's log has the error"}}
 	}
+
 	// No other cluster shares a rotated Secret.
-	if change.SameSource && (change.Rendered == nil || !change.Rendered.ChangesPublicFields()) {
-		return Hold{}, ""
+	if change.SameSource && !change.Rendered.ChangesPublicFields() {
+		return nil
 	}
 
 	// A cluster that has uninstalled the add-on no longer reports that it rejected this change.
 	if a.Annotations[addons.AnnotationUninstallPlanned] == "true" {
-		return Hold{Reason: addons.HoldFollow, Message: "a later commit uninstalls this add-on"}, ""
+		return []promotion.Verdict{{Waits: "a later commit uninstalls this add-on"}}
 	}
 
 	repos := Git(g.Reader.Sources, a, sync, change)
-	var waits, notes []string
-	var ends []time.Time
-	var cause addons.HoldCause
+
 	for _, cluster := range sync.Spec.Follow {
 		v := g.ask(ctx, cluster, sync, change, repos)
-		if v.Rejected != nil {
-			rejections.Set(cluster.Name, v.Rejected)
-		}
+		rejections.Add(cluster.Name, v.Rejected)
+		all = append(all, v)
+	}
 
-		if v.Waits != "" {
-			waits = append(waits, v.Waits)
-			ends = append(ends, v.Until)
-			cause = cmp.Or(cause, v.Cause)
-		} else if v.Note != "" {
-			notes = append(notes, v.Note)
-		}
-
-		// One cluster's question must not hide another's rejection.
-		if v.Cause == addons.HoldRejected {
-			cause = v.Cause
-		}
-	}
-	if len(waits) == 0 {
-		return Hold{}, strings.Join(notes, "; ")
-	}
-	hold = Hold{Reason: addons.HoldFollow, Cause: cause, Message: strings.Join(waits, "; ")}
-	if !slices.ContainsFunc(ends, time.Time.IsZero) {
-		hold.Until = slices.MaxFunc(ends, time.Time.Compare)
-	}
-	return hold, ""
+	return all
 }
 
 // ask returns one cluster's verdict. Whatever cannot be found out makes the change wait.
 func (g Gate) ask(ctx context.Context, cluster addons.FollowedCluster, sync *addons.GitSync, change promotion.Change, repos promotion.Git) promotion.Verdict {
 	remote := promotion.Remote{Secrets: g.Client, Namespace: g.Namespace}
 
-	// Any add-on there may be the one that deploys a ConfigMap.
+	// The report must have the suppliers too.
 	only := change.Addon
 	if len(change.Suppliers) > 0 {
 		only = ""
 	}
 
 	report, err := remote.Report(ctx, cluster, only)
+	judge := promotion.NewJudge(sync, cluster.Name, report, repos)
+
 	if err != nil {
-		return promotion.Verdict{Waits: fmt.Sprintf("%s is unreachable: %s", cluster.Name, err)}
+		return judge.WithoutReport(change, fmt.Sprintf("%s is unreachable: %s", cluster.Name, err))
 	}
 
-	v, err := promotion.NewJudge(sync, cluster.Name, report, repos).Verdict(ctx, change)
+	v, err := judge.Verdict(ctx, change)
 	if err != nil {
 		g.Log.WarnContext(ctx, "cannot compare commits with a followed cluster", "addon", change.Addon, "cluster", cluster.Name, "error", err)
-		return promotion.Verdict{Waits: "cannot compare commits with " + cluster.Name + " because git is unavailable; the worker's log has the error"}
 	}
+
 	if v.Waits != "" || !v.Running {
 		return v
 	}
+
 	// The report is only as fresh as that cluster's last sweep, and does not change at all while its worker is down.
 	objects, err := remote.Objects(ctx, cluster, change.Addon)
 	if err != nil {
 		return promotion.Verdict{Waits: fmt.Sprintf("%s cannot confirm that its objects are healthy: %s", cluster.Name, err)}
 	}
-	for _, o := range objects {
-		if promotion.Unhealthy(o) {
-			return promotion.Verdict{Waits: fmt.Sprintf("%s %s is not healthy in %s", o.Kind, o.Name, cluster.Name)}
-		}
+
+	if i := slices.IndexFunc(objects, promotion.Unhealthy); i >= 0 {
+		return promotion.Verdict{Waits: fmt.Sprintf("%s %s is not healthy in %s", objects[i].Kind, objects[i].Name, cluster.Name)}
 	}
+
 	return v
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"io/fs"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/account"
@@ -22,12 +23,12 @@ type repositories struct {
 	sync     *addons.GitSync
 	change   promotion.Change
 	// opened has the commits of the GitSync's branch that have been read.
-	opened map[string]commit
+	opened map[string]fs.FS
 }
 
 // Git returns the repositories of an add-on and its GitSync, for judging a change.
 func Git(s *source.Sources, a *addons.Addon, sync *addons.GitSync, change promotion.Change) promotion.Git {
-	return &repositories{s, checkoutOf(s), a, sync, change, map[string]commit{}}
+	return &repositories{s, checkoutOf(s), a, sync, change, map[string]fs.FS{}}
 }
 
 func checkoutOf(s *source.Sources) *checkout.Source {
@@ -102,33 +103,15 @@ func (r *repositories) IsAncestor(ctx context.Context, ancestor, commit string) 
 	return is, ignoreNotFound(err)
 }
 
-// SharesSource implements promotion.Git.
-func (r *repositories) SharesSource(theirs *addons.AddonSpec) bool {
-	return theirs.Source.Git != nil && r.sameRepository(theirs.Source.Git.Repo, r.addon.Spec.Source.Git.Repo)
+// SharesRepository implements promotion.Git.
+func (r *repositories) SharesRepository(theirs promotion.GitSync) bool {
+	return theirs.Repo != "" && r.sameRepository(theirs.Repo, r.sync.Spec.Repo)
 }
 
-// CoversSource implements promotion.Git. A cluster records a source's commit only when it reconciles, so two clusters
-// rarely record the same one. The files decide instead.
-func (r *repositories) CoversSource(ctx context.Context, theirs *addons.AddonSpec, commit string) (bool, error) {
-	ours := r.change.SourceCommit
-	if commit == ours || commit == "" {
-		return commit == ours, nil
-	}
-	repo, err := r.sources.Repository(account.With(ctx, r.addon), r.addon)
-	if err != nil {
-		return false, err
-	}
-	// The other cluster ran a commit at which this cluster's files are those of the change.
-	same, err := sameFiles(ctx, repo, &r.addon.Spec, commit, ours)
-	if same || err != nil {
-		return same, err
-	}
-	// Or it ran an earlier commit, and nothing up to the change's commit has touched its own files.
-	earlier, err := repo.IsAncestor(ctx, commit, ours)
-	if !earlier || err != nil {
-		return false, err
-	}
-	return sameFiles(ctx, repo, theirs, commit, ours)
+// SharesSource implements promotion.Git.
+func (r *repositories) SharesSource(theirs *addons.AddonSpec) bool {
+	ours := r.addon.Spec.Source.Git
+	return ours != nil && theirs != nil && theirs.Source.Git != nil && r.sameRepository(theirs.Source.Git.Repo, ours.Repo)
 }
 
 func (r *repositories) sameRepository(a, b string) bool {

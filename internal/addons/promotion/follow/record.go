@@ -3,6 +3,7 @@ package follow
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"sync"
@@ -18,9 +19,9 @@ import (
 // Record waits longer for git if the add-on is Synced, because that status may be the last one for a long time.
 const recordTimeout, recordSyncedTimeout = 2 * time.Second, 20 * time.Second
 
-// Record sets next.Content and next.Rendered, where next is the status that replaces a.Status. previewed is the digest
+// Record sets next.Content, next.Rendered and next.Soaks, where next is the status that replaces a.Status. previewed is the digest
 // of the render that next describes, or "". If git cannot be read, Record returns the error, and the histories show
-// that they are out of date. Without r.Sources it records nothing, so followers compare commits.
+// that they are out of date. Without r.Sources it records nothing.
 func (r Reader) Record(ctx context.Context, a *addons.Addon, next *addons.AddonStatus, previewed string, now time.Time) (err error) {
 	if r.Sources == nil {
 		return nil
@@ -39,7 +40,13 @@ func (r Reader) Record(ctx context.Context, a *addons.Addon, next *addons.AddonS
 		}
 		promotion.RecordOutcome(a, next, h)
 	}
-	return err
+
+	readConfigMaps := func() ([]addons.SuppliedKeys, error) {
+		keys, _, err := r.readKeys(ctx, a)
+		return keys, err
+	}
+
+	return errors.Join(err, promotion.RecordSoaks(a, next, readConfigMaps, now))
 }
 
 func (r Reader) appendVersion(ctx context.Context, a *addons.Addon, next *addons.AddonStatus, previewed string, now time.Time) error {
@@ -97,7 +104,7 @@ func appendContent(a *addons.Addon, next *addons.AddonStatus, from Source, now t
 	if skipped := promotion.Decode(a.Annotations[addons.AnnotationSkipped]); len(skipped) > 0 && h.ObservedGeneration < a.Generation && !unchanged {
 		promotion.Append(h, content.Union(skipped), now)
 	}
-	promotion.Append(h, content, arrival(a, now))
+	promotion.Append(h, content, now)
 	if !unchanged {
 		h.Records[len(h.Records)-1].Commit = promotion.ShortCommit(a)
 
@@ -141,12 +148,4 @@ func sourceOf(a *addons.Addon, s *addons.AddonStatus) (chart, commit string) {
 
 func isLast(h *addons.ContentHistory, content promotion.Content) bool {
 	return len(h.Records) > 0 && h.Records[len(h.Records)-1].Digests == promotion.Encode(content)
-}
-
-// arrival returns when the add-on was given its content. That is now, unless 0.4.0 has already held it.
-func arrival(a *addons.Addon, now time.Time) time.Time {
-	if s := &a.Status; s.Content == nil && s.ObservedGeneration == a.Generation && s.Hold != nil && s.Hold.Since != nil {
-		return s.Hold.Since.Time
-	}
-	return now
 }

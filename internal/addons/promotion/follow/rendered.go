@@ -28,11 +28,10 @@ type Reader struct {
 	Store   storage.Store
 }
 
-// rendering compares the applied render of a with another one.
-func (r Reader) rendering(a *addons.Addon, applied, proposed storage.Render, from Source) *promotion.Rendering {
+// rendering compares the applied render with another one.
+func (r Reader) rendering(applied, proposed storage.Render, from Source) *promotion.Rendering {
 	return &promotion.Rendering{
 		Running: fieldsOf(applied.Set, from.Credentials, r.Store.Hash), Proposed: fieldsOf(proposed.Set, from.Credentials, r.Store.Hash),
-		Seen: promotion.Versions(a.Status.Rendered), Values: from.Values,
 	}
 }
 
@@ -95,7 +94,7 @@ func (r Predictor) Predict(ctx context.Context, a *addons.Addon, spec addons.Add
 	if errors.Join(err, renderErr) != nil {
 		return nil
 	}
-	out := r.rendering(a, applied, rendered.Render, from)
+	out := r.rendering(applied, rendered.Render, from)
 	r.Cache.Set(key, out, predictionTTL)
 	return out
 }

@@ -96,32 +96,6 @@ func fieldsWith(workers string, value any) []promotion.Field {
 	return fieldsOf(manifest.Set{Objects: []manifest.Object{{Unstructured: &unstructured.Unstructured{Object: object}}}}, nil, nil)
 }
 
-// judgeAfter returns the verdict on a change, after staging has soaked two renders. If failed is not nil, staging then
-// tried and rejected that render.
-func judgeAfter(t *testing.T, running, soaked, failed, proposed []promotion.Field) promotion.Verdict {
-	t.Helper()
-	theirs := promotion.Addon{Name: "web", Content: &promotion.ContentReport{Current: true}, Rendered: &addons.ContentHistory{Format: promotion.WholeFormat}}
-	promotion.Append(&theirs.Content.ContentHistory, promotion.Content{1: {}}, noon)
-
-	for _, fields := range [][]promotion.Field{running, soaked} {
-		promotion.AppendFields(theirs.Rendered, fields, nil, noon)
-		theirs.Rendered.Records[len(theirs.Rendered.Records)-1].HealthySeconds = 1
-	}
-
-	if failed != nil {
-		promotion.AppendFields(theirs.Rendered, failed, nil, noon)
-	}
-
-	change := promotion.Change{Addon: "web", FirstCommit: "m", Rendered: &promotion.Rendering{Running: running, Proposed: proposed}}
-
-	v, err := judgeOf(theirs).Verdict(t.Context(), change)
-	if err != nil {
-		t.Fatal(err)
-	}
-
-	return v
-}
-
 // Another field of each change has soaked, and must not vouch for the difference.
 func TestEveryDifferenceBetweenTwoRendersIsJudged(t *testing.T) {
 	for seed := range uint64(1500) {
@@ -137,53 +111,21 @@ func TestEveryDifferenceBetweenTwoRendersIsJudged(t *testing.T) {
 			continue
 		}
 
-		running := fieldsWith("two", before)
-		soaked := fieldsWith("four", before)
-		proposed := fieldsWith("four", after)
+		running := rendered{fields: fieldsWith("two", before)}
+		soaked := rendered{fields: fieldsWith("four", before)}
+		proposed := rendered{fields: fieldsWith("four", after)}
 		change, _ := json.Marshal([]any{before, after}) // the values are JSON
 
-		if v := judgeAfter(t, running, soaked, nil, proposed); v.Waits == "" && v.Note == "" {
+		if v := verdict(t, []rendered{running, soaked}, false, running, proposed); v.Waits == "" {
 			t.Errorf("seed %d: %s counts as tested, although staging never had it", seed, change)
 		}
 
-		if v := judgeAfter(t, running, soaked, proposed, proposed); v.Waits == "" {
-			t.Errorf("seed %d: %s goes ahead, although staging has not accepted it", seed, change)
+		if v := verdict(t, []rendered{running, soaked, proposed}, true, running, proposed); v.Cause != addons.HoldRejected {
+			t.Errorf("seed %d: %s is not rejected, although it has failed in staging", seed, change)
 		}
 
-		if v := judgeAfter(t, running, proposed, nil, proposed); !isZero(v) {
+		if v := verdict(t, []rendered{running, proposed}, false, running, proposed); v.Waits != "" {
 			t.Errorf("seed %d: the verdict on %s is %+v, although it has soaked", seed, change, v)
 		}
 	}
-}
-
-// Release 0.6.0 recorded no whole texts and lists, so only the revert itself has them.
-func TestARevertToWhatSoakedBeforeTheUpgradeDoesNotWait(t *testing.T) {
-	good := fieldsWith("two", "size = 1\nlevel = info")
-	bad := fieldsWith("two", "size = 2\nlevel = info")
-	recorded := slices.DeleteFunc(slices.Clone(good), func(f promotion.Field) bool { return f.Kind == promotion.WholeField })
-
-	theirs := promotion.Addon{Name: "web", Content: &promotion.ContentReport{Current: true}, Rendered: &addons.ContentHistory{Format: promotion.WholeFormat}}
-	promotion.Append(&theirs.Content.ContentHistory, promotion.Content{1: {}}, noon)
-
-	for _, fields := range [][]promotion.Field{recorded, bad, good} {
-		promotion.AppendFields(theirs.Rendered, fields, nil, noon)
-	}
-
-	theirs.Rendered.Records[0].HealthySeconds = 1
-	theirs.Rendered.Records[1].HealthySeconds = 1
-
-	change := promotion.Change{Addon: "web", FirstCommit: "m", Rendered: &promotion.Rendering{Running: bad, Proposed: good}}
-
-	v, err := judgeOf(theirs).Verdict(t.Context(), change)
-	if err != nil || !isZero(v) {
-		t.Errorf("verdict = %+v, error = %v, want neither", v, err)
-	}
-}
-
-// isZero reports whether a verdict lets a change go ahead and says nothing else.
-func isZero(v promotion.Verdict) bool {
-	rejects := len(v.Rejected) > 0
-	v.Rejected = nil
-
-	return !rejects && reflect.ValueOf(v).IsZero()
 }

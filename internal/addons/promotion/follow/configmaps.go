@@ -1,0 +1,168 @@
+package follow
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/util/sets"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/addons/account"
+	"example.com/fairlead/internal/addons/promotion"
+	"example.com/fairlead/internal/addons/render"
+)
+
+// This file reads the inputs that an add-on gets from ConfigMaps.
+
+// Of a ConfigMap with more keys than maxKeys, all count as one input. maxSuppliers must match the CRD schema.
+const maxKeys, maxSuppliers = 64, 16
+
+// reference is a ConfigMap that an add-on reads. key is empty if it reads all keys, as variables.
+type reference struct {
+	client.ObjectKey
+
+	key string
+}
+
+func referencesOf(spec *addons.AddonSpec, system string) (all []reference) {
+	for _, from := range spec.ValuesFrom {
+		if ref := from.ConfigMapRef; ref != nil {
+			all = append(all, reference{client.ObjectKey{Namespace: cmp.Or(ref.Namespace, system), Name: ref.Name}, cmp.Or(ref.Key, "values.yaml")})
+		}
+	}
+
+	for _, from := range cmp.Or(spec.Substitute, &addons.Substitute{}).From {
+		if ref := from.ConfigMapRef; ref != nil {
+			all = append(all, reference{ObjectKey: client.ObjectKey{Namespace: cmp.Or(ref.Namespace, system), Name: ref.Name}})
+		}
+	}
+
+	return all
+}
+
+// ConfigMaps returns the ConfigMaps that a spec reads values or variables from. system is the default namespace.
+func ConfigMaps(spec *addons.AddonSpec, system string) (all []client.ObjectKey) {
+	for _, ref := range referencesOf(spec, system) {
+		if !slices.Contains(all, ref.ObjectKey) {
+			all = append(all, ref.ObjectKey)
+		}
+	}
+
+	return all
+}
+
+// readKeys returns the digests of the keys that a reads, and the Addons that supply them. Its own ConfigMaps count by
+// their files instead.
+func (r Reader) readKeys(ctx context.Context, a *addons.Addon) (keys []addons.SuppliedKeys, suppliers []*addons.Addon, _ error) {
+	bySupplier := map[string]*digester{}
+
+	for _, ref := range referencesOf(&a.Spec, r.Sources.Namespace) {
+		configMap, err := r.configMap(account.With(ctx, a), ref.ObjectKey)
+		if err != nil {
+			return nil, nil, fmt.Errorf("read ConfigMap %s: %w", ref.ObjectKey, err)
+		}
+
+		name := configMap.GetLabels()[addons.LabelAddon]
+		if name == a.Name {
+			continue
+		}
+
+		if len(bySupplier) >= maxSuppliers-1 {
+			name = ""
+		}
+
+		bySupplier[name] = cmp.Or(bySupplier[name], newDigester(ctx, nil))
+		bySupplier[name].configMap(configMap, ref.key)
+	}
+
+	for _, name := range slices.Sorted(maps.Keys(bySupplier)) {
+		entry := addons.SuppliedKeys{Supplier: name, Digests: promotion.Encode(sets.KeySet(bySupplier[name].Inputs))}
+		supplier := &addons.Addon{}
+
+		if name != "" {
+			if err := r.Sources.Client.Get(ctx, client.ObjectKey{Name: name}, supplier); client.IgnoreNotFound(err) != nil {
+				return nil, nil, fmt.Errorf("read Addon %s: %w", name, err)
+			}
+		}
+
+		// The newest record is that of a sync which may have written the ConfigMap.
+		if n := len(supplier.Status.Soaks); n > 0 {
+			entry.Commit = supplier.Status.Soaks[n-1].FirstCommit
+			suppliers = append(suppliers, supplier)
+		}
+
+		keys = append(keys, entry)
+	}
+
+	return keys, suppliers, nil
+}
+
+// configMap adds one key of a ConfigMap, or all if key is empty.
+func (d *digester) configMap(o *unstructured.Unstructured, key string) {
+	data, _, _ := unstructured.NestedStringMap(o.Object, "data") // a missing ConfigMap has no keys
+	binary, _, _ := unstructured.NestedStringMap(o.Object, "binaryData")
+
+	all := map[string]string{}
+	maps.Copy(all, data)
+	maps.Copy(all, binary)
+	maps.DeleteFunc(all, func(name, _ string) bool { return key != "" && name != key })
+
+	if len(all) > maxKeys {
+		all = map[string]string{"": fmt.Sprintf("%q", all)}
+	}
+
+	for name, value := range all {
+		d.add("ConfigMap key "+name, value)
+	}
+}
+
+// configMap returns a ConfigMap, which is empty if it does not exist. As for a render, Fairlead's own permissions reach
+// only its own namespace.
+func (r Reader) configMap(ctx context.Context, key client.ObjectKey) (_ *unstructured.Unstructured, err error) {
+	object := &unstructured.Unstructured{}
+	object.SetGroupVersionKind(corev1.SchemeGroupVersion.WithKind("ConfigMap"))
+
+	if key.Namespace == r.Sources.Namespace || r.Sources.Cluster == nil {
+		err = client.IgnoreNotFound(r.Sources.Client.Get(ctx, key, object))
+	} else {
+		object.Object, err = r.Sources.Cluster.Lookup(ctx, render.Question{APIVersion: "v1", Kind: object.GetKind(), Namespace: key.Namespace, Name: key.Name})
+	}
+
+	return object, err
+}
+
+// AddConfigMaps adds to a change what a would read from ConfigMaps, and the add-ons that deploy those.
+func (r Reader) AddConfigMaps(ctx context.Context, c *promotion.Change, a *addons.Addon) error {
+	keys, suppliers, err := r.readKeys(ctx, a)
+	if err != nil {
+		return err
+	}
+
+	c.ConfigMaps = ConfigMaps(&a.Spec, r.Sources.Namespace)
+	c.Keys = keys
+	c.Suppliers = nil
+
+	for _, supplier := range suppliers {
+		sync, err := gitSyncOf(ctx, r.Sources.Client, supplier)
+		if err != nil {
+			return err
+		}
+
+		if sync == nil {
+			continue
+		}
+
+		s := &supplier.Status
+		waitsAlone := s.Phase == addons.PhasePending && s.Hold != nil && s.Hold.Cause == ""
+		pending := s.ObservedGeneration != supplier.Generation || s.Phase == addons.PhaseSyncing || waitsAlone
+		c.Suppliers = append(c.Suppliers, promotion.Supplier{Name: supplier.Name, Pending: pending, Git: Git(r.Sources, supplier, sync, identify(supplier))})
+	}
+
+	return nil
+}
