@@ -85,14 +85,23 @@ func checkClustersFrom(t *testing.T, release compat.Release, upgraded string) {
 		t.Errorf("the stored context lists no add-on:\n%s", out)
 	}
 
-	// The judge knows these rules since 0.12.0, and needs nothing new from staging.
+	// A new follower can judge a recovery only by staging's records.
+	if upgraded == "prod" && release == compat.Newest {
+		w.stages["staging"].upgradeWithoutChanges("app")
+	}
+
 	if upgraded == "prod" || release.AtLeast(compat.V0120) {
 		w.push("clusters.yaml", clustersWith("staging", "s2", "prod", "p1"))
 		prod.awaitAddon("app", "Stalled", func(s *addons.AddonStatus) bool { return s.Hold != nil && s.Hold.Cause == addons.HoldStalled })
 	}
 
-	w.push("clusters.yaml", clustersWith("staging", "s3", "prod", "p3"))
-	w.awaitRelease("prod", "1.0.0", "p3")
+	w.push("clusters.yaml", clustersWith("staging", "s0", "prod", "p0"))
+	w.awaitRelease("staging", "1.0.0", "s0")
+	w.awaitRelease("prod", "1.0.0", "p0")
+
+	w.definition.value += "-next"
+	w.push("addons/app.yaml", w.definition.String())
+	w.awaitRelease("prod", "1.0.0", "p0-next")
 
 	if ran := fmt.Sprint(prod.history("app")); strings.Contains(ran, "shop.p1") {
 		t.Errorf("production ran %s", ran)

@@ -32,38 +32,40 @@ func TestSoakOneRepositoryForManyClusters(t *testing.T) {
 	w.awaitRelease("prod-us", "1.0.1", "u0")
 	w.checkWaves("_1.0.1_")
 
-	t.Log("a bad variable, and its fix")
-	bad := w.push("clusters.yaml", clustersWith("staging", "bad-s", "prod-eu", "bad-e", "prod-us", "bad-u"))
+	t.Log("a bad value, and its fix")
+	w.definition.value = "bad.${{ cluster.domain }}"
+	bad := w.push("addons/app.yaml", w.definition.String())
 	w.awaitRejection("prod-eu", bad)
 	w.awaitRejection("prod-us", bad)
 
-	fix := w.push("clusters.yaml", clustersWith("staging", "s-fixed", "prod-eu", "e-fixed", "prod-us", "u-fixed"))
-	fixed := w.awaitRelease("prod-us", "1.0.1", "u-fixed")
+	w.definition.value = "shop.${{ cluster.domain }}-fixed"
+	fix := w.push("addons/app.yaml", w.definition.String())
+	fixed := w.awaitRelease("prod-us", "1.0.1", "u0-fixed")
 	w.checkWaves("-fixed_")
 
 	if got := fixed.Status.History[len(fixed.Status.History)-1].Commit; got != fix {
-		t.Errorf("the history names commit %s, want %s, which changed the clusters file", got, fix)
+		t.Errorf("the history names commit %s, want %s", got, fix)
 	}
 
 	t.Log("a pin, and its release")
 	w.definition.version = "1.0.2"
 	w.definition.more = "overrides: [{clusters: [prod-us], helm: {version: 1.0.1}}]\n"
 	w.awaitRead(us, w.push("addons/app.yaml", w.definition.String()))
-	w.awaitRelease("prod-eu", "1.0.2", "e-fixed")
+	w.awaitRelease("prod-eu", "1.0.2", "e0-fixed")
 
-	if pinned := w.awaitRelease("prod-us", "1.0.1", "u-fixed"); pinned.Generation != fixed.Generation || attribution.Of(pinned).ID != fix {
+	if pinned := w.awaitRelease("prod-us", "1.0.1", "u0-fixed"); pinned.Generation != fixed.Generation || attribution.Of(pinned).ID != fix {
 		t.Errorf("the pinned Addon was written for commit %s", attribution.Of(pinned).ID)
 	}
 
 	w.definition.more = ""
 	w.push("addons/app.yaml", w.definition.String())
-	w.awaitRelease("prod-us", "1.0.2", "u-fixed")
+	w.awaitRelease("prod-us", "1.0.2", "u0-fixed")
 
 	t.Log("a fourth cluster")
 	releases := len(staging.history("app"))
-	w.push("clusters.yaml", clustersWith("staging", "s-fixed", "prod-eu", "e-fixed", "prod-us", "u-fixed", "prod-ap", "a0"))
+	w.push("clusters.yaml", clustersWith("staging", "s0", "prod-eu", "e0", "prod-us", "u0", "prod-ap", "a0"))
 	w.join("prod-ap")
-	w.awaitRelease("prod-ap", "1.0.2", "a0")
+	w.awaitRelease("prod-ap", "1.0.2", "a0-fixed")
 
 	if ran := staging.history("app"); len(ran) != releases {
 		t.Errorf("another cluster's entry caused a release in staging: %v", ran)
@@ -84,7 +86,7 @@ func TestSoakOneRepositoryForManyClusters(t *testing.T) {
 		t.Error("the deselection deleted the Deployment")
 	}
 
-	w.awaitRelease("prod-eu", "1.0.2", "e-fixed")
+	w.awaitRelease("prod-eu", "1.0.2", "e0-fixed")
 }
 
 // TestSoakConfigMapsWaitForStaging has one ConfigMap for each cluster, from a GitSync that follows no other.
@@ -117,8 +119,9 @@ func TestSoakConfigMapsWaitForStaging(t *testing.T) {
 
 	staging := w.stages["staging"]
 	prod := w.stages["prod"]
-	commit := settings("bad")
-	prod.awaitHold("app", fmt.Sprintf("staging may not have applied commit %.7s", commit))
+
+	settings("bad")
+	prod.awaitHold("app", "staging may not have read the last commit of the add-on settings")
 
 	refresh := fmt.Appendf(nil, `{"metadata":{"annotations":{%q:"now"}}}`, addons.AnnotationRefresh)
 	staging.must(staging.client.Patch(t.Context(), &addons.GitSync{ObjectMeta: metav1.ObjectMeta{Name: "cluster"}}, client.RawPatch(types.MergePatchType, refresh)))

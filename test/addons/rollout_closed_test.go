@@ -73,6 +73,8 @@ type settingsRun struct {
 	commits map[*testutil.GitRepo]string
 	// undone has the contents that a person has rolled back in staging.
 	undone []string
+	// ownEditAt is when a commit last changed the file of one cluster.
+	ownEditAt time.Time
 }
 
 // newSettingsRun returns a sequence whose first content runs in both clusters.
@@ -242,6 +244,10 @@ func (s *settingsRun) push(next valuesFiles) {
 		s.tally.changes++
 	}
 
+	if !maps.Equal(next["staging"], s.values["staging"]) || !maps.Equal(next["production"], s.values["production"]) {
+		s.ownEditAt = s.now()
+	}
+
 	s.note("%s: commit %v", s.now().Format(time.TimeOnly), next)
 	s.values = next
 
@@ -287,7 +293,7 @@ func (s *settingsRun) answer(hold wire.AddonHold, content string) bool {
 	proposed := parseSettings(content)
 	if _, repeated := s.asked[content]; !repeated {
 		s.tally.questions++
-		if s.stagingRuns(proposed) {
+		if s.stagingRuns(proposed) && s.isGoodSharedChange(proposed) {
 			s.tally.needless++
 			s.Logf("needless question at %s: %s", s.now().Format(time.TimeOnly), hold.Message)
 		}
@@ -297,6 +303,25 @@ func (s *settingsRun) answer(hold wire.AddonHold, content string) bool {
 	s.note("%s: approved=%t: %s", s.now().Format(time.TimeOnly), s.asked[content], hold.Message)
 
 	return s.asked[content]
+}
+
+// isGoodSharedChange reports whether both clusters got a change from the common file of one branch, and staging has had
+// no failure and no edit of its own since it last ran what production runs. The rules must not ask about it.
+func (s *settingsRun) isGoodSharedChange(proposed knobs) bool {
+	staged, ran := s.runs()
+	running := parseSettings(tip(ran).tag)
+	ownEdit := s.ownEditAt.After(tip(ran).from.Add(-3 * s.soak))
+
+	hasFailedValue := func(r tagRun) bool {
+		return (!r.healthy || slices.Contains(s.undone, r.tag)) && slices.ContainsFunc(sharedSettings, func(name string) bool {
+			return proposed[name] != running[name] && proposed[name] == parseSettings(r.tag)[name]
+		})
+	}
+	hasOverride := func(cluster string) bool {
+		return slices.ContainsFunc(slices.Collect(maps.Keys(s.values[cluster])), func(name string) bool { return isOverride(name, "") })
+	}
+
+	return s.layout == oneBranch && !ownEdit && !hasOverride("staging") && !hasOverride("production") && !slices.ContainsFunc(staged, hasFailedValue)
 }
 
 // stagingRuns reports whether staging is healthy with every value that production would change.
@@ -355,55 +380,11 @@ func (s *settingsRun) notArrived() string {
 		return ""
 	}
 
-	hold := s.pair.production.status.Hold.Message
-	if !s.mayBeFixedOnlyInStaging(want) {
-		return "a soaked change has not arrived: " + hold
+	// The person answers each question. Only a change that staging has once failed with may remain rejected.
+	hold := s.pair.production.status.Hold
+	if hold.Cause == string(addons.HoldRejected) && !s.isGoodSharedChange(want) {
+		return ""
 	}
 
-	// Waiting for a person is right on what Fairlead knows, but the oracle knows that the change works.
-	if _, repeated := s.asked[want.String()]; !repeated {
-		s.asked[want.String()] = false
-		s.tally.questions++
-		s.tally.needless++
-		s.Logf("needless hold at %s: %s", s.now().Format(time.TimeOnly), hold)
-	}
-
-	return ""
-}
-
-// mayBeFixedOnlyInStaging reports whether a changed value was part of a release that staging rejected, and staging now
-// runs it with an override, or recovered only when its own setting changed. Fairlead cannot know that this setting is
-// harmless; see "a workaround beside a revert" in likenessCases.
-func (s *settingsRun) mayBeFixedOnlyInStaging(want knobs) bool {
-	staged, ran := s.runs()
-	running := parseSettings(tip(ran).tag)
-
-	hasChange := func(r tagRun) bool {
-		changes := func(name string) bool { return want[name] != running[name] && want[name] == parseSettings(r.tag)[name] }
-
-		return slices.ContainsFunc(sharedSettings, changes)
-	}
-	rejectedWithIt := func(r tagRun) bool { return (!r.healthy || slices.Contains(s.undone, r.tag)) && hasChange(r) }
-	overrides := slices.ContainsFunc(slices.Collect(maps.Keys(s.values["staging"])), func(name string) bool { return isOverride(name, "") })
-
-	var failed knobs
-
-	own := parseSettings(tip(staged).tag)["own"]
-
-	for i, r := range staged {
-		settings := parseSettings(r.tag)
-		isRollback := s.remediation && i > 0 && !staged[i-1].healthy
-
-		switch {
-		case rejectedWithIt(r):
-			failed = settings
-		case failed == nil, isRollback, !hasChange(r):
-		case settings["own"] != failed["own"] && own != failed["own"] && own != want["own"]:
-			return true
-		default:
-			failed = nil
-		}
-	}
-
-	return overrides && slices.ContainsFunc(staged, rejectedWithIt)
+	return "a soaked change has not arrived: " + hold.Message
 }

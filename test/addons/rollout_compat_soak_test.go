@@ -66,7 +66,7 @@ func checkFollowAcrossVersions(t *testing.T, release compat.Release, upgraded st
 
 	var afterUpgrade []func()
 	if release.AtLeast(compat.V080) {
-		afterUpgrade = []func(){stages[0].beginStoredSettings(), p.beginUnrunChangeAndUninstall()}
+		afterUpgrade = []func(){stages[0].beginStoredSettings(), p.beginUnrunChangeAndUninstall(upgraded != "staging")}
 	}
 
 	for _, s := range stages {
@@ -82,12 +82,12 @@ func checkFollowAcrossVersions(t *testing.T, release compat.Release, upgraded st
 		finish()
 	}
 
-	// Staging has recorded the images of its earlier releases, although it has applied nothing since the upgrade.
-	if upgraded == "both" {
-		p.write("values/shop-production.yaml", "tag: bypass\n")
+	// A follower asks about every change while the followed cluster has no records.
+	if upgraded == "production" && release == compat.Newest {
+		p.setTag("shop", "unrecorded")
 		p.commit()
-		p.production.awaitHold("shop", "staging has not run image app:bypass yet")
-		p.write("values/shop-production.yaml", "")
+		p.production.awaitHold("shop", "waiting for approval: staging has no record of its releases")
+		p.staging.upgradeWithoutChanges("shop")
 	}
 
 	// The hold's message names the new commit only after production has read a report from the upgraded pair.
@@ -127,24 +127,25 @@ func checkHoldCausesFrom(t *testing.T, release compat.Release) {
 	rejected.replace("values/staging.yaml", "host:", "port: 5432\nhost:")
 
 	// Production asks for a value that staging has tried and reverted.
-	tried := stalled.replace("values/staging.yaml", "host:", "workers: 4\nhost:")
+	stalled.replace("values/staging.yaml", "host:", "workers: 4\nhost:")
 	stalled.outlastSoak()
 	stalled.replace("values/staging.yaml", "workers: 4\n", "")
 	stalled.outlastSoak()
 	stalled.replace("values/production.yaml", "host:", "workers: 4\nhost:")
 
-	// held makes production judge both plans again, and returns what an upgrade must not change.
-	held := func() (state []string) {
-		rejected.awaitCause(addons.HoldRejected, bad, "failed in staging")
-		stalled.awaitCause(addons.HoldStalled, tried)
+	rejected.awaitCause(addons.HoldRejected, bad, "failed in staging")
+	stalled.awaitCause(addons.HoldStalled)
 
+	// held makes production judge both plans again, and returns what an upgrade must not change. Both changes ask afterwards,
+	// because staging's records begin with the upgrade.
+	held := func() (state []string) {
 		for _, c := range []promotedCase{rejected, stalled} {
 			s := p.production.subtest(t, c.name).refresh(addons.PhasePending)
 			if s.Hold == nil {
 				t.Fatalf("%s has no hold: %s", c.name, s.Message)
 			}
 
-			state = append(state, fmt.Sprint(s.Hold.Cause, s.Hold.Since, s.Plan.Hash, s.History, c.data()))
+			state = append(state, fmt.Sprint(s.Hold.Since, s.Plan.Hash, s.History, c.data()))
 		}
 
 		return state
@@ -155,7 +156,7 @@ func checkHoldCausesFrom(t *testing.T, release compat.Release) {
 		s.upgrade()
 		s.awaitAPIAnswers()
 
-		// Production cannot judge the changes yet, but must remember the rejection.
+		// Production cannot judge the changes yet.
 		if s == p.production && release != compat.Newest {
 			for _, c := range []promotedCase{rejected, stalled} {
 				s.subtest(t, c.name).refresh(addons.PhasePending)
@@ -165,10 +166,16 @@ func checkHoldCausesFrom(t *testing.T, release compat.Release) {
 			continue
 		}
 
+		rejected.outlastSoak()
+		stalled.outlastSoak()
+
 		if diff := cmp.Diff(before, held()); diff != "" {
 			t.Errorf("upgrade %d changed the holds (-before +after):\n%s", i+1, diff)
 		}
 	}
+
+	rejected.awaitCause(addons.HoldStalled)
+	stalled.awaitCause(addons.HoldStalled)
 
 	// An approval ends the one hold, and a fix the other.
 	p.production.fairlead("addon", "sync", stalled.name)

@@ -23,11 +23,11 @@ import (
 	"example.com/fairlead/internal/pkg/testutil/eventually"
 )
 
-// By default, this runs the layouts that TestSimulatedSequences omits, and the recorded score.
+// By default, this runs the layouts that TestSimulatedSequences omits.
 func TestSoakSimulatedSequences(t *testing.T) {
 	parallelUnlessLong(t)
 
-	simulateSequences(t, testutil.PickSize([]uint64{3, 4, 5, undecidableSeed}, seedsFrom(0, 100)))
+	simulateSequences(t, testutil.PickSize([]uint64{3, 4, 5, 45}, seedsFrom(0, 100)))
 }
 
 // With this seed, both clusters have the same texts and lists.
@@ -41,7 +41,7 @@ func TestSoakAWorkaroundInStagingAsks(t *testing.T) {
 func TestSoakPromotionFailsClosed(t *testing.T) {
 	parallelUnlessLong(t)
 
-	const maxNeedlessPercent = 5
+	const maxNeedlessPercent = 2
 
 	// The last four seeds once found a fault.
 	sum := playSettings(t, settingsSeeds(t, 0, 1, 2, 3, 17, 230, 246, 257))
@@ -109,7 +109,10 @@ func TestSoakPromotionOnRealClusters(t *testing.T) {
 		start(fmt.Sprint("sequence-", seed), "d0", seed, func(s *stagedRun) {
 			s.play(testutil.PickSize(3, sequenceSteps))
 			want := s.fix()
-			s.clusterPair.(*realPair).production.awaitTag(s.name, want.tag())
+			production := s.clusterPair.(*realPair).production
+			production.awaitAddon(s.name, "runs the fix, or asks", func(st *addons.AddonStatus) bool {
+				return production.tag(s.name) == want.tag() || st.Hold != nil && st.Hold.Cause.Asks()
+			})
 			s.check(s.unsafe())
 			s.Logf("production ran %s", s.applied())
 		})

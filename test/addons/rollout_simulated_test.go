@@ -45,10 +45,6 @@ const tick, simulatedSoak = time.Minute, 6 * time.Minute
 // sequenceSteps is the length of a random sequence. With its last fix, it has fewer than five times as many values.
 const sequenceSteps = 12
 
-// undecidableSeed is the recorded score: the one sequence below 100 in which a soaked change is held. Its value enters
-// the base with a commit that fails in staging, and digests cannot show that production's own fields do not use it.
-const undecidableSeed = 45
-
 // TestSimulatedSequences runs a chart with cherry-picked commits. TestSoakSimulatedSequences runs more.
 func TestSimulatedSequences(t *testing.T) {
 	t.Parallel()
@@ -76,18 +72,20 @@ func simulateSequences(t *testing.T, seeds []uint64) {
 			s.pass(3)
 			s.check(s.unsafe())
 
-			if behind := s.behind(); seed != undecidableSeed {
+			// After so many edits for single clusters, production may ask. It must not wait in silence.
+			if behind := s.behind(); p.production.status.Hold.Cause == "" {
 				s.check(behind)
-			} else if hold := p.production.app().Status.Hold; behind != "" && hold.Cause != addons.HoldRejected {
-				t.Errorf("hold = %+v, want the cause Rejected", hold)
 			}
 
 			want := s.fix()
 			s.pass(3)
-			if got := tip(p.production.ran).tag; got != want.tag() {
+			s.check(s.unsafe())
+
+			if got := tip(p.production.ran).tag; got != want.tag() && !addons.HoldCause(p.production.status.Hold.Cause).Asks() {
 				s.check(fmt.Sprintf("production ends on %s, want the fix %s: %s", got, want.tag(), p.production.status.Hold.Message))
 			}
-			s.check(s.unsafe(), p.misjudgedUninstall())
+
+			s.check(p.misjudgedUninstall())
 			t.Logf("%s: production ran %d of %d commits", s.layout, len(p.production.ran), len(s.production))
 		})
 	}

@@ -32,8 +32,9 @@ type unrunHolds struct {
 }
 
 // beginUnrunChangeAndUninstall pushes one commit that changes a CronJob and uninstalls another add-on. Production holds
-// both. finish checks that the holds survive the upgrade, and end when staging runs the CronJob.
-func (p *pipeline) beginUnrunChangeAndUninstall() (finish func()) {
+// both. finish checks that the holds survive the upgrade, and end when staging runs the CronJob. If production is upgraded,
+// they end with an approval instead, because staging has no record of that upgrade.
+func (p *pipeline) beginUnrunChangeAndUninstall(upgradesProduction bool) (finish func()) {
 	files := map[string]string{
 		"nightly/all.yaml": fmt.Sprintf(nightlyCronJob, "v1"),
 		"retired/all.yaml": "---\n{apiVersion: v1, kind: ConfigMap, metadata: {name: retired}}",
@@ -51,6 +52,8 @@ func (p *pipeline) beginUnrunChangeAndUninstall() (finish func()) {
 		"nightly/all.yaml": fmt.Sprintf(nightlyCronJob, "v2"), "staging/retired.yaml": "", "production/retired.yaml": "",
 	})
 
+	c.awaitCause(addons.HoldUntested, "no pod of CronJob/nightly")
+
 	before := c.awaitUnrunHolds()
 	if len(before.Unrun) == 0 || len(before.Uninstalled) != 1 {
 		p.Fatalf("the release stored %+v, want an unrun input and one uninstall", before)
@@ -63,6 +66,12 @@ func (p *pipeline) beginUnrunChangeAndUninstall() (finish func()) {
 		c.reconcileAgain(p.production, addons.PhasePending)
 
 		wording := cmp.Options{cmpopts.IgnoreFields(addons.Hold{}, "Message"), cmpopts.IgnoreFields(addons.HeldUninstall{}, "Message")}
+		if upgradesProduction {
+			c.awaitCause(addons.HoldStalled)
+
+			before.Hold.Cause = addons.HoldStalled
+		}
+
 		if diff := cmp.Diff(before, c.awaitUnrunHolds(), wording); diff != "" {
 			p.Errorf("the upgrade changed the holds (-before +after):\n%s", diff)
 		}
@@ -74,6 +83,10 @@ func (p *pipeline) beginUnrunChangeAndUninstall() (finish func()) {
 		ran := mergePatch(`{"status":{"lastScheduleTime":%q,"lastSuccessfulTime":%[1]q}}`, time.Now().Format(time.RFC3339))
 		p.staging.must(p.staging.client.Status().Patch(p.Context(), cronJob, ran))
 
+		if upgradesProduction {
+			p.production.fairlead("addon", "sync", c.name)
+		}
+
 		p.production.awaitAddon(c.name, "upgraded", func(s *addons.AddonStatus) bool { return s.Ready() && len(s.Releases) == 2 })
 		eventually.Within(p, "production uninstalls the add-on", timeout, func() bool {
 			return apierrors.IsNotFound(p.production.client.Get(p.Context(), retired, &corev1.ConfigMap{}))
@@ -81,13 +94,12 @@ func (p *pipeline) beginUnrunChangeAndUninstall() (finish func()) {
 	}
 }
 
-// awaitUnrunHolds waits until only the CronJob's missing run holds the change and the uninstall.
+// awaitUnrunHolds waits until only the change's question holds the uninstall.
 func (c promotedCase) awaitUnrunHolds() unrunHolds {
 	c.Helper()
 
 	var staging, production addons.GitSync
 
-	c.awaitCause(addons.HoldUntested, "no pod of CronJob/nightly")
 	eventually.Sees(c, "the uninstall waits for the change", timeout, func() (bool, string) {
 		production = addons.GitSync{}
 		c.production.must(c.production.client.Get(c.Context(), client.ObjectKey{Name: c.name}, &production))
@@ -100,7 +112,7 @@ func (c promotedCase) awaitUnrunHolds() unrunHolds {
 	return unrunHolds{
 		Unrun:       c.staging.awaitAddon(c.name, "idle", isIdle).Status.Unrun,
 		Uninstalled: staging.Status.Uninstalled,
-		Hold:        c.production.awaitHold(c.name, "no pod of").Status.Hold,
+		Hold:        c.production.awaitHold(c.name, "waiting for approval").Status.Hold,
 		Held:        production.Status.HeldUninstalls,
 	}
 }

@@ -64,8 +64,9 @@ type Change struct {
 
 // Supplier is an add-on from git that deploys a ConfigMap which a change reads.
 type Supplier struct {
-	Name string
-	Git  Git
+	// Change has only its name and the commits of its definition.
+	Change Change
+	Git    Git
 	// Pending is true if it has a change that needs no person.
 	Pending bool
 }

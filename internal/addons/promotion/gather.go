@@ -3,7 +3,6 @@ package promotion
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"slices"
 
 	"k8s.io/apimachinery/pkg/util/sets"
@@ -25,6 +24,8 @@ type gitFacts struct {
 	// the commit that this cluster runs.
 	mayDefine   string
 	wasSelected bool
+	// unreadSupplier names a supplier whose commit that cluster may not have read.
+	unreadSupplier string
 }
 
 func (f *facts) gather(ctx context.Context) (err error) {
@@ -45,6 +46,10 @@ func (f *facts) gather(ctx context.Context) (err error) {
 		f.upToDate, err = f.hasRead(ctx, c, f.theirs)
 	}
 
+	if err == nil {
+		err = f.gatherSuppliers(ctx)
+	}
+
 	if err != nil || !f.sharesCommits && !f.Git.SharesRepository(g) {
 		return err
 	}
@@ -58,6 +63,29 @@ func (f *facts) gather(ctx context.Context) (err error) {
 	}
 
 	return err
+}
+
+// gatherSuppliers is needed because a supplier may have a GitSync of its own, which follows no other cluster.
+func (f *facts) gatherSuppliers(ctx context.Context) error {
+	for _, s := range f.change.Suppliers {
+		j := f.Judge
+		j.Git = s.Git
+		theirs := f.Report.Find(s.Change.Addon)
+
+		// Under another name, any GitSync may deploy the ConfigMap there.
+		for _, g := range f.Report.GitSyncs {
+			if theirs != nil && theirs.GitSync != g.Name {
+				continue
+			}
+
+			if reason, err := j.mayDefineIn(ctx, s.Change, g); reason != "" || err != nil {
+				f.unreadSupplier = s.Change.Addon
+				return err
+			}
+		}
+	}
+
+	return nil
 }
 
 func (r *release) at(commit string) Point {
@@ -229,7 +257,7 @@ func (f *facts) addConfigMapEdits(ctx context.Context, edits *Edits, before, aft
 }
 
 func (f *facts) supplierHasSameEdits(ctx context.Context, name string, ours, theirs Span) (bool, error) {
-	i := slices.IndexFunc(f.change.Suppliers, func(s Supplier) bool { return s.Name == name })
+	i := slices.IndexFunc(f.change.Suppliers, func(s Supplier) bool { return s.Change.Addon == name })
 
 	supplier := f.Report.Find(name)
 	if i < 0 || supplier == nil {
@@ -248,7 +276,7 @@ func (f *facts) gatherAbsence(ctx context.Context) (err error) {
 	}
 
 	for _, g := range f.Report.GitSyncs {
-		f.mayDefine, err = f.mayDefineIn(ctx, g)
+		f.mayDefine, err = f.mayDefineIn(ctx, f.change, g)
 		if f.mayDefine != "" || err != nil {
 			return err
 		}
@@ -263,28 +291,4 @@ func (f *facts) gatherAbsence(ctx context.Context) (err error) {
 	}
 
 	return nil
-}
-
-// mayDefineIn says why a GitSync of the followed cluster may yet create the add-on, or returns "".
-func (f *facts) mayDefineIn(ctx context.Context, g GitSync) (string, error) {
-	c := f.change
-
-	if g.Failing || g.Commit == "" {
-		return "its GitSync " + g.Name + " has not synced", nil
-	}
-
-	if slices.Contains(g.Skipped, c.Addon) || slices.Contains(g.Skipped, "") {
-		return "its GitSync " + g.Name + " skipped an invalid definition", nil
-	}
-
-	shared, err := f.Git.Shares(ctx, g, c.FirstCommit)
-	if !shared || err != nil {
-		return "", err
-	}
-
-	if synced, err := f.overlaps(ctx, c, g.Commit, g.Commit); synced || err != nil {
-		return "", err
-	}
-
-	return fmt.Sprintf("it has not synced commit %.7s yet", c.FirstCommit), nil
 }

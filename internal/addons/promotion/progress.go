@@ -2,6 +2,8 @@ package promotion
 
 import (
 	"context"
+	"fmt"
+	"slices"
 
 	"k8s.io/apimachinery/pkg/util/sets"
 )
@@ -59,4 +61,26 @@ func (j Judge) overlaps(ctx context.Context, c Change, first, last string) (bool
 	// IsAncestor does not find a commit that is hundreds of commits old, so also infer the order of first from last.
 	overlaps := reached && (notAfter(first, c.LastCommit) || notAfter(last, c.LastCommit) && !notAfter(last, first))
 	return overlaps && err == nil, err
+}
+
+// mayDefineIn says why a GitSync of the followed cluster may yet get a change's definition, or returns "".
+func (j Judge) mayDefineIn(ctx context.Context, c Change, g GitSync) (string, error) {
+	if g.Failing || g.Commit == "" {
+		return "its GitSync " + g.Name + " has not synced", nil
+	}
+
+	if slices.Contains(g.Skipped, c.Addon) || slices.Contains(g.Skipped, "") {
+		return "its GitSync " + g.Name + " skipped an invalid definition", nil
+	}
+
+	shared, err := j.Git.Shares(ctx, g, c.FirstCommit)
+	if !shared || err != nil {
+		return "", err
+	}
+
+	if synced, err := j.overlaps(ctx, c, g.Commit, g.Commit); synced || err != nil {
+		return "", err
+	}
+
+	return fmt.Sprintf("it has not synced commit %.7s yet", c.FirstCommit), nil
 }

@@ -242,20 +242,34 @@ func (f *facts) isOutpaced() bool {
 
 // supplying applies if one of the change's ConfigMaps is about to change in either cluster, or has just done so there.
 func supplying(f *facts) *Verdict {
-	for _, s := range f.change.Suppliers {
-		theirs := cmp.Or(f.Report.Find(s.Name), &Addon{})
-		settling := theirs.Outdated || theirs.Phase == addons.PhaseSyncing || theirs.Phase == addons.PhasePending && theirs.holdCause() == ""
+	if f.unreadSupplier != "" {
+		return f.waits("", "%s may not have read the last commit of the add-on %s yet", f.Cluster, f.unreadSupplier)
+	}
 
-		if n := len(theirs.Soaks); n > 0 {
-			settling = settling || f.Report.Time.Sub(theirs.Soaks[n-1].StartedAt.Time) < settleTime
+	for _, s := range f.change.Suppliers {
+		name := s.Change.Addon
+		theirs := f.Report.Find(name)
+
+		// Under another name, any add-on may deploy the ConfigMap there.
+		isSettling := func(a Addon) bool { return (theirs == nil || a.Name == name) && f.isSettling(a) }
+
+		if s.Pending || slices.ContainsFunc(f.Report.Addons, isSettling) {
+			return f.waits("", "the add-on %s, which deploys one of its ConfigMaps, is changing here or in %s", name, f.Cluster)
 		}
 
-		if s.Pending || settling {
-			return f.waits("", "the add-on %s, which deploys one of its ConfigMaps, is changing here or in %s", s.Name, f.Cluster)
+		if theirs != nil && theirs.Phase != addons.PhaseSynced && (theirs.Phase != addons.PhaseSuspended || theirs.LacksChange) {
+			return f.waits(addons.HoldStalled, "%s does not apply the change of the add-on %s, whose phase is %s", f.Cluster, name, theirs.Phase)
 		}
 	}
 
 	return nil
+}
+
+// isSettling reports whether an add-on of the followed cluster is about to write its objects, or has just done so.
+func (f *facts) isSettling(a Addon) bool {
+	justSynced := len(a.Soaks) > 0 && f.Report.Time.Sub(a.Soaks[len(a.Soaks)-1].StartedAt.Time) < settleTime
+
+	return justSynced || a.Outdated || a.Phase == addons.PhaseSyncing || a.Phase == addons.PhasePending && a.holdCause() == ""
 }
 
 // ownChange applies to an edit for this cluster alone, and to a first install with overrides.

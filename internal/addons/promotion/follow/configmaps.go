@@ -161,7 +161,12 @@ func (r Reader) AddConfigMaps(ctx context.Context, c *promotion.Change, a *addon
 		s := &supplier.Status
 		waitsAlone := s.Phase == addons.PhasePending && s.Hold != nil && s.Hold.Cause == ""
 		pending := s.ObservedGeneration != supplier.Generation || s.Phase == addons.PhaseSyncing || waitsAlone
-		c.Suppliers = append(c.Suppliers, promotion.Supplier{Name: supplier.Name, Pending: pending, Git: Git(r.Sources, supplier, sync, identify(supplier))})
+
+		change := identify(supplier)
+		change.Tip = sync.Status.Commit
+		change.LastCommit = promotion.LastCommit(sync, supplier)
+		_, change.FirstCommit = supplier.DefinedIn()
+		c.Suppliers = append(c.Suppliers, promotion.Supplier{Change: change, Pending: pending, Git: Git(r.Sources, supplier, sync, change)})
 	}
 
 	return nil
