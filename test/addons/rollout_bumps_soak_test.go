@@ -21,9 +21,15 @@ import (
 )
 
 // ownValues has the values in which the clusters differ, for each chart that TestSoakChartBumpsNeedNoApproval accepts.
+// SHARED changes with each version, and BUDGET gives only production a PodDisruptionBudget.
 // The clusters have no node for a DaemonSet, and no server for a webhook.
 var ownValues = map[string]string{
-	"parts": "{registry: CLUSTER.example, own: CLUSTER}",
+	"parts":          "{registry: CLUSTER.example, own: CLUSTER, value: SHARED}",
+	"podinfo":        "{ui: {message: CLUSTER}, podAnnotations: {shared: SHARED}, replicaCount: 2, podDisruptionBudget: BUDGET}",
+	"metrics-server": "{apiService: {create: false}, podLabels: {cluster: CLUSTER}, podAnnotations: {shared: SHARED}, podDisruptionBudget: BUDGET}",
+	"traefik": `{
+  service: {spec: {type: ClusterIP}}, deployment: {podAnnotations: {shared: SHARED}, podLabels: {cluster: CLUSTER}},
+  podDisruptionBudget: BUDGET}`,
 	"grafana": `{
   ingress: {enabled: true, hosts: [grafana.CLUSTER.example]}, env: {CLUSTER_NAME: CLUSTER},
   sidecar: {dashboards: {enabled: true}, datasources: {enabled: true}},
@@ -44,13 +50,19 @@ func TestSoakChartBumpsNeedNoApproval(t *testing.T) {
 
 	for _, chart := range slices.Sorted(maps.Keys(versions)) {
 		t.Run(chart, func(t *testing.T) {
+			budget := "{enabled: true, maxUnavailable: 1}"
+			if chart == "podinfo" {
+				budget = "{maxUnavailable: 1}"
+			}
+
 			definitions := func(version string) map[string]string {
 				definition := fmt.Sprintf("name: %[1]s\nnamespace: CLUSTER\ncreateNamespace: true\nhelm: {repo: %[2]q, chart: %[1]s, version: %[3]s}\nvalues: %[4]s\n",
 					chart, url, version, ownValues[chart])
+				definition = strings.ReplaceAll(definition, "SHARED", "v"+version)
 
 				return map[string]string{
-					"staging/app.yaml":    strings.ReplaceAll(definition, "CLUSTER", "staging"),
-					"production/app.yaml": strings.ReplaceAll(definition, "CLUSTER", "production"),
+					"staging/app.yaml":    strings.NewReplacer("CLUSTER", "staging", "BUDGET", "{}").Replace(definition),
+					"production/app.yaml": strings.NewReplacer("CLUSTER", "production", "BUDGET", budget).Replace(definition),
 				}
 			}
 			c := p.install(t, chart, definitions(versions[chart][0]))
