@@ -35,6 +35,10 @@ type Addon struct {
 	// wait ends, if that is known.
 	WaitingFor   string     `json:"waitingFor"`
 	WaitingUntil *time.Time `json:"waitingUntil,omitempty"`
+	// Question is the message of a hold that asks for an approval, because no followed cluster has anything left to wait
+	// for. AskedIn names a followed cluster in which the change waits for an approval too. An approval here skips its soak.
+	Question string `json:"question,omitempty"`
+	AskedIn  string `json:"askedIn,omitempty"`
 	// NewerVersion is the latest version of the chart, if it is newer than the running one. It can be an hour old.
 	NewerVersion string `json:"newerVersion"`
 	// Health is Healthy, Progressing, Degraded, Missing or Unknown; empty before anything was

@@ -2099,6 +2099,8 @@ components:
         origins: {type: object, additionalProperties: {$ref: "#/components/schemas/CommitRef"}, description: "For the running and the pending revision, if they are commits, the commit that changed the add-on."}
         waitingFor: {type: string, description: "Approval, Dependencies, Dependents, Health, Hook, Resume, Retry, Uninstall, or the reason of a hold."}
         waitingUntil: {type: string, format: date-time, description: "When the wait ends, if that is known."}
+        question: {type: string, description: "The message of a hold that asks for an approval, because no followed cluster has anything left to wait for."}
+        askedIn: {type: string, description: A followed cluster in which the change waits for an approval too. An approval here skips its soak.}
         newerVersion: {type: string, description: "The latest version of the chart, if it is newer than the running one. Checked hourly."}
         health: {enum: ["", Healthy, Progressing, Degraded, Missing, Unknown], description: Health of the applied objects; empty before the first sync.}
         healthMessage: {type: string, description: Why the add-on is not Healthy.}

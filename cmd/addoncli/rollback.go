@@ -15,6 +15,7 @@ import (
 
 	"example.com/fairlead/api/client"
 	"example.com/fairlead/cmd/cli"
+	"example.com/fairlead/cmd/contexts"
 )
 
 const (
@@ -70,7 +71,7 @@ func describeRelease(r client.AddonRelease) string {
 func (c commands) rollback() *cobra.Command {
 	r := rollbackOptions{commands: c}
 	cmd := &cobra.Command{
-		Use:   "rollback NAME (--to-revision N | COMMIT)",
+		Use:   "rollback NAME [--to-revision N | COMMIT]",
 		Short: "Restore a stored release, or an earlier definition in git",
 		Long: `With --to-revision, restores a release that fairlead addon releases lists. The source is not needed.
 The command prints the plan, asks for confirmation on a terminal, runs the rollback hooks and waits.
@@ -78,10 +79,14 @@ The add-on then stays OutOfSync at that revision until its definition changes or
 Objects that the cluster will not take back, such as a grown volume claim, are named and left as they are.
 In a script or with --yes, a plan that could lose data requires --plan, with the hash that --dry-run prints.
 
-With COMMIT, restores the definition that fairlead addon revisions lists, with a new commit.`,
+With COMMIT, restores the definition that fairlead addon revisions lists, with a new commit.
+
+With a list or a pattern in --context, pass only the name. Each cluster returns to its own previous
+healthy release, unless it is rolled back already. The command prints each distinct diff and asks once.`,
 		Example: `  fairlead addon rollback longhorn --to-revision 3
   fairlead addon rollback longhorn --to-revision 3 --dry-run
-  fairlead addon rollback longhorn 4f2a9c1`,
+  fairlead addon rollback longhorn 4f2a9c1
+  fairlead addon rollback longhorn --context 'prod-*'`,
 		Args: checkRollback,
 	}
 	f := cmd.Flags()
@@ -90,11 +95,20 @@ With COMMIT, restores the definition that fairlead addon revisions lists, with a
 	f.BoolVarP(&r.yes, flagYes, "y", false, "approve without asking, unless the plan requires its hash")
 	f.BoolVar(&r.dryRun, flagDryRun, false, "print the plan and change nothing")
 	f.DurationVar(&r.timeout, flagTimeout, 30*time.Minute, "maximum `duration` to wait for the rollback")
-	return c.withAPI(cmd, r.run)
+
+	return contexts.AllowSeveral(c.withAPI(cmd, r.run), r.runSeveral, flagToRevision, flagPlan)
 }
 
 func checkRollback(cmd *cobra.Command, args []string) error {
+	several, err := contexts.IsSeveral(cmd.Flags())
+
 	switch stored := cmd.Flags().Changed(flagToRevision); {
+	case err != nil:
+		return err
+	case several && len(args) > 1:
+		return fmt.Errorf("a rollback to a commit takes one context, not %q", contexts.Named(cmd.Flags()))
+	case several:
+		return requireName("rollback NAME")(cmd, args)
 	case stored && len(args) > 1:
 		return fmt.Errorf("pass either --%s or a commit", flagToRevision)
 	case stored:
@@ -114,8 +128,8 @@ func (r *rollbackOptions) run(ctx context.Context, api *client.Client, cmd *cobr
 		return r.restoreDefinition(ctx, api, cmd, name, args[1])
 	}
 	current, err := api.PlanRollback(ctx, name, r.revision)
-	if refusal := new(client.Error); errors.As(err, &refusal) && refusal.Status < http.StatusInternalServerError {
-		return err // the API has left no request
+	if leftNoRequest(err) {
+		return err
 	}
 	if err == nil {
 		err = r.rollBack(ctx, api, cmd, name, current)
@@ -125,15 +139,15 @@ func (r *rollbackOptions) run(ctx context.Context, api *client.Client, cmd *cobr
 		// add-on from syncing its source.
 		return errors.Join(err, api.CancelRollback(context.WithoutCancel(ctx), name))
 	}
-	// After a rollback, the add-on no longer matches its source, so it gets a pending plan that would apply the
-	// source again. Refresh now, so that the user's next command sees that plan. Errors are ignored, because the
-	// rollback has succeeded.
-	_, _ = api.RefreshAddon(ctx, name)
-	if a, err := api.Addon(ctx, name); err == nil && a.Rollback != nil && a.Rollback.Unrestored != "" {
-		cmd.PrintErrf("warning: the cluster did not take back %s: %s\n", sanitize(a.Rollback.Unrestored), sanitize(a.Warning))
-	}
 	_, err = fmt.Fprintf(cmd.OutOrStdout(), "add-on %s is rolled back to revision %d, and stays there until its definition changes or someone syncs\n", name, r.revision)
 	return err
+}
+
+// leftNoRequest reports whether the error of PlanRollback is a refusal, after which there is nothing to cancel.
+func leftNoRequest(err error) bool {
+	refusal, responded := errors.AsType[*client.Error](err)
+
+	return responded && refusal.Status < http.StatusInternalServerError
 }
 
 // restoreDefinition commits the definition as it was at an earlier commit.
@@ -153,22 +167,52 @@ func (r *rollbackOptions) restoreDefinition(ctx context.Context, api *client.Cli
 
 // rollBack has the plan reviewed and, unless this is a dry run, approves it and waits for the result.
 func (r *rollbackOptions) rollBack(ctx context.Context, api *client.Client, cmd *cobra.Command, name string, current bool) error {
-	before, err := r.review(ctx, api, cmd, name, current)
-	if err != nil || r.dryRun {
+	before, err := r.awaitPlan(ctx, api, name, current)
+	if err != nil {
 		return err
 	}
+
+	if err := r.showPlan(ctx, api, cmd, before.Addon); err != nil {
+		return err
+	}
+
+	if err := r.confirm(cmd, before); err != nil || r.dryRun {
+		return err
+	}
+
+	return r.apply(ctx, api, before, cmd.PrintErrln)
+}
+
+// apply approves the pending plan of before, and waits for the result.
+func (r *rollbackOptions) apply(ctx context.Context, api *client.Client, before client.AddonDetails, progress func(...any)) error {
+	name := before.Name
+
 	approved, err := api.Sync(ctx, name, before.Plan.Hash)
 	if err != nil {
 		return err
 	}
-	f := syncWatcher{api: api, name: name, approved: approved, poll: r.poll, print: cmd.PrintErrln, uid: before.UID, last: latestSync(before.History)}
+
+	f := syncWatcher{api: api, name: name, approved: approved, poll: r.poll, print: progress, uid: before.UID, last: latestSync(before.History)}
 	f.afterTimeout = "is withdrawn unless it has begun"
 
-	return f.follow(ctx, r.timeout)
+	if err := f.follow(ctx, r.timeout); err != nil {
+		return err
+	}
+
+	// After a rollback, the add-on no longer matches its source, so it gets a pending plan that would apply the
+	// source again. Refresh now, so that the user's next command sees that plan. Errors are ignored, because the
+	// rollback has succeeded.
+	_, _ = api.RefreshAddon(ctx, name)
+
+	if a, err := api.Addon(ctx, name); err == nil && a.Rollback != nil && a.Rollback.Unrestored != "" {
+		progress("warning: the cluster did not take back " + sanitize(a.Rollback.Unrestored) + ": " + sanitize(a.Warning))
+	}
+
+	return nil
 }
 
-// review waits for the plan, prints it and obtains confirmation.
-func (r *rollbackOptions) review(ctx context.Context, api *client.Client, cmd *cobra.Command, name string, current bool) (a client.AddonDetails, err error) {
+// awaitPlan returns the add-on once its pending plan is that of the requested rollback.
+func (r *rollbackOptions) awaitPlan(ctx context.Context, api *client.Client, name string, current bool) (a client.AddonDetails, err error) {
 	for attempt := 1; !current; attempt++ {
 		if attempt == refreshAttempts {
 			return a, errReconcileTimeout
@@ -184,11 +228,7 @@ func (r *rollbackOptions) review(ctx context.Context, api *client.Client, cmd *c
 		return a, fmt.Errorf("cannot roll back: add-on %s is %s", name, describePhase(a.Addon))
 	}
 
-	if err := r.showPlan(ctx, api, cmd, a.Addon); err != nil {
-		return a, err
-	}
-
-	return a, r.confirm(cmd, a)
+	return a, nil
 }
 
 // approvable reports whether the pending plan belongs to the requested rollback. If an earlier attempt at the
@@ -207,9 +247,14 @@ func (r *rollbackOptions) confirm(cmd *cobra.Command, a client.AddonDetails) err
 	case !r.yes && r.terminal(cmd.InOrStdin()):
 		return cli.Continue(cmd)
 	case a.RequiresHash:
-		return fmt.Errorf("%s; %w: repeat the command with --%s %s",
-			sanitize(cmp.Or(a.Risk, "the rollback deletes and recreates objects")), client.ErrHashRequired, flagPlan, a.Plan.Hash)
+		return rollbackHashRequired(a, "")
 	}
 
 	return nil
+}
+
+// rollbackHashRequired returns the refusal of a rollback without a hash. The command must be repeated with otherFlags too.
+func rollbackHashRequired(a client.AddonDetails, otherFlags string) error {
+	return fmt.Errorf("%s; %w: repeat the command with --%s %s%s",
+		sanitize(cmp.Or(a.Risk, "the rollback deletes and recreates objects")), client.ErrHashRequired, flagPlan, a.Plan.Hash, otherFlags)
 }

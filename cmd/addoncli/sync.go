@@ -15,6 +15,7 @@ import (
 )
 
 const (
+	flagInstalls      = "installs"
 	flagPlan          = "plan"
 	flagWait          = "wait"
 	flagWaitForWrites = "wait-for-writes"
@@ -30,6 +31,7 @@ const freezeTimeout = 5 * time.Second
 // syncOptions holds the flags of `sync`.
 type syncOptions struct {
 	commands
+	installs   bool
 	plan       string
 	wait       bool
 	writesOnly bool
@@ -40,7 +42,7 @@ type syncOptions struct {
 func (c commands) sync() *cobra.Command {
 	s := syncOptions{commands: c}
 	cmd := &cobra.Command{
-		Use:   "sync NAME",
+		Use:   "sync (NAME | --installs)",
 		Short: "Read git and sync an add-on, or approve its pending plan",
 		Long: `Without --plan, the command first reads the add-on's definition and source from git. An automatic
 add-on applies what it finds, and a failed add-on or failed tests are retried.
@@ -58,28 +60,49 @@ passes any tests, or if the plan must wait for a window or the end of a freeze. 
 ends as soon as the add-on is Synced. Either wait outlasts a restart of the API.
 
 With a list or a pattern in --context, it prints each distinct diff, asks once, and approves only
-the plans that wait for approval, so it never skips a soak. It lists the other clusters.`,
+the plans that wait for nothing but an approval, so it never skips a soak. For each other cluster,
+it says why not.
+
+--installs lists each add-on whose first install asks because no followed cluster has tested it,
+asks once, and approves those plans. It reads no git, and skips no soak. An add-on has no plan until
+its dependencies are installed; with --wait, the command then repeats for it. It names those that are left.`,
 		Example: `  fairlead addon diff longhorn
   fairlead addon sync longhorn --plan "$(fairlead addon diff longhorn -o json | jq -r .hash)" --wait
   fairlead addon sync longhorn --wait --timeout 10m
-  fairlead addon sync longhorn --context 'prod-*' --wait`,
-		Args: requireName("sync NAME"),
+  fairlead addon sync longhorn --context 'prod-*' --wait
+  fairlead addon sync --installs --context prod-ap --wait`,
+		Args: s.checkArgs,
 	}
 	f := cmd.Flags()
 	f.StringVar(&s.plan, flagPlan, "", "`hash` of the plan to approve")
+	f.BoolVar(&s.installs, flagInstalls, false, "approve the first install of each add-on that asks, as in a new cluster")
+	cmd.MarkFlagsMutuallyExclusive(flagInstalls, flagPlan)
 	f.BoolVar(&s.wait, flagWait, false, "wait until the release is applied and healthy")
 	f.BoolVar(&s.writesOnly, flagWaitForWrites, false, "wait until the release is applied, but not for its health or tests")
 	cmd.MarkFlagsMutuallyExclusive(flagWait, flagWaitForWrites)
 	f.BoolVarP(&s.yes, flagYes, "y", false, "approve without asking, unless the plan requires its hash")
 	f.DurationVar(&s.timeout, flagTimeout, defaultSyncTimeout, "maximum `duration` of --wait, and of waiting for a running sync")
 
-	return contexts.AllowSeveral(c.withAPI(cmd, s.run), s.runSeveral, flagPlan)
+	return contexts.AllowSeveral(c.withAPI(cmd, s.run), s.runSeveral, flagPlan, flagInstalls)
+}
+
+func (s *syncOptions) checkArgs(cmd *cobra.Command, args []string) error {
+	switch {
+	case !s.installs:
+		return requireName("sync NAME")(cmd, args)
+	case len(args) > 0:
+		return fmt.Errorf("pass either --%s or an add-on's name", flagInstalls)
+	}
+
+	return nil
 }
 
 func (s *syncOptions) run(ctx context.Context, api *client.Client, cmd *cobra.Command, args []string) error {
-	name := args[0]
+	if s.installs {
+		return s.approveInstalls(ctx, api, cmd)
+	}
 
-	before, err := s.awaitReconciled(ctx, api, name, cmd.PrintErrln)
+	before, err := s.awaitReconciled(ctx, api, args[0], cmd.PrintErrln)
 	if err == nil && s.plan == "" && waitsBehindSync(before) {
 		before, err = s.awaitOwnChange(ctx, api, before, cmd.PrintErrln)
 	}
@@ -191,7 +214,7 @@ func (s *syncOptions) confirm(ctx context.Context, api *client.Client, cmd *cobr
 	case attended && (!named || a.Rejected != ""):
 		return cli.Continue(cmd)
 	case a.RequiresHash && !named:
-		return hashRequired(cmd, a)
+		return fmt.Errorf("add-on %s is %s\n%w", a.Name, describePhase(a.Addon), hashRequired(contexts.Named(cmd.Flags()), a))
 	}
 
 	return nil
@@ -212,14 +235,14 @@ func (c commands) showPlan(ctx context.Context, api *client.Client, cmd *cobra.C
 	return c.writePlan(cmd, text[:bytes.LastIndexByte(bytes.TrimSpace(text), '\n')+1])
 }
 
-// hashRequired returns the refusal of a request without a hash. Its command acts on the same cluster as cmd.
-func hashRequired(cmd *cobra.Command, a client.AddonDetails) error {
+// hashRequired returns the refusal of a request without a hash. Its command acts on the named context, if any.
+func hashRequired(cluster string, a client.AddonDetails) error {
 	err := client.HashRequired(a.Name, a.Plan.Hash)
-	if name := contexts.Named(cmd.Flags()); name != "" {
-		err = fmt.Errorf("%w %s", err, contextFlag(name))
+	if cluster != "" {
+		return fmt.Errorf("%w %s", err, contextFlag(cluster))
 	}
 
-	return fmt.Errorf("add-on %s is %s\n%w", a.Name, describePhase(a.Addon), err)
+	return err
 }
 
 // warnIfFrozen reports a freeze, which no approval overrides. The status cannot show it, because that has only the first

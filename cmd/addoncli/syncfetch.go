@@ -43,7 +43,7 @@ func (s *syncOptions) fetchAndSync(ctx context.Context, api *client.Client, cmd 
 		return err
 	}
 
-	return s.followFetched(ctx, api, found.Addon, cmd.PrintErrln)
+	return s.watcherOfBegun(api, found.Addon, cmd.PrintErrln).follow(ctx, s.timeout)
 }
 
 // fetch has the add-on read git. If patient is set, it also waits for the plan of a change that waits behind a sync.
@@ -64,14 +64,14 @@ func (s *syncOptions) fetch(ctx context.Context, api *client.Client, name string
 	return api.Fetch(ctx, name)
 }
 
-// followFetched waits for the sync that needed no approval, if any, and for its release's health.
-func (s *syncOptions) followFetched(ctx context.Context, api *client.Client, a client.AddonDetails, progress func(...any)) error {
+// watcherOfBegun returns the watcher of the sync that needed no approval, if any, and of its release's health.
+func (s *syncOptions) watcherOfBegun(api *client.Client, a client.AddonDetails, progress func(...any)) *syncWatcher {
 	began := client.Approval{Generation: a.ObservedGeneration}
 	if a.Sync != nil {
 		began.Plan = a.Sync.PlanHash
 	}
 
-	return s.watcher(api, a, began, progress).follow(ctx, s.timeout)
+	return s.watcher(api, a, began, progress)
 }
 
 // stoppedByFetch returns the result of a fetch as an error. A command in it acts on the same cluster as cmd.

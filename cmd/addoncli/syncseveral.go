@@ -15,6 +15,8 @@ import (
 	"example.com/fairlead/cmd/contexts"
 )
 
+var errCannotPrompt = errors.New("cannot prompt for confirmation; pass --" + flagYes)
+
 // runSeveral is `addon sync` for several clusters. It approves only the plans that wait for nothing but an approval,
 // because an approval would also end a wait for a followed cluster.
 func (s *syncOptions) runSeveral(cmd *cobra.Command, clusters []*contexts.Cluster, args []string) error {
@@ -22,18 +24,15 @@ func (s *syncOptions) runSeveral(cmd *cobra.Command, clusters []*contexts.Cluste
 
 	clusters, plans, err := s.readPlans(ctx, clusters, args[0], func(c *contexts.Cluster, a client.AddonDetails) (client.Plan, error) {
 		a, err := s.fetchInOne(ctx, c, a)
-		if err != nil || a.WaitingFor != waitingForApproval {
+
+		// After a rollback, the plan would apply the change again that a person or a failure has undone there.
+		if err != nil || !needsOnlyApproval(a.Addon) || a.Rollback != nil {
 			return client.Plan{}, err
 		}
 
-		// Its plan would apply the change again that a person or a failure has undone there.
-		if a.Rollback != nil {
-			c.Warn("warning: left out, because it is rolled back; to end the rollback, sync with only this context")
-			return client.Plan{}, nil
-		}
-
-		if a.Rejected != "" {
-			c.Warn("warning: this plan includes a rejected change: " + sanitize(a.Rejected))
+		// No diff shows why a change asks, for example because it once failed in staging.
+		if a.Question != "" {
+			c.Warn(oneLine(a.Question))
 		}
 
 		return c.API.Plan(ctx, a.Name)
@@ -42,7 +41,7 @@ func (s *syncOptions) runSeveral(cmd *cobra.Command, clusters []*contexts.Cluste
 		return err
 	}
 
-	if err := errors.Join(s.printDistinct(cmd, plans), s.confirmSeveral(cmd, clusters, plans)); err != nil {
+	if err := s.reviewSeveral(cmd, clusters, plans, s.yes); err != nil {
 		return err
 	}
 
@@ -52,9 +51,22 @@ func (s *syncOptions) runSeveral(cmd *cobra.Command, clusters []*contexts.Cluste
 			return "not approved: " + p.status(), nil
 		}
 
-		return s.approveShown(ctx, c, args[0], p.Plan.Hash)
+		return s.syncInOne(ctx, c, args[0], p.Plan.Hash)
 	})
 
+	err = printResults(cmd, clusters, results)
+
+	for i, p := range plans {
+		if p.Plan == nil && p.Addon != nil {
+			adviseLeftOut(clusters[i], *p.Addon)
+		}
+	}
+
+	return err
+}
+
+// printResults prints each cluster's error, or else its result.
+func printResults(cmd *cobra.Command, clusters []*contexts.Cluster, results []string) error {
 	t := cli.NewTable(cmd.OutOrStdout(), "CLUSTER", "RESULT")
 	for i, c := range clusters {
 		t.Row(c.Name, cmp.Or(c.Row().Error, results[i]))
@@ -76,7 +88,7 @@ func (s *syncOptions) fetchInOne(ctx context.Context, c *contexts.Cluster, befor
 		return before, nil
 	case err != nil:
 		return before, err
-	case s.yes && found.Addon.WaitingFor == waitingForApproval && found.Plan != before.Plan.Hash:
+	case s.yes && needsOnlyApproval(found.Addon.Addon) && found.Plan != before.Plan.Hash:
 		return before, fmt.Errorf("%s %s", sanitize(found.Message), contextFlag(c.Name))
 	case found.Problem != "":
 		c.Warn("warning: the add-on may not match git: " + sanitize(found.Problem))
@@ -85,12 +97,18 @@ func (s *syncOptions) fetchInOne(ctx context.Context, c *contexts.Cluster, befor
 	return found.Addon, nil
 }
 
-// confirmSeveral asks once. It first names the clusters that are left out, which may change the answer.
-func (s *syncOptions) confirmSeveral(cmd *cobra.Command, clusters []*contexts.Cluster, plans []clusterPlan) error {
-	if s.yes || !slices.ContainsFunc(plans, func(p clusterPlan) bool { return p.Plan != nil }) {
-		return nil
+// reviewSeveral prints the plans and, unless unasked is set, obtains consent for them.
+func (c commands) reviewSeveral(cmd *cobra.Command, clusters []*contexts.Cluster, plans []clusterPlan, unasked bool) error {
+	err := c.printDistinct(cmd, plans)
+	if err != nil || unasked || !slices.ContainsFunc(plans, func(p clusterPlan) bool { return p.Plan != nil }) {
+		return err
 	}
 
+	return c.confirmSeveral(cmd, clusters, plans)
+}
+
+// confirmSeveral asks once. It first names the clusters that are left out, which may change the answer.
+func (c commands) confirmSeveral(cmd *cobra.Command, clusters []*contexts.Cluster, plans []clusterPlan) error {
 	var approving []string
 
 	for _, p := range plans {
@@ -102,35 +120,19 @@ func (s *syncOptions) confirmSeveral(cmd *cobra.Command, clusters []*contexts.Cl
 	}
 
 	isTerminalBusy := slices.ContainsFunc(clusters, func(c *contexts.Cluster) bool { return errors.Is(c.Err, contexts.ErrTerminalBusy) })
-	if isTerminalBusy || !s.terminal(cmd.InOrStdin()) {
-		return fmt.Errorf("cannot prompt for confirmation; pass --%s", flagYes)
+	if isTerminalBusy || !c.terminal(cmd.InOrStdin()) {
+		return errCannotPrompt
 	}
 
 	return cli.Ask(cmd, "Approve on "+strings.Join(approving, ", ")+"?")
 }
 
-// approveShown approves the plan with the given hash, and describes the result.
-func (s *syncOptions) approveShown(ctx context.Context, c *contexts.Cluster, name, hash string) (string, error) {
-	// The question may have been open for long.
-	before, err := c.API.Addon(ctx, name)
+// syncInOne approves the plan with the given hash in one of several clusters, and describes the result.
+func (s *syncOptions) syncInOne(ctx context.Context, c *contexts.Cluster, name, hash string) (string, error) {
+	result, f, err := s.approveShown(ctx, c, name, hash)
 	if err != nil {
 		return "", err
 	}
-
-	if before.Plan.Hash != hash || before.WaitingFor != waitingForApproval {
-		return "", fmt.Errorf("not approved, because the add-on has changed since its plan was shown: %s", describePhase(before.Addon))
-	}
-
-	if s.yes && before.RequiresHash {
-		return "", fmt.Errorf("%w %s", client.HashRequired(name, hash), contextFlag(c.Name))
-	}
-
-	approved, err := c.API.Sync(ctx, name, hash)
-	if err != nil {
-		return "", err
-	}
-
-	result := describeApproval(before, approved)
 
 	if !s.waits() {
 		warnIfFrozen(ctx, c.API, c.Warn)
@@ -138,10 +140,59 @@ func (s *syncOptions) approveShown(ctx context.Context, c *contexts.Cluster, nam
 		return result, nil
 	}
 
-	f := s.watcher(c.API, before, approved, c.Warn)
 	if err := f.follow(ctx, s.timeout); err != nil {
 		return "", fmt.Errorf("%s, but %w", result, err)
 	}
 
 	return result + "; " + oneLine(f.lastPrinted), nil
 }
+
+// approveShown approves the plan with the given hash. It returns a description of that, and the watcher of the sync.
+func (s *syncOptions) approveShown(ctx context.Context, c *contexts.Cluster, name, hash string) (string, *syncWatcher, error) {
+	// The question may have been open for long.
+	before, err := c.API.Addon(ctx, name)
+	if err != nil {
+		return "", nil, err
+	}
+
+	if before.Plan.Hash != hash || !needsOnlyApproval(before.Addon) {
+		return "", nil, fmt.Errorf("not approved, because add-on %s has changed since its plan was shown: %s", name, describePhase(before.Addon))
+	}
+
+	if s.yes && before.RequiresHash {
+		return "", nil, hashRequired(c.Name, before)
+	}
+
+	approved, err := c.API.Sync(ctx, name, hash)
+	if err != nil {
+		return "", nil, err
+	}
+
+	return describeApproval(before, approved), s.watcher(c.API, before, approved, c.Warn), nil
+}
+
+// adviseLeftOut prints the command that approves a plan which was left out, if any does. The command has no hash,
+// because that plan was not shown.
+func adviseLeftOut(c *contexts.Cluster, a client.AddonDetails) {
+	command := "fairlead " + contextFlag(c.Name) + " addon sync " + a.Name
+
+	switch {
+	case !awaitsApproval(a):
+	case a.Rollback != nil:
+		c.Warn("it is rolled back; to end the rollback: " + command)
+	case a.Rejected != "":
+		c.Warn("the plan includes a rejected change; fix that in git, or apply it anyway: " + command)
+	case a.AskedIn != "":
+		c.Warn("approve the change in " + sanitize(a.AskedIn) + " first; to skip its soak there: " + command)
+	default:
+		c.Warn("to apply it without waiting for a followed cluster: " + command)
+	}
+}
+
+// needsOnlyApproval reports whether the pending plan waits for an approval that skips no soak.
+func needsOnlyApproval(a client.Addon) bool {
+	return a.WaitingFor == waitingForApproval || asksFirst(a)
+}
+
+// asksFirst reports whether the add-on's hold asks for an approval, and that of no followed cluster does.
+func asksFirst(a client.Addon) bool { return a.Question != "" && a.AskedIn == "" }

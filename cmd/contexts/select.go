@@ -77,10 +77,17 @@ func One(f *pflag.FlagSet) (*Context, error) {
 	case err != nil, len(selected) == 0:
 		return nil, err
 	case several:
-		return nil, fmt.Errorf("this command takes one context, not %q; only status, activity, freeze, unfreeze, and addon list, diff and sync take several", Named(f))
+		return nil, fmt.Errorf("this command takes one context, not %q; only status, activity, freeze, unfreeze, and addon list, diff, sync and rollback take several", Named(f))
 	}
 
 	return &selected[0], nil
+}
+
+// IsSeveral reports whether --context is a list or a pattern. It fails if that names an unknown context, or matches none.
+func IsSeveral(f *pflag.FlagSet) (bool, error) {
+	_, several, err := resolve(f)
+
+	return several, err
 }
 
 // WithURL returns the stored context of a command that hands the API's address on, or the zero value if none is selected.

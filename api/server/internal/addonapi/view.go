@@ -35,6 +35,9 @@ type addonView struct {
 	Pending      string       `json:"pending"`
 	WaitingFor   string       `json:"waitingFor"`
 	WaitingUntil *metav1.Time `json:"waitingUntil,omitempty"`
+	// Question is the message of status.hold, if that asks for an approval. AskedIn is status.hold.askedIn.
+	Question string `json:"question,omitempty"`
+	AskedIn  string `json:"askedIn,omitempty"`
 	// Commit is status.summary.commit. Version is status.summary.version, or else Running.
 	Commit    string `json:"commit,omitempty"`
 	CommitURL string `json:"commitURL,omitempty"`
@@ -259,6 +262,14 @@ func viewOfAddon(a *addons.Addon) addonView {
 	// The Addon is not deleted while its uninstall waits for a soak or an approval. Its GitSync has the reason.
 	if a.Annotations[addons.AnnotationUninstallPlanned] == "true" && !v.Deleting {
 		v.WaitingFor = cmp.Or(v.WaitingFor, "Uninstall")
+	}
+
+	if hold := a.Status.Hold; hold != nil {
+		v.AskedIn = hold.AskedIn
+
+		if hold.Cause.Asks() {
+			v.Question = hold.Message
+		}
 	}
 
 	if h := a.Status.Health; h != nil {

@@ -1,0 +1,144 @@
+package addoncli
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"example.com/fairlead/api/client"
+	"example.com/fairlead/cmd/contexts"
+)
+
+// clusterRollback is the rollback in one of several clusters. Its options have that cluster's revision.
+type clusterRollback struct {
+	rollbackOptions
+
+	cluster *contexts.Cluster
+	// planned is the add-on with the plan that is shown.
+	planned client.AddonDetails
+	// requested is true while the add-on may have the request, which keeps it from syncing its source.
+	requested bool
+}
+
+// runSeveral is `addon rollback` for several clusters. It returns each to its own previous release.
+func (r *rollbackOptions) runSeveral(cmd *cobra.Command, all []*contexts.Cluster, args []string) error {
+	ctx := cmd.Context()
+	name := args[0]
+
+	rollbacks := map[*contexts.Cluster]*clusterRollback{}
+	for _, c := range all {
+		rollbacks[c] = &clusterRollback{rollbackOptions: *r, cluster: c}
+	}
+
+	defer func() {
+		for _, c := range all {
+			rollbacks[c].withdraw(context.WithoutCancel(ctx), name)
+		}
+	}()
+
+	clusters, plans, err := r.readPlans(ctx, all, name, func(c *contexts.Cluster, a client.AddonDetails) (client.Plan, error) {
+		return rollbacks[c].request(ctx, a)
+	})
+	if err != nil {
+		return err
+	}
+
+	if err := r.reviewSeveral(cmd, clusters, plans, r.yes || r.dryRun); err != nil {
+		return err
+	}
+
+	_, results := contexts.Each(ctx, clusters, func(c *contexts.Cluster) (string, error) {
+		return rollbacks[c].approve(ctx, plans[slices.Index(clusters, c)])
+	})
+
+	return printResults(cmd, clusters, results)
+}
+
+// request requests the rollback of a to its previous release, and returns the plan.
+func (r *clusterRollback) request(ctx context.Context, a client.AddonDetails) (client.Plan, error) {
+	api := r.cluster.API
+
+	// The previous release is now the one that the rollback has undone.
+	if a.Rollback != nil {
+		return client.Plan{}, nil
+	}
+
+	target, found := previousRelease(a)
+	if !found {
+		return client.Plan{}, errors.New("cannot roll back: no earlier release was healthy")
+	}
+
+	r.revision = target.Number
+
+	current, err := api.PlanRollback(ctx, a.Name, r.revision)
+	r.requested = !leftNoRequest(err)
+
+	if err == nil {
+		r.planned, err = r.awaitPlan(ctx, api, a.Name, current)
+	}
+
+	if err != nil {
+		return client.Plan{}, err
+	}
+
+	r.cluster.Warn(oneLine(fmt.Sprintf("from %s back to revision %d, %s", a.Version, r.revision, cmp.Or(target.Version, target.Revision))))
+
+	return api.Plan(ctx, a.Name)
+}
+
+// approve approves the plan that was shown, if any, and describes the result.
+func (r *clusterRollback) approve(ctx context.Context, shown clusterPlan) (string, error) {
+	switch {
+	case shown.Addon == nil, isRolledBack(*shown.Addon) && shown.Plan == nil:
+		return "unchanged: " + shown.status(), nil
+	case shown.hash() == "", shown.hash() != r.planned.Plan.Hash:
+		return "", errors.New("cannot roll back: " + shown.status())
+	case r.dryRun:
+		return fmt.Sprintf("would roll back to revision %d with plan %s", r.revision, shown.hash()), nil
+	case r.yes && r.planned.RequiresHash:
+		return "", rollbackHashRequired(r.planned, fmt.Sprintf(" --%s %d %s", flagToRevision, r.revision, contextFlag(r.cluster.Name)))
+	}
+
+	if err := r.apply(ctx, r.cluster.API, r.planned, r.cluster.Warn); err != nil {
+		return "", err
+	}
+
+	r.requested = false
+
+	return fmt.Sprintf("rolled back to revision %d", r.revision), nil
+}
+
+// withdraw cancels the request of a rollback that has not succeeded. If it cannot, the cluster counts as failed.
+func (r *clusterRollback) withdraw(ctx context.Context, name string) {
+	if !r.requested {
+		return
+	}
+
+	if err := r.cluster.API.CancelRollback(ctx, name); err != nil {
+		r.cluster.Warn("warning: the add-on does not sync its source while it has the rollback request: " + oneLine(err.Error()))
+		r.cluster.Err = cmp.Or(r.cluster.Err, err)
+	}
+}
+
+// previousRelease returns the newest healthy release before the one that runs, or that a sync is applying.
+func previousRelease(a client.AddonDetails) (client.AddonRelease, bool) {
+	for i, release := range slices.Backward(a.Releases) {
+		// A sync has no release until it ends.
+		isCurrent := i == len(a.Releases)-1 && a.Sync == nil
+
+		if release.Healthy && !isCurrent {
+			return release, true
+		}
+	}
+
+	return client.AddonRelease{}, false
+}
+
+// isRolledBack reports whether a rollback of the add-on has succeeded, and still holds.
+func isRolledBack(a client.AddonDetails) bool {
+	return a.Rollback != nil && a.Sync == nil && (a.Rollback.Automatic || a.Rollback.Reason == "")
+}
