@@ -105,6 +105,7 @@ func describePlan(op *operation.Record, s *State, addon wire.AddonRef, c wire.Ad
 
 	op.Facts.Add("trigger", s.triggerOf(p))
 	op.Facts.Add("approver", approver)
+	op.Facts.Add("followed clusters", p.Holds.Note)
 	op.Facts.Add("from", p.Previous)
 	op.Facts.Add("to", p.Revision)
 	op.Facts.Add("objects", describeCounts(p.Counts))
