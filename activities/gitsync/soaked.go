@@ -84,7 +84,7 @@ func (p *plan) openSources() *pipeline.Sources {
 }
 
 // load reads the followed clusters and the state of the Addon.
-func (s *search) load(ctx context.Context) (err error) {
+func (s *search) load() (err error) {
 	a := s.newest.current
 	s.reports, err = s.followed()
 	if err != nil {
@@ -93,7 +93,8 @@ func (s *search) load(ctx context.Context) (err error) {
 	if !s.mayRead(&a.Spec) {
 		return errConfined
 	}
-	s.state, err = follow.Change(ctx, s.sources, a, s.sync, s.now)
+
+	s.state = follow.Change(a, s.sync, s.now)
 	s.loadTips()
 
 	s.floor = -1
@@ -102,12 +103,13 @@ func (s *search) load(ctx context.Context) (err error) {
 			s.floor = i
 		}
 	}
-	return err
+
+	return nil
 }
 
 func (s *search) run(ctx context.Context) (write, error) {
 	a := s.newest.current
-	if err := s.load(ctx); err != nil {
+	if err := s.load(); err != nil {
 		return s.newest, err
 	}
 	newest, err := s.propose(ctx, s.newest)

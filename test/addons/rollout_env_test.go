@@ -299,16 +299,18 @@ func (s *stage) simulate(ctx context.Context) {
 	var deployments appsv1.DeploymentList
 	_ = s.client.List(ctx, &deployments)
 	for _, d := range deployments.Items {
+		replicas := max(*d.Spec.Replicas, 1)
 		ready, available := int32(0), corev1.ConditionFalse
 		// A bad chart fails its test, and anything else that is bad never becomes ready.
 		tag := tagOf(d.Spec.Template)
 		crashes := strings.HasPrefix(tag, crashTag) || strings.Contains(tag, "bad") && d.Annotations[manifest.HelmReleaseName] == ""
 		if s.observe(d.Labels[addons.LabelAddon], tag, crashes) {
-			ready, available = 1, corev1.ConditionTrue
+			ready = replicas
+			available = corev1.ConditionTrue
 		}
 		if d.Status.ObservedGeneration != d.Generation || d.Status.ReadyReplicas != ready {
-			setStatus(&d, `{"observedGeneration":%d,"replicas":1,"updatedReplicas":1,"readyReplicas":%d,"availableReplicas":%[2]d,"conditions":[
-				{"type":"Available","status":%q},{"type":"Progressing","status":"True","reason":"NewReplicaSetAvailable"}]}`, d.Generation, ready, available)
+			setStatus(&d, `{"observedGeneration":%d,"replicas":%[4]d,"updatedReplicas":%[4]d,"readyReplicas":%[2]d,"availableReplicas":%[2]d,"conditions":[
+				{"type":"Available","status":%q},{"type":"Progressing","status":"True","reason":"NewReplicaSetAvailable"}]}`, d.Generation, ready, available, replicas)
 		}
 	}
 	var jobs batchv1.JobList

@@ -34,6 +34,7 @@ type Change struct {
 	// Installs is true if the add-on has no release yet.
 	Installs bool
 	// Inputs is the proposed content. Running is the content that it would replace, which RunningAt is the last to have.
+	// Running is nil for an install, and for an add-on with too many inputs to record.
 	Inputs    Inputs
 	Running   Content
 	RunningAt Point
@@ -109,8 +110,8 @@ type Git interface {
 	Selects(ctx context.Context, theirs GitSync, commit string) (bool, error)
 }
 
-// span returns the change in git.
-func (c Change) span() Span {
+// Span returns the change in git.
+func (c Change) Span() Span {
 	return Span{From: c.RunningAt, To: Point{Commit: c.FirstCommit, SourceCommit: c.SourceCommit, Chart: c.Chart}}
 }
 

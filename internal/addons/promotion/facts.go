@@ -152,7 +152,8 @@ func (c Change) chartIn(inputs Content) []Field {
 		sum += digest.value()
 	}
 
-	if sum == 0 {
+	// Without the running inputs, every change would seem to bring a new chart.
+	if sum == 0 || c.Running == nil && !c.Installs {
 		return nil
 	}
 

@@ -149,7 +149,7 @@ func (f *facts) compareRelease(ctx context.Context, i int) (err error) {
 	c := f.change
 	r := &f.releases[i]
 
-	r.asOf, err = f.commitGiving(ctx, i, c.span().To)
+	r.asOf, err = f.commitGiving(ctx, i, c.Span().To)
 
 	// A commit of another repository that does not concern the followed cluster is not in its records.
 	if r.asOf == "" && f.sharesCommits && f.upToDate && !c.Earlier && f.isCurrent(i) {
@@ -172,7 +172,7 @@ func (f *facts) compareRelease(ctx context.Context, i int) (err error) {
 			from = r.at(r.asOf)
 		}
 
-		edits, err := f.Git.Edits(ctx, f.theirs, f.Report.gitSyncOf(f.theirs), c.span(), Span{From: from, To: r.at(r.asOf)})
+		edits, err := f.Git.Edits(ctx, f.theirs, f.Report.gitSyncOf(f.theirs), c.Span(), Span{From: from, To: r.at(r.asOf)})
 		if err != nil || edits == nil {
 			return err
 		}
@@ -194,7 +194,7 @@ func (f *facts) compareRelease(ctx context.Context, i int) (err error) {
 
 // addOverridesOfTip keeps the first install of an earlier commit from going ahead without the overrides of a later one.
 func (f *facts) addOverridesOfTip(ctx context.Context, r *release) error {
-	tip := f.change.span()
+	tip := f.change.Span()
 	tip.To.Commit = f.change.Tip
 
 	edits, err := f.Git.Edits(ctx, f.theirs, f.Report.gitSyncOf(f.theirs), tip, tip)

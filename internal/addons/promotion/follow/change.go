@@ -53,10 +53,7 @@ type Plan struct {
 
 // Pending describes the plan of an add-on. a must have been read after sync.
 func (r Reader) Pending(ctx context.Context, a *addons.Addon, sync *addons.GitSync, plan Plan, now time.Time) (promotion.Change, error) {
-	c, err := Change(ctx, r.Sources, a, sync, now)
-	if err != nil {
-		return c, err
-	}
+	c := Change(a, sync, now)
 	_, c.FirstCommit = a.DefinedIn()
 	c.ChangedBy = attribution.Of(a).ID
 	c.LastCommit = promotion.LastCommit(sync, a)
@@ -71,7 +68,19 @@ func (r Reader) Pending(ctx context.Context, a *addons.Addon, sync *addons.GitSy
 	}
 	c.Inputs = from.Inputs
 	c.SourceCommit = from.Commit
-	c.SameSource = !c.Installs && c.Running.Equal(sets.KeySet(c.Inputs))
+
+	// A later commit may have changed only settings. The digests of the inputs are too short to show that.
+	running := a.Status.RunningSoak()
+	sameChart := c.Chart == "" || c.Chart == running.Chart
+	c.SameSource = running.LastCommit == c.FirstCommit && sameChart && (c.Pinned || running.SourceCommit == c.SourceCommit)
+
+	if !c.SameSource {
+		c.SameSource, err = Git(r.Sources, a, sync, c).Gives(ctx, &promotion.Addon{Files: &a.Spec}, c.RunningAt, c.Span().To)
+	}
+
+	if err != nil {
+		return c, err
+	}
 
 	// An add-on with too many inputs has no history of them.
 	if len(c.Seen) == 0 {
@@ -92,8 +101,8 @@ func (r Reader) Pending(ctx context.Context, a *addons.Addon, sync *addons.GitSy
 }
 
 // Change describes the state of an add-on. The caller adds what is proposed for it.
-func Change(ctx context.Context, s *source.Sources, a *addons.Addon, sync *addons.GitSync, now time.Time) (c promotion.Change, err error) {
-	c = identify(a)
+func Change(a *addons.Addon, sync *addons.GitSync, now time.Time) promotion.Change {
+	c := identify(a)
 	c.Branch = sync.Status.Branch
 	c.Tip = sync.Status.Commit
 	c.Seen = promotion.Versions(a.Status.Content)
@@ -106,7 +115,7 @@ func Change(ctx context.Context, s *source.Sources, a *addons.Addon, sync *addon
 	}
 
 	if c.Installs {
-		return c, nil
+		return c
 	}
 
 	running := a.Status.RunningSoak()
@@ -121,48 +130,17 @@ func Change(ctx context.Context, s *source.Sources, a *addons.Addon, sync *addon
 	for _, v := range slices.Backward(c.Seen) {
 		if v.Hash != "" && v.Hash == a.Status.AppliedHash {
 			c.Running = v.Content
-			return c, nil
+			break
 		}
 	}
-	c.Running, err = runningInGit(ctx, s, a, sync)
-	return c, ignoreNotFound(err)
+
+	return c
 }
 
 // identify returns a change that only says where an add-on is defined.
 func identify(a *addons.Addon) promotion.Change {
 	file, _ := a.DefinedIn()
 	return promotion.Change{Addon: a.Name, File: file, RenamedFrom: a.Annotations[AnnotationRenamedFrom]}
-}
-
-// runningInGit returns the content of a release that has no record, because an earlier version of Fairlead applied it.
-// It returns nil if git no longer has that content.
-func runningInGit(ctx context.Context, s *source.Sources, a *addons.Addon, sync *addons.GitSync) (promotion.Content, error) {
-	release := a.Status.CurrentRelease()
-	if release == nil || release.Provenance.FirstCommit == "" {
-		return nil, nil
-	}
-	repo, err := checkoutOf(s).OpenRepository(ctx, sync)
-	if err != nil {
-		return nil, err
-	}
-	files, err := repo.Files(ctx, release.Provenance.FirstCommit)
-	if err != nil {
-		return nil, err
-	}
-
-	spec, ok := Definition(files, a, checkout.ScopeOf(sync))
-	if !ok {
-		return nil, nil
-	}
-	then := &addons.Addon{Spec: WithContent(a.Spec, spec)}
-	if was, is := spec.Source.Git, a.Spec.Source.Git; was != nil {
-		if is == nil {
-			return nil, nil
-		}
-		was.Repo, was.CredentialsSecretRef = is.Repo, is.CredentialsSecretRef
-	}
-	from, err := Read(ctx, s, then, release.Revision, release.Provenance.SourceCommit)
-	return sets.KeySet(from.Inputs), err
 }
 
 // Definition returns the spec in an add-on's definition file, and whether that file validly defines it for the
