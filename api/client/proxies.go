@@ -68,6 +68,19 @@ type Cooldown struct {
 	SetBy string `json:"setBy,omitempty"`
 }
 
+// Cause returns the report that started the cooldown, or the operator who set it, or both if an operator has extended
+// a ban.
+func (c Cooldown) Cause() string {
+	switch {
+	case c.SetBy == "":
+		return string(c.Result)
+	case c.Strikes > 0:
+		return string(c.Result) + ", extended by " + c.SetBy
+	}
+
+	return "set by " + c.SetBy
+}
+
 // ByOperator reports whether the cooldown is only an operator's decision, and so says nothing about the site.
 func (c Cooldown) ByOperator() bool { return c.SetBy != "" && c.Strikes == 0 }
 

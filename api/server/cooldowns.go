@@ -12,6 +12,7 @@ import (
 
 	api "example.com/fairlead/api/client"
 	"example.com/fairlead/api/server/internal/httpapi"
+	"example.com/fairlead/internal/pkg/text"
 	"example.com/fairlead/internal/proxies/hostname"
 	"example.com/fairlead/internal/proxies/lease"
 	"example.com/fairlead/internal/proxies/traffic"
@@ -25,7 +26,7 @@ type cooldownRequest struct {
 	Strikes int `json:"strikes"`
 }
 
-const maxStrikes = 1000
+const maxStrikes, maxSetBy = 1000, 253
 
 func (b cooldownRequest) validate() error {
 	if b.Seconds < 1 || b.Seconds > maxCooldownSeconds {
@@ -55,16 +56,27 @@ func (s *server) startCooldown(w http.ResponseWriter, r *http.Request, e *lease.
 	if err == nil && target != lease.AllTargets {
 		target, err = targetOf(body.Target)
 	}
+
+	// A restored cooldown retains its author, who is nobody if a report started it.
+	setBy := httpapi.CallerOf(r).Name
+
+	restores := r.URL.Query().Has("setBy")
+	if restores {
+		setBy = text.Head(r.URL.Query().Get("setBy"), maxSetBy, "")
+	}
+
 	var c lease.Cooldown
 	switch d := time.Duration(body.Seconds) * time.Second; {
 	case err != nil:
 	case body.Strikes > 0:
 		c, err = e.ResumeBan(r.Context(), s.uidOf(r), target, d, body.Strikes)
 	default:
-		c, err = e.StartCooldown(r.Context(), s.uidOf(r), target, d, httpapi.CallerOf(r).Name)
+		c, err = e.StartCooldown(r.Context(), s.uidOf(r), target, d, setBy)
 	}
 
-	if errors.Is(err, lease.ErrLongerCooldown) {
+	if longer := errors.Is(err, lease.ErrLongerCooldown); longer && restores {
+		err = nil
+	} else if longer {
 		err = httpapi.NewError(http.StatusConflict, "longer_cooldown",
 			"a longer cooldown is running, until "+c.Until.UTC().Format(time.DateTime)+" UTC; clear it first to set a shorter one")
 	}
@@ -86,8 +98,10 @@ func (s *server) clearCooldowns(w http.ResponseWriter, r *http.Request, e *lease
 	if err == nil {
 		target, err = onlyTarget(r.URL.Query())
 	}
+
+	var others map[string][]string
 	if err == nil {
-		err = e.Clear(r.Context(), s.uidOf(r), target)
+		others, err = e.Clear(r.Context(), s.uidOf(r), target)
 	}
 	if err != nil {
 		s.fail(w, r, err)
@@ -95,7 +109,10 @@ func (s *server) clearCooldowns(w http.ResponseWriter, r *http.Request, e *lease
 	}
 
 	proxy := httpapi.PathParam(r, "namespace") + "/" + httpapi.PathParam(r, "name")
-	s.traffic.Store(e).EndRejections(s.Clock.Now(), func(k traffic.Key) bool { return k.Proxy == proxy && (target == nil || k.Host == *target) })
+	s.traffic.Store(e).EndRejections(s.Clock.Now(), func(k traffic.Key) bool {
+		isCleared := k.Proxy == proxy && (target == nil || k.Host == *target)
+		return isCleared || slices.Contains(others[k.Host], k.Proxy)
+	})
 
 	message := "cleared all cooldowns"
 	if target != nil {

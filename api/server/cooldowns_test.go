@@ -178,3 +178,19 @@ func TestClearingABanEndsItsFailure(t *testing.T) {
 		}
 	}
 }
+
+func TestARestoredCooldownRetainsItsAuthor(t *testing.T) {
+	w := newWorld(t, proxy("demo"))
+
+	for query, want := range map[string]any{"": "tester", "?setBy=ann": "ann", "?setBy=": nil} {
+		w.do(http.MethodDelete, cooldownsPath, "")
+
+		if got := w.do(http.MethodPost, cooldownsPath+query, `{"seconds":60}`).object(t)["setBy"]; got != want {
+			t.Errorf("%q: setBy = %v, want %v", query, got, want)
+		}
+	}
+
+	if r := w.do(http.MethodPost, cooldownsPath+"?setBy=", `{"seconds":10}`); r.code != http.StatusCreated {
+		t.Errorf("restoring a shorter cooldown gave %d %s, want 201", r.code, r.text)
+	}
+}

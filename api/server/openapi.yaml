@@ -110,6 +110,8 @@ paths:
     post:
       operationId: restProxy
       summary: Start or extend a cooldown for one target, or for all. Requires scope operator.
+      parameters:
+        - {name: setBy, in: query, allowEmptyValue: true, description: "For a restore: the operator who set the cooldown, or empty if a report did. A running cooldown that ends later is then retained without an error.", schema: {type: string}}
       requestBody:
         required: true
         content: {application/json: {schema: {$ref: "#/components/schemas/RestRequest"}}}

@@ -188,7 +188,7 @@ func (r proxyReport) print(w io.Writer) error {
 		if c.Strikes > 0 && c.Until.Before(time.Now()) {
 			ends = "after a successful trial"
 		}
-		t.Row(cmp.Or(c.Target, "(no target)"), string(c.Result), strconv.Itoa(c.Strikes), ends)
+		t.Row(cmp.Or(c.Target, "(no target)"), c.Cause(), strconv.Itoa(c.Strikes), ends)
 	}
 	return t.Flush()
 }
@@ -199,7 +199,7 @@ func cooldowns(p client.ProxyStatus) string {
 		return ""
 	}
 	c := p.ActiveCooldowns[0]
-	text := fmt.Sprintf("%s (%s)", cmp.Or(c.Target, "no target"), c.Result)
+	text := fmt.Sprintf("%s (%s)", cmp.Or(c.Target, "no target"), c.Cause())
 	if p.CoolingDown > 1 {
 		text += fmt.Sprintf(" +%d", p.CoolingDown-1)
 	}

@@ -13,6 +13,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	api "example.com/fairlead/api/client"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/internal/proxies/ref"
 	"example.com/fairlead/temporal/wire"
@@ -37,24 +38,7 @@ type proxy struct {
 	Cooldowns, ActiveCooldowns      []cooldown
 }
 
-type cooldown struct {
-	Target, Result, SetBy string
-	Until                 time.Time
-	Strikes               int
-}
-
-// Cause returns the report that started the cooldown, or the operator who set it, or both if an operator has extended
-// a ban.
-func (c cooldown) Cause() string {
-	switch {
-	case c.SetBy == "":
-		return c.Result
-	case c.Strikes > 0:
-		return c.Result + ", extended by " + c.SetBy
-	}
-
-	return "set by " + c.SetBy
-}
+type cooldown struct{ api.Cooldown }
 
 // Site reports whether the cooldown is for a single host.
 func (c cooldown) Site() bool { return c.Target != "" && c.Target != "*" }

@@ -36,7 +36,7 @@ var actions = []struct {
 	}},
 	{2, "clear", func(sim *simulation) {
 		t := sim.anyTarget()
-		_ = sim.Clear(sim.t.Context(), sim.anyUID(), oneOf(sim, nil, &t))
+		_, _ = sim.Engine.Clear(sim.t.Context(), sim.anyUID(), oneOf(sim, nil, &t))
 	}},
 	{4, "a waiter is canceled", func(sim *simulation) {
 		if len(sim.calls) > 0 {

@@ -25,6 +25,8 @@ const (
 	// setBySeparator precedes an operator's name in the journaled result of a cooldown, because an older release could
 	// not read another field.
 	setBySeparator = "\x00"
+	// sameDeadline allows for a client that repeats a running cooldown in whole seconds, as a restore does.
+	sameDeadline = 2 * time.Second
 )
 
 // ErrLongerCooldown means that the proxy already has a cooldown for the target that ends later than the requested one.
@@ -71,7 +73,7 @@ func (e *Engine) StartCooldown(_ context.Context, uid, target string, d time.Dur
 	switch p := e.fleet.proxies[uid]; {
 	case p == nil:
 		err = ErrUnknownProxy
-	case p.cooldowns[target] != nil && p.cooldowns[target].until > now+d:
+	case p.cooldowns[target] != nil && p.cooldowns[target].until > now+d+sameDeadline:
 		result = e.cooldownView(p.cooldowns[target])
 		err = ErrLongerCooldown
 	default:
@@ -85,12 +87,15 @@ func (e *Engine) StartCooldown(_ context.Context, uid, target string, d time.Dur
 }
 
 // Clear ends the cooldown of a proxy for a target, or all of its cooldowns if target is nil. They also end for
-// its exit address.
-func (e *Engine) Clear(_ context.Context, uid string, target *string) error {
+// its exit address. Clear returns, for each target, the keys of the other proxies whose cooldowns have ended with that.
+func (e *Engine) Clear(_ context.Context, uid string, target *string) (others map[string][]string, err error) {
 	now, err := e.lock()
 	if err != nil {
-		return err
+		return nil, err
 	}
+
+	others = map[string][]string{}
+
 	p := e.fleet.proxies[uid]
 	if p == nil {
 		err = ErrUnknownProxy
@@ -98,15 +103,16 @@ func (e *Engine) Clear(_ context.Context, uid string, target *string) error {
 		for name, c := range p.cooldowns {
 			if target == nil || *target == name {
 				e.clearCooldown(p, c)
-				e.clearOthers(p, name, now)
+				others[name] = e.clearOthers(p, name, now)
 			}
 		}
 		e.serveWaiters(p, now)
 	}
 	if commitErr := e.finish(); commitErr != nil {
-		return commitErr
+		return nil, commitErr
 	}
-	return err
+
+	return others, err
 }
 
 // ClearTarget ends the cooldowns of all proxies and remembered addresses for a target, and its slowdowns. It makes the

@@ -42,7 +42,7 @@ type exitRecord struct {
 	since, until instant
 	// strikes is 0 once the ban is lifted.
 	strikes int
-	// setBy is the operator who set until, or "". Only a proxy's own cooldown journals it.
+	// setBy is the operator who set until, or "".
 	setBy string
 }
 
@@ -188,7 +188,8 @@ func (r *exitRecord) key() string { return exitRecordSite + " " + r.address + " 
 
 // change encodes r in the place of a usage record's proxy UID. Release 0.4.0 reads that as zero expired grants.
 func (r *exitRecord) change() Change {
-	b := appendText(appendText(appendText(nil, r.address), r.target), r.source)
+	source := strings.TrimSuffix(r.source+setBySeparator+r.setBy, setBySeparator)
+	b := appendText(appendText(appendText(nil, r.address), r.target), source)
 	b = appendNumber(appendNumber(b, r.bannedAt.UnixMilli()), int64(r.since))
 	b = appendNumber(appendNumber(b, int64(r.until)), int64(r.strikes))
 	v := appendText(appendText(newValue(), exitRecordSite), string(b))
@@ -198,6 +199,7 @@ func (r *exitRecord) change() Change {
 func readExitRecord(outer *decoder) *exitRecord {
 	d := decoder{buf: outer.bytes()}
 	r := &exitRecord{address: d.text(), target: d.text(), source: d.text(), bannedAt: time.UnixMilli(d.number())}
+	r.source, r.setBy, _ = strings.Cut(r.source, setBySeparator)
 	r.since, r.until, r.strikes = d.instant(), d.instant(), d.counter()
 	_, _ = outer.instant(), outer.counter()
 	if d.end() != nil {

@@ -236,3 +236,21 @@ func TestInheritedBanIsNoticedDuringItsCooldown(t *testing.T) {
 	w.advance(lease.DefaultBan)
 	w.assertEqual("inherited after the cooldown", false, w.facts("b").InheritedBan)
 }
+
+func TestAnOperatorsCooldownRetainsItsAuthorAtTheSameExit(t *testing.T) {
+	w := newFixture(t, candidate("a", exitIP(bannedIP)))
+	set, err := w.StartCooldown(t.Context(), "uid-a", "shop", time.Hour, "ann")
+	w.must(err)
+
+	w.restart(0)
+	w.Put(candidate("b", exitIP(bannedIP)))
+	w.assertEqual("cooldowns", []lease.Cooldown{set}, w.facts("b").Cooldowns)
+
+	// A restore repeats the cooldown in whole seconds.
+	_, err = w.StartCooldown(t.Context(), "uid-a", "shop", time.Hour-time.Second, "")
+	w.must(err)
+
+	others, err := w.Engine.Clear(t.Context(), "uid-a", nil)
+	w.must(err)
+	w.assertEqual("others", map[string][]string{"shop": {candidate("b").Key}}, others)
+}

@@ -1,6 +1,7 @@
 package lease_test
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -192,4 +193,11 @@ func (w *fixture) assertEqual(what string, want, got any) {
 	if diff := cmp.Diff(want, got); diff != "" {
 		w.t.Errorf("%s (-want +got):\n%s", what, diff)
 	}
+}
+
+// Clear is Engine.Clear without the other proxies.
+func (w *fixture) Clear(ctx context.Context, uid string, target *string) error {
+	_, err := w.Engine.Clear(ctx, uid, target)
+
+	return err
 }

@@ -181,14 +181,17 @@ func (e *Engine) lift(address, target string, now instant) bool {
 	return true
 }
 
-// clearOthers ends the cooldowns for a target of the other proxies at p's address.
-func (e *Engine) clearOthers(p *proxy, target string, now instant) {
+// clearOthers ends the cooldowns for a target of the other proxies at p's address, and returns their keys.
+func (e *Engine) clearOthers(p *proxy, target string, now instant) (keys []string) {
 	for other := range e.exits.users[p.addressFor(target)] {
 		if c := other.cooldowns[target]; c != nil && other != p {
 			e.clearCooldown(other, c)
 			e.serveWaiters(other, now)
+			keys = append(keys, other.Key)
 		}
 	}
+
+	return keys
 }
 
 // current returns the proxy with the UID of c. If that proxy is gone or is known only from the journal, current

@@ -51,7 +51,7 @@ func TestConcurrentClientsNeverExceedCapacity(t *testing.T) {
 			c.Healthy, c.Draining = r.IntN(4) > 0, r.IntN(8) == 0
 			e.Put(c)
 			if r.IntN(10) == 0 { // otherwise the bans would escalate until no proxy is available
-				if err := e.Clear(ctx, c.UID, nil); err != nil {
+				if _, err := e.Clear(ctx, c.UID, nil); err != nil {
 					t.Errorf("clear: %v", err)
 				}
 			}

@@ -44,7 +44,8 @@ func TestBanOfAnAddressAndItsLiftingSurviveFailovers(t *testing.T) {
 	must(e.Close())
 
 	e = lead("b", lease.Cooldown{Target: "shop", Result: lease.ResultBanned, Until: start.Add(time.Hour), Strikes: 2})
-	must(e.Clear(ctx, "b", nil))
+	_, err = e.Clear(ctx, "b", nil)
+	must(err)
 	must(e.Close())
 	must(lead("c").Close())
 }
