@@ -84,6 +84,11 @@ func (f emptyField) removesNothing(inherited any) bool {
 	return inherited == nil || isNoValues || reflect.DeepEqual(inherited, []any{})
 }
 
+// isConsent reports whether the override sets only allowAdoptChanges.
+func (o override) isConsent() bool {
+	return len(o.fields) == 1 && o.fields["allowAdoptChanges"] != nil
+}
+
 func matching(all []override, c *Cluster) []override {
 	return slices.DeleteFunc(slices.Clone(all), func(o override) bool { return !o.clusters.selects(c) })
 }

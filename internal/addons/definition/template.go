@@ -139,7 +139,7 @@ func (t *Template) targets() []any {
 	written, _ := t.fields[fieldOverrides].([]any)
 
 	for i, o := range t.overrides {
-		if onlyConsent := len(o.fields) == 1 && o.fields["allowAdoptChanges"] != nil; !onlyConsent {
+		if !o.isConsent() {
 			all = append(all, written[i])
 		}
 	}
@@ -197,8 +197,11 @@ func (t *Template) target(all *Clusters, name string) (*Cluster, error) {
 	found.checkKnown(t.clusters, all)
 	found.checkKnown(t.except, all)
 
+	// Fairlead writes a consent and never removes it, so it may name a retired cluster.
 	for _, o := range t.overrides {
-		found.checkKnown(o.clusters, all)
+		if !o.isConsent() {
+			found.checkKnown(o.clusters, all)
+		}
 	}
 
 	if len(found.items) == 0 && (!t.clusters.selects(c) || t.except.selects(c)) {
