@@ -25,12 +25,12 @@ Folders are read from the working copy, including uncommitted changes. Charts an
 repositories are downloaded without credentials.
 
 --against also prints how the rendered objects differ from those of a git revision, and lists the
-changed settings and SOPS files. The values of Secrets are masked, and values that differ in every
-render are left out.
+changed settings and SOPS files. With test: true, it compares the chart's test hooks too. The values
+of Secrets are masked, and values that differ in every render are left out.
 
 A definition with the field clusters is rendered for every cluster that it selects. With --against,
-the output starts with a table of what each cluster gets, and an unchanged add-on is rendered for
-one cluster only.
+the output starts with a table of what each cluster gets, says which clusters get the same edits,
+and names each edit that only some get. An unchanged add-on is then rendered for one cluster only.
 
 --format markdown prints a pull request comment of at most 65,536 characters. It names every changed
 add-on, and says which diffs were cut.`,

@@ -2,6 +2,7 @@ package checker
 
 import (
 	"context"
+	"fmt"
 	"maps"
 	"reflect"
 	"slices"
@@ -27,9 +28,24 @@ type objects map[string]map[string]any
 
 func objectsOf(a *addon, output source.Output) objects {
 	all := objects{}
-	for _, o := range objectsAndHooks(output.Set) {
+	tests := map[string]int{}
+
+	for _, o := range output.Set.Objects {
 		all[a.idOf(o).String()] = o.DeepCopy().Object
 	}
+
+	for _, hook := range output.Set.Hooks {
+		id := a.idOf(hook.Object).String()
+
+		// Many charts give a test a random name, so its template identifies it.
+		if isChartTest := len(hook.Events) == 0 && !a.placed; isChartTest {
+			tests[hook.Source]++
+			id = fmt.Sprintf("%s (test hook %d of %s)", hook.GetKind(), tests[hook.Source], hook.Source)
+		}
+
+		all[id] = hook.DeepCopy().Object
+	}
+
 	return all
 }
 

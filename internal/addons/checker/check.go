@@ -59,8 +59,8 @@ type result struct {
 	table func(cut func(i int) bool) string
 }
 
-// changed counts the add-ons that differ in any cluster.
-func (r *result) changed() int {
+// changed names the add-ons that differ in any cluster, in order.
+func (r *result) changed() []string {
 	names := sets.New[string]()
 
 	for _, c := range r.changes {
@@ -69,7 +69,7 @@ func (r *result) changed() int {
 		}
 	}
 
-	return len(names)
+	return sets.List(names)
 }
 
 // line is an entry of the report.
@@ -175,7 +175,7 @@ func plainText(r *result) string {
 		}
 	}
 	if r.against != "" {
-		_, _ = fmt.Fprintf(&b, "\nadd-ons that differ from %s: %d\n", r.against, r.changed())
+		_, _ = fmt.Fprintf(&b, "\nadd-ons that differ from %s: %d\n", r.against, len(r.changed()))
 	}
 
 	return text.Printable(b.String())

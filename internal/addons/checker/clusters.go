@@ -88,7 +88,7 @@ func (c *Check) checkClusters(ctx context.Context, previous, current *version) (
 		s.warnRetired(previous.clusters, all)
 	}
 
-	return s.result(), nil
+	return s.result(ctx), nil
 }
 
 // trees are the two versions as one cluster gets them. previous may be nil.
@@ -126,6 +126,7 @@ func (c *Check) checkCluster(ctx context.Context, s *summary, previous, current 
 	r := c.compare(ctx, previous, current)
 	if previous != nil {
 		r.changes = append(r.changes, current.overridden(previous, r.changes)...)
+		s.addEdits(ctx, previous, current)
 	}
 
 	s.add(current.cluster, r)

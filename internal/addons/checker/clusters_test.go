@@ -90,6 +90,12 @@ web     changed                           staging, prod-eu
 web     unchanged because of an override  prod-us
 new cluster prod-ap gets idle, logs, web
 
+logs: same edits in prod-eu, prod-us
+web: same edits in staging, prod-eu
+  not shared by all: values.size
+web: no edit in prod-us
+A follower asks for approval of an edit that the followed cluster does not get.
+
 ok       addons/idle.yaml: 1 object [staging, prod-ap]
 ok       addons/web.yaml: 1 object [staging, prod-eu, prod-ap]
 ok       addons/logs.yaml: 1 object [prod-eu, prod-us, prod-ap]
@@ -221,6 +227,20 @@ func TestAFailureNamesItsClusters(t *testing.T) {
 	repo.Push("Break an entry", map[string]string{"clusters.yaml": threeClusters + "  - {name: lab, variables: {zone: no}}\n"})
 	got, _ = checkWith(t, repo, checker.Check{Against: "HEAD~1"})
 	wantAll(t, got, "error    cluster lab is invalid", "clusters.yaml:5: YAML reads no as false", "4 of 4 definitions failed")
+}
+
+func TestALeftoverConsentDoesNotBlockRetiringItsCluster(t *testing.T) {
+	for override, want := range map[string]string{
+		"allowAdoptChanges: true":              "<nil>",
+		"allowAdoptChanges: false":             "<nil>",
+		"allowAdoptChanges: true, prune: true": `clusters.yaml has no cluster named "prod-us"`,
+	} {
+		repo := clusterRepository(t, map[string]string{"addons/web.yaml": sharedChart("web", "all", "adopt: true\noverrides: [{clusters: [prod-us], "+override+"}]")})
+		repo.Push("Retire", map[string]string{"clusters.yaml": "clusters: [{name: staging}]"})
+
+		got, _ := checkWith(t, repo, checker.Check{Against: "HEAD~1"})
+		wantAll(t, got, want)
+	}
 }
 
 func TestAnOverrideThatDropsAnEntryFailsAndItsFixIsShown(t *testing.T) {

@@ -43,7 +43,7 @@ type block struct {
 func markdown(r *result) string {
 	head := fmt.Sprintf("### Add-on check\n\nDefinitions: %d. Failed: %d.", r.definitions, r.failed)
 	if r.against != "" {
-		head += fmt.Sprintf(" Changed: %d.", r.changed())
+		head += fmt.Sprintf(" Changed: %d.", len(r.changed()))
 	}
 	head += "\n"
 	blocks := []*block{{summary: "Errors and warnings", language: "text", text: problems(r.report)}}

@@ -2,6 +2,7 @@ package checker
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"path/filepath"
 	"slices"
@@ -11,6 +12,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"example.com/fairlead/internal/addons/definition"
+	"example.com/fairlead/internal/addons/promotion/follow"
 )
 
 // The titles of changes that the table of clusters shows, or words differently.
@@ -31,6 +33,9 @@ type summary struct {
 	lines            groups[line]
 	changes          groups[change]
 	newClusters      groups[string]
+	// edits has each add-on's versions in the clusters that get it, and editsText compares them.
+	edits     map[string][]follow.Edited
+	editsText string
 }
 
 // groups lists distinct items in the order of their first appearance, each with the clusters that have it.
@@ -58,7 +63,7 @@ func (g *groups[T]) add(key string, item T, clusters ...string) {
 }
 
 func newSummary(c *Check, current *version) *summary {
-	return &summary{Check: c, current: current, failed: sets.New[string](), selected: sets.New[string]()}
+	return &summary{Check: c, current: current, failed: sets.New[string](), selected: sets.New[string](), edits: map[string][]follow.Edited{}}
 }
 
 func (s *summary) add(cluster string, r *result) {
@@ -109,7 +114,7 @@ func (s *summary) warnRetired(before, after *definition.Clusters) {
 	}
 }
 
-func (s *summary) result() *result {
+func (s *summary) result(ctx context.Context) *result {
 	r := &result{definitions: len(s.current.definitions.Files), failed: len(s.failed), against: s.Against}
 
 	for _, g := range s.lines.all {
@@ -135,6 +140,7 @@ func (s *summary) result() *result {
 		r.changes = append(r.changes, g.item)
 	}
 
+	s.editsText = s.sameEdits(ctx, r.changed())
 	r.table = s.table
 
 	return r
@@ -174,6 +180,10 @@ func (s *summary) table(cut func(i int) bool) string {
 
 	for _, g := range s.newClusters.all {
 		_, _ = fmt.Fprintf(&b, "new cluster %s gets %s\n", strings.Join(g.clusters, ", "), g.item)
+	}
+
+	if s.editsText != "" {
+		b.WriteString("\n" + s.editsText)
 	}
 
 	return b.String()

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 
 	"k8s.io/apimachinery/pkg/util/sets"
 
@@ -29,10 +30,12 @@ type version struct {
 	// files is the whole repository, or nil. contents caches hashes of them.
 	files    fs.FS
 	contents map[string]string
+	// sources caches the files of other git sources, by repository and revision.
+	sources map[[2]string]func() (fs.FS, error)
 }
 
 func newVersion(definitions *checkout.Checkout, files fs.FS, clusters *definition.Clusters) *version {
-	return &version{definitions: definitions, clusters: clusters, files: files, contents: map[string]string{}}
+	return &version{definitions: definitions, clusters: clusters, files: files, contents: map[string]string{}, sources: map[[2]string]func() (fs.FS, error){}}
 }
 
 // tree holds the add-ons that one cluster gets from a version.
@@ -205,7 +208,15 @@ func (t *tree) renderOne(ctx context.Context, a *addon) (source.Output, error) {
 	renderer := *t.Renderer
 	renderer.Objects = t.configMaps
 	renderer.Capabilities = t.capabilities
+
+	tests := &testRenderer{inner: renderer.Renderer}
+	if a.Definition.Spec.Test {
+		renderer.Renderer = tests
+	}
+
 	output, err := renderer.Render(ctx, a.Definition.Addon(), files)
+	output.MissingAPIs = append(output.MissingAPIs, tests.missingAPIs...)
+
 	if err != nil {
 		return output, err
 	}
@@ -221,9 +232,22 @@ func (t *tree) repository(ctx context.Context, from *addons.GitSource) (fs.FS, e
 		return nil, errors.New("it has no git.repo and is not in a git working copy; pass --repo")
 	case from.Repo == "" && from.Revision == "":
 		return t.files, nil
-	case from.Repo == "":
+	}
+
+	key := [2]string{from.Repo, from.Revision}
+	if t.sources[key] == nil {
+		t.sources[key] = sync.OnceValues(func() (fs.FS, error) { return t.fetch(ctx, from) })
+	}
+
+	return t.sources[key]()
+}
+
+// fetch reads another revision or another repository.
+func (t *tree) fetch(ctx context.Context, from *addons.GitSource) (fs.FS, error) {
+	if from.Repo == "" {
 		return t.revision(ctx, from.Revision)
 	}
+
 	commit, err := t.Renderer.Git.Resolve(ctx, from.Repo, from.Revision, nil)
 	if err != nil {
 		return nil, err

@@ -24,10 +24,21 @@ type Version struct {
 	// Source has the files of source.git, or is nil. Chart is what a version range has resolved to, or "".
 	Source fs.FS
 	Chart  string
+
+	// own caches the inputs with the cluster's own variables. Edited.Read sets it.
+	own promotion.Inputs
 }
 
 // Edited is what a change does to an add-on in one cluster. Before is zero for an install.
 type Edited struct{ Before, After Version }
+
+// Read returns e with its inputs cached, for a caller that compares it many times.
+func (e Edited) Read(ctx context.Context) Edited {
+	e.Before.own = e.Before.inputs(ctx, nil)
+	e.After.own = e.After.inputs(ctx, nil)
+
+	return e
+}
 
 // CompareEdits finds the inputs that have changed in either cluster, and those among them for which the clusters do not
 // have the same text afterwards. A variable has changed only if its value has, so an install changes none.
@@ -96,12 +107,19 @@ func (v Version) inputs(ctx context.Context, variables *definition.Cluster) prom
 		return nil
 	}
 
+	if v.own != nil && (variables == nil || variables == v.variables()) {
+		return v.own
+	}
+
 	own, _ := v.Template.Resolve(v.Clusters, v.Cluster, nil) // a deselected or invalid definition has no inputs
 	if own == nil {
 		return nil
 	}
 
-	filled, _ := v.Template.Resolve(v.Clusters, v.Cluster, variables) // if a variable is missing, the texts differ anyway
+	var filled *definition.Definition
+	if variables != nil {
+		filled, _ = v.Template.Resolve(v.Clusters, v.Cluster, variables) // if a variable is missing, the texts differ anyway
+	}
 
 	d := newDigester(ctx, v.Source)
 	d.exact = true
