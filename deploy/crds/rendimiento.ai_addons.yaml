@@ -1277,6 +1277,12 @@ spec:
                     maximum: 2147483647
                     minimum: -2147483648
                     type: integer
+                  hidden:
+                    description: |-
+                      hidden is a keyed digest of the fields that the last record of status.rendered omits because of a secret input. It
+                      shows only that one of them has changed.
+                    maxLength: 8
+                    type: string
                   observedGeneration:
                     description: observedGeneration is the metadata.generation that
                       the last record describes.
@@ -2188,6 +2194,12 @@ spec:
                     maximum: 2147483647
                     minimum: -2147483648
                     type: integer
+                  hidden:
+                    description: |-
+                      hidden is a keyed digest of the fields that the last record of status.rendered omits because of a secret input. It
+                      shows only that one of them has changed.
+                    maxLength: 8
+                    type: string
                   observedGeneration:
                     description: observedGeneration is the metadata.generation that
                       the last record describes.
@@ -2430,6 +2442,10 @@ spec:
                       description: healthyTo is the end of that period.
                       format: date-time
                       pattern: ^[0-9-]{10}T[0-9:]{8}([.,][0-9]+)?(Z|[+-]([01][0-9]|2[0-4]):([0-5][0-9]|60))$
+                      type: string
+                    hidden:
+                      description: hidden is status.rendered.hidden for the release.
+                      maxLength: 8
                       type: string
                     lastCommit:
                       description: lastCommit is the last such commit that is recorded.

@@ -33,6 +33,10 @@ type SoakRecord struct {
 	// rendered is the number of its record in status.rendered.
 	// +optional
 	Rendered int64 `json:"rendered,omitempty"`
+	// hidden is status.rendered.hidden for the release.
+	// +kubebuilder:validation:MaxLength=8
+	// +optional
+	Hidden string `json:"hidden,omitempty"`
 	// chart is the name and version of source.helm.
 	// +kubebuilder:validation:MaxLength=512
 	// +optional

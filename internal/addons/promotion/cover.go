@@ -51,6 +51,8 @@ func (f *facts) gapOfInstall(i int) string {
 	switch {
 	case len(r.since) > 0 && len(r.since[0].Unshared) > 0:
 		return "runs the add-on with other inputs: " + firstNames(r.since[0].Unshared)
+	case len(r.since) > 0 && !r.since[0].SameChart:
+		return "runs the add-on with another chart"
 	case len(r.since) > 0:
 		return ""
 	case r.inputs.Content.Equal(sets.KeySet(f.change.Inputs)) && slices.Equal(r.ConfigMaps, f.change.Keys):
@@ -116,11 +118,26 @@ func (f *facts) gapOfValues(i int, edits []edit) string {
 	}
 
 	missing := f.values(i).Difference(f.values(max(first-1, 0))).Difference(f.proposed)
-	if len(required) > 0 && len(namesOf(missing).Difference(mayDiffer)) > 0 {
+	if len(required) > 0 && (len(namesOf(missing).Difference(mayDiffer)) > 0 || f.lacksHiddenValues(first, i)) {
 		return "has run " + fieldNames(required) + " only together with values that this cluster does not get"
 	}
 
 	return ""
+}
+
+// lacksHiddenValues reports whether this cluster does not get an input that release i has, and that changed a hidden field
+// in one of the releases from first to i.
+func (f *facts) lacksHiddenValues(first, i int) bool {
+	_, proposed := f.ownInputs()
+	lacking := f.inputsOf(i).Difference(proposed)
+
+	for k := max(first, 1); k <= i; k++ {
+		if f.releases[k].Hidden != f.releases[k-1].Hidden && f.inputsOf(k).Difference(f.inputsOf(k-1)).Intersection(lacking).Len() > 0 {
+			return true
+		}
+	}
+
+	return false
 }
 
 func (f *facts) describeLacking(lacking []edit) string {

@@ -30,6 +30,8 @@ type facts struct {
 	// known has every value that the followed cluster has rendered, and paired maps this cluster's parts to its parts.
 	known  Content
 	paired map[uint32]uint32
+	// inputNames has the name of each input that either cluster has had.
+	inputNames Names
 	// translate gives a field the digest that it would have there.
 	translate func(Field) Digest
 	// releases has the followed cluster's releases, oldest first.
@@ -88,8 +90,12 @@ func (j Judge) factsOf(c Change) *facts {
 	f.running = completed(f.running, names)
 	f.proposed = completed(f.proposed, names)
 
+	running, proposed := f.ownInputs()
+	f.inputNames = namesOf(running.Union(proposed))
+
 	for i, r := range f.releases {
 		f.releases[i].fields.Content = completed(r.fields.Content, names)
+		f.inputNames = f.inputNames.Union(namesOf(withKeys(r.inputs.Content, r.ConfigMaps)))
 	}
 
 	return f
@@ -202,6 +208,26 @@ func translated(fields []Field, translate func(Field) Digest) Content {
 // values returns the rendered values of release i.
 func (f *facts) values(i int) Content { return f.releases[i].fields.Content }
 
+// inputsOf returns the inputs of release i, with its ConfigMap keys, and with the value absent for those that it lacks.
+func (f *facts) inputsOf(i int) Content {
+	return completed(withKeys(f.releases[i].inputs.Content, f.releases[i].ConfigMaps), f.inputNames)
+}
+
+// ownInputs is inputsOf for what this cluster runs, and for what it would run.
+func (f *facts) ownInputs() (running, proposed Content) {
+	c := f.change
+
+	return completed(withKeys(c.Running, c.RunningKeys), f.inputNames), completed(withKeys(sets.KeySet(c.Inputs), c.Keys), f.inputNames)
+}
+
+func withKeys(inputs Content, supplied []addons.SuppliedKeys) Content {
+	for _, keys := range supplied {
+		inputs = inputs.Union(Decode(keys.Digests))
+	}
+
+	return inputs
+}
+
 // newest returns the index of the running release, or -1.
 func (f *facts) newest() int { return len(f.releases) - 1 }
 
@@ -211,11 +237,18 @@ func (f *facts) isRunning(i int) bool { return f.releases[i].Hash == f.releases[
 // soakOf returns when the soak of release i began, and whether it is complete. Time before notBefore does not count. The
 // time is zero if the release has no soak, and none is in progress.
 func (f *facts) soakOf(i int, notBefore time.Time) (from time.Time, complete bool) {
-	r := f.releases[i]
-
 	// A pause only stops the checks. The gate reads the objects before it relies on a running release.
-	unhealthyNow := f.isRunning(i) && f.releases[f.newest()].HealthySince == nil && f.theirs.Phase != addons.PhaseSuspended
-	if r.FailedAt != nil || r.Content == 0 || unhealthyNow {
+	if f.isRunning(i) && f.releases[f.newest()].HealthySince == nil && f.theirs.Phase != addons.PhaseSuspended {
+		return time.Time{}, false
+	}
+
+	return f.recordedSoak(i, notBefore)
+}
+
+// recordedSoak is soakOf, whether or not the release's objects are healthy now.
+func (f *facts) recordedSoak(i int, notBefore time.Time) (from time.Time, complete bool) {
+	r := f.releases[i]
+	if r.FailedAt != nil || r.Content == 0 {
 		return time.Time{}, false
 	}
 

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"time"
 
 	"k8s.io/apimachinery/pkg/util/sets"
 )
@@ -12,21 +13,23 @@ import (
 
 // failedValues returns each value that the followed cluster got between a soaked release and a failure, with the index
 // of the release that brought it.
-func (f *facts) failedValues() map[Digest]int {
+func (f *facts) failedValues(valuesOf func(int) Content) map[Digest]int {
 	failed := map[Digest]int{}
-	soaked := completed(nil, namesOf(f.proposed))
 	since := 0
 
 	for i, r := range f.releases {
-		switch {
-		case f.hasSoaked(i):
-			soaked = r.fields.Content
+		if _, soaked := f.recordedSoak(i, time.Time{}); soaked {
 			since = i + 1
-		case r.FailedAt != nil:
-			for k := i; k >= since; k-- {
-				for value := range f.values(k).Difference(soaked) {
-					failed[value] = k
-				}
+		}
+
+		for k := i; k >= since && r.FailedAt != nil; k-- {
+			before := completed(nil, namesOf(valuesOf(k)))
+			if since > 0 {
+				before = valuesOf(since - 1)
+			}
+
+			for value := range valuesOf(k).Difference(before) {
+				failed[value] = k
 			}
 		}
 	}
@@ -34,22 +37,21 @@ func (f *facts) failedValues() map[Digest]int {
 	return failed
 }
 
-// rejectedEdits returns the edits that set a failed value, or change a field for which the followed cluster has one.
+// failedEdits returns the edits that set a failed value, or change a field for which the followed cluster has one.
 // culprit names the change that brought the first.
-func (f *facts) rejectedEdits() (rejected []edit, culprit string) {
-	failed := f.failedValues()
-	recorded := f.change.Rejections[f.Cluster]
+func (f *facts) failedEdits(edits []edit, running Content, valuesOf func(int) Content) (rejected []edit, culprit string) {
+	failed := f.failedValues(valuesOf)
 	failedFields := map[uint32]int{}
 
 	if i := f.subject(); i >= 0 {
-		for value := range f.values(i).Difference(f.running) {
+		for value := range valuesOf(i).Difference(running) {
 			if k, has := failed[value]; has {
 				failedFields[value.name()] = k
 			}
 		}
 	}
 
-	for _, e := range f.edits {
+	for _, e := range edits {
 		k, has := failed[e.theirs]
 		if !has {
 			k, has = failedFields[e.theirs.name()]
@@ -59,21 +61,28 @@ func (f *facts) rejectedEdits() (rejected []edit, culprit string) {
 			culprit = f.describeRelease(k)
 		}
 
-		if has || recorded.Has(e.Digest) {
+		if has || f.change.Rejections[f.Cluster].Has(e.Digest) {
 			rejected = append(rejected, e)
 		}
 	}
 
-	// An input stands for the fields that no report shows. Release 0.12.0 has recorded only inputs.
-	subjectFailed := f.hasSecretEdits && f.changeHasFailed()
+	return rejected, culprit
+}
 
-	for _, e := range f.inputEdits() {
-		if recorded.Has(e.Digest) || subjectFailed {
-			rejected = append(rejected, e)
-		}
+// rejectedEdits applies failedEdits to the rendered values, and to the inputs if they change a field that no report shows.
+func (f *facts) rejectedEdits() (rejected []edit, culprit string) {
+	rejected, culprit = f.failedEdits(f.edits, f.running, f.values)
+
+	// Release 0.12.0 has recorded the rejections of all inputs.
+	inputsOf := func(int) Content { return nil }
+	if f.hasSecretEdits {
+		inputsOf = f.inputsOf
 	}
 
-	return rejected, cmp.Or(culprit, f.change.describe())
+	running, _ := f.ownInputs()
+	inputs, inputCulprit := f.failedEdits(f.inputEdits(), running, inputsOf)
+
+	return slices.Concat(rejected, inputs), cmp.Or(culprit, inputCulprit, f.change.describe())
 }
 
 // changeHasFailed reports whether the followed cluster got something with the change's commit, and that has failed.
@@ -84,15 +93,16 @@ func (f *facts) changeHasFailed() bool {
 
 // inputEdits returns the edits of the add-on's inputs. The digest of a removal is the complement of the removed one.
 func (f *facts) inputEdits() (edits []edit) {
-	c := f.change
-	proposed := sets.KeySet(c.Inputs)
-	names := namesOf(proposed)
+	running, proposed := f.ownInputs()
 
-	for _, digest := range sets.List(proposed.SymmetricDifference(c.Running)) {
-		if name, isNew := c.Inputs[digest]; isNew {
-			edits = append(edits, edit{Field: Field{Digest: digest, Name: name}})
-		} else if !names.Has(digest.name()) {
-			edits = append(edits, edit{Field: Field{Digest: ^digest, Name: "a removal"}})
+	for _, digest := range sets.List(proposed.Difference(running)) {
+		if digest != absent(digest.name()) {
+			edits = append(edits, edit{Field: Field{Digest: digest, Name: cmp.Or(f.change.Inputs[digest], "a ConfigMap key")}, theirs: digest})
+			continue
+		}
+
+		for _, removed := range sets.List(withNames(running, sets.New(digest.name()))) {
+			edits = append(edits, edit{Field: Field{Digest: ^removed, Name: "a removal"}, theirs: digest})
 		}
 	}
 

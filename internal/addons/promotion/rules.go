@@ -284,7 +284,12 @@ func ownChange(f *facts) *Verdict {
 		return nil
 	}
 
-	v := f.untested(fmt.Sprintf("not tested in %s, because only this cluster has it: %s", f.Cluster, cmp.Or(fieldNames(own), f.change.describe())))
+	reason := "only this cluster has it"
+	if r := f.change.Rendered; !f.change.Installs && PublicContent(r.Running).SymmetricDifference(PublicContent(r.Proposed)).Len() > maxFields {
+		reason = "it changes more fields than a cluster records"
+	}
+
+	v := f.untested(fmt.Sprintf("not tested in %s, because %s: %s", f.Cluster, reason, cmp.Or(fieldNames(own), f.change.describe())))
 	v.Soaked = f.change.Installs
 
 	return v

@@ -6,6 +6,7 @@ import (
 	"crypto/sha256"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"slices"
 	"time"
 
@@ -135,6 +136,11 @@ func (r Reader) appendRender(ctx context.Context, a *addons.Addon, h *addons.Con
 	}
 	change := promotion.Rendering{Running: fieldsOf(earlier.Set, from.Credentials, r.Store.Hash), Proposed: fields}
 	h.Render = digest
+	h.Hidden = ""
+
+	if hidden := digestsOfSecrets(fields); len(hidden) > 0 {
+		h.Hidden = fmt.Sprintf("%.8s", r.Store.Hash([]byte(promotion.Encode(hidden))))
+	}
 
 	// The same render is not a new version, although 0.6.0 recorded fewer of its fields.
 	if h.Format < promotion.WholeFormat && earlier.Content != "" && !change.ChangesPublicFields() {
@@ -147,6 +153,19 @@ func (r Reader) appendRender(ctx context.Context, a *addons.Addon, h *addons.Con
 		h.Format = promotion.WholeFormat
 	}
 	return nil
+}
+
+// digestsOfSecrets returns the digests that no history may have.
+func digestsOfSecrets(fields []promotion.Field) promotion.Content {
+	digests := promotion.Content{}
+
+	for _, f := range fields {
+		if f.Kind == promotion.SecretField {
+			digests.Insert(f.Digest)
+		}
+	}
+
+	return digests
 }
 
 // historyOfReleases returns the rendered history of an add-on that has none, from its stored releases.

@@ -1,0 +1,175 @@
+//go:build verify
+
+package addons_test
+
+import (
+	"encoding/base64"
+	"fmt"
+	"maps"
+	"net/http/httptest"
+	"strings"
+	"testing"
+	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	clocktesting "k8s.io/utils/clock/testing"
+
+	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/addons/manifest"
+	"example.com/fairlead/internal/pkg/testutil"
+)
+
+// hidingChart renders the value tag in public, and mode only in a field that has a secret input.
+var hidingChart = map[string]string{
+	"clusters.yaml":    clustersWith("staging", "s0", "production", "p0"),
+	"chart/Chart.yaml": "{apiVersion: v2, name: app, version: 1.0.0}",
+	"chart/templates/all.yaml": `{apiVersion: v1, kind: ConfigMap, metadata: {name: conf}, data: {tag: '{{ .Values.tag }}', other: '{{ .Values.other }}'}}
+---
+{apiVersion: v1, kind: Secret, metadata: {name: conf}, stringData: {config: '{{ .Values.mode }} {{ .Values.password }}'}}`,
+}
+
+// hidingPair is two simulated clusters that share a repository with hidingChart.
+type hidingPair struct {
+	*testing.T
+	simulatedPair
+
+	repo *testutil.GitRepo
+}
+
+func newHidingPair(t *testing.T, files map[string]string) *hidingPair {
+	all := maps.Clone(hidingChart)
+	maps.Copy(all, files)
+
+	p := &hidingPair{T: t, repo: testutil.NewGitRepo(t, all)}
+	p.clock = clocktesting.NewFakePassiveClock(time.Date(2026, 1, 5, 12, 0, 0, 0, time.UTC))
+
+	p.staging = p.cluster("staging")
+	server := httptest.NewServer(p.staging)
+	t.Cleanup(server.Close)
+	p.production = p.cluster("production", addons.FollowedCluster{Name: "staging", URL: server.URL})
+
+	p.pass(2)
+
+	return p
+}
+
+func (p *hidingPair) cluster(name string, follow ...addons.FollowedCluster) *simulated {
+	spec := addons.GitSyncSpec{Repo: p.repo.Remote, Cluster: name, Follow: follow, Soak: simulatedSoak.String()}
+	c := newSimulated(p.T, p.clock, &addons.GitSync{ObjectMeta: metav1.ObjectMeta{Name: "app"}, Spec: spec})
+
+	c.describe = func(set manifest.Set) (text string, healthy bool) {
+		for _, o := range set.Objects {
+			data, _, err := unstructured.NestedStringMap(o.Object, "data")
+			c.must(err)
+			config, err := base64.StdEncoding.DecodeString(data["config"])
+			c.must(err)
+
+			text += data["tag"] + data["other"] + string(config)
+		}
+
+		return text, !strings.Contains(text, "bad")
+	}
+
+	secret := &unstructured.Unstructured{Object: map[string]any{"apiVersion": "v1", "kind": "Secret"}}
+	secret.SetName("login")
+	c.must(unstructured.SetNestedField(secret.Object, base64.StdEncoding.EncodeToString([]byte("password-of-"+name)), "data", "password"))
+	c.must(c.Client.Create(p.Context(), secret))
+
+	return c
+}
+
+// hidingDefinition returns the add-on's file, with further lines.
+func hidingDefinition(lines ...string) map[string]string {
+	return map[string]string{"addons/app.yaml": `name: app
+namespace: default
+clusters: all
+git: {path: chart}
+remediation: {rollback: true, timeout: 5m}
+valuesFrom: [{secretRef: {name: login, key: password}, targetPath: password}]
+` + strings.Join(lines, "\n")}
+}
+
+func (p *hidingPair) define(lines ...string) { p.repo.Push("Edit app", hidingDefinition(lines...)) }
+
+// expect checks whether production has ever run a text, and whether it asks now.
+func (p *hidingPair) expect(text string, ran, asks bool) {
+	p.Helper()
+
+	all := fmt.Sprint(p.production.ran)
+	if hold := p.production.status.Hold; strings.Contains(all, text) != ran || addons.HoldCause(hold.Cause).Asks() != asks {
+		p.Fatalf("production ran %s, and has the hold %+v; want ran(%s) = %t, and asks = %t", all, hold, text, ran, asks)
+	}
+}
+
+func TestAFailureBelongsToAHiddenValue(t *testing.T) {
+	t.Parallel()
+
+	p := newHidingPair(t, hidingDefinition("values: {tag: v1, mode: m1}"))
+	p.production.paused = true
+
+	p.define("values: {tag: v1, mode: 'flaky-${{ cluster.domain }}'}")
+	p.pass(0.5)
+	p.staging.setHealth(addons.HealthDegraded)
+	p.pass(0.5)
+	p.staging.setHealth(addons.HealthHealthy)
+
+	p.define("values: {tag: v2, mode: 'flaky-${{ cluster.domain }}'}")
+	p.pass(2)
+	p.production.paused = false
+	p.pass(2)
+	p.expect("flaky", false, true)
+
+	p.define("values: {tag: v2, mode: fixed}")
+	p.pass(3)
+	p.expect("fixed", true, false)
+}
+
+func TestAHiddenValueOfStagingAloneCounts(t *testing.T) {
+	t.Parallel()
+
+	p := newHidingPair(t, hidingDefinition("values: {tag: v1, mode: m1}"))
+
+	p.define("values: {tag: v2, mode: m1}", "overrides: [{clusters: [staging], values: {unused: x}}]")
+	p.pass(3)
+	p.expect("v2", true, false)
+
+	p.define("values: {tag: v3, mode: m1}", "overrides: [{clusters: [staging], values: {mode: m2}}]")
+	p.pass(3)
+	p.expect("v3", false, true)
+}
+
+func TestARollbackDoesNotFailTheRestoredRelease(t *testing.T) {
+	t.Parallel()
+
+	p := newHidingPair(t, hidingDefinition("values: {tag: v1}"))
+	p.setWindow(false)
+
+	p.define("values: {tag: v2}")
+	p.pass(3)
+	p.define("values: {tag: v2, other: bad}")
+	p.pass(1.5)
+	p.staging.setHealth(addons.HealthProgressing)
+	p.pass(0.5)
+	p.staging.setHealth(addons.HealthHealthy)
+
+	p.define("values: {tag: v2}")
+	p.setWindow(true)
+	p.pass(4)
+	p.expect("v2", true, false)
+}
+
+func TestAVariableThatChoosesAnotherChartAsks(t *testing.T) {
+	t.Parallel()
+
+	const definition = "{name: app, namespace: default, clusters: all, helm: {repo: %q, chart: parts, version: '${{ cluster.domain }}'}}"
+
+	p := newHidingPair(t, map[string]string{
+		"clusters.yaml":   clustersWith("staging", "1.0.0", "production", "1.0.1-bad"),
+		"addons/app.yaml": fmt.Sprintf(definition, serveParts(t, 3)),
+	})
+
+	if hold := p.production.status.Hold; len(p.production.ran) > 0 || !addons.HoldCause(hold.Cause).Asks() {
+		t.Errorf("production ran %v, and has the hold %+v; want a question", p.production.ran, hold)
+	}
+}
