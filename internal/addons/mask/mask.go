@@ -23,6 +23,9 @@ const (
 	minLeafSecret = 4
 	// maxEncodedSecret is the length in bytes above which a secret's encoded forms are not computed.
 	maxEncodedSecret = 8 << 10
+	// searchesPerLookup is roughly how many searches of a short text take as long as looking up the substrings that
+	// start at one of its bytes.
+	searchesPerLookup = 40
 )
 
 // Mask redacts a set of secrets. The zero value redacts nothing.
@@ -83,13 +86,33 @@ func (m Mask) redact(text string, filter func(word string) bool) string {
 	}
 	return redactOutside(text, m.names, func(text string) string {
 		text = m.replaceLong(text)
-		for _, word := range m.short {
+		for _, word := range m.shortIn(text) {
 			if filter(word) {
 				text = replaceWord(text, word)
 			}
 		}
 		return text
 	})
+}
+
+// shortIn returns the short secrets that may occur in text, longest first. With the thousands of secrets of a large
+// SOPS file, searching each field for each of them would take quadratic time, so it looks up the text's substrings.
+func (m Mask) shortIn(text string) (words []string) {
+	if len(m.short) <= searchesPerLookup*len(text) {
+		return m.short
+	}
+
+	for from := range len(text) {
+		for to := from + 1; to <= min(len(text), from+len(m.short[0])); to++ {
+			if _, found := slices.BinarySearchFunc(m.short, text[from:to], longestFirst); found {
+				words = append(words, text[from:to])
+			}
+		}
+	}
+
+	slices.SortFunc(words, longestFirst)
+
+	return slices.Compact(words)
 }
 
 func (m Mask) replaceLong(text string) string {

@@ -62,3 +62,19 @@ func TestText(t *testing.T) {
 		}
 	})
 }
+
+func TestThousandsOfShortSecrets(t *testing.T) {
+	secrets := [][]byte{[]byte("v1 v2")}
+	for i := range 5000 {
+		secrets = append(secrets, fmt.Appendf(nil, "v%d", i))
+	}
+
+	const (
+		text = "v4999 xv12 v5000 v1 v2, djc= v3"
+		want = "<secret> xv12 v5000 <secret>, <secret> <secret>"
+	)
+
+	if got := New(secrets).Text(text); got != want {
+		t.Errorf("Text(%q) = %q, want %q", text, got, want)
+	}
+}
