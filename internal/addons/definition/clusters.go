@@ -120,9 +120,10 @@ func (c *Clusters) Find(name string) *Cluster {
 func checkClustersFile(file string, doc *document) error {
 	found := newProblems(file)
 	top, _ := doc.value.(map[string]any)
+	entryOf := indexEntries(doc.node)
 
 	for name := range top {
-		if key, _ := entry(doc.node, name); name != "clusters" && name != "defaults" {
+		if key, _ := entryOf(name); name != "clusters" && name != "defaults" {
 			found.addAt(key, "unknown field %q: a clusters file has only clusters and defaults", name)
 		}
 	}
@@ -185,9 +186,14 @@ func parseCluster(file, field string, node *yaml3.Node, value any, defaults map[
 // checkVariables validates a map of variables. Another type is ignored.
 func (p *problems) checkVariables(node *yaml3.Node, value any) {
 	variables, _ := value.(map[string]any)
+	if len(variables) == 0 {
+		return
+	}
+
+	entryOf := indexEntries(node)
 
 	for _, name := range slices.Sorted(maps.Keys(variables)) {
-		switch key, _ := entry(node, name); {
+		switch key, _ := entryOf(name); {
 		case name == "name":
 			p.addAt(key, "the variable name is always the cluster's name: call this one something else")
 		case !clusterVariableForm.MatchString(name):
@@ -210,8 +216,10 @@ func (p *problems) checkUnaltered(node *yaml3.Node, value any) {
 
 	switch v := value.(type) {
 	case map[string]any:
+		entryOf := indexEntries(node)
+
 		for name, child := range entriesOf(node) {
-			if key, _ := entry(node, name); key.Kind == yaml3.ScalarNode {
+			if key, _ := entryOf(name); key.Kind == yaml3.ScalarNode {
 				p.checkUnaltered(key, name)
 			}
 

@@ -29,9 +29,10 @@ func (x *expander) expand(node *yaml3.Node, value any, typed bool) any {
 	switch v := value.(type) {
 	case map[string]any:
 		out := make(map[string]any, len(v))
+		entryOf := indexEntries(node)
 
 		for _, name := range slices.Sorted(maps.Keys(v)) {
-			key, child := entry(node, name)
+			key, child := entryOf(name)
 
 			expanded := x.text(key, name)
 			if _, taken := out[expanded]; taken {

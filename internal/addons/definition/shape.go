@@ -95,7 +95,7 @@ func (p *problems) checkKeys(node *yaml3.Node) {
 // `true` all become "true".
 func jsonKey(key *yaml3.Node) string {
 	var value any
-	if key.Kind != yaml3.ScalarNode || key.Style != 0 || isWord(key.Value) || yaml2.Unmarshal([]byte(key.Value), &value) != nil || value == nil {
+	if key.Kind != yaml3.ScalarNode || key.Style != 0 || isWord(key.Value) || isDecimal(key.Value) || yaml2.Unmarshal([]byte(key.Value), &value) != nil || value == nil {
 		return key.Value
 	}
 	return fmt.Sprint(value)
@@ -110,6 +110,12 @@ func isWord(key string) bool {
 	}
 
 	return unicode.IsLetter(rune(key[0]))
+}
+
+// isDecimal reports whether an unquoted key is a number that JSON writes the same way, such as a port.
+func isDecimal(key string) bool {
+	n, err := strconv.Atoi(key)
+	return err == nil && strconv.Itoa(n) == key
 }
 
 // checkShape reports unknown fields and values of the wrong type.
@@ -166,8 +172,10 @@ func (p *problems) check(field string, node *yaml3.Node, value any, t reflect.Ty
 
 func (p *problems) checkFields(field string, node *yaml3.Node, object map[string]any, t reflect.Type) {
 	known := fieldsOf(t)
+	entryOf := indexEntries(node)
+
 	for _, name := range slices.Sorted(maps.Keys(object)) {
-		key, child := entry(node, name)
+		key, child := entryOf(name)
 		path := strings.TrimPrefix(field+"."+name, ".")
 		p.lines[path] = key.Line
 		fieldType, ok := known[name]
@@ -184,8 +192,10 @@ func (p *problems) checkFields(field string, node *yaml3.Node, object map[string
 }
 
 func (p *problems) checkEntries(field string, node *yaml3.Node, object map[string]any, t reflect.Type) {
+	entryOf := indexEntries(node)
+
 	for _, name := range slices.Sorted(maps.Keys(object)) {
-		key, child := entry(node, name)
+		key, child := entryOf(name)
 		p.lines[field+"."+name] = key.Line
 		p.check(field+"."+name, child, object[name], t)
 	}
@@ -212,15 +222,26 @@ func itemOf(node *yaml3.Node, i int) *yaml3.Node {
 // entry returns the key and value nodes for name in a mapping. An entry that comes from a YAML merge (<<) has no
 // nodes in the mapping, so the mapping's own node is returned as both key and value.
 func entry(node *yaml3.Node, name string) (key, value *yaml3.Node) {
+	return indexEntries(node)(name)
+}
+
+// indexEntries returns entry for one mapping. A loop over its keys needs it, because entry reads the whole mapping.
+func indexEntries(node *yaml3.Node) func(name string) (key, value *yaml3.Node) {
 	in := resolveAlias(node)
-	if in.Kind == yaml3.MappingNode {
-		for i := 0; i+1 < len(in.Content); i += 2 {
-			if jsonKey(in.Content[i]) == name {
-				return in.Content[i], in.Content[i+1]
-			}
-		}
+	positions := map[string]int{}
+
+	// Of two equal keys, the first counts.
+	for i := len(in.Content) - 2; i >= 0 && in.Kind == yaml3.MappingNode; i -= 2 {
+		positions[jsonKey(in.Content[i])] = i
 	}
-	return node, node
+
+	return func(name string) (key, value *yaml3.Node) {
+		if i, found := positions[name]; found {
+			return in.Content[i], in.Content[i+1]
+		}
+
+		return node, node
+	}
 }
 
 func resolveAlias(node *yaml3.Node) *yaml3.Node {
