@@ -49,6 +49,10 @@ func (e entry) same(other entry) bool {
 func parseFile(data []byte, types []string) (_ []entry, err error) {
 	defer func() { err = fileutil.ExplainYAMLError(data, err) }()
 
+	if err := fileutil.ConfigYAML.Check(data); err != nil {
+		return nil, err
+	}
+
 	asJSON, err := yaml.YAMLToJSONStrict(data)
 	if err != nil {
 		return nil, err

@@ -8,6 +8,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	api "example.com/fairlead/api/client"
+	"example.com/fairlead/internal/pkg/fileutil"
 	"example.com/fairlead/internal/pkg/settingstore"
 )
 
@@ -108,6 +109,10 @@ func setFields(l *settingstore.EntryList, name string, given *yaml.Node) error {
 
 // settingsIn returns the settings that Set can change, of each provider in a file.
 func settingsIn(text []byte) map[string]api.ProviderSettings {
+	if fileutil.ConfigYAML.Check(text) != nil {
+		return nil
+	}
+
 	var file struct{ Providers []yaml.Node }
 
 	_ = yaml.Unmarshal(text, &file) // an invalid file has no settings to show

@@ -137,23 +137,40 @@ func unpack(r *bufio.Reader, identities []age.Identity, maxSize uint32) ([]byte,
 	case !bytes.HasPrefix(start, []byte(gzipMagic)):
 		return nil, errNotBackup
 	}
-	plain, err := gzip.NewReader(r)
+
+	// The first pass stores only the compressed bytes, so a small file that expands past the limit takes no memory.
+	var compressed, plain bytes.Buffer
+
+	size, err := decompress(io.Discard, io.TeeReader(r, &compressed), maxSize)
 	if err != nil {
-		return nil, damaged(err)
+		return nil, err
 	}
-	return readAll(plain, maxSize)
+
+	plain.Grow(int(size) + bytes.MinRead)
+	_, err = decompress(&plain, &compressed, maxSize)
+
+	return plain.Bytes(), err
 }
 
-func readAll(r io.Reader, maxSize uint32) ([]byte, error) {
-	limit := int64(maxSize) << 20
-	data, err := io.ReadAll(io.LimitReader(r, limit+1))
+// decompress copies at most maxSize MiB of gzipped data, and returns their size in bytes.
+func decompress(to io.Writer, from io.Reader, maxSize uint32) (int64, error) {
+	plain, err := gzip.NewReader(from)
 	if err != nil {
-		return nil, damaged(err)
+		return 0, damaged(err)
 	}
-	if int64(len(data)) > limit {
-		return nil, fmt.Errorf("the backup expands to more than the limit of %d MiB; if it really is that large, raise --%s", maxSize, flagMaxSize)
+
+	limit := int64(maxSize) << 20
+
+	size, err := io.Copy(to, io.LimitReader(plain, limit+1))
+	if err != nil {
+		return 0, damaged(err)
 	}
-	return data, nil
+
+	if size > limit {
+		return 0, fmt.Errorf("the backup expands to more than the limit of %d MiB; if it really is that large, raise --%s", maxSize, flagMaxSize)
+	}
+
+	return size, nil
 }
 
 func decrypt(r io.Reader, identities []age.Identity, maxSize uint32) ([]byte, error) {
@@ -167,11 +184,14 @@ func decrypt(r io.Reader, identities []age.Identity, maxSize uint32) ([]byte, er
 	if err != nil {
 		return nil, damaged(err)
 	}
-	data, err := readAll(plain, maxSize)
-	if err != nil {
-		return nil, err
+
+	// Reading the first byte authenticates the first chunk.
+	buffered := bufio.NewReader(plain)
+	if _, err := buffered.Peek(1); err != nil {
+		return nil, damaged(err)
 	}
-	return unpack(bufio.NewReader(bytes.NewReader(data)), nil, maxSize)
+
+	return unpack(buffered, nil, maxSize)
 }
 
 func (f *file) validate() error {

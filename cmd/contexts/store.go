@@ -71,6 +71,10 @@ func (s *Store) read() error {
 		return err
 	}
 
+	if err := fileutil.ConfigYAML.Check(data); err != nil {
+		return err
+	}
+
 	if err := yaml.UnmarshalStrict(data, s); err != nil {
 		return fileutil.ExplainYAMLError(data, err)
 	}

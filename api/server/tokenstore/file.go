@@ -60,6 +60,10 @@ func parseTokens(data []byte) (tokensFile, error) {
 		return f, nil
 	}
 
+	if err := fileutil.ConfigYAML.Check(data); err != nil {
+		return f, err
+	}
+
 	if err := yaml.UnmarshalStrict(data, &f); err != nil {
 		if unknown := unknownFieldsIn(data, &f); unknown != nil {
 			err = unknown

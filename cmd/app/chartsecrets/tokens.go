@@ -7,9 +7,9 @@ import (
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
-	"sigs.k8s.io/yaml"
 
 	"example.com/fairlead/internal/pkg/access"
+	"example.com/fairlead/internal/pkg/fileutil"
 )
 
 const keyTokensFile = "tokens.yaml"
@@ -20,7 +20,7 @@ func listedHashes(content []byte) map[string]string {
 		Tokens []struct{ Name, SHA256 string }
 	}
 
-	_ = yaml.Unmarshal(content, &file)
+	_ = fileutil.ConfigYAML.Unmarshal(content, &file)
 
 	hashes := map[string]string{}
 	for _, token := range file.Tokens {

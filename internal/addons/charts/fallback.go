@@ -2,20 +2,26 @@ package charts
 
 import (
 	"context"
+	"errors"
 	"io"
 	"os"
 
 	"go.yaml.in/yaml/v2"
 
 	"example.com/fairlead/internal/pkg/fetch"
+	"example.com/fairlead/internal/pkg/fileutil"
 )
 
 // maxWholeIndex bounds an index that is parsed in memory, which takes many times its size.
 const maxWholeIndex = 32 << 20
 
-// wholeIndex maps each chart in a Helm repository's index to the entries of its versions. It is nil if the index
-// is invalid or larger than maxWholeIndex.
-type wholeIndex map[string][]release
+// wholeIndex is the result of parsing a Helm repository's index.
+type wholeIndex struct {
+	// charts has the versions of each chart. It is nil if the index is invalid or larger than maxWholeIndex.
+	charts map[string][]release
+	// refusal is the error of fileutil.LargeYAML.Check.
+	refusal error
+}
 
 // parseWhole is the fallback for an index that the streaming scanner rejected with scanErr. It loads the whole
 // index with Helm's YAML parser, which also handles anchors and explicit keys. If that fails too, it returns
@@ -27,7 +33,7 @@ func (f *Fetcher) parseWhole(ctx context.Context, digest, chart string, scanErr 
 		}
 		file, err := f.files.open(digest)
 		if err != nil {
-			return nil, fetch.Temporary("read the index: %w", err)
+			return wholeIndex{}, fetch.Temporary("read the index: %w", err)
 		}
 		index := decodeIndex(file)
 		f.parsed.Add(digest, index)
@@ -36,29 +42,37 @@ func (f *Fetcher) parseWhole(ctx context.Context, digest, chart string, scanErr 
 	switch {
 	case err != nil:
 		return nil, err
-	case index == nil:
+	case errors.Is(index.refusal, fileutil.ErrYAMLLimit):
+		return nil, fetch.Permanent("the index cannot be read one version at a time (%w), and as a whole %w", scanErr, index.refusal)
+	case index.charts == nil:
 		return nil, scanErr
-	case index[chart] == nil:
+	case index.charts[chart] == nil:
 		return nil, errNoChart
 	}
-	return index[chart], nil
+	return index.charts[chart], nil
 }
 
 func decodeIndex(file *os.File) wholeIndex {
 	if info, err := file.Stat(); err != nil || info.Size() > maxWholeIndex {
-		return nil
+		return wholeIndex{}
 	}
 	data, err := io.ReadAll(file)
 	if err != nil {
-		return nil
+		return wholeIndex{}
 	}
+
+	if err := fileutil.LargeYAML.Check(data); err != nil {
+		return wholeIndex{refusal: err}
+	}
+
 	var index struct {
-		APIVersion string     `yaml:"apiVersion"`
-		Entries    wholeIndex `yaml:"entries"`
+		APIVersion string               `yaml:"apiVersion"`
+		Entries    map[string][]release `yaml:"entries"`
 	}
 	// Like Helm, reject duplicate keys and require apiVersion.
 	if yaml.UnmarshalStrict(data, new(any)) != nil || yaml.Unmarshal(data, &index) != nil || index.APIVersion == "" {
-		return nil
+		return wholeIndex{}
 	}
-	return index.Entries
+
+	return wholeIndex{charts: index.Entries}
 }

@@ -9,6 +9,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"example.com/fairlead/internal/pkg/fetch"
+	"example.com/fairlead/internal/pkg/fileutil"
 )
 
 // flowReleases returns the versions of a chart from a repository index that is in JSON or flow-style YAML. `limit`
@@ -31,6 +32,11 @@ func wholeReleases(index io.Reader, chart string) ([]release, error) {
 	if err != nil {
 		return nil, fetch.Temporary("read the index: %w", err)
 	}
+
+	if err := fileutil.ConfigYAML.Check(text); err != nil {
+		return nil, yamlError(err, 1)
+	}
+
 	var all struct {
 		Entries map[string]yaml.Node `yaml:"entries"`
 	}

@@ -124,5 +124,5 @@ func fallbackReleases(t *testing.T, index string) []release {
 		t.Fatal(err)
 	}
 	defer func() { _ = file.Close() }()
-	return decodeIndex(file)["web"]
+	return decodeIndex(file).charts["web"]
 }

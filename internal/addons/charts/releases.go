@@ -9,6 +9,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"example.com/fairlead/internal/pkg/fetch"
+	"example.com/fairlead/internal/pkg/fileutil"
 )
 
 // release is the index entry of one chart version.
@@ -56,6 +57,11 @@ func parseSection(index io.ReaderAt, part section, withName bool, limit int64) (
 	if _, err := index.ReadAt(text, part.start); err != nil {
 		return nil, fetch.Temporary("read the index: %w", err)
 	}
+
+	if err := fileutil.ConfigYAML.Check(text); err != nil {
+		return nil, yamlError(err, part.line)
+	}
+
 	var list []release
 	named := map[string][]release{}
 	into := any(&list)

@@ -93,6 +93,10 @@ type catalogDocument struct {
 }
 
 func parse(data []byte) (entries []CatalogEntry, err error) {
+	if err := fileutil.ConfigYAML.Check(data); err != nil {
+		return nil, err
+	}
+
 	decoder := yaml.NewDecoder(bytes.NewReader(data))
 	decoder.KnownFields(true)
 	for {

@@ -130,6 +130,10 @@ func (e *CatalogEntry) values(in CatalogInstall) (*yaml.Node, error) {
 }
 
 func parseValues(text string) (*yaml.Node, error) {
+	if err := fileutil.ConfigYAML.Check([]byte(text)); err != nil {
+		return nil, err
+	}
+
 	values := &yaml.Node{Kind: yaml.MappingNode}
 	for decoder := yaml.NewDecoder(strings.NewReader(text)); ; {
 		var doc yaml.Node

@@ -11,6 +11,8 @@ import (
 	yaml2 "go.yaml.in/yaml/v2"
 	yaml3 "go.yaml.in/yaml/v3"
 	"sigs.k8s.io/yaml"
+
+	"example.com/fairlead/internal/pkg/fileutil"
 )
 
 // maxBytes limits the size of a file, because Kubernetes cannot store a larger object.
@@ -49,6 +51,10 @@ func readDocument(file string, data []byte, f format) (*document, error) {
 func parseDocument(data []byte, f format) (*document, error) {
 	if len(data) > maxBytes {
 		return nil, fmt.Errorf("the file is larger than %d MiB", maxBytes>>20)
+	}
+
+	if err := fileutil.ConfigYAML.Check(data); err != nil {
+		return nil, err
 	}
 
 	node, err := onlyNode(data, f)

@@ -8,9 +8,9 @@ import (
 	"strings"
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
-	"sigs.k8s.io/yaml"
 
 	"example.com/fairlead/internal/addons/render"
+	"example.com/fairlead/internal/pkg/fileutil"
 )
 
 // appsChart is the Argo project's chart that renders Applications from its values.
@@ -49,7 +49,7 @@ func appsValues(d *addon) (values map[string]any, key string, uses bool) {
 		if d.checkout != nil {
 			// Errors are ignored here. Rendering the add-on reports a missing or malformed file.
 			text, _ := fs.ReadFile(d.checkout.files, name)
-			_ = yaml.Unmarshal(text, into)
+			_ = fileutil.LargeYAML.Unmarshal(text, into)
 		}
 	}
 	files := d.Spec.ValuesFiles

@@ -12,10 +12,10 @@ import (
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/util/intstr"
-	"sigs.k8s.io/yaml"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/render"
+	"example.com/fairlead/internal/pkg/fileutil"
 )
 
 type argoSource struct {
@@ -149,7 +149,7 @@ func (c *sourceConverter) readOverrides(dir location) {
 		var overrides map[string]any
 		text, err := fs.ReadFile(file.in.files, file.path)
 		if err == nil {
-			err = yaml.Unmarshal(text, &overrides)
+			err = fileutil.LargeYAML.Unmarshal(text, &overrides)
 		}
 		if err != nil {
 			c.app.refuse("%s: %v", file.path, err)

@@ -10,7 +10,8 @@ import (
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	klabels "k8s.io/apimachinery/pkg/labels"
-	"sigs.k8s.io/yaml"
+
+	"example.com/fairlead/internal/pkg/fileutil"
 )
 
 const (
@@ -79,7 +80,7 @@ func (im *importer) projectsOf(a *app) []object {
 		ProjectName   string               `json:"projectName"`
 		LabelSelector metav1.LabelSelector `json:"labelSelector"`
 	}
-	if err := yaml.Unmarshal([]byte(text), &rules); err != nil {
+	if err := fileutil.LargeYAML.Unmarshal([]byte(text), &rules); err != nil {
 		a.refuse("%s in argocd-cm: %v", keyGlobalProjects, err)
 	}
 	projects := []object{own}

@@ -22,6 +22,7 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/manifest"
 	"example.com/fairlead/internal/addons/source"
+	"example.com/fairlead/internal/pkg/fileutil"
 )
 
 // readReleases adds the Helm releases that no HelmRelease manages to l.apps. The object of such an app is the
@@ -157,7 +158,9 @@ type indexEntry struct{ Version, Description string }
 func loadIndexes() map[string]index {
 	read := func(name string, into any) {
 		text, _ := os.ReadFile(name) // #nosec G304 G703 -- the user's Helm configuration
-		_ = yaml2.Unmarshal(text, into)
+		if fileutil.DumpYAML.Check(text) == nil {
+			_ = yaml2.Unmarshal(text, into)
+		}
 	}
 	var config struct{ Repositories []struct{ Name, URL string } }
 	read(cmp.Or(os.Getenv("HELM_REPOSITORY_CONFIG"), helmpath.ConfigPath("repositories.yaml")), &config)

@@ -9,7 +9,6 @@ import (
 	"slices"
 	"strings"
 
-	"example.com/fairlead/internal/addons/manifest"
 	"example.com/fairlead/internal/addons/render"
 )
 
@@ -139,7 +138,7 @@ func (e *entry) otherObjects(deployed map[location]int) string {
 				continue
 			}
 			text, _ := readScanned(file) // the scan reports unreadable files
-			parsed, _ := manifest.ParseHelm(file.path, string(text))
+			parsed, _ := parseManifests(file.path, text)
 			for _, o := range parsed {
 				objects = append(objects, object{Unstructured: o.Unstructured})
 			}

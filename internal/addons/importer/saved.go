@@ -3,6 +3,7 @@ package importer
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -15,6 +16,8 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"example.com/fairlead/internal/addons/importer/appset"
+	"example.com/fairlead/internal/addons/manifest"
+	"example.com/fairlead/internal/pkg/fileutil"
 )
 
 var (
@@ -35,7 +38,16 @@ func savedObjects(text []byte) ([]object, error) {
 	return objects, nil
 }
 
-// parseLists reads objects and lists of objects. Unlike manifest.Parse, it has no size limit, and it rejects a
+// parseManifests reads the objects in a file that is within fileutil.LargeYAML.
+func parseManifests(name string, text []byte) ([]manifest.Object, error) {
+	if err := fileutil.LargeYAML.Check(text); err != nil {
+		return nil, fmt.Errorf("%s: %w", name, err)
+	}
+
+	return manifest.ParseHelm(name, string(text))
+}
+
+// parseLists reads objects and lists of objects. Unlike parseManifests, it accepts a whole cluster's, and it rejects a
 // duplicate key: two lists in one document would otherwise lose the first.
 func parseLists(text []byte) (all []object, _ error) {
 	documents := kyaml.NewYAMLReader(bufio.NewReader(bytes.NewReader(text)))
@@ -44,6 +56,12 @@ func parseLists(text []byte) (all []object, _ error) {
 		if errors.Is(err, io.EOF) {
 			return all, nil
 		}
+
+		err = cmp.Or(err, fileutil.DumpYAML.Check(document))
+		if errors.Is(err, fileutil.ErrYAMLLimit) {
+			return nil, fmt.Errorf("document %d: %w", n, err)
+		}
+
 		if err == nil {
 			document, err = yaml.YAMLToJSONStrict(document)
 		}

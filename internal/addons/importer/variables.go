@@ -14,6 +14,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/pkg/fileutil"
 )
 
 // unresolved is the marker for a variable whose value is secret or unknown: ${NAME} becomes this marker followed
@@ -71,6 +72,8 @@ func (v *variables) apply(o object) object {
 		}
 		return unresolved + name, true
 	})
+
+	err = cmp.Or(err, fileutil.LargeYAML.Check([]byte(substituted)))
 	if err == nil {
 		text, err = yaml.YAMLToJSON([]byte(substituted))
 	}

@@ -15,6 +15,7 @@ import (
 	api "example.com/fairlead/api/client"
 	"example.com/fairlead/internal/addons/checkout"
 	"example.com/fairlead/internal/addons/request"
+	"example.com/fairlead/internal/pkg/fileutil"
 )
 
 // This file edits allowAdoptChanges in a definition with the field clusters. The flag is a person's consent to one
@@ -157,7 +158,7 @@ func (t *target) hasConsent(text []byte, cluster string) bool {
 // hasSharedConsent reports whether a text sets allowAdoptChanges at its top level.
 func hasSharedConsent(text []byte) bool {
 	var fields map[string]any
-	return yaml.Unmarshal(text, &fields) == nil && fields[fieldConsent] == true
+	return fileutil.ConfigYAML.Unmarshal(text, &fields) == nil && fields[fieldConsent] == true
 }
 
 // withOverride returns candidate texts that add an item to the end of the field overrides, in each style of YAML.

@@ -12,6 +12,7 @@ import (
 
 	"example.com/fairlead/internal/addons/isolate"
 	"example.com/fairlead/internal/pkg/fetch"
+	"example.com/fairlead/internal/pkg/fileutil"
 )
 
 // This file parses a doubtful input in a limited child process, before the caller parses it itself. Values and chart
@@ -20,8 +21,6 @@ import (
 const (
 	// maxHarmless is the size in bytes up to which YAML without aliases is always cheap to parse.
 	maxHarmless = 256 << 10
-	// maxExpanded bounds a text with its aliases expanded, in bytes. It is the limit of a stored render.
-	maxExpanded = 64 << 20
 	maxPassed   = 10_000
 )
 
@@ -77,16 +76,14 @@ func try(ctx context.Context, j trialJob, name string, data []byte) error {
 }
 
 func parseYAML(_ context.Context, text []byte, _ noAsk) (isolate.None, error) {
+	if err := fileutil.LargeYAML.Check(text); errors.Is(err, fileutil.ErrYAMLLimit) {
+		return isolate.None{}, fetch.Permanent("%w", err)
+	}
+
+	// The check stops at a syntax error, and a text within its limit may still exceed the child's memory.
 	documents, _ := ValuesDocuments(text, true)
-	size := 0
-
 	for _, document := range documents {
-		expanded, _ := yaml.YAMLToJSON(document)
-
-		size += len(expanded)
-		if size > maxExpanded {
-			return isolate.None{}, fetch.Permanent("its YAML aliases expand to more than %d MiB", maxExpanded>>20)
-		}
+		_, _ = yaml.YAMLToJSON(document)
 	}
 
 	return isolate.None{}, nil

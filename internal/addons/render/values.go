@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"strings"
 
-	"sigs.k8s.io/yaml"
+	"example.com/fairlead/internal/pkg/fileutil"
 )
 
 // minExactInteger is the smallest integer that Values does not convert to a float. Helm parses all numbers as
@@ -29,7 +29,7 @@ func Values(text []byte) (map[string]any, error) {
 		d.UseNumber()
 		return d
 	}
-	if err := yaml.Unmarshal(text, &values, useNumber); err != nil {
+	if err := fileutil.LargeYAML.Unmarshal(text, &values, useNumber); err != nil {
 		return nil, fmt.Errorf("parse values: %w", err)
 	}
 	for k, v := range values {
@@ -45,7 +45,7 @@ func Values(text []byte) (map[string]any, error) {
 // HelmValues parses values as Helm does with its flag --values: all numbers are floats.
 func HelmValues(text []byte) (map[string]any, error) {
 	values := map[string]any{}
-	if err := yaml.Unmarshal(text, &values); err != nil {
+	if err := fileutil.LargeYAML.Unmarshal(text, &values); err != nil {
 		return nil, fmt.Errorf("parse values: %w", err)
 	}
 	return values, nil

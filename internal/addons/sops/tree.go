@@ -12,6 +12,8 @@ import (
 	"strings"
 
 	"go.yaml.in/yaml/v3"
+
+	"example.com/fairlead/internal/pkg/fileutil"
 )
 
 const mergeKey = "<<"
@@ -20,6 +22,10 @@ var commentForm = regexp.MustCompile(`ENC\[AES256_GCM,[^\]]*\]`)
 
 // tree decrypts a YAML, JSON or binary file.
 func (d *decoder) tree(name string, data []byte) ([]byte, error) {
+	if err := fileutil.ConfigYAML.Check(data); err != nil {
+		return nil, err
+	}
+
 	d.isJSON = json.Valid(data)
 	if d.isJSON {
 		return d.object(name, data)

@@ -45,7 +45,7 @@ func TestEveryStageIsLimited(t *testing.T) {
 	)
 
 	patches := "patches: [{target: {kind: ConfigMap}, patch: '[" + strings.Join(copies, ",") + "]'}]"
-	aliases := "a: &a " + strings.Repeat("x", 100_000) + "\nb: [" + strings.Repeat("*a,", 10_000) + "]\n"
+	aliases := "a: &a " + strings.Repeat("x", 100_000) + "\nb: [" + strings.Repeat("*a,", 600) + "]\n" // within fileutil.LargeYAML
 	nested := strings.Repeat("${A//x/", 12) + "x" + strings.Repeat("}", 12)
 	files := filesOf(map[string]string{
 		"folder/a.yaml": configMapText("a", "{a: b}"), "folder/kustomization.yaml": "resources: [a.yaml]\n" + patches,

@@ -1,3 +1,3 @@
-// Package fileutil writes files atomically, reloads configuration files when they change, and finds the mistakes in them
-// that YAML parsers ignore.
+// Package fileutil writes files atomically, reloads configuration files when they change, finds the mistakes in them
+// that YAML parsers ignore, and refuses YAML that is too large to decode.
 package fileutil

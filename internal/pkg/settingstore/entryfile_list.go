@@ -9,6 +9,8 @@ import (
 	"unicode/utf8"
 
 	"go.yaml.in/yaml/v3"
+
+	"example.com/fairlead/internal/pkg/fileutil"
 )
 
 var errLayout = errors.New("its layout cannot be edited safely; make the change in an editor")
@@ -161,6 +163,11 @@ func (l *EntryList) parse(text []byte) error {
 	if !utf8.Valid(text) || bytes.Contains(text, []byte{0}) {
 		return errors.New("it is not UTF-8; save it as UTF-8")
 	}
+
+	if err := fileutil.ConfigYAML.Check(text); err != nil {
+		return err
+	}
+
 	var document yaml.Node
 	if err := yaml.Unmarshal(text, &document); err != nil {
 		return err

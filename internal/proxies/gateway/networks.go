@@ -43,6 +43,11 @@ func LoadNetworks(path string) (Networks, error) {
 	if err != nil {
 		return nil, err
 	}
+
+	if err := fileutil.ConfigYAML.Check(data); err != nil {
+		return nil, fmt.Errorf("%s: %w", path, err)
+	}
+
 	var file struct {
 		Clients []networkEntry `json:"clients"`
 	}

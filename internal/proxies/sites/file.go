@@ -162,6 +162,11 @@ func onlyFields(n *yaml.Node, what string, fields ...string) error {
 func parseTargets(data []byte) (_ *Policies, err error) {
 	defer func() { err = fileutil.ExplainYAMLError(data, err) }()
 
+	// The decoder below uses the same parser, so it fails on the same syntax errors, and explains them better.
+	if err := fileutil.ConfigYAML.Check(data); errors.Is(err, fileutil.ErrYAMLLimit) {
+		return nil, err
+	}
+
 	var f targetsFile
 	if err := yaml.Unmarshal(data, &f); err != nil {
 		hint := ""

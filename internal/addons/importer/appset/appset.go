@@ -13,7 +13,12 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"example.com/fairlead/internal/addons/render"
+	"example.com/fairlead/internal/pkg/fileutil"
 )
+
+// maxValues limits the parameters and template fields that one ApplicationSet produces, because a matrix multiplies
+// them. An Application takes about 50.
+const maxValues = 1_000_000
 
 // Inputs are what generators read.
 type Inputs struct {
@@ -44,6 +49,9 @@ type spec struct {
 type expansion struct {
 	Inputs
 	spec
+
+	// values counts toward maxValues.
+	values int
 }
 
 // Expand returns the Applications that the ApplicationSet generates.
@@ -69,6 +77,16 @@ func Expand(set *unstructured.Unstructured, in Inputs) ([]*unstructured.Unstruct
 		}
 	}
 	return apps, nil
+}
+
+// count adds n values, and returns an error once there are too many.
+func (e *expansion) count(n int) error {
+	e.values += n
+	if e.values > maxValues {
+		return fmt.Errorf("the ApplicationSet exceeds the limit of %d values in its parameters and Applications; split it", maxValues)
+	}
+
+	return nil
 }
 
 // generatorTemplate returns the non-empty fields of a generator's template, which override the ApplicationSet's
@@ -119,6 +137,11 @@ func (e *expansion) patch(object map[string]any, p params) (map[string]any, erro
 	if err != nil {
 		return nil, err
 	}
+
+	if err := fileutil.ConfigYAML.Check([]byte(text)); err != nil {
+		return nil, err
+	}
+
 	patch, err := yaml.YAMLToJSON([]byte(text))
 	if err != nil || string(patch) == "null" {
 		return object, err

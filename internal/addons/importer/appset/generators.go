@@ -183,6 +183,10 @@ func (e *expansion) matrix(g *combination) ([]params, error) {
 			return nil, err
 		}
 		for _, column := range columns {
+			if err := e.count(1 + len(column) + len(row)); err != nil {
+				return nil, err
+			}
+
 			all = append(all, render.Merge(column, row))
 		}
 	}

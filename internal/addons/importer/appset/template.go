@@ -10,6 +10,8 @@ import (
 	"github.com/Masterminds/sprig/v3"
 	kjson "k8s.io/apimachinery/pkg/util/json"
 	"sigs.k8s.io/yaml"
+
+	"example.com/fairlead/internal/pkg/fileutil"
 )
 
 var (
@@ -33,6 +35,10 @@ func (e *expansion) renderMap(m map[string]any, p params) (map[string]any, error
 }
 
 func (e *expansion) renderValue(value any, p params) (_ any, err error) {
+	if err := e.count(1); err != nil {
+		return nil, err
+	}
+
 	switch v := value.(type) {
 	case string:
 		return e.renderText(v, p)
@@ -129,6 +135,6 @@ func flatten(out params, key string, value any) {
 
 func fromYAML[T any](text string) (T, error) {
 	var value T
-	err := yaml.Unmarshal([]byte(text), &value)
+	err := fileutil.ConfigYAML.Unmarshal([]byte(text), &value)
 	return value, err
 }

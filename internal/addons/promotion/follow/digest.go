@@ -25,6 +25,7 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/folder"
 	"example.com/fairlead/internal/addons/promotion"
+	"example.com/fairlead/internal/pkg/fileutil"
 )
 
 // The digests are stored, and compared between clusters. The same inputs must give the same digests in every version.
@@ -292,8 +293,12 @@ func looksLikeCredential(name, value string) bool {
 	return guessable && (credentialName.MatchString(name) || credentialValue.MatchString(value))
 }
 
-// parse returns the YAML documents in data. Invalid YAML is one document, a string.
+// parse returns the YAML documents in data. YAML that is invalid or past the limit is one document, a string.
 func parse(data []byte) (documents []any) {
+	if fileutil.LargeYAML.Check(data) != nil {
+		return []any{string(data)}
+	}
+
 	decoder := yaml.NewYAMLToJSONDecoder(bytes.NewReader(data))
 	for {
 		var document any

@@ -1,0 +1,177 @@
+package fileutil
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"encoding/json/jsontext"
+	"errors"
+	"fmt"
+	"io"
+
+	"go.yaml.in/yaml/v3"
+	kyaml "sigs.k8s.io/yaml"
+)
+
+// This file refuses YAML that would take far more memory to decode than its length suggests.
+
+const (
+	// maxDepth limits the nesting of maps and lists. Large CRDs have about 40 levels.
+	maxDepth = 200
+	// maxDuplicates allows for 447 copies of one key. Up to it, the reader reports or tolerates a duplicate itself.
+	maxDuplicates = 100_000
+)
+
+// YAMLLimit bounds a YAML or JSON text with its aliases expanded.
+type YAMLLimit struct {
+	// bytes limits the scalars plus one byte of indentation per level for each value, because printing a deep text
+	// multiplies its size.
+	bytes int
+	// values limits the keys, scalars, lists and maps together. Each takes about 200 bytes in a syntax tree.
+	values int
+}
+
+// The limits that docs/rules/limits.md states.
+var (
+	// ConfigYAML is for a file that a person writes.
+	ConfigYAML = YAMLLimit{bytes: 16 << 20, values: 500_000}
+	// LargeYAML is for manifests, chart values and a chart repository's index.
+	LargeYAML = YAMLLimit{bytes: 64 << 20, values: 2_000_000}
+	// DumpYAML is for a file that kubectl or Helm has saved on the user's own machine.
+	DumpYAML = YAMLLimit{bytes: 512 << 20, values: 20_000_000}
+)
+
+// ErrYAMLLimit means that a text is past a YAMLLimit. An error that wraps it quotes nothing from the text.
+var ErrYAMLLimit = errors.New("it exceeds the limit")
+
+// Check returns an error that wraps ErrYAMLLimit if the documents in data together exceed the limit. It expands
+// nothing.
+//
+// Check leaves a syntax error to the caller, unless the text may have aliases. It then returns the error, because
+// another parser might accept the text and expand them.
+func (l YAMLLimit) Check(data []byte) error {
+	// The syntax tree itself may be too large to build.
+	if err := l.checkSize(yamlSize{values: estimateValues(data)}); err != nil {
+		return err
+	}
+
+	var total yamlSize
+
+	anchors := map[*yaml.Node]yamlSize{}
+	mayHaveAliases := bytes.ContainsRune(data, '&') && bytes.ContainsRune(data, '*')
+
+	for decoder := yaml.NewDecoder(bytes.NewReader(data)); ; {
+		var document yaml.Node
+
+		err := decoder.Decode(&document)
+
+		switch {
+		case errors.Is(err, io.EOF):
+			return nil
+		case err != nil && (!mayHaveAliases || json.Valid(data)):
+			return l.checkJSON(data)
+		case err != nil:
+			return err
+		}
+
+		total.add(l.measure(document.Content[0], anchors))
+
+		if err := l.checkSize(total); err != nil {
+			return err
+		}
+	}
+}
+
+// Unmarshal is Check followed by the Unmarshal of sigs.k8s.io/yaml.
+func (l YAMLLimit) Unmarshal(data []byte, into any, options ...kyaml.JSONOpt) error {
+	if err := l.Check(data); err != nil {
+		return err
+	}
+
+	return kyaml.Unmarshal(data, into, options...)
+}
+
+// yamlSize is the size of a node with its aliases expanded.
+type yamlSize struct {
+	bytes, values, depth int
+	// duplicates counts the pairs of equal keys in a map. The YAML decoder builds an error message for each pair.
+	duplicates int
+}
+
+func (s *yamlSize) add(child yamlSize) {
+	s.bytes += child.bytes + child.values
+	s.values += child.values
+	s.depth = max(s.depth, child.depth+1)
+	s.duplicates += child.duplicates
+}
+
+func (l YAMLLimit) checkSize(s yamlSize) error {
+	switch {
+	case s.depth > maxDepth:
+		return fmt.Errorf("%w of %d levels of nesting", ErrYAMLLimit, maxDepth)
+	case s.bytes > l.bytes:
+		return fmt.Errorf("%w of %d MiB after expanding aliases", ErrYAMLLimit, l.bytes>>20)
+	case s.values > l.values:
+		return fmt.Errorf("%w of %d values", ErrYAMLLimit, l.values)
+	case s.duplicates > maxDuplicates:
+		return fmt.Errorf("%w of %d pairs of duplicate keys", ErrYAMLLimit, maxDuplicates)
+	}
+
+	return nil
+}
+
+// checkJSON measures a text as far as it is JSON. The YAML parser rejects some valid JSON, such as surrogate pairs.
+func (l YAMLLimit) checkJSON(data []byte) error {
+	size := yamlSize{bytes: len(data)}
+	tokens := jsontext.NewDecoder(bytes.NewReader(data), jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
+
+	for _, err := tokens.ReadToken(); err == nil; _, err = tokens.ReadToken() {
+		size.bytes += tokens.StackDepth()
+		size.depth = max(size.depth, tokens.StackDepth())
+	}
+
+	return l.checkSize(size)
+}
+
+// estimateValues counts two values, a key and its value, for each character that may introduce an entry. It counts
+// those in strings and comments too, and at worst misses a third of the values.
+func estimateValues(data []byte) (values int) {
+	for i, c := range data {
+		// Some line breaks are not ASCII.
+		endsWord := i+1 == len(data) || data[i+1] <= ' ' || data[i+1] > '~'
+		isBlockIndicator := endsWord && (c == ':' || c == '-' || c == '?')
+
+		if isBlockIndicator || c == ',' || c == '[' || c == '{' {
+			values += 2
+		}
+	}
+
+	return values
+}
+
+// measure visits each node once: anchors stores the sizes that aliases refer to.
+func (l YAMLLimit) measure(node *yaml.Node, anchors map[*yaml.Node]yamlSize) yamlSize {
+	if node.Kind == yaml.AliasNode {
+		// An anchor precedes its aliases, so an unmeasured one contains this alias, and is infinitely deep.
+		return cmp.Or(anchors[node.Alias], yamlSize{depth: maxDepth})
+	}
+
+	size := yamlSize{bytes: len(node.Value), values: 1}
+	keys := map[string]int{}
+
+	// Stopping at the limit keeps nested aliases from overflowing the counts.
+	for i := 0; i < len(node.Content) && size.values <= l.values; i++ {
+		size.add(l.measure(node.Content[i], anchors))
+
+		if node.Kind == yaml.MappingNode && i%2 == 0 {
+			size.duplicates += keys[node.Content[i].Value]
+			keys[node.Content[i].Value]++
+		}
+	}
+
+	if node.Anchor != "" {
+		anchors[node] = size
+	}
+
+	return size
+}
