@@ -7,7 +7,6 @@ import (
 	"path"
 	"strings"
 
-	gogit "github.com/go-git/go-git/v5"
 	"github.com/go-git/go-git/v5/plumbing/filemode"
 
 	"example.com/fairlead/internal/addons/git"
@@ -26,7 +25,7 @@ func readWorkTree(dir string) fs.FS {
 	w := workTree{files: os.DirFS(dir)}
 
 	// A folder without a readable index can still be checked.
-	repo, err := gogit.PlainOpenWithOptions(dir, &gogit.PlainOpenOptions{EnableDotGitCommonDir: true})
+	repo, err := git.OpenWorkingCopy(dir)
 	if err != nil {
 		return w.files
 	}

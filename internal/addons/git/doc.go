@@ -3,5 +3,5 @@
 //
 // Start at Reader in git.go, which resolves a revision and returns its files from a cached clone (cache.go, tree.go).
 // Reader.Open in repo.go returns a Repo, which also reads history (history.go) and commits (commit.go, push.go).
-// access.go turns a Secret into credentials.
+// access.go turns a Secret into credentials. Only workingcopy.go, which serves commands, may run the git program.
 package git

@@ -2,6 +2,7 @@ package importer
 
 import (
 	"cmp"
+	"fmt"
 	"io/fs"
 	"os"
 	"path"
@@ -10,10 +11,10 @@ import (
 	"slices"
 	"strings"
 
-	gogit "github.com/go-git/go-git/v5"
 	"github.com/go-git/go-git/v5/plumbing"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/addons/git"
 	"example.com/fairlead/internal/addons/git/giturl"
 )
 
@@ -80,22 +81,35 @@ func (l location) nearness(other location) (n int) {
 	return n
 }
 
-func openCheckout(dir string) *checkout {
+// openCheckout fails for a working copy that it cannot read, because without its remotes the import would differ.
+func openCheckout(dir string) (*checkout, error) {
 	c := &checkout{dir: dir, files: os.DirFS(dir)}
-	repo, err := gogit.PlainOpenWithOptions(dir, &gogit.PlainOpenOptions{EnableDotGitCommonDir: true})
+	if workingCopy(dir) == "" {
+		return c, nil
+	}
+
+	repo, err := git.OpenWorkingCopy(dir)
 	if err != nil {
-		return c // a plain directory
+		return nil, fmt.Errorf("%w; to import it as a plain folder, copy it without .git", err)
 	}
-	if remotes, err := repo.Remotes(); err == nil {
-		for _, remote := range remotes {
-			c.urls = append(c.urls, remote.Config().URLs...)
-		}
-		slices.Sort(c.urls)
+
+	remotes, err := repo.Remotes()
+	if err != nil {
+		return nil, fmt.Errorf("read the remotes of %s: %w", dir, err)
 	}
+
+	for _, remote := range remotes {
+		c.urls = append(c.urls, remote.Config().URLs...)
+	}
+
+	slices.Sort(c.urls)
+
+	// A repository without commits has no HEAD.
 	if head, err := repo.Head(); err == nil {
 		c.head = []string{head.Name().Short(), head.Hash().String()}
 	}
-	return c
+
+	return c, nil
 }
 
 // workingCopy returns the top of the git working copy that contains an absolute path, or "".

@@ -21,7 +21,7 @@ type repo struct{ *testing.T }
 func checkOut(t *testing.T, archive string) repo {
 	t.Chdir(t.TempDir())
 	r := repo{t}
-	r.write(".git/HEAD", "")
+	r.write(".git/HEAD", "ref: refs/heads/main")
 	contents := fileHeader.Split(archive, -1)[1:]
 	for i, header := range fileHeader.FindAllStringSubmatch(archive, -1) {
 		r.write(header[1], contents[i])

@@ -132,7 +132,13 @@ func (im *importer) checkout(name string) (location, error) {
 	dir := cmp.Or(workingCopy(name), name)
 	i := slices.IndexFunc(im.checkouts, func(c *checkout) bool { return c.dir == dir })
 	if i < 0 {
-		i, im.checkouts = len(im.checkouts), append(im.checkouts, openCheckout(dir))
+		opened, err := openCheckout(dir)
+		if err != nil {
+			return location{}, err
+		}
+
+		i = len(im.checkouts)
+		im.checkouts = append(im.checkouts, opened)
 	}
 	if _, err := os.ReadDir(dir); err != nil {
 		return location{}, err
