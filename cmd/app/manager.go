@@ -196,6 +196,10 @@ func newManager(ctx context.Context, s settings, scheme *runtime.Scheme, live cl
 		if o.LeaderElectionNamespace, err = findElectionNamespace(ctx, s.manager.electionNamespace, podNamespaceFile, live); err != nil {
 			return nil, err
 		}
+
+		if err := configureElection(&o, s.rest); err != nil {
+			return nil, err
+		}
 	}
 
 	if err := tracker.Install(s.rest, &o); err != nil {
