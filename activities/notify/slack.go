@@ -54,10 +54,10 @@ func slackMessageOf(group ...wire.Notification) slackMessage {
 			n.Message = text.Shorten(n.Message, len(n.Message)/2)
 		}
 		name := strings.TrimPrefix(n.Namespace+"/"+n.Name, "/")
-		part := fmt.Sprintf("*%s*: %s `%s`\n", title(n), n.Kind, escapeSlack(name))
+		part := fmt.Sprintf("*%s*: %s `%s`\n", title(n), n.Kind, escapeSlack(text.Line(name)))
 
 		if n.Cluster != "" {
-			part = "`" + escapeSlack(n.Cluster) + "` " + part
+			part = "`" + escapeSlack(text.Line(n.Cluster)) + "` " + part
 		}
 
 		if n.Message != "" {
@@ -91,10 +91,10 @@ func fitsSlack(group []wire.Notification, more ...wire.Notification) bool {
 	return len(all) <= maxGroup && len(slackMessageOf(all...).Text) <= maxSlackText
 }
 
-// escapeSlack makes text safe inside a code span or block. It escapes Slack's control characters, and breaks up
-// bare mentions and URLs with a zero-width space.
-func escapeSlack(text string) string {
-	return strings.NewReplacer("&", "&amp;", "<", "&lt;", ">", "&gt;", "`", "'", "@", "@\u200b", "://", ":\u200b//").Replace(text)
+// escapeSlack makes text safe inside a code span or block. It replaces what is not printable, escapes Slack's control
+// characters, and breaks up bare mentions and URLs with a zero-width space.
+func escapeSlack(s string) string {
+	return strings.NewReplacer("&", "&amp;", "<", "&lt;", ">", "&gt;", "`", "'", "@", "@\u200b", "://", ":\u200b//").Replace(text.Printable(s))
 }
 
 // pacer merges concurrent notifications to one receiver into groups, and sends one group per groupWindow.

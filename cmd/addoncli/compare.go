@@ -46,7 +46,7 @@ func (c commands) compare(ctx context.Context, api *client.Client, cmd *cobra.Co
 	fmt.Fprintf(&out, "\nobjects that differ from revision %d to revision %d: %d\n", diff.From, diff.To, len(diff.Items))
 	for _, item := range diff.Items {
 		title := strings.TrimSuffix(item.Kind+"."+item.Group, ".") + " " + path.Join(item.Namespace, item.Name)
-		fmt.Fprintf(&out, "\n%s %s\n%s", item.Action, text.Joined(title, item.Note), item.Diff)
+		fmt.Fprintf(&out, "\n%s %s\n%s", item.Action, text.Line(text.Joined(title, item.Note)), item.Diff)
 	}
 	return cmp.Or(err, c.writePlan(cmd, out.Bytes()))
 }

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"strings"
 	"time"
-	"unicode"
 
 	"example.com/fairlead/api/client"
 	"example.com/fairlead/internal/pkg/text"
@@ -16,14 +15,7 @@ const maxCell = 120
 const healthy = "Healthy"
 
 // sanitize replaces terminal control characters, because text from the cluster is untrusted.
-func sanitize(s string) string {
-	return strings.Map(func(r rune) rune {
-		if r == '\n' || r == '\t' || unicode.IsPrint(r) {
-			return r
-		}
-		return unicode.ReplacementChar
-	}, s)
-}
+func sanitize(s string) string { return text.Printable(s) }
 
 // cell formats a table cell. A long message retains its cause.
 func cell(s string) string {

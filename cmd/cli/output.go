@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -9,6 +10,8 @@ import (
 	"text/tabwriter"
 
 	"github.com/spf13/pflag"
+
+	"example.com/fairlead/internal/pkg/text"
 )
 
 // Output is an output format.
@@ -59,12 +62,10 @@ func NewTable(w io.Writer, columns ...string) Table {
 	return t
 }
 
-// Row adds a row, showing empty cells as "-". Write errors are returned by Flush.
+// Row adds a row, showing empty cells as "-". A cell may be untrusted; see text.Line. Write errors are returned by Flush.
 func (t Table) Row(cells ...string) {
 	for i, c := range cells {
-		if c == "" {
-			cells[i] = "-"
-		}
+		cells[i] = cmp.Or(text.Line(c), "-")
 	}
 	_, _ = fmt.Fprintln(t.lines, strings.Join(cells, "\t"))
 }

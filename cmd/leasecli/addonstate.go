@@ -99,15 +99,15 @@ func followedRow(c client.Cluster) client.Component {
 // print continues the table of components.
 func (s addonState) print(t cli.Table) {
 	for _, c := range s.Followed {
-		t.Row("follow/"+c.Name, c.State, printable(c.Message))
+		t.Row("follow/"+c.Name, c.State, c.Message)
 	}
 
 	switch f := s.Freeze; {
 	case s.AddonsError != "":
 		t.Row()
-		t.Row(printable("Cannot read whether add-ons are frozen: " + s.AddonsError))
+		t.Row("Cannot read whether add-ons are frozen: " + s.AddonsError)
 	case f != nil && f.Frozen:
 		t.Row()
-		t.Row(printable(fmt.Sprintf("Add-ons are frozen by %s since %s: %s", f.Who, f.Since.Format(timeLayout), f.Reason)))
+		t.Row(fmt.Sprintf("Add-ons are frozen by %s since %s: %s", f.Who, f.Since.Format(timeLayout), f.Reason))
 	}
 }

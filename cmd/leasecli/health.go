@@ -12,6 +12,7 @@ import (
 
 	"example.com/fairlead/api/client"
 	"example.com/fairlead/cmd/cli"
+	"example.com/fairlead/internal/pkg/text"
 )
 
 const timeLayout = "2006-01-02 15:04:05 MST"
@@ -53,16 +54,16 @@ func (i installation) check(strict bool) error {
 	if len(found) == 0 {
 		return nil
 	}
-	return errors.New(printable(strings.Join(found, "; ")))
+	return errors.New(text.Line(strings.Join(found, "; ")))
 }
 
 func (i installation) print(w io.Writer) error {
 	t := cli.NewTable(w, "COMPONENT", "STATE", "MESSAGE")
 	for _, c := range i.Components {
-		t.Row(c.Name, c.State, printable(c.Message))
+		t.Row(c.Name, c.State, c.Message)
 	}
 	for _, c := range i.GitSyncs {
-		t.Row("gitsync/"+c.Name, c.State, printable(c.Message))
+		t.Row("gitsync/"+c.Name, c.State, c.Message)
 	}
 	i.addonState.print(t)
 
@@ -89,11 +90,11 @@ func (i installation) print(w io.Writer) error {
 func printAttention(t cli.Table, a client.Attention) {
 	field := func(name, value string) {
 		if value != "" {
-			t.Row("  "+name+":", printable(value))
+			t.Row("  "+name+":", value)
 		}
 	}
 	t.Row()
-	t.Row(printable(a.Severity + ": " + a.Subject() + ": " + a.Title))
+	t.Row(a.Severity + ": " + a.Subject() + ": " + a.Title)
 	field("What", a.Message)
 	if a.Commit != nil {
 		field("Commit", a.Commit.String())

@@ -12,7 +12,6 @@ import (
 	"strconv"
 	"strings"
 	"time"
-	"unicode"
 
 	"github.com/spf13/cobra"
 
@@ -94,7 +93,7 @@ func printFleet(w io.Writer, proxies []client.ProxyStatus) error {
 	t := cli.NewTable(w, "PROXY", "PHASE", "ADDRESS", "LATENCY", "LEASES", "COOLDOWNS", "EXIT", "MESSAGE")
 	ready, leases := 0, 0
 	for _, p := range proxies {
-		t.Row(p.Namespace+"/"+p.Name, p.Phase, address(p), latency(p), leaseUsage(p), cooldowns(p), printable(p.ExitIP), message(p))
+		t.Row(p.Namespace+"/"+p.Name, p.Phase, address(p), latency(p), leaseUsage(p), cooldowns(p), p.ExitIP, message(p))
 		leases += p.ActiveLeases
 		if p.Lendable {
 			ready++
@@ -165,11 +164,11 @@ func (r proxyReport) print(w io.Writer) error {
 	t.Row("Phase:", r.Phase)
 	t.Row("Reason:", r.Reason)
 	t.Row("Message:", message(r.ProxyStatus))
-	t.Row("Provider:", printable(cmp.Or(r.Provider, r.Mode)))
+	t.Row("Provider:", cmp.Or(r.Provider, r.Mode))
 	t.Row("Address:", address(r.ProxyStatus))
 	t.Row("Exit IP:", r.ExitIP)
 	t.Row("Latency:", latency(r.ProxyStatus))
-	t.Row("Attributes:", printable(strings.Join(attributes, ",")))
+	t.Row("Attributes:", strings.Join(attributes, ","))
 	t.Row("Leases:", leaseUsage(r.ProxyStatus))
 	t.Row("Cooldowns:", strconv.Itoa(len(r.Cooldowns)))
 	if len(r.Leases) > 0 {
@@ -209,10 +208,10 @@ func cooldowns(p client.ProxyStatus) string {
 // message formats the MESSAGE cell, which also flags a shared exit address.
 func message(p client.ProxyStatus) string {
 	if p.SameExitAs == "" {
-		return printable(p.Message)
+		return p.Message
 	}
 
-	return strings.TrimSuffix("same exit as "+p.SameExitAs+"; "+printable(p.Message), "; ")
+	return strings.TrimSuffix("same exit as "+p.SameExitAs+"; "+p.Message, "; ")
 }
 
 func address(p client.ProxyStatus) string {
@@ -231,10 +230,4 @@ func latency(p client.ProxyStatus) string {
 
 func leaseUsage(p client.ProxyStatus) string {
 	return fmt.Sprintf("%d/%d", p.ActiveLeases, p.MaxLeases)
-}
-
-// printable replaces control characters with spaces, because text from proxies and vendor lists is untrusted
-// and could manipulate the terminal.
-func printable(text string) string {
-	return strings.Join(strings.FieldsFunc(text, unicode.IsControl), " ")
 }

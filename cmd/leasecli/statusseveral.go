@@ -14,6 +14,7 @@ import (
 	"example.com/fairlead/api/client"
 	"example.com/fairlead/cmd/cli"
 	"example.com/fairlead/cmd/contexts"
+	"example.com/fairlead/internal/pkg/text"
 )
 
 var longCommit = regexp.MustCompile(`\b([0-9a-f]{7})[0-9a-f]{33}\b`)
@@ -82,7 +83,7 @@ func printStatuses(w io.Writer, statuses []clusterStatus) error {
 
 	for _, s := range statuses {
 		for _, a := range s.Attention {
-			t.Row(s.Cluster, a.Severity, printable(a.Subject()+": "+a.Title))
+			t.Row(s.Cluster, a.Severity, a.Subject()+": "+a.Title)
 		}
 	}
 
@@ -125,7 +126,7 @@ func printAddonStates(t cli.Table, statuses []clusterStatus) {
 }
 
 // brief abbreviates the commit IDs in an untrusted text, and puts it on one line.
-func brief(s string) string { return longCommit.ReplaceAllString(printable(s), "$1") }
+func brief(s string) string { return longCommit.ReplaceAllString(text.Line(s), "$1") }
 
 // state agrees with --check and --strict, except that it also warns of an unreachable followed cluster.
 func (s clusterStatus) state() string {
@@ -156,7 +157,7 @@ func (s clusterStatus) describeFreeze() string {
 	case s.Freeze == nil:
 		return ""
 	case s.Freeze.Frozen:
-		return "yes: " + printable(s.Freeze.Reason)
+		return "yes: " + s.Freeze.Reason
 	}
 
 	return "no"
@@ -171,12 +172,12 @@ func (s clusterStatus) describeGit() string {
 
 	for _, c := range s.Followed {
 		if c.NeedsAttention() {
-			followed = append(followed, printable("follow/"+c.Name+": "+c.Message))
+			followed = append(followed, "follow/"+c.Name+": "+c.Message)
 		}
 	}
 
 	for _, g := range s.GitSyncs {
-		parts = append(parts, printable(g.Message))
+		parts = append(parts, g.Message)
 	}
 
 	slices.Sort(parts)

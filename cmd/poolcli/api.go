@@ -4,9 +4,7 @@ import (
 	"context"
 	"fmt"
 	"strconv"
-	"strings"
 	"time"
-	"unicode"
 
 	"github.com/spf13/cobra"
 
@@ -88,7 +86,7 @@ func poolRow(p client.Pool) []string {
 			message = l.Problem
 		}
 	}
-	message = strings.Join(strings.FieldsFunc(message, unicode.IsControl), " ")
+
 	return []string{p.Namespace + "/" + p.Name, p.Reason, fmt.Sprintf("%d/%d", p.Ready, p.Desired), source, read, message}
 }
 

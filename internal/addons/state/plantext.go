@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	api "example.com/fairlead/api/client"
+	"example.com/fairlead/internal/pkg/text"
 )
 
 // This file formats an add-on's plan for a terminal. The API uses it for one cluster, and the CLI for several.
@@ -29,7 +30,7 @@ func FormatChanges(p *api.Plan) string {
 	}
 
 	for _, f := range p.Findings {
-		_, _ = fmt.Fprintln(out, "  "+f.Message)
+		_, _ = fmt.Fprintln(out, "  "+text.Line(f.Message))
 	}
 
 	return out.String()
@@ -72,7 +73,7 @@ func writeItem(out *strings.Builder, i *api.PlanItem) {
 		{"warning", i.Warning},
 	} {
 		if remark.text != "" {
-			_, _ = fmt.Fprintf(out, "  %s: %s\n", remark.label, remark.text)
+			_, _ = fmt.Fprintf(out, "  %s: %s\n", remark.label, text.Line(remark.text))
 		}
 	}
 
@@ -85,7 +86,7 @@ func writeItem(out *strings.Builder, i *api.PlanItem) {
 	}
 }
 
-// nameOf formats an object reference, such as "Deployment.apps shop/web".
+// nameOf formats an object reference, such as "Deployment.apps shop/web". The name of a ClusterRole may have any character.
 func nameOf(o api.Object) string {
 	kind := o.Kind
 	name := o.Name
@@ -98,5 +99,5 @@ func nameOf(o api.Object) string {
 		name = o.Namespace + "/" + name
 	}
 
-	return kind + " " + name
+	return text.Line(kind + " " + name)
 }

@@ -97,7 +97,7 @@ func Of(report *promotion.Report, name string, now time.Time, others ...*promoti
 }
 
 // BoundName bounds a name or a version from a report, and replaces its control characters.
-func BoundName(s string) string { return text.Head(text.Printable(s), maxName, "…") }
+func BoundName(s string) string { return text.Head(text.Line(s), maxName, "…") }
 
 // BoundMessage does the same for a message. It retains the end, which has the cause.
 func BoundMessage(s string) string { return text.Middle(text.Printable(s), maxMessage) }

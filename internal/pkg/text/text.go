@@ -39,8 +39,16 @@ func Joined(what, why string) string {
 	return what + ": " + why
 }
 
+// Line makes untrusted text, such as an object's name, safe for one line or table cell. It joins the lines with a
+// space, does the same for tabs, and replaces what Printable does.
+func Line(s string) string {
+	isBreak := func(r rune) bool { return unicode.IsSpace(r) && !unicode.IsGraphic(r) }
+
+	return Printable(strings.Join(strings.FieldsFunc(s, isBreak), " "))
+}
+
 // Printable replaces the characters with which untrusted text, such as a file's name, could control a terminal or
-// reorder a line. It retains tabs and line feeds.
+// reorder a line. It retains tabs and line feeds, so it suits a block such as a diff; otherwise use Line.
 func Printable(s string) string {
 	return strings.Map(func(r rune) rune {
 		if r == '\n' || r == '\t' || unicode.IsGraphic(r) {
