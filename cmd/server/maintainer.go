@@ -74,9 +74,16 @@ func componentsOf(servers []child.Status) (states []client.Component) {
 		if s.Restarts > 0 {
 			c.Message = fmt.Sprintf("restarts: %d; last exit at %s: %s", s.Restarts, s.ExitedAt.UTC().Format(time.RFC3339), s.LastExit)
 		}
-		if !s.Up {
-			c.State, c.Message = client.ComponentDown, fmt.Sprintf("restarting; see %s; %s", s.LogFile, c.Message)
+
+		switch {
+		case s.Unanswered != nil:
+			c.State = client.ComponentDown
+			c.Message = fmt.Sprintf("does not answer, and is restarted if that lasts for minutes; see %s; %v", s.LogFile, s.Unanswered)
+		case !s.Up:
+			c.State = client.ComponentDown
+			c.Message = fmt.Sprintf("restarting; see %s; %s", s.LogFile, c.Message)
 		}
+
 		states = append(states, c)
 	}
 	return states

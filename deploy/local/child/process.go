@@ -44,6 +44,11 @@ type Spec struct {
 	Damage *regexp.Regexp
 	// Repair returns a description of what it did. An error fails the group.
 	Repair func() (string, error)
+	// Check, if set, returns an error unless the child answers a request. A supervised group calls it periodically,
+	// and restarts a child that keeps failing it. It must not fail merely because another child is down.
+	Check func(context.Context) error
+	// CheckEvery is the interval and the timeout of Check; default 10 s.
+	CheckEvery time.Duration
 }
 
 func (s Spec) damaged(logFile string) bool {

@@ -7,6 +7,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"sync"
 	"syscall"
 	"time"
 )
@@ -24,8 +25,10 @@ const (
 type Status struct {
 	// Name of the child.
 	Name string
-	// Up is false while the child waits for a restart, or keeps exiting soon after its start.
+	// Up is false while the child waits for a restart, keeps exiting soon after its start, or does not answer.
 	Up bool
+	// Unanswered is the latest error of Spec.Check, while that keeps failing.
+	Unanswered error
 	// Restarts counts the child's exits.
 	Restarts int
 	// LastExit describes the most recent exit, which happened at ExitedAt.
@@ -44,6 +47,8 @@ type member struct {
 	backoff time.Duration
 	// reset is the pending call of Group.Reset.
 	reset func() (string, error)
+	// hangs counts the restarts for failed checks since the child last answered.
+	hangs int
 }
 
 // Supervise makes the group restart a child that exits, with a backoff, instead of failing. Call it once the
@@ -63,7 +68,9 @@ func (g *Group) Statuses() []Status {
 	for _, m := range g.children {
 		s := m.status
 		crashLooping := m.backoff > minBackoff && time.Since(m.process.started) < stableAfter
-		s.Name, s.LogFile, s.Up = m.spec.Name, m.process.logFile, m.process.running() && !crashLooping
+		s.Name = m.spec.Name
+		s.LogFile = m.process.logFile
+		s.Up = m.process.running() && !crashLooping && s.Unanswered == nil
 		all = append(all, s)
 	}
 	slices.SortFunc(all, func(a, b Status) int { return strings.Compare(a.Name, b.Name) })
@@ -89,7 +96,11 @@ func (g *Group) Reset(name string, repair func() (string, error)) error {
 // observe restarts a child whenever it exits, until the group stops or fails.
 func (g *Group) observe(m *member, p *Process) {
 	for p != nil {
+		var checks sync.WaitGroup
+		checks.Go(func() { g.checkHealth(m, p) })
 		monitor(m.spec, p)
+		checks.Wait()
+
 		_ = os.Remove(p.recordFile) // failure is harmless: the stack's next start ignores records of dead processes
 		if !g.handleExit(m, p) {
 			return
@@ -146,6 +157,8 @@ func (g *Group) handleExit(m *member, p *Process) bool {
 	if time.Since(p.started) >= stableAfter {
 		m.backoff = 0
 	}
+
+	m.status.Unanswered = nil
 	m.status.Restarts++
 	m.status.LastExit, m.status.ExitedAt = reason, time.Now()
 	return true

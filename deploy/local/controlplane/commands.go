@@ -24,7 +24,14 @@ func Programs() []string { return []string{programEtcd, programAPIServer} }
 func ControllerPrograms() []string { return []string{programControllerManager, programScheduler} }
 
 func (c *ControlPlane) etcd() child.Spec {
-	return child.Spec{Name: programEtcd, Command: c.command(programEtcd, c.etcdFlags(filepath.Join(c.options.Dir, "etcd"))...)}
+	spec := child.Spec{Name: programEtcd, Command: c.command(programEtcd, c.etcdFlags(filepath.Join(c.options.Dir, "etcd"))...)}
+
+	// With a prefix, etcd listens on the loopback address of another network namespace.
+	if len(c.options.Prefix) == 0 {
+		spec.Check = c.checkEtcd
+	}
+
+	return spec
 }
 
 func (c *ControlPlane) etcdFlags(dataDir string) []string {
@@ -101,6 +108,7 @@ func (c *ControlPlane) apiServer() child.Spec {
 		// At its start, kube-apiserver issues a certificate with which it calls itself, and it never renews that.
 		// The shortest lifetime in any version is a year.
 		MaxAge: 300 * 24 * time.Hour,
+		Check:  c.checkAPIServer,
 	}
 }
 

@@ -27,12 +27,23 @@ type EtcdData struct{ Dir, Program string }
 // Defragment returns the space of etcd's compacted revisions to the file system. etcd pauses meanwhile, and needs
 // enough free space for a second copy of its data.
 func (c *ControlPlane) Defragment(ctx context.Context) error {
+	return c.callEtcd(ctx, "maintenance/defragment", keyValue{})
+}
+
+// checkEtcd reads a key, which works even if etcd is out of space.
+func (c *ControlPlane) checkEtcd(ctx context.Context) error {
+	return c.callEtcd(ctx, "kv/range", keyValue{Key: []byte{0}})
+}
+
+// callEtcd makes one call on a new connection, and discards the response.
+func (c *ControlPlane) callEtcd(ctx context.Context, method string, in keyValue) error {
 	etcd, err := c.etcdClient()
 	if err != nil {
 		return err
 	}
 	defer etcd.http.CloseIdleConnections()
-	return etcd.call(ctx, "maintenance/defragment", struct{}{}, &struct{}{})
+
+	return etcd.call(ctx, method, in, &struct{}{})
 }
 
 // CopyEtcd runs two etcd servers, and copies the keys from one to the other, which must be empty. Unlike an upgrade in
@@ -86,7 +97,7 @@ func startEtcd(ctx context.Context, group *child.Group, name string, data EtcdDa
 
 // keyValue and rangeRequest are messages of etcd's JSON API.
 type keyValue struct {
-	Key   []byte `json:"key"`
+	Key   []byte `json:"key,omitempty"`
 	Value []byte `json:"value,omitempty"`
 	Lease int64  `json:"lease,omitempty,string"`
 }

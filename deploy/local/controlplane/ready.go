@@ -34,6 +34,16 @@ func (c *ControlPlane) waitReady(ctx context.Context) error {
 	})
 }
 
+// checkAPIServer requests /livez/ping, because /livez also fails while etcd is down.
+func (c *ControlPlane) checkAPIServer(ctx context.Context) error {
+	k, err := typed.NewForConfig(c.Config)
+	if err != nil {
+		return fmt.Errorf("connect to the local API server: %w", err)
+	}
+
+	return k.RESTClient().Get().AbsPath("/livez/ping").Do(ctx).Error()
+}
+
 // WaitNode waits until the node is Ready and the default service account exists, which pods require. It ignores a
 // Ready condition whose heartbeat is older than `since`, because a previous run of the cluster left that condition
 // in etcd.

@@ -3,12 +3,10 @@ package temporal
 import (
 	"context"
 	"fmt"
-	"log/slog"
 	"path/filepath"
 
 	"go.temporal.io/api/operatorservice/v1"
 	"go.temporal.io/sdk/client"
-	"go.temporal.io/sdk/log"
 
 	"example.com/fairlead/temporal/wire"
 )
@@ -38,8 +36,8 @@ func (o Options) cliCommand() []string {
 }
 
 // cliReady succeeds once the search attributes exist, which is the CLI's last start-up step.
-func cliReady(ctx context.Context, address string) error {
-	c, err := client.DialContext(ctx, client.Options{HostPort: address, Logger: log.NewStructuredLogger(slog.New(slog.DiscardHandler))})
+func (s *Server) cliReady(ctx context.Context) error {
+	c, err := s.dial(ctx)
 	if err != nil {
 		return err
 	}

@@ -7,6 +7,7 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"log/slog"
 	"net"
 	"os"
 	"os/exec"
@@ -15,6 +16,9 @@ import (
 	"slices"
 	"strconv"
 	"time"
+
+	"go.temporal.io/sdk/client"
+	"go.temporal.io/sdk/log"
 
 	"example.com/fairlead/deploy/local/child"
 	"example.com/fairlead/temporal/wire"
@@ -85,7 +89,8 @@ func Start(ctx context.Context, group *child.Group, o Options) (*Server, error) 
 		return err
 	}
 	if ProgramIn(o.BinDir) == CLI {
-		command, check = o.cliCommand(), func(ctx context.Context) error { return cliReady(ctx, s.Address) }
+		command = o.cliCommand()
+		check = s.cliReady
 	} else if o.Private {
 		file := filepath.Join(o.Dir, "tls.pem")
 		var err error
@@ -98,7 +103,7 @@ func Start(ctx context.Context, group *child.Group, o Options) (*Server, error) 
 	if err != nil {
 		return nil, err
 	}
-	spec := child.Spec{Name: childName, Command: slices.Concat(command, o.flags(), sizing), Damage: damagedDatabase, Repair: o.setDatabaseAside}
+	spec := child.Spec{Name: childName, Command: slices.Concat(command, o.flags(), sizing), Damage: damagedDatabase, Repair: o.setDatabaseAside, Check: s.check}
 	spec.Env = []string{"GOGC=" + cmp.Or(os.Getenv("GOGC"), gcPercent)}
 	if o.Disposable {
 		spec.KeepsNothing, spec.Grace = true, time.Second
@@ -130,6 +135,24 @@ func ProgramIn(dir string) string {
 		return Program
 	}
 	return CLI
+}
+
+// check returns an error unless the frontend answers.
+func (s *Server) check(ctx context.Context) error {
+	c, err := s.dial(ctx)
+	if err == nil {
+		c.Close()
+	}
+
+	return err
+}
+
+// dial connects, and requests the server's system information.
+func (s *Server) dial(ctx context.Context) (client.Client, error) {
+	return client.DialContext(ctx, client.Options{
+		HostPort: s.Address, Logger: log.NewStructuredLogger(slog.New(slog.DiscardHandler)),
+		ConnectionOptions: client.ConnectionOptions{TLS: s.TLS, GetSystemInfoTimeout: startTimeout},
+	})
 }
 
 // setDatabaseAside moves the database to the folder "damaged", replacing an earlier one. It holds only work in

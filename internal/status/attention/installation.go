@@ -8,6 +8,8 @@ import (
 	"strings"
 	"time"
 
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+
 	api "example.com/fairlead/api/client"
 	"example.com/fairlead/internal/pkg/expiry"
 )
@@ -189,8 +191,13 @@ func (o Observation) AddRefusals(refusals []api.Refusal, now time.Time) {
 
 // AddUnknown records that some objects could not be read, so that an incomplete list does not look like good news.
 func (o Observation) AddUnknown(err error) {
+	remedy := "restore any component that is Down, and check that the API can reach Kubernetes"
+	if apierrors.IsForbidden(err) {
+		remedy = "restore the API's RBAC rules"
+	}
+
 	o.Add(Subject{Kind: KindComponent, Name: "kubernetes"}, Finding{
 		Type: ComponentDown, Title: "This list is incomplete", Active: true, Silent: true, Message: err.Error(),
-		Retry: "checked every few seconds", Remedy: "check that the API can reach Kubernetes, and has its RBAC rules",
+		Retry: "checked every few seconds", Remedy: remedy,
 	})
 }
