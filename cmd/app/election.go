@@ -1,6 +1,7 @@
 package app
 
 import (
+	"cmp"
 	"crypto/rand"
 	"fmt"
 	"os"
@@ -12,7 +13,7 @@ import (
 )
 
 // Leader election timings for the starter. Its controllers cannot be started twice, so losing the Lease stops the
-// process. A graceful stop releases the Lease at once; only the takeover after a crash waits for starterLeaseDuration.
+// process. A graceful stop releases the Lease at once; only the takeover from a lost pod waits for starterLeaseDuration.
 const (
 	// starterRenewDeadline outlasts a minute in which Kubernetes is slow or unavailable, and a request that was
 	// lost at its end.
@@ -30,7 +31,9 @@ const (
 // request take half of the renew deadline, which would need a much longer Lease.
 func configureElection(o *manager.Options, config *rest.Config) error {
 	host, _ := os.Hostname() // an error is harmless: the random suffix makes the identity unique
-	identity := resourcelock.ResourceLockConfig{Identity: host + "_" + rand.Text()}
+
+	// A pod has one starter at a time, so a restarted container may continue with the Lease of the one that crashed.
+	identity := resourcelock.ResourceLockConfig{Identity: host + "_" + cmp.Or(os.Getenv("FAIRLEAD_POD_UID"), rand.Text())}
 
 	// A request times out after half of the last argument.
 	lock, err := resourcelock.NewFromKubeconfig(resourcelock.LeasesResourceLock, o.LeaderElectionNamespace, o.LeaderElectionID, identity, config, 2*starterRequestTimeout)

@@ -123,3 +123,17 @@ func TestStarterElection(t *testing.T) {
 		}
 	})
 }
+
+func TestARestartedStarterContinuesAtOnce(t *testing.T) {
+	t.Setenv("FAIRLEAD_POD_UID", "one-pod")
+
+	synctest.Test(t, func(t *testing.T) {
+		server := &leaseServer{}
+		crashed := campaign(t, server)
+		crashed.delay.Store(int64(time.Hour))
+
+		if restarted := campaign(t, server); !restarted.working.Load() {
+			t.Error("the new container waits for the Lease of its own pod")
+		}
+	})
+}

@@ -2379,32 +2379,6 @@ spec:
                       description: chart is the name and version of source.helm.
                       maxLength: 512
                       type: string
-                    configMaps:
-                      description: configMaps has the keys that the add-on read from
-                        ConfigMaps, with one entry for each supplier.
-                      items:
-                        description: SuppliedKeys are the keys that an add-on read
-                          from the ConfigMaps of one supplier.
-                        properties:
-                          commit:
-                            description: commit gave the supplier the release that
-                              it was running.
-                            maxLength: 64
-                            type: string
-                          digests:
-                            description: digests has one digest for each key, in the
-                              format of status.content.
-                            maxLength: 12288
-                            type: string
-                          supplier:
-                            description: supplier is the add-on that deploys the ConfigMaps.
-                              It is empty if none does.
-                            maxLength: 253
-                            type: string
-                        type: object
-                      maxItems: 16
-                      type: array
-                      x-kubernetes-list-type: atomic
                     content:
                       description: content is the number of the release's record in
                         status.content. It is unset until that is known.
@@ -2447,6 +2421,32 @@ spec:
                       description: hidden is status.rendered.hidden for the release.
                       maxLength: 8
                       type: string
+                    keys:
+                      description: keys has the keys that the add-on read from ConfigMaps,
+                        with one entry for each supplier.
+                      items:
+                        description: SuppliedKeys are the keys that an add-on read
+                          from the ConfigMaps of one supplier.
+                        properties:
+                          commit:
+                            description: commit gave the supplier the release that
+                              it was running.
+                            maxLength: 64
+                            type: string
+                          digests:
+                            description: digests has one digest for each key, in the
+                              format of status.content.
+                            maxLength: 12288
+                            type: string
+                          supplier:
+                            description: supplier is the add-on that deploys the ConfigMaps.
+                              It is empty if none does.
+                            maxLength: 253
+                            type: string
+                        type: object
+                      maxItems: 16
+                      type: array
+                      x-kubernetes-list-type: atomic
                     lastCommit:
                       description: lastCommit is the last such commit that is recorded.
                       maxLength: 64

@@ -85,6 +85,7 @@ func TestEveryReaderRefusesInputPastItsLimit(t *testing.T) {
 		{name: "index in flow style", read: readIndex, start: "{entries: {c: [", repeated: "a,", copies: 10_000_000, want: "2000000 values"},
 		{name: "small index in flow style", read: readIndex, start: "{entries: {c: [", repeated: "{a},", copies: 500_000, want: "limit"},
 		{name: "version in an index", read: readIndex, start: index, repeated: "    a:\n", copies: 10_000, want: "duplicate keys"},
+		{name: "imported manifest", read: importFile, start: application + "metadata: {name: a}\n" + aliases, want: tooLarge},
 		{name: "imported output of kubectl", read: importFile, start: application + "metadata:\n  name: a\n  uid: a\n" + aliases, want: tooLarge},
 		{name: "ApplicationSet", read: importFile, start: matrix(), want: "1000000 values"},
 		{name: "providers file", read: readProviders, start: aliases, want: tooLarge},

@@ -53,11 +53,11 @@ type SoakRecord struct {
 	// +kubebuilder:validation:MaxLength=64
 	// +optional
 	SourceCommit string `json:"sourceCommit,omitempty"`
-	// configMaps has the keys that the add-on read from ConfigMaps, with one entry for each supplier.
+	// keys has the keys that the add-on read from ConfigMaps, with one entry for each supplier.
 	// +kubebuilder:validation:MaxItems=16
 	// +listType=atomic
 	// +optional
-	ConfigMaps []SuppliedKeys `json:"configMaps,omitempty"`
+	Keys []SuppliedKeys `json:"keys,omitempty"`
 
 	// startedAt is when the record began. That is also when the release replaced the previous one.
 	// +required

@@ -19,6 +19,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"example.com/fairlead/internal/addons/checkout"
+	"example.com/fairlead/internal/addons/git"
 	"example.com/fairlead/internal/addons/health"
 	"example.com/fairlead/internal/addons/source"
 	"example.com/fairlead/internal/pkg/text"
@@ -288,13 +289,13 @@ func (c *Check) revision(ctx context.Context, name string) (fs.FS, error) {
 	if err != nil {
 		return nil, err
 	}
-	repo, err := gogit.PlainOpenWithOptions(top, &gogit.PlainOpenOptions{EnableDotGitCommonDir: true})
+	repo, err := git.OpenWorkingCopy(top)
 	if err != nil {
 		return nil, err
 	}
 	for _, revision := range []string{name, "origin/" + name} {
 		if commit, err := repo.ResolveRevision(expand(ctx, repo, top, revision)); err == nil {
-			return c.Renderer.Git.Files(ctx, top, commit.String(), nil)
+			return c.Renderer.Git.WorkingCopyFiles(repo, *commit)
 		}
 	}
 	return nil, errors.New("the working copy does not have revision " + name + "; fetch it")

@@ -145,19 +145,21 @@ func overlay(base, changes *yaml3.Node) *yaml3.Node {
 	}
 
 	merged := &yaml3.Node{Kind: yaml3.MappingNode, Line: base.Line}
-	add := func(in *yaml3.Node, name string, value *yaml3.Node) {
-		key, _ := entry(in, name)
+	inBase := indexEntries(base)
+	inChanges := indexEntries(changes)
+	add := func(entryOf func(string) (key, value *yaml3.Node), name string, value *yaml3.Node) {
+		key, _ := entryOf(name)
 		merged.Content = append(merged.Content, &yaml3.Node{Kind: yaml3.ScalarNode, Style: yaml3.DoubleQuotedStyle, Value: name, Line: key.Line}, value)
 	}
 
 	inherited := entriesOf(base)
 	for name, value := range entriesOf(changes) {
-		add(changes, name, overlay(inherited[name], value))
+		add(inChanges, name, overlay(inherited[name], value))
 		delete(inherited, name)
 	}
 
 	for name, value := range inherited {
-		add(base, name, value)
+		add(inBase, name, value)
 	}
 
 	return merged

@@ -13,9 +13,8 @@ import (
 	"strings"
 
 	"sigs.k8s.io/kustomize/api/konfig"
-	"sigs.k8s.io/yaml"
 
-	"example.com/fairlead/internal/addons/manifest"
+	"example.com/fairlead/internal/pkg/fileutil"
 )
 
 const (
@@ -224,7 +223,7 @@ func definesApp(text []byte) bool {
 }
 
 func (s *scan) parse(file location, text []byte) error {
-	objects, err := manifest.ParseHelm(file.path, string(text))
+	objects, err := parseManifests(file.path, text)
 	for _, o := range objects {
 		s.byFile[file] = append(s.byFile[file], object{Unstructured: o.Unstructured, file: file})
 	}
@@ -241,7 +240,7 @@ func (s *scan) addIncludes(file location, text []byte) {
 		PatchesStrategicMerge        []string
 		Patches                      []struct{ Path string }
 	}
-	_ = yaml.Unmarshal(text, &k) // if the file is malformed and an app uses it, kustomize reports the error later
+	_ = fileutil.LargeYAML.Unmarshal(text, &k) // if the file is malformed and an app uses it, kustomize reports the error later
 	names := slices.Concat(k.Resources, k.Bases, k.Components, k.PatchesStrategicMerge)
 	for _, patch := range k.Patches {
 		if patch.Path != "" {

@@ -95,7 +95,7 @@ func (j Judge) factsOf(c Change) *facts {
 
 	for i, r := range f.releases {
 		f.releases[i].fields.Content = completed(r.fields.Content, names)
-		f.inputNames = f.inputNames.Union(namesOf(withKeys(r.inputs.Content, r.ConfigMaps)))
+		f.inputNames = f.inputNames.Union(namesOf(withKeys(r.inputs.Content, r.Keys)))
 	}
 
 	return f
@@ -210,7 +210,7 @@ func (f *facts) values(i int) Content { return f.releases[i].fields.Content }
 
 // inputsOf returns the inputs of release i, with its ConfigMap keys, and with the value absent for those that it lacks.
 func (f *facts) inputsOf(i int) Content {
-	return completed(withKeys(f.releases[i].inputs.Content, f.releases[i].ConfigMaps), f.inputNames)
+	return completed(withKeys(f.releases[i].inputs.Content, f.releases[i].Keys), f.inputNames)
 }
 
 // ownInputs is inputsOf for what this cluster runs, and for what it would run.
@@ -310,7 +310,7 @@ func (f *facts) subject() int {
 
 // gotNothing reports whether release i has the inputs of the base, so that the change's commit has not affected it.
 func (f *facts) gotNothing(i int) bool {
-	return f.base >= 0 && i <= f.lastBase && slices.Equal(f.releases[i].ConfigMaps, f.releases[f.base].ConfigMaps)
+	return f.base >= 0 && i <= f.lastBase && slices.Equal(f.releases[i].Keys, f.releases[f.base].Keys)
 }
 
 // lacking returns those of the edits that release i does not have. The entries of a text or list stand for the whole.

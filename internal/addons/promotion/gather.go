@@ -178,7 +178,7 @@ func (f *facts) compareRelease(ctx context.Context, i int) (err error) {
 		}
 
 		all := editsSince{Edits: *edits, base: base}
-		if err := f.addConfigMapEdits(ctx, &all.Edits, before.ConfigMaps, r.ConfigMaps); err != nil {
+		if err := f.addConfigMapEdits(ctx, &all.Edits, before.Keys, r.Keys); err != nil {
 			return err
 		}
 

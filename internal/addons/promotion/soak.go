@@ -210,7 +210,7 @@ func (s soakRecorder) recordInputs(readConfigMaps func() ([]addons.SuppliedKeys,
 			s.start(addons.SoakRecord{Hash: s.newest().Hash})
 		}
 
-		s.newest().ConfigMaps = configMaps
+		s.newest().Keys = configMaps
 		s.newest().FirstCommit = commit
 	}
 

@@ -31,6 +31,7 @@ args:
   {{- end }}
 ports: {metrics: 9102, health: 9103}
 env: {{- include "fairlead.temporalEnv" . | nindent 2 }}
+  FAIRLEAD_POD_UID: {valueFrom: {fieldRef: {fieldPath: metadata.uid}}}
 {{- $volumes := include "fairlead.controllerVolumes" . | fromYaml }}
 {{- /* The pod would wait for the Secret that it is to create, so it writes the file itself. */}}
 {{- if not .Values.temporal.address }}{{ $_ := set $volumes "temporal-credential" (dict "emptyDir" (dict "medium" "Memory")) }}{{ end }}

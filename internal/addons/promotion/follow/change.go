@@ -119,7 +119,7 @@ func Change(a *addons.Addon, sync *addons.GitSync, now time.Time) promotion.Chan
 	}
 
 	running := a.Status.RunningSoak()
-	c.RunningKeys = running.ConfigMaps
+	c.RunningKeys = running.Keys
 	c.RunningAt = promotion.Point{Commit: running.LastCommit, SourceCommit: running.SourceCommit, Chart: running.Chart}
 
 	// The status gets the last commit only after the first plan of the change.
