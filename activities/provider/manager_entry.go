@@ -13,6 +13,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/validation"
 
 	api "example.com/fairlead/api/client"
+	"example.com/fairlead/internal/pkg/fileutil"
 	"example.com/fairlead/internal/pkg/settingstore"
 )
 
@@ -49,7 +50,7 @@ type settings struct {
 
 // entryOf returns a provider's entry, and the content of its credential file, which may be "".
 func entryOf(spec api.ProviderSpec, credentialFile, stateDir string) (entry *yaml.Node, credential string, err error) {
-	credential = strings.TrimSpace(strings.TrimPrefix(spec.Credential, "\ufeff"))
+	credential = fileutil.Token([]byte(spec.Credential))
 	if err := cmp.Or(checkFields(spec), checkIdentity(spec, credential != "")); err != nil {
 		return nil, "", err
 	}

@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"example.com/fairlead/internal/pkg/fileutil"
 	"example.com/fairlead/temporal/outcome"
 	"example.com/fairlead/temporal/wire"
 )
@@ -64,7 +65,7 @@ func (a *Drains) request(ctx context.Context, ref wire.ProxyRef) (*http.Request,
 	if err != nil {
 		return nil, fmt.Errorf("read the token (--%s): %w", FlagAPITokenFile, err)
 	}
-	req.Header.Set("Authorization", "Bearer "+strings.TrimSpace(strings.TrimPrefix(string(token), "\ufeff")))
+	req.Header.Set("Authorization", "Bearer "+fileutil.Token(token))
 	return req, nil
 }
 

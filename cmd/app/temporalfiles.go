@@ -29,12 +29,12 @@ func reloadTemporalKey(options *temporalclient.Options) error {
 	}
 
 	// An empty Secret means no key, as it does in $TEMPORAL_API_KEY.
-	if content, err := os.ReadFile(path); err == nil && strings.TrimSpace(string(content)) == "" { // #nosec G304 G703 -- named by the operator
+	if content, err := os.ReadFile(path); err == nil && fileutil.Token(content) == "" { // #nosec G304 G703 -- named by the operator
 		return nil
 	}
 
 	key, err := fileutil.OpenCredential("Temporal API key", path, func(content []byte) (string, error) {
-		key := strings.TrimSpace(strings.TrimPrefix(string(content), "\ufeff"))
+		key := fileutil.Token(content)
 		if key == "" || strings.ContainsFunc(key, unicode.IsControl) {
 			return "", errors.New("it must contain only the key, on one line")
 		}

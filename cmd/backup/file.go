@@ -9,8 +9,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
-	"path/filepath"
 	"slices"
 	"time"
 
@@ -19,6 +17,7 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"example.com/fairlead/api/client"
+	"example.com/fairlead/internal/pkg/fileutil"
 )
 
 const (
@@ -76,15 +75,7 @@ type proxyCooldowns struct {
 
 // write replaces path atomically, with mode 0600.
 func (f *file) write(path string, recipients []age.Recipient) error {
-	tmp, err := os.CreateTemp(filepath.Dir(path), "."+filepath.Base(path)+".*")
-	if err != nil {
-		return err
-	}
-	defer func() { _ = os.Remove(tmp.Name()) }() // fails harmlessly after a successful rename
-	if err := errors.Join(f.encode(tmp, recipients), tmp.Sync(), tmp.Close()); err != nil {
-		return err
-	}
-	return os.Rename(tmp.Name(), path)
+	return fileutil.StreamAtomic(path, 0o600, func(w io.Writer) error { return f.encode(w, recipients) })
 }
 
 func (f *file) encode(w io.Writer, recipients []age.Recipient) error {

@@ -19,6 +19,7 @@ import (
 	apiclient "example.com/fairlead/api/client"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/internal/addons/storage"
+	"example.com/fairlead/internal/pkg/fileutil"
 	"example.com/fairlead/internal/pkg/kube"
 )
 
@@ -226,7 +227,7 @@ func (o *restoreOptions) read(path string) (*file, error) {
 	if o.identityFile != "" {
 		keys, err := os.ReadFile(o.identityFile)
 		if err == nil {
-			identities, err = age.ParseIdentities(strings.NewReader(strings.TrimPrefix(string(keys), "\ufeff")))
+			identities, err = age.ParseIdentities(strings.NewReader(fileutil.Token(keys)))
 		}
 		if err != nil {
 			return nil, fmt.Errorf("read --%s %s: %w", flagIdentity, o.identityFile, err)

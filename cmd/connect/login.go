@@ -3,16 +3,15 @@ package connect
 import (
 	"crypto/subtle"
 	"encoding/base64"
-	"encoding/binary"
 	"fmt"
+	"net"
 	"net/netip"
 	"net/url"
 	"os"
-	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 
+	"example.com/fairlead/internal/pkg/ports"
 	"example.com/fairlead/internal/proxies/gateway/http1"
 )
 
@@ -75,19 +74,17 @@ func isUrllib3(pid int, request *http1.Head) bool {
 // isOwnUser reports whether the local socket between two addresses belongs to the user of this process. It is false on
 // systems that do not list their sockets in /proc.
 func isOwnUser(from, to netip.AddrPort) bool {
+	sockets, _ := ports.Sockets() // without a list, no socket is known to be this user's
+	is := func(a netip.AddrPort, ip net.IP, port uint64) bool {
+		return ip.Equal(a.Addr().AsSlice()) && port == uint64(a.Port())
+	}
+
 	// A socket that has been closed has user 0, and no inode.
-	row := regexp.MustCompile(fmt.Sprintf(`(?m)^\s*\d+: \w*%s \w*%s(?: \S+){4}\s+%d\s+\d+ [1-9]`, hexAddress(from), hexAddress(to), os.Geteuid()))
+	for _, s := range sockets {
+		if is(from, s.LocalAddr, s.LocalPort) && is(to, s.RemAddr, s.RemPort) && s.Inode != 0 {
+			return s.UID == uint64(os.Geteuid()) // #nosec G115 -- a user ID is not negative
+		}
+	}
 
-	return slices.ContainsFunc([]string{"/proc/net/tcp", "/proc/net/tcp6"}, func(file string) bool {
-		table, _ := os.ReadFile(filepath.Clean(file))
-
-		return row.Match(table)
-	})
-}
-
-// hexAddress spells an IPv4 address as /proc/net/tcp does.
-func hexAddress(a netip.AddrPort) string {
-	ip := a.Addr().As4()
-
-	return fmt.Sprintf("%08X:%04X", binary.NativeEndian.Uint32(ip[:]), a.Port())
+	return false
 }

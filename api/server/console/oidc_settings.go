@@ -1,7 +1,6 @@
 package console
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"net/http"
@@ -171,7 +170,7 @@ func (s *SignInSettings) openCA(c *SignInConfig) error {
 // whitespace.
 func openFile[T any](flag, path string, parse func([]byte) (T, error)) (func() T, error) {
 	current, err := fileutil.OpenCredential("sign-in file", path, func(content []byte) (T, error) {
-		return parse(bytes.TrimSpace(bytes.TrimPrefix(content, []byte("\ufeff"))))
+		return parse([]byte(fileutil.Token(content)))
 	})
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", flag, err)

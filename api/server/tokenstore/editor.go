@@ -14,6 +14,7 @@ import (
 	api "example.com/fairlead/api/client"
 	"example.com/fairlead/api/server/internal/httpapi"
 	"example.com/fairlead/internal/pkg/access"
+	"example.com/fairlead/internal/pkg/fileutil"
 	"example.com/fairlead/internal/pkg/settingstore"
 )
 
@@ -145,7 +146,7 @@ func (ed *Editor) checkRevocable(e tokenEntry, all []tokenEntry) error {
 	switch {
 	case isOperator && !slices.ContainsFunc(all, otherOperator):
 		return settingstore.ConflictError("entry_in_use", "%s is the last operator token; to replace the server's own, delete %s and restart", e.Name, ed.OwnTokenFile)
-	case strings.EqualFold(e.SHA256, hashToken(trimToken(string(own)))):
+	case strings.EqualFold(e.SHA256, hashToken(fileutil.Token(own))):
 		// The worker and the backups would fail, and the next start would list the token again.
 		return settingstore.ConflictError("entry_in_use", "the server itself uses token %s; to replace it, delete %s and restart", e.Name, ed.OwnTokenFile)
 	}

@@ -37,7 +37,7 @@ func hashToken(plain string) string {
 // Other entries are preserved. The call is safe to repeat after a crash.
 func EnsureOperatorToken(tokensPath, plainPath string) error {
 	plain, err := os.ReadFile(filepath.Clean(plainPath))
-	token := trimToken(string(plain))
+	token := fileutil.Token(plain)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("read the operator's token: %w", err)
 	}

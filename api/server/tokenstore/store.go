@@ -85,7 +85,7 @@ func Open(path, discoveryToken string, log *slog.Logger, c clock.PassiveClock) (
 	}
 
 	if discoveryToken != "" {
-		token := trimToken(discoveryToken)
+		token := fileutil.Token([]byte(discoveryToken))
 		if token == "" {
 			return nil, errors.New(DiscoveryTokenEnv + " contains only whitespace: set a token or unset the variable")
 		}
@@ -192,11 +192,6 @@ func (t *Store) View() settingstore.View[*Set] {
 	}
 
 	return t.file.View()
-}
-
-// trimToken removes the byte order mark and whitespace that editors add.
-func trimToken(text string) string {
-	return strings.TrimSpace(strings.TrimPrefix(text, "\ufeff"))
 }
 
 // read converts the content of the tokens file.

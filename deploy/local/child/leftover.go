@@ -11,6 +11,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"github.com/prometheus/procfs"
 )
 
 const (
@@ -103,21 +105,22 @@ func identify(pid int) (record, error) {
 	if err != nil {
 		return record{}, fmt.Errorf("read boot id: %w", err)
 	}
-	stat, err := os.ReadFile(filepath.Join("/proc", strconv.Itoa(pid), "stat"))
+
+	process, err := procfs.NewProc(pid)
+	if err != nil {
+		return record{}, fmt.Errorf("find process %d: %w", pid, err)
+	}
+
+	stat, err := process.Stat()
 	if err != nil {
 		return record{}, fmt.Errorf("read state of process %d: %w", pid, err)
 	}
-	// Split after the command name, which is in parentheses and may contain spaces. In the numbering of
-	// proc(5), fields[0] is then field 3 (the state) and fields[19] is field 22 (the start time).
-	text := string(stat)
-	fields := strings.Fields(text[strings.LastIndexByte(text, ')')+1:])
-	if len(fields) < 20 {
-		return record{}, fmt.Errorf("state of process %d is truncated: %q", pid, text)
-	}
-	if fields[0] == "Z" || fields[0] == "X" {
+
+	if stat.State == "Z" || stat.State == "X" {
 		return record{}, fmt.Errorf("process %d has ended", pid)
 	}
-	return record{PID: pid, Started: fields[19], Boot: strings.TrimSpace(string(boot))}, nil
+
+	return record{PID: pid, Started: strconv.FormatUint(stat.Starttime, 10), Boot: strings.TrimSpace(string(boot))}, nil
 }
 
 // writeRecord saves the record of a process, unless the process has already exited.

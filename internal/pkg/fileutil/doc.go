@@ -1,3 +1,3 @@
-// Package fileutil writes files atomically, reloads configuration files when they change, finds the mistakes in them
-// that YAML parsers ignore, and refuses YAML that is too large to decode.
+// Package fileutil writes files atomically, reads tokens, reloads configuration files when they change, finds the
+// mistakes in them that YAML parsers ignore, and refuses YAML that is too large to decode.
 package fileutil

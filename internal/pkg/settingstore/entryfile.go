@@ -9,6 +9,8 @@ import (
 	"path/filepath"
 	"regexp"
 	"syscall"
+
+	"github.com/google/renameio/v2"
 )
 
 // This file, with entryfile_*.go, edits a YAML file that holds a list of named entries, such as the tokens file. An
@@ -96,20 +98,20 @@ func replace(path string, before, after []byte) error {
 	if err != nil {
 		return err
 	}
-	next, err := os.CreateTemp(filepath.Dir(path), "."+filepath.Base(path)+"-")
+	next, err := renameio.TempFile(filepath.Dir(path), path)
 	if err != nil {
 		return err
 	}
-	defer func() { _ = os.Remove(next.Name()) }()
+	defer func() { _ = next.Cleanup() }()
 	_, err = next.Write(after)
-	if err := cmp.Or(err, copyAccess(next, info), next.Sync(), next.Close()); err != nil {
+	if err := cmp.Or(err, copyAccess(next.File, info), next.Sync()); err != nil {
 		return err
 	}
 	// Text editors take no lock, so look again after the slow steps.
 	if current, err := os.ReadFile(filepath.Clean(path)); err != nil || !bytes.Equal(current, before) {
 		return errChanged
 	}
-	return os.Rename(next.Name(), path)
+	return next.CloseAtomicallyReplace()
 }
 
 func copyAccess(to *os.File, from fs.FileInfo) error {

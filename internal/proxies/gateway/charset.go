@@ -2,21 +2,10 @@ package gateway
 
 import (
 	"bytes"
-	"regexp"
 	"strings"
 	"unicode/utf8"
 
-	"golang.org/x/text/encoding"
-	"golang.org/x/text/encoding/charmap"
-	"golang.org/x/text/encoding/htmlindex"
-	"golang.org/x/text/encoding/unicode"
-	"golang.org/x/text/transform"
-)
-
-var (
-	headerCharset = regexp.MustCompile(`(?i)charset\s*=\s*["']?([\w.:-]+)`)
-	// pageCharset matches the declaration in a meta element or an XML prolog.
-	pageCharset = regexp.MustCompile(`<(?i:meta\s[^>]*charset|\?xml\s[^>]*encoding)\s*=\s*["']?([\w.:-]+)`)
+	"golang.org/x/net/html/charset"
 )
 
 // searchedBody is the start of a response body, in which ban rules search for text.
@@ -37,29 +26,10 @@ func (p *searchedBody) contains(text string) bool {
 		return false
 	}
 	if p.converted == nil {
-		// Decoders replace invalid bytes, and after an error the result has the text up to there.
-		p.converted, _, _ = transform.Bytes(unicode.BOMOverride(p.charset().NewDecoder()), p.raw)
+		encoding, _, _ := charset.DetermineEncoding(p.raw, p.contentType)
+		p.converted, _ = encoding.NewDecoder().Bytes(p.raw) // decoders replace invalid bytes
 	}
 	return bytes.Contains(p.converted, []byte(text))
-}
-
-// charset returns the declared character set. The default is that of browsers.
-func (p *searchedBody) charset() encoding.Encoding {
-	if e := lookUpCharset(headerCharset.FindSubmatch([]byte(p.contentType))); e != nil {
-		return e
-	}
-	if e := lookUpCharset(pageCharset.FindSubmatch(p.raw)); e != nil {
-		return e
-	}
-	return charmap.Windows1252
-}
-
-func lookUpCharset(match [][]byte) encoding.Encoding {
-	if match == nil {
-		return nil
-	}
-	e, _ := htmlindex.Get(string(match[1])) // nil for an unknown name
-	return e
 }
 
 func isASCII(text string) bool {

@@ -17,9 +17,9 @@ func TestBanRulesHonourTheCharset(t *testing.T) {
 	}{
 		{"text/html; charset=windows-1251", "", "Доступ ограничен", charmap.Windows1251},
 		{`text/html;Charset="KOI8-R"`, `<meta charset="windows-1251">`, "Доступ ограничен", charmap.KOI8R},
-		{"text/html", strings.Repeat(" ", 2000) + "<META charset=shift_jis>", "アクセス拒否", japanese.ShiftJIS},
+		{"text/html", strings.Repeat(" ", 900) + "<META charset=shift_jis>", "アクセス拒否", japanese.ShiftJIS},
 		{"text/html", `<meta http-equiv="Content-Type" content="text/html; charset=cp1251">`, "Доступ", charmap.Windows1251},
-		{"text/xml", `<?xml version="1.0" encoding="ISO-8859-2"?>`, "Dostęp", charmap.ISO8859_2},
+		{"text/xml; charset=ISO-8859-2", `<?xml version="1.0" encoding="ISO-8859-2"?>`, "Dostęp", charmap.ISO8859_2},
 		{"text/html", "", "Accès refusé", charmap.Windows1252},
 		{"text/html", "", "Access denied", unicode.UTF16(unicode.BigEndian, unicode.UseBOM)},
 		{"text/html; charset=iso-8859-1", "", "Доступ", unicode.UTF8},

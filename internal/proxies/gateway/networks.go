@@ -90,7 +90,7 @@ func (e networkEntry) network(dir string) (network, error) {
 		if err != nil {
 			return network{}, err
 		}
-		e.Token = strings.TrimPrefix(string(token), "\ufeff")
+		e.Token = fileutil.Token(token)
 	}
 	l, err := parseLogin(e.Options, e.Token)
 	if errors.Is(err, errOptions) {
