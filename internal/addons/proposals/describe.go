@@ -56,6 +56,10 @@ func (e *Editor) describe(ctx context.Context, base *target, p *request.StoredPr
 		d.Unknown = append(d.Unknown, base.unknowns(merged.Changed, result)...)
 	}
 
+	if p.Verb == verbUninstall {
+		d.Unknown = append(d.Unknown, "the uninstall deletes the objects that the add-on has after the merge, including any that a sync adds before then")
+	}
+
 	cluster := cmp.Or(e.Cluster, base.tip.Cluster, cmp.Or(base.sync.Spec.CommitStatus, &addons.CommitStatus{}).Cluster, "unnamed (--cluster-name names it)")
 	basis := fmt.Sprintf("cluster: %s, Kubernetes %s, GitSync %s\nmerge:   commit %s into %s at %s\n", cluster, caps.KubeVersion, base.sync.Name, p.Head, base.tip.Branch, base.tip.Commit) +
 		"Live objects were not read. The sync's own plan also shows drift, other owners,\nand what the cluster's admission rules refuse.\n"

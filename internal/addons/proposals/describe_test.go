@@ -72,9 +72,11 @@ func TestDescriptionLeadsWithDeletionsAndHooks(t *testing.T) {
 
 	w.proposed(w.Remove(t.Context(), editWeb, true))
 	w.equal(w.actions(2), "delete ConfigMap default/web, delete Ingress default/storefront, delete RoleBinding default/web, hook Job default/pre-delete")
+	w.contains(w.pull(2).description, "including any that a sync adds before then")
 
 	w.proposed(w.Remove(t.Context(), editWeb, false))
 	w.equal(w.actions(3), "")
+	w.lacks(w.pull(3).description, "the uninstall deletes")
 }
 
 func TestDescriptionThatIsCutNamesTheCommandForTheRest(t *testing.T) {
