@@ -66,11 +66,9 @@ func (s *server) startCooldown(w http.ResponseWriter, r *http.Request, e *lease.
 	}
 
 	var c lease.Cooldown
-	switch d := time.Duration(body.Seconds) * time.Second; {
-	case err != nil:
-	case body.Strikes > 0:
-		c, err = e.ResumeBan(r.Context(), s.uidOf(r), target, d, body.Strikes)
-	default:
+
+	d := time.Duration(body.Seconds) * time.Second
+	if err == nil {
 		c, err = e.StartCooldown(r.Context(), s.uidOf(r), target, d, setBy)
 	}
 
@@ -79,6 +77,11 @@ func (s *server) startCooldown(w http.ResponseWriter, r *http.Request, e *lease.
 	} else if longer {
 		err = httpapi.NewError(http.StatusConflict, "longer_cooldown",
 			"a longer cooldown is running, until "+c.Until.UTC().Format(time.DateTime)+" UTC; clear it first to set a shorter one")
+	}
+
+	// The deadline and its author are settled, so this adds only the strikes.
+	if err == nil && body.Strikes > 0 {
+		c, err = e.ResumeBan(r.Context(), s.uidOf(r), target, 0, body.Strikes)
 	}
 
 	if err != nil {

@@ -194,3 +194,13 @@ func TestARestoredCooldownRetainsItsAuthor(t *testing.T) {
 		t.Errorf("restoring a shorter cooldown gave %d %s, want 201", r.code, r.text)
 	}
 }
+
+func TestABanFollowsTheRulesOfOtherCooldowns(t *testing.T) {
+	w := newWorld(t, proxy("demo"))
+	w.do(http.MethodPost, cooldownsPath+"?setBy=alice", `{"seconds":3600,"strikes":2}`).wantText(t, http.StatusCreated, `"strikes":2,"trial":false,"setBy":"alice"`)
+	w.do(http.MethodPost, cooldownsPath, `{"seconds":60,"strikes":5}`).wantText(t, http.StatusConflict, "longer_cooldown")
+
+	// An older backup adds only its strikes.
+	w.do(http.MethodPost, cooldownsPath+"?setBy=", `{"seconds":60,"strikes":3}`).
+		wantText(t, http.StatusCreated, `"until":"2026-03-01T13:00:00Z","strikes":3,"trial":false,"setBy":"alice"`)
+}

@@ -52,7 +52,7 @@ func (c cooldown) Label() string {
 	}
 
 	if c.SetBy != "" {
-		target += ", set by " + c.SetBy
+		target += ", " + strings.TrimPrefix(c.Cause(), string(c.Result)+", ") // the label begins with the result
 	}
 
 	if c.Result == "banned" {

@@ -1,6 +1,7 @@
 package console_test
 
 import (
+	"net/http"
 	"strings"
 	"testing"
 
@@ -13,6 +14,17 @@ func TestPagesSayWhoSetACooldown(t *testing.T) {
 	s.expectPage("read", "/sites/"+private+".test", "set by ann", "Rate-limited</span>")
 	s.expectPage("read", "/sites/"+private+".test", "Cooling down", "1 failing")
 	s.expectPage("read", "/proxies", "Cooling down: "+private+".test, set by ann", "rate_limited")
+}
+
+func TestTheProxyTableSaysThatAnOperatorOnlyExtendedABan(t *testing.T) {
+	w := newFormWorld(t)
+	w.callAPI("POST /v1"+vendorProxy+`/cooldowns?setBy= {"target":"x.example","seconds":60,"strikes":1}`, nil)
+	w.callAPI("POST /v1"+vendorProxy+`/cooldowns?setBy=ann {"target":"x.example","seconds":600}`, nil)
+
+	const want = "Banned: x.example, extended by ann"
+	if _, page := w.send(http.MethodGet, "/proxies", "", nil); !strings.Contains(page, want) {
+		t.Errorf("want %q in:\n%s", want, page)
+	}
 }
 
 func TestAPoolThatExcludesItsWholeListHasAWarning(t *testing.T) {
