@@ -37,6 +37,8 @@ type field struct {
 	Required          bool
 	// Unless names the fields that can take the place of this one. If one is filled, this one may be empty.
 	Unless []string
+	// SentWith names the fields whose change makes the API adjust this one, unless the request has it too.
+	SentWith []string
 	// Options, if set, returns the choices of a select.
 	Options func(*request) []string
 }
@@ -85,7 +87,7 @@ type formPage struct {
 
 var (
 	routeField     = regexp.MustCompile(`\{\w+\}`)
-	errUnseenEntry = &httpError{status: http.StatusConflict, Message: "Nothing is saved yet. This site already has settings, which the form now shows. Review them, and save again."}
+	errUnseenEntry = &httpError{status: http.StatusConflict, Message: "Nothing is saved yet. The form now shows this site's stored settings, with your changes. Review them, and save again."}
 )
 
 func showForm(r *request) error {
@@ -104,7 +106,7 @@ func showForm(r *request) error {
 	return r.show("form", page.Title, page, err)
 }
 
-// fill puts the stored settings into the form, but retains what the user has submitted. It reports whether an input
+// fill puts the stored settings into the form, but retains what the user has typed. It reports whether an input
 // has changed.
 func (f form) fill(r *request) (changed bool, err error) {
 	values, err := f.current(r)
@@ -114,17 +116,21 @@ func (f form) fill(r *request) (changed bool, err error) {
 
 	for _, input := range f.Fields {
 		stored := asTyped(values[input.Name])
+		value := input.valueIn(r.Form)
+
+		// An input that still has its first value is untouched, even if that value is another site's.
+		untouched := value == "" || value == r.Form.Get("was."+input.Name)
+		fromLink := r.Method == http.MethodGet && stored != ""
 		r.Form.Set("was."+input.Name, stored)
 
-		mayReplace := r.Method == http.MethodGet || r.Form.Get(input.Name) == ""
-		if stored != "" && mayReplace {
+		if value != stored && (untouched || fromLink) {
 			r.Form.Set(input.Name, stored)
 
 			changed = true
 		}
 	}
 
-	r.Form.Set("was.target", r.Form.Get("target"))
+	r.Form.Set("was.target", targetField.valueIn(r.Form))
 
 	return changed, nil
 }
@@ -153,7 +159,7 @@ func submitForm(r *request) error {
 	}
 
 	// The user has typed a site, so the form did not show its entry. An empty field may not remove a setting unseen.
-	if page.Edits() && r.Form.Get("target") != r.Form.Get("was.target") {
+	if page.Edits() && targetField.valueIn(r.Form) != r.Form.Get("was.target") {
 		if changed, err := page.fill(r); changed || err != nil {
 			return r.show("form", page.Title, page, cmp.Or[error](err, errUnseenEntry))
 		}
@@ -222,8 +228,7 @@ func (p *formPage) send(r *request, query string) error {
 			return &httpError{status: http.StatusBadRequest, Message: problem, Field: f.Name}
 		}
 
-		unchanged := value == r.Form.Get("was."+f.Name) || value == "" && f.Kind == asNumber
-		if unchanged || strings.Contains(p.route, "{"+f.Name+"}") {
+		if !p.sends(f, r.Form) || strings.Contains(p.route, "{"+f.Name+"}") {
 			continue
 		}
 
@@ -256,6 +261,22 @@ func (p *formPage) send(r *request, query string) error {
 		p.Outcome = outcome{Values: refusal.Values, Secret: refusal.Secret}
 	}
 	return err
+}
+
+// sends reports whether the request must have an input, for the API to store it as it is shown.
+func (f form) sends(input field, inputs url.Values) bool {
+	mayBeAdjusted := input.valueIn(inputs) != "" && slices.ContainsFunc(f.Fields, func(other field) bool {
+		return slices.Contains(input.SentWith, other.Name) && other.isChanged(inputs)
+	})
+
+	return input.isChanged(inputs) || mayBeAdjusted
+}
+
+// isChanged reports whether the user has edited the input. An empty asNumber is not an edit, because it cannot be removed.
+func (f field) isChanged(inputs url.Values) bool {
+	value := f.valueIn(inputs)
+
+	return value != inputs.Get("was."+f.Name) && (value != "" || f.Kind != asNumber)
 }
 
 // valueIn returns the input without the spaces around it. A list of only separators is empty.

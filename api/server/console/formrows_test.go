@@ -48,7 +48,7 @@ var formRows = []formRow{
 	},
 	{
 		form: "size-pool", page: "/forms/size-pool" + ofPool, stored: storedPool, seed: newPool + `"min":1,"wakeTo":2,"max":5,"idleAfter":"1m"}`,
-		changed: "min=2&wakeTo=3&max=6&idleAfter=5m0s", means: map[string]string{"idleAfter=0": "idleAfter=0s", "max=0": "wakeTo="},
+		changed: "min=2&wakeTo=3&max=6&idleAfter=5m0s", means: map[string]string{"idleAfter=0": "idleAfter=0s"},
 	},
 	{
 		form: "price-pool", page: "/forms/price-pool" + ofPool, stored: storedPool,

@@ -28,9 +28,9 @@ var (
 	cloudFields    = []field{allowedClients, destinations, {Name: "endpoint", Label: "API endpoint", Hint: "Only to replace the cloud's own"}}
 
 	sizeFields = []field{
-		{Name: "replicas", Label: "Fixed number of proxies", Hint: "Or let demand set the size with the next four fields", Kind: asNumber, Unless: []string{"min", "max"}},
+		{Name: "replicas", Label: "Fixed number of proxies", Hint: "Or let demand set the size with the next four fields", Kind: asNumber, Unless: []string{"min", "wakeTo", "max", "idleAfter"}},
 		{Name: "min", Label: "Proxies when idle", Hint: "0 scales to zero", Kind: asNumber, Unless: []string{"replicas"}},
-		{Name: "wakeTo", Label: "Proxies when in use", Hint: "At least this many. When autoscaling starts, it defaults to the current size", Kind: asCount},
+		{Name: "wakeTo", Label: "Proxies when in use", Hint: "At least this many. When autoscaling starts, it defaults to the current size", Kind: asCount, SentWith: []string{"min", "max"}},
 		{Name: "max", Label: "Most proxies", Hint: "When autoscaling starts, it defaults to the current size", Kind: asNumber, Unless: []string{"replicas"}},
 		{Name: "idleAfter", Label: "Idle after", Hint: "Such as 10m, or 55m for hourly billing"},
 		{Name: "replaceAfterBans", Label: "Replace a proxy after this many bans", Kind: asCount},

@@ -91,7 +91,13 @@ func setAutoscale(pool *crawl.ProxyPool, set apiclient.PoolSettings) error {
 	assign(&a.WakeTo, set.WakeTo)
 
 	if set.WakeTo != nil && a.WakeTo > a.Max {
-		return wrong("wakeTo", "the pool cannot wake to %d proxies, because its largest size is %d", a.WakeTo, a.Max)
+		// The console sends an unchanged wakeTo with a new max.
+		field := "wakeTo"
+		if set.Max != nil {
+			field = "max"
+		}
+
+		return wrong(field, "the pool cannot wake to %d proxies, because its largest size is %d", a.WakeTo, a.Max)
 	}
 
 	return assignDuration(&a.IdleAfter, set.IdleAfter)
