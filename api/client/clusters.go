@@ -80,7 +80,7 @@ type Cluster struct {
 	ConsoleURL string `json:"consoleURL,omitempty"`
 	// Error explains why the cluster is unreachable.
 	Error string `json:"error,omitempty"`
-	// Slow is true if Error is only the brief timeout of FollowedClusters, so that the cluster may be reachable.
+	// Slow is true if Error is only the brief timeout of FollowedClusters, and the cluster's last probe has not failed.
 	Slow bool `json:"slow,omitempty"`
 	// ReportedAt is when the cluster last answered, or zero if that is not known.
 	ReportedAt time.Time `json:"reportedAt,omitzero"`

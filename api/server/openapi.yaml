@@ -117,7 +117,7 @@ paths:
         content: {application/json: {schema: {$ref: "#/components/schemas/RestRequest"}}}
       responses:
         "201": {description: The cooldown in effect., content: {application/json: {schema: {$ref: "#/components/schemas/Cooldown"}}}}
-        "409": {description: "`longer_cooldown`: the running cooldown ends later; clear it first. A request with `strikes` is merged into it instead.", content: {application/json: {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "409": {description: "`longer_cooldown`: the running cooldown ends later; clear it first.", content: {application/json: {schema: {$ref: "#/components/schemas/Problem"}}}}
         default: {$ref: "#/components/responses/Problem"}
     delete:
       operationId: clearCooldowns
@@ -904,6 +904,7 @@ paths:
       summary: Compare the add-ons of the followed clusters, the peers and this cluster, which is last and whose name is empty.
       parameters:
         - {name: peers, in: query, description: "`false` omits the peers.", schema: {type: boolean}}
+        - {name: wait, in: query, description: "`false` sends no request to other clusters. One without a recent reading has the error of its last probe, or else is `slow`.", schema: {type: boolean}}
       responses:
         "200":
           description: The clusters. One that is unreachable has an error.
@@ -926,7 +927,7 @@ paths:
                         error: {type: string}
                         reportedAt: {type: string, format: date-time, description: When the cluster last answered.}
                         commits: {type: array, items: {type: string}, description: The distinct commits that its GitSyncs have read.}
-                        slow: {type: boolean, description: "With peers=false, the cluster has not responded within a second, but may be reachable."}
+                        slow: {type: boolean, description: "The cluster has not responded within a second (peers=false) or was not queried (wait=false), and no probe has recorded a failure."}
                         failingGitSyncs: {type: array, items: {type: string}}
                         warnings: {type: array, items: {type: string}, description: "Why it does not apply all of git, such as skipped files or an unreachable followed cluster."}
                         wave: {type: integer, description: "Counts from 1, and is higher than that of each cluster that it follows."}

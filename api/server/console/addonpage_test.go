@@ -52,7 +52,7 @@ func TestThePageOfAnUnselectedAddonSaysSo(t *testing.T) {
 func TestTheOverviewNamesAFollowedClusterThatIsDown(t *testing.T) {
 	for cluster, want := range map[string]string{
 		`{"name": "canary", "role": "Followed", "error": "connection refused"}`:      `"/clusters">Cluster canary: Followed cluster unreachable`,
-		`{"name": "canary", "role": "Followed", "error": "timed out", "slow": true}`: `"/clusters">Cluster canary: Followed cluster slow or unreachable`,
+		`{"name": "canary", "role": "Followed", "error": "timed out", "slow": true}`: allClear,
 		`{"name": "canary", "role": "Followed"}`:                                     allClear,
 	} {
 		page := stubbedSite(t, nil, map[string]string{

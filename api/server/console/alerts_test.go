@@ -28,6 +28,8 @@ func stubbedSite(t *testing.T, cluster client.Reader, replies map[string]string)
 		switch reply, ok := replies[r.URL.Path]; {
 		case r.URL.Path == "/v1/whoami":
 			backend.ServeHTTP(w, r)
+		case r.URL.Path == "/v1/clusters" && r.URL.Query().Has("peers") && r.URL.Query().Get("wait") != "false":
+			t.Errorf("the Overview requests %s, which waits for other clusters", r.URL)
 		case ok:
 			_, _ = w.Write([]byte(reply))
 		default:

@@ -46,10 +46,10 @@ func (r *request) installation(syncs []gitSync) (i installation) {
 		}
 	}
 
-	// The request goes to other clusters, and can take a second.
+	// The Overview polls every 2 seconds, so it shows recorded failures, and waits for no other cluster.
 	var followed client.ClusterView
 	if slices.ContainsFunc(syncs, func(g gitSync) bool { return len(g.Spec.Follow) > 0 }) {
-		i.Err = cmp.Or(i.Err, r.get("/v1/clusters?peers=false", &followed))
+		i.Err = cmp.Or(i.Err, r.get("/v1/clusters?peers=false&wait=false", &followed))
 	}
 
 	i.Attention = slices.Concat(list.Items, followed.Unreachable())

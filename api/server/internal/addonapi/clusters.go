@@ -87,6 +87,10 @@ func (h rollouts) listClusters(w http.ResponseWriter, r *http.Request) error {
 		timeout = briefTimeout
 	}
 
+	if r.URL.Query().Get("wait") == "false" {
+		timeout = 0
+	}
+
 	views := make([]clusterView, len(followed)+len(peers))
 
 	var group sync.WaitGroup
@@ -95,10 +99,17 @@ func (h rollouts) listClusters(w http.ResponseWriter, r *http.Request) error {
 	}
 	group.Wait()
 
-	// These readings are newer than the last probe.
+	// A reading is newer than the last probe. But only the probe waits long enough to tell a slow cluster from one that hangs.
+	probed := report.Unreachable
 	report.Unreachable = map[string]string{}
 
-	for _, view := range views[:len(followed)] {
+	for i := range followed {
+		view := &views[i]
+		if view.Slow && probed[view.Name] != "" {
+			view.Error = probed[view.Name]
+			view.Slow = false
+		}
+
 		if view.Error != "" && !view.Slow {
 			report.Unreachable[view.Name] = view.Error
 		}
@@ -143,7 +154,7 @@ func otherClusters(syncs []addons.GitSync, ownName string) (followed, peers []ad
 }
 
 // readCluster returns another cluster's state. Of an unreachable one, it retains only what identifies it and the time of
-// its last report.
+// its last report. With a timeout of 0, it sends no request, so a cluster without a recent reading is Slow.
 func (h rollouts) readCluster(ctx context.Context, cluster addons.FollowedCluster, timeout time.Duration) clusterView {
 	key := cluster.Name + " " + cluster.URL
 	stored, _ := h.reports.Get(key)
@@ -156,7 +167,13 @@ func (h rollouts) readCluster(ctx context.Context, cluster addons.FollowedCluste
 	// The result is shared, so it must not depend on this caller staying connected.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), timeout)
 	defer cancel()
-	report, err := promotion.Remote{Secrets: h.syncs.live, Namespace: h.namespace}.Report(ctx, cluster, "")
+
+	var report promotion.Report
+
+	err := ctx.Err()
+	if err == nil {
+		report, err = promotion.Remote{Secrets: h.syncs.live, Namespace: h.namespace}.Report(ctx, cluster, "")
+	}
 
 	view := viewOfReport(report, h.clock.Now())
 	if err != nil {
