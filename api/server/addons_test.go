@@ -192,7 +192,7 @@ func TestGetAddonReturnsEveryField(t *testing.T) {
 		a.Status.History = append(a.Status.History, a.Status.History[0])
 		a.Status.History[0].Commit, a.Status.History[1].Purpose = "1234", addons.PurposeRollback
 		a.Status.History[0].Revision = strings.Repeat("5", 40)
-		a.Status.Hold = &addons.Hold{Cause: addons.HoldRejected, Message: "commit 1234 failed in staging", Until: a.Status.NextTry}
+		a.Status.Hold = &addons.Hold{Cause: addons.HoldStalled, AskedIn: "staging", Message: "staging waits for an approval itself", Until: a.Status.NextTry}
 		a.Status.Operation = "addon/demo/sync/1-3f9a1c2e"
 		a.Status.ReleaseHealth = &addons.ReleaseHealth{Result: addons.ReleaseHealthy}
 		a.Spec.Source = addons.AddonSource{Git: &addons.GitSource{Repo: "https://github.com/acme/platform"}}

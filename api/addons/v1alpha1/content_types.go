@@ -41,11 +41,9 @@ type ContentHistory struct {
 	// +kubebuilder:validation:MaxLength=64
 	// +optional
 	Render string `json:"render,omitempty"`
-	// hidden is a keyed digest of the fields that the last record of status.rendered omits because of a secret input. It
-	// shows only that one of them has changed.
-	// +kubebuilder:validation:MaxLength=8
+	// hiddenChanges counts the renders that changed a field which status.rendered omits because of a secret input.
 	// +optional
-	Hidden string `json:"hidden,omitempty"`
+	HiddenChanges int64 `json:"hiddenChanges,omitempty"`
 	// format is the version of the records in status.rendered. If format is unset, the records may have digests of Secret
 	// data that came from a secret input; the worker removes those digests, and sets format to 1. Format 2 means that the
 	// last record also has a digest for each whole text and list.

@@ -33,10 +33,9 @@ type SoakRecord struct {
 	// rendered is the number of its record in status.rendered.
 	// +optional
 	Rendered int64 `json:"rendered,omitempty"`
-	// hidden is status.rendered.hidden for the release.
-	// +kubebuilder:validation:MaxLength=8
+	// hiddenChanges is status.rendered.hiddenChanges for the release.
 	// +optional
-	Hidden string `json:"hidden,omitempty"`
+	HiddenChanges int64 `json:"hiddenChanges,omitempty"`
 	// chart is the name and version of source.helm.
 	// +kubebuilder:validation:MaxLength=512
 	// +optional

@@ -132,7 +132,8 @@ func (f *facts) lacksHiddenValues(first, i int) bool {
 	lacking := f.inputsOf(i).Difference(proposed)
 
 	for k := max(first, 1); k <= i; k++ {
-		if f.releases[k].Hidden != f.releases[k-1].Hidden && f.inputsOf(k).Difference(f.inputsOf(k-1)).Intersection(lacking).Len() > 0 {
+		brought := f.inputsOf(k).Difference(f.inputsOf(k - 1))
+		if f.releases[k].HiddenChanges != f.releases[k-1].HiddenChanges && brought.Intersection(lacking).Len() > 0 {
 			return true
 		}
 	}

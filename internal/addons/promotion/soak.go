@@ -217,7 +217,7 @@ func (s soakRecorder) recordInputs(readConfigMaps func() ([]addons.SuppliedKeys,
 	r := s.newest()
 	r.Content = newestNumber(content)
 	r.Rendered = newestNumber(s.next.Rendered)
-	r.Hidden = s.next.Rendered.Hidden
+	r.HiddenChanges = s.next.Rendered.HiddenChanges
 	r.Chart = content.Chart
 	r.LastCommit = commit
 	r.Retains = !s.addon.Spec.Prune

@@ -6,7 +6,6 @@ import (
 	"crypto/sha256"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"slices"
 	"time"
 
@@ -124,10 +123,12 @@ func (r Reader) appendRender(ctx context.Context, a *addons.Addon, h *addons.Con
 		return err
 	}
 	fields := fieldsOf(render.Set, from.Credentials, r.Store.Hash)
+	hidden := digestsOfSecrets(fields)
+	needsEarlier := promotion.LargeRender(fields) || h.Format < promotion.WholeFormat || len(hidden) > 0 || h.HiddenChanges > 0
 
 	var earlier storage.Render
 	for _, recorded := range []string{h.Render, cmp.Or(a.Status.Sets, &addons.Sets{}).Render} {
-		if earlier.Content != "" || len(h.Records) == 0 || !promotion.LargeRender(fields) && h.Format >= promotion.WholeFormat {
+		if earlier.Content != "" || len(h.Records) == 0 || !needsEarlier {
 			break
 		}
 		if earlier, err = r.stored(ctx, a, recorded); err != nil {
@@ -136,10 +137,9 @@ func (r Reader) appendRender(ctx context.Context, a *addons.Addon, h *addons.Con
 	}
 	change := promotion.Rendering{Running: fieldsOf(earlier.Set, from.Credentials, r.Store.Hash), Proposed: fields}
 	h.Render = digest
-	h.Hidden = ""
 
-	if hidden := digestsOfSecrets(fields); len(hidden) > 0 {
-		h.Hidden = fmt.Sprintf("%.8s", r.Store.Hash([]byte(promotion.Encode(hidden))))
+	if !hidden.Equal(digestsOfSecrets(change.Running)) {
+		h.HiddenChanges++
 	}
 
 	// The same render is not a new version, although 0.6.0 recorded fewer of its fields.
