@@ -18,6 +18,7 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/manifest"
 	"example.com/fairlead/internal/pkg/testutil"
+	"example.com/fairlead/temporal/wire"
 )
 
 // hidingChart renders the value tag in public, and mode only in a field that has a secret input.
@@ -26,7 +27,7 @@ var hidingChart = map[string]string{
 	"chart/Chart.yaml": "{apiVersion: v2, name: app, version: 1.0.0}",
 	"chart/templates/all.yaml": `{apiVersion: v1, kind: ConfigMap, metadata: {name: conf}, data: {tag: '{{ .Values.tag }}', other: '{{ .Values.other }}'}}
 ---
-{apiVersion: v1, kind: Secret, metadata: {name: conf}, stringData: {config: '{{ .Values.mode }} {{ .Values.password }}'}}`,
+{apiVersion: v1, kind: Secret, metadata: {name: sec}, stringData: {config: '{{ .Values.mode }} {{ .Values.password }}'}}`,
 }
 
 // hidingPair is two simulated clusters that share a repository with hidingChart.
@@ -71,12 +72,24 @@ func (p *hidingPair) cluster(name string, follow ...addons.FollowedCluster) *sim
 		return text, !strings.Contains(text, "bad")
 	}
 
-	secret := &unstructured.Unstructured{Object: map[string]any{"apiVersion": "v1", "kind": "Secret"}}
-	secret.SetName("login")
-	c.must(unstructured.SetNestedField(secret.Object, base64.StdEncoding.EncodeToString([]byte("password-of-"+name)), "data", "password"))
-	c.must(c.Client.Create(p.Context(), secret))
+	c.setKey("Secret", "login", "password", "password-of-"+name)
+	c.setKey("ConfigMap", "settings", "mode", "from-a-key")
 
 	return c
+}
+
+// setKey replaces the data of a Secret or ConfigMap.
+func (c *simulated) setKey(kind, name, key, value string) {
+	if kind == "Secret" {
+		value = base64.StdEncoding.EncodeToString([]byte(value))
+	}
+
+	o := &unstructured.Unstructured{}
+	o.SetAPIVersion("v1")
+	o.SetKind(kind)
+	o.SetName(name)
+	c.must(unstructured.SetNestedField(o.Object, value, "data", key))
+	c.must(c.Client.Update(c.Context(), o))
 }
 
 // hidingDefinition returns the add-on's file, with further lines.
@@ -137,6 +150,108 @@ func TestAHiddenValueOfStagingAloneCounts(t *testing.T) {
 	p.define("values: {tag: v3, mode: m1}", "overrides: [{clusters: [staging], values: {mode: m2}}]")
 	p.pass(3)
 	p.expect("v3", false, true)
+}
+
+// Each of these would hold a public value.
+func TestEveryRuleAppliesToHiddenValues(t *testing.T) {
+	t.Parallel()
+
+	const before, after = "values: {tag: v1, mode: m1}", "values: {tag: v1, mode: m2}"
+
+	for name, run := range map[string]func(*hidingPair){
+		"with an override for staging": func(p *hidingPair) {
+			p.define(after, "overrides: [{clusters: [staging], values: {other: needed}}]")
+		},
+		"after a rebuild": func(p *hidingPair) {
+			p.staging.must(p.staging.Client.Delete(p.Context(), p.staging.app()))
+			p.staging.step(false)
+			p.define(after)
+		},
+		"that no pod runs": func(p *hidingPair) {
+			p.repo.Push("Add a workload", map[string]string{"chart/templates/app.yaml": `{apiVersion: apps/v1, kind: Deployment, metadata: {name: app},
+  spec: {selector: {matchLabels: {app: app}}, template: {metadata: {labels: {app: app}},
+    spec: {containers: [{name: app, image: "app:1", envFrom: [{secretRef: {name: sec}}]}]}}}}`})
+			p.pass(3)
+			p.staging.policy = onTemplateChange
+			p.staging.autoscales = true
+			p.define(after)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			p := newHidingPair(t, hidingDefinition(before))
+			run(p)
+			p.pass(4)
+			p.expect("m2", false, true)
+		})
+	}
+
+	t.Run("that is reverted", func(t *testing.T) {
+		p := newHidingPair(t, hidingDefinition(before))
+		p.setWindow(false)
+		p.define(after)
+		p.pass(3)
+		p.define("values: {tag: v2, mode: m1}")
+		p.pass(0.5)
+		p.setWindow(true)
+		p.pass(3)
+
+		p.expect("m2", false, false)
+		p.expect("v2", true, false)
+	})
+}
+
+func TestAHiddenKeyIsNoRotatedSecret(t *testing.T) {
+	t.Parallel()
+
+	files := hidingDefinition("values: {tag: v1}")
+	files["addons/app.yaml"] = strings.Replace(files["addons/app.yaml"], "valuesFrom: [", "valuesFrom: [{configMapRef: {name: settings, key: mode}, targetPath: mode}, ", 1)
+	p := newHidingPair(t, files)
+
+	set := func(kind, name, key, value string) {
+		p.production.setKey(kind, name, key, value)
+		p.production.render(p.production.app())
+		p.pass(2)
+	}
+
+	set("Secret", "login", "password", "rotated-password")
+	p.expect("rotated-password", true, false)
+
+	set("ConfigMap", "settings", "mode", "untested")
+	p.expect("untested", false, true)
+
+	set("Secret", "login", "password", "another-password")
+	p.repo.Push("Change the tag", map[string]string{"addons/app.yaml": strings.Replace(files["addons/app.yaml"], "v1", "v2", 1)})
+	p.pass(3)
+	p.expect("untested", false, true)
+}
+
+func TestAChartNeedsTheValuesThatStagingGotWithIt(t *testing.T) {
+	t.Parallel()
+
+	const oldChart, newChart = "git: {path: chart}", "git: {path: next}"
+
+	definition := func(source, override string) map[string]string {
+		files := hidingDefinition("values: {tag: v1}", "overrides: [{clusters: [staging], "+override+"}]")
+		files["addons/app.yaml"] = strings.Replace(files["addons/app.yaml"], oldChart, source, 1)
+
+		return files
+	}
+
+	for before, goes := range map[string]bool{"values: {mode: m1}": false, "values: {other: migrated}": true} {
+		files := definition(oldChart, before)
+		files["next/Chart.yaml"] = "{apiVersion: v2, name: app, version: 2.0.0}"
+		files["next/templates/all.yaml"] = strings.Replace(hidingChart["chart/templates/all.yaml"], "other: '", "other: 'next-", 1)
+		p := newHidingPair(t, files)
+		p.production.approves = func(wire.AddonHold, string) bool { return true }
+		p.pass(1)
+		p.production.approves = nil
+
+		p.repo.Push("Try the chart in staging", definition(oldChart, newChart+", values: {other: migrated}"))
+		p.pass(3)
+		p.repo.Push("Use the chart everywhere", definition(newChart, "values: {other: migrated}"))
+		p.pass(3)
+		p.expect("next-", goes, !goes)
+	}
 }
 
 func TestARollbackDoesNotFailTheRestoredRelease(t *testing.T) {

@@ -37,6 +37,11 @@ func (c *simulated) runPods(set manifest.Set, policy podPolicy) {
 		c.must(c.Client.Update(c.Context(), &metav1.PartialObjectMetadata{ObjectMeta: metav1.ObjectMeta{Name: "conf", ManagedFields: written}}))
 	}
 
+	if !reflect.DeepEqual(objectOfKind(set, "Secret"), objectOfKind(c.applied, "Secret")) {
+		written := []metav1.ManagedFieldsEntry{{Operation: metav1.ManagedFieldsOperationApply, Time: &now}}
+		c.must(c.Client.Update(c.Context(), &metav1.PartialObjectMetadata{ObjectMeta: metav1.ObjectMeta{Name: "sec", ManagedFields: written}}))
+	}
+
 	c.applied = set
 	replicaSet := metav1.ObjectMeta{Name: "app-a", UID: "app-a", OwnerReferences: []metav1.OwnerReference{{UID: "app", Controller: new(true)}}}
 	c.must(c.Client.Update(c.Context(), &metav1.PartialObjectMetadata{ObjectMeta: replicaSet}))

@@ -35,8 +35,8 @@ func (f *facts) gap(i int) string {
 		return gap
 	}
 
-	// No report shows a Secret's data, and one byte of a credential may match by chance.
-	hidden := f.hasSecretEdits || slices.ContainsFunc(f.edits, func(e edit) bool { return e.Kind == CredentialField })
+	// One byte of a credential may match by chance.
+	hidden := slices.ContainsFunc(f.edits, func(e edit) bool { return e.Kind == CredentialField })
 	if (hidden || len(f.edits) == 0) && !f.hasChangedInputs(i) {
 		return "has not run the same edits as " + f.change.describe() + ", whose effect no report shows"
 	}
@@ -142,8 +142,10 @@ func (f *facts) lacksHiddenValues(first, i int) bool {
 }
 
 func (f *facts) describeLacking(lacking []edit) string {
-	if e := lacking[0]; e.Kind <= TagField {
+	if e := lacking[0]; e.Kind <= TagField && !f.known.Has(e.theirs) {
 		return "has not run " + e.Name + " yet"
+	} else if e.Kind <= TagField {
+		return "did not run " + e.Name + " as of " + f.change.describe()
 	}
 
 	return fmt.Sprintf("has not run this cluster's value of %s, nor the same edits with the same effect", fieldNames(lacking))
@@ -203,7 +205,7 @@ func (f *facts) revertedAfter(i int) []edit {
 func (f *facts) unrunEdits(i int) (edits []edit, workload string, ranSince time.Time) {
 	for _, u := range f.theirs.Unrun {
 		part := PartID(mask.GeneratedSuffix.ReplaceAllString(u.Input, ""))
-		affected := those(f.edits, func(e edit) bool {
+		affected := those(slices.Concat(f.edits, f.hiddenEdits), func(e edit) bool {
 			return e.InputOf != 0 && (part == e.InputOf || part == f.paired[e.InputOf] || u.Input == addons.AnyInput)
 		})
 

@@ -20,9 +20,9 @@ type facts struct {
 	// theirs is nil if the followed cluster lacks the add-on.
 	theirs *Addon
 
-	// edits has the change's public edits. hasSecretEdits is true if it also changes a field that no report shows.
-	edits          []edit
-	hasSecretEdits bool
+	// edits has the change's public edits, and hiddenEdits those of the fields that no report shows. If there are hidden
+	// ones, each input counts as a rendered value in their place, here and in the fields below.
+	edits, hiddenEdits []edit
 	// running and proposed are this cluster's renders, with the digests that they would have in the followed cluster.
 	running, proposed Content
 	// chart is the proposed chart as a value, or zero.
@@ -75,7 +75,7 @@ func (j Judge) factsOf(c Change) *facts {
 		e.theirs = f.translate(e.Field)
 
 		if e.Kind == SecretField {
-			f.hasSecretEdits = true
+			f.hiddenEdits = append(f.hiddenEdits, e)
 		} else {
 			f.edits = append(f.edits, e)
 		}
@@ -98,7 +98,24 @@ func (j Judge) factsOf(c Change) *facts {
 		f.inputNames = f.inputNames.Union(namesOf(withKeys(r.inputs.Content, r.Keys)))
 	}
 
+	if len(f.hiddenEdits) > 0 {
+		f.countInputsAsValues()
+	}
+
 	return f
+}
+
+// countInputsAsValues subjects the inputs to every rule about rendered values.
+func (f *facts) countInputsAsValues() {
+	running, proposed := f.ownInputs()
+	f.edits = append(f.edits, f.inputEdits()...)
+	f.running = f.running.Union(running)
+	f.proposed = f.proposed.Union(proposed)
+
+	for i, r := range f.releases {
+		f.releases[i].fields.Content = f.values(i).Union(f.inputsOf(i))
+		f.known = f.known.Union(withKeys(r.inputs.Content, r.Keys))
+	}
 }
 
 // readReleases decodes the records. It omits those whose versions the histories have dropped, and all earlier ones.

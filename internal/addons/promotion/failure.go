@@ -13,23 +13,21 @@ import (
 
 // failedValues returns each value that the followed cluster got between a soaked release and a failure, with the index
 // of the release that brought it.
-func (f *facts) failedValues(valuesOf func(int) Content) map[Digest]int {
+func (f *facts) failedValues() map[Digest]int {
 	failed := map[Digest]int{}
+	soaked := completed(nil, namesOf(f.proposed))
 	since := 0
 
 	for i, r := range f.releases {
-		if _, soaked := f.recordedSoak(i, time.Time{}); soaked {
+		switch _, complete := f.recordedSoak(i, time.Time{}); {
+		case complete:
+			soaked = r.fields.Content
 			since = i + 1
-		}
-
-		for k := i; k >= since && r.FailedAt != nil; k-- {
-			before := completed(nil, namesOf(valuesOf(k)))
-			if since > 0 {
-				before = valuesOf(since - 1)
-			}
-
-			for value := range valuesOf(k).Difference(before) {
-				failed[value] = k
+		case r.FailedAt != nil:
+			for k := i; k >= since; k-- {
+				for value := range f.values(k).Difference(soaked) {
+					failed[value] = k
+				}
 			}
 		}
 	}
@@ -37,21 +35,22 @@ func (f *facts) failedValues(valuesOf func(int) Content) map[Digest]int {
 	return failed
 }
 
-// failedEdits returns the edits that set a failed value, or change a field for which the followed cluster has one.
+// rejectedEdits returns the edits that set a failed value, or change a field for which the followed cluster has one.
 // culprit names the change that brought the first.
-func (f *facts) failedEdits(edits []edit, running Content, valuesOf func(int) Content) (rejected []edit, culprit string) {
-	failed := f.failedValues(valuesOf)
+func (f *facts) rejectedEdits() (rejected []edit, culprit string) {
+	failed := f.failedValues()
+	recorded := f.change.Rejections[f.Cluster]
 	failedFields := map[uint32]int{}
 
 	if i := f.subject(); i >= 0 {
-		for value := range valuesOf(i).Difference(running) {
+		for value := range f.values(i).Difference(f.running) {
 			if k, has := failed[value]; has {
 				failedFields[value.name()] = k
 			}
 		}
 	}
 
-	for _, e := range edits {
+	for _, e := range f.edits {
 		k, has := failed[e.theirs]
 		if !has {
 			k, has = failedFields[e.theirs.name()]
@@ -61,28 +60,17 @@ func (f *facts) failedEdits(edits []edit, running Content, valuesOf func(int) Co
 			culprit = f.describeRelease(k)
 		}
 
-		if has || f.change.Rejections[f.Cluster].Has(e.Digest) {
+		if has || recorded.Has(e.Digest) {
 			rejected = append(rejected, e)
 		}
 	}
 
-	return rejected, culprit
-}
-
-// rejectedEdits applies failedEdits to the rendered values, and to the inputs if they change a field that no report shows.
-func (f *facts) rejectedEdits() (rejected []edit, culprit string) {
-	rejected, culprit = f.failedEdits(f.edits, f.running, f.values)
-
-	// Release 0.12.0 has recorded the rejections of all inputs.
-	inputsOf := func(int) Content { return nil }
-	if f.hasSecretEdits {
-		inputsOf = f.inputsOf
+	// Release 0.12.0 has recorded only inputs, which f.edits may lack.
+	if len(f.hiddenEdits) == 0 {
+		rejected = append(rejected, those(f.inputEdits(), func(e edit) bool { return recorded.Has(e.Digest) })...)
 	}
 
-	running, _ := f.ownInputs()
-	inputs, inputCulprit := f.failedEdits(f.inputEdits(), running, inputsOf)
-
-	return slices.Concat(rejected, inputs), cmp.Or(culprit, inputCulprit, f.change.describe())
+	return rejected, cmp.Or(culprit, f.change.describe())
 }
 
 // changeHasFailed reports whether the followed cluster got something with the change's commit, and that has failed.
@@ -97,12 +85,12 @@ func (f *facts) inputEdits() (edits []edit) {
 
 	for _, digest := range sets.List(proposed.Difference(running)) {
 		if digest != absent(digest.name()) {
-			edits = append(edits, edit{Field: Field{Digest: digest, Name: cmp.Or(f.change.Inputs[digest], "a ConfigMap key")}, theirs: digest})
+			edits = append(edits, edit{Field: Field{Digest: digest, Kind: PlainField, Name: cmp.Or(f.change.Inputs[digest], "a ConfigMap key")}, theirs: digest})
 			continue
 		}
 
 		for _, removed := range sets.List(withNames(running, sets.New(digest.name()))) {
-			edits = append(edits, edit{Field: Field{Digest: ^removed, Name: "a removal"}, theirs: digest})
+			edits = append(edits, edit{Field: Field{Digest: ^removed, Kind: PlainField, Name: "a removal"}, theirs: digest})
 		}
 	}
 

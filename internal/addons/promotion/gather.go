@@ -172,17 +172,22 @@ func (f *facts) compareRelease(ctx context.Context, i int) (err error) {
 			from = r.at(r.asOf)
 		}
 
-		edits, err := f.Git.Edits(ctx, f.theirs, f.Report.gitSyncOf(f.theirs), c.Span(), Span{From: from, To: r.at(r.asOf)})
+		edits, err := f.editsBetween(ctx, from, before.Keys, r)
 		if err != nil || edits == nil {
 			return err
 		}
 
-		all := editsSince{Edits: *edits, base: base}
-		if err := f.addConfigMapEdits(ctx, &all.Edits, before.Keys, r.Keys); err != nil {
-			return err
+		// The chart may need a value that the followed cluster got together with it, or later.
+		if k := f.lastWithoutChart(base); k >= 0 && edits.onlyChart() {
+			earlier, err := f.editsBetween(ctx, f.releases[k].at(f.releases[k].LastCommit), f.releases[k].Keys, r)
+			if err != nil || earlier == nil {
+				return err
+			}
+
+			edits.Unshared = slices.Concat(edits.Unshared, earlier.Unshared)
 		}
 
-		r.since = append(r.since, all)
+		r.since = append(r.since, editsSince{Edits: *edits, base: base})
 	}
 
 	if c.Installs && c.Earlier {
@@ -190,6 +195,33 @@ func (f *facts) compareRelease(ctx context.Context, i int) (err error) {
 	}
 
 	return nil
+}
+
+// editsBetween compares the change with what the followed cluster got between an earlier state and release r. It returns
+// nil if git cannot tell.
+func (f *facts) editsBetween(ctx context.Context, from Point, keys []addons.SuppliedKeys, r *release) (*Edits, error) {
+	edits, err := f.Git.Edits(ctx, f.theirs, f.Report.gitSyncOf(f.theirs), f.change.Span(), Span{From: from, To: r.at(r.asOf)})
+	if err != nil || edits == nil {
+		return nil, err
+	}
+
+	all := *edits
+
+	return &all, f.addConfigMapEdits(ctx, &all, keys, r.Keys)
+}
+
+// lastWithoutChart returns the last release before the followed cluster got the change's new chart, if the base had that
+// chart already, and otherwise -1.
+func (f *facts) lastWithoutChart(base int) int {
+	if base < 0 || f.chart == 0 || f.running.Has(f.chart) || !f.values(base).Has(f.chart) {
+		return -1
+	}
+
+	for base >= 0 && f.values(base).Has(f.chart) {
+		base--
+	}
+
+	return base
 }
 
 // addOverridesOfTip keeps the first install of an earlier commit from going ahead without the overrides of a later one.

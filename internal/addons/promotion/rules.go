@@ -96,12 +96,12 @@ func withdrawn(f *facts) *Verdict {
 		return nil
 	}
 
-	edited := sets.New[uint32](chartName)
+	edited := sets.New[uint32]()
 	for _, e := range editsOf(*f.change.Newest) {
 		edited.Insert(e.Digest.name())
 	}
 
-	if edits := those(f.edits, func(e edit) bool { return !edited.Has(e.Digest.name()) }); len(edits) > 0 {
+	if edits := those(editsOf(*f.change.Rendered), func(e edit) bool { return !edited.Has(e.Digest.name()) }); len(edits) > 0 {
 		return f.waits("", "a later commit reverts %s", fieldNames(edits))
 	}
 

@@ -1,6 +1,7 @@
 package follow
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"io/fs"
@@ -97,6 +98,8 @@ func (r Reader) Pending(ctx context.Context, a *addons.Addon, sync *addons.GitSy
 	}
 	applied, err := r.applied(ctx, a)
 	c.Rendered = r.rendering(applied, proposed, from)
+	c.ChangesSecrets = !slices.EqualFunc(applied.Set.Sensitive, proposed.Set.Sensitive, bytes.Equal)
+
 	return c, err
 }
 
