@@ -111,7 +111,7 @@ var renderedCases = map[string]promotionCase{
 		s.inOverlay(false, tagPart, "")
 		s.pass(1)
 		s.inOverlay(true, tagPart, "t1")
-	}, "", "waiting for approval: staging has not run image app:t1 yet", ""},
+	}, "", "waiting for approval: staging did not run image app:t1 as of commit", ""},
 }
 
 var historyCases = map[string]promotionCase{
@@ -139,7 +139,7 @@ var historyCases = map[string]promotionCase{
 		s.inOverlay(false, tagPart, "t0")
 		s.pass(1)
 		s.inOverlay(true, tagPart, "t1")
-	}, "t1_1.0.0_v0_same t2_1.0.0_v0_same", "waiting for approval: staging has not run image app:t1 yet", ""},
+	}, "t1_1.0.0_v0_same t2_1.0.0_v0_same", "waiting for approval: staging did not run image app:t1 as of commit", ""},
 	"a soaked tag moves into the base while staging tries a bad one": {oneBranch, true, func(s *stagedRun) {
 		s.inOverlay(false, tagPart, "t1")
 		s.pass(2)

@@ -75,8 +75,12 @@ func (p *pipeline) holdsBadCommits() {
 
 // approvesHotfix fixes an upgrade that is failing in production, with a commit that staging has not accepted.
 func (p *pipeline) approvesHotfix() {
-	p.setTag("solo", "two")
+	// Staging's install would not cover an upgrade.
 	p.define("solo", "30m", "staging", "production")
+	p.commit()
+	p.staging.awaitTag("solo", "one")
+
+	p.setTag("solo", "two")
 	p.production.setBroken("solo", true)
 	p.commit()
 	p.production.awaitAddon("solo", "the upgrade waits for health", func(s *addons.AddonStatus) bool { return s.Sync != nil && s.Sync.HealthyBy != nil })
