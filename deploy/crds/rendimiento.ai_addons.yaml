@@ -1277,12 +1277,11 @@ spec:
                     maximum: 2147483647
                     minimum: -2147483648
                     type: integer
-                  hidden:
-                    description: |-
-                      hidden is a keyed digest of the fields that the last record of status.rendered omits because of a secret input. It
-                      shows only that one of them has changed.
-                    maxLength: 8
-                    type: string
+                  hiddenChanges:
+                    description: hiddenChanges counts the renders that changed a field
+                      which status.rendered omits because of a secret input.
+                    format: int64
+                    type: integer
                   observedGeneration:
                     description: observedGeneration is the metadata.generation that
                       the last record describes.
@@ -2194,12 +2193,11 @@ spec:
                     maximum: 2147483647
                     minimum: -2147483648
                     type: integer
-                  hidden:
-                    description: |-
-                      hidden is a keyed digest of the fields that the last record of status.rendered omits because of a secret input. It
-                      shows only that one of them has changed.
-                    maxLength: 8
-                    type: string
+                  hiddenChanges:
+                    description: hiddenChanges counts the renders that changed a field
+                      which status.rendered omits because of a secret input.
+                    format: int64
+                    type: integer
                   observedGeneration:
                     description: observedGeneration is the metadata.generation that
                       the last record describes.
@@ -2417,10 +2415,11 @@ spec:
                       format: date-time
                       pattern: ^[0-9-]{10}T[0-9:]{8}([.,][0-9]+)?(Z|[+-]([01][0-9]|2[0-4]):([0-5][0-9]|60))$
                       type: string
-                    hidden:
-                      description: hidden is status.rendered.hidden for the release.
-                      maxLength: 8
-                      type: string
+                    hiddenChanges:
+                      description: hiddenChanges is status.rendered.hiddenChanges
+                        for the release.
+                      format: int64
+                      type: integer
                     keys:
                       description: keys has the keys that the add-on read from ConfigMaps,
                         with one entry for each supplier.
