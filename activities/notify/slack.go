@@ -94,7 +94,7 @@ func fitsSlack(group []wire.Notification, more ...wire.Notification) bool {
 // escapeSlack makes text safe inside a code span or block. It replaces what is not printable, escapes Slack's control
 // characters, and breaks up bare mentions and URLs with a zero-width space.
 func escapeSlack(s string) string {
-	return strings.NewReplacer("&", "&amp;", "<", "&lt;", ">", "&gt;", "`", "'", "@", "@\u200b", "://", ":\u200b//").Replace(text.Printable(s))
+	return strings.NewReplacer("&", "&amp;", "<", "&lt;", ">", "&gt;", "`", "'", "@", "@\u200b", "://", ":\u200b//").Replace(text.Printable(strings.ReplaceAll(s, "\r\n", "\n")))
 }
 
 // pacer merges concurrent notifications to one receiver into groups, and sends one group per groupWindow.

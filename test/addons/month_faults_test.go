@@ -15,7 +15,8 @@ import (
 // The prefixes of the words that are not simply good or bad.
 const (
 	// A release with a needs word fails, unless it has a gives word too.
-	needsWord, givesWord = "needs", "gives"
+	needsWord = "needs"
+	givesWord = "gives"
 	// A flaky word crashes once in staging, and then recovers.
 	flakyWord = "flaky"
 	// An upgrade to a chart with a hook word fails, but its install does not.

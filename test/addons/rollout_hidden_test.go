@@ -162,6 +162,27 @@ func TestEveryRuleAppliesToHiddenValues(t *testing.T) {
 		"with an override for staging": func(p *hidingPair) {
 			p.define(after, "overrides: [{clusters: [staging], values: {other: needed}}]")
 		},
+		"that staging overrides": func(p *hidingPair) {
+			p.repo.Push("Add a default", map[string]string{"chart/values.yaml": "mode: m2"})
+			p.define(before, "overrides: [{clusters: [staging], values: {mode: own}}]")
+			p.production.approves = func(wire.AddonHold, string) bool { return true }
+			p.pass(3)
+			p.production.approves = nil
+			p.define("values: {tag: v2}", "overrides: [{clusters: [staging], values: {mode: own}}]")
+		},
+		"that comes from a default, and has failed": func(p *hidingPair) {
+			p.repo.Push("Add a default", map[string]string{"chart/values.yaml": "mode: m2"})
+			p.pass(3)
+			p.production.paused = true
+			p.define("values: {tag: v1}")
+			p.pass(0.5)
+			p.staging.setHealth(addons.HealthDegraded)
+			p.pass(0.5)
+			p.staging.setHealth(addons.HealthHealthy)
+			p.define("values: {tag: v2}")
+			p.pass(2)
+			p.production.paused = false
+		},
 		"after a rebuild": func(p *hidingPair) {
 			p.staging.must(p.staging.Client.Delete(p.Context(), p.staging.app()))
 			p.staging.step(false)
@@ -200,6 +221,23 @@ func TestEveryRuleAppliesToHiddenValues(t *testing.T) {
 	})
 }
 
+func TestTheFixOfAHiddenFieldOfAChartGoesAhead(t *testing.T) {
+	t.Parallel()
+
+	const file = "chart/templates/all.yaml"
+
+	p := newHidingPair(t, hidingDefinition("values: {tag: v1, mode: m1}"))
+	withPrefix := func(prefix string) string {
+		return strings.Replace(hidingChart[file], "config: '", "config: '"+prefix, 1)
+	}
+
+	p.repo.Push("Break the chart", map[string]string{"chart/Chart.yaml": "{apiVersion: v2, name: app, version: 2.0.0}", file: withPrefix("bad")})
+	p.pass(2)
+	p.repo.Push("Fix the chart", map[string]string{file: withPrefix("fixed")})
+	p.pass(3)
+	p.expect("fixed", true, false)
+}
+
 func TestAHiddenKeyIsNoRotatedSecret(t *testing.T) {
 	t.Parallel()
 
@@ -216,6 +254,7 @@ func TestAHiddenKeyIsNoRotatedSecret(t *testing.T) {
 	set("Secret", "login", "password", "rotated-password")
 	p.expect("rotated-password", true, false)
 
+	p.production.setKey("Secret", "login", "password", "second-password")
 	set("ConfigMap", "settings", "mode", "untested")
 	p.expect("untested", false, true)
 

@@ -289,6 +289,11 @@ func (c *Check) revision(ctx context.Context, name string) (fs.FS, error) {
 	if err != nil {
 		return nil, err
 	}
+
+	if git.IsSparse(top) {
+		return nil, errors.New("the files outside the sparse checkout would count as removed; run `git sparse-checkout disable`")
+	}
+
 	repo, err := git.OpenWorkingCopy(top)
 	if err != nil {
 		return nil, err

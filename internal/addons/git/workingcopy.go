@@ -5,14 +5,19 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"os"
 	"os/exec"
+	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/go-git/go-billy/v5/osfs"
+	"github.com/go-git/go-billy/v5/util"
 	gogit "github.com/go-git/go-git/v5"
+	"github.com/go-git/go-git/v5/config"
 	"github.com/go-git/go-git/v5/plumbing"
 	"github.com/go-git/go-git/v5/plumbing/cache"
+	formatconfig "github.com/go-git/go-git/v5/plumbing/format/config"
 	"github.com/go-git/go-git/v5/storage/filesystem"
 	"github.com/go-git/go-git/v5/storage/filesystem/dotgit"
 )
@@ -75,6 +80,29 @@ type workingCopyStore struct {
 	dir string
 }
 
+// Config has only the remotes' URLs. go-git would also validate the rest, and refuses much that git accepts.
+func (s workingCopyStore) Config() (*config.Config, error) {
+	c := config.NewConfig()
+
+	text, err := util.ReadFile(s.Filesystem(), "config")
+	if err == nil {
+		err = formatconfig.NewDecoder(bytes.NewReader(text)).Decode(c.Raw)
+	}
+
+	for _, remote := range c.Raw.Section("remote").Subsections {
+		c.Remotes[remote.Name] = &config.RemoteConfig{Name: remote.Name, URLs: remote.OptionAll("url")}
+	}
+
+	return c, err
+}
+
+// IsSparse reports whether a working copy omits files because of a sparse checkout. It is false without the git program.
+func IsSparse(dir string) bool {
+	out, _ := runGit(dir, "config", "--bool", "core.sparseCheckout") // it fails if the option is not set
+
+	return strings.TrimSpace(string(out)) == "true"
+}
+
 // Reference returns HEAD already resolved, because with a reftable the file HEAD is a placeholder.
 func (s workingCopyStore) Reference(name plumbing.ReferenceName) (*plumbing.Reference, error) {
 	if name != plumbing.HEAD {
@@ -124,7 +152,15 @@ func (s workingCopyStore) EncodedObjectSize(hash plumbing.Hash) (int64, error) {
 
 // runGit returns the output of the git program. An error includes git's own message, which usually has the remedy.
 func runGit(dir string, args ...string) ([]byte, error) {
-	out, err := exec.Command("git", append([]string{"-C", dir}, args...)...).Output() // #nosec G204 -- constants and hashes
+	cmd := exec.Command("git", append([]string{"-C", dir}, args...)...) // #nosec G204 -- constants and hashes
+
+	// In a git hook, these name the hook's repository.
+	cmd.Env = slices.DeleteFunc(os.Environ(), func(variable string) bool {
+		name, _, _ := strings.Cut(variable, "=")
+		return slices.Contains([]string{"GIT_DIR", "GIT_COMMON_DIR", "GIT_WORK_TREE", "GIT_INDEX_FILE"}, name)
+	})
+
+	out, err := cmd.Output()
 	if exit, ok := errors.AsType[*exec.ExitError](err); ok {
 		return nil, fmt.Errorf("git %s: %s", args[0], bytes.TrimSpace(exit.Stderr))
 	}

@@ -24,6 +24,7 @@ func TestWorkingCopiesThatOnlyGitCanRead(t *testing.T) {
 		"sparse and partial": {"", "clone --sparse --filter=blob:none file://ORIGIN COPY"},
 		"alternate store":    {"", "clone --reference ORIGIN file://ORIGIN COPY"},
 		"linked worktree":    {"", "clone --sparse file://ORIGIN COPY.main; -C COPY.main worktree add --force COPY main"},
+		"unusual config":     {"", "clone file://ORIGIN COPY; -C COPY config branch.pr.merge refs/pull/1/head; -C COPY config branch.main.rebase merges"},
 		"reftable":           {"ref-format", "clone --ref-format=reftable file://ORIGIN COPY"},
 		"relative worktree":  {"relative-paths", "clone file://ORIGIN COPY.main; -C COPY.main worktree add --force --relative-paths COPY main"},
 	} {
@@ -74,6 +75,18 @@ func readWorkingCopy(t *testing.T, dir string) []string {
 	}
 
 	return []string{remote.Config().URLs[0], head.Name().Short(), head.Hash().String(), string(content)}
+}
+
+func TestTheRepositoryOfAHookIsIgnored(t *testing.T) {
+	origin := testutil.NewGitRepo(t, map[string]string{"app/c.yaml": "before"})
+	dir := filepath.Join(t.TempDir(), "copy")
+	origin.Git("clone", origin.Remote, dir)
+	origin.Git("checkout", "-b", "other")
+	t.Setenv("GIT_DIR", origin.Git("rev-parse", "--absolute-git-dir"))
+
+	if got := readWorkingCopy(t, dir); got[1] != "main" {
+		t.Errorf("branch = %s, want main", got[1])
+	}
 }
 
 func TestWithoutGitOnlyAPlainWorkingCopyOpens(t *testing.T) {

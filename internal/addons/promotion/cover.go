@@ -35,8 +35,8 @@ func (f *facts) gap(i int) string {
 		return gap
 	}
 
-	// One byte of a credential may match by chance.
-	hidden := slices.ContainsFunc(f.edits, func(e edit) bool { return e.Kind == CredentialField })
+	// No report shows a Secret's data, and one byte of a credential may match by chance.
+	hidden := len(f.hiddenEdits) > 0 && !f.countsInputs() || slices.ContainsFunc(f.edits, func(e edit) bool { return e.Kind == CredentialField })
 	if (hidden || len(f.edits) == 0) && !f.hasChangedInputs(i) {
 		return "has not run the same edits as " + f.change.describe() + ", whose effect no report shows"
 	}
@@ -123,22 +123,6 @@ func (f *facts) gapOfValues(i int, edits []edit) string {
 	}
 
 	return ""
-}
-
-// lacksHiddenValues reports whether this cluster does not get an input that release i has, and that changed a hidden field
-// in one of the releases from first to i.
-func (f *facts) lacksHiddenValues(first, i int) bool {
-	_, proposed := f.ownInputs()
-	lacking := f.inputsOf(i).Difference(proposed)
-
-	for k := max(first, 1); k <= i; k++ {
-		brought := f.inputsOf(k).Difference(f.inputsOf(k - 1))
-		if f.releases[k].HiddenChanges != f.releases[k-1].HiddenChanges && brought.Intersection(lacking).Len() > 0 {
-			return true
-		}
-	}
-
-	return false
 }
 
 func (f *facts) describeLacking(lacking []edit) string {

@@ -30,8 +30,8 @@ type facts struct {
 	// known has every value that the followed cluster has rendered, and paired maps this cluster's parts to its parts.
 	known  Content
 	paired map[uint32]uint32
-	// inputNames has the name of each input that either cluster has had.
-	inputNames Names
+	// proposedInputs has the change's inputs in the form of release.standIns.
+	proposedInputs Content
 	// translate gives a field the digest that it would have there.
 	translate func(Field) Digest
 	// releases has the followed cluster's releases, oldest first.
@@ -46,6 +46,8 @@ type release struct {
 
 	// inputs and fields are its versions of the two histories. fields.Content also has the chart, and the absent fields.
 	inputs, fields Version
+	// standIns has one value for each input, which stands for the fields that no report shows. See standInsOf.
+	standIns Content
 	// asOf is a commit that it ran as of, and that gives this cluster the change. It is empty if there is none.
 	asOf string
 	// since compares the change with what the followed cluster got since each base. It is set only together with asOf.
@@ -90,32 +92,13 @@ func (j Judge) factsOf(c Change) *facts {
 	f.running = completed(f.running, names)
 	f.proposed = completed(f.proposed, names)
 
-	running, proposed := f.ownInputs()
-	f.inputNames = namesOf(running.Union(proposed))
-
 	for i, r := range f.releases {
 		f.releases[i].fields.Content = completed(r.fields.Content, names)
-		f.inputNames = f.inputNames.Union(namesOf(withKeys(r.inputs.Content, r.Keys)))
 	}
 
-	if len(f.hiddenEdits) > 0 {
-		f.countInputsAsValues()
-	}
+	f.readInputs()
 
 	return f
-}
-
-// countInputsAsValues subjects the inputs to every rule about rendered values.
-func (f *facts) countInputsAsValues() {
-	running, proposed := f.ownInputs()
-	f.edits = append(f.edits, f.inputEdits()...)
-	f.running = f.running.Union(running)
-	f.proposed = f.proposed.Union(proposed)
-
-	for i, r := range f.releases {
-		f.releases[i].fields.Content = f.values(i).Union(f.inputsOf(i))
-		f.known = f.known.Union(withKeys(r.inputs.Content, r.Keys))
-	}
 }
 
 // readReleases decodes the records. It omits those whose versions the histories have dropped, and all earlier ones.
@@ -224,26 +207,6 @@ func translated(fields []Field, translate func(Field) Digest) Content {
 
 // values returns the rendered values of release i.
 func (f *facts) values(i int) Content { return f.releases[i].fields.Content }
-
-// inputsOf returns the inputs of release i, with its ConfigMap keys, and with the value absent for those that it lacks.
-func (f *facts) inputsOf(i int) Content {
-	return completed(withKeys(f.releases[i].inputs.Content, f.releases[i].Keys), f.inputNames)
-}
-
-// ownInputs is inputsOf for what this cluster runs, and for what it would run.
-func (f *facts) ownInputs() (running, proposed Content) {
-	c := f.change
-
-	return completed(withKeys(c.Running, c.RunningKeys), f.inputNames), completed(withKeys(sets.KeySet(c.Inputs), c.Keys), f.inputNames)
-}
-
-func withKeys(inputs Content, supplied []addons.SuppliedKeys) Content {
-	for _, keys := range supplied {
-		inputs = inputs.Union(Decode(keys.Digests))
-	}
-
-	return inputs
-}
 
 // newest returns the index of the running release, or -1.
 func (f *facts) newest() int { return len(f.releases) - 1 }

@@ -65,10 +65,10 @@ func (f *facts) rejectedEdits() (rejected []edit, culprit string) {
 		}
 	}
 
-	// Release 0.12.0 has recorded only inputs, which f.edits may lack.
-	if len(f.hiddenEdits) == 0 {
-		rejected = append(rejected, those(f.inputEdits(), func(e edit) bool { return recorded.Has(e.Digest) })...)
-	}
+	// Release 0.12.0 has recorded only inputs.
+	rejected = append(rejected, those(f.inputEdits(), func(e edit) bool {
+		return recorded.Has(e.Digest) && !slices.ContainsFunc(rejected, func(other edit) bool { return other.Digest == e.Digest })
+	})...)
 
 	return rejected, cmp.Or(culprit, f.change.describe())
 }
@@ -81,16 +81,15 @@ func (f *facts) changeHasFailed() bool {
 
 // inputEdits returns the edits of the add-on's inputs. The digest of a removal is the complement of the removed one.
 func (f *facts) inputEdits() (edits []edit) {
-	running, proposed := f.ownInputs()
+	c := f.change
+	proposed := sets.KeySet(c.Inputs)
+	names := namesOf(proposed)
 
-	for _, digest := range sets.List(proposed.Difference(running)) {
-		if digest != absent(digest.name()) {
-			edits = append(edits, edit{Field: Field{Digest: digest, Kind: PlainField, Name: cmp.Or(f.change.Inputs[digest], "a ConfigMap key")}, theirs: digest})
-			continue
-		}
-
-		for _, removed := range sets.List(withNames(running, sets.New(digest.name()))) {
-			edits = append(edits, edit{Field: Field{Digest: ^removed, Kind: PlainField, Name: "a removal"}, theirs: digest})
+	for _, digest := range sets.List(proposed.SymmetricDifference(c.Running)) {
+		if name, isNew := c.Inputs[digest]; isNew {
+			edits = append(edits, edit{Field: Field{Digest: digest, Name: name}})
+		} else if !names.Has(digest.name()) {
+			edits = append(edits, edit{Field: Field{Digest: ^digest, Name: "a removal"}})
 		}
 	}
 

@@ -161,30 +161,9 @@ func (f *facts) compareRelease(ctx context.Context, i int) (err error) {
 	}
 
 	for base := f.base; base == f.base || base <= min(f.lastBase, i) && !c.Installs; base++ {
-		var before release
-		if base >= 0 {
-			before = f.releases[base]
-		}
-
-		// The base's last commit is the closest to the change, unless the same release has run as of both.
-		from := before.at(before.LastCommit)
-		if base == i {
-			from = r.at(r.asOf)
-		}
-
-		edits, err := f.editsBetween(ctx, from, before.Keys, r)
+		edits, err := f.editsSince(ctx, base, i)
 		if err != nil || edits == nil {
 			return err
-		}
-
-		// The chart may need a value that the followed cluster got together with it, or later.
-		if k := f.lastWithoutChart(base); k >= 0 && edits.onlyChart() {
-			earlier, err := f.editsBetween(ctx, f.releases[k].at(f.releases[k].LastCommit), f.releases[k].Keys, r)
-			if err != nil || earlier == nil {
-				return err
-			}
-
-			edits.Unshared = slices.Concat(edits.Unshared, earlier.Unshared)
 		}
 
 		r.since = append(r.since, editsSince{Edits: *edits, base: base})
@@ -195,6 +174,39 @@ func (f *facts) compareRelease(ctx context.Context, i int) (err error) {
 	}
 
 	return nil
+}
+
+// editsSince compares the change with what the followed cluster got between a base and release i.
+func (f *facts) editsSince(ctx context.Context, base, i int) (*Edits, error) {
+	r := &f.releases[i]
+
+	var before release
+	if base >= 0 {
+		before = f.releases[base]
+	}
+
+	// The base's last commit is the closest to the change, unless the same release has run as of both.
+	from := before.at(before.LastCommit)
+	if base == i {
+		from = r.at(r.asOf)
+	}
+
+	edits, err := f.editsBetween(ctx, from, before.Keys, r)
+
+	k := f.lastWithoutChart(base)
+	if err != nil || edits == nil || k < 0 || !edits.onlyChart() {
+		return edits, err
+	}
+
+	// The chart may need a value that the followed cluster got together with it, or later.
+	earlier, err := f.editsBetween(ctx, f.releases[k].at(f.releases[k].LastCommit), f.releases[k].Keys, r)
+	if err != nil || earlier == nil {
+		return nil, err
+	}
+
+	edits.Unshared = slices.Concat(edits.Unshared, earlier.Unshared)
+
+	return edits, nil
 }
 
 // editsBetween compares the change with what the followed cluster got between an earlier state and release r. It returns

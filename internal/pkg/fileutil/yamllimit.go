@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"regexp"
 
 	"go.yaml.in/yaml/v3"
 	kyaml "sigs.k8s.io/yaml"
@@ -58,7 +59,6 @@ func (l YAMLLimit) Check(data []byte) error {
 	var total yamlSize
 
 	anchors := map[*yaml.Node]yamlSize{}
-	mayHaveAliases := bytes.ContainsRune(data, '&') && bytes.ContainsRune(data, '*')
 
 	for decoder := yaml.NewDecoder(bytes.NewReader(data)); ; {
 		var document yaml.Node
@@ -68,7 +68,7 @@ func (l YAMLLimit) Check(data []byte) error {
 		switch {
 		case errors.Is(err, io.EOF):
 			return nil
-		case err != nil && (!mayHaveAliases || json.Valid(data)):
+		case err != nil && (!mayHaveAliases(data) || json.Valid(data)):
 			return l.checkJSON(data)
 		case err != nil:
 			return err
@@ -81,6 +81,11 @@ func (l YAMLLimit) Check(data []byte) error {
 		}
 	}
 }
+
+// anchor matches the start of any anchor, also in UTF-16, but not the & in a URL's query.
+var anchor = regexp.MustCompile(`(^|\W)&[\w\x00-]`)
+
+func mayHaveAliases(data []byte) bool { return bytes.ContainsRune(data, '*') && anchor.Match(data) }
 
 // Unmarshal is Check followed by the Unmarshal of sigs.k8s.io/yaml.
 func (l YAMLLimit) Unmarshal(data []byte, into any, options ...kyaml.JSONOpt) error {

@@ -47,3 +47,11 @@ func TestYAMLLimit(t *testing.T) {
 		}
 	}
 }
+
+func TestATextWithoutAnchorsIsLeftToItsReader(t *testing.T) {
+	const text = "url: 'http://a/?b&c'\nschedule: '* * * * *'\n---\nold: {{ x }} y\n"
+
+	if err := ConfigYAML.Check([]byte(text)); err != nil {
+		t.Error(err)
+	}
+}

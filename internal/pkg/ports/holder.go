@@ -63,11 +63,11 @@ func Sockets() (procfs.NetTCP, error) {
 	// /proc/net describes the main thread, which may be in a different network namespace.
 	proc, err := procfs.NewFS("/proc/thread-self")
 	if err == nil {
-		v4, err = proc.NetTCP()
+		v4, err = proc.NetTCP() //nolint:staticcheck // its replacement needs sock_diag, which gVisor and some kernels lack
 	}
 
 	if err == nil {
-		v6, err = proc.NetTCP6()
+		v6, err = proc.NetTCP6() //nolint:staticcheck // as above
 	}
 
 	// Without IPv6, its table is missing.

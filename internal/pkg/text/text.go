@@ -51,7 +51,7 @@ func Line(s string) string {
 // reorder a line. It retains tabs and line feeds, so it suits a block such as a diff; otherwise use Line.
 func Printable(s string) string {
 	return strings.Map(func(r rune) rune {
-		if r == '\n' || r == '\t' || unicode.IsGraphic(r) {
+		if r == '\n' || r == '\t' || unicode.IsGraphic(r) || unicode.Is(unicode.Join_Control, r) {
 			return r
 		}
 

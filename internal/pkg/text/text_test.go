@@ -58,6 +58,7 @@ func TestMiddleIsBoundedInBytes(t *testing.T) {
 func TestLine(t *testing.T) {
 	for in, want := range map[string]string{
 		"  pod/wéb 日本":            "  pod/wéb 日本",
+		"a\u200cb\u200dc":         "a\u200cb\u200dc",
 		"a\r\nb\tc\u2028d\n":      "a b c d",
 		"\x1b[2J\u202e\u2066\xff": "\ufffd[2J\ufffd\ufffd\ufffd",
 	} {
