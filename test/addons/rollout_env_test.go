@@ -301,16 +301,24 @@ func (s *stage) simulate(ctx context.Context) {
 	for _, d := range deployments.Items {
 		replicas := max(*d.Spec.Replicas, 1)
 		ready, available := int32(0), corev1.ConditionFalse
-		// A bad chart fails its test, and anything else that is bad never becomes ready.
+
+		// A bad chart fails its test, and anything else that is bad exceeds its progress deadline.
 		tag := tagOf(d.Spec.Template)
-		crashes := strings.HasPrefix(tag, crashTag) || strings.Contains(tag, "bad") && d.Annotations[manifest.HelmReleaseName] == ""
+		crashes := strings.HasPrefix(tag, crashTag)
+		progress := `"status":"True","reason":"NewReplicaSetAvailable"`
+
+		if strings.Contains(tag, "bad") && d.Annotations[manifest.HelmReleaseName] == "" {
+			crashes = true
+			progress = `"status":"False","reason":"ProgressDeadlineExceeded"`
+		}
+
 		if s.observe(d.Labels[addons.LabelAddon], tag, crashes) {
 			ready = replicas
 			available = corev1.ConditionTrue
 		}
 		if d.Status.ObservedGeneration != d.Generation || d.Status.ReadyReplicas != ready {
 			setStatus(&d, `{"observedGeneration":%d,"replicas":%[4]d,"updatedReplicas":%[4]d,"readyReplicas":%[2]d,"availableReplicas":%[2]d,"conditions":[
-				{"type":"Available","status":%q},{"type":"Progressing","status":"True","reason":"NewReplicaSetAvailable"}]}`, d.Generation, ready, available, replicas)
+				{"type":"Available","status":%q},{"type":"Progressing",%[5]s}]}`, d.Generation, ready, available, replicas, progress)
 		}
 	}
 	var jobs batchv1.JobList
