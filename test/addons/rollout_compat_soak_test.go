@@ -166,8 +166,12 @@ func checkHoldCausesFrom(t *testing.T, release compat.Release) {
 			continue
 		}
 
-		rejected.outlastSoak()
-		stalled.outlastSoak()
+		// Staging's records begin with its first status after the upgrade.
+		for _, c := range []promotedCase{rejected, stalled} {
+			p.staging.subtest(t, c.name).refresh(addons.PhaseSynced)
+		}
+
+		time.Sleep(3 * caseSoak / 2)
 
 		if diff := cmp.Diff(before, held()); diff != "" {
 			t.Errorf("upgrade %d changed the holds (-before +after):\n%s", i+1, diff)
