@@ -57,6 +57,7 @@ func (a *Activities) Claim(ctx context.Context, ref wire.AddonRef) (wire.AddonCl
 	if err != nil && !foreign {
 		return wire.AddonClaim{}, err
 	}
+
 	if err := a.addRecords(ctx, o); err != nil {
 		return wire.AddonClaim{}, err
 	}

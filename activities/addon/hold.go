@@ -267,6 +267,7 @@ func toHold(w wire.AddonHold) *addons.Hold {
 	if w.Reason == "" {
 		return nil
 	}
+
 	h := &addons.Hold{Reason: addons.HoldReason(w.Reason), Cause: addons.HoldCause(w.Cause), AskedIn: w.AskedIn, Message: w.Message, Since: toTime(time.Unix(w.Since, 0))}
 	if w.Until != 0 {
 		h.Until = toTime(time.Unix(w.Until, 0))
@@ -279,6 +280,7 @@ func FromHold(h *addons.Hold) (w wire.AddonHold) {
 	if h == nil {
 		return w
 	}
+
 	w = wire.AddonHold{Reason: string(h.Reason), Cause: string(h.Cause), AskedIn: h.AskedIn, Message: h.Message}
 	if h.Since != nil {
 		w.Since = h.Since.Unix()

@@ -123,6 +123,7 @@ func (s *search) run(ctx context.Context) (write, error) {
 
 		return false
 	})
+
 	tip, verdict, err := s.judge(ctx, newest)
 	if verdict.Waits == "" || err != nil {
 		return s.newest, err

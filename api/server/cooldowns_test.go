@@ -16,6 +16,7 @@ const cooldownsPath = "/v1/proxies/crawl/demo/cooldowns"
 func TestOperatorStartsACooldown(t *testing.T) {
 	w := newWorld(t, proxy("demo"))
 	r := w.do(http.MethodPost, cooldownsPath, `{"target":"Shop.Example","seconds":60}`)
+
 	want := map[string]any{"target": "shop.example", "result": "rate_limited", "until": "2026-03-01T12:01:00Z", "strikes": 0.0, "trial": false, "setBy": "tester"}
 	if diff := cmp.Diff(want, r.object(t)); diff != "" || r.code != http.StatusCreated {
 		t.Errorf("%d\n%s", r.code, diff)

@@ -73,6 +73,7 @@ func readToken(file string) (string, error) {
 	if err != nil {
 		return "", fmt.Errorf("read the token: %w", err)
 	}
+
 	words := strings.Fields(fileutil.Token(data))
 	if len(words) != 1 || strings.ContainsRune(words[0], 0) {
 		return "", fmt.Errorf("token file %s must contain only the token, in UTF-8", file)

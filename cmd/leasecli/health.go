@@ -54,6 +54,7 @@ func (i installation) check(strict bool) error {
 	if len(found) == 0 {
 		return nil
 	}
+
 	return errors.New(text.Line(strings.Join(found, "; ")))
 }
 

@@ -26,6 +26,7 @@ func (c *connection) listCommand() *cobra.Command {
 			if err := o.Check(cli.Text, cli.JSON); err != nil {
 				return err
 			}
+
 			leases, err := api.SearchLeases(ctx, filter)
 			if err != nil {
 				return err

@@ -198,6 +198,7 @@ func cooldowns(p client.ProxyStatus) string {
 		return ""
 	}
 	c := p.ActiveCooldowns[0]
+
 	text := fmt.Sprintf("%s (%s)", cmp.Or(c.Target, "no target"), c.Cause())
 	if p.CoolingDown > 1 {
 		text += fmt.Sprintf(" +%d", p.CoolingDown-1)

@@ -66,6 +66,7 @@ func (p *pipeline) beginUnrunChangeAndUninstall(upgradesProduction bool) (finish
 		c.reconcileAgain(p.production, addons.PhasePending)
 
 		wording := cmp.Options{cmpopts.IgnoreFields(addons.Hold{}, "Message"), cmpopts.IgnoreFields(addons.HeldUninstall{}, "Message")}
+
 		if upgradesProduction {
 			c.awaitCause(addons.HoldStalled)
 

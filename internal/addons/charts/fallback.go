@@ -49,6 +49,7 @@ func (f *Fetcher) parseWhole(ctx context.Context, digest, chart string, scanErr 
 	case index.charts[chart] == nil:
 		return nil, errNoChart
 	}
+
 	return index.charts[chart], nil
 }
 

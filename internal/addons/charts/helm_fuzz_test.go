@@ -124,5 +124,6 @@ func fallbackReleases(t *testing.T, index string) []release {
 		t.Fatal(err)
 	}
 	defer func() { _ = file.Close() }()
+
 	return decodeIndex(file).charts["web"]
 }

@@ -138,6 +138,7 @@ func (e *entry) otherObjects(deployed map[location]int) string {
 				continue
 			}
 			text, _ := readScanned(file) // the scan reports unreadable files
+
 			parsed, _ := parseManifests(file.path, text)
 			for _, o := range parsed {
 				objects = append(objects, object{Unstructured: o.Unstructured})

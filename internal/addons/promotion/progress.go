@@ -16,15 +16,18 @@ func (j Judge) hasRead(ctx context.Context, c Change, theirs *Addon) (bool, erro
 	if theirs.Content == nil || !theirs.Content.Current || g.Failing {
 		return false, nil
 	}
+
 	if c.SourceCommit != "" && j.Git.SharesSource(theirs.Files) {
 		current, err := j.Git.SourcesCurrent(ctx, theirs.Files, theirs.Content.SourceCommit)
 		if !current || err != nil {
 			return false, err
 		}
 	}
+
 	if g.Name == "" || g.Commit == c.FirstCommit {
 		return true, nil
 	}
+
 	return j.hasSynced(ctx, c, g)
 }
 
@@ -40,6 +43,7 @@ func (j Judge) hasSynced(ctx context.Context, c Change, g GitSync) (bool, error)
 	case g.Branch != c.Branch || tip == c.LastCommit && tip == g.Commit:
 		return g.Commit == tip, nil
 	}
+
 	return j.overlaps(ctx, c, g.Commit, g.Commit)
 }
 
@@ -60,6 +64,7 @@ func (j Judge) overlaps(ctx context.Context, c Change, first, last string) (bool
 	reached := notAfter(c.FirstCommit, last) || notAfter(c.FirstCommit, first)
 	// IsAncestor does not find a commit that is hundreds of commits old, so also infer the order of first from last.
 	overlaps := reached && (notAfter(first, c.LastCommit) || notAfter(last, c.LastCommit) && !notAfter(last, first))
+
 	return overlaps && err == nil, err
 }
 

@@ -21,6 +21,7 @@ func TestPinResolvesARangeToWhatEveryClusterRan(t *testing.T) {
 	if _, exact := RangeOf(&addons.HelmSource{Version: "v1.2.3+build"}); !isRange || exact {
 		t.Fatalf("RangeOf reports %t for a range and %t for a version", isRange, exact)
 	}
+
 	on := func(runs ...Run) Report { return Report{Time: noon, Addons: []Addon{{Name: "shop", Runs: runs}}} }
 	for name, c := range map[string]struct {
 		running string

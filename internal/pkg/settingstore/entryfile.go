@@ -98,6 +98,7 @@ func replace(path string, before, after []byte) error {
 	if err != nil {
 		return err
 	}
+
 	next, err := renameio.TempFile(filepath.Dir(path), path)
 	if err != nil {
 		return err
@@ -111,6 +112,7 @@ func replace(path string, before, after []byte) error {
 	if current, err := os.ReadFile(filepath.Clean(path)); err != nil || !bytes.Equal(current, before) {
 		return errChanged
 	}
+
 	return next.CloseAtomicallyReplace()
 }
 

@@ -142,6 +142,7 @@ func (e *Engine) grant(w *waiter, proxies []*proxy, now instant) {
 			w.site.spend(r, p, w, now)
 		}
 		w.moved = cmp.Or(e.bind(p, r), w.moved)
+
 		w.grant.Leases[i] = r.lease(r.ttl, r.grantedAt.Add(r.ttl), r.reservation)
 		if w.req.Key != "" {
 			records = append(records, r)

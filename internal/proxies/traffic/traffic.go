@@ -300,6 +300,7 @@ func (s *streak) merge(o streak) {
 	if o.LastFailure >= s.LastFailure {
 		s.LastFailure, s.Failure = o.LastFailure, o.Failure
 	}
+
 	recovered := max(s.LastSuccess, s.LastTunnel-int64(banGracePeriod), s.cleared+1)
 	if s.Failure == Failed {
 		recovered = max(recovered, s.LastTunnel)

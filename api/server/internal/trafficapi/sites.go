@@ -118,6 +118,7 @@ func (t *Traffic) advise(site *traffic.SiteCounts) *apiclient.Advice {
 // from the lease engine, so unlike the traffic statistics they survive a restart.
 func (t *Traffic) siteCooldowns(r *http.Request, e *lease.Engine) (map[traffic.Key]apiclient.Cooldown, error) {
 	active, err := e.ActiveCooldowns(r.Context())
+
 	byKey := map[traffic.Key]apiclient.Cooldown{}
 	for uid, cooldowns := range active {
 		p := t.Fleet.Get(uid)

@@ -59,6 +59,7 @@ func (r Reader) Pending(ctx context.Context, a *addons.Addon, sync *addons.GitSy
 	c.ChangedBy = attribution.Of(a).ID
 	c.LastCommit = promotion.LastCommit(sync, a)
 	c.Pinned = a.SourcePinned()
+
 	c.Earlier = a.Annotations[addons.AnnotationNewerWaits] != ""
 	if a.Spec.Source.Helm != nil {
 		c.Chart = plan.Revision

@@ -119,6 +119,7 @@ func TestARejectedFieldWaitsAndASoakedOneDoesNot(t *testing.T) {
 		if got := verdict(t, staging, true, running, at("production", "bad")); got.Cause != addons.HoldRejected {
 			t.Errorf("%s: the verdict on the rejected value is %+v, want a rejection", name, got)
 		}
+
 		if got := verdict(t, staging, true, running, at("production", "good")).Waits; got != "" {
 			t.Errorf("%s: the verdict on the soaked value is %q, want none", name, got)
 		}

@@ -53,6 +53,7 @@ func gitSyncOf(ctx context.Context, reader client.Reader, a *addons.Addon) (*add
 		return nil, nil //nolint:nilnil // nil means none
 	}
 	sync := &addons.GitSync{}
+
 	err := reader.Get(ctx, client.ObjectKey{Name: name}, sync)
 	if apierrors.IsNotFound(err) || meta.IsNoMatchError(err) {
 		return nil, nil //nolint:nilnil // deleting a GitSync leaves its Addons on their own
