@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
 	"slices"
 	"strings"
@@ -192,13 +193,15 @@ func TestGetAddonReturnsEveryField(t *testing.T) {
 		a.Status.History = append(a.Status.History, a.Status.History[0])
 		a.Status.History[0].Commit, a.Status.History[1].Purpose = "1234", addons.PurposeRollback
 		a.Status.History[0].Revision = strings.Repeat("5", 40)
-		a.Status.Hold = &addons.Hold{Cause: addons.HoldStalled, AskedIn: "staging", Message: "staging waits for an approval itself", Until: a.Status.NextTry}
+		a.Status.Hold = &addons.Hold{Cause: addons.HoldRejected, Message: "commit 1234 failed in staging", Until: a.Status.NextTry}
 		a.Status.Operation = "addon/demo/sync/1-3f9a1c2e"
 		a.Status.ReleaseHealth = &addons.ReleaseHealth{Result: addons.ReleaseHealthy}
 		a.Spec.Source = addons.AddonSource{Git: &addons.GitSource{Repo: "https://github.com/acme/platform"}}
 		a.Status.Revision = strings.Repeat("6", 40)
 		a.Status.Adopted = true
 		a.Status.Releases = []addons.ReleaseRecord{{Revision: a.Status.Revision, Commit: a.Status.Revision, Outcome: addons.OutcomeSucceeded}}
+	}), addon("asking", func(a *addons.Addon) {
+		a.Status.Hold = &addons.Hold{Cause: addons.HoldStalled, AskedIn: "staging", Message: "staging waits for an approval itself"}
 	}), &addons.GitSync{
 		ObjectMeta: metav1.ObjectMeta{Name: "platform"},
 		Spec:       addons.GitSyncSpec{Repo: "https://github.com/acme/platform"},
@@ -223,12 +226,13 @@ func TestGetAddonReturnsEveryField(t *testing.T) {
 	}
 	d, _ := openAPI(t, w)
 	documented := schemaOf(d, d.Components["schemas"]["AddonDetails"])
-	var answered []string
-	for field := range got {
-		answered = append(answered, field)
-	}
+
+	// A hold cannot be both a rejection and a question.
+	maps.Copy(got, w.do(http.MethodGet, "/v1/addons/asking", "").object(t))
+	answered := slices.Sorted(maps.Keys(got))
+
 	slices.Sort(documented)
-	slices.Sort(answered)
+
 	if diff := cmp.Diff(answered, documented); diff != "" {
 		t.Errorf("answered (-), documented (+):\n%s", diff)
 	}
