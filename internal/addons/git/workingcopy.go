@@ -85,7 +85,7 @@ func (s workingCopyStore) Config() (*config.Config, error) {
 	c := config.NewConfig()
 
 	text, err := util.ReadFile(s.Filesystem(), "config")
-	if err == nil {
+	if err == nil || errors.Is(err, fs.ErrNotExist) {
 		err = formatconfig.NewDecoder(bytes.NewReader(text)).Decode(c.Raw)
 	}
 
