@@ -2442,6 +2442,12 @@ spec:
                               It is empty if none does.
                             maxLength: 253
                             type: string
+                          unused:
+                            description: |-
+                              unused has the digests of the keys in substitute.from that no variable named. They show whether a key that a later
+                              release reads has changed.
+                            maxLength: 12288
+                            type: string
                         type: object
                       maxItems: 16
                       type: array

@@ -89,6 +89,11 @@ type SuppliedKeys struct {
 	// +kubebuilder:validation:MaxLength=12288
 	// +optional
 	Digests string `json:"digests,omitempty"`
+	// unused has the digests of the keys in substitute.from that no variable named. They show whether a key that a later
+	// release reads has changed.
+	// +kubebuilder:validation:MaxLength=12288
+	// +optional
+	Unused string `json:"unused,omitempty"`
 }
 
 // RunningSoak returns the newest record of the applied release, or a zero record.

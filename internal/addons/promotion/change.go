@@ -43,8 +43,6 @@ type Change struct {
 	// SameSource is true if the add-on already runs these inputs, so that the change comes from something else, such as
 	// a ConfigMap with values.
 	SameSource bool
-	// ChangesSecrets is true if the render has other secret inputs than the running one.
-	ChangesSecrets bool
 
 	// ConfigMaps are those that the add-on reads values or variables from. Keys has what it would read from them, and
 	// RunningKeys what its running release has read.
@@ -156,5 +154,5 @@ func (c Change) age(is func(Content) bool) (age time.Duration) {
 
 // ChangesKeys reports whether a ConfigMap key has changed since the running release read it.
 func (c Change) ChangesKeys() bool {
-	return !withKeys(nil, c.Keys).Equal(withKeys(nil, c.RunningKeys))
+	return len(changedKeys(c.RunningKeys, c.Keys)) > 0
 }

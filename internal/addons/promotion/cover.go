@@ -55,7 +55,7 @@ func (f *facts) gapOfInstall(i int) string {
 		return "runs the add-on with another chart"
 	case len(r.since) > 0:
 		return ""
-	case r.inputs.Content.Equal(sets.KeySet(f.change.Inputs)) && slices.Equal(r.Keys, f.change.Keys):
+	case r.inputs.Content.Equal(sets.KeySet(f.change.Inputs)) && withKeys(nil, r.Keys).Equal(withKeys(nil, f.change.Keys)):
 		return ""
 	}
 

@@ -290,7 +290,7 @@ func (f *facts) subject() int {
 
 // gotNothing reports whether release i has the inputs of the base, so that the change's commit has not affected it.
 func (f *facts) gotNothing(i int) bool {
-	return f.base >= 0 && i <= f.lastBase && slices.Equal(f.releases[i].Keys, f.releases[f.base].Keys)
+	return f.base >= 0 && i <= f.lastBase && len(changedKeys(f.releases[f.base].Keys, f.releases[i].Keys)) == 0
 }
 
 // lacking returns those of the edits that release i does not have. The entries of a text or list stand for the whole.

@@ -68,6 +68,8 @@ func PartID(name string) uint32 {
 // Rendering is a change as the cluster will run it.
 type Rendering struct {
 	Running, Proposed []Field
+	// Variables names those that the proposed render reads. It is nil if that is unknown.
+	Variables []string
 }
 
 // ChangesPublicFields reports whether the change affects more than values from Secrets and decryption.

@@ -264,18 +264,15 @@ func (f *facts) addConfigMapEdits(ctx context.Context, edits *Edits, before, aft
 
 	for _, name := range sets.List(suppliers) {
 		var (
-			values [4]Content
+			keys   [4][]addons.SuppliedKeys
 			points [4]Point
 		)
 
 		for side, list := range all {
-			if i := slices.IndexFunc(list, func(keys addons.SuppliedKeys) bool { return keys.Supplier == name }); i >= 0 {
-				values[side] = Decode(list[i].Digests)
-				points[side].Commit = list[i].Commit
-			}
+			keys[side], points[side] = suppliedBy(name, list)
 		}
 
-		changed := Differing(values[0], values[1]).Union(Differing(values[2], values[3]))
+		changed := changedKeys(keys[0], keys[1]).Union(changedKeys(keys[2], keys[3]))
 		if len(changed) == 0 {
 			continue
 		}
@@ -283,7 +280,7 @@ func (f *facts) addConfigMapEdits(ctx context.Context, edits *Edits, before, aft
 		input := []string{"the ConfigMaps of " + cmp.Or(name, "no add-on")}
 		edits.Changed = slices.Concat(edits.Changed, input)
 
-		if len(changed.Intersection(Differing(values[1], values[3]))) == 0 {
+		if len(changed.Intersection(Differing(allKeys(keys[1]), allKeys(keys[3])))) == 0 {
 			continue
 		}
 

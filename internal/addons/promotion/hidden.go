@@ -80,14 +80,6 @@ func (f *facts) standInsOf(inputs Content, keys []addons.SuppliedKeys) Content {
 	return values
 }
 
-func withKeys(inputs Content, supplied []addons.SuppliedKeys) Content {
-	for _, keys := range supplied {
-		inputs = inputs.Union(Decode(keys.Digests))
-	}
-
-	return inputs
-}
-
 // lacksHiddenValues reports whether this cluster does not get an input that release i has, and that changed a hidden field
 // in one of the releases from first to i.
 func (f *facts) lacksHiddenValues(first, i int) bool {

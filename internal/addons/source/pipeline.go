@@ -10,6 +10,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"k8s.io/apimachinery/pkg/util/sets"
 	"sigs.k8s.io/yaml"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
@@ -61,6 +62,8 @@ type pipelineOutput struct {
 	// modifies the objects sets it to nil, because the text would no longer match them.
 	folder   folder.Result
 	warnings []string
+	// variablesRead names the variables that substitution has looked up, whether or not they are defined.
+	variablesRead sets.Set[string]
 	// findings are those of the warnings that describe harm. See findings.go.
 	findings []harmgate.Finding
 	// sensitive holds the secret values to mask. inflated caches the rendered helmCharts of a kustomization. Both

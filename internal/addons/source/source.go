@@ -10,6 +10,7 @@ import (
 	"sync"
 
 	"helm.sh/helm/v3/pkg/release"
+	"k8s.io/apimachinery/pkg/util/sets"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
@@ -200,6 +201,10 @@ func (s *Sources) render(ctx context.Context, a *addons.Addon, in *inputs, known
 	}
 
 	s.recordFindings(a, p, &r, known)
+
+	if r.Known < 0 && a.Spec.Substitute != nil {
+		r.Variables = sets.List(p.variablesRead)
+	}
 
 	r.Commit = c.commit
 	r.Encrypted = p.encrypted

@@ -12,6 +12,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/fluxcd/pkg/envsubst"
+	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/utils/ptr"
 
 	"example.com/fairlead/internal/addons/manifest"
@@ -160,6 +161,7 @@ func (p *pipeline) evaluate(text string, strict bool) (out string, err error) {
 	}()
 	out, err = envsubst.Eval(text, func(name string) (string, bool) {
 		v, defined := p.in.variables[name]
+		p.readVariables(name)
 
 		p.substituted += len(v.Value)
 		if p.substituted > maxSubstituted {
@@ -188,6 +190,14 @@ func (p *pipeline) evaluate(text string, strict bool) (out string, err error) {
 		return "", fmt.Errorf("variables add more than %d MiB", maxSubstituted>>20)
 	}
 	return out, err
+}
+
+func (p *pipeline) readVariables(names ...string) {
+	if p.variablesRead == nil {
+		p.variablesRead = sets.New[string]()
+	}
+
+	p.variablesRead.Insert(names...)
 }
 
 // warnOfVariables warns if the folder's objects contain a ${NAME}, which will not be substituted. It is called only

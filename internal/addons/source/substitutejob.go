@@ -42,6 +42,8 @@ type substituteOutput struct {
 	Warnings    []string
 	Findings    []harmgate.Finding
 	Substituted int
+	// Read is pipeline.variablesRead.
+	Read []string
 }
 
 // substituteYAML substitutes variables in a YAML text, which place names.
@@ -75,6 +77,7 @@ func (p *pipeline) substituteIn(ctx context.Context, s substitution) (substituti
 	}, p.useSecret)
 	p.substituted = out.Substituted
 	p.findings = harmgate.Add(p.findings, out.Findings...)
+	p.readVariables(out.Read...)
 
 	for _, warning := range out.Warnings {
 		p.warn("%s", warning)
@@ -116,5 +119,8 @@ func runSubstitution(_ context.Context, in substituteInput, ask isolate.Ask[[]by
 		text, err = p.expand(in.Place, text)
 	}
 
-	return substituteOutput{substitution{Set: in.Set, Text: []byte(text)}, p.warnings, p.findings, p.substituted}, err
+	return substituteOutput{
+		substitution: substitution{Set: in.Set, Text: []byte(text)},
+		Warnings:     p.warnings, Findings: p.findings, Substituted: p.substituted, Read: p.variablesRead.UnsortedList(),
+	}, err
 }

@@ -68,6 +68,9 @@ type Render struct {
 	// ValueKeys maps a keyed digest of each of the chart's merged values, with its path, to the name to show for it, such as
 	// image.tag. It is nil if that is unknown, as for a folder of manifests or a render of 0.12.0. Content does not cover it.
 	ValueKeys map[string]string
+	// Variables names the variables that substitution looked up. It is nil without spec.substitute, and if that is unknown,
+	// as in a render of 0.12.0. Content does not cover it.
+	Variables []string
 	// Recipes is not used. It is retained so that a render of 0.12.0 keeps its digest.
 	Recipes map[string]string
 }
@@ -148,6 +151,7 @@ type storedRender struct {
 	Patterns       map[string]string `json:"patterns,omitzero"`
 	Lost           []string          `json:"lost,omitempty"`
 	ValueKeys      map[string]string `json:"valueKeys,omitzero"`
+	Variables      []string          `json:"variables,omitzero"`
 }
 
 // PutRender stores a render and returns its digest.
@@ -176,7 +180,7 @@ func (r Render) stored() (storedRender, error) {
 		Revision: r.Revision, Version: r.Version, Digest: r.Digest, Content: r.Content, Input: r.Input, Answers: r.Answers, Set: set,
 		Release: r.Release, Own: r.Own, Warnings: r.Warnings, Unpatched: r.Unpatched, Followed: r.Followed, Uncertain: r.Uncertain,
 		Rules: r.Rules, Corrects: r.Corrects, Tests: r.Tests, SucceededHooks: r.SucceededHooks, Recipes: r.Recipes,
-		Findings: r.Findings, Patches: r.Patches, Patterns: r.Patterns, Lost: r.Lost, ValueKeys: r.ValueKeys,
+		Findings: r.Findings, Patches: r.Patches, Patterns: r.Patterns, Lost: r.Lost, ValueKeys: r.ValueKeys, Variables: r.Variables,
 	}, err
 }
 
@@ -195,7 +199,7 @@ func (s Store) Render(ctx context.Context, addon string, d Digest) (Render, erro
 		Input: stored.Input, Answers: stored.Answers, Set: set, Release: stored.Release, Own: stored.Own, Warnings: stored.Warnings,
 		Unpatched: stored.Unpatched, Followed: stored.Followed, Uncertain: stored.Uncertain, Rules: stored.Rules, Corrects: stored.Corrects, Tests: stored.Tests,
 		SucceededHooks: stored.SucceededHooks, Recipes: stored.Recipes, Findings: stored.Findings, Patches: stored.Patches,
-		Patterns: stored.Patterns, Lost: stored.Lost, ValueKeys: stored.ValueKeys,
+		Patterns: stored.Patterns, Lost: stored.Lost, ValueKeys: stored.ValueKeys, Variables: stored.Variables,
 	}, nil
 }
 

@@ -1,7 +1,6 @@
 package follow
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"io/fs"
@@ -89,17 +88,18 @@ func (r Reader) Pending(ctx context.Context, a *addons.Addon, sync *addons.GitSy
 		c.Seen = []promotion.Version{{ContentRecord: addons.ContentRecord{At: metav1.NewTime(now.Add(-c.HeldFor))}, Content: sets.KeySet(c.Inputs)}}
 	}
 
-	if err := r.AddConfigMaps(ctx, &c, a); err != nil {
-		return c, err
-	}
-
 	proposed, err := r.Store.Render(ctx, a.Name, storage.Digest(plan.Render))
 	if err != nil {
 		return c, err
 	}
+
 	applied, err := r.applied(ctx, a)
+	if err != nil {
+		return c, err
+	}
+
 	c.Rendered = r.rendering(applied, proposed, from)
-	c.ChangesSecrets = !slices.EqualFunc(applied.Set.Sensitive, proposed.Set.Sensitive, bytes.Equal)
+	err = r.AddConfigMaps(ctx, &c, a)
 
 	return c, err
 }

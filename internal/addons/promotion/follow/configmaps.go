@@ -20,7 +20,7 @@ import (
 
 // This file reads the inputs that an add-on gets from ConfigMaps.
 
-// Of a ConfigMap with more keys than maxKeys, all count as one input. maxSuppliers must match the CRD schema.
+// If an add-on reads more than maxKeys variables of a ConfigMap, all count as one input. maxSuppliers must match the CRD schema.
 const maxKeys, maxSuppliers = 64, 16
 
 // reference is a ConfigMap that an add-on reads. key is empty if it reads all keys, as variables.
@@ -58,9 +58,9 @@ func ConfigMaps(spec *addons.AddonSpec, system string) (all []client.ObjectKey) 
 }
 
 // readKeys returns the digests of the keys that a reads, and the Addons that supply them. Its own ConfigMaps count by
-// their files instead.
-func (r Reader) readKeys(ctx context.Context, a *addons.Addon) (keys []addons.SuppliedKeys, suppliers []*addons.Addon, _ error) {
-	bySupplier := map[string]*digester{}
+// their files instead. variables names those that its render reads; if it is nil, all count as read.
+func (r Reader) readKeys(ctx context.Context, a *addons.Addon, variables []string) (keys []addons.SuppliedKeys, suppliers []*addons.Addon, _ error) {
+	bySupplier := map[string]*supplied{}
 
 	for _, ref := range referencesOf(&a.Spec, r.Sources.Namespace) {
 		configMap, err := r.configMap(account.With(ctx, a), ref.ObjectKey)
@@ -77,12 +77,16 @@ func (r Reader) readKeys(ctx context.Context, a *addons.Addon) (keys []addons.Su
 			name = ""
 		}
 
-		bySupplier[name] = cmp.Or(bySupplier[name], newDigester(ctx, nil))
-		bySupplier[name].configMap(configMap, ref.key)
+		bySupplier[name] = cmp.Or(bySupplier[name], &supplied{read: newDigester(ctx, nil), unused: newDigester(ctx, nil)})
+		bySupplier[name].add(configMap, ref.key, variables)
 	}
 
 	for _, name := range slices.Sorted(maps.Keys(bySupplier)) {
-		entry := addons.SuppliedKeys{Supplier: name, Digests: promotion.Encode(sets.KeySet(bySupplier[name].Inputs))}
+		entry := addons.SuppliedKeys{
+			Supplier: name,
+			Digests:  promotion.Encode(sets.KeySet(bySupplier[name].read.Inputs)),
+			Unused:   promotion.Encode(sets.KeySet(bySupplier[name].unused.Inputs)),
+		}
 		supplier := &addons.Addon{}
 
 		if name != "" {
@@ -103,22 +107,42 @@ func (r Reader) readKeys(ctx context.Context, a *addons.Addon) (keys []addons.Su
 	return keys, suppliers, nil
 }
 
-// configMap adds one key of a ConfigMap, or all if key is empty.
-func (d *digester) configMap(o *unstructured.Unstructured, key string) {
+// supplied has the keys in the ConfigMaps of one supplier.
+type supplied struct{ read, unused *digester }
+
+// add adds one key of a ConfigMap, or all its variables if key is empty. variables is as for readKeys.
+func (s *supplied) add(o *unstructured.Unstructured, key string, variables []string) {
 	data, _, _ := unstructured.NestedStringMap(o.Object, "data") // a missing ConfigMap has no keys
 	binary, _, _ := unstructured.NestedStringMap(o.Object, "binaryData")
 
 	all := map[string]string{}
 	maps.Copy(all, data)
 	maps.Copy(all, binary)
-	maps.DeleteFunc(all, func(name, _ string) bool { return key != "" && name != key })
 
-	if len(all) > maxKeys {
-		all = map[string]string{"": fmt.Sprintf("%q", all)}
+	if key != "" {
+		if value, found := all[key]; found {
+			s.read.add("ConfigMap key "+key, value)
+		}
+
+		return
 	}
 
-	for name, value := range all {
-		d.add("ConfigMap key "+name, value)
+	read := maps.Clone(all)
+	maps.DeleteFunc(read, func(name, _ string) bool { return variables != nil && !slices.Contains(variables, name) })
+
+	// A key without a digest counts as changed when a later release first reads it.
+	for _, name := range slices.Sorted(maps.Keys(all)) {
+		if _, isRead := read[name]; !isRead && len(s.unused.Inputs) < maxKeys {
+			s.unused.add("variable "+name, all[name])
+		}
+	}
+
+	if len(read) > maxKeys {
+		read = map[string]string{"": fmt.Sprintf("%q", read)}
+	}
+
+	for name, value := range read {
+		s.read.add("variable "+name, value)
 	}
 }
 
@@ -137,9 +161,10 @@ func (r Reader) configMap(ctx context.Context, key client.ObjectKey) (_ *unstruc
 	return object, err
 }
 
-// AddConfigMaps adds to a change what a would read from ConfigMaps, and the add-ons that deploy those.
+// AddConfigMaps adds to a change what a would read from ConfigMaps, and the add-ons that deploy those. The change must
+// have been rendered.
 func (r Reader) AddConfigMaps(ctx context.Context, c *promotion.Change, a *addons.Addon) error {
-	keys, suppliers, err := r.readKeys(ctx, a)
+	keys, suppliers, err := r.readKeys(ctx, a, c.Rendered.Variables)
 	if err != nil {
 		return err
 	}

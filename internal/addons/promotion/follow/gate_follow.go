@@ -61,12 +61,8 @@ func (g Gate) verdicts(ctx context.Context, a *addons.Addon, sync *addons.GitSyn
 		return []promotion.Verdict{{Waits: "cannot read the change because git, a ConfigMap or the stored render is unavailable; the worker's log has the error"}}
 	}
 
-	// No other cluster shares a rotated Secret. Of the keys in substitute.from, one that has changed since the last sync
-	// may be one that nothing reads, unless its change is being held.
-	readsAllKeys := slices.ContainsFunc(referencesOf(&a.Spec, ""), func(r reference) bool { return r.key == "" })
-	rotated := change.ChangesSecrets && change.HeldFor == 0 && readsAllKeys
-
-	if change.SameSource && !change.Rendered.ChangesPublicFields() && (rotated || !change.ChangesKeys()) {
+	// No other cluster shares a rotated Secret.
+	if change.SameSource && !change.Rendered.ChangesPublicFields() && !change.ChangesKeys() {
 		return nil
 	}
 

@@ -42,7 +42,17 @@ func (r Reader) Record(ctx context.Context, a *addons.Addon, next *addons.AddonS
 	}
 
 	readConfigMaps := func() ([]addons.SuppliedKeys, error) {
-		keys, _, err := r.readKeys(ctx, a)
+		if len(referencesOf(&a.Spec, "")) == 0 {
+			return nil, nil
+		}
+
+		render, err := r.stored(ctx, a, next.Rendered.Render)
+		if err != nil {
+			return nil, err
+		}
+
+		keys, _, err := r.readKeys(ctx, a, render.Variables)
+
 		return keys, err
 	}
 

@@ -32,6 +32,7 @@ type Reader struct {
 func (r Reader) rendering(applied, proposed storage.Render, from Source) *promotion.Rendering {
 	return &promotion.Rendering{
 		Running: fieldsOf(applied.Set, from.Credentials, r.Store.Hash), Proposed: fieldsOf(proposed.Set, from.Credentials, r.Store.Hash),
+		Variables: proposed.Variables,
 	}
 }
 
