@@ -262,7 +262,7 @@ func (f *File) parse(mode fs.FileMode) {
 		return
 	}
 
-	f.Template, f.Err = definition.ParseTemplate(f.Path, f.Text)
+	f.Template, f.Err = parseTemplate(f.Path, f.Text)
 	if f.Err == nil {
 		f.Definition, f.Err = f.Template.Resolve(nil, "", nil)
 	}

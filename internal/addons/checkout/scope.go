@@ -1,6 +1,7 @@
 package checkout
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/json"
 	"errors"
@@ -20,6 +21,11 @@ const DefaultClustersFile = "clusters.yaml"
 // parsedClusters caches clusters files by path and content, because a walk through history reads the same few again
 // for each commit and add-on.
 var parsedClusters = lru.New(16)
+
+// parsedTemplates does the same for the definitions of at most maxCachedTemplate bytes.
+var parsedTemplates = lru.New(64)
+
+const maxCachedTemplate = 8 << 10
 
 // Scope says for which cluster definitions are resolved. Cluster is empty if none is named.
 type Scope struct {
@@ -162,4 +168,22 @@ func (f *File) In(all *definition.Clusters, cluster string) File {
 	}
 
 	return out
+}
+
+func parseTemplate(file string, text []byte) (*definition.Template, error) {
+	key := [2]string{file, string(text)}
+	cached, _ := parsedTemplates.Get(key)
+
+	if t, found := cached.(*definition.Template); found {
+		return t, nil
+	}
+
+	t, err := definition.ParseTemplate(file, text)
+
+	// An alias can make a small text large.
+	if err == nil && len(text) <= maxCachedTemplate && !bytes.ContainsRune(text, '&') {
+		parsedTemplates.Add(key, t)
+	}
+
+	return t, err
 }

@@ -3,7 +3,6 @@ package git
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"io/fs"
 	"net/http"
 	"regexp"
@@ -14,6 +13,7 @@ import (
 	"github.com/go-git/go-git/v5/plumbing"
 	"github.com/go-git/go-git/v5/plumbing/object"
 	"github.com/go-git/go-git/v5/plumbing/storer"
+	"k8s.io/utils/lru"
 
 	"example.com/fairlead/internal/pkg/fetch"
 )
@@ -54,6 +54,8 @@ type Reader struct {
 	waits    fetch.RateLimits
 	// apiWaits are separate, so that a limit of a host's API delays no fetch.
 	apiWaits fetch.RateLimits
+	// localCaches has a cache.Object for the path of a local repository.
+	localCaches *lru.Cache
 
 	mu             sync.Mutex
 	cachedListings map[string]listing
@@ -88,14 +90,6 @@ func (r *Reader) Files(ctx context.Context, repo, commit string, c *fetch.Creden
 	return p.Files(ctx, commit)
 }
 
-func (r *Reader) localTree(at location, commit string) (*tree, error) {
-	store, err := localStore(at.path)
-	if err != nil {
-		return nil, fmt.Errorf("open repository %s: %w", at, classify(err))
-	}
-	return r.filesOf(store, at, commit)
-}
-
 // filesOf returns the files of a commit in store.
 func (r *Reader) filesOf(store storer.EncodedObjectStorer, at location, commit string) (*tree, error) {
 	found, err := object.GetCommit(store, plumbing.NewHash(commit))
@@ -121,6 +115,7 @@ func (r *Reader) prepare() {
 	if r.Now == nil {
 		r.Now = time.Now
 	}
+	r.localCaches = lru.New(maxLocalCaches)
 	r.key, r.apps = newKey(), map[Access]*ghinstallation.Transport{}
 	r.cachedListings, r.slots, r.held = map[string]listing{}, map[string]*slot{}, map[string]int{}
 }
