@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// This file is the oracle for the syncs that nobody approved. It compares their notes with what the clusters really ran.
+// This file is the oracle for the syncs that had no approval. It compares their notes with what the clusters really ran.
 
 var evidenceNote = regexp.MustCompile(`soaked in (\w+) as (\w+), from (\S+Z) to (\S+Z)`)
 
