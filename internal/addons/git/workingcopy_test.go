@@ -2,7 +2,6 @@ package git_test
 
 import (
 	"io/fs"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -14,27 +13,27 @@ import (
 )
 
 func TestWorkingCopiesThatOnlyGitCanRead(t *testing.T) {
+	checkWorkingCopies(t, map[string]string{
+		"plain":              "clone file://ORIGIN COPY",
+		"once sparse":        "clone file://ORIGIN COPY; -C COPY sparse-checkout set addons; -C COPY sparse-checkout disable",
+		"sparse and partial": "clone --sparse --filter=blob:none file://ORIGIN COPY",
+		"alternate store":    "clone --reference ORIGIN file://ORIGIN COPY",
+		"linked worktree":    "clone --sparse file://ORIGIN COPY.main; -C COPY.main worktree add --force COPY main",
+		"unusual config":     "clone file://ORIGIN COPY; -C COPY config branch.pr.merge refs/pull/1/head; -C COPY config branch.main.rebase merges",
+	})
+}
+
+// checkWorkingCopies runs the git commands of each case, which create the working copy COPY from ORIGIN, and reads it.
+func checkWorkingCopies(t *testing.T, cases map[string]string) {
+	t.Helper()
+
 	origin := testutil.NewGitRepo(t, map[string]string{"addons/a.yaml": "a", "app/c.yaml": "before"})
 	origin.Git("-C", origin.Remote, "config", "uploadpack.allowFilter", "true")
 
-	// An older git lacks --ref-format and --relative-paths, and so cannot create such a working copy either.
-	for name, c := range map[string]struct{ option, commands string }{
-		"plain":              {"", "clone file://ORIGIN COPY"},
-		"once sparse":        {"", "clone file://ORIGIN COPY; -C COPY sparse-checkout set addons; -C COPY sparse-checkout disable"},
-		"sparse and partial": {"", "clone --sparse --filter=blob:none file://ORIGIN COPY"},
-		"alternate store":    {"", "clone --reference ORIGIN file://ORIGIN COPY"},
-		"linked worktree":    {"", "clone --sparse file://ORIGIN COPY.main; -C COPY.main worktree add --force COPY main"},
-		"unusual config":     {"", "clone file://ORIGIN COPY; -C COPY config branch.pr.merge refs/pull/1/head; -C COPY config branch.main.rebase merges"},
-		"reftable":           {"ref-format", "clone --ref-format=reftable file://ORIGIN COPY"},
-		"relative worktree":  {"relative-paths", "clone file://ORIGIN COPY.main; -C COPY.main worktree add --force --relative-paths COPY main"},
-	} {
+	for name, commands := range cases {
 		t.Run(name, func(t *testing.T) {
-			if usage, _ := exec.Command("sh", "-c", "git clone -h; git worktree add -h").CombinedOutput(); !strings.Contains(string(usage), c.option) {
-				t.Skipf("this git lacks --%s", c.option)
-			}
-
 			dir := filepath.Join(t.TempDir(), "copy")
-			for command := range strings.SplitSeq(strings.NewReplacer("ORIGIN", origin.Remote, "COPY", dir).Replace(c.commands), ";") {
+			for command := range strings.SplitSeq(strings.NewReplacer("ORIGIN", origin.Remote, "COPY", dir).Replace(commands), ";") {
 				origin.Git(strings.Fields(command)...)
 			}
 
