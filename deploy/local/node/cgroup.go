@@ -10,12 +10,14 @@ import (
 	"slices"
 	"syscall"
 	"time"
+
+	"github.com/prometheus/procfs"
 )
 
 // cgroups returns the node's root cgroup in each hierarchy of the host. kubelet creates all of its cgroups
 // below these.
 func (n *Node) cgroups() []string {
-	hierarchies, err := hierarchies(mountInfo)
+	hierarchies, err := hierarchies(procfs.GetMounts)
 	if err != nil {
 		return nil // makeCgroups reports this error
 	}
@@ -27,7 +29,7 @@ func (n *Node) cgroups() []string {
 }
 
 func (n *Node) makeCgroups(ctx context.Context) error {
-	if _, err := hierarchies(mountInfo); err != nil {
+	if _, err := hierarchies(procfs.GetMounts); err != nil {
 		return err
 	}
 	for _, dir := range n.cgroups() {
@@ -87,15 +89,15 @@ func removeTree(root string) error {
 }
 
 // hierarchies returns the mount points of cgroup v1 controllers and of cgroup v2.
-func hierarchies(file string) ([]string, error) {
-	mounts, err := readMounts(file)
+func hierarchies(getMounts func() ([]*procfs.MountInfo, error)) ([]string, error) {
+	mounts, err := getMounts()
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("list mounts: %w", err)
 	}
 	var found []string
 	for _, m := range mounts {
-		if m.fsType == "cgroup" || m.fsType == "cgroup2" {
-			found = append(found, m.point)
+		if m.FSType == "cgroup" || m.FSType == "cgroup2" {
+			found = append(found, m.MountPoint)
 		}
 	}
 	if len(found) == 0 {

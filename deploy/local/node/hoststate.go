@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/prometheus/procfs"
 	"golang.org/x/sys/unix"
 )
 
@@ -120,11 +121,12 @@ func unmountNamespaceDir() error {
 
 // mounted reports whether dir is a mount point.
 func mounted(dir string) (bool, error) {
-	mounts, err := readMounts(mountInfo)
+	mounts, err := procfs.GetMounts()
 	if err != nil {
-		return false, err
+		return false, fmt.Errorf("list mounts: %w", err)
 	}
-	return slices.ContainsFunc(mounts, func(m mount) bool { return m.point == dir }), nil
+
+	return slices.ContainsFunc(mounts, func(m *procfs.MountInfo) bool { return m.MountPoint == dir }), nil
 }
 
 func restoreSetting(name, value string) error {

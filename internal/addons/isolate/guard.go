@@ -21,7 +21,7 @@ func guardContainer(ctx context.Context, ceiling int64) {
 		switch {
 		case anonymousMemory(os.Getpid()) <= maxSmall:
 		case container == nil:
-			container = findCgroup("/")
+			container = findCgroup()
 		case container.used() > ceiling:
 			os.Exit(exitFull)
 		}

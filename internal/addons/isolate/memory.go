@@ -1,12 +1,16 @@
 package isolate
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
+
+	"github.com/prometheus/procfs"
 )
 
 // noLimit is above every real limit, and below the number with which cgroup v1 says that there is none.
@@ -19,24 +23,31 @@ type cgroup struct {
 	counters []string
 }
 
-// findCgroup returns the cgroup with the lowest limit on this process, or nil. root is that of the file system.
-func findCgroup(root string) (lowest *cgroup) {
-	memberships, _ := os.ReadFile(filepath.Join(root, "proc/self/cgroup")) // #nosec G304 -- a fixed name; only Linux has it
+// findCgroup returns the cgroup with the lowest limit on this process, or nil.
+func findCgroup() *cgroup {
+	self, err := procfs.Self()
+	if err != nil {
+		return nil // only Linux has /proc
+	}
 
-	for line := range strings.Lines(string(memberships)) {
-		_, membership, _ := strings.Cut(strings.TrimSpace(line), ":")
-		controllers, path, _ := strings.Cut(membership, ":")
+	memberships, _ := self.Cgroups() // fails on a kernel without cgroups
 
-		mount := cgroup{dir: "sys/fs/cgroup", limitFile: "memory.max", counters: []string{"anon", "shmem"}}
-		if slices.Contains(strings.Split(controllers, ","), "memory") {
-			mount = cgroup{dir: "sys/fs/cgroup/memory", limitFile: "memory.limit_in_bytes", counters: []string{"total_rss", "total_shmem"}}
-		} else if controllers != "" {
+	return lowestCgroup("/sys/fs/cgroup", memberships)
+}
+
+// lowestCgroup returns the cgroup with the lowest limit, or nil. root is where the hierarchies are mounted.
+func lowestCgroup(root string, memberships []procfs.Cgroup) (lowest *cgroup) {
+	for _, membership := range memberships {
+		mount := cgroup{limitFile: "memory.max", counters: []string{"anon", "shmem"}}
+		if slices.Contains(membership.Controllers, "memory") {
+			mount = cgroup{dir: "memory", limitFile: "memory.limit_in_bytes", counters: []string{"total_rss", "total_shmem"}}
+		} else if len(membership.Controllers) > 0 {
 			continue
 		}
 
 		// The limit may be that of an ancestor. A container may also have its own cgroup mounted as the top one.
 		dir := filepath.Join(root, mount.dir)
-		for name := range strings.SplitSeq(path, "/") {
+		for name := range strings.SplitSeq(membership.Path, "/") {
 			dir = filepath.Join(dir, name)
 
 			if c := (&cgroup{dir: dir, limitFile: mount.limitFile, counters: mount.counters}); c.limit() < lowest.limit() {
@@ -60,42 +71,41 @@ func (c *cgroup) limit() int64 {
 	return min(limit, noLimit)
 }
 
-// used returns the bytes that all processes of the cgroup occupy.
-func (c *cgroup) used() int64 { return sumCounters(filepath.Join(c.dir, "memory.stat"), c.counters...) }
-
-// peak returns the process's peak resident memory in bytes.
-func (p *Process) peak() int64 { return processMemory(p.cmd.Process.Pid, "VmHWM:") }
-
-// anonymousMemory returns the resident bytes of a process, without the pages of the program, which all children share.
-func anonymousMemory(pid int) int64 { return processMemory(pid, "RssAnon:") }
-
-// processMemory returns 0 once the process begins to exit, and on systems without Linux's /proc.
-func processMemory(pid int, counter string) int64 {
-	return statusMemory(fmt.Sprintf("/proc/%d/status", pid), counter)
-}
-
-// statusMemory returns a counter of a process's status file in bytes. gVisor reports resident memory only as VmRSS.
-func statusMemory(file, counter string) int64 {
-	kib := sumCounters(file, counter)
-	if kib == 0 {
-		kib = sumCounters(file, "VmRSS:")
-	}
-
-	return kib << 10
-}
-
-// sumCounters adds up the numbers that follow names at the start of a line. Missing ones count as 0.
-func sumCounters(file string, names ...string) (sum int64) {
-	text, _ := os.ReadFile(file) // #nosec G304 -- a file of the kernel
+// used returns the bytes that all processes of the cgroup occupy. Missing counters count as 0.
+func (c *cgroup) used() (sum int64) {
+	text, _ := os.ReadFile(filepath.Join(c.dir, "memory.stat"))
 
 	for line := range strings.Lines(string(text)) {
-		if end := strings.IndexAny(line, " \t"); end > 0 && slices.Contains(names, line[:end]) {
-			var n int64
-
-			_, _ = fmt.Sscan(line[end:], &n)
+		if name, value, _ := strings.Cut(line, " "); slices.Contains(c.counters, name) {
+			n, _ := strconv.ParseInt(strings.TrimSpace(value), 10, 64)
 			sum += n
 		}
 	}
 
 	return sum
+}
+
+// peak returns the process's peak resident memory in bytes.
+func (p *Process) peak() int64 { return readMemory(procfs.NewProc(p.cmd.Process.Pid)).peak }
+
+// anonymousMemory returns the resident bytes of a process, without the pages of the program, which all children share.
+func anonymousMemory(pid int) int64 { return readMemory(procfs.NewProc(pid)).anonymous }
+
+// residentMemory is the memory of a process, in bytes.
+type residentMemory struct{ peak, anonymous int64 }
+
+// readMemory takes the results of procfs.NewProc. It returns zeros once the process begins to exit, and on systems
+// without Linux's /proc.
+func readMemory(process procfs.Proc, err error) residentMemory {
+	if err != nil {
+		return residentMemory{}
+	}
+
+	status, _ := process.NewStatus() // empty after an error
+
+	// gVisor reports resident memory only as VmRSS.
+	return residentMemory{
+		peak:      int64(cmp.Or(status.VmHWM, status.VmRSS)),   // #nosec G115 -- far below the limit
+		anonymous: int64(cmp.Or(status.RssAnon, status.VmRSS)), // #nosec G115 -- far below the limit
+	}
 }

@@ -73,7 +73,7 @@ func Enable(f *pflag.FlagSet) error {
 
 	shared.locked(func() {
 		shared.setting = setting.Value()
-		shared.container = findCgroup("/")
+		shared.container = findCgroup()
 	})
 
 	all[1].Idle = buildIdle

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"testing"
 	"testing/fstest"
+
+	"github.com/prometheus/procfs"
 )
 
 func TestTasksShareTheMemory(t *testing.T) {
@@ -56,22 +58,28 @@ func TestContainerLimitIsFoundAndThePageCacheIgnored(t *testing.T) {
 		statV2 = "anon 30\nfile 900\nshmem 4\nanon_thp 20\ninactive_anon 30\n"
 	)
 
+	v1 := func(controller, path string) []procfs.Cgroup {
+		return []procfs.Cgroup{{Controllers: []string{controller}, Path: path}}
+	}
+	v2 := func(path string) []procfs.Cgroup { return []procfs.Cgroup{{Path: path}} }
+
 	for _, c := range []struct {
-		name, memberships string
-		files             map[string]string
-		want              int64
+		name        string
+		memberships []procfs.Cgroup
+		files       map[string]string
+		want        int64
 	}{
-		{"v2 in a namespace", "0::/\n", map[string]string{"memory.max": "1000\n", "memory.stat": statV2}, 1000},
-		{"v2 below a lower limit", "0::/a/b\n", map[string]string{"a/memory.max": "1000\n", "a/memory.stat": statV2, "a/b/memory.max": "2000\n"}, 1000},
-		{"v2 without a limit", "0::/\n", map[string]string{"memory.max": "max\n"}, noLimit},
-		{"v1 on a host", "5:cpu:/\n4:memory:/a\n0::/\n", map[string]string{"memory/a/memory.limit_in_bytes": "1000\n", "memory/a/memory.stat": statV1}, 1000},
-		{"v1 in a container", "4:memory:/kubepods/a\n", map[string]string{"memory/memory.limit_in_bytes": "1000\n", "memory/memory.stat": statV1}, 1000},
-		{"v1 without a limit", "4:memory:/\n", map[string]string{"memory/memory.limit_in_bytes": "9223372036854771712\n"}, noLimit},
-		{"no cgroups", "", nil, noLimit},
+		{"v2 in a namespace", v2("/"), map[string]string{"memory.max": "1000\n", "memory.stat": statV2}, 1000},
+		{"v2 below a lower limit", v2("/a/b"), map[string]string{"a/memory.max": "1000\n", "a/memory.stat": statV2, "a/b/memory.max": "2000\n"}, 1000},
+		{"v2 without a limit", v2("/"), map[string]string{"memory.max": "max\n"}, noLimit},
+		{"v1 on a host", slices.Concat(v1("cpu", "/"), v1("memory", "/a"), v2("/")), map[string]string{"memory/a/memory.limit_in_bytes": "1000\n", "memory/a/memory.stat": statV1}, 1000},
+		{"v1 in a container", v1("memory", "/kubepods/a"), map[string]string{"memory/memory.limit_in_bytes": "1000\n", "memory/memory.stat": statV1}, 1000},
+		{"v1 without a limit", v1("memory", "/"), map[string]string{"memory/memory.limit_in_bytes": "9223372036854771712\n"}, noLimit},
+		{"no cgroups", nil, nil, noLimit},
 	} {
-		files := fstest.MapFS{"proc/self/cgroup": {Data: []byte(c.memberships)}}
+		files := fstest.MapFS{}
 		for name, text := range c.files {
-			files["sys/fs/cgroup/"+name] = &fstest.MapFile{Data: []byte(text)}
+			files[name] = &fstest.MapFile{Data: []byte(text)}
 		}
 
 		root := t.TempDir()
@@ -79,7 +87,7 @@ func TestContainerLimitIsFoundAndThePageCacheIgnored(t *testing.T) {
 			t.Fatal(err)
 		}
 
-		found := findCgroup(root)
+		found := lowestCgroup(root, c.memberships)
 		if got := found.limit(); got != c.want {
 			t.Errorf("%s: limit = %d, want %d", c.name, got, c.want)
 		}
