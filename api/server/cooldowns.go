@@ -57,7 +57,7 @@ func (s *server) startCooldown(w http.ResponseWriter, r *http.Request, e *lease.
 		target, err = targetOf(body.Target)
 	}
 
-	// A restored cooldown retains its author, who is nobody if a report started it.
+	// A restored cooldown retains its author. The author is empty if a report started the cooldown.
 	setBy := httpapi.CallerOf(r).Name
 
 	restores := r.URL.Query().Has("setBy")

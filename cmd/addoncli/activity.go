@@ -46,7 +46,7 @@ object, which may have been deleted. A pool's name includes its members.`,
 			return err
 		}
 		if page.Warning != "" {
-			cmd.PrintErrln("warning:", sanitize(page.Warning))
+			cmd.PrintErrln("warning:", text.Printable(page.Warning))
 		}
 		if o == cli.JSON {
 			return cli.PrintJSON(cmd.OutOrStdout(), page)
@@ -87,7 +87,7 @@ func activityOfSeveral(cmd *cobra.Command, clusters []*contexts.Cluster, filter 
 
 	for i, c := range clusters {
 		if pages[i].Warning != "" {
-			c.Warn("warning:", sanitize(pages[i].Warning))
+			c.Warn("warning:", text.Printable(pages[i].Warning))
 		}
 
 		more = more || pages[i].More
@@ -134,7 +134,7 @@ func activityCells(e client.Activity) []string {
 	cause := formatApprover(client.AddonSync{Who: cmp.Or(e.Who, "automatic"), Verified: !e.Unverified})
 	message := oneLine(text.Joined(commitOf(e.Commit, e.Author, e.Subject), e.Message)) + linkOf(cmp.Or(e.PullRequestURL, e.CommitURL))
 
-	return []string{formatTime(e.Time), e.Action, e.Outcome, cell(objectOf(e)), cause, message, sanitize(e.Workflow) + linkOf(e.WorkflowURL)}
+	return []string{formatTime(e.Time), e.Action, e.Outcome, cell(objectOf(e)), cause, message, text.Printable(e.Workflow) + linkOf(e.WorkflowURL)}
 }
 
 func objectOf(e client.Activity) string {

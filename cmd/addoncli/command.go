@@ -11,6 +11,7 @@ import (
 
 	"example.com/fairlead/cmd/cli"
 	"example.com/fairlead/cmd/contexts"
+	"example.com/fairlead/internal/pkg/text"
 )
 
 const listHint = "; fairlead addon list lists them"
@@ -67,7 +68,7 @@ func (c commands) attended(cmd *cobra.Command) bool {
 
 // contextFlag returns the flag that selects the named context, quoted for a shell.
 func contextFlag(name string) string {
-	return "--context '" + strings.ReplaceAll(sanitize(name), "'", `'\''`) + "'"
+	return "--context '" + strings.ReplaceAll(text.Printable(name), "'", `'\''`) + "'"
 }
 
 func (c commands) coloured(w io.Writer) bool {

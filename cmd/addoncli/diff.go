@@ -13,6 +13,7 @@ import (
 	"example.com/fairlead/api/client"
 	"example.com/fairlead/cmd/cli"
 	"example.com/fairlead/cmd/contexts"
+	"example.com/fairlead/internal/pkg/text"
 )
 
 // refreshAttempts bounds the refresh requests of a diff. The API waits 10 seconds for each.
@@ -71,7 +72,7 @@ func (c commands) diffPending(ctx context.Context, api *client.Client, cmd *cobr
 	}
 
 	if before.Definition != "" {
-		defer cmd.PrintErrf("the compared definition is %s; `addon sync` reads newer commits\n", sanitize(before.Definition))
+		defer cmd.PrintErrf("the compared definition is %s; `addon sync` reads newer commits\n", text.Printable(before.Definition))
 	}
 
 	synced, err := comparePending(ctx, api, before, cmd.PrintErrln, func() error { return c.printPlan(ctx, api, cmd, name, asJSON) })
@@ -95,7 +96,7 @@ func comparePending(ctx context.Context, api *client.Client, before client.Addon
 	// Warn if the refresh failed and a plan was printed anyway. Also warn, with or without a plan, if the token
 	// lacks the operator scope: such a token cannot refresh, so the command shows the last reconcile's result.
 	if err == nil && refreshErr != nil || errors.Is(refreshErr, client.ErrForbidden) {
-		warn("warning: this comparison may be out of date: " + sanitize(refreshErr.Error()))
+		warn("warning: this comparison may be out of date: " + text.Printable(refreshErr.Error()))
 	}
 	if !errors.Is(err, client.ErrNoPlan) {
 		return nil, err
@@ -105,7 +106,7 @@ func comparePending(ctx context.Context, api *client.Client, before client.Addon
 		return nil, fmt.Errorf("cannot compare add-on %s with the cluster: %w", before.Name, unconfirmed)
 	}
 	if last := latestSync(now.History); last != latestSync(before.History) {
-		warn("a sync just finished: " + sanitize(last.Message))
+		warn("a sync just finished: " + text.Printable(last.Message))
 	}
 
 	return &now, err
@@ -115,7 +116,7 @@ func comparePending(ctx context.Context, api *client.Client, before client.Addon
 // message, so the warning is skipped if that message contains it.
 func printWarning(cmd *cobra.Command, a client.AddonDetails, asJSON bool) {
 	if a.Warning != "" && (asJSON || !strings.Contains(a.Message, a.Warning)) {
-		cmd.PrintErrln("warning: " + sanitize(a.Warning))
+		cmd.PrintErrln("warning: " + text.Printable(a.Warning))
 	}
 }
 
@@ -152,8 +153,8 @@ func (c commands) printPlan(ctx context.Context, api *client.Client, cmd *cobra.
 	return c.writePlan(cmd, text)
 }
 
-func (c commands) writePlan(cmd *cobra.Command, text []byte) error {
-	shown := sanitize(string(text))
+func (c commands) writePlan(cmd *cobra.Command, plan []byte) error {
+	shown := text.Printable(string(plan))
 
 	// The last line has the command that approves the plan. When pasted, it must act on the same cluster.
 	if name := contexts.Named(cmd.Flags()); name != "" {

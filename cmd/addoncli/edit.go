@@ -13,6 +13,7 @@ import (
 
 	"example.com/fairlead/api/client"
 	"example.com/fairlead/cmd/cli"
+	"example.com/fairlead/internal/pkg/text"
 )
 
 // gitCommands are the commands that read and commit definitions.
@@ -78,7 +79,7 @@ proposed an edit that is not merged yet, the command starts from that text, and 
 		}
 
 		if p := current.Proposal; p != nil {
-			cmd.PrintErrf("note: this edit starts from an open proposal, and not from the branch: %s\n", sanitize(p.Summary()))
+			cmd.PrintErrf("note: this edit starts from an open proposal, and not from the branch: %s\n", text.Printable(p.Summary()))
 		}
 
 		out := c.commitPrinter(cmd)

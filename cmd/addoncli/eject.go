@@ -10,6 +10,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/wait"
 
 	"example.com/fairlead/api/client"
+	"example.com/fairlead/internal/pkg/text"
 )
 
 // ejectTimeout is how long to wait for an eject. It allows for a git sync and the download of the chart.
@@ -48,11 +49,11 @@ in a Secret in the release namespace. For an add-on defined in git, the removal 
 		}
 
 		if reach != nil {
-			cmd.PrintErrln(sanitize(reach.Summary()) + "; only this cluster gets Helm's record")
+			cmd.PrintErrln(text.Printable(reach.Summary()) + "; only this cluster gets Helm's record")
 		}
 
 		cmd.PrintErrf("Helm's record will hold all values, including valuesFrom, in namespace %s, and helm uninstall can delete volumes%s\n",
-			sanitize(a.Namespace), dependentsWarning(a))
+			text.Printable(a.Namespace), dependentsWarning(a))
 
 		if prompts {
 			if err := confirmRemoval(cmd, reach); err != nil {
@@ -66,7 +67,7 @@ in a Secret in the release namespace. For an add-on defined in git, the removal 
 		if err := c.awaitEjected(ctx, api, a); err != nil {
 			return err
 		}
-		_, err = fmt.Fprintf(cmd.OutOrStdout(), "add-on %s now belongs to Helm; see helm list --namespace %s\n", a.Name, sanitize(a.Namespace))
+		_, err = fmt.Fprintf(cmd.OutOrStdout(), "add-on %s now belongs to Helm; see helm list --namespace %s\n", a.Name, text.Printable(a.Namespace))
 		return err
 	})
 }
@@ -78,7 +79,7 @@ func (c commands) awaitEjected(ctx context.Context, api *client.Client, before c
 		case errors.Is(err, client.ErrUnknownAddon), err == nil && a.UID != before.UID:
 			return true, nil
 		case err == nil && a.Deleting && a.Phase == phaseError:
-			return false, errors.New(sanitize(a.Message))
+			return false, errors.New(text.Printable(a.Message))
 		}
 		return false, err
 	})

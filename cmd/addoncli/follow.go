@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"example.com/fairlead/api/client"
+	"example.com/fairlead/internal/pkg/text"
 )
 
 // Phases in which a sync can end.
@@ -143,7 +144,7 @@ func (w *syncWatcher) ended(a client.AddonDetails) (bool, error) {
 	case last == client.AddonSync{}:
 	case last.Outcome == client.SyncStopped && a.WaitingFor == waitingForFreeze: // the sync resumes afterwards
 	case last.Outcome != client.SyncSucceeded:
-		return true, fmt.Errorf("the sync of add-on %s %s: %s", w.name, describeOutcome(last.Outcome), sanitize(last.Message))
+		return true, fmt.Errorf("the sync of add-on %s %s: %s", w.name, describeOutcome(last.Outcome), text.Printable(last.Message))
 	case a.Rollback != nil && !a.Rollback.Automatic: // the rollback succeeded; do not wait for Synced, because the add-on stays OutOfSync
 		return w.judgeRelease(a)
 	}
@@ -194,9 +195,9 @@ func (w *syncWatcher) judgeRelease(a client.AddonDetails) (bool, error) {
 	case release.Result == client.ReleasePending:
 		return false, nil
 	case release.Result == client.ReleaseUnhealthy:
-		return true, fmt.Errorf("the release of add-on %s is applied, but %s", w.name, sanitize(release.Message))
+		return true, fmt.Errorf("the release of add-on %s is applied, but %s", w.name, text.Printable(release.Message))
 	case a.Health == "Degraded": // it has passed, and has failed since
-		return true, fmt.Errorf("the release of add-on %s is applied, but Degraded: %s", w.name, sanitize(a.HealthMessage))
+		return true, fmt.Errorf("the release of add-on %s is applied, but Degraded: %s", w.name, text.Printable(a.HealthMessage))
 	}
 
 	return latestRelease(a).Tests != testsPending, nil
@@ -214,5 +215,5 @@ func describeOutcome(o string) string {
 	case client.SyncStopped:
 		return "stopped"
 	}
-	return "ended as " + sanitize(o)
+	return "ended as " + text.Printable(o)
 }

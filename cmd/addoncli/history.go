@@ -43,7 +43,7 @@ WORKFLOW names the sync in Temporal, with a link if the API knows the UI's addre
 		t := cli.NewTable(cmd.OutOrStdout(), "WHEN", "REVISION", "PLAN", "WHO", "OUTCOME", "MESSAGE", "WORKFLOW")
 		for _, h := range a.History {
 			t.Row(formatTime(h.At), cell(cmp.Or(h.Version, a.Origin(h.Revision).ID)), text.Head(cell(h.PlanHash), hashWidth, "…"), formatApprover(h), h.Outcome, cell(text.Joined(commitOf(h.Commit, h.Author, h.Subject), h.Message))+linkOf(cmp.Or(h.PullRequestURL, h.CommitURL)),
-				sanitize(h.Workflow)+linkOf(h.WorkflowURL))
+				text.Printable(h.Workflow)+linkOf(h.WorkflowURL))
 		}
 		return t.Flush()
 	})
@@ -57,4 +57,4 @@ func formatApprover(h client.AddonSync) string {
 }
 
 // linkOf returns the suffix that links a row's commit or workflow.
-func linkOf(url string) string { return strings.TrimRight(" "+sanitize(url), " ") }
+func linkOf(url string) string { return strings.TrimRight(" "+text.Printable(url), " ") }

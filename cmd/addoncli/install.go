@@ -15,6 +15,7 @@ import (
 
 	"example.com/fairlead/api/client"
 	"example.com/fairlead/cmd/cli"
+	"example.com/fairlead/internal/pkg/text"
 )
 
 const flagThisCluster = "this-cluster"
@@ -36,7 +37,7 @@ func (c commands) catalog() *cobra.Command {
 			for _, f := range e.Fields {
 				keys = append(keys, f.Key)
 			}
-			t.Row(e.ID, cell(e.Category), cell(e.Helm.Version), sanitize(strings.Join(keys, ", ")))
+			t.Row(e.ID, cell(e.Category), cell(e.Helm.Version), text.Printable(strings.Join(keys, ", ")))
 		}
 		return t.Flush()
 	})
@@ -144,7 +145,7 @@ func (in *installOptions) chooseClusters(ctx context.Context, api *client.Client
 
 	question := fmt.Sprintf("Install it in this cluster only (%s), or in all (also %s)? [this/all]", trial.PossibleReach.Here, strings.Join(others, ", "))
 
-	answer, err := cli.Answer(out.cmd, sanitize(question))
+	answer, err := cli.Answer(out.cmd, text.Printable(question))
 	if err == nil && answer != "this" && answer != "all" {
 		return fmt.Errorf("canceled; answer this or all, or pass --%s or --%s", flagThisCluster, flagAllClusters)
 	}

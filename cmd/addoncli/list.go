@@ -126,7 +126,7 @@ func printProposals(w io.Writer, proposals []client.Proposal) error {
 	t := cli.NewTable(w, "PROPOSED", "ACTION", "AUTHOR", "PULL-REQUEST", "PROBLEM")
 
 	for _, p := range proposals {
-		t.Row(cell(p.Addon), cell(p.Verb), cell(p.Author), sanitize(p.Place()), oneLine(p.Problem()))
+		t.Row(cell(p.Addon), cell(p.Verb), cell(p.Author), text.Printable(p.Place()), oneLine(p.Problem()))
 	}
 
 	return t.Flush()

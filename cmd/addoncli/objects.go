@@ -65,17 +65,17 @@ func printObjects(w io.Writer, o cli.Output, all []client.ObjectHealth) error {
 	}
 	t := cli.NewTable(w, "OBJECT", "NAMESPACE", "HEALTH", "MESSAGE")
 	for _, h := range all {
-		t.Row(sanitize(strings.ToLower(h.Kind)+"/"+h.Name), h.Namespace, h.Health, oneLine(h.Message))
+		t.Row(text.Printable(strings.ToLower(h.Kind)+"/"+h.Name), h.Namespace, h.Health, oneLine(h.Message))
 
 		for _, pod := range h.FailingPods() {
-			t.Row(sanitize("  pod/"+pod.Name), pod.Namespace, pod.Health, oneLine(pod.Message))
+			t.Row(text.Printable("  pod/"+pod.Name), pod.Namespace, pod.Health, oneLine(pod.Message))
 		}
 	}
 	return t.Flush()
 }
 
 func printObject(w io.Writer, o cli.Output, live client.LiveObject) error {
-	summary := sanitize(fmt.Sprintf("%s %s is %s", live.Kind, live.Name, text.Joined(live.Health, live.Message)))
+	summary := text.Printable(fmt.Sprintf("%s %s is %s", live.Kind, live.Name, text.Joined(live.Health, live.Message)))
 	switch {
 	case o == cli.JSON:
 		return cli.PrintJSON(w, live)
@@ -116,4 +116,4 @@ func printEvents(w io.Writer, events []client.Event) error {
 }
 
 // oneLine formats text for a table's last column. Unlike cell, it does not truncate.
-func oneLine(s string) string { return sanitize(strings.Join(strings.Fields(s), " ")) }
+func oneLine(s string) string { return text.Printable(strings.Join(strings.Fields(s), " ")) }

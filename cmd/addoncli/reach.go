@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"example.com/fairlead/api/client"
+	"example.com/fairlead/internal/pkg/text"
 )
 
 const (
@@ -68,7 +69,7 @@ func (p *commitPrinter) read(ctx context.Context, api *client.Client, name strin
 func (p *commitPrinter) announce(reach *client.Reach, subject string) {
 	if reach != nil && len(reach.Clusters) > 0 && reach.Summary() != p.announced {
 		p.announced = reach.Summary()
-		p.cmd.PrintErrln(sanitize(reach.SummaryOf(subject)) + p.hint)
+		p.cmd.PrintErrln(text.Printable(reach.SummaryOf(subject)) + p.hint)
 	}
 }
 
@@ -78,16 +79,16 @@ func (p *commitPrinter) result(done client.Commit, err error) error {
 		return err
 	}
 
-	text := fmt.Sprintf("committed %s as %.7s\n", sanitize(done.File), done.Commit)
+	line := fmt.Sprintf("committed %s as %.7s\n", text.Printable(done.File), done.Commit)
 	if done.Commit == "" {
-		text = sanitize(done.File) + " is unchanged\n"
+		line = text.Printable(done.File) + " is unchanged\n"
 	}
 
 	reach := done.KnownReach()
 	matters := reach != nil && (done.Commit != "" || reach.Overridden)
 	onScreen := p.attended && reach.Summary() == p.announced
 
-	if _, err := fmt.Fprint(p.cmd.OutOrStdout(), text); err != nil || !matters || onScreen {
+	if _, err := fmt.Fprint(p.cmd.OutOrStdout(), line); err != nil || !matters || onScreen {
 		return err
 	}
 
@@ -97,7 +98,7 @@ func (p *commitPrinter) result(done client.Commit, err error) error {
 		out = p.cmd.ErrOrStderr()
 	}
 
-	_, err = fmt.Fprintln(out, sanitize(reach.Summary()))
+	_, err = fmt.Fprintln(out, text.Printable(reach.Summary()))
 
 	return err
 }

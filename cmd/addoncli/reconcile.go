@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"example.com/fairlead/api/client"
+	"example.com/fairlead/internal/pkg/text"
 )
 
 // defaultReconcileWait and reconcilePoll are the timeout and interval of waiting for a reconcile.
@@ -42,7 +43,7 @@ func (c commands) awaitReconciled(ctx context.Context, api *client.Client, name 
 // awaitNextPlan waits until the change that waits behind a sync has a plan of its own, or needs none. before is the
 // add-on as the command found it. content identifies the change that waited then, or is empty if no status showed that.
 func (c commands) awaitNextPlan(ctx context.Context, api *client.Client, before client.AddonDetails, limit time.Duration, warn func(...any)) (a client.AddonDetails, content string, err error) {
-	warn("waiting for the running sync, because the newer change has no plan yet: " + sanitize(before.Message))
+	warn("waiting for the running sync, because the newer change has no plan yet: " + text.Printable(before.Message))
 
 	began := time.Now()
 	late := fmt.Errorf("the running sync of add-on %s did not finish within %s", before.Name, limit)

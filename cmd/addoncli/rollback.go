@@ -16,6 +16,7 @@ import (
 	"example.com/fairlead/api/client"
 	"example.com/fairlead/cmd/cli"
 	"example.com/fairlead/cmd/contexts"
+	"example.com/fairlead/internal/pkg/text"
 )
 
 const (
@@ -205,7 +206,7 @@ func (r *rollbackOptions) apply(ctx context.Context, api *client.Client, before 
 	_, _ = api.RefreshAddon(ctx, name)
 
 	if a, err := api.Addon(ctx, name); err == nil && a.Rollback != nil && a.Rollback.Unrestored != "" {
-		progress("warning: the cluster did not take back " + sanitize(a.Rollback.Unrestored) + ": " + sanitize(a.Warning))
+		progress("warning: the cluster did not take back " + text.Printable(a.Rollback.Unrestored) + ": " + text.Printable(a.Warning))
 	}
 
 	return nil
@@ -243,7 +244,7 @@ func (r *rollbackOptions) confirm(cmd *cobra.Command, a client.AddonDetails) err
 	case r.dryRun, len(r.plan) >= minHash && strings.HasPrefix(a.Plan.Hash, r.plan):
 		return nil
 	case r.plan != "":
-		return fmt.Errorf("the plan of this rollback is %s, not %s: review it before approving", a.Plan.Hash, sanitize(r.plan))
+		return fmt.Errorf("the plan of this rollback is %s, not %s: review it before approving", a.Plan.Hash, text.Printable(r.plan))
 	case !r.yes && r.terminal(cmd.InOrStdin()):
 		return cli.Continue(cmd)
 	case a.RequiresHash:
@@ -256,5 +257,5 @@ func (r *rollbackOptions) confirm(cmd *cobra.Command, a client.AddonDetails) err
 // rollbackHashRequired returns the refusal of a rollback without a hash. The command must be repeated with otherFlags too.
 func rollbackHashRequired(a client.AddonDetails, otherFlags string) error {
 	return fmt.Errorf("%s; %w: repeat the command with --%s %s%s",
-		sanitize(cmp.Or(a.Risk, "the rollback deletes and recreates objects")), client.ErrHashRequired, flagPlan, a.Plan.Hash, otherFlags)
+		text.Printable(cmp.Or(a.Risk, "the rollback deletes and recreates objects")), client.ErrHashRequired, flagPlan, a.Plan.Hash, otherFlags)
 }

@@ -14,12 +14,9 @@ const maxCell = 120
 
 const healthy = "Healthy"
 
-// sanitize replaces terminal control characters, because text from the cluster is untrusted.
-func sanitize(s string) string { return text.Printable(s) }
-
 // cell formats a table cell. A long message retains its cause.
 func cell(s string) string {
-	return text.Shorten(sanitize(strings.Join(strings.Fields(s), " ")), maxCell)
+	return text.Shorten(text.Printable(strings.Join(strings.Fields(s), " ")), maxCell)
 }
 
 // summarizePlan summarizes the pending plan, or returns "" if there is none.
@@ -51,7 +48,7 @@ func statusLine(a client.Addon) string {
 	if (a.Phase == phaseSynced || a.Health == "Degraded" || awaitsHealth) && addsHealth(a) {
 		message += "; " + a.HealthMessage
 	}
-	return sanitize(strings.Join(strings.Fields(message), " "))
+	return text.Printable(strings.Join(strings.Fields(message), " "))
 }
 
 // addsHealth reports whether the health message says something that the status message does not.
@@ -79,7 +76,7 @@ func describePhase(a client.Addon) string {
 	if a.NextTry != nil {
 		message += "; next try at " + formatTime(*a.NextTry)
 	}
-	return sanitize(message)
+	return text.Printable(message)
 }
 
 // healthSuffix returns a message suffix for an unhealthy add-on.

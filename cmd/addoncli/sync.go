@@ -12,6 +12,7 @@ import (
 	"example.com/fairlead/api/client"
 	"example.com/fairlead/cmd/cli"
 	"example.com/fairlead/cmd/contexts"
+	"example.com/fairlead/internal/pkg/text"
 )
 
 const (
@@ -127,7 +128,7 @@ func (s *syncOptions) approve(ctx context.Context, api *client.Client, cmd *cobr
 		return err
 	}
 	if plan == "" && before.Phase == phaseSynced {
-		_, err = fmt.Fprintf(cmd.OutOrStdout(), "add-on %s is already in sync%s\n", name, sanitize(healthSuffix(before.Addon)))
+		_, err = fmt.Fprintf(cmd.OutOrStdout(), "add-on %s is already in sync%s\n", name, text.Printable(healthSuffix(before.Addon)))
 		return err
 	}
 
@@ -206,7 +207,7 @@ func (s *syncOptions) confirm(ctx context.Context, api *client.Client, cmd *cobr
 	}
 
 	if a.Rejected != "" {
-		cmd.PrintErrln("warning: this plan includes a rejected change: " + sanitize(a.Rejected))
+		cmd.PrintErrln("warning: this plan includes a rejected change: " + text.Printable(a.Rejected))
 		cmd.PrintErrln("to apply only the rest, revert that change in git first")
 	}
 
@@ -253,7 +254,7 @@ func warnIfFrozen(ctx context.Context, api *client.Client, warn func(...any)) {
 
 	// An API of an early release has no freeze.
 	if freeze, err := api.Frozen(ctx); err == nil && freeze.Frozen {
-		warn("warning: add-ons are frozen, so no plan is applied until `fairlead unfreeze`: " + sanitize(freeze.Reason))
+		warn("warning: add-ons are frozen, so no plan is applied until `fairlead unfreeze`: " + text.Printable(freeze.Reason))
 	}
 }
 
@@ -266,7 +267,7 @@ func (s *syncOptions) checkReleased(ctx context.Context, api *client.Client, bef
 	if err != nil || after.WaitingFor != waitingForDependencies || after.ObservedGeneration < after.Generation {
 		return err
 	}
-	return fmt.Errorf("the plan is not applied yet: add-on %s %s; the approval remains valid, and --%s waits for the sync", before.Name, sanitize(after.Message), flagWait)
+	return fmt.Errorf("the plan is not applied yet: add-on %s %s; the approval remains valid, and --%s waits for the sync", before.Name, text.Printable(after.Message), flagWait)
 }
 
 func describeApproval(before client.AddonDetails, approved client.Approval) string {

@@ -10,6 +10,7 @@ import (
 
 	"example.com/fairlead/api/client"
 	"example.com/fairlead/cmd/contexts"
+	"example.com/fairlead/internal/pkg/text"
 )
 
 // fetchAndSync is `addon sync` without --plan. before is the add-on as the command found it.
@@ -28,7 +29,7 @@ func (s *syncOptions) fetchAndSync(ctx context.Context, api *client.Client, cmd 
 	// Only a person who sees a plan may approve one that did not exist when the command began.
 	if found.Plan != "" && (found.Plan == before.Plan.Hash || (attended && awaitsApproval(found.Addon))) {
 		if found.Problem != "" {
-			cmd.PrintErrln("warning: this plan may not match git: " + sanitize(found.Problem))
+			cmd.PrintErrln("warning: this plan may not match git: " + text.Printable(found.Problem))
 		}
 
 		return s.approve(ctx, api, cmd, found.Addon)
@@ -39,7 +40,7 @@ func (s *syncOptions) fetchAndSync(ctx context.Context, api *client.Client, cmd 
 		return stoppedByFetch(cmd, found)
 	}
 
-	if _, err := fmt.Fprintln(cmd.OutOrStdout(), sanitize(found.Message)); err != nil || !s.waits() {
+	if _, err := fmt.Fprintln(cmd.OutOrStdout(), text.Printable(found.Message)); err != nil || !s.waits() {
 		return err
 	}
 
@@ -80,7 +81,7 @@ func stoppedByFetch(cmd *cobra.Command, found client.Fetched) error {
 		found.Message += " " + contextFlag(name)
 	}
 
-	return errors.New(sanitize(found.Message))
+	return errors.New(text.Printable(found.Message))
 }
 
 func isUnsupported(err error) bool {

@@ -13,6 +13,7 @@ import (
 	"example.com/fairlead/api/client"
 	"example.com/fairlead/cmd/cli"
 	"example.com/fairlead/cmd/contexts"
+	"example.com/fairlead/internal/pkg/text"
 )
 
 var errCannotPrompt = errors.New("cannot prompt for confirmation; pass --" + flagYes)
@@ -89,9 +90,9 @@ func (s *syncOptions) fetchInOne(ctx context.Context, c *contexts.Cluster, befor
 	case err != nil:
 		return before, err
 	case s.yes && needsOnlyApproval(found.Addon.Addon) && found.Plan != before.Plan.Hash:
-		return before, fmt.Errorf("%s %s", sanitize(found.Message), contextFlag(c.Name))
+		return before, fmt.Errorf("%s %s", text.Printable(found.Message), contextFlag(c.Name))
 	case found.Problem != "":
-		c.Warn("warning: the add-on may not match git: " + sanitize(found.Problem))
+		c.Warn("warning: the add-on may not match git: " + text.Printable(found.Problem))
 	}
 
 	return found.Addon, nil
@@ -183,7 +184,7 @@ func adviseLeftOut(c *contexts.Cluster, a client.AddonDetails) {
 	case a.Rejected != "":
 		c.Warn("the plan includes a rejected change; fix that in git, or apply it anyway: " + command)
 	case a.AskedIn != "":
-		c.Warn("approve the change in " + sanitize(a.AskedIn) + " first; to skip its soak there: " + command)
+		c.Warn("approve the change in " + text.Printable(a.AskedIn) + " first; to skip its soak there: " + command)
 	default:
 		c.Warn("to apply it without waiting for a followed cluster: " + command)
 	}

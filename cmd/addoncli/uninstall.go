@@ -11,6 +11,7 @@ import (
 
 	"example.com/fairlead/api/client"
 	"example.com/fairlead/cmd/cli"
+	"example.com/fairlead/internal/pkg/text"
 )
 
 const (
@@ -71,7 +72,7 @@ func (u *uninstallOptions) run(ctx context.Context, api *client.Client, cmd *cob
 	}
 
 	if reach != nil {
-		cmd.PrintErrln(sanitize(reach.Summary()))
+		cmd.PrintErrln(text.Printable(reach.Summary()))
 	} else if a.GitSync != "" {
 		warnOfUnnamedClusters(ctx, api, cmd, "")
 	}
@@ -124,7 +125,7 @@ func removalReach(ctx context.Context, api *client.Client, a client.AddonDetails
 	leftToPrompt := prompts && d.PossibleReach != nil
 
 	if refusal := d.KnownReach().RemovalRefusal(d.File); refusal != "" && !allClusters && !leftToPrompt {
-		return nil, errors.New(sanitize(refusal))
+		return nil, errors.New(text.Printable(refusal))
 	}
 
 	return d.KnownReach(), nil
@@ -138,7 +139,7 @@ func confirmRemoval(cmd *cobra.Command, reach *client.Reach) error {
 			verb = "may also remove"
 		}
 
-		if _, err := fmt.Fprintf(cmd.OutOrStdout(), "This %s it from %s. ", verb, sanitize(strings.Join(others, ", "))); err != nil {
+		if _, err := fmt.Fprintf(cmd.OutOrStdout(), "This %s it from %s. ", verb, text.Printable(strings.Join(others, ", "))); err != nil {
 			return err
 		}
 	}
@@ -149,17 +150,17 @@ func confirmRemoval(cmd *cobra.Command, reach *client.Reach) error {
 // summary names the objects that will be deleted and retained, and returns the digest of that list, if any. It returns an
 // error if the uninstall is refused.
 func (u *uninstallOptions) summary(ctx context.Context, api *client.Client, a client.AddonDetails) (summary, digest string, err error) {
-	name := sanitize(a.Name)
+	name := text.Printable(a.Name)
 	if u.keep {
 		return fmt.Sprintf("add-on %s will be deleted; its objects (%d) keep running unmanaged", name, a.ObjectsTotal), "", nil
 	}
 	plan, err := api.PlanUninstall(ctx, a.Name)
 	if refusal, ok := errors.AsType[*client.Error](err); ok && refusal.Code == "cannot_uninstall" {
-		return "", "", errors.New(sanitize(refusal.Message))
+		return "", "", errors.New(text.Printable(refusal.Message))
 	}
 
 	if err != nil { // the worker may be down, and the uninstall can wait for it
-		return fmt.Sprintf("add-on %s will be deleted with up to %d objects\nwarning: %s", name, a.ObjectsTotal, sanitize(err.Error())), "", nil
+		return fmt.Sprintf("add-on %s will be deleted with up to %d objects\nwarning: %s", name, a.ObjectsTotal, text.Printable(err.Error())), "", nil
 	}
 	lines := []string{fmt.Sprintf("add-on %s will be deleted with %d of its %d objects", name, len(plan.Deleted), len(plan.Deleted)+len(plan.Retained))}
 	for _, item := range plan.Deleted {
@@ -175,7 +176,7 @@ func (u *uninstallOptions) summary(ctx context.Context, api *client.Client, a cl
 // describeItem formats an object as "Deployment.apps shop/web", followed by its note.
 func describeItem(i client.PlanItem) string {
 	id := strings.TrimSuffix(i.Kind+"."+i.Group, ".") + " " + strings.TrimPrefix(i.Namespace+"/"+i.Name, "/")
-	return sanitize(strings.TrimSuffix(id+": "+i.Note, ": "))
+	return text.Printable(strings.TrimSuffix(id+": "+i.Note, ": "))
 }
 
 // dependentsWarning returns a warning line that names the add-on's dependents, or "".
@@ -183,6 +184,6 @@ func dependentsWarning(a client.AddonDetails) string {
 	if len(a.Dependents) == 0 {
 		return ""
 	}
-	return "\nwarning: these add-ons depend on it: " + sanitize(strings.Join(a.Dependents, ", ")) +
+	return "\nwarning: these add-ons depend on it: " + text.Printable(strings.Join(a.Dependents, ", ")) +
 		"\nif you are removing them too, uninstall them first; their finalizers may need this add-on"
 }
