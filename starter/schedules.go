@@ -6,12 +6,14 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
+	"math"
 	"strings"
 	"time"
 
 	"go.temporal.io/api/serviceerror"
 	temporalclient "go.temporal.io/sdk/client"
 	"go.temporal.io/sdk/temporal"
+	"k8s.io/apimachinery/pkg/util/wait"
 
 	"example.com/fairlead/temporal/wire"
 )
@@ -21,10 +23,10 @@ const (
 	resyncInterval = 10 * time.Minute
 	// lossCheckInterval is how often the Schedules are read, to detect that one is paused or gone.
 	lossCheckInterval = 15 * time.Second
-
-	firstRetry = time.Second
-	maxRetry   = time.Minute
 )
+
+// syncBackoff is the delay after a failure to reconcile the Schedules.
+var syncBackoff = wait.Backoff{Duration: time.Second, Factor: 2, Cap: time.Minute, Steps: math.MaxInt}
 
 // The memo entry that marks the Schedules that Fairlead may update and delete.
 const (
@@ -67,13 +69,13 @@ func (s *Schedules) Start(ctx context.Context) error {
 	if s.Providers != nil {
 		changed = s.Providers.Changed()
 	}
-	pause := firstRetry
-	for ctx.Err() == nil {
+
+	for backoff := syncBackoff; ctx.Err() == nil; {
 		again := resyncInterval
 		if err := s.sync(ctx); err == nil {
-			pause = firstRetry
+			backoff = syncBackoff
 		} else if ctx.Err() == nil {
-			again, pause = pause, min(2*pause, maxRetry)
+			again = backoff.Step()
 			s.Log.Warn("failed to reconcile the sweep Schedules; retrying", "in", again, "error", err)
 		}
 		s.wait(ctx, changed, time.After(again))

@@ -5,10 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"math"
 	"slices"
 	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/util/wait"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"example.com/fairlead/activities/provider"
@@ -19,12 +21,8 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// After a change of the providers file, the interval between scans of the Proxies doubles from minScanInterval
-// up to maxScanInterval.
-const (
-	minScanInterval = 5 * time.Second
-	maxScanInterval = 10 * time.Minute
-)
+// scanBackoff is the interval between scans of the Proxies. A change of the providers file resets it.
+var scanBackoff = wait.Backoff{Duration: 5 * time.Second, Factor: 2, Cap: 10 * time.Minute, Steps: math.MaxInt}
 
 // Waker signals the workflow of a Proxy.
 type Waker interface {
@@ -53,7 +51,10 @@ func WakeMoved(ctx context.Context, o WakeOptions) {
 	// The providers' settings from before this worker started are unknown, so treat them as unchanged. Otherwise,
 	// each restart would retry every Proxy that a provider has rejected.
 	pass := scan{previous: o.configs(), first: true}
-	for pause := minScanInterval; ; pause = min(2*pause, maxScanInterval) {
+
+	for backoff := scanBackoff; ; {
+		pause := backoff.Step()
+
 		pass.configs = o.configs()
 		if err := o.wake(ctx, pass); err != nil {
 			o.Log.Warn("cannot signal all Proxies of the changed providers; retrying", "in", pause, "error", err)
@@ -67,7 +68,7 @@ func WakeMoved(ctx context.Context, o WakeOptions) {
 		case <-ctx.Done():
 			return
 		case <-changed:
-			pause = minScanInterval / 2
+			backoff = scanBackoff
 		case <-o.After(pause):
 		}
 	}

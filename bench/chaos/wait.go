@@ -3,7 +3,10 @@ package main
 import (
 	"context"
 	"fmt"
+	"math"
 	"time"
+
+	k8swait "k8s.io/apimachinery/pkg/util/wait"
 )
 
 // sleep waits for d. It returns an error if ctx is done first.
@@ -31,12 +34,12 @@ func wait(ctx context.Context, closed <-chan struct{}) error {
 // retry calls try with backoff until it succeeds or ctx is done. It retries every error, because any call can
 // fail during an outage. Each attempt times out after 10 seconds.
 func retry(ctx context.Context, what string, try func(context.Context) error) error {
-	const first, longest, call = 50 * time.Millisecond, time.Second, 10 * time.Second
-
 	var last error
 
-	for wait := first; ; wait = min(2*wait, longest) {
-		attempt, cancel := context.WithTimeout(ctx, call)
+	backoff := k8swait.Backoff{Duration: 50 * time.Millisecond, Factor: 2, Cap: time.Second, Steps: math.MaxInt}
+
+	for {
+		attempt, cancel := context.WithTimeout(ctx, 10*time.Second)
 		err := try(attempt)
 
 		cancel()
@@ -50,7 +53,7 @@ func retry(ctx context.Context, what string, try func(context.Context) error) er
 			last = err
 		}
 
-		if ended := sleep(ctx, wait); ended != nil {
+		if ended := sleep(ctx, backoff.Step()); ended != nil {
 			return fmt.Errorf("%s: %w (last: %w)", what, ended, last)
 		}
 	}

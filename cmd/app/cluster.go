@@ -4,16 +4,19 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"math"
 	"time"
+
+	"k8s.io/apimachinery/pkg/util/wait"
 )
 
 const (
-	apiTimeout        = 5 * time.Second
-	initialAPIBackoff = 500 * time.Millisecond
-	maxAPIBackoff     = 15 * time.Second
+	apiTimeout = 5 * time.Second
 	// clusterPoll is the time between checks of the cluster ID, which `fairlead restore` can change.
 	clusterPoll = 3 * time.Second
 )
+
+var apiBackoff = wait.Backoff{Duration: 500 * time.Millisecond, Factor: 2, Cap: 15 * time.Second, Steps: math.MaxInt}
 
 // connect waits for the Kubernetes API and returns the cluster ID. While it waits, it runs r.duringOutage, if set.
 // The API component uses that function to keep renewing and releasing leases without Kubernetes.
@@ -38,11 +41,13 @@ func (r *runner) connect(ctx context.Context) (id string, err error) {
 
 // awaitCluster returns the cluster ID, retrying until the API server is available.
 func (r *runner) awaitCluster(ctx context.Context) (string, error) {
-	for pause := initialAPIBackoff; ; pause = min(2*pause, maxAPIBackoff) {
+	for backoff := apiBackoff; ; {
 		id, err := r.readClusterID(ctx)
 		if err == nil {
 			return id, nil
 		}
+
+		pause := backoff.Step()
 		r.log.Warn("the Kubernetes API is unavailable; retrying", "address", r.rest.Host, "in", pause, "error", err)
 		select {
 		case <-ctx.Done():

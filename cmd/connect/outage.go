@@ -5,21 +5,20 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"net"
 	"net/http"
 	"time"
 
 	"golang.org/x/sys/unix"
+	"k8s.io/apimachinery/pkg/util/wait"
 
 	"example.com/fairlead/internal/proxies/gateway"
 	"example.com/fairlead/internal/proxies/gateway/http1"
 )
 
-// The pause between two attempts to reach the gateway doubles from firstPause to maxPause.
-const (
-	firstPause = 100 * time.Millisecond
-	maxPause   = time.Second
-)
+// gatewayBackoff is the pause between two attempts to reach the gateway.
+var gatewayBackoff = wait.Backoff{Duration: 100 * time.Millisecond, Factor: 2, Cap: time.Second, Steps: math.MaxInt}
 
 var errClientLeft = errors.New("the client closed its connection while the gateway was unavailable")
 
@@ -29,7 +28,8 @@ func (r *relay) dialGateway(ctx context.Context, c *crawler) (halfCloser, error)
 	deadline := time.Now().Add(r.maxWait)
 	conn, err := r.openGateway(ctx)
 
-	for pause := firstPause; err != nil; pause = min(2*pause, maxPause) {
+	for backoff := gatewayBackoff; err != nil; {
+		pause := backoff.Step()
 		if time.Until(deadline) < pause {
 			r.warnings.Do(func() { r.log.warn("requests are failing, because they cannot wait any longer: " + err.Error()) })
 

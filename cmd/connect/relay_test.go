@@ -25,7 +25,7 @@ func startRelay(t *testing.T, gateway http.HandlerFunc) (dial func(request strin
 
 	log := &notices{warn: func(string) {}}
 	r := newRelay(&remote{url: &url.URL{Scheme: "http", Host: server.Listener.Addr().String()}}, addressOf(l.Addr()), newTrust(&options{}, nil, log), log)
-	r.maxWait = 3 * firstPause
+	r.maxWait = 3 * gatewayBackoff.Duration
 
 	var serving sync.WaitGroup
 	serving.Go(func() { r.serve(t.Context(), l) })

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -15,6 +16,7 @@ import (
 	"go.temporal.io/sdk/client"
 	"go.temporal.io/sdk/log"
 	"google.golang.org/grpc"
+	"k8s.io/apimachinery/pkg/util/wait"
 )
 
 // Options configure the connection.
@@ -28,21 +30,20 @@ type Options struct {
 	Base *client.Options
 }
 
-const (
-	attemptTimeout = 10 * time.Second
-	firstPause     = 500 * time.Millisecond
-	longestPause   = 15 * time.Second
-)
+const attemptTimeout = 10 * time.Second
+
+var dialBackoff = wait.Backoff{Duration: 500 * time.Millisecond, Factor: 2, Cap: 15 * time.Second, Steps: math.MaxInt}
 
 // Dial connects and registers missing search attributes. It retries until ctx is canceled, the server rejects
 // the client permanently, or a search attribute turns out to have a conflicting type.
 func Dial(ctx context.Context, o Options) (client.Client, error) {
-	for pause := firstPause; ; pause = min(2*pause, longestPause) {
+	for backoff := dialBackoff; ; {
 		c, err := attempt(ctx, o)
 		if err == nil {
 			return c, nil
 		}
 		if !permanent(err) {
+			pause := backoff.Step()
 			o.Log.Warn("Temporal is unavailable; retrying", "address", o.Address, "namespace", o.Namespace, "in", pause, "error", err)
 			select {
 			case <-time.After(pause):

@@ -50,9 +50,9 @@ type healthPoll struct {
 	// check failed.
 	checked addon.HealthKey
 
-	// objects and retryDelay replace checked while the add-on is healthy. See checkHealthy.
-	objects    map[manifest.ID]objectCheck
-	retryDelay time.Duration
+	// objects and backoff replace checked while the add-on is healthy. See checkHealthy.
+	objects map[manifest.ID]objectCheck
+	backoff wait.Backoff
 
 	retired retiredPoll
 }
@@ -84,7 +84,7 @@ func (a waits) watchHealth(ctx context.Context) {
 			period := healthPeriodOf(o)
 			p := polls[period]
 			if p == nil {
-				p = &healthPoll{started: time.Now()}
+				p = &healthPoll{started: time.Now(), backoff: healthyBackoff}
 			}
 			current[period] = p
 			if p.running.Load() {

@@ -2,8 +2,11 @@ package watch
 
 import (
 	"context"
+	"math"
 	"slices"
 	"time"
+
+	"k8s.io/apimachinery/pkg/util/wait"
 
 	"example.com/fairlead/activities/addon"
 	addons "example.com/fairlead/api/addons/v1alpha1"
@@ -17,6 +20,9 @@ import (
 // A changed object is read again after recheckAfter, and a workload also after recheckPodsAfter. A pod that never starts
 // does not change its workload again, so these exceed the grace periods of package workload for a start and for an error.
 const recheckAfter, recheckPodsAfter = 6 * time.Minute, 45 * time.Second
+
+// healthyBackoff delays the next check after a signal or an error.
+var healthyBackoff = wait.Backoff{Duration: checkHealthEvery, Factor: 2, Cap: time.Minute, Steps: math.MaxInt}
 
 // objectCheck records the last check of one object.
 type objectCheck struct {
@@ -56,13 +62,12 @@ func (a waits) checkHealthy(ctx context.Context, o *addons.Addon, p *healthPoll)
 
 	healthy := err == nil && status == addons.HealthHealthy
 	if healthy && !a.EndUnrunThatRan(ctx, o, slices.Clone(o.Status.Unrun)) {
-		p.retryDelay = 0
+		p.backoff = healthyBackoff
 		return nil
 	}
 
 	p.objects = nil
-	p.retryDelay = min(max(2*p.retryDelay, checkHealthEvery), time.Minute)
-	p.due = time.Now().Add(p.retryDelay)
+	p.due = time.Now().Add(p.backoff.Step())
 
 	if err != nil {
 		return err

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	signer "github.com/aws/aws-sdk-go-v2/aws/signer/v4"
+	"k8s.io/apimachinery/pkg/util/wait"
 
 	"example.com/fairlead/activities/provider/cloud"
 )
@@ -135,16 +136,14 @@ func (c *client) request(ctx context.Context, at scope, action string, q query) 
 
 // poll calls check with growing pauses until it is done or fails. `what` describes the wait, for a timeout.
 func poll(ctx context.Context, what string, check func() (done bool, err error)) error {
-	for pause := 250 * time.Millisecond; ; pause = min(2*pause, 4*time.Second) {
-		if done, err := check(); done || err != nil {
-			return err
-		}
-		select {
-		case <-ctx.Done():
-			return fmt.Errorf("wait for %s: %w", what, ctx.Err())
-		case <-time.After(pause):
-		}
+	backoff := wait.Backoff{Duration: 250 * time.Millisecond, Factor: 2, Cap: 4 * time.Second, Steps: math.MaxInt}
+
+	err := backoff.DelayFunc().Until(ctx, true, true, func(context.Context) (bool, error) { return check() })
+	if wait.Interrupted(err) {
+		return fmt.Errorf("wait for %s: %w", what, err)
 	}
+
+	return err
 }
 
 // query holds the parameters of a request. Its methods modify and return it.

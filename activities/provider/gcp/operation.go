@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"path"
 	"slices"
 	"time"
@@ -11,14 +12,12 @@ import (
 	compute "cloud.google.com/go/compute/apiv1"
 	"cloud.google.com/go/compute/apiv1/computepb"
 	"github.com/google/uuid"
+	"k8s.io/apimachinery/pkg/util/wait"
 
 	"example.com/fairlead/activities/provider"
 )
 
-const (
-	firstPoll   = 50 * time.Millisecond
-	longestPoll = 3 * time.Second
-)
+var pollBackoff = wait.Backoff{Duration: 50 * time.Millisecond, Factor: 2, Cap: 3 * time.Second, Steps: math.MaxInt}
 
 // inserts are the insert operations that Compute Engine remembers for one resource name. They let a retry, on
 // any worker, find an insert whose reply was lost.
@@ -138,14 +137,12 @@ func done(op *computepb.Operation) bool { return op.GetStatus() == computepb.Ope
 // poll calls f with backoff until f reports that it has finished, or fails. It returns ErrBusy if ctx is done
 // first.
 func poll(ctx context.Context, subject string, f func() (finished bool, err error)) error {
-	for pause := firstPoll; ; pause = min(2*pause, longestPoll) {
-		if finished, err := f(); finished || err != nil {
-			return err
-		}
-		select {
-		case <-ctx.Done():
-			return fmt.Errorf("still waiting for %s: %w", subject, provider.ErrBusy)
-		case <-time.After(pause):
-		}
+	err := pollBackoff.DelayFunc().Until(ctx, true, true, func(context.Context) (bool, error) { return f() })
+
+	// Until returns the context's error unwrapped. An error of f that wraps it retains its own class.
+	if err != nil && err == ctx.Err() { //nolint:errorlint // see above
+		return fmt.Errorf("still waiting for %s: %w", subject, provider.ErrBusy)
 	}
+
+	return err
 }

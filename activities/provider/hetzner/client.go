@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"net/http"
 	"os"
 	"strings"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/hetznercloud/hcloud-go/v2/hcloud"
 	"golang.org/x/time/rate"
+	"k8s.io/apimachinery/pkg/util/wait"
 
 	"example.com/fairlead/activities/provider"
 	"example.com/fairlead/activities/provider/cloud"
@@ -140,17 +142,19 @@ func ignore(err error, codes ...hcloud.ErrorCode) error {
 
 // whileBusy repeats f, with a pause that doubles, for as long as it returns provider.ErrBusy.
 func (b *backend) whileBusy(ctx context.Context, f func() error) error {
-	for pause := b.settings.bootInterval() / 5; ; pause = min(2*pause, 10*time.Second) {
-		err := f()
-		if !errors.Is(err, provider.ErrBusy) {
-			return err
-		}
-		select {
-		case <-ctx.Done():
-			return fmt.Errorf("%s: %w", err.Error(), ctx.Err())
-		case <-time.After(pause):
-		}
+	var err error
+
+	backoff := wait.Backoff{Duration: b.settings.bootInterval() / 5, Factor: 2, Cap: 10 * time.Second, Steps: math.MaxInt}
+
+	interrupted := backoff.DelayFunc().Until(ctx, true, true, func(context.Context) (bool, error) {
+		err = f()
+		return !errors.Is(err, provider.ErrBusy), nil
+	})
+	if interrupted != nil {
+		return fmt.Errorf("%s: %w", err.Error(), interrupted)
 	}
+
+	return err
 }
 
 // ownResources selects the resources of this provider.

@@ -58,7 +58,7 @@ func (g *Group) Start(spec Spec) (*Process, error) {
 	if err != nil {
 		return nil, err
 	}
-	m := &member{spec: spec, process: p}
+	m := &member{spec: spec, process: p, backoff: restartBackoff}
 	g.children = append(g.children, m)
 	g.watch.Go(func() { g.observe(m, p) })
 	return p, nil

@@ -4,22 +4,26 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"math"
 	"os"
 	"slices"
 	"strings"
 	"sync"
 	"syscall"
 	"time"
+
+	"k8s.io/apimachinery/pkg/util/wait"
 )
 
 const (
-	minBackoff = 250 * time.Millisecond
-	maxBackoff = 30 * time.Second
 	// stableAfter is how long a child must run for its backoff to be reset.
 	stableAfter = 10 * time.Second
 	// logCheckEvery is the interval between checks of a running child's log.
 	logCheckEvery = 5 * time.Second
 )
+
+// restartBackoff delays the restarts of a child.
+var restartBackoff = wait.Backoff{Duration: 250 * time.Millisecond, Factor: 2, Cap: 30 * time.Second, Steps: math.MaxInt}
 
 // Status is the state of a child.
 type Status struct {
@@ -43,8 +47,8 @@ type member struct {
 	spec    Spec
 	process *Process
 	status  Status
-	// backoff is the delay that preceded the latest restart.
-	backoff time.Duration
+	// backoff has taken one step for each restart since the child was last stable.
+	backoff wait.Backoff
 	// reset is the pending call of Group.Reset.
 	reset func() (string, error)
 	// hangs counts the restarts for failed checks since the child last answered.
@@ -67,7 +71,8 @@ func (g *Group) Statuses() []Status {
 	var all []Status
 	for _, m := range g.children {
 		s := m.status
-		crashLooping := m.backoff > minBackoff && time.Since(m.process.started) < stableAfter
+		restartedTwice := m.backoff.Duration > 2*restartBackoff.Duration
+		crashLooping := restartedTwice && time.Since(m.process.started) < stableAfter
 		s.Name = m.spec.Name
 		s.LogFile = m.process.logFile
 		s.Up = m.process.running() && !crashLooping && s.Unanswered == nil
@@ -155,7 +160,7 @@ func (g *Group) handleExit(m *member, p *Process) bool {
 		return false
 	}
 	if time.Since(p.started) >= stableAfter {
-		m.backoff = 0
+		m.backoff = restartBackoff
 	}
 
 	m.status.Unanswered = nil
@@ -169,8 +174,7 @@ func (g *Group) handleExit(m *member, p *Process) bool {
 func (g *Group) relaunch(m *member) *Process {
 	for {
 		g.mu.Lock()
-		m.backoff = min(max(2*m.backoff, minBackoff), maxBackoff)
-		due := time.After(m.backoff)
+		due := time.After(m.backoff.Step())
 		g.mu.Unlock()
 		select {
 		case <-g.stopped:

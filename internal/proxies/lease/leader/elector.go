@@ -8,20 +8,23 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
-	"math/rand/v2"
+	"math"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"k8s.io/apimachinery/pkg/util/wait"
+
 	"example.com/fairlead/internal/proxies/lease"
 )
 
-const (
-	// minBackoff and maxBackoff bound the delay between attempts to become the leader.
-	minBackoff = 100 * time.Millisecond
-	maxBackoff = 2 * time.Second
-)
+// stableTerm is how long a term as the leader must last for the backoff to be reset.
+const stableTerm = 2 * time.Second
+
+// electionBackoff is the delay between attempts to become the leader. With its jitter, it averages 100 ms at first, and
+// 2 s at the cap.
+var electionBackoff = wait.Backoff{Duration: 50 * time.Millisecond, Factor: 2, Cap: time.Second, Steps: math.MaxInt, Jitter: 2}
 
 // ErrLoading means that this process has won the election, and has not opened its engine yet.
 var ErrLoading = errors.New("loading leases")
@@ -159,14 +162,18 @@ func (el *Elector) SetBudgets(budgets []lease.Budget) {
 func (el *Elector) Run(ctx context.Context) {
 	defer func() { el.current.Store(&state{why: lease.ErrStopped, leads: true}) }()
 	context.AfterFunc(ctx, func() { close(el.stopping) })
-	pause, lastLogged := minBackoff, ""
+
+	backoff := electionBackoff
+	lastLogged := ""
+
 	for ctx.Err() == nil {
 		lasted, err := el.serve(ctx)
 		if ctx.Err() != nil {
 			return
 		}
-		if lasted > maxBackoff {
-			pause, lastLogged = minBackoff, ""
+		if lasted > stableTerm {
+			backoff = electionBackoff
+			lastLogged = ""
 		}
 		el.current.Store(&state{why: err})
 		if message := err.Error(); message != lastLogged {
@@ -175,9 +182,8 @@ func (el *Elector) Run(ctx context.Context) {
 		}
 		select {
 		case <-ctx.Done():
-		case <-time.After(pause/2 + rand.N(pause)): // #nosec G404 -- jitter needs no secure source
+		case <-time.After(backoff.Step()):
 		}
-		pause = min(2*pause, maxBackoff)
 	}
 }
 

@@ -2,10 +2,12 @@ package leader
 
 import (
 	"context"
+	"math"
 	"sync"
 	"time"
 
 	"golang.org/x/sync/errgroup"
+	"k8s.io/apimachinery/pkg/util/wait"
 
 	"example.com/fairlead/internal/proxies/lease"
 )
@@ -15,10 +17,10 @@ const (
 	// calls do not pile up while their receiver is unavailable.
 	maxConcurrentNotifies = 16
 	notifyTimeout         = 5 * time.Second
-	// firstRetry and maxRetry bound the backoff after a failed delivery.
-	firstRetry = 500 * time.Millisecond
-	maxRetry   = 30 * time.Second
 )
+
+// notifyBackoff is the delay after a failed delivery.
+var notifyBackoff = wait.Backoff{Duration: 500 * time.Millisecond, Factor: 2, Cap: 30 * time.Second, Steps: math.MaxInt}
 
 // noticeKey identifies a notice by its proxy and its kind; see deliverNotices. Of the pending notices with the
 // same key, only the newest is delivered.
@@ -35,7 +37,11 @@ func (el *Elector) deliverNotices(ctx context.Context, e *lease.Engine) {
 	if el.Notify == nil {
 		return
 	}
-	pending, retry, lastLogged := map[noticeKey]lease.Notice{}, firstRetry, ""
+
+	pending := map[noticeKey]lease.Notice{}
+	backoff := notifyBackoff
+	lastLogged := ""
+
 	for {
 		for _, n := range e.Notices() {
 			pending[noticeKey{n.Proxy.UID, n.Banned}] = n
@@ -44,14 +50,15 @@ func (el *Elector) deliverNotices(ctx context.Context, e *lease.Engine) {
 		err := el.deliverPending(ctx, pending)
 		var again <-chan time.Time
 		if err == nil {
-			retry, lastLogged = firstRetry, ""
+			backoff = notifyBackoff
+			lastLogged = ""
 		} else {
 			if err.Error() != lastLogged && ctx.Err() == nil {
 				lastLogged = err.Error()
 				el.Log.WarnContext(ctx, "cannot signal lease changes to workflows; retrying", "proxies", len(pending), "error", err)
 			}
-			again = time.After(retry)
-			retry = min(2*retry, maxRetry)
+
+			again = time.After(backoff.Step())
 		}
 		select {
 		case <-ctx.Done():
