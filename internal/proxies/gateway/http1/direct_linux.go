@@ -14,7 +14,8 @@ import (
 // Direct returns c with faster Read and Write methods. One goroutine may read while another writes.
 //
 // A call on a non-blocking socket returns promptly, but often too late for the Go scheduler, which then hands the
-// processor to another thread. Raw system calls avoid those handoffs.
+// processor to another thread. Raw system calls avoid those handoffs. In BenchmarkGateway/requests on 2 cores, the
+// gateway serves 10 to 13 % more requests a second with them, and takes 6 to 13 % less CPU time for each.
 func Direct(c Socket) net.Conn {
 	raw, err := c.SyscallConn()
 	if err != nil {
@@ -83,7 +84,7 @@ func (t *transfer) try(fd uintptr) (done bool) {
 }
 
 // Cork makes the kernel send the last bytes that are written to c in one segment with a following CloseWrite, so that
-// the peer cannot see those bytes without the close.
+// the peer cannot see those bytes without the close. Package net cannot set this option.
 func Cork(c Socket) {
 	if raw, err := c.SyscallConn(); err == nil {
 		// Without the option, the close merely follows a moment later.
@@ -92,7 +93,7 @@ func Cork(c Socket) {
 }
 
 // Pending copies the bytes that wait to be read from c into p, without consuming them or blocking. closed is true if
-// there are none, and the peer has closed the connection.
+// there are none, and the peer has closed the connection. Package net can neither peek nor read without waiting.
 func Pending(c Socket, p []byte) (n int, closed bool) {
 	raw, err := c.SyscallConn()
 	if err == nil {

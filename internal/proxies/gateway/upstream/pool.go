@@ -201,7 +201,8 @@ func (p *Pool) take(all *connections, i int) *Conn {
 }
 
 // silent reports whether the peer has neither closed c nor sent anything, such as a 408 response. It peeks at the
-// non-blocking socket, where EAGAIN means that the connection is open and has nothing to read.
+// non-blocking socket, where EAGAIN means that the connection is open and has nothing to read. Package net cannot
+// test that without waiting: a Read with an expired deadline fails before it checks the socket.
 func (c *Conn) silent() bool {
 	raw, err := c.TCP.SyscallConn()
 	if err != nil {
