@@ -49,6 +49,7 @@ func (r *runner) awaitCluster(ctx context.Context) (string, error) {
 
 		pause := backoff.Step()
 		r.log.Warn("the Kubernetes API is unavailable; retrying", "address", r.rest.Host, "in", pause, "error", err)
+
 		select {
 		case <-ctx.Done():
 			return "", fmt.Errorf("connect to the Kubernetes API at %s: %w", r.rest.Host, err)

@@ -45,6 +45,7 @@ func Dial(ctx context.Context, o Options) (client.Client, error) {
 		if !permanent(err) {
 			pause := backoff.Step()
 			o.Log.Warn("Temporal is unavailable; retrying", "address", o.Address, "namespace", o.Namespace, "in", pause, "error", err)
+
 			select {
 			case <-time.After(pause):
 				continue

@@ -180,17 +180,17 @@ func (s *session) steps(steps ...func() error) error {
 // conflict with another client that uses the same domain or storage pool. libvirt has no specific error code for
 // such a conflict, so every transient error is retried.
 func (s *session) retry(f func() error) error {
-	var err error
-
 	backoff := wait.Backoff{Duration: 100 * time.Millisecond, Factor: 2, Steps: 5}
 
-	// Until calls f even if s.ctx is done, and fails only with the context's error. The error of f says more.
-	_ = wait.DelayFunc(backoff.Step).Until(s.ctx, true, true, func(context.Context) (bool, error) {
-		err = f()
-		transient := code(err) != libvirt.ErrOk && errors.Is(errorClass(err), provider.ErrTransient)
-
-		return !transient || backoff.Steps == 0, nil
-	})
-
-	return err
+	for {
+		err := f()
+		if code(err) == libvirt.ErrOk || backoff.Steps == 0 || !errors.Is(errorClass(err), provider.ErrTransient) {
+			return err
+		}
+		select {
+		case <-s.ctx.Done():
+			return err
+		case <-time.After(backoff.Step()):
+		}
+	}
 }
