@@ -13,6 +13,7 @@ import (
 
 	"github.com/digitalocean/go-libvirt"
 	"golang.org/x/sync/semaphore"
+	"k8s.io/apimachinery/pkg/util/wait"
 
 	"example.com/fairlead/activities/provider"
 )
@@ -179,15 +180,17 @@ func (s *session) steps(steps ...func() error) error {
 // conflict with another client that uses the same domain or storage pool. libvirt has no specific error code for
 // such a conflict, so every transient error is retried.
 func (s *session) retry(f func() error) error {
-	for pause := 100 * time.Millisecond; ; pause *= 2 {
+	backoff := wait.Backoff{Duration: 100 * time.Millisecond, Factor: 2, Steps: 5}
+
+	for {
 		err := f()
-		if code(err) == libvirt.ErrOk || pause > 2*time.Second || !errors.Is(errorClass(err), provider.ErrTransient) {
+		if code(err) == libvirt.ErrOk || backoff.Steps == 0 || !errors.Is(errorClass(err), provider.ErrTransient) {
 			return err
 		}
 		select {
 		case <-s.ctx.Done():
 			return err
-		case <-time.After(pause):
+		case <-time.After(backoff.Step()):
 		}
 	}
 }
