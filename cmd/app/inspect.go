@@ -42,7 +42,9 @@ type addonInspector interface {
 // apiInspector returns nil if that client cannot be created.
 func (r *runner) apiInspector(sets *addonSets) addonInspector {
 	if address := r.addons.workerURL; address != "" {
-		direct := &http.Client{Transport: &http.Transport{}} // ignores HTTP_PROXY, which is meant for git hosts
+		// It ignores HTTP_PROXY, which is meant for git hosts. Listing images sends several requests at once.
+		direct := &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 8}}
+
 		return &inspect.Remote{URL: address, Client: direct, Signer: sets.Signer}
 	}
 	c, err := r.openAddonCluster()

@@ -1,8 +1,10 @@
 package inspect
 
 import (
+	"bytes"
 	"cmp"
 	"context"
+	"crypto/sha256"
 	"fmt"
 	"maps"
 	"path"
@@ -12,8 +14,11 @@ import (
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/client-go/kubernetes/scheme"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	addons "example.com/fairlead/api/addons/v1alpha1"
 	api "example.com/fairlead/api/client"
+	"example.com/fairlead/internal/addons/account"
 	"example.com/fairlead/internal/addons/manifest"
 	"example.com/fairlead/internal/addons/mask"
 	"example.com/fairlead/internal/addons/storage"
@@ -22,31 +27,87 @@ import (
 // imageForm tells an image from a pattern, such as the "!*:latest" of an admission policy.
 var imageForm = regexp.MustCompile(`^(?:[-\w./:@+\[\]]|` + mask.Masked + `)+$`)
 
-// Images returns the container images in the objects and hooks that an add-on last applied, in render order.
+// imageList is a result of Images, with what it was computed from. It holds no secret.
+type imageList struct {
+	images []api.Image
+	// resourceVersion is the Addon's. It determines the renders and the inventory, which are immutable, and so secretIDs.
+	resourceVersion string
+	secretIDs       []manifest.ID
+	// secretsDigest identifies the live secrets that were masked.
+	secretsDigest [sha256.Size]byte
+}
+
+// Images returns the container images in the objects and hooks that an add-on last applied, in render order. The caller
+// must not modify them.
 func (i *Inspector) Images(ctx context.Context, addon string) ([]api.Image, error) {
-	return cached(ctx, i, addon, "/images", func(ctx context.Context, r *release) ([]api.Image, int, error) {
-		status := &r.addon.Status
-		if status.Sets == nil || status.Sets.Render == "" || status.Summarize().Running == "" && !status.Adopted {
-			return nil, 0, nil
+	var a addons.Addon
+	if err := i.Addons.Get(ctx, client.ObjectKey{Name: addon}, &a, client.UnsafeDisableDeepCopy); err != nil {
+		return nil, err
+	}
+
+	ctx, cancel := context.WithTimeout(account.With(ctx, &a), readTimeout)
+	defer cancel()
+
+	// The live secrets are read every time, as the add-on's account: a rotated one may need masking, and the account
+	// may have lost its access.
+	hit, _ := i.images.Get(a.UID)
+	if known, ok := hit.(imageList); ok && known.resourceVersion == a.ResourceVersion {
+		secrets, err := i.liveSecrets(ctx, &a, known.secretIDs)
+		if err != nil {
+			return nil, err
 		}
 
-		render, err := r.store.Render(ctx, addon, storage.Digest(status.Sets.Render))
-		if err != nil {
-			return nil, 0, fmt.Errorf("read the applied render: %w", err)
+		if digestOf(secrets) == known.secretsDigest {
+			return known.images, nil
 		}
-		secrets, err := i.mask(ctx, r)
-		if err != nil {
-			return nil, 0, err
-		}
-		var all []api.Image
-		for _, o := range render.Set.Objects {
-			all = append(all, imagesOf(o, false, secrets)...)
-		}
-		for _, h := range render.Set.Hooks {
-			all = append(all, imagesOf(h.Object, true, secrets)...)
-		}
-		return all, len(all), nil
-	})
+	}
+
+	return i.readImages(ctx, &a)
+}
+
+// readImages reads the images from the store, and caches them.
+func (i *Inspector) readImages(ctx context.Context, a *addons.Addon) ([]api.Image, error) {
+	status := &a.Status
+	if status.Sets == nil || status.Sets.Render == "" || status.Summarize().Running == "" && !status.Adopted {
+		return nil, nil
+	}
+
+	r, err := i.release(ctx, a)
+	if err != nil {
+		return nil, err
+	}
+
+	render, err := r.store.Render(ctx, a.Name, storage.Digest(status.Sets.Render))
+	if err != nil {
+		return nil, fmt.Errorf("read the applied render: %w", err)
+	}
+
+	list := imageList{resourceVersion: a.ResourceVersion, secretIDs: r.secretIDs()}
+
+	live, err := i.liveSecrets(ctx, a, list.secretIDs)
+	if err != nil {
+		return nil, err
+	}
+
+	list.secretsDigest = digestOf(live)
+	secrets := r.mask(r.withSensitive(live))
+
+	for _, o := range render.Set.Objects {
+		list.images = append(list.images, imagesOf(o, false, secrets)...)
+	}
+
+	for _, h := range render.Set.Hooks {
+		list.images = append(list.images, imagesOf(h.Object, true, secrets)...)
+	}
+
+	i.images.Add(a.UID, list)
+
+	return list.images, nil
+}
+
+// digestOf identifies secrets, in any order.
+func digestOf(secrets [][]byte) [sha256.Size]byte {
+	return sha256.Sum256(fmt.Appendf(nil, "%x", slices.SortedFunc(slices.Values(secrets), bytes.Compare)))
 }
 
 func imagesOf(o manifest.Object, hook bool, secrets mask.Mask) (all []api.Image) {

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sync/singleflight"
 	"k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/apimachinery/pkg/util/cache"
+	"k8s.io/utils/lru"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
@@ -34,6 +35,8 @@ const (
 	cachePerObject = 20 * time.Millisecond
 	cacheSize      = 64
 	maxMessage     = 1024
+	// cachedImageLists must exceed the number of add-ons, because one request lists them all. Most take under 2 KB.
+	cachedImageLists = 10_000
 )
 
 // Options configure an Inspector.
@@ -59,6 +62,8 @@ type Inspector struct {
 
 	results, renders *cache.LRUExpireCache
 	reading          singleflight.Group
+	// images maps the UID of an Addon to its last imageList.
+	images *lru.Cache
 }
 
 // A member is a Kubernetes object that belongs to an add-on. It is either listed in the add-on's inventory of
@@ -81,7 +86,9 @@ type release struct {
 
 // New returns an Inspector.
 func New(o Options) *Inspector {
-	return &Inspector{Options: o, results: cache.NewLRUExpireCache(cacheSize), renders: cache.NewLRUExpireCache(cacheSize)}
+	return &Inspector{
+		Options: o, results: cache.NewLRUExpireCache(cacheSize), renders: cache.NewLRUExpireCache(cacheSize), images: lru.New(cachedImageLists),
+	}
 }
 
 // Objects returns the health of an add-on's objects and existing hooks, unhealthy ones first.
@@ -136,7 +143,7 @@ func (i *Inspector) Newest(ctx context.Context, addon string) (outdated.Newest, 
 }
 
 // cached calls `read` for an add-on, unless the result is already in the cache. `view` is part of the cache key:
-// the path of one object, "/images", or "" for the list of all objects. Concurrent callers share one call of `read`,
+// the path of one object, "/uninstall", or "" for the list of all objects. Concurrent callers share one call of `read`,
 // which continues even if they cancel. The key also has the Addon's resourceVersion, so any change to the Addon
 // invalidates the result.
 func cached[T any](ctx context.Context, i *Inspector, addon, view string, read func(context.Context, *release) (result T, objects int, err error)) (zero T, err error) {

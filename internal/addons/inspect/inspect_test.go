@@ -144,7 +144,10 @@ func TestTheAPISeesMaskedObjectsThroughAWorker(t *testing.T) {
 	if foreign, err := remote.Object(t.Context(), "web", api.Object{Kind: "Pod", Name: "stranger"}); foreign != nil || err != nil {
 		t.Errorf("an object outside the add-on: %v, %v", foreign, err)
 	}
+
 	sign = func([]byte) string { return "" }
+	remote = &inspect.Remote{URL: remote.URL, Client: remote.Client, Signer: remote.Signer}
+
 	if _, err := remote.Objects(t.Context(), "web"); err == nil || !strings.Contains(err.Error(), "401") {
 		t.Errorf("without the key: %v", err)
 	}

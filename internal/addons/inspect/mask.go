@@ -121,35 +121,68 @@ func (i *Inspector) mask(ctx context.Context, r *release) (mask.Mask, error) {
 	if err != nil {
 		return mask.Mask{}, err
 	}
+
+	return r.mask(secrets), nil
+}
+
+// mask returns a mask for the given secrets and for the content of the rendered Secrets.
+func (r *release) mask(secrets [][]byte) mask.Mask {
 	var all manifest.Set
 	for _, set := range r.rendered {
 		all.Objects, all.Hooks = append(all.Objects, set.Objects...), append(all.Hooks, set.Hooks...)
 	}
-	return mask.ForSet(all, secrets), nil
+
+	return mask.ForSet(all, secrets)
 }
 
 // secrets returns the add-on's current secret values, those of its recent renders, and the content of its live
 // Secrets.
 func (i *Inspector) secrets(ctx context.Context, r *release) ([][]byte, error) {
-	secrets, err := i.Values(ctx, r.addon)
+	secrets, err := i.liveSecrets(ctx, r.addon, r.secretIDs())
 	if err != nil {
 		return nil, err
 	}
-	for _, m := range r.members {
-		if m.GroupKind != secretKind {
-			continue
-		}
-		var live corev1.Secret
-		if err := i.Cluster.Get(ctx, client.ObjectKey{Namespace: m.Namespace, Name: m.Name}, &live); client.IgnoreNotFound(err) != nil {
-			return nil, fmt.Errorf("read %s: %w", m.ID, err)
-		}
-		for _, value := range live.Data {
-			secrets = append(secrets, value)
-		}
-	}
+
+	return r.withSensitive(secrets), nil
+}
+
+// withSensitive appends the secret values of the recent renders.
+func (r *release) withSensitive(secrets [][]byte) [][]byte {
 	for _, set := range r.rendered {
 		secrets = append(secrets, set.Sensitive...)
 	}
+
+	return secrets
+}
+
+// secretIDs returns the members that are Secrets.
+func (r *release) secretIDs() (ids []manifest.ID) {
+	for _, m := range r.members {
+		if m.GroupKind == secretKind {
+			ids = append(ids, m.ID)
+		}
+	}
+
+	return ids
+}
+
+// liveSecrets returns the secrets that can change while the Addon does not: the values that its spec references, and
+// the content of its own Secrets.
+func (i *Inspector) liveSecrets(ctx context.Context, a *addons.Addon, own []manifest.ID) ([][]byte, error) {
+	secrets, err := i.Values(ctx, a)
+	if err != nil {
+		return nil, err
+	}
+
+	for _, id := range own {
+		var live corev1.Secret
+		if err := i.Cluster.Get(ctx, client.ObjectKey{Namespace: id.Namespace, Name: id.Name}, &live); client.IgnoreNotFound(err) != nil {
+			return nil, fmt.Errorf("read %s: %w", id, err)
+		}
+
+		secrets = slices.AppendSeq(secrets, maps.Values(live.Data))
+	}
+
 	return secrets, nil
 }
 

@@ -1,6 +1,7 @@
 package inspect
 
 import (
+	"bytes"
 	"context"
 	"crypto/hmac"
 	"encoding/json"
@@ -11,6 +12,7 @@ import (
 	"net/url"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	api "example.com/fairlead/api/client"
@@ -27,6 +29,8 @@ const (
 	signatureLifetime = 5 * time.Minute
 )
 
+var errRefused = errors.New("the worker answered 401 Unauthorized")
+
 // Remote is the client with which Fairlead's HTTP API calls the Inspector in a worker. The worker reads the
 // add-ons' objects, so the API needs no Kubernetes permissions on them. Requests are signed with a key from a
 // Secret (storage.KeySecret) that both the API and the worker can read.
@@ -34,7 +38,10 @@ type Remote struct {
 	// URL is the address of the worker's metrics server, which also serves Path.
 	URL    string
 	Client *http.Client
+	// Signer reads the key. It is called again only when the worker refuses a signature.
 	Signer func(context.Context) (func([]byte) string, error)
+
+	sign atomic.Pointer[func([]byte) string]
 }
 
 // Objects is like Inspector.Objects.
@@ -98,10 +105,24 @@ func (i *Inspector) Handler(sign func([]byte) string) http.Handler {
 }
 
 func (r *Remote) get(ctx context.Context, query url.Values, result any) error {
+	// Listing images sends a request for each add-on, and reading the key would cost more than the request.
+	if sign := r.sign.Load(); sign != nil {
+		if err := r.send(ctx, *sign, query, result); !errors.Is(err, errRefused) {
+			return err
+		}
+	}
+
 	sign, err := r.Signer(ctx)
 	if err != nil {
 		return err
 	}
+
+	r.sign.Store(&sign)
+
+	return r.send(ctx, sign, query, result)
+}
+
+func (r *Remote) send(ctx context.Context, sign func([]byte) string, query url.Values, result any) error {
 	query.Set("expires", strconv.FormatInt(time.Now().Add(signatureLifetime).Unix(), 10))
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, strings.TrimRight(r.URL, "/")+Path+"?"+query.Encode(), nil)
 	if err != nil {
@@ -115,6 +136,10 @@ func (r *Remote) get(ctx context.Context, query url.Values, result any) error {
 	defer func() { _ = resp.Body.Close() }()
 	if resp.StatusCode != http.StatusOK {
 		body, _ := io.ReadAll(io.LimitReader(resp.Body, maxMessage))
+		if resp.StatusCode == http.StatusUnauthorized {
+			return fmt.Errorf("%w: %s", errRefused, bytes.TrimSpace(body))
+		}
+
 		return fmt.Errorf("the worker answered %s: %s", resp.Status, strings.TrimSpace(string(body)))
 	}
 	return json.NewDecoder(resp.Body).Decode(result)
