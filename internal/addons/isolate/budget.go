@@ -110,7 +110,7 @@ func (b *budget) collectGarbage() {
 
 func (b *budget) measure() {
 	b.measured = time.Now()
-	b.capacity = capacity{total: cmp.Or(b.setting, noLimit), base: anonymousMemory(os.Getpid())}
+	b.capacity = capacity{total: cmp.Or(b.setting, noLimit)}
 
 	var inContainer int64
 
@@ -120,13 +120,18 @@ func (b *budget) measure() {
 		inContainer = b.container.used()
 	}
 
+	// Every task fits a command that has no bound, and reading /proc would add several percent to its CPU time.
+	if b.capacity.total == noLimit {
+		return
+	}
+
 	// An exiting child reports nothing, but its cgroup still counts its memory.
 	for p, last := range b.children {
 		b.children[p] = cmp.Or(anonymousMemory(p.cmd.Process.Pid), last)
 	}
 
 	// A container can hold other processes, such as the servers of `fairlead server`.
-	b.capacity.base = max(b.capacity.base, inContainer-b.usedByChildren())
+	b.capacity.base = max(anonymousMemory(os.Getpid()), inContainer-b.usedByChildren())
 }
 
 func (b *budget) usedByChildren() (sum int64) {

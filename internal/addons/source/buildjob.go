@@ -48,7 +48,7 @@ const (
 	opReadDir
 	opReadFile
 	opDecrypt
-	// opRecord reports a file that is not encrypted.
+	// opRecord reports the files that are not encrypted, in Values.
 	opRecord
 	opDownload
 	opClone
@@ -93,7 +93,7 @@ func (p *pipeline) buildFolder(ctx context.Context, dir string) (folder.Result, 
 		case opDecrypt:
 			a.Data, a.Secrets, err = p.decrypt(q.Name, q.Data)
 		case opRecord:
-			p.public = append(p.public, q.Data)
+			p.public = append(p.public, q.Values...)
 		case opDownload:
 			a.Data, err = p.remote.File(ctx, q.Name, q.Limit)
 		case opClone:
@@ -138,9 +138,7 @@ func runBuild(ctx context.Context, in buildInput, ask isolate.Ask[buildQuestion,
 	result, err := folder.Build(ctx, parentFS{ask: buildParent(ask)}, in.Dir, in.Options)
 
 	// These come last, so that the parent holds no files for a build that was stopped and waits for memory.
-	for _, data := range unencrypted {
-		_, _ = ask(buildQuestion{Op: opRecord, Data: data}) // it has no error
-	}
+	_, _ = ask(buildQuestion{Op: opRecord, Values: unencrypted}) // it has no error
 
 	return buildOutput{result, jsonSet{Objects: result.Objects}}, err
 }

@@ -10,6 +10,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"unicode/utf8"
 )
 
 // jsonStart matches the start of a proxy list in JSON. It does not match plain-text lines that also begin with a
@@ -18,7 +19,10 @@ var jsonStart = regexp.MustCompile(`^\s*(\[\s*(["{\[\]]|$)|\{\s*["}])`)
 
 // plainKey matches the headings and JSON keys that are safe to quote in errors and warnings. Any other key may contain a
 // secret, as in a list that uses "user:password@host:80" as a key.
-var plainKey = regexp.MustCompile(`^[\pL\d_ .-]{1,64}$`)
+var plainKey = regexp.MustCompile(`^[\pL\d_ .-]+$`)
+
+// maxPlainKey is in characters. As a count in plainKey, it would make every command allocate 2.5 MB when it starts.
+const maxPlainKey = 64
 
 // parseJSON reads one document, or one per line.
 func (p *parser) parseJSON(text string) error {
@@ -140,7 +144,8 @@ func (p *parser) flatten(object map[string]any) (*table, row) {
 func quoteKeys(keys []string) []string {
 	quoted := make([]string, len(keys))
 	for i, key := range keys {
-		if quoted[i] = "(name not shown)"; plainKey.MatchString(key) {
+		quoted[i] = "(name not shown)"
+		if plainKey.MatchString(key) && utf8.RuneCountInString(key) <= maxPlainKey {
 			quoted[i] = `"` + key + `"`
 		}
 	}
