@@ -45,6 +45,7 @@ const (
 //
 // of-floor is the throughput ratio, and x-floor-p99 the p99 latency ratio. ms-fsync is the cost of a 16 KiB synced
 // append on that disk; each request waits for two, batched with concurrent requests.
+// of-floor-by-cpu is what of-floor would be if no core waited for the disk, and busy-cores shows how far that is so.
 //
 // Rounds of 2 s alternate between the API and the baseline.
 func BenchmarkLeaseHTTP(b *testing.B) {
@@ -72,6 +73,9 @@ func BenchmarkLeaseHTTP(b *testing.B) {
 	b.ReportMetric(millis(percentile(floor.took, 99)), "floor-ms-p99")
 	b.ReportMetric(float64(percentile(ours.took, 99))/float64(percentile(floor.took, 99)), "x-floor-p99")
 	b.ReportMetric(millis(fsyncTime(b)), "ms-fsync")
+	b.ReportMetric(floor.cpuPerPair()/ours.cpuPerPair(), "of-floor-by-cpu")
+	b.ReportMetric(ours.cpu.Seconds()/ours.spent.Seconds(), "busy-cores")
+	b.ReportMetric(floor.cpu.Seconds()/floor.spent.Seconds(), "floor-busy-cores")
 }
 
 // serveLeases runs the API server with seeded External proxies and a bbolt journal.
@@ -173,9 +177,22 @@ type pairs struct {
 	client *http.Client
 	took   []time.Duration
 	spent  time.Duration
+	// cpu is the CPU time of the clients and the server.
+	cpu time.Duration
 }
 
-func (p *pairs) reset() { p.took, p.spent = nil, 0 }
+func (p *pairs) reset() { *p = pairs{url: p.url, token: p.token, client: p.client} }
+
+func (p *pairs) cpuPerPair() float64 { return p.cpu.Seconds() / float64(len(p.took)) }
+
+// ownCPUTime returns the CPU time that this process has used.
+func ownCPUTime() time.Duration {
+	var usage unix.Rusage
+
+	_ = unix.Getrusage(unix.RUSAGE_SELF, &usage) // it fails only for invalid arguments
+
+	return time.Duration(usage.Utime.Nano() + usage.Stime.Nano())
+}
 
 // rate returns pairs per second.
 func (p *pairs) rate() float64 { return float64(len(p.took)) / p.spent.Seconds() }
@@ -187,6 +204,7 @@ func (p *pairs) run(b *testing.B, during time.Duration) {
 	}
 	took := make([][]time.Duration, httpConnections)
 	start := time.Now()
+	cpuBefore := ownCPUTime()
 	var all sync.WaitGroup
 	for i := range httpConnections {
 		all.Go(func() {
@@ -202,6 +220,7 @@ func (p *pairs) run(b *testing.B, during time.Duration) {
 	}
 	all.Wait()
 	p.spent += time.Since(start)
+	p.cpu += ownCPUTime() - cpuBefore
 	p.took = append(p.took, slices.Concat(took...)...)
 }
 
