@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"net/http"
+	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
@@ -34,7 +35,9 @@ func BenchmarkAddonReports(b *testing.B) {
 	f.stop()
 
 	address := f.reserveAddress()
-	api := f.start("api", append([]string{fairlead(b), "api", "--http-address", address, "--tokens", testutil.TokensFile(b)}, f.flags()...))
+	api := f.start("api", append([]string{
+		fairlead(b), "api", "--http-address", address, "--tokens", testutil.TokensFile(b), "--leases", filepath.Join(b.TempDir(), "leases.db"),
+	}, f.flags()...))
 
 	for route, perAddon := range map[string]string{"rollouts": `"phase":"Synced"`, "images": `"registry.example.com/web:1.0"`} {
 		isComplete := func() bool {
