@@ -48,7 +48,7 @@ func (h rollouts) getRollouts(w http.ResponseWriter, r *http.Request) error {
 	ctx, cancel := context.WithTimeout(r.Context(), httpapi.KubeReadTimeout)
 	defer cancel()
 
-	report, err := promotion.Read(ctx, verifiedCache{Reader: h.syncs.live, store: h.store}, name, h.clock.Now())
+	report, err := promotion.Read(ctx, h.syncs.live, name, h.clock.Now())
 	if err != nil {
 		return err
 	}
