@@ -168,6 +168,13 @@ func (a *Activities) checkHolds(ctx context.Context, o *addons.Addon, subject wi
 		holds.Follow = WireHold(follow.Orphaned(o))
 	}
 
+	plan := follow.Plan{Revision: subject.Revision, Commit: subject.Commit, Render: subject.Render, StartsPruning: subject.StartsPruning}
+	if hold := holdOfPlannedUninstall(ctx, g, o, sync, plan); hold.Reason != "" {
+		holds.Follow = WireHold(hold)
+
+		return holds, poll, nil
+	}
+
 	if sync == nil || len(sync.Spec.Follow) == 0 || subject.Revision == "" && !subject.StartsPruning {
 		return holds, poll, nil
 	}
@@ -184,12 +191,36 @@ func (a *Activities) checkHolds(ctx context.Context, o *addons.Addon, subject wi
 	o = o.DeepCopy()
 	promotion.RejectionsOf(latest).Record(o)
 
-	followed := g.Follow(ctx, o, sync, follow.Plan{Revision: subject.Revision, Commit: subject.Commit, Render: subject.Render, StartsPruning: subject.StartsPruning})
+	followed := g.Follow(ctx, o, sync, plan)
 	holds.Follow = WireHold(followed.Hold)
 	holds.Note = text.Head(followed.Note, maxHoldBytes, "…")
 	noteNewer(&holds, o)
 
 	return holds, poll, a.recordRejections(ctx, latest, followed.Rejections)
+}
+
+// holdOfPlannedUninstall holds the new content of an add-on whose GitSync has postponed its uninstall. That content could
+// add objects that the uninstall then deletes, although nobody reviewed them. And a followed cluster that has uninstalled
+// the add-on no longer reports that it rejected the content. The reason is HoldFollow, so that an approval overrides it.
+func holdOfPlannedUninstall(ctx context.Context, g follow.Gate, o *addons.Addon, sync *addons.GitSync, plan follow.Plan) follow.Hold {
+	// A GitSync that is deleted, or no longer manages the add-on, leaves the annotation behind.
+	managed := sync != nil && o.Labels[addons.LabelGitOps] == "true"
+	if !managed || o.Annotations[addons.AnnotationUninstallPlanned] != "true" || plan.Revision == "" {
+		return follow.Hold{}
+	}
+
+	// A change that cannot be read is held too.
+	if g.Reader.Sources != nil {
+		change, err := g.Reader.Pending(ctx, o, sync, plan, g.Now)
+		if err != nil {
+			g.Log.WarnContext(ctx, "cannot read the change to an add-on", "addon", o.Name, "error", err)
+		} else if follow.OnlyRotatesSecrets(change) {
+			return follow.Hold{}
+		}
+	}
+
+	return follow.Hold{Reason: addons.HoldFollow, Message: fmt.Sprintf("this add-on's uninstall is planned, and `kubectl get gitsync %s` shows what that waits for: "+
+		"restore its definition to cancel the uninstall, or apply this change anyway with `fairlead addon sync %s`", sync.Name, o.Name)}
 }
 
 // recordRejections stores on o what the followed clusters have rejected.

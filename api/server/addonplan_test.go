@@ -114,6 +114,21 @@ func TestTextPlanOfARunningSyncSaysThatANewerChangeWaits(t *testing.T) {
 	}
 }
 
+func TestTextPlanSaysThatAnUninstallHoldsIt(t *testing.T) {
+	w, s := withAddons(t, addon("demo", func(a *addons.Addon) {
+		pendingPlan(a)
+		metav1.SetMetaDataAnnotation(&a.ObjectMeta, addons.AnnotationUninstallPlanned, "true")
+		a.Status.Phase = addons.PhasePending
+		a.Status.Hold = &addons.Hold{Reason: addons.HoldFollow}
+	}))
+	s.plan = fullPlan()
+
+	want := "\nthe plan waits because the add-on's uninstall is planned; apply it anyway with: fairlead addon sync demo --plan " + planHash + "\n"
+	if text := w.do(http.MethodGet, "/v1/addons/demo/plan?format=text", "").text; !strings.HasSuffix(text, want) {
+		t.Errorf("want at the end: %s\n%s", want, text)
+	}
+}
+
 // TestTextPlanEndsWithTheNextStep checks the next step on the last line of a text plan.
 func TestTextPlanEndsWithTheNextStep(t *testing.T) {
 	for phase, want := range map[addons.Phase]string{

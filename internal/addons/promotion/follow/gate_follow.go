@@ -45,6 +45,12 @@ func (g Gate) Follow(ctx context.Context, a *addons.Addon, sync *addons.GitSync,
 	return out
 }
 
+// OnlyRotatesSecrets reports whether a change from Reader.Pending differs from the running release only in values from
+// Secrets.
+func OnlyRotatesSecrets(c promotion.Change) bool {
+	return c.SameSource && !c.Rendered.ChangesPublicFields() && !c.ChangesKeys()
+}
+
 // verdicts returns what each followed cluster says about new content, and updates the rejections.
 func (g Gate) verdicts(ctx context.Context, a *addons.Addon, sync *addons.GitSync, plan Plan, rejections promotion.Rejections) (all []promotion.Verdict) {
 	if plan.Revision == "" {
@@ -62,13 +68,8 @@ func (g Gate) verdicts(ctx context.Context, a *addons.Addon, sync *addons.GitSyn
 	}
 
 	// No other cluster shares a rotated Secret.
-	if change.SameSource && !change.Rendered.ChangesPublicFields() && !change.ChangesKeys() {
+	if OnlyRotatesSecrets(change) {
 		return nil
-	}
-
-	// A cluster that has uninstalled the add-on no longer reports that it rejected this change.
-	if a.Annotations[addons.AnnotationUninstallPlanned] == "true" {
-		return []promotion.Verdict{{Waits: "a later commit uninstalls this add-on"}}
 	}
 
 	repos := Git(g.Reader.Sources, a, sync, change)
