@@ -144,7 +144,9 @@ func (e *Editor) Rollback(ctx context.Context, r request.Edit, commit string) (r
 		revisions, err := cmp.Or(t.base, t).revisions(ctx)
 		for _, rev := range revisions {
 			if len(commit) >= minCommitDigits && strings.HasPrefix(rev.Commit, commit) {
-				return t.restore(rev)
+				restored, err := t.restore(rev)
+
+				return restored, cmp.Or(err, t.checkHealthChecks([]byte(rev.YAML)))
 			}
 		}
 		return edit{}, cmp.Or(err, fmt.Errorf("%w: %q is not one of the last %d commits that changed %s (give at least %d digits)",

@@ -139,8 +139,8 @@ func (t *target) checkLists(text []byte) error {
 	return nil
 }
 
-// checkHealthChecks refuses a text that has an invalid health check in any cluster, as addon check does. Like checkLists,
-// it is only for a text that a person has written. Editor.validate reports the text's other mistakes.
+// checkHealthChecks refuses a text that has an invalid health check in any cluster, as addon check does. It is only for a
+// text that a person has written or restores, so that it blocks no suspension. Editor.validate reports the text's other mistakes.
 func (t *target) checkHealthChecks(text []byte) error {
 	f := t.resolved(text)
 	if f.Err == nil {
