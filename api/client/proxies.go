@@ -68,14 +68,14 @@ type Cooldown struct {
 	SetBy string `json:"setBy,omitempty"`
 }
 
-// Cause returns the report that started the cooldown, or the operator who set it, or both if an operator has extended
-// a ban.
+// Cause returns the report that started the cooldown, or the operator who set it, or both for a ban whose expiry an
+// operator has set. Whether that operator created the ban or extended it is not recorded.
 func (c Cooldown) Cause() string {
 	switch {
 	case c.SetBy == "":
 		return string(c.Result)
 	case c.Strikes > 0:
-		return string(c.Result) + ", extended by " + c.SetBy
+		return string(c.Result) + ", expiry set by " + c.SetBy
 	}
 
 	return "set by " + c.SetBy

@@ -72,7 +72,8 @@ func (s *server) startCooldown(w http.ResponseWriter, r *http.Request, e *lease.
 		c, err = e.StartCooldown(r.Context(), s.uidOf(r), target, d, setBy)
 	}
 
-	if longer := errors.Is(err, lease.ErrLongerCooldown); longer && restores {
+	longer := errors.Is(err, lease.ErrLongerCooldown)
+	if longer && restores {
 		err = nil
 	} else if longer {
 		err = httpapi.NewError(http.StatusConflict, "longer_cooldown",
@@ -88,7 +89,11 @@ func (s *server) startCooldown(w http.ResponseWriter, r *http.Request, e *lease.
 		s.fail(w, r, err)
 		return
 	}
-	s.recordCooldown(r, fmt.Sprintf("started a cooldown of %d s for %q", body.Seconds, target))
+
+	if !longer {
+		s.recordCooldown(r, fmt.Sprintf("started a cooldown of %d s for %q", body.Seconds, target))
+	}
+
 	awaitGateways(r, e)
 	httpapi.Respond(w, http.StatusCreated, cooldownOf(c))
 }

@@ -104,6 +104,7 @@ func TestOperatorsCooldownChangesAreRecorded(t *testing.T) {
 	w.options.RecordActivity = record
 	w.build()
 	w.do(http.MethodPost, cooldownsPath, `{"target":"*","seconds":60}`)
+	w.do(http.MethodPost, cooldownsPath+"?setBy=", `{"target":"*","seconds":10}`) // shorter, so it starts nothing
 	w.do(http.MethodDelete, "/v1/proxies/crawl/missing/cooldowns", "")
 	w.do(http.MethodDelete, cooldownsPath, "")
 	w.do(http.MethodDelete, "/v1/cooldowns?target=shop.example", "")

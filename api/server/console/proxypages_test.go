@@ -16,14 +16,23 @@ func TestPagesSayWhoSetACooldown(t *testing.T) {
 	s.expectPage("read", "/proxies", "Cooling down: "+private+".test, set by ann", "rate_limited")
 }
 
-func TestTheProxyTableSaysThatAnOperatorOnlyExtendedABan(t *testing.T) {
-	w := newFormWorld(t)
-	w.callAPI("POST /v1"+vendorProxy+`/cooldowns?setBy= {"target":"x.example","seconds":60,"strikes":1}`, nil)
-	w.callAPI("POST /v1"+vendorProxy+`/cooldowns?setBy=ann {"target":"x.example","seconds":600}`, nil)
+func TestTheProxyTableSaysWhoSetTheExpiryOfABan(t *testing.T) {
+	const (
+		reported = `?setBy= {"target":"x.example","seconds":60,"strikes":1}`
+		extended = `?setBy=ann {"target":"x.example","seconds":600}`
+		created  = `?setBy=ann {"target":"x.example","seconds":600,"strikes":1}`
+		want     = "Banned: x.example, expiry set by ann"
+	)
 
-	const want = "Banned: x.example, extended by ann"
-	if _, page := w.send(http.MethodGet, "/proxies", "", nil); !strings.Contains(page, want) {
-		t.Errorf("want %q in:\n%s", want, page)
+	for _, requests := range [][]string{{reported, extended}, {created}} {
+		w := newFormWorld(t)
+		for _, request := range requests {
+			w.callAPI("POST /v1"+vendorProxy+"/cooldowns"+request, nil)
+		}
+
+		if _, page := w.send(http.MethodGet, "/proxies", "", nil); !strings.Contains(page, want) {
+			t.Errorf("after %q, want %q in:\n%s", requests, want, page)
+		}
 	}
 }
 
