@@ -80,7 +80,7 @@ func TestFormsManageAServer(t *testing.T) {
 
 	b.open(s.http+"/pools/default/hetzner", "Autoscaling")
 	b.click("#size-pool", "Idle after")
-	b.submit(map[string]string{"min": "0", "idleAfter": "1s"}, "The pool is saved", "0 to 2")
+	b.submit(map[string]string{"replicas": "", "min": "0", "idleAfter": "1s"}, "The pool is saved", "0 to 2")
 	s.awaitPool("hetzner", "Ready ready=0 updated=0 draining=0")
 	s.prints(`"wakeTo": 2`, "pool ls -o json")
 	s.awaitActivity("vendor", "operator: created from a list", "operator: changed spec.list.exclude", "operator: deleted")
@@ -245,7 +245,8 @@ func (s *stack) teachSiteInConsole(b *browser, gateway *url.URL) {
 	b.submit(map[string]string{"perMinute": "600", "maxConcurrent": ""}, "The site is saved")
 	b.click("#back", "600 requests per minute.")
 	b.click("#ban-page", "Text in the page")
-	b.submit(map[string]string{"target": "127.0.0.1", "banBody": "page /captcha", "banStatus": "200, 503"}, "The ban rule is saved")
+	b.submit(map[string]string{"target": "127.0.0.1", "banBody": "page /captcha"}, "Nothing was saved")
+	b.submit(map[string]string{"banBody": "page /captcha", "banStatus": "200, 503"}, "The ban rule is saved")
 	b.click("#back", "600 requests per minute.", `status 200 or 503 and body contains "page /captcha"`)
 	b.checkLayout("sites-configured")
 

@@ -82,8 +82,8 @@ func (s *stack) editLimitedSiteInConsole(b *browser) {
 
 	b.open(s.http+"/sites", "Limit a site")
 	b.click("#limit-site", "Requests per minute")
-	b.submit(map[string]string{"target": "shop.example", "perMinute": "60"}, "Nothing is saved yet")
-	b.submit(nil, "The limits are saved")
+	b.submit(map[string]string{"target": "shop.example", "perMinute": "60"}, "Nothing was saved")
+	b.submit(map[string]string{"perMinute": "60"}, "The limits are saved")
 
 	b.open(s.http+"/sites/shop.example", "Limit this site")
 	b.checkLayout("site-leases")

@@ -37,7 +37,7 @@ type field struct {
 	Required          bool
 	// Unless names the fields that can take the place of this one. If one is filled, this one may be empty.
 	Unless []string
-	// SentWith names the fields whose change makes the API adjust this one, unless the request has it too.
+	// SentWith names the fields whose change makes the API adjust or remove this one, unless the request has it too.
 	SentWith []string
 	// Options, if set, returns the choices of a select.
 	Options func(*request) []string
@@ -87,52 +87,47 @@ type formPage struct {
 
 var (
 	routeField     = regexp.MustCompile(`\{\w+\}`)
-	errUnseenEntry = &httpError{status: http.StatusConflict, Message: "Nothing is saved yet. The form now shows this site's stored settings, with your changes. Review them, and save again."}
+	errUnseenEntry = &httpError{status: http.StatusConflict, Message: "Nothing was saved, because this site already has settings. The form now shows them. Enter your changes again, and save."}
+	errOtherSite   = &httpError{status: http.StatusBadRequest, Message: "Nothing was saved, because this form is for another site. Open a new form from the Sites page."}
 )
 
-func showForm(r *request) error {
+func showForm(r *request) error { return r.showNewForm(nil) }
+
+// showNewForm shows a form that has none of the user's input yet.
+func (r *request) showNewForm(problem error) error {
 	page, err := r.formPage()
 	switch {
 	case err != nil:
 		return err
 	case page.Deletes:
-		err = page.send(r, "?dryRun=true")
-		page.Refused = err != nil
-	case page.current != nil:
-		if _, err := page.fill(r); err != nil {
+		problem = page.send(r, "?dryRun=true")
+		page.Refused = problem != nil
+	case page.Edits():
+		if err := page.fill(r); err != nil {
 			return err
 		}
 	}
-	return r.show("form", page.Title, page, err)
+
+	return r.show("form", page.Title, page, problem)
 }
 
-// fill puts the stored settings into the form, but retains what the user has typed. It reports whether an input
-// has changed.
-func (f form) fill(r *request) (changed bool, err error) {
+// fill puts the stored settings into the form. An input without a stored value retains that of the link.
+func (f form) fill(r *request) error {
 	values, err := f.current(r)
 	if err != nil {
-		return false, err
+		return err
 	}
 
 	for _, input := range f.Fields {
 		stored := asTyped(values[input.Name])
-		value := input.valueIn(r.Form)
-
-		// An input that still has its first value is untouched, even if that value is another site's.
-		untouched := value == "" || value == r.Form.Get("was."+input.Name)
-		fromLink := r.Method == http.MethodGet && stored != ""
 		r.Form.Set("was."+input.Name, stored)
 
-		if value != stored && (untouched || fromLink) {
+		if stored != "" {
 			r.Form.Set(input.Name, stored)
-
-			changed = true
 		}
 	}
 
-	r.Form.Set("was.target", targetField.valueIn(r.Form))
-
-	return changed, nil
+	return nil
 }
 
 // asTyped returns a string, a number or a list of strings as a user would type it.
@@ -148,6 +143,8 @@ func asTyped(value json.RawMessage) string {
 // Edits reports whether the form changes an object that exists.
 func (f form) Edits() bool { return f.current != nil }
 
+func (f form) editsSite() bool { return f.Edits() && strings.HasSuffix(f.route, "{target}") }
+
 func (f form) hasInput(name string) bool {
 	return slices.ContainsFunc(f.Fields, func(f field) bool { return f.Name == name && f.Kind != asHidden })
 }
@@ -158,10 +155,21 @@ func submitForm(r *request) error {
 		return err
 	}
 
-	// The user has typed a site, so the form did not show its entry. An empty field may not remove a setting unseen.
-	if page.Edits() && targetField.valueIn(r.Form) != r.Form.Get("was.target") {
-		if changed, err := page.fill(r); changed || err != nil {
-			return r.show("form", page.Title, page, cmp.Or[error](err, errUnseenEntry))
+	// The form of a stored site changes only that site, and a blank form only creates an entry.
+	if shown := r.Form.Get("was.target"); page.editsSite() && targetField.valueIn(r.Form) != shown {
+		if shown != "" {
+			return errOtherSite
+		}
+
+		stored, err := siteSettings(r)
+		if err != nil {
+			return r.show("form", page.Title, page, err)
+		}
+
+		if stored != nil {
+			r.Form = url.Values{"target": {asTyped(stored["target"])}}
+
+			return r.showNewForm(errUnseenEntry)
 		}
 	}
 

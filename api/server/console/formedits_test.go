@@ -4,6 +4,7 @@ import (
 	"maps"
 	"net/http"
 	"net/url"
+	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
@@ -11,29 +12,65 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-func TestTheValuesOfOneSiteDoNotReachAnother(t *testing.T) {
-	for target, want := range map[string]string{"b.example": "perMinute=5&maxConcurrent=7&inherit=true", "new.example": "maxConcurrent=7&inherit=true"} {
-		w := newFormWorld(t)
-		w.callAPI(`PATCH /v1/targets/shop.example {"perMinute":60,"includeSubdomains":true}`, nil)
-		w.callAPI(`PATCH /v1/targets/b.example {"perMinute":5,"maxConcurrent":2}`, nil)
+var readOnlySite = regexp.MustCompile(`<input name="target"[^>]* readonly`)
 
-		form := w.open("/forms/limit-site?target=shop.example", "target")
-		form.inputs.Set("target", target)
-		form.inputs.Set("maxConcurrent", "7")
+func TestTheFormOfAStoredSiteCannotChangeAnother(t *testing.T) {
+	w := newFormWorld(t)
+	w.callAPI(`PATCH /v1/targets/shop.example {"perMinute":60,"includeSubdomains":true}`, nil)
+	w.callAPI(`PATCH /v1/targets/b.example {"perMinute":5,"maxConcurrent":2}`, nil)
 
-		status, page := w.post(form)
-		if status != http.StatusConflict {
-			t.Fatalf("%s: status %d, want 409 and the form with that site's settings", target, status)
+	file := filepath.Join(w.dir, "targets")
+	before := string(w.read(file))
+
+	for _, path := range []string{"/forms/limit-site?target=", "/forms/ban-page?target="} {
+		for site, want := range map[string]bool{"shop.example": true, "new.example": false, "": false} {
+			if _, page := w.send(http.MethodGet, path+site, "", nil); readOnlySite.MatchString(page) != want {
+				t.Errorf("%s%s: read-only = %t, want %t", path, site, !want, want)
+			}
 		}
 
-		w.post(w.parseForm(page, form.action, "target"))
+		for _, other := range []string{"b.example", "new.example"} {
+			form := w.open(path+"shop.example", "target")
+			maps.Copy(form.inputs, query(t, "maxConcurrent=7&banBody=captcha&target="+other))
 
-		stored := storedSite(w, url.Values{"target": {target}})
-		maps.DeleteFunc(stored, func(name string, _ []string) bool { return name == "target" || strings.HasPrefix(name, "ban") })
-
-		if diff := cmp.Diff(query(t, want), stored); diff != "" {
-			t.Errorf("%s (-want +stored):\n%s", target, diff)
+			if status, _ := w.post(form); status != http.StatusBadRequest {
+				t.Errorf("%s with %s: status %d, want 400", path, other, status)
+			}
 		}
+	}
+
+	if diff := cmp.Diff(before, string(w.read(file))); diff != "" {
+		t.Errorf("the sites changed (-before +after):\n%s", diff)
+	}
+}
+
+func TestABlankFormShowsAStoredSiteAndSavesNothing(t *testing.T) {
+	w := newFormWorld(t)
+	w.callAPI(`PATCH /v1/targets/shop.example {"perMinute":60,"includeSubdomains":true}`, nil)
+	w.callAPI(`PATCH /v1/targets/bans.example {"banBody":"robot"}`, nil) // has no value that a form shows
+
+	file := filepath.Join(w.dir, "targets")
+	before := string(w.read(file))
+
+	for _, path := range []string{"/forms/limit-site?target=", "/forms/ban-page?target="} {
+		for typed, site := range map[string]string{"Shop.Example": "shop.example", "bans.example": "bans.example"} {
+			form := w.open(path+"new.example", "target")
+			maps.Copy(form.inputs, query(t, "perMinute=70&maxConcurrent=7&banBody=captcha&target="+typed))
+
+			status, page := w.post(form)
+			if status != http.StatusConflict || !strings.Contains(page, "Nothing was saved") || !readOnlySite.MatchString(page) {
+				t.Errorf("%s with %s: status %d, want 409, the refusal and a read-only site", path, typed, status)
+				continue
+			}
+
+			if diff := cmp.Diff(w.open(path+site, "target").inputs, w.parseForm(page, form.action, "target").inputs); diff != "" {
+				t.Errorf("%s with %s (-its own form +shown):\n%s", path, typed, diff)
+			}
+		}
+	}
+
+	if diff := cmp.Diff(before, string(w.read(file))); diff != "" {
+		t.Errorf("the sites changed (-before +after):\n%s", diff)
 	}
 }
 
@@ -62,7 +99,7 @@ func TestTheSizeFormStoresTheShownSizeOrRefuses(t *testing.T) {
 		{`"replicas":2}`, "replicas=&wakeTo=1", "replicas=&wakeTo=1", http.StatusSeeOther},
 		{`"min":2,"max":3,"wakeTo":1}`, "min=0", "min=0&wakeTo=1", http.StatusSeeOther},
 		{`"min":0,"max":5,"wakeTo":4}`, "max=3", "max=5&wakeTo=4", http.StatusUnprocessableEntity},
-		{`"min":0,"max":5,"wakeTo":4}`, "replicas=2", "replicas=2&wakeTo=", http.StatusSeeOther},
+		{`"min":0,"max":5,"wakeTo":4}`, "replicas=2&min=&wakeTo=&max=", "replicas=2&wakeTo=", http.StatusSeeOther},
 	} {
 		w := newFormWorld(t)
 		w.callAPI(strings.ReplaceAll(newPool, "NAME", "eu")+c.seed, nil)
@@ -85,6 +122,34 @@ func TestTheSizeFormStoresTheShownSizeOrRefuses(t *testing.T) {
 			if stored.Get(name) != want[0] {
 				t.Errorf("%s: stored %s = %q, want %q", c.typed, name, stored.Get(name), want[0])
 			}
+		}
+	}
+}
+
+func TestTheSizeFormRefusesAFixedSizeBesideAutoscaling(t *testing.T) {
+	const fixed, autoscaled = `"replicas":2}`, `"min":0,"max":5,"wakeTo":4,"idleAfter":"1m"}`
+
+	for typed, seed := range map[string]string{
+		"min=1": fixed, "wakeTo=3": fixed, "max=5": fixed, "idleAfter=5m": fixed,
+		"replicas=1":                         autoscaled,
+		"replicas=1&wakeTo=&max=&idleAfter=": autoscaled,
+		"replicas=1&min=&max=&idleAfter=":    autoscaled,
+		"replicas=1&min=&wakeTo=&idleAfter=": autoscaled,
+		"replicas=1&min=&wakeTo=&max=":       autoscaled,
+	} {
+		w := newFormWorld(t)
+		w.callAPI(strings.ReplaceAll(newPool, "NAME", "eu")+seed, nil)
+
+		form := w.open("/forms/size-pool?namespace=default&name=eu", "replicas")
+		maps.Copy(form.inputs, query(t, typed))
+		before := storedPool(w, form.inputs)
+
+		if status, page := w.post(form); !strings.Contains(page, "give only one of the two") {
+			t.Errorf("%s: status %d, want the API's refusal", typed, status)
+		}
+
+		if diff := cmp.Diff(before, storedPool(w, form.inputs)); diff != "" {
+			t.Errorf("%s: the pool changed (-before +after):\n%s", typed, diff)
 		}
 	}
 }

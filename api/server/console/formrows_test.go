@@ -166,10 +166,11 @@ func TestATypedSiteIsShownBeforeItIsChanged(t *testing.T) {
 	status, page := w.post(form)
 	form = w.parseForm(page, form.action, "target")
 
-	if status != http.StatusConflict || form.inputs.Get("includeSubdomains") == "" || form.inputs.Get("perMinute") != "70" {
-		t.Fatalf("status %d with the inputs %v, want 409, the stored settings and the typed rate", status, form.inputs)
+	if status != http.StatusConflict || form.inputs.Get("includeSubdomains") == "" || form.inputs.Get("perMinute") != "60" {
+		t.Fatalf("status %d with the inputs %v, want 409 and the stored settings", status, form.inputs)
 	}
 
+	form.inputs.Set("perMinute", "70")
 	form.inputs.Del("includeSubdomains")
 	w.post(form)
 

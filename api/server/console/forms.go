@@ -2,6 +2,7 @@ package console
 
 import (
 	"encoding/json"
+	"maps"
 	"slices"
 
 	"example.com/fairlead/api/client"
@@ -27,12 +28,15 @@ var (
 	destinations   = field{Name: "allowDestinations", Label: "Private networks that the proxies may reach", Hint: "By default, none", Kind: asList}
 	cloudFields    = []field{allowedClients, destinations, {Name: "endpoint", Label: "API endpoint", Hint: "Only to replace the cloud's own"}}
 
-	sizeFields = []field{
-		{Name: "replicas", Label: "Fixed number of proxies", Hint: "Or let demand set the size with the next four fields", Kind: asNumber, Unless: []string{"min", "wakeTo", "max", "idleAfter"}},
-		{Name: "min", Label: "Proxies when idle", Hint: "0 scales to zero", Kind: asNumber, Unless: []string{"replicas"}},
-		{Name: "wakeTo", Label: "Proxies when in use", Hint: "At least this many. When autoscaling starts, it defaults to the current size", Kind: asCount, SentWith: []string{"min", "max"}},
-		{Name: "max", Label: "Most proxies", Hint: "When autoscaling starts, it defaults to the current size", Kind: asNumber, Unless: []string{"replicas"}},
-		{Name: "idleAfter", Label: "Idle after", Hint: "Such as 10m, or 55m for hourly billing"},
+	// A pool has either a fixed size or autoscaling. SentWith lets the API refuse a form that shows both.
+	fixedSize   = []string{"replicas"}
+	autoscaling = []string{"min", "wakeTo", "max", "idleAfter"}
+	sizeFields  = []field{
+		{Name: "replicas", Label: "Fixed number of proxies", Hint: "Or leave it empty, and let demand set the size with the next four fields", Kind: asNumber, Unless: autoscaling, SentWith: autoscaling},
+		{Name: "min", Label: "Proxies when idle", Hint: "0 scales to zero", Kind: asNumber, Unless: fixedSize, SentWith: fixedSize},
+		{Name: "wakeTo", Label: "Proxies when in use", Hint: "At least this many. When autoscaling starts, it defaults to the current size", Kind: asCount, SentWith: []string{"replicas", "min", "max"}},
+		{Name: "max", Label: "Most proxies", Hint: "When autoscaling starts, it defaults to the current size", Kind: asNumber, Unless: fixedSize, SentWith: fixedSize},
+		{Name: "idleAfter", Label: "Idle after", Hint: "Such as 10m, or 55m for hourly billing", SentWith: fixedSize},
 		{Name: "replaceAfterBans", Label: "Replace a proxy after this many bans", Kind: asCount},
 		{Name: "banWindow", Label: "Count the bans within", Hint: "By default, 10m"},
 	}
@@ -185,11 +189,11 @@ func tokenSettings(r *request) (map[string]json.RawMessage, error) {
 	return r.settingsAmong(tokens, err)
 }
 
-// siteSettings returns nothing for a site that has no entry of its own.
+// siteSettings returns the settings of a site's entry, with its target. It returns nil for a site that has no entry of its own.
 func siteSettings(r *request) (map[string]json.RawMessage, error) {
 	var list struct {
 		Targets []struct {
-			Target string
+			Target json.RawMessage
 			Own    map[string]json.RawMessage
 		}
 	}
@@ -198,8 +202,11 @@ func siteSettings(r *request) (map[string]json.RawMessage, error) {
 	wanted, _ := hostname.NormalizePattern(targetField.valueIn(r.Form)) // saving reports an invalid one
 
 	for _, site := range list.Targets {
-		if target, _ := hostname.NormalizePattern(site.Target); target == wanted {
-			return site.Own, nil
+		if target, _ := hostname.NormalizePattern(asTyped(site.Target)); target == wanted {
+			settings := map[string]json.RawMessage{"target": site.Target}
+			maps.Copy(settings, site.Own)
+
+			return settings, nil
 		}
 	}
 
