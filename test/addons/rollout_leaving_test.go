@@ -59,6 +59,9 @@ func TestAPlannedUninstallHoldsNewContent(t *testing.T) {
 	})
 	app := fmt.Sprintf("name: app\nnamespace: app\ngit: {repo: %q, path: chart, revision: main}\nvaluesFrom: [{secretRef: {name: private}}]\n", chart.Remote)
 
+	// A GitSync removes nothing if its whole folder is missing.
+	s.main.Push("Retain the folders", map[string]string{"staging/README.md": "staging", "production/README.md": "production"})
+
 	rotate("alpha")
 	define("Follow a branch", app, oldDefinition)
 	s.pass(3)
@@ -66,6 +69,13 @@ func TestAPlannedUninstallHoldsNewContent(t *testing.T) {
 
 	define("Remove both\n\nFairlead-Uninstall: app", "", "")
 	s.pass(0.5)
+
+	for name, c := range clusters {
+		if status := c.gitSync().Status; status.PendingRemoval == nil {
+			t.Fatalf("no removal is pending in %s: %v", name, status.Conditions)
+		}
+	}
+
 	rotate("omega")
 	s.pass(0.5)
 	expect("after a Secret is rotated", "")

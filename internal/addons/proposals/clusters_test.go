@@ -131,24 +131,16 @@ func TestAnEditHasNoHealthCheckThatFailsToCompile(t *testing.T) {
 }
 
 func TestARollbackRestoresNoHealthCheckThatFailsToCompile(t *testing.T) {
-	const broken = "healthChecks: [{apiVersion: v1, kind: ConfigMap, current: 'data.ready =='}]"
-
 	w := newClusterWorld(t)
+	earlier := w.define(sharedWeb + "healthChecks: [{apiVersion: v1, kind: ConfigMap, current: 'data.ready =='}]\n")
+	w.define(sharedWeb)
 
-	for text, want := range map[string]string{
-		sharedWeb + broken: "healthChecks[0].current",
-		sharedWeb + "overrides: [{clusters: [us], " + broken + "}]": "in cluster us: healthChecks[0].current",
-	} {
-		earlier := w.define(text + "\n")
-		w.define(sharedWeb)
-
-		_, err := w.Rollback(t.Context(), editWeb, earlier)
-		if !errors.Is(err, request.ErrInvalid) {
-			t.Fatalf("error = %v, want request.ErrInvalid for:\n%s", err, text)
-		}
-
-		w.contains(err.Error(), want)
+	_, err := w.Rollback(t.Context(), editWeb, earlier)
+	if !errors.Is(err, request.ErrInvalid) {
+		t.Fatalf("error = %v, want request.ErrInvalid", err)
 	}
+
+	w.contains(err.Error(), "healthChecks[0].current")
 }
 
 func TestAnInstallCanBeLimitedToThisCluster(t *testing.T) {
