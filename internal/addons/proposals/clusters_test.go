@@ -130,6 +130,19 @@ func TestAnEditHasNoHealthCheckThatFailsToCompile(t *testing.T) {
 	w.must(err)
 }
 
+func TestARollbackRestoresNoHealthCheckThatFailsToCompile(t *testing.T) {
+	w := newClusterWorld(t)
+	earlier := w.define(sharedWeb + "healthChecks: [{apiVersion: v1, kind: ConfigMap, current: 'data.ready =='}]\n")
+	w.define(sharedWeb)
+
+	_, err := w.Rollback(t.Context(), editWeb, earlier)
+	if !errors.Is(err, request.ErrInvalid) {
+		t.Fatalf("error = %v, want request.ErrInvalid", err)
+	}
+
+	w.contains(err.Error(), "healthChecks[0].current")
+}
+
 func TestAnInstallCanBeLimitedToThisCluster(t *testing.T) {
 	const app = "name: app\nnamespace: default\ngit: {path: v1}\n"
 
