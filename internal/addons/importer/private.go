@@ -17,10 +17,10 @@ import (
 const minEmbedded = 4
 
 var (
-	secretKey = regexp.MustCompile(`(?i)(pass(word|wd|phrase)?|pwd|secret|token|credentials?|dsn|salt|cookie|` +
+	secretKey = regexp.MustCompile(`(?i)(pass(word|wd|phrase)?|pwd|secret|token|credentials?|dsn|salt|cookie|webhook([-_.]?url)?|` +
 		`(api|access|secret|private|license|encryption|signing|master|auth|account|app|routing)[-_.]?key)s?$`)
 	referenceKey = regexp.MustCompile(`(?i)^existing|pullSecrets?$|bypass$`)
-	secretText   = regexp.MustCompile(`://[^/\s:@]*:[^/\s@]+@|PRIVATE KEY-----|(?i:(password|passwd|secret|token)"?\s*[=:]\s*\S)`)
+	secretText   = regexp.MustCompile(`://[^/\s:@]*:[^/\s@]+@|PRIVATE KEY-----|(?i:(password|passwd|secret|token|(api|access)[-_]?key)"?\s*[=:]\s*\S)`)
 )
 
 // classifier separates secret chart values from public ones. When in doubt, it treats a value as secret.

@@ -26,10 +26,12 @@ func TestSecretValuesAreSplitOff(t *testing.T) {
 		return values
 	}
 	public := parse(`{host: db.internal, replicas: 2, empty: {}, unset: null, imagePullSecrets: [registry], tolerations: [{key: gpu}],
- auth: {existingSecret: db, secretName: tls, usePassword: true, token: ""}}`)
+ auth: {existingSecret: db, secretName: tls, usePassword: true, token: ""}, webhook: {replicas: 2, url: "https://web.example"},
+ options: ["--api-key-file=/etc/key"]}`)
 	private := parse(`{auth: {phrase: hunter2, pin: cHJlLWVuY29kZWQ=, adminPassword: 12345678}, alerts: {url: "https://hooks.example/T0/B0"},
  database: "postgres://app:pw@db/app", env: [{name: MODE, value: fast}, {name: API_TOKEN, value: abc}], extra: {DB_PASSWORD: {value: abc}},
- args: ["--password=abc"]}`)
+ args: ["--password=abc"], extraArgs: ["--api-key=abc"], flags: "--access_key=abc",
+ slack: {webhookUrl: "https://chat.example/T1", WEBHOOK_URL: "https://chat.example/T2", webhook: "https://chat.example/T3"}}`)
 	gotPublic, gotPrivate := c.split(render.Merge(public, private))
 	if diff := cmp.Diff([]map[string]any{public, private}, []map[string]any{gotPublic, gotPrivate}); diff != "" {
 		t.Errorf("public and private values (-want +got):\n%s", diff)
