@@ -48,7 +48,7 @@ func (im *importer) inspect(ctx context.Context, a *app, d *addon) {
 	if a.kind != kindFile {
 		files.report(a)
 		a.checkObjects(out.Set.Objects)
-		a.noteHooksOfChart(d)
+		a.refuseHooksOfChart(d)
 	}
 	if err != nil {
 		if len(files.hosts) > 0 && !errors.Is(err, folder.ErrEmpty) {

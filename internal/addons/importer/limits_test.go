@@ -82,14 +82,30 @@ func TestTimeoutsOfHooksAreCarriedOver(t *testing.T) {
 			archive: app + archived("web/job.yaml", "{apiVersion: batch/v1, kind: Job, metadata: {name: a, annotations: {argocd.argoproj.io/hook: PreSync}}}"),
 			has:     []string{"hookTimeout: 86400\n"},
 		},
-		"an Argo hook in a chart": {
-			archive: app + archived("web/Chart.yaml", "{apiVersion: v2, name: c, version: 1.0.0}") +
-				archived("web/templates/job.yaml", "{apiVersion: batch/v1, kind: Job, metadata: {name: a, annotations: {argocd.argoproj.io/hook: PreSync}}}"),
-			has: []string{"is applied as a regular object"},
-		},
 		"a hook that Argo CD ran": {
 			archive: archived("a.yaml", plainApp+"status: {operationState: {syncResult: {resources: [{kind: Job, hookType: PreSync}]}}}"), has: []string{"hookTimeout: 86400\n"},
 		},
+	})
+}
+
+func TestAChartsHookThatOnlyArgoCDRunsBlocksItsApplication(t *testing.T) {
+	chart := func(annotations string) string {
+		return archived("web/Chart.yaml", "{apiVersion: v2, name: c, version: 1.0.0}") + archived("web/templates/cm.yaml", configMapText("")) +
+			archived("web/templates/job.yaml", "{apiVersion: batch/v1, kind: Job, metadata: {name: a, annotations: {"+annotations+"}}}")
+	}
+	app := archived("a.yaml", applicationText("web", "path: web"))
+	release := archived("a.yaml", "{apiVersion: source.toolkit.fluxcd.io/v1, kind: GitRepository, metadata: {name: git, namespace: web}, spec: {url: 'https://git.example/a'}}\n---\n"+
+		"{apiVersion: helm.toolkit.fluxcd.io/v2, kind: HelmRelease, metadata: {name: web, namespace: web}, spec: {chart: {spec: {chart: web, sourceRef: {kind: GitRepository, name: git}}}}}")
+
+	blocked := []string{"0 ready", "would be applied as a regular object"}
+	ready := []string{"1 ready"}
+
+	runCases(t, map[string]importCase{
+		"PreSync":          {archive: app + chart("argocd.argoproj.io/hook: PreSync"), has: blocked},
+		"Skip":             {archive: app + chart("argocd.argoproj.io/hook: Skip"), has: blocked},
+		"also a Helm hook": {archive: app + chart("argocd.argoproj.io/hook: PreSync, helm.sh/hook: pre-upgrade"), has: ready},
+		"a delete hook":    {archive: app + chart("argocd.argoproj.io/hook: PreDelete"), has: ready},
+		"under Flux":       {archive: release + chart("argocd.argoproj.io/hook: PreSync"), has: ready, lacks: []string{"regular object"}},
 	})
 }
 

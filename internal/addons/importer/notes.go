@@ -25,11 +25,17 @@ func (im *importer) noteFluxOperator(a *app) {
 	}
 }
 
-// noteHooksOfChart warns of the objects in a chart that only Argo CD runs as hooks.
-func (a *app) noteHooksOfChart(d *addon) {
+// refuseHooksOfChart refuses an Application whose chart has objects that only Argo CD runs as hooks, or skips. Helm and
+// Flux apply those as regular objects too, so their apps lose nothing.
+func (a *app) refuseHooksOfChart(d *addon) {
+	if a.kind != kindApplication || !d.chart {
+		return
+	}
+
 	for _, o := range d.contents {
-		if annotations := o.GetAnnotations(); d.chart && annotations["argocd.argoproj.io/hook"] != "" && annotations["helm.sh/hook"] == "" {
-			a.note("%s is applied as a regular object instead of a hook; add helm.sh/hook to its template", o.ref())
+		if annotations := o.GetAnnotations(); annotations["argocd.argoproj.io/hook"] != "" && annotations["helm.sh/hook"] == "" {
+			a.refuse("%s would be applied as a regular object, because argocd.argoproj.io/hook is ignored in a chart; "+
+				"add helm.sh/hook to its template, or remove the object or that annotation", o.ref())
 		}
 	}
 }
