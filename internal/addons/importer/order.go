@@ -28,11 +28,6 @@ func orderWarnings(apps []*app) (all []string) {
 			continue
 		}
 
-		if a.object.stringAt("spec", "strategy", "type") == "RollingSync" {
-			all = append(all, "the RollingSync of "+a.String()+" is not carried over, so a change reaches all its add-ons at once; "+
-				"set follow on the GitSync of each later cluster, or dependsOn within one cluster"+orderGuide)
-		}
-
 		if names := exampleNames(namedInOneCluster(a.tree())); names != "" {
 			all = append(all, a.String()+" gives its add-ons another name in each cluster, such as "+names+followsNames)
 

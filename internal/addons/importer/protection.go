@@ -33,12 +33,17 @@ func (im *importer) blockLostProtections(apps []*app) {
 }
 
 // lostProtections describes the protections that an app's add-ons lack. They include the signature checks of its
-// parents, whose sources hold the app's own manifest, and which may have no add-on.
+// parents, whose sources hold the app's own manifest, and which may have no add-on, and the order in which they roll out.
 func (a *app) lostProtections() (all []string) {
 	for _, at := range a.lineage() {
 		all = append(all, at.unverified...)
 		if at == a || at.mergedInto == a {
 			all = append(all, at.unconfined...)
+		}
+
+		if at.kind == kindApplicationSet && at.object.stringAt("spec", "strategy", "type") == "RollingSync" {
+			all = append(all, "the RollingSync of "+at.String()+" is not carried over, so a change reaches all its add-ons at once "+
+				"until you set follow on the GitSync of each later cluster, or dependsOn within one cluster"+orderGuide)
 		}
 	}
 

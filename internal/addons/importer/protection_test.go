@@ -96,7 +96,7 @@ func TestAnOCISourceIsAChartOnlyWithEvidence(t *testing.T) {
 	})
 }
 
-func TestALostOrderOfClustersIsAWarning(t *testing.T) {
+func TestALostOrderOfClustersIsReported(t *testing.T) {
 	const (
 		rolling = "strategy: {type: RollingSync}, "
 		spec    = "spec: {destination: {name: '%s', namespace: dns}, source: {repoURL: 'https://charts.example', chart: dns, targetRevision: 1.0.0}}"
@@ -113,13 +113,17 @@ func TestALostOrderOfClustersIsAWarning(t *testing.T) {
 			"ownerReferences: [{kind: ApplicationSet, name: dns}]}, " + fmt.Sprintf(spec, cluster) + "}"
 	}
 	saved := archived("saved.yaml", kubectlList(set(rolling, "{{c}}"), generated("stg"), generated("prd")))
+	files := archived("set.yaml", set(rolling, "{{c}}"))
+	blocked := []string{"0 ready", "the RollingSync of ApplicationSet argocd/dns is not carried over", "pass " + acceptLoss}
 
 	runCases(t, map[string]importCase{
-		"files":             {archive: archived("set.yaml", set(rolling, "{{c}}")), has: []string{names, order, "name: stg-dns\n"}},
-		"saved objects":     {archive: saved, args: "-f saved.yaml", has: []string{names, order}},
-		"one app at a time": {archive: saved, args: "-f saved.yaml prd-dns", has: []string{names, order}},
-		"no strategy":       {archive: archived("set.yaml", set("", "{{c}}")), has: []string{names}, lacks: []string{order, "same software"}},
-		"one cluster":       {archive: archived("set.yaml", set(rolling, "in-cluster")), has: []string{order}, lacks: []string{"another name"}},
+		"files":                   {archive: files, has: blocked},
+		"saved objects":           {archive: saved, args: "-f saved.yaml", has: blocked},
+		"accepted, files":         {archive: files, args: "-f . " + acceptLoss, has: []string{names, order, "name: stg-dns\n", "# Warning: the RollingSync"}},
+		"accepted, saved objects": {archive: saved, args: "-f saved.yaml " + acceptLoss, has: []string{names, order}},
+		"one app at a time":       {archive: saved, args: "-f saved.yaml prd-dns " + acceptLoss, has: []string{names, order}},
+		"no strategy":             {archive: archived("set.yaml", set("", "{{c}}")), has: []string{names}, lacks: []string{order, "same software"}},
+		"one cluster":             {archive: archived("set.yaml", set(rolling, "in-cluster")), args: "-f . " + acceptLoss, has: []string{order}, lacks: []string{"another name"}},
 	})
 }
 
