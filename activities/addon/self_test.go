@@ -135,19 +135,19 @@ func TestFairleadsBindingIsNeverReplaced(t *testing.T) {
 	}
 }
 
-func TestAPlanWarnsIfItStopsItsOwnTemporal(t *testing.T) {
-	const service = "{apiVersion: v1, kind: Service, metadata: {name: temporal, namespace: NS}, spec: {selector: {app: server}, ports: [{port: 7233}]}}"
+const temporalService = "{apiVersion: v1, kind: Service, metadata: {name: temporal, namespace: NS}, spec: {selector: {app: server}, ports: [{port: 7233}]}}"
 
-	deployment := func(name, app, image string, replicas int) string {
-		return fmt.Sprintf(`{apiVersion: apps/v1, kind: Deployment, metadata: {name: %s, namespace: NS}, spec: {replicas: %d, selector: {matchLabels: {name: %[1]s}},
+func appDeployment(name, app, image string, replicas int) string {
+	return fmt.Sprintf(`{apiVersion: apps/v1, kind: Deployment, metadata: {name: %s, namespace: NS}, spec: {replicas: %d, selector: {matchLabels: {name: %[1]s}},
   template: {metadata: {labels: {name: %[1]s, app: %[3]s}}, spec: {containers: [{name: main, image: %[4]s}]}}}}`, name, replicas, app, image)
-	}
+}
 
-	w := newWorld(t, addons.AddonSpec{Prune: true}, service, deployment("restarted", "server", "v1", 1), deployment("scaled", "server", "v1", 1),
-		deployment("deleted", "server", "v1", 1), deployment("ui", "ui", "v1", 1))
+func TestAPlanWarnsIfItStopsItsOwnTemporal(t *testing.T) {
+	w := newWorld(t, addons.AddonSpec{Prune: true}, temporalService, appDeployment("restarted", "server", "v1", 1), appDeployment("scaled", "server", "v1", 1),
+		appDeployment("deleted", "server", "v1", 1), appDeployment("ui", "ui", "v1", 1))
 	w.syncOnce()
 
-	w.source.manifests = []string{service, deployment("restarted", "server", "v2", 1), deployment("scaled", "server", "v1", 2), deployment("ui", "ui", "v2", 1)}
+	w.source.manifests = []string{temporalService, appDeployment("restarted", "server", "v2", 1), appDeployment("scaled", "server", "v1", 2), appDeployment("ui", "ui", "v2", 1)}
 	unaware := w.preview()
 
 	w.runsIn(w.ns)
@@ -164,5 +164,61 @@ func TestAPlanWarnsIfItStopsItsOwnTemporal(t *testing.T) {
 
 	if next := w.preview(); !applied.Replan || next.Warning != "" {
 		t.Errorf("replan = %v, and the next warning is %q; want a new preview that ends the warning", applied.Replan, next.Warning)
+	}
+}
+
+func TestOnlyANewChangeThatStopsTemporalNeedsItsHash(t *testing.T) {
+	t.Parallel()
+
+	v1 := appDeployment("server", "server", "v1", 1)
+	v2 := appDeployment("server", "server", "v2", 1)
+
+	w := newWorld(t, addons.AddonSpec{Prune: true}, temporalService, v1)
+	w.runsIn(w.ns)
+	first, _ := w.syncOnce()
+
+	asks := map[string]bool{}
+	plans := func(name string, manifests ...string) wire.AddonPreview {
+		w.source.manifests = append(manifests, temporalService)
+
+		p := w.preview()
+		if !strings.Contains(p.Warning, "stops the Temporal server") {
+			t.Errorf("%s: warning = %q, want one that the plan stops Temporal", name, p.Warning)
+		}
+
+		asks[name] = p.Harmful && strings.Contains(p.Risk, "stops the Temporal server")
+
+		return p
+	}
+
+	plans("prune")
+
+	upgrade := plans("upgrade", v2)
+	w.beginSync(upgrade)
+	plans("rest of the sync", v2)
+
+	done := w.apply(upgrade, wire.PartAll)
+	plans("revert of an unfinished sync", v1)
+	w.endSync(upgrade, done)
+
+	w.patch(v2, `{"spec": {"template": {"spec": {"containers": [{"name": "main", "image": "edited"}]}}}}`)
+	plans("drift", v2)
+	plans("drift and an unrelated change", v2, configMap("a", "blue"))
+
+	w.status(func(s *addons.AddonStatus) {
+		s.Releases = []addons.ReleaseRecord{{Number: 1, Hash: first.Hash, Render: first.Render, Outcome: addons.OutcomeSucceeded}}
+	})
+
+	o := w.object()
+	o.Annotations = map[string]string{addons.AnnotationRollbackTo: "1"}
+	w.must(w.admin.Update(t.Context(), o))
+	plans("rollback", v2)
+
+	want := map[string]bool{
+		"prune": true, "upgrade": true,
+		"rest of the sync": false, "revert of an unfinished sync": false, "drift": false, "drift and an unrelated change": false, "rollback": false,
+	}
+	if diff := cmp.Diff(want, asks); diff != "" {
+		t.Errorf("plans that need their hash (-want +got):\n%s", diff)
 	}
 }

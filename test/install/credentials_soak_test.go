@@ -8,7 +8,6 @@ import (
 	"strings"
 	"testing"
 
-	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/deploy/local/localtest"
 	"example.com/fairlead/internal/pkg/testutil/compat"
 	"example.com/fairlead/internal/pkg/testutil/eventually"
@@ -97,8 +96,7 @@ func TestSoakNodeUpgradesItselfFromARelease(t *testing.T) {
 
 	// The earlier CRDs lack some fields, so the revert waits for approval.
 	reverted := s.revert()
-	held := s.await("the plan", func(a *addons.Addon) bool { return a.Status.Plan != nil && a.Status.Phase == addons.PhaseOutOfSync })
-	s.temporal("workflow", "signal", "--workflow-id=addon/fairlead/"+string(held.UID), "--name=sync", `--input={"plan":"`+held.Status.Plan.Hash+`"}`)
+	s.approvePlan()
 
 	s.awaitSynced("the revert", reverted)
 	s.awaitRollout()

@@ -14,7 +14,7 @@ import (
 
 var shellBlock = regexp.MustCompile("(?s)```sh\n(.*?)```")
 
-// TestSoakNodeRepairsTemporalAsPrinted lets a commit stop the chart's Temporal, and runs the repair of self-upgrade.md.
+// TestSoakNodeRepairsTemporalAsPrinted approves a commit that stops the chart's Temporal, and runs the repair of self-upgrade.md.
 func TestSoakNodeRepairsTemporalAsPrinted(t *testing.T) {
 	s := &selfManaged{production: prepareRelease(t)}
 	s.helm("install")
@@ -23,6 +23,7 @@ func TestSoakNodeRepairsTemporalAsPrinted(t *testing.T) {
 
 	s.adopt(chartDir, "dev")
 	s.push("dev", "remediation: {rollback: true, timeout: 3m}", `{"temporal": {"evaluation": {"image": "localhost/temporal:nope"}}}`)
+	s.approvePlan()
 
 	admin := &workstation{release: &s.release, env: []string{"KUBECONFIG=" + localtest.Kubeconfig(t, localtest.Node(t).Config), "HOME=" + t.TempDir()}}
 	symptoms := regexp.MustCompile(`(?ms)^temporal +Down.*^fairlead-temporal\S+ +0/2 +\S*Image`)

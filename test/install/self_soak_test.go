@@ -39,7 +39,7 @@ func TestSoakNodeManagesItself(t *testing.T) {
 	s.upgrade()
 	s.rollBackCrashingImage()
 	s.checkReadToken()
-	s.warnOfTemporal()
+	s.askBeforeStoppingTemporal()
 	s.refuseCommands()
 	s.refuseTrailer()
 	s.eject()
@@ -109,9 +109,9 @@ func (s *selfManaged) checkReadToken() {
 	}
 }
 
-func (s *selfManaged) warnOfTemporal() {
-	s.push("next", "manualSync: true", `{"temporal": {"evaluation": {"image": "localhost/temporal:nope"}}}`)
-	s.await("the plan", func(a *addons.Addon) bool { return a.Status.Plan != nil && a.Status.Phase == addons.PhaseOutOfSync })
+func (s *selfManaged) askBeforeStoppingTemporal() {
+	s.push("next", "remediation: {rollback: true, timeout: 3m}", `{"temporal": {"evaluation": {"image": "localhost/temporal:nope"}}}`)
+	s.awaitPlan()
 	s.expect(s.apiURL(), "stops the Temporal server that Fairlead runs on", "addon", "diff", "fairlead")
 
 	s.awaitSynced("the revert", s.revert())
@@ -189,6 +189,17 @@ func (s *selfManaged) revert() (commit string) {
 	s.repo.Git("revert", "--no-commit", "HEAD")
 
 	return s.repo.Push("Revert", nil)
+}
+
+// awaitPlan waits until a plan needs approval.
+func (s *selfManaged) awaitPlan() *addons.Addon {
+	return s.await("the plan", func(a *addons.Addon) bool { return a.Status.Plan != nil && a.Status.Phase == addons.PhaseOutOfSync })
+}
+
+// approvePlan waits until a plan needs approval, and approves it by its hash.
+func (s *selfManaged) approvePlan() {
+	held := s.awaitPlan()
+	s.temporal("workflow", "signal", "--workflow-id=addon/fairlead/"+string(held.UID), "--name=sync", `--input={"plan":"`+held.Status.Plan.Hash+`"}`)
 }
 
 // awaitSynced waits until the definition of a commit is applied and healthy.

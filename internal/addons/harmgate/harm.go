@@ -34,6 +34,8 @@ const (
 	RemovedCRDField Kind = "RemovedCRDField"
 	// UndecidedPrune means that an object would be deleted, although an add-on that cannot be rendered may need it.
 	UndecidedPrune Kind = "UndecidedPrune"
+	// StoppedTemporal means that the Temporal server that Fairlead runs on would be restarted or deleted.
+	StoppedTemporal Kind = "StoppedTemporal"
 )
 
 // Finding is one harm that a sync would do. It contains no secrets.

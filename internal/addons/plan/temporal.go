@@ -3,6 +3,7 @@ package plan
 import (
 	"context"
 	"fmt"
+	"reflect"
 	"slices"
 	"strings"
 
@@ -11,11 +12,15 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/labels"
+
+	"example.com/fairlead/internal/addons/harmgate"
+	"example.com/fairlead/internal/addons/manifest"
 )
 
 const temporalWarning = "this change stops the Temporal server that Fairlead runs on, and nothing can be rolled back until Temporal runs again"
 
-// warnOfTemporal adds a warning to each item that restarts or deletes the pods of Fairlead's own Temporal server.
+// warnOfTemporal adds a warning to each item that restarts or deletes the pods of Fairlead's own Temporal server, and
+// a finding if the item is a new change.
 func (s *session) warnOfTemporal(ctx context.Context, items []Item) error {
 	for i, item := range items {
 		pods := s.stoppedPods(item)
@@ -36,10 +41,30 @@ func (s *session) warnOfTemporal(ctx context.Context, items []Item) error {
 		selector, _, _ := unstructured.NestedStringMap(service.Object, "spec", "selector")
 		if len(selector) > 0 && labels.SelectorFromSet(selector).Matches(pods) {
 			items[i].Warning = strings.TrimSuffix(temporalWarning+"; "+item.Warning, "; ")
+
+			if s.isNewChange(item) {
+				message := item.ID.String() + ": " + temporalWarning + "; check the change before you approve it"
+				items[i].Findings = append(item.Findings, harmgate.Finding{Kind: harmgate.StoppedTemporal, Place: item.ID.String(), Message: message})
+			}
 		}
 	}
 
 	return nil
+}
+
+// isNewChange is false if item continues a sync that has passed the gates, or restores a workload that has run before.
+// A revert must not wait either: the interrupted sync would resume meanwhile, and stop a repaired Temporal again.
+func (s *session) isNewChange(item Item) bool {
+	switch {
+	case s.Rollback, s.Resumed:
+		return false
+	case item.Action == Prune:
+		return true
+	}
+
+	return !s.Applied && !slices.ContainsFunc(s.Before.Objects, func(before manifest.Object) bool {
+		return before.ID() == item.ID && reflect.DeepEqual(before.Object["spec"], s.index.byID[item.ID].Object.Object["spec"])
+	})
 }
 
 // stoppedPods returns the labels of the running pods that item restarts or deletes, or nil.
