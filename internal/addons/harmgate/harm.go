@@ -36,6 +36,8 @@ const (
 	UndecidedPrune Kind = "UndecidedPrune"
 	// StoppedTemporal means that the Temporal server that Fairlead runs on would be restarted or deleted.
 	StoppedTemporal Kind = "StoppedTemporal"
+	// KilledHook means that a hook would replace a Job or Pod that is still running after its timeout.
+	KilledHook Kind = "KilledHook"
 )
 
 // Finding is one harm that a sync would do. It contains no secrets.

@@ -56,7 +56,7 @@ func (p *planning) findings() (found []harmgate.Finding) {
 		found = harmgate.Add(found, harmgate.Finding{Kind: harmgate.LostGeneratedValue, Place: message, Message: message})
 	}
 
-	return harmgate.Add(found, slices.Concat(p.rendered.Losses, p.newInputFindings())...)
+	return harmgate.Add(found, slices.Concat(p.killedHooks, p.rendered.Losses, p.newInputFindings())...)
 }
 
 // newInputFindings returns the findings of the render that no release in the cluster has.

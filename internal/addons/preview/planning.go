@@ -9,6 +9,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/addons/harmgate"
 	"example.com/fairlead/internal/addons/health"
 	"example.com/fairlead/internal/addons/manifest"
 	"example.com/fairlead/internal/addons/source"
@@ -29,6 +30,8 @@ type planning struct {
 	hooksLost bool
 	// droppedValues is a message if the plan drops a generated value that may still be needed.
 	droppedValues string
+	// killedHooks has a finding for each running Job or Pod that a hook of the plan would replace.
+	killedHooks []harmgate.Finding
 }
 
 // placeDeferred resolves the namespaces of objects that were rendered and stored before their kind was served.

@@ -149,7 +149,7 @@ func (pv *Previewer) preview(ctx context.Context, a *addons.Addon, choose choose
 	}
 
 	for _, step := range []func(context.Context) error{
-		p.inherit, p.plan, p.reconsider, p.protectClaims, p.protectGenerated, p.dropRetainedKeys, p.awaitRollout, p.summarize,
+		p.inherit, p.plan, p.reconsider, p.protectClaims, p.protectGenerated, p.dropRetainedKeys, p.awaitRollout, p.protectOverdueHooks, p.summarize,
 	} {
 		if err := step(ctx); err != nil {
 			return nil, p.failed(err)
