@@ -3,6 +3,8 @@ package importer
 import (
 	"maps"
 	"slices"
+
+	"example.com/fairlead/internal/addons/manifest"
 )
 
 const (
@@ -33,7 +35,8 @@ func (a *app) refuseHooksOfChart(d *addon) {
 	}
 
 	for _, o := range d.contents {
-		if annotations := o.GetAnnotations(); annotations["argocd.argoproj.io/hook"] != "" && annotations["helm.sh/hook"] == "" {
+		annotations := o.GetAnnotations()
+		if annotations["argocd.argoproj.io/hook"] != "" && annotations["helm.sh/hook"] == "" && !manifest.IsDeleteHook(o) {
 			a.refuse("%s would be applied as a regular object, because argocd.argoproj.io/hook is ignored in a chart; "+
 				"add helm.sh/hook to its template, or remove the object or that annotation", o.ref())
 		}
