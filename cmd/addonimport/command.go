@@ -62,7 +62,7 @@ definitions. It fails only if no app can be imported.`,
 	f.StringVar(&o.ClustersFile, importer.FlagClusters, "", "`file` with Argo CD's cluster Secrets, for the clusters generator of ApplicationSets")
 	f.StringArrayVar(&o.KustomizePlugins, importer.FlagPlugin, nil, "`name` of an Argo CD plugin that only runs kustomize build, or '' for a plugin without a name; repeatable")
 	f.BoolVar(&o.Lenient, importer.FlagLenient, false, "make an undefined Flux variable empty, as Flux before 2.9 does, instead of an error")
-	f.BoolVar(&o.AcceptLoss, importer.FlagAcceptLoss, false, "import the apps that would lose a signature check, the limits of an AppProject or Flux's default ServiceAccount")
+	f.BoolVar(&o.AcceptLoss, importer.FlagAcceptLoss, false, "import the apps that would lose a signature check, the limits of an AppProject, a RollingSync or Flux's default ServiceAccount")
 	f.StringVar(&o.Out, importer.FlagOut, "", "`directory` to write the definitions to")
 	f.StringVar(&kubeconfig, "kubeconfig", "", "kubeconfig `file` (default: $KUBECONFIG, then ~/.kube/config)")
 	f.StringArrayVar(&chartRepos, importer.FlagChartRepo, nil,

@@ -89,7 +89,7 @@ func (h handOver) importApps() {
 	_, unmark, _ := strings.Cut(refusal, "then run: ")
 	h.shell(strings.Split(unmark, "\n")[0])
 
-	report := h.shell(fmt.Sprintf("fairlead addon import --out %s --chart-repo %s argocd-apps of-part of-whole of-folder of-operator of-terraform", h.out, server.URL))
+	report := h.shell(fmt.Sprintf("fairlead addon import --accept-lost-protection --out %s --chart-repo %s argocd-apps of-part of-whole of-folder of-operator of-terraform", h.out, server.URL))
 	maps.Copy(h.steps, stepsOf(report))
 }
 

@@ -169,7 +169,14 @@ func stateOf(a *addons.Addon, g *addons.GitSync, commit string, now time.Time) s
 	case s.Phase == addons.PhaseError, s.Phase == addons.PhaseBlocked:
 		return failed
 	}
-	return waiting + waitsFor[s.Summarize().WaitingFor]
+
+	// A planned uninstall holds a change for the same reason as a followed cluster, but may only need an approval.
+	reason := s.Summarize().WaitingFor
+	if reason == string(addons.HoldFollow) && len(g.Spec.Follow) == 0 {
+		return waiting
+	}
+
+	return waiting + waitsFor[reason]
 }
 
 var waitsFor = map[string]string{
