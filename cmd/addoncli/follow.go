@@ -215,5 +215,6 @@ func describeOutcome(o string) string {
 	case client.SyncStopped:
 		return "stopped"
 	}
+
 	return "ended as " + text.Printable(o)
 }

@@ -48,6 +48,7 @@ func statusLine(a client.Addon) string {
 	if (a.Phase == phaseSynced || a.Health == "Degraded" || awaitsHealth) && addsHealth(a) {
 		message += "; " + a.HealthMessage
 	}
+
 	return text.Printable(strings.Join(strings.Fields(message), " "))
 }
 
@@ -76,6 +77,7 @@ func describePhase(a client.Addon) string {
 	if a.NextTry != nil {
 		message += "; next try at " + formatTime(*a.NextTry)
 	}
+
 	return text.Printable(message)
 }
 

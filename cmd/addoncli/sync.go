@@ -127,6 +127,7 @@ func (s *syncOptions) approve(ctx context.Context, api *client.Client, cmd *cobr
 	if err != nil {
 		return err
 	}
+
 	if plan == "" && before.Phase == phaseSynced {
 		_, err = fmt.Fprintf(cmd.OutOrStdout(), "add-on %s is already in sync%s\n", name, text.Printable(healthSuffix(before.Addon)))
 		return err
@@ -135,6 +136,7 @@ func (s *syncOptions) approve(ctx context.Context, api *client.Client, cmd *cobr
 	if err := s.confirm(ctx, api, cmd, before, plan); err != nil {
 		return err
 	}
+
 	approved, err := api.Sync(ctx, name, plan)
 	if err != nil {
 		return err
@@ -263,10 +265,12 @@ func (s *syncOptions) checkReleased(ctx context.Context, api *client.Client, bef
 	if before.WaitingFor != waitingForDependencies {
 		return nil
 	}
+
 	after, err := s.awaitReconciled(ctx, api, before.Name, warn)
 	if err != nil || after.WaitingFor != waitingForDependencies || after.ObservedGeneration < after.Generation {
 		return err
 	}
+
 	return fmt.Errorf("the plan is not applied yet: add-on %s %s; the approval remains valid, and --%s waits for the sync", before.Name, text.Printable(after.Message), flagWait)
 }
 
@@ -285,12 +289,15 @@ func describeApproval(before client.AddonDetails, approved client.Approval) stri
 	case before.Plan.Hash:
 		return fmt.Sprintf("approved plan %s of add-on %s (%s)", approved.Plan, before.Name, summarizePlan(before.Plan))
 	}
+
 	return fmt.Sprintf("approved plan %s of add-on %s", approved.Plan, before.Name)
 }
 
 // resolvePlan returns the full hash of the plan to approve, client.NoPlan for a retry, or "" if none is named or pending.
 func (s *syncOptions) resolvePlan(a client.Addon) (string, error) {
-	prefix, pending := strings.TrimSuffix(s.plan, "…"), a.Plan.Hash // `addon history` ends a truncated hash with "…"
+	prefix := strings.TrimSuffix(s.plan, "…") // `addon history` ends a truncated hash with "…"
+	pending := a.Plan.Hash
+
 	switch {
 	case s.plan == "" && pending == "" && a.WaitingFor == waitingForRetry:
 		return client.NoPlan, nil
@@ -310,5 +317,6 @@ func (s *syncOptions) resolvePlan(a client.Addon) (string, error) {
 		return "", fmt.Errorf("plan %s of add-on %s is not pending; the pending plan is %s: review it with fairlead addon diff %s before approving",
 			prefix, a.Name, pending, a.Name)
 	}
+
 	return pending, nil
 }

@@ -184,6 +184,7 @@ func dependentsWarning(a client.AddonDetails) string {
 	if len(a.Dependents) == 0 {
 		return ""
 	}
+
 	return "\nwarning: these add-ons depend on it: " + text.Printable(strings.Join(a.Dependents, ", ")) +
 		"\nif you are removing them too, uninstall them first; their finalizers may need this add-on"
 }

@@ -95,6 +95,7 @@ func newSimulated(t *testing.T, clock *clocktesting.FakePassiveClock, g *addons.
 	c.syncer.Sources = sources
 	c.syncer.Store = store
 	c.must(objects.Create(t.Context(), g))
+
 	return c
 }
 
@@ -144,6 +145,7 @@ func (c *simulated) step(poll bool) {
 	if poll && (c.idle == nil || !c.idle()) {
 		c.syncDefinitions()
 	}
+
 	a := c.app()
 	if a.Name == "" {
 		c.status = wire.AddonStatus{}
@@ -195,12 +197,14 @@ func (c *simulated) step(poll bool) {
 		if tag, _ := c.describe(c.planned.Set); c.approves != nil && c.approves(s.Hold, tag) {
 			s.Hold = holds.Schedule
 		}
+
 		if s.Hold.Reason == "" {
 			if holds.Follow.Reason == "" {
 				c.noteUnasked(holds.Note)
 			}
 
 			c.upgrade(s, a.Spec.Remediation != nil, holds.Note)
+
 			return
 		}
 	}
@@ -271,6 +275,7 @@ func (c *simulated) upgrade(s wire.AddonStatus, rollsBack bool, note string) {
 	chosen := attribution.Choose(attribution.FactsOf(c.app(), c.planned.Commit))
 	s.Sync.Attribution = wire.AddonAttribution{Commit: chosen.Commit, Cause: string(chosen.Cause)}
 	c.publish(s, c.plannedDigest, nil)
+
 	s.Health.Status = string(addons.HealthHealthy)
 	if !c.start(c.planned.Set) {
 		if rollsBack && c.app().Status.LastHealthy() > 0 {
@@ -321,6 +326,7 @@ func (c *simulated) start(set manifest.Set) bool {
 
 	tag, healthy := c.describe(set)
 	c.ran = append(c.ran, tagRun{tag: tag, healthy: healthy, from: c.Now(), to: c.Now()})
+
 	return healthy
 }
 

@@ -119,3 +119,14 @@ func TestAnUnknownCommitGetsNoStatusAndConcludesTheEarlierOne(t *testing.T) {
 		t.Errorf("after the post, statuses = %+v, want none", ledger.Statuses)
 	}
 }
+
+func TestAHoldNamesAnotherClusterOnlyIfOneIsFollowed(t *testing.T) {
+	a := &addons.Addon{Status: addons.AddonStatus{Phase: addons.PhasePending, Hold: &addons.Hold{Reason: addons.HoldFollow}}}
+
+	for want, follow := range map[string][]addons.FollowedCluster{waiting: nil, waiting + " for another cluster": {{Name: "staging"}}} {
+		g := &addons.GitSync{Spec: addons.GitSyncSpec{Follow: follow}}
+		if got := stateOf(a, g, "81d07ce", time.Now()); got != want {
+			t.Errorf("state with follow %v = %q, want %q", follow, got, want)
+		}
+	}
+}

@@ -97,14 +97,17 @@ func (el *Elector) Engine() (*lease.Engine, error) {
 	if s.engine != nil {
 		return s.engine, nil
 	}
+
 	if !s.leads {
 		if url := el.Place.Leader(); url != "" {
 			return nil, &NotLeadingError{URL: url}
 		}
 	}
+
 	if s.why != nil {
 		return nil, fmt.Errorf("%w: %w", lease.ErrUnavailable, s.why)
 	}
+
 	return nil, &NotLeadingError{}
 }
 
@@ -171,15 +174,18 @@ func (el *Elector) Run(ctx context.Context) {
 		if ctx.Err() != nil {
 			return
 		}
+
 		if lasted > stableTerm {
 			backoff = electionBackoff
 			lastLogged = ""
 		}
 		el.current.Store(&state{why: err})
+
 		if message := err.Error(); message != lastLogged {
 			lastLogged = message
 			el.Log.ErrorContext(ctx, "lease store unavailable; not serving leases", "error", err)
 		}
+
 		select {
 		case <-ctx.Done():
 		case <-time.After(backoff.Step()):
@@ -204,10 +210,12 @@ func (el *Elector) serve(ctx context.Context) (lasted time.Duration, err error) 
 	notifyCtx, stop := context.WithCancel(ctx)
 	var notifier sync.WaitGroup
 	notifier.Go(func() { el.deliverNotices(notifyCtx, e) })
+
 	select {
 	case <-ctx.Done():
 	case <-e.Done():
 	}
+
 	why := errors.New("lease store unavailable")
 	if ctx.Err() != nil {
 		why = lease.ErrStopped
@@ -216,6 +224,7 @@ func (el *Elector) serve(ctx context.Context) (lasted time.Duration, err error) 
 	err = errors.Join(e.Close(), e.Err())
 	stop()
 	notifier.Wait()
+
 	return time.Since(start), err
 }
 
@@ -232,6 +241,7 @@ func (el *Elector) open(e *lease.Engine) {
 	el.mu.Unlock()
 	el.current.Store(&state{engine: e})
 	el.Log.Info("became the leader; serving leases", "proxies", n)
+
 	select {
 	case <-el.opened:
 	default:
