@@ -2437,6 +2437,11 @@ spec:
                               format of status.content.
                             maxLength: 12288
                             type: string
+                          missing:
+                            description: missing has a digest for each variable that
+                              was looked up, but is no key of these ConfigMaps.
+                            maxLength: 12288
+                            type: string
                           supplier:
                             description: supplier is the add-on that deploys the ConfigMaps.
                               It is empty if none does.

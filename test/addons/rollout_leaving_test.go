@@ -11,6 +11,7 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"example.com/fairlead/internal/addons/manifest"
+	"example.com/fairlead/internal/addons/promotion"
 	"example.com/fairlead/internal/pkg/testutil"
 )
 
@@ -83,6 +84,11 @@ func TestAPlannedUninstallHoldsNewContent(t *testing.T) {
 	chart.Push("Add a Secret", map[string]string{"chart/templates/late.yaml": fmt.Sprintf(secret, "late")})
 	s.pass(2)
 	expect("after the branch moves", "restore its definition")
+
+	// No GitSync has imposed this hold, so it does not outlast its own.
+	if imposed := promotion.ImposedHolds(p.staging.app()); len(imposed) > 0 {
+		t.Errorf("imposed holds in staging = %v, want none", imposed)
+	}
 
 	define("Restore both", app, oldDefinition)
 	s.pass(3)

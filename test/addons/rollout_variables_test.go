@@ -61,3 +61,42 @@ func TestAVariableCountsOnlyIfItIsReadAndHasChanged(t *testing.T) {
 	p.pass(3)
 	p.expect("west", false, true)
 }
+
+// In each case, production gets a value because a key is gone, and staging never runs that value.
+func TestADeletedVariableAsks(t *testing.T) {
+	t.Parallel()
+
+	inBoth := func(p *hidingPair, variables map[string]string) {
+		p.staging.setVariables(variables)
+		p.production.setVariables(variables)
+	}
+
+	for name, run := range map[string]func(*hidingPair){
+		"after an edit that reads it and renders the same": func(p *hidingPair) {
+			inBoth(p, map[string]string{"mode": "from-a-key", "other": "x"})
+			p.define("values: {tag: v1, mode: '${mode:=untested}'}", readsSettings)
+			p.pass(3)
+			p.production.setVariables(map[string]string{"other": "x"})
+		},
+		"before the edit that reads it": func(p *hidingPair) {
+			inBoth(p, map[string]string{"region": "north", "other": "x"})
+			p.define("values: {tag: v2, mode: m}", readsSettings)
+			p.pass(3)
+			p.production.setVariables(map[string]string{"other": "x"})
+			p.define("values: {tag: v2, mode: m, other: '${region:=untested}'}", readsSettings)
+		},
+		"that was the last, so that nothing is substituted": func(p *hidingPair) {
+			p.define("values: {tag: v1, mode: '${untested:=fallback}'}", readsSettings)
+			p.pass(3)
+			p.expect("fallback", true, false)
+			p.production.setVariables(map[string]string{})
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			p := newHidingPair(t, hidingDefinition("values: {tag: v1, mode: from-a-key}", readsSettings))
+			run(p)
+			p.pass(3)
+			p.expect("untested", false, true)
+		})
+	}
+}

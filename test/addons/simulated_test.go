@@ -254,8 +254,19 @@ func (c *simulated) staysRolledBack(a *addons.Addon) bool {
 }
 
 func (c *simulated) render(a *addons.Addon) {
+	// As in a preview, the applied render is reused if it is still current. That matters only for its list of variables.
+	var known []storage.Render
+
+	if digest := c.status.Sets.Render; digest != "" && a.Spec.Substitute != nil {
+		applied, err := c.Store.Render(c.Context(), a.Name, storage.Digest(digest))
+		c.must(err)
+
+		known = append(known, applied)
+	}
+
 	var err error
-	c.planned, err = c.Previewer.Sources.Render(c.Context(), a)
+
+	c.planned, err = c.Previewer.Sources.Render(c.Context(), a, known...)
 	c.must(err)
 	digest, err := c.Store.PutRender(c.Context(), a.Name, c.planned.Render)
 	c.must(err)

@@ -94,6 +94,10 @@ type SuppliedKeys struct {
 	// +kubebuilder:validation:MaxLength=12288
 	// +optional
 	Unused string `json:"unused,omitempty"`
+	// missing has a digest for each variable that was looked up, but is no key of these ConfigMaps.
+	// +kubebuilder:validation:MaxLength=12288
+	// +optional
+	Missing string `json:"missing,omitempty"`
 }
 
 // RunningSoak returns the newest record of the applied release, or a zero record.

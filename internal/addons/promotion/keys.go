@@ -27,12 +27,17 @@ func allKeys(supplied []addons.SuppliedKeys) Content {
 	return all
 }
 
-// changedKeys names the keys that the later release reads with another value, or has lost. A key has not changed merely
-// because it is read for the first time, or no longer.
+// changedKeys names the inputs of the later release whose keys have another value, or have been added or deleted. A key
+// has not changed merely because it is read for the first time, or no longer.
 func changedKeys(before, after []addons.SuppliedKeys) Names {
+	lookedUp := withKeys(nil, after)
+	for _, keys := range after {
+		lookedUp = lookedUp.Union(Decode(keys.Missing))
+	}
+
 	lost := namesOf(withKeys(nil, before)).Difference(namesOf(allKeys(after)))
 
-	return Differing(allKeys(before), allKeys(after)).Intersection(namesOf(withKeys(nil, after))).Union(lost)
+	return Differing(allKeys(before), allKeys(after)).Intersection(namesOf(lookedUp)).Union(lost)
 }
 
 // suppliedBy returns the entry of one supplier, if there is one, and the supplier's version.

@@ -23,6 +23,9 @@ import (
 // If an add-on reads more than maxKeys variables of a ConfigMap, all count as one input. maxSuppliers must match the CRD schema.
 const maxKeys, maxSuppliers = 64, 16
 
+// maxVariables bounds the digests of missing variables. If a render reads more, every key counts as read.
+const maxVariables = 256
+
 // reference is a ConfigMap that an add-on reads. key is empty if it reads all keys, as variables.
 type reference struct {
 	client.ObjectKey
@@ -60,6 +63,10 @@ func ConfigMaps(spec *addons.AddonSpec, system string) (all []client.ObjectKey) 
 // readKeys returns the digests of the keys that a reads, and the Addons that supply them. Its own ConfigMaps count by
 // their files instead. variables names those that its render reads; if it is nil, all count as read.
 func (r Reader) readKeys(ctx context.Context, a *addons.Addon, variables []string) (keys []addons.SuppliedKeys, suppliers []*addons.Addon, _ error) {
+	if len(variables) > maxVariables {
+		variables = nil
+	}
+
 	bySupplier := map[string]*supplied{}
 
 	for _, ref := range referencesOf(&a.Spec, r.Sources.Namespace) {
@@ -77,7 +84,7 @@ func (r Reader) readKeys(ctx context.Context, a *addons.Addon, variables []strin
 			name = ""
 		}
 
-		bySupplier[name] = cmp.Or(bySupplier[name], &supplied{read: newDigester(ctx, nil), unused: newDigester(ctx, nil)})
+		bySupplier[name] = cmp.Or(bySupplier[name], &supplied{read: newDigester(ctx, nil), unused: newDigester(ctx, nil), missing: newDigester(ctx, nil)})
 		bySupplier[name].add(configMap, ref.key, variables)
 	}
 
@@ -86,6 +93,7 @@ func (r Reader) readKeys(ctx context.Context, a *addons.Addon, variables []strin
 			Supplier: name,
 			Digests:  promotion.Encode(sets.KeySet(bySupplier[name].read.Inputs)),
 			Unused:   promotion.Encode(sets.KeySet(bySupplier[name].unused.Inputs)),
+			Missing:  promotion.Encode(sets.KeySet(bySupplier[name].missing.Inputs)),
 		}
 		supplier := &addons.Addon{}
 
@@ -108,7 +116,7 @@ func (r Reader) readKeys(ctx context.Context, a *addons.Addon, variables []strin
 }
 
 // supplied has the keys in the ConfigMaps of one supplier.
-type supplied struct{ read, unused *digester }
+type supplied struct{ read, unused, missing *digester }
 
 // add adds one key of a ConfigMap, or all its variables if key is empty. variables is as for readKeys.
 func (s *supplied) add(o *unstructured.Unstructured, key string, variables []string) {
@@ -125,6 +133,17 @@ func (s *supplied) add(o *unstructured.Unstructured, key string, variables []str
 		}
 
 		return
+	}
+
+	// Without any variable, nothing is substituted, so even an unused key can change the render.
+	if len(all) == 0 {
+		s.read.add("empty ConfigMap", "")
+	}
+
+	for _, name := range variables {
+		if _, found := all[name]; !found {
+			s.missing.add("variable "+name, "")
+		}
 	}
 
 	read := maps.Clone(all)
