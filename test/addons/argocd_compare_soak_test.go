@@ -46,6 +46,9 @@ const (
 	oneHeal    = "drift to healed (s)"
 	idleCPU    = "idle CPU (% of a core)"
 	idleMemory = "idle memory (MiB)"
+	// The first idle period of a long run includes the deadline of Fairlead's operations. These are of a second one.
+	laterCPU    = "idle CPU, later (%)"
+	laterMemory = "idle memory, later"
 	// The figures above are measured while the apps are Progressing, and those below once they are healthy.
 	healthyCPU    = "idle CPU, healthy (%)"
 	healthyMemory = "idle memory, healthy"
@@ -55,7 +58,7 @@ const (
 // or a component exits. The default size only checks the harness; a long run measures 100 charts in both setups.
 //
 // APPS sets the number of charts, RUNS the number of runs whose median counts, and SETUP selects one setup.
-// HEALTHY_ONLY=1 measures only the healthy apps, which halves the time. Every installation has a cluster of its own.
+// HEALTHY_ONLY=1 measures only the healthy apps, which takes under half of the time. Every installation has a cluster of its own.
 // They take turns at the changes, and are then idle at the same time.
 //
 // Fairlead goes first at each change. With SETUP=defaults, each tool runs its components and its API with their default
@@ -82,7 +85,7 @@ func TestSoakArgoCDComparisonTimed(t *testing.T) {
 	}
 
 	healthyOnly := os.Getenv("HEALTHY_ONLY") != ""
-	figures := []string{firstSync, upgradeAll, oneCommit, oneHeal, idleCPU, idleMemory, healthyCPU}
+	figures := []string{firstSync, upgradeAll, oneCommit, oneHeal, idleCPU, idleMemory, laterCPU, healthyCPU}
 	measure := func(c *contender) *contender { return c.install().measureChanges() }
 
 	if healthyOnly {
@@ -106,6 +109,7 @@ func TestSoakArgoCDComparisonTimed(t *testing.T) {
 
 	if !healthyOnly {
 		measureIdle(all, idleCPU, idleMemory)
+		measureIdle(all, laterCPU, laterMemory)
 	}
 
 	for _, c := range all {
