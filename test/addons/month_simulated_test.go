@@ -26,7 +26,7 @@ func TestSimulatedMonths(t *testing.T) {
 	t.Parallel()
 
 	// Each seed after the first has found a fault.
-	for _, seed := range []uint64{2, 432, 131015, 700047, 700244, 700667} {
+	for _, seed := range []uint64{2, 432, 131015, 700047, 700244, 700667, 8100776} {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) { newMonth(t, seed, "system").simulate().play() })
 	}
 }

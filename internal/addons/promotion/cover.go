@@ -234,6 +234,10 @@ func (f *facts) isOwnChange(i int) (own []edit, is bool) {
 		return nil, false
 	}
 
+	if f.failedBesideSupplier {
+		return nil, false
+	}
+
 	if f.gotNothing(i) && len(shared) == 0 {
 		return own, true
 	}

@@ -3,6 +3,7 @@ package promotion
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
 
 	"k8s.io/apimachinery/pkg/util/sets"
@@ -26,6 +27,8 @@ type gitFacts struct {
 	wasSelected bool
 	// unreadSupplier names a supplier whose commit that cluster may not have read.
 	unreadSupplier string
+	// failedBesideSupplier is true if a commit that may have changed one of the ConfigMaps here has failed there.
+	failedBesideSupplier bool
 }
 
 func (f *facts) gather(ctx context.Context) (err error) {
@@ -54,7 +57,7 @@ func (f *facts) gather(ctx context.Context) (err error) {
 		return err
 	}
 
-	if err := f.findBase(ctx); err != nil {
+	if err := errors.Join(f.findBase(ctx), f.findFailureBesideSupplier(ctx)); err != nil {
 		return err
 	}
 

@@ -1,6 +1,8 @@
 package promotion
 
 import (
+	"cmp"
+	"context"
 	"slices"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
@@ -38,6 +40,36 @@ func changedKeys(before, after []addons.SuppliedKeys) Names {
 	lost := namesOf(withKeys(nil, before)).Difference(namesOf(allKeys(after)))
 
 	return Differing(allKeys(before), allKeys(after)).Intersection(namesOf(lookedUp)).Union(lost)
+}
+
+// findFailureBesideSupplier looks for a failed release among the commits since a changed ConfigMap was last read here.
+// The base cannot show it, because a commit that edits only the supplier leaves this add-on's own inputs as they are.
+func (f *facts) findFailureBesideSupplier(ctx context.Context) error {
+	for _, s := range f.change.Suppliers {
+		before, from := suppliedBy(s.Change.Addon, f.change.RunningKeys)
+		after, to := suppliedBy(s.Change.Addon, f.change.Keys)
+
+		// By default, an edit for this cluster alone asks anyway.
+		if f.ApproveUntested || len(changedKeys(before, after)) == 0 {
+			continue
+		}
+
+		commits := Change{FirstCommit: cmp.Or(from.Commit, to.Commit), LastCommit: s.Change.LastCommit}
+
+		for _, r := range f.releases {
+			if r.FailedAt == nil {
+				continue
+			}
+
+			failed, err := f.overlaps(ctx, commits, r.FirstCommit, r.LastCommit)
+			if failed || err != nil {
+				f.failedBesideSupplier = failed
+				return err
+			}
+		}
+	}
+
+	return nil
 }
 
 // suppliedBy returns the entry of one supplier, if there is one, and the supplier's version.
