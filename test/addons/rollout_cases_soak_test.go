@@ -44,9 +44,9 @@ func TestSoakPromotionCasesTimed(t *testing.T) {
 func (c promotedCase) repeatedLine() {
 	c.replace("app/conf.yaml", `workers: "2"`, `workers: "4"`)
 	c.production.awaitHold(c.name, "is soaking")
+	c.awaitData("workers", "4")
 
 	c.replace("app/conf.yaml", "[ldap]\n    enabled = false", "[ldap]\n    enabled = true")
-	c.awaitData("workers", "4")
 	c.awaitCause(addons.HoldRejected, "ConfigMap/conf data.ini")
 
 	if ini := c.data()["ini"]; !strings.HasSuffix(ini, "enabled = false\n") {
@@ -102,7 +102,7 @@ func (c promotedCase) urgentFix() {
 
 	// This is what the guide says to do.
 	c.replace("values/common.yaml", "port: 9", "port: 5432")
-	c.awaitCause(addons.HoldUntested, "data.workers")
+	c.awaitCause(addons.HoldStalled, "waiting for approval", "data.workers")
 	c.production.fairlead("addon", "sync", c.name)
 	c.awaitData("workers", "6")
 	c.awaitData("backend", "db.production.example:5432")

@@ -56,12 +56,19 @@ func (f *facts) rejectedEdits() (rejected []edit, culprit string) {
 			k, has = failedFields[e.theirs.name()]
 		}
 
-		if has && culprit == "" {
-			culprit = f.describeRelease(k)
+		if !has && !recorded.Has(e.Digest) {
+			continue
 		}
 
-		if has || recorded.Has(e.Digest) {
-			rejected = append(rejected, e)
+		rejected = append(rejected, e)
+
+		// The followed cluster may have replaced the value since this one recorded the rejection.
+		if !has {
+			k, has = lastFailureOf(e.theirs.name(), failed)
+		}
+
+		if has && culprit == "" {
+			culprit = f.describeRelease(k)
 		}
 	}
 
@@ -71,6 +78,18 @@ func (f *facts) rejectedEdits() (rejected []edit, culprit string) {
 	})...)
 
 	return rejected, cmp.Or(culprit, f.change.describe())
+}
+
+// lastFailureOf returns the newest release that brought a failed value of a field.
+func lastFailureOf(field uint32, failed map[Digest]int) (release int, found bool) {
+	for value, k := range failed {
+		if value.name() == field {
+			release = max(release, k)
+			found = true
+		}
+	}
+
+	return release, found
 }
 
 // changeHasFailed reports whether the followed cluster got something with the change's commit, and that has failed.
