@@ -200,7 +200,7 @@ func (a *Activities) checkHolds(ctx context.Context, o *addons.Addon, subject wi
 }
 
 // holdOfPlannedUninstall holds the new content of an add-on whose GitSync has postponed its uninstall. That content could
-// add objects that the uninstall then deletes, although nobody reviewed them. And a followed cluster that has uninstalled
+// add objects that the uninstall then deletes without a review. And a followed cluster that has uninstalled
 // the add-on no longer reports that it rejected the content. The reason is HoldFollow, so that an approval overrides it.
 func holdOfPlannedUninstall(ctx context.Context, g follow.Gate, o *addons.Addon, sync *addons.GitSync, plan follow.Plan) follow.Hold {
 	// A GitSync that is deleted, or no longer manages the add-on, leaves the annotation behind.
