@@ -27,6 +27,8 @@ const (
 	gzipMagic     = "\x1f\x8b"
 	// defaultMaxSize bounds the decompressed file, in MiB. A restore holds all of it in memory.
 	defaultMaxSize = 512
+	// valuesPerMiB bounds the JSON values for each MiB of that limit, because a short one takes far more memory than text.
+	valuesPerMiB = 40_000
 )
 
 // file is a backup. It is stored as gzipped JSON, so gzip's checksum and length field reveal any damage.
@@ -132,15 +134,33 @@ func unpack(r *bufio.Reader, identities []age.Identity, maxSize uint32) ([]byte,
 	// The first pass stores only the compressed bytes, so a small file that expands past the limit takes no memory.
 	var compressed, plain bytes.Buffer
 
-	size, err := decompress(io.Discard, io.TeeReader(r, &compressed), maxSize)
+	var values valueCounter
+
+	size, err := decompress(&values, io.TeeReader(r, &compressed), maxSize)
 	if err != nil {
 		return nil, err
+	}
+
+	if limit := valueCounter(maxSize) * valuesPerMiB; values > limit {
+		return nil, fmt.Errorf("the backup exceeds the limit of %d values; if it really is that large, raise --%s", limit, flagMaxSize)
 	}
 
 	plain.Grow(int(size) + bytes.MinRead)
 	_, err = decompress(&plain, &compressed, maxSize)
 
 	return plain.Bytes(), err
+}
+
+// valueCounter estimates the values in the JSON that is written to it. It also counts the punctuation in strings.
+type valueCounter int64
+
+// Write implements io.Writer.
+func (c *valueCounter) Write(text []byte) (int, error) {
+	for _, opener := range []string{",", "[", "{"} {
+		*c += valueCounter(bytes.Count(text, []byte(opener)))
+	}
+
+	return len(text), nil
 }
 
 // decompress copies at most maxSize MiB of gzipped data, and returns their size in bytes.

@@ -88,6 +88,8 @@ func TestEveryReaderRefusesInputPastItsLimit(t *testing.T) {
 		{name: "imported manifest", read: importFile, start: application + "metadata: {name: a}\n" + aliases, want: tooLarge},
 		{name: "imported output of kubectl", read: importFile, start: application + "metadata:\n  name: a\n  uid: a\n" + aliases, want: tooLarge},
 		{name: "ApplicationSet", read: importFile, start: matrix(), want: "1000000 values"},
+		{name: "parameters of an ApplicationSet", read: importFile, start: longTemplate(false, strings.Repeat("{{a}}", 10_000)), want: "32 MiB"},
+		{name: "template of an ApplicationSet", read: importFile, start: longTemplate(true, "{{range until 10000}}{{$.a}}{{end}}"), want: "32 MiB"},
 		{name: "providers file", read: readProviders, start: aliases, want: tooLarge},
 		{name: "tokens file", read: readTokens, start: aliases, want: tooLarge},
 		{name: "targets file", read: readTargets, start: "targets:\n", repeated: "- a\n", copies: 1_000_000, want: tooMany},
@@ -95,6 +97,7 @@ func TestEveryReaderRefusesInputPastItsLimit(t *testing.T) {
 		{name: "settings being edited", read: editSettings, start: "items:\n", repeated: "- a\n", copies: 1_000_000, want: tooMany},
 		{name: "contexts", read: readContexts, start: aliases, want: tooLarge},
 		{name: "backup", read: restoreCopies, repeated: " ", copies: 1 << 20, want: "limit of 512 MiB"},
+		{name: "values in a backup", read: restoreCopies, repeated: "0,", copies: 1 << 17, want: tooMany},
 	} {
 		t.Run(row.name, func(t *testing.T) {
 			if os.Getenv(childVariable) == "" {
@@ -144,6 +147,12 @@ func matrix() string {
 
 	return "apiVersion: argoproj.io/v1alpha1\nkind: ApplicationSet\nmetadata: {name: a}\n" +
 		"spec: {template: {metadata: {name: '{{a}}'}}, generators: [{matrix: {generators: [" + list + "," + inner + "]}}]}\n"
+}
+
+// longTemplate returns an ApplicationSet whose parameter a has 100 kB.
+func longTemplate(goTemplate bool, name string) string {
+	return "apiVersion: argoproj.io/v1alpha1\nkind: ApplicationSet\nmetadata: {name: a}\n" +
+		fmt.Sprintf("spec: {goTemplate: %t, template: {metadata: {name: '%s'}}, generators: [{list: {elements: [{a: %s}]}}]}\n", goTemplate, name, strings.Repeat("x", 100_000))
 }
 
 func fileWith(t *testing.T, text []byte) string {

@@ -20,6 +20,9 @@ import (
 // them. An Application takes about 50.
 const maxValues = 1_000_000
 
+// maxText limits the bytes that the templates of one ApplicationSet write, because each can repeat a long parameter.
+const maxText = 32 << 20
+
 // Inputs are what generators read.
 type Inputs struct {
 	// Repository returns the files of a git repository.
@@ -50,8 +53,8 @@ type expansion struct {
 	Inputs
 	spec
 
-	// values counts toward maxValues.
-	values int
+	// values counts toward maxValues, and text toward maxText.
+	values, text int
 }
 
 // Expand returns the Applications that the ApplicationSet generates.

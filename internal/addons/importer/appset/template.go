@@ -61,14 +61,19 @@ func (e *expansion) renderText(text string, p params) (string, error) {
 	if !strings.Contains(text, "{{") {
 		return text, nil
 	}
+
 	if !e.GoTemplate {
-		return placeholder.ReplaceAllStringFunc(text, func(tag string) string {
-			if value, ok := p[strings.TrimSpace(tag[2:len(tag)-2])].(string); ok {
+		filled := placeholder.ReplaceAllStringFunc(text, func(tag string) string {
+			if value, ok := p[strings.TrimSpace(tag[2:len(tag)-2])].(string); ok && e.countText(len(value)) == nil {
 				return value
 			}
+
 			return tag
-		}), nil
+		})
+
+		return filled, e.countText(len(text))
 	}
+
 	t := template.New("").Funcs(functions())
 	for _, option := range e.GoTemplateOptions {
 		switch option {
@@ -81,9 +86,36 @@ func (e *expansion) renderText(text string, p params) (string, error) {
 	if _, err := t.Parse(text); err != nil {
 		return "", err
 	}
-	var out strings.Builder
-	err := t.Execute(&out, p)
-	return out.String(), err
+
+	out := &output{expansion: e}
+	err := t.Execute(out, p)
+
+	return out.written.String(), err
+}
+
+// countText adds n bytes of output, and returns an error once there are too many.
+func (e *expansion) countText(n int) error {
+	e.text += n
+	if e.text > maxText {
+		return fmt.Errorf("the ApplicationSet exceeds the limit of %d MiB of text from its templates; split it", maxText>>20)
+	}
+
+	return nil
+}
+
+// output collects the text of one template, within maxText.
+type output struct {
+	expansion *expansion
+	written   strings.Builder
+}
+
+// Write implements io.Writer.
+func (o *output) Write(text []byte) (int, error) {
+	if err := o.expansion.countText(len(text)); err != nil {
+		return 0, err
+	}
+
+	return o.written.Write(text)
 }
 
 func functions() template.FuncMap {
