@@ -17,20 +17,25 @@ import (
 // checkSecrets compares the Secrets that each add-on deploys with the add-on's rendered manifests (its render) in
 // the backup, and warns about those that differ.
 func (p *plan) checkSecrets(ctx context.Context, c client.Reader) {
+	backedUp := savedSecrets{objects: map[id]*object{}}
+	for _, o := range ofKind(p.Objects, kindSecret) {
+		backedUp.objects[idOf(o)] = o
+	}
+
 	for _, a := range ofKind(p.Objects, kindAddon) {
-		if err := p.checkSecretsOf(ctx, c, a); err != nil {
+		if err := p.checkSecretsOf(ctx, c, backedUp, a); err != nil {
 			p.warn("cannot compare the Secrets of %s with the backup: %v", idOf(a), err)
 		}
 	}
 }
 
-func (p *plan) checkSecretsOf(ctx context.Context, c client.Reader, addon *object) error {
+func (p *plan) checkSecretsOf(ctx context.Context, c client.Reader, backedUp savedSecrets, addon *object) error {
 	digest := storage.Digest(stringAt(addon, "status", "sets", "render"))
 	if digest == "" {
 		return nil
 	}
 
-	store, err := storage.OpenBlobs(ctx, storage.BlobOptions{Client: savedSecrets{objects: p.Objects}, Namespace: p.SystemNamespace})
+	store, err := storage.OpenBlobs(ctx, storage.BlobOptions{Client: backedUp, Namespace: p.SystemNamespace})
 	if err != nil {
 		return err
 	}
@@ -77,16 +82,15 @@ func changedKeys(saved *object, live map[string][]byte) (keys []string) {
 // renders from them. It implements only Get.
 type savedSecrets struct {
 	client.Client
-	objects []*object
+	objects map[id]*object
 }
 
 // Get returns a Secret from the backup. The error for a missing Secret is deliberately not a NotFound error. On
 // NotFound, storage.OpenBlobs would try to create a new encryption key.
 func (s savedSecrets) Get(_ context.Context, key client.ObjectKey, into client.Object, _ ...client.GetOption) error {
-	for _, o := range s.objects {
-		if idOf(o) == (id{kindSecret, key.Namespace, key.Name}) {
-			return runtime.DefaultUnstructuredConverter.FromUnstructured(o.Object, into)
-		}
+	if o, found := s.objects[id{kindSecret, key.Namespace, key.Name}]; found {
+		return runtime.DefaultUnstructuredConverter.FromUnstructured(o.Object, into)
 	}
+
 	return fmt.Errorf("the backup has no Secret %s", key)
 }
