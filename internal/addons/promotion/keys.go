@@ -1,7 +1,6 @@
 package promotion
 
 import (
-	"cmp"
 	"context"
 	"slices"
 
@@ -47,23 +46,27 @@ func changedKeys(before, after []addons.SuppliedKeys) Names {
 func (f *facts) findFailureBesideSupplier(ctx context.Context) error {
 	for _, s := range f.change.Suppliers {
 		before, from := suppliedBy(s.Change.Addon, f.change.RunningKeys)
-		after, to := suppliedBy(s.Change.Addon, f.change.Keys)
+		after, _ := suppliedBy(s.Change.Addon, f.change.Keys)
 
 		// By default, an edit for this cluster alone asks anyway.
 		if f.ApproveUntested || len(changedKeys(before, after)) == 0 {
 			continue
 		}
 
-		commits := Change{FirstCommit: cmp.Or(from.Commit, to.Commit), LastCommit: s.Change.LastCommit}
-
 		for _, r := range f.releases {
 			if r.FailedAt == nil {
 				continue
 			}
 
-			failed, err := f.overlaps(ctx, commits, r.FirstCommit, r.LastCommit)
-			if failed || err != nil {
-				f.failedBesideSupplier = failed
+			if from.Commit == "" {
+				f.failedBesideSupplier = true
+				return nil
+			}
+
+			// IsAncestor does not find a commit that is hundreds of commits old, so only a failure that is known to be earlier
+			// is ignored.
+			if earlier, err := f.Git.IsAncestor(ctx, r.LastCommit, from.Commit); !earlier || err != nil {
+				f.failedBesideSupplier = true
 				return err
 			}
 		}
