@@ -9,8 +9,8 @@ import (
 	"example.com/fairlead/internal/addons/attribution"
 )
 
-// GitHub asks for a wait of at least a minute, and for longer ones only while requests continue to fail.
-func TestASuccessEndsTheBackoffOfASecondaryRateLimit(t *testing.T) {
+// GitHub asks for a wait of at least a minute, and for exponentially longer ones while requests continue to fail.
+func TestTheWaitsOfASecondaryRateLimitDoubleUntilASuccess(t *testing.T) {
 	w := newWorld(t, github)
 
 	for _, commit := range []string{"c1", "c2"} {
@@ -22,14 +22,14 @@ func TestASuccessEndsTheBackoffOfASecondaryRateLimit(t *testing.T) {
 			t.Errorf("first wait for %s = %s, want 1m0s", commit, wait)
 		}
 
-		// The waits are 1, 1, 2, 2, 2 and 2 minutes.
-		w.wantPosts(10 * time.Minute)
+		// The waits are 1, 1, 2, 4, 8 and 16 minutes.
+		w.wantPosts(40 * time.Minute)
 
 		if w.requests != 6 {
-			t.Errorf("%d retries of %s in 10 minutes, want 6", w.requests, commit)
+			t.Errorf("%d retries of %s in 40 minutes, want 6", w.requests, commit)
 		}
 
 		w.outage = 0
-		w.wantPosts(maxBackoff, commit+" success: Applied")
+		w.wantPosts(30*time.Minute, commit+" success: Applied")
 	}
 }

@@ -33,7 +33,9 @@ const (
 	postsPerCheck       = 4
 	postTimeout         = 10 * time.Second
 	maxBackoff          = 2 * time.Minute
-	maxMessage          = 512
+	// maxLimitedBackoff replaces maxBackoff under a secondary rate limit, where GitHub may ban a client that persists.
+	maxLimitedBackoff = time.Hour
+	maxMessage        = 512
 )
 
 // StatusReporter posts the commit statuses of all GitSyncs that have spec.commitStatus.
@@ -168,13 +170,18 @@ func (r *StatusReporter) post(ctx context.Context, g *addons.GitSync, l *attribu
 			l.Failure = &attribution.Failure{Since: now}
 			r.Log.WarnContext(ctx, "cannot post a commit status; retrying", "gitSync", g.Name, "error", err)
 		}
+
+		// Waiting for as long as the failure has lasted doubles each wait.
+		longest := maxBackoff
 		if errors.Is(err, errLimited) {
 			limitedUntil = now.Add(time.Minute) // GitHub requests at least this
+			longest = maxLimitedBackoff
 		}
+
 		s.Attempts++
 		s.Refused = errors.Is(err, errRefused)
 		l.Failure.Message = text.Middle(err.Error(), maxMessage)
-		l.Failure.RetryAt = now.Add(max(min(now.Sub(l.Failure.Since), maxBackoff), 2*statusCheckInterval, limitedUntil.Sub(now)))
+		l.Failure.RetryAt = now.Add(max(min(now.Sub(l.Failure.Since), longest), 2*statusCheckInterval, limitedUntil.Sub(now)))
 		return
 	}
 }
