@@ -198,7 +198,7 @@ func diff(before, after objects, showSecrets bool) string {
 		if strings.HasPrefix(id, "Secret ") && !showSecrets {
 			hideSecret(before[id], after[id])
 		}
-		b.WriteString(linediff.Unified(id, id, textOf(before[id]), textOf(after[id])))
+		b.WriteString(linediff.Unified(text.Line(id), text.Line(id), textOf(before[id]), textOf(after[id])))
 	}
 	return b.String()
 }

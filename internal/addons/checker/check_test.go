@@ -224,3 +224,12 @@ func TestASubmoduleIsRefusedInTheWorkingCopyAsInACommit(t *testing.T) {
 		t.Errorf("output = %s\nwant 3 of 4 definitions refused because of the submodule", got)
 	}
 }
+
+func TestANameStartsNoLineInADiff(t *testing.T) {
+	repo := testutil.NewGitRepo(t, map[string]string{"addons/web.yaml": definition("web", ""), "web/a.yaml": configMap("web", "{}")})
+	repo.Push("Add a role", map[string]string{"web/b.yaml": `{apiVersion: rbac.authorization.k8s.io/v1, kind: ClusterRole, metadata: {name: "r\nFORGED"}}`})
+
+	if out := check(t, repo, "HEAD~1"); strings.Contains(out, "\nFORGED") || !strings.Contains(out, "r FORGED") {
+		t.Errorf("want the name on one line in:\n%s", out)
+	}
+}
