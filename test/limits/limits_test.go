@@ -75,6 +75,7 @@ func TestEveryReaderRefusesInputPastItsLimit(t *testing.T) {
 	}{
 		{name: "definition", read: readDefinition, start: head + aliases, want: tooLarge},
 		{name: "clusters file", read: readClusters, start: aliases, want: tooLarge},
+		{name: "defaults of many clusters", read: readClusters, start: "defaults:\n" + numbered(20_000, "  k%d: v\n") + "clusters:\n" + numbered(1000, "- {name: c%d}\n"), want: "variables"},
 		{name: "catalog", read: readCatalog, start: "entries:\n", repeated: "entries:\n", copies: 10_000, want: "duplicate keys"},
 		{name: "values of the install form", read: readForm, start: aliases, want: tooLarge},
 		{name: "values file", read: readValues, start: aliases, want: tooLarge},
@@ -88,8 +89,9 @@ func TestEveryReaderRefusesInputPastItsLimit(t *testing.T) {
 		{name: "imported manifest", read: importFile, start: application + "metadata: {name: a}\n" + aliases, want: tooLarge},
 		{name: "imported output of kubectl", read: importFile, start: application + "metadata:\n  name: a\n  uid: a\n" + aliases, want: tooLarge},
 		{name: "ApplicationSet", read: importFile, start: matrix(), want: "1000000 values"},
-		{name: "parameters of an ApplicationSet", read: importFile, start: longTemplate(false, strings.Repeat("{{a}}", 10_000)), want: "32 MiB"},
-		{name: "template of an ApplicationSet", read: importFile, start: longTemplate(true, "{{range until 10000}}{{$.a}}{{end}}"), want: "32 MiB"},
+		{name: "parameters of an ApplicationSet", read: importFile, start: longTemplate(false, strings.Repeat("{{a}}", 10_000)), want: "16 MiB"},
+		{name: "template of an ApplicationSet", read: importFile, start: longTemplate(true, "{{range until 10000}}{{$.a}}{{end}}"), want: "16 MiB"},
+		{name: "variables of a Kustomization", read: importChild, start: kustomization("child") + "  targetNamespace: '", repeated: "${A}", copies: 10_000, want: "16 MiB"},
 		{name: "providers file", read: readProviders, start: aliases, want: tooLarge},
 		{name: "tokens file", read: readTokens, start: aliases, want: tooLarge},
 		{name: "targets file", read: readTargets, start: "targets:\n", repeated: "- a\n", copies: 1_000_000, want: tooMany},
@@ -226,9 +228,11 @@ func readIndex(t *testing.T, text []byte) error {
 	return err
 }
 
-// importFile returns the import's error with its report, in which it lists the apps that it refuses.
-func importFile(t *testing.T, text []byte) error {
-	o := importer.Options{Files: []string{fileWith(t, text)}, Out: t.TempDir()}
+func importFile(t *testing.T, text []byte) error { return importPath(t, fileWith(t, text)) }
+
+// importPath returns the import's error with its report, in which it lists the apps that it refuses.
+func importPath(t *testing.T, path string) error {
+	o := importer.Options{Files: []string{path}, Out: t.TempDir()}
 	o.Select(nil, nil)
 
 	var report strings.Builder
@@ -236,6 +240,23 @@ func importFile(t *testing.T, text []byte) error {
 	err := o.Run(t.Context(), strings.NewReader(""), &report)
 
 	return fmt.Errorf("%w\n%s", err, report.String())
+}
+
+// kustomization returns the start of a Flux Kustomization whose folder has its name.
+func kustomization(name string) string {
+	return fmt.Sprintf("apiVersion: kustomize.toolkit.fluxcd.io/v1\nkind: Kustomization\nmetadata: {name: %s, namespace: flux}\n"+
+		"spec:\n  path: ./%[1]s\n  sourceRef: {kind: GitRepository, name: r}\n", name)
+}
+
+// importChild imports a Kustomization that substitutes 100 kB for ${A} in the text, and closes the text's last quote.
+func importChild(t *testing.T, text []byte) error {
+	parent := "{apiVersion: source.toolkit.fluxcd.io/v1, kind: GitRepository, metadata: {name: r, namespace: flux}, spec: {url: 'https://git.example/r'}}\n---\n" +
+		kustomization("parent") + "  postBuild: {substitute: {A: " + strings.Repeat("x", 100_000) + "}}\n"
+
+	dir := t.TempDir()
+	must(t, os.CopyFS(dir, fstest.MapFS{"parent.yaml": {Data: []byte(parent)}, "parent/child.yaml": {Data: append(text, '\'')}}))
+
+	return importPath(t, dir)
 }
 
 func readProviders(t *testing.T, text []byte) error {

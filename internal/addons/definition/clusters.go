@@ -16,6 +16,9 @@ import (
 // maxClusters limits the entries of a clusters file, because a check resolves each definition for all of them.
 const maxClusters = 1000
 
+// maxDefaults limits the defaults of all entries together, because each entry has a copy.
+const maxDefaults = 500_000
+
 // variableName is the name of a cluster's variable, as a regular expression.
 const variableName = `[_A-Za-z][-_A-Za-z0-9]*`
 
@@ -128,11 +131,15 @@ func checkClustersFile(file string, doc *document) error {
 		}
 	}
 
+	defaultValues, _ := top["defaults"].(map[string]any)
+
 	switch entries, _ := top["clusters"].([]any); {
 	case len(entries) == 0:
 		found.addAt(doc.node, "clusters must be a list with an entry for each cluster")
 	case len(entries) > maxClusters:
 		found.addAt(doc.node, "clusters has %d entries; the limit is %d", len(entries), maxClusters)
+	case len(entries)*len(defaultValues) > maxDefaults:
+		found.addAt(doc.node, "defaults gives %d clusters %d variables each; the limit is %d in all", len(entries), len(defaultValues), maxDefaults)
 	}
 
 	found.checkKeys(doc.node)

@@ -2,6 +2,7 @@ package git
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -83,6 +84,18 @@ type workingCopyStore struct {
 // Config has only the remotes' URLs. go-git would also validate the rest, and refuses much that git accepts.
 func (s workingCopyStore) Config() (*config.Config, error) {
 	c := config.NewConfig()
+
+	// go-git cannot even parse some files, such as one with a name in Latin-1. git fails here if there is no remote.
+	if out, err := runGit(s.dir, "config", "--local", "--null", "--get-regexp", `^remote\..*\.url$`); err == nil {
+		for entry := range strings.SplitSeq(strings.TrimSuffix(string(out), "\x00"), "\x00") {
+			key, url, _ := strings.Cut(entry, "\n")
+			name := strings.TrimSuffix(strings.TrimPrefix(key, "remote."), ".url")
+			c.Remotes[name] = cmp.Or(c.Remotes[name], &config.RemoteConfig{Name: name})
+			c.Remotes[name].URLs = append(c.Remotes[name].URLs, url)
+		}
+
+		return c, nil
+	}
 
 	text, err := util.ReadFile(s.Filesystem(), "config")
 	if err == nil || errors.Is(err, fs.ErrNotExist) {

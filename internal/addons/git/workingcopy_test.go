@@ -20,6 +20,7 @@ func TestWorkingCopiesThatOnlyGitCanRead(t *testing.T) {
 		"alternate store":    "clone --reference ORIGIN file://ORIGIN COPY",
 		"linked worktree":    "clone --sparse file://ORIGIN COPY.main; -C COPY.main worktree add --force COPY main",
 		"unusual config":     "clone file://ORIGIN COPY; -C COPY config branch.pr.merge refs/pull/1/head; -C COPY config branch.main.rebase merges",
+		"Latin-1 in config":  "clone file://ORIGIN COPY; -C COPY config user.name J\xf6rg",
 	})
 }
 

@@ -88,6 +88,10 @@ func openCheckout(dir string) (*checkout, error) {
 		return c, nil
 	}
 
+	if git.IsSparse(dir) {
+		return nil, fmt.Errorf("the apps outside the sparse checkout of %s would be missed; run `git sparse-checkout disable` there", dir)
+	}
+
 	repo, err := git.OpenWorkingCopy(dir)
 	if err != nil {
 		return nil, fmt.Errorf("%w; to import it as a plain folder, copy it without .git", err)
@@ -95,7 +99,7 @@ func openCheckout(dir string) (*checkout, error) {
 
 	remotes, err := repo.Remotes()
 	if err != nil {
-		return nil, fmt.Errorf("read the remotes of %s: %w", dir, err)
+		return nil, fmt.Errorf("read the remotes of %s: %w; install git and add a remote, or copy the folder without .git", dir, err)
 	}
 
 	for _, remote := range remotes {

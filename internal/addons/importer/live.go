@@ -110,6 +110,9 @@ func (im *importer) finishCluster(ctx context.Context) error {
 	return nil
 }
 
+// newLive returns a live that can list objects before its first read.
+func newLive() *live { return &live{unserved: map[string]bool{}} }
+
 func (l *live) read(ctx context.Context) (err error) {
 	l.objects, l.unserved, l.byRef = map[ref]object{}, map[string]bool{}, map[ref]*app{}
 	l.records, l.tokens = map[*app]*release.Release{}, map[ref]bool{}

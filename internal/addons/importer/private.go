@@ -1,6 +1,7 @@
 package importer
 
 import (
+	"errors"
 	"fmt"
 	"regexp"
 	"slices"
@@ -10,6 +11,7 @@ import (
 
 	"example.com/fairlead/internal/addons/manifest"
 	"example.com/fairlead/internal/addons/mask"
+	"example.com/fairlead/internal/pkg/fileutil"
 )
 
 // minEmbedded is the minimum length of a value for substring matching against Secret data. A shorter value would
@@ -38,6 +40,11 @@ func classifierFor(record *release.Release) (c classifier, err error) {
 	for _, hook := range record.Hooks {
 		text += "\n---\n" + hook.Manifest
 	}
+
+	if err := fileutil.LargeYAML.Check([]byte(text)); errors.Is(err, fileutil.ErrYAMLLimit) {
+		return c, fmt.Errorf("the manifest of revision %d: %w", record.Version, err)
+	}
+
 	objects, err := manifest.ParseHelm(record.Name, text)
 	if err != nil {
 		return c, fmt.Errorf("the manifest of revision %d cannot be parsed", record.Version) // omit the cause, which may quote a Secret

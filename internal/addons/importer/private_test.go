@@ -1,12 +1,15 @@
 package importer
 
 import (
+	"errors"
+	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
 	"helm.sh/helm/v3/pkg/release"
 
 	"example.com/fairlead/internal/addons/render"
+	"example.com/fairlead/internal/pkg/fileutil"
 )
 
 func TestSecretValuesAreSplitOff(t *testing.T) {
@@ -35,5 +38,14 @@ func TestSecretValuesAreSplitOff(t *testing.T) {
 	gotPublic, gotPrivate := c.split(render.Merge(public, private))
 	if diff := cmp.Diff([]map[string]any{public, private}, []map[string]any{gotPublic, gotPrivate}); diff != "" {
 		t.Errorf("public and private values (-want +got):\n%s", diff)
+	}
+}
+
+func TestAManifestPastTheLimitIsNotExpanded(t *testing.T) {
+	aliases := "s: &s " + strings.Repeat("x", 100_000) + "\nr: [" + strings.Repeat("*s,", 1000) + "]\n"
+
+	_, err := classifierFor(&release.Release{Manifest: "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: a}\n" + aliases})
+	if !errors.Is(err, fileutil.ErrYAMLLimit) {
+		t.Errorf("error = %v, want one that names the limit", err)
 	}
 }

@@ -129,7 +129,7 @@ func (im *importer) connect() error {
 		return fmt.Errorf("find the Kubernetes cluster (pass --kubeconfig, or -f to read files): %w", err)
 	}
 	config.QPS = -1
-	im.live = &live{}
+	im.live = newLive()
 	im.live.Cluster, err = cluster.Open(config, "")
 	return err
 }

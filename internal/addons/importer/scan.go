@@ -109,7 +109,7 @@ func (im *importer) readAlone(name string, text []byte) error {
 		return err
 	}
 	if saved != nil {
-		im.live = cmp.Or(im.live, &live{})
+		im.live = cmp.Or(im.live, newLive())
 		im.live.saved = append(im.live.saved, saved...)
 		return nil
 	}

@@ -22,6 +22,9 @@ import (
 // app is a unit that Argo CD, Flux or Helm deploys.
 const unresolved = "fairlead0unresolved0"
 
+// maxInserted limits the bytes that the variables of one Kustomization add to its objects.
+const maxInserted = 16 << 20
+
 var (
 	variable           = regexp.MustCompile(`\$\{[^}]*\}`)
 	unresolvedVariable = regexp.MustCompile(`(?i)` + unresolved + `(\w*)`)
@@ -38,6 +41,8 @@ type variables struct {
 	resolving bool
 	// revealsSecrets has resolve return the values of Secrets too. The result must not reach a definition.
 	revealsSecrets bool
+	// inserted counts toward maxInserted.
+	inserted int
 }
 
 // substituted returns o after substituting the variables of the app that deploys it. Objects from the cluster are
@@ -68,10 +73,14 @@ func (v *variables) apply(o object) object {
 	known, missing := v.resolve()
 	substituted, err := envsubst.Eval(string(text), func(name string) (string, bool) {
 		if value, found := known[name]; found || len(missing) == 0 {
-			return value, true
+			return v.insert(value), true
 		}
 		return unresolved + name, true
 	})
+
+	if v.inserted > maxInserted {
+		return o
+	}
 
 	err = cmp.Or(err, fileutil.LargeYAML.Check([]byte(substituted)))
 	if err == nil {
@@ -85,6 +94,17 @@ func (v *variables) apply(o object) object {
 	return o
 }
 
+// insert returns a value to substitute. Past maxInserted, it refuses the app and returns "".
+func (v *variables) insert(value string) string {
+	v.inserted += len(value)
+	if v.inserted > maxInserted {
+		v.owner.refuse("its variables exceed the limit of %d MiB of inserted text", maxInserted>>20)
+		return ""
+	}
+
+	return value
+}
+
 // undefined returns the first variable in o that is not in `known` and has no default, or "".
 func (v *variables) undefined(o object, known map[string]string) (last string) {
 	text, err := yaml.Marshal(o.Object)
@@ -94,7 +114,7 @@ func (v *variables) undefined(o object, known map[string]string) (last string) {
 	_, err = envsubst.Eval(string(text), func(name string) (string, bool) {
 		value, found := known[name]
 		last = name
-		return value, found
+		return v.insert(value), found
 	})
 	if err == nil {
 		return ""

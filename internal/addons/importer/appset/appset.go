@@ -21,7 +21,7 @@ import (
 const maxValues = 1_000_000
 
 // maxText limits the bytes that the templates of one ApplicationSet write, because each can repeat a long parameter.
-const maxText = 32 << 20
+const maxText = 16 << 20
 
 // Inputs are what generators read.
 type Inputs struct {
