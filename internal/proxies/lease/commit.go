@@ -16,9 +16,9 @@ const (
 	// Under heavy load, the engine delays the next write to collect more changes, because fewer, larger writes
 	// leave more CPU time for requests. It stops waiting when the group has fullGroupSize changes, when maxGather
 	// has elapsed, or when no change has arrived for gatherFactor times the duration of the last commit.
-	fullGroupSize = 96
+	fullGroupSize = 160
 	gatherFactor  = 2
-	maxGather     = 5 * time.Millisecond
+	maxGather     = 10 * time.Millisecond
 )
 
 // commitGroup is a set of changes that are committed atomically. Operations that arrive while one group is
