@@ -88,11 +88,17 @@ func (r *run) heal(ctx workflow.Context) error {
 		})
 	}
 
-	err = r.publish(ctx, status, "")
+	// The objects are restored, so the record must not be lost with an operation that was canceled meanwhile.
+	recording := ctx
+	if r.op != nil && r.state.has(recordsCanceledHeal) {
+		recording, _ = workflow.NewDisconnectedContext(ctx)
+	}
+
+	err = r.publish(recording, status, "")
 
 	if r.state.testsDue() {
 		r.outdateClaim()
 	}
 
-	return err
+	return cmp.Or(err, ctx.Err())
 }

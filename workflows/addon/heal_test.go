@@ -4,11 +4,13 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
 	"go.temporal.io/sdk/testsuite"
 
+	"example.com/fairlead/deploy/local/localtest"
 	"example.com/fairlead/temporal/wire"
 )
 
@@ -112,4 +114,19 @@ func TestApprovedPlanDoesNotOverwriteDrift(t *testing.T) {
 	if !slices.Equal(got, []bool{false}) {
 		t.Errorf("overwritesDrift of the applies = %v, want [false]", got)
 	}
+}
+
+func TestAHealIsRecordedAlthoughItsOperationIsCanceled(t *testing.T) {
+	t.Parallel()
+
+	p := newPlayer(t, localtest.TemporalClient(t), "canceled-during-a-heal")
+	p.heal = func(*wire.AddonHealed) {
+		p.must(p.Client.CancelWorkflow(t.Context(), p.operationID(wire.WorkflowAddonSync, 2), ""))
+	}
+
+	p.failApplies(4)
+	localtest.ExpectOperations(t, p.Client, p.Name, "sync Failed, sync Running")
+
+	p.Signal(wire.SignalChanged, wire.AddonDrift{Objects: []string{"ConfigMap a"}})
+	p.until("the heal is in the history", func(o *fake) bool { return strings.Contains(fmt.Sprint(o.history), "healed: ") })
 }

@@ -28,6 +28,8 @@ const (
 	recordsReleaseHealth behavior = 13
 	// fetchesFirst makes a sync request without a hash read git.
 	fetchesFirst behavior = 13
+	// recordsCanceledHeal publishes a heal even if its operation is canceled meanwhile.
+	recordsCanceledHeal behavior = 13
 )
 
 // has reports whether the run's plan version includes b.
