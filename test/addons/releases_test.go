@@ -127,8 +127,12 @@ func gatesLabelledObjects(o operator) {
 	claim, password := o.version("PersistentVolumeClaim.v1.", "data"), o.field("Secret.v1.", "plain", "data")
 	o.remove(false)
 	o.delete(&corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: "fairlead-system", Name: "addon-history-" + o.name}})
-	o.contains(o.reconciled(o.create(spec), addons.PhaseBlocked).Message, "adoption would change Secret")
-	s := o.edit(`{"spec":{"ignoreDifferences":[{"kind":"Secret","jsonPointers":["/data"]}]}}`, addons.PhaseSynced)
+
+	// The generated password is read from its Secret, so only another value is a change.
+	spec.Values = "v: b"
+	o.contains(o.reconciled(o.create(spec), addons.PhaseBlocked).Message, "adoption would change ConfigMap")
+
+	s := o.setValues("v: a")
 	o.wantEqual("hooks", hookRuns(s), "")
 	o.wantEqual("the claim", o.version("PersistentVolumeClaim.v1.", "data"), claim)
 	o.wantEqual("the password", o.field("Secret.v1.", "plain", "data"), password)

@@ -128,7 +128,7 @@ func prunesAfterRollout(o operator) {
 	o.edit(`{"spec":{"manualSync":true}}`, addons.PhaseSynced)
 	o.push(spec, "kustomization.yaml", "resources: [web.yaml]\nconfigMapGenerator: [{name: conf, literals: [v=2]}]")
 	o.await("the plan waits", func(s addons.AddonStatus) bool { return s.Phase == addons.PhaseOutOfSync })
-	o.cli("sync", "--wait")
+	o.cli("sync", "--wait-for-writes")
 	o.refresh(addons.PhaseSynced)
 	o.wantEqual("the old ConfigMap during the rollout", o.field("ConfigMap.v1.", old, "data", "v"), "1")
 

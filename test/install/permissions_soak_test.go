@@ -46,6 +46,9 @@ func TestSoakCommandsWorkWithTheChartsPermissions(t *testing.T) {
 	t.Log(helm("install", "fairlead", chartDir, "--set=image.repository=localhost/fairlead,crds.install=false,addons.enabled=false"))
 	defer helm("uninstall", "fairlead")
 
+	// The starter generates the tokens and the CA.
+	(&podless{t: t, kube: kube, kubeconfig: admin, namespace: namespace}).startStarter()
+
 	ca := secret("generated-ca", "tls.crt")
 
 	for _, step := range [][]string{{"upgrade", "fairlead", chartDir, "--reuse-values"}, {"rollback", "fairlead"}} {
