@@ -46,6 +46,8 @@ type decoder struct {
 	alter   func(string) string
 	secrets [][]byte
 	isJSON  bool
+	// hasRetypedComment makes the MAC fail.
+	hasRetypedComment bool
 
 	meta  metadata
 	rule  rule
@@ -163,7 +165,7 @@ func (d *decoder) open(text, context string) (plain, kind string, ok bool) {
 // verify compares the MAC of the values read since the last call of begin with the MAC in the file's metadata.
 func (d *decoder) verify() error {
 	want, _, ok := d.open(d.meta["mac"], d.meta["lastmodified"])
-	if !d.redact && (!ok || want != fmt.Sprintf("%X", d.mac.Sum(nil))) {
+	if !d.redact && (!ok || d.hasRetypedComment || want != fmt.Sprintf("%X", d.mac.Sum(nil))) {
 		return errMAC
 	}
 	return nil

@@ -17,6 +17,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"example.com/fairlead/internal/addons/sops/sopstest"
+	"example.com/fairlead/internal/pkg/linediff"
 )
 
 const editsPerFile = 40
@@ -28,6 +29,19 @@ var (
 )
 
 func TestEditedFilesAreJudgedAsBySops(t *testing.T) { compareWithSops(t, 3, 14) }
+
+func TestACommentWithAnotherTypeIsRefusedAsBySops(t *testing.T) {
+	key := sopstest.NewKey(t)
+	edited := strings.Replace(key.Encrypt(t, "a.yaml", "a: b # note\n"), "type:comment", "type:str", 1)
+
+	if _, err := key.Try(t, "a.yaml", edited, "decrypt"); err == nil {
+		t.Fatal("sops accepts the edit")
+	}
+
+	if _, err := keysOf(t, key).Decrypt("a.yaml", []byte(edited)); err == nil || !strings.Contains(err.Error(), "MAC mismatch") {
+		t.Errorf("error = %v, want a MAC mismatch", err)
+	}
+}
 
 // compareWithSops generates files, has sops encrypt them, and edits the results. Decrypt must accept what sops wrote.
 // If it accepts an edited file, it must return the values that sops does. It checks less of the metadata than sops,
@@ -73,7 +87,8 @@ func compareWithSops(t *testing.T, seed uint64, files int) {
 
 			plain, err := key.Try(t, name, edited, "decrypt")
 			if want, _ := read(name, plain); err != nil || values != want {
-				t.Fatalf("file %d: got\n%s\nbut sops returns %v\n%s\nfrom\n%s", i, got.Data, err, plain, edited)
+				t.Fatalf("file %d: got\n%s\nbut sops returns %v\n%s\nfrom\n%s\nafter the edit\n%s",
+					i, got.Data, err, plain, edited, linediff.Unified("encrypted", "edited", encrypted, edited))
 			}
 		}
 	}

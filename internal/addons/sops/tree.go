@@ -20,6 +20,9 @@ const mergeKey = "<<"
 
 var commentForm = regexp.MustCompile(`ENC\[AES256_GCM,[^\]]*\]`)
 
+// retypedComment matches an encrypted comment whose type has been edited. sops then counts it as a value.
+var retypedComment = regexp.MustCompile(`(?m)^#ENC\[AES256_GCM,[^\]]*,type:(str|bytes)\]$`)
+
 // tree decrypts a YAML, JSON or binary file.
 func (d *decoder) tree(name string, data []byte) ([]byte, error) {
 	if err := fileutil.ConfigYAML.Check(data); err != nil {
@@ -252,6 +255,7 @@ func joinLines(lines ...string) string { return strings.Trim(strings.Join(lines,
 
 func (d *decoder) comments(node *yaml.Node, at []string) {
 	for _, text := range []*string{&node.HeadComment, &node.LineComment, &node.FootComment} {
+		d.hasRetypedComment = d.hasRetypedComment || retypedComment.MatchString(*text)
 		*text = commentForm.ReplaceAllStringFunc(*text, func(s string) string { return d.comment(at, s) })
 	}
 }
