@@ -80,10 +80,17 @@ func TestSoakScalingAndOutageDuringASoak(t *testing.T) {
 	recovered := time.Now()
 
 	p.staging.scaleSet(10, 10)
-	eventually.Within(t, "production runs v2", timeout, func() bool { return p.production.setImage() == "registry.example/web:v2" })
 
-	if waited := time.Since(recovered); waited < soak {
-		t.Errorf("production applied the change %s after the outage, want a whole soak of %s", waited, soak)
+	// A recovery does not end a failure, so the change needs an approval.
+	p.production.awaitHold("shop", "failed in staging, although it is healthy there now")
+
+	// The record of the recovery has whole seconds.
+	if waited := time.Since(recovered.Truncate(time.Second)); waited < soak {
+		t.Errorf("production asked %s after the outage, want a whole soak of %s", waited, soak)
+	}
+
+	if image := p.production.setImage(); image != "registry.example/web:v1" {
+		t.Errorf("production runs %s, want v1", image)
 	}
 }
 
@@ -95,7 +102,9 @@ func (p *pipeline) rollOutInStaging(tag string) *addons.Addon {
 	p.staging.awaitAddon("shop", "applied", func(s *addons.AddonStatus) bool { return s.Phase == addons.PhaseSynced && !s.Ready() })
 
 	p.staging.scaleSet(10, 10)
-	p.staging.awaitAddon("shop", "Ready", (*addons.AddonStatus).Ready)
+	p.staging.awaitAddon("shop", "its operation has ended", func(s *addons.AddonStatus) bool {
+		return s.Ready() && s.ReleaseHealth != nil && s.ReleaseHealth.Result == addons.ReleaseHealthy
+	})
 	time.Sleep(3 * time.Second) // the workflow continues as new after it has written the status
 
 	return p.staging.awaitAddon("shop", "Ready", (*addons.AddonStatus).Ready)
