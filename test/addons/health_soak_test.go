@@ -102,12 +102,15 @@ func (p *pipeline) rollOutInStaging(tag string) *addons.Addon {
 	p.staging.awaitAddon("shop", "applied", func(s *addons.AddonStatus) bool { return s.Phase == addons.PhaseSynced && !s.Ready() })
 
 	p.staging.scaleSet(10, 10)
-	p.staging.awaitAddon("shop", "its operation has ended", func(s *addons.AddonStatus) bool {
-		return s.Ready() && s.ReleaseHealth != nil && s.ReleaseHealth.Result == addons.ReleaseHealthy
-	})
+	p.staging.awaitAddon("shop", "its operation has ended", isConfirmedHealthy)
 	time.Sleep(3 * time.Second) // the workflow continues as new after it has written the status
 
 	return p.staging.awaitAddon("shop", "Ready", (*addons.AddonStatus).Ready)
+}
+
+// isConfirmedHealthy reports whether an add-on is Ready, and its release has passed the second check.
+func isConfirmedHealthy(s *addons.AddonStatus) bool {
+	return s.Ready() && s.ReleaseHealth != nil && s.ReleaseHealth.Result == addons.ReleaseHealthy
 }
 
 // setImage returns the image of scaledApp, or "" if it does not exist.

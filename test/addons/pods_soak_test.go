@@ -55,7 +55,7 @@ func TestSoakPodsMoveQuietlyAndFailLoudlyTimed(t *testing.T) {
 	soakStarts := func() string {
 		since := map[string]*metav1.Time{}
 		for name := range kinds {
-			since[name] = s.awaitAddon(name, "Ready", (*addons.AddonStatus).Ready).Status.CurrentRelease().HealthySince
+			since[name] = s.awaitAddon(name, "confirmed healthy", isConfirmedHealthy).Status.CurrentRelease().HealthySince
 		}
 
 		return fmt.Sprint(since)
