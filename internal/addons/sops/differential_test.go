@@ -101,7 +101,7 @@ func read(name, text string) (values, joined string) {
 		return text, text
 	case ".env":
 		for line := range strings.SplitSeq(text, "\n") {
-			if line != "" && line[0] != '#' {
+			if strings.Trim(line, " \t") != "" && line[0] != '#' {
 				values += line + "\n"
 				joined += line[strings.Index(line, "=")+1:]
 			}

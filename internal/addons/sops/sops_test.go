@@ -194,7 +194,7 @@ func FuzzDecrypt(f *testing.F) {
 	}
 
 	for i := range files {
-		for _, text := range []string{"", "x: y\n---\n", "x=y\n", "x\n", "# x\n"} {
+		for _, text := range []string{"", "x: y\n---\n", "x=y\n", "x\n", "# x\n", " \n"} {
 			f.Add(uint8(i), uint16(0), uint8(0), text)
 		}
 	}
