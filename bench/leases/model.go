@@ -34,12 +34,18 @@ type output struct {
 	alive bool
 }
 
-// holder is the state of a proxy with a capacity of one: the ID of its lease, or empty.
-type holder string
+// holder is the state of a proxy with a capacity of one. The zero value is a free proxy.
+type holder struct {
+	// id is that of its lease.
+	id string
+	// unanswered is true if the response that granted the lease was lost. The API undoes such a grant if it notices that
+	// the client has disconnected.
+	unanswered bool
+}
 
 // unknownHolder is the state of a proxy whose lease ID is unknown, because the response that granted the lease
 // was lost.
-const unknownHolder holder = "?"
+var unknownHolder = holder{id: "?", unanswered: true}
 
 // fleetModel is the sequential specification that the linearizability check compares the recorded operations
 // against. It assumes that each proxy has a capacity of one and that leases never expire. Each proxy's operations
@@ -47,12 +53,18 @@ const unknownHolder holder = "?"
 func fleetModel() porcupine.Model {
 	return (&porcupine.NondeterministicModel{
 		Partition: partition,
-		Init:      func() []any { return []any{holder("")} },
+		Init:      func() []any { return []any{holder{}} },
 		Step: func(state, in, out any) []any {
 			held, _ := state.(holder)
 			i, _ := in.(input)
 			o, _ := out.(output)
-			return step(held, i, o)
+
+			next := step(held, i, o)
+			if held.unanswered {
+				next = append(next, step(holder{}, i, o)...)
+			}
+
+			return next
 		},
 		DescribeOperation: func(in, out any) string { return fmt.Sprintf("%+v -> %+v", in, out) },
 	}).ToModel()
@@ -66,36 +78,36 @@ func step(held holder, i input, o output) []any {
 	case opRelease:
 		return stepRelease(held, i, o)
 	case opRenew:
-		return when(o.alive == (held == holder(i.id)), held)
+		return when(o.alive == (held.id == i.id), held)
 	case opList:
 		if held == unknownHolder && o.id != "" {
-			return []any{holder(o.id)} // the list reveals the ID
+			return []any{holder{id: o.id, unanswered: true}} // the list reveals the ID
 		}
-		return when(held == holder(o.id), held)
+		return when(held.id == o.id, held)
 	}
 	return nil
 }
 
 func stepAcquire(held holder, o output) []any {
 	switch {
-	case o.unknown && held == "":
+	case o.unknown && held.id == "":
 		return []any{held, unknownHolder}
 	case o.unknown:
 		return []any{held}
 	case o.id == "":
-		return when(held != "", held)
+		return when(held.id != "", held)
 	}
-	return when(held == "", holder(o.id))
+	return when(held.id == "", holder{id: o.id})
 }
 
 func stepRelease(held holder, i input, o output) []any {
 	switch {
-	case held != holder(i.id):
+	case held.id != i.id:
 		return []any{held}
 	case o.unknown:
-		return []any{held, holder("")}
+		return []any{held, holder{}}
 	}
-	return []any{holder("")}
+	return []any{holder{}}
 }
 
 func when(ok bool, next holder) []any {
