@@ -97,6 +97,7 @@ func stepAcquire(held holder, o output) []any {
 	case o.id == "":
 		return when(held.id != "", held)
 	}
+
 	return when(held.id == "", holder{id: o.id})
 }
 
@@ -107,6 +108,7 @@ func stepRelease(held holder, i input, o output) []any {
 	case o.unknown:
 		return []any{held, holder{}}
 	}
+
 	return []any{holder{}}
 }
 
