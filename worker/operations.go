@@ -11,8 +11,6 @@ import (
 	"go.temporal.io/sdk/workflow"
 	"k8s.io/utils/ptr"
 
-	"example.com/fairlead/activities/addon"
-	proxyactivities "example.com/fairlead/activities/proxy"
 	"example.com/fairlead/internal/pkg/text"
 	"example.com/fairlead/starter"
 	"example.com/fairlead/temporal/conn"
@@ -23,34 +21,22 @@ import (
 	"example.com/fairlead/workflows/proxy"
 )
 
-// registerProxyOperations registers the operations of Proxies, and a claim that says so to a worker of 0.12.0.
-func registerProxyOperations(w sdkworker.Worker, o Options, objects *proxyactivities.Objects) {
+// registerProxyOperations registers the operations of Proxies.
+func registerProxyOperations(w sdkworker.Worker, o Options) {
 	w.RegisterWorkflowWithOptions(proxy.CreateProxy, workflow.RegisterOptions{Name: wire.WorkflowProxyCreate})
 	w.RegisterWorkflowWithOptions(proxy.ReplaceProxy, workflow.RegisterOptions{Name: wire.WorkflowProxyReplace})
 	w.RegisterWorkflowWithOptions(proxy.DeleteProxy, workflow.RegisterOptions{Name: wire.WorkflowProxyDelete})
 
 	register(w, wire.ActivityWake, (&starter.Signaller{Temporal: o.Temporal}).Changed)
-	register(w, wire.ActivityClaim, func(ctx context.Context, ref wire.ProxyRef) (wire.Claim, error) {
-		claim, err := objects.Claim(ctx, ref)
-		claim.Operations = true
-
-		return claim, err
-	})
 }
 
 // registerAddonOperations is registerProxyOperations for Addons.
-func registerAddonOperations(w sdkworker.Worker, o Options, acts *addon.Activities) {
+func registerAddonOperations(w sdkworker.Worker, o Options) {
 	w.RegisterWorkflowWithOptions(addonworkflows.SyncAddon, workflow.RegisterOptions{Name: wire.WorkflowAddonSync})
 	w.RegisterWorkflowWithOptions(addonworkflows.RollBackAddon, workflow.RegisterOptions{Name: wire.WorkflowAddonRollback})
 	w.RegisterWorkflowWithOptions(addonworkflows.UninstallAddon, workflow.RegisterOptions{Name: wire.WorkflowAddonUninstall})
 
 	register(w, wire.ActivityWake, (&starter.Signaller{Temporal: o.Temporal}).AddonChanged)
-	register(w, wire.ActivityAddonClaim, func(ctx context.Context, ref wire.AddonRef) (wire.AddonClaim, error) {
-		claim, err := acts.Claim(ctx, ref)
-		claim.Operations = true
-
-		return claim, err
-	})
 }
 
 // andUnstarted extends a sweep to the operations of the given types that Temporal will never run. That is only

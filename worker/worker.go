@@ -126,7 +126,8 @@ func newMainWorker(o Options, recorder *events.Recorder) sdkworker.Worker {
 		objects.Cache = o.Sweeps.Cache
 	}
 	register(main, wire.ActivityTurn, objects.AwaitTurn)
-	registerProxyOperations(main, o, objects)
+	registerProxyOperations(main, o)
+	register(main, wire.ActivityClaim, objects.Claim)
 	register(main, wire.ActivityPublish, objects.Publish)
 	register(main, wire.ActivityRelease, objects.Release)
 	register(main, wire.ActivityReplace, objects.AskForReplacement)

@@ -125,8 +125,6 @@ type AddonClaim struct {
 	// Holds is what holds back an uninstall.
 	Holds AddonHolds `json:"holds,omitzero"`
 
-	// Operations is always true. Only a worker of 0.12.0 reads it, and would otherwise start no child workflows.
-	Operations bool `json:"operations,omitempty"`
 	// Operation is status.operation.
 	Operation string `json:"operation,omitempty"`
 

@@ -41,7 +41,7 @@ type AddonStatus struct {
 	Attribution AddonAttribution `json:"attribution,omitzero"`
 	// Risk explains why the plan needs approval even without manualSync.
 	Risk string `json:"risk,omitempty"`
-	// Approval is ApprovalAny or ApprovalHash while there is a plan. Plan versions before 13 do not set it.
+	// Approval is ApprovalAny or ApprovalHash while there is a plan. A status of release 0.12.0 or earlier lacks it.
 	Approval string `json:"approval,omitempty"`
 
 	Sets   AddonSets   `json:"sets"`
@@ -59,7 +59,7 @@ type AddonStatus struct {
 	Rollback AddonRollback `json:"rollback,omitzero"`
 	// Definition is the AddonPreview.Definition of the last sync of the source. A rollback does not change it.
 	Definition string `json:"definition,omitempty"`
-	// ReleaseHealth says whether the applied release has become healthy. Plan versions before 13 do not set it.
+	// ReleaseHealth says whether the applied release has become healthy. It is zero if 0.12.0 or earlier applied it.
 	ReleaseHealth AddonReleaseHealth `json:"releaseHealth,omitzero"`
 	// Tests is the state of the applied release's tests.
 	Tests AddonTests `json:"tests,omitzero"`
@@ -185,8 +185,8 @@ type AddonSync struct {
 	HealthyBy int64 `json:"healthyBy,omitempty"`
 
 	// Plan and Render are the digests of what the sync applies, whichever plan the status shows. Revision, Commit and
-	// Generation say what they were rendered from, and Changes is the summary of the whole plan. Plan versions before 10
-	// set none of the fields from here on.
+	// Generation say what they were rendered from, and Changes is the summary of the whole plan. A sync that began under
+	// release 0.9.0 or earlier has none of the fields from here on.
 	Plan       string `json:"plan,omitempty"`
 	Render     string `json:"render,omitempty"`
 	Revision   string `json:"revision,omitempty"`
@@ -203,8 +203,8 @@ type AddonSync struct {
 	NextGeneration int64  `json:"nextGeneration,omitempty"`
 	NextHash       string `json:"nextHash,omitempty"`
 
-	// HealthTimeout is the remediation.timeout from which HealthyBy was computed, in seconds. Plan versions before 11 set
-	// none of the fields from here on.
+	// HealthTimeout is the remediation.timeout from which HealthyBy was computed, in seconds. A sync that began under
+	// release 0.10.0 or earlier has none of the fields from here on.
 	HealthTimeout int64 `json:"healthTimeout,omitempty"`
 	// Unchecked is true if the sync has replaced an upgrade that had written, and had not passed its health check.
 	Unchecked bool `json:"unchecked,omitempty"`

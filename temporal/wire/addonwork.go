@@ -166,8 +166,6 @@ type AddonAwaitHealthInput struct {
 	Addon     AddonRef    `json:"addon"`
 	Inventory string      `json:"inventory"`
 	Known     AddonHealth `json:"told"`
-	// Once is always true. Only a worker of 0.12.0 reads it, and would otherwise poll until the health changes.
-	Once bool `json:"once,omitempty"`
 }
 
 // AddonVerifyInput is the input of ActivityAddonVerify, which returns the objects' health once
@@ -178,7 +176,7 @@ type AddonVerifyInput struct {
 	Deadline  time.Time `json:"deadline"`
 	// Shown, if set, is the health in the Addon's status. The activity may then return early, with PendingUntil.
 	Shown *AddonHealth `json:"shown,omitempty"`
-	// ShowsAdvisory lets the activity also return early when Advisory changes. Plan versions before 10 drop that field.
+	// ShowsAdvisory lets the activity also return early when Advisory changes.
 	ShowsAdvisory bool `json:"showsAdvisory,omitempty"`
 	// Observes is true if no rollback depends on the verdict. The activity then judges at once, with no settling time.
 	Observes bool `json:"observes,omitempty"`
@@ -260,14 +258,12 @@ const MaxDrifted = 50
 const AllObjects = "*"
 
 // AddonDrift is the input of ActivityAddonHeal, which corrects drift. It is also an optional payload of
-// SignalChanged, where the Addon field is left empty. Before version 3 of its logic, the workflow ignores this
-// payload and reconciles in full.
+// SignalChanged, where the Addon field is left empty.
 type AddonDrift struct {
 	Addon AddonRef `json:"addon,omitzero"`
 	// Objects names the objects to compare, as "Deployment.apps shop/web".
 	Objects []string `json:"objects,omitempty"`
-	// Health, in a signal, means that only the objects' health has changed. Before version 7, the workflow reconciles
-	// in full.
+	// Health, in a signal, means that only the objects' health has changed.
 	Health bool `json:"health,omitempty"`
 }
 

@@ -83,8 +83,6 @@ type Claim struct {
 	// Problem explains why the desired state cannot be acted on until something changes.
 	Problem *Problem `json:"problem,omitempty"`
 
-	// Operations is always true. Only a worker of 0.12.0 reads it, and would otherwise start no child workflows.
-	Operations bool `json:"operations,omitempty"`
 	// Operation is status.operation.
 	Operation string `json:"operation,omitempty"`
 	// Retired means that the Proxy's pool drains it, in order to delete it.

@@ -75,7 +75,7 @@ func (o *execution) take(j job) {
 	o.previewDue = o.reclaimLater && j.Kind != jobUninstall // a signal arrived during the preview
 
 	// That signal may be a refresh, whose requester waits until the status shows its inputs.
-	if o.previewDue && o.state.has(fetchesFirst) {
+	if o.previewDue {
 		o.outdateClaim()
 	}
 

@@ -138,7 +138,7 @@ func (o *execution) recordFailure(ctx workflow.Context, cause *stepError) error 
 	inputs := o.decided.Inputs
 	edited := o.claimed.Generation != o.decided.Generation || o.claimed.RollbackRequest != o.decided.RollbackRequest
 
-	if !edited && s.has(fetchesFirst) {
+	if !edited {
 		inputs = o.claimed.Inputs
 	}
 

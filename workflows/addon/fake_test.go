@@ -275,13 +275,10 @@ func (o *fake) register(env registry) {
 		defer o.mu.Unlock()
 		return wire.AddonTested{Ran: []wire.AddonHookRun{{Event: "test", Kind: "Pod", Name: "check", At: now}}, Failed: o.testFails}, err
 	})
-	add(wire.ActivityAddonAwaitHealth, func(_ context.Context, in wire.AddonAwaitHealthInput) (wire.AddonHealth, error) {
+	add(wire.ActivityAddonAwaitHealth, func(context.Context, wire.AddonAwaitHealthInput) (wire.AddonHealth, error) {
 		o.mu.Lock()
 		defer o.mu.Unlock()
 
-		if !in.Once && o.health.Status == in.Known.Status {
-			return o.health, retryableFailure(wire.FailureNotYet)
-		}
 		return o.health, nil
 	})
 	add(wire.ActivityAddonRemove, func(context.Context, wire.AddonRemoveInput) (wire.AddonRemoved, error) {

@@ -204,7 +204,7 @@ func (s *State) needsApproval(c wire.AddonClaim, p *wire.AddonPreview) bool {
 
 // approvalOf returns which requests can approve p. Only a person who has read a plan may let it lose data.
 func (s *State) approvalOf(p *wire.AddonPreview) string {
-	if p.PlanHash == "" || !s.has(requiresHash) {
+	if p.PlanHash == "" {
 		return ""
 	}
 

@@ -100,16 +100,17 @@ func TestRequestWithoutAHashPassesOnlyHarmlessGates(t *testing.T) {
 }
 
 func TestAcceptedRequestOutlastsItsWaitForAWindow(t *testing.T) {
-	w := installedWorld()
-	w.Version = int(requiresHash) - 1
-	w.plan.Mass = "3 of 4"
+	w := installedWorld().with(manualSync)
 	w.plan.Holds.Schedule.Reason = wire.HoldWindow
 	w.State.Stored = w.published()
 
 	w.SyncRequest = 1
 	w.State.Stored = w.published()
 
-	w.Version = Version
+	// Release 0.12.0 accepted a request without a hash even for a mass deletion, and stored no status.approval.
+	w.plan.Mass = "3 of 4"
+	w.State.Stored.Approval = ""
+
 	w.State.Stored = w.published()
 	w.plan.Holds = wire.AddonHolds{}
 

@@ -90,7 +90,7 @@ func (r *run) heal(ctx workflow.Context) error {
 
 	// The objects are restored, so the record must not be lost with an operation that was canceled meanwhile.
 	recording := ctx
-	if r.op != nil && r.state.has(recordsCanceledHeal) {
+	if r.op != nil {
 		recording, _ = workflow.NewDisconnectedContext(ctx)
 	}
 

@@ -23,7 +23,6 @@ const (
 // withNewRelease starts the wait for the release that status records. passed is true if it has passed a check already.
 func (s *State) withNewRelease(status wire.AddonStatus, c wire.AddonClaim, passed bool, now time.Time) wire.AddonStatus {
 	switch {
-	case !s.has(recordsReleaseHealth):
 	case passed, status.Health.Status == wire.Healthy, status.Sets.Inventory == "":
 		status.ReleaseHealth = wire.AddonReleaseHealth{Result: wire.ReleaseHealthy}
 	default:

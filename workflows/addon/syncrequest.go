@@ -150,7 +150,7 @@ func (r *run) writeSyncRequests(ctx workflow.Context) error {
 
 // fetchesFor reports whether a request reads git first.
 func (r *run) fetchesFor(req wire.SyncInput) bool {
-	return req.Unnamed && r.op == nil && r.state.has(fetchesFirst)
+	return req.Unnamed && r.op == nil
 }
 
 // fetch serves a request without a hash, which the caller has counted in r.fetches. It returns the answer.

@@ -93,7 +93,7 @@ func (r *run) publishHealth(ctx workflow.Context) error {
 
 	var health wire.AddonHealth
 
-	in := wire.AddonAwaitHealthInput{Addon: r.addon, Inventory: status.Sets.Inventory, Known: status.Health, Once: true}
+	in := wire.AddonAwaitHealthInput{Addon: r.addon, Inventory: status.Sets.Inventory, Known: status.Health}
 	if workflow.ExecuteActivity(withHealthOptions(ctx), wire.ActivityAddonAwaitHealth, in).Get(ctx, &health) != nil {
 		if !r.state.ConfirmAt.IsZero() {
 			r.state.ConfirmAt = workflow.Now(ctx).Add(verdictRetry)

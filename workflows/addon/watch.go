@@ -220,7 +220,7 @@ func (o *execution) nextChance(ctx workflow.Context, st step) workflow.Future {
 
 	switch next := o.Next; {
 	case next == nil:
-	case next.Generation == 0 && o.state.has(repeatsPreview):
+	case next.Generation == 0:
 		return workflow.NewTimerWithOptions(ctx, candidateTimeout, workflow.TimerOptions{Summary: "wait before the source is checked again"})
 	case safe && next.stop != nil && next.stop.holds != nil:
 		return o.pollHolds(ctx, *next.stop.holds)

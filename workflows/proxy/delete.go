@@ -76,7 +76,7 @@ func (r *run) disown(ctx workflow.Context, step Step) error {
 
 // endedLeases returns the part of a deletion's result that counts the leases it has ended, or "" if that is not known.
 func (r *run) endedLeases(ctx workflow.Context) string {
-	if !r.state.has(countsEndedLeases) || !r.claimed.Deleting {
+	if !r.claimed.Deleting {
 		return ""
 	}
 

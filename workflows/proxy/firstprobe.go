@@ -32,7 +32,7 @@ type probeWait struct {
 
 // startProbeWait begins the wait if op is a creation or replacement whose instance is running.
 func (s *State) startProbeWait(op *operation.Record, want wire.Claim, next Step, outcomeOf ending, now time.Time) {
-	if !s.has(awaitsFirstProbe) || s.Operations.Probe != nil || op.Type == wire.WorkflowProxyDelete {
+	if s.Operations.Probe != nil || op.Type == wire.WorkflowProxyDelete {
 		return
 	}
 

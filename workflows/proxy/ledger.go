@@ -70,9 +70,7 @@ func (s *State) mergeEntry(e wire.Entry, now time.Time) {
 
 	if e.Incarnation > r.Incarnation {
 		// No further Create is sent for the older entry, although its deadline may allow a day of retries.
-		if s.has(capsOutdatedDeadline) {
-			r.AttemptUntil = earlier(r.AttemptUntil, lostAttemptEnds(now))
-		}
+		r.AttemptUntil = earlier(r.AttemptUntil, lostAttemptEnds(now))
 
 		incoming.LostUntil = later(incoming.LostUntil, r.AttemptUntil)
 		*r = incoming

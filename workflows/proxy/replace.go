@@ -82,7 +82,7 @@ type cause struct {
 // if no replacement is due, because the caller uses the cause to explain a deletion that is already in progress.
 func (s *State) replacementCause(want wire.Claim, cur *Record, now time.Time) (why cause, due bool) {
 	switch {
-	case cur.Hash != want.Hash && want.Changed != "" && s.has(namesChanges):
+	case cur.Hash != want.Hash && want.Changed != "":
 		return cause{msg: newMessage(msgInputsChanged, want.Changed)}, true
 	case cur.Hash != want.Hash:
 		return cause{msg: newMessage(msgSpecChanged)}, true
