@@ -7,8 +7,8 @@ set -euo pipefail
 export GOGC=${GOGC:-300} GOMEMLIMIT=${GOMEMLIMIT:-8GiB}
 lint_dir=${cache%/*}/lint
 export GOLANGCI_LINT_CACHE=$lint_dir/cache
-# The style checks apply to the lines that have changed since this commit, release 0.12.0.
-style_base=62cb8cca
+# The style checks apply to the lines that have changed since this commit, release 0.13.0.
+style_base=1ac688b2a
 
 "$here/build.sh" golangci-lint
 failed=()

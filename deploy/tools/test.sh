@@ -68,9 +68,9 @@ stage_soak() {
     TEST_NAMESPACES=96 tags=verify,soak test_named '^TestSoak' '^TestSoakCompat|Timed$' -p "$(pick 2 1)"
 }
 
-# The chart's upgrade test needs the newest release's binary, even if the compat stage has not run.
+# The chart's upgrade tests need the binaries of 0.12.0 and of the newest release, even if the compat stage has not run.
 stage_soak-node() {
-  prepare_node && RELEASES=newest "$here/compat.sh" &&
+  prepare_node && RELEASES='62cb8cca newest' "$here/compat.sh" &&
     tags=verify,soak,node test_named '^TestSoakNode' 'Timed$' -p "$(pick 2 1)"
 }
 

@@ -17,7 +17,7 @@ import (
 // TestSoakCompatOneRepositoryForTwoClusters upgrades one of two clusters that read a clusters file, during a rejection.
 func TestSoakCompatOneRepositoryForTwoClusters(t *testing.T) {
 	t.Parallel()
-	compat.Since(compat.V0110).ByDefault(compat.V0110, compat.V0120).Run(t, func(t *testing.T, release compat.Release) {
+	compat.Since(compat.V0110).ByDefault(compat.V0120, compat.Newest).Run(t, func(t *testing.T, release compat.Release) {
 		for _, upgraded := range []string{"staging", "prod"} {
 			t.Run(upgraded, func(t *testing.T) { checkClustersFrom(t, release, upgraded) })
 		}
@@ -70,7 +70,7 @@ func checkClustersFrom(t *testing.T, release compat.Release, upgraded string) {
 	s.awaitAPIAnswers()
 
 	// Production must remember the rejection while it waits for a staging cluster that is too old.
-	if upgraded == "prod" && release != compat.Newest {
+	if upgraded == "prod" && !release.AtLeast(compat.V0120) {
 		prod.awaitHold("app", oldClusterHold)
 		w.stages["staging"].upgradeWithoutChanges("app")
 	}
@@ -85,8 +85,8 @@ func checkClustersFrom(t *testing.T, release compat.Release, upgraded string) {
 		t.Errorf("the stored context lists no add-on:\n%s", out)
 	}
 
-	// A new follower can judge a recovery only by staging's records.
-	if upgraded == "prod" && release == compat.Newest {
+	// A new follower can judge a recovery only by staging's records, which 0.13.0 began to store.
+	if upgraded == "prod" && release == compat.V0120 {
 		w.stages["staging"].upgradeWithoutChanges("app")
 	}
 

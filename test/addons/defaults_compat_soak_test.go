@@ -54,7 +54,7 @@ var defaultChanges = []defaultChange{
 // TestSoakCompatUpgradeWritesNothingAndKeepsApprovals upgrades Fairlead beside add-ons that are synced, and others whose
 // plans wait. A plan's hash must not depend on the release that has computed it.
 func TestSoakCompatUpgradeWritesNothingAndKeepsApprovals(t *testing.T) {
-	compat.Since(compat.V0100).Run(t, func(t *testing.T, release compat.Release) {
+	compat.Since(compat.V0100).ByDefault(compat.V0100, compat.V0130).Run(t, func(t *testing.T, release compat.Release) {
 		root := newEnv(t)
 		stop := root.start(localtest.Program(t, release.Program()))
 
@@ -64,6 +64,11 @@ func TestSoakCompatUpgradeWritesNothingAndKeepsApprovals(t *testing.T) {
 			synced := operator{env: root.subtest(t, change.name+"-synced-"+string(release))}
 			waiting := operator{env: root.subtest(t, change.name+"-waits-"+string(release))}
 			afterUpgrade = append(afterUpgrade, synced.beginSyncedChange(change), waiting.beginWaitingChange(change))
+		}
+
+		if release.AtLeast(compat.V0130) {
+			accepted := operator{env: root.subtest(t, "finding-"+string(release))}
+			afterUpgrade = append(afterUpgrade, accepted.beginAcceptedFinding())
 		}
 
 		stop()
@@ -104,6 +109,24 @@ func (o operator) beginWaitingChange(change defaultChange) (finish func()) {
 		history := o.edit(fmt.Sprintf(`{"spec":{"approve":%q}}`, plan), addons.PhaseSynced).History
 		o.wantEqual(o.name+": the applied plan", history[len(history)-1].PlanHash, plan)
 		o.wantEqual(o.name+": the default", o.field(change.kind, "subject", change.path...), change.want)
+		o.remove(false)
+	}
+}
+
+// beginAcceptedFinding approves a plan with an undefined variable. finish checks that the finding in the stored render
+// needs no second approval, and does not hide a new one.
+func (o operator) beginAcceptedFinding() (finish func()) {
+	spec := o.harmChart()
+	spec.Substitute = &addons.Substitute{Values: map[string]string{"DIR": "tmp"}}
+	o.install(spec)
+
+	plan := o.values(`v: "/data/${FILE}x"`, addons.PhaseOutOfSync).Plan.Hash
+	o.edit(fmt.Sprintf(`{"spec":{"approve":%q}}`, plan), addons.PhaseSynced)
+
+	return func() {
+		o.setValues(`v: "/var/${FILE}x"`)
+		o.wantEqual("with the accepted finding", o.app(), "/var/x")
+		o.contains(o.values(`v: "/var/${FILE}${SUFFIX}y"`, addons.PhaseOutOfSync).Message, "variable SUFFIX")
 		o.remove(false)
 	}
 }

@@ -25,7 +25,7 @@ import (
 // TestSoakCompatUpgradeDuringHookAndApproval upgrades the worker while one add-on runs a hook, another waits for
 // approval, and a third is being uninstalled.
 func TestSoakCompatUpgradeDuringHookAndApproval(t *testing.T) {
-	compat.Since(compat.V070).ByDefault(compat.V0110, compat.Newest).Run(t, func(t *testing.T, release compat.Release) {
+	compat.Since(compat.V070).ByDefault(compat.V0120, compat.Newest).Run(t, func(t *testing.T, release compat.Release) {
 		address, namespace := localtest.Temporal(t)
 		temporal := localtest.DialTemporal(t, address, namespace)
 		root := clusterEnv(t, localtest.ControlPlane(t)).withTemporal(address, namespace)

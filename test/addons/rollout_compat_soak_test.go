@@ -17,12 +17,12 @@ import (
 	"example.com/fairlead/internal/pkg/testutil/eventually"
 )
 
-// oldClusterHold is part of the hold's message while the followed cluster is more than one release older.
+// oldClusterHold is part of the hold's message while the followed cluster runs 0.11.0 or earlier.
 const oldClusterHold = "upgrade that cluster"
 
 // TestSoakCompatFollowAcrossVersions upgrades one of two clusters, or both, during a hold. The upgrade must apply
 // nothing, and production must then read the report of a staging cluster that is newer, or older, than itself. If staging
-// is more than one release older, production must hold every change until staging is upgraded.
+// runs 0.11.0 or earlier, production must hold every change until staging is upgraded.
 func TestSoakCompatFollowAcrossVersions(t *testing.T) {
 	t.Parallel()
 	compat.Since(compat.V040).ByDefault(compat.V040, compat.Newest).Run(t, func(t *testing.T, release compat.Release) {
@@ -62,18 +62,23 @@ func checkFollowAcrossVersions(t *testing.T, release compat.Release, upgraded st
 		t.Fatalf("staging's status.rendered = %+v, want a record for each tag", stored)
 	}
 
+	hasSoaks := release.AtLeast(compat.V0130)
+	if stored := p.staging.awaitAddon("shop", "idle", isIdle).Status.Soaks; hasSoaks && len(stored) < 2 {
+		t.Fatalf("staging's status.soaks = %+v, want a record for each tag", stored)
+	}
+
 	stages := map[string][]*stage{"staging": {p.staging}, "production": {p.production}, "both": {p.staging, p.production}}[upgraded]
 
 	var afterUpgrade []func()
 	if release.AtLeast(compat.V080) {
-		afterUpgrade = []func(){stages[0].beginStoredSettings(), p.beginUnrunChangeAndUninstall(upgraded != "staging")}
+		afterUpgrade = []func(){stages[0].beginStoredSettings(), p.beginUnrunChangeAndUninstall(upgraded != "staging" && !hasSoaks)}
 	}
 
 	for _, s := range stages {
 		s.upgradeWithoutChanges("shop")
 	}
 
-	if upgraded == "production" && release != compat.Newest {
+	if upgraded == "production" && !release.AtLeast(compat.V0120) {
 		p.production.awaitHold("shop", oldClusterHold)
 		p.staging.upgradeWithoutChanges("shop")
 	}
@@ -83,7 +88,7 @@ func checkFollowAcrossVersions(t *testing.T, release compat.Release, upgraded st
 	}
 
 	// A follower asks about every change while the followed cluster has no records.
-	if upgraded == "production" && release == compat.Newest {
+	if upgraded == "production" && release == compat.V0120 {
 		p.setTag("shop", "unrecorded")
 		p.commit()
 		p.production.awaitHold("shop", "waiting for approval: staging has no record of its releases")
@@ -133,11 +138,17 @@ func checkHoldCausesFrom(t *testing.T, release compat.Release) {
 	stalled.outlastSoak()
 	stalled.replace("values/production.yaml", "host:", "workers: 4\nhost:")
 
-	rejected.awaitCause(addons.HoldRejected, bad, "failed in staging")
+	// From an earlier release, the rejection asks afterwards, because staging's records begin with the upgrade.
+	causeAfterUpgrade := addons.HoldStalled
+	if release.AtLeast(compat.V0130) {
+		causeAfterUpgrade = p.production.awaitHold(rejected.name, "failed in staging").Status.Hold.Cause
+	} else {
+		rejected.awaitCause(addons.HoldRejected, bad, "failed in staging")
+	}
+
 	stalled.awaitCause(addons.HoldStalled)
 
-	// held makes production judge both plans again, and returns what an upgrade must not change. Both changes ask afterwards,
-	// because staging's records begin with the upgrade.
+	// held makes production judge both plans again, and returns what an upgrade must not change.
 	held := func() (state []string) {
 		for _, c := range []promotedCase{rejected, stalled} {
 			s := p.production.subtest(t, c.name).refresh(addons.PhasePending)
@@ -157,7 +168,7 @@ func checkHoldCausesFrom(t *testing.T, release compat.Release) {
 		s.awaitAPIAnswers()
 
 		// Production cannot judge the changes yet.
-		if s == p.production && release != compat.Newest {
+		if s == p.production && !release.AtLeast(compat.V0120) {
 			for _, c := range []promotedCase{rejected, stalled} {
 				s.subtest(t, c.name).refresh(addons.PhasePending)
 				c.awaitCause("", oldClusterHold)
@@ -178,7 +189,7 @@ func checkHoldCausesFrom(t *testing.T, release compat.Release) {
 		}
 	}
 
-	rejected.awaitCause(addons.HoldStalled)
+	rejected.awaitCause(causeAfterUpgrade)
 	stalled.awaitCause(addons.HoldStalled)
 
 	// An approval ends the one hold, and a fix the other.
@@ -207,6 +218,18 @@ func (s *stage) upgradeWithoutChanges(name string) {
 	// Release 0.4.0 stored no content.
 	if diff := cmp.Diff(before.Status.Content, after.Status.Content); before.Status.Content != nil && diff != "" {
 		s.Errorf("the upgrade changed status.content of %s (-before +after):\n%s", name, diff)
+	}
+
+	// Release 0.13.0 began to store status.soaks. A reconcile may complete a record, but must not restart or forget a soak.
+	soaks := func(a *addons.Addon) (records []string) {
+		for _, r := range a.Status.Soaks {
+			records = append(records, fmt.Sprint(r.Hash, r.StartedAt, r.FailedAt))
+		}
+
+		return records
+	}
+	if diff := cmp.Diff(soaks(before), soaks(after)); len(before.Status.Soaks) > 0 && diff != "" {
+		s.Errorf("the upgrade changed status.soaks of %s (-before +after):\n%s", name, diff)
 	}
 
 	// Release 0.6.0 began to store status.rendered. Followers judge by its records. The refresh may store the same

@@ -32,9 +32,9 @@ type unrunHolds struct {
 }
 
 // beginUnrunChangeAndUninstall pushes one commit that changes a CronJob and uninstalls another add-on. Production holds
-// both. finish checks that the holds survive the upgrade, and end when staging runs the CronJob. If production is upgraded,
-// they end with an approval instead, because staging has no record of that upgrade.
-func (p *pipeline) beginUnrunChangeAndUninstall(upgradesProduction bool) (finish func()) {
+// both. finish checks that the holds survive the upgrade, and end when staging runs the CronJob. If lacksSoak is set,
+// they end with an approval instead, because the upgraded production needs a record that staging's release did not store.
+func (p *pipeline) beginUnrunChangeAndUninstall(lacksSoak bool) (finish func()) {
 	files := map[string]string{
 		"nightly/all.yaml": fmt.Sprintf(nightlyCronJob, "v1"),
 		"retired/all.yaml": "---\n{apiVersion: v1, kind: ConfigMap, metadata: {name: retired}}",
@@ -67,7 +67,7 @@ func (p *pipeline) beginUnrunChangeAndUninstall(upgradesProduction bool) (finish
 
 		wording := cmp.Options{cmpopts.IgnoreFields(addons.Hold{}, "Message"), cmpopts.IgnoreFields(addons.HeldUninstall{}, "Message")}
 
-		if upgradesProduction {
+		if lacksSoak {
 			c.awaitCause(addons.HoldStalled)
 
 			before.Hold.Cause = addons.HoldStalled
@@ -84,7 +84,7 @@ func (p *pipeline) beginUnrunChangeAndUninstall(upgradesProduction bool) (finish
 		ran := mergePatch(`{"status":{"lastScheduleTime":%q,"lastSuccessfulTime":%[1]q}}`, time.Now().Format(time.RFC3339))
 		p.staging.must(p.staging.client.Status().Patch(p.Context(), cronJob, ran))
 
-		if upgradesProduction {
+		if lacksSoak {
 			p.production.fairlead("addon", "sync", c.name)
 		}
 

@@ -72,6 +72,15 @@ func upgradeFrom(t *testing.T, release compat.Release) {
 	s.kubectl("delete", "secret", "generated", "--wait=false")
 	eventually.Until(t, "the original password is restored", func() bool { return password() == original })
 
+	// Release 0.13.0 began to store how each value was generated, so that the chart's next upgrade retains it.
+	if release.AtLeast(compat.V0130) {
+		s.patchAndReconcile("radd/generated", `{"spec":{"values":"edited: true"}}`)
+
+		if password() != original {
+			t.Error("an upgrade of the chart has replaced the generated password")
+		}
+	}
+
 	s.kubectl("annotate", "radd", "generated", "rendimiento.ai/uninstall=true")
 	s.kubectl(append([]string{"delete", "--timeout=3m"}, objects...)...)
 	if left, secret := s.processes(), password(); len(left) > 0 || secret != "" {

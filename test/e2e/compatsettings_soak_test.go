@@ -19,10 +19,11 @@ import (
 )
 
 // TestSoakCompatUpgradeOfSitesLinksAndWakeSize is the upgrade test for the data that release c43d644b began to store:
-// site entries that inherit, a list's download link, and the size to which a pool wakes. 0.10.0 added plain sites.
+// site entries that inherit, a list's download link, and the size to which a pool wakes. 0.10.0 added plain sites,
+// and 0.13.0 the version of the rules by which a list is read.
 func TestSoakCompatUpgradeOfSitesLinksAndWakeSize(t *testing.T) {
 	t.Parallel()
-	compat.Since(compat.V070).ByDefault(compat.V070, compat.V0100).Run(t, upgradeSettingsFrom)
+	compat.Since(compat.V070).ByDefault(compat.V070, compat.V0100, compat.V0130).Run(t, upgradeSettingsFrom)
 }
 
 func upgradeSettingsFrom(t *testing.T, release compat.Release) {
@@ -60,6 +61,10 @@ func upgradeSettingsFrom(t *testing.T, release compat.Release) {
 		all["pools"] = s.kubectl("get", "proxypools", "-o", "jsonpath={.items[*].spec}")
 		all["secrets"] = s.kubectl("get", "secrets", "-o", contents)
 		all["members"] = s.kubectl("get", "proxies", "-o", "jsonpath={.items[*].metadata.uid}")
+
+		if release.AtLeast(compat.V0130) {
+			all["list rules"] = s.kubectl("get", "proxypool/linked", "-o", "jsonpath={.status.list.rules}")
+		}
 
 		return all
 	}

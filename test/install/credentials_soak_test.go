@@ -8,15 +8,17 @@ import (
 	"strings"
 	"testing"
 
+	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/deploy/local/localtest"
 	"example.com/fairlead/internal/pkg/testutil/compat"
 	"example.com/fairlead/internal/pkg/testutil/eventually"
 )
 
+// The revisions of 0.12.0 contain the tokens, so a rollback to one restores them.
 func TestSoakNodeARetiredTokenStaysRetired(t *testing.T) {
 	p := prepareRelease(t)
-	loadFairleadImage(t, localtest.Program(t, compat.Newest.Program()), string(compat.Newest))
-	run(t, "helm", p.helmArgs("install", releasedChart(t, compat.Newest), "--set=image.tag="+string(compat.Newest))...)
+	loadFairleadImage(t, localtest.Program(t, compat.V0120.Program()), string(compat.V0120))
+	run(t, "helm", p.helmArgs("install", releasedChart(t, compat.V0120), "--set=image.tag="+string(compat.V0120))...)
 
 	retired := p.token("operator")
 	upgrade := p.scoped([]string{"upgrade", "fairlead", chartDir, "--reuse-values", "--set=image.tag=dev", "--wait", "--timeout=3m"})
@@ -69,7 +71,7 @@ func TestSoakNodeUpgradesItselfFromARelease(t *testing.T) {
 
 	const generated = "--output=jsonpath={range .items[*]}{.metadata.uid} {.data}{end}"
 
-	secrets := []string{"get", "secrets", "fairlead-tokens", "fairlead-read-token", "fairlead-generated-ca", generated}
+	secrets := []string{"get", "secrets", "fairlead-tokens", "fairlead-read-token", "fairlead-generated-ca", "fairlead-temporal-credential", generated}
 	before := s.kubectl(secrets...)
 
 	// One commit has the new chart and the new image.
@@ -81,7 +83,7 @@ func TestSoakNodeUpgradesItselfFromARelease(t *testing.T) {
 	}
 
 	files[ownDefinition] = s.definition("dev", remediation, "{}")
-	s.awaitSynced("the upgrade", s.repo.Push("Upgrade", files))
+	s.awaitApproved("the upgrade", s.repo.Push("Upgrade", files))
 	s.awaitRollout()
 	s.checkImages("dev")
 	s.checkTemporalNeedsTheCredential()
@@ -94,15 +96,27 @@ func TestSoakNodeUpgradesItselfFromARelease(t *testing.T) {
 	current := s.rotate("operator")
 	s.awaitToken(current, http.StatusOK)
 
-	// The earlier CRDs lack some fields, so the revert waits for approval.
-	reverted := s.revert()
-	s.approvePlan()
-
-	s.awaitSynced("the revert", reverted)
+	s.awaitApproved("the revert", s.revert())
 	s.awaitRollout()
 	s.checkImages(released)
 	s.awaitToken(current, http.StatusOK)
 	s.awaitToken(retired, http.StatusUnauthorized)
+}
+
+// awaitApproved is awaitSynced for a change between two releases. Its plan needs approval if it removes a field of a CRD
+// or restarts Temporal, which depends on those releases.
+func (s *selfManaged) awaitApproved(what, commit string) {
+	planned := s.await("the plan of "+what, func(a *addons.Addon) bool {
+		_, defined := a.DefinedIn()
+		decided := a.Status.Phase == addons.PhaseOutOfSync || a.Status.Phase == addons.PhaseSynced
+
+		return defined == commit && a.Status.ObservedGeneration == a.Generation && decided
+	})
+	if planned.Status.Phase == addons.PhaseOutOfSync {
+		s.approvePlan()
+	}
+
+	s.awaitSynced(what, commit)
 }
 
 // rotate removes a token's key, and returns the token that the starter has generated instead.

@@ -225,9 +225,9 @@ func (r *release) helm(verb string, args ...string) {
 func (r *release) helmArgs(verb, chart string, args ...string) []string {
 	values := strings.Join(append(r.values, r.expand("testdata/node.yaml")), ",")
 
-	// The target is on the node's private address. The chart of a release may lack allowDestinations.
+	// The target is on the node's private address. The chart of 0.12.0 lacks allowDestinations.
 	openTarget := "--set=allowDestinations={" + r.vars["NODE"] + "}"
-	if chart != chartDir {
+	if !strings.Contains(readFile(r.t, filepath.Join(chart, "values.yaml")), "allowDestinations") {
 		openTarget = "--set=denyDestinations={192.168.0.0/16}"
 	}
 

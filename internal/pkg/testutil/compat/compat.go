@@ -28,11 +28,12 @@ const (
 	V0100 Release = "766f3c65"
 	V0110 Release = "ff7a6ab0"
 	V0120 Release = "62cb8cca"
+	V0130 Release = "1ac688b2a"
 
-	Newest = V0120
+	Newest = V0130
 )
 
-var all = []Release{V010, V020, V030, V040, V050, V060, V070, V080, V090, V0100, V0110, V0120}
+var all = []Release{V010, V020, V030, V040, V050, V060, V070, V080, V090, V0100, V0110, V0120, V0130}
 
 // Program returns the name of the release's binary.
 func (r Release) Program() string { return "fairlead-" + string(r) }

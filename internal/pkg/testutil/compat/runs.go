@@ -20,10 +20,10 @@ const restartTimeout = 3 * time.Minute
 
 // RestartsAddons reports whether an upgrade from r restarts the workflows of Addons, because their plan version is below
 // addon.Oldest.
-func (r Release) RestartsAddons() bool { return !r.AtLeast(V0120) }
+func (r Release) RestartsAddons() bool { return !r.AtLeast(V0130) }
 
 // RestartsProxies is RestartsAddons for the workflows of Proxies.
-func (r Release) RestartsProxies() bool { return !r.AtLeast(V0110) }
+func (r Release) RestartsProxies() bool { return !r.AtLeast(V0130) }
 
 // Run is a run that a release has started, together with the runs that continue it as new. It holds no client, because an
 // upgrade may also restart Temporal.
