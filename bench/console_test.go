@@ -121,7 +121,7 @@ func BenchmarkTrafficDay(b *testing.B) {
 // crawlEvent returns the ith request of a simulated crawl. The first -console-hosts requests each go to a
 // different host. The rest go to busySite, which bans one in ten.
 func crawlEvent(i int, proxy string, now time.Time) traffic.Event {
-	e := traffic.Event{Key: traffic.Key{Host: benchHost(i), Proxy: proxy}, At: now, Result: traffic.OK, Latency: time.Millisecond, Received: pageSize}
+	e := traffic.Event{Key: traffic.Key{Host: benchHost(i), Proxy: proxy}, At: now, Result: traffic.OK, Latency: time.Millisecond, Received: pageSize, WireReceived: pageSize}
 	if i >= *consoleHosts {
 		if e.Host = busySite; i%10 == 0 {
 			e.Result = traffic.Banned
@@ -136,7 +136,7 @@ func (w *world) sendTraffic(api string, n int, event func(int) traffic.Event) {
 	var meter traffic.Meter
 	for i := range n {
 		if meter.Add(new(event(i))); i%1000 == 999 || i == n-1 {
-			body, err := json.Marshal(traffic.Batch{Now: time.Now().UnixNano(), Samples: meter.Take()})
+			body, err := json.Marshal(traffic.Batch{Now: time.Now().UnixNano(), Samples: meter.Take(), Wire: true})
 			w.must("encode a batch", err)
 			_, err = callAPI(http.MethodPut, fmt.Sprint(api, traffic.PathBatch, i), body)
 			w.must("send a batch", err)

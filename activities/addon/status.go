@@ -190,15 +190,6 @@ func matchesStored(stored *addons.AddonStatus, w wire.AddonStatus) bool {
 	is.LastSynced = was.LastSynced // a workflow task that runs again has a later clock
 	is.Summary = was.Summary       // Summarize has completed the stored one
 
-	// The CRD of 0.12.0 drops these fields.
-	if was.ReleaseHealth == nil {
-		is.ReleaseHealth = nil
-	}
-
-	if was.Plan != nil && is.Plan != nil {
-		is.Plan.Approval = was.Plan.Approval
-	}
-
 	return equality.Semantic.DeepEqual(was, is)
 }
 

@@ -40,7 +40,7 @@ func (a *Objects) Publish(ctx context.Context, in wire.PublishInput) error {
 		return fmt.Errorf("%w: Proxy %s is unreadable", outcome.ErrSuperseded, in.Proxy)
 	case p.Status.Sequence > status.Sequence:
 		return fmt.Errorf("%w: Proxy %s has status sequence %d, which is newer than %d", outcome.ErrSuperseded, in.Proxy, p.Status.Sequence, status.Sequence)
-	case p.Status.Sequence == status.Sequence && !sameStatus(fromStatus(&p.Status), in.Status):
+	case p.Status.Sequence == status.Sequence && !equality.Semantic.DeepEqual(toStatus(fromStatus(&p.Status)), status):
 		return fmt.Errorf("%w: a different status with sequence %d is stored for Proxy %s", outcome.ErrSuperseded, status.Sequence, in.Proxy)
 	case p.Status.Sequence == status.Sequence:
 		return nil
@@ -60,19 +60,6 @@ func (a *Objects) Publish(ctx context.Context, in wire.PublishInput) error {
 	a.Events.Record(heartbeat.CallingOperation(ctx), p, append(a.specEvents(p, &before), statusEvents(&before, &status)...)...)
 	a.passTurn(ctx, p, &before)
 	return nil
-}
-
-// sameStatus compares two statuses as the API server stores them. It ignores the fingerprints, which the CRD of an earlier
-// release drops.
-func sameStatus(a, b wire.ProxyStatus) bool {
-	x := toStatus(a)
-	y := toStatus(b)
-
-	for i := range min(len(x.Instances), len(y.Instances)) {
-		x.Instances[i].Fingerprint = y.Instances[i].Fingerprint
-	}
-
-	return equality.Semantic.DeepEqual(x, y)
 }
 
 // nameWorkflows records the current operation in the status, and in each instance that names none yet and may be

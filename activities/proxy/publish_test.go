@@ -45,14 +45,6 @@ func TestPublish(t *testing.T) {
 			t.Error(err)
 		}
 	})
-	t.Run("repeating a write succeeds if an old CRD has dropped the fingerprint", func(t *testing.T) {
-		s := status(5, wire.PhaseReady)
-		s.Ledger[0].Fingerprint = "port=1"
-
-		if err := publish(s); err != nil {
-			t.Error(err)
-		}
-	})
 	t.Run("an invalid status is a permanent error", func(t *testing.T) {
 		if err := publish(status(6, "NoSuchPhase")); !errors.Is(err, provider.ErrPermanent) {
 			t.Errorf("error = %v, want ErrPermanent", err)

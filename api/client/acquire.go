@@ -122,8 +122,7 @@ func (r Request) wire() wireRequest {
 	}
 }
 
-// acquire acquires again with a new key if the key's lease has ended. The API then responds with lease_ended, or up to
-// 0.12.0 replays the lease and refuses its renewal.
+// acquire acquires again with a new key if the key's lease has ended. The API then responds with lease_ended.
 func (c *Client) acquire(ctx context.Context, r Request, body wireRequest) ([]*Lease, error) {
 	leases, err := c.acquireOnce(ctx, r, body)
 	if !leaseEnded(err) {

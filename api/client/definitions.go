@@ -25,7 +25,6 @@ type Definition struct {
 	// Reach is set if the definition has the field clusters, and selects this cluster or is the result of a change.
 	Reach *Reach `json:"reach,omitempty"`
 	// PossibleReach is set instead of Reach if the GitSync names its cluster, but no selector limits the definition.
-	// It is a field of its own, because the commands of release 0.11.0 refuse an uninstall if Reach lists another cluster.
 	PossibleReach *Reach `json:"possibleReach,omitempty"`
 }
 
@@ -61,7 +60,7 @@ type AddonPut struct {
 	// ThisCluster limits a new definition to the cluster of the API, by adding the field clusters.
 	ThisCluster bool `json:"thisCluster,omitempty"`
 	// AllClusters allows a new definition without the field clusters to reach other clusters. Without it or ThisCluster,
-	// that fails with the code other_clusters. Release 0.12.0 and earlier refuse it.
+	// that fails with the code other_clusters.
 	AllClusters bool `json:"allClusters,omitempty"`
 	// DryRun validates the definition and returns it without committing.
 	DryRun bool `json:"dryRun,omitempty"`

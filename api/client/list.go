@@ -24,7 +24,7 @@ type LeaseFilter struct {
 func (f LeaseFilter) Query() url.Values {
 	query := url.Values{"client": {f.Client}, "target": {f.Target}, "session": {f.Session}, "proxy": {f.Proxy}, "pool": {f.Pool}}
 
-	// The API of release 0.12.0 refuses every parameter, even an empty one.
+	// The console also uses the query in its addresses, so omit the empty parameters.
 	maps.DeleteFunc(query, func(_ string, values []string) bool { return values[0] == "" })
 
 	return query

@@ -12,7 +12,7 @@ type UninstallPlan struct {
 	Deleted []PlanItem `json:"deleted"`
 	// Retained has the reason in each item's Note.
 	Retained []PlanItem `json:"retained"`
-	// Digest identifies Deleted, for Client.Uninstall. Release 0.12.0 and earlier omit it.
+	// Digest identifies Deleted, for Client.Uninstall.
 	Digest string `json:"digest,omitempty"`
 }
 

@@ -25,7 +25,7 @@ func (s *server) authenticate(next http.Handler) http.Handler {
 			return
 		}
 
-		// Later steps read only Authorization, and so does a leader of 0.12.0 to which this replica forwards the request.
+		// Later steps read only Authorization.
 		if token := r.Header.Get(access.TokenHeader); token != "" {
 			r.Header.Set("Authorization", "Bearer "+token)
 			w.Header().Set("Vary", access.TokenHeader)

@@ -3,7 +3,6 @@ package server
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"maps"
 	"net/http"
@@ -40,14 +39,14 @@ const (
 // client finds the gateway and reports a result, such as a ban, for a named session.
 func (s *server) gatewayRoutes(r chi.Router) {
 	r.Get("/v1/gateway", s.serveOnLeader(s.locateGateway))
-	r.Post(reservation.PathReserve, s.onLeader(s.unlessTooOld(s.reserve)))
-	r.Post(reservation.PathSync, s.onLeader(s.unlessTooOld(s.syncReservations)))
+	r.Post(reservation.PathReserve, s.onLeader(s.reserve))
+	r.Post(reservation.PathSync, s.onLeader(s.syncReservations))
 	r.Post(reservation.PathFeed, s.onLeader(s.feed))
 	r.Post(reservation.PathTurn, s.onLeader(s.awaitTurn))
 	r.Post(reservation.PathPaceWait, s.paceRoute(s.pace.Wait))
 	r.Post(reservation.PathPaceObserve, s.paceRoute(s.pace.Observe))
 	r.Post(reservation.PathFindings, s.paceRoute(s.pace.Publish))
-	r.Put(reservation.PathHeartbeat, s.onLeader(s.unlessTooOld(s.heartbeat)))
+	r.Put(reservation.PathHeartbeat, s.onLeader(s.heartbeat))
 	r.Post("/v1/sessions/{name}/report", s.onLeader(s.reportSession))
 }
 
@@ -225,23 +224,13 @@ func (s *server) syncReservations(w http.ResponseWriter, r *http.Request, e *lea
 }
 
 func (s *server) readSync(r *http.Request) (reservation.Sync, error) {
-	var body struct {
-		reservation.Sync
+	var sync reservation.Sync
 
-		// Observation identifies a gateway that is too old; see errOldGateway.
-		Observation *json.RawMessage `json:"observation"`
-	}
-
-	err := httpapi.Decode(r, &body)
-	sync := body.Sync
+	err := httpapi.Decode(r, &sync)
 	sync.Gateway = r.Header.Get(reservation.HeaderGateway)
 	sync.Caller = gatewayCaller(r)
 
 	err = cmp.Or(err, httpapi.CheckName("gateway", sync.Gateway))
-	if err == nil && body.Observation != nil {
-		return sync, s.markTooOld(r)
-	}
-
 	if m := sync.Move; err == nil && m != nil {
 		m.Refused = r.Header.Get(reservation.HeaderRefused) != ""
 		m.Target, err = targetOf(m.Target)

@@ -177,30 +177,3 @@ func memberOf(pool string) *crawl.Proxy {
 
 	return p
 }
-
-func TestAGatewayThatCannotPaceItselfIsToldToUpgrade(t *testing.T) {
-	w := newTeams(t, crawlerIn("a", "team-a"), crawlerIn("b", "team-b"))
-	w.skipOpenAPI = true
-
-	const observation = `{"observation":{"id":"1","target":"shop.example","refused":true,"slowDown":true}}`
-
-	for _, step := range []struct {
-		token, gateway, method, path, body string
-		refused                            bool
-	}{
-		{"a", "old", http.MethodPost, reservation.PathSync, `{}`, false},
-		{"a", "old", http.MethodPost, reservation.PathSync, observation, true},
-		{"a", "old", http.MethodPost, reservation.PathSync, `{}`, true},
-		{"a", "old", http.MethodPost, reservation.PathReserve, `{"target":"shop.example","ttlSeconds":60}`, true},
-		{"a", "old", http.MethodPut, reservation.PathHeartbeat, `{"gateway":"old"}`, true},
-		{"a", "upgraded", http.MethodPost, reservation.PathSync, `{}`, false},
-		{"b", "old", http.MethodPost, reservation.PathSync, `{}`, false},
-	} {
-		r := w.do(step.method, step.path, step.body, withBearer(step.token), func(r *http.Request) { r.Header.Set(reservation.HeaderGateway, step.gateway) })
-
-		refused := r.code == http.StatusForbidden && strings.Contains(r.text, "upgrade the gateway")
-		if refused != step.refused || !refused && r.code != http.StatusOK {
-			t.Errorf("%+v: got %d %s", step, r.code, r.text)
-		}
-	}
-}

@@ -13,7 +13,6 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/utils/clock"
-	"k8s.io/utils/lru"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	api "example.com/fairlead/api/client"
@@ -137,8 +136,6 @@ type server struct {
 
 	onsets              attention.Onsets
 	gatewayCertificates expiry.Reports
-	// oldGateways has a gatewayKey for each gateway that is refused as too old.
-	oldGateways *lru.Cache
 
 	addons  *addonapi.Routes
 	traffic *trafficapi.Traffic
@@ -163,7 +160,6 @@ func New(o Options) (*API, error) {
 	}
 	s := &server{Options: o, fleet: newFleet(o.Elector), skipped: &skippedProxies{clock: o.Clock}, authFailures: newAuthFailures(o.Clock), metrics: newMetrics()}
 	s.forward, s.fleet.describe = s.newForwarder(), s.candidate
-	s.oldGateways = lru.New(maxOldGateways)
 	o.Tokens.Attach(o.Settings)
 	o.Targets.Attach(o.Settings)
 	s.addons = s.addonRoutes()

@@ -17,11 +17,7 @@ func TestATokenInItsOwnHeaderReachesTheLeaderAndNoLog(t *testing.T) {
 	w.options.Tokens = w.openTokens(path)
 	w.build()
 
-	// Like a leader of 0.12.0, this one reads only Authorization.
-	leader := httptest.NewServer(http.HandlerFunc(func(reply http.ResponseWriter, r *http.Request) {
-		r.Header.Del(access.TokenHeader)
-		w.handler.ServeHTTP(reply, r)
-	}))
+	leader := httptest.NewServer(w.handler)
 	defer leader.Close()
 
 	f, s := follower(t, leader.URL, w.openTokens(path))

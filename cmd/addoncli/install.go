@@ -2,7 +2,6 @@ package addoncli
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -53,7 +52,7 @@ type installOptions struct {
 	set          []string
 	manualSync   bool
 
-	allClusters, yes bool
+	yes bool
 }
 
 func (c commands) install() *cobra.Command {
@@ -88,7 +87,7 @@ only or in all. --this-cluster and --all-clusters answer that question. Without 
 	f.BoolVar(&in.form.Adopt, "adopt", false, "take over objects that already exist")
 	f.BoolVar(&in.form.Prune, "prune", false, "delete objects that are no longer rendered")
 	f.BoolVar(&in.put.ThisCluster, flagThisCluster, false, "install it in this cluster only, by adding the field clusters to the definition")
-	f.BoolVar(&in.allClusters, flagAllClusters, false, "do not limit the definition to this cluster")
+	f.BoolVar(&in.put.AllClusters, flagAllClusters, false, "do not limit the definition to this cluster")
 	f.BoolVarP(&in.yes, flagYes, "y", false, "ask no question, as in a script; implies neither --"+flagThisCluster+" nor --"+flagAllClusters)
 	cmd.MarkFlagsMutuallyExclusive(flagThisCluster, flagAllClusters)
 
@@ -116,13 +115,6 @@ func (in *installOptions) run(ctx context.Context, api *client.Client, cmd *cobr
 	}
 
 	done, err := api.PutAddon(ctx, args[0], in.put)
-
-	// An API of 0.12.0 or earlier refuses the field, so it is sent only to one that asks for it.
-	if refusal, ok := errors.AsType[*client.Error](err); ok && refusal.Code == "other_clusters" && in.allClusters {
-		in.put.AllClusters = true
-		done, err = api.PutAddon(ctx, args[0], in.put)
-	}
-
 	if err == nil && in.put.DryRun {
 		out.announce(done.KnownReach(), "the change")
 		_, err = io.WriteString(cmd.OutOrStdout(), done.YAML)
@@ -139,7 +131,7 @@ func (in *installOptions) chooseClusters(ctx context.Context, api *client.Client
 	trial, err := out.announcePut(ctx, api, name, in.put)
 	others := trial.PossibleReach.Others()
 
-	if canAsk := out.attended && !in.yes; err != nil || in.allClusters || !canAsk || len(others) == 0 {
+	if canAsk := out.attended && !in.yes; err != nil || in.put.AllClusters || !canAsk || len(others) == 0 {
 		return err
 	}
 
@@ -151,7 +143,7 @@ func (in *installOptions) chooseClusters(ctx context.Context, api *client.Client
 	}
 
 	in.put.ThisCluster = answer == "this"
-	in.allClusters = answer == "all"
+	in.put.AllClusters = answer == "all"
 
 	return err
 }

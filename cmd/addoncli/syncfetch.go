@@ -18,11 +18,7 @@ func (s *syncOptions) fetchAndSync(ctx context.Context, api *client.Client, cmd 
 	attended := !s.yes && s.attended(cmd)
 
 	found, err := s.fetch(ctx, api, before.Name, attended || s.waits(), cmd.PrintErrln)
-	if isUnsupported(err) {
-		cmd.PrintErrln("warning: git was not read, because the API is older than this client")
-
-		return s.approve(ctx, api, cmd, before)
-	} else if err != nil {
+	if err != nil {
 		return err
 	}
 
@@ -82,10 +78,4 @@ func stoppedByFetch(cmd *cobra.Command, found client.Fetched) error {
 	}
 
 	return errors.New(text.Printable(found.Message))
-}
-
-func isUnsupported(err error) bool {
-	refusal, responded := errors.AsType[*client.Error](err)
-
-	return responded && refusal.Unsupported()
 }

@@ -85,8 +85,6 @@ func (s *syncOptions) fetchInOne(ctx context.Context, c *contexts.Cluster, befor
 	found, err := c.API.Fetch(ctx, before.Name)
 
 	switch {
-	case isUnsupported(err):
-		return before, nil
 	case err != nil:
 		return before, err
 	case s.yes && needsOnlyApproval(found.Addon.Addon) && found.Plan != before.Plan.Hash:

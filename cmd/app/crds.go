@@ -23,10 +23,9 @@ const (
 	oldCRDsMessage   = "the CRDs are more than one release old, so the worker waits; run: kubectl apply --server-side --force-conflicts -f deploy/crds"
 )
 
-// requiredStatusFields has, by OpenAPI schema, the newest status field of the previous release's CRD. The other kinds
-// gained no field in that release.
+// requiredStatusFields has, by OpenAPI schema, the newest status field of the previous release's CRDs for add-ons.
 var requiredStatusFields = map[string]string{
-	"ai.rendimiento.v1alpha1.Addon":   "uncorrectable",
+	"ai.rendimiento.v1alpha1.Addon":   "releaseHealth",
 	"ai.rendimiento.v1alpha1.GitSync": "pins",
 }
 

@@ -57,7 +57,7 @@ func TestTheWorkerWaitsForCRDsThatAreTooOld(t *testing.T) {
 	account.Wrap(func(next http.RoundTripper) http.RoundTripper { return withoutField{next, &lacks} })
 	check := &crdCheck{config: account, log: localtest.Quiet()}
 
-	for _, field := range []string{"uncorrectable", "pins"} {
+	for _, field := range []string{"releaseHealth", "pins"} {
 		lacks.Store(&field)
 
 		// The API server publishes a schema shortly after its CRD is created.

@@ -140,9 +140,6 @@ func (g *remote) authorization(more string) string {
 func (g *remote) appendLogin(head []byte, more string) []byte {
 	head = http1.AppendField(head, "Proxy-Authorization", g.authorization(more))
 
-	// A gateway of 0.6.0 drops only the unknown fields that are listed as hop-by-hop.
-	head = http1.AppendField(head, "Proxy-Connection", gateway.HeaderRun)
-
 	return http1.AppendField(head, gateway.HeaderRun, g.run)
 }
 

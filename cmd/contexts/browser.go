@@ -5,7 +5,6 @@ import (
 	"crypto/subtle"
 	"net/http"
 	"net/http/httputil"
-	"net/url"
 	"path"
 	"strings"
 	"sync"
@@ -31,7 +30,7 @@ type browserProxy struct {
 // session is what a pod gets in place of a handle.
 type session struct {
 	cookie string
-	// token is set only for the session of the sign-in link.
+	// token replaces cookie in the session of the sign-in link.
 	token string
 }
 
@@ -66,10 +65,10 @@ func (p *browserProxy) rewrite(r *httputil.ProxyRequest) {
 		return
 	}
 
-	r.Out.AddCookie(access.NewSessionCookie(access.SessionCookieName(r.In.Host), s.cookie, 0, false))
-
 	if s.token != "" {
 		r.Out.Header.Set(access.TokenHeader, s.token)
+	} else {
+		r.Out.AddCookie(access.NewSessionCookie(access.SessionCookieName(r.In.Host), s.cookie, 0, false))
 	}
 }
 
@@ -97,8 +96,8 @@ func handleIn(r *http.Request) string {
 	return cookie.Value
 }
 
-// adoptCookies replaces the pod's session cookies, in which 0.12.0 stores a token, with handles. It also removes the
-// attribute Secure, which a pod with TLS sets, because the browser uses plain HTTP.
+// adoptCookies replaces the pod's session cookies with handles. It also removes the attribute Secure, which a pod with
+// TLS sets, because the browser uses plain HTTP.
 func (p *browserProxy) adoptCookies(response *http.Response) error {
 	cookies := response.Cookies()
 	response.Header.Del("Set-Cookie")
@@ -153,8 +152,7 @@ func (p *consoleProxy) signIn(w http.ResponseWriter, r *http.Request) {
 
 	switch {
 	case isLink && !p.used.Swap(true):
-		// A pod of 0.12.0 reads only the cookie.
-		handle := p.newHandle(session{token: p.token, cookie: url.QueryEscape(p.token)})
+		handle := p.newHandle(session{token: p.token})
 		http.SetCookie(w, access.NewSessionCookie(access.SessionCookieName(r.Host), handle, access.SessionSeconds, false))
 	case !isSignedIn:
 		http.Error(w, "This sign-in link is invalid or was already used. Restart `fairlead console` for a new one.", http.StatusUnauthorized)

@@ -29,7 +29,7 @@ type reply struct {
 	SetCookie, Location, Body string
 }
 
-// showRequest is a page that shows a request's host and credentials. With ?token=, it signs in as the console of 0.12.0 does.
+// showRequest is a page that shows a request's host and credentials. With ?token=, it sets a session cookie with that value.
 func showRequest(w http.ResponseWriter, r *http.Request) {
 	if token := r.FormValue("token"); token != "" {
 		http.SetCookie(w, access.NewSessionCookie(access.SessionCookieName(r.Host), token, 60, r.TLS != nil))
@@ -38,7 +38,7 @@ func showRequest(w http.ResponseWriter, r *http.Request) {
 	_, _ = fmt.Fprintf(w, "%s [%s] [%s]", r.Host, r.Header.Get("Cookie"), r.Header.Get("Authorization")+r.Header.Get(access.TokenHeader))
 }
 
-// newOperator returns a cluster whose user may get the operator token, which needs escaping in a cookie.
+// newOperator returns a cluster whose user may get the operator token.
 func newOperator(t *testing.T) *cluster {
 	c := newCluster(t)
 	c.grant(listPods, getSecret("main-tokens"), forwardPort)
@@ -139,7 +139,7 @@ func TestTheLinkSignsInOneBrowser(t *testing.T) {
 
 	name := access.SessionCookieName(host)
 	anonymous := reply{Status: 200, Body: host + " [] []"}
-	signedIn := reply{Status: 200, Body: host + " [" + name + "=o%2Fp] [o/p]"}
+	signedIn := reply{Status: 200, Body: host + " [] [o/p]"}
 
 	c.wantReply("GET", "http://"+host, "", anonymous)
 	c.wantReply("GET", "http://"+host, name+"=o%2Fp", anonymous)
@@ -179,7 +179,7 @@ func TestAPodGetsOnlyItsOwnSessionCookie(t *testing.T) {
 	cookie := c.signIn(links.SignIn)
 	ui := access.SessionCookieName(strings.TrimPrefix(links.TemporalUI, "http://"))
 	all := "fairlead_session=a; fairlead_session_1=o%2Fp; _csrf=x; " + cookie + "; " + strings.Replace(cookie, name, ui, 1)
-	c.wantReply("GET", "http://"+host, all, reply{Status: 200, Body: host + " [_csrf=x; " + name + "=o%2Fp] [o/p]"})
+	c.wantReply("GET", "http://"+host, all, reply{Status: 200, Body: host + " [_csrf=x] [o/p]"})
 	c.wantReply("GET", links.TemporalUI, all, reply{Status: 200, Body: strings.TrimPrefix(links.TemporalUI, "http://") + " [_csrf=x] []"})
 
 	// This cookie is another cluster's, which had the port earlier. This pod sets the same value, over TLS.

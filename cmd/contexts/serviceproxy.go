@@ -150,8 +150,6 @@ func explainProxyFailure(response *http.Response, body []byte) (apiError, bool) 
 	var status metav1.Status
 
 	isFromKubernetes := json.Unmarshal(body, &status) == nil && status.Kind == "Status"
-	hasReadToken := strings.Contains(strings.Join(response.Header.Values("Vary"), ","), access.TokenHeader)
-	ignoresToken := response.Request.Header.Get(access.TokenHeader) != "" && !hasReadToken
 
 	switch {
 	case isFromKubernetes && response.StatusCode == http.StatusForbidden:
@@ -161,9 +159,6 @@ func explainProxyFailure(response *http.Response, body []byte) (apiError, bool) 
 			"; with networkPolicy.enabled, networkPolicy.clients must include the Kubernetes API server"}, true
 	case isFromKubernetes:
 		return apiError{Code: "unavailable", Message: "Kubernetes' Service proxy failed: " + status.Message}, true
-	case response.StatusCode == http.StatusUnauthorized && ignoresToken:
-		return apiError{Code: "unauthorized", Message: "the API is too old to accept a token through the Service proxy; " +
-			"upgrade the release, or use the Role of 0.12.0, which allows pods/portforward"}, true
 	}
 
 	return apiError{}, false

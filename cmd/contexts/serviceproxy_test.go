@@ -102,7 +102,7 @@ func TestServiceProxy(t *testing.T) {
 
 	t.Run("a reader uses it", readerUsesTheServiceProxy)
 	t.Run("a reader outlasts a pod that is not ready", readerOutlastsAnUnreadyPod)
-	t.Run("an older API is distinguished from a wrong token", olderAPIIsNotAWrongToken)
+	t.Run("a wrong token is reported", wrongTokenIsReported)
 }
 
 func readerUsesTheServiceProxy(t *testing.T) {
@@ -155,16 +155,13 @@ func readerOutlastsAnUnreadyPod(t *testing.T) {
 	}
 }
 
-func olderAPIIsNotAWrongToken(t *testing.T) {
+func wrongTokenIsReported(t *testing.T) {
 	t.Parallel()
 
 	c, pod := newReader(t)
 
-	for vary, want := range map[string]string{"": "upgrade the release, or use the Role of 0.12.0", access.TokenHeader: "invalid token"} {
-		c.serveEndpoint(pod, func(w http.ResponseWriter, _ *http.Request) {
-			w.Header().Set("Vary", vary)
-			http.Error(w, `{"error":"unauthorized","message":"invalid token"}`, http.StatusUnauthorized)
-		})
-		c.connect(want)
-	}
+	c.serveEndpoint(pod, func(w http.ResponseWriter, _ *http.Request) {
+		http.Error(w, `{"error":"unauthorized","message":"invalid token"}`, http.StatusUnauthorized)
+	})
+	c.connect("invalid token")
 }

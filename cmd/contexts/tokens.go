@@ -50,7 +50,7 @@ func (r *release) readCopy(ctx context.Context, pod corev1.Pod, warn func(...any
 	case apierrors.IsForbidden(err):
 		return tokens{}, fmt.Errorf("missing permission to get secrets/%s in namespace %s, which is enough to read. Changes need %s", name, r.namespace, forChanges)
 	case apierrors.IsNotFound(err):
-		return tokens{}, fmt.Errorf("%w; the release's starter creates it, so check that pod, or upgrade a release of 0.12.0. Changes need %s", err, forChanges)
+		return tokens{}, fmt.Errorf("%w; the release's starter creates it, so check that pod. Changes need %s", err, forChanges)
 	case err == nil:
 		warn(fmt.Sprintf("warning: this context can only read, because you may not get the Secret %s/%s", r.namespace, tokenSecretOf(pod)))
 	}

@@ -28,13 +28,10 @@ func TestEachProviderGetsTheListsThatItLacks(t *testing.T) {
 	t.Parallel()
 
 	for values, want := range map[string]string{
-		// A worker of release 0.12.0 denies only this list.
-		"{}": `{denyDestinations: [10.0.0.0/8, 100.64.0.0/10, 172.16.0.0/12, 192.168.0.0/16, "fc00::/7", 34.118.224.0/20]}`,
-
-		"{denyDestinations: [192.0.2.0/24]}": `{denyDestinations: [192.0.2.0/24, 10.0.0.0/8, 100.64.0.0/10, 172.16.0.0/12, 192.168.0.0/16, "fc00::/7", 34.118.224.0/20]}`,
-
-		"{denyDestinations: []}":          "{denyDestinations: []}",
-		"{allowDestinations: [10.1.2.3]}": "{allowDestinations: [10.1.2.3]}",
+		"{}":                                 "{}",
+		"{denyDestinations: [192.0.2.0/24]}": "{denyDestinations: [192.0.2.0/24]}",
+		"{denyDestinations: []}":             "{denyDestinations: []}",
+		"{allowDestinations: [10.1.2.3]}":    "{allowDestinations: [10.1.2.3]}",
 
 		"{denyDestinations: [192.0.2.0/24], allowDestinations: [10.1.2.3], providers: [{name: squid, type: kubernetes, kubernetes: {allowDestinations: []}}]}": "{denyDestinations: [192.0.2.0/24], allowDestinations: []}",
 	} {

@@ -69,23 +69,6 @@ func (p *podless) uids() string {
 	return p.run("kubectl", "get", "secrets", "fairlead-tokens", "fairlead-read-token", "fairlead-generated-ca", "--output=jsonpath={..uid}")
 }
 
-func TestSoakTheChartOfAReleaseAdoptsTheStartersSecrets(t *testing.T) {
-	p := newPodless(t)
-	p.deploy(chartDir)
-
-	defer p.run("helm", "uninstall", "fairlead")
-
-	p.startStarter().stop()
-
-	original := p.generated()
-	p.deploy(releasedChart(t, compat.V0120))
-
-	// The chart writes the tokens file in another style.
-	original["tokens.yaml"] = p.generated()["tokens.yaml"]
-	p.expectGenerated("a downgrade", original)
-	p.awaitConsistent()
-}
-
 // The test has only one Helm, so a copy of the chart takes it for another version.
 func TestSoakSecretsStayInTheManifestIfHelmCouldNotRollBackWithoutThem(t *testing.T) {
 	p := newPodless(t)

@@ -250,7 +250,7 @@ func (r *Repairer) check(ctx context.Context, id string) (due bool, err error) {
 
 	// A newer run waits even if it is parked, because this may be the old worker of a rolling upgrade.
 	n := need{queue: queue, version: version}
-	atOnce := n.isOlder() && isParked(run) && version >= kind.firstToRefuse
+	atOnce := n.isOlder() && isParked(run)
 
 	if n.isOlder() {
 		r.dueSince.LoadOrStore(id, r.Now())

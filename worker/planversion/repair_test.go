@@ -286,14 +286,14 @@ func TestOlderRunsAreRestartedAtOnceUnlessTheyAreBusy(t *testing.T) {
 
 	w.runOnOlderWorker(wire.QueueAddons, "addon/moved/4", script{Version: addon.Oldest - 1, ChangeID: movedUp, ChangeValue: 1})
 	w.runOnOlderWorker(wire.QueueMain, "proxy/team/parked/5", script{Version: proxy.Oldest - 1})
-	parked := []string{"addon/moved/4", "proxy/team/parked/5"}
+	w.runOnOlderWorker(wire.QueueMain, "proxy/team/first/7", script{Version: 4})
+	parked := []string{"addon/moved/4", "proxy/team/parked/5", "proxy/team/first/7"}
 
 	w.runOnOlderWorker(wire.QueueMain, "proxy/team/creating/6", script{Version: proxy.Oldest - 1, Operation: "proxy/team/creating/create/1-6"})
-	w.runOnOlderWorker(wire.QueueMain, "proxy/team/first/7", script{Version: 4})
 	w.runOnOlderWorker(wire.QueuePools, "pool/team/first/8", script{Activity: "Reconcile"})
 	w.runOnOlderWorker(wire.QueueAddons, "addon/approved/9", script{Version: addon.Oldest - 1})
 	w.must(w.Temporal.SignalWorkflow(t.Context(), "addon/approved/9", "", wire.SignalSync, nil))
-	busy := []string{"proxy/team/creating/6", "proxy/team/creating/create/1-6", "proxy/team/first/7", "pool/team/first/8", "addon/approved/9"}
+	busy := []string{"proxy/team/creating/6", "proxy/team/creating/create/1-6", "pool/team/first/8", "addon/approved/9"}
 
 	all := slices.Concat(retained, busy, parked)
 	if diff := cmp.Diff(slices.Concat(retained, busy), w.runningAfter(time.Minute, all...)); diff != "" {

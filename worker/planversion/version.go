@@ -34,19 +34,17 @@ type objectKind struct {
 	oldest, newest int
 	// versionInInput is false if a run records its version only in a marker, before its first activity.
 	versionInInput bool
-	// firstToRefuse is the first version whose workers refuse a run of a newer one. Earlier workers would execute it.
-	firstToRefuse int
 }
 
 // kinds has the kind that each task queue serves.
 var kinds = map[string]objectKind{
 	wire.QueueAddons: {
 		name: "Addon", workflow: wire.WorkflowAddon, idPrefix: "addon/",
-		oldest: addon.Oldest, newest: addon.Version, versionInInput: true, firstToRefuse: 4,
+		oldest: addon.Oldest, newest: addon.Version, versionInInput: true,
 	},
 	wire.QueueMain: {
 		name: "Proxy", workflow: wire.WorkflowProxy, idPrefix: "proxy/",
-		oldest: proxy.Oldest, newest: proxy.Version, versionInInput: true, firstToRefuse: 6,
+		oldest: proxy.Oldest, newest: proxy.Version, versionInInput: true,
 	},
 	wire.QueuePools:   {name: "ProxyPool", workflow: wire.WorkflowPool, idPrefix: "pool/", oldest: pool.Oldest, newest: pool.Version},
 	wire.QueueGitSync: {name: "GitSync", workflow: wire.WorkflowGitSync, idPrefix: "gitsync/", oldest: gitsync.Oldest, newest: gitsync.Version},

@@ -78,13 +78,14 @@ func (a Access) Narrows(before Access) bool {
 // DeniesMore reports whether the user's denyDestinations has gained a destination. An instance of release 0.12.0 may permit
 // that one, even if it is private.
 func (a Access) DeniesMore(before Access) bool {
-	// The chart writes the defaults when the user removes their list.
+	// The chart of 0.13.0 writes the defaults when the user removes their list.
 	removed := before.DenyDestinations != nil && slices.Equal(a.DenyDestinations, defaultDenials)
 
 	return !removed && !covers(before.writtenDenials(), a.writtenDenials())
 }
 
-// writtenDenials returns denyDestinations without the defaults that the chart appends to the user's list.
+// writtenDenials returns denyDestinations without the defaults that the chart of 0.13.0 appends to the user's list.
+// The records of running instances retain them.
 func (a Access) writtenDenials() []string {
 	if n := len(a.DenyDestinations) - len(defaultDenials); n > 0 && slices.Equal(a.DenyDestinations[n:], defaultDenials) {
 		return a.DenyDestinations[:n]

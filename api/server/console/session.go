@@ -140,21 +140,9 @@ func (r *request) sessionToken() string {
 		return token
 	}
 
-	// `fairlead console` of 0.12.0 sends its token as the cookie. A browser never sends this header.
-	_, isFromCommand := r.Header[access.KubeUserHeader]
-	if !isFromCommand {
-		r.deleteTokenCookies()
-	}
-
 	cookie, err := r.Cookie(access.SessionCookieName(r.Host))
 	if err != nil {
 		return ""
-	}
-
-	if isFromCommand && !isSealed(cookie) {
-		token, _ := url.QueryUnescape(cookie.Value)
-
-		return token
 	}
 
 	token := r.console.Tokens.Unseal(cookie.Value)
@@ -164,19 +152,6 @@ func (r *request) sessionToken() string {
 
 	return token
 }
-
-// deleteTokenCookies deletes the cookies in which this console stored a token up to 0.12.0. Those of other ports are
-// retained, because an older console may still use them.
-func (r *request) deleteTokenCookies() {
-	for _, cookie := range r.Cookies() {
-		isOwn := cookie.Name == access.SessionCookieName(r.Host) || cookie.Name == access.SharedSession
-		if isOwn && !isSealed(cookie) {
-			http.SetCookie(r.w, access.NewSessionCookie(cookie.Name, "", -1, r.overTLS()))
-		}
-	}
-}
-
-func isSealed(cookie *http.Cookie) bool { return strings.HasPrefix(cookie.Value, access.SealedSession) }
 
 func (r *request) setCookie(value string, maxAge int) {
 	http.SetCookie(r.w, access.NewSessionCookie(access.SessionCookieName(r.Host), value, maxAge, r.overTLS()))

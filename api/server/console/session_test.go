@@ -10,7 +10,6 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -134,22 +133,11 @@ func TestASessionCookieIsNotAToken(t *testing.T) {
 	}
 }
 
-func TestATokenInACookieIsDeletedUnlessAnOlderCommandSendsIt(t *testing.T) {
-	s := newSite(t)
-	page := "GET http://127.0.0.1:8090/addons"
-	cookies := "fairlead_session=read; fairlead_session_8090=read; fairlead_session_8091=read"
+func TestATokenInACookieIsNotASession(t *testing.T) {
+	got := newSite(t).do("", "GET http://127.0.0.1:8090/addons", "Cookie", "fairlead_session_8090=read", access.KubeUserHeader, "ann")
 
-	got := s.do("", page, "Cookie", cookies)
-	deleted := []string{"fairlead_session=; Path=/; Max-Age=0; HttpOnly; SameSite=Lax", "fairlead_session_8090=; Path=/; Max-Age=0; HttpOnly; SameSite=Lax"}
-
-	if got.Code != http.StatusSeeOther || !slices.Equal(got.Header()["Set-Cookie"], deleted) {
-		t.Errorf("a browser gets %d and %q, want 303 and %q", got.Code, got.Header()["Set-Cookie"], deleted)
-	}
-
-	// The header is empty if Kubernetes does not name the user.
-	got = s.do("", page, "Cookie", cookies, access.KubeUserHeader, "")
-	if got.Code != http.StatusOK || got.Header().Get("Set-Cookie") != "" {
-		t.Errorf("the command of 0.12.0 gets %d and %q, want 200 and no cookie", got.Code, got.Header()["Set-Cookie"])
+	if got.Code != http.StatusSeeOther {
+		t.Errorf("status = %d, want 303", got.Code)
 	}
 }
 

@@ -52,10 +52,7 @@ func (k *Keeper) read(ctx context.Context, component string, secretType corev1.S
 	}, s.Labels)
 
 	s.Annotations = labels.Merge(map[string]string{
-		// With these, the chart of 0.12.0 may adopt the Secret in a downgrade.
-		"meta.helm.sh/release-name":      k.Release,
-		"meta.helm.sh/release-namespace": k.Namespace,
-		"helm.sh/resource-policy":        "keep",
+		"helm.sh/resource-policy": "keep",
 		// Argo CD would otherwise prune a Secret that has the release's label, but is not in its render.
 		"argocd.argoproj.io/sync-options":    "Prune=false",
 		"argocd.argoproj.io/compare-options": "IgnoreExtraneous",

@@ -183,7 +183,7 @@ func (t *target) checkInstallChosen(text []byte) error {
 	reach := t.reach(nil, text)
 	if others := reach.Others(); len(others) > 0 && reach.Possible {
 		return fmt.Errorf("%w: %s has no field clusters, so it may also reach %s; pass --this-cluster to install it only in %s, or --all-clusters "+
-			"(thisCluster or allClusters in the API; a command of 0.12.0 or earlier cannot send the latter)", request.ErrOtherClusters, t.file, strings.Join(others, ", "), reach.Here)
+			"(thisCluster or allClusters in the API)", request.ErrOtherClusters, t.file, strings.Join(others, ", "), reach.Here)
 	}
 
 	return t.checkClustersKnown(reach)

@@ -9,9 +9,9 @@ import (
 // holds a token, because a browser sends it to every port of the host.
 
 const (
-	// SharedSession is the name on the default port, and the prefix of the other names. Up to 0.10.0, every port used it.
+	// SharedSession is the name on the default port, and the prefix of the other names.
 	SharedSession = "fairlead_session"
-	// SealedSession starts every value that the console sets. Up to 0.12.0, the value was the token.
+	// SealedSession starts every value that the console sets.
 	SealedSession = "sealed."
 	// SessionSeconds is how long a sign-in with a token lasts.
 	SessionSeconds = 12 * 60 * 60

@@ -19,7 +19,7 @@ import (
 
 const (
 	// HeaderRun marks a connection's first request as one of a run of `fairlead connect`. Its value is the run's random ID,
-	// a space, and its name. The sender also lists it in Proxy-Connection, so that no gateway forwards it.
+	// a space, and its name.
 	HeaderRun = "Fairlead-Run"
 	// PathRun serves the RunSummary of the run in HeaderRun.
 	PathRun = "/run"

@@ -82,7 +82,7 @@ type Batch struct {
 	Refusals []Refused `json:"refusals,omitempty"`
 	// Failures has at most BatchRefusals entries.
 	Failures []FailedRequest `json:"failures,omitempty"`
-	// Wire is false for gateways up to version 0.3, which do not count the bytes on the wire.
+	// Wire is always true. Only the API of 0.13.0 reads it, and would otherwise ignore the bytes on the wire.
 	Wire bool `json:"wire,omitempty"`
 	// Client is the name of the sender. The receiver sets it.
 	Client string `json:"-"`
@@ -90,9 +90,6 @@ type Batch struct {
 
 // OnWire returns the samples with Sent and Received as a vendor counts them.
 func (b *Batch) OnWire() []Sample {
-	if !b.Wire {
-		return b.Samples
-	}
 	samples := slices.Clone(b.Samples)
 	for i := range samples {
 		s := &samples[i]

@@ -85,7 +85,7 @@ spec:
             {{- range $file, $_ := $files }}
             - --{{ trimSuffix ".yaml" $file }}=/mnt/config/{{ $file }}
             {{- end }}
-            {{- /* The image of 0.12.0 fails here. Its starter would not create the Secrets for which the pods wait. */}}
+            {{- /* An image fails here if its starter could not create the Secrets for which the pods wait. */}}
             {{- with include "fairlead.generated" . }}
             - --generate={{ . }}
             {{- end }}

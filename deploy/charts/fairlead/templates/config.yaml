@@ -10,13 +10,6 @@
 {{- range $list, $entries := $shared }}
 {{- if not (hasKey $settings $list) }}{{ $_ := set $settings $list $entries }}{{ end }}
 {{- end }}
-{{- /* A worker of release 0.12.0 reloads this file during an upgrade, and denies only what the file lists. An empty
-list stays empty, so that the worker can warn of it. See squid.Access.Warnings. */}}
-{{- $own := get $settings "denyDestinations" }}
-{{- if and (not (hasKey $settings "allowDestinations")) (or $own (not (kindIs "slice" $own))) }}
-{{- $private := list "10.0.0.0/8" "100.64.0.0/10" "172.16.0.0/12" "192.168.0.0/16" "fc00::/7" "34.118.224.0/20" }}
-{{- $_ := set $settings "denyDestinations" (concat ($own | default list) $private) }}
-{{- end }}
 {{- $_ := set . .type $settings }}
 {{- end }}
 providers.yaml: | {{- dict "providers" $providers | toYaml | nindent 2 }}
