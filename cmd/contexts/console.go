@@ -7,6 +7,8 @@ import (
 	"net/http"
 
 	"golang.org/x/sync/errgroup"
+
+	"example.com/fairlead/temporal/webui"
 )
 
 // Ports are the local ports that ServeConsole prefers.
@@ -75,7 +77,12 @@ func (in installation) listen(ctx context.Context, l *listeners, preferred Ports
 		return links, nil
 	}
 
-	ui, err := l.start(ctx, "the Temporal UI", preferred.TemporalUI, serveHTTP(newBrowserProxy(in.transport(componentTemporal, temporalUIPort))))
+	currentUI, err := webui.New(newBrowserProxy(in.transport(componentTemporal, temporalUIPort)))
+	if err != nil {
+		return Links{}, err
+	}
+
+	ui, err := l.start(ctx, "the Temporal UI", preferred.TemporalUI, serveHTTP(currentUI))
 	if err != nil {
 		return Links{}, err
 	}

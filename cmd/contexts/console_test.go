@@ -180,12 +180,16 @@ func TestAPodGetsOnlyItsOwnSessionCookie(t *testing.T) {
 	ui := access.SessionCookieName(strings.TrimPrefix(links.TemporalUI, "http://"))
 	all := "fairlead_session=a; fairlead_session_1=o%2Fp; _csrf=x; " + cookie + "; " + strings.Replace(cookie, name, ui, 1)
 	c.wantReply("GET", "http://"+host, all, reply{Status: 200, Body: host + " [_csrf=x; " + name + "=o%2Fp] [o/p]"})
-	c.wantReply("GET", links.TemporalUI, all, reply{Status: 200, Body: strings.TrimPrefix(links.TemporalUI, "http://") + " [_csrf=x] []"})
+	c.wantReply("GET", links.TemporalUI+"/api/v1/namespaces", all, reply{Status: 200, Body: strings.TrimPrefix(links.TemporalUI, "http://") + " [_csrf=x] []"})
 
 	// This cookie is another cluster's, which had the port earlier. This pod sets the same value, over TLS.
 	cookie = c.signIn("http://" + host + "?token=mine")
 	c.wantReply("GET", "http://"+host, name+"=mine", reply{Status: 200, Body: host + " [] []"})
 	c.wantReply("GET", "http://"+host, cookie, reply{Status: 200, Body: host + " [" + name + "=mine] []"})
+
+	if page := c.browse("GET", links.TemporalUI, ""); !strings.Contains(page.Body, "/_app/immutable/entry/") {
+		t.Errorf("the Temporal UI's page is %+v, want the embedded one", page)
+	}
 
 	request, err := http.NewRequestWithContext(t.Context(), http.MethodGet, links.TemporalUI, http.NoBody)
 	c.check(err)
@@ -213,7 +217,7 @@ func TestEachForwardWorksWhileTheOtherPodIsMissing(t *testing.T) {
 	}
 
 	c.wantReply("GET", "http://"+host, "", missing("api"))
-	c.wantReply("GET", links.TemporalUI, "", reply{Status: 200, Body: strings.TrimPrefix(links.TemporalUI, "http://") + " [] []"})
+	c.wantReply("GET", links.TemporalUI+"/api/v1/namespaces", "", reply{Status: 200, Body: strings.TrimPrefix(links.TemporalUI, "http://") + " [] []"})
 
 	stopTemporal()
 	c.startPod(c.newPod("main", "api", "api-1"), map[string]http.HandlerFunc{"8090": showRequest})

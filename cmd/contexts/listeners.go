@@ -6,10 +6,11 @@ import (
 	"io"
 	"net"
 	"net/http"
-	"net/url"
 	"time"
 
 	"golang.org/x/sync/errgroup"
+
+	"example.com/fairlead/internal/pkg/loopback"
 )
 
 // listeners are the local ends of the forwards.
@@ -98,18 +99,9 @@ func (l *listeners) relay(ctx context.Context, local net.Conn, dial func() (net.
 	return nil
 }
 
-// serveHTTP passes on the requests for a loopback name. A website could otherwise point its own name at 127.0.0.1, and
-// use the Temporal UI, which has no sign-in.
+// serveHTTP passes on the requests for a loopback name.
 func serveHTTP(next http.Handler) server {
-	s := &http.Server{ReadHeaderTimeout: time.Minute, Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if host := (&url.URL{Host: r.Host}).Hostname(); host != "127.0.0.1" && host != "localhost" {
-			http.Error(w, "fairlead console serves only 127.0.0.1 and localhost.", http.StatusMisdirectedRequest)
-
-			return
-		}
-
-		next.ServeHTTP(w, r)
-	})}
+	s := &http.Server{ReadHeaderTimeout: time.Minute, Handler: loopback.Only(next)}
 
 	return func(listener net.Listener) error {
 		defer func() { _ = s.Close() }()

@@ -61,6 +61,7 @@ type Stack struct {
 	cluster  *Cluster
 	echo     *errgroup.Group
 	stopEcho context.CancelFunc
+	stopUI   func()
 }
 
 // Start starts the stack. If it fails, nothing is left running.
@@ -75,7 +76,7 @@ func Start(ctx context.Context, o Options) (*Stack, error) {
 	if o.StateDir, err = filepath.Abs(o.StateDir); err != nil {
 		return nil, fmt.Errorf("find the state directory: %w", err)
 	}
-	s := &Stack{options: o, cluster: &Cluster{}, echo: &errgroup.Group{}, stopEcho: func() {}}
+	s := &Stack{options: o, cluster: &Cluster{}, echo: &errgroup.Group{}, stopEcho: func() {}, stopUI: func() {}}
 	s.lock, err = lock(o.StateDir, o.Production, owner{
 		PID: os.Getpid(), Since: time.Now(), Kubernetes: o.kubernetesAddress(), HTTP: o.HTTPAddress,
 	})
@@ -201,6 +202,7 @@ func (s *Stack) startTemporal(ctx context.Context) error {
 		return err
 	}
 	s.TemporalAddress, s.UIAddress, s.TemporalTLS = server.Address, server.UI, server.TLS
+	s.stopUI = server.Close
 	o.Progress("Temporal is ready")
 	return nil
 }
@@ -261,6 +263,7 @@ func (s *Stack) Err() error { return s.group.Err() }
 // Stop stops all servers, and reverts the changes that the optional node made to this machine. When ctx is done,
 // the servers that are still running are killed.
 func (s *Stack) Stop(ctx context.Context) error {
+	s.stopUI()
 	s.stopEcho()
 	errs := []error{s.echo.Wait()}
 	if s.group != nil {

@@ -97,7 +97,7 @@ temporal:
   # host:port of the frontend. If empty, the chart runs the evaluation server below.
   address: ""
   namespace: default
-  # Where people open the Temporal UI, for links. Default with the evaluation server: its port-forward, http://127.0.0.1:8233.
+  # Where people open the Temporal UI, for links. Default with the evaluation server: that of `fairlead console`, http://127.0.0.1:8233.
   uiURL: ""
   apiKeySecret: "" # a Secret with the key api-key
   tls:

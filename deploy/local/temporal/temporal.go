@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -68,10 +67,13 @@ type Server struct {
 	UI string
 	// TLS is the configuration that a client of a private server needs. It is nil if the server accepts any client.
 	TLS *tls.Config
+
+	// stopUI is nil unless this process serves the UI.
+	stopUI func()
 }
 
-// Start runs the server as a child of group and waits until it is ready.
-func Start(ctx context.Context, group *child.Group, o Options) (*Server, error) {
+// Start runs the server as a child of group and waits until it is ready. A server with a UI also needs Close.
+func Start(ctx context.Context, group *child.Group, o Options) (_ *Server, err error) {
 	if err := os.MkdirAll(o.Dir, 0o750); err != nil {
 		return nil, fmt.Errorf("create directory of Temporal's database: %w", err)
 	}
@@ -82,7 +84,26 @@ func Start(ctx context.Context, group *child.Group, o Options) (*Server, error) 
 	if o.Progress != nil {
 		o.Progress("starting the Temporal server")
 	}
-	s := &Server{Address: net.JoinHostPort(host, strconv.Itoa(o.Port))}
+
+	s := &Server{Address: address(o.Port)}
+	if o.UIPort != 0 {
+		s.UI = "http://" + address(o.UIPort)
+	}
+
+	// The CLI's own UI does not open in current browsers, so it moves to another port and serves only the API.
+	if o.UIPort != 0 && !o.Private && ProgramIn(o.BinDir) == CLI {
+		o.UIPort, s.stopUI, err = serveUI(o.UIPort)
+		if err != nil {
+			return nil, err
+		}
+	}
+
+	defer func() {
+		if err != nil {
+			s.Close()
+		}
+	}()
+
 	command := []string{filepath.Join(o.BinDir, Program), "--ready-file=" + ready}
 	check := func(context.Context) error {
 		_, err := os.Stat(ready)
@@ -93,7 +114,6 @@ func Start(ctx context.Context, group *child.Group, o Options) (*Server, error) 
 		check = s.cliReady
 	} else if o.Private {
 		file := filepath.Join(o.Dir, "tls.pem")
-		var err error
 		if s.TLS, err = writeCredential(file); err != nil {
 			return nil, fmt.Errorf("create Temporal's certificate: %w", err)
 		}
@@ -114,10 +134,15 @@ func Start(ctx context.Context, group *child.Group, o Options) (*Server, error) 
 	if err := waitReady(ctx, group, check); err != nil {
 		return nil, err
 	}
-	if o.UIPort != 0 {
-		s.UI = "http://" + net.JoinHostPort(host, strconv.Itoa(o.UIPort))
-	}
+
 	return s, nil
+}
+
+// Close stops the UI, if this process serves it. The server itself stops with its group.
+func (s *Server) Close() {
+	if s.stopUI != nil {
+		s.stopUI()
+	}
 }
 
 // Reset restarts the server of group, whose database is in dir, with an empty database. The reason becomes part of its status.
