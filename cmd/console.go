@@ -65,7 +65,8 @@ func printLinks(w io.Writer, links contexts.Links) {
 	if links.TemporalUI != "" {
 		// Only the chart's own Temporal is forwarded, and it always has the search attributes.
 		ownTemporal := links.TemporalAddress != ""
-		out += "Temporal UI: " + temporalui.UI{URL: links.TemporalUI, Namespace: links.TemporalNamespace}.OperationsAndPlans(ownTemporal) + "\n"
+		ui := temporalui.UI{URL: links.TemporalUI, Namespace: links.TemporalNamespace}
+		out += "Temporal UI: " + ui.Operations() + "\n  ... plans: " + ui.WaitingPlans(ownTemporal) + "\n"
 	}
 
 	if links.TemporalAddress != "" {

@@ -11,19 +11,21 @@ import (
 	"example.com/fairlead/cmd/cli"
 	"example.com/fairlead/cmd/server"
 	"example.com/fairlead/deploy/local"
+	"example.com/fairlead/temporal/temporalui"
 )
 
 // example returns the path of an example manifest.
 func (o devOptions) example(name string) string { return filepath.Join(o.StateDir, "examples", name) }
 
-func (o devOptions) banner(stack *local.Stack, site, operations string) string {
+func (o devOptions) banner(stack *local.Stack, site string, links temporalui.UI) string {
 	ui := stack.UIAddress
 	if ui == "" {
 		ui = "(not started: Temporal is external)"
 	}
 
-	if operations != "" {
-		ui += "\n  ... operations   " + operations
+	if links.URL != "" {
+		ownTemporal := o.TemporalAddress == ""
+		ui += "\n  ... operations   " + links.Operations() + "\n  ... plans        " + links.WaitingPlans(ownTemporal)
 	}
 
 	echo := stack.EchoURL

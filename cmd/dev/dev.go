@@ -106,8 +106,8 @@ func (o devOptions) runComponents(ctx context.Context, stack *local.Stack, site 
 		env.TemporalRetention = historyRetention
 	}
 
-	operations := temporalui.UI{URL: o.Console.TemporalUI, Namespace: env.TemporalNamespace}.OperationsAndPlans(ownTemporal)
-	env.OnReady = func() { report.PrintReady(o.consoleBanner() + o.banner(stack, site.url, operations)) }
+	ui := temporalui.UI{URL: o.Console.TemporalUI, Namespace: env.TemporalNamespace}
+	env.OnReady = func() { report.PrintReady(o.consoleBanner() + o.banner(stack, site.url, ui)) }
 
 	return o.withVMs(ctx, env.ProvidersFile, report, func() error { return o.Components.Run(ctx, env) })
 }

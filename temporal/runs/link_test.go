@@ -29,8 +29,8 @@ func TestThePrintedLinkListsWaitingPlans(t *testing.T) {
 	start("operation", wire.WorkflowAddonSync, wire.AddonSyncing)
 	start("waiting", wire.WorkflowAddon, wire.AddonOutOfSync)
 
-	for hasAttributes, want := range map[bool][]string{true: {"operation", "waiting"}, false: {"idle", "operation", "waiting"}} {
-		link, err := url.Parse(temporalui.UI{URL: "http://ui", Namespace: namespace}.OperationsAndPlans(hasAttributes))
+	for hasAttributes, want := range map[bool][]string{true: {"waiting"}, false: {"idle", "waiting"}} {
+		link, err := url.Parse(temporalui.UI{URL: "http://ui", Namespace: namespace}.WaitingPlans(hasAttributes))
 		check(t, err)
 		awaitList(t, c, link.Query().Get("query"), want...)
 	}

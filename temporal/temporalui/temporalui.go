@@ -30,26 +30,27 @@ func (u UI) Workflow(id, runID string) string {
 func (u UI) Schedule(id string) string { return u.page("schedules/" + url.PathEscape(id)) }
 
 // Operations links the list of all operations, with one row for each. Its query needs no custom search attribute.
-func (u UI) Operations() string { return u.list(operationsQuery()) }
+func (u UI) Operations() string {
+	// Without the spaces around !=, UI 2.49 takes the operator for a part of the attribute's name.
+	return u.list(anyOf("WorkflowType", operationTypes()) + ` AND ExecutionStatus != "ContinuedAsNew"`)
+}
 
-// OperationsAndPlans is like Operations, but also lists the workflows of the add-ons whose plans wait, which take the sync
-// signal. Temporal rejects a query with an unregistered search attribute. So unless the namespace is known to have
-// Fairlead's, the list has the workflows of all add-ons.
-func (u UI) OperationsAndPlans(hasSearchAttributes bool) string {
-	addons := `WorkflowType="` + wire.WorkflowAddon + `" AND ExecutionStatus="Running"`
+// WaitingPlans links the list of the workflows of the add-ons whose plans wait, which take the sync signal. Temporal rejects
+// a query with an unregistered search attribute. So unless the namespace is known to have Fairlead's, the list has the
+// workflows of all add-ons.
+func (u UI) WaitingPlans(hasSearchAttributes bool) string {
+	query := `WorkflowType="` + wire.WorkflowAddon + `" AND ExecutionStatus="Running"`
 	if hasSearchAttributes {
-		addons += " AND " + wire.KeyAddonPhase.GetName() + " IN " + List([]string{wire.AddonOutOfSync, wire.AddonPending, wire.AddonBlocked})
+		query += " AND " + anyOf(wire.KeyAddonPhase.GetName(), []string{wire.AddonOutOfSync, wire.AddonPending, wire.AddonBlocked})
 	}
 
-	return u.list("(" + operationsQuery() + ") OR (" + addons + ")")
+	return u.list(query)
 }
 
 // OperationTypes returns the workflow types of operations, as a list in a visibility query.
-func OperationTypes() string {
-	return List(slices.Concat(wire.AddonOperations(), wire.ProxyOperations()))
-}
+func OperationTypes() string { return List(operationTypes()) }
 
-// List returns values, such as workflow types, as a list in a visibility query.
+// List returns values, such as workflow types, as a list in a visibility query. A link must use anyOf instead.
 func List(types []string) string { return `("` + strings.Join(types, `","`) + `")` }
 
 // OperationIf returns id if it is a wire.OperationID with the given verb, such as "delete", and otherwise "".
@@ -62,8 +63,12 @@ func OperationIf(id, verb string) string {
 	return id
 }
 
-func operationsQuery() string {
-	return "WorkflowType IN " + OperationTypes() + ` AND ExecutionStatus!="ContinuedAsNew"`
+func operationTypes() []string { return slices.Concat(wire.AddonOperations(), wire.ProxyOperations()) }
+
+// anyOf returns a condition that an attribute has one of the values. To add a filter, the UI parses the query and writes it
+// again. Only conditions joined by AND survive that, each a comparison or a group like this one: no IN, and no nested group.
+func anyOf(attribute string, values []string) string {
+	return "(" + attribute + `="` + strings.Join(values, `" OR `+attribute+`="`) + `")`
 }
 
 func (u UI) list(query string) string { return u.page("workflows?query=" + url.QueryEscape(query)) }

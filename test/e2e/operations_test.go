@@ -127,7 +127,7 @@ func (s *stack) operationsSince(since time.Time) string {
 		s.t.Fatal(err)
 	}
 
-	query := fmt.Sprintf("(%s) AND StartTime > %q", link.Query().Get("query"), since.UTC().Format(time.RFC3339Nano))
+	query := fmt.Sprintf("%s AND StartTime > %q", link.Query().Get("query"), since.UTC().Format(time.RFC3339Nano))
 	link.RawQuery = url.Values{"query": {query}}.Encode()
 
 	return link.String()
@@ -142,7 +142,7 @@ func (b *browser) readOperation(list, picture, id string, words ...string) {
 		}
 	}
 
-	b.open(list, "5 Completed", "1 Failed", id)
+	b.open(list, "5 COMPLETED", "1 FAILED", id)
 	save("operations")
 
 	browse(b, chromedp.Evaluate[chromedp.Void](fmt.Sprintf(`document.querySelector('a[href*=%q]').click()`, url.PathEscape(id))))

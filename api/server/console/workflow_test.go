@@ -38,7 +38,7 @@ func TestPagesLinkOperations(t *testing.T) {
 	for page, links := range map[string][]string{
 		"/addons/vendor":         {`/sync%2F7"`, `/own/run"`},
 		"/proxies/team-a/vendor": {`/replace%2F2"`, `/create%2F1"`},
-		"/activity":              {`/own/run"`, "?query=WorkflowType"},
+		"/activity":              {`/own/run"`, "?query=%28WorkflowType"},
 		"/workflow?id=own":       {`/sync%2F7"`},
 	} {
 		body := site{linked}.do("read", "GET "+page).Body.String()
