@@ -42,7 +42,7 @@ type BinaryFinder struct {
 }
 
 // Find returns a directory that contains the servers. For a new state directory it tries BinDir,
-// PATH, conda-forge and BuildScript, in that order.
+// PATH, conda-forge and BuildScript, in that order, and records the one that succeeded.
 func (f BinaryFinder) Find(ctx context.Context) (string, error) {
 	if !f.Kubernetes && !f.Temporal {
 		return f.BinDir, nil
@@ -60,21 +60,29 @@ func (f BinaryFinder) Find(ctx context.Context) (string, error) {
 	}
 	from = f.choose()
 	dir, err := f.provide(ctx, from)
+
+	// No data depends on conda-forge's versions yet, so the compiled servers can take their place.
+	downloadFailed := err != nil && from.Kind == fromConda && ctx.Err() == nil
+	if downloadFailed && f.BuildScript != "" {
+		_, _ = fmt.Fprintf(f.Out, "%v\ncompiling the servers instead ...\n", err)
+		from = source{Kind: fromBinDir}
+		dir, err = f.provide(ctx, from)
+	}
+
 	if err != nil {
-		return "", fmt.Errorf("%w\n%s", err, alternatives(from))
+		return "", fmt.Errorf("%w\n%s", err, alternatives())
 	}
 	return dir, f.record(from)
 }
 
 // alternatives lists the ways to provide the servers after a source has failed.
-func alternatives(failed source) string {
+func alternatives() string {
 	conda := "\n  - install micromamba, mamba or conda, and fairlead downloads them from conda-forge"
-	if failed.Kind == fromConda {
+	if condaClient() != "" {
 		conda = ""
 	}
 
-	return `Provide the servers in one of these ways:
-  - unpack the release archive fairlead-server, which contains them` + conda + `
+	return `Provide the servers in one of these ways:` + conda + `
   - put etcd, kube-apiserver, kube-controller-manager and temporal on PATH
   - compile them with "make tools" in a checkout, and pass its .bin directory as --bin-dir
   - use running servers with --kubeconfig and --temporal-address`

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"example.com/fairlead/deploy/local/temporal"
+	"example.com/fairlead/internal/pkg/testutil"
 )
 
 // These tests cover the choice of a source. test/e2e runs real servers from conda-forge.
@@ -93,7 +94,7 @@ func TestCompilingIsTheLastResort(t *testing.T) {
 	writeFakePrograms(t, path, "build.sh")
 	wantError(t, f, "build.sh: exit status 3")
 	writeFakePrograms(t, path, "conda")
-	wantError(t, f, "conda: exit status 3")
+	wantError(t, f, "build.sh: exit status 3")
 	writeFakePrograms(t, path, f.programs(temporal.CLI)...)
 	wantServersFrom(t, f, path)
 }
@@ -102,18 +103,78 @@ func TestFailedDownloadReportsItsCause(t *testing.T) {
 	f, path := newFinder(t)
 
 	// Like micromamba, this prints nothing with --quiet.
-	const script = "#!/bin/sh\ncase \"$*\" in *--quiet*) ;; *) echo 'Could not resolve host' >&2 ;; esac\nexit 1\n"
-	if err := os.WriteFile(filepath.Join(path, "micromamba"), []byte(script), 0o700); err != nil {
+	writeScript(t, path, "micromamba", `case "$*" in *--quiet*) ;; *) echo 'Could not resolve host' >&2 ;; esac; exit 1`)
+
+	wantError(t, f, "micromamba: exit status 1\nCould not resolve host\nThe download needs access to conda-forge")
+	wantError(t, f, "one of these ways:\n  - put etcd")
+}
+
+func TestFailedDownloadCompilesTheServersOfANewState(t *testing.T) {
+	f, path := newFinder(t)
+	out := &strings.Builder{}
+	f.Out = out
+	f.BuildScript = writeScript(t, path, "build.sh", createPrograms(f.BinDir, `"$@"`))
+	writeScript(t, path, "micromamba", "echo progress\n"+strings.Repeat("echo\n", condaErrorLines)+"echo 'Could not resolve host' >&2; exit 1")
+
+	wantServersFrom(t, f, f.BinDir)
+
+	if got := out.String(); !strings.Contains(got, "Could not resolve host") || strings.Contains(got, "progress") {
+		t.Errorf("output = %q, want only the client's last lines", got)
+	}
+
+	// The next start retains the compiled servers, although conda-forge works again and `make clean` has run.
+	writeFakePrograms(t, f.StateDir, "etcd")
+	writeWorkingConda(t, f, path)
+
+	f.BinDir = t.TempDir()
+	writeScript(t, path, "build.sh", createPrograms(f.BinDir, `"$@"`))
+	wantServersFrom(t, f, f.BinDir)
+}
+
+func TestFailedDownloadDoesNotSwitchTheServersOfAnExistingState(t *testing.T) {
+	f, path := newFinder(t)
+	f.BuildScript = writeScript(t, path, "build.sh", createPrograms(f.BinDir, `"$@"`))
+	writeWorkingConda(t, f, path)
+
+	if _, err := f.Find(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 
-	wantError(t, f, "micromamba: exit status 1\nCould not resolve host\nThe download needs access to conda-forge")
-	wantError(t, f, "which contains them\n  - put etcd")
+	writeFakePrograms(t, f.StateDir, "etcd")
+	writeFakePrograms(t, path, "micromamba")
+	t.Setenv("XDG_CACHE_HOME", t.TempDir())
+
+	wantError(t, f, "was created with servers from conda-forge: install the servers with "+path+"/micromamba: exit status 3")
+}
+
+// writeWorkingConda creates a micromamba that installs fake servers in its --prefix.
+func writeWorkingConda(t *testing.T, f BinaryFinder, dir string) {
+	t.Helper()
+	writeScript(t, dir, "micromamba", createPrograms(`"$3/bin"`, strings.Join(f.programs(temporal.CLI), " ")))
+}
+
+// createPrograms returns shell commands that create empty executables. Both arguments are shell words.
+func createPrograms(dir, names string) string {
+	return "PATH=/usr/bin:/bin; mkdir -p " + dir + " && cd " + dir + " && touch " + names + " && chmod +x " + names
+}
+
+// writeScript creates a shell script, and returns its path.
+func writeScript(t *testing.T, dir, name, commands string) string {
+	t.Helper()
+
+	path := filepath.Join(dir, name)
+	if err := os.WriteFile(path, []byte("#!/bin/sh\n"+commands+"\n"), 0o700); err != nil {
+		t.Fatal(err)
+	}
+
+	return path
 }
 
 // newFinder returns a BinaryFinder with empty directories. It also sets PATH to one empty directory, and returns that
 // directory.
 func newFinder(t *testing.T) (BinaryFinder, string) {
+	testutil.NeedsLinux(t)
+
 	path := t.TempDir()
 	t.Setenv("PATH", path)
 	t.Setenv("XDG_CACHE_HOME", t.TempDir())
@@ -127,9 +188,7 @@ func newFinder(t *testing.T) (BinaryFinder, string) {
 func writeFakePrograms(t *testing.T, dir string, names ...string) {
 	t.Helper()
 	for _, name := range names {
-		if err := os.WriteFile(filepath.Join(dir, name), []byte("#!/bin/sh\nexit 3\n"), 0o700); err != nil {
-			t.Fatal(err)
-		}
+		writeScript(t, dir, name, "exit 3")
 	}
 }
 

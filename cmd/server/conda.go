@@ -14,6 +14,9 @@ import (
 // directory continues to use the packages that it recorded when it was created.
 var condaPackages = []string{"kubernetes-server=1.34.3", "kubernetes-client=1.34.3", "etcd=3.4.16", "temporalio-cli=1.7.0"}
 
+// condaErrorLines is how much of a failed client's output is shown. The cause follows its package list and progress.
+const condaErrorLines = 20
+
 // condaClient returns the path of a conda client, or "".
 func condaClient() string {
 	// With shell integration the clients are shell functions and may not be on PATH. Their paths are then in
@@ -62,7 +65,10 @@ func (f BinaryFinder) installConda(ctx context.Context, packages []string) (stri
 	f.Out = &output
 
 	if err := f.run(ctx, client, append(args, packages...)...); err != nil {
-		return "", fmt.Errorf("%w\n%sThe download needs access to conda-forge (conda.anaconda.org)", err, output.String())
+		lines := strings.Split(strings.TrimSpace(output.String()), "\n")
+		cause := strings.Join(lines[max(len(lines)-condaErrorLines, 0):], "\n")
+
+		return "", fmt.Errorf("%w\n%s\nThe download needs access to conda-forge (conda.anaconda.org)", err, cause)
 	}
 
 	if err := os.Rename(env, prefix); err != nil && !isPresent(bin) {

@@ -13,7 +13,7 @@ func (o *serverOptions) temporalExposure(stack *local.Stack) []client.Component 
 	case o.TemporalAddress != "":
 		return nil
 	case stack.TemporalTLS == nil:
-		cause = "the Temporal CLI's server has no authentication; install temporal-devserver with `make install` or the fairlead-server archive"
+		cause = "the Temporal CLI's server has no authentication; install temporal-devserver with `make install` in a checkout"
 	case o.Ports.TemporalUI != 0:
 		cause = "the Temporal UI has no login; omit --temporal-ui-port"
 	default:
