@@ -21,5 +21,14 @@
 
 {{/* The image of Temporal's sidecar. The value is absent after `helm upgrade --reuse-values` from an older chart. */}}
 {{- define "fairlead.temporalProxyImage" -}}
-{{ .Values.temporal.evaluation.proxyImage | default "haproxy:3.2-alpine" | quote }}
+{{ include "fairlead.qualifiedImage" (.Values.temporal.evaluation.proxyImage | default "haproxy:3.2-alpine") }}
+{{- end }}
+
+{{/*
+Adds the registry to a default image, because CRI-O refuses a short name on a node with several search registries.
+The values stay short, because the name of Temporal's database is derived from one. Any other name is used as written.
+*/}}
+{{- define "fairlead.qualifiedImage" -}}
+{{- $registries := dict "temporalio/temporal:1.7.0" "docker.io/" "haproxy:3.2-alpine" "docker.io/library/" -}}
+{{ print (get $registries .) . | quote }}
 {{- end }}

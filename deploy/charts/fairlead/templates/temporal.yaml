@@ -37,7 +37,7 @@ spec:
       automountServiceAccountToken: false
       containers:
         - name: temporal
-          image: {{ quote $values.image }}
+          image: {{ include "fairlead.qualifiedImage" $values.image }}
           args:
             - server
             - start-dev
