@@ -18,7 +18,8 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@v6
         with:
-          go-version-file: go.mod
+          go-version: "1.27" # go-version-file would select exactly the patch in go.mod
+          check-latest: true
           cache: false # the next step restores the build cache
       - uses: ./.github/actions/setup
         with:
