@@ -11,6 +11,12 @@ export CGO_ENABLED := 0
 # Every binary is stripped, so the compiler need not generate debug information.
 export GOFLAGS := -buildvcs=false -trimpath -gcflags=all=-dwarf=false
 
+# These goals start servers. Refuse them before anything is compiled.
+linux_goals := $(filter dev test verify gate test-unit soak compat bench chaos%,$(MAKECMDGOALS))
+ifneq ($(and $(linux_goals),$(filter-out Linux,$(shell uname))),)
+$(error make $(linux_goals) requires Linux, so run it in a Linux VM. On this system, `make build` or `make install` gives you the client commands, and `go test -short ./...` runs the tests that start no server)
+endif
+
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "make %-16s %s\n", $$1, $$2 }' $(firstword $(MAKEFILE_LIST))
 
@@ -29,7 +35,7 @@ PREFIX ?= $(HOME)/.local
 # Servers to compile and install for `fairlead server` and `fairlead dev`, which run only on Linux. Kubernetes may be
 # prebuilt. Temporal may not, because the Temporal CLI's server accepts every local user.
 PREBUILT = $(MAMBA_EXE)$(CONDA_EXE)$(shell command -v micromamba || command -v mamba || command -v conda || command -v kube-apiserver)
-SERVERS ?= $(if $(filter Linux,$(shell uname)),$(strip $(if $(PREBUILT),,etcd kube-apiserver kube-controller-manager kube-scheduler kubectl) temporal-devserver))
+SERVERS ?= $(if $(filter Linux,$(shell uname)),$(strip $(if $(PREBUILT),,etcd kube-apiserver kube-controller-manager kubectl) temporal-devserver))
 install: build ## install fairlead and its Temporal server under PREFIX (default ~/.local); SERVERS= compiles no server
 	install -d "$(DESTDIR)$(PREFIX)/bin"
 	install "$(BIN)/fairlead" "$(DESTDIR)$(PREFIX)/bin/"
@@ -65,8 +71,8 @@ tools: ## compile the pinned servers and tools, and as root the node's images
 lint: ## run the static checks
 	@deploy/tools/lint.sh
 
-vulncheck: ## check the code against the Go vulnerability database (requires Internet access)
-	go run golang.org/x/vuln/cmd/govulncheck@v1.10.0 ./...
+vulncheck: ## check every module against the Go vulnerability database (requires Internet access)
+	@deploy/tools/vulncheck.sh
 
 generate: ## generate deepcopy functions, CRDs, RBAC and docs/reference from the Go code
 	@deploy/tools/generate.sh
@@ -105,7 +111,7 @@ test-hetzner: ## run the provider tests in LOCATION of the real Hetzner project 
 
 soak compat: export FROM_SOURCE = 1
 soak: ## run the slow, random and timed tests on the newest servers; LONG=1 uses the full sizes; STAGES, PKG and RUN select
-	@deploy/tools/test.sh $(or $(STAGES),compat soak timed soak-node timed-node devserver harnesses soak-race fuzz chaos chaos-lease)
+	@deploy/tools/test.sh $(or $(STAGES),compat soak timed soak-node timed-node devserver harnesses macos soak-race fuzz chaos chaos-lease)
 
 compat: ## test an upgrade from each release
 	@deploy/tools/test.sh compat

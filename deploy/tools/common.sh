@@ -13,6 +13,29 @@ digest() { sha256sum | cut -c1-16; }
 # conda_client: prints the path of a client for conda-forge, and fails if there is none.
 conda_client() { command -v micromamba mamba conda "${MAMBA_EXE:-}" "${CONDA_EXE:-}" | sed -n 1p | grep .; }
 
+# The servers that tests without a build tag run, as build.sh names them.
+test_servers=(etcd kube-{apiserver,controller-manager} kubectl temporal-devserver)
+
+# use_prebuilt: installs the servers from conda-forge, and points $bin at them. It fails if they must be compiled.
+# Prebuilt servers get their own directory. They are older than the compiled ones in .bin, and could
+# not open the state that `fairlead dev` created with those.
+use_prebuilt() {
+  local code=0
+  [ -z "${FROM_SOURCE:-}" ] && conda_client > /dev/null || return 1
+
+  # A client that exits after Ctrl-C must not start a compilation.
+  trap 'exit 130' INT
+  BIN=$bin/prebuilt "$here/setup.sh" prebuilt >&2 || code=$?
+  trap - INT
+  [ $code = 0 ] || { echo 'compiling the servers instead ...' >&2; return 1; }
+
+  bin=$bin/prebuilt
+  export BIN=$bin FAIRLEAD_BIN=$bin
+}
+
+# modules: prints the directory of each Go module, relative to $root.
+modules() { (cd "$root" && find . \( -name '.?*' -o -name testdata \) -prune -o -name go.mod -exec dirname {} + | sort); }
+
 # lock_cache: serialises writers until the script exits, and creates the scratch directory $work.
 lock_cache() {
   [ -z "${cache_locked:-}" ] || return 0

@@ -110,6 +110,28 @@ indirect_imports() {
   return $code
 }
 
+# module_versions: every module requires the root module's versions of Go and of the libraries that both use.
+# Another version would be compiled a second time, with all that imports it.
+module_versions() (
+  local module code=0
+  # These modules require newer versions than Helm does, and the root module must stay at Helm's.
+  local exceptions='
+    ./deploy/tools/lint:github.com/gobwas/glob ./deploy/tools/lint:github.com/spf13/cast
+    ./temporal/devserver:dario.cat/mergo ./temporal/devserver:github.com/spf13/cast '
+  cd "$root"
+  for module in $(modules); do
+    EXCEPTIONS=$exceptions awk -v module="$module" '
+      { sub(/^require /, "") }
+      $1 != "go" && $2 !~ /^v[0-9]/ || /=>/ { next }
+      NR == FNR { want[$1] = $2; next }
+      $1 in want && $2 != want[$1] && ENVIRON["EXCEPTIONS"] !~ " " module ":" $1 "[ \n]" {
+        print FILENAME ":" FNR ": requires " $1 " " $2 ", but the root module has " want[$1]; bad = 1
+      }
+      END { exit bad }' go.mod "$module/go.mod" || code=1
+  done
+  exit $code
+)
+
 # github_workflows: shellcheck and pyflakes are disabled, so that the result does not depend on what is installed.
 github_workflows() (
   cd "$root"
@@ -173,6 +195,7 @@ check 'the style of new and changed lines' style
 check 'links to and within the manual' go -C "$root" run ./cmd/tools/linklint
 check 'determinism of workflows/' workflows
 check 'indirect imports' indirect_imports
+check 'the modules require the same versions' module_versions
 check 'no function is unreachable from main.go' dead_code
 check 'GitHub workflows' github_workflows
 check 'shell scripts' scripts

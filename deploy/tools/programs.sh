@@ -5,18 +5,10 @@ set -euo pipefail
 unset BIN
 . "$(dirname "$0")/common.sh"
 
-prebuilt=
-if [ -z "${FROM_SOURCE:-}" ] && conda_client > /dev/null; then prebuilt=1 bin=$bin/prebuilt; fi
-export BIN=$bin
+# Tools are installed beside the servers.
+use_prebuilt || "$here/build.sh" "${test_servers[@]}" >&2
 
-case ${1:-servers} in
-  servers)
-    if [ -n "$prebuilt" ]; then
-      "$here/setup.sh" prebuilt
-    else
-      "$here/build.sh" etcd kube-{apiserver,controller-manager,scheduler} kubectl temporal-devserver
-    fi
-    ;;
+case ${1:-} in
   helm) "$here/build.sh" helm ;;
   flux | sops) "$here/setup.sh" "$1" ;;
 esac >&2

@@ -66,7 +66,12 @@ install_conda() {
     fi
     echo "installing $1 from conda-forge ..."
     rm -rf "$prefix"
-    "$client" create --prefix "$prefix" --yes --quiet --override-channels --channel conda-forge ${1//,/ } < /dev/null
+    # With --quiet, micromamba does not even print its errors.
+    if ! "$client" create --prefix "$prefix" --yes --override-channels --channel conda-forge ${1//,/ } < /dev/null > "$work/log" 2>&1; then
+      tail -n 20 "$work/log" >&2
+      echo "installing $1 failed; the download needs access to conda-forge (conda.anaconda.org)" >&2
+      exit 1
+    fi
     touch "$prefix/.complete"
   fi
   case $2 in

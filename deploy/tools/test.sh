@@ -2,16 +2,12 @@
 # test.sh STAGE...: sets the machine up, runs the stages in order, and reports where the time went.
 # A failing stage does not stop the others. docs/development/testing.md describes the stages.
 # PKG and RUN are regular expressions that select Go packages and tests. LONG selects the soak's full sizes.
-# The servers come from conda-forge, unless FROM_SOURCE is set or there is no conda client.
+# The servers come from conda-forge, unless FROM_SOURCE is set, there is no conda client, or the download fails.
 set -uo pipefail
 . "$(dirname "$0")/common.sh"
 cd "$root" || exit 1
 reports=$bin/test-reports
-# Prebuilt servers get their own directory. They are older than the compiled ones in .bin, and could
-# not open the state that `fairlead dev` created with those.
-prebuilt=
-if [ -z "${FROM_SOURCE:-}" ] && conda_client > /dev/null; then prebuilt=1 bin=$bin/prebuilt; fi
-export BIN=$bin FAIRLEAD_BIN=$bin FAIRLEAD_BINARY=$bin/tested/fairlead FAIRLEAD_LONG=${LONG:-}
+export FAIRLEAD_LONG=${LONG:-}
 cores=$(nproc)
 
 # The gate also runs these concurrent packages under the race detector. Whatever their tests import is compiled a second
@@ -28,8 +24,13 @@ harnesses='^bench'
 stage_setup() {
   local tools=(gotestsum)
   [ "${setup_for[*]}" = test ] || tools+=(helm)
-  [ -n "$prebuilt" ] || tools+=(etcd kube-{apiserver,controller-manager,scheduler,proxy} kubectl kubelet temporal-devserver)
-  "$here/setup.sh" "${setup_for[@]}" ${prebuilt:+prebuilt} >&2 | run_make build && "$here/build.sh" "${tools[@]}" || return
+  if ! use_prebuilt; then
+    tools+=("${test_servers[@]}")
+    [ "${setup_for[*]}" = test ] || tools+=(kube-{scheduler,proxy} kubelet)
+  fi
+  export FAIRLEAD_BINARY=$bin/tested/fairlead
+
+  "$here/setup.sh" "${setup_for[@]}" >&2 | run_make build && "$here/build.sh" "${tools[@]}" || return
 
   # go build touches a binary that is up to date, which would invalidate the results of the tests that run it.
   # So would a version that names the commit, which is why run_make sets it.
@@ -82,6 +83,9 @@ stage_harnesses() {
   local tags=verify
   list_packages "$harnesses" | go_test
 }
+
+# go test -short must compile on macOS. go list -export compiles each package and its tests, without linking them.
+stage_macos() { GOOS=darwin GOARCH=arm64 GOGC=${GOGC:-300} go list -test -export -f ' ' ./... > /dev/null; }
 
 stage_devserver() (cd temporal/devserver && tags=soak go_test <<< '...')
 
