@@ -265,7 +265,7 @@ func (p *pairs) send(ctx context.Context, method, url string, body []byte, want 
 func fsyncTime(b *testing.B) time.Duration {
 	b.Helper()
 	const times = 100
-	f, err := os.Create(filepath.Join(b.TempDir(), "fsync"))
+	f, err := os.OpenFile(filepath.Join(b.TempDir(), "fsync"), os.O_WRONLY|os.O_CREATE|unix.O_DSYNC, 0o600)
 	if err != nil {
 		b.Fatal(err)
 	}
@@ -274,9 +274,6 @@ func fsyncTime(b *testing.B) time.Duration {
 	start := time.Now()
 	for range times {
 		if _, err := f.Write(block); err != nil {
-			b.Fatal(err)
-		}
-		if err := unix.Fdatasync(int(f.Fd())); err != nil { // #nosec G115 -- a file descriptor
 			b.Fatal(err)
 		}
 	}

@@ -14,6 +14,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"example.com/fairlead/deploy/local/child"
 )
 
 // crawlTimeout stops a client. The pages that it has not fetched by then are lost.
@@ -107,7 +109,7 @@ func (c client) prepare(ctx context.Context, j job) *exec.Cmd {
 	// The client gets a process group, so that a timeout also stops it under a wrapper.
 	command := slices.Concat(j.wrapper, []string{program}, c.command[1:])
 	cmd := exec.CommandContext(ctx, command[0], command[1:]...)
-	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL, Setpgid: true}
+	cmd.SysProcAttr = child.Attributes(syscall.SIGKILL)
 	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
 
 	// The caller's own proxy settings must not reach the client.

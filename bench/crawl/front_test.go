@@ -26,6 +26,7 @@ import (
 	crawlv1 "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/api/server"
 	"example.com/fairlead/api/server/tokenstore"
+	"example.com/fairlead/deploy/local/child"
 	"example.com/fairlead/internal/proxies/gateway"
 	"example.com/fairlead/internal/proxies/gateway/slots"
 	"example.com/fairlead/internal/proxies/lease"
@@ -113,7 +114,7 @@ listen front
 	cmd := exec.Command("haproxy", "-db", "-f", r.writeFile(l.Addr().String()+".cfg", config))
 	cmd.ExtraFiles = []*os.File{socket}
 	cmd.Stderr = os.Stderr
-	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	cmd.SysProcAttr = child.Attributes(syscall.SIGKILL)
 	check(cmd.Start())
 	check(socket.Close())
 	check(l.Close())

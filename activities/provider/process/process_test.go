@@ -24,6 +24,7 @@ import (
 	"example.com/fairlead/activities/provider/process/forward"
 	"example.com/fairlead/activities/provider/providertest"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
+	"example.com/fairlead/internal/pkg/testutil"
 	"example.com/fairlead/internal/pkg/testutil/eventually"
 	"example.com/fairlead/internal/proxies/secrets"
 )
@@ -55,6 +56,8 @@ type backend struct {
 }
 
 func newBackend(t *testing.T) *backend {
+	testutil.NeedsLinux(t)
+
 	b := &backend{t: t, options: process.Options{
 		Settings: process.Settings{
 			StateDir: filepath.Join(t.TempDir(), "state"),

@@ -11,6 +11,8 @@ import (
 	"sync"
 	"syscall"
 	"time"
+
+	"example.com/fairlead/deploy/local/child"
 )
 
 // This file runs the processes that the chaos tests kill, pause and restart.
@@ -82,7 +84,7 @@ func (p *Program) spawn(exited chan struct{}) (*exec.Cmd, error) {
 	defer func() { _ = log.Close() }()                  // the child has its own descriptor
 	cmd := exec.Command(p.Command[0], p.Command[1:]...) // #nosec G204 -- the program under test
 	cmd.Stdout, cmd.Stderr = log, log
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
+	cmd.SysProcAttr = child.Attributes(syscall.SIGKILL)
 	// The lock covers the start, so that Kill cannot miss a process that already runs.
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -17,6 +17,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"example.com/fairlead/deploy/local/child"
+	"example.com/fairlead/internal/pkg/testutil"
 	"example.com/fairlead/internal/pkg/testutil/eventually"
 )
 
@@ -58,6 +59,8 @@ func shell(name, script string) child.Spec {
 
 func newGroup(t *testing.T, dir string) *child.Group {
 	t.Helper()
+	testutil.NeedsLinux(t)
+
 	g, err := child.NewGroup(dir)
 	if err != nil {
 		t.Fatal(err)
@@ -225,6 +228,8 @@ func TestMissingProgramIsNamed(t *testing.T) {
 // and returns the child's pid.
 func killParent(t *testing.T, dir, script, line string) int {
 	t.Helper()
+	testutil.NeedsLinux(t)
+
 	cmd := exec.Command(os.Args[0]) // #nosec G204 G702 -- the test binary
 	cmd.Env = append(os.Environ(), envDir+"="+dir, envScript+"="+script)
 	if err := cmd.Start(); err != nil {

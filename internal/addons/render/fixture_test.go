@@ -8,15 +8,14 @@ import (
 	"os"
 	"path"
 	"path/filepath"
-	"strconv"
+	"runtime"
 	"testing"
 	"time"
-
-	"golang.org/x/sys/unix"
 
 	"example.com/fairlead/internal/addons/isolate"
 	"example.com/fairlead/internal/addons/render"
 	"example.com/fairlead/internal/addons/render/rendertest"
+	"example.com/fairlead/internal/pkg/testutil"
 	"example.com/fairlead/internal/pkg/testutil/eventually"
 )
 
@@ -61,27 +60,12 @@ func newRenderer(t *testing.T, change func(*renderer)) *renderer {
 	}
 	t.Cleanup(func() {
 		r.Close()
-		eventually.Until(t, "no child is left", func() bool { return len(children(t)) == 0 })
+
+		if runtime.GOOS == "linux" {
+			eventually.Until(t, "no child is left", func() bool { return len(children(t)) == 0 })
+		}
 	})
 	return r
-}
-
-// children returns the PIDs of this process's children, including zombies.
-func children(t *testing.T) []int {
-	t.Helper()
-	entries, err := os.ReadDir("/proc")
-	if err != nil {
-		t.Fatal(err)
-	}
-	var pids []int
-	for _, entry := range entries {
-		pid, err := strconv.Atoi(entry.Name())
-		// waitid fails unless pid is a child. With these flags it neither blocks nor reaps.
-		if err == nil && unix.Waitid(unix.P_PID, pid, &unix.Siginfo{}, unix.WEXITED|unix.WNOHANG|unix.WNOWAIT, nil) == nil {
-			pids = append(pids, pid)
-		}
-	}
-	return pids
 }
 
 // onlyChild waits until there is exactly one child, and returns its PID.
@@ -98,6 +82,8 @@ func onlyChild(t *testing.T) int {
 // openFiles counts this process's open files.
 func openFiles(t *testing.T) int {
 	t.Helper()
+	testutil.NeedsLinux(t)
+
 	files, err := os.ReadDir("/proc/self/fd")
 	if err != nil {
 		t.Fatal(err)
