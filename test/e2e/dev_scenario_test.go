@@ -6,9 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
-	"os"
 	"os/exec"
-	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -25,25 +23,20 @@ func init() { afterTour = continueTour }
 
 // continueTour runs further scenarios on the stack of TestTour.
 func continueTour(s *stack) {
+	// This stage must follow the signal examples with the real Temporal CLI.
+	localtest.Program(s.t, "temporal")
+
+	// The history's checks count the operations since the README, and need its lease before it expires. So repeat it.
+	s.kubectl("patch", "proxy/demo", "--type=merge", "-p", `{"spec": {"replacement": {"drainTimeout": "1s"}}}`)
+	s.kubectl("annotate", "radd/hello", "rendimiento.ai/uninstall=true")
+	s.kubectl("delete", "proxy/demo", "radd/hello", "--timeout=3m")
+
 	readmeStarted := time.Now()
-	s.step("README", s.followReadme)
+	s.step("README again", s.followReadme)
 	s.step("operation history", func() { checkOperationHistory(s.t, s, readmeStarted) })
 	s.step("examples", func() { checkExamples(s.t, s) })
 	s.kubectl("delete", "proxies,addons", "--all", "--timeout=3m")
 	s.step("kill with leases", s.killWithLeases)
-}
-
-// followReadme runs the console blocks of the README as printed, with only the ports replaced.
-func (s *stack) followReadme() {
-	dir := s.tutorialCheckout()
-	if err := os.Symlink(localtest.Program(s.t, "temporal"), filepath.Join(dir, ".bin", "temporal")); err != nil {
-		s.t.Fatal(err)
-	}
-
-	s.follow(dir, "", s.stepsOf("README.md", "http://127.0.0.1:8090", s.http))
-
-	// The page's last command succeeds even if its signal approves nothing.
-	s.kubectl("wait", "--for=jsonpath={.status.phase}=Synced", "radd/hello", "--timeout=2m")
 }
 
 // checkExamples runs the commands that the banner suggests, and checks what the tutorial leaves out. The stack must

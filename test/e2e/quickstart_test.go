@@ -6,9 +6,33 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"slices"
+	"strings"
 )
 
-// followFirstCrawl runs the console blocks of docs/first-crawl.md. This stack takes the place of `fairlead server`,
+// followReadme runs the README's examples for `make dev` as printed, with only the ports replaced.
+func (s *stack) followReadme() {
+	s.t.Helper()
+
+	besideDev, _ := s.readmeSteps()
+	s.followInCleanCheckout(besideDev)
+}
+
+// readmeSteps returns the README's commands for `make dev`, and those of its crawl, which are for `fairlead server`.
+func (s *stack) readmeSteps() (besideDev, crawl []tutorialStep) {
+	s.t.Helper()
+
+	steps := s.stepsOf("README.md", "http://127.0.0.1:8090", s.http, "https://checkip.amazonaws.com", s.echo, "~/proxies.txt", "proxies.txt")
+
+	first := slices.IndexFunc(steps, func(step tutorialStep) bool { return strings.HasPrefix(step.command, "fairlead pool import") })
+	if first < 0 {
+		s.t.Fatal("the README has no crawl")
+	}
+
+	return steps[:first], steps[first:]
+}
+
+// followFirstCrawl runs the console blocks of docs/first-crawl.md, and the README's crawl. This stack takes the place of `fairlead server`,
 // two local proxies that of the vendor, and the echo target that of the public one.
 func (s *stack) followFirstCrawl() {
 	s.t.Helper()
@@ -26,6 +50,9 @@ func (s *stack) followFirstCrawl() {
 	if err := os.WriteFile(filepath.Join(dir, "proxies.txt"), []byte(list), 0o600); err != nil {
 		s.t.Fatal(err)
 	}
+
+	_, crawl := s.readmeSteps()
+	s.follow(dir, stackSettings, append(crawl, tutorialStep{"fairlead pool delete vendor --yes\n", "…"}))
 
 	s.follow(dir, stackSettings, s.stepsOf("docs/first-crawl.md", "https://checkip.amazonaws.com", s.echo))
 }

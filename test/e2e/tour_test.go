@@ -5,7 +5,7 @@ import "testing"
 // afterTour continues where the tutorial ends. It is set only with the build tag verify, so that `make test` stays short.
 var afterTour func(s *stack)
 
-// TestTour follows the quick starts and the tutorial as printed.
+// TestTour follows the quick starts, the README and the tutorial as printed.
 func TestTour(t *testing.T) {
 	t.Parallel()
 	s := newStack(t)
@@ -18,7 +18,8 @@ func TestTour(t *testing.T) {
 
 	s.step("first crawl", s.followFirstCrawl)
 	s.step("first add-on", s.followFirstAddon)
-	s.step("tutorial", s.followTutorial)
+	s.step("README", s.followReadme)
+	s.step("tutorial", s.followTutorial) // the README's proxy, lease and add-on are still there
 
 	if afterTour != nil {
 		afterTour(s)
