@@ -23,7 +23,7 @@ var (
 	// syncSignal matches a command that signals an add-on, and captures the add-on's name.
 	syncSignal = regexp.MustCompile(`^temporal workflow signal .*(?:KubeName="|addon/)(\w+)`)
 	// report matches the commands that change nothing, and whose output may lag behind the previous command.
-	report = regexp.MustCompile(`^fairlead (--context \S+ )?(sites \S+\n|connect .* \| sort\n|addon (diff|history|objects|releases))`)
+	report = regexp.MustCompile(`^fairlead (--context \S+ )?(sites \S+\n|connect .* \| sort\n|addon (diff|objects|releases))`)
 	// varying matches what differs between runs: addresses, the names of pool members, dates and times.
 	varying = regexp.MustCompile(`127\.\d+\.\d+\.\d+|demo-\w{5}|\d{4}-\d\d-\d\d|\d\d:\d\d:[\d.]+`)
 )
