@@ -38,6 +38,10 @@ func addonCommand() *cobra.Command {
 		Use:   "addon",
 		Short: "Inspect, sync and manage add-ons",
 		Long:  `Manage cluster add-ons, which are installed from a Helm chart or a git folder.`,
+		Example: `  fairlead addon list
+  fairlead addon diff longhorn
+  fairlead addon sync longhorn --wait
+  fairlead addon rollback longhorn`,
 	}
 
 	importing := addonimport.Command()

@@ -16,29 +16,17 @@ func checkCommand() *cobra.Command {
 	var check checker.Check
 	var format string
 	cmd := &cobra.Command{
-		Use:   "check DIR [--against REF]",
-		Short: "Validate and render all definitions in a folder",
-		Long: `Validate and render the add-on definitions in a folder, as a GitSync would read them. No cluster
-is needed, so it suits a pull request's CI. It fails if a definition is invalid or does not render.
-
-Folders are read from the working copy, including uncommitted changes. Charts and other
-repositories are downloaded without credentials.
-
---against also prints how the rendered objects differ from those of a git revision, and lists the
-changed settings and SOPS files. With test: true, it compares the chart's test hooks too. The values
-of Secrets are masked, and values that differ in every render are left out.
-
-A definition with the field clusters is rendered for every cluster that it selects. With --against,
-the output starts with a table of what each cluster gets, says which clusters get the same edits,
-and names each edit that only some get. An unchanged add-on is then rendered for one cluster only.
-
---format markdown prints a pull request comment of at most 65,536 characters. It names every changed
-add-on, and says which diffs were cut.`,
+		Use:   "check DIR|FILE [--against REF]",
+		Short: "Validate and render the definitions in a folder, or one of them",
+		Long: `Validates and renders the add-on definitions in a folder, as a GitSync would read them, or one file as
+part of its folder. No cluster is needed, so it suits a pull request's CI. It fails if a definition is
+invalid or does not render.`,
 		Example: `  fairlead addon check addons
+  fairlead addon check addons/longhorn.yaml
   fairlead addon check addons --against origin/main --kube-version v1.36.1
   fairlead addon check addons --against origin/main --cluster prod-eu
   fairlead addon check addons --against origin/main --format markdown > comment.md`,
-		Args: cli.Needs(1, "name the folder of definitions: fairlead addon check DIR"),
+		Args: cli.Needs(1, "name a folder of definitions, or one file: fairlead addon check DIR|FILE"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if format != "text" && format != "markdown" {
 				return fmt.Errorf("--format is %q: use text or markdown", format)

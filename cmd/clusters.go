@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"io"
-	"regexp"
 	"strings"
 	"time"
 
@@ -15,8 +14,6 @@ import (
 	"example.com/fairlead/cmd/cli"
 	"example.com/fairlead/internal/pkg/text"
 )
-
-var longCommit = regexp.MustCompile(`\b([0-9a-f]{7})[0-9a-f]{33}\b`)
 
 func clustersCommand() *cobra.Command {
 	connection := &cli.Connection{RetryTimeout: 2 * time.Second}
@@ -109,7 +106,7 @@ func clusterCells(c client.Cluster) []string {
 // forTerminal abbreviates commit IDs, and replaces control characters, because the text comes from other clusters.
 func forTerminal(cells ...string) []string {
 	for i, cell := range cells {
-		cells[i] = longCommit.ReplaceAllString(text.Printable(strings.Join(strings.Fields(cell), " ")), "$1")
+		cells[i] = cli.ShortCommits(text.Printable(strings.Join(strings.Fields(cell), " ")))
 	}
 
 	return cells

@@ -109,6 +109,7 @@ func listContextsCommand() *cobra.Command {
 func removeContextCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:     "remove NAME",
+		Example: `  fairlead context remove prod-eu`,
 		Aliases: []string{"rm"},
 		Short:   "Remove a stored context, and retain its token file",
 		Args:    cli.Needs(1, "name the context"),

@@ -16,6 +16,18 @@ import (
 var errNoCluster = errors.New("found neither a running `fairlead server` nor a kubeconfig; on the server's machine, start it and use sudo; " +
 	"otherwise pass --kubeconfig, or --api-url to `pool import`")
 
+// requireFlags returns an error that describes a required flag, if one is missing. cobra's own error has no remedy.
+func requireFlags(cmd *cobra.Command) (err error) {
+	cmd.Flags().VisitAll(func(f *pflag.Flag) {
+		if _, required := f.Annotations[cobra.BashCompOneRequiredFlag]; required && !f.Changed {
+			value, usage := pflag.UnquoteUsage(f)
+			err = fmt.Errorf("missing a required flag; pass --%s %s (%s)", f.Name, strings.ToUpper(value), usage)
+		}
+	})
+
+	return err
+}
+
 // inFlags rewords an error of the API or of Kubernetes in terms of the flags of cmd. It returns others unchanged.
 func inFlags(cmd *cobra.Command, err error) error {
 	if errors.Is(err, clientcmd.ErrEmptyConfig) {

@@ -45,6 +45,10 @@ over HTTP. It also installs cluster add-ons from Helm charts and git repositorie
 		SilenceErrors: true,
 		SilenceUsage:  true,
 		PersistentPreRunE: func(cmd *cobra.Command, _ []string) error {
+			if err := requireFlags(cmd); err != nil {
+				return err
+			}
+
 			if level == "" && (cmd.Name() == "dev" || cmd.Name() == "server") {
 				level = "warn" // info logs would scroll the startup banner off the screen
 			}
@@ -100,6 +104,8 @@ over HTTP. It also installs cluster add-ons from Helm charts and git repositorie
 	groupCommands(root)
 	acceptContextAnywhere(root)
 	refuseTypos(root)
+	setHelp(root)
+
 	return root
 }
 

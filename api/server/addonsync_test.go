@@ -114,11 +114,11 @@ func TestSync(t *testing.T) {
 		code             int
 		errCode, wantMsg string
 	}{
-		"no pending plan":              {"synced", "", 409, "no_plan", "it is Synced: all is well: GET /v1/addons/synced has details"},
-		"a different plan":             {"demo", `{"plan":"` + strings.Repeat("a", 52) + `"}`, 409, "other_plan", "the pending plan is " + planHash + ": review it with `fairlead addon diff demo` or GET /v1/addons/demo/plan"},
+		"no pending plan":              {"synced", "", 409, "no_plan", "it is Synced: all is well; see fairlead addon list"},
+		"a different plan":             {"demo", `{"plan":"` + strings.Repeat("a", 52) + `"}`, 409, "other_plan", "the pending plan is " + planHash + ": review it with `fairlead addon diff demo`"},
 		"a suspended add-on":           {"halted", "", 409, "suspended", "set spec.suspend to false"},
 		"an add-on being deleted":      {"going", "", 409, "being_deleted", "is being deleted"},
-		"an unknown add-on":            {"none", "", 404, "unknown_addon", "fairlead addon list or GET /v1/addons"},
+		"an unknown add-on":            {"none", "", 404, "unknown_addon", "see fairlead addon list"},
 		"an unknown field":             {"demo", `{"hash":"a"}`, 400, "invalid_body", "the fields are plan"},
 		"an invalid hash":              {"demo", `{"plan":"../../etc"}`, 400, "invalid_body", "not a valid plan hash"},
 		"a hash that is too long":      {"demo", `{"plan":"` + strings.Repeat("a", 30) + ":" + strings.Repeat("a", 64) + `"}`, 400, "invalid_body", "not a valid plan hash"},

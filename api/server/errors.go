@@ -27,7 +27,7 @@ var knownErrors = []struct {
 	{lease.ErrUnknown, "invalid", http.StatusNotFound, "unknown_lease", "lease {id} not found: it was released, or it expired long ago; acquire another", 0},
 	{lease.ErrExpired, "invalid", http.StatusGone, "lease_expired", "the lease expired; acquire a new one and renew it earlier", 0},
 	{lease.ErrProxyGone, "invalid", http.StatusGone, "proxy_gone", "the proxy was deleted or its address changed; acquire a new lease", 0},
-	{lease.ErrUnknownProxy, "invalid", http.StatusNotFound, "unknown_proxy", "proxy {namespace}/{name} does not exist or is being deleted; see GET /v1/proxies", 0},
+	{lease.ErrUnknownProxy, "invalid", http.StatusNotFound, "unknown_proxy", "proxy {namespace}/{name} does not exist or is being deleted; see fairlead status", 0},
 	{lease.ErrUnknownSession, "invalid", http.StatusNotFound, "unknown_session", "this token has no session {name}: it was never used or has expired", 0},
 	{lease.ErrTooManyTargets, "invalid", http.StatusBadRequest, "too_many_targets", "too many targets reported on one lease; acquire a lease per target", 0},
 	{lease.ErrKeyReused, "key", http.StatusUnprocessableEntity, "key_reused", "the Idempotency-Key was already used for a different request", 0},

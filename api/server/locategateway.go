@@ -46,7 +46,7 @@ func (s *server) locateGateway(w http.ResponseWriter, r *http.Request, _ *lease.
 		}
 
 		if message := s.explainSelector(terms, namespaces); message != "" {
-			return httpapi.NewError(http.StatusNotFound, "not_found", "pool "+pool+": "+message)
+			return httpapi.NewError(http.StatusNotFound, "not_found", "pool "+pool+": "+message+"; see fairlead pool ls")
 		}
 	}
 

@@ -147,5 +147,5 @@ func (s *server) getProxy(w http.ResponseWriter, r *http.Request, e *lease.Engin
 }
 
 func unknownProxy(w http.ResponseWriter, r *http.Request, namespace, name string) {
-	httpapi.RespondError(w, r, http.StatusNotFound, "unknown_proxy", "proxy "+namespace+"/"+name+" not found; see GET /v1/proxies")
+	httpapi.RespondError(w, r, http.StatusNotFound, "unknown_proxy", "proxy "+namespace+"/"+name+" not found; see fairlead status")
 }

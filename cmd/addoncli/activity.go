@@ -132,7 +132,7 @@ func activityOfSeveral(cmd *cobra.Command, clusters []*contexts.Cluster, filter 
 
 func activityCells(e client.Activity) []string {
 	cause := formatApprover(client.AddonSync{Who: cmp.Or(e.Who, "automatic"), Verified: !e.Unverified})
-	message := oneLine(text.Joined(commitOf(e.Commit, e.Author, e.Subject), e.Message)) + linkOf(cmp.Or(e.PullRequestURL, e.CommitURL))
+	message := oneLine(text.Joined(commitOf(e.Commit, e.Author, e.Subject), cli.ShortCommits(e.Message))) + linkOf(cmp.Or(e.PullRequestURL, e.CommitURL))
 
 	return []string{formatTime(e.Time), e.Action, e.Outcome, cell(objectOf(e)), cause, message, text.Printable(e.Workflow) + linkOf(e.WorkflowURL)}
 }

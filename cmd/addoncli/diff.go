@@ -12,6 +12,7 @@ import (
 
 	"example.com/fairlead/api/client"
 	"example.com/fairlead/cmd/cli"
+	"example.com/fairlead/cmd/cli/explain"
 	"example.com/fairlead/cmd/contexts"
 	"example.com/fairlead/internal/pkg/text"
 )
@@ -28,17 +29,9 @@ func (c commands) diff() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "diff NAME",
 		Short: "Show what the next sync would change, or what differs between two releases",
-		Long: `Compares the add-on with the cluster and prints the pending plan: a diff per object, the hooks
-that would run, and the command that approves it. Secret values are masked.
-
+		Long: `Compares the add-on with the cluster, and prints the pending plan with the command that approves it.
 The comparison is a reconcile, so an add-on without manualSync also applies the changes it finds.
-It fetches no definition from git, because that would deploy it, and names the commit that it compares.
-For a suspended add-on, it shows what resuming would change, and applies nothing.
-If a newer change waits for a running sync, the command waits for that change's plan.
-If there is no plan and the comparison cannot be made, the command fails.
-
-With --from or --to, it compares two revisions that fairlead addon releases lists, and shows who
-approved them. That changes nothing, and needs only the read scope.`,
+With --from or --to, it compares two stored releases, and changes nothing.`,
 		Example: `  fairlead addon diff longhorn
   fairlead addon diff longhorn | less -R
   fairlead addon diff longhorn -o json | jq -r .hash
@@ -96,7 +89,7 @@ func comparePending(ctx context.Context, api *client.Client, before client.Addon
 	// Warn if the refresh failed and a plan was printed anyway. Also warn, with or without a plan, if the token
 	// lacks the operator scope: such a token cannot refresh, so the command shows the last reconcile's result.
 	if err == nil && refreshErr != nil || errors.Is(refreshErr, client.ErrForbidden) {
-		warn("warning: this comparison may be out of date: " + text.Printable(refreshErr.Error()))
+		warn("warning: this comparison may be out of date: " + text.Printable(explain.Text(refreshErr)))
 	}
 	if !errors.Is(err, client.ErrNoPlan) {
 		return nil, err

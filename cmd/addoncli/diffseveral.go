@@ -143,5 +143,5 @@ func (p clusterPlan) status() string {
 		return cmp.Or(p.Error, "not installed")
 	}
 
-	return oneLine(describePhase(p.Addon.Addon))
+	return cli.ShortCommits(oneLine(describePhase(p.Addon.Addon)))
 }

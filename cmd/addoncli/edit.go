@@ -23,10 +23,11 @@ func (c commands) gitCommands() []*cobra.Command {
 
 func (c commands) allowAdoptChanges() *cobra.Command {
 	cmd := &cobra.Command{
-		Use:   "allow-adopt-changes NAME",
-		Short: "Let a blocked adoption change existing objects, with a commit",
-		Long:  "Commits allowAdoptChanges: true. In a definition with the field clusters, that is an override for this cluster only.",
-		Args:  requireName("allow-adopt-changes NAME"),
+		Use:     "allow-adopt-changes NAME",
+		Short:   "Let a blocked adoption change existing objects, with a commit",
+		Long:    "Commits allowAdoptChanges: true. In a definition with the field clusters, that is an override for this cluster only.",
+		Example: `  fairlead addon allow-adopt-changes longhorn`,
+		Args:    requireName("allow-adopt-changes NAME"),
 	}
 
 	return c.withAPI(cmd, func(ctx context.Context, api *client.Client, cmd *cobra.Command, args []string) error {
@@ -136,7 +137,13 @@ func inEditor(cmd *cobra.Command, text string, commit func(file string) error) e
 }
 
 func (c commands) revisions() *cobra.Command {
-	cmd := &cobra.Command{Use: "revisions NAME", Short: "List the commits that changed an add-on's definition", Args: requireName("revisions NAME")}
+	cmd := &cobra.Command{
+		Use:     "revisions NAME",
+		Short:   "List the commits that changed an add-on's definition",
+		Example: `  fairlead addon revisions longhorn`,
+		Args:    requireName("revisions NAME"),
+	}
+
 	return c.withAPI(cmd, func(ctx context.Context, api *client.Client, cmd *cobra.Command, args []string) error {
 		revisions, err := api.Revisions(ctx, args[0])
 		if err != nil {

@@ -12,6 +12,7 @@ import (
 
 	"example.com/fairlead/api/client"
 	"example.com/fairlead/cmd/cli"
+	"example.com/fairlead/cmd/cli/explain"
 	"example.com/fairlead/internal/pkg/text"
 )
 
@@ -48,7 +49,7 @@ A second table, on standard error, lists the changes that wait in pull requests,
 		// A proposed install has no add-on yet, so the proposals are a list of their own.
 		proposals, err := api.Proposals(ctx)
 		if err != nil {
-			cmd.PrintErrln("warning:", err)
+			cmd.PrintErrln("warning:", explain.Text(err))
 		}
 
 		all = client.TriageAddons(all, *health)
@@ -104,7 +105,7 @@ func addonCells(a client.Addon) []string {
 		phase = "Deleting"
 	}
 
-	return []string{cell(a.Name), phase, a.Namespace, cell(cmp.Or(a.Version, a.Running)), a.Health, pendingChange(a), waitingFor(a), cell(a.NewerVersion), listMessage(a)}
+	return []string{cell(a.Name), phase, a.Namespace, sourceCell(cmp.Or(a.Version, a.Running)), a.Health, pendingChange(a), waitingFor(a), cell(a.NewerVersion), listMessage(a)}
 }
 
 // listMessage returns the status message, and what keeps the add-on from following the shared definition.
@@ -118,7 +119,7 @@ func listMessage(a client.Addon) string {
 		message = "invalid definition, skipped: " + oneLine(a.Skipped) + "; " + message
 	}
 
-	return strings.TrimSuffix(message, "; ")
+	return cli.ShortCommits(strings.TrimSuffix(message, "; "))
 }
 
 func printProposals(w io.Writer, proposals []client.Proposal) error {
@@ -137,7 +138,7 @@ func pendingChange(a client.Addon) string {
 	if a.Pending == "" || a.Pending == a.Running {
 		return summarizePlan(a.Plan)
 	}
-	return cell(a.Origin(a.Pending).ID) + ": " + summarizePlan(a.Plan)
+	return sourceCell(a.Origin(a.Pending).ID) + ": " + summarizePlan(a.Plan)
 }
 
 func waitingFor(a client.Addon) string {

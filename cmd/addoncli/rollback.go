@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -24,6 +25,9 @@ const (
 	flagDryRun     = "dry-run"
 )
 
+// releaseNumber matches an argument that is too short for an abbreviated commit, and has only digits.
+var releaseNumber = regexp.MustCompile(`^[0-9]{1,6}$`)
+
 // rollbackOptions holds the flags of `rollback`.
 type rollbackOptions struct {
 	commands
@@ -35,7 +39,13 @@ type rollbackOptions struct {
 
 func (c commands) releases() *cobra.Command {
 	o := cli.Text
-	cmd := &cobra.Command{Use: "releases NAME", Short: "List the stored revisions, which can be compared or rolled back to", Args: requireName("releases NAME")}
+	cmd := &cobra.Command{
+		Use:     "releases NAME",
+		Short:   "List the stored revisions, which can be compared or rolled back to",
+		Example: `  fairlead addon releases longhorn`,
+		Args:    requireName("releases NAME"),
+	}
+
 	return c.withOutput(cmd, &o, func(ctx context.Context, api *client.Client, cmd *cobra.Command, args []string) error {
 		a, err := api.Addon(ctx, args[0])
 		if err != nil {
@@ -47,7 +57,7 @@ func (c commands) releases() *cobra.Command {
 		}
 		t := cli.NewTable(cmd.OutOrStdout(), "REVISION", "WHEN", "SOURCE", "OUTCOME", "HEALTHY", "TESTS", "DESCRIPTION")
 		for _, r := range a.Releases {
-			t.Row(strconv.Itoa(r.Number), formatTime(r.At), cell(cmp.Or(r.Version, a.Origin(r.Revision).ID)), r.Outcome, strconv.FormatBool(r.Healthy), cell(r.Tests), cell(describeRelease(r)))
+			t.Row(strconv.Itoa(r.Number), formatTime(r.At), sourceCell(cmp.Or(r.Version, a.Origin(r.Revision).ID)), r.Outcome, strconv.FormatBool(r.Healthy), cell(r.Tests), cell(describeRelease(r)))
 		}
 		err = t.Flush()
 		if len(a.Releases) > 1 {
@@ -72,26 +82,21 @@ func describeRelease(r client.AddonRelease) string {
 func (c commands) rollback() *cobra.Command {
 	r := rollbackOptions{commands: c}
 	cmd := &cobra.Command{
-		Use:   "rollback NAME [--to-revision N | COMMIT]",
+		Use:   "rollback NAME [REVISION | COMMIT]",
 		Short: "Restore a stored release, or an earlier definition in git",
-		Long: `With --to-revision, restores a release that fairlead addon releases lists. The source is not needed.
-The command prints the plan, asks for confirmation on a terminal, runs the rollback hooks and waits.
-The add-on then stays OutOfSync at that revision until its definition changes or someone syncs.
-Objects that the cluster will not take back, such as a grown volume claim, are named and left as they are.
-In a script or with --yes, a plan that could lose data requires --plan, with the hash that --dry-run prints.
+		Long: `Restores the previous healthy release, or the REVISION that fairlead addon releases lists. The command
+prints the plan, asks for confirmation, and waits. The add-on then stays at that release until its
+definition changes or someone syncs.
 
-With COMMIT, restores the definition that fairlead addon revisions lists, with a new commit.
-
-With a list or a pattern in --context, pass only the name. Each cluster returns to its own previous
-healthy release, unless it is rolled back already. The command prints each distinct diff and asks once.`,
-		Example: `  fairlead addon rollback longhorn --to-revision 3
-  fairlead addon rollback longhorn --to-revision 3 --dry-run
+With a COMMIT that fairlead addon revisions lists, it commits that definition again.`,
+		Example: `  fairlead addon rollback longhorn
+  fairlead addon rollback longhorn 3 --dry-run
   fairlead addon rollback longhorn 4f2a9c1
   fairlead addon rollback longhorn --context 'prod-*'`,
 		Args: checkRollback,
 	}
 	f := cmd.Flags()
-	f.IntVar(&r.revision, flagToRevision, 0, "`number` of the stored release to restore")
+	f.IntVar(&r.revision, flagToRevision, 0, "`number` of the stored release to restore, like the argument REVISION")
 	f.StringVar(&r.plan, flagPlan, "", "`hash` of the rollback's plan, which approves that plan without asking")
 	f.BoolVarP(&r.yes, flagYes, "y", false, "approve without asking, unless the plan requires its hash")
 	f.BoolVar(&r.dryRun, flagDryRun, false, "print the plan and change nothing")
@@ -102,32 +107,70 @@ healthy release, unless it is rolled back already. The command prints each disti
 
 func checkRollback(cmd *cobra.Command, args []string) error {
 	several, err := contexts.IsSeveral(cmd.Flags())
+	toCommit := len(args) > 1 && !releaseNumber.MatchString(args[1])
 
-	switch stored := cmd.Flags().Changed(flagToRevision); {
+	switch {
 	case err != nil:
 		return err
-	case several && len(args) > 1:
+	case several && toCommit:
 		return fmt.Errorf("a rollback to a commit takes one context, not %q", contexts.Named(cmd.Flags()))
-	case several:
-		return requireName("rollback NAME")(cmd, args)
-	case stored && len(args) > 1:
-		return fmt.Errorf("pass either --%s or a commit", flagToRevision)
-	case stored:
-		return requireName("rollback NAME --to-revision N")(cmd, args)
-	case cmd.Flags().Changed(flagDryRun):
-		return fmt.Errorf("--%s requires --%s", flagDryRun, flagToRevision)
-	case cmd.Flags().Changed(flagPlan):
-		return fmt.Errorf("--%s requires --%s", flagPlan, flagToRevision)
+	case several && len(args) > 1:
+		return fmt.Errorf("a rollback to a revision takes one context, not %q", contexts.Named(cmd.Flags()))
+	case len(args) > 1 && cmd.Flags().Changed(flagToRevision):
+		return fmt.Errorf("pass either --%s or a commit or revision after the name", flagToRevision)
+	case toCommit && (cmd.Flags().Changed(flagDryRun) || cmd.Flags().Changed(flagPlan)):
+		return fmt.Errorf("a rollback to a commit has no plan; omit --%s and --%s, or name a revision", flagDryRun, flagPlan)
 	}
-	return cli.Needs(2, "name the add-on: fairlead addon rollback NAME --to-revision N, or rollback NAME COMMIT",
-		"name the commit; fairlead addon revisions NAME lists them; or pass --to-revision")(cmd, args)
+
+	return cli.Needs(2, "name the add-on: fairlead addon rollback NAME"+listHint)(cmd, args)
 }
 
 func (r *rollbackOptions) run(ctx context.Context, api *client.Client, cmd *cobra.Command, args []string) error {
 	name := args[0]
-	if len(args) == 2 {
+
+	switch {
+	case len(args) == 2 && releaseNumber.MatchString(args[1]):
+		r.revision, _ = strconv.Atoi(args[1]) // six digits fit
+	case len(args) == 2:
 		return r.restoreDefinition(ctx, api, cmd, name, args[1])
+	case !cmd.Flags().Changed(flagToRevision):
+		return r.restorePrevious(ctx, api, cmd, name)
 	}
+
+	return r.restoreRelease(ctx, api, cmd, name)
+}
+
+// restorePrevious restores the previous healthy release, unless the add-on is rolled back already.
+func (r *rollbackOptions) restorePrevious(ctx context.Context, api *client.Client, cmd *cobra.Command, name string) error {
+	a, err := r.awaitReconciled(ctx, api, name, cmd.PrintErrln)
+	if err != nil {
+		return err
+	}
+
+	target, found := previousRelease(a)
+	isConfirmed := r.yes || r.dryRun || r.plan != ""
+
+	switch {
+	case isRolledBack(a):
+		_, err = fmt.Fprintf(cmd.OutOrStdout(), "add-on %s is already rolled back to revision %d, and stays there; to go back further, name a revision\n", name, target.Number)
+
+		return err
+	case a.Rollback != nil:
+		return fmt.Errorf("the rollback of add-on %s has not succeeded: %s; to retry it: fairlead addon rollback %[1]s %[3]d", name, describePhase(a.Addon), target.Number)
+	case !found:
+		return fmt.Errorf("%w; see fairlead addon releases %s", errNoPreviousRelease, name)
+	case !isConfirmed && !r.terminal(cmd.InOrStdin()):
+		return errCannotPrompt
+	}
+
+	r.revision = target.Number
+	cmd.PrintErrln(describeReturn(a, target))
+
+	return r.restoreRelease(ctx, api, cmd, name)
+}
+
+// restoreRelease restores the release with the number r.revision.
+func (r *rollbackOptions) restoreRelease(ctx context.Context, api *client.Client, cmd *cobra.Command, name string) error {
 	current, err := api.PlanRollback(ctx, name, r.revision)
 	if leftNoRequest(err) {
 		return err

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"example.com/fairlead/api/client"
+	"example.com/fairlead/cmd/cli/explain"
 	"example.com/fairlead/cmd/contexts"
 )
 
@@ -69,7 +70,7 @@ func (r *clusterRollback) request(ctx context.Context, a client.AddonDetails) (c
 
 	target, found := previousRelease(a)
 	if !found {
-		return client.Plan{}, errors.New("cannot roll back: no earlier release was healthy")
+		return client.Plan{}, errNoPreviousRelease
 	}
 
 	r.revision = target.Number
@@ -85,7 +86,7 @@ func (r *clusterRollback) request(ctx context.Context, a client.AddonDetails) (c
 		return client.Plan{}, err
 	}
 
-	r.cluster.Warn(oneLine(fmt.Sprintf("from %s back to revision %d, %s", a.Version, r.revision, cmp.Or(target.Version, target.Revision))))
+	r.cluster.Warn(describeReturn(a, target))
 
 	return api.Plan(ctx, a.Name)
 }
@@ -119,26 +120,7 @@ func (r *clusterRollback) withdraw(ctx context.Context, name string) {
 	}
 
 	if err := r.cluster.API.CancelRollback(ctx, name); err != nil {
-		r.cluster.Warn("warning: the add-on does not sync its source while it has the rollback request: " + oneLine(err.Error()))
+		r.cluster.Warn("warning: the add-on does not sync its source while it has the rollback request: " + oneLine(explain.Text(err)))
 		r.cluster.Err = cmp.Or(r.cluster.Err, err)
 	}
-}
-
-// previousRelease returns the newest healthy release before the one that runs, or that a sync is applying.
-func previousRelease(a client.AddonDetails) (client.AddonRelease, bool) {
-	for i, release := range slices.Backward(a.Releases) {
-		// A sync has no release until it ends.
-		isCurrent := i == len(a.Releases)-1 && a.Sync == nil
-
-		if release.Healthy && !isCurrent {
-			return release, true
-		}
-	}
-
-	return client.AddonRelease{}, false
-}
-
-// isRolledBack reports whether a rollback of the add-on has succeeded, and still holds.
-func isRolledBack(a client.AddonDetails) bool {
-	return a.Rollback != nil && a.Sync == nil && (a.Rollback.Automatic || a.Rollback.Reason == "")
 }

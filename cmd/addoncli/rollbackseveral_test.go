@@ -113,6 +113,6 @@ func TestRollbackOfSeveralClustersRefusesWhatDiffersBetweenThem(t *testing.T) {
 	s.mustFail("--to-revision takes one context", "rollback", "demo", "--context", "prod-*", "--to-revision", "1")
 	s.mustFail("--plan takes one context", "rollback", "demo", "--context", "prod-*", "--plan", planHash)
 	s.mustFail("a rollback to a commit takes one context", "rollback", "demo", "4f2a9c1", "--context", "prod-*")
-	s.mustFail("name the commit", "rollback", "demo", "--context", "prod-a")
+	s.mustFail("a rollback to a revision takes one context", "rollback", "demo", "3", "--context", "prod-*")
 	wantApproved(t, shells)
 }

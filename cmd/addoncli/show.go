@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"example.com/fairlead/api/client"
+	"example.com/fairlead/cmd/cli"
 	"example.com/fairlead/internal/pkg/text"
 )
 
@@ -18,6 +19,9 @@ const healthy = "Healthy"
 func cell(s string) string {
 	return text.Shorten(text.Printable(strings.Join(strings.Fields(s), " ")), maxCell)
 }
+
+// sourceCell is cell for a text that may have commits.
+func sourceCell(s string) string { return cell(cli.ShortCommits(s)) }
 
 // summarizePlan summarizes the pending plan, or returns "" if there is none.
 func summarizePlan(c client.AddonCounts) string {

@@ -163,12 +163,12 @@ func TestTablesNameTheCommitThatChangedTheAddon(t *testing.T) {
 		a.Status.Releases = []addons.ReleaseRecord{{Number: 1, Revision: "storage-1.2.3"}, {Number: 2, Revision: tip, Commit: change, Outcome: addons.OutcomeSucceeded}}
 		a.Status.History = []addons.HistoryEntry{{Revision: "storage-1.2.3", Commit: later}, {Revision: tip, Commit: change}, {Revision: tip, Commit: later}}
 	}))
-	if got := s.mustRun("list"); !strings.Contains(got, change) || strings.Contains(got, tip) {
-		t.Errorf("list printed\n%s\nwant %s instead of %s", got, change, tip)
+	if got := s.mustRun("list"); !strings.Contains(got, "match "+change[:7]+"\n") || strings.Contains(got, change[:8]) || strings.Contains(got, tip[:7]) {
+		t.Errorf("list printed\n%s\nwant %s instead of %s", got, change[:7], tip[:7])
 	}
 	for _, command := range []string{"history", "releases"} {
-		if got := s.mustRun(command, "demo"); !strings.Contains(got, change) || !strings.Contains(got, "storage-1.2.3") || strings.Contains(got, tip) {
-			t.Errorf("%s printed\n%s\nwant the chart version, and %s instead of %s", command, got, change, tip)
+		if got := s.mustRun(command, "demo"); !strings.Contains(got, change[:7]) || strings.Contains(got, change[:8]) || !strings.Contains(got, "storage-1.2.3") || strings.Contains(got, tip[:7]) {
+			t.Errorf("%s printed\n%s\nwant the chart version, and %s instead of %s", command, got, change[:7], tip[:7])
 		}
 		if got := s.mustRun(command, "demo", "-o", "json"); !strings.Contains(got, tip) {
 			t.Errorf("%s -o json printed\n%s\nwant the revision %s", command, got, tip)

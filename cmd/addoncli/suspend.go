@@ -16,10 +16,11 @@ var ErrPausedLocally = errors.New("paused in this cluster only")
 
 func (c commands) suspend() *cobra.Command {
 	cmd := &cobra.Command{
-		Use:   "suspend NAME",
-		Short: "Stop syncing an add-on, with a commit or in this cluster only",
-		Long:  "Commits suspend: true. If that fails, pauses the add-on in this cluster only, and exits with 4.",
-		Args:  requireName("suspend NAME"),
+		Use:     "suspend NAME",
+		Short:   "Stop syncing an add-on, with a commit or in this cluster only",
+		Example: `  fairlead addon suspend longhorn`,
+		Long:    "Commits suspend: true. If that fails, pauses the add-on in this cluster only, and exits with 4.",
+		Args:    requireName("suspend NAME"),
 	}
 	local := cmd.Flags().Bool("local", false, "pause it in this cluster only, without a commit")
 	yes := cmd.Flags().BoolP(flagYes, "y", false, "skip the confirmation prompt on a terminal")
@@ -64,7 +65,12 @@ func (c commands) suspend() *cobra.Command {
 }
 
 func (c commands) resume() *cobra.Command {
-	cmd := &cobra.Command{Use: "resume NAME", Short: "Undo suspend, in this cluster and in git", Args: requireName("resume NAME")}
+	cmd := &cobra.Command{
+		Use:     "resume NAME",
+		Short:   "Undo suspend, in this cluster and in git",
+		Example: `  fairlead addon resume longhorn`,
+		Args:    requireName("resume NAME"),
+	}
 	local := cmd.Flags().Bool("local", false, "only end the pause in this cluster, even one that kubectl set")
 
 	return c.withAPI(cmd, func(ctx context.Context, api *client.Client, cmd *cobra.Command, args []string) error {

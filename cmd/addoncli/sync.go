@@ -45,29 +45,10 @@ func (c commands) sync() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "sync (NAME | --installs)",
 		Short: "Read git and sync an add-on, or approve its pending plan",
-		Long: `Without --plan, the command first reads the add-on's definition and source from git. An automatic
-add-on applies what it finds, and a failed add-on or failed tests are retried.
-If a plan then waits for approval, the command shows it and asks on a terminal. In a script or with
---yes, it approves only the plan that was waiting already, and not one that could lose data, includes
-a rejected change, or applies what a rollback undid. For any other, it prints the hash and fails.
-
---plan approves the plan with that hash, or with its first 8 characters or more. Only that plan is
-applied. If the cluster has changed since it was computed, a new plan needs approval.
-If a newer change waits for a running sync, the command waits for that change's plan.
-The command fails if the approved plan still waits for a dependency.
-
-With --wait, the command prints progress and succeeds only if the release becomes healthy in time and
-passes any tests, or if the plan must wait for a window or the end of a freeze. --wait-for-writes
-ends as soon as the add-on is Synced. Either wait outlasts a restart of the API.
-
-With a list or a pattern in --context, it prints each distinct diff, asks once, and approves only
-the plans that wait for nothing but an approval, so it never skips a soak. For each other cluster,
-it says why not.
-
---installs lists each add-on whose first install asks because no followed cluster has tested it,
-asks once, and approves those plans. It reads no git, and skips no soak. An add-on has no plan until
-its dependencies are installed; with --wait, the command then repeats for it. It names those that are left.`,
-		Example: `  fairlead addon diff longhorn
+		Long: `Reads the add-on's definition and source from git. An automatic add-on applies what it finds.
+If a plan waits for approval, the command shows it and asks. In a script or with --yes, a risky plan
+needs --plan with its hash.`,
+		Example: `  fairlead addon sync longhorn
   fairlead addon sync longhorn --plan "$(fairlead addon diff longhorn -o json | jq -r .hash)" --wait
   fairlead addon sync longhorn --wait --timeout 10m
   fairlead addon sync longhorn --context 'prod-*' --wait

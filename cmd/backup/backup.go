@@ -15,6 +15,7 @@ import (
 
 	apiclient "example.com/fairlead/api/client"
 	"example.com/fairlead/cmd/cli"
+	"example.com/fairlead/cmd/cli/explain"
 	"example.com/fairlead/cmd/contexts"
 	"example.com/fairlead/internal/pkg/kube"
 )
@@ -158,7 +159,7 @@ func (o *backupOptions) run(cmd *cobra.Command, path string) error {
 	cooldowns := proxyCount(len(f.Cooldowns))
 	if err != nil {
 		cooldowns = "not saved"
-		cmd.PrintErrln("warning: the backup has no cooldowns:", err)
+		cmd.PrintErrln("warning: the backup has no cooldowns:", explain.Text(err))
 	}
 	bans := o.addBans(cmd, f)
 	records := o.addRecords(cmd, c, f)

@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	apiclient "example.com/fairlead/api/client"
+	"example.com/fairlead/cmd/cli/explain"
 )
 
 // addBans adds the banned addresses to a backup, and describes them. A failure is a warning.
@@ -16,7 +17,7 @@ func (o *backupOptions) addBans(cmd *cobra.Command, f *file) string {
 		return err
 	})
 	if err != nil {
-		cmd.PrintErrln("warning: the backup has no banned addresses:", err)
+		cmd.PrintErrln("warning: the backup has no banned addresses:", explain.Text(err))
 		return "not saved"
 	}
 	return fmt.Sprint(len(f.Bans))

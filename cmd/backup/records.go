@@ -11,6 +11,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	apiclient "example.com/fairlead/api/client"
+	"example.com/fairlead/cmd/cli/explain"
 	"example.com/fairlead/internal/status/timeline"
 )
 
@@ -20,7 +21,7 @@ func (o *backupOptions) addRecords(cmd *cobra.Command, c client.Client, f *file)
 	var err error
 	f.Timeline, err = timeline.Export(cmd.Context(), c, f.SystemNamespace)
 	if err != nil {
-		cmd.PrintErrln("warning: the backup's timeline is incomplete:", err)
+		cmd.PrintErrln("warning: the backup's timeline is incomplete:", explain.Text(err))
 	}
 	err = o.withAPI(cmd, func(ctx context.Context, api *apiclient.Client) (err error) {
 		f.Usage, err = api.ExportUsage(ctx)
@@ -29,7 +30,7 @@ func (o *backupOptions) addRecords(cmd *cobra.Command, c client.Client, f *file)
 	usage := fmt.Sprint(len(f.Usage))
 	if err != nil {
 		usage = "not saved"
-		cmd.PrintErrln("warning: the backup has no usage:", err)
+		cmd.PrintErrln("warning: the backup has no usage:", explain.Text(err))
 	}
 	return fmt.Sprintf("timeline entries: %d; usage totals: %s", f.timelineEntries(), usage)
 }

@@ -18,6 +18,7 @@ import (
 
 	apiclient "example.com/fairlead/api/client"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
+	"example.com/fairlead/cmd/cli/explain"
 	"example.com/fairlead/internal/addons/storage"
 	"example.com/fairlead/internal/pkg/fileutil"
 	"example.com/fairlead/internal/pkg/kube"
@@ -186,7 +187,7 @@ func (o *restoreOptions) announce(cmd *cobra.Command, p *plan) {
 			return err
 		})
 		if err != nil {
-			p.warn("%s cannot be restored: %v\n%s", strings.Join(parts, " and "), err, remedyAPI)
+			p.warn("%s cannot be restored: %v\n%s", strings.Join(parts, " and "), explain.Text(err), remedyAPI)
 		}
 	}
 	for _, warning := range p.warnings {

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net/http"
+	"net/url"
 	"os"
 	"strconv"
 	"sync"
@@ -155,6 +156,12 @@ func (c *Connection) client(cmd *cobra.Command) (*client.Client, error) {
 		if c.Retrying != nil {
 			c.Retrying(pause)
 		}
+
+		// The route of the request does not help.
+		if request, ok := errors.AsType[*url.Error](err); ok {
+			err = request.Err
+		}
+
 		if c.outage.shouldReport(pause) {
 			warn("fairlead: the API at", c.URL, "is unavailable; retrying until", until.Format(time.TimeOnly)+":", err)
 		}

@@ -7,9 +7,11 @@ import (
 	"io/fs"
 	"net"
 	"net/url"
+	"strings"
 	"syscall"
 
 	"example.com/fairlead/api/client"
+	"example.com/fairlead/cmd/cli/explain"
 	"example.com/fairlead/cmd/contexts"
 )
 
@@ -21,20 +23,29 @@ func (c *Connection) Explain(err error) error {
 	case c.selected != nil: // the remedies below name flags that a context refuses
 		return c.selected.Explain(err)
 	case errors.Is(err, syscall.ECONNREFUSED):
-		return fmt.Errorf("nothing listens at %s; %s: %w", c.URL, c.howToReach(), err)
+		return explain.WithRemedy(err, fmt.Sprintf("nothing listens at %s; %s", c.URL, c.howToReach()))
+	case c.isUnknownHost(err):
+		return explain.WithRemedy(err, fmt.Sprintf("cannot resolve the host of %s; check --%s", c.URL, flagURL))
 	case errors.Is(err, client.ErrUnauthorized) && c.TokenFile == "":
-		return fmt.Errorf("%s requires a token; set --%s (`fairlead dev` writes one to %s); with the chart, %s; "+
-			"on the machine of `fairlead server`, use sudo: %w", c.URL, flagTokenFile, DefaultTokenFile, cmp.Or(c.offerContext(), "see `helm get notes`"), err)
+		return explain.WithRemedy(err, fmt.Sprintf("%s requires a token; set --%s (`fairlead dev` writes one to %s); with the chart, %s; "+
+			"on the machine of `fairlead server`, use sudo", c.URL, flagTokenFile, DefaultTokenFile, cmp.Or(c.offerContext(), "see `helm get notes`")))
 	case errors.Is(err, client.ErrUnauthorized) && c.offerContext() != "":
-		return fmt.Errorf("%s rejected the token in %s; check --%s; with the chart, %s: %w", c.URL, c.TokenFile, flagTokenFile, c.offerContext(), err)
+		return explain.WithRemedy(err, fmt.Sprintf("%s rejected the token in %s; check --%s; with the chart, %s", c.URL, c.TokenFile, flagTokenFile, c.offerContext()))
 	case errors.Is(err, client.ErrUnauthorized):
-		return fmt.Errorf("%s rejected the token in %s; check --%s: %w", c.URL, c.TokenFile, flagTokenFile, err)
+		return explain.WithRemedy(err, fmt.Sprintf("%s rejected the token in %s; check --%s", c.URL, c.TokenFile, flagTokenFile))
 	case errors.Is(err, client.ErrForbidden):
-		return fmt.Errorf("the token in %s lacks the required scope or namespace; check --%s: %w", c.TokenFile, flagTokenFile, err)
+		return fmt.Errorf("%w; the token in %s lacks the required scope or namespace, so check --%s", err, c.TokenFile, flagTokenFile)
 	case errors.Is(err, fs.ErrNotExist) && c.TokenFile != "":
 		return fmt.Errorf("%w; check --%s", err, flagTokenFile)
 	}
 	return err
+}
+
+// isUnknownHost reports whether err says that the host of the API has no address.
+func (c *Connection) isUnknownHost(err error) bool {
+	lookup, failed := errors.AsType[*net.DNSError](err)
+
+	return failed && strings.Contains(c.URL, lookup.Name)
 }
 
 // offerContext returns the advice to pass --context, or "" if the user has chosen an address. At the default one, nothing

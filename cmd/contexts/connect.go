@@ -10,8 +10,10 @@ import (
 	"net/http"
 	"net/url"
 	"os"
+	"syscall"
 
 	"example.com/fairlead/api/client"
+	"example.com/fairlead/cmd/cli/explain"
 	"example.com/fairlead/internal/pkg/plaintext"
 )
 
@@ -49,6 +51,8 @@ func (c *Context) Explain(err error) error {
 	isRefused := errors.Is(err, client.ErrUnauthorized) || errors.Is(err, client.ErrForbidden)
 
 	switch {
+	case c.remedy(err) != "":
+		return fmt.Errorf("context %s: %w", c.Name, explain.WithRemedy(err, c.remedy(err)))
 	case isRefused && c.Kube == nil:
 		return fmt.Errorf("context %s: %w; check the token in %s", c.Name, err, c.TokenFile)
 	case errors.Is(err, client.ErrForbidden):
@@ -58,6 +62,21 @@ func (c *Context) Explain(err error) error {
 	}
 
 	return err
+}
+
+// remedy returns the sentence for a stored context whose URL or token is wrong, and "" for any other error.
+func (c *Context) remedy(err error) string {
+	_, isRequest := errors.AsType[*url.Error](err)
+
+	switch {
+	case c.Kube != nil:
+	case errors.Is(err, client.ErrUnauthorized):
+		return fmt.Sprintf("%s rejected the token; check the token in %s", c.URL, c.TokenFile)
+	case isRequest && errors.Is(err, syscall.ECONNREFUSED):
+		return fmt.Sprintf("nothing listens at %s; start Fairlead there, or correct the URL with `fairlead context add`", c.URL)
+	}
+
+	return ""
 }
 
 // ping returns an error unless the API responds, with any status. It leaves a connection open for the next request.

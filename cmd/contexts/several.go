@@ -10,9 +10,11 @@ import (
 	"sync"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 	"golang.org/x/term"
 
 	"example.com/fairlead/api/client"
+	"example.com/fairlead/cmd/cli/explain"
 	"example.com/fairlead/internal/pkg/text"
 )
 
@@ -27,6 +29,8 @@ type Cluster struct {
 	// Err is the cluster's first failure.
 	Err error
 
+	// flags are the command's. They decide how Err is worded.
+	flags *pflag.FlagSet
 	// signIn is nil unless the context has a credential plugin.
 	signIn func() error
 	route  route
@@ -127,7 +131,14 @@ func (c *Cluster) Row() Row {
 		return Row{Cluster: c.Name}
 	}
 
-	return Row{Cluster: c.Name, Error: text.Printable(strings.Join(strings.Fields(c.Err.Error()), " "))}
+	err := c.Err
+	if remedy := c.remedy(err); remedy != "" {
+		err = explain.WithRemedy(err, remedy)
+	}
+
+	message := explain.For(c.flags, err).Error()
+
+	return Row{Cluster: c.Name, Error: text.Printable(strings.Join(strings.Fields(message), " "))}
 }
 
 func newClusters(cmd *cobra.Command, selected []Context, users *signIns) (clusters []*Cluster) {
@@ -137,7 +148,7 @@ func newClusters(cmd *cobra.Command, selected []Context, users *signIns) (cluste
 	)
 
 	for _, named := range selected {
-		c := &Cluster{Context: named, reached: make(chan struct{}), operated: &operated, Warn: func(words ...any) {
+		c := &Cluster{Context: named, flags: cmd.Flags(), reached: make(chan struct{}), operated: &operated, Warn: func(words ...any) {
 			printing.Lock()
 			defer printing.Unlock()
 

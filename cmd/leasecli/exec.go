@@ -11,6 +11,7 @@ import (
 
 	"example.com/fairlead/api/client"
 	"example.com/fairlead/cmd/cli"
+	"example.com/fairlead/cmd/cli/explain"
 	"example.com/fairlead/cmd/contexts"
 )
 
@@ -86,7 +87,7 @@ func (e *execOptions) run(ctx context.Context, api *client.Client, cmd *cobra.Co
 	release, cancel := context.WithTimeout(context.WithoutCancel(ctx), releaseTimeout)
 	defer cancel()
 	if err := lease.Close(release); err != nil {
-		cmd.PrintErrln("fairlead:", e.Explain(err))
+		cmd.PrintErrln("fairlead:", explain.Text(e.Explain(err)))
 	}
 	if code != 0 {
 		return &Ended{code}
@@ -110,7 +111,7 @@ func (e *execOptions) renewInBackground(cmd *cobra.Command, lease *client.Lease)
 			return nil
 		})(cmd, nil)
 		if err != nil {
-			cmd.PrintErrln("fairlead: cannot renew the lease:", err)
+			cmd.PrintErrln("fairlead: cannot renew the lease:", explain.Text(err))
 		}
 	})
 

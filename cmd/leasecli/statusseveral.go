@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -16,8 +15,6 @@ import (
 	"example.com/fairlead/cmd/contexts"
 	"example.com/fairlead/internal/pkg/text"
 )
-
-var longCommit = regexp.MustCompile(`\b([0-9a-f]{7})[0-9a-f]{33}\b`)
 
 // clusterStatus is one cluster in the output of `fairlead status` for several.
 type clusterStatus struct {
@@ -126,7 +123,7 @@ func printAddonStates(t cli.Table, statuses []clusterStatus) {
 }
 
 // brief abbreviates the commit IDs in an untrusted text, and puts it on one line.
-func brief(s string) string { return longCommit.ReplaceAllString(text.Line(s), "$1") }
+func brief(s string) string { return cli.ShortCommits(text.Line(s)) }
 
 // state agrees with --check and --strict, except that it also warns of an unreachable followed cluster.
 func (s clusterStatus) state() string {

@@ -55,22 +55,11 @@ func importCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "import NAME FILE|LINK",
 		Short: "Create or update a ProxyPool from a list of proxies",
-		Long: `Stores the list in a Secret, creates or updates the ProxyPool, and waits until every
-proxy has been probed. Importing again replaces the list: proxies that it no longer
-contains are drained and removed. The command first prints how many those are. Before it
-removes more than 30 % of the pool, it asks at a terminal, and needs --yes in a script.
---add retains them.
+		Long: `Stores the list in a Secret, creates or updates the ProxyPool, and waits until every proxy has
+been probed. Importing again replaces the list, unless you pass --add.
 
-FILE, or - for standard input, has one proxy per line (host:port,
-host:port:user:password, user:password@host:port or a URL), or is a CSV or JSON
-file. Invalid lines are reported and skipped. Only well-known columns, such as country,
-and those that --format names become attributes.
-
-LINK is a vendor's http or https download link. It is stored in the Secret, and the pool
-downloads its list from there every --refresh.
-
-With a link, a stored context, --api-url or --token-file, or with $FAIRLEAD_API_URL and no
-kubeconfig, the command imports through the HTTP API.`,
+FILE, or - for standard input, has one proxy per line, or is a CSV or JSON file. LINK is a vendor's
+download link.`,
 		Example: `  fairlead pool import vendor proxies.txt --dry-run
   fairlead pool import vendor proxies.csv --attribute kind=residential --max-leases 50
   fairlead pool import vendor extra.txt --add

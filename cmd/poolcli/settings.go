@@ -13,6 +13,7 @@ import (
 
 	"example.com/fairlead/api/client"
 	"example.com/fairlead/cmd/cli"
+	"example.com/fairlead/cmd/cli/explain"
 )
 
 // none removes a setting. An empty value does not, because it is usually an unset shell variable.
@@ -42,7 +43,7 @@ fairlead pool ls shows their progress. For a vendor's proxies, use fairlead pool
 
 			// An import with a kubeconfig writes to default, and the chart's API to its own namespace.
 			if _, _, err := cli.ResolvePool(ctx, api, created.Name); err != nil {
-				cmd.PrintErrln("Warning:", err)
+				cmd.PrintErrln("Warning:", explain.Text(err))
 			}
 
 			return printSettings(cmd, created, "is created", howToCrawl(created.Namespace, created.Name)+"\n")
@@ -50,6 +51,8 @@ fairlead pool ls shows their progress. For a vendor's proxies, use fairlead pool
 	}
 	c.addFlags(cmd)
 	addSettingFlags(cmd.Flags(), &pool.PoolSettings)
+	_ = cmd.MarkFlagRequired("provider") // fails only for an unknown flag
+
 	return cmd
 }
 
@@ -86,7 +89,7 @@ setting. A pool that git, Helm or another tool manages must be changed there.`,
 }
 
 func addSettingFlags(f *pflag.FlagSet, s *client.PoolSettings) {
-	f.Func("provider", "`name` of the provider that runs the proxies", setText(&s.Provider))
+	f.Func("provider", "`name` of the provider that runs the proxies; fairlead provider ls lists them", setText(&s.Provider))
 	f.Func("replicas", "fixed `number` of proxies; ends autoscaling", setNumber(&s.Replicas))
 	f.Func("min", "`number` of proxies while the pool is idle; starts autoscaling (default 0)", setNumber(&s.Min))
 	f.Func("max", "largest `number` of proxies; starts autoscaling (default: the current size)", setNumber(&s.Max))

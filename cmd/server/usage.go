@@ -5,6 +5,8 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"example.com/fairlead/cmd/cli"
 )
 
 // commonFlags are those that docs/operations/server.md uses, in the order of the help.
@@ -13,7 +15,7 @@ var commonFlags = []string{
 	"console-url", "state-dir", "keep-backups", "temporal-max-size", "access-log",
 }
 
-// printUsage is cobra's usage, with the common flags before the dozens of others.
+// printUsage prints the end of the help, with the common flags before the dozens of others.
 func printUsage(cmd *cobra.Command) error {
 	var common, other pflag.FlagSet
 	for _, name := range commonFlags {
@@ -24,7 +26,8 @@ func printUsage(cmd *cobra.Command) error {
 			other.AddFlag(f)
 		}
 	})
-	_, err := fmt.Fprintf(cmd.OutOrStderr(), "Usage:\n  %s\n\nExamples:\n%s\n\nCommon Flags:\n%s\nOther Flags:\n%s\nGlobal Flags:\n%s",
-		cmd.UseLine(), cmd.Example, common.FlagUsages(), other.FlagUsages(), cmd.InheritedFlags().FlagUsages())
+	_, err := fmt.Fprintf(cmd.OutOrStderr(), "\nCommon Flags:\n%s\nOther Flags:\n%s\nGlobal Flags:\n%s",
+		cli.FlagUsages(&common), cli.FlagUsages(&other), cli.FlagUsages(cmd.InheritedFlags()))
+
 	return err
 }

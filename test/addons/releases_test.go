@@ -91,7 +91,7 @@ func refusesUninstallWithoutInventory(o operator) {
 	s := o.install(o.chart("tested", "{v: a, test: ok}"))
 	o.must(o.client.Delete(o.Context(), &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: "fairlead-system", Name: "addon-set-" + s.Sets.Inventory + "-0"}}))
 	out, err := o.try("uninstall", o.name, "--yes")
-	o.contains(fmt.Sprint(out, err), "no_inventory", "exit status 1")
+	o.contains(fmt.Sprint(out, err), "the list of its objects is lost", "exit status 1")
 	o.wantEqual("the deletion timestamp", o.field(addonKind, o.name, "metadata", "deletionTimestamp"), "absent")
 	o.wantEqual("the Addon", o.field(addonKind, o.name, "metadata", "name"), o.name)
 }

@@ -6,6 +6,8 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	fairlead "example.com/fairlead/cmd"
 )
 
 // cliPage documents root and its visible subcommands.
@@ -17,19 +19,20 @@ func cliPage(root *cobra.Command) string {
 // under the command that declares it.
 func commandSection(cmd *cobra.Command) string {
 	page := "\n## " + cmd.CommandPath() + "\n\n"
+	page += "Usage: " + code(cmd.UseLine()) + "\n"
+	page += "\n```sh" + strings.ReplaceAll("\n"+cmd.Example, "\n  ", "\n") + "\n```\n\n"
+
 	if cmd.Long == "" {
 		page += prose(cmd.Short) + ".\n"
 	} else {
 		page += "```text\n" + strings.TrimSpace(cmd.Long) + "\n```\n" // a code block preserves the terminal layout
 	}
-	if cmd.Runnable() {
-		page += "\nUsage: " + code(cmd.UseLine()) + "\n"
-	}
+
+	rules := cmd.Annotations[fairlead.AnnotationRules]
+	page += "\nRules: [" + rules + "](../" + rules + ")\n"
+
 	if len(cmd.Aliases) > 0 {
 		page += "\nAliases: " + code(strings.Join(cmd.Aliases, "`, `")) + "\n"
-	}
-	if cmd.Example != "" {
-		page += "\n```sh" + strings.ReplaceAll("\n"+cmd.Example, "\n  ", "\n") + "\n```\n"
 	}
 	page += flagTable("Flag", cmd.LocalNonPersistentFlags())
 	page += flagTable("Flag (also for subcommands)", cmd.PersistentFlags())

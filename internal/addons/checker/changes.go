@@ -91,7 +91,7 @@ func (c change) what() string {
 // changes returns the add-ons that differ, sorted by name. It adds warnings to the current add-ons.
 func changes(ctx context.Context, previous, current *tree) (all []change) {
 	names := map[string]bool{}
-	for _, a := range slices.Concat(previous.addons, current.addons) {
+	for _, a := range slices.Concat(previous.reportedAddons(), current.reportedAddons()) {
 		names[a.Name] = true
 	}
 	for _, name := range slices.Sorted(maps.Keys(names)) {

@@ -11,7 +11,9 @@ import (
 	"io/fs"
 	"os"
 	"os/exec"
+	"path"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	gogit "github.com/go-git/go-git/v5"
@@ -27,7 +29,8 @@ import (
 
 // Check is one run of the command.
 type Check struct {
-	// Dir holds the definitions. Repo is the working copy that contains the add-ons' source folders, or empty.
+	// Dir holds the definitions, or is the file of one. Repo is the working copy that contains the add-ons' source
+	// folders, or empty.
 	Dir, Repo string
 	Recursive bool
 	// Against is the git revision to compare with, or empty.
@@ -42,6 +45,9 @@ type Check struct {
 	// KubeVersion and APIVersions are the flags. The version replaces that of a cluster's entry, and the APIs add to its.
 	KubeVersion string
 	APIVersions []string
+
+	// only is the name of the one file in Dir to report on, or empty.
+	only string
 }
 
 // The states of a line in the report.
@@ -82,6 +88,17 @@ func (l line) String() string {
 
 // Run prints a report. It fails if a definition in Dir is invalid or does not render.
 func (c *Check) Run(ctx context.Context, w io.Writer) error {
+	info, err := os.Stat(c.Dir)
+	if err != nil {
+		return err
+	}
+
+	// A file is checked with its folder, because the others there may supply its dependencies and ConfigMaps.
+	if !info.IsDir() {
+		c.only = filepath.Base(c.Dir)
+		c.Dir = filepath.Dir(c.Dir)
+	}
+
 	current, err := c.workingCopy()
 	if err != nil {
 		return err
@@ -129,9 +146,24 @@ func (c *Check) check(ctx context.Context, previous, current *version) (*result,
 	return c.compare(ctx, before, c.newTree(current, current.definitions)), nil
 }
 
+// reports reports whether the output covers the file at a path of the definitions.
+func (c *Check) reports(definitions *checkout.Checkout, file string) bool {
+	return c.only == "" || file == path.Join(definitions.Folder, c.only)
+}
+
+// reported returns the files that the output covers.
+func (c *Check) reported(definitions *checkout.Checkout) []checkout.File {
+	return slices.DeleteFunc(slices.Clone(definitions.Files), func(f checkout.File) bool { return !c.reports(definitions, f.Path) })
+}
+
+// reportedAddons returns the add-ons that the output covers.
+func (t *tree) reportedAddons() []*addon {
+	return slices.DeleteFunc(slices.Clone(t.addons), func(a *addon) bool { return !t.reports(t.definitions, a.Path) })
+}
+
 // definitionWarnings returns the warnings that concern a file as written, and so appear once for all clusters.
 func (c *Check) definitionWarnings(v *version) (lines []line) {
-	for _, f := range v.definitions.Files {
+	for _, f := range c.reported(v.definitions) {
 		if f.Template == nil {
 			continue
 		}
@@ -211,16 +243,12 @@ func (t *tree) checkHealthChecks() {
 }
 
 func (c *Check) workingCopy() (*version, error) {
-	if info, err := os.Stat(c.Dir); err != nil {
-		return nil, err
-	} else if !info.IsDir() {
-		return nil, fmt.Errorf("%s is not a folder; to check one file, use fairlead addon render -f", c.Dir)
-	}
-
 	definitions, err := checkout.Read(os.DirFS(c.Dir), c.layout(".", c.Dir))
 	switch {
 	case err != nil:
 		return nil, fmt.Errorf("read %s: %w", c.Dir, err)
+	case c.only != "" && len(c.reported(definitions)) == 0:
+		return nil, fmt.Errorf("%s is not a definition that a GitSync would read; name an add-on's YAML file, or its folder", filepath.Join(c.Dir, c.only))
 	case len(definitions.Files) > 0:
 	case len(definitions.Unread) > 0:
 		return nil, fmt.Errorf("%s has no definition that a GitSync would read: %s: %s", c.Dir, definitions.Unread[0].Path, definitions.Unread[0].Reason)
@@ -324,11 +352,11 @@ func expand(ctx context.Context, repo *gogit.Repository, dir, revision string) p
 
 // report returns one line per definition, followed by its warnings.
 func (c *Check) report(t *tree, changed []change) *result {
-	r := &result{definitions: len(t.addons), against: c.Against, changes: changed}
+	r := &result{definitions: len(t.reportedAddons()), against: c.Against, changes: changed}
 	add := func(state, format string, args ...any) {
 		r.report = append(r.report, line{state, fmt.Sprintf(format, args...)})
 	}
-	for _, a := range t.addons {
+	for _, a := range t.reportedAddons() {
 		file := filepath.Join(c.Dir, a.Path)
 		r.files = append(r.files, a.Path)
 
@@ -355,7 +383,9 @@ func (c *Check) report(t *tree, changed []change) *result {
 	}
 
 	for _, unread := range t.definitions.Unread {
-		add(stateWarning, "%s is not read: %s", filepath.Join(c.Dir, unread.Path), unread.Reason)
+		if c.only == "" {
+			add(stateWarning, "%s is not read: %s", filepath.Join(c.Dir, unread.Path), unread.Reason)
+		}
 	}
 	return r
 }

@@ -162,7 +162,7 @@ func (c *Check) treeFor(v *version, cluster string, renders *renders, other *tre
 
 // overridden returns an entry for each add-on that is unchanged only because of an override.
 func (t *tree) overridden(previous *tree, changed []change) (all []change) {
-	for _, a := range t.addons {
+	for _, a := range t.reportedAddons() {
 		old := previous.find(a.Name)
 		if a.Err != nil || old == nil || old.Err != nil || slices.ContainsFunc(changed, func(c change) bool { return c.name == a.Name }) {
 			continue

@@ -85,7 +85,7 @@ func (s *summary) addNew(t *tree, r *result) {
 	s.add(t.cluster, r)
 
 	var names []string
-	for _, a := range t.addons {
+	for _, a := range t.reportedAddons() {
 		names = append(names, a.Name)
 	}
 
@@ -98,7 +98,7 @@ func (s *summary) addNew(t *tree, r *result) {
 func (s *summary) addInvalid(cluster string, err error) {
 	s.lines.add(err.Error(), line{stateError, fmt.Sprintf("cluster %s is invalid, and so are the definitions there:\n%v", cmp.Or(cluster, "without a name"), err)})
 
-	for _, f := range s.current.definitions.Files {
+	for _, f := range s.reported(s.current.definitions) {
 		if f.NeedsCluster() {
 			s.failed.Insert(f.Path)
 			s.selected.Insert(f.Path)
@@ -115,7 +115,7 @@ func (s *summary) warnRetired(before, after *definition.Clusters) {
 }
 
 func (s *summary) result(ctx context.Context) *result {
-	r := &result{definitions: len(s.current.definitions.Files), failed: len(s.failed), against: s.Against}
+	r := &result{definitions: len(s.reported(s.current.definitions)), failed: len(s.failed), against: s.Against}
 
 	for _, g := range s.lines.all {
 		l := g.item
@@ -127,7 +127,7 @@ func (s *summary) result(ctx context.Context) *result {
 		r.report = append(r.report, l)
 	}
 
-	for _, f := range s.current.definitions.Files {
+	for _, f := range s.reported(s.current.definitions) {
 		if !s.selected.Has(f.Path) && len(s.Clusters) == 0 {
 			r.report = append(r.report, line{stateWarning, filepath.Join(s.Dir, f.Path) + " selects no cluster"})
 		}

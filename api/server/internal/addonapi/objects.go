@@ -147,7 +147,7 @@ func (h inspection) selected(r *http.Request) ([]addons.Addon, error) {
 	name := query.Get("addon")
 	i := slices.IndexFunc(all, func(one addons.Addon) bool { return one.Name == name })
 	if i < 0 {
-		return nil, httpapi.NewError(http.StatusNotFound, "unknown_addon", "add-on "+name+" not found; see fairlead addon list or GET /v1/addons")
+		return nil, httpapi.NewError(http.StatusNotFound, "unknown_addon", "add-on "+name+" not found; see fairlead addon list")
 	}
 	return all[i : i+1], nil
 }

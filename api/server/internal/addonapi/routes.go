@@ -155,8 +155,8 @@ func (a *Routes) guard(next httpapi.Handler) httpapi.Handler {
 		case respondGitError(w, r, err):
 			return nil
 		case errors.Is(err, errUnknownAddon):
-			return httpapi.NewError(http.StatusNotFound, "unknown_addon", "add-on "+httpapi.PathParam(r, "name")+" not found; see fairlead addon list or GET /v1/addons, "+
-				"and fairlead activity --action removal for the objects that a removed one left")
+			return httpapi.NewError(http.StatusNotFound, "unknown_addon", "add-on "+httpapi.PathParam(r, "name")+" not found; see fairlead addon list, "+
+				"or fairlead activity --action removal for the objects that a removed one left")
 		case meta.IsNoMatchError(err):
 			return httpapi.NewError(http.StatusServiceUnavailable, CodeNoAddons, "the Addon CRD is not installed; apply deploy/crds")
 		}

@@ -79,13 +79,13 @@ func (h approvals) refuseApproval(r *http.Request, requested string, other bool)
 	if err != nil {
 		return err
 	}
-	path := "/v1/addons/" + latest.Name
+
 	if p := latest.Status.Plan; other && p != nil && p.Hash != "" {
 		return httpapi.NewError(http.StatusConflict, "other_plan", "plan "+requested+" of add-on "+latest.Name+" is not pending; the pending plan is "+p.Hash+
-			": review it with `fairlead addon diff "+latest.Name+"` or GET "+path+"/plan before approving")
+			": review it with `fairlead addon diff "+latest.Name+"` before approving")
 	}
 
-	return httpapi.NewError(http.StatusConflict, "no_plan", "add-on "+latest.Name+" has no plan to approve: it is "+describePhase(latest)+cmp.Or(request.NoPlanRemedy(latest), ": GET "+path+" has details"))
+	return httpapi.NewError(http.StatusConflict, "no_plan", "add-on "+latest.Name+" has no plan to approve: it is "+describePhase(latest)+cmp.Or(request.NoPlanRemedy(latest), "; see fairlead addon list"))
 }
 
 // approvePlan validates the request and records the approval on the Addon. It also returns the plan hash that

@@ -243,7 +243,7 @@ func (s Routes) get(ctx context.Context, key client.ObjectKey) (*crawl.ProxyPool
 	pool := &crawl.ProxyPool{}
 	err := s.Client.Get(ctx, key, pool)
 	if apierrors.IsNotFound(err) {
-		return nil, httpapi.NewError(http.StatusNotFound, "unknown_pool", "pool "+key.String()+" not found; see GET /v1/pools")
+		return nil, httpapi.NewError(http.StatusNotFound, "unknown_pool", "pool "+key.String()+" not found; see fairlead pool ls")
 	}
 	return pool, err
 }

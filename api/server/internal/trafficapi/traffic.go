@@ -144,7 +144,7 @@ func (t *Traffic) getTraffic(r *http.Request, e *lease.Engine) (apiclient.Traffi
 	q := apiclient.TrafficQuery{Window: windowOf(p), Pool: p.Get("pool"), Proxy: p.Get("proxy"), Site: p.Host("site", p.Get("site")), Client: p.Get("client")}
 	q.Before = beforeOf(p)
 	if min(len(q.Pool), 1)+min(len(q.Proxy), 1)+min(len(q.Site), 1)+min(len(q.Client), 1) > 1 {
-		p.Reject("set at most one of pool, proxy, site and client; GET /v1/usage combines pool, site and client")
+		p.Reject("set at most one of pool, proxy, site and client; fairlead usage combines pool, site and client")
 	}
 	if name := q.Pool + q.Proxy; name != "" && !strings.Contains(name, "/") {
 		p.Reject("%q must be namespace/name", name)

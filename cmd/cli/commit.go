@@ -1,0 +1,9 @@
+package cli
+
+import "regexp"
+
+// wholeCommit matches a commit ID that is a word of its own, and so is not part of a link or a name.
+var wholeCommit = regexp.MustCompile(`(^|[ (@])([0-9a-f]{7})[0-9a-f]{33}\b`)
+
+// ShortCommits shortens the commit IDs in a table's cell to 7 digits.
+func ShortCommits(cell string) string { return wholeCommit.ReplaceAllString(cell, "$1$2") }
