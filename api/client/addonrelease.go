@@ -29,6 +29,8 @@ type AddonRelease struct {
 	HealthySince time.Time `json:"healthySince,omitzero"`
 	// Tests is Pending, Passed or Failed, or empty if the chart's tests were not requested.
 	Tests string `json:"tests,omitempty"`
+	// Hash identifies the release's content within its cluster.
+	Hash string `json:"hash,omitempty"`
 }
 
 // The results of the wait for a release's health.

@@ -141,6 +141,10 @@ type AddonDetails struct {
 	// RollbackRequest is the number of the release that a requested rollback restores, or 0. It is set until the
 	// rollback succeeds or is canceled.
 	RollbackRequest int `json:"rollbackRequest"`
+	// Content and Rendered are the fields of the Addon's status that have the digests of each release's inputs and
+	// rendered fields.
+	Content  json.RawMessage `json:"content,omitempty"`
+	Rendered json.RawMessage `json:"rendered,omitempty"`
 	// Dependents names the add-ons that list this one in dependsOn.
 	Dependents []string `json:"dependents"`
 }

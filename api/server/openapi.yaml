@@ -2223,6 +2223,8 @@ components:
             releaseHealth: {type: object, description: "Whether the applied release has become healthy in time, as in the Addon's status.releaseHealth."}
             rollback: {type: object, description: The rollback that makes the add-on differ from its source.}
             rollbackRequest: {type: integer, description: The revision of a requested rollback that has not finished.}
+            content: {type: object, description: "The Addon's status.content, which has the digests of each release's inputs."}
+            rendered: {type: object, description: "The Addon's status.rendered, which has the digests of each release's rendered fields."}
             dependents: {type: array, items: {type: string}, description: The add-ons that list this one in dependsOn.}
     AddonSync:
       type: object

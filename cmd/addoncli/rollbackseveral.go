@@ -23,16 +23,24 @@ type clusterRollback struct {
 	planned client.AddonDetails
 	// requested is true while the add-on may have the request, which keeps it from syncing its source.
 	requested bool
+	// skippedFor, if set, names a cluster that returns to what this one runs.
+	skippedFor string
 }
 
-// runSeveral is `addon rollback` for several clusters. It returns each to its own previous release.
+// runSeveral is `addon rollback` for several clusters. It returns each to its own previous release, unless it never got
+// the change that another one undoes.
 func (r *rollbackOptions) runSeveral(cmd *cobra.Command, all []*contexts.Cluster, args []string) error {
 	ctx := cmd.Context()
 	name := args[0]
 
+	skipped, err := r.readSkipped(ctx, all, name)
+	if err != nil {
+		return err
+	}
+
 	rollbacks := map[*contexts.Cluster]*clusterRollback{}
 	for _, c := range all {
-		rollbacks[c] = &clusterRollback{rollbackOptions: *r, cluster: c}
+		rollbacks[c] = &clusterRollback{rollbackOptions: *r, cluster: c, skippedFor: skipped[c.Name]}
 	}
 
 	defer func() {
@@ -59,12 +67,25 @@ func (r *rollbackOptions) runSeveral(cmd *cobra.Command, all []*contexts.Cluster
 	return printResults(cmd, clusters, results)
 }
 
+// readSkipped returns the result of chooseSkipped, and changes nothing.
+func (r *rollbackOptions) readSkipped(ctx context.Context, all []*contexts.Cluster, name string) (map[string]string, error) {
+	_, positions := contexts.Each(ctx, all, func(c *contexts.Cluster) (position, error) {
+		a, err := r.awaitReconciled(ctx, c.API, name, c.Warn)
+		if errors.Is(err, client.ErrUnknownAddon) {
+			return position{}, nil
+		}
+
+		return positionOf(c.Name, a), err
+	})
+
+	return chooseSkipped(name, positions)
+}
+
 // request requests the rollback of a to its previous release, and returns the plan.
 func (r *clusterRollback) request(ctx context.Context, a client.AddonDetails) (client.Plan, error) {
 	api := r.cluster.API
 
-	// The previous release is now the one that the rollback has undone.
-	if a.Rollback != nil {
+	if a.Rollback != nil || r.skippedFor != "" {
 		return client.Plan{}, nil
 	}
 
@@ -94,6 +115,8 @@ func (r *clusterRollback) request(ctx context.Context, a client.AddonDetails) (c
 // approve approves the plan that was shown, if any, and describes the result.
 func (r *clusterRollback) approve(ctx context.Context, shown clusterPlan) (string, error) {
 	switch {
+	case r.skippedFor != "":
+		return "skipped: it already runs the inputs to which " + r.skippedFor + " returns", nil
 	case shown.Addon == nil, isRolledBack(*shown.Addon) && shown.Plan == nil:
 		return "unchanged: " + shown.status(), nil
 	case shown.hash() == "", shown.hash() != r.planned.Plan.Hash:

@@ -1,12 +1,14 @@
 package addoncli_test
 
 import (
+	"strconv"
 	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/addons/promotion"
 )
 
 // newReleases gives the clusters of newClusters releases. The previous healthy one is 1 in prod-a, and 2 in prod-b.
@@ -96,6 +98,31 @@ func TestRollbackOfSeveralClustersWithYesIsARequestWithoutAHash(t *testing.T) {
 	s.mustFail("failed on 1 of 2 clusters: prod-b", "rollback", "demo", "--context", "prod-[ab]", "--yes")
 	s.wantPrinted("--plan " + hashOf("prod-b") + " --to-revision 2 --context 'prod-b'")
 	wantRollbacks(t, shells, "prod-a")
+}
+
+func TestRollbackOfSeveralClustersRequestsNothingInOneThatIsBehind(t *testing.T) {
+	shells := newReleases(t)
+
+	// prod-a runs the second version. prod-b runs the fourth, and returns to the second.
+	for _, name := range []string{"prod-a", "prod-b"} {
+		shells[name].edit("demo", func(a *addons.Addon) {
+			a.Status.Content = &addons.ContentHistory{}
+
+			for i := range a.Status.Releases {
+				a.Status.Releases[i].Hash = name + strconv.Itoa(i)
+				promotion.Append(a.Status.Content, promotion.Content{promotion.Digest(i): {}}, start)
+				a.Status.Content.Records[i].Hash = a.Status.Releases[i].Hash
+			}
+		})
+	}
+
+	s := shells["prod-a"]
+	s.mustRun("rollback", "demo", "--context", "prod-[ab]", "--yes")
+	s.wantPrinted("skipped: it already runs the inputs to which prod-b returns", "rolled back to revision 2")
+
+	if len(s.mutations) > 0 {
+		t.Errorf("changes in prod-a = %q, want none", s.mutations)
+	}
 }
 
 func TestRollbackOfSeveralClustersUndoesOnlyAnUnfinishedSync(t *testing.T) {

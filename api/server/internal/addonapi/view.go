@@ -119,6 +119,9 @@ type addonDetails struct {
 	Undone   *api.CommitRef         `json:"undone,omitempty"`
 	// RollbackRequest is the target revision of a rollback that was requested and has not finished.
 	RollbackRequest int32 `json:"rollbackRequest,omitempty"`
+	// Content and Rendered let a client compare the releases of several clusters.
+	Content  *addons.ContentHistory `json:"content,omitempty"`
+	Rendered *addons.ContentHistory `json:"rendered,omitempty"`
 	// Dependents names the add-ons that list this one in dependsOn.
 	Dependents []string `json:"dependents"`
 }
@@ -316,6 +319,8 @@ func detailsOfAddon(a *addons.Addon) addonDetails {
 
 	d.RequiresHash = a.RequiresHash()
 	d.Rejected = rejectionOf(a)
+	d.Content = a.Status.Content
+	d.Rendered = a.Status.Rendered
 
 	return d
 }
