@@ -217,6 +217,7 @@ func TestUninstall(t *testing.T) {
 		"empty answer":           {in: "\n", prints: deleteSummary + prompt, fails: "canceled"},
 		"the terminal is closed": {in: "", prints: deleteSummary + prompt, fails: "canceled"},
 		"with --yes":             {args: []string{"--yes"}, prints: deleteSummary + uninstalling, request: uninstall},
+		"with --dry-run --yes":   {args: []string{"--dry-run", "--yes"}, prints: deleteSummary},
 		"with --keep-objects":    {args: []string{"--keep-objects"}, in: "yes\n", prints: keepSummary + prompt + "add-on demo is being deleted; its objects keep running\n", request: "DELETE /v1/addons/demo?uninstall=false"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -234,6 +235,15 @@ func TestUninstall(t *testing.T) {
 			}
 		})
 	}
+
+	t.Run("a dry run needs no terminal", func(t *testing.T) {
+		s := newShell(t, addon("demo", manyObjects))
+
+		err := s.run("uninstall", "demo", "--dry-run")
+		if err != nil || s.out.String() != deleteSummary || len(s.mutations) > 0 {
+			t.Errorf("printed %q with error %v and the requests %v, want only the list", s.out.String(), err, s.mutations)
+		}
+	})
 	t.Run("defined in git", func(t *testing.T) {
 		s := newShell(t, addon("demo", func(a *addons.Addon) {
 			a.Labels = map[string]string{addons.LabelGitOps: "true"}

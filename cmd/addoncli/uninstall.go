@@ -24,7 +24,7 @@ const (
 // uninstallOptions holds the flags of `uninstall`.
 type uninstallOptions struct {
 	commands
-	keep, yes, allClusters bool
+	keep, yes, allClusters, dryRun bool
 }
 
 func (c commands) uninstall() *cobra.Command {
@@ -37,6 +37,7 @@ namespaces, volumes, volume claims, storage classes and objects marked to be kep
 With --keep-objects, Fairlead stops managing the add-on and everything keeps running.
 For an add-on defined in git, the removal is a commit.`,
 		Example: `  fairlead addon uninstall longhorn
+  fairlead addon uninstall longhorn --` + flagDryRun + `
   fairlead addon uninstall longhorn --` + flagKeepObjects + `
   fairlead addon uninstall longhorn --` + flagYes,
 		Args: requireName("uninstall NAME"),
@@ -44,13 +45,16 @@ For an add-on defined in git, the removal is a commit.`,
 	cmd.Flags().BoolVar(&u.keep, flagKeepObjects, false, "leave its objects in the cluster")
 	cmd.Flags().BoolVarP(&u.yes, flagYes, "y", false, "skip the confirmation prompt; does not imply --"+flagAllClusters)
 	cmd.Flags().BoolVar(&u.allClusters, flagAllClusters, false, allClustersHelp)
+	cmd.Flags().BoolVar(&u.dryRun, flagDryRun, false, "list what would be deleted and retained, and change nothing")
+
 	return c.withAPI(cmd, u.run)
 }
 
 func (u *uninstallOptions) run(ctx context.Context, api *client.Client, cmd *cobra.Command, args []string) error {
-	if !u.yes && !u.terminal(cmd.InOrStdin()) {
-		return fmt.Errorf("cannot prompt for confirmation; pass --%s", flagYes)
+	if !u.yes && !u.dryRun && !u.terminal(cmd.InOrStdin()) {
+		return fmt.Errorf("cannot prompt for confirmation; pass --%s, or --%s to list the objects", flagYes, flagDryRun)
 	}
+
 	a, err := api.Addon(ctx, args[0])
 	if err != nil {
 		return err
@@ -61,7 +65,7 @@ func (u *uninstallOptions) run(ctx context.Context, api *client.Client, cmd *cob
 		return err
 	}
 
-	reach, err := removalReach(ctx, api, a, u.allClusters, !u.yes)
+	reach, err := removalReach(ctx, api, a, u.allClusters || u.dryRun, !u.yes)
 	if err != nil {
 		return err
 	}
@@ -75,6 +79,11 @@ func (u *uninstallOptions) run(ctx context.Context, api *client.Client, cmd *cob
 		cmd.PrintErrln(text.Printable(reach.Summary()))
 	} else if a.GitSync != "" {
 		warnOfUnnamedClusters(ctx, api, cmd, "")
+	}
+
+	if u.dryRun {
+		cmd.PrintErrln("dry run: nothing was changed")
+		return nil
 	}
 
 	if !u.yes {
@@ -157,6 +166,10 @@ func (u *uninstallOptions) summary(ctx context.Context, api *client.Client, a cl
 	plan, err := api.PlanUninstall(ctx, a.Name)
 	if refusal, ok := errors.AsType[*client.Error](err); ok && refusal.Code == "cannot_uninstall" {
 		return "", "", errors.New(text.Printable(refusal.Message))
+	}
+
+	if err != nil && u.dryRun {
+		return "", "", err
 	}
 
 	if err != nil { // the worker may be down, and the uninstall can wait for it
