@@ -18,6 +18,7 @@ import (
 	"example.com/fairlead/deploy/local/localtest"
 	"example.com/fairlead/internal/addons/checkout"
 	"example.com/fairlead/internal/addons/git"
+	"example.com/fairlead/internal/addons/request"
 	"example.com/fairlead/internal/pkg/testutil"
 	"example.com/fairlead/temporal/wire"
 )
@@ -37,6 +38,8 @@ type fixture struct {
 	server *httptest.Server
 	source *checkout.Source
 	object *addons.GitSync
+	// planUninstall is nil unless a test proposes an uninstall.
+	planUninstall request.UninstallPlanner
 }
 
 func newFixture(t *testing.T, initial files) *fixture {
@@ -58,7 +61,11 @@ func newFixture(t *testing.T, initial files) *fixture {
 // sync runs the activities as a new worker would, and checks the reason of the Ready condition.
 func (w *fixture) sync(reason string) addons.GitSyncStatus {
 	w.t.Helper()
-	if _, err := w.run(gitsync.New(w.client, w.source)); err != nil && !strings.HasPrefix(err.Error(), reason+": ") {
+
+	activities := gitsync.New(w.client, w.source)
+	activities.PlanUninstall = w.planUninstall
+
+	if _, err := w.run(activities); err != nil && !strings.HasPrefix(err.Error(), reason+": ") {
 		w.t.Fatal(err)
 	}
 	var now addons.GitSync

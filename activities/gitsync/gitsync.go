@@ -16,6 +16,7 @@ import (
 	"example.com/fairlead/activities/events"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/checkout"
+	"example.com/fairlead/internal/addons/request"
 	pipeline "example.com/fairlead/internal/addons/source"
 	"example.com/fairlead/internal/addons/storage"
 	"example.com/fairlead/temporal/heartbeat"
@@ -47,6 +48,8 @@ type Activities struct {
 	Cache client.Reader
 	// ClusterName is the value of --cluster-name, or "".
 	ClusterName string
+	// PlanUninstall is needed only for the merge of an uninstall that this cluster has proposed.
+	PlanUninstall request.UninstallPlanner
 
 	client  client.Client
 	source  *checkout.Source

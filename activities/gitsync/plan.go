@@ -19,6 +19,7 @@ import (
 	"example.com/fairlead/internal/addons/git"
 	"example.com/fairlead/internal/addons/promotion"
 	"example.com/fairlead/internal/addons/promotion/follow"
+	"example.com/fairlead/internal/addons/request"
 	"example.com/fairlead/internal/pkg/fetch"
 	"example.com/fairlead/internal/pkg/kube/unreadable"
 )
@@ -49,6 +50,8 @@ type plan struct {
 	followed func() ([]promotion.Report, error)
 	// predictor renders the commits that wait for those clusters.
 	predictor follow.Predictor
+	// planUninstall is Activities.PlanUninstall.
+	planUninstall request.UninstallPlanner
 
 	writes   []write
 	removals []removal
@@ -106,7 +109,7 @@ type write struct {
 // planFrom compares the tip of the branch with the given Addons. They are read before git, so none of them comes from
 // a newer commit than the tip. They may be shared with the cache, so a plan must not modify them.
 func (a *Activities) planFrom(ctx context.Context, g *addons.GitSync, all []addons.Addon) *plan {
-	p := &plan{sync: g, source: a.source, digests: a.digests, now: a.Clock.Now(), clusterName: a.ClusterName}
+	p := &plan{sync: g, source: a.source, digests: a.digests, now: a.Clock.Now(), clusterName: a.ClusterName, planUninstall: a.PlanUninstall}
 	p.existing, p.syncs, p.revisions = map[string]*addons.Addon{}, map[string]*addons.GitSync{}, map[string]string{}
 	p.followed = a.followedReports(ctx, p)
 	p.predictor = follow.Predictor{Reader: follow.Reader{Sources: a.Sources, Store: a.Store}, Cache: a.predictions}

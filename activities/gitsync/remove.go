@@ -10,6 +10,7 @@ import (
 	"slices"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/addons/checkout"
 	"example.com/fairlead/internal/addons/definition"
 	"example.com/fairlead/internal/addons/git"
 )
@@ -26,6 +27,8 @@ type removal struct {
 	author string
 	// commit brought the removal to the branch. note says what the followed clusters could not vouch for.
 	commit, note string
+	// listed is the digest of the objects that this cluster's proposal of the uninstall would delete, or "".
+	listed string
 }
 
 func (r removal) uninstalls() bool { return r.intent == intentUninstall }
@@ -45,7 +48,7 @@ func (p *plan) planRemovals() error {
 		}
 	}
 
-	// An uninstall that waits for a followed cluster has passed this check.
+	// A held uninstall has passed this check.
 	isNew := func(r removal) bool { return p.sync.Status.HeldUninstall(r.addon.Name) == nil }
 
 	for _, r := range p.removals {
@@ -138,6 +141,9 @@ func (p *plan) readIntent(r *removal, h *git.History, deleted git.Removal, since
 		if h.Reaches(c.Commit, defined) || h.Reaches(p.tip.Commit, since) && !h.Reaches(since, c.Commit) {
 			r.intent, r.author = max(r.intent, intentOf(c.Message, r.addon.Name)), c.Author
 			r.commit = cmp.Or(r.commit, c.Commit)
+
+			// A merge commit may have only the title's short digest. The proposal's own commit comes after it.
+			r.listed = cmp.Or(checkout.ListedObjects(p.sync, r.addon.Name, c.Message), r.listed)
 		}
 	}
 }
@@ -159,6 +165,7 @@ func (p *plan) recallIntent(r *removal, deleted git.Removal) (err error) {
 		r.intent = intentUninstall
 		r.commit = held.Commit
 		r.author = held.Author
+		r.listed = held.Listed
 	}
 
 	return err

@@ -14,18 +14,15 @@ import (
 	"example.com/fairlead/internal/addons/request"
 )
 
-// This file makes an uninstall wait for the followed clusters, and records uninstalls for the clusters that follow this
-// one. A held Addon is not deleted, so its drift is still corrected, and a revert has nothing to undo.
+// This file makes an uninstall wait for the followed clusters, or for a person if it exceeds its proposal. It also records
+// uninstalls for the clusters that follow this one. A held Addon is not deleted, so its drift is still corrected, and a
+// revert has nothing to undo.
 
 // maxUninstallRecords bounds status.uninstalled.
 const maxUninstallRecords = 100
 
 // holdUninstalls moves the uninstalls that must wait from p.removals to p.held.
 func (p *plan) holdUninstalls(ctx context.Context) {
-	if len(p.sync.Spec.Follow) == 0 {
-		return
-	}
-
 	var ready []removal
 
 	for _, r := range p.removals {
@@ -41,7 +38,11 @@ func (p *plan) holdUninstalls(ctx context.Context) {
 
 		held := p.heldUninstall(r)
 
-		v := p.judgeUninstall(ctx, r.addon, held)
+		v := p.judgeObjects(ctx, r)
+		if v.Waits == "" && len(p.sync.Spec.Follow) > 0 {
+			v = p.judgeUninstall(ctx, r.addon, held)
+		}
+
 		if v.Waits == "" {
 			r.note = v.Note
 			ready = append(ready, r)
@@ -77,8 +78,28 @@ func (p *plan) heldUninstall(r removal) addons.HeldUninstall {
 
 	return addons.HeldUninstall{
 		Addon: r.addon.Name, Commit: r.commit, Author: truncateLine(r.author), Since: metav1.NewTime(p.now).Rfc3339Copy(),
-		With: with[:min(len(with), maxNames)],
+		With: with[:min(len(with), maxNames)], Listed: r.listed,
 	}
+}
+
+// judgeObjects waits for a person if the uninstall would delete more than this cluster's proposal has listed.
+func (p *plan) judgeObjects(ctx context.Context, r removal) promotion.Verdict {
+	if r.listed == "" {
+		return promotion.Verdict{}
+	}
+
+	remedy := "; to review the list and go ahead, run `fairlead addon uninstall " + r.addon.Name + "`"
+
+	items, err := p.planUninstall(ctx, r.addon.Name)
+	if err != nil {
+		return promotion.Verdict{Waits: "its objects cannot be compared with its proposal: " + truncateLine(err.Error()) + remedy, Cause: addons.HoldStalled}
+	}
+
+	if cause := request.Unlisted(items, r.listed); cause != "" {
+		return promotion.Verdict{Waits: "its proposal is out of date, because " + cause + remedy, Cause: addons.HoldStalled}
+	}
+
+	return promotion.Verdict{}
 }
 
 // judgeUninstall returns the first reason to wait, or else what the followed clusters could not vouch for.

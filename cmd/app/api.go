@@ -107,8 +107,9 @@ func (r *runner) addAPI(context.Context) error {
 	}
 
 	recorder := &timeline.Recorder{Store: r.timelineStore(), Now: time.Now, Log: r.log}
+	served := r.servedAddons(previews, recorder.Record)
 	api, d, err := r.newAPI(server.Options{
-		Secrets: r.mgr.GetClient(), Addons: r.servedAddons(previews, recorder.Record), Activity: r.timelineStore(), Targets: targets, Metrics: r.metrics,
+		Secrets: r.mgr.GetClient(), Addons: served, Activity: r.timelineStore(), Targets: targets, Metrics: r.metrics,
 		Pools: r.servedPools(r.api.importNamespace), AccessLog: access, HandOverTimeout: r.api.shutdown.delay,
 		Components: r.components(), TestNotifications: r.testNotifications, RecordActivity: recorder.Record, ProbeUsage: r.probeUsage,
 		OwnTokenFile: r.ownTokenFile(), Providers: r.providerManager(), Receivers: r.receivers(),
@@ -140,7 +141,7 @@ func (r *runner) addAPI(context.Context) error {
 		})
 	}
 	if r.manager.managesAddons() {
-		serving = append(serving, r.cacheAddons, r.reportCommits(d), r.refreshProposals(d, previews))
+		serving = append(serving, r.cacheAddons, r.reportCommits(d), r.refreshProposals(d, previews, served.Inspector))
 	}
 	for _, runnable := range serving {
 		if err := r.mgr.Add(runnable); err != nil {

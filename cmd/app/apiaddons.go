@@ -33,7 +33,7 @@ func (r *runner) servedAddons(sources *source.Sources, record func(api.Activity)
 		record(api.Activity{Action: api.ActionEdit, Kind: "Addon", Name: req.Name, Who: req.Who, Commit: commit, Subject: verb + " " + req.Name})
 	}
 
-	edits := r.definitionEditor(sources)
+	edits := r.definitionEditor(sources, inspector)
 	edits.Committed = committed
 
 	return &server.Addons{

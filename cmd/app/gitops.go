@@ -19,8 +19,8 @@ import (
 	"example.com/fairlead/internal/addons/checkout"
 	"example.com/fairlead/internal/addons/definition"
 	"example.com/fairlead/internal/addons/git"
+	"example.com/fairlead/internal/addons/preview"
 	"example.com/fairlead/internal/addons/source"
-	"example.com/fairlead/internal/addons/storage"
 	"example.com/fairlead/temporal/runs"
 	"example.com/fairlead/temporal/temporalui"
 	"example.com/fairlead/temporal/wire"
@@ -93,12 +93,13 @@ func (r *runner) withConsole(api http.Handler) (http.Handler, error) {
 
 // gitSyncQueue returns the task queue for GitSyncs. It shares the add-ons' git reader, so that a commit is
 // fetched only once.
-func (r *runner) gitSyncQueue(sources *source.Sources, store storage.Store) worker.Queue {
+func (r *runner) gitSyncQueue(sources *source.Sources, previewer *preview.Previewer) worker.Queue {
 	return worker.Queue{Name: wire.QueueGitSync, Register: func(registry sdkworker.Registry, recorder *events.Recorder) {
 		acts := gitsync.New(r.live, r.gitSource(sources.Git))
 		acts.Events = recorder
 		acts.Sources = sources
-		acts.Store = store
+		acts.Store = previewer.Store
+		acts.PlanUninstall = r.inspector(previewer.Cluster, previewer.Self).PlanUninstall
 		acts.ClusterName = r.console.ClusterName
 		acts.Cache = r.mgr.GetClient()
 		registry.RegisterWorkflowWithOptions(workflows.Workflow, workflow.RegisterOptions{Name: wire.WorkflowGitSync})

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"example.com/fairlead/api/server"
 	"example.com/fairlead/internal/addons/cluster"
 	"example.com/fairlead/internal/addons/proposals"
 	"example.com/fairlead/internal/addons/render"
@@ -35,13 +36,18 @@ func (r *runner) previewSources() (*source.Sources, error) {
 	}, nil
 }
 
-func (r *runner) definitionEditor(previews *source.Sources) *proposals.Editor {
-	return &proposals.Editor{Client: r.live, Source: r.gitSource(r.temporaryGitReader()), Sources: previews, Cluster: r.console.ClusterName, Log: r.log}
+func (r *runner) definitionEditor(previews *source.Sources, inspector server.Inspector) *proposals.Editor {
+	editor := &proposals.Editor{Client: r.live, Source: r.gitSource(r.temporaryGitReader()), Sources: previews, Cluster: r.console.ClusterName, Log: r.log}
+	if inspector != nil {
+		editor.PlanUninstall = inspector.PlanUninstall
+	}
+
+	return editor
 }
 
 // refreshProposals keeps the descriptions of pull requests up to date, from the API's leader.
-func (r *runner) refreshProposals(d *leader.Elector, previews *source.Sources) anyReplica {
-	refresher := &proposals.Refresher{Editor: r.definitionEditor(previews), Addons: r.mgr.GetClient(), Now: time.Now}
+func (r *runner) refreshProposals(d *leader.Elector, previews *source.Sources, inspector server.Inspector) anyReplica {
+	refresher := &proposals.Refresher{Editor: r.definitionEditor(previews, inspector), Addons: r.mgr.GetClient(), Now: time.Now}
 
 	return func(ctx context.Context) error {
 		refresher.Run(ctx, leads(d))

@@ -52,7 +52,7 @@ func (r *runner) addWorker(ctx context.Context) error {
 		if work.Addons, err = r.addonOptions(ctx, signaller); err != nil {
 			return err
 		}
-		work.Queues = append(work.Queues, r.gitSyncQueue(r.sources.Load(), work.Addons.Activities.Store))
+		work.Queues = append(work.Queues, r.gitSyncQueue(r.sources.Load(), work.Addons.Activities.Previewer))
 	}
 
 	crds := &crdCheck{config: r.rest, log: r.log}

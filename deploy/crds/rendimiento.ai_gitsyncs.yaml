@@ -486,6 +486,10 @@ spec:
                     commit:
                       description: commit brought the deletion to the branch.
                       type: string
+                    listed:
+                      description: listed is the digest of the objects to delete,
+                        if this cluster has proposed the uninstall.
+                      type: string
                     message:
                       description: message says what the uninstall waits for.
                       type: string

@@ -218,7 +218,7 @@ type GitSyncStatus struct {
 	// than 30% of those that this GitSync manages.
 	// +optional
 	PendingRemoval *PendingRemoval `json:"pendingRemoval,omitempty"`
-	// heldUninstalls lists the uninstalls that wait for the followed clusters.
+	// heldUninstalls lists the uninstalls that wait for the followed clusters, or for approval.
 	// +listType=atomic
 	// +optional
 	HeldUninstalls []HeldUninstall `json:"heldUninstalls,omitempty"`
@@ -285,7 +285,7 @@ type PendingRemoval struct {
 	Since string `json:"since,omitempty"`
 }
 
-// HeldUninstall is an uninstall that waits for the followed clusters.
+// HeldUninstall is an uninstall that waits for the followed clusters, or for approval.
 type HeldUninstall struct {
 	// addon is the add-on whose definition was deleted.
 	Addon string `json:"addon"`
@@ -300,6 +300,9 @@ type HeldUninstall struct {
 	// +listType=atomic
 	// +optional
 	With []string `json:"with,omitempty"`
+	// listed is the digest of the objects to delete, if this cluster has proposed the uninstall.
+	// +optional
+	Listed string `json:"listed,omitempty"`
 	// message says what the uninstall waits for.
 	Message string `json:"message"`
 	// cause is Untested or Stalled if the wait does not end without a person.

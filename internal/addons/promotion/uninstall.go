@@ -10,7 +10,7 @@ import (
 )
 
 // UninstallApprovedAnnotation on an Addon names a commit whose uninstall a person has requested in this cluster. That
-// uninstall does not wait for the followed clusters.
+// uninstall neither waits for the followed clusters nor is limited to the objects of its proposal.
 const UninstallApprovedAnnotation = "fairlead.rendimiento.ai/uninstall-approved"
 
 // Uninstall judges the uninstall of c.Addon. Of c, it needs only the commits, the branch and the time of arrival.

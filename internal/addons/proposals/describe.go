@@ -57,7 +57,7 @@ func (e *Editor) describe(ctx context.Context, base *target, p *request.StoredPr
 	}
 
 	if p.Verb == verbUninstall {
-		d.Unknown = append(d.Unknown, "the uninstall deletes the objects that the add-on has after the merge, including any that a sync adds before then")
+		d.Unknown = append(d.Unknown, e.describeLimit(ctx, p))
 	}
 
 	cluster := cmp.Or(e.Cluster, base.tip.Cluster, cmp.Or(base.sync.Spec.CommitStatus, &addons.CommitStatus{}).Cluster, "unnamed (--cluster-name names it)")

@@ -45,6 +45,8 @@ type Editor struct {
 	Sources *source.Sources
 	// Cluster is this cluster's name, or empty.
 	Cluster string
+	// PlanUninstall, if set, lists the objects to which a proposed uninstall is limited.
+	PlanUninstall request.UninstallPlanner
 	// Committed, if set, is called after each push to a GitSync's branch, with the verb of the commit's subject. It must not block.
 	Committed func(r request.Edit, commit, verb string)
 
@@ -177,7 +179,7 @@ func (e *Editor) Remove(ctx context.Context, r request.Edit, uninstall bool) (re
 		}
 
 		if uninstall {
-			return edit{verb: verbUninstall, body: checkout.UninstallTrailer + ": " + r.Name + "\n"}, t.mustExist()
+			return edit{verb: verbUninstall, body: e.uninstallTrailers(ctx, t)}, t.mustExist()
 		}
 
 		if t.text == nil && g.Status.HeldUninstall(t.name) != nil {
@@ -187,7 +189,7 @@ func (e *Editor) Remove(ctx context.Context, r request.Edit, uninstall bool) (re
 		return edit{verb: verbRemove, body: "Its objects keep running.\n"}, t.mustExist()
 	})
 	if uninstall && g != nil {
-		err = e.skipSoak(ctx, g, r, done.Commit, err)
+		err = e.approveUninstall(ctx, g, r, done.Commit, err)
 	}
 
 	return done, err
@@ -331,7 +333,7 @@ func (e *Editor) validate(t *target, text []byte) error {
 func (t *target) push(ctx context.Context, who string, next edit) (string, error) {
 	subject := subjectOf(next.verb, t.name, who)
 	if t.proposal != nil {
-		subject += titleMark(next.verb, t.name) // the subject is the default title of a pull request that a person opens
+		subject += titleMark(t.sync, next.verb, t.proposal) // the subject is the default title of a pull request that a person opens
 	} else if t.sync.Spec.RequirePullRequest {
 		return "", fmt.Errorf("%w: %w: GitSync %s has requirePullRequest", request.ErrRejected, git.ErrRefused, t.sync.Name)
 	}

@@ -23,8 +23,8 @@ const (
 	defaultBranchPrefix = "fairlead-"
 	// renderTimeout leaves a request the time to open its pull request without a diff. The Refresher then adds it.
 	renderTimeout = 25 * time.Second
-	// maxTitleAuthor keeps a title within the hosts' 255 characters.
-	maxTitleAuthor = 64
+	// maxTitle is the hosts' limit for a title, and maxTitleAuthor the most that its author takes of that.
+	maxTitle, maxTitleAuthor = 255, 64
 )
 
 // propose commits a change to the branch of t, or to a new branch if t is nil. Its success is a *request.ProposedError,
@@ -107,7 +107,9 @@ func (e *Editor) publish(ctx context.Context, base *target, p *request.StoredPro
 		return e.redescribe(ctx, base, p, report)
 	}
 
-	title := subjectOf(p.Verb, p.Addon, text.Head(p.Author, maxTitleAuthor, "…")) + titleMark(p.Verb, p.Addon)
+	mark := titleMark(base.sync, p.Verb, p)
+	authorLength := min(maxTitleAuthor, maxTitle-len(subjectOf(p.Verb, p.Addon, "…")+mark))
+	title := subjectOf(p.Verb, p.Addon, text.Head(p.Author, authorLength, "…")) + mark
 	content := PullRequestContent{Head: p.Branch, Base: base.tip.Branch, Title: title, Description: report.placeIn("")}
 
 	pr, err := e.pullRequests(base.sync, base.tip.Repo, p.Provider).Create(ctx, content)
@@ -135,11 +137,16 @@ func (e *Editor) redescribe(ctx context.Context, base *target, p *request.Stored
 	return host.SetDescription(ctx, p.Number, r.placeIn(pr.Description))
 }
 
-// titleMark repeats the uninstall trailer for a title, which is all that a squash may retain of a pull request.
-func titleMark(verb, name string) string {
+// titleMark repeats the uninstall's trailers for a title, which is all that a squash may retain of a pull request.
+func titleMark(g *addons.GitSync, verb string, p *request.StoredProposal) string {
 	if verb != verbUninstall {
 		return ""
 	}
 
-	return " " + checkout.UninstallMark(name)
+	mark := " " + checkout.UninstallMark(p.Addon)
+	if p.Deletes != "" {
+		mark += checkout.ObjectsMark(g, request.ShortDigest(p.Deletes))
+	}
+
+	return mark
 }

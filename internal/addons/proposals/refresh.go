@@ -107,7 +107,7 @@ func (r *Refresher) startIfDue(ctx context.Context, g *addons.GitSync, p request
 	// A webhook changes observedInputs, also for a push to the proposal's branch.
 	base := targetOf(p.Addon, &a)
 	base.sync = g
-	trigger := fmt.Sprint(g.Status.Commit, g.Status.ObservedInputs, p.Head, base.isSynced(), a.Status.ReleaseRevision)
+	trigger := fmt.Sprint(g.Status.Commit, g.Status.ObservedInputs, p.Head, base.isSynced(), a.Status.ReleaseRevision, a.Status.AppliedHash)
 
 	if trigger == s.trigger && r.Now().Sub(s.at) < max(g.PollInterval(), checkInterval) {
 		return
@@ -174,7 +174,7 @@ func (r *Refresher) refresh(ctx context.Context, base *target, p *request.Stored
 
 	caps, _, _ := e.Sources.Cluster.Capabilities(ctx) // describe reports an error
 
-	inputs := checksum(fmt.Sprint(base.tip.Commit, p.Head, base.isSynced(), base.status.ReleaseRevision, caps))
+	inputs := checksum(fmt.Sprint(base.tip.Commit, p.Head, base.isSynced(), base.status.ReleaseRevision, base.status.AppliedHash, caps))
 	if inputs == s.described {
 		return nil
 	}

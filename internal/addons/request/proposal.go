@@ -28,6 +28,8 @@ type StoredProposal struct {
 	Version string `json:"version"`
 	// Head is the last known commit of its branch.
 	Head string `json:"head,omitempty"`
+	// Deletes is the digest that a proposed uninstall has in its commit, or ""; see DigestOf.
+	Deletes string `json:"deletes,omitempty"`
 	// ClosedAt is the Unix time at which its pull request was found closed, or 0. The record remains for a while, because
 	// a person may reopen the pull request.
 	ClosedAt int64 `json:"closedAt,omitempty"`

@@ -3,23 +3,16 @@ package addonapi
 import (
 	"cmp"
 	"context"
-	"crypto/sha256"
-	"fmt"
 	"net/http"
-	"slices"
-	"strings"
 	"time"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	api "example.com/fairlead/api/client"
 	"example.com/fairlead/api/server/internal/httpapi"
-	"example.com/fairlead/temporal/wire"
+	"example.com/fairlead/internal/addons/request"
 )
 
 // This file lists what an uninstall would delete, and refuses one that would delete more than its caller has seen.
-
-// maxObjectHashes keeps a digest below 4 KB, because it is sent in a query, and an ingress may refuse 8 KB.
-const maxObjectHashes = 300
 
 // otherObjectsError refuses an uninstall whose list has changed since the caller saw it.
 type otherObjectsError struct {
@@ -69,32 +62,9 @@ func (h inspection) uninstallPlan(w http.ResponseWriter, r *http.Request) (api.U
 		}
 	}
 
-	plan.Digest = digestOf(plan.Deleted)
+	plan.Digest = request.DigestOf(items)
 
 	return plan, cmp.Or(err, refusalOf(items))
-}
-
-// digestOf identifies a list of objects, in any order. It has a hash for each object, so that a list which has only shrunk
-// can be recognized. A long list has a single hash instead. The result is never empty.
-func digestOf(items []api.PlanItem) string {
-	var hashes []string
-	for _, item := range items {
-		hashes = append(hashes, hashOf(item))
-	}
-
-	slices.Sort(hashes)
-
-	digest := strings.Join(hashes, ".")
-	if len(hashes) == 0 || len(hashes) > maxObjectHashes {
-		return fmt.Sprintf("%x", sha256.Sum256([]byte(digest)))
-	}
-
-	return digest
-}
-
-// hashOf omits the object's API version, which can change while the object remains.
-func hashOf(i api.PlanItem) string {
-	return fmt.Sprintf("%.6x", sha256.Sum256([]byte(i.Group+"/"+i.Kind+"/"+i.Namespace+"/"+i.Name)))
 }
 
 // checkShown returns an *otherObjectsError if the uninstall would now delete an object that the list with this digest
@@ -106,27 +76,13 @@ func (h removals) checkShown(w http.ResponseWriter, r *http.Request, digest stri
 	}
 
 	plan, err := inspection{store: h.store, inspector: h.inspector}.uninstallPlan(w, r)
-	if err != nil || plan.Digest == digest {
+	if err != nil {
 		return err
 	}
 
-	var added []string
-
-	shown := strings.Split(digest, ".")
-	for _, item := range plan.Deleted {
-		if !slices.Contains(shown, hashOf(item)) {
-			added = append(added, item.Kind+" "+strings.TrimPrefix(item.Namespace+"/"+item.Name, "/"))
-		}
-	}
-
-	if len(added) == 0 {
+	cause := request.Unlisted(plan.Deleted, digest)
+	if cause == "" {
 		return nil
-	}
-
-	// A single hash does not tell which objects are new.
-	cause := "the uninstall would now also delete " + wire.NameList(added, len(added))
-	if len(added) == len(plan.Deleted) {
-		cause = "the objects to delete have changed"
 	}
 
 	return &otherObjectsError{plan: plan, message: "add-on " + httpapi.PathParam(r, "name") + " is unchanged, because " + cause + "; review the list again"}
