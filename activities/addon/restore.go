@@ -149,8 +149,9 @@ func (a *Activities) missingObject(ctx context.Context, inventory storage.Invent
 	for _, owned := range inventory {
 		// Skip the objects that need not exist. New marks an object that was never written, and Retired one that
 		// is about to be pruned. Content is set only for a Job with a TTL, which the cluster deletes after it
-		// finishes.
-		if owned.New || owned.Retired || owned.Content != "" {
+		// finishes. A claim that is no longer rendered is not part of the release.
+		retainedClaim := owned.Leftover && owned.ID.Kind == "PersistentVolumeClaim"
+		if owned.New || owned.Retired || owned.Content != "" || retainedClaim {
 			continue
 		}
 

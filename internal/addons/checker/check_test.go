@@ -96,6 +96,7 @@ func TestDroppedObjectsAreListedAsDeletedOrRetained(t *testing.T) {
 		claim = "{apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: data}}"
 		kept  = "{apiVersion: v1, kind: ConfigMap, metadata: {name: kept, annotations: {helm.sh/resource-policy: keep}}}"
 		role  = "{apiVersion: rbac.authorization.k8s.io/v1, kind: ClusterRole, metadata: {name: moved}}"
+		pod   = "{apiVersion: v1, kind: Pod, metadata: {name: web}, spec: {volumes: [{configMap: {name: used}}, {configMap: {name: gone, optional: true}}]}}"
 		rbac  = `{apiVersion: v1, kind: ServiceAccount, metadata: {name: deployer}}
 ---
 {apiVersion: rbac.authorization.k8s.io/v1, kind: Role, metadata: {name: edit}}
@@ -108,10 +109,11 @@ func TestDroppedObjectsAreListedAsDeletedOrRetained(t *testing.T) {
 		"addons/old.yaml": definition("old", "serviceAccountRef: {namespace: shop, name: deployer}"), "old/a.yaml": configMap("old", "{}"), "old/b.yaml": rbac,
 		"addons/web.yaml": definition("web", "prune: true"), "web/a.yaml": configMap("web", "{}"),
 		"web/b.yaml": configMap("gone", "{}"), "web/c.yaml": claim, "web/d.yaml": kept, "web/e.yaml": role,
+		"web/f.yaml": configMap("used", "{}"), "web/g.yaml": pod,
 	})
 	repo.Git("tag", "-a", "-m", "Release", "shop@1.2.0")
 	repo.Push("Drop objects", map[string]string{
-		"addons/old.yaml": "", "lax/b.yaml": "", "web/b.yaml": "", "web/c.yaml": "", "web/d.yaml": "", "web/e.yaml": "",
+		"addons/old.yaml": "", "lax/b.yaml": "", "web/b.yaml": "", "web/c.yaml": "", "web/d.yaml": "", "web/e.yaml": "", "web/f.yaml": "",
 		"addons/new.yaml": "name: new\nnamespace: other\ngit: {path: new}", "new/a.yaml": role,
 	})
 	want := []string{
@@ -124,6 +126,7 @@ func TestDroppedObjectsAreListedAsDeletedOrRetained(t *testing.T) {
 		"delete  ConfigMap shop/gone",
 		"retain  ClusterRole.rbac.authorization.k8s.io moved: the add-on new takes it over",
 		"retain  ConfigMap shop/kept: helm.sh/resource-policy is keep",
+		"retain  ConfigMap shop/used: Pod shop/web requires it",
 		"retain  PersistentVolumeClaim shop/data: a PersistentVolumeClaim is never pruned",
 		"--- ConfigMap shop/gone",
 	}

@@ -17,6 +17,7 @@ import (
 	"example.com/fairlead/internal/addons/definition"
 	"example.com/fairlead/internal/addons/manifest"
 	"example.com/fairlead/internal/addons/plan"
+	"example.com/fairlead/internal/addons/storage"
 )
 
 // uninstall lists what the uninstall of an add-on does with its objects. `parents` holds the add-ons that contain it.
@@ -40,10 +41,12 @@ func (t *tree) deletions(ctx context.Context, old, a *addon, parents ...string) 
 		return "", nil
 	}
 	reasons, owners := plan.Retained(dropped, spec.Prune, a == nil, spec.ServiceAccountRef), t.owners()
+	needed := a.needed()
 	lines := map[string]bool{}
+
 	for _, o := range dropped {
 		id := manifest.IDOf(o)
-		reason := cmp.Or(reasons[id], owners[id])
+		reason := cmp.Or(reasons[id], needed[id], owners[id])
 
 		switch {
 		case a == nil:
@@ -63,13 +66,38 @@ func (t *tree) deletions(ctx context.Context, old, a *addon, parents ...string) 
 	return strings.Join(slices.Sorted(maps.Keys(lines)), ""), retained
 }
 
+// needed returns plan.Request.Needed for the add-on's render. a is nil for an uninstall, which needs nothing.
+func (a *addon) needed() map[manifest.ID]string {
+	if a == nil {
+		return nil
+	}
+
+	render := storage.Render{InstallOnly: a.installOnly}
+
+	for _, o := range a.output.Set.Objects {
+		render.Set.Objects = append(render.Set.Objects, manifest.Object{Unstructured: a.withNamespace(o)})
+	}
+
+	for _, h := range a.output.Set.Hooks {
+		render.Set.Objects = append(render.Set.Objects, manifest.Object{Unstructured: a.withNamespace(h.Object)})
+	}
+
+	return render.Needed()
+}
+
+// withNamespace returns a copy of o in the namespace that it gets.
+func (a *addon) withNamespace(o manifest.Object) *unstructured.Unstructured {
+	placed := o.DeepCopy()
+	placed.SetNamespace(a.idOf(o).Namespace)
+
+	return placed
+}
+
 // objectsExcept returns the add-on's objects that are not in `remaining`, each with its namespace.
 func (a *addon) objectsExcept(remaining objects) (dropped []*unstructured.Unstructured) {
 	for _, o := range a.output.Set.Objects {
 		if id := a.idOf(o); remaining[id.String()] == nil && !isHook(o) {
-			placed := o.DeepCopy()
-			placed.SetNamespace(id.Namespace)
-			dropped = append(dropped, placed)
+			dropped = append(dropped, a.withNamespace(o))
 		}
 	}
 	return dropped

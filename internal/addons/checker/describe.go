@@ -126,6 +126,7 @@ func (c *comparison) renderVersion(ctx context.Context, v Version, render func(*
 
 		r, a.Err = render(a.Definition.Addon())
 		a.output = source.Output{Set: r.Set, Encrypted: r.Encrypted}
+		a.installOnly = r.InstallOnly
 		c.inputs += fmt.Sprintln(r.Content, r.Input, r.Release)
 	}
 

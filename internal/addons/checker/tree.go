@@ -64,6 +64,8 @@ type tree struct {
 type addon struct {
 	checkout.File
 	output source.Output
+	// installOnly is as in storage.Render. Only the description of a proposal renders an upgrade.
+	installOnly []manifest.ID
 	// placed is set if the objects have the namespaces that the cluster gives them.
 	placed bool
 	// skipped is set if it is not rendered for this cluster. The output is then another cluster's.

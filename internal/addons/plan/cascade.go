@@ -50,7 +50,8 @@ type ownerEffect struct {
 type claim struct {
 	ownerEffect
 
-	id manifest.ID
+	id  manifest.ID
+	uid types.UID
 	// addon is the value of its add-on label.
 	addon string
 }
@@ -117,7 +118,7 @@ func (c *cascade) claims(ctx context.Context) (all []claim, err error) {
 			}
 
 			id := manifest.ID{GroupKind: claimKind, Namespace: live.Namespace, Name: live.Name}
-			all = append(all, claim{ownerEffect: effect, id: id, addon: live.Labels[addons.LabelAddon]})
+			all = append(all, claim{ownerEffect: effect, id: id, uid: live.UID, addon: live.Labels[addons.LabelAddon]})
 		}
 	}
 

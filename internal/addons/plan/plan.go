@@ -65,6 +65,10 @@ type Item struct {
 	Blocked string `json:"blocked,omitempty"`
 	// Note is the reason why the object is retained.
 	Note string `json:"note,omitempty"`
+	// Needed is set if the object is retained only because it is in Request.Needed.
+	Needed bool `json:"needed,omitempty"`
+	// Generated is Owned.Generated.
+	Generated string `json:"generated,omitempty"`
 	// Undecided is set if the object is retained until it is known whether another add-on renders it. The item has
 	// the Hash and Diff of a prune, so that an approval outlasts the doubt.
 	Undecided bool `json:"undecided,omitempty"`
@@ -180,6 +184,8 @@ type Owned struct {
 	Retired bool `json:"retired,omitempty"`
 	// Leftover marks an object that is no longer rendered, and is retained for a reason other than old pods.
 	Leftover bool `json:"leftover,omitempty"`
+	// Generated lists the keys with generated values in a Secret that is no longer rendered, separated by commas.
+	Generated string `json:"generated,omitempty"`
 	// Changed is the Unix time at which a sync last changed a custom resource. It is 0 for a built-in kind, and for a
 	// change by 0.8.0 or earlier.
 	Changed int64 `json:"changed,omitempty"`
@@ -227,6 +233,8 @@ type Request struct {
 	ProtectFrom addons.GitOpsTool
 	// Prune allows deleting objects that are in Previous but not in Set.
 	Prune bool
+	// Needed has the objects that the release needs even if it does not render them, with the reasons. They are not pruned.
+	Needed map[manifest.ID]string
 	// ReplaceAllowed allows deleting and recreating an object.
 	ReplaceAllowed bool
 	// ReplaceOffered is true if replacePolicy offers replacements for approval, even if this plan may make none.
@@ -245,9 +253,11 @@ type Request struct {
 	// After identifies the last sync. It is part of the plan hash, so every sync invalidates earlier approvals.
 	// Otherwise an old approval would match again if the same changes were planned a second time.
 	After string
-	// Published holds the hashes of the waiting plan and of the unfinished sync's plan. If release 0.10.0 would give
-	// this plan one of them, the plan keeps it.
+	// Published holds the hashes of the waiting plan and of the unfinished sync's plan. If release 0.10.0 or 0.13.0 would
+	// give this plan one of them, the plan keeps it.
 	Published []string
+	// Replans is true if the last stored plan is for the same content as Set.
+	Replans bool
 	// Secrets are values to mask in addition to those of the Secrets in Set.
 	Secrets [][]byte
 }
@@ -282,7 +292,26 @@ func (p Planner) Plan(ctx context.Context, r Request) (*Plan, error) {
 		return nil, err
 	}
 
-	return s.planOf(ctx, append(items, retainCounterparts(s.prune(), items)...))
+	out, err := s.planWithPrunes(ctx, items)
+	if err != nil || !s.Replans || !slices.ContainsFunc(out.Items, func(item Item) bool { return item.Needed }) {
+		return out, err
+	}
+
+	// Release 0.13.0 plans to prune a needed object. A plan that it has published remains as it is, so that the upgrade
+	// neither outdates an approval nor releases the plan. The recheck before the deletion retains the object.
+	s.Needed = nil
+
+	former, err := s.planWithPrunes(ctx, items)
+	if err != nil || slices.Contains(s.Published, former.Hash) {
+		return former, err
+	}
+
+	return out, nil
+}
+
+// planWithPrunes returns the plan for the items of the rendered objects, and for the leftovers.
+func (s *session) planWithPrunes(ctx context.Context, rendered []Item) (*Plan, error) {
+	return s.planOf(ctx, slices.Concat(rendered, retainCounterparts(s.prune(), rendered)))
 }
 
 func (s *session) planOf(ctx context.Context, items []Item) (*Plan, error) {

@@ -13,6 +13,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/addons/account"
 	"example.com/fairlead/internal/addons/harmgate"
 	"example.com/fairlead/internal/addons/manifest"
 )
@@ -70,6 +71,11 @@ func (s *session) readLeftover(ctx context.Context, l *leftover) error {
 		return err
 	}
 
+	// A confined add-on need not be able to read the claims of its StatefulSets. A claim is neither deleted nor shown.
+	if l.ID.GroupKind == claimKind {
+		ctx = account.Unconfined(ctx)
+	}
+
 	l.live, err = resource.Get(ctx, l.ID.Name, metav1.GetOptions{})
 	switch {
 	case apierrors.IsNotFound(err):
@@ -122,9 +128,13 @@ func (s *session) leftoverItem(l *leftover) Item {
 	item := Item{ID: l.ID, Version: l.version, UID: l.live.GetUID(), ResourceVersion: l.live.GetResourceVersion(), Action: Prune}
 	if item.Note = s.disownReason(l); item.Note != "" {
 		item.Action, item.Foreign = Keep, true
+
+		// Add-ons share a Namespace, and its label outlasts the add-on that it names.
+		item.Note = cmp.Or(neverPruned(l.ID), item.Note)
 	} else if item.Note = s.retainReason(l); item.Note != "" {
 		item.Action = Keep
 		item.Undecided = l.taken.Doubt && l.needed == ""
+		item.Needed = item.Note == s.Needed[l.ID]
 	}
 
 	if item.Action == Prune && l.taken.Overdue != "" {
@@ -162,5 +172,5 @@ func (s *session) disownReason(l *leftover) string {
 // retainReason returns the reason why the leftover must not be deleted, or "".
 func (s *session) retainReason(l *leftover) string {
 	reasons := Retained([]*unstructured.Unstructured{l.live}, s.Prune, len(s.Set.Objects) == 0, nil)
-	return cmp.Or(l.needed, s.retained[l.ID], reasons[manifest.IDOf(l.live)], l.taken.Note)
+	return cmp.Or(l.needed, s.retained[l.ID], reasons[manifest.IDOf(l.live)], s.Needed[l.ID], l.taken.Note)
 }

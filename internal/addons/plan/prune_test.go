@@ -65,6 +65,12 @@ func TestPrune(t *testing.T) {
 		"no claim":         {text: claim, action: plan.Keep, note: "a PersistentVolumeClaim is never pruned"},
 		"no storage class": {text: storageClass, action: plan.Keep, note: "a StorageClass is never pruned"},
 		"no definition":    {text: named("pruned", widgets), action: plan.Keep, note: "a CustomResourceDefinition is never pruned"},
+		"no namespace with another add-on's label": {
+			text: "apiVersion: v1\nkind: Namespace\nmetadata: {name: NS-shared}\n", action: plan.Keep, note: "a Namespace is never pruned",
+			change: func(c *cluster, _ *plan.Request, o manifest.Object) {
+				c.patch(o.Unstructured, `{"metadata":{"labels":{"rendimiento.ai/addon":"gone"}}}`)
+			},
+		},
 		"no namespace": {
 			text: "apiVersion: v1\nkind: Namespace\nmetadata: {name: NS-own}\n", action: plan.Keep, note: "a Namespace is never pruned",
 		},

@@ -62,39 +62,75 @@ func (c Claims) AddToRemoval(ctx context.Context, p *Plan, addon string, rendere
 		}
 	}
 
-	for _, o := range rendered {
-		if o.GetNamespace() != "" {
-			cascade.namespaces.Insert(o.GetNamespace())
-		}
-	}
-
-	claims, err := cascade.claims(ctx)
-	if err != nil || len(claims) == 0 {
-		return false, err
-	}
-
-	templates, err := cascade.claimTemplates(ctx, rendered)
-	if err != nil {
-		return false, err
-	}
+	claims, err := cascade.tracedClaims(ctx, rendered)
 
 	for _, claim := range claims {
-		fromTemplate := templates.Has(claim.id.Namespace + "/" + strings.TrimRight(claim.id.Name, "0123456789"))
-
 		switch {
 		case claim.deleted && len(claim.deletedOwners) > 0:
 			p.Put(Item{ID: claim.id, Version: "v1", Action: Cascade, Note: "deleted with its owner " + claim.deletedOwners[0].String()})
 		case claim.deleted: // its owners are gone already
 		case listed[claim.id]:
 			remains = true
-		case claim.addon == addon, claim.descends, fromTemplate:
+		case claim.addon == addon, claim.descends:
 			remains = true
 
-			p.Put(Item{ID: claim.id, Version: "v1", Action: Keep, Note: "a PersistentVolumeClaim is never pruned"})
+			p.Put(claim.retained())
 		}
 	}
 
-	return remains, nil
+	return remains, err
+}
+
+// AddOrphaned adds to p the claims that outlast the objects which it prunes, such as those of a StatefulSet. They then enter
+// the inventory, because nothing else would show whose they are. `running` has the objects of the release that p replaces.
+// The plan's hash does not change.
+func (c Claims) AddOrphaned(ctx context.Context, p *Plan, addon string, running []manifest.Object) error {
+	listed := SelectObjects(p, func(Item) bool { return true })
+	pruned := slices.DeleteFunc(slices.Clone(p.Items), func(item Item) bool { return item.Action != Prune && !item.Undecided })
+
+	// An interrupted sync may have deleted a StatefulSet already.
+	deleted := slices.DeleteFunc(slices.Clone(running), func(o manifest.Object) bool { return listed[o.ID()] || o.ID().GroupKind != statefulSetKind })
+
+	claims, err := c.cascadeOf(&Plan{Items: pruned}).tracedClaims(ctx, deleted)
+
+	for _, claim := range claims {
+		isForeign := claim.addon != "" && claim.addon != addon
+		if claim.descends && !claim.deleted && !isForeign && !listed[claim.id] {
+			p.Put(claim.retained())
+		}
+	}
+
+	return err
+}
+
+func (c claim) retained() Item {
+	return Item{ID: c.id, Version: "v1", UID: c.uid, Action: Keep, Note: neverPruned(c.id)}
+}
+
+// tracedClaims returns the claims in c.namespaces and beside the rendered objects. A claim that has its name from one of
+// the claimTemplates counts as a descendant, although a StatefulSet does not own its claims by default.
+func (c *cascade) tracedClaims(ctx context.Context, rendered []manifest.Object) ([]claim, error) {
+	for _, o := range rendered {
+		if o.GetNamespace() != "" {
+			c.namespaces.Insert(o.GetNamespace())
+		}
+	}
+
+	claims, err := c.claims(ctx)
+	if err != nil || len(claims) == 0 {
+		return nil, err
+	}
+
+	templates, err := c.claimTemplates(ctx, rendered)
+	if err != nil {
+		return nil, err
+	}
+
+	for i, claim := range claims {
+		claims[i].descends = claim.descends || templates.Has(claim.id.Namespace+"/"+strings.TrimRight(claim.id.Name, "0123456789"))
+	}
+
+	return claims, nil
 }
 
 // claimTemplates returns the names that the add-on's StatefulSets give their claims, as "shop/data-db-" for shop/data-db-0.

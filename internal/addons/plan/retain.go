@@ -2,7 +2,6 @@ package plan
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
@@ -28,7 +27,7 @@ func Retained(dropped []*unstructured.Unstructured, prune, uninstall bool, as *a
 
 		switch {
 		case NeverDeleted(id.GroupKind):
-			reasons[id] = fmt.Sprintf("a %s is never pruned", id.Kind)
+			reasons[id] = neverPruned(id)
 		case annotation != "":
 			reasons[id] = annotation
 		case !prune && !uninstall:
@@ -38,6 +37,15 @@ func Retained(dropped []*unstructured.Unstructured, prune, uninstall bool, as *a
 		}
 	}
 	return reasons
+}
+
+// neverPruned returns the note for an object of a kind that is never deleted, or "".
+func neverPruned(id manifest.ID) string {
+	if !NeverDeleted(id.GroupKind) {
+		return ""
+	}
+
+	return "a " + id.Kind + " is never pruned"
 }
 
 // markNeeded marks the leftovers through which Fairlead acts. Without them it could not finish a sync, or undo one.

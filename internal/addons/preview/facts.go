@@ -114,6 +114,12 @@ func warnings(p *plan.Plan, rendered source.Rendered, secrets mask.Mask) string 
 		if item.Undecided {
 			all = append(all, fmt.Sprintf("%s is not deleted yet: %s", item.ID, secrets.Leaf(item.Note)))
 		}
+
+		if item.Needed {
+			all = append(all, fmt.Sprintf("%s is no longer rendered, but is retained because %s; to delete it, run `kubectl -n %s delete %s %s`",
+				item.ID, secrets.Leaf(item.Note), item.ID.Namespace, strings.ToLower(item.ID.Kind), item.ID.Name))
+		}
+
 		if item.Warning != "" {
 			all = append(all, item.ID.String()+": "+item.Warning)
 		}

@@ -82,9 +82,16 @@ func (p *planning) isInflated(id manifest.ID) bool {
 func (p *planning) protectGenerated(ctx context.Context) error {
 	out := p.out
 	running := p.writtenObjects()
-	before := secretValues(running)
+	before := p.retainedValues()
+	maps.Copy(before, secretValues(running))
+
 	after := secretValues(objectsAndHooks(out.Render.Set))
 	dropped := onlyGeneratedIn(before, after)
+	recordGenerated(out.Plan, dropped, before)
+
+	// The release still uses the values of a needed Secret, so no other value takes their place.
+	needed := plan.SelectObjects(out.Plan, func(item plan.Item) bool { return item.Needed })
+	dropped = slices.DeleteFunc(dropped, func(place string) bool { return needed[before[place].secret] })
 
 	// A Secret that the plan leaves alone still has its values.
 	deleted := slices.DeleteFunc(slices.Clone(dropped), func(place string) bool { return !writes(out.Plan, before[place].secret) })
@@ -113,11 +120,44 @@ func (p *planning) protectGenerated(ctx context.Context) error {
 	for _, item := range slices.Clone(out.Plan.Items) {
 		isDeleted := func(place string) bool { return before[place].secret == item.ID }
 		if (item.Action == plan.Prune || item.Undecided) && slices.ContainsFunc(deleted, isDeleted) {
-			out.Plan.Put(plan.Item{ID: item.ID, Version: item.Version, UID: item.UID, Hash: item.Hash, Action: plan.Keep, Note: claimMayNeed})
+			out.Plan.Put(plan.Item{ID: item.ID, Version: item.Version, UID: item.UID, Hash: item.Hash, Action: plan.Keep, Note: claimMayNeed, Generated: item.Generated})
 		}
 	}
 
 	return nil
+}
+
+// retainedValues returns the generated values in the Secrets that earlier syncs have retained, unless their prune is approved.
+// The inventory has no data, so the place stands in for it.
+func (p *planning) retainedValues() map[string]secretValue {
+	values := map[string]secretValue{}
+
+	for _, o := range p.before.inventory {
+		if o.Generated == "" || o.Retired && writes(p.out.Plan, o.ID) {
+			continue
+		}
+
+		for key := range strings.SplitSeq(o.Generated, ",") {
+			place := placeOfKey(o.ID, key)
+			values[place] = secretValue{secret: o.ID, key: key, data: place, generated: true}
+		}
+	}
+
+	return values
+}
+
+// recordGenerated sets Item.Generated for the Secrets that are no longer rendered, so that a later prune knows what it deletes.
+func recordGenerated(p *plan.Plan, dropped []string, values map[string]secretValue) {
+	keys := map[manifest.ID][]string{}
+	for _, place := range dropped {
+		keys[values[place].secret] = append(keys[values[place].secret], values[place].key)
+	}
+
+	for i, item := range p.Items {
+		if item.Action == plan.Keep || item.Action == plan.Prune {
+			p.Items[i].Generated = strings.Join(keys[item.ID], ",")
+		}
+	}
 }
 
 // writtenObjects returns the objects and hooks that the applied release, or an unfinished sync, may have written.
@@ -184,7 +224,7 @@ func (p *planning) movedValues(deleted, dropped, added []string) string {
 // secretValue is the value of a key in a Secret, in base64.
 type secretValue struct {
 	secret    manifest.ID
-	data      string
+	key, data string
 	generated bool
 }
 
@@ -204,7 +244,7 @@ func secretValues(objects []manifest.Object) map[string]secretValue {
 			plain, _ := base64.StdEncoding.DecodeString(encoded) // the dry run reports an invalid value
 			isPEM := strings.HasPrefix(string(plain), "-----BEGIN ")
 
-			values[placeOfKey(o.ID(), key)] = secretValue{secret: o.ID(), data: encoded, generated: !isPEM && slices.Contains(strings.Split(o.Generated, ","), key)}
+			values[placeOfKey(o.ID(), key)] = secretValue{secret: o.ID(), key: key, data: encoded, generated: !isPEM && slices.Contains(strings.Split(o.Generated, ","), key)}
 		}
 	}
 

@@ -153,7 +153,7 @@ func owned(item plan.Item, uid types.UID) plan.Owned {
 
 	return plan.Owned{
 		ID: item.ID, UID: uid, Content: item.Content, Retired: retired, Leftover: leftover && !onlyAwaitsPods,
-		Unrestored: item.Failed != "" && len(item.Immutable) > 0,
+		Unrestored: item.Failed != "" && len(item.Immutable) > 0, Generated: item.Generated,
 	}
 }
 

@@ -201,6 +201,8 @@ func (p *planning) planAs(ctx context.Context, lifecycle string) (err error) {
 		r.After = lastSync(a, false)
 	}
 
+	planned := slices.Index(p.before.digests, p.before.plan.Render)
+	r.Replans = planned >= 0 && p.before.renders[planned].Content == p.rendered.Content
 	r.Before = p.before.applied.Set
 	r.Interrupted = p.interruptedRenders(ctx)
 	r.Applied = r.Applied && lifecycle != Upgrade && lifecycle != Rollback

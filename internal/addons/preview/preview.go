@@ -149,7 +149,7 @@ func (pv *Previewer) preview(ctx context.Context, a *addons.Addon, choose choose
 	}
 
 	for _, step := range []func(context.Context) error{
-		p.inherit, p.plan, p.reconsider, p.protectClaims, p.protectGenerated, p.dropRetainedKeys, p.awaitRollout, p.protectOverdueHooks, p.summarize,
+		p.inherit, p.plan, p.reconsider, p.protectClaims, p.retainClaims, p.protectGenerated, p.dropRetainedKeys, p.awaitRollout, p.protectOverdueHooks, p.summarize,
 	} {
 		if err := step(ctx); err != nil {
 			return nil, p.failed(err)
@@ -205,7 +205,7 @@ func (pv *Previewer) Request(a *addons.Addon, render storage.Render, previous st
 		Adopt: a.Spec.Adopt, ProtectFrom: a.Spec.ProtectFrom, Prune: a.Spec.Prune, Ignore: a.Spec.IgnoreDifferences,
 		ReplaceAllowed: a.Spec.ReplacePolicy == addons.ReplaceOnApproval, After: lastSync(a, a.Status.Rollback != nil), RemoveKubectlFields: a.Spec.RemoveKubectlFields,
 		Chart: render.Release.Revision > 0, Applied: a.Status.Adopted && a.Status.AppliedHash == render.Content,
-		ReplaceOffered: a.Spec.ReplacePolicy == addons.ReplaceOnApproval,
+		ReplaceOffered: a.Spec.ReplacePolicy == addons.ReplaceOnApproval, Needed: render.Needed(),
 	}
 
 	if waiting := a.Status.Plan; waiting != nil {

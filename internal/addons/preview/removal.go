@@ -117,6 +117,11 @@ func (p *planning) protectClaims(ctx context.Context) error {
 	return p.claims().Protect(ctx, p.out.Plan, !p.out.Rollback.Automatic)
 }
 
+// retainClaims lists the claims of a pruned StatefulSet as retained objects.
+func (p *planning) retainClaims(ctx context.Context) error {
+	return p.claims().AddOrphaned(ctx, p.out.Plan, p.addon.Name, p.writtenObjects())
+}
+
 func (pv *Previewer) claims() plan.Claims {
 	return plan.Claims{Planner: pv.Planner(), Metadata: pv.Cluster.Metadata}
 }

@@ -138,6 +138,7 @@ func (s *Sources) chartRelease(ctx context.Context, a *addons.Addon, in *inputs,
 	if err == nil && out.Known < 0 {
 		out.Warnings = r.warningsWithTests(ctx, out.Render)
 		out.ValueKeys = r.valueKeys(known)
+		out.InstallOnly, err = r.installOnly(ctx, out.Render, known)
 	}
 
 	if len(unavailable) == 0 || r.dependsOn(unavailable) {

@@ -71,8 +71,21 @@ type Render struct {
 	// Variables names the variables that substitution looked up. It is nil without spec.substitute, and if that is unknown,
 	// as in a render of 0.12.0. Content does not cover it.
 	Variables []string
+	// InstallOnly has the add-on's generated Secrets that Set lacks, but that the chart would render at a first install.
+	// Content does not cover it. A render of 0.13.0 or earlier has none.
+	InstallOnly []manifest.ID
 	// Recipes is not used. It is retained so that a render of 0.12.0 keeps its digest.
 	Recipes map[string]string
+}
+
+// Needed returns plan.Request.Needed.
+func (r Render) Needed() map[manifest.ID]string {
+	needed := plan.Required(r.Set)
+	for _, id := range r.InstallOnly {
+		needed[id] = "the chart may generate it only at a first install"
+	}
+
+	return needed
 }
 
 // Release is the Helm release that a chart was rendered as.
@@ -146,6 +159,8 @@ type storedRender struct {
 	Corrects  string          `json:"corrects,omitempty"`
 	Tests     json.RawMessage `json:"tests,omitempty"`
 
+	InstallOnly []manifest.ID `json:"installOnly,omitempty"`
+
 	SucceededHooks map[string]string `json:"succeededHooks,omitempty"`
 	Recipes        map[string]string `json:"recipes,omitzero"`
 	Patterns       map[string]string `json:"patterns,omitzero"`
@@ -177,7 +192,7 @@ func (s Store) RenderDigest(addon string, r Render) (Digest, error) {
 func (r Render) stored() (storedRender, error) {
 	set, err := manifest.Encode(r.Set)
 	return storedRender{
-		Revision: r.Revision, Version: r.Version, Digest: r.Digest, Content: r.Content, Input: r.Input, Answers: r.Answers, Set: set,
+		Revision: r.Revision, Version: r.Version, Digest: r.Digest, Content: r.Content, Input: r.Input, Answers: r.Answers, Set: set, InstallOnly: r.InstallOnly,
 		Release: r.Release, Own: r.Own, Warnings: r.Warnings, Unpatched: r.Unpatched, Followed: r.Followed, Uncertain: r.Uncertain,
 		Rules: r.Rules, Corrects: r.Corrects, Tests: r.Tests, SucceededHooks: r.SucceededHooks, Recipes: r.Recipes,
 		Findings: r.Findings, Patches: r.Patches, Patterns: r.Patterns, Lost: r.Lost, ValueKeys: r.ValueKeys, Variables: r.Variables,
@@ -195,7 +210,7 @@ func (s Store) Render(ctx context.Context, addon string, d Digest) (Render, erro
 		return Render{}, err
 	}
 	return Render{
-		Revision: stored.Revision, Version: stored.Version, Digest: stored.Digest, Content: stored.Content,
+		Revision: stored.Revision, Version: stored.Version, Digest: stored.Digest, Content: stored.Content, InstallOnly: stored.InstallOnly,
 		Input: stored.Input, Answers: stored.Answers, Set: set, Release: stored.Release, Own: stored.Own, Warnings: stored.Warnings,
 		Unpatched: stored.Unpatched, Followed: stored.Followed, Uncertain: stored.Uncertain, Rules: stored.Rules, Corrects: stored.Corrects, Tests: stored.Tests,
 		SucceededHooks: stored.SucceededHooks, Recipes: stored.Recipes, Findings: stored.Findings, Patches: stored.Patches,
