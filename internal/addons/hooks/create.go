@@ -129,9 +129,6 @@ func (r *Runner) live(ctx context.Context, o *unstructured.Unstructured) (*unstr
 func (r *Runner) replace(ctx context.Context, h Ran, o, live *unstructured.Unstructured) (*unstructured.Unstructured, error) {
 	owner := live.GetLabels()[addons.LabelAddon]
 
-	// Release 0.12.0 applied a chart's Argo CD delete hook as an ordinary object.
-	wasOrdinary := owner == r.Addon && runOf(live) == "" && manifest.IsDeleteHook(live)
-
 	switch {
 	case owner != "" && owner != r.Addon:
 		return nil, r.failure(h.ID(), "was not created: an object with that name belongs to add-on "+owner)
@@ -140,7 +137,7 @@ func (r *Runner) replace(ctx context.Context, h Ran, o, live *unstructured.Unstr
 		return nil, r.failure(h.ID(), "was not created: it exists already, and a hook never replaces a CRD; make it an ordinary object of the chart")
 	case IsRetained(h.Hook, live):
 		return o, r.applyInPlace(ctx, o, live)
-	case !h.mayReplace(live) && !wasOrdinary:
+	case !h.mayReplace(live) && !r.wasRegular(h, live):
 		return nil, r.failure(h.ID(), "was not created: it exists already, and no "+string(manifest.BeforeHookCreation)+
 			" policy allows replacing it; delete it, or add the policy to the chart")
 	}
@@ -150,6 +147,15 @@ func (r *Runner) replace(ctx context.Context, h Ran, o, live *unstructured.Unstr
 	}
 
 	return r.create(ctx, h, o)
+}
+
+// wasRegular reports whether h is an Argo CD hook whose live object was applied as a regular one: by an earlier sync, or
+// by Helm before the adoption. No delete policy has had a chance to remove it.
+func (r *Runner) wasRegular(h Ran, live *unstructured.Unstructured) bool {
+	release := h.GetAnnotations()[manifest.HelmReleaseName]
+	inRelease := release != "" && live.GetAnnotations()[manifest.HelmReleaseName] == release
+
+	return manifest.IsArgoHook(h.Object) && runOf(live) == "" && (inRelease || live.GetLabels()[addons.LabelAddon] == r.Addon)
 }
 
 // mayReplace reports whether h has the policy before-hook-creation, or the one that its earlier object has escaped.

@@ -29,6 +29,11 @@ func (r *Runner) takeOver(ctx context.Context, h Ran, timeout time.Duration, pro
 	if err != nil || live == nil || h.isCreatorOf(live) {
 		return h, err
 	}
+
+	if Works(h.Hook) && r.wasRegular(h, live) && unfinished(live) {
+		return h, r.awaitPredecessor(ctx, live, timeout, progress)
+	}
+
 	job, err := r.unfinishedJob(ctx, h.Hook, runOf(live))
 	switch {
 	case err != nil || job == nil:

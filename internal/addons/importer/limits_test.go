@@ -93,6 +93,7 @@ func TestAChartsHookThatOnlyArgoCDRunsBlocksItsApplication(t *testing.T) {
 		return archived("web/Chart.yaml", "{apiVersion: v2, name: c, version: 1.0.0}") + archived("web/templates/cm.yaml", configMapText("")) +
 			archived("web/templates/job.yaml", "{apiVersion: batch/v1, kind: Job, metadata: {name: a, annotations: {"+annotations+"}}}")
 	}
+	account := archived("web/templates/account.yaml", "{apiVersion: v1, kind: ServiceAccount, metadata: {name: a, annotations: {argocd.argoproj.io/hook: PreSync}}}")
 	app := archived("a.yaml", applicationText("web", "path: web"))
 	release := archived("a.yaml", "{apiVersion: source.toolkit.fluxcd.io/v1, kind: GitRepository, metadata: {name: git, namespace: web}, spec: {url: 'https://git.example/a'}}\n---\n"+
 		"{apiVersion: helm.toolkit.fluxcd.io/v2, kind: HelmRelease, metadata: {name: web, namespace: web}, spec: {chart: {spec: {chart: web, sourceRef: {kind: GitRepository, name: git}}}}}")
@@ -101,11 +102,12 @@ func TestAChartsHookThatOnlyArgoCDRunsBlocksItsApplication(t *testing.T) {
 	ready := []string{"1 ready"}
 
 	runCases(t, map[string]importCase{
-		"PreSync":          {archive: app + chart("argocd.argoproj.io/hook: PreSync"), has: blocked},
-		"Skip":             {archive: app + chart("argocd.argoproj.io/hook: Skip"), has: blocked},
+		"PreSync":          {archive: app + chart("argocd.argoproj.io/hook: PreSync"), has: ready},
+		"another kind":     {archive: app + chart("argocd.argoproj.io/hook: PreSync") + account, has: blocked},
+		"Skip":             {archive: app + chart("argocd.argoproj.io/hook: Skip"), has: ready},
 		"also a Helm hook": {archive: app + chart("argocd.argoproj.io/hook: PreSync, helm.sh/hook: pre-upgrade"), has: ready},
 		"a delete hook":    {archive: app + chart("argocd.argoproj.io/hook: PreDelete"), has: ready},
-		"under Flux":       {archive: release + chart("argocd.argoproj.io/hook: PreSync"), has: ready, lacks: []string{"regular object"}},
+		"under Flux":       {archive: release + chart("argocd.argoproj.io/hook: PreSync") + account, has: ready, lacks: []string{"regular object"}},
 	})
 }
 

@@ -36,8 +36,8 @@ func (a *app) refuseHooksOfChart(d *addon) {
 
 	for _, o := range d.contents {
 		annotations := o.GetAnnotations()
-		if annotations["argocd.argoproj.io/hook"] != "" && annotations["helm.sh/hook"] == "" && !manifest.IsDeleteHook(o) {
-			a.refuse("%s would be applied as a regular object, because argocd.argoproj.io/hook is ignored in a chart; "+
+		if annotations["argocd.argoproj.io/hook"] != "" && annotations["helm.sh/hook"] == "" && !manifest.IsArgoHook(manifest.Object{Unstructured: o.Unstructured}) {
+			a.refuse("%s would be applied as a regular object, because argocd.argoproj.io/hook is ignored in a chart except on a Job or Pod; "+
 				"add helm.sh/hook to its template, or remove the object or that annotation", o.ref())
 		}
 	}

@@ -28,6 +28,8 @@ const (
 
 	helmHook = "helm.sh/hook"
 	helmKeep = "helm.sh/resource-policy"
+
+	jobKind = "Job.batch"
 )
 
 // gitOpsKey matches the keys of the annotations that control Argo CD, Flux or Flux 1.
@@ -101,7 +103,7 @@ func SplitHooks(objects []Object) Set {
 			set.Objects = append(set.Objects, o)
 		}
 	}
-	sortHooks(set.Hooks)
+	SortHooks(set.Hooks)
 	return set
 }
 
@@ -125,12 +127,25 @@ func IsDeleteHook(o metav1.Object) bool {
 	return (has(o, argoHook, "PreDelete") || has(o, argoHook, "PostDelete")) && len(annotationValues(o, helmHook)) == 0
 }
 
-// WarnOfHookInChart adds a warning to o, a regular object of a chart, if it has Argo CD's hook annotation. That
-// annotation is ignored in a chart, except on a delete hook.
+// IsArgoHook reports whether Argo CD's hook annotation on o means the same in a chart as in a folder. That holds for a
+// delete hook, and for a Job or Pod without Helm's annotation.
+func IsArgoHook(o Object) bool {
+	runs := slices.Contains([]string{jobKind, "Pod"}, o.ID().GroupKind.String())
+	onlyArgo := len(annotationValues(o, argoHook)) > 0 && len(annotationValues(o, helmHook)) == 0
+
+	return IsDeleteHook(o) || (runs && onlyArgo)
+}
+
+// WarnOfHookInChart gives o, an object of a chart, a warning if and only if its Argo CD hook annotation is ignored. A
+// chart's stored output may have that warning for an annotation that now takes effect.
 func WarnOfHookInChart(o Object) Object {
-	if len(annotationValues(o, argoHook)) > 0 && !IsDeleteHook(o) {
-		o.Warning = strings.TrimPrefix(o.Warning+", annotation "+argoHook+" is ignored in a chart (use "+helmHook+")", ", ")
+	const warning = "annotation " + argoHook + " is ignored in a chart (use " + helmHook + ")"
+
+	o.Warning = strings.TrimSuffix(strings.TrimSuffix(o.Warning, warning), ", ")
+	if len(annotationValues(o, argoHook)) > 0 && !IsArgoHook(o) {
+		o.Warning = strings.TrimPrefix(o.Warning+", "+warning, ", ")
 	}
+
 	return o
 }
 

@@ -52,10 +52,10 @@ func hookOf(o Object) (h Hook, isHook bool) {
 	return h, len(phases) > 0
 }
 
-// sortHooks orders hooks as Argo CD does: by phase, wave (Hook.Weight), kind and name. Sync and PostSync hooks run
+// SortHooks orders hooks as Argo CD does: by phase, wave (Hook.Weight), kind and name. Sync and PostSync hooks run
 // on the same events, so ordering by phase puts the Sync hooks first. Ordering by kind creates a Job's
 // ServiceAccount before the Job.
-func sortHooks(hooks []Hook) {
+func SortHooks(hooks []Hook) {
 	var objects []Object
 	for _, h := range hooks {
 		objects = append(objects, h.Object)

@@ -10,7 +10,6 @@ import (
 	"k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/client-go/discovery"
 
-	"example.com/fairlead/internal/addons/manifest"
 	"example.com/fairlead/internal/pkg/text"
 )
 
@@ -47,8 +46,8 @@ func (p *Plan) Skipped() string {
 //
 // Any other error fails the plan, so that no part of a broken change is applied.
 func (s *session) itemOrFailure(ctx context.Context, t *target, caveat string) (item Item, err error) {
-	if manifest.IsDeleteHook(t) {
-		return s.deleteHook(ctx, t, caveat), nil
+	if s.isIdleHook(t) {
+		return s.idleHook(ctx, t, caveat), nil
 	}
 
 	if err = t.mappingErr; err == nil {

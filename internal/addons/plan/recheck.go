@@ -35,7 +35,7 @@ func (p Planner) Rechecks(r Request) *Rechecks {
 func (r *Rechecks) Item(ctx context.Context, planned Item) (fresh Item, body *unstructured.Unstructured, err error) {
 	s := *r.session // a copy, so that concurrent calls share no per-object state
 	if t := s.index.byID[planned.ID]; t != nil {
-		// A plan of release 0.12.0 may write a delete hook. See session.deleteHook.
+		// A plan of release 0.12.0 may write a delete hook. See session.isIdleHook.
 		if manifest.IsDeleteHook(t) {
 			return Item{ID: t.id, Action: Unchanged, UID: planned.UID}, nil, nil
 		}

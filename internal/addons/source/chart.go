@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"path"
+	"slices"
 	"strings"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
@@ -132,6 +133,8 @@ func (s *Sources) chartRelease(ctx context.Context, a *addons.Addon, in *inputs,
 	if err != nil {
 		return Rendered{}, err
 	}
+
+	in.ignoresArgoHooks = slices.ContainsFunc(known, r.ignoredArgoHooks)
 	out, err := r.reuse(ctx, known)
 
 	// A stored render retains its warnings, because they are part of its digest.

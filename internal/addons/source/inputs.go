@@ -65,6 +65,8 @@ type inputs struct {
 	mayLogIn func(address string) bool
 	// skipMarks is set by RenderUnmarked.
 	skipMarks bool
+	// ignoresArgoHooks is set if the chart's Jobs and Pods remain regular objects. See rendering.ignoredArgoHooks.
+	ignoresArgoHooks bool
 
 	ruleSet
 }

@@ -66,8 +66,8 @@ func (r *rendering) finish(ctx context.Context, out *storage.Render, output mani
 	out.Content, out.Unpatched = r.contentHash(), nil
 	// Store the raw output if it cannot be recovered from out.Set. That is the case if an option changed it, or
 	// if it has stringData: out.Set folds stringData into data, but a later patch may address the original
-	// field. An Argo CD delete hook is an object in the output, but a hook in out.Set.
-	isTransformed := func(o manifest.Object) bool { return o.Object["stringData"] != nil || manifest.IsDeleteHook(o) }
+	// field. An Argo CD hook is an object in the output, but not in out.Set.
+	isTransformed := func(o manifest.Object) bool { return o.Object["stringData"] != nil || manifest.IsArgoHook(o) }
 	if !r.unmodified(*out) || slices.ContainsFunc(objectsAndHooks(output), isTransformed) {
 		if out.Unpatched, err = manifest.Encode(output); err != nil {
 			return err
@@ -87,24 +87,44 @@ func (r *rendering) finish(ctx context.Context, out *storage.Render, output mani
 
 // markOwnership adds Helm's ownership label and annotations to the chart's objects. An add-on may have a folder of
 // manifests in addition to its chart. The folder's objects are not part of the Helm release, so they are not
-// marked. Their hook and skip annotations are interpreted here, and so are those of a chart's Argo CD delete hooks.
+// marked. Their hook and skip annotations are interpreted here, and so are those of a chart's Argo CD hooks.
 func (r *rendering) markOwnership(out *storage.Render) {
-	var chart, fromFolder []manifest.Object
+	var chart, fromFolder, argoHooks []manifest.Object
 	for _, o := range out.Set.Objects {
 		switch {
 		case o.Folder, manifest.IsDeleteHook(o):
 			fromFolder = append(fromFolder, o)
 		case o.CRD, o.Shared, o.Source == createdNamespace: // Helm does not mark objects from the crds folder or --create-namespace
 			chart = append(chart, o)
+		case manifest.IsArgoHook(o) && !r.in.ignoresArgoHooks:
+			// After an eject, Helm renders it as a regular object, and takes the live one over only if that has the marks.
+			argoHooks = append(argoHooks, manifest.WarnOfHookInChart(o).WithHelmMarks(out.Release.Name, out.Release.Namespace))
 		default:
 			chart = append(chart, o.WithHelmMarks(out.Release.Name, out.Release.Namespace))
 		}
 	}
+
+	// A wave orders an Argo CD hook among the chart's Helm hooks too, as it does in a folder.
+	argo := manifest.SplitHooks(argoHooks)
+	chartHooks := slices.Concat(out.Set.Hooks, argo.Hooks)
+
+	if len(argo.Hooks) > 0 {
+		manifest.SortHooks(chartHooks)
+	}
+
 	split := manifest.SplitHooks(fromFolder)
 	out.Set = r.withStoredFields(manifest.Set{
-		Objects: append(chart, split.Objects...), Hooks: append(out.Set.Hooks, split.Hooks...), Skipped: slices.Concat(out.Set.Skipped, split.Skipped),
+		Objects: append(chart, split.Objects...), Hooks: append(chartHooks, split.Hooks...), Skipped: slices.Concat(out.Set.Skipped, argo.Skipped, split.Skipped),
 	})
-	out.Warnings = append(out.Warnings, manifest.UnsupportedAnnotations(fromFolder)...)
+	out.Warnings = append(out.Warnings, manifest.UnsupportedAnnotations(slices.Concat(fromFolder, argoHooks))...)
+}
+
+// ignoredArgoHooks reports whether k has the wanted content, and lists a Job or Pod with Argo CD's hook annotation as a
+// regular object, as releases up to 0.13.0 do. Another render of that content must have the same objects.
+func (r *rendering) ignoredArgoHooks(k storage.Render) bool {
+	isIgnored := func(o manifest.Object) bool { return manifest.IsArgoHook(o) && !manifest.IsDeleteHook(o) }
+
+	return k.Content == r.contentHash() && slices.ContainsFunc(k.Set.Objects, isIgnored)
 }
 
 // checkStandIns returns an error if an object contains a stand-in instead of real content: SOPS ciphertext or a Git
