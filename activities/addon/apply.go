@@ -42,6 +42,7 @@ func (a *Activities) Apply(ctx context.Context, in wire.AddonApplyInput) (wire.A
 	objects, before := p.part(in.Part)
 	applier := &apply.Applier{Planner: a.Previewer.Planner(), Progress: report, Installs: p.addon.Status.Sync.Lifecycle == wire.LifecycleInstall}
 	applier.Created = &manifest.CreatedObjects{}
+	applier.RecordJob = a.jobRecorder(p.addon)
 
 	// A failure rolls such an upgrade back, so a generated kind gets as much time as the upgrade's health does.
 	if p.addon.Status.Sync.Lifecycle == wire.LifecycleUpgrade {
@@ -78,6 +79,13 @@ func (a *Activities) Apply(ctx context.Context, in wire.AddonApplyInput) (wire.A
 	case in.Part == wire.PartEarly:
 		return out, nil
 	}
+
+	// A hold does not stop a running sync. So a rollback whose post hook must wait is planned again, and is held then.
+	out.Moved, err = a.Previewer.AwaitedHook(ctx, p.addon, true)
+	if out.Moved != "" || err != nil {
+		return out, err
+	}
+
 	out.Deleted = p.Counts.Prune
 
 	return out, a.finishApply(ctx, p, done, before, applier.Created, &out)
@@ -168,7 +176,7 @@ func (a *Activities) loadPlan(ctx context.Context, in wire.AddonApplyInput) (*lo
 		return nil, classifyLost(err)
 	}
 
-	previous, err := sets.InputsOf(p.Plan).RequireInventory(ctx)
+	previous, err := previousInventory(ctx, sets, p.Plan)
 	if err != nil {
 		return nil, classify(err)
 	}

@@ -80,6 +80,7 @@ func Differs(a *addons.Addon, observed *preview.Preview) bool {
 	}
 	now.Fit() // truncate like the stored status
 	return summarizeStatus(&a.Status) != summarizeStatus(&now) || contentChanged(&a.Status, preview) || blockedChanged(a.Status.Phase, observed) ||
+		replacementsChanged(&a.Status, preview) ||
 		warningChanged(&a.Status, preview) || findingsChanged(&a.Status, observed) || lacksRecords(a) || follow.NeedsScrub(a.Status.Rendered) || state.ContestEnded(a, observed.Made)
 }
 
@@ -111,6 +112,12 @@ func summarizeStatus(s *addons.AddonStatus) statusSummary {
 // its hash reveals the change.
 func contentChanged(s *addons.AddonStatus, preview wire.AddonPreview) bool {
 	return (s.Phase == addons.PhaseSynced || s.FailedTests()) && (s.AppliedHash != preview.Hash || s.DefinitionHash != preview.Definition)
+}
+
+// replacementsChanged reports whether a waiting plan has other replacements to approve, as when a forced Job has finished.
+// That does not change the plan's hash.
+func replacementsChanged(s *addons.AddonStatus, preview wire.AddonPreview) bool {
+	return s.Phase == addons.PhaseOutOfSync && s.Plan != nil && s.Plan.Replace != preview.Counts.Replace
 }
 
 // warningChanged reports whether a warning appeared on a Synced add-on, or disappeared from it. It ignores

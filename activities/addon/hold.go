@@ -64,6 +64,10 @@ func (a *Activities) compareHolds(ctx context.Context, was wire.AddonHolds, sinc
 		return a.compareHook(ctx, o, was.Hook)
 	}
 
+	if was.Schedule.Reason == string(addons.HoldHook) {
+		return a.compareHookHold(ctx, o, was, since)
+	}
+
 	now, poll, err := a.checkHolds(ctx, o, was)
 	if err != nil || now != was {
 		return now, err
@@ -104,7 +108,12 @@ func (a *Activities) holdsOfPlan(ctx context.Context, o *addons.Addon, observed 
 
 	subject.StartsPruning = subject.Scheduled && observed.Plan.Counts.Prune > 0 && o.Status.RunningSoak().Retains
 
-	return a.holdsOf(ctx, o, subject)
+	holds, err := a.holdsOf(ctx, o, subject)
+	if err == nil && holds.Schedule.Reason == "" && observed.Rollback.Automatic {
+		return a.hookHold(ctx, o)
+	}
+
+	return holds, err
 }
 
 func isNewContent(o *addons.Addon, observed *preview.Preview) bool {

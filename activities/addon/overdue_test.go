@@ -7,8 +7,10 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/temporal/wire"
 )
 
 func TestAPlanThatKillsAnOverdueHookNeedsItsHash(t *testing.T) {
@@ -78,5 +80,62 @@ func TestAPlanThatKillsAnOverdueHookNeedsItsHash(t *testing.T) {
 	}
 	if diff := cmp.Diff(want, asks); diff != "" {
 		t.Errorf("plans that need their hash (-want +got):\n%s", diff)
+	}
+}
+
+func TestAnAutomaticRollbackWaitsBeforeAHookThatKillsAJob(t *testing.T) {
+	t.Parallel()
+
+	for _, phase := range []string{"pre", "post"} {
+		t.Run(phase, func(t *testing.T) {
+			t.Parallel()
+
+			run := "0/" + phase + "-upgrade/0/0"
+			migrate := job("migrate", phase+"-upgrade,"+phase+"-rollback")
+			w := newWorld(t, addons.AddonSpec{}, migrate, configMap("a", "v1"))
+			first, _ := w.syncOnce()
+
+			w.source.manifests[1] = configMap("a", "v2")
+			bad, _ := w.syncOnce()
+
+			w.create(migrate)
+			w.patch(migrate, fmt.Sprintf(`{"metadata": {"labels": {%q: %q}, "annotations": {%q: %q}}}`, addons.LabelAddon, w.ref.Name, addons.AnnotationHookRun, run))
+			w.status(func(s *addons.AddonStatus) {
+				s.Releases = []addons.ReleaseRecord{{Number: 1, Hash: first.Hash, Render: first.Render, Outcome: addons.OutcomeSucceeded}}
+				s.Rollback = &addons.RollbackStatus{Revision: 1, SourceHash: bad.Hash, Automatic: true}
+				s.Sync = &addons.SyncProgress{ID: "0r", Lifecycle: wire.LifecycleRollback, RollbackTo: 1}
+			})
+
+			if p := w.preview(); phase == "post" {
+				w.beginSync(p)
+				w.status(func(s *addons.AddonStatus) {
+					s.Sync.RollbackTo = 1
+					s.Sync.Writing = true
+				})
+
+				if done := w.apply(p, wire.PartRest); p.Holds.Schedule.Reason != "" || done.Moved == "" || w.color("a") != "v1" {
+					t.Fatalf("holds = %+v and result = %+v, want the objects restored and a new plan", p.Holds, done)
+				}
+			}
+
+			holds := w.preview().Holds
+			if hold := holds.Schedule; hold.Reason != string(addons.HoldHook) || !strings.Contains(hold.Message, "kubectl -n "+w.ns+" delete job migrate") {
+				t.Fatalf("hold = %+v, want a wait for the hook, with the command that stops it", hold)
+			}
+
+			w.status(func(s *addons.AddonStatus) { s.Hold = &addons.Hold{Reason: addons.HoldHook, Since: new(metav1.Now())} })
+
+			w.source.manifests = []string{configMap("a", "fixed")}
+			if fix := w.preview(); fix.Rollback.Revision != 0 || fix.Holds.Schedule.Reason != "" || fix.Harmful {
+				t.Errorf("the plan of a fix without that hook is %+v, want it to pass", fix)
+			}
+
+			w.finish(migrate, run, completed)
+
+			ended, err := w.AwaitHold(t.Context(), holds)
+			if err != nil || ended != (wire.AddonHolds{}) {
+				t.Errorf("after the Job has ended, holds = %+v and error = %v, want neither", ended, err)
+			}
+		})
 	}
 }

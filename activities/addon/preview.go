@@ -3,6 +3,7 @@ package addon
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
@@ -164,6 +165,13 @@ func previewOf(observed *preview.Preview) wire.AddonPreview {
 		Definition: observed.Definition, Uncorrectable: UncorrectableIn(observed.Plan),
 		Lifecycle: observed.Lifecycle, Health: HealthOf(observed.Health), ReleaseRevision: toInt32(observed.Render.Release.Revision),
 	}
+
+	// The workflow asks for approval of each replacement that it counts.
+	if slices.ContainsFunc(observed.Plan.Items, func(item plan.Item) bool { return item.Forced }) {
+		out.Counts.Update += out.Counts.Replace
+		out.Counts.Replace = 0
+	}
+
 	for _, s := range observed.Hooks {
 		hook := wireHook(s.Event, s.Hook)
 		hook.Done = s.Done

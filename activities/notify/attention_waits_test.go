@@ -55,3 +55,16 @@ func TestAMissingPrerequisiteNotifiesOnlyIfItLasts(t *testing.T) {
 		}
 	}
 }
+
+func TestARollbackThatWaitsForAHookNotifiesAtOnce(t *testing.T) {
+	const message = "rollback to revision 1: stop it with: kubectl -n shop delete job migrate"
+
+	findings := observe(t, &addons.Addon{ObjectMeta: metav1.ObjectMeta{Name: "shop"}, Status: addons.AddonStatus{
+		Phase: addons.PhasePending, Adopted: true, Message: message, Hold: &addons.Hold{Reason: addons.HoldHook, Since: new(ago(0))},
+	}}).Findings[attention.Subject{Kind: attention.KindAddon, Name: "shop"}]
+
+	active := slices.DeleteFunc(findings, func(f attention.Finding) bool { return !f.Active })
+	if len(active) != 1 || active[0].Message != message || active[0].Grace != 0 || active[0].Silent {
+		t.Errorf("findings = %+v, want one that notifies with the command, without a grace", active)
+	}
+}

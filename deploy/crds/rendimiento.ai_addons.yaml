@@ -1578,6 +1578,7 @@ spec:
                     - Follow
                     - Window
                     - Freeze
+                    - Hook
                     type: string
                   since:
                     description: since is when the plan began to wait for this reason.

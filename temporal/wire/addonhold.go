@@ -55,7 +55,7 @@ type AddonHolds struct {
 
 	// Follow is the wait for the followed clusters, which an approval overrides.
 	Follow AddonHold `json:"follow,omitzero"`
-	// Schedule is a freeze or the wait for a window, which no approval overrides.
+	// Schedule is a freeze, or the wait for a window or for a Job that a rollback would delete. No approval overrides it.
 	Schedule AddonHold `json:"schedule,omitzero"`
 	// Note names the followed clusters' evidence, or what they could not vouch for, if they do not hold the plan.
 	Note string `json:"note,omitempty"`

@@ -121,7 +121,10 @@ func (a waits) checkSchedules(ctx context.Context, all []addons.Addon) (due []du
 	syncs := map[string]*addons.GitSync{}
 	for i := range all {
 		o := &all[i]
-		if o.Status.Hold == nil || o.Status.Hold.Reason == addons.HoldFollow || o.Released() || unreadable.Is(o) {
+		reason := cmp.Or(o.Status.Hold, &addons.Hold{}).Reason
+		scheduled := reason == addons.HoldFreeze || reason == addons.HoldWindow
+
+		if !scheduled || o.Released() || unreadable.Is(o) {
 			continue
 		}
 		hold, err := freeze()

@@ -47,7 +47,7 @@ type Window struct {
 
 // HoldReason is what a plan waits for.
 //
-// +kubebuilder:validation:Enum=Follow;Window;Freeze
+// +kubebuilder:validation:Enum=Follow;Window;Freeze;Hook
 type HoldReason string
 
 // The reasons of a hold.
@@ -58,6 +58,8 @@ const (
 	HoldWindow HoldReason = "Window"
 	// HoldFreeze waits for the end of a freeze.
 	HoldFreeze HoldReason = "Freeze"
+	// HoldHook keeps an automatic rollback from deleting a Job or Pod that is still running.
+	HoldHook HoldReason = WaitingForHook
 )
 
 // HoldCause is why the wait for a followed cluster may not end by itself.

@@ -48,6 +48,9 @@ type Applier struct {
 	OverwritesDrift func(manifest.ID) bool
 	// Created, if set, collects the responses to creations.
 	Created *manifest.CreatedObjects
+	// RecordJob, if set, receives the inventory entry of each Job with a TTL as soon as that Job is written. Its error
+	// counts as the Job's. It is called concurrently.
+	RecordJob func(context.Context, plan.Owned) error
 }
 
 // Done is the result of applying one object.
@@ -122,7 +125,12 @@ func (a *Applier) applyStage(ctx context.Context, rechecks *plan.Rechecks, items
 		if err := a.deleteBlockers(ctx, rechecks, items, item); err != nil {
 			return err
 		}
+
 		done, err := a.applyItem(ctx, rechecks, item)
+		if err == nil && item.Content != "" && !isDone(item) && a.RecordJob != nil {
+			err = a.RecordJob(ctx, plan.Owned{ID: item.ID, UID: done.UID, Content: item.Content})
+		}
+
 		if err == nil {
 			mu.Lock()
 			defer mu.Unlock()
@@ -229,10 +237,11 @@ func isDone(item plan.Item) bool {
 // matchesPlan reports whether an object may still be written after it was replanned. The parameter planned is the
 // item that was reviewed, and fresh is the result of replanning. They match if the change is the same or is
 // already complete. A planned replacement also matches a creation, because an interrupted replacement may have
-// deleted the old object already.
+// deleted the old object already. A forced replacement matches only while the Job is finished.
 func matchesPlan(planned, fresh plan.Item) bool {
-	return fresh.Hash == planned.Hash || fresh.Action == plan.Unchanged ||
-		planned.Action == plan.Replace && fresh.Action == plan.Create
+	same := fresh.Hash == planned.Hash && fresh.Forced == planned.Forced
+
+	return same || fresh.Action == plan.Unchanged || (planned.Action == plan.Replace && fresh.Action == plan.Create)
 }
 
 // overwritesDrift reports whether an object may be written whatever its live values are. It must not have changed in a
@@ -253,7 +262,7 @@ func (a *Applier) write(ctx context.Context, r plan.Request, fresh plan.Item, bo
 		return "", err
 	}
 	if fresh.Action == plan.Replace {
-		if !r.ReplaceAllowed {
+		if !r.ReplaceAllowed && !fresh.Forced {
 			return "", errReplaceNotAllowed
 		}
 		if err := a.removeForReplacement(ctx, resource, fresh); err != nil {

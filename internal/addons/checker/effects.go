@@ -104,6 +104,8 @@ func (c *comparison) listWrites(a *addon, before, after objects) {
 		case o.Shared, a.isUnchanged(o, before[id], after[id]):
 		case fields == "":
 			c.writes += entry("update", "%s", id)
+		case a.replaces(o) && a.replacesOnlyForcedJobs(before, after):
+			c.destructive = entry("replace", "%s: %s is immutable, so the Job is deleted and runs again; that needs an approval only while it is running", id, fields) + c.destructive
 		case a.replaces(o):
 			c.destructive = entry("replace", "%s: %s is immutable, so the object is deleted and recreated after an approval", id, fields) + c.destructive
 		default:

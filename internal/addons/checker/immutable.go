@@ -102,12 +102,20 @@ func (a *addon) replaces(o manifest.Object) bool {
 	return a.Definition.Spec.ReplacePolicy == addons.ReplaceOnApproval && o.GetKind() != claimKind
 }
 
+// replacesOnlyForcedJobs reports whether each object with a changed immutable field is a Job that is replaced without an
+// approval once it has finished.
+func (a *addon) replacesOnlyForcedJobs(before, after objects) bool {
+	return !slices.ContainsFunc(a.output.Set.Objects, func(o manifest.Object) bool {
+		return !manifest.IsForcedJob(o) && len(a.immutableChanges(o, before, after)) > 0
+	})
+}
+
 func immutableRemedy(o manifest.Object) string {
 	if o.GetKind() == claimKind {
 		return "revert it, because a " + claimKind + " is never replaced"
 	}
 
-	return "revert it, or set replacePolicy: OnApproval"
+	return "revert it, or set replacePolicy: OnApproval" + plan.HookRemedy(o.ID())
 }
 
 // isUpdated reports whether a sync updates o in place. Flux's settings, as annotations or labels, can prevent that.

@@ -79,6 +79,21 @@ func TestResume(t *testing.T) {
 			t.Error("it was deleted")
 		}
 	})
+	t.Run("an Argo CD hook replaces the regular Job that it was", func(t *testing.T) {
+		w := newHookWorld(t)
+		h := w.job("migrate", policies(manifest.HookSucceeded))
+		h.SetAnnotations(map[string]string{"argocd.argoproj.io/hook": "PreSync"})
+
+		regular := h.DeepCopy()
+		w.must(w.Client.Create(t.Context(), regular))
+
+		r := w.start(h, "1")
+		w.status(h, completed)
+
+		if _, err := r.result(); err != nil || w.live(h).GetUID() == regular.GetUID() {
+			t.Errorf("the hook ended with %v, want it to succeed in a new Job", err)
+		}
+	})
 	t.Run("another add-on's object is retained", func(t *testing.T) {
 		w := newHookWorld(t)
 		h := w.job("migrate")

@@ -8,6 +8,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
+	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/manifest"
 )
 
@@ -47,6 +48,11 @@ func (r *Runner) Observe(ctx context.Context, h Ran, timeout time.Duration) (Obs
 	}
 
 	return out, nil
+}
+
+// IsWorking reports whether live is a Job or Pod of the add-on that is neither finished nor stalled, whatever its age.
+func (r *Runner) IsWorking(ctx context.Context, live *unstructured.Unstructured) bool {
+	return live.GetLabels()[addons.LabelAddon] == r.Addon && unfinished(live) && !hasFailed(live) && !r.isStalled(ctx, live)
 }
 
 // isStalled reports whether there is evidence that the pods of an unfinished hook cannot start, or keep failing.

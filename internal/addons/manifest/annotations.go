@@ -19,12 +19,15 @@ const (
 	argoOptions = argo + "sync-options"
 	argoWave    = argo + "sync-wave"
 	argoPolicy  = argo + "hook-delete-policy"
+	argoForce   = "Force=true"
+	argoReplace = "Replace=true"
 	skipDryRun  = "SkipDryRunOnMissingResource=true"
 
 	flux          = "kustomize.toolkit.fluxcd.io/"
 	fluxPrune     = flux + "prune"
 	fluxReconcile = flux + "reconcile"
 	fluxSSA       = flux + "ssa"
+	fluxForce     = flux + "force"
 
 	helmHook = "helm.sh/hook"
 	helmKeep = "helm.sh/resource-policy"
@@ -79,6 +82,13 @@ func CanRetain(key string) bool {
 // IsPaused reports whether Flux's annotations exclude o from being applied.
 func IsPaused(o metav1.Object) bool {
 	return has(o, fluxReconcile, "disabled") || has(o, fluxSSA, "Ignore")
+}
+
+// IsForcedJob reports whether o is a Job that Flux or Argo CD would delete and recreate when its manifest changes.
+func IsForcedJob(o Object) bool {
+	byArgo := has(o, argoOptions, argoForce) && has(o, argoOptions, argoReplace)
+
+	return o.ID().GroupKind.String() == jobKind && (byArgo || has(o, fluxForce, "enabled"))
 }
 
 // SkipDryRun is the annotation that SkipsDryRun reads, with its value.
@@ -157,14 +167,18 @@ func unsupported(o Object) []string {
 	// regular objects are applied, but Fairlead always runs Sync hooks afterwards.
 	ordered := isHook && (h.Weight >= 0 || !has(o, argoHook, "Sync"))
 	keys := slices.Collect(maps.Keys(o.GetAnnotations()))
-	if has(o, flux+"force", "enabled") { // Flux also accepts this setting as a label
-		keys = append(keys, flux+"force")
+	if has(o, fluxForce, "enabled") { // Flux also accepts this setting as a label
+		keys = append(keys, fluxForce)
 	}
 	slices.Sort(keys)
 	for _, key := range keys {
 		accepted, known := supported[key]
+		if key == argoOptions && IsForcedJob(o) {
+			accepted = slices.Concat(accepted, []string{argoForce, argoReplace})
+		}
+
 		switch {
-		case !gitOpsKey.MatchString(key), key == argoWave && ordered:
+		case !gitOpsKey.MatchString(key), key == argoWave && ordered, key == fluxForce && IsForcedJob(o):
 		case !known:
 			out = append(out, key)
 		case accepted != nil:

@@ -25,3 +25,20 @@ func TestUnsupportedAnnotationsAreNamed(t *testing.T) {
 		}
 	}
 }
+
+func TestForcingAJobIsSupported(t *testing.T) {
+	for annotations, want := range map[string]string{
+		fluxForce + ": Enabled":                      "",
+		argoOptions + ": 'Force=true, Replace=true'": "",
+		argoOptions + ": Replace=true":               argoOptions + ": Replace=true",
+	} {
+		objects, err := Parse("a.yaml", []byte("{apiVersion: batch/v1, kind: Job, metadata: {name: a, annotations: {"+annotations+"}}}"))
+		if err != nil {
+			t.Fatal(err)
+		}
+
+		if got := strings.Join(unsupported(objects[0]), "; "); got != want || IsForcedJob(objects[0]) != (want == "") {
+			t.Errorf("%s: got %q and forced %t, want %q", annotations, got, IsForcedJob(objects[0]), want)
+		}
+	}
+}

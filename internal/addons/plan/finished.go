@@ -12,6 +12,11 @@ func (s *session) jobContent(t *target) string {
 	return s.sum(normalize(t.Object.Object, nil))
 }
 
+// hasRun reports whether item is a Job with a TTL that has been written with the same manifest.
+func (s *session) hasRun(item Item) bool {
+	return item.Content != "" && item.Content == s.previous[item.ID].Content
+}
+
 // finishedJob fills in the plan item for a Job that the cluster deleted after its TTL. The action is Unchanged,
 // because recreating the Job would run it again. The item is built as if the Job still existed, so that the
 // deletion does not change the plan hash.

@@ -15,6 +15,12 @@ import (
 	"example.com/fairlead/internal/pkg/text"
 )
 
+// maxFieldNames bounds the fields in Item.Blocked, in bytes, so that a status has space for the remedy.
+const maxFieldNames = 300
+
+// pointerIndex matches a position in a list, within the Path of a change.
+var pointerIndex = regexp.MustCompile(`/(\d+)(/|$)`)
+
 // immutableMessage matches the API server's messages for an immutable field. There is no error code for this,
 // and each kind's validation has its own wording.
 var immutableMessage = regexp.MustCompile(`(?is)immutable|updates to .* are forbidden|(may|must|can) ?not (be )?(change|update)`)
@@ -52,6 +58,15 @@ func isImmutableCause(c metav1.StatusCause) bool {
 // immutableInStatefulSet are the immutable fields of a StatefulSet. Up to Kubernetes 1.34, the error names only the spec.
 var immutableInStatefulSet = []string{"spec.selector", "spec.serviceName", "spec.podManagementPolicy", "spec.volumeClaimTemplates"}
 
+// immutableOf returns the fields of t that an error about the blamed ones may concern.
+func immutableOf(t *target, blamed []string) []string {
+	if t.id.GroupKind.String() == "StatefulSet.apps" && slices.Contains(blamed, "spec") {
+		return immutableInStatefulSet
+	}
+
+	return blamed
+}
+
 // mayRetainImmutable reports whether t is the add-on's own object, and no replacement is offered for it. It is false
 // for an unrestored object, whose difference comes from the source although its manifest counts as applied.
 func (s *session) mayRetainImmutable(t *target) bool {
@@ -88,13 +103,9 @@ func (s *session) planAroundImmutable(ctx context.Context, t *target, blamed []s
 // fixedFields returns the rendered fields, at or below the blamed ones, that differ from the live object although the
 // source has not changed them.
 func (s *session) fixedFields(t *target, blamed []string) []fieldpath.Path {
-	if t.id.GroupKind.String() == "StatefulSet.apps" && slices.Contains(blamed, "spec") {
-		blamed = immutableInStatefulSet
-	}
-
 	return slices.DeleteFunc(pathsOf(allFields(t.live).Leaves()), func(path fieldpath.Path) bool {
 		name := listIndex.ReplaceAllString(path.String(), "") + "."
-		isBlamed := slices.ContainsFunc(blamed, func(field string) bool {
+		isBlamed := slices.ContainsFunc(immutableOf(t, blamed), func(field string) bool {
 			field = "." + listIndex.ReplaceAllString(field, "") + "."
 
 			return strings.HasPrefix(name, field) || strings.HasPrefix(field, name)
@@ -154,6 +165,36 @@ func (s *session) fixedNames(t *target) (names []string) {
 
 func (s *session) fieldName(path fieldpath.Path) string {
 	return s.mask.Leaf(strings.TrimPrefix(path.String(), "."))
+}
+
+// changedImmutable names the changed fields that are at or below item.Immutable. The API server blames only
+// spec.template for a Job's new image.
+func (s *session) changedImmutable(item *Item, t *target) string {
+	var names []string
+
+	for _, c := range t.changes {
+		name := strings.ReplaceAll(pointerIndex.ReplaceAllString(strings.TrimPrefix(c.Path, "/"), "[$1]$2"), "/", ".")
+		isBlamed := func(field string) bool { return strings.HasPrefix(name, field) }
+
+		if slices.ContainsFunc(immutableOf(t, item.Immutable), isBlamed) {
+			names = append(names, name)
+		}
+	}
+
+	if len(names) == 0 {
+		names = item.Immutable
+	}
+
+	return text.Head(s.mask.Leaf(strings.Join(names, ", ")), maxFieldNames, "…")
+}
+
+// HookRemedy returns the end of a message about an immutable field of a Job, and "" for another kind.
+func HookRemedy(id manifest.ID) string {
+	if id.GroupKind != jobKind {
+		return ""
+	}
+
+	return "; or make it a hook, because a hook reruns a Job at each upgrade"
 }
 
 // fixedWarning returns the warning about t.fixed, which must not be empty.

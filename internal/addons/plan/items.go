@@ -70,7 +70,7 @@ func (s *session) item(ctx context.Context, t *target, caveat string) (Item, err
 		After: f.after, Drops: encodeFields(t.drops), Bundled: t.CRD && manifest.IsDefinition(t.id.GroupKind), Deferred: t.deferred,
 	}
 	switch {
-	case t.live == nil && item.Content != "" && item.Content == s.previous[t.id].Content:
+	case t.live == nil && s.hasRun(item):
 		return s.finishedJob(item, t), nil
 	case t.live == nil:
 		return s.creation(item, t, f.planned), nil
@@ -117,6 +117,8 @@ func (s *session) item(ctx context.Context, t *target, caveat string) (Item, err
 	if err := s.checkCoOwners(ctx, &item, t, result); err != nil {
 		return Item{}, err
 	}
+
+	item.Forced = s.isForced(item, t)
 	item.Hash = s.itemHash(item, s.desired(t), changes)
 
 	if len(s.Published) > 0 {

@@ -117,7 +117,8 @@ func (s *session) blockReason(item *Item, t *target) string {
 	case holdsData(t.id.GroupKind):
 		return fmt.Sprintf("a %s is never recreated; change it manually, or make the source match it", t.id.Kind)
 	case !s.ReplaceAllowed:
-		return "it would have to be deleted and recreated, which replacePolicy does not allow: set it to OnApproval, and approve the plan"
+		return fmt.Sprintf("it would have to be deleted and recreated to change %s, which replacePolicy does not allow: set it to OnApproval, and approve the plan%s",
+			s.changedImmutable(item, t), HookRemedy(t.id))
 	}
 	return ""
 }

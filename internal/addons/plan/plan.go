@@ -39,6 +39,8 @@ type Plan struct {
 	Counts Counts `json:"counts"`
 	// Findings are the harm for which the plan waits, from its items and its render. Package preview sets them.
 	Findings []harmgate.Finding `json:"findings,omitempty"`
+	// MayForce is set if the planned content may have Forced items. A plan of release 0.13.0 lacks it. Package preview sets it.
+	MayForce bool `json:"mayForce,omitempty"`
 }
 
 // Item is the planned action for one object.
@@ -56,6 +58,8 @@ type Item struct {
 	// Immutable names the fields that only a replacement can change. Unless the Action is Replace, they keep their
 	// live values.
 	Immutable []string `json:"immutable,omitempty"`
+	// Forced is set if the replacement needs no approval. See session.isForced. It is not part of Hash.
+	Forced bool `json:"forced,omitempty"`
 	// Unverified is the reason why no dry run confirmed the item.
 	Unverified string `json:"unverified,omitempty"`
 	// Owner is the tool or other add-on that owns the object according to its labels and annotations. It is

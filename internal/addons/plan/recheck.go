@@ -66,6 +66,11 @@ func (r *Rechecks) Creation(planned Item) *unstructured.Unstructured {
 		// treat the resourceVersion differently.
 		return nil
 	}
+
+	if r.session.hasRun(planned) {
+		return nil
+	}
+
 	body := r.session.body(t)
 	body.SetResourceVersion("1")
 	return body
@@ -94,6 +99,7 @@ func (r *Rechecks) Hidden(id manifest.ID, err error) error {
 func (s *session) replan(ctx context.Context, t *target, planned Item) (Item, *unstructured.Unstructured, error) {
 	s.targets, t.drops = []*target{t}, decodeFields(planned.Drops)
 	s.Published = []string{planned.Hash}
+	s.ReplaceAllowed = s.ReplaceAllowed || (planned.Forced && s.ReplaceOffered)
 	t.reviewed = &planned
 	fail := func(err error) (Item, *unstructured.Unstructured, error) {
 		return Item{}, nil, collectErrors(ctx, []manifest.ID{t.id}, []error{err}, s.mask)
@@ -104,7 +110,7 @@ func (s *session) replan(ctx context.Context, t *target, planned Item) (Item, *u
 	if t.id.GroupKind == secretKind {
 		s.updateMask()
 	}
-	if planned.Action == Create && planned.Unverified+planned.Warning == "" && t.live == nil {
+	if planned.Action == Create && planned.Unverified+planned.Warning == "" && t.live == nil && !s.hasRun(planned) {
 		// Skip the dry run: the write that follows reports the same errors.
 		return s.creation(Item{ID: t.id, Version: t.GroupVersionKind().Version, Shared: t.Shared}, t, t.Object.Object), s.body(t), nil
 	}

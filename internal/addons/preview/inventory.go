@@ -102,11 +102,15 @@ func pendingInventory(previous storage.Inventory, p *plan.Plan, content string) 
 			o.Changing = content
 		}
 
+		// Content is the hash of a Job's applied manifest. It becomes the planned one only if the Job has that already,
+		// as after a write whose response was lost.
+		if item.Action == plan.Unchanged {
+			o.Content = item.Content
+		}
+
 		switch {
 		case item.Action == plan.Prune || item.Action == plan.Keep:
 		case !item.Adopts && item.Blocked == "":
-			// Content is the hash of a Job's applied manifest. Retain the previous value, because the planned
-			// manifest has not been applied yet.
 			all[item.ID] = plan.Owned{
 				ID: item.ID, UID: item.UID, Content: o.Content, Changed: o.Changed, Changing: o.Changing, New: item.UID == "" && (o.New || !ok),
 				Unrestored: o.Unrestored && item.Action != plan.Create, Skipped: o.Skipped,

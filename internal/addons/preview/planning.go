@@ -144,6 +144,9 @@ func (p *planning) summarize(ctx context.Context) (err error) {
 	if out.RenderDigest, err = p.knownDigest(a, before, p.rendered); err != nil {
 		return err
 	}
+
+	p.limitForcedJobs()
+
 	secrets := Mask(p.rendered.Set, p.rendered.Secrets)
 	out.Facts = factsOf(out.Plan, before.inventory, p.rendered, secrets)
 

@@ -119,15 +119,15 @@ func (pv *Previewer) knownDigest(a *addons.Addon, before *stored, rendered sourc
 // samePlan returns the stored plan's digest if that plan equals l.Plan, and otherwise "".
 func (s *stored) samePlan(pv *Preview) storage.Digest {
 	if s.planDigest != "" && s.plan.Hash == pv.Plan.Hash && s.plan.Render == pv.RenderDigest && s.plan.Previous == pv.Previous &&
-		slices.Equal(s.plan.Findings, pv.Plan.Findings) && slices.EqualFunc(s.plan.Items, pv.Plan.Items, sameReasons) {
+		s.plan.MayForce == pv.Plan.MayForce && slices.Equal(s.plan.Findings, pv.Plan.Findings) && slices.EqualFunc(s.plan.Items, pv.Plan.Items, sameReasons) {
 		return s.planDigest
 	}
 
 	return ""
 }
 
-// sameReasons reports whether two plan items have the same Blocked and Note messages, and pair their lists alike. The
-// plan hash covers neither, so they are compared separately.
+// sameReasons reports whether two plan items have the same Blocked and Note messages, and agree in Lists and Forced.
+// The plan hash covers none of these, so they are compared separately.
 func sameReasons(a, b plan.Item) bool {
-	return a.Blocked == b.Blocked && a.Note == b.Note && maps.Equal(a.Lists, b.Lists)
+	return a.Blocked == b.Blocked && a.Note == b.Note && maps.Equal(a.Lists, b.Lists) && a.Forced == b.Forced
 }

@@ -79,6 +79,22 @@ func TestDescriptionLeadsWithDeletionsAndHooks(t *testing.T) {
 	w.lacks(w.pull(3).description, "the uninstall deletes")
 }
 
+func TestDescriptionSaysWhetherAForcedJobNeedsApproval(t *testing.T) {
+	w := newChartWorld(t, `{apiVersion: batch/v1, kind: Job, metadata: {name: migrate, annotations: {kustomize.toolkit.fluxcd.io/force: enabled}},
+  spec: {template: {spec: {containers: [{name: main, image: {{ .Values.word }} }]}}}}
+---
+{apiVersion: rbac.authorization.k8s.io/v1, kind: RoleBinding, metadata: {name: web}, roleRef: {name: "{{ eq .Values.word "three" }}"}}`)
+
+	w.edit("ann", changed("one", "two"))
+	w.contains(w.pull(1).description, "a hook reruns a Job")
+
+	w.edit("ann", changed("one", "two")+"replacePolicy: OnApproval\n")
+	w.contains(w.pull(1).description, "needs an approval only while it is running")
+
+	w.edit("ann", changed("one", "three")+"replacePolicy: OnApproval\n")
+	w.lacks(w.pull(1).description, "only while it is running")
+}
+
 func TestDescriptionThatIsCutNamesTheCommandForTheRest(t *testing.T) {
 	const command = `fairlead addon check addons --against "$(git merge-base HEAD origin/main)"`
 

@@ -21,10 +21,17 @@ type Sets struct {
 	store   Store
 	addon   string
 	digests addons.Sets
+	// written amends the inventory. See RecordJob.
+	written Inventory
 }
 
 // SetsOf returns the sets in an Addon's status: the applied render, the pending plan and the inventory.
-func (s Store) SetsOf(a *addons.Addon) Sets { return s.SetsAt(a.Name, a.Status.Sets) }
+func (s Store) SetsOf(a *addons.Addon) Sets {
+	sets := s.SetsAt(a.Name, a.Status.Sets)
+	sets.written = writtenJobsOf(a)
+
+	return sets
+}
 
 // SetsAt returns the sets of the named add-on that have the given digests, which may be nil.
 func (s Store) SetsAt(addon string, digests *addons.Sets) Sets {
@@ -46,6 +53,8 @@ func (s Sets) WithPlan(digest string) Sets {
 // WithInventory returns s with another inventory, such as one that the status does not name yet.
 func (s Sets) WithInventory(digest string) Sets {
 	s.digests.Inventory = digest
+	s.written = nil
+
 	return s
 }
 
@@ -66,7 +75,12 @@ func (s Sets) Plan(ctx context.Context) (Plan, error) {
 
 // Inventory reads the inventory. Without a digest, it is empty.
 func (s Sets) Inventory(ctx context.Context) (Inventory, error) {
-	return s.store.Inventory(ctx, s.addon, Digest(s.digests.Inventory))
+	stored, err := s.store.Inventory(ctx, s.addon, Digest(s.digests.Inventory))
+	if err != nil {
+		return nil, err
+	}
+
+	return stored.WithJobs(s.written), nil
 }
 
 // RequireInventory reads the inventory. If it is lost, the error is ErrNoInventory, which is permanent: nothing can be

@@ -227,6 +227,15 @@ func holdFinding(a *addons.Addon, now time.Time) Finding {
 	if hold == nil || hold.Since == nil {
 		return Finding{Type: HoldOverdue, Message: "the change is no longer held"}
 	}
+
+	// The failed upgrade stays in place meanwhile, and nothing else reports it.
+	if hold.Reason == addons.HoldHook {
+		return Finding{
+			Type: HoldOverdue, Title: "Rollback waits for a hook", Active: true, Since: hold.Since.Time, Retry: "when the hook ends", Message: a.Status.Message,
+			Remedy: "let the hook finish, stop it with the command in the message, or push a fix",
+		}
+	}
+
 	overdue := cmp.Or(hold.Until, hold.Since).Add(holdGrace)
 	remedy := "remove the cause of the wait; `fairlead addon diff " + a.Name + "` shows the change"
 	if hold.Reason == addons.HoldFreeze {

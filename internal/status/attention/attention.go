@@ -26,8 +26,8 @@ const (
 	// minutes. Until a release has been healthy once, the first two must last 2 minutes, or 15 seconds if pods fail.
 	AddonUnhealthy = "addon-unhealthy"
 	// HoldOverdue means that a change has waited for 70 minutes beyond its expected end or with none in sight, or for a
-	// day in a freeze; or that commits come faster than the soak. It is resolved when the hold ends, or has an end in
-	// the future.
+	// day in a freeze; that commits come faster than the soak; or that an automatic rollback waits for a running hook. It
+	// is resolved when the hold ends, or has an end in the future.
 	HoldOverdue = "hold-overdue"
 	// DataRecreated means that an object with data, such as a PersistentVolumeClaim, was deleted and recreated. It is
 	// resolved when you acknowledge it: docs/addons/reference.md#drift.
