@@ -80,7 +80,8 @@ func TestDescriptionLeadsWithDeletionsAndHooks(t *testing.T) {
 }
 
 func TestDescriptionSaysWhetherAForcedJobNeedsApproval(t *testing.T) {
-	w := newChartWorld(t, `{apiVersion: batch/v1, kind: Job, metadata: {name: migrate, annotations: {kustomize.toolkit.fluxcd.io/force: enabled}},
+	w := newChartWorld(t, `---
+{apiVersion: batch/v1, kind: Job, metadata: {name: migrate, annotations: {kustomize.toolkit.fluxcd.io/force: enabled}},
   spec: {template: {spec: {containers: [{name: main, image: {{ .Values.word }} }]}}}}
 ---
 {apiVersion: rbac.authorization.k8s.io/v1, kind: RoleBinding, metadata: {name: web}, roleRef: {name: "{{ eq .Values.word "three" }}"}}`)
