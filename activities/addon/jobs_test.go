@@ -229,6 +229,18 @@ func TestAForcedJobIsCheckedAgainstTheCluster(t *testing.T) {
 	}
 }
 
+func TestAForcedJobWithoutWorkCountsAsFinished(t *testing.T) {
+	t.Parallel()
+
+	w := newWorld(t, addons.AddonSpec{ReplacePolicy: addons.ReplaceOnApproval}, regularJob("idle", fluxForce, "completions: 0,", "v1"))
+	w.syncOnce()
+
+	w.source.manifests[0] = regularJob("idle", fluxForce, "completions: 0,", "v2")
+	if p := w.preview(); p.Counts.Replace != 0 || p.Writes != 1 {
+		t.Errorf("counts = %+v, want one write and no replacement to approve", p.Counts)
+	}
+}
+
 // The fake source lists the hook as a regular object, as a render of release 0.13.0 does.
 func TestAnArgoHookInAStoredRenderIsNotRunByDriftCorrection(t *testing.T) {
 	t.Parallel()

@@ -26,8 +26,13 @@ func (s *session) isForced(item Item, t *target) bool {
 	return !s.Rollback && !s.Applied && slices.ContainsFunc(s.writtenManifests(t), differs)
 }
 
-// isFinished reports whether a Job is Complete or Failed.
+// isFinished reports whether a Job is Complete or Failed. One that needs no completions runs no pod, so it counts even
+// before the Job controller has marked it.
 func isFinished(job *unstructured.Unstructured) bool {
+	if completions, set, _ := unstructured.NestedInt64(job.Object, "spec", "completions"); set && completions == 0 {
+		return true
+	}
+
 	conditions, _, _ := unstructured.NestedSlice(job.Object, "status", "conditions")
 
 	return slices.ContainsFunc(conditions, func(entry any) bool {
