@@ -81,7 +81,7 @@ func TestResume(t *testing.T) {
 	})
 	t.Run("an Argo CD hook replaces the regular Job that it was", func(t *testing.T) {
 		w := newHookWorld(t)
-		h := w.job("migrate", policies(manifest.HookSucceeded))
+		h := w.job("migrate", labelled, policies(manifest.HookSucceeded))
 		h.SetAnnotations(map[string]string{"argocd.argoproj.io/hook": "PreSync"})
 
 		regular := h.DeepCopy()
