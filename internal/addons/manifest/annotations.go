@@ -19,15 +19,20 @@ const (
 	argoOptions = argo + "sync-options"
 	argoWave    = argo + "sync-wave"
 	argoPolicy  = argo + "hook-delete-policy"
+	argoForce   = "Force=true"
+	argoReplace = "Replace=true"
 	skipDryRun  = "SkipDryRunOnMissingResource=true"
 
 	flux          = "kustomize.toolkit.fluxcd.io/"
 	fluxPrune     = flux + "prune"
 	fluxReconcile = flux + "reconcile"
 	fluxSSA       = flux + "ssa"
+	fluxForce     = flux + "force"
 
 	helmHook = "helm.sh/hook"
 	helmKeep = "helm.sh/resource-policy"
+
+	jobKind = "Job.batch"
 )
 
 // gitOpsKey matches the keys of the annotations that control Argo CD, Flux or Flux 1.
@@ -79,6 +84,13 @@ func IsPaused(o metav1.Object) bool {
 	return has(o, fluxReconcile, "disabled") || has(o, fluxSSA, "Ignore")
 }
 
+// IsForcedJob reports whether o is a Job that Flux or Argo CD would delete and recreate when its manifest changes.
+func IsForcedJob(o Object) bool {
+	byArgo := has(o, argoOptions, argoForce) && has(o, argoOptions, argoReplace)
+
+	return o.ID().GroupKind.String() == jobKind && (byArgo || has(o, fluxForce, "enabled"))
+}
+
 // SkipDryRun is the annotation that SkipsDryRun reads, with its value.
 const SkipDryRun = argoOptions + ": " + skipDryRun
 
@@ -101,7 +113,7 @@ func SplitHooks(objects []Object) Set {
 			set.Objects = append(set.Objects, o)
 		}
 	}
-	sortHooks(set.Hooks)
+	SortHooks(set.Hooks)
 	return set
 }
 
@@ -125,12 +137,25 @@ func IsDeleteHook(o metav1.Object) bool {
 	return (has(o, argoHook, "PreDelete") || has(o, argoHook, "PostDelete")) && len(annotationValues(o, helmHook)) == 0
 }
 
-// WarnOfHookInChart adds a warning to o, a regular object of a chart, if it has Argo CD's hook annotation. That
-// annotation is ignored in a chart, except on a delete hook.
+// IsArgoHook reports whether Argo CD's hook annotation on o means the same in a chart as in a folder. That holds for a
+// delete hook, and for a Job or Pod without Helm's annotation.
+func IsArgoHook(o Object) bool {
+	runs := slices.Contains([]string{jobKind, "Pod"}, o.ID().GroupKind.String())
+	onlyArgo := len(annotationValues(o, argoHook)) > 0 && len(annotationValues(o, helmHook)) == 0
+
+	return IsDeleteHook(o) || (runs && onlyArgo)
+}
+
+// WarnOfHookInChart gives o, an object of a chart, a warning if and only if its Argo CD hook annotation is ignored. A
+// chart's stored output may have that warning for an annotation that now takes effect.
 func WarnOfHookInChart(o Object) Object {
-	if len(annotationValues(o, argoHook)) > 0 && !IsDeleteHook(o) {
-		o.Warning = strings.TrimPrefix(o.Warning+", annotation "+argoHook+" is ignored in a chart (use "+helmHook+")", ", ")
+	const warning = "annotation " + argoHook + " is ignored in a chart (use " + helmHook + ")"
+
+	o.Warning = strings.TrimSuffix(strings.TrimSuffix(o.Warning, warning), ", ")
+	if len(annotationValues(o, argoHook)) > 0 && !IsArgoHook(o) {
+		o.Warning = strings.TrimPrefix(o.Warning+", "+warning, ", ")
 	}
+
 	return o
 }
 
@@ -142,14 +167,18 @@ func unsupported(o Object) []string {
 	// regular objects are applied, but Fairlead always runs Sync hooks afterwards.
 	ordered := isHook && (h.Weight >= 0 || !has(o, argoHook, "Sync"))
 	keys := slices.Collect(maps.Keys(o.GetAnnotations()))
-	if has(o, flux+"force", "enabled") { // Flux also accepts this setting as a label
-		keys = append(keys, flux+"force")
+	if has(o, fluxForce, "enabled") { // Flux also accepts this setting as a label
+		keys = append(keys, fluxForce)
 	}
 	slices.Sort(keys)
 	for _, key := range keys {
 		accepted, known := supported[key]
+		if key == argoOptions && IsForcedJob(o) {
+			accepted = slices.Concat(accepted, []string{argoForce, argoReplace})
+		}
+
 		switch {
-		case !gitOpsKey.MatchString(key), key == argoWave && ordered:
+		case !gitOpsKey.MatchString(key), key == argoWave && ordered, key == fluxForce && IsForcedJob(o):
 		case !known:
 			out = append(out, key)
 		case accepted != nil:
