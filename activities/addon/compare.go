@@ -121,11 +121,11 @@ func warningChanged(s *addons.AddonStatus, preview wire.AddonPreview) bool {
 	return s.Phase == addons.PhaseSynced && (toggled || s.Uncorrectable != preview.Uncorrectable)
 }
 
-// findingsChanged reports whether the findings or matching patches of the running release are not recorded yet, or whether a
+// findingsChanged reports whether the findings or patch uses of the running release are not recorded yet, or whether a
 // waiting plan has gained its first risk or lost its last. Neither changes a plan's hash.
 func findingsChanged(s *addons.AddonStatus, observed *preview.Preview) bool {
 	if s.Phase == addons.PhaseSynced {
-		return observed.RenderDigest == "" && len(observed.Render.Findings)+len(observed.Render.Patches) > 0
+		return observed.RenderDigest == "" && len(observed.Render.Findings)+len(observed.Render.PatchUses) > 0
 	}
 
 	return s.Phase == addons.PhaseOutOfSync && s.Plan != nil && (s.Plan.Risk == "") != (observed.Risk+observed.Mass == "")

@@ -125,11 +125,23 @@ type fakeSource struct {
 	partial   string
 	// broken names another add-on, whose render fails.
 	broken string
+	// edit, if set, changes each render.
+	edit func(*storage.Render)
 }
 
 func (s *fakeSource) Secrets(context.Context, *addons.Addon) ([][]byte, error) { return s.secrets, nil }
 
 func (s *fakeSource) Render(_ context.Context, a *addons.Addon, known ...storage.Render) (source.Rendered, error) {
+	out, err := s.render(a, known)
+	if s.edit != nil {
+		s.edit(&out.Render)
+		out.Known = -1
+	}
+
+	return out, err
+}
+
+func (s *fakeSource) render(a *addons.Addon, known []storage.Render) (source.Rendered, error) {
 	switch a.Name {
 	case s.addon:
 	case s.broken:

@@ -67,9 +67,11 @@ func requiresHashForUndefinedVariable(o operator) {
 	o.edit(`{"spec":{"substitute":{"strict":false}}}`, addons.PhaseSynced)
 	o.wantEqual("with strict: false", o.app(), "/var/x")
 
-	// A plan that changes nothing records its findings.
+	// A plan that changes nothing accepts no finding, so the next one waits.
 	o.edit(`{"spec":{"substitute":{"strict":null}}}`, addons.PhaseSynced)
-	o.setValues(`v: "/var/${DIR}${FILE}y"`)
+	o.contains(o.values(`v: "/var/${DIR}${FILE}y"`, addons.PhaseOutOfSync).Message, "variable FILE")
+	o.cli("sync", "--plan", o.planHash(), "--wait")
+	o.setValues(`v: "/var/${DIR}${FILE}z"`)
 }
 
 func asksForAlteredValue(o operator) {
@@ -96,7 +98,7 @@ func asksForAlteredValue(o operator) {
 
 func asksForPatchThatStopsMatching(o operator) {
 	patchFor := func(name string) string {
-		return fmt.Sprintf(`{"patch":"{apiVersion: v1, kind: ConfigMap, metadata: {name: %s}, data: {patched: 'yes'}}"}`, name)
+		return fmt.Sprintf(`{"target":{"name":%q},"patch":"{apiVersion: v1, kind: ConfigMap, metadata: {name: %[1]s}, data: {patched: 'yes'}}"}`, name)
 	}
 	patches := func(values string, names ...string) string {
 		for i, name := range names {
@@ -106,7 +108,7 @@ func asksForPatchThatStopsMatching(o operator) {
 		return fmt.Sprintf(`{"spec":{"values":%q,"patches":[%s]}}`, values, strings.Join(names, ","))
 	}
 
-	// A patch that has never matched asks nothing, wherever it stands in the list.
+	// A patch with a target that has never matched needs no approval, wherever it stands in the list.
 	o.install(o.harmChart())
 	o.edit(patches("v: b", "app", "unknown"), addons.PhaseSynced)
 	o.edit(patches("v: c", "other", "unknown", "app"), addons.PhaseSynced)

@@ -35,6 +35,26 @@ func TestAPlanThatWasJustApprovedHasNoButton(t *testing.T) {
 	}
 }
 
+func TestFindingsStandBesideTheButtonThatAppliesThem(t *testing.T) {
+	plan := &addons.Plan{Hash: planHash}
+	rollback := map[string]string{addons.AnnotationRollbackTo: "1"}
+	waiting := addons.AddonStatus{Phase: addons.PhaseOutOfSync, Plan: plan, Summary: &addons.Summary{WaitingFor: "Approval"}}
+
+	for button, a := range map[string]*addons.Addon{
+		"Approve and sync":           {Status: waiting},
+		"Approve and roll back":      {ObjectMeta: metav1.ObjectMeta{Annotations: rollback}, Status: waiting},
+		"Retry this plan":            {Status: addons.AddonStatus{Phase: addons.PhaseError, Plan: plan}},
+		"Undo the rollback and sync": {Status: addons.AddonStatus{Phase: addons.PhaseOutOfSync, Plan: plan, Rollback: &addons.RollbackStatus{Revision: 1}}},
+	} {
+		a.Name = "shop"
+		page := newSite(t, a).do("operator", "GET /addons/shop").Body.String()
+
+		if _, below, _ := strings.Cut(page, button); !strings.Contains(below, "a finding &lt;i&gt;") {
+			t.Errorf("want the button %q, and the finding below it, in:\n%.8000s", button, page)
+		}
+	}
+}
+
 func TestThePageOfAnUnselectedAddonSaysSo(t *testing.T) {
 	const unselected, waiting = "does not select this cluster", "Waiting for the git sync"
 

@@ -48,7 +48,7 @@ func (site) Signer(context.Context) (func([]byte) string, error) {
 }
 
 func (site) Plan(context.Context, *addons.Addon) (api.Plan, error) {
-	return api.Plan{Hash: planHash, Hooks: []api.PlanHook{{}}, Items: []api.PlanItem{{
+	return api.Plan{Hash: planHash, Hooks: []api.PlanHook{{}}, Findings: []api.PlanFinding{{Message: "a finding " + markup}}, Items: []api.PlanItem{{
 		Action: "replace", Blocked: markup, Warning: markup, Immutable: []string{markup}, Diff: strings.Repeat("+"+markup+"\n", 100_000),
 	}}}, nil
 }

@@ -19,6 +19,8 @@ type changes struct {
 	Counts client.PlanCounts
 	Hooks  []client.PlanHook
 	Items  []change
+
+	Findings []client.PlanFinding
 }
 
 type change struct {
@@ -53,7 +55,7 @@ func (r *request) changes(a *addon) (*changes, error) {
 }
 
 func changesOf(plan client.Plan) *changes {
-	c, budget := &changes{Hash: plan.Hash, Counts: plan.Counts, Hooks: plan.Hooks}, maxPageDiff
+	c, budget := &changes{Hash: plan.Hash, Counts: plan.Counts, Hooks: plan.Hooks, Findings: plan.Findings}, maxPageDiff
 	for _, item := range plan.Items {
 		if item.Action == "unchanged" && item.Blocked == "" && !item.Adopts && item.Warning == "" {
 			continue

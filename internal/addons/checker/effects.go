@@ -11,6 +11,7 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
 
+	"example.com/fairlead/internal/addons/harmgate"
 	"example.com/fairlead/internal/addons/hooks"
 	"example.com/fairlead/internal/addons/manifest"
 	"example.com/fairlead/internal/addons/preview"
@@ -158,6 +159,13 @@ func (c *comparison) addNotes(a *addon, next source.Rendered) {
 	for _, warning := range slices.Concat(next.Warnings, []string{next.Warning}, a.warnings()) {
 		if warning != "" {
 			c.notes += line{stateWarning, warning}.String()
+		}
+	}
+
+	// The other findings depend on Secrets and ConfigMaps, which are not read.
+	for _, f := range harmgate.PatchFindings(next.PatchUses) {
+		if c.running == nil || !f.In(c.running.Findings) {
+			c.notes += "The next sync with changes waits for an approval: " + f.Message + ".\n"
 		}
 	}
 }

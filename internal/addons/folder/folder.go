@@ -12,6 +12,7 @@ import (
 	"sigs.k8s.io/kustomize/api/konfig"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/addons/harmgate"
 	"example.com/fairlead/internal/addons/manifest"
 )
 
@@ -33,8 +34,8 @@ type Result struct {
 	Ignored []string
 	// Warnings name the settings and files that had no effect.
 	Warnings []string
-	// Selections say which of the kustomizations' patches have matched an object.
-	Selections []Selection
+	// PatchUses say what the kustomizations' patches have matched.
+	PatchUses []harmgate.PatchUse
 }
 
 // Options extend a render. With the zero value, nothing is decrypted, and remote resources and helmCharts are

@@ -37,7 +37,7 @@ func kustomize(t *tree, dir, file string, o Options) (Result, error) {
 	}
 	defer fsys.resetSchema()
 
-	var selections []Selection
+	var selections []selection
 
 	defer observeTargets(&selections)()
 
@@ -55,7 +55,7 @@ func kustomize(t *tree, dir, file string, o Options) (Result, error) {
 		return Result{}, fmt.Errorf("kustomize output: %w", err)
 	}
 
-	return Result{Objects: objects, Text: text, Selections: selections}, nil
+	return Result{Objects: objects, Text: text, PatchUses: patchUses(selections)}, nil
 }
 
 // build runs kustomize. It recovers from the panics that some inputs cause, such as an empty file listed in a

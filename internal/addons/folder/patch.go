@@ -21,6 +21,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/addons/harmgate"
 	"example.com/fairlead/internal/addons/manifest"
 	"example.com/fairlead/internal/addons/mask"
 	"example.com/fairlead/internal/pkg/fetch"
@@ -30,25 +31,28 @@ import (
 // applied.
 const placeholder = "rendimiento.ai/patching"
 
-// Patch applies kustomize patches to the rendered objects and Helm hooks in `set`, and returns a patched copy. It
-// returns a warning for each patch that matches nothing.
-func Patch(ctx context.Context, set manifest.Set, patches []addons.Patch) (_ manifest.Set, warnings []string, err error) {
+// SpecPatches is the harmgate.PatchUse.List of spec.patches.
+const SpecPatches = "spec.patches"
+
+// Patch applies kustomize patches to the rendered objects and Helm hooks in `set`, and returns a patched copy. It also
+// returns what each document of each patch has matched.
+func Patch(ctx context.Context, set manifest.Set, patches []addons.Patch) (_ manifest.Set, uses []harmgate.PatchUse, err error) {
 	if len(patches) == 0 {
 		return set, nil, nil
 	}
 	set, err = editAll(ctx, set, func(all []*manifest.Object) error {
 		for i, p := range patches {
-			matched, err := applyPatch(all, p)
+			more, err := applyPatch(all, p, Unmatched(i))
 			if err != nil {
 				return fetch.Permanent("spec.patches[%d]: %w", i, err)
 			}
-			if !matched {
-				warnings = append(warnings, Unmatched(i))
-			}
+
+			uses = append(uses, more...)
 		}
 		return nil
 	})
-	return set, warnings, err
+
+	return set, uses, err
 }
 
 // Unmatched returns the warning of Patch for the patch with index i. Stored renders have this text, so do not reword it.
@@ -114,23 +118,25 @@ func editAll(ctx context.Context, set manifest.Set, edit func([]*manifest.Object
 	return set, nil
 }
 
-// applyPatch patches objects in place. A deleted object is left with a nil Unstructured. matched is true if each of the
-// patch's documents has matched an object.
-func applyPatch(objects []*manifest.Object, p addons.Patch) (matched bool, err error) {
+// applyPatch patches objects in place. A deleted object is left with a nil Unstructured. It returns a use for each of the
+// patch's documents, which has the given warning if it matched nothing.
+func applyPatch(objects []*manifest.Object, p addons.Patch, warning string) (uses []harmgate.PatchUse, err error) {
 	documents, err := manifest.Values("patch", []byte(p.Patch))
 	if err != nil {
-		return false, err
+		return nil, err
 	}
 
-	matched = len(documents) > 0
+	if len(documents) == 0 {
+		return []harmgate.PatchUse{unmatchedUse(p.Target, nil, warning)}, nil
+	}
 
 	for _, document := range documents {
 		matches, err := matcher(p.Target, document)
 		if err != nil {
-			return false, err
+			return nil, err
 		}
 
-		found := false
+		use := unmatchedUse(p.Target, document, warning)
 
 		for _, o := range objects {
 			if o.Unstructured == nil || !matches(o) {
@@ -138,23 +144,40 @@ func applyPatch(objects []*manifest.Object, p addons.Patch) (matched bool, err e
 			}
 			result, err := editObject(*o, func(target *resource.Resource) error { return patchResource(target, *o, document) })
 			if err != nil {
-				return false, fmt.Errorf("%s: %s", o.ID(), mask.New(mask.SecretsOf(o.Unstructured)).Text(err.Error()))
+				return nil, fmt.Errorf("%s: %s", o.ID(), mask.New(mask.SecretsOf(o.Unstructured)).Text(err.Error()))
 			}
 
+			use.Matched = append(use.Matched, manifest.IDOf(cmp.Or(result, o.Unstructured)))
+			use.Warning = ""
 			o.Unstructured = result
-			found = true
 		}
 
-		matched = matched && found
+		uses = append(uses, use)
 	}
 
-	return matched, nil
+	return uses, nil
+}
+
+// unmatchedUse returns the record of one document of a patch, before it has matched an object.
+func unmatchedUse(target *addons.PatchTarget, document any, warning string) harmgate.PatchUse {
+	described := namedBy(document).String()
+	if target != nil {
+		described = fmt.Sprintf("%+v", *target)
+	}
+
+	return harmgate.PatchUse{List: SpecPatches, Text: fmt.Sprint(document), Target: described, HasTarget: target != nil, Warning: warning}
+}
+
+// namedBy returns the object that a strategic merge patch names.
+func namedBy(document any) manifest.ID {
+	fields, _ := document.(map[string]any)
+
+	return manifest.IDOf(&unstructured.Unstructured{Object: fields})
 }
 
 func matcher(t *addons.PatchTarget, document any) (func(*manifest.Object) bool, error) {
 	if t == nil {
-		fields, _ := document.(map[string]any)
-		id := manifest.IDOf(&unstructured.Unstructured{Object: fields})
+		id := namedBy(document)
 		if id.Kind == "" || id.Name == "" {
 			return nil, errors.New("set target, or give the patch a kind and metadata.name")
 		}

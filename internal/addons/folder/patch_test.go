@@ -48,15 +48,15 @@ func TestPatchesMatchKustomize(t *testing.T) {
 				"all.yaml":           {Data: []byte(unpatched)},
 				"kustomization.yaml": {Data: fmt.Appendf(nil, "resources: [all.yaml]\npatches: [%s]", entry)},
 			}, ".", folder.Options{})
-			got, warnings, err := folder.Patch(t.Context(), manifest.Set{Objects: objects}, []addons.Patch{p})
+			got, uses, err := folder.Patch(t.Context(), manifest.Set{Objects: objects}, []addons.Patch{p})
 			if err := errors.Join(encodeErr, buildErr, err); err != nil {
 				t.Fatal(err)
 			}
 			if diff := cmp.Diff(want.Objects, got.Objects, cmpopts.IgnoreFields(manifest.Object{}, "Source")); diff != "" {
 				t.Errorf("(-kustomize +Patch):\n%s", diff)
 			}
-			if (len(warnings) > 0) != (name == "no match") {
-				t.Errorf("warnings: %q", warnings)
+			if len(uses) != 1 || (uses[0].Warning != "") != (name == "no match") {
+				t.Errorf("uses: %+v", uses)
 			}
 		})
 	}

@@ -3,7 +3,6 @@ package preview
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"example.com/fairlead/internal/addons/harmgate"
 	"example.com/fairlead/internal/addons/mask"
@@ -31,12 +30,11 @@ func (p *planning) gate(secrets mask.Mask) {
 	out.Risk = join(joinLimited(messages, "; ", maxHarm), secrets.Leaf(p.unreadPrune()), secrets.Leaf(p.correction()), downgrade(p.addon, p.before.applied, out))
 }
 
-// findings returns the harm that the plan would do, and that the running release has not done already.
+// findings returns the harm that the plan would do, and that nobody has accepted yet.
 func (p *planning) findings() (found []harmgate.Finding) {
 	out := p.out
 
-	// A plan that changes nothing, such as an adoption, only records the findings of its render.
-	if out.Plan.Counts.Changes() == 0 && len(out.Hooks) == 0 {
+	if p.changesNothing() {
 		return nil
 	}
 
@@ -52,29 +50,61 @@ func (p *planning) findings() (found []harmgate.Finding) {
 		}
 	}
 
-	for _, message := range nonEmpty([]string{abandonedSecrets(p.before.applied, out), revertedSecrets(p.before.applied, out), p.droppedValues}) {
+	for _, message := range nonEmpty([]string{abandonedSecrets(p.before.applied, out), p.revertedSecrets(), p.droppedValues}) {
 		found = harmgate.Add(found, harmgate.Finding{Kind: harmgate.LostGeneratedValue, Place: message, Message: message})
 	}
 
-	return harmgate.Add(found, slices.Concat(p.killedHooks, p.rendered.Losses, p.newInputFindings())...)
-}
+	found = harmgate.Add(found, slices.Concat(p.killedHooks, p.rendered.Losses)...)
 
-// newInputFindings returns the findings of the render that no release in the cluster has.
-func (p *planning) newInputFindings() []harmgate.Finding {
-	next := p.rendered.Render
-	running := p.runningRenders()
-
-	// Content that has run before has passed this gate. Restoring it, or correcting its drift, must not wait.
-	if p.out.Rollback.Revision > 0 || p.isRunning(next) {
-		return nil
+	// Restoring a release, retrying a sync and correcting drift must not wait for the findings of the inputs.
+	if out.Rollback.Revision > 0 || p.isRunning(p.rendered.Render) {
+		return found
 	}
 
-	return slices.DeleteFunc(slices.Clone(next.Findings), func(f harmgate.Finding) bool {
-		accepted := slices.ContainsFunc(running, func(r storage.Render) bool { return f.In(r.Findings) })
-		neverMatched := f.Kind == harmgate.UnmatchedPatch && !slices.ContainsFunc(running, func(r storage.Render) bool { return losesPatch(r, next, f) })
+	return harmgate.Add(found, p.unacceptedFindings()...)
+}
 
-		return accepted || neverMatched
-	})
+func (p *planning) changesNothing() bool {
+	return p.out.Plan.Counts.Changes() == 0 && len(p.out.Hooks) == 0
+}
+
+// recordUnaccepted sets the findings that remain unaccepted once the render is applied. There are none if the plan lists
+// them, because it is then applied only after an approval. An adoption accepts the findings of what already runs, and a
+// rollback restores a release with its own record.
+func (p *planning) recordUnaccepted() {
+	if p.out.Rollback.Revision > 0 {
+		return
+	}
+
+	var unaccepted []harmgate.Finding
+
+	if unlisted := p.changesNothing() || p.isRunning(p.rendered.Render); unlisted && !unsynced(p.addon) {
+		unaccepted = p.unacceptedFindings()
+	}
+
+	if !slices.Equal(unaccepted, p.rendered.Unaccepted) {
+		p.rendered.Unaccepted = unaccepted
+		p.rendered.Known = -1
+		p.out.Render.Unaccepted = unaccepted
+	}
+}
+
+// unacceptedFindings returns the findings of the render that no release in the cluster has accepted.
+func (p *planning) unacceptedFindings() []harmgate.Finding {
+	next := p.rendered
+	findings := slices.Clone(next.Findings)
+	sameDefinition := slices.Contains([]string{"", next.Definition}, p.addon.Status.DefinitionHash)
+
+	for _, running := range p.runningRenders() {
+		// A render of 0.12.0 has no record of its findings. If its inputs are unchanged, they are those of next.
+		unrecorded := running.Patches == nil && running.PatchUses == nil && running.Content == next.Content && sameDefinition
+
+		findings = slices.DeleteFunc(findings, func(f harmgate.Finding) bool {
+			return (unrecorded || f.In(running.Findings)) && !f.In(running.Unaccepted)
+		})
+	}
+
+	return findings
 }
 
 func (p *planning) isRunning(render storage.Render) bool {
@@ -90,17 +120,6 @@ func (p *planning) runningRenders() []storage.Render {
 
 		return r.Content == "" || (r.Content != s.AppliedHash && !begun)
 	})
-}
-
-// losesPatch reports whether a patch that matched in running may match nothing in next. An edit gives a patch another hash,
-// so one that is gone counts too: it may be the unmatched one, with a mistyped target.
-func losesPatch(running, next storage.Render, unmatched harmgate.Finding) bool {
-	// The only record in a render of 0.12.0 is its warning about each patch that matched nothing.
-	if running.Patches == nil {
-		return !slices.ContainsFunc(running.Warnings, func(warning string) bool { return strings.HasPrefix(unmatched.Message, warning) })
-	}
-
-	return slices.ContainsFunc(running.Patches, func(id string) bool { return !slices.Contains(next.Patches, id) })
 }
 
 // unreadPrune returns a message if the plan prunes an object that may be defined in a file that was not read.

@@ -140,6 +140,8 @@ func (p *planning) resumesStoredPlan() bool {
 // summarize completes the result from the plan: the reasons to block it or require approval, the warnings, the
 // inventory and the health.
 func (p *planning) summarize(ctx context.Context) (err error) {
+	p.recordUnaccepted()
+
 	a, before, out := p.addon, p.before, p.out
 	if out.RenderDigest, err = p.knownDigest(a, before, p.rendered); err != nil {
 		return err

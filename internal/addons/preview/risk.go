@@ -3,17 +3,13 @@ package preview
 import (
 	"context"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/Masterminds/semver/v3"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/addons/manifest"
 	"example.com/fairlead/internal/addons/plan"
-	"example.com/fairlead/internal/addons/render"
-	"example.com/fairlead/internal/addons/source"
 	"example.com/fairlead/internal/addons/storage"
 )
 
@@ -51,40 +47,6 @@ func abandonedSecrets(applied storage.Render, pv *Preview) string {
 	from := applied.Release
 	to := pv.Render.Release
 	return fmt.Sprintf("changing the release from %s/%s to %s/%s deletes %s", from.Namespace, from.Name, to.Namespace, to.Name, joinLimited(secrets, ", ", maxSummary))
-}
-
-// revertedSecrets returns a message if a manual rollback would replace values in Secrets that the chart generates,
-// or reads back with Helm's lookup function, such as a database password. Such a rollback needs approval: the current
-// password cannot be restored from the source, and the database may accept no other.
-func revertedSecrets(applied storage.Render, pv *Preview) string {
-	if pv.Rollback.Revision == 0 || pv.Rollback.Automatic {
-		return ""
-	}
-
-	running := secretValues(applied.Set.Objects)
-	restored := secretValues(pv.Render.Set.Objects)
-
-	var keys []string
-
-	for _, now := range applied.Set.Objects {
-		id := now.ID()
-
-		i := slices.IndexFunc(pv.Render.Set.Objects, func(o manifest.Object) bool { return o.ID() == id })
-		if i < 0 || id.GroupKind.String() != "Secret" {
-			continue
-		}
-
-		for _, f := range render.Drifted(now, pv.Render.Set.Objects[i].Object) {
-			isGenerated := source.LookedUp(applied, id) || running[f.Path.String()].generated || restored[f.Path.String()].generated
-			if isGenerated && len(f.Path.Fields) == 2 && f.Path.Fields[0] == "data" && f.Value != nil {
-				keys = append(keys, f.Path.Fields[1]+" of "+id.String())
-			}
-		}
-	}
-	if len(keys) == 0 {
-		return ""
-	}
-	return "the rollback replaces the current value of key " + joinLimited(keys, ", ", maxSummary)
 }
 
 // missingDependencies returns a warning that names the Addons in spec.dependsOn that do not exist or are being

@@ -136,8 +136,12 @@ func (s *Sources) chartRelease(ctx context.Context, a *addons.Addon, in *inputs,
 
 	// A stored render retains its warnings, because they are part of its digest.
 	if err == nil && out.Known < 0 {
-		out.Warnings = r.warningsWithTests(ctx, out.Render)
+		out.Warnings, out.PatchUses = r.patchedWithTests(ctx, out.Render)
 		out.ValueKeys = r.valueKeys(known)
+	}
+
+	if err == nil && out.PatchUses == nil && len(r.spec.Patches) > 0 {
+		out.PatchUses = r.recoverPatchUses(ctx, out.Render)
 	}
 
 	if len(unavailable) == 0 || r.dependsOn(unavailable) {

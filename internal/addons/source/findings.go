@@ -1,14 +1,13 @@
 package source
 
 import (
-	"encoding/json"
 	"fmt"
+	"reflect"
 	"regexp"
 	"slices"
 	"strings"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/addons/folder"
 	"example.com/fairlead/internal/addons/harmgate"
 	"example.com/fairlead/internal/addons/storage"
 )
@@ -85,31 +84,26 @@ func (p *pipeline) lacksVariables() bool {
 	return len(p.in.variables) == 0 && p.spec.Substitute != nil && len(p.spec.Substitute.From) > 0 && !p.in.incomplete
 }
 
-// recordFindings sets the findings of r, which was made from p or reused. A reused render with other findings must be stored
-// again. That is how the findings of a release are recorded if no plan has asked for them.
+// recordFindings sets the findings and the patch uses of r, which was made from p or reused. A reused render must be stored
+// again if they have changed, or if an earlier version of Fairlead did not record them.
 func (s *Sources) recordFindings(a *addons.Addon, p *pipelineOutput, r *Rendered, known []storage.Render) {
-	targets, lost := s.checkTargets(&a.Status, p.folder.Selections, known)
-	findings := slices.Concat(p.findings, lost)
-	matched := append([]string{}, targets...)
-
-	// The patches of a reused render are not applied again, so its warnings are the record of those that matched nothing.
-	for i, patch := range a.Spec.Patches {
-		text, _ := json.Marshal(patch) // a patch holds only strings, so encoding cannot fail
-		id := s.Hash(text)
-
-		if warning := folder.Unmatched(i); slices.Contains(r.Warnings, warning) {
-			message := warning + ", so an object may be deployed without it: correct its target, or remove it"
-			findings = harmgate.Add(findings, harmgate.Finding{Kind: harmgate.UnmatchedPatch, Place: id, Message: message})
-		} else {
-			matched = append(matched, id)
-		}
+	// A render whose patches could not be applied again retains the record that it has.
+	if r.PatchUses == nil && len(a.Spec.Patches) > 0 {
+		return
 	}
 
-	targetsChanged := len(p.folder.Selections) > 0 && !slices.Equal(r.Patches, matched)
+	uses := s.judgePatches(a, p, r.Render, known)
+	findings := slices.Concat(p.findings, harmgate.PatchFindings(uses))
+	sameUse := func(a, b harmgate.PatchUse) bool { return reflect.DeepEqual(a, b) }
 
-	if r.Known < 0 || targetsChanged || !slices.Equal(r.Findings, findings) {
-		r.Findings = findings
-		r.Patches = matched
-		r.Known = -1
+	if r.Known >= 0 && slices.Equal(r.Findings, findings) && slices.EqualFunc(known[r.Known].PatchUses, uses, sameUse) {
+		r.PatchUses = known[r.Known].PatchUses
+
+		return
 	}
+
+	r.Findings = findings
+	r.PatchUses = uses
+	r.Patches = nil
+	r.Known = -1
 }

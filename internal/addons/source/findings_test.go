@@ -1,6 +1,7 @@
 package source_test
 
 import (
+	"encoding/json"
 	"fmt"
 	"strings"
 	"testing"
@@ -8,7 +9,9 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/addons/harmgate"
 	"example.com/fairlead/internal/addons/source"
+	"example.com/fairlead/internal/addons/storage"
 )
 
 func placesOf(r source.Rendered) (places []string) {
@@ -148,7 +151,7 @@ func TestKustomizationPatchThatStopsMatchingIsAFinding(t *testing.T) {
 
 	// A render of 0.12.0 has no record of its patches. It is reused, and stored again with one.
 	old := w.mustRender(a).Render
-	old.Patches = nil
+	old.PatchUses = nil
 	a.Status.AppliedHash = old.Content
 
 	running := w.mustRender(a, old)
@@ -166,6 +169,8 @@ func TestKustomizationPatchThatStopsMatchingIsAFinding(t *testing.T) {
 	}{
 		"renamed objects":   {"base/all.yaml", objects("a", "b", "c"), []string{"base/", "shared/", "app/"}},
 		"a mistyped target": {"app/kustomization.yaml", strings.Replace(files["app/kustomization.yaml"], "name: one", "name: eno", 1), []string{"app/"}},
+		"removed objects":   {"base/all.yaml", objects("two", "three"), nil},
+		"a rewritten patch": {"app/kustomization.yaml", "{resources: [../base], components: [../shared], patches: [" + patch("eno", remove) + "]}", []string{"app/"}},
 		"a removed patch":   {"shared/kustomization.yaml", component(patch("never", remove)), nil},
 		"a new patch":       {"shared/kustomization.yaml", component(patch("three", remove), patch("other", remove)), nil},
 	} {
@@ -211,5 +216,162 @@ func TestPatchThatStopsMatchingInOneOfTwoUsesIsAFinding(t *testing.T) {
 
 	if got := w.mustRender(a, running); len(got.Findings) != 1 {
 		t.Errorf("the findings are %q, want one", placesOf(got))
+	}
+}
+
+func reasonsOf(r source.Rendered) (reasons []string) {
+	for _, use := range r.PatchUses {
+		if use.Verdict.Reason != "" {
+			reasons = append(reasons, use.Verdict.Reason)
+		}
+	}
+
+	return reasons
+}
+
+func TestKustomizationPatchesRecordTheFinalNames(t *testing.T) {
+	t.Parallel()
+
+	const base = `{configMapGenerator: [{name: "web", literals: [a=%s], options: {labels: {tier: %s}}}], resources: [all.yaml],
+patches: [{target: {labelSelector: tier=web}, patch: '[{"op": "add", "path": "/data/b", "value": "c"}]'}],
+patchesStrategicMerge: ['{apiVersion: v1, kind: ConfigMap, metadata: {name: "${NAME}"}, data: {b: c}}']}`
+
+	w := newFixture(t)
+	r := newRepo(t)
+	a := r.addon("app")
+	a.Spec.Substitute = &addons.Substitute{Values: map[string]string{"NAME": "named"}}
+	r.commit(map[string]string{
+		"app/kustomization.yaml":  "{resources: [../base], namePrefix: x-, nameSuffix: -y, namespace: other}",
+		"base/kustomization.yaml": fmt.Sprintf(base, "1", "web"),
+		"base/all.yaml":           configMapText(`"${NAME}"`, "{a: b}"),
+	})
+
+	running := w.mustRender(a).Render
+	a.Status.AppliedHash = running.Content
+
+	var matched []string
+
+	for _, use := range running.PatchUses {
+		matched = append(matched, fmt.Sprint(use.Matched))
+	}
+
+	for _, o := range running.Set.Objects {
+		if !strings.Contains(fmt.Sprint(matched), "["+o.ID().String()+"]") {
+			t.Errorf("the patches have matched %s, want %s among them", matched, o.ID())
+		}
+	}
+
+	r.commit(map[string]string{"base/kustomization.yaml": fmt.Sprintf(base, "2", "other")})
+
+	got := w.mustRender(a, running)
+	if diff := cmp.Diff([]string{"it used to match an object that is still rendered"}, reasonsOf(got)); diff != "" {
+		t.Errorf("(-want +got):\n%s", diff)
+	}
+
+	if !strings.Contains(got.Warning, "base/kustomization: the patch with the target") {
+		t.Errorf("warning = %q, want one about the patch", got.Warning)
+	}
+}
+
+func TestFindingsOfAChartsPatches(t *testing.T) {
+	t.Parallel()
+
+	named := func(name string) string { return configMapText(name, "{b: c}") }
+	targeted := func(name string) addons.Patch {
+		return addons.Patch{Target: &addons.PatchTarget{Name: name}, Patch: "[{op: add, path: /data/" + name + ", value: x}]"}
+	}
+
+	w := newFixture(t)
+	w.charts.serve(t, "1.0.0", configMapText("a", "{a: b}"), "{{ with .Values.name }}\n"+configMapText("{{ . }}", "{a: b}")+"\n{{ end }}")
+
+	patches := []addons.Patch{{Patch: named("a") + "\n---\n" + named("cache")}, targeted("cache"), targeted("never"), {Patch: named("typo")}}
+	a := w.shop(func(s *addons.AddonSpec) {
+		s.Values = "name: cache"
+		s.Patches = patches
+	})
+
+	install := w.mustRender(a)
+	if diff := cmp.Diff([]string{harmgate.ReasonNoTarget}, reasonsOf(install)); diff != "" {
+		t.Errorf("the install (-want +got):\n%s", diff)
+	}
+
+	a.Status = addons.AddonStatus{Adopted: true, AppliedHash: install.Content, ReleaseRevision: 1}
+
+	// A render of 0.13.0 has a hash of each patch: in Patches if it matched, and otherwise in Findings.
+	old := install.Render
+	old.PatchUses = nil
+	old.Findings = nil
+
+	for i, patch := range patches {
+		text, err := json.Marshal(patch)
+		w.must(err)
+
+		if i < 2 {
+			old.Patches = append(old.Patches, w.Hash(text))
+		} else {
+			old.Findings = append(old.Findings, harmgate.Finding{Kind: harmgate.UnmatchedPatch, Place: w.Hash(text)})
+		}
+	}
+
+	refreshed := w.mustRender(a, old)
+	if refreshed.Known >= 0 || refreshed.Content != old.Content || len(refreshed.Findings) > 0 || len(refreshed.PatchUses) != 5 {
+		t.Errorf("render %d has the findings %q and the uses %v, want the same content to store, with none and five", refreshed.Known, placesOf(refreshed), refreshed.PatchUses)
+	}
+
+	for _, stored := range []storage.Render{install.Render, refreshed.Render} {
+		if got := w.mustRender(a, stored); got.Known != 0 {
+			t.Errorf("render %d, want the stored one", got.Known)
+		}
+	}
+
+	for name, test := range map[string]struct {
+		running storage.Render
+		values  string
+		want    int
+	}{
+		"turned off":            {install.Render, "", 0},
+		"renamed":               {install.Render, "name: other", 2},
+		"refreshed, turned off": {refreshed.Render, "", 0},
+		"0.13.0, edited":        {old, "{name: cache, other: 1}", 0},
+		"0.13.0, renamed":       {old, "name: other", 2},
+	} {
+		a.Spec.Values = test.values
+		got := 0
+
+		for _, f := range w.mustRender(a, test.running).Findings {
+			if !f.In(test.running.Findings) {
+				got++
+			}
+		}
+
+		if got != test.want {
+			t.Errorf("%s: %d new findings, want %d", name, got, test.want)
+		}
+	}
+}
+
+func TestKustomizationPatchesAreJudgedAgainstTheHashesOfAnEarlierRelease(t *testing.T) {
+	t.Parallel()
+
+	w := newFixture(t)
+	r := newRepo(t)
+	a := r.addon("app")
+	r.commit(map[string]string{
+		"app/kustomization.yaml": "{resources: [all.yaml], patches: [{target: {name: web}, path: patch.yaml}, {target: {name: never}, path: patch.yaml}]}",
+		"app/patch.yaml":         configMapText("any", "{b: c}"),
+		"app/all.yaml":           configMapText("web", "{a: b}"),
+	})
+
+	old := w.mustRender(a).Render
+	old.PatchUses = nil
+	old.Patches = []string{w.Hash([]byte(`target {"name":"web"} in "app/"`)) + "#1"}
+	a.Status.AppliedHash = old.Content
+
+	for name, want := range map[string]int{"web": 0, "renamed": 1} {
+		r.commit(map[string]string{"app/all.yaml": configMapText(name, "{a: edited}")})
+
+		if got := w.mustRender(a, old); len(got.Findings) != want {
+			t.Errorf("with the object %s, the findings are %q, want %d", name, placesOf(got), want)
+		}
 	}
 }

@@ -54,7 +54,7 @@ func openCheckout(ctx context.Context, reader *git.Reader, url, revision string,
 // manifests. p holds the objects that were read from that folder, and `known` lists the add-on's stored renders.
 func (s *Sources) renderFolder(ctx context.Context, a *addons.Addon, p *pipelineOutput, c checkout, known []storage.Render) (Rendered, error) {
 	from := a.Spec.Source.Git
-	all, warnings, err := s.prepare(ctx, a, p, manifest.Set{})
+	all, uses, err := s.prepare(ctx, a, p, manifest.Set{})
 	if err != nil {
 		return Rendered{}, err
 	}
@@ -70,7 +70,7 @@ func (s *Sources) renderFolder(ctx context.Context, a *addons.Addon, p *pipeline
 	}
 	r := Rendered{Render: storage.Render{
 		Revision: c.commit, Version: c.commit, Digest: c.commit, Content: s.Hash(encoded),
-		Set: p.withStoredFields(manifest.SplitHooks(all.Objects)), Warnings: append(warnings, manifest.UnsupportedAnnotations(all.Objects)...),
+		Set: p.withStoredFields(manifest.SplitHooks(all.Objects)), Warnings: append(unmatchedWarnings(uses), manifest.UnsupportedAnnotations(all.Objects)...),
 		Input: render.Digest{Content: s.Hash(fmt.Appendf(nil, "folder %q of %q at %q beside %q", from.Path, c.url, from.Revision, p.folder.Ignored))},
 	}}
 	// Reuse a stored render if it has the same content and inputs. A commit that changes only other folders then
@@ -79,6 +79,9 @@ func (s *Sources) renderFolder(ctx context.Context, a *addons.Addon, p *pipeline
 	if r.Known >= 0 {
 		r.Render = known[r.Known]
 	}
+
+	r.PatchUses = uses
+
 	return r, manifest.Check(r.Set)
 }
 

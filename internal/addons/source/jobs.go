@@ -5,6 +5,7 @@ import (
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/folder"
+	"example.com/fairlead/internal/addons/harmgate"
 	"example.com/fairlead/internal/addons/isolate"
 	"example.com/fairlead/internal/addons/manifest"
 )
@@ -37,12 +38,12 @@ type patchInput struct {
 }
 
 type patchOutput struct {
-	Set      jsonSet
-	Warnings []string
+	Set  jsonSet
+	Uses []harmgate.PatchUse
 }
 
 func runPatches(ctx context.Context, in patchInput, _ noAsk) (patchOutput, error) {
-	set, warnings, err := folder.Patch(ctx, manifest.Set(in.Set), in.Patches)
+	set, uses, err := folder.Patch(ctx, manifest.Set(in.Set), in.Patches)
 	if err == nil {
 		set, err = folder.Images(ctx, set, in.Images)
 	}
@@ -51,5 +52,5 @@ func runPatches(ctx context.Context, in patchInput, _ noAsk) (patchOutput, error
 		return patchOutput{}, err
 	}
 
-	return patchOutput{jsonSet(set), warnings}, nil
+	return patchOutput{jsonSet(set), uses}, nil
 }

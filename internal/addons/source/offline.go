@@ -250,12 +250,14 @@ func (o *Output) finish(ctx context.Context, p *pipelineOutput) (err error) {
 	if len(p.spec.Patches) > 0 {
 		o.Set = manifest.Place(o.Set, manifest.Placement{Namespace: p.spec.Namespace, Scope: builtInScope}).Set
 	}
-	var warnings []string
-	if o.Set, warnings, err = p.patch(ctx, o.Set); err != nil {
+
+	set, uses, err := p.patch(ctx, o.Set)
+	if err != nil {
 		return err
 	}
 
-	p.warnings = append(p.warnings, p.unmatchedByHooks(ctx, warnings, o.hookText)...)
+	o.Set = set
+	p.warnings = append(p.warnings, p.unmatchedByHooks(ctx, unmatchedWarnings(uses), o.hookText)...)
 	if holder, kind, found := folder.FindStandIn(o.Set); found {
 		return fmt.Errorf("%s: %w", holder.ID(), kind.Err("a value in "+holder.Source))
 	}

@@ -73,9 +73,13 @@ func (r *rendering) finish(ctx context.Context, out *storage.Render, output mani
 			return err
 		}
 	}
-	if out.Set, out.Warnings, err = r.prepare(ctx, r.addon, r.pipelineOutput, output); err != nil {
+
+	out.Set, out.PatchUses, err = r.prepare(ctx, r.addon, r.pipelineOutput, output)
+	if err != nil {
 		return err
 	}
+
+	out.Warnings = unmatchedWarnings(out.PatchUses)
 	r.markOwnership(out)
 
 	out.Set = withCRDs(out.Set, r.addon.Spec.CRDs)

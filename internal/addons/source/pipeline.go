@@ -210,6 +210,8 @@ func (p *pipeline) build(ctx context.Context, dir string) (err error) {
 
 	p.folder, err = p.buildFolder(ctx, dir)
 	p.warnings = append(p.warnings, p.folder.Warnings...)
+	p.warnOfKustomizePatches()
+
 	return err
 }
 
@@ -276,7 +278,7 @@ func (p *pipelineOutput) combine(set manifest.Set) manifest.Set {
 
 // patch applies spec.patches and spec.images, as the last stage. Patches may select objects by namespace, so the
 // caller must first resolve the objects' namespaces with manifest.Place.
-func (p *pipelineOutput) patch(ctx context.Context, set manifest.Set) (_ manifest.Set, warnings []string, err error) {
+func (p *pipelineOutput) patch(ctx context.Context, set manifest.Set) (_ manifest.Set, uses []harmgate.PatchUse, err error) {
 	if len(p.spec.Patches)+len(p.spec.Images) == 0 {
 		return set, nil, nil
 	}
@@ -288,7 +290,7 @@ func (p *pipelineOutput) patch(ctx context.Context, set manifest.Set) (_ manifes
 
 	out, err := patchJob.Call(ctx, patchInput{jsonSet(set), p.spec.Patches, p.spec.Images}, nil)
 
-	return manifest.Set(out.Set), out.Warnings, err
+	return manifest.Set(out.Set), out.Uses, err
 }
 
 // withStoredFields returns set with its Sensitive and Inflated fields filled in.

@@ -268,17 +268,20 @@ func (s *Sources) reproduce(ctx context.Context, a *addons.Addon, in *inputs, k 
 
 // prepare adds the git folder's objects to the chart's output (the parameter `set`). It then applies the spec's
 // options, such as patches, and gives the objects the add-on's label.
-func (s *Sources) prepare(ctx context.Context, a *addons.Addon, p *pipelineOutput, set manifest.Set) (_ manifest.Set, warnings []string, err error) {
+func (s *Sources) prepare(ctx context.Context, a *addons.Addon, p *pipelineOutput, set manifest.Set) (_ manifest.Set, uses []harmgate.PatchUse, err error) {
 	if set = p.combine(set); a.Spec.SkipHooks {
 		set.Hooks = nil
 	}
 	if a.Spec.CreateNamespace {
 		set = manifest.WithNamespace(set, a.Spec.Namespace, createdNamespace)
 	}
-	if set, warnings, err = p.patch(ctx, s.place(a, set)); err != nil {
+
+	set, uses, err = p.patch(ctx, s.place(a, set))
+	if err != nil {
 		return manifest.Set{}, nil, err
 	}
-	return manifest.SecretData(manifest.Label(set, addons.LabelAddon, a.Name)), warnings, nil
+
+	return manifest.SecretData(manifest.Label(set, addons.LabelAddon, a.Name)), uses, nil
 }
 
 func (s *Sources) place(a *addons.Addon, set manifest.Set) manifest.Set {

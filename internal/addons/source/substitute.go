@@ -63,6 +63,7 @@ func (p *pipeline) substitute(ctx context.Context) (err error) {
 		}
 
 		p.folder.Objects = out.Set.Objects
+		p.renameMatched()
 	}
 
 	p.spec, p.folder.Text = *p.spec.DeepCopy(), nil

@@ -10,6 +10,7 @@ import (
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/account"
+	"example.com/fairlead/internal/addons/harmgate"
 	"example.com/fairlead/internal/addons/manifest"
 	"example.com/fairlead/internal/addons/storage"
 	"example.com/fairlead/internal/pkg/fetch"
@@ -71,11 +72,11 @@ func isTest(h manifest.Hook) bool {
 	})
 }
 
-// warningsWithTests returns the warnings that the new render k would have with the chart's tests, which a patch may be
-// meant for. It renders only if a patch may have matched nothing.
-func (r *rendering) warningsWithTests(ctx context.Context, k storage.Render) []string {
+// patchedWithTests returns the Warnings and PatchUses that the new render k would have with the chart's tests, which a
+// patch may be meant for. It renders only if a patch may have matched nothing.
+func (r *rendering) patchedWithTests(ctx context.Context, k storage.Render) ([]string, []harmgate.PatchUse) {
 	if len(k.Warnings) == 0 || len(r.spec.Patches) == 0 {
-		return k.Warnings
+		return k.Warnings, k.PatchUses
 	}
 
 	// The copies keep this execution from being traced in place of the real one.
@@ -91,13 +92,13 @@ func (r *rendering) warningsWithTests(ctx context.Context, k storage.Render) []s
 	// A test that does not render must not hold up the sync. Tests reports the error.
 	out, _, err := tests.execute(ctx, k.Release, view)
 	if err != nil {
-		return k.Warnings
+		return k.Warnings, k.PatchUses
 	}
 
-	return out.Warnings
+	return out.Warnings, out.PatchUses
 }
 
-// unmatchedByHooks is the counterpart of warningsWithTests for an offline render, which has the text of all hooks and so
+// unmatchedByHooks is the counterpart of patchedWithTests for an offline render, which has the text of all hooks and so
 // needs no second render. warnings are those of p.patch.
 func (p *pipelineOutput) unmatchedByHooks(ctx context.Context, warnings []string, hookText []byte) []string {
 	if len(warnings) == 0 || len(hookText) == 0 {
@@ -107,10 +108,10 @@ func (p *pipelineOutput) unmatchedByHooks(ctx context.Context, warnings []string
 	hooks, parseErr := manifest.ParseHelm("hooks", string(hookText))
 	placed := manifest.Place(manifest.Set{Objects: hooks}, manifest.Placement{Namespace: p.spec.Namespace, Scope: builtInScope})
 
-	_, unmatched, err := p.patch(ctx, placed.Set)
+	_, uses, err := p.patch(ctx, placed.Set)
 	if parseErr != nil || err != nil {
 		return warnings
 	}
 
-	return slices.DeleteFunc(warnings, func(warning string) bool { return !slices.Contains(unmatched, warning) })
+	return slices.DeleteFunc(warnings, func(warning string) bool { return !slices.Contains(unmatchedWarnings(uses), warning) })
 }

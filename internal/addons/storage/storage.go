@@ -36,9 +36,13 @@ type Render struct {
 	// Warnings concern the render as a whole, such as a patch that matches nothing.
 	Warnings []string
 	// Findings are the harm in the render's inputs, such as an undefined variable. Once the render is applied, a later
-	// one with the same findings needs no approval for them.
+	// one with the same findings needs no approval for them, except for those in Unaccepted.
 	Findings []harmgate.Finding
-	// Patches has a hash of each patch that matched an object. It is nil if they are unknown, as in a render of 0.12.0.
+	// Unaccepted has the Findings that applying this render does not accept, because they came with a plan without changes.
+	Unaccepted []harmgate.Finding
+	// PatchUses say what each patch has matched. It is nil in a render of 0.13.0 or earlier.
+	PatchUses []harmgate.PatchUse
+	// Patches is set only in a render of 0.13.0. It has hashes of the patches that matched an object.
 	Patches []string
 	// Unpatched is the chart's raw output, encoded. It does not have the changes that the Addon's options make,
 	// such as patches. It is nil if that output can be recovered from Set, and for a folder of manifests.
@@ -139,6 +143,9 @@ type storedRender struct {
 	Findings []harmgate.Finding `json:"findings,omitempty"`
 	Patches  []string           `json:"patches,omitzero"`
 
+	Unaccepted []harmgate.Finding  `json:"unaccepted,omitempty"`
+	PatchUses  []harmgate.PatchUse `json:"patchUses,omitzero"`
+
 	Unpatched json.RawMessage `json:"unpatched,omitempty"`
 	Followed  []render.Field  `json:"followed,omitempty"`
 	Uncertain string          `json:"uncertain,omitempty"`
@@ -178,6 +185,7 @@ func (r Render) stored() (storedRender, error) {
 	set, err := manifest.Encode(r.Set)
 	return storedRender{
 		Revision: r.Revision, Version: r.Version, Digest: r.Digest, Content: r.Content, Input: r.Input, Answers: r.Answers, Set: set,
+		Unaccepted: r.Unaccepted, PatchUses: r.PatchUses,
 		Release: r.Release, Own: r.Own, Warnings: r.Warnings, Unpatched: r.Unpatched, Followed: r.Followed, Uncertain: r.Uncertain,
 		Rules: r.Rules, Corrects: r.Corrects, Tests: r.Tests, SucceededHooks: r.SucceededHooks, Recipes: r.Recipes,
 		Findings: r.Findings, Patches: r.Patches, Patterns: r.Patterns, Lost: r.Lost, ValueKeys: r.ValueKeys, Variables: r.Variables,
@@ -196,6 +204,7 @@ func (s Store) Render(ctx context.Context, addon string, d Digest) (Render, erro
 	}
 	return Render{
 		Revision: stored.Revision, Version: stored.Version, Digest: stored.Digest, Content: stored.Content,
+		Unaccepted: stored.Unaccepted, PatchUses: stored.PatchUses,
 		Input: stored.Input, Answers: stored.Answers, Set: set, Release: stored.Release, Own: stored.Own, Warnings: stored.Warnings,
 		Unpatched: stored.Unpatched, Followed: stored.Followed, Uncertain: stored.Uncertain, Rules: stored.Rules, Corrects: stored.Corrects, Tests: stored.Tests,
 		SucceededHooks: stored.SucceededHooks, Recipes: stored.Recipes, Findings: stored.Findings, Patches: stored.Patches,
