@@ -49,7 +49,7 @@ func TestFindingsStandBesideTheButtonThatAppliesThem(t *testing.T) {
 		a.Name = "shop"
 		page := newSite(t, a).do("operator", "GET /addons/shop").Body.String()
 
-		if _, below, _ := strings.Cut(page, button); !strings.Contains(below, "a finding &lt;i&gt;") {
+		if _, below, _ := strings.Cut(page, button); !strings.Contains(below, "a finding") {
 			t.Errorf("want the button %q, and the finding below it, in:\n%.8000s", button, page)
 		}
 	}

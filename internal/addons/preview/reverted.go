@@ -114,7 +114,7 @@ func rotationBetween(restored, running storage.Render) rotation {
 	}
 
 	// A chart's lookups return the values of the release before it, which differ between two renders without any rotation.
-	looksUp := slices.ContainsFunc(restored.Answers, func(a render.Answer) bool { return a.Kind == "Secret" && a.Digest != "" })
+	looksUp := slices.ContainsFunc(restored.Answers, func(a render.Answer) bool { return a.Kind == "Secret" })
 	r.untraceable = len(r.retired) > 0 && !looksUp && !containsAny(all.String(), r.retired)
 
 	return r
