@@ -50,14 +50,19 @@ func (p *planning) revertedSince(running storage.Render) (places []string) {
 	restoredValues := secretValues(objects)
 	inputs := rotationBetween(p.out.Render, running)
 
-	for _, o := range objects {
-		if !writes(p.out.Plan, o.ID()) {
+	for n, o := range objects {
+		// A generator's Secret gets another name with each password. Without prune, the earlier one still exists, and the
+		// rollback puts it back into use without writing it.
+		i := slices.IndexFunc(current, func(other manifest.Object) bool { return other.ID() == o.ID() })
+		isHook := n >= len(p.out.Render.Set.Objects)
+		returns := i < 0 && !isHook
+
+		if !returns && !writes(p.out.Plan, o.ID()) {
 			continue
 		}
 
-		// The rollback may create the object, as when a generator's Secret gets another name with each password.
 		fields := map[string]any{"data": map[string]any{}}
-		if i := slices.IndexFunc(current, func(other manifest.Object) bool { return other.ID() == o.ID() }); i >= 0 {
+		if i >= 0 {
 			fields = current[i].Object
 		}
 
