@@ -148,7 +148,8 @@ func TestARollbackThatRestoresARotatedInputNeedsItsHash(t *testing.T) {
 			[]string{"current-pw retired-pw", secret("db", "now=current-pw", "previous=retired-pw")}, "key now of Secret NS/db",
 		},
 		"another name": {
-			[]string{"retired-pw", secret("db-1", "key=retired-pw")}, []string{"current-pw", secret("db-2", "key=current-pw")}, "key key of Secret NS/db-1",
+			[]string{"retired-pw", secret("db-1", "key=retired-pw"), configMap("user", "db-1")},
+			[]string{"current-pw", secret("db-2", "key=current-pw"), configMap("user", "db-2")}, "key key of Secret NS/db-1",
 		},
 		"in base64": {
 			[]string{"cmV0aXJlZA==", secret("db", "key=retired")}, []string{"Y3VycmVudA==", secret("db", "key=current")}, "key key of Secret NS/db",
