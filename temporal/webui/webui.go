@@ -16,6 +16,14 @@ import (
 // hash of its inline script.
 const policy = "connect-src 'self'; font-src 'self' data:; frame-src 'self'; img-src 'self' data:; media-src 'self'; style-src 'self' 'unsafe-inline'"
 
+// labelStyles are the rules for Markdown that is a label, by the query parameter with which the UI requests them.
+var labelStyles = map[string]string{
+	"compact": compactStyle,
+	"inline":  compactStyle + "main { white-space: nowrap; text-overflow: ellipsis; overflow: hidden } main * { display: inline }",
+}
+
+const compactStyle = "body { padding: 0; overflow: hidden; white-space: normal } body, main, main * { margin: 0; font-size: 14px; line-height: 20px }"
+
 // pages are the patterns of the UI's routes, which all load index.html.
 var pages = []string{"/{$}", "/import/", "/login", "/namespaces", "/namespaces/", "/nexus", "/nexus/", "/select-namespace", "/signin"}
 
@@ -44,13 +52,32 @@ func New(server http.Handler) (http.Handler, error) {
 	mux.Handle("/api/", server)
 	mux.Handle("/api/v1/settings", editBody(server, disableOutsideRequests))
 	mux.Handle("/healthz", server)
-	mux.Handle("/render", server) // converts Markdown, such as that of User Metadata
+	mux.Handle("/render", renderMarkdown(server))
 
 	for _, pattern := range pages {
 		mux.Handle(pattern, page)
 	}
 
 	return mux, nil
+}
+
+// renderMarkdown has server convert Markdown, such as that of User Metadata. An older server pads a label like a
+// document, so that the summary of one activity covers its neighbors in the timeline.
+func renderMarkdown(server http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		var style string
+
+		for parameter, rules := range labelStyles {
+			if r.URL.Query().Get(parameter) == "true" {
+				style += rules
+			}
+		}
+
+		// The page's policy permits only its own style element, which precedes the Markdown.
+		editBody(server, func(_ http.Header, body []byte) ([]byte, error) {
+			return bytes.Replace(body, []byte("</style>"), []byte(style+"</style>"), 1), nil
+		}).ServeHTTP(w, r)
+	})
 }
 
 // disableOutsideRequests turns off the news feed and the version check, for which an older server has no setting.

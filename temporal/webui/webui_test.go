@@ -96,6 +96,20 @@ func TestCallsReachTheServerUnchanged(t *testing.T) {
 	}
 }
 
+func TestOnlyALabelLosesItsPadding(t *testing.T) {
+	markdown := func(w http.ResponseWriter, _ *http.Request) {
+		_, _ = io.WriteString(w, `<style nonce="n">body { padding: 1rem }</style><main>apply</main>`)
+	}
+
+	for query, want := range map[string]bool{"inline=true": true, "compact=true": true, "compact=false": false} {
+		page := request(t, markdown, http.MethodGet, "/render?content=apply&"+query).Body.String()
+
+		if got := strings.Contains(find(t, `<style nonce="n">(.*)</style><main>apply`, page), "padding: 0"); got != want {
+			t.Errorf("with %s, the padding is removed = %t, want %t:\n%s", query, got, want, page)
+		}
+	}
+}
+
 func TestTheSettingsDisableOutsideRequests(t *testing.T) {
 	const want = `{"DisableNewsFetch":true,"NotifyOnNewVersion":false,"Version":"2.49.1"}`
 
