@@ -45,3 +45,37 @@ func TestOneFileIsCheckedWithItsFolderAndReportedAlone(t *testing.T) {
 		}
 	}
 }
+
+func TestOneFileShowsItsConflictsWithLaterFiles(t *testing.T) {
+	repo := testutil.NewGitRepo(t, map[string]string{
+		"addons/copy.yaml":  definition("web", ""),
+		"addons/web.yaml":   definition("web", ""),
+		"addons/one.yaml":   definition("one", ""),
+		"addons/two.yaml":   definition("two", ""),
+		"addons/left.yaml":  definition("left", "dependsOn: [{name: right}]"),
+		"addons/right.yaml": definition("right", "dependsOn: [{name: left}]"),
+		"web/a.yaml":        configMap("web", "{}"),
+		"one/a.yaml":        configMap("shared", "{}"),
+		"two/a.yaml":        configMap("shared", "{}"),
+		"left/a.yaml":       configMap("left", "{}"),
+		"right/a.yaml":      configMap("right", "{}"),
+	})
+	top := repo.Git("rev-parse", "--show-toplevel")
+
+	for file, want := range map[string]string{
+		"copy.yaml": "the add-on web is also defined in web.yaml",
+		"web.yaml":  "the add-on web is also defined in copy.yaml",
+		"one.yaml":  "is also in the add-on two",
+		"two.yaml":  "is also in the add-on one",
+		"left.yaml": "dependsOn has a cycle: left, right, left",
+	} {
+		var out strings.Builder
+
+		c := checker.Check{Dir: filepath.Join(top, "addons", file), Repo: top, Renderer: &source.Offline{Git: &git.Reader{Dir: t.TempDir()}}}
+		err := c.Run(t.Context(), &out)
+
+		if !strings.Contains(out.String(), want) {
+			t.Errorf("%s: want %q, got %v and:\n%s", file, want, err, &out)
+		}
+	}
+}

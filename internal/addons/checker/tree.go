@@ -73,8 +73,8 @@ type addon struct {
 func (c *Check) newTree(v *version, definitions *checkout.Checkout) *tree {
 	t := &tree{Check: c, version: v, elsewhere: definitions.Unselected, capabilities: c.Renderer.Capabilities, read: sets.New[string]()}
 	for _, file := range definitions.Files {
-		if first := definitions.Find(file.Name, ""); file.Err == nil && first.Path != file.Path {
-			file.Err = fmt.Errorf("the add-on %s is also defined in %s", file.Name, first.Path)
+		if other := c.otherDefinition(definitions, file); other != "" {
+			file.Err = fmt.Errorf("the add-on %s is also defined in %s", file.Name, other)
 		}
 
 		a := &addon{File: file}
@@ -85,6 +85,23 @@ func (c *Check) newTree(v *version, definitions *checkout.Checkout) *tree {
 		}
 	}
 	return t
+}
+
+// otherDefinition returns the path of an earlier valid file that defines the same add-on, or "". For a file that is
+// checked alone, a later one counts too, because the output omits that file's error.
+func (c *Check) otherDefinition(definitions *checkout.Checkout, file checkout.File) string {
+	isAlone := c.only != "" && c.reports(definitions, file.Path)
+
+	for _, other := range definitions.Files {
+		switch {
+		case file.Err != nil, other.Path == file.Path && !isAlone:
+			return ""
+		case other.Path != file.Path && other.Name == file.Name && other.Err == nil:
+			return other.Path
+		}
+	}
+
+	return ""
 }
 
 func (t *tree) find(name string) *addon {
@@ -260,7 +277,11 @@ func (t *tree) fetch(ctx context.Context, from *addons.GitSource) (fs.FS, error)
 func (t *tree) checkTogether() {
 	owners := map[string]string{}
 	shared := namespaceFields{}
-	for _, a := range t.addons {
+
+	// The later of two add-ons gets the warning about their conflict, so those that the output omits come first.
+	omitted := slices.DeleteFunc(slices.Clone(t.addons), func(a *addon) bool { return t.reports(t.definitions, a.Path) })
+
+	for _, a := range slices.Concat(omitted, t.reportedAddons()) {
 		if a.Err != nil {
 			continue
 		}
