@@ -41,9 +41,9 @@ func TestOnlyJSONAndFailuresOfTheAPIShowTheCodeAndTheRequestID(t *testing.T) {
 func TestNoServerGetsARemedyWithoutARoute(t *testing.T) {
 	url := "http://" + testutil.ReserveAddress(t)
 
-	out := printed(t, "pool", "ls", "--api-url", url, "--token-file", fileWith(t, "token", "secret"))
-	if !strings.Contains(out, "fairlead: nothing listens at "+url+"; ") || strings.Contains(out, "/v1/") {
-		t.Errorf("printed %q, want the address and a remedy, and no route", out)
+	out := printed(t, "status", "--api-url", url, "--token-file", fileWith(t, "token", "secret"))
+	if !strings.HasPrefix(out, "fairlead: nothing listens at "+url+"; ") || strings.Contains(out, "/v1/") {
+		t.Errorf("printed %q, want only the address and a remedy, and no route", out)
 	}
 }
 

@@ -46,6 +46,8 @@ const (
 	DefaultRetryTimeout = 15 * time.Second
 	// Quiet is how long a command waits before it prints the reason for a delay.
 	Quiet = time.Second
+	// briefRetry is the longest RetryTimeout that is not announced, because the error would follow the notice at once.
+	briefRetry = 2 * time.Second
 )
 
 // Connection holds a command's settings for connecting to the API.
@@ -162,7 +164,7 @@ func (c *Connection) client(cmd *cobra.Command) (*client.Client, error) {
 			err = request.Err
 		}
 
-		if c.outage.shouldReport(pause) {
+		if c.RetryTimeout > briefRetry && c.outage.shouldReport(pause) {
 			warn("fairlead: the API at", c.URL, "is unavailable; retrying until", until.Format(time.TimeOnly)+":", err)
 		}
 	}
