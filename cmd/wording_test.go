@@ -54,6 +54,7 @@ func TestAMistakeInTheCommandLineGetsARemedy(t *testing.T) {
 		"nonsense":           "unknown command \"nonsense\" for \"fairlead\"; see `fairlead --help`",
 		"addon list web":     "unknown command \"web\" for \"fairlead addon list\"; see `fairlead addon list --help`",
 		"addon list --wrong": "unknown flag: --wrong; see `fairlead addon list --help`",
+		"addon check no.yml": "no.yml does not exist; name a folder of definitions, or one file",
 		"pool create x":      "missing a required flag; pass --provider NAME (name of the provider that runs the proxies; fairlead provider ls lists them)",
 	} {
 		if got := printed(t, strings.Fields(line)...); got != "fairlead: "+want+"\n" {

@@ -100,6 +100,16 @@ tester: addons: install a (by tester via fairlead)
 test: Initial commit`)
 }
 
+func TestAMistypedNameGetsARemedy(t *testing.T) {
+	api := newFixture(t, files{"addons/a.yaml": chart("a")}).api()
+
+	_, err := api.PutAddon(t.Context(), "lonhorn", client.AddonPut{Catalog: &client.CatalogInstall{ID: "lonhorn"}})
+	contains(t, fmt.Sprint(err), "see fairlead addon catalog")
+
+	_, err = api.Definition(t.Context(), "b")
+	contains(t, fmt.Sprint(err), "see fairlead addon list")
+}
+
 func TestReplicasLoseNoConcurrentEdit(t *testing.T) {
 	w := newFixture(t, files{"README.md": "x"})
 	names := []string{"cloudnative-pg", "hajimari", "longhorn"}

@@ -89,7 +89,9 @@ func (l line) String() string {
 // Run prints a report. It fails if a definition in Dir is invalid or does not render.
 func (c *Check) Run(ctx context.Context, w io.Writer) error {
 	info, err := os.Stat(c.Dir)
-	if err != nil {
+	if errors.Is(err, fs.ErrNotExist) {
+		return fmt.Errorf("%s does not exist; name a folder of definitions, or one file", c.Dir)
+	} else if err != nil {
 		return err
 	}
 

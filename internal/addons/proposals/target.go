@@ -142,7 +142,7 @@ func (t *target) mustExist() error {
 		}
 	}
 
-	return fmt.Errorf("%w: no file in %s on branch %s defines %s", request.ErrNotFound, t.sync.Folder(), t.tip.Branch, t.name)
+	return fmt.Errorf("%w: no file in %s on branch %s defines %s; see fairlead addon list", request.ErrNotFound, t.sync.Folder(), t.tip.Branch, t.name)
 }
 
 func (t *target) version() string { return t.definitionWith(t.text).Version }

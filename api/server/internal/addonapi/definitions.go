@@ -126,7 +126,7 @@ func (h definitions) putAddon(r *http.Request, req request.Edit) (done request.C
 
 		entry := definition.FindInCatalog(entries, body.Catalog.ID)
 		if entry == nil {
-			return done, fmt.Errorf("%w: the catalog has no entry %q", request.ErrInvalid, body.Catalog.ID)
+			return done, fmt.Errorf("%w: the catalog has no entry %q; see fairlead addon catalog", request.ErrInvalid, body.Catalog.ID)
 		}
 		if body.YAML, err = entry.Definition(req.Name, *body.Catalog); err != nil {
 			return done, fmt.Errorf("%w: %w", request.ErrInvalid, err)
