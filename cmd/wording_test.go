@@ -41,9 +41,9 @@ func TestOnlyJSONAndFailuresOfTheAPIShowTheCodeAndTheRequestID(t *testing.T) {
 func TestNoServerGetsARemedyWithoutARoute(t *testing.T) {
 	url := "http://" + testutil.ReserveAddress(t)
 
-	out := printed(t, "pool", "ls", "--api-url", url, "--token-file", fileWith(t, "token", "secret"))
-	if !strings.Contains(out, "fairlead: nothing listens at "+url+"; ") || strings.Contains(out, "/v1/") {
-		t.Errorf("printed %q, want the address and a remedy, and no route", out)
+	out := printed(t, "status", "--api-url", url, "--token-file", fileWith(t, "token", "secret"))
+	if !strings.HasPrefix(out, "fairlead: nothing listens at "+url+"; ") || strings.Contains(out, "/v1/") {
+		t.Errorf("printed %q, want only the address and a remedy, and no route", out)
 	}
 }
 
@@ -54,6 +54,7 @@ func TestAMistakeInTheCommandLineGetsARemedy(t *testing.T) {
 		"nonsense":           "unknown command \"nonsense\" for \"fairlead\"; see `fairlead --help`",
 		"addon list web":     "unknown command \"web\" for \"fairlead addon list\"; see `fairlead addon list --help`",
 		"addon list --wrong": "unknown flag: --wrong; see `fairlead addon list --help`",
+		"addon check no.yml": "no.yml does not exist; name a folder of definitions, or one file",
 		"pool create x":      "missing a required flag; pass --provider NAME (name of the provider that runs the proxies; fairlead provider ls lists them)",
 	} {
 		if got := printed(t, strings.Fields(line)...); got != "fairlead: "+want+"\n" {
