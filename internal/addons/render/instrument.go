@@ -113,7 +113,7 @@ func (r *Replay) visitPipe(pipe *parse.PipeNode, action string) {
 		switch function, ok := command.Args[0].(*parse.IdentifierNode); {
 		case !ok:
 			r.visit(command.Args[0], action)
-		case function.Ident == "tpl" && len(command.Args) > 1:
+		case function.Ident == "tpl" && len(command.Args) > 1 && !r.SkipTpl:
 			// A template in the chart's values or files is rewritten when it is used.
 			operand := parse.CommandNode{Args: command.Args[1:2]}
 			command.Args[1] = parse.NewIdentifier("(" + interception("tpl", "tpl") + " " + operand.String() + ")")
@@ -132,7 +132,9 @@ func (r *Replay) intercept(function *parse.IdentifierNode, action, format string
 	}
 
 	site := fmt.Sprintf("%x", sha256.Sum256([]byte(name+" "+action)))
-	if r.StandIns || name == "now" || r.Values[site] != nil {
+	isConstant := r.Constants && generator.MatchString(name)
+
+	if r.StandIns || isConstant || name == "now" || r.Values[site] != nil {
 		function.Ident = fmt.Sprintf(format, interception(name, site))
 	}
 }

@@ -84,7 +84,7 @@ func (r *recorder) ask(q Question) (*unstructured.Unstructured, error) {
 	}
 
 	object, ok := r.known[q]
-	if !ok {
+	if !ok && r.req.Lookup != nil {
 		var answer Answer
 		var err error
 		if object, answer, err = r.req.ask(r.ctx, q); err != nil {

@@ -156,7 +156,7 @@ func templateContext(c *chart.Chart, values map[string]any, req Request) (chartu
 }
 
 func execute(c *chart.Chart, top chartutil.Values, r *recorder) (map[string]string, error) {
-	if r.req.Lookup == nil {
+	if r.req.Lookup == nil && r.req.Replay == nil {
 		return engine.Render(c, top)
 	}
 	return engine.RenderWithClientProvider(c, top, r)

@@ -14,7 +14,7 @@ import (
 	"github.com/Masterminds/sprig/v3"
 )
 
-// Replay controls the random functions of a render. It needs Request.Lookup.
+// Replay controls the random functions of a render.
 //
 // Generated values are retained in two renders. In the first, each random function returns a stand-in, so the output shows
 // where its result goes. Retain compares that output with the running values. In the second render, the functions return
@@ -29,6 +29,11 @@ type Replay struct {
 	Values map[string]map[string]string
 	// Now is the result of the function now.
 	Now time.Time
+
+	// Constants selects a render for comparison; see NewConstantReplay.
+	Constants bool
+	// SkipTpl leaves the templates that tpl runs, such as those in the values, as they are.
+	SkipTpl bool
 }
 
 // Draws describes the stand-ins of a render.
@@ -117,9 +122,15 @@ func (c interceptor) function(name, site string) any {
 	}
 
 	return reflect.MakeFunc(original.Type(), func(args []reflect.Value) []reflect.Value {
-		value := c.replayed(draw)
-		if c.StandIns {
+		var value func(field string) string
+
+		switch {
+		case c.StandIns:
 			value = c.standIns(draw, args, func() string { return run(args)[0].String() })
+		case c.Constants:
+			value = c.constant(draw, args)
+		default:
+			value = c.replayed(draw)
 		}
 
 		if value == nil {

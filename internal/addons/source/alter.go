@@ -23,6 +23,8 @@ import (
 type secretUse struct {
 	// alter is applied to every secret input. It is nil for the real render.
 	alter *mask.Alteration
+	// replay controls the chart's random functions. It is nil for the real render.
+	replay *render.Replay
 	// hasSecrets is set once a secret of any length was an input.
 	hasSecrets bool
 	// lookedUp holds the values of the Secrets that the chart looked up by name.
@@ -64,6 +66,7 @@ func (p *pipeline) rerunner(name string) func(context.Context, *mask.Alteration)
 func (e *execution) repeat(ctx context.Context, p *pipelineOutput) (manifest.Set, error) {
 	r := *e.view.rendering
 	r.pipelineOutput, r.req.Values, r.req.Helm3Values = p, p.values, !p.helm4
+	r.req.Replay = p.replay
 	v := r.newView(e.view.base)
 	v.assumed = e.view.assumed
 	out, _, err := r.execute(ctx, e.release, v)

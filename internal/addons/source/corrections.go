@@ -177,7 +177,9 @@ func (c *comparison) objectsOf(ctx context.Context, p pipelineOutput) (manifest.
 		set, _, err := c.prepare(ctx, c.addon, &p, manifest.Set{})
 		return set, err
 	}
-	p.chart = &Package{Archive: repeatable(p.chart.Archive)}
+
+	p.replay = render.NewConstantReplay()
+
 	r, err := c.newRendering(c.addon, c.in, &p)
 	if err != nil {
 		return manifest.Set{}, err

@@ -268,7 +268,12 @@ func placeOf(object map[string]any, path []string) string {
 }
 
 // mayCall reports whether the chart or its values name a template function.
-func (r *rendering) mayCall(function *regexp.Regexp) bool {
-	files, _ := render.FilesMatching(r.chart.Archive, function) // the chart has been rendered, so it can be read
-	return len(files) > 0 || function.MatchString(fmt.Sprint(r.req.Values))
+func (p *pipelineOutput) mayCall(function *regexp.Regexp) bool {
+	return p.chart.mentions(function) || function.MatchString(fmt.Sprint(p.values))
+}
+
+// mentions reports whether a file of the chart or its subcharts matches the pattern.
+func (p *Package) mentions(pattern *regexp.Regexp) bool {
+	files, _ := render.FilesMatching(p.Archive, pattern) // the chart has been rendered, so it can be read
+	return len(files) > 0
 }

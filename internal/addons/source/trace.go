@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"path"
 	"reflect"
 	"slices"
 
@@ -15,6 +16,7 @@ import (
 	"example.com/fairlead/internal/addons/isolate"
 	"example.com/fairlead/internal/addons/manifest"
 	"example.com/fairlead/internal/addons/mask"
+	"example.com/fairlead/internal/addons/render"
 	"example.com/fairlead/internal/pkg/fetch"
 )
 
@@ -38,9 +40,10 @@ func (t tracer) mark(ctx context.Context, set manifest.Set) (manifest.Set, error
 	set.Objects, set.Hooks = slices.Clone(set.Objects), slices.Clone(set.Hooks)
 	objects := objectsAndHooks(set)
 	c := mask.Comparison{Words: t.publicWords(), Exempt: map[string]bool{}}
-	control := counterparts(objects, t.controlRender(ctx, set))
+	constants := t.constants()
+	control := counterparts(objects, t.controlRender(ctx, set, constants))
 	altered := make([][]map[string]any, len(objects))
-	for _, other := range t.alteredRenders(ctx, c.Words) {
+	for _, other := range t.alteredRenders(ctx, c.Words, constants) {
 		for i, o := range counterparts(objects, other) {
 			altered[i] = append(altered[i], o)
 		}
@@ -75,7 +78,7 @@ func (t tracer) hide(ctx context.Context, err error) error {
 	var altered []string
 	for _, alter := range mask.Alterations(words) {
 		message := ""
-		if _, other := t.render(ctx, alter, false); other != nil {
+		if _, other := t.render(ctx, alter, nil); other != nil {
 			message = other.Error()
 		}
 		altered = append(altered, message)
@@ -85,13 +88,27 @@ func (t tracer) hide(ctx context.Context, err error) error {
 	return mask.Mask{}.Error(err, func(message string) string { return mask.HideInMessage(message, altered, words) })
 }
 
+// constants returns the replay for the renders that mark compares, or nil if they need none.
+func (t tracer) constants() *render.Replay {
+	if t.real.chart == nil || !t.real.chart.mentions(render.UnrepeatableAction) {
+		return nil
+	}
+
+	// A random value from tpl differs between those renders, and so is marked. Promotion's digests omit the marked fields,
+	// and must be the same in every version.
+	replay := render.NewConstantReplay()
+	replay.SkipTpl = true
+
+	return replay
+}
+
 // alteredRenders returns the altered renders that succeed. If none does, the first result is an empty set, so that
 // the public words decide what is shown. Usually the chart rejects only a few values that it names itself, so
 // renders that spare those follow.
-func (t tracer) alteredRenders(ctx context.Context, words *mask.PublicWords) []manifest.Set {
+func (t tracer) alteredRenders(ctx context.Context, words *mask.PublicWords, constants *render.Replay) []manifest.Set {
 	var sets []manifest.Set
 	add := func(alter *mask.Alteration) {
-		if set, err := t.render(ctx, alter, true); err == nil {
+		if set, err := t.render(ctx, alter, constants); err == nil {
 			sets = append(sets, set)
 		}
 	}
@@ -111,25 +128,25 @@ func (t tracer) alteredRenders(ctx context.Context, words *mask.PublicWords) []m
 
 // controlRender returns what the altered renders are compared with: the same templates, with the real secrets.
 // That is the real render, unless the chart has random values.
-func (t tracer) controlRender(ctx context.Context, set manifest.Set) manifest.Set {
-	if chart := t.real.chart; chart == nil || !t.control && bytes.Equal(repeatable(chart.Archive), chart.Archive) {
+func (t tracer) controlRender(ctx context.Context, set manifest.Set, constants *render.Replay) manifest.Set {
+	if constants == nil && !t.control {
 		return set
 	}
-	control, err := t.render(ctx, nil, true)
+
+	control, err := t.render(ctx, nil, constants)
 	if err != nil {
 		return set
 	}
 	return control
 }
 
-func (t tracer) render(ctx context.Context, alter *mask.Alteration, withConstants bool) (manifest.Set, error) {
+func (t tracer) render(ctx context.Context, alter *mask.Alteration, replay *render.Replay) (manifest.Set, error) {
 	p, err := t.real.rerun(ctx, alter)
 	if err != nil {
 		return manifest.Set{}, err
 	}
-	if p.chart != nil && withConstants {
-		p.chart.Archive = repeatable(p.chart.Archive)
-	}
+
+	p.replay = replay
 	set, err := t.finish(ctx, p)
 	t.real.lookedUp = append(t.real.lookedUp, p.lookedUp...)
 	return set, err
@@ -160,8 +177,13 @@ func (t tracer) publicWords() *mask.PublicWords {
 }
 
 func addChartWords(words *mask.PublicWords, archive []byte) {
-	for name, data := range chartFiles(archive) {
-		if isSubchart(name) {
+	unpacked, err := render.Archive(archive)
+	if err != nil {
+		return // rendering reports it
+	}
+
+	for name, data := range unpacked.Files() {
+		if path.Base(path.Dir(name)) == "charts" && path.Ext(name) == ".tgz" {
 			addChartWords(words, data)
 		} else {
 			words.Add(name + " " + string(data))
