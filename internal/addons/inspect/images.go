@@ -116,7 +116,7 @@ func imagesOf(o manifest.Object, hook bool, secrets mask.Mask) (all []api.Image)
 		return nil
 	}
 	var hider mask.Hider
-	hider.Add(o.Object, o.Derived)
+	hider.Add(o.Object, o.Marks())
 	custom := !scheme.Scheme.IsGroupRegistered(kind.Group)
 	walk(hider.Hide(o.Object)["spec"], "spec", func(fields map[string]any, field string) {
 		if image := imageIn(fields, field, custom); imageForm.MatchString(image.Image) {

@@ -84,7 +84,7 @@ func (i *Inspector) outline(ctx context.Context, store storage.Store, addon, dig
 		return manifest.Set{}, err
 	}
 	for n, o := range render.Set.Objects {
-		if o.ID().GroupKind != secretKind && (o.Derived == "" || o.Derived == mask.NoneDerived) {
+		if o.ID().GroupKind != secretKind && !mask.HasDerived(o.Marks()) {
 			render.Set.Objects[n].Unstructured = &unstructured.Unstructured{Object: map[string]any{
 				"apiVersion": o.GetAPIVersion(), "kind": o.GetKind(), "metadata": o.Object["metadata"],
 			}}
@@ -206,7 +206,7 @@ func maskedYAML(live *unstructured.Unstructured, rendered []manifest.Set, secret
 		}
 		for _, o := range objects {
 			if o.ID() == manifest.IDOf(live) {
-				hider.Add(o.Object, o.Derived)
+				hider.Add(o.Object, o.Marks())
 			}
 		}
 	}

@@ -44,7 +44,14 @@ type Object struct {
 	// Derived marks the object's values that depend on a secret, in an internal format. It is empty if the render
 	// had no secret inputs, or if Fairlead 0.3.0 or earlier stored it.
 	Derived string
+	// GeneratedMarks is like Derived, for the values that depend on a random value in a Secret's data. It is separate because
+	// promotion's digests depend on Derived. It is empty if the chart has no such values, or if Fairlead 0.13.0 or earlier stored it.
+	GeneratedMarks string
 }
+
+// Marks returns the marks of all values that people must not see. Where both kinds mark a line, the later one counts, which
+// covers the line's random parts too.
+func (o Object) Marks() string { return o.GeneratedMarks + o.Derived }
 
 // Event is a value of the helm.sh/hook annotation.
 type Event string

@@ -29,7 +29,8 @@ type storedObject struct {
 	Generated string `json:"generated,omitempty"`
 	Folder    bool   `json:"folder,omitempty"`
 
-	Derived json.RawMessage `json:"derived,omitempty"`
+	Derived        json.RawMessage `json:"derived,omitempty"`
+	GeneratedMarks json.RawMessage `json:"generatedMarks,omitempty"`
 }
 
 type storedHook struct {
@@ -91,7 +92,7 @@ func Decode(data []byte) (Set, error) {
 func store(o Object) storedObject {
 	return storedObject{
 		Source: o.Source, CRD: o.CRD, Shared: o.Shared, Object: o.Object, Warning: o.Warning, Generated: o.Generated, Folder: o.Folder,
-		Derived: json.RawMessage(o.Derived),
+		Derived: json.RawMessage(o.Derived), GeneratedMarks: json.RawMessage(o.GeneratedMarks),
 	}
 }
 
@@ -103,6 +104,6 @@ func (s storedObject) restore() (Object, error) {
 	}
 	return Object{
 		Unstructured: &unstructured.Unstructured{Object: s.Object}, Source: s.Source, CRD: s.CRD, Shared: s.Shared,
-		Warning: s.Warning, Generated: s.Generated, Folder: s.Folder, Derived: string(s.Derived),
+		Warning: s.Warning, Generated: s.Generated, Folder: s.Folder, Derived: string(s.Derived), GeneratedMarks: string(s.GeneratedMarks),
 	}, nil
 }

@@ -5,6 +5,7 @@ import (
 	"regexp"
 	"slices"
 	"strconv"
+	"strings"
 )
 
 // This file, with derived_*.go, finds and hides the parts of rendered objects and error messages that depend on a
@@ -67,12 +68,21 @@ func IsNameDerived(marks string) bool {
 	})
 }
 
-func decode(marks string) []mark {
-	var all []mark
-	if marks != "" {
-		_ = json.Unmarshal([]byte(marks), &all) // Comparison.Marks wrote it, and the store verifies its digest
+// HasDerived reports whether an object's marks cover anything.
+func HasDerived(marks string) bool { return strings.ReplaceAll(marks, NoneDerived, "") != "" }
+
+// decode reads the results of any number of comparisons, one after the other.
+func decode(marks string) (all []mark) {
+	decoder := json.NewDecoder(strings.NewReader(marks))
+
+	for {
+		var list []mark
+		if decoder.Decode(&list) != nil { // the only error is the end: Comparison wrote the marks, and the store verifies their digest
+			return all
+		}
+
+		all = append(all, list...)
 	}
-	return all
 }
 
 // step returns the path step of a list element: its name if it has one, and otherwise a wildcard. An index would

@@ -16,6 +16,8 @@ type Comparison struct {
 	Exempt map[string]bool
 	// Public lists the secrets that consist of public words; see PublicWords.Among.
 	Public []string
+	// Names lists names that readers see anyway. Neither they nor their distinctive parts are marked.
+	Names []string
 }
 
 // Marks compares a rendered object with its counterparts, and returns its marks as JSON. `altered` has one
@@ -33,6 +35,12 @@ func (c Comparison) Marks(object, control map[string]any, altered []map[string]a
 	w.addCoincidences(object)
 	encoded, _ := json.Marshal(w.marks) // cannot fail: marks hold strings and booleans
 	return string(encoded)
+}
+
+// GeneratedMarks is like Marks, for a render with other generated values. Those have no punctuation from the real ones, so
+// one alteration shows where a value starts and ends.
+func (c Comparison) GeneratedMarks(object, control, altered map[string]any) string {
+	return c.Marks(object, control, []map[string]any{altered, altered})
 }
 
 // walker collects the marks of one object. In its methods, `others` holds the control's value and then the altered
@@ -217,7 +225,18 @@ func difference(line, other string) (from, to int) {
 
 func inWord(b byte) bool { return b >= utf8.RuneSelf || word.Match([]byte{b}) }
 
+// isInName reports whether a value is one of the Names, or a distinctive part of one, such as its random suffix.
+func (w *walker) isInName(m mark) bool {
+	return slices.ContainsFunc(w.Names, func(name string) bool {
+		return name == m.Before+m.Value+m.After || len(m.Value) >= minSearched && strings.Contains(name, m.Value)
+	})
+}
+
 func (w *walker) add(m mark) {
+	if w.isInName(m) {
+		return
+	}
+
 	m.Path, m.Common = slices.Clone(m.Path), w.Words.isPublic(m.Value)
 	w.marks = append(w.marks, m)
 	// A value may span several secrets, as in user:password@host, and a log may show just one of them.

@@ -22,7 +22,7 @@ func ForSet(set manifest.Set, secrets [][]byte) Mask {
 	secrets = slices.Concat(secrets, set.Sensitive)
 	for _, o := range objects {
 		secrets = append(secrets, SecretsOf(o.Unstructured)...)
-		secrets = append(secrets, DerivedValues(o.Derived)...)
+		secrets = append(secrets, DerivedValues(o.Marks())...)
 	}
 	m := New(secrets)
 	if len(secrets) == 0 {

@@ -42,7 +42,7 @@ func (m masker) objects(kind schema.GroupKind, live, planned map[string]any, ren
 	var hider mask.Hider
 	for _, o := range rendered {
 		if o.Unstructured != nil {
-			hider.Add(o.Object, o.Derived)
+			hider.Add(o.Object, o.Marks())
 		}
 	}
 	m.Mask = m.Without(hider.Coincidences())

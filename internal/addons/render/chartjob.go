@@ -61,10 +61,6 @@ func (r IsolatedRenderer) Chart(ctx context.Context, archive []byte, req Request
 		return manifest.Set{}, nil, Digest{}, err
 	}
 
-	if req.Replay != nil {
-		req.Replay.Draws = result.Draws
-	}
-
 	return result.Set, result.Answers, digest, nil
 }
 
@@ -89,6 +85,10 @@ func (r IsolatedRenderer) Render(ctx context.Context, archive []byte, req Reques
 	result, err := chartJob.CallIn(ctx, r.Pool, chartJob.Name+" for release "+req.Release, in, lookup)
 	if err != nil {
 		return result, err
+	}
+
+	if req.Replay != nil {
+		req.Replay.Draws = result.Draws
 	}
 
 	// Only the child knows which lookups count, because it discards some renders of values with large integers.

@@ -32,6 +32,9 @@ type Replay struct {
 
 	// Constants selects a render for comparison; see NewConstantReplay.
 	Constants bool
+	// Alter changes every character of each constant, except for the calls in Unaltered; see Draws.Outside.
+	Alter     bool
+	Unaltered map[string]bool
 	// SkipTpl leaves the templates that tpl runs, such as those in the values, as they are.
 	SkipTpl bool
 }
@@ -51,6 +54,9 @@ type Draw struct {
 	// Password is the argument of a bcrypt hash.
 	Password string
 }
+
+// id identifies the call in every render of the same inputs.
+func (d Draw) id() string { return d.Site + d.Call }
 
 const generators = `rand(Alpha|AlphaNum|Ascii|Numeric|Bytes|Int)|uuidv4|shuffle|htpasswd|bcrypt|encryptAES|gen(PrivateKey|CA|(Self)?SignedCert)(WithKey)?`
 

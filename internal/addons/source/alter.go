@@ -31,11 +31,13 @@ type secretUse struct {
 	lookedUp [][]byte
 	// public holds texts without plaintext secrets, such as the repository's files before decryption.
 	public [][]byte
-	// rerun runs the pipeline again from its start.
-	rerun func(context.Context, *mask.Alteration) (*pipelineOutput, error)
+	// rerun runs the pipeline again from its start. With a replay, it also renders the helmCharts of kustomizations again.
+	rerun rerunFunc
 	// last is the latest execution of the chart's templates.
 	last *execution
 }
+
+type rerunFunc func(context.Context, *mask.Alteration, *render.Replay) (*pipelineOutput, error)
 
 // execution is one run of a chart's templates.
 type execution struct {
@@ -44,15 +46,21 @@ type execution struct {
 }
 
 // rerunner returns the function for secretUse.rerun. Call it before p runs.
-func (p *pipeline) rerunner(name string) func(context.Context, *mask.Alteration) (*pipelineOutput, error) {
+func (p *pipeline) rerunner(name string) rerunFunc {
 	initial := *p
 
-	return func(ctx context.Context, alter *mask.Alteration) (*pipelineOutput, error) {
+	return func(ctx context.Context, alter *mask.Alteration, replay *render.Replay) (*pipelineOutput, error) {
 		again, in := initial, *p.in
 		in.secrets = slices.Clone(in.secrets)
 		again.in, again.alter, again.warnings = &in, alter, nil
 		again.findings = nil
 		again.helm = &inflater{renderer: p.helm.renderer, hash: p.helm.hash, known: p.inflated}
+
+		if replay != nil {
+			again.replay = replay
+			again.helm.known = nil
+		}
+
 		// A chart from git is packed again, because its values.yaml may be encrypted.
 		if p.spec.Source.Helm != nil {
 			again.chart = p.chart

@@ -110,7 +110,10 @@ spec: {containers: [{name: c, args: [--token, {{ randAlpha 8 }}]}]}`)
 		t.Errorf("the patched password is %v", got)
 	}
 
-	if diff := cmp.Diff(first.Set, w.mustRender(w.shop(), patched.Render).Set); diff != "" || w.renders.n != installRenders {
+	// Masking takes three renders if the Secret has the generated password, and one to find that it has not.
+	const maskingRenders = 3 + 1 + 3
+
+	if diff := cmp.Diff(first.Set, w.mustRender(w.shop(), patched.Render).Set); diff != "" || w.renders.n != installRenders+maskingRenders {
 		t.Errorf("%d renders; after removing the patches (-want +got):\n%s", w.renders.n, diff)
 	}
 }

@@ -92,7 +92,7 @@ func (inf *inflater) Template(ctx context.Context, files folder.ChartFiles, valu
 // markRandomKeys sets Generated in the Secrets of a chart's output, by comparing it with a second one. It leaves out
 // certificates and their keys, which are meant to be renewed.
 func (inf *inflater) markRandomKeys(ctx context.Context, set manifest.Set, chart Package, req render.Request) error {
-	if !slices.ContainsFunc(objectsAndHooks(set), isSecret) {
+	if req.Replay != nil || !slices.ContainsFunc(objectsAndHooks(set), isSecret) {
 		return nil
 	}
 
@@ -145,6 +145,7 @@ func (inf *inflater) request(ctx context.Context, values [][]byte, options types
 	req.Namespace = cmp.Or(options.Namespace, "default")
 	req.AllHooks, req.Helm3Values = true, true
 	req.Hash = inf.hash
+	req.Replay = inf.replay
 	req.APIVersions = slices.Concat(req.APIVersions, options.ApiVersions)
 	if options.KubeVersion != "" {
 		req.KubeVersion = "v" + strings.TrimPrefix(options.KubeVersion, "v")

@@ -35,9 +35,22 @@ type tracer struct {
 	control bool
 }
 
+// markKinds returns a copy of set with the selected kinds of marks.
+func (t tracer) markKinds(ctx context.Context, set manifest.Set, kinds tracing) (_ manifest.Set, err error) {
+	if kinds.inputs {
+		set, err = t.mark(ctx, set)
+	}
+
+	if err != nil || !kinds.generated {
+		return set, err
+	}
+
+	return t.markGenerated(ctx, set)
+}
+
 // mark returns a copy of set in which every object has its Derived field set.
 func (t tracer) mark(ctx context.Context, set manifest.Set) (manifest.Set, error) {
-	set.Objects, set.Hooks = slices.Clone(set.Objects), slices.Clone(set.Hooks)
+	set = cloneSet(set)
 	objects := objectsAndHooks(set)
 	c := mask.Comparison{Words: t.publicWords(), Exempt: map[string]bool{}}
 	constants := t.constants()
@@ -141,7 +154,7 @@ func (t tracer) controlRender(ctx context.Context, set manifest.Set, constants *
 }
 
 func (t tracer) render(ctx context.Context, alter *mask.Alteration, replay *render.Replay) (manifest.Set, error) {
-	p, err := t.real.rerun(ctx, alter)
+	p, err := t.real.rerun(ctx, alter, nil)
 	if err != nil {
 		return manifest.Set{}, err
 	}
@@ -231,10 +244,19 @@ func pointers(set manifest.Set) []*manifest.Object {
 
 // unmarked returns a copy of set without the marks of derived values.
 func unmarked(set manifest.Set) manifest.Set {
-	set.Objects, set.Hooks = slices.Clone(set.Objects), slices.Clone(set.Hooks)
+	set = cloneSet(set)
 	for _, o := range pointers(set) {
 		o.Derived = ""
+		o.GeneratedMarks = ""
 	}
+	return set
+}
+
+// cloneSet returns a copy of set whose marks can be changed.
+func cloneSet(set manifest.Set) manifest.Set {
+	set.Objects = slices.Clone(set.Objects)
+	set.Hooks = slices.Clone(set.Hooks)
+
 	return set
 }
 

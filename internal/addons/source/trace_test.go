@@ -22,7 +22,7 @@ func withSecretValues(s *addons.AddonSpec) {
 func shownData(r source.Rendered) map[string]string {
 	o := r.Set.Objects[0]
 	var hider mask.Hider
-	hider.Add(o.Object, o.Derived)
+	hider.Add(o.Object, o.Marks())
 	data, _ := hider.Hide(o.Object)["data"].(map[string]any)
 	shown := map[string]string{}
 	for key, value := range data {
