@@ -177,7 +177,7 @@ func (c interceptor) standIns(draw Draw, args []reflect.Value, run func() string
 		draw.Size = len(run())
 	}
 
-	if draw.Function == "bcrypt" || draw.Function == "htpasswd" {
+	if draw.isHash() {
 		draw.Password = args[len(args)-1].String()
 	}
 

@@ -5,8 +5,6 @@ import (
 	"maps"
 	"slices"
 	"strings"
-
-	"golang.org/x/crypto/bcrypt"
 )
 
 // RandomField is a text field that differs between a real render and the one with stand-ins.
@@ -16,6 +14,8 @@ type RandomField struct {
 	// Running is the field's current value, and is empty if the field is new. RunningPattern is the pattern of the render that
 	// produced it, and is empty if that is unknown.
 	Running, RunningPattern string
+	// Edited is set if the cluster has another value than the previous render.
+	Edited bool
 	// Retain is set if the generated parts of the field must not change.
 	Retain bool
 }
@@ -64,6 +64,7 @@ func Retain(draws Draws, fields []RandomField, renewCertificates bool) Retention
 	}
 
 	r.dropInconsistent(visible)
+	r.retainHashes(fields)
 	r.retainChecksums(fields, needed)
 
 	return r
@@ -94,8 +95,7 @@ func (r Retention) Lost(f RandomField, result string) bool {
 	parts := r.draws.parts(f.Pattern, result, sameInputsAndTime)
 	running, replaced := r.runningParts(f)
 
-	// A field without parts is random in a way that the stand-ins do not show.
-	return len(parts) == 0 || slices.ContainsFunc(parts, func(p part) bool {
+	isReplaced := func(p part) bool {
 		switch {
 		case r.isRenewed(p.token), r.isComputed(p.token):
 			return false
@@ -106,7 +106,10 @@ func (r Retention) Lost(f RandomField, result string) bool {
 		}
 
 		return replaced[p.token]
-	})
+	}
+
+	// A field without parts is random in a way that the stand-ins do not show.
+	return len(parts) == 0 || slices.ContainsFunc(parts, func(p part) bool { return isReplaced(p) && !r.isRehashed(f, p) })
 }
 
 func moreDirect(a, b RandomField) int {
@@ -220,13 +223,6 @@ func (r Retention) retainChecksums(fields []RandomField, needed []string) {
 			}
 		}
 	}
-}
-
-// hashesOtherPassword reports whether a running bcrypt hash is known not to match. That shows a change without a stored recipe.
-func (r Retention) hashesOtherPassword(token string) bool {
-	password := standIn.ReplaceAllStringFunc(r.draws[token].Password, func(parent string) string { return cmp.Or(r.values[parent], parent) })
-
-	return password != "" && !standIn.MatchString(reveal(password)) && bcrypt.CompareHashAndPassword([]byte(r.values[token]), []byte(password)) != nil
 }
 
 // isComputed reports whether a draw follows from retained values alone, as a checksum does.

@@ -201,6 +201,7 @@ func isRetained(live map[string]any) bool {
 func (t *retainer) field(o manifest.Object, path []string, live, previous map[string]any) randomField {
 	f := randomField{path: path}
 	f.Running = cmp.Or(render.TextAt(live, path), render.TextAt(previous, path))
+	f.Edited = previous != nil && f.Running != render.TextAt(previous, path)
 
 	// A random annotation, such as rollme, is meant to restart the pods.
 	f.Retain = isSecret(o) && path[0] == "data" || t.fixes && !slices.Contains(path, "annotations")

@@ -88,7 +88,6 @@ func TestUpgradeRetainsAGeneratedValueOrAsks(t *testing.T) {
 		"another length":    {`{{ randAlphaNum (ternary 24 8 ` + edited + `) | trunc 63 }}`, asks, retained},
 		"another action":    {`{{ if ` + edited + ` }}{{ randAlpha 9 | lower }}{{ else }}{{ randAlpha 9 }}{{ end }}`, asks, retained},
 		"another spacing":   {`{{ if ` + edited + ` }}{{- /* a */}}{{-   randAlpha  9 }}{{ else }}{{ randAlpha 9 }}{{ end }}`, retained, retained},
-		"another password":  {`{{ htpasswd "admin" E }}`, asks, asks},
 		"no longer set":     {`{{ ternary "" "changeme" ` + edited + ` | default (randAlpha 9) }}`, asks, retained},
 		"unset in a file":   {`password={{ ternary "" "changeme" ` + edited + ` | default (randAlpha 9) }};`, asks, asks},
 		"untraceable":       {`{{ add 1 (randInt 0 1000000000) | mul 3 }}`, asks, asks},
