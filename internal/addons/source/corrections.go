@@ -177,7 +177,9 @@ func (c *comparison) objectsOf(ctx context.Context, p pipelineOutput) (manifest.
 		set, _, err := c.prepare(ctx, c.addon, &p, manifest.Set{})
 		return set, err
 	}
-	p.chart = &Package{Archive: repeatable(p.chart.Archive)}
+
+	p.replay = render.NewConstantReplay()
+
 	r, err := c.newRendering(c.addon, c.in, &p)
 	if err != nil {
 		return manifest.Set{}, err
@@ -191,7 +193,7 @@ func (c *comparison) objectsOf(ctx context.Context, p pipelineOutput) (manifest.
 func (p *pipelineOutput) under(ctx context.Context, in *inputs, rules ruleSet) (*pipelineOutput, error) {
 	defer func(current ruleSet) { in.ruleSet = current }(in.ruleSet)
 	in.ruleSet = rules
-	again, err := p.rerun(ctx, nil)
+	again, err := p.rerun(ctx, nil, nil)
 	if err != nil {
 		return nil, err
 	}

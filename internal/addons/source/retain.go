@@ -201,6 +201,7 @@ func isRetained(live map[string]any) bool {
 func (t *retainer) field(o manifest.Object, path []string, live, previous map[string]any) randomField {
 	f := randomField{path: path}
 	f.Running = cmp.Or(render.TextAt(live, path), render.TextAt(previous, path))
+	f.Edited = previous != nil && f.Running != render.TextAt(previous, path)
 
 	// A random annotation, such as rollme, is meant to restart the pods.
 	f.Retain = isSecret(o) && path[0] == "data" || t.fixes && !slices.Contains(path, "annotations")
@@ -268,7 +269,12 @@ func placeOf(object map[string]any, path []string) string {
 }
 
 // mayCall reports whether the chart or its values name a template function.
-func (r *rendering) mayCall(function *regexp.Regexp) bool {
-	files, _ := render.FilesMatching(r.chart.Archive, function) // the chart has been rendered, so it can be read
-	return len(files) > 0 || function.MatchString(fmt.Sprint(r.req.Values))
+func (p *pipelineOutput) mayCall(function *regexp.Regexp) bool {
+	return p.chart.mentions(function) || function.MatchString(fmt.Sprint(p.values))
+}
+
+// mentions reports whether a file of the chart or its subcharts matches the pattern.
+func (p *Package) mentions(pattern *regexp.Regexp) bool {
+	files, _ := render.FilesMatching(p.Archive, pattern) // the chart has been rendered, so it can be read
+	return len(files) > 0
 }
