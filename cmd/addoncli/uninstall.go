@@ -11,6 +11,7 @@ import (
 
 	"example.com/fairlead/api/client"
 	"example.com/fairlead/cmd/cli"
+	"example.com/fairlead/cmd/cli/explain"
 	"example.com/fairlead/internal/pkg/text"
 )
 
@@ -173,7 +174,7 @@ func (u *uninstallOptions) summary(ctx context.Context, api *client.Client, a cl
 	}
 
 	if err != nil { // the worker may be down, and the uninstall can wait for it
-		return fmt.Sprintf("add-on %s will be deleted with up to %d objects\nwarning: %s", name, a.ObjectsTotal, text.Printable(err.Error())), "", nil
+		return fmt.Sprintf("add-on %s will be deleted with up to %d objects\nwarning: %s", name, a.ObjectsTotal, text.Printable(explain.Text(err))), "", nil
 	}
 	lines := []string{fmt.Sprintf("add-on %s will be deleted with %d of its %d objects", name, len(plan.Deleted), len(plan.Deleted)+len(plan.Retained))}
 	for _, item := range plan.Deleted {

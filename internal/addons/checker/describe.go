@@ -1,6 +1,7 @@
 package checker
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,6 +14,7 @@ import (
 	"example.com/fairlead/internal/addons/checkout"
 	"example.com/fairlead/internal/addons/definition"
 	"example.com/fairlead/internal/addons/health"
+	"example.com/fairlead/internal/addons/mask"
 	"example.com/fairlead/internal/addons/source"
 	"example.com/fairlead/internal/addons/storage"
 	"example.com/fairlead/internal/pkg/fetch"
@@ -111,7 +113,25 @@ func (c *comparison) compare(ctx context.Context) {
 		c.settings = unrenderedChanges(old, a).text
 		c.missLiveEffects(old, a)
 		c.describeSync(ctx, old, a, next)
+		c.hideGenerated(next.Render)
 	}
+}
+
+// hideGenerated masks what depends on a generated secret in the diff. Both sides have the same secret, so it does not look random.
+func (c *comparison) hideGenerated(next storage.Render) {
+	var values [][]byte
+
+	for _, k := range []*storage.Render{cmp.Or(c.running, &storage.Render{}), &next} {
+		for _, o := range k.Set.Objects {
+			values = append(values, mask.DerivedValues(o.GeneratedMarks)...)
+		}
+
+		for _, h := range k.Set.Hooks {
+			values = append(values, mask.DerivedValues(h.GeneratedMarks)...)
+		}
+	}
+
+	c.diff = mask.New(values).Text(c.diff)
 }
 
 // renderVersion returns nil if the add-on is not defined.

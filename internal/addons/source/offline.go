@@ -165,7 +165,8 @@ func (o *Offline) render(ctx context.Context, a *addons.Addon, p *pipeline) (out
 	case err != nil:
 		err = t.hide(ctx, err)
 	default:
-		out.Set, err = t.mark(ctx, out.Set)
+		// Without secret inputs, the output is Helm's, with random values that no cluster gets.
+		out.Set, err = t.markKinds(ctx, out.Set, tracing{inputs: true, generated: p.mayGenerateSecrets(out.Set)})
 	}
 	return out, err
 }
@@ -174,7 +175,10 @@ func (o *Offline) render(ctx context.Context, a *addons.Addon, p *pipeline) (out
 func (o *Offline) complete(ctx context.Context, a *addons.Addon, in *inputs, p *pipelineOutput) (out Output, err error) {
 	switch {
 	case p.chart != nil:
-		result, err := o.template(ctx, p.chart.Archive, in.renderRequest(&a.Spec, a.Release(), p.values))
+		req := in.renderRequest(&a.Spec, a.Release(), p.values)
+		req.Replay = p.replay
+
+		result, err := o.template(ctx, p.chart.Archive, req)
 		out.Set = result.Set
 		out.hookText = result.Text[result.BeforeHooks:]
 		in.missingAPIs = append(in.missingAPIs, result.MissingAPIs...)
@@ -277,7 +281,7 @@ func (o *Output) maskSecrets(secrets mask.Mask) {
 			}
 		}
 		var hider mask.Hider
-		hider.Add(object.Object, object.Derived)
+		hider.Add(object.Object, object.Marks())
 		object.Object = hider.Hide(object.Object)
 		maskLeaves(object.Object, secrets.Without(hider.Coincidences()))
 	}

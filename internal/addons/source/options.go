@@ -154,6 +154,7 @@ func (r *rendering) outputOf(k storage.Render) (_ manifest.Set, exact bool, err 
 	}
 	bare := func(o manifest.Object) manifest.Object {
 		o.Unstructured, o.Derived = o.DeepCopy(), ""
+		o.GeneratedMarks = ""
 		removeMetadata(o, "labels", addons.LabelAddon)
 		removeMetadata(o, "annotations", manifest.HelmReleaseName, manifest.HelmReleaseNamespace)
 		return o
