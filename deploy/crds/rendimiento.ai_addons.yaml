@@ -695,7 +695,8 @@ spec:
                 default: Never
                 description: |-
                   replacePolicy controls changes to immutable fields. With the policy Never, such a change blocks the sync.
-                  With OnApproval, the object is deleted and recreated once the plan is approved.
+                  With OnApproval, the object is deleted and recreated once the plan is approved. A finished Job whose manifest has
+                  changed needs no approval if it has Flux's force annotation, or Argo CD's options Force=true and Replace=true.
                 enum:
                 - Never
                 - OnApproval

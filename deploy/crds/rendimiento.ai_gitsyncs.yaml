@@ -463,10 +463,10 @@ spec:
                 type: integer
               heldUninstalls:
                 description: heldUninstalls lists the uninstalls that wait for the
-                  followed clusters.
+                  followed clusters, or for approval.
                 items:
                   description: HeldUninstall is an uninstall that waits for the followed
-                    clusters.
+                    clusters, or for approval.
                   properties:
                     addon:
                       description: addon is the add-on whose definition was deleted.
