@@ -81,6 +81,9 @@ type release struct {
 	values []string
 }
 
+// temporalImage is the chart's default, under whose name the node has a substitute.
+const temporalImage = "docker.io/temporalio/temporal:1.7.0"
+
 // temporalImages are loaded once, because the tests share a node.
 var temporalImages sync.Once
 
@@ -153,7 +156,7 @@ func loadTemporalImage(t *testing.T) {
 	check(t, err)
 	rootfs, image := filepath.Join(t.TempDir(), "rootfs.tar"), filepath.Join(t.TempDir(), "image.tar")
 	run(t, "tar", append([]string{"--dereference", "--mode=755", "-cf", rootfs, "-C", filepath.Dir(localtest.Program(t, "temporal")), "temporal"}, loaders...)...)
-	run(t, "bash", "../../deploy/images/archive.sh", "localhost/temporal:dev", rootfs, image, `{"Entrypoint":["/temporal"]}`)
+	run(t, "bash", "../../deploy/images/archive.sh", temporalImage, rootfs, image, `{"Entrypoint":["/temporal"]}`)
 	check(t, localtest.Node(t).Node.LoadImage(t.Context(), image))
 }
 

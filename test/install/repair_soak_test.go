@@ -44,7 +44,7 @@ func TestSoakNodeRepairsTemporalAsPrinted(t *testing.T) {
 	s.awaitSynced("the repair", revert)
 	s.awaitRollout()
 
-	if images := s.pods("temporal", "(index .spec.containers 0).image"); strings.Join(images, " ") != "localhost/temporal:dev" {
+	if images := s.pods("temporal", "(index .spec.containers 0).image"); strings.Join(images, " ") != temporalImage {
 		t.Errorf("images of Temporal = %v, want the original one", images)
 	}
 }

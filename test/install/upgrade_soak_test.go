@@ -6,6 +6,7 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"net/http"
+	"os"
 	"strings"
 	"testing"
 	"time"
@@ -20,10 +21,13 @@ func TestSoakNodeUpgradeFromRelease(t *testing.T) {
 	r := newRelease(t)
 	loadFairleadImage(t, localtest.Program(t, compat.Newest.Program()), released)
 
-	run(t, "helm", r.helmArgs("install", releasedChart(t, compat.Newest), "--set=image.tag="+released)...)
+	run(t, "helm", r.helmArgs("install", releasedChart(t, compat.Newest), "--set=image.tag="+released,
+		"--set=temporal.evaluation.volume.existingClaim="+r.createHistoryClaim())...)
 	r.createPool("first")
 	token := r.token("crawler")
 	r.crawlThroughPool(token)
+
+	creation := r.kubectl("get", "proxies", "--namespace=default", "--output=jsonpath={.items[0].status.operation}")
 
 	for _, step := range [][]string{
 		{"upgrade", "fairlead", chartDir, "--reuse-values", "--set=image.tag=dev"},
@@ -34,7 +38,20 @@ func TestSoakNodeUpgradeFromRelease(t *testing.T) {
 		r.awaitRollout()
 		r.crawlThroughPool(token)
 		r.checkPermissions()
+
+		if history := r.temporal("workflow", "show", "--workflow-id", creation); !strings.Contains(history, "WorkflowExecutionStarted") {
+			t.Errorf("history of %s after helm %s = %q, want its events", creation, step[0], history)
+		}
 	}
+}
+
+// createHistoryClaim returns the name of a new claim for Temporal's database. The cluster has no StorageClass.
+func (r *release) createHistoryClaim() string {
+	r.vars["HISTORY"] = r.t.TempDir()
+	check(r.t, os.Chmod(r.vars["HISTORY"], 0o777)) // fsGroup does not apply to hostPath volumes
+	r.kubectl("apply", "--filename", r.expand("testdata/history-volume.yaml"))
+
+	return "history"
 }
 
 func TestSoakNodeGatewayBridgesAnUpgradeAndItsRollback(t *testing.T) {

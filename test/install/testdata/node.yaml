@@ -3,7 +3,7 @@ providers:
   - {name: squid, type: kubernetes, kubernetes: {image: "localhost/squid:dev"}}
 defaultProbeURL: $TARGET
 temporal:
-  evaluation: {image: "localhost/temporal:dev", service: {clusterIP: $TEMPORAL}}
+  evaluation: {service: {clusterIP: $TEMPORAL}}
 # The cluster has no DNS, so the rest stands in for it.
 api: {service: {clusterIP: $API}}
 worker: {service: {clusterIP: $WORKER}}
