@@ -81,9 +81,6 @@ func TestHelpLeadsWithTheFlagsOfTheGuide(t *testing.T) {
 	common, other, _ := strings.Cut(cmd.UsageString(), "Other Flags:")
 	cmd.Flags().VisitAll(func(f *pflag.Flag) {
 		row := "\n      --" + f.Name + " "
-		if f.Value.Type() == "bool" {
-			row = "\n      --" + f.Name + "[=true|false] "
-		}
 
 		if strings.Count(common+other, row) != 1 && !f.Hidden {
 			t.Errorf("the help does not list --%s once", f.Name)
