@@ -2,6 +2,7 @@ package cmd
 
 import (
 	"fmt"
+	"io"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -44,6 +45,15 @@ func TestNoServerGetsARemedyWithoutARoute(t *testing.T) {
 	out := printed(t, "status", "--api-url", url, "--token-file", fileWith(t, "token", "secret"))
 	if !strings.HasPrefix(out, "fairlead: nothing listens at "+url+"; ") || strings.Contains(out, "/v1/") {
 		t.Errorf("printed %q, want only the address and a remedy, and no route", out)
+	}
+}
+
+func TestScaleSaysWhatANumberOfReplicasIs(t *testing.T) {
+	const want = `invalid number of replicas "abc"; pass a whole number, such as 3`
+
+	err := runAgainst(t, `{}`, "pool scale p1 abc", io.Discard)
+	if fmt.Sprint(err) != want {
+		t.Errorf("error = %v, want %q", err, want)
 	}
 }
 

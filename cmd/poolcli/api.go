@@ -102,7 +102,7 @@ that are removed drain first. A pool with a list or with autoscaling cannot be s
 		RunE: c.runs(func(ctx context.Context, api *client.Client, cmd *cobra.Command, args []string) error {
 			replicas, err := strconv.ParseInt(args[1], 10, 32)
 			if err != nil {
-				return fmt.Errorf("invalid number of replicas %q", args[1])
+				return fmt.Errorf("invalid number of replicas %q; pass a whole number, such as 3", args[1])
 			}
 			namespace, name, err := cli.ResolvePool(ctx, api, args[0])
 			if err != nil {
