@@ -165,7 +165,7 @@ func TestSyncOfSeveralClustersAsksOnceAndSkipsNoSoak(t *testing.T) {
 	wantApproved(t, shells, "prod-a", "prod-b", "prod-c")
 
 	for _, want := range []string{
-		distinctDiffs + "Approve on prod-a, prod-b, prod-c? [y/N] CLUSTER", "\ndown        unreachable: ",
+		distinctDiffs + "Approve on prod-a, prod-b, prod-c? [y/N] CLUSTER", "\ndown        unreachable: nothing listens at ",
 		"\nprod-b      approved plan " + hashOf("prod-b"), "\nprod-none   not approved: not installed\nprod-soak   not approved: OutOfSync: 2 changes wait\n",
 	} {
 		if !strings.Contains(s.out.String(), want) {

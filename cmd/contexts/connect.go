@@ -73,10 +73,15 @@ func (c *Context) remedy(err error) string {
 	case errors.Is(err, client.ErrUnauthorized):
 		return fmt.Sprintf("%s rejected the token; check the token in %s", c.URL, c.TokenFile)
 	case isRequest && errors.Is(err, syscall.ECONNREFUSED):
-		return fmt.Sprintf("nothing listens at %s; start Fairlead there, or correct the URL with `fairlead context add`", c.URL)
+		return c.nothingListens()
 	}
 
 	return ""
+}
+
+// nothingListens returns the sentence for a stored context whose URL refuses connections.
+func (c *Context) nothingListens() string {
+	return fmt.Sprintf("nothing listens at %s; start Fairlead there, or correct the URL with `fairlead context add`", c.URL)
 }
 
 // ping returns an error unless the API responds, with any status. It leaves a connection open for the next request.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"syscall"
 	"time"
 
 	"example.com/fairlead/api/client"
@@ -73,6 +74,10 @@ func (c *Cluster) find(ctx context.Context) (connection, error) {
 	})
 	if err == nil {
 		_, err = within(ctx, reachTimeout, func(ctx context.Context) (struct{}, error) { return struct{}{}, ping(ctx, found.Options) })
+	}
+
+	if c.Kube == nil && errors.Is(err, syscall.ECONNREFUSED) {
+		return found, errors.New("unreachable: " + c.nothingListens())
 	}
 
 	if err != nil {
