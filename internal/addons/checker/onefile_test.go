@@ -79,3 +79,23 @@ func TestOneFileShowsItsConflictsWithLaterFiles(t *testing.T) {
 		}
 	}
 }
+
+func TestOneFileInASubfolderSaysWhereItsDependencyWasNotFound(t *testing.T) {
+	repo := testutil.NewGitRepo(t, map[string]string{
+		"addons/base.yaml":     definition("base", ""),
+		"addons/team/web.yaml": definition("web", "dependsOn: [{name: base}]"),
+		"web/a.yaml":           configMap("web", "{}"),
+	})
+	top := repo.Git("rev-parse", "--show-toplevel")
+	folder := filepath.Join(top, "addons", "team")
+
+	var out strings.Builder
+
+	c := checker.Check{Dir: filepath.Join(folder, "web.yaml"), Repo: top, Recursive: true, Renderer: &source.Offline{Git: &git.Reader{Dir: t.TempDir()}}}
+	err := c.Run(t.Context(), &out)
+
+	want := "it depends on base, which is not defined in " + folder + "; if a parent folder defines it, check that folder with -R"
+	if err != nil || !strings.Contains(out.String(), want) {
+		t.Errorf("want %q, got %v and:\n%s", want, err, &out)
+	}
+}

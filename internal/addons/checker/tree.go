@@ -295,6 +295,8 @@ func (t *tree) checkTogether() {
 			case t.find(dependency.Name) != nil:
 			case slices.ContainsFunc(t.elsewhere, isIt):
 				a.Err = fmt.Errorf("it depends on %s, which does not select this cluster", dependency.Name)
+			case t.only != "": // the file does not say whether its GitSync reads a folder further up
+				a.warn("it depends on %s, which is not defined in %s; if a parent folder defines it, check that folder with -R", dependency.Name, t.Dir)
 			default:
 				a.warn("it depends on %s, which is not defined here", dependency.Name)
 			}
