@@ -45,7 +45,8 @@ const (
 
 var (
 	markedFolders = []string{"a", "b"}
-	fullCommit    = regexp.MustCompile(`\b[0-9a-f]{40}\b`)
+	// shownCommit captures the first 7 digits of a commit. Tables show only those, and the status has all.
+	shownCommit = regexp.MustCompile(`(?:^|[^-\w])([0-9a-f]{7})(?:[0-9a-f]{33})?\b`)
 )
 
 // markedCommit is a commit of a source, with the marker of each folder.
@@ -74,7 +75,7 @@ type markedAddon struct {
 	pinned *markedCommit
 	// size is the value in the ConfigMap of valuesFrom.
 	size int
-	// markers has the markers that each commit has, or refers to if it is that of a definition.
+	// markers has the markers that each commit has, or refers to if it is that of a definition. Its keys have 7 digits.
 	markers map[string][]string
 	counter int
 }
@@ -241,7 +242,7 @@ func (m *markedAddon) record(source *markedSource, c markedCommit) {
 	source.commits = append(source.commits, c)
 
 	for _, marker := range c.markers {
-		m.markers[c.id] = append(m.markers[c.id], marker)
+		m.markers[c.id[:7]] = append(m.markers[c.id[:7]], marker)
 	}
 }
 
@@ -309,7 +310,7 @@ func (m *markedAddon) define() {
 
 	file := fmt.Sprintf("{name: %[1]s, namespace: %[1]s, git: %s, valuesFrom: [{configMapRef: {name: %[1]s}}]}", m.name, git)
 	id := m.definitions.Push("Define the add-on", map[string]string{"addons/" + m.name + ".yaml": file})
-	m.markers[id] = append(m.markers[id], m.wanted())
+	m.markers[id[:7]] = append(m.markers[id[:7]], m.wanted())
 
 	if m.definitions == m.source.GitRepo {
 		c := m.tip()
@@ -357,7 +358,12 @@ func (m *markedAddon) expect(step, marker string, phase addons.Phase) {
 	})
 
 	for view, text := range m.views(s) {
-		if commit := fullCommit.FindString(text); !slices.Contains(m.markers[commit], marker) {
+		found := shownCommit.FindStringSubmatch(text)
+		if found == nil {
+			m.Fatalf("after %s, %s names no commit: %s", step, view, text)
+		}
+
+		if commit := found[1]; !slices.Contains(m.markers[commit], marker) {
 			m.Fatalf("after %s, %s is live, but %s names a commit with %v: %s", step, marker, view, m.markers[commit], text)
 		}
 	}
