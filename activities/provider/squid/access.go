@@ -27,7 +27,7 @@ var (
 	privateNetworks = []string{"10.0.0.0/8", "100.64.0.0/10", "172.16.0.0/12", "192.168.0.0/16", "fc00::/7"}
 	// gkeServices is GKE's default range for Services. It is not private, but exists only inside a cluster.
 	gkeServices = []string{"34.118.224.0/20"}
-	// defaultDenials ends every denyDestinations that the chart writes.
+	// defaultDenials ends every denyDestinations that the chart of 0.13.0 wrote.
 	defaultDenials = slices.Concat(privateNetworks, gkeServices)
 )
 
