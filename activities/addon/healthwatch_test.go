@@ -2,6 +2,7 @@ package addon_test
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -61,4 +62,27 @@ func TestChangeOfHealthIsSignalled(t *testing.T) {
 		t.Errorf("health = %+v, %v; want Degraded", now, err)
 	}
 	eventually.Until(t, "the signal repeats, because the status is still outdated", func() bool { return signals.Load() > 1 })
+}
+
+func TestTheEndOfAJobWakesThePlanThatReplacesIt(t *testing.T) {
+	job := regularJob("migrate", fluxForce, "", "v1")
+	w := newWorld(t, addons.AddonSpec{ReplacePolicy: addons.ReplaceOnApproval}, job)
+	w.syncAndPublish()
+	w.status(func(s *addons.AddonStatus) {
+		s.Phase = addons.PhaseOutOfSync
+		s.Plan = &addons.Plan{Hash: "waiting", Replace: 1}
+	})
+
+	workflows := &fakeWorkflows{}
+	w.Workflows = workflows
+	w.Log = localtest.Quiet()
+	w.Drift = &watch.Drift{Signal: func(context.Context, wire.AddonDrift) error { return nil }}
+	w.finish(job, "", completed)
+
+	var running sync.WaitGroup
+
+	t.Cleanup(running.Wait)
+	running.Go(func() { watch.Waits(t.Context(), w.Activities) })
+
+	eventually.Until(t, "a signal to plan again", func() bool { return slices.Contains(workflows.drain(), w.ref.Name) })
 }

@@ -212,8 +212,12 @@ func (a waits) loadInventory(ctx context.Context, o *addons.Addon, p *healthPoll
 }
 
 func (a waits) signalHealth(ctx context.Context, o *addons.Addon) error {
-	if a.Drift == nil {
+	// The cause may be a forced Job that has finished, whose replacement then needs no approval. Only a new plan shows that.
+	awaitsReplacement := o.Status.Phase == addons.PhaseOutOfSync && o.Status.Plan != nil && o.Status.Plan.Replace > 0
+
+	if a.Drift == nil || awaitsReplacement {
 		return a.Workflows.AddonChanged(ctx, addon.Ref(o))
 	}
+
 	return a.Drift.SignalHealth(ctx, addon.Ref(o))
 }
