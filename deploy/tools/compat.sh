@@ -12,7 +12,7 @@ releases=${releases/newest/${all_releases##* }}
 # approved and must never be downloaded.
 helm_of() {
   local version
-  version=$(git show "$1:go.mod" | awk '$1 == "helm.sh/helm/v3" { print $2 }')
+  version=$(git -C "$root" show "$1:go.mod" | awk '$1 == "helm.sh/helm/v3" { print $2 }')
   [ "$version" != v3.22.0 ] || version=v3.22.1
   echo "helm.sh/helm/v3@$version"
 }
