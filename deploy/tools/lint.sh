@@ -115,9 +115,11 @@ indirect_imports() {
 module_versions() (
   local module code=0
   # These modules require newer versions than Helm does, and the root module must stay at Helm's.
+  # The Temporal server uses options that the newest Prometheus exporter has dropped.
   local exceptions='
     ./deploy/tools/lint:github.com/gobwas/glob ./deploy/tools/lint:github.com/spf13/cast
-    ./temporal/devserver:dario.cat/mergo ./temporal/devserver:github.com/spf13/cast '
+    ./temporal/devserver:dario.cat/mergo ./temporal/devserver:github.com/spf13/cast
+    ./temporal/devserver:go.opentelemetry.io/otel/exporters/prometheus '
   cd "$root"
   for module in $(modules); do
     EXCEPTIONS=$exceptions awk -v module="$module" '
