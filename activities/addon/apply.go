@@ -215,9 +215,9 @@ func classifyLost(err error) error {
 }
 
 // part returns the objects to apply in the given part of a sync. A sync applies its objects either all at once or
-// in two parts. The early part consists of the add-on's Namespace and the CRDs from the chart's crds folder. The
-// second part is everything else. For the second part, the result `before` holds the early objects, which have
-// already been applied.
+// in two parts. The early part consists of the add-on's Namespace, the CRDs from the chart's crds folder, and the
+// objects that accompany a PreSync Job. The second part is everything else. For the second part, the result `before`
+// holds the early objects, which have already been applied.
 func (p *loadedPlan) part(which string) (objects, before []manifest.Object) {
 	if which == wire.PartAll {
 		return p.render.Set.Objects, nil
@@ -225,7 +225,7 @@ func (p *loadedPlan) part(which string) (objects, before []manifest.Object) {
 	var early, rest []manifest.Object
 	for _, o := range p.render.Set.Objects {
 		ownNamespace := o.GroupVersionKind().GroupKind() == (schema.GroupKind{Kind: "Namespace"}) && o.GetName() == p.addon.Spec.Namespace
-		if o.CRD || ownNamespace {
+		if o.CRD || ownNamespace || p.render.Set.PrecedesHooks(o) {
 			early = append(early, o)
 		} else {
 			rest = append(rest, o)

@@ -146,6 +146,14 @@ func IsArgoHook(o Object) bool {
 	return IsDeleteHook(o) || (runs && onlyArgo)
 }
 
+// PrecedesHooks reports whether o, a regular object of s, must be applied before the pre hooks. In a chart, the
+// ServiceAccount or ConfigMap of a PreSync Job remains a regular object although it has the same annotation.
+func (s Set) PrecedesHooks(o Object) bool {
+	isPreSync := func(h Hook) bool { return IsArgoHook(h.Object) && has(h, argoHook, "PreSync") }
+
+	return has(o, argoHook, "PreSync") && slices.ContainsFunc(s.Hooks, isPreSync)
+}
+
 // WarnOfHookInChart gives o, an object of a chart, a warning if and only if its Argo CD hook annotation is ignored. A
 // chart's stored output may have that warning for an annotation that now takes effect.
 func WarnOfHookInChart(o Object) Object {

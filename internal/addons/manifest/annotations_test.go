@@ -42,3 +42,28 @@ func TestForcingAJobIsSupported(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyThePreSyncObjectsBesideAPreSyncJobPrecedeTheHooks(t *testing.T) {
+	const preSync = argoHook + ": PreSync"
+
+	object := func(kind, annotations string) Object {
+		return parsed(t, "{"+kind+", metadata: {name: migrate, annotations: {"+annotations+"}}}")[0]
+	}
+
+	for _, test := range []struct {
+		account, job string
+		want         bool
+	}{
+		{account: preSync, job: preSync, want: true},
+		{account: "", job: preSync},
+		{account: argoHook + ": PostSync", job: preSync},
+		{account: preSync, job: argoHook + ": PostSync"},
+		{account: preSync, job: preSync + ", " + helmHook + ": pre-install"},
+	} {
+		set := Set{Hooks: []Hook{{Object: object("apiVersion: batch/v1, kind: Job", test.job)}}}
+
+		if got := set.PrecedesHooks(object("apiVersion: v1, kind: ServiceAccount", test.account)); got != test.want {
+			t.Errorf("ServiceAccount with {%s} beside a Job with {%s}: precedes = %t, want %t", test.account, test.job, got, test.want)
+		}
+	}
+}
