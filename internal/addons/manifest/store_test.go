@@ -19,7 +19,7 @@ func fullSet() Set {
 		CRD:     true,
 		Folder:  true,
 		Shared:  true,
-		Warning: "duplicate key", Generated: "password", Derived: `[{"path":["data","a"],"value":"b"}]`,
+		Warning: "duplicate key", Generated: "password", Derived: `[{"path":["data","a"],"value":"b"}]`, GeneratedMarks: `[{"path":["data","c"],"value":"d"}]`,
 	}
 	return Set{
 		Objects:   []Object{object},
