@@ -122,6 +122,20 @@ func TestAnAdoptionAcceptsItsFindings(t *testing.T) {
 	}
 }
 
+func TestAnInstallWithoutObjectsAcceptsNoFinding(t *testing.T) {
+	t.Parallel()
+
+	w := newWorld(t, addons.AddonSpec{}, "# every component is turned off")
+	w.setFindings("A")
+	w.settle()
+
+	w.source.manifests[0] = configMap("a", "v1")
+
+	if next := w.preview(); !next.Harmful || next.Risk != "A" {
+		t.Errorf("harmful = %t, with the risk %q, want the finding A", next.Harmful, next.Risk)
+	}
+}
+
 func TestARollbackThatRestoresARotatedInputNeedsItsHash(t *testing.T) {
 	t.Parallel()
 

@@ -78,7 +78,11 @@ func (p *planning) recordUnaccepted() {
 
 	var unaccepted []harmgate.Finding
 
-	if unlisted := p.changesNothing() || p.isRunning(p.rendered.Render); unlisted && !unsynced(p.addon) {
+	// A first sync whose chart has every component turned off changes nothing either, but nothing runs that it could adopt.
+	adopts := unsynced(p.addon) && slices.ContainsFunc(p.out.Plan.Items, func(item plan.Item) bool { return !item.Shared })
+	unlisted := p.changesNothing() || p.isRunning(p.rendered.Render)
+
+	if unlisted && !adopts {
 		unaccepted = p.unacceptedFindings()
 	}
 
