@@ -115,11 +115,12 @@ indirect_imports() {
 module_versions() (
   local module code=0
   # These modules require newer versions than Helm does, and the root module must stay at Helm's.
-  # The Temporal server uses options that the newest Prometheus exporter has dropped.
+  # The Temporal server compiles with neither the newest Prometheus exporter nor the newest API, which the SDK and the UI require.
   local exceptions='
     ./deploy/tools/lint:github.com/gobwas/glob ./deploy/tools/lint:github.com/spf13/cast
     ./temporal/devserver:dario.cat/mergo ./temporal/devserver:github.com/spf13/cast
-    ./temporal/devserver:go.opentelemetry.io/otel/exporters/prometheus '
+    ./temporal/devserver:go.opentelemetry.io/otel/exporters/prometheus ./temporal/devserver:go.temporal.io/api
+    ./temporal/devserver:go.temporal.io/sdk ./temporal/devserver:github.com/temporalio/ui-server/v2 '
   cd "$root"
   for module in $(modules); do
     EXCEPTIONS=$exceptions awk -v module="$module" '
