@@ -89,7 +89,7 @@ func (s *Blobs) EnsureKey(ctx context.Context) error {
 // if that differs from d, with the key in the Secret. If only the second matches, the Secret was restored from a
 // backup, so the store switches to the Secret's key.
 func (s *Blobs) verify(ctx context.Context, d Digest, addon string, kind Kind, data []byte) (bool, error) {
-	if s.Digest(addon, kind, data) == d {
+	if hmac.Equal([]byte(s.Digest(addon, kind, data)), []byte(d)) {
 		return true, nil
 	}
 	var secret corev1.Secret
@@ -97,7 +97,7 @@ func (s *Blobs) verify(ctx context.Context, d Digest, addon string, kind Kind, d
 		return false, client.IgnoreNotFound(err)
 	}
 	restored, err := derive(secret.Data[keyField])
-	ok := err == nil && restored.digest(addon, kind, data) == d
+	ok := err == nil && hmac.Equal([]byte(restored.digest(addon, kind, data)), []byte(d))
 	if ok {
 		s.keys.Store(restored)
 	}
