@@ -265,6 +265,7 @@ func (p *pairs) send(ctx context.Context, method, url string, body []byte, want 
 func fsyncTime(b *testing.B) time.Duration {
 	b.Helper()
 	const times = 100
+
 	f, err := os.OpenFile(filepath.Join(b.TempDir(), "fsync"), os.O_WRONLY|os.O_CREATE|unix.O_DSYNC, 0o600)
 	if err != nil {
 		b.Fatal(err)

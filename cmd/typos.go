@@ -67,6 +67,7 @@ func requireKnownSubcommand(cmd *cobra.Command) {
 	for _, sub := range cmd.Commands() {
 		requireKnownSubcommand(sub)
 	}
+
 	if takesArguments := cmd.Use != cmd.Name(); takesArguments && !cmd.HasSubCommands() {
 		return
 	}

@@ -55,7 +55,9 @@ func (r *request) changes(a *addon) (*changes, error) {
 }
 
 func changesOf(plan client.Plan) *changes {
-	c, budget := &changes{Hash: plan.Hash, Counts: plan.Counts, Hooks: plan.Hooks, Findings: plan.Findings}, maxPageDiff
+	c := &changes{Hash: plan.Hash, Counts: plan.Counts, Hooks: plan.Hooks, Findings: plan.Findings}
+	budget := maxPageDiff
+
 	for _, item := range plan.Items {
 		if item.Action == "unchanged" && item.Blocked == "" && !item.Adopts && item.Warning == "" {
 			continue

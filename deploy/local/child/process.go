@@ -96,6 +96,7 @@ func (g *Group) launch(spec Spec) (*Process, error) {
 	cmd := exec.Command(spec.Command[0], spec.Command[1:]...) // #nosec G204 -- running given programs is this package's purpose
 	cmd.Env = append(inheritedEnv(), spec.Env...)
 	cmd.Stdout, cmd.Stderr = log, log
+
 	cmd.SysProcAttr = Attributes(syscall.SIGTERM)
 	if p.safeToKill {
 		cmd.SysProcAttr = Attributes(syscall.SIGKILL)

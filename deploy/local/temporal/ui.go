@@ -25,6 +25,7 @@ func serveUI(port int) (cliPort int, stop func(), err error) {
 	}
 
 	cliPort = reserved.Ports[0]
+
 	handler, err := webui.New(proxyTo(cliPort))
 	if err != nil {
 		reserved.Release()

@@ -48,6 +48,7 @@ func TestPatchesMatchKustomize(t *testing.T) {
 				"all.yaml":           {Data: []byte(unpatched)},
 				"kustomization.yaml": {Data: fmt.Appendf(nil, "resources: [all.yaml]\npatches: [%s]", entry)},
 			}, ".", folder.Options{})
+
 			got, uses, err := folder.Patch(t.Context(), manifest.Set{Objects: objects}, []addons.Patch{p})
 			if err := errors.Join(encodeErr, buildErr, err); err != nil {
 				t.Fatal(err)
@@ -55,6 +56,7 @@ func TestPatchesMatchKustomize(t *testing.T) {
 			if diff := cmp.Diff(want.Objects, got.Objects, cmpopts.IgnoreFields(manifest.Object{}, "Source")); diff != "" {
 				t.Errorf("(-kustomize +Patch):\n%s", diff)
 			}
+
 			if len(uses) != 1 || (uses[0].Warning != "") != (name == "no match") {
 				t.Errorf("uses: %+v", uses)
 			}

@@ -110,6 +110,7 @@ func (s *session) replan(ctx context.Context, t *target, planned Item) (Item, *u
 	if t.id.GroupKind == secretKind {
 		s.updateMask()
 	}
+
 	if planned.Action == Create && planned.Unverified+planned.Warning == "" && t.live == nil && !s.hasRun(planned) {
 		// Skip the dry run: the write that follows reports the same errors.
 		return s.creation(Item{ID: t.id, Version: t.GroupVersionKind().Version, Shared: t.Shared}, t, t.Object.Object), s.body(t), nil

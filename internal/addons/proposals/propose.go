@@ -23,8 +23,10 @@ const (
 	defaultBranchPrefix = "fairlead-"
 	// renderTimeout leaves a request the time to open its pull request without a diff. The Refresher then adds it.
 	renderTimeout = 25 * time.Second
-	// maxTitle is the hosts' limit for a title, and maxTitleAuthor the most that its author takes of that.
-	maxTitle, maxTitleAuthor = 255, 64
+	// maxTitle is the hosts' limit for a title.
+	maxTitle = 255
+	// maxTitleAuthor is the most that the author takes of a title.
+	maxTitleAuthor = 64
 )
 
 // propose commits a change to the branch of t, or to a new branch if t is nil. Its success is a *request.ProposedError,

@@ -65,6 +65,7 @@ func newRenderer(t *testing.T, change func(*renderer)) *renderer {
 			eventually.Until(t, "no child is left", func() bool { return len(children(t)) == 0 })
 		}
 	})
+
 	return r
 }
 

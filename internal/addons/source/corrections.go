@@ -193,6 +193,7 @@ func (c *comparison) objectsOf(ctx context.Context, p pipelineOutput) (manifest.
 func (p *pipelineOutput) under(ctx context.Context, in *inputs, rules ruleSet) (*pipelineOutput, error) {
 	defer func(current ruleSet) { in.ruleSet = current }(in.ruleSet)
 	in.ruleSet = rules
+
 	again, err := p.rerun(ctx, nil, nil)
 	if err != nil {
 		return nil, err

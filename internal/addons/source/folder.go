@@ -54,6 +54,7 @@ func openCheckout(ctx context.Context, reader *git.Reader, url, revision string,
 // manifests. p holds the objects that were read from that folder, and `known` lists the add-on's stored renders.
 func (s *Sources) renderFolder(ctx context.Context, a *addons.Addon, p *pipelineOutput, c checkout, known []storage.Render) (Rendered, error) {
 	from := a.Spec.Source.Git
+
 	all, uses, err := s.prepare(ctx, a, p, manifest.Set{})
 	if err != nil {
 		return Rendered{}, err

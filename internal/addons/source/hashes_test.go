@@ -26,7 +26,9 @@ stringData:
 
 func TestHashFollowsItsArguments(t *testing.T) {
 	const (
-		retained, recomputed, asks = "retained", "recomputed", "asks"
+		retained   = "retained"
+		recomputed = "recomputed"
+		asks       = "asks"
 
 		login = `htpasswd (.Values.user | default "admin") $p`
 	)

@@ -55,6 +55,7 @@ func (s *Sources) markDerived(ctx context.Context, a *addons.Addon, in *inputs, 
 
 	if r.Known < 0 {
 		r.Set = unmarked(r.Set)
+
 		if in.skipMarks {
 			return nil
 		}

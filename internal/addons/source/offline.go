@@ -262,6 +262,7 @@ func (o *Output) finish(ctx context.Context, p *pipelineOutput) (err error) {
 
 	o.Set = set
 	p.warnings = append(p.warnings, p.unmatchedByHooks(ctx, unmatchedWarnings(uses), o.hookText)...)
+
 	if holder, kind, found := folder.FindStandIn(o.Set); found {
 		return fmt.Errorf("%s: %w", holder.ID(), kind.Err("a value in "+holder.Source))
 	}
