@@ -200,6 +200,8 @@ func TestGetAddonReturnsEveryField(t *testing.T) {
 		a.Status.Revision = strings.Repeat("6", 40)
 		a.Status.Adopted = true
 		a.Status.Releases = []addons.ReleaseRecord{{Revision: a.Status.Revision, Commit: a.Status.Revision, Outcome: addons.OutcomeSucceeded}}
+		a.Status.Content = &addons.ContentHistory{}
+		a.Status.Rendered = &addons.ContentHistory{}
 	}), addon("asking", func(a *addons.Addon) {
 		a.Status.Hold = &addons.Hold{Cause: addons.HoldStalled, AskedIn: "staging", Message: "staging waits for an approval itself"}
 	}), &addons.GitSync{
