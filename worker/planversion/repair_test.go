@@ -192,7 +192,7 @@ func (w *world) runningAfter(d time.Duration, ids ...string) []string {
 func TestOnlyARunWithANewerPlanVersionIsRestarted(t *testing.T) {
 	w := newWorld(t)
 
-	w.runOnNewerWorker(wire.QueueAddons, "addon/current/1", script{Version: addon.Version - 1, ChangeID: fmt.Sprintf("plan-%d-1", addon.Version), ChangeValue: 1})
+	w.runOnNewerWorker(wire.QueueAddons, "addon/current/1", script{Version: addon.Oldest, ChangeID: fmt.Sprintf("plan-%d-1", addon.Version), ChangeValue: 1})
 	w.runOnNewerWorker(wire.QueueAddons, "addon/moved/2", script{Version: addon.Version, ChangeID: fmt.Sprintf("plan-%d-1", addon.Version+1), ChangeValue: 1})
 	w.runOnNewerWorker(wire.QueueAddons, "addon/syncing/3", script{Version: addon.Version + 1, Operation: "addon/syncing/sync/1-3"})
 	w.runOnNewerWorker(wire.QueueMain, "proxy/team/new/4", script{Version: proxy.Version + 1, Operation: "proxy/team/new/create/1-4"})
