@@ -97,6 +97,7 @@ func (s *Blobs) verify(ctx context.Context, d Digest, addon string, kind Kind, d
 		return false, client.IgnoreNotFound(err)
 	}
 	restored, err := derive(secret.Data[keyField])
+
 	ok := err == nil && hmac.Equal([]byte(restored.digest(addon, kind, data)), []byte(d))
 	if ok {
 		s.keys.Store(restored)
