@@ -10,7 +10,6 @@ import (
 	"net/http"
 	"testing"
 	"testing/synctest"
-	"time"
 
 	"example.com/fairlead/internal/proxies/gateway"
 )
@@ -65,7 +64,7 @@ func advise(t *testing.T, seed uint64) advised {
 
 		defer stop()
 
-		c := crawler{site: site, limit: abandonAt*s.best().duration + time.Hour, dial: func(client int) net.Conn { return ofRun{st.dialGateway(client)} }}
+		c := crawler{site: site, limit: s.comparisonLimit(), dial: func(client int) net.Conn { return ofRun{st.dialGateway(client)} }}
 		c.crawl()
 		a.lost = int(c.lost.Load())
 

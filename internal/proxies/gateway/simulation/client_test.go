@@ -18,6 +18,8 @@ import (
 
 const (
 	loginPage = -1
+	// maxRetries is how often a client that does not sleep repeats a page.
+	maxRetries = 2
 	// maxSleeps lets a client that doubles its sleep outlast a block of two minutes.
 	maxSleeps = 7
 	// A client skips a page for which it is asked to wait more than longestSleep seconds.
@@ -35,6 +37,8 @@ type crawler struct {
 	next, lost, requests atomic.Int64
 	// logins counts how often each token's crawler has renewed its credential.
 	logins [3]atomic.Int64
+	// cookies holds the cookie of each token's latest sign-in.
+	cookies [3]atomic.Pointer[string]
 	// firstTimeout is the time of each token's first timeout. lostEarly counts the pages that were lost to the timeout of
 	// a request from before then.
 	firstTimeout [3]atomic.Int64
@@ -58,6 +62,10 @@ type reply struct {
 }
 
 func (c *crawler) crawl() time.Duration {
+	if c.site.postsPassword() {
+		c.signInAll()
+	}
+
 	for _, end := range append(slices.Sorted(maps.Keys(c.site.pauses)), c.site.pages) {
 		var clients sync.WaitGroup
 
@@ -109,6 +117,10 @@ func (c *client) fetch(page int) (r reply) {
 
 // credential returns a header line, or "".
 func (c *client) credential(login int64) string {
+	if c.site.postsPassword() {
+		return c.loginCookie()
+	}
+
 	if c.site.credential == "" && login == 0 {
 		return ""
 	}
@@ -120,7 +132,7 @@ func (c *client) credential(login int64) string {
 func (c *client) react(r reply, attempt int, login int64) bool {
 	switch c.site.reaction {
 	case retries:
-		return attempt < 2
+		return attempt < maxRetries
 	case sleeps, obeys:
 		if r.status == 0 {
 			return c.site.reaction == obeys && attempt < maxSleeps
@@ -139,7 +151,7 @@ func (c *client) react(r reply, attempt int, login int64) bool {
 
 		return true
 	case renews:
-		return attempt < 2 && (r.status == http.StatusForbidden || r.status == http.StatusTooManyRequests) && c.renew(r, login)
+		return attempt < maxRetries && (r.status == http.StatusForbidden || r.status == http.StatusTooManyRequests) && c.renew(r, login)
 	default:
 		return false
 	}
@@ -149,7 +161,7 @@ func (c *client) react(r reply, attempt int, login int64) bool {
 func (c *client) renew(r reply, login int64) bool {
 	signsIn := c.site.credential == cookie && r.status == http.StatusForbidden && c.logins[c.token].Load() == login
 
-	if c.site.credential == apiKey || r.header.Get("Set-Cookie") != "" || signsIn && c.get(loginPage, "").body == pageText {
+	if c.site.credential == apiKey || r.header.Get("Set-Cookie") != "" || signsIn && c.signIn() {
 		c.logins[c.token].CompareAndSwap(login, login+1)
 	}
 
@@ -175,8 +187,8 @@ func (c *client) send(id, page int, credential string) reply {
 	sent := time.Now()
 	_ = c.conn.SetDeadline(sent.Add(c.site.timeout)) // if the gateway has closed the connection, the read fails
 	login := base64.StdEncoding.EncodeToString([]byte(cmp.Or(c.site.options, "any") + ":" + tokenOf(c.token)))
-	_, _ = fmt.Fprintf(c.conn, "%s HTTP/1.1\r\nHost: %s\r\nProxy-Authorization: Basic %s\r\nFrom: %d %d\r\n%s\r\n",
-		c.site.requestLine(page), host, login, page, id, credential)
+	_, _ = fmt.Fprintf(c.conn, "%s HTTP/1.1\r\nHost: %s\r\nProxy-Authorization: Basic %s\r\nFrom: %d %d\r\n%s%s",
+		c.site.requestLine(page), host, login, page, id, credential, c.site.contentOf(page))
 
 	response, err := http.ReadResponse(bufio.NewReaderSize(c.conn, 512), nil)
 	if err != nil {

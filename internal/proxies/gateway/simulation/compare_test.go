@@ -14,27 +14,25 @@ import (
 // comparison is one scenario, crawled through the gateway and through a plain round-robin proxy.
 type comparison struct{ gateway, plain result }
 
-func compare(t *testing.T, seed uint64) comparison {
-	s := generateCompared(seed)
-	s.drawQuirk()
-
-	return compareScenario(t, s)
-}
-
 func compareWithoutQuirk(t *testing.T, seed uint64) comparison {
 	return compareScenario(t, generateCompared(seed))
 }
 
 func compareScenario(t *testing.T, s *scenario) comparison {
-	// A client that sleeps needs much longer than the best time.
-	limit := abandonAt*s.best().duration + time.Hour
+	limit := s.comparisonLimit()
+	c := comparison{gateway: runFor(t, s, limit), plain: runPlain(t, s, limit)}
 
-	return comparison{gateway: runFor(t, s, limit), plain: runPlain(t, s, limit)}
+	if least := s.unavoidable().total(); min(c.gateway.lost, c.plain.lost) < least {
+		t.Errorf("want at least the %d lost pages that count as unavoidable: %s", least, c)
+	}
+
+	return c
 }
 
-func runPlain(t *testing.T, s *scenario, limit time.Duration) result {
-	r := result{scenario: s}
+// comparisonLimit returns when a crawl is abandoned. A client that sleeps needs much longer than the best time.
+func (s *scenario) comparisonLimit() time.Duration { return abandonAt*s.best().duration + time.Hour }
 
+func runPlain(t *testing.T, s *scenario, limit time.Duration) (r result) {
 	synctest.Test(t, func(*testing.T) {
 		var (
 			serving sync.WaitGroup
@@ -52,10 +50,11 @@ func runPlain(t *testing.T, s *scenario, limit time.Duration) result {
 
 			return near
 		}}
-		r.took = c.crawl()
-		r.lost = int(c.lost.Load())
+		took := c.crawl()
 
 		serving.Wait()
+
+		r = resultOf(&c, took)
 	})
 
 	return r
@@ -86,6 +85,7 @@ type tally struct {
 	slowWithQuirk int
 	// These count the lost pages of all crawls.
 	lost, lostPlain int
+	unavoidable     unavoidable
 }
 
 func tallyOf(all []comparison) (s tally) {
@@ -100,6 +100,10 @@ func tallyOf(all []comparison) (s tally) {
 		s.slowWithQuirk += count(c.isSlow() && c.gateway.quirk != "")
 		s.lost += c.gateway.lost
 		s.lostPlain += c.plain.lost
+
+		least := c.gateway.unavoidable()
+		s.unavoidable.expired += least.expired
+		s.unavoidable.overLimit += least.overLimit
 	}
 
 	return s
@@ -107,6 +111,8 @@ func tallyOf(all []comparison) (s tally) {
 
 func (s tally) String() string {
 	return fmt.Sprintf("of %d crawls, %d repeated an effect, %d banned a working address, and %d got fewer pages than the plain proxy "+
-		"(%d with the first timeout); %d of %d were slow, %d of them with a quirk; %d pages lost against %d",
-		s.crawls, s.repeating, s.banning, s.losing, s.losingAny, s.slow, s.timed, s.slowWithQuirk, s.lost, s.lostPlain)
+		"(%d with the first timeout); %d of %d were slow, %d of them with a quirk; %d pages lost against %d, "+
+		"of which no policy could save at least %d (%d after a credential expired, %d over a limit)",
+		s.crawls, s.repeating, s.banning, s.losing, s.losingAny, s.slow, s.timed, s.slowWithQuirk, s.lost, s.lostPlain,
+		s.unavoidable.total(), s.unavoidable.expired, s.unavoidable.overLimit)
 }

@@ -4,6 +4,7 @@ package simulation_test
 
 import (
 	"flag"
+	"fmt"
 	"maps"
 	"slices"
 	"testing"
@@ -37,6 +38,7 @@ const seedThatMayBan = 1015
 var (
 	firstSeed = flag.Uint64("seed", recordedSeed, "the first seed")
 	crawls    = flag.Uint64("crawls", recordedCrawls, "the number of crawls")
+	withPlain = flag.Bool("plain", true, "also crawl through the plain proxy in TestSoakComparison")
 )
 
 // These four crawls cost more CPU time than the rest of the sample together.
@@ -48,7 +50,7 @@ func TestSoakSampleWithCostlyCrawls(t *testing.T) {
 
 // TestSoakGeneratedCrawls fails if the recorded score gets worse. With other seeds, it only logs their score.
 func TestSoakGeneratedCrawls(t *testing.T) {
-	s := scoreOf(runSeeds(t, chosenSeeds(), run))
+	s := scoreOf(runSeeds(t, chosenSeeds(), withFigures(t, run)))
 	t.Log(s)
 
 	if *firstSeed != recordedSeed || s.crawls != recordedCrawls {
@@ -64,16 +66,31 @@ func TestSoakGeneratedCrawls(t *testing.T) {
 	wantAtMost(t, "crawls with a banned address", s.banning, maxBanning)
 }
 
-// TestSoakComparison compares the gateway with a plain proxy. No seed may repeat an effect, and the recorded ones must get
-// no worse.
+// TestSoakComparison compares the gateway with a plain proxy. No seed may repeat an effect.
 //
 // The site may have one of six limiters, forbidden pages, random refusals and an outage, and may ban an address after
 // 30 refusals. It may also limit one credential or path, count refused requests, expire logins, hold a cursor or forbid
 // its images. Half of the sites have one of six *quirks*, such as pages that always answer 429. The client has a
 // timeout of 5 to 180 s, and may have a key or a login. After a failure, it gives up, retries, sleeps or renews its
-// credential.
+// credential. Some clients sign in with a POST, at a site that may bind the login to its address, and some post anonymously.
 func TestSoakComparison(t *testing.T) {
-	checkComparison(t, compare, maxLosingWithQuirks, maxSlowWithQuirks, seedThatMayBan)
+	if !*withPlain {
+		for _, r := range runSeeds(t, chosenSeeds(), withFigures(t, runWithoutPlain)) {
+			wantAtMost(t, fmt.Sprint("repeated effects of seed ", r.seed), r.repeated, 0)
+		}
+
+		return
+	}
+
+	s := tallyOf(runSeeds(t, chosenSeeds(), withFigures(t, compare)))
+	t.Log(s)
+
+	wantAtMost(t, "crawls that repeated an effect", s.repeating, 0)
+}
+
+// TestSoakWithoutPosts and TestSoakWithoutQuirks leave out the later draws. Their recorded scores must get no worse.
+func TestSoakWithoutPosts(t *testing.T) {
+	checkComparison(t, compareWithoutPosts, maxLosingWithQuirks, maxSlowWithQuirks, seedThatMayBan)
 }
 
 func TestSoakWithoutQuirks(t *testing.T) { checkComparison(t, compareWithoutQuirk, maxLosing, maxSlow) }
@@ -81,6 +98,29 @@ func TestSoakWithoutQuirks(t *testing.T) { checkComparison(t, compareWithoutQuir
 // TestSoakPlainMode requires that the site gets each request at most once, and that the client gets the site's status at
 // once. Only a ban's cooldown or a proxy's failure may keep a request from the site.
 func TestSoakPlainMode(t *testing.T) { runSeeds(t, chosenSeeds(), checkPlainMode) }
+
+func compare(t *testing.T, seed uint64) comparison { return compareScenario(t, generateAll(seed)) }
+
+func compareWithoutPosts(t *testing.T, seed uint64) comparison {
+	s := generateCompared(seed)
+	s.drawQuirk()
+
+	return compareScenario(t, s)
+}
+
+func runWithoutPlain(t *testing.T, seed uint64) result {
+	s := generateAll(seed)
+
+	return runFor(t, s, s.comparisonLimit())
+}
+
+func generateAll(seed uint64) *scenario {
+	s := generateCompared(seed)
+	s.drawQuirk()
+	s.drawPosts()
+
+	return s
+}
 
 func checkComparison(t *testing.T, crawl func(*testing.T, uint64) comparison, losing, slow int, mayBan ...uint64) {
 	all := runSeeds(t, chosenSeeds(), crawl)

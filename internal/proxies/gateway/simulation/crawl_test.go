@@ -39,6 +39,24 @@ type result struct {
 	// refused is the share of the requests that the limiter refused. banned counts the addresses that it banned.
 	refused float64
 	banned  int
+	// requests counts those that reached the site.
+	requests int
+}
+
+// resultOf must be called when no request is in progress any more.
+func resultOf(c *crawler, took time.Duration) result {
+	site := c.site
+	r := result{
+		scenario: site.scenario, lost: int(c.lost.Load()), lostEarly: int(c.lostEarly.Load()), took: took,
+		repeated: site.repeated, falseBans: site.falseBans, requests: site.requests,
+	}
+
+	for proxy, n := range site.refusals {
+		r.refused += float64(n) / float64(site.requests)
+		r.banned += count(site.hasBanned(proxy))
+	}
+
+	return r
 }
 
 func (r result) String() string {
@@ -57,9 +75,7 @@ func run(t *testing.T, seed uint64) result {
 }
 
 // runFor crawls through the gateway in virtual time, and abandons the crawl at the limit.
-func runFor(t *testing.T, s *scenario, limit time.Duration) result {
-	r := result{scenario: s}
-
+func runFor(t *testing.T, s *scenario, limit time.Duration) (r result) {
 	synctest.Test(t, func(t *testing.T) {
 		site := newSite(s)
 		if *traced {
@@ -68,19 +84,11 @@ func runFor(t *testing.T, s *scenario, limit time.Duration) result {
 
 		st, stop := startStack(t, site)
 		c := crawler{site: site, dial: st.dialGateway, limit: limit}
-		r.took = c.crawl()
+		took := c.crawl()
 
 		stop()
 
-		r.lost = int(c.lost.Load())
-		r.lostEarly = int(c.lostEarly.Load())
-		r.repeated = site.repeated
-		r.falseBans = site.falseBans
-
-		for proxy, n := range site.refusals {
-			r.refused += float64(n) / float64(site.requests)
-			r.banned += count(site.hasBanned(proxy))
-		}
+		r = resultOf(&c, took)
 	})
 
 	return r

@@ -133,6 +133,10 @@ func (s *scenario) requestLine(page int) string {
 		path = "/api/call"
 	}
 
+	if s.bodyOf(page) != "" {
+		method = http.MethodPost
+	}
+
 	return method + " http://" + host + path
 }
 

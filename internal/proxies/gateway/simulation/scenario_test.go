@@ -29,6 +29,7 @@ const (
 type scenario struct {
 	behavior
 	quirks
+	posts
 
 	seed uint64
 
@@ -247,6 +248,8 @@ func (s *scenario) latencyOf(page int) time.Duration {
 	return time.Duration((0.5 + s.chance(forLatency, page, 0)) * float64(s.latency))
 }
 
+func (s *scenario) tokensInUse() int { return min(s.tokens, s.clients) }
+
 func (s *scenario) targetsFile() string {
 	fields := []string{"target: " + host}
 
@@ -287,6 +290,7 @@ func (s *scenario) String() string {
 
 	add(true, fmt.Sprint("status ", s.status))
 	add(s.quirk != "", string(s.quirk))
+	add(s.post != "", string(s.post))
 	add(s.retryAfter, "Retry-After")
 	add(s.rateHeaders, "RateLimit")
 	add(s.strict, "strict")

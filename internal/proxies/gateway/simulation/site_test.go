@@ -39,6 +39,8 @@ type site struct {
 	repeated, falseBans int
 	// usedLinks holds the pages of oneTimeLinks that have been served.
 	usedLinks map[int]bool
+	// loginAddresses holds the proxy that signed in, for each cookie that a password has earned.
+	loginAddresses map[string]int
 	// waiting is the period of quirks.wait.
 	waiting period
 	// answered holds the responses to each request's ID.
@@ -74,7 +76,7 @@ func newSite(s *scenario) *site {
 	return &site{
 		scenario: s, started: time.Now(), limiters: newLimiters(s.limit, len(s.exits)),
 		attempts: map[int]int{}, refusals: make([]int, len(s.exits)), accounts: map[string]*account{}, served: map[int]bool{},
-		usedLinks: map[int]bool{}, answered: map[int][]sentAnswer{},
+		usedLinks: map[int]bool{}, loginAddresses: map[string]int{}, answered: map[int][]sentAnswer{},
 	}
 }
 
@@ -135,6 +137,9 @@ func (s *site) answer(proxy int, q request, attempt int, now time.Duration) (a a
 	case s.chance(forNoise, page, attempt) < s.noise:
 		cause = "noise"
 		a = refusal(s.status)
+	case s.isSignedOut(proxy, q):
+		cause = "signed out"
+		a = answer{status: http.StatusFound, headers: "Location: /login\r\n"}
 	case s.state == expiring && page != loginPage && s.accounts[q.credential].pages >= s.lifetime:
 		cause = "expired"
 		a = s.expired()
@@ -151,7 +156,7 @@ func (s *site) answer(proxy int, q request, attempt int, now time.Duration) (a a
 	}
 
 	if a.body == pageText {
-		s.carryOut(q, &a)
+		s.carryOut(proxy, q, &a)
 	}
 
 	s.answered[q.id] = append(s.answered[q.id], sentAnswer{a.status, time.Now().Add(a.took + s.exits[proxy].delay)})
@@ -185,14 +190,18 @@ func (s *site) expired() answer {
 }
 
 // carryOut applies the effects of a request that is served.
-func (s *site) carryOut(q request, a *answer) {
-	hasEffect := q.credential != "" || q.page == loginPage || s.isCursor(q.page)
+func (s *site) carryOut(proxy int, q request, a *answer) {
+	hasEffect := q.credential != "" || q.page == loginPage || s.isCursor(q.page) || s.bodyOf(q.page) != ""
 	s.repeated += count(hasEffect && s.served[q.id])
 	s.served[q.id] = true
 	s.usedLinks[q.page] = s.isExport(q.page)
 	s.accounts[q.credential].pages++
 
-	if q.page == loginPage {
+	switch {
+	case q.page != loginPage:
+	case s.postsPassword():
+		s.acceptLogin(proxy, a)
+	default:
 		a.headers += setCookie
 	}
 }

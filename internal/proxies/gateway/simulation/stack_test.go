@@ -151,6 +151,10 @@ func serveProxy(conn net.Conn, forward func(request) string) {
 			return
 		}
 
+		if _, err := io.Copy(io.Discard, r.Body); err != nil {
+			return
+		}
+
 		q := request{credential: r.Header.Get(apiKey) + r.Header.Get(cookie)}
 		must(fmt.Sscan(r.Header.Get("From"), &q.page, &q.id))
 
