@@ -46,14 +46,23 @@ func (h *Heartbeat) recordOutages(annotations map[string]string, stored *coordin
 	}
 }
 
-// mergeClosest replaces the two outages with the least time between them by one that spans both. Merging the oldest
-// would let a crash loop erase the soaks of the weeks before it.
+// mergeClosest replaces two outages by one that spans both, so that the uptime between them no longer counts. It chooses
+// the uptime that is shortest for its age. By age alone, a crash loop would erase the soaks of the weeks before it. By
+// length alone, last year's weeks would erase each day of a cluster that is now switched off at night.
 func mergeClosest(outages []promotion.Outage) []promotion.Outage {
-	uptimeBefore := func(i int) time.Duration { return outages[i].From.Sub(outages[i-1].To) }
+	newest := outages[len(outages)-1]
+
+	// The times are rounded outwards, so two outages may overlap.
+	weight := func(i int) float64 {
+		uptime := max(outages[i].From.Sub(outages[i-1].To), 0)
+		age := max(newest.From.Sub(outages[i-1].To), time.Second)
+
+		return uptime.Seconds() / age.Seconds()
+	}
 	closest := 1
 
 	for i := 2; i < len(outages); i++ {
-		if uptimeBefore(i) < uptimeBefore(closest) {
+		if weight(i) < weight(closest) {
 			closest = i
 		}
 	}
