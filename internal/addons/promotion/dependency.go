@@ -26,8 +26,10 @@ func MayNeed(a, dependency *addons.Addon, follows bool) bool {
 	}
 
 	// The followed cluster tests a later change together with the dependency's, unless it has not accepted that one.
+	// While that cluster's worker is down, a soak has no known end.
 	hold := dependency.Status.Hold
-	rejected := hold != nil && hold.Reason.Overridable() && hold.Until == nil && hold.Cause != addons.HoldUntested && hold.Cause != addons.HoldBehind
+	soaking := hold != nil && (hold.Until != nil || hold.SoakingIn != "")
+	rejected := hold != nil && hold.Reason.Overridable() && !soaking && hold.Cause != addons.HoldUntested && hold.Cause != addons.HoldBehind
 	recorded := len(ours) > 0 && a.Status.Content.ObservedGeneration == a.Generation
 	later := !recorded || !ours[len(ours)-1].At.Before(&theirs[0].At)
 	return follows && later && !rejected

@@ -23,6 +23,7 @@ func withPending(commits string, hold *addons.Hold) *addons.Addon {
 
 func TestADependentWaitsOnlyForWhatItWasCommittedOrTestedWith(t *testing.T) {
 	soaking := &addons.Hold{Reason: addons.HoldFollow, Until: &metav1.Time{Time: noon}}
+	inOutage := &addons.Hold{Reason: addons.HoldFollow, SoakingIn: "staging"}
 	rejected := &addons.Hold{Reason: addons.HoldFollow}
 	for name, c := range map[string]struct {
 		dependent, dependency string
@@ -33,6 +34,7 @@ func TestADependentWaitsOnlyForWhatItWasCommittedOrTestedWith(t *testing.T) {
 		"one commit, and later ones":     {"bd", "bc", rejected, true, true},
 		"after a rejected change":        {"c", "b", rejected, true, false},
 		"after a change that soaks":      {"c", "b", soaking, true, true},
+		"after a soak in an outage":      {"c", "b", inOutage, true, true},
 		"before a change that soaks":     {"b", "c", soaking, true, false},
 		"after a change that has soaked": {"c", "b", nil, true, true},
 		"after an untested change":       {"c", "b", nil, false, false},
