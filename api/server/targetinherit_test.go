@@ -98,7 +98,10 @@ func TestAnAddedEntrySpendsItsParentsBudget(t *testing.T) {
 }
 
 func TestWWWSpendsTheBudgetOfItsHost(t *testing.T) {
-	const shop = "{target: shop.example, perMinute: 1}"
+	const (
+		shop = "{target: shop.example, perMinute: 1}"
+		www  = ", {target: www.shop.example, inherit: true, bans: [{body: captcha}]}"
+	)
 
 	for name, tt := range map[string]struct{ entries, limitedBy string }{
 		"alone":                   {shop, "shop.example"},
@@ -106,6 +109,12 @@ func TestWWWSpendsTheBudgetOfItsHost(t *testing.T) {
 		"an entry of its own":     {shop + ", {target: www.shop.example, perMinute: 600}", "www.shop.example"},
 		"an entry for subdomains": {shop + `, {target: "*.shop.example", perMinute: 600}`, "*.shop.example"},
 		"a host without limits":   {`{target: shop.example, plain: true}, {target: "*", perMinute: 600}`, "*"},
+
+		"an inheriting entry":                {shop + www, "shop.example"},
+		"an inheriting entry beside *":       {shop + www + `, {target: "*", perMinute: 600}`, "shop.example"},
+		"an inheriting entry for subdomains": {shop + `, {target: "*.shop.example", inherit: true, plain: true}`, "shop.example"},
+		"an inheriting entry with a limit":   {shop + ", {target: www.shop.example, inherit: true, maxConcurrent: 2}", "www.shop.example"},
+		"inheriting the subdomains' limit":   {shop + www + `, {target: "*.shop.example", perMinute: 600}`, "*.shop.example"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			c := newConfigurable(t, "targets: ["+tt.entries+"]\n")
@@ -130,7 +139,42 @@ func TestAChangeSaysWhatWWWDoesNotShare(t *testing.T) {
 	c := newConfigurable(t, "targets: []\n")
 	c.change("PATCH /v1/targets/shop.example", `{"plain":true}`, 200, "www.shop.example is not covered")
 	c.change("PATCH /v1/targets/shop.example", `{"perMinute":60}`, 200, "www.shop.example shares only the limits")
-	c.change("PATCH /v1/targets/www.shop.example", `{"plain":true}`, 200, "www.shop.example has its own entry, so it does not share the limits of shop.example")
+
+	if r := c.change("PATCH /v1/targets/www.shop.example", `{"plain":true}`, 200, "shares the limits of shop.example"); strings.Contains(r.text, "warnings") {
+		t.Errorf("www. shares the limits, but the response is %s", r.text)
+	}
+
+	c.change("PATCH /v1/targets/*", `{"perMinute":600}`, 200, "perMinute does not reach shop.example, www.shop.example,")
+
+	const apart = "www.shop.example does not spend the budget of shop.example"
+
+	c.change("PATCH /v1/targets/www.shop.example", `{"inherit":false}`, 200, apart)
+	c.change("PATCH /v1/targets/www.shop.example", `{"inherit":true,"maxConcurrent":2}`, 200, apart)
+	c.change("PATCH /v1/targets/shop.example", `{"perMinute":30}`, 200, apart)
+}
+
+func TestAnInheritingWWWEntrySharesOnlyTheLimits(t *testing.T) {
+	c := newConfigurable(t, "targets: []\n")
+	c.change("PATCH /v1/targets/www.shop.example", `{"banBody":"captcha"}`, 200, "")
+	c.change("PATCH /v1/targets/shop.example", `{"maxConcurrent":2,"banStatus":[418],"plain":true}`, 200, "")
+
+	if listing := c.change("GET /v1/targets", "", 200, "").text; strings.Count(listing, "Limits of shop.example: 2 requests at a time.") != 2 {
+		t.Errorf("listing = %s, want the limits of shop.example for both entries", listing)
+	}
+
+	var update reservation.Update
+
+	c.skipOpenAPI = true
+	c.do(http.MethodPost, reservation.PathFeed, `{"reader":"gateway"}`, c.as["operator"]).into(t, &update)
+
+	want := reservation.Rules{Budgeted: true, Concurrent: true, Bans: []reservation.BanRule{{Body: "captcha"}}}
+	if diff := cmp.Diff(want, update.AllRules()["www.shop.example"]); diff != "" {
+		t.Errorf("rules of www (-want +got):\n%s", diff)
+	}
+
+	if got := update.Limits["www.shop.example"].Site; got != "shop.example" {
+		t.Errorf("a gateway counts www against %q, want shop.example", got)
+	}
 }
 
 func TestANewLimitNamesTheEntriesThatItDoesNotReach(t *testing.T) {

@@ -34,13 +34,14 @@ type targetsFile struct {
 type targetEntry struct {
 	// Target is a host, on any port. "*.cdn.example" covers all its subdomains together, but not cdn.example, and "*"
 	// covers every other host separately. Only the most specific entry applies to a host, unless it inherits.
-	// www.HOST shares the limits of HOST, unless an entry other than "*" matches it.
+	// www.HOST shares the limits of HOST, and no other setting, unless an entry other than "*" matches it that has a
+	// limit or does not inherit.
 	Target string `yaml:"target"`
 	// IncludeSubdomains makes the host and all its subdomains share the entry.
 	IncludeSubdomains bool `yaml:"includeSubdomains"`
 	// Inherit takes the settings that the entry lacks from the entry that would apply without it, and adds that one's ban
-	// rules. Unless the entry has a limit of its own, its requests also spend that one's budget. `fairlead sites set`
-	// gives it to each entry that it adds.
+	// rules. Unless the entry has a limit of its own, its requests also spend the budget that they would spend without it.
+	// `fairlead sites set` gives it to each entry that it adds.
 	Inherit bool `yaml:"inherit"`
 	// PerProxyPerMinute limits the requests through each proxy within any minute. Those through the gateway are evenly
 	// spaced; direct leases may come at once while no gateway request waits. A rotating proxy counts as one proxy, and
@@ -227,7 +228,7 @@ func treeOf(entries []targetEntry) (tree targetTree, err error) {
 func (p *Policies) add(written *targetEntry) {
 	e := p.tree.resolve(written)
 
-	if p.tree.budgetOwner(written) == written {
+	if p.tree.limitsOwner(written.Target) == written {
 		p.budgets = append(p.budgets, e.budget(e.Target))
 	} else if e.hasLimits() {
 		p.spendParents = append(p.spendParents, e.patterns()...)
@@ -243,8 +244,8 @@ func (p *Policies) add(written *targetEntry) {
 	}
 }
 
-// addAliases lets the www. name of each limited host spend that host's budget. Its other settings remain those of "*",
-// which are copied because a gateway reads only the most specific pattern.
+// addAliases lets the www. name of each limited host spend that host's budget. Its other settings remain those of the
+// entry that matches it, which are copied because a gateway reads only the most specific pattern.
 func (p *Policies) addAliases() {
 	for i, b := range p.budgets {
 		www := p.tree.aliasOf(p.tree[b.Target])
@@ -252,12 +253,17 @@ func (p *Policies) addAliases() {
 			continue
 		}
 
-		rules := p.rules[hostname.Any]
+		matching := hostname.Any
+		if e, found := hostname.Match(p.tree, www); found {
+			matching = e.Target
+		}
+
+		rules := p.rules[matching]
 		rules.Concurrent = b.MaxConcurrent > 0
 
 		p.budgets[i].Alias = www
 		p.rules[www] = rules
-		p.bans[www] = p.bans[hostname.Any]
+		p.bans[www] = p.bans[matching]
 	}
 }
 

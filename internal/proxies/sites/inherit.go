@@ -51,8 +51,25 @@ func (t targetTree) resolve(e *targetEntry) targetEntry {
 	return resolved
 }
 
-// budgetOwner returns the entry whose budget the requests of e spend, or nil. It is e unless e inherits all its limits.
-func (t targetTree) budgetOwner(e *targetEntry) *targetEntry {
+// limitsOwner returns the entry whose budget the requests to a host or pattern spend, or nil. An entry that inherits all
+// its limits never changes the answer, so adding a ban rule lifts no limit.
+func (t targetTree) limitsOwner(host string) *targetEntry {
+	entry, _ := hostname.Match(t, host)
+	owner := t.nearestBudget(entry)
+
+	// For www.shop.example, the limits of shop.example rank above those of "*", and below those of any other pattern.
+	name, isWWW := strings.CutPrefix(host, "www.")
+	hasSpecificBudget := owner != nil && owner.Target != hostname.Any
+
+	if bare := t[name]; isWWW && !hasSpecificBudget && bare != nil && bare.hasLimits() {
+		return bare
+	}
+
+	return owner
+}
+
+// nearestBudget returns the first entry in the line of e that does not inherit all its limits, or nil.
+func (t targetTree) nearestBudget(e *targetEntry) *targetEntry {
 	for _, next := range t.lineOf(e) {
 		if !next.Inherit || next.hasLimits() {
 			return next
@@ -62,12 +79,11 @@ func (t targetTree) budgetOwner(e *targetEntry) *targetEntry {
 	return nil
 }
 
-// aliasOf returns the www. name that shares the limits of e, or "". A host shares its own limits with that name, unless
-// an entry other than "*" matches the name.
+// aliasOf returns the www. name that spends the budget of e although no pattern of e matches it, or "".
 func (t targetTree) aliasOf(e *targetEntry) string {
 	// A pattern or an address has no such name.
 	www, err := hostname.Normalize("www." + e.Target)
-	if err != nil || !e.hasLimits() || t.covers(www) {
+	if err != nil || e.IncludeSubdomains || t.limitsOwner(www) != e {
 		return ""
 	}
 

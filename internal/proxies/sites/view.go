@@ -46,15 +46,14 @@ func (t *Store) LimitsOf(host string) *api.SiteLimits {
 		return nil
 	}
 
-	byPattern := map[string]lease.Budget{}
-	for _, b := range t.file.Current().budgets {
-		for _, pattern := range b.Patterns() {
-			byPattern[pattern] = b
-		}
-	}
-	b, _ := hostname.Match(byPattern, host)
+	return t.file.Current().tree.limitsOf(host)
+}
 
-	return limitsIn(b)
+// limitsOf returns the limits of a host or pattern, or nil.
+func (t targetTree) limitsOf(host string) *api.SiteLimits {
+	owner := t.resolve(t.limitsOwner(host))
+
+	return limitsIn(owner.budget(owner.Target))
 }
 
 // limitsIn returns nil if the budget limits nothing.
@@ -96,7 +95,6 @@ func (p *Policies) describe(site *api.ConfiguredSite, e *targetEntry) {
 		site.Bans = append(site.Bans, rule.view().String())
 	}
 
-	owner := p.tree.resolve(p.tree.budgetOwner(e))
-	applied := api.SiteDetails{Entry: p.entries[e.Target], Limits: limitsIn(owner.budget(owner.Target))}
+	applied := api.SiteDetails{Entry: p.entries[e.Target], Limits: p.tree.limitsOf(e.Target)}
 	site.Description = strings.Join(applied.Notes(), " ")
 }

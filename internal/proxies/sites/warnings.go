@@ -29,6 +29,10 @@ func (e *targetEdit) explain(settings *yaml.Node) {
 		e.Message += ", and inherits the rest from " + parent.Target
 	}
 
+	if owner := tree.limitsOwner(e.target); owner != nil && tree.aliasOf(owner) == e.target {
+		e.Message += "; it shares the limits of " + owner.Target
+	}
+
 	e.warnOfTwin(tree)
 
 	for pair := range slices.Chunk(settings.Content, 2) {
@@ -56,15 +60,13 @@ func (e *targetEdit) warnOfTwin(tree targetTree) {
 
 	const remedy = "; to cover both, set includeSubdomains (--include-subdomains) for %s"
 
-	switch other := tree[twin]; {
+	switch {
 	case tree.aliasOf(tree[e.target]) == twin:
 		if len(settingstore.YAMLFields(e.entry(), "target", "inherit", "perMinute", "perProxyPerMinute", "maxConcurrent")) > 0 {
 			e.warn("%s shares only the limits"+remedy, twin, e.target)
 		}
 	case isName && !tree.covers(twin):
 		e.warn("%s is not covered"+remedy, twin, strings.TrimPrefix(e.target, "www."))
-	case isWWW && other != nil && other.hasLimits() && !other.IncludeSubdomains:
-		e.warn("%s has its own entry, so it does not share the limits of %s"+remedy, e.target, twin, twin)
 	}
 }
 
@@ -76,7 +78,7 @@ func (e *targetEdit) warnOfUnreached(tree targetTree, setting string) {
 
 	for _, other := range tree.below(tree[e.target]) {
 		// An inherited limit is the same pointer.
-		if limit != nil && tree.resolve(other).limit(setting) != limit {
+		if limit != nil && tree.resolve(tree.limitsOwner(other.Target)).limit(setting) != limit {
 			unreached = append(unreached, other.Target)
 		}
 	}
@@ -90,12 +92,22 @@ func (e *targetEdit) warnOfUnreached(tree targetTree, setting string) {
 // warnOfOwnBudgets names the entries that inherit a shared limit, but are counted apart. A host has only one budget.
 func (e *targetEdit) warnOfOwnBudgets(tree targetTree) {
 	for _, entry := range append(tree.below(tree[e.target]), tree[e.target]) {
-		shared := tree.budgetOwner(tree.parentOf(entry))
+		shared := tree.nearestBudget(tree.parentOf(entry))
 		isShared := shared != nil && shared.Target != hostname.Any && shared.hasLimits()
 
 		if isShared && entry.Inherit && entry.hasLimits() {
 			e.warn("%s has a limit of its own, so it does not spend the budget of %s, and their requests add up", entry.Target, shared.Target)
 		}
+	}
+
+	// HOST is not the parent of www.HOST, unless it includes its subdomains.
+	name := strings.TrimPrefix(e.target, "www.")
+	bare := tree[name]
+	www := tree["www."+name]
+	offersLimits := bare != nil && bare.hasLimits() && !bare.IncludeSubdomains
+
+	if offersLimits && www != nil && tree.limitsOwner(www.Target) == www {
+		e.warn("%s does not spend the budget of %s, because it has a limit of its own or does not inherit; their requests add up", www.Target, name)
 	}
 }
 
