@@ -86,6 +86,8 @@ type PoolImport struct {
 type PoolImportResult struct {
 	// Created is true if the pool did not exist.
 	Created bool `json:"created"`
+	// MarkedRotating is true if the new pool is rotating because a login has a placeholder, and Rotating was not set.
+	MarkedRotating bool `json:"markedRotating,omitempty"`
 	// Proxies counts the valid entries, and Entries has the first 100 in sorted order.
 	Proxies int         `json:"proxies"`
 	Entries []PoolEntry `json:"entries"`

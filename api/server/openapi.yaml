@@ -1713,6 +1713,7 @@ components:
       required: [created, proxies, entries, added, removed, duplicates, invalidLines]
       properties:
         created: {type: boolean, description: The pool did not exist.}
+        markedRotating: {type: boolean, description: "The new pool is rotating, because a login has a placeholder and the request omits rotating."}
         proxies: {type: integer}
         entries:
           type: array

@@ -11,6 +11,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/api/server"
 	"example.com/fairlead/internal/proxies/pools/proxylist"
 )
@@ -110,5 +111,43 @@ func TestASharedLoginIsStoredBesideTheList(t *testing.T) {
 
 	if secret := put(`{"list":"192.0.2.1:80","login":"none"}`, `"hasLogin":false`); len(secret.Data) != 1 {
 		t.Errorf("the Secret has %d keys, want only the list", len(secret.Data))
+	}
+}
+
+func TestPlaceholdersMarkOnlyANewPoolAsRotating(t *testing.T) {
+	c := newConfigurable(t, "targets: []\n")
+	c.options.Pools = &server.Pools{Client: c.cluster}
+	c.build()
+
+	const (
+		static      = `"list":"a.example:80"`
+		placeholder = `"list":"a.example:80:u-{session}:p"`
+	)
+
+	for _, tt := range []struct {
+		pool, body       string
+		status           int
+		marked, rotating bool
+	}{
+		{"new", placeholder + `,"dryRun":true`, 200, true, false},
+		{"new", placeholder + `,"rotating":false`, 422, false, false},
+		{"new", placeholder, 200, true, true},
+		{"new", placeholder, 200, false, true},
+		{"new", static, 200, false, true},
+		{"login", static + `,"login":"u-{country}:p"`, 200, true, true},
+		{"link", `"link":"https://lists.example/","login":"u-{country}:p"`, 200, true, true},
+		{"static", static, 200, false, false},
+		{"static", placeholder, 422, false, false},
+	} {
+		r := c.change("PUT /v1/pools/crawl/"+tt.pool+"/list", "{"+tt.body+"}", tt.status, "")
+		marked := strings.Contains(r.text, `"markedRotating":true`)
+
+		var pool crawl.ProxyPool
+
+		_ = c.cluster.Get(t.Context(), client.ObjectKey{Namespace: "crawl", Name: tt.pool}, &pool) // a missing pool is not rotating
+
+		if rotating := pool.Spec.Template.Spec.Rotating; marked != tt.marked || rotating != tt.rotating {
+			t.Errorf("%s {%s}: marked = %t and rotating = %t, want %t and %t", tt.pool, tt.body, marked, rotating, tt.marked, tt.rotating)
+		}
 	}
 }

@@ -102,7 +102,7 @@ download link.`,
 	f.StringVar(&i.ProbeURL, "probe-url", "", "`URL` to probe through the proxies (default: the worker's --default-probe-url)")
 	f.StringToStringVar(&i.Attributes, "attribute", nil, "`key=value` attribute for every proxy; repeatable")
 	f.Int32Var(&i.MaxLeases, "max-leases", 0, "`number` of concurrent leases per proxy; set it if the vendor limits connections (default 100)")
-	f.BoolVar(&rotating, "rotating", false, "each connection gets a different exit address; credentials may contain {session} and {country} (default: detected for a new pool)")
+	f.BoolVar(&rotating, "rotating", false, "each connection gets a different exit address; credentials may contain {session} and {country} (default for a new pool: detected from these placeholders, or by probes)")
 	f.BoolVar(&i.add, "add", false, "add the entries to the pool's list, instead of replacing it")
 	f.StringVar(&i.refresh, "refresh", "", "`time` between the downloads of a link (default 10m)")
 	f.BoolVarP(&i.yes, "yes", "y", false, "remove more than 30 % of the pool without confirmation")
@@ -165,15 +165,21 @@ func (i *importer) importThroughKubernetes(ctx context.Context, list *proxylist.
 		i.warn("Warning:", warning)
 	}
 
+	// Without a cluster, a dry run assumes a new pool.
+	pool := &crawl.ProxyPool{}
+
 	var change pools.Change
 	if err == nil {
-		change, err = i.describeChange(ctx)
+		change, err = i.describeChange(ctx, pool)
 	}
 	if err != nil { // a dry run needs no cluster, and an import needs no right to list Proxies
 		i.warn("Warning: cannot compare the list with the pool:", err)
 	}
 	if i.dryRun {
-		return i.CheckRotating(i.Rotating != nil && *i.Rotating)
+		marked, err := i.SetRotating(pool)
+		i.printMarked(marked)
+
+		return err
 	}
 
 	if err := i.confirm(change); err != nil {
@@ -184,6 +190,7 @@ func (i *importer) importThroughKubernetes(ctx context.Context, list *proxylist.
 		return err
 	}
 	i.printf("ProxyPool %s/%s reads the list from Secret %s", i.Namespace, i.Name, stored.Secret)
+	i.printMarked(stored.MarkedRotating)
 	i.printf("%s", howToCrawl(i.Namespace, i.Name))
 	i.printf("%s", probe.DescribeUsage(stored.Pool, len(list.Entries)))
 
@@ -194,10 +201,8 @@ func (i *importer) importThroughKubernetes(ctx context.Context, list *proxylist.
 	})
 }
 
-// describeChange prints how many members the list adds and removes.
-func (i *importer) describeChange(ctx context.Context) (change pools.Change, err error) {
-	pool := &crawl.ProxyPool{}
-
+// describeChange reads the pool, if it exists, and prints how many members the list adds and removes.
+func (i *importer) describeChange(ctx context.Context, pool *crawl.ProxyPool) (change pools.Change, err error) {
 	err = i.cluster.Get(ctx, client.ObjectKey{Namespace: i.Namespace, Name: i.Name}, pool)
 	if client.IgnoreNotFound(err) != nil {
 		return change, err
@@ -236,6 +241,12 @@ func (i *importer) describeChange(ctx context.Context) (change pools.Change, err
 
 func (i *importer) printChange(c pools.Change) {
 	i.printf("members added: %d, removed: %d, excluded: %d", c.Added, c.Removed, c.Excluded)
+}
+
+func (i *importer) printMarked(marked bool) {
+	if marked {
+		i.printf("a login has a placeholder, so a new pool is marked as rotating")
+	}
 }
 
 // confirm requires --yes, or a person's answer, before much of a pool is removed.

@@ -12,7 +12,7 @@ import (
 
 func TestPlaceholdersNeedRotating(t *testing.T) {
 	for _, tt := range []struct{ list, flag, want string }{
-		{"a.example:80:u-{session}:p", "--dry-run", "the login of http://***@a.example:80 has the placeholder {session}; pass --rotating"},
+		{"a.example:80:u-{session}:p", "--rotating=false", "the login of http://***@a.example:80 has the placeholder {session}; pass --rotating"},
 		{"a.example:80:u-{session}:p", "--rotating", "<nil>"},
 		{"a.example:80:u:p{x}", "--dry-run", "<nil>"},
 	} {
@@ -23,6 +23,30 @@ func TestPlaceholdersNeedRotating(t *testing.T) {
 		cmd.SetErr(io.Discard)
 		if got := fmt.Sprint(cmd.Execute()); got != tt.want {
 			t.Errorf("%s %s: got %q, want %q", tt.list, tt.flag, got, tt.want)
+		}
+	}
+}
+
+func TestDryRunSaysThatPlaceholdersMarkANewPool(t *testing.T) {
+	for _, tt := range []struct {
+		list, flag string
+		marked     bool
+	}{
+		{"a.example:80:u-{session}:p", "--dry-run", true},
+		{"a.example:80", "--login=u-{country=us}:p", true},
+		{"a.example:80:u-{session}:p", "--rotating", false},
+		{"a.example:80:u:p{x}", "--dry-run", false},
+	} {
+		var out strings.Builder
+
+		cmd := Command()
+		cmd.SetArgs([]string{"import", "vendor", "-", "--dry-run", "--kubeconfig=missing", tt.flag})
+		cmd.SetIn(strings.NewReader(tt.list))
+		cmd.SetOut(&out)
+		cmd.SetErr(io.Discard)
+
+		if err := cmd.Execute(); err != nil || strings.Contains(out.String(), "marked as rotating") != tt.marked {
+			t.Errorf("%s %s: printed %q (%v), want marked = %t", tt.list, tt.flag, &out, err, tt.marked)
 		}
 	}
 }

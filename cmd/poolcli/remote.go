@@ -67,6 +67,8 @@ func (i *importer) importThroughAPI(ctx context.Context, api *client.Client, dat
 		i.printf("the pool downloads its list from the link, which is stored as a secret")
 	}
 
+	i.printMarked(preview.MarkedRotating)
+
 	if preview.Warning != "" {
 		i.warn("Warning:", preview.Warning)
 	}

@@ -8,6 +8,7 @@ import (
 func TestImportPreviewWarnsOfRemovals(t *testing.T) {
 	for preview, want := range map[string]struct{ button, warning string }{
 		`{"proxies": 2, "added": 1}`:               {">Import</button>", ""},
+		`{"proxies": 2, "markedRotating": true}`:   {"marked as rotating", ""},
 		`{"proxies": 2, "added": 1, "removed": 1}`: {">Import and remove 1 proxy</button>", "This import removes 1 proxy from the pool"},
 		`{"proxies": 2, "added": 2, "removed": 3}`: {">Import and remove 3 proxies</button>", "This import removes every proxy that is now in the pool"},
 	} {

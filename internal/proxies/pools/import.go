@@ -20,7 +20,6 @@ import (
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/internal/pkg/kube/unreadable"
-	"example.com/fairlead/internal/proxies/attributes"
 	"example.com/fairlead/internal/proxies/pools/proxylist"
 	"example.com/fairlead/internal/proxies/secrets"
 )
@@ -77,7 +76,7 @@ type Import struct {
 	// dropped names the attributes that Join has removed from the pool's current entries.
 	dropped []string
 	// placeholder is set if a login in the list has a placeholder such as {session}, which only a rotating pool
-	// fills in. It holds a description of that login, for CheckRotating's error message.
+	// fills in. It holds a description of that login, for SetRotating's error message.
 	placeholder string
 }
 
@@ -85,6 +84,8 @@ type Import struct {
 type Stored struct {
 	// Created is true if the pool did not exist.
 	Created bool
+	// MarkedRotating is true if a placeholder has made the new pool a rotating one.
+	MarkedRotating bool
 	// Secret is the name of the list's Secret, and Revision its resourceVersion.
 	Secret, Revision string
 	// Pool is the pool with the settings of the import.
@@ -147,36 +148,18 @@ func (i *Import) normalizeScheme() (err error) {
 	return nil
 }
 
-func findPlaceholder(list *proxylist.List) string {
-	for _, e := range list.Entries {
-		for _, name := range attributes.PlaceholderNames(e.Username, e.Password) {
-			if name == attributes.SessionPlaceholder || name == "country" { // any other {name} may be literal text in a password
-				return fmt.Sprintf("the login of %s has the placeholder {%s}", e, name)
-			}
-		}
-	}
-	return ""
-}
-
-// CheckRotating returns a RefusedError if the list needs a rotating pool and rotating is false. Call Read
-// first.
-func (i *Import) CheckRotating(rotating bool) error {
-	if rotating || i.placeholder == "" {
-		return nil
-	}
-	return RefusedError(i.placeholder + "; " + i.RotatingRemedy)
-}
-
 // Store writes the pool and the list that Read accepted. With dryRun, Kubernetes only validates them.
 func (i *Import) Store(ctx context.Context, c client.Client, dryRun bool) (Stored, error) {
 	// The pool is validated first, so that a rejected one leaves the Secret unchanged.
-	pool, result, err := i.writePool(ctx, client.NewDryRunClient(c))
+	stored, err := i.writePool(ctx, client.NewDryRunClient(c))
 	if err != nil {
 		return Stored{}, err
 	}
 	if dryRun {
 		c = client.NewDryRunClient(c)
 	}
+
+	pool := stored.Pool
 	ref := pool.Spec.List.SecretRef
 	secret := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: i.Namespace, Name: ref.Name}}
 	annotated := false
@@ -192,10 +175,10 @@ func (i *Import) Store(ctx context.Context, c client.Client, dryRun bool) (Store
 		if secret.Data == nil {
 			secret.Data = map[string][]byte{}
 		}
-		stored := secret.Data[ref.Key]
+		current := secret.Data[ref.Key]
 
-		changes := !bytes.Equal(stored, i.data)
-		if i.joined && changes && !bytes.Equal(stored, i.base) {
+		changes := !bytes.Equal(current, i.data)
+		if i.joined && changes && !bytes.Equal(current, i.base) {
 			return RefusedError("it holds entries that the import has not read, so nothing was added; retry, or import without adding")
 		}
 		annotated = i.Who != "" && pool.Status.List != nil && changes && !i.isLink
@@ -212,8 +195,12 @@ func (i *Import) Store(ctx context.Context, c client.Client, dryRun bool) (Store
 		}
 		return Stored{}, fmt.Errorf("write Secret %s: %w", ref.Name, err)
 	}
-	_, _, err = i.writePool(ctx, c)
-	return Stored{Created: result == controllerutil.OperationResultCreated, Secret: ref.Name, Revision: secret.ResourceVersion, Pool: pool}, err
+
+	stored.Secret = ref.Name
+	stored.Revision = secret.ResourceVersion
+	_, err = i.writePool(ctx, c)
+
+	return stored, err
 }
 
 // annotate sets the pool's AnnotationImportedBy, or removes it if value is nil. It ignores the cancellation of ctx, so
@@ -229,9 +216,12 @@ func (i *Import) annotate(ctx context.Context, c client.Client, value *string) e
 // DefaultMaxLeases is the maxLeases of a new pool. A browser with a session opens dozens of tunnels through one proxy.
 const DefaultMaxLeases = 100
 
-func (i *Import) writePool(ctx context.Context, c client.Client) (*crawl.ProxyPool, controllerutil.OperationResult, error) {
+// writePool returns the fields of Stored that concern the pool.
+func (i *Import) writePool(ctx context.Context, c client.Client) (Stored, error) {
+	var marked bool
+
 	pool := &crawl.ProxyPool{ObjectMeta: metav1.ObjectMeta{Namespace: i.Namespace, Name: i.Name}}
-	result, err := controllerutil.CreateOrPatch(ctx, c, pool, func() error {
+	result, err := controllerutil.CreateOrPatch(ctx, c, pool, func() (err error) {
 		if pool.ResourceVersion == "" {
 			pool.Spec.List = &crawl.PoolListSource{SecretRef: &crawl.PoolListSecretRef{Name: i.Name + "-list", Key: keyList}}
 			pool.Spec.Template.Spec.MaxLeases = DefaultMaxLeases
@@ -255,19 +245,21 @@ func (i *Import) writePool(ctx context.Context, c client.Client) (*crawl.ProxyPo
 		}
 
 		t.MaxLeases, t.Attributes = cmp.Or(i.MaxLeases, t.MaxLeases), labels.Merge(t.Attributes, i.Attributes)
-		t.Rotating = *cmp.Or(i.Rotating, &t.Rotating)
 		if i.ProbeURL != "" {
 			t.HealthCheck = cmp.Or(t.HealthCheck, &crawl.HealthCheck{})
 			t.HealthCheck.URL, t.HealthCheck.URLs, t.HealthCheck.Quorum = i.ProbeURL, nil, 0
 		}
 
-		return cmp.Or(i.setLogin(pool), i.CheckRotating(t.Rotating))
+		marked, err = i.SetRotating(pool)
+
+		return cmp.Or(i.setLogin(pool), err)
 	})
 	if errors.Is(err, errNoListSecret) {
-		return nil, result, err
+		return Stored{}, err
 	}
 	if err != nil {
-		return nil, result, fmt.Errorf("write ProxyPool %s: %w", i.Name, err)
+		return Stored{}, fmt.Errorf("write ProxyPool %s: %w", i.Name, err)
 	}
-	return pool, result, nil
+
+	return Stored{Created: result == controllerutil.OperationResultCreated, MarkedRotating: marked, Pool: pool}, nil
 }

@@ -1,7 +1,6 @@
 package pools
 
 import (
-	"cmp"
 	"strings"
 	"unicode"
 
@@ -33,10 +32,6 @@ func (i *Import) setLogin(pool *crawl.ProxyPool) error {
 		return RefusedError("the login must be user:password on one line, or " + NoLogin)
 	default:
 		pool.Spec.Template.Spec.AuthSecretRef = &crawl.LocalSecretRef{Name: pool.ListSecretName()}
-	}
-
-	if strings.Contains(i.Login, "{session}") || strings.Contains(i.Login, "{country}") {
-		i.placeholder = cmp.Or(i.placeholder, "the login has a placeholder")
 	}
 
 	return nil

@@ -66,16 +66,19 @@ func (s Routes) importPool(r *http.Request) (result apiclient.PoolImportResult, 
 	}
 
 	result = s.previewImport(&i, pool, list)
-	result.Created, err = s.storeImport(r, &i, body.DryRun, fmt.Sprintf("a list of %d entries", result.Proxies))
+	err = s.storeImport(r, &i, body.DryRun, fmt.Sprintf("a list of %d entries", result.Proxies), &result)
 
 	return result, err
 }
 
-// storeImport stores and records an import. source describes it, without a secret.
-func (s Routes) storeImport(r *http.Request, i *pools.Import, dryRun bool, source string) (created bool, err error) {
+// storeImport stores and records an import, and completes its result. source describes it, without a secret.
+func (s Routes) storeImport(r *http.Request, i *pools.Import, dryRun bool, source string, result *apiclient.PoolImportResult) error {
 	stored, err := i.Store(r.Context(), s.Client, dryRun)
+	result.Created = stored.Created
+	result.MarkedRotating = stored.MarkedRotating
+
 	if err != nil || dryRun {
-		return stored.Created, err
+		return err
 	}
 
 	s.Log.InfoContext(r.Context(), "imported a list", "pool", i.Namespace+"/"+i.Name, "source", source, "client", httpapi.CallerOf(r).Name)
@@ -84,7 +87,7 @@ func (s Routes) storeImport(r *http.Request, i *pools.Import, dryRun bool, sourc
 		s.recordEdit(r, stored.Pool, "created from "+source)
 	}
 
-	return stored.Created, nil
+	return nil
 }
 
 func (s Routes) previewImport(i *pools.Import, pool *crawl.ProxyPool, list *proxylist.List) apiclient.PoolImportResult {

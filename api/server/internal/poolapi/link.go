@@ -33,7 +33,7 @@ func (s Routes) importLink(r *http.Request, i *pools.Import, pool *crawl.ProxyPo
 		result.Removed = int(pool.Status.DesiredReplicas)
 	}
 
-	result.Created, err = s.storeImport(r, i, body.DryRun, "a link to "+host)
+	err = s.storeImport(r, i, body.DryRun, "a link to "+host, &result)
 
 	// No field of the pool shows that its link has changed.
 	if err == nil && !body.DryRun && !result.Created {
