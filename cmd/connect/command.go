@@ -68,6 +68,10 @@ type options struct {
 	sites                              []string
 	clientTimeout                      time.Duration
 	port                               int
+
+	selector map[string]string
+	// selected holds the user name's options for the selector, each after a comma.
+	selected string
 }
 
 // Command returns the connect command.
@@ -88,6 +92,7 @@ The command gets a proxy on loopback with a password for this run, which adds th
 uses TLS to the gateway. Without a command, connect prints that proxy's URL and runs until
 it is stopped. See docs/proxies/crawlers.md.`,
 		Example: `  fairlead connect -- scrapy crawl shop
+  fairlead connect --selector country=de -- scrapy crawl shop
   fairlead connect --site shop.example --client-timeout 30s -- node crawl.js
   fairlead connect --api-url https://proxy.example.com --token-file shop.token --pool vendor -- python3 crawl.py
   fairlead connect --session browser-1 --port 9001    # for a browser`,
@@ -97,6 +102,7 @@ it is stopped. See docs/proxies/crawlers.md.`,
 	f.SetInterspersed(false) // flags after the command name belong to the command
 	o.AddFlags(f)
 	f.StringVar(&o.pool, "pool", "", "use only this `pool`; own>vendor falls back to vendor")
+	cli.AddSelectorFlag(f, &o.selector)
 	f.StringVar(&o.session, "session", "", "keep one address, under this `name`")
 	f.Func("site", "send only this `host` and its subdomains through the gateway, and reach all others directly; repeatable", o.addSite)
 	f.DurationVar(&o.clientTimeout, "client-timeout", 0, "`time` after which the crawler gives up on a request, so that the gateway does not hold one that long")
@@ -133,6 +139,10 @@ it is stopped. See docs/proxies/crawlers.md.`,
 
 		if o.port < 0 || o.port > math.MaxUint16 {
 			return fmt.Errorf("--port %d is out of range", o.port)
+		}
+
+		if err := o.applySelector(); err != nil {
+			return err
 		}
 
 		stored, err := contexts.WithURL(cmd)
@@ -190,7 +200,7 @@ func (o *options) checkArguments(cmd *cobra.Command, _ []string) error {
 
 // user returns the gateway's user name for the flags.
 func (o *options) user() string {
-	user := "any"
+	user := "any" + o.selected
 	if o.pool != "" {
 		user += ",pool=" + o.pool
 	}

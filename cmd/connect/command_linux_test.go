@@ -71,6 +71,15 @@ func TestProgramsUnderConnect(t *testing.T) {
 			script: `connect --proxy-private --site shop.com -- curl -sS --noproxy none $OWN`, want: "direct", notice: "--site does not name it",
 		},
 		"the client's timeout": {script: `connect --opaque --client-timeout 90s -- curl -sS http://shop.com/`, want: "GET http://shop.com/ timeout-1m30s,any"},
+		"a selector": {
+			script: `connect --opaque --selector country=de,pool=eu --selector 'tag=a,b:c|d%' -- curl -sS http://shop.com/`,
+			want:   "GET http://shop.com/ country=de,tag=a%2Cb%3Ac%7Cd%25,pool=eu,any",
+		},
+		"two flags name a pool": {script: `connect --pool a --selector pool=b -- true || echo refused`, want: "refused", notice: "both name a pool"},
+		"a selector names a fallback": {
+			script: `connect --selector 'pool=a>b' -- true || echo refused`, want: "refused", notice: "for several, use --pool",
+		},
+		"a selector names a session": {script: `connect --selector session=a -- true || echo refused`, want: "refused", notice: "use --session"},
 		"an uncaptured command is refused": {
 			script: `connect -- $NESTED -- echo started || echo refused`, want: "refused", notice: "pass --no-capture, or set FAIRLEAD_ALLOW_UNCAPTURED=1",
 		},

@@ -6,6 +6,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"example.com/fairlead/api/client"
+	"example.com/fairlead/cmd/cli"
 )
 
 const (
@@ -23,7 +24,7 @@ func checkRequest(r *client.Request) error {
 
 // addRequestFlags registers the flags of a lease request. wait is the default of --wait.
 func addRequestFlags(f *pflag.FlagSet, r *client.Request, wait time.Duration) {
-	f.StringToStringVar(&r.Selector, "selector", nil, "required proxy `attributes`, such as region=eu,tier=fast")
+	cli.AddSelectorFlag(f, &r.Selector)
 	f.StringSliceVar(&r.Pools, "pools", nil, "`pools` in order of preference, such as own,vendor")
 	f.StringVar(&r.Target, "target", "", "`host` to crawl; cooldowns and budgets apply per target")
 	f.DurationVar(&r.TTL, flagTTL, 5*time.Minute, "`duration` of the lease")

@@ -2,6 +2,7 @@ package gateway
 
 import (
 	"encoding/base64"
+	"errors"
 	"net/http"
 	"net/url"
 	"regexp"
@@ -28,6 +29,8 @@ var (
 	}
 	// escapedBase64 matches the percent-encoded forms of "=", "/" and "+", which occur in base64 tokens.
 	escapedBase64 = regexp.MustCompile(`(?i)%(3D|2F|2B)`)
+	// valueEscaper encodes only what has a meaning in a user name, because a gateway of 0.13.0 decodes no value.
+	valueEscaper = strings.NewReplacer("%", "%25", ",", "%2C", ":", "%3A", "|", "%7C")
 )
 
 // login is a client's token with the options in its user name.
@@ -41,6 +44,21 @@ type login struct {
 	selection      *slots.Selection
 	// timeout is the client's own, or 0 if it has not stated one.
 	timeout time.Duration
+}
+
+// SelectorOption returns the option of a user name that selects the proxies whose attribute has this value. It returns an
+// error if no option can express that.
+func SelectorOption(name, value string) (string, error) {
+	switch {
+	case name == "" || strings.ContainsAny(name, ",:=! "):
+		return "", errors.New("the name cannot be empty, or contain a space or any of , : = !")
+	case value == "" || strings.HasSuffix(value, " ") || strings.ContainsFunc(name+value, unicode.IsControl):
+		return "", errors.New("the value cannot be empty, end with a space, or contain a control character")
+	case name == "session", name == "intercept" && value == "true":
+		return "", errors.New("the gateway reads that as an option, not as an attribute; use --" + name)
+	}
+
+	return name + "=" + valueEscaper.Replace(value), nil
 }
 
 // authenticate sets p.login from the request's Proxy-Authorization header or the client's address. It does not
@@ -149,12 +167,18 @@ func (l *login) addOption(terms *attributes.Terms, option string) bool {
 }
 
 // withValues adds the |-separated alternatives in value to lists[name]. It also adds value as a whole, because
-// an attribute's value may itself contain "|".
+// an attribute's value may itself contain "|", and its percent-decoded form, which SelectorOption relies on.
 func withValues(lists map[string][]string, name, value string) map[string][]string {
 	if lists == nil {
 		lists = map[string][]string{}
 	}
 	values := append(slices.AppendSeq(lists[name], strings.FieldsFuncSeq(value, func(r rune) bool { return r == '|' })), value)
+
+	// Control characters separate the parts of a selector.
+	if decoded, err := url.PathUnescape(value); err == nil && !strings.ContainsFunc(decoded, unicode.IsControl) {
+		values = append(values, decoded)
+	}
+
 	slices.Sort(values)
 	lists[name] = slices.Compact(values)
 	return lists
