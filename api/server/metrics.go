@@ -10,15 +10,20 @@ import (
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/api/server/internal/httpapi"
+	"example.com/fairlead/internal/proxies/lease"
+	"example.com/fairlead/internal/proxies/sitemetric"
 )
 
 var (
 	proxiesDesc = prometheus.NewDesc("proxy_operator_proxies", "Proxy objects, by phase.", []string{"phase"}, nil)
 	leasesDesc  = prometheus.NewDesc("proxy_operator_leases_active", "Active leases. Exported by the leader only.", nil, nil)
 	waitingDesc = prometheus.NewDesc("lease_waiting", "Requests waiting for a lease. Exported by the leader only.", nil, nil)
+
+	cooldownsDesc = prometheus.NewDesc("fairlead_cooldowns_total",
+		"Cooldowns that have started, by the target of the site's entry and by cause: banned, rate_limited or operator.", []string{"site", "cause"}, nil)
 )
 
-// metrics holds the metrics of lease requests.
+// metrics holds the metrics of lease requests and cooldowns.
 type metrics struct {
 	requests *prometheus.CounterVec
 	// granted caches the counter that `requests` holds for the outcome "granted". That outcome is the most
@@ -26,6 +31,8 @@ type metrics struct {
 	granted prometheus.Counter
 	wait    prometheus.Histogram
 	grant   prometheus.Histogram
+
+	cooldowns *sitemetric.Counter[lease.Cause]
 }
 
 func newMetrics() metrics {
@@ -41,6 +48,7 @@ func newMetrics() metrics {
 			Name: "lease_grant_seconds", Help: "Time to grant and persist a lease, excluding the wait for a free proxy.",
 			Buckets: prometheus.ExponentialBucketsRange(0.0001, 5, 15),
 		}),
+		cooldowns: sitemetric.NewCounter(cooldownsDesc, lease.CauseBanned, lease.CauseRateLimited, lease.CauseOperator),
 	}
 	m.granted = m.requests.WithLabelValues("granted")
 	for _, outcome := range []string{"no_match", "quota", "budget", "key", "invalid", "unavailable", "cancelled"} {
@@ -71,6 +79,19 @@ func (s *server) metricsHandler() http.HandlerFunc {
 	}
 }
 
+// CountCooldown is the lease engine's Options.CooldownStarted.
+func (a *API) CountCooldown(target string, cause lease.Cause) {
+	a.server.currentCooldowns().Inc(a.server.Targets.RulesOf(target).Site, cause)
+}
+
+// currentCooldowns returns the counter of cooldowns, with the series of the current entries.
+func (s *server) currentCooldowns() *sitemetric.Counter[lease.Cause] {
+	_, rules := s.Targets.GatewayRules()
+	s.metrics.cooldowns.SetSites(rules)
+
+	return s.metrics.cooldowns
+}
+
 // count records the outcome of a lease request. A nil err means that it was granted.
 func (m *metrics) count(err error) {
 	if err == nil {
@@ -95,10 +116,13 @@ func (c *collector) Describe(ch chan<- *prometheus.Desc) {
 	ch <- proxiesDesc
 	ch <- leasesDesc
 	ch <- waitingDesc
+	ch <- cooldownsDesc
 }
 
 // Collect implements prometheus.Collector.
 func (c *collector) Collect(ch chan<- prometheus.Metric) {
+	c.server.currentCooldowns().Collect(ch)
+
 	phases := map[crawl.Phase]int{}
 	for _, p := range c.server.fleet.All() {
 		phase := p.Status.Phase

@@ -88,7 +88,7 @@ func TestAnAddedEntrySpendsItsParentsBudget(t *testing.T) {
 	c.skipOpenAPI = true
 	c.do(http.MethodPost, reservation.PathFeed, `{"reader":"gateway"}`, c.as["operator"]).into(t, &update)
 
-	want := reservation.Rules{Budgeted: true, Bans: []reservation.BanRule{{Body: "captcha"}, {Status: []int{418}}}}
+	want := reservation.Rules{Site: "www.shop.example", Budgeted: true, Bans: []reservation.BanRule{{Body: "captcha"}, {Status: []int{418}}}}
 	if diff := cmp.Diff(want, update.AllRules()["www.shop.example"]); diff != "" {
 		t.Error(diff)
 	}
@@ -167,7 +167,7 @@ func TestAnInheritingWWWEntrySharesOnlyTheLimits(t *testing.T) {
 	c.skipOpenAPI = true
 	c.do(http.MethodPost, reservation.PathFeed, `{"reader":"gateway"}`, c.as["operator"]).into(t, &update)
 
-	want := reservation.Rules{Budgeted: true, Concurrent: true, Bans: []reservation.BanRule{{Body: "captcha"}}}
+	want := reservation.Rules{Site: "www.shop.example", Budgeted: true, Concurrent: true, Bans: []reservation.BanRule{{Body: "captcha"}}}
 	if diff := cmp.Diff(want, update.AllRules()["www.shop.example"]); diff != "" {
 		t.Errorf("rules of www (-want +got):\n%s", diff)
 	}

@@ -88,7 +88,11 @@ func newIdleWorld(t testing.TB, objects ...client.Object) *world {
 	log := slog.New(slog.NewJSONHandler(w.log, &slog.HandlerOptions{Level: slog.LevelDebug}))
 	w.options = server.Options{
 		Elector: leader.New(leader.Options{
-			Place: w.place, Log: log, Engine: lease.Options{Clock: w.clock, Jitter: func() float64 { return 0 }},
+			Place: w.place, Log: log,
+			Engine: lease.Options{
+				Clock: w.clock, Jitter: func() float64 { return 0 },
+				CooldownStarted: func(target string, cause lease.Cause) { w.handler.CountCooldown(target, cause) },
+			},
 			Notify: func(ctx context.Context, n lease.Notice) error { return w.handler.Notify(ctx, n) },
 		}),
 		Secrets: w.cluster, Objects: w.cluster, Workflows: &signalRecorder{}, Log: log, Clock: w.clock,

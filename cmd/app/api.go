@@ -181,8 +181,11 @@ func (r *runner) newAPI(sessions *tokenstore.SessionKeeper, o server.Options) (a
 		return nil, nil, err
 	}
 	o.Elector = leader.New(leader.Options{
-		Place:  store,
-		Engine: lease.Options{Ban: r.api.cooldown, SessionIdle: r.api.sessionIdle, LostNamespaces: r.watches.Lost},
+		Place: store,
+		Engine: lease.Options{
+			Ban: r.api.cooldown, SessionIdle: r.api.sessionIdle, LostNamespaces: r.watches.Lost,
+			CooldownStarted: func(target string, cause lease.Cause) { api.CountCooldown(target, cause) },
+		},
 		Notify: func(ctx context.Context, n lease.Notice) error { return api.Notify(ctx, n) },
 		Log:    r.log,
 	})

@@ -7,13 +7,23 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"example.com/fairlead/internal/proxies/gateway/slots"
+	"example.com/fairlead/internal/proxies/sitemetric"
+	"example.com/fairlead/internal/proxies/traffic"
 )
+
+var responsesDesc = prometheus.NewDesc("fairlead_gateway_responses_total",
+	"Attempts through a proxy, by the target of the site's entry and by result: ok, banned, rate_limited, http_error, failed, tunnel or tunnel_failed.",
+	[]string{"site", "result"}, nil)
 
 // metrics holds the gateway's Prometheus metrics. The pool and client labels come from the leases that the API
 // grants, never from a request, so clients cannot create arbitrary series.
 type metrics struct {
 	requests, bytes, failures, errors *prometheus.CounterVec
 	connections, waiting              prometheus.Gauge
+
+	responses *sitemetric.Counter[traffic.Result]
+	// followSites subscribes responses to the broker, which is created after the metrics.
+	followSites sync.Once
 
 	mu     sync.Mutex
 	series map[[2]string]*counters
@@ -39,8 +49,17 @@ func newMetrics(registry prometheus.Registerer) (*metrics, error) {
 		connections: gauge("fairlead_gateway_connections", "Open client connections, including tunnels."),
 		waiting:     gauge("fairlead_gateway_waiting_requests", "Requests that are waiting for a lease."),
 		series:      map[[2]string]*counters{},
+		responses: sitemetric.NewCounter(responsesDesc,
+			traffic.OK, traffic.Banned, traffic.RateLimited, traffic.HTTPError, traffic.Failed, traffic.Tunnel, traffic.TunnelFailed),
 	}
-	return m, errors.Join(errs...)
+
+	return m, errors.Join(append(errs, registry.Register(m.responses))...)
+}
+
+// countResponse counts an attempt, unless it was canceled. Only the first call takes a lock or allocates.
+func (m *metrics) countResponse(broker *slots.Broker, site string, result traffic.Result) {
+	m.followSites.Do(func() { broker.FollowRules(m.responses.SetSites) })
+	m.responses.Inc(site, result)
 }
 
 // counters are the series of one pool and client.

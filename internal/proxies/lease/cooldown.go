@@ -77,6 +77,7 @@ func (e *Engine) StartCooldown(_ context.Context, uid, target string, d time.Dur
 		result = e.cooldownView(p.cooldowns[target])
 		err = ErrLongerCooldown
 	default:
+		e.noteCooldown(p, target, CauseOperator)
 		result = e.cooldownView(e.coolDown(p, target, d, setBy, now))
 	}
 
@@ -200,6 +201,8 @@ func (e *Engine) ban(p *proxy, r *record, target string, now instant) {
 	case c.strikes > 0 && r.granted <= c.since:
 		return
 	}
+
+	e.noteCooldown(p, target, CauseBanned)
 	c.result, c.since, c.trial, c.inherited = ResultBanned, now, "", false
 	c.strikes++
 	e.coolDownUntil(p, c, now+e.banTime(c.strikes), "", now)

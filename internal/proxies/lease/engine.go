@@ -36,6 +36,9 @@ type Options struct {
 	// LostNamespaces, if set, returns the namespaces whose proxies the caller cannot list. Their journaled leases and
 	// cooldowns are retained, although Sync omits the proxies. It is called with the engine locked.
 	LostNamespaces func() []string
+	// CooldownStarted, if set, is called for each cooldown that a report or an operator has started, but not for one that
+	// was only extended, or that came with an address. It is called concurrently, with the engine unlocked.
+	CooldownStarted func(target string, cause Cause)
 }
 
 func (o Options) withDefaults() Options {
@@ -113,6 +116,8 @@ type Engine struct {
 
 	queue   queueCounters
 	notices notices
+	// newCooldowns holds the cooldowns that the current operation has started.
+	newCooldowns []startedCooldown
 
 	// rotations holds, for StrategyRotate, the proxy name at which each target's next selection starts.
 	rotations recent.Map[rotationKey, string]
@@ -215,5 +220,14 @@ func (e *Engine) lockWithoutFleet() (now instant, err error) {
 
 // finish unlocks e and waits until everything that the operation wrote or read is durable.
 func (e *Engine) finish() error {
-	return e.unlockAndAwait(e.barrier())
+	started := e.newCooldowns
+	e.newCooldowns = nil
+
+	err := e.unlockAndAwait(e.barrier())
+
+	for _, c := range started {
+		e.CooldownStarted(c.target, c.cause)
+	}
+
+	return err
 }

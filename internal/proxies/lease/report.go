@@ -73,6 +73,8 @@ func (e *Engine) reportOn(p *proxy, r *record, rep Report, countsAsNew bool, now
 }
 
 func (e *Engine) rateLimit(p *proxy, rep Report, now instant) {
+	e.noteCooldown(p, rep.Target, CauseRateLimited)
+
 	if rep.RetryAfter > 0 {
 		e.coolDown(p, rep.Target, rep.RetryAfter, "", now)
 		return

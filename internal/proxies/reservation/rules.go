@@ -13,6 +13,8 @@ type Rules struct {
 	// Bans and Budgeted come from the Update's fields of the same names, which older gateways read too.
 	Bans     []BanRule `json:"-"`
 	Budgeted bool      `json:"-"`
+	// Site is the entry's target, which labels the metrics. It is empty for a host without an entry.
+	Site string `json:"site,omitempty"`
 	// SkipVerify accepts any certificate from an intercepted target.
 	SkipVerify bool `json:"skipVerify,omitempty"`
 	// Tunnel leaves the target's tunnels opaque, even for a client with the intercept option.

@@ -331,6 +331,7 @@ func (e targetEntry) budget(target string) lease.Budget {
 
 func (e targetEntry) rules() reservation.Rules {
 	return reservation.Rules{
+		Site:       e.Target,
 		SkipVerify: ptr.Deref(e.SkipVerify, false), Tunnel: !ptr.Deref(e.Intercept, true), Concurrent: e.MaxConcurrent != nil,
 		Plain:      ptr.Deref(e.Plain, false),
 		NoReplay:   !ptr.Deref(e.Replay, true),

@@ -48,3 +48,26 @@ tests:
           - {labels: '{alertname="FairleadWorkflowsStalled"}', value: 1}
           - {labels: '{alertname="FairleadAddonFailing"}', value: 1}
           - {labels: '{alertname="FairleadGitSyncFailing"}', value: 1}
+  - name: sites
+    interval: 1m
+    input_series:
+      - {series: 'fairlead_gateway_responses_total{job="fairlead",site="refusing.example",result="ok"}', values: 0+60x30}
+      - {series: 'fairlead_gateway_responses_total{job="fairlead",site="refusing.example",result="banned"}', values: 0+0x10 20+20x19}
+      - {series: 'fairlead_gateway_responses_total{job="fairlead",site="refusing.example",result="rate_limited"}', values: 0+0x10 10+10x19}
+      # Finding a site's limit costs some refusals.
+      - {series: 'fairlead_gateway_responses_total{job="fairlead",site="paced.example",result="ok"}', values: 0+600x30}
+      - {series: 'fairlead_gateway_responses_total{job="fairlead",site="paced.example",result="rate_limited"}', values: 0+20x30}
+      - {series: 'fairlead_gateway_responses_total{job="fairlead",site="quiet.example",result="banned"}', values: 0+0x15 1+0x14}
+      - {series: 'fairlead_cooldowns_total{job="fairlead",site="quiet.example",cause="banned"}', values: 0+0x15 1+0x14}
+      - {series: 'fairlead_cooldowns_total{job="fairlead",site="quiet.example",cause="operator"}', values: 0+0x15 9+0x14}
+      # Once every proxy is banned, there are no further responses.
+      - {series: 'fairlead_cooldowns_total{job="fairlead",site="banning.example",cause="banned"}', values: 0+0x15 4+0x14}
+    promql_expr_test:
+      - expr: count by (site) (ALERTS{alertname="FairleadSiteBlocking"})
+        eval_time: 10m
+        exp_samples: []
+      - expr: count by (site) (ALERTS{alertname="FairleadSiteBlocking",alertstate="firing"})
+        eval_time: 25m
+        exp_samples:
+          - {labels: '{site="refusing.example"}', value: 1}
+          - {labels: '{site="banning.example"}', value: 1}

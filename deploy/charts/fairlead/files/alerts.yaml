@@ -36,6 +36,17 @@ groups:
         annotations:
           summary: Over 10% of lease requests get no proxy. Check capacity and cooldowns with `fairlead status`.
           description: For remedies, see docs/troubleshooting.md#crawls in Fairlead's manual.
+      - alert: FairleadSiteBlocking
+        # Bans count too, because the responses stop once every proxy is banned, and direct leases have none.
+        expr: >-
+          (sum by (namespace, site) (increase(fairlead_gateway_responses_total{job="fairlead",result=~"banned|rate_limited"}[10m])) >= 10)
+          / sum by (namespace, site) (increase(fairlead_gateway_responses_total{job="fairlead"}[10m])) > 0.2
+          or sum by (namespace, site) (increase(fairlead_cooldowns_total{job="fairlead",cause="banned"}[15m])) >= 3
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Site {{ $labels.site }} refuses over 20% of attempts, or has banned several proxies. Run `fairlead sites`."
+          description: For remedies, see docs/proxies/site-limits.md#when-a-site-refuses-requests in Fairlead's manual.
       - alert: FairleadProviderDown
         # Each worker exports the last check that it ran, so only the newest one counts.
         expr: >-

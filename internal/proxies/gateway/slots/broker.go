@@ -20,6 +20,7 @@ import (
 	"example.com/fairlead/internal/pkg/expiry"
 	"example.com/fairlead/internal/pkg/recent"
 	"example.com/fairlead/internal/proxies/pacing/shares"
+	"example.com/fairlead/internal/proxies/reservation"
 	"example.com/fairlead/internal/proxies/traffic"
 )
 
@@ -74,6 +75,8 @@ type Broker struct {
 	exitBy   time.Time
 	accounts map[string]*account
 	fleet    fleet
+	// rulesChanged is set by FollowRules.
+	rulesChanged func(map[string]reservation.Rules)
 	// feeds has an entry for each distinct set of namespaces among the accounts.
 	feeds    []*feed
 	sessions sessions
