@@ -15,6 +15,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 
@@ -174,6 +175,50 @@ func TestPythonCrawlerOfTheManualSurvivesLostResponses(t *testing.T) {
 
 	if grants.Load() != 3 || w.active() != 0 {
 		t.Errorf("%d lease requests, and %d leases remain; want 3 and 0", grants.Load(), w.active())
+	}
+}
+
+func TestPythonCrawlerOfTheManualSurvivesRepeated429s(t *testing.T) {
+	t.Parallel()
+
+	var requests, grants atomic.Int32
+
+	site := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		if requests.Add(1) <= 2 {
+			w.Header().Set("Retry-After", "90")
+			w.WriteHeader(http.StatusTooManyRequests)
+		}
+
+		_, _ = io.WriteString(w, "page")
+	}))
+	t.Cleanup(site.Close)
+
+	upstream := func(p *crawl.Proxy) {
+		address := netip.MustParseAddrPort(site.Listener.Addr().String())
+		p.Status.IP = address.Addr().String()
+		p.Status.Port = int32(address.Port())
+	}
+
+	w := newWorld(t, proxy("a", upstream), proxy("b", upstream), proxy("c", upstream))
+
+	// The API responds with 429 too, while the site is at a configured limit.
+	api := httptest.NewServer(http.HandlerFunc(func(out http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == "/v1/leases" && grants.Add(1) == 3 {
+			out.WriteHeader(http.StatusTooManyRequests)
+		} else {
+			w.handler.ServeHTTP(out, r)
+		}
+	}))
+	t.Cleanup(api.Close)
+
+	if printed, err := runPythonCrawler(t, api.URL, "http://shop.test/1"); printed != "http://shop.test/1 200 page\n" || err != nil {
+		t.Errorf("the crawler printed %q (%v), want the page", printed, err)
+	}
+
+	w.advance(time.Minute)
+
+	if cooling := w.cooling(t); cooling != 2 {
+		t.Errorf("%d proxies cool down after a minute, want 2, for the site's Retry-After", cooling)
 	}
 }
 
