@@ -138,10 +138,10 @@ func (r *run) updateSite(host string, change func(*traffic.SiteCounts)) {
 // the client's timeout, the gateway would have responded in time.
 func (f *failover) countTimeout() {
 	// The client left between the last check that found it and the next one. Most timeouts are whole seconds.
-	age := f.seen.Sub(f.arrived)
+	age := f.seen.Sub(f.facts.Arrived)
 	timeout := (age + min(time.Since(f.seen), pollSingle)/2 - 1).Round(time.Second)
 
-	if f.arrived.IsZero() || f.login.timeout > 0 || age < minClientTimeout || f.waited+f.waitedInVain < age/2 {
+	if f.facts.Arrived.IsZero() || f.login.timeout > 0 || age < minClientTimeout || f.waited+f.waitedInVain < age/2 {
 		return
 	}
 

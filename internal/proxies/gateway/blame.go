@@ -5,13 +5,15 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"os"
 	"time"
 
 	"example.com/fairlead/api/client"
+	"example.com/fairlead/internal/proxies/gateway/retry"
 	"example.com/fairlead/internal/proxies/gateway/slots"
 	"example.com/fairlead/internal/proxies/gateway/upstream"
-	"example.com/fairlead/internal/proxies/pacing"
 	"example.com/fairlead/internal/proxies/reservation"
+	"example.com/fairlead/internal/proxies/traffic"
 )
 
 // An attempt that gets no response may have failed through the fault of its proxy or of the target. The next attempts
@@ -32,84 +34,87 @@ type loginRejection struct {
 	err      error
 }
 
-// fail records an attempt that yielded no response from the target, and reports whether another proxy could
-// help. It reports the failure to the API only if the proxy itself is unreachable and is not rotating.
-func (f *failover) fail(ctx context.Context, a attempt, err error) (retry bool) {
-	if f.skipUnroutable(a, err) {
-		return ctx.Err() == nil
+// fail ends an attempt that has got no response from the target. It reports the failure to the API only if the proxy
+// itself is unreachable and is not rotating.
+func (x *exchange) fail(ctx context.Context, r *response, err error) {
+	if r.state.NoAnswer && x.handleClose(ctx, r) {
+		return
 	}
 
-	if f.awaitCapacity(ctx, a, err) || f.refetchLogin(ctx, a, err) {
-		return true
-	}
-	f.metrics.of(a.Slot).failures.Inc()
-	f.markTried(a, client.MovedUnhealthy)
-	// An invalid certificate may come from a proxy that intercepts TLS. If a second proxy gets one too, it is the
-	// target's. Later failures of other kinds do not replace that error, because it names its remedy.
-	_, invalid := errors.AsType[upstream.CertificateError](err)
+	r.result = traffic.Failed
 
-	_, invalidBefore := errors.AsType[upstream.CertificateError](f.err)
-	if !invalidBefore {
-		// The headers of a refusal name f.latest, and its body names the proxy of f.err.
-		f.latest = a
-		f.err = &proxyError{a.Proxy.Name, err}
+	if x.skipUnroutable(r, err) {
+		x.end(r, retry.Unroutable)
+		return
 	}
 
-	if invalid && invalidBefore || ctx.Err() != nil {
-		return false
+	result := failureOf(err)
+
+	switch {
+	case x.isVendorFull(r, err):
+		result = retry.VendorFull
+	case x.isLoginOutdated(r, err):
+		result = retry.OutdatedLogin
+	default:
+		x.metrics.of(r.Slot).failures.Inc()
 	}
 
-	if _, ok := errors.AsType[upstream.UnreachableError](err); ok && !a.Proxy.Rotating {
-		f.options.Log.InfoContext(ctx, "proxy is unreachable", "proxy", a.Proxy.Name, "error", err)
-		f.report(ctx, a.Slot, client.Report{Result: client.Unreachable})
-	} else {
-		f.suspects = append(f.suspects, a.Slot)
-	}
+	x.recordError(r, err)
+	x.end(r, result)
 
-	return true
+	if result == retry.Unreachable && !r.Proxy.Rotating && ctx.Err() == nil {
+		x.options.Log.InfoContext(ctx, "proxy is unreachable", "proxy", r.Proxy.Name, "error", err)
+		x.report(ctx, r.Slot, client.Report{Result: client.Unreachable})
+	}
 }
 
-// awaitCapacity reports whether err is a vendor's 429 to a CONNECT, and the request can wait for one of the connections
+func failureOf(err error) retry.Result {
+	_, unreachable := errors.AsType[upstream.UnreachableError](err)
+	_, badCertificate := errors.AsType[upstream.CertificateError](err)
+
+	switch {
+	case unreachable:
+		return retry.Unreachable
+	case badCertificate:
+		return retry.BadCertificate
+	case errors.Is(err, os.ErrDeadlineExceeded):
+		return retry.TimedOut
+	case gotNoReply(err):
+		return retry.Dropped
+	default:
+		return retry.Failed
+	}
+}
+
+// recordError makes the failure of r the one to report. An invalid certificate is not replaced, because that error names
+// its remedy.
+func (f *failover) recordError(r *response, err error) {
+	if _, invalid := errors.AsType[upstream.CertificateError](f.err); !invalid {
+		f.latest = r.attempt
+		f.err = &proxyError{r.Proxy.Name, err}
+	}
+}
+
+// isVendorFull reports whether err is a vendor's 429 to a CONNECT, and the request can wait for one of the connections
 // that the vendor allows.
-func (f *failover) awaitCapacity(ctx context.Context, a attempt, err error) bool {
+func (f *failover) isVendorFull(r *response, err error) bool {
 	refused, ok := errors.AsType[*upstream.RefusedError](err)
-	if !ok || refused.Head.Status != http.StatusTooManyRequests || f.control || time.Since(f.arrived) >= f.maxWait() {
+	if !ok || refused.Head.Status != http.StatusTooManyRequests || f.facts.Control || time.Since(f.facts.Arrived) >= f.maxWait() {
 		return false
 	}
 
-	r := f.slotRequest()
-	r.Exclude = f.tried
+	request := f.slotRequest()
+	request.Exclude, _ = f.attempts.Excluded(&f.facts)
 
-	f.pool.CloseIdle(a.Proxy.UID)
+	f.pool.CloseIdle(r.Proxy.UID)
 
-	if !f.slots.Saturated(r, a.Slot) {
-		return false
-	}
-
-	f.attempts--
-	f.repeats++
-	f.latest = a
-	f.err = &proxyError{a.Proxy.Name, err}
-
-	// The vendor may limit the rate of new connections instead.
-	waits := f.sleep(ctx, pacing.Backoff(time.Since(f.arrived))/4)
-	f.waited = time.Since(f.arrived)
-	f.saturated = f.waited
-
-	return waits
+	return f.slots.Saturated(request, r.Slot)
 }
 
-// refetchLogin reports whether the proxy has rejected a login that may have changed since its lease. The attempt then does
-// not count, and the proxy may be tried once more, with a new lease that has another login.
-func (f *failover) refetchLogin(ctx context.Context, a attempt, err error) bool {
-	if !errors.Is(err, upstream.ErrLogin) {
-		return false
-	}
-
-	mayBeOutdated := f.slots.RejectLogin(a.Slot)
-	_, refetched := f.rejections[a.Proxy.UID]
-
-	if !mayBeOutdated || refetched || f.repeats >= maxRepeats || ctx.Err() != nil {
+// isLoginOutdated reports whether the proxy has rejected a login that may have changed since its lease. The proxy may then
+// be tried once more, with a new lease that has another login.
+func (f *failover) isLoginOutdated(r *response, err error) bool {
+	if !errors.Is(err, upstream.ErrLogin) || !f.slots.RejectLogin(r.Slot) || !f.attempts.MayRefetchLogin(r.Proxy.UID) {
 		return false
 	}
 
@@ -117,28 +122,26 @@ func (f *failover) refetchLogin(ctx context.Context, a attempt, err error) bool 
 		f.rejections = map[string]loginRejection{}
 	}
 
-	f.rejections[a.Proxy.UID] = loginRejection{a.Endpoint, err}
-	f.attempts--
-	f.repeats++
-	f.latest = a
-	f.err = &proxyError{a.Proxy.Name, err}
+	f.rejections[r.Proxy.UID] = loginRejection{r.Endpoint, err}
 
 	return true
 }
 
-// failIfSameLogin reports whether the new lease of a has the login that its proxy has just rejected. That rejection then
+// failIfSameLogin reports whether the new lease of r has the login that its proxy has just rejected. That rejection then
 // counts, and the request is not sent, because the 407 may have been the site's own.
-func (x *exchange) failIfSameLogin(ctx context.Context, a attempt) bool {
-	rejection := x.rejections[a.Proxy.UID]
-	if rejection.endpoint != a.Endpoint {
+func (x *exchange) failIfSameLogin(r *response) bool {
+	rejection := x.rejections[r.Proxy.UID]
+	if rejection.endpoint != r.Endpoint {
 		return false
 	}
 
 	// A rotating proxy may be tried again, for another exit.
-	x.rejections[a.Proxy.UID] = loginRejection{}
-	x.needsAttempt = x.fail(ctx, a, rejection.err)
-	x.slots.Put(a.Slot, slots.Result{})
-	x.pacing.cancel(ctx, a.turn)
+	delete(x.rejections, r.Proxy.UID)
+
+	x.slots.RejectLogin(r.Slot)
+	x.metrics.of(r.Slot).failures.Inc()
+	x.recordError(r, rejection.err)
+	x.end(r, retry.SameLogin)
 
 	return true
 }
@@ -156,43 +159,45 @@ func (f *failover) finalError(err error) error {
 	return fmt.Errorf("%w; no other attempt: %s", f.err, err.Error())
 }
 
-// recordSuccess records that an attempt reached the target, which shows that the earlier failures were not the
-// target's fault. The proxies in f.suspects become a last resort for this host, and f.refusedExit is
-// reported as banned. If a session's request succeeded on a proxy other than its own, the session moves there.
-func (f *failover) recordSuccess(ctx context.Context, a attempt) {
-	f.slots.Blame(f.suspects, f.target.host, a.Slot)
+// recordSuccess ends an attempt whose response the client gets. That shows that the earlier failures were not the
+// target's fault, so their proxies become a last resort for this host. If a session's request succeeded on an address
+// other than its own, the session moves there.
+func (x *exchange) recordSuccess(ctx context.Context, r *response) {
+	x.end(r, retry.Served)
 
-	for _, c := range f.cooldowns {
-		if c.slot.Proxy.UID != a.Proxy.UID {
-			f.startCooldown(ctx, c)
+	blame := x.attempts.Blame(&x.facts)
+	x.slots.Blame(blame.Suspects, x.target.host, r.Slot)
+
+	for _, c := range x.cooldowns {
+		if c.slot.Proxy.UID != r.Proxy.UID {
+			x.startCooldown(ctx, c)
 		}
 	}
 
-	if f.refusedExit != nil {
-		f.report(ctx, f.refusedExit, client.Report{Result: client.Banned})
+	// A server error does not show that another exit address is better.
+	if blame.RefusedExit != nil && r.head.Status < http.StatusInternalServerError {
+		x.report(ctx, blame.RefusedExit, client.Report{Result: client.Banned})
 	}
 
-	if a.detour {
-		f.slots.MoveSession(ctx, f.slotRequest(), a.Slot, f.cause == client.MovedCooldown)
+	if r.nextExit {
+		x.moved = r.cause
 	}
 
-	if a.detour || a.nextExit {
-		f.moved = f.cause
-	}
+	x.moveIfDetoured(ctx, &r.attempt, false)
 }
 
-// moveIfDetoured moves the session of a tunnel to the proxy of a, if that is not its own. If the client already has the
-// reply to its CONNECT, the session's next response reports the move.
+// moveIfDetoured moves the session to the proxy of a, if that is not its own. If the client already has the head of the
+// response, or the reply to its CONNECT, the session's next response reports the move.
 func (f *failover) moveIfDetoured(ctx context.Context, a *attempt, replied bool) {
 	if !a.detour {
 		return
 	}
 	a.detour = false
-	f.moved = f.cause
-	f.slots.MoveSession(ctx, f.slotRequest(), a.Slot, f.cause == client.MovedCooldown)
+	f.moved = a.cause
+	f.slots.MoveSession(ctx, f.slotRequest(), a.Slot, a.cause == client.MovedCooldown)
 
 	if replied {
-		f.slots.AnnounceMove(f.slotRequest(), a.Slot, f.cause)
+		f.slots.AnnounceMove(f.slotRequest(), a.Slot, a.cause)
 	}
 }
 

@@ -5,8 +5,8 @@ import (
 	"context"
 	"errors"
 
-	"example.com/fairlead/api/client"
 	"example.com/fairlead/internal/proxies/gateway/http1"
+	"example.com/fairlead/internal/proxies/gateway/retry"
 	"example.com/fairlead/internal/proxies/traffic"
 )
 
@@ -27,7 +27,7 @@ func (p *peer) connect(ctx context.Context, t target) bool {
 		return false
 	}
 	t.header = string(appendFields(nil, &p.request, "Host"))
-	x := &exchange{failover: failover{peer: p, target: t, opaque: true}, needsAttempt: true}
+	x := p.newTunnel(t)
 	r, err := x.startTunnel(ctx)
 	if err != nil {
 		p.unread = p.conn.Buffered()
@@ -38,16 +38,23 @@ func (p *peer) connect(ctx context.Context, t target) bool {
 	return false
 }
 
+func (p *peer) newTunnel(t target) *exchange {
+	x := new(exchange)
+	x.reset(p, t)
+	x.facts.Opaque = true
+
+	return x
+}
+
 // startTunnel is like openTunnel for a new tunnel. If the target keeps hanging up on the proxy of its session, it
 // tries another. The session then moves only once the target has answered there.
 func (x *exchange) startTunnel(ctx context.Context) (*response, error) {
-	if x.login.session != "" {
-		if uid := x.slots.FailingProxy(x.slotRequest()); uid != "" {
-			x.tried = []string{uid}
-			x.cause = client.MovedUnhealthy
-			x.tentative = true
-		}
+	x.describe()
+
+	if x.facts.Session {
+		x.facts.Avoid = x.slots.FailingProxy(x.slotRequest())
 	}
+
 	return x.openTunnel(ctx)
 }
 
@@ -61,7 +68,7 @@ func (x *exchange) openTunnel(ctx context.Context) (*response, error) {
 		return nil, cmp.Or(err, context.Canceled)
 	}
 	x.endTurn(ctx, r)
-	if !x.tentative {
+	if x.facts.Avoid == "" {
 		x.moveIfDetoured(ctx, &r.attempt, x.body != nil)
 	}
 	x.final = nil
@@ -87,7 +94,10 @@ func (x *exchange) serveTunnel(ctx context.Context, r *response, reply []byte) {
 	}
 	if x.body != nil {
 		first := r
+		first.state.Result = retry.Running
+		x.update(first)
 		x.write(ctx, first)
+
 		var err error
 		r, err = x.openTunnel(ctx)
 		// Only the log and the statistics can name the outcome, because the client has its reply.

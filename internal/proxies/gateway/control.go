@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"example.com/fairlead/internal/proxies/gateway/http1"
+	"example.com/fairlead/internal/proxies/gateway/retry"
 	"example.com/fairlead/internal/proxies/pacing"
 )
 
@@ -92,14 +93,14 @@ func (x *exchange) isReplayable(r *response) bool {
 		return false
 	}
 
-	return x.isAnonymousRead() && !isCached(&r.head) && !isPrivate(&r.head)
+	return x.facts.AnonymousRead && !isCached(&r.head) && !isPrivate(&r.head)
 }
 
 // isAnonymousRead reports whether the request is a GET or HEAD without a query or credentials. Any other GET may advance
 // a cursor, or act for an account.
 func (x *exchange) isAnonymousRead() bool {
 	safe := x.held.Reads && x.request.Length == 0 && !x.upgrade && !strings.ContainsAny(x.target.path, "?;")
-	anonymous := x.held.Key == 0 && x.held.Cookie == 0 && !x.pinned && !x.target.hasUserInfo
+	anonymous := x.held.Key == 0 && x.held.Cookie == 0 && !x.facts.Pinned && !x.target.hasUserInfo
 
 	return safe && anonymous && !slices.ContainsFunc(x.request.Fields, mayHoldCredential)
 }
@@ -118,7 +119,7 @@ func isPrivate(h *http1.Head) bool {
 // usableControl returns the request to compare the client's with, or nil. An anonymous control says nothing about a
 // key. Nor does one from another directory about a directory that has been served, which may have its own limit.
 func (x *exchange) usableControl() *control {
-	if x.pinned || x.rules.NoReplay || x.held.Key != 0 {
+	if x.facts.Pinned || x.rules.NoReplay || x.held.Key != 0 {
 		return nil
 	}
 
@@ -139,15 +140,20 @@ func (x *exchange) usableControl() *control {
 	return nil
 }
 
-// sendControl sends c through the proxy that has refused r, and returns the verdict on the client's request.
-func (x *exchange) sendControl(ctx context.Context, c *control, r *response) pacing.Verdict {
+// sendControl sends r.control through the proxy that has refused r, and returns the verdict on the client's request.
+func (x *exchange) sendControl(ctx context.Context, r *response) pacing.Verdict {
 	// An exchange takes its request from the connection.
 	request := x.request
-	x.request = *c.request
+	x.request = *r.control.request
 
 	defer func() { x.request = request }()
 
-	test := &exchange{failover: failover{peer: x.peer, target: c.target, control: true, arrived: x.arrived, waited: time.Since(x.arrived)}, inquiry: x.inquiry}
+	test := new(exchange)
+	test.reset(x.peer, r.control.target)
+	test.facts.Control = true
+	test.facts.Arrived = x.facts.Arrived
+	test.waited = time.Since(x.facts.Arrived)
+	test.inquiry = x.inquiry
 	test.describe()
 	test.sections = x.sections // it tests the request's own lanes
 	test.held.FirstSent = x.held.FirstSent
@@ -167,9 +173,9 @@ func (x *exchange) sendControl(ctx context.Context, c *control, r *response) pac
 		return test.verdict
 	}
 
-	// A control has a single attempt.
-	test.attempts = maxAttempts
-	test.send(ctx, test.newResponse(a), true)
+	only := test.newResponse(a)
+	test.update(only)
+	test.send(ctx, only, true)
 	_ = test.run(ctx)
 
 	return test.verdict
@@ -183,6 +189,6 @@ func (x *exchange) endControl(ctx context.Context, r *response, o pacing.Outcome
 
 	o.Wait = x.credibleWait(o)
 	x.verdict = x.observe(ctx, r, pacing.Attempt{Outcome: o})
-	x.final = r
+	x.end(r, retry.Served)
 	r.body.Peek(maxSetAside, setAsideWait) // lets the connection be reused
 }

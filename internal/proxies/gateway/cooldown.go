@@ -25,7 +25,7 @@ type cooldown struct {
 func (x *exchange) reportAddress(ctx context.Context, r *response, o pacing.Outcome, concern pacing.Concern, earlyTrial bool) {
 	// A cooldown moves a session, whose next request would take its login to a second address. Only a lasting ban page is
 	// worth that.
-	keepsSession := x.tiedToAddress() && (concern != pacing.Ban || !o.Rule)
+	keepsSession := x.facts.TiedToAddress() && (concern != pacing.Ban || !o.Rule)
 	c := cooldown{slot: r.Slot, rule: r.rule}
 	general := x.held.Key == 0 && x.held.Cookie == 0 && endpointOf(x.target.path) == "/"
 
@@ -33,7 +33,7 @@ func (x *exchange) reportAddress(ctx context.Context, r *response, o pacing.Outc
 	case keepsSession || r.Proxy.Rotating || earlyTrial:
 		return
 	case concern == pacing.Ban, r.Trial && concern != pacing.Page && r.result == traffic.Banned:
-		general = r.Trial || x.control || x.tiedToAddress()
+		general = r.Trial || x.facts.Control || x.facts.TiedToAddress()
 	case o.Wait >= minReportedWait && concern == pacing.Limit:
 		// A wait that the client cannot sit out may concern only some pages. With every address closed, no trial could show that.
 		general = general && (x.rules.PauseSite || o.Wait <= x.maxWait())

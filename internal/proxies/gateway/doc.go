@@ -10,14 +10,15 @@
 //     token, selector and session. See peer.go, socks.go, login.go.
 //   - Dispatch: A CONNECT becomes an opaque tunnel, or is intercepted and then served as separate requests. See
 //     connect.go, intercept.go, forward.go.
-//   - Get a slot: failover.next gets one for each of up to four attempts, and excludes the proxies that were tried.
-//     See failover.go, slots/get.go.
-//   - Connect: One loop waits for the connections and responses of all attempts, and adds one if the latest is slow. A
-//     tunnel's request is its ClientHello. See forward.go, hedge.go, hello.go.
+//   - Decide: retry.Next returns each step from the request and its attempts so far, and run carries it out. See retry,
+//     run.go.
+//   - Get a slot: An attempt gets one on a proxy that the step allows. See failover.go, slots/get.go.
+//   - Connect: One loop waits for the connections and responses of all attempts, and reports one that is overdue. A
+//     tunnel's request is its ClientHello. See await.go, hedge.go, hello.go.
 //   - Send: The request uses a pooled or new connection. http1 replaces net/http, which would reorder and respell
 //     headers. See send.go, upstream, http1.
-//   - Judge: The response is passed on, or is reported as a ban or rate limit and retried. See judge.go, bans.go,
-//     redirects.go, refused.go.
+//   - Judge: Each attempt ends in a retry.Result, such as served, refused or dropped. See judge.go, bans.go,
+//     redirects.go, refused.go, blame.go.
 //   - Finish: The body streams to the client, the bytes are counted, and the slot returns to the broker with the
 //     request's result. See respond.go, record.go, slots/result.go.
 //   - Relay: In an opaque tunnel, requests are recognized from TLS records, and each waits for its turn. See relay.go,
@@ -25,8 +26,8 @@
 //
 // # Refusals
 //
-// One controller answers every refusal. turn.go gets an attempt's turn and slot, and refused.go carries out the
-// verdict. A request in plain mode bypasses it; see plain.go.
+// One controller answers every refusal. turn.go gets an attempt's turn and slot, and refused.go records the
+// verdict for retry.Next. A request in plain mode bypasses it; see plain.go.
 //
 // These groups of files in internal/proxies/pacing decide:
 //
@@ -54,7 +55,7 @@
 // Connecting, an intercepted TLS handshake and a tunnel's first byte get 3 s before a parallel attempt starts
 // (hedge.go), and each attempt to connect gets 20 s. A repeatable request without a response gets further attempts
 // after 3, 9 and 21 s. For a slow site, the 3 s grow to twice its slowest response of the last 10 minutes, up to 15 s.
-// That requires mayDuplicate. Any other request stays on its proxy, which new requests then avoid (slots/hung.go).
+// That requires MayDuplicate. Any other request stays on its proxy, which new requests then avoid (slots/hung.go).
 // An error response does not end the request while another attempt is running.
 //
 // A tunnel stays on its proxy, so the choice matters more. If a proxy needs 250 ms and three typical requests' time
@@ -78,8 +79,7 @@
 //     could then not release.
 //   - The broker's copy of the fleet is only a hint for ordering slots; the engine decides. A new reason to withhold a
 //     proxy must also enter the feed, or the gateway continues to reuse its slots there.
-//   - Send a request again only if repeatable allows it, through another proxy only if movable does, and while the
-//     site may be working on it only if mayDuplicate does.
-//   - Report a proxy only with evidence. failover collects suspects, and blames them once another proxy has served the
-//     same request.
+//   - Decide whether and where a request is sent again only in package retry. Record a new fact in retry.Request or
+//     retry.Attempt.
+//   - Report a proxy only with evidence. Attempts.Blame names the suspects once another proxy has served the same request.
 package gateway

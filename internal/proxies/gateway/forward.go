@@ -11,24 +11,15 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
-	"time"
 
-	"example.com/fairlead/api/client"
 	"example.com/fairlead/internal/proxies/gateway/http1"
+	"example.com/fairlead/internal/proxies/gateway/retry"
 	"example.com/fairlead/internal/proxies/gateway/slots"
 	"example.com/fairlead/internal/proxies/pacing"
-	"example.com/fairlead/internal/proxies/traffic"
 )
 
-const (
-	// maxReplay is the largest request body that is buffered for further attempts.
-	maxReplay = 64 << 10
-	// pollSingle and pollHedged limit one wait for an attempt's response. Between waits, the gateway checks
-	// whether the client has disconnected. pollSingle applies if one attempt is pending. pollHedged applies if
-	// several are, because the gateway then waits for each in turn.
-	pollSingle = time.Second
-	pollHedged = 25 * time.Millisecond
-)
+// maxReplay is the largest request body that is buffered for further attempts.
+const maxReplay = 64 << 10
 
 // idempotent lists the methods that RFC 9110 allows a client to repeat.
 var idempotent = []string{http.MethodGet, http.MethodHead, http.MethodOptions, http.MethodTrace, http.MethodPut, http.MethodDelete}
@@ -43,11 +34,7 @@ func (e responseError) Unwrap() error { return e.error }
 // exchange is one HTTP request or the opening of a tunnel, with all attempts to obtain its response.
 type exchange struct {
 	failover
-	// tentative is true for a tunnel that avoids its session's proxy; see startTunnel.
-	tentative   bool
 	hedgedEarly bool
-	// keptBack is true if the site has answered one attempt with an error, while another is still running.
-	keptBack bool
 	// afterRedirect is true if the page matched a ban rule, but was the target of a redirect.
 	afterRedirect bool
 	// body is the buffered request body. A body that is chunked or larger than maxReplay is not buffered. It is
@@ -55,8 +42,6 @@ type exchange struct {
 	body    []byte
 	stream  *http1.Body
 	upgrade bool
-	// pinned is true if the upstream connection is authenticated, and so may serve only this client connection.
-	pinned bool
 	// upload receives the result of the goroutine that sends a streamed body. It is nil unless an upload is
 	// pending.
 	upload chan error
@@ -68,20 +53,54 @@ type exchange struct {
 	// inquiry is the evidence about the request's refusals, and verdict the latest one's, or the result of a control.
 	inquiry pacing.Inquiry
 	verdict pacing.Verdict
-	// poolsLeft counts the pools that were refused the page. After lastTry, any refusal goes to the client.
-	poolsLeft int
-	lastTry   bool
+	// gaveUp is true once the gateway has decided that the client gets the site's refusal.
+	gaveUp bool
+	// noSlot is the reason that the latest attempt got no proxy, if so.
+	noSlot error
 
-	// needsAttempt is true if another attempt should start.
-	needsAttempt bool
 	// pending holds the attempts that await a connection or a response, oldest first.
 	pending []*response
 	// final is the response to send to the client. fallback is an earlier error response, such as a 429, which is
 	// sent instead if no retry succeeds.
 	final, fallback *response
-	// first and firstPending save the allocations of the only attempt that most requests need.
+	// These save the allocations of the only attempt that most requests need.
 	first        response
+	firstAttempt [1]retry.Attempt
 	firstPending [1]*response
+}
+
+// reset prepares x for a request of p.
+func (x *exchange) reset(p *peer, t target) {
+	*x = exchange{}
+	x.peer = p
+	x.target = t
+	x.pending = x.firstPending[:0]
+	x.attempts = x.firstAttempt[:0]
+}
+
+// describe records the facts about the client's request that decide its retries and its turns.
+func (x *exchange) describe() {
+	f := &x.facts
+	f.Plain = x.inPlainMode()
+	f.Session = x.login.session != ""
+	f.Credentials = f.Session && slices.ContainsFunc(x.request.Fields, isCredential)
+
+	if f.Opaque {
+		return
+	}
+
+	x.describeToPacer()
+
+	f.Idempotent = slices.Contains(idempotent, x.request.Method)
+	f.AnonymousRead = x.isAnonymousRead()
+	f.Replay = x.rules.Replay
+	f.NoReplay = x.rules.NoReplay
+	f.AtOnce = x.options.HedgeAfter
+
+	// The site's requests are known to have effects, so only an immediate failure counts, as of a stale connection.
+	if f.NoReplay {
+		f.AtOnce /= earlyHedge
+	}
 }
 
 // forward serves a request other than CONNECT, and reports whether the connection can carry another.
@@ -90,20 +109,22 @@ func (p *peer) forward(ctx context.Context, t target) bool {
 
 	x, _ := exchanges.Get().(*exchange)
 	defer exchanges.Put(x)
-	*x = exchange{failover: failover{peer: p, target: t}, needsAttempt: true}
-	x.pending = x.firstPending[:0]
+
+	x.reset(p, t)
 	x.upgrade = p.wantsUpgrade()
 	x.findPin()
 	x.describe()
 	defer x.cleanUp(ctx)
+
 	err := x.readBody(ctx)
 	if err == nil {
 		err = x.run(ctx)
 	}
+
 	x.dropPending(ctx)
 
 	if x.final == nil {
-		x.recordEnd(ctx, errors.Is(err, context.Canceled) || x.held.Refusals > 0 && !x.lastTry && x.Gone())
+		x.recordEnd(ctx, errors.Is(err, context.Canceled) || x.held.Refusals > 0 && !x.gaveUp && x.Gone())
 	}
 
 	if x.final == nil && !errors.Is(err, context.Canceled) {
@@ -148,6 +169,7 @@ func (x *exchange) readBody(ctx context.Context) error {
 	body := x.conn.Body(&x.request)
 	if x.request.Length == http1.Chunked || x.request.Length > maxReplay {
 		x.stream = &body
+		x.facts.Streamed = true
 		return bodyError(body.CheckBuffered())
 	}
 	x.body = make([]byte, x.request.Length)
@@ -165,210 +187,4 @@ func bodyError(err error) error {
 		return errIdle
 	}
 	return context.Canceled
-}
-
-// repeatable reports whether the request may be sent again after the target may have received it.
-func (x *exchange) repeatable() bool {
-	return x.stream == nil && slices.Contains(idempotent, x.request.Method)
-}
-
-// run makes attempts until x.final is set, or else returns the error to report.
-func (x *exchange) run(ctx context.Context) error {
-	var noSlot error
-	for x.final == nil {
-		if x.needsAttempt && x.attempts < maxAttempts {
-			x.needsAttempt, noSlot = false, nil
-
-			switch a, err := x.next(ctx, len(x.pending) > 0); {
-			case err != nil:
-				noSlot = err
-			case x.failIfSameLogin(ctx, a):
-			case x.leavesAddress(ctx, a):
-				noSlot = limitedBySite(x.target.host, 0)
-			default:
-				x.send(ctx, x.newResponse(a), true)
-			}
-
-			continue
-		}
-		if len(x.pending) == 0 {
-			return x.finalError(noSlot)
-		}
-		if err := x.await(ctx); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-func (x *exchange) newResponse(a attempt) *response {
-	if x.attempts+x.repeats > 1 {
-		return &response{attempt: a}
-	}
-	x.first.attempt = a
-	return &x.first
-}
-
-// await returns nil once an attempt has connected, has a response or has failed, or it is time to hedge. It returns an error
-// if the request is canceled or exceeds the idle timeout.
-func (x *exchange) await(ctx context.Context) error {
-	poll := pollSingle
-	if len(x.pending) > 1 {
-		poll = pollHedged
-	} else if x.mayHedgeEarly() {
-		poll = x.options.HedgeAfter / earlyHedge
-	}
-	for started := time.Now(); !x.poll(ctx, poll); {
-		switch waited := time.Since(started); {
-		case ctx.Err() != nil || !x.uploading() && x.Gone():
-			x.suspectHung()
-			return context.Canceled
-		case x.silence() > x.options.IdleTimeout:
-			for _, hung := range x.pending {
-				hung.result = traffic.Failed
-			}
-			x.suspectHung()
-			return errIdle
-		case x.mustHedge(waited):
-			x.hedgedEarly = x.hedgedEarly || x.isEarlyHedge(waited)
-			x.markTried(x.pending[len(x.pending)-1].attempt, client.MovedUnhealthy)
-			x.needsAttempt = true
-			return nil
-		case x.seemsHung():
-			x.slots.SuspectHung(x.pending[0].Slot)
-		}
-	}
-	return nil
-}
-
-// silence returns the time since the request was sent or its upload advanced. It is 0 until then.
-func (x *exchange) silence() time.Duration {
-	if at := x.lastProgress.Load(); at != 0 {
-		return time.Since(time.Unix(0, at))
-	}
-	return 0
-}
-
-// suspectHung steers later requests away from the proxy of a request that ends while it seems hung.
-func (x *exchange) suspectHung() {
-	if x.seemsHung() {
-		x.pending[0].outcome.Failed = true
-	}
-}
-
-// poll waits up to timeout for each pending attempt in turn. It handles the first one that has advanced, and reports
-// whether there was one.
-func (x *exchange) poll(ctx context.Context, timeout time.Duration) bool {
-	return slices.ContainsFunc(x.pending, func(r *response) bool {
-		if r.dialed != nil {
-			return x.pollDial(ctx, r, timeout)
-		}
-		return x.pollResponse(ctx, r, timeout)
-	})
-}
-
-func (x *exchange) pollResponse(ctx context.Context, r *response, timeout time.Duration) bool {
-	arrived, err := x.receive(r, timeout)
-	if !arrived && err == nil {
-		return false
-	}
-	x.removePending(r)
-	if err != nil {
-		x.connectionFailed(ctx, r, err)
-		return true
-	}
-	for _, other := range x.pending {
-		x.suspectIfOvertaken(other, r)
-	}
-	if x.opaque {
-		x.final = r
-		return true
-	}
-	x.recordLatency(time.Since(r.started))
-	x.judge(ctx, r)
-	return true
-}
-
-func (x *exchange) removePending(r *response) {
-	x.pending = slices.DeleteFunc(x.pending, func(other *response) bool { return other == r })
-}
-
-func (x *exchange) suspectIfOvertaken(r, winner *response) {
-	// After an early hedge, the proxy has only been slow.
-	if r.started.Before(winner.started) && (!x.opaque || time.Since(r.started) > x.options.HedgeAfter) {
-		x.suspects, r.result = append(x.suspects, r.Slot), traffic.Failed
-	}
-}
-
-// connectionFailed handles a connection that failed after the request may have been sent.
-func (x *exchange) connectionFailed(ctx context.Context, r *response, err error) {
-	x.closeUpstream(r)
-	switch bad := x.badBody.Load(); {
-	case bad != nil: // the client's fault, not the proxy's
-		x.err = bodyError(*bad)
-	case x.mayStillRun(r):
-		x.failRequest(ctx, r, responseError{err})
-		r.outcome.Failed = true
-	case r.reused && x.repeatable(): // the other side closed an idle pooled connection; retry without blaming the proxy
-		x.send(ctx, r, false)
-		return
-	case !errors.Is(err, http1.ErrMalformed) && !errors.Is(err, http1.ErrTooLarge) && x.handleClose(ctx, r):
-		return
-	default:
-		x.needsAttempt = x.failRequest(ctx, r, responseError{err}) && x.movable()
-		r.outcome.Failed = !x.movable() && !r.reused
-		if x.opaque {
-			x.retryOwnProxy(r, err)
-		}
-	}
-	x.finish(ctx, r)
-}
-
-// failRequest records that attempt r got no response from the target, and reports whether another proxy could
-// help.
-func (x *exchange) failRequest(ctx context.Context, r *response, err error) (retry bool) {
-	r.result = traffic.Failed
-	return x.fail(ctx, r.attempt, err)
-}
-
-// finish frees the connection of r and its slot (the lease on the proxy). It does nothing if r is nil.
-func (x *exchange) finish(ctx context.Context, r *response) {
-	if r == nil || r.finished {
-		return
-	}
-	r.finished = true
-	if r.dialed != nil {
-		r.cancelDial()
-		<-r.dialed //nolint:errcheck // the dial was just canceled
-	}
-	if r.conn != nil && r.poolable && r.body.Complete() && !r.head.Close && x.uploaded() {
-		x.pool.Put(r.conn)
-		r.conn = nil
-	}
-	x.closeUpstream(r)
-	r.outcome.Host = x.target.host
-	x.slots.Put(r.Slot, r.outcome)
-	x.endTurn(ctx, r)
-	x.recordRequest(r)
-}
-
-func (x *exchange) closeUpstream(r *response) {
-	if r.conn != nil {
-		x.pool.Discard(r.conn)
-		r.conn = nil
-	}
-}
-
-func (x *exchange) dropPending(ctx context.Context) {
-	for _, r := range x.pending {
-		x.finish(ctx, r)
-	}
-	x.pending = nil
-}
-
-func (x *exchange) cleanUp(ctx context.Context) {
-	x.dropPending(ctx)
-	x.finish(ctx, x.fallback)
-	x.finish(ctx, x.final)
-	x.stopUpload()
 }

@@ -1,13 +1,13 @@
 package gateway
 
 import (
-	"context"
 	"net/http"
 	"slices"
 	"sync"
 	"time"
 
 	"example.com/fairlead/internal/pkg/recent"
+	"example.com/fairlead/internal/proxies/gateway/retry"
 	"example.com/fairlead/internal/proxies/pacing"
 )
 
@@ -30,16 +30,16 @@ const (
 // harmless, so even a request that may be sent only once hedges until it has a connection.
 func (x *exchange) mustHedge(waited time.Duration) bool {
 	switch latest := len(x.pending) - 1; {
-	case x.attempts >= maxAttempts, x.keptBack:
+	case x.facts.Control, !x.attempts.MayHedge():
 		return false
 	case x.isEarlyHedge(waited):
 		typical := x.slots.TypicalDuration(x.pending[0].Slot, x.target.host)
 
 		return typical > 0 && !x.pacing.isLimiting(x.target.host, true) && waited > slowConnect*typical
-	case x.opaque || x.pending[latest].dialed != nil:
+	case x.facts.Opaque || x.pending[latest].dialed != nil:
 		return waited > x.options.HedgeAfter
 	default:
-		return x.mayDuplicate() && waited > x.overdueAfter()<<latest
+		return x.facts.MayDuplicate() && waited > x.overdueAfter()<<latest
 	}
 }
 
@@ -48,39 +48,12 @@ func (x *exchange) isEarlyHedge(waited time.Duration) bool {
 	return x.mayHedgeEarly() && waited < x.options.HedgeAfter
 }
 
-// mayDuplicate reports whether a second proxy may get the request while the site may be working on it. An export with a
-// cursor would lose a page, because each copy of the request advances the cursor.
-func (x *exchange) mayDuplicate() bool {
-	switch {
-	case x.opaque: // the request is at most a ClientHello without early data; see awaitHello
-		return true
-	case x.inPlainMode(), x.rules.NoReplay, !x.movable():
-		return false
-	default:
-		return x.rules.Replay || x.isAnonymousRead()
-	}
-}
-
-// mayStillRun reports whether another attempt would duplicate r, which its proxy has given up on, although that is not
-// allowed. A proxy that fails at once has probably not forwarded the request. One that fails later has probably timed
-// out, while the site is still working.
-func (x *exchange) mayStillRun(r *response) bool {
-	atOnce := x.options.HedgeAfter
-
-	// The site's requests are known to have effects, so only an immediate failure counts, as of a stale connection.
-	if x.rules.NoReplay {
-		atOnce /= earlyHedge
-	}
-
-	return time.Since(r.written) > atOnce && !x.mayDuplicate()
-}
-
 // seemsHung reports whether the request is overdue, and no other proxy may be given it.
-func (x *exchange) seemsHung() bool { return x.silence() > x.overdueAfter() && !x.mayDuplicate() }
+func (x *exchange) seemsHung() bool { return x.silence() > x.overdueAfter() && !x.facts.MayDuplicate() }
 
 // mayHedgeEarly reports whether a tunnel's first attempt is connecting, and any other proxy would do as well.
 func (x *exchange) mayHedgeEarly() bool {
-	return x.opaque && x.attempts == 1 && x.pending[0].dialed != nil && x.login.session == "" &&
+	return x.facts.Opaque && x.attempts.Counted() == 1 && x.pending[0].dialed != nil && x.login.session == "" &&
 		len(x.login.selection.Pools) == 0 && !x.pending[0].Proxy.Rotating && !x.hedgedEarly
 }
 
@@ -91,20 +64,15 @@ func (x *exchange) mustKeepBack(r *response, o pacing.Outcome) bool {
 	return isError && slices.ContainsFunc(x.pending, func(other *response) bool { return other.dialed == nil })
 }
 
-// keepBack sets an error response aside while another attempt is running. The error may be due to that attempt, as when a
-// link works only once, so the client gets it only if no other response arrives.
-func (x *exchange) keepBack(ctx context.Context, r *response, o pacing.Outcome) {
-	// Only a refusal may be cured by a further address.
-	x.keptBack = !o.Refused()
+// keepBack ends an attempt with an error response while another attempt is running. The error may be due to that attempt,
+// as when a link works only once, so the client gets it only if no other response arrives.
+func (x *exchange) keepBack(r *response, o pacing.Outcome) {
+	r.deliverable = true
+	r.state.Refusal.Outcome = o
+	x.end(r, retry.KeptBack)
 
 	// The other proxy may hang, so later requests avoid it meanwhile.
-	x.slots.Blame(x.suspects, x.target.host, r.Slot)
-	x.suspects = nil
-
-	// The slot is needed for other requests, unless the response is too large to buffer.
-	x.finish(ctx, x.fallback)
-	x.fallback = r
-	x.setAside(ctx, r)
+	x.slots.Blame(x.attempts.Blame(&x.facts).Suspects, x.target.host, r.Slot)
 }
 
 // slowHosts remembers the hosts that took long to respond. It is safe for concurrent use.

@@ -54,8 +54,8 @@ type sender struct {
 // clientKey tells apart the programs that share a token.
 type clientKey struct{ token, run, address, agent string }
 
-// describe sets f.sections and f.held from the request.
-func (f *failover) describe() {
+// describeToPacer sets f.sections and f.held from the request.
+func (f *failover) describeToPacer() {
 	f.sections = sectionsOf(&f.request, f.target.path)
 	f.held = pacing.ClientRequest{
 		Key: f.sections[pacing.SectionKey], Cookie: f.sections[pacing.SectionCookie], Page: crc32.ChecksumIEEE([]byte(f.target.path)),
@@ -119,7 +119,7 @@ func (x *exchange) recordServed(r *response) {
 	now := r.started.Add(r.latency)
 	s.Served(&x.held, r.head.Get("Set-Cookie") != "", r.latency, now)
 
-	if !x.control {
+	if !x.facts.Control {
 		x.recordControl(r, now)
 	}
 }
@@ -164,7 +164,7 @@ func (x *exchange) recordEnd(ctx context.Context, canceled bool) {
 		x.lockSite().HungUp(time.Now())
 		x.site.mu.Unlock()
 
-		x.lockClient().HungUp(x.seen.Sub(x.arrived), x.crawl != nil, time.Now())
+		x.lockClient().HungUp(x.seen.Sub(x.facts.Arrived), x.crawl != nil, time.Now())
 		x.holding.mu.Unlock()
 		x.holding.hungUp.Store(true)
 		x.countTimeout()
@@ -192,9 +192,9 @@ func (f *failover) holdLeft() time.Duration {
 	defer s.mu.Unlock()
 
 	if f.held.Refusals == 0 {
-		s.Arrived(&f.held, f.arrived)
+		s.Arrived(&f.held, f.facts.Arrived)
 
-		return min(s.FirstAttemptBy(maxWait)-time.Since(f.arrived), s.UntilTrial(&f.held, maxWait, f.arrived, time.Now()))
+		return min(s.FirstAttemptBy(maxWait)-time.Since(f.facts.Arrived), s.UntilTrial(&f.held, maxWait, f.facts.Arrived, time.Now()))
 	}
 
 	return s.Decide(&f.held, time.Now()).For - time.Since(f.held.FirstSent)
@@ -207,7 +207,7 @@ func (f *failover) needsOwnAnswer(due, maxWait time.Duration, tooLate bool) bool
 	defer s.mu.Unlock()
 
 	spentKey := f.held.Key != 0 && due > f.options.TurnWait
-	f.testsWait = due > maxWait && s.TakeTrial(&f.held, maxWait, f.arrived, time.Now())
+	f.testsWait = due > maxWait && s.TakeTrial(&f.held, maxWait, f.facts.Arrived, time.Now())
 
 	return f.testsWait || s.AwaitsRenewal(&f.held) || tooLate && (spentKey || s.IsUntested(&f.held, time.Now()))
 }
@@ -245,5 +245,5 @@ func (f *failover) learnedTimeout() time.Duration {
 
 	defer f.holding.mu.Unlock()
 
-	return f.lockClient().Timeout(f.arrived, time.Now())
+	return f.lockClient().Timeout(f.facts.Arrived, time.Now())
 }

@@ -10,6 +10,7 @@ import (
 
 	"example.com/fairlead/api/client"
 	"example.com/fairlead/internal/proxies/gateway/http1"
+	"example.com/fairlead/internal/proxies/gateway/retry"
 	"example.com/fairlead/internal/proxies/gateway/upstream"
 	"example.com/fairlead/internal/proxies/tunnel"
 )
@@ -30,7 +31,7 @@ var (
 	proxyStatuses = []int{http.StatusPaymentRequired, http.StatusForbidden, http.StatusBadGateway, http.StatusServiceUnavailable, http.StatusGatewayTimeout}
 )
 
-// judge decides whether to pass a response on to the client or to retry the request.
+// judge ends an attempt that has a response.
 func (x *exchange) judge(ctx context.Context, r *response) {
 	status := r.head.Status
 	r.latency = time.Since(r.started)
@@ -54,13 +55,15 @@ func (x *exchange) judge(ctx context.Context, r *response) {
 		x.handleProxyError(ctx, r)
 	case x.inPlainMode():
 		x.deliverPlain(ctx, r)
-	case x.control:
+	case x.facts.Control:
 		x.endControl(ctx, r, o)
-	case knownBanPage: // every visitor gets it
-		x.storeFallback(ctx, r)
+	case knownBanPage:
+		r.deliverable = true
+		x.end(r, retry.KnownBanPage)
 	case x.mustKeepBack(r, o):
-		x.keepBack(ctx, r, o)
+		x.keepBack(r, o)
 	case o.Refused():
+		r.deliverable = true
 		x.handleRefusal(ctx, r, o)
 	default:
 		r.served = o
@@ -71,17 +74,14 @@ func (x *exchange) judge(ctx context.Context, r *response) {
 // handleProxyError handles a response that the proxy has made itself.
 func (x *exchange) handleProxyError(ctx context.Context, r *response) {
 	gaveUp := r.head.Status >= http.StatusBadGateway
-	err := fmt.Errorf("HTTP %d", r.head.Status)
 
-	switch {
-	case gaveUp && x.mayStillRun(r) && !tunnel.VendorNotSent(&r.head):
-		x.failRequest(ctx, r, err)
-		x.storeFallback(ctx, r)
-	case gaveUp && x.handleClose(ctx, r):
-	default:
-		x.needsAttempt = x.failRequest(ctx, r, err) && x.movable()
-		x.storeFallback(ctx, r)
+	if gaveUp && !tunnel.VendorNotSent(&r.head) {
+		r.state.Ran = time.Since(r.written)
 	}
+
+	r.state.NoAnswer = gaveUp && !x.facts.WouldDuplicate(r.state.Ran)
+	r.deliverable = true
+	x.fail(ctx, r, fmt.Errorf("HTTP %d", r.head.Status))
 }
 
 // handleProxyLogin handles a 407 that is not the target's own response inside a tunnel, and reports whether r is
@@ -90,49 +90,23 @@ func (x *exchange) handleProxyLogin(ctx context.Context, r *response) bool {
 	if r.head.Status != http.StatusProxyAuthRequired || x.intercepted != nil && r.tunneled {
 		return false
 	}
-	unsent := !r.tunneled && x.stream == nil
-	err := fmt.Errorf("%w%s", upstream.ErrLogin, tunnel.ExplainVendorError(r.head.Status, &r.head))
-	x.needsAttempt = x.failRequest(ctx, r, err) && (unsent || x.movable())
-	x.finish(ctx, r)
+
+	if !r.tunneled {
+		r.state.Progress = retry.NotForwarded
+	}
+
+	x.fail(ctx, r, fmt.Errorf("%w%s", upstream.ErrLogin, tunnel.ExplainVendorError(r.head.Status, &r.head)))
+
 	return true
 }
 
 func (x *exchange) accept(ctx context.Context, r *response) {
-	// A server error does not show that another exit address is better.
-	if r.head.Status >= http.StatusInternalServerError {
-		x.refusedExit = nil
-	}
-	x.final = r
-	x.recordSuccess(ctx, r.attempt)
+	x.recordSuccess(ctx, r)
 	x.recordServed(r)
 	x.countHold(func(h *RunHolds) { h.Served++ })
 
 	if r.Trial && r.head.Status < http.StatusBadRequest {
 		x.report(ctx, r.Slot, client.Report{Result: client.OK})
-	}
-}
-
-// storeFallback makes r the response for the client if no retry succeeds, unless it is a proxy's and would replace the
-// target's.
-func (x *exchange) storeFallback(ctx context.Context, r *response) {
-	if x.fallback != nil && !r.tunneled && fromProxy(&r.head) && (x.fallback.tunneled || !fromProxy(&x.fallback.head)) {
-		x.finish(ctx, r)
-		return
-	}
-	x.finish(ctx, x.fallback)
-
-	x.fallback = r
-	if x.needsAttempt {
-		x.setAside(ctx, r)
-	}
-}
-
-// setAside buffers r and frees its slot, unless it is too large or too slow.
-func (x *exchange) setAside(ctx context.Context, r *response) {
-	r.body.Peek(maxSetAside, setAsideWait)
-
-	if r.body.Complete() {
-		x.finish(ctx, r)
 	}
 }
 

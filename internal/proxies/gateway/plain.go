@@ -15,8 +15,7 @@ func (p *peer) inPlainMode() bool { return p.login.plain || p.rules.Plain }
 
 // deliverPlain passes on a response of the site, whatever its status. Only the user's ban rules judge it.
 func (x *exchange) deliverPlain(ctx context.Context, r *response) {
-	x.final = r
-	x.recordSuccess(ctx, r.attempt)
+	x.recordSuccess(ctx, r)
 
 	// An error status must not steer later requests away from the proxy.
 	r.outcome.ClientError = true

@@ -48,10 +48,10 @@ func resultOf(r *response) traffic.Result {
 // recordRequest counts and logs an attempt that has ended.
 func (x *exchange) recordRequest(r *response) {
 	event := "request"
-	if x.opaque {
+	if x.facts.Opaque {
 		event = "tunnel"
 	}
-	if x.opaque && r.result == traffic.Failed {
+	if x.facts.Opaque && r.result == traffic.Failed {
 		r.result = traffic.TunnelFailed
 	}
 	x.count(r.attempt, &r.usage)
@@ -76,7 +76,7 @@ func (f *failover) addTraffic(s *slots.Slot, e *traffic.Event) {
 		e.Token = s.Token()
 		e.Run = f.crawl.nameOrEmpty()
 
-		if f.control {
+		if f.facts.Control {
 			e.Run = replayRun
 		}
 
@@ -144,7 +144,7 @@ func (f *failover) recordFailure(a attempt, status int, reason, message string) 
 	}
 	failed := traffic.FailedRequest{
 		Refused: traffic.Refused{Token: f.login.token, Host: f.target.host, Status: status, Reason: reason, Message: message},
-		At:      time.Now().UnixNano(), Attempts: f.attempts + f.repeats,
+		At:      time.Now().UnixNano(), Attempts: f.attempts.Used(),
 	}
 	if a.Slot != nil {
 		failed.Proxy, failed.ExitIP = a.Proxy.Name, a.ExitIP
@@ -171,7 +171,7 @@ func (f *failover) recordCanceled() {
 	}
 
 	// recordEnd counts the other requests.
-	if f.opaque {
+	if f.facts.Opaque {
 		f.countTimeout()
 	}
 

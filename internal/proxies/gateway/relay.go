@@ -183,7 +183,7 @@ func (m *monitor) beforeResponse(seen observation) {
 	f := m.failover
 	if !m.reached {
 		m.reached = true
-		f.slots.Blame(f.suspects, f.target.host, m.usage.slot)
+		f.slots.Blame(f.attempts.Blame(&f.facts).Suspects, f.target.host, m.usage.slot)
 	}
 	if seen.answered && !m.served {
 		m.served = true

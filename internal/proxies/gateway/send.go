@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"example.com/fairlead/internal/proxies/gateway/http1"
+	"example.com/fairlead/internal/proxies/gateway/retry"
 	"example.com/fairlead/internal/proxies/gateway/slots"
 	"example.com/fairlead/internal/proxies/gateway/upstream"
 	"example.com/fairlead/internal/proxies/pacing"
@@ -27,6 +28,8 @@ const uploadGrace = 100 * time.Millisecond
 type response struct {
 	attempt
 	usage
+	// state is the attempt as package retry sees it.
+	state retry.Attempt
 	// began is when the request was sent, or else when the attempt started, by Options.Clock.
 	began time.Time
 	// written is when the request was sent, by the real clock.
@@ -51,11 +54,18 @@ type response struct {
 	redial   bool
 	poolable bool
 	finished bool
+	// deliverable is true for an error response that the client gets if no retry succeeds.
+	deliverable bool
 	// served is what the pacer learns when the attempt ends. It is zero unless the site has served the request.
 	served pacing.Outcome
+	// control is the request to compare a refusal with, or nil.
+	control *control
 	// rule is the number of the ban rule that the response matches, or 0.
 	rule int
 }
+
+// isProxyPage reports whether the response appears to be the proxy's own.
+func (r *response) isProxyPage() bool { return !r.tunneled && fromProxy(&r.head) }
 
 // send writes the request to an idle connection, or starts to connect to r's proxy. It adds r to x.pending.
 func (x *exchange) send(ctx context.Context, r *response, mayReuse bool) {
@@ -87,19 +97,19 @@ func (x *exchange) pollDial(ctx context.Context, r *response, timeout time.Durat
 	r.dialed = nil
 	x.removePending(r)
 
-	if couldNotConnect(err) && x.handleClose(ctx, r) {
+	if err != nil {
+		r.state.Progress = retry.NotSent
+		r.state.NoAnswer = couldNotConnect(err)
+		x.fail(ctx, r, err)
+
 		return true
 	}
 
-	if err != nil {
-		x.needsAttempt = x.failRequest(ctx, r, err) && !x.Gone()
-		x.retryOwnProxy(r, err)
-		x.finish(ctx, r)
-		return true
-	}
+	r.state.Overdue = false
+	x.update(r)
 
 	// Only the reply to a client's CONNECT needs the proxy's, which the connection would retain for as long as it is open.
-	if !x.opaque || x.body != nil {
+	if !x.facts.Opaque || x.body != nil {
 		r.conn.Established = http1.Head{}
 	}
 
@@ -116,30 +126,32 @@ func (x *exchange) write(ctx context.Context, r *response) {
 		if other.dialed != nil {
 			x.suspectIfOvertaken(other, r)
 			x.removePending(other)
+			x.end(other, retry.Abandoned)
 			x.finish(ctx, other)
 		}
 	}
-	if x.opaque && x.body == nil {
-		x.final = r
+	if x.facts.Opaque && x.body == nil {
+		x.end(r, retry.Served)
 		return
 	}
 
 	// An earlier 429 would tell the client that the site has not carried out the request.
-	if x.fallback != nil && !x.opaque && !x.repeatable() {
+	if x.fallback != nil && !x.facts.Opaque && !x.facts.Repeatable() {
 		x.dropFallback(ctx)
 	}
 
-	if x.pinned {
+	if x.facts.Pinned {
 		x.storePin(r)
 	}
 	if !r.reused {
 		r.began = x.options.Clock.Now()
 	}
 
+	r.state.Progress = retry.Sent
 	r.written = time.Now()
 	x.lastProgress.CompareAndSwap(0, r.written.UnixNano())
 	x.scratch = x.scratch[:0]
-	if !x.opaque {
+	if !x.facts.Opaque {
 		x.scratch = x.appendRequest(x.scratch, &r.route)
 	}
 	if x.stream != nil {
@@ -161,15 +173,15 @@ func (x *exchange) write(ctx context.Context, r *response) {
 // plan sets the route of attempt r.
 func (x *exchange) plan(r *response) {
 	r.route = x.route(r.attempt)
-	if x.pinned {
-		x.pinRoute(r.Proxy.UID, &r.route)
+	if x.facts.Pinned {
+		x.pinRoute(r)
 	}
 	// A rotating proxy changes its exit address only on a new connection. Reuse its connections only for a
 	// client that is meant to keep one address.
-	r.poolable = !x.upgrade && !x.opaque && (!r.Proxy.Rotating || r.route.Session != "" || x.pinned)
+	r.poolable = !x.upgrade && !x.facts.Opaque && (!r.Proxy.Rotating || r.route.Session != "" || x.facts.Pinned)
 	// Outside a tunnel, a proxy may drop the Upgrade header, share an authenticated connection, or replace the Host
 	// header of a request that the client sent through a tunnel.
-	r.tunneled = x.mustTunnel(r) || x.upgrade || x.pinned || x.intercepted != nil
+	r.tunneled = x.mustTunnel(r) || x.upgrade || x.facts.Pinned || x.intercepted != nil
 	if r.tunneled {
 		r.route.Target, r.route.Header = x.target.address(), x.target.header
 	}
@@ -179,13 +191,13 @@ func (x *exchange) plan(r *response) {
 }
 
 func (x *exchange) mustTunnel(r *response) bool {
-	return x.opaque || x.target.secure || r.route.Scheme == "socks5"
+	return x.facts.Opaque || x.target.secure || r.route.Scheme == "socks5"
 }
 
 // reuse sets r.conn to an idle connection with r's route, and reports whether there was one.
 func (x *exchange) reuse(r *response) bool {
 	if r.poolable && !r.redial {
-		r.conn = x.pool.Reuse(r.Proxy.UID, &r.route, !x.repeatable(), x.wireMeter(r.Slot))
+		r.conn = x.pool.Reuse(r.Proxy.UID, &r.route, !x.facts.Repeatable(), x.wireMeter(r.Slot))
 	}
 	r.reused = r.conn != nil
 	// A verified connection suits any request.
@@ -283,7 +295,7 @@ func (x *exchange) receive(r *response, timeout time.Duration) (arrived bool, er
 		} else if err != nil {
 			return false, fmt.Errorf("no response: %w", err)
 		}
-		if x.opaque {
+		if x.facts.Opaque {
 			return true, nil
 		}
 		if r.head.Fields == nil {

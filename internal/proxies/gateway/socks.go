@@ -26,7 +26,7 @@ func (p *peer) serveSOCKS(ctx context.Context) {
 		_, _ = p.conn.Write(socksReply(socks.CommandNotSupported))
 		return
 	}
-	x := &exchange{failover: failover{peer: p, opaque: true}, needsAttempt: true}
+	x := p.newTunnel(target{})
 	err = p.socksConnect(ctx, x, address)
 	if errors.Is(err, errBlocked) {
 		_, _ = p.conn.Write(socksReply(socks.NotAllowed))

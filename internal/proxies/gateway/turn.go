@@ -28,7 +28,7 @@ func (f *failover) acquire(ctx context.Context, r slots.Request) (attempt, error
 
 	started := time.Now()
 	waitedBefore := r.Waited
-	mustQueue := f.pacing.isLimiting(r.Host, f.opaque) || f.control || f.refusedBy != ""
+	mustQueue := f.pacing.isLimiting(r.Host, f.facts.Opaque) || f.facts.Control || f.attempts.RefusedBy() != ""
 
 	// last is a proxy on which the request has had a slot, but no turn.
 	var last *slots.Slot
@@ -62,14 +62,14 @@ func (f *failover) acquire(ctx context.Context, r slots.Request) (attempt, error
 		}
 
 		switch {
-		case err != nil && (r.Hurry || f.control || !t.explains(err)):
+		case err != nil && (r.Hurry || f.facts.Control || !t.explains(err)):
 			return attempt{}, err
 		case err != nil: // the turn's proxy is full, or has just become unusable
 			r.Saturated = time.Since(started)
 			last = nil
 		case use.Proxy.UID == t.proxy:
 			return attempt{Use: use, turn: t}, nil
-		case outOfTurn, f.opaque && !mustQueue: // a tunnel shows nothing about the site
+		case outOfTurn, f.facts.Opaque && !mustQueue: // a tunnel shows nothing about the site
 			return attempt{Use: use}, nil
 		default:
 			if t, ok := f.pacing.tryTake(f.turnRequest(r), use); ok {
@@ -123,7 +123,7 @@ func (f *failover) slotFor(ctx context.Context, r slots.Request, t grantedTurn) 
 
 func (f *failover) turnRequest(r slots.Request) *pacing.TurnRequest {
 	return &pacing.TurnRequest{
-		Host: r.Host, NoSlowDown: f.rules.NoSlowDown, PauseSite: f.rules.PauseSite, Control: f.control, RefusedBy: f.refusedBy,
+		Host: r.Host, NoSlowDown: f.rules.NoSlowDown, PauseSite: f.rules.PauseSite, Control: f.facts.Control, RefusedBy: f.attempts.RefusedBy(),
 		Waited: r.Waited, Refusals: f.held.Refusals, Sections: f.sections, Run: r.Run,
 	}
 }
@@ -181,7 +181,7 @@ func (f *failover) awaitTurn(ctx context.Context, r slots.Request, last *slots.S
 // giveUp returns an error if a request that has waited so long should not wait for a turn that is `due` away.
 func (f *failover) giveUp(due, waited time.Duration) error {
 	maxWait := f.maxWait()
-	untried := f.refusedBy == "" && !f.control
+	untried := f.attempts.RefusedBy() == "" && !f.facts.Control
 
 	// A request without a response is not refused at once, because a crawler would use up its retries within seconds. For
 	// the same reason, a client with a short timeout gets its answer only just in time.
@@ -189,7 +189,7 @@ func (f *failover) giveUp(due, waited time.Duration) error {
 	tooLate := hopeless || waited >= maxWait || f.held.Refusal.Wait > 0 && waited+due > maxWait
 
 	switch {
-	case untried && !f.opaque && !f.rules.PauseSite && f.needsOwnAnswer(due, maxWait, tooLate):
+	case untried && !f.facts.Opaque && !f.rules.PauseSite && f.needsOwnAnswer(due, maxWait, tooLate):
 		return errOutOfTurn
 	case tooLate:
 		f.retryAfter = due

@@ -4,11 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 
-	"example.com/fairlead/api/client"
 	"example.com/fairlead/internal/proxies/gateway/http1"
+	"example.com/fairlead/internal/proxies/gateway/retry"
 	"example.com/fairlead/internal/proxies/gateway/upstream"
 	"example.com/fairlead/internal/proxies/tunnel"
 )
@@ -28,33 +27,30 @@ func (x *exchange) handleUnroutable(ctx context.Context, r *response) bool {
 	if r.tunneled || missingVersion(r.attempt, &r.head) == "" {
 		return false
 	}
-	x.needsAttempt = x.failRequest(ctx, r, &upstream.RefusedError{Head: &r.head}) && x.stream == nil
-	x.finish(ctx, r)
+
+	r.state.Progress = retry.NotForwarded
+	x.fail(ctx, r, &upstream.RefusedError{Head: &r.head})
+
 	return true
 }
 
 // skipUnroutable reports whether err means that the target has no address of the exit's IP version. If so, it
-// excludes all such proxies from the request, without blaming any.
-func (f *failover) skipUnroutable(a attempt, err error) bool {
+// lists all such proxies in the attempt.
+func (f *failover) skipUnroutable(r *response, err error) bool {
 	refused, ok := errors.AsType[*upstream.RefusedError](err)
 	if !ok {
 		return false
 	}
-	version := missingVersion(a, refused.Head)
+	version := missingVersion(r.attempt, refused.Head)
 	if version == "" {
 		return false
 	}
-	// A pool may have many more such proxies than a request has attempts, so each gets one that is not counted.
-	if !slices.Contains(f.tried, a.Proxy.UID) {
-		f.attempts = max(f.attempts-1, 1)
-	}
-	f.markTried(a, client.MovedUnhealthy)
-	f.tried = append(f.tried, f.slots.Unroutable(f.slotRequest(), a.Slot, version)...)
-	slices.Sort(f.tried)
-	f.tried = slices.Compact(f.tried)
+
+	r.state.SameVersion = f.slots.Unroutable(f.slotRequest(), r.Slot, version)
+
 	// The error of a proxy that could have reached the target is more useful.
 	if f.err == nil {
-		f.err = &proxyError{a.Proxy.Name, fmt.Errorf("%s has no %[2]s address, and the proxy's exit is %[2]s", f.target.host, version)}
+		f.err = &proxyError{r.Proxy.Name, fmt.Errorf("%s has no %[2]s address, and the proxy's exit is %[2]s", f.target.host, version)}
 	}
 	return true
 }

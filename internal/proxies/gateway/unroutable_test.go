@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
+	"example.com/fairlead/internal/proxies/gateway/retry"
 	"example.com/fairlead/internal/proxies/tunnel"
 )
 
@@ -34,7 +35,7 @@ func (w *testEnv) addIPv6Exits(n int, login string, edits ...func(*crawl.Proxy))
 }
 
 func TestIPv4OnlySiteIsServedByAnotherProxy(t *testing.T) {
-	const exits = 2 * maxAttempts
+	const exits = 2 * retry.MaxAttempts
 	for _, tt := range []struct{ login, method, target, rest, want string }{
 		{"", http.MethodGet, "http://%s/", "\r\n", "z"},
 		{"", http.MethodPost, "http://%s/", "Content-Length: 2\r\n\r\nhi", "z"},
