@@ -231,7 +231,7 @@ type SiteDetails struct {
 
 // Advice explains why the crawl of a site went badly.
 type Advice struct {
-	// Cause is redirects, certificate or exit. Later releases may add others.
+	// Cause is redirects, certificate, login or exit. Later releases may add others.
 	Cause string `json:"cause"`
 	// Message describes the cause and its remedy for people.
 	Message string `json:"message"`

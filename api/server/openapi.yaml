@@ -1943,7 +1943,7 @@ components:
               description: Why the crawl of the site went badly within the window. It is absent if the crawl went well or the cause is unknown.
               required: [cause, message]
               properties:
-                cause: {type: string, description: "redirects, certificate or exit. Later releases may add others."}
+                cause: {type: string, description: "redirects, certificate, login or exit. Later releases may add others."}
                 message: {type: string, description: "The cause and its remedy, for people."}
                 command: {type: string, description: "The command that applies the remedy, if there is one. Its words in capitals are placeholders."}
             limits:

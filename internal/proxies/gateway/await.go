@@ -34,6 +34,10 @@ func (x *exchange) await(ctx context.Context) (*response, error) {
 			return r, nil
 		}
 
+		if r := x.endIfDead(ctx); r != nil {
+			return r, nil
+		}
+
 		switch waited := time.Since(started); {
 		case ctx.Err() != nil || !x.uploading() && x.Gone():
 			x.suspectHung()
@@ -43,7 +47,7 @@ func (x *exchange) await(ctx context.Context) (*response, error) {
 				hung.result = traffic.Failed
 			}
 			x.suspectHung()
-			return nil, errIdle
+			return nil, x.timeout(errIdle.Message)
 		case x.mustHedge(waited):
 			x.hedgedEarly = x.hedgedEarly || x.isEarlyHedge(waited)
 
@@ -64,13 +68,6 @@ func (x *exchange) silence() time.Duration {
 		return time.Since(time.Unix(0, at))
 	}
 	return 0
-}
-
-// suspectHung steers later requests away from the proxy of a request that ends while it seems hung.
-func (x *exchange) suspectHung() {
-	if x.seemsHung() {
-		x.pending[0].outcome.Failed = true
-	}
 }
 
 // poll waits up to timeout for each pending attempt in turn. It returns the first one that has advanced, or nil.
@@ -101,6 +98,8 @@ func (x *exchange) pollResponse(ctx context.Context, r *response, timeout time.D
 		x.connectionFailed(ctx, r, err)
 		return true
 	}
+
+	r.Delivered()
 
 	for _, other := range x.pending {
 		x.suspectIfOvertaken(other, r)

@@ -55,7 +55,7 @@ func hasHeader(h *http1.Head, rule reservation.BanRule) bool {
 // decodedStart returns the start of the decoded body, without consuming the body. It returns nil for an event
 // stream.
 func decodedStart(r *response) []byte {
-	if strings.HasPrefix(r.head.Get("Content-Type"), "text/event-stream") {
+	if isEventStream(&r.head) {
 		return nil
 	}
 	limit, wait, encodings := maxSearched, waitKnownLength, strings.ToLower(r.head.Get("Content-Encoding"))
@@ -70,6 +70,10 @@ func decodedStart(r *response) []byte {
 		text = decode(strings.TrimSpace(encoding), text)
 	}
 	return text[:min(len(text), maxSearched)]
+}
+
+func isEventStream(h *http1.Head) bool {
+	return strings.HasPrefix(h.Get("Content-Type"), "text/event-stream")
 }
 
 // decode decompresses as much of data as it can, because data is usually only the start of a body. It returns

@@ -43,6 +43,11 @@ func (x *exchange) fail(ctx context.Context, r *response, err error) {
 
 	r.result = traffic.Failed
 
+	// The proxy has timed out before the client.
+	if r.state.Ran > x.options.HedgeAfter && !x.facts.MayDuplicate() {
+		r.outcome = x.timedOut(r.Slot)
+	}
+
 	if x.skipUnroutable(r, err) {
 		x.end(r, retry.Unroutable)
 		return
@@ -181,6 +186,19 @@ func (x *exchange) recordSuccess(ctx context.Context, r *response) {
 
 	if r.nextExit {
 		x.moved = r.cause
+	}
+
+	x.recordSignIn(r)
+
+	// A proxy that stalls after the headers is no better than the session's own. respond moves the session if the rest of
+	// the response takes longer.
+	if x.facts.Avoid != "" && r.detour {
+		r.detour = r.head.Status < http.StatusInternalServerError
+		r.body.Peek(maxSetAside, setAsideWait)
+
+		if !r.body.Complete() {
+			return
+		}
 	}
 
 	x.moveIfDetoured(ctx, &r.attempt, false)

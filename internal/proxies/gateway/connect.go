@@ -50,10 +50,7 @@ func (p *peer) newTunnel(t target) *exchange {
 // tries another. The session then moves only once the target has answered there.
 func (x *exchange) startTunnel(ctx context.Context) (*response, error) {
 	x.describe()
-
-	if x.facts.Session {
-		x.facts.Avoid = x.slots.FailingProxy(x.slotRequest())
-	}
+	x.avoidFailingProxy()
 
 	return x.openTunnel(ctx)
 }

@@ -5,13 +5,11 @@ import (
 	"time"
 
 	"example.com/fairlead/api/client"
+	"example.com/fairlead/internal/proxies/gateway/retry"
 	"example.com/fairlead/internal/proxies/gateway/slots"
 	"example.com/fairlead/internal/proxies/pacing"
 	"example.com/fairlead/internal/proxies/traffic"
 )
-
-// minReportedWait is the shortest announced wait that becomes a cooldown.
-const minReportedWait = time.Minute
 
 // cooldown closes an address to a whole host, for every client. It is a ban unless `until` is set.
 type cooldown struct {
@@ -34,7 +32,7 @@ func (x *exchange) reportAddress(ctx context.Context, r *response, o pacing.Outc
 		return
 	case concern == pacing.Ban, r.Trial && concern != pacing.Page && r.result == traffic.Banned:
 		general = r.Trial || x.facts.Control || x.facts.TiedToAddress()
-	case o.Wait >= minReportedWait && concern == pacing.Limit:
+	case o.Wait >= retry.LongWait && concern == pacing.Limit:
 		// A wait that the client cannot sit out may concern only some pages. With every address closed, no trial could show that.
 		general = general && (x.rules.PauseSite || o.Wait <= x.maxWait())
 		c.until = time.Now().Add(o.Wait)

@@ -29,6 +29,8 @@ type attempt struct {
 	nextExit bool
 	// preferred is true if the proxy is the one that the step prefers.
 	preferred bool
+	// exit is the session ID that a request without a session sends to a rotating proxy. If it is empty, any will do.
+	exit string
 	// cause is the reason to give the client if its session moves to the attempt's address.
 	cause string
 	// waited is how long it took to get the slot.
@@ -47,10 +49,14 @@ type failover struct {
 	held     pacing.ClientRequest
 	// testsWait is true if the first attempt is sent during a wait that the site has asked for.
 	testsWait bool
+	// hung is true if the request was overdue when it ended, and no other proxy could be given it.
+	hung bool
 	// site is nil until lockSite.
 	site *siteRecord
 	// retryAfter is the time until the site's next turn, if the request could not wait for that.
 	retryAfter time.Duration
+	// signedInAt is the address of the client's sign-in, if the request prefers it.
+	signedInAt exitAddress
 	// rejections has the proxies whose login was fetched again for this request, by UID.
 	rejections map[string]loginRejection
 	// cooldowns are reported only if another address is served the request.
@@ -127,9 +133,14 @@ func (f *failover) getSlot(ctx context.Context, r slots.Request, where *retry.Wh
 	}
 
 	if where.Prefer != "" {
-		if a, err := f.acquire(ctx, r.On(where.Prefer)); !errors.Is(err, slots.ErrNoOther) {
+		preferred := r.On(where.Prefer)
+		preferred.Impatient = where.Prefer == f.signedInAt.proxy
+
+		if a, err := f.acquire(ctx, preferred); !errors.Is(err, slots.ErrNoOther) {
 			return a, err
 		}
+
+		f.forgetSignIn()
 	}
 
 	a, err := f.acquire(ctx, r)
@@ -155,14 +166,20 @@ func (f *failover) route(a attempt) upstream.Route {
 		return r
 	}
 
-	id := attributes.RandomSessionID()
+	id := a.exit
 	if exit := a.Exit; f.login.session != "" {
 		if a.nextExit {
 			exit++
 		}
 		id = reservation.SessionID(a.ID, a.Client, f.login.session, exit)
+	}
+
+	if id == "" {
+		id = attributes.RandomSessionID()
+	} else {
 		r.Session = a.Client + " " + f.login.session + " " + id
 	}
+
 	values := f.login.selection.Values(a.Proxy.Attributes, id, r.Username, r.Password)
 	r.Username = attributes.FillPlaceholders(r.Username, values)
 	r.Password = attributes.FillPlaceholders(r.Password, values)

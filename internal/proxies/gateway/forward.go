@@ -42,6 +42,8 @@ type exchange struct {
 	body    []byte
 	stream  *http1.Body
 	upgrade bool
+	// signsIn is true for a POST with a password field.
+	signsIn bool
 	// upload receives the result of the goroutine that sends a streamed body. It is nil unless an upload is
 	// pending.
 	upload chan error
@@ -118,6 +120,8 @@ func (p *peer) forward(ctx context.Context, t target) bool {
 
 	err := x.readBody(ctx)
 	if err == nil {
+		x.findSignIn()
+		x.avoidFailingProxy()
 		err = x.run(ctx)
 	}
 

@@ -99,6 +99,7 @@ type Gateway struct {
 	redirects  redirects
 	pacing     pacers
 	holding    holding
+	signIns    signIns
 	runs       runs
 
 	draining atomic.Bool
@@ -135,6 +136,7 @@ func New(o Options) (*Gateway, error) {
 	g.holding.seed = maphash.MakeSeed()
 	g.holding.sites.Limit = maxSites
 	g.holding.clients.Limit = maxClients
+	g.signIns.latest.Limit = maxSignIns
 	g.runs.latest.Limit = maxRuns
 	g.slow.slowest.Limit = maxSlowHosts
 	g.redirects.pending.Limit = maxRedirects

@@ -48,9 +48,6 @@ func (x *exchange) isEarlyHedge(waited time.Duration) bool {
 	return x.mayHedgeEarly() && waited < x.options.HedgeAfter
 }
 
-// seemsHung reports whether the request is overdue, and no other proxy may be given it.
-func (x *exchange) seemsHung() bool { return x.silence() > x.overdueAfter() && !x.facts.MayDuplicate() }
-
 // mayHedgeEarly reports whether a tunnel's first attempt is connecting, and any other proxy would do as well.
 func (x *exchange) mayHedgeEarly() bool {
 	return x.facts.Opaque && x.attempts.Counted() == 1 && x.pending[0].dialed != nil && x.login.session == "" &&

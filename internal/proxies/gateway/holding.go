@@ -80,11 +80,18 @@ func (f *failover) lockSite() *siteRecord {
 
 // lockClient returns the record of the request's client. The caller must unlock f.holding.mu.
 func (f *failover) lockClient() *pacing.Client {
-	address, _, _ := net.SplitHostPort(f.tcp.RemoteAddr().String()) // without one, the rest must do
-	key := maphash.Comparable(f.holding.seed, clientKey{f.login.token, f.crawl.idOrEmpty(), address, f.request.Get("User-Agent")})
+	key := maphash.Comparable(f.holding.seed, f.clientKey())
 	f.holding.mu.Lock()
 
 	return entryOf(&f.holding.clients, key)
+}
+
+func (p *peer) clientKey() clientKey {
+	if p.address == "" {
+		p.address, _, _ = net.SplitHostPort(p.tcp.RemoteAddr().String()) // without one, the rest must do
+	}
+
+	return clientKey{token: p.login.token, run: p.crawl.idOrEmpty(), address: p.address, agent: p.request.Get("User-Agent")}
 }
 
 func entryOf[V siteRecord | pacing.Client](all *recent.Map[uint64, *V], key uint64) *V {

@@ -96,11 +96,14 @@ func (p *peer) advice(err error, f *failover) string {
 	_, handshake := errors.AsType[upstream.HandshakeError](err)
 	_, response := errors.AsType[responseError](err)
 	unreadable := errors.Is(err, http1.ErrMalformed) || errors.Is(err, http1.ErrTooLarge) || errors.Is(err, errNestedConnect)
+	refusal, _ := errors.AsType[*slots.Refusal](err)
+	idle := refusal != nil && *refusal == *errIdle
+
 	switch {
 	case p.intercepted == nil:
 	case handshake && gotNoReply(err): // A dead proxy fails an opaque tunnel too.
 		return "the proxy may be dead, so check whether it serves other sites; only if it does: " + p.tunnelAdvice()
-	case handshake || response || unreadable || errors.Is(err, errIdle):
+	case handshake || response || unreadable || idle:
 		return p.tunnelAdvice()
 	}
 	return ""

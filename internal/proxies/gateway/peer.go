@@ -29,6 +29,8 @@ type peer struct {
 	*Gateway
 	tcp  http1.Socket
 	conn *http1.Conn
+	// address is the client's IP address. It is empty until clientKey needs it.
+	address string
 	// idle is true between requests.
 	idle atomic.Bool
 	// unread is true if the client may still be sending a request.

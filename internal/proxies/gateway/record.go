@@ -175,9 +175,16 @@ func (f *failover) recordCanceled() {
 		f.countTimeout()
 	}
 
-	if f.latest.Slot != nil {
-		f.recordFailure(f.latest, statusClientGone, "client_gone", "the client's connection closed before a response arrived")
+	if f.latest.Slot == nil {
+		return
 	}
+
+	message := "the client's connection closed before a response arrived"
+	if f.hung && f.replayWouldHelp() {
+		message += "; " + traffic.ReplayAdvice(f.target.host)
+	}
+
+	f.recordFailure(f.latest, statusClientGone, "client_gone", message)
 }
 
 func (f *failover) logAccess(event string, s *slots.Slot, u *usage, status int) {

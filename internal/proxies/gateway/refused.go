@@ -32,14 +32,19 @@ func (x *exchange) handleRefusal(ctx context.Context, r *response, o pacing.Outc
 func (x *exchange) recordVerdict(r *response, v pacing.Verdict) {
 	refusal := &r.state.Refusal
 	refusal.Verdict = v
+	refusal.Age = time.Since(x.facts.Arrived)
 	refusal.MaxWait = x.maxWait()
 	refusal.HoldLeft = x.holdLeft()
 	refusal.HasResponse = r.deliverable && !r.finished || x.fallback != nil
 	refusal.HasNextPool = v.Concern == pacing.Page && x.attempts.PoolsLeft(&x.facts)+1 < len(x.login.selection.Pools) &&
 		x.slots.CanFallBack(x.slotRequest(), r.Slot)
 
+	if x.facts.Session {
+		_, refusal.SignedIn = x.loadSignIn()
+	}
+
 	x.verdict = v
-	x.waited = time.Since(x.facts.Arrived)
+	x.waited = refusal.Age
 	x.end(r, retry.Refused)
 
 	// The idle timeout starts again with the next attempt.

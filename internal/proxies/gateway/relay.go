@@ -89,8 +89,13 @@ func (m *monitor) conclude(targetEnded bool) {
 	switch {
 	case m.pinned, m.withheld.Load():
 	case hungUp || unanswered && waited > f.overdueAfter():
+		result := f.timedOut(m.usage.slot)
+		if hungUp { // another address that the site hangs up on does not show that it is slow
+			result.Excuses = ""
+		}
+
 		m.usage.result = traffic.TunnelFailed
-		m.hold.Conclude(slots.Result{Host: f.target.host, Failed: true})
+		m.hold.Conclude(result)
 		f.recordFailure(f.latest, statusNoAnswer, "upstream_failed", "the tunnel ended without a response to its request")
 	case m.served:
 		m.hold.Conclude(slots.Result{Host: f.target.host, Answered: true, Took: m.responseTook()})
@@ -181,6 +186,8 @@ func (m *monitor) awaitPace() (time.Duration, error) {
 
 func (m *monitor) beforeResponse(seen observation) {
 	f := m.failover
+	m.usage.slot.Delivered()
+
 	if !m.reached {
 		m.reached = true
 		f.slots.Blame(f.attempts.Blame(&f.facts).Suspects, f.target.host, m.usage.slot)

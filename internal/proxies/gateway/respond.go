@@ -6,6 +6,7 @@ import (
 	"strconv"
 
 	"example.com/fairlead/internal/proxies/gateway/http1"
+	"example.com/fairlead/internal/proxies/gateway/retry"
 	"example.com/fairlead/internal/proxies/traffic"
 )
 
@@ -35,12 +36,27 @@ func (x *exchange) respond(ctx context.Context, r *response) bool {
 	b = x.appendFraming(b, &r.head, length)
 	closing := length == http1.UntilClose || x.request.Close || x.draining.Load() || x.unread && !x.uploaded() && !x.uploading()
 	x.scratch, x.response = x.endHead(b, closing), r.head.Fields
+
+	// An event stream may be silent for any time.
+	if !isEventStream(&r.head) {
+		r.body.Watch(x, pollSingle)
+	}
+
 	err := r.body.Send(x.conn, x.scratch, length == http1.Chunked, func(n int) {
+		if n > 0 && !r.body.Complete() {
+			r.Delivered()
+		}
+
 		counters.received.Add(float64(n))
 		r.received.Add(int64(n))
 		r.stopIfCutOff()
 	})
 	x.concludeResponse(r, err)
+
+	if err == nil && r.state.Result == retry.Served {
+		x.moveIfDetoured(ctx, &r.attempt, true)
+	}
+
 	if err != nil && length == http1.UntilClose {
 		// This body ends when the connection closes, so reset the connection to show that it is truncated. With
 		// Content-Length or chunks, the client detects the truncation itself.
@@ -56,6 +72,10 @@ func (x *exchange) concludeResponse(r *response, err error) {
 	case r.body.Broken() && r.CutOff() == nil && x.badBody.Load() == nil:
 		r.result = traffic.Failed
 		r.outcome.Failed = true
+
+		if r.body.TimedOut() && !isEventStream(&r.head) {
+			r.outcome = x.timedOut(r.Slot)
+		}
 	case err == nil && r.result != traffic.Banned && r.result != traffic.RateLimited:
 		r.outcome.Answered = true
 

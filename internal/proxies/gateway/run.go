@@ -182,6 +182,7 @@ func (x *exchange) newResponse(a attempt) *response {
 	}
 
 	r.attempt = a
+	r.exit = x.exitFor(a)
 	r.state = retry.Attempt{Number: len(x.attempts), Slot: a.Slot, Detour: a.detour, PerProxy: a.PerProxy}
 
 	return r
@@ -202,7 +203,9 @@ func (x *exchange) finish(ctx context.Context, r *response) {
 		r.conn = nil
 	}
 	x.closeUpstream(r)
+	x.rotateIfFailed(r)
 	r.outcome.Host = x.target.host
+	r.outcome.Complete = r.head.Status != 0 && r.body.Complete() && !r.isProxyPage()
 	x.slots.Put(r.Slot, r.outcome)
 	x.endTurn(ctx, r)
 	x.recordRequest(r)

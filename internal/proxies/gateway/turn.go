@@ -62,7 +62,7 @@ func (f *failover) acquire(ctx context.Context, r slots.Request) (attempt, error
 		}
 
 		switch {
-		case err != nil && (r.Hurry || f.facts.Control || !t.explains(err)):
+		case err != nil && (r.Hurry || r.Impatient || f.facts.Control || !t.explains(err)):
 			return attempt{}, err
 		case err != nil: // the turn's proxy is full, or has just become unusable
 			r.Saturated = time.Since(started)
@@ -132,6 +132,9 @@ func (f *failover) turnRequest(r slots.Request) *pacing.TurnRequest {
 func (f *failover) awaitTurn(ctx context.Context, r slots.Request, last *slots.Slot) (grantedTurn, error) {
 	f.metrics.waiting.Add(1)
 	defer f.metrics.waiting.Add(-1)
+
+	// The pacer's limits apply to each address.
+	r.Hurry = r.Hurry || r.Impatient
 
 	started := time.Now()
 	defer func() { f.countWait(WaitSite, time.Since(started)) }()

@@ -187,6 +187,7 @@ func (c Candidate) State() reservation.Proxy {
 func (p *proxy) state() reservation.Proxy {
 	s := p.State()
 	s.Rejections = p.rejections
+	s.Unhealthy = !p.Healthy
 	s.Draining = p.Draining && p.Healthy && !p.coolingDown(AllTargets)
 	s.Available, s.Cooldowns = p.available(), make(map[string]reservation.Cooldown, len(p.cooldowns))
 	for target, c := range p.cooldowns {

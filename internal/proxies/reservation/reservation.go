@@ -268,6 +268,8 @@ type Proxy struct {
 	// Available is false while the proxy is unhealthy, draining or cooling down for all targets.
 	Available bool                `json:"available,omitempty"`
 	Cooldowns map[string]Cooldown `json:"cooldowns,omitempty"`
+	// Unhealthy is true while the proxy is not Ready, as after failed probes.
+	Unhealthy bool `json:"unhealthy,omitempty"`
 	// Draining is true if the proxy drains, but is healthy and not cooling down for all targets.
 	Draining bool `json:"draining,omitempty"`
 	// Rejections lists the latest bans and rate limits that were reported for a rotating proxy. Each affects only

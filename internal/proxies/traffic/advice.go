@@ -40,7 +40,9 @@ type SiteCounts struct {
 	Served int64
 	// BadCertificates counts the requests that failed because the gateway rejected the site's certificate.
 	BadCertificates int64
-	Redirects       Redirects
+	// LeftSignIn is true if requests without a session have left the address from which their client had signed in.
+	LeftSignIn bool
+	Redirects  Redirects
 	// Exits is indexed by the proxy's namespace/name. It may lack some proxies.
 	Exits map[string]*ExitCounts
 }
@@ -77,7 +79,27 @@ func (i Installation) HowToTrust() string {
 
 // Advise returns the cause of a bad crawl with its remedy. It returns nil if the crawl went well or the cause is unknown.
 func Advise(s *SiteCounts, in Installation) *client.Advice {
-	return cmp.Or(s.aboutCertificate(in), s.aboutRedirects(), s.aboutExits())
+	return cmp.Or(s.aboutCertificate(in), s.aboutSignIn(), s.aboutRedirects(), s.aboutExits())
+}
+
+// CauseNotReplayed marks a timeout that a second proxy might have avoided, had the site's entry allowed that.
+const CauseNotReplayed = "not_replayed"
+
+// ReplayAdvice is the remedy for CauseNotReplayed.
+func ReplayAdvice(host string) string {
+	return "`fairlead sites set " + host + " --replay` sends such a slow request through a second proxy too, " +
+		"at the risk that the site carries it out twice, which can skip a page of an export"
+}
+
+func (s *SiteCounts) aboutSignIn() *client.Advice {
+	if !s.LeftSignIn {
+		return nil
+	}
+
+	message := "The crawler signed in to " + s.Host + ". After a refusal, a failure or a limit, its requests went on through other " +
+		"addresses, from which the site may not accept the login. To keep one address, use a session."
+
+	return &client.Advice{Cause: "login", Message: message, Command: "fairlead connect --session NAME -- COMMAND"}
 }
 
 func (s *SiteCounts) aboutCertificate(in Installation) *client.Advice {

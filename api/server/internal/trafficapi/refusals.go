@@ -26,6 +26,7 @@ var remedies = map[string]string{
 	reservation.CauseCooldown:   "wait for the cooldowns to end, crawl the site more slowly, or add a fallback pool; `fairlead status --cooling-down` lists them",
 	reservation.CauseUnhealthy:  "repair or replace the proxies; `fairlead status` shows why they are not Ready",
 	reservation.CauseStarting:   "retry once the pool has a proxy, or retain one with `fairlead pool set NAME --min 1`",
+	traffic.CauseNotReplayed:    "`fairlead sites HOST` shows which proxies fail. If one of them hangs, " + traffic.ReplayAdvice("HOST"),
 	"no_match":                  "correct the options in the crawler's user name, or add proxies that match them",
 	"quota_exceeded":            "lower the crawler's concurrency, or raise its quota with `fairlead token set`",
 	"budget_exceeded":           "crawl the site more slowly, or raise its limits with `fairlead sites set`; `fairlead sites HOST` shows them",

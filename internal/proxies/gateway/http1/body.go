@@ -60,6 +60,9 @@ func (b *Body) Complete() bool { return errors.Is(b.err, io.EOF) }
 // Broken reports whether reading the body has failed.
 func (b *Body) Broken() bool { return b.err != nil && !errors.Is(b.err, io.EOF) }
 
+// TimedOut reports whether reading the body has failed because no data arrived.
+func (b *Body) TimedOut() bool { return errors.Is(b.err, os.ErrDeadlineExceeded) }
+
 // CheckBuffered returns the error in the chunks that arrived together with the head, if there is one. It consumes
 // nothing.
 func (b *Body) CheckBuffered() error {
@@ -70,6 +73,16 @@ func (b *Body) CheckBuffered() error {
 		return nil
 	}
 	return b.err
+}
+
+// Watch makes Send consult w at the given interval while it waits for data. If w gives up, Send fails as after the idle
+// timeout.
+func (b *Body) Watch(w Watcher, every time.Duration) {
+	// The connection of a complete body may already carry another message.
+	if b.err == nil {
+		b.conn.watcher = w
+		b.conn.watchEvery = every
+	}
 }
 
 // Peek returns up to limit bytes of the body without consuming them. It stops waiting for more data after the
@@ -200,6 +213,11 @@ func (b *Body) nextChunk() error {
 func (b *Body) Send(dst io.Writer, head []byte, chunked bool, progress func(int)) error {
 	buffer, _ := buffers.Get().(*[bufferSize]byte)
 	defer buffers.Put(buffer)
+
+	if b.err == nil {
+		defer func() { b.conn.watcher = nil }()
+	}
+
 	out := buffer[:0]
 	var source io.Reader = b
 	if b.coding != "" {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"os"
 	"sync"
 	"time"
 )
@@ -24,8 +25,17 @@ type Conn struct {
 	until time.Time
 	// slack is by how much a read may outlast until.
 	slack time.Duration
+	// watcher, if set, is consulted every watchEvery while a read waits for the idle timeout.
+	watcher    Watcher
+	watchEvery time.Duration
 	// readBy and writeBy are the deadlines that are set on the connection.
 	readBy, writeBy time.Time
+}
+
+// Watcher can end a read before the idle timeout.
+type Watcher interface {
+	// KeepWaiting reports whether a read that has had no data for the given time should continue.
+	KeepWaiting(silence time.Duration) bool
 }
 
 // NewConn wraps c. The parameter idle is the timeout of each read and write.
@@ -40,10 +50,27 @@ func NewConn(c net.Conn, idle time.Duration) *Conn {
 type source struct{ *Conn }
 
 func (s source) Read(p []byte) (int, error) {
-	deadline, slack := s.until, s.slack
-	if deadline.IsZero() {
-		deadline, slack = time.Now().Add(s.idle), slackOf(s.idle)
+	if !s.until.IsZero() {
+		return s.readBefore(p, s.until, s.slack)
 	}
+
+	if s.watcher == nil {
+		return s.readBefore(p, time.Now().Add(s.idle), slackOf(s.idle))
+	}
+
+	for started := time.Now(); ; {
+		n, err := s.readBefore(p, time.Now().Add(s.watchEvery), slackOf(s.watchEvery))
+		if n > 0 || !errors.Is(err, os.ErrDeadlineExceeded) {
+			return n, err
+		}
+
+		if silence := time.Since(started); silence >= s.idle || !s.watcher.KeepWaiting(silence) {
+			return 0, err
+		}
+	}
+}
+
+func (s source) readBefore(p []byte, deadline time.Time, slack time.Duration) (int, error) {
 	if moved(&s.readBy, deadline, slack) {
 		_ = s.SetReadDeadline(s.readBy) // if this fails, the connection is closed and the read fails too
 	}

@@ -102,13 +102,18 @@ type Refusal struct {
 
 	// Verdict is the pacer's. A control replaces it.
 	Verdict pacing.Verdict
-	// MaxWait is the age up to which the request may wait, and HoldLeft how much longer its refusal may be withheld.
-	MaxWait, HoldLeft time.Duration
+	// Age is the request's. MaxWait is the age up to which it may wait, and HoldLeft how much longer its refusal may be
+	// withheld.
+	Age, MaxWait, HoldLeft time.Duration
+	// SignedIn is true if the request's session has sent credentials to the host.
+	SignedIn bool
 	// HasNextPool is true if the request has an ordered list of pools, and a later one has a proxy for it.
 	HasNextPool bool
 	// HasResponse is true if the gateway holds a response that the client can get.
 	HasResponse bool
 }
+
+func (r *Refusal) isShortLimit() bool { return r.Explicit() && !r.Rule && r.Age+r.Wait < LongWait }
 
 func (a *Attempt) failed() bool { return a.Result >= Unroutable }
 

@@ -7,8 +7,12 @@ import (
 	"example.com/fairlead/internal/proxies/pacing"
 )
 
-// lastMargin is the time that a request's last attempt needs to get its turn.
-const lastMargin = 20 * time.Millisecond
+const (
+	// lastMargin is the time that a request's last attempt needs to get its turn.
+	lastMargin = 20 * time.Millisecond
+	// LongWait is the shortest wait for a rate limit that is worth leaving an address for, even if that ends a login.
+	LongWait = time.Minute
+)
 
 // Next returns the step that follows the latest change to a request's attempts.
 func Next(r *Request, attempts Attempts, now time.Time) Step {
@@ -179,7 +183,9 @@ func (a *Attempt) placeAfterRefusal(r *Request) place {
 
 	switch {
 	case a.Result != Refused || refusal.Verdict.Action == pacing.Deliver:
-	case r.TiedToAddress():
+
+	// A picture without a cookie must not sign its session out either.
+	case r.TiedToAddress(), refusal.SignedIn && refusal.isShortLimit() && !a.Detour:
 		return ownProxy
 	case !r.Session:
 	case !a.Slot.Proxy.Rotating:

@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"example.com/fairlead/internal/pkg/recent"
@@ -49,8 +50,12 @@ type avoidKey struct {
 
 // avoidance ends at `until`. failures counts the requests in a row that got no answer.
 type avoidance struct {
-	until    time.Time
-	failures int
+	until time.Time
+	// timeouts counts those without a complete response between them.
+	timeouts int
+	// pause is for how long the proxy was last avoided because it failed where others were served. That ends at pausedUntil.
+	pause       time.Duration
+	pausedUntil time.Time
 	// errors counts the error statuses in a row between which the site served others. The latest came at lastError.
 	// doublings counts how often the proxy has been avoided for them.
 	errors, doublings int
@@ -61,6 +66,9 @@ type avoidance struct {
 
 type proxy struct {
 	reservation.Proxy
+
+	// lastDelivered is in Unix nanoseconds; see Slot.Delivered.
+	lastDelivered atomic.Int64
 
 	slots map[*Slot]struct{}
 	// idle lists the slots (the gateway's leases on this proxy) that no request or tunnel is using. The most

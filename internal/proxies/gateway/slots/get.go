@@ -81,6 +81,8 @@ type Request struct {
 	Saturated time.Duration
 	// Brief makes Get fail with ErrNoOther if the request's only proxy stays full for a second.
 	Brief bool
+	// Impatient implies Brief, and makes Get fail with ErrNoOther instead of waiting at a site with a limit per proxy.
+	Impatient bool
 	// EarlyTrial asks for a trial of a banned proxy before its cooldown has ended.
 	EarlyTrial bool
 	// Client, if set, is polled for a disconnect while the request waits.
@@ -156,6 +158,10 @@ func (b *Broker) Get(ctx context.Context, r Request) (Use, error) {
 	w, now := b.unusedWaiter, b.clock.Now()
 
 	r = b.narrow(a, r)
+	if r.Impatient {
+		r.Brief = true
+		r.Hurry = r.Hurry || b.limitsEachProxy(r.Host, now)
+	}
 	if r.Dropped != "" && b.fleet.allFull(&waiter{Request: r}, now) {
 		r.only = r.Dropped
 		r.Exclude = nil
@@ -278,6 +284,11 @@ func (b *Broker) timedOut(w *waiter) *Refusal {
 func (b *Broker) deliver(w *waiter, s *Slot, err error) {
 	if refusal, ok := errors.AsType[*Refusal](err); ok {
 		err = b.fleet.explainLeak(w, refusal)
+
+		// The request's next call, for any proxy, gets a refusal that does not concern this one.
+		if w.Impatient && w.Hurry {
+			err = ErrNoOther
+		}
 	}
 
 	w.finished, w.err = true, err

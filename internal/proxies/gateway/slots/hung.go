@@ -21,6 +21,17 @@ func (b *Broker) SuspectHung(s *Slot) {
 	b.fleet.slowUntil = b.clock.Now().Add(slowFor)
 }
 
+// Delivered records that the proxy of s has just delivered data. It is safe for concurrent use.
+func (s *Slot) Delivered() { s.proxy.lastDelivered.Store(time.Now().UnixNano()) }
+
+// IsDead reports whether the proxy of s is unhealthy, and has delivered nothing to this gateway for the given time.
+func (b *Broker) IsDead(s *Slot, silence time.Duration) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+
+	return s.proxy.Unhealthy && time.Since(time.Unix(0, s.proxy.lastDelivered.Load())) >= silence
+}
+
 // hungProxies returns the UIDs of the proxies that the API should not choose for w, because they seem hung and another
 // is free. It requires b.mu.
 func (b *Broker) hungProxies(w *waiter, now time.Time) (uids []string) {
@@ -49,8 +60,11 @@ func (b *Broker) hungProxies(w *waiter, now time.Time) (uids []string) {
 // othersWereBusy reports whether the API has refused w for a reason that one more proxy may cure. Only the API sees the
 // leases and turns of other clients.
 func (b *Broker) othersWereBusy(w *waiter, now time.Time) bool {
-	g := b.gateOf(w.Host, now)
-	limitsEachProxy := g.limited && g.balance.Site.Limit.PerProxy < shares.Unlimited
+	return w.refused != nil && (w.refused.Code != codeBudget || b.limitsEachProxy(w.Host, now))
+}
 
-	return w.refused != nil && (w.refused.Code != codeBudget || limitsEachProxy)
+func (b *Broker) limitsEachProxy(host string, now time.Time) bool {
+	g := b.gateOf(host, now)
+
+	return g.limited && g.balance.Site.Limit.PerProxy < shares.Unlimited
 }

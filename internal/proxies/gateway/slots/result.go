@@ -12,9 +12,9 @@ const (
 	suspectFor = 30 * time.Second
 	// maxStrikes is how many such failures in a row make a proxy a last resort for all hosts.
 	maxStrikes = 3
-	// sessionFailures is how many requests in a row a session's proxy must fail before another is tried. One dropped
-	// connection must not sign a crawler out.
-	sessionFailures = 2
+	// sessionTimeouts is how many requests in a row must time out on a session's proxy before another is tried. One slow
+	// page must not sign a crawler out.
+	sessionTimeouts = 2
 	// A proxy's row of errors is its own once chance would produce it less often than maxChance. The host's share of errors
 	// is averaged over about errorWindow responses.
 	maxChance   = 0.001
@@ -32,6 +32,12 @@ type Result struct {
 	Took     time.Duration
 	// Failed means that the response did not arrive, or broke off, and that no other proxy could be tried.
 	Failed bool
+	// TimedOut means that the failure was a silence, or a tunnel without any response. Excuses is the UID of another proxy
+	// whose timeouts this one explains, if any.
+	TimedOut bool
+	Excuses  string
+	// Complete means that a whole response of the target arrived, even if it was a refusal. Answered implies that.
+	Complete bool
 	// Error means that the response had an error status. ClientError means that the request may explain it, because the
 	// site has not just served a like one.
 	Error, ClientError bool
@@ -52,7 +58,7 @@ func (b *Broker) Blame(suspects []*Slot, host string, s *Slot) {
 	}
 }
 
-// FailingProxy returns the UID of the proxy of r's session if that keeps failing for r.Host, and "" otherwise.
+// FailingProxy returns the UID of the proxy of r's session if that keeps timing out for r.Host, and "" otherwise.
 func (b *Broker) FailingProxy(r Request) string {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -64,7 +70,7 @@ func (b *Broker) FailingProxy(r Request) string {
 	if bound == nil {
 		return ""
 	}
-	if avoided, _ := b.fleet.avoided.Get(avoidKey{bound.proxy, r.Host}); avoided.failures < sessionFailures {
+	if avoided, _ := b.fleet.avoided.Get(avoidKey{bound.proxy, r.Host}); avoided.timeouts < sessionTimeouts {
 		return ""
 	}
 	return bound.proxy.UID
@@ -75,7 +81,11 @@ func (b *Broker) FailingProxy(r Request) string {
 // conclude applies the result of a request through p.
 func (f *fleet) conclude(p *proxy, r Result, now time.Time) {
 	if r.Failed {
-		f.fail(p, r.Host, now)
+		f.fail(p, r, now)
+	}
+
+	if r.Complete || r.Answered {
+		f.clearTimeouts(p, r.Host)
 	}
 
 	if !r.Answered {
@@ -158,15 +168,40 @@ func (t *typical) countShare(isError bool) {
 	}
 }
 
-// fail makes host's next requests prefer other proxies than p. The failure counts against p only once one of those
+// fail makes the host's next requests prefer other proxies than p. The failure counts against p only once one of those
 // succeeds.
-func (f *fleet) fail(p *proxy, host string, now time.Time) {
-	before, _ := f.avoided.Get(avoidKey{p, host})
-	f.avoided.Set(avoidKey{p, host}, avoidance{failures: before.failures + 1})
-	f.avoid(p, host, now.Add(suspectFor))
+func (f *fleet) fail(p *proxy, r Result, now time.Time) {
+	before, _ := f.avoided.Get(avoidKey{p, r.Host})
+
+	a := avoidance{timeouts: before.timeouts, pause: before.pause, pausedUntil: before.pausedUntil}
+	if r.TimedOut {
+		a.timeouts++
+	}
+
+	f.avoided.Set(avoidKey{p, r.Host}, a)
+	f.avoid(p, r.Host, now.Add(max(suspectFor, a.pausedUntil.Sub(now))))
 	p.failing = true
-	if others, _ := f.unanswered.Get(host); !slices.Contains(others, p) {
-		f.unanswered.Set(host, append(others, p))
+
+	if others, _ := f.unanswered.Get(r.Host); !slices.Contains(others, p) {
+		f.unanswered.Set(r.Host, append(others, p))
+	}
+
+	if excused := f.proxies[r.Excuses]; excused != nil {
+		f.clearTimeouts(excused, r.Host)
+	}
+}
+
+// clearTimeouts ends p's row of timeouts for a host, so that its next pause is a short one again.
+func (f *fleet) clearTimeouts(p *proxy, host string) {
+	if !p.failing {
+		return
+	}
+
+	if a, _ := f.avoided.Get(avoidKey{p, host}); a.timeouts > 0 || a.pause > 0 {
+		a.timeouts = 0
+		a.pause = 0
+		a.pausedUntil = time.Time{}
+		f.avoided.Set(avoidKey{p, host}, a)
 	}
 }
 
@@ -174,11 +209,6 @@ func (f *fleet) fail(p *proxy, host string, now time.Time) {
 // target was at fault.
 func (f *fleet) succeed(p *proxy, host string, now time.Time) {
 	p.strikes = 0
-	if p.failing {
-		if a, _ := f.avoided.Get(avoidKey{p, host}); a.failures > 0 {
-			f.avoided.Set(avoidKey{p, host}, avoidance{until: a.until})
-		}
-	}
 	if now.After(f.avoidingUntil) {
 		return
 	}
@@ -198,8 +228,19 @@ func (f *fleet) succeed(p *proxy, host string, now time.Time) {
 	}
 }
 
+// strike avoids a proxy that has failed where another was served. Each trial after a pause can cost a page, so the pause
+// doubles. The requests that were in progress together count once.
 func (f *fleet) strike(p *proxy, host string, now time.Time) {
-	f.avoid(p, host, now.Add(suspectFor))
+	a, _ := f.avoided.Get(avoidKey{p, host})
+	if !now.Before(a.pausedUntil) {
+		a.pause = min(max(2*a.pause, suspectFor), suspectFor<<maxDoublings)
+	}
+
+	a.pausedUntil = now.Add(a.pause)
+	f.avoided.Set(avoidKey{p, host}, a)
+	f.avoid(p, host, a.pausedUntil)
+	p.failing = true
+
 	p.strikes++
 	p.struckElsewhere = p.strikes > 1 && (p.struckElsewhere || p.struckBy != host)
 	p.struckBy = host

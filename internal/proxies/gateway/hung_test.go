@@ -1,0 +1,211 @@
+package gateway
+
+import (
+	"bufio"
+	"io"
+	"net/http"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"example.com/fairlead/api/client"
+	crawl "example.com/fairlead/api/crawl/v1alpha1"
+)
+
+const (
+	clientTimeout = 10 * time.Second
+	timedOut      = "timeout"
+)
+
+// getWithin returns the body of a response, or timedOut if its client has given up.
+func (s *virtualSite) getWithin(login, path, headers string) string {
+	conn := s.write(login, http.MethodGet, shop+path, headers+"\r\n")
+	check(conn.SetDeadline(time.Now().Add(clientTimeout)))
+
+	// The gateway notices within a second that a client has left.
+	defer time.Sleep(2 * pollSingle)
+	defer func() { _ = conn.Close() }()
+
+	response, err := http.ReadResponse(bufio.NewReader(conn), nil)
+	if err != nil {
+		return timedOut
+	}
+
+	body, err := io.ReadAll(response.Body)
+	if err != nil {
+		return timedOut
+	}
+
+	return string(body)
+}
+
+func hang(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }
+
+func stallAfterHeaders(w http.ResponseWriter, r *http.Request) {
+	check(http.NewResponseController(w).Flush())
+	hang(w, r)
+}
+
+func TestSessionLeavesAProxyAfterTwoTimeouts(t *testing.T) {
+	for name, c := range map[string]struct {
+		path, headers string
+		fail          http.HandlerFunc
+	}{
+		"a query":                   {path: "list?page=1", fail: hang},
+		"a cookie":                  {headers: "Cookie: login=1\r\n", fail: hang},
+		"a stall after the headers": {fail: stallAfterHeaders},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inVirtualTime(t, "", func(t *testing.T, s *virtualSite) {
+				var hung atomic.Value
+
+				s.addProxies(10, func(w http.ResponseWriter, r *http.Request, proxy string) {
+					if hung.Load() == proxy && r.URL.Path != "/fast" {
+						c.fail(w, r)
+					}
+				}, "a", "b", "c")
+
+				own := s.get(cartSession, "")
+				hung.Store(own)
+
+				get := func() string { return s.getWithin(cartSession, c.path, c.headers) }
+
+				// A complete response ends the row.
+				equal(t, "results", []string{get(), s.get(cartSession, "fast"), get(), get()}, []string{timedOut, own, timedOut, timedOut})
+
+				other, header := s.do(cartSession, http.MethodGet, shop+c.path, c.headers+"\r\n")
+				equal(t, "the reason for the move", header.Get(headerMoved), client.MovedUnhealthy)
+				equal(t, "later results", []string{get(), s.get(cartSession, "fast")}, []string{other, other})
+			})
+		})
+	}
+}
+
+func TestSessionStaysWhileTheSiteFailsEverywhere(t *testing.T) {
+	for name, fail := range map[string]http.HandlerFunc{
+		"no response":               hang,
+		"a stall after the headers": stallAfterHeaders,
+		"dropped connections":       func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			inVirtualTime(t, "", func(t *testing.T, s *virtualSite) {
+				s.addProxies(10, func(w http.ResponseWriter, r *http.Request, _ string) {
+					if r.URL.Path == "/broken" {
+						fail(w, r)
+					}
+				}, "a", "b", "c")
+
+				own := s.get(cartSession, "")
+
+				for range 3 {
+					s.getWithin(cartSession, "broken", "Cookie: login=1\r\n")
+				}
+
+				equal(t, "proxies", s.getAll(2, cartSession, shop, "Cookie: login=1\r\n"), own+" "+own)
+			})
+		})
+	}
+}
+
+func TestPauseOfAHungProxyDoublesUntilItServes(t *testing.T) {
+	inVirtualTime(t, "", func(t *testing.T, s *virtualSite) {
+		var recovered atomic.Bool
+
+		s.addProxies(10, func(w http.ResponseWriter, r *http.Request, proxy string) {
+			if proxy == "a" && !recovered.Load() {
+				hang(w, r)
+			}
+		}, "a", "b", "c")
+
+		// crawlUntil returns the time until a request has the given result, in whole multiples of 30 s.
+		crawlUntil := func(want string) time.Duration {
+			for started := time.Now(); ; {
+				if sent := time.Now(); s.getWithin(anyProxy, "list?page=1", "") == want {
+					return sent.Sub(started).Truncate(30 * time.Second)
+				}
+			}
+		}
+
+		crawlUntil(timedOut)
+
+		for _, want := range []time.Duration{30 * time.Second, time.Minute, 2 * time.Minute, 4 * time.Minute, 4 * time.Minute} {
+			equal(t, "the pause", crawlUntil(timedOut), want)
+		}
+
+		recovered.Store(true)
+		crawlUntil("a")
+		recovered.Store(false)
+		crawlUntil(timedOut)
+
+		equal(t, "the pause after a success", crawlUntil(timedOut), 30*time.Second)
+	})
+}
+
+func TestRequestEndsOnceItsSilentProxyIsUnhealthy(t *testing.T) {
+	const slowPage = 40 * time.Second
+
+	unhealthy := func(p *crawl.Proxy) {
+		for i := range p.Status.Conditions {
+			p.Status.Conditions[i].Status = metav1.ConditionFalse
+		}
+	}
+	draining := func(p *crawl.Proxy) {
+		p.Annotations = map[string]string{crawl.AnnotationRetiredAt: "2026-01-01T00:00:00Z"}
+	}
+
+	for name, c := range map[string]struct {
+		method      string
+		change      func(*crawl.Proxy)
+		downloading bool
+		want        int
+	}{
+		"a query":                      {method: http.MethodGet, change: unhealthy, want: http.StatusGatewayTimeout},
+		"a POST":                       {method: http.MethodPost, change: unhealthy, want: http.StatusOK},
+		"a draining proxy":             {method: http.MethodGet, change: draining, want: http.StatusOK},
+		"a proxy that delivers a file": {method: http.MethodGet, change: unhealthy, downloading: true, want: http.StatusOK},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inVirtualTime(t, "", func(t *testing.T, s *virtualSite) {
+				p := s.add("a", s.serve(func(w http.ResponseWriter, r *http.Request) {
+					for until := time.Now().Add(slowPage); time.Now().Before(until); time.Sleep(time.Second) {
+						if r.URL.Path == "/file" {
+							_, _ = io.WriteString(w, "data")
+							_ = http.NewResponseController(w).Flush()
+						}
+					}
+				}), 10).DeepCopy()
+
+				var clients sync.WaitGroup
+				defer clients.Wait()
+
+				if c.downloading {
+					clients.Go(func() { s.get(anyProxy, "file") })
+				}
+
+				clients.Go(func() {
+					time.Sleep(time.Second)
+					c.change(p)
+					s.proxies.handler.OnUpdate(nil, p)
+				})
+
+				started := time.Now()
+				response, _ := s.send(anyProxy, c.method, shop+"list?page=1", "\r\n")
+				equal(t, "status", response.StatusCode, c.want)
+
+				if c.want == http.StatusOK {
+					return
+				}
+
+				equal(t, "duration", time.Since(started).Truncate(time.Second), deadAfter)
+
+				if page := string(must(io.ReadAll(response.Body))); !strings.Contains(page, "ns/a") || !strings.Contains(page, "sites set shop.example --replay") {
+					t.Errorf("the error %q does not name the proxy and --replay", page)
+				}
+			})
+		})
+	}
+}
