@@ -122,7 +122,7 @@ func New(o Options) (*Gateway, error) {
 	pacer := pacing.NewPacer(false)
 	broker, err := slots.New(slots.Options{
 		APIURL: o.APIURL, Wait: o.Wait, TTL: o.LeaseTTL, Grace: o.Grace, Clock: o.Clock, Waiting: m.waiting, Traffic: meter, Certificates: o.Certificates, Log: o.Log,
-		Transport: o.APITransport, TurnWait: o.TurnWait, Forget: pacer.Forget,
+		Transport: o.APITransport, TurnWait: o.TurnWait, Forget: pacer.Forget, RulesChanged: m.responses.SetSites,
 	})
 	if err != nil {
 		return nil, err

@@ -22,8 +22,6 @@ type metrics struct {
 	connections, waiting              prometheus.Gauge
 
 	responses *sitemetric.Counter[traffic.Result]
-	// followSites subscribes responses to the broker, which is created after the metrics.
-	followSites sync.Once
 
 	mu     sync.Mutex
 	series map[[2]string]*counters
@@ -54,12 +52,6 @@ func newMetrics(registry prometheus.Registerer) (*metrics, error) {
 	}
 
 	return m, errors.Join(append(errs, registry.Register(m.responses))...)
-}
-
-// countResponse counts an attempt, unless it was canceled. Only the first call takes a lock or allocates.
-func (m *metrics) countResponse(broker *slots.Broker, site string, result traffic.Result) {
-	m.followSites.Do(func() { broker.FollowRules(m.responses.SetSites) })
-	m.responses.Inc(site, result)
 }
 
 // counters are the series of one pool and client.

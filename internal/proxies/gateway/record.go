@@ -64,7 +64,7 @@ func (f *failover) count(a attempt, u *usage) {
 		e.At, e.Latency = time.Now(), 0
 	}
 	f.addTraffic(a.Slot, &e)
-	f.metrics.countResponse(f.slots, f.rules.Site, u.result)
+	f.metrics.responses.Inc(f.rules.Site, u.result)
 }
 
 func (f *failover) addTraffic(s *slots.Slot, e *traffic.Event) {

@@ -8,7 +8,6 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"example.com/fairlead/internal/proxies/gateway/slots"
 	"example.com/fairlead/internal/proxies/traffic"
 )
 
@@ -55,7 +54,6 @@ func (w *testEnv) countedResponses() map[string]float64 {
 
 func TestCountingAResponseAllocatesNothing(t *testing.T) {
 	m := must(newMetrics(prometheus.NewRegistry()))
-	broker := &slots.Broker{}
 
-	equal(t, "allocations", testing.AllocsPerRun(100, func() { m.countResponse(broker, "shop.example", traffic.OK) }), 0.0)
+	equal(t, "allocations", testing.AllocsPerRun(100, func() { m.responses.Inc("shop.example", traffic.OK) }), 0.0)
 }

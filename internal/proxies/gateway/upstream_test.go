@@ -57,6 +57,7 @@ func TestUpstreamSeesNeitherTokenNorClientAddress(t *testing.T) {
 		}
 	}
 	if diff := cmp.Diff(map[string]int{
+		"fairlead_gateway_responses_total ok *":              1,
 		"fairlead_gateway_requests_total crawler test":       1,
 		"fairlead_gateway_bytes_total crawler sent test":     4,
 		"fairlead_gateway_bytes_total crawler received test": len(want),

@@ -40,6 +40,9 @@ type Options struct {
 	Wait, TurnWait time.Duration
 	// Forget is called for each site that an operator has cleared.
 	Forget func(shares.SiteID)
+	// RulesChanged, if set, gets the rules of every pattern after each snapshot. It runs with the broker locked, and must not
+	// change the map.
+	RulesChanged func(map[string]reservation.Rules)
 	// TTL is how long a slot is valid without a renewal. Grace extends that, so that the broker can serve for that
 	// long without the API. The slots of a crashed gateway hold capacity for both together.
 	TTL, Grace time.Duration
@@ -75,8 +78,6 @@ type Broker struct {
 	exitBy   time.Time
 	accounts map[string]*account
 	fleet    fleet
-	// rulesChanged is set by FollowRules.
-	rulesChanged func(map[string]reservation.Rules)
 	// feeds has an entry for each distinct set of namespaces among the accounts.
 	feeds    []*feed
 	sessions sessions

@@ -25,16 +25,6 @@ type feed struct {
 	wanted map[string]int
 }
 
-// FollowRules calls apply with the rules of every pattern, and again after each snapshot. apply runs with the broker
-// locked, and must not change the map.
-func (b *Broker) FollowRules(apply func(map[string]reservation.Rules)) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-
-	b.rulesChanged = apply
-	apply(b.fleet.rules)
-}
-
 // poll applies the updates of f for as long as any account follows it. It uses the token of such an account,
 // because the gateway has none of its own.
 func (b *Broker) poll(f *feed) {
@@ -86,8 +76,8 @@ func (b *Broker) apply(from *feed, u reservation.Update) {
 		u.Removed = slices.DeleteFunc(f.setTargets(u), func(uid string) bool { return !from.namespaces.HasKey(f.proxies[uid].Name) })
 		b.tunnels.closeBlocked(f)
 
-		if b.rulesChanged != nil {
-			b.rulesChanged(f.rules)
+		if b.options.RulesChanged != nil {
+			b.options.RulesChanged(f.rules)
 		}
 	}
 
