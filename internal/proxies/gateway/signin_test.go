@@ -154,10 +154,14 @@ func TestSignedInCrawlRotatesOnceItsAddressCosts(t *testing.T) {
 					if !first.CompareAndSwap(nil, proxy) && first.Load() == proxy && c.onA != nil {
 						c.onA(w)
 					}
-				}, "a", "b", "c")
+				}, "a", "b", "c", "d")
 
 				signedIn := s.post(anyProxy, "login", inRun, loginForm)
 				started := time.Now()
+
+				// The API may have granted the sign-in, so that the gateway's own share still has a turn on that proxy.
+				s.getAll(1, anyProxy, shop, inRun)
+
 				pages := s.getAll(2, anyProxy, shop, inRun)
 
 				var summary RunSummary
@@ -174,7 +178,7 @@ func TestSignedInCrawlRotatesOnceItsAddressCosts(t *testing.T) {
 				}
 
 				if len(pages) != 3 || strings.Contains(pages, signedIn) || pages[0] == pages[2] || time.Since(started) > time.Second {
-					t.Errorf("after a sign-in through %s, the pages got %q in %s; want the two others at once", signedIn, pages, time.Since(started))
+					t.Errorf("after a sign-in through %s, the pages got %q in %s; want two others at once", signedIn, pages, time.Since(started))
 				}
 
 				if advice == nil || !strings.Contains(advice.Command, "--session") {
