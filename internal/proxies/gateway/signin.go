@@ -116,6 +116,9 @@ func (f *failover) forgetSignIn() {
 	f.signIns.mu.Unlock()
 
 	f.signedInAt = exitAddress{}
+
+	// The run may not have counted the sign-in yet, because that happens after its response.
+	f.crawl.countHost(f.target.host, RunHost{})
 	f.crawl.updateSite(f.target.host, func(s *traffic.SiteCounts) { s.LeftSignIn = true })
 }
 
