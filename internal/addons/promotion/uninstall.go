@@ -18,7 +18,7 @@ const UninstallApprovedAnnotation = "fairlead.rendimiento.ai/uninstall-approved"
 func (j Judge) Uninstall(ctx context.Context, c Change, successors []string) (Verdict, error) {
 	v := j.decideUninstall(c.Addon, successors)
 	if v.Note == "" && v.Cause == "" {
-		return v, nil
+		return j.noteOutage(v), nil
 	}
 
 	// The followed cluster may be about to read the same removal.
@@ -30,7 +30,7 @@ func (j Judge) Uninstall(ctx context.Context, c Change, successors []string) (Ve
 
 		synced, err := j.hasSynced(ctx, c, g)
 		if !synced || g.Failing || err != nil {
-			return Verdict{Waits: fmt.Sprintf("%s may not have read %s yet", j.Cluster, c.describe())}, err
+			return j.noteOutage(Verdict{Waits: fmt.Sprintf("%s may not have read %s yet", j.Cluster, c.describe())}), err
 		}
 	}
 

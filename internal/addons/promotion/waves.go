@@ -24,7 +24,7 @@ type Soak struct {
 // Explain returns the soak that a verdict on the named add-on waits for. It adds to the verdict if an outage of the
 // followed cluster's worker has paused its progress.
 func (j Judge) Explain(addon string, v Verdict) (Verdict, Soak) {
-	if v.Waits == "" || v.Cause != "" && v.Cause != addons.HoldBehind {
+	if !v.isOrdinaryWait() {
 		return v, Soak{}
 	}
 
@@ -39,9 +39,9 @@ func (j Judge) Explain(addon string, v Verdict) (Verdict, Soak) {
 		soak = Soak{Cluster: j.Cluster, Until: v.Until}
 	}
 
-	if since := DownSince(j.Report.Outages); !since.IsZero() {
-		v.Waits += fmt.Sprintf("; the worker of %s has been down since %s, which extends the wait", j.Cluster, since.UTC().Format(time.RFC3339))
-		v.Until = time.Time{}
+	// During an outage, neither end is known.
+	v = j.noteOutage(v)
+	if v.Until.IsZero() {
 		soak.Until = time.Time{}
 	}
 
@@ -58,6 +58,21 @@ func (a *Addon) AwaitedSoak() Soak {
 	}
 
 	return soak
+}
+
+// noteOutage says so if an outage of the followed cluster's worker extends an ordinary wait, and removes the wait's end.
+func (j Judge) noteOutage(v Verdict) Verdict {
+	if since := DownSince(j.Report.Outages); !since.IsZero() && v.isOrdinaryWait() {
+		v.Waits += fmt.Sprintf("; the worker of %s has been down since %s, which extends the wait", j.Cluster, since.UTC().Format(time.RFC3339))
+		v.Until = time.Time{}
+	}
+
+	return v
+}
+
+// isOrdinaryWait reports whether the verdict is a wait that can end without a person.
+func (v Verdict) isOrdinaryWait() bool {
+	return v.Waits != "" && (v.Cause == "" || v.Cause == addons.HoldBehind)
 }
 
 // describePending says why the followed cluster has not finished its pending change.
