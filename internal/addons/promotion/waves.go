@@ -31,8 +31,12 @@ func (j Judge) Explain(addon string, v Verdict) (Verdict, Soak) {
 	var soak Soak
 
 	// A verdict has an end only if the change is soaking there, or will start to soak when that cluster's own wait ends.
+	// That wait has no end while an outage pauses the soak in an earlier wave.
 	switch theirs := j.Report.Find(addon); {
-	case v.Until.IsZero(), theirs == nil:
+	case theirs == nil:
+	case v.Until.IsZero() && theirs.Until == nil && theirs.Phase == addons.PhasePending:
+		soak = theirs.AwaitedSoak()
+	case v.Until.IsZero():
 	case theirs.Until != nil && theirs.Until.Add(j.Soak).Equal(v.Until):
 		soak = theirs.AwaitedSoak()
 	default:

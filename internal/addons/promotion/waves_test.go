@@ -46,6 +46,10 @@ func TestAnOrdinaryWaitNamesTheSoak(t *testing.T) {
 			holding(addons.Hold{Reason: addons.HoldFollow, Until: later, SoakingIn: "dev", SoakingUntil: &metav1.Time{Time: ends}}),
 			wait{"staging is waiting for an earlier wave: the change is soaking in dev until 2026-01-05T12:00:01Z", later.Add(time.Hour), Soak{Cluster: "dev", Until: ends}},
 		},
+		"two waves before it, in an outage": {
+			holding(addons.Hold{Reason: addons.HoldFollow, SoakingIn: "dev"}),
+			wait{Message: "staging is waiting for an earlier wave: the change is soaking in dev", Soak: Soak{Cluster: "dev"}},
+		},
 		"behind a cluster of 0.13.0": {
 			holding(addons.Hold{Reason: addons.HoldFollow, Until: later}),
 			wait{Message: "staging is waiting for an earlier wave", Until: later.Add(time.Hour)},
