@@ -167,6 +167,12 @@ spec:
                             from the entry with its password, and limits the exclusion to that entry. `fairlead pool set --exclude` sets it.
                           maxLength: 253
                           type: string
+                        group:
+                          description: |-
+                            group is set together with entry. It is the name that is derived from the entry without its password, and is the
+                            same for the entries that differ only in their password.
+                          maxLength: 253
+                          type: string
                         member:
                           description: member is the name of the excluded Proxy.
                           maxLength: 253

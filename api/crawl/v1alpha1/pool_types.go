@@ -171,6 +171,11 @@ type PoolExclusion struct {
 	// +kubebuilder:validation:MaxLength=253
 	// +optional
 	Entry string `json:"entry,omitempty"`
+	// group is set together with entry. It is the name that is derived from the entry without its password, and is the
+	// same for the entries that differ only in their password.
+	// +kubebuilder:validation:MaxLength=253
+	// +optional
+	Group string `json:"group,omitempty"`
 	// shared limits the exclusion to member, because other entries have the same address with another login.
 	// +optional
 	Shared bool `json:"shared,omitempty"`

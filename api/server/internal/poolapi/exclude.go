@@ -43,11 +43,14 @@ func (s Routes) exclude(ctx context.Context, pool *crawl.ProxyPool, set apiclien
 	}
 
 	for i, e := range pool.Spec.List.Exclude {
-		// An excluded sibling is no longer a member. Only its exclusion shows that passwords select exits at this address.
-		hadSibling := slices.ContainsFunc(before, func(old crawl.PoolExclusion) bool { return old.Address == e.Address && old.Entry != "" })
+		own, known := names[e.Member]
 
-		if own := names[e.Member]; needsEntry(e) && (uses[own.Short] > 1 || hadSibling) {
+		// An excluded sibling is no longer a member. Only its exclusion shows that passwords select this user's exits.
+		hadSibling := slices.ContainsFunc(before, func(old crawl.PoolExclusion) bool { return old.Group == own.Short })
+
+		if known && needsEntry(e) && (uses[own.Short] > 1 || hadSibling) {
 			pool.Spec.List.Exclude[i].Entry = own.Long
+			pool.Spec.List.Exclude[i].Group = own.Short
 		}
 	}
 

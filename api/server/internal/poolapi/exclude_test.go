@@ -42,7 +42,7 @@ func TestExclusionNamesTheEntryOfAMemberWithSiblings(t *testing.T) {
 	routes := Routes{Client: cluster.Build(), Fleet: fleet}
 	both := []string{ann.Short, bob.Short}
 	want := []crawl.PoolExclusion{
-		{Address: "a.example:80", Member: ann.Short, Entry: ann.Long, Shared: true},
+		{Address: "a.example:80", Member: ann.Short, Entry: ann.Long, Group: ann.Short, Shared: true},
 		{Address: "a.example:80", Member: bob.Short, Shared: true},
 	}
 
@@ -66,5 +66,11 @@ func TestExclusionNamesTheEntryOfAMemberWithSiblings(t *testing.T) {
 		routes.exclude(t.Context(), pool, apiclient.PoolSettings{Include: []string{sibling.Long}}))
 	if got := pool.Spec.List.Exclude; err != nil || !slices.Equal(got, want[:1]) {
 		t.Errorf("exclusions after including the sibling = %+v, %v; want %+v", got, err, want[:1])
+	}
+
+	// Another user at that address has no sibling, so a new password must not bring its entry back.
+	err = routes.exclude(t.Context(), pool, apiclient.PoolSettings{Exclude: []string{bob.Short}})
+	if got := pool.Spec.List.Exclude; err != nil || !slices.Equal(got, want) {
+		t.Errorf("exclusions after excluding another user = %+v, %v; want %+v", got, err, want)
 	}
 }
