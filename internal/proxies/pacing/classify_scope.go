@@ -16,6 +16,10 @@ const (
 	// minOwnRun is how many responses an address's run needs to be a measurement, if the whole site was refused with it.
 	// A limit of the site would leave each address a share that is too small to count.
 	minOwnRun = 4
+	// A run of the whole site may consist of stragglers if at least minStragglingFleet addresses work, and it has fewer
+	// than maxStragglers responses. A longer run is a measurement, however large the fleet.
+	minStragglingFleet = 3
+	maxStragglers      = 10
 	// Addresses that have never been served count against the site once more than maxStrangers are refused in a row.
 	maxStrangers = 2
 	// A refusal is lone if no other comes within loneAfter responses. A site that sends such refusals is noisy for the
@@ -91,7 +95,7 @@ func (s *Site) served(t Ticket, o Outcome, retried bool, now time.Time) {
 
 	ownRun := !s.pausedWithSite(a, now) || a.Served() >= minOwnRun
 	s.each.Served(&a.Lane, t.own, s.causeOf(&a.stream, retried, ownRun), now)
-	s.whole.Served(&s.all.Lane, t.whole, s.causeOf(&s.all, retried, true), now)
+	s.whole.Served(&s.all.Lane, t.whole, s.causeOfSitePause(t, retried, now), now)
 	s.countChance()
 
 	_, credit := s.tolerance()
@@ -133,6 +137,31 @@ func (s *Site) closed(t Ticket, k kind, now time.Time) {
 // pausedWithSite reports whether the whole site has been paused during the pause of an address.
 func (s *Site) pausedWithSite(a *Address, now time.Time) bool {
 	return s.all.Paused() || s.wakeUntil.After(now.Add(-a.PausedFor(now)))
+}
+
+// causeOfSitePause is causeOf for the lane of all addresses, when t is served.
+//
+// Suppose that ten addresses reach their quotas at about the same time. The whole site pauses, two stragglers with some
+// allowance left are served, and the site pauses again for 10 s. Two pages in 10 s are not the site's rate. Only the first
+// such run is excused, because a site may really be so slow, and each further block then costs pages.
+func (s *Site) causeOfSitePause(t Ticket, retried bool, now time.Time) PauseCause {
+	cause := s.causeOf(&s.all, retried, true)
+
+	if cause == OwnLimit && !s.excusedStragglers && s.endsRunOfStragglers(t, now) {
+		s.excusedStragglers = true
+
+		return AnyLimit
+	}
+
+	return cause
+}
+
+// endsRunOfStragglers reports whether t ends a block of the whole site, whose run served less than a page for each address.
+func (s *Site) endsRunOfStragglers(t Ticket, now time.Time) bool {
+	endsBlock := s.all.IsProbe(t.whole) && s.all.PausedFor(now) > longPause
+	served := s.all.Served()
+
+	return endsBlock && s.working >= minStragglingFleet && served > 0 && served < min(s.working, maxStragglers)
 }
 
 func (s *Site) causeOf(m *stream, retried, own bool) PauseCause {

@@ -66,6 +66,8 @@ type Site struct {
 	lastRefused *Address
 	// blind is true if the latest refusal had no control, although the site had served a page.
 	blind bool
+	// excusedStragglers is true once a run of the lane `all` has been too short to be a measurement.
+	excusedStragglers bool
 
 	history [kinds]history
 	chance  chance

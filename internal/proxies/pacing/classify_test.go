@@ -243,3 +243,39 @@ func TestClosedDirectoryDoesNotProlongAPause(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyTheFirstRunOfStragglersIsNoMeasurement(t *testing.T) {
+	for name, tt := range map[string]struct {
+		addresses int
+		// runs holds the number of pages that the site serves between two blocks.
+		runs       []int
+		learnsRate bool
+	}{
+		"stragglers":              {addresses: 3, runs: []int{2}},
+		"stragglers again":        {addresses: 3, runs: []int{2, 2}, learnsRate: true},
+		"a page for each address": {addresses: 3, runs: []int{3}, learnsRate: true},
+	} {
+		c := &crawl{now: start}
+
+		serve := func(pages int) {
+			for page := range pages {
+				c.send(page%tt.addresses, Attempt{Outcome: ok})
+			}
+		}
+
+		serve(30)
+
+		// The site is served once more, because only that ends the last block.
+		for _, pages := range append(tt.runs, 1) {
+			for attempt := range 10 {
+				c.send(attempt%tt.addresses, Attempt{Outcome: tooMany})
+			}
+
+			serve(pages)
+		}
+
+		if got := c.whole.rate.Active(); got != tt.learnsRate {
+			t.Errorf("%s: the site has a learned rate = %t, want %t", name, got, tt.learnsRate)
+		}
+	}
+}
