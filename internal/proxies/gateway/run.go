@@ -55,7 +55,7 @@ func (x *exchange) end(r *response, result retry.Result) {
 }
 
 // update records a change of r.state.
-func (x *exchange) update(r *response) { x.attempts = x.attempts.With(r.state) }
+func (x *exchange) update(r *response) { x.attempts = x.attempts.With(&r.state) }
 
 // release frees what an attempt that has ended does not need for the next action. It does nothing if r is nil, is still
 // running, or has been released.
@@ -147,7 +147,7 @@ func (x *exchange) start(ctx context.Context, step *retry.Step, wanted bool) *re
 	}
 
 	if !wanted || x.noSlot != nil {
-		x.attempts = x.attempts.With(withoutProxy)
+		x.attempts = x.attempts.With(&withoutProxy)
 		return nil
 	}
 
@@ -160,7 +160,7 @@ func (x *exchange) start(ctx context.Context, step *retry.Step, wanted bool) *re
 	case x.failIfSameLogin(r):
 	case x.leavesAddress(a):
 		x.noSlot = limitedBySite(x.target.host, 0)
-		x.attempts = x.attempts.With(withoutProxy)
+		x.attempts = x.attempts.With(&withoutProxy)
 	default:
 		x.update(r)
 		x.send(ctx, r, true)

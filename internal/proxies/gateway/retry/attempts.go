@@ -19,8 +19,16 @@ const (
 type Attempts []Attempt
 
 // With returns the list with a as its last element, in place of an earlier state of that attempt.
-func (all Attempts) With(a Attempt) Attempts {
-	return append(slices.DeleteFunc(all, func(old Attempt) bool { return old.Number == a.Number }), a)
+func (all Attempts) With(a *Attempt) Attempts {
+	// An attempt is too large to pass to slices.DeleteFunc for each request.
+	for i := range all {
+		if all[i].Number == a.Number {
+			all = append(all[:i], all[i+1:]...)
+			break
+		}
+	}
+
+	return append(all, *a)
 }
 
 // Counted returns the number of attempts that count against MaxAttempts, including those that are running.

@@ -66,7 +66,7 @@ func refused(proxy string, o pacing.Outcome, v pacing.Verdict) retry.Attempt {
 func numbered(attempts ...retry.Attempt) (all retry.Attempts) {
 	for i, a := range attempts {
 		a.Number = i
-		all = all.With(a)
+		all = all.With(&a)
 	}
 
 	return all

@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	"net/netip"
 	"syscall"
 	"time"
 
@@ -103,6 +104,25 @@ func (p *Pool) dial(ctx context.Context, address string) (http1.Socket, error) {
 		}
 	}
 	return nil, UnreachableError{err}
+}
+
+// dialNetwork is the default of Options.Dial.
+func dialNetwork(ctx context.Context, network, address string) (net.Conn, error) {
+	// TCP keep-alive costs four system calls per connection. The gateway's idle timeouts make it unnecessary.
+	dialer := net.Dialer{Timeout: dialTimeout, KeepAlive: -1}
+
+	ip, err := netip.ParseAddrPort(address)
+	if err != nil {
+		return dialer.DialContext(ctx, network, address)
+	}
+
+	// Most proxies have an IP address, which needs none of the resolver's work.
+	conn, err := dialer.DialTCP(ctx, network, netip.AddrPort{}, ip)
+	if err != nil {
+		return nil, err
+	}
+
+	return conn, nil
 }
 
 func (p *Pool) startProxyTLS(ctx context.Context, c *Conn) error {

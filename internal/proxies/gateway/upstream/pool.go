@@ -79,9 +79,7 @@ type Conn struct {
 // NewPool returns an empty Pool.
 func NewPool(o Options) *Pool {
 	if o.Dial == nil {
-		// Disable TCP keep-alive, which costs four system calls per connection. The gateway's idle timeouts make it
-		// unnecessary.
-		o.Dial = (&net.Dialer{Timeout: dialTimeout, KeepAlive: -1}).DialContext
+		o.Dial = dialNetwork
 	}
 
 	p := &Pool{options: o, proxies: map[string]*connections{}}
