@@ -193,7 +193,7 @@ func (x *exchange) recordSuccess(ctx context.Context, r *response) {
 	// A proxy that stalls after the headers is no better than the session's own. respond moves the session if the rest of
 	// the response takes longer.
 	if x.facts.Avoid != "" && r.detour {
-		r.detour = r.head.Status < http.StatusInternalServerError
+		r.detour = r.justifiesMove()
 		r.body.Peek(maxSetAside, setAsideWait)
 
 		if !r.body.Complete() {

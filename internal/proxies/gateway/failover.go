@@ -123,6 +123,7 @@ func (f *failover) getSlot(ctx context.Context, r slots.Request, where *retry.Wh
 		other.Session = ""
 		other.Exclude = where.Exclude
 		other.Dropped = where.Dropped
+		other.Brief = where.Brief
 
 		a, err := f.acquire(ctx, other)
 		a.detour = r.Session != ""

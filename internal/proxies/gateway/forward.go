@@ -57,6 +57,8 @@ type exchange struct {
 	verdict pacing.Verdict
 	// gaveUp is true once the gateway has decided that the client gets the site's refusal.
 	gaveUp bool
+	// closedEarly is true if the client's connection was closed before the rest of the response was overdue.
+	closedEarly bool
 	// noSlot is the reason that the latest attempt got no proxy, if so.
 	noSlot error
 
@@ -126,6 +128,7 @@ func (p *peer) forward(ctx context.Context, t target) bool {
 	}
 
 	x.dropPending(ctx)
+	x.excuseIfNoBetter()
 
 	if x.final == nil {
 		x.recordEnd(ctx, errors.Is(err, context.Canceled) || x.held.Refusals > 0 && !x.gaveUp && x.Gone())

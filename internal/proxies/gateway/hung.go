@@ -23,6 +23,28 @@ func (f *failover) avoidFailingProxy() {
 	}
 }
 
+// excuseIfNoBetter returns a session to the proxy that its request has avoided, unless another has served that request.
+// Otherwise two slow pages would keep the session off the only address from which the site accepts its login.
+func (x *exchange) excuseIfNoBetter() {
+	served := x.final != nil && x.final.justifiesMove()
+	if !served && x.attempts.OnlyAvoided(&x.facts) {
+		x.slots.Excuse(x.facts.Avoid, x.target.host)
+	}
+}
+
+// justifiesMove reports whether the status of a response shows that its proxy can replace one that keeps timing out.
+func (r *response) justifiesMove() bool {
+	return r.head.Status < http.StatusInternalServerError && r.head.Status != http.StatusUnauthorized
+}
+
+// moveAfterResponse moves a session once a long response has arrived through another proxy. Meanwhile, another request
+// may have moved the session and signed in again, or the session's proxy may have recovered.
+func (x *exchange) moveAfterResponse(ctx context.Context, r *response) {
+	if r.detour && x.slots.FailingProxy(x.slotRequest()) == x.facts.Avoid {
+		x.moveIfDetoured(ctx, &r.attempt, true)
+	}
+}
+
 // timedOut returns the result of an attempt on the slot s that got no response, or no complete one, in time.
 func (f *failover) timedOut(s *slots.Slot) slots.Result {
 	result := slots.Result{Host: f.target.host, Failed: true, TimedOut: true}
@@ -88,5 +110,12 @@ func (f *failover) replayWouldHelp() bool {
 
 // KeepWaiting implements http1.Watcher for a response's body. A client that leaves during a stall has timed out.
 func (x *exchange) KeepWaiting(silence time.Duration) bool {
-	return silence <= x.overdueAfter() || x.uploading() || !x.Gone()
+	if x.closedEarly || x.uploading() || !x.Gone() {
+		return true
+	}
+
+	// This client may have read enough of a feed, or may have closed only its sending side.
+	x.closedEarly = silence <= x.overdueAfter()
+
+	return x.closedEarly
 }

@@ -50,6 +50,12 @@ func stallAfterHeaders(w http.ResponseWriter, r *http.Request) {
 	hang(w, r)
 }
 
+func hangOnSlowPage(w http.ResponseWriter, r *http.Request, _ string) {
+	if r.URL.Path == "/slow" {
+		hang(w, r)
+	}
+}
+
 func TestSessionLeavesAProxyAfterTwoTimeouts(t *testing.T) {
 	for name, c := range map[string]struct {
 		path, headers string
@@ -109,6 +115,96 @@ func TestSessionStaysWhileTheSiteFailsEverywhere(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestSessionReturnsToItsProxyIfNoOtherServesIt(t *testing.T) {
+	const cookie = "Cookie: login=1\r\n"
+
+	status := func(code int) siteHandler {
+		return func(w http.ResponseWriter, _ *http.Request, _ string) { w.WriteHeader(code) }
+	}
+	drop := func(http.ResponseWriter, *http.Request, string) { panic(http.ErrAbortHandler) }
+
+	for name, c := range map[string]struct {
+		headers string
+		other   siteHandler
+		full    bool
+		// first is the result of the request that tries the other proxy.
+		first string
+	}{
+		"the login is unknown there": {headers: cookie, other: status(http.StatusUnauthorized), first: "401"},
+		"the login is refused there": {headers: cookie, other: status(http.StatusForbidden), first: "403"},
+		"a server error":             {headers: cookie, other: status(http.StatusInternalServerError), first: "500"},
+		"a rate limit":               {other: status(http.StatusTooManyRequests), first: "a"},
+		"a dropped connection":       {other: drop, first: "a"},
+		"a full proxy":               {other: servePage, full: true, first: "a"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inVirtualTime(t, "", func(t *testing.T, s *virtualSite) {
+				s.addProxies(10, hangOnSlowPage, "a")
+				s.get(cartSession, "")
+				s.addProxies(1, c.other, "b")
+
+				if c.full {
+					must(s.api.Acquire(t.Context(), client.Request{Selector: map[string]string{"name": "b"}})).Detach()
+				}
+
+				for range 2 {
+					s.getWithin(cartSession, "slow?page=1", c.headers)
+				}
+
+				equal(t, "results", s.getAll(3, cartSession, shop+"list?page=1", c.headers), c.first+" a a")
+			})
+		})
+	}
+}
+
+func TestLongDownloadDoesNotMoveASessionAgain(t *testing.T) {
+	inVirtualTime(t, "", func(t *testing.T, s *virtualSite) {
+		s.addProxies(10, func(w http.ResponseWriter, r *http.Request, proxy string) {
+			hangOnSlowPage(w, r, proxy)
+
+			if r.URL.Path == "/file" {
+				check(http.NewResponseController(w).Flush())
+				time.Sleep(clientTimeout)
+			}
+		}, "a", "b", "c")
+
+		for range 2 {
+			s.getWithin(cartSession, "slow?page=1", "")
+		}
+
+		download := make(chan string)
+		go func() { download <- s.get(cartSession, "file") }()
+
+		time.Sleep(clientTimeout / 2)
+
+		moved := s.get(cartSession, "")
+		equal(t, "the download used another proxy", <-download != moved, true)
+
+		time.Sleep(time.Second)
+		equal(t, "the session's proxy", s.get(cartSession, ""), moved)
+	})
+}
+
+func TestClosingAQuietFeedIsNotATimeout(t *testing.T) {
+	inVirtualTime(t, "", func(t *testing.T, s *virtualSite) {
+		s.addProxies(10, func(w http.ResponseWriter, r *http.Request, _ string) {
+			if r.URL.Path == "/feed" {
+				stallAfterHeaders(w, r)
+			}
+		}, "a", "b")
+
+		own := s.get(cartSession, "")
+
+		for range 2 {
+			_, conn := s.send(cartSession, http.MethodGet, shop+"feed", "\r\n")
+			check(conn.Close())
+		}
+
+		time.Sleep(s.gateway.options.IdleTimeout + clientTimeout)
+		equal(t, "the session's proxy", s.get(cartSession, ""), own)
+	})
 }
 
 func TestPauseOfAHungProxyDoublesUntilItServes(t *testing.T) {

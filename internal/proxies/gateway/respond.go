@@ -54,7 +54,7 @@ func (x *exchange) respond(ctx context.Context, r *response) bool {
 	x.concludeResponse(r, err)
 
 	if err == nil && r.state.Result == retry.Served {
-		x.moveIfDetoured(ctx, &r.attempt, true)
+		x.moveAfterResponse(ctx, r)
 	}
 
 	if err != nil && length == http1.UntilClose {
@@ -73,7 +73,7 @@ func (x *exchange) concludeResponse(r *response, err error) {
 		r.result = traffic.Failed
 		r.outcome.Failed = true
 
-		if r.body.TimedOut() && !isEventStream(&r.head) {
+		if r.body.TimedOut() && !isEventStream(&r.head) && !x.closedEarly {
 			r.outcome = x.timedOut(r.Slot)
 		}
 	case err == nil && r.result != traffic.Banned && r.result != traffic.RateLimited:

@@ -59,6 +59,16 @@ func (all Attempts) RefusedBy() string {
 	return ""
 }
 
+// OnlyAvoided reports whether the request avoids its session's proxy for that proxy's timeouts, and has not tried it.
+// Slow pages may have caused those, so it remains the last resort.
+func (all Attempts) OnlyAvoided(r *Request) bool {
+	if r.Avoid == "" || r.Opaque {
+		return false
+	}
+
+	return !all.has(func(a *Attempt) bool { return a.Slot != nil && a.Slot.Proxy.UID == r.Avoid })
+}
+
 // IsEnding reports whether the request has had its last attempt after a refusal.
 func (all Attempts) IsEnding() bool {
 	return all.has(func(a *Attempt) bool { return a.Last })

@@ -189,7 +189,8 @@ func (a *Attempt) placeAfterRefusal(r *Request) place {
 		return ownProxy
 	case !r.Session:
 	case !a.Slot.Proxy.Rotating:
-		if refusal.Verdict.Elsewhere && !a.Detour {
+		// A detour that only avoids timeouts is left too, because the site may still serve the session's own proxy.
+		if refusal.Verdict.Elsewhere && (!a.Detour || r.Avoid != "") {
 			return otherProxy
 		}
 	case refusal.Rule || refusal.Explicit():
@@ -232,8 +233,10 @@ func (all Attempts) anyOther(r *Request) (w Where) {
 		w.Prefer = r.Prefer
 	}
 
+	w.Brief = all.OnlyAvoided(r)
+
 	// A refusal may pass, and a new connection to a rotating proxy can get a new exit address.
-	w.OrExcluded = noneFailed || refused || all[len(all)-1].Slot.Proxy.Rotating
+	w.OrExcluded = w.Brief || noneFailed || refused || all[len(all)-1].Slot.Proxy.Rotating
 
 	return w
 }

@@ -61,8 +61,8 @@ type Where struct {
 	// Exclude lists the UIDs of the proxies to avoid. If it is set, a session stays bound to its own proxy and takes a
 	// detour, so that a broken URL cannot move it.
 	Exclude []string
-	// OrExcluded allows an excluded proxy if no other is available.
-	OrExcluded bool
+	// OrExcluded allows an excluded proxy if no other is available. Brief also does so if the others stay full for a second.
+	OrExcluded, Brief bool
 	// Prefer is the UID of the proxy to use if it can serve the request.
 	Prefer string
 	// Dropped is the UID of a proxy that has merely dropped a connection. Another attempt on it is a Repeat.

@@ -79,7 +79,7 @@ type Request struct {
 	Plain bool
 	// Saturated is how long vendors have refused the earlier attempts for lack of capacity.
 	Saturated time.Duration
-	// Brief makes Get fail with ErrNoOther if the request's only proxy stays full for a second.
+	// Brief makes Get fail with ErrNoOther if the proxies that the request may use stay full for a second.
 	Brief bool
 	// Impatient implies Brief, and makes Get fail with ErrNoOther instead of waiting at a site with a limit per proxy.
 	Impatient bool

@@ -58,6 +58,16 @@ func (b *Broker) Blame(suspects []*Slot, host string, s *Slot) {
 	}
 }
 
+// Excuse ends the row of timeouts of the proxy with this UID for a host, so that its sessions use it again.
+func (b *Broker) Excuse(uid, host string) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+
+	if p := b.fleet.proxies[uid]; p != nil {
+		b.fleet.clearTimeouts(p, host)
+	}
+}
+
 // FailingProxy returns the UID of the proxy of r's session if that keeps timing out for r.Host, and "" otherwise.
 func (b *Broker) FailingProxy(r Request) string {
 	b.mu.Lock()
