@@ -36,7 +36,7 @@ import (
 //   - a good shared commit needs no approval while every cluster is healthy, selected and not pinned;
 //   - each state and commit that the views show agrees with what runs.
 //
-// MONTH_SEED is the first seed, and MONTH_RUNS the number of seeds. A month takes about 3 CPU-seconds. The same variables
+// MONTH_SEED is the first seed, and MONTH_RUNS the number of seeds. A month takes about 8 CPU-seconds. The same variables
 // apply to TestSoakMonthsOnRealStacks, which runs one month, or three in a long run.
 func TestSoakSimulatedMonths(t *testing.T) {
 	parallelUnlessLong(t)

@@ -45,7 +45,7 @@ func (x *exchange) fail(ctx context.Context, r *response, err error) {
 
 	// The proxy has timed out before the client.
 	if r.state.Ran > x.options.HedgeAfter && !x.facts.MayDuplicate() {
-		r.outcome = x.timedOut(r.Slot)
+		r.outcome = x.timedOut()
 	}
 
 	if x.skipUnroutable(r, err) {

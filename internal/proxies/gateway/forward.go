@@ -128,7 +128,10 @@ func (p *peer) forward(ctx context.Context, t target) bool {
 	}
 
 	x.dropPending(ctx)
-	x.excuseIfNoBetter()
+
+	if x.final == nil || !x.final.justifiesMove() {
+		x.returnSession()
+	}
 
 	if x.final == nil {
 		x.recordEnd(ctx, errors.Is(err, context.Canceled) || x.held.Refusals > 0 && !x.gaveUp && x.Gone())

@@ -23,12 +23,11 @@ func (f *failover) avoidFailingProxy() {
 	}
 }
 
-// excuseIfNoBetter returns a session to the proxy that its request has avoided, unless another has served that request.
-// Otherwise two slow pages would keep the session off the only address from which the site accepts its login.
-func (x *exchange) excuseIfNoBetter() {
-	served := x.final != nil && x.final.justifiesMove()
-	if !served && x.attempts.OnlyAvoided(&x.facts) {
-		x.slots.Excuse(x.facts.Avoid, x.target.host)
+// returnSession ends the avoidance of the session's proxy, because the request was not served on another either. Otherwise
+// two slow pages would keep the session off the only address from which the site accepts its login.
+func (f *failover) returnSession() {
+	if f.attempts.OnlyAvoided(&f.facts) {
+		f.slots.Excuse(f.facts.Avoid, f.target.host)
 	}
 }
 
@@ -45,16 +44,9 @@ func (x *exchange) moveAfterResponse(ctx context.Context, r *response) {
 	}
 }
 
-// timedOut returns the result of an attempt on the slot s that got no response, or no complete one, in time.
-func (f *failover) timedOut(s *slots.Slot) slots.Result {
-	result := slots.Result{Host: f.target.host, Failed: true, TimedOut: true}
-
-	// If the session's request hangs elsewhere too, the site is slow. Its recovery must not move the session.
-	if s.Proxy.UID != f.facts.Avoid {
-		result.Excuses = f.facts.Avoid
-	}
-
-	return result
+// timedOut returns the result of an attempt that got no response, or no complete one, in time.
+func (f *failover) timedOut() slots.Result {
+	return slots.Result{Host: f.target.host, Failed: true, TimedOut: true}
 }
 
 // seemsHung reports whether the request is overdue, and no other proxy may be given it.
@@ -64,7 +56,7 @@ func (x *exchange) seemsHung() bool { return x.silence() > x.overdueAfter() && !
 func (x *exchange) suspectHung() {
 	x.hung = x.seemsHung()
 	if x.hung {
-		x.pending[0].outcome = x.timedOut(x.pending[0].Slot)
+		x.pending[0].outcome = x.timedOut()
 	}
 }
 

@@ -89,13 +89,8 @@ func (m *monitor) conclude(targetEnded bool) {
 	switch {
 	case m.pinned, m.withheld.Load():
 	case hungUp || unanswered && waited > f.overdueAfter():
-		result := f.timedOut(m.usage.slot)
-		if hungUp { // another address that the site hangs up on does not show that it is slow
-			result.Excuses = ""
-		}
-
 		m.usage.result = traffic.TunnelFailed
-		m.hold.Conclude(result)
+		m.hold.Conclude(f.timedOut())
 		f.recordFailure(f.latest, statusNoAnswer, "upstream_failed", "the tunnel ended without a response to its request")
 	case m.served:
 		m.hold.Conclude(slots.Result{Host: f.target.host, Answered: true, Took: m.responseTook()})

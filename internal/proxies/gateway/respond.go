@@ -53,7 +53,9 @@ func (x *exchange) respond(ctx context.Context, r *response) bool {
 	})
 	x.concludeResponse(r, err)
 
-	if err == nil && r.state.Result == retry.Served {
+	if r.body.Broken() {
+		x.returnSession()
+	} else if err == nil && r.state.Result == retry.Served {
 		x.moveAfterResponse(ctx, r)
 	}
 
@@ -74,7 +76,7 @@ func (x *exchange) concludeResponse(r *response, err error) {
 		r.outcome.Failed = true
 
 		if r.body.TimedOut() && !isEventStream(&r.head) && !x.closedEarly {
-			r.outcome = x.timedOut(r.Slot)
+			r.outcome = x.timedOut()
 		}
 	case err == nil && r.result != traffic.Banned && r.result != traffic.RateLimited:
 		r.outcome.Answered = true

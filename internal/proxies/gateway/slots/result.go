@@ -32,10 +32,8 @@ type Result struct {
 	Took     time.Duration
 	// Failed means that the response did not arrive, or broke off, and that no other proxy could be tried.
 	Failed bool
-	// TimedOut means that the failure was a silence, or a tunnel without any response. Excuses is the UID of another proxy
-	// whose timeouts this one explains, if any.
+	// TimedOut means that the failure was a silence, or a tunnel without any response.
 	TimedOut bool
-	Excuses  string
 	// Complete means that a whole response of the target arrived, even if it was a refusal. Answered implies that.
 	Complete bool
 	// Error means that the response had an error status. ClientError means that the request may explain it, because the
@@ -194,10 +192,6 @@ func (f *fleet) fail(p *proxy, r Result, now time.Time) {
 
 	if others, _ := f.unanswered.Get(r.Host); !slices.Contains(others, p) {
 		f.unanswered.Set(r.Host, append(others, p))
-	}
-
-	if excused := f.proxies[r.Excuses]; excused != nil {
-		f.clearTimeouts(excused, r.Host)
 	}
 }
 
