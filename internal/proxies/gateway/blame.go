@@ -211,6 +211,13 @@ func (f *failover) moveIfDetoured(ctx context.Context, a *attempt, replied bool)
 		return
 	}
 	a.detour = false
+
+	// While this request avoided the session's proxy, another may have moved the session and signed in again, or that proxy
+	// may have recovered.
+	if f.facts.Avoid != "" && f.slots.FailingProxy(f.slotRequest()) != f.facts.Avoid {
+		return
+	}
+
 	f.moved = a.cause
 	f.slots.MoveSession(ctx, f.slotRequest(), a.Slot, a.cause == client.MovedCooldown)
 

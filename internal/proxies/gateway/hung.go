@@ -31,18 +31,9 @@ func (f *failover) returnSession() {
 	}
 }
 
-// justifiesMove reports whether the status of a response shows that its proxy can replace one that keeps timing out.
-func (r *response) justifiesMove() bool {
-	return r.head.Status < http.StatusInternalServerError && r.head.Status != http.StatusUnauthorized
-}
-
-// moveAfterResponse moves a session once a long response has arrived through another proxy. Meanwhile, another request
-// may have moved the session and signed in again, or the session's proxy may have recovered.
-func (x *exchange) moveAfterResponse(ctx context.Context, r *response) {
-	if r.detour && x.slots.FailingProxy(x.slotRequest()) == x.facts.Avoid {
-		x.moveIfDetoured(ctx, &r.attempt, true)
-	}
-}
+// justifiesMove reports whether a response shows that its proxy can replace one that keeps timing out. Any error status may
+// be the site's answer to a login from a second address.
+func (r *response) justifiesMove() bool { return r.result == traffic.OK }
 
 // timedOut returns the result of an attempt that got no response, or no complete one, in time.
 func (f *failover) timedOut() slots.Result {

@@ -126,14 +126,17 @@ func TestSessionReturnsToItsProxyIfNoOtherServesIt(t *testing.T) {
 	drop := func(http.ResponseWriter, *http.Request, string) { panic(http.ErrAbortHandler) }
 
 	for name, c := range map[string]struct {
-		headers string
-		other   siteHandler
-		full    bool
+		options, headers string
+		other            siteHandler
+		full             bool
 		// first is the result of the request that tries the other proxy.
 		first string
 	}{
 		"the login is unknown there": {headers: cookie, other: status(http.StatusUnauthorized), first: "401"},
 		"the login is refused there": {headers: cookie, other: status(http.StatusForbidden), first: "403"},
+		"the page is hidden there":   {headers: cookie, other: status(http.StatusNotFound), first: "404"},
+		"a refusal in plain mode":    {options: "plain,", other: status(http.StatusForbidden), first: "403"},
+		"a rate limit in plain mode": {options: "plain,", other: status(http.StatusTooManyRequests), first: "429"},
 		"a server error":             {headers: cookie, other: status(http.StatusInternalServerError), first: "500"},
 		"a rate limit":               {other: status(http.StatusTooManyRequests), first: "a"},
 		"a dropped connection":       {other: drop, first: "a"},
@@ -141,8 +144,10 @@ func TestSessionReturnsToItsProxyIfNoOtherServesIt(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			inVirtualTime(t, "", func(t *testing.T, s *virtualSite) {
+				login := c.options + cartSession
+
 				s.addProxies(10, hangOnSlowPage, "a")
-				s.get(cartSession, "")
+				s.get(login, "")
 				s.addProxies(1, c.other, "b")
 
 				if c.full {
@@ -150,41 +155,50 @@ func TestSessionReturnsToItsProxyIfNoOtherServesIt(t *testing.T) {
 				}
 
 				for range 2 {
-					s.getWithin(cartSession, "slow?page=1", c.headers)
+					s.getWithin(login, "slow?page=1", c.headers)
 				}
 
-				equal(t, "results", s.getAll(3, cartSession, shop+"list?page=1", c.headers), c.first+" a a")
+				equal(t, "results", s.getAll(3, login, shop+"list?page=1", c.headers), c.first+" a a")
 			})
 		})
 	}
 }
 
-func TestLongDownloadDoesNotMoveASessionAgain(t *testing.T) {
-	inVirtualTime(t, "", func(t *testing.T, s *virtualSite) {
-		s.addProxies(10, func(w http.ResponseWriter, r *http.Request, proxy string) {
-			hangOnSlowPage(w, r, proxy)
+func TestLateResponseDoesNotMoveASessionAgain(t *testing.T) {
+	for name, headersFirst := range map[string]bool{"a long download": true, "a slow page": false} {
+		t.Run(name, func(t *testing.T) {
+			inVirtualTime(t, "", func(t *testing.T, s *virtualSite) {
+				s.addProxies(10, func(w http.ResponseWriter, r *http.Request, proxy string) {
+					hangOnSlowPage(w, r, proxy)
 
-			if r.URL.Path == "/file" {
-				check(http.NewResponseController(w).Flush())
-				time.Sleep(clientTimeout)
-			}
-		}, "a", "b", "c")
+					if r.URL.Path != "/file" {
+						return
+					}
 
-		for range 2 {
-			s.getWithin(cartSession, "slow?page=1", "")
-		}
+					if headersFirst {
+						check(http.NewResponseController(w).Flush())
+					}
 
-		download := make(chan string)
-		go func() { download <- s.get(cartSession, "file") }()
+					time.Sleep(clientTimeout)
+				}, "a", "b", "c")
 
-		time.Sleep(clientTimeout / 2)
+				for range 2 {
+					s.getWithin(cartSession, "slow?page=1", "")
+				}
 
-		moved := s.get(cartSession, "")
-		equal(t, "the download used another proxy", <-download != moved, true)
+				late := make(chan string)
+				go func() { late <- s.get(cartSession, "file?id=1") }()
 
-		time.Sleep(time.Second)
-		equal(t, "the session's proxy", s.get(cartSession, ""), moved)
-	})
+				time.Sleep(2 * time.Second)
+
+				moved := s.get(cartSession, "")
+				equal(t, "the late response used another proxy", <-late != moved, true)
+
+				time.Sleep(time.Second)
+				equal(t, "the session's proxy", s.get(cartSession, ""), moved)
+			})
+		})
+	}
 }
 
 func TestClosingAQuietFeedIsNotATimeout(t *testing.T) {

@@ -56,7 +56,7 @@ func (x *exchange) respond(ctx context.Context, r *response) bool {
 	if r.body.Broken() {
 		x.returnSession()
 	} else if err == nil && r.state.Result == retry.Served {
-		x.moveAfterResponse(ctx, r)
+		x.moveIfDetoured(ctx, &r.attempt, true)
 	}
 
 	if err != nil && length == http1.UntilClose {
