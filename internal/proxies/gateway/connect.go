@@ -62,6 +62,7 @@ func (x *exchange) openTunnel(ctx context.Context) (*response, error) {
 	x.dropPending(ctx)
 	r := x.final
 	if r == nil {
+		x.returnSession()
 		return nil, cmp.Or(err, context.Canceled)
 	}
 	x.endTurn(ctx, r)

@@ -14,6 +14,7 @@ import (
 
 	"example.com/fairlead/api/client"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
+	"example.com/fairlead/internal/pkg/testutil/eventually"
 )
 
 const (
@@ -160,6 +161,65 @@ func TestSessionReturnsToItsProxyIfNoOtherServesIt(t *testing.T) {
 
 				equal(t, "results", s.getAll(3, login, shop+"list?page=1", c.headers), c.first+" a a")
 			})
+		})
+	}
+}
+
+func TestSessionInTunnelsReturnsToItsProxyIfNoOtherServesIt(t *testing.T) {
+	for name, c := range map[string]struct {
+		others    string
+		slowPages int
+		want      []string
+	}{
+		"the other proxy is broken":  {others: "v", slowPages: 2, want: []string{"a", "a"}},
+		"many others are broken":     {others: "v|w|x|y|z", slowPages: 2, want: []string{"closed", "a"}},
+		"the page is slow there too": {others: "b", slowPages: 3, want: []string{"a", "a"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			var slow atomic.Bool
+
+			arrived := make(chan struct{})
+
+			s := newSite(t, "", func(w http.ResponseWriter, r *http.Request, proxy string) {
+				if slow.Load() {
+					arrived <- struct{}{}
+					hang(w, r)
+				}
+
+				nameProxy(w, r, proxy)
+			})
+
+			login := "name=a|" + c.others + "," + cartSession
+
+			closeTunnel := func(tunnel *opaqueTunnel) {
+				_ = tunnel.NetConn().Close()
+				eventually.Until(t, "the tunnel is judged", func() bool { return s.gauge("fairlead_gateway_connections") == 0 })
+			}
+			get := func() string {
+				tunnel := s.openOpaque(login)
+				defer closeTunnel(tunnel)
+
+				return tunnel.get()
+			}
+
+			equal(t, "the session's proxy", get(), "a")
+
+			for _, broken := range []string{"v", "w", "x", "y", "z"} {
+				s.addBroken(broken, brokenProxies["closes after CONNECT"])
+			}
+
+			slow.Store(true)
+
+			for range c.slowPages {
+				tunnel := s.openOpaque(login)
+				must(io.WriteString(tunnel, "GET /slow HTTP/1.1\r\nHost: example.com\r\n\r\n"))
+				<-arrived
+				s.clock.Step(s.gateway.options.HedgeAfter + time.Second)
+				closeTunnel(tunnel)
+			}
+
+			slow.Store(false)
+			equal(t, "pages", []string{get(), get()}, c.want)
 		})
 	}
 }

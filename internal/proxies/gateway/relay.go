@@ -92,6 +92,11 @@ func (m *monitor) conclude(targetEnded bool) {
 		m.usage.result = traffic.TunnelFailed
 		m.hold.Conclude(f.timedOut())
 		f.recordFailure(f.latest, statusNoAnswer, "upstream_failed", "the tunnel ended without a response to its request")
+
+		// A site that hangs up on this address too may still serve a third.
+		if !hungUp {
+			f.returnSession()
+		}
 	case m.served:
 		m.hold.Conclude(slots.Result{Host: f.target.host, Answered: true, Took: m.responseTook()})
 	}

@@ -62,7 +62,7 @@ func (all Attempts) RefusedBy() string {
 // OnlyAvoided reports whether the request avoids its session's proxy for that proxy's timeouts, and has not tried it.
 // Slow pages may have caused those, so it remains the last resort.
 func (all Attempts) OnlyAvoided(r *Request) bool {
-	if r.Avoid == "" || r.Opaque {
+	if r.Avoid == "" {
 		return false
 	}
 
