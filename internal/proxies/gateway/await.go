@@ -30,7 +30,12 @@ func (x *exchange) await(ctx context.Context) (*response, error) {
 	}
 
 	for started := time.Now(); ; {
-		if r := x.poll(ctx, poll); r != nil {
+		wait := poll
+		if x.facts.Session && x.seemsHung() && x.watchClient() {
+			wait = time.Millisecond
+		}
+
+		if r := x.poll(ctx, wait); r != nil {
 			return r, nil
 		}
 

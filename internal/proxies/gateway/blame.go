@@ -190,18 +190,10 @@ func (x *exchange) recordSuccess(ctx context.Context, r *response) {
 
 	x.recordSignIn(r)
 
-	// A proxy that stalls after the headers is no better than the session's own. respond moves the session if the rest of
-	// the response takes longer.
-	if x.facts.Avoid != "" && r.detour {
-		r.detour = r.justifiesMove()
-		r.body.Peek(maxSetAside, setAsideWait)
-
-		if !r.body.Complete() {
-			return
-		}
+	// judgeAvoidance requires more of a request that avoids its session's proxy.
+	if x.facts.Avoid == "" {
+		x.moveIfDetoured(ctx, &r.attempt, false)
 	}
-
-	x.moveIfDetoured(ctx, &r.attempt, false)
 }
 
 // moveIfDetoured moves the session to the proxy of a, if that is not its own. If the client already has the head of the
@@ -211,13 +203,6 @@ func (f *failover) moveIfDetoured(ctx context.Context, a *attempt, replied bool)
 		return
 	}
 	a.detour = false
-
-	// While this request avoided the session's proxy, another may have moved the session and signed in again, or that proxy
-	// may have recovered.
-	if f.facts.Avoid != "" && f.slots.FailingProxy(f.slotRequest()) != f.facts.Avoid {
-		return
-	}
-
 	f.moved = a.cause
 	f.slots.MoveSession(ctx, f.slotRequest(), a.Slot, a.cause == client.MovedCooldown)
 

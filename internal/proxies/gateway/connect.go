@@ -62,7 +62,7 @@ func (x *exchange) openTunnel(ctx context.Context) (*response, error) {
 	x.dropPending(ctx)
 	r := x.final
 	if r == nil {
-		x.returnSession()
+		x.endAvoidance(ctx, nil, false)
 		return nil, cmp.Or(err, context.Canceled)
 	}
 	x.endTurn(ctx, r)

@@ -129,9 +129,7 @@ func (p *peer) forward(ctx context.Context, t target) bool {
 
 	x.dropPending(ctx)
 
-	if x.final == nil || !x.final.justifiesMove() {
-		x.returnSession()
-	}
+	x.judgeAvoidance(ctx, false)
 
 	if x.final == nil {
 		x.recordEnd(ctx, errors.Is(err, context.Canceled) || x.held.Refusals > 0 && !x.gaveUp && x.Gone())

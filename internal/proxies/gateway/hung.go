@@ -12,28 +12,13 @@ import (
 
 // A request that may not be duplicated cannot escape a hung proxy. Its timeout steers the later requests instead.
 
-// deadAfter is how long an unhealthy proxy must have delivered nothing before its requests end. A proxy can fail its
-// probe and still serve the site.
-const deadAfter = 5 * time.Second
-
-// avoidFailingProxy makes a session's request try another proxy, if its own keeps timing out.
-func (f *failover) avoidFailingProxy() {
-	if f.facts.Session {
-		f.facts.Avoid = f.slots.FailingProxy(f.slotRequest())
-	}
-}
-
-// returnSession ends the avoidance of the session's proxy, because the request was not served on another either. Otherwise
-// two slow pages would keep the session off the only address from which the site accepts its login.
-func (f *failover) returnSession() {
-	if f.attempts.OnlyAvoided(&f.facts) {
-		f.slots.Excuse(f.facts.Avoid, f.target.host)
-	}
-}
-
-// justifiesMove reports whether a response shows that its proxy can replace one that keeps timing out. Any error status may
-// be the site's answer to a login from a second address.
-func (r *response) justifiesMove() bool { return r.result == traffic.OK }
+const (
+	// deadAfter is how long an unhealthy proxy must have delivered nothing before its requests end. A proxy can fail its
+	// probe and still serve the site.
+	deadAfter = 5 * time.Second
+	// watchOverdue is the longest delay that watchClient adds to a response that is already overdue.
+	watchOverdue = 100 * time.Millisecond
+)
 
 // timedOut returns the result of an attempt that got no response, or no complete one, in time.
 func (f *failover) timedOut() slots.Result {
@@ -91,14 +76,34 @@ func (f *failover) replayWouldHelp() bool {
 	return replayed.MayDuplicate() && !f.facts.MayDuplicate()
 }
 
-// KeepWaiting implements http1.Watcher for a response's body. A client that leaves during a stall has timed out.
-func (x *exchange) KeepWaiting(silence time.Duration) bool {
-	if x.closedEarly || x.uploading() || !x.Gone() {
-		return true
+// watchClient waits briefly for the client to leave, and reports whether it could. A crawler sends its next request as soon
+// as one times out, so a session's timeout must be recorded at once.
+func (x *exchange) watchClient() bool {
+	if x.uploading() || x.conn.Buffered() {
+		return false
 	}
 
-	// This client may have read enough of a feed, or may have closed only its sending side.
-	x.closedEarly = silence <= x.overdueAfter()
+	_, _ = x.conn.Await(watchOverdue) // Gone gets the same result
 
-	return x.closedEarly
+	return true
+}
+
+// KeepWaiting implements http1.Watcher for a response's body. A client that leaves during a stall has timed out.
+func (x *exchange) KeepWaiting(silence time.Duration) time.Duration {
+	overdue := silence > x.overdueAfter()
+	wait := pollSingle
+
+	if overdue && x.facts.Session && !x.closedEarly && x.watchClient() {
+		wait = time.Millisecond
+	}
+
+	switch {
+	case x.closedEarly || x.uploading() || !x.Gone():
+	case overdue:
+		return 0
+	default: // the client may have read enough of a feed, or may have closed only its sending side
+		x.closedEarly = true
+	}
+
+	return wait
 }

@@ -27,8 +27,8 @@ func (s *virtualSite) getWithin(login, path, headers string) string {
 	conn := s.write(login, http.MethodGet, shop+path, headers+"\r\n")
 	check(conn.SetDeadline(time.Now().Add(clientTimeout)))
 
-	// The gateway notices within a second that a client has left.
-	defer time.Sleep(2 * pollSingle)
+	// The client's next request follows almost at once.
+	defer time.Sleep(10 * time.Millisecond)
 	defer func() { _ = conn.Close() }()
 
 	response, err := http.ReadResponse(bufio.NewReader(conn), nil)
@@ -136,6 +136,7 @@ func TestSessionReturnsToItsProxyIfNoOtherServesIt(t *testing.T) {
 		"the login is unknown there": {headers: cookie, other: status(http.StatusUnauthorized), first: "401"},
 		"the login is refused there": {headers: cookie, other: status(http.StatusForbidden), first: "403"},
 		"the page is hidden there":   {headers: cookie, other: status(http.StatusNotFound), first: "404"},
+		"a redirect to the login":    {headers: cookie, other: status(http.StatusFound), first: "302"},
 		"a refusal in plain mode":    {options: "plain,", other: status(http.StatusForbidden), first: "403"},
 		"a rate limit in plain mode": {options: "plain,", other: status(http.StatusTooManyRequests), first: "429"},
 		"a server error":             {headers: cookie, other: status(http.StatusInternalServerError), first: "500"},

@@ -92,14 +92,10 @@ func (m *monitor) conclude(targetEnded bool) {
 		m.usage.result = traffic.TunnelFailed
 		m.hold.Conclude(f.timedOut())
 		f.recordFailure(f.latest, statusNoAnswer, "upstream_failed", "the tunnel ended without a response to its request")
-
-		// A site that hangs up on this address too may still serve a third.
-		if !hungUp {
-			f.returnSession()
-		}
 	case m.served:
 		m.hold.Conclude(slots.Result{Host: f.target.host, Answered: true, Took: m.responseTook()})
 	}
+	f.endAvoidance(m.ctx, nil, true)
 	m.countOpening(m.usage.result)
 }
 
@@ -195,7 +191,7 @@ func (m *monitor) beforeResponse(seen observation) {
 	if seen.answered && !m.served {
 		m.served = true
 		m.countOpening(traffic.Tunnel)
-		f.moveIfDetoured(m.ctx, &f.latest, true)
+		f.endAvoidance(m.ctx, &f.latest, true)
 	}
 	if f.rules.RequestsPerTunnel > 0 && seen.total >= f.rules.RequestsPerTunnel {
 		m.endAfterResponse(minEndQuiet)

@@ -6,7 +6,6 @@ import (
 	"strconv"
 
 	"example.com/fairlead/internal/proxies/gateway/http1"
-	"example.com/fairlead/internal/proxies/gateway/retry"
 	"example.com/fairlead/internal/proxies/traffic"
 )
 
@@ -52,12 +51,7 @@ func (x *exchange) respond(ctx context.Context, r *response) bool {
 		r.stopIfCutOff()
 	})
 	x.concludeResponse(r, err)
-
-	if r.body.Broken() {
-		x.returnSession()
-	} else if err == nil && r.state.Result == retry.Served {
-		x.moveIfDetoured(ctx, &r.attempt, true)
-	}
+	x.judgeAvoidance(ctx, true)
 
 	if err != nil && length == http1.UntilClose {
 		// This body ends when the connection closes, so reset the connection to show that it is truncated. With

@@ -75,13 +75,13 @@ func (b *Body) CheckBuffered() error {
 	return b.err
 }
 
-// Watch makes Send consult w at the given interval while it waits for data. If w gives up, Send fails as after the idle
+// Watch makes Send consult w whenever it has waited the given time for data. If w gives up, Send fails as after the idle
 // timeout.
-func (b *Body) Watch(w Watcher, every time.Duration) {
+func (b *Body) Watch(w Watcher, after time.Duration) {
 	// The connection of a complete body may already carry another message.
 	if b.err == nil {
 		b.conn.watcher = w
-		b.conn.watchEvery = every
+		b.conn.watchAfter = after
 	}
 }
 

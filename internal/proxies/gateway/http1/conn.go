@@ -25,17 +25,18 @@ type Conn struct {
 	until time.Time
 	// slack is by how much a read may outlast until.
 	slack time.Duration
-	// watcher, if set, is consulted every watchEvery while a read waits for the idle timeout.
+	// watcher, if set, is consulted once a read that may last until the idle timeout has waited for watchAfter.
 	watcher    Watcher
-	watchEvery time.Duration
+	watchAfter time.Duration
 	// readBy and writeBy are the deadlines that are set on the connection.
 	readBy, writeBy time.Time
 }
 
 // Watcher can end a read before the idle timeout.
 type Watcher interface {
-	// KeepWaiting reports whether a read that has had no data for the given time should continue.
-	KeepWaiting(silence time.Duration) bool
+	// KeepWaiting returns for how long a read that has had no data for the given time continues before the next call. It
+	// returns 0 to end the read.
+	KeepWaiting(silence time.Duration) time.Duration
 }
 
 // NewConn wraps c. The parameter idle is the timeout of each read and write.
@@ -58,16 +59,16 @@ func (s source) Read(p []byte) (int, error) {
 		return s.readBefore(p, time.Now().Add(s.idle), slackOf(s.idle))
 	}
 
-	for started := time.Now(); ; {
-		n, err := s.readBefore(p, time.Now().Add(s.watchEvery), slackOf(s.watchEvery))
+	started := time.Now()
+
+	for wait := s.watchAfter; wait > 0 && time.Since(started) < s.idle; wait = s.watcher.KeepWaiting(time.Since(started)) {
+		n, err := s.readBefore(p, time.Now().Add(wait), slackOf(wait))
 		if n > 0 || !errors.Is(err, os.ErrDeadlineExceeded) {
 			return n, err
 		}
-
-		if silence := time.Since(started); silence >= s.idle || !s.watcher.KeepWaiting(silence) {
-			return 0, err
-		}
 	}
+
+	return 0, os.ErrDeadlineExceeded
 }
 
 func (s source) readBefore(p []byte, deadline time.Time, slack time.Duration) (int, error) {
