@@ -40,9 +40,11 @@ func (x *exchange) judgeAvoidance(ctx context.Context, replied bool) {
 		return
 	}
 
-	// An error or a redirect may be the site's answer to a login from a second address.
+	// An error or a redirect may be the site's answer to a login from a second address. But a sign-in usually ends in a
+	// redirect, and the new login then belongs to that address.
 	r := x.final
-	isPage := r != nil && r.result == traffic.OK && (r.head.Status < http.StatusMultipleChoices || r.head.Status == http.StatusNotModified)
+	isOK := r != nil && r.result == traffic.OK
+	isPage := isOK && (r.head.Status < http.StatusMultipleChoices || r.head.Status == http.StatusNotModified || x.signsIn)
 
 	if isPage && !replied {
 		r.body.Peek(maxSetAside, setAsideWait)

@@ -166,6 +166,28 @@ func TestSessionReturnsToItsProxyIfNoOtherServesIt(t *testing.T) {
 	}
 }
 
+func TestSessionMovesWithASignInThatAvoidsItsProxy(t *testing.T) {
+	inVirtualTime(t, "", func(t *testing.T, s *virtualSite) {
+		s.addProxies(10, func(w http.ResponseWriter, r *http.Request, proxy string) {
+			hangOnSlowPage(w, r, proxy)
+
+			if r.Method == http.MethodPost {
+				http.Redirect(w, r, "/account", http.StatusFound)
+			}
+		}, "a", "b")
+
+		for range 2 {
+			s.getWithin(cartSession, "slow?page=1", "")
+		}
+
+		s.takeVisits()
+		s.do(cartSession, http.MethodPost, shop+"login", "Content-Length: 10\r\n\r\npassword=x")
+
+		signedInAt := s.takeVisits()[0].proxy
+		equal(t, "the session's proxy", s.getWithin(cartSession, "account", "Cookie: login=1\r\n"), signedInAt)
+	})
+}
+
 func TestSessionInTunnelsReturnsToItsProxyIfNoOtherServesIt(t *testing.T) {
 	for name, c := range map[string]struct {
 		others    string
