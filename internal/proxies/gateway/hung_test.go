@@ -188,6 +188,38 @@ func TestSessionMovesWithASignInThatAvoidsItsProxy(t *testing.T) {
 	})
 }
 
+func TestUnusedTunnelDoesNotReturnASession(t *testing.T) {
+	s := newSite(t, "", func(w http.ResponseWriter, r *http.Request, proxy string) {
+		if proxy == "a" {
+			panic(http.ErrAbortHandler)
+		}
+
+		nameProxy(w, r, proxy)
+	})
+
+	const login = "name=a|b," + cartSession
+
+	closeTunnel := func(tunnel *opaqueTunnel) {
+		_ = tunnel.Close()
+		eventually.Until(t, "the tunnel is judged", func() bool { return s.gauge("fairlead_gateway_connections") == 0 })
+	}
+
+	var pages []string
+
+	for range 3 {
+		tunnel := s.openOpaque(login)
+		pages = append(pages, tunnel.get())
+		closeTunnel(tunnel)
+
+		// Browsers open tunnels in advance.
+		unused := s.openOpaque(login)
+		check(unused.Handshake())
+		closeTunnel(unused)
+	}
+
+	equal(t, "pages", pages, []string{"closed", "closed", "b"})
+}
+
 func TestSessionInTunnelsReturnsToItsProxyIfNoOtherServesIt(t *testing.T) {
 	for name, c := range map[string]struct {
 		others    string

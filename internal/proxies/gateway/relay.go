@@ -92,10 +92,10 @@ func (m *monitor) conclude(targetEnded bool) {
 		m.usage.result = traffic.TunnelFailed
 		m.hold.Conclude(f.timedOut())
 		f.recordFailure(f.latest, statusNoAnswer, "upstream_failed", "the tunnel ended without a response to its request")
+		f.endAvoidance(m.ctx, nil, true)
 	case m.served:
 		m.hold.Conclude(slots.Result{Host: f.target.host, Answered: true, Took: m.responseTook()})
 	}
-	f.endAvoidance(m.ctx, nil, true)
 	m.countOpening(m.usage.result)
 }
 
