@@ -11,6 +11,7 @@ import (
 
 	"example.com/fairlead/api/client"
 	"example.com/fairlead/cmd/cli"
+	"example.com/fairlead/internal/pkg/text"
 )
 
 const timeLayout = "2006-01-02 15:04:05Z"
@@ -59,7 +60,7 @@ func createTokenCommand() *cobra.Command {
 		cmd.PrintErrln(created.Message)
 		if _, err := fmt.Fprintln(cmd.OutOrStdout(), created.Secret); err != nil {
 			// The cause is not wrapped, or Explain would blame the token file.
-			return fmt.Errorf("the token is valid, but was not printed: %s; revoke it with `fairlead token revoke %s`", err.Error(), spec.Name)
+			return fmt.Errorf("the token is valid, but was not printed: %s; revoke it with `fairlead token revoke %s`", err.Error(), text.ShellWord(spec.Name))
 		}
 		return nil
 	})

@@ -10,6 +10,7 @@ import (
 	api "example.com/fairlead/api/client"
 	"example.com/fairlead/api/server/internal/httpapi"
 	"example.com/fairlead/api/server/tokenstore"
+	"example.com/fairlead/internal/pkg/text"
 	"example.com/fairlead/internal/proxies/attributes"
 	"example.com/fairlead/internal/proxies/lease"
 	"example.com/fairlead/internal/proxies/sites"
@@ -97,11 +98,11 @@ func (s *server) settingsState() api.Component {
 
 	var commands []string
 	for _, e := range tokens.Hidden {
-		commands = append(commands, "`fairlead token revoke "+e.Keys[0]+"`")
+		commands = append(commands, "`fairlead token revoke "+text.ShellWord(e.Keys[0])+"`")
 	}
 
 	for _, e := range targets.Hidden {
-		commands = append(commands, "`fairlead sites unset '"+e.Keys[0]+"'`")
+		commands = append(commands, "`fairlead sites unset "+text.ShellQuoted(e.Keys[0])+"`")
 	}
 
 	state := api.Component{Name: attention.StoredSettings, State: api.ComponentUp}

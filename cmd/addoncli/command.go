@@ -3,7 +3,6 @@ package addoncli
 import (
 	"io"
 	"os"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -68,7 +67,7 @@ func (c commands) attended(cmd *cobra.Command) bool {
 
 // contextFlag returns the flag that selects the named context, quoted for a shell.
 func contextFlag(name string) string {
-	return "--context '" + strings.ReplaceAll(text.Printable(name), "'", `'\''`) + "'"
+	return "--context " + text.ShellQuoted(text.Printable(name))
 }
 
 func (c commands) coloured(w io.Writer) bool {

@@ -13,6 +13,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/pkg/text"
 	"example.com/fairlead/internal/status/timeline"
 	"example.com/fairlead/starter"
 	"example.com/fairlead/temporal/runs"
@@ -79,14 +80,14 @@ func (r *runner) refuseSync(ctx context.Context, addon wire.AddonRef, message st
 // cliFlags returns the flags with which the Temporal CLI reaches the installation's workflows. Without a state directory,
 // they omit the address, because a pod's is not the one that a person uses.
 func (c *connections) cliFlags(s *settings) string {
-	flags := "--namespace " + s.temporalOptions.Namespace
+	flags := "--namespace " + text.ShellWord(s.temporalOptions.Namespace)
 	if s.stateDir != "" {
-		flags += " --address " + s.temporalOptions.Address
+		flags += " --address " + text.ShellWord(s.temporalOptions.Address)
 	}
 
 	if c.localTLS != nil {
 		file := filepath.Join(s.stateDir, "temporal", "tls.pem")
-		flags += fmt.Sprintf(" --tls-server-name %s --tls-ca-path %[2]q --tls-cert-path %[2]q --tls-key-path %[2]q", c.localTLS.ServerName, file)
+		flags += fmt.Sprintf(" --tls-server-name %s --tls-ca-path %[2]s --tls-cert-path %[2]s --tls-key-path %[2]s", c.localTLS.ServerName, text.ShellWord(file))
 	}
 
 	return flags

@@ -22,6 +22,7 @@ import (
 	apiclient "example.com/fairlead/api/client"
 	"example.com/fairlead/cmd/cli"
 	"example.com/fairlead/internal/pkg/fileutil"
+	"example.com/fairlead/internal/pkg/text"
 )
 
 const (
@@ -81,7 +82,7 @@ func (o *restoreOptions) restoreFilesOnly(cmd *cobra.Command, backup string) err
 		backup += " --" + flagNewInstances
 	}
 
-	printLine(cmd, "The files are in place. Start the server, and restore the rest with: fairlead restore %s", backup)
+	printLine(cmd, "The files are in place. Start the server, and restore the rest with: fairlead restore %s", text.ShellWord(backup))
 
 	return nil
 }

@@ -8,7 +8,6 @@ import (
 	"maps"
 	"os"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -17,6 +16,7 @@ import (
 	"k8s.io/client-go/tools/clientcmd"
 
 	"example.com/fairlead/internal/pkg/plaintext"
+	"example.com/fairlead/internal/pkg/text"
 )
 
 // Flag and Env select contexts.
@@ -29,8 +29,6 @@ const wildcards = "*?["
 
 // needsURL annotates the flag of a command that refuses a kubeconfig's context.
 const needsURL = "fairlead-needs-url"
-
-var shellSafe = regexp.MustCompile(`^[\w./:@-]+$`)
 
 // Context is one installation.
 type Context struct {
@@ -61,12 +59,7 @@ func Offer(f *pflag.FlagSet) string {
 		return "pass --" + Flag + " with a kubeconfig's context"
 	}
 
-	name := config.CurrentContext
-	if !shellSafe.MatchString(name) {
-		name = "'" + strings.ReplaceAll(name, "'", `'\''`) + "'"
-	}
-
-	return "pass `--" + Flag + " " + name + "` for your kubeconfig's current context"
+	return "pass `--" + Flag + " " + text.ShellWord(config.CurrentContext) + "` for your kubeconfig's current context"
 }
 
 // One returns the selected context, or nil if there is none. It refuses a list or a pattern.

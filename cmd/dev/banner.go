@@ -5,12 +5,11 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
-	"strings"
 
 	"example.com/fairlead/cmd/cli"
 	"example.com/fairlead/cmd/server"
 	"example.com/fairlead/deploy/local"
+	"example.com/fairlead/internal/pkg/text"
 	"example.com/fairlead/temporal/temporalui"
 )
 
@@ -53,8 +52,8 @@ func (o devOptions) banner(stack *local.Stack, site string, links temporalui.UI)
     kubectl wait --for=condition=Ready radd/hello radd/team --timeout=60s
 
   Press Ctrl-C to stop. Proxies keep running, and the next start adopts them.
-`, stack.RESTConfig.Host, quote(server.Absolute(stack.Kubeconfig)), stack.TemporalAddress, ui, server.DialAddress(o.HTTPAddress),
-		relative(o.TokenFile()), o.clientEnv(), server.DialAddress(o.Components.GatewayAddress()), relative(o.Components.GatewayCA()), echo, site, quote(server.Absolute(stack.Kubeconfig)), o.kubectlPath(),
+`, stack.RESTConfig.Host, text.ShellWord(server.Absolute(stack.Kubeconfig)), stack.TemporalAddress, ui, server.DialAddress(o.HTTPAddress),
+		relative(o.TokenFile()), o.clientEnv(), server.DialAddress(o.Components.GatewayAddress()), relative(o.Components.GatewayCA()), echo, site, text.ShellWord(server.Absolute(stack.Kubeconfig)), o.kubectlPath(),
 		shellPath(o.example("proxy-process.yaml")), shellPath(o.TokenFile()), server.DialAddress(o.HTTPAddress),
 		shellPath(o.example("addon-chart.yaml")), shellPath(o.example("addon-folder.yaml")))
 }
@@ -67,7 +66,7 @@ func (o devOptions) kubectlPath() string {
 	}
 	for _, dir := range []string{filepath.Join(o.StateDir, "bin"), o.BinDir} {
 		if _, err := exec.LookPath(filepath.Join(dir, "kubectl")); err == nil {
-			return "\n    export PATH=\"$PATH\":" + quote(dir)
+			return "\n    export PATH=\"$PATH\":" + text.ShellWord(dir)
 		}
 	}
 	return "\n    # install kubectl first"
@@ -80,23 +79,13 @@ func (o devOptions) clientEnv() string {
 		lines += "\n                   export " + cli.EnvURL + "=" + url
 	}
 	if file := o.TokenFile(); relative(file) != cli.DefaultTokenFile {
-		lines += fmt.Sprintf("\n                   export %s=%s", cli.EnvTokenFile, quote(server.Absolute(file)))
+		lines += fmt.Sprintf("\n                   export %s=%s", cli.EnvTokenFile, text.ShellWord(server.Absolute(file)))
 	}
 	return lines
 }
 
 // shellPath formats a path for a command that is run in the working directory.
-func shellPath(path string) string { return quote(relative(path)) }
-
-var shellSafe = regexp.MustCompile(`^[\w./-]+$`)
-
-// quote makes s a single shell word.
-func quote(s string) string {
-	if shellSafe.MatchString(s) {
-		return s
-	}
-	return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'"
-}
+func shellPath(path string) string { return text.ShellWord(relative(path)) }
 
 // relative returns path relative to the working directory if it is inside that directory, and unchanged
 // otherwise.

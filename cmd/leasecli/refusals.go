@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"example.com/fairlead/api/client"
+	"example.com/fairlead/internal/pkg/text"
 )
 
 // checkFilters refuses several filters, and names the command that combines them.
@@ -15,7 +16,7 @@ func checkFilters(q client.TrafficQuery) error {
 	var flags []string
 	for _, filter := range [][2]string{{"--client", q.Client}, {"--pool", q.Pool}, {"--site", q.Site}} {
 		if filter[1] != "" {
-			flags = append(flags, filter[0]+" "+filter[1])
+			flags = append(flags, filter[0]+" "+text.ShellWord(filter[1]))
 		}
 	}
 	switch {
@@ -53,6 +54,6 @@ Access: %s. Active leases: %d.
 %s
 Its sites and bytes: fairlead usage --client %[4]s --period 7d
 Its changes:         fairlead activity --who %[4]s
-`, state.Access, state.Leases, state.Message, name)
+`, state.Access, state.Leases, state.Message, text.ShellWord(name))
 	return err
 }

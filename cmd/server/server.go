@@ -29,6 +29,7 @@ import (
 	"example.com/fairlead/deploy/local/child"
 	"example.com/fairlead/internal/pkg/fileutil"
 	"example.com/fairlead/internal/pkg/ports"
+	"example.com/fairlead/internal/pkg/text"
 	"example.com/fairlead/internal/proxies/hostname"
 )
 
@@ -180,7 +181,7 @@ func (o *serverOptions) clientURL(addressFlag, certFlag, keyFlag string) (string
 	if o.flag(certFlag) != "" {
 		pair, err := fileutil.OpenReloaded("certificate", o.flag(certFlag), o.flag(keyFlag), tls.LoadX509KeyPair, slog.Default(), clock.RealClock{})
 		if errors.Is(err, fs.ErrNotExist) {
-			err = fmt.Errorf("%w\nIf it was lost with the state directory, run: fairlead restore BACKUP --files-only --state-dir %s", err, o.StateDir)
+			err = fmt.Errorf("%w\nIf it was lost with the state directory, run: fairlead restore BACKUP --files-only --state-dir %s", err, text.ShellWord(o.StateDir))
 		}
 
 		if err != nil {

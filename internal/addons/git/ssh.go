@@ -18,6 +18,7 @@ import (
 	"golang.org/x/crypto/ssh/knownhosts"
 
 	"example.com/fairlead/internal/pkg/fetch"
+	"example.com/fairlead/internal/pkg/text"
 )
 
 // connectSSH starts a git service over SSH. It does not use go-git's SSH transport, whose handshake cannot be
@@ -39,7 +40,7 @@ func (r *Reader) connectSSH(ctx context.Context, at location, service string) (*
 		hangUp()
 		return nil, handshakeError(err, address)
 	}
-	command := service + " '" + strings.ReplaceAll(at.sshPath, "'", `'\''`) + "'"
+	command := service + " " + text.ShellQuoted(at.sshPath)
 	s, refs, err := startService(ssh.NewClient(c, channels, requests), command)
 	if err != nil {
 		hangUp()

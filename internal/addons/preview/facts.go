@@ -117,7 +117,7 @@ func warnings(p *plan.Plan, rendered source.Rendered, secrets mask.Mask) string 
 
 		if item.Needed {
 			all = append(all, fmt.Sprintf("%s is no longer rendered, but is retained because %s; to delete it, run `kubectl -n %s delete %s %s`",
-				item.ID, secrets.Leaf(item.Note), item.ID.Namespace, strings.ToLower(item.ID.Kind), item.ID.Name))
+				item.ID, secrets.Leaf(item.Note), item.ID.Namespace, strings.ToLower(item.ID.Kind), text.ShellWord(item.ID.Name)))
 		}
 
 		if item.Warning != "" {

@@ -69,13 +69,13 @@ func (e *Editor) describe(ctx context.Context, base *target, p *request.StoredPr
 
 // checkCommand returns the command that compares a working copy of a proposal with the GitSync's branch.
 func (t *target) checkCommand() string {
-	command := fmt.Sprintf(`fairlead addon check %s --against "$(git merge-base HEAD origin/%s)"`, t.tip.Folder, t.tip.Branch)
+	command := fmt.Sprintf(`fairlead addon check %s --against "$(git merge-base HEAD %s)"`, text.ShellWord(t.tip.Folder), text.ShellWord("origin/"+t.tip.Branch))
 	if t.tip.Recursive {
 		command += " --recursive"
 	}
 
 	if t.tip.ClustersFile != checkout.DefaultClustersFile {
-		command += " --clusters-file " + t.tip.ClustersFile
+		command += " --clusters-file " + text.ShellWord(t.tip.ClustersFile)
 	}
 
 	return command

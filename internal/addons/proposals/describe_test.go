@@ -338,3 +338,23 @@ func TestCredentialsGoOnlyWhereMergedDefinitionsSendThem(t *testing.T) {
 		}
 	})
 }
+
+func TestDescriptionQuotesItsCommandForTheShell(t *testing.T) {
+	const command = `fairlead addon check 'my addons' --against "$(git merge-base HEAD origin/main)" --clusters-file 'bob'\''s $clusters.yaml'`
+
+	w := newChartWorld(t, `{{ if eq .Values.word "many" }}
+---
+{apiVersion: v1, kind: ConfigMap, metadata: {name: many}, data: { {{ range until 8000 }}key{{ . }}: value, {{ end }} }}
+{{ end }}`)
+	w.Push("Use another folder", map[string]string{"my addons/web.yaml": chartDefinition})
+
+	var g addons.GitSync
+	w.must(w.Client.Get(t.Context(), client.ObjectKey{Name: "main"}, &g))
+
+	g.Spec.Path = "my addons"
+	g.Spec.ClustersFile = "bob's $clusters.yaml"
+	w.must(w.Client.Update(t.Context(), &g))
+
+	w.edit("ann", changed("one", "many"))
+	w.contains(w.pull(1).description, command)
+}

@@ -10,6 +10,8 @@ import (
 	"helm.sh/helm/v3/pkg/chart"
 	"helm.sh/helm/v3/pkg/chart/loader"
 	"helm.sh/helm/v3/pkg/chartutil"
+
+	"example.com/fairlead/internal/pkg/text"
 )
 
 // ErrMissing means that a chart lacks some of its dependencies.
@@ -67,7 +69,7 @@ func (s *Source) checkDependencies(c *chart.Chart, wanted []*chart.Dependency) e
 		return nil
 	}
 	dir := cmp.Or(s.dir, "DIR") + strings.TrimPrefix(c.ChartFullPath(), c.Root().Name())
-	return fmt.Errorf("chart %s: %w: %s: get them with `helm dependency build %s`", c.ChartFullPath(), ErrMissing, strings.Join(names, ", "), dir)
+	return fmt.Errorf("chart %s: %w: %s: get them with `helm dependency build %s`", c.ChartFullPath(), ErrMissing, strings.Join(names, ", "), text.ShellWord(dir))
 }
 
 // lockedVersion returns the version of d in Chart.lock, or else its constraint.

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"example.com/fairlead/api/client"
+	"example.com/fairlead/internal/pkg/text"
 )
 
 // This file, with advice_*.go, explains a bad crawl. A gateway applies it to the counts of a run, for the summary of
@@ -87,7 +88,7 @@ const CauseNotReplayed = "not_replayed"
 
 // ReplayAdvice is the remedy for CauseNotReplayed.
 func ReplayAdvice(host string) string {
-	return "`fairlead sites set " + host + " --replay` sends such a slow request through a second proxy too, " +
+	return "`fairlead sites set " + text.ShellWord(host) + " --replay` sends such a slow request through a second proxy too, " +
 		"at the risk that the site carries it out twice, which can skip a page of an export"
 }
 
@@ -133,7 +134,7 @@ func (s *SiteCounts) aboutRedirects() *client.Advice {
 		a.Command = "fairlead connect --session NAME -- COMMAND"
 	case r.isSpecific():
 		a.Message += "If that is a ban page and not a login, add a ban rule, so that the gateway tries another address."
-		a.Command = fmt.Sprintf("fairlead sites set %s --ban-header 'location: %s'", s.Host, r.To)
+		a.Command = fmt.Sprintf("fairlead sites set %s --ban-header %s", text.ShellWord(s.Host), text.ShellWord("location: "+r.To))
 	default:
 		a.Message += "If the site turns addresses away like that, add a ban rule that matches only these redirects; see `fairlead sites set --help`."
 	}
