@@ -1,6 +1,7 @@
 package render
 
 import (
+	"crypto/sha256"
 	"encoding/base64"
 	"fmt"
 	"regexp"
@@ -45,7 +46,8 @@ type part struct {
 	token string
 	// value is empty if the part was not found.
 	value string
-	// contexts describe the part's position, from the most specific to the least.
+	// contexts describe the part's position, from the most specific to the least. The first is a digest of the whole pattern,
+	// and the others are ends of the text before the part.
 	contexts []string
 }
 
@@ -96,7 +98,9 @@ func split(pattern string) (holes, literals []string) {
 // parts returns the generated parts of text.
 func (d Draws) parts(pattern, text string, from origin) (parts []part) {
 	holes, literals := split(pattern)
-	whole := withoutSerials(reveal(pattern))
+	whole := fmt.Sprintf("%x ", sha256.Sum256([]byte(withoutSerials(reveal(pattern)))))
+	inPattern := indexText(pattern)
+	inText := indexText(text)
 
 	values := d.match(holes, literals, text)
 	if values == nil && from != otherInputs {
@@ -112,7 +116,7 @@ func (d Draws) parts(pattern, text string, from origin) (parts []part) {
 		if values != nil {
 			p.value = values[i]
 		} else if from != sameInputsAndTime {
-			p.value = d.search(p, pattern, literals[i+1], text)
+			p.value = d.search(p, literals[i+1], inPattern, inText)
 		}
 
 		if strings.HasPrefix(p.value, "-----BEGIN") {
@@ -131,7 +135,12 @@ func (d Draws) parts(pattern, text string, from origin) (parts []part) {
 
 // match returns what text has in the holes, or nil if it differs elsewhere.
 func (d Draws) match(holes, literals []string, text string) []string {
-	expression := "^" + regexp.QuoteMeta(literals[0])
+	if len(holes) == 0 {
+		return nil
+	}
+
+	// Each step matches a hole and the literal after it.
+	var steps []string
 
 	for i, hole := range holes {
 		// A value that is all of a field may be anything, such as a password that someone has set in the cluster.
@@ -140,14 +149,41 @@ func (d Draws) match(holes, literals []string, text string) []string {
 			capture = `((?s).+)`
 		}
 
-		expression += capture + regexp.QuoteMeta(literals[i+1])
+		steps = append(steps, capture+regexp.QuoteMeta(literals[i+1]))
 	}
 
-	return onlyMatch(expression+"$", text)
+	steps[0] = regexp.QuoteMeta(literals[0]) + steps[0]
+	steps[len(steps)-1] += "$"
+
+	// An expression with n groups takes n times as long for each character, so first match the steps one at a time.
+	var values []string
+
+	rest := text
+
+	for _, step := range steps {
+		found := matchPrefix(step, rest)
+		if found == nil {
+			break
+		}
+
+		values = append(values, found[1])
+		rest = rest[len(found[0]):]
+	}
+
+	// An earlier step may have to take another value, as when a password contains the delimiter that follows it.
+	if len(values) < len(steps) {
+		if all := matchPrefix(strings.Join(steps, ""), text); all != nil {
+			return all[1:]
+		}
+
+		return nil
+	}
+
+	return values
 }
 
 // search finds a part in an edited text by what surrounds it. It returns "" unless there is exactly one candidate.
-func (d Draws) search(p part, pattern, after, text string) string {
+func (d Draws) search(p part, after string, pattern, text textIndex) string {
 	// A part of a known size or alphabet needs only its delimiter, so that the rest of the line may differ, such as the host in a URL.
 	end := strings.SplitAfter(after, "\n")[0]
 	if d.capture(p.token) != anyPart {
@@ -160,9 +196,24 @@ func (d Draws) search(p part, pattern, after, text string) string {
 		end = regexp.QuoteMeta(end)
 	}
 
-	for _, before := range p.contexts {
-		if found := onlyMatch(regexp.QuoteMeta(before)+d.capture(p.token)+end, text); found != nil && strings.Count(pattern, before) == 1 {
-			return found[0]
+	for _, before := range p.contexts[1:] {
+		if pattern.count(before, 2) != 1 {
+			continue
+		}
+
+		var candidates []string
+
+		next := 0
+
+		for _, at := range text.offsets(before) {
+			if found := matchPrefix(regexp.QuoteMeta(before)+d.capture(p.token)+end, text.text[at:]); found != nil && at >= next {
+				candidates = append(candidates, found[1])
+				next = at + len(found[0])
+			}
+		}
+
+		if len(candidates) == 1 {
+			return candidates[0]
 		}
 	}
 
@@ -182,16 +233,13 @@ func (d Draws) capture(hole string) string {
 	return anyPart
 }
 
-// onlyMatch returns the groups of the expression if it matches text exactly once. Binary data has no match.
-func onlyMatch(expression, text string) []string {
-	compiled, err := regexp.Compile(expression)
-	if err != nil {
+// matchPrefix returns the start of text that matches the expression, followed by its groups, or nil. Binary data has no match.
+func matchPrefix(expression, text string) []string {
+	// A mismatch is found faster without the groups.
+	compiled, err := regexp.Compile("^" + expression)
+	if err != nil || !compiled.MatchString(text) {
 		return nil
 	}
 
-	if all := compiled.FindAllStringSubmatch(text, 2); len(all) == 1 {
-		return all[0][1:]
-	}
-
-	return nil
+	return compiled.FindStringSubmatch(text)
 }

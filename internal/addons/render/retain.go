@@ -3,8 +3,11 @@ package render
 import (
 	"cmp"
 	"maps"
+	"math"
 	"slices"
 	"strings"
+
+	"k8s.io/apimachinery/pkg/util/sets"
 )
 
 // RandomField is a text field that differs between a real render and the one with stand-ins.
@@ -41,14 +44,16 @@ func Retain(draws Draws, fields []RandomField, renewCertificates bool) Retention
 	}
 
 	// A password is needed, wherever it is, if its hash is retained.
-	var needed, visible []string
+	needed := sets.New[string]()
+
+	var visible []string
 
 	for _, f := range fields {
 		tokens := standIn.FindAllString(reveal(f.Pattern), -1)
 		visible = append(visible, tokens...)
 
 		if f.Retain {
-			needed = append(needed, draws.lineage(tokens...)...)
+			needed.Insert(draws.lineage(tokens...)...)
 		}
 	}
 
@@ -57,7 +62,7 @@ func Retain(draws Draws, fields []RandomField, renewCertificates bool) Retention
 		running, _ := r.runningParts(f)
 
 		for token, value := range running {
-			if r.values[token] == "" && slices.Contains(needed, token) && !r.isRenewed(token) {
+			if r.values[token] == "" && needed.Has(token) && !r.isRenewed(token) {
 				r.values[token] = value
 			}
 		}
@@ -138,42 +143,41 @@ func (r Retention) runningParts(f RandomField) (running map[string]string, repla
 	}
 
 	// In a file with several passwords of one recipe, their positions tell them apart.
-	old := r.draws.parts(f.RunningPattern, f.Running, sameInputs)
+	old := indexParts(r.draws.parts(f.RunningPattern, f.Running, sameInputs))
+	unmatched := indexParts(parts)
 
 	for level := range contextLevels {
-		for _, p := range slices.Clone(parts) {
-			isUnlike := func(q part) bool {
-				return withoutSerials(q.token) != withoutSerials(p.token) || q.contexts[level] != p.contexts[level]
-			}
+		for _, p := range parts {
+			where := p.position(level)
 
-			if match := onlyPart(old, isUnlike); match.value != "" && onlyPart(parts, isUnlike).token == p.token {
+			if match := old.only(where); match.value != "" && unmatched.only(where).token == p.token {
 				running[p.token] = match.value
-				old = slices.DeleteFunc(old, func(q part) bool { return q.token == match.token })
-				parts = slices.DeleteFunc(parts, func(q part) bool { return q.token == p.token })
+				old.remove(match.token)
+				unmatched.remove(p.token)
 			}
 		}
 	}
 
 	// A remaining part is an addition only if it has a label of its own, and no old part remains.
 	replaced = map[string]bool{}
+	before := indexText(cmp.Or(decode(f.RunningPattern), f.RunningPattern))
+	after := indexText(cmp.Or(decode(f.Pattern), f.Pattern))
+	isNewLabel := map[string]bool{"": false}
 
 	for _, p := range parts {
+		if running[p.token] != "" {
+			continue
+		}
+
 		label := p.contexts[wordLevel]
-		count := func(pattern string) int { return strings.Count(cmp.Or(decode(pattern), pattern), label) }
-		replaced[p.token] = len(old) > 0 || label == "" || count(f.RunningPattern) >= count(f.Pattern)
+		if _, known := isNewLabel[label]; !known {
+			isNewLabel[label] = before.count(label, math.MaxInt) < after.count(label, math.MaxInt)
+		}
+
+		replaced[p.token] = len(old.positions) > 0 || !isNewLabel[label]
 	}
 
 	return running, replaced
-}
-
-// onlyPart returns the part that is not excluded, or the zero value if there is not exactly one stand-in.
-func onlyPart(parts []part, excluded func(part) bool) part {
-	rest := slices.CompactFunc(slices.DeleteFunc(slices.Clone(parts), excluded), func(a, b part) bool { return a.token == b.token })
-	if len(rest) != 1 {
-		return part{}
-	}
-
-	return rest[0]
 }
 
 // dropInconsistent forgets the values that the chart must compute again. visible has the stand-ins in the output.
@@ -189,17 +193,17 @@ func (r Retention) dropInconsistent(visible []string) {
 	// A retained value must not depend on one that is new elsewhere, like the hash of a new password.
 	for count := -1; count != len(r.values); {
 		count = len(r.values)
-		fresh := r.fresh(visible...)
+		fresh := sets.New(r.fresh(visible...)...)
 
 		maps.DeleteFunc(r.values, func(token, _ string) bool {
-			return slices.ContainsFunc(r.draws.lineage(token), func(source string) bool { return slices.Contains(fresh, source) })
+			return slices.ContainsFunc(r.draws.lineage(token), fresh.Has)
 		})
 	}
 }
 
 // retainChecksums retains each checksum whose data is unchanged. `include "secret.yaml" . | sha256sum` runs the Secret's
 // template again, and so hashes other random values than the Secret has. They have the same recipes, though.
-func (r Retention) retainChecksums(fields []RandomField, needed []string) {
+func (r Retention) retainChecksums(fields []RandomField, needed sets.Set[string]) {
 	isStable := map[string]bool{}
 	for _, token := range r.draws.lineage(slices.Collect(maps.Keys(r.values))...) {
 		isStable[withoutSerials(token)] = true
@@ -207,7 +211,7 @@ func (r Retention) retainChecksums(fields []RandomField, needed []string) {
 
 	for _, f := range fields {
 		for _, token := range r.fresh(standIn.FindAllString(reveal(f.Pattern), -1)...) {
-			if slices.Contains(needed, token) {
+			if needed.Has(token) {
 				isStable[withoutSerials(token)] = false
 			}
 		}
