@@ -39,6 +39,8 @@ type settings struct {
 	// suspects is filled by the Temporal client, and temporalFlags select its namespace in the Temporal CLI.
 	suspects      *runs.StallSuspects
 	temporalFlags string
+	// writes is filled by the Temporal client.
+	writes *conn.Writes
 
 	// stateDir is set if all components run in this process. The API can then change their configuration.
 	stateDir string
@@ -83,7 +85,7 @@ type settings struct {
 }
 
 func defaultSettings() settings {
-	return settings{api: defaultAPISettings(), sweeps: defaultSweepSettings(), addons: defaultAddonSettings(), checkedGateway: new(string), gatewayOptions: &gateway.Options{}, suspects: &runs.StallSuspects{}}
+	return settings{api: defaultAPISettings(), sweeps: defaultSweepSettings(), addons: defaultAddonSettings(), checkedGateway: new(string), gatewayOptions: &gateway.Options{}, suspects: &runs.StallSuspects{}, writes: &conn.Writes{}}
 }
 
 func (s *settings) addProvidersFile(f *pflag.FlagSet) {

@@ -76,7 +76,7 @@ func (c *connections) open(ctx context.Context, s *settings, connect dialler) (f
 	}
 
 	connection := &options.Base.ConnectionOptions
-	connection.DialOptions = append(connection.DialOptions, grpc.WithChainUnaryInterceptor(s.suspects.Intercept))
+	connection.DialOptions = append(connection.DialOptions, grpc.WithChainUnaryInterceptor(s.suspects.Intercept, s.writes.Intercept))
 
 	stopTracing, err := startTracing(ctx, "fairlead")
 	if err != nil {

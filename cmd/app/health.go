@@ -71,10 +71,12 @@ func (r *runner) consoleURL() string {
 	return cmp.Or(r.notify.consoleURL, r.api.scheme()+"://"+hostname.Reachable(r.api.address))
 }
 
-// checkTemporal calls DescribeNamespace, because Temporal Cloud does not allow API keys to call CheckHealth.
+// checkTemporal calls DescribeNamespace, because Temporal Cloud does not allow API keys to call CheckHealth. Temporal
+// answers that call even if its disk is full, so the process's own writes count too.
 func (r *runner) checkTemporal(ctx context.Context) error {
 	_, err := r.temporal.WorkflowService().DescribeNamespace(ctx, &workflowservice.DescribeNamespaceRequest{Namespace: r.temporalOptions.Namespace})
-	return err
+
+	return cmp.Or(err, r.writes.Err())
 }
 
 // components returns the function that reports the state of the installation.

@@ -13,6 +13,7 @@ import (
 
 	api "example.com/fairlead/api/client"
 	"example.com/fairlead/internal/status/attention"
+	"example.com/fairlead/temporal/conn"
 )
 
 func TestStatesFollowTheHeartbeats(t *testing.T) {
@@ -57,6 +58,11 @@ func TestStatesFollowTheHeartbeats(t *testing.T) {
 	beat(attention.Starter, "s", nil)
 	beat(attention.Workers, "a", refused)
 	want("Up Down Up NotConfigured NotConfigured", "Changes are stalled: the workers are down")
+
+	// Temporal still answers the API when its disk is full.
+	beat(attention.Starter, "s", conn.ErrWritesFail)
+	beat(attention.Workers, "a", nil)
+	want("Down Up Up NotConfigured NotConfigured", "Changes are stalled: Temporal is unreachable")
 
 	temporalErr = refused
 	beat(attention.Starter, "s", refused)

@@ -2,6 +2,7 @@ package attention
 
 import (
 	"context"
+	"errors"
 	"net"
 	"slices"
 	"sync"
@@ -14,6 +15,7 @@ import (
 	api "example.com/fairlead/api/client"
 	"example.com/fairlead/internal/addons/promotion"
 	"example.com/fairlead/internal/pkg/text"
+	"example.com/fairlead/temporal/conn"
 )
 
 // Names of the components.
@@ -120,7 +122,9 @@ func (c *ComponentChecker) check(ctx context.Context) []api.Component {
 	temporal, gateways := api.Component{Name: Temporal, State: api.ComponentUp}, api.Component{}
 	var checks sync.WaitGroup
 	checks.Go(func() {
-		if err := within(ctx, c.Temporal); err != nil {
+		if err := within(ctx, c.Temporal); errors.Is(err, conn.ErrWritesFail) {
+			temporal = Down(Temporal, describe(err))
+		} else if err != nil {
 			temporal = Down(Temporal, "the API cannot reach Temporal: "+describe(err))
 		}
 	})
@@ -129,6 +133,14 @@ func (c *ComponentChecker) check(ctx context.Context) []api.Component {
 		checks.Go(func() { leases[i], errs[i] = c.read(ctx, name) })
 	}
 	checks.Wait()
+
+	// The API seldom writes to Temporal, so the starter or a worker notices first.
+	for _, l := range slices.Concat(leases...) {
+		if l.Annotations[annotationWrites] != "" && fresh(&l, c.Now()) {
+			temporal = Down(Temporal, l.Annotations[annotationProblem])
+		}
+	}
+
 	components := []api.Component{temporal}
 	for i, name := range names {
 		component := c.stateOf(name, leases[i], errs[i], temporal.State == api.ComponentUp)
@@ -207,11 +219,11 @@ func (c *ComponentChecker) gateways(ctx context.Context) api.Component {
 	if c.GatewayAddress == "" {
 		return api.Component{Name: Gateways, State: api.ComponentNotConfigured, Message: "not installed, or not checked because the API has no --check-gateway"}
 	}
-	conn, err := (&net.Dialer{Timeout: checkTimeout}).DialContext(ctx, "tcp", c.GatewayAddress)
+	connection, err := (&net.Dialer{Timeout: checkTimeout}).DialContext(ctx, "tcp", c.GatewayAddress)
 	if err != nil {
 		return Down(Gateways, describe(err))
 	}
-	_ = conn.Close() // nothing was written
+	_ = connection.Close() // nothing was written
 	return api.Component{Name: Gateways, State: api.ComponentUp}
 }
 

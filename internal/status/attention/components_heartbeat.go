@@ -2,6 +2,7 @@ package attention
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"maps"
 	"slices"
@@ -16,6 +17,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"example.com/fairlead/internal/addons/promotion"
+	"example.com/fairlead/temporal/conn"
 )
 
 // This file, with components_*.go, finds out whether the components of an installation work. The starter, the workers
@@ -33,6 +35,8 @@ const (
 	lastBeatTimeout = time.Second
 	// annotationProblem holds the error of a process that runs but cannot reach Temporal.
 	annotationProblem = "fairlead.rendimiento.ai/problem"
+	// annotationWrites is set if that error is conn.ErrWritesFail, which is Temporal's fault and not the process's.
+	annotationWrites = "fairlead.rendimiento.ai/writes-fail"
 	// annotationProviders holds the error of a worker's providers file, or "" if that is valid.
 	annotationProviders = "fairlead.rendimiento.ai/providers-error"
 	// annotationWatch holds the error of a watch that has stopped delivering.
@@ -127,6 +131,10 @@ func (h *Heartbeat) Beat(ctx context.Context) error {
 	if h.Temporal != nil {
 		if err := within(ctx, h.Temporal); err != nil {
 			annotations[annotationProblem] = describe(err)
+
+			if errors.Is(err, conn.ErrWritesFail) {
+				annotations[annotationWrites] = "true"
+			}
 		}
 	}
 	ctx, cancel := context.WithTimeout(ctx, beatInterval)
