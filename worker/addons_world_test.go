@@ -291,6 +291,10 @@ func (s *fakeSources) RenderUnmarked(ctx context.Context, a *addons.Addon) (sour
 	return s.Render(ctx, a)
 }
 
+func (*fakeSources) OwnedIfUnchanged(context.Context, *addons.Addon) (map[manifest.ID]bool, bool) {
+	return nil, false
+}
+
 // configMapManifest returns the manifest of a ConfigMap with one key, color.
 func configMapManifest(name, color string) string {
 	return "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: " + name + ", namespace: NS}\ndata: {color: " + color + "}\n---\n"

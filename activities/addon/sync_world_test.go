@@ -174,6 +174,10 @@ func (s *fakeSource) RenderUnmarked(ctx context.Context, a *addons.Addon) (sourc
 	return s.Render(ctx, a)
 }
 
+func (*fakeSource) OwnedIfUnchanged(context.Context, *addons.Addon) (map[manifest.ID]bool, bool) {
+	return nil, false
+}
+
 func (s *fakeSource) add(set *manifest.Set, o manifest.Object) {
 	labels := o.GetLabels()
 	if labels == nil {

@@ -22,6 +22,7 @@ import (
 // Renderer renders add-ons.
 type Renderer interface {
 	RenderUnmarked(ctx context.Context, a *addons.Addon) (source.Rendered, error)
+	OwnedIfUnchanged(ctx context.Context, a *addons.Addon) (owned map[manifest.ID]bool, ok bool)
 }
 
 // Directory answers questions about all add-ons in the cluster. It is safe for concurrent use.

@@ -307,7 +307,8 @@ func (v *view) render(ctx context.Context, all []*addons.Addon) error {
 	return nil
 }
 
-// desired renders b. If that fails or times out, it falls back to b's pending plan, if there is one.
+// desired renders b, unless it is unchanged since its last render. If that fails or times out, it falls back to b's
+// pending plan, if there is one.
 func (v *view) desired(ctx context.Context, b *addons.Addon, within time.Duration) (desiredObjects, error) {
 	if v.d.Sources == nil {
 		planned, _, err := v.d.planned(ctx, b)
@@ -320,6 +321,10 @@ func (v *view) desired(ctx context.Context, b *addons.Addon, within time.Duratio
 
 	renderErr := unreadable.Err(b)
 	if renderErr == nil {
+		if owned, ok := v.d.Sources.OwnedIfUnchanged(bounded, b.DeepCopy()); ok {
+			return desiredObjects{has: owned}, nil
+		}
+
 		r, renderErr = v.d.Sources.RenderUnmarked(account.With(bounded, b), b.DeepCopy()) // b may belong to the cache
 	}
 

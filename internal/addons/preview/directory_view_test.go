@@ -34,6 +34,10 @@ func (s *fixedSource) RenderUnmarked(context.Context, *addons.Addon) (out source
 	return out, errors.Join(err, s.fail)
 }
 
+func (*fixedSource) OwnedIfUnchanged(context.Context, *addons.Addon) (map[manifest.ID]bool, bool) {
+	return nil, false
+}
+
 const settings = "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: settings, namespace: prod}\n"
 
 var settingsID = manifest.ID{GroupKind: schema.GroupKind{Kind: "ConfigMap"}, Namespace: "prod", Name: "settings"}
@@ -213,6 +217,10 @@ func (s *hangingSource) RenderUnmarked(ctx context.Context, a *addons.Addon) (so
 	}
 	<-ctx.Done()
 	return source.Rendered{}, ctx.Err()
+}
+
+func (*hangingSource) OwnedIfUnchanged(context.Context, *addons.Addon) (map[manifest.ID]bool, bool) {
+	return nil, false
 }
 
 func TestHolds(t *testing.T) {

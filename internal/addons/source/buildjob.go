@@ -89,6 +89,10 @@ func (p *pipeline) buildFolder(ctx context.Context, dir string) (folder.Result, 
 	repositories := map[repositoryRef]fs.FS{{}: p.repository}
 
 	out, err := buildJob.Call(ctx, in, func(q buildQuestion) (a buildAnswer, err error) {
+		if q.Op == opDownload || q.Op == opClone {
+			p.in.unpinned = true
+		}
+
 		switch q.Op {
 		case opDecrypt:
 			a.Data, a.Secrets, err = p.decrypt(q.Name, q.Data)

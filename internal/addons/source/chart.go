@@ -70,7 +70,7 @@ func checkVersion(archive []byte, want string) error {
 	return err
 }
 
-func pack(ctx context.Context, fetcher *charts.Fetcher, logins chartLogins, files folder.ChartFiles) (Package, error) {
+func pack(ctx context.Context, fetcher *charts.Fetcher, in *inputs, files folder.ChartFiles) (Package, error) {
 	if err := render.TryDependencies(ctx, files); err != nil {
 		return Package{}, err
 	}
@@ -85,7 +85,7 @@ func pack(ctx context.Context, fetcher *charts.Fetcher, logins chartLogins, file
 			// from `helm repo add`. Rendering the chart then reports the missing dependency.
 			continue
 		}
-		sub, err := logins.fetch(ctx, fetcher, &addons.HelmSource{Repo: d.Repository, Chart: d.Name, Version: d.Version})
+		sub, err := in.fetchDependency(ctx, fetcher, &addons.HelmSource{Repo: d.Repository, Chart: d.Name, Version: d.Version})
 		if err != nil {
 			return Package{}, fmt.Errorf("dependency %s: %w", d.Name, adviseVendoring(err))
 		}
@@ -93,6 +93,13 @@ func pack(ctx context.Context, fetcher *charts.Fetcher, logins chartLogins, file
 	}
 	archive, err := files.Archive()
 	return Package{Archive: archive, content: files.Digest()}, err
+}
+
+// fetchDependency downloads a chart's dependency or an entry of helmCharts.
+func (in *inputs) fetchDependency(ctx context.Context, fetcher *charts.Fetcher, from *addons.HelmSource) (Package, error) {
+	in.unpinned = in.unpinned || isRange(from.Version)
+
+	return in.logins.fetch(ctx, fetcher, from)
 }
 
 // adviseVendoring rewords a digest mismatch for a dependency or a helmCharts entry, which has no field for a digest.

@@ -32,7 +32,7 @@ type inflater struct {
 
 // Pull downloads a chart.
 func (inf *inflater) Pull(ctx context.Context, repo, name, version string) (folder.ChartFiles, error) {
-	chart, err := inf.in.logins.fetch(ctx, inf.fetcher, &addons.HelmSource{Repo: repo, Chart: name, Version: version})
+	chart, err := inf.in.fetchDependency(ctx, inf.fetcher, &addons.HelmSource{Repo: repo, Chart: name, Version: version})
 	if err != nil {
 		return nil, adviseVendoring(err)
 	}
@@ -45,7 +45,7 @@ func (inf *inflater) Pull(ctx context.Context, repo, name, version string) (fold
 
 // Template renders a chart as `helm template` does, for the cluster's version and APIs.
 func (inf *inflater) Template(ctx context.Context, files folder.ChartFiles, values [][]byte, options types.HelmChart) ([]manifest.Object, error) {
-	chart, err := pack(ctx, inf.fetcher, inf.in.logins, files)
+	chart, err := pack(ctx, inf.fetcher, inf.in, files)
 	if err != nil {
 		return nil, err
 	}

@@ -61,6 +61,10 @@ type inputs struct {
 	missingAPIs []string
 	// files, if set, replaces the repository of source.git.
 	files fs.FS
+	// reads, if set, collects the accesses to the repository of source.git.
+	reads git.Reads
+	// unpinned is set once the render has read a remote base, a remote file, or a dependency with a range of versions.
+	unpinned bool
 	// mayLogIn, if set, reports whether a remote base may get the credentials.
 	mayLogIn func(address string) bool
 	// skipMarks is set by RenderUnmarked.

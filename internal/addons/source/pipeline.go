@@ -165,7 +165,7 @@ func (p *pipeline) packChart(ctx context.Context, dir string) (Package, error) {
 
 		_, _ = p.parseValues(path.Join(dir, "values.yaml"), files["values.yaml"]) // for its warning; the render reports an error
 	}
-	return pack(ctx, p.fetcher, p.in.logins, files)
+	return pack(ctx, p.fetcher, p.in, files)
 }
 
 // withVersionMetadata repackages a chart with the build metadata of its version (the part after +) replaced.

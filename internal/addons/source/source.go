@@ -67,6 +67,8 @@ type Sources struct {
 
 	// legacy maps an add-on's name to a value of type `remembered`.
 	legacy sync.Map
+	// lastRenders maps an add-on's name to a lastRender.
+	lastRenders sync.Map
 }
 
 // Renderer renders packaged charts.
@@ -180,6 +182,10 @@ func (s *Sources) render(ctx context.Context, a *addons.Addon, in *inputs, known
 	if in.capabilities, in.partial, err = s.Cluster.Capabilities(ctx); err != nil {
 		return r, err
 	}
+
+	inputs := s.inputsDigest(a, in)
+	in.reads = git.Reads{}
+
 	p, c, err := s.runPipeline(ctx, a, in, nil, known)
 	if err == nil {
 		definition := s.definitionHash(&a.Spec, p) // before the chart's lookups add to p.public
@@ -201,6 +207,7 @@ func (s *Sources) render(ctx context.Context, a *addons.Addon, in *inputs, known
 	}
 
 	s.recordFindings(a, p, &r, known)
+	s.recordRender(a, in, inputs, r)
 
 	if r.Known < 0 && a.Spec.Substitute != nil {
 		r.Variables = sets.List(p.variablesRead)
@@ -223,6 +230,10 @@ func (s *Sources) runPipeline(ctx context.Context, a *addons.Addon, in *inputs, 
 	} else if from != nil {
 		if c, err = s.checkout(ctx, from, in.access); err != nil {
 			return nil, checkout{}, err
+		}
+
+		if in.reads != nil {
+			c.files = in.reads.Record(c.files)
 		}
 	}
 	p := &pipeline{
